@@ -646,8 +646,9 @@ shared mailbox of that name exists.
 
 *mailbox deleted* [_prefix_]
 	List the deleted mailboxes whose mail is still kept, each with its id, the
-	time of deletion and the time of expiry. The message count and size are shown
-	only on nodes that have a replica of the mailbox's group.
+	time of deletion, the time of expiry, the message count and the size. Below
+	feature level 13, the last two need a replica of the mailbox's group on this
+	node.
 
 *mailbox undelete* [*--id* _n_] [*--no-password*] [_name_ [_new-name_]]
 	Restore the most recently deleted mailbox called _name_, or the one with id
@@ -686,8 +687,8 @@ shared mailbox of that name exists.
 *unexpunge* [*--user* _name_] [*--mailbox* _name_] [*--since* _time_] [*--id* _ids_] [*--list* | *--purge*]
 	Bring back messages that were expunged within *store.keep_expunged*. They
 	return to their mailboxes with their dates and flags, without \\Deleted, and
-	with new UIDs. The quota does not stop them. Run the command on a node with a
-	replica of the mailbox's group. It is safe to repeat.
+	with new UIDs. The quota does not stop them. It is safe to repeat. Below
+	feature level 13, run it on a node with a replica of the mailbox's group.
 
 	*--user* selects all of a user's folders. *--mailbox* selects one of them, or
 	without *--user* a mailbox by its internal name. *--since* selects by the time
@@ -749,8 +750,7 @@ shared mailbox of that name exists.
 	the user and the mail of others.
 
 	A shared mailbox that an import creates has an empty ACL; grant rights with
-	*mailbox acl*. Until some user may read it, a further import into it works
-	only on a node that has a replica of its group.
+	*mailbox acl*.
 
 The format of each _path_ is detected from its content:
 

@@ -297,8 +297,9 @@ tokens are never logged.
 	per second is logged.
 
 *event=admin*
-	A *murderctl* command that changes something. Fields: *command*, *result*
-	and the command's arguments. The result is _ok_, the name of an error, or
+	A *murderctl* command that changes something. Fields: *caller*, *command*,
+	*result* and the command's arguments. The caller is _unix:_ and a user id.
+	The result is _ok_, the name of an error, or
 	_failed_ for a *reload* or *kick* that did not succeed in full.
 
 *event=user_add*, *event=user_rename*, *event=user_remove*

@@ -1,5 +1,5 @@
 /*
- * murderctl's end of the admin socket (admin.h): one request at a time,
+ * murderctl's end of the admin socket (admin_socket.h): one request at a time,
  * blocking.
  */
 #ifndef CMD_ADMIN_CLIENT_H

@@ -16,7 +16,7 @@
 #include "cmd/ctl_printable.h"
 #include "formats/user_file.h"
 #include "io/clock.h"
-#include "server/admin/admin.h"
+#include "server/admin/admin_socket.h"
 #include "server/admin/admin_command.h"
 
 #define READ_STEP 65536

@@ -299,7 +299,7 @@ def an_import_goes_on_when_the_user_moves():
 
 @test
 def imports_go_on_at_every_step_of_a_move():
-    """On a node with the mail, and on one that reads it over a channel."""
+    """On a node with the mail, and on one that has no replica."""
     def import_again(node):
         while not done.is_set():
             assert run(node, top)["present"] == 2

@@ -121,7 +121,8 @@ def the_log_has_a_line_for_each_event_and_no_secret():
         assert other["reason"] == "connection closed", other
 
         changes = [(line["command"], line["name"], line["result"])
-                   for line in events(node, event="admin", uid=str(os.getuid()))
+                   for line in events(node, event="admin", uid=str(os.getuid()),
+                                      caller="unix:%d" % os.getuid())
                    if line["command"] != "init"]
         assert changes == [
             ("user.add", "jane", "ok"), ("mupdate.allow", "jane", "ok"),

@@ -195,8 +195,9 @@ def a_new_replica_gets_kept_mail_and_serves_it_alone():
 
 
 @test
-def a_frontend_keeps_mail_and_names_the_nodes_that_have_it():
-    with layouts.Site(WITH_FRONTEND, settings=keep("1d")) as site:
+def below_level_13_a_frontend_names_the_nodes_that_have_the_mail():
+    with layouts.Site(WITH_FRONTEND, settings=keep("1d"),
+                      env={"MURDER_TUNE": "feature_level=12"}) as site:
         front, back = site[0], site[1]
         front.user("john")
         imap = front.imap("john")

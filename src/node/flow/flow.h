@@ -183,6 +183,12 @@ must_use struct flow_next flow_delay(struct flow *flow, uint64_t ms,
  */
 must_use struct flow_next flow_await_move(struct flow *flow, unsigned next);
 
+/* A long flow has made progress: a later move gets the whole time again. */
+static inline void flow_forget_move(struct flow *flow)
+{
+	flow->moved_delay_ms = 0;
+}
+
 /* Runs `work` on a worker, within the share of the user with this id. */
 must_use struct flow_next flow_on_worker(struct flow *flow, uint64_t user,
 					 flow_work *work, unsigned next);

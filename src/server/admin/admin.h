@@ -1,18 +1,6 @@
 /*
- * The admin socket: what `murderctl` talks to.
- *
- * A Unix socket, mode 0600, peer credentials checked (root or the daemon's own
- * user). One JSON object a line each way, versioned:
- *
- *   {"v":1,"cmd":"user.add","args":{"name":"john","password":"..."}}
- *   {"v":1,"ok":true,"result":{...}}            or
- *   {"v":1,"ok":false,"error":"EXISTS","text":"user john already exists"}
- *                                               and the end of the connection
- *
- * Long work sends {"v":1,"progress":{...}} lines before its answer. `import`
- * is followed by messages: a line {"size":n,"flags":[..],"date":..} and then n
- * octets each (admin_import.c), and `log.dump` by a line for each piece
- * that the peer has taken (server/admin/repair/admin_log.c).
+ * Runs the commands of admin_commands.def, for the admin socket and for the
+ * daemon itself. Everything here is called on the main loop.
  */
 #ifndef SERVER_ADMIN_H
 #define SERVER_ADMIN_H
@@ -23,24 +11,60 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-#define ADMIN_LINE_MAX (1024 * 1024) /* octets of one request line */
-#define ADMIN_CONNECTIONS_MAX 64
-
 struct admin;
+struct admin_call;
+struct client;
 struct node;
 
-/* On the main loop. `why` names the path and what is wrong with it. */
-must_use enum err admin_open(struct node *node, struct buf *why);
+/* Who runs a command. Its transport has authenticated it. */
+struct admin_caller {
+	struct node *node;
+	const char *name;            /* for the audit line: "unix:0" */
+	const struct client *client; /* its connection; may be NULL */
+};
 
-/* `result` is the callee's to free; NULL: the request has failed. */
-typedef void admin_answer(void *arg, json_t *result);
+/* Borrowed by the sink's `end`. */
+struct admin_reply {
+	enum err err;
+	json_t *result;    /* NULL after an error */
+	struct buf data;   /* bytes after the result; the sink may take them */
+	struct slice text; /* explains the error */
+	bool unknown;      /* it may have taken effect despite the error */
+};
+
+/* Where the output of a call goes. Only `end` is required. */
+struct admin_sink {
+	/* `progress` is borrowed. */
+	void (*progress)(struct admin_sink *sink, json_t *progress);
+	/* The call takes input again; offer it from a later turn. */
+	void (*resume)(struct admin_sink *sink);
+	/* Once, possibly inside admin_run. It may free the sink. */
+	void (*end)(struct admin_sink *sink, struct admin_reply *reply);
+
+	struct admin_call *call; /* set while the call runs */
+};
 
 /*
- * Runs a request that only reads and has no arguments, for the daemon itself.
- * On the main loop. `answer` is called once, possibly before this returns.
+ * `args` is an object or NULL; the call keeps a reference and may change it.
+ * `sink` and what `caller` points to stay in place until the call has ended.
  */
-void admin_ask(struct admin *admin, const char *name, admin_answer *answer,
-	       void *arg);
+void admin_run(const struct admin_caller *caller, const char *name,
+	       json_t *args, struct admin_sink *sink);
+
+/*
+ * Offers bytes that follow the request, such as the messages of an import.
+ * Returns how many were taken. After 0, wait for the sink's `resume` or `end`.
+ */
+size_t admin_input(struct admin_call *call, struct slice in);
+
+/* The caller has gone. The call ends as soon as it can, possibly at once. */
+void admin_hang_up(struct admin_call *call);
+
+/* Whether a stopping node must hang up, or the call would wait for input. */
+bool admin_needs_hang_up(const struct admin_call *call);
+
+/* Also opens the socket. `why` names its path and what is wrong with it. */
+must_use enum err admin_open(struct node *node, struct buf *why);
 
 /* Refuses new commands and closes idle connections; on the main loop. */
 void admin_stop(struct admin *admin);

@@ -86,7 +86,7 @@ static const char *outcome_of(const json_t *result, enum err err)
 	return "ok";
 }
 
-void admin_audit(const struct client *client,
+void admin_audit(const struct admin_caller *caller,
 		 const struct admin_command *command, const json_t *args,
 		 const json_t *result, enum err err)
 {
@@ -95,7 +95,11 @@ void admin_audit(const struct client *client,
 
 	if (only_reads(command, args))
 		return;
-	client_event(client, "admin", &event);
+	if (caller->client)
+		client_event(caller->client, "admin", &event);
+	else
+		log_event_begin(&event, "admin");
+	log_event_str(&event, "caller", caller->name);
 	log_event_str(&event, "command", command->name);
 	log_event_str(&event, "result", outcome_of(result, err));
 	/* `join` with its two arguments swapped has the token as address. */

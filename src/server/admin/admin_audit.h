@@ -8,6 +8,7 @@
 #include <jansson.h>
 
 #include "base/err.h"
+#include "server/admin/admin.h"
 #include "server/admin/admin_command.h"
 #include "server/conn/client.h"
 
@@ -19,7 +20,7 @@ void admin_audit_init(struct client *client, const struct node *node,
  * Logs the request unless it only reads. Of `args` only those are logged that
  * are known to hold no secret. `result` is NULL after an error.
  */
-void admin_audit(const struct client *client,
+void admin_audit(const struct admin_caller *caller,
 		 const struct admin_command *command, const json_t *args,
 		 const json_t *result, enum err err);
 

@@ -1,8 +1,10 @@
 /*
- * One command of the admin socket on its way: what the admin_*.c files share.
+ * An admin command in progress: what its handler works with.
  *
  * A handler is called on the main loop with the arguments; it ends the call,
- * at once or later, by admin_ok or one of the failures.
+ * at once or later, by admin_ok or admin_fail. A handler that waits several
+ * times is a table of steps: see admin_start. All waits use the call's flow, so
+ * there is one at a time, and the call cannot end during one.
  */
 #ifndef SERVER_ADMIN_CALL_H
 #define SERVER_ADMIN_CALL_H
@@ -19,10 +21,13 @@
 #include "raft/replica/replica.h"
 #include "node/core/admin_string.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
+#include "server/admin/admin.h"
+
+#define ADMIN_INPUT_LINE_MAX 65536 /* bytes, for admin_await_line */
 
 struct admin_call;
 struct admin_hunt;
-struct admin_link;
 struct admin_view;
 
 typedef void admin_step(struct admin_call *call);
@@ -45,8 +50,30 @@ struct admin_change {
 	unsigned tries;
 };
 
+/* Takes a prefix of `in` and says how long it was; 0: pause. */
+typedef size_t admin_raw(struct admin_call *call, struct slice in);
+
+/* The command of admin_propose. */
+struct admin_proposal {
+	struct buf result; /* of the state machine */
+	uint64_t time_ms;  /* as in struct proposal; set it after admin_body */
+
+	/* private */
+	struct buf body;
+	uint16_t kind;
+	enum err encoded;
+	bool must_succeed;
+};
+
+enum admin_awaits {
+	ADMIN_AWAITS_NOTHING,
+	ADMIN_AWAITS_LINE,
+	ADMIN_AWAITS_BYTES,
+	ADMIN_AWAITS_EVENT,
+};
+
 struct admin_call {
-	struct admin_link *link;
+	struct admin_caller caller;
 	struct node *node;
 	json_t *args; /* object; owned by the call */
 	admin_step *next;
@@ -63,10 +90,27 @@ struct admin_call {
 	 * soon as its worker is back. May be NULL.
 	 */
 	admin_step *stop;
-	struct task task;
-	struct read_index read;
-	struct proposal proposal;
+	struct flow flow; /* its owner is the call */
+	struct admin_proposal proposal;
 	struct admin_change change;
+	struct slice input; /* of admin_await_*; valid until the next wait */
+
+	/* private */
+	struct list link;
+	const struct admin_command *command;
+	struct admin_sink *sink;
+	bool gone;
+	bool unknown;
+	struct flow_table table;
+	admin_step *done;
+	struct buf why; /* of admin_refuse */
+	uint32_t group;
+	struct executor *worker;
+	struct task task;
+	admin_raw *raw;
+	enum admin_awaits awaits;
+	uint64_t input_max;
+	struct buf line;
 };
 
 /* Ends the call. `result` is taken over; NULL: an empty object. */
@@ -80,7 +124,7 @@ void admin_outcome_unknown(struct admin_call *call);
 /* Ends the call with {"size":n}, followed by these n bytes, which it takes. */
 void admin_ok_data(struct admin_call *call, struct buf *data);
 
-/* A line {"v":1,"progress":{...}}; `progress` is taken over. */
+/* Sends an object to the caller; `progress` is taken over. */
 void admin_progress(struct admin_call *call, json_t *progress);
 
 /* The same for people, who see a bar: {"step":"..","done":n,"of":n}. */
@@ -95,10 +139,45 @@ must_use bool admin_text(struct admin_call *call, const char *name,
 struct slice admin_text_or_none(const struct admin_call *call,
 				const char *name);
 
+/* ---- a table of steps (node/flow/flow.h) ---- */
+
+/*
+ * Runs the steps and then `done`, which finds their result in `call->flow.err`.
+ * A step does not end the call, nor use a function that may.
+ */
+void admin_start(struct admin_call *call, const struct flow_step *steps,
+		 unsigned count, admin_step *done);
+
+static inline void *admin_state(const struct flow *flow)
+{
+	return ((struct admin_call *)flow->owner)->state;
+}
+
+/* Ends the steps. The call fails with this text, and `done` does not run. */
+must_use struct flow_next admin_refuse(struct flow *flow, enum err err,
+				       const char *fmt, ...) printf_like(3, 4);
+
+/* The same after flow_propose has failed, with `call->what` as the subject. */
+must_use struct flow_next admin_refuse_command(struct flow *flow);
+
+/*
+ * These wait for a line of input, for 1 to `max` bytes, and for admin_wake.
+ * They fail when the caller hangs up or the node stops.
+ */
+must_use struct flow_next admin_await_line(struct flow *flow, unsigned next);
+must_use struct flow_next admin_await_bytes(struct flow *flow, uint64_t max,
+					    unsigned next);
+must_use struct flow_next admin_await_event(struct flow *flow, unsigned next);
+
+/* An error also ends a wait for input. Other waits are not affected. */
+void admin_wake(struct admin_call *call, enum err err);
+
+/* ---- single waits, outside a table ---- */
+
 /* Goes on at `next`, or fails the call. */
 void admin_read_index(struct admin_call *call, uint32_t group,
 		      admin_step *next);
-void admin_on_pool(struct admin_call *call, admin_step *work, admin_step *next);
+void admin_on_pool(struct admin_call *call, admin_step *run, admin_step *next);
 
 /* Like admin_on_pool, for short reads that must not wait for a worker. */
 void admin_on_status_thread(struct admin_call *call, admin_step *run,
@@ -113,6 +192,14 @@ struct buf *admin_body(struct admin_call *call);
  */
 void admin_propose(struct admin_call *call, uint32_t group, uint16_t kind,
 		   enum err err, const char *what, admin_step *next);
+
+/* These go on at `next` after a failure too; it is in `call->flow.err`. */
+void admin_try_read_index(struct admin_call *call, uint32_t group,
+			  admin_step *next);
+void admin_try_propose(struct admin_call *call, uint32_t group, uint16_t kind,
+		       enum err err, admin_step *next);
+
+/* ---- checks, reads and changes that commands share ---- */
 
 /*
  * Does every member know this kind of the directory's commands? False: the call
@@ -189,10 +276,7 @@ must_use bool admin_wanted(struct admin_call *call, uint8_t otherwise,
  */
 void admin_change_groups(struct admin_call *call, admin_step *next);
 
-/* ---- raw octets behind a request: import ---- */
-
-/* Takes a prefix of `in` and says how long it was; 0: pause. */
-typedef size_t admin_raw(struct admin_call *call, struct slice in);
+/* ---- input after the request, outside a table ---- */
 
 /* The connection's octets go to `raw` until the call ends. */
 void admin_set_raw(struct admin_call *call, admin_raw *raw);

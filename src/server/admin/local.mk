@@ -5,9 +5,15 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin.h \
 	src/server/admin/admin_audit.c \
 	src/server/admin/admin_audit.h \
+	src/server/admin/admin_call.c \
 	src/server/admin/admin_call.h \
 	src/server/admin/admin_command.h \
 	src/server/admin/admin_commands.def \
+	src/server/admin/admin_input.c \
+	src/server/admin/admin_mail.c \
+	src/server/admin/admin_mail.h \
+	src/server/admin/admin_socket.c \
+	src/server/admin/admin_socket.h \
 	src/server/admin/admin_tell.c \
 	src/server/admin/admin_tell.h \
 	src/server/admin/accounts/admin_account.c \
@@ -30,7 +36,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/dav/admin_dav_data.c \
 	src/server/admin/dav/batch.h \
 	src/server/admin/deleted/admin_deleted.c \
+	src/server/admin/deleted/admin_query.c \
+	src/server/admin/deleted/admin_query.h \
 	src/server/admin/deleted/admin_unexpunge.c \
+	src/server/admin/deleted/deleted_list.c \
 	src/server/admin/deleted/deleted_owner.c \
 	src/server/admin/deleted/deleted_owner.h \
 	src/server/admin/health/admin_clock.c \

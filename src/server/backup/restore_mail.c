@@ -1,9 +1,6 @@
 /*
  * restore.mail: messages with given UIDs into one mailbox, which exists.
  *
- *   replace:  BEGIN -> STAGE -> MARK -> input -> MARK -> SWITCH
- *   merge:                              input
- *
  * The request has "name", and either "merge", the mailbox id, or "uidvalidity",
  * "uidnext" and "modseq". The input is made of these lines:
  *
@@ -13,7 +10,6 @@
  *   {"end":true}
  *
  * Clients see a replacement only after the switch; one that fails is aborted.
- * The call never ends while a command is under way.
  */
 #include "base/base64.h"
 #include "base/mem.h"
@@ -24,241 +20,166 @@
 #include "server/backup/fields.h"
 #include "server/conn/server.h"
 
-#define LINE_MAX_BYTES 65536
-
-struct mail_restore;
-
-typedef void mail_step(struct mail_restore *r);
-
 struct mail_restore {
-	struct admin_call *call;
+	const json_t *args;
 	struct slice name;
 	struct adopt_place place; /* with a token: staged, not yet switched */
 	struct adopt_op op;
-	mail_step *then; /* NULL: no command is under way */
 	struct adopt_writer *writer;
-	struct buf text;
 	struct buf resource; /* the current message's record, if it is one */
 	json_t *line;        /* the one being carried out */
-	mail_step *idle;     /* runs when the writer has committed all */
 	uint64_t left;       /* bytes of the message still to come */
 	uint64_t messages;   /* received */
-	enum err err;
+	uint64_t reader;     /* of a "seen" line */
+	struct uidset seen;
 };
 
-/* ---- the end ---- */
-
-static void fini(struct admin_call *call)
-{
-	struct mail_restore *r = call->state;
-
-	if (r->writer)
-		adopt_writer_free(&r->writer);
-	adopt_op_fini(&r->op);
-	buf_fini(&r->text);
-	buf_fini(&r->resource);
-	json_decref(r->line);
-	mem_free(r);
-}
-
-static void tell_failure(struct mail_restore *r)
-{
-	admin_fail(r->call, r->err, "cannot restore %.*s: %s",
-		   SLICE_FMT(r->name), adopt_err_text(r->err));
-}
-
-static void aborted(struct adopt_op *op)
-{
-	tell_failure(op->owner);
-}
-
-static void fail(struct mail_restore *r, enum err err)
-{
-	struct directory_migration_abort command = { r->name,
-						     r->place.target.token };
-
-	r->err = err;
-	if (r->writer)
-		adopt_writer_free(&r->writer);
-	if (command.token == 0 || r->call->node->stopping) {
-		tell_failure(r);
-		return;
-	}
-	r->then = tell_failure;
-	adopt_abort(&r->op, &command, aborted);
-}
-
-static void succeed(struct mail_restore *r)
-{
-	admin_ok(r->call,
-		 json_pack("{s:b}", "renewed", r->op.directory.renewed > 0));
-}
-
-static void go_on(struct mail_restore *r, enum err err)
-{
-	mail_step *then = r->then;
-
-	r->then = NULL;
-	if (!err && then != succeed && admin_is_gone(r->call))
-		err = ERR_CLOSED;
-	if (err)
-		fail(r, err);
-	else
-		then(r);
-}
+enum {
+	BEGIN,
+	UNSTAGE,
+	STAGE,
+	MODSEQ,
+	WRITER,
+	INPUT,
+	LINE,
+	BYTES,
+	FLUSHED,
+	SEEN,
+	UIDNEXT,
+	SWITCH
+};
 
 static void answered(struct adopt_op *op)
 {
-	go_on(op->owner, op->err);
+	flow_resume_written(op->owner, op->err);
 }
 
-static void mark(struct mail_restore *r, uint64_t uidnext, uint64_t modseq,
-		 mail_step *then)
+static struct flow_next mark(struct mail_restore *r, uint64_t uidnext,
+			     uint64_t modseq, unsigned next)
 {
 	struct mailgroup_adopt_mark command = { .target = r->place.target,
 						.uidnext = (uint32_t)uidnext,
 						.modseq = modseq };
 
-	r->then = then;
 	adopt_mark(&r->op, r->place.group, &command, answered);
+	return flow_wait(next);
 }
 
-static void marked(struct mail_restore *r)
+/* ---- opening ---- */
+
+static enum err find_merged(struct flow *flow, struct store_txn *txn)
 {
-	struct directory_migration_switch command = {
+	struct mail_restore *r = admin_state(flow);
+	struct directory_mailbox mailbox;
+
+	if (!directory_mailbox_find(txn, r->name, &mailbox) ||
+	    mailbox.id != field_number(r->args, "merge"))
+		return ERR_GONE;
+	r->place = (struct adopt_place){
+		.group = mailbox.group,
+		.target = { .mailbox = mailbox.id, .root = mailbox.root },
+		.user = names_is_personal(r->name) ? mailbox.root : 0,
+	};
+	return ERR_NONE;
+}
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct mail_restore *r = admin_state(flow);
+	struct directory_migration_begin command = {
 		.top = r->name,
-		.token = r->place.target.token,
+		.kind = DIRECTORY_MIGRATION_FOLDER,
 	};
 
-	/* A snapshot can have two versions of a resource; the newer one stays.
-	 */
-	if (r->op.mail.exists != r->messages && !names_is_collection(r->name)) {
-		fail(r, ERR_CORRUPT);
-		return;
-	}
-	r->then = succeed;
-	adopt_switch(&r->op, &command, answered);
+	if (field_number(r->args, "merge") != 0)
+		return flow_check(flow, flow_read(flow, 0, find_merged),
+				  WRITER);
+	adopt_begin(&r->op, &command, answered);
+	return flow_wait(UNSTAGE);
 }
 
-static void finish(struct mail_restore *r)
+/* The switch moves mail of the replaced mailbox into the restored one. */
+static void staged(struct adopt_op *op)
 {
-	if (r->place.target.token == 0)
-		succeed(r);
-	else
-		mark(r, field_number(r->call->args, "uidnext"), 0, marked);
+	flow_resume_written(op->owner,
+			    op->err == ERR_EXISTS ? ERR_NONE : op->err);
 }
 
-/* ---- other readers' \Seen ---- */
-
-static void resume(struct mail_restore *r)
+static struct flow_next stage_as(struct mail_restore *r, uint64_t uidvalidity,
+				 unsigned next)
 {
-	admin_resume(r->call);
+	struct directory_migration_stage command = {
+		.top = r->name,
+		.token = r->place.target.token,
+		.staged = { .name = r->name,
+			    .uidvalidity = (uint32_t)uidvalidity },
+	};
+
+	adopt_stage(&r->op, &command, staged);
+	return flow_wait(next);
 }
 
-static void sync_seen(struct mail_restore *r, uint64_t user,
-		      const struct uidset *uids)
+/* What an interrupted run has staged may be of another snapshot. */
+static struct flow_next unstage(struct flow *flow)
 {
-	struct mailgroup_adopt_flags *all =
-		mem_zalloc(MAILGROUP_ROWS_MAX, sizeof(*all));
-	struct mailgroup_adopt_sync command = { .target = r->place.target,
-						.user = user,
-						.seen_only = true,
-						.messages = all };
+	struct mail_restore *r = admin_state(flow);
+	const struct directory_migration_result *result = &r->op.directory;
 
-	for (size_t i = 0; i < uids->count; i++)
-		for (uint64_t uid = uids->ranges[i].first;
-		     uid <= uids->ranges[i].last; uid++)
-			all[command.count++] = (struct mailgroup_adopt_flags){
-				.uid = (uint32_t)uid, .flags = MAILGROUP_SEEN
-			};
-	r->then = resume;
-	adopt_sync(&r->op, r->place.group, &command, answered);
-	mem_free(all);
+	r->place.group = result->group;
+	r->place.user = result->user;
+	r->place.target.token = result->token;
+	if (result->migration == result->token)
+		return flow_go(flow, STAGE);
+	return stage_as(r, 0, STAGE);
 }
 
-static void stored(struct proposal *proposal)
+static struct flow_next stage(struct flow *flow)
 {
-	struct admin_call *call = proposal->owner;
+	struct mail_restore *r = admin_state(flow);
 
-	go_on(call->state, proposal->err);
+	return stage_as(r, field_number(r->args, "uidvalidity"), MODSEQ);
 }
 
-static void store_seen(struct mail_restore *r, uint64_t user,
-		       const struct uidset *uids)
+static struct flow_next set_modseq(struct flow *flow)
 {
-	struct mailgroup_store command = { .mailbox = r->place.target.mailbox,
-					   .user = user,
-					   .mode = MAILGROUP_STORE_ADD,
-					   .flags = MAILGROUP_SEEN,
-					   .mask = MAILGROUP_SEEN,
-					   .uids = *uids };
-	struct admin_call *call = r->call;
-	struct proposer *proposer = node_proposer(call->node, r->place.group);
-	enum err err = mailgroup_store_encode(&command, admin_body(call));
+	struct mail_restore *r = admin_state(flow);
 
-	if (err || !proposer) {
-		fail(r, err ? err : ERR_UNAVAILABLE);
-		return;
-	}
-	call->proposal.kind = MAILGROUP_STORE;
-	call->proposal.version = MAILGROUP_COMMAND_VERSION;
-	r->then = resume;
-	proposer_propose(proposer, &call->proposal, stored);
+	r->place.target = adopt_target_of(&r->op.directory);
+	return mark(r, 0, field_number(r->args, "modseq"), WRITER);
 }
 
-static enum err read_begin(struct mail_restore *r, struct store_txn **txn_r)
+static void writer_changed(void *arg)
 {
-	struct store_env *env = replica_env(node_directory(r->call->node));
+	struct admin_call *call = arg;
+	const struct mail_restore *r = call->state;
 
-	return env ? store_read_begin(env, txn_r) : ERR_UNAVAILABLE;
+	admin_wake(call, adopt_writer_progress(r->writer).err);
 }
 
-/* A reader who no longer exists is skipped. */
-static void set_seen(struct mail_restore *r)
+static struct flow_next open_writer(struct flow *flow)
 {
-	struct slice name = slice_str(field_string(r->line, "seen"));
-	struct directory_user user;
-	struct uidset uids = { 0 };
-	struct store_txn *txn;
-	enum err err = read_begin(r, &txn);
-	bool found = !err && directory_user_find(txn, name, &user);
+	struct mail_restore *r = admin_state(flow);
+	struct node *node = flow->node;
 
-	if (!err) {
-		err = store_txn_error(txn);
-		store_end(&txn);
-	}
-	if (!field_to_uids(json_object_get(r->line, "uids"), &uids) ||
-	    uidset_size(&uids) > MAILGROUP_ROWS_MAX)
-		err = ERR_SYNTAX;
-	if (err)
-		fail(r, err);
-	else if (!found)
-		resume(r);
-	else if (r->place.target.token != 0)
-		sync_seen(r, user.id, &uids);
-	else
-		store_seen(r, user.id, &uids);
-	uidset_fini(&uids);
+	r->writer = adopt_writer_new(node, node->main, &node->server->uploads,
+				     writer_changed, flow->owner);
+	return flow_go(flow, INPUT);
 }
 
 /* ---- messages ---- */
 
-static void writer_moved(void *arg)
+static struct flow_next await_input(struct flow *flow)
 {
-	struct mail_restore *r = arg;
-	struct adopt_progress progress = adopt_writer_progress(r->writer);
-	mail_step *idle = r->idle;
+	const struct mail_restore *r = admin_state(flow);
+	enum err err = adopt_writer_progress(r->writer).err;
 
-	if (r->then)
-		return;
-	if (progress.err) {
-		fail(r, progress.err);
-	} else if (idle && progress.idle) {
-		r->idle = NULL;
-		idle(r);
-	} else if (!idle && adopt_writer_has_room(r->writer)) {
-		resume(r);
-	}
+	if (err)
+		return flow_end(flow, err);
+	if (!adopt_writer_has_room(r->writer))
+		return admin_await_event(flow, INPUT);
+	if (r->left > 0)
+		return admin_await_bytes(flow, r->left, BYTES);
+	return admin_await_line(flow, LINE);
 }
 
 static bool take_system_flag(struct slice name, uint8_t *flags)
@@ -309,156 +230,195 @@ static bool take_resource(struct mail_restore *r)
 		resource_record_decode(buf_slice(&r->resource), &record));
 }
 
-static void take_line(struct mail_restore *r)
+static struct flow_next take_line(struct flow *flow)
 {
+	const struct admin_call *call = flow->owner;
+	struct mail_restore *r = admin_state(flow);
+
 	json_decref(r->line);
-	r->line = field_parse(buf_slice(&r->text));
-	buf_clear(&r->text);
+	r->line = field_parse(call->input);
 	if (field_number(r->line, "uid") != 0 && take_resource(r)) {
 		r->left = field_number(r->line, "size");
 		adopt_writer_begin(r->writer, &r->place);
 		if (r->left == 0)
 			end_message(r);
-	} else if (json_object_get(r->line, "seen")) {
-		r->idle = set_seen;
-		adopt_writer_flush(r->writer);
-	} else if (field_flag(r->line, "end")) {
-		r->idle = finish;
-		adopt_writer_flush(r->writer);
-	} else {
-		fail(r, ERR_SYNTAX);
+		return flow_go(flow, INPUT);
 	}
+	if (!json_object_get(r->line, "seen") && !field_flag(r->line, "end"))
+		return flow_end(flow, ERR_SYNTAX);
+	adopt_writer_flush(r->writer);
+	return admin_await_event(flow, FLUSHED);
 }
 
-static size_t take_input(struct admin_call *call, struct slice in)
+static struct flow_next take_bytes(struct flow *flow)
 {
-	struct mail_restore *r = call->state;
-	size_t len;
+	const struct admin_call *call = flow->owner;
+	struct mail_restore *r = admin_state(flow);
 
-	if (r->then || !r->writer)
-		return 0;
-	if (admin_is_gone(call)) {
-		fail(r, ERR_CLOSED);
-		return 0;
+	adopt_writer_add(r->writer, call->input);
+	r->left -= call->input.len;
+	if (r->left == 0)
+		end_message(r);
+	return flow_go(flow, INPUT);
+}
+
+static struct flow_next await_flushed(struct flow *flow)
+{
+	const struct mail_restore *r = admin_state(flow);
+
+	if (!adopt_writer_progress(r->writer).idle)
+		return admin_await_event(flow, FLUSHED);
+	return flow_go(flow, json_object_get(r->line, "seen") ? SEEN : UIDNEXT);
+}
+
+/* ---- other readers' \Seen ---- */
+
+static enum err find_reader(struct flow *flow, struct store_txn *txn)
+{
+	struct mail_restore *r = admin_state(flow);
+	struct slice name = slice_str(field_string(r->line, "seen"));
+	struct directory_user user;
+
+	r->reader = directory_user_find(txn, name, &user) ? user.id : 0;
+	return ERR_NONE;
+}
+
+static void sync_seen(struct mail_restore *r, uint64_t user,
+		      const struct uidset *uids)
+{
+	struct mailgroup_adopt_flags *all =
+		mem_zalloc(MAILGROUP_ROWS_MAX, sizeof(*all));
+	struct mailgroup_adopt_sync command = { .target = r->place.target,
+						.user = user,
+						.seen_only = true,
+						.messages = all };
+
+	for (size_t i = 0; i < uids->count; i++)
+		for (uint64_t uid = uids->ranges[i].first;
+		     uid <= uids->ranges[i].last; uid++)
+			all[command.count++] = (struct mailgroup_adopt_flags){
+				.uid = (uint32_t)uid, .flags = MAILGROUP_SEEN
+			};
+	adopt_sync(&r->op, r->place.group, &command, answered);
+	mem_free(all);
+}
+
+/* A reader who no longer exists is skipped. */
+static struct flow_next set_seen(struct flow *flow)
+{
+	struct mail_restore *r = admin_state(flow);
+	struct mailgroup_store store = { .mailbox = r->place.target.mailbox,
+					 .mode = MAILGROUP_STORE_ADD,
+					 .flags = MAILGROUP_SEEN,
+					 .mask = MAILGROUP_SEEN };
+	enum err err = flow_read(flow, 0, find_reader);
+
+	uidset_clear(&r->seen);
+	if (!field_to_uids(json_object_get(r->line, "uids"), &r->seen) ||
+	    uidset_size(&r->seen) > MAILGROUP_ROWS_MAX)
+		err = ERR_SYNTAX;
+	if (err || r->reader == 0)
+		return flow_check(flow, err, INPUT);
+	if (r->place.target.token != 0) {
+		sync_seen(r, r->reader, &r->seen);
+		return flow_wait(INPUT);
 	}
-	if (r->idle || !adopt_writer_has_room(r->writer))
-		return 0;
-	if (r->left > 0) {
-		len = r->left < in.len ? (size_t)r->left : in.len;
-		adopt_writer_add(r->writer, slice_first(in, len));
-		r->left -= len;
-		if (r->left == 0)
-			end_message(r);
-		return len;
-	}
-	len = slice_find(in, '\n');
-	buf_add_slice(&r->text, slice_first(in, len));
-	if (r->text.len > LINE_MAX_BYTES)
-		fail(r, ERR_LIMIT);
-	else if (len < in.len)
-		take_line(r);
-	return len < in.len ? len + 1 : len;
+	store.user = r->reader;
+	store.uids = r->seen;
+	err = mailgroup_store_encode(&store, flow_command(flow));
+	return flow_propose(flow, r->place.group, MAILGROUP_STORE, err, INPUT);
 }
 
-static void take_messages(struct mail_restore *r)
-{
-	struct node *node = r->call->node;
+/* ---- the end ---- */
 
-	r->writer = adopt_writer_new(node, node->main, &node->server->uploads,
-				     writer_moved, r);
-	resume(r);
+static struct flow_next set_uidnext(struct flow *flow)
+{
+	struct mail_restore *r = admin_state(flow);
+
+	if (r->place.target.token == 0)
+		return flow_end(flow, ERR_NONE);
+	return mark(r, field_number(r->args, "uidnext"), 0, SWITCH);
 }
 
-/* ---- opening ---- */
-
-static void set_modseq(struct mail_restore *r)
+static struct flow_next switch_mailbox(struct flow *flow)
 {
-	r->place.target = adopt_target_of(&r->op.directory);
-	mark(r, 0, field_number(r->call->args, "modseq"), take_messages);
-}
-
-/* The switch moves mail of the replaced mailbox into the restored one. */
-static void staged(struct adopt_op *op)
-{
-	go_on(op->owner, op->err == ERR_EXISTS ? ERR_NONE : op->err);
-}
-
-static void stage_as(struct mail_restore *r, uint64_t uidvalidity,
-		     mail_step *then)
-{
-	struct directory_migration_stage command = {
+	struct mail_restore *r = admin_state(flow);
+	struct directory_migration_switch command = {
 		.top = r->name,
 		.token = r->place.target.token,
-		.staged = { .name = r->name,
-			    .uidvalidity = (uint32_t)uidvalidity },
 	};
 
-	r->then = then;
-	adopt_stage(&r->op, &command, staged);
+	if (admin_is_gone(flow->owner))
+		return flow_end(flow, ERR_CLOSED);
+	/* Of two versions of a resource in a snapshot, the newer one stays. */
+	if (r->op.mail.exists != r->messages && !names_is_collection(r->name))
+		return flow_end(flow, ERR_CORRUPT);
+	adopt_switch(&r->op, &command, answered);
+	return flow_wait(FLOW_DONE);
 }
 
-static void stage(struct mail_restore *r)
+static const struct flow_step steps[] = {
+	[BEGIN] = { "open the mailbox", begin, THEN(UNSTAGE, WRITER) },
+	[UNSTAGE] = { "drop an earlier attempt", unstage, THEN(STAGE) },
+	[STAGE] = { "stage a mailbox", stage, THEN(MODSEQ) },
+	[MODSEQ] = { "raise the MODSEQ", set_modseq, THEN(WRITER) },
+	[WRITER] = { "open the writer", open_writer, THEN(INPUT) },
+	[INPUT] = { "wait for room and input", await_input,
+		    THEN(INPUT, LINE, BYTES), WAITS_LONG },
+	[LINE] = { "take a line", take_line, THEN(INPUT, FLUSHED) },
+	[BYTES] = { "take a message's bytes", take_bytes, THEN(INPUT) },
+	[FLUSHED] = { "store the messages", await_flushed,
+		      THEN(FLUSHED, SEEN, UIDNEXT) },
+	[SEEN] = { "set a reader's flags", set_seen, THEN(INPUT) },
+	[UIDNEXT] = { "set UIDNEXT", set_uidnext, THEN(SWITCH) },
+	[SWITCH] = { "show the staged mailbox", switch_mailbox, THEN_END },
+};
+
+static void report_failure(struct adopt_op *op)
 {
-	stage_as(r, field_number(r->call->args, "uidvalidity"), set_modseq);
+	struct flow *flow = op->owner;
+	const struct mail_restore *r = admin_state(flow);
+
+	admin_fail(flow->owner, flow->err, "cannot restore %.*s: %s",
+		   SLICE_FMT(r->name), adopt_err_text(flow->err));
 }
 
-/* What an interrupted run has staged may be of another snapshot. */
-static void begun(struct mail_restore *r)
+static void finish(struct admin_call *call)
 {
-	const struct directory_migration_result *result = &r->op.directory;
+	struct mail_restore *r = call->state;
+	struct directory_migration_abort command = { r->name,
+						     r->place.target.token };
 
-	r->place.group = result->group;
-	r->place.user = result->user;
-	r->place.target.token = result->token;
-	if (result->migration == result->token)
-		stage(r);
+	if (r->writer)
+		adopt_writer_free(&r->writer);
+	if (!call->flow.err)
+		admin_ok(call, json_pack("{s:b}", "renewed",
+					 r->op.directory.renewed > 0));
+	else if (command.token != 0 && !call->node->stopping)
+		adopt_abort(&r->op, &command, report_failure);
 	else
-		stage_as(r, 0, stage);
+		report_failure(&r->op);
 }
 
-static void open_merge(struct mail_restore *r)
+static void fini(struct admin_call *call)
 {
-	struct directory_mailbox mailbox;
-	struct store_txn *txn;
-	enum err err = read_begin(r, &txn);
+	struct mail_restore *r = call->state;
 
-	if (!err) {
-		if (!directory_mailbox_find(txn, r->name, &mailbox) ||
-		    mailbox.id != field_number(r->call->args, "merge"))
-			err = ERR_GONE;
-		store_end(&txn);
-	}
-	if (err) {
-		fail(r, err);
-		return;
-	}
-	r->place = (struct adopt_place){
-		.group = mailbox.group,
-		.target = { .mailbox = mailbox.id, .root = mailbox.root },
-		.user = names_is_personal(r->name) ? mailbox.root : 0,
-	};
-	take_messages(r);
+	adopt_op_fini(&r->op);
+	buf_fini(&r->resource);
+	uidset_fini(&r->seen);
+	json_decref(r->line);
+	mem_free(r);
 }
 
 void admin_restore_mail(struct admin_call *call)
 {
 	struct mail_restore *r = mem_zalloc(1, sizeof(*r));
-	struct directory_migration_begin begin = {
-		.top = slice_str(field_string(call->args, "name")),
-		.kind = DIRECTORY_MIGRATION_FOLDER,
-	};
 
-	r->call = call;
-	r->name = begin.top;
-	adopt_op_init(&r->op, call->node, io_loop_executor(call->node->main),
-		      r);
+	r->args = call->args;
+	r->name = slice_str(field_string(call->args, "name"));
+	adopt_op_init(&r->op, call->node, call->flow.home, &call->flow);
 	call->state = r;
 	call->fini = fini;
-	admin_set_raw(call, take_input);
-	if (field_number(call->args, "merge") != 0) {
-		open_merge(r);
-		return;
-	}
-	r->then = begun;
-	adopt_begin(&r->op, &begin, answered);
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

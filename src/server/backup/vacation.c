@@ -57,9 +57,9 @@ static void finish(struct admin_call *call, enum err err)
 		admin_ok(call, NULL);
 }
 
-static void restored(struct proposal *proposal)
+static void restored(struct admin_call *call)
 {
-	finish(proposal->owner, proposal->err);
+	finish(call, call->flow.err);
 }
 
 static enum err encode(struct admin_call *call, uint64_t mailbox)
@@ -86,9 +86,7 @@ static enum err encode(struct admin_call *call, uint64_t mailbox)
 static void find_mailbox(struct admin_call *call)
 {
 	struct directory_mailbox mailbox;
-	struct proposer *proposer;
 	struct store_txn *txn;
-	enum err err;
 	bool found;
 
 	if (!admin_read(call, 0, &txn))
@@ -103,15 +101,8 @@ static void find_mailbox(struct admin_call *call)
 		finish(call, ERR_NONE);
 		return;
 	}
-	proposer = node_proposer(call->node, mailbox.group);
-	err = proposer ? encode(call, mailbox.id) : ERR_UNAVAILABLE;
-	if (err) {
-		finish(call, err);
-		return;
-	}
-	call->proposal.kind = MAILGROUP_RECORDS;
-	call->proposal.version = MAILGROUP_COMMAND_VERSION;
-	proposer_propose(proposer, &call->proposal, restored);
+	admin_try_propose(call, mailbox.group, MAILGROUP_RECORDS,
+			  encode(call, mailbox.id), restored);
 }
 
 void admin_restore_vacation(struct admin_call *call)

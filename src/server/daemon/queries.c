@@ -1,6 +1,7 @@
 /*
  * The queries that a node answers for other nodes (server/query/query.h).
  */
+#include "server/admin/deleted/admin_query.h"
 #include "server/admin/queue/admin_queue.h"
 #include "server/backup/mail_query.h"
 #include "server/conn/server.h"
@@ -15,8 +16,9 @@
 #include "server/query/query_bodies.h"
 
 static const struct query_handler *const handlers[] = {
-	&backup_query, &bodies_query,    &queue_query,   &notify_counts_query,
-	&locate_query, &dav_store_query, &message_query, &seen_query,
+	&backup_query,        &bodies_query, &queue_query,
+	&notify_counts_query, &locate_query, &dav_store_query,
+	&message_query,       &seen_query,   &admin_query,
 };
 
 static bool is_closed(const struct node *node)

@@ -27,11 +27,11 @@ static void stop_waiting(void *arg)
 	list_remove(&link->waiting);
 }
 
-static void answered(void *arg, json_t *status)
+static void answered(struct admin_sink *sink, struct admin_reply *reply)
 {
-	struct observer *observer = arg;
+	struct observer *observer = container_of(sink, struct observer, sink);
+	json_t *status = json_incref(reply->result);
 
-	observer->asking = false;
 	if (status)
 		recent_events_compare(&observer->events, observer->status,
 				      status,
@@ -54,10 +54,12 @@ static void answered(void *arg, json_t *status)
 
 static void ask(struct observer *observer)
 {
-	if (observer->asking)
-		return;
-	observer->asking = true;
-	admin_ask(observer->node->server->admin, "status", answered, observer);
+	const struct admin_caller caller = { .node = observer->node,
+					     .name = "monitor" };
+
+	observer->sink.end = answered;
+	if (!observer->sink.call)
+		admin_run(&caller, "status", NULL, &observer->sink);
 }
 
 void observer_await(struct observer *observer, struct monitor_link *link,
@@ -111,7 +113,7 @@ void observer_free(struct observer **observerp)
 	struct observer *observer = *observerp;
 
 	*observerp = NULL;
-	MUST(!observer->asking && list_empty(&observer->waiting));
+	MUST(!observer->sink.call && list_empty(&observer->waiting));
 	json_decref(observer->status);
 	recent_events_fini(&observer->events);
 	mem_free(observer);

@@ -9,6 +9,7 @@
 
 #include <jansson.h>
 
+#include "server/admin/admin.h"
 #include "server/monitor/history.h"
 #include "server/monitor/monitor_link.h"
 #include "server/monitor/recent_events.h"
@@ -25,9 +26,9 @@ struct observer {
 
 	/* observer.c */
 	struct timer timer;
-	uint64_t status_at_ms; /* monotonic */
-	bool asking;
-	struct list waiting; /* struct monitor_link */
+	uint64_t status_at_ms;  /* monotonic */
+	struct admin_sink sink; /* of `status` */
+	struct list waiting;    /* struct monitor_link */
 };
 
 /* Starts its timer. */

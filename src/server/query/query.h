@@ -32,6 +32,7 @@ enum query_kind {
 	QUERY_COUNTS = 9,
 	QUERY_COMPARE = 12,
 	QUERY_SEEN = 13,
+	QUERY_ADMIN = 14,
 };
 
 /* What a handler works with. */

@@ -153,30 +153,17 @@ static void propose(struct admin_call *call)
 		      "user set", done);
 }
 
-static void group_current(struct read_index *read)
-{
-	propose(read->owner);
-}
-
 /* The count of messages should be current; without a majority, any will do. */
 static void await_group(struct admin_call *call)
 {
-	struct replica *replica = NULL;
 	struct before before;
 
 	if (!read_before(call, &before))
 		return;
 	if (before.user.mailboxes > 0)
-		replica = node_replica(call->node, before.user.group);
-	if (!replica) {
+		admin_try_read_index(call, before.user.group, propose);
+	else
 		propose(call);
-		return;
-	}
-	call->read = (struct read_index){
-		.home = io_loop_executor(call->node->main),
-		.owner = call,
-	};
-	replica_read_index(replica, &call->read, group_current);
 }
 
 /* A user who exists only on the backend gets a record here. */

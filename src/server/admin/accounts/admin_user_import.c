@@ -34,8 +34,7 @@ struct row {
 	bool exists;
 	bool skipped; /* it exists, or else is left to the default backend */
 	struct buf error; /* a sentence; empty: there is none */
-	struct task task;
-	struct proposal proposal;
+	struct flow flow;
 };
 
 struct batch {
@@ -64,7 +63,6 @@ static void batch_fini(struct admin_call *call)
 		buf_fini(&batch->rows[i].name);
 		buf_fini(&batch->rows[i].error);
 		admin_password_fini(&batch->rows[i].password);
-		proposal_fini(&batch->rows[i].proposal);
 	}
 	mem_free(batch);
 }
@@ -108,22 +106,6 @@ static void row_ended(struct admin_call *call)
 
 /* ---- the commands ---- */
 
-static void proposed(struct proposal *proposal)
-{
-	struct row *row = proposal->owner;
-	struct batch *batch = row->call->state;
-
-	if (proposal->err && !proposal->recorded) {
-		if (!batch->unknown ||
-		    err_outcome(proposal->err) == OUTCOME_UNKNOWN)
-			batch->unknown = proposal->err;
-	} else if (proposal->err) {
-		buf_printf(&row->error, "the user or its INBOX: %s",
-			   err_text(proposal->err));
-	}
-	row_ended(row->call);
-}
-
 static enum err encode_add(struct row *row)
 {
 	const struct directory_user_add add = {
@@ -136,8 +118,7 @@ static enum err encode_add(struct row *row)
 		.folders = new_folders(row->call->node),
 	};
 
-	row->proposal.kind = DIRECTORY_USER_ADD;
-	return directory_user_add_encode(&add, &row->proposal.body);
+	return directory_user_add_encode(&add, flow_command(&row->flow));
 }
 
 /* A locked line locks the account; no line unlocks one. */
@@ -159,14 +140,35 @@ static enum err encode_update(struct row *row)
 		set.fields |= DIRECTORY_USER_NO_LOGIN;
 	if (row->sets_quota)
 		set.fields |= DIRECTORY_USER_QUOTA;
-	row->proposal.kind = DIRECTORY_USER_SET;
-	return directory_user_set_encode(&set, &row->proposal.body);
+	return directory_user_set_encode(&set, flow_command(&row->flow));
 }
 
-static void propose(struct task *task)
+/* ---- the flow of one user ---- */
+
+enum {
+	HASH,
+	PROPOSE,
+	NOTE
+};
+
+static enum err make_password(struct flow *flow)
 {
-	struct row *row = container_of(task, struct row, task);
-	struct batch *batch = row->call->state;
+	struct row *row = flow->owner;
+	const struct batch *batch = row->call->state;
+
+	admin_password_make(&row->password, flow->node, batch->dry_run);
+	return ERR_NONE;
+}
+
+static struct flow_next hash(struct flow *flow)
+{
+	return flow_on_pool(flow, make_password, PROPOSE);
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	struct row *row = flow->owner;
+	const struct batch *batch = row->call->state;
 	enum err err = ERR_NONE;
 
 	buf_add_slice(&row->error, buf_slice(&row->password.why));
@@ -174,22 +176,37 @@ static void propose(struct task *task)
 		err = row->exists ? encode_update(row) : encode_add(row);
 	if (err)
 		buf_add_str(&row->error, err_text(err));
-	row->proposal.version = DIRECTORY_COMMAND_VERSION;
-	if (is_wanted(row) && !batch->dry_run)
-		replica_propose(node_directory(row->call->node), &row->proposal,
-				proposed);
-	else
-		row_ended(row->call);
+	if (!is_wanted(row) || batch->dry_run)
+		return flow_end(flow, ERR_NONE);
+	return flow_propose(
+		flow, 0, row->exists ? DIRECTORY_USER_SET : DIRECTORY_USER_ADD,
+		ERR_NONE, NOTE);
 }
 
-/* On a worker. */
-static void make_password(struct task *task)
+static struct flow_next note(struct flow *flow)
 {
-	struct row *row = container_of(task, struct row, task);
-	const struct batch *batch = row->call->state;
+	struct row *row = flow->owner;
+	struct batch *batch = row->call->state;
 
-	admin_password_make(&row->password, row->call->node, batch->dry_run);
-	task_post(io_loop_executor(row->call->node->main), task, propose);
+	if (flow->err && flow->proposal.recorded)
+		buf_printf(&row->error, "the user or its INBOX: %s",
+			   err_text(flow->err));
+	else if (flow->err && (!batch->unknown || flow->unknown))
+		batch->unknown = flow->err;
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[HASH] = { "hash the password", hash, THEN(PROPOSE), WAITS_LONG },
+	[PROPOSE] = { "store the user", propose, THEN(NOTE) },
+	[NOTE] = { "note the result", note, TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("user.import", steps);
+
+static void row_done(struct flow *flow)
+{
+	row_ended(((struct row *)flow->owner)->call);
 }
 
 /* ---- the request ---- */
@@ -361,8 +378,7 @@ static void look_up(struct admin_call *call)
 		if (!is_wanted(&batch->rows[i]))
 			continue;
 		batch->pending++;
-		task_post(io_pool_executor(call->node->pool),
-			  &batch->rows[i].task, make_password);
+		flow_start(&batch->rows[i].flow, &table, row_done);
 	}
 	row_ended(call);
 }
@@ -389,9 +405,8 @@ void admin_user_import(struct admin_call *call)
 	batch->dry_run = has_flag(call, "dry");
 	for (size_t i = 0; i < count; i++) {
 		batch->rows[i].call = call;
-		proposal_init(&batch->rows[i].proposal,
-			      io_loop_executor(call->node->main),
-			      &batch->rows[i]);
+		flow_init(&batch->rows[i].flow, call->node, call->node->main,
+			  &batch->rows[i]);
 	}
 	call->state = batch;
 	call->fini = batch_fini;

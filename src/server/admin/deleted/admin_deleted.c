@@ -1,10 +1,7 @@
 /*
- * mailbox deleted, undelete, purge.
+ * mailbox undelete and purge.
  *
- * A deleted mailbox is a PURGE intent of the directory. Undelete and purge:
- *
- *   CHOOSE the intents (worker) -> PROPOSE a command for each -> WAIT until the
- *   mail groups have done the work -> (purge: SWEEP) -> the answer
+ * A deleted mailbox is a PURGE intent of the directory.
  *
  * The work belongs to the cluster once it is proposed: a caller that hangs up
  * only misses the answer.
@@ -17,10 +14,8 @@
 #include "base/mem.h"
 #include "base/unicode.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/mailgroup/mailgroup.h"
 #include "dav/port.h"
 #include "node/core/cluster_clock.h"
-#include "server/admin/mailboxes/admin_folder.h"
 #include "node/core/node_peers.h"
 #include "node/jobs/upkeep.h"
 #include "server/admin/deleted/deleted_owner.h"
@@ -28,87 +23,19 @@
 #define WAIT_LOOK_MS 100
 #define WAIT_IDLE_MS 60000 /* without progress: the caller gets a warning */
 
-/* ---- deleted ---- */
-
-/* Only a node with a replica of the group knows the sizes. */
-static void add_sizes(const struct node *node, struct directory_intent intent,
-		      json_t *item)
-{
-	struct replica *replica = node_replica(node, intent.group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-	struct mailgroup_status status;
-	struct store_txn *txn;
-	uint64_t messages = 0;
-	uint64_t bytes = 0;
-	uint64_t id;
-
-	if (!env || !replica_is_whole(replica) || store_read_begin(env, &txn))
-		return;
-	while (directory_intent_next_id(&intent, &id)) {
-		mailgroup_status_get(txn, id, 0, &status);
-		messages += status.exists;
-		bytes += status.size;
-	}
-	store_end(&txn);
-	json_object_set_new(item, "messages",
-			    json_integer((json_int_t)messages));
-	json_object_set_new(item, "octets", json_integer((json_int_t)bytes));
-}
-
-static json_t *deleted_json(const struct directory_intent *intent)
-{
-	return json_pack("{s:I, s:o, s:I, s:I, s:I, s:I}", "id",
-			 (json_int_t)intent->id, "name",
-			 admin_string(intent->name), "mailboxes",
-			 (json_int_t)intent->id_count, "group",
-			 (json_int_t)intent->group, "deleted_ms",
-			 (json_int_t)intent->since_ms, "expires_ms",
-			 (json_int_t)intent->not_before_ms);
-}
-
-/* False: --user means another person of that name. */
-static bool describe_owner(struct admin_call *call, struct store_txn *txn,
-			   const struct directory_intent *intent, json_t *item)
-{
-	if (deleted_ownership(call->node, txn, intent) >= UNDO_PROBABLY_OWNED)
-		return true;
-	json_object_set_new(item, "former_user", json_true());
-	return admin_text_or_none(call, "user").len == 0;
-}
-
-static void list(struct admin_call *call, struct store_txn *txn, json_t *items)
-{
-	struct slice prefix = admin_text_or_none(call, "user").len
-				      ? SLICE_NONE
-				      : admin_text_or_none(call, "prefix");
-	uint64_t now_ms = node_expiry_time_ms(call->node);
-	struct directory_intent intent;
-	struct directory_walk walk;
-
-	directory_intent_walk(&walk, txn, 0);
-	while (directory_intent_next(&walk, &intent)) {
-		json_t *item;
-
-		if (!directory_intent_keeps(&intent, now_ms) ||
-		    !slice_has_prefix(intent.name, prefix))
-			continue;
-		item = deleted_json(&intent);
-		if (admin_folder_describe(call, intent.name, item) &&
-		    describe_owner(call, txn, &intent, item)) {
-			add_sizes(call->node, intent, item);
-			json_array_append(items, item);
-		}
-		json_decref(item);
-	}
-	directory_walk_end(&walk);
-}
-
-void admin_mailbox_deleted(struct admin_call *call)
-{
-	admin_list(call, "mailboxes", list);
-}
-
-/* ---- undelete and purge: what they share ---- */
+enum {
+	CHOOSE,
+	CHECK,
+	OWNER,
+	OWNER_ADDED,
+	ACCOUNT,
+	ACCOUNT_BACK,
+	PROPOSE,
+	NOTE,
+	COUNT,
+	AWAIT,
+	SWEEP
+};
 
 struct chosen {
 	uint64_t intent;
@@ -142,7 +69,8 @@ struct job {
 	uint64_t first_index; /* log indexes of our commands */
 	uint64_t last_index;
 
-	struct timer timer;
+	const char *warning;
+	json_t *freed;    /* bytes, if the sweep has run */
 	uint64_t pending; /* intents of ours, at the last look */
 	uint64_t pending_before;
 	uint64_t idle_ms;
@@ -152,7 +80,7 @@ static void job_fini(struct admin_call *call)
 {
 	struct job *job = call->state;
 
-	timer_stop(io_loop_timers(call->node->main), &job->timer);
+	json_decref(job->freed);
 	buf_fini(&job->name);
 	buf_fini(&job->to);
 	buf_fini(&job->target);
@@ -163,34 +91,6 @@ static void job_fini(struct admin_call *call)
 	json_decref(job->account);
 	mem_free(job->chosen);
 	mem_free(job);
-}
-
-static json_t *result_of(struct job *job, const char *warning)
-{
-	json_t *result = json_pack(
-		"{s:O}", job->purges ? "purged" : "undeleted", job->done);
-	size_t losses = json_array_size(job->losses);
-	bool incomplete = losses > 0 || job->leaves_collections ||
-			  job->pending > 0 || job->err;
-
-	json_object_set_new(result, "incomplete", json_integer(incomplete));
-	if (job->owner.len)
-		json_object_set_new(result, "user_added",
-				    admin_string(buf_slice(&job->owner)));
-	if (job->account)
-		json_object_set(result, "account", job->account);
-	if (!job->purges)
-		json_object_set(result, "not_restored", job->losses);
-	if (!warning && job->leaves_collections)
-		warning = "calendars and address books cannot become mail "
-			  "folders and are still deleted; see `murderctl "
-			  "mailbox deleted`";
-	if (!warning && losses > 0)
-		warning = "the mail is back, but what is listed as not "
-			  "restored must be set up again";
-	if (warning)
-		json_object_set_new(result, "warning", json_string(warning));
-	return result;
 }
 
 /* ---- CHOOSE ---- */
@@ -277,20 +177,14 @@ static void count_one(struct job *job, const struct directory_intent *intent)
 		job->pending++;
 }
 
-/* On a worker: chooses before our first command, and counts after it. */
-static void walk_intents(struct admin_call *call)
+/* Chooses before our first command, and counts after it. */
+static enum err read_intents(struct flow *flow, struct store_txn *txn)
 {
-	struct job *job = call->state;
-	struct store_env *env = replica_env(node_directory(call->node));
-	uint64_t now_ms = node_expiry_time_ms(call->node);
+	struct job *job = admin_state(flow);
+	uint64_t now_ms = node_expiry_time_ms(flow->node);
 	struct directory_intent intent;
 	struct directory_walk walk;
-	struct store_txn *txn;
 
-	job->pending = 0;
-	job->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-	if (job->err)
-		return;
 	directory_intent_walk(&walk, txn, 0);
 	while (directory_intent_next(&walk, &intent)) {
 		if (job->first_index)
@@ -299,90 +193,91 @@ static void walk_intents(struct admin_call *call)
 			choose_one(job, txn, &intent);
 	}
 	directory_walk_end(&walk);
-	job->err = store_txn_error(txn);
-	store_end(&txn);
+	return ERR_NONE;
 }
 
-/* ---- SWEEP ---- */
-
-static const char not_swept[] =
-	"the disk space is not free yet; the next sweep frees it";
-
-static void swept(void *arg, const struct upkeep_result *result)
+static enum err walk_intents(struct flow *flow)
 {
-	struct admin_call *call = arg;
-	json_t *answer = result_of(call->state, result->err ? not_swept : NULL);
-
-	json_object_set_new(answer, "octets",
-			    json_integer((json_int_t)result->octets));
-	admin_ok(call, answer);
+	return flow_read(flow, 0, read_intents);
 }
 
-/* Another node may have done the purge: our replicas catch up first. */
-static void sweep(struct admin_call *call)
+static struct flow_next choose(struct flow *flow)
 {
-	struct job *job = call->state;
-	struct node *node = call->node;
-
-	while (job->at < job->count) {
-		uint32_t group = job->chosen[job->at++].group;
-		struct replica *replica = node_replica(node, group);
-
-		if (replica && replica_is_whole(replica)) {
-			admin_read_index(call, group, sweep);
-			return;
-		}
-	}
-	if (job->purges && !node->stopping) {
-		node_peers_tell(node, 0, TOLD_SWEEP, SLICE_NONE);
-		if (upkeep_sweep(node->upkeep, swept, call) == ERR_NONE)
-			return;
-		upkeep_sweep_soon(node->upkeep);
-	}
-	admin_ok(call, result_of(job, job->purges ? not_swept : NULL));
+	return flow_on_pool(flow, walk_intents, CHECK);
 }
 
-/* ---- WAIT ---- */
-
-static void counted(struct admin_call *call)
+/* In a URL, '~' marks another user's collection. */
+static bool keeps_its_kind(const struct job *job)
 {
-	struct job *job = call->state;
-	uint64_t total = json_array_size(job->done);
+	struct slice from = job->chosen[0].name;
+	struct slice to = buf_slice(&job->to);
+	struct slice last = slice_from(to, slice_find(to, '/'));
 
-	if (!job->err && job->pending == 0) {
-		job->at = 0;
-		sweep(call);
-		return;
-	}
-	if (job->pending != job->pending_before) {
-		job->pending_before = job->pending;
-		job->idle_ms = 0;
-		if (job->pending < total)
-			admin_progress_step(call, SLICE_LIT("mailboxes"),
-					    total - job->pending, total);
-	}
-	job->idle_ms += WAIT_LOOK_MS;
-	if (job->idle_ms >= WAIT_IDLE_MS || call->node->stopping ||
-	    admin_is_gone(call))
-		admin_ok(call, result_of(job, "not finished yet; the cluster "
-					      "continues in the background"));
-	else
-		timer_set(io_loop_timers(call->node->main), &job->timer,
-			  WAIT_LOOK_MS);
+	return to.len == 0 ||
+	       (names_collection_of(from) == names_collection_of(to) &&
+		slice_has_suffix(from, SLICE_LIT("/")) == (last.len == 1) &&
+		slice_find(last, DAV_SHARED_MARK) == last.len);
 }
 
-static void look(struct timer *timer)
+static struct flow_next check(struct flow *flow)
 {
-	struct job *job = container_of(timer, struct job, timer);
+	struct job *job = admin_state(flow);
 
-	admin_on_pool(job->call, walk_intents, counted);
+	if (job->uncertain)
+		return admin_refuse(
+			flow, ERR_CANNOT,
+			"this node cannot tell whether the deleted mailbox "
+			"%" PRIu64 " belonged to another user of that name; "
+			"use a node with a replica of its group",
+			job->uncertain);
+	if (job->count == 0 && job->namesake && (job->id || job->name.len))
+		return admin_refuse(
+			flow, ERR_EXISTS,
+			"the deleted mailbox %" PRIu64
+			" belonged to an earlier user of that name; %s",
+			job->namesake,
+			job->purges ? "to purge it, leave out --user"
+				    : "rename the present user first, or leave "
+				      "out --user and give a new name");
+	if (job->count == 0 && job->id)
+		return admin_refuse(
+			flow, ERR_NOTFOUND,
+			"no such deleted mailbox has the id %" PRIu64
+			"; see `murderctl mailbox deleted`",
+			job->id);
+	if (job->count == 0 && job->name.len)
+		return admin_refuse(
+			flow, ERR_NOTFOUND,
+			"no deleted mailbox \"%s\" is kept; see `murderctl "
+			"mailbox deleted`",
+			buf_cstr(&job->name));
+	if (job->count == 0)
+		return flow_end(flow, ERR_NONE);
+	if (!job->purges && !keeps_its_kind(job))
+		return admin_refuse(
+			flow, ERR_CANNOT,
+			"a mail folder, calendar or address book needs a "
+			"new name of its own kind, such as "
+			"user.jane.#calendars/Old, without '~'");
+	return flow_go(flow, job->purges ? PROPOSE : OWNER);
 }
 
-/* ---- PROPOSE ---- */
+/* ---- the commands ---- */
 
-static void propose_next(struct admin_call *call);
+/* With a new name for the first, those below it follow. */
+static void set_target(struct job *job)
+{
+	struct slice name = job->chosen[job->at].name;
 
-static void refused(struct admin_call *call, enum err err)
+	buf_clear(&job->target);
+	if (job->to.len) {
+		buf_add_slice(&job->target, buf_slice(&job->to));
+		name = slice_from(name, job->chosen[0].name.len);
+	}
+	buf_add_slice(&job->target, name);
+}
+
+static struct flow_next refuse(struct flow *flow, enum err err)
 {
 	static const struct {
 		enum err err;
@@ -399,20 +294,19 @@ static void refused(struct admin_call *call, enum err err)
 		{ ERR_NOTFOUND, "it has just been undeleted or purged" },
 		{ ERR_EXPIRED, "it is no longer kept" },
 	};
-	struct job *job = call->state;
+	struct job *job = admin_state(flow);
 	const char *text = err_text(err);
 
 	for (size_t i = 0; i < ARRAY_LEN(reasons); i++)
 		if (reasons[i].err == err)
 			text = reasons[i].text;
-	admin_fail(call, err, "cannot %s \"%s\": %s (%zu of %zu done)",
-		   job->purges ? "purge" : "undelete", buf_cstr(&job->target),
-		   text, job->at, job->count);
+	return admin_refuse(flow, err, "cannot %s \"%s\": %s (%zu of %zu done)",
+			    job->purges ? "purge" : "undelete",
+			    buf_cstr(&job->target), text, job->at, job->count);
 }
 
-static void note_losses(struct job *job, const struct proposal *proposal)
+static void note_losses(struct job *job, struct slice payload)
 {
-	struct slice payload = buf_slice(&proposal->result);
 	struct buf text = { 0 };
 	size_t start;
 
@@ -424,151 +318,33 @@ static void note_losses(struct job *job, const struct proposal *proposal)
 	buf_fini(&text);
 }
 
-static void answered(struct proposal *proposal)
+static enum err find_removed_owner(struct flow *flow, struct store_txn *txn)
 {
-	struct admin_call *call = proposal->owner;
-	struct job *job = call->state;
-
-	if (proposal->err) {
-		refused(call, proposal->err);
-		return;
-	}
-	if (job->first_index == 0)
-		job->first_index = proposal->index;
-	job->last_index = proposal->index;
-	note_losses(job, proposal);
-	json_array_append_new(job->done, admin_string(buf_slice(&job->target)));
-	job->at++;
-	propose_next(call);
-}
-
-/* With a new name for the first, those below it follow. */
-static void set_target(struct job *job)
-{
-	struct slice name = job->chosen[job->at].name;
-
-	buf_clear(&job->target);
-	if (job->to.len) {
-		buf_add_slice(&job->target, buf_slice(&job->to));
-		name = slice_from(name, job->chosen[0].name.len);
-	}
-	buf_add_slice(&job->target, name);
-}
-
-static void propose_next(struct admin_call *call)
-{
-	struct job *job = call->state;
-	struct directory_undelete undelete;
-	struct directory_purge purge;
-	enum err err;
-
-	if (job->at == job->count) {
-		look(&job->timer);
-		return;
-	}
-	set_target(job);
-	purge.intent = undelete.intent = job->chosen[job->at].intent;
-	undelete.name = buf_slice(&job->target);
-	err = job->purges
-		      ? directory_purge_encode(&purge, admin_body(call))
-		      : directory_undelete_encode(&undelete, admin_body(call));
-	if (err) {
-		refused(call, err);
-		return;
-	}
-	call->proposal.kind =
-		job->purges ? DIRECTORY_PURGE : DIRECTORY_UNDELETE;
-	call->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(node_directory(call->node), &call->proposal, answered);
-}
-
-static void undelete_account(struct timer *timer);
-
-static void account_undeleted(struct proposal *proposal)
-{
-	struct admin_call *call = proposal->owner;
-	struct job *job = call->state;
-	struct slice name = buf_slice(&job->owner);
+	struct job *job = admin_state(flow);
+	struct slice name = job->chosen[0].name;
 	struct directory_user user;
-	struct store_txn *txn;
 
-	job->idle_ms += WAIT_LOOK_MS;
-	if (proposal->err == ERR_INUSE && job->idle_ms < WAIT_IDLE_MS &&
-	    !call->node->stopping) { /* the removal is still under way */
-		timer_init(&job->timer, undelete_account);
-		timer_set(io_loop_timers(call->node->main), &job->timer,
-			  WAIT_LOOK_MS);
-		return;
-	}
-	if (proposal->err) {
-		refused(call, proposal->err);
-		return;
-	}
-	timer_init(&job->timer, look);
-	note_losses(job, proposal);
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (directory_user_find(txn, name, &user))
-		job->account = json_pack(
-			"{s:b, s:b, s:b}", "enabled", user.enabled, "password",
-			user.keys.iterations > 0 || user.keys.hash.len > 0,
-			"administrator", access_is_administrator(txn, name));
-	store_end(&txn);
-	propose_next(call);
-}
-
-static void undelete_account(struct timer *timer)
-{
-	struct job *job = container_of(timer, struct job, timer);
-	struct admin_call *call = job->call;
-	const struct directory_user_undelete command = {
-		.intent = job->chosen[0].intent,
-		.no_password = admin_text_or_none(call, "no-password").len > 0,
-	};
-	enum err err =
-		directory_user_undelete_encode(&command, admin_body(call));
-
-	set_target(job);
-	if (err) {
-		refused(call, err);
-		return;
-	}
-	call->proposal.kind = DIRECTORY_USER_UNDELETE;
-	call->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(node_directory(call->node), &call->proposal,
-			account_undeleted);
+	if (job->to.len || !names_is_root(name) ||
+	    !names_add_owner(name, &job->owner) ||
+	    directory_user_find(txn, buf_slice(&job->owner), &user))
+		buf_clear(&job->owner);
+	return ERR_NONE;
 }
 
 /* The INBOX of a removed user brings the user back. */
-static void add_owner(struct admin_call *call)
+static struct flow_next add_owner(struct flow *flow)
 {
-	struct job *job = call->state;
+	struct job *job = admin_state(flow);
 	struct directory_user_add command = {
 		.enabled = true,
 		.group = job->chosen[0].group,
 	};
-	struct slice name = job->chosen[0].name;
-	struct directory_user user;
-	struct store_txn *txn;
-	bool exists = true;
-	enum err err;
+	enum err err = flow_read(flow, 0, find_removed_owner);
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (!job->to.len && names_is_root(name) &&
-	    names_add_owner(name, &job->owner))
-		exists =
-			directory_user_find(txn, buf_slice(&job->owner), &user);
-	store_end(&txn);
-	if (exists) {
-		buf_clear(&job->owner);
-		propose_next(call);
-		return;
-	}
-	if (job->chosen[0].has_account) {
-		undelete_account(&job->timer);
-		return;
-	}
+	if (err || job->owner.len == 0)
+		return flow_check(flow, err, PROPOSE);
+	if (job->chosen[0].has_account)
+		return flow_go(flow, ACCOUNT);
 	json_array_append_new(
 		job->losses,
 		json_string("the account's password, settings, scripts, "
@@ -576,67 +352,226 @@ static void add_owner(struct admin_call *call)
 			    "with this INBOX; `murderctl restore --user` "
 			    "brings them back for a removed user"));
 	command.name = buf_slice(&job->owner);
-	err = directory_user_add_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_LOGIN_ADD, err,
-		      "cannot add the mailbox's user again", propose_next);
+	err = directory_user_add_encode(&command, flow_command(flow));
+	return flow_propose(flow, 0, DIRECTORY_LOGIN_ADD, err, OWNER_ADDED);
 }
 
-/* In a URL, '~' marks another user's collection. */
-static bool keeps_its_kind(const struct job *job)
+static struct flow_next owner_added(struct flow *flow)
 {
-	struct slice from = job->chosen[0].name;
-	struct slice to = buf_slice(&job->to);
-	struct slice last = slice_from(to, slice_find(to, '/'));
+	struct admin_call *call = flow->owner;
 
-	return to.len == 0 ||
-	       (names_collection_of(from) == names_collection_of(to) &&
-		slice_has_suffix(from, SLICE_LIT("/")) == (last.len == 1) &&
-		slice_find(last, DAV_SHARED_MARK) == last.len);
+	call->what = "cannot add the mailbox's user again";
+	return flow->err ? admin_refuse_command(flow) : flow_go(flow, PROPOSE);
 }
 
-static void chosen(struct admin_call *call)
+static struct flow_next undelete_account(struct flow *flow)
 {
-	struct job *job = call->state;
+	struct admin_call *call = flow->owner;
+	struct job *job = admin_state(flow);
+	const struct directory_user_undelete command = {
+		.intent = job->chosen[0].intent,
+		.no_password = admin_text_or_none(call, "no-password").len > 0,
+	};
+	enum err err =
+		directory_user_undelete_encode(&command, flow_command(flow));
 
-	if (job->err)
-		admin_fail(call, job->err, "the directory cannot be read: %s",
-			   err_text(job->err));
-	else if (job->uncertain)
-		admin_fail(call, ERR_CANNOT,
-			   "this node cannot tell whether the deleted mailbox "
-			   "%" PRIu64 " belonged to another user of that name; "
-			   "use a node with a replica of its group",
-			   job->uncertain);
-	else if (job->count == 0 && job->namesake && (job->id || job->name.len))
-		admin_fail(call, ERR_EXISTS,
-			   "the deleted mailbox %" PRIu64
-			   " belonged to an earlier user of that name; %s",
-			   job->namesake,
-			   job->purges
-				   ? "to purge it, leave out --user"
-				   : "rename the present user first, or leave "
-				     "out --user and give a new name");
-	else if (job->count == 0 && job->id)
-		admin_fail(call, ERR_NOTFOUND,
-			   "no such deleted mailbox has the id %" PRIu64
-			   "; see `murderctl mailbox deleted`",
-			   job->id);
-	else if (job->count == 0 && job->name.len)
-		admin_fail(call, ERR_NOTFOUND,
-			   "no deleted mailbox \"%s\" is kept; see `murderctl "
-			   "mailbox deleted`",
-			   buf_cstr(&job->name));
-	else if (job->count == 0)
-		admin_ok(call, result_of(job, NULL));
-	else if (job->purges)
-		propose_next(call);
-	else if (!keeps_its_kind(job))
-		admin_fail(call, ERR_CANNOT,
-			   "a mail folder, calendar or address book needs a "
-			   "new name of its own kind, such as "
-			   "user.jane.#calendars/Old, without '~'");
+	set_target(job);
+	return flow_propose(flow, 0, DIRECTORY_USER_UNDELETE, err,
+			    ACCOUNT_BACK);
+}
+
+static enum err describe_account(struct flow *flow, struct store_txn *txn)
+{
+	struct job *job = admin_state(flow);
+	struct slice name = buf_slice(&job->owner);
+	struct directory_user user;
+
+	if (directory_user_find(txn, name, &user))
+		job->account = json_pack(
+			"{s:b, s:b, s:b}", "enabled", user.enabled, "password",
+			user.keys.iterations > 0 || user.keys.hash.len > 0,
+			"administrator", access_is_administrator(txn, name));
+	return ERR_NONE;
+}
+
+static struct flow_next account_back(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	job->idle_ms += WAIT_LOOK_MS;
+	if (flow->err == ERR_INUSE && job->idle_ms < WAIT_IDLE_MS &&
+	    !flow->node->stopping) /* the removal is still under way */
+		return flow_delay(flow, WAIT_LOOK_MS, ACCOUNT);
+	if (flow->err)
+		return refuse(flow, flow->err);
+	note_losses(job, flow_result(flow));
+	return flow_check(flow, flow_read(flow, 0, describe_account), PROPOSE);
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	struct directory_purge purge = { .intent =
+						 job->chosen[job->at].intent };
+	struct directory_undelete undelete = { .intent = purge.intent };
+	struct buf *out = flow_command(flow);
+
+	set_target(job);
+	if (job->purges)
+		return flow_propose(flow, 0, DIRECTORY_PURGE,
+				    directory_purge_encode(&purge, out), NOTE);
+	undelete.name = buf_slice(&job->target);
+	return flow_propose(flow, 0, DIRECTORY_UNDELETE,
+			    directory_undelete_encode(&undelete, out), NOTE);
+}
+
+static struct flow_next note(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	if (flow->err)
+		return refuse(flow, flow->err);
+	if (job->first_index == 0)
+		job->first_index = flow->proposal.index;
+	job->last_index = flow->proposal.index;
+	note_losses(job, flow_result(flow));
+	json_array_append_new(job->done, admin_string(buf_slice(&job->target)));
+	return flow_go(flow, ++job->at < job->count ? PROPOSE : COUNT);
+}
+
+/* ---- waiting for the mail groups ---- */
+
+static struct flow_next count(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	job->pending = 0;
+	return flow_on_pool(flow, walk_intents, AWAIT);
+}
+
+static struct flow_next await_groups(struct flow *flow)
+{
+	struct admin_call *call = flow->owner;
+	struct job *job = admin_state(flow);
+	uint64_t total = json_array_size(job->done);
+
+	job->err = flow->err;
+	if (!job->err && job->pending == 0) {
+		job->at = 0;
+		return flow_go(flow, SWEEP);
+	}
+	if (job->pending != job->pending_before) {
+		job->pending_before = job->pending;
+		job->idle_ms = 0;
+		if (job->pending < total)
+			admin_progress_step(call, SLICE_LIT("mailboxes"),
+					    total - job->pending, total);
+	}
+	job->idle_ms += WAIT_LOOK_MS;
+	if (job->idle_ms < WAIT_IDLE_MS && !call->node->stopping &&
+	    !admin_is_gone(call))
+		return flow_delay(flow, WAIT_LOOK_MS, COUNT);
+	job->warning =
+		"not finished yet; the cluster continues in the background";
+	return flow_end(flow, ERR_NONE);
+}
+
+static void swept(void *flow, const struct upkeep_result *result)
+{
+	struct job *job = admin_state(flow);
+
+	if (!result->err)
+		job->warning = NULL;
+	job->freed = json_integer((json_int_t)result->octets);
+	flow_resume(flow, ERR_NONE);
+}
+
+/* Another node may have done the purge: our replicas catch up first. */
+static struct flow_next sweep(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	struct node *node = flow->node;
+
+	while (job->at < job->count) {
+		uint32_t group = job->chosen[job->at++].group;
+		struct replica *replica = node_replica(node, group);
+
+		if (replica && replica_is_whole(replica))
+			return flow_read_index(flow, group, SWEEP);
+	}
+	if (job->purges)
+		job->warning = "the disk space is not free yet; the next sweep "
+			       "frees it";
+	if (job->purges && !node->stopping) {
+		node_peers_tell(node, 0, TOLD_SWEEP, SLICE_NONE);
+		if (upkeep_sweep(node->upkeep, swept, flow) == ERR_NONE)
+			return flow_wait(FLOW_DONE);
+		upkeep_sweep_soon(node->upkeep);
+	}
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[CHOOSE] = { "choose deleted mailboxes", choose, THEN(CHECK) },
+	[CHECK] = { "check the choice", check, THEN(OWNER, PROPOSE) },
+	[OWNER] = { "add a removed owner", add_owner,
+		    THEN(OWNER_ADDED, ACCOUNT, PROPOSE) },
+	[OWNER_ADDED] = { "check the owner", owner_added, THEN(PROPOSE),
+			  TAKES_ERRORS },
+	[ACCOUNT] = { "undelete the account", undelete_account,
+		      THEN(ACCOUNT_BACK) },
+	[ACCOUNT_BACK] = { "check the account", account_back,
+			   THEN(ACCOUNT, PROPOSE), TAKES_ERRORS },
+	[PROPOSE] = { "undelete or purge a mailbox", propose, THEN(NOTE) },
+	[NOTE] = { "note the result", note, THEN(PROPOSE, COUNT),
+		   TAKES_ERRORS },
+	[COUNT] = { "count unfinished work", count, THEN(AWAIT) },
+	[AWAIT] = { "wait for the groups", await_groups, THEN(COUNT, SWEEP),
+		    TAKES_ERRORS },
+	[SWEEP] = { "free the disk space", sweep, THEN(SWEEP), WAITS_LONG },
+};
+
+/* ---- the answer ---- */
+
+static json_t *result_of(struct job *job)
+{
+	const char *warning = job->warning;
+	json_t *result = json_pack(
+		"{s:O}", job->purges ? "purged" : "undeleted", job->done);
+	size_t losses = json_array_size(job->losses);
+	bool incomplete = losses > 0 || job->leaves_collections ||
+			  job->pending > 0 || job->err;
+
+	json_object_set_new(result, "incomplete", json_integer(incomplete));
+	if (job->owner.len)
+		json_object_set_new(result, "user_added",
+				    admin_string(buf_slice(&job->owner)));
+	if (job->account)
+		json_object_set(result, "account", job->account);
+	if (!job->purges)
+		json_object_set(result, "not_restored", job->losses);
+	if (!warning && job->leaves_collections)
+		warning = "calendars and address books cannot become mail "
+			  "folders and are still deleted; see `murderctl "
+			  "mailbox deleted`";
+	if (!warning && losses > 0)
+		warning = "the mail is back, but what is listed as not "
+			  "restored must be set up again";
+	if (warning)
+		json_object_set_new(result, "warning", json_string(warning));
+	if (job->freed)
+		json_object_set(result, "octets", job->freed);
+	return result;
+}
+
+static void finish(struct admin_call *call)
+{
+	if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "cannot read the directory or a mail group; see "
+			   "`murderctl status`");
 	else
-		add_owner(call);
+		admin_ok(call, result_of(call->state));
 }
 
 /* ---- arguments ---- */
@@ -677,14 +612,13 @@ static void begin(struct admin_call *call, bool purges)
 	job->purges = purges;
 	job->done = json_array();
 	job->losses = json_array();
-	timer_init(&job->timer, look);
 	call->state = job;
 	call->fini = job_fini;
 	fault = take_arguments(call, job);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
 	else /* admin_folder_resolve has made the directory current */
-		admin_on_pool(call, walk_intents, chosen);
+		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
 void admin_mailbox_undelete(struct admin_call *call)

@@ -1,24 +1,17 @@
 /*
  * unexpunge: lists, brings back or destroys kept messages (mailgroup_kept.h).
  *
- *   MAILBOXES (worker) -> read index of their group -> CHOOSE a batch (worker)
- *     -> MOVE it back, or EXPUNGE it for good -> CHOOSE ... -> the answer
- *
  * A message leaves the kept mailbox in the command that brings it back, so an
  * interrupted request can be repeated without making duplicates.
  */
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "base/printable.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
-#include "cluster/mailgroup/mailgroup_move.h"
-#include "mail/structure.h"
-#include "mail/word.h"
-#include "server/admin/admin_call.h"
+#include "server/admin/admin_mail.h"
+#include "server/admin/deleted/admin_query.h"
 #include "server/admin/mailboxes/admin_folder.h"
 
-#define UNEXPUNGE_TEXT_MAX 500    /* bytes of a listed subject or address */
 #define UNEXPUNGE_RANGES_MAX 1000 /* of --id */
 
 enum action {
@@ -43,7 +36,7 @@ struct job {
 	struct arena arena;
 	struct buf boxes; /* struct box */
 	uint32_t group;
-	enum err err; /* of a worker */
+	struct admin_mail mail;
 
 	size_t at;    /* the box in hand */
 	uint32_t uid; /* the last one seen there */
@@ -52,10 +45,18 @@ struct job {
 	bool lost_keywords;
 	uint64_t messages; /* done, in all boxes */
 	json_t *listed;
-	struct mail_charsets charsets;
 };
 
-static void choose(struct admin_call *call);
+enum {
+	FIND,
+	CHECK,
+	READ,
+	CHOOSE,
+	PROPOSE,
+	COUNT,
+	ADVANCE,
+	FOLLOW
+};
 
 static void job_fini(struct admin_call *call)
 {
@@ -66,7 +67,7 @@ static void job_fini(struct admin_call *call)
 	arena_fini(&job->arena);
 	buf_fini(&job->boxes);
 	json_decref(job->listed);
-	mail_charsets_fini(&job->charsets);
+	admin_mail_fini(&job->mail);
 	mem_free(job);
 }
 
@@ -89,275 +90,7 @@ static json_t *box_json(const struct admin_call *call, const struct box *box)
 	return item;
 }
 
-/* ---- the answer ---- */
-
-static const char *warning_of(const struct admin_call *call)
-{
-	const struct job *job = call->state;
-
-	if (job->lost_keywords)
-		return "some messages are back without their keywords, because "
-		       "the mailbox has too many others";
-	if (job->action == ACTION_LIST && job->messages > UNEXPUNGE_LIST_MAX)
-		return "not all messages are listed; choose fewer with "
-		       "--mailbox or --since";
-	if (job->messages == 0 && call->node->settings->keep_expunged_ms == 0)
-		return "this node does not keep expunged mail; see "
-		       "store.keep_expunged in murderd.conf(5)";
-	return NULL;
-}
-
-static void finish(struct admin_call *call)
-{
-	static const char *const actions[] = { "restore", "list", "purge" };
-	const struct job *job = call->state;
-	json_t *mailboxes = json_array();
-
-	for (size_t i = 0; i < box_count(job); i++) {
-		const struct box *box = box_at(job, i);
-		json_t *item;
-
-		if (box->messages == 0)
-			continue;
-		item = box_json(call, box);
-		json_object_set_new(item, "messages",
-				    json_integer((json_int_t)box->messages));
-		json_array_append_new(mailboxes, item);
-	}
-	admin_ok(call, json_pack("{s:s, s:I, s:o, s:O*, s:s*}", "action",
-				 actions[job->action], "count",
-				 (json_int_t)job->messages, "mailboxes",
-				 mailboxes, "messages", job->listed, "warning",
-				 warning_of(call)));
-}
-
-static void fail(struct admin_call *call, enum err err)
-{
-	const struct job *job = call->state;
-
-	admin_fail(call, err,
-		   "unexpunge stopped after %" PRIu64
-		   " messages: %s; it is safe to run the command again",
-		   job->messages,
-		   err == ERR_MOVED ? "the user is being moved to another group"
-		   : err == ERR_GONE ? "the mailbox has just been deleted"
-				     : err_text(err));
-}
-
-/* ---- MOVE, or EXPUNGE ---- */
-
-static void propose(struct admin_call *call);
-
-static enum err count_done(const struct job *job, struct slice payload,
-			   uint64_t *count_r)
-{
-	struct mailgroup_expunge_result purged = { 0 };
-	struct mailgroup_copy_result moved = { 0 };
-	enum err err = job->action == ACTION_PURGE
-			       ? mailgroup_expunge_result(payload, &purged)
-			       : mailgroup_copy_result(payload, &moved);
-
-	*count_r = uidset_size(&purged.expunged) + uidset_size(&moved.copied);
-	uidset_fini(&purged.expunged);
-	uidset_fini(&moved.copied);
-	return err;
-}
-
-static void answered(struct proposal *proposal)
-{
-	struct admin_call *call = proposal->owner;
-	struct job *job = call->state;
-	enum err err = proposal->err;
-	uint64_t count = 0;
-
-	if (err == ERR_LIMIT && !job->without_keywords) {
-		job->without_keywords = true;
-		propose(call);
-		return;
-	}
-	if (!err)
-		err = count_done(job, buf_slice(&proposal->result), &count);
-	if (err) {
-		fail(call, err);
-		return;
-	}
-	job->lost_keywords |= job->without_keywords;
-	job->without_keywords = false;
-	job->messages += count;
-	box_at(job, job->at)->messages += count;
-	admin_progress_step(call, SLICE_LIT("messages"), job->messages, 0);
-	choose(call);
-}
-
-/* No quota applies: the administrator wants this mail back. */
-static void propose(struct admin_call *call)
-{
-	const struct job *job = call->state;
-	const struct box *box = box_at(job, job->at);
-	const struct mailgroup_expunge purge = {
-		.mailbox = mailgroup_kept_id(box->id),
-		.uids = job->batch,
-	};
-	const struct mailgroup_copy move = {
-		.source = purge.mailbox,
-		.target = { .mailbox = box->id, .root = box->root },
-		.move = true,
-		.uids = job->batch,
-		.left_out = { .flags = MAILGROUP_DELETED,
-			      .keywords = job->without_keywords },
-	};
-	struct proposer *proposer = node_proposer(call->node, job->group);
-	bool purges = job->action == ACTION_PURGE;
-	enum err err =
-		purges ? mailgroup_expunge_encode(&purge, admin_body(call))
-		       : mailgroup_copy_encode(&move, admin_body(call));
-
-	if (err || !proposer) {
-		fail(call, err ? err : ERR_UNAVAILABLE);
-		return;
-	}
-	call->proposal.kind = purges ? MAILGROUP_EXPUNGE : MAILGROUP_COPY;
-	call->proposal.version = MAILGROUP_COMMAND_VERSION;
-	proposer_propose(proposer, &call->proposal, answered);
-}
-
-/* ---- CHOOSE, on a worker ---- */
-
-/* Headers may have any bytes, and JSON needs UTF-8. Clears `text`. */
-static void set_text(json_t *item, const char *key, struct buf *text)
-{
-	size_t len =
-		text->len < UNEXPUNGE_TEXT_MAX ? text->len : UNEXPUNGE_TEXT_MAX;
-	struct buf shown = { 0 };
-
-	printable_add(slice_first(buf_slice(text), len), &shown);
-	json_object_set_new(item, key, admin_string(buf_slice(&shown)));
-	buf_fini(&shown);
-	buf_clear(text);
-}
-
-/* A message whose structure is too large to be cached has neither key. */
-static void add_envelope(struct job *job, struct slice structure, json_t *item)
-{
-	const struct mail_envelope *envelope;
-	const struct mime_part *root;
-	struct arena arena = { 0 };
-	struct buf text = { 0 };
-
-	if (structure.len > 0 &&
-	    !mail_structure_decode(structure, &arena, &root)) {
-		envelope = root->envelope;
-		if (envelope->from) {
-			buf_add_slice(&text, envelope->from->mailbox);
-			buf_add_octet(&text, '@');
-			buf_add_slice(&text, envelope->from->host);
-		}
-		set_text(item, "from", &text);
-		mail_word_decode(envelope->subject, &job->charsets, &text);
-		set_text(item, "subject", &text);
-	}
-	buf_fini(&text);
-	arena_fini(&arena);
-}
-
-static void list_message(struct admin_call *call, struct box *box,
-			 const struct mailgroup_row *row)
-{
-	struct job *job = call->state;
-	json_t *item;
-
-	box->messages++;
-	if (job->messages++ >= UNEXPUNGE_LIST_MAX)
-		return;
-	item = box_json(call, box);
-	json_object_set_new(item, "id", json_integer(row->uid));
-	json_object_set_new(item, "expunged_ms",
-			    json_integer((json_int_t)row->saved_ms));
-	json_object_set_new(item, "bytes", json_integer((json_int_t)row->size));
-	add_envelope(job, row->structure, item);
-	json_array_append_new(job->listed, item);
-}
-
-/* Looks at up to MAILGROUP_ROWS_MAX messages. False: none was left. */
-static bool choose_in_box(struct admin_call *call, struct store_txn *txn,
-			  struct box *box)
-{
-	struct job *job = call->state;
-	uint64_t kept = mailgroup_kept_id(box->id);
-	struct mailgroup_status status;
-	struct mailgroup_walk walk;
-	struct mailgroup_row row;
-	unsigned rows = 0;
-
-	mailgroup_status_get(txn, kept, 0, &status);
-	if (box->last == 0)
-		box->last = status.uidnext - 1;
-	if (status.exists == 0 || job->uid >= box->last)
-		return false;
-	mailgroup_walk_begin(&walk, txn, kept, 0, job->uid + 1, box->last,
-			     MAILGROUP_FIXED);
-	for (; rows < MAILGROUP_ROWS_MAX && mailgroup_walk_next(&walk, &row);
-	     rows++) {
-		job->uid = row.uid;
-		if (row.saved_ms < job->since_ms ||
-		    (job->ids.count > 0 && !uidset_has(&job->ids, row.uid)))
-			continue;
-		if (job->action == ACTION_LIST)
-			list_message(call, box, &row);
-		else
-			uidset_add(&job->batch, row.uid, row.uid);
-	}
-	mailgroup_walk_end(&walk);
-	return rows > 0;
-}
-
-static void choose_batch(struct admin_call *call)
-{
-	struct job *job = call->state;
-	struct replica *replica = node_replica(call->node, job->group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-	struct store_txn *txn;
-
-	uidset_clear(&job->batch);
-	job->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-	if (job->err)
-		return;
-	for (; job->at < box_count(job); job->at++, job->uid = 0) {
-		struct box *box = box_at(job, job->at);
-
-		if (mailgroup_is_absent(txn, box->id))
-			job->err = ERR_MOVED;
-		if (job->err || choose_in_box(call, txn, box))
-			break;
-	}
-	if (!job->err)
-		job->err = store_txn_error(txn);
-	store_end(&txn);
-}
-
-static void chosen(struct admin_call *call)
-{
-	const struct job *job = call->state;
-
-	if (job->err)
-		fail(call, job->err);
-	else if (job->at == box_count(job))
-		finish(call);
-	else if (job->batch.count > 0)
-		propose(call);
-	else
-		choose(call);
-}
-
-static void choose(struct admin_call *call)
-{
-	if (call->node->stopping || admin_is_gone(call))
-		fail(call, ERR_UNAVAILABLE);
-	else
-		admin_on_pool(call, choose_batch, chosen);
-}
-
-/* ---- MAILBOXES ---- */
+/* ---- the mailboxes ---- */
 
 static void add_box(struct job *job, const struct directory_mailbox *mailbox)
 {
@@ -388,24 +121,246 @@ static void add_tree(struct job *job, struct store_txn *txn, struct slice user)
 	buf_fini(&name);
 }
 
-/* On a worker. */
-static void find_boxes(struct admin_call *call)
+static enum err read_boxes(struct flow *flow, struct store_txn *txn)
 {
-	struct job *job = call->state;
-	struct store_env *env = replica_env(node_directory(call->node));
+	struct admin_call *call = flow->owner;
 	struct slice name = admin_text_or_none(call, "name");
 	struct directory_mailbox mailbox;
-	struct store_txn *txn;
 
-	job->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-	if (job->err)
-		return;
 	if (name.len == 0)
-		add_tree(job, txn, admin_text_or_none(call, "user"));
+		add_tree(call->state, txn, admin_text_or_none(call, "user"));
 	else if (directory_mailbox_find(txn, name, &mailbox))
-		add_box(job, &mailbox);
-	job->err = store_txn_error(txn);
-	store_end(&txn);
+		add_box(call->state, &mailbox);
+	return ERR_NONE;
+}
+
+static enum err find_boxes(struct flow *flow)
+{
+	return flow_read(flow, 0, read_boxes);
+}
+
+static struct flow_next find(struct flow *flow)
+{
+	return flow_on_pool(flow, find_boxes, CHECK);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct slice name = admin_text_or_none(flow->owner, "name");
+
+	if (box_count(admin_state(flow)) > 0)
+		return flow_go(flow, READ);
+	if (name.len == 0)
+		return admin_refuse(
+			flow, ERR_NOTFOUND,
+			"the user has no mailboxes in this cluster");
+	return admin_refuse(flow, ERR_NOTFOUND,
+			    "no mailbox \"%.*s\" in this cluster; if it was "
+			    "deleted, run `murderctl mailbox undelete` first",
+			    SLICE_FMT(name));
+}
+
+/* ---- a page of kept messages ---- */
+
+static struct flow_next read_page(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	const struct box *box = box_at(job, job->at);
+	bool envelopes = job->listed && job->messages < UNEXPUNGE_LIST_MAX;
+	json_t *request = json_pack(
+		"{s:I, s:I, s:I, s:I, s:b}", "kept", (json_int_t)box->id,
+		"after", (json_int_t)job->uid, "last", (json_int_t)box->last,
+		"since_ms", (json_int_t)job->since_ms, "envelopes", envelopes);
+
+	return admin_mail_read(flow, &job->mail, job->group, request, CHOOSE);
+}
+
+static uint32_t uid_in(const json_t *object, const char *key)
+{
+	return (uint32_t)json_integer_value(json_object_get(object, key));
+}
+
+static void list_message(struct admin_call *call, struct box *box,
+			 json_t *message)
+{
+	struct job *job = call->state;
+	json_t *item;
+
+	box->messages++;
+	if (job->messages++ >= UNEXPUNGE_LIST_MAX)
+		return;
+	item = box_json(call, box);
+	json_object_update(item, message);
+	json_array_append_new(job->listed, item);
+}
+
+static struct flow_next choose(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	struct box *box = box_at(job, job->at);
+	const json_t *messages = json_object_get(job->mail.answer, "messages");
+
+	box->last = uid_in(job->mail.answer, "last");
+	job->without_keywords = false;
+	uidset_clear(&job->batch);
+	for (size_t i = 0; i < json_array_size(messages); i++) {
+		json_t *message = json_array_get(messages, i);
+		uint32_t uid = uid_in(message, "id");
+
+		if (uid == 0)
+			return flow_end(flow, ERR_SYNTAX);
+		if (job->ids.count > 0 && !uidset_has(&job->ids, uid))
+			continue;
+		if (job->action == ACTION_LIST)
+			list_message(flow->owner, box, message);
+		else
+			uidset_add(&job->batch, uid, uid);
+	}
+	return flow_go(flow, job->batch.count > 0 ? PROPOSE : ADVANCE);
+}
+
+/* No quota applies: the administrator wants this mail back. */
+static struct flow_next propose(struct flow *flow)
+{
+	const struct job *job = admin_state(flow);
+	const struct box *box = box_at(job, job->at);
+	const struct mailgroup_expunge purge = {
+		.mailbox = mailgroup_kept_id(box->id),
+		.uids = job->batch,
+	};
+	const struct mailgroup_copy move = {
+		.source = purge.mailbox,
+		.target = { .mailbox = box->id, .root = box->root },
+		.move = true,
+		.uids = job->batch,
+		.left_out = { .flags = MAILGROUP_DELETED,
+			      .keywords = job->without_keywords },
+	};
+	struct buf *out = flow_command(flow);
+
+	if (job->action == ACTION_PURGE)
+		return flow_propose(flow, job->group, MAILGROUP_EXPUNGE,
+				    mailgroup_expunge_encode(&purge, out),
+				    COUNT);
+	return flow_propose(flow, job->group, MAILGROUP_COPY,
+			    mailgroup_copy_encode(&move, out), COUNT);
+}
+
+static enum err count_done(const struct job *job, struct slice payload,
+			   uint64_t *count_r)
+{
+	struct mailgroup_expunge_result purged = { 0 };
+	struct mailgroup_copy_result moved = { 0 };
+	enum err err = job->action == ACTION_PURGE
+			       ? mailgroup_expunge_result(payload, &purged)
+			       : mailgroup_copy_result(payload, &moved);
+
+	*count_r = uidset_size(&purged.expunged) + uidset_size(&moved.copied);
+	uidset_fini(&purged.expunged);
+	uidset_fini(&moved.copied);
+	return err;
+}
+
+static struct flow_next count(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	enum err err = flow->err;
+	uint64_t done = 0;
+
+	if (err == ERR_LIMIT && !job->without_keywords) {
+		job->without_keywords = true;
+		return flow_go(flow, PROPOSE);
+	}
+	if (!err)
+		err = count_done(job, flow_result(flow), &done);
+	if (err)
+		return flow_end(flow, err);
+	job->lost_keywords |= job->without_keywords;
+	job->messages += done;
+	box_at(job, job->at)->messages += done;
+	admin_progress_step(flow->owner, SLICE_LIT("messages"), job->messages,
+			    0);
+	return flow_go(flow, ADVANCE);
+}
+
+static struct flow_next advance(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	flow_forget_move(flow);
+	job->uid = uid_in(job->mail.answer, "reached");
+	if (job->uid >= box_at(job, job->at)->last) {
+		job->at++;
+		job->uid = 0;
+	}
+	return flow_go(flow, job->at < box_count(job) ? READ : FLOW_DONE);
+}
+
+static enum err locate(struct flow *flow, struct store_txn *txn)
+{
+	struct job *job = admin_state(flow);
+
+	return admin_mail_locate(txn, box_at(job, job->at)->id, &job->group);
+}
+
+static struct flow_next follow(struct flow *flow)
+{
+	return flow_read_directory(flow, locate, READ);
+}
+
+static const struct flow_step steps[] = {
+	[FIND] = { "find the mailboxes", find, THEN(CHECK) },
+	[CHECK] = { "check that there are some", check, THEN(READ) },
+	[READ] = { "read kept messages", read_page, THEN(CHOOSE),
+		   IF_MOVED(FOLLOW) },
+	[CHOOSE] = { "choose among them", choose, THEN(PROPOSE, ADVANCE) },
+	[PROPOSE] = { "move or destroy them", propose, THEN(COUNT),
+		      IF_MOVED(FOLLOW) },
+	[COUNT] = { "count them", count, THEN(PROPOSE, ADVANCE), TAKES_ERRORS },
+	[ADVANCE] = { "go to the next page", advance, THEN(READ) },
+	[FOLLOW] = { "follow the user", follow, THEN(READ) },
+};
+
+/* ---- the answer ---- */
+
+static const char *warning_of(const struct admin_call *call)
+{
+	const struct job *job = call->state;
+
+	if (job->lost_keywords)
+		return "some messages are back without their keywords, because "
+		       "the mailbox has too many others";
+	if (job->action == ACTION_LIST && job->messages > UNEXPUNGE_LIST_MAX)
+		return "not all messages are listed; choose fewer with "
+		       "--mailbox or --since";
+	if (job->messages == 0 && call->node->settings->keep_expunged_ms == 0)
+		return "this node does not keep expunged mail; see "
+		       "store.keep_expunged in murderd.conf(5)";
+	return NULL;
+}
+
+static void report(struct admin_call *call)
+{
+	static const char *const actions[] = { "restore", "list", "purge" };
+	const struct job *job = call->state;
+	json_t *mailboxes = json_array();
+
+	for (size_t i = 0; i < box_count(job); i++) {
+		const struct box *box = box_at(job, i);
+		json_t *item;
+
+		if (box->messages == 0)
+			continue;
+		item = box_json(call, box);
+		json_object_set_new(item, "messages",
+				    json_integer((json_int_t)box->messages));
+		json_array_append_new(mailboxes, item);
+	}
+	admin_ok(call, json_pack("{s:s, s:I, s:o, s:O*, s:s*}", "action",
+				 actions[job->action], "count",
+				 (json_int_t)job->messages, "mailboxes",
+				 mailboxes, "messages", job->listed, "warning",
+				 warning_of(call)));
 }
 
 static void name_other_nodes(struct admin_call *call, uint32_t number)
@@ -432,26 +387,29 @@ static void name_other_nodes(struct admin_call *call, uint32_t number)
 	buf_fini(&names);
 }
 
-static void boxes_found(struct admin_call *call)
+static void finish(struct admin_call *call)
 {
 	const struct job *job = call->state;
-	struct slice name = admin_text_or_none(call, "name");
 	struct replica *replica = node_replica(call->node, job->group);
+	bool is_out_of_reach =
+		node_feature_level(call->node) < ADMIN_QUERY_LEVEL &&
+		(!replica || !replica_is_whole(replica));
+	enum err err = call->flow.err;
+	const char *why = err_text(err);
 
-	if (job->err)
-		fail(call, job->err);
-	else if (box_count(job) == 0 && name.len > 0)
-		admin_fail(call, ERR_NOTFOUND,
-			   "no mailbox \"%.*s\" in this cluster; if it was "
-			   "deleted, run `murderctl mailbox undelete` first",
-			   SLICE_FMT(name));
-	else if (box_count(job) == 0)
-		admin_fail(call, ERR_NOTFOUND,
-			   "the user has no mailboxes in this cluster");
-	else if (!replica || !replica_is_whole(replica))
+	if (err == ERR_GONE)
+		why = "the mailbox has just been deleted";
+	else if (err == ERR_VERSION && is_out_of_reach)
+		why = "the mail is no longer on this node";
+	if (!err)
+		report(call);
+	else if (is_out_of_reach && job->messages == 0)
 		name_other_nodes(call, job->group);
 	else
-		admin_read_index(call, job->group, choose);
+		admin_fail(call, err,
+			   "unexpunge stopped after %" PRIu64
+			   " messages: %s; it is safe to run the command again",
+			   job->messages, why);
 }
 
 /* ---- arguments ---- */
@@ -491,10 +449,11 @@ void admin_unexpunge(struct admin_call *call)
 	struct job *job = mem_zalloc(1, sizeof(*job));
 	const char *fault = take_arguments(call, job);
 
+	job->mail.query.handler = &admin_query;
 	call->state = job;
 	call->fini = job_fini;
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
 	else
-		admin_on_pool(call, find_boxes, boxes_found);
+		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

@@ -11,284 +11,91 @@
  * on the way (mail/strip.h). "import.folder", which murderctl uses, differs
  * only before "ready": import_target.h has the arguments of both.
  * Messages that keep their UIDs are handed to import_uids.h instead.
- *
- * FIND the mailbox (import_target.h) -> RESERVE -> messages ...
- * -> uploads durable -> OFFER (offer.h) of an APPEND -> RESERVE ... -> end
  */
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "imap/scan.h"
 #include "mail/strip.h"
 #include "node/core/cluster_clock.h"
+#include "node/jobs/adopt.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/import/import_target.h"
 #include "server/admin/import/import_uids.h"
-#include "node/bodies/offer.h"
-#include "node/bodies/upload.h"
-#include "server/conn/server.h"
+#include "server/mailbox/mail_save.h"
 
 #define BATCH_MESSAGES 100             /* one command of the log */
 #define BATCH_OCTETS (4 * 1024 * 1024) /* on their way to disk */
-#define HEAD_MAX 65536                 /* octets of a message's line */
 
 struct message {
-	struct upload *upload;
+	struct save_body *body;
 	uint32_t flags; /* enum mailgroup_flag */
 	struct slice *keywords;
 	size_t keyword_count;
 	int64_t date_s;
-	bool has_date;
 	uint32_t uid; /* 0: none was given */
-};
-
-enum import_state {
-	IMPORT_FIND,    /* looks for the mailbox */
-	IMPORT_RESERVE, /* waits for a slot */
-	IMPORT_HEAD,    /* expects the line of a message */
-	IMPORT_BODY,    /* expects its octets */
-	IMPORT_ROOM,    /* waits for room in the upload */
-	IMPORT_DURABLE, /* waits for the bodies of the batch */
-	IMPORT_APPEND,  /* waits for the command */
 };
 
 struct import {
 	struct import_target target; /* first: see import_target.h */
-	struct admin_call *call;
-	enum import_state state;
-	struct proposer *proposer;
-	struct courier_targets targets; /* where its bodies belong */
-	struct proposal proposal;
-	struct offer offer;
-	bool reserved;
-	bool end;  /* {"end":true} was seen */
-	bool dead; /* the call has ended; a slot is still awaited */
+	const char *what;            /* the subject of an error */
+	bool end;                    /* {"end":true} was seen */
+	uint64_t empty;              /* messages that were left out */
 
-	struct arena arena; /* of the batch */
+	/* The batch. With given UIDs it has only the arriving message. */
+	struct save *save;
+	struct arena arena;
 	struct message messages[BATCH_MESSAGES];
-	size_t count;
+	size_t count; /* complete ones */
 	uint64_t octets;
-	struct buf head;
-	uint64_t left; /* octets of the message still to come */
+
+	/* The arriving message */
+	uint64_t left; /* octets still to come */
 	struct mail_strip strip;
 	struct buf chunk;
-
-	uint64_t done; /* messages */
-	uint64_t empty;
 };
 
-/* ---- the end ---- */
+enum {
+	OPEN,
+	INPUT,
+	HEAD,
+	BODY,
+	COMMIT,
+	FOLLOW,
+	REPORT
+};
 
-static void drop_batch(struct import *import)
+static struct flow_next open_mailbox(struct flow *flow)
 {
-	for (size_t i = 0; i < import->count; i++)
-		upload_free(&import->messages[i].upload);
-	import->count = 0;
-	import->octets = 0;
-	arena_clear(&import->arena);
-}
-
-static void import_free(struct import *import)
-{
-	drop_batch(import);
-	if (import->reserved)
-		proposer_release(import->proposer, &import->proposal);
-	proposal_fini(&import->proposal);
-	arena_fini(&import->arena);
-	import_target_fini(&import->target);
-	buf_fini(&import->head);
-	buf_fini(&import->chunk);
-	mem_free(import);
-}
-
-static void import_fini(struct admin_call *call)
-{
-	struct import *import = call->state;
-
-	import->call = NULL;
-	import->dead = true;
-	import_uids_free(&import->target.uids);
-	if (import->state != IMPORT_RESERVE && import->state != IMPORT_APPEND)
-		import_free(import);
-}
-
-static void fail(struct import *import, enum err err, const char *what)
-{
-	admin_fail(import->call, err, "%s: %s; %llu %s already imported", what,
-		   err_text(err), (unsigned long long)import->done,
-		   import->done == 1 ? "message was" : "messages were");
-}
-
-/* ---- a batch ---- */
-
-static void reserve(struct import *import);
-
-static void batch_appended(struct offer *offer)
-{
-	struct import *import = offer->owner;
-
-	if (import->dead) {
-		import_free(import);
-		return;
-	}
-	import->state = IMPORT_HEAD;
-	if (offer->err) {
-		fail(import, offer->err, "append");
-		return;
-	}
-	import->done += import->count;
-	drop_batch(import);
-	admin_progress(import->call, json_pack("{s:I}", "messages",
-					       (json_int_t)import->done));
-	if (import->end)
-		admin_ok(import->call,
-			 json_pack("{s:I, s:I}", "messages",
-				   (json_int_t)import->done, "empty",
-				   (json_int_t)import->empty));
-	else
-		reserve(import);
-}
-
-static void fill(struct import *import, struct mailgroup_message *to)
-{
-	uint64_t now = node_time_ms(import->call->node);
-
-	for (size_t i = 0; i < import->count; i++) {
-		const struct message *from = &import->messages[i];
-		struct upload_result body;
-
-		MUST(upload_done(from->upload, &body));
-		to[i] = (struct mailgroup_message){
-			.hash = body.hash,
-			.size = body.size,
-			.date_s = from->has_date ? from->date_s
-						 : (int64_t)(now / 1000),
-			.flags = (uint8_t)from->flags,
-			.keywords = { from->keywords, from->keyword_count },
-			.structure = body.structure,
-		};
-	}
-}
-
-static enum err encode(struct offer *offer, struct buf *out)
-{
-	struct import *import = offer->owner;
-	struct mailgroup_message *messages =
-		arena_zalloc(&import->arena, import->count, sizeof(*messages));
-	struct mailgroup_append command = {
-		.target = { import->target.mailbox.id,
-			    import->target.mailbox.root, 0, 0 },
-		.user = import->target.user_id,
-		.holders = { offer->holders.raft_ids, offer->holders.count },
-		.messages = messages,
-		.count = import->count,
-	};
-	enum err err;
-
-	if (import->dead)
-		return ERR_CANCELLED;
-	fill(import, messages);
-	err = mailgroup_append_encode(&command, out);
-	if (err != ERR_LIMIT)
-		return err;
-	for (size_t i = 0; i < import->count; i++)
-		messages[i].structure = SLICE_NONE; /* made when asked for */
-	return mailgroup_append_encode(&command, out);
-}
-
-static void hash_at(const struct offer *offer, size_t n, struct sha256 *hash_r)
-{
-	const struct import *import = offer->owner;
-	struct upload_result body;
-
-	MUST(upload_done(import->messages[n].upload, &body));
-	*hash_r = body.hash;
-}
-
-static void batch_offer(struct import *import)
-{
-	struct node *node = import->call->node;
-	struct courier_holders *all = &import->offer.holders;
-
-	import->offer = (struct offer){
-		.courier = node->courier,
-		.clock = io_loop_clock(node->main),
-		.home = io_loop_executor(node->main),
-		.owner = import,
-		.proposer = import->proposer,
-		.proposal = &import->proposal,
-		.group = import->target.mailbox.group,
-		.source = import->target.mailbox.group,
-		.count = import->count,
-		.kind = MAILGROUP_APPEND,
-		.version = MAILGROUP_COMMAND_VERSION,
-		.targets = &import->targets,
-		.hash_at = hash_at,
-		.encode = encode,
-	};
-	upload_holders(import->messages[0].upload, all);
-	for (size_t i = 1; i < import->count; i++) {
-		struct courier_holders one;
-
-		upload_holders(import->messages[i].upload, &one);
-		courier_holders_keep(all, &one);
-	}
-	import->reserved = false; /* the slot goes with the offer */
-	offer_submit(&import->offer, batch_appended);
-}
-
-/* All bodies are durable: the command; or an error of one of them. */
-static void check_batch(struct import *import)
-{
-	struct upload_result result;
-	enum err err = ERR_NONE;
-
-	for (size_t i = 0; i < import->count; i++) {
-		if (!upload_done(import->messages[i].upload, &result))
-			return;
-		if (!err)
-			err = result.err;
-	}
-	if (err) {
-		fail(import, err, "message");
-		return;
-	}
-	import->state = IMPORT_APPEND;
-	batch_offer(import);
-}
-
-static void upload_moved(struct upload *upload unused_arg, void *arg)
-{
-	struct import *import = arg;
-
-	if (import->state == IMPORT_ROOM) {
-		import->state = IMPORT_BODY;
-		admin_resume(import->call);
-	} else if (import->state == IMPORT_DURABLE) {
-		check_batch(import);
-	}
-}
-
-static void finish_batch(struct import *import)
-{
-	if (import->target.uids) {
-		import_uids_finish(import->target.uids, import->empty);
-		return;
-	}
-	if (import->count == 0) {
-		admin_ok(import->call,
-			 json_pack("{s:I, s:I}", "messages",
-				   (json_int_t)import->done, "empty",
-				   (json_int_t)import->empty));
-		return;
-	}
-	import->state = IMPORT_DURABLE;
-	check_batch(import);
+	return flow_call(flow, &import_target_table,
+			 import_target_is_dry(flow->owner) ? FLOW_DONE : INPUT);
 }
 
 /* ---- a message ---- */
+
+static struct flow_next await_input(struct flow *flow)
+{
+	const struct import *import = admin_state(flow);
+	const struct import_uids *uids = import->target.uids;
+	enum err err = ERR_NONE;
+	bool has_room = true;
+
+	if (uids) {
+		err = import_uids_err(uids);
+		has_room = import_uids_has_room(uids);
+	} else if (import->save) {
+		err = save_err(import->save);
+		has_room = import->left == 0 || save_has_room(import->save);
+	}
+	if (err)
+		return flow_end(flow, err);
+	if (!has_room)
+		return admin_await_event(flow, INPUT);
+	if (import->left > 0)
+		return admin_await_bytes(flow, import->left, BODY);
+	return admin_await_line(flow, HEAD);
+}
 
 static bool is_keyword(struct slice name)
 {
@@ -345,26 +152,6 @@ static bool take_flags(struct import *import, const json_t *flags,
 	return true;
 }
 
-static void set_hold(struct import *import, struct upload *upload)
-{
-	struct body_hold hold = upload_hold_of(import->target.mailbox.group,
-					       &import->proposal.op);
-
-	upload_set_hold(upload, &hold);
-}
-
-static void begin_upload(struct import *import, struct message *message)
-{
-	struct node *node = import->call->node;
-
-	import->count++;
-	message->upload =
-		upload_new(node->bodies, &node->server->uploads,
-			   io_loop_executor(node->main), upload_moved, import);
-	upload_spread(message->upload, node->courier, &import->targets);
-	set_hold(import, message->upload);
-}
-
 static uint32_t uid_of(const json_t *head)
 {
 	json_int_t uid = json_integer_value(json_object_get(head, "uid"));
@@ -372,208 +159,244 @@ static uint32_t uid_of(const json_t *head)
 	return uid > 0 && uid <= MAILGROUP_ADOPT_UID_MAX ? (uint32_t)uid : 0;
 }
 
-/* {"size":..}; false: the call has ended. */
-static bool take_head(struct import *import)
+static void save_changed(struct save *save, void *call)
 {
-	json_t *head =
-		json_loadb((const char *)import->head.data, import->head.len,
-			   JSON_REJECT_DUPLICATES, NULL);
+	admin_wake(call, save_err(save));
+}
+
+static enum err begin_message(struct flow *flow, const json_t *head)
+{
+	struct import *import = admin_state(flow);
+	struct message *message = &import->messages[import->count];
 	json_int_t size = json_integer_value(json_object_get(head, "size"));
 	const json_t *date = json_object_get(head, "date");
-	struct node *node = import->call->node;
-	struct message *message;
-	bool good;
 
-	buf_clear(&import->head);
-	if (json_is_true(json_object_get(head, "end"))) {
-		import->end = true;
-		json_decref(head);
-		finish_batch(import);
-		return false;
-	}
-	if (!json_is_object(head) || size < 0 ||
-	    (uint64_t)size > node->settings->message_max) {
-		json_decref(head);
-		fail(import, size > 0 ? ERR_TOO_BIG : ERR_SYNTAX, "message");
-		return false;
-	}
+	if (!json_is_object(head) || size < 0)
+		return ERR_SYNTAX;
+	if ((uint64_t)size > flow->node->settings->message_max)
+		return ERR_TOO_BIG;
 	if (size == 0) {
 		import->empty++;
-		json_decref(head);
-		return true;
+		return ERR_NONE;
 	}
-	message = &import->messages[import->count];
-	*message = (struct message){ .has_date = json_is_integer(date),
-				     .date_s = json_integer_value(date),
+	*message = (struct message){ .date_s = json_integer_value(date),
 				     .uid = uid_of(head) };
-	good = take_flags(import, json_object_get(head, "flags"), message);
-	json_decref(head);
-	if (!good) {
-		fail(import, ERR_INVALID, "flag");
-		return false;
+	if (!json_is_integer(date))
+		message->date_s = (int64_t)(node_time_ms(flow->node) / 1000);
+	if (!take_flags(import, json_object_get(head, "flags"), message)) {
+		import->what = "flag";
+		return ERR_INVALID;
 	}
-	if (import->target.uids)
-		import_uids_begin(import->target.uids);
-	else
-		begin_upload(import, message);
 	import->strip = (struct mail_strip){ 0 };
 	import->left = (uint64_t)size;
-	import->state = IMPORT_BODY;
-	return true;
-}
-
-static size_t feed_head(struct import *import, struct slice in)
-{
-	size_t len = slice_find(in, '\n');
-
-	if (import->head.len + len > HEAD_MAX) {
-		fail(import, ERR_LIMIT, "message");
-		return in.len;
+	if (import->target.uids) {
+		import_uids_begin(import->target.uids);
+		return ERR_NONE;
 	}
-	buf_add_slice(&import->head, slice_first(in, len));
-	if (len == in.len)
-		return len;
-	take_head(import);
-	return len + 1;
-}
-
-static size_t feed_body(struct import *import, struct slice in)
-{
-	struct message *message = &import->messages[import->count - 1];
-	struct slice piece = slice_first(
-		in, import->left < in.len ? (size_t)import->left : in.len);
-	bool room;
-
-	buf_clear(&import->chunk);
-	mail_strip_feed(&import->strip, piece, &import->chunk);
-	import->left -= piece.len;
-	import->octets += import->chunk.len;
-	room = upload_add(message->upload, buf_slice(&import->chunk));
-	if (import->left == 0) {
-		upload_finish(message->upload);
-		import->state = IMPORT_HEAD;
-		if (import->count == BATCH_MESSAGES ||
-		    import->octets >= BATCH_OCTETS)
-			finish_batch(import);
-	} else if (!room) {
-		import->state = IMPORT_ROOM;
+	if (!import->save) {
+		import->save = mail_save_new(flow->node, flow->loop);
+		save_add_group(import->save, import->target.mailbox.group);
+		save_listen(import->save, save_changed, flow->owner);
 	}
-	return piece.len;
+	message->body = save_begin(import->save, SAVE_UPLOAD);
+	return ERR_NONE;
 }
 
-/* The same for a message that keeps its UID: it is the only one here. */
-static size_t feed_numbered(struct import *import, struct slice in)
+static struct flow_next take_head(struct flow *flow)
 {
-	const struct message *message = &import->messages[0];
-	const struct node *node = import->call->node;
-	struct slice piece = slice_first(
-		in, import->left < in.len ? (size_t)import->left : in.len);
-	struct adopt_message whole = {
+	struct admin_call *call = flow->owner;
+	struct import *import = admin_state(flow);
+	json_t *head =
+		json_loadb((const char *)call->input.data, call->input.len,
+			   JSON_REJECT_DUPLICATES, NULL);
+	enum err err;
+
+	import->end = json_is_true(json_object_get(head, "end"));
+	err = import->end ? ERR_NONE : begin_message(flow, head);
+	json_decref(head);
+	if (!import->end)
+		return flow_check(flow, err, INPUT);
+	if (import->target.uids)
+		return flow_call(flow, &import_uids_finish, FLOW_DONE);
+	return flow_go(flow, import->count > 0 ? COMMIT : FLOW_DONE);
+}
+
+static void add_numbered(struct import *import, const struct message *message)
+{
+	const struct adopt_message whole = {
 		.uid = message->uid,
-		.date_s = message->has_date
-				  ? message->date_s
-				  : (int64_t)(node_time_ms(node) / 1000),
+		.date_s = message->date_s,
 		.flags = (uint8_t)message->flags,
 		.keywords = { message->keywords, message->keyword_count },
 	};
 
-	buf_clear(&import->chunk);
-	mail_strip_feed(&import->strip, piece, &import->chunk);
 	import_uids_add(import->target.uids, buf_slice(&import->chunk));
-	import->left -= piece.len;
-	if (import->left == 0) {
-		import_uids_end(import->target.uids, &whole);
-		arena_clear(&import->arena);
-		import->state = IMPORT_HEAD;
-	}
-	return piece.len;
-}
-
-static size_t take_octets(struct admin_call *call, struct slice in)
-{
-	struct import *import = call->state;
-
-	if (admin_is_gone(call)) {
-		if (import->state != IMPORT_FIND &&
-		    import->state != IMPORT_RESERVE &&
-		    import->state != IMPORT_APPEND)
-			fail(import, ERR_CLOSED, "connection");
-		return 0;
-	}
-	if (import->state != IMPORT_FIND && import->target.uids &&
-	    !import_uids_has_room(import->target.uids))
-		return 0;
-	if (import->state == IMPORT_HEAD)
-		return feed_head(import, in);
-	if (import->state == IMPORT_BODY && import->target.uids)
-		return feed_numbered(import, in);
-	if (import->state == IMPORT_BODY)
-		return feed_body(import, in);
-	return 0;
-}
-
-/* ---- the mailbox ---- */
-
-static void reserved(struct proposal *proposal)
-{
-	struct import *import = proposal->owner;
-
-	import->reserved = !proposal->err;
-	if (import->dead) {
-		import_free(import);
+	if (import->left > 0)
 		return;
-	}
-	import->state = IMPORT_HEAD;
-	if (proposal->err)
-		fail(import, proposal->err, "import");
-	else if (admin_is_gone(import->call))
-		fail(import, ERR_CLOSED, "connection");
-	else
-		admin_resume(import->call);
+	import_uids_end(import->target.uids, &whole);
+	arena_clear(&import->arena);
 }
 
-static void reserve(struct import *import)
+static struct flow_next take_body(struct flow *flow)
 {
-	import->state = IMPORT_RESERVE;
-	proposal_fini(&import->proposal);
-	proposal_init(&import->proposal,
-		      io_loop_executor(import->call->node->main), import);
-	proposer_reserve(import->proposer, &import->proposal, reserved);
-}
+	struct admin_call *call = flow->owner;
+	struct import *import = admin_state(flow);
+	const struct message *message = &import->messages[import->count];
 
-static void begin(struct admin_call *call)
-{
-	struct import *import = call->state;
-	uint32_t group = import->target.mailbox.group;
-
+	buf_clear(&import->chunk);
+	mail_strip_feed(&import->strip, call->input, &import->chunk);
+	import->left -= call->input.len;
 	if (import->target.uids) {
-		import->state = IMPORT_HEAD;
-		if (admin_is_gone(call))
-			fail(import, ERR_CLOSED, "connection");
-		else
-			admin_resume(call);
-		return;
+		add_numbered(import, message);
+		return flow_go(flow, INPUT);
 	}
-	import->proposer = node_proposer(call->node, group);
-	if (!import->proposer ||
-	    courier_find_targets(call->node->courier, group, &import->targets))
-		fail(import, ERR_UNAVAILABLE, "group");
+	import->octets += import->chunk.len;
+	(void)save_add(message->body, buf_slice(&import->chunk));
+	if (import->left > 0)
+		return flow_go(flow, INPUT);
+	save_end(message->body);
+	if (++import->count < BATCH_MESSAGES && import->octets < BATCH_OCTETS)
+		return flow_go(flow, INPUT);
+	return flow_go(flow, COMMIT);
+}
+
+/* ---- a batch ---- */
+
+static enum err encode(void *call, struct save_command *command)
+{
+	struct import *import = ((struct admin_call *)call)->state;
+	struct mailgroup_message messages[BATCH_MESSAGES];
+	const struct mailgroup_append append = {
+		.target = { import->target.mailbox.id,
+			    import->target.mailbox.root, 0, 0 },
+		.user = import->target.user_id,
+		.holders = command->holders,
+		.messages = messages,
+		.count = import->count,
+	};
+
+	for (size_t i = 0; i < import->count; i++) {
+		const struct message *from = &import->messages[i];
+
+		messages[i] = save_message(from->body);
+		messages[i].date_s = from->date_s;
+		messages[i].flags = (uint8_t)from->flags;
+		messages[i].keywords.names = from->keywords;
+		messages[i].keywords.count = from->keyword_count;
+	}
+	command->kind = MAILGROUP_APPEND;
+	return mailgroup_append_encode(&append, command->out);
+}
+
+static struct flow_next commit(struct flow *flow)
+{
+	struct import *import = admin_state(flow);
+
+	if (save_err(import->save))
+		return flow_end(flow, save_err(import->save));
+	if (!save_is_ready(import->save))
+		return admin_await_event(flow, COMMIT);
+	/* A new run on another node would not know of a delayed batch. */
+	if (admin_is_gone(flow->owner))
+		return flow_end(flow, ERR_CLOSED);
+	import->what = "append";
+	return mail_save_commit(flow, import->save,
+				import->target.mailbox.group, encode, REPORT);
+}
+
+static struct flow_next follow(struct flow *flow)
+{
+	return flow_read_directory(flow, import_target_locate, COMMIT);
+}
+
+static struct flow_next report(struct flow *flow)
+{
+	struct import *import = admin_state(flow);
+
+	import->target.imported += import->count;
+	admin_progress(flow->owner,
+		       json_pack("{s:I}", "messages",
+				 (json_int_t)import->target.imported));
+	save_free(&import->save);
+	arena_clear(&import->arena);
+	import->count = 0;
+	import->octets = 0;
+	import->what = "message";
+	flow_forget_move(flow);
+	return flow_go(flow, import->end ? FLOW_DONE : INPUT);
+}
+
+static const struct flow_step steps[] = {
+	[OPEN] = { "open the mailbox", open_mailbox, THEN(INPUT) },
+	[INPUT] = { "wait for room and input", await_input,
+		    THEN(INPUT, HEAD, BODY), WAITS_LONG },
+	[HEAD] = { "begin a message", take_head, THEN(INPUT, COMMIT) },
+	[BODY] = { "take its bytes", take_body, THEN(INPUT, COMMIT) },
+	[COMMIT] = { "store a batch", commit, THEN(COMMIT, REPORT),
+		     IF_MOVED(FOLLOW) },
+	[FOLLOW] = { "follow the user", follow, THEN(COMMIT) },
+	[REPORT] = { "report the count", report, THEN(INPUT) },
+};
+
+/* ---- the call ---- */
+
+static void fail(struct admin_call *call, enum err err)
+{
+	struct import *import = call->state;
+	struct import_target *target = &import->target;
+	const char *doubt =
+		err_outcome(err) == OUTCOME_UNKNOWN
+			? "; whether the last step was done is unknown"
+			: "";
+	const char *why = target->uids ? adopt_err_text(err) : err_text(err);
+
+	if (target->uids && err == ERR_EXISTS)
+		why = "new mail has taken one of its UIDs";
+	if (target->uids || !target->ready)
+		admin_fail(call, err, "cannot import into %s: %s%s",
+			   buf_cstr(&target->name), why, doubt);
 	else
-		reserve(import);
+		admin_fail(
+			call, err, "%s: %s; %llu %s already imported%s",
+			import->what, why, (unsigned long long)target->imported,
+			target->imported == 1 ? "message was" : "messages were",
+			doubt);
+}
+
+static void finish(struct admin_call *call)
+{
+	const struct import *import = call->state;
+
+	if (call->flow.err)
+		fail(call, call->flow.err);
+	else if (import_target_is_dry(call))
+		admin_ok(call, NULL);
+	else
+		admin_ok(call, json_pack("{s:I, s:I}", "messages",
+					 (json_int_t)import->target.imported,
+					 "empty", (json_int_t)import->empty));
+}
+
+static void import_fini(struct admin_call *call)
+{
+	struct import *import = call->state;
+
+	save_free(&import->save);
+	arena_fini(&import->arena);
+	import_target_fini(&import->target);
+	buf_fini(&import->chunk);
+	mem_free(import);
 }
 
 static void start(struct admin_call *call, bool repeatable)
 {
 	struct import *import = mem_zalloc(1, sizeof(*import));
 
-	import->call = call;
-	proposal_init(&import->proposal, io_loop_executor(call->node->main),
-		      import);
+	import->target.repeatable = repeatable;
+	import->what = "message";
 	call->state = import;
 	call->fini = import_fini;
-	/* What follows is no request, also if this one is refused. */
-	admin_set_raw(call, take_octets);
-	import_target_open(call, repeatable, begin);
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
 void admin_import(struct admin_call *call)

@@ -20,7 +20,7 @@
 #define SERVER_IMPORT_TARGET_H
 
 #include "cluster/directory/directory.h"
-#include "server/admin/admin_call.h"
+#include "server/admin/import/inventory.h"
 
 struct import_uids;
 
@@ -31,11 +31,15 @@ struct import_target {
 	uint64_t user_id;                 /* whose \Seen the flags set */
 	struct import_uids *uids;         /* NULL: messages get new UIDs */
 	const char *uids_lost;            /* why, if the source has some */
+	bool repeatable;   /* "import.folder"; set by the owner */
+	uint64_t imported; /* messages */
+	bool ready;        /* the client was told to send messages */
 
 	/* private */
-	struct admin_call *call;
-	admin_step *next;
-	bool repeatable; /* "import.folder" */
+	enum err name_err; /* a mailbox of this name cannot be created */
+	struct buf name_fault;
+	uint8_t privacy; /* of a new one */
+	bool found;
 	bool subscribed;
 	bool created;
 	bool waited;
@@ -43,15 +47,19 @@ struct import_target {
 	bool hidden;   /* a shared mailbox in which nobody has rights */
 	bool busy;     /* other repeatable imports into it wait */
 	json_t *keywords;
-	struct timer again;
+	struct inventory inventory;
 };
 
-/*
- * Continues at `next` after {"progress":{"ready":true,...}}, or ends the call.
- * The call must not be ended by anything else in the meantime.
- */
-void import_target_open(struct admin_call *call, bool repeatable,
-			admin_step *next);
+/* Opens it, up to {"progress":{"ready":true,...}}. */
+extern const struct flow_table import_target_table;
+
+/* A flow_reader that updates `mailbox.group`, after ERR_MOVED. */
+must_use enum err import_target_locate(struct flow *flow,
+				       struct store_txn *txn);
+
+/* admin_refuse with "cannot import into NAME: why". */
+must_use struct flow_next import_target_refuse(struct flow *flow, enum err err,
+					       const char *why);
 
 /* Must the call leave everything as it is? */
 bool import_target_is_dry(const struct admin_call *call);

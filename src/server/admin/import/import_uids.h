@@ -17,28 +17,26 @@
 #include "node/jobs/adopt_writer.h"
 #include "server/admin/import/import_target.h"
 
-/*
- * Decides, and sets target->uids if UIDs are kept. Continues at `next` or ends
- * the call. The call must not be ended by anything else in the meantime.
- */
-void import_uids_open(struct import_target *target, admin_step *next);
+/* Decides, and sets target->uids if UIDs are kept. */
+extern const struct flow_table import_uids_open;
 
 /* Adds the decision to the line "ready". */
 void import_uids_tell(const struct import_target *target, json_t *ready);
 
-/* One message, as in adopt_writer.h. */
+/* One message, as in adopt_writer.h. Its events call admin_wake. */
 void import_uids_begin(struct import_uids *uids);
 void import_uids_add(struct import_uids *uids, struct slice octets);
 void import_uids_end(struct import_uids *uids,
 		     const struct adopt_message *message);
 
-/* False: the input must wait for admin_resume. */
-bool import_uids_has_room(struct import_uids *uids);
+/* The first error of these messages, and whether more may be added. */
+enum err import_uids_err(const struct import_uids *uids);
+bool import_uids_has_room(const struct import_uids *uids);
 
-/* After the last message: ends the call when all is stored. */
-void import_uids_finish(struct import_uids *uids, uint64_t empty);
+/* After the last message: waits until all are stored and visible. */
+extern const struct flow_table import_uids_finish;
 
-/* When the call ends, at any time. Unfinished staged mail is purged. */
+/* When the call ends. Unfinished staged mail is purged. */
 void import_uids_free(struct import_uids **uidsp);
 
 #endif

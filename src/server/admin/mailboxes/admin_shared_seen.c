@@ -40,26 +40,21 @@ static void reply(struct admin_call *call, bool is_pending)
 					    : NULL));
 }
 
-static void group_answered(struct proposal *proposal)
+static void group_answered(struct admin_call *call)
 {
-	reply(proposal->owner, proposal->err != ERR_NONE);
+	reply(call, call->flow.err != ERR_NONE);
 }
 
 static void tell_group(struct admin_call *call)
 {
 	struct job *job = call->state;
-	struct proposer *proposer = node_proposer(call->node, job->group);
+	enum err err;
 
 	job->command.state.version =
 		share_seen_version(buf_slice(&call->proposal.result));
-	if (!proposer ||
-	    mailgroup_share_seen_encode(&job->command, admin_body(call))) {
-		reply(call, true);
-		return;
-	}
-	call->proposal.kind = MAILGROUP_SHARE_SEEN;
-	call->proposal.version = MAILGROUP_COMMAND_VERSION;
-	proposer_propose(proposer, &call->proposal, group_answered);
+	err = mailgroup_share_seen_encode(&job->command, admin_body(call));
+	admin_try_propose(call, job->group, MAILGROUP_SHARE_SEEN, err,
+			  group_answered);
 }
 
 static void annotate(struct admin_call *call, bool on)

@@ -40,32 +40,18 @@ static uint32_t find_member(struct replica *directory, struct slice name)
 	return node;
 }
 
-static void await_majority(struct admin_call *call);
-
-static void majority_answered(struct read_index *read)
+static void majority_answered(struct admin_call *call)
 {
-	struct admin_call *call = read->owner;
-
-	if (!read->err)
+	if (!call->flow.err)
 		call->next(call);
 	else if (++call->change.tries < MAJORITY_TRIES && !call->node->stopping)
-		await_majority(call);
+		admin_try_read_index(call, 0, majority_answered);
 	else
 		admin_fail(call, ERR_UNAVAILABLE,
 			   "node set: the address was not stored because the "
 			   "directory has no majority; this node uses it for "
 			   "one minute, so set the addresses of any other "
 			   "moved nodes now");
-}
-
-static void await_majority(struct admin_call *call)
-{
-	call->read = (struct read_index){
-		.home = io_loop_executor(call->node->main),
-		.owner = call,
-	};
-	replica_read_index(node_directory(call->node), &call->read,
-			   majority_answered);
 }
 
 void admin_address_try(struct admin_call *call, admin_step *next)
@@ -89,5 +75,5 @@ void admin_address_try(struct admin_call *call, admin_step *next)
 				  address);
 	call->next = next;
 	call->change.tries = 0;
-	await_majority(call);
+	admin_try_read_index(call, 0, majority_answered);
 }

@@ -93,35 +93,20 @@ static bool check_fields(struct admin_call *call)
 
 static void put_group(struct admin_call *call);
 
-static void group_put(struct proposal *proposal)
+static void group_put(struct admin_call *call)
 {
-	struct admin_call *call = proposal->owner;
 	struct group_state *state = call->state;
 
-	if (proposal->err == ERR_STALE && ++state->tries < CHANGE_TRIES) {
+	if (call->flow.err == ERR_STALE && ++state->tries < CHANGE_TRIES) {
 		admin_read_index(call, 0, put_group);
-	} else if (proposal->err) {
-		admin_fail(call, proposal->err, "group %u: %s", state->next,
-			   err_text(proposal->err));
+	} else if (call->flow.err) {
+		admin_fail(call, call->flow.err, "group %u: %s", state->next,
+			   err_text(call->flow.err));
 	} else {
 		state->tries = 0;
 		state->next++;
 		put_group(call);
 	}
-}
-
-static void propose(struct admin_call *call, enum err err)
-{
-	const struct group_state *state = call->state;
-
-	if (err) {
-		admin_fail(call, err, "group %u: %s", state->next,
-			   err_text(err));
-		return;
-	}
-	call->proposal.kind = DIRECTORY_GROUP_PUT;
-	call->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(node_directory(call->node), &call->proposal, group_put);
 }
 
 static bool find_next(struct group_state *state, struct store_txn *txn)
@@ -165,7 +150,7 @@ static void put_group(struct admin_call *call)
 	else if (!admin_read_end(call, &txn))
 		return;
 	if (go)
-		propose(call, err);
+		admin_try_propose(call, 0, DIRECTORY_GROUP_PUT, err, group_put);
 	else if (!found)
 		state->done(call);
 }

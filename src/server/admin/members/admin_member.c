@@ -256,30 +256,17 @@ void admin_join(struct admin_call *call)
 
 static void change_begin(struct admin_call *call);
 
-static void changed(struct proposal *proposal)
+static void changed(struct admin_call *call)
 {
-	struct admin_call *call = proposal->owner;
 	struct admin_change *change = &call->change;
 
-	if (proposal->err == ERR_STALE && ++change->tries < CHANGE_TRIES)
+	if (call->flow.err == ERR_STALE && ++change->tries < CHANGE_TRIES)
 		change_begin(call);
-	else if (proposal->err)
-		admin_fail(call, proposal->err, "%s: %s", change->what,
-			   err_text(proposal->err));
+	else if (call->flow.err)
+		admin_fail(call, call->flow.err, "%s: %s", change->what,
+			   err_text(call->flow.err));
 	else
 		change->next(call);
-}
-
-static void change_propose(struct admin_call *call, enum err err)
-{
-	if (err) {
-		admin_fail(call, err, "%s: %s", call->change.what,
-			   err_text(err));
-		return;
-	}
-	call->proposal.kind = DIRECTORY_MEMBER_SET;
-	call->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(node_directory(call->node), &call->proposal, changed);
 }
 
 static void change_row(struct admin_call *call)
@@ -304,7 +291,7 @@ static void change_row(struct admin_call *call)
 		err = directory_member_set_encode(&command, admin_body(call));
 	store_end(&txn);
 	if (go)
-		change_propose(call, err);
+		admin_try_propose(call, 0, DIRECTORY_MEMBER_SET, err, changed);
 }
 
 static void change_begin(struct admin_call *call)

@@ -194,29 +194,22 @@ void admin_queue_list(struct admin_call *call)
 
 /* ---- changes ---- */
 
-/* False: this node does not know the group. */
-static bool propose(struct admin_call *call, uint32_t group,
-		    const struct mailgroup_outbox *command, proposal_done *done)
+static void propose(struct admin_call *call, uint32_t group,
+		    const struct mailgroup_outbox *command, admin_step *next)
 {
-	struct proposer *proposer = node_proposer(call->node, group);
-
-	if (!proposer || mailgroup_outbox_encode(command, admin_body(call)))
-		return false;
-	call->proposal.kind = MAILGROUP_OUTBOX;
-	call->proposal.version = MAILGROUP_COMMAND_VERSION;
-	proposer_propose(proposer, &call->proposal, done);
-	return true;
+	admin_try_propose(call, group, MAILGROUP_OUTBOX,
+			  mailgroup_outbox_encode(command, admin_body(call)),
+			  next);
 }
 
 static void flush_group(struct admin_call *call);
 
-static void flushed(struct proposal *proposal)
+static void flushed(struct admin_call *call)
 {
-	struct admin_call *call = proposal->owner;
 	struct mailgroup_more_result result;
 
-	if (proposal->err ||
-	    mailgroup_more_result(buf_slice(&proposal->result), &result))
+	if (call->flow.err ||
+	    mailgroup_more_result(buf_slice(&call->proposal.result), &result))
 		skip_group(call);
 	else if (result.more)
 		flush_group(call);
@@ -231,8 +224,8 @@ static void flush_group(struct admin_call *call)
 
 	if (visit->here == 0)
 		next_group(call);
-	else if (!propose(call, visit->group, &command, flushed))
-		skip_group(call);
+	else
+		propose(call, visit->group, &command, flushed);
 }
 
 void admin_queue_flush(struct admin_call *call)
@@ -248,15 +241,14 @@ static void fail_unknown_id(struct admin_call *call)
 		   SLICE_FMT(admin_text_or_none(call, "id")));
 }
 
-static void removed(struct proposal *proposal)
+static void removed(struct admin_call *call)
 {
-	struct admin_call *call = proposal->owner;
-
-	if (proposal->err == ERR_NOTFOUND)
+	if (call->flow.err == ERR_NOTFOUND)
 		fail_unknown_id(call);
-	else if (proposal->err)
-		admin_fail(call, proposal->err, "cannot remove the message: %s",
-			   err_text(proposal->err));
+	else if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "cannot remove the message: %s",
+			   err_text(call->flow.err));
 	else
 		admin_ok(call, NULL);
 }
@@ -272,6 +264,8 @@ void admin_queue_remove(struct admin_call *call)
 	if (!slice_to_u64(slice_cut(&id, '-'), UINT32_MAX, &group) ||
 	    group == 0 || !slice_to_u64(id, UINT64_MAX, &command.id) ||
 	    node_feature_level(call->node) < QUERY_LEVEL ||
-	    !propose(call, (uint32_t)group, &command, removed))
+	    !node_proposer(call->node, (uint32_t)group))
 		fail_unknown_id(call);
+	else
+		propose(call, (uint32_t)group, &command, removed);
 }

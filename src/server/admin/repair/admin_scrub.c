@@ -26,16 +26,15 @@ static void state_fini(struct admin_call *call)
 
 static void next_group(struct admin_call *call);
 
-static void answered(struct proposal *proposal)
+static void answered(struct admin_call *call)
 {
-	struct admin_call *call = proposal->owner;
 	struct scrub_state *state = call->state;
 
 	/* One that is running already is as good. */
-	if (proposal->err && proposal->err != ERR_STALE) {
-		admin_fail(call, proposal->err, "group %u: %s",
+	if (call->flow.err && call->flow.err != ERR_STALE) {
+		admin_fail(call, call->flow.err, "group %u: %s",
 			   state->view.cluster.groups[state->next].group,
-			   err_text(proposal->err));
+			   err_text(call->flow.err));
 		return;
 	}
 	state->begun++;
@@ -46,16 +45,9 @@ static void answered(struct proposal *proposal)
 static void begin(struct admin_call *call, uint32_t group)
 {
 	const struct scrub_command command = { .rows = SCRUB_ROWS };
-	struct proposer *proposer = node_proposer(call->node, group);
 
-	if (!proposer) {
-		admin_fail(call, ERR_UNAVAILABLE,
-			   "group %u: unknown to this node", group);
-		return;
-	}
 	scrub_encode(&command, admin_body(call));
-	call->proposal.kind = COMMAND_SCRUB;
-	proposer_propose(proposer, &call->proposal, answered);
+	admin_try_propose(call, group, COMMAND_SCRUB, ERR_NONE, answered);
 }
 
 static void next_group(struct admin_call *call)

@@ -1,0 +1,337 @@
+/*
+ * What handlers work with (admin_call.h): arguments, waits and reads.
+ */
+#include "server/admin/admin_call.h"
+
+#include "base/mem.h"
+#include "cluster/directory/directory_command.h"
+#include "server/admin/admin_command.h"
+#include "server/admin/health/troubles.h"
+#include "server/conn/server.h"
+
+/* ---- arguments ---- */
+
+struct slice admin_text_or_none(const struct admin_call *call, const char *name)
+{
+	const json_t *value = json_object_get(call->args, name);
+
+	if (!json_is_string(value))
+		return SLICE_NONE;
+	return slice_of(json_string_value(value), json_string_length(value));
+}
+
+bool admin_text(struct admin_call *call, const char *name, struct slice *text_r)
+{
+	*text_r = admin_text_or_none(call, name);
+	if (text_r->len)
+		return true;
+	admin_fail(call, ERR_INVALID, "argument \"%s\" is missing", name);
+	return false;
+}
+
+bool admin_all_know(struct admin_call *call, uint16_t kind)
+{
+	if (node_feature_level(call->node) >= directory_command_level(kind))
+		return true;
+	admin_fail(call, ERR_UNAVAILABLE,
+		   "some nodes run an older release, or the level is held: "
+		   "upgrade them first, then run `murderctl upgrade finish`");
+	return false;
+}
+
+/* ---- tables ---- */
+
+static void table_ended(struct flow *flow)
+{
+	struct admin_call *call = flow->owner;
+
+	if (flow->err && call->why.len > 0)
+		admin_fail(call, flow->err, "%s", buf_cstr(&call->why));
+	else
+		call->done(call);
+}
+
+void admin_start(struct admin_call *call, const struct flow_step *steps,
+		 unsigned count, admin_step *done)
+{
+	call->table = (struct flow_table){ call->command->name, steps, count };
+	call->done = done;
+	flow_start(&call->flow, &call->table, table_ended);
+}
+
+struct flow_next admin_refuse(struct flow *flow, enum err err, const char *fmt,
+			      ...)
+{
+	struct admin_call *call = flow->owner;
+	va_list args;
+
+	buf_clear(&call->why);
+	va_start(args, fmt);
+	buf_vprintf(&call->why, fmt, args);
+	va_end(args);
+	return flow_end(flow, err);
+}
+
+/* mailbox rename "a" "b": already exists */
+struct flow_next admin_refuse_command(struct flow *flow)
+{
+	static const char *const objects[] = { "name", "to" };
+	struct admin_call *call = flow->owner;
+	enum err err = flow->err;
+	const char *reason = call->explain ? call->explain(err) : NULL;
+	struct buf *text = &call->why;
+
+	buf_add_str(text, call->what);
+	for (size_t i = 0; i < ARRAY_LEN(objects); i++) {
+		struct slice name = admin_text_or_none(call, objects[i]);
+
+		if (name.len > 0)
+			buf_printf(text, " \"%.*s\"", SLICE_FMT(name));
+	}
+	buf_printf(text, ": %s", reason ? reason : err_text(err));
+	if (err_outcome(err) == OUTCOME_UNKNOWN)
+		buf_add_str(text, "; whether it was done is unknown");
+	else if (err == ERR_FULL || err == ERR_UNAVAILABLE || err == ERR_BUSY)
+		buf_add_str(text, "; see `murderctl status`");
+	return flow_end(flow, err);
+}
+
+/* ---- a single read index ---- */
+
+static struct flow_next read_index(struct flow *flow)
+{
+	const struct admin_call *call = flow->owner;
+
+	return flow_read_index(flow, call->group, FLOW_DONE);
+}
+
+void admin_try_read_index(struct admin_call *call, uint32_t group,
+			  admin_step *next)
+{
+	static const struct flow_step step = { "get a read index", read_index,
+					       THEN_END };
+
+	call->group = group;
+	admin_start(call, &step, 1, next);
+}
+
+static void check_read_index(struct admin_call *call)
+{
+	if (!call->flow.err)
+		call->next(call);
+	else if (!node_replica(call->node, call->group))
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "this node has no replica of group %u", call->group);
+	else
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "the group is unavailable: it has no leader or no "
+			   "majority; see `murderctl status`");
+}
+
+void admin_read_index(struct admin_call *call, uint32_t group, admin_step *next)
+{
+	call->next = next;
+	admin_try_read_index(call, group, check_read_index);
+}
+
+/* ---- a single piece of work ---- */
+
+static void worked(struct task *task)
+{
+	flow_resume(&container_of(task, struct admin_call, task)->flow,
+		    ERR_NONE);
+}
+
+static void work(struct task *task)
+{
+	struct admin_call *call = container_of(task, struct admin_call, task);
+
+	call->work(call);
+	task_post(call->flow.home, &call->task, worked);
+}
+
+static struct flow_next post_work(struct flow *flow)
+{
+	struct admin_call *call = flow->owner;
+
+	task_post(call->worker, &call->task, work);
+	return flow_wait(FLOW_DONE);
+}
+
+static void work_on(struct admin_call *call, struct executor *worker,
+		    admin_step *run, admin_step *next)
+{
+	static const struct flow_step step = { "do its work", post_work,
+					       WAITS_LONG };
+
+	call->worker = worker;
+	call->work = run;
+	admin_start(call, &step, 1, next);
+}
+
+void admin_on_pool(struct admin_call *call, admin_step *run, admin_step *next)
+{
+	work_on(call, io_pool_executor(call->node->pool), run, next);
+}
+
+void admin_on_status_thread(struct admin_call *call, admin_step *run,
+			    admin_step *next)
+{
+	work_on(call, troubles_executor(call->node->server->troubles), run,
+		next);
+}
+
+/* ---- a single command ---- */
+
+enum {
+	PROPOSE,
+	KEEP_RESULT
+};
+
+struct buf *admin_body(struct admin_call *call)
+{
+	buf_clear(&call->proposal.body);
+	call->proposal.time_ms = 0;
+	return &call->proposal.body;
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	struct admin_call *call = flow->owner;
+	struct admin_proposal *proposal = &call->proposal;
+
+	*flow_command(flow) = proposal->body;
+	proposal->body = (struct buf){ 0 };
+	flow->proposal.time_ms = proposal->time_ms;
+	return flow_propose(flow, call->group, proposal->kind,
+			    proposal->encoded, KEEP_RESULT);
+}
+
+static struct flow_next keep_result(struct flow *flow)
+{
+	struct admin_call *call = flow->owner;
+
+	buf_clear(&call->proposal.result);
+	buf_add_slice(&call->proposal.result, flow_result(flow));
+	if (flow->err && call->proposal.must_succeed)
+		return admin_refuse_command(flow);
+	return flow_end(flow, flow->err);
+}
+
+static void start_proposal(struct admin_call *call, uint32_t group,
+			   uint16_t kind, enum err err, admin_step *next)
+{
+	static const struct flow_step steps[] = {
+		[PROPOSE] = { "commit a command", propose, THEN(KEEP_RESULT) },
+		[KEEP_RESULT] = { "keep the result", keep_result,
+				  TAKES_ERRORS },
+	};
+
+	call->group = group;
+	call->proposal.kind = kind;
+	call->proposal.encoded = err;
+	admin_start(call, steps, ARRAY_LEN(steps), next);
+}
+
+void admin_try_propose(struct admin_call *call, uint32_t group, uint16_t kind,
+		       enum err err, admin_step *next)
+{
+	call->proposal.must_succeed = false;
+	start_proposal(call, group, kind, err, next);
+}
+
+void admin_propose(struct admin_call *call, uint32_t group, uint16_t kind,
+		   enum err err, const char *what, admin_step *next)
+{
+	call->what = what;
+	call->proposal.must_succeed = true;
+	start_proposal(call, group, kind, err, next);
+}
+
+/* ---- transactions ---- */
+
+bool admin_read(struct admin_call *call, uint32_t group,
+		struct store_txn **txn_r)
+{
+	struct replica *replica = node_replica(call->node, group);
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+
+	if (env && store_read_begin(env, txn_r) == ERR_NONE)
+		return true;
+	admin_fail(call, ERR_UNAVAILABLE,
+		   "cannot read group %u on this node; see `murderctl status`",
+		   group);
+	return false;
+}
+
+bool admin_read_end(struct admin_call *call, struct store_txn **txnp)
+{
+	enum err err = store_txn_error(*txnp);
+
+	store_end(txnp);
+	if (err)
+		admin_fail(
+			call, ERR_UNAVAILABLE,
+			"cannot read on this node: %s; see `murderctl status`",
+			err_text(err));
+	return !err;
+}
+
+/* ---- lists: there may be a million rows ---- */
+
+struct admin_list {
+	const char *key;
+	admin_list_walk *walk;
+	json_t *items;
+	enum err err;
+};
+
+static void list_fini(struct admin_call *call)
+{
+	struct admin_list *list = call->state;
+
+	json_decref(list->items);
+	mem_free(list);
+}
+
+static void list_work(struct admin_call *call)
+{
+	struct admin_list *list = call->state;
+	struct store_env *env = replica_env(node_directory(call->node));
+	struct store_txn *txn;
+
+	list->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	if (list->err)
+		return;
+	list->walk(call, txn, list->items);
+	list->err = store_txn_error(txn);
+	store_end(&txn);
+}
+
+static void list_done(struct admin_call *call)
+{
+	const struct admin_list *list = call->state;
+
+	if (list->err)
+		admin_fail(call, list->err, "cannot read the directory: %s",
+			   err_text(list->err));
+	else
+		admin_ok(call, json_pack("{s:O}", list->key, list->items));
+}
+
+static void list_begin(struct admin_call *call)
+{
+	admin_on_pool(call, list_work, list_done);
+}
+
+void admin_list(struct admin_call *call, const char *key, admin_list_walk *walk)
+{
+	struct admin_list *list = mem_zalloc(1, sizeof(*list));
+
+	list->key = key;
+	list->walk = walk;
+	list->items = json_array();
+	call->state = list;
+	call->fini = list_fini;
+	admin_read_index(call, 0, list_begin);
+}

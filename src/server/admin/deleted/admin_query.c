@@ -1,0 +1,184 @@
+/*
+ * The handler of the administrator's query (admin_query.h).
+ */
+#include "server/admin/deleted/admin_query.h"
+
+#include "base/printable.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
+#include "cluster/mailgroup/mailgroup_move.h"
+#include "mail/structure.h"
+#include "mail/word.h"
+#include "server/admin/admin_mail.h"
+
+#define ANSWER_MAX (16u << 20) /* bytes */
+#define UNEXPUNGE_TEXT_MAX 500 /* bytes of a listed subject or address */
+
+static uint64_t number_of(const json_t *request, const char *key)
+{
+	return (uint64_t)json_integer_value(json_object_get(request, key));
+}
+
+/* ---- kept messages ---- */
+
+/* Headers may have any bytes, and JSON needs UTF-8. Clears `text`. */
+static void set_text(json_t *item, const char *key, struct buf *text)
+{
+	size_t len =
+		text->len < UNEXPUNGE_TEXT_MAX ? text->len : UNEXPUNGE_TEXT_MAX;
+	struct buf shown = { 0 };
+
+	printable_add(slice_first(buf_slice(text), len), &shown);
+	json_object_set_new(item, key, admin_string(buf_slice(&shown)));
+	buf_fini(&shown);
+	buf_clear(text);
+}
+
+/* A message whose structure is too large to be cached has neither key. */
+static void add_envelope(struct mail_charsets *charsets, struct slice structure,
+			 json_t *item)
+{
+	const struct mail_envelope *envelope;
+	const struct mime_part *root;
+	struct arena arena = { 0 };
+	struct buf text = { 0 };
+
+	if (structure.len > 0 &&
+	    !mail_structure_decode(structure, &arena, &root)) {
+		envelope = root->envelope;
+		if (envelope->from) {
+			buf_add_slice(&text, envelope->from->mailbox);
+			buf_add_octet(&text, '@');
+			buf_add_slice(&text, envelope->from->host);
+		}
+		set_text(item, "from", &text);
+		mail_word_decode(envelope->subject, charsets, &text);
+		set_text(item, "subject", &text);
+	}
+	buf_fini(&text);
+	arena_fini(&arena);
+}
+
+/* Returns the UID up to which it has looked. */
+static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
+			     const json_t *request, json_t *messages)
+{
+	bool envelopes = json_is_true(json_object_get(request, "envelopes"));
+	uint64_t since_ms = number_of(request, "since_ms");
+	struct mail_charsets charsets = { 0 };
+	struct mailgroup_row row = { 0 };
+	unsigned rows = 0;
+
+	for (; rows < MAILGROUP_ROWS_MAX && mailgroup_walk_next(walk, &row);
+	     rows++) {
+		json_t *item;
+
+		if (row.saved_ms < since_ms)
+			continue;
+		item = json_pack("{s:I, s:I, s:I}", "id", (json_int_t)row.uid,
+				 "expunged_ms", (json_int_t)row.saved_ms,
+				 "bytes", (json_int_t)row.size);
+		if (envelopes)
+			add_envelope(&charsets, row.structure, item);
+		json_array_append_new(messages, item);
+	}
+	mail_charsets_fini(&charsets);
+	return rows == MAILGROUP_ROWS_MAX ? row.uid : last;
+}
+
+static enum err read_kept(struct query_run *run, const json_t *request)
+{
+	uint64_t mailbox = number_of(request, "kept");
+	uint64_t kept = mailgroup_kept_id(mailbox);
+	uint32_t after = (uint32_t)number_of(request, "after");
+	uint32_t last = (uint32_t)number_of(request, "last");
+	struct mailgroup_status status;
+	struct mailgroup_walk walk;
+	json_t *messages;
+	uint32_t reached;
+
+	if (mailgroup_is_absent(run->txn, mailbox))
+		return ERR_MOVED;
+	mailgroup_status_get(run->txn, kept, 0, &status);
+	if (last == 0)
+		last = status.uidnext - 1;
+	reached = last;
+	messages = json_array();
+	if (status.exists > 0 && after < last) {
+		mailgroup_walk_begin(&walk, run->txn, kept, 0, after + 1, last,
+				     MAILGROUP_FIXED);
+		reached = add_messages(&walk, last, request, messages);
+		mailgroup_walk_end(&walk);
+	}
+	admin_mail_encode(json_pack("{s:I, s:I, s:o}", "last", (json_int_t)last,
+				    "reached", (json_int_t)reached, "messages",
+				    messages),
+			  run->answer);
+	return ERR_NONE;
+}
+
+/* ---- sizes ---- */
+
+static json_t *size_of(struct store_txn *txn, uint64_t mailbox)
+{
+	struct mailgroup_status status;
+
+	if (mailgroup_is_absent(txn, mailbox))
+		return json_null();
+	mailgroup_status_get(txn, mailbox, 0, &status);
+	return json_pack("[I, I]", (json_int_t)status.exists,
+			 (json_int_t)status.size);
+}
+
+static enum err read_sizes(struct query_run *run, const json_t *ids)
+{
+	json_t *sizes;
+
+	if (json_array_size(ids) > ADMIN_QUERY_SIZES_MAX)
+		return ERR_LIMIT;
+	sizes = json_array();
+	for (size_t i = 0; i < json_array_size(ids); i++) {
+		json_int_t id = json_integer_value(json_array_get(ids, i));
+
+		json_array_append_new(sizes, size_of(run->txn, (uint64_t)id));
+	}
+	admin_mail_encode(sizes, run->answer);
+	return ERR_NONE;
+}
+
+/* ---- the handler ---- */
+
+static json_t *parse(struct slice text)
+{
+	return json_loadb((const char *)text.data, text.len, 0, NULL);
+}
+
+static bool skips_index(struct slice text)
+{
+	json_t *request = parse(text);
+	bool stale = json_is_true(json_object_get(request, "stale"));
+
+	json_decref(request);
+	return stale;
+}
+
+static enum err run_request(struct query_run *run)
+{
+	json_t *request = parse(run->request);
+	const json_t *ids = json_object_get(request, "sizes");
+	enum err err = ERR_SYNTAX;
+
+	if (ids)
+		err = read_sizes(run, ids);
+	else if (number_of(request, "kept") != 0)
+		err = read_kept(run, request);
+	json_decref(request);
+	return err;
+}
+
+const struct query_handler admin_query = {
+	.kind = QUERY_ADMIN,
+	.level = ADMIN_QUERY_LEVEL,
+	.answer_max = ANSWER_MAX,
+	.run = run_request,
+	.skips_index = skips_index,
+};

@@ -1,0 +1,23 @@
+/*
+ * The administrator's query for mail that no client sees. It is in JSON.
+ *
+ * {"kept":MAILBOX,"after":UID,"last":UID,"since_ms":T,"envelopes":BOOL}
+ *     The next page of its kept messages; a "last" of 0 means the newest. The
+ *     answer is {"last":UID,"reached":UID,"messages":[...]}, with the messages
+ *     as in `unexpunge --list`. ERR_MOVED: it is in another group.
+ *
+ * {"sizes":[MAILBOX...],"stale":BOOL}
+ *     An array with [messages, bytes] for each, or null if it is in another
+ *     group. "stale" does without a read index.
+ */
+#ifndef SERVER_ADMIN_DELETED_ADMIN_QUERY_H
+#define SERVER_ADMIN_DELETED_ADMIN_QUERY_H
+
+#include "server/query/query.h"
+
+#define ADMIN_QUERY_LEVEL 13
+#define ADMIN_QUERY_SIZES_MAX 1000 /* mailboxes of one request */
+
+extern const struct query_handler admin_query;
+
+#endif

@@ -1,0 +1,261 @@
+/*
+ * mailbox deleted: the directory's PURGE intents, with sizes from their mail
+ * groups. An item whose group cannot be read is listed without sizes.
+ */
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "node/core/cluster_clock.h"
+#include "server/admin/admin_mail.h"
+#include "server/admin/deleted/admin_query.h"
+#include "server/admin/deleted/deleted_owner.h"
+#include "server/admin/mailboxes/admin_folder.h"
+
+/* One of the mailboxes of an item. */
+struct part {
+	json_t *item;
+	uint64_t mailbox;
+	uint32_t group;
+};
+
+struct listing {
+	json_t *items;
+	struct buf parts; /* struct part, sorted by group */
+	size_t at;        /* the first one of the request */
+	size_t count;     /* of the request */
+	struct admin_mail mail;
+	uint32_t stale_group; /* it has no majority */
+	bool skips_moving;    /* a user's move has taken too long */
+	bool lacks_sizes;
+};
+
+enum {
+	INDEX,
+	LIST,
+	READ,
+	ADD,
+	AGAIN
+};
+
+static size_t part_count(const struct listing *listing)
+{
+	return listing->parts.len / sizeof(struct part);
+}
+
+static struct part *part_at(const struct listing *listing, size_t n)
+{
+	return (struct part *)(void *)listing->parts.data + n;
+}
+
+/* ---- the items ---- */
+
+static struct flow_next read_index(struct flow *flow)
+{
+	return flow_read_index(flow, 0, LIST);
+}
+
+static json_t *deleted_json(const struct directory_intent *intent)
+{
+	return json_pack("{s:I, s:o, s:I, s:I, s:I, s:I}", "id",
+			 (json_int_t)intent->id, "name",
+			 admin_string(intent->name), "mailboxes",
+			 (json_int_t)intent->id_count, "group",
+			 (json_int_t)intent->group, "deleted_ms",
+			 (json_int_t)intent->since_ms, "expires_ms",
+			 (json_int_t)intent->not_before_ms);
+}
+
+/* False: --user means another person of that name. */
+static bool describe_owner(struct admin_call *call, struct store_txn *txn,
+			   const struct directory_intent *intent, json_t *item)
+{
+	if (deleted_ownership(call->node, txn, intent) >= UNDO_PROBABLY_OWNED)
+		return true;
+	json_object_set_new(item, "former_user", json_true());
+	return admin_text_or_none(call, "user").len == 0;
+}
+
+static void add_item(struct listing *listing, struct directory_intent intent,
+		     json_t *item)
+{
+	struct part part = { .item = item, .group = intent.group };
+
+	json_object_set_new(item, "messages", json_integer(0));
+	json_object_set_new(item, "octets", json_integer(0));
+	json_array_append(listing->items, item);
+	while (directory_intent_next_id(&intent, &part.mailbox))
+		buf_add(&listing->parts, &part, sizeof(part));
+}
+
+static enum err read_items(struct flow *flow, struct store_txn *txn)
+{
+	struct admin_call *call = flow->owner;
+	struct slice prefix = admin_text_or_none(call, "user").len
+				      ? SLICE_NONE
+				      : admin_text_or_none(call, "prefix");
+	uint64_t now_ms = node_expiry_time_ms(call->node);
+	struct directory_intent intent;
+	struct directory_walk walk;
+
+	directory_intent_walk(&walk, txn, 0);
+	while (directory_intent_next(&walk, &intent)) {
+		json_t *item;
+
+		if (!directory_intent_keeps(&intent, now_ms) ||
+		    !slice_has_prefix(intent.name, prefix))
+			continue;
+		item = deleted_json(&intent);
+		if (admin_folder_describe(call, intent.name, item) &&
+		    describe_owner(call, txn, &intent, item))
+			add_item(call->state, intent, item);
+		json_decref(item);
+	}
+	directory_walk_end(&walk);
+	return ERR_NONE;
+}
+
+static int compare_groups(const void *left, const void *right)
+{
+	const struct part *a = left;
+	const struct part *b = right;
+
+	return (a->group > b->group) - (a->group < b->group);
+}
+
+static enum err find_items(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+	enum err err;
+
+	json_array_clear(listing->items);
+	buf_clear(&listing->parts);
+	listing->at = 0;
+	listing->lacks_sizes = false;
+	err = flow_read(flow, 0, read_items);
+	if (part_count(listing) > 0)
+		qsort(listing->parts.data, part_count(listing),
+		      sizeof(struct part), compare_groups);
+	return err;
+}
+
+static struct flow_next list(struct flow *flow)
+{
+	return flow_on_pool(flow, find_items, READ);
+}
+
+/* ---- their sizes ---- */
+
+static struct flow_next read_sizes(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+	size_t left = part_count(listing) - listing->at;
+	const struct part *parts;
+	json_t *request;
+	json_t *ids;
+
+	if (left == 0)
+		return flow_end(flow, ERR_NONE);
+	parts = part_at(listing, listing->at);
+	ids = json_array();
+	for (size_t i = 0; i < left && i < ADMIN_QUERY_SIZES_MAX &&
+			   parts[i].group == parts->group;
+	     i++)
+		json_array_append_new(
+			ids, json_integer((json_int_t)parts[i].mailbox));
+	listing->count = json_array_size(ids);
+	request = json_pack("{s:o, s:b}", "sizes", ids, "stale",
+			    parts->group == listing->stale_group);
+	return admin_mail_read(flow, &listing->mail, parts->group, request,
+			       ADD);
+}
+
+/* A sum with an unknown term is left out. */
+static void add_to(json_t *item, const char *key, const json_t *term)
+{
+	json_t *sum = json_object_get(item, key);
+
+	if (sum && term)
+		json_integer_set(sum, json_integer_value(sum) +
+					      json_integer_value(term));
+	else
+		json_object_del(item, key);
+}
+
+static struct flow_next add_sizes(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+	const struct part *parts = part_at(listing, listing->at);
+	const json_t *sizes = flow->err ? NULL : listing->mail.answer;
+
+	if (flow->err == ERR_UNAVAILABLE &&
+	    listing->stale_group != parts->group) {
+		listing->stale_group = parts->group;
+		return flow_go(flow, READ);
+	}
+	for (size_t i = 0; i < listing->count; i++) {
+		const json_t *size = json_array_get(sizes, i);
+
+		if (json_is_null(size) && !listing->skips_moving)
+			return flow_await_move(flow, AGAIN);
+		add_to(parts[i].item, "messages", json_array_get(size, 0));
+		add_to(parts[i].item, "octets", json_array_get(size, 1));
+		if (!json_is_array(size) && flow->err != ERR_VERSION)
+			listing->lacks_sizes = true;
+	}
+	listing->at += listing->count;
+	return flow_go(flow, READ);
+}
+
+static struct flow_next again(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+
+	listing->skips_moving = flow->err != ERR_NONE;
+	return flow_go(flow, INDEX);
+}
+
+static const struct flow_step steps[] = {
+	[INDEX] = { "get a read index", read_index, THEN(LIST) },
+	[LIST] = { "list deleted mailboxes", list, THEN(READ) },
+	[READ] = { "read their sizes", read_sizes, THEN(ADD) },
+	[ADD] = { "add them up", add_sizes, THEN(READ, AGAIN), TAKES_ERRORS },
+	[AGAIN] = { "follow a moved user", again, THEN(INDEX), TAKES_ERRORS },
+};
+
+static void finish(struct admin_call *call)
+{
+	static const char warning[] =
+		"some sizes are missing because their mail group cannot be "
+		"read; see `murderctl status`";
+	const struct listing *listing = call->state;
+
+	if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "cannot read the directory; see `murderctl status`");
+	else
+		admin_ok(call,
+			 json_pack("{s:O, s:s*}", "mailboxes", listing->items,
+				   "warning",
+				   listing->lacks_sizes ? warning : NULL));
+}
+
+static void listing_fini(struct admin_call *call)
+{
+	struct listing *listing = call->state;
+
+	json_decref(listing->items);
+	buf_fini(&listing->parts);
+	admin_mail_fini(&listing->mail);
+	mem_free(listing);
+}
+
+void admin_mailbox_deleted(struct admin_call *call)
+{
+	struct listing *listing = mem_zalloc(1, sizeof(*listing));
+
+	listing->items = json_array();
+	listing->mail.query.handler = &admin_query;
+	call->state = listing;
+	call->fini = listing_fini;
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
+}
