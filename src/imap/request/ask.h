@@ -52,46 +52,46 @@ enum imap_ask_subject {
  *   subject  enum imap_ask_subject
  *   retry    STALE_RETRY: if no remote replica can reach a majority, the
  *            request is sent again and accepts stale data. Else NO_RETRY.
- *   begin    starts the request in the server (server/mailbox/imap_op.c).
+ *   op       carries the request out (server/mailbox/imap_op.h).
  *            NULL: it needs the connection, and server/imap/ starts it.
  */
 /* clang-format off */
-#define IMAP_ASK_TABLE(X)                                                  \
-	X(USER_KEYS, DIRECTORY, SESSION,  NO_RETRY,    NULL)               \
-	X(PASSWORD,  DIRECTORY, SESSION,  NO_RETRY,    NULL)               \
-	X(LIST,      DIRECTORY, SESSION,  NO_RETRY,    op_list_begin)      \
-	X(OPEN,      COPY,      NAME,     STALE_RETRY, op_open_begin)      \
-	X(SYNC,      COPY,      SELECTED, NO_RETRY,    op_sync_begin)      \
-	X(STATUS,    COPY,      NAME,     STALE_RETRY, op_status_begin)    \
-	X(STATUSES,  COPY,      NAME,     STALE_RETRY, op_statuses_begin)  \
-	X(ROWS,      COPY,      SELECTED, NO_RETRY,    op_rows_begin)      \
-	X(READ,      COPY,      BODY,     NO_RETRY,    op_read_begin)      \
-	X(STRUCTURE, COPY,      BODY,     NO_RETRY,    op_structure_begin) \
-	X(SEARCH,    COPY,      SELECTED, STALE_RETRY, op_search_begin)    \
-	X(SEARCH_IN, COPY,      NAME,     STALE_RETRY, op_search_in_begin) \
-	X(SORT,      COPY,      SELECTED, STALE_RETRY, op_sort_begin)      \
-	X(STORE,     LOG,       SELECTED, NO_RETRY,    op_store_begin)     \
-	X(EXPUNGE,   LOG,       SELECTED, NO_RETRY,    op_expunge_begin)   \
-	X(COPY,      LOG,       SELECTED, NO_RETRY,    op_copy_begin)      \
-	X(UPLOAD,    LOG,       BODY,     NO_RETRY,    op_upload_begin)    \
-	X(APPEND,    LOG,       NAME,     NO_RETRY,    op_append_begin)    \
-	X(CREATE,    LOG,       NAME,     NO_RETRY,    op_create_begin)    \
-	X(DELETE,    LOG,       NAME,     NO_RETRY,    op_delete_begin)    \
-	X(RENAME,    LOG,       NAME,     NO_RETRY,    op_rename_begin)    \
-	X(SUBSCRIBE, LOG,       NAME,     NO_RETRY,    op_subscribe_begin) \
-	X(GET_ACL,   DIRECTORY, NAME,     NO_RETRY,    op_get_acl_begin)   \
-	X(SET_ACL,   LOG,       NAME,     NO_RETRY,    op_set_acl_begin)   \
-	X(RIGHTS,    DIRECTORY, NAME,     NO_RETRY,    op_rights_begin)    \
-	X(QUOTA,     COPY,      NAME,     STALE_RETRY, op_quota_begin)     \
-	X(SET_QUOTA, LOG,       NAME,     NO_RETRY,    op_set_quota_begin) \
-	X(CHANGES,   COPY,      SELECTED, NO_RETRY,    op_changes_begin)   \
-	X(TURN,      DIRECTORY, SESSION,  NO_RETRY,    turn_begin)         \
-	X(BACKEND,   DIRECTORY, SESSION,  NO_RETRY,    NULL)               \
-	X(NOTIFY,    DIRECTORY, SESSION,  NO_RETRY,    NULL)               \
-	X(GET_METADATA, DIRECTORY, NAME, NO_RETRY, op_get_metadata_begin)  \
-	X(SET_METADATA, LOG,    NAME,     NO_RETRY, op_set_metadata_begin) \
-	X(LOCATE,    DIRECTORY, NAME,     NO_RETRY,    op_locate_begin)    \
-	X(STRETCH,   DIRECTORY, BODY,     NO_RETRY,    op_stretch_begin)
+#define IMAP_ASK_TABLE(X)                                                   \
+	X(USER_KEYS,    DIRECTORY, SESSION,  NO_RETRY,    NULL)             \
+	X(PASSWORD,     DIRECTORY, SESSION,  NO_RETRY,    NULL)             \
+	X(LIST,         DIRECTORY, SESSION,  NO_RETRY,    &op_list)         \
+	X(OPEN,         COPY,      NAME,     STALE_RETRY, &op_open)         \
+	X(SYNC,         COPY,      SELECTED, NO_RETRY,    &op_sync)         \
+	X(STATUS,       COPY,      NAME,     STALE_RETRY, &op_status)       \
+	X(STATUSES,     COPY,      NAME,     STALE_RETRY, &op_statuses)     \
+	X(ROWS,         COPY,      SELECTED, NO_RETRY,    &op_rows)         \
+	X(READ,         COPY,      BODY,     NO_RETRY,    &op_read)         \
+	X(STRUCTURE,    COPY,      BODY,     NO_RETRY,    &op_structure)    \
+	X(SEARCH,       COPY,      SELECTED, STALE_RETRY, &op_search)       \
+	X(SEARCH_IN,    COPY,      NAME,     STALE_RETRY, &op_search_in)    \
+	X(SORT,         COPY,      SELECTED, STALE_RETRY, &op_sort)         \
+	X(STORE,        LOG,       SELECTED, NO_RETRY,    &op_store)        \
+	X(EXPUNGE,      LOG,       SELECTED, NO_RETRY,    &op_expunge)      \
+	X(COPY,         LOG,       SELECTED, NO_RETRY,    &op_copy)         \
+	X(UPLOAD,       LOG,       BODY,     NO_RETRY,    &op_upload)       \
+	X(APPEND,       LOG,       NAME,     NO_RETRY,    &op_append)       \
+	X(CREATE,       LOG,       NAME,     NO_RETRY,    &op_names)        \
+	X(DELETE,       LOG,       NAME,     NO_RETRY,    &op_names)        \
+	X(RENAME,       LOG,       NAME,     NO_RETRY,    &op_names)        \
+	X(SUBSCRIBE,    LOG,       NAME,     NO_RETRY,    &op_names)        \
+	X(GET_ACL,      DIRECTORY, NAME,     NO_RETRY,    &op_get_acl)      \
+	X(SET_ACL,      LOG,       NAME,     NO_RETRY,    &op_set_acl)      \
+	X(RIGHTS,       DIRECTORY, NAME,     NO_RETRY,    &op_rights)       \
+	X(QUOTA,        COPY,      NAME,     STALE_RETRY, &op_quota)        \
+	X(SET_QUOTA,    LOG,       NAME,     NO_RETRY,    &op_set_quota)    \
+	X(CHANGES,      COPY,      SELECTED, NO_RETRY,    &op_changes)      \
+	X(TURN,         DIRECTORY, SESSION,  NO_RETRY,    &op_turn)         \
+	X(BACKEND,      DIRECTORY, SESSION,  NO_RETRY,    NULL)             \
+	X(NOTIFY,       DIRECTORY, SESSION,  NO_RETRY,    NULL)             \
+	X(GET_METADATA, DIRECTORY, NAME,     NO_RETRY,    &op_get_metadata) \
+	X(SET_METADATA, LOG,       NAME,     NO_RETRY,    &op_set_metadata) \
+	X(LOCATE,       DIRECTORY, NAME,     NO_RETRY,    &op_locate)       \
+	X(STRETCH,      DIRECTORY, BODY,     NO_RETRY,    &op_stretch)
 /* clang-format on */
 
 enum imap_ask_kind {
@@ -123,8 +123,8 @@ struct imap_ask {
 	 */
 	bool promised;
 	/*
-	 * OPEN, STATUS, APPEND, COPY: if not 0, the id of the mailbox, which is
-	 * used instead of its name.
+	 * OPEN, STATUS, SEARCH_IN, APPEND, COPY: if not 0, the id of the
+	 * mailbox, which is used instead of its name.
 	 */
 	uint64_t by_id;
 };

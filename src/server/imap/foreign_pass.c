@@ -35,7 +35,7 @@ struct foreign_pass {
 	enum err gate_err;   /* how the last wait has ended */
 	uint64_t hurried_ms; /* since when a migration waits; 0: none does */
 	struct timer alarm;
-	struct imap_op *waiting; /* IMAP_ASK_BACKEND */
+	struct flow *waiting; /* IMAP_ASK_BACKEND */
 };
 
 static struct foreign_pass *foreign_of(struct pass_port *port)
@@ -67,11 +67,11 @@ static void alarm_rings(struct timer *timer)
 {
 	struct foreign_pass *foreign =
 		container_of(timer, struct foreign_pass, alarm);
-	struct imap_op *op = foreign->waiting;
+	struct flow *flow = foreign->waiting;
 
 	foreign->waiting = NULL;
-	if (op)
-		imap_op_end(op, ERR_NONE);
+	if (flow)
+		flow_resume(flow, ERR_NONE);
 	else if (pass_is_idling(foreign->pass))
 		mail_handle_changed(&foreign->sockets.link->handle);
 }
@@ -87,24 +87,39 @@ static void port_refresh(struct pass_port *port)
 	port->freshness = PASS_REFRESHING;
 }
 
-static void refreshed(struct imap_op *op)
+enum {
+	WAIT,
+	REFRESHED,
+};
+
+static struct flow_next await_event(struct flow *flow)
 {
-	imap_link_of(op->access)->foreign->port.freshness =
-		op->stale ? PASS_STALE : PASS_CURRENT;
-	imap_op_end(op, ERR_NONE);
+	struct imap_op *op = flow->owner;
+	struct foreign_pass *foreign = imap_link_of(op->access)->foreign;
+
+	if (foreign->port.freshness == PASS_REFRESHING)
+		return imap_op_refresh(flow, REFRESHED);
+	foreign->waiting = flow;
+	return flow_wait(FLOW_DONE);
 }
 
-void op_backend_begin(struct mail_handle *handle, struct imap_ask *ask)
+static struct flow_next refreshed(struct flow *flow)
 {
-	struct imap_link *link = imap_link_of(handle->access);
-	struct imap_op *op = imap_op_new(handle, ask, sizeof(*op));
+	struct imap_op *op = flow->owner;
+	struct foreign_pass *foreign = imap_link_of(op->access)->foreign;
 
-	if (link->foreign->port.freshness == PASS_REFRESHING)
-		imap_op_refresh(op, node_directory(link->loop->node),
-				refreshed);
-	else
-		link->foreign->waiting = op;
+	foreign->port.freshness = op->stale ? PASS_STALE : PASS_CURRENT;
+	return flow_end(flow, ERR_NONE);
 }
+
+static const struct flow_step steps[] = {
+	[WAIT] = { "wait for the backend", await_event, THEN(REFRESHED),
+		   WAITS_LONG },
+	[REFRESHED] = { "report the read index", refreshed, THEN_END },
+};
+
+const struct imap_op_type op_backend =
+	IMAP_OP("a proxied command", steps, struct imap_op, NULL);
 
 /* ---- lookups and the gate ---- */
 

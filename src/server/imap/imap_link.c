@@ -287,20 +287,18 @@ static struct imap_link *link_of(struct imap_port *port)
 
 static void port_ask(struct imap_port *port, struct imap_ask *ask)
 {
-	static imap_op_begin *const own[] = {
-		[IMAP_ASK_USER_KEYS] = op_user_keys_begin,
-		[IMAP_ASK_PASSWORD] = op_password_begin,
-		[IMAP_ASK_BACKEND] = op_backend_begin,
-		[IMAP_ASK_NOTIFY] = op_notify_begin,
+	static const struct imap_op_type *const own[] = {
+		[IMAP_ASK_USER_KEYS] = &op_user_keys,
+		[IMAP_ASK_PASSWORD] = &op_password,
+		[IMAP_ASK_BACKEND] = &op_backend,
+		[IMAP_ASK_NOTIFY] = &op_notify,
 	};
 	struct imap_link *link = link_of(port);
 
 	dialog_limits_memory(&link->dialog);
 	imap_cancel_watch(link);
-	if (ask->kind < ARRAY_LEN(own) && own[ask->kind])
-		imap_op_start_with(&link->handle, ask, own[ask->kind]);
-	else
-		imap_op_start(&link->handle, ask);
+	imap_op_start_with(&link->handle, ask,
+			   ask->kind < ARRAY_LEN(own) ? own[ask->kind] : NULL);
 }
 
 static enum err port_upload_begin(struct imap_port *port, struct slice name,

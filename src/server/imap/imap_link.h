@@ -55,7 +55,7 @@ void imap_link_ended(struct dialog *dialog);
 void imap_link_check_end(struct imap_link *link);
 
 /* The operations that need the connection. */
-imap_op_begin op_user_keys_begin, op_password_begin, op_backend_begin,
-	op_notify_begin;
+extern const struct imap_op_type op_user_keys, op_password, op_backend,
+	op_notify;
 
 #endif

@@ -8,7 +8,8 @@
 
 static void keys_done(void *owner, enum err err, const struct auth_keys *keys)
 {
-	struct imap_op *op = owner;
+	struct flow *flow = owner;
+	struct imap_op *op = flow->owner;
 	struct imap_ask_user_keys *ask =
 		container_of(op->ask, struct imap_ask_user_keys, ask);
 	struct arena *arena = ask->ask.arena;
@@ -22,21 +23,32 @@ static void keys_done(void *owner, enum err err, const struct auth_keys *keys)
 		ask->server_key = arena_slice(
 			arena, slice_of(keys->server_key.octets, SHA256_SIZE));
 	}
-	imap_op_end(op, err);
+	flow_resume(flow, err);
 }
 
-void op_user_keys_begin(struct mail_handle *handle, struct imap_ask *ask)
+static struct flow_next find_keys(struct flow *flow)
 {
-	struct imap_link *link = imap_link_of(handle->access);
-	login_keys(&link->login,
-		   container_of(ask, struct imap_ask_user_keys, ask)->user,
-		   keys_done, imap_op_new(handle, ask, sizeof(struct imap_op)));
+	struct imap_op *op = flow->owner;
+	struct imap_ask_user_keys *ask =
+		container_of(op->ask, struct imap_ask_user_keys, ask);
+
+	login_keys(&imap_link_of(op->access)->login, ask->user, keys_done,
+		   flow);
+	return flow_wait(FLOW_DONE);
 }
+
+static const struct flow_step keys_steps[] = {
+	{ "find the keys", find_keys, THEN_END, WAITS_LONG },
+};
+
+const struct imap_op_type op_user_keys =
+	IMAP_OP("AUTHENTICATE", keys_steps, struct imap_op, NULL);
 
 static void password_done(void *owner, enum err err,
 			  const struct login_user *user)
 {
-	struct imap_op *op = owner;
+	struct flow *flow = owner;
+	struct imap_op *op = flow->owner;
 
 	if (user && imap_link_of(op->access)->login.backend) {
 		container_of(op->ask, struct imap_ask_password, ask)->relayed =
@@ -49,14 +61,14 @@ static void password_done(void *owner, enum err err,
 		container_of(op->ask, struct imap_ask_password, ask)->user =
 			buf_slice(&op->access->user.name);
 	}
-	imap_op_end(op, err);
+	flow_resume(flow, err);
 }
 
-void op_password_begin(struct mail_handle *handle, struct imap_ask *head)
+static struct flow_next check_password(struct flow *flow)
 {
-	struct imap_link *link = imap_link_of(handle->access);
-	const struct imap_ask_password *ask =
-		container_of(head, struct imap_ask_password, ask);
+	struct imap_op *op = flow->owner;
+	struct imap_ask_password *ask =
+		container_of(op->ask, struct imap_ask_password, ask);
 	const struct auth_login credentials = {
 		.authcid = ask->authcid,
 		.authzid = ask->authzid,
@@ -67,6 +79,14 @@ void op_password_begin(struct mail_handle *handle, struct imap_ask *head)
 		.early = ask->early,
 	};
 
-	login_check(&link->login, &credentials, password_done,
-		    imap_op_new(handle, head, sizeof(struct imap_op)));
+	login_check(&imap_link_of(op->access)->login, &credentials,
+		    password_done, flow);
+	return flow_wait(FLOW_DONE);
 }
+
+static const struct flow_step password_steps[] = {
+	{ "check the password", check_password, THEN_END, WAITS_LONG },
+};
+
+const struct imap_op_type op_password =
+	IMAP_OP("LOGIN", password_steps, struct imap_op, NULL);

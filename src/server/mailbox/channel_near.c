@@ -48,7 +48,8 @@ struct channel_near {
 /* An ask on its way. */
 struct far {
 	struct imap_op *op;
-	imap_op_step *next;
+	struct flow *flow;
+	struct imap_ask *ask;
 	uint32_t group;
 	uint64_t mailbox;
 	uint32_t nodes[CHANNEL_NODES_MAX];
@@ -59,6 +60,7 @@ struct far {
 	bool sent;      /* at least once */
 	bool cancelled;
 	struct timer again;
+	struct task task;
 };
 
 static void far_try(struct far *far);
@@ -113,19 +115,15 @@ static void take_view(struct channel_near *near, struct imap_ask *ask)
 
 static void far_end(struct far *far, enum err err)
 {
-	struct imap_op *op = far->op;
+	struct flow *flow = far->flow;
 
-	op->next = far->next;
-	op->ask->err = err;
 	mem_free(far);
-	op->next(op);
+	flow_resume(flow, err);
 }
 
 static void far_ended_late(struct task *task)
 {
-	struct imap_op *op = container_of(task, struct imap_op, task);
-
-	op->next(op);
+	far_end(container_of(task, struct far, task), ERR_UNAVAILABLE);
 }
 
 /* This replica could not: what is asked may be asked of another. */
@@ -157,7 +155,7 @@ static void answer_came(struct channel_near *near, struct buf *body)
 		near_kill(near);
 		return;
 	}
-	ask = far->op->ask;
+	ask = far->ask;
 	if (channel_answer_decode(buf_slice(body), ask, &with)) {
 		near_kill(near); /* the ask goes on when it has ended */
 		return;
@@ -396,7 +394,7 @@ void channels_follow_health(struct server *server)
 
 static void far_send(struct far *far, struct channel_near *near)
 {
-	struct imap_ask *ask = far->op->ask;
+	struct imap_ask *ask = far->ask;
 	struct channel_ask with = {
 		.mailbox = far->mailbox,
 		.floor = far->group == near->owner->group ? near->owner->floor
@@ -423,7 +421,7 @@ static void far_send(struct far *far, struct channel_near *near)
 /* If this node has a copy, it is as good as another old one. */
 static bool may_take_old(const struct far *far)
 {
-	return !far->takes_old && imap_ask_retries_stale(far->op->ask->kind) &&
+	return !far->takes_old && imap_ask_retries_stale(far->ask->kind) &&
 	       channel_is_far(far->op->access, far->group);
 }
 
@@ -468,7 +466,7 @@ static void far_try(struct far *far)
 
 	if (!near && !far->routed)
 		find_route(far);
-	if (far->sent && is_early(far->op->ask)) {
+	if (far->sent && is_early(far->ask)) {
 		far_end(far, ERR_UNAVAILABLE);
 		return;
 	}
@@ -489,33 +487,34 @@ static void far_try(struct far *far)
 		far_end(far, ERR_UNAVAILABLE);
 }
 
-void imap_op_far(struct imap_op *op, uint32_t group, uint64_t mailbox,
-		 imap_op_step *next)
+struct flow_next imap_op_far(struct flow *flow, struct imap_ask *ask,
+			     unsigned next)
 {
+	struct imap_op *op = flow->owner;
+	uint32_t group = op->group;
 	struct channel_near *near = near_find(op->handle, group);
 	/* One that was opened as a last resort is not kept for ever. */
-	bool has_channel = near && !(op->ask->kind == IMAP_ASK_OPEN &&
-				     leave_if_avoided(near));
+	bool has_channel =
+		near && !(ask->kind == IMAP_ASK_OPEN && leave_if_avoided(near));
 	struct far *far = mem_zalloc(1, sizeof(*far));
 
 	far->op = op;
-	far->next = next;
+	far->flow = flow;
+	far->ask = ask;
 	far->group = group;
-	far->mailbox = mailbox;
+	far->mailbox = op->mailbox;
+	op->elsewhere = true;
 	/* An ESEARCH waits for an outage once, not for each mailbox. */
-	far->takes_old = op->ask->kind == IMAP_ASK_SEARCH_IN &&
+	far->takes_old = ask->kind == IMAP_ASK_SEARCH_IN &&
 			 op->access->outage.group == group;
 	timer_init(&far->again, far_again);
 	if (!has_channel)
 		find_route(far);
-	if (has_channel || far->count > 0) {
+	if (has_channel || far->count > 0)
 		far_try(far);
-		return;
-	}
-	mem_free(far);
-	op->next = next;
-	op->ask->err = ERR_UNAVAILABLE;
-	task_post(op->access->loop->executor, &op->task, far_ended_late);
+	else
+		task_post(flow->home, &far->task, far_ended_late);
+	return flow_wait(next);
 }
 
 /* ---- asks about the selected mailbox ---- */
@@ -537,33 +536,6 @@ static void selected_fini(struct imap_op *base)
 	uidset_fini(&((struct selected_op *)base)->part);
 }
 
-/*
- * What the client has done is to be told before he hears that it was: for that
- * he waits until there is a copy again, as he does for a write.
- */
-static bool waits_for_copy(struct imap_op *op)
-{
-	struct mail_access *access = op->access;
-
-	if (!op->ask->promised || access->loop->stop ||
-	    mail_access_is_deserted(access))
-		return false;
-	if (op->access->hooks->expects)
-		op->access->hooks->expects(op->access, false);
-	imap_op_wait(op, FAR_AGAIN_MS, imap_op_again);
-	return true;
-}
-
-static void selected_answered(struct imap_op *op)
-{
-	enum err err = op->ask->err;
-
-	if (err == ERR_UNAVAILABLE && mail_handle_comes_home(op->handle))
-		imap_op_again(op);
-	else if (err != ERR_UNAVAILABLE || !waits_for_copy(op))
-		imap_op_end(op, err);
-}
-
 /* The first of `uids` at or above `from`; 0: none. */
 static uint32_t first_from(const struct uidset *uids, uint32_t from)
 {
@@ -575,21 +547,19 @@ static uint32_t first_from(const struct uidset *uids, uint32_t from)
 	return 0;
 }
 
-static void rows_answered(struct imap_op *base)
+static void restore_rows(struct selected_op *op)
 {
-	struct selected_op *op = (struct selected_op *)base;
 	struct imap_ask_rows *rows =
-		container_of(base->ask, struct imap_ask_rows, ask);
+		container_of(op->op.ask, struct imap_ask_rows, ask);
 	size_t count = op->part.count;
 	uint32_t last = count ? op->part.ranges[count - 1].last : 0;
 
 	rows->uids = op->uids;
 	if (rows->next == 0 && last > 0 && last < UINT32_MAX)
 		rows->next = first_from(op->uids, last + 1);
-	selected_answered(base);
 }
 
-static void rows_begin(struct selected_op *op, uint64_t mailbox)
+static void limit_rows(struct selected_op *op)
 {
 	struct imap_ask_rows *rows =
 		container_of(op->op.ask, struct imap_ask_rows, ask);
@@ -602,17 +572,49 @@ static void rows_begin(struct selected_op *op, uint64_t mailbox)
 		uidset_remove(&op->part, uidset_nth(&op->part, FAR_ROWS_MAX),
 			      UINT32_MAX);
 	rows->uids = &op->part;
-	imap_op_far(&op->op, op->op.handle->group, mailbox, rows_answered);
 }
 
-void op_far_begin(struct mail_handle *handle, struct imap_ask *ask)
+enum {
+	SEND,
+	CHECK,
+};
+
+static struct flow_next send_request(struct flow *flow)
 {
-	struct selected_op *op = imap_op_new(handle, ask, sizeof(*op));
-	uint64_t mailbox = handle->watcher.mailbox->id;
+	struct imap_op *op = flow->owner;
 
-	op->op.fini = selected_fini;
-	if (ask->kind == IMAP_ASK_ROWS)
-		rows_begin(op, mailbox);
-	else
-		imap_op_far(&op->op, handle->group, mailbox, selected_answered);
+	if (op->ask->kind == IMAP_ASK_ROWS)
+		limit_rows(flow->owner);
+	return imap_op_far(flow, op->ask, CHECK);
 }
+
+/*
+ * A client gets the effects of its write before the OK. So that read waits
+ * until there is a replica again, as the write did.
+ */
+static struct flow_next check(struct flow *flow)
+{
+	struct imap_op *op = flow->owner;
+	struct mail_access *access = op->access;
+
+	if (op->ask->kind == IMAP_ASK_ROWS)
+		restore_rows(flow->owner);
+	if (flow->err != ERR_UNAVAILABLE)
+		return flow_end(flow, flow->err);
+	op->again = mail_handle_comes_home(op->handle);
+	if (op->again || !op->ask->promised || access->loop->stop ||
+	    mail_access_is_deserted(access))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (access->hooks->expects)
+		access->hooks->expects(access, false);
+	op->again = true;
+	return flow_delay(flow, FAR_AGAIN_MS, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[SEND] = { "reach a replica", send_request, THEN(CHECK) },
+	[CHECK] = { "check the answer", check, THEN_END, TAKES_ERRORS },
+};
+
+const struct imap_op_type op_far = IMAP_OP("a read over a channel", steps,
+					   struct selected_op, selected_fini);

@@ -25,14 +25,15 @@
 bool channel_is_far(const struct mail_access *access, uint32_t group);
 
 /*
- * Has op->ask, about a mailbox of the group, answered by a replica elsewhere;
- * goes on at `next` when op->ask->err says how. ERR_UNAVAILABLE: nobody could.
+ * Sends a request about op->mailbox to a replica on another node, and sets
+ * op->elsewhere. The wait ends with the answer's error, or with ERR_UNAVAILABLE
+ * if no replica could answer.
  */
-void imap_op_far(struct imap_op *op, uint32_t group, uint64_t mailbox,
-		 imap_op_step *next);
+must_use struct flow_next imap_op_far(struct flow *flow, struct imap_ask *ask,
+				      unsigned next);
 
 /* An ask about the selected mailbox, from beginning to end. */
-imap_op_begin op_far_begin;
+extern const struct imap_op_type op_far;
 
 /* The selected mailbox is left. */
 void channels_leave(struct mail_handle *handle);

@@ -1,11 +1,6 @@
 /*
  * Seats: asks of sessions of other nodes, answered by the ops of this one.
  *
- * accepted (bulk loop): may this peer bring users? -> enter a session loop
- * ASK -> decode -> LOOK: user and rights, by this node's copy of the directory
- *     -> FLOOR: the copy of the group is as far as the session has seen
- *     -> the op of its kind -> ANSWER
- *
  * A seat has a mail_access like any client, so the operations do not know
  * for whom they work. Whatever would be refused is looked at once more on a
  * fresh copy of the directory: the client's node may know more than ours.
@@ -36,12 +31,10 @@ struct channel_seat {
 	struct buf name; /* whom OPEN names */
 
 	/* the ask under way */
-	bool asking;
-	bool fresh; /* the directory was made so for it */
+	struct flow flow;
 	struct arena arena;
 	struct buf body;
 	struct channel_asked asked;
-	struct read_index read;
 
 	struct imap_view *base; /* as the other end knows it */
 	bool told;              /* CHANGED, since the last SYNC */
@@ -65,7 +58,7 @@ static void seat_free(struct channel_seat *seat)
 /* An op that is under way comes to its end first. */
 static void seat_check_end(struct channel_seat *seat)
 {
-	if (!seat->wire && !seat->asking)
+	if (!seat->wire && !flow_is_active(&seat->flow))
 		seat_free(seat);
 }
 
@@ -119,18 +112,19 @@ static uint64_t seat_applied(const struct channel_seat *seat)
 	return replica ? replica_applied(replica) : 0;
 }
 
-static void seat_answer(struct channel_seat *seat)
+static void seat_answer(struct flow *flow)
 {
+	struct channel_seat *seat = flow->owner;
 	bool open = seat->asked.ask.head.kind == IMAP_ASK_OPEN;
 	const struct channel_answer with = { seat->told && !open,
 					     seat_applied(seat) };
 	struct buf out = { 0 };
 
+	seat->asked.ask.head.err = flow->err;
 	note_base(seat);
 	channel_answer_encode(&seat->asked.ask.head, &with, &out);
 	channel_asked_fini(&seat->asked);
 	arena_clear(&seat->arena);
-	seat->asking = false;
 	/* Before its answer a mailbox is not open, and cannot have changed. */
 	if (open && seat->told)
 		add_changed(&out);
@@ -142,85 +136,7 @@ static void seat_answer(struct channel_seat *seat)
 	seat_check_end(seat);
 }
 
-static void seat_refuse(struct channel_seat *seat, enum err err)
-{
-	seat->asked.ask.head.err = err;
-	seat_answer(seat);
-}
-
-static void op_answered(struct mail_handle *handle,
-			struct imap_ask *ask unused_arg)
-{
-	seat_answer(container_of(handle, struct channel_seat, handle));
-}
-
-/* ---- the op ---- */
-
-/* It is watched before it is read, so that no change falls between. */
-static void seat_watch(struct channel_seat *seat)
-{
-	struct mail_handle *handle = &seat->handle;
-
-	if (handle->watcher.mailbox &&
-	    handle->watcher.mailbox->id == seat->asked.mailbox)
-		return;
-	server_loop_watch(handle->access->loop, &handle->watcher,
-			  seat->asked.mailbox);
-	seat->told = false;
-}
-
-static void seat_run(struct channel_seat *seat)
-{
-	struct imap_ask *ask = &seat->asked.ask.head;
-	struct mail_handle *handle = &seat->handle;
-
-	if (channel_ask_watches(ask->kind))
-		seat_watch(seat);
-	if (channel_answer_view(ask))
-		seat->told = false;
-	if (ask->kind == IMAP_ASK_SYNC)
-		set_base(seat, seat->asked.view);
-	handle->access->takes_old = seat->asked.takes_old;
-	imap_op_start_found(handle, ask, seat->group, seat->asked.mailbox);
-}
-
-/* ---- FLOOR ---- */
-
-static void floor_reached(struct read_index *read)
-{
-	struct channel_seat *seat = read->owner;
-
-	if (read->err)
-		seat_refuse(seat, ERR_UNAVAILABLE);
-	else
-		seat_run(seat);
-}
-
-/*
- * What the session has seen was acknowledged, so a read index is not below
- * it.
- */
-static void seat_floor(struct channel_seat *seat)
-{
-	struct replica *replica =
-		node_replica(seat->access.loop->node, seat->group);
-
-	if (!replica) {
-		seat_refuse(seat, ERR_UNAVAILABLE);
-		return;
-	}
-	if (replica_applied(replica) >= seat->asked.floor) {
-		seat_run(seat);
-		return;
-	}
-	seat->read = (struct read_index){
-		.home = seat->access.loop->executor,
-		.owner = seat,
-	};
-	replica_read_index(replica, &seat->read, floor_reached);
-}
-
-/* ---- LOOK ---- */
+/* ---- a request ---- */
 
 static void load_user(struct channel_seat *seat, struct store_txn *txn)
 {
@@ -263,8 +179,9 @@ static enum err check_mailbox(struct channel_seat *seat, struct store_txn *txn,
 	return ERR_NONE;
 }
 
-static enum err look(struct channel_seat *seat, struct store_txn *txn)
+static enum err look(struct flow *flow, struct store_txn *txn)
 {
+	struct channel_seat *seat = flow->owner;
 	struct imap_ask_statuses *statuses = &seat->asked.ask.statuses;
 	struct directory_mailbox readable = { 0 };
 
@@ -281,51 +198,75 @@ static enum err look(struct channel_seat *seat, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static void seat_look(struct channel_seat *seat);
-
-static void directory_is_fresh(struct read_index *read)
+/* It is watched before it is read, so that no change falls between. */
+static void seat_watch(struct channel_seat *seat)
 {
-	struct channel_seat *seat = read->owner;
+	struct mail_handle *handle = &seat->handle;
 
-	seat->fresh = true;
-	if (read->err)
-		seat_refuse(seat, ERR_UNAVAILABLE);
-	else
-		seat_look(seat);
-}
-
-static void make_fresh(struct channel_seat *seat)
-{
-	seat->read = (struct read_index){
-		.home = seat->access.loop->executor,
-		.owner = seat,
-	};
-	replica_read_index(node_directory(seat->access.loop->node), &seat->read,
-			   directory_is_fresh);
-}
-
-static void seat_look(struct channel_seat *seat)
-{
-	struct replica *directory = node_directory(seat->access.loop->node);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
-	struct store_txn *txn;
-	enum err err;
-
-	if (!env || store_read_begin(env, &txn)) {
-		seat_refuse(seat, ERR_UNAVAILABLE);
+	if (handle->watcher.mailbox &&
+	    handle->watcher.mailbox->id == seat->asked.mailbox)
 		return;
-	}
-	err = look(seat, txn);
-	if (store_txn_error(txn))
-		err = ERR_UNAVAILABLE;
-	store_end(&txn);
-	if (!err)
-		seat_floor(seat);
-	else if (err == ERR_UNAVAILABLE || seat->fresh)
-		seat_refuse(seat, err);
-	else
-		make_fresh(seat);
+	server_loop_watch(handle->access->loop, &handle->watcher,
+			  seat->asked.mailbox);
+	seat->told = false;
 }
+
+static void op_answered(struct mail_handle *handle, struct imap_ask *ask)
+{
+	flow_resume(&container_of(handle, struct channel_seat, handle)->flow,
+		    ask->err);
+}
+
+enum {
+	AUTHORIZE,
+	CATCH_UP,
+	RUN,
+};
+
+static struct flow_next authorize(struct flow *flow)
+{
+	enum err err = flow_read(flow, 0, look);
+
+	if (err && err != ERR_UNAVAILABLE)
+		return flow_read_directory(flow, look, CATCH_UP);
+	return flow_check(flow, err, CATCH_UP);
+}
+
+/* What the client has seen was acknowledged, so no read index is below it. */
+static struct flow_next catch_up(struct flow *flow)
+{
+	struct channel_seat *seat = flow->owner;
+	struct replica *replica = node_replica(flow->node, seat->group);
+
+	if (replica && replica_applied(replica) >= seat->asked.floor)
+		return flow_go(flow, RUN);
+	return flow_read_index(flow, seat->group, RUN);
+}
+
+static struct flow_next run(struct flow *flow)
+{
+	struct channel_seat *seat = flow->owner;
+	struct imap_ask *ask = &seat->asked.ask.head;
+
+	if (channel_ask_watches(ask->kind))
+		seat_watch(seat);
+	if (channel_answer_view(ask))
+		seat->told = false;
+	if (ask->kind == IMAP_ASK_SYNC)
+		set_base(seat, seat->asked.view);
+	seat->access.takes_old = seat->asked.takes_old;
+	imap_op_start_found(&seat->handle, ask, seat->asked.mailbox);
+	return flow_wait(FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[AUTHORIZE] = { "check the rights", authorize, THEN(CATCH_UP) },
+	[CATCH_UP] = { "catch up with the client", catch_up, THEN(RUN) },
+	[RUN] = { "run the operation", run, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table table =
+	FLOW_TABLE("a request from another node", steps);
 
 /* ---- frames ---- */
 
@@ -344,9 +285,7 @@ static void seat_asked(struct channel_seat *seat, struct buf *body)
 		seat_close(seat);
 		return;
 	}
-	seat->asking = true;
-	seat->fresh = false;
-	seat_look(seat);
+	flow_start(&seat->flow, &table, seat_answer);
 }
 
 static void wire_frame(void *owner, enum channel_type type, struct buf *body)
@@ -409,7 +348,8 @@ static void link_shutdown(struct server_link *head)
 
 static bool link_is_busy(struct server_link *head)
 {
-	return container_of(head, struct channel_seat, head)->asking;
+	return flow_is_active(
+		&container_of(head, struct channel_seat, head)->flow);
 }
 
 static void seat_enter(struct task *task)
@@ -438,6 +378,7 @@ static struct channel_seat *seat_new(struct node *node,
 	seat->head.shutdown = link_shutdown;
 	seat->head.is_busy = link_is_busy;
 	seat->group = hello->group;
+	flow_init(&seat->flow, node, seat->access.loop->io, seat);
 	buf_add_slice(&seat->name, hello->user);
 	return seat;
 }

@@ -1,9 +1,5 @@
 /*
  * Which copy of a mail group answers an ask (imap_copy.h).
- *
- * read index -> here
- *   '- failed: ELSEWHERE -> there
- *                '- nobody could: here, as it is
  */
 #include "server/mailbox/imap_copy.h"
 
@@ -91,86 +87,78 @@ static bool outage_is_known(const struct mail_access *access, uint32_t group)
 	return access->outage.group == group || access->takes_old;
 }
 
-static void answered_elsewhere(struct imap_op *op)
+static bool is_about_selected(const struct imap_op *op)
 {
-	struct mail_handle *handle = op->handle;
-	bool can_here = false;
-
-	if (op->ask->err == ERR_UNAVAILABLE)
-		can_here = op->copy.selected ? mail_handle_comes_home(handle)
-					     : !channel_is_far(handle->access,
-							       op->copy.group);
-	if (!can_here) {
-		op->copy.there(op);
-		return;
-	}
-	if (op->stale && is_one_of_many(op))
-		handle->access->outage.group = op->copy.group;
-	op->ask->err = ERR_NONE;
-	op->copy.here(op);
+	return imap_ask_subject(op->ask->kind) != IMAP_SUBJECT_NAME;
 }
 
-static void ask_elsewhere(struct imap_op *op)
+static struct flow_next read_here(struct flow *flow, struct imap_op *op)
 {
-	if (op->copy.selected)
-		leave_home(op->handle);
-	imap_op_far(op, op->copy.group, op->copy.mailbox, answered_elsewhere);
+	op->elsewhere = false;
+	op->replica = node_replica(flow->node, op->group);
+	return flow_end(flow, ERR_NONE);
 }
 
-static void refreshed(struct imap_op *op)
-{
-	const struct mail_handle *handle = op->handle;
-	/* Requests about the selected mailbox have been elsewhere by now. */
-	bool detours = handle->detoured && !op->copy.selected;
+enum {
+	REFRESH,
+	TRY_OTHERS,
+	FALL_BACK,
+};
 
-	if (!detours && (!op->stale || handle->access->takes_old))
-		op->copy.here(op);
-	else if (handle->access->serves_channel)
-		imap_op_end(op, ERR_UNAVAILABLE);
-	else
-		ask_elsewhere(op);
-}
-
-void imap_op_choose_copy(struct imap_op *op, uint32_t group, uint64_t mailbox,
-			 imap_op_step *here, imap_op_step *there)
+static struct flow_next refresh(struct flow *flow)
 {
-	op->copy.group = group;
-	op->copy.mailbox = mailbox;
-	op->copy.here = here;
-	op->copy.there = there;
-	if (channel_is_far(op->access, group)) {
-		imap_op_far(op, group, mailbox, there);
-	} else if (is_one_of_many(op) && outage_is_known(op->access, group)) {
+	struct imap_op *op = flow->owner;
+
+	if (op->has_index)
+		return flow_check(flow, op->index_err, TRY_OTHERS);
+	if (channel_is_far(op->access, op->group))
+		return imap_op_far(flow, op->ask, FLOW_DONE);
+	if (is_one_of_many(op) && outage_is_known(op->access, op->group)) {
 		op->stale = true;
-		here(op);
-	} else {
-		imap_op_refresh(op, replica_of(op->handle, group), refreshed);
+		return read_here(flow, op);
 	}
+	return flow_read_index(flow, op->group, TRY_OTHERS);
 }
 
-void imap_op_choose_refreshed(struct imap_op *op, uint32_t group,
-			      uint64_t mailbox, imap_op_step *here,
-			      imap_op_step *there)
+/* After a detour, requests about the open mailbox have tried them already. */
+static struct flow_next try_others(struct flow *flow)
 {
-	op->copy.group = group;
-	op->copy.mailbox = mailbox;
-	op->copy.here = here;
-	op->copy.there = there;
-	refreshed(op);
+	struct imap_op *op = flow->owner;
+	bool detours = op->handle->detoured && !is_about_selected(op);
+
+	op->stale = flow->err != ERR_NONE;
+	if (!detours && (!op->stale || op->access->takes_old))
+		return read_here(flow, op);
+	if (op->access->serves_channel)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (is_about_selected(op))
+		leave_home(op->handle);
+	return imap_op_far(flow, op->ask, FALL_BACK);
 }
 
-static void selected_there(struct imap_op *op)
+static struct flow_next fall_back(struct flow *flow)
 {
-	imap_op_end(op, op->ask->err);
+	struct imap_op *op = flow->owner;
+
+	if (flow->err != ERR_UNAVAILABLE)
+		return flow_end(flow, flow->err);
+	if (is_about_selected(op) ? !mail_handle_comes_home(op->handle)
+				  : channel_is_far(op->access, op->group))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (op->stale && is_one_of_many(op))
+		op->access->outage.group = op->group;
+	return read_here(flow, op);
 }
 
-void imap_op_choose_selected(struct imap_op *op, uint64_t mailbox,
-			     imap_op_step *here)
-{
-	op->copy.selected = !op->access->serves_channel;
-	imap_op_choose_copy(op, op->handle->group, mailbox, here,
-			    selected_there);
-}
+static const struct flow_step steps[] = {
+	[REFRESH] = { "reach a current replica", refresh, THEN(TRY_OTHERS) },
+	[TRY_OTHERS] = { "try the other replicas", try_others, THEN(FALL_BACK),
+			 TAKES_ERRORS },
+	[FALL_BACK] = { "fall back to the local replica", fall_back, THEN_END,
+			TAKES_ERRORS },
+};
+
+const struct flow_table imap_choose_copy = FLOW_TABLE("a mailbox read", steps);
 
 /* ---- when this node's storage fails a read ---- */
 
@@ -192,7 +180,7 @@ bool imap_op_detour(struct imap_op *op)
 	if (!may_detour(handle))
 		return false;
 	handle->detoured = true;
-	if (imap_ask_subject(op->ask->kind) != IMAP_SUBJECT_NAME) {
+	if (is_about_selected(op)) {
 		leave_home(handle);
 		mail_handle_is_behind(
 			handle); /* its SYNC sets the watch there */
@@ -200,28 +188,43 @@ bool imap_op_detour(struct imap_op *op)
 	return true;
 }
 
-void imap_op_end_unread(struct imap_op *op, enum err err)
+enum err imap_op_unread(struct imap_op *op, enum err err)
 {
 	op->unreadable = !courier_can_fetch(err);
-	imap_op_end(op, courier_can_fetch(err) ? err : ERR_UNAVAILABLE);
+	return op->unreadable ? ERR_UNAVAILABLE : err;
 }
 
-bool imap_op_leaves(struct imap_op *op, uint32_t group)
+bool imap_op_leaves(struct imap_op *op)
 {
-	if (!channel_is_far(op->access, group))
-		return false;
-	op->lost = true;
-	imap_op_end(op, ERR_UNAVAILABLE);
-	return true;
+	op->lost = channel_is_far(op->access, op->group);
+	return op->lost;
 }
 
-void imap_op_fetch_body(struct imap_op *op, uint32_t group,
-			struct courier_fetch *fetch, courier_fetch_done *done)
+void imap_op_fetch_body(struct flow *flow, struct courier_fetch *fetch,
+			courier_fetch_done *done)
 {
-	fetch->home = op->access->loop->executor;
-	fetch->owner = op;
-	fetch->group = group;
+	const struct imap_op *op = flow->owner;
+
+	fetch->home = flow->home;
+	fetch->owner = flow;
+	fetch->group = op->group;
 	fetch->deadline_ms =
 		may_detour(op->handle) ? COURIER_FETCH_BRIEF_MS : 0;
-	courier_fetch(op->access->loop->node->courier, fetch, done);
+	courier_fetch(flow->node->courier, fetch, done);
+}
+
+static void body_fetched(struct courier_fetch *fetch)
+{
+	struct flow *flow = fetch->owner;
+	bool failed = fetch->err && !courier_can_fetch(fetch->err);
+
+	flow_resume(flow, failed ? imap_op_unread(flow->owner, fetch->err)
+				 : ERR_NONE);
+}
+
+struct flow_next imap_op_await_body(struct flow *flow,
+				    struct courier_fetch *fetch, unsigned next)
+{
+	imap_op_fetch_body(flow, fetch, body_fetched);
+	return flow_wait(next);
 }

@@ -14,31 +14,19 @@
 #include "server/mailbox/imap_op.h"
 
 /*
- * For asks that are to see what was acknowledged before them, about a mailbox
- * of the group. Goes on with the first of these that can be had:
+ * For flow_call, in a request about op->mailbox that must see what was
+ * acknowledged before it. It takes the first of these that is available:
  *
- *   here    this node's copy has all of it
- *   there   another node's had, over a channel: op->ask is answered
- *   here    with op->stale: this node's copy as it is
- *   there   another node's as it is; or ERR_UNAVAILABLE
+ *   1. the local replica, after a read index
+ *   2. another node's, after a read index
+ *   3. the local replica as it is, with op->stale
+ *   4. another node's as it is
  *
- * The op of a seat has only this node's copy: if that is not good enough it
- * ends, and whoever asks goes on with the next node.
+ * With op->elsewhere, the other node has answered the request. Otherwise the
+ * next step reads op->replica. A handle keeps reading its open mailbox where it
+ * was answered. The serving end of a channel has only the local replica.
  */
-void imap_op_choose_copy(struct imap_op *op, uint32_t group, uint64_t mailbox,
-			 imap_op_step *here, imap_op_step *there);
-
-/* The same after this node's read index, whose result is op->stale. */
-void imap_op_choose_refreshed(struct imap_op *op, uint32_t group,
-			      uint64_t mailbox, imap_op_step *here,
-			      imap_op_step *there);
-
-/*
- * The same about the selected mailbox. The session reads on where it was
- * answered; the op ends with what another node has said.
- */
-void imap_op_choose_selected(struct imap_op *op, uint64_t mailbox,
-			     imap_op_step *here);
+extern const struct flow_table imap_choose_copy;
 
 /*
  * Is the selected mailbox read at another node? From now on if this node's copy
@@ -71,20 +59,28 @@ must_use bool mail_handle_comes_home(struct mail_handle *handle);
 must_use bool imap_op_detour(struct imap_op *op);
 
 /*
- * Ends an op that could not read its mailbox or a body. A body that no replica
- * has is final; after any other error, the op is `unreadable`.
+ * The result of an op that could not read its mailbox or a body. A body that no
+ * replica has is final; after any other error, the op is `unreadable`.
  */
-void imap_op_end_unread(struct imap_op *op, enum err err);
+must_use enum err imap_op_unread(struct imap_op *op, enum err err);
 
 /*
  * Between two slices of long work: true if clients should no longer read this
- * node's replica. The op has then ended, and its request starts again
- * elsewhere.
+ * node's replica. The op then fails with ERR_UNAVAILABLE, and its request
+ * starts again elsewhere.
  */
-must_use bool imap_op_leaves(struct imap_op *op, uint32_t group);
+must_use bool imap_op_leaves(struct imap_op *op);
 
-/* Fetches fetch->hash for the op, which becomes fetch->owner. */
-void imap_op_fetch_body(struct imap_op *op, uint32_t group,
-			struct courier_fetch *fetch, courier_fetch_done *done);
+/* Fetches fetch->hash from op->group. The flow becomes fetch->owner. */
+void imap_op_fetch_body(struct flow *flow, struct courier_fetch *fetch,
+			courier_fetch_done *done);
+
+/*
+ * The same as a wait. That no replica has the body is left in fetch->err and is
+ * no failure: its message may just have been expunged.
+ */
+must_use struct flow_next imap_op_await_body(struct flow *flow,
+					     struct courier_fetch *fetch,
+					     unsigned next);
 
 #endif

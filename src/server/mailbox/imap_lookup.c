@@ -1,158 +1,130 @@
 /*
  * A name lookup and its read indexes (imap_lookup.h).
- *
- * early lookup -> read indexes of both -> directory unchanged -> next
- *   |                '- changed, or no majority ---.
- *   '- no local mailbox: directory's read index -> lookup -> next
  */
 #include "server/mailbox/imap_lookup.h"
 
 #include "base/fault.h"
 #include "node/core/node.h"
 #include "server/mailbox/channel_near.h"
-#include "server/mailbox/imap_copy.h"
-#include "server/login/client_login.h"
 
-static enum err find(struct imap_lookup *lookup, struct store_txn *txn)
+enum err imap_find_readable(const struct imap_op *op, struct store_txn *txn,
+			    struct slice name, struct imap_found *found_r)
 {
-	const struct imap_op *op = lookup->op;
+	const struct imap_ask *ask = op->ask;
+	enum err err = ask->by_id ? imap_find_id(op->access, txn, ask->by_id,
+						 ask->arena, found_r)
+				  : imap_find(op->access, txn, name, ask->arena,
+					      found_r);
 
-	if (op->ask->by_id)
-		return imap_find_id(op->access, txn, op->ask->by_id,
-				    op->ask->arena, &lookup->found);
-	return imap_find(op->access, txn, lookup->name, op->ask->arena,
-			 &lookup->found);
-}
-
-/* ---- after the directory's read index ---- */
-
-static void look_up(struct imap_lookup *lookup, enum err read_err)
-{
-	struct imap_op *op = lookup->op;
-	struct node *node = op->access->loop->node;
-	struct store_txn *txn;
-	enum err err;
-
-	op->stale = read_err != ERR_NONE;
-	if (!imap_op_read(op, node_directory(node), &txn))
-		return;
-	err = find(lookup, txn);
-	if (!imap_op_read_end(op, &txn))
-		return;
 	if (!err)
-		err = imap_found_needs(&lookup->found, RIGHT_READ);
-	if (!err && imap_rights_are_old(op, &lookup->found) &&
-	    !node->settings->stale_sharing)
+		err = imap_found_needs(found_r, RIGHT_READ);
+	if (!err && imap_rights_are_old(op, found_r) &&
+	    !op->access->loop->node->settings->stale_sharing)
 		err = ERR_UNAVAILABLE;
-	if (err)
-		imap_op_end(op, err);
-	else
-		lookup->next(op);
+	return err;
 }
 
-static void directory_answered(struct read_index *read)
+static enum err find_mailbox(struct flow *flow, struct store_txn *txn)
 {
-	look_up(read->owner, read->err);
-}
+	struct imap_lookup *lookup = flow->owner;
+	enum err err = imap_find_readable(&lookup->op, txn, lookup->name,
+					  &lookup->found);
 
-/* ---- before it ---- */
+	lookup->op.group = lookup->found.group;
+	lookup->op.mailbox = lookup->found.id;
+	return err;
+}
 
 /* False: the local directory has no such mailbox that the user may read. */
-static bool look_up_early(struct imap_lookup *lookup, struct replica *directory)
+static bool look_up_early(struct flow *flow, struct replica *directory)
 {
-	struct imap_op *op = lookup->op;
-	struct mail_access *access = op->access;
-	struct store_txn *txn;
-	bool found;
+	struct imap_lookup *lookup = flow->owner;
+	enum err err;
 
+	if (!directory)
+		return false;
 	lookup->applied = replica_applied(directory);
 	lookup->env = replica_env(directory);
-	if (!lookup->env || store_read_begin(lookup->env, &txn))
-		return false;
-	found = client_login_owns_name(txn, &access->user) &&
-		!find(lookup, txn) &&
-		!imap_found_needs(&lookup->found, RIGHT_READ) &&
-		!store_txn_error(txn);
-	store_end(&txn);
-	return found;
+	err = imap_op_read_names(flow, find_mailbox);
+	lookup->op.unreadable = false; /* the next lookup decides */
+	return !err;
 }
 
 static void both_answered(struct read_pair *pair)
 {
-	struct imap_lookup *lookup = pair->owner;
-	const struct read_index *read = &pair->reads[0];
-	struct replica *directory =
-		node_directory(lookup->op->access->loop->node);
+	flow_resume(pair->owner, ERR_NONE);
+}
+
+enum {
+	GUESS,
+	CONFIRM,
+	FIND,
+};
+
+static struct flow_next guess(struct flow *flow)
+{
+	struct imap_lookup *lookup = flow->owner;
+	struct imap_op *op = &lookup->op;
+	struct replica *directory = node_directory(flow->node);
+
+	op->replica = NULL;
+	if (look_up_early(flow, directory) &&
+	    !channel_is_far(op->access, op->group))
+		op->replica = node_replica(flow->node, op->group);
+	if (!op->replica)
+		return flow_read_index(flow, 0, FIND);
+	read_pair_begin(&lookup->pair, directory, op->replica, flow->home, flow,
+			both_answered);
+	return flow_wait(CONFIRM);
+}
+
+static struct flow_next confirm(struct flow *flow)
+{
+	struct imap_lookup *lookup = flow->owner;
+	struct imap_op *op = &lookup->op;
+	const struct read_index *read = &lookup->pair.reads[0];
 
 	if (read->err || read->index != lookup->applied ||
-	    replica_env(directory) != lookup->env) {
+	    replica_env(node_directory(flow->node)) != lookup->env) {
 		PROBE("lookup: the early lookup is repeated");
-		look_up(lookup, read->err);
-		return;
+		return flow_check(flow, read->err, FIND);
 	}
-	lookup->has_group = true;
-	lookup->next(lookup->op);
+	op->has_index = node_replica(flow->node, op->group) == op->replica;
+	op->index_err = lookup->pair.reads[1].err;
+	return flow_end(flow, ERR_NONE);
 }
 
-void imap_lookup_begin(struct imap_lookup *lookup, struct imap_op *op,
-		       struct slice name, imap_op_step *next)
+static struct flow_next find(struct flow *flow)
 {
-	struct mail_access *access = op->access;
-	struct replica *directory = node_directory(access->loop->node);
-	struct replica *group = NULL;
+	struct imap_lookup *lookup = flow->owner;
 
-	*lookup = (struct imap_lookup){ .op = op, .name = name, .next = next };
-	if (!directory) {
-		imap_op_end(op, ERR_UNAVAILABLE);
-		return;
-	}
-	if (look_up_early(lookup, directory) &&
-	    !channel_is_far(access, lookup->found.group))
-		group = node_replica(access->loop->node, lookup->found.group);
-	if (group) {
-		lookup->group = group;
-		read_pair_begin(&lookup->pair, directory, group,
-				access->loop->executor, lookup, both_answered);
-		return;
-	}
-	lookup->read.home = access->loop->executor;
-	lookup->read.owner = lookup;
-	replica_read_index(directory, &lookup->read, directory_answered);
+	lookup->op.stale = flow->err != ERR_NONE;
+	return flow_end(flow, imap_op_read_names(flow, find_mailbox));
 }
 
-bool imap_lookup_remote(struct imap_lookup *lookup, struct imap_op *op,
-			struct slice name)
-{
-	struct mail_access *access = op->access;
-	struct replica *directory = node_directory(access->loop->node);
+static const struct flow_step steps[] = {
+	[GUESS] = { "take the read indexes", guess, THEN(CONFIRM, FIND) },
+	[CONFIRM] = { "confirm the early lookup", confirm, THEN(FIND) },
+	[FIND] = { "find the mailbox", find, THEN_END, TAKES_ERRORS },
+};
 
-	*lookup = (struct imap_lookup){ .op = op, .name = name };
+const struct flow_table imap_look_up = FLOW_TABLE("a mailbox lookup", steps);
+
+bool imap_lookup_remote(struct flow *flow)
+{
+	const struct imap_op *op = flow->owner;
+
 	/* The user's own group is a cheap test: it spares a second lookup. */
-	return directory && channel_is_far(access, access->user.group) &&
-	       look_up_early(lookup, directory) &&
-	       channel_is_far(access, lookup->found.group);
+	return channel_is_far(op->access, op->access->user.group) &&
+	       look_up_early(flow, node_directory(flow->node)) &&
+	       channel_is_far(op->access, op->group);
 }
 
 bool imap_lookup_is_current(const struct imap_lookup *lookup, uint64_t index)
 {
 	struct replica *directory =
-		node_directory(lookup->op->access->loop->node);
+		node_directory(lookup->op.access->loop->node);
 
 	return index > 0 && index <= lookup->applied && directory &&
 	       replica_env(directory) == lookup->env;
-}
-
-void imap_lookup_choose_copy(struct imap_lookup *lookup, imap_op_step *here,
-			     imap_op_step *there)
-{
-	struct imap_op *op = lookup->op;
-	const struct imap_found *found = &lookup->found;
-
-	if (!lookup->has_group || node_replica(op->access->loop->node,
-					       found->group) != lookup->group) {
-		imap_op_choose_copy(op, found->group, found->id, here, there);
-		return;
-	}
-	op->stale = lookup->pair.reads[1].err != ERR_NONE;
-	imap_op_choose_refreshed(op, found->group, found->id, here, there);
 }

@@ -12,27 +12,29 @@
 #include "raft/replica/read_pair.h"
 #include "server/mailbox/imap_op.h"
 
+/* The first member of an operation that uses it. */
 struct imap_lookup {
+	struct imap_op op;
+	struct slice name; /* set by the operation */
 	struct imap_found found;
-
-	/* private */
-	struct imap_op *op;
-	struct slice name;
-	imap_op_step *next;
+	struct read_pair pair;
 	struct store_env *env; /* of the directory, at the early lookup */
 	uint64_t applied;      /* likewise */
-	struct replica *group; /* of the mailbox that it found */
-	bool has_group;        /* that replica's read index counts */
-	struct read_pair pair;
-	struct read_index read;
 };
 
 /*
- * Continues at `next` with lookup->found, a mailbox that the user may read.
- * op->stale is set if the directory has no majority. Otherwise ends the op.
+ * Finds a mailbox that the user may read, by `name` or the request's `by_id`.
+ * ERR_UNAVAILABLE: imap_rights_are_old, and the settings forbid that.
  */
-void imap_lookup_begin(struct imap_lookup *lookup, struct imap_op *op,
-		       struct slice name, imap_op_step *next);
+must_use enum err imap_find_readable(const struct imap_op *op,
+				     struct store_txn *txn, struct slice name,
+				     struct imap_found *found_r);
+
+/*
+ * For flow_call. Sets `found` to such a mailbox, and prepares `op` for
+ * imap_choose_copy. op.stale is set if the directory has no majority.
+ */
+extern const struct flow_table imap_look_up;
 
 /*
  * For a mailbox that is read over a channel, where the serving node can take
@@ -40,15 +42,10 @@ void imap_lookup_begin(struct imap_lookup *lookup, struct imap_op *op,
  * local directory as it is. The caller may use the result only once
  * imap_lookup_is_current has confirmed it.
  */
-must_use bool imap_lookup_remote(struct imap_lookup *lookup, struct imap_op *op,
-				 struct slice name);
+must_use bool imap_lookup_remote(struct flow *flow);
 
 /* `index`: a read index of the directory, taken after the lookup; 0: none. */
 must_use bool imap_lookup_is_current(const struct imap_lookup *lookup,
 				     uint64_t index);
-
-/* imap_op_choose_copy for the mailbox, without a second read index. */
-void imap_lookup_choose_copy(struct imap_lookup *lookup, imap_op_step *here,
-			     imap_op_step *there);
 
 #endif

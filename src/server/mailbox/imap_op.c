@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/quota.h"
-#include "proxy/channel_fields.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 #include "proxy/routes.h"
 #include "server/login/client_login.h"
 #include "server/mailbox/channel_near.h"
@@ -19,24 +19,47 @@
 #include "node/core/user_names.h"
 #include "server/mailbox/imap_reroute.h"
 
-static void turn_over(struct imap_op *op)
-{
-	imap_op_end(op, ERR_NONE);
-}
+/* ---- a request and its attempts ---- */
 
-/* A timer fires in a later turn, after the loop has served its sockets. */
-static void turn_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	imap_op_wait(imap_op_new(handle, ask, sizeof(struct imap_op)),
-		     container_of(ask, struct imap_ask_turn, ask)->delay_ms,
-		     turn_over);
-}
-
-static imap_op_begin *const begins[] = {
-#define X(name, way, subject, retry, begin) begin,
+static const struct imap_op_type *const types[] = {
+#define X(name, way, subject, retry, op) op,
 	IMAP_ASK_TABLE(X)
 #undef X
 };
+
+struct request {
+	struct flow flow; /* its owner is the current attempt */
+	struct mail_handle *handle;
+	struct imap_ask *ask;
+	const struct imap_op_type *type;
+	uint64_t mailbox;
+	void (*fini)(struct imap_op *op); /* of the current attempt */
+};
+
+static void attempt_free(struct request *request)
+{
+	if (request->fini)
+		request->fini(request->flow.owner);
+	mem_free(request->flow.owner);
+}
+
+static void attempt_new(struct request *request, size_t size,
+			void (*fini)(struct imap_op *op))
+{
+	struct mail_handle *handle = request->handle;
+	struct imap_op *op = mem_zalloc(1, size);
+
+	attempt_free(request);
+	op->handle = handle;
+	op->access = handle->access;
+	op->ask = request->ask;
+	op->ask->err = ERR_NONE;
+	op->group = handle->group;
+	op->mailbox = request->mailbox;
+	op->replica = node_replica(request->flow.node, op->group);
+	request->flow.owner = op;
+	request->fini = fini;
+}
 
 /* OPEN and STATUS find their mailbox here first. */
 static bool is_far(struct mail_handle *handle, enum imap_ask_kind kind)
@@ -44,110 +67,6 @@ static bool is_far(struct mail_handle *handle, enum imap_ask_kind kind)
 	return imap_ask_subject(kind) != IMAP_SUBJECT_NAME &&
 	       proxy_way_of(kind) == PROXY_WAY_COPY &&
 	       mail_handle_is_away(handle);
-}
-
-static void refuse(struct mail_handle *handle, struct imap_ask *ask,
-		   enum err err)
-{
-	struct imap_op *op = imap_op_new(handle, ask, sizeof(*op));
-
-	imap_op_end(op, err);
-}
-
-/* ---- life ---- */
-
-/* An op that is still there answers from now on at once. */
-static void started(struct mail_handle *handle)
-{
-	if (handle->starting) {
-		handle->starting->inside = false;
-		handle->starting = NULL;
-	}
-}
-
-/*
- * A deleted mailbox keeps its rows until its group has sealed it, but for the
- * session it has gone with its name.
- */
-void imap_op_start(struct mail_handle *handle, struct imap_ask *ask)
-{
-	MUST(ask->kind < ARRAY_LEN(begins));
-	if (handle->gone &&
-	    imap_ask_subject(ask->kind) == IMAP_SUBJECT_SELECTED)
-		refuse(handle, ask, ERR_GONE);
-	else if (ask->kind == IMAP_ASK_SORT &&
-		 node_feature_level(handle->access->loop->node) <
-			 IMAP_LEVEL_SORT)
-		refuse(handle, ask, ERR_VERSION);
-	else if (handle->moved &&
-		 imap_ask_subject(ask->kind) == IMAP_SUBJECT_SELECTED)
-		op_reroute_begin(handle, ask);
-	else if (is_far(handle, ask->kind))
-		op_far_begin(handle, ask);
-	else
-		begins[ask->kind](handle, ask);
-	started(handle);
-}
-
-void imap_op_start_with(struct mail_handle *handle, struct imap_ask *ask,
-			imap_op_begin *begin)
-{
-	begin(handle, ask);
-	started(handle);
-}
-
-void imap_op_start_found(struct mail_handle *handle, struct imap_ask *ask,
-			 uint32_t group, uint64_t mailbox)
-{
-	MUST(proxy_way_of(ask->kind) == PROXY_WAY_COPY);
-	switch (channel_kind_of(ask->kind)) {
-	case CHANNEL_OPEN:
-		op_open_found_begin(handle, ask, group, mailbox);
-		break;
-	case CHANNEL_STATUS:
-		op_status_found_begin(handle, ask, group, mailbox);
-		break;
-	case CHANNEL_STATUSES:
-		op_statuses_found_begin(handle, ask, group, mailbox);
-		break;
-	case CHANNEL_QUOTA:
-		op_quota_found_begin(handle, ask, group, mailbox);
-		break;
-	case CHANNEL_SEARCH_IN:
-		op_search_found_begin(handle, ask, group, mailbox);
-		break;
-	case CHANNEL_SYNC:
-	case CHANNEL_ROWS:
-	case CHANNEL_READ:
-	case CHANNEL_STRUCTURE:
-	case CHANNEL_SEARCH:
-	case CHANNEL_SORT:
-	case CHANNEL_CHANGES:
-		begins[ask->kind](handle, ask);
-		break;
-	}
-	started(handle);
-}
-
-void *imap_op_new(struct mail_handle *handle, struct imap_ask *ask, size_t size)
-{
-	struct imap_op *op = mem_zalloc(1, size);
-
-	op->handle = handle;
-	op->access = handle->access;
-	op->ask = ask;
-	op->inside = true;
-	handle->starting = op;
-	return op;
-}
-
-static void op_free(struct imap_op *op)
-{
-	if (op->fini)
-		op->fini(op);
-	if (op->has_proposal)
-		proposal_fini(&op->proposal);
-	mem_free(op);
 }
 
 /* A seat has this node's copy only: who asks goes on with the next node. */
@@ -165,180 +84,228 @@ static bool has_met_move(const struct imap_op *op)
 	enum err err = op->ask->err;
 
 	return (err == ERR_MOVED || (op->moved && err == ERR_UNAVAILABLE)) &&
-	       (proxy_way_of(kind) == PROXY_WAY_COPY || kind == IMAP_ASK_COPY);
+	       (proxy_way_of(kind) == PROXY_WAY_COPY || kind == IMAP_ASK_COPY ||
+		kind == IMAP_ASK_LOCATE);
 }
 
-static void answer(struct task *task)
-{
-	struct imap_op *op = container_of(task, struct imap_op, task);
-	struct mail_handle *handle = op->handle;
-	struct imap_ask *ask = op->ask;
+enum {
+	ATTEMPT,
+	CHECK,
+	RETRY,
+};
 
-	if (has_met_move(op) && handle->access->serves_channel) {
-		ask->err = ERR_MOVED;
-	} else if (has_met_move(op)) {
-		op->inside = false;
-		imap_op_reroute(op, imap_op_again);
-		return;
+/*
+ * A deleted mailbox keeps its rows until its group has sealed it, but for the
+ * handle it has gone with its name.
+ */
+static struct flow_next attempt(struct flow *flow)
+{
+	struct request *request = container_of(flow, struct request, flow);
+	const struct imap_op_type *type = request->type;
+	struct mail_handle *handle = request->handle;
+	enum imap_ask_kind kind = request->ask->kind;
+	bool is_client = !handle->access->serves_channel;
+
+	if (is_client && imap_ask_subject(kind) == IMAP_SUBJECT_SELECTED) {
+		if (handle->gone)
+			return flow_end(flow, ERR_GONE);
+		if (kind == IMAP_ASK_SORT &&
+		    node_feature_level(flow->node) < IMAP_LEVEL_SORT)
+			return flow_end(flow, ERR_VERSION);
+		if (handle->moved) {
+			attempt_new(request, sizeof(struct imap_op), NULL);
+			return flow_call(flow, &imap_reroute, ATTEMPT);
+		}
 	}
-	if (finds_another(op) || imap_op_detour(op)) {
-		op->inside = false;
-		imap_op_again(op);
-		return;
-	}
-	op_free(op);
-	handle->reroute_until_ms = 0;
+	if (is_far(handle, kind))
+		type = &op_far;
+	attempt_new(request, type->size, type->fini);
+	return flow_call(flow, &type->table, CHECK);
+}
+
+/* A retry calls hooks, so it must not run inside imap_op_start. */
+static struct flow_next check(struct flow *flow)
+{
+	struct imap_op *op = flow->owner;
+
+	op->ask->err = flow->err;
+	if (op->again || op->lost || op->unreadable || has_met_move(op))
+		return flow_yield(flow, RETRY);
+	return flow_end(flow, flow->err);
+}
+
+static struct flow_next retry(struct flow *flow)
+{
+	struct imap_op *op = flow->owner;
+
+	if (has_met_move(op))
+		return op->access->serves_channel
+			       ? flow_end(flow, ERR_MOVED)
+			       : flow_call(flow, &imap_reroute, ATTEMPT);
+	if (op->again || finds_another(op) || imap_op_detour(op))
+		return flow_go(flow, ATTEMPT);
+	return flow_end(flow, op->ask->err);
+}
+
+static const struct flow_step request_steps[] = {
+	[ATTEMPT] = { "run the operation", attempt, THEN(ATTEMPT, CHECK) },
+	[CHECK] = { "check the result", check, THEN(RETRY), TAKES_ERRORS },
+	[RETRY] = { "try elsewhere", retry, THEN(ATTEMPT) },
+};
+
+static const struct flow_table request_table =
+	FLOW_TABLE("a mailbox request", request_steps);
+
+static void answer(struct flow *flow)
+{
+	struct request *request = container_of(flow, struct request, flow);
+	struct mail_handle *handle = request->handle;
+	struct imap_ask *ask = request->ask;
+
+	ask->err = flow->err;
+	attempt_free(request);
+	mem_free(request);
+	handle->rerouted = false;
 	handle->detoured = false;
 	handle->access->hooks->answered(handle, ask);
 }
 
-void imap_op_end(struct imap_op *op, enum err err)
+static void start(struct mail_handle *handle, struct imap_ask *ask,
+		  const struct imap_op_type *type, uint64_t mailbox)
 {
-	op->ask->err = err;
-	if (op->inside) {
-		op->handle->starting = NULL;
-		task_post(op->access->loop->executor, &op->task, answer);
-	} else {
-		answer(&op->task);
-	}
+	struct request *request = mem_zalloc(1, sizeof(*request));
+	struct server_loop *loop = handle->access->loop;
+
+	MUST(ask->kind < ARRAY_LEN(types) && (type || types[ask->kind]));
+	request->handle = handle;
+	request->ask = ask;
+	request->type = type ? type : types[ask->kind];
+	request->mailbox = mailbox;
+	flow_init(&request->flow, loop->node, loop->io, NULL);
+	flow_start(&request->flow, &request_table, answer);
 }
 
-void imap_op_again(struct imap_op *op)
+void imap_op_start_with(struct mail_handle *handle, struct imap_ask *ask,
+			const struct imap_op_type *type)
 {
-	struct mail_handle *handle = op->handle;
-	struct imap_ask *ask = op->ask;
+	const struct watched_mailbox *open = handle->watcher.mailbox;
 
-	MUST(!op->inside);
-	op_free(op);
-	ask->err = ERR_NONE;
-	imap_op_start(handle, ask);
+	start(handle, ask, type, open ? open->id : 0);
 }
 
-/* ---- requests ---- */
-
-static void read_index_answered(struct read_index *read)
+void imap_op_start(struct mail_handle *handle, struct imap_ask *ask)
 {
-	struct imap_op *op = read->owner;
-
-	if (read->err)
-		imap_op_end(op, read->err == ERR_TIMEOUT ? ERR_UNAVAILABLE
-							 : read->err);
-	else
-		op->next(op);
+	imap_op_start_with(handle, ask, NULL);
 }
 
-static void read_index_ask(struct imap_op *op, struct replica *replica,
-			   imap_op_step *next, read_index_done *done)
+void imap_op_start_found(struct mail_handle *handle, struct imap_ask *ask,
+			 uint64_t mailbox)
 {
-	op->next = next;
-	op->read = (struct read_index){
-		.home = op->access->loop->executor,
-		.owner = op,
-	};
-	replica_read_index(replica, &op->read, done);
+	MUST(proxy_way_of(ask->kind) == PROXY_WAY_COPY);
+	start(handle, ask, NULL, mailbox);
 }
 
-void imap_op_read_index(struct imap_op *op, struct replica *replica,
-			imap_op_step *next)
+/* ---- waits ---- */
+
+/* A timer fires in a later turn, after the loop has served its sockets. */
+static struct flow_next await_turn(struct flow *flow)
 {
-	if (replica)
-		read_index_ask(op, replica, next, read_index_answered);
-	else
-		imap_op_end(op, ERR_UNAVAILABLE);
+	struct imap_op *op = flow->owner;
+	struct imap_ask_turn *ask =
+		container_of(op->ask, struct imap_ask_turn, ask);
+
+	return flow_delay(flow, ask->delay_ms, FLOW_DONE);
 }
 
-static void refresh_answered(struct read_index *read)
-{
-	struct imap_op *op = read->owner;
+static const struct flow_step turn_steps[] = {
+	{ "wait", await_turn, THEN_END },
+};
 
-	op->stale = read->err != ERR_NONE;
-	op->next(op);
+const struct imap_op_type op_turn =
+	IMAP_OP("TURN", turn_steps, struct imap_op, NULL);
+
+enum {
+	REFRESH,
+	NOTE_STALE,
+};
+
+static struct flow_next refresh(struct flow *flow)
+{
+	return flow_read_index(flow, 0, NOTE_STALE);
 }
 
-void imap_op_refresh(struct imap_op *op, struct replica *replica,
-		     imap_op_step *next)
+static struct flow_next note_stale(struct flow *flow)
 {
-	if (replica)
-		read_index_ask(op, replica, next, refresh_answered);
-	else
-		imap_op_end(op, ERR_UNAVAILABLE);
+	struct imap_op *op = flow->owner;
+
+	op->stale = flow->err != ERR_NONE;
+	return flow_end(flow, ERR_NONE);
 }
 
-static void worked(struct task *task)
-{
-	struct imap_op *op = container_of(task, struct imap_op, task);
+static const struct flow_step refresh_steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(NOTE_STALE) },
+	[NOTE_STALE] = { "note the result", note_stale, THEN_END,
+			 TAKES_ERRORS },
+};
 
-	op->next(op);
+static const struct flow_table refresh_table =
+	FLOW_TABLE("a mailbox request", refresh_steps);
+
+struct flow_next imap_op_refresh(struct flow *flow, unsigned next)
+{
+	return flow_call(flow, &refresh_table, next);
 }
 
-static void work(struct task *task)
+struct flow_next imap_op_on_worker(struct flow *flow, flow_work *work,
+				   unsigned next)
 {
-	struct imap_op *op = container_of(task, struct imap_op, task);
+	const struct imap_op *op = flow->owner;
 
-	op->work(op);
-	task_post(op->access->loop->executor, &op->task, worked);
+	return flow_on_worker(flow, op->access->user.id, work, next);
 }
 
-void imap_op_on_pool(struct imap_op *op, imap_op_step *run, imap_op_step *next)
+enum {
+	COMMIT,
+	NOTE_INDEX,
+};
+
+static struct flow_next commit(struct flow *flow)
 {
-	struct io_pool *pool = op->access->loop->node->pool;
+	struct imap_op *op = flow->owner;
 
-	op->work = run;
-	op->next = next;
-	io_pool_post_bulk(pool, op->access->user.id, &op->task, work);
-}
-
-static void waited(struct timer *timer)
-{
-	struct imap_op *op = container_of(timer, struct imap_op, timer);
-
-	op->next(op);
-}
-
-void imap_op_wait(struct imap_op *op, uint64_t ms, imap_op_step *next)
-{
-	op->next = next;
-	timer_init(&op->timer, waited);
-	timer_set(io_loop_timers(op->access->loop->io), &op->timer, ms);
-}
-
-static void proposal_answered(struct proposal *proposal)
-{
-	struct imap_op *op = proposal->owner;
-
-	if (op->in_mailbox)
-		mail_access_wrote(op->access, op->handle->group,
-				  proposal->index);
-	op->next(op);
-}
-
-void imap_op_propose(struct imap_op *op, uint32_t group, uint16_t kind,
-		     imap_op_step *next)
-{
-	struct proposer *proposer =
-		node_proposer(op->access->loop->node, group);
-
-	MUST(op->has_proposal);
-	op->next = next;
-	if (!proposer) {
-		op->proposal.err = ERR_UNAVAILABLE;
-		next(op);
-		return;
-	}
 	mail_access_expects(op->access);
-	op->in_mailbox = group == op->handle->group;
-	op->proposal.kind = kind;
-	op->proposal.version = 1;
-	proposer_propose(proposer, &op->proposal, proposal_answered);
+	return flow_propose(flow, op->command_group, flow->proposal.kind,
+			    ERR_NONE, NOTE_INDEX);
 }
 
-struct buf *imap_op_body(struct imap_op *op)
+static struct flow_next note_index(struct flow *flow)
 {
-	if (op->has_proposal)
-		proposal_fini(&op->proposal);
-	proposal_init(&op->proposal, op->access->loop->executor, op);
-	op->has_proposal = true;
-	return &op->proposal.body;
+	struct imap_op *op = flow->owner;
+
+	mail_access_wrote(op->access, op->command_group, flow->proposal.index);
+	return flow_end(flow, flow->err);
+}
+
+static const struct flow_step commit_steps[] = {
+	[COMMIT] = { "commit a command", commit, THEN(NOTE_INDEX) },
+	[NOTE_INDEX] = { "note its log index", note_index, THEN_END,
+			 TAKES_ERRORS },
+};
+
+static const struct flow_table commit_table =
+	FLOW_TABLE("a mailbox request", commit_steps);
+
+struct flow_next imap_op_propose(struct flow *flow, uint32_t group,
+				 uint16_t kind, enum err encoded, unsigned next)
+{
+	struct imap_op *op = flow->owner;
+
+	if (encoded || !node_proposer(flow->node, group))
+		return flow_check(flow, encoded ? encoded : ERR_UNAVAILABLE,
+				  next);
+	op->command_group = group;
+	flow->proposal.kind = kind;
+	return flow_call(flow, &commit_table, next);
 }
 
 bool imap_op_next_chunk(struct uidset *rest, struct uidset *chunk)
@@ -366,35 +333,47 @@ struct store_env *imap_op_env(struct imap_op *op, struct replica *replica)
 	return env;
 }
 
-bool imap_op_read(struct imap_op *op, struct replica *replica,
-		  struct store_txn **txn_r)
+static enum err storage_failed(struct imap_op *op)
 {
-	bool names = replica == node_directory(op->access->loop->node);
-	struct store_env *env =
-		names ? replica_env(replica) : imap_op_env(op, replica);
-	enum err err = ERR_UNAVAILABLE;
-
-	if (env)
-		err = store_read_begin(env, txn_r);
-	if (!err && names && op->access->user.name.len > 0 &&
-	    !client_login_owns_name(*txn_r, &op->access->user)) {
-		store_end(txn_r);
-		err = ERR_DENIED;
-	}
-	if (err)
-		imap_op_end(op, ERR_UNAVAILABLE);
-	return err == ERR_NONE;
+	op->unreadable = proxy_way_of(op->ask->kind) == PROXY_WAY_COPY;
+	return ERR_UNAVAILABLE;
 }
 
-bool imap_op_read_end(struct imap_op *op, struct store_txn **txnp)
+enum err imap_op_read_names(struct flow *flow, flow_reader *reader)
 {
-	enum err err = store_txn_error(*txnp);
+	struct imap_op *op = flow->owner;
+	struct replica *directory = node_directory(flow->node);
+	struct store_env *env = directory ? replica_env(directory) : NULL;
+	enum err err = ERR_UNAVAILABLE;
+	struct store_txn *txn;
 
-	store_end(txnp);
-	op->unreadable = err && proxy_way_of(op->ask->kind) == PROXY_WAY_COPY;
-	if (err)
-		imap_op_end(op, ERR_UNAVAILABLE);
-	return err == ERR_NONE;
+	if (!env || store_read_begin(env, &txn))
+		return err;
+	if (client_login_owns_name(txn, &op->access->user))
+		err = reader(flow, txn);
+	if (store_txn_error(txn))
+		err = storage_failed(op);
+	store_end(&txn);
+	return err;
+}
+
+enum err imap_op_read_mailbox(struct flow *flow, flow_reader *reader)
+{
+	struct imap_op *op = flow->owner;
+	struct store_env *env = imap_op_env(op, op->replica);
+	struct store_txn *txn;
+	enum err err;
+
+	if (!env)
+		return ERR_UNAVAILABLE;
+	if (store_read_begin(env, &txn))
+		return storage_failed(op);
+	op->moved = op->mailbox && mailgroup_is_absent(txn, op->mailbox);
+	err = op->moved ? ERR_UNAVAILABLE : reader(flow, txn);
+	if (store_txn_error(txn))
+		err = storage_failed(op);
+	store_end(&txn);
+	return err;
 }
 
 /* ---- names ---- */

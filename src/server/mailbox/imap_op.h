@@ -1,10 +1,9 @@
 /*
- * An op: one ask of an IMAP session on its way through log, disk and state.
+ * An operation carries out one request (imap/request/ask.h) as a table of steps
+ * (node/flow/flow.h). `flow->owner` is the operation's struct.
  *
- * Each op is one file op_*.c with its steps in order. A step sets where the
- * next answer lands, starts one request and returns; the last one ends the op.
- * Steps run on the handle's loop; `imap_op_on_pool` runs a function on a worker
- * in between.
+ * If a read finds its replica gone or damaged, or its mailbox moved, the
+ * operation just fails. imap_op.c then starts the request again elsewhere.
  */
 #ifndef SERVER_IMAP_OP_H
 #define SERVER_IMAP_OP_H
@@ -14,93 +13,77 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "imap/request/ask.h"
+#include "node/flow/flow.h"
 #include "raft/replica/replica.h"
 #include "server/mailbox/mail_access.h"
 
-struct imap_op;
-
-typedef void imap_op_step(struct imap_op *op);
-
-/* The head of each op; embedded first. */
+/* The first member of each operation's struct. Each attempt gets a new one. */
 struct imap_op {
 	struct mail_handle *handle;
 	struct mail_access *access; /* of the handle */
 	struct imap_ask *ask;
-	imap_op_step *next; /* where the answer of the request lands */
-	imap_op_step *work; /* what runs on the worker */
-	imap_op_step *fini; /* frees what the op owns; may be NULL */
-	bool inside;        /* the session's call has not returned yet */
-	struct task task;
-	struct read_index read;
-	struct proposal proposal;
-	bool has_proposal;
-	struct timer timer;
-	bool stale; /* there is no majority: what is read may be old */
-	bool lost;  /* the copy that it was to read has left (imap_op_env) */
-	bool unreadable; /* this node's storage has failed it */
-	struct {         /* imap_copy.c */
-		uint32_t group;
-		uint64_t mailbox;
-		bool selected;
-		imap_op_step *here;
-		imap_op_step *there;
-	} copy;
-	bool moved; /* a mailbox was not in the group that it read */
-	imap_op_step *rerouted; /* imap_reroute.c */
-	bool in_mailbox;  /* it is proposed in the selected mailbox's group */
-	uint64_t applied; /* of the copy that answered (imap_op_far) */
+
+	/*
+	 * The mailbox to read. At the start it is the open one, or the one that
+	 * the other end of a channel has looked up.
+	 */
+	uint32_t group;
+	uint64_t mailbox;
+	struct replica *replica; /* the local one; may be NULL */
+
+	bool stale;         /* there is no majority: what is read may be old */
+	bool has_index;     /* the group's read index was taken early */
+	enum err index_err; /* its result */
+	bool elsewhere;     /* another node has answered (imap_copy.h) */
+	uint64_t applied;   /* the log index of that node's replica */
+	uint32_t command_group; /* imap_op_propose */
+
+	/* Why the request may need another attempt */
+	bool lost;       /* the replica has left this node */
+	bool unreadable; /* this node's storage has failed */
+	bool moved;      /* the mailbox is not in the group */
+	bool again;      /* the operation wants one */
 };
 
-/* Starts a request. mail_hooks.answered gives it back. */
+struct imap_op_type {
+	struct flow_table table;
+	size_t size;
+	void (*fini)(struct imap_op *op); /* frees what it owns; may be NULL */
+};
+
+#define IMAP_OP(name, steps, type, fini)                    \
+	{                                                   \
+		FLOW_TABLE(name, steps), sizeof(type), fini \
+	}
+
+/* ---- starting a request; mail_hooks.answered gives it back ---- */
+
 void imap_op_start(struct mail_handle *handle, struct imap_ask *ask);
 
 /*
- * For a seat: the ask about a mailbox of this id in the group, which was found
- * by another node.
+ * With the caller's own operation, if IMAP_ASK_TABLE has none. A `type` of NULL
+ * stands for that of the table.
  */
+void imap_op_start_with(struct mail_handle *handle, struct imap_ask *ask,
+			const struct imap_op_type *type);
+
+/* At the serving end of a channel, for a mailbox of the handle's group. */
 void imap_op_start_found(struct mail_handle *handle, struct imap_ask *ask,
-			 uint32_t group, uint64_t mailbox);
+			 uint64_t mailbox);
 
-/* A zeroed op of `size` octets whose head is filled. */
-void *imap_op_new(struct mail_handle *handle, struct imap_ask *ask,
-		  size_t size);
+/* ---- for the steps ---- */
 
-/* Ends the op: answers the ask with `err`, late, and frees the op. */
-void imap_op_end(struct imap_op *op, enum err err);
+/* A read index of the directory. A failure only sets op->stale. */
+must_use struct flow_next imap_op_refresh(struct flow *flow, unsigned next);
 
-/*
- * Goes on at `next` when the local copy of the group holds what was
- * acknowledged before; on an error the op ends with it.
- */
-void imap_op_read_index(struct imap_op *op, struct replica *replica,
-			imap_op_step *next);
+/* flow_on_worker within the user's share. */
+must_use struct flow_next imap_op_on_worker(struct flow *flow, flow_work *work,
+					    unsigned next);
 
-/*
- * The same for what may be told from an old copy if there is no majority: goes
- * on in any case, and op->stale says how it was.
- */
-void imap_op_refresh(struct imap_op *op, struct replica *replica,
-		     imap_op_step *next);
-
-/* Frees the op and starts its ask anew. Not from within the session's call. */
-void imap_op_again(struct imap_op *op);
-
-/* Runs `work` on a worker, then `next` on the loop. */
-void imap_op_on_pool(struct imap_op *op, imap_op_step *work,
-		     imap_op_step *next);
-
-/* Goes on at `next` after so long: others have to end something first. */
-void imap_op_wait(struct imap_op *op, uint64_t ms, imap_op_step *next);
-
-/* Makes op->proposal anew; its body is to be encoded into what comes back. */
-struct buf *imap_op_body(struct imap_op *op);
-
-/*
- * Proposes op->proposal (its body is set) to the group, wherever that is; goes
- * on at `next` whatever the answer is: it stands in op->proposal.err.
- */
-void imap_op_propose(struct imap_op *op, uint32_t group, uint16_t kind,
-		     imap_op_step *next);
+/* flow_propose, after which the user's handles see the command's effect. */
+must_use struct flow_next imap_op_propose(struct flow *flow, uint32_t group,
+					  uint16_t kind, enum err encoded,
+					  unsigned next);
 
 /*
  * Moves up to MAILGROUP_ROWS_MAX of the lowest UIDs of `rest` into `chunk`,
@@ -115,12 +98,17 @@ must_use bool imap_op_next_chunk(struct uidset *rest, struct uidset *chunk);
  */
 struct store_env *imap_op_env(struct imap_op *op, struct replica *replica);
 
-/* A read transaction of the group; ends the op on an error (false). */
-must_use bool imap_op_read(struct imap_op *op, struct replica *replica,
-			   struct store_txn **txn_r);
+/*
+ * flow_read of the directory. ERR_UNAVAILABLE also if the user was renamed or
+ * removed since the login.
+ */
+must_use enum err imap_op_read_names(struct flow *flow, flow_reader *reader);
 
-/* Ends the transaction; its sticky error, if any, ends the op (false). */
-must_use bool imap_op_read_end(struct imap_op *op, struct store_txn **txnp);
+/*
+ * flow_read of op->replica. ERR_UNAVAILABLE also if op->mailbox is not 0 and
+ * has left the group. It sets `lost`, `moved` or `unreadable`. Any thread.
+ */
+must_use enum err imap_op_read_mailbox(struct flow *flow, flow_reader *reader);
 
 /* ---- names ---- */
 
@@ -206,53 +194,10 @@ uint32_t imap_flags_allowed(uint32_t rights);
 
 /* ---- the ops ---- */
 
-typedef void imap_op_begin(struct mail_handle *handle, struct imap_ask *ask);
-
-/* Starts a request whose row in IMAP_ASK_TABLE has no function. */
-void imap_op_start_with(struct mail_handle *handle, struct imap_ask *ask,
-			imap_op_begin *begin);
-
-imap_op_begin op_list_begin;
-imap_op_begin op_open_begin;
-imap_op_begin op_sync_begin;
-imap_op_begin op_status_begin;
-imap_op_begin op_statuses_begin;
-imap_op_begin op_rows_begin;
-imap_op_begin op_read_begin;
-imap_op_begin op_structure_begin;
-imap_op_begin op_search_begin;
-imap_op_begin op_search_in_begin;
-imap_op_begin op_sort_begin;
-imap_op_begin op_store_begin;
-imap_op_begin op_expunge_begin;
-imap_op_begin op_copy_begin;
-imap_op_begin op_upload_begin;
-imap_op_begin op_append_begin;
-imap_op_begin op_create_begin;
-imap_op_begin op_delete_begin;
-imap_op_begin op_rename_begin;
-imap_op_begin op_subscribe_begin;
-imap_op_begin op_get_acl_begin;
-imap_op_begin op_set_acl_begin;
-imap_op_begin op_rights_begin;
-imap_op_begin op_quota_begin;
-imap_op_begin op_set_quota_begin;
-imap_op_begin op_changes_begin;
-imap_op_begin op_get_metadata_begin;
-imap_op_begin op_set_metadata_begin;
-imap_op_begin op_locate_begin;
-imap_op_begin op_stretch_begin;
-
-/* The halves of requests by name that need a copy of the group. */
-void op_search_found_begin(struct mail_handle *handle, struct imap_ask *ask,
-			   uint32_t group, uint64_t mailbox);
-void op_open_found_begin(struct mail_handle *handle, struct imap_ask *ask,
-			 uint32_t group, uint64_t mailbox);
-void op_status_found_begin(struct mail_handle *handle, struct imap_ask *ask,
-			   uint32_t group, uint64_t mailbox);
-void op_statuses_found_begin(struct mail_handle *handle, struct imap_ask *ask,
-			     uint32_t group, uint64_t mailbox);
-void op_quota_found_begin(struct mail_handle *handle, struct imap_ask *ask,
-			  uint32_t group, uint64_t mailbox);
+extern const struct imap_op_type op_list, op_open, op_sync, op_status,
+	op_statuses, op_rows, op_read, op_structure, op_search, op_search_in,
+	op_sort, op_store, op_expunge, op_copy, op_upload, op_append, op_names,
+	op_get_acl, op_set_acl, op_rights, op_quota, op_set_quota, op_changes,
+	op_turn, op_get_metadata, op_set_metadata, op_locate, op_stretch;
 
 #endif

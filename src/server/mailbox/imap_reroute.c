@@ -1,6 +1,5 @@
 /*
- * WAIT -> DIRECTORY (read index) -> FOLLOW the selected mailbox -> read index
- * of its new group -> the request's next step
+ * Following a mailbox to another group (imap_reroute.h).
  *
  * The last read index matters: a replica that has not applied the beginning of
  * the move would show the mailbox empty, or as it was when it last lived there.
@@ -8,9 +7,7 @@
 #include "server/mailbox/imap_reroute.h"
 
 #include "base/fault.h"
-#include "cluster/mailgroup/mailgroup_move.h"
 #include "node/core/node.h"
-#include "node/flow/flow.h"
 #include "server/mailbox/channel_near.h"
 #include "server/query/channel_route.h"
 
@@ -28,122 +25,97 @@ void mail_access_saw_mailbox(struct mail_access *access,
 	}
 }
 
-enum err imap_op_read_begin(struct imap_op *op, struct store_env *env,
-			    uint64_t mailbox, struct store_txn **txn_r)
+static enum err find_group(struct flow *flow, struct store_txn *txn)
 {
-	enum err err = env ? store_read_begin(env, txn_r) : ERR_UNAVAILABLE;
+	struct imap_op *op = flow->owner;
+	const struct watched_mailbox *open = op->handle->watcher.mailbox;
+	struct directory_mailbox mailbox;
 
-	if (err || !mailgroup_is_absent(*txn_r, mailbox))
-		return err;
-	store_end(txn_r);
-	op->moved = true;
-	return ERR_UNAVAILABLE;
-}
-
-bool imap_op_read_mailbox(struct imap_op *op, struct replica *replica,
-			  uint64_t mailbox, struct store_txn **txn_r)
-{
-	if (!imap_op_read_begin(op, imap_op_env(op, replica), mailbox, txn_r))
-		return true;
-	imap_op_end(op, ERR_UNAVAILABLE);
-	return false;
+	if (!open || !directory_mailbox_find_id(txn, open->id, &mailbox))
+		return ERR_NOTFOUND;
+	mail_access_saw_mailbox(op->access, &mailbox);
+	op->group = mailbox.group;
+	return ERR_NONE;
 }
 
 /* The serving end of a channel takes the read index. */
-static void read_elsewhere(struct imap_op *op)
+static struct flow_next read_elsewhere(struct flow *flow,
+				       struct mail_handle *handle)
 {
-	op->handle->far = true;
-	op->handle->floor = MAIL_FLOOR_NEWEST;
-	op->handle->moved = false;
-	op->rerouted(op);
+	handle->far = true;
+	handle->floor = MAIL_FLOOR_NEWEST;
+	handle->moved = false;
+	return flow_end(flow, ERR_NONE);
 }
 
-static void group_is_current(struct imap_op *op)
+enum {
+	WAIT,
+	REFRESH,
+	FOLLOW,
+	CHOOSE,
+};
+
+static struct flow_next await_move(struct flow *flow)
 {
+	struct imap_op *op = flow->owner;
+	struct mail_handle *handle = op->handle;
+
+	op->moved = false;
+	if (!handle->rerouted) {
+		handle->rerouted = true;
+		return flow_go(flow, REFRESH);
+	}
+	if (op->access->loop->stop || mail_access_is_deserted(op->access))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	return flow_await_move(flow, REFRESH);
+}
+
+static struct flow_next refresh(struct flow *flow)
+{
+	return flow_read_index(flow, 0, FOLLOW);
+}
+
+static struct flow_next follow(struct flow *flow)
+{
+	struct imap_op *op = flow->owner;
+	struct mail_handle *handle = op->handle;
+	enum err err = imap_op_read_names(flow, find_group);
+
+	if (err && err != ERR_NOTFOUND)
+		return flow_end(flow, err);
+	if (err && handle->watcher.mailbox)
+		handle->gone = true;
+	if (err || !handle->moved)
+		return flow_end(flow, flow->err);
+	PROBE("user move: a session follows its mailbox");
+	channels_leave(handle);
+	handle->group = op->group;
+	mail_handle_is_behind(handle);
+	if (channel_is_far(op->access, op->group))
+		return read_elsewhere(flow, handle);
+	return flow_read_index(flow, op->group, CHOOSE);
+}
+
+static struct flow_next choose(struct flow *flow)
+{
+	struct imap_op *op = flow->owner;
 	struct mail_handle *handle = op->handle;
 	uint32_t other;
 
-	if (!op->stale) {
+	if (!flow->err)
 		handle->moved = false;
-		op->rerouted(op);
-	} else if (channel_route(handle->access->loop->node, handle->group,
-				 &other, 1) > 0) {
-		read_elsewhere(op);
-	} else {
-		imap_op_end(op, ERR_UNAVAILABLE);
-	}
+	else if (channel_route(flow->node, op->group, &other, 1) > 0)
+		return read_elsewhere(flow, handle);
+	return flow_end(flow, flow->err);
 }
 
-static void follow(struct imap_op *op, uint32_t group)
-{
-	struct mail_handle *handle = op->handle;
+static const struct flow_step steps[] = {
+	[WAIT] = { "wait for the move", await_move, THEN(REFRESH) },
+	[REFRESH] = { "refresh the directory", refresh, THEN(FOLLOW) },
+	[FOLLOW] = { "refresh the new group", follow, THEN(CHOOSE),
+		     TAKES_ERRORS },
+	[CHOOSE] = { "choose a replica", choose, THEN_END, TAKES_ERRORS },
+};
 
-	PROBE("user move: a session follows its mailbox");
-	channels_leave(handle);
-	handle->group = group;
-	mail_handle_is_behind(handle);
-	if (channel_is_far(handle->access, group))
-		read_elsewhere(op);
-	else
-		imap_op_refresh(op,
-				node_replica(handle->access->loop->node, group),
-				group_is_current);
-}
-
-static void directory_is_current(struct imap_op *op)
-{
-	struct mail_handle *handle = op->handle;
-	struct directory_mailbox mailbox;
-	struct store_txn *txn;
-	bool found;
-
-	if (!imap_op_read(op, node_directory(handle->access->loop->node), &txn))
-		return;
-	found = handle->watcher.mailbox &&
-		directory_mailbox_find_id(txn, handle->watcher.mailbox->id,
-					  &mailbox);
-	if (!imap_op_read_end(op, &txn))
-		return;
-	if (found)
-		mail_access_saw_mailbox(handle->access, &mailbox);
-	else if (handle->watcher.mailbox)
-		handle->gone = true;
-	if (found && handle->moved)
-		follow(op, mailbox.group);
-	else if (op->stale)
-		imap_op_end(op, ERR_UNAVAILABLE);
-	else
-		op->rerouted(op);
-}
-
-static void refresh_directory(struct imap_op *op)
-{
-	imap_op_refresh(op, node_directory(op->access->loop->node),
-			directory_is_current);
-}
-
-void imap_op_reroute(struct imap_op *op, imap_op_step *next)
-{
-	struct mail_handle *handle = op->handle;
-	uint64_t now_ms =
-		clock_mono_ms(io_loop_clock(handle->access->loop->io));
-
-	op->moved = false;
-	op->rerouted = next;
-	if (handle->reroute_until_ms == 0) {
-		handle->reroute_until_ms = now_ms + NODE_MOVED_WAIT_MS;
-		refresh_directory(op);
-	} else if (now_ms >= handle->reroute_until_ms ||
-		   handle->access->loop->stop ||
-		   mail_access_is_deserted(handle->access)) {
-		imap_op_end(op, ERR_UNAVAILABLE);
-	} else {
-		imap_op_wait(op, NODE_MOVED_AGAIN_MS, refresh_directory);
-	}
-}
-
-void op_reroute_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	imap_op_reroute(imap_op_new(handle, ask, sizeof(struct imap_op)),
-			imap_op_again);
-}
+const struct flow_table imap_reroute =
+	FLOW_TABLE("a request for a moved mailbox", steps);

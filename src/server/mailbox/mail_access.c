@@ -151,8 +151,8 @@ void mail_handle_init(struct mail_handle *handle, struct mail_access *access)
 void mail_handle_reset(struct mail_handle *handle)
 {
 	mail_handle_unwatch(handle);
-	if (handle->append)
-		append_abandon(&handle->append);
+	if (handle->save)
+		append_abandon(handle);
 	if (handle->list)
 		list_names_free(&handle->list);
 	channels_close(handle);

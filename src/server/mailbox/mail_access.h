@@ -5,7 +5,8 @@
  * request (imap/request/ask.h) at a time, started by imap_op_start. After an
  * OPEN, by name or by id, it has that mailbox open: it reads whichever replica
  * is well, follows the mailbox to another group, and reports changes. An access
- * may have several handles, and each sees what the others have written.
+ * may have several handles. Each sees what the others have written, but the
+ * target of a MOVE between groups needs a SYNC with `read_index`.
  *
  * The operations check the rights in a mailbox that they look up. Rights within
  * the open mailbox are for the caller to check: mail_handle_rights.
@@ -122,12 +123,12 @@ struct mail_handle {
 	struct list channels; /* struct channel_near */
 	bool closing;
 
-	struct append *append;   /* uploads for the next APPEND */
+	struct save *save;       /* uploads for the next APPEND */
+	uint64_t save_began;     /* a mark of loop->directory_reads */
 	struct list_names *list; /* of a LIST that has more slices */
 
 	/* Of the request under way */
-	struct imap_op *starting;  /* inside imap_op_start */
-	uint64_t reroute_until_ms; /* 0: no reroute */
+	bool rerouted; /* it has met a move (imap_reroute.h) */
 	bool detoured; /* local storage has failed it (imap_copy.h) */
 };
 

@@ -1,8 +1,6 @@
 /*
  * GETACL, SETACL, DELETEACL, MYRIGHTS, LISTRIGHTS (RFC 4314).
  *
- * DIRECTORY (read index) -> FIND and rights -> (COMMAND) -> done
- *
  * Without "a" a mailbox's list can be neither read nor changed. A user who
  * also lacks "l" is told that the mailbox does not exist (RFC 4314 section 6).
  */
@@ -15,12 +13,8 @@
 struct acl_op {
 	struct imap_op op;
 	struct imap_found found;
-	struct slice name;       /* as the client gave it */
-	struct slice identifier; /* LISTRIGHTS: as it is stored */
 	struct acl_edit edit;
 	size_t proposed; /* commands of `edit` */
-	uint32_t need;   /* right without which the op is refused */
-	imap_op_step *found_step;
 };
 
 static struct slice default_domain(const struct acl_op *op)
@@ -36,7 +30,105 @@ static struct slice qualify(const struct acl_op *op, struct store_txn *txn,
 	return access_qualify(&access, op->found.acl, typed, op->op.ask->arena);
 }
 
-static enum err set_plan(struct acl_op *op, struct store_txn *txn)
+static enum err find(struct acl_op *op, struct store_txn *txn,
+		     struct slice name, uint32_t rights)
+{
+	enum err err = imap_find(op->op.access, txn, name, op->op.ask->arena,
+				 &op->found);
+
+	return err ? err : imap_found_needs(&op->found, rights);
+}
+
+/* ---- GETACL, MYRIGHTS, LISTRIGHTS ---- */
+
+static enum err read_acl(struct flow *flow, struct store_txn *txn)
+{
+	struct acl_op *op = flow->owner;
+	struct imap_ask_get_acl *ask =
+		container_of(op->op.ask, struct imap_ask_get_acl, ask);
+	enum err err = find(op, txn, ask->name, RIGHT_ADMIN);
+	struct arena *arena = ask->ask.arena;
+	struct slice rest = op->found.acl;
+	struct acl_entry entry;
+	size_t count = 0;
+
+	if (err)
+		return err;
+	while (acl_next(&rest, &entry))
+		count++;
+	ask->entries = arena_zalloc(arena, count + 1, sizeof(*ask->entries));
+	rest = op->found.acl;
+	while (acl_next(&rest, &entry)) {
+		struct imap_acl_entry *to = &ask->entries[ask->count++];
+
+		to->identifier = slice_str(
+			arena_printf(arena, "%s%.*s", entry.negative ? "-" : "",
+				     SLICE_FMT(entry.identifier)));
+		to->rights = imap_rights_of(entry.rights);
+	}
+	return ERR_NONE;
+}
+
+/* An owner always has the rights to repair the list; all else is free. */
+static enum err read_rights(struct flow *flow, struct store_txn *txn)
+{
+	struct acl_op *op = flow->owner;
+	struct imap_ask_rights *ask =
+		container_of(op->op.ask, struct imap_ask_rights, ask);
+	enum err err = find(op, txn, ask->name,
+			    ask->identifier.len ? (uint32_t)RIGHT_ADMIN : 0u);
+
+	if (err)
+		return err;
+	ask->rights = imap_rights_of(op->found.rights);
+	if (ask->identifier.len) {
+		struct slice stored = acl_identifier_resolve(
+			txn, qualify(op, txn, ask->identifier),
+			default_domain(op));
+		bool owner = names_is_owner(op->found.name, stored) ||
+			     (slice_eq(stored, SLICE_LIT("owner")) &&
+			      names_is_personal(op->found.name));
+
+		ask->rights = imap_rights_of(owner ? RIGHTS_OWNER_ALWAYS : 0u);
+		ask->optional = imap_rights_of(RIGHTS_ALL) & ~ask->rights;
+	}
+	return ERR_NONE;
+}
+
+enum {
+	GET_REFRESH,
+	GET_READ,
+};
+
+static struct flow_next get_refresh(struct flow *flow)
+{
+	return imap_op_refresh(flow, GET_READ);
+}
+
+static struct flow_next get_read(struct flow *flow)
+{
+	struct acl_op *op = flow->owner;
+	bool whole = op->op.ask->kind == IMAP_ASK_GET_ACL;
+
+	return flow_end(
+		flow, imap_op_read_names(flow, whole ? read_acl : read_rights));
+}
+
+static const struct flow_step get_steps[] = {
+	[GET_REFRESH] = { "refresh the directory", get_refresh,
+			  THEN(GET_READ) },
+	[GET_READ] = { "read the access list", get_read, THEN_END },
+};
+
+const struct imap_op_type op_get_acl =
+	IMAP_OP("GETACL", get_steps, struct acl_op, NULL);
+
+const struct imap_op_type op_rights =
+	IMAP_OP("MYRIGHTS", get_steps, struct acl_op, NULL);
+
+/* ---- SETACL, DELETEACL ---- */
+
+static enum err plan_edit(struct acl_op *op, struct store_txn *txn)
 {
 	const struct imap_ask_set_acl *ask =
 		container_of(op->op.ask, struct imap_ask_set_acl, ask);
@@ -66,165 +158,67 @@ static enum err set_plan(struct acl_op *op, struct store_txn *txn)
 	return err;
 }
 
-/* Finds what the identifier of the command means. */
-static enum err find_identifier(struct acl_op *op, struct store_txn *txn)
+static enum err find_and_plan(struct flow *flow, struct store_txn *txn)
 {
-	struct imap_ask *ask = op->op.ask;
-	struct slice typed;
+	struct acl_op *op = flow->owner;
+	const struct imap_ask_set_acl *ask =
+		container_of(op->op.ask, struct imap_ask_set_acl, ask);
+	enum err err = find(op, txn, ask->name, RIGHT_ADMIN);
 
-	if (ask->kind == IMAP_ASK_SET_ACL)
-		return set_plan(op, txn);
-	if (ask->kind != IMAP_ASK_RIGHTS)
-		return ERR_NONE;
-	typed = container_of(ask, struct imap_ask_rights, ask)->identifier;
-	if (typed.len)
-		op->identifier = arena_slice(
-			ask->arena,
-			acl_identifier_resolve(txn, qualify(op, txn, typed),
-					       default_domain(op)));
-	return ERR_NONE;
+	return err ? err : plan_edit(op, txn);
 }
 
-static void acl_find(struct imap_op *base)
-{
-	struct acl_op *op = (struct acl_op *)base;
-	struct store_txn *txn;
-	enum err err;
+enum {
+	REFRESH,
+	PLAN,
+	PROPOSE,
+	CHECK,
+};
 
-	if (!imap_op_read(base, node_directory(base->access->loop->node), &txn))
-		return;
-	err = imap_find(base->access, txn, op->name, base->ask->arena,
-			&op->found);
-	if (!err)
-		err = imap_found_needs(&op->found, op->need);
-	if (!err)
-		err = find_identifier(op, txn);
-	if (!imap_op_read_end(base, &txn))
-		return;
-	if (err)
-		imap_op_end(base, err);
-	else
-		op->found_step(base);
+static struct flow_next refresh(struct flow *flow)
+{
+	return flow_read_index(flow, 0, PLAN);
 }
 
-static void acl_begin(struct mail_handle *handle, struct imap_ask *ask,
-		      struct slice name, uint32_t need,
-		      imap_op_step *found_step)
+static struct flow_next plan(struct flow *flow)
 {
-	struct replica *directory = node_directory(handle->access->loop->node);
-	struct acl_op *op = imap_op_new(handle, ask, sizeof(*op));
-
-	op->name = name;
-	op->need = need;
-	op->found_step = found_step;
-	if (ask->kind == IMAP_ASK_SET_ACL)
-		imap_op_read_index(&op->op, directory, acl_find);
-	else
-		imap_op_refresh(&op->op, directory, acl_find);
+	return flow_check(flow, imap_op_read_names(flow, find_and_plan),
+			  PROPOSE);
 }
 
-/* ---- GETACL ---- */
-
-static void get_answer(struct imap_op *base)
+static struct flow_next propose(struct flow *flow)
 {
-	struct acl_op *op = (struct acl_op *)base;
-	struct imap_ask_get_acl *ask =
-		container_of(base->ask, struct imap_ask_get_acl, ask);
-	struct arena *arena = ask->ask.arena;
-	struct slice rest = op->found.acl;
-	struct acl_entry entry;
-	size_t count = 0;
+	struct acl_op *op = flow->owner;
+	enum err err = directory_set_acl_encode(
+		&op->edit.commands[op->proposed++], flow_command(flow));
 
-	while (acl_next(&rest, &entry))
-		count++;
-	ask->entries = arena_zalloc(arena, count + 1, sizeof(*ask->entries));
-	rest = op->found.acl;
-	while (acl_next(&rest, &entry)) {
-		struct imap_acl_entry *to = &ask->entries[ask->count++];
-
-		to->identifier = slice_str(
-			arena_printf(arena, "%s%.*s", entry.negative ? "-" : "",
-				     SLICE_FMT(entry.identifier)));
-		to->rights = imap_rights_of(entry.rights);
-	}
-	imap_op_end(base, ERR_NONE);
+	if (err && op->proposed == 1)
+		return flow_end(flow, err);
+	return imap_op_propose(flow, 0, DIRECTORY_SET_ACL, err, CHECK);
 }
 
-void op_get_acl_begin(struct mail_handle *handle, struct imap_ask *ask)
+static struct flow_next check(struct flow *flow)
 {
-	acl_begin(handle, ask,
-		  container_of(ask, struct imap_ask_get_acl, ask)->name,
-		  RIGHT_ADMIN, get_answer);
-}
-
-/* ---- SETACL, DELETEACL ---- */
-
-static void set_propose(struct imap_op *base);
-
-static void set_answered(struct imap_op *base)
-{
-	struct acl_op *op = (struct acl_op *)base;
-	enum err err = base->proposal.err;
+	struct acl_op *op = flow->owner;
+	enum err err = flow->err;
 
 	if (err == ERR_LIMIT)
-		base->ask->why = arena_printf(
-			base->ask->arena,
+		op->op.ask->why = arena_printf(
+			op->op.ask->arena,
 			"the access list would be longer than %d bytes",
 			ACL_MAX);
 	if (!err && op->proposed < op->edit.count)
-		set_propose(base);
-	else if (err && op->proposed > 1) /* partly done: NO would be untrue */
-		imap_op_end(base, ERR_TIMEOUT);
-	else
-		imap_op_end(base, err);
+		return flow_go(flow, PROPOSE);
+	/* If it is partly done, NO would be untrue. */
+	return flow_end(flow, err && op->proposed > 1 ? ERR_TIMEOUT : err);
 }
 
-static void set_propose(struct imap_op *base)
-{
-	struct acl_op *op = (struct acl_op *)base;
-	enum err err = directory_set_acl_encode(
-		&op->edit.commands[op->proposed++], imap_op_body(base));
+static const struct flow_step set_steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
+	[PLAN] = { "plan the change", plan, THEN(PROPOSE) },
+	[PROPOSE] = { "commit an entry", propose, THEN(CHECK) },
+	[CHECK] = { "check the result", check, THEN(PROPOSE), TAKES_ERRORS },
+};
 
-	if (err)
-		imap_op_end(base, err);
-	else
-		imap_op_propose(base, 0, DIRECTORY_SET_ACL, set_answered);
-}
-
-void op_set_acl_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	acl_begin(handle, ask,
-		  container_of(ask, struct imap_ask_set_acl, ask)->name,
-		  RIGHT_ADMIN, set_propose);
-}
-
-/* ---- MYRIGHTS, LISTRIGHTS ---- */
-
-/* An owner always has what he needs to repair the list; all else is free. */
-static void rights_answer(struct imap_op *base)
-{
-	struct acl_op *op = (struct acl_op *)base;
-	struct imap_ask_rights *ask =
-		container_of(base->ask, struct imap_ask_rights, ask);
-
-	ask->rights = imap_rights_of(op->found.rights);
-	if (ask->identifier.len) {
-		bool owner = names_is_owner(op->found.name, op->identifier) ||
-			     (slice_eq(op->identifier, SLICE_LIT("owner")) &&
-			      names_is_personal(op->found.name));
-
-		ask->rights = imap_rights_of(owner ? RIGHTS_OWNER_ALWAYS : 0u);
-		ask->optional = imap_rights_of(RIGHTS_ALL) & ~ask->rights;
-	}
-	imap_op_end(base, ERR_NONE);
-}
-
-void op_rights_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	const struct imap_ask_rights *rights =
-		container_of(ask, struct imap_ask_rights, ask);
-
-	acl_begin(handle, ask, rights->name,
-		  rights->identifier.len ? (uint32_t)RIGHT_ADMIN : 0u,
-		  rights_answer);
-}
+const struct imap_op_type op_set_acl =
+	IMAP_OP("SETACL", set_steps, struct acl_op, NULL);

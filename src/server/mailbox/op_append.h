@@ -6,8 +6,6 @@
 
 #include "server/mailbox/mail_access.h"
 
-struct append;
-
 /* As in struct imap_port; `by_id` is as in struct imap_ask. */
 must_use enum err append_upload_begin(struct mail_handle *handle,
 				      struct slice name, uint64_t by_id,
@@ -18,6 +16,6 @@ void append_upload_abort(struct mail_handle *handle,
 			 struct imap_upload *upload);
 
 /* The session goes while an APPEND is being uploaded: nothing was proposed. */
-void append_abandon(struct append **appendp);
+void append_abandon(struct mail_handle *handle);
 
 #endif

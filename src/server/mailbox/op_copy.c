@@ -29,8 +29,6 @@ static void copy_fini(struct imap_op *base)
 	uidset_fini(&op->chunk);
 	if (op->across)
 		copy_across_free(&op->across);
-	if (op->move)
-		move_across_free(&op->move);
 }
 
 struct imap_ask_copy *copy_ask(struct copy_op *op)
@@ -81,175 +79,6 @@ struct mailgroup_left_out copy_left_out(const struct copy_op *op)
 	};
 }
 
-/* ---- one command, or chunks of MOVE ---- */
-
-static void copy_chunk(struct copy_op *op);
-
-static void copy_answered(struct imap_op *base)
-{
-	struct copy_op *op = (struct copy_op *)base;
-	struct mailgroup_copy_result result = { 0 };
-	enum err err = base->proposal.err;
-
-	if (!err)
-		err = command_payload_err(mailgroup_copy_result(
-			buf_slice(&base->proposal.result), &result));
-	if (!err)
-		copy_add_pairs(op, &result.copied, result.first_uid);
-	uidset_fini(&result.copied);
-	if (err)
-		imap_op_end(base, err);
-	else
-		copy_chunk(op);
-}
-
-static void copy_chunk(struct copy_op *op)
-{
-	const struct imap_ask_copy *ask = copy_ask(op);
-	struct mailgroup_copy command = {
-		.source = ask->mailbox_id,
-		.target = copy_target(op),
-		.move = ask->move,
-		.left_out = copy_left_out(op),
-	};
-	enum err err;
-
-	if (!imap_op_next_chunk(&op->rest, &op->chunk)) {
-		imap_op_end(&op->op, ERR_NONE);
-		return;
-	}
-	command.uids = op->chunk;
-	err = mailgroup_copy_encode(&command, imap_op_body(&op->op));
-	if (err)
-		imap_op_end(&op->op, err);
-	else
-		imap_op_propose(&op->op, op->found.group, MAILGROUP_COPY,
-				copy_answered);
-}
-
-/* ---- STAGE ... REVEAL, or DROP ---- */
-
-static void drop(struct copy_op *op);
-
-static void dropped(struct imap_op *base)
-{
-	struct copy_op *op = (struct copy_op *)base;
-	struct mailgroup_more_result result = { 0 };
-	enum err err = base->proposal.err;
-
-	if (!err)
-		err = command_payload_err(mailgroup_more_result(
-			buf_slice(&base->proposal.result), &result));
-	if (!err && result.more) {
-		drop(op);
-		return;
-	}
-	/* Nobody ever saw the copies, dropped or not: the COPY was not done. */
-	uidset_clear(&copy_ask(op)->source);
-	uidset_clear(&copy_ask(op)->copies);
-	imap_op_end(base, op->refusal);
-}
-
-static void drop(struct copy_op *op)
-{
-	struct mailgroup_copy_drop command = {
-		.copy = op->copy,
-		.mailbox = op->found.id,
-	};
-	enum err err =
-		mailgroup_copy_drop_encode(&command, imap_op_body(&op->op));
-
-	if (err)
-		imap_op_end(&op->op, err);
-	else
-		imap_op_propose(&op->op, op->found.group, MAILGROUP_COPY_DROP,
-				dropped);
-}
-
-/* Ends a staged copy that cannot be finished. */
-void copy_give_up(struct copy_op *op, enum err err)
-{
-	op->refusal = err;
-	if (op->copy.turn && err_outcome(err) == OUTCOME_NOT_DONE)
-		drop(op);
-	else
-		imap_op_end(&op->op, err);
-}
-
-static void revealed(struct imap_op *base)
-{
-	if (base->proposal.err)
-		copy_give_up((struct copy_op *)base, base->proposal.err);
-	else
-		imap_op_end(base, ERR_NONE);
-}
-
-void copy_reveal(struct copy_op *op)
-{
-	struct mailgroup_copy_reveal command = {
-		.copy = op->copy,
-		.target = copy_target(op),
-		.staged = op->staged,
-		.source = copy_source(op),
-	};
-	enum err err =
-		mailgroup_copy_reveal_encode(&command, imap_op_body(&op->op));
-
-	if (err)
-		copy_give_up(op, err);
-	else
-		imap_op_propose(&op->op, op->found.group, MAILGROUP_COPY_REVEAL,
-				revealed);
-}
-
-static void stage(struct copy_op *op);
-
-static void staged(struct imap_op *base)
-{
-	struct copy_op *op = (struct copy_op *)base;
-	struct mailgroup_copy_stage_result result = { 0 };
-	enum err err = base->proposal.err;
-
-	if (!err && op->copy.turn == 0)
-		op->copy = base->proposal.op;
-	if (!err)
-		err = command_payload_err(mailgroup_copy_stage_result(
-			buf_slice(&base->proposal.result), &result));
-	if (!err) {
-		op->staged = result.staged;
-		copy_add_pairs(op, &result.copied, result.first_uid);
-	}
-	uidset_fini(&result.copied);
-	if (err)
-		copy_give_up(op, err);
-	else
-		stage(op);
-}
-
-static void stage(struct copy_op *op)
-{
-	struct mailgroup_copy_stage command = {
-		.copy = op->copy,
-		.source = copy_ask(op)->mailbox_id,
-		.target = copy_target(op),
-		.staged = op->staged,
-		.left_out = copy_left_out(op),
-	};
-	enum err err;
-
-	if (!imap_op_next_chunk(&op->rest, &op->chunk)) {
-		copy_reveal(op);
-		return;
-	}
-	command.uids = op->chunk;
-	err = mailgroup_copy_stage_encode(&command, imap_op_body(&op->op));
-	if (err)
-		copy_give_up(op, err);
-	else
-		imap_op_propose(&op->op, op->found.group, MAILGROUP_COPY_STAGE,
-				staged);
-}
-
 /* ---- the target ---- */
 
 /*
@@ -267,80 +96,237 @@ static bool may_be_deleting(const struct copy_op *op, struct store_txn *txn,
 		(access_rights(&access, source) & RIGHT_DELETE_MESSAGE) != 0);
 }
 
-static void copy_go(struct copy_op *op, bool deletes)
+/* A copy to the Trash is how clients delete, so no quota may refuse it. */
+static void exempt_trash(struct copy_op *op, bool deletes)
 {
-	struct imap_ask_copy *ask = copy_ask(op);
-	struct mail_handle *handle = op->op.handle;
+	const struct imap_ask_copy *ask = copy_ask(op);
 	bool has_quota = op->quota_octets > 0 || op->quota_messages > 0;
 
-	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
-		ask->uidvalidity = op->found.uidvalidity;
-	op->proposer =
-		node_proposer(handle->access->loop->node, op->found.group);
-	if ((deletes || !has_quota) && op->found.id != ask->mailbox_id &&
-	    directory_is_trash(op->found.name, op->found.special_use)) {
-		/* This is how clients delete, so no quota may refuse it. */
-		op->quota_octets = 0;
-		op->quota_messages =
-			!ask->move && op->found.group == handle->group
-				? MAILGROUP_QUOTA_TRASH
-				: 0;
-	}
-	if (op->found.group != handle->group && ask->move)
-		move_across(op);
-	else if (op->found.group != handle->group)
-		copy_across(op);
-	else if (!ask->move && uidset_size(&op->rest) > MAILGROUP_ROWS_MAX)
-		stage(op);
-	else
-		copy_chunk(op);
+	if ((has_quota && !deletes) || op->found.id == ask->mailbox_id ||
+	    !directory_is_trash(op->found.name, op->found.special_use))
+		return;
+	op->quota_octets = 0;
+	op->quota_messages = !ask->move && op->found.group == op->op.group
+				     ? MAILGROUP_QUOTA_TRASH
+				     : 0;
 }
 
-static void copy_find(struct imap_op *base)
+static enum err find_target(struct flow *flow, struct store_txn *txn)
 {
-	struct copy_op *op = (struct copy_op *)base;
+	struct copy_op *op = flow->owner;
 	struct imap_ask_copy *ask = copy_ask(op);
 	struct directory_mailbox source;
-	struct store_txn *txn;
-	bool deletes = false;
-	enum err err;
+	bool has_source =
+		directory_mailbox_find_id(txn, ask->mailbox_id, &source);
+	enum err err =
+		imap_find_target(op->op.access, txn, ask->target,
+				 ask->ask.by_id, ask->ask.arena, &op->found);
 
-	if (!imap_op_read(base, node_directory(base->access->loop->node), &txn))
-		return;
-	err = imap_find_target(base->access, txn, ask->target, ask->ask.by_id,
-			       ask->ask.arena, &op->found);
-	if (!err)
-		imap_find_quota(txn, &op->found, &op->quota_octets,
-				&op->quota_messages);
-	if (directory_mailbox_find_id(txn, ask->mailbox_id, &source)) {
-		mail_access_saw_mailbox(base->access, &source);
-		deletes = !err && may_be_deleting(op, txn, &source);
-	}
-	if (!imap_op_read_end(base, &txn))
-		return;
+	if (has_source)
+		mail_access_saw_mailbox(op->op.access, &source);
 	if (!err)
 		err = imap_found_needs(&op->found, RIGHT_INSERT);
-	if (!err && base->handle->moved)
-		err = ERR_MOVED;
-	/* A MOVE that goes on after a reroute keeps its target. */
-	if (!err && ask->source.count > 0 && ask->uidvalidity != 0 &&
-	    ask->uidvalidity != op->found.uidvalidity)
-		err = ERR_NOTFOUND;
 	if (err)
-		imap_op_end(base, err);
-	else
-		copy_go(op, deletes);
+		return err;
+	if (op->op.handle->moved)
+		return ERR_MOVED;
+	/* A MOVE that goes on after a reroute keeps its target. */
+	if (ask->source.count > 0 && ask->uidvalidity != 0 &&
+	    ask->uidvalidity != op->found.uidvalidity)
+		return ERR_NOTFOUND;
+	imap_find_quota(txn, &op->found, &op->quota_octets,
+			&op->quota_messages);
+	exempt_trash(op, has_source && may_be_deleting(op, txn, &source));
+	return ERR_NONE;
 }
 
-void op_copy_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	struct copy_op *op = imap_op_new(handle, ask, sizeof(*op));
-	const struct uidset *done = &copy_ask(op)->source;
+/* ---- the steps ---- */
 
-	op->op.fini = copy_fini;
-	uidset_copy(&op->rest, copy_ask(op)->uids);
+enum {
+	REFRESH,
+	FIND,
+	COPY,
+	COPIED,
+	STAGE,
+	STAGED,
+	REVEAL,
+	CHECK,
+	DROP,
+	DROPPED,
+};
+
+static struct flow_next refresh(struct flow *flow)
+{
+	return flow_read_index(flow, 0, FIND);
+}
+
+static struct flow_next find(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+	struct imap_ask_copy *ask = copy_ask(op);
+	const struct uidset *done = &ask->source;
+	enum err err = imap_op_read_names(flow, find_target);
+
+	if (err)
+		return flow_end(flow, err);
+	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
+		ask->uidvalidity = op->found.uidvalidity;
+	uidset_copy(&op->rest, ask->uids);
 	if (done->count > 0) /* the chunks of a MOVE before a reroute */
 		uidset_remove(&op->rest, 1, done->ranges[done->count - 1].last);
-	imap_op_read_index(&op->op, node_directory(handle->access->loop->node),
-			   copy_find);
+	op->stages = !ask->move && uidset_size(&op->rest) > MAILGROUP_ROWS_MAX;
+	if (op->found.group == op->op.group)
+		return flow_go(flow, op->stages ? STAGE : COPY);
+	if (ask->move)
+		return flow_call(flow, &move_to_group, FLOW_DONE);
+	return flow_call(flow, &copy_to_group, REVEAL);
 }
+
+static struct flow_next copy(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+	struct imap_ask_copy *ask = copy_ask(op);
+	struct mailgroup_copy command = {
+		.source = ask->mailbox_id,
+		.target = copy_target(op),
+		.move = ask->move,
+		.left_out = copy_left_out(op),
+	};
+
+	if (!imap_op_next_chunk(&op->rest, &op->chunk))
+		return flow_end(flow, ERR_NONE);
+	command.uids = op->chunk;
+	return imap_op_propose(
+		flow, op->found.group, MAILGROUP_COPY,
+		mailgroup_copy_encode(&command, flow_command(flow)), COPIED);
+}
+
+static struct flow_next copied(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+	struct mailgroup_copy_result result = { 0 };
+	enum err err = command_payload_err(
+		mailgroup_copy_result(flow_result(flow), &result));
+
+	if (!err)
+		copy_add_pairs(op, &result.copied, result.first_uid);
+	uidset_fini(&result.copied);
+	return flow_check(flow, err, COPY);
+}
+
+static struct flow_next stage(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+	struct imap_ask_copy *ask = copy_ask(op);
+	struct mailgroup_copy_stage command = {
+		.copy = op->copy,
+		.source = ask->mailbox_id,
+		.target = copy_target(op),
+		.staged = op->staged,
+		.left_out = copy_left_out(op),
+	};
+
+	if (!imap_op_next_chunk(&op->rest, &op->chunk))
+		return flow_go(flow, REVEAL);
+	command.uids = op->chunk;
+	return imap_op_propose(
+		flow, op->found.group, MAILGROUP_COPY_STAGE,
+		mailgroup_copy_stage_encode(&command, flow_command(flow)),
+		STAGED);
+}
+
+static struct flow_next staged(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+	struct mailgroup_copy_stage_result result = { 0 };
+	enum err err = flow->err;
+
+	if (!err && op->copy.turn == 0)
+		op->copy = flow->proposal.op;
+	if (!err)
+		err = command_payload_err(mailgroup_copy_stage_result(
+			flow_result(flow), &result));
+	if (!err) {
+		op->staged = result.staged;
+		copy_add_pairs(op, &result.copied, result.first_uid);
+	}
+	uidset_fini(&result.copied);
+	return flow_check(flow, err, err ? CHECK : STAGE);
+}
+
+static struct flow_next reveal(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+	struct mailgroup_copy_reveal command = {
+		.copy = op->copy,
+		.target = copy_target(op),
+		.staged = op->staged,
+		.source = copy_source(op),
+	};
+
+	if (flow->err || op->copy.turn == 0)
+		return flow_check(flow, flow->err, CHECK);
+	return imap_op_propose(
+		flow, op->found.group, MAILGROUP_COPY_REVEAL,
+		mailgroup_copy_reveal_encode(&command, flow_command(flow)),
+		CHECK);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+
+	if (!flow->err || op->copy.turn == 0 ||
+	    err_outcome(flow->err) != OUTCOME_NOT_DONE)
+		return flow_end(flow, flow->err);
+	op->refusal = flow->err;
+	return flow_go(flow, DROP);
+}
+
+static struct flow_next drop(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+	struct mailgroup_copy_drop command = {
+		.copy = op->copy,
+		.mailbox = op->found.id,
+	};
+
+	return imap_op_propose(
+		flow, op->found.group, MAILGROUP_COPY_DROP,
+		mailgroup_copy_drop_encode(&command, flow_command(flow)),
+		DROPPED);
+}
+
+static struct flow_next dropped(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+	struct imap_ask_copy *ask = copy_ask(op);
+	struct mailgroup_more_result result = { 0 };
+
+	if (!flow->err && !mailgroup_more_result(flow_result(flow), &result) &&
+	    result.more)
+		return flow_go(flow, DROP);
+	/* No client saw the copies, dropped or not: the COPY was not done. */
+	flow->unknown = ERR_NONE;
+	uidset_clear(&ask->source);
+	uidset_clear(&ask->copies);
+	return flow_end(flow, op->refusal);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(FIND) },
+	[FIND] = { "find the target", find, THEN(COPY, STAGE, REVEAL) },
+	[COPY] = { "copy or move a chunk", copy, THEN(COPIED) },
+	[COPIED] = { "note the new UIDs", copied, THEN(COPY) },
+	[STAGE] = { "stage a chunk", stage, THEN(STAGED, REVEAL) },
+	[STAGED] = { "note the staged UIDs", staged, THEN(STAGE, CHECK),
+		     TAKES_ERRORS },
+	[REVEAL] = { "reveal the staged copies", reveal, THEN(CHECK),
+		     TAKES_ERRORS },
+	[CHECK] = { "check the result", check, THEN(DROP), TAKES_ERRORS },
+	[DROP] = { "drop the staged copies", drop, THEN(DROPPED) },
+	[DROPPED] = { "report the refusal", dropped, THEN(DROP), TAKES_ERRORS },
+};
+
+const struct imap_op_type op_copy =
+	IMAP_OP("COPY", steps, struct copy_op, copy_fini);

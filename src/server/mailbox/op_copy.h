@@ -14,8 +14,8 @@ struct copy_op {
 	struct imap_found found; /* the target */
 	uint64_t quota_octets;
 	uint64_t quota_messages;
-	struct proposer *proposer; /* of the target's group */
-	struct uidset rest;        /* source UIDs not proposed yet */
+	bool stages;        /* in chunks that no client sees yet */
+	struct uidset rest; /* source UIDs not proposed yet */
 	struct uidset chunk;
 	struct op_id copy; /* of a staged copy; turn 0: none */
 	uint32_t staged;
@@ -37,16 +37,11 @@ uint64_t copy_source(struct copy_op *op);
 struct mailgroup_target copy_target(const struct copy_op *op);
 struct mailgroup_left_out copy_left_out(const struct copy_op *op);
 
-/* What was staged is shown; or it is dropped, and the op ends with `err`. */
-void copy_reveal(struct copy_op *op);
-void copy_give_up(struct copy_op *op, enum err err);
-
-/* COPY to another group: rows, holds, APPEND or stages; ends the op. */
-void copy_across(struct copy_op *op);
+/* For flow_call: COPY to another group. What it stages is not revealed. */
+extern const struct flow_table copy_to_group;
 void copy_across_free(struct copy_across **acrossp);
 
-/* MOVE to another group: claims, one after another; ends the op. */
-void move_across(struct copy_op *op);
-void move_across_free(struct move_across **movep);
+/* For flow_call: MOVE to another group. */
+extern const struct flow_table move_to_group;
 
 #endif

@@ -1,9 +1,6 @@
 /*
  * LIST and LSUB: the names that a user sees, in slices.
  *
- * DIRECTORY (read index) -> COLLECT on a worker -> first slice -> done
- * the next slice -> done
- *
  * Without a majority the names are told as this node knows them: clients take a
  * refusal for an empty list. Names and rights are of one log, so nobody is told
  * of a mailbox that he could not have seen then.
@@ -70,7 +67,6 @@ struct list_op {
 	size_t depth;
 	struct buf scratch;
 	bool again; /* the index of foreign mailboxes is being built */
-	enum err err;
 };
 
 void list_names_free(struct list_names **listp)
@@ -475,27 +471,20 @@ static void mark_children(struct list_names *list, char separator)
 	}
 }
 
-static void collect(struct imap_op *base)
+static enum err collect_own(struct flow *flow, struct store_txn *txn)
 {
-	struct list_op *op = (struct list_op *)base;
-	struct replica *directory = node_directory(base->access->loop->node);
-	struct store_env *env = replica_env(directory);
-	struct list_names *list = mem_zalloc(1, sizeof(*list));
-	struct store_txn *txn;
+	struct list_op *op = flow->owner;
 
-	op->list = list;
-	op->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-	if (op->err)
-		return;
 	resolve(op, txn, &op->scope.internal);
 	collect_tree(op, txn);
-	if (MUTANT("M33")) { /* and those of another moment */
-		store_end(&txn);
-		op->err = store_read_begin(env, &txn);
-		if (op->err)
-			return;
-		collect_tree(op, txn);
-	}
+	return ERR_NONE;
+}
+
+static enum err collect_names(struct flow *flow, struct store_txn *txn)
+{
+	struct list_op *op = flow->owner;
+	enum err err = collect_own(flow, txn);
+
 	if (op->administers) {
 		collect_all(op, txn);
 	} else {
@@ -507,14 +496,25 @@ static void collect(struct imap_op *base)
 	else
 		collect_subscribed(op, txn);
 	collect_marks(op);
-	op->err = client_login_owns_name(txn, &base->access->user)
-			  ? store_txn_error(txn)
-			  : ERR_UNAVAILABLE;
-	store_end(&txn);
+	return err;
+}
+
+static enum err collect_work(struct flow *flow)
+{
+	struct list_op *op = flow->owner;
+	struct list_names *list = mem_zalloc(1, sizeof(*list));
+	enum err err = ERR_NONE;
+
+	op->list = list;
+	if (MUTANT("M33")) /* also the names of another snapshot */
+		err = imap_op_read_names(flow, collect_own);
+	if (!err)
+		err = imap_op_read_names(flow, collect_names);
 	if (list->count)
 		qsort(list->names, list->count, sizeof(*list->names), by_name);
 	merge(list);
-	mark_children(list, base->access->user.ns.separator);
+	mark_children(list, op->op.access->user.ns.separator);
+	return err;
 }
 
 /* ---- the slice ---- */
@@ -571,35 +571,6 @@ static void give_slice(struct imap_op *base)
 	}
 	if (!ask->more)
 		list_names_free(&base->handle->list);
-	imap_op_end(base, ERR_NONE);
-}
-
-static void collect_again(struct imap_op *base);
-
-static void collected(struct imap_op *base)
-{
-	struct list_op *op = (struct list_op *)base;
-
-	if (op->err) {
-		imap_op_end(base, ERR_UNAVAILABLE);
-		return;
-	}
-	if (op->again) {
-		imap_op_wait(base, LIST_AGAIN_MS, collect_again);
-		return;
-	}
-	base->handle->list = op->list;
-	op->list = NULL;
-	give_slice(base);
-}
-
-static void collect_again(struct imap_op *base)
-{
-	struct list_op *op = (struct list_op *)base;
-
-	op->again = false;
-	list_names_free(&op->list);
-	imap_op_on_pool(base, collect, collected);
 }
 
 static void list_fini(struct imap_op *base)
@@ -613,37 +584,71 @@ static void list_fini(struct imap_op *base)
 	buf_fini(&op->scratch);
 }
 
-static void list_start(struct imap_op *base)
-{
-	struct list_op *op = (struct list_op *)base;
-	const struct imap_ask_list *ask = list_ask(base);
-	const struct namespace_view *ns = &op->ns;
+enum {
+	REFRESH,
+	SCOPE,
+	COLLECT,
+	REPORT,
+};
 
-	base->access->listed_fresh = !base->stale;
+static struct flow_next refresh(struct flow *flow)
+{
+	struct list_op *op = flow->owner;
+	const struct imap_ask_list *ask = list_ask(&op->op);
+	struct list_names **kept = &op->op.handle->list;
+
+	if (*kept && ask->after.len && slice_eq(ask->after, (*kept)->last)) {
+		give_slice(&op->op);
+		return flow_end(flow, ERR_NONE);
+	}
+	if (*kept)
+		list_names_free(kept);
+	return imap_op_refresh(flow, SCOPE);
+}
+
+static struct flow_next set_scope(struct flow *flow)
+{
+	struct list_op *op = flow->owner;
+	const struct imap_ask_list *ask = list_ask(&op->op);
+	struct mail_access *access = op->op.access;
+
+	access->listed_fresh = !op->op.stale;
 	op->exact = ask->exact;
 	op->depth = ask->depth;
 	buf_add_slice(&op->prefix, ask->prefix);
 	if (op->exact)
-		buf_add_octet(&op->prefix,
-			      (uint8_t)base->access->user.ns.separator);
-	op->administers =
-		administration_view(base->access, ask->prefix, &op->ns);
-	list_scope_init(&op->scope, ns, buf_slice(&op->prefix));
-	imap_op_on_pool(base, collect, collected);
+		buf_add_octet(&op->prefix, (uint8_t)access->user.ns.separator);
+	op->administers = administration_view(access, ask->prefix, &op->ns);
+	list_scope_init(&op->scope, &op->ns, buf_slice(&op->prefix));
+	return flow_go(flow, COLLECT);
 }
 
-void op_list_begin(struct mail_handle *handle, struct imap_ask *ask)
+static struct flow_next collect(struct flow *flow)
 {
-	struct list_op *op = imap_op_new(handle, ask, sizeof(*op));
-	struct slice after = list_ask(&op->op)->after;
-
-	op->op.fini = list_fini;
-	if (handle->list && after.len && slice_eq(after, handle->list->last)) {
-		give_slice(&op->op);
-		return;
-	}
-	if (handle->list)
-		list_names_free(&handle->list);
-	imap_op_refresh(&op->op, node_directory(handle->access->loop->node),
-			list_start);
+	return imap_op_on_worker(flow, collect_work, REPORT);
 }
+
+static struct flow_next report(struct flow *flow)
+{
+	struct list_op *op = flow->owner;
+
+	if (op->again) {
+		op->again = false;
+		list_names_free(&op->list);
+		return flow_delay(flow, LIST_AGAIN_MS, COLLECT);
+	}
+	op->op.handle->list = op->list;
+	op->list = NULL;
+	give_slice(&op->op);
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(SCOPE) },
+	[SCOPE] = { "narrow the search", set_scope, THEN(COLLECT) },
+	[COLLECT] = { "collect the names", collect, THEN(REPORT) },
+	[REPORT] = { "report the first slice", report, THEN(COLLECT) },
+};
+
+const struct imap_op_type op_list =
+	IMAP_OP("LIST", steps, struct list_op, list_fini);

@@ -14,7 +14,6 @@
 #include "imap/append/url.h"
 #include "proxy/channel_fields.h"
 #include "server/mailbox/imap_op.h"
-#include "server/mailbox/imap_reroute.h"
 #include "server/query/query_bodies.h"
 
 #define PARSE_CHUNK 65536 /* bytes that are read and parsed at a time */
@@ -145,24 +144,6 @@ static void locate_fini(struct imap_op *base)
 	buf_fini(&op->query.answer);
 }
 
-static void locate_answered(struct query *query)
-{
-	struct imap_op *op = query->owner;
-	struct imap_stretch *found = &locate_ask(op)->found;
-	struct unpack in = unpack_of(buf_slice(&query->answer));
-
-	if (query->err == ERR_MOVED) {
-		imap_op_reroute(op, imap_op_again);
-		return;
-	}
-	found->place = query->group;
-	channel_unpack_sha256(&in, &found->body);
-	found->range.offset = unpack_var(&in, MAILGROUP_SIZE_MAX);
-	found->range.len = unpack_var(&in, MAILGROUP_SIZE_MAX);
-	imap_op_end(op, query->err || unpack_ok(&in) ? query->err
-						     : ERR_UNAVAILABLE);
-}
-
 /* The session closes when the right to read its mailbox is revoked. */
 static enum err find_selected(const struct mail_handle *handle,
 			      struct store_txn *txn, struct imap_found *found_r)
@@ -180,64 +161,82 @@ static enum err find_selected(const struct mail_handle *handle,
 	return ERR_NONE;
 }
 
-static void locate_query_start(struct locate_op *op,
-			       const struct imap_found *found)
+static enum err find_mailbox(struct flow *flow, struct store_txn *txn)
 {
-	const struct imap_ask_locate *ask = locate_ask(&op->op);
-	const struct mail_access *access = op->op.access;
+	struct imap_op *op = flow->owner;
+	const struct imap_ask_locate *ask = locate_ask(op);
+	struct imap_found found;
+	enum err err = ask->name.len > 0
+			       ? imap_find(op->access, txn, ask->name,
+					   ask->ask.arena, &found)
+			       : find_selected(op->handle, txn, &found);
 
-	pack_var(&op->request, found->id);
+	if (!err)
+		err = imap_found_needs(&found, RIGHT_READ);
+	if (err)
+		return err;
+	if (ask->uidvalidity && ask->uidvalidity != found.uidvalidity)
+		return ERR_STALE;
+	op->group = found.group;
+	op->mailbox = found.id;
+	return ask->depth > IMAP_SECTION_DEPTH_MAX ? ERR_INVALID : ERR_NONE;
+}
+
+enum {
+	REFRESH,
+	FIND,
+	REPORT,
+};
+
+static struct flow_next refresh(struct flow *flow)
+{
+	return flow_read_index(flow, 0, FIND);
+}
+
+static struct flow_next find(struct flow *flow)
+{
+	struct locate_op *op = flow->owner;
+	struct imap_ask_locate *ask = locate_ask(&op->op);
+	enum err err = imap_op_read_names(flow, find_mailbox);
+
+	if (err)
+		return flow_end(flow, err);
+	pack_var(&op->request, op->op.mailbox);
 	pack_var(&op->request, ask->uid);
 	pack_var(&op->request, ask->section);
 	pack_var(&op->request, ask->depth);
 	for (size_t i = 0; i < ask->depth; i++)
 		pack_var(&op->request, ask->part[i]);
 	op->query = (struct query){
-		.node = access->loop->node,
-		.home = access->loop->executor,
-		.owner = op,
 		.handler = &locate_query,
-		.group = found->group,
-		.user = access->user.id,
+		.group = op->op.group,
+		.user = op->op.access->user.id,
 		.request = buf_slice(&op->request),
 	};
-	query_start(&op->query, locate_answered);
+	return query_await(flow, &op->query, REPORT);
 }
 
-static void locate_find(struct imap_op *op)
+static struct flow_next report(struct flow *flow)
 {
-	const struct imap_ask_locate *ask = locate_ask(op);
-	struct imap_found found;
-	struct store_txn *txn;
-	enum err err;
+	struct locate_op *op = flow->owner;
+	struct imap_ask_locate *ask = locate_ask(&op->op);
+	struct unpack in = unpack_of(buf_slice(&op->query.answer));
 
-	if (!imap_op_read(op, node_directory(op->access->loop->node), &txn))
-		return;
-	err = ask->name.len > 0 ? imap_find(op->access, txn, ask->name,
-					    ask->ask.arena, &found)
-				: find_selected(op->handle, txn, &found);
-	if (!imap_op_read_end(op, &txn))
-		return;
-	if (!err)
-		err = imap_found_needs(&found, RIGHT_READ);
-	if (!err && ask->uidvalidity && ask->uidvalidity != found.uidvalidity)
-		err = ERR_STALE;
-	if (!err && ask->depth > IMAP_SECTION_DEPTH_MAX)
-		err = ERR_INVALID;
-	if (err)
-		imap_op_end(op, err);
-	else
-		locate_query_start((struct locate_op *)op, &found);
+	ask->found.place = op->query.group;
+	channel_unpack_sha256(&in, &ask->found.body);
+	ask->found.range.offset = unpack_var(&in, MAILGROUP_SIZE_MAX);
+	ask->found.range.len = unpack_var(&in, MAILGROUP_SIZE_MAX);
+	return flow_end(flow, unpack_ok(&in) ? ERR_NONE : ERR_UNAVAILABLE);
 }
 
-void op_locate_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	struct locate_op *op = imap_op_new(handle, ask, sizeof(*op));
+static const struct flow_step locate_steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(FIND) },
+	[FIND] = { "find the message", find, THEN(REPORT) },
+	[REPORT] = { "report its place", report, THEN_END },
+};
 
-	op->op.fini = locate_fini;
-	imap_op_read_index(&op->op, node_directory(handle->access->loop->node),
-			   locate_find);
-}
+const struct imap_op_type op_locate =
+	IMAP_OP("CATENATE", locate_steps, struct locate_op, locate_fini);
 
 /* ---- STRETCH ---- */
 
@@ -249,33 +248,39 @@ struct stretch_op {
 
 static void stretch_read(struct bodies_read *read)
 {
-	struct stretch_op *op = read->owner;
-
-	imap_op_end(&op->op, read->err ? read->err : op->piece.err);
+	flow_resume(read->owner, read->err ? read->err : read->pieces->err);
 }
 
-void op_stretch_begin(struct mail_handle *handle, struct imap_ask *head)
+static struct flow_next read_stretch(struct flow *flow)
 {
+	struct stretch_op *op = flow->owner;
 	struct imap_ask_stretch *ask =
-		container_of(head, struct imap_ask_stretch, ask);
-	struct stretch_op *op = imap_op_new(handle, head, sizeof(*op));
+		container_of(op->op.ask, struct imap_ask_stretch, ask);
 	size_t len = (size_t)ask->stretch.range.len;
 
 	op->piece = (struct body_piece){
 		.hash = ask->stretch.body,
 		.offset = ask->stretch.range.offset,
 		.len = len,
-		.out = arena_alloc(head->arena, len),
+		.out = arena_alloc(ask->ask.arena, len),
 	};
 	ask->bytes = slice_of(op->piece.out, len);
 	op->read = (struct bodies_read){
-		.node = handle->access->loop->node,
-		.home = handle->access->loop->executor,
-		.owner = op,
+		.node = flow->node,
+		.home = flow->home,
+		.owner = flow,
 		.group = ask->stretch.place,
-		.user = handle->access->user.id,
+		.user = op->op.access->user.id,
 		.pieces = &op->piece,
 		.count = 1,
 	};
 	bodies_read_start(&op->read, stretch_read);
+	return flow_wait(FLOW_DONE);
 }
+
+static const struct flow_step stretch_steps[] = {
+	{ "read a body", read_stretch, THEN_END },
+};
+
+const struct imap_op_type op_stretch =
+	IMAP_OP("CATENATE", stretch_steps, struct stretch_op, NULL);

@@ -1,8 +1,6 @@
 /*
  * GET_METADATA and SET_METADATA (RFC 5464) over the directory's annotations.
  *
- * DIRECTORY (read index) -> FIND and rights -> (ANNOTATE) -> done
- *
  * An entry is stored under its whole name, so the annotations of other
  * protocols, whose names begin otherwise, stay out of reach.
  */
@@ -83,44 +81,56 @@ static void read_entries(struct imap_op *op, struct store_txn *txn,
 		ask->special_use = found->special_use;
 }
 
-static void get_find(struct imap_op *op)
+static enum err find_entries(struct flow *flow, struct store_txn *txn)
 {
+	struct imap_op *op = flow->owner;
 	const struct imap_ask_get_metadata *ask =
 		container_of(op->ask, struct imap_ask_get_metadata, ask);
-	struct node *node = op->access->loop->node;
 	struct imap_found found;
-	struct store_txn *txn;
-	enum err err;
+	enum err err = find(op, txn, ask->name, &found);
 
-	if (!imap_op_read(op, node_directory(node), &txn))
-		return;
-	err = find(op, txn, ask->name, &found);
 	if (!err && found.exists && imap_rights_are_old(op, &found) &&
-	    !node->settings->stale_sharing)
+	    !flow->node->settings->stale_sharing)
 		err = ERR_UNAVAILABLE;
 	if (!err)
 		read_entries(op, txn, &found);
-	if (imap_op_read_end(op, &txn))
-		imap_op_end(op, err);
+	return err;
 }
 
-void op_get_metadata_begin(struct mail_handle *handle, struct imap_ask *ask)
+enum {
+	GET_REFRESH,
+	GET_READ,
+};
+
+static struct flow_next get_refresh(struct flow *flow)
 {
-	struct imap_op *op = imap_op_new(handle, ask, sizeof(*op));
+	struct imap_op *op = flow->owner;
 
-	if (container_of(ask, struct imap_ask_get_metadata, ask)->listed) {
-		op->stale = !handle->access->listed_fresh;
-		get_find(op);
-	} else {
-		imap_op_refresh(op, node_directory(handle->access->loop->node),
-				get_find);
-	}
+	if (!container_of(op->ask, struct imap_ask_get_metadata, ask)->listed)
+		return imap_op_refresh(flow, GET_READ);
+	op->stale = !op->access->listed_fresh;
+	return flow_go(flow, GET_READ);
 }
+
+static struct flow_next get_read(struct flow *flow)
+{
+	return flow_end(flow, imap_op_read_names(flow, find_entries));
+}
+
+static const struct flow_step get_steps[] = {
+	[GET_REFRESH] = { "refresh the directory", get_refresh,
+			  THEN(GET_READ) },
+	[GET_READ] = { "read the entries", get_read, THEN_END },
+};
+
+const struct imap_op_type op_get_metadata =
+	IMAP_OP("GETMETADATA", get_steps, struct imap_op, NULL);
 
 /* ---- SET_METADATA ---- */
 
 struct set_op {
 	struct imap_op op;
+	struct imap_found found;
 	struct mailgroup_share_seen share_seen;
 	bool group_answers;
 	uint32_t group; /* of the mailbox whose \Seen is set; 0: none is */
@@ -236,7 +246,8 @@ static enum err add_changes(struct imap_op *op, struct buf *changes)
 	return ERR_NONE;
 }
 
-static enum err encode(struct imap_op *op, const struct imap_found *found)
+static enum err encode(struct imap_op *op, const struct imap_found *found,
+		       struct buf *out)
 {
 	struct buf changes = { 0 };
 	enum err err = add_changes(op, &changes);
@@ -249,7 +260,7 @@ static enum err encode(struct imap_op *op, const struct imap_found *found)
 		.special_use = (uint8_t)set_ask(op)->special_use,
 	};
 
-	if (!err && directory_annotate_encode(&command, imap_op_body(op)))
+	if (!err && directory_annotate_encode(&command, out))
 		err = refuse(op, ERR_TOO_BIG,
 			     arena_printf(op->ask->arena,
 					  "one command sets at most %d KiB",
@@ -258,36 +269,10 @@ static enum err encode(struct imap_op *op, const struct imap_found *found)
 	return err;
 }
 
-/*
- * The entry is stored, and its intent will reach the mail group. If that has
- * failed just now, neither OK nor NO is true.
- */
-static void seen_shared(struct imap_op *op)
-{
-	imap_op_end(op, op->proposal.err ? ERR_TIMEOUT : ERR_NONE);
-}
-
-/* False: there is nothing to send to the mail group. */
-static bool share_seen(struct imap_op *base)
-{
-	struct set_op *op = (struct set_op *)base;
-
-	op->share_seen.state.version =
-		share_seen_version(buf_slice(&base->proposal.result));
-	if (op->group == 0 || op->share_seen.state.version == 0 ||
-	    mailgroup_share_seen_encode(&op->share_seen, imap_op_body(base)))
-		return false;
-	imap_op_propose(base, op->group, MAILGROUP_SHARE_SEEN, seen_shared);
-	return true;
-}
-
-static void set_answered(struct imap_op *op)
+static enum err explain_refusal(struct imap_op *op, enum err err)
 {
 	struct arena *arena = op->ask->arena;
-	enum err err = op->proposal.err;
 
-	if (!err && share_seen(op))
-		return;
 	if (err == ERR_LIMIT)
 		op->ask->why = arena_printf(
 			arena,
@@ -301,60 +286,97 @@ static void set_answered(struct imap_op *op)
 			ANNOTATION_WRITER_BYTES_MAX / (1024 * 1024));
 	else if (err == ERR_CANNOT)
 		op->ask->why = "another mailbox has this special use";
-	imap_op_end(op, err == ERR_STALE ? ERR_UNAVAILABLE : err);
+	return err == ERR_STALE ? ERR_UNAVAILABLE : err;
 }
 
-static void set_find(struct imap_op *op);
-
-static void group_probed(struct imap_op *base)
+static enum err check_change(struct flow *flow, struct store_txn *txn)
 {
-	((struct set_op *)base)->group_answers = !base->proposal.err;
-	if (base->proposal.err)
-		imap_op_end(base, ERR_UNAVAILABLE);
-	else
-		set_find(base);
-}
+	struct set_op *op = flow->owner;
+	enum err err = find(&op->op, txn, set_ask(&op->op)->name, &op->found);
 
-/* With version 0 the command changes nothing. False: no probe is needed. */
-static bool probe_group(struct imap_op *base)
-{
-	struct set_op *op = (struct set_op *)base;
-
-	if (op->group == 0 || op->group_answers ||
-	    node_feature_level(base->access->loop->node) <
-		    DIRECTORY_LEVEL_SHARED_SEEN ||
-	    mailgroup_share_seen_encode(&op->share_seen, imap_op_body(base)))
-		return false;
-	imap_op_propose(base, op->group, MAILGROUP_SHARE_SEEN, group_probed);
-	return true;
-}
-
-static void set_find(struct imap_op *op)
-{
-	struct imap_found found;
-	struct store_txn *txn;
-	enum err err;
-
-	if (!imap_op_read(op, node_directory(op->access->loop->node), &txn))
-		return;
-	err = find(op, txn, set_ask(op)->name, &found);
 	if (!err)
-		err = may_set(op, txn, &found);
-	if (!err)
-		err = plan_shared_seen(op, &found);
-	if (!imap_op_read_end(op, &txn) || (!err && probe_group(op)))
-		return;
-	if (!err)
-		err = encode(op, &found);
-	if (err)
-		imap_op_end(op, err);
-	else
-		imap_op_propose(op, 0, DIRECTORY_ANNOTATE, set_answered);
+		err = may_set(&op->op, txn, &op->found);
+	return err ? err : plan_shared_seen(&op->op, &op->found);
 }
 
-void op_set_metadata_begin(struct mail_handle *handle, struct imap_ask *ask)
+enum {
+	REFRESH,
+	PLAN,
+	PROBED,
+	ANNOTATE,
+	SHARE,
+	REPORT,
+};
+
+static struct flow_next refresh(struct flow *flow)
 {
-	imap_op_read_index(imap_op_new(handle, ask, sizeof(struct set_op)),
-			   node_directory(handle->access->loop->node),
-			   set_find);
+	return flow_read_index(flow, 0, PLAN);
 }
+
+/* With version 0, SHARE_SEEN changes nothing: it only probes the group. */
+static struct flow_next plan(struct flow *flow)
+{
+	struct set_op *op = flow->owner;
+	enum err err = imap_op_read_names(flow, check_change);
+
+	if (err || op->group == 0 || op->group_answers ||
+	    node_feature_level(flow->node) < DIRECTORY_LEVEL_SHARED_SEEN ||
+	    mailgroup_share_seen_encode(&op->share_seen, flow_command(flow)))
+		return flow_check(flow, err, ANNOTATE);
+	return imap_op_propose(flow, op->group, MAILGROUP_SHARE_SEEN, ERR_NONE,
+			       PROBED);
+}
+
+static struct flow_next probed(struct flow *flow)
+{
+	struct set_op *op = flow->owner;
+
+	flow->unknown = ERR_NONE;
+	op->group_answers = !flow->err;
+	return flow_check(flow, flow->err ? ERR_UNAVAILABLE : ERR_NONE, PLAN);
+}
+
+static struct flow_next annotate(struct flow *flow)
+{
+	struct set_op *op = flow->owner;
+
+	return imap_op_propose(flow, 0, DIRECTORY_ANNOTATE,
+			       encode(&op->op, &op->found, flow_command(flow)),
+			       SHARE);
+}
+
+static struct flow_next share_seen(struct flow *flow)
+{
+	struct set_op *op = flow->owner;
+
+	if (flow->err)
+		return flow_end(flow, explain_refusal(&op->op, flow->err));
+	op->share_seen.state.version = share_seen_version(flow_result(flow));
+	if (op->group == 0 || op->share_seen.state.version == 0 ||
+	    mailgroup_share_seen_encode(&op->share_seen, flow_command(flow)))
+		return flow_end(flow, ERR_NONE);
+	return imap_op_propose(flow, op->group, MAILGROUP_SHARE_SEEN, ERR_NONE,
+			       REPORT);
+}
+
+/*
+ * The entry is stored, and its intent will reach the mail group. If that has
+ * failed just now, neither OK nor NO is true.
+ */
+static struct flow_next report(struct flow *flow)
+{
+	return flow_end(flow, flow->err ? ERR_TIMEOUT : ERR_NONE);
+}
+
+static const struct flow_step set_steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
+	[PLAN] = { "check the change", plan, THEN(PROBED, ANNOTATE) },
+	[PROBED] = { "check the mail group", probed, THEN(PLAN), TAKES_ERRORS },
+	[ANNOTATE] = { "commit the entries", annotate, THEN(SHARE) },
+	[SHARE] = { "update the mail group", share_seen, THEN(REPORT),
+		    TAKES_ERRORS },
+	[REPORT] = { "report the result", report, THEN_END, TAKES_ERRORS },
+};
+
+const struct imap_op_type op_set_metadata =
+	IMAP_OP("SETMETADATA", set_steps, struct set_op, NULL);

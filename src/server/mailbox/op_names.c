@@ -2,8 +2,6 @@
  * CREATE, DELETE, RENAME, SUBSCRIBE: one entry of the directory each
  * (architecture.md 7).
  *
- * DIRECTORY (read index) -> FIND and rights -> COMMAND -> done
- *
  * A command names the id whose rights were checked; if another mailbox has
  * the name by the time it is applied (ERR_STALE), the op starts again.
  */
@@ -24,14 +22,9 @@ struct names_op {
 	struct imap_found found;
 	struct imap_found target; /* RENAME: the new name */
 	struct directory_user_rename user_rename;
-	enum err encode_err; /* of that command */
 	unsigned tries;
 	uint16_t kind;
-	imap_op_step *encode; /* fills the proposal, or ends the op */
-	imap_op_step *applied;
 };
-
-static void names_find(struct imap_op *base);
 
 /* Which limit a command that was refused with ERR_LIMIT has met. */
 static const char *limit_text(const struct names_op *op)
@@ -50,54 +43,6 @@ static const char *limit_text(const struct names_op *op)
 			NAMES_MAILBOX_MAX, DIRECTORY_TREE_MAX);
 	return arena_printf(arena, "a user can have at most %d folders",
 			    DIRECTORY_TREE_MAX);
-}
-
-static void names_answered(struct imap_op *base)
-{
-	struct names_op *op = (struct names_op *)base;
-	enum err err = base->proposal.err;
-
-	if (err == ERR_LIMIT)
-		base->ask->why = limit_text(op);
-	if (op->kind == DIRECTORY_USER_RENAME)
-		base->ask->why = user_rename_refusal(err);
-	if (err == ERR_STALE && ++op->tries < STALE_TRIES)
-		imap_op_read_index(base,
-				   node_directory(base->access->loop->node),
-				   names_find);
-	else if (err)
-		imap_op_end(base, err == ERR_STALE ? ERR_INUSE : err);
-	else if (op->applied)
-		op->applied(base);
-	else
-		imap_op_end(base, ERR_NONE);
-}
-
-/* Proposes what was encoded into the proposal's body. */
-static void names_propose(struct names_op *op, enum err err)
-{
-	if (err)
-		imap_op_end(&op->op, err);
-	else
-		imap_op_propose(&op->op, 0, op->kind, names_answered);
-}
-
-static void names_find(struct imap_op *base)
-{
-	((struct names_op *)base)->encode(base);
-}
-
-static void names_begin(struct mail_handle *handle, struct imap_ask *ask,
-			uint16_t kind, imap_op_step *encode,
-			imap_op_step *applied)
-{
-	struct names_op *op = imap_op_new(handle, ask, sizeof(*op));
-
-	op->kind = kind;
-	op->encode = encode;
-	op->applied = applied;
-	imap_op_read_index(&op->op, node_directory(handle->access->loop->node),
-			   names_find);
 }
 
 static bool is_inbox(struct slice name)
@@ -170,122 +115,77 @@ static uint8_t privacy_of(const struct mail_access *access,
 
 /* ---- an administrator's commands on the INBOX of a user ---- */
 
-static void user_changed(struct imap_op *base)
+static enum err user_rename_work(struct flow *flow)
 {
-	struct names_op *op = (struct names_op *)base;
-	struct directory_user_add_result added;
+	struct names_op *op = flow->owner;
 
-	if (op->kind == DIRECTORY_USER_ADD &&
-	    !directory_user_add_result(buf_slice(&base->proposal.result),
-				       &added))
-		container_of(base->ask, struct imap_ask_create, ask)
-			->mailbox_id =
-			imap_mailbox_id_text(base->ask->arena, added.inbox_id);
-	if (op->kind == DIRECTORY_USER_REMOVE)
-		container_of(base->ask, struct imap_ask_delete, ask)
-			->mailbox_id = op->found.id;
-	administration_log(base->access, op->kind, op->found.name,
-			   op->target.name);
-	node_run_intents(base->access->loop->node);
-	imap_op_end(base, ERR_NONE);
+	return user_rename_encode(
+		replica_env(node_directory(flow->node)), &op->user_rename,
+		op->op.access->user.ns.default_domain, &flow->proposal.body);
 }
 
-/* On a worker. */
-static void user_rename_work(struct imap_op *base)
+static bool is_about_user(const struct names_op *op, struct store_txn *txn)
 {
-	struct names_op *op = (struct names_op *)base;
-
-	op->encode_err = user_rename_encode(
-		replica_env(node_directory(base->access->loop->node)),
-		&op->user_rename, base->access->user.ns.default_domain,
-		&base->proposal.body);
+	return administration_manages(op->op.access, txn, op->found.name) &&
+	       (op->op.ask->kind != IMAP_ASK_RENAME ||
+		is_inbox(op->target.name));
 }
 
-static void user_rename_propose(struct imap_op *base)
+static enum err plan_user_change(struct flow *flow, struct store_txn *txn)
 {
-	struct names_op *op = (struct names_op *)base;
-
-	names_propose(op, op->encode_err);
-}
-
-/* False: the command is about a mailbox. Otherwise it ends `*txnp`. */
-static bool change_user(struct names_op *op, struct store_txn **txnp)
-{
-	struct imap_op *base = &op->op;
-	struct administration_command out = { base->access, *txnp, base->ask,
-					      NULL, 0 };
+	struct names_op *op = flow->owner;
+	struct administration_command out = { op->op.access, txn, op->op.ask,
+					      flow_command(flow), 0 };
 	enum err err;
 
-	if (!administration_manages(base->access, *txnp, op->found.name) ||
-	    (base->ask->kind == IMAP_ASK_RENAME && !is_inbox(op->target.name)))
-		return false;
-	out.body = imap_op_body(base);
-	if (base->ask->kind == IMAP_ASK_CREATE)
+	if (out.ask->kind == IMAP_ASK_CREATE)
 		err = administration_add_user(&out, op->found.name);
-	else if (base->ask->kind == IMAP_ASK_DELETE)
+	else if (out.ask->kind == IMAP_ASK_DELETE)
 		err = administration_remove_user(&out, op->found.name);
 	else
 		err = administration_rename_user(&out, op->found.name,
 						 op->target.name,
 						 &op->user_rename);
 	op->kind = out.kind;
-	if (out.kind != DIRECTORY_CREATE)
-		op->applied = user_changed;
-	if (!imap_op_read_end(base, txnp))
-		return true;
-	if (!err && op->kind == DIRECTORY_USER_RENAME)
-		imap_op_on_pool(base, user_rename_work, user_rename_propose);
-	else
-		names_propose(op, err);
-	return true;
+	return err;
 }
 
 /* ---- CREATE ---- */
 
-static void create_encode(struct imap_op *base)
+static enum err plan_create(struct flow *flow, struct store_txn *txn)
 {
-	struct names_op *op = (struct names_op *)base;
+	struct names_op *op = flow->owner;
 	const struct imap_ask_create *ask =
-		container_of(base->ask, struct imap_ask_create, ask);
+		container_of(op->op.ask, struct imap_ask_create, ask);
 	struct directory_create command = { 0 };
-	struct store_txn *txn;
-	enum err err;
+	enum err err = find_new_name(op, txn, ask->name, &op->found);
 
-	if (!imap_op_read(base, node_directory(base->access->loop->node), &txn))
-		return;
-	err = find_new_name(op, txn, ask->name, &op->found);
-	if (!err && ask->special_use &&
-	    is_guest(base->access, txn, op->found.name))
-		err = ERR_CANNOT;
-	if (!err)
-		command.privacy = privacy_of(base->access, txn, op->found.name);
-	if ((!err && change_user(op, &txn)) || !imap_op_read_end(base, &txn))
-		return;
+	if (err)
+		return err;
+	if (ask->special_use && is_guest(op->op.access, txn, op->found.name))
+		return ERR_CANNOT;
+	if (is_about_user(op, txn))
+		return plan_user_change(flow, txn);
 	command.name = op->found.name;
 	command.special_use = (uint8_t)ask->special_use;
-	if (!err)
-		err = directory_create_encode(&command, imap_op_body(base));
-	names_propose(op, err);
+	command.privacy = privacy_of(op->op.access, txn, op->found.name);
+	op->kind = DIRECTORY_CREATE;
+	return directory_create_encode(&command, flow_command(flow));
 }
 
-static void create_applied(struct imap_op *base)
+static enum err report_created(struct names_op *op, struct slice payload)
 {
 	struct imap_ask_create *ask =
-		container_of(base->ask, struct imap_ask_create, ask);
-	struct directory_create_result result;
-	enum err err = command_payload_err(directory_create_result(
-		buf_slice(&base->proposal.result), &result));
+		container_of(op->op.ask, struct imap_ask_create, ask);
+	struct directory_user_add_result added = { 0 };
+	struct directory_create_result created = { 0 };
+	bool is_user = op->kind == DIRECTORY_USER_ADD;
+	enum err err = is_user ? directory_user_add_result(payload, &added)
+			       : directory_create_result(payload, &created);
 
-	if (!err)
-		ask->mailbox_id =
-			imap_mailbox_id_text(ask->ask.arena, result.id);
-	imap_op_end(base, err);
-}
-
-void op_create_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	names_begin(handle, ask, DIRECTORY_CREATE, create_encode,
-		    create_applied);
+	ask->mailbox_id = imap_mailbox_id_text(
+		ask->ask.arena, is_user ? added.inbox_id : created.id);
+	return command_payload_err(err);
 }
 
 /* ---- DELETE ---- */
@@ -305,52 +205,32 @@ static enum err absent(struct mail_access *access, struct store_txn *txn,
 	return above ? ERR_HASCHILDREN : ERR_NOTFOUND;
 }
 
-static void delete_encode(struct imap_op *base)
+static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 {
-	struct names_op *op = (struct names_op *)base;
+	struct names_op *op = flow->owner;
 	const struct imap_ask_delete *ask =
-		container_of(base->ask, struct imap_ask_delete, ask);
+		container_of(op->op.ask, struct imap_ask_delete, ask);
 	struct directory_delete command = {
-		.keep_ms = base->access->loop->node->settings->keep_deleted_ms,
+		.keep_ms = flow->node->settings->keep_deleted_ms,
 	};
-	struct store_txn *txn;
-	enum err err;
+	enum err err = imap_find(op->op.access, txn, ask->name, ask->ask.arena,
+				 &op->found);
 
-	if (!imap_op_read(base, node_directory(base->access->loop->node), &txn))
-		return;
-	err = imap_find(base->access, txn, ask->name, ask->ask.arena,
-			&op->found);
-	if (!err && change_user(op, &txn))
-		return;
-	if (err == ERR_NOTFOUND)
-		err = absent(base->access, txn, &op->found);
-	else if (!err && is_inbox(op->found.name))
-		err = ERR_CANNOT; /* INBOX (RFC 9051 section 6.3.5) */
-	else if (!err)
-		err = imap_found_needs(&op->found, RIGHT_DELETE_MAILBOX);
-	if (!imap_op_read_end(base, &txn))
-		return;
+	if (err)
+		return err == ERR_NOTFOUND
+			       ? absent(op->op.access, txn, &op->found)
+			       : err;
+	if (is_about_user(op, txn))
+		return plan_user_change(flow, txn);
+	if (is_inbox(op->found.name))
+		return ERR_CANNOT; /* RFC 9051 section 6.3.5 */
+	err = imap_found_needs(&op->found, RIGHT_DELETE_MAILBOX);
+	if (err)
+		return err;
 	command.name = op->found.name;
 	command.id = op->found.id;
-	if (!err)
-		err = directory_delete_encode(&command, imap_op_body(base));
-	names_propose(op, err);
-}
-
-static void delete_applied(struct imap_op *base)
-{
-	struct names_op *op = (struct names_op *)base;
-
-	container_of(base->ask, struct imap_ask_delete, ask)->mailbox_id =
-		op->found.id;
-	node_run_intents(base->access->loop->node);
-	imap_op_end(base, ERR_NONE);
-}
-
-void op_delete_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	names_begin(handle, ask, DIRECTORY_DELETE, delete_encode,
-		    delete_applied);
+	op->kind = DIRECTORY_DELETE;
+	return directory_delete_encode(&command, flow_command(flow));
 }
 
 /* ---- RENAME ---- */
@@ -408,78 +288,137 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 	return err ? err : may_take_subfolders(op, txn);
 }
 
-static void rename_applied(struct imap_op *base)
+static enum err plan_rename(struct flow *flow, struct store_txn *txn)
 {
-	node_run_intents(base->access->loop->node);
-	imap_op_end(base, ERR_NONE);
-}
-
-static void rename_encode(struct imap_op *base)
-{
-	struct names_op *op = (struct names_op *)base;
+	struct names_op *op = flow->owner;
 	struct directory_rename command = { 0 };
-	struct store_txn *txn;
-	enum err err;
+	enum err err = rename_check(op, txn);
 
-	if (!imap_op_read(base, node_directory(base->access->loop->node), &txn))
-		return;
-	op->kind = DIRECTORY_RENAME;
-	op->applied = rename_applied;
-	err = rename_check(op, txn);
-	if (!err)
-		command.privacy =
-			privacy_of(base->access, txn, op->target.name);
-	if ((!err && change_user(op, &txn)) || !imap_op_read_end(base, &txn))
-		return;
+	if (err)
+		return err;
+	if (is_about_user(op, txn))
+		return plan_user_change(flow, txn);
 	command.from = op->found.name;
 	command.to = op->target.name;
 	command.id = op->found.id;
-	if (!err)
-		err = directory_rename_encode(&command, imap_op_body(base));
-	names_propose(op, err);
-}
-
-void op_rename_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	names_begin(handle, ask, DIRECTORY_RENAME, rename_encode,
-		    rename_applied);
+	command.privacy = privacy_of(op->op.access, txn, op->target.name);
+	op->kind = DIRECTORY_RENAME;
+	return directory_rename_encode(&command, flow_command(flow));
 }
 
 /* ---- SUBSCRIBE ---- */
 
-static void subscribe_encode(struct imap_op *base)
+static enum err plan_subscribe(struct flow *flow, struct store_txn *txn)
 {
-	struct names_op *op = (struct names_op *)base;
+	struct names_op *op = flow->owner;
 	const struct imap_ask_subscribe *ask =
-		container_of(base->ask, struct imap_ask_subscribe, ask);
+		container_of(op->op.ask, struct imap_ask_subscribe, ask);
 	struct directory_subscribe command = {
-		.user = buf_slice(&base->access->user.name),
+		.user = buf_slice(&op->op.access->user.name),
 		.subscribed = ask->subscribe,
 	};
-	struct store_txn *txn;
-	enum err err;
+	enum err err = imap_find(op->op.access, txn, ask->name, ask->ask.arena,
+				 &op->found);
 
-	if (!imap_op_read(base, node_directory(base->access->loop->node), &txn))
-		return;
-	err = imap_find(base->access, txn, ask->name, ask->ask.arena,
-			&op->found);
 	if (!err)
 		err = imap_found_needs(&op->found, RIGHT_LOOKUP);
 	else if (op->found.name.len &&
-		 foreign_is_listed(base->access, txn, op->found.name))
+		 foreign_is_listed(op->op.access, txn, op->found.name))
 		err = ERR_NONE;
-	if (!imap_op_read_end(base, &txn))
-		return;
 	/* A name that is gone may be unsubscribed. */
 	if (err == ERR_NOTFOUND && !ask->subscribe && op->found.name.len)
 		err = ERR_NONE;
+	if (err)
+		return err;
 	command.name = op->found.name;
-	if (!err)
-		err = directory_subscribe_encode(&command, imap_op_body(base));
-	names_propose(op, err);
+	op->kind = DIRECTORY_SUBSCRIBE;
+	return directory_subscribe_encode(&command, flow_command(flow));
 }
 
-void op_subscribe_begin(struct mail_handle *handle, struct imap_ask *ask)
+/* ---- the steps ---- */
+
+/* Each checks the rights, encodes the command and sets op->kind. */
+static flow_reader *const planners[] = {
+	[IMAP_ASK_CREATE] = plan_create,
+	[IMAP_ASK_DELETE] = plan_delete,
+	[IMAP_ASK_RENAME] = plan_rename,
+	[IMAP_ASK_SUBSCRIBE] = plan_subscribe,
+};
+
+enum {
+	REFRESH,
+	PLAN,
+	PROPOSE,
+	CHECK,
+	REPORT,
+};
+
+static struct flow_next refresh(struct flow *flow)
 {
-	names_begin(handle, ask, DIRECTORY_SUBSCRIBE, subscribe_encode, NULL);
+	return flow_read_index(flow, 0, PLAN);
 }
+
+static struct flow_next plan(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+	enum err err = imap_op_read_names(flow, planners[ask->kind]);
+
+	if (!err && op->kind == DIRECTORY_USER_RENAME)
+		return imap_op_on_worker(flow, user_rename_work, PROPOSE);
+	return flow_check(flow, err, PROPOSE);
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+
+	return imap_op_propose(flow, 0, op->kind, ERR_NONE, CHECK);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+	enum err err = flow->err;
+
+	if (err == ERR_LIMIT)
+		ask->why = limit_text(op);
+	if (op->kind == DIRECTORY_USER_RENAME)
+		ask->why = user_rename_refusal(err);
+	if (err == ERR_STALE && ++op->tries < STALE_TRIES)
+		return flow_go(flow, REFRESH);
+	return flow_check(flow, err == ERR_STALE ? ERR_INUSE : err, REPORT);
+}
+
+static struct flow_next report(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+
+	if (op->kind == DIRECTORY_USER_ADD ||
+	    op->kind == DIRECTORY_USER_REMOVE ||
+	    op->kind == DIRECTORY_USER_RENAME)
+		administration_log(op->op.access, op->kind, op->found.name,
+				   op->target.name);
+	if (op->kind != DIRECTORY_CREATE && op->kind != DIRECTORY_SUBSCRIBE)
+		node_run_intents(flow->node);
+	if (ask->kind == IMAP_ASK_CREATE)
+		return flow_end(flow, report_created(op, flow_result(flow)));
+	if (ask->kind == IMAP_ASK_DELETE)
+		container_of(ask, struct imap_ask_delete, ask)->mailbox_id =
+			op->found.id;
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
+	[PLAN] = { "plan the change", plan, THEN(PROPOSE) },
+	[PROPOSE] = { "commit it", propose, THEN(CHECK) },
+	[CHECK] = { "check the result", check, THEN(REFRESH, REPORT),
+		    TAKES_ERRORS },
+	[REPORT] = { "report it", report, THEN_END },
+};
+
+const struct imap_op_type op_names =
+	IMAP_OP("a change of folders", steps, struct names_op, NULL);

@@ -1,10 +1,6 @@
 /*
  * Reads and sets the quota of a user.
  *
- * QUOTA:      DIRECTORY (read index) -> FIND the root and its limits
- *               -> the usage, from a local or remote replica (imap_copy.h)
- * SET_QUOTA:  DIRECTORY (read index) -> FIND the root -> USER_SET
- *
  * Each user has one root. Shared mailboxes, and those on foreign backends, have
  * none.
  */
@@ -14,7 +10,6 @@
 #include "node/core/user_names.h"
 #include "server/mailbox/administration.h"
 #include "server/mailbox/imap_copy.h"
-#include "server/mailbox/imap_reroute.h"
 
 /* The quota root that a client's name belongs to. */
 struct root {
@@ -23,12 +18,6 @@ struct root {
 	bool is_named; /* the name is that of the root itself */
 	bool may_read;
 	bool may_set;
-};
-
-struct quota_op {
-	struct imap_op op;
-	uint32_t group;
-	uint64_t inbox;
 };
 
 /* Whether the session's user administers the domain of an internal name. */
@@ -83,38 +72,16 @@ static struct imap_ask_quota *quota_ask(struct imap_op *op)
 	return container_of(op->ask, struct imap_ask_quota, ask);
 }
 
-static void usage_answered(struct imap_op *op)
-{
-	imap_op_end(op, op->ask->err);
-}
-
-static void usage_count(struct imap_op *base)
-{
-	struct quota_op *op = (struct quota_op *)base;
-	struct imap_ask_quota *ask = quota_ask(base);
-	struct replica *replica =
-		node_replica(base->access->loop->node, op->group);
-	struct mailgroup_usage usage;
-	struct store_txn *txn;
-
-	if (!imap_op_read_mailbox(base, replica, op->inbox, &txn))
-		return;
-	mailgroup_usage_get(txn, ask->root_id, &usage);
-	if (!imap_op_read_end(base, &txn))
-		return;
-	ask->usage = (struct imap_quota){ usage.octets, usage.messages };
-	imap_op_end(base, ERR_NONE);
-}
-
 static uint64_t limit_to_port(uint64_t limit)
 {
 	return limit == QUOTA_UNLIMITED ? IMAP_QUOTA_UNLIMITED : limit;
 }
 
-/* Fills the answer but for the usage. False: no usage is needed. */
-static bool describe_root(struct quota_op *op, struct store_txn *txn)
+/* Fills the answer but for the usage. op->mailbox is 0 if none is needed. */
+static enum err describe_root(struct flow *flow, struct store_txn *txn)
 {
-	struct imap_ask_quota *ask = quota_ask(&op->op);
+	struct imap_op *op = flow->owner;
+	struct imap_ask_quota *ask = quota_ask(op);
 	struct namespace_view view;
 	struct quota_limits limits;
 	struct buf name = { 0 };
@@ -122,13 +89,14 @@ static bool describe_root(struct quota_op *op, struct store_txn *txn)
 	bool limited;
 
 	ask->root = SLICE_NONE;
-	if (!find_root(&op->op, txn, ask->name, &root) || !root.may_read ||
+	op->mailbox = 0;
+	if (!find_root(op, txn, ask->name, &root) || !root.may_read ||
 	    (ask->is_root && !root.is_named))
-		return false;
+		return ERR_NONE;
 	limits = quota_of_user(txn, &root.user);
 	limited = limits.bytes != QUOTA_UNLIMITED ||
 		  limits.messages != QUOTA_UNLIMITED;
-	(void)administration_view(op->op.access, ask->name, &view);
+	(void)administration_view(op->access, ask->name, &view);
 	if ((limited || ask->is_root) &&
 	    namespace_to_client(&view, root.inbox.name, &name))
 		ask->root = arena_slice(ask->ask.arena, buf_slice(&name));
@@ -137,48 +105,64 @@ static bool describe_root(struct quota_op *op, struct store_txn *txn)
 					   limit_to_port(limits.messages) };
 	ask->root_id = root.user.id;
 	op->group = root.inbox.group;
-	op->inbox = root.inbox.id;
-	return limited;
+	op->mailbox = limited ? root.inbox.id : 0;
+	return ERR_NONE;
+}
+
+static enum err read_usage(struct flow *flow, struct store_txn *txn)
+{
+	struct imap_op *op = flow->owner;
+	struct mailgroup_usage usage;
+
+	mailgroup_usage_get(txn, quota_ask(op)->root_id, &usage);
+	quota_ask(op)->usage =
+		(struct imap_quota){ usage.octets, usage.messages };
+	return ERR_NONE;
+}
+
+enum {
+	REFRESH,
+	FIND,
+	COUNT,
+};
+
+static struct flow_next refresh(struct flow *flow)
+{
+	struct imap_op *op = flow->owner;
+
+	if (op->access->serves_channel)
+		return flow_call(flow, &imap_choose_copy, COUNT);
+	return imap_op_refresh(flow, FIND);
 }
 
 /* Only clusters at DIRECTORY_LEVEL_QUOTA have limits, and CHANNEL_QUOTA. */
-static void quota_find(struct imap_op *base)
+static struct flow_next find(struct flow *flow)
 {
-	struct quota_op *op = (struct quota_op *)base;
-	struct node *node = base->access->loop->node;
-	struct store_txn *txn;
-	bool limited;
+	struct imap_op *op = flow->owner;
+	enum err err = imap_op_read_names(flow, describe_root);
 
-	if (!imap_op_read(base, node_directory(node), &txn))
-		return;
-	limited = describe_root(op, txn);
-	if (!imap_op_read_end(base, &txn))
-		return;
-	if (limited)
-		imap_op_choose_copy(base, op->group, op->inbox, usage_count,
-				    usage_answered);
-	else
-		imap_op_end(base, ERR_NONE);
+	if (err || op->mailbox == 0)
+		return flow_end(flow, err);
+	return flow_call(flow, &imap_choose_copy, COUNT);
 }
 
-void op_quota_begin(struct mail_handle *handle, struct imap_ask *ask)
+static struct flow_next count(struct flow *flow)
 {
-	struct quota_op *op = imap_op_new(handle, ask, sizeof(*op));
+	struct imap_op *op = flow->owner;
 
-	imap_op_refresh(&op->op, node_directory(handle->access->loop->node),
-			quota_find);
+	if (op->elsewhere)
+		return flow_end(flow, ERR_NONE);
+	return flow_end(flow, imap_op_read_mailbox(flow, read_usage));
 }
 
-void op_quota_found_begin(struct mail_handle *handle, struct imap_ask *ask,
-			  uint32_t group, uint64_t mailbox)
-{
-	struct quota_op *op = imap_op_new(handle, ask, sizeof(*op));
+static const struct flow_step get_steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(FIND, COUNT) },
+	[FIND] = { "find the quota root", find, THEN(COUNT) },
+	[COUNT] = { "read the usage", count, THEN_END },
+};
 
-	op->group = group;
-	op->inbox = mailbox;
-	imap_op_choose_copy(&op->op, group, mailbox, usage_count,
-			    usage_answered);
-}
+const struct imap_op_type op_quota =
+	IMAP_OP("GETQUOTA", get_steps, struct imap_op, NULL);
 
 /* ---- SET_QUOTA ---- */
 
@@ -199,8 +183,9 @@ static enum err refuse(struct imap_op *op, enum err err, const char *why)
 	return err;
 }
 
-static enum err encode_limits(struct imap_op *op, struct store_txn *txn)
+static enum err encode_limits(struct flow *flow, struct store_txn *txn)
 {
+	struct imap_op *op = flow->owner;
 	const struct imap_ask_set_quota *ask =
 		container_of(op->ask, struct imap_ask_set_quota, ask);
 	struct directory_user_set command = { .fields = DIRECTORY_USER_QUOTA };
@@ -221,33 +206,31 @@ static enum err encode_limits(struct imap_op *op, struct store_txn *txn)
 	    !limit_to_store(ask->limits.messages, &command.quota_messages))
 		return refuse(op, ERR_LIMIT, "the limit is too large");
 	command.name = root.user.name;
-	return directory_user_set_encode(&command, imap_op_body(op));
+	return directory_user_set_encode(&command, flow_command(flow));
 }
 
-static void set_answered(struct imap_op *op)
+enum {
+	SET_REFRESH,
+	SET_PROPOSE,
+};
+
+static struct flow_next set_refresh(struct flow *flow)
 {
-	imap_op_end(op, op->proposal.err);
+	return flow_read_index(flow, 0, SET_PROPOSE);
 }
 
-static void set_find(struct imap_op *op)
+static struct flow_next set_propose(struct flow *flow)
 {
-	struct store_txn *txn;
-	enum err err;
-
-	if (!imap_op_read(op, node_directory(op->access->loop->node), &txn))
-		return;
-	err = encode_limits(op, txn);
-	if (!imap_op_read_end(op, &txn))
-		return;
-	if (err)
-		imap_op_end(op, err);
-	else
-		imap_op_propose(op, 0, DIRECTORY_USER_SET, set_answered);
+	return imap_op_propose(flow, 0, DIRECTORY_USER_SET,
+			       imap_op_read_names(flow, encode_limits),
+			       FLOW_DONE);
 }
 
-void op_set_quota_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	imap_op_read_index(imap_op_new(handle, ask, sizeof(struct imap_op)),
-			   node_directory(handle->access->loop->node),
-			   set_find);
-}
+static const struct flow_step set_steps[] = {
+	[SET_REFRESH] = { "refresh the directory", set_refresh,
+			  THEN(SET_PROPOSE) },
+	[SET_PROPOSE] = { "commit the limits", set_propose, THEN_END },
+};
+
+const struct imap_op_type op_set_quota =
+	IMAP_OP("SETQUOTA", set_steps, struct imap_op, NULL);

@@ -17,17 +17,12 @@
 
 /* ---- READ ---- */
 
-/*
- * CACHE -> the other PIECES (worker) -> done; or some bodies are not here, or
- * damaged: FETCH them, all at once -> PIECES that failed (worker) -> done
- */
 struct read_op {
 	struct imap_op op;
 	struct body_piece *pieces; /* one for each of the request */
 	size_t cached; /* so many, from the first on, needed no worker */
 	struct courier_fetch *fetches; /* one a body; NULL: none were tried */
 	size_t fetching;
-	bool *damaged; /* of the pieces, at the first reading */
 };
 
 static struct imap_ask_read *read_ask(struct imap_op *op)
@@ -52,47 +47,32 @@ static void read_range(struct read_op *op, size_t from, size_t to)
 		give_piece(&op->pieces[i], &read_ask(&op->op)->pieces[i]);
 }
 
-static void read_work(struct imap_op *base)
+static enum err read_work(struct flow *flow)
 {
-	struct read_op *op = (struct read_op *)base;
+	struct read_op *op = flow->owner;
 
-	read_range(op, op->cached, read_ask(base)->count);
-}
-
-static void read_again_work(struct imap_op *base)
-{
-	const struct imap_ask_read *ask = read_ask(base);
-
-	for (size_t i = 0; i < ask->count; i++)
-		if (courier_can_fetch(ask->pieces[i].err))
-			read_range((struct read_op *)base, i, i + 1);
-}
-
-/* The pieces keep their own errors, in case no other replica can help. */
-static void read_end(struct imap_op *op)
-{
-	const struct imap_ask_read *ask = read_ask(op);
-
-	for (size_t i = 0; i < ask->count; i++)
-		if (ask->pieces[i].err &&
-		    !courier_can_fetch(ask->pieces[i].err))
-			op->unreadable = true;
-	imap_op_end(op, ERR_NONE);
+	read_range(op, op->cached, read_ask(&op->op)->count);
+	return ERR_NONE;
 }
 
 /*
- * The store has forgotten what it found damaged; if nobody else has it, that is
- * what the client is told.
+ * The store has forgotten what it found damaged. If no other replica has it
+ * either, the client is told of the damage.
  */
-static void read_again_done(struct imap_op *base)
+static enum err read_again_work(struct flow *flow)
 {
-	struct read_op *op = (struct read_op *)base;
-	struct imap_ask_read *ask = read_ask(base);
+	struct imap_ask_read *ask = read_ask(flow->owner);
 
-	for (size_t i = 0; i < ask->count; i++)
-		if (op->damaged[i] && ask->pieces[i].err == ERR_MISSING_BODY)
+	for (size_t i = 0; i < ask->count; i++) {
+		enum err before = ask->pieces[i].err;
+
+		if (courier_can_fetch(before))
+			read_range(flow->owner, i, i + 1);
+		if (before == ERR_CORRUPT &&
+		    ask->pieces[i].err == ERR_MISSING_BODY)
 			ask->pieces[i].err = ERR_CORRUPT;
-	read_end(base);
+	}
+	return ERR_NONE;
 }
 
 /* What could not be fetched now is another thing than what is lost. */
@@ -108,15 +88,6 @@ static void note_failure(struct imap_op *op, const struct courier_fetch *fetch)
 			ask->pieces[i].err = ERR_UNAVAILABLE;
 }
 
-static void read_fetched(struct courier_fetch *fetch)
-{
-	struct read_op *op = fetch->owner;
-
-	note_failure(&op->op, fetch);
-	if (--op->fetching == 0)
-		imap_op_on_pool(&op->op, read_again_work, read_again_done);
-}
-
 static bool is_fetching(const struct read_op *op, const struct sha256 *hash)
 {
 	for (size_t i = 0; i < op->fetching; i++)
@@ -125,65 +96,94 @@ static bool is_fetching(const struct read_op *op, const struct sha256 *hash)
 	return false;
 }
 
-static void read_fetch(struct read_op *op)
+static void read_fetched(struct courier_fetch *fetch)
 {
-	struct mail_handle *handle = op->op.handle;
+	struct flow *flow = fetch->owner;
+	struct read_op *op = flow->owner;
+
+	note_failure(&op->op, fetch);
+	if (--op->fetching == 0)
+		flow_resume(flow, ERR_NONE);
+}
+
+enum {
+	READ,
+	FETCH,
+	REREAD,
+	CHECK,
+};
+
+static struct flow_next read_pieces(struct flow *flow)
+{
+	struct read_op *op = flow->owner;
+	struct imap_ask_read *ask = read_ask(&op->op);
+	struct arena *arena = ask->ask.arena;
+
+	op->pieces = arena_alloc(arena, ask->count * sizeof(*op->pieces));
+	for (size_t i = 0; i < ask->count; i++)
+		op->pieces[i] = (struct body_piece){
+			.hash = ask->pieces[i].body,
+			.offset = ask->pieces[i].offset,
+			.len = ask->pieces[i].len,
+			.out = arena_alloc(arena, ask->pieces[i].len),
+		};
+	op->cached =
+		body_read_cached(flow->node->bodies, op->pieces, ask->count);
+	for (size_t i = 0; i < op->cached; i++)
+		give_piece(&op->pieces[i], &ask->pieces[i]);
+	if (op->cached == ask->count)
+		return flow_end(flow, ERR_NONE);
+	return imap_op_on_worker(flow, read_work, FETCH);
+}
+
+/* Answers come in later turns, so `fetching` only grows here. */
+static struct flow_next fetch_missing(struct flow *flow)
+{
+	struct read_op *op = flow->owner;
 	struct imap_ask_read *ask = read_ask(&op->op);
 
-	op->fetches =
-		arena_zalloc(ask->ask.arena, ask->count, sizeof(*op->fetches));
-	op->damaged =
-		arena_zalloc(ask->ask.arena, ask->count, sizeof(*op->damaged));
 	for (size_t i = 0; i < ask->count; i++) {
-		struct courier_fetch *fetch = &op->fetches[op->fetching];
-
-		op->damaged[i] = ask->pieces[i].err == ERR_CORRUPT;
 		if (!courier_can_fetch(ask->pieces[i].err) ||
 		    is_fetching(op, &ask->pieces[i].body))
 			continue;
-		fetch->hash = ask->pieces[i].body;
-		op->fetching++;
+		if (!op->fetches)
+			op->fetches = arena_zalloc(ask->ask.arena, ask->count,
+						   sizeof(*op->fetches));
+		op->fetches[op->fetching++].hash = ask->pieces[i].body;
 	}
-	/* Answers come from later turns: `fetching` stands still meanwhile. */
-	for (size_t i = 0, count = op->fetching; i < count; i++)
-		imap_op_fetch_body(&op->op, handle->group, &op->fetches[i],
-				   read_fetched);
+	for (size_t i = 0; i < op->fetching; i++)
+		imap_op_fetch_body(flow, &op->fetches[i], read_fetched);
+	return op->fetches ? flow_wait(REREAD) : flow_go(flow, CHECK);
 }
 
-static void read_done(struct imap_op *base)
+static struct flow_next reread(struct flow *flow)
 {
-	const struct imap_ask_read *ask = read_ask(base);
+	return imap_op_on_worker(flow, read_again_work, CHECK);
+}
+
+/* The pieces keep their own errors, in case no other replica can help. */
+static struct flow_next check(struct flow *flow)
+{
+	struct read_op *op = flow->owner;
+	struct imap_ask_read *ask = read_ask(&op->op);
 
 	for (size_t i = 0; i < ask->count; i++)
-		if (courier_can_fetch(ask->pieces[i].err)) {
-			read_fetch((struct read_op *)base);
-			return;
-		}
-	read_end(base);
+		if (ask->pieces[i].err &&
+		    !courier_can_fetch(ask->pieces[i].err))
+			op->op.unreadable = true;
+	return flow_end(flow, ERR_NONE);
 }
 
-void op_read_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	struct read_op *op = imap_op_new(handle, ask, sizeof(*op));
-	struct imap_ask_read *read = read_ask(&op->op);
+static const struct flow_step read_steps[] = {
+	[READ] = { "read the bodies", read_pieces, THEN(FETCH) },
+	[FETCH] = { "fetch missing bodies", fetch_missing,
+		    THEN(REREAD, CHECK) },
+	[REREAD] = { "read the fetched bodies", reread, THEN(CHECK) },
+	[CHECK] = { "check the pieces", check, THEN_END },
+};
 
-	op->pieces = arena_alloc(ask->arena, read->count * sizeof(*op->pieces));
-	for (size_t i = 0; i < read->count; i++)
-		op->pieces[i] = (struct body_piece){
-			.hash = read->pieces[i].body,
-			.offset = read->pieces[i].offset,
-			.len = read->pieces[i].len,
-			.out = arena_alloc(ask->arena, read->pieces[i].len),
-		};
-	op->cached = body_read_cached(handle->access->loop->node->bodies,
-				      op->pieces, read->count);
-	for (size_t i = 0; i < op->cached; i++)
-		give_piece(&op->pieces[i], &read->pieces[i]);
-	if (op->cached == read->count)
-		imap_op_end(&op->op, ERR_NONE);
-	else
-		imap_op_on_pool(&op->op, read_work, read_done);
-}
+const struct imap_op_type op_read =
+	IMAP_OP("FETCH", read_steps, struct read_op, NULL);
 
 /* ---- STRUCTURE ---- */
 
@@ -195,7 +195,6 @@ struct structure_op {
 	bool fetched; /* or tried */
 	struct structure_maker maker;
 	bool made;
-	enum err err;
 };
 
 void structure_maker_reset(struct structure_maker *maker)
@@ -235,58 +234,22 @@ enum err structure_maker_run(struct structure_maker *maker,
 	return err;
 }
 
-static void structure_work(struct imap_op *base)
+static enum err structure_work(struct flow *flow)
 {
-	struct structure_op *op = (struct structure_op *)base;
+	struct structure_op *op = flow->owner;
 	struct imap_ask_structure *ask =
-		container_of(base->ask, struct imap_ask_structure, ask);
+		container_of(op->op.ask, struct imap_ask_structure, ask);
 	uint64_t end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
 	struct buf octets = { 0 };
+	enum err err = structure_maker_run(&op->maker, flow->node->bodies,
+					   &ask->body, end_ms, &octets);
 
-	op->err = structure_maker_run(&op->maker,
-				      base->access->loop->node->bodies,
-				      &ask->body, end_ms, &octets);
 	op->made = octets.len > 0;
 	if (op->made)
 		ask->structure =
 			arena_slice(ask->ask.arena, buf_slice(&octets));
 	buf_fini(&octets);
-}
-
-static void structure_done(struct imap_op *base);
-
-static void structure_fetched(struct courier_fetch *fetch)
-{
-	struct structure_op *op = fetch->owner;
-
-	if (fetch->err)
-		imap_op_end_unread(&op->op, fetch->err);
-	else
-		imap_op_on_pool(&op->op, structure_work, structure_done);
-}
-
-static void structure_done(struct imap_op *base)
-{
-	struct structure_op *op = (struct structure_op *)base;
-	struct imap_ask_structure *ask =
-		container_of(base->ask, struct imap_ask_structure, ask);
-
-	if (!op->err && !op->made) {
-		if (mail_access_is_deserted(base->access))
-			imap_op_end(base, ERR_UNAVAILABLE);
-		else
-			imap_op_on_pool(base, structure_work, structure_done);
-		return;
-	}
-	if (op->fetched || !courier_can_fetch(op->err)) {
-		base->unreadable = op->err == ERR_IO || op->err == ERR_BUSY;
-		imap_op_end(base, op->err);
-		return;
-	}
-	op->fetched = true;
-	op->fetch.hash = ask->body;
-	imap_op_fetch_body(base, base->handle->group, &op->fetch,
-			   structure_fetched);
+	return err;
 }
 
 static void structure_fini(struct imap_op *base)
@@ -294,10 +257,45 @@ static void structure_fini(struct imap_op *base)
 	structure_maker_reset(&((struct structure_op *)base)->maker);
 }
 
-void op_structure_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	struct structure_op *op = imap_op_new(handle, ask, sizeof(*op));
+enum {
+	PARSE,
+	CONTINUE,
+};
 
-	op->op.fini = structure_fini;
-	imap_op_on_pool(&op->op, structure_work, structure_done);
+static struct flow_next parse(struct flow *flow)
+{
+	struct structure_op *op = flow->owner;
+
+	if (op->fetch.err)
+		return flow_end(flow, op->fetch.err);
+	return imap_op_on_worker(flow, structure_work, CONTINUE);
 }
+
+static struct flow_next continue_parsing(struct flow *flow)
+{
+	struct structure_op *op = flow->owner;
+	struct imap_ask_structure *ask =
+		container_of(op->op.ask, struct imap_ask_structure, ask);
+	enum err err = flow->err;
+
+	if (!err && !op->made)
+		return mail_access_is_deserted(op->op.access)
+			       ? flow_end(flow, ERR_UNAVAILABLE)
+			       : flow_go(flow, PARSE);
+	if (op->fetched || !courier_can_fetch(err)) {
+		op->op.unreadable = err == ERR_IO || err == ERR_BUSY;
+		return flow_end(flow, err);
+	}
+	op->fetched = true;
+	op->fetch.hash = ask->body;
+	return imap_op_await_body(flow, &op->fetch, PARSE);
+}
+
+static const struct flow_step structure_steps[] = {
+	[PARSE] = { "parse the body", parse, THEN(CONTINUE) },
+	[CONTINUE] = { "fetch the body", continue_parsing, THEN(PARSE),
+		       TAKES_ERRORS },
+};
+
+const struct imap_op_type op_structure =
+	IMAP_OP("FETCH", structure_steps, struct structure_op, structure_fini);

@@ -7,7 +7,6 @@
 #include "server/mailbox/imap_op.h"
 #include "server/mailbox/mailbox_view.h"
 #include "node/core/node.h"
-#include "server/mailbox/imap_reroute.h"
 
 #define ROWS_ON_LOOP 64 /* messages (architecture.md 3) */
 
@@ -16,10 +15,8 @@
 
 struct rows_op {
 	struct imap_op op;
-	struct replica *replica;
 	size_t octets;  /* of structures so far */
 	size_t scanned; /* rows, wanted or not */
-	enum err err;
 };
 
 static struct imap_ask_rows *rows_ask(struct imap_op *op)
@@ -110,41 +107,33 @@ static void fill_keywords(struct rows_op *op, struct store_txn *txn)
 				      &ask->keywords, &ask->keyword_count);
 }
 
-static void rows_work(struct imap_op *base)
+static enum err copy_rows(struct flow *flow, struct store_txn *txn)
 {
-	struct rows_op *op = (struct rows_op *)base;
-	struct store_env *env = imap_op_env(base, op->replica);
-	struct store_txn *txn;
+	struct rows_op *op = flow->owner;
 
-	op->err =
-		imap_op_read_begin(base, env, rows_ask(base)->mailbox_id, &txn);
-	if (op->err)
-		return;
 	fill(op, txn);
 	fill_keywords(op, txn);
-	op->err = store_txn_error(txn);
-	store_end(&txn);
+	if (store_txn_error(txn))
+		rows_ask(&op->op)->count = 0;
+	return ERR_NONE;
 }
 
-static void rows_done(struct imap_op *base)
+static enum err rows_work(struct flow *flow)
 {
-	struct rows_op *op = (struct rows_op *)base;
-
-	base->unreadable = op->err != ERR_NONE;
-	if (op->err)
-		rows_ask(base)->count = 0;
-	imap_op_end(base, op->err ? ERR_UNAVAILABLE : ERR_NONE);
+	return imap_op_read_mailbox(flow, copy_rows);
 }
 
-void op_rows_begin(struct mail_handle *handle, struct imap_ask *ask)
+static struct flow_next read_rows(struct flow *flow)
 {
-	struct rows_op *op = imap_op_new(handle, ask, sizeof(*op));
-
-	op->replica = node_replica(handle->access->loop->node, handle->group);
-	if (uidset_size(rows_ask(&op->op)->uids) > ROWS_ON_LOOP) {
-		imap_op_on_pool(&op->op, rows_work, rows_done);
-		return;
-	}
-	rows_work(&op->op);
-	rows_done(&op->op);
+	rows_ask(flow->owner)->count = 0; /* of an earlier attempt */
+	if (uidset_size(rows_ask(flow->owner)->uids) > ROWS_ON_LOOP)
+		return imap_op_on_worker(flow, rows_work, FLOW_DONE);
+	return flow_end(flow, rows_work(flow));
 }
+
+static const struct flow_step steps[] = {
+	{ "read the rows", read_rows, THEN_END },
+};
+
+const struct imap_op_type op_rows =
+	IMAP_OP("FETCH", steps, struct rows_op, NULL);

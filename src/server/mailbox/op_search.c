@@ -20,22 +20,19 @@
 #include "server/mailbox/mailbox_view.h"
 #include "node/core/node.h"
 #include "server/mailbox/op_read.h"
-#include "server/mailbox/imap_reroute.h"
 #include "server/mailbox/mail_service.h"
 #include "server/search/narrowing.h"
 #include "server/conn/memory_shares.h"
+#include "server/mailbox/imap_lookup.h"
 
 #define SLICE_ROWS 2048
 
 struct search_op {
 	struct imap_op op;
-	uint32_t group;
-	uint64_t mailbox; /* SEARCH_IN, with the next two */
-	struct imap_view *view;
+	struct imap_view *view; /* SEARCH_IN, with `uids` */
 	struct uidset uids;
 	struct narrowing *narrowing;
 	const struct uidset *candidates; /* NULL: still being narrowed */
-	struct replica *replica;
 	struct imap_search_run *run;
 	struct imap_search_reader reader;
 	struct arena arena;  /* of one row */
@@ -238,72 +235,29 @@ static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 	op->from = 0;
 }
 
-static void search_slice(struct imap_op *base)
+static enum err read_slice(struct flow *flow, struct store_txn *txn)
 {
-	struct search_op *op = (struct search_op *)base;
-	struct store_env *env;
-	struct store_txn *txn;
+	struct search_op *op = flow->owner;
 
-	if (op->many_keys && !take_share(op))
-		return;
-	if (!op->run)
-		op->run = imap_search_run_new(search_ask(base)->program,
-					      &op->reader);
-	op->end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
-	if (op->paused && (!judge(op) || op->from == 0))
-		return;
-	env = imap_op_env(base, op->replica);
-	op->err = imap_op_read_begin(base, env,
-				     search_ask(base)->view->mailbox_id, &txn);
-	if (op->err)
-		return;
 	name_keywords(op, txn);
 	if (op->candidates || narrow(op, txn))
 		search_slice_rows(op, txn);
-	if (store_txn_error(txn))
-		op->err = ERR_UNAVAILABLE;
-	store_end(&txn);
+	return op->err;
 }
 
-static void search_next(struct imap_op *base);
-
-static void search_start(struct imap_op *base)
+static enum err slice_work(struct flow *flow)
 {
-	imap_op_on_pool(base, search_slice, search_next);
-}
+	struct search_op *op = flow->owner;
 
-static void search_fetched(struct courier_fetch *fetch)
-{
-	struct search_op *op = fetch->owner;
-
-	op->missing = false;
-	op->tried = true;
-	/* If no replica has the body, its message may just have been expunged.
-	 */
-	if (fetch->err && !courier_can_fetch(fetch->err))
-		imap_op_end_unread(&op->op, fetch->err);
-	else
-		search_start(&op->op);
-}
-
-static void search_next(struct imap_op *base)
-{
-	struct search_op *op = (struct search_op *)base;
-
-	/* Nobody waits for it any more: a stop would. */
-	if (mail_access_is_deserted(base->access) ||
-	    (op->needs_share && base->access->loop->stop))
-		imap_op_end(base, ERR_UNAVAILABLE);
-	else if (op->err)
-		imap_op_end_unread(base, op->err);
-	else if (op->needs_share)
-		imap_op_wait(base, IMAP_STRUCTURE_RETRY_MS, search_start);
-	else if (op->missing)
-		imap_op_fetch_body(base, op->group, &op->fetch, search_fetched);
-	else if (op->from == 0)
-		imap_op_end(base, ERR_NONE);
-	else if (!imap_op_leaves(base, op->group))
-		search_start(base);
+	if (op->many_keys && !take_share(op))
+		return ERR_NONE;
+	if (!op->run)
+		op->run = imap_search_run_new(search_ask(&op->op)->program,
+					      &op->reader);
+	op->end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
+	if (op->paused && (!judge(op) || op->from == 0))
+		return op->err;
+	return imap_op_read_mailbox(flow, read_slice);
 }
 
 static void search_fini(struct imap_op *base)
@@ -322,39 +276,30 @@ static void search_fini(struct imap_op *base)
 	memory_shares_drop_structure(shares_of(op), &op->share);
 }
 
-static struct search_op *search_new(struct mail_handle *handle,
-				    struct imap_ask *ask)
-{
-	struct search_op *op = imap_op_new(handle, ask, sizeof(*op));
+/* ---- the mailbox and program of SEARCH_IN ---- */
 
-	op->op.fini = search_fini;
-	uidset_clear(&search_ask(&op->op)->matches); /* of an earlier try */
-	op->from = 1;
-	op->reader.read = read_body;
-	op->reader.structure = make_structure;
-	return op;
+static enum err find_mailbox(struct flow *flow, struct store_txn *txn)
+{
+	struct imap_op *op = flow->owner;
+	struct imap_ask_search *ask = search_ask(op);
+	struct imap_found found;
+	enum err err = imap_find_readable(op, txn, ask->name, &found);
+
+	op->group = found.group;
+	op->mailbox = found.id;
+	ask->uidvalidity = found.uidvalidity;
+	ask->excepted = !err && found.id == ask->except_id;
+	return err;
 }
 
-static void search_here(struct imap_op *base)
+static enum err read_view(struct flow *flow, struct store_txn *txn)
 {
-	struct search_op *op = (struct search_op *)base;
+	struct search_op *op = flow->owner;
 
-	op->many_keys = imap_search_run_size_max(search_ask(base)->program) >
-			MEMORY_ALLOWANCE;
-	op->replica = node_replica(base->access->loop->node, op->group);
-	search_start(base);
+	mailgroup_uids(txn, op->op.mailbox, &op->uids);
+	op->view = imap_view_new(op->op.mailbox, 0, 0, &op->uids);
+	return ERR_NONE;
 }
-
-void op_search_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	struct search_op *op = search_new(handle, ask);
-
-	op->group = handle->group;
-	imap_op_choose_selected(&op->op, search_ask(&op->op)->view->mailbox_id,
-				search_here);
-}
-
-/* ---- SEARCH_IN: DIRECTORY -> FIND -> COPY (imap_copy.h) -> BIND ---- */
 
 static enum err bind_text(struct search_op *op)
 {
@@ -378,83 +323,102 @@ static enum err bind_text(struct search_op *op)
 	return ERR_NONE;
 }
 
-static void search_in_bind(struct imap_op *base)
-{
-	struct search_op *op = (struct search_op *)base;
-	struct replica *replica =
-		node_replica(base->access->loop->node, op->group);
-	struct store_txn *txn;
-	enum err err;
+/* ---- the steps ---- */
 
-	if (!imap_op_read_mailbox(base, replica, op->mailbox, &txn))
-		return;
-	mailgroup_uids(txn, op->mailbox, &op->uids);
-	op->view = imap_view_new(op->mailbox, 0, 0, &op->uids);
-	if (!imap_op_read_end(base, &txn))
-		return;
-	err = bind_text(op);
-	if (err)
-		imap_op_end(base, err);
-	else
-		search_here(base);
+enum {
+	REFRESH,
+	FIND,
+	PREPARE,
+	SLICE,
+	CONTINUE,
+};
+
+static struct flow_next refresh(struct flow *flow)
+{
+	struct search_op *op = flow->owner;
+	struct imap_ask_search *ask = search_ask(&op->op);
+
+	uidset_clear(&ask->matches); /* of an earlier attempt */
+	if (ask->ask.kind == IMAP_ASK_SEARCH || op->op.access->serves_channel)
+		return flow_call(flow, &imap_choose_copy, PREPARE);
+	op->op.stale = op->op.access->outage.directory;
+	return op->op.stale ? flow_go(flow, FIND) : imap_op_refresh(flow, FIND);
 }
 
-static void search_in_answered(struct imap_op *op)
+static struct flow_next find(struct flow *flow)
 {
-	imap_op_end(op, op->ask->err);
-}
+	struct search_op *op = flow->owner;
+	struct imap_ask_search *ask = search_ask(&op->op);
+	enum err err = imap_op_read_names(flow, find_mailbox);
 
-static void search_in_choose(struct search_op *op, uint32_t group,
-			     uint64_t mailbox)
-{
-	op->group = group;
-	op->mailbox = mailbox;
-	imap_op_choose_copy(&op->op, group, mailbox, search_in_bind,
-			    search_in_answered);
-}
-
-static void search_in_find(struct imap_op *base)
-{
-	struct imap_ask_search *ask = search_ask(base);
-	struct node *node = base->access->loop->node;
-	struct imap_found found;
-	struct store_txn *txn;
-	enum err err;
-
-	base->access->outage.directory = base->stale;
-	if (!imap_op_read(base, node_directory(node), &txn))
-		return;
-	err = imap_find(base->access, txn, ask->name, ask->ask.arena, &found);
-	if (!imap_op_read_end(base, &txn))
-		return;
-	if (!err)
-		err = imap_found_needs(&found, RIGHT_READ);
-	if (!err && imap_rights_are_old(base, &found) &&
-	    !node->settings->stale_sharing)
-		err = ERR_UNAVAILABLE;
-	ask->uidvalidity = found.uidvalidity;
-	ask->excepted = !err && found.id == ask->except_id;
+	op->op.access->outage.directory = op->op.stale;
 	if (err || ask->excepted)
-		imap_op_end(base, err);
-	else
-		search_in_choose((struct search_op *)base, found.group,
-				 found.id);
+		return flow_end(flow, err);
+	return flow_call(flow, &imap_choose_copy, PREPARE);
 }
 
-void op_search_in_begin(struct mail_handle *handle, struct imap_ask *ask)
+static struct flow_next prepare(struct flow *flow)
 {
-	struct imap_op *op = &search_new(handle, ask)->op;
+	struct search_op *op = flow->owner;
+	struct imap_ask_search *ask = search_ask(&op->op);
 
-	op->stale = handle->access->outage.directory;
-	if (op->stale)
-		search_in_find(op);
-	else
-		imap_op_refresh(op, node_directory(handle->access->loop->node),
-				search_in_find);
+	if (op->op.elsewhere)
+		return flow_end(flow, ERR_NONE);
+	if (ask->ask.kind == IMAP_ASK_SEARCH_IN) {
+		enum err err = imap_op_read_mailbox(flow, read_view);
+
+		if (!err)
+			err = bind_text(op);
+		if (err)
+			return flow_end(flow, err);
+	}
+	op->from = 1;
+	op->reader.read = read_body;
+	op->reader.structure = make_structure;
+	op->many_keys =
+		imap_search_run_size_max(ask->program) > MEMORY_ALLOWANCE;
+	return flow_go(flow, SLICE);
 }
 
-void op_search_found_begin(struct mail_handle *handle, struct imap_ask *ask,
-			   uint32_t group, uint64_t mailbox)
+static struct flow_next run_slice(struct flow *flow)
 {
-	search_in_choose(search_new(handle, ask), group, mailbox);
+	return imap_op_on_worker(flow, slice_work, CONTINUE);
 }
+
+static struct flow_next continue_search(struct flow *flow)
+{
+	struct search_op *op = flow->owner;
+
+	if (mail_access_is_deserted(op->op.access) ||
+	    (op->needs_share && op->op.access->loop->stop))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (flow->err)
+		return flow_end(flow, imap_op_unread(&op->op, flow->err));
+	if (op->needs_share)
+		return flow_delay(flow, IMAP_STRUCTURE_RETRY_MS, SLICE);
+	if (op->missing) {
+		op->missing = false;
+		op->tried = true;
+		return imap_op_await_body(flow, &op->fetch, SLICE);
+	}
+	if (op->from == 0)
+		return flow_end(flow, ERR_NONE);
+	if (imap_op_leaves(&op->op))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	return flow_go(flow, SLICE);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(FIND, PREPARE) },
+	[FIND] = { "find the mailbox", find, THEN(PREPARE) },
+	[PREPARE] = { "prepare the search", prepare, THEN(SLICE) },
+	[SLICE] = { "search some messages", run_slice, THEN(CONTINUE) },
+	[CONTINUE] = { "fetch a body", continue_search, THEN(SLICE),
+		       TAKES_ERRORS },
+};
+
+const struct imap_op_type op_search =
+	IMAP_OP("SEARCH", steps, struct search_op, search_fini);
+
+const struct imap_op_type op_search_in =
+	IMAP_OP("ESEARCH", steps, struct search_op, search_fini);

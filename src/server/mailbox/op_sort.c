@@ -13,7 +13,6 @@
 #include "node/core/node.h"
 #include "server/conn/capacity.h"
 #include "server/mailbox/imap_copy.h"
-#include "server/mailbox/imap_reroute.h"
 #include "server/mailbox/mail_service.h"
 #include "server/mailbox/op_read.h"
 #include "server/mailbox/sort_file.h"
@@ -29,7 +28,6 @@
 
 struct sort_op {
 	struct imap_op op;
-	struct replica *replica;
 	struct sort_cache_name name;
 	struct memory_ticket share;
 	unsigned tries;
@@ -216,16 +214,11 @@ static bool is_finished(const struct sort_op *op)
 	return op->done && !op->file;
 }
 
-static void sort_slice(struct imap_op *base)
+static enum err sort_slice(struct flow *flow, struct store_txn *txn)
 {
-	struct sort_op *op = (struct sort_op *)base;
+	struct sort_op *op = flow->owner;
 	uint64_t end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
-	struct store_txn *txn;
 
-	op->err = imap_op_read_begin(base, imap_op_env(base, op->replica),
-				     op->name.mailbox, &txn);
-	if (op->err)
-		return;
 	if (!op->prepared)
 		prepare(op);
 	while (op->prepared && !is_finished(op) && !op->err && !op->missing) {
@@ -234,73 +227,26 @@ static void sort_slice(struct imap_op *base)
 			break;
 	}
 	end_walk(op);
-	if (store_txn_error(txn))
-		op->err = ERR_UNAVAILABLE;
-	store_end(&txn);
+	return op->err;
+}
+
+static enum err slice_work(struct flow *flow)
+{
+	return imap_op_read_mailbox(flow, sort_slice);
 }
 
 /* ---- on the loop ---- */
 
-static void sort_next(struct imap_op *base);
-
-static void sort_continue(struct imap_op *base)
+static enum err name_table(struct flow *flow, struct store_txn *txn)
 {
-	imap_op_on_pool(base, sort_slice, sort_next);
-}
-
-static void sort_fetched(struct courier_fetch *fetch)
-{
-	struct sort_op *op = fetch->owner;
-
-	op->missing = false;
-	op->tried = true;
-	if (fetch->err && !courier_can_fetch(fetch->err))
-		imap_op_end_unread(&op->op, fetch->err);
-	else
-		sort_continue(&op->op);
-}
-
-static void sort_next(struct imap_op *base)
-{
-	struct sort_op *op = (struct sort_op *)base;
-	struct mail_handle *handle = base->handle;
-
-	if (op->err == ERR_LIMIT || (is_finished(op) && !op->err)) {
-		imap_op_end(base, op->err);
-	} else if (op->err) {
-		imap_op_end_unread(base, op->err);
-	} else if (mail_access_is_deserted(handle->access) ||
-		   (!op->prepared && handle->access->loop->stop)) {
-		imap_op_end(base, ERR_UNAVAILABLE);
-	} else if (!op->prepared) {
-		imap_op_wait(base, RETRY_MS, sort_continue);
-	} else if (op->missing) {
-		imap_op_fetch_body(base, handle->group, &op->fetch,
-				   sort_fetched);
-	} else if (op->done || !imap_op_leaves(base, handle->group)) {
-		sort_continue(base);
-	}
-}
-
-static void sort_start(struct imap_op *base)
-{
-	struct sort_op *op = (struct sort_op *)base;
+	struct sort_op *op = flow->owner;
 	struct directory_mailbox mailbox;
-	struct store_txn *txn;
-	bool found;
 
-	if (!imap_op_read(base, node_directory(node_of(op)), &txn))
-		return;
-	found = directory_mailbox_find_id(txn, op->name.mailbox, &mailbox);
-	if (!imap_op_read_end(base, &txn))
-		return;
-	if (!found) {
-		imap_op_end(base, ERR_GONE);
-		return;
-	}
+	op->name.mailbox = sort_ask(op)->mailbox_id;
+	if (!directory_mailbox_find_id(txn, op->name.mailbox, &mailbox))
+		return ERR_GONE;
 	op->name.uidvalidity = mailbox.uidvalidity;
-	op->replica = node_replica(node_of(op), base->handle->group);
-	sort_continue(base);
+	return ERR_NONE;
 }
 
 /* What an abandoned command has added to the table helps the next one. */
@@ -318,11 +264,62 @@ static void sort_fini(struct imap_op *base)
 	memory_shares_drop_structure(shares_of(op), &op->share);
 }
 
-void op_sort_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	struct sort_op *op = imap_op_new(handle, ask, sizeof(*op));
+enum {
+	CHOOSE,
+	FIND,
+	SLICE,
+	CONTINUE,
+};
 
-	op->op.fini = sort_fini;
-	op->name.mailbox = sort_ask(op)->mailbox_id;
-	imap_op_choose_selected(&op->op, op->name.mailbox, sort_start);
+static struct flow_next choose(struct flow *flow)
+{
+	return flow_call(flow, &imap_choose_copy, FIND);
 }
+
+static struct flow_next find(struct flow *flow)
+{
+	struct sort_op *op = flow->owner;
+
+	if (op->op.elsewhere)
+		return flow_end(flow, ERR_NONE);
+	return flow_check(flow, imap_op_read_names(flow, name_table), SLICE);
+}
+
+static struct flow_next run_slice(struct flow *flow)
+{
+	return imap_op_on_worker(flow, slice_work, CONTINUE);
+}
+
+static struct flow_next continue_sort(struct flow *flow)
+{
+	struct sort_op *op = flow->owner;
+
+	if (flow->err == ERR_LIMIT || (is_finished(op) && !flow->err))
+		return flow_end(flow, flow->err);
+	if (flow->err)
+		return flow_end(flow, imap_op_unread(&op->op, flow->err));
+	if (mail_access_is_deserted(op->op.access) ||
+	    (!op->prepared && op->op.access->loop->stop))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (!op->prepared)
+		return flow_delay(flow, RETRY_MS, SLICE);
+	if (op->missing) {
+		op->missing = false;
+		op->tried = true;
+		return imap_op_await_body(flow, &op->fetch, SLICE);
+	}
+	if (!op->done && imap_op_leaves(&op->op))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	return flow_go(flow, SLICE);
+}
+
+static const struct flow_step steps[] = {
+	[CHOOSE] = { "choose a replica", choose, THEN(FIND) },
+	[FIND] = { "name the table of keys", find, THEN(SLICE) },
+	[SLICE] = { "sort some messages", run_slice, THEN(CONTINUE) },
+	[CONTINUE] = { "fetch a body", continue_sort, THEN(SLICE),
+		       TAKES_ERRORS },
+};
+
+const struct imap_op_type op_sort =
+	IMAP_OP("SORT", steps, struct sort_op, sort_fini);

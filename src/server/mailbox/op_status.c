@@ -1,9 +1,6 @@
 /*
  * STATUS of a mailbox that need not be selected.
  *
- * FIND (imap_lookup.h) -> COPY (imap_copy.h) -> COUNT -> done
- *                           '-> answered by another node -> done
- *
  * Without a majority old numbers are told, as if nothing had happened: clients
  * take a refusal for a mailbox that is no more.
  */
@@ -13,23 +10,10 @@
 #include "server/mailbox/imap_copy.h"
 #include "server/mailbox/imap_lookup.h"
 #include "node/core/node.h"
-#include "server/mailbox/imap_reroute.h"
 
-struct status_op {
-	struct imap_op op;
-	struct imap_lookup lookup;
-};
-
-static void status_answered(struct imap_op *base)
+static struct imap_ask_status *status_ask(struct imap_op *op)
 {
-	struct status_op *op = (struct status_op *)base;
-	struct imap_ask_status *ask =
-		container_of(base->ask, struct imap_ask_status, ask);
-
-	ask->uidvalidity = op->lookup.found.uidvalidity;
-	ask->mailbox_id =
-		imap_mailbox_id_text(ask->ask.arena, op->lookup.found.id);
-	imap_op_end(base, ask->ask.err);
+	return container_of(op->ask, struct imap_ask_status, ask);
 }
 
 void op_status_fill(struct imap_ask_status *ask,
@@ -45,56 +29,62 @@ void op_status_fill(struct imap_ask_status *ask,
 	ask->ask.err = status->sealed ? ERR_NOTFOUND : ERR_NONE;
 }
 
-static void status_count(struct imap_op *base)
+static enum err read_counts(struct flow *flow, struct store_txn *txn)
 {
-	struct status_op *op = (struct status_op *)base;
-	struct imap_ask_status *ask =
-		container_of(base->ask, struct imap_ask_status, ask);
-	struct replica *replica =
-		node_replica(base->access->loop->node, op->lookup.found.group);
+	struct imap_op *op = flow->owner;
 	struct mailgroup_status status;
-	struct store_txn *txn;
 
-	if (!imap_op_read_mailbox(base, replica, op->lookup.found.id, &txn))
-		return;
-	mailgroup_status_get(txn, op->lookup.found.id, base->access->user.id,
-			     &status);
-	if (!imap_op_read_end(base, &txn))
-		return;
-	op_status_fill(ask, &status);
-	status_answered(base);
+	mailgroup_status_get(txn, op->mailbox, op->access->user.id, &status);
+	op_status_fill(status_ask(op), &status);
+	return op->ask->err;
 }
 
-static void status_found(struct imap_op *base)
-{
-	struct status_op *op = (struct status_op *)base;
-	struct imap_ask_status *ask =
-		container_of(base->ask, struct imap_ask_status, ask);
-
-	/* An older node would close the channel on this item. */
-	if (node_feature_level(base->access->loop->node) <
-	    DIRECTORY_LEVEL_QUOTA)
-		ask->items &= ~(uint32_t)IMAP_STATUS_DELETED_STORAGE;
-	imap_lookup_choose_copy(&op->lookup, status_count, status_answered);
-}
+enum {
+	FIND,
+	CHOOSE,
+	COUNT,
+};
 
 /* RFC 4314 section 4: STATUS needs "r". */
-void op_status_begin(struct mail_handle *handle, struct imap_ask *ask)
+static struct flow_next find(struct flow *flow)
 {
-	struct status_op *op = imap_op_new(handle, ask, sizeof(*op));
+	struct imap_lookup *lookup = flow->owner;
+	struct imap_ask_status *ask = status_ask(flow->owner);
 
-	imap_lookup_begin(&op->lookup, &op->op,
-			  container_of(ask, struct imap_ask_status, ask)->name,
-			  status_found);
+	if (lookup->op.access->serves_channel)
+		return flow_call(flow, &imap_choose_copy, COUNT);
+	lookup->name = ask->name;
+	return flow_call(flow, &imap_look_up, CHOOSE);
 }
 
-void op_status_found_begin(struct mail_handle *handle, struct imap_ask *ask,
-			   uint32_t group, uint64_t mailbox)
+static struct flow_next choose(struct flow *flow)
 {
-	struct status_op *op = imap_op_new(handle, ask, sizeof(*op));
+	struct imap_ask_status *ask = status_ask(flow->owner);
 
-	op->lookup.found.group = group;
-	op->lookup.found.id = mailbox;
-	imap_op_choose_copy(&op->op, group, mailbox, status_count,
-			    status_answered);
+	/* An older node would close the channel on this item. */
+	if (node_feature_level(flow->node) < DIRECTORY_LEVEL_QUOTA)
+		ask->items &= ~(uint32_t)IMAP_STATUS_DELETED_STORAGE;
+	return flow_call(flow, &imap_choose_copy, COUNT);
 }
+
+static struct flow_next count(struct flow *flow)
+{
+	struct imap_lookup *lookup = flow->owner;
+	struct imap_ask_status *ask = status_ask(flow->owner);
+
+	ask->uidvalidity = lookup->found.uidvalidity;
+	ask->mailbox_id =
+		imap_mailbox_id_text(ask->ask.arena, lookup->op.mailbox);
+	if (lookup->op.elsewhere)
+		return flow_end(flow, ERR_NONE);
+	return flow_end(flow, imap_op_read_mailbox(flow, read_counts));
+}
+
+static const struct flow_step steps[] = {
+	[FIND] = { "find the mailbox", find, THEN(CHOOSE, COUNT) },
+	[CHOOSE] = { "choose a replica", choose, THEN(COUNT) },
+	[COUNT] = { "read the counts", count, THEN_END },
+};
+
+const struct imap_op_type op_status =
+	IMAP_OP("STATUS", steps, struct imap_lookup, NULL);

@@ -1,9 +1,6 @@
 /*
  * STATUS of many mailboxes at once, for LIST (RFC 5819).
  *
- * FIND -> COPY (imap_copy.h) -> COUNT -> done
- *           '-> answered by another node -> done
- *
  * The LIST's read index of the directory serves all its batches, even if it
  * failed: each further one would take READER_SHORT_MS to fail. The request is
  * cut before the first name of a second mail group, so it needs one read index
@@ -15,15 +12,52 @@
 #include "proxy/channel.h"
 #include "server/mailbox/imap_copy.h"
 #include "server/mailbox/op_status.h"
-
-struct statuses_op {
-	struct imap_op op;
-	uint32_t group;
-};
+#include "server/mailbox/imap_lookup.h"
 
 static struct imap_ask_statuses *statuses_ask(struct imap_op *op)
 {
 	return container_of(op->ask, struct imap_ask_statuses, ask);
+}
+
+/*
+ * Returns how many names, from the first on, are readable and in one group.
+ * If none is, the first entry has the reason.
+ */
+static size_t find_run(struct imap_op *op, struct store_txn *txn)
+{
+	struct imap_ask_statuses *ask = statuses_ask(op);
+	size_t count;
+
+	for (count = 0; count < ask->count; count++) {
+		struct imap_ask_status *entry = &ask->entries[count];
+		struct imap_found found;
+
+		entry->ask.err =
+			imap_find_readable(op, txn, entry->name, &found);
+		if (entry->ask.err || (count > 0 && found.group != op->group))
+			break;
+		op->group = found.group;
+		ask->mailboxes[count] = found.id;
+		entry->uidvalidity = found.uidvalidity;
+		if (entry->items & IMAP_STATUS_MAILBOXID)
+			entry->mailbox_id =
+				imap_mailbox_id_text(ask->ask.arena, found.id);
+	}
+	return count;
+}
+
+static enum err find_mailboxes(struct flow *flow, struct store_txn *txn)
+{
+	struct imap_op *op = flow->owner;
+	struct imap_ask_statuses *ask = statuses_ask(op);
+	size_t found;
+
+	ask->mailboxes = arena_zalloc(ask->ask.arena, ask->count,
+				      sizeof(*ask->mailboxes));
+	found = find_run(op, txn);
+	ask->count = found > 0 ? found : 1;
+	op->mailbox = ask->mailboxes[0];
+	return ask->entries[0].ask.err;
 }
 
 static void count_entry(struct imap_op *op, struct store_txn *txn,
@@ -39,112 +73,58 @@ static void count_entry(struct imap_op *op, struct store_txn *txn,
 	op_status_fill(entry, &status);
 }
 
-static void count_here(struct imap_op *base)
+static enum err count_entries(struct flow *flow, struct store_txn *txn)
 {
-	struct statuses_op *op = (struct statuses_op *)base;
-	struct imap_ask_statuses *ask = statuses_ask(base);
-	struct replica *replica =
-		node_replica(base->access->loop->node, op->group);
-	struct store_txn *txn;
+	struct imap_op *op = flow->owner;
+	struct imap_ask_statuses *ask = statuses_ask(op);
 
-	if (!imap_op_read(base, replica, &txn))
-		return;
 	for (size_t i = 0; i < ask->count; i++)
 		if (!ask->entries[i].ask.err)
-			count_entry(base, txn, ask->mailboxes[i],
+			count_entry(op, txn, ask->mailboxes[i],
 				    &ask->entries[i]);
-	if (imap_op_read_end(base, &txn))
-		imap_op_end(base, ERR_NONE);
+	return ERR_NONE;
 }
 
-static void counted_there(struct imap_op *op)
+enum {
+	FIND,
+	CHOOSE,
+	COUNT,
+};
+
+static struct flow_next find(struct flow *flow)
 {
-	imap_op_end(op, op->ask->err);
+	struct imap_op *op = flow->owner;
+
+	if (op->access->serves_channel)
+		return flow_go(flow, CHOOSE);
+	/* Even a node with a replica may have to send it to another. */
+	if (node_feature_level(flow->node) < CHANNEL_LEVEL_BATCHES)
+		return flow_end(flow, ERR_VERSION);
+	op->stale = !op->access->listed_fresh;
+	return flow_check(flow, imap_op_read_names(flow, find_mailboxes),
+			  CHOOSE);
 }
 
-static enum err find_entry(struct imap_op *op, struct store_txn *txn,
-			   struct slice name, struct imap_found *found_r)
+static struct flow_next choose(struct flow *flow)
 {
-	enum err err =
-		imap_find(op->access, txn, name, op->ask->arena, found_r);
-
-	if (!err)
-		err = imap_found_needs(found_r, RIGHT_READ);
-	if (!err && imap_rights_are_old(op, found_r) &&
-	    !op->access->loop->node->settings->stale_sharing)
-		err = ERR_UNAVAILABLE;
-	return err;
+	return flow_call(flow, &imap_choose_copy, COUNT);
 }
 
-/*
- * Returns how many names, from the first on, are readable and in one group.
- * If none is, the first entry has the reason.
- */
-static size_t find_run(struct statuses_op *op, struct store_txn *txn)
+static struct flow_next read_counts(struct flow *flow)
 {
-	struct imap_ask_statuses *ask = statuses_ask(&op->op);
-	size_t count;
+	struct imap_op *op = flow->owner;
 
-	for (count = 0; count < ask->count; count++) {
-		struct imap_ask_status *entry = &ask->entries[count];
-		struct imap_found found;
-
-		entry->ask.err = find_entry(&op->op, txn, entry->name, &found);
-		if (entry->ask.err || (count > 0 && found.group != op->group))
-			break;
-		op->group = found.group;
-		ask->mailboxes[count] = found.id;
-		entry->uidvalidity = found.uidvalidity;
-		if (entry->items & IMAP_STATUS_MAILBOXID)
-			entry->mailbox_id =
-				imap_mailbox_id_text(ask->ask.arena, found.id);
-	}
-	return count;
+	if (op->elsewhere)
+		return flow_end(flow, ERR_NONE);
+	op->mailbox = 0; /* a moved mailbox fails only its own entry */
+	return flow_end(flow, imap_op_read_mailbox(flow, count_entries));
 }
 
-static void find(struct imap_op *base)
-{
-	struct statuses_op *op = (struct statuses_op *)base;
-	struct imap_ask_statuses *ask = statuses_ask(base);
-	struct store_txn *txn;
-	size_t found;
+static const struct flow_step steps[] = {
+	[FIND] = { "find the mailboxes", find, THEN(CHOOSE) },
+	[CHOOSE] = { "choose a replica", choose, THEN(COUNT) },
+	[COUNT] = { "read the counts", read_counts, THEN_END },
+};
 
-	if (!imap_op_read(base, node_directory(base->access->loop->node), &txn))
-		return;
-	ask->mailboxes = arena_zalloc(ask->ask.arena, ask->count,
-				      sizeof(*ask->mailboxes));
-	found = find_run(op, txn);
-	if (!imap_op_read_end(base, &txn))
-		return;
-	ask->count = found > 0 ? found : 1;
-	if (found == 0)
-		imap_op_end(base, ask->entries[0].ask.err);
-	else
-		imap_op_choose_copy(base, op->group, ask->mailboxes[0],
-				    count_here, counted_there);
-}
-
-void op_statuses_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	struct statuses_op *op = imap_op_new(handle, ask, sizeof(*op));
-	struct node *node = handle->access->loop->node;
-
-	op->op.stale = !handle->access->listed_fresh;
-	/* Even a node with a replica may have to send the request to another.
-	 */
-	if (node_feature_level(node) < CHANNEL_LEVEL_BATCHES)
-		imap_op_end(&op->op, ERR_VERSION);
-	else if (!node_directory(node))
-		imap_op_end(&op->op, ERR_UNAVAILABLE);
-	else
-		find(&op->op);
-}
-
-void op_statuses_found_begin(struct mail_handle *handle, struct imap_ask *ask,
-			     uint32_t group, uint64_t mailbox)
-{
-	struct statuses_op *op = imap_op_new(handle, ask, sizeof(*op));
-
-	op->group = group;
-	imap_op_choose_copy(&op->op, group, mailbox, count_here, counted_there);
-}
+const struct imap_op_type op_statuses =
+	IMAP_OP("LIST-STATUS", steps, struct imap_op, NULL);

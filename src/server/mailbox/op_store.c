@@ -1,8 +1,6 @@
 /*
  * STORE and EXPUNGE: commands of the log, MAILGROUP_ROWS_MAX messages each.
  *
- * CHUNK -> (answer) -> CHUNK ... -> done
- *
  * UNCHANGEDSINCE is checked by apply (M26). A later chunk that is refused ends
  * the op with its error; what the earlier ones did is done, and the session
  * shows it before the NO (architecture.md 7).
@@ -37,39 +35,9 @@ static void store_fini(struct imap_op *base)
 	uidset_fini(&op->chunk);
 }
 
-static struct store_op *store_op_new(struct mail_handle *handle,
-				     struct imap_ask *ask,
-				     const struct uidset *uids)
-{
-	struct store_op *op = imap_op_new(handle, ask, sizeof(*op));
-
-	op->op.fini = store_fini;
-	uidset_copy(&op->rest, uids);
-	return op;
-}
-
-static void store_chunk(struct store_op *op);
-static void expunge_chunk(struct store_op *op);
-
-/* The chunk was refused with ERR_MOVED, and the handle has been rerouted. */
-static void repeat_chunk(struct imap_op *base)
-{
-	struct store_op *op = (struct store_op *)base;
-
-	uidset_add_set(&op->rest, &op->chunk);
-	if (base->handle->gone)
-		imap_op_end(base, ERR_GONE);
-	else if (base->ask->kind == IMAP_ASK_STORE)
-		store_chunk(op);
-	else
-		expunge_chunk(op);
-}
-
 /* ---- STORE ---- */
 
-static void store_propose(struct imap_op *base);
-
-/* True: asked again later. */
+/* True: the command is to be sent again. */
 static bool store_waits(struct store_op *op, enum err err)
 {
 	const struct imap_ask_store *ask =
@@ -82,10 +50,7 @@ static bool store_waits(struct store_op *op, enum err err)
 	if (op->patient_until_ms == 0)
 		op->patient_until_ms =
 			now + TUNED(store_inuse_ms, STORE_INUSE_MS);
-	if (now >= op->patient_until_ms)
-		return false;
-	imap_op_wait(&op->op, STORE_AGAIN_MS, store_propose);
-	return true;
+	return now < op->patient_until_ms;
 }
 
 /* Chunks are few: the array is made anew for each. */
@@ -104,17 +69,14 @@ static void add_modseq(struct imap_ask_store *ask, uint64_t modseq)
 	ask->modseq_count = count + 1;
 }
 
-static void store_answered(struct imap_op *base)
+static enum err take_store_result(struct store_op *op, struct slice payload)
 {
-	struct store_op *op = (struct store_op *)base;
 	struct imap_ask_store *ask =
-		container_of(base->ask, struct imap_ask_store, ask);
+		container_of(op->op.ask, struct imap_ask_store, ask);
 	struct mailgroup_store_result result = { 0 };
-	enum err err = base->proposal.err;
+	enum err err =
+		command_payload_err(mailgroup_store_result(payload, &result));
 
-	if (!err)
-		err = command_payload_err(mailgroup_store_result(
-			buf_slice(&base->proposal.result), &result));
 	if (!err) {
 		add_modseq(ask, result.modseq);
 		uidset_add_set(&ask->modified, &result.modified);
@@ -122,14 +84,7 @@ static void store_answered(struct imap_op *base)
 	}
 	uidset_fini(&result.modified);
 	uidset_fini(&result.missing);
-	if (store_waits(op, err))
-		return;
-	if (err == ERR_MOVED)
-		imap_op_reroute(base, repeat_chunk);
-	else if (err)
-		imap_op_end(base, err);
-	else
-		store_chunk(op);
+	return err;
 }
 
 static enum mailgroup_store_mode mode_of(enum imap_store_op op)
@@ -145,9 +100,8 @@ static enum mailgroup_store_mode mode_of(enum imap_store_op op)
 	return MAILGROUP_STORE_REMOVE;
 }
 
-static void store_propose(struct imap_op *base)
+static enum err encode_store(struct store_op *op, struct buf *out)
 {
-	struct store_op *op = (struct store_op *)base;
 	const struct imap_ask_store *ask =
 		container_of(op->op.ask, struct imap_ask_store, ask);
 	struct mailgroup_store command = {
@@ -162,57 +116,16 @@ static void store_propose(struct imap_op *base)
 		.conditional = ask->conditional,
 		.unchangedsince = ask->unchangedsince,
 		.keywords = { ask->keywords, ask->keyword_count },
+		.uids = op->chunk,
 	};
-	enum err err;
 
-	command.uids = op->chunk;
-	err = mailgroup_store_encode(&command, imap_op_body(&op->op));
-	if (err)
-		imap_op_end(&op->op, err);
-	else
-		imap_op_propose(base, base->handle->group, MAILGROUP_STORE,
-				store_answered);
-}
-
-static void store_chunk(struct store_op *op)
-{
-	if (imap_op_next_chunk(&op->rest, &op->chunk))
-		store_propose(&op->op);
-	else
-		imap_op_end(&op->op, ERR_NONE);
-}
-
-void op_store_begin(struct mail_handle *handle, struct imap_ask *ask)
-{
-	store_chunk(store_op_new(
-		handle, ask,
-		container_of(ask, struct imap_ask_store, ask)->uids));
+	return mailgroup_store_encode(&command, out);
 }
 
 /* ---- EXPUNGE ---- */
 
-static void expunge_answered(struct imap_op *base)
-{
-	struct imap_ask_expunge *ask =
-		container_of(base->ask, struct imap_ask_expunge, ask);
-	struct mailgroup_expunge_result result = { 0 };
-	enum err err = base->proposal.err;
-
-	if (!err)
-		err = command_payload_err(mailgroup_expunge_result(
-			buf_slice(&base->proposal.result), &result));
-	if (!err && result.modseq)
-		ask->modseq = result.modseq;
-	uidset_fini(&result.expunged);
-	if (err == ERR_MOVED)
-		imap_op_reroute(base, repeat_chunk);
-	else if (err)
-		imap_op_end(base, err);
-	else
-		expunge_chunk((struct store_op *)base);
-}
-
-static void expunge_chunk(struct store_op *op)
+static enum err encode_expunge(struct store_op *op, struct buf *out,
+			       uint16_t *kind_r)
 {
 	const struct imap_ask_expunge *ask =
 		container_of(op->op.ask, struct imap_ask_expunge, ask);
@@ -220,34 +133,116 @@ static void expunge_chunk(struct store_op *op)
 	struct mailgroup_expunge_keep command = {
 		.keep_ms = node->settings->keep_expunged_ms,
 		.expunge = { .mailbox = ask->mailbox_id,
-			     .only_deleted = !ask->unflagged },
+			     .only_deleted = !ask->unflagged,
+			     .uids = op->chunk },
 	};
 	bool keeps = command.keep_ms > 0 &&
 		     node_feature_level(node) >=
 			     mailgroup_command_level(MAILGROUP_EXPUNGE_KEEP);
-	struct buf *body;
-	enum err err;
 
-	if (!imap_op_next_chunk(&op->rest, &op->chunk)) {
-		imap_op_end(&op->op, ERR_NONE);
-		return;
-	}
-	command.expunge.uids = op->chunk;
-	body = imap_op_body(&op->op);
-	err = keeps ? mailgroup_expunge_keep_encode(&command, body)
-		    : mailgroup_expunge_encode(&command.expunge, body);
-	if (err)
-		imap_op_end(&op->op, err);
-	else
-		imap_op_propose(&op->op, op->op.handle->group,
-				keeps ? MAILGROUP_EXPUNGE_KEEP
-				      : MAILGROUP_EXPUNGE,
-				expunge_answered);
+	*kind_r = keeps ? MAILGROUP_EXPUNGE_KEEP : MAILGROUP_EXPUNGE;
+	return keeps ? mailgroup_expunge_keep_encode(&command, out)
+		     : mailgroup_expunge_encode(&command.expunge, out);
 }
 
-void op_expunge_begin(struct mail_handle *handle, struct imap_ask *ask)
+static enum err take_expunge_result(struct store_op *op, struct slice payload)
 {
-	expunge_chunk(store_op_new(
-		handle, ask,
-		container_of(ask, struct imap_ask_expunge, ask)->uids));
+	struct imap_ask_expunge *ask =
+		container_of(op->op.ask, struct imap_ask_expunge, ask);
+	struct mailgroup_expunge_result result = { 0 };
+	enum err err =
+		command_payload_err(mailgroup_expunge_result(payload, &result));
+
+	if (!err && result.modseq)
+		ask->modseq = result.modseq;
+	uidset_fini(&result.expunged);
+	return err;
 }
+
+/* ---- the steps of both ---- */
+
+static bool is_store(const struct store_op *op)
+{
+	return op->op.ask->kind == IMAP_ASK_STORE;
+}
+
+enum {
+	BEGIN,
+	NEXT,
+	PROPOSE,
+	RESULT,
+	REPEAT,
+};
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct store_op *op = flow->owner;
+	struct imap_ask *head = op->op.ask;
+
+	uidset_copy(
+		&op->rest,
+		is_store(op)
+			? container_of(head, struct imap_ask_store, ask)->uids
+			: container_of(head, struct imap_ask_expunge, ask)
+				  ->uids);
+	return flow_go(flow, NEXT);
+}
+
+static struct flow_next next_chunk(struct flow *flow)
+{
+	struct store_op *op = flow->owner;
+
+	if (!imap_op_next_chunk(&op->rest, &op->chunk))
+		return flow_end(flow, ERR_NONE);
+	return flow_go(flow, PROPOSE);
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	struct store_op *op = flow->owner;
+	uint16_t kind = MAILGROUP_STORE;
+	enum err err = is_store(op)
+			       ? encode_store(op, flow_command(flow))
+			       : encode_expunge(op, flow_command(flow), &kind);
+
+	return imap_op_propose(flow, op->op.handle->group, kind, err, RESULT);
+}
+
+static struct flow_next read_result(struct flow *flow)
+{
+	struct store_op *op = flow->owner;
+	enum err err = flow->err;
+
+	if (err == ERR_MOVED)
+		return flow_call(flow, &imap_reroute, REPEAT);
+	if (is_store(op) && store_waits(op, err))
+		return flow_delay(flow, STORE_AGAIN_MS, PROPOSE);
+	if (!err)
+		err = is_store(op) ? take_store_result(op, flow_result(flow))
+				   : take_expunge_result(op, flow_result(flow));
+	return flow_check(flow, err, NEXT);
+}
+
+static struct flow_next repeat(struct flow *flow)
+{
+	struct store_op *op = flow->owner;
+
+	if (op->op.handle->gone)
+		return flow_end(flow, ERR_GONE);
+	return flow_go(flow, PROPOSE);
+}
+
+static const struct flow_step steps[] = {
+	[BEGIN] = { "copy the UIDs", begin, THEN(NEXT) },
+	[NEXT] = { "take the next messages", next_chunk, THEN(PROPOSE) },
+	[PROPOSE] = { "commit the change", propose, THEN(RESULT) },
+	[RESULT] = { "read the result", read_result,
+		     THEN(NEXT, PROPOSE, REPEAT), TAKES_ERRORS },
+	[REPEAT] = { "repeat it after a move", repeat, THEN(PROPOSE) },
+};
+
+const struct imap_op_type op_store =
+	IMAP_OP("STORE", steps, struct store_op, store_fini);
+
+const struct imap_op_type op_expunge =
+	IMAP_OP("EXPUNGE", steps, struct store_op, store_fini);

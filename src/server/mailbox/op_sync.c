@@ -2,16 +2,12 @@
  * What happened in the selected mailbox since the session's view, and what
  * vanished since a MODSEQ (QRESYNC, CHANGEDSINCE with VANISHED).
  *
- * SYNC: (COPY: imap_copy.h) -> PICTURE -> ROWS on a worker if there are many,
- *     or only their UIDs if there are very many -> done
- *
- * One that is to see everything and cannot ends with ERR_UNAVAILABLE; the
+ * A SYNC that is to see everything and cannot ends with ERR_UNAVAILABLE; the
  * session then asks for what the copy has.
  */
 #include "server/mailbox/imap_copy.h"
 #include "server/mailbox/mailbox_view.h"
 #include "node/core/node.h"
-#include "server/mailbox/imap_reroute.h"
 
 /* Changed rows that are read on the loop: some 100 us of work. */
 #define SYNC_ON_LOOP 128
@@ -21,19 +17,12 @@
 
 struct sync_op {
 	struct imap_op op;
-	struct replica *replica; /* the group may leave between two steps */
-	struct uidset changed;   /* UIDs whose rows are wanted */
-	enum err err;            /* of the worker */
+	struct uidset changed; /* UIDs whose rows are wanted */
 };
 
 static struct imap_ask_sync *sync_ask(struct imap_op *op)
 {
 	return container_of(op->ask, struct imap_ask_sync, ask);
-}
-
-static struct replica *selected(struct imap_op *op)
-{
-	return node_replica(op->access->loop->node, op->handle->group);
 }
 
 static void sync_fini(struct imap_op *base)
@@ -64,38 +53,6 @@ static void sync_fill(struct sync_op *op, struct store_txn *txn)
 	}
 }
 
-static void sync_rows(struct imap_op *base)
-{
-	struct sync_op *op = (struct sync_op *)base;
-	struct imap_ask_sync *ask = sync_ask(base);
-	struct store_env *env = imap_op_env(base, op->replica);
-	struct store_txn *txn;
-
-	op->err = imap_op_read_begin(base, env, ask->view->mailbox_id, &txn);
-	if (op->err)
-		return;
-	/* Numbers of keywords are good for one transaction only. */
-	mailbox_keywords_copy(base->access->loop->node, txn,
-			      ask->view->mailbox_id, ask->ask.arena,
-			      &ask->keywords, &ask->keyword_count);
-	sync_fill(op, txn);
-	op->err = store_txn_error(txn);
-	store_end(&txn);
-}
-
-static void sync_done(struct imap_op *base)
-{
-	struct sync_op *op = (struct sync_op *)base;
-
-	if (op->err) {
-		imap_view_unref(&sync_ask(base)->now);
-		sync_ask(base)->changed_count = 0;
-		sync_ask(base)->changed_uids = (struct uidset){ 0 };
-		base->unreadable = true;
-	}
-	imap_op_end(base, op->err ? ERR_UNAVAILABLE : ERR_NONE);
-}
-
 /* UIDs in both views whose MODSEQ has grown. */
 static void sync_changed(struct sync_op *op, struct store_txn *txn)
 {
@@ -121,58 +78,101 @@ static void sync_leave_rows(struct sync_op *op)
 	uidset_clear(&op->changed);
 }
 
-static void sync_picture(struct imap_op *base)
+static void copy_keywords(struct flow *flow, struct store_txn *txn)
 {
-	struct sync_op *op = (struct sync_op *)base;
-	struct imap_ask_sync *ask = sync_ask(base);
-	uint64_t mailbox = ask->view->mailbox_id;
-	struct mail_access *access = base->access;
-	struct mailgroup_status status;
-	struct store_txn *txn;
+	struct imap_ask_sync *ask = sync_ask(flow->owner);
 
-	if (base->stale) {
-		imap_op_end(base, ERR_UNAVAILABLE);
-		return;
-	}
-	op->replica = selected(base);
-	if (!imap_op_read_mailbox(base, op->replica, mailbox, &txn))
-		return;
-	mailgroup_status_get(txn, mailbox, access->user.id, &status);
-	if (!store_txn_error(txn) && !status.sealed) {
-		ask->now =
-			mailbox_view_get(access->loop, txn, mailbox, &status);
-		if (ask->now->modseq != ask->view->modseq) {
-			mailbox_keywords_copy(access->loop->node, txn, mailbox,
-					      ask->ask.arena, &ask->keywords,
-					      &ask->keyword_count);
-			sync_changed(op, txn);
-			sync_leave_rows(op);
-		}
+	mailbox_keywords_copy(flow->node, txn, ask->view->mailbox_id,
+			      ask->ask.arena, &ask->keywords,
+			      &ask->keyword_count);
+}
+
+static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
+{
+	struct sync_op *op = flow->owner;
+	struct imap_ask_sync *ask = sync_ask(&op->op);
+	uint64_t mailbox = ask->view->mailbox_id;
+	struct mailgroup_status status;
+
+	mailgroup_status_get(txn, mailbox, op->op.access->user.id, &status);
+	if (store_txn_error(txn))
+		return ERR_UNAVAILABLE;
+	if (status.sealed)
+		return ERR_GONE;
+	ask->now = mailbox_view_get(op->op.access->loop, txn, mailbox, &status);
+	if (ask->now->modseq != ask->view->modseq) {
+		copy_keywords(flow, txn);
+		sync_changed(op, txn);
+		sync_leave_rows(op);
 	}
 	if (uidset_size(&op->changed) <= SYNC_ON_LOOP)
 		sync_fill(op, txn);
-	op->err = store_txn_error(txn);
-	store_end(&txn);
-	if (status.sealed)
-		imap_op_end(base, ERR_GONE);
-	else if (op->err || uidset_size(&op->changed) <= SYNC_ON_LOOP)
-		sync_done(base);
-	else
-		imap_op_on_pool(base, sync_rows, sync_done);
+	return ERR_NONE;
 }
 
-void op_sync_begin(struct mail_handle *handle, struct imap_ask *ask)
+/* Numbers of keywords are good for one transaction only. */
+static enum err read_rows(struct flow *flow, struct store_txn *txn)
 {
-	struct sync_op *op = imap_op_new(handle, ask, sizeof(*op));
-
-	op->op.fini = sync_fini;
-	if (sync_ask(&op->op)->read_index)
-		imap_op_choose_selected(&op->op,
-					sync_ask(&op->op)->view->mailbox_id,
-					sync_picture);
-	else
-		sync_picture(&op->op);
+	copy_keywords(flow, txn);
+	sync_fill(flow->owner, txn);
+	return ERR_NONE;
 }
+
+static enum err rows_work(struct flow *flow)
+{
+	return imap_op_read_mailbox(flow, read_rows);
+}
+
+enum {
+	CHOOSE,
+	READ,
+	FINISH,
+};
+
+static struct flow_next choose(struct flow *flow)
+{
+	struct imap_ask_sync *ask = sync_ask(flow->owner);
+
+	if (!ask->read_index)
+		return flow_go(flow, READ);
+	return flow_call(flow, &imap_choose_copy, READ);
+}
+
+static struct flow_next read_changes(struct flow *flow)
+{
+	struct sync_op *op = flow->owner;
+	enum err err;
+
+	if (op->op.elsewhere)
+		return flow_end(flow, ERR_NONE);
+	if (op->op.stale)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	err = imap_op_read_mailbox(flow, take_snapshot);
+	if (err || uidset_size(&op->changed) <= SYNC_ON_LOOP)
+		return flow_check(flow, err, FINISH);
+	return imap_op_on_worker(flow, rows_work, FINISH);
+}
+
+static struct flow_next finish(struct flow *flow)
+{
+	struct imap_ask_sync *ask = sync_ask(flow->owner);
+
+	if (flow->err) {
+		imap_view_unref(&ask->now);
+		ask->changed_count = 0;
+		ask->changed_uids = (struct uidset){ 0 };
+	}
+	return flow_end(flow, flow->err);
+}
+
+static const struct flow_step sync_steps[] = {
+	[CHOOSE] = { "choose a replica", choose, THEN(READ) },
+	[READ] = { "read the changes", read_changes, THEN(FINISH) },
+	[FINISH] = { "finish the answer", finish, THEN_END, TAKES_ERRORS },
+};
+
+const struct imap_op_type op_sync =
+	IMAP_OP("SYNC", sync_steps, struct sync_op, sync_fini);
 
 /* ---- CHANGES ---- */
 
@@ -195,23 +195,31 @@ static void add_all_missing(struct store_txn *txn, uint64_t mailbox,
 	uidset_fini(&exists);
 }
 
-void op_changes_begin(struct mail_handle *handle, struct imap_ask *ask)
+static enum err find_vanished(struct flow *flow, struct store_txn *txn)
 {
-	struct imap_op *op = imap_op_new(handle, ask, sizeof(*op));
+	struct imap_op *op = flow->owner;
 	struct imap_ask_changes *changes =
-		container_of(ask, struct imap_ask_changes, ask);
-	struct store_txn *txn;
+		container_of(op->ask, struct imap_ask_changes, ask);
 
-	if (!imap_op_read_mailbox(op, selected(op), changes->mailbox_id, &txn))
-		return;
 	if (!mailgroup_vanished(txn, changes->mailbox_id, changes->since,
 				&changes->vanished))
-		add_all_missing(txn, changes->mailbox_id,
-				handle->access->user.id, &changes->vanished);
+		add_all_missing(txn, changes->mailbox_id, op->access->user.id,
+				&changes->vanished);
 	if (changes->within)
 		uidset_intersect(&changes->vanished, changes->within);
 	if (store_txn_error(txn))
 		uidset_clear(&changes->vanished);
-	if (imap_op_read_end(op, &txn))
-		imap_op_end(op, ERR_NONE);
+	return ERR_NONE;
 }
+
+static struct flow_next read_vanished(struct flow *flow)
+{
+	return flow_end(flow, imap_op_read_mailbox(flow, find_vanished));
+}
+
+static const struct flow_step changes_steps[] = {
+	{ "read the expunged UIDs", read_vanished, THEN_END },
+};
+
+const struct imap_op_type op_changes =
+	IMAP_OP("CHANGES", changes_steps, struct imap_op, NULL);

@@ -1,12 +1,6 @@
 /*
  * Answers a POP3 session's requests with the mailbox operations, which find a
  * replica on any node and follow a user who is moved.
- *
- *   POP3_OPEN    OPEN -> ROWS, until all are read -> UIDLS_SWAP, for new twins;
- *                from the start if another writer came first
- *   POP3_READ    READ
- *   POP3_DELETE  EXPUNGE
- *   POP3_MARK    STORE, with pop3.mark_seen
  */
 #include "server/pop3/pop3_link.h"
 
@@ -30,7 +24,7 @@ struct pop3_link {
 	struct mail_handle inbox;
 	struct driver driver;
 	struct pop3_request *request;
-	void (*next)(struct pop3_link *link);
+	struct flow flow;
 	struct pacer_step paced;
 
 	struct imap_view *view; /* while the rows are read */
@@ -38,7 +32,6 @@ struct pop3_link {
 	uint32_t twins_part; /* its number among the parts of UIDLs */
 	uint64_t parts_digest;
 	unsigned opens;
-	struct proposal proposal;
 
 	struct arena arena; /* of one request to the operations */
 	union {
@@ -48,7 +41,6 @@ struct pop3_link {
 		struct imap_ask_read read;
 		struct imap_ask_expunge expunge;
 		struct imap_ask_store store;
-		struct imap_ask_turn turn;
 	} ask;
 	struct imap_read_piece piece;
 };
@@ -68,17 +60,17 @@ static void prepare(struct pop3_link *link, enum imap_ask_kind kind)
 	link->ask.head.arena = &link->arena;
 }
 
-static void start(struct pop3_link *link, void (*next)(struct pop3_link *link))
+static struct flow_next run(struct pop3_link *link, unsigned next)
 {
-	link->next = next;
 	imap_op_start(&link->inbox, &link->ask.head);
+	return flow_wait(next);
 }
 
 static void go_on(struct pacer_step *step)
 {
 	struct pop3_link *link = container_of(step, struct pop3_link, paced);
 
-	link->next(link);
+	flow_resume(&link->flow, link->ask.head.err);
 }
 
 /* Users take turns, however fast one of them reads. */
@@ -93,128 +85,20 @@ static void op_answered(struct mail_handle *inbox,
 }
 
 /* The link may be gone after it. */
-static void answer(struct pop3_link *link, enum err err)
+static void answer(struct flow *flow)
 {
+	struct pop3_link *link = flow->owner;
 	struct arena arena = link->arena;
 
 	link->arena = (struct arena){ 0 };
 	if (link->view)
 		imap_view_unref(&link->view);
-	link->request->err = err;
+	link->request->err = flow->err;
 	driver_answer(&link->driver);
 	arena_fini(&arena);
 }
 
 /* ---- POP3_OPEN ---- */
-
-static void open_answered(struct pop3_link *link);
-
-static void open_inbox(struct pop3_link *link)
-{
-	link->opens++;
-	prepare(link, IMAP_ASK_OPEN);
-	link->ask.open.name = SLICE_LIT("INBOX");
-	start(link, open_answered);
-}
-
-/* The numbers that this login has chosen may belong to other messages now. */
-static void open_again(struct pop3_link *link)
-{
-	if (link->opens >= OPENS_MAX ||
-	    mail_access_is_deserted(&link->access)) {
-		answer(link, ERR_UNAVAILABLE);
-		return;
-	}
-	imap_view_unref(&link->view);
-	mail_handle_unwatch(&link->inbox);
-	pop3_maildrop_fini(link->request->maildrop);
-	open_inbox(link);
-}
-
-/* A failure must not keep users from their mail, or from freeing space. */
-static void twins_saved(struct proposal *proposal)
-{
-	struct pop3_link *link = proposal->owner;
-
-	if (proposal->err == ERR_STALE) {
-		proposal_fini(proposal);
-		open_again(link);
-		return;
-	}
-	if (proposal->err)
-		LOG_WARN("pop3: cannot save the UIDLs of identical messages of "
-			 "%.*s: %s; the next login tries again",
-			 SLICE_FMT(buf_slice(&link->access.user.name)),
-			 err_text(proposal->err));
-	proposal_fini(proposal);
-	answer(link, ERR_NONE);
-}
-
-static void save_twins(struct pop3_link *link)
-{
-	struct proposal *proposal = &link->proposal;
-	struct node *node = link->access.loop->node;
-	struct directory_uidls_swap swap = {
-		.put.owner.name = buf_slice(&link->access.user.name),
-		.put.owner.id = link->access.user.id,
-		.put.number = link->twins_part,
-		.digest = link->parts_digest,
-		.inbox = link->mailbox_id,
-		.uidvalidity = link->request->maildrop->uidvalidity,
-	};
-	struct buf part = { 0 };
-
-	if (node_feature_level(node) < POP3_TWINS_LEVEL ||
-	    !pop3_twins_write(link->request->maildrop, UIDLS_PART_MAX, &part)) {
-		buf_fini(&part);
-		answer(link, ERR_NONE);
-		return;
-	}
-	swap.put.part = buf_slice(&part);
-	proposal_init(proposal, link->access.loop->executor, link);
-	proposal->kind = DIRECTORY_UIDLS_SWAP;
-	proposal->version = DIRECTORY_COMMAND_VERSION;
-	proposal->err = directory_uidls_swap_encode(&swap, &proposal->body);
-	buf_fini(&part);
-	if (proposal->err)
-		twins_saved(proposal);
-	else
-		proposer_propose(node_proposer(node, 0), proposal, twins_saved);
-}
-
-static void rows_answered(struct pop3_link *link);
-
-static void read_rows(struct pop3_link *link, uint32_t from)
-{
-	prepare(link, IMAP_ASK_ROWS);
-	link->ask.rows.mailbox_id = link->mailbox_id;
-	link->ask.rows.uids = &link->view->uids;
-	link->ask.rows.from = from;
-	link->ask.rows.want = IMAP_ROWS_FIXED;
-	start(link, rows_answered);
-}
-
-static void rows_answered(struct pop3_link *link)
-{
-	const struct imap_ask_rows *rows = &link->ask.rows;
-
-	for (size_t i = 0; !rows->ask.err && i < rows->count; i++) {
-		const struct pop3_message message = {
-			.body = rows->rows[i].body,
-			.date_s = rows->rows[i].internal_date_s,
-			.uid = rows->rows[i].uid,
-			.size = (uint32_t)rows->rows[i].size,
-		};
-
-		pop3_maildrop_add(link->request->maildrop, &message);
-	}
-	if (rows->ask.err || mail_access_is_deserted(&link->access))
-		answer(link, ERR_UNAVAILABLE);
-	else if (rows->next != 0)
-		read_rows(link, rows->next);
-	else
-		save_twins(link);
-}
 
 /*
  * Did a restore renew the UIDVALIDITY of INBOX and leave the UIDLs behind? Only
@@ -230,16 +114,13 @@ static bool was_renewed(const struct pop3_link *link, struct store_txn *txn,
 }
 
 /* With other UIDLs than before, clients would download all mail again. */
-static enum err read_carried(struct pop3_link *link, struct uidl_map *map)
+static enum err read_carried(struct flow *flow, struct store_txn *txn)
 {
-	struct store_env *env =
-		replica_env(node_directory(link->access.loop->node));
+	struct pop3_link *link = flow->owner;
+	struct uidl_map *map = &link->request->maildrop->carried;
 	enum err err = ERR_NONE;
-	struct store_txn *txn;
 	struct slice part;
 
-	if (!env || store_read_begin(env, &txn))
-		return ERR_UNAVAILABLE;
 	link->twins_part = 0;
 	link->parts_digest = uidls_digest(txn, link->access.user.id);
 	for (uint32_t i = 0;
@@ -251,102 +132,268 @@ static enum err read_carried(struct pop3_link *link, struct uidl_map *map)
 		link->twins_part = twins ? i : i + 1;
 	}
 	map->renewed = was_renewed(link, txn, map);
-	if (store_txn_error(txn))
-		err = ERR_UNAVAILABLE;
-	store_end(&txn);
 	return err;
+}
+
+static void prepare_rows(struct pop3_link *link, uint32_t from)
+{
+	prepare(link, IMAP_ASK_ROWS);
+	link->ask.rows.mailbox_id = link->mailbox_id;
+	link->ask.rows.uids = &link->view->uids;
+	link->ask.rows.from = from;
+	link->ask.rows.want = IMAP_ROWS_FIXED;
+}
+
+enum {
+	OPEN,
+	LOAD,
+	ADD,
+	SAVE,
+	CHECK,
+	RESTART,
+};
+
+static struct flow_next open_inbox(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+
+	link->opens++;
+	prepare(link, IMAP_ASK_OPEN);
+	link->ask.open.name = SLICE_LIT("INBOX");
+	return run(link, LOAD);
 }
 
 /*
  * A replica that may be stale is refused: a client forgets the UIDLs that it
  * does not see, and downloads those messages again later.
  */
-static void open_answered(struct pop3_link *link)
+static struct flow_next load(struct flow *flow)
 {
+	struct pop3_link *link = flow->owner;
 	struct pop3_maildrop *maildrop = link->request->maildrop;
 	const struct imap_ask_open *open = &link->ask.open;
-	enum err err = open->ask.err;
+	enum err err;
 
 	link->view = open->view;
 	link->mailbox_id = open->mailbox_id;
 	maildrop->uidvalidity = open->uidvalidity;
-	if (!err && open->degraded)
-		err = ERR_UNAVAILABLE;
-	if (!err)
-		err = read_carried(link, &maildrop->carried);
+	err = open->degraded ? ERR_UNAVAILABLE
+			     : flow_read(flow, 0, read_carried);
 	if (!err)
 		err = pop3_maildrop_reserve(maildrop,
 					    uidset_size(&link->view->uids));
 	if (err || maildrop->room == 0)
-		answer(link, err);
-	else
-		read_rows(link, 1);
+		return flow_end(flow, err);
+	prepare_rows(link, 1);
+	return run(link, ADD);
 }
+
+static struct flow_next add_rows(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+	struct pop3_maildrop *maildrop = link->request->maildrop;
+	const struct imap_ask_rows *rows = &link->ask.rows;
+
+	if (flow->err || mail_access_is_deserted(&link->access))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	for (size_t i = 0; i < rows->count; i++) {
+		const struct pop3_message message = {
+			.body = rows->rows[i].body,
+			.date_s = rows->rows[i].internal_date_s,
+			.uid = rows->rows[i].uid,
+			.size = (uint32_t)rows->rows[i].size,
+		};
+
+		pop3_maildrop_add(maildrop, &message);
+	}
+	if (rows->next == 0)
+		return flow_go(flow, SAVE);
+	prepare_rows(link, rows->next);
+	return run(link, ADD);
+}
+
+static struct flow_next save_twins(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+	struct pop3_maildrop *maildrop = link->request->maildrop;
+	struct directory_uidls_swap swap = {
+		.put.owner.name = buf_slice(&link->access.user.name),
+		.put.owner.id = link->access.user.id,
+		.put.number = link->twins_part,
+		.digest = link->parts_digest,
+		.inbox = link->mailbox_id,
+		.uidvalidity = maildrop->uidvalidity,
+	};
+	struct buf part = { 0 };
+	enum err err;
+
+	if (node_feature_level(flow->node) < POP3_TWINS_LEVEL ||
+	    !pop3_twins_write(maildrop, UIDLS_PART_MAX, &part)) {
+		buf_fini(&part);
+		return flow_end(flow, ERR_NONE);
+	}
+	swap.put.part = buf_slice(&part);
+	err = directory_uidls_swap_encode(&swap, flow_command(flow));
+	buf_fini(&part);
+	return flow_propose(flow, 0, DIRECTORY_UIDLS_SWAP, err, CHECK);
+}
+
+/* A failure must not keep users from their mail, or from freeing space. */
+static struct flow_next check_saved(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+
+	if (flow->err == ERR_STALE)
+		return flow_go(flow, RESTART);
+	if (flow->err)
+		LOG_WARN("pop3: cannot save the UIDLs of identical messages of "
+			 "%.*s: %s; the next login tries again",
+			 SLICE_FMT(buf_slice(&link->access.user.name)),
+			 err_text(flow->err));
+	return flow_end(flow, ERR_NONE);
+}
+
+/* The numbers that this login has chosen may belong to other messages now. */
+static struct flow_next restart(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+	struct pop3_maildrop *maildrop = link->request->maildrop;
+
+	if (link->opens >= OPENS_MAX || mail_access_is_deserted(&link->access))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	imap_view_unref(&link->view);
+	mail_handle_unwatch(&link->inbox);
+	pop3_maildrop_fini(maildrop);
+	return flow_go(flow, OPEN);
+}
+
+static const struct flow_step open_steps[] = {
+	[OPEN] = { "open INBOX", open_inbox, THEN(LOAD) },
+	[LOAD] = { "read the UIDLs", load, THEN(ADD) },
+	[ADD] = { "list the messages", add_rows, THEN(ADD, SAVE),
+		  TAKES_ERRORS },
+	[SAVE] = { "save the UIDLs of identical messages", save_twins,
+		   THEN(CHECK) },
+	[CHECK] = { "check the result", check_saved, THEN(RESTART),
+		    TAKES_ERRORS },
+	[RESTART] = { "start again", restart, THEN(OPEN) },
+};
+
+static const struct flow_table open_table =
+	FLOW_TABLE("a POP3 login", open_steps);
 
 /* ---- POP3_READ, POP3_DELETE, POP3_MARK ---- */
 
-static void read_answered(struct pop3_link *link)
+enum {
+	DISPATCH,
+	READ,
+	SEND,
+	DELETE,
+	DELETED,
+	MARK,
+	MARKED,
+};
+
+static struct flow_next dispatch(struct flow *flow)
 {
+	struct pop3_link *link = flow->owner;
+
+	switch (link->request->kind) {
+	case POP3_OPEN:
+		return flow_call(flow, &open_table, FLOW_DONE);
+	case POP3_READ:
+		return flow_go(flow, READ);
+	case POP3_DELETE:
+		return flow_go(flow, DELETE);
+	case POP3_MARK:
+		break;
+	}
+	return flow_go(flow, MARK);
+}
+
+static struct flow_next read_message(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+
+	prepare(link, IMAP_ASK_READ);
+	link->piece = (struct imap_read_piece){
+		.body = link->request->message->body,
+		.offset = link->request->offset,
+		.len = link->request->len,
+	};
+	link->ask.read.pieces = &link->piece;
+	link->ask.read.count = 1;
+	return run(link, SEND);
+}
+
+static struct flow_next pass_bytes(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+
 	link->request->bytes = link->piece.octets;
-	answer(link, link->ask.head.err ? link->ask.head.err : link->piece.err);
+	return flow_end(flow, link->piece.err);
 }
 
-static void expunge_answered(struct pop3_link *link)
+static struct flow_next delete_messages(struct flow *flow)
 {
-	enum err err = link->ask.head.err;
-
-	answer(link, err == ERR_GONE ? ERR_NONE : err);
-}
-
-static void denied(struct pop3_link *link)
-{
-	answer(link, ERR_DENIED);
-}
-
-static void delete_messages(struct pop3_link *link)
-{
+	struct pop3_link *link = flow->owner;
 	const uint32_t needed = IMAP_RIGHT_DELETE_MESSAGE | IMAP_RIGHT_EXPUNGE;
 	uint32_t rights;
 
 	if (!mail_handle_rights(&link->inbox, &rights) ||
-	    (!link->inbox.gone && (rights & needed) != needed)) {
-		prepare(link, IMAP_ASK_TURN);
-		start(link, denied);
-		return;
-	}
+	    (!link->inbox.gone && (rights & needed) != needed))
+		return flow_end(flow, ERR_DENIED);
 	prepare(link, IMAP_ASK_EXPUNGE);
 	link->ask.expunge.mailbox_id = link->mailbox_id;
 	link->ask.expunge.uids = link->request->uids;
 	link->ask.expunge.unflagged = true;
-	start(link, expunge_answered);
+	return run(link, DELETED);
 }
 
-static void store_answered(struct pop3_link *link)
+static struct flow_next deleted(struct flow *flow)
 {
-	uidset_fini(&link->ask.store.modified);
-	uidset_fini(&link->ask.store.expunged);
-	answer(link, link->ask.head.err);
+	return flow_end(flow, flow->err == ERR_GONE ? ERR_NONE : flow->err);
 }
 
-static void mark_messages(struct pop3_link *link)
+static struct flow_next mark_messages(struct flow *flow)
 {
+	struct pop3_link *link = flow->owner;
 	uint32_t rights;
 
-	if (!link->access.loop->node->settings->pop3_mark_seen ||
+	if (!flow->node->settings->pop3_mark_seen ||
 	    !mail_handle_rights(&link->inbox, &rights) ||
-	    !(rights & IMAP_RIGHT_SEEN)) {
-		prepare(link, IMAP_ASK_TURN);
-		start(link, denied);
-		return;
-	}
+	    !(rights & IMAP_RIGHT_SEEN))
+		return flow_end(flow, ERR_DENIED);
 	prepare(link, IMAP_ASK_STORE);
 	link->ask.store.mailbox_id = link->mailbox_id;
 	link->ask.store.uids = link->request->uids;
 	link->ask.store.op = IMAP_STORE_ADD;
 	link->ask.store.flags = IMAP_FLAG_SEEN;
 	link->ask.store.implied = true;
-	start(link, store_answered);
+	return run(link, MARKED);
 }
+
+static struct flow_next marked(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+
+	uidset_fini(&link->ask.store.modified);
+	uidset_fini(&link->ask.store.expunged);
+	return flow_end(flow, flow->err);
+}
+
+static const struct flow_step steps[] = {
+	[DISPATCH] = { "choose the operation", dispatch,
+		       THEN(READ, DELETE, MARK) },
+	[READ] = { "read a message", read_message, THEN(SEND) },
+	[SEND] = { "pass its bytes on", pass_bytes, THEN_END },
+	[DELETE] = { "delete messages", delete_messages, THEN(DELETED) },
+	[DELETED] = { "report the deletion", deleted, THEN_END, TAKES_ERRORS },
+	[MARK] = { "mark messages as seen", mark_messages, THEN(MARKED) },
+	[MARKED] = { "report the marks", marked, THEN_END, TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a POP3 command", steps);
 
 static void port_ask(struct conversation_port *port, void *request)
 {
@@ -354,28 +401,7 @@ static void port_ask(struct conversation_port *port, void *request)
 		container_of(port, struct pop3_link, driver.port);
 
 	link->request = request;
-	switch (link->request->kind) {
-	case POP3_OPEN:
-		open_inbox(link);
-		break;
-	case POP3_READ:
-		prepare(link, IMAP_ASK_READ);
-		link->piece = (struct imap_read_piece){
-			.body = link->request->message->body,
-			.offset = link->request->offset,
-			.len = link->request->len,
-		};
-		link->ask.read.pieces = &link->piece;
-		link->ask.read.count = 1;
-		start(link, read_answered);
-		break;
-	case POP3_DELETE:
-		delete_messages(link);
-		break;
-	case POP3_MARK:
-		mark_messages(link);
-		break;
-	}
+	flow_start(&link->flow, &table, answer);
 }
 
 /* ---- the connection ---- */
@@ -449,6 +475,7 @@ static void accept_client(struct server_loop *loop,
 		return;
 	}
 	link = mem_zalloc(1, sizeof(*link));
+	flow_init(&link->flow, loop->node, loop->io, link);
 	mail_access_init(&link->access, loop, &hooks);
 	mail_handle_init(&link->inbox, &link->access);
 	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);

@@ -204,7 +204,9 @@ static void install(struct notify_watch *watch, struct notify_listing *listing)
 
 static struct imap_ask_notify *waiter_ask(const struct notify_watch *watch)
 {
-	return container_of(watch->waiter->ask, struct imap_ask_notify, ask);
+	const struct imap_op *op = watch->waiter->owner;
+
+	return container_of(op->ask, struct imap_ask_notify, ask);
 }
 
 static void stop(struct notify_watch *watch)
@@ -222,7 +224,7 @@ static void answer_waiter(struct notify_watch *watch, enum err err)
 {
 	struct imap_ask_notify *ask = waiter_ask(watch);
 	struct imap_link *link = watch->owner;
-	struct imap_op *op = watch->waiter;
+	struct flow *flow = watch->waiter;
 
 	watch->waiter = NULL;
 	ask->ask.why = watch->tracker.overflow;
@@ -235,7 +237,7 @@ static void answer_waiter(struct notify_watch *watch, enum err err)
 		}
 		link->notify = watch;
 	}
-	imap_op_end(op, err);
+	flow_resume(flow, err);
 }
 
 static bool awaits_names(const struct notify_watch *watch)
@@ -421,19 +423,28 @@ static struct notify_watch *watch_new(struct imap_link *link,
 	return watch;
 }
 
-void op_notify_begin(struct mail_handle *handle, struct imap_ask *head)
+static struct flow_next await_watch(struct flow *flow)
 {
-	struct imap_link *link = imap_link_of(handle->access);
+	struct imap_op *op = flow->owner;
 	const struct imap_ask_notify *ask =
-		container_of(head, struct imap_ask_notify, ask);
+		container_of(op->ask, struct imap_ask_notify, ask);
+	struct imap_link *link = imap_link_of(op->access);
 	struct notify_watch *watch =
 		ask->command ? watch_new(link, ask) : link->notify;
 
-	watch->waiter = imap_op_new(handle, head, sizeof(struct imap_op));
+	watch->waiter = flow;
 	watch->awaits_counts = false;
 	watch->awaited = ++watch->clock;
 	notify_watch_wake(watch);
+	return flow_wait(FLOW_DONE);
 }
+
+static const struct flow_step steps[] = {
+	{ "read the watched mailboxes", await_watch, THEN_END },
+};
+
+const struct imap_op_type op_notify =
+	IMAP_OP("NOTIFY", steps, struct imap_op, NULL);
 
 bool notify_port_take(struct imap_port *port,
 		      const struct notify_reader *reader, struct buf *out)

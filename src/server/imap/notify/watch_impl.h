@@ -60,7 +60,7 @@ struct notify_watch {
 
 	/* The session's request; NULL: none. It waits for a listing, then
 	 * counts. */
-	struct imap_op *waiter;
+	struct flow *waiter;
 	bool awaits_counts;
 	uint64_t awaited; /* what it waits for must have begun after this */
 };

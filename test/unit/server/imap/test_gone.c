@@ -145,7 +145,7 @@ Test(gone, while_a_copy_across_groups_reads_its_rows)
 
 	rig_stall_pool(rig, &pool);
 	talk_say(&john, "c COPY 1 \"Other Users/jane\"\r\n");
-	rig_await(rig, rig_has_slot);
+	rig_await(rig, rig_waits_for_workers);
 	talk_end(&john);
 	stall_end(&pool);
 	rig_await(rig, rig_is_idle);
