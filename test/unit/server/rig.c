@@ -5,6 +5,7 @@
 
 #include <criterion/criterion.h>
 #include <errno.h>
+#include <netinet/in.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
@@ -149,7 +150,7 @@ void rig_restart(struct rig *rig)
 	rig_start(rig);
 }
 
-static void admin_do(struct rig *rig, const char *request)
+void rig_admin(struct rig *rig, const char *request)
 {
 	struct talk talk = talk_admin(rig);
 
@@ -174,12 +175,61 @@ struct rig *rig_new(void)
 {
 	struct rig *rig = rig_bare();
 
-	admin_do(rig, "{\"v\":1,\"cmd\":\"init\"}\n");
-	admin_do(rig, "{\"v\":1,\"cmd\":\"user.add\",\"args\":{\"name\":"
-		      "\"john\",\"password\":\"secret\"}}\n");
-	admin_do(rig, "{\"v\":1,\"cmd\":\"user.add\",\"args\":{\"name\":"
-		      "\"jane\",\"password\":\"secret\"}}\n");
+	rig_admin(rig, "{\"v\":1,\"cmd\":\"init\"}\n");
+	rig_admin(rig, "{\"v\":1,\"cmd\":\"user.add\",\"args\":{\"name\":"
+		       "\"john\",\"password\":\"secret\"}}\n");
+	rig_admin(rig, "{\"v\":1,\"cmd\":\"user.add\",\"args\":{\"name\":"
+		       "\"jane\",\"password\":\"secret\"}}\n");
 	return rig;
+}
+
+/* The bound socket keeps other tests from the port until the node has it. */
+static void listen_for_peers(struct rig *rig)
+{
+	struct sockaddr_in addr = { .sin_family = AF_INET,
+				    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	struct settings *settings = &rig->settings;
+	int fd = socket(AF_INET, SOCK_STREAM, 0);
+	socklen_t len = sizeof(addr);
+	char text[32];
+	int on = 1;
+
+	MUST(bind(fd, (struct sockaddr *)&addr, len) == 0);
+	MUST(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0);
+	MUST(getsockname(fd, (struct sockaddr *)&addr, &len) == 0);
+	snprintf(text, sizeof(text), "127.0.0.1:%u", ntohs(addr.sin_port));
+	rig_stop(rig);
+	settings->cluster.addresses[settings->cluster.count++] =
+		mem_dup(text, strlen(text));
+	mem_free(settings->cluster_address);
+	settings->cluster_address = mem_dup(text, strlen(text));
+	rig_start(rig);
+	close(fd);
+}
+
+struct rig *rig_add_frontend(struct rig *rig)
+{
+	struct rig *front = rig_bare();
+	struct buf line = { 0 };
+	struct buf join = { 0 };
+	struct talk admin;
+	const char *token;
+
+	listen_for_peers(rig);
+	listen_for_peers(front);
+	admin = talk_admin(rig);
+	talk_say(&admin, "{\"v\":1,\"cmd\":\"token.create\",\"args\":"
+			 "{\"name\":\"front\",\"roles\":\"frontend\"}}\n");
+	talk_line(&admin, &line);
+	talk_end(&admin);
+	token = strstr(buf_cstr(&line), "\"token\":");
+	cr_assert_not_null(token, "%s", buf_cstr(&line));
+	buf_printf(&join, "{\"v\":1,\"cmd\":\"join\",\"args\":{%.*s}}\n",
+		   (int)strcspn(token, ",}"), token);
+	rig_admin(front, buf_cstr(&join));
+	buf_fini(&line);
+	buf_fini(&join);
+	return front;
 }
 
 void rig_free(struct rig **rigp)

@@ -38,6 +38,15 @@ struct rig *rig_new(void);
 /* One that waits for its init. */
 struct rig *rig_bare(void);
 
+/*
+ * A second node, which joins `rig` as a frontend and so has no mail. `rig` is
+ * restarted to listen for it on 127.0.0.1.
+ */
+struct rig *rig_add_frontend(struct rig *rig);
+
+/* Sends a line to the admin socket. The command must succeed. */
+void rig_admin(struct rig *rig, const char *request);
+
 /* Stops the node regularly and frees all; the clean mark must be there. */
 void rig_free(struct rig **rigp);
 
