@@ -1,16 +1,14 @@
 /*
- * The steps of a request's login (dav_login.h):
- *
- *   ORIGIN   find the client's address, and whether its password was encrypted
- *   REFRESH  wait for a read index of the directory, so that a password that
- *            was changed at any node no longer works here
- *   CHECK    ask the login service, unless the connection has this login
+ * A request's login (dav_login.h). The client's address and encryption are
+ * checked at once, and its credentials in a flow.
  */
 #include "server/dav/dav_login.h"
 
+#include "base/mem.h"
 #include "http/sender.h"
 #include "io/network.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"
 #include "server/login/login_backend.h"
@@ -68,7 +66,7 @@ static void log_out(struct dav_gate *gate)
 	dialog_limits_readmit(gate->dialog);
 }
 
-/* ---- ORIGIN ---- */
+/* ---- the origin ---- */
 
 /* Only who may open a Unix socket can connect to it. */
 static bool is_trusted_proxy(const struct dav_gate *gate)
@@ -125,7 +123,13 @@ static bool take_origin(struct dav_gate *gate, const struct http_request *http)
 	return is_private || node_of(gate)->settings->plain_without_tls;
 }
 
-/* ---- CHECK ---- */
+/* ---- the credentials ---- */
+
+enum {
+	REFRESH,
+	CHECK,
+	CONCLUDE
+};
 
 static struct slice authorization_of(const struct dav_gate *gate)
 {
@@ -134,41 +138,6 @@ static struct slice authorization_of(const struct dav_gate *gate)
 	(void)http_request_field(gate->request->request, "Authorization",
 				 &value);
 	return value;
-}
-
-static void answer(struct dav_gate *gate, enum err err)
-{
-	gate->request->err = err;
-	gate->request->user = buf_slice(&gate->dialog->head.client.user);
-	buf_fini(&gate->user);
-	secret_fini(&gate->secret);
-	dialog_answer(gate->dialog, NULL);
-}
-
-static void checked(void *owner, enum err err,
-		    const struct login_user *user unused_arg)
-{
-	struct dav_gate *gate = owner;
-	uint64_t max = node_of(gate)->settings->login_failures_per_connection;
-
-	/* The session is not relayed: storage will say where the user lives. */
-	login_backend_drop(&gate->login.backend);
-	if (err) {
-		log_out(gate);
-	} else {
-		secret_fini(&gate->accepted);
-		buf_add_slice(&gate->accepted, authorization_of(gate));
-		gate->accepted_until_ms =
-			dialog_now_ms(gate->dialog) + DAV_LOGIN_MS;
-	}
-	if (err == ERR_DISABLED || err == ERR_DENIED)
-		err = ERR_AUTH;
-	if (err == ERR_CANNOT)
-		gate->request->why = "This server is not a frontend.";
-	if (err == ERR_UNAVAILABLE || err == ERR_LOCKED ||
-	    (err == ERR_AUTH && ++gate->failures == max))
-		dav_session_end(gate->dialog->session);
-	answer(gate, err);
 }
 
 /* False: the request has no credentials that could be checked. */
@@ -198,45 +167,97 @@ static bool read_credentials(struct dav_gate *gate,
 	return true;
 }
 
-static bool login_is_valid(struct dav_gate *gate)
+/* A password that was changed at any node must no longer work here. */
+static struct flow_next refresh(struct flow *flow)
 {
-	const struct node *node = node_of(gate);
-	struct store_env *env = replica_env(node_directory(node));
-	struct store_txn *txn;
-	bool valid;
-
-	if (dialog_now_ms(gate->dialog) >= gate->accepted_until_ms ||
-	    login_guard_is_stale(node->server->login_guard) || !env ||
-	    store_read_begin(env, &txn))
-		return false;
-	valid = !client_login_follow(&gate->dialog->head, txn) &&
-		!store_txn_error(txn);
-	store_end(&txn);
-	return valid;
+	flow->read_deadline_ms = REFRESH_MS;
+	return flow_read_index(flow, 0, CHECK);
 }
 
-static void refreshed(struct read_index *read)
+static enum err follow_login(struct flow *flow, struct store_txn *txn)
 {
-	struct dav_gate *gate = read->owner;
+	struct dav_gate *gate = flow->owner;
+
+	return client_login_follow(&gate->dialog->head, txn) ? ERR_AUTH
+							     : ERR_NONE;
+}
+
+static void checked(void *flow, enum err err,
+		    const struct login_user *user unused_arg)
+{
+	flow_resume(flow, err);
+}
+
+/* Asks the login service, unless the connection still has this login. */
+static struct flow_next check(struct flow *flow)
+{
+	struct dav_gate *gate = flow->owner;
 	struct auth_login credentials = { 0 };
 
-	if (!secret_eq(authorization_of(gate), buf_slice(&gate->accepted))) {
+	if (!secret_eq(authorization_of(gate), buf_slice(&gate->accepted)))
 		log_out(gate);
-	} else if (login_is_valid(gate)) {
-		answer(gate, ERR_NONE);
-		return;
+	else if (dialog_now_ms(gate->dialog) < gate->accepted_until_ms &&
+		 !login_guard_is_stale(flow->node->server->login_guard) &&
+		 flow_read(flow, 0, follow_login) == ERR_NONE)
+		return flow_end(flow, ERR_NONE);
+	if (!read_credentials(gate, &credentials))
+		return flow_end(flow, ERR_AUTH);
+	login_check(&gate->login, &credentials, checked, flow);
+	return flow_wait(CONCLUDE);
+}
+
+static struct flow_next conclude(struct flow *flow)
+{
+	struct dav_gate *gate = flow->owner;
+	enum err err = flow->err;
+	uint64_t max = node_of(gate)->settings->login_failures_per_connection;
+
+	/* The session is not relayed: storage will say where the user lives. */
+	login_backend_drop(&gate->login.backend);
+	if (err) {
+		log_out(gate);
+	} else {
+		secret_fini(&gate->accepted);
+		buf_add_slice(&gate->accepted, authorization_of(gate));
+		gate->accepted_until_ms =
+			dialog_now_ms(gate->dialog) + DAV_LOGIN_MS;
 	}
-	if (read_credentials(gate, &credentials))
-		login_check(&gate->login, &credentials, checked, gate);
-	else
-		answer(gate, ERR_AUTH);
+	if (err == ERR_DISABLED || err == ERR_DENIED)
+		err = ERR_AUTH;
+	if (err == ERR_CANNOT)
+		gate->request->why = "This server is not a frontend.";
+	if (err == ERR_UNAVAILABLE || err == ERR_LOCKED ||
+	    (err == ERR_AUTH && ++gate->failures == max))
+		dav_session_end(gate->dialog->session);
+	return flow_end(flow, err);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(CHECK) },
+	[CHECK] = { "check the credentials", check, THEN(CONCLUDE),
+		    TAKES_ERRORS, WAITS_LONG },
+	[CONCLUDE] = { "keep the login", conclude, THEN_END, TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a DAV login", steps);
+
+static void answer(struct flow *flow)
+{
+	struct dav_gate *gate = flow->owner;
+
+	gate->request->err = flow->err;
+	gate->request->user = buf_slice(&gate->dialog->head.client.user);
+	mem_free(flow);
+	buf_fini(&gate->user);
+	secret_fini(&gate->secret);
+	dialog_answer(gate->dialog, NULL);
 }
 
 /* ---- the start ---- */
 
 bool dav_gate_check(struct dav_gate *gate, struct dav_login *request)
 {
-	struct replica *directory = node_directory(node_of(gate));
+	struct server_loop *loop = gate->dialog->head.loop;
 
 	gate->request = request;
 	request->offers_bearer = login_offers_oauth(node_of(gate));
@@ -246,15 +267,13 @@ bool dav_gate_check(struct dav_gate *gate, struct dav_login *request)
 		request->why = NOT_ENCRYPTED;
 	} else if (authorization_of(gate).len == 0) {
 		request->err = ERR_AUTH;
-	} else if (!directory) {
+	} else if (!node_directory(loop->node)) {
 		request->err = ERR_UNAVAILABLE;
 	} else {
-		gate->read = (struct read_index){
-			.home = gate->dialog->head.loop->executor,
-			.owner = gate,
-			.deadline_ms = REFRESH_MS,
-		};
-		replica_read_index(directory, &gate->read, refreshed);
+		struct flow *flow = mem_zalloc(1, sizeof(*flow));
+
+		flow_init(flow, loop->node, loop->io, gate);
+		flow_start(flow, &table, answer);
 		return false;
 	}
 	return true;

@@ -9,7 +9,6 @@
 #define SERVER_DAV_LOGIN_H
 
 #include "dav/session.h"
-#include "raft/replica/replica.h"
 #include "server/conn/dialog.h"
 #include "server/login/login.h"
 
@@ -30,7 +29,6 @@ struct dav_gate {
 	uint64_t accepted_until_ms;
 	unsigned failures;
 
-	struct read_index read;
 	struct buf user;
 	struct buf secret;
 };

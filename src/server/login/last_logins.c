@@ -10,14 +10,15 @@
 #include "cluster/directory/people.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 
 #define PROPOSE_MS 1000
 
 struct last_logins {
 	struct node *node;
 	struct timer timer;
-	struct proposal proposal;
-	bool busy;
+	struct flow flow;
+	struct buf batch; /* the names that the flow stores */
 
 	pthread_mutex_t lock;
 	struct buf users; /* a list of people.h; names may repeat */
@@ -55,47 +56,48 @@ void last_logins_note(struct last_logins *logins, struct store_txn *txn,
 	unlock(logins);
 }
 
-static void answered(struct proposal *proposal)
+static struct flow_next propose(struct flow *flow)
 {
-	((struct last_logins *)proposal->owner)->busy = false;
+	struct last_logins *logins = flow->owner;
+	const struct directory_logins_note command = {
+		.at_s = node_time_ms(flow->node) / 1000,
+		.users = buf_slice(&logins->batch),
+	};
+	enum err err =
+		directory_logins_note_encode(&command, flow_command(flow));
+
+	return flow_propose(flow, 0, DIRECTORY_LOGINS_NOTE, err, FLOW_DONE);
 }
 
-static void propose(struct last_logins *logins, struct slice users)
-{
-	struct node *node = logins->node;
-	const struct directory_logins_note command = {
-		.at_s = node_time_ms(node) / 1000,
-		.users = users,
-	};
+static const struct flow_step steps[] = {
+	{ "store their time", propose, THEN_END },
+};
 
-	proposal_fini(&logins->proposal);
-	proposal_init(&logins->proposal, io_loop_executor(node->main), logins);
-	if (directory_logins_note_encode(&command, &logins->proposal.body))
-		return;
-	logins->busy = true;
-	logins->proposal.kind = DIRECTORY_LOGINS_NOTE;
-	logins->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(node_directory(node), &logins->proposal, answered);
+static const struct flow_table table = FLOW_TABLE("a batch of logins", steps);
+
+static void drop_batch(struct flow *flow)
+{
+	buf_fini(&((struct last_logins *)flow->owner)->batch);
 }
 
 static void tick(struct timer *timer)
 {
 	struct last_logins *logins =
 		container_of(timer, struct last_logins, timer);
-	struct buf users;
 
 	timer_set(io_loop_timers(logins->node->main), timer, PROPOSE_MS);
-	if (logins->busy)
+	if (flow_is_active(&logins->flow))
 		return;
 	lock(logins);
-	users = logins->users;
+	logins->batch = logins->users;
 	logins->users = (struct buf){ 0 };
 	logins->count = 0;
 	unlock(logins);
-	if (users.len > 0 &&
+	if (logins->batch.len > 0 &&
 	    !replica_is_leaderless(node_directory(logins->node)))
-		propose(logins, buf_slice(&users));
-	buf_fini(&users);
+		flow_start(&logins->flow, &table, drop_batch);
+	else
+		drop_batch(&logins->flow);
 }
 
 struct last_logins *last_logins_new(struct node *node)
@@ -104,7 +106,7 @@ struct last_logins *last_logins_new(struct node *node)
 
 	logins->node = node;
 	MUST(pthread_mutex_init(&logins->lock, NULL) == 0);
-	proposal_init(&logins->proposal, io_loop_executor(node->main), logins);
+	flow_init(&logins->flow, node, node->main, logins);
 	timer_init(&logins->timer, tick);
 	timer_set(io_loop_timers(node->main), &logins->timer, PROPOSE_MS);
 	return logins;
@@ -117,7 +119,7 @@ void last_logins_stop(struct last_logins *logins)
 
 bool last_logins_are_busy(const struct last_logins *logins)
 {
-	return logins->busy;
+	return flow_is_active(&logins->flow);
 }
 
 void last_logins_free(struct last_logins **loginsp)
@@ -126,7 +128,6 @@ void last_logins_free(struct last_logins **loginsp)
 
 	*loginsp = NULL;
 	MUST(pthread_mutex_destroy(&logins->lock) == 0);
-	proposal_fini(&logins->proposal);
 	buf_fini(&logins->users);
 	mem_free(logins);
 }

@@ -1,7 +1,7 @@
 /*
  * The commands of login_account.h.
  *
- * For each user and step, the local replica says whether a command is needed.
+ * For each user and change, the local replica says whether a command is needed.
  * Mostly none is. Before the first one a read index shows that there is a
  * majority, as a proposal would otherwise keep the client waiting.
  */
@@ -25,12 +25,12 @@
 /* Enough to replace all groups, unless other logins undo it. */
 #define GROUP_COMMANDS_MAX 50
 
-enum step {
-	STEP_CREATE,
-	STEP_GROUPS,
-	STEP_QUOTA,
-	STEP_UPGRADE,
-	STEP_COUNT
+enum change {
+	CHANGE_CREATE,
+	CHANGE_GROUPS,
+	CHANGE_QUOTA,
+	CHANGE_UPGRADE,
+	CHANGE_COUNT
 };
 
 struct update {
@@ -39,7 +39,7 @@ struct update {
 	void *owner;
 	const struct external_user *users;
 	size_t count;
-	size_t position; /* user * STEP_COUNT + step */
+	size_t position; /* user * CHANGE_COUNT + change */
 	bool refreshed;
 	const char **stale_r;
 	unsigned group_commands;
@@ -51,14 +51,14 @@ struct update {
 		struct auth_keys keys;
 	} upgrade;
 
-	struct task task;
-	struct read_index read;
-	struct proposal proposal;
+	struct flow flow;
+	uint16_t kind;
+	struct buf *command;
 };
 
-/* Encodes the step's command into the proposal. False: none is needed. */
-typedef bool step_plan(struct update *update, struct store_txn *txn,
-		       const struct external_user *user);
+/* Encodes the change into `kind` and `command`. False: none is needed. */
+typedef bool change_plan(struct update *update, struct store_txn *txn,
+			 const struct external_user *user);
 
 static const struct node *node_of(const struct update *update)
 {
@@ -114,12 +114,11 @@ static bool plan_create(struct update *update, struct store_txn *txn,
 		node_of(update)->settings, txn, user->name, &stored, &backend);
 
 	buf_fini(&stored);
-	update->proposal.kind = is_guest(update, txn, user->name)
-					? DIRECTORY_GUEST_ADD
-					: DIRECTORY_USER_ADD;
+	update->kind = is_guest(update, txn, user->name) ? DIRECTORY_GUEST_ADD
+							 : DIRECTORY_USER_ADD;
 	return home == DIRECTORY_HOME_NONE &&
 	       !is_alias(update, txn, user->name) &&
-	       !directory_user_add_encode(&add, &update->proposal.body);
+	       !directory_user_add_encode(&add, update->command);
 }
 
 /* LDAP has no say in an account with a password of its own. */
@@ -144,8 +143,8 @@ static bool plan_quota(struct update *update, struct store_txn *txn,
 		return false;
 	set.name = row.name;
 	set.quota_messages = row.quota_messages;
-	update->proposal.kind = DIRECTORY_USER_SET;
-	return !directory_user_set_encode(&set, &update->proposal.body);
+	update->kind = DIRECTORY_USER_SET;
+	return !directory_user_set_encode(&set, update->command);
 }
 
 bool login_account_has_ldap_groups(struct store_txn *txn,
@@ -171,8 +170,7 @@ static bool plan_groups(struct update *update, struct store_txn *txn,
 		access.user = row.name;
 		group_sync_qualify(&access, user->groups, &groups);
 		err = group_sync_plan(txn, row.name, buf_slice(&groups),
-				      &update->proposal.kind,
-				      &update->proposal.body);
+				      &update->kind, update->command);
 		buf_fini(&groups);
 	}
 	if (err == ERR_END && !store_txn_error(txn))
@@ -193,109 +191,109 @@ static bool plan_upgrade(struct update *update,
 	};
 
 	set.keys.version = update->upgrade.version;
-	update->proposal.kind = DIRECTORY_USER_SET;
+	update->kind = DIRECTORY_USER_SET;
 	return set.keys.iterations > 0 &&
-	       !directory_user_set_encode(&set, &update->proposal.body);
+	       !directory_user_set_encode(&set, update->command);
 }
 
 static const struct {
-	step_plan *plan;
+	change_plan *plan;
 	const char *name;
-} steps[STEP_COUNT] = {
-	[STEP_CREATE] = { plan_create, "created" },
-	[STEP_QUOTA] = { plan_quota, "quota" },
-	[STEP_GROUPS] = { plan_groups, "groups" },
-	[STEP_UPGRADE] = { plan_upgrade, "hash_upgraded" },
+} changes[CHANGE_COUNT] = {
+	[CHANGE_CREATE] = { plan_create, "created" },
+	[CHANGE_QUOTA] = { plan_quota, "quota" },
+	[CHANGE_GROUPS] = { plan_groups, "groups" },
+	[CHANGE_UPGRADE] = { plan_upgrade, "hash_upgraded" },
 };
 
-static void log_step(const struct update *update, enum err err)
+static void log_change(const struct update *update, enum err err)
 {
 	struct log_event event;
 
 	log_event_begin(&event, err ? "account_failed" : "account");
 	log_event_str(&event, "change",
-		      steps[update->position % STEP_COUNT].name);
+		      changes[update->position % CHANGE_COUNT].name);
 	log_event_text(&event, "user",
-		       update->users[update->position / STEP_COUNT].name);
-	if (update->proposal.kind == DIRECTORY_GUEST_ADD)
+		       update->users[update->position / CHANGE_COUNT].name);
+	if (update->kind == DIRECTORY_GUEST_ADD)
 		log_event_str(&event, "domain", "not_hosted");
 	if (err)
 		log_event_str(&event, "reason", err_text(err));
 	log_event_write(&event, err ? LOG_LEVEL_WARN : LOG_LEVEL_INFO);
 }
 
-static void finish(struct task *task)
+enum {
+	PLAN,
+	CONFIRM,
+	REPORT
+};
+
+/* Moves to the next change that needs a command. ERR_END: there is none. */
+static enum err find_change(struct flow *flow, struct store_txn *txn)
 {
-	struct update *update = container_of(task, struct update, task);
+	struct update *update = flow->owner;
+
+	for (; update->position < update->count * CHANGE_COUNT;
+	     update->position++) {
+		update->command = flow_command(flow);
+		if (changes[update->position % CHANGE_COUNT].plan(
+			    update, txn,
+			    &update->users[update->position / CHANGE_COUNT]))
+			return ERR_NONE;
+	}
+	return ERR_END;
+}
+
+static struct flow_next plan(struct flow *flow)
+{
+	struct update *update = flow->owner;
+	enum err err = flow_read(flow, 0, find_change);
+
+	if (err)
+		return flow_end(flow, err);
+	if (!update->refreshed)
+		return flow_read_index(flow, 0, CONFIRM);
+	return flow_propose(flow, 0, update->kind, ERR_NONE, REPORT);
+}
+
+static struct flow_next confirm(struct flow *flow)
+{
+	struct update *update = flow->owner;
+
+	update->refreshed = true;
+	if (flow->err)
+		log_change(update, flow->err);
+	return flow_check(flow, flow->err, PLAN);
+}
+
+/* EXISTS and STALE: another login was faster. */
+static struct flow_next report(struct flow *flow)
+{
+	struct update *update = flow->owner;
+
+	if (flow->err != ERR_EXISTS && flow->err != ERR_STALE)
+		log_change(update, flow->err);
+	if (flow->err || update->position % CHANGE_COUNT != CHANGE_GROUPS)
+		update->position++;
+	return flow_go(flow, flow->proposal.recorded ? PLAN : FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[PLAN] = { "make the next change", plan, THEN(CONFIRM, REPORT) },
+	[CONFIRM] = { "check the majority", confirm, THEN(PLAN), TAKES_ERRORS },
+	[REPORT] = { "log the change", report, THEN(PLAN), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("an account update", steps);
+
+static void finish(struct flow *flow)
+{
+	struct update *update = flow->owner;
 
 	update->done(update->owner);
-	proposal_fini(&update->proposal);
 	buf_fini(&update->upgrade.name);
 	secret_wipe(update, sizeof(*update));
 	mem_free(update);
-}
-
-/* Moves to the next step that needs a command. False: there is none. */
-static bool plan_next(struct update *update)
-{
-	struct store_txn *txn;
-	bool needed = false;
-
-	if (!login_read_begin(node_of(update), &txn))
-		return false;
-	while (!needed && update->position < update->count * STEP_COUNT) {
-		proposal_fini(&update->proposal);
-		proposal_init(&update->proposal, update->loop->executor,
-			      update);
-		update->proposal.version = DIRECTORY_COMMAND_VERSION;
-		needed = steps[update->position % STEP_COUNT].plan(
-			update, txn,
-			&update->users[update->position / STEP_COUNT]);
-		update->position += !needed;
-	}
-	return login_read_end(&txn) && needed;
-}
-
-static void advance(struct update *update);
-
-/* EXISTS and STALE: another login was faster. */
-static void proposed(struct proposal *proposal)
-{
-	struct update *update = proposal->owner;
-
-	if (proposal->err != ERR_EXISTS && proposal->err != ERR_STALE)
-		log_step(update, proposal->err);
-	if (proposal->err || update->position % STEP_COUNT != STEP_GROUPS)
-		update->position++;
-	if (proposal->recorded)
-		advance(update);
-	else
-		finish(&update->task);
-}
-
-static void refreshed(struct read_index *read)
-{
-	struct update *update = read->owner;
-
-	update->refreshed = true;
-	if (!read->err) {
-		advance(update);
-		return;
-	}
-	log_step(update, ERR_UNAVAILABLE);
-	finish(&update->task);
-}
-
-static void advance(struct update *update)
-{
-	struct replica *directory = node_directory(node_of(update));
-
-	if (!plan_next(update))
-		task_post(update->loop->executor, &update->task, finish);
-	else if (update->refreshed)
-		replica_propose(directory, &update->proposal, proposed);
-	else
-		replica_read_index(directory, &update->read, refreshed);
 }
 
 static struct update *update_new(struct server_loop *loop,
@@ -306,9 +304,7 @@ static struct update *update_new(struct server_loop *loop,
 	update->loop = loop;
 	update->done = done;
 	update->owner = owner;
-	update->read.home = loop->executor;
-	update->read.owner = update;
-	proposal_init(&update->proposal, loop->executor, update);
+	flow_init(&update->flow, loop->node, loop->io, update);
 	return update;
 }
 
@@ -322,7 +318,7 @@ static void start(struct update *update, const struct external_user *users,
 		*stale_r = users->has_groups
 				   ? "the user's groups cannot be stored now"
 				   : NULL;
-	advance(update);
+	flow_start(&update->flow, &table, finish);
 }
 
 void login_accounts_provide(struct server_loop *loop,
@@ -340,7 +336,7 @@ void login_account_update(struct server_loop *loop,
 {
 	struct update *update = update_new(loop, done, owner);
 
-	update->position = STEP_GROUPS;
+	update->position = CHANGE_GROUPS;
 	start(update, user, 1, stale_r);
 }
 
@@ -356,6 +352,6 @@ void login_account_upgrade(struct server_loop *loop, struct slice user,
 	update->upgrade.keys = *keys;
 	update->users = &update->upgrade.user;
 	update->count = 1;
-	update->position = STEP_UPGRADE;
-	advance(update);
+	update->position = CHANGE_UPGRADE;
+	flow_start(&update->flow, &table, finish);
 }

@@ -1,18 +1,6 @@
 /*
- * The verdict on a login attempt of any mechanism (login_check). The steps are
- * in this order below:
- *
- *   TOKEN   check an OAuth token, which names the user
- *   LOOK    read the user; wait for the throttle, then LOOK again
- *   VERIFY  check the proof or the password, if need be on a worker
- *           (ask LDAP or PAM, if the user has no password here; ask the user's
- *           foreign backend, if it has the last word)
- *   JUDGE   the throttle counts the result, or drops it: wait, then LOOK
- *   UPDATE  create the account of a user from elsewhere; replace a hash by keys
- *   DECIDE  before a refusal, refresh the directory; with new keys, VERIFY
- *   ROUTE   for a user of a foreign backend: record the user, log in there
- *   GROUPS  bring the user's LDAP groups up to date, unless UPDATE has
- *   ADMIT   check the grant or the connection limit, and bind the connection
+ * The verdict on a login attempt of any mechanism (login_check). The table at
+ * the end lists the steps.
  *
  * Up to ADMIT the user is the one whose password is checked. If that is a proxy
  * or an administrator, ADMIT may bind the connection to another user.
@@ -24,8 +12,6 @@
 #include "auth/remember.h"
 #include "base/letter_case.h"
 #include "base/mem.h"
-#include "base/timer.h"
-#include "io/pool.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"
@@ -36,20 +22,30 @@
 /* How often a waiting attempt checks whether its client or the node is gone. */
 #define WAIT_STEP_MS 250
 
-static void look(struct login_request *request);
-static void verify(struct check *check);
-static void hash_run(struct task *task);
-static void hash_done(struct task *task);
-static void update(struct check *check);
-static void decide(struct check *check);
-static void decide_refreshed(struct login_request *request);
-static void route(struct check *check);
-static void recorded(struct login_request *request);
-static void connect_backend(struct check *check);
-static void connected(struct login_request *request);
-static void refresh_groups(struct check *check);
-static void admit(struct check *check);
-static void grant_refreshed(struct login_request *request);
+enum {
+	TOKEN,
+	TAKE_TOKEN,
+	RESOLVE,
+	BEGIN,
+	LOOK,
+	RELOAD,
+	VERIFY,
+	REMEMBER,
+	JUDGE,
+	UPDATE,
+	TAKE_TARGET,
+	DECIDE,
+	RECONSIDER,
+	ROUTE,
+	FIND_RECORD,
+	CONNECT,
+	HAND_OVER,
+	GROUPS,
+	ADMIT,
+	CHECK_GRANT,
+	BIND,
+	DELAY
+};
 
 static struct login_guard *guard_of(const struct check *check)
 {
@@ -73,192 +69,124 @@ static bool has_token(const struct check *check)
 
 /* ---- delays and refusals ---- */
 
-static void wait_step(struct timer *timer)
-{
-	struct check *check = container_of(timer, struct check, timer);
-	struct login_request *request = &check->request;
-	uint64_t now = now_ms(check);
-	uint64_t left_ms =
-		check->wait_until_ms > now ? check->wait_until_ms - now : 0;
-
-	if (left_ms == 0)
-		request->next(request);
-	else if (request->loop->stop ||
-		 (!link_of(check)->stream &&
-		  !atomic_load(&link_of(check)->awaited)))
-		login_request_end(request, ERR_UNAVAILABLE);
-	else
-		timer_set(io_loop_timers(request->loop->io), timer,
-			  left_ms < WAIT_STEP_MS ? left_ms : WAIT_STEP_MS);
-}
-
-static void wait_for(struct check *check, uint64_t ms, login_step *next)
+static struct flow_next wait_for(struct check *check, uint64_t ms,
+				 enum err refusal)
 {
 	check->wait_until_ms = now_ms(check) + ms;
-	check->request.next = next;
-	timer_init(&check->timer, wait_step);
-	wait_step(&check->timer);
-}
-
-static void end_refused(struct login_request *request)
-{
-	login_request_end(request, check_of(request)->refusal);
+	check->refusal = refusal;
+	return flow_go(&check->request.flow, DELAY);
 }
 
 /* A refusal waits too, or the guesser would be back at once. */
-static void hold_back(struct check *check, uint64_t wait_ms)
+static struct flow_next hold_back(struct check *check, uint64_t wait_ms)
 {
 	if (wait_ms != THROTTLE_REFUSED) {
 		check->attempt.has_turn = true;
-		wait_for(check, wait_ms, look);
-		return;
+		return wait_for(check, wait_ms, ERR_NONE);
 	}
 	client_login_refused(link_of(check), check->attempt.user,
 			     check->credentials.mechanism, "throttled");
-	check->refusal = ERR_LOCKED;
-	wait_for(check, THROTTLE_WAIT_MAX_MS, end_refused);
+	return wait_for(check, THROTTLE_WAIT_MAX_MS, ERR_LOCKED);
 }
 
-static void fail(struct check *check, enum err err, const char *reason)
+static struct flow_next fail(struct check *check, enum err err,
+			     const char *reason)
 {
 	client_login_failed_by(link_of(check), check->attempt.user,
 			       check->credentials.mechanism, reason,
 			       check->external.why);
-	check->refusal = err;
-	wait_for(check, check->attempt.delay_ms, end_refused);
+	return wait_for(check, check->attempt.delay_ms, err);
 }
 
 /* The password was not judged, so the throttle does not count it. */
-void login_check_unavailable(struct check *check, const char *why)
+static struct flow_next unavailable(struct check *check, const char *why)
 {
 	client_login_unavailable(link_of(check), check->credentials.authcid,
 				 check->credentials.mechanism, why);
-	login_request_end(&check->request, ERR_UNAVAILABLE);
+	return flow_end(&check->request.flow, ERR_UNAVAILABLE);
 }
 
-static void fail_forbidden(struct check *check)
+/* ---- the user ---- */
+
+static struct flow_next token(struct flow *flow)
 {
-	client_login_forbidden(link_of(check), check->attempt.user,
-			       buf_slice(&check->target_name),
-			       check->credentials.mechanism, check->why);
-	login_request_end(&check->request, check->forbidden);
-}
+	struct check *check = flow->owner;
 
-/* ---- start and end ---- */
-
-static void finish(struct login_request *request)
-{
-	struct check *check = check_of(request);
-	bool bound = !request->err && !check->credentials.early;
-
-	if (!bound)
-		login_backend_drop(&request->login->backend);
-	check->done(check->owner, request->err, bound ? &check->user : NULL);
-	login_foreign_fini(&check->foreign);
-	login_external_fini(&check->external);
-	login_external_fini(&check->external_target);
-	login_groups_fini(&check->groups);
-	secret_fini(&check->hash);
-	buf_fini(&check->actor);
-	buf_fini(&check->key);
-	buf_fini(&check->name);
-	buf_fini(&check->target_name);
-	mem_free(check);
-}
-
-static void look_unless_stale(struct login_request *request)
-{
-	const struct auth_login *credentials = &check_of(request)->credentials;
-
-	if (!request->stale) {
-		look(request);
-		return;
-	}
-	client_login_refused(request->login->link, credentials->authcid,
-			     credentials->mechanism, "no_majority");
-	login_request_end(request, ERR_UNAVAILABLE);
-}
-
-static void begin(struct login_request *request)
-{
-	struct check *check = check_of(request);
-
-	if (check->external.unavailable)
-		login_check_unavailable(check, check->external.why);
-	else if (check->external_target.unavailable)
-		login_check_unavailable(check, check->external_target.why);
-	else if (login_guard_is_stale(guard_of(check)))
-		login_request_refresh(request, look_unless_stale);
-	else
-		look(request);
+	if (!has_token(check) || check->credentials.wrong)
+		return flow_go(flow, RESOLVE);
+	return login_external_token(&check->external,
+				    check->credentials.password, TAKE_TOKEN);
 }
 
 /* The token says who the client is, and the client for whom it asks. */
-static void token_checked(struct login_request *request)
+static struct flow_next take_token(struct flow *flow)
 {
-	struct check *check = check_of(request);
+	struct check *check = flow->owner;
 	struct auth_login *credentials = &check->credentials;
 
-	if (check->external.unavailable) {
-		login_check_unavailable(check, check->external.why);
-		return;
-	}
+	if (check->external.unavailable)
+		return unavailable(check, check->external.why);
 	credentials->password = SLICE_NONE;
 	credentials->wrong = !check->external.vouches;
 	if (check->external.vouches) {
 		credentials->authzid = credentials->authcid;
 		credentials->authcid = check->external.user;
 	}
-	login_external_resolve(&check->external, &check->external_target,
-			       credentials, begin);
+	return flow_go(flow, RESOLVE);
 }
 
-void login_check(struct login *login, const struct auth_login *credentials,
-		 login_check_done *done, void *owner)
+static struct flow_next resolve(struct flow *flow)
 {
-	struct check *check = mem_zalloc(1, sizeof(*check));
+	struct check *check = flow->owner;
 
-	login_request_init(&check->request, login, finish);
-	check->credentials = *credentials;
-	check->foreign.request = &check->request;
-	check->external.request = &check->request;
-	check->external_target.request = &check->request;
-	check->done = done;
-	check->owner = owner;
-	check->attempt.from = &login->link->client.addr;
-	/* The end of a SCRAM exchange has had its turn with the proof. */
-	check->attempt.has_turn = is_scram(credentials) &&
-				  credentials->proved && !credentials->early;
-	if (has_token(check) && !credentials->wrong)
-		login_external_token(&check->external, credentials->password,
-				     token_checked);
-	else
-		login_external_resolve(&check->external,
-				       &check->external_target, credentials,
-				       begin);
+	return login_external_resolve(&check->external, &check->external_target,
+				      &check->credentials, BEGIN);
 }
 
-/* ---- LOOK ---- */
-
-static void look(struct login_request *request)
+static struct flow_next begin(struct flow *flow)
 {
-	struct check *check = check_of(request);
+	struct check *check = flow->owner;
+
+	if (check->external.unavailable)
+		return unavailable(check, check->external.why);
+	if (check->external_target.unavailable)
+		return unavailable(check, check->external_target.why);
+	if (login_guard_is_stale(guard_of(check)))
+		return flow_read_index(flow, 0, LOOK);
+	return flow_go(flow, LOOK);
+}
+
+static struct flow_next look(struct flow *flow)
+{
+	struct check *check = flow->owner;
 	uint64_t wait_ms;
 
-	if (!login_check_load(check)) {
-		login_request_end(request, ERR_UNAVAILABLE);
-		return;
+	if (flow->err) {
+		client_login_refused(link_of(check), check->credentials.authcid,
+				     check->credentials.mechanism,
+				     "no_majority");
+		return flow_end(flow, ERR_UNAVAILABLE);
 	}
+	if (flow_read(flow, 0, login_check_load))
+		return flow_end(flow, ERR_UNAVAILABLE);
 	/* An attempt that must wait costs no hashing. */
 	wait_ms = login_guard_wait_ms(guard_of(check), now_ms(check),
 				      &check->attempt);
-	if (wait_ms)
-		hold_back(check, wait_ms);
-	else
-		verify(check);
+	return wait_ms ? hold_back(check, wait_ms) : flow_go(flow, VERIFY);
 }
 
-/* ---- VERIFY ---- */
+/* The user may have another name by now, or have got an account or keys. */
+static struct flow_next reload(struct flow *flow)
+{
+	struct check *check = flow->owner;
+
+	check->has_new_keys = false;
+	if (check->external.unavailable)
+		return unavailable(check, check->external.why);
+	return flow_check(flow, flow_read(flow, 0, login_check_load), VERIFY);
+}
+
+/* ---- the password ---- */
 
 /* A user that is added again has the same name and key version, not the id. */
 static struct slice remember_key(const struct check *check)
@@ -308,21 +236,26 @@ static bool is_vouched_for(const struct check *check)
 		(has_token(check) && !check->privileged));
 }
 
-/* The user may have another name by now, or have got an account. */
-void login_check_again(struct login_request *request)
+/* The keys of an unknown user are hashed too. */
+static enum err hash_password(struct flow *flow)
 {
-	struct check *check = check_of(request);
+	struct check *check = flow->owner;
+	struct slice password = check->credentials.password;
+	enum err err;
 
-	if (check->external.unavailable)
-		login_check_unavailable(check, check->external.why);
-	else if (!login_check_load(check))
-		login_request_end(request, ERR_UNAVAILABLE);
+	if (check->hash.len > 0)
+		err = login_hash_check(buf_slice(&check->hash), password,
+				       flow->node->random, &check->keys);
 	else
-		verify(check);
+		err = auth_keys_check(&check->keys, password);
+	check->right = !err && check->has_password;
+	check->upgrades = check->hash.len > 0 && check->keys.iterations > 0;
+	return err;
 }
 
-static void verify(struct check *check)
+static struct flow_next verify(struct flow *flow)
 {
+	struct check *check = flow->owner;
 	const struct auth_login *credentials = &check->credentials;
 	bool has_password = !credentials->proved && !credentials->wrong &&
 			    !has_token(check);
@@ -330,9 +263,9 @@ static void verify(struct check *check)
 	check->upgrades = false;
 	if (must_ask(check)) {
 		check->external.is_optional = check->has_password;
-		login_external_ask(&check->external, buf_slice(&check->actor),
-				   credentials->password, login_check_again);
-		return;
+		return login_external_ask(&check->external,
+					  buf_slice(&check->actor),
+					  credentials->password, RELOAD);
 	}
 	if (is_vouched_for(check))
 		check->right = true;
@@ -344,88 +277,45 @@ static void verify(struct check *check)
 					    credentials->password);
 	else
 		check->right = is_proved(check);
-	if (check->right || !has_password) {
-		login_check_ask_backend(check);
-		return;
-	}
+	if (check->right || !has_password)
+		return flow_call(flow, &login_check_backend, JUDGE);
 	if (!check->has_password)
-		login_fake_keys(node_of(check), credentials->authcid,
-				&check->keys);
-	io_pool_post_login(node_of(check)->pool, &check->request.task,
-			   hash_run);
+		login_fake_keys(flow->node, credentials->authcid, &check->keys);
+	return flow_on_login_worker(flow, hash_password, REMEMBER);
 }
 
-/* On a worker. The keys of an unknown user are hashed too. */
-static void hash_run(struct task *task)
+static struct flow_next remember(struct flow *flow)
 {
-	struct check *check = container_of(task, struct check, request.task);
-	struct slice password = check->credentials.password;
+	struct check *check = flow->owner;
 
-	if (check->hash.len > 0)
-		check->hash_err =
-			login_hash_check(buf_slice(&check->hash), password,
-					 node_of(check)->random, &check->keys);
-	else
-		check->hash_err = auth_keys_check(&check->keys, password);
-	check->right = !check->hash_err && check->has_password;
-	check->upgrades = check->hash.len > 0 && check->keys.iterations > 0;
-	task_post(check->request.loop->executor, task, hash_done);
-}
-
-static void hash_done(struct task *task)
-{
-	struct check *check = container_of(task, struct check, request.task);
-
-	if (check->hash_err == ERR_UNAVAILABLE) {
-		login_check_unavailable(check,
-					"the imported hash cannot be computed");
-		return;
-	}
+	if (flow->err == ERR_UNAVAILABLE)
+		return unavailable(check,
+				   "the imported hash cannot be computed");
 	if (check->right)
 		remember_add(check->request.loop->remember, now_ms(check),
 			     remember_key(check), check->user.key_version,
 			     check->credentials.password);
-	login_check_ask_backend(check);
+	return flow_call(flow, &login_check_backend, JUDGE);
 }
 
-/* ---- JUDGE ---- */
-
-void login_check_judge(struct check *check)
+/* The throttle counts the result, or drops it and makes the attempt wait. */
+static struct flow_next judge(struct flow *flow)
 {
+	struct check *check = flow->owner;
 	uint64_t wait_ms = 0;
 
+	if (check->has_new_keys)
+		return flow_go(flow, RELOAD);
 	if (!check->judged)
 		wait_ms = login_guard_judge(guard_of(check), now_ms(check),
 					    &check->attempt, check->right);
-	if (wait_ms) {
-		hold_back(check, wait_ms);
-		return;
-	}
+	if (wait_ms)
+		return hold_back(check, wait_ms);
 	check->judged = true;
-	update(check);
+	return flow_go(flow, UPDATE);
 }
 
-/* ---- UPDATE ---- */
-
-static void upgraded(void *owner)
-{
-	decide(owner);
-}
-
-static void target_answered(struct login_request *request)
-{
-	struct check *check = check_of(request);
-	struct login_external *target = &check->external_target;
-
-	if (target->unavailable)
-		login_check_unavailable(check, target->why);
-	else if (target->vouches && check->target_is_new)
-		login_external_provide(target, login_check_again);
-	else if (target->vouches)
-		login_check_again(request);
-	else
-		update(check);
-}
+/* ---- the account ---- */
 
 static bool must_ask_for_target(const struct check *check)
 {
@@ -436,191 +326,179 @@ static bool must_ask_for_target(const struct check *check)
 	       login_settings_are_external(node_of(check)->settings);
 }
 
-static void update(struct check *check)
+static void upgraded(void *flow)
 {
-	bool is_new = check->right && !check->known &&
-		      check->foreign.route.way == LOGIN_WAY_LOCAL;
-
-	if (check->right && is_vouched_for(check) && !check->external.provided)
-		login_external_provide(&check->external, login_check_again);
-	else if (is_new)
-		login_check_unavailable(check,
-					"the account cannot be created now");
-	else if (must_ask_for_target(check))
-		login_external_ask(&check->external_target,
-				   buf_slice(&check->target_name), SLICE_NONE,
-				   target_answered);
-	else if (check->right && check->upgrades)
-		login_account_upgrade(check->request.loop, check->user.name,
-				      check->user.key_version, &check->keys,
-				      upgraded, check);
-	else
-		decide(check);
+	flow_resume(flow, ERR_NONE);
 }
 
-/* ---- DECIDE ---- */
-
-static void decide(struct check *check)
+/* Creates the account of a user from elsewhere, or replaces a hash by keys. */
+static struct flow_next update(struct flow *flow)
 {
+	struct check *check = flow->owner;
+
+	if (!check->right)
+		return flow_go(flow, DECIDE);
+	if (is_vouched_for(check) && !check->external.provided)
+		return login_external_provide(&check->external, RELOAD);
+	if (!check->known && check->foreign.route.way == LOGIN_WAY_LOCAL)
+		return unavailable(check, "the account cannot be created now");
+	if (must_ask_for_target(check))
+		return login_external_ask(&check->external_target,
+					  buf_slice(&check->target_name),
+					  SLICE_NONE, TAKE_TARGET);
+	if (!check->upgrades)
+		return flow_go(flow, DECIDE);
+	login_account_upgrade(check->request.loop, check->user.name,
+			      check->user.key_version, &check->keys, upgraded,
+			      flow);
+	return flow_wait(DECIDE);
+}
+
+static struct flow_next take_target(struct flow *flow)
+{
+	struct check *check = flow->owner;
+	struct login_external *target = &check->external_target;
+
+	if (target->unavailable)
+		return unavailable(check, target->why);
+	if (target->vouches && check->target_is_new)
+		return login_external_provide(target, RELOAD);
+	return flow_go(flow, target->vouches ? RELOAD : UPDATE);
+}
+
+/* ---- the verdict ---- */
+
+static struct flow_next decide(struct flow *flow)
+{
+	struct check *check = flow->owner;
+
 	if ((!check->right || !check->enabled || check->forbidden) &&
 	    !check->refreshed)
-		login_request_refresh(&check->request, decide_refreshed);
-	else if (!check->right)
-		fail(check, ERR_AUTH, "credentials");
-	else if (!check->enabled)
-		fail(check, ERR_DISABLED, "disabled");
-	else if (check->forbidden)
-		fail_forbidden(check);
-	else if (check->credentials.early)
-		login_request_end(&check->request, ERR_NONE);
-	else
-		route(check);
+		return flow_read_index(flow, 0, RECONSIDER);
+	if (!check->right)
+		return fail(check, ERR_AUTH, "credentials");
+	if (!check->enabled)
+		return fail(check, ERR_DISABLED, "disabled");
+	if (check->forbidden) {
+		client_login_forbidden(link_of(check), check->attempt.user,
+				       buf_slice(&check->target_name),
+				       check->credentials.mechanism,
+				       check->why);
+		return flow_end(flow, check->forbidden);
+	}
+	return flow_go(flow, check->credentials.early ? FLOW_DONE : ROUTE);
 }
 
-static void decide_refreshed(struct login_request *request)
+static struct flow_next reconsider(struct flow *flow)
 {
-	struct check *check = check_of(request);
+	struct check *check = flow->owner;
 	uint64_t id = check->user.id;
 	uint32_t key_version = check->user.key_version;
 	enum login_way way = check->foreign.route.way;
 
 	check->refreshed = true;
-	if (request->stale)
-		fail(check, ERR_UNAVAILABLE, "no_majority");
-	else if (!login_check_load(check))
-		login_request_end(request, ERR_UNAVAILABLE);
-	else if (check->user.id != id ||
-		 check->user.key_version != key_version ||
-		 check->foreign.route.way != way)
-		verify(check);
-	else
-		decide(check);
+	if (flow->err)
+		return fail(check, ERR_UNAVAILABLE, "no_majority");
+	if (flow_read(flow, 0, login_check_load))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (check->user.id != id || check->user.key_version != key_version ||
+	    check->foreign.route.way != way)
+		return flow_go(flow, VERIFY);
+	return flow_go(flow, DECIDE);
 }
 
-/* ---- ROUTE ---- */
+/* ---- users of foreign backends ---- */
 
-static void route(struct check *check)
+static struct flow_next route(struct flow *flow)
 {
-	const struct login_route *route = &check->foreign.route;
+	struct check *check = flow->owner;
+	struct login_foreign *foreign = &check->foreign;
 	bool learns = check->by_backend && !check->keys_match &&
-		      node_of(check)->settings->login_learn;
+		      flow->node->settings->login_learn;
 
 	check->user.by_backend = check->by_backend;
-	if (route->way == LOGIN_WAY_LOCAL)
-		refresh_groups(check);
-	else if (learns)
-		login_foreign_record(&check->foreign,
-				     check->credentials.password, recorded);
-	else if (route->way == LOGIN_WAY_BY_COMMAND && !route->recorded)
-		login_foreign_record(&check->foreign, SLICE_NONE, recorded);
-	else
-		connect_backend(check);
+	if (foreign->route.way == LOGIN_WAY_LOCAL)
+		return flow_go(flow, GROUPS);
+	if (learns)
+		return login_foreign_record(
+			foreign, check->credentials.password, FIND_RECORD);
+	if (foreign->route.way == LOGIN_WAY_BY_COMMAND &&
+	    !foreign->route.recorded)
+		return login_foreign_record(foreign, SLICE_NONE, FIND_RECORD);
+	return flow_go(flow, CONNECT);
+}
+
+static enum err read_record(struct flow *flow, struct store_txn *txn)
+{
+	struct check *check = flow->owner;
+	struct login_route *route = &check->foreign.route;
+
+	login_route_find(flow->node, txn, route->user, route);
+	return route->recorded ? ERR_NONE : ERR_NOTFOUND;
 }
 
 /* A local session needs the record. A relay finds it by itself. */
-static void recorded(struct login_request *request)
+static struct flow_next find_record(struct flow *flow)
 {
-	struct check *check = check_of(request);
-	struct login_route *route = &check->foreign.route;
+	struct check *check = flow->owner;
+	const struct login_route *route = &check->foreign.route;
 	struct login_user *user =
 		check->target.id ? &check->target : &check->user;
-	struct store_txn *txn;
 
-	if (route->way == LOGIN_WAY_RELAY) {
-		connect_backend(check);
-		return;
+	if (route->way == LOGIN_WAY_RELAY)
+		return flow_go(flow, CONNECT);
+	if (flow_read(flow, 0, read_record)) {
+		client_login_refused(link_of(check), user->name,
+				     check->credentials.mechanism, "no_record");
+		return flow_end(flow, ERR_UNAVAILABLE);
 	}
-	if (login_read_begin(node_of(check), &txn)) {
-		login_route_find(node_of(check), txn, route->user, route);
-		if (login_read_end(&txn) && route->recorded) {
-			user->id = route->id;
-			user->group = route->group;
-			user->key_version = route->key_version;
-			user->name = route->user;
-			connect_backend(check);
-			return;
-		}
-	}
-	client_login_refused(link_of(check), user->name,
-			     check->credentials.mechanism, "no_record");
-	login_request_end(request, ERR_UNAVAILABLE);
+	user->id = route->id;
+	user->group = route->group;
+	user->key_version = route->key_version;
+	user->name = route->user;
+	return flow_go(flow, CONNECT);
 }
 
-static void connect_backend(struct check *check)
+static struct flow_next connect_backend(struct flow *flow)
 {
+	struct check *check = flow->owner;
+
 	if (check->foreign.route.way != LOGIN_WAY_RELAY ||
 	    check->request.login->role != LOGIN_ROLE_USER)
-		refresh_groups(check);
-	else if (check->foreign.backend)
-		connected(&check->request);
-	else
-		login_foreign_dial(&check->foreign, SLICE_NONE, connected);
+		return flow_go(flow, GROUPS);
+	if (check->foreign.backend)
+		return flow_go(flow, HAND_OVER);
+	return login_foreign_dial(&check->foreign, SLICE_NONE, HAND_OVER);
 }
 
-static void connected(struct login_request *request)
+static struct flow_next hand_over(struct flow *flow)
 {
-	struct check *check = check_of(request);
+	struct check *check = flow->owner;
 
-	if (!check->foreign.backend) {
-		login_request_end(request, ERR_UNAVAILABLE);
-		return;
-	}
-	request->login->backend = check->foreign.backend;
+	if (!check->foreign.backend)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	check->request.login->backend = check->foreign.backend;
 	check->foreign.backend = NULL;
-	admit(check);
+	return flow_go(flow, ADMIT);
 }
 
-/* ---- GROUPS ---- */
+/* ---- admission ---- */
 
-static void groups_refreshed(struct login_request *request)
+static struct flow_next refresh_groups(struct flow *flow)
 {
-	struct check *check = check_of(request);
+	struct check *check = flow->owner;
 
-	if (check->groups.stale)
-		login_check_unavailable(check, check->groups.stale);
-	else
-		admit(check);
-}
-
-static void refresh_groups(struct check *check)
-{
 	/* The record of a backend's user may be newer than UPDATE. */
 	if (check->foreign.route.way != LOGIN_WAY_LOCAL)
 		check->external.has_groups = check->external_target.has_groups =
 			false;
 	if (check->request.login->role != LOGIN_ROLE_USER)
-		admit(check);
-	else if (check->target.id != 0)
-		login_groups_refresh(&check->groups, check->target.name,
-				     &check->external_target, groups_refreshed);
-	else
-		login_groups_refresh(&check->groups, check->user.name,
-				     &check->external, groups_refreshed);
-}
-
-/* ---- ADMIT ---- */
-
-/* ERR_DENIED: the local replica has no grant for the user. */
-static enum err find_grant(const struct check *check)
-{
-	struct directory_grant grant;
-	struct store_txn *txn;
-	bool found;
-
-	if (!login_read_begin(node_of(check), &txn))
-		return ERR_UNAVAILABLE;
-	found = directory_grant_find(txn, check->user.name, &grant);
-	if (!login_read_end(&txn))
-		return ERR_UNAVAILABLE;
-	return found ? ERR_NONE : ERR_DENIED;
-}
-
-static void bind_user(struct check *check)
-{
-	enum err err = client_login_begin(check->request.login, &check->user,
-					  check->credentials.mechanism);
-
-	login_request_end(&check->request, err);
+		return flow_go(flow, ADMIT);
+	if (check->target.id != 0)
+		return login_groups_refresh(&check->groups, check->target.name,
+					    &check->external_target, ADMIT);
+	return login_groups_refresh(&check->groups, check->user.name,
+				    &check->external, ADMIT);
 }
 
 static void become_target(struct check *check)
@@ -633,42 +511,156 @@ static void become_target(struct check *check)
 	check->user.actor.key_version = actor.key_version;
 }
 
-static void admit(struct check *check)
+static enum err find_grant(struct flow *flow, struct store_txn *txn)
 {
-	struct login_request *request = &check->request;
+	const struct check *check = flow->owner;
+	struct directory_grant grant;
 
-	if (check->target.id != 0)
-		become_target(check);
-	if (request->login->role == LOGIN_ROLE_SUBMISSION) {
-		client_login_accepted(link_of(check), check->user.name,
-				      check->credentials.mechanism);
-		login_request_end(request, ERR_NONE);
-	} else if (request->login->role == LOGIN_ROLE_SERVER) {
-		if (find_grant(check) == ERR_NONE)
-			bind_user(check);
-		else
-			login_request_refresh(request, grant_refreshed);
-	} else if (request->login->role == LOGIN_ROLE_DELIVERY ||
-		   dialog_limits_login(
-			   container_of(link_of(check), struct dialog, head),
-			   check->user.id)) {
-		bind_user(check);
-	} else {
-		login_request_end(request, ERR_UNAVAILABLE);
-	}
+	return directory_grant_find(txn, check->user.name, &grant) ? ERR_NONE
+								   : ERR_DENIED;
 }
 
-static void grant_refreshed(struct login_request *request)
+static struct flow_next admit(struct flow *flow)
 {
-	struct check *check = check_of(request);
-	enum err err = request->stale ? ERR_UNAVAILABLE : find_grant(check);
+	struct check *check = flow->owner;
+	enum login_role role = check->request.login->role;
 
-	if (!err) {
-		bind_user(check);
-		return;
+	if (check->groups.stale)
+		return unavailable(check, check->groups.stale);
+	if (check->target.id != 0)
+		become_target(check);
+	if (role == LOGIN_ROLE_SUBMISSION) {
+		client_login_accepted(link_of(check), check->user.name,
+				      check->credentials.mechanism);
+		return flow_end(flow, ERR_NONE);
 	}
-	client_login_failed(link_of(check), check->user.name,
-			    check->credentials.mechanism,
-			    err == ERR_DENIED ? "no_grant" : "no_majority");
-	login_request_end(request, err);
+	if (role == LOGIN_ROLE_SERVER) {
+		if (flow_read(flow, 0, find_grant) == ERR_NONE)
+			return flow_go(flow, BIND);
+		return flow_read_directory(flow, find_grant, CHECK_GRANT);
+	}
+	if (role == LOGIN_ROLE_DELIVERY ||
+	    dialog_limits_login(
+		    container_of(link_of(check), struct dialog, head),
+		    check->user.id))
+		return flow_go(flow, BIND);
+	return flow_end(flow, ERR_UNAVAILABLE);
+}
+
+static struct flow_next check_grant(struct flow *flow)
+{
+	struct check *check = flow->owner;
+
+	if (!flow->err)
+		return flow_go(flow, BIND);
+	client_login_failed(
+		link_of(check), check->user.name, check->credentials.mechanism,
+		flow->err == ERR_DENIED ? "no_grant" : "no_majority");
+	return flow_end(flow, flow->err);
+}
+
+static struct flow_next bind_user(struct flow *flow)
+{
+	struct check *check = flow->owner;
+
+	return flow_end(flow,
+			client_login_begin(check->request.login, &check->user,
+					   check->credentials.mechanism));
+}
+
+static struct flow_next delay(struct flow *flow)
+{
+	struct check *check = flow->owner;
+	struct server_link *link = link_of(check);
+	uint64_t now = now_ms(check);
+	uint64_t left_ms =
+		check->wait_until_ms > now ? check->wait_until_ms - now : 0;
+
+	if (left_ms == 0)
+		return check->refusal ? flow_end(flow, check->refusal)
+				      : flow_go(flow, LOOK);
+	if (check->request.loop->stop ||
+	    (!link->stream && !atomic_load(&link->awaited)))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	return flow_delay(flow, left_ms < WAIT_STEP_MS ? left_ms : WAIT_STEP_MS,
+			  DELAY);
+}
+
+/* ---- the request ---- */
+
+static const struct flow_step steps[] = {
+	[TOKEN] = { "check the token", token, THEN(TAKE_TOKEN, RESOLVE) },
+	[TAKE_TOKEN] = { "take its user", take_token, THEN(RESOLVE) },
+	[RESOLVE] = { "resolve the name in LDAP", resolve, THEN(BEGIN) },
+	[BEGIN] = { "refresh a stale directory", begin, THEN(LOOK) },
+	[LOOK] = { "read the user", look, THEN(VERIFY, DELAY), TAKES_ERRORS },
+	[RELOAD] = { "read the user again", reload, THEN(VERIFY) },
+	[VERIFY] = { "check the password", verify,
+		     THEN(RELOAD, REMEMBER, JUDGE) },
+	[REMEMBER] = { "cache the result", remember, THEN(JUDGE),
+		       TAKES_ERRORS },
+	[JUDGE] = { "count the attempt", judge, THEN(RELOAD, UPDATE, DELAY) },
+	[UPDATE] = { "update the account", update,
+		     THEN(RELOAD, TAKE_TARGET, DECIDE) },
+	[TAKE_TARGET] = { "create the target's account", take_target,
+			  THEN(RELOAD, UPDATE) },
+	[DECIDE] = { "reach a verdict", decide,
+		     THEN(RECONSIDER, ROUTE, DELAY) },
+	[RECONSIDER] = { "check a refusal", reconsider,
+			 THEN(VERIFY, DECIDE, DELAY), TAKES_ERRORS },
+	[ROUTE] = { "record a backend's user", route,
+		    THEN(FIND_RECORD, CONNECT, GROUPS) },
+	[FIND_RECORD] = { "read that record", find_record, THEN(CONNECT) },
+	[CONNECT] = { "log in at the backend", connect_backend,
+		      THEN(HAND_OVER, GROUPS) },
+	[HAND_OVER] = { "keep that connection", hand_over, THEN(ADMIT),
+			TAKES_ERRORS },
+	[GROUPS] = { "update the LDAP groups", refresh_groups, THEN(ADMIT) },
+	[ADMIT] = { "check the grant or limit", admit,
+		    THEN(CHECK_GRANT, BIND) },
+	[CHECK_GRANT] = { "check a new grant", check_grant, THEN(BIND),
+			  TAKES_ERRORS },
+	[BIND] = { "bind the connection", bind_user, THEN_END },
+	[DELAY] = { "wait for the throttle", delay, THEN(DELAY, LOOK) },
+};
+
+static const struct flow_table table = FLOW_TABLE("a login", steps);
+
+static void finish(struct flow *flow)
+{
+	struct check *check = flow->owner;
+	bool bound = !flow->err && !check->credentials.early;
+
+	if (!bound)
+		login_backend_drop(&check->request.login->backend);
+	check->done(check->owner, flow->err, bound ? &check->user : NULL);
+	login_foreign_fini(&check->foreign);
+	login_external_fini(&check->external);
+	login_external_fini(&check->external_target);
+	login_groups_fini(&check->groups);
+	secret_fini(&check->hash);
+	buf_fini(&check->actor);
+	buf_fini(&check->key);
+	buf_fini(&check->name);
+	buf_fini(&check->target_name);
+	mem_free(check);
+}
+
+void login_check(struct login *login, const struct auth_login *credentials,
+		 login_check_done *done, void *owner)
+{
+	struct check *check = mem_zalloc(1, sizeof(*check));
+
+	login_request_init(&check->request, login, check);
+	check->credentials = *credentials;
+	check->foreign.request = &check->request;
+	check->external.request = &check->request;
+	check->external_target.request = &check->request;
+	check->done = done;
+	check->owner = owner;
+	check->attempt.from = &login->link->client.addr;
+	/* The end of a SCRAM exchange has had its turn with the proof. */
+	check->attempt.has_turn = is_scram(credentials) &&
+				  credentials->proved && !credentials->early;
+	flow_start(&check->request.flow, &table, finish);
 }

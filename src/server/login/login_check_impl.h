@@ -31,9 +31,8 @@ struct check {
 	struct buf name;
 	struct login_user user; /* borrows `name` */
 	struct auth_keys keys;
-	struct buf hash;   /* an imported one, in place of `keys` */
-	enum err hash_err; /* of checking it */
-	bool upgrades;     /* `keys` are to replace it */
+	struct buf hash; /* an imported one, in place of `keys` */
+	bool upgrades;   /* `keys` are to replace it */
 
 	struct login_external external;
 	struct buf actor; /* the name that LDAP or PAM is asked about */
@@ -48,20 +47,15 @@ struct check {
 	struct login_external external_target;
 	struct login_groups groups;
 	struct login_foreign foreign;
-	struct buf key;  /* the throttle's name of a user without a record */
-	bool by_backend; /* the backend has accepted the password */
-	bool settled;    /* a migrated user's old server has accepted it */
-	bool keys_match; /* the password is that of the stored keys */
+	struct buf key;    /* the throttle's name of a user without a record */
+	bool by_backend;   /* the backend has accepted the password */
+	bool settled;      /* a migrated user's old server has accepted it */
+	bool keys_match;   /* the password is that of the stored keys */
+	bool has_new_keys; /* they were just learned, and are yet to be read */
 
-	struct timer timer;
 	uint64_t wait_until_ms;
-	enum err refusal;
+	enum err refusal; /* after the wait; ERR_NONE: the attempt goes on */
 };
-
-static inline struct check *check_of(struct login_request *request)
-{
-	return container_of(request, struct check, request);
-}
 
 static inline struct node *node_of(const struct check *check)
 {
@@ -74,25 +68,10 @@ static inline bool is_scram(const struct auth_login *credentials)
 	       (AUTH_SCRAM_SHA_256 | AUTH_SCRAM_SHA_256_PLUS);
 }
 
-/* ---- login_check.c ---- */
+/* Reads the user's row, rights and route. */
+flow_reader login_check_load;
 
-/* Reads the user again, and goes back to VERIFY. */
-void login_check_again(struct login_request *request);
-
-/* Goes on at JUDGE, with the verdict in `right`. */
-void login_check_judge(struct check *check);
-
-/* Logs `why`, and ends the attempt with a temporary failure. */
-void login_check_unavailable(struct check *check, const char *why);
-
-/* ---- login_check_load.c ---- */
-
-/* Reads the user's row, rights and route. False: the directory has failed. */
-bool login_check_load(struct check *check);
-
-/* ---- login_check_backend.c ---- */
-
-/* The end of VERIFY: a backend may overrule the stored keys. */
-void login_check_ask_backend(struct check *check);
+/* Lets a foreign backend overrule the stored keys, in `right`. */
+extern const struct flow_table login_check_backend;
 
 #endif

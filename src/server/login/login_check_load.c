@@ -193,17 +193,15 @@ static bool needs_backend(const struct node *node, struct store_txn *txn,
 			DIRECTORY_HOME_LOCAL);
 }
 
-bool login_check_load(struct check *check)
+enum err login_check_load(struct flow *flow, struct store_txn *txn)
 {
+	struct check *check = flow->owner;
 	const struct auth_login *credentials = &check->credentials;
 	const struct node *node = node_of(check);
 	struct directory_user row;
 	struct login_names names;
-	struct store_txn *txn;
 	bool found;
 
-	if (!login_read_begin(node, &txn))
-		return false;
 	names = login_names_split(node, txn, credentials->authcid);
 	names.actor = login_external_actor(&check->external, txn, names.actor);
 	found = login_find_user(node, txn, names.actor, &row);
@@ -233,5 +231,5 @@ bool login_check_load(struct check *check)
 		load_rights(check, txn, names.target);
 	}
 	load_route(check, txn, names.target);
-	return login_read_end(&txn);
+	return ERR_NONE;
 }

@@ -29,7 +29,7 @@ static void go_on(void *owner)
 {
 	struct login_external *external = owner;
 
-	external->request->next(external->request);
+	flow_resume(&external->request->flow, ERR_NONE);
 }
 
 void login_external_fini(struct login_external *external)
@@ -75,15 +75,15 @@ static void token_run(struct task *task)
 	task_post(loop->executor, task, token_done);
 }
 
-void login_external_token(struct login_external *external, struct slice token,
-			  login_step *next)
+struct flow_next login_external_token(struct login_external *external,
+				      struct slice token, unsigned next)
 {
 	struct server_loop *loop = external->request->loop;
 
-	external->request->next = next;
 	external->token = token;
 	external->now_s = node_time_ms(loop->node) / 1000;
 	io_pool_post_login(loop->node->pool, &external->ask.task, token_run);
+	return flow_wait(next);
 }
 
 /* ---- LDAP and PAM ---- */
@@ -129,8 +129,9 @@ void login_external_names(const struct settings *settings, struct slice name,
 			(struct external_name){ buf_slice(other), match };
 }
 
-void login_external_ask(struct login_external *external, struct slice name,
-			struct slice password, login_step *next)
+struct flow_next login_external_ask(struct login_external *external,
+				    struct slice name, struct slice password,
+				    unsigned next)
 {
 	struct login_request *request = external->request;
 	struct node *node = request->loop->node;
@@ -140,7 +141,6 @@ void login_external_ask(struct login_external *external, struct slice name,
 
 	if (external->claim.len > 0)
 		name = buf_slice(&external->claim);
-	request->next = next;
 	ask->home = request->loop->executor;
 	ask->done = answered;
 	/* A C library would check a password only up to a 0 byte. */
@@ -148,7 +148,7 @@ void login_external_ask(struct login_external *external, struct slice name,
 	    slice_find(password, '\0') < password.len) {
 		ask->answer.err = ERR_NOTFOUND;
 		task_post(ask->home, &ask->task, answered);
-		return;
+		return flow_wait(next);
 	}
 	if (from->kind != IO_ADDR_NONE && from->kind != IO_ADDR_UNIX)
 		io_addr_host(from, external->client);
@@ -166,6 +166,7 @@ void login_external_ask(struct login_external *external, struct slice name,
 		ask->question.names[ask->question.count++] =
 			(struct external_name){ name, EXTERNAL_ADDRESS };
 	external_ask(node, ask);
+	return flow_wait(next);
 }
 
 struct slice login_external_actor(struct login_external *external,
@@ -186,18 +187,19 @@ struct slice login_external_actor(struct login_external *external,
 	return external->user.len > 0 ? external->user : typed;
 }
 
-void login_external_provide(struct login_external *external, login_step *next)
+struct flow_next login_external_provide(struct login_external *external,
+					unsigned next)
 {
 	const struct external_answer *answer = &external->ask.answer;
 	const struct external_user *user =
 		answer->count > 0 ? answer->users : &external->token_user;
 
-	external->request->next = next;
 	external->provided = true;
 	external->has_groups = user->has_groups;
 	external->token_user.name = external->user;
 	login_accounts_provide(external->request->loop, user, 1,
 			       &external->stale, go_on, external);
+	return flow_wait(next);
 }
 
 /* ---- names that LDAP must explain before the login ---- */
@@ -346,10 +348,10 @@ bool login_external_is_others(const struct login_external *target,
 	       !letter_case_eq(target->typed, account);
 }
 
-void login_external_resolve(struct login_external *actor,
-			    struct login_external *target,
-			    const struct auth_login *credentials,
-			    login_step *next)
+struct flow_next login_external_resolve(struct login_external *actor,
+					struct login_external *target,
+					const struct auth_login *credentials,
+					unsigned next)
 {
 	struct login_request *request = actor->request;
 	const struct node *node = request->loop->node;
@@ -359,10 +361,8 @@ void login_external_resolve(struct login_external *actor,
 	bool asks;
 
 	if (node->settings->ldap.servers.count == 0 || credentials->wrong ||
-	    !login_read_begin(node, &txn)) {
-		next(request);
-		return;
-	}
+	    !login_read_begin(node, &txn))
+		return flow_go(&request->flow, next);
 	names = login_names_split(node, txn, credentials->authcid);
 	if (names.target.len == 0 &&
 	    !slice_eq(credentials->authzid, credentials->authcid))
@@ -374,9 +374,8 @@ void login_external_resolve(struct login_external *actor,
 		       plan_account(target, txn);
 	else
 		asks = actor->token.len == 0 && plan_account(actor, txn);
-	request->next = next;
-	if (login_read_end(&txn) && asks)
-		ask_ldap(external);
-	else
-		next(request);
+	if (!login_read_end(&txn) || !asks)
+		return flow_go(&request->flow, next);
+	ask_ldap(external);
+	return flow_wait(next);
 }

@@ -9,7 +9,7 @@
 #include "server/external/external.h"
 #include "server/login/login_request.h"
 
-/* Zeroed, with `request` set. Each step runs `next` in a later turn. */
+/* Zeroed, with `request` set. The steps are waits of the request's flow. */
 struct login_external {
 	struct login_request *request;
 
@@ -46,28 +46,31 @@ void login_external_fini(struct login_external *external);
  * The first step, or the next after a token. A name that would go to the
  * default backend may be another LDAP name of a user who has left it. Then
  * `user` is set, in `target` if the login is for another user. It may also set
- * `unavailable`. `next` may run inside this call.
+ * `unavailable`.
  */
-void login_external_resolve(struct login_external *actor,
-			    struct login_external *target,
-			    const struct auth_login *credentials,
-			    login_step *next);
+must_use struct flow_next
+login_external_resolve(struct login_external *actor,
+		       struct login_external *target,
+		       const struct auth_login *credentials, unsigned next);
 
 /* After that: is the target's name the address of others than this account? */
 bool login_external_is_others(const struct login_external *target,
 			      struct slice account);
 
 /* Checks an OAuth token, which is borrowed. */
-void login_external_token(struct login_external *external, struct slice token,
-			  login_step *next);
+must_use struct flow_next login_external_token(struct login_external *external,
+					       struct slice token,
+					       unsigned next);
 
 /*
  * Asks LDAP and PAM about the password, or without one, whether the user
  * exists. After a token only LDAP is asked, about its claim. Both slices are
  * borrowed.
  */
-void login_external_ask(struct login_external *external, struct slice name,
-			struct slice password, login_step *next);
+must_use struct flow_next login_external_ask(struct login_external *external,
+					     struct slice name,
+					     struct slice password,
+					     unsigned next);
 
 /* Sets the names that a login name stands for. One may be kept in `other`. */
 void login_external_names(const struct settings *settings, struct slice name,
@@ -82,6 +85,7 @@ struct slice login_external_actor(struct login_external *external,
 				  struct store_txn *txn, struct slice typed);
 
 /* Creates or updates the account of the user who was vouched for. */
-void login_external_provide(struct login_external *external, login_step *next);
+must_use struct flow_next
+login_external_provide(struct login_external *external, unsigned next);
 
 #endif

@@ -1,16 +1,13 @@
 /*
  * Logins at a foreign backend, and `login.learn` (login_foreign.h).
- *
- *   DIAL    connect and log in; give up if the client or the node goes
- *   RECORD  read index -> keys, on a worker -> propose
  */
 #include "server/login/login_foreign.h"
 
 #include "base/fault.h"
 #include "cluster/directory/directory_command.h"
-#include "io/pool.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
+#include "server/login/login_check_impl.h"
 #include "server/outbound/imap_dial.h"
 
 /* How often a dial checks whether its client or the node is gone. */
@@ -27,11 +24,6 @@ static struct server_link *link_of(const struct login_foreign *foreign)
 static struct timers *timers_of(const struct login_foreign *foreign)
 {
 	return io_loop_timers(foreign->request->loop->io);
-}
-
-static void go_on(struct login_foreign *foreign)
-{
-	foreign->request->next(foreign->request);
 }
 
 void login_foreign_fini(struct login_foreign *foreign)
@@ -54,6 +46,14 @@ static void log_unavailable(const struct login_foreign *foreign,
 	log_event_text(&event, "user", foreign->route.user);
 	log_event_text(&event, "error", slice_str(why));
 	client_log_refusal(link->loop, &event);
+}
+
+static void dial_ended(struct task *task)
+{
+	struct login_foreign *foreign =
+		container_of(task, struct login_foreign, task);
+
+	flow_resume(&foreign->request->flow, foreign->err);
 }
 
 static void dialed(void *owner, const struct imap_dial_result *result)
@@ -80,7 +80,8 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 				refused ? "proxy_user" : "backend_unavailable",
 				result->why);
 	}
-	go_on(foreign);
+	/* The session must not take the stream inside its callback. */
+	task_post(foreign->request->flow.home, &foreign->task, dial_ended);
 }
 
 static void watch(struct timer *timer)
@@ -96,7 +97,7 @@ static void watch(struct timer *timer)
 	}
 	imap_dial_cancel(&foreign->dial);
 	list_remove(&foreign->link);
-	go_on(foreign);
+	dial_ended(&foreign->task);
 }
 
 /* 0: the login has passed through too many proxies. */
@@ -118,8 +119,8 @@ static unsigned dials_of_user(const struct login_foreign *foreign)
 	return count;
 }
 
-void login_foreign_dial(struct login_foreign *foreign, struct slice password,
-			login_step *next)
+struct flow_next login_foreign_dial(struct login_foreign *foreign,
+				    struct slice password, unsigned next)
 {
 	static const struct io_stream_ops until_dialed = { 0 };
 	struct server_loop *loop = foreign->request->loop;
@@ -150,7 +151,6 @@ void login_foreign_dial(struct login_foreign *foreign, struct slice password,
 		options.timeout_ms = (uint32_t)TUNED(dial_ms, OLD_LOGIN_MS);
 	}
 	login_backend_drop(&foreign->backend);
-	foreign->request->next = next;
 	foreign->own_password = password.len > 0;
 	foreign->err = ERR_UNAVAILABLE;
 	if (options.ttl == 0)
@@ -176,37 +176,47 @@ void login_foreign_dial(struct login_foreign *foreign, struct slice password,
 	timer_init(&foreign->timer, watch);
 	timer_set(timers_of(foreign), &foreign->timer,
 		  foreign->dial ? WATCH_MS : 0);
+	return flow_wait(next);
 }
 
 /* ---- RECORD ---- */
 
-static void record_end(struct login_foreign *foreign, enum err err)
-{
-	struct log_event event;
+enum {
+	REFRESH,
+	DERIVE,
+	PROPOSE,
+	REPORT
+};
 
-	foreign->settles = 0;
-	secret_wipe(&foreign->keys, sizeof(foreign->keys));
-	/* STALE and EXISTS: another login was faster. */
-	if (err != ERR_STALE && err != ERR_EXISTS &&
-	    (err || foreign->password.len)) {
-		client_event(&link_of(foreign)->client,
-			     err ? "learn_failed" : "learned", &event);
-		if (err)
-			log_event_str(&event, "reason", err_text(err));
-		log_event_text(&event, "backend", foreign->route.backend.name);
-		log_event_text(&event, "user", foreign->route.user);
-		log_event_write(&event, err ? LOG_LEVEL_WARN : LOG_LEVEL_INFO);
-	}
-	go_on(foreign);
+static struct login_foreign *foreign_of(const struct flow *flow)
+{
+	return &((struct check *)flow->owner)->foreign;
 }
 
-static void proposed(struct proposal *proposal)
+/* Without a majority the proposal would keep the client waiting. */
+static struct flow_next refresh(struct flow *flow)
 {
-	struct login_foreign *foreign = proposal->owner;
-	enum err err = proposal->err;
+	return flow_read_index(flow, 0, DERIVE);
+}
 
-	proposal_fini(proposal);
-	record_end(foreign, err);
+/* SASLprep refuses some passwords that a backend accepts. */
+static enum err make_keys(struct flow *flow)
+{
+	struct login_foreign *foreign = foreign_of(flow);
+
+	if (auth_keys_make(&foreign->keys, foreign->password,
+			   flow->node->random))
+		foreign->keys.iterations = 0;
+	return ERR_NONE;
+}
+
+static struct flow_next derive(struct flow *flow)
+{
+	if (flow->err)
+		return flow_check(flow, flow->err, REPORT);
+	if (foreign_of(flow)->password.len == 0)
+		return flow_go(flow, PROPOSE);
+	return flow_on_login_worker(flow, make_keys, PROPOSE);
 }
 
 /* A user of the default backend stays there, now that it has a record. */
@@ -230,48 +240,16 @@ static enum err encode_learn(const struct login_foreign *foreign,
 	return directory_account_set_encode(&set, out);
 }
 
-static void propose(struct task *task)
-{
-	struct login_foreign *foreign =
-		container_of(task, struct login_foreign, task);
-	const struct directory_user_add add = { .name = foreign->route.user,
-						.enabled = true };
-	struct server_loop *loop = foreign->request->loop;
-	struct proposal *proposal = &foreign->proposal;
-	bool learns = foreign->keys.iterations > 0;
-
-	if (!learns && foreign->password.len > 0 &&
-	    (foreign->route.recorded ||
-	     foreign->route.way == LOGIN_WAY_RELAY)) {
-		record_end(foreign, ERR_INVALID);
-		return;
-	}
-	if (!learns)
-		foreign->password = SLICE_NONE;
-	proposal_init(proposal, loop->executor, foreign);
-	proposal->kind = learns ? DIRECTORY_ACCOUNT_SET : DIRECTORY_LOGIN_ADD;
-	proposal->version = 1;
-	proposal->err =
-		learns ? encode_learn(foreign, &proposal->body)
-		       : directory_user_add_encode(&add, &proposal->body);
-	if (proposal->err)
-		proposed(proposal);
-	else
-		replica_propose(node_directory(loop->node), proposal, proposed);
-}
-
-static void propose_verdict(struct login_foreign *foreign)
+static enum err encode_verdict(const struct login_foreign *foreign,
+			       struct buf *out)
 {
 	const struct login_route *route = &foreign->route;
 	struct directory_account_set set = {
 		.fields = foreign->settles,
 		.account.user = route->user,
 	};
-	struct server_loop *loop = foreign->request->loop;
-	struct proposal *proposal = &foreign->proposal;
 
-	/* The keys get a new version, which ends the sessions that used them.
-	 */
+	/* The keys get a new version, which ends the sessions with them. */
 	if (foreign->keys.iterations > 0) {
 		set.keys = login_stored_keys(&foreign->keys);
 		set.account.old_login = (struct directory_old_login){
@@ -282,63 +260,74 @@ static void propose_verdict(struct login_foreign *foreign)
 		};
 	}
 	set.keys.version = route->key_version;
-
-	proposal_init(proposal, loop->executor, foreign);
-	proposal->kind = DIRECTORY_ACCOUNT_SET;
-	proposal->version = 1;
-	proposal->err = directory_account_set_encode(&set, &proposal->body);
-	if (proposal->err)
-		proposed(proposal);
-	else
-		replica_propose(node_directory(loop->node), proposal, proposed);
+	return directory_account_set_encode(&set, out);
 }
 
-/* On a worker. SASLprep refuses some passwords that a backend accepts. */
-static void make_keys(struct task *task)
+static struct flow_next propose(struct flow *flow)
 {
-	struct login_foreign *foreign =
-		container_of(task, struct login_foreign, task);
-	struct server_loop *loop = foreign->request->loop;
+	struct login_foreign *foreign = foreign_of(flow);
+	const struct login_route *route = &foreign->route;
+	const struct directory_user_add add = { .name = route->user,
+						.enabled = true };
+	struct buf *out = flow_command(flow);
 
-	if (auth_keys_make(&foreign->keys, foreign->password,
-			   loop->node->random))
-		foreign->keys.iterations = 0;
-	task_post(loop->executor, task, propose);
+	if (foreign->settles)
+		return flow_propose(flow, 0, DIRECTORY_ACCOUNT_SET,
+				    encode_verdict(foreign, out), REPORT);
+	if (foreign->keys.iterations > 0)
+		return flow_propose(flow, 0, DIRECTORY_ACCOUNT_SET,
+				    encode_learn(foreign, out), REPORT);
+	if (foreign->password.len > 0 &&
+	    (route->recorded || route->way == LOGIN_WAY_RELAY))
+		return flow_check(flow, ERR_INVALID, REPORT);
+	foreign->password = SLICE_NONE;
+	return flow_propose(flow, 0, DIRECTORY_LOGIN_ADD,
+			    directory_user_add_encode(&add, out), REPORT);
 }
 
-/* Without a majority the proposal would keep the client waiting. */
-static void majority_known(struct read_index *read)
+static struct flow_next report(struct flow *flow)
 {
-	struct login_foreign *foreign = read->owner;
+	struct login_foreign *foreign = foreign_of(flow);
+	enum err err = flow->err;
+	struct log_event event;
 
-	if (read->err)
-		record_end(foreign, ERR_UNAVAILABLE);
-	else if (foreign->settles)
-		propose_verdict(foreign);
-	else if (foreign->password.len == 0)
-		propose(&foreign->task);
-	else
-		io_pool_post_login(foreign->request->loop->node->pool,
-				   &foreign->task, make_keys);
+	flow->unknown = ERR_NONE; /* the client did not ask for this write */
+	foreign->settles = 0;
+	secret_wipe(&foreign->keys, sizeof(foreign->keys));
+	/* STALE and EXISTS: another login was faster. */
+	if (err != ERR_STALE && err != ERR_EXISTS &&
+	    (err || foreign->password.len)) {
+		client_event(&link_of(foreign)->client,
+			     err ? "learn_failed" : "learned", &event);
+		if (err)
+			log_event_str(&event, "reason", err_text(err));
+		log_event_text(&event, "backend", foreign->route.backend.name);
+		log_event_text(&event, "user", foreign->route.user);
+		log_event_write(&event, err ? LOG_LEVEL_WARN : LOG_LEVEL_INFO);
+	}
+	return flow_end(flow, ERR_NONE);
 }
 
-void login_foreign_record(struct login_foreign *foreign, struct slice password,
-			  login_step *next)
-{
-	struct login_request *request = foreign->request;
+static const struct flow_step steps[] = {
+	[REFRESH] = { "reach a majority", refresh, THEN(DERIVE) },
+	[DERIVE] = { "derive the keys", derive, THEN(PROPOSE, REPORT),
+		     TAKES_ERRORS },
+	[PROPOSE] = { "record the user", propose, THEN(REPORT) },
+	[REPORT] = { "log the result", report, THEN_END, TAKES_ERRORS },
+};
 
-	request->next = next;
+static const struct flow_table table = FLOW_TABLE("a login", steps);
+
+struct flow_next login_foreign_record(struct login_foreign *foreign,
+				      struct slice password, unsigned next)
+{
 	foreign->password = password;
-	request->read = (struct read_index){
-		.home = request->loop->executor,
-		.owner = foreign,
-	};
-	replica_read_index(node_directory(request->loop->node), &request->read,
-			   majority_known);
+	return flow_call(&foreign->request->flow, &table, next);
 }
 
-void login_foreign_settle(struct login_foreign *foreign,
-			  const struct auth_keys *refused, login_step *next)
+struct flow_next login_foreign_settle(struct login_foreign *foreign,
+				      const struct auth_keys *refused,
+				      unsigned next)
 {
 	foreign->settles = refused ? DIRECTORY_ACCOUNT_LEARN : 0;
 	if (foreign->route.old_user.len > 0) {
@@ -346,5 +335,5 @@ void login_foreign_settle(struct login_foreign *foreign,
 		if (refused)
 			foreign->keys = *refused;
 	}
-	login_foreign_record(foreign, SLICE_NONE, next);
+	return login_foreign_record(foreign, SLICE_NONE, next);
 }

@@ -7,11 +7,9 @@
 #include "node/core/node.h"
 #include "server/login/login_route.h"
 
-static void go_on(void *owner)
+static void go_on(void *flow)
 {
-	struct login_request *request = owner;
-
-	request->next(request);
+	flow_resume(flow, ERR_NONE);
 }
 
 static void finish(struct task *task)
@@ -90,8 +88,10 @@ static void prepare(struct login_groups *groups, struct server_loop *loop,
 	groups->ask.done = answered;
 }
 
-void login_groups_refresh(struct login_groups *groups, struct slice user,
-			  const struct login_external *known, login_step *next)
+struct flow_next login_groups_refresh(struct login_groups *groups,
+				      struct slice user,
+				      const struct login_external *known,
+				      unsigned next)
 {
 	struct login_request *request = known->request;
 	const struct node *node = request->loop->node;
@@ -99,15 +99,14 @@ void login_groups_refresh(struct login_groups *groups, struct slice user,
 	bool lacks_quota = ldap->servers.count > 0 && ldap->quota_attribute &&
 			   !known->provided;
 
-	request->next = next;
-	prepare(groups, request->loop, user, go_on, request);
+	prepare(groups, request->loop, user, go_on, &request->flow);
 	groups->stale = known->stale;
 	groups->copies_quota = true;
-	if (!known->has_groups && (groups->user.has_groups || lacks_quota) &&
-	    make_question(groups, node))
-		external_ask(node, &groups->ask);
-	else
-		next(request);
+	if (known->has_groups || (!groups->user.has_groups && !lacks_quota) ||
+	    !make_question(groups, node))
+		return flow_go(&request->flow, next);
+	external_ask(node, &groups->ask);
+	return flow_wait(next);
 }
 
 void login_groups_read(struct login_groups *groups, struct server_loop *loop,

@@ -34,10 +34,11 @@ struct login_groups {
 
 /*
  * `user` is the stored name, and is borrowed. `known` is what the login has
- * learned about that user so far. `next` may run inside this call.
+ * learned about that user so far.
  */
-void login_groups_refresh(struct login_groups *groups, struct slice user,
-			  const struct login_external *known, login_step *next);
+must_use struct flow_next
+login_groups_refresh(struct login_groups *groups, struct slice user,
+		     const struct login_external *known, unsigned next);
 
 /* The same outside a login, and without the quota. `done` runs later. */
 void login_groups_read(struct login_groups *groups, struct server_loop *loop,

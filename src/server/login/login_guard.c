@@ -15,6 +15,7 @@
 #include "server/conn/server.h"
 #include "server/login/client_login.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 
 #define CHECKS_PER_LIMIT 10
 #define CHECK_MIN_MS 100
@@ -30,8 +31,7 @@ struct login_guard {
 
 	/* the main loop's */
 	struct timer timer;
-	struct read_index read;
-	bool reading;
+	struct flow probe;
 	bool was_stale;
 	bool is_new_limit; /* no read has ended since a reload changed it */
 };
@@ -113,11 +113,10 @@ bool login_guard_is_stale(const struct login_guard *guard)
 }
 
 /* The replica has noted the time if the read succeeded. */
-static void read_done(struct read_index *read)
+static void probed(struct flow *flow)
 {
-	struct login_guard *guard = read->owner;
+	struct login_guard *guard = flow->owner;
 
-	guard->reading = false;
 	guard->is_new_limit = false;
 }
 
@@ -137,15 +136,8 @@ static void check(struct timer *timer)
 	guard->was_stale = stale;
 	if (stale)
 		client_logins_expire(node);
-	if (!guard->reading) {
-		guard->reading = true;
-		guard->read = (struct read_index){
-			.home = io_loop_executor(node->main),
-			.owner = guard,
-		};
-		replica_read_index(node_directory(node), &guard->read,
-				   read_done);
-	}
+	if (!flow_is_active(&guard->probe))
+		flow_start(&guard->probe, &flow_majority_probe, probed);
 	if (next_ms < CHECK_MIN_MS)
 		next_ms = CHECK_MIN_MS;
 	if (next_ms > CHECK_MAX_MS)
@@ -189,6 +181,7 @@ struct login_guard *login_guard_new(struct node *node)
 		&config, slice_of(node->server->fake_secret,
 				  sizeof(node->server->fake_secret)));
 	guard->was_stale = true; /* every node starts so: no warning */
+	flow_init(&guard->probe, node, node->main, guard);
 	timer_init(&guard->timer, check);
 	configure(guard, NULL);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, guard);
@@ -202,7 +195,7 @@ void login_guard_stop(struct login_guard *guard)
 
 bool login_guard_is_busy(const struct login_guard *guard)
 {
-	return guard->reading;
+	return flow_is_active(&guard->probe);
 }
 
 void login_guard_free(struct login_guard **guardp)

@@ -18,51 +18,26 @@
 #include "server/recipient/recipient.h"
 
 struct lookup {
-	const struct node *node;
+	struct flow flow;
 	struct server_loop *loop;           /* NULL: the main loop */
 	login_recipient_done *done;         /* one of the two is set */
 	login_recipient_provided *provided; /* it creates accounts */
 	void *owner;
 	bool needs_no_users;
+	bool needs_read_index;
+	bool only_catch_all;
 
 	struct arena arena;
 	struct slice address;
 	struct login_address names;
 	bool is_accounts; /* the address stays with names.account */
 	struct buf users;
-	enum err err;
-	struct read_index read;
 	struct external_ask ask;
 };
 
 static const struct node *node_of(const struct lookup *lookup)
 {
-	return lookup->node;
-}
-
-static void finish(struct task *task)
-{
-	struct lookup *lookup = container_of(task, struct lookup, ask.task);
-	struct slice users =
-		lookup->err ? SLICE_NONE : buf_slice(&lookup->users);
-
-	if (lookup->provided)
-		lookup->provided(
-			lookup->owner, lookup->err, users,
-			lookup->ask.answer.contacts,
-			lookup->names.details[lookup->ask.answer.name]);
-	else
-		lookup->done(lookup->owner, lookup->err, users);
-	arena_fini(&lookup->ask.answer.arena);
-	arena_fini(&lookup->arena);
-	buf_fini(&lookup->users);
-	mem_free(lookup);
-}
-
-static void end(struct lookup *lookup, enum err err)
-{
-	lookup->err = err;
-	task_post(lookup->ask.home, &lookup->ask.task, finish);
+	return lookup->flow.node;
 }
 
 static void note(struct lookup *lookup, const char *text, struct slice name)
@@ -136,8 +111,9 @@ static bool is_on_backend(struct lookup *lookup, struct store_txn *txn)
 }
 
 /* ERR_NOTFOUND: LDAP and PAM are next; the question is made. */
-static enum err find_here(struct lookup *lookup, struct store_txn *txn)
+static enum err find_here(struct flow *flow, struct store_txn *txn)
 {
+	struct lookup *lookup = flow->owner;
 	const struct settings *settings = node_of(lookup)->settings;
 	struct directory_mailbox folder;
 	struct recipient recipient;
@@ -201,8 +177,9 @@ static enum err check_accounts(const struct lookup *lookup,
 	return err;
 }
 
-static enum err find_catch_all(struct lookup *lookup, struct store_txn *txn)
+static enum err find_catch_all(struct flow *flow, struct store_txn *txn)
 {
+	struct lookup *lookup = flow->owner;
 	struct recipient recipient;
 
 	if (!recipient_find_catch_all(txn, lookup->address, &recipient))
@@ -211,8 +188,9 @@ static enum err find_catch_all(struct lookup *lookup, struct store_txn *txn)
 	return take_recipient(lookup, txn, &recipient);
 }
 
-static enum err take_answer(struct lookup *lookup, struct store_txn *txn)
+static enum err take_answer(struct flow *flow, struct store_txn *txn)
 {
+	struct lookup *lookup = flow->owner;
 	const struct external_answer *answer = &lookup->ask.answer;
 	struct directory_backend backend;
 	enum err err;
@@ -232,31 +210,12 @@ static enum err take_answer(struct lookup *lookup, struct store_txn *txn)
 	if (err != ERR_NOTFOUND || lookup->provided)
 		return err;
 	if (!directory_backend_default(txn, &backend))
-		return find_catch_all(lookup, txn);
+		return find_catch_all(flow, txn);
 	note(lookup,
 	     "cluster: the default backend decides, before any catch-all "
 	     "alias: ",
 	     backend.name);
 	return ERR_NONE;
-}
-
-static void end_with(struct lookup *lookup,
-		     enum err (*find)(struct lookup *, struct store_txn *))
-{
-	struct store_txn *txn;
-	enum err err = ERR_UNAVAILABLE;
-
-	if (login_read_begin(node_of(lookup), &txn)) {
-		err = find(lookup, txn);
-		if (!login_read_end(&txn))
-			err = ERR_UNAVAILABLE;
-	}
-	end(lookup, err);
-}
-
-static void conclude(void *owner)
-{
-	end_with(owner, take_answer);
 }
 
 static void log_refusal(const struct lookup *lookup)
@@ -275,9 +234,54 @@ static void log_refusal(const struct lookup *lookup)
 	client_log_refusal(lookup->loop, &event);
 }
 
+/* ---- the request ---- */
+
+enum {
+	BEGIN,
+	ASK,
+	PROVIDE,
+	CONCLUDE
+};
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct lookup *lookup = flow->owner;
+
+	if (lookup->only_catch_all)
+		return flow_end(flow, flow_read(flow, 0, find_catch_all));
+	if (lookup->needs_read_index)
+		return flow_read_index(flow, 0, ASK);
+	return flow_go(flow, ASK);
+}
+
 static void answered(struct task *task)
 {
-	struct lookup *lookup = container_of(task, struct lookup, ask.task);
+	flow_resume(&container_of(task, struct lookup, ask.task)->flow,
+		    ERR_NONE);
+}
+
+static struct flow_next ask(struct flow *flow)
+{
+	struct lookup *lookup = flow->owner;
+	enum err err = flow_read(flow, 0, find_here);
+
+	if (err != ERR_NOTFOUND)
+		return flow_end(flow, err);
+	if (lookup->ask.question.count == 0 ||
+	    !login_settings_are_external(flow->node->settings))
+		return flow_go(flow, PROVIDE);
+	external_ask(flow->node, &lookup->ask);
+	return flow_wait(PROVIDE);
+}
+
+static void provided(void *flow)
+{
+	flow_resume(flow, ERR_NONE);
+}
+
+static struct flow_next provide(struct flow *flow)
+{
+	struct lookup *lookup = flow->owner;
 	const struct external_answer *answer = &lookup->ask.answer;
 
 	if (answer->err == ERR_UNAVAILABLE)
@@ -291,58 +295,58 @@ static void answered(struct task *task)
 	if (!lookup->is_accounts && answer->err &&
 	    answer->err != ERR_NOTFOUND) {
 		log_refusal(lookup);
-		end(lookup, answer->err);
-	} else if (!lookup->is_accounts && lookup->provided) {
-		login_accounts_provide(lookup->loop, answer->users,
-				       answer->count, NULL, conclude, lookup);
-	} else {
-		conclude(lookup);
+		return flow_end(flow, answer->err);
 	}
+	if (lookup->is_accounts || !lookup->provided)
+		return flow_go(flow, CONCLUDE);
+	login_accounts_provide(lookup->loop, answer->users, answer->count, NULL,
+			       provided, flow);
+	return flow_wait(CONCLUDE);
 }
 
-/* ---- the start ---- */
-
-static void begin(struct lookup *lookup)
+static struct flow_next conclude(struct flow *flow)
 {
-	const struct node *node = node_of(lookup);
-	struct store_txn *txn;
-	enum err err;
-
-	if (!login_read_begin(node, &txn)) {
-		end(lookup, ERR_UNAVAILABLE);
-		return;
-	}
-	err = find_here(lookup, txn);
-	if (!login_read_end(&txn))
-		end(lookup, ERR_UNAVAILABLE);
-	else if (err != ERR_NOTFOUND)
-		end(lookup, err);
-	else if (lookup->ask.question.count > 0 &&
-		 login_settings_are_external(node->settings))
-		external_ask(node, &lookup->ask);
-	else
-		answered(&lookup->ask.task);
+	return flow_end(flow, flow_read(flow, 0, take_answer));
 }
 
-static void refreshed(struct read_index *read)
+static const struct flow_step lookup_steps[] = {
+	[BEGIN] = { "refresh the directory", begin, THEN(ASK) },
+	[ASK] = { "ask LDAP or PAM", ask, THEN(PROVIDE) },
+	[PROVIDE] = { "create the accounts", provide, THEN(CONCLUDE) },
+	[CONCLUDE] = { "list the users", conclude, THEN_END },
+};
+
+static const struct flow_table table =
+	FLOW_TABLE("an address lookup", lookup_steps);
+
+static void finish(struct flow *flow)
 {
-	if (read->err)
-		end(read->owner, ERR_UNAVAILABLE);
+	struct lookup *lookup = flow->owner;
+	struct slice users = flow->err ? SLICE_NONE : buf_slice(&lookup->users);
+
+	if (lookup->provided)
+		lookup->provided(
+			lookup->owner, flow->err, users,
+			lookup->ask.answer.contacts,
+			lookup->names.details[lookup->ask.answer.name]);
 	else
-		begin(read->owner);
+		lookup->done(lookup->owner, flow->err, users);
+	arena_fini(&lookup->ask.answer.arena);
+	arena_fini(&lookup->arena);
+	buf_fini(&lookup->users);
+	mem_free(lookup);
 }
 
-static struct lookup *lookup_new(const struct node *node,
-				 struct server_loop *loop, struct slice address,
-				 void *owner)
+static struct lookup *lookup_new(struct node *node, struct server_loop *loop,
+				 struct slice address, void *owner)
 {
 	struct lookup *lookup = mem_zalloc(1, sizeof(*lookup));
 
-	lookup->node = node;
+	flow_init(&lookup->flow, node, loop ? loop->io : node->main, lookup);
 	lookup->loop = loop;
 	lookup->owner = owner;
 	lookup->address = arena_slice(&lookup->arena, address);
-	lookup->ask.home = loop ? loop->executor : io_loop_executor(node->main);
+	lookup->ask.home = lookup->flow.home;
 	lookup->ask.done = answered;
 	lookup->ask.answer.err = ERR_NOTFOUND; /* if nothing is asked */
 	return lookup;
@@ -356,10 +360,8 @@ void login_recipient_exists(struct server_loop *loop, struct slice address,
 
 	lookup->done = done;
 	lookup->needs_no_users = needs_no_users;
-	lookup->read.home = loop->executor;
-	lookup->read.owner = lookup;
-	replica_read_index(node_directory(loop->node), &lookup->read,
-			   refreshed);
+	lookup->needs_read_index = true;
+	flow_start(&lookup->flow, &table, finish);
 }
 
 void login_recipient_catch_all(struct server_loop *loop, struct slice address,
@@ -368,10 +370,11 @@ void login_recipient_catch_all(struct server_loop *loop, struct slice address,
 	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
 
 	lookup->done = done;
-	end_with(lookup, find_catch_all);
+	lookup->only_catch_all = true;
+	flow_start(&lookup->flow, &table, finish);
 }
 
-void login_recipient_explain(const struct node *node, struct slice address,
+void login_recipient_explain(struct node *node, struct slice address,
 			     struct buf *steps, login_recipient_done *done,
 			     void *owner)
 {
@@ -379,7 +382,7 @@ void login_recipient_explain(const struct node *node, struct slice address,
 
 	lookup->done = done;
 	lookup->ask.steps = steps;
-	begin(lookup);
+	flow_start(&lookup->flow, &table, finish);
 }
 
 void login_recipient_provide(struct server_loop *loop, struct slice address,
@@ -388,5 +391,5 @@ void login_recipient_provide(struct server_loop *loop, struct slice address,
 	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
 
 	lookup->provided = done;
-	begin(lookup);
+	flow_start(&lookup->flow, &table, finish);
 }

@@ -1,5 +1,5 @@
 /*
- * The life of a login request, and users and keys in the directory.
+ * The head of a login request, and users and keys in the directory.
  */
 #include "server/login/login_request.h"
 
@@ -13,51 +13,12 @@
 /* ---- requests ---- */
 
 void login_request_init(struct login_request *request, struct login *login,
-			login_step *finish)
+			void *owner)
 {
-	*request = (struct login_request){
-		.login = login,
-		.loop = login->link->loop,
-		.finish = finish,
-	};
-}
-
-static void finish_run(struct task *task)
-{
-	struct login_request *request =
-		container_of(task, struct login_request, task);
-
-	request->finish(request);
-}
-
-void login_request_end(struct login_request *request, enum err err)
-{
-	request->err = err;
-	task_post(request->loop->executor, &request->task, finish_run);
-}
-
-static void refreshed(struct read_index *read)
-{
-	struct login_request *request = read->owner;
-
-	request->stale = read->err != ERR_NONE;
-	request->next(request);
-}
-
-void login_request_refresh(struct login_request *request, login_step *next)
-{
-	struct replica *directory = node_directory(request->loop->node);
-
-	if (!directory) {
-		login_request_end(request, ERR_UNAVAILABLE);
-		return;
-	}
-	request->next = next;
-	request->read = (struct read_index){
-		.home = request->loop->executor,
-		.owner = request,
-	};
-	replica_read_index(directory, &request->read, refreshed);
+	request->login = login;
+	request->loop = login->link->loop;
+	flow_init(&request->flow, request->loop->node, request->loop->io,
+		  owner);
 }
 
 /* ---- the directory ---- */

@@ -1,5 +1,5 @@
 /*
- * What the requests of login.h share: their end, and reads of the directory.
+ * What the requests of login.h share: their head, and reads of the directory.
  * Private to this folder.
  */
 #ifndef SERVER_LOGIN_REQUEST_H
@@ -8,36 +8,21 @@
 #include <stdbool.h>
 
 #include "base/attr.h"
-#include "base/task.h"
 #include "cluster/directory/directory.h"
+#include "node/flow/flow.h"
 #include "raft/replica/replica.h"
 #include "server/conn/loop.h"
 #include "server/login/login.h"
 
-struct login_request;
-
-typedef void login_step(struct login_request *request);
-
-/* The head of each request. The steps run on the connection's loop. */
+/* The head of each request. The flow runs on the connection's loop. */
 struct login_request {
 	struct login *login;
 	struct server_loop *loop;
-	login_step *finish; /* calls the owner and frees the request */
-	login_step *next;   /* runs when a wait is over */
-	enum err err;       /* the result, for `finish` */
-	bool stale;         /* the last refresh found no majority */
-	struct task task;
-	struct read_index read;
+	struct flow flow;
 };
 
 void login_request_init(struct login_request *request, struct login *login,
-			login_step *finish);
-
-/* Posts `finish` to the loop. The caller must not use the request again. */
-void login_request_end(struct login_request *request, enum err err);
-
-/* Waits for a read index of the directory, sets `stale`, and runs `next`. */
-void login_request_refresh(struct login_request *request, login_step *next);
+			void *owner);
 
 /* Begins a read of the local directory. False: it cannot be read now. */
 must_use bool login_read_begin(const struct node *node,
