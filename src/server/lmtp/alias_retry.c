@@ -12,6 +12,7 @@
 #include "cluster/directory/receipt/receipt.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 #include "server/lmtp/deliver_log.h"
 #include "server/recipient/recipient.h"
 
@@ -23,7 +24,7 @@ struct alias_retry {
 	size_t end;
 	bool final;
 	bool closes; /* it gets no reply, nor do the later ones */
-	struct proposal proposal;
+	struct flow flow;
 };
 
 void alias_retry_identify(const struct lmtp_link *link, struct store_txn *txn,
@@ -57,6 +58,8 @@ void alias_retry_begin(struct lmtp_link *link)
 		return;
 	link->alias_retry = mem_zalloc(1, sizeof(*link->alias_retry));
 	link->alias_retry->hashing = sha256_new();
+	flow_init(&link->alias_retry->flow, link->loop->node, link->loop->io,
+		  link);
 }
 
 void alias_retry_feed(struct lmtp_link *link, struct slice bytes)
@@ -73,7 +76,6 @@ void alias_retry_end(struct lmtp_link *link)
 		return;
 	if (retry->hashing)
 		sha256_free(&retry->hashing);
-	proposal_fini(&retry->proposal);
 	mem_free(retry);
 	link->alias_retry = NULL;
 }
@@ -93,24 +95,12 @@ static struct receipt_key key_of(const struct alias_retry *retry,
 	return key;
 }
 
-void alias_retry_skip(struct lmtp_link *link, struct lmtp_ask_deliver *ask)
+static enum err find_receipts(struct flow *flow, struct store_txn *txn)
 {
-	const struct deliver_copy duplicate = { .duplicate = true };
-	struct alias_retry *retry = link->alias_retry;
-	struct store_env *env;
-	struct store_txn *txn;
+	const struct lmtp_link *link = flow->owner;
+	const struct alias_retry *retry = link->alias_retry;
+	struct lmtp_ask_deliver *ask = retry->ask;
 
-	if (!retry)
-		return;
-	if (!ask->unique) {
-		alias_retry_end(link); /* the same bytes may be a new message */
-		return;
-	}
-	retry->ask = ask;
-	sha256_finish(&retry->hashing, &retry->received);
-	env = replica_env(node_directory(link->loop->node));
-	if (!env || store_read_begin(env, &txn))
-		return;
 	for (size_t i = 0; i < ask->count; i++) {
 		struct lmtp_delivery *delivery = &ask->deliveries[i];
 		const struct deliver_target *target = delivery->target;
@@ -121,7 +111,25 @@ void alias_retry_skip(struct lmtp_link *link, struct lmtp_ask_deliver *ask)
 			receipt_exists(txn, &key, target->member,
 				       node_guarded_time_ms(link->loop->node));
 	}
-	store_end(&txn);
+	return ERR_NONE;
+}
+
+void alias_retry_skip(struct lmtp_link *link, struct lmtp_ask_deliver *ask)
+{
+	const struct deliver_copy duplicate = { .duplicate = true };
+	struct alias_retry *retry = link->alias_retry;
+
+	if (!retry)
+		return;
+	if (!ask->unique) {
+		alias_retry_end(link); /* the same bytes may be a new message */
+		return;
+	}
+	retry->ask = ask;
+	sha256_finish(&retry->hashing, &retry->received);
+	if (flow_read(&retry->flow, 0, find_receipts))
+		LOG_WARN("lmtp: cannot read which members of an alias have a "
+			 "message; they may get a second copy");
 	for (size_t i = 0; i < ask->count; i++)
 		if (ask->deliveries[i].skipped)
 			deliver_log(link, ask, i, &duplicate);
@@ -164,50 +172,56 @@ static bool next_rcpt(struct lmtp_link *link,
 			       : command->stored_count) > 0;
 }
 
-static void recorded(struct proposal *proposal);
+enum {
+	RECORD
+};
 
-static void record_next(struct lmtp_link *link)
+static struct flow_next record(struct flow *flow)
 {
+	struct lmtp_link *link = flow->owner;
 	struct alias_retry *retry = link->alias_retry;
-	struct proposal *proposal = &retry->proposal;
-	struct lmtp_ask_deliver *ask = retry->ask;
-	struct node *node = link->loop->node;
+	struct node *node = flow->node;
 	struct directory_receipts command = {
 		.expires_ms =
 			node_time_ms(node) + node->settings->duplicate_window_ms
 	};
 
-	while (retry->first < ask->count) {
+	if (flow->err)
+		LOG_WARN("lmtp: cannot record which members of an alias have a "
+			 "message: %s; a retry may give them a second copy",
+			 err_text(flow->err));
+	while (retry->first < retry->ask->count) {
 		if (!next_rcpt(link, &command))
 			continue;
 		CRASH_POINT("alias_before_receipts");
-		proposal_fini(proposal);
-		proposal_init(proposal, link->loop->executor, link);
-		proposal->time_ms = node_guarded_time_ms(node);
-		proposal->kind = DIRECTORY_RECEIPTS;
-		proposal->version = DIRECTORY_COMMAND_VERSION;
-		if (directory_receipts_encode(&command, &proposal->body))
+		if (directory_receipts_encode(&command, flow_command(flow)))
 			PANIC("lmtp: cannot encode receipts");
-		proposer_propose(node_proposer(node, 0), proposal, recorded);
-		return;
+		flow->proposal.time_ms = node_guarded_time_ms(node);
+		return flow_propose(flow, 0, DIRECTORY_RECEIPTS, ERR_NONE,
+				    RECORD);
 	}
-	alias_retry_end(link);
-	dialog_answer(&link->dialog, &ask->ask);
+	return flow_end(flow, ERR_NONE);
 }
 
-static void recorded(struct proposal *proposal)
+static const struct flow_step steps[] = {
+	[RECORD] = { "store receipts", record, THEN(RECORD), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("mail to an alias", steps);
+
+static void answer(struct flow *flow)
 {
-	if (proposal->err)
-		LOG_WARN("lmtp: cannot record which members of an alias have a "
-			 "message: %s; a retry may give them a second copy",
-			 err_text(proposal->err));
-	record_next(proposal->owner);
+	struct lmtp_link *link = flow->owner;
+	struct lmtp_ask_deliver *ask = link->alias_retry->ask;
+
+	alias_retry_end(link);
+	dialog_answer(&link->dialog, &ask->ask);
 }
 
 void alias_retry_answer(struct lmtp_link *link, struct lmtp_ask *ask)
 {
 	if (ask->kind == LMTP_ASK_DELIVER && link->alias_retry)
-		record_next(link);
+		flow_start(&link->alias_retry->flow, &table, answer);
 	else
 		dialog_answer(&link->dialog, ask);
 }

@@ -1,8 +1,6 @@
 /*
  * LMTP's RCPT: may this address receive, and where?
  *
- * DIRECTORY (read index) -> FIND the user and his folder -> answer
- *
  * One read index serves a whole transaction: once a recipient was accepted, the
  * local directory has everything that was acknowledged before MAIL FROM.
  * Further users are accepted from it at once; any other answer gets a new read
@@ -20,6 +18,7 @@
 #include "imap/utf7.h"
 #include "cluster/directory/quota.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 #include "server/lmtp/alias_retry.h"
 #include "server/lmtp/contacts.h"
 #include "server/lmtp/forward.h"
@@ -33,20 +32,16 @@
 struct recipient_op {
 	struct lmtp_link *link;
 	struct lmtp_ask_recipient *ask;
-	struct read_index read;
-	struct task task;
+	struct flow flow;
+	bool forwarded;     /* the forwarder answers the request */
+	bool needs_outside; /* LDAP and PAM must be asked first */
 	bool asked_outside; /* LDAP and PAM do not know the address */
+
+	/* their answer, borrowed during TAKE_OUTSIDE */
+	struct slice users;
+	struct slice contacts;
+	struct slice detail;
 };
-
-static void recipient_answer(struct task *task)
-{
-	struct recipient_op *op = container_of(task, struct recipient_op, task);
-	struct lmtp_link *link = op->link;
-	struct lmtp_ask *ask = &op->ask->ask;
-
-	mem_free(op);
-	lmtp_link_answer(link, ask);
-}
 
 /* ---- the folder ---- */
 
@@ -216,8 +211,6 @@ static enum err find_other_target(struct recipient_op *op,
 
 /* ---- LDAP and PAM ---- */
 
-static void recipient_look_up(struct read_index *read);
-
 static bool must_ask_outside(struct recipient_op *op, struct store_txn *txn)
 {
 	const struct settings *settings = op->link->loop->node->settings;
@@ -243,27 +236,22 @@ static bool must_ask_outside(struct recipient_op *op, struct store_txn *txn)
 _Static_assert(EXTERNAL_USERS_MAX <= LMTP_RECIPIENTS_MAX,
 	       "one message can reach them all");
 
-static enum err take_members(struct recipient_op *op, struct slice users,
-			     struct slice contacts, struct slice detail)
+static enum err take_members(struct flow *flow, struct store_txn *txn)
 {
-	struct store_env *env =
-		replica_env(node_directory(op->link->loop->node));
+	struct recipient_op *op = flow->owner;
 	struct lmtp_ask_recipient *ask = op->ask;
+	struct slice users = op->users;
 	struct slice *members;
-	struct store_txn *txn;
 	struct slice user;
 	size_t count = 0;
 
-	if (!env || store_read_begin(env, &txn))
-		return ERR_UNAVAILABLE;
-	contacts_add(op->link->loop->node, txn, users, contacts, ask);
+	contacts_add(flow->node, txn, users, op->contacts, ask);
 	for (struct slice rest = users; people_list_next(&rest, &user);)
 		count++;
 	members = arena_zalloc(ask->ask.arena, count, sizeof(*members));
 	while (people_list_next(&users, &user))
 		members[ask->member_count++] =
-			member_address(op, txn, user, detail);
-	store_end(&txn);
+			member_address(op, txn, user, op->detail);
 	ask->members = members;
 	return ERR_NONE;
 }
@@ -274,15 +262,10 @@ static void outside_answered(void *owner, enum err err, struct slice users,
 	struct recipient_op *op = owner;
 
 	op->asked_outside = true;
-	if (err == ERR_NOTFOUND) {
-		recipient_look_up(&op->read);
-		return;
-	}
-	if (err == ERR_LIMIT)
-		op->ask->reply = "550 5.5.3 the address has too many members";
-	op->ask->ask.err =
-		err ? err : take_members(op, users, contacts, detail);
-	recipient_answer(&op->task);
+	op->users = users;
+	op->contacts = contacts;
+	op->detail = detail;
+	flow_resume(&op->flow, err);
 }
 
 /* ---- the request ---- */
@@ -320,92 +303,112 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-/* True: the forwarder has taken over the request. */
-static bool try_forward(struct recipient_op *op, struct store_txn *txn,
-			enum err *err_r)
+enum {
+	BEGIN,
+	LOOK_UP,
+	TAKE_OUTSIDE
+};
+
+/* Succeeds only for a local user who can receive. */
+static enum err find_local_user(struct flow *flow, struct store_txn *txn)
 {
-	struct forward_route route;
-	struct recipient found;
-
-	if (!op->ask->is_member &&
-	    recipient_find(op->link->loop->node->settings, txn,
-			   op->ask->address, &found) &&
-	    found.alias.len > 0) {
-		*err_r = expand(op, txn, &found);
-		return false;
-	}
-	forward_route_find(op->link->loop->node->settings, txn,
-			   op->ask->address, op->ask->ask.arena, &route);
-	if (route.home == DIRECTORY_HOME_DEFAULT && !op->ask->is_member &&
-	    recipient_find_catch_all(txn, op->ask->address, &found))
-		(void)expand(op, txn, &found); /* fails only with `txn` */
-	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {
-		forward_recipient(op->link, op->ask, txn, &route);
-		return true;
-	}
-	*err_r = route.home == DIRECTORY_HOME_LOCAL ? find_target(op, txn)
-						    : ERR_UNAVAILABLE;
-	return false;
-}
-
-static void recipient_look_up(struct read_index *read)
-{
-	struct recipient_op *op = read->owner;
-	struct replica *directory = node_directory(op->link->loop->node);
-	struct store_env *env = replica_env(directory);
-	struct store_txn *txn;
-	enum err err = read->err ? ERR_UNAVAILABLE : ERR_NONE;
-
-	if (!err && (!env || store_read_begin(env, &txn)))
-		err = ERR_UNAVAILABLE;
-	if (!err && must_ask_outside(op, txn)) {
-		store_end(&txn);
-		login_recipient_provide(op->link->loop, op->ask->address,
-					outside_answered, op);
-		return;
-	}
-	if (!err) {
-		if (try_forward(op, txn, &err)) {
-			store_end(&txn);
-			mem_free(op);
-			return;
-		}
-		if (store_txn_error(txn))
-			err = ERR_UNAVAILABLE;
-		store_end(&txn);
-	}
-	op->ask->ask.err = err;
-	recipient_answer(&op->task);
-}
-
-/* True: the address is a local user who can receive, and has its target. */
-static bool accept_at_once(struct recipient_op *op)
-{
-	struct node *node = op->link->loop->node;
-	struct store_env *env = replica_env(node_directory(node));
+	const struct settings *settings = flow->node->settings;
+	struct recipient_op *op = flow->owner;
 	struct lmtp_ask_recipient *ask = op->ask;
 	struct forward_route route;
 	struct recipient found;
-	struct store_txn *txn;
-	bool accepted = false;
 
-	if (!lmtp_session_target(op->link->dialog.session, 0) || !env ||
-	    store_read_begin(env, &txn))
-		return false;
-	if (recipient_find(node->settings, txn, ask->address, &found) &&
-	    found.alias.len == 0 &&
-	    (ask->is_member ||
-	     !login_address_needs_ldap(node->settings, txn, ask->address,
-				       &found))) {
-		forward_route_find(node->settings, txn, ask->address,
-				   ask->ask.arena, &route);
-		accepted = route.home == DIRECTORY_HOME_LOCAL &&
-			   !find_target(op, txn) && !store_txn_error(txn);
+	if (!recipient_find(settings, txn, ask->address, &found) ||
+	    found.alias.len > 0 ||
+	    (!ask->is_member &&
+	     login_address_needs_ldap(settings, txn, ask->address, &found)))
+		return ERR_NOTFOUND;
+	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
+	return route.home == DIRECTORY_HOME_LOCAL ? find_target(op, txn)
+						  : ERR_NOTFOUND;
+}
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct recipient_op *op = flow->owner;
+
+	if (lmtp_session_target(op->link->dialog.session, 0) &&
+	    flow_read(flow, 0, find_local_user) == ERR_NONE)
+		return flow_end(flow, ERR_NONE);
+	op->ask->target = NULL;
+	return flow_read_index(flow, 0, LOOK_UP);
+}
+
+static enum err find_recipient(struct flow *flow, struct store_txn *txn)
+{
+	const struct settings *settings = flow->node->settings;
+	struct recipient_op *op = flow->owner;
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct forward_route route;
+	struct recipient found;
+
+	op->needs_outside = must_ask_outside(op, txn);
+	if (op->needs_outside)
+		return ERR_NONE;
+	if (!ask->is_member &&
+	    recipient_find(settings, txn, ask->address, &found) &&
+	    found.alias.len > 0)
+		return expand(op, txn, &found);
+	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
+	if (route.home == DIRECTORY_HOME_DEFAULT && !ask->is_member &&
+	    recipient_find_catch_all(txn, ask->address, &found))
+		(void)expand(op, txn, &found); /* fails only with `txn` */
+	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {
+		op->forwarded = true;
+		forward_recipient(op->link, ask, txn, &route);
+		return ERR_NONE;
 	}
-	store_end(&txn);
-	if (!accepted)
-		ask->target = NULL;
-	return accepted;
+	return route.home == DIRECTORY_HOME_LOCAL ? find_target(op, txn)
+						  : ERR_UNAVAILABLE;
+}
+
+static struct flow_next look_up(struct flow *flow)
+{
+	struct recipient_op *op = flow->owner;
+	enum err err = flow_read(flow, 0, find_recipient);
+
+	if (err || !op->needs_outside)
+		return flow_end(flow, err);
+	login_recipient_provide(op->link->loop, op->ask->address,
+				outside_answered, op);
+	return flow_wait(TAKE_OUTSIDE);
+}
+
+static struct flow_next take_outside(struct flow *flow)
+{
+	struct recipient_op *op = flow->owner;
+	enum err err = flow->err;
+
+	if (err == ERR_NOTFOUND)
+		return flow_go(flow, LOOK_UP);
+	if (err == ERR_LIMIT)
+		op->ask->reply = "550 5.5.3 the address has too many members";
+	return flow_end(flow, err ? err : flow_read(flow, 0, take_members));
+}
+
+static const struct flow_step steps[] = {
+	[BEGIN] = { "refresh the directory", begin, THEN(LOOK_UP) },
+	[LOOK_UP] = { "find the recipient", look_up, THEN(TAKE_OUTSIDE) },
+	[TAKE_OUTSIDE] = { "take the users from LDAP or PAM", take_outside,
+			   THEN(LOOK_UP), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("RCPT", steps);
+
+static void answer(struct flow *flow)
+{
+	struct recipient_op *op = flow->owner;
+
+	if (!op->forwarded) {
+		op->ask->ask.err = flow->err;
+		lmtp_link_answer(op->link, &op->ask->ask);
+	}
+	mem_free(op);
 }
 
 void deliver_recipient(struct lmtp_link *link, struct lmtp_ask *ask)
@@ -414,13 +417,6 @@ void deliver_recipient(struct lmtp_link *link, struct lmtp_ask *ask)
 
 	op->link = link;
 	op->ask = container_of(ask, struct lmtp_ask_recipient, ask);
-	if (accept_at_once(op)) {
-		ask->err = ERR_NONE;
-		task_post(link->loop->executor, &op->task, recipient_answer);
-		return;
-	}
-	op->read.home = link->loop->executor;
-	op->read.owner = op;
-	replica_read_index(node_directory(link->loop->node), &op->read,
-			   recipient_look_up);
+	flow_init(&op->flow, link->loop->node, link->loop->io, op);
+	flow_start(&op->flow, &table, answer);
 }

@@ -1,15 +1,13 @@
 /*
  * Answers a ManageSieve session's requests from the directory.
- *
- *   check the names -> compile, on a worker -> read index -> read, or propose
  */
 #include "server/managesieve/managesieve_link.h"
 
 #include "base/mem.h"
 #include "cluster/directory/owned/scripts.h"
-#include "io/pool.h"
 #include "managesieve/session.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 #include "server/conversation/driver.h"
 #include "server/login/client_login.h"
 #include "server/managesieve/script_check.h"
@@ -21,15 +19,7 @@ struct link {
 	struct driver driver;
 	struct managesieve_facts facts;
 	struct managesieve_request *request;
-	struct task task;
-	struct read_index read;
-	struct proposal proposal;
 };
-
-static struct server_loop *loop_of(const struct link *link)
-{
-	return link->dialog.head.loop;
-}
 
 static struct script_owner owner_of(const struct link *link)
 {
@@ -37,15 +27,6 @@ static struct script_owner owner_of(const struct link *link)
 
 	return (struct script_owner){ buf_slice(&client->user),
 				      client->user_id };
-}
-
-/* The link may be gone after it. */
-static void answer(struct link *link, enum err err)
-{
-	link->request->err = err;
-	if (!link->request->why)
-		link->request->why = script_refusal(err);
-	driver_answer(&link->driver);
 }
 
 /* ---- reading ---- */
@@ -68,43 +49,35 @@ static void list_scripts(struct managesieve_request *request,
 	directory_walk_end(&walk);
 }
 
-static enum err read_scripts(struct link *link)
+static enum err read_scripts(struct flow *flow, struct store_txn *txn)
 {
-	struct store_env *env =
-		replica_env(node_directory(loop_of(link)->node));
+	struct link *link = flow->owner;
 	struct managesieve_request *request = link->request;
 	uint64_t user_id = owner_of(link).id;
-	enum err err = ERR_NONE;
-	struct store_txn *txn;
 	struct script script;
 
-	if (!env || store_read_begin(env, &txn))
-		return ERR_UNAVAILABLE;
+	if (request->kind == MANAGESIEVE_SPACE)
+		return script_check_space(txn, user_id, request->name,
+					  request->size);
 	if (request->kind == MANAGESIEVE_LIST)
 		list_scripts(request, txn, user_id);
-	else if (request->kind == MANAGESIEVE_SPACE)
-		err = script_check_space(txn, user_id, request->name,
-					 request->size);
 	else if (script_find(txn, user_id, request->name, &script))
 		request->text = arena_slice(request->arena, script.text);
 	else
-		err = ERR_NOTFOUND;
-	if (store_txn_error(txn))
-		err = ERR_UNAVAILABLE;
-	store_end(&txn);
-	return err;
+		return ERR_NOTFOUND;
+	return ERR_NONE;
 }
 
 /* ---- writing ---- */
 
 #define ENCODE(NAME, name, ...)                                             \
-	(link->proposal.kind = DIRECTORY_##NAME,                            \
+	(*kind_r = DIRECTORY_##NAME,                                        \
 	 directory_##name##_encode(                                         \
 		 &(struct directory_##name){ owner_of(link), __VA_ARGS__ }, \
-		 &link->proposal.body))
+		 out))
 
 /* ERR_END: the request only reads. */
-static enum err encode(struct link *link)
+static enum err encode(struct link *link, uint16_t *kind_r, struct buf *out)
 {
 	const struct managesieve_request *request = link->request;
 
@@ -128,65 +101,13 @@ static enum err encode(struct link *link)
 	return ERR_END;
 }
 
-static void proposed(struct proposal *proposal)
-{
-	struct link *link = proposal->owner;
-	enum err err = proposal->err;
+/* ---- a request ---- */
 
-	proposal_fini(proposal);
-	answer(link, err);
-}
-
-/* The read index also spares a writer the wait for a missing majority. */
-static void directory_is_current(struct read_index *read)
-{
-	struct link *link = read->owner;
-	struct proposal *proposal = &link->proposal;
-	struct node *node = loop_of(link)->node;
-
-	proposal_init(proposal, loop_of(link)->executor, link);
-	proposal->version = DIRECTORY_COMMAND_VERSION;
-	proposal->err = read->err ? ERR_UNAVAILABLE : encode(link);
-	if (!proposal->err &&
-	    node_feature_level(node) < DIRECTORY_LEVEL_SCRIPTS)
-		proposal->err = ERR_VERSION;
-	if (!proposal->err) {
-		dialog_expects(&link->dialog);
-		replica_propose(node_directory(node), proposal, proposed);
-		return;
-	}
-	if (proposal->err == ERR_END)
-		proposal->err = read_scripts(link);
-	proposed(proposal);
-}
-
-/* ---- checking ---- */
-
-static void checked(struct task *task)
-{
-	struct link *link = container_of(task, struct link, task);
-
-	if (link->request->err || link->request->kind == MANAGESIEVE_CHECK) {
-		answer(link, link->request->err);
-		return;
-	}
-	link->read = (struct read_index){ .home = loop_of(link)->executor,
-					  .owner = link };
-	replica_read_index(node_directory(loop_of(link)->node), &link->read,
-			   directory_is_current);
-}
-
-static void compile(struct task *task)
-{
-	struct link *link = container_of(task, struct link, task);
-	struct managesieve_request *request = link->request;
-
-	request->why = script_fault(loop_of(link)->node, request->text,
-				    request->arena);
-	if (request->why)
-		request->err = ERR_SYNTAX;
-	task_post(loop_of(link)->executor, task, checked);
-}
+enum {
+	CHECK,
+	REFRESH,
+	EXECUTE
+};
 
 static bool names_are_valid(const struct managesieve_request *request)
 {
@@ -200,23 +121,82 @@ static bool names_are_valid(const struct managesieve_request *request)
 		!script_name_check(request->text));
 }
 
-static void port_ask(struct conversation_port *port, void *asked)
+static enum err compile(struct flow *flow)
+{
+	struct link *link = flow->owner;
+	struct managesieve_request *request = link->request;
+
+	request->why = script_fault(flow->node, request->text, request->arena);
+	return request->why ? ERR_SYNTAX : ERR_NONE;
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct link *link = flow->owner;
+	const struct managesieve_request *request = link->request;
+	uint64_t user = owner_of(link).id;
+
+	if (!names_are_valid(request))
+		return flow_end(flow, ERR_INVALID);
+	if (request->text.len > SCRIPT_SIZE_MAX)
+		return flow_end(flow, ERR_TOO_BIG);
+	if (request->kind == MANAGESIEVE_CHECK)
+		return flow_on_worker(flow, user, compile, FLOW_DONE);
+	if (request->kind == MANAGESIEVE_PUT)
+		return flow_on_worker(flow, user, compile, REFRESH);
+	return flow_go(flow, REFRESH);
+}
+
+/* The read index also spares a writer the wait for a missing majority. */
+static struct flow_next refresh(struct flow *flow)
+{
+	return flow_read_index(flow, 0, EXECUTE);
+}
+
+static struct flow_next execute(struct flow *flow)
+{
+	struct link *link = flow->owner;
+	uint16_t kind = 0;
+	enum err err = encode(link, &kind, flow_command(flow));
+
+	if (err == ERR_END)
+		return flow_end(flow, flow_read(flow, 0, read_scripts));
+	if (!err && node_feature_level(flow->node) < DIRECTORY_LEVEL_SCRIPTS)
+		err = ERR_VERSION;
+	if (!err)
+		dialog_expects(&link->dialog);
+	return flow_propose(flow, 0, kind, err, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[CHECK] = { "check the script", check, THEN(REFRESH) },
+	[REFRESH] = { "refresh the directory", refresh, THEN(EXECUTE) },
+	[EXECUTE] = { "read or change the scripts", execute, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("ManageSieve", steps);
+
+/* The link may be gone after it. */
+static void answer(struct flow *flow)
+{
+	struct link *link = flow->owner;
+
+	link->request->err = flow->err;
+	if (!link->request->why)
+		link->request->why = script_refusal(flow->err);
+	mem_free(flow);
+	driver_answer(&link->driver);
+}
+
+static void port_ask(struct conversation_port *port, void *request)
 {
 	struct link *link = container_of(port, struct link, driver.port);
-	struct managesieve_request *request = asked;
-	bool has_script = request->kind == MANAGESIEVE_PUT ||
-			  request->kind == MANAGESIEVE_CHECK;
+	struct server_loop *loop = link->dialog.head.loop;
+	struct flow *flow = mem_zalloc(1, sizeof(*flow));
 
 	link->request = request;
-	if (!names_are_valid(request))
-		request->err = ERR_INVALID;
-	else if (request->text.len > SCRIPT_SIZE_MAX)
-		request->err = ERR_TOO_BIG;
-	if (has_script && !request->err)
-		io_pool_post_bulk(loop_of(link)->node->pool, owner_of(link).id,
-				  &link->task, compile);
-	else
-		task_post(loop_of(link)->executor, &link->task, checked);
+	flow_init(flow, loop->node, loop->io, link);
+	flow_start(flow, &table, answer);
 }
 
 /* ---- the connection ---- */

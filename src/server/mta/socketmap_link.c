@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "mta/socketmap.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 #include "server/lmtp/forward_route.h"
 #include "server/login/login_recipient.h"
 #include "server/mta/backend_probe.h"
@@ -17,9 +18,13 @@
 
 struct socketmap_link {
 	struct dialog dialog;
-	struct socketmap_request *request;
-	struct read_index read;
 	struct backend_probe probe;
+
+	/* the lookup under way */
+	struct socketmap_request *request;
+	struct flow *flow;
+	struct slice users; /* borrowed during TAKE_USERS */
+	bool probing;
 };
 
 static struct node *node_of(const struct socketmap_link *link)
@@ -27,145 +32,56 @@ static struct node *node_of(const struct socketmap_link *link)
 	return link->dialog.head.loop->node;
 }
 
+/* ---- a lookup ---- */
+
+enum {
+	REFRESH,
+	READ_MAP,
+	FIND_USERS,
+	TAKE_USERS,
+	TAKE_PROBE
+};
+
 /* `why` is for an error other than ERR_NOTFOUND. */
-static void answer(struct socketmap_link *link, enum err err, const char *why)
+static void explain(struct socketmap_link *link, enum err err, const char *why)
 {
-	struct socketmap_request *request = link->request;
-
-	request->err = err;
-	if (err) {
-		buf_clear(&request->value);
-		buf_add_str(&request->value, why);
-	}
-	dialog_answer(&link->dialog, request);
-}
-
-/* False: the request has been answered. */
-static bool read_begin(struct socketmap_link *link, struct store_txn **txn_r)
-{
-	struct store_env *env = replica_env(node_directory(node_of(link)));
-
-	if (env && store_read_begin(env, txn_r) == ERR_NONE)
-		return true;
-	answer(link, ERR_UNAVAILABLE, WHY_UNREADABLE);
-	return false;
-}
-
-/* Ends the transaction, and answers with what was found in it. */
-static void answer_from(struct socketmap_link *link, struct store_txn **txnp,
-			bool found)
-{
-	enum err err = found ? ERR_NONE : ERR_NOTFOUND;
-
-	if (store_txn_error(*txnp))
-		err = ERR_UNAVAILABLE;
-	store_end(txnp);
-	answer(link, err, WHY_UNREADABLE);
-}
-
-/* ---- recipients and senders ---- */
-
-static void recipient_found(void *owner, enum err err, struct slice users);
-
-static void probed(struct backend_probe *probe, enum err err, const char *why)
-{
-	struct socketmap_link *link =
-		container_of(probe, struct socketmap_link, probe);
-
-	if (err != ERR_NOTFOUND) {
-		answer(link, err == ERR_DISABLED ? ERR_NOTFOUND : err, why);
+	if (!err)
 		return;
-	}
 	buf_clear(&link->request->value);
-	login_recipient_catch_all(link->dialog.head.loop, link->request->key,
-				  recipient_found, link);
+	buf_add_str(&link->request->value, why);
 }
 
-/* Only the default backend knows its users. */
-static void find_owners(struct socketmap_link *link)
+static struct flow_next end(struct flow *flow, enum err err, const char *why)
 {
+	explain(flow->owner, err, why);
+	return flow_end(flow, err);
+}
+
+/* FIND_USERS has a read index of its own. */
+static struct flow_next refresh(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+
+	if (link->request->map == SOCKETMAP_RECIPIENTS &&
+	    maps_is_address(link->request->key))
+		return flow_go(flow, FIND_USERS);
+	return flow_read_index(flow, 0, READ_MAP);
+}
+
+static enum err find_key(struct flow *flow, struct store_txn *txn)
+{
+	struct socketmap_link *link = flow->owner;
 	struct socketmap_request *request = link->request;
-	const struct settings *settings = node_of(link)->settings;
-	struct store_txn *txn;
-	struct arena arena = { 0 };
-	struct forward_route route;
-
-	if (!read_begin(link, &txn))
-		return;
-	forward_route_find(settings, txn, request->key, &arena, &route);
-	maps_add_route(settings, txn, &route, request->key, &request->value);
-	if (route.home == DIRECTORY_HOME_DEFAULT && !store_txn_error(txn)) {
-		backend_probe_start(&link->probe, link->dialog.head.loop,
-				    &route.backend, request->key, probed);
-		store_end(&txn);
-	} else {
-		answer_from(link, &txn, true);
-	}
-	arena_fini(&arena);
-}
-
-/* A user without a mailbox may send, but LMTP would refuse mail for it. */
-static void answer_users(struct socketmap_link *link, struct slice users)
-{
-	struct store_txn *txn;
-
-	if (!read_begin(link, &txn))
-		return;
-	maps_add_users(users, &link->request->value);
-	answer_from(link, &txn,
-		    link->request->map == SOCKETMAP_SENDERS ||
-			    maps_any_takes_mail(txn, users));
-}
-
-static void recipient_found(void *owner, enum err err, struct slice users)
-{
-	struct socketmap_link *link = owner;
-
-	if (err == ERR_NOTFOUND || err == ERR_DISABLED || err == ERR_LIMIT) {
-		answer(link, ERR_NOTFOUND, "");
-	} else if (err) {
-		answer(link, err,
-		       "the node reaches no majority, or no LDAP server");
-	} else if (users.len > 0) {
-		answer_users(link, users);
-	} else {
-		find_owners(link);
-	}
-}
-
-static void find_recipient(struct socketmap_link *link)
-{
-	login_recipient_exists(link->dialog.head.loop, link->request->key,
-			       link->request->map == SOCKETMAP_RECIPIENTS,
-			       recipient_found, link);
-}
-
-/* ---- all maps ---- */
-
-static void look_up(struct read_index *read)
-{
-	struct socketmap_link *link = read->owner;
-	struct socketmap_request *request = link->request;
-	const struct settings *settings = node_of(link)->settings;
+	const struct settings *settings = flow->node->settings;
 	struct slice key = request->key;
-	struct store_txn *txn;
 	bool found = false;
 
-	if (read->err) {
-		answer(link, ERR_UNAVAILABLE, "the node reaches no majority");
-		return;
-	}
-	if (!read_begin(link, &txn))
-		return;
 	switch (request->map) {
 	case SOCKETMAP_RECIPIENTS: /* the key is no address */
 		break;
 	case SOCKETMAP_SENDERS:
-		if (!maps_is_own_address(settings, txn, key))
-			break;
-		store_end(&txn);
-		find_recipient(link);
-		return;
+		found = maps_is_own_address(settings, txn, key);
+		break;
 	case SOCKETMAP_ALIASES:
 		found = maps_find_alias(settings, txn, key, &request->value);
 		break;
@@ -174,23 +90,141 @@ static void look_up(struct read_index *read)
 		buf_add_slice(&request->value, key);
 		break;
 	}
-	answer_from(link, &txn, found);
+	return found ? ERR_NONE : ERR_NOTFOUND;
+}
+
+static struct flow_next read_map(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+	enum err err;
+
+	if (flow->err)
+		return end(flow, flow->err, "the node reaches no majority");
+	err = flow_read(flow, 0, find_key);
+	if (!err && link->request->map == SOCKETMAP_SENDERS)
+		return flow_go(flow, FIND_USERS);
+	return end(flow, err, WHY_UNREADABLE);
+}
+
+static void users_found(void *owner, enum err err, struct slice users)
+{
+	struct socketmap_link *link = owner;
+
+	link->users = users;
+	flow_resume(link->flow, err);
+}
+
+static struct flow_next find_users(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+
+	login_recipient_exists(link->dialog.head.loop, link->request->key,
+			       link->request->map == SOCKETMAP_RECIPIENTS,
+			       users_found, link);
+	return flow_wait(TAKE_USERS);
+}
+
+/* A user without a mailbox may send, but LMTP would refuse mail for it. */
+static enum err add_users(struct flow *flow, struct store_txn *txn)
+{
+	struct socketmap_link *link = flow->owner;
+
+	maps_add_users(link->users, &link->request->value);
+	if (link->request->map == SOCKETMAP_SENDERS)
+		return ERR_NONE;
+	return maps_any_takes_mail(txn, link->users) ? ERR_NONE : ERR_NOTFOUND;
+}
+
+static void probed(struct backend_probe *probe, enum err err, const char *why)
+{
+	struct socketmap_link *link =
+		container_of(probe, struct socketmap_link, probe);
+
+	link->probing = false;
+	explain(link, err, why);
+	flow_resume(link->flow, err);
+}
+
+/* Only the default backend knows its users. */
+static enum err add_route(struct flow *flow, struct store_txn *txn)
+{
+	struct socketmap_link *link = flow->owner;
+	struct socketmap_request *request = link->request;
+	const struct settings *settings = flow->node->settings;
+	struct arena arena = { 0 };
+	struct forward_route route;
+
+	forward_route_find(settings, txn, request->key, &arena, &route);
+	maps_add_route(settings, txn, &route, request->key, &request->value);
+	link->probing =
+		route.home == DIRECTORY_HOME_DEFAULT && !store_txn_error(txn);
+	if (link->probing)
+		backend_probe_start(&link->probe, link->dialog.head.loop,
+				    &route.backend, request->key, probed);
+	arena_fini(&arena);
+	return ERR_NONE;
+}
+
+static struct flow_next take_users(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+	enum err err = flow->err;
+
+	if (err == ERR_NOTFOUND || err == ERR_DISABLED || err == ERR_LIMIT)
+		return end(flow, ERR_NOTFOUND, "");
+	if (err)
+		return end(flow, err,
+			   "the node reaches no majority, or no LDAP server");
+	err = flow_read(flow, 0, link->users.len > 0 ? add_users : add_route);
+	return link->probing ? flow_wait(TAKE_PROBE)
+			     : end(flow, err, WHY_UNREADABLE);
+}
+
+static struct flow_next take_probe(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+	enum err err = flow->err;
+
+	if (err != ERR_NOTFOUND)
+		return flow_end(flow, err == ERR_DISABLED ? ERR_NOTFOUND : err);
+	buf_clear(&link->request->value);
+	login_recipient_catch_all(link->dialog.head.loop, link->request->key,
+				  users_found, link);
+	return flow_wait(TAKE_USERS);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh,
+		      THEN(READ_MAP, FIND_USERS) },
+	[READ_MAP] = { "read the map", read_map, THEN(FIND_USERS),
+		       TAKES_ERRORS },
+	[FIND_USERS] = { "find the users", find_users, THEN(TAKE_USERS) },
+	[TAKE_USERS] = { "list the users or ask their backend", take_users,
+			 THEN(TAKE_PROBE), TAKES_ERRORS },
+	[TAKE_PROBE] = { "try the catch-all alias", take_probe,
+			 THEN(TAKE_USERS), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a socketmap lookup", steps);
+
+static void answer(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+
+	link->request->err = flow->err;
+	link->flow = NULL;
+	mem_free(flow);
+	dialog_answer(&link->dialog, link->request);
 }
 
 static void ask(void *owner, struct socketmap_request *request)
 {
 	struct socketmap_link *link = owner;
-	struct server_loop *loop = link->dialog.head.loop;
 
 	link->request = request;
-	if (request->map == SOCKETMAP_RECIPIENTS &&
-	    maps_is_address(request->key)) {
-		find_recipient(link);
-		return;
-	}
-	link->read =
-		(struct read_index){ .home = loop->executor, .owner = link };
-	replica_read_index(node_directory(loop->node), &link->read, look_up);
+	link->flow = mem_zalloc(1, sizeof(*link->flow));
+	flow_init(link->flow, node_of(link), link->dialog.head.loop->io, link);
+	flow_start(link->flow, &table, answer);
 }
 
 /* ---- the session, for the dialog ---- */

@@ -1,9 +1,5 @@
 /*
- * The sender of outgoing mail (sender.h). A job handles one entry:
- *
- *   read index -> LOAD -> SEND -> TAKE, for a reply or notice -> final dot ->
- *   REMOVE; or DEFER; or RETURN a redirect to its INBOX -> REMOVE; or FAIL,
- *   which turns the copy for an LDAP contact into a bounce
+ * The sender of outgoing mail (sender.h). A job is a flow for one entry.
  *
  * A job that fails in between changes nothing more, and the entry is found
  * again. A redirect may then be sent twice. A reply is not, as it is taken.
@@ -38,11 +34,11 @@
 struct job {
 	struct sender *sender; /* NULL: not in use */
 	struct node_group *group;
-	struct replica *replica;
 	struct arena arena;
 	struct outbox_entry entry;
 	struct sha256 body;
 	struct relay_send *send;
+	enum relay_result relayed; /* its last result */
 	bool ending;  /* TAKE or the final dot is under way, or past */
 	bool taking;  /* TAKE is under way */
 	bool outdone; /* the entry is not this job's to change */
@@ -50,10 +46,9 @@ struct job {
 	const char *reason;
 	bool has_room; /* refused mail may stay in the queue */
 	struct buf bounce;
+	bool progress; /* its last command was applied */
 
-	struct task task;
-	struct read_index read;
-	struct proposal proposal;
+	struct flow flow;
 	struct redirect_return back;
 };
 
@@ -110,21 +105,21 @@ static bool is_ready(const struct sender *sender,
 		 mono_ms(sender) >= sender->relay_next_ms));
 }
 
-/* ---- the end of a job ---- */
+/* ---- a job ---- */
 
-/* Without progress, the next attempt waits for the timer. */
-static void job_end(struct job *job, bool progress)
-{
-	struct sender *sender = job->sender;
-
-	sender->node->server->hiding -= job->ending;
-	proposal_fini(&job->proposal);
-	arena_fini(&job->arena);
-	buf_fini(&job->bounce);
-	*job = (struct job){ .sender = NULL };
-	if (progress)
-		scan(sender);
-}
+enum {
+	REFRESH,
+	SEND,
+	TAKE,
+	FINAL_DOT,
+	JUDGE,
+	SETTLE,
+	RETURNED,
+	GROUP_MAIL,
+	BOUNCE,
+	DEFER,
+	CHANGED
+};
 
 static void log_result(struct job *job, bool returned)
 {
@@ -147,8 +142,8 @@ static void log_result(struct job *job, bool returned)
 	atomic_fetch_add(&job->sender->counts[job->result], 1);
 }
 
-static void propose(struct job *job, enum outbox_action action,
-		    uint64_t delay_ms, proposal_done *done)
+static struct flow_next propose(struct job *job, enum outbox_action action,
+				uint64_t delay_ms, unsigned next)
 {
 	struct mailgroup_outbox command = {
 		.action = action,
@@ -162,143 +157,54 @@ static void propose(struct job *job, enum outbox_action action,
 	if (action == OUTBOX_DEFER)
 		command.error =
 			slice_first(slice_str(job->reason), OUTBOX_ERROR_MAX);
-	proposal_fini(&job->proposal);
-	proposal_init(&job->proposal, job->read.home, job);
-	job->proposal.kind = MAILGROUP_OUTBOX;
-	job->proposal.version = MAILGROUP_COMMAND_VERSION;
-	err = mailgroup_outbox_encode(&command, &job->proposal.body);
+	err = mailgroup_outbox_encode(&command, flow_command(&job->flow));
 	MUST(!err);
-	replica_propose(job->replica, &job->proposal, done);
+	return flow_propose(&job->flow, job->group->number, MAILGROUP_OUTBOX,
+			    err, next);
 }
 
-static void changed(struct proposal *proposal)
+static struct flow_next remove_entry(struct job *job, bool returned)
 {
-	job_end(proposal->owner, proposal->recorded);
-}
-
-static void defer(struct job *job)
-{
-	uint64_t delay_ms = TUNED(outgoing_retry_ms, ENTRY_FIRST_MS);
-
-	for (uint32_t i = 0;
-	     i < job->entry.attempts && delay_ms < ENTRY_LAST_MS; i++)
-		delay_ms *= 2;
-	job->result = SENDER_DEFERRED;
-	log_result(job, false);
-	propose(job, OUTBOX_DEFER,
-		delay_ms < ENTRY_LAST_MS ? delay_ms : ENTRY_LAST_MS, changed);
-}
-
-static void returned(struct redirect_return *back)
-{
-	struct job *job = back->owner;
-
-	if (back->err && back->err != ERR_NOTFOUND) {
-		job->reason = arena_printf(
-			&job->arena,
-			"%s; cannot store the message in INBOX: %s",
-			job->reason, err_text(back->err));
-		defer(job);
-		return;
-	}
-	CRASH_POINT("outgoing_returned");
-	log_result(job, !back->err);
-	propose(job, OUTBOX_REMOVE, 0, changed);
-}
-
-static void bounce_composed(struct task *task)
-{
-	struct job *job = container_of(task, struct job, task);
-
-	log_result(job, false);
-	propose(job, OUTBOX_FAIL, 0, changed);
-}
-
-/* On a worker. */
-static void compose_bounce(struct task *task)
-{
-	struct job *job = container_of(task, struct job, task);
-
-	bounce_compose(job->sender->node, &job->entry, &job->body, job->reason,
-		       &job->bounce);
-	task_post(job->read.home, task, bounce_composed);
-}
-
-/*
- * An LDAP group has no INBOX, so the sender is told. Mail without a sender,
- * such as that bounce, stays in the queue for the administrator to see.
- */
-static void fail_group_mail(struct job *job)
-{
-	struct sender *sender = job->sender;
-
-	if (job->entry.mail.sender.len > 0) {
-		task_post(io_pool_executor(sender->node->pool), &job->task,
-			  compose_bounce);
-	} else if (job->result == SENDER_REFUSED && job->has_room) {
-		sender->held.group = job->group;
-		sender->held.id = job->entry.id;
-		defer(job);
-	} else {
-		log_result(job, false);
-		propose(job, OUTBOX_REMOVE, 0, changed);
-	}
+	log_result(job, returned);
+	return propose(job, OUTBOX_REMOVE, 0, CHANGED);
 }
 
 /* There will be no further attempt. */
-static void settle(struct job *job, enum sender_count result)
+static struct flow_next settle_as(struct job *job, enum sender_count result)
 {
 	job->result = result;
-	if (result != SENDER_SENT && job->entry.owner.id == 0) {
-		fail_group_mail(job);
-		return;
-	}
-	if (result == SENDER_SENT || job->entry.uid == 0 ||
-	    job->entry.has_copy) {
-		log_result(job, false);
-		propose(job, OUTBOX_REMOVE, 0, changed);
-		return;
-	}
-	job->back = (struct redirect_return){
-		.node = job->sender->node,
-		.owner = job,
-		.group = job->group->number,
-		.entry = &job->entry,
-		.body = job->body,
-	};
-	redirect_return_start(&job->back, returned);
+	return flow_go(&job->flow, SETTLE);
 }
 
-/* ---- SEND ---- */
-
-static void taken(struct proposal *proposal)
+static struct flow_next refresh(struct flow *flow)
 {
-	struct job *job = proposal->owner;
+	struct job *job = flow->owner;
 
-	job->taking = false;
-	if (proposal->err) {
-		job->outdone = true;
-		relay_send_cancel(job->send, err_text(proposal->err));
-		return;
-	}
-	CRASH_POINT("outgoing_taken");
-	job->entry.version++;
-	job->entry.taken = true;
-	relay_send_end(job->send);
+	return flow_read_index(flow, job->group->number, SEND);
 }
 
-static void end_message(struct job *job)
+static enum err read_entry(struct flow *flow, struct store_txn *txn)
 {
-	CRASH_POINT("outgoing_before_dot");
-	job->ending = true;
-	job->sender->node->server->hiding++;
-	if (job->entry.mail.kind == OUTBOX_REDIRECT ||
-	    job->entry.mail.kind == OUTBOX_BOUNCE) {
-		relay_send_end(job->send);
-		return;
-	}
-	job->taking = true;
-	propose(job, OUTBOX_TAKE, TUNED(outgoing_taken_ms, TAKEN_MS), taken);
+	struct job *job = flow->owner;
+	struct outbox_entry *entry = &job->entry;
+	struct slice *const texts[] = { &entry->mail.sender,
+					&entry->mail.recipient,
+					&entry->mail.text, &entry->owner.name,
+					&entry->error };
+	struct mailgroup_usage totals = outbox_totals(txn);
+	struct mailgroup_row row;
+
+	if (!outbox_first_due(txn, entry) || !is_ready(job->sender, entry))
+		return ERR_NOTFOUND;
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		*texts[i] = arena_slice(&job->arena, *texts[i]);
+	if (entry->uid != 0 &&
+	    mailgroup_row_find(txn, OUTBOX_MAILBOX, 0, entry->uid,
+			       MAILGROUP_FIXED, &row))
+		job->body = row.hash;
+	job->has_room = totals.messages < OUTBOX_USER_MESSAGES_MAX / 2 &&
+			totals.octets < OUTBOX_USER_BYTES_MAX / 2;
+	return ERR_NONE;
 }
 
 static void note_relay(struct sender *sender, const char *error)
@@ -325,84 +231,230 @@ static void note_relay(struct sender *sender, const char *error)
 static void on_relay(void *owner, enum relay_result result, const char *text)
 {
 	struct job *job = owner;
+
+	job->relayed = result;
+	if (result != RELAY_ENDING) {
+		job->send = NULL;
+		job->reason = arena_printf(&job->arena, "%s", text);
+		note_relay(job->sender, result == RELAY_DOWN ? text : NULL);
+	}
+	flow_resume(&job->flow, ERR_NONE);
+}
+
+static struct flow_next send_entry(struct flow *flow)
+{
+	struct job *job = flow->owner;
+	enum err err = flow_read(flow, job->group->number, read_entry);
+
+	if (err)
+		return flow_end(flow, err);
+	if (job->entry.taken) {
+		job->reason = "the node that was sending it has failed";
+		return settle_as(job, SENDER_UNKNOWN);
+	}
+	if (is_expired(job->sender, &job->entry)) {
+		job->reason = "it was not sent within smtp.queue_lifetime";
+		return settle_as(job, SENDER_EXPIRED);
+	}
+	job->send = relay_send_start(&(struct relay_order){
+		flow->node, job->group->number, &job->entry, job->body,
+		on_relay, job, false });
+	return flow_wait(TAKE);
+}
+
+/* Only a reply or a notice is taken before the final dot. */
+static struct flow_next take(struct flow *flow)
+{
+	struct job *job = flow->owner;
+
+	if (job->relayed != RELAY_ENDING)
+		return flow_go(flow, JUDGE);
+	CRASH_POINT("outgoing_before_dot");
+	job->ending = true;
+	flow->node->server->hiding++;
+	if (job->entry.mail.kind == OUTBOX_REDIRECT ||
+	    job->entry.mail.kind == OUTBOX_BOUNCE)
+		return flow_go(flow, FINAL_DOT);
+	job->taking = true;
+	return propose(job, OUTBOX_TAKE, TUNED(outgoing_taken_ms, TAKEN_MS),
+		       FINAL_DOT);
+}
+
+static struct flow_next final_dot(struct flow *flow)
+{
+	struct job *job = flow->owner;
+	bool was_taking = job->taking;
+
+	job->taking = false;
+	if (flow->err) {
+		job->outdone = true;
+		relay_send_cancel(job->send, err_text(flow->err));
+		return flow_wait(JUDGE);
+	}
+	if (was_taking) {
+		CRASH_POINT("outgoing_taken");
+		job->entry.version++;
+		job->entry.taken = true;
+	}
+	relay_send_end(job->send);
+	return flow_wait(JUDGE);
+}
+
+static struct flow_next judge(struct flow *flow)
+{
+	struct job *job = flow->owner;
 	bool stopping = job->sender->stopped && !job->ending;
 
-	if (result == RELAY_ENDING) {
-		end_message(job);
-		return;
-	}
-	job->send = NULL;
-	job->reason = arena_printf(&job->arena, "%s", text);
-	note_relay(job->sender, result == RELAY_DOWN ? text : NULL);
-	if (result == RELAY_DOWN || job->outdone || stopping) {
-		job_end(job, false);
-	} else if (result == RELAY_SENT) {
+	if (job->relayed == RELAY_DOWN || job->outdone || stopping)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (job->relayed == RELAY_SENT) {
 		CRASH_POINT("outgoing_sent");
-		settle(job, SENDER_SENT);
-	} else if (result == RELAY_REFUSED) {
-		settle(job, SENDER_REFUSED);
-	} else if (result == RELAY_UNKNOWN && job->entry.taken) {
-		settle(job, SENDER_UNKNOWN);
-	} else {
-		defer(job);
+		return settle_as(job, SENDER_SENT);
 	}
+	if (job->relayed == RELAY_REFUSED)
+		return settle_as(job, SENDER_REFUSED);
+	if (job->relayed == RELAY_UNKNOWN && job->entry.taken)
+		return settle_as(job, SENDER_UNKNOWN);
+	return flow_go(flow, DEFER);
 }
 
-/* ---- LOAD ---- */
-
-static bool load(struct job *job, struct store_txn *txn)
+static void on_returned(struct redirect_return *back)
 {
-	struct outbox_entry *entry = &job->entry;
-	struct slice *const texts[] = { &entry->mail.sender,
-					&entry->mail.recipient,
-					&entry->mail.text, &entry->owner.name,
-					&entry->error };
-	struct mailgroup_usage totals = outbox_totals(txn);
-	struct mailgroup_row row;
-
-	if (!outbox_first_due(txn, entry) || !is_ready(job->sender, entry))
-		return false;
-	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-		*texts[i] = arena_slice(&job->arena, *texts[i]);
-	if (entry->uid != 0 &&
-	    mailgroup_row_find(txn, OUTBOX_MAILBOX, 0, entry->uid,
-			       MAILGROUP_FIXED, &row))
-		job->body = row.hash;
-	job->has_room = totals.messages < OUTBOX_USER_MESSAGES_MAX / 2 &&
-			totals.octets < OUTBOX_USER_BYTES_MAX / 2;
-	return !store_txn_error(txn);
+	flow_resume(&((struct job *)back->owner)->flow, back->err);
 }
 
-static void group_is_current(struct read_index *read)
+/* A redirect that was not sent goes to its user's INBOX. */
+static struct flow_next settle(struct flow *flow)
 {
-	struct job *job = read->owner;
-	struct store_env *env = replica_env(job->replica);
-	struct store_txn *txn;
-	bool loaded = false;
+	struct job *job = flow->owner;
 
-	if (!read->err && env && !store_read_begin(env, &txn)) {
-		loaded = load(job, txn);
-		store_end(&txn);
+	if (job->result != SENDER_SENT && job->entry.owner.id == 0)
+		return flow_go(flow, GROUP_MAIL);
+	if (job->result == SENDER_SENT || job->entry.uid == 0 ||
+	    job->entry.has_copy)
+		return remove_entry(job, false);
+	job->back = (struct redirect_return){
+		.node = job->sender->node,
+		.owner = job,
+		.group = job->group->number,
+		.entry = &job->entry,
+		.body = job->body,
+	};
+	redirect_return_start(&job->back, on_returned);
+	return flow_wait(RETURNED);
+}
+
+static struct flow_next returned(struct flow *flow)
+{
+	struct job *job = flow->owner;
+
+	if (flow->err && flow->err != ERR_NOTFOUND) {
+		job->reason = arena_printf(
+			&job->arena,
+			"%s; cannot store the message in INBOX: %s",
+			job->reason, err_text(flow->err));
+		return flow_go(flow, DEFER);
 	}
-	if (!loaded) {
-		job_end(job, false);
-	} else if (job->entry.taken) {
-		job->reason = "the node that was sending it has failed";
-		settle(job, SENDER_UNKNOWN);
-	} else if (is_expired(job->sender, &job->entry)) {
-		job->reason = "it was not sent within smtp.queue_lifetime";
-		settle(job, SENDER_EXPIRED);
-	} else {
-		job->send = relay_send_start(&(struct relay_order){
-			job->sender->node, job->group->number, &job->entry,
-			job->body, on_relay, job, false });
-	}
+	CRASH_POINT("outgoing_returned");
+	return remove_entry(job, !flow->err);
+}
+
+static enum err compose_bounce(struct flow *flow)
+{
+	struct job *job = flow->owner;
+
+	bounce_compose(flow->node, &job->entry, &job->body, job->reason,
+		       &job->bounce);
+	return ERR_NONE;
+}
+
+/*
+ * An LDAP group has no INBOX, so the sender is told. Mail without a sender,
+ * such as that bounce, stays in the queue for the administrator to see.
+ */
+static struct flow_next group_mail(struct flow *flow)
+{
+	struct job *job = flow->owner;
+
+	if (job->entry.mail.sender.len > 0)
+		return flow_on_pool(flow, compose_bounce, BOUNCE);
+	if (job->result != SENDER_REFUSED || !job->has_room)
+		return remove_entry(job, false);
+	job->sender->held.group = job->group;
+	job->sender->held.id = job->entry.id;
+	return flow_go(flow, DEFER);
+}
+
+static struct flow_next bounce(struct flow *flow)
+{
+	struct job *job = flow->owner;
+
+	log_result(job, false);
+	return propose(job, OUTBOX_FAIL, 0, CHANGED);
+}
+
+static struct flow_next defer(struct flow *flow)
+{
+	struct job *job = flow->owner;
+	uint64_t delay_ms = TUNED(outgoing_retry_ms, ENTRY_FIRST_MS);
+
+	for (uint32_t i = 0;
+	     i < job->entry.attempts && delay_ms < ENTRY_LAST_MS; i++)
+		delay_ms *= 2;
+	job->result = SENDER_DEFERRED;
+	log_result(job, false);
+	return propose(job, OUTBOX_DEFER,
+		       delay_ms < ENTRY_LAST_MS ? delay_ms : ENTRY_LAST_MS,
+		       CHANGED);
+}
+
+static struct flow_next changed(struct flow *flow)
+{
+	struct job *job = flow->owner;
+
+	job->progress = flow->proposal.recorded;
+	return flow_end(flow, flow->err);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the queue", refresh, THEN(SEND) },
+	[SEND] = { "send the message", send_entry, THEN(TAKE, SETTLE),
+		   WAITS_LONG },
+	[TAKE] = { "take the entry", take, THEN(FINAL_DOT, JUDGE) },
+	[FINAL_DOT] = { "end the message", final_dot, THEN(JUDGE), TAKES_ERRORS,
+			WAITS_LONG },
+	[JUDGE] = { "read the reply", judge, THEN(SETTLE, DEFER) },
+	[SETTLE] = { "remove or return the entry", settle,
+		     THEN(RETURNED, GROUP_MAIL, CHANGED) },
+	[RETURNED] = { "remove a returned entry", returned,
+		       THEN(DEFER, CHANGED), TAKES_ERRORS },
+	[GROUP_MAIL] = { "give up a group's mail", group_mail,
+			 THEN(BOUNCE, DEFER, CHANGED) },
+	[BOUNCE] = { "queue the bounce", bounce, THEN(CHANGED) },
+	[DEFER] = { "defer the entry", defer, THEN(CHANGED) },
+	[CHANGED] = { "note the progress", changed, THEN_END, TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("outgoing mail", steps);
+
+/* Without progress, the next attempt waits for the timer. */
+static void job_end(struct flow *flow)
+{
+	struct job *job = flow->owner;
+	struct sender *sender = job->sender;
+	bool progress = job->progress;
+
+	sender->node->server->hiding -= job->ending;
+	arena_fini(&job->arena);
+	buf_fini(&job->bounce);
+	*job = (struct job){ .sender = NULL };
+	if (progress)
+		scan(sender);
 }
 
 /* ---- finding work ---- */
 
-static void start_job(struct sender *sender, struct node_group *group,
-		      struct replica *replica)
+static void start_job(struct sender *sender, struct node_group *group)
 {
 	struct job *job = NULL;
 
@@ -416,11 +468,8 @@ static void start_job(struct sender *sender, struct node_group *group,
 		return;
 	job->sender = sender;
 	job->group = group;
-	job->replica = replica;
-	job->read.home = io_loop_executor(sender->node->main);
-	job->read.owner = job;
-	proposal_init(&job->proposal, job->read.home, job);
-	replica_read_index(replica, &job->read, group_is_current);
+	flow_init(&job->flow, sender->node, sender->node->main, job);
+	flow_start(&job->flow, &table, job_end);
 }
 
 static void scan_group(struct sender *sender, struct node_group *group)
@@ -445,7 +494,7 @@ static void scan_group(struct sender *sender, struct node_group *group)
 	ready = outbox_first_due(txn, &entry) && is_ready(sender, &entry);
 	store_end(&txn);
 	if (ready)
-		start_job(sender, group, replica);
+		start_job(sender, group);
 }
 
 /* Each scan begins at another group, so that none can take all jobs. */
