@@ -1,9 +1,6 @@
 /*
  * `murderctl init`: a new cluster of this node alone.
  *
- * IDENTITY written, not ready -> groups opened and bootstrapped -> MEMBER ->
- * GROUP 1 .. n -> identity ready -> listeners -> done
- *
  * A node that dies on the way finds an identity that is not ready and goes on
  * at its next start; every step looks whether it was done already.
  */
@@ -21,73 +18,36 @@
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
+#include "node/flow/flow.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "server/admin/health/troubles.h"
 
 #define FIRST_NODE 1u
+#define READ_MS 30000 /* a read index may wait for the first election */
 
 struct init_op {
 	struct node *node;
 	node_done *done; /* NULL: resumed at start, nobody waits */
 	void *arg;
-	struct proposal proposal;
-	struct read_index read;
+	struct flow flow;
+	uint16_t kind; /* of the next command */
+	bool is_new;   /* the groups are not open yet */
 	struct keeper_write write;
 	struct task task;
-	enum err err;
+	enum err err; /* of the checks, or of opening the groups */
 	struct buf why;
 };
 
-static void finish(struct init_op *op, enum err err)
-{
-	struct node *node = op->node;
+/* ---- the commands ---- */
 
-	if (node->init == op)
-		node->init = NULL;
-	if (err)
-		LOG_ERROR("init: %s%s%s", err_text(err),
-			  op->why.len ? ": " : "", buf_cstr(&op->why));
-	if (op->done)
-		op->done(op->arg, err, buf_cstr(&op->why));
-	proposal_fini(&op->proposal);
-	buf_fini(&op->why);
-	mem_free(op);
-	if (node->stop_asked)
-		node_stop(node);
+static struct buf *body_of(struct init_op *op, uint16_t kind)
+{
+	op->kind = kind;
+	return flow_command(&op->flow);
 }
 
-static void next(struct init_op *op);
-
-static void applied(struct proposal *proposal)
-{
-	struct init_op *op = proposal->owner;
-
-	if (proposal->err)
-		finish(op, proposal->err);
-	else
-		next(op);
-}
-
-static void propose(struct init_op *op, uint16_t kind, enum err err)
-{
-	if (err) {
-		finish(op, err);
-		return;
-	}
-	op->proposal.kind = kind;
-	op->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(node_directory(op->node), &op->proposal, applied);
-}
-
-static struct buf *body_of(struct init_op *op)
-{
-	proposal_fini(&op->proposal);
-	proposal_init(&op->proposal, io_loop_executor(op->node->main), op);
-	return &op->proposal.body;
-}
-
-static void put_member(struct init_op *op)
+static enum err put_member(struct init_op *op)
 {
 	const struct sha256 *hash = &op->node->key_hash;
 	struct directory_member_add command = {
@@ -104,14 +64,13 @@ static void put_member(struct init_op *op)
 			.address_count = op->node->settings->cluster.count > 0,
 		},
 	};
-	enum err err;
 
 	command.member.key_hash = slice_of(hash->octets, SHA256_SIZE);
-	err = directory_member_add_encode(&command, body_of(op));
-	propose(op, DIRECTORY_MEMBER_ADD, err);
+	return directory_member_add_encode(&command,
+					   body_of(op, DIRECTORY_MEMBER_ADD));
 }
 
-static void put_group(struct init_op *op, uint32_t group)
+static enum err put_group(struct init_op *op, uint32_t group)
 {
 	struct directory_group_put command = {
 		.add = group != 0, /* the directory has its number */
@@ -123,17 +82,17 @@ static void put_group(struct init_op *op, uint32_t group)
 		},
 	};
 	struct directory_replica *replica = &command.group.replicas[0];
-	enum err err;
 
 	replica->node = op->node->identity.node;
 	replica->raft_id = node_raft_id(op->node, group);
 	replica->role = DIRECTORY_REPLICA_VOTER;
 	replica->state = DIRECTORY_REPLICA_SERVING;
-	err = directory_group_put_encode(&command, body_of(op));
-	propose(op, DIRECTORY_GROUP_PUT, err);
+	return directory_group_put_encode(&command,
+					  body_of(op, DIRECTORY_GROUP_PUT));
 }
 
-static void put_number(struct init_op *op, const char *setting, uint64_t number)
+static enum err put_number(struct init_op *op, const char *setting,
+			   uint64_t number)
 {
 	struct buf count = { 0 };
 	struct directory_setting_put command = {
@@ -143,109 +102,185 @@ static void put_number(struct init_op *op, const char *setting, uint64_t number)
 
 	buf_add_u64(&count, number);
 	command.value = buf_slice(&count);
-	err = directory_setting_put_encode(&command, body_of(op));
+	err = directory_setting_put_encode(&command,
+					   body_of(op, DIRECTORY_SETTING_PUT));
 	buf_fini(&count);
-	propose(op, DIRECTORY_SETTING_PUT, err);
+	return err;
 }
 
-static void turn_on(struct init_op *op, const char *setting)
+static enum err turn_on(struct init_op *op, const char *setting)
 {
 	const struct directory_setting_put command = {
 		.name = slice_str(setting),
 		.value = SLICE_LIT(ROLES_SETTING_ON),
 	};
 
-	propose(op, DIRECTORY_SETTING_PUT,
-		directory_setting_put_encode(&command, body_of(op)));
+	return directory_setting_put_encode(&command,
+					    body_of(op, DIRECTORY_SETTING_PUT));
+}
+
+/* Encodes the first thing that the directory lacks. ERR_END: nothing. */
+static enum err find_missing(struct flow *flow, struct store_txn *txn)
+{
+	struct init_op *op = flow->owner;
+	unsigned count = atomic_load(&op->node->group_count);
+	struct directory_member member;
+	struct directory_group group;
+	struct slice value;
+
+	if (!directory_member_find(txn, FIRST_NODE, &member))
+		return put_member(op);
+	if (!directory_setting_find(txn, SLICE_LIT(PLAN_SETTING_GROUPS),
+				    &value))
+		return put_number(op, PLAN_SETTING_GROUPS,
+				  op->node->settings->mail_groups);
+	if (member.feature_level >= DIRECTORY_LEVEL_ROLES &&
+	    !roles_are_enforced(txn))
+		return turn_on(op, ROLES_SETTING);
+	if (member.feature_level >= MEMORY_DEFAULT_LEVEL &&
+	    !directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
+				    &value))
+		return turn_on(op, MEMORY_DEFAULT_SETTING);
+	if (member.feature_level >= NEW_DEFAULTS_LEVEL &&
+	    !new_defaults_apply(txn, NEW_DEFAULTS_LEVEL))
+		return put_number(op, NEW_DEFAULTS_SETTING,
+				  member.feature_level);
+	for (uint32_t number = 0; number < count; number++)
+		if (!directory_group_find(txn, number, &group))
+			return put_group(op, number);
+	return ERR_END;
+}
+
+/* ---- the steps ---- */
+
+enum {
+	BEGIN,
+	SERVE,
+	REFRESH,
+	ADD,
+	MAKE_READY,
+	LISTEN
+};
+
+static void opened(struct task *task)
+{
+	struct init_op *op = container_of(task, struct init_op, task);
+
+	flow_resume(&op->flow, op->err);
+}
+
+/* On the log loop, which has nothing else to do yet: its timers are used. */
+static void open_groups(struct task *task)
+{
+	struct init_op *op = container_of(task, struct init_op, task);
+
+	if (!op->node->peers) /* a join that was refused leaves them open */
+		op->err = daemon_open_links(op->node, &op->why);
+	if (!op->err)
+		op->err = node_groups_open(op->node, &op->why);
+	task_post(io_loop_executor(op->node->main), &op->task, opened);
+}
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct init_op *op = flow->owner;
+
+	if (!op->is_new)
+		return flow_check(flow, op->err, REFRESH);
+	task_post(io_loop_executor(op->node->log), &op->task, open_groups);
+	return flow_wait(SERVE);
+}
+
+static struct flow_next serve(struct flow *flow)
+{
+	flow->node->serving = true;
+	services_start(flow->node);
+	node_peers_start(flow->node);
+	node_groups_start(flow->node);
+	return flow_go(flow, REFRESH);
+}
+
+static struct flow_next refresh(struct flow *flow)
+{
+	flow->read_deadline_ms = READ_MS;
+	return flow_read_directory(flow, find_missing, ADD);
+}
+
+static struct flow_next add(struct flow *flow)
+{
+	struct init_op *op = flow->owner;
+
+	if (flow->read.err)
+		return flow_end(flow, flow->read.err);
+	if (flow->err == ERR_END)
+		return flow_go(flow, MAKE_READY);
+	return flow_propose(flow, 0, op->kind, flow->err, REFRESH);
 }
 
 static void ready_written(struct keeper_write *write)
 {
-	struct init_op *op = write->owner;
-	struct node *node = op->node;
-	enum err err = write->err;
-
-	if (!err && !node->stop_asked)
-		err = node_listen(node, &op->why);
-	if (err && !write->err)
-		troubles_cannot_listen(node->server->troubles,
-				       buf_cstr(&op->why));
-	if (!err)
-		LOG_INFO("initialised: node %u (%s), %u mail groups",
-			 node->identity.node, node->identity.name,
-			 node->group_count - 1);
-	finish(op, err);
+	flow_resume(write->owner, write->err);
 }
 
-static void make_ready(struct init_op *op)
+static struct flow_next make_ready(struct flow *flow)
 {
+	struct init_op *op = flow->owner;
 	struct identity_file *identity = &op->node->identity;
 
 	identity->ready = true;
 	for (unsigned i = 0; i < identity->replica_count; i++)
 		identity->replicas[i].make = false;
-	op->write.owner = op;
+	op->write.owner = flow;
 	keeper_write(op->node->keeper, &op->write, ready_written);
+	return flow_wait(LISTEN);
 }
 
-/* The first thing that is missing in the directory is done next. */
-static void looked(struct read_index *read)
+static struct flow_next start_listening(struct flow *flow)
 {
-	struct init_op *op = read->owner;
-	struct store_env *env = replica_env(node_directory(op->node));
-	struct directory_member member;
-	struct directory_group *group;
-	struct store_txn *txn;
-	uint32_t missing = 0;
-	struct slice value;
-	bool has_member;
-	bool has_setting;
-	bool enforced;
-	bool limited;
-	bool dated;
+	struct init_op *op = flow->owner;
+	struct node *node = op->node;
+	enum err err =
+		node->stop_asked ? ERR_NONE : node_listen(node, &op->why);
 
-	if (read->err || !env || store_read_begin(env, &txn)) {
-		finish(op, read->err ? read->err : ERR_UNAVAILABLE);
-		return;
-	}
-	group = mem_zalloc(1, sizeof(*group));
-	has_member = directory_member_find(txn, FIRST_NODE, &member);
-	has_setting = directory_setting_find(
-		txn, SLICE_LIT(PLAN_SETTING_GROUPS), &value);
-	enforced = roles_are_enforced(txn);
-	dated = new_defaults_apply(txn, NEW_DEFAULTS_LEVEL);
-	limited = directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
-					 &value);
-	while (missing < atomic_load(&op->node->group_count) &&
-	       directory_group_find(txn, missing, group))
-		missing++;
-	mem_free(group);
-	store_end(&txn);
-	if (!has_member)
-		put_member(op);
-	else if (!has_setting)
-		put_number(op, PLAN_SETTING_GROUPS,
-			   op->node->settings->mail_groups);
-	else if (!enforced && member.feature_level >= DIRECTORY_LEVEL_ROLES)
-		turn_on(op, ROLES_SETTING);
-	else if (!limited && member.feature_level >= MEMORY_DEFAULT_LEVEL)
-		turn_on(op, MEMORY_DEFAULT_SETTING);
-	else if (!dated && member.feature_level >= NEW_DEFAULTS_LEVEL)
-		put_number(op, NEW_DEFAULTS_SETTING, member.feature_level);
-	else if (missing < atomic_load(&op->node->group_count))
-		put_group(op, missing);
+	if (err)
+		troubles_cannot_listen(node->server->troubles,
+				       buf_cstr(&op->why));
 	else
-		make_ready(op);
+		LOG_INFO("initialised: node %u (%s), %u mail groups",
+			 node->identity.node, node->identity.name,
+			 node->group_count - 1);
+	return flow_end(flow, err);
 }
 
-static void next(struct init_op *op)
+static const struct flow_step steps[] = {
+	[BEGIN] = { "open the groups", begin, THEN(SERVE, REFRESH) },
+	[SERVE] = { "start the groups", serve, THEN(REFRESH) },
+	[REFRESH] = { "read the directory", refresh, THEN(ADD) },
+	[ADD] = { "fill the directory", add, THEN(REFRESH, MAKE_READY),
+		  TAKES_ERRORS },
+	[MAKE_READY] = { "write the identity", make_ready, THEN(LISTEN) },
+	[LISTEN] = { "listen", start_listening, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("init", steps);
+
+static void finish(struct flow *flow)
 {
-	op->read = (struct read_index){
-		.home = io_loop_executor(op->node->main),
-		.owner = op,
-		.deadline_ms = 30000,
-	};
-	replica_read_index(node_directory(op->node), &op->read, looked);
+	struct init_op *op = flow->owner;
+	enum err err = flow->err;
+	struct node *node = op->node;
+
+	if (node->init == op)
+		node->init = NULL;
+	if (err)
+		LOG_ERROR("init: %s%s%s", err_text(err),
+			  op->why.len ? ": " : "", buf_cstr(&op->why));
+	if (op->done)
+		op->done(op->arg, err, buf_cstr(&op->why));
+	buf_fini(&op->why);
+	mem_free(op);
+	if (node->stop_asked)
+		node_stop(node);
 }
 
 /* ---- the beginning ---- */
@@ -271,34 +306,6 @@ static void fill_identity(struct node *node, struct slice name)
 		identity->replicas[i].raft_id = (uint64_t)FIRST_NODE << 32 | 1;
 		identity->replicas[i].make = true;
 	}
-}
-
-static void opened(struct task *task)
-{
-	struct init_op *op = container_of(task, struct init_op, task);
-	struct node *node = op->node;
-
-	if (op->err) {
-		finish(op, op->err);
-		return;
-	}
-	node->serving = true;
-	services_start(node);
-	node_peers_start(node);
-	node_groups_start(node);
-	next(op);
-}
-
-/* On the log loop, which has nothing else to do yet: its timers are used. */
-static void open_groups(struct task *task)
-{
-	struct init_op *op = container_of(task, struct init_op, task);
-
-	if (!op->node->peers) /* a join that was refused leaves them open */
-		op->err = daemon_open_links(op->node, &op->why);
-	if (!op->err)
-		op->err = node_groups_open(op->node, &op->why);
-	task_post(io_loop_executor(op->node->main), &op->task, opened);
 }
 
 static enum err check(const struct node *node, struct slice name,
@@ -330,15 +337,8 @@ static struct init_op *init_begin(struct node *node)
 	struct init_op *op = mem_zalloc(1, sizeof(*op));
 
 	op->node = node;
-	proposal_init(&op->proposal, io_loop_executor(node->main), op);
+	flow_init(&op->flow, node, node->main, op);
 	return op;
-}
-
-static void refused(struct task *task)
-{
-	struct init_op *op = container_of(task, struct init_op, task);
-
-	finish(op, op->err);
 }
 
 void daemon_init(struct node *node, struct slice name, node_done *done,
@@ -349,21 +349,18 @@ void daemon_init(struct node *node, struct slice name, node_done *done,
 	op->done = done;
 	op->arg = arg;
 	op->err = check(node, name, &op->why);
-	if (op->err) {
-		task_post(io_loop_executor(node->main), &op->task, refused);
-		return;
+	if (!op->err) {
+		node->init = op;
+		/* With an identity, this completes an init that has failed. */
+		op->is_new = node->identity.node == 0;
 	}
-	node->init = op;
-	if (node->identity.node) { /* the rest of one that failed */
-		next(op);
-		return;
-	}
-	fill_identity(node, name);
-	task_post(io_loop_executor(node->log), &op->task, open_groups);
+	if (op->is_new)
+		fill_identity(node, name);
+	flow_start(&op->flow, &table, finish);
 }
 
 void node_init_resume(struct node *node)
 {
 	node->init = init_begin(node);
-	next(node->init);
+	flow_start(&node->init->flow, &table, finish);
 }

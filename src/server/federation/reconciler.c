@@ -15,6 +15,7 @@
 #include "cluster/directory/directory_command.h"
 #include "io/disk.h"
 #include "node/core/admin_string.h"
+#include "node/flow/flow.h"
 #include "server/outbound/master_link.h"
 #include "node/core/small_file.h"
 
@@ -32,14 +33,12 @@ struct reconciler {
 	bool leads;
 	uint64_t next_ms; /* monotonic: the next run */
 
-	struct task task;
+	struct flow start; /* reads the password */
 	struct buf password;
-	enum err err; /* of reading it */
-	bool reads;
 	struct reconciling *run; /* NULL: none is under way */
 
-	struct proposal proposal;
-	bool notes;
+	struct flow note;
+	json_t *result; /* that it stores */
 	bool stopped;
 };
 
@@ -61,14 +60,36 @@ json_t *reconciler_tally_json(const struct reconciling_tally *tally)
 			 (json_int_t)tally->refused, "much", (int)tally->much);
 }
 
-static void noted(struct proposal *proposal)
+static struct flow_next store_result(struct flow *flow)
 {
-	struct reconciler *reconciler = proposal->owner;
+	struct reconciler *reconciler = flow->owner;
+	char *text = json_dumps(reconciler->result, JSON_COMPACT);
+	const struct directory_setting_put command = {
+		.name = SETTING,
+		.value = slice_str(text),
+	};
+	enum err err =
+		directory_setting_put_encode(&command, flow_command(flow));
 
-	if (proposal->err)
+	free(text); /* tidy: allow free: jansson's memory */
+	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT, err, FLOW_DONE);
+}
+
+static const struct flow_step note_steps[] = {
+	{ "store its result", store_result, THEN_END },
+};
+
+static const struct flow_table note_table =
+	FLOW_TABLE("reconciliation", note_steps);
+
+static void noted(struct flow *flow)
+{
+	struct reconciler *reconciler = flow->owner;
+
+	if (flow->err)
 		LOG_WARN("cannot store the result of reconciliation: %s",
-			 err_text(proposal->err));
-	reconciler->notes = false;
+			 err_text(flow->err));
+	json_decref(reconciler->result);
 }
 
 void reconciler_note(struct reconciler *reconciler,
@@ -76,15 +97,11 @@ void reconciler_note(struct reconciler *reconciler,
 		     const char *why)
 {
 	struct node *node = reconciler->node;
-	json_t *json = reconciler_tally_json(reconciling_tally(run));
-	struct directory_setting_put command = { .name = SETTING };
-	struct proposal *proposal = &reconciler->proposal;
-	char *text;
+	json_t *json;
 
-	if (reconciler->notes || reconciler->stopped) {
-		json_decref(json);
+	if (flow_is_active(&reconciler->note) || reconciler->stopped)
 		return;
-	}
+	json = reconciler_tally_json(reconciling_tally(run));
 	json_object_set_new(json, "at_ms",
 			    json_integer((json_int_t)clock_wall_ms(
 				    io_loop_clock(node->main))));
@@ -95,18 +112,8 @@ void reconciler_note(struct reconciler *reconciler,
 			json, "text",
 			admin_string(slice_first(slice_str(why), WHY_MAX)));
 	}
-	text = json_dumps(json, JSON_COMPACT);
-	command.value = slice_str(text);
-	proposal_fini(proposal);
-	proposal_init(proposal, io_loop_executor(node->main), reconciler);
-	if (!directory_setting_put_encode(&command, &proposal->body)) {
-		proposal->kind = DIRECTORY_SETTING_PUT;
-		proposal->version = DIRECTORY_COMMAND_VERSION;
-		reconciler->notes = true;
-		replica_propose(node_directory(node), proposal, noted);
-	}
-	free(text); /* tidy: allow free: jansson's memory */
-	json_decref(json);
+	reconciler->result = json;
+	flow_start(&reconciler->note, &note_table, noted);
 }
 
 json_t *reconciler_last(const struct reconciler *reconciler)
@@ -201,10 +208,29 @@ enum err reconciler_password(const char *path, struct buf *out)
 	return !err && out->len == 0 ? ERR_INVALID : err;
 }
 
-static void begin(struct task *task)
+static enum err read_file(struct flow *flow)
 {
-	struct reconciler *reconciler =
-		container_of(task, struct reconciler, task);
+	struct reconciler *reconciler = flow->owner;
+
+	return reconciler_password(flow->node->settings->master_password_file,
+				   &reconciler->password);
+}
+
+static struct flow_next read_password(struct flow *flow)
+{
+	return flow_on_pool(flow, read_file, FLOW_DONE);
+}
+
+static const struct flow_step start_steps[] = {
+	{ "read master.password_file", read_password, THEN_END },
+};
+
+static const struct flow_table start_table =
+	FLOW_TABLE("reconciliation", start_steps);
+
+static void begin(struct flow *flow)
+{
+	struct reconciler *reconciler = flow->owner;
 	const struct settings *settings = reconciler->node->settings;
 	struct reconciling_order order = {
 		.user = slice_str(settings->master_user),
@@ -213,29 +239,16 @@ static void begin(struct task *task)
 		.imap_port = (uint16_t)settings->master_imap_port,
 	};
 
-	reconciler->reads = false;
 	reconciler->next_ms = now_ms(reconciler) + RETRY_MS;
-	if (reconciler->err)
+	if (flow->err)
 		LOG_ERROR("master.password_file: %s: %s",
-			  settings->master_password_file,
-			  err_text(reconciler->err));
+			  settings->master_password_file, err_text(flow->err));
 	else if (!reconciler->stopped &&
 		 !master_place_parse(slice_str(settings->master_address),
 				     &order.master))
 		reconciler->run = reconciling_new(reconciler->node, &order,
 						  &ops, reconciler);
 	secret_fini(&reconciler->password);
-}
-
-static void read_password(struct task *task)
-{
-	struct reconciler *reconciler =
-		container_of(task, struct reconciler, task);
-	const struct node *node = reconciler->node;
-
-	reconciler->err = reconciler_password(
-		node->settings->master_password_file, &reconciler->password);
-	task_post(io_loop_executor(node->main), task, begin);
 }
 
 /* ---- LOOK ---- */
@@ -258,11 +271,10 @@ static void look(struct timer *timer)
 		container_of(timer, struct reconciler, timer);
 
 	timer_set(io_loop_timers(reconciler->node->main), timer, LOOK_MS);
-	if (reconciler->run || reconciler->reads || !is_due(reconciler))
+	if (reconciler->run || flow_is_active(&reconciler->start) ||
+	    !is_due(reconciler))
 		return;
-	reconciler->reads = true;
-	task_post(io_pool_executor(reconciler->node->pool), &reconciler->task,
-		  read_password);
+	flow_start(&reconciler->start, &start_table, begin);
 }
 
 /* ---- life ---- */
@@ -273,6 +285,8 @@ struct reconciler *reconciler_new(struct node *node)
 	struct reconciler *reconciler = mem_zalloc(1, sizeof(*reconciler));
 
 	reconciler->node = node;
+	flow_init(&reconciler->start, node, node->main, reconciler);
+	flow_init(&reconciler->note, node, node->main, reconciler);
 	timer_init(&reconciler->timer, look);
 	if (settings->master_address && settings->master_interval_ms > 0)
 		timer_set(io_loop_timers(node->main), &reconciler->timer,
@@ -290,7 +304,8 @@ void reconciler_stop(struct reconciler *reconciler)
 
 bool reconciler_is_busy(const struct reconciler *reconciler)
 {
-	return reconciler->run || reconciler->reads || reconciler->notes;
+	return reconciler->run || flow_is_active(&reconciler->start) ||
+	       flow_is_active(&reconciler->note);
 }
 
 void reconciler_free(struct reconciler **reconcilerp)
@@ -298,6 +313,5 @@ void reconciler_free(struct reconciler **reconcilerp)
 	struct reconciler *reconciler = *reconcilerp;
 
 	*reconcilerp = NULL;
-	proposal_fini(&reconciler->proposal);
 	mem_free(reconciler);
 }

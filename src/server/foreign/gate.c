@@ -31,12 +31,11 @@ static uint64_t now_ms(const struct server_loop *loop)
 
 /* ---- after a start ---- */
 
-static void confirmed(struct read_index *read)
+static void confirmed(struct flow *probe)
 {
-	struct gate_loop *part = read->owner;
+	struct gate_loop *part = probe->owner;
 
-	part->reading = false;
-	part->confirmed |= !read->err;
+	part->confirmed |= !probe->err;
 	atomic_fetch_sub(&part->gate->busy, 1);
 }
 
@@ -46,13 +45,11 @@ static void confirm(struct server_loop *loop)
 
 	part->confirmed =
 		replica_is_fresh(node_directory(loop->node), UINT32_MAX);
-	if (part->confirmed || part->reading)
+	if (part->confirmed || flow_is_active(&part->probe))
 		return;
-	part->reading = true;
 	atomic_fetch_add(&part->gate->busy, 1);
-	part->read =
-		(struct read_index){ .home = loop->executor, .owner = part };
-	replica_read_index(node_directory(loop->node), &part->read, confirmed);
+	flow_init(&part->probe, loop->node, loop->io, part);
+	flow_start(&part->probe, &flow_majority_probe, confirmed);
 }
 
 /* ---- passes ---- */

@@ -45,8 +45,9 @@ struct drain {
 	uint64_t deadline_ms;
 	gate_drained *done;
 	void *owner;
-	struct read_index read;
-	struct timer timer;
+	struct flow flow;
+	struct buf why;     /* of a failure */
+	struct timer timer; /* the last answer shortens it */
 	struct asked_member *members;
 	size_t member_count;
 };
@@ -70,14 +71,56 @@ static uint64_t now_ms(const struct node *node)
 
 /* ---- READ and ASK ---- */
 
-static void drain_end(struct drain *drain, enum err err, const char *why)
+enum {
+	READ,
+	LIST,
+	ASK
+};
+
+static struct flow_next fail(struct drain *drain, const char *why)
 {
-	timer_stop(io_loop_timers(drain->node->main), &drain->timer);
-	list_remove(&drain->link);
-	drain->done(drain->owner, err, why);
-	buf_fini(&drain->user);
-	mem_free(drain->members);
-	mem_free(drain);
+	buf_add_str(&drain->why, why);
+	return flow_end(&drain->flow, ERR_UNAVAILABLE);
+}
+
+static struct flow_next read_index(struct flow *flow)
+{
+	return flow_read_index(flow, 0, LIST);
+}
+
+static enum err read_members(struct flow *flow, struct store_txn *txn)
+{
+	struct drain *drain = flow->owner;
+	struct directory_member row;
+	struct directory_walk walk;
+
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &row)) {
+		struct asked_member *member;
+
+		if (row.state == DIRECTORY_MEMBER_REMOVED)
+			continue;
+		drain->members =
+			mem_realloc(drain->members, (drain->member_count + 1) *
+							    sizeof(*member));
+		member = &drain->members[drain->member_count++];
+		*member = (struct asked_member){ .node = row.node };
+		row.name = slice_first(row.name, DIRECTORY_NODE_NAME_MAX);
+		memcpy(member->name, row.name.data, row.name.len);
+	}
+	directory_walk_end(&walk);
+	return ERR_NONE;
+}
+
+static struct flow_next list_members(struct flow *flow)
+{
+	struct drain *drain = flow->owner;
+
+	if (flow->err)
+		return fail(drain, "the directory has no majority");
+	if (flow_read(flow, 0, read_members))
+		return fail(drain, "the directory cannot be read on this node");
+	return flow_go(flow, ASK);
 }
 
 static const struct asked_member *first_missing(const struct drain *drain)
@@ -88,22 +131,18 @@ static const struct asked_member *first_missing(const struct drain *drain)
 	return NULL;
 }
 
-static void time_out(struct drain *drain, const struct asked_member *member)
+static void explain_timeout(const struct asked_member *member, struct buf *why)
 {
-	struct buf why = { 0 };
-
-	buf_printf(&why, "node %s ", member->name);
+	buf_printf(why, "node %s ", member->name);
 	if (member->verdict == VERDICT_BUSY)
-		buf_add_str(&why, "still has a command or delivery for these "
-				  "mailboxes under way; try again later");
+		buf_add_str(why, "still has a command or delivery for these "
+				 "mailboxes under way; try again later");
 	else if (member->verdict == VERDICT_BEHIND)
-		buf_add_str(&why, "has not caught up with the directory; see "
-				  "`murderctl status`");
+		buf_add_str(why, "has not caught up with the directory; see "
+				 "`murderctl status`");
 	else
-		buf_add_str(&why, "does not answer; start it or remove it from "
-				  "the cluster");
-	drain_end(drain, ERR_TIMEOUT, buf_cstr(&why));
-	buf_fini(&why);
+		buf_add_str(why, "does not answer; start it or remove it from "
+				 "the cluster");
 }
 
 static void ask_missing(struct drain *drain)
@@ -112,7 +151,7 @@ static void ask_missing(struct drain *drain)
 	struct buf question = { 0 };
 
 	pack_u64(&question, drain->id);
-	pack_u64(&question, drain->read.index);
+	pack_u64(&question, drain->flow.read.index);
 	pack_bytes(&question, buf_slice(&drain->user));
 	pack_u8(&question, drain->shared);
 	for (size_t i = 0; i < drain->member_count; i++) {
@@ -130,66 +169,48 @@ static void ask_missing(struct drain *drain)
 	buf_fini(&question);
 }
 
-static void ask(struct timer *timer)
+static void wake(struct timer *timer)
 {
-	struct drain *drain = container_of(timer, struct drain, timer);
+	flow_resume(&container_of(timer, struct drain, timer)->flow, ERR_NONE);
+}
+
+static struct flow_next ask(struct flow *flow)
+{
+	struct drain *drain = flow->owner;
 	const struct asked_member *missing = first_missing(drain);
-	struct node *node = drain->node;
 
-	if (node->stopping) {
-		drain_end(drain, ERR_UNAVAILABLE, "the node is stopping");
-	} else if (!missing) {
-		drain_end(drain, ERR_NONE, NULL);
-	} else if (now_ms(node) >= drain->deadline_ms) {
-		time_out(drain, missing);
-	} else {
-		timer_set(io_loop_timers(node->main), timer, DRAIN_ASK_MS);
-		ask_missing(drain);
+	if (flow->node->stopping)
+		return fail(drain, "the node is stopping");
+	if (!missing)
+		return flow_end(flow, ERR_NONE);
+	if (now_ms(flow->node) >= drain->deadline_ms) {
+		explain_timeout(missing, &drain->why);
+		return flow_end(flow, ERR_TIMEOUT);
 	}
+	timer_set(io_loop_timers(flow->loop), &drain->timer, DRAIN_ASK_MS);
+	ask_missing(drain);
+	return flow_wait(ASK);
 }
 
-static bool list_members(struct drain *drain)
+static const struct flow_step steps[] = {
+	[READ] = { "refresh the directory", read_index, THEN(LIST) },
+	[LIST] = { "list the members", list_members, THEN(ASK), TAKES_ERRORS },
+	[ASK] = { "ask the members", ask, THEN(ASK) },
+};
+
+static const struct flow_table table = FLOW_TABLE("a migration's hold", steps);
+
+static void drain_end(struct flow *flow)
 {
-	struct store_env *env = replica_env(node_directory(drain->node));
-	struct directory_member row;
-	struct directory_walk walk;
-	struct store_txn *txn;
-	bool ok;
+	struct drain *drain = flow->owner;
 
-	if (!env || store_read_begin(env, &txn))
-		return false;
-	directory_member_walk(&walk, txn);
-	while (directory_member_next(&walk, &row)) {
-		struct asked_member *member;
-
-		if (row.state == DIRECTORY_MEMBER_REMOVED)
-			continue;
-		drain->members =
-			mem_realloc(drain->members, (drain->member_count + 1) *
-							    sizeof(*member));
-		member = &drain->members[drain->member_count++];
-		*member = (struct asked_member){ .node = row.node };
-		row.name = slice_first(row.name, DIRECTORY_NODE_NAME_MAX);
-		memcpy(member->name, row.name.data, row.name.len);
-	}
-	directory_walk_end(&walk);
-	ok = store_txn_error(txn) == ERR_NONE;
-	store_end(&txn);
-	return ok;
-}
-
-static void index_known(struct read_index *read)
-{
-	struct drain *drain = read->owner;
-
-	if (read->err)
-		drain_end(drain, ERR_UNAVAILABLE,
-			  "the directory has no majority");
-	else if (!list_members(drain))
-		drain_end(drain, ERR_UNAVAILABLE,
-			  "the directory cannot be read on this node");
-	else
-		ask(&drain->timer);
+	list_remove(&drain->link);
+	drain->done(drain->owner, flow->err,
+		    flow->err ? buf_cstr(&drain->why) : NULL);
+	buf_fini(&drain->why);
+	buf_fini(&drain->user);
+	mem_free(drain->members);
+	mem_free(drain);
 }
 
 void gate_drain_tree(struct node *node, struct slice top, uint32_t timeout_ms,
@@ -203,11 +224,10 @@ void gate_drain_tree(struct node *node, struct slice top, uint32_t timeout_ms,
 	drain->shared = gate_add_tree(top, &drain->user);
 	drain->done = done;
 	drain->owner = owner;
-	drain->read.home = io_loop_executor(node->main);
-	drain->read.owner = drain;
-	timer_init(&drain->timer, ask);
+	timer_init(&drain->timer, wake);
 	list_append(&node->server->gate->drains, &drain->link);
-	replica_read_index(node_directory(node), &drain->read, index_known);
+	flow_init(&drain->flow, node, node->main, drain);
+	flow_start(&drain->flow, &table, drain_end);
 }
 
 static void note_verdict(struct drain *drain, uint32_t from, unsigned verdict)

@@ -6,15 +6,14 @@
 
 #include <stdatomic.h>
 
-#include "raft/replica/reader.h"
+#include "node/flow/flow.h"
 #include "server/foreign/gate.h"
 
 /* The part of one session loop. Only that loop touches it. */
 struct gate_loop {
 	struct gate *gate;
 	struct list inside; /* struct gate_pass */
-	struct read_index read;
-	bool reading;
+	struct flow probe;
 	bool confirmed; /* a read index has succeeded since the start */
 };
 

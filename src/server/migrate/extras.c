@@ -1,24 +1,21 @@
 /*
- * The steps of extras.h:
- *
- *   download the scripts -> list the maildrop -> compile and match, on a worker
- *   -> rename the scripts here that are in the way
- *   -> propose each script, the active one, and each part of the UIDLs
+ * Copies a user's Sieve scripts and POP3 UIDLs (extras.h). The commands first
+ * rename the scripts here that are in the way. Then they store each script,
+ * the active one, and each part of the UIDLs.
  */
 #include "server/migrate/extras.h"
 
 #include "base/digest.h"
 #include "base/mem.h"
 #include "cluster/directory/owned/uidls.h"
-#include "io/pool.h"
 #include "managesieve/download.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 #include "pop3/listing.h"
 #include "server/conn/server.h"
 #include "server/managesieve/script_check.h"
 #include "server/migrate/compare/script_folders.h"
-#include "server/migrate/compare/view_link.h"
 #include "server/migrate/message_list.h"
 #include "server/outbound/imap_dial.h"
 
@@ -33,6 +30,7 @@ struct extras {
 	const char *failure;
 	bool unavailable;
 	bool stopped;
+	struct flow flow;
 	struct task task;
 
 	enum backend_protocol protocol; /* of the connection */
@@ -47,17 +45,9 @@ struct extras {
 
 	struct directory_script_rename renames[SCRIPTS_COUNT_MAX];
 	size_t rename_count; /* that are still to be made */
-	struct proposal proposal;
-	size_t step; /* of the proposals */
+	uint16_t kind;       /* of the next command */
+	size_t step;         /* of the proposals */
 };
-
-static void connect_next(struct task *task);
-static void store_next(struct extras *extras);
-
-static struct executor *home_of(const struct extras *extras)
-{
-	return io_loop_executor(extras->node->main);
-}
 
 /* ---- findings ---- */
 
@@ -128,7 +118,7 @@ static void lose_script(struct extras *extras, struct downloaded_script *script,
 	       SLICE_FMT(script->name), why);
 }
 
-static enum err encode_active(struct extras *extras)
+static enum err encode_active(struct extras *extras, struct buf *out)
 {
 	struct directory_script_activate command = {
 		.owner = extras->request.owner
@@ -141,22 +131,19 @@ static enum err encode_active(struct extras *extras)
 		if (script->active && !script->refused)
 			command.name = script->name;
 	}
-	extras->proposal.kind = DIRECTORY_SCRIPT_ACTIVATE;
-	return directory_script_activate_encode(&command,
-						&extras->proposal.body);
+	extras->kind = DIRECTORY_SCRIPT_ACTIVATE;
+	return directory_script_activate_encode(&command, out);
 }
 
 /* ERR_END: this step has no command. */
-static enum err encode_step(struct extras *extras)
+static enum err encode_step(struct extras *extras, struct buf *out)
 {
 	size_t scripts = extras->download.count;
-	struct proposal *proposal = &extras->proposal;
 
 	if (extras->rename_count > 0) {
-		proposal->kind = DIRECTORY_SCRIPT_RENAME;
+		extras->kind = DIRECTORY_SCRIPT_RENAME;
 		return directory_script_rename_encode(
-			&extras->renames[extras->rename_count - 1],
-			&proposal->body);
+			&extras->renames[extras->rename_count - 1], out);
 	}
 	if (extras->step < scripts) {
 		const struct downloaded_script *script =
@@ -165,10 +152,9 @@ static enum err encode_step(struct extras *extras)
 							  script->name,
 							  script->text, false };
 
-		proposal->kind = DIRECTORY_SCRIPT_PUT;
+		extras->kind = DIRECTORY_SCRIPT_PUT;
 		return script->refused ? ERR_END
-				       : directory_script_put_encode(
-						 &put, &proposal->body);
+				       : directory_script_put_encode(&put, out);
 	}
 	if (extras->step > scripts) {
 		uint32_t number = (uint32_t)(extras->step - scripts - 1);
@@ -177,10 +163,10 @@ static enum err encode_step(struct extras *extras)
 			buf_slice(&extras->uidls.parts[number])
 		};
 
-		proposal->kind = DIRECTORY_UIDLS_PUT;
-		return directory_uidls_put_encode(&put, &proposal->body);
+		extras->kind = DIRECTORY_UIDLS_PUT;
+		return directory_uidls_put_encode(&put, out);
 	}
-	return scripts > 0 ? encode_active(extras) : ERR_END;
+	return scripts > 0 ? encode_active(extras, out) : ERR_END;
 }
 
 static void store_failed(struct extras *extras, enum err err)
@@ -193,46 +179,7 @@ static void store_failed(struct extras *extras, enum err err)
 	extras->stopped = true;
 }
 
-static void stored(struct proposal *proposal)
-{
-	struct extras *extras = proposal->owner;
-	enum err err = proposal->err;
-
-	proposal_fini(proposal);
-	if (extras->rename_count == 0 &&
-	    extras->step < extras->download.count &&
-	    (err == ERR_LIMIT || err == ERR_OVERQUOTA)) {
-		lose_script(extras, &extras->download.scripts[extras->step],
-			    script_refusal(err));
-	} else if (err && err != ERR_END) {
-		store_failed(extras, err);
-	}
-	if (extras->rename_count > 0)
-		extras->rename_count--;
-	else
-		extras->step++;
-	store_next(extras);
-}
-
-static void store_next(struct extras *extras)
-{
-	struct proposal *proposal = &extras->proposal;
-
-	if (extras->stopped || extras->request.dry_run ||
-	    extras->step > extras->download.count + extras->uidls.count) {
-		extras->request.done(extras->request.arg);
-		return;
-	}
-	proposal_init(proposal, home_of(extras), extras);
-	proposal->version = DIRECTORY_COMMAND_VERSION;
-	proposal->err = encode_step(extras);
-	if (proposal->err)
-		stored(proposal);
-	else
-		replica_propose(node_directory(extras->node), proposal, stored);
-}
-
-/* ---- on a worker ---- */
+/* ---- checking ---- */
 
 static void check_script(struct extras *extras,
 			 struct downloaded_script *script)
@@ -346,21 +293,14 @@ static const char *plan_local_script(struct extras *extras,
 		       : "stays active, although the old server has none";
 }
 
-static void plan_local_scripts(struct extras *extras)
+static enum err plan_local_scripts(struct flow *flow, struct store_txn *txn)
 {
+	struct extras *extras = flow->owner;
 	const struct extras_request *request = &extras->request;
 	struct directory_user user = { 0 };
 	struct directory_walk walk;
-	struct store_txn *txn;
 	struct script here;
 
-	if (!request->replaced || !extras->download.done ||
-	    (extras->failure && extras->download.count == 0))
-		return;
-	if (!view_read_directory(extras->node, &txn)) {
-		store_failed(extras, ERR_UNAVAILABLE);
-		return;
-	}
 	(void)directory_user_find(txn, request->owner.name, &user);
 	script_walk(&walk, txn, user.id);
 	while (script_next(&walk, &here)) {
@@ -375,24 +315,12 @@ static void plan_local_scripts(struct extras *extras)
 				SLICE_FMT(here.name), effect);
 	}
 	directory_walk_end(&walk);
-	if (store_txn_error(txn))
-		store_failed(extras, store_txn_error(txn));
-	store_end(&txn);
+	return ERR_NONE;
 }
 
-static void checked(struct task *task)
+static enum err compile_and_match(struct flow *flow)
 {
-	struct extras *extras = container_of(task, struct extras, task);
-
-	plan_local_scripts(extras);
-	script_folders_check(extras->node, &extras->request,
-			     buf_slice(&extras->folders), &extras->findings);
-	store_next(extras);
-}
-
-static void check(struct task *task)
-{
-	struct extras *extras = container_of(task, struct extras, task);
+	struct extras *extras = flow->owner;
 	size_t left = pop3_listing_match(&extras->listing, extras->inbox,
 					 extras->inbox_count, &extras->uidls);
 
@@ -408,7 +336,7 @@ static void check(struct task *task)
 	for (size_t i = 0; i < extras->download.count; i++)
 		check_script(extras, &extras->download.scripts[i]);
 	script_folders_collect(&extras->download, &extras->folders);
-	task_post(home_of(extras), task, checked);
+	return ERR_NONE;
 }
 
 /* ---- the connections ---- */
@@ -455,7 +383,7 @@ static void stream_closed(struct io_stream *stream, enum err err)
 	extras->stream = NULL;
 	if (error || !is_done(extras))
 		fail(extras, error ? error : err_text(err ? err : ERR_CLOSED));
-	connect_next(&extras->task);
+	flow_resume(&extras->flow, ERR_NONE);
 }
 
 static const struct io_stream_ops stream_ops = {
@@ -463,6 +391,11 @@ static const struct io_stream_ops stream_ops = {
 	.idle = stream_idle,
 	.closed = stream_closed,
 };
+
+static void dial_ended(struct task *task)
+{
+	flow_resume(&container_of(task, struct extras, task)->flow, ERR_NONE);
+}
 
 static void dialed(void *owner, const struct imap_dial_result *result)
 {
@@ -472,7 +405,7 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 	if (result->err) {
 		extras->unavailable |= result->err == ERR_UNAVAILABLE;
 		fail(extras, result->why);
-		task_post(home_of(extras), &extras->task, connect_next);
+		task_post(extras->flow.home, &extras->task, dial_ended);
 		return;
 	}
 	extras->stream = result->stream;
@@ -480,8 +413,9 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 	send_output(extras);
 }
 
-/* False: the backend has no address for it. */
-static bool dial(struct extras *extras, enum backend_protocol protocol)
+/* Waits until the connection has ended, if the backend has this service. */
+static struct flow_next dial(struct extras *extras,
+			     enum backend_protocol protocol, unsigned next)
 {
 	const struct imap_dial_options options = {
 		.backend = extras->request.backend,
@@ -502,20 +436,104 @@ static bool dial(struct extras *extras, enum backend_protocol protocol)
 	extras->protocol = protocol;
 	if (extras->stopped ||
 	    backend_address(options.backend, protocol).len == 0)
-		return false;
+		return flow_go(&extras->flow, next);
 	extras->dial = imap_dial_start(extras->node->main, &options);
-	return true;
+	return flow_wait(next);
 }
 
-static void connect_next(struct task *task)
-{
-	struct extras *extras = container_of(task, struct extras, task);
+/* ---- the steps ---- */
 
-	if ((extras->protocol == BACKEND_IMAP && dial(extras, BACKEND_SIEVE)) ||
-	    (extras->protocol == BACKEND_SIEVE && dial(extras, BACKEND_POP3)))
-		return;
-	io_pool_post_bulk(extras->node->pool, extras->request.owner.id, task,
-			  check);
+enum {
+	READ_SCRIPTS,
+	READ_UIDLS,
+	CHECK,
+	PLAN,
+	STORE,
+	STORED
+};
+
+static struct flow_next read_scripts(struct flow *flow)
+{
+	return dial(flow->owner, BACKEND_SIEVE, READ_UIDLS);
+}
+
+static struct flow_next read_uidls(struct flow *flow)
+{
+	return dial(flow->owner, BACKEND_POP3, CHECK);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct extras *extras = flow->owner;
+
+	return flow_on_worker(flow, extras->request.owner.id, compile_and_match,
+			      PLAN);
+}
+
+static struct flow_next plan(struct flow *flow)
+{
+	struct extras *extras = flow->owner;
+	bool has_scripts = extras->download.done &&
+			   (!extras->failure || extras->download.count > 0);
+
+	if (extras->request.replaced && has_scripts &&
+	    flow_read(flow, 0, plan_local_scripts))
+		store_failed(extras, ERR_UNAVAILABLE);
+	script_folders_check(extras->node, &extras->request,
+			     buf_slice(&extras->folders), &extras->findings);
+	return flow_go(flow, STORE);
+}
+
+static struct flow_next store(struct flow *flow)
+{
+	struct extras *extras = flow->owner;
+	enum err err;
+
+	if (extras->stopped || extras->request.dry_run ||
+	    extras->step > extras->download.count + extras->uidls.count)
+		return flow_end(flow, ERR_NONE);
+	err = encode_step(extras, flow_command(flow));
+	return flow_propose(flow, 0, extras->kind, err, STORED);
+}
+
+static struct flow_next stored(struct flow *flow)
+{
+	struct extras *extras = flow->owner;
+	enum err err = flow->err;
+
+	if (extras->rename_count == 0 &&
+	    extras->step < extras->download.count &&
+	    (err == ERR_LIMIT || err == ERR_OVERQUOTA)) {
+		lose_script(extras, &extras->download.scripts[extras->step],
+			    script_refusal(err));
+	} else if (err && err != ERR_END) {
+		store_failed(extras, err);
+	}
+	if (extras->rename_count > 0)
+		extras->rename_count--;
+	else
+		extras->step++;
+	return flow_go(flow, STORE);
+}
+
+static const struct flow_step steps[] = {
+	[READ_SCRIPTS] = { "download the scripts", read_scripts,
+			   THEN(READ_UIDLS), WAITS_LONG },
+	[READ_UIDLS] = { "list the maildrop", read_uidls, THEN(CHECK),
+			 WAITS_LONG },
+	[CHECK] = { "check scripts and UIDLs", check, THEN(PLAN) },
+	[PLAN] = { "compare the scripts here", plan, THEN(STORE) },
+	[STORE] = { "store a script or UIDLs", store, THEN(STORED) },
+	[STORED] = { "read the result", stored, THEN(STORE), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a migration", steps);
+
+static void ended(struct flow *flow)
+{
+	struct extras *extras = flow->owner;
+
+	extras->request.done(extras->request.arg);
 }
 
 /* ---- life ---- */
@@ -564,7 +582,8 @@ struct extras *extras_start(struct node *node,
 		copy_inbox(extras);
 	download_start(&extras->download);
 	pop3_listing_start(&extras->listing);
-	task_post(home_of(extras), &extras->task, connect_next);
+	flow_init(&extras->flow, node, node->main, extras);
+	flow_start(&extras->flow, &table, ended);
 	return extras;
 }
 
@@ -576,7 +595,7 @@ void extras_stop(struct extras *extras)
 	if (!extras->dial)
 		return;
 	imap_dial_cancel(&extras->dial);
-	task_post(home_of(extras), &extras->task, connect_next);
+	task_post(extras->flow.home, &extras->task, dial_ended);
 }
 
 uint32_t extras_script_checksum(const struct extras *extras)

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 #include "server/admin/health/troubles.h"
 #include "server/conn/server.h"
 
@@ -17,8 +18,7 @@
 struct readiness {
 	struct node *node;
 	struct timer timer;
-	struct read_index read;
-	bool reading;
+	struct flow flow;
 	bool probed; /* a read index has ended since the start */
 	bool has_majority;
 	const struct unready *trouble; /* at the last probe; or NULL */
@@ -109,13 +109,12 @@ static const struct unready *find_trouble(const struct node *node)
 	return NULL;
 }
 
-static void read_done(struct read_index *read)
+static void read_done(struct flow *flow)
 {
-	struct readiness *readiness = read->owner;
+	struct readiness *readiness = flow->owner;
 
-	readiness->reading = false;
 	readiness->probed = true;
-	readiness->has_majority = read->err == ERR_NONE;
+	readiness->has_majority = flow->err == ERR_NONE;
 }
 
 static void probe(struct timer *timer)
@@ -128,14 +127,8 @@ static void probe(struct timer *timer)
 	if (!node->server->listening)
 		return;
 	readiness->trouble = find_trouble(node);
-	if (readiness->reading)
-		return;
-	readiness->reading = true;
-	readiness->read = (struct read_index){
-		.home = io_loop_executor(node->main),
-		.owner = readiness,
-	};
-	replica_read_index(node_directory(node), &readiness->read, read_done);
+	if (!flow_is_active(&readiness->flow))
+		flow_start(&readiness->flow, &flow_majority_probe, read_done);
 }
 
 struct readiness *readiness_new(struct node *node)
@@ -144,6 +137,7 @@ struct readiness *readiness_new(struct node *node)
 	struct io_addr address;
 
 	readiness->node = node;
+	flow_init(&readiness->flow, node, node->main, readiness);
 	timer_init(&readiness->timer, probe);
 	if (node->settings->monitor.count > 0 ||
 	    settings_nginx_address(node->settings, &address))
@@ -158,7 +152,7 @@ void readiness_stop(struct readiness *readiness)
 
 bool readiness_is_busy(const struct readiness *readiness)
 {
-	return readiness->reading;
+	return flow_is_active(&readiness->flow);
 }
 
 void readiness_free(struct readiness **readinessp)

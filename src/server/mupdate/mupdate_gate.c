@@ -8,17 +8,11 @@
 #include "server/mupdate/mupdate_gate.h"
 
 #include "base/log.h"
-#include "base/mem.h"
 #include "node/core/node.h"
 #include "server/mupdate/mupdate_service.h"
 
 #define GATE_WATCH_MS 250 /* between checks of an open gate */
 #define GATE_RETRY_MS 100 /* between read indexes of a closed one */
-
-struct gate_probe {
-	struct read_index read;
-	bool first; /* since the start: its failure is news */
-};
 
 static bool can_serve(const struct node *node)
 {
@@ -54,14 +48,13 @@ static void log_closed(void)
 		 "or this node has not caught up with it");
 }
 
-static void probe_done(struct read_index *read)
+static void probe_done(struct flow *probe)
 {
-	struct gate_probe *probe = container_of(read, struct gate_probe, read);
-	struct node *node = read->owner;
-	bool ready = !read->err;
-	bool first = probe->first;
+	struct node *node = probe->node;
+	bool ready = !probe->err;
+	bool first = gate_of(node)->starting;
 
-	mem_free(probe);
+	gate_of(node)->starting = false;
 	if (gate_of(node)->stopped)
 		return;
 	if (ready && can_serve(node) && set_listeners(node, false)) {
@@ -73,16 +66,6 @@ static void probe_done(struct read_index *read)
 	if (first && !ready)
 		log_closed();
 	check_after(node, GATE_RETRY_MS);
-}
-
-static void probe_begin(struct node *node, bool first)
-{
-	struct gate_probe *probe = mem_zalloc(1, sizeof(*probe));
-
-	probe->first = first;
-	probe->read.home = io_loop_executor(node->main);
-	probe->read.owner = node;
-	replica_read_index(node_directory(node), &probe->read, probe_done);
 }
 
 static void check(struct timer *timer)
@@ -97,16 +80,9 @@ static void check(struct timer *timer)
 	if (!gate_of(node)->closed)
 		log_closed();
 	gate_of(node)->closed = true;
-	(void)set_listeners(node, true);
-	probe_begin(node, false);
-}
-
-/* From the timer, as a node that fails to start must not have a read open. */
-static void check_first(struct timer *timer)
-{
-	timer_init(timer, check);
-	probe_begin(container_of(timer, struct mupdate_gate, timer)->node,
-		    true);
+	if (!gate_of(node)->starting)
+		(void)set_listeners(node, true);
+	flow_start(&gate_of(node)->probe, &flow_majority_probe, probe_done);
 }
 
 bool mupdate_gate_starts_closed(const struct node *node)
@@ -126,7 +102,10 @@ void mupdate_gate_begin(struct node *node, struct io_listener **listeners,
 	gate->listeners = listeners;
 	gate->listener_count = count;
 	gate->closed = closed;
-	timer_init(&gate->timer, closed ? check_first : check);
+	gate->starting = closed;
+	flow_init(&gate->probe, node, node->main, gate);
+	timer_init(&gate->timer, check);
+	/* Not at once: a node that fails to start must have no read open. */
 	check_after(node, closed ? 0 : GATE_WATCH_MS);
 }
 

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 
 #include "base/timer.h"
+#include "node/flow/flow.h"
 
 struct io_listener;
 struct node;
@@ -25,6 +26,8 @@ struct mupdate_gate {
 	struct timer timer; /* for the next check */
 	bool closed;        /* the listeners refuse connections */
 	bool stopped;
+	struct flow probe;
+	bool starting; /* it began closed, and no probe has ended yet */
 };
 
 /*

@@ -2,10 +2,7 @@
  * FIND, LIST and the changes of an MUPDATE client: what the directory's copy
  * here says.
  *
- * FIND, changes: FRESH (read index: all that was acknowledged before) -> READ
- * LIST:          FRESH -> MOMENT -> ORDER -> ... -> LIST -> ... -> LIST
- *
- * Changes without a barrier begin with READ, a transaction of its own that ends
+ * FIND and changes are read in a transaction of their own, which ends
  * within the turn. All chunks of a list are read in one (moment.h), and
  * the changes behind it begin at its index: so each is told once. Failures: a
  * copy that cannot be read or, without a majority, not be made fresh, as a list
@@ -24,17 +21,14 @@
 #include "server/mupdate/mupdate_op.h"
 #include "server/mupdate/name_order.h"
 #include "node/core/node.h"
-
-struct read_op;
-
-typedef enum err read_run(struct read_op *op, struct store_txn *txn);
+#include "node/flow/flow.h"
 
 struct read_op {
 	struct mupdate_client *client;
 	struct mupdate_ask *ask;
-	read_run *run;
-	struct read_index read;
-	struct task task;
+	flow_reader *reader; /* NULL: a list */
+	bool barrier;        /* it needs all that was acknowledged before */
+	struct flow flow;
 
 	/* the answer under way, in the ask's arena */
 	struct slice *locations; /* of groups, as far as known */
@@ -166,8 +160,9 @@ static bool is_hidden(const struct read_op *op, struct store_txn *txn,
 	       directory_tree_was_migrated(txn, mailbox->name);
 }
 
-static enum err run_find(struct read_op *op, struct store_txn *txn)
+static enum err run_find(struct flow *flow, struct store_txn *txn)
 {
+	struct read_op *op = flow->owner;
 	struct mupdate_ask_find *ask =
 		container_of(op->ask, struct mupdate_ask_find, ask);
 	struct directory_mailbox mailbox;
@@ -355,8 +350,9 @@ static void drop_repeated(struct read_op *op)
 	op->count = left;
 }
 
-static enum err run_changes(struct read_op *op, struct store_txn *txn)
+static enum err run_changes(struct flow *flow, struct store_txn *txn)
 {
+	struct read_op *op = flow->owner;
 	struct mupdate_ask_changes *ask =
 		container_of(op->ask, struct mupdate_ask_changes, ask);
 	struct directory_change_name change;
@@ -381,90 +377,102 @@ static enum err run_changes(struct read_op *op, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-/* ---- the way ---- */
+/* ---- the request ---- */
 
-static void answer(struct read_op *op, enum err err)
+enum {
+	REFRESH,
+	READ,
+	SNAPSHOT,
+	LIST
+};
+
+static struct flow_next refresh(struct flow *flow)
 {
-	struct mupdate_client *client = op->client;
-	struct mupdate_ask *ask = op->ask;
+	struct read_op *op = flow->owner;
 
-	ask->err = err;
-	mem_free(op);
-	client->answered(client, ask);
+	if (op->barrier)
+		return flow_read_index(flow, 0, op->reader ? READ : SNAPSHOT);
+	return flow_yield(flow, op->reader ? READ : LIST);
 }
 
-static enum err run(struct read_op *op, struct store_txn *txn)
+static struct flow_next read_now(struct flow *flow)
 {
-	enum err err = op->run(op, txn);
+	struct read_op *op = flow->owner;
 
-	return store_txn_error(txn) ? ERR_UNAVAILABLE : err;
-}
-
-static void read_now(struct task *task)
-{
-	struct read_op *op = container_of(task, struct read_op, task);
-	struct store_env *env =
-		replica_env(node_directory(op->client->link->loop->node));
-	struct store_txn *txn;
-	enum err err;
-
-	if (!env || store_read_begin(env, &txn)) {
-		answer(op, ERR_UNAVAILABLE);
-		return;
-	}
-	err = run(op, txn);
-	store_end(&txn);
-	answer(op, err);
-}
-
-static void fresh(struct read_index *read)
-{
-	struct read_op *op = read->owner;
-
-	if (read->err)
-		answer(op, ERR_UNAVAILABLE);
-	else
-		read_now(&op->task);
-}
-
-/* ---- the way of a list ---- */
-
-static void list_now(struct task *task)
-{
-	struct read_op *op = container_of(task, struct read_op, task);
-	struct moment_reader *reader = &op->client->list;
-	struct store_txn *txn = moment_txn(reader);
-	enum err err = ERR_UNAVAILABLE;
-
-	if (txn && !name_order_look(moment_order(reader), txn)) {
-		task_post(op->client->link->loop->executor, task, list_now);
-		return;
-	}
-	if (txn)
-		err = run(op, txn);
-	if (err || !container_of(op->ask, struct mupdate_ask_list, ask)->more)
-		moment_give(reader);
-	answer(op, err);
+	return flow_end(flow, flow_read(flow, 0, op->reader));
 }
 
 static void list_ready(struct moment_reader *reader)
 {
-	struct read_op *op = reader->owner;
-
-	list_now(&op->task);
+	flow_resume(reader->owner, ERR_NONE);
 }
 
-static void list_fresh(struct read_index *read)
+static struct flow_next snapshot(struct flow *flow)
 {
-	struct read_op *op = read->owner;
+	struct read_op *op = flow->owner;
 	struct mupdate_client *client = op->client;
 
-	if (read->err) {
-		answer(op, ERR_UNAVAILABLE);
-		return;
-	}
-	client->list.owner = op;
-	moment_take(client->link->loop, &client->list, read->index, list_ready);
+	client->list.owner = flow;
+	moment_take(client->link->loop, &client->list, flow->read.index,
+		    list_ready);
+	return flow_wait(LIST);
+}
+
+static struct flow_next list_chunk(struct flow *flow)
+{
+	struct read_op *op = flow->owner;
+	struct moment_reader *reader = &op->client->list;
+	struct store_txn *txn = moment_txn(reader);
+	enum err err = ERR_UNAVAILABLE;
+
+	if (txn && !name_order_look(moment_order(reader), txn))
+		return flow_yield(flow, LIST);
+	if (txn)
+		err = run_list(op, txn);
+	if (txn && store_txn_error(txn))
+		err = ERR_UNAVAILABLE;
+	if (err || !container_of(op->ask, struct mupdate_ask_list, ask)->more)
+		moment_give(reader);
+	return flow_end(flow, err);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh,
+		      THEN(READ, SNAPSHOT, LIST) },
+	[READ] = { "read the names", read_now, THEN_END },
+	[SNAPSHOT] = { "get a snapshot", snapshot, THEN(LIST) },
+	[LIST] = { "list the next names", list_chunk, THEN(LIST) },
+};
+
+static const struct flow_table table = FLOW_TABLE("MUPDATE", steps);
+
+static void answer(struct flow *flow)
+{
+	struct read_op *op = flow->owner;
+
+	op->ask->err = flow->err;
+	op->client->answered(op->client, op->ask);
+	mem_free(op);
+}
+
+static void begin(struct mupdate_client *client, struct mupdate_ask *ask,
+		  flow_reader *reader, bool barrier)
+{
+	struct server_loop *loop = client->link->loop;
+	struct read_op *op = mem_zalloc(1, sizeof(*op));
+
+	op->client = client;
+	op->ask = ask;
+	op->reader = reader;
+	op->barrier = barrier;
+	flow_init(&op->flow, loop->node, loop->io, op);
+	flow_start(&op->flow, &table, answer);
+}
+
+void op_mupdate_find_begin(struct mupdate_client *client,
+			   struct mupdate_ask *ask)
+{
+	begin(client, ask, run_find, !MUTANT("M14"));
 }
 
 static void list_is_over(struct moment_reader *reader)
@@ -477,39 +485,6 @@ static void list_is_over(struct moment_reader *reader)
 		io_stream_abort(client->link->stream, ERR_TIMEOUT);
 }
 
-/* ---- how they begin ---- */
-
-static struct read_op *op_new(struct mupdate_client *client,
-			      struct mupdate_ask *ask, read_run *run_it)
-{
-	struct read_op *op = mem_zalloc(1, sizeof(*op));
-
-	op->client = client;
-	op->ask = ask;
-	op->run = run_it;
-	op->read.home = client->link->loop->executor;
-	op->read.owner = op;
-	return op;
-}
-
-/* `done` when the copy is fresh, or else `now`. */
-static void begin(struct read_op *op, bool barrier, read_index_done *done,
-		  task_run *now)
-{
-	struct server_loop *loop = op->client->link->loop;
-
-	if (barrier)
-		replica_read_index(node_directory(loop->node), &op->read, done);
-	else
-		task_post(loop->executor, &op->task, now);
-}
-
-void op_mupdate_find_begin(struct mupdate_client *client,
-			   struct mupdate_ask *ask)
-{
-	begin(op_new(client, ask, run_find), !MUTANT("M14"), fresh, read_now);
-}
-
 void op_mupdate_list_begin(struct mupdate_client *client,
 			   struct mupdate_ask *ask)
 {
@@ -519,7 +494,7 @@ void op_mupdate_list_begin(struct mupdate_client *client,
 	if (first)
 		moment_give(&client->list); /* of a list that was left */
 	client->list.over = list_is_over;
-	begin(op_new(client, ask, run_list), first, list_fresh, list_now);
+	begin(client, ask, NULL, first);
 }
 
 void op_mupdate_changes_begin(struct mupdate_client *client,
@@ -529,6 +504,5 @@ void op_mupdate_changes_begin(struct mupdate_client *client,
 		container_of(ask, struct mupdate_ask_changes, ask)->barrier;
 
 	server_loop_follow(client->link->loop, &client->names);
-	begin(op_new(client, ask, run_changes), barrier && !MUTANT("M32"),
-	      fresh, read_now);
+	begin(client, ask, run_changes, barrier && !MUTANT("M32"));
 }

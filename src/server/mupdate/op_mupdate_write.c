@@ -2,8 +2,6 @@
  * RESERVE, ACTIVATE, DEACTIVATE, DELETE of an MUPDATE client: one command of
  * the directory.
  *
- * PROPOSE -> answer
- *
  * Whether he may is decided by the command (directory_foreign.c), so it
  * holds at the moment at which it takes effect. Failures: its refusals. One
  * whose outcome stays unknown costs him the connection (dialog_expects).
@@ -13,12 +11,13 @@
 #include "cluster/directory/foreign_limits.h"
 #include "server/mupdate/mupdate_op.h"
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 
 struct write_op {
 	struct mupdate_client *client;
 	struct mupdate_ask_write *ask;
-	struct proposal proposal;
-	struct task task;
+	struct flow flow;
+	uint16_t kind; /* of the command */
 };
 
 /*
@@ -55,32 +54,6 @@ static void tell_refusal(const struct write_op *op)
 				    SLICE_FMT(ask->location), advice);
 }
 
-static void answer(struct task *task)
-{
-	struct write_op *op = container_of(task, struct write_op, task);
-	struct mupdate_client *client = op->client;
-	struct mupdate_ask *ask = &op->ask->ask;
-
-	tell_refusal(op);
-	proposal_fini(&op->proposal);
-	mem_free(op);
-	client->answered(client, ask);
-}
-
-static void written(struct proposal *proposal)
-{
-	struct write_op *op = proposal->owner;
-
-	op->ask->ask.err = proposal->err;
-	answer(&op->task);
-}
-
-static void refuse(struct write_op *op, enum err err)
-{
-	op->ask->ask.err = err;
-	task_post(op->client->link->loop->executor, &op->task, answer);
-}
-
 static enum err encode_put(struct write_op *op, struct slice name)
 {
 	static const enum directory_foreign_change changes[] = {
@@ -96,8 +69,8 @@ static enum err encode_put(struct write_op *op, struct slice name)
 		.acl = op->ask->acl,
 	};
 
-	op->proposal.kind = DIRECTORY_FOREIGN_PUT;
-	return directory_foreign_put_encode(&command, &op->proposal.body);
+	op->kind = DIRECTORY_FOREIGN_PUT;
+	return directory_foreign_put_encode(&command, flow_command(&op->flow));
 }
 
 static enum err encode(struct write_op *op)
@@ -109,14 +82,43 @@ static enum err encode(struct write_op *op)
 	enum err err =
 		mupdate_name_in(op->ask->name, op->ask->ask.arena, &name);
 
-	op->proposal.version = DIRECTORY_COMMAND_VERSION;
 	if (err)
 		return err;
 	if (op->ask->write != MUPDATE_DELETE)
 		return encode_put(op, name);
-	op->proposal.kind = DIRECTORY_FOREIGN_DROP;
+	op->kind = DIRECTORY_FOREIGN_DROP;
 	command.name = name;
-	return directory_foreign_drop_encode(&command, &op->proposal.body);
+	return directory_foreign_drop_encode(&command, flow_command(&op->flow));
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	struct write_op *op = flow->owner;
+	uint32_t level = node_feature_level(flow->node);
+	enum err err = encode(op);
+
+	if (!err && level < directory_command_level(op->kind))
+		err = ERR_UNAVAILABLE; /* some member is of an older release */
+	if (!err && level < DIRECTORY_LEVEL_WIDE_FOREIGN &&
+	    foreign_command_is_wide(op->kind, buf_slice(&flow->proposal.body)))
+		err = ERR_LIMIT;
+	return flow_propose(flow, 0, op->kind, err, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	{ "change a mailbox", propose, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("MUPDATE", steps);
+
+static void answer(struct flow *flow)
+{
+	struct write_op *op = flow->owner;
+
+	op->ask->ask.err = flow->err;
+	tell_refusal(op);
+	op->client->answered(op->client, &op->ask->ask);
+	mem_free(op);
 }
 
 void op_mupdate_write_begin(struct mupdate_client *client,
@@ -124,23 +126,9 @@ void op_mupdate_write_begin(struct mupdate_client *client,
 {
 	struct server_loop *loop = client->link->loop;
 	struct write_op *op = mem_zalloc(1, sizeof(*op));
-	enum err err;
 
 	op->client = client;
 	op->ask = container_of(ask, struct mupdate_ask_write, ask);
-	proposal_init(&op->proposal, loop->executor, op);
-	err = encode(op);
-	if (!err && node_feature_level(loop->node) <
-			    directory_command_level(op->proposal.kind))
-		err = ERR_UNAVAILABLE; /* some member is of an older release */
-	if (!err &&
-	    node_feature_level(loop->node) < DIRECTORY_LEVEL_WIDE_FOREIGN &&
-	    foreign_command_is_wide(op->proposal.kind,
-				    buf_slice(&op->proposal.body)))
-		err = ERR_LIMIT;
-	if (err) {
-		refuse(op, err);
-		return;
-	}
-	replica_propose(node_directory(loop->node), &op->proposal, written);
+	flow_init(&op->flow, loop->node, loop->io, op);
+	flow_start(&op->flow, &table, answer);
 }
