@@ -208,9 +208,9 @@ class Cluster(cluster.Cluster):
         for _ in range(count):
             try:
                 with connect() as client:
-                    if "a OK" not in client.login("john"):
+                    if not client.login("john").startswith("OK"):
                         return None
-            except OSError:
+            except (OSError, EOFError):
                 return None
         return {node.name for node, old, new
                 in zip(self.nodes, before, self.logins(), strict=True)
@@ -223,7 +223,8 @@ class Cluster(cluster.Cluster):
 
 def connect():
     """A client from the address CLIENT, after the greeting."""
-    client = perimeter.Client(993, tls=True, source=CLIENT, host="10.0.0.1")
+    client = perimeter.connect_imap(993, tls=True, source=CLIENT,
+                                    host="10.0.0.1")
     client.line()
     return client
 
@@ -234,12 +235,12 @@ def nodes_come_and_go(murders):
     murders.await_serving("n1", "n2", "n3")
     kept = [connect() for _ in range(6)]
     for client in kept:
-        assert "a OK" in client.login("john")
+        assert client.login("john").startswith("OK")
     n1.ctl("drain", "n1")
     murders.await_serving("n2", "n3")
     for client in kept:
-        assert "a OK" in client.command("SELECT INBOX")
-        client.__exit__()
+        client.ok("SELECT INBOX")
+        client.close()
     n1.ctl("undrain", "n1")
     murders.await_serving("n1", "n2", "n3")
     murders.settle()

@@ -42,7 +42,7 @@ def users_of_the_same_name_keep_their_own_mail():
         deliver(number, name if "@" in name else name + "@murder.test")
         for folder in FOLDERS:
             client.ok("CREATE " + folder)
-            client.append(folder, number, options="($Label1) ")
+            client.add(folder, number, options="($Label1) ")
             client.ok("SUBSCRIBE " + folder)
     for _ in ("on Cyrus", "here"):
         for number, (name, client) in enumerate(clients.items()):
@@ -50,7 +50,7 @@ def users_of_the_same_name_keep_their_own_mail():
             assert set(client.listed('LSUB "" *')) == set(FOLDERS), name
             for folder in ("INBOX", *FOLDERS):
                 assert client.numbers(folder) == [number], (name, folder)
-            assert "SEARCH 1" in client.ok("SEARCH KEYWORD $Label1")
+            assert "SEARCH 1" in client.data("SEARCH KEYWORD $Label1")
         assert site.login("jane@murder.test").numbers("INBOX") == [3]
         site.node.ctl("migrate", "user", *homes)
 
@@ -64,7 +64,7 @@ def shared_folders_of_the_same_name_keep_their_own_mail():
         for folder in ("news", "news/v1.2"):
             site.first.admin("CREATE", folder + domain)
             site.first.admin("SETACL", folder + domain, name, "lrswia")
-            clients[name].append('"Shared Folders/%s"' % folder, number)
+            clients[name].add('"Shared Folders/%s"' % folder, number)
     for top in ("news", "example.edu!news"):
         refused("another domain", top, "--user", "reader@example.com")
     # Cyrus 3.6 does not show its administrator "news" after "news@example.edu".
@@ -105,7 +105,7 @@ def anyone_means_the_users_of_an_added_domain():
     for _ in ("on Cyrus", "here"):
         friend.ok('EXAMINE "Other Users/kim"')
         assert set(stranger.listed()) == {"INBOX"}
-        stranger.no("NONEXISTENT", 'EXAMINE "Other Users/kim@one.test"')
+        stranger.fails("NONEXISTENT", 'EXAMINE "Other Users/kim@one.test"')
         answer = site.node.ctl("migrate", "user", "kim@one.test")
         assert "domain add" not in str(answer), answer
     site.node.ctl("domain", "remove", "one.test")
@@ -115,18 +115,19 @@ def anyone_means_the_users_of_an_added_domain():
 def the_limits_on_uploads_apply_to_a_backend():
     name = site.user("uploader", site.first)
     stalled, other = site.login(name), site.login(name)
-    other.append("INBOX", 1, 2)
-    assert stalled.run("APPEND INBOX {1000}").startswith("+")
+    other.add("INBOX", 1, 2)
+    assert stalled.command("APPEND INBOX {1000}").startswith("+")
     stalled.send("Subject: ")
-    assert stalled.rest() == [
-        "* BYE [UNAVAILABLE] the message did not arrive in time"]
+    assert stalled.last_responses() == [
+        "* BYE [UNAVAILABLE] the message did not arrive in time"
+    ]
     # A finished upload is not timed, and an ended one leaves its place.
-    other.append("INBOX", 3)
+    other.add("INBOX", 3)
     first = site.login(name)
-    assert first.run("APPEND INBOX {1000}").startswith("+")
-    answer = other.run("APPEND INBOX {1000}")
+    assert first.command("APPEND INBOX {1000}").startswith("+")
+    answer = other.command("APPEND INBOX {1000}")
     if answer.startswith("+"):  # on a slow machine it replaces the first one
-        assert first.rest()[0].startswith("* BYE")
+        assert first.last_responses()[0].startswith("* BYE")
     else:
         assert answer.startswith("NO [LIMIT]"), answer
     assert site.login(name).numbers("INBOX") == [1, 2, 3]
@@ -136,8 +137,8 @@ def the_limits_on_uploads_apply_to_a_backend():
 def only_what_all_backends_can_do_is_offered():
     def offered():
         client = site.login("u1")
-        return set(client.ok("CAPABILITY")[0].split()), client.ok(
-            "ENABLE QRESYNC")
+        return (set(client.data("CAPABILITY")[0].split()),
+                client.data("ENABLE QRESYNC"))
 
     def restart(setting):
         site.second.__exit__()
@@ -161,7 +162,7 @@ def only_what_all_backends_can_do_is_offered():
 @test
 def the_backends_can_be_removed_when_all_have_moved():
     client = site.login(site.user("last@example.org", site.first))
-    client.append("INBOX", 1)
+    client.add("INBOX", 1)
     status, answer = site.node.try_ctl("backend", "remove", site.first.name)
     assert status == 1 and "MUPDATE lists" in str(answer), answer
     migrate("user", "--all", "--no-password")
@@ -172,7 +173,7 @@ def the_backends_can_be_removed_when_all_have_moved():
         assert "not be checked" not in str(answer), answer
         backend.kill()
     assert client.numbers("INBOX") == [1]
-    assert "IMAP4rev2" in site.login("last@example.org").ok("CAPABILITY")[0]
+    assert "IMAP4rev2" in site.login("last@example.org").data("CAPABILITY")[0]
 
 
 site.run(test)

@@ -25,82 +25,22 @@ import stock
 from interop import murder
 from murder import ok
 from polling import until
+from imap_client import Imap, literal
 
 WAIT_S = 90
 
 
-class Closed(Exception):
-    """The server has closed the connection. Its argument is what it had sent
-    of the last response."""
-
-
-class Client:
-    """Shows every byte. Responses are strings that include their literals."""
+class Client(Imap):
+    """Adds commands on the numbered messages of text()."""
 
     def __init__(self, port):
-        self.sock = socket.create_connection(("127.0.0.1", port), WAIT_S)
-        self.file = self.sock.makefile("rb")
-        self.untagged = []
-        self.read()
+        super().__init__(port, may_reset=True, seconds=WAIT_S)
 
-    def close(self):
-        self.file.close()
-        self.sock.close()
+    def fails(self, code, command):
+        answer = self.no(command)
+        assert answer.startswith("[%s]" % code), (command[:200], answer)
 
-    def send(self, text):
-        self.sock.sendall(text.encode("latin-1"))
-
-    def read(self):
-        data = b""
-        while True:
-            line = self.file.readline()
-            data += line
-            if not line.endswith(b"\r\n"):
-                raise Closed(data.decode("latin-1"))
-            size = re.search(rb"\{(\d+)\}\r\n$", line)
-            if not size:
-                return data[:-2].decode("latin-1")
-            data += self.file.read(int(size[1]))
-
-    def finish(self):
-        """The tagged response without its tag, or a continuation request."""
-        self.untagged = []
-        while (response := self.read()).startswith("* "):
-            self.untagged.append(response[2:])
-        assert response.startswith(("tag ", "+")), response
-        return response.removeprefix("tag ")
-
-    def run(self, command):
-        self.send("tag %s\r\n" % command)
-        return self.finish()
-
-    def ok(self, command):
-        """The untagged responses."""
-        answer = self.run(command)
-        assert answer.startswith("OK "), (command[:200], answer)
-        return self.untagged
-
-    def no(self, code, command):
-        answer = self.run(command)
-        assert answer.startswith("NO [%s]" % code), (command[:200], answer)
-
-    def until(self, pattern):
-        while not re.search(pattern, response := self.read()):
-            pass
-        return response
-
-    def rest(self):
-        """The responses up to the end of the connection."""
-        responses = []
-        with contextlib.suppress(ConnectionResetError):
-            try:
-                while True:
-                    responses.append(self.read())
-            except Closed as cut:
-                responses += filter(None, cut.args)
-        return responses
-
-    def append(self, mailbox, *numbers, options="", size=0):
+    def add(self, mailbox, *numbers, options="", size=0):
         self.ok("APPEND %s%s" % (mailbox, "".join(
             " %s%s" % (options, literal(text(number, size)))
             for number in numbers)))
@@ -109,23 +49,22 @@ class Client:
         """Those in the subjects of a mailbox, or of the selected one."""
         if mailbox:
             self.ok("EXAMINE " + mailbox)
-        return [int(number) for number in re.findall(
-            r"Subject: message (\d+)", "".join(self.ok(
-                "UID FETCH 1:* BODY.PEEK[HEADER.FIELDS (SUBJECT)]")))]
+        return [
+            int(number) for number in re.findall(
+                r"Subject: message (\d+)", "".join(
+                    self.data(
+                        "UID FETCH 1:* BODY.PEEK[HEADER.FIELDS (SUBJECT)]")))
+        ]
 
     def listed(self, command='LIST "" *'):
         """{name: attributes}"""
         found = (re.fullmatch(r'(?:LIST|LSUB) \((.*?)\) "/" "?(.*?)"?', line)
-                 for line in self.ok(command))
+                 for line in self.data(command))
         return {match[2]: set(match[1].split()) for match in found if match}
 
 
 def text(number, size=0):
     return murder.message(number).decode() + "%062d\r\n" % number * (size // 64)
-
-
-def literal(data):
-    return "{%d+}\r\n%s" % (len(data), data)
 
 
 class Backend(stock.Cyrus):
@@ -155,7 +94,7 @@ class Backend(stock.Cyrus):
     def kill(self):
         self.signal(signal.SIGKILL)
         self.process.wait()
-        until(lambda: not self.listens(), "its processes live on", 90)
+        until(lambda: not self.listens(), "its processes live on", WAIT_S)
 
     def listens(self):
         with socket.socket() as sock:
@@ -173,7 +112,7 @@ class Backend(stock.Cyrus):
                                      stdin=stock.PASSWORD + "\n")
             return status == 0
 
-        until(backend_added, "backend add fails", 90)
+        until(backend_added, "backend add fails", WAIT_S)
 
 
 class Site:

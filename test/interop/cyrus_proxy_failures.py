@@ -11,12 +11,14 @@ import signal
 import socket
 import threading
 
-from cyrus_front import Closed, Site, literal, stock, text
+from cyrus_front import Site, stock, text
 from interop import murder
 from murder import ok
 
 import cluster  # of the scenarios
 from polling import until
+from imap_client import literal
+from connection import Closed
 
 SILENCE_MS = 15000
 
@@ -104,18 +106,19 @@ def mixed(name):
 
 def is_bye(responses):
     return [line[:19] for line in responses[-1:]] == ["* BYE [UNAVAILABLE]"] \
-        and not any(line.startswith("tag ") for line in responses)
+            and not any(line.startswith("a ") for line in responses)
 
 
 # ---- the backend of the selected mailbox ----
 
 @test
 def death_inside_a_literal_closes_without_a_word():
-    site.login(site.user("cut", site.first)).append("INBOX", 1, size=4000000)
+    site.login(site.user("cut", site.first)).add("INBOX", 1, size=4000000)
     with Tap(site.first, after(1000000)):
         client = site.login("cut")
         client.ok("SELECT INBOX")
-        client.send("tag FETCH 1 BODY.PEEK[]\r\n")
+        client.begin("FETCH 1 BODY.PEEK[]")
+        client.may_reset = False
         try:
             raise AssertionError(client.finish())
         except Closed as cut:
@@ -125,12 +128,12 @@ def death_inside_a_literal_closes_without_a_word():
 
 @test
 def death_among_small_messages_is_a_no():
-    site.login(site.user("small", site.first)).append("INBOX", *range(200),
-                                                      size=10000)
+    site.login(site.user("small", site.first)).add("INBOX", *range(200),
+                                                   size=10000)
     with Tap(site.first, after(1000000)):
         client = site.login("small")
         client.ok("SELECT INBOX")
-        client.no("UNAVAILABLE", "FETCH 1:* BODY.PEEK[]")
+        client.fails("UNAVAILABLE", "FETCH 1:* BODY.PEEK[]")
         assert len(client.untagged) > 50
         for number, line in enumerate(client.untagged):
             assert line.endswith(text(number, 10000) + ")")
@@ -139,7 +142,7 @@ def death_among_small_messages_is_a_no():
 
 @test
 def death_during_a_write_is_never_a_no():
-    site.login(site.user("unsure", site.first)).append("INBOX", 1)
+    site.login(site.user("unsure", site.first)).add("INBOX", 1)
     for command, answer in ((r"STORE 1 +FLAGS (\Flagged)", b"FETCH (FLAGS"),
                             ("APPEND INBOX " + literal(text(2)), b"APPENDUID"),
                             ("CREATE made", b" OK [MAILBOXID (")):
@@ -147,8 +150,8 @@ def death_during_a_write_is_never_a_no():
             client = site.login("unsure")
             if command.startswith("STORE"):
                 client.ok("SELECT INBOX")
-            client.send("tag %s\r\n" % command)
-            assert is_bye(client.rest())
+            client.begin(command)
+            assert is_bye(client.last_responses())
     assert site.login("unsure").numbers("INBOX") == [1, 2]
 
 
@@ -157,22 +160,23 @@ def death_during_an_upload_is_a_no():
     site.user("upload", site.first)
     with Tap(site.first, after(500000)):
         client = site.login("upload")
-        client.no("UNAVAILABLE", "APPEND INBOX " + literal(text(1, 30000000)))
+        client.fails("UNAVAILABLE",
+                     "APPEND INBOX " + literal(text(1, 30000000)))
     assert client.numbers("INBOX") == []
 
 
 @test
 def idle_outlives_the_backend():
     client = site.login(site.user("idler", site.first))
-    client.append("INBOX", 1)
+    client.add("INBOX", 1)
     client.ok("SELECT INBOX")
-    assert client.run("IDLE").startswith("+")
-    site.login("idler").append("INBOX", 2)
-    client.until("2 EXISTS")
+    assert client.command("IDLE").startswith("+")
+    site.login("idler").add("INBOX", 2)
+    client.until(r"\* 2 EXISTS")
     site.first.kill()
     site.first.revive()
-    site.login("idler").append("INBOX", 3)
-    client.until("3 EXISTS")
+    site.login("idler").add("INBOX", 3)
+    client.until(r"\* 3 EXISTS")
     site.first.kill()
     client.send("DONE\r\n")
     assert client.finish().startswith("NO [UNAVAILABLE]")
@@ -184,27 +188,27 @@ def idle_outlives_the_backend():
 def only_the_mailboxes_of_a_dead_backend_are_lost_and_only_for_a_while():
     first, second = mixed("quiet")
     client, other, owner = map(site.login, ("quiet", "quiet", "quieta"))
-    client.append(first, 1, 2)
+    client.add(first, 1, 2)
     client.ok("SELECT " + first)
     other.ok("SELECT " + second)
     other.ok("STATUS %s (MESSAGES)" % first)
     site.first.kill()
-    client.no("UNAVAILABLE", "FETCH 1 FLAGS")
-    other.append(second, 3)
+    client.fails("UNAVAILABLE", "FETCH 1 FLAGS")
+    other.add(second, 3)
     assert other.numbers() == [3]
     for command in ("STATUS %s (MESSAGES)", "COPY 1 %s", "APPEND %s {5}",
                     "SELECT %s"):
-        other.no("UNAVAILABLE", command % first)
-    other.no("UNAVAILABLE", 'CREATE "Other Users/quieta/x"')
+        other.fails("UNAVAILABLE", command % first)
+    other.fails("UNAVAILABLE", 'CREATE "Other Users/quieta/x"')
     assert len(other.listed('LIST "" * RETURN (STATUS (MESSAGES))')) == 3
-    assert sum(line.startswith("STATUS") for line in other.untagged) == 2
+    assert sum(line.startswith("* STATUS") for line in other.untagged) == 2
     assert set(site.login("quieta").listed()) == {"INBOX"}
-    owner.no("UNAVAILABLE", 'LSUB "" *')
+    owner.fails("UNAVAILABLE", 'LSUB "" *')
     site.first.revive()
     other.ok("SELECT " + first)
     other.ok(r"STORE 2 +FLAGS (\Flagged)")
-    other.append(first, 4)
-    told = client.ok("NOOP")
+    other.add(first, 4)
+    told = client.data("NOOP")
     assert "3 EXISTS" in told, told
     assert any(line.startswith("2 FETCH") and r"\Flagged" in line
                for line in told), told
@@ -214,7 +218,7 @@ def only_the_mailboxes_of_a_dead_backend_are_lost_and_only_for_a_while():
 @test
 def sequence_numbers_never_shift_unnoticed():
     client = site.login(site.user("shift", site.first))
-    client.append("INBOX", 1, 2)
+    client.add("INBOX", 1, 2)
     client.ok("SELECT INBOX")
     site.first.kill()
     site.first.revive()
@@ -222,10 +226,10 @@ def sequence_numbers_never_shift_unnoticed():
     other.ok("SELECT INBOX")
     other.ok(r"STORE 1 +FLAGS (\Deleted)")
     other.ok("EXPUNGE")
-    other.append("INBOX", 3)
-    client.send("tag STORE 1 +FLAGS (\\Deleted)\r\n")
-    assert is_bye(client.rest())
-    assert other.ok("SEARCH DELETED") == ["SEARCH"]
+    other.add("INBOX", 3)
+    client.begin("STORE 1 +FLAGS (\\Deleted)")
+    assert is_bye(client.last_responses())
+    assert other.data("SEARCH DELETED") == ["SEARCH"]
 
 
 @test
@@ -233,11 +237,11 @@ def a_backend_that_hangs_is_given_up():
     if not murder.has_faults():
         return  # the wait cannot be shortened
     client = site.login(site.user("patient", site.first))
-    client.append("INBOX", 1)
+    client.add("INBOX", 1)
     client.ok("SELECT INBOX")
     site.first.signal(signal.SIGSTOP)
     try:
-        client.no("UNAVAILABLE", "FETCH 1 FLAGS")
+        client.fails("UNAVAILABLE", "FETCH 1 FLAGS")
     finally:
         site.first.signal(signal.SIGCONT)
     assert client.numbers() == [1]
@@ -250,7 +254,7 @@ def a_move_that_is_cut_off_leaves_everything_at_the_source():
     first, second = mixed("mover")
     numbers = list(range(30))
     for box in ("INBOX", first):
-        site.login("mover").append(box, *numbers, size=100000)
+        site.login("mover").add(box, *numbers, size=100000)
     for source, target, victim in ((first, second, site.second),
                                    (first, second, site.first),
                                    (first, "INBOX", site.first),
@@ -258,7 +262,7 @@ def a_move_that_is_cut_off_leaves_everything_at_the_source():
         with Tap(victim, after(1500000)):
             client = site.login("mover")
             client.ok("SELECT " + source)
-            client.no("UNAVAILABLE", "MOVE 1:* " + target)
+            client.fails("UNAVAILABLE", "MOVE 1:* " + target)
         assert client.numbers() == numbers
         assert client.numbers(target) == numbers * (target == "INBOX")
     client.ok("SELECT " + first)
@@ -269,14 +273,14 @@ def a_move_that_is_cut_off_leaves_everything_at_the_source():
 @test
 def a_move_that_dies_at_its_end_leaves_both_copies():
     first, second = mixed("twice")
-    site.login("twice").append(first, 1)
+    site.login("twice").add(first, 1)
     for copies, (victim, word) in enumerate(((site.second, b"APPENDUID"),
                                              (site.first, b"UID STORE")), 1):
         with Tap(victim, at(word)):
             client = site.login("twice")
             client.ok("SELECT " + first)
-            client.send("tag MOVE 1 %s\r\n" % second)
-            assert is_bye(client.rest())
+            client.begin("MOVE 1 %s" % second)
+            assert is_bye(client.last_responses())
         client = site.login("twice")
         assert client.numbers(first) == [1]
         assert client.numbers(second) == [1] * copies
@@ -286,12 +290,12 @@ def a_move_that_dies_at_its_end_leaves_both_copies():
 def xfer_is_followed_at_once():
     client = site.login(site.user("nomad", site.second))
     stays = site.login("nomad")
-    client.append("INBOX", 1)
+    client.add("INBOX", 1)
     stays.ok("SELECT INBOX")
     site.second.admin("XFER", "user.nomad", site.first.name)
     assert client.numbers("INBOX") == [1]
     stays.ok(r"STORE 1 +FLAGS (\Flagged)")
-    assert "SEARCH 1" in client.ok("SEARCH FLAGGED")
+    assert "SEARCH 1" in client.data("SEARCH FLAGGED")
 
 
 # ---- the master ----
@@ -301,7 +305,7 @@ def names_change_while_one_master_is_dead():
     client = site.login(site.user("maker", site.first), site.nodes[1])
     other = site.login("maker", site.nodes[2])
     site.nodes[0].kill()
-    until(lambda: client.run("CREATE a").startswith("OK"), "no CREATE", 90)
+    until(lambda: client.command("CREATE a").startswith("OK"), "no CREATE", 90)
     client.ok("RENAME a b")
     client.ok("SETACL b anybody lr")
     other.ok("SELECT b")
@@ -319,15 +323,15 @@ def without_a_majority_mail_works_and_a_no_is_true():
         node.kill()
     for command in ("SETACL INBOX jane lr", "CREATE b", "DELETE a",
                     "RENAME a b"):
-        client.no("UNAVAILABLE", command)
+        client.fails("UNAVAILABLE", command)
     assert b"jane" not in ok(site.first.imap("u1").getacl("INBOX"))[0]
-    client.append("INBOX", 1)
+    client.add("INBOX", 1)
     client.ok("NOOP")
     assert site.login("u1").numbers("INBOX") == [1]
     assert set(client.listed()) == {"INBOX", "a"}
     client.ok("SELECT a")
     site.nodes[1].start()
-    until(lambda: client.run("CREATE b").startswith("OK"), "no CREATE", 90)
+    until(lambda: client.command("CREATE b").startswith("OK"), "no CREATE", 90)
     site.login("u1", site.nodes[1]).ok("SELECT b")
 
 
@@ -335,7 +339,7 @@ def without_a_majority_mail_works_and_a_no_is_true():
 def a_node_with_an_empty_database_takes_nothing_away():
     first, _ = mixed("steady")
     client = site.login("steady")
-    client.append(first, 1)
+    client.add(first, 1)
     client.ok("SELECT " + first)
     fresh = cluster.Cluster.new_node(site.nodes)
     site.nodes.join(fresh)
@@ -343,7 +347,7 @@ def a_node_with_an_empty_database_takes_nothing_away():
     assert client.numbers() == [1]
     assert len(site.login("steady", fresh).listed()) == 3
     assert site.login("steady", fresh).numbers(first) == [1]
-    assert client.run("CREATE x " + stock.DOMAIN).startswith("BAD ")
+    assert client.command("CREATE x " + stock.DOMAIN).startswith("BAD ")
 
 
 site.run(tests)

@@ -4,9 +4,10 @@
 import concurrent.futures
 import itertools
 
-from cyrus_front import Site, literal, text
+from cyrus_front import Site, text
 from interop import murder
 from murder import ok
+from imap_client import literal
 
 test = murder.Tests()
 site = Site()
@@ -22,26 +23,26 @@ def sessions_go_on_here_and_the_old_server_stays_as_it_was():
     site.user("u1", site.first)
     box = site.share("u1", site.first, site.user("guest"))
     owner, idler, behind = map(site.login, ("u1", "guest", "u1"))
-    owner.append("INBOX", 1, 2, 3)
+    owner.add("INBOX", 1, 2, 3)
     owner.ok("SELECT INBOX")
     behind.ok("SELECT INBOX")
     owner.ok(r"STORE 1 +FLAGS (\Deleted)")
     owner.ok("EXPUNGE")
     idler.ok("SELECT " + box)
-    assert idler.run("IDLE").startswith("+")
+    assert idler.command("IDLE").startswith("+")
     migrate("u1")
-    owner.append("INBOX", 4)
+    owner.add("INBOX", 4)
     owner.ok(r"UID STORE 2,4 +FLAGS (\Flagged)")
     assert owner.numbers() == [2, 3, 4]
-    assert owner.ok("UID SEARCH FLAGGED") == ["SEARCH 2 4"]
-    idler.until("3 EXISTS")
+    assert owner.data("UID SEARCH FLAGGED") == ["SEARCH 2 4"]
+    idler.until(r"\* 3 EXISTS")
     idler.send("DONE\r\n")
     assert idler.finish().startswith("OK")
     assert idler.numbers() == [2, 3, 4]
     # Its message 2 is no longer the second one.
-    behind.send("tag STORE 2 +FLAGS (\\Draft)\r\n")
-    assert behind.rest()[-1].startswith("* BYE [UNAVAILABLE]")
-    assert owner.ok("SEARCH DRAFT") == ["SEARCH"]
+    behind.begin("STORE 2 +FLAGS (\\Draft)")
+    assert behind.last_responses()[-1].startswith("* BYE [UNAVAILABLE]")
+    assert owner.data("SEARCH DRAFT") == ["SEARCH"]
     old = site.first.imap("u1")
     assert ok(old.select("INBOX")) == [b"2"]
     assert ok(old.search(None, "OR FLAGGED DRAFT")) == [b""]
@@ -60,30 +61,30 @@ def no_acknowledged_write_is_lost_at_the_switch():
             migration = pool.submit(migrate, name, kind)
             for count in itertools.count(1):
                 over = migration.done()
-                client.append(box, count)
+                client.add(box, count)
                 client.ok(r"UID STORE %d +FLAGS (\Flagged)" % count)
                 if over:
                     break
             migration.result()
         assert site.login("u2").numbers(box) == list(range(1, count + 1))
-        assert "SEARCH" in client.ok("SEARCH UNFLAGGED"), client.untagged
+        assert "SEARCH" in client.data("SEARCH UNFLAGGED"), client.untagged
 
 
 @test
 def slow_clients_do_not_stop_a_migration():
     site.user("u3", site.first)
     reader, writer = site.login("u3"), site.login("u3")
-    reader.append("INBOX", 1, size=20000000)
+    reader.add("INBOX", 1, size=20000000)
     reader.ok("SELECT INBOX")
-    reader.send("tag FETCH 1 BODY[]\r\n")
-    reader.file.peek(1)
-    assert writer.run("APPEND INBOX {1000}").startswith("+")
+    reader.begin("FETCH 1 BODY[]")
+    reader.fill()
+    assert writer.command("APPEND INBOX {1000}").startswith("+")
     migrate("u3")
-    assert writer.rest()[-1].startswith("* BYE")
+    assert writer.last_responses()[-1].startswith("* BYE")
     assert reader.finish().startswith("OK")
     assert reader.untagged[0].endswith(literal(text(1, 20000000)).replace(
         "+}", "}") + ")")
-    assert "SEARCH 1" in reader.ok("SEARCH SEEN"), reader.untagged
+    assert "SEARCH 1" in reader.data("SEARCH SEEN"), reader.untagged
 
 
 site.run(test)

@@ -24,10 +24,10 @@ def the_client_of_the_proxy_is_logged():
                 "%s\n" % (user, murder.PASSWORD % user, how))
         proxy.user()  # writes the file
         for user in proxy.users:
-            with perimeter.Client(proxy.imaps_port, tls=True,
+            with perimeter.connect_imap(proxy.imaps_port, tls=True,
                                   source="127.0.0.9") as client:
-                assert "a OK" in client.login(user)
-                assert "a OK" in client.command("SELECT INBOX")
+                assert client.login(user).startswith("OK")
+                client.ok("SELECT INBOX")
                 perimeter.await_event(
                     node, r"event=login .* ip=127.0.0.9 port=%d user=%s .*"
                     r"via=127.0.0.3" % (client.sock.getsockname()[1], user))

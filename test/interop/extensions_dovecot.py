@@ -10,7 +10,8 @@ import relay_site
 from interop import murder
 from murder import message
 
-from wire import Wire, literal  # of the scenarios
+from imap_client import CompressingImap, Imap, literal
+from connection import encode
 
 test = murder.Tests()
 
@@ -85,7 +86,7 @@ URLS = '''
 def entries(responses):
     """Servers differ in order, quoting, and the entries in one response."""
     found = {}
-    for text in responses:
+    for text in map(encode, responses):
         if not text.startswith(b"* METADATA "):
             continue
         rest = text[text.index(b"(") + 1:-1]
@@ -99,24 +100,25 @@ def entries(responses):
 
 
 def answers(port):
-    client = Wire(port, "jane")
+    client = Imap(port, "jane")
     client.append("INBOX", MIXED)
     client.ok("SELECT INBOX")
     said = {}
     for number, text in enumerate(COMMANDS):
-        found = client.command(text)
-        said[number, text] = (
-            found[-1].split()[1], entries(found),
-            re.findall(rb"LONGENTRIES \d+|\* SEARCH[ \d]*", b"\n".join(found)))
+        status = client.command(text)
+        found = [*client.untagged, status]
+        said[number, text] = (status.split()[0], entries(found),
+                              re.findall(r"LONGENTRIES \d+|\* SEARCH[ \d]*",
+                                         "\n".join(found)))
     client.ok("CREATE Out")
-    reader = Wire(port, "jane")
+    reader = Imap(port, "jane")
     for url in URLS:
         last = client.command('APPEND Out CATENATE (TEXT {3+}\r\n<\r\n '
-                              'URL "%s" TEXT {1+}\r\n>)' % url)[-1]
-        uid = re.search(rb"APPENDUID \d+ (\d+)", last)
+                              'URL "%s" TEXT {1+}\r\n>)' % url)
+        uid = re.search(r"APPENDUID \d+ (\d+)", last)
         reader.ok("EXAMINE Out")
         # Dovecot has other codes than BADURL for some.
-        said[url] = reader.body(int(uid[1])) if uid else last.split()[1]
+        said[url] = reader.body(int(uid[1])) if uid else last.split()[0]
     return said
 
 
@@ -138,7 +140,7 @@ def a_compressed_session_and_metadata_survive_a_migration():
                         'confirm_learned = "try";') as node:
         old.user("jane")
         old.register(node, "old", "--default")
-        jane = Wire(node.imaps_port, "jane", tls=True)
+        jane = CompressingImap(node.imaps_port, "jane", tls=True)
         assert "COMPRESS=DEFLATE" in jane.capabilities()
         assert "UNAUTHENTICATE" not in jane.capabilities()
         jane.compress()
@@ -160,10 +162,12 @@ def a_compressed_session_and_metadata_survive_a_migration():
                 '/private/b "2")')
 
         def everything():
-            return [entries(jane.command(
-                "GETMETADATA (DEPTH infinity) %s "
-                "(/private /private/comment /shared)" % name))
-                for name in ('""', "INBOX", '"100%"')]
+            return [
+                entries(
+                    jane.ok("GETMETADATA (DEPTH infinity) %s "
+                            "(/private /private/comment /shared)" % name))
+                for name in ('""', "INBOX", '"100%"')
+            ]
 
         before = everything()
         assert [len(one) for one in before] == [1, 6, 1], before
@@ -174,7 +178,7 @@ def a_compressed_session_and_metadata_survive_a_migration():
         assert "COMPRESSIONACTIVE" in jane.no("COMPRESS DEFLATE")
         assert jane.body(1) == text
         jane.unauthenticate()
-        jane.login("jane")
+        assert jane.login("jane").startswith("OK")
         node.verify()
 
 

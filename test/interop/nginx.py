@@ -11,11 +11,16 @@ from polling import until
 test = murder.Tests()
 
 
+def expect_no(client, user, password, code):
+    answer = client.login(user, password)
+    assert answer.startswith("NO [%s]" % code), answer
+    assert not client.untagged, client.untagged
+
+
 def expect_unavailable():
     for password in (None, "perhaps a new one"):
         with balancer.connect() as client:
-            answer = client.login("john", password)
-            assert answer.startswith("a NO [UNAVAILABLE]"), answer
+            expect_no(client, "john", password, "UNAVAILABLE")
 
 
 @test
@@ -34,13 +39,13 @@ def passwords_are_judged_and_failures_name_the_client():
     with balancer.Node() as node, balancer.Nginx(node):
         node.ctl("user", "add", "jö hn", stdin=odd + "\n")
         with balancer.connect() as client:
-            assert client.login("jö hn", "wrong").startswith(
-                "a NO [AUTHENTICATIONFAILED]")
-            assert "a OK" in client.login("jö hn", odd)
+            expect_no(client, "jö hn", "wrong", "AUTHENTICATIONFAILED")
+            assert client.login("jö hn", odd).startswith("OK")
         perimeter.await_event(node, r"event=login_failed \S+ proto=nginx ip="
                               + balancer.CLIENT)
-        with perimeter.Client(143) as client:
-            assert "a OK" not in client.login("jö hn", odd)  # without TLS
+        with perimeter.connect_imap(143) as client:  # without TLS
+            client.begin('LOGIN "jö hn" "%s"' % odd)
+            assert "a OK" not in client.lines_to("a ")
 
 
 @test
@@ -69,16 +74,15 @@ def users_of_a_foreign_backend_pass_and_its_death_is_theirs_alone():
         old.user("john")
         old.register(node, "old", "--default")
         with balancer.connect() as client:
-            assert client.login("john", "wrong").startswith(
-                "a NO [AUTHENTICATIONFAILED]")
-            assert "a OK" in client.login("john")
-            assert "a OK" in client.command("SELECT INBOX")
+            expect_no(client, "john", "wrong", "AUTHENTICATIONFAILED")
+            assert client.login("john").startswith("OK")
+            client.ok("SELECT INBOX")
         until(lambda: "rip=" + balancer.CLIENT in old.log(),
               "the address in Dovecot's log")
         old.kill()
         expect_unavailable()
         with balancer.connect() as client:
-            assert "a OK" in client.login("jane")
+            assert client.login("jane").startswith("OK")
         answer = perimeter.get(
             balancer.MONITOR_PORT, "/nginx/auth",
             perimeter.nginx_fields("john"), node.address)

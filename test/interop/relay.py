@@ -11,7 +11,7 @@ import interop
 from interop import murder
 from login_client import Client, await_events, events
 from murder import PASSWORD, message, ok
-from relay_site import Talk, site
+from relay_site import connect, site
 from polling import until
 
 test = murder.Tests()
@@ -55,16 +55,16 @@ def an_unknown_user_is_served_by_the_default_backend():
         assert len(events(node, event="login", user="jane",
                           backend="old")) == 3
 
-        jane = Talk(node.imap_port, "jane", source="127.0.0.9")
-        assert " SORT " in jane.welcome[-1], jane.welcome
+        jane = connect(node.imap_port, "jane", source="127.0.0.9")
+        assert " SORT " in jane.status, jane.status
         assert "AUTH=" not in jane.ok("CAPABILITY")[0]
         jane.append("INBOX", message(1))
-        Talk(node.imap_port, "john").append("INBOX", message(2))
+        connect(node.imap_port, "john").append("INBOX", message(2))
         assert interop.messages(old, "jane", "INBOX") == [(set(), message(1))]
         assert ok(old.imap("john").select()) == [b"0"]
         assert "rip=127.0.0.9," in old.log()
-        jane.ok("LOGOUT")
-        assert jane.rest() == b""
+        jane.logout()
+        assert jane.rest() == ""
         await_events(node, 1, event="logout", ip="127.0.0.9", reason="logout",
                      commands="4")
         assert [user["name"] for user in node.ctl("user", "list")["users"]
@@ -76,7 +76,7 @@ def literals_and_pipelines_pass_unchanged():
     with site("jane", tls="implicit") as (node, old):
         tricky = message(1) + b"t1 OK done\r\n* BYE {5}\r\nx LOGOUT\r\n"
         big = large(20)
-        jane = Talk(node.imap_port)
+        jane = connect(node.imap_port)
         jane.send(b"a LOGIN jane %s\r\nb APPEND INBOX {%d}\r\n"
                   % (JANE.encode(), len(tricky)))
         jane.until(r"\+ ")
@@ -93,7 +93,7 @@ def literals_and_pipelines_pass_unchanged():
 
         for text in ("COMPRESS ZSTD", "UNAUTHENTICATE", "STARTTLS",
                      "LOGIN {4+}\r\njohn {1}", "AUTHENTICATE PLAIN", ""):
-            assert jane.command(text)[-1].split()[1] == "BAD", text
+            assert jane.command(text).split()[0] == "BAD", text
         jane.send("\r\n")
         assert jane.response().startswith("* BAD")
 
@@ -102,7 +102,7 @@ def literals_and_pipelines_pass_unchanged():
         jane.until(r"\* 3 EXISTS")
         jane.send("DONE\r\nz LOGOUT\r\n")
         jane.sock.shutdown(socket.SHUT_WR)
-        assert re.search(rb"i OK .*\* BYE .*z OK ", jane.rest(), re.S)
+        assert re.search(r"i OK .*\* BYE .*z OK ", jane.rest(), re.S)
 
 
 @test
@@ -111,7 +111,7 @@ def a_client_that_does_not_read_holds_the_backend_back():
     with site("jane", tls="none", env=env) as (node, old):
         big = large(8)
         ok(old.imap("jane").append("INBOX", None, None, big))
-        slow, fast = (Talk(node.imap_port, "jane") for _ in range(2))
+        slow, fast = (connect(node.imap_port, "jane") for _ in range(2))
         slow.ok("EXAMINE INBOX")
         fast.ok("EXAMINE INBOX")
         fast.ok("FETCH 1 BODY[]")
@@ -149,26 +149,26 @@ def an_assigned_user_logs_in_through_the_proxy_user():
         assert login(node, "lost", "set-here").startswith(DOWN)
         await_events(node, 1, reason="proxy_user", user="lost")
 
-        jane = Talk(node.imap_port, "jane")
+        jane = connect(node.imap_port, "jane")
         jane.ok("SELECT INBOX")
         jane.idle()
         node.ctl("user", "remove", "jane")
-        assert jane.rest().endswith(b"* BYE the user was removed\r\n")
+        assert jane.rest().endswith("* BYE the user was removed\r\n")
 
 
 @test
 def scram_is_offered_only_without_backends_or_on_request():
     with site("jane") as (node, old):
-        greeting = Talk(node.imap_port).greeting
+        greeting = connect(node.imap_port).greeting
         assert "AUTH=PLAIN" in greeting and "SCRAM" not in greeting, greeting
         client = Client(node)
         assert client.login("jane", JANE, SCRAM).startswith(FAILED)
         assert client.login("jane", JANE, "PLAIN").startswith("OK")
         client.close()
         node.ctl("backend", "remove", "old")
-        assert "AUTH=" + SCRAM in Talk(node.imap_port).greeting
+        assert "AUTH=" + SCRAM in connect(node.imap_port).greeting
     with site("jane", login="scram_with_backends = true;") as (node, old):
-        assert "AUTH=" + SCRAM in Talk(node.imap_port).greeting
+        assert "AUTH=" + SCRAM in connect(node.imap_port).greeting
 
 
 @test
@@ -177,7 +177,7 @@ def passwords_are_learned_and_follow_a_change():
     with site("jane", login=settings) as (node, old):
         assert login(node, "jane", "wrong").startswith(FAILED)
         assert node.ctl("user", "list")["users"] == []
-        first = Talk(node.imap_port, "jane")
+        first = connect(node.imap_port, "jane")
         assert login(node, "jane", JANE).startswith("OK")
         assert len(events(node, event="learned", user="jane")) == 1
         assert login(node, "jane", JANE, SCRAM).startswith("OK")
@@ -202,7 +202,7 @@ def passwords_are_learned_and_follow_a_change():
 def failed_logins_and_connections_are_limited():
     with site("jane", login="failures_per_user = 2;", settings="""
               limits = { connections_per_user = 2; };""") as (node, old):
-        held = [Talk(node.imap_port, "jane"), Talk(node.imap_port)]
+        held = [connect(node.imap_port, "jane"), connect(node.imap_port)]
         held[1].ok("LOGIN JANE " + JANE)
         assert login(node, "Jane", JANE).startswith(DOWN)
         await_events(node, 1, reason="limits.connections_per_user")
@@ -250,8 +250,8 @@ def waiting_logins_of_a_user_and_idle_sessions_are_limited():
     with site("jane", env={"MURDER_TUNE": "login_dials=1"},
               settings='idle_timeout = "1s"; threads = { sessions = 1; };'
               ) as (node, old):
-        idle = Talk(node.imap_port, "jane")
-        assert idle.rest() == b"* BYE idle for too long\r\n"
+        idle = connect(node.imap_port, "jane")
+        assert idle.rest() == "* BYE idle for too long\r\n"
         old.signal(signal.SIGSTOP)
         clients = [Client(node), Client(node)]
         for client in clients:
@@ -266,7 +266,7 @@ def a_dying_backend_gives_no_or_a_clean_cut():
     with site("jane") as (node, old):
         big = large(24)
         ok(old.imap("jane").append("INBOX", None, None, big))
-        talks = [Talk(node.imap_port, "jane") for _ in range(6)]
+        talks = [connect(node.imap_port, "jane") for _ in range(6)]
         quiet, idler, reader, writer, uploader, fetcher = talks
         for talk in talks:
             talk.ok("SELECT INBOX")
@@ -274,24 +274,24 @@ def a_dying_backend_gives_no_or_a_clean_cut():
         uploader.send("u APPEND INBOX {1000}\r\n")
         uploader.until(r"\+ ")
         fetcher.send("f FETCH 1 BODY.PEEK[]\r\n")
-        assert fetcher.file.readline().endswith(b"{%d}\r\n" % len(big))
+        assert fetcher.line().endswith("{%d}\r\n" % len(big))
         old.signal(signal.SIGSTOP)
         # The relay's own BAD shows that it has sent the command before it.
         for talk, text in ((reader, "r UID SEARCH ALL"),
                            (writer, r"w STORE 1 +FLAGS \Seen")):
             talk.send(text + "\r\n")
-            talk.command("UNAUTHENTICATE")
+            assert talk.command("UNAUTHENTICATE").startswith("BAD")
         old.kill()
 
-        bye = rb"\* BYE \[UNAVAILABLE\] [^\r]*\r\n"
-        for talk, tag in ((idler, b"i"), (reader, b"r"), (uploader, b"u")):
+        bye = r"\* BYE \[UNAVAILABLE\] [^\r]*\r\n"
+        for talk, tag in ((idler, "i"), (reader, "r"), (uploader, "u")):
             rest = talk.rest()
-            assert re.search(tag + rb" NO \[UNAVAILABLE\] [^\r]*\r\n" + bye
-                             + b"$", rest), rest
+            assert re.search(
+                tag + r" NO \[UNAVAILABLE\] [^\r]*\r\n" + bye + "$", rest), rest
         for talk in (quiet, writer):
             assert re.fullmatch(bye, talk.rest())
         cut = fetcher.rest()
-        assert len(cut) < len(big) and big.startswith(cut)
+        assert len(cut) < len(big) and big.decode().startswith(cut)
 
 
 @test
@@ -300,13 +300,13 @@ def a_silent_backend_and_a_stalled_client_time_out():
         return
     with site("jane", env={"MURDER_TUNE": "silence_ms=4000"},
               settings='limits = { upload_timeout = "2s"; };') as (node, old):
-        reader, uploader, quiet = (Talk(node.imap_port, "jane")
+        reader, uploader, quiet = (connect(node.imap_port, "jane")
                                    for _ in range(3))
         uploader.send("u APPEND INBOX {1000+}\r\nabc")
-        assert b"u NO [UNAVAILABLE] the command was not" in uploader.rest()
+        assert "u NO [UNAVAILABLE] the command was not" in uploader.rest()
         old.signal(signal.SIGSTOP)
         reader.send("r NOOP\r\n")
-        assert b"r NO [UNAVAILABLE] the mail server does not" in reader.rest()
+        assert "r NO [UNAVAILABLE] the mail server does not" in reader.rest()
         old.signal(signal.SIGCONT)
         assert "* 0 EXISTS" in quiet.ok("SELECT INBOX")
 
@@ -314,39 +314,42 @@ def a_silent_backend_and_a_stalled_client_time_out():
 @test
 def a_stopping_node_passes_the_last_reply_on():
     with site("jane") as (node, old):
-        idler, writer = (Talk(node.imap_port, "jane") for _ in range(2))
+        idler, writer = (connect(node.imap_port, "jane") for _ in range(2))
         idler.ok("SELECT INBOX")
         idler.idle()
         old.signal(signal.SIGSTOP)
         writer.send("w CREATE Last\r\n")
-        writer.command("UNAUTHENTICATE")
+        assert writer.command("UNAUTHENTICATE").startswith("BAD")
         node.process.send_signal(signal.SIGTERM)
-        assert b"* BYE [UNAVAILABLE] server is stopping" in idler.rest()
+        assert "* BYE [UNAVAILABLE] server is stopping" in idler.rest()
         old.signal(signal.SIGCONT)
-        assert re.fullmatch(rb"w OK .*\* BYE .*", writer.rest(), re.S)
+        assert re.fullmatch(r"w OK .*\* BYE .*", writer.rest(), re.S)
         assert node.process.wait(30) == 0
         node.start()
-        assert "Last" in " ".join(Talk(node.imap_port, "jane").ok('LIST "" *'))
+        assert "Last" in " ".join(
+            connect(node.imap_port, "jane").ok('LIST "" *'))
 
 
 @test
 def sessions_end_when_the_user_lives_elsewhere():
     with site("jane", "john") as (node, old):
         node.user("john")
-        john, jane = Talk(node.imap_port, "john"), Talk(node.imap_port, "jane")
+        john = connect(node.imap_port, "john")
+        jane = connect(node.imap_port, "jane")
         node.ctl("user", "set", "john", "--backend", "old", "--yes")
-        assert b"* BYE the mailbox has moved" in john.rest()
+        assert "* BYE the mailbox has moved" in john.rest()
         # Both servers take UIDVALIDITY from the clock, so it may be the same.
         jane.append("INBOX", murder.message(1))
         jane.ok("SELECT INBOX")
         node.user("jane")  # with another, empty INBOX
-        assert b"BYE [UNAVAILABLE] the mailbox has moved" in jane.rest()
+        assert "BYE [UNAVAILABLE] the mailbox has moved" in jane.rest()
 
 
 @test
 def relayed_sessions_are_listed_and_kicked():
     with site("jane", "john") as (node, old):
-        jane, john = Talk(node.imap_port, "jane"), Talk(node.imap_port, "john")
+        jane = connect(node.imap_port, "jane")
+        john = connect(node.imap_port, "john")
         jane.ok("SELECT INBOX")
         jane.send("i IDLE\r\n")
         assert jane.response().startswith("+")
@@ -354,7 +357,7 @@ def relayed_sessions_are_listed_and_kicked():
         assert (row["user"], row["backend"]) == ("jane", "old")
         assert "relayed to old" in node.ctl_text("sessions")
         assert node.ctl("kick", "jane")["count"] == 1
-        assert b"disconnected by an administrator" in jane.rest()
+        assert "disconnected by an administrator" in jane.rest()
         until(lambda: b"jane" not in old.doveadm("who"), "Dovecot's logout")
         john.ok("NOOP")
 

@@ -11,14 +11,14 @@ import interop
 from interop import murder
 from login_client import await_events, events
 from murder import message, ok
-from relay_site import LOGIN, Talk, site
+from relay_site import LOGIN, connect, site
 
 import cluster
 
 test = murder.Tests()
 
 LEARN = 'learn = true; confirm_learned = "try";'
-MOVED = b"* BYE [UNAVAILABLE] the mailbox has moved, connect again\r\n"
+MOVED = "* BYE [UNAVAILABLE] the mailbox has moved, connect again\r\n"
 
 
 def fill(old, mailbox, count):
@@ -38,7 +38,7 @@ def has(responses, pattern):
 def sessions_go_on_with_their_mailbox_and_their_view():
     with site("jane", login=LEARN) as (node, old):
         direct = fill(old, "Entw&APw-rfe", 5)
-        talks = [Talk(node.imap_port, "jane") for _ in range(5)]
+        talks = [connect(node.imap_port, "jane") for _ in range(5)]
         plain, behind, idler, reader, typing = talks
         idler.ok("ENABLE QRESYNC")
         behind.ok("SELECT {12+}\r\nEntw&APw-rfe")
@@ -78,9 +78,9 @@ def sessions_go_on_with_their_mailbox_and_their_view():
         assert idler.until("i ")[-1].startswith("i OK")
         assert "* SEARCH 1 3 5 6" in idler.ok("UID SEARCH ALL")
 
-        assert reader.command(r"STORE 1 +FLAGS \Seen")[-1].split()[1] == "NO"
+        assert reader.command(r"STORE 1 +FLAGS \Seen").split()[0] == "NO"
         node.ctl("user", "passwd", "jane", stdin="another\n")
-        assert b"* BYE the password was changed" in plain.rest()
+        assert "* BYE the password was changed" in plain.rest()
         node.verify()
 
 
@@ -88,7 +88,8 @@ def sessions_go_on_with_their_mailbox_and_their_view():
 def a_session_that_cannot_go_on_gets_bye():
     with site("jane", login=LEARN) as (node, old):
         fill(old, "INBOX", 2)
-        sorter, saver, sharer = (Talk(node.imap_port, "jane") for _ in range(3))
+        sorter, saver, sharer = (connect(node.imap_port, "jane")
+                                 for _ in range(3))
         sorter.ok("SELECT INBOX")
         sorter.ok("THREAD REFS UTF-8 ALL")
         saver.ok("SELECT INBOX")
@@ -110,7 +111,7 @@ def a_hold_waits_for_a_command_on_another_node_and_stops_new_ones():
         old.register(nodes[0], "old", "--default")
         fill(old, "INBOX", 1)
         nodes[1].ctl("backend", "check", "old")
-        slow, busy = (Talk(nodes[1].imap_port, "jane") for _ in range(2))
+        slow, busy = (connect(nodes[1].imap_port, "jane") for _ in range(2))
         slow.send("s APPEND INBOX {%d}\r\n" % len(message(2)))
         slow.until(r"\+ ")
         migration = pool.submit(nodes[0].ctl, "migrate", "user", "jane")
@@ -131,7 +132,7 @@ def a_hold_waits_for_a_command_on_another_node_and_stops_new_ones():
 
         await_events(nodes[1], 2, event="session_moved")
         old.kill()
-        assert len(busy.ok('LIST "" Folder*')) >= count + 1
+        assert len(busy.ok('LIST "" Folder*')) >= count
         assert [octets for _, octets in interop.messages(
             nodes[1], "jane", "INBOX")] == [message(1), message(2)]
 
@@ -143,7 +144,7 @@ def no_switch_happens_while_a_member_does_not_answer():
             cluster.Cluster(2, login=LOGIN + LEARN, env=env) as nodes:
         old.user("jane")
         old.register(nodes[0], "old", "--default")
-        jane = Talk(nodes[0].imap_port, "jane")
+        jane = connect(nodes[0].imap_port, "jane")
         nodes[1].kill()
         done = nodes[0].run_ctl("migrate", "user", "jane")
         assert done.returncode != 0
@@ -162,11 +163,12 @@ def a_second_login_name_is_recognized_without_acls():
                 name, murder.PASSWORD % name, user)
         old.user("jane", "john")
         old.register(node, "old", "--default")
-        web7, john = Talk(node.imap_port, "web7"), Talk(node.imap_port, "john")
+        web7 = connect(node.imap_port, "web7")
+        john = connect(node.imap_port, "john")
         assert " ACL " not in web7.ok("CAPABILITY")[0]
         web7.append("INBOX", message(1))
         node.ctl("migrate", "user", "jane", "--no-password")
-        assert web7.command("CREATE Lost")[-1].split()[1] == "NO"
+        assert web7.command("CREATE Lost").split()[0] == "NO"
         john.ok("CREATE Kept")
         for options in ((), ("--dry-run",)):
             done = node.run_ctl("migrate", "user", "web7", *options)
@@ -194,9 +196,10 @@ def dovecot_shows_whether_an_account_or_a_password_has_gone():
         old.users["john"] = old.users["john"].rstrip() + "nologin\n"
         old.user("kim", password="Second-Secret-7")
         for user in users:
-            reply = Talk(node.imap_port).command(
-                'LOGIN %s "%s"' % (user, murder.PASSWORD % user))[-1]
-            assert (reply.split()[1] == "OK") == (user != "kim"), (user, reply)
+            reply = connect(node.imap_port).command(
+                'LOGIN %s "%s"' % (user, murder.PASSWORD % user))
+            wanted = "NO" if user == "kim" else "OK"
+            assert reply.startswith(wanted), (user, reply)
 
 
 REASON = dovecot_server.missing()

@@ -19,7 +19,7 @@ import stock
 from interop import murder
 
 import ledger  # of the scenarios
-from wire import Wire
+from imap_client import Imap
 
 test = murder.Tests()
 
@@ -34,11 +34,11 @@ MESSAGES = [(r"\Seen work", "50% off", "a*b [x]"),
             ("", "50 items", "ab x cd g h")]
 # Differs between two runs of one command.
 VOLATILE = re.compile(
-    rb"^\* (OK|FLAGS|ENABLED|QUOTA|\d+ RECENT)\b.*|MODSEQ \(?\d+|"
-    rb"INTERNALDATE \"(?!..-Feb-2020)[^\"]*|"
-    rb" ?\\(Recent|(Un)?Marked) ?|(?<=\[)[^]]*|\"", re.IGNORECASE)
+    r"^\* (OK|FLAGS|ENABLED|QUOTA|\d+ RECENT)\b.*|MODSEQ \(?\d+|"
+    r"INTERNALDATE \"(?!..-Feb-2020)[^\"]*|"
+    r" ?\\(Recent|(Un)?Marked) ?|(?<=\[)[^]]*|\"", re.IGNORECASE | re.ASCII)
 
-Meaning = list[frozenset[bytes]]
+Meaning = list[frozenset[str]]
 
 
 class LoneCyrus(stock.Cyrus):
@@ -76,31 +76,31 @@ class Server:
                          f'+0000" {{{len(text)}+}}\r\n{text}')
         self.wire.ok("FETCH 1:* (PREVIEW)")
 
-    def connect(self) -> Wire:
+    def connect(self) -> Imap:
         """A new session with INBOX selected."""
-        wire = Wire(self.port, host=self.host)
+        wire = Imap(self.port, host=self.host)
         for text in ("LOGIN u1 pass", "ENABLE QRESYNC", "SELECT INBOX"):
             wire.ok(text)
         return wire
 
-    def run(self, text: str, logs_in: bool) -> list[bytes] | None:
+    def run(self, text: str, logs_in: bool) -> list[str] | None:
         """The untagged responses, or None if the command is refused."""
-        wire = Wire(self.port, host=self.host) if logs_in else self.wire
+        wire = Imap(self.port, host=self.host) if logs_in else self.wire
         try:
             wire.send(b"t%s\r\n" % text.encode("latin-1"))
             if logs_in:
-                found = wire.until((b"t ", b"+"))
+                found = wire.until(r"t |\+")
             else:  # Cyrus skips the next line after some errors
                 wire.send(b"w NOOP\r\nz NOOP\r\n")
-                found = wire.until(b"z ")
+                found = wire.until("z ")
         except (EOFError, ConnectionError):
             self.wire = self.connect()
             return None
         if logs_in:
             wire.sock.close()
-        if not any(line.startswith(b"t OK") for line in found):
+        if not any(line.startswith("t OK") for line in found):
             return None
-        return [line for line in found if line.startswith(b"* ")]
+        return [line for line in found if line.startswith("* ")]
 
     def meaning(self, case: spellings.Case, text: str) -> Meaning | None:
         """What the command returns and does; None if it is refused."""
@@ -110,21 +110,25 @@ class Server:
                 self.wire.ok("SELECT INBOX")
             return None
         for command in case.show:
-            found += self.wire.command(command)[:-1]
+            self.wire.command(command)
+            found += self.wire.untagged
         for command in case.undo:
             self.wire.command(command)
         if case.tokens[1] in ("CREATE", "RENAME"):
             self.restore_folders()
         if case.tokens[1] == "ID":  # Cyrus answers it once
             self.wire = self.connect()
-        lines = {VOLATILE.sub(b"", line) for line in found} - {b""}
-        return [frozenset(re.split(rb"[ ()]+", line) if b" FETCH " in line
-                          else [line]) for line in sorted(lines)]
+        lines = {VOLATILE.sub("", line) for line in found} - {""}
+        return [
+            frozenset(
+                re.split(r"[ ()]+", line) if " FETCH " in line else [line])
+            for line in sorted(lines)
+        ]
 
     def restore_folders(self) -> None:
         """Removes what a spelling with another meaning has created."""
-        for line in self.wire.command('LIST "" *N*w*')[:-1]:
-            self.wire.command(b"DELETE " + re.split(rb' "." ', line)[-1])
+        for line in self.wire.ok('LIST "" *N*w*'):
+            self.wire.command("DELETE " + re.split(r' "." ', line)[-1])
         self.wire.command("CREATE Spare")
 
 

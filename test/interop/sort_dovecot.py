@@ -109,8 +109,8 @@ def every_key_and_algorithm():
         clients = [Client(port, "jane", murder.PASSWORD % "jane", "INBOX")
                    for port in (node.imap_port, dovecot.imap_port)]
         for client in clients:
-            client.append("INBOX", ((10 ** 9 + number * 7919 % 5003, text)
-                                    for number, text in enumerate(messages)))
+            client.load("INBOX", ((10**9 + number * 7919 % 5003, text)
+                                  for number, text in enumerate(messages)))
             client.ok("NOOP")
         odd = {name: left_out(messages, name) for name in RULES}
         found = []

@@ -38,9 +38,9 @@ def act(node, target, actor, password=None):
 
 
 def inbox(client):
-    client.send("a STATUS INBOX (MESSAGES)")
-    line = client.line()
-    assert client.reply().startswith("OK")
+    client.begin("STATUS INBOX (MESSAGES)")
+    line = client.response()
+    assert client.finish().startswith("OK")
     return line
 
 

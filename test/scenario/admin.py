@@ -3,36 +3,12 @@
 
 import json
 import os
-import socket
 
 import murder
+from admin_client import Admin
 from murder import message
 
 test = murder.Tests()
-
-
-class Admin:
-    def __init__(self, node):
-        self.sock = socket.socket(socket.AF_UNIX)
-        self.sock.settimeout(30)
-        self.sock.connect(os.path.join(node.data, "admin.sock"))
-        self.file = self.sock.makefile("rb")
-
-    def send(self, octets):
-        try:
-            self.sock.sendall(octets)
-        except OSError:
-            pass
-
-    def lines(self):
-        """All answers up to the end of the connection."""
-        answers = []
-        try:
-            for line in self.file:
-                answers.append(json.loads(line))
-        except ConnectionResetError:
-            pass
-        return answers
 
 
 def users(node):
@@ -63,8 +39,8 @@ def octets_behind_a_refused_import_are_no_requests():
                        b'{"v":9,"cmd":"import"}\n' + INJECTED,
                        b'[]\n' + INJECTED, b'\0\n' + INJECTED):
             admin = Admin(node)
-            admin.send(octets)
-            answers = admin.lines()
+            admin.try_send(octets)
+            answers = admin.answers()
             assert [answer for answer in answers
                     if answer.get("ok") is False], (octets, answers)
             assert not [answer for answer in answers if answer.get("ok")], \
@@ -80,8 +56,8 @@ def octets_behind_an_import_before_init_are_no_requests():
         os.mkdir(node.data, 0o700)
         node.start(init=False)
         admin = Admin(node)
-        admin.send(refused_import(b""))
-        answers = admin.lines()
+        admin.try_send(refused_import(b""))
+        answers = admin.answers()
         assert len(answers) == 1 and not answers[0]["ok"], answers
         status, _ = node.try_ctl("status")
         assert status == 0
@@ -91,11 +67,11 @@ def octets_behind_an_import_before_init_are_no_requests():
 def several_requests_of_one_connection_are_answered_in_order():
     with murder.Node() as node:
         admin = Admin(node)
-        admin.send(b'{"v":1,"cmd":"status"}\n'
-                   b'{"v":1,"cmd":"user.add","args":{"name":"john",'
-                   b'"password":"x-y-z"}}\n{"v":1,"cmd":"user.list"}\n'
-                   b'{"v":1,"cmd":"nonsense"}\n')
-        answers = admin.lines()
+        admin.try_send(b'{"v":1,"cmd":"status"}\n'
+                       b'{"v":1,"cmd":"user.add","args":{"name":"john",'
+                       b'"password":"x-y-z"}}\n{"v":1,"cmd":"user.list"}\n'
+                       b'{"v":1,"cmd":"nonsense"}\n')
+        answers = admin.answers()
         assert [answer["ok"] for answer in answers] == [True, True, True,
                                                         False], answers
         assert answers[2]["result"]["users"][0]["name"] == "john"
@@ -105,8 +81,8 @@ def several_requests_of_one_connection_are_answered_in_order():
 def a_line_that_is_too_long_ends_the_connection():
     with murder.Node() as node:
         admin = Admin(node)
-        admin.send(b'{"v":1,"cmd":"' + b"x" * (2 << 20))
-        assert admin.lines() == []
+        admin.try_send(b'{"v":1,"cmd":"' + b"x" * (2 << 20))
+        assert admin.answers() == []
         assert node.try_ctl("status")[0] == 0
 
 
@@ -119,16 +95,17 @@ def flags_of_an_import_that_are_no_keywords_are_refused():
                      "k\u00e4fer"):
             admin = Admin(node)
             head = json.dumps({"size": len(text), "flags": [flag]})
-            admin.send(b'{"v":1,"cmd":"import","args":{"name":"user.john"}}\n'
-                       + head.encode() + b"\n" + text + b'{"end":true}\n')
-            assert admin.lines()[-1]["ok"] is False, flag
+            admin.try_send(
+                b'{"v":1,"cmd":"import","args":{"name":"user.john"}}\n'
+                + head.encode() + b"\n" + text + b'{"end":true}\n')
+            assert admin.answers()[-1]["ok"] is False, flag
         admin = Admin(node)
         head = json.dumps({"size": len(text), "flags": ["$Junk", "\\Seen",
                                                          "$junk"]})
-        admin.send(b'{"v":1,"cmd":"import","args":{"name":"user.john"}}\n'
-                   + head.encode() + b"\n" + text
-                   + b'{"end":true}\n{"v":1,"cmd":"none"}\n')
-        assert admin.lines()[-2]["ok"] is True
+        admin.try_send(b'{"v":1,"cmd":"import","args":{"name":"user.john"}}\n'
+                       + head.encode() + b"\n" + text
+                       + b'{"end":true}\n{"v":1,"cmd":"none"}\n')
+        assert admin.answers()[-2]["ok"] is True
         imap = node.imap("john")
         imap.select("INBOX")
         flags = imap.fetch("1", "(FLAGS)")[1][0]

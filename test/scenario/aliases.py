@@ -72,10 +72,10 @@ def a_group_gives_and_denies_rights_at_once():
             (False, "other_user"), (True, "group"), (True, "group")]
 
         bob.ok('SELECT "%s"' % shared)
-        bob.send("a IDLE")
-        assert bob.line().startswith("+")
+        bob.begin("IDLE")
+        assert bob.response().startswith("+")
         node.ctl("acl-group", "remove", "staff")
-        assert bob.reply().startswith("BYE")
+        assert bob.finish().startswith("BYE")
         assert Session(node, "bob").names() == ["INBOX"]
         assert "there is no such group" in node.ctl_text(
             "explain", "bob", "user.jane.Plans")

@@ -11,10 +11,11 @@ import zlib
 import backup_site
 import cluster
 import murder
+from connection import encode
 from login_client import await_events
 from murder import message
 from polling import until
-from wire import Wire, literal
+from imap_client import CompressingImap, literal
 
 test = murder.Tests()
 LEVEL_8 = {"CATENATE", "LIST-METADATA", "METADATA", "REPLACE", "SAVEDATE"}
@@ -23,16 +24,17 @@ JANES = '"Other Users/jane"'
 
 
 def connect(node, user):
-    return Wire(node.imap_port, user)
+    return CompressingImap(node.imap_port, user)
 
 
 def entries(client, mailbox):
-    return client.ok("GETMETADATA (DEPTH infinity) %s (/private /shared)"
-                     % mailbox).rpartition(b"\n")[0]
+    return encode(
+        client.text("GETMETADATA (DEPTH infinity) %s (/private /shared)"
+                    % mailbox))
 
 
 def uids(client):
-    found = re.search(rb"\* SEARCH(.*)", client.ok("UID SEARCH ALL"))
+    found = re.search(r"\* SEARCH(.*)", client.text("UID SEARCH ALL"))
     return [int(uid) for uid in found[1].split()]
 
 
@@ -141,9 +143,10 @@ def replace_counts_only_the_growth_and_needs_its_message():
         jane.ok("ENABLE QRESYNC")
         for client in (jane, second):
             client.ok("SELECT INBOX")
-        said = jane.ok(b"REPLACE 1 INBOX (new) " + literal(b"y" * 4000))
-        assert b"* VANISHED 1" in said and b"HIGHESTMODSEQ" in said, said
-        assert b"FLAGS (new)" in jane.ok("FETCH 1 FLAGS")
+        said = jane.text("REPLACE 1 INBOX (new) " + literal("y" * 4000))
+        said += jane.status
+        assert "* VANISHED 1" in said and "HIGHESTMODSEQ" in said, said
+        assert "FLAGS (new)" in jane.text("FETCH 1 FLAGS")
         assert "OVERQUOTA" in jane.no(
             b"UID REPLACE 2 INBOX " + literal(b"z" * 4200))
         assert "expunged" in second.no(b"REPLACE 1 INBOX " + literal(b"late"))
@@ -152,7 +155,7 @@ def replace_counts_only_the_growth_and_needs_its_message():
         jane.ok("CREATE Out")
         jane.ok(b"UID REPLACE 2 Out " + literal(b"z" * 3000))
         assert uids(jane) == []
-        assert b"(STORAGE 3 1)" in jane.ok("GETQUOTA INBOX")
+        assert "(STORAGE 3 1)" in jane.text("GETQUOTA INBOX")
         jane.ok("EXAMINE Out")
         assert "read-only" in jane.no(b"REPLACE 1 Out " + literal(b"no"))
         node.verify()
@@ -199,14 +202,14 @@ def a_frontend_without_replicas_works_across_groups():
         assert uids(jane) == [1, 2, 3] and jane.body(3) == message(1)
 
         jane.ok("SETMETADATA INBOX (/shared/a \"1\")")
-        assert b'(/shared/a "1")' in john.ok(
+        assert '(/shared/a "1")' in john.text(
             'LIST "" %s RETURN (METADATA (/shared/a))' % JANES)
 
         def saved(uid):
-            text = re.search(rb'SAVEDATE "(.*?)"',
-                             jane.ok("UID FETCH %d SAVEDATE" % uid))[1]
-            return email.utils.parsedate_to_datetime(
-                text.decode().replace("-", " ", 2)).timestamp()
+            text = re.search(r'SAVEDATE "(.*?)"',
+                             jane.text("UID FETCH %d SAVEDATE" % uid))[1]
+            return email.utils.parsedate_to_datetime(text.replace(
+                "-", " ", 2)).timestamp()
 
         first = saved(3)
         assert abs(first - time.time()) < 600
@@ -214,7 +217,7 @@ def a_frontend_without_replicas_works_across_groups():
         jane.ok("UID COPY 3 INBOX")
         jane.ok("UID MOVE 3 INBOX")
         assert first < saved(4) <= saved(5)
-        assert b"* SEARCH 4 5\n" in jane.ok(
+        assert "* SEARCH 4 5" in jane.ok(
             "UID SEARCH SAVEDSINCE 2-Jan-2001 BEFORE 2-Jan-2001")
         nodes[0].verify()
 
@@ -223,21 +226,19 @@ def a_frontend_without_replicas_works_across_groups():
 def compression_works_with_tls_and_idle_and_bounds_its_input():
     with murder.Node() as node:
         node.user("jane")
-        jane = Wire(node.imaps_port, "jane", tls=True)
+        jane = CompressingImap(node.imaps_port, "jane", tls=True)
         jane.compress()
         assert "COMPRESSIONACTIVE" in jane.no("COMPRESS DEFLATE")
         text = b"Subject: x\r\n\r\n" + b"the same line\r\n" * 400000
         jane.append("INBOX", text)
         jane.ok("SELECT INBOX")
         assert jane.body(1) == text and jane.received < len(text) / 20
-        jane.send(b"i IDLE\r\n")
-        jane.until(b"+")
+        jane.idle()
         connect(node, "jane").append("INBOX", message(2))
-        jane.until(b"* 2 EXISTS")
+        jane.until(r"\* 2 EXISTS")
         jane.send(b"DONE\r\n")
-        jane.until(b"i OK")
-        assert jane.command("NOOP " + "x" * (32 << 20))[-1] == (
-            b"t BAD Line too long")
+        jane.until("i OK")
+        assert jane.command("NOOP " + "x" * (32 << 20)) == "BAD Line too long"
         jane.ok("NOOP")
         jane.sock.sendall(b"\xff" * 64)
         try:
@@ -280,20 +281,20 @@ def unauthenticate_drops_the_user_and_compression():
             client.ok("SELECT INBOX")
             client.unauthenticate(b"l LOGIN john %s\r\n" % (
                 murder.PASSWORD % "john").encode(), **options)
-            assert client.until(b"l ")[-1].startswith(b"l OK")
+            assert client.until("l ")[-1].startswith("l OK")
             assert users() == ["john"]
-            assert b"(UNSEEN 1)" in client.ok("STATUS %s (UNSEEN)" % JANES)
+            assert "(UNSEEN 1)" in client.text("STATUS %s (UNSEEN)" % JANES)
             client.unauthenticate()
             assert users() == []
-            client.login("jane")
+            assert client.login("jane").startswith("OK")
         client.unauthenticate()
         await_events(node, 9, event="logout", reason="unauthenticate")
         second = connect(node, "jane")
         node.ctl("user", "remove", "jane")
-        assert second.response().startswith(b"* BYE")
+        assert second.response().startswith("* BYE")
         client.ok("STARTTLS")
         client.start_tls()
-        client.login("john")
+        assert client.login("john").startswith("OK")
 
         # Commands behind it in the compressed stream end the connection.
         client.compress()
@@ -324,7 +325,7 @@ def new_commands_wait_for_the_upgrade():
               "the level stays")
         jane = connect(node, "jane")
         jane.ok("SELECT INBOX")
-        assert b"* SEARCH 1\n" in jane.ok("SEARCH SAVEDSINCE 1-Jan-2001")
+        assert "* SEARCH 1" in jane.ok("SEARCH SAVEDSINCE 1-Jan-2001")
 
 
 test.run()

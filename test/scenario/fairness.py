@@ -14,6 +14,7 @@ import time
 
 import cluster
 import murder
+from imap_client import Imap
 from murder import message, ok
 from polling import until
 
@@ -58,39 +59,18 @@ class Limited(cluster.Cluster):
         return None
 
 
-class Client:
-    """An IMAP connection that need not wait for its answers."""
+def connect(node, mailbox=None):
+    return Imap(node.imap_port, "john", mailbox=mailbox, seconds=PATIENCE_S)
 
-    def __init__(self, node, mailbox=None):
-        self.sock = socket.create_connection(("127.0.0.1", node.imap_port),
-                                             PATIENCE_S)
-        self.run("LOGIN john " + murder.PASSWORD % "john")
-        if mailbox:
-            self.run("SELECT " + mailbox)
 
-    def send(self, command):
-        self.sock.sendall(b"tag %s\r\n" % command.encode())
+def finish(client):
+    """The untagged responses of a begun command, which must succeed."""
+    assert client.finish().startswith("OK"), client.status
+    return client.untagged
 
-    def finish(self):
-        """Reads to the tagged OK; returns the last 64 KiB or more."""
-        last = b"\n"
-        while not (last.endswith(b"\r\n")
-                   and last[last.rfind(b"\n", 0, -1):].startswith(b"\ntag ")):
-            data = self.sock.recv(MIB)
-            assert data, last[-200:]
-            last = last[-65536:] + data
-        assert b"\ntag OK" in last, last[-200:]
-        return last
 
-    def run(self, command):
-        self.send(command)
-        return self.finish()
-
-    def has_answer(self):
-        return bool(select.select([self.sock], [], [], 0)[0])
-
-    def close(self):
-        self.sock.close()
+def has_answer(client):
+    return bool(select.select([client.sock], [], [], 0)[0])
 
 
 def memory(node, field):
@@ -129,7 +109,7 @@ def peak_growth(client, command):
     """Runs the command; returns by how much each node's heap grew at most."""
     before = [memory(node, "RssAnon") for node in NODES]
     peaks = list(before)
-    client.send(command)
+    client.begin(command, "tag")
     last = b"\n"
     while b"\ntag " not in last:
         if select.select([client.sock], [], [], 0.005)[0]:
@@ -144,7 +124,7 @@ def peak_growth(client, command):
 
 def expect_bounded(mailbox, command):
     for node in NODES:
-        with contextlib.closing(Client(node, mailbox)) as client:
+        with connect(node, mailbox) as client:
             growth = peak_growth(client, command)
         print("# %.40s at %s: %s MiB more" % (
             command, node.name, " and ".join(str(g // MIB) for g in growth)))
@@ -215,11 +195,11 @@ def structures_do_not_pile_up():
 def paused_uploads_do_not_keep_their_parts():
     front = NODES[1]
     text = many_parts(9000) + b"--b--\r\n" + b"epilogue\r\n" * 100
-    clients = [Client(front) for _ in range(64)]
-    clients[0].run("CREATE paused")
+    clients = [connect(front) for _ in range(64)]
+    clients[0].ok("CREATE paused")
     before = memory(front, "RssAnon")
     for client in clients:
-        client.send("APPEND paused {%d+}" % len(text))
+        client.begin("APPEND paused {%d+}" % len(text))
         client.sock.sendall(text[:-10])
     await_rest(front, PATIENCE_S)
     growth = memory(front, "RssAnon") - before
@@ -227,7 +207,7 @@ def paused_uploads_do_not_keep_their_parts():
     assert growth < OVERHEAD * len(clients) * MIB // 2, growth
     others_are_served(front)
     clients[0].sock.sendall(text[-10:] + b"\r\n")
-    clients[0].finish()
+    finish(clients[0])
     for client in clients:
         client.close()
     imap = front.imap("john")
@@ -247,11 +227,11 @@ def the_largest_structure_fits():
 
 def stall(node, mailbox, command, count):
     """Clients that do not read; also by how much the heaps grew at most."""
-    clients = [Client(node, mailbox) for _ in range(count)]
+    clients = [connect(node, mailbox) for _ in range(count)]
     before = [memory(each, "RssAnon") for each in NODES]
     for client in clients:
         client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
-        client.send(command)
+        client.begin(command)
     await_cpu(NODES[0], 0.2)
     for each in NODES:
         await_rest(each, PATIENCE_S)
@@ -268,16 +248,16 @@ def clients_that_do_not_read_hold_few_large_structures():
         clients, growth = stall(node, "unread", "FETCH 1:* BODYSTRUCTURE", 40)
         print("# 40 unread at %s: %d MiB more" % (node.name, growth // MIB))
         assert growth < LARGE_STRUCTURES * COMMAND_MEMORY * 1.5, growth
-        waiting = [client for client in clients if not client.has_answer()]
+        waiting = [client for client in clients if not has_answer(client)]
         assert len(waiting) >= len(clients) - LARGE_STRUCTURES, len(waiting)
         others_are_served(node)
-        searcher = Client(node, "unread")
-        searcher.send("SEARCH SENTSINCE 1-Jan-2100")
+        searcher = connect(node, "unread")
+        searcher.begin("SEARCH SENTSINCE 1-Jan-2100")
         for client in clients:
             if client is not waiting[0]:
                 client.close()
-        assert b"* SEARCH\r\n" in searcher.finish()
-        waiting[0].finish()
+        assert "* SEARCH" in finish(searcher)
+        finish(waiting[0])
         waiting[0].close()
         searcher.close()
 
@@ -285,10 +265,10 @@ def clients_that_do_not_read_hold_few_large_structures():
 def expect_searches_take_turns(mailbox, key_count):
     keys = " ".join("NOT BODY %s%d%s" % ("a" * 20, i, "a" * 20)
                     for i in range(key_count))
-    clients = [Client(NODES[1], mailbox) for _ in range(60)]
+    clients = [connect(NODES[1], mailbox) for _ in range(60)]
     before = memory(NODES[0], "RssAnon")
     for client in clients:
-        client.send("SEARCH " + keys)
+        client.begin("SEARCH " + keys)
     await_cpu(NODES[0], 2)
     growth = memory(NODES[0], "RssAnon") - before
     print("# 60 searches of %d keys: %d MiB more" % (key_count, growth // MIB))
@@ -317,8 +297,8 @@ def long_commands_of_one_user_are_bounded_in_all():
     clients, _ = stall(NODES[0], "long", command, 40)
     NODES[0].await_log("reason=memory_per_user action=close")
     others_are_served(NODES[0])
-    with contextlib.closing(Client(NODES[0], "long")) as ordinary:
-        ordinary.run("FETCH 1:2 BODY.PEEK[]")
+    with connect(NODES[0], "long") as ordinary:
+        ordinary.ok("FETCH 1:2 BODY.PEEK[]")
     heads = [client.sock.recv(5) for client in clients]
     served = heads.count(b"* 1 F")
     print("# %d of %d long commands are served" % (served, len(clients)))
@@ -327,8 +307,8 @@ def long_commands_of_one_user_are_bounded_in_all():
     for client in clients:
         client.close()
     await_rest(NODES[0], PATIENCE_S)
-    with contextlib.closing(Client(NODES[0], "long")) as client:
-        client.run(command)
+    with connect(NODES[0], "long") as client:
+        client.ok(command)
 
 
 @test
@@ -342,10 +322,10 @@ def many_items_do_not_pile_up():
 def a_large_store_is_reported_in_slices():
     given("flags", message(1), doublings=14)
     keywords = " ".join("k%03d%s" % (i, "x" * 60) for i in range(100))
-    with contextlib.closing(Client(NODES[0], "flags")) as client:
-        client.run("STORE 1:* +FLAGS.SILENT (%s)" % keywords)
+    with connect(NODES[0], "flags") as client:
+        client.ok("STORE 1:* +FLAGS.SILENT (%s)" % keywords)
     for node, sign in zip(NODES, "+-", strict=True):
-        with contextlib.closing(Client(node, "flags")) as client:
+        with connect(node, "flags") as client:
             growth = peak_growth(client, r"STORE 1:* %sFLAGS (\Draft)" % sign)
         print("# STORE at %s: %d MiB more" % (node.name, max(growth) // MIB))
         assert max(growth) < OVERHEAD * COMMAND_MEMORY, growth
@@ -355,9 +335,9 @@ def start_searches(node):
     """More than there are workers; each takes minutes for its one message."""
     keys = " ".join("NOT BODY %s%d%s" % ("a" * 20, i, "a" * 20)
                     for i in range(2000))
-    clients = [Client(node, "large") for _ in range(6)]
+    clients = [connect(node, "large") for _ in range(6)]
     for client in clients:
-        client.send("SEARCH " + keys)
+        client.begin("SEARCH " + keys)
     await_cpu(NODES[0], 0.5)
     return clients
 
@@ -368,8 +348,8 @@ def long_searches_delay_nobody_and_end_with_their_clients():
     for node in NODES:
         clients = start_searches(node)
         others_are_served(node)
-        assert not any(client.has_answer() for client in clients)
-        clients[0].send("NOOP")  # unread input does not hide the end
+        assert not any(has_answer(client) for client in clients)
+        clients[0].begin("NOOP")  # unread input does not hide the end
         for client in clients:
             client.close()
         await_rest(NODES[0], 10)
@@ -380,10 +360,10 @@ def a_client_that_only_stops_sending_gets_its_answer():
     given("medium", b"\r\n" + (b"a" * 998 + b"\r\n") * 1000)
     keys = " ".join("NOT BODY aaaaaaaa%daaaaaaaa" % i
                     for i in range(10 if SANITIZED else 100))
-    with contextlib.closing(Client(NODES[1], "medium")) as client:
-        client.send("SEARCH " + keys)
+    with connect(NODES[1], "medium") as client:
+        client.begin("SEARCH " + keys)
         client.sock.shutdown(socket.SHUT_WR)
-        assert b"* SEARCH 1\r\n" in client.finish()
+        assert "* SEARCH 1" in finish(client)
 
 
 @test

@@ -3,6 +3,7 @@
 
 import cluster
 import murder
+from imap_client import exchange
 from murder import message, ok
 from polling import until
 
@@ -116,12 +117,9 @@ def mail_is_given_to_a_node_without_any():
 
 def said(imap, text):
     """What is said to a command; it must be done."""
-    imap.send(b"x1 %s\r\n" % text.encode())
-    lines = [imap.readline().decode()]
-    while not lines[-1].startswith("x1 "):
-        lines.append(imap.readline().decode())
-    assert lines[-1].startswith("x1 OK"), lines
-    return "".join(lines)
+    lines = exchange(imap, text)
+    assert lines[-1].startswith(b"t OK"), lines
+    return b"".join(lines).decode()
 
 
 @test
@@ -185,7 +183,7 @@ def one_replica_that_is_left_is_read():
         nodes[0].kill()
         nodes[1].kill()
         text = said(imap, "SELECT INBOX")
-        assert "* 4 EXISTS" in text and "x1 OK [READ-ONLY]" in text, text
+        assert "* 4 EXISTS" in text and "\nt OK [READ-ONLY]" in text, text
         assert "line of message 2" in said(imap, "FETCH 3 BODY.PEEK[TEXT]")
         imap.send(b"x2 STORE 1 +FLAGS (\\Flagged)\r\n")
         line = imap.readline()

@@ -6,12 +6,12 @@ import fcntl
 import json
 import os
 import re
-import socket
 import subprocess
 import threading
 
 import cluster
 import murder
+from admin_client import Admin
 from import_sources import write
 from murder import message, ok
 from polling import until
@@ -191,29 +191,27 @@ def a_frontend_keeps_uids_in_a_group_of_three():
 
 def begin_by_hand(node):
     """An import that has sent one message with the UID 2, and waits."""
-    link = socket.socket(socket.AF_UNIX)
-    link.connect(os.path.join(node.data, "admin.sock"))
-    file = link.makefile("rwb", buffering=0)
-    link.close()
-    args = {"user": "jane", "folder": "INBOX", "path": [],
-            "uids": {"validity": 77, "next": 3}}
-    file.write(json.dumps({"v": 1, "cmd": "import.folder",
-                           "args": args}).encode() + b"\n")
-    assert json.loads(file.readline())["progress"]["uid_min"] == 1
-    file.write(b'{"size":%d,"uid":2}\n%s' % (len(message(7)), message(7)))
-    return file
+    admin = Admin(node, 120)
+    answer = admin.ask("import.folder", user="jane", folder="INBOX", path=[],
+                       uids={
+                           "validity": 77,
+                           "next": 3
+                       })
+    assert answer["progress"]["uid_min"] == 1
+    admin.send(b'{"size":%d,"uid":2}\n%s' % (len(message(7)), message(7)))
+    return admin
 
 
 @test
 def mail_that_arrives_during_the_import_is_kept():
     with murder.Node() as node:
         node.user("jane")
-        with begin_by_hand(node) as file:
+        with begin_by_hand(node) as admin:
             assert node.ctl("status")["migrations"]["imports"] == 1
             ok(node.imap("jane").append("INBOX", None, None, message(9)))
             assert shown(node)[2] == {1: 9}
-            file.write(b'{"end":true}\n')
-            while "progress" in (answer := json.loads(file.readline())):
+            admin.send(b'{"end":true}\n')
+            while "progress" in (answer := admin.answer()):
                 pass
             assert answer["ok"], answer
         until(lambda: shown(node) == (77, 4, {2: 7, 3: 9}))

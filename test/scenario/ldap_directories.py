@@ -287,7 +287,7 @@ def a_token_opens_only_the_account_of_its_address() -> None:
             client = Client(node)
             client.authenticate("XOAUTH2", "user=%s\1auth=Bearer %s\1\1" % (
                 user or claim, provider.token(claim)))
-            return bool(client.line().startswith("a OK"))
+            return bool(client.response().startswith("a OK"))
 
         doe = ldap.entries[ldap.person("doe", "Jane.Doe@example.org")]
         doe["userprincipalname"] = ["jd@corp.test"]

@@ -2,7 +2,7 @@
 """Commands and mail that are outside the standards, but have one meaning."""
 
 import murder
-from wire import Wire, literal
+from imap_client import Imap, literal
 
 test = murder.Tests()
 
@@ -20,21 +20,20 @@ ODD_MAIL = [
 
 
 def store_odd_mail(node):
-    wire = Wire(node.imap_port, "john")
+    wire = Imap(node.imap_port, "john")
     for *_, data in ODD_MAIL:
         wire.append("INBOX", data + b"\r\n")
-    wire.ok("LOGOUT")
+    wire.logout()
 
 
 def assert_odd_mail_is_found(node):
-    wire = Wire(node.imap_port, "john")
+    wire = Imap(node.imap_port, "john")
     wire.ok("SELECT INBOX")
     for number, (key, text, _) in enumerate(ODD_MAIL, 1):
-        found = wire.command(b"SEARCH CHARSET UTF-8 %s %s"
-                             % (key.encode(), literal(text.encode())))
-        assert found[0].split()[2:] == [b"%d" % number], (text, found)
+        found = wire.ok("SEARCH CHARSET UTF-8 %s %s" % (key, literal(text)))
+        assert found[0].split()[2:] == ["%d" % number], (text, found)
     assert wire.body(len(ODD_MAIL), "1") == b"aGlkZGVu"
-    wire.ok("LOGOUT")
+    wire.logout()
 
 
 @test
@@ -44,8 +43,9 @@ def odd_mail_is_read_as_mail_programs_read_it():
         store_odd_mail(node)
         assert_odd_mail_is_found(node)
         # A smaller mailbox is not indexed.
-        Wire(node.imap_port, "john").ok(
-            b"APPEND INBOX" + (b" " + literal(b"To: a\r\n\r\n")) * 128)
+        Imap(node.imap_port,
+             "john").ok(b"APPEND INBOX"
+                        + (b" " + literal(b"To: a\r\n\r\n")) * 128)
         assert node.ctl("index", "update")["messages"] == 128 + len(ODD_MAIL)
         assert_odd_mail_is_found(node)
 
@@ -70,13 +70,13 @@ def a_metadata_pattern_shows_only_what_a_name_would():
     with murder.Node() as node:
         for user in "jane", "john":
             node.user(user)
-            wire = Wire(node.imap_port, user)
+            wire = Imap(node.imap_port, user)
             wire.ok(f'SETMETADATA INBOX (/shared/comment "of {user}")')
         for rights in "p", "l", "lr":
             node.ctl("mailbox", "acl", "user.jane", "john", rights)
-            found = wire.ok("GETMETADATA * /shared/comment")
-            assert b"of john" in found
-            assert (b"of jane" in found) == (rights == "lr"), (rights, found)
+            found = wire.text("GETMETADATA * /shared/comment")
+            assert "of john" in found
+            assert ("of jane" in found) == (rights == "lr"), (rights, found)
 
 
 @test
@@ -84,14 +84,15 @@ def qresync_takes_zero_and_a_star():
     with murder.Node() as node:
         node.user("john")
         store_odd_mail(node)
-        wire = Wire(node.imap_port, "john")
+        wire = Imap(node.imap_port, "john")
         wire.ok("ENABLE QRESYNC")
-        validity = wire.ok("SELECT INBOX").split(b"VALIDITY ")[1].split(b"]")[0]
+        validity = wire.text("SELECT INBOX").split("VALIDITY ")[1].split("]")[0]
         wire.ok(r"STORE 2 +FLAGS \Deleted")
         wire.ok("EXPUNGE")
-        found = wire.ok(b"SELECT INBOX (QRESYNC (%s 0 1:* (1:2 5)))" % validity)
-        assert b"VANISHED (EARLIER) 2\n" in found, found
-        assert found.count(b" FETCH ") == len(ODD_MAIL) - 1
+        found = wire.text("SELECT INBOX (QRESYNC (%s 0 1:* (1:2 5)))"
+                          % validity)
+        assert "* VANISHED (EARLIER) 2" in wire.untagged, found
+        assert found.count(" FETCH ") == len(ODD_MAIL) - 1
 
 
 if __name__ == "__main__":

@@ -9,12 +9,11 @@ import contextlib
 import itertools
 import os
 import resource
-import socket
-import ssl
 import time
 
 import cluster
 import murder
+from connection import Connection
 from murder import message, ok
 
 test = murder.Tests()
@@ -80,71 +79,53 @@ def check_service(node, what, user="jane"):
     assert max(best) < PROMPT_S, rounds
 
 
-class Client:
-    """A connection that says only what it is told to."""
+def connect(stack, where, source="127.0.0.1", tls=False):
+    return stack.enter_context(
+        Connection(where, source=source, tls=tls, seconds=30))
 
-    def __init__(self, stack, port, source="127.0.0.1", tls=False):
-        if isinstance(port, str):
-            self.sock = socket.socket(socket.AF_UNIX)
-            self.sock.connect(port)
-            self.sock.settimeout(30)
-        else:
-            self.sock = socket.create_connection(("127.0.0.1", port), 30,
-                                                 (source, 0))
-        if tls:
-            self.sock = ssl._create_unverified_context().wrap_socket(self.sock)
-        self.file = self.sock.makefile("rb")
-        stack.callback(self.close)
 
-    def close(self):
-        self.file.close()
-        self.sock.close()
+def say(client, text):
+    """The next line after this one is sent."""
+    client.send_line(text)
+    return client.line()
 
-    def line(self):
-        return self.file.readline()
 
-    def say(self, text):
-        self.sock.sendall(text.encode() + b"\r\n")
-        return self.line()
+def try_login(client, user):
+    """The answer, or the BYE that came instead of a greeting."""
+    greeting = client.line()
+    if not greeting.startswith("* OK"):
+        return greeting
+    return say(client, "a LOGIN %s %s" % (user, murder.PASSWORD % user))
 
-    def rest(self):
-        """Up to the end of the connection."""
-        return self.file.read()
 
-    def login(self, user):
-        """The answer, or the BYE that came instead of a greeting."""
-        greeting = self.line()
-        if not greeting.startswith(b"* OK"):
-            return greeting
-        return self.say("a LOGIN %s %s" % (user, murder.PASSWORD % user))
+def begin_append(client, text, sent):
+    answer = say(client, "b APPEND INBOX {%d}" % len(text))
+    if answer.startswith("+"):
+        client.send(text[:sent])
+    return answer
 
-    def begin_append(self, text, sent):
-        answer = self.say("b APPEND INBOX {%d}" % len(text))
-        if answer.startswith(b"+"):
-            self.sock.sendall(text[:sent])
-        return answer
 
-    def begin_data(self, user):
-        self.sock.sendall(b"LHLO x\r\nMAIL FROM:<>\r\nRCPT TO:<%s>\r\n"
-                          b"DATA\r\nSubject: paused\r\n" % user.encode())
-        while not (line := self.line()).startswith(b"354"):
-            assert line.startswith(b"2"), line
+def begin_data(client, user):
+    client.send("LHLO x\r\nMAIL FROM:<>\r\nRCPT TO:<%s>\r\n"
+                "DATA\r\nSubject: paused\r\n" % user)
+    while not (line := client.line()).startswith("354"):
+        assert line.startswith("2"), line
 
 
 def pause_appends(stack, node, user, text, sent):
     """As many as the node takes of FLOOD; the others must be told why not."""
     paused = []
     for _ in range(FLOOD):
-        client = Client(stack, node.imap_port)
-        answer = client.login(user)
-        if not answer.startswith(b"a OK"):
-            assert b"[UNAVAILABLE]" in answer, answer
+        client = connect(stack, node.imap_port)
+        answer = try_login(client, user)
+        if not answer.startswith("a OK"):
+            assert "[UNAVAILABLE]" in answer, answer
             break
-        answer = client.begin_append(text, sent)
-        if answer.startswith(b"+"):
+        answer = begin_append(client, text, sent)
+        if answer.startswith("+"):
             paused.append(client)
         else:
-            assert answer.startswith(b"b NO [LIMIT]"), answer
+            assert answer.startswith("b NO [LIMIT]"), answer
     return paused
 
 
@@ -155,14 +136,14 @@ def silent_connections_on_any_port_keep_no_one_out():
         node.cyrus_user("backend")
         early = node.imap("jane")
         for name, port, last_words in (
-                ("imap", node.imap_port, b"* BYE [UNAVAILABLE] too many"),
-                ("imaps", node.imaps_port, b""),
-                ("lmtp", node.lmtp_port, b"421 4.3.2 too many"),
-                ("mupdate", node.mupdate_port, b'* BYE "too many'),
-                ("cluster", node.cluster_port, b""),
-                ("admin", os.path.join(node.data, "admin.sock"), b"")):
+                ("imap", node.imap_port, "* BYE [UNAVAILABLE] too many"),
+                ("imaps", node.imaps_port, ""),
+                ("lmtp", node.lmtp_port, "421 4.3.2 too many"),
+                ("mupdate", node.mupdate_port, '* BYE "too many'),
+                ("cluster", node.cluster_port, ""),
+                ("admin", os.path.join(node.data, "admin.sock"), "")):
             with contextlib.ExitStack() as stack:
-                silent = [Client(stack, port) for _ in range(FLOOD)]
+                silent = [connect(stack, port) for _ in range(FLOOD)]
                 check_service(node, "%d silent on %s" % (FLOOD, name))
                 node.mupdate("backend").close()
                 node.ctl("status")
@@ -178,24 +159,24 @@ def silent_connections_on_any_port_keep_no_one_out():
 def a_full_node_refuses_clients_and_still_takes_mail():
     with confine(murder.Node()) as node, contextlib.ExitStack() as stack:
         counts = []
-        answer = b""
-        while answer != b"* BYE [UNAVAILABLE] too many connections\r\n":
+        answer = ""
+        while answer != "* BYE [UNAVAILABLE] too many connections\r\n":
             user = "user%d" % len(counts)
             node.user(user)
             counts.append(0)
             while True:
-                last = Client(stack, node.imap_port)
-                answer = last.login(user)
-                if not answer.startswith(b"a OK"):
+                last = connect(stack, node.imap_port)
+                answer = try_login(last, user)
+                if not answer.startswith("a OK"):
                     break
                 counts[-1] += 1
-            assert b"[UNAVAILABLE]" in answer, answer
+            assert "[UNAVAILABLE]" in answer, answer
             last.rest()
         print("# connections of each user:", counts)
         assert sum(counts) > FILES // 2
         assert counts[0] <= sum(counts) // 2, "one user gets half at most"
-        assert Client(stack, node.imaps_port, tls=True).rest().startswith(
-            b"* BYE [UNAVAILABLE]")
+        assert connect(stack, node.imaps_port,
+                       tls=True).rest().startswith("* BYE [UNAVAILABLE]")
         deliver(node, "user0")
         troubles = node.ctl("status")["troubles"]
         assert [trouble["kind"] for trouble in troubles] == ["descriptors"]
@@ -209,26 +190,26 @@ def limits_per_address_and_user_spare_trusted_networks():
     with confine(murder.Node(settings=settings)) as node, \
             contextlib.ExitStack() as stack:
         def login(source, user):
-            client = Client(stack, node.imap_port, source)
-            answer = client.login(user)
-            return b"OK" if answer.startswith(b"a OK") else (
+            client = connect(stack, node.imap_port, source)
+            answer = try_login(client, user)
+            return "OK" if answer.startswith("a OK") else (
                 answer + client.rest())
 
         node.user("john")
         node.user("jane")
-        assert login("127.0.0.2", "john") == b"OK"
-        assert login("127.0.0.2", "john") == b"OK"
+        assert login("127.0.0.2", "john") == "OK"
+        assert login("127.0.0.2", "john") == "OK"
         for _ in range(20):  # a remembered password is judged at once
             tagged, bye = login("127.0.0.3", "john").splitlines()
-            assert tagged.startswith(b"a NO [UNAVAILABLE]"), tagged
-            assert bye == (b"* BYE [UNAVAILABLE] "
-                           b"too many connections of this user")
-        assert login("127.0.0.2", "jane") == b"OK"
+            assert tagged.startswith("a NO [UNAVAILABLE]"), tagged
+            assert bye == ("* BYE [UNAVAILABLE] "
+                           "too many connections of this user")
+        assert login("127.0.0.2", "jane") == "OK"
         assert login("127.0.0.2", "jane") == (
-            b"* BYE [UNAVAILABLE] too many connections from this address\r\n")
-        assert login("127.0.0.3", "jane") == b"OK"
+            "* BYE [UNAVAILABLE] too many connections from this address\r\n")
+        assert login("127.0.0.3", "jane") == "OK"
         for _ in range(5):
-            assert login("127.0.1.1", "john") == b"OK"
+            assert login("127.0.1.1", "john") == "OK"
 
 
 @test
@@ -244,7 +225,7 @@ def paused_uploads_do_not_take_the_slots_of_a_group():
             deliver(node, "john", "jane")
         with contextlib.ExitStack() as stack:
             for _ in range(FLOOD):
-                Client(stack, node.lmtp_port).begin_data("john")
+                begin_data(connect(stack, node.lmtp_port), "john")
             check_service(node, "%d paused deliveries" % FLOOD)
             ok(node.imap("jane").append("INBOX", None, None, message(0)))
             deliver(node, "john", "jane")
@@ -261,7 +242,7 @@ def paused_large_appends_through_a_frontend_hurt_no_replica():
         token = murders[0].ctl("token", "create", "--roles", "frontend",
                                front.name)["token"]
         for _ in range(100):  # and nodes find each other all the same
-            Client(stack, murders[0].cluster_port)
+            connect(stack, murders[0].cluster_port)
         front.start(init=False)
         front.ctl("join", token)
         front.await_port(front.imap_port)
@@ -277,7 +258,7 @@ def paused_large_appends_through_a_frontend_hurt_no_replica():
         for node in murders.nodes[:3]:
             assert open_files(node) < FILES // 4, open_files(node)
         paused[-1].sock.sendall(text[LARGE:])
-        assert paused[-1].say("").startswith(b"b OK")
+        assert say(paused[-1], "").startswith("b OK")
         imap = murders[2].imap("joe")
         ok(imap.select())
         assert ok(imap.fetch("1", "BODY.PEEK[]"))[0][1] == text
@@ -317,24 +298,25 @@ def a_stalled_upload_is_ended_and_a_slow_one_is_not():
             contextlib.ExitStack() as stack:
         node.user("john")
         text = message(0)
-        stalled, between, slow = [Client(stack, node.imap_port)
-                                  for _ in range(3)]
+        stalled, between, slow = [
+            connect(stack, node.imap_port) for _ in range(3)
+        ]
         for client in (stalled, between, slow):
-            assert client.login("john").startswith(b"a OK")
-        lmtp = Client(stack, node.lmtp_port)
-        lmtp.begin_data("john")
-        stalled.begin_append(text, 10)
-        between.begin_append(text, len(text))  # of a MULTIAPPEND, perhaps
-        slow.begin_append(text, 0)
+            assert try_login(client, "john").startswith("a OK")
+        lmtp = connect(stack, node.lmtp_port)
+        begin_data(lmtp, "john")
+        begin_append(stalled, text, 10)
+        begin_append(between, text, len(text))  # of a MULTIAPPEND, perhaps
+        begin_append(slow, text, 0)
         for byte in text[:60]:
             time.sleep(0.05)
             slow.sock.sendall(bytes([byte]))
         slow.sock.sendall(text[60:])
-        assert slow.say("").startswith(b"b OK")
-        assert stalled.rest().startswith(b"* BYE [UNAVAILABLE]")
-        assert between.rest().startswith(b"* BYE [UNAVAILABLE]")
-        assert lmtp.rest().startswith(b"421 ")
-        assert b"MESSAGES 1" in slow.say("c STATUS INBOX (MESSAGES)")
+        assert say(slow, "").startswith("b OK")
+        assert stalled.rest().startswith("* BYE [UNAVAILABLE]")
+        assert between.rest().startswith("* BYE [UNAVAILABLE]")
+        assert lmtp.rest().startswith("421 ")
+        assert "MESSAGES 1" in say(slow, "c STATUS INBOX (MESSAGES)")
 
 
 @test
@@ -346,8 +328,8 @@ def a_node_without_any_free_descriptor_refuses_and_goes_on():
         deliver(node, "jane")
         imap = node.imap("jane")
         ok(imap.select())
-        writer = Client(stack, node.imap_port)
-        writer.login("jane")
+        writer = connect(stack, node.imap_port)
+        try_login(writer, "jane")
         resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, FILES))
         assert imap.append("INBOX", None, None, message(0, LARGE))[0] == "NO"
         assert imap.fetch("1", "BODY.PEEK[]")[0] == "NO"
@@ -358,7 +340,7 @@ def a_node_without_any_free_descriptor_refuses_and_goes_on():
         node.await_log("waiting for a free descriptor")
         resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE,
                          (FILES, FILES))
-        assert writer.rest().count(b"\nt OK") == 60
+        assert writer.rest().count("\nt OK") == 60
         check_service(node, "after a shortage")
         node.verify()
 

@@ -40,8 +40,8 @@ def plain(user, password=None, target=""):
 
 
 class Lines:
-    def __init__(self, port, host="127.0.0.1", first=b""):
-        self.sock = socket.create_connection((host, port), 120)
+    def __init__(self, port, host="127.0.0.1", first=b"", seconds=120):
+        self.sock = socket.create_connection((host, port), seconds)
         self.sock.sendall(first)
         self.file = self.sock.makefile("rb")
 

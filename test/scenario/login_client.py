@@ -5,8 +5,8 @@ import base64
 import hashlib
 import hmac
 import re
-import socket
 
+from imap_client import Imap
 from polling import until
 
 MECHANISMS = ("PLAIN", "LOGIN", "SCRAM-SHA-256")
@@ -19,54 +19,27 @@ def encode(text):
     return base64.b64encode(text.encode()).decode()
 
 
-class Client:
+class Client(Imap):
+    """Adds SASL step by step. MUPDATE frames its login as IMAP does."""
+
     def __init__(self, node, protocol="imap", source="127.0.0.1"):
         self.imap = protocol == "imap"
-        port = node.imap_port if self.imap else node.mupdate_port
-        self.sock = socket.create_connection(("127.0.0.1", port), 30,
-                                             (source, 0))
-        self.file = self.sock.makefile("rb")
-        self.greeting = self.line()
+        if not self.imap:
+            self.literal_start = r"\{(\d+)\+?\}\r\n"
+        super().__init__(node.imap_port if self.imap else node.mupdate_port,
+                         source=source, seconds=30)
         while not self.greeting.startswith("* OK"):
-            self.greeting = self.line()
-
-    def close(self):
-        self.file.close()
-        self.sock.close()
-
-    def send(self, line):
-        self.sock.sendall(line.encode(errors="surrogateescape") + b"\r\n")
-
-    def line(self):
-        line = self.file.readline()
-        if not line:
-            raise EOFError("the connection was closed")
-        return line.decode(errors="replace").rstrip("\r\n")
-
-    def reply(self):
-        """The tagged line without its tag, or a BYE."""
-        while True:
-            line = self.line()
-            if line.startswith(("a ", "* BYE")):
-                return line[2:]
-
-    def command(self, text):
-        self.send("a " + text)
-        return self.reply()
-
-    def rest(self, seconds):
-        """All until the server closes the connection, which it must in time."""
-        self.sock.settimeout(max(seconds, 0.001))
-        return self.file.read().decode()
+            self.greeting = self.response()
 
     def challenge(self):
-        line = self.line()
+        line = self.response()
         return base64.b64decode(line[2:] if self.imap else line).decode()
 
     def authenticate(self, mechanism, initial=None):
         words = [mechanism] + ([encode(initial)] if initial else [])
-        self.send("a AUTHENTICATE " + " ".join(
-            word if self.imap else '"%s"' % word for word in words))
+        self.begin("AUTHENTICATE "
+                   + " ".join(word if self.imap else '"%s"' % word
+                              for word in words))
 
     def scram_proof(self, user, password):
         """Starts SCRAM and returns the line with the proof, not yet sent."""
@@ -89,25 +62,25 @@ class Client:
         """Sends everything up to the line that shows right from wrong."""
         if mechanism is None:
             size = len(user.encode(errors="surrogateescape"))
-            self.send('a LOGIN {%d+}\r\n%s {%d+}\r\n%s' % (
-                size, user, len(password.encode()), password))
+            self.begin('LOGIN {%d+}\r\n%s {%d+}\r\n%s' %
+                       (size, user, len(password.encode()), password))
         elif mechanism == "PLAIN":
             self.authenticate(mechanism, "\0%s\0%s" % (user, password))
         elif mechanism == "LOGIN":
             self.authenticate(mechanism)
             assert self.challenge() == "Username:"
-            self.send(encode(user))
+            self.send_line(encode(user))
             assert self.challenge() == "Password:"
-            self.send(encode(password))
+            self.send_line(encode(password))
         else:
-            self.send(self.scram_proof(user, password))
+            self.send_line(self.scram_proof(user, password))
 
     def verdict(self):
-        line = self.line()
+        line = self.response()
         if line.startswith(("a ", "* BYE")):
             return line[2:]
-        self.send("")  # that was the server's proof of SCRAM
-        return self.reply()
+        self.send_line("")  # that was the server's proof of SCRAM
+        return self.finish()
 
     def login(self, user, password, mechanism=None):
         self.offer(user, password, mechanism)

@@ -213,7 +213,7 @@ def a_user_that_is_added_again_is_another_user():
         node.ctl("user", "remove", "jane")
         add(node, "jane", "new")
         for client, proof in zip(halfway, proofs, strict=True):
-            client.send(proof)
+            client.send_line(proof)
             assert client.verdict().startswith("NO")
         assert attempt(node, "jane", JANE).startswith("NO")
         assert attempt(node, "jane", "new").startswith("OK")
@@ -225,11 +225,11 @@ def connections(nodes, user, password):
     for node in nodes.nodes:
         idle = logged_in(node, user, password)
         assert idle.command("SELECT INBOX").startswith("OK")
-        idle.send("a IDLE")
+        idle.begin("IDLE")
         update = logged_in(node, user, password, "mupdate")
         reply = update.command("UPDATE")
         while reply.startswith("MAILBOX"):
-            reply = update.reply()
+            reply = update.finish()
         assert reply.startswith("OK"), reply
         clients += [idle, logged_in(node, user, password), update]
     return clients

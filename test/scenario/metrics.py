@@ -8,8 +8,8 @@ import subprocess
 import murder
 import perimeter
 import scrape
+from imap_client import Imap
 from murder import message, ok
-from perimeter import Client
 from scrape import await_sample, samples
 
 test = murder.Tests()
@@ -31,7 +31,7 @@ def work(node):
         ok(client.append("INBOX", None, None, message(number)))
         assert client.select("nowhere")[0] == "NO"
         client.logout()
-    with Client(node.imap_port) as client:
+    with Imap(node.imap_port) as client:
         client.login("john", "wrong")
         client.command("SELECT INBOX")
         client.login("john")

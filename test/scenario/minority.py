@@ -7,6 +7,7 @@ import time
 
 import cluster
 import murder
+from imap_client import Imap
 from murder import message, ok
 from polling import until
 
@@ -17,46 +18,36 @@ FOLDERS = 60  # a failed read index for each would take 18 s
 LIST_STATUS = 'LIST "" * RETURN (STATUS (MESSAGES))'
 
 
-class Talk:
-    """A client that shows what is said to it, codes and all."""
+class Talk(Imap):
+    """Checks the status of each command, and how long it takes."""
 
     def __init__(self, node, user):
-        self.imap = node.imap(user)
-        self.number = 0
+        super().__init__(node.imap_port, user, numbered=True, seconds=30)
 
-    def begin(self, text):
-        self.number += 1
-        self.imap.send(b"t%d %s\r\n" % (self.number, text.encode()))
-
-    def end(self):
-        """All lines up to the tagged one, which is the last."""
-        lines = []
-        while not lines or not lines[-1].startswith("t%d " % self.number):
-            lines.append(self.imap.readline().decode())
-            assert lines[-1], "the connection was closed"
-        return lines
+    def transcript(self, text):
+        status = self.command(text)
+        return "\r\n".join([*self.untagged, self.tag + " " + status, ""])
 
     def __call__(self, text, answer, limit_s=SOON_S):
-        """What is said; its last line must begin with the answer."""
+        """All responses; the status must begin with the answer."""
         began = time.monotonic()
-        self.begin(text)
-        lines = self.end()
+        said = self.transcript(text)
         took = time.monotonic() - began
-        assert lines[-1].split(" ", 1)[1].startswith(answer), lines
+        assert self.status.startswith(answer), said
         assert took < limit_s, "%s took %.1f s" % (text, took)
-        return "".join(lines)
+        return said
 
-    def until(self, text, answer):
-        """Says it again until this is the answer; all that was said."""
-        end = time.monotonic() + 30
-        lines = []
-        while True:
-            self.begin(text)
-            lines += self.end()
-            if lines[-1].split(" ", 1)[1].startswith(answer):
-                return "".join(lines)
-            assert time.monotonic() < end, lines
-            time.sleep(0.2)
+    def repeat(self, text, answer):
+        """Until this is the answer. Returns the responses of all attempts."""
+        said = []
+
+        def answered():
+            said.append(self.transcript(text))
+            assert not self.status.startswith("BYE"), said
+            return self.status.startswith(answer)
+
+        until(answered, said, 30, interval=0.2)
+        return "".join(said)
 
 
 def given(nodes):
@@ -131,16 +122,16 @@ def the_last_node_serves_readers_and_heals():
 
         # nor does IDLE hang
         idler.begin("IDLE")
-        while not idler.imap.readline().startswith(b"* OK [ALERT]"):
+        while not idler.response().startswith("* OK [ALERT]"):
             pass
 
         nodes[0].start()
-        text = old.until(r"STORE 1 +FLAGS (\Flagged)", "OK")
+        text = old.repeat(r"STORE 1 +FLAGS (\Flagged)", "OK")
         assert "* OK [READ-WRITE]" in text, text
-        while not idler.imap.readline().startswith(b"* OK [READ-WRITE]"):
+        while not idler.response().startswith("* OK [READ-WRITE]"):
             pass
-        idler.imap.send(b"DONE\r\n")
-        assert " OK " in idler.end()[-1]
+        idler.send(b"DONE\r\n")
+        assert idler.finish().startswith("OK ")
         new("NOOP", "OK")
         new("APPEND INBOX {5+}\r\nhello", "OK")
         assert "* 6 EXISTS" in old("NOOP", "OK")

@@ -11,7 +11,7 @@ import cluster
 import murder
 import perimeter
 from murder import PASSWORD
-from perimeter import (SECRET, Client, await_event, await_readiness, get,
+from perimeter import (SECRET, await_event, await_readiness, connect, get,
                        listen, nginx_fields)
 from polling import until
 
@@ -68,10 +68,11 @@ def a_node_is_live_from_its_start_and_ready_after_init():
             assert response.status == status
             assert bool(response.read()) == (method != "HEAD")
         assert len(sockets) == 1
-        with Client(port, LIVE * 300) as client:
+        with connect(port, LIVE * 300) as client:
             client.sock.shutdown(1)
-            assert client.file.read().count(b" 200 OK\r\n") == 300
-        with Client(port, b"GET /health/live HTTP/1.1\r\nA: "
+            client.may_reset = False
+            assert client.rest().count(" 200 OK\r\n") == 300
+        with connect(port, b"GET /health/live HTTP/1.1\r\nA: "
                     + b"a" * 20000) as client:
             assert " 431 " in client.line()
         node.stop()  # with a connection open
@@ -90,14 +91,14 @@ def a_node_that_is_full_or_stopping_says_so():
         clients[0].logout()
         await_readiness(port, "ready")
         # One request is answered in a turn, and the signal comes in the first.
-        with Client(port, LIVE) as client:
-            client.until("live")
+        with connect(port, LIVE) as client:
+            client.lines_to("live")
             node.process.send_signal(signal.SIGSTOP)
             os.waitpid(node.process.pid, os.WUNTRACED)
             client.sock.sendall(LIVE.replace(b"live", b"ready") * 20)
             node.process.send_signal(signal.SIGTERM)
             node.process.send_signal(signal.SIGCONT)
-            assert "\nstopping: " in client.until("stopping")
+            assert "\nstopping: " in client.lines_to("stopping")
         assert node.process.wait(60) == 0
         node.process = None
 
@@ -120,13 +121,13 @@ def idle_connections_do_not_lock_out_a_health_check():
     port = listen(node, "monitor")
     node.program = ["prlimit", "--nofile=1024"] + node.program
     with node, contextlib.ExitStack() as stack:
-        checker = stack.enter_context(Client(port, LIVE))
-        assert " 200 " in checker.until("live")
+        checker = stack.enter_context(connect(port, LIVE))
+        assert " 200 " in checker.lines_to("live")
         for _ in range(300):
-            stack.enter_context(Client(port, source="127.0.0.2"))
+            stack.enter_context(connect(port, source="127.0.0.2"))
         assert get(port, "/health/live")[0] == 200
         checker.sock.sendall(LIVE)
-        assert " 200 " in checker.until("live")
+        assert " 200 " in checker.lines_to("live")
 
 
 @test
@@ -200,9 +201,10 @@ def guesses_are_throttled_by_the_address_of_the_client():
     with node, contextlib.ExitStack() as stack:
         node.user("john")
         await_readiness(node.monitor_port, "ready")
-        guesses = [stack.enter_context(Client(node.monitor_port,
-                                              request.encode()))
-                   for _ in range(20)]
+        guesses = [
+            stack.enter_context(connect(node.monitor_port, request.encode()))
+            for _ in range(20)
+        ]
         await_event(node, r"event=refused \S+ proto=nginx ip=192.0.2.1 .*"
                           r"reason=throttled")
         assert auth(node, "john", Client_IP="192.0.2.2")[1] == "OK"

@@ -10,7 +10,7 @@ import time
 import murder
 import perimeter
 import scrape
-from perimeter import Client, await_event, listen, v1, v2
+from perimeter import await_event, connect, listen, v1, v2
 from scrape import basic
 
 test = murder.Tests()
@@ -27,10 +27,10 @@ def request(path, fields, version="1.1"):
 
 
 def status(port, path, fields=None, version="1.1", **connection):
-    with Client(port, **connection) as client:
+    with connect(port, **connection) as client:
         client.sock.sendall(request(path, fields or {}, version))
         code = int(client.line().split()[1])
-        assert ("WWW-Authenticate" in client.until("\r\n")) == (code == 401)
+        assert ("WWW-Authenticate" in client.lines_to("\r\n")) == (code == 401)
         return code
 
 
@@ -145,8 +145,10 @@ def guesses_are_throttled_as_those_over_imap():
     guess = request("/", {**FOREIGN, **basic("root", "wrong")})
     with node:
         add_users(node)
-        clients = [Client(node.monitor_port, guess, source="127.0.0.9")
-                   for _ in range(12)]
+        clients = [
+            connect(node.monitor_port, guess, source="127.0.0.9")
+            for _ in range(12)
+        ]
         await_event(node, "proto=http .* reason=throttled")
         node.stop()  # while they wait
         for client in clients:
@@ -159,13 +161,14 @@ def clients_that_hang_up_or_pipeline_do_no_harm():
     node = scrape.monitored(murder.Node())
     with node:
         for _ in range(200):
-            with Client(node.monitor_port, request("/status.json", {})):
+            with connect(node.monitor_port, request("/status.json", {})):
                 pass
         both = request("/metrics", {}) + request("/status.json", {})
         last = request("/", {"Connection": "close"})
-        with Client(node.monitor_port, both * 20 + last) as client:
-            assert client.file.read().count(b"HTTP/1.1 200 OK\r\n") == 41
-        with Client(node.monitor_port, both * 1000):
+        with connect(node.monitor_port, both * 20 + last) as client:
+            client.may_reset = False
+            assert client.rest().count("HTTP/1.1 200 OK\r\n") == 41
+        with connect(node.monitor_port, both * 1000):
             node.stop()
 
 

@@ -1,19 +1,9 @@
 """Clients of listen.auth and listen.socketmap."""
 
 import base64
-import socket
 
 import murder
-
-
-def connect(where: int | str, source: str) -> socket.socket:
-    """`where` is a port of loopback, or the path of a Unix socket."""
-    if isinstance(where, int):
-        return socket.create_connection(("127.0.0.1", where), 60, (source, 0))
-    sock = socket.socket(socket.AF_UNIX)
-    sock.settimeout(60)
-    sock.connect(where)
-    return sock
+from connection import connect
 
 
 def encode(text: str) -> str:

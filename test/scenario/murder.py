@@ -40,6 +40,7 @@ import mupdate_client  # noqa: E402
 from powercut import PowerCut  # noqa: E402
 from sick import FAILS, HUNG, Sick  # noqa: E402, F401
 from polling import until  # noqa: E402
+from admin_client import Admin  # noqa: E402
 
 
 def has_faults():
@@ -308,16 +309,11 @@ login = { %s };
 
     def try_status(self):
         """As `murderctl --json status`; None if murderd does not give it."""
-        with socket.socket(socket.AF_UNIX) as sock:
-            sock.settimeout(120)
-            try:
-                sock.connect(os.path.join(self.data, "admin.sock"))
-                sock.sendall(b'{"v":1,"cmd":"status","args":{}}\n')
-                with sock.makefile("rb") as file:
-                    line = file.readline()
-            except (FileNotFoundError, ConnectionError, BlockingIOError):
-                return None
-        return json.loads(line).get("result") if line.endswith(b"\n") else None
+        try:
+            with Admin(self, 120) as admin:
+                return (admin.ask("status") or {}).get("result")
+        except (FileNotFoundError, ConnectionError, BlockingIOError):
+            return None
 
     def status(self):
         """murderctl waits for a socket that is not there, or says why not."""
@@ -373,7 +369,8 @@ login = { %s };
                            or group["applied_index"] < group["last_index"]
                            for group in self.status()["groups"])
 
-        until(settled, lambda: self.fail("a MOVE is left open"), START_S, interval=0.02)
+        until(settled, lambda: self.fail("a MOVE is left open"), START_S,
+              interval=0.02)
 
     def verify(self):
         answer = self.ctl("verify")

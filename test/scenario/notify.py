@@ -55,17 +55,17 @@ def the_example_of_section_3_1():
          "* STATUS Lists/Im2000 (MESSAGES 0 UIDNEXT 1 UIDVALIDITY #)",
          "* STATUS Lists/Lemonade (MESSAGES 0 UIDNEXT 1 UIDVALIDITY #)")
     one.ok("SELECT INBOX")
-    two.append("misc", 1)
-    two.append("Lists/Lemonade", 2)
+    two.add("misc", 1)
+    two.add("Lists/Lemonade", 2)
     one.expect("* STATUS Lists/Lemonade (MESSAGES 1 UIDNEXT 2)")
     deliver(NODE, name, 3)
     one.expect("* 1 EXISTS", "* 0 RECENT")
-    assert one.line().startswith(
+    assert one.response().startswith(
         "* 1 FETCH (UID 1 BODY[HEADER.FIELDS (subject)] {")
-    same(one.append("INBOX", 4), "* 2 EXISTS", "* 0 RECENT")
+    same(one.add("INBOX", 4), "* 2 EXISTS", "* 0 RECENT")
     same(one.ok("NOTIFY SET (mailboxes (misc none) %s)" % MESSAGES))
-    two.append("Lists/Lemonade", 5)
-    two.append("misc", 6)
+    two.add("Lists/Lemonade", 5)
+    two.add("misc", 6)
     one.expect("* STATUS misc (MESSAGES 2 UIDNEXT 3)")
     one.quiet()
 
@@ -74,7 +74,7 @@ def the_example_of_section_3_1():
 def the_selected_mailbox():
     _, one, two = two_clients()
     for number in range(4):
-        two.append("INBOX", number)
+        two.add("INBOX", number)
     for client in (one, two):
         client.ok("SELECT INBOX")
     one.ok("NOTIFY SET (selected %s) (personal %s)" % (ALL, ALL))
@@ -89,7 +89,7 @@ def the_selected_mailbox():
     one.ok("NOTIFY SET (selected-delayed %s)" % MESSAGES)
     two.ok("STORE 1:2 +FLAGS (\\Flagged)")
     two.ok("MOVE 1 Sent")
-    two.append("INBOX", 5)
+    two.add("INBOX", 5)
     one.expect("* 4 EXISTS", "* 0 RECENT")
     same(one.ok("FETCH 2 UID"), "* 2 FETCH (UID 3)")
     one.send("t IDLE\r\n")
@@ -98,7 +98,7 @@ def the_selected_mailbox():
     one.expect("t OK IDLE completed")
 
     one.ok("NOTIFY NONE")
-    two.append("INBOX", 6)
+    two.add("INBOX", 6)
     one.quiet()
     same(one.ok("NOTIFY SET (selected NONE)"), "* 4 EXISTS", "* 0 RECENT")
 
@@ -106,7 +106,7 @@ def the_selected_mailbox():
 @test
 def flags_with_and_without_condstore():
     _, one, two = two_clients()
-    two.append("Sent", 1)
+    two.add("Sent", 1)
     two.ok("SELECT Sent")
     same(one.ok("NOTIFY SET STATUS (mailboxes Sent %s)" % ALL),
          "* STATUS Sent (MESSAGES 1 UIDNEXT 2 UIDVALIDITY # UNSEEN 1 "
@@ -145,8 +145,8 @@ def names_and_subscriptions():
     one.quiet()
 
     one.ok("NOTIFY SET (mailboxes Sent NONE) (subscribed %s)" % MESSAGES)
-    two.append("c", 1)
-    two.append("Sent", 2)
+    two.add("c", 1)
+    two.add("Sent", 2)
     one.quiet()
     two.ok("SUBSCRIBE c")
     one.expect("* STATUS c (MESSAGES 1 UIDNEXT 2 UIDVALIDITY #)")
@@ -161,7 +161,7 @@ def rights_come_and_go():
     same(one.ok('NOTIFY SET STATUS (subtree "Other Users" '
                 "(MessageNew MessageExpunge MailboxName))"),
          '* LIST (\\HasNoChildren \\NoAccess) "/" ' + shared)
-    two.append("Sent", 1)
+    two.add("Sent", 1)
     one.quiet()
     two.ok("SETACL Sent %s lr" % me)
     one.expect('* LIST (\\HasNoChildren) "/" ' + shared,
@@ -169,7 +169,7 @@ def rights_come_and_go():
     two.ok("DELETEACL Sent " + me)
     one.expect('* LIST (\\NonExistent) "/" ' + shared,
                '* LIST (\\NonExistent) "/" "Other Users/%s"' % owner)
-    two.append("Sent", 2)
+    two.add("Sent", 2)
     one.quiet()
     two.ok("SETACL Drafts %s lr" % me)
     one.expect('* LIST (\\HasNoChildren) "/" "Other Users/%s/Drafts"' % owner)
@@ -196,9 +196,9 @@ def search_updates_fetch_new_matches():
     one.ok("SELECT INBOX")
     one.ok("NOTIFY SET (selected %s)" % MESSAGES)
     one.ok("SEARCH RETURN (COUNT UPDATE (UID FLAGS)) UNSEEN")
-    two.append("INBOX", 1)
+    two.add("INBOX", 1)
     one.expect("* 1 EXISTS", "* 0 RECENT", "* 1 FETCH (UID 1 FLAGS ())",
-               '* ESEARCH (TAG "t") ADDTO (0 1)')
+               '* ESEARCH (TAG "a") ADDTO (0 1)')
 
 
 @test
@@ -207,7 +207,7 @@ def a_new_login_starts_without_it():
     one.ok("NOTIFY SET (personal %s)" % MESSAGES)
     one.ok("UNAUTHENTICATE")
     one.ok('LOGIN %s "%s"' % (name, murder.PASSWORD % name))
-    two.append("INBOX", 1)
+    two.add("INBOX", 1)
     one.quiet()
 
 

@@ -1,57 +1,26 @@
-"""An IMAP client that reads responses which no command has asked for."""
+"""Checks of IMAP responses that no command has asked for."""
 
 import re
 
 import murder
+from imap_client import Imap
 
 
-class Client:
+class Client(Imap):
     def __init__(self, node, user):
-        self.imap = node.imap(user)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *exception):
-        self.imap.shutdown()
-
-    def send(self, text):
-        self.imap.send(text.encode())
-
-    def line(self):
-        """The next response, with its literals."""
-        text = self.imap.readline()
-        assert text, "the connection was closed"
-        while size := re.search(rb"\{(\d+)\}\r\n\Z", text):
-            text += self.imap.read(int(size[1])) + self.imap.readline()
-        return text.decode()[:-2]
+        super().__init__(node.imap_port, user, seconds=30)
 
     def talk(self, command):
         """All responses, the tagged one last and without its tag."""
-        self.send("t " + command + "\r\n")
-        lines = []
-        while not (line := self.line()).startswith("t "):
-            lines.append(line)
-        return [*lines, line[2:]]
+        status = self.command(command)
+        return [*self.untagged, status]
 
-    def ok(self, command):
-        """The untagged responses of a command that must succeed."""
-        *lines, last = self.talk(command)
-        assert last.startswith("OK"), (command, lines, last)
-        return lines
-
-    def append(self, mailbox, number):
-        text = murder.message(number).decode()
-        return self.ok("APPEND %s {%d+}\r\n%s" % (mailbox, len(text), text))
+    def add(self, mailbox, number):
+        return self.append(mailbox, murder.message(number))
 
     def expect(self, *wanted):
         """These come next, unasked. A # in them stands for any number."""
-        same([self.line() for _ in wanted], *wanted)
-
-    def until(self, wanted):
-        """Skips responses, since changes may be reported in several steps."""
-        while not fits(self.line(), wanted):
-            pass
+        same([self.response() for _ in wanted], *wanted)
 
     def quiet(self):
         """NOOP reports all that was acknowledged before it: nothing."""

@@ -38,11 +38,11 @@ def login(node: murder.Node, token: str, user: str = JANE,
     client.authenticate(mechanism, "%s\1auth=Bearer %s\1\1" % (
         "user=" + user if mechanism == "XOAUTH2"
         else "n,%s," % (user and "a=" + user), token))
-    line: str = client.line()
+    line: str = client.response()
     if line.startswith("+"):
         assert json.loads(base64.b64decode(line[2:]))["status"]
-        client.send("" if mechanism == "XOAUTH2" else encode("\1"))
-        line = client.line()
+        client.send_line("" if mechanism == "XOAUTH2" else encode("\1"))
+        line = client.response()
         assert line.startswith("a " + WRONG), line
     client.close()
     return "OK" if line.startswith("a OK") else " ".join(line.split()[1:3])

@@ -14,10 +14,10 @@ import login_client
 import murder
 import odd_server
 import pulling
+from imap_client import Imap
 from murder import message, ok
 from polling import until
 from pulling import migrate
-from wire import Wire
 
 test = murder.Tests()
 LEARN = 'plain_without_tls = true; delay = "10ms"; learn = true;'
@@ -165,7 +165,7 @@ def what_a_user_has_set_here_is_kept_or_reported():
                                    (node, "a", "stop;"), (node, "b", "stop;")):
             server.ctl("sieve", "put", "jane", name, "-", "--activate",
                        stdin=text)
-        Wire(node.imap_port, "jane").ok('SETMETADATA "" (/private/comment "x")')
+        Imap(node.imap_port, "jane").ok('SETMETADATA "" (/private/comment "x")')
         for options in (("--dry-run",), ()):
             assert {one["text"].split('"')[1]
                     for one in migrate(node, *options)["findings"]
@@ -174,8 +174,8 @@ def what_a_user_has_set_here_is_kept_or_reported():
                            "c": "keep;", "c-before-migration": "stop;",
                            "before-migration-1": "discard;"}.items():
             assert node.ctl_text("sieve", "get", "jane", name).strip() == text
-        assert '"x"' in str(Wire(node.imap_port, "jane").ok(
-            'GETMETADATA "" /private/comment'))
+        assert '"x"' in Imap(node.imap_port, "jane").text(
+            'GETMETADATA "" /private/comment')
 
 
 @test
@@ -283,7 +283,7 @@ def a_sharer_cannot_change_the_old_copy():
         jane = node.imap("jane")
         ok(jane.create("Team"))
         ok(jane.setacl("Team", "john", "lrswipkxte"))
-        john, writer = Wire(node.imap_port, "john"), node.imap("john")
+        john, writer = Imap(node.imap_port, "john"), node.imap("john")
         stored = [message(0)]
         ok(writer.append(TEAM, None, None, stored[0]))
         john.ok("SELECT " + TEAM)
@@ -307,10 +307,10 @@ def a_sharer_cannot_change_the_old_copy():
         john.ok("FETCH 1 BODY[]")
         john.send(b"a SELECT INBOX\r\nb STORE 1 +FLAGS (a)\r\n"
                   b"c SELECT %s\r\nd EXPUNGE\r\n" % TEAM.encode())
-        replies = b"".join(john.until(b"d "))
-        assert b"b OK" in replies and b"c OK [READ-ONLY]" in replies, replies
+        replies = "".join(john.until("d "))
+        assert "b OK" in replies and "c OK [READ-ONLY]" in replies, replies
         john.send(b"e APPEND {21+}\r\nOther Users/jane/Team {1+}\r\nx\r\n")
-        assert b"e NO" in b"".join(john.until(b"e "))
+        assert "e NO" in "".join(john.until("e "))
         assert account.folders(old.imap("jane")) == before
 
 
@@ -432,7 +432,7 @@ def a_second_login_name_gets_no_account():
         assert "INBOX of ann" in migrate(node, "--accept-loss",
                                          status=1)["text"]
         node.ctl("migrate", "user", "ann", "--from", "old", "--no-password")
-        Wire(node.imap_port, "jane").no("CREATE Lost")
+        Imap(node.imap_port, "jane").no("CREATE Lost")
 
 
 @test

@@ -14,9 +14,12 @@ JANE = "Other Users/jane"
 
 
 def uses(session: Session) -> dict[str, str]:
-    return {name: use for use, name in re.findall(
-        r'\\(Sent|Junk|Trash)[^)]*\) "." "?([^"\n]*)',
-        session.ok('LIST "" *'))}
+    return {
+        name: use
+        for use, name in re.findall(
+            r'\\(Sent|Junk|Trash)[^)]*\) "." "?([^"\n]*)',
+            session.text('LIST "" *'))
+    }
 
 
 def shared(session: Session) -> list[str]:
@@ -44,14 +47,14 @@ def special_use_belongs_to_the_owner() -> None:
         assert uses(jane) == {"Bin": "Trash", "Bulk/Spam": "Junk",
                               "Sent": "Sent", "Sent Messages": "Sent"}
         assert shared(bob) == ["Bin", "Sent"] and uses(bob) == {}
-        assert bob.ok('LIST (SPECIAL-USE) "" *') == ""
+        assert bob.text('LIST (SPECIAL-USE) "" *') == ""
         bob.no(f'CREATE "{JANE}/Bin/Mine" (USE (\\Drafts))', "USEATTR")
         sieve_site.put(node, "bob", f'if specialuse_exists "{JANE}/Bin" '
                                     '"\\\\Trash" { discard; }')
         sieve_site.put(node, "jane", 'fileinto :specialuse "\\\\Junk" "Out";')
         deliver(node, 1, "jane@example.org", "bob@example.org")
         assert (jane.count("Bulk/Spam"), bob.count()) == (1, 1)
-        assert "\\Sent" in jane.ok("GETMETADATA Sent /private/specialuse")
+        assert "\\Sent" in jane.text("GETMETADATA Sent /private/specialuse")
         jane.no("SETMETADATA Sent (/private/specialuse NIL)", "another folder")
         jane.ok('SETMETADATA Out (/private/specialuse "\\\\Sent")')
         assert sorted(uses(jane)) == ["Bin", "Bulk/Spam", "Out"]

@@ -4,11 +4,12 @@ import http.client
 import os
 import re
 import socket
-import ssl
 import struct
 import urllib.parse
 
 import murder
+from connection import Connection
+from imap_client import Imap
 from polling import until
 
 WAIT_S = 60
@@ -76,58 +77,15 @@ def v2(address, port=40000, tlvs=b""):
                             len(body)) + body
 
 
-class Client:
-    """A connection that begins with `header`; `port` may be a path."""
+def connect(where, header=b"", tls=False, **options):
+    """A raw connection that begins with `header`."""
+    return Connection(where, header, tls, may_reset=True, **options)
 
-    def __init__(self, port, header=b"", tls=False, source="127.0.0.1",
-                 host="127.0.0.1"):
-        if isinstance(port, str):
-            self.sock = socket.socket(socket.AF_UNIX)
-            self.sock.settimeout(WAIT_S)
-            self.sock.connect(port)
-        else:
-            self.sock = socket.create_connection((host, port), WAIT_S,
-                                                 (source, 0))
-        self.sock.sendall(header)
-        self.file = self.sock.makefile("rb")
-        if tls:
-            self.start_tls()
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *exception):
-        self.file.close()
-        self.sock.close()
-
-    def start_tls(self):
-        self.file.close()
-        self.sock = ssl._create_unverified_context().wrap_socket(self.sock)
-        self.file = self.sock.makefile("rb")
-
-    def line(self):
-        """Empty if the connection was closed."""
-        try:
-            return self.file.readline().decode(errors="replace")
-        except ConnectionResetError:
-            return ""
-
-    def until(self, *starts):
-        """The lines up to one that begins so, or up to the end."""
-        text = ""
-        while True:
-            line = self.line()
-            text += line
-            if not line or line.startswith(starts):
-                return text
-
-    def command(self, text):
-        self.sock.sendall(b"a %s\r\n" % text.encode())
-        return self.until("a ")
-
-    def login(self, user, password=None):
-        return self.command('LOGIN "%s" "%s"'
-                            % (user, password or murder.PASSWORD % user))
+def connect_imap(where, header=b"", tls=False, **options):
+    """The same for IMAP. The greeting is not read yet."""
+    return Imap(where, header=header, tls=tls, greet=False, may_reset=True,
+                **options)
 
 
 def get(port, path, fields=None, host="127.0.0.1"):

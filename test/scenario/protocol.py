@@ -3,11 +3,11 @@
 
 import os
 import re
-import socket
 import time
 
 import cluster
 import murder
+from imap_client import Imap, literal
 from murder import message
 from polling import until
 
@@ -16,55 +16,14 @@ test = murder.Tests()
 ALARM = b"Subject: disk is full\r\n\r\nagain\r\n"
 
 
-class Client:
-    """Sends bytes as they are: imaplib changes line ends."""
+def connect(node, user=None):
+    return Imap(node.imap_port, user)
 
-    def __init__(self, node, user=None):
-        self.sock = socket.create_connection(("127.0.0.1", node.imap_port), 60)
-        self.file = self.sock.makefile("rb")
-        self.file.readline()
-        if user:
-            self.ok('LOGIN %s "%s"' % (user, murder.PASSWORD % user))
 
-    def answer(self):
-        """The untagged responses, and the tagged line without its tag."""
-        untagged = b""
-        while True:
-            line = self.file.readline()
-            assert line, untagged
-            if line.startswith(b"t "):
-                return untagged, line[2:].decode().strip()
-            untagged += line
-            literal = re.search(rb"\{(\d+)\}\r\n$", line)
-            if literal:
-                untagged += self.file.read(int(literal[1]))
-
-    def ask(self, command):
-        if isinstance(command, str):
-            command = command.encode()
-        self.sock.sendall(b"t " + command + b"\r\n")
-        return self.answer()
-
-    def end(self, command):
-        return self.ask(command)[1]
-
-    def ok(self, command):
-        untagged, end = self.ask(command)
-        assert end.startswith("OK"), (command[:100], end)
-        return untagged
-
-    def append(self, mailbox, text=ALARM, before="", after=""):
-        head = "APPEND %s %s{%d+}\r\n" % (mailbox, before, len(text))
-        return self.end(head.encode() + text + after.encode())
-
-    def count(self, mailbox="INBOX"):
-        status = self.ok("STATUS %s (MESSAGES)" % mailbox)
-        return int(re.search(rb"MESSAGES (\d+)", status)[1])
-
-    def empty(self):
-        self.ok("SELECT INBOX")
-        self.ok(r"STORE 1:* +FLAGS.SILENT (\Deleted)")
-        self.ok("CLOSE")
+def append(imap, mailbox, text=ALARM, before="", after=""):
+    """The status."""
+    head = "APPEND %s %s" % (mailbox, before)
+    return imap.command(head.encode() + literal(text) + after.encode())
 
 
 def deliver(node, recipients, text, sender="a@example.org"):
@@ -88,12 +47,14 @@ def await_event(node, *fields):
 
 
 def only_a_retry_is_suppressed(node, user):
-    imap = Client(node, user)
+    imap = connect(node, user)
     for count, text in enumerate((message(1), b"Received: by x\r\n" + ALARM)):
         deliver(node, [user], text)
         deliver(node, [user], text)
         assert imap.count() == count + 1
-    imap.empty()
+    imap.ok("SELECT INBOX")
+    imap.ok(r"STORE 1:* +FLAGS.SILENT (\Deleted)")
+    imap.ok("CLOSE")
     deliver(node, [user], message(1))
     assert imap.count() == 1
     deliver(node, [user], ALARM)
@@ -102,7 +63,7 @@ def only_a_retry_is_suppressed(node, user):
 
 
 def deliveries_and_refusals_are_logged(node, user):
-    Client(node, user).ok("CREATE Lists")
+    connect(node, user).ok("CREATE Lists")
     address = user + "+Lists@example.org"
     for event in ("delivery", "duplicate"):
         reply = deliver(node, [address], message(2), '""@x')
@@ -112,64 +73,64 @@ def deliveries_and_refusals_are_logged(node, user):
     with node.lmtp() as lmtp:
         lmtp.deliver("a@example.org", ["no" + user], ALARM)
     node.await_log("recipient=no" + user)
-    imap = Client(node, user)
+    imap = connect(node, user)
     imap.ok("SELECT Lists")
-    assert ('Return-Path: <""@x>\r\nDelivered-To: %s\r\n' % address
-            ).encode() in imap.ok("FETCH 1 BODY[]")
+    assert ('Return-Path: <""@x>\r\nDelivered-To: %s\r\n'
+            % address) in imap.text("FETCH 1 BODY[]")
 
 
 def append_makes_crlf_unless_it_is_binary(node, user):
-    imap = Client(node, user)
+    imap = connect(node, user)
     text = b"Subject: a\n\nb\r\nc\n"
     crlf = b"Subject: a\r\n\r\nb\r\nc\r\n"
     imap.ok("ENABLE UTF8=ACCEPT")
     imap.ok("SELECT INBOX")
     for before, after, stored in (("", "", crlf), ("~", "", text),
                                   ("UTF8 (~", ")", crlf)):
-        assert imap.append("INBOX", text, before, after).startswith("OK")
-        got = imap.ok("FETCH * (RFC822.SIZE BODY.PEEK[])")
+        assert append(imap, "INBOX", text, before, after).startswith("OK")
+        got = imap.text("FETCH * (RFC822.SIZE BODY.PEEK[])").encode()
         assert b"RFC822.SIZE %d " % len(stored) in got, got
         assert b"{%d}\r\n%s" % (len(stored), stored) in got, got
 
 
 def store_and_noop_bear_what_others_do(node, user):
-    imap, other = Client(node, user), Client(node, user)
+    imap, other = connect(node, user), connect(node, user)
     imap.ok("CREATE box")
     for _ in range(2):
-        imap.append("box")
+        append(imap, "box")
     imap.ok("SELECT box")
     other.ok("SELECT box")
     other.ok(r"STORE 1 +FLAGS (\Deleted)")
     other.ok("CLOSE")
     imap.ok(r"STORE 1:2 +FLAGS.SILENT (\Seen)")
-    assert b"\\Flagged \\Seen" in imap.ok(r"STORE 1:2 +FLAGS (\Flagged)")
-    assert imap.end(r"STORE 2 +FLAGS (\Recent)").startswith("BAD")
+    assert "\\Flagged \\Seen" in imap.text(r"STORE 1:2 +FLAGS (\Flagged)")
+    assert imap.command(r"STORE 2 +FLAGS (\Recent)").startswith("BAD")
     other.ok("DELETE box")
     imap.ok("NOOP")
 
 
 def sets_of_a_megabyte_are_taken(node, user):
-    imap = Client(node, user)
+    imap = connect(node, user)
     for _ in range(3):
-        imap.append("INBOX")
+        append(imap, "INBOX")
     imap.ok("CREATE box")
     imap.ok("ENABLE QRESYNC")
-    selected = imap.ok("SELECT INBOX")
-    validity = int(re.search(rb"UIDVALIDITY (\d+)", selected)[1])
+    selected = imap.text("SELECT INBOX")
+    validity = int(re.search(r"UIDVALIDITY (\d+)", selected)[1])
     uids = ",".join(map(str, range(315001, 0, -2)))
     assert len(uids) > 1000000
     imap.ok(r"UID STORE %s +FLAGS.SILENT (\Deleted)" % uids)
-    assert b"* SEARCH 1 3\r\n" in imap.ok("UID SEARCH UID " + uids)
-    assert imap.ok("UID FETCH %s FLAGS" % uids).count(b"\\Deleted") == 2
+    assert "* SEARCH 1 3" in imap.ok("UID SEARCH UID " + uids)
+    assert imap.text("UID FETCH %s FLAGS" % uids).count("\\Deleted") == 2
     imap.ok("UID COPY %s box" % uids)
     assert imap.count("box") == 2
-    assert b"VANISHED 1,3" in imap.ok("UID EXPUNGE " + uids)
-    assert b"VANISHED (EARLIER) 1,3" in imap.ok(
+    assert "VANISHED 1,3" in imap.text("UID EXPUNGE " + uids)
+    assert "VANISHED (EARLIER) 1,3" in imap.text(
         "SELECT INBOX (QRESYNC (%d 1 %s))" % (validity, uids))
 
 
 def the_longest_id_is_taken_before_login(node, _user):
-    imap = Client(node)
+    imap = connect(node)
     field, value = '\\"' * 30, '\\"' * 1024
     imap.ok("ID (%s)" % " ".join(['"%s" "%s"' % (field, value)] * 30))
     pair = "{30+}\r\n%s {1024+}\r\n%s" % ("f" * 30, "v" * 1024)
@@ -177,31 +138,32 @@ def the_longest_id_is_taken_before_login(node, _user):
 
 
 def new_keywords_are_offered_while_there_is_room(node, user):
-    imap = Client(node, user)
-    imap.append("INBOX")
+    imap = connect(node, user)
+    append(imap, "INBOX")
     imap.ok("SELECT INBOX")
     words = " ".join("k%d" % i for i in range(127))
-    assert b"\\*" in imap.ok("STORE 1 +FLAGS (%s)" % words)
-    full = imap.ok("STORE 1 +FLAGS (last)")
-    assert b"PERMANENTFLAGS" in full and b"\\*" not in full, full
-    assert b"\\*" not in imap.ok("SELECT INBOX")
-    assert imap.end("STORE 1 +FLAGS (more)").startswith("NO [LIMIT]")
-    freed = imap.ok("STORE 1 -FLAGS (k7)")
-    assert b"\\*" in freed and b"  " not in freed, freed
-    assert b"more" in imap.ok("STORE 1 +FLAGS (more)")
+    assert "\\*" in imap.text("STORE 1 +FLAGS (%s)" % words)
+    full = imap.text("STORE 1 +FLAGS (last)")
+    assert "PERMANENTFLAGS" in full and "\\*" not in full, full
+    assert "\\*" not in imap.text("SELECT INBOX")
+    assert imap.command("STORE 1 +FLAGS (more)").startswith("NO [LIMIT]")
+    freed = imap.text("STORE 1 -FLAGS (k7)")
+    assert "\\*" in freed and "  " not in freed, freed
+    assert "more" in imap.text("STORE 1 +FLAGS (more)")
 
 
 def uids_are_not_told_without_the_right_to_read(node, user):
     node.user(user + "2")
-    owner, guest = Client(node, user + "2"), Client(node, user)
+    owner, guest = connect(node, user + "2"), connect(node, user)
     box = '"Other Users/%s2/INBOX/in"' % user
     owner.ok("CREATE INBOX/in")
     guest.ok("SELECT INBOX")
     for rights in ("i", "ri"):
         owner.ok("SETACL INBOX/in %s %s" % (user, rights))
-        guest.append("INBOX")
-        for said in (guest.append(box), guest.ask("COPY 1 " + box),
-                     guest.ask("MOVE 1 " + box)):
+        append(guest, "INBOX")
+        for command in ("APPEND %s %s" % (box, literal(ALARM.decode())),
+                        "COPY 1 " + box, "MOVE 1 " + box):
+            said = guest.command(command), guest.untagged
             assert "completed" in repr(said), said
             assert ("UID " in repr(said)) == ("r" in rights), said
     assert owner.count("INBOX/in") == 6
@@ -209,7 +171,7 @@ def uids_are_not_told_without_the_right_to_read(node, user):
 
 def each_command_needs_only_its_own_right(node, user):
     node.user(user + "2")
-    owner, guest = Client(node, user + "2"), Client(node, user)
+    owner, guest = connect(node, user + "2"), connect(node, user)
     box = '"Other Users/%s2/box"' % user
     commands = (
         ("r", "SELECT %s"), ("r", "EXAMINE %s"), ("r", "STATUS %s (UNSEEN)"),
@@ -218,17 +180,18 @@ def each_command_needs_only_its_own_right(node, user):
         ("a", "DELETEACL %s anyone"), ("lrikxa", "MYRIGHTS %s"),
         ("lrikxaw", "UNSUBSCRIBE %s"), ("x", "DELETE %s"))
     owner.ok("CREATE box")
-    guest.append("INBOX")
+    append(guest, "INBOX")
     for right in "lrikawx":
         guest.ok("SELECT INBOX")
         owner.ok("SETACL box %s %s" % (user, right))
-        assert bool(guest.ok('LIST "" ' + box)) == (right == "l")
+        assert bool(guest.text('LIST "" ' + box)) == (right == "l")
         for enough, command in commands:
             guest.ok("SELECT INBOX")
-            end = guest.end(command % box)
+            end = guest.command(command % box)
             assert end.startswith("OK") == (right in enough), (right, command)
             if right not in enough + "l":  # as if it did not exist
-                assert end == guest.end(command % box.replace("box", "none"))
+                assert end == guest.command(command
+                                            % box.replace("box", "none"))
 
 
 AT_BOTH = (only_a_retry_is_suppressed, deliveries_and_refusals_are_logged,
@@ -278,7 +241,7 @@ def the_window_for_retries_runs_on_real_time():
             deliver(node, ["john"], message(1))
             time.sleep(pause)
             deliver(node, ["john"], message(1))
-            assert Client(node, "john").count() == 2
+            assert connect(node, "john").count() == 2
 
 
 def a_cluster_with_older_nodes_gets_the_command_they_know():
@@ -286,12 +249,12 @@ def a_cluster_with_older_nodes_gets_the_command_they_know():
         node.user("john")
         for text in (message(1), message(1), ALARM, ALARM):
             deliver(node, ["john"], text)
-        assert Client(node, "john").count() == 3
+        assert connect(node, "john").count() == 3
 
 
 def listed(imap, command):
     """Lines by the name that they end in."""
-    lines = imap.ok(command).decode().splitlines()
+    lines = imap.ok(command)
     return {line.split('"/" ')[1].strip('"'): line for line in lines}
 
 
@@ -327,7 +290,7 @@ def a_prefix_lists_what_listing_all_does():
         with murder.Node(settings=settings) as node:
             node.user("john")
             node.user("jane")
-            john, jane = Client(node, "john"), Client(node, "jane")
+            john, jane = connect(node, "john"), connect(node, "jane")
             for name in ("INBOX/x/y", own + "a.b/c", own + "a-b", own + "Oth",
                          own + "s/t", own + "gone/u", own + "s/t/u",
                          own + "s/v", own + "s-/w", own + "s0/x"):
@@ -363,7 +326,7 @@ def work(node, client, command):
 def listing_one_name_does_not_read_all_names():
     with murder.Node() as node:
         node.user("john")
-        john = Client(node, "john")
+        john = connect(node, "john")
         for i in range(100):  # each makes the names above it, too
             john.ok("CREATE INBOX/%d%s" % (i, "/a" * 15))
         john.ok("CREATE Sent")
@@ -378,17 +341,17 @@ def listing_one_name_does_not_read_all_names():
 def an_idling_client_hears_from_the_server():
     with murder.Node(settings='idle_notify = "100ms";') as node:
         node.user("john")
-        imap = Client(node, "john")
+        imap = connect(node, "john")
         for command in ("NOOP", "SELECT INBOX"):
             imap.ok(command)
-            imap.sock.sendall(b"t IDLE\r\n")
-            assert imap.file.readline().startswith(b"+")
+            imap.begin("IDLE")
+            assert imap.line().startswith("+")
             for _ in range(3):
-                assert imap.file.readline() == b"* OK still here\r\n"
+                assert imap.line() == "* OK still here\r\n"
             imap.sock.sendall(b"DONE\r\n")
-            assert imap.answer()[1].startswith("OK")
+            assert imap.finish().startswith("OK")
         time.sleep(0.3)
-        assert imap.ok("NOOP") == b""
+        assert imap.text("NOOP") == ""
 
 
 def keepalive_s(local_port, remote_port):
@@ -405,7 +368,7 @@ def keepalive_s(local_port, remote_port):
 @test
 def connections_have_tcp_keepalive():
     with murder.Node() as node:
-        imap = Client(node)
+        imap = connect(node)
         ports = node.imap_port, imap.sock.getsockname()[1]
         # The timer shows once all is acknowledged.
         seconds = until(lambda: keepalive_s(*ports), "no keepalive timer", 10,

@@ -4,7 +4,6 @@
 import base64
 import contextlib
 import os
-import socket
 import ssl
 import subprocess
 import time
@@ -12,7 +11,8 @@ import time
 import murder
 import perimeter
 from murder import PASSWORD, message, ok
-from perimeter import LOCAL, TLS_TLV, Client, await_event, listen, v1, v2
+from perimeter import (LOCAL, TLS_TLV, await_event, connect, connect_imap,
+                       listen, v1, v2)
 
 test = murder.Tests()
 
@@ -30,18 +30,18 @@ def every_listener_gets_the_address_of_the_client():
     with node:
         node.user("john")
         node.cyrus_user("cyrus")
-        with Client(imap, v1("192.0.2.1", 1001)) as client:
-            assert "a OK" in client.command("STARTTLS")
+        with connect_imap(imap, v1("192.0.2.1", 1001)) as client:
+            client.ok("STARTTLS")
             client.start_tls()
-            assert "a OK" in client.login("john")
+            assert client.login("john").startswith("OK")
         await_event(node, r"event=login \S+ proto=imap ip=192.0.2.1 port=1001 "
                           r".* tls=yes via=127.0.0.1")
-        with Client(imaps, v2("2001:db8::2", 1002), tls=True) as client:
-            assert "a OK" in client.login("john")
+        with connect_imap(imaps, v2("2001:db8::2", 1002), tls=True) as client:
+            assert client.login("john").startswith("OK")
         await_event(node, r"event=login .* ip=2001:db8::2 port=1002 ")
-        with Client(lmtp, v2("192.0.2.3") + b"LHLO mx\r\nMAIL FROM:<>\r\n"
+        with connect(lmtp, v2("192.0.2.3") + b"LHLO mx\r\nMAIL FROM:<>\r\n"
                     b"RCPT TO:<john@localhost>\r\nDATA\r\n") as client:
-            assert "354 " in client.until("354", "5")
+            assert "354 " in client.lines_to("354", "5")
             client.sock.sendall(message(1) + b".\r\n")
             assert client.line().startswith("250 ")
         await_event(node, r"event=delivery \S+ proto=lmtp ip=192.0.2.3 ")
@@ -50,11 +50,11 @@ def every_listener_gets_the_address_of_the_client():
         assert b"192.0.2.3" in ok(reader.fetch("1", "(BODY[HEADER])"))[0][1]
         reader.logout()
         plain = base64.b64encode(b"\0cyrus\0" + (PASSWORD % "cyrus").encode())
-        with Client(mupdate, v1("192.0.2.4")) as client:
-            assert "a OK" in client.command('AUTHENTICATE "PLAIN" "%s"'
-                                            % plain.decode())
+        with connect(mupdate, v1("192.0.2.4")) as client:
+            client.send_line('a AUTHENTICATE "PLAIN" "%s"' % plain.decode())
+            assert "a OK" in client.lines_to("a ")
         await_event(node, r"event=login \S+ proto=mupdate ip=192.0.2.4 ")
-        with Client(monitor,
+        with connect(monitor,
                     LOCAL + b"GET /health/live HTTP/1.0\r\n\r\n") as client:
             assert client.line() == "HTTP/1.1 200 OK\r\n"
 
@@ -67,26 +67,25 @@ def a_header_may_come_in_pieces_or_with_the_handshake():
     with node:
         node.user("john")
         for header in (v1("192.0.2.1"), v2("192.0.2.2", tlvs=TLS_TLV)):
-            with Client(imap) as client:
-                client.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY,
-                                       1)
+            with connect_imap(imap) as client:
                 for byte in header[:-1]:
                     client.sock.sendall(bytes([byte]))
                     time.sleep(0.002)
                 client.sock.sendall(header[-1:] + b"b NOOP\r\n")
-                assert "b OK" in client.until("b ")
-                assert "a OK" in client.login("john")
+                assert "b OK" in client.lines_to("b ")
+                assert client.login("john").startswith("OK")
         await_event(node, r"event=login .* ip=192.0.2.1 ")
         await_event(node, r"event=login .* ip=192.0.2.2 ")
         hello = ssl.MemoryBIO()
         tls = ssl._create_unverified_context().wrap_bio(ssl.MemoryBIO(), hello)
         with contextlib.suppress(ssl.SSLWantReadError):
             tls.do_handshake()
-        with Client(imaps, v2("192.0.2.3") + hello.read()) as client:
-            assert client.file.read(1) == b"\x16"  # a ServerHello
+        with connect_imap(imaps, v2("192.0.2.3") + hello.read()) as client:
+            assert client.read(1) == b"\x16"  # a ServerHello
         # Connections that wait for their header do not hold up a stop.
-        with Client(imap) as silent, Client(imap, b"PROXY TCP") as slow:
-            with Client(imap, LOCAL) as later:
+        with connect_imap(imap) as silent, \
+                connect_imap(imap, b"PROXY TCP") as slow:
+            with connect_imap(imap, LOCAL) as later:
                 assert later.line().startswith("* OK")
             node.stop()
             assert silent.line() == slow.line() == ""
@@ -97,7 +96,7 @@ def what_is_refused_is_logged_with_its_reason():
     node = murder.Node(settings=TRUST + 'proxy.timeout = "1s";')
     port = listen(node, "imap", "proxy_protocol")
     with node:
-        Client(port).__exit__()  # a TCP health check
+        connect_imap(port).close()  # a TCP health check
         for header, source, logged in (
                 (v1("192.0.2.1"), "127.0.0.2", "untrusted .*trusted_networks"),
                 (b"a LOGIN john x\r\n", "127.0.0.1", "bad_header .*not begin"),
@@ -106,15 +105,16 @@ def what_is_refused_is_logged_with_its_reason():
                  "bad_header .*4096 bytes"),
                 (b"", "127.0.0.1", "timeout .*no header"),
                 (b"PROXY TCP4 1", "127.0.0.1", "timeout .*incomplete")):
-            with Client(port, header, source=source) as client:
+            with connect_imap(port, header, source=source) as client:
                 assert client.line() == ""
             await_event(node, r"WARN event=proxy_refused listener=imap ip=%s "
                               r"port=\d+ reason=%s" % (source, logged))
         assert perimeter.log_of(node).count("proxy_refused") == 6
         # Other listeners take no header, even from a trusted address.
         node.user("john")
-        with Client(node.imap_port, v1("192.0.2.9")) as client:
-            assert "a OK" in client.login("john")
+        with connect_imap(node.imap_port, v1("192.0.2.9")) as client:
+            assert "PROXY BAD" in client.lines_to("PROXY ")
+            assert client.login("john").startswith("OK")
         await_event(node, r"event=login .* ip=127.0.0.1 ")
 
 
@@ -131,7 +131,7 @@ def only_tls_at_the_proxy_makes_a_proxied_client_secure():
         for place in (port, path):
             for header in (v1("192.0.2.1"), v2("127.0.0.1"), LOCAL,
                            b"PROXY UNKNOWN\r\n"):
-                with Client(place, header) as client:
+                with connect_imap(place, header) as client:
                     assert "LOGINDISABLED" in client.line()
                     assert "[PRIVACYREQUIRED]" in client.login("john")
         with_tlv = v2("192.0.2.1", tlvs=TLS_TLV)
@@ -139,11 +139,11 @@ def only_tls_at_the_proxy_makes_a_proxied_client_secure():
                                    (path, with_tlv, False),
                                    (imaps, with_tlv, True),
                                    (offloaded, v1("192.0.2.1"), False)):
-            with Client(place, header, tls) as client:
+            with connect_imap(place, header, tls) as client:
                 greeting = client.line()
                 assert "STARTTLS" not in greeting, greeting
                 assert "SHA-256-PLUS" not in greeting, greeting
-                assert "a OK" in client.login("john")
+                assert client.login("john").startswith("OK")
 
 
 @test
@@ -156,11 +156,11 @@ def limits_count_the_client_and_not_the_proxy():
     with node, contextlib.ExitStack() as stack:
         node.user("john")
         for address in ("192.0.2.1", "192.0.2.1", "192.0.2.2"):
-            client = stack.enter_context(Client(port, v1(address)))
-            assert "a OK" in client.login("john")
-        with Client(port, v1("192.0.2.1")) as client:
+            client = stack.enter_context(connect_imap(port, v1(address)))
+            assert client.login("john").startswith("OK")
+        with connect_imap(port, v1("192.0.2.1")) as client:
             assert "too many connections from this address" in client.line()
-        with Client(node.imap_port, source="127.0.0.3") as client:
+        with connect_imap(node.imap_port, source="127.0.0.3") as client:
             client.command(ID % "192.0.2.1")
             assert "too many connections from this address" in client.line()
 
@@ -174,11 +174,12 @@ def the_throttle_counts_the_client_and_not_the_proxy():
     with node, contextlib.ExitStack() as stack:
         node.user("john")
         for _ in range(30):
-            stack.enter_context(Client(
-                port, v1("192.0.2.1") + b"a LOGIN john wrong\r\n"))
+            stack.enter_context(
+                connect_imap(port,
+                             v1("192.0.2.1") + b"a LOGIN john wrong\r\n"))
         await_event(node, r"event=refused .* ip=192.0.2.1 .*reason=throttled")
-        with Client(port, v1("192.0.2.2")) as client:
-            assert "a OK" in client.login("john")
+        with connect_imap(port, v1("192.0.2.2")) as client:
+            assert client.login("john").startswith("OK")
 
 
 @test
@@ -197,13 +198,13 @@ def id_names_the_client_once_and_only_from_a_trusted_proxy():
                  ["no address", "127.0.0.1", "192.0.2.1"],
                  "ip=127.0.0.1 port=777 ")):
             node.user(user)
-            with Client(place, header, source=source) as client:
+            with connect_imap(place, header, source=source) as client:
                 for address in addresses:
-                    assert "a OK" in client.command(ID % address)
-                assert "a OK" in client.command("STARTTLS")
+                    client.ok(ID % address)
+                client.ok("STARTTLS")
                 client.start_tls()
-                assert "a OK" in client.login(user)
-                assert "a OK" in client.command(ID % "192.0.2.99")
+                assert client.login(user).startswith("OK")
+                client.ok(ID % "192.0.2.99")
             await_event(node, r"event=logout .* %s.*user=%s " % (logged, user))
 
 

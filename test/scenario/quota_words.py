@@ -3,6 +3,7 @@
 import re
 
 import layouts
+from imap_client import exchange
 from murder import message, ok
 
 FOLDERS = """default_folders = { sent = "Sent"; drafts = "Drafts";
@@ -12,25 +13,16 @@ WITH_FRONTEND = layouts.Layout(
     "frontend", {"f1": "master,frontend", "b1": "backend"}, "1")
 
 
-def exchange(imap, command):
-    imap.send(b"t " + command.encode() + b"\r\n")
-    lines = []
-    while not lines or not lines[-1].startswith("t "):
-        lines.append(imap.readline().decode().rstrip("\r\n"))
-        assert lines[-1], "the connection was closed"
-    return lines
-
-
 def talk(imap, command):
     """The untagged responses to a command that must succeed."""
-    *lines, last = exchange(imap, command)
+    *lines, last = b"".join(exchange(imap, command)).decode().splitlines()
     assert last.startswith("t OK"), (command, last)
     return lines
 
 
 def refused(imap, command):
     """The tagged response to a command that must fail."""
-    last = exchange(imap, command)[-1]
+    last = exchange(imap, command)[-1].decode().rstrip("\r\n")
     assert last.startswith("t NO"), (command, last)
     return last
 

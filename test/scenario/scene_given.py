@@ -5,11 +5,10 @@ expunged, where there is a gap. So is the order of changes; if the mod-sequences
 are not, Words gets a map of them.
 """
 
-import json
 import re
-import socket
 import time
 
+from admin_client import Admin
 from scene_client import Client, octets
 from scene_words import Ordered, key
 
@@ -25,11 +24,8 @@ COPIES = 256  # of one COPY, which takes no more UIDs than it needs
 
 def admin(node, command, **args):
     """A command of murderctl, without its process."""
-    with socket.socket(socket.AF_UNIX) as sock:
-        sock.connect(node.data + "/admin.sock")
-        sock.sendall(json.dumps({"v": 1, "cmd": command, "args": args}).encode()
-                     + b"\n")
-        answer = json.loads(sock.makefile().readline())
+    with Admin(node, 120) as client:
+        answer = client.ask(command, **args)
     assert answer["ok"], (command, args, answer)
 
 
@@ -208,7 +204,7 @@ def with_superiors(name):
 
 def make_mail(node, user, mailboxes, words):
     client = Client(node)
-    client.login(user["name"], user["password"])
+    client.log_in_as(user["name"], user["password"])
     boxes = [Box(client, given, user) for given in mailboxes]
     there = set()
     for box in boxes:

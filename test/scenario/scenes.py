@@ -149,7 +149,7 @@ class Play:
     def start(self, who, user="john"):
         if self.clients[who] is None:
             self.clients[who] = Client(self.node)
-            self.clients[who].login(user, PASSWORD)
+            self.clients[who].log_in_as(user, PASSWORD)
         return self.clients[who]
 
     def say(self, who, mark, line):
@@ -172,7 +172,7 @@ class Play:
             self.clients[who].start_tls()
         elif verb == "closed":
             if not self.clients[who].ends():
-                raise Differs("it is not closed: %r" % self.clients[who].heard)
+                raise Differs("it is not closed: %r" % self.clients[who].unread)
         else:
             assert verb in ("wait", "limit"), verb
 
@@ -202,8 +202,8 @@ class Play:
         for client in self.clients:
             if client and not client.closed:
                 client.more(time.monotonic() + SILENCE_S)
-                if client.heard:
-                    raise Differs("more is said: %r" % client.heard)
+                if client.unread:
+                    raise Differs("more is said: %r" % client.unread)
 
 
 class Scenes:

@@ -62,7 +62,7 @@ def extreme_mail_and_searches():
     with site.indexing_node() as node:
         node.user("john")
         client = site.login(node)
-        client.append("INBOX", ((0, text) for text in [*texts.values(), b"x"]))
+        client.load("INBOX", ((0, text) for text in [*texts.values(), b"x"]))
         client.ok("NOOP")
         site.await_indexed(node, 7)
         for uid, word in enumerate(texts, 1):

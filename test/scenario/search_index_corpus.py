@@ -64,7 +64,7 @@ def real_mail_gives_the_same_results():
         for first in range(0, len(texts), 500):
             some = texts[first:first + 500]
             client.ok("CREATE Box%d" % first)
-            client.append("Box%d" % first, ((0, text) for text in some))
+            client.load("Box%d" % first, ((0, text) for text in some))
             client.ok("SELECT Box%d" % first)
             node.ctl("index", "update")
             for _ in range(int(os.environ.get("SEARCHES", "20"))):

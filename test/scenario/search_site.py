@@ -81,7 +81,7 @@ def message(rng, number):
 
 
 def fill(client, rng, numbers, mailbox="INBOX"):
-    client.append(mailbox, ((0, message(rng, number)) for number in numbers))
+    client.load(mailbox, ((0, message(rng, number)) for number in numbers))
     client.ok("NOOP")
 
 
@@ -118,8 +118,8 @@ def compare(client, keys, command=b"UID SEARCH CHARSET UTF-8 "):
     """Returns the response, which is the same with and without the index."""
     answers = []
     for form in keys, scanned(keys):
-        client.send(command + form)
-        answers.append(client.read())
+        status = client.command(command + form)
+        answers.append(([line[2:] for line in client.untagged], status))
     assert answers[0] == answers[1], (keys, answers)
     return answers[0]
 

@@ -31,8 +31,8 @@ def any_node_lists_and_closes_the_sessions_of_all() -> None:
         assert nodes[1].ctl_text("sessions") == "no sessions\n"
         janes = [login(node, "jane") for node in nodes.nodes]
         janes[1].command("SELECT INBOX")
-        janes[1].send("a IDLE")
-        assert janes[1].line().startswith("+")
+        janes[1].begin("IDLE")
+        assert janes[1].response().startswith("+")
         john, acting = login(nodes[0], "john"), login(nodes[0], "john", "root")
         waiting = Client(nodes[0])
         assert listed(nodes[2], "JANE") == [

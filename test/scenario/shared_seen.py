@@ -19,8 +19,11 @@ NEWS = '"Shared Folders/news"'
 def seen(node: murder.Node, user: str, folder: str) -> list[int]:
     session = Session(node, user)
     session.ok(f"EXAMINE {folder}")
-    numbers = [int(n) for n in re.findall(
-        r"\d+", session.ok("SEARCH SEEN").split("SEARCH")[1].split("\n")[0])]
+    numbers = [
+        int(n) for n in re.findall(
+            r"\d+",
+            session.text("SEARCH SEEN").split("SEARCH")[1].split("\n")[0])
+    ]
     session.close()
     return numbers
 
@@ -46,10 +49,11 @@ def what_one_has_read_is_read_for_all() -> None:
         ann.no(f'SETMETADATA {TEAM} ({ENTRY} "true")', "right a")
         team.no(f'SETMETADATA INBOX ({ENTRY} "yes")', "true or false")
         team.ok(f'SETMETADATA INBOX ({ENTRY} "true")')
-        assert re.search(r"\* 1 FETCH .*Seen", ann.ok("NOOP"))
+        assert re.search(r"\* 1 FETCH .*Seen", ann.text("NOOP"))
         ann.ok("FETCH 2 BODY[]")
         assert seen(node, "bob", TEAM) == [1, 2]
-        assert "UNSEEN 1" in Session(node, "bob").ok(f"STATUS {TEAM} (UNSEEN)")
+        assert "UNSEEN 1" in Session(node,
+                                     "bob").text(f"STATUS {TEAM} (UNSEEN)")
         ann.ok("COPY 1:3 INBOX")
         assert seen(node, "ann", "INBOX") == [1, 2]
         ann.ok("SELECT INBOX")
@@ -71,9 +75,9 @@ def every_message_of_a_large_folder_gets_a_new_modseq() -> None:
         for _ in range(10):
             team.ok("COPY 1:* INBOX")
             team.ok("NOOP")
-        modseq = re.findall(r"HIGHESTMODSEQ (\d+)", ann.ok(f"SELECT {TEAM}"))
+        modseq = re.findall(r"HIGHESTMODSEQ (\d+)", ann.text(f"SELECT {TEAM}"))
         node.ctl("mailbox", "seen", "user.team", "shared")
-        until(lambda: "COUNT 3072" in ann.ok(
+        until(lambda: "COUNT 3072" in ann.text(
             f"SEARCH RETURN (COUNT) MODSEQ {int(modseq[0]) + 1}"))
         node.verify()
 

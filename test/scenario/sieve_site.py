@@ -1,9 +1,9 @@
 """What the tests of Sieve at delivery share: scripts, mail and a relay."""
 
 import base64
+import contextlib
 import email.message
 import re
-import socket
 import socketserver
 import threading
 import time
@@ -11,7 +11,8 @@ from collections.abc import Iterable
 from pathlib import Path
 
 import murder
-from murder import PASSWORD, ok
+from line_clients import Sieve
+from murder import ok
 from polling import until
 
 SENDER = "ann@example.net"
@@ -116,22 +117,11 @@ def new_node(settings: str = "", **options: object) -> murder.Node:
 def put(node: murder.Node, user: str, script: str | None, name: str = "main",
         active: bool = True) -> None:
     """Stores a script, with all extensions required. None: deactivates."""
-    login = base64.b64encode(f"\0{user}\0{PASSWORD % user}".encode())
-    commands = [b'AUTHENTICATE "PLAIN" "%s"' % login]
-    if script is not None:
-        text = (REQUIRE + script).encode()
-        commands.append(b'PUTSCRIPT "%s" {%d+}\r\n%s'
-                        % (name.encode(), len(text), text))
-    if active:
-        commands.append(b'SETACTIVE "%s"'
-                        % (b"" if script is None else name.encode()))
-    with socket.create_connection(("127.0.0.1", node.sieve_port), 30) as sock, \
-            sock.makefile("rb") as lines:
-        for command in (None, *commands):
-            if command:
-                sock.sendall(command + b"\r\n")
-            line = next(line for line in lines if not line.startswith(b'"'))
-            assert line.startswith(b"OK"), (command, line)
+    with contextlib.closing(Sieve(node.sieve_port, user, seconds=30)) as sieve:
+        if script is not None:
+            sieve.ok(f'PUTSCRIPT "{name}"', REQUIRE + script)
+        if active:
+            sieve.ok('SETACTIVE "%s"' % ("" if script is None else name))
 
 
 def letter(number: int, to: str = "jane@example.org", header: str = "",

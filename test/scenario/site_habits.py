@@ -4,11 +4,11 @@
 import json
 import re
 import shlex
-import socket
 from pathlib import Path
 
 import murder
 import sieve_site
+from connection import Connection
 from login_client import Client
 from search_site import reload_with
 from users_site import Session, add_users, deliver
@@ -48,7 +48,7 @@ def shared_folders_have_the_names_of_dovecot() -> None:
             jane.ok(f"SETACL {name} bob lrsikx")
         top = "Shared/example.org/jane"
         both = [f"{top}/INBOX", f"{top}/Team"]
-        assert '"Shared/"' in bob.ok("NAMESPACE")
+        assert '"Shared/"' in bob.text("NAMESPACE")
         for name in both:
             bob.ok(f"SUBSCRIBE {name}")
         for pattern, names in (
@@ -56,7 +56,7 @@ def shared_folders_have_the_names_of_dovecot() -> None:
                 ("Shared/%", ["Shared/example.org"]),
                 ("Shared/ex%/%", [top]), (f"{top}/%", both), (f"{top}/*", both),
                 (f"{top}/IN*", both[:1]), (both[0], both[:1])):
-            assert bob.names(pattern) == names, (pattern, bob.lines)
+            assert bob.names(pattern) == names, (pattern, bob.untagged)
         assert bob.names(f"{top}/%", "LSUB") == both
         bob.ok(f"CREATE {top}/Team/a")
         bob.ok(f"RENAME {top}/Team/a {top}/Team/b")
@@ -69,10 +69,9 @@ def shared_folders_have_the_names_of_dovecot() -> None:
 
 def talk(port: int, source: str, *lines: str) -> str:
     """All that the server sends; the last line must end the session."""
-    with socket.create_connection(("127.0.0.1", port), 60, (source, 0)) as sock:
-        sock.sendall("".join(line + "\r\n" for line in lines).encode())
-        with sock.makefile() as file:
-            return file.read()
+    with Connection(port, source=source) as client:
+        client.send_line("\r\n".join(lines))
+        return client.rest().replace("\r\n", "\n")
 
 
 @test
@@ -125,7 +124,7 @@ def the_commands_that_import_config_prints_work() -> None:
                              stdin="a password\n")
         assert node.ctl("user", "show", "boss")["admin"]
         assert not node.ctl("user", "show", "kim@example.net")["admin"]
-        quota = Session(node, "jane").ok("GETQUOTAROOT INBOX")
+        quota = Session(node, "jane").text("GETQUOTAROOT INBOX")
         assert "STORAGE 0 2097152" in quota and "MESSAGE 0 50" in quota, quota
 
 

@@ -9,6 +9,7 @@ import time
 
 import cluster
 import murder
+from imap_client import exchange, literal
 from murder import message, ok
 from polling import until
 
@@ -42,11 +43,8 @@ def mail_of(node, user):
 
 def append_raw(imap, *texts):
     """One APPEND; imaplib's would change line ends."""
-    imap.send(b"raw APPEND INBOX" + b"".join(
-        b" {%d+}\r\n%s" % (len(text), text) for text in texts) + b"\r\n")
-    while not (line := imap.readline()).startswith(b"raw "):
-        assert line
-    assert line.startswith(b"raw OK"), line
+    last = exchange(imap, b"APPEND INBOX " + b" ".join(map(literal, texts)))[-1]
+    assert last.startswith(b"t OK"), last
 
 
 @test

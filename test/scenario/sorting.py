@@ -44,7 +44,7 @@ class Mail:
 
 def fill(client, mailbox, rng, count, ids=60):
     mails = [Mail(rng, ids) for _ in range(count)]
-    client.append(mailbox, ((0, mail.text()) for mail in mails))
+    client.load(mailbox, ((0, mail.text()) for mail in mails))
     return mails
 
 
@@ -256,7 +256,7 @@ def check_updates(watcher, writer, rng, rounds):
                 ",".join(map(str, uids)), rng.choice("+-"), flag))
         writer.ok("EXPUNGE")
         for command in ["FETCH 1 UID"] * rng.randrange(2) + ["NOOP"]:
-            apply_updates(results, watcher.ok(command))
+            apply_updates(results, watcher.data(command))
         for tag, command in commands.items():
             assert results[tag] == watcher.numbers(command % ""), tag
 
@@ -274,9 +274,11 @@ def updated_results_equal_new_ones():
 # ---- nodes ----
 
 def found_in(client, keys):
-    return dict(re.search(r"MAILBOX (.*) UIDVALIDITY \d+\) UID (.*)",
-                          line).groups() for line in client.ok(
-        'ESEARCH IN (personal subtree "Other Users") RETURN (COUNT) ' + keys))
+    return dict(
+        re.search(r"MAILBOX (.*) UIDVALIDITY \d+\) UID (.*)", line).groups()
+        for line in client.data(
+            'ESEARCH IN (personal subtree "Other Users") RETURN (COUNT) '
+            + keys))
 
 
 @test
@@ -297,11 +299,11 @@ def a_frontend_outlives_each_backend():
         for backend in site.having("backend"):
             assert found_in(john, "BODY text") == counts
             backend.process.send_signal(signal.SIGSTOP)
-            john.send(THREAD + "ALL")
+            john.begin(THREAD + "ALL")
             backend.kill()
-            lines, status = john.read()
+            status = john.finish()
             assert status.startswith("OK"), status
-            assert "THREAD " + threads(mails) in lines
+            assert "* THREAD " + threads(mails) in john.untagged
             assert found_in(john, "BODY text") == counts
             backend.start()
             site.settle()
@@ -319,12 +321,11 @@ def older_nodes_are_waited_for():
     with murder.Node(env={"MURDER_TUNE": "feature_level=7"}) as node:
         node.user("john")
         client = login(node, "john", "INBOX")
-        words = client.ok("CAPABILITY")[0]
+        words = client.data("CAPABILITY")[0]
         assert not re.search("SORT|THREAD|MULTISEARCH", words), words
         assert "PARTIAL" in words and "CONTEXT=SEARCH" in words
         for command in ("SORT (DATE) UTF-8 ALL", THREAD + "ALL", "ESEARCH ALL"):
-            client.send(command)
-            assert re.match("NO .*upgraded", client.read()[1])
+            client.no(command, "upgraded")
 
 
 test.run()

@@ -128,9 +128,8 @@ def cleanup_that_keeps_failing_is_trouble():
             nodes.new_node().start(init=False).ctl("join", token["token"])
 
         def three_voters():
-            return [
-                replica["is"]
-                for replica in first.status()["cluster_groups"][1]["replicas"]] == ["voter"] * 3
+            replicas = first.status()["cluster_groups"][1]["replicas"]
+            return [replica["is"] for replica in replicas] == ["voter"] * 3
 
         until(three_voters, "three voters", 120)
         await_well(first)

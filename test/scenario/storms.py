@@ -15,6 +15,7 @@ import threading
 import time
 
 import murder
+from connection import Connection
 from murder import PASSWORD, message, ok
 from polling import until
 
@@ -23,18 +24,12 @@ SECONDS = float(os.environ.get("STORM_SECONDS", "6"))
 SEED = int(os.environ.get("STORM_SEED", str(random.randrange(1 << 30))))
 
 
-class Raw:
+class Raw(Connection):
     """A connection that sends octets and never waits for an answer."""
 
     def __init__(self, port):
-        self.sock = socket.create_connection(("127.0.0.1", port), 10)
+        super().__init__(port, seconds=10)
         self.sock.settimeout(1)  # then the node waits for this one to read
-
-    def send(self, data):
-        try:
-            self.sock.sendall(data)
-        except OSError:
-            pass
 
     def cut(self, reset):
         if reset:
@@ -80,14 +75,14 @@ def commands(rnd, number):
 def imap_client(node, rnd, number):
     raw = Raw(node.imap_port)
     user = rnd.choice(("john", "jane"))
-    raw.send(b"0 LOGIN %s %s\r\n" % (user.encode(),
-                                     (PASSWORD % user).encode()))
+    raw.try_send(b"0 LOGIN %s %s\r\n" %
+                 (user.encode(), (PASSWORD % user).encode()))
     talk = commands(rnd, number)
     picked = [rnd.choice(talk) for _ in range(rnd.randrange(1, 12))]
     picked.insert(0, talk[0])
     octets = b"".join(picked)
     octets = octets[:rnd.randrange(len(octets) + 1)]
-    raw.send(octets)
+    raw.try_send(octets)
     time.sleep(rnd.choice((0, 0, 0.001, 0.01, 0.05)))
     raw.cut(rnd.random() < 0.5)
 
@@ -99,7 +94,7 @@ def lmtp_client(node, rnd, number):
               b"RCPT TO:<jane+Other>\r\nRCPT TO:<nobody>\r\nDATA\r\n" + text
               + b".\r\n" + b"MAIL FROM:<>\r\nRCPT TO:<jane>\r\n"
               + b"BDAT %d LAST\r\n" % len(text) + text + b"QUIT\r\n")
-    raw.send(octets[:rnd.randrange(len(octets) + 1)])
+    raw.try_send(octets[:rnd.randrange(len(octets) + 1)])
     time.sleep(rnd.choice((0, 0, 0.001, 0.01, 0.05)))
     raw.cut(rnd.random() < 0.5)
 
@@ -369,8 +364,9 @@ def a_copy_whose_maker_died_does_not_stand_in_the_way():
                 pass
         for i in range(40):
             raw = Raw(node.imap_port)
-            raw.send(b"0 LOGIN john %s\r\n1 SELECT INBOX\r\n2 COPY 1:* Target"
-                     b"\r\n" % (PASSWORD % "john").encode())
+            raw.try_send(
+                b"0 LOGIN john %s\r\n1 SELECT INBOX\r\n2 COPY 1:* Target"
+                b"\r\n" % (PASSWORD % "john").encode())
             time.sleep(random.uniform(0, 0.01 + 0.01 * i))
             node.kill()
             raw.cut(True)

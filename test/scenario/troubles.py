@@ -168,7 +168,7 @@ def a_stalled_disk_and_the_slots_that_it_fills_are_trouble():
         with open(stall, "w"):
             try:
                 for client in clients:
-                    client.send(r"s STORE 1 +FLAGS.SILENT (\Flagged)")
+                    client.send_line(r"s STORE 1 +FLAGS.SILENT (\Flagged)")
                 assert "group 1" in await_trouble(node, "slots")["problem"]
                 trouble = await_trouble(node, "disk_stalled")
                 assert node.data + "/wal" in trouble["problem"], trouble

@@ -39,7 +39,7 @@ def upgrade(node):
 
 def do(node, user, *commands):
     session = Session(node, user)
-    return [session.ok(command) for command in commands]
+    return [session.text(command) for command in commands]
 
 
 def acl(node, mailbox):

@@ -52,9 +52,9 @@ def the_hold_outlasts_restarts_and_joins():
         nodes.settle()
 
         def versions_known():
-            return [
-                (member.get("version"), member.get("feature_level"))
-                for member in nodes[2].status()["members"]] == [(version, level)] * 3
+            found = [(member.get("version"), member.get("feature_level"))
+                     for member in nodes[2].status()["members"]]
+            return found == [(version, level)] * 3
 
         until(versions_known, "all versions", 120)
         page = nodes[2].ctl_text("status")

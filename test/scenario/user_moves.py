@@ -8,6 +8,7 @@ import time
 
 import cluster
 import murder
+from imap_client import exchange
 from murder import message, ok
 from polling import until
 
@@ -37,12 +38,8 @@ def deliver(node, user, number, size=0):
 
 def talk(imap, command):
     """The untagged responses to a command that must succeed."""
-    imap.send(b"t " + command.encode() + b"\r\n")
-    lines = []
-    while not (line := imap.readline()).startswith(b"t "):
-        assert line, "the connection was closed"
-        lines.append(line)
-    assert line.startswith(b"t OK"), (command, line)
+    *lines, last = exchange(imap, command)
+    assert last.startswith(b"t OK"), (command, last)
     return lines
 
 

@@ -34,7 +34,7 @@ def show_has_the_size_and_many_logins_cost_one_write():
         shown = node.ctl("user", "show", "JANE")
         assert (shown["name"], shown["messages"], shown["last_login"],
                 shown["nodes"]) == ("jane", 1, None, ["n1"])
-        size = Session(node, "jane").ok("STATUS INBOX (SIZE)")
+        size = Session(node, "jane").text("STATUS INBOX (SIZE)")
         assert "SIZE %d)" % shown["bytes"] in size
         until(lambda: last_login(node, "jane"))
         for _ in range(5):
@@ -93,7 +93,7 @@ def all_that_a_user_has_follows_a_rename():
                         "DELETE Old"):
             jane.ok(command)
         status = "STATUS INBOX (UIDVALIDITY UIDNEXT UNSEEN MAILBOXID)"
-        before = jane.ok(status)
+        before = jane.text(status)
         node.ctl("alias", "add", "info", "jane")
         node.ctl("acl-group", "add", "staff", "jane")
         node.ctl("user", "set", "jane", "--proxy")
@@ -104,12 +104,12 @@ def all_that_a_user_has_follows_a_rename():
         node.ctl("user", "rename", "jane", new, "--keep-address")
 
         jane = Session(node, new, PASSWORD % "jane")
-        assert jane.ok(status) == before
-        assert "\\Sent" in jane.ok('LIST "" Sent')
+        assert jane.text(status) == before
+        assert "\\Sent" in jane.text('LIST "" Sent')
         assert "Sent" in jane.names(command="LSUB")
         assert "Other Users/%s/Sent" % new in bob.names(command="LSUB")
         assert bob.count("Other Users/%s/Sent" % new) == 1
-        assert bob.ok("GETACL Notes").endswith(" %s lr" % new)
+        assert bob.text("GETACL Notes").endswith(" %s lr" % new)
         shown = node.ctl("user", "show", new)
         assert (shown["aliases"], shown["acl_groups"], shown["proxy"],
                 shown["former_name"]) == (["info", "jane"], ["staff"], True,
@@ -141,7 +141,7 @@ def a_rename_takes_nothing_from_a_removed_user():
 
         node.ctl("user", "rename", "kim", "lee")
         node.ctl("mailbox", "undelete", "--user", "bob", "Plans")
-        assert "lee" not in bob.ok("GETACL Plans")
+        assert "lee" not in bob.text("GETACL Plans")
         node.verify()
 
 
@@ -242,7 +242,7 @@ def an_administrator_manages_mailboxes_but_does_not_read_them():
         add_users(node, "jane", "bob@a.org")
         add_administrator(node, "root")
         root = Session(node, "root")
-        assert root.ok("NAMESPACE") == (
+        assert root.text("NAMESPACE") == (
             '* NAMESPACE NIL (("user/" "/")) (("" "/"))')
         for name in ("user/jane/Lists", "user/bob/Sent@a.org", "news",
                      "user/kim"):
@@ -253,7 +253,7 @@ def an_administrator_manages_mailboxes_but_does_not_read_them():
         assert root.names("user/%") == ["user/bob@a.org", "user/jane",
                                         "user/kim"]
         assert root.names("%") == ["news", "user"]
-        assert "\\HasChildren" in root.ok('LIST "" user/bob@a.org')
+        assert "\\HasChildren" in root.text('LIST "" user/bob@a.org')
         root.no("SELECT user/jane", "NOPERM")
         root.ok("SETACL user/jane root lr")
         root.ok("EXAMINE user/jane")

@@ -10,43 +10,21 @@ WAIT_S = 60
 
 
 class Session(Client):
-    """An IMAP session that keeps the untagged lines of its last command."""
+    """A logged-in session, with commands on folders."""
 
     def __init__(self, node, user, password=None):
         super().__init__(node)
-        self.lines = []
         self.ok('LOGIN "%s" "%s"' % (user, password or PASSWORD % user))
-
-    def command(self, text):
-        self.send("a " + text)
-        self.lines = []
-        while True:
-            line = self.line()
-            if line.startswith(("a ", "* BYE")):
-                return line[2:]
-            self.lines.append(line)
-
-    def ok(self, text):
-        reply = self.command(text)
-        assert reply.startswith("OK"), (text, reply)
-        return "\n".join(self.lines)
-
-    def no(self, text, words=""):
-        reply = self.command(text)
-        assert reply.startswith("NO") and words in reply, (text, reply)
 
     def names(self, pattern="*", command="LIST"):
         self.ok('%s "" "%s"' % (command, pattern))
-        return sorted(re.sub(r'^[^)]*\) "." ', "", line).strip('"')
-                      for line in self.lines)
+        return sorted(
+            re.sub(r'^[^)]*\) "." ', "", line).strip('"')
+            for line in self.untagged)
 
     def rights(self, folder):
-        letters = self.ok('MYRIGHTS "%s"' % folder).split()[-1]
+        letters = self.text('MYRIGHTS "%s"' % folder).split()[-1]
         return re.sub("[cd]", "", letters)
-
-    def count(self, folder="INBOX"):
-        status = self.ok('STATUS "%s" (MESSAGES)' % folder)
-        return int(re.search(r"MESSAGES (\d+)", status)[1])
 
 
 def add_users(node, *names):
