@@ -87,7 +87,9 @@ def check_sample(number, job, *tests):
     for module in re.findall(r"^(\w+)\.add_cases\(", source, re.MULTILINE):
         source += read(os.path.join(ROOT, "test/scenario", module + ".py"))
     for test in tests:
-        if "\ndef %s(" % test not in source:
+        # A scene is named SUITE/TEST, and scenes.py fails if it is missing.
+        is_scene = "/" in test and "\nimport scenes\n" in source
+        if not is_scene and "\ndef %s(" % test not in source:
             raise ValueError("test/plan:%d: %s has no test %s"
                              % (number, job, test))
 

@@ -3,6 +3,7 @@
 
     scenes.py                          all of them
     scenes.py session_any/enable ...   these
+    scenes.py --except NAME ...        the others
 
 The unit program exports each scene as JSON (test/unit/imap/scene_export.c):
 what is given, and the script. One murderd serves all, one scene after another:
@@ -81,16 +82,15 @@ def read_lines(path, process):
                 time.sleep(0.05)
 
 
-def export():
-    """All scenes; the first ones are played while the last are written."""
+def export(pattern):
+    """Yields scenes; the first ones are played while the last are written."""
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "scenes")
         with open(path, "w", encoding="ascii"):
             pass
-        process = subprocess.Popen(
-            [UNIT, "--filter", "session_[!o]*/*", "--quiet"],
-            env=dict(os.environ, SCENE_EXPORT=path),
-            stdin=subprocess.DEVNULL, stdout=sys.stderr)
+        process = subprocess.Popen([UNIT, "--filter", pattern, "--quiet"],
+                                   env=dict(os.environ, SCENE_EXPORT=path),
+                                   stdin=subprocess.DEVNULL, stdout=sys.stderr)
         try:
             for line in read_lines(path, process):
                 scene = json.loads(line)
@@ -209,10 +209,11 @@ class Play:
 class Scenes:
     """Plays them and counts."""
 
-    def __init__(self, node, wanted, title):
+    def __init__(self, node, arguments, title):
         self.node = node
         self.title = title
-        self.wanted = wanted
+        self.excepted = arguments if "--except" in arguments else set()
+        self.wanted = arguments - self.excepted
         self.names = set()
         self.shared = []  # between users
         self.failed = 0
@@ -226,7 +227,7 @@ class Scenes:
 
     def take(self, scene):
         name = scene["name"]
-        if self.wanted and name not in self.wanted:
+        if name in self.excepted or (self.wanted and name not in self.wanted):
             return
         assert name not in self.names, name + " has two scenes"
         self.names.add(name)
@@ -261,6 +262,7 @@ class Scenes:
         for reason, _ in LEFT_OUT:
             assert self.wanted or reason in self.left_out, (
                 "no scene is left out, as " + reason)
+        assert self.wanted <= self.names, self.wanted - self.names
         assert self.names - left_out, "nothing was played"
 
 
@@ -270,8 +272,9 @@ def main(title="scenes", look=lambda node: None):
     print("ok %s/words" % title)
     with murder.Node(**NODE) as node:
         scenes = Scenes(node, set(sys.argv[1:]), title)
-        for scene in export():
-            scenes.take(scene)
+        for pattern in sorted(scenes.wanted) or ["session_[!o]*/*"]:
+            for scene in export(pattern):
+                scenes.take(scene)
         look(node)
         node.verify()
     # John's mail and jane's are in two groups, and now in one.
@@ -279,7 +282,8 @@ def main(title="scenes", look=lambda node: None):
     with murder.Node(**dict(NODE, settings=settings)) as scenes.node:
         for scene in scenes.shared:
             scenes.play(scene, scene["name"] + "_in_one_group")
-        look(scenes.node)
+        if scenes.shared or not scenes.wanted:
+            look(scenes.node)
         scenes.node.verify()
     scenes.report()
     sys.exit(1 if scenes.failed else 0)
