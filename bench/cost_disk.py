@@ -90,9 +90,6 @@ def expunge_all(site: Site) -> None:
 def real_mail(run: Run) -> None:
     """real mail"""
     messages = cost_mail.corpus()
-    if not messages:
-        print("   skipped: set MURDER_CORPUS to a folder of messages")
-        return
     with contextlib.ExitStack() as stack:
         ours = run.murder(stack, 1, len(USERS))
         sites: list[Site] = [ours, *run.dovecot(stack, PEER_SETTINGS)]

@@ -8,13 +8,14 @@ import os
 import random
 import re
 import socket
-import subprocess
-import tempfile
+import sys
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from pathlib import Path
 
 import sides
+
+sys.path.insert(0, os.path.join(sides.ROOT, "test/scenario"))
+import mail_corpus  # type: ignore[import-not-found]  # noqa: E402
 
 REPLY_S = 300
 PROGRESS_S = 10
@@ -86,24 +87,12 @@ def appends(messages: Iterable[bytes], batch: int) -> Iterator[bytes]:
             b" {%d+}\r\n%s" % (len(message), message) for message in some)
 
 
-def read_messages(folder: Path) -> list[bytes]:
+def corpus() -> list[bytes]:
     """With CRLF, without an mbox's From line. APPEND cannot carry a NUL."""
-    texts = (path.read_bytes() for path in sorted(folder.rglob("*"))
-             if path.is_file())
+    texts = (text for _, text in mail_corpus.messages())
     return [re.sub(rb"\AFrom .*\n", b"", text).replace(b"\r\n", b"\n")
             .replace(b"\n", b"\r\n")
             for text in texts if text and b"\0" not in text]
-
-
-def corpus() -> list[bytes]:
-    """Real mail from where test/corpus/run takes it; empty if there is none."""
-    if named := os.environ.get("MURDER_CORPUS"):
-        return read_messages(Path(named))
-    with tempfile.TemporaryDirectory() as temp:
-        for archive in Path(sides.ROOT, "../shared/corpus").glob("*.tar.zst"):
-            subprocess.run(["tar", "-x", "--zstd", "-f", archive, "-C", temp],
-                           check=True)
-        return read_messages(Path(temp))
 
 
 def copies(messages: Sequence[bytes], size: int) -> Iterator[bytes]:

@@ -1,6 +1,7 @@
 """The rows of bench/cost, and their results."""
 
 import dataclasses
+import os
 import statistics
 from collections.abc import Sequence
 
@@ -31,6 +32,7 @@ def rates(title: str, *connections: int) -> dict[str, Row]:
             for conns in connections for nodes in (1, 3)}
 
 
+CORPUS = "real" if os.environ.get("MURDER_CORPUS") else "generated"
 ROWS = {
     **rates("APPEND 4 KiB", 1, 16, 64),
     **rates("LMTP 4 KiB", 1, 16, 64),
@@ -44,7 +46,7 @@ ROWS = {
     "writes/append": Row("disk", "device writes per replica: APPEND 4 KiB",
                          "KiB"),
     "writes/store": Row("disk", "device writes per replica: STORE", "KiB"),
-    "disk/full": Row("disk", "disk for 550 MB of real mail", "MB"),
+    "disk/full": Row("disk", f"disk for 550 MB of {CORPUS} mail", "MB"),
     "disk/swept": Row("disk", "the same after `murderctl sweep`", "MB"),
     "disk/empty": Row("disk", "disk after all of it is expunged", "MB"),
     "disk/small": Row("disk", "bodies of 250 MB of 1.1 KB messages", "MB"),

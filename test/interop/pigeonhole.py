@@ -14,12 +14,9 @@ in $PIGEONHOLE_STEP of those is used.
 import base64
 import collections
 import concurrent.futures
-import glob
 import os
 import re
-import subprocess
 import sys
-import tempfile
 
 import dovecot_server
 import pigeonhole_differences
@@ -27,11 +24,11 @@ import pigeonhole_filter
 from dovecot_server import peers
 from interop import murder
 from murder import ok
+import mail_corpus
 
 test = murder.Tests()
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVES = sorted(glob.glob(murder.ROOT + "/../shared/corpus/*.tar.zst"))
 SHARE = int(os.environ.get("PIGEONHOLE_SHARE", "47"))
 STEP = int(os.environ.get("PIGEONHOLE_STEP", "5"))
 FILES = os.environ.get("PIGEONHOLE_FILES", "")
@@ -94,19 +91,13 @@ def all_conditions(sources):
 
 def corpus():
     """(file name, text) of each message, as an MTA would send it."""
-    with tempfile.TemporaryDirectory() as folder:
-        for archive in ARCHIVES:
-            subprocess.run(["tar", "--zstd", "-xf", archive, "-C", folder],
-                           check=True)
-        for path in sorted(glob.glob(folder + "/*/**", recursive=True)):
-            if not os.path.isfile(path) or not re.search(FILES, path):
-                continue
-            with open(path, "rb") as file:
-                text = re.sub(rb"\AFrom .*\n", b"", file.read())
-            text = re.sub(rb"\r?\n", b"\r\n", text)
-            if not text.endswith(b"\r\n"):
-                text += b"\r\n"
-            yield os.path.relpath(path, folder), text
+    for path, text in mail_corpus.messages():
+        if not re.search(FILES, path):
+            continue
+        text = re.sub(rb"\r?\n", b"\r\n", re.sub(rb"\AFrom .*\n", b"", text))
+        if not text.endswith(b"\r\n"):
+            text += b"\r\n"
+        yield path, text
 
 
 def spell(name):
@@ -253,8 +244,9 @@ def the_same_folders_and_flags():
                 reasons[why].add(number)
                 if not why:
                     print("# %s, %s: %s" % (script, path, what))
-        # A script that does not compile keeps every message.
-        if STEP == 1 and not FILES and all(
+        # A script that does not compile keeps every message. So do some
+        # others with generated mail.
+        if STEP == 1 and not FILES and os.getenv("MURDER_CORPUS") and all(
                 c == ["INBOX"] for c in theirs.values()):
             reasons[None].add(-1)
             print("# %s has no effect" % user)
@@ -266,7 +258,7 @@ def the_same_folders_and_flags():
     assert None not in reasons
 
 
-if reason := dovecot_server.missing() or (not ARCHIVES and "no corpus"):
+if reason := dovecot_server.missing():
     print("ok all # SKIP " + reason)
     sys.exit()
 test.run()

@@ -1,23 +1,20 @@
 #!/usr/bin/env python3
-"""SORT and THREAD give the same answers as Dovecot, over real mail.
+"""SORT and THREAD give the same answers as Dovecot, over mail_corpus.py.
 
-Reads $MURDER_CORPUS, or unpacks ../shared/corpus beside the repository. A
-message is left out of a comparison only if a field that it depends on matches
+A message is left out of a comparison only if a field that it depends on matches
 one of the rules below. Each rule says why the two servers may differ.
 """
 
-import glob
 import os
 import re
-import subprocess
 
 import dovecot_server
 from interop import murder
 
 from sort_client import Client  # of the scenarios
+import mail_corpus
 
 test = murder.Tests()
-ARCHIVES = glob.glob(os.path.join(murder.ROOT, "../shared/corpus/*.zst"))
 
 NOT_UTF8 = (rb"\A(?!(?:[\0-\x7f]|[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]"
             rb"{2}|[\xf0-\xf4][\x80-\xbf]{3})*\Z)|=\?NONE\?",
@@ -60,21 +57,14 @@ COMMANDS = {
 }
 
 
-def read_corpus(folder):
+def read_corpus():
     """With CRLF, without NUL and without the first line of an mbox."""
-    if not os.environ.get("MURDER_CORPUS"):
-        for archive in ARCHIVES:
-            subprocess.run(["tar", "x", "--zstd", "-C", folder, "-f", archive],
-                           check=True)
-    for path, _, names in sorted(os.walk(os.environ.get("MURDER_CORPUS")
-                                         or folder)):
-        for name in sorted(names):
-            with open(os.path.join(path, name), "rb") as file:
-                text = file.read().replace(b"\0", b"\x80")
-            if text.startswith(b"From "):
-                text = text.partition(b"\n")[2]
-            if text:
-                yield text.replace(b"\r\n", b"\n").replace(b"\n", b"\r\n")
+    for _, text in mail_corpus.messages():
+        text = text.replace(b"\0", b"\x80")
+        if text.startswith(b"From "):
+            text = text.partition(b"\n")[2]
+        if text:
+            yield text.replace(b"\r\n", b"\n").replace(b"\n", b"\r\n")
 
 
 def left_out(messages, name):
@@ -102,8 +92,7 @@ def differences(clients, command):
 def every_key_and_algorithm():
     with murder.Node() as node, \
             dovecot_server.Dovecot(location="mdbox:~/mdbox") as dovecot:
-        os.mkdir(folder := os.path.join(node.folder, "corpus"))
-        messages = list(read_corpus(folder))
+        messages = list(read_corpus())
         node.user("jane")
         dovecot.user("jane")
         clients = [Client(port, "jane", murder.PASSWORD % "jane", "INBOX")
@@ -126,9 +115,7 @@ def every_key_and_algorithm():
         assert not found, found
 
 
-if not (ARCHIVES or os.environ.get("MURDER_CORPUS")):
-    print("ok all # SKIP no corpus of real mail: MURDER_CORPUS is not set")
-elif reason := dovecot_server.missing():
+if reason := dovecot_server.missing():
     print("ok all # SKIP " + reason)
 else:
     test.run()

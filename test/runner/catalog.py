@@ -20,7 +20,7 @@ STAGES = {
     "fuzz": "each fuzz target for some seconds, from its corpus",
     "scenario": "real daemons, through their protocols and murderctl",
     "shim": "the simulated power cut gives each allowed state and no other",
-    "corpus": "the MIME parser against GMime, over real mail",
+    "corpus": "the MIME parser against GMime, over a corpus",
     "interop": "real clients, stock Cyrus and Dovecot",
     "docs": "the manual: links resolve, commands work as written",
     "package": "the Debian package, on machines that run systemd",

@@ -1,34 +1,19 @@
 #!/usr/bin/env python3
-"""Real mail: all of it imports, and every message comes back as it was.
+"""A corpus: all of it imports, and every message comes back as it was.
 
-Reads $MURDER_CORPUS, or unpacks ../shared/corpus beside the repository.
+The messages come from mail_corpus.py.
 """
 
 import collections
-import glob
 import hashlib
 import os
 import re
-import subprocess
-import sys
 
+import mail_corpus
 import murder
 from murder import ok
 
 test = murder.Tests()
-
-
-def corpus(folder):
-    """The folder of the corpus, or None."""
-    found = os.environ.get("MURDER_CORPUS")
-    if found:
-        return found
-    archives = glob.glob(os.path.join(murder.ROOT, "../shared/corpus/*.zst"))
-    for archive in archives:
-        unpacked = subprocess.run(["zstd", "-dc", archive], check=True,
-                                  capture_output=True).stdout
-        subprocess.run(["tar", "x", "-C", folder], input=unpacked, check=True)
-    return folder if archives else None
 
 
 def stored(octets):
@@ -64,7 +49,7 @@ def every_message_comes_back_as_it_was():
         node.user("john")
         folder = os.path.join(node.folder, "corpus")
         os.mkdir(folder)
-        mail = corpus(folder)
+        mail = mail_corpus.prepare(folder)
         wanted = digests(mail)
         status, answer = node.try_ctl("import", "--format", "message",
                                       "user.john", mail)
@@ -85,8 +70,4 @@ def every_message_comes_back_as_it_was():
         node.verify()
 
 
-if not (os.environ.get("MURDER_CORPUS") or
-        glob.glob(os.path.join(murder.ROOT, "../shared/corpus/*.zst"))):
-    print("no corpus of real mail: MURDER_CORPUS is not set")
-    sys.exit(77)
 test.run()

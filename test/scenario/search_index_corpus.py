@@ -1,19 +1,17 @@
 #!/usr/bin/env python3
 """The search index never changes a result on real mail.
 
-Real mail is read from $MURDER_CORPUS, or ../shared/corpus beside the
-repository. $SEARCHES is the number of searches for each 500 messages.
+The messages come from mail_corpus.py. $SEARCHES is the number of searches for
+each 500 messages.
 """
 
 import contextlib
 import email
-import glob
 import os
 import random
 import re
-import subprocess
-import tempfile
 
+import mail_corpus
 import murder
 import search_site as site
 
@@ -21,16 +19,10 @@ test = murder.Tests()
 
 
 def real_mail():
-    with tempfile.TemporaryDirectory() as folder:
-        for archive in glob.glob(murder.ROOT + "/../shared/corpus/*.zst"):
-            subprocess.run(["tar", "xf", archive, "-C", folder], check=True)
-        folder = os.environ.get("MURDER_CORPUS", folder)
-        texts = []
-        for path in sorted(glob.glob(folder + "/**", recursive=True)):
-            if os.path.isfile(path):
-                with open(path, "rb") as file:
-                    texts.append(re.sub(rb"\r?\n", b"\r\n", file.read()))
-        return [text for text in texts if text and b"\0" not in text]
+    return [
+        re.sub(rb"\r?\n", b"\r\n", text) for _, text in mail_corpus.messages()
+        if text and b"\0" not in text
+    ]
 
 
 def substring(rng, texts):
@@ -54,9 +46,6 @@ def substring(rng, texts):
 def real_mail_gives_the_same_results():
     rng = random.Random(2)
     texts = real_mail()
-    if not texts:
-        print("# no corpus; set MURDER_CORPUS")
-        return
     with murder.Node(settings=site.ON) as node:
         node.user("john")
         client = site.login(node)
