@@ -258,7 +258,8 @@ tokens are never logged.
 
 *event=refused*
 	A command, login or connection was refused. The *reason* *throttled* means
-	too many failed logins. Each thread logs at most 100 such lines per second;
+	too many failed logins, and *overloaded* that too many tasks wait for a worker.
+	Each thread logs at most 100 such lines per second;
 	*left_out* counts the suppressed lines.
 
 	*source_unavailable* means that LDAP, PAM or the OAuth keys gave no answer

@@ -12,6 +12,7 @@
 #include "auth/remember.h"
 #include "base/letter_case.h"
 #include "base/mem.h"
+#include "io/pool.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"
@@ -112,6 +113,12 @@ static struct flow_next token(struct flow *flow)
 {
 	struct check *check = flow->owner;
 
+	if (io_pool_waiting(flow->node->pool) >= LOGIN_BACKLOG_MAX) {
+		client_login_refused(link_of(check), check->credentials.authcid,
+				     check->credentials.mechanism,
+				     "overloaded");
+		return flow_end(flow, ERR_UNAVAILABLE);
+	}
 	if (!has_token(check) || check->credentials.wrong)
 		return flow_go(flow, RESOLVE);
 	return login_external_token(&check->external,

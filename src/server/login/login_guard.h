@@ -12,6 +12,12 @@
 #include "auth/throttle.h"
 #include "io/addr.h"
 
+/*
+ * Tasks that may wait for a worker before logins are refused. The limits on
+ * connections do not bound them: a task stays when its client has gone.
+ */
+#define LOGIN_BACKLOG_MAX 100000
+
 struct login_guard;
 struct node;
 

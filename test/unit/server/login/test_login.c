@@ -5,8 +5,10 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/pool.h"
 #include "server/conn/dialog.h"
 #include "server/login/login.h"
+#include "server/login/login_guard.h"
 #include "../rig.h"
 
 struct driver {
@@ -166,4 +168,33 @@ Test(login, a_server_without_a_grant_is_not_bound)
 	cr_expect_eq(run(driver, check_run), ERR_DENIED);
 	cr_expect(!is_bound(driver));
 	driver_free(driver);
+}
+
+static void do_nothing(struct task *task unused_arg)
+{
+}
+
+static bool has_no_backlog(struct rig *rig)
+{
+	return !rig_waits_for_workers(rig);
+}
+
+/* The tasks stand for the requests of clients that have disconnected. */
+Test(login, is_refused_while_the_workers_have_a_full_backlog)
+{
+	struct driver *driver = driver_new(LOGIN_ROLE_SUBMISSION);
+	struct task *tasks = mem_zalloc(LOGIN_BACKLOG_MAX, sizeof(*tasks));
+	struct rig *rig = driver->rig;
+	struct stall stall;
+
+	cr_assert_eq(run(driver, check_run), ERR_NONE); /* now remembered */
+	rig_stall_pool(rig, &stall);
+	for (size_t i = 0; i < LOGIN_BACKLOG_MAX; i++)
+		io_pool_post_login(rig->node->pool, &tasks[i], do_nothing);
+	cr_expect_eq(run(driver, check_run), ERR_UNAVAILABLE);
+	stall_end(&stall);
+	rig_await(rig, has_no_backlog);
+	cr_expect_eq(run(driver, check_run), ERR_NONE);
+	driver_free(driver);
+	mem_free(tasks);
 }
