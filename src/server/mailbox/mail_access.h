@@ -144,8 +144,9 @@ void mail_handle_init(struct mail_handle *handle, struct mail_access *access);
 
 /*
  * These three are for a handle without a request under way. The first leaves
- * the open mailbox. The second also drops uploads and channels. The third also
- * ends the handle, which with its access must live until mail_hooks.closed.
+ * the open mailbox, which another OPEN requires. The second also drops uploads
+ * and channels. The third also ends the handle, which with its access must live
+ * until mail_hooks.closed.
  */
 void mail_handle_unwatch(struct mail_handle *handle);
 void mail_handle_reset(struct mail_handle *handle);
