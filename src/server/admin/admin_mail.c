@@ -37,7 +37,8 @@ struct flow_next admin_mail_read(struct flow *flow, struct admin_mail *mail,
 				 uint32_t group, json_t *request, unsigned next)
 {
 	buf_clear(&mail->request);
-	admin_mail_encode(request, &mail->request);
+	if (request)
+		admin_mail_encode(request, &mail->request);
 	if (flow->node->stopping || admin_is_gone(flow->owner))
 		return flow_check(flow, ERR_UNAVAILABLE, next);
 	mail->query.node = flow->node;

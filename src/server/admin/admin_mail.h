@@ -17,7 +17,7 @@ struct admin_mail {
 
 void admin_mail_fini(struct admin_mail *mail);
 
-/* Takes `request`. After the wait, `mail->answer` is valid until the next. */
+/* Takes `request`, which may be NULL. If it succeeds, it sets the answer. */
 must_use struct flow_next admin_mail_read(struct flow *flow,
 					  struct admin_mail *mail,
 					  uint32_t group, json_t *request,

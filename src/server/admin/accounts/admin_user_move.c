@@ -2,10 +2,6 @@
  * `user move` and `rebalance`: they begin moves in the directory, one after the
  * other, and watch them. The work is done by node/jobs/user_moves.c, and goes
  * on if the caller hangs up.
- *
- *   LOOK -> no move yet: BEGIN -> LOOK
- *        -> under way: progress, wait -> LOOK
- *        -> ended: the next user, or the answer
  */
 #include "server/admin/accounts/admin_user_move.h"
 
@@ -22,11 +18,11 @@ struct moving {
 	struct admin_call *call;
 	struct arena arena;
 	struct rebalance plan; /* of `user move`: one move and no groups */
+	enum err err;          /* of making the plan */
 	bool rebalances;
 	size_t at; /* in plan.moves */
 	json_t *moved;
-	struct timer timer;
-	bool stopped;
+	const char *outcome; /* of `user move` */
 
 	/* The current user. */
 	bool begun; /* this call has begun the move, or has seen it go on */
@@ -34,7 +30,6 @@ struct moving {
 	enum directory_move_reason reason;
 
 	/* What the last look found. */
-	enum err err;
 	uint64_t after;
 	uint32_t group; /* the user's; 0: there is no such user */
 	bool has_target;
@@ -43,15 +38,6 @@ struct moving {
 	unsigned open;
 	struct directory_move move;
 };
-
-/* On a worker. */
-static enum err begin_read(const struct admin_call *call,
-			   struct store_txn **txn_r)
-{
-	struct store_env *env = replica_env(node_directory(call->node));
-
-	return env ? store_read_begin(env, txn_r) : ERR_UNAVAILABLE;
-}
 
 /* ---- words ---- */
 
@@ -108,12 +94,13 @@ static json_t *planned_json(const struct rebalance_move *move)
 static void status_work(struct admin_call *call)
 {
 	struct directory_move moves[DIRECTORY_MOVES_MAX];
+	struct store_env *env = replica_env(node_directory(call->node));
 	json_t *list = json_array();
 	struct store_txn *txn;
 	uint64_t after = 0;
 	unsigned count = 0;
 
-	if (!begin_read(call, &txn)) {
+	if (env && !store_read_begin(env, &txn)) {
 		count = directory_moves(txn, &after, moves);
 		store_end(&txn);
 	}
@@ -132,6 +119,213 @@ void admin_status_user_moves(struct admin_call *call, json_t *result)
 	call->state = result;
 	admin_on_status_thread(call, status_work, status_done);
 }
+
+/* ---- one user after the other ---- */
+
+enum {
+	NEXT,
+	LOOK,
+	DECIDE,
+	PROPOSED
+};
+
+static bool waits(const struct admin_call *call)
+{
+	return !slice_eq(admin_text_or_none(call, "wait"), SLICE_LIT("no"));
+}
+
+static struct flow_next end_as(struct flow *flow, const char *outcome)
+{
+	struct moving *m = admin_state(flow);
+
+	m->outcome = m->cancels ? "cancelled" : outcome;
+	return flow_end(flow, ERR_NONE);
+}
+
+static struct flow_next next_user(struct flow *flow)
+{
+	struct moving *m = admin_state(flow);
+
+	m->begun = false;
+	m->reason = DIRECTORY_MOVE_FINE;
+	return flow_go(flow, m->at < m->plan.move_count ? LOOK : FLOW_DONE);
+}
+
+static enum err read_move(struct flow *flow, struct store_txn *txn)
+{
+	struct moving *m = admin_state(flow);
+	const struct rebalance_move *wanted = &m->plan.moves[m->at];
+	struct directory_move moves[DIRECTORY_MOVES_MAX];
+	struct directory_group group;
+	struct directory_user user;
+
+	m->group =
+		directory_user_find(txn, wanted->user, &user) ? user.group : 0;
+	m->has_target = directory_group_find(txn, wanted->target, &group);
+	m->migrates = directory_move_meets_migration(txn, wanted->user);
+	m->open = directory_moves(txn, &m->after, moves);
+	m->has_move = false;
+	for (unsigned i = 0; i < m->open && !m->has_move; i++) {
+		m->move = moves[i];
+		m->has_move = slice_eq(slice_str(m->move.user), wanted->user);
+	}
+	return ERR_NONE;
+}
+
+static enum err look_work(struct flow *flow)
+{
+	return flow_read(flow, 0, read_move);
+}
+
+static struct flow_next look(struct flow *flow)
+{
+	return flow_on_pool(flow, look_work, DECIDE);
+}
+
+static struct flow_next propose(struct flow *flow,
+				const struct directory_move_user *command)
+{
+	enum err err = directory_move_user_encode(command, flow_command(flow));
+
+	return flow_propose(flow, 0, DIRECTORY_MOVE_USER, err, PROPOSED);
+}
+
+static void show_progress(struct moving *m)
+{
+	struct buf text = { 0 };
+
+	describe(&m->move, &text);
+	if (m->rebalances)
+		admin_progress_step(m->call, buf_slice(&text), m->at,
+				    m->plan.move_count);
+	else
+		admin_progress_step(m->call, buf_slice(&text), m->move.done,
+				    m->move.total);
+	buf_fini(&text);
+}
+
+static struct flow_next with_move(struct flow *flow,
+				  struct rebalance_move *wanted)
+{
+	struct moving *m = admin_state(flow);
+	bool copying = m->move.step == DIRECTORY_MOVE_COPYING;
+
+	if (m->move.target == wanted->target &&
+	    m->move.step != DIRECTORY_MOVE_ABORTED) {
+		wanted->source = m->move.source;
+		m->begun = true;
+	}
+	if (m->move.step == DIRECTORY_MOVE_ABORTED)
+		m->reason = m->move.reason;
+	if (copying && m->move.source == wanted->target && !m->rebalances) {
+		wanted->source = m->move.source;
+		m->cancels = true;
+		return propose(flow, &(struct directory_move_user){
+					     .action = DIRECTORY_MOVE_ABORT,
+					     .id = m->move.id,
+					     .reason = DIRECTORY_MOVE_CANCELLED,
+				     });
+	}
+	if (copying && m->move.target != wanted->target)
+		return admin_refuse(
+			flow, ERR_INUSE,
+			"user %s is being moved to group %u; wait for that, "
+			"or cancel it with `murderctl user move %s %u`",
+			m->move.user, m->move.target, m->move.user,
+			m->move.source);
+	if (m->begun && !waits(m->call))
+		return end_as(flow, "started");
+	show_progress(m);
+	return flow_delay(flow, LOOK_MS, LOOK);
+}
+
+static struct flow_next arrived(struct flow *flow)
+{
+	struct moving *m = admin_state(flow);
+
+	if (!m->rebalances)
+		return end_as(flow, m->begun ? "moved" : "unchanged");
+	if (m->begun && m->group != 0)
+		json_array_append_new(m->moved,
+				      planned_json(&m->plan.moves[m->at]));
+	m->at++;
+	return flow_go(flow, NEXT);
+}
+
+static struct flow_next without_move(struct flow *flow,
+				     struct rebalance_move *wanted)
+{
+	struct moving *m = admin_state(flow);
+	const char *reason = directory_move_reason_text(m->reason);
+
+	if (!m->begun)
+		wanted->source = m->group;
+	if (m->group == wanted->target || (m->group == 0 && m->rebalances))
+		return arrived(flow);
+	if (m->group == 0)
+		return admin_refuse(flow, ERR_NOTFOUND, "user %.*s was removed",
+				    SLICE_FMT(wanted->user));
+	if (m->begun)
+		return admin_refuse(
+			flow, ERR_CANCELLED,
+			"user %.*s stays in group %u; the move was rolled "
+			"back: %s",
+			SLICE_FMT(wanted->user), m->group,
+			*reason ? reason : "see the log of its leader");
+	if (!m->has_target)
+		return admin_refuse(
+			flow, ERR_NOTFOUND,
+			"there is no mail group %u; `murderctl status` "
+			"lists the groups",
+			wanted->target);
+	if (m->migrates)
+		return admin_refuse(
+			flow, ERR_INUSE,
+			"a migration or an import of user %.*s has not "
+			"finished; see `murderctl status`",
+			SLICE_FMT(wanted->user));
+	if (m->open == DIRECTORY_MOVES_MAX)
+		return admin_refuse(
+			flow, ERR_LIMIT,
+			"%d users are being moved already, which is the "
+			"limit; try again later",
+			DIRECTORY_MOVES_MAX);
+	m->begun = true;
+	return propose(flow, &(struct directory_move_user){
+				     .action = DIRECTORY_MOVE_BEGIN,
+				     .name = wanted->user,
+				     .group = wanted->target,
+			     });
+}
+
+static struct flow_next decide(struct flow *flow)
+{
+	struct moving *m = admin_state(flow);
+
+	if (flow->node->stopping || admin_is_gone(m->call))
+		return admin_refuse(flow, ERR_UNAVAILABLE,
+				    "this node is shutting down; a move that "
+				    "has begun goes on");
+	if (m->has_move)
+		return with_move(flow, &m->plan.moves[m->at]);
+	return without_move(flow, &m->plan.moves[m->at]);
+}
+
+static struct flow_next proposed(struct flow *flow)
+{
+	if (flow->err)
+		return admin_refuse_command(flow);
+	return waits(flow->owner) ? flow_go(flow, LOOK)
+				  : end_as(flow, "started");
+}
+
+static const struct flow_step steps[] = {
+	[NEXT] = { "take the next user", next_user, THEN(LOOK) },
+	[LOOK] = { "look for a move", look, THEN(DECIDE) },
+	[DECIDE] = { "begin, cancel or await it", decide,
+		     THEN(NEXT, LOOK, PROPOSED) },
+	[PROPOSED] = { "check the result", proposed, THEN(LOOK), TAKES_ERRORS },
+};
 
 /* ---- the answer ---- */
 
@@ -163,213 +357,18 @@ static void answer_move(struct admin_call *call, const char *state)
 	admin_ok(call, result);
 }
 
-/* ---- one user after the other ---- */
-
-static void look(struct admin_call *call);
-
-static void next_user(struct admin_call *call)
-{
-	struct moving *m = call->state;
-
-	m->begun = false;
-	m->reason = DIRECTORY_MOVE_FINE;
-	if (m->at == m->plan.move_count)
-		answer_rebalance(call, false);
-	else
-		look(call);
-}
-
-static void arrived(struct admin_call *call)
-{
-	struct moving *m = call->state;
-
-	if (!m->rebalances) {
-		answer_move(call, m->cancels ? "cancelled"
-				  : m->begun ? "moved"
-					     : "unchanged");
-		return;
-	}
-	if (m->begun && m->group != 0)
-		json_array_append_new(m->moved,
-				      planned_json(&m->plan.moves[m->at]));
-	m->at++;
-	next_user(call);
-}
-
-static bool waits(const struct admin_call *call)
-{
-	return !slice_eq(admin_text_or_none(call, "wait"), SLICE_LIT("no"));
-}
-
-static void proposed(struct admin_call *call)
+static void finish(struct admin_call *call)
 {
 	const struct moving *m = call->state;
+	enum err err = m->err ? m->err : call->flow.err;
 
-	if (waits(call))
-		look(call);
+	if (err)
+		admin_fail(call, err, "cannot read the directory: %s",
+			   err_text(err));
+	else if (m->rebalances)
+		answer_rebalance(call, false);
 	else
-		answer_move(call, m->cancels ? "cancelled" : "started");
-}
-
-static void propose(struct admin_call *call,
-		    const struct directory_move_user *command)
-{
-	admin_propose(call, 0, DIRECTORY_MOVE_USER,
-		      directory_move_user_encode(command, admin_body(call)),
-		      "user move", proposed);
-}
-
-static void show_progress(struct moving *m)
-{
-	struct buf text = { 0 };
-
-	describe(&m->move, &text);
-	if (m->rebalances)
-		admin_progress_step(m->call, buf_slice(&text), m->at,
-				    m->plan.move_count);
-	else
-		admin_progress_step(m->call, buf_slice(&text), m->move.done,
-				    m->move.total);
-	buf_fini(&text);
-}
-
-static void with_move(struct admin_call *call, struct rebalance_move *wanted)
-{
-	struct moving *m = call->state;
-	bool copying = m->move.step == DIRECTORY_MOVE_COPYING;
-
-	if (m->move.target == wanted->target &&
-	    m->move.step != DIRECTORY_MOVE_ABORTED) {
-		wanted->source = m->move.source;
-		m->begun = true;
-	}
-	if (m->move.step == DIRECTORY_MOVE_ABORTED)
-		m->reason = m->move.reason;
-	if (copying && m->move.source == wanted->target && !m->rebalances) {
-		wanted->source = m->move.source;
-		m->cancels = true;
-		propose(call, &(struct directory_move_user){
-				      .action = DIRECTORY_MOVE_ABORT,
-				      .id = m->move.id,
-				      .reason = DIRECTORY_MOVE_CANCELLED,
-			      });
-	} else if (copying && m->move.target != wanted->target) {
-		admin_fail(call, ERR_INUSE,
-			   "user %s is being moved to group %u; wait for that, "
-			   "or cancel it with `murderctl user move %s %u`",
-			   m->move.user, m->move.target, m->move.user,
-			   m->move.source);
-	} else if (m->begun && !waits(call)) {
-		answer_move(call, "started");
-	} else {
-		show_progress(m);
-		timer_set(io_loop_timers(call->node->main), &m->timer, LOOK_MS);
-	}
-}
-
-static void without_move(struct admin_call *call, struct rebalance_move *wanted)
-{
-	struct moving *m = call->state;
-	const char *reason = directory_move_reason_text(m->reason);
-
-	if (!m->begun)
-		wanted->source = m->group;
-	if (m->group == wanted->target || (m->group == 0 && m->rebalances)) {
-		arrived(call);
-	} else if (m->group == 0) {
-		admin_fail(call, ERR_NOTFOUND, "user %.*s was removed",
-			   SLICE_FMT(wanted->user));
-	} else if (m->begun) {
-		admin_fail(call, ERR_CANCELLED,
-			   "user %.*s stays in group %u; the move was rolled "
-			   "back: %s",
-			   SLICE_FMT(wanted->user), m->group,
-			   *reason ? reason : "see the log of its leader");
-	} else if (!m->has_target) {
-		admin_fail(call, ERR_NOTFOUND,
-			   "there is no mail group %u; `murderctl status` "
-			   "lists the groups",
-			   wanted->target);
-	} else if (m->migrates) {
-		admin_fail(call, ERR_INUSE,
-			   "a migration or an import of user %.*s has not "
-			   "finished; see `murderctl status`",
-			   SLICE_FMT(wanted->user));
-	} else if (m->open == DIRECTORY_MOVES_MAX) {
-		admin_fail(call, ERR_LIMIT,
-			   "%d users are being moved already, which is the "
-			   "limit; try again later",
-			   DIRECTORY_MOVES_MAX);
-	} else {
-		m->begun = true;
-		propose(call, &(struct directory_move_user){
-				      .action = DIRECTORY_MOVE_BEGIN,
-				      .name = wanted->user,
-				      .group = wanted->target,
-			      });
-	}
-}
-
-static void stop(struct admin_call *call)
-{
-	struct moving *m = call->state;
-
-	m->stopped = true;
-	if (timer_is_set(&m->timer))
-		timer_set(io_loop_timers(call->node->main), &m->timer, 0);
-}
-
-static void looked(struct admin_call *call)
-{
-	struct moving *m = call->state;
-
-	if (m->stopped || admin_is_gone(call))
-		admin_fail(call, ERR_UNAVAILABLE,
-			   "this node is shutting down; a move that has begun "
-			   "goes on");
-	else if (m->err)
-		admin_fail(call, m->err, "cannot read the directory: %s",
-			   err_text(m->err));
-	else if (m->has_move)
-		with_move(call, &m->plan.moves[m->at]);
-	else
-		without_move(call, &m->plan.moves[m->at]);
-}
-
-static void look_work(struct admin_call *call)
-{
-	struct moving *m = call->state;
-	const struct rebalance_move *wanted = &m->plan.moves[m->at];
-	struct directory_move moves[DIRECTORY_MOVES_MAX];
-	struct directory_group group;
-	struct directory_user user;
-	struct store_txn *txn;
-
-	m->err = begin_read(call, &txn);
-	if (m->err)
-		return;
-	m->group =
-		directory_user_find(txn, wanted->user, &user) ? user.group : 0;
-	m->has_target = directory_group_find(txn, wanted->target, &group);
-	m->migrates = directory_move_meets_migration(txn, wanted->user);
-	m->open = directory_moves(txn, &m->after, moves);
-	m->has_move = false;
-	for (unsigned i = 0; i < m->open && !m->has_move; i++) {
-		m->move = moves[i];
-		m->has_move = slice_eq(slice_str(m->move.user), wanted->user);
-	}
-	m->err = store_txn_error(txn);
-	store_end(&txn);
-}
-
-static void look(struct admin_call *call)
-{
-	admin_on_pool(call, look_work, looked);
-}
-
-static void fired(struct timer *timer)
-{
-	look(container_of(timer, struct moving, timer)->call);
+		answer_move(call, m->outcome);
 }
 
 /* ---- the two commands ---- */
@@ -378,7 +377,6 @@ static void moving_fini(struct admin_call *call)
 {
 	struct moving *m = call->state;
 
-	timer_stop(io_loop_timers(call->node->main), &m->timer);
 	json_decref(m->moved);
 	arena_fini(&m->arena);
 	mem_free(m);
@@ -390,10 +388,9 @@ static struct moving *moving_new(struct admin_call *call)
 
 	m->call = call;
 	m->moved = json_array();
-	timer_init(&m->timer, fired);
 	call->state = m;
 	call->fini = moving_fini;
-	call->stop = stop;
+	call->what = "user move";
 	return m;
 }
 
@@ -403,7 +400,7 @@ static void move_named(struct admin_call *call)
 
 	m->plan.moves[0].user =
 		arena_slice(&m->arena, admin_text_or_none(call, "name"));
-	look(call);
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
 void admin_user_move(struct admin_call *call)
@@ -428,17 +425,19 @@ void admin_user_move(struct admin_call *call)
 	admin_user_name_find(call, move_named);
 }
 
+static enum err read_plan(struct flow *flow, struct store_txn *txn)
+{
+	struct moving *m = admin_state(flow);
+
+	rebalance_plan(txn, &m->arena, &m->plan);
+	return ERR_NONE;
+}
+
 static void plan_work(struct admin_call *call)
 {
 	struct moving *m = call->state;
-	struct store_txn *txn;
 
-	m->err = begin_read(call, &txn);
-	if (m->err)
-		return;
-	rebalance_plan(txn, &m->arena, &m->plan);
-	m->err = store_txn_error(txn);
-	store_end(&txn);
+	m->err = flow_read(&call->flow, 0, read_plan);
 }
 
 static bool is_dry(const struct admin_call *call)
@@ -451,15 +450,14 @@ static void planned(struct admin_call *call)
 	struct moving *m = call->state;
 
 	if (m->err) {
-		admin_fail(call, m->err, "cannot read the directory: %s",
-			   err_text(m->err));
+		finish(call);
 	} else if (is_dry(call)) {
 		for (size_t i = 0; i < m->plan.move_count; i++)
 			json_array_append_new(m->moved,
 					      planned_json(&m->plan.moves[i]));
 		answer_rebalance(call, true);
 	} else {
-		next_user(call);
+		admin_start(call, steps, ARRAY_LEN(steps), finish);
 	}
 }
 

@@ -9,20 +9,18 @@
 
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
-#include "server/admin/admin_call.h"
+#include "server/admin/admin_mail.h"
 
 #define ANSWER_MAX                                                 \
 	(32 * 1024 * 1024) /* bytes; enough for the longest fields \
 			    */
 
 struct visit {
-	admin_step *each; /* calls next_group when it is done */
 	uint32_t group;
-	struct query query;
-	json_t *messages;
+	struct admin_mail mail;
+	json_t *messages; /* NULL: queue.flush */
 	json_t *unavailable;
 	json_int_t total; /* of the groups so far */
-	json_int_t here;  /* of this one */
 };
 
 /* ---- at a replica ---- */
@@ -55,18 +53,11 @@ static json_t *entry_json(uint32_t group, const struct outbox_entry *entry)
 		"error", admin_string(entry->error));
 }
 
-static int add_text(const char *text, size_t len, void *out)
-{
-	buf_add(out, text, len);
-	return 0;
-}
-
 static enum err list_group(struct query_run *run)
 {
 	struct outbox_entry entry = { .id = 0 };
 	json_t *messages = json_array();
 	json_t *answer;
-	int failed;
 
 	while (json_array_size(messages) < QUEUE_LIST_MAX &&
 	       outbox_next(run->txn, entry.id, &entry))
@@ -74,10 +65,8 @@ static enum err list_group(struct query_run *run)
 	answer = json_pack("{s:I, s:o}", "total",
 			   (json_int_t)outbox_totals(run->txn).messages,
 			   "messages", messages);
-	failed =
-		json_dump_callback(answer, add_text, run->answer, JSON_COMPACT);
-	json_decref(answer);
-	return failed ? ERR_INVALID : ERR_NONE;
+	admin_mail_encode(answer, run->answer);
+	return ERR_NONE;
 }
 
 const struct query_handler queue_query = {
@@ -89,47 +78,90 @@ const struct query_handler queue_query = {
 
 /* ---- visiting the groups ---- */
 
-static void visit_fini(struct admin_call *call)
-{
-	struct visit *visit = call->state;
+enum {
+	LIST,
+	NOTE,
+	FLUSH,
+	FLUSHED
+};
 
-	buf_fini(&visit->query.answer);
-	json_decref(visit->messages);
-	json_decref(visit->unavailable);
-	mem_free(visit);
+static enum err find_next_group(struct flow *flow, struct store_txn *txn)
+{
+	struct visit *visit = admin_state(flow);
+	struct directory_group group;
+	struct directory_walk walk;
+	bool found = false;
+
+	directory_group_walk(&walk, txn);
+	while (!found && directory_group_next(&walk, &group))
+		found = group.group > visit->group;
+	directory_walk_end(&walk);
+	visit->group = found ? group.group : 0;
+	return ERR_NONE;
 }
 
-static void next_group(struct admin_call *call);
-
-static void skip_group(struct admin_call *call)
+static struct flow_next list_next(struct flow *flow)
 {
-	struct visit *visit = call->state;
+	struct visit *visit = admin_state(flow);
+	enum err err = flow_read(flow, 0, find_next_group);
+
+	if (err)
+		return admin_refuse(
+			flow, err,
+			"cannot read the directory; see `murderctl status`");
+	if (visit->group == 0 || node_feature_level(flow->node) < QUERY_LEVEL)
+		return flow_end(flow, ERR_NONE);
+	return admin_mail_read(flow, &visit->mail, visit->group, NULL, NOTE);
+}
+
+static struct flow_next skip_group(struct flow *flow)
+{
+	struct visit *visit = admin_state(flow);
 
 	json_array_append_new(visit->unavailable, json_integer(visit->group));
-	next_group(call);
+	return flow_go(flow, LIST);
 }
 
-static void listed(struct query *query)
+static struct flow_next note(struct flow *flow)
 {
-	struct admin_call *call = query->owner;
-	struct visit *visit = call->state;
-	json_t *answer = query->err
-				 ? NULL
-				 : json_loadb((const char *)query->answer.data,
-					      query->answer.len, 0, NULL);
+	struct visit *visit = admin_state(flow);
+	const json_t *answer = visit->mail.answer;
+	json_int_t count = json_integer_value(json_object_get(answer, "total"));
 
-	if (!answer) {
-		skip_group(call);
-		return;
-	}
-	visit->here = json_integer_value(json_object_get(answer, "total"));
-	visit->total += visit->here;
-	if (visit->messages)
-		json_array_extend(visit->messages,
-				  json_object_get(answer, "messages"));
-	json_decref(answer);
-	visit->each(call);
+	if (flow->err)
+		return skip_group(flow);
+	visit->total += count;
+	if (!visit->messages)
+		return flow_go(flow, count > 0 ? FLUSH : LIST);
+	json_array_extend(visit->messages, json_object_get(answer, "messages"));
+	return flow_go(flow, LIST);
 }
+
+static struct flow_next flush(struct flow *flow)
+{
+	const struct mailgroup_outbox command = { .action = OUTBOX_FLUSH };
+	const struct visit *visit = admin_state(flow);
+	enum err err = mailgroup_outbox_encode(&command, flow_command(flow));
+
+	return flow_propose(flow, visit->group, MAILGROUP_OUTBOX, err, FLUSHED);
+}
+
+static struct flow_next flushed(struct flow *flow)
+{
+	struct mailgroup_more_result result;
+
+	if (flow->err || mailgroup_more_result(flow_result(flow), &result))
+		return skip_group(flow);
+	return flow_go(flow, result.more ? FLUSH : LIST);
+}
+
+static const struct flow_step steps[] = {
+	[LIST] = { "list a group's queue", list_next, THEN(NOTE) },
+	[NOTE] = { "note its messages", note, THEN(LIST, FLUSH), TAKES_ERRORS },
+	[FLUSH] = { "make them due", flush, THEN(FLUSHED) },
+	[FLUSHED] = { "check for more", flushed, THEN(LIST, FLUSH),
+		      TAKES_ERRORS },
+};
 
 static void finish(struct admin_call *call)
 {
@@ -142,96 +174,39 @@ static void finish(struct admin_call *call)
 			   "unavailable_groups", visit->unavailable));
 }
 
-static void next_group(struct admin_call *call)
+static void visit_fini(struct admin_call *call)
 {
 	struct visit *visit = call->state;
-	struct directory_group group;
-	struct directory_walk walk;
-	struct store_txn *txn;
-	bool found = false;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	directory_group_walk(&walk, txn);
-	while (!found && directory_group_next(&walk, &group))
-		found = group.group > visit->group;
-	directory_walk_end(&walk);
-	if (!admin_read_end(call, &txn))
-		return;
-	if (!found || node_feature_level(call->node) < QUERY_LEVEL) {
-		finish(call);
-		return;
-	}
-	visit->group = group.group;
-	buf_fini(&visit->query.answer);
-	visit->query = (struct query){
-		.node = call->node,
-		.home = io_loop_executor(call->node->main),
-		.owner = call,
-		.handler = &queue_query,
-		.group = group.group,
-	};
-	query_start(&visit->query, listed);
+	admin_mail_fini(&visit->mail);
+	json_decref(visit->messages);
+	json_decref(visit->unavailable);
+	mem_free(visit);
 }
 
-static void visit_groups(struct admin_call *call, admin_step *each,
-			 json_t *messages)
+static void visit_groups(struct admin_call *call, json_t *messages)
 {
 	struct visit *visit = mem_zalloc(1, sizeof(*visit));
 
-	visit->each = each;
+	visit->mail.query.handler = &queue_query;
 	visit->messages = messages;
 	visit->unavailable = json_array();
 	call->state = visit;
 	call->fini = visit_fini;
-	next_group(call);
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
 void admin_queue_list(struct admin_call *call)
 {
-	visit_groups(call, next_group, json_array());
-}
-
-/* ---- changes ---- */
-
-static void propose(struct admin_call *call, uint32_t group,
-		    const struct mailgroup_outbox *command, admin_step *next)
-{
-	admin_try_propose(call, group, MAILGROUP_OUTBOX,
-			  mailgroup_outbox_encode(command, admin_body(call)),
-			  next);
-}
-
-static void flush_group(struct admin_call *call);
-
-static void flushed(struct admin_call *call)
-{
-	struct mailgroup_more_result result;
-
-	if (call->flow.err ||
-	    mailgroup_more_result(buf_slice(&call->proposal.result), &result))
-		skip_group(call);
-	else if (result.more)
-		flush_group(call);
-	else
-		next_group(call);
-}
-
-static void flush_group(struct admin_call *call)
-{
-	const struct mailgroup_outbox command = { .action = OUTBOX_FLUSH };
-	const struct visit *visit = call->state;
-
-	if (visit->here == 0)
-		next_group(call);
-	else
-		propose(call, visit->group, &command, flushed);
+	visit_groups(call, json_array());
 }
 
 void admin_queue_flush(struct admin_call *call)
 {
-	visit_groups(call, flush_group, NULL);
+	visit_groups(call, NULL);
 }
+
+/* ---- queue.remove ---- */
 
 static void fail_unknown_id(struct admin_call *call)
 {
@@ -267,5 +242,8 @@ void admin_queue_remove(struct admin_call *call)
 	    !node_proposer(call->node, (uint32_t)group))
 		fail_unknown_id(call);
 	else
-		propose(call, (uint32_t)group, &command, removed);
+		admin_try_propose(
+			call, (uint32_t)group, MAILGROUP_OUTBOX,
+			mailgroup_outbox_encode(&command, admin_body(call)),
+			removed);
 }
