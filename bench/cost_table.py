@@ -69,4 +69,5 @@ def as_json(row: Row, ours: Sequence[float],
     return {"title": row.title, "unit": row.unit,
             "murder": statistics.median(ours), "rounds": ours,
             "peer": row.peer, "peer_rounds": theirs,
-            "ratio": sides.ratio(ours, theirs, row.is_cost())}
+            "ratio": sides.ratio(ours, theirs, row.is_cost()),
+            "goal": "", "met": None}  # no row has one; scripts read the keys
