@@ -15,6 +15,7 @@
 #include "server/dav/dav_link.h"
 #include "server/imap/imap_service.h"
 #include "server/lmtp/lmtp_service.h"
+#include "server/mailbox/mail_service.h"
 #include "server/managesieve/managesieve_link.h"
 #include "server/mta/mta_service.h"
 #include "server/mupdate/mupdate_service.h"
@@ -30,8 +31,6 @@ struct protocol {
 	/* Its state, which exists even if it has no address. */
 	void (*open)(struct server *server);
 	void (*configure)(struct server *server); /* also after a reload */
-	void (*stop)(struct server *server);
-	bool (*is_busy)(const struct server *server); /* delays the stop */
 	void (*close)(struct server *server);
 
 	/* For a protocol that refuses connections at times. */
@@ -49,8 +48,6 @@ static const struct protocol protocols[] = {
 		.accept = imap_service_accept,
 		.open = imap_service_open,
 		.configure = imap_service_configure,
-		.stop = imap_service_stop,
-		.is_busy = imap_service_is_busy,
 		.close = imap_service_close,
 	},
 	{
@@ -151,6 +148,7 @@ static void on_reloaded(void *arg, const struct node_event *event)
 
 void node_protocols_open(struct node *node)
 {
+	mail_service_open(node->server);
 	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
 		if (protocols[i].open)
 			protocols[i].open(node->server);
@@ -158,26 +156,12 @@ void node_protocols_open(struct node *node)
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, node);
 }
 
-void node_protocols_stop(struct node *node)
-{
-	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
-		if (protocols[i].stop)
-			protocols[i].stop(node->server);
-}
-
-bool node_protocols_are_busy(const struct node *node)
-{
-	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
-		if (protocols[i].is_busy && protocols[i].is_busy(node->server))
-			return true;
-	return false;
-}
-
 void node_protocols_close(struct node *node)
 {
 	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
 		if (protocols[i].close)
 			protocols[i].close(node->server);
+	mail_service_close(node->server);
 }
 
 /* ---- listeners ---- */

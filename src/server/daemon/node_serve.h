@@ -19,10 +19,6 @@ unsigned node_address_count(const struct settings *settings);
 /* The state of each client protocol: made before the groups open. */
 void node_protocols_open(struct node *node);
 
-/* A stopping node tells the protocols, and then waits until none is busy. */
-void node_protocols_stop(struct node *node);
-bool node_protocols_are_busy(const struct node *node);
-
 /* After the loops and the workers have ended. */
 void node_protocols_close(struct node *node);
 

@@ -16,6 +16,7 @@
 #include "server/conn/loop.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
+#include "server/mailbox/mail_service.h"
 #include "server/monitor/monitor.h"
 #include "server/runtime/reloader.h"
 
@@ -54,7 +55,7 @@ static void drain_admin(struct timer *timer)
 
 	if (!admin_drain(node->server->admin) ||
 	    __atomic_load_n(&node->server->uploads, __ATOMIC_SEQ_CST) > 0 ||
-	    node_protocols_are_busy(node) || services_are_busy(node) ||
+	    mail_service_is_busy(node->server) || services_are_busy(node) ||
 	    reloader_is_busy(node->server->reloader) ||
 	    !monitor_drain(node->server->monitor)) {
 		timer_set(io_loop_timers(node->main), timer, DRAIN_MS);
@@ -248,7 +249,7 @@ void daemon_stop(struct node *node)
 	timer_set(io_loop_timers(node->main), &stop->log_watch, STOP_HANGUP_MS);
 	node_unlisten(node);
 	admin_stop(node->server->admin);
-	node_protocols_stop(node);
+	mail_service_stop(node->server);
 	services_stop(node);
 	for (unsigned i = 0; i < node->server->loop_count; i++) {
 		struct loop_stop *one = &stop->loops[i];

@@ -10,7 +10,7 @@
 #include "server/mailbox/op_locate.h"
 #include "server/mailbox/mail_service.h"
 #include "server/imap/notify/counts.h"
-#include "server/imap/notify/feeds.h"
+#include "server/mailbox/feeds.h"
 #include "server/migrate/compare/message_query.h"
 #include "server/migrate/compare/seen_query.h"
 #include "server/query/query_bodies.h"

@@ -9,9 +9,7 @@
 #include "node/mesh/loopback.h"
 #include "server/mailbox/channel_seat.h"
 #include "server/imap/imap_link.h"
-#include "server/imap/notify/feeds.h"
 #include "server/imap/notify/hub.h"
-#include "server/mailbox/mail_service.h"
 
 static char *with_separator(const char *prefix, char separator)
 {
@@ -36,9 +34,8 @@ void imap_service_open(struct server *server)
 	imap->prefixes[1] =
 		prefixes ? with_separator(settings->shared_prefix, separator)
 			 : mem_dup("", 0);
-	imap->notify = notify_service_new(server->node);
+	imap->notify = notify_service_new(server);
 	server->imap = imap;
-	mail_service_open(server);
 }
 
 void imap_service_configure(struct server *server)
@@ -80,22 +77,8 @@ void imap_service_configure(struct server *server)
 	imap->relay = relay;
 }
 
-void imap_service_stop(struct server *server)
-{
-	atomic_store(&server->mail->channels_closed, true);
-	notify_feeds_stop(notify_service_feeds(server->imap->notify));
-}
-
-bool imap_service_is_busy(const struct server *server)
-{
-	return atomic_load(&server->mail->channels) > 0 ||
-	       notify_feeds_are_busy(
-		       notify_service_feeds(server->imap->notify));
-}
-
 void imap_service_close(struct server *server)
 {
-	mail_service_close(server);
 	notify_service_free(&server->imap->notify);
 	mem_free(server->imap->prefixes[0]);
 	mem_free(server->imap->prefixes[1]);

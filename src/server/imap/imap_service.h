@@ -22,8 +22,6 @@ struct imap_service {
 /* The callbacks of its rows in the table of listeners (node_serve.c). */
 void imap_service_open(struct server *server);
 void imap_service_configure(struct server *server);
-void imap_service_stop(struct server *server);
-bool imap_service_is_busy(const struct server *server);
 void imap_service_close(struct server *server);
 io_listener_accept imap_service_accept, imap_service_accept_tls;
 

@@ -18,8 +18,6 @@ src_server_libserver_a_SOURCES += \
 src_server_libserver_a_SOURCES += \
 	src/server/imap/notify/counts.c \
 	src/server/imap/notify/counts.h \
-	src/server/imap/notify/feeds.c \
-	src/server/imap/notify/feeds.h \
 	src/server/imap/notify/hub.c \
 	src/server/imap/notify/hub.h \
 	src/server/imap/notify/watch.c \

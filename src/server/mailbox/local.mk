@@ -14,6 +14,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mailbox/channel_seat.h \
 	src/server/mailbox/channel_wire.c \
 	src/server/mailbox/channel_wire.h \
+	src/server/mailbox/feeds.c \
+	src/server/mailbox/feeds.h \
 	src/server/mailbox/foreign_names.c \
 	src/server/mailbox/foreign_names.h \
 	src/server/mailbox/foreign_shares.c \

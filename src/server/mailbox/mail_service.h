@@ -13,13 +13,18 @@ struct mail_service {
 	atomic_bool channels_closed; /* new channels are refused */
 	atomic_uint seats;           /* channels served so far */
 	unsigned moves;              /* running MOVEs between groups (atomic) */
+	atomic_uint watches;         /* users of the feeds */
+	struct notify_feeds *feeds;
 	struct sort_cache *sort_cache;
 	struct sort_sweeper *sort_sweeper;
 	struct search_index *search_index;
 	struct foreign_shares *foreign_shares;
 };
 
+/* On the main loop. After a stop, close it once it is no longer busy. */
 void mail_service_open(struct server *server);
+void mail_service_stop(struct server *server);
+bool mail_service_is_busy(const struct server *server);
 void mail_service_close(struct server *server);
 
 #endif

@@ -10,7 +10,8 @@
 #include "cluster/directory/directory_fsm.h"
 #include "node/core/user_names.h"
 #include "server/imap/imap_service.h"
-#include "server/imap/notify/feeds.h"
+#include "server/mailbox/feeds.h"
+#include "server/mailbox/mail_service.h"
 #include "server/imap/notify/watch_impl.h"
 
 /* How soon a feed is opened again, or to a new replica. */
@@ -29,8 +30,7 @@ struct hub {
 
 struct notify_service {
 	struct node *node;
-	struct notify_feeds *feeds;
-	atomic_uint watches;
+	struct mail_service *mail;
 	struct hub hubs[SERVER_LOOPS_MAX];
 };
 
@@ -46,7 +46,7 @@ static struct hub *hub_of(const struct notify_watch *watch)
 static void want_feeds(struct hub *hub, uint32_t group)
 {
 	if (!node_serving_replica(hub->service->node, group))
-		notify_feeds_want(hub->service->feeds, group);
+		notify_feeds_want(hub->service->mail->feeds, group);
 }
 
 void notify_hub_add_group(struct notify_watch *watch, uint32_t group)
@@ -234,7 +234,8 @@ static void on_directory_applied(void *arg, const struct node_event *event)
 	struct notify_service *service = arg;
 
 	for (unsigned i = 0;
-	     i < SERVER_LOOPS_MAX && atomic_load(&service->watches) > 0; i++) {
+	     i < SERVER_LOOPS_MAX && atomic_load(&service->mail->watches) > 0;
+	     i++) {
 		if (atomic_load(&service->hubs[i].count) > 0)
 			post_batch(&service->hubs[i], event->directory.events,
 				   event->directory.count);
@@ -250,7 +251,7 @@ void notify_hub_enter(struct notify_watch *watch)
 	if (!hub->loop)
 		hub->loop = watch->lister.loop;
 	list_append(&hub->watches, &watch->link);
-	atomic_fetch_add(&hub->service->watches, 1);
+	atomic_fetch_add(&hub->service->mail->watches, 1);
 	if (atomic_fetch_add(&hub->count, 1) == 0)
 		timer_set(io_loop_timers(hub->loop->io), &hub->timer,
 			  FEEDS_CHECK_MS);
@@ -261,17 +262,18 @@ void notify_hub_leave(struct notify_watch *watch)
 	struct hub *hub = hub_of(watch);
 
 	list_remove(&watch->link);
-	atomic_fetch_sub(&hub->service->watches, 1);
+	atomic_fetch_sub(&hub->service->mail->watches, 1);
 	if (atomic_fetch_sub(&hub->count, 1) == 1)
 		timer_stop(io_loop_timers(hub->loop->io), &hub->timer);
 }
 
-struct notify_service *notify_service_new(struct node *node)
+struct notify_service *notify_service_new(struct server *server)
 {
+	struct node *node = server->node;
 	struct notify_service *service = mem_zalloc(1, sizeof(*service));
 
 	service->node = node;
-	service->feeds = notify_feeds_new(node, &service->watches);
+	service->mail = server->mail;
 	for (size_t i = 0; i < SERVER_LOOPS_MAX; i++) {
 		service->hubs[i].service = service;
 		list_init(&service->hubs[i].watches);
@@ -282,14 +284,8 @@ struct notify_service *notify_service_new(struct node *node)
 	return service;
 }
 
-struct notify_feeds *notify_service_feeds(const struct notify_service *service)
-{
-	return service->feeds;
-}
-
 void notify_service_free(struct notify_service **servicep)
 {
-	notify_feeds_free(&(*servicep)->feeds);
 	mem_free(*servicep);
 	*servicep = NULL;
 }

@@ -8,15 +8,12 @@
 
 #include "server/conn/loop.h"
 
-struct notify_feeds;
 struct notify_service;
 struct notify_watch;
 
 /* On the main loop. */
-struct notify_service *notify_service_new(struct node *node);
+struct notify_service *notify_service_new(struct server *server);
 void notify_service_free(struct notify_service **servicep);
-
-struct notify_feeds *notify_service_feeds(const struct notify_service *service);
 
 /* On the watch's loop. */
 void notify_hub_enter(struct notify_watch *watch);

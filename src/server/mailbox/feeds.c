@@ -1,14 +1,14 @@
 /*
  * Both ends of change feeds. Streams are handled on the bulk loop.
  */
-#include "server/imap/notify/feeds.h"
+#include "server/mailbox/feeds.h"
 
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "node/mesh/streams.h"
-#include "server/imap/imap_service.h"
-#include "server/imap/notify/hub.h"
+#include "server/conn/loop.h"
+#include "server/mailbox/mail_service.h"
 #include "server/query/channel_route.h"
 #include "server/query/query.h"
 
@@ -241,8 +241,7 @@ static void accept_feed(void *arg, struct peer_stream *stream,
 						    .room = send_rest,
 						    .closed = feed_closed };
 	const struct node *node = arg;
-	struct notify_feeds *feeds =
-		notify_service_feeds(node->server->imap->notify);
+	struct notify_feeds *feeds = node->server->mail->feeds;
 
 	if (!hold(feeds)) {
 		peer_stream_close(stream, ERR_UNAVAILABLE,

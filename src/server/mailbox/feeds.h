@@ -10,8 +10,8 @@
  * A node takes feeds from all replicas of a group. When one of them dies, the
  * others already report the next change.
  */
-#ifndef SERVER_IMAP_NOTIFY_FEEDS_H
-#define SERVER_IMAP_NOTIFY_FEEDS_H
+#ifndef SERVER_MAILBOX_FEEDS_H
+#define SERVER_MAILBOX_FEEDS_H
 
 #include "node/core/node.h"
 
