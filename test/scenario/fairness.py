@@ -122,8 +122,8 @@ def peak_growth(client, command):
     return [peak - was for peak, was in zip(peaks, before, strict=True)]
 
 
-def expect_bounded(mailbox, command):
-    for node in NODES:
+def expect_bounded(mailbox, command, nodes=None):
+    for node in nodes or NODES:
         with connect(node, mailbox) as client:
             growth = peak_growth(client, command)
         print("# %.40s at %s: %s MiB more" % (
@@ -221,8 +221,12 @@ def paused_uploads_do_not_keep_their_parts():
 def the_largest_structure_fits():
     part = (b"--b\r\nContent-Type: message/rfc822\r\n\r\nFrom: "
             + b"x" * 1000000 + b"@example.org\r\n\r\n\r\n")
-    given("huge", many_parts(0) + part * 20)
-    expect_bounded("huge", "FETCH 1 BODYSTRUCTURE")
+    # A message for each node: a second read would fill the cache of bodies,
+    # which has a limit of its own.
+    for node in NODES:
+        mailbox = "huge-" + node.name
+        given(mailbox, many_parts(0) + part * 20 + mailbox.encode())
+        expect_bounded(mailbox, "FETCH 1 BODYSTRUCTURE", [node])
 
 
 def stall(node, mailbox, command, count):

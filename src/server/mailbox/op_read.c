@@ -227,9 +227,14 @@ enum err structure_maker_run(struct structure_maker *maker,
 	mem_free(chunk);
 	if (!err && got == STRUCTURE_CHUNK)
 		return ERR_NONE;
-	if (!err)
-		err = mail_structure_encode(mime_parser_finish(maker->parser),
-					    MAIL_STRUCTURE_MAX, out);
+	if (!err) {
+		const struct mime_part *root =
+			mime_parser_finish(maker->parser);
+
+		/* Growing in steps would leave as much again in this heap. */
+		buf_reserve(out, arena_used(&maker->arena));
+		err = mail_structure_encode(root, MAIL_STRUCTURE_MAX, out);
+	}
 	structure_maker_reset(maker);
 	return err;
 }
@@ -245,10 +250,12 @@ static enum err structure_work(struct flow *flow)
 					   &ask->body, end_ms, &octets);
 
 	op->made = octets.len > 0;
-	if (op->made)
-		ask->structure =
-			arena_slice(ask->ask.arena, buf_slice(&octets));
-	buf_fini(&octets);
+	if (op->made) {
+		ask->structure = buf_slice(&octets);
+		arena_adopt(ask->ask.arena, octets.data, octets.len);
+	} else {
+		buf_fini(&octets);
+	}
 	return err;
 }
 
