@@ -440,18 +440,22 @@ enum err imap_find_new(struct mail_access *access, struct store_txn *txn,
 	return describe(access, txn, &mailbox, arena, found_r);
 }
 
+/* By way of the user's name for it, so an id reaches no more than a name. */
 enum err imap_find_id(struct mail_access *access, struct store_txn *txn,
 		      uint64_t id, struct arena *arena,
 		      struct imap_found *found_r)
 {
 	struct directory_mailbox mailbox;
+	enum err err = ERR_NOTFOUND;
+	struct buf client = { 0 };
 
 	*found_r = (struct imap_found){ 0 };
-	if (!directory_mailbox_find_id(txn, id, &mailbox) ||
-	    !directory_is_served(&mailbox))
-		return ERR_NOTFOUND;
-	found_r->name = arena_slice(arena, mailbox.name);
-	return describe(access, txn, &mailbox, arena, found_r);
+	if (directory_mailbox_find_id(txn, id, &mailbox) &&
+	    namespace_to_client(&access->user.ns, mailbox.name, &client))
+		err = imap_find(access, txn, buf_slice(&client), arena,
+				found_r);
+	buf_fini(&client);
+	return found_r->id == id ? err : ERR_NOTFOUND;
 }
 
 enum err imap_find_target(struct mail_access *access, struct store_txn *txn,

@@ -342,21 +342,84 @@ Test(access, without_a_replica_while_the_user_is_moved)
 	use_two_mailboxes(true, MOVE_DURING_REQUESTS);
 }
 
-Test(access, an_id_gives_no_rights)
-{
-	struct imap_ask_open open = { 0 };
-	struct imap_ask_copy copy = { 0 };
+/* ---- an id reaches no more than a name ---- */
 
-	begin(false, NO_MOVES);
-	t.work.id = open.ask.by_id = copy.ask.by_id = id_of("user.jane");
+/* No request finds the mailbox. The INBOX must be open. */
+static void expect_hidden(uint64_t id)
+{
+	struct imap_ask_open open = { .ask.by_id = id };
+	struct imap_ask_search search = { .ask.by_id = id,
+					  .text.keys = SLICE_LIT("ALL") };
+	struct imap_ask_copy copy = { .ask.by_id = id,
+				      .mailbox_id = t.inbox.id,
+				      .uids = &t.inbox.view->uids };
+
 	cr_assert_eq(try_request(&t.work, IMAP_ASK_OPEN, &open.ask),
 		     ERR_NOTFOUND);
+	cr_assert_eq(try_request(&t.work, IMAP_ASK_SEARCH_IN, &search.ask),
+		     ERR_NOTFOUND);
+	t.work.id = id;
 	call(&t.work, run_upload);
 	cr_assert_eq(t.err, ERR_NOTFOUND);
-	open_by_id(&t.inbox, id_of("user.john"));
-	copy.mailbox_id = t.inbox.id;
-	copy.uids = &t.inbox.view->uids;
 	cr_assert_eq(try_request(&t.inbox, IMAP_ASK_COPY, &copy.ask),
 		     ERR_NOTFOUND);
+}
+
+/* A mailbox that is open to anyone. */
+static uint64_t create(const char *name)
+{
+	const struct directory_create command = {
+		.name = slice_str(name),
+		.acl = SLICE_LIT("anyone\tlrik\t"),
+	};
+	struct buf body = { 0 };
+
+	cr_assert_eq(directory_create_encode(&command, &body), ERR_NONE);
+	cr_assert_eq(rig_propose(t.backend, 0, DIRECTORY_CREATE, &body),
+		     ERR_NONE);
+	buf_fini(&body);
+	return id_of(name);
+}
+
+Test(access, an_id_gives_no_rights)
+{
+	begin(false, NO_MOVES);
+	open_by_id(&t.inbox, id_of("user.john"));
+	expect_hidden(id_of("user.jane"));
+	end();
+}
+
+/* Only the users of its domain can name a shared mailbox. */
+Test(access, an_id_stays_in_the_namespace)
+{
+	begin(false, NO_MOVES);
+	open_by_id(&t.inbox, create("news"));
+	expect_hidden(create("example.org!news"));
+	end();
+}
+
+Test(access, an_id_finds_no_calendar)
+{
+	begin(false, NO_MOVES);
+	open_by_id(&t.inbox, id_of("user.john"));
+	expect_hidden(create("user.john.#calendars/Work"));
+	end();
+}
+
+Test(access, an_id_finds_no_quarantined_or_deleted_mailbox)
+{
+	uint64_t id;
+
+	begin(false, NO_MOVES);
+	open_by_id(&t.inbox, id_of("user.john"));
+	id = id_of("user.john.Work");
+	rig_quarantine(t.backend, "user.john.Work", true);
+	expect_hidden(id);
+	rig_quarantine(t.backend, "user.john.Work", false);
+	rig_admin(t.backend, "{\"v\":1,\"cmd\":\"mailbox.delete\",\"args\":"
+			     "{\"name\":\"user.john.Work\"}}\n");
+	expect_hidden(id);
+	cr_assert_neq(create("user.john.Work"), id);
+	expect_hidden(id);
 	end();
 }
