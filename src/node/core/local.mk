@@ -24,6 +24,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/group_hooks.c src/node/core/group_hooks.h \
 	src/node/core/node_groups.c src/node/core/node_groups.h \
 	src/node/core/node_peers.c src/node/core/node_peers.h \
+	src/node/core/node_read.h \
 	src/node/core/presence.c src/node/core/presence.h \
 	src/node/core/quarantine.c \
 	src/node/core/quarantine.h \

@@ -4,6 +4,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/flow/flow.h"
 
 _Static_assert(DIRECTORY_COMMAND_VERSION == MAILGROUP_COMMAND_VERSION,
@@ -11,18 +12,13 @@ _Static_assert(DIRECTORY_COMMAND_VERSION == MAILGROUP_COMMAND_VERSION,
 
 enum err flow_read(struct flow *flow, uint32_t group, flow_reader *reader)
 {
-	struct replica *replica = node_replica(flow->node, group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct store_txn *txn;
 	enum err err;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(flow->node, group, &txn))
 		return ERR_UNAVAILABLE;
 	err = reader(flow, txn);
-	if (store_txn_error(txn))
-		err = ERR_UNAVAILABLE;
-	store_end(&txn);
-	return err;
+	return node_read_end(&txn) ? err : ERR_UNAVAILABLE;
 }
 
 static void index_read(struct read_index *read)

@@ -13,6 +13,7 @@
 #include "cluster/directory/people.h"
 #include "cluster/directory/roles.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
 #include "server/conn/dialog.h"
 #include "server/conn/meters.h"
 #include "server/login/last_logins.h"
@@ -305,7 +306,7 @@ static enum err check_now(const struct server_link *link)
 	enum err err;
 
 	if (login_guard_is_stale(node->server->login_guard) ||
-	    !login_read_begin(node, &txn))
+	    !node_read_begin(node, 0, &txn))
 		return ERR_UNAVAILABLE;
 	err = why_invalid(node, txn, &link->client) ? ERR_AUTH : ERR_NONE;
 	if (store_txn_error(txn))
@@ -431,7 +432,7 @@ static void review_link(const struct review *review, struct server_link *link)
 	const char *why = review->expire ? WHY_STALE : NULL;
 	struct store_txn *txn;
 
-	if (!why && login_read_begin(link->loop->node, &txn)) {
+	if (!why && node_read_begin(link->loop->node, 0, &txn)) {
 		why = why_invalid(link->loop->node, txn, &link->client);
 		store_end(&txn);
 	}

@@ -8,6 +8,7 @@
 #include "cluster/directory/people.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/external/external_job.h"
 #include "server/login/login_account.h"
@@ -172,9 +173,9 @@ static void run(struct login_explanation *e, explain_step *step)
 {
 	struct store_txn *txn;
 
-	if (login_read_begin(e->node, &txn)) {
+	if (node_read_begin(e->node, 0, &txn)) {
 		e->err = step(e, txn);
-		if (login_read_end(&txn))
+		if (node_read_end(&txn))
 			return;
 	}
 	e->err = note(e, ERR_UNAVAILABLE,

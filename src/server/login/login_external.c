@@ -12,6 +12,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/external/external_job.h"
 #include "server/external/token.h"
@@ -235,7 +236,7 @@ static void resolved(struct task *task)
 	struct store_txn *txn;
 
 	note_outage(external);
-	if (!answer->err && login_read_begin(node, &txn)) {
+	if (!answer->err && node_read_begin(node, 0, &txn)) {
 		if (login_find_user(node, txn, answer->users[0].name, &row) &&
 		    directory_user_home(txn, row.name, &backend) ==
 			    DIRECTORY_HOME_LOCAL) {
@@ -284,7 +285,7 @@ static void owners_found(struct task *task)
 	for (size_t i = 0; i < count; i++)
 		people_list_add(&target->owners, answer->users[i].name);
 	if (!target->unavailable &&
-	    login_read_begin(target->request->loop->node, &txn)) {
+	    node_read_begin(target->request->loop->node, 0, &txn)) {
 		asks = plan_account(target, txn);
 		store_end(&txn);
 	}
@@ -361,7 +362,7 @@ struct flow_next login_external_resolve(struct login_external *actor,
 	bool asks;
 
 	if (node->settings->ldap.servers.count == 0 || credentials->wrong ||
-	    !login_read_begin(node, &txn))
+	    !node_read_begin(node, 0, &txn))
 		return flow_go(&request->flow, next);
 	names = login_names_split(node, txn, credentials->authcid);
 	if (names.target.len == 0 &&
@@ -374,7 +375,7 @@ struct flow_next login_external_resolve(struct login_external *actor,
 		       plan_account(target, txn);
 	else
 		asks = actor->token.len == 0 && plan_account(actor, txn);
-	if (!login_read_end(&txn) || !asks)
+	if (!node_read_end(&txn) || !asks)
 		return flow_go(&request->flow, next);
 	ask_ldap(external);
 	return flow_wait(next);

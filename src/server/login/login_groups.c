@@ -5,6 +5,7 @@
 
 #include "cluster/access/group_sync.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/login/login_route.h"
 
 static void go_on(void *flow)
@@ -57,7 +58,7 @@ static bool make_question(struct login_groups *groups, const struct node *node)
 	bool needed;
 
 	groups->stale = "the directory cannot be read";
-	if (!login_read_begin(node, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	needed = directory_user_find(txn, groups->user.name, &row) &&
 		 login_account_has_ldap_groups(txn, &row);
@@ -66,7 +67,7 @@ static bool make_question(struct login_groups *groups, const struct node *node)
 			     !login_has_own_password(txn, &row);
 	groups->had_groups = needed && group_sync_has_any(txn, row.name);
 	question->is_optional = !groups->needs_ldap || groups->for_sessions;
-	if (!login_read_end(&txn))
+	if (!node_read_end(&txn))
 		return false;
 	groups->stale = NULL;
 	question->only_ldap = true;

@@ -23,21 +23,6 @@ void login_request_init(struct login_request *request, struct login *login,
 
 /* ---- the directory ---- */
 
-bool login_read_begin(const struct node *node, struct store_txn **txn_r)
-{
-	struct store_env *env = replica_env(node_directory(node));
-
-	return env && store_read_begin(env, txn_r) == ERR_NONE;
-}
-
-bool login_read_end(struct store_txn **txnp)
-{
-	enum err err = store_txn_error(*txnp);
-
-	store_end(txnp);
-	return err == ERR_NONE;
-}
-
 bool login_find_user(const struct node *node, struct store_txn *txn,
 		     struct slice name, struct directory_user *user_r)
 {

@@ -24,13 +24,6 @@ struct login_request {
 void login_request_init(struct login_request *request, struct login *login,
 			void *owner);
 
-/* Begins a read of the local directory. False: it cannot be read now. */
-must_use bool login_read_begin(const struct node *node,
-			       struct store_txn **txn_r);
-
-/* Ends it. False: a read has failed, so what was found means nothing. */
-must_use bool login_read_end(struct store_txn **txnp);
-
 /* `name` is what the client has sent: any bytes. */
 must_use bool login_find_user(const struct node *node, struct store_txn *txn,
 			      struct slice name, struct directory_user *user_r);

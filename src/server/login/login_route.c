@@ -4,6 +4,7 @@
 #include "server/login/login_route.h"
 
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
 #include "server/login/login_request.h"
@@ -129,10 +130,10 @@ bool login_is_relayed(const struct node *node, struct slice user)
 	struct store_txn *txn;
 	bool relayed;
 
-	if (!login_read_begin(node, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	login_route_find(node, txn, user, &route);
-	relayed = login_read_end(&txn) && route.way == LOGIN_WAY_RELAY;
+	relayed = node_read_end(&txn) && route.way == LOGIN_WAY_RELAY;
 	login_route_fini(&route);
 	return relayed;
 }
@@ -148,7 +149,7 @@ bool login_offers_scram(const struct node *node)
 		return true;
 	if (login_settings_are_external(settings))
 		return false;
-	if (!login_read_begin(node, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return true;
 	hidden = (!settings->login_scram_with_backends &&
 		  directory_has_backends(txn)) ||

@@ -10,9 +10,9 @@
 #include "cluster/directory/name_rules.h"
 #include "node/core/new_folders.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
-#include "server/login/login_request.h"
 
 /* ---- views ---- */
 
@@ -50,7 +50,7 @@ void administration_begin(struct mail_access *access)
 	struct store_txn *txn;
 
 	user->administers = false;
-	if (!login_read_begin(access->loop->node, &txn))
+	if (!node_read_begin(access->loop->node, 0, &txn))
 		return;
 	user->administers = access_is_administrator(txn, user->identity.user);
 	if (user->administers)

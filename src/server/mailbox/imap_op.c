@@ -1,6 +1,7 @@
 /*
  * What all ops share: their life, their requests, names and flags.
  */
+#include "node/core/node_read.h"
 #include "server/mailbox/administration.h"
 #include "server/mailbox/imap_op.h"
 
@@ -342,19 +343,14 @@ static enum err storage_failed(struct imap_op *op)
 enum err imap_op_read_names(struct flow *flow, flow_reader *reader)
 {
 	struct imap_op *op = flow->owner;
-	struct replica *directory = node_directory(flow->node);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
 	enum err err = ERR_UNAVAILABLE;
 	struct store_txn *txn;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(flow->node, 0, &txn))
 		return err;
 	if (client_login_owns_name(txn, &op->access->user))
 		err = reader(flow, txn);
-	if (store_txn_error(txn))
-		err = storage_failed(op);
-	store_end(&txn);
-	return err;
+	return node_read_end(&txn) ? err : storage_failed(op);
 }
 
 enum err imap_op_read_mailbox(struct flow *flow, flow_reader *reader)
@@ -370,10 +366,7 @@ enum err imap_op_read_mailbox(struct flow *flow, flow_reader *reader)
 		return storage_failed(op);
 	op->moved = op->mailbox && mailgroup_is_absent(txn, op->mailbox);
 	err = op->moved ? ERR_UNAVAILABLE : reader(flow, txn);
-	if (store_txn_error(txn))
-		err = storage_failed(op);
-	store_end(&txn);
-	return err;
+	return node_read_end(&txn) ? err : storage_failed(op);
 }
 
 /* ---- names ---- */

@@ -14,6 +14,7 @@
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_replace.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/mailbox/imap_copy.h"
 #include "server/mailbox/imap_reroute.h"
 #include "server/mailbox/mail_save.h"
@@ -30,23 +31,18 @@ static struct save_body *body_of(struct imap_upload *upload)
 static enum err look(struct mail_handle *handle, struct slice name,
 		     uint64_t by_id, struct imap_found *found_r)
 {
-	struct store_env *env =
-		replica_env(node_directory(handle->access->loop->node));
 	struct arena arena = { 0 };
 	struct store_txn *txn;
 	enum err err;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(handle->access->loop->node, 0, &txn))
 		return ERR_UNAVAILABLE;
 	err = imap_find_target(handle->access, txn, name, by_id, &arena,
 			       found_r);
 	if (!err)
 		err = imap_found_needs(found_r, RIGHT_INSERT);
-	if (store_txn_error(txn))
-		err = ERR_UNAVAILABLE;
-	store_end(&txn);
 	arena_fini(&arena);
-	return err;
+	return node_read_end(&txn) ? err : ERR_UNAVAILABLE;
 }
 
 /* Nobody would take the command: the client need not send the message. */

@@ -6,6 +6,7 @@
 #include "base/printable.h"
 #include "cluster/directory/migration.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/conn/server.h"
 #include "server/foreign/route.h"
 #include "server/migrate/source_names.h"
@@ -199,7 +200,7 @@ static void start_search(struct left_behind *search,
 
 	search->roots.len -= sizeof(root);
 	memcpy(&root, search->roots.data + search->roots.len, sizeof(root));
-	if (view_read_directory(search->node, &txn)) {
+	if (node_read_begin(search->node, 0, &txn)) {
 		if (old_copy_find(txn, root, &copy)) {
 			job->user = arena_slice(&search->arena,
 						names_is_personal(copy.top)

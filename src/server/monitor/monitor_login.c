@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/directory/backends.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/login/client_login.h"
 #include "server/login/login_actor.h"
 #include "server/login/login_request.h"
@@ -51,12 +52,12 @@ static enum err check_admin(const struct monitor_login *attempt)
 	struct directory_user user;
 	struct store_txn *txn;
 
-	if (!login_read_begin(node, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return ERR_UNAVAILABLE;
 	if (login_find_user(node, txn,
 			    login_names_split(node, txn, typed).actor, &user))
 		directory_account_get(txn, user.name, &account);
-	if (!login_read_end(&txn))
+	if (!node_read_end(&txn))
 		return ERR_UNAVAILABLE;
 	if (account.admin)
 		return ERR_NONE;

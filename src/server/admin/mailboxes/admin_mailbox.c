@@ -10,6 +10,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/name_rules.h"
 #include "node/core/inheritance.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "node/core/user_names.h"
@@ -150,12 +151,11 @@ static void publish(struct admin_call *call, uint64_t id)
 /* Only for a warning, so a failed read does not fail the call. */
 static bool has_empty_acl(const struct node *node, uint64_t id)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct directory_mailbox mailbox;
 	struct store_txn *txn;
 	bool is_empty;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	is_empty = directory_mailbox_find_id(txn, id, &mailbox) &&
 		   mailbox.acl.len == 0;

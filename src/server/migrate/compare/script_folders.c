@@ -4,6 +4,7 @@
  */
 #include "server/migrate/compare/script_folders.h"
 
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/migrate/compare/view_link.h"
 #include "server/sieve/folders.h"
@@ -96,7 +97,7 @@ void script_folders_check(struct node *node,
 
 	if (folders.len == 0)
 		return;
-	if (!view_read_directory(node, &txn)) {
+	if (!node_read_begin(node, 0, &txn)) {
 		finding_set_add(
 			findings, (struct finding){ .kind = FINDING_UNCHECKED },
 			"cannot look up the folders of the Sieve script");

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "node/core/new_defaults.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
 #include "server/migrate/compare/differences.h"
@@ -87,7 +88,7 @@ static bool with_directory(struct verifier *verifier,
 	};
 
 	if (!verifier->result.err &&
-	    view_read_directory(verifier->node, &diff.txn)) {
+	    node_read_begin(verifier->node, 0, &diff.txn)) {
 		step(verifier, &diff);
 		differences_end(&diff);
 		if (store_txn_error(diff.txn))
@@ -506,7 +507,7 @@ static void search_old_copy(struct verifier *verifier)
 	};
 	struct store_txn *txn;
 
-	if (view_read_directory(verifier->node, &txn)) {
+	if (node_read_begin(verifier->node, 0, &txn)) {
 		if (old_copy_find(txn, verifier->user_id, &copy) &&
 		    slice_eq_nocase(copy.backend, verifier->backend.name))
 			verifier->search = late_mail_start(txn, &request);

@@ -5,18 +5,11 @@
 
 #include "base/fault.h"
 #include "cluster/directory/user_lookup.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/conn/server.h"
 
 #define SILENCE_MS TUNED(migrate_silence_ms, (uint64_t)5 * 60 * 1000)
-
-bool view_read_directory(struct node *node, struct store_txn **txn_r)
-{
-	struct replica *replica = node_directory(node);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-
-	return env && store_read_begin(env, txn_r) == ERR_NONE;
-}
 
 /* Dovecot's "Shared/example.org/jane" looks like a folder of a user
  * example.org. */
@@ -54,7 +47,7 @@ void view_respell(void *node, struct buf *name)
 	const struct settings *settings = ((struct node *)node)->settings;
 	struct store_txn *txn;
 
-	if (!view_read_directory(node, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return;
 	directory_mailbox_resolve(txn, user_names_default_domain(settings),
 				  name);
@@ -107,7 +100,7 @@ static bool is_known(struct pull_port *port, struct slice name,
 	struct store_txn *txn;
 	bool found;
 
-	if (!view_read_directory(link->node, &txn))
+	if (!node_read_begin(link->node, 0, &txn))
 		return true;
 	found = directory_mailbox_find(txn, name, &mailbox);
 	store_end(&txn);

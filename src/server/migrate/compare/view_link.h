@@ -50,9 +50,6 @@ void view_link_start(struct view_link *link, struct imap_dial_options login);
 /* Makes `done` come soon. Allowed at any time. */
 void view_link_stop(struct view_link *link);
 
-/* Begins a read of this node's directory. False: it is not available. */
-bool view_read_directory(struct node *node, struct store_txn **txn_r);
-
 /* The `respell` of struct pull_config; `node` is a struct node. */
 void view_respell(void *node, struct buf *name);
 
