@@ -276,7 +276,7 @@ static struct flow_next commit(struct flow *flow)
 
 	mail_access_expects(op->access);
 	return flow_propose(flow, op->command_group, flow->proposal.kind,
-			    ERR_NONE, NOTE_INDEX);
+			    op->encoded, NOTE_INDEX);
 }
 
 static struct flow_next note_index(struct flow *flow)
@@ -301,9 +301,7 @@ struct flow_next imap_op_propose(struct flow *flow, uint32_t group,
 {
 	struct imap_op *op = flow->owner;
 
-	if (encoded || !node_proposer(flow->node, group))
-		return flow_check(flow, encoded ? encoded : ERR_UNAVAILABLE,
-				  next);
+	op->encoded = encoded;
 	op->command_group = group;
 	flow->proposal.kind = kind;
 	return flow_call(flow, &commit_table, next);

@@ -37,6 +37,7 @@ struct imap_op {
 	bool elsewhere;     /* another node has answered (imap_copy.h) */
 	uint64_t applied;   /* the log index of that node's replica */
 	uint32_t command_group; /* imap_op_propose */
+	enum err encoded;       /* likewise */
 
 	/* Why the request may need another attempt */
 	bool lost;       /* the replica has left this node */
