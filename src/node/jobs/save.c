@@ -270,7 +270,8 @@ struct save_body *save_begin(struct save *save, uint64_t size)
 {
 	struct save_body *body = mem_zalloc(1, sizeof(*body));
 	bool needs_slot = save->groups_tried == 0;
-	size_t max = needs_slot && !save->kept ? inline_max(save) : 0;
+	bool may_keep = needs_slot && !save->kept && size != SAVE_UPLOAD;
+	size_t max = may_keep ? inline_max(save) : 0;
 
 	MUST(save->hashes.len == 0);
 	body->save = save;
