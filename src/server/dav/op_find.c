@@ -2,9 +2,9 @@
  * From the place of a request to a mailbox, its group and the user's rights.
  */
 #include "cluster/directory/backends.h"
-#include "cluster/directory/quota.h"
 #include "node/core/user_names.h"
 #include "server/dav/op.h"
+#include "server/mailbox/mail_find.h"
 
 #define SAME_RIGHT(dav, mail) ((unsigned)DAV_RIGHT_##dav == RIGHT_##mail)
 
@@ -67,9 +67,6 @@ enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
 					 place->name),
 		.group = owner.group,
 	};
-	quota_for_command(quota_of_user(txn, &owner),
-			  &found_r->target.quota_octets,
-			  &found_r->target.quota_messages);
 	return ERR_NONE;
 }
 
@@ -95,8 +92,7 @@ void dav_found_take(const struct dav_op *op, struct store_txn *txn,
 	struct access access = dav_op_access(op, txn);
 
 	found->group = mailbox->group;
-	found->target.mailbox = mailbox->id;
-	found->target.root = mailbox->root;
+	found->target = mail_target(txn, mailbox);
 	found->incarnation = incarnation_of(op->node, mailbox);
 	found->rights = op->caller->admin ? RIGHTS_ALL
 					  : access_rights(&access, mailbox);
@@ -111,9 +107,7 @@ static enum err find_mailbox(struct dav_op *op, struct store_txn *txn,
 	    !directory_is_live(&mailbox))
 		return ERR_NOTFOUND;
 	dav_found_take(op, txn, &mailbox, found);
-	if (found->rights & rights)
-		return ERR_NONE;
-	return found->rights & RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
+	return mail_needs(found->rights, rights);
 }
 
 enum err dav_find(struct dav_op *op, struct store_txn *txn,

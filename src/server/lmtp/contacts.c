@@ -26,9 +26,9 @@ static bool find_anchor(struct store_txn *txn, struct slice users,
 		names_add_inbox(user, &name);
 		if (directory_mailbox_find(txn, buf_slice(&name), &inbox) &&
 		    directory_is_served(&inbox) &&
-		    (target->group == 0 || inbox.root < target->root)) {
-			target->mailbox = inbox.id;
-			target->root = inbox.root;
+		    (target->group == 0 || inbox.root < target->to.root)) {
+			target->to.mailbox = inbox.id;
+			target->to.root = inbox.root;
 			target->group = inbox.group;
 		}
 	}

@@ -213,7 +213,7 @@ void deliver_key(const struct deliver *deliver,
 {
 	struct buf text = { 0 };
 
-	pack_u64(&text, target->mailbox);
+	pack_u64(&text, target->to.mailbox);
 	pack_bytes(&text, target->user);
 	if (target->forward_to.len > 0)
 		pack_bytes(&text, target->forward_to);
@@ -312,12 +312,7 @@ static size_t fill_deliveries(const struct deliver *deliver,
 			continue;
 		if (++count > MAILGROUP_TARGETS_MAX)
 			return MAILGROUP_TARGETS_MAX;
-		to->target = (struct mailgroup_target){
-			target->mailbox,
-			target->root,
-			target->quota_octets,
-			target->quota_messages,
-		};
+		to->target = target->to;
 		to->user = target->user_id;
 		deliver_key(deliver, target, &to->key);
 	}
@@ -365,7 +360,7 @@ static void log_delivered(const struct deliver *deliver, size_t i,
 			  const struct mailgroup_delivered *result)
 {
 	const struct deliver_copy copy = {
-		.mailbox = result->uid ? target_at(deliver, i)->mailbox : 0,
+		.mailbox = result->uid ? target_at(deliver, i)->to.mailbox : 0,
 		.uid = result->uid,
 		.size = deliver->body.size,
 		.duplicate = result->duplicate,
@@ -416,7 +411,8 @@ static enum err find_groups(struct flow *flow, struct store_txn *txn)
 
 		if (!is_due(deliver, i))
 			continue;
-		if (!directory_mailbox_find_id(txn, target->mailbox, &mailbox))
+		if (!directory_mailbox_find_id(txn, target->to.mailbox,
+					       &mailbox))
 			answer(deliver, i, ERR_BUSY);
 		else if (node_proposer(flow->node, mailbox.group))
 			target->group = mailbox.group;

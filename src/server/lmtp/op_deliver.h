@@ -5,6 +5,7 @@
 #define SERVER_OP_DELIVER_H
 
 #include "cluster/directory/directory.h"
+#include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/settings.h"
 #include "server/lmtp/lmtp_link.h"
 
@@ -24,11 +25,8 @@ void deliver_abandon(struct lmtp_link *link);
 struct deliver_target {
 	struct slice user; /* normalised; empty for a shared folder */
 	uint64_t user_id;
-	uint64_t mailbox;
-	uint64_t root;
-	uint32_t group; /* 0: on a foreign backend (forward.h) */
-	uint64_t quota_octets;
-	uint64_t quota_messages;
+	struct mailgroup_target to;
+	uint32_t group;    /* 0: on a foreign backend (forward.h) */
 	bool has_scripts;  /* Sieve applies */
 	bool is_member;    /* of an alias */
 	uint64_t member;   /* the user id for receipts; 0: it gets none */

@@ -74,7 +74,7 @@ static struct recipient *recipient_new(struct filter_op *op, size_t n)
 		.node = op->node,
 		.user = target->user,
 		.user_id = target->user_id,
-		.default_mailbox = target->mailbox,
+		.default_mailbox = target->to.mailbox,
 		.body = &deliver->body.hash,
 		.message = { .header = buf_slice(&deliver->text),
 			     .size = deliver->body.size,
@@ -85,10 +85,7 @@ static struct recipient *recipient_new(struct filter_op *op, size_t n)
 	filing->forward_to = target->forward_to;
 	filing->is_member = target->is_member;
 	filing->return_path = target->return_path;
-	filing->target =
-		(struct mailgroup_target){ target->mailbox, target->root,
-					   target->quota_octets,
-					   target->quota_messages };
+	filing->target = target->to;
 	filing->step = target->has_scripts ? FILING_RUN : FILING_HOME;
 	deliver_key(deliver, target, &filing->key);
 	return recipient;

@@ -16,7 +16,6 @@
 #include "base/mem.h"
 #include "cluster/directory/people.h"
 #include "imap/utf7.h"
-#include "cluster/directory/quota.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "server/lmtp/alias_retry.h"
@@ -25,6 +24,7 @@
 #include "server/lmtp/op_deliver.h"
 #include "server/login/login_address.h"
 #include "server/login/login_recipient.h"
+#include "server/mailbox/mail_find.h"
 #include "server/recipient/recipient.h"
 #include "server/sieve/sieve_service.h"
 #include "node/core/user_names.h"
@@ -48,76 +48,69 @@ struct recipient_op {
 /* One of the user's own folders; a sender cannot reach any other. */
 static bool find_folder(const struct namespace_view *view,
 			struct store_txn *txn, const char *prefix,
-			struct slice detail,
+			struct slice detail, struct arena *arena,
 			struct directory_mailbox *mailbox_r)
 {
 	struct buf folder = { 0 };
-	struct buf name = { 0 };
-	struct buf why = { 0 };
 	bool found;
 
 	if (*prefix)
 		buf_printf(&folder, "%s%c", prefix, view->separator);
 	buf_add_slice(&folder, detail);
-	found = !user_names_folder(view, txn, buf_slice(&folder), &name,
-				   &why) &&
-		names_is_owner(buf_slice(&name), view->user) &&
-		directory_mailbox_find(txn, buf_slice(&name), mailbox_r) &&
-		directory_is_served(mailbox_r);
+	found = !mail_find(view, txn, buf_slice(&folder), arena, mailbox_r) &&
+		names_is_owner(mailbox_r->name, view->user);
 	buf_fini(&folder);
-	buf_fini(&name);
-	buf_fini(&why);
 	return found;
 }
 
 /* As clients see it; else below INBOX, for clients that show folders there. */
 static bool find_shown(const struct settings *settings, struct store_txn *txn,
 		       struct slice user, struct slice detail,
-		       struct directory_mailbox *mailbox_r)
+		       struct arena *arena, struct directory_mailbox *mailbox_r)
 {
 	struct namespace_view view;
 
 	user_names_view(settings, user, &view);
-	if (find_folder(&view, txn, "", detail, mailbox_r))
+	if (find_folder(&view, txn, "", detail, arena, mailbox_r))
 		return true;
 	view.alternate = false;
-	if (find_folder(&view, txn, "INBOX", detail, mailbox_r))
+	if (find_folder(&view, txn, "INBOX", detail, arena, mailbox_r))
 		return true;
 	/* Addresses in the stored form, `+Lists.Debian`, are in use too. */
 	view.separator = '.';
-	return find_folder(&view, txn, "INBOX", detail, mailbox_r);
+	return find_folder(&view, txn, "INBOX", detail, arena, mailbox_r);
 }
 
-/* `name` is that of any mailbox of the same owner. */
-static bool takes_detail(const struct settings *settings, struct slice name,
+static bool takes_detail(const struct settings *settings,
 			 const struct directory_mailbox *mailbox)
 {
 	const struct identity anonymous = { 0 };
 
 	if (settings->detail == SETTINGS_DETAIL_ACL)
-		return (acl_rights(mailbox->acl, name, &anonymous) &
-			RIGHT_POST) != 0;
+		return (directory_rights(mailbox, &anonymous) & RIGHT_POST) !=
+		       0;
 	return settings->detail == SETTINGS_DETAIL_FOLDER;
 }
 
 /* The folder that the detail names, in UTF-8 or modified UTF-7; else INBOX. */
 static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
 			 struct slice user, struct slice detail,
+			 struct arena *arena,
 			 struct directory_mailbox *mailbox_r)
 {
 	struct buf name = { 0 };
 	bool found = detail.len > 0 &&
-		     find_shown(settings, txn, user, detail, mailbox_r);
+		     find_shown(settings, txn, user, detail, arena, mailbox_r);
 
 	if (!found && slice_find(detail, '&') < detail.len &&
 	    imap_utf7_decode(detail, &name) == ERR_NONE)
-		found = find_shown(settings, txn, user, buf_slice(&name),
+		found = find_shown(settings, txn, user, buf_slice(&name), arena,
 				   mailbox_r);
 	buf_clear(&name);
 	names_add_inbox(user, &name);
-	if (!found || !takes_detail(settings, buf_slice(&name), mailbox_r))
-		found = directory_mailbox_find(txn, buf_slice(&name),
-					       mailbox_r);
+	if (!found || !takes_detail(settings, mailbox_r))
+		found = directory_mailbox_find(
+			txn, arena_slice(arena, buf_slice(&name)), mailbox_r);
 	buf_fini(&name);
 	return found;
 }
@@ -141,8 +134,7 @@ static enum err find_shared_target(struct recipient_op *op,
 	if (!directory_is_served(&mailbox))
 		return ERR_UNAVAILABLE;
 	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
-	target->mailbox = mailbox.id;
-	target->root = mailbox.root;
+	target->to = mail_target(txn, &mailbox);
 	target->group = mailbox.group;
 	ask->target = target;
 	return ERR_NONE;
@@ -283,7 +275,8 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 		return find_other_target(op, txn);
 	if (!user.enabled)
 		return ERR_DISABLED;
-	if (!find_mailbox(settings, txn, user.name, detail, &mailbox))
+	if (!find_mailbox(settings, txn, user.name, detail, ask->ask.arena,
+			  &mailbox))
 		return ERR_NOTFOUND;
 	if (!directory_is_served(&mailbox))
 		return ERR_UNAVAILABLE;
@@ -294,11 +287,8 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	target->is_member = ask->is_member;
 	alias_retry_identify(op->link, txn, ask, target);
 	target->return_path = ask->envelope->sender;
-	target->mailbox = mailbox.id;
-	target->root = mailbox.root;
+	target->to = mail_target(txn, &mailbox);
 	target->group = mailbox.group;
-	quota_for_command(quota_of_user(txn, &user), &target->quota_octets,
-			  &target->quota_messages);
 	ask->target = target;
 	return ERR_NONE;
 }

@@ -17,7 +17,7 @@ enum err imap_find_readable(const struct imap_op *op, struct store_txn *txn,
 					      found_r);
 
 	if (!err)
-		err = imap_found_needs(found_r, RIGHT_READ);
+		err = mail_needs(found_r->rights, RIGHT_READ);
 	if (!err && imap_rights_are_old(op, found_r) &&
 	    !op->access->loop->node->settings->stale_sharing)
 		err = ERR_UNAVAILABLE;

@@ -1,21 +1,18 @@
 /*
  * What all ops share: their life, their requests, names and flags.
  */
-#include "node/core/node_read.h"
-#include "server/mailbox/administration.h"
 #include "server/mailbox/imap_op.h"
 
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/quota.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "proxy/routes.h"
 #include "server/login/client_login.h"
+#include "server/mailbox/administration.h"
 #include "server/mailbox/channel_near.h"
 #include "server/mailbox/imap_copy.h"
-#include "node/core/node.h"
-#include "node/core/inheritance.h"
+#include "node/core/node_read.h"
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
 #include "server/mailbox/imap_reroute.h"
@@ -369,25 +366,6 @@ enum err imap_op_read_mailbox(struct flow *flow, flow_reader *reader)
 
 /* ---- names ---- */
 
-/* The internal name, in the arena. */
-static enum err internal_name(struct mail_access *access, struct store_txn *txn,
-			      struct slice client, struct arena *arena,
-			      struct slice *name_r)
-{
-	struct buf name = { 0 };
-	struct buf why = { 0 };
-	struct namespace_view view;
-	enum err err;
-
-	(void)administration_view(access, client, &view);
-	err = user_names_folder(&view, txn, client, &name, &why);
-	if (!err)
-		*name_r = arena_slice(arena, buf_slice(&name));
-	buf_fini(&name);
-	buf_fini(&why);
-	return err;
-}
-
 /* With any of these a user may ask MYRIGHTS (RFC 4314 section 4). */
 #define RIGHTS_TO_KNOW                                             \
 	(RIGHT_LOOKUP | RIGHT_READ | RIGHT_INSERT | RIGHT_CREATE | \
@@ -419,16 +397,13 @@ enum err imap_find_new(struct mail_access *access, struct store_txn *txn,
 		       struct imap_found *found_r)
 {
 	struct directory_mailbox mailbox;
+	struct namespace_view view;
 	enum err err;
 
-	*found_r = (struct imap_found){ 0 };
-	err = internal_name(access, txn, client_name, arena, &found_r->name);
-	if (err)
-		return err;
-	if (!directory_mailbox_find(txn, found_r->name, &mailbox) ||
-	    !directory_is_served(&mailbox))
-		return ERR_NOTFOUND;
-	return describe(access, txn, &mailbox, arena, found_r);
+	(void)administration_view(access, client_name, &view);
+	err = mail_find(&view, txn, client_name, arena, &mailbox);
+	*found_r = (struct imap_found){ .name = mailbox.name };
+	return err ? err : describe(access, txn, &mailbox, arena, found_r);
 }
 
 /* By way of the user's name for it, so an id reaches no more than a name. */
@@ -453,15 +428,17 @@ enum err imap_find_target(struct mail_access *access, struct store_txn *txn,
 			  struct slice client_name, uint64_t by_id,
 			  struct arena *arena, struct imap_found *found_r)
 {
-	return by_id ? imap_find_id(access, txn, by_id, arena, found_r)
-		     : imap_find_new(access, txn, client_name, arena, found_r);
-}
+	enum err err =
+		by_id ? imap_find_id(access, txn, by_id, arena, found_r)
+		      : imap_find_new(access, txn, client_name, arena, found_r);
+	const struct directory_mailbox mailbox = { .name = found_r->name,
+						   .id = found_r->id,
+						   .root = found_r->root };
 
-enum err imap_found_needs(const struct imap_found *found, uint32_t rights)
-{
-	if ((found->rights & rights) == rights)
-		return ERR_NONE;
-	return found->rights & RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
+	if (err)
+		return err;
+	found_r->target = mail_target(txn, &mailbox);
+	return mail_needs(found_r->rights, RIGHT_INSERT);
 }
 
 enum err imap_find(struct mail_access *access, struct store_txn *txn,
@@ -480,37 +457,17 @@ bool imap_rights_are_old(const struct imap_op *op,
 	       !names_is_owner(found->name, buf_slice(&op->access->user.name));
 }
 
-void imap_find_quota(struct store_txn *txn, const struct imap_found *found,
-		     uint64_t *octets_r, uint64_t *messages_r)
-{
-	struct buf owner = { 0 };
-	struct directory_user user;
-
-	*octets_r = 0;
-	*messages_r = 0;
-	if (names_add_owner(found->name, &owner) &&
-	    directory_user_find(txn, buf_slice(&owner), &user))
-		quota_for_command(quota_of_user(txn, &user), octets_r,
-				  messages_r);
-	buf_fini(&owner);
-}
-
 uint32_t imap_parent_rights(struct mail_access *access, struct store_txn *txn,
 			    struct slice name)
 {
-	uint32_t more = administration_rights(access, txn, name);
-	struct directory_mailbox mailbox;
+	const struct settings *settings = access->loop->node->settings;
+	const struct identity *who = &access->user.identity;
+	uint32_t rights = administration_rights(access, txn, name);
+	struct directory_mailbox parent;
 
-	if (!inheritance_reaches(access->loop->node->settings, txn, name,
-				 access->user.identity.user))
-		return more;
-	while (names_parent(name, &name))
-		if (directory_mailbox_find(txn, name, &mailbox))
-			return user_names_rights(access->loop->node->settings,
-						 txn, &mailbox,
-						 &access->user.identity) |
-			       more;
-	return more;
+	if (mail_find_parent(settings, txn, name, who->user, &parent))
+		rights |= user_names_rights(settings, txn, &parent, who);
+	return rights;
 }
 
 struct slice imap_mailbox_id_text(struct arena *arena, uint64_t id)
@@ -586,18 +543,4 @@ uint32_t imap_rights_to(uint32_t imap_rights)
 		if (imap_rights & right_map[i].imap)
 			rights |= right_map[i].right;
 	return rights;
-}
-
-uint32_t imap_flags_allowed(uint32_t rights)
-{
-	uint32_t flags = 0;
-
-	if (rights & RIGHT_SEEN)
-		flags |= IMAP_FLAG_SEEN;
-	if (rights & RIGHT_DELETE_MESSAGE)
-		flags |= IMAP_FLAG_DELETED;
-	if (rights & RIGHT_WRITE)
-		flags |= IMAP_FLAG_ANSWERED | IMAP_FLAG_FLAGGED |
-			 IMAP_FLAG_DRAFT;
-	return flags;
 }

@@ -16,6 +16,7 @@
 #include "node/flow/flow.h"
 #include "raft/replica/replica.h"
 #include "server/mailbox/mail_access.h"
+#include "server/mailbox/mail_find.h"
 
 /* The first member of each operation's struct. Each attempt gets a new one. */
 struct imap_op {
@@ -124,6 +125,7 @@ struct imap_found {
 	uint32_t rights; /* the user's, enum right */
 	uint8_t special_use;
 	struct slice acl;
+	struct mailgroup_target target; /* set by imap_find_target only */
 };
 
 /*
@@ -149,20 +151,15 @@ must_use enum err imap_find_id(struct mail_access *access,
 			       struct store_txn *txn, uint64_t id,
 			       struct arena *arena, struct imap_found *found_r);
 
-/* Where new messages go: imap_find_id if `by_id` is set, else imap_find_new. */
+/*
+ * Where new messages go: imap_find_id if `by_id` is set, else imap_find_new.
+ * The user needs the right "i" there (mail_needs).
+ */
 must_use enum err imap_find_target(struct mail_access *access,
 				   struct store_txn *txn,
 				   struct slice client_name, uint64_t by_id,
 				   struct arena *arena,
 				   struct imap_found *found_r);
-
-/*
- * ERR_NONE if the user has all of `rights` (enum right) in a mailbox that was
- * found. Otherwise ERR_DENIED, or ERR_NOTFOUND for a user who may not list it
- * (RFC 4314 section 6).
- */
-must_use enum err imap_found_needs(const struct imap_found *found,
-				   uint32_t rights);
 
 /*
  * Has the user his rights there from a list that may have been changed since
@@ -171,10 +168,6 @@ must_use enum err imap_found_needs(const struct imap_found *found,
  */
 bool imap_rights_are_old(const struct imap_op *op,
 			 const struct imap_found *found);
-
-/* The limits of the quota root of a mailbox that was found. */
-void imap_find_quota(struct store_txn *txn, const struct imap_found *found,
-		     uint64_t *octets_r, uint64_t *messages_r);
 
 /* The user's rights at the nearest existing superior of an internal name. */
 uint32_t imap_parent_rights(struct mail_access *access, struct store_txn *txn,
@@ -189,9 +182,6 @@ uint32_t imap_flags_of(uint8_t mailgroup_flags);
 uint8_t imap_flags_to(uint32_t imap_flags);
 uint32_t imap_rights_of(uint32_t rights);
 uint32_t imap_rights_to(uint32_t imap_rights);
-
-/* Flags (enum imap_flag) that a new message may have there (RFC 4314 4). */
-uint32_t imap_flags_allowed(uint32_t rights);
 
 /* ---- the ops ---- */
 

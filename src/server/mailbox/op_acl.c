@@ -31,12 +31,12 @@ static struct slice qualify(const struct acl_op *op, struct store_txn *txn,
 }
 
 static enum err find(struct acl_op *op, struct store_txn *txn,
-		     struct slice name, uint32_t rights)
+		     struct slice name, uint32_t any)
 {
 	enum err err = imap_find(op->op.access, txn, name, op->op.ask->arena,
 				 &op->found);
 
-	return err ? err : imap_found_needs(&op->found, rights);
+	return err ? err : mail_needs(op->found.rights, any);
 }
 
 /* ---- GETACL, MYRIGHTS, LISTRIGHTS ---- */
@@ -75,8 +75,9 @@ static enum err read_rights(struct flow *flow, struct store_txn *txn)
 	struct acl_op *op = flow->owner;
 	struct imap_ask_rights *ask =
 		container_of(op->op.ask, struct imap_ask_rights, ask);
-	enum err err = find(op, txn, ask->name,
-			    ask->identifier.len ? (uint32_t)RIGHT_ADMIN : 0u);
+	enum err err =
+		find(op, txn, ask->name,
+		     ask->identifier.len ? (uint32_t)RIGHT_ADMIN : RIGHTS_ALL);
 
 	if (err)
 		return err;

@@ -39,8 +39,6 @@ static enum err look(struct mail_handle *handle, struct slice name,
 		return ERR_UNAVAILABLE;
 	err = imap_find_target(handle->access, txn, name, by_id, &arena,
 			       found_r);
-	if (!err)
-		err = imap_found_needs(found_r, RIGHT_INSERT);
 	arena_fini(&arena);
 	return node_read_end(&txn) ? err : ERR_UNAVAILABLE;
 }
@@ -143,8 +141,6 @@ struct append_op {
 	struct flow *flow;
 	struct shared_read directory;
 	struct imap_found found;
-	uint64_t quota_octets;
-	uint64_t quota_messages;
 	uint64_t source; /* REPLACE within the group: the selected mailbox */
 };
 
@@ -210,11 +206,7 @@ static enum err find_target(struct flow *flow, struct store_txn *txn)
 
 	if (!err && ask->replaced)
 		err = find_source(op, txn);
-	if (err)
-		return err;
-	imap_find_quota(txn, &op->found, &op->quota_octets,
-			&op->quota_messages);
-	return imap_found_needs(&op->found, RIGHT_INSERT);
+	return err;
 }
 
 static struct flow_next find(struct flow *flow)
@@ -232,7 +224,7 @@ message_of(const struct imap_append_message *from, uint32_t rights)
 		message.date_s = from->internal_date_s;
 		message.zone_min = (int16_t)from->internal_zone_min;
 	}
-	message.flags = imap_flags_to(from->flags & imap_flags_allowed(rights));
+	message.flags = imap_flags_to(from->flags) & mail_flags_allowed(rights);
 	message.keywords.names = from->keywords;
 	message.keywords.count = rights & RIGHT_WRITE ? from->keyword_count : 0;
 	return message;
@@ -245,8 +237,7 @@ static enum err encode(void *arg, struct save_command *command)
 	struct mailgroup_message *messages =
 		arena_zalloc(ask->ask.arena, ask->count, sizeof(*messages));
 	const struct mailgroup_append append = {
-		.target = { op->found.id, op->found.root, op->quota_octets,
-			    op->quota_messages },
+		.target = op->found.target,
 		.user = op->op.access->user.id,
 		.holders = command->holders,
 		.messages = messages,

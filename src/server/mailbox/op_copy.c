@@ -49,13 +49,6 @@ void copy_add_pairs(struct copy_op *op, const struct uidset *source,
 	uidset_add(&ask->copies, first_uid, (uint32_t)(first_uid + count - 1));
 }
 
-struct mailgroup_target copy_target(const struct copy_op *op)
-{
-	return (struct mailgroup_target){ op->found.id, op->found.root,
-					  op->quota_octets,
-					  op->quota_messages };
-}
-
 uint64_t copy_source(struct copy_op *op)
 {
 	return node_feature_level(op->op.access->loop->node) >=
@@ -68,7 +61,7 @@ uint64_t copy_source(struct copy_op *op)
 struct mailgroup_left_out copy_left_out(const struct copy_op *op)
 {
 	uint32_t rights = op->found.rights;
-	uint8_t allowed = imap_flags_to(imap_flags_allowed(rights));
+	uint8_t allowed = mail_flags_allowed(rights);
 
 	return (struct mailgroup_left_out){
 		.flags = MAILGROUP_FLAGS_ALL & (uint8_t)~allowed,
@@ -100,15 +93,16 @@ static bool may_be_deleting(const struct copy_op *op, struct store_txn *txn,
 static void exempt_trash(struct copy_op *op, bool deletes)
 {
 	const struct imap_ask_copy *ask = copy_ask(op);
-	bool has_quota = op->quota_octets > 0 || op->quota_messages > 0;
+	struct mailgroup_target *target = &op->found.target;
+	bool has_quota = target->quota_octets > 0 || target->quota_messages > 0;
 
 	if ((has_quota && !deletes) || op->found.id == ask->mailbox_id ||
 	    !directory_is_trash(op->found.name, op->found.special_use))
 		return;
-	op->quota_octets = 0;
-	op->quota_messages = !ask->move && op->found.group == op->op.group
-				     ? MAILGROUP_QUOTA_TRASH
-				     : 0;
+	target->quota_octets = 0;
+	target->quota_messages = !ask->move && op->found.group == op->op.group
+					 ? MAILGROUP_QUOTA_TRASH
+					 : 0;
 }
 
 static enum err find_target(struct flow *flow, struct store_txn *txn)
@@ -124,8 +118,6 @@ static enum err find_target(struct flow *flow, struct store_txn *txn)
 
 	if (has_source)
 		mail_access_saw_mailbox(op->op.access, &source);
-	if (!err)
-		err = imap_found_needs(&op->found, RIGHT_INSERT);
 	if (err)
 		return err;
 	if (op->op.handle->moved)
@@ -134,8 +126,6 @@ static enum err find_target(struct flow *flow, struct store_txn *txn)
 	if (ask->source.count > 0 && ask->uidvalidity != 0 &&
 	    ask->uidvalidity != op->found.uidvalidity)
 		return ERR_NOTFOUND;
-	imap_find_quota(txn, &op->found, &op->quota_octets,
-			&op->quota_messages);
 	exempt_trash(op, has_source && may_be_deleting(op, txn, &source));
 	return ERR_NONE;
 }
@@ -188,7 +178,7 @@ static struct flow_next copy(struct flow *flow)
 	struct imap_ask_copy *ask = copy_ask(op);
 	struct mailgroup_copy command = {
 		.source = ask->mailbox_id,
-		.target = copy_target(op),
+		.target = op->found.target,
 		.move = ask->move,
 		.left_out = copy_left_out(op),
 	};
@@ -221,7 +211,7 @@ static struct flow_next stage(struct flow *flow)
 	struct mailgroup_copy_stage command = {
 		.copy = op->copy,
 		.source = ask->mailbox_id,
-		.target = copy_target(op),
+		.target = op->found.target,
 		.staged = op->staged,
 		.left_out = copy_left_out(op),
 	};
@@ -259,7 +249,7 @@ static struct flow_next reveal(struct flow *flow)
 	struct copy_op *op = flow->owner;
 	struct mailgroup_copy_reveal command = {
 		.copy = op->copy,
-		.target = copy_target(op),
+		.target = op->found.target,
 		.staged = op->staged,
 		.source = copy_source(op),
 	};

@@ -12,10 +12,8 @@ struct move_across; /* op_move.c */
 struct copy_op {
 	struct imap_op op;
 	struct imap_found found; /* the target */
-	uint64_t quota_octets;
-	uint64_t quota_messages;
-	bool stages;        /* in chunks that no client sees yet */
-	struct uidset rest; /* source UIDs not proposed yet */
+	bool stages;             /* in chunks that no client sees yet */
+	struct uidset rest;      /* source UIDs not proposed yet */
 	struct uidset chunk;
 	struct op_id copy; /* of a staged copy; turn 0: none */
 	uint32_t staged;
@@ -33,8 +31,7 @@ void copy_add_pairs(struct copy_op *op, const struct uidset *source,
 /* For mailgroup_append.source. */
 uint64_t copy_source(struct copy_op *op);
 
-/* The target with its limits, and what the user may not set there. */
-struct mailgroup_target copy_target(const struct copy_op *op);
+/* What the user may not set at the target. */
 struct mailgroup_left_out copy_left_out(const struct copy_op *op);
 
 /* For flow_call: COPY to another group. What it stages is not revealed. */

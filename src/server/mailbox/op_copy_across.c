@@ -113,7 +113,7 @@ static enum err encode(struct copy_across *across, struct save_command *command)
 {
 	struct copy_op *op = across->op;
 	struct mailgroup_append append = {
-		.target = copy_target(op),
+		.target = op->found.target,
 		.user = op->op.access->user.id,
 		.holders = command->holders,
 		.messages = across->messages,

@@ -172,7 +172,7 @@ static enum err find_mailbox(struct flow *flow, struct store_txn *txn)
 			       : find_selected(op->handle, txn, &found);
 
 	if (!err)
-		err = imap_found_needs(&found, RIGHT_READ);
+		err = mail_needs(found.rights, RIGHT_READ);
 	if (err)
 		return err;
 	if (ask->uidvalidity && ask->uidvalidity != found.uidvalidity)

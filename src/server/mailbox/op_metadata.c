@@ -16,10 +16,6 @@ _Static_assert(IMAP_METADATA_VALUE_MAX == ANNOTATION_VALUE_MAX &&
 		       IMAP_METADATA_ENTRIES_MAX <= ANNOTATION_CHANGES_MAX,
 	       "the directory takes what the session lets through");
 
-/* Beside "l", one of these is needed (RFC 5464 section 3.3). */
-#define RIGHTS_TO_ANNOTATE \
-	(RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE | RIGHT_INSERT | RIGHT_POST)
-
 /* The server is found with the id ANNOTATION_SERVER. */
 static enum err find(struct imap_op *op, struct store_txn *txn,
 		     struct slice name, struct imap_found *found_r)
@@ -31,7 +27,7 @@ static enum err find(struct imap_op *op, struct store_txn *txn,
 		return ERR_NONE;
 	err = imap_find(op->access, txn, name, op->ask->arena, found_r);
 	if (!err)
-		err = imap_found_needs(found_r, RIGHT_LOOKUP);
+		err = mail_needs(found_r->rights, RIGHT_LOOKUP);
 	if (!err && !(found_r->rights & RIGHTS_TO_ANNOTATE) &&
 	    !administration_rights(op->access, txn, found_r->name))
 		err = ERR_DENIED;

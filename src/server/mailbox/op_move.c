@@ -177,7 +177,7 @@ static struct flow_next claim(struct flow *flow)
 	struct mailgroup_claim command = {
 		.source = copy_ask(op)->mailbox_id,
 		.group = op->found.group,
-		.target = copy_target(op),
+		.target = op->found.target,
 		.user = op->op.access->user.id,
 		.left_out = copy_left_out(op),
 	};

@@ -224,7 +224,7 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 		return plan_user_change(flow, txn);
 	if (is_inbox(op->found.name))
 		return ERR_CANNOT; /* RFC 9051 section 6.3.5 */
-	err = imap_found_needs(&op->found, RIGHT_DELETE_MAILBOX);
+	err = mail_needs(op->found.rights, RIGHT_DELETE_MAILBOX);
 	if (err)
 		return err;
 	command.name = op->found.name;
@@ -282,7 +282,7 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 			      ? ERR_NONE
 			      : ERR_DENIED;
 	else if (!err)
-		err = imap_found_needs(&op->found, RIGHT_DELETE_MAILBOX);
+		err = mail_needs(op->found.rights, RIGHT_DELETE_MAILBOX);
 	if (!err)
 		err = find_new_name(op, txn, ask->to, &op->target);
 	return err ? err : may_take_subfolders(op, txn);
@@ -321,7 +321,7 @@ static enum err plan_subscribe(struct flow *flow, struct store_txn *txn)
 				 &op->found);
 
 	if (!err)
-		err = imap_found_needs(&op->found, RIGHT_LOOKUP);
+		err = mail_needs(op->found.rights, RIGHT_LOOKUP);
 	else if (op->found.name.len &&
 		 foreign_is_listed(op->op.access, txn, op->found.name))
 		err = ERR_NONE;

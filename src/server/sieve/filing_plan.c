@@ -3,9 +3,9 @@
  * step, because folders may have been created, deleted or moved since the last.
  */
 #include "base/pack.h"
-#include "cluster/directory/quota.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/inheritance.h"
+#include "server/mailbox/mail_find.h"
 #include "server/sieve/filing.h"
 #include "server/sieve/folders.h"
 
@@ -39,13 +39,12 @@ struct planning {
 static const struct {
 	const char *name;
 	uint8_t flag;
-	uint32_t right;
 } system_flags[] = {
-	{ "\\Seen", MAILGROUP_SEEN, RIGHT_SEEN },
-	{ "\\Answered", MAILGROUP_ANSWERED, RIGHT_WRITE },
-	{ "\\Flagged", MAILGROUP_FLAGGED, RIGHT_WRITE },
-	{ "\\Deleted", MAILGROUP_DELETED, RIGHT_DELETE_MESSAGE },
-	{ "\\Draft", MAILGROUP_DRAFT, RIGHT_WRITE },
+	{ "\\Seen", MAILGROUP_SEEN },
+	{ "\\Answered", MAILGROUP_ANSWERED },
+	{ "\\Flagged", MAILGROUP_FLAGGED },
+	{ "\\Deleted", MAILGROUP_DELETED },
+	{ "\\Draft", MAILGROUP_DRAFT },
 };
 
 static void add_keyword(struct planning *p, struct copy *copy,
@@ -70,13 +69,15 @@ static void add_keyword(struct planning *p, struct copy *copy,
 static void add_flags(struct planning *p, struct copy *copy,
 		      const struct sieve_store *store, uint32_t rights)
 {
+	uint8_t allowed = mail_flags_allowed(rights);
+
 	for (size_t i = 0; i < store->flag_count; i++) {
 		struct slice name = store->flags[i];
 
 		for (size_t j = 0; j < ARRAY_LEN(system_flags); j++)
-			if ((rights & system_flags[j].right) != 0 &&
-			    slice_eq(name, slice_str(system_flags[j].name)))
-				copy->filed.flags |= system_flags[j].flag;
+			if (slice_eq(name, slice_str(system_flags[j].name)))
+				copy->filed.flags |=
+					system_flags[j].flag & allowed;
 		if ((rights & RIGHT_WRITE) != 0 &&
 		    !slice_has_prefix(name, SLICE_LIT("\\")))
 			add_keyword(p, copy, name);
@@ -105,22 +106,10 @@ static struct copy *own_copy(struct planning *p, uint64_t mailbox,
 static void plan_shared(struct planning *p, size_t action,
 			const struct folder *folder)
 {
-	struct mailgroup_target *target = &p->shared.filed.target;
-	struct store_txn *txn = p->folders.txn;
-	struct directory_user owner;
-	struct buf name = { 0 };
-
 	p->step = FILING_SHARED;
 	p->action = action;
 	p->shared.group = folder->mailbox.group;
-	target->mailbox = folder->mailbox.id;
-	target->root = folder->mailbox.root;
-	if (names_add_owner(folder->name, &name) &&
-	    directory_user_find(txn, buf_slice(&name), &owner))
-		quota_for_command(quota_of_user(txn, &owner),
-				  &target->quota_octets,
-				  &target->quota_messages);
-	buf_fini(&name);
+	p->shared.filed.target = mail_target(p->folders.txn, &folder->mailbox);
 	add_flags(p, &p->shared, &p->filing->run.result.actions[action].store,
 		  folder->rights);
 }

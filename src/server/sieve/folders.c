@@ -6,9 +6,9 @@
 #include "cluster/access/access.h"
 #include "cluster/directory/name_rules.h"
 #include "imap/utf7.h"
-#include "node/core/inheritance.h"
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
+#include "server/mailbox/mail_find.h"
 
 #define NO_SUCH_FOLDER "does not exist"
 
@@ -144,8 +144,6 @@ enum err folders_find_use(const struct folders *folders, struct slice use,
 enum err folders_find_annotated(const struct folders *folders,
 				struct slice name, uint64_t *id_r)
 {
-	const uint32_t any = RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE |
-			     RIGHT_INSERT | RIGHT_POST;
 	struct folders copy = *folders;
 	struct arena arena = { 0 };
 	struct folder folder;
@@ -157,24 +155,20 @@ enum err folders_find_annotated(const struct folders *folders,
 	*id_r = folder.mailbox.id;
 	if (err == ERR_UNAVAILABLE)
 		return err;
-	return (folder.rights & RIGHT_LOOKUP) && (folder.rights & any)
+	return (folder.rights & RIGHT_LOOKUP) &&
+			       (folder.rights & RIGHTS_TO_ANNOTATE)
 		       ? ERR_NONE
 		       : ERR_NOTFOUND;
 }
 
-/* As for CREATE, the nearest folder above it decides (RFC 4314 section 4). */
 bool folders_may_create(const struct folders *folders, struct folder *folder)
 {
 	struct directory_mailbox parent;
-	struct slice name = folder->name;
 	struct buf why = { 0 };
-	bool found = false;
 
-	while (!found && names_parent(name, &name))
-		found = directory_mailbox_find(folders->txn, name, &parent);
-	if (!found || !directory_is_served(&parent) ||
-	    !inheritance_reaches(folders->settings, folders->txn, folder->name,
-				 folders->user) ||
+	if (!mail_find_parent(folders->settings, folders->txn, folder->name,
+			      folders->user, &parent) ||
+	    !directory_is_served(&parent) ||
 	    !(folders_rights(folders, &parent) & RIGHT_CREATE)) {
 		folder->why = "does not exist, and the user may not create it";
 		return false;

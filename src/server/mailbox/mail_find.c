@@ -1,0 +1,76 @@
+/*
+ * Names, rights and quotas for every protocol (mail_find.h).
+ */
+#include "server/mailbox/mail_find.h"
+
+#include "cluster/directory/quota.h"
+#include "node/core/inheritance.h"
+#include "node/core/user_names.h"
+
+enum err mail_find(const struct namespace_view *view, struct store_txn *txn,
+		   struct slice folder, struct arena *arena,
+		   struct directory_mailbox *mailbox_r)
+{
+	struct buf internal = { 0 };
+	struct buf why = { 0 };
+	enum err err = user_names_folder(view, txn, folder, &internal, &why);
+	struct slice name =
+		err ? SLICE_NONE : arena_slice(arena, buf_slice(&internal));
+
+	buf_fini(&internal);
+	buf_fini(&why);
+	if (!err && directory_mailbox_find(txn, name, mailbox_r) &&
+	    directory_is_served(mailbox_r))
+		return ERR_NONE;
+	*mailbox_r = (struct directory_mailbox){ .name = name };
+	return err ? err : ERR_NOTFOUND;
+}
+
+bool mail_find_parent(const struct settings *settings, struct store_txn *txn,
+		      struct slice name, struct slice user,
+		      struct directory_mailbox *parent_r)
+{
+	if (!inheritance_reaches(settings, txn, name, user))
+		return false;
+	while (names_parent(name, &name))
+		if (directory_mailbox_find(txn, name, parent_r))
+			return true;
+	return false;
+}
+
+enum err mail_needs(uint32_t rights, uint32_t any)
+{
+	if (rights & any)
+		return ERR_NONE;
+	return rights & RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
+}
+
+uint8_t mail_flags_allowed(uint32_t rights)
+{
+	uint8_t flags = 0;
+
+	if (rights & RIGHT_SEEN)
+		flags |= MAILGROUP_SEEN;
+	if (rights & RIGHT_DELETE_MESSAGE)
+		flags |= MAILGROUP_DELETED;
+	if (rights & RIGHT_WRITE)
+		flags |= MAILGROUP_ANSWERED | MAILGROUP_FLAGGED |
+			 MAILGROUP_DRAFT;
+	return flags;
+}
+
+struct mailgroup_target mail_target(struct store_txn *txn,
+				    const struct directory_mailbox *mailbox)
+{
+	struct mailgroup_target target = { .mailbox = mailbox->id,
+					   .root = mailbox->root };
+	struct directory_user owner;
+	struct buf name = { 0 };
+
+	if (names_add_owner(mailbox->name, &name) &&
+	    directory_user_find(txn, buf_slice(&name), &owner))
+		quota_for_command(quota_of_user(txn, &owner),
+				  &target.quota_octets, &target.quota_messages);
+	buf_fini(&name);
+	return target;
+}

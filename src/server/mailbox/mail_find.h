@@ -1,0 +1,55 @@
+/*
+ * The rules for names, rights and quotas that IMAP, POP3, LMTP, Sieve and DAV
+ * share. `txn` reads the directory, and rights are of enum right. Any thread.
+ */
+#ifndef SERVER_MAILBOX_MAIL_FIND_H
+#define SERVER_MAILBOX_MAIL_FIND_H
+
+#include "base/arena.h"
+#include "cluster/directory/directory.h"
+#include "cluster/directory/namespace.h"
+#include "cluster/mailgroup/mailgroup_command.h"
+#include "node/core/settings.h"
+
+/* Annotations need "l" and one of these (RFC 5464 section 3.3). */
+#define RIGHTS_TO_ANNOTATE \
+	(RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE | RIGHT_INSERT | RIGHT_POST)
+
+/*
+ * Finds the mail folder that is called `folder` in the view, whatever its ACL.
+ * ERR_NOTFOUND: there is none, or it is foreign or in quarantine. ERR_INVALID,
+ * ERR_LIMIT: there can be none. mailbox_r->name is always set: to the internal
+ * name, in the arena, or empty if there is no such name.
+ */
+must_use enum err mail_find(const struct namespace_view *view,
+			    struct store_txn *txn, struct slice folder,
+			    struct arena *arena,
+			    struct directory_mailbox *mailbox_r);
+
+/*
+ * Finds the mailbox whose ACL decides whether `user` may create the internal
+ * `name`: the nearest one above it (RFC 4314 section 4). It may be foreign or
+ * in quarantine. False: no ACL gives the user rights there.
+ */
+must_use bool mail_find_parent(const struct settings *settings,
+			       struct store_txn *txn, struct slice name,
+			       struct slice user,
+			       struct directory_mailbox *parent_r);
+
+/*
+ * Succeeds if `rights` has at least one of `any`. Otherwise ERR_DENIED, or
+ * ERR_NOTFOUND for a user who may not list the mailbox (RFC 4314 section 6).
+ */
+must_use enum err mail_needs(uint32_t rights, uint32_t any);
+
+/* What a new message may have of MAILGROUP_FLAGS_ALL (RFC 4314 section 4). */
+uint8_t mail_flags_allowed(uint32_t rights);
+
+/*
+ * A mailbox as the target of a command, with the quota of its owner. A shared
+ * mailbox has no owner and no quota. Only its name, id and root are used.
+ */
+struct mailgroup_target mail_target(struct store_txn *txn,
+				    const struct directory_mailbox *mailbox);
+
+#endif
