@@ -215,6 +215,28 @@ static void note_outage(struct login_external *external)
 		external->why = answer->why;
 }
 
+/* The login must not go on with a name that was not checked. */
+static void note_unreadable(struct login_external *external)
+{
+	external->unavailable = true;
+	external->why = "the directory cannot be read";
+}
+
+static bool begin_read(struct login_external *external,
+		       struct store_txn **txn_r)
+{
+	if (node_read_begin(external->request->loop->node, 0, txn_r))
+		return true;
+	note_unreadable(external);
+	return false;
+}
+
+static void end_read(struct login_external *external, struct store_txn **txnp)
+{
+	if (!node_read_end(txnp))
+		note_unreadable(external);
+}
+
 static void ask_ldap(struct login_external *external)
 {
 	const struct server_loop *loop = external->request->loop;
@@ -236,7 +258,7 @@ static void resolved(struct task *task)
 	struct store_txn *txn;
 
 	note_outage(external);
-	if (!answer->err && node_read_begin(node, 0, &txn)) {
+	if (!answer->err && begin_read(external, &txn)) {
 		if (login_find_user(node, txn, answer->users[0].name, &row) &&
 		    directory_user_home(txn, row.name, &backend) ==
 			    DIRECTORY_HOME_LOCAL) {
@@ -245,7 +267,7 @@ static void resolved(struct task *task)
 			buf_add_slice(&external->account, row.name);
 			external->user = buf_slice(&external->account);
 		}
-		store_end(&txn);
+		end_read(external, &txn);
 	}
 	go_on(external);
 }
@@ -284,12 +306,11 @@ static void owners_found(struct task *task)
 	note_outage(target);
 	for (size_t i = 0; i < count; i++)
 		people_list_add(&target->owners, answer->users[i].name);
-	if (!target->unavailable &&
-	    node_read_begin(target->request->loop->node, 0, &txn)) {
+	if (!target->unavailable && begin_read(target, &txn)) {
 		asks = plan_account(target, txn);
-		store_end(&txn);
+		end_read(target, &txn);
 	}
-	if (asks)
+	if (asks && !target->unavailable)
 		ask_ldap(target);
 	else
 		go_on(target);
@@ -362,7 +383,7 @@ struct flow_next login_external_resolve(struct login_external *actor,
 	bool asks;
 
 	if (node->settings->ldap.servers.count == 0 || credentials->wrong ||
-	    !node_read_begin(node, 0, &txn))
+	    !begin_read(actor, &txn))
 		return flow_go(&request->flow, next);
 	names = login_names_split(node, txn, credentials->authcid);
 	if (names.target.len == 0 &&
@@ -375,7 +396,8 @@ struct flow_next login_external_resolve(struct login_external *actor,
 		       plan_account(target, txn);
 	else
 		asks = actor->token.len == 0 && plan_account(actor, txn);
-	if (!node_read_end(&txn) || !asks)
+	end_read(external, &txn);
+	if (!asks || external->unavailable)
 		return flow_go(&request->flow, next);
 	ask_ldap(external);
 	return flow_wait(next);

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/pool.h"
+#include "raft/replica/replica_impl.h"
 #include "server/conn/dialog.h"
 #include "server/login/login.h"
 #include "server/login/login_guard.h"
@@ -197,4 +198,40 @@ Test(login, is_refused_while_the_workers_have_a_full_backlog)
 	cr_expect_eq(run(driver, check_run), ERR_NONE);
 	driver_free(driver);
 	mem_free(tasks);
+}
+
+/* The login begins during a snapshot transfer, which ends while it waits. */
+static void check_during_catch_up(struct task *task)
+{
+	struct replica *directory = node_directory(driver_of(task)->rig->node);
+	struct store_env *env =
+		atomic_exchange(&directory->published.env, NULL);
+
+	atomic_store(&directory->published.fresh_ms, 0);
+	check_run(task);
+	atomic_store(&directory->published.env, env);
+}
+
+/* The directory says whether LDAP must be asked whose name it is. */
+Test(login, does_not_skip_ldap_while_the_directory_is_unreadable)
+{
+	struct driver *driver = driver_new(LOGIN_ROLE_SUBMISSION);
+	struct rig *rig = driver->rig;
+	struct settings_texts *servers = &rig->settings.ldap.servers;
+	struct buf url = { 0 };
+
+	buf_add_str(&url, "ldapi://");
+	for (const char *at = rig->dir; *at; at++)
+		buf_printf(&url, "%%%02X", (unsigned char)*at);
+	buf_add_str(&url, "%2Fno-server");
+	rig_stop(rig);
+	rig->settings.login_stale_max_ms = 3600000;
+	servers->at[servers->count++] = mem_dup(url.data, url.len);
+	buf_fini(&url);
+	rig_start(rig);
+	driver->dialog.head.loop = rig->node->server->loops[0];
+	cr_assert_eq(run(driver, check_run), ERR_NONE);
+	cr_expect_eq(run(driver, check_during_catch_up), ERR_UNAVAILABLE);
+	cr_expect_eq(run(driver, check_run), ERR_NONE);
+	driver_free(driver);
 }
