@@ -840,8 +840,8 @@ Limits apply to each node separately. A client over a limit gets
 *BYE [UNAVAILABLE]* in IMAP, *BYE* in MUPDATE and *421* in LMTP.
 
 *limits.connections*
-	Maximum number of IMAP, POP3, ManageSieve and MUPDATE connections. Range: 1 to 10000000.
-	Default: 100000.
+	Maximum number of IMAP, POP3, ManageSieve, DAV and MUPDATE connections.
+	Range: 1 to 10000000. Default: 100000.
 
 	The node raises its soft limit of open files to the hard limit and reserves
 	descriptors for storage, other nodes and *murderctl*(8). It lowers this
