@@ -123,6 +123,8 @@ def below_level_13_sizes_need_a_replica_and_imports_do_not():
             assert (sizes(back), sizes(front)) == ([deleted], [(None, None)])
             assert import_mbox(front, 2, "--user", "john") == (0, 2)
             assert import_mbox(front, 3, "--user", "john") == (2, 1)
+            assert import_mbox(front, 2, "news") == (0, 2)
+            assert import_mbox(front, 3, "news") == (2, 1)
 
 
 if __name__ == "__main__":

@@ -12,6 +12,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mailbox/administration.h \
 	src/server/mailbox/channel_near.c \
 	src/server/mailbox/channel_near.h \
+	src/server/mailbox/channel_rows.c \
+	src/server/mailbox/channel_rows.h \
 	src/server/mailbox/channel_seat.c \
 	src/server/mailbox/channel_seat.h \
 	src/server/mailbox/channel_wire.c \

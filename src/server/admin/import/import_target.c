@@ -306,6 +306,6 @@ void import_target_fini(struct import_target *target)
 	import_uids_free(&target->uids);
 	buf_fini(&target->name);
 	buf_fini(&target->name_fault);
-	admin_mail_fini(&target->inventory.mail);
+	inventory_fini(&target->inventory);
 	json_decref(target->keywords);
 }

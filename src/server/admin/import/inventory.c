@@ -1,6 +1,9 @@
 /*
  * The contents of a mailbox (inventory.h), read as a backup reads them: first
  * the pages of its "state" for the keywords, then its "rows" for the hashes.
+ *
+ * Below the level of backups, other nodes may not know that query. A node
+ * without a replica then reads over a channel.
  */
 #include "server/admin/import/inventory.h"
 
@@ -9,6 +12,7 @@
 #include "server/admin/import/import_target.h"
 #include "server/backup/fields.h"
 #include "server/backup/mail_query.h"
+#include "server/mailbox/channel_rows.h"
 
 #define LINKS_WAIT_MS 20 /* between tries, while a new node has no links */
 
@@ -22,30 +26,81 @@ enum {
 };
 
 /*
- * An import must work while an upgrade is held below the level of backups. A
- * node that does not know the query refuses it, which does no harm.
+ * The query is also tried below its level, if no user may open a channel. A
+ * node that does not know it refuses it, which does no harm.
  */
 static struct flow_next begin(struct flow *flow)
 {
 	struct import_target *target = admin_state(flow);
 	struct inventory *inventory = &target->inventory;
+	struct replica *replica =
+		node_replica(flow->node, target->mailbox.group);
 
+	inventory->uses_channel =
+		node_feature_level(flow->node) < BACKUP_LEVEL &&
+		(!replica || !replica_is_whole(replica));
 	inventory->handler = backup_query;
 	inventory->handler.level = 0;
 	inventory->mail.query.handler = &inventory->handler;
-	inventory->from = 1;
 	return flow_go(flow, READ);
+}
+
+static void add_row(struct inventory *inventory, uint32_t uid,
+		    const struct sha256 *hash)
+{
+	buf_add_slice(&inventory->hashes, sha256_slice(hash));
+	uidset_add(&inventory->uids, uid, uid);
+	inventory->last_row = uid;
+}
+
+static void send_rows(struct admin_call *call, struct inventory *inventory)
+{
+	struct buf text = { 0 };
+
+	if (inventory->hashes.len == 0)
+		return;
+	base64_encode(buf_slice(&inventory->hashes), &text);
+	admin_progress(call,
+		       json_pack("{s:s, s:o}", "held", buf_cstr(&text),
+				 "held_uids", field_of_uids(&inventory->uids)));
+	buf_fini(&text);
+	buf_clear(&inventory->hashes);
+	uidset_clear(&inventory->uids);
+}
+
+static void take_channel_page(struct flow *flow,
+			      const struct imap_ask_rows *page)
+{
+	struct import_target *target = admin_state(flow);
+
+	for (size_t i = 0; i < page->keyword_count; i++)
+		if (page->keywords[i].len > 0)
+			json_object_setn_new(
+				target->keywords,
+				(const char *)page->keywords[i].data,
+				page->keywords[i].len, json_true());
+	for (size_t i = 0; i < page->count; i++)
+		add_row(&target->inventory, page->rows[i].uid,
+			&page->rows[i].body);
+	send_rows(flow->owner, &target->inventory);
 }
 
 static struct flow_next read_page(struct flow *flow)
 {
 	struct import_target *target = admin_state(flow);
 	struct inventory *inventory = &target->inventory;
-	json_t *request = json_pack("{s:s}", "what",
-				    inventory->has_keywords ? "rows" : "state");
+	uint64_t last = inventory->has_keywords ? inventory->last_row
+						: inventory->last_state;
+	json_t *request;
 
+	if (inventory->uses_channel)
+		return channel_rows_read(flow, target->mailbox.id,
+					 inventory->last_row + 1,
+					 take_channel_page, CHECK);
+	request = json_pack("{s:s}", "what",
+			    inventory->has_keywords ? "rows" : "state");
 	field_set_number(request, "mailbox", target->mailbox.id);
-	field_set_number(request, "first", inventory->from);
+	field_set_number(request, "first", last + 1);
 	field_set_number(request, "last", UINT32_MAX);
 	return admin_mail_read(flow, &inventory->mail, target->mailbox.group,
 			       request, CHECK);
@@ -53,25 +108,31 @@ static struct flow_next read_page(struct flow *flow)
 
 static struct flow_next check(struct flow *flow)
 {
-	const struct import_target *target = admin_state(flow);
+	struct import_target *target = admin_state(flow);
+	struct inventory *inventory = &target->inventory;
 	enum err err = flow->err;
 
 	if (err == ERR_UNAVAILABLE && node_peers_are_awaited(flow->node) &&
 	    !flow->node->stopping)
 		return flow_delay(flow, LINKS_WAIT_MS, READ);
-	if (err == ERR_GONE)
+	if (err == ERR_GONE || (!err && inventory->uses_channel))
 		return flow_end(flow, err);
-	if (err && node_feature_level(flow->node) < BACKUP_LEVEL)
+	if (err == ERR_DENIED && inventory->uses_channel) {
+		inventory->uses_channel = false;
+		inventory->lacks_reader = true;
+		return flow_go(flow, READ);
+	}
+	if (err && inventory->lacks_reader)
 		return import_target_refuse(
-			flow, ERR_UNAVAILABLE,
-			"its group does not answer, or runs an older release; "
-			"import on a node with a replica");
+			flow, ERR_DENIED,
+			"this node has no replica of it, and can read it only "
+			"for a user with the right \"r\"; grant that with "
+			"`mailbox acl`, or import on a node with a replica");
 	if (err)
 		return import_target_refuse(flow, ERR_UNAVAILABLE,
 					    "its group does not answer");
 	flow_forget_move(flow);
-	return flow_go(flow,
-		       target->inventory.has_keywords ? HASHES : KEYWORDS);
+	return flow_go(flow, inventory->has_keywords ? HASHES : KEYWORDS);
 }
 
 static struct flow_next take_keywords(struct flow *flow)
@@ -90,66 +151,55 @@ static struct flow_next take_keywords(struct flow *flow)
 					    json_true());
 	}
 	inventory->has_keywords = next == 0;
-	inventory->from = next == 0 ? 1 : next;
+	if (next > 0)
+		inventory->last_state = (uint32_t)(next - 1);
 	return flow_go(flow, READ);
 }
 
 /* Each row begins with its UID and its hash. */
-static enum err take_rows(struct inventory *inventory, struct buf *hashes,
-			  struct uidset *uids)
+static struct flow_next send_hashes(struct flow *flow)
 {
+	struct import_target *target = admin_state(flow);
+	struct inventory *inventory = &target->inventory;
 	const json_t *row;
 
+	if (json_array_size(inventory->mail.answer) == 0)
+		return flow_end(flow, ERR_NONE);
 	FIELD_EACH (inventory->mail.answer, row) {
 		uint32_t uid =
 			(uint32_t)json_integer_value(json_array_get(row, 0));
 		struct sha256 hash;
 
-		if (uid < inventory->from ||
+		if (uid <= inventory->last_row ||
 		    !field_to_hash(json_array_get(row, 1), &hash))
-			return ERR_SYNTAX;
-		buf_add_slice(hashes, sha256_slice(&hash));
-		uidset_add(uids, uid, uid);
-		inventory->from = (uint64_t)uid + 1;
+			return flow_end(flow, ERR_SYNTAX);
+		add_row(inventory, uid, &hash);
 	}
-	return ERR_NONE;
-}
-
-static struct flow_next send_hashes(struct flow *flow)
-{
-	struct import_target *target = admin_state(flow);
-	size_t count = json_array_size(target->inventory.mail.answer);
-	struct uidset uids = { 0 };
-	struct buf hashes = { 0 };
-	struct buf text = { 0 };
-	enum err err = take_rows(&target->inventory, &hashes, &uids);
-
-	if (!err && count > 0) {
-		base64_encode(buf_slice(&hashes), &text);
-		admin_progress(flow->owner,
-			       json_pack("{s:s, s:o}", "held", buf_cstr(&text),
-					 "held_uids", field_of_uids(&uids)));
-	}
-	uidset_fini(&uids);
-	buf_fini(&hashes);
-	buf_fini(&text);
-	return flow_check(flow, err, count > 0 ? READ : FLOW_DONE);
+	send_rows(flow->owner, inventory);
+	return flow_go(flow, READ);
 }
 
 static struct flow_next follow(struct flow *flow)
 {
-	return flow_read_directory(flow, import_target_locate, READ);
+	return flow_read_directory(flow, import_target_locate, BEGIN);
 }
 
 static const struct flow_step steps[] = {
-	[BEGIN] = { "begin the list", begin, THEN(READ) },
+	[BEGIN] = { "choose how to read", begin, THEN(READ) },
 	[READ] = { "list the mailbox", read_page, THEN(CHECK),
 		   IF_MOVED(FOLLOW) },
 	[CHECK] = { "check the answer", check, THEN(READ, KEYWORDS, HASHES),
 		    TAKES_ERRORS },
 	[KEYWORDS] = { "note the keywords", take_keywords, THEN(READ) },
 	[HASHES] = { "send the hashes", send_hashes, THEN(READ) },
-	[FOLLOW] = { "follow the user", follow, THEN(READ) },
+	[FOLLOW] = { "follow the user", follow, THEN(BEGIN) },
 };
 
 const struct flow_table inventory_table = FLOW_TABLE("import", steps);
+
+void inventory_fini(struct inventory *inventory)
+{
+	admin_mail_fini(&inventory->mail);
+	buf_fini(&inventory->hashes);
+	uidset_fini(&inventory->uids);
+}

@@ -6,16 +6,24 @@
 #ifndef SERVER_ADMIN_IMPORT_INVENTORY_H
 #define SERVER_ADMIN_IMPORT_INVENTORY_H
 
+#include "base/uidset.h"
 #include "server/admin/admin_mail.h"
 
 struct inventory {
 	struct query_handler handler;
 	struct admin_mail mail;
-	uint64_t from; /* the next UID */
+	bool uses_channel;
+	bool lacks_reader; /* for a channel */
 	bool has_keywords;
+	uint32_t last_state; /* the UID up to which keywords were read */
+	uint32_t last_row;   /* the same for hashes */
+	struct buf hashes;   /* of the rows that are not sent yet */
+	struct uidset uids;
 };
 
 /* Sends the "held" lines of import_target.h, and sets the target's keywords. */
 extern const struct flow_table inventory_table;
+
+void inventory_fini(struct inventory *inventory);
 
 #endif
