@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import signal
 import socket
 from pathlib import Path
 
@@ -113,6 +114,25 @@ def a_batch_of_an_import_follows_the_user():
         assert next(lines)["ok"]
         assert [item[1] for item in content(front, "INBOX")[::2]] == texts
         back.verify()
+
+
+@test
+def a_delayed_batch_is_dropped_if_the_importer_has_gone():
+    """A second run on another node would import the same messages."""
+    with back_and_front() as (back, front):
+        with socket.socket(socket.AF_UNIX) as sock:
+            sock.connect(os.path.join(front.data, "admin.sock"))
+            sock.sendall(
+                b'{"v":1,"cmd":"import","args":{"name":"user.john"}}\n')
+            assert b"ready" in sock.recv(4096)
+            back.process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, back.process.pid, os.WSTOPPED)
+            # More than a batch, so that input is left before the hang-up.
+            sock.sendall(b"".join(b'{"size":%d}\n%s' % (len(text), text)
+                                  for text in map(message, range(150))))
+        back.process.send_signal(signal.SIGCONT)
+        front.await_log("command=import")
+        assert ok(front.imap("john").select("INBOX")) == [b"0"]
 
 
 @test

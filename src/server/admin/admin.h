@@ -38,6 +38,8 @@ struct admin_sink {
 	void (*progress)(struct admin_sink *sink, json_t *progress);
 	/* The call takes input again; offer it from a later turn. */
 	void (*resume)(struct admin_sink *sink);
+	/* Whether the caller has gone, even if it has left unread input. */
+	bool (*is_gone)(struct admin_sink *sink);
 	/* Once, possibly inside admin_run. It may free the sink. */
 	void (*end)(struct admin_sink *sink, struct admin_reply *reply);
 

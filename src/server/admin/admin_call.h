@@ -287,6 +287,9 @@ void admin_resume(struct admin_call *call);
 /* The peer is gone: a call that waits for its octets ends itself. */
 bool admin_is_gone(const struct admin_call *call);
 
+/* The same, but it also sees a hang-up that follows unread input. */
+bool admin_poll_gone(struct admin_call *call);
+
 typedef bool admin_match(const struct admin_call *call,
 			 const struct admin_call *other);
 

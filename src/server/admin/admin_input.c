@@ -27,6 +27,12 @@ bool admin_is_gone(const struct admin_call *call)
 	return call->gone;
 }
 
+bool admin_poll_gone(struct admin_call *call)
+{
+	return call->gone ||
+	       (call->sink->is_gone && call->sink->is_gone(call->sink));
+}
+
 void admin_resume(struct admin_call *call)
 {
 	if (call->sink->resume)

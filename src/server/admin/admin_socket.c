@@ -107,6 +107,14 @@ static void resume_input(struct admin_sink *sink)
 	link->paused = false;
 }
 
+static bool is_gone(struct admin_sink *sink)
+{
+	const struct admin_link *link = link_of(sink);
+
+	return !link->stream ||
+	       io_stream_peer_state(link->stream) == IO_PEER_GONE;
+}
+
 static void send_reply(struct admin_sink *sink, struct admin_reply *reply)
 {
 	struct admin_link *link = link_of(sink);
@@ -266,6 +274,7 @@ static void accept_admin(void *arg, struct io_loop *loop,
 		   (unsigned long)link->client.addr.local.uid);
 	link->sink = (struct admin_sink){ .progress = send_progress,
 					  .resume = resume_input,
+					  .is_gone = is_gone,
 					  .end = send_reply };
 	list_append(&socket->links, &link->link);
 	link->stream =

@@ -297,7 +297,7 @@ static struct flow_next commit(struct flow *flow)
 	if (!save_is_ready(import->save))
 		return admin_await_event(flow, COMMIT);
 	/* A new run on another node would not know of a delayed batch. */
-	if (admin_is_gone(flow->owner))
+	if (admin_poll_gone(flow->owner))
 		return flow_end(flow, ERR_CLOSED);
 	import->what = "append";
 	return mail_save_commit(flow, import->save,
