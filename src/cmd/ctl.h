@@ -51,6 +51,9 @@ bool ctl_ask(const struct ctl *ctl, const char *question);
 /* Prints what a failed answer says, as text or JSON. */
 void ctl_print_failure(const struct ctl *ctl, const json_t *answer);
 
+/* The exit status for a failed answer. */
+enum ctl_status ctl_failure_status(const json_t *answer);
+
 /*
  * "[######....] 42 %  what" on standard error, in place; only `what` if nobody
  * knows how much there is (0).

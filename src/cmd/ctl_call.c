@@ -46,6 +46,13 @@ void ctl_print_failure(const struct ctl *ctl, const json_t *answer)
 	fputc('\n', stderr);
 }
 
+enum ctl_status ctl_failure_status(const json_t *answer)
+{
+	return strcmp(ctl_text(answer, "outcome"), "unknown") == 0
+		       ? CTL_UNKNOWN
+		       : CTL_NOT_DONE;
+}
+
 enum err ctl_reconnect(struct ctl *ctl)
 {
 	admin_client_close(&ctl->client);
@@ -175,7 +182,7 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 {
 	json_t *told = ctl->json ? json_array() : NULL;
 	enum err err = admin_client_request(&ctl->client, command, args);
-	enum ctl_status failure = CTL_NOT_DONE;
+	enum ctl_status failure;
 	json_t *answer = NULL;
 	json_t *result;
 
@@ -197,8 +204,7 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 				      : ctl_printable_copy(result);
 	else
 		ctl_print_failure(ctl, answer);
-	if (strcmp(ctl_text(answer, "outcome"), "unknown") == 0)
-		failure = CTL_UNKNOWN;
+	failure = ctl_failure_status(answer);
 	json_decref(answer);
 	json_decref(told);
 	return *result_r ? CTL_DONE : failure;

@@ -435,7 +435,7 @@ static enum ctl_status conclude(struct sender *sender)
 	ctl_end_progress(ctl);
 	if (sender->answer) {
 		ctl_print_failure(ctl, sender->answer);
-		return CTL_NOT_DONE;
+		return ctl_failure_status(sender->answer);
 	}
 	fprintf(stderr,
 		"murderctl: lost the connection to murderd; %s may not have "

@@ -8,12 +8,14 @@ that really fills up is in full.py.
 import contextlib
 import hashlib
 import os
+import pathlib
 import pty
 import resource
 import socket
 import subprocess
 import time
 
+import backup_site
 import cluster
 import murder
 from login_client import Client
@@ -178,8 +180,9 @@ def a_stalled_disk_and_the_slots_that_it_fills_are_trouble():
         node.verify()
 
 
-@test
-def a_command_that_waits_says_so_and_its_outcome_stays_unknown():
+@contextlib.contextmanager
+def stalled_leader():
+    """The directory's leader, which can read but cannot commit."""
     nodes = cluster.Cluster(3, settings=ROOMY, shim=True)
     for node in nodes.nodes:
         node.env["MURDER_SHIM_STALL"] = os.path.join(node.folder, "stall")
@@ -190,6 +193,12 @@ def a_command_that_waits_says_so_and_its_outcome_stays_unknown():
             if node is not leader:
                 open(node.env["MURDER_SHIM_STALL"], "w").close()
                 stack.callback(os.unlink, node.env["MURDER_SHIM_STALL"])
+        yield leader
+
+
+@test
+def a_command_that_waits_says_so_and_its_outcome_stays_unknown():
+    with stalled_leader() as leader, contextlib.ExitStack() as stack:
         terminal, stderr = pty.openpty()
         stack.callback(os.close, terminal)
         child = subprocess.Popen(
@@ -203,6 +212,33 @@ def a_command_that_waits_says_so_and_its_outcome_stays_unknown():
         assert child.wait(60) == 3
         while b"is unknown" not in shown:
             shown += os.read(terminal, 4096)
+
+
+def stop_during_import(text, *words):
+    """Returns the exit status and the output of murderctl."""
+    def last_index():
+        return leader.status()["groups"][0]["last_index"]
+
+    with stalled_leader() as leader:
+        path = pathlib.Path(leader.folder, "input")
+        path.write_bytes(text)
+        before = last_index()
+        child = backup_site.start(leader, *words, path)
+        until(lambda: last_index() > before, "nothing was proposed")
+        leader.stop()
+        output = child.communicate(timeout=60)
+        return child.returncode, output
+
+
+@test
+def an_import_that_may_still_be_committed_exits_with_3():
+    results = [
+        stop_during_import(b"From a@b Wed Mar  4 12:00:00 2020\n" + message(1),
+                           "import", "news"),
+        stop_during_import(b"john:{PLAIN}a-long-password\n", "user", "import"),
+        stop_during_import(b"user.far\t0 be9.example.org!default far\tlr\t\n",
+                           "mupdate", "import")]
+    assert [status for status, _ in results] == [3, 3, 3], results
 
 
 @test

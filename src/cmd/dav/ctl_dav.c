@@ -91,9 +91,7 @@ enum ctl_status ctl_dav_call(struct ctl *ctl, const char *command, json_t *args,
 	} else {
 		ctl_end_progress(ctl);
 		ctl_print_failure(ctl, answer);
-		status = strcmp(ctl_text(answer, "outcome"), "unknown") == 0
-				 ? CTL_UNKNOWN
-				 : CTL_NOT_DONE;
+		status = ctl_failure_status(answer);
 	}
 	json_decref(answer);
 	return status;

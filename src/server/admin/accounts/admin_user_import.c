@@ -92,6 +92,8 @@ static void row_ended(struct admin_call *call)
 
 	if (--batch->pending > 0)
 		return;
+	if (err_outcome(batch->unknown) == OUTCOME_UNKNOWN)
+		admin_outcome_unknown(call);
 	if (batch->unknown) {
 		admin_fail(call, batch->unknown,
 			   "user import: %s; run it again for the rest",

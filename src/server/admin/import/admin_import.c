@@ -350,6 +350,8 @@ static void fail(struct admin_call *call, enum err err)
 			: "";
 	const char *why = target->uids ? adopt_err_text(err) : err_text(err);
 
+	if (*doubt)
+		admin_outcome_unknown(call);
 	if (target->uids && err == ERR_EXISTS)
 		why = "new mail has taken one of its UIDs";
 	if (target->uids || !target->ready)

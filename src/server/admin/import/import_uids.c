@@ -40,7 +40,14 @@ static uint64_t number_of(const json_t *object, const char *key)
 
 static void answered(struct adopt_op *op)
 {
-	flow_resume_written(op->owner, op->err);
+	struct flow *flow = op->owner;
+
+	/* The command of a dry run only reads. */
+	if (import_target_is_dry(flow->owner) &&
+	    err_outcome(op->err) == OUTCOME_UNKNOWN)
+		flow_resume(flow, ERR_UNAVAILABLE);
+	else
+		flow_resume_written(flow, op->err);
 }
 
 static struct flow_next mark(struct flow *flow, uint32_t uidnext,
