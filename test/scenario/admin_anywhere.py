@@ -60,6 +60,19 @@ def deleted_mailboxes_have_sizes():
 
 
 @test
+def names_and_prefixes_may_be_typed_with_combining_accents():
+    typed = "Bu\u0308cher"
+    with murder.Node() as node:
+        node.user("john")
+        for owner in ((), ("--user", "john")):
+            node.ctl("mailbox", "create", *owner, typed)
+            node.ctl("unexpunge", *owner, "--mailbox", typed)
+            assert node.ctl("mailbox", "list", *owner, typed)["mailboxes"]
+            node.ctl("mailbox", "delete", *owner, typed)
+            assert node.ctl("mailbox", "deleted", *owner, typed)["mailboxes"]
+
+
+@test
 def an_import_into_a_mailbox_without_readers_adds_what_is_missing():
     with back_and_front() as (_, front):
         assert import_mbox(front, 1100, "news") == (0, 1100)

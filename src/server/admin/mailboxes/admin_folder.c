@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/unicode.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/namespace.h"
 #include "cluster/directory/user_lookup.h"
@@ -179,8 +180,22 @@ static void resolve(struct admin_call *call)
 	buf_fini(&why);
 }
 
+/* Names are stored in NFC. */
+static void normalise(struct admin_call *call, const char *argument)
+{
+	struct slice typed = admin_text_or_none(call, argument);
+	struct buf text = { 0 };
+
+	if (typed.len > 0 && !unicode_nfc(typed, &text))
+		json_object_set_new(call->args, argument,
+				    admin_string(buf_slice(&text)));
+	buf_fini(&text);
+}
+
 void admin_folder_resolve(struct admin_call *call, admin_step *next)
 {
+	normalise(call, "name");
+	normalise(call, "prefix");
 	call->work = next;
 	admin_read_index(call, 0, resolve);
 }
