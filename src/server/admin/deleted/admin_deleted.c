@@ -492,6 +492,11 @@ static struct flow_next sweep(struct flow *flow)
 	struct job *job = admin_state(flow);
 	struct node *node = flow->node;
 
+	if (job->purges)
+		job->warning = "the disk space is not free yet; the next sweep "
+			       "frees it";
+	if (flow->err) /* the mailboxes are done all the same */
+		return flow_end(flow, ERR_NONE);
 	while (job->at < job->count) {
 		uint32_t group = job->chosen[job->at++].group;
 		struct replica *replica = node_replica(node, group);
@@ -499,9 +504,6 @@ static struct flow_next sweep(struct flow *flow)
 		if (replica && replica_is_whole(replica))
 			return flow_read_index(flow, group, SWEEP);
 	}
-	if (job->purges)
-		job->warning = "the disk space is not free yet; the next sweep "
-			       "frees it";
 	if (job->purges && !node->stopping) {
 		node_peers_tell(node, 0, TOLD_SWEEP, SLICE_NONE);
 		if (upkeep_sweep(node->upkeep, swept, flow) == ERR_NONE)
@@ -528,7 +530,8 @@ static const struct flow_step steps[] = {
 	[COUNT] = { "count unfinished work", count, THEN(AWAIT) },
 	[AWAIT] = { "wait for the groups", await_groups, THEN(COUNT, SWEEP),
 		    TAKES_ERRORS },
-	[SWEEP] = { "free the disk space", sweep, THEN(SWEEP), WAITS_LONG },
+	[SWEEP] = { "free the disk space", sweep, THEN(SWEEP), WAITS_LONG,
+		    TAKES_ERRORS },
 };
 
 /* ---- the answer ---- */
