@@ -298,7 +298,8 @@ static void collect_foreign(struct list_op *op, struct store_txn *txn)
 	struct buf names = { 0 };
 	struct slice rest;
 
-	if (!op->scope.shared || !foreign_is_in_use(txn))
+	op->again = BUGGIFY(shares_building);
+	if (op->again || !op->scope.shared || !foreign_is_in_use(txn))
 		return;
 	op->again = !foreign_shares_find(
 		access->loop->node->server->mail->foreign_shares, txn, user,
@@ -387,6 +388,7 @@ static void collect_exact(struct list_op *op, struct store_txn *txn)
 		collect_name(op, txn, buf_slice(&internal));
 		collect_subscription(op, txn, buf_slice(&internal));
 	}
+	op->prefix.len++; /* the names may be collected again */
 	buf_fini(&internal);
 }
 

@@ -14,11 +14,11 @@
 #ifdef ENABLE_FAULTS
 
 static atomic_bool leaves; /* the next time that it is read */
+static const char *site = "copy_leaves";
 
 static bool buggify(const char *name)
 {
-	return strcmp(name, "copy_leaves") == 0 &&
-	       atomic_exchange(&leaves, false);
+	return strcmp(name, site) == 0 && atomic_exchange(&leaves, false);
 }
 
 static void crash_point(const char *name unused_arg)
@@ -96,6 +96,14 @@ Test(leaving, amid_a_move_to_another_group)
 	fault_set_tune("claims_old_ms=0,claims_again_ms=10");
 	expect("c MOVE 1:3 \"Other Users/jane\"\r\n", " 1:3 1:3] ");
 	fault_set_tune(NULL);
+}
+
+/* LIST also starts again, while the index of foreign mailboxes is built. */
+Test(leaving, a_repeated_list_keeps_its_exact_name)
+{
+	site = "shares_building";
+	expect("c LIST \"\" \"Other Users/jane\" RETURN (MYRIGHTS)\r\n",
+	       "lrsi");
 }
 
 #else
