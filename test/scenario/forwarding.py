@@ -146,6 +146,18 @@ def each_recipient_gets_the_reply_of_its_own_server():
 
 
 @test
+def a_script_gives_its_reason_beside_a_foreign_recipient():
+    with murder.Node() as node:
+        Backend(node, "a", "--default")
+        node.user("john")
+        node.ctl("sieve", "put", "john", "a", "-", "--activate",
+                 stdin='require "ereject"; ereject "write to sales";')
+        jane, john = deliver(node, "jane", "john")
+        assert jane[0] == 250, jane
+        assert john[0] == 550 and "write to sales" in john[1], john
+
+
+@test
 def a_retry_of_an_alias_skips_the_members_who_have_the_message():
     with murder.Node() as node:
         backend = Backend(node, "a")

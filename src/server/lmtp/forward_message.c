@@ -304,6 +304,8 @@ static void set_results(struct forward *forward, struct lmtp_ask_deliver *ask)
 
 		if (!target && local) {
 			delivery->stored = local->stored;
+			delivery->reply =
+				forward->local_err ? NULL : local->reply;
 			delivery->err = local++->err;
 		}
 		if (delivery->skipped)
