@@ -16,6 +16,8 @@
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
 #include "server/mailbox/imap_reroute.h"
+#include "server/mailbox/mail_rights.h"
+#include "server/mailbox/op_append.h"
 
 /* ---- a request and its attempts ---- */
 
@@ -103,10 +105,18 @@ static struct flow_next attempt(struct flow *flow)
 	struct mail_handle *handle = request->handle;
 	enum imap_ask_kind kind = request->ask->kind;
 	bool is_client = !handle->access->serves_channel;
+	bool selected =
+		is_client && imap_ask_subject(kind) == IMAP_SUBJECT_SELECTED;
+	enum err err =
+		is_client ? mail_rights_check(handle, request->ask) : ERR_NONE;
 
-	if (is_client && imap_ask_subject(kind) == IMAP_SUBJECT_SELECTED) {
-		if (handle->gone)
-			return flow_end(flow, ERR_GONE);
+	if (selected && handle->gone)
+		return flow_end(flow, ERR_GONE);
+	if (err && kind == IMAP_ASK_APPEND)
+		append_abandon(handle);
+	if (err)
+		return flow_end(flow, err);
+	if (selected) {
 		if (kind == IMAP_ASK_SORT &&
 		    node_feature_level(flow->node) < IMAP_LEVEL_SORT)
 			return flow_end(flow, ERR_VERSION);

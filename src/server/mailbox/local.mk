@@ -36,6 +36,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mailbox/list_scope.h \
 	src/server/mailbox/mail_access.c \
 	src/server/mailbox/mail_access.h \
+	src/server/mailbox/mail_rights.c \
+	src/server/mailbox/mail_rights.h \
 	src/server/mailbox/mail_service.c \
 	src/server/mailbox/mail_service.h \
 	src/server/mailbox/mailbox_view.c \

@@ -71,8 +71,9 @@ void mail_handle_unwatch(struct mail_handle *handle)
 
 bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r)
 {
-	struct store_env *env =
-		replica_env(node_directory(handle->access->loop->node));
+	struct replica *directory = node_directory(handle->access->loop->node);
+	uint64_t applied = replica_applied(directory);
+	struct store_env *env = replica_env(directory);
 	struct directory_mailbox mailbox;
 	struct store_txn *txn;
 	bool found;
@@ -93,6 +94,10 @@ bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r)
 	ok = store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
 	handle->gone = ok && !found;
+	if (ok && found) {
+		handle->rights = imap_rights_to(*rights_r);
+		handle->rights_index = applied;
+	}
 	return ok;
 }
 

@@ -8,8 +8,9 @@
  * may have several handles. Each sees what the others have written, but the
  * target of a MOVE between groups needs a SYNC with `read_index`.
  *
- * The operations check the rights in a mailbox that they look up. Rights within
- * the open mailbox are for the caller to check: mail_handle_rights.
+ * The operations check the rights in a mailbox that they look up, and
+ * mail_rights.c those in the open mailbox. Bodies are read by hash: pass only
+ * hashes that ROWS or LOCATE has returned, and never one from a client.
  */
 #ifndef SERVER_MAILBOX_MAIL_ACCESS_H
 #define SERVER_MAILBOX_MAIL_ACCESS_H
@@ -99,6 +100,7 @@ struct mail_access {
 	bool serves_channel; /* for another node: only local replicas count */
 	bool takes_old;      /* if so: that node accepts a stale replica */
 	bool listed_fresh; /* the last LIST had a read index of the directory */
+	bool keeps_bodies; /* READ goes on if the read right is revoked: POP3 */
 	/* Found without a majority. The owner clears it after each command. */
 	struct {
 		bool directory;
@@ -112,6 +114,9 @@ struct mail_handle {
 
 	struct watcher watcher; /* the open mailbox */
 	uint32_t group;         /* where it is stored */
+	bool read_only;         /* as OPEN has requested */
+	uint32_t rights;        /* enum right: the last that were found */
+	uint64_t rights_index;  /* the directory's log index at that time */
 	bool gone;              /* the directory no longer has it */
 	bool moved;             /* to another group (imap_reroute.h) */
 	bool far;               /* it is read over a channel (channel_near.h) */
@@ -154,7 +159,8 @@ void mail_handle_close(struct mail_handle *handle);
 
 /*
  * The user's rights (enum imap_right) in the open mailbox, by the local
- * directory. Updates `gone` and `moved`. False: the directory cannot be read.
+ * directory. Updates `rights`, `gone` and `moved`. False: the directory cannot
+ * be read.
  */
 bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r);
 

@@ -334,14 +334,13 @@ static struct flow_next pass_bytes(struct flow *flow)
 	return flow_end(flow, link->piece.err);
 }
 
+/* POP3 changes nothing while the directory cannot be read. */
 static struct flow_next delete_messages(struct flow *flow)
 {
 	struct pop3_link *link = flow->owner;
-	const uint32_t needed = IMAP_RIGHT_DELETE_MESSAGE | IMAP_RIGHT_EXPUNGE;
 	uint32_t rights;
 
-	if (!mail_handle_rights(&link->inbox, &rights) ||
-	    (!link->inbox.gone && (rights & needed) != needed))
+	if (!mail_handle_rights(&link->inbox, &rights))
 		return flow_end(flow, ERR_DENIED);
 	prepare(link, IMAP_ASK_EXPUNGE);
 	link->ask.expunge.mailbox_id = link->mailbox_id;
@@ -361,8 +360,7 @@ static struct flow_next mark_messages(struct flow *flow)
 	uint32_t rights;
 
 	if (!flow->node->settings->pop3_mark_seen ||
-	    !mail_handle_rights(&link->inbox, &rights) ||
-	    !(rights & IMAP_RIGHT_SEEN))
+	    !mail_handle_rights(&link->inbox, &rights))
 		return flow_end(flow, ERR_DENIED);
 	prepare(link, IMAP_ASK_STORE);
 	link->ask.store.mailbox_id = link->mailbox_id;
@@ -477,6 +475,7 @@ static void accept_client(struct server_loop *loop,
 	link = mem_zalloc(1, sizeof(*link));
 	flow_init(&link->flow, loop->node, loop->io, link);
 	mail_access_init(&link->access, loop, &hooks);
+	link->access.keeps_bodies = true;
 	mail_handle_init(&link->inbox, &link->access);
 	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
 	link->login.protocol = BACKEND_POP3;

@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 
 #include "../rig.h"
+#include "imap/append/url.h"
 #include "server/mailbox/imap_op.h"
 #include "server/mailbox/op_append.h"
 
@@ -421,5 +422,220 @@ Test(access, an_id_finds_no_quarantined_or_deleted_mailbox)
 	expect_hidden(id);
 	cr_assert_neq(create("user.john.Work"), id);
 	expect_hidden(id);
+	end();
+}
+
+/* ---- rights in the open mailbox ---- */
+
+static void grant(const char *identifier, const char *rights)
+{
+	rig_admin(t.backend,
+		  arena_printf(&t.arena,
+			       "{\"v\":1,\"cmd\":\"mailbox.acl\",\"args\":"
+			       "{\"name\":\"user.jane\",\"identifier\":\"%s\","
+			       "\"rights\":\"%s\"}}\n",
+			       identifier, rights));
+}
+
+/* t.work becomes Jane's INBOX, with one message and all rights. */
+static void begin_shared(bool on_frontend, bool read_only)
+{
+	struct imap_ask_open open = { .read_only = read_only };
+
+	begin(on_frontend, NO_MOVES);
+	rig_fill(t.backend, "user.jane", 1);
+	grant("john", "lrswite");
+	open_by_id(&t.inbox, id_of("user.john"));
+	t.work.id = open.ask.by_id = id_of("user.jane");
+	request(&t.work, IMAP_ASK_OPEN, &open.ask);
+	t.work.view = open.view;
+}
+
+/* These name Jane's INBOX, whichever mailbox `box` has open. */
+static enum err try_store(struct box *box, struct imap_ask_store store)
+{
+	store.mailbox_id = t.work.id;
+	store.uids = &t.work.view->uids;
+	try_request(box, IMAP_ASK_STORE, &store.ask);
+	uidset_fini(&store.modified);
+	uidset_fini(&store.expunged);
+	return store.ask.err;
+}
+
+static enum err try_flag(struct box *box, uint32_t flags)
+{
+	return try_store(box, (struct imap_ask_store){ .op = IMAP_STORE_ADD,
+						       .flags = flags });
+}
+
+static enum err try_expunge(struct box *box, bool unflagged)
+{
+	struct imap_ask_expunge expunge = { .mailbox_id = t.work.id,
+					    .uids = &t.work.view->uids,
+					    .unflagged = unflagged };
+
+	return try_request(box, IMAP_ASK_EXPUNGE, &expunge.ask);
+}
+
+static enum err try_copy(struct box *box, bool move)
+{
+	struct imap_ask_copy copy = { .ask.by_id = t.inbox.id,
+				      .mailbox_id = t.work.id,
+				      .uids = &t.work.view->uids,
+				      .move = move };
+
+	try_request(box, IMAP_ASK_COPY, &copy.ask);
+	uidset_fini(&copy.source);
+	uidset_fini(&copy.copies);
+	return copy.ask.err;
+}
+
+static enum err try_replace(void)
+{
+	struct imap_ask_upload finish = { .finish = true };
+	struct imap_append_message message = { 0 };
+	struct imap_ask_append append = { .ask.by_id = t.work.id,
+					  .messages = &message,
+					  .count = 1,
+					  .replaced = 1 };
+
+	t.bytes = SLICE_LIT(SMALL);
+	call(&t.work, run_upload);
+	cr_assert_eq(t.err, ERR_NONE);
+	finish.upload = message.upload = t.upload;
+	request(&t.work, IMAP_ASK_UPLOAD, &finish.ask);
+	try_request(&t.work, IMAP_ASK_APPEND, &append.ask);
+	cr_assert_null(t.work.handle.save);
+	uidset_fini(&append.uids);
+	return append.ask.err;
+}
+
+static void expect_denied(struct box *box, enum imap_ask_kind kind,
+			  struct imap_ask *ask)
+{
+	cr_assert_eq(try_request(box, kind, ask), ERR_DENIED, "request %d",
+		     kind);
+}
+
+static void expect_no_reading(struct box *box)
+{
+	struct imap_view *view = t.work.view;
+	struct imap_ask_rows rows = { .mailbox_id = t.work.id,
+				      .uids = &view->uids };
+	struct imap_ask_changes changes = { .mailbox_id = t.work.id };
+	struct imap_ask_sort sort = { .mailbox_id = t.work.id };
+	struct imap_ask_search search = { .view = view };
+	struct imap_ask_sync sync = { .view = view };
+
+	expect_denied(box, IMAP_ASK_ROWS, &rows.ask);
+	expect_denied(box, IMAP_ASK_CHANGES, &changes.ask);
+	expect_denied(box, IMAP_ASK_SORT, &sort.ask);
+	expect_denied(box, IMAP_ASK_SEARCH, &search.ask);
+	cr_assert_eq(try_copy(box, false), ERR_DENIED);
+	cr_assert_eq(try_copy(box, true), ERR_DENIED);
+	expect_denied(box, IMAP_ASK_SYNC, &sync.ask);
+}
+
+static void expect_no_removing(void)
+{
+	cr_assert_eq(try_expunge(&t.work, true), ERR_DENIED);
+	cr_assert_eq(try_copy(&t.work, true), ERR_DENIED);
+	cr_assert_eq(try_replace(), ERR_DENIED);
+	expect_messages(&t.work, 1);
+}
+
+Test(access, each_flag_needs_its_right)
+{
+	const struct slice keyword = SLICE_LIT("todo");
+	const struct imap_ask_store need_w[] = {
+		{ .op = IMAP_STORE_REMOVE, .flags = IMAP_FLAG_DRAFT },
+		{ .op = IMAP_STORE_ADD,
+		  .keywords = &keyword,
+		  .keyword_count = 1 },
+		{ .op = IMAP_STORE_REPLACE },
+		{ .op = IMAP_STORE_REPLACE,
+		  .flags_mask = IMAP_FLAG_FLAGGED,
+		  .keywords_kept = true },
+	};
+
+	begin_shared(false, false);
+	grant("john", "lrw");
+	cr_assert_eq(try_flag(&t.work, IMAP_FLAG_SEEN), ERR_DENIED);
+	cr_assert_eq(try_flag(&t.work, IMAP_FLAG_DELETED), ERR_DENIED);
+	for (size_t i = 0; i < ARRAY_LEN(need_w); i++)
+		cr_assert_eq(try_store(&t.work, need_w[i]), ERR_NONE);
+	grant("john", "lrst");
+	cr_assert_eq(try_flag(&t.work, IMAP_FLAG_SEEN), ERR_NONE);
+	cr_assert_eq(try_flag(&t.work, IMAP_FLAG_DELETED), ERR_NONE);
+	for (size_t i = 0; i < ARRAY_LEN(need_w); i++)
+		cr_assert_eq(try_store(&t.work, need_w[i]), ERR_DENIED);
+	end();
+}
+
+Test(access, removing_needs_two_rights)
+{
+	begin_shared(false, false);
+	grant("john", "lrit");
+	cr_assert_eq(try_expunge(&t.work, false), ERR_DENIED);
+	expect_no_removing();
+	grant("john", "lrie");
+	cr_assert_eq(try_expunge(&t.work, false), ERR_NONE);
+	expect_no_removing();
+	grant("john", "lrte");
+	cr_assert_eq(try_copy(&t.work, true), ERR_NONE);
+	expect_messages(&t.work, 0);
+	end();
+}
+
+Test(access, a_read_only_handle_changes_nothing)
+{
+	begin_shared(true, true);
+	cr_assert_eq(try_flag(&t.work, IMAP_FLAG_SEEN), ERR_DENIED);
+	expect_no_removing();
+	cr_assert_eq(try_copy(&t.work, false), ERR_NONE);
+	end();
+}
+
+Test(access, reading_ends_with_the_read_right)
+{
+	struct imap_ask_structure structure = { 0 };
+	struct imap_ask_locate locate = { .uid = 1 };
+	struct imap_read_piece piece = { .len = 1 };
+	struct imap_ask_read read = { .pieces = &piece, .count = 1 };
+
+	begin_shared(false, false);
+	request(&t.work, IMAP_ASK_LOCATE, &locate.ask);
+	piece.body = structure.body = locate.found.body;
+	grant("john", "lswite");
+	expect_no_reading(&t.work);
+	expect_denied(&t.work, IMAP_ASK_LOCATE, &locate.ask);
+	expect_denied(&t.work, IMAP_ASK_STRUCTURE, &structure.ask);
+	expect_denied(&t.work, IMAP_ASK_READ, &read.ask);
+	t.access.keeps_bodies = true;
+	request(&t.work, IMAP_ASK_READ, &read.ask);
+	cr_assert_eq(piece.octets.len, 1);
+	end();
+}
+
+Test(access, a_handle_reaches_only_its_own_mailbox)
+{
+	begin_shared(false, false);
+	cr_assert_eq(try_flag(&t.inbox, IMAP_FLAG_SEEN), ERR_DENIED);
+	cr_assert_eq(try_expunge(&t.inbox, true), ERR_DENIED);
+	expect_no_reading(&t.inbox);
+	end();
+}
+
+/* Joining a group raises no event for the mailbox. */
+Test(access, a_group_takes_rights_away_at_once)
+{
+	begin_shared(false, false);
+	rig_admin(t.backend, "{\"v\":1,\"cmd\":\"acl-group.add\",\"args\":"
+			     "{\"name\":\"out\",\"users\":[\"jane\"]}}\n");
+	grant("-group:out", "r");
+	expect_messages(&t.work, 1);
+	rig_admin(t.backend, "{\"v\":1,\"cmd\":\"acl-group.add\",\"args\":"
+			     "{\"name\":\"out\",\"users\":[\"john\"]}}\n");
+	expect_no_reading(&t.work);
 	end();
 }
