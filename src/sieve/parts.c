@@ -3,6 +3,7 @@
  */
 #include "sieve/parts.h"
 
+#include "base/slice_set.h"
 #include "base/unicode.h"
 #include "sieve/html.h"
 #include "sieve/text.h"
@@ -16,6 +17,7 @@
 #define PARSE_WORK 1
 #define DECODE_WORK 4
 #define HTML_WORK 8
+#define WORDS_WORK 40
 
 static void load_window(struct sieve_run *run, uint64_t offset)
 {
@@ -202,6 +204,39 @@ bool sieve_strip_html(struct sieve_run *run, struct buf *text,
 	return reading.has_unknown;
 }
 
+/* Cuts a word off, with the white space byte after it. It may be empty. */
+static struct slice cut_word(struct slice *text)
+{
+	struct slice word = slice_first(*text, 0);
+
+	while (word.len < text->len &&
+	       !sieve_among(text->data[word.len], " \t\r\n"))
+		word.len++;
+	*text = slice_from(*text, word.len + 1);
+	return word;
+}
+
+void sieve_merge_reading(struct sieve_run *run, struct buf *text,
+			 struct slice other)
+{
+	struct slice_set words = { 0 };
+
+	if (text->len > SIEVE_VALUE_MAX ||
+	    !sieve_spend(run, WORDS_WORK * (text->len + other.len)))
+		return;
+	for (struct slice rest = buf_slice(text); rest.len > 0;)
+		slice_set_add(&words, cut_word(&rest));
+	while (other.len > 0) {
+		struct slice word = cut_word(&other);
+
+		if (word.len == 0 || slice_set_has(&words, word))
+			continue;
+		buf_add_octet(text, ' ');
+		buf_add_slice(text, word);
+	}
+	slice_set_fini(&words);
+}
+
 static void read_html(struct sieve_reader *reader, bool both, struct buf *out)
 {
 	struct buf second = { 0 };
@@ -210,8 +245,7 @@ static void read_html(struct sieve_reader *reader, bool both, struct buf *out)
 	buf_add_slice(&second, buf_slice(out));
 	if (sieve_strip_html(reader->run, out, false) && both) {
 		sieve_strip_html(reader->run, &second, true);
-		buf_add_str(out, "\r\n");
-		buf_add_slice(out, buf_slice(&second));
+		sieve_merge_reading(reader->run, out, buf_slice(&second));
 	}
 	buf_fini(&second);
 }

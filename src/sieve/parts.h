@@ -56,9 +56,16 @@ bool sieve_strip_html(struct sieve_run *run, struct buf *text,
 		      bool drop_unknown);
 
 /*
+ * Appends the words of another reading that `text` lacks, unless `text` is
+ * already too long for a variable.
+ */
+void sieve_merge_reading(struct sieve_run *run, struct buf *text,
+			 struct slice other);
+
+/*
  * The first characters of a part's text, until the next command. Empty if it is
  * no text. More than SIEVE_VALUE_MAX bytes fail the script. With `both`, HTML
- * with unknown references is followed by its reading without them.
+ * with unknown references is merged with its reading without them.
  */
 struct slice sieve_part_text(struct sieve_run *run,
 			     const struct mime_part *part, uint64_t characters,

@@ -377,8 +377,7 @@ struct slice sieve_salvage_text(struct sieve_run *run,
 	if (first.len == 0)
 		return text;
 	buf_add_slice(&both, text);
-	buf_add_str(&both, "\r\n");
-	buf_add_slice(&both, first);
+	sieve_merge_reading(run, &both, first);
 	text = arena_slice(
 		&run->scratch,
 		sieve_first_characters(buf_slice(&both), characters));

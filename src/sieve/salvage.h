@@ -24,7 +24,7 @@ const struct mime_part *sieve_salvage_parts(struct sieve_run *run);
 
 /*
  * As sieve_part_text, for a part of sieve_salvage_parts. If its readings give
- * two texts, they are joined by a line end.
+ * two texts, sieve_merge_reading makes them one.
  */
 struct slice sieve_salvage_text(struct sieve_run *run,
 				const struct mime_part *part,

@@ -299,6 +299,20 @@ Test(tests, loops_reread_malformed_parts)
 	      "if string :matches '${a}' '<bm9pc2U=*noise>' { discard; }");
 }
 
+Test(tests, two_readings_do_not_double_the_extracted_text)
+{
+	trial.text = "Content-Transfer-Encoding: quoted-printable\r\n"
+		     "Content-Transfer-Encoding: 7bit\r\n\r\none t=77o three";
+	GIVES("discard", EACH_TEXT "if string '${a}' "
+				   "'<one t=77o three two>' { discard; }");
+	trial.text = "Content-Type: text/html\r\n\r\none t&bogus;wo three";
+	GIVES("discard", EACH_TEXT "if string '${a}' "
+				   "'<one t&bogus;wo three two>' { discard; }");
+	trial.text = "Content-Type: text/html\r\n\r\none &bogus; two";
+	GIVES("discard",
+	      EACH_TEXT "if string '${a}' '<one &bogus; two>' { discard; }");
+}
+
 Test(tests, guessed_boundaries_do_not_multiply_the_depth)
 {
 	struct buf text = { 0 };
