@@ -2,10 +2,13 @@
  * A script, a sender and a message, separated by form feeds. The script runs
  * twice in a sequence, and is also what it includes. A failure keeps the
  * message, and a reply has only well-formed lines and the expected fields.
+ * Its downgraded form has an ASCII header and the same body.
  */
 #include "base/panic.h"
 #include "base/printable.h"
+#include "base/unicode.h"
 #include "mail/header.h"
+#include "server/sieve/downgrade.h"
 #include "sieve/sieve.h"
 #include "sieve/text.h"
 
@@ -64,6 +67,34 @@ static void check_reply(struct slice reply)
 	MUST(seen & 1U << (ARRAY_LEN(names) - 1));
 }
 
+static void check_downgraded_reply(struct slice reply)
+{
+	struct mail_header_field before;
+	struct mail_header_field after;
+	struct buf out = { 0 };
+	struct slice rest;
+
+	downgrade_reply(reply, &out);
+	rest = buf_slice(&out);
+	check_lines(rest);
+	while (mail_header_next(&reply, &before)) {
+		MUST(mail_header_next(&rest, &after));
+		MUST(slice_eq(before.name, after.name) &&
+		     ascii_only(after.whole));
+	}
+	MUST(!mail_header_next(&rest, &after) && slice_eq(reply, rest));
+	buf_fini(&out);
+}
+
+static void check_downgraded_address(struct slice address)
+{
+	struct buf out = { 0 };
+	bool has_form = downgrade_address(address, &out);
+
+	MUST(has_form ? ascii_only(buf_slice(&out)) : out.len == 0);
+	buf_fini(&out);
+}
+
 static void check_result(const struct sieve_result *result,
 			 const struct sieve_message *message)
 {
@@ -96,10 +127,13 @@ static void check_result(const struct sieve_result *result,
 		if (action->kind == SIEVE_NOTIFY) {
 			MUST(sieve_address_valid(action->notify.recipient));
 			sieve_compose_notify(&action->notify,
-					     message->recipient, message, &env,
-					     &out);
+					     i % 2 ? message->recipient
+						   : message->sender,
+					     message, &env, &out);
 			check_lines(buf_slice(&out));
 		}
+		if (out.len > 0)
+			check_downgraded_reply(buf_slice(&out));
 	}
 	MUST(stored || !result->failed);
 	buf_clear(&out);
@@ -138,6 +172,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		sieve_run(scripts, ARRAY_LEN(scripts), &message, &env, &result);
 
 	sieve_script_unref(&script);
+	check_downgraded_address(sender);
 	MUST(err == ERR_NONE || err == ERR_BUSY);
 	if (err == ERR_NONE)
 		check_result(&result, &message);

@@ -410,5 +410,5 @@ test_fuzz_fuzz_sieve_compile_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_sieve_run
 test_fuzz_fuzz_sieve_run_SOURCES = test/fuzz/fuzz_sieve_run.c
-test_fuzz_fuzz_sieve_run_LDADD = $(SIEVE_STACK)
+test_fuzz_fuzz_sieve_run_LDADD = $(SERVER_STACK)
 test_fuzz_fuzz_sieve_run_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
