@@ -1184,7 +1184,8 @@ use. The backend needs a proxy user, and is only read.
 	The exit status is 1 if anything differs, or a user is not migrated or cannot
 	be compared. *--all* takes all users whom the cluster knows. With
 	*--accept-unchecked*, those who were never migrated and whom the old server
-	refuses are listed and are no failure. The JSON is that of
+	refuses are listed and are no failure. Nor is an old copy that lacks the
+	checksums which show later POP3 and ManageSieve changes. The JSON is that of
 	*migrate user*, with the outcomes _same_, _differs_, _absent_ and _failed_.
 
 *migrate list*

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/letter_case.h"
+#include "base/slice_set.h"
 #include "base/unicode.h"
 #include "base/units.h"
 #include "cmd/ctl_command.h"
@@ -45,8 +46,7 @@ struct run {
 	bool assigns;
 	size_t assigned;
 	struct migrate_summary summary;
-	bool told_of_scripts;
-	bool told_of_uidls;
+	struct slice_set warnings; /* that warn_once has printed */
 	bool lost; /* murderd cannot be reached: start no more */
 };
 
@@ -67,7 +67,19 @@ static void put(const char *text, FILE *to)
 	ctl_printable_put(slice_str(text), to);
 }
 
-static void print_findings(const json_t *entry)
+static void warn_once(struct run *run, const char *subject, const char *text)
+{
+	struct buf line = { 0 };
+
+	buf_printf(&line, "%s: warning: %s", subject, text);
+	if (slice_set_add(&run->warnings, buf_slice(&line))) {
+		ctl_printable_put(buf_slice(&line), stderr);
+		(void)fputc('\n', stderr);
+	}
+	buf_fini(&line);
+}
+
+static void print_findings(struct run *run, const json_t *entry)
 {
 	const json_t *findings = json_object_get(entry, "findings");
 
@@ -75,6 +87,11 @@ static void print_findings(const json_t *entry)
 		const json_t *finding = json_array_get(findings, i);
 		const char *folder = ctl_text(finding, "folder");
 
+		if (json_object_get(finding, "site_wide")) {
+			warn_once(run, ctl_text(entry, "from"),
+				  ctl_text(finding, "text"));
+			continue;
+		}
 		put(*folder ? folder : ctl_text(entry, "name"), stderr);
 		(void)fputs(json_is_true(json_object_get(finding, "loss"))
 				    ? ": error: "
@@ -131,19 +148,18 @@ static void print_entry(struct run *run, const json_t *entry)
 	const char *outcome = ctl_text(entry, "outcome");
 
 	ctl_end_progress(run->ctl);
-	print_findings(entry);
-	if (json_object_get(entry, "skips_scripts") && !run->told_of_scripts) {
-		run->told_of_scripts = true;
-		(void)fputs("murderctl: warning: Sieve scripts are not copied "
-			    "without `murderctl backend set --sieve`\n",
-			    stderr);
-	}
-	if (json_object_get(entry, "skips_uidls") && !run->told_of_uidls) {
-		run->told_of_uidls = true;
-		(void)fputs("murderctl: warning: POP3 UIDLs are not copied "
-			    "without `murderctl backend set --pop3`\n",
-			    stderr);
-	}
+	print_findings(run, entry);
+	if (json_object_get(entry, "skips_scripts"))
+		warn_once(run, "murderctl",
+			  "Sieve scripts are not copied without `murderctl "
+			  "backend set --sieve`");
+	if (json_object_get(entry, "skips_uidls"))
+		warn_once(run, "murderctl",
+			  "POP3 UIDLs are not copied without `murderctl "
+			  "backend set --pop3`");
+	if (json_object_get(entry, "may_hide_folders"))
+		warn_once(run, ctl_text(entry, "from"),
+			  FINDING_HIDDEN_TEXT ": " FINDING_HIDDEN_CURE);
 	if (json_object_get(entry, "text") == NULL) {
 		if (run->verifies)
 			print_verified(entry, outcome);
@@ -591,6 +607,7 @@ migrate(struct ctl *ctl, const struct ctl_invocation *line, enum mode mode)
 			status = CTL_NOT_DONE;
 		print_end(&run);
 	}
+	slice_set_fini(&run.warnings);
 	json_decref(run.passwords);
 	json_decref(run.users);
 	json_decref(run.shared);

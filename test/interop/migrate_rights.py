@@ -317,6 +317,20 @@ def a_hidden_folder_without_a_trace_is_reported_as_unchecked():
 
 
 @test
+def each_command_warns_once_of_hidden_folders():
+    with site() as (old, node):
+        fill(old, "Team")
+        write_acl(old, "Team", "owner")
+        for words in (("migrate", "user", "--all"),
+                      ("migrate", "verify", "--all"),
+                      ("backend", "remove", "old")):
+            done = node.run_ctl(*words)
+            assert done.returncode == 0, done
+            assert done.stderr.count("an ACL hides a folder") == 1, done
+            assert "doveadm mailbox list" in done.stderr, done
+
+
+@test
 def an_empty_public_directory_is_reported():
     with site("namespace public {\n location = sdbox:/mnt/mail/public\n}"
               "\nplugin {\n acl =\n}\nprotocol imap {\n mail_plugins =\n}"

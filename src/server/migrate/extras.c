@@ -457,9 +457,14 @@ static struct flow_next read_scripts(struct flow *flow)
 	return dial(flow->owner, BACKEND_SIEVE, READ_UIDLS);
 }
 
+/* After the switch, a POP3 login would only lock the mailbox. */
 static struct flow_next read_uidls(struct flow *flow)
 {
-	return dial(flow->owner, BACKEND_POP3, CHECK);
+	struct extras *extras = flow->owner;
+
+	if (!extras->request.pull)
+		return flow_go(flow, CHECK);
+	return dial(extras, BACKEND_POP3, CHECK);
 }
 
 static struct flow_next check(struct flow *flow)

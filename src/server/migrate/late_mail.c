@@ -8,6 +8,10 @@
 #include "server/migrate/extras.h"
 #include "server/migrate/old_account.h"
 
+#define UNWATCHED(protocol)                                                   \
+	"changes made over " protocol " under a second login name cannot be " \
+	"found, as the migration recorded no checksum"
+
 struct late_mail {
 	struct view_link link;
 	struct arena arena;
@@ -17,12 +21,42 @@ struct late_mail {
 	struct extras *extras;
 	bool stopped;
 	bool by_proxy_user;
+	struct late_mail_limits *limits_r;
 	late_mail_done *done;
 	void *owner;
 };
 
+const char *late_mail_unwatched(const struct directory_backend *backend,
+				bool has_inbox_checksum,
+				bool has_script_checksum)
+{
+	bool pop3 = !has_inbox_checksum &&
+		    backend_address(backend, BACKEND_POP3).len > 0;
+
+	if (!has_script_checksum &&
+	    backend_address(backend, BACKEND_SIEVE).len > 0)
+		return pop3 ? UNWATCHED("POP3 or ManageSieve")
+			    : UNWATCHED("ManageSieve");
+	return pop3 ? UNWATCHED("POP3") : NULL;
+}
+
+static struct late_mail_limits limits_of(const struct late_mail *search)
+{
+	const struct view_link *link = &search->link;
+	struct late_mail_limits limits = { .may_hide_folders =
+						   link->view->dovecot };
+
+	if (names_is_personal(link->top))
+		limits.unwatched = late_mail_unwatched(
+			&search->backend, link->watches_top,
+			pull_marked_scripts(link->marks) != 0);
+	return limits;
+}
+
 static void finish(struct late_mail *search, enum err err, const char *why)
 {
+	if (search->limits_r)
+		*search->limits_r = limits_of(search);
 	search->done(search->owner, err, why);
 	extras_free(&search->extras);
 	old_view_free(&search->link.view);
@@ -79,7 +113,6 @@ struct late_mail *late_mail_start(struct store_txn *txn,
 
 	(void)directory_backend_find(txn, copy->backend, &search->backend);
 	directory_backend_keep(&search->backend, &search->arena);
-	search->backend.pop3 = SLICE_NONE; /* a login would lock the mailbox */
 	search->scripts = (struct extras_request){
 		.backend = &search->backend,
 		.owner = { arena_slice(&search->arena, copy->login),
@@ -93,6 +126,7 @@ struct late_mail *late_mail_start(struct store_txn *txn,
 		buf_add_slice(&search->marks,
 			      old_copy_part(txn, copy->root, part));
 	search->by_proxy_user = login.login == IMAP_DIAL_PROXY_USER;
+	search->limits_r = request->limits_r;
 	search->done = request->done;
 	search->owner = request->owner;
 	search->link = (struct view_link){

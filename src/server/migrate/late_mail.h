@@ -16,6 +16,12 @@ struct late_mail;
  */
 typedef void late_mail_done(void *owner, enum err err, const char *why);
 
+/* What a search cannot find, even if it succeeds. */
+struct late_mail_limits {
+	const char *unwatched; /* of late_mail_unwatched */
+	bool may_hide_folders; /* FINDING_HIDDEN_TEXT applies */
+};
+
 struct late_mail_request {
 	struct node *node;
 	const struct old_copy *copy; /* a current one */
@@ -26,6 +32,7 @@ struct late_mail_request {
 	 * for an unreadable folder.
 	 */
 	struct finding_set *findings;
+	struct late_mail_limits *limits_r; /* set before `done`; may be NULL */
 	late_mail_done *done;
 	void *owner;
 };
@@ -36,5 +43,13 @@ struct late_mail *late_mail_start(struct store_txn *txn,
 
 /* Makes `done` come soon. `search` may be NULL. */
 void late_mail_stop(struct late_mail *search);
+
+/*
+ * A static text about the relayed changes that cannot be found in a user's old
+ * copy with these checksums. NULL: all can.
+ */
+const char *late_mail_unwatched(const struct directory_backend *backend,
+				bool has_inbox_checksum,
+				bool has_script_checksum);
 
 #endif

@@ -155,6 +155,7 @@ static void searched(void *owner, enum err err, const char *why)
 	struct left_behind_job *job = owner;
 
 	job->late = NULL;
+	job->search->may_hide_folders |= job->limits.may_hide_folders;
 	if (job->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0)
 		job->search->found = job->user;
 	if (job->findings.counts[FINDING_MESSAGES][PULL_LOSS] > 0 &&
@@ -162,7 +163,7 @@ static void searched(void *owner, enum err err, const char *why)
 		job->search->first_changed = job->user;
 	if (!err)
 		why = job->findings.counts[FINDING_UNCHECKED][PULL_LOSS] == 0
-			      ? NULL
+			      ? job->limits.unwatched
 			      : "a folder cannot be read";
 	finding_set_fini(&job->findings);
 	end_job(job, err != ERR_UNAVAILABLE, why);
@@ -192,6 +193,7 @@ static void start_search(struct left_behind *search,
 		.node = search->node,
 		.copy = &copy,
 		.findings = &job->findings,
+		.limits_r = &job->limits,
 		.done = searched,
 		.owner = job,
 	};

@@ -26,6 +26,7 @@ struct left_behind_job {
 	struct old_account *check;
 	struct late_mail *late; /* both NULL: the job is free */
 	struct finding_set findings;
+	struct late_mail_limits limits;
 	struct slice user; /* or a shared tree */
 };
 
@@ -44,6 +45,7 @@ struct left_behind {
 	struct slice first_refused;
 	uint64_t changed; /* old copies with changes other than new mail */
 	struct slice first_changed;
+	bool may_hide_folders; /* FINDING_HIDDEN_TEXT applies */
 	bool stopped;
 
 	/* private */

@@ -51,9 +51,10 @@ struct migrator_result {
 	struct pull_totals totals;
 	uint64_t copied; /* messages that this run fetched */
 	unsigned passes;
-	bool skips_scripts; /* the backend has no ManageSieve address */
-	bool skips_uidls;   /* or no POP3 address */
-	uint64_t held_ms;   /* of the last hold */
+	bool skips_scripts;    /* the backend has no ManageSieve address */
+	bool skips_uidls;      /* or no POP3 address */
+	bool may_hide_folders; /* verify: FINDING_HIDDEN_TEXT applies */
+	uint64_t held_ms;      /* of the last hold */
 };
 
 struct migrator_progress {

@@ -112,8 +112,7 @@ static enum pull_watch unfenced_folders(const struct migrator *migrator,
 	if (migrator->old_copy.guesses ||
 	    backend_capabilities_have(capabilities, "ACL2=UNION"))
 		return PULL_WATCH_ALL;
-	if (backend_address(&migrator->backend, BACKEND_POP3).len > 0 &&
-	    !backend_is_cyrus(capabilities))
+	if (backend_address(&migrator->backend, BACKEND_POP3).len > 0)
 		return PULL_WATCH_INBOX;
 	return PULL_WATCH_NONE;
 }

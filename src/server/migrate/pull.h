@@ -207,6 +207,9 @@ void pull_make_marks(const struct pull *pull, enum pull_watch watch,
 /* The `script_checksum` of these marks; 0: scripts are not watched. */
 uint32_t pull_marked_scripts(struct slice marks);
 
+/* After a pass with `late`: whether the INBOX was compared with a checksum. */
+bool pull_watches_top(const struct pull *pull);
+
 /* Adds the error that `what` has happened in the old copy. */
 void pull_report_change(struct finding_set *findings, struct slice folder,
 			const char *what);

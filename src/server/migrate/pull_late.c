@@ -119,7 +119,7 @@ void pull_make_marks(const struct pull *pull, enum pull_watch watch,
 	}
 	if (watch == PULL_WATCH_ALL)
 		add_mark(marks, checksum_key(NULL), 0, watched);
-	if (watch == PULL_WATCH_ALL && script_checksum != 0)
+	if (script_checksum != 0)
 		add_mark(marks, SCRIPTS_KEY, 0, script_checksum);
 	if (marks->len > 0)
 		qsort(marks->data, marks->len / OLD_COPY_MARK_BYTES,
@@ -160,6 +160,13 @@ static bool is_watched(const struct pull *pull, const struct folder *folder)
 	struct mark mark;
 
 	return find_mark(pull->config.marks, checksum_key(folder), &mark);
+}
+
+bool pull_watches_top(const struct pull *pull)
+{
+	const struct folder *top = pull_folder_find(pull, pull->config.top);
+
+	return top && is_watched(pull, top);
 }
 
 /* The lowest UID of the current folder that is late; 0: none can be. */

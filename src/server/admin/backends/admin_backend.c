@@ -488,6 +488,10 @@ static void removed(struct admin_call *call)
 			   removal->usage.deleted);
 	add_unchecked(search, &text);
 	add_changed(search, &text);
+	if (search->may_hide_folders)
+		buf_add_str(&text, "; " FINDING_HIDDEN_TEXT
+				   ": before you erase the old "
+				   "server, " FINDING_HIDDEN_CURE);
 	if (search->old_logins > 0)
 		buf_printf(&text,
 			   "; for %" PRIu64

@@ -58,13 +58,15 @@ static void send_finding(void *owner, const struct finding *finding)
 {
 	admin_progress(
 		owner,
-		json_pack("{s:{s:s, s:b, s:o, s:o, s:o, s:o}}", "finding",
+		json_pack("{s:{s:s, s:b, s:o, s:o, s:o, s:o, s:o*}}", "finding",
 			  "kind", finding_kind_name(finding->kind), "loss",
 			  finding->severity == PULL_LOSS, "folder",
 			  printable_string(finding->folder), "user",
 			  printable_string(finding->user), "text",
 			  printable_string(finding->text), "cure",
-			  printable_string(slice_str(finding_cure(finding)))));
+			  printable_string(slice_str(finding_cure(finding))),
+			  "site_wide",
+			  finding->site_wide ? json_true() : NULL));
 }
 
 static void send_result(void *owner, const struct migrator_result *result)
@@ -95,6 +97,8 @@ static void send_result(void *owner, const struct migrator_result *result)
 
 	if (result->skips_scripts)
 		json_object_set_new(summary, "skips_scripts", json_true());
+	if (result->may_hide_folders)
+		json_object_set_new(summary, "may_hide_folders", json_true());
 	if (result->skips_uidls)
 		json_object_set_new(summary, "skips_uidls", json_true());
 	if (result->outcome != MIGRATOR_FAILED &&

@@ -154,14 +154,11 @@ static void report_unlistable(struct comparison *comparison)
 {
 	const struct finding finding = {
 		.kind = FINDING_UNCHECKED,
-		.cure = "compare `doveadm mailbox list -A` with and without "
-			"ACLs; see \"Hidden folders\" in "
-			"docs/migration-checks.md",
+		.cure = FINDING_HIDDEN_CURE,
+		.site_wide = true,
 	};
 
-	finding_set_add(&comparison->findings, finding,
-			"IMAP cannot show whether an ACL hides a folder from "
-			"all users; such a folder is not copied");
+	finding_set_add(&comparison->findings, finding, FINDING_HIDDEN_TEXT);
 }
 
 void comparison_check_acls(struct comparison *comparison, struct store_txn *txn)

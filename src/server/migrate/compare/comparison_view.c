@@ -405,6 +405,7 @@ static void check_owner(struct differences *diff, struct slice top)
 		finding_set_add(
 			diff->findings,
 			(struct finding){ .kind = FINDING_UNCHECKED,
+					  .site_wide = true,
 					  .cure = "look for `hidden = yes` in "
 						  "`doveconf -n`" },
 			"the old server does not show whether it has hidden "
@@ -413,6 +414,7 @@ static void check_owner(struct differences *diff, struct slice top)
 		finding_set_add(
 			diff->findings,
 			(struct finding){ .kind = FINDING_UNCHECKED,
+					  .site_wide = true,
 					  .cure = "in Dovecot, enable the "
 						  "imap_acl plugin" },
 			"the old server does not offer the ACL extension, so "

@@ -11,6 +11,14 @@
 /* Of one kind and severity in a list. The rest are only counted. */
 #define FINDING_SET_MAX 1000
 
+/* True of any Dovecot: its ACLs also apply if IMAP does not offer them. */
+#define FINDING_HIDDEN_TEXT                                               \
+	"IMAP cannot show whether an ACL hides a folder from all users; " \
+	"such a folder is not copied"
+#define FINDING_HIDDEN_CURE                                             \
+	"compare `doveadm mailbox list -A` with and without ACLs; see " \
+	"\"Hidden folders\" in docs/migration-checks.md"
+
 /*
  * The columns: the constant; the name in JSON; the title in the summary; the
  * cure for findings that name none. The summary has this order.
@@ -60,6 +68,7 @@ struct finding {
 	struct slice user;   /* who sees the difference, or empty */
 	struct slice text;
 	const char *cure; /* NULL: that of the kind */
+	bool site_wide;   /* a warning about the whole old server */
 };
 
 /* The finding is borrowed for the call. */

@@ -43,6 +43,7 @@ struct verifier {
 	struct view_link link;
 	struct extras *extras;
 	struct late_mail *search;
+	struct late_mail_limits limits;
 
 	/* The folder whose messages are compared. */
 	const struct old_folder *folder;
@@ -133,7 +134,6 @@ static void find_backend(struct verifier *verifier, struct store_txn *txn)
 	}
 	directory_backend_keep(backend, &verifier->arena);
 	verifier->result.backend = backend->name;
-	backend->pop3 = SLICE_NONE; /* a POP3 login would lock the mailbox */
 }
 
 /* The record of the old copy knows the backend, and the user's name there. */
@@ -294,6 +294,7 @@ static void view_read(struct view_link *link, enum err err, const char *why)
 	else if (verifier->adopted && !link->view->cyrus)
 		fail(verifier, ERR_CANNOT, "the user has no INBOX on ",
 		     verifier->backend.name);
+	verifier->result.may_hide_folders = link->view->dovecot;
 	if (with_directory(verifier, compare_folders))
 		next_folder(verifier);
 }
@@ -482,6 +483,27 @@ static void read_scripts(struct verifier *verifier)
 
 /* ---- late mail ---- */
 
+/* As a warning it is no difference, and so no member of `findings`. */
+static void report_unwatched(struct verifier *verifier, const char *text)
+{
+	struct finding finding = {
+		.kind = FINDING_UNCHECKED,
+		.cure = "see \"Second login names\" in migration.md, then use "
+			"--accept-unchecked",
+	};
+
+	if (!text)
+		return;
+	finding.text = slice_str(text);
+	if (verifier->accept_unchecked ||
+	    !new_defaults_require_search(verifier->node)) {
+		verifier->events->finding(verifier->owner, &finding);
+	} else {
+		finding.severity = PULL_LOSS;
+		keep_finding(&verifier->findings, &finding);
+	}
+}
+
 static void searched(void *owner, enum err err, const char *why)
 {
 	struct verifier *verifier = owner;
@@ -490,6 +512,8 @@ static void searched(void *owner, enum err err, const char *why)
 	if (err)
 		fail(verifier, err,
 		     "cannot look for newer mail: ", slice_str(why));
+	else
+		report_unwatched(verifier, verifier->limits.unwatched);
 	finish(verifier);
 }
 
@@ -502,6 +526,7 @@ static void search_old_copy(struct verifier *verifier)
 		.copy = &copy,
 		.password = verifier->password,
 		.findings = &verifier->findings,
+		.limits_r = &verifier->limits,
 		.done = searched,
 		.owner = verifier,
 	};
@@ -511,6 +536,10 @@ static void search_old_copy(struct verifier *verifier)
 		if (old_copy_find(txn, verifier->user_id, &copy) &&
 		    slice_eq_nocase(copy.backend, verifier->backend.name))
 			verifier->search = late_mail_start(txn, &request);
+		else if (verifier->adopted)
+			report_unwatched(verifier,
+					 late_mail_unwatched(&verifier->backend,
+							     false, false));
 		if (store_txn_error(txn))
 			fail_to_read(verifier);
 		store_end(&txn);

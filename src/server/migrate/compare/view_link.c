@@ -8,6 +8,7 @@
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/conn/server.h"
+#include "server/migrate/pull_impl.h"
 
 #define SILENCE_MS TUNED(migrate_silence_ms, (uint64_t)5 * 60 * 1000)
 
@@ -71,6 +72,10 @@ static void finish(struct task *task)
 	struct buf why = link->why;
 
 	link->why = (struct buf){ 0 };
+	if (link->late && link->pull) {
+		link->watches_top = pull_watches_top(link->pull);
+		link->view->dovecot = pull_is_dovecot(link->pull);
+	}
 	pull_free(&link->pull);
 	link->done(link, link->err, buf_cstr(&why));
 	buf_fini(&why);

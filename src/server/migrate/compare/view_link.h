@@ -31,6 +31,7 @@ struct view_link {
 	void (*done)(struct view_link *link, enum err err, const char *why);
 
 	bool credentials_refused; /* with ERR_AUTH: it may be the password */
+	bool watches_top;         /* with `late`: as pull_watches_top */
 
 	/* private */
 	struct imap_dial *dial;
