@@ -797,8 +797,8 @@ the owner of a folder sees its special use.
 	The same holds for *migrate verify --all*, for flags and folders that have changed
 	in an old copy, and for unconfirmed learned passwords at *backend remove*.
 	If true, a relayed POP3 or ManageSieve change also fails
-	once migrations have begun, if the backend refuses the proxy user's IMAP login.
-	POP3 still works if the backend refuses only the account, not the proxy password.
+	once migrations have begun, if the proxy user's IMAP login fails.
+	It still works if the backend refuses only the account, not the proxy password.
 	Default: true, but false in a cluster that was created below feature level 12.
 
 # EXTERNAL MUPDATE MASTER

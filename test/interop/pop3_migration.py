@@ -3,6 +3,7 @@
 Cyrus, and fetchmail downloads nothing twice."""
 
 import concurrent.futures
+import contextlib
 import shutil
 import sys
 import tempfile
@@ -241,10 +242,14 @@ def second_login_name(settings):
         node.ctl("reload")
         Sieve(node.sieve_port, "john").ok('PUTSCRIPT "b"', "keep;")
         node.await_log("event=backend_unchecked")
+        node.ctl("backend", "set", "old",  # no IMAP service
+                 "--imap", "127.0.0.1:%d" % ports["pop3"])
+        Sieve(node.sieve_port, "john").ok('PUTSCRIPT "c"', "keep;")
 
 
-@test
-def an_account_without_imap_keeps_working_over_pop3():
+@contextlib.contextmanager
+def accounts_without_imap():
+    """They are kim, and jane's second name web7."""
     ports = {"pop3": murder.free_port(), "sieve": murder.free_port()}
     with dovecot_server.Dovecot(DOVECOT % {"format": "%u", **ports}
                                 ) as old, learning() as node:
@@ -255,8 +260,17 @@ def an_account_without_imap_keeps_working_over_pop3():
                 name, murder.PASSWORD % name, fields)
         old.user("jane")
         old.register(node, "old", "--default", "--sieve", "none",
-                     "--pop3", "127.0.0.1:%d" % ports["pop3"])
+                     "--pop3", "none")
         fill(old.imap("jane"), (1, 2))
+        yield node, lambda service: node.ctl(
+            "backend", "set", "old", "--" + service,
+            "127.0.0.1:%d" % ports[service])
+
+
+@test
+def an_account_without_imap_keeps_working_over_pop3():
+    with accounts_without_imap() as (node, relay):
+        relay("pop3")
         node.ctl("migrate", "user", "jane", "--no-password")
         Pop3(node.pop3_port, "kim").quit()
         node.await_log("event=backend_unchecked")
@@ -269,6 +283,43 @@ def an_account_without_imap_keeps_working_over_pop3():
             node.ctl("user", "remove", name)
         done = node.run_ctl("backend", "remove", "old")
         assert done.returncode == 1 and "changed there" in done.stderr, done
+
+
+def fails_with(node, text, *words):
+    done = node.run_ctl(*words)
+    assert done.returncode == 1 and text in done.stderr, done
+
+
+@test
+def an_account_without_imap_keeps_working_over_managesieve():
+    with accounts_without_imap() as (node, relay):
+        relay("sieve")
+        node.ctl("migrate", "user", "jane", "--no-password")
+        Sieve(node.sieve_port, "kim").ok('PUTSCRIPT "a"', "keep;")
+        node.ctl("migrate", "verify", "jane")
+
+        Sieve(node.sieve_port, "web7").ok('PUTSCRIPT "a"', "keep;")
+        for name in ("kim", "web7"):
+            node.ctl("user", "remove", name)
+        fails_with(node, "scripts were changed", "migrate", "verify", "jane")
+        fails_with(node, "changed there", "backend", "remove", "old")
+
+
+@test
+def an_old_copy_without_checksums_is_reported():
+    with accounts_without_imap() as (node, relay):
+        node.ctl("migrate", "user", "jane", "--no-password")
+        relay("sieve")
+        fails_with(node, "over ManageSieve", "migrate", "verify", "jane")
+        relay("pop3")
+        pop = Pop3(node.pop3_port, "web7")
+        pop.ok("DELE 1")
+        pop.quit()
+        node.ctl("user", "remove", "web7")
+        for words in (("migrate", "verify", "jane"),
+                      ("backend", "remove", "old")):
+            fails_with(node, "over POP3", *words)
+            assert "over POP3" in str(node.ctl(*words, "--accept-unchecked"))
 
 
 @test
@@ -343,6 +394,11 @@ sieve cmd="timsieved {c}" listen="{at}:4190" prefork=0"""
         client = moves_unnoticed(node, 110, old.imap("jane"), stock.PASSWORD)
         imports_unnoticed(client, stock.PASSWORD, old.home + "/spool",
                           old.tool("mbpath", "user.jane.#sieve").strip())
+        node.ctl("migrate", "user", "jane")
+        pop = Pop3(110, "jane", stock.PASSWORD)
+        pop.ok("DELE 1")
+        pop.quit()
+        fails_with(node, "messages were deleted", "migrate", "user", "jane")
         is_relayed_by_location(node, old)
 
 

@@ -205,18 +205,14 @@ static void fence_woke(struct fence *fence, enum err err)
 }
 
 /*
- * An account without IMAP must be able to end its POP3 sessions. If it is a
- * second name, `backend remove` finds its deletions (migrate/pull_late.c).
+ * An account without IMAP must keep working. If it is a second name, the search
+ * of the old copy finds its changes, or reports that it cannot (late_mail.h).
  */
 static bool may_skip_check(const struct backend_relay *relay,
 			   const struct imap_dial_result *result)
 {
-	const struct server_link *link = &relay->dialog->head;
-	bool is_pop3 = strcmp(link->client.protocol, "pop3") == 0;
-
-	return imap_dial_was_refused(result) &&
-	       ((is_pop3 && result->err != ERR_AUTH) ||
-		!new_defaults_require_search(link->loop->node));
+	return (imap_dial_was_refused(result) && result->err != ERR_AUTH) ||
+	       !new_defaults_require_search(relay->dialog->head.loop->node);
 }
 
 static const char *failure_text(const struct imap_dial_result *result)
