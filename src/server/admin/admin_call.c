@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_command.h"
 #include "server/admin/health/troubles.h"
 #include "server/conn/server.h"
@@ -253,10 +254,7 @@ void admin_propose(struct admin_call *call, uint32_t group, uint16_t kind,
 bool admin_read(struct admin_call *call, uint32_t group,
 		struct store_txn **txn_r)
 {
-	struct replica *replica = node_replica(call->node, group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-
-	if (env && store_read_begin(env, txn_r) == ERR_NONE)
+	if (node_read_begin(call->node, group, txn_r))
 		return true;
 	admin_fail(call, ERR_UNAVAILABLE,
 		   "cannot read group %u on this node; see `murderctl status`",

@@ -7,6 +7,7 @@
  * between pages, so a RENAME inside it is seen whole or not at all.
  */
 #include "base/mem.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/backup/records.h"
@@ -253,12 +254,11 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 
 static void work(struct admin_call *call)
 {
-	struct store_env *env = replica_env(node_directory(call->node));
 	struct catalog *catalog = call->state;
 	json_t *answer;
 
 	catalog->err = ERR_UNAVAILABLE;
-	if (!env || store_read_begin(env, &catalog->txn))
+	if (!node_read_begin(call->node, 0, &catalog->txn))
 		return;
 	catalog->records = json_array();
 	catalog->trees = json_array();

@@ -16,7 +16,7 @@
 #include "cluster/plan/memory_default.h"
 #include "io/process.h"
 #include "io/usage.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/conn/server.h"
 
 #define UPDATE_MS 1000
@@ -75,11 +75,10 @@ static uint64_t reserve(const struct capacity *capacity, uint64_t limit)
 /* A client of a foreign backend has a second connection, to that backend. */
 static unsigned files_per_client(const struct node *node)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct store_txn *txn;
 	bool has_backends;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return 1;
 	has_backends = directory_has_backends(txn);
 	store_end(&txn);
@@ -109,12 +108,11 @@ static struct admission_limits budget(const struct capacity *capacity,
 /* The rest is left to copies under way, storage and the cache. 0: no limit. */
 static uint64_t default_memory(const struct node *node)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct store_txn *txn;
 	struct slice value;
 	bool limited;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return 0;
 	limited = directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
 					 &value);

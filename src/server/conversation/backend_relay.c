@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "cluster/directory/migration.h"
 #include "node/core/new_defaults.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/conn/server.h"
 #include "server/foreign/fence.h"
 #include "server/outbound/imap_dial.h"
@@ -139,12 +139,10 @@ static enum relay_verdict enter(struct backend_relay *relay,
 static const char *check(struct backend_relay *relay,
 			 enum relay_verdict *verdict_r)
 {
-	struct store_env *env =
-		replica_env(node_directory(relay->dialog->head.loop->node));
 	struct store_txn *txn;
 	const char *why;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(relay->dialog->head.loop->node, 0, &txn))
 		return "the directory cannot be read";
 	why = fault_in(relay, txn);
 	if (!why && verdict_r)

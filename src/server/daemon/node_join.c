@@ -18,7 +18,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "cluster/plan/welcome.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
 #include "server/daemon/daemon_impl.h"
@@ -89,12 +89,11 @@ static void fail_listening(struct join_op *op, enum err err)
 /* Is this node's own row here? Then so is all that was before it. */
 static bool has_arrived(const struct node *node)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct directory_member member;
 	struct store_txn *txn;
 	bool has;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	has = directory_member_find(txn, node->identity.node, &member);
 	store_end(&txn);

@@ -9,7 +9,7 @@
 #include "cluster/access/domains.h"
 #include "cluster/directory/roster.h"
 #include "io/pool.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 
 #define STEP_ROWS 5000
@@ -208,12 +208,10 @@ static void post_step(struct task *task);
 static void step(struct task *task)
 {
 	struct search *search = container_of(task, struct search, task);
-	struct replica *directory = node_directory(search->caller->node);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
 	struct dav_ask *head = &search->ask->ask;
 	bool more = false;
 
-	if (!env || store_read_begin(env, &search->txn)) {
+	if (!node_read_begin(search->caller->node, 0, &search->txn)) {
 		head->err = ERR_UNAVAILABLE;
 	} else {
 		if (search->ask->exact)

@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/foreign_limits.h"
+#include "node/core/node_read.h"
 #include "server/mupdate/mupdate_op.h"
 
 /* Bytes of a command's rows, which follow their count and their length. */
@@ -120,10 +121,9 @@ static void tell(struct intake *intake, struct store_txn *txn,
 /* NULL: it cannot be read now, and everything counts as new. */
 static struct store_txn *read_directory(const struct intake *intake)
 {
-	struct store_env *env = replica_env(node_directory(intake->node));
 	struct store_txn *txn;
 
-	return env && store_read_begin(env, &txn) == ERR_NONE ? txn : NULL;
+	return node_read_begin(intake->node, 0, &txn) ? txn : NULL;
 }
 
 /* ---- commands ---- */

@@ -15,6 +15,7 @@
 #include "cluster/directory/directory_command.h"
 #include "io/disk.h"
 #include "node/core/admin_string.h"
+#include "node/core/node_read.h"
 #include "node/flow/flow.h"
 #include "server/outbound/master_link.h"
 #include "node/core/small_file.h"
@@ -118,12 +119,11 @@ void reconciler_note(struct reconciler *reconciler,
 
 json_t *reconciler_last(const struct reconciler *reconciler)
 {
-	struct store_env *env = replica_env(node_directory(reconciler->node));
 	struct store_txn *txn;
 	struct slice value;
 	json_t *json = NULL;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(reconciler->node, 0, &txn))
 		return NULL;
 	if (directory_setting_find(txn, SETTING, &value))
 		json = json_loadb((const char *)value.data, value.len, 0, NULL);

@@ -16,6 +16,7 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
+#include "node/core/node_read.h"
 #include "server/mupdate/mupdate_op.h"
 #include "server/federation/reconciling_impl.h"
 
@@ -258,12 +259,10 @@ static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
 static void begin(struct read_index *read)
 {
 	struct reconciling *run = read->owner;
-	struct store_env *env = replica_env(node_directory(run->node));
 	struct store_txn *txn;
 
 	run->reading = false;
-	if (!run->ending && !read->err && env &&
-	    store_read_begin(env, &txn) == ERR_NONE) {
+	if (!run->ending && !read->err && node_read_begin(run->node, 0, &txn)) {
 		read_servers(run, txn);
 		store_end(&txn);
 		master_link_open(&run->master, run->node->main, &run->place,

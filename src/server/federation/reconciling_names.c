@@ -16,6 +16,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/directory/directory_command.h"
 #include "mupdate/command.h"
+#include "node/core/node_read.h"
 #include "server/conn/server.h"
 #include "server/mupdate/mupdate_op.h"
 #include "server/federation/reconciling_impl.h"
@@ -462,11 +463,10 @@ static void walk(struct reconciling *run, struct store_txn *txn)
 static void fresh(struct read_index *read)
 {
 	struct reconciling *run = read->owner;
-	struct store_env *env = replica_env(node_directory(run->node));
 	struct store_txn *txn;
 
 	run->reading = false;
-	if (read->err || !env || store_read_begin(env, &txn)) {
+	if (read->err || !node_read_begin(run->node, 0, &txn)) {
 		reconciling_end(run, ERR_UNAVAILABLE,
 				"the directory does not answer");
 	} else {

@@ -11,7 +11,7 @@
 #include "base/panic.h"
 #include "cluster/directory/migration.h"
 #include "cluster/directory/user_lookup.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/conn/loop.h"
 #include "server/foreign/gate_impl.h"
@@ -71,11 +71,10 @@ bool gate_is_open(const struct server_loop *loop, struct store_txn *txn,
 
 static bool has_opened(const struct gate_pass *pass)
 {
-	struct store_env *env = replica_env(node_directory(pass->loop->node));
 	struct store_txn *txn;
 	bool open;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(pass->loop->node, 0, &txn))
 		return false;
 	open = is_open(pass->loop, txn, buf_slice(&pass->user), pass->shared);
 	store_end(&txn);

@@ -12,7 +12,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "imap/response.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/mailbox/foreign_names.h"
 #include "server/outbound/imap_dial.h"
 
@@ -218,12 +218,11 @@ static void look(struct timer *timer)
 {
 	struct foreign_capabilities *all =
 		container_of(timer, struct foreign_capabilities, timer);
-	struct store_env *env = replica_env(node_directory(all->node));
 	struct store_txn *txn;
 	struct list *next;
 	unsigned lacks = 0;
 
-	if (env && !store_read_begin(env, &txn)) {
+	if (node_read_begin(all->node, 0, &txn)) {
 		visit_backends(all, txn);
 		store_end(&txn);
 	}

@@ -10,7 +10,7 @@
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/backends.h"
 #include "cluster/directory/quota.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/conn/dialog_limits.h"
 #include "server/foreign/gate.h"
 #include "server/imap/foreign_capabilities.h"
@@ -45,10 +45,9 @@ static struct foreign_pass *foreign_of(struct pass_port *port)
 
 static struct store_txn *read_directory(const struct imap_link *link)
 {
-	struct store_env *env = replica_env(node_directory(link->loop->node));
 	struct store_txn *txn;
 
-	return env && !store_read_begin(env, &txn) ? txn : NULL;
+	return node_read_begin(link->loop->node, 0, &txn) ? txn : NULL;
 }
 
 /* ---- waking ---- */

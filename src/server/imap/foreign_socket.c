@@ -7,7 +7,7 @@
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "imap/response.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/conn/server.h"
 #include "server/outbound/imap_dial.h"
 
@@ -177,15 +177,13 @@ struct pass_socket *foreign_socket_open(struct foreign_sockets *sockets,
 					struct slice backend)
 {
 	struct foreign_socket *socket = mem_zalloc(1, sizeof(*socket));
-	struct store_env *env =
-		replica_env(node_directory(sockets->link->loop->node));
 	struct directory_backend record;
 	struct store_txn *txn;
 
 	socket->all = sockets;
 	sockets->count++;
 	buf_add_slice(&socket->backend, backend);
-	if (env && !store_read_begin(env, &txn)) {
+	if (node_read_begin(sockets->link->loop->node, 0, &txn)) {
 		if (directory_backend_find(txn, backend, &record))
 			dial(socket, &record);
 		store_end(&txn);

@@ -13,7 +13,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/conn/dialog_limits.h"
 #include "server/foreign/fence.h"
 #include "server/foreign/gate.h"
@@ -47,10 +47,7 @@ static struct client *client_of(const struct imap_relay *relay)
 
 static bool read_begin(const struct imap_relay *relay, struct store_txn **txn_r)
 {
-	struct store_env *env =
-		replica_env(node_directory(relay->link->loop->node));
-
-	return env && store_read_begin(env, txn_r) == ERR_NONE;
+	return node_read_begin(relay->link->loop->node, 0, txn_r);
 }
 
 /* ---- the route and the gate ---- */

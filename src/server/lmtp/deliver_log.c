@@ -6,7 +6,7 @@
 
 #include "cluster/directory/directory.h"
 #include "cluster/directory/namespace.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/lmtp/op_deliver.h"
 #include "node/core/user_names.h"
 
@@ -14,14 +14,13 @@ static void add_mailbox_name(const struct node *node,
 			     const struct deliver_target *target, uint64_t id,
 			     struct buf *out)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct directory_mailbox mailbox;
 	struct namespace_view view;
 	struct store_txn *txn;
 	bool named = false;
 
 	user_names_view(node->settings, target->user, &view);
-	if (env && store_read_begin(env, &txn) == ERR_NONE) {
+	if (node_read_begin(node, 0, &txn)) {
 		named = directory_mailbox_find_id(txn, id, &mailbox) &&
 			namespace_to_client(&view, mailbox.name, out);
 		store_end(&txn);

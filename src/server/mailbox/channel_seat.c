@@ -16,7 +16,7 @@
 #include "server/login/client_login.h"
 #include "server/mailbox/channel_wire.h"
 #include "server/mailbox/imap_op.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/mesh/streams.h"
 #include "node/core/user_names.h"
 
@@ -386,15 +386,13 @@ static struct channel_seat *seat_new(struct node *node,
 /* Any member may: each admits at least proxies and administrators. */
 static bool may_bring_users(const struct node *node, uint32_t peer)
 {
-	struct replica *directory = node_replica(node, 0);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
 	struct directory_member member;
 	struct store_txn *txn;
 	bool may;
 
 	if (peer == node->identity.node)
 		return true;
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	may = directory_member_find(txn, peer, &member) &&
 	      member.state != DIRECTORY_MEMBER_REMOVED && !store_txn_error(txn);

@@ -13,7 +13,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "io/disk.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 
 #define CHUNK ((size_t)1024 * 1024)
 
@@ -265,11 +265,9 @@ struct sort_sweeper {
 
 static struct store_txn *read_group(struct node *node, uint32_t group)
 {
-	struct replica *replica = node_replica(node, group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct store_txn *txn;
 
-	return env && !store_read_begin(env, &txn) ? txn : NULL;
+	return node_read_begin(node, group, &txn) ? txn : NULL;
 }
 
 /* 0 also if the mailbox is not on this node. */

@@ -4,6 +4,7 @@
  */
 #include "auth/keys.h"
 #include "cluster/directory/name_rules.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
 #include "server/migrate/left_behind.h"
@@ -12,10 +13,7 @@
 
 bool migrator_read(struct migrator *migrator, struct store_txn **txn_r)
 {
-	struct replica *replica = node_directory(migrator->node);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-
-	if (env && store_read_begin(env, txn_r) == ERR_NONE)
+	if (node_read_begin(migrator->node, 0, txn_r))
 		return true;
 	migrator_fail(migrator, ERR_UNAVAILABLE,
 		      "cannot read the directory; see `murderctl status`");

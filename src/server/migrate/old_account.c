@@ -7,7 +7,7 @@
 #include "server/migrate/old_account.h"
 
 #include "base/mem.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/jobs/adopt.h"
 #include "server/migrate/source_names.h"
 
@@ -105,7 +105,6 @@ static void add_mailbox(struct old_account *account,
 /* Fills `ids`. Returns COPIED, EMPTY if it is not, or UNKNOWN. */
 static enum old_account_state read_directory(struct old_account *account)
 {
-	struct store_env *env = replica_env(node_directory(account->node));
 	enum old_account_state state = OLD_ACCOUNT_EMPTY;
 	uint32_t theirs = account->status.uidvalidity;
 	struct directory_mailbox mailbox;
@@ -113,7 +112,7 @@ static enum old_account_state read_directory(struct old_account *account)
 	struct buf name = { 0 };
 	struct store_txn *txn;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(account->node, 0, &txn))
 		return OLD_ACCOUNT_UNKNOWN;
 	names_add_inbox(account->login.user, &name);
 	if (directory_mailbox_find(txn, buf_slice(&name), &mailbox)) {

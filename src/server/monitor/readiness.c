@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/flow/flow.h"
 #include "server/admin/health/troubles.h"
 #include "server/conn/server.h"
@@ -60,12 +60,11 @@ static const struct unready troubles[] = {
 static const struct unready *check_member(const struct node *node,
 					  unsigned roles)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	const struct unready *unready = NULL;
 	struct directory_member member;
 	struct store_txn *txn;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return &no_majority;
 	if (!directory_member_find(txn, node->identity.node, &member))
 		unready = &starting;

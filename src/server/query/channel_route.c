@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "node/core/health/disk_health.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/conn/server.h"
 
 struct route {
@@ -65,8 +65,6 @@ static void add_replicas(struct route *route, const struct directory_group *row)
 unsigned channel_route(const struct node *node, uint32_t group, uint32_t *nodes,
 		       unsigned max)
 {
-	struct replica *directory = node_directory(node);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
 	struct route route = { node, nodes, 0, max };
 	struct directory_group *row;
 	struct store_txn *txn;
@@ -75,7 +73,7 @@ unsigned channel_route(const struct node *node, uint32_t group, uint32_t *nodes,
 		nodes[0] = node->identity.node;
 		return 1;
 	}
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return 0;
 	row = mem_zalloc(1, sizeof(*row));
 	if (directory_group_find(txn, group, row) && row->replica_count > 0)

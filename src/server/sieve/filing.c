@@ -4,6 +4,7 @@
 #include "server/sieve/filing.h"
 
 #include "base/pack.h"
+#include "node/core/node_read.h"
 
 static void add_problem(struct filing *filing, struct slice script,
 			uint32_t line, const char *reason)
@@ -116,7 +117,6 @@ static void add_actions_to_key(struct filing *filing)
 void filing_run(struct filing *filing, bool brief)
 {
 	struct user_run *run = &filing->run;
-	struct store_env *env = replica_env(node_directory(run->node));
 	const struct sieve_result *result = &run->result;
 	enum err err = ERR_UNAVAILABLE;
 
@@ -126,7 +126,7 @@ void filing_run(struct filing *filing, bool brief)
 	filing->problem_count = 0;
 	filing->checked = filing->falls_back = false;
 	filing->failed = filing->stored = filing->sent = filing->created = 0;
-	if (env && !store_read_begin(env, &run->txn)) {
+	if (node_read_begin(run->node, 0, &run->txn)) {
 		err = user_run(run);
 		store_end(&run->txn);
 	}

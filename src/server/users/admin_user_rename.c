@@ -6,6 +6,7 @@
 #include "cluster/access/user_rename.h"
 #include "cluster/directory/backends.h"
 #include "cluster/directory/user_lookup.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/foreign/route.h"
@@ -32,7 +33,6 @@ static bool keeps_address(const struct admin_call *call)
 /* What else the two names reach now; or NULL. */
 static const char *side_effect(const struct admin_call *call)
 {
-	struct store_env *env = replica_env(node_directory(call->node));
 	struct slice alias = admin_text_or_none(call, "alias");
 	struct directory_backend backend;
 	struct directory_user user;
@@ -40,7 +40,7 @@ static const char *side_effect(const struct admin_call *call)
 	const char *warning = NULL;
 	struct store_txn *txn;
 
-	if (keeps_address(call) || !env || store_read_begin(env, &txn))
+	if (keeps_address(call) || !node_read_begin(call->node, 0, &txn))
 		return NULL;
 	has_default = directory_backend_default(txn, &backend);
 	if (has_default &&

@@ -6,6 +6,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "node/core/new_folders.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_quota.h"
@@ -62,13 +63,11 @@ static bool read_before(struct admin_call *call, struct before *before_r)
 static bool count_messages(struct node *node, const struct directory_user *user,
 			   uint64_t *count_r)
 {
-	struct replica *replica = node_replica(node, user->group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct mailgroup_usage usage;
 	struct store_txn *txn;
 	bool known;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, user->group, &txn))
 		return false;
 	mailgroup_usage_get(txn, user->id, &usage);
 	known = store_txn_error(txn) == ERR_NONE;

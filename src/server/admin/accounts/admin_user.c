@@ -9,6 +9,7 @@
 #include "cluster/directory/quota.h"
 #include "cluster/directory/rights.h"
 #include "node/core/new_folders.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_quota.h"
@@ -56,12 +57,11 @@ static bool take_keys(struct admin_call *call, struct directory_keys *keys_r)
 
 static bool has_default_backend(const struct node *node)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct directory_backend backend;
 	struct store_txn *txn;
 	bool found;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	found = directory_backend_default(txn, &backend);
 	store_end(&txn);

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_move.h"
 #include "cluster/plan/rebalance.h"
+#include "node/core/node_read.h"
 #include "server/admin/accounts/admin_user_name.h"
 
 #define LOOK_MS 50
@@ -94,13 +95,12 @@ static json_t *planned_json(const struct rebalance_move *move)
 static void status_work(struct admin_call *call)
 {
 	struct directory_move moves[DIRECTORY_MOVES_MAX];
-	struct store_env *env = replica_env(node_directory(call->node));
 	json_t *list = json_array();
 	struct store_txn *txn;
 	uint64_t after = 0;
 	unsigned count = 0;
 
-	if (env && !store_read_begin(env, &txn)) {
+	if (node_read_begin(call->node, 0, &txn)) {
 		count = directory_moves(txn, &after, moves);
 		store_end(&txn);
 	}

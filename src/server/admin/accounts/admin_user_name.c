@@ -10,6 +10,7 @@
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/name_rules.h"
 #include "cluster/directory/user_lookup.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 
 /* Sets `stored`, or appends a sentence to `why`. */
@@ -144,11 +145,10 @@ void admin_user_name_new(struct admin_call *call, admin_step *next)
 
 const char *admin_user_name_warning(const struct node *node, struct slice name)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct store_txn *txn;
 	bool hides;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return NULL;
 	hides = roster_name_hides_alias(
 		txn, name, user_names_default_domain(node->settings), name);

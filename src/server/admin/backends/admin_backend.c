@@ -13,6 +13,7 @@
 #include "io/addr.h"
 #include "io/tls_ca.h"
 #include "node/core/new_defaults.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/migrate/left_behind.h"
 #include "server/migrate/source_names.h"
@@ -182,13 +183,12 @@ static void edit_fini(struct admin_call *call)
 
 static void find_local_user(struct admin_call *call)
 {
-	struct store_env *env = replica_env(node_directory(call->node));
 	struct edit *edit = call->state;
 	struct directory_walk walk;
 	struct directory_user user;
 	struct store_txn *txn;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(call->node, 0, &txn))
 		return;
 	directory_user_walk(&walk, txn, SLICE_NONE);
 	while (edit->local_user.len == 0 && directory_user_next(&walk, &user))

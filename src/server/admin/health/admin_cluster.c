@@ -12,6 +12,7 @@
 #include "cluster/plan/overview.h"
 #include "cluster/plan/plan_rules.h"
 #include "cluster/plan/sameness.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/health/admin_troubles.h"
 #include "node/control/reports.h"
@@ -36,11 +37,10 @@ static void state_fini(struct admin_call *call)
 static void view_load(struct admin_call *call)
 {
 	struct admin_view *view = call->view;
-	struct store_env *env = replica_env(node_directory(call->node));
 	struct store_txn *txn;
 
 	view->err = ERR_UNAVAILABLE;
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(call->node, 0, &txn))
 		return;
 	view->err = plan_load(&view->cluster, txn, &view->arena);
 	store_end(&txn);

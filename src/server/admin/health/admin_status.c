@@ -10,6 +10,7 @@
 #include "cluster/mailgroup/mailgroup.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/health/admin_clock.h"
@@ -224,7 +225,6 @@ static json_t *listeners_json(const struct node *node)
 /* Unfinished migrations and imports; the trees that are held, by name. */
 static json_t *migrations_json(const struct node *node)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct directory_migration migration;
 	struct directory_walk walk;
 	json_t *held = json_array();
@@ -232,7 +232,7 @@ static json_t *migrations_json(const struct node *node)
 	json_int_t imports = 0;
 	json_int_t trees = 0;
 
-	if (env && store_read_begin(env, &txn) == ERR_NONE) {
+	if (node_read_begin(node, 0, &txn)) {
 		directory_migration_walk(&walk, txn, SLICE_NONE);
 		while (directory_migration_next(&walk, &migration)) {
 			trees += migration.kind == DIRECTORY_MIGRATION_TREE;
@@ -271,12 +271,11 @@ static void add_disk(json_t *result, const struct node *node)
  */
 static void add_last_backup(json_t *result, const struct node *node)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct store_txn *txn;
 	struct slice value;
 	uint64_t seconds;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return;
 	if (directory_setting_find(txn, SLICE_LIT("backup.last"), &value) &&
 	    slice_to_u64(value, INT64_MAX / 1000, &seconds) &&

@@ -6,6 +6,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "node/core/node_read.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/conn/server.h"
 
@@ -123,11 +124,10 @@ static void start_if_due(struct outside_probe *probe, struct store_txn *txn)
 static void tick(struct timer *timer)
 {
 	struct outside *outside = container_of(timer, struct outside, timer);
-	struct store_env *env = replica_env(node_directory(outside->node));
 	struct store_txn *txn;
 
 	timer_set(io_loop_timers(outside->node->main), timer, TICK_MS);
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(outside->node, 0, &txn))
 		return;
 	for (size_t i = 0; i < SERVICE_COUNT; i++)
 		start_if_due(&outside->probes[i], txn);

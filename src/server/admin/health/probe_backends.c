@@ -8,6 +8,7 @@
  */
 #include "base/mem.h"
 #include "cluster/directory/roles.h"
+#include "node/core/node_read.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/conn/server.h"
 #include "server/outbound/imap_dial.h"
@@ -92,13 +93,12 @@ static void add_attempts(struct outside_probe *probe, struct store_txn *txn,
 
 static void load(struct outside_probe *probe)
 {
-	struct store_env *env = replica_env(node_directory(probe->node));
 	struct directory_backend backend;
 	struct directory_walk walk;
 	struct store_txn *txn;
 
 	probe->state = mem_zalloc(1, sizeof(struct attempts));
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(probe->node, 0, &txn))
 		return;
 	directory_backend_walk(&walk, txn);
 	while (directory_backend_next(&walk, &backend))

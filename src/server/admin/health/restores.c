@@ -5,6 +5,7 @@
 #include "server/admin/health/restores.h"
 
 #include "cluster/directory/directory_command.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 
 /* Returns their number, with the name and the value of the first. */
@@ -32,12 +33,11 @@ static unsigned find_marks(struct store_txn *txn, struct buf *first_name,
 
 void restores_describe(const struct node *node, struct buf *out)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct buf first = { 0 };
 	struct store_txn *txn;
 	unsigned count;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return;
 	count = find_marks(txn, NULL, &first);
 	store_end(&txn);

@@ -20,6 +20,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "mupdate/command.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/mupdate/admin_migrate.h"
 #include "server/admin/admin_tell.h"
@@ -111,11 +112,9 @@ static bool read_end(struct handover *handover, struct store_txn **txnp)
 
 static struct store_txn *read_directory(struct handover *handover)
 {
-	struct store_env *env =
-		replica_env(node_directory(handover->call->node));
 	struct store_txn *txn;
 
-	if (env && store_read_begin(env, &txn) == ERR_NONE)
+	if (node_read_begin(handover->call->node, 0, &txn))
 		return txn;
 	end(handover, ERR_UNAVAILABLE, "the directory cannot be read");
 	return NULL;

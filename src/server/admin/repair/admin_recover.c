@@ -4,6 +4,7 @@
  */
 #include "base/mem.h"
 #include "node/control/reports.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "node/control/recover.h"
 #include "node/control/survey.h"
@@ -126,14 +127,12 @@ static json_t *remote_json(const struct node *node, struct store_txn *txn,
  */
 static json_t *remotes_json(const struct node *node)
 {
-	struct replica *directory = node_directory(node);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
 	struct directory_group group;
 	struct directory_walk walk;
 	struct store_txn *txn;
 	json_t *items;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return NULL;
 	items = json_array();
 	directory_group_walk(&walk, txn);

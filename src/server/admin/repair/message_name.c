@@ -9,6 +9,7 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
 #include "node/core/admin_string.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 
 /* Deleted mailboxes have no index by id; so many are searched for a name. */
@@ -59,14 +60,13 @@ static bool find_deleted(struct store_txn *txn, uint64_t id, struct buf *name)
 static bool name_mailbox(const struct node *node, uint64_t id, json_t *item,
 			 struct buf *text)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct directory_mailbox mailbox;
 	struct buf deleted = { 0 };
 	struct buf user = { 0 };
 	struct store_txn *txn;
 	bool found;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	found = directory_mailbox_find_id(txn, id, &mailbox);
 	if (!found && find_deleted(txn, id, &deleted)) {
