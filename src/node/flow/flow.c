@@ -42,7 +42,8 @@ static struct flow_next run_step(struct flow *flow, unsigned number)
 
 static struct flow_next enter(struct flow *flow, const struct flow_table *table)
 {
-	MUST(flow->depth < FLOW_DEPTH_MAX && table->count <= FLOW_STEPS_MAX);
+	MUST(table && table->count <= FLOW_STEPS_MAX);
+	MUST(flow->depth < FLOW_DEPTH_MAX);
 	flow->frames[flow->depth++] = (struct flow_frame){ .table = table };
 	return run_step(flow, 0);
 }
