@@ -116,9 +116,8 @@ def a_node_whose_copy_is_damaged_reads_another():
         path = os.path.join(bad.data, "g%d" % group, "data.mdb")
         change(path, 8192, bytes(os.path.getsize(path) - 8192))
         bad.start()
-        parked = [g["parked"] for g in bad.ctl("status")["groups"]
-                  if g["group"] == group]
-        assert parked in ([True], []), parked
+        # `status` may already show the replica that replaces it.
+        bad.await_log("group %d is parked" % group)
         imap = bad.imap("john")
         assert count(imap) == 3  # its links may have come up meanwhile
         began = time.monotonic()
