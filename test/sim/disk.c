@@ -34,6 +34,7 @@
 #define BLOCK 4096
 #define BLOCKS (1 << 20) /* of a disk */
 #define LOGS "/wal/"
+#define LOG_END "/log_end"
 #define MAPPED "lock.mdb" /* LMDB's table of readers, and its locks */
 
 struct machine {
@@ -67,7 +68,8 @@ static struct {
 	struct machine *machine; /* NULL: none of those */
 	bool written;            /* its writes are changes */
 	bool is_log;             /* who syncs it tells others by tasks alone */
-	struct disk_file *file;  /* NULL: they are not noted */
+	bool is_log_end;
+	struct disk_file *file; /* NULL: they are not noted */
 	const struct sim_process *process;
 } fds[FDS_MAX];
 static int fds_end; /* none of them was ever as high */
@@ -304,6 +306,7 @@ static void track(struct machine *machine, int fd, const char *path, int flags)
 	fds[fd].process = sim_here();
 	fds[fd].file = NULL;
 	fds[fd].is_log = strstr(path + machine->root_len, LOGS) != NULL;
+	fds[fd].is_log_end = strstr(path + machine->root_len, LOG_END) != NULL;
 	fds[fd].written = !is_mapped(path) && !(flags & O_DIRECTORY) &&
 			  (flags & O_ACCMODE);
 	if (fds[fd].written && !machine->safe)
@@ -378,14 +381,29 @@ int disk_call_close(int fd)
 
 /* ---- writes ---- */
 
+/*
+ * log_end is written after every sync of the log. If that settled the sync,
+ * power could never fail during one. The write is undone with the sync instead.
+ */
+static bool leaves_sync_open(struct machine *machine, int fd)
+{
+	if (!fds[fd].is_log_end || !machine->synced ||
+	    machine->synced_by != sim_events())
+		return false;
+	machine->synced = NULL;
+	return true;
+}
+
 /* False: it fails. */
 static bool before_write(int fd, off_t at, const struct iovec *iov, int count)
 {
 	struct machine *machine = machine_of_fd(fd);
 	uint64_t len = 0;
+	bool after_sync;
 
 	if (!machine || !fds[fd].written)
 		return true;
+	after_sync = leaves_sync_open(machine, fd);
 	if (!change(machine, CALL_US))
 		return false;
 	if (machine->safe && !is_full(machine))
@@ -398,6 +416,8 @@ static bool before_write(int fd, off_t at, const struct iovec *iov, int count)
 		return false;
 	if (!machine->safe)
 		data_keep(fds[fd].file, (uint64_t)at, len);
+	if (!machine->safe && after_sync)
+		data_begins_at(fds[fd].file, sim_now_us());
 	return true;
 }
 

@@ -121,6 +121,9 @@ void data_unsynced(struct disk_file *file);                /* it has failed */
 void data_evict(struct disk_file *file); /* what has failed is not seen */
 void data_lose(struct list *files, enum disk_loss loss);
 
+/* The newest write has not happened if power fails before `at_us`. */
+void data_begins_at(struct disk_file *file, uint64_t at_us);
+
 int names_open(struct disk_names *names, const char *path, int flags,
 	       unsigned mode);
 int names_mkdir(struct disk_names *names, const char *path, unsigned mode);

@@ -25,6 +25,7 @@ struct record {
 	uint64_t len;
 	uint64_t size;       /* of the file before */
 	uint64_t durable_us; /* when a sync that is for it returns, or NEVER */
+	uint64_t begins_us;  /* see data_begins_at */
 	bool shrinks;
 	bool doomed; /* its sync has failed, and no later one is for it */
 	uint8_t old[];
@@ -109,6 +110,11 @@ static struct record *newest(const struct disk_file *file)
 	return list_empty(&file->records)
 		       ? NULL
 		       : LIST_ENTRY(file->records.prev, struct record, link);
+}
+
+void data_begins_at(struct disk_file *file, uint64_t at_us)
+{
+	newest(file)->begins_us = at_us;
 }
 
 /* The page cache writes whole pages. */
@@ -274,6 +280,8 @@ void data_lose(struct list *files, enum disk_loss loss)
 		struct disk_file *file = LIST_ENTRY(it, struct disk_file, link);
 
 		data_settle(file, sim_now_us());
+		while (newest(file) && newest(file)->begins_us > sim_now_us())
+			undo(file, newest(file));
 		if (list_empty(&file->records))
 			continue;
 		if (loss == DISK_LOSS_TORN) {
