@@ -58,9 +58,10 @@ struct body_options {
 	uint64_t segment_size;   /* of shared segments; 0 = 64 MiB */
 	uint64_t min_free;       /* octets of the disk that new bodies leave */
 	const char *reserve; /* directory (reserve.h); NULL: there is none */
-	uint64_t index_map_size; /* octets of address space; 0 = 64 GiB */
+	uint64_t index_map_size; /* octets of address space; 0 = default */
 	unsigned max_readers;    /* threads that may read at once */
 	bool clean;              /* the last stop was clean (store/env.h) */
+	bool has_peers;          /* they can serve the bodies for a while */
 
 	/*
 	 * Descriptors that are kept open between uses: of segments that were

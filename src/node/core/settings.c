@@ -151,6 +151,7 @@ void settings_fini(struct settings *settings)
 			mem_free(settings->special_use[i].at[k]);
 	}
 	mem_free(settings->data);
+	mem_free(settings->bodies);
 	mem_free(settings->admin_socket);
 	mem_free(settings->user);
 	mem_free(settings->hostname);

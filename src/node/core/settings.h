@@ -122,6 +122,7 @@ struct settings_limits {
 struct settings {
 	/* all strings are owned; settings_fini frees them */
 	char *data;            /* directory of this node's data */
+	char *bodies;          /* directory; NULL: <data>/bodies */
 	char *admin_socket;    /* path; default <data>/admin.sock */
 	char *user;            /* to run as; NULL: whoever started murderd */
 	char *hostname;        /* default: the machine's */
