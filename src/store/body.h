@@ -346,12 +346,28 @@ struct body_sweep {
 	bool (*is_resolved)(void *arg, const struct body_hold *hold);
 
 	/*
-	 * Does a row of any local group name the body? Asked of snapshots
-	 * begun within the call: it is called after is_resolved, and must see
-	 * what that has seen. Called on the pool and on the writer.
+	 * Does a row of any local group name the body? It is called after
+	 * is_resolved, and must see what that has seen. Called on the pool and
+	 * on the writer, so it must not wait.
 	 */
 	bool (*is_named)(void *arg, const struct sha256 *hash);
+
+	/*
+	 * The body stays but may be garbage, so the next partial sweep should
+	 * list it. Called on the pool and on the writer. May be NULL.
+	 */
+	void (*defer)(void *arg, const struct sha256 *hash);
 	void *arg;
+
+	/*
+	 * A partial sweep examines only the bodies with these ascending
+	 * prefixes (body_prefix). It compacts only their segments, and those
+	 * from `new_segments` on.
+	 */
+	bool partial;
+	const uint64_t *prefixes;
+	size_t prefix_count;
+	uint64_t new_segments; /* in `done`: the value for the next sweep */
 
 	/* valid in `done` */
 	enum err err;    /* ERR_UNAVAILABLE: not caught up, or parked */

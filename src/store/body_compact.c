@@ -34,6 +34,7 @@
 #include "store/reserve.h"
 
 #define MOVES_MAX 65536       /* bodies of one round: some MiB */
+#define CHOOSE_SLICE 4096     /* segment rows of one step */
 #define COPY_SLICE 64         /* records of one step */
 #define OUT_MAX (1024 * 1024) /* octets collected before they are written */
 
@@ -55,6 +56,7 @@ struct move {
 struct body_compact {
 	struct body_store *store;
 	enum body_compact_goal goal;
+	struct body_compact_scope scope;
 	body_compact_done *done;
 	void *arg;
 	uint64_t taken;  /* live bytes of all sources so far */
@@ -63,6 +65,7 @@ struct body_compact {
 	enum err err;
 	uint64_t next;    /* segment to look at */
 	uint64_t end;     /* what this compaction has made is not looked at */
+	bool searching;   /* CHOOSE goes on in another step */
 	bool only_dead;   /* the first pass on a full disk: nothing is copied */
 	bool cramped;     /* a round has found less space than was reported */
 	bool passed_over; /* a thin segment, for lack of space */
@@ -204,6 +207,8 @@ static bool is_source(const struct body_compact *compact,
 static void round_begin(struct body_compact *compact)
 {
 	compact->is_short = body_space_is_short(compact->store);
+	if (compact->is_short || compact->only_dead)
+		compact->scope.from = 0;
 	compact->room = compact->is_short
 				? body_space_free(compact->store) / 4 * 3
 				: UINT64_MAX;
@@ -241,6 +246,26 @@ static bool fits_alone(struct body_compact *compact,
 	return compact->room >= TAIL_ROOM_MIN;
 }
 
+/* Moves to the first segment of the scope from compact->next on. */
+static bool scope_seek(struct body_compact *compact,
+		       struct store_cursor *cursor)
+{
+	struct body_compact_scope *scope = &compact->scope;
+	uint64_t segment = scope->from;
+	struct store_key key;
+
+	while (scope->count > 0 && scope->segments[0] < compact->next) {
+		scope->segments++;
+		scope->count--;
+	}
+	if (scope->count > 0 && scope->segments[0] < segment)
+		segment = scope->segments[0];
+	if (segment < compact->next)
+		segment = compact->next;
+	body_index_segment_key(&key, segment);
+	return store_cursor_seek(cursor, store_key_slice(&key));
+}
+
 /*
  * The next thin segment from compact->next on. One that does not fit even an
  * empty round is passed over.
@@ -249,22 +274,21 @@ static bool source_find(struct body_compact *compact, struct store_txn *txn,
 			uint64_t *segment_r, struct body_segment_row *row_r)
 {
 	struct store_cursor cursor;
-	struct store_key key;
+	uint64_t left = TUNED(choose_slice, CHOOSE_SLICE);
 	bool found = false;
-	bool more;
 
-	body_index_segment_key(&key, compact->next);
 	store_cursor_init(&cursor, txn, BODY_TABLE_SEGMENT);
-	for (more = store_cursor_seek(&cursor, store_key_slice(&key));
-	     more && !found &&
-	     body_index_segment_row(&cursor, segment_r, row_r) &&
-	     *segment_r < compact->end;
-	     more = store_cursor_next(&cursor))
+	while (!found && !compact->searching && scope_seek(compact, &cursor) &&
+	       body_index_segment_row(&cursor, segment_r, row_r) &&
+	       *segment_r < compact->end) {
 		found = is_source(compact, row_r) &&
 			(compact->sources.count > 0 ||
 			 fits_alone(compact, row_r));
+		compact->next = found ? *segment_r : *segment_r + 1;
+		compact->searching = !found && --left == 0;
+	}
 	store_cursor_fini(&cursor);
-	if (!found)
+	if (!found && !compact->searching)
 		compact->next = UINT64_MAX;
 	return found &&
 	       (row_r->live <= compact->room || compact->sources.count == 0);
@@ -736,9 +760,10 @@ static void choose_run(struct task *task)
 	enum err err = compact->err;
 	bool found = false;
 
+	compact->searching = false;
 	if (err == ERR_NONE)
 		err = choose(compact, &found);
-	if (err == ERR_NONE && compact->only_dead &&
+	if (err == ERR_NONE && compact->only_dead && !compact->searching &&
 	    compact->sources.count == 0) {
 		compact->only_dead = false;
 		compact->next = 0;
@@ -748,6 +773,8 @@ static void choose_run(struct task *task)
 		compact_fail(compact, err);
 	else if (found)
 		compact_serial(compact, copy_run);
+	else if (compact->searching)
+		compact_serial(compact, choose_run);
 	else if (compact->sources.count > 0)
 		task_post(compact->store->pool, task, sync_run);
 	else
@@ -777,13 +804,15 @@ static void compact_begin(struct body_compact *compact)
 		compact_serial(compact, choose_run);
 }
 
-void body_compact(struct body_store *store, enum body_compact_goal goal,
-		  body_compact_done *done, void *arg)
+static void compact_new(struct body_store *store, enum body_compact_goal goal,
+			const struct body_compact_scope *scope,
+			body_compact_done *done, void *arg)
 {
 	struct body_compact *compact = mem_zalloc(1, sizeof(*compact));
 
 	compact->store = store;
 	compact->goal = goal;
+	compact->scope = *scope;
 	compact->done = done;
 	compact->arg = arg;
 	MUST(!store->next_compact);
@@ -791,4 +820,19 @@ void body_compact(struct body_store *store, enum body_compact_goal goal,
 		store->next_compact = compact;
 	else
 		compact_begin(compact);
+}
+
+void body_compact(struct body_store *store, enum body_compact_goal goal,
+		  body_compact_done *done, void *arg)
+{
+	const struct body_compact_scope all = { 0 };
+
+	compact_new(store, goal, &all, done, arg);
+}
+
+void body_compact_within(struct body_store *store,
+			 const struct body_compact_scope *scope,
+			 body_compact_done *done, void *arg)
+{
+	compact_new(store, BODY_COMPACT_THIN, scope, done, arg);
 }

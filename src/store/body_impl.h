@@ -416,4 +416,16 @@ enum body_compact_goal {
 void body_compact(struct body_store *store, enum body_compact_goal goal,
 		  body_compact_done *done, void *arg);
 
+/* The listed segments, in ascending order, and all from `from` on. */
+struct body_compact_scope {
+	const uint64_t *segments; /* borrowed until `done` */
+	size_t count;
+	uint64_t from;
+};
+
+/* BODY_COMPACT_THIN within the scope, or everywhere if space is short. */
+void body_compact_within(struct body_store *store,
+			 const struct body_compact_scope *scope,
+			 body_compact_done *done, void *arg);
+
 #endif

@@ -13,12 +13,15 @@
  *
  * "Model step" is a step of test/model/bodies.c: change it there first.
  */
+#include <stdlib.h>
+
+#include "base/compare.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/body_impl.h"
 
-/* Rows of one step: some milliseconds with 30 groups to ask. */
+/* Rows of one step. The indexer and the writer run between steps. */
 #define SWEEP_SLICE 128
 
 /* Disk space that the changes of one step may take in the index. */
@@ -29,6 +32,8 @@ struct body_sweep_run {
 	struct body_sweep *sweep;
 	struct store_key at; /* the next row to look at */
 	bool more;
+	size_t prefixes_done; /* of a partial sweep */
+	struct buf segments;  /* uint64_t: those of its candidates */
 	struct sha256 candidates[SWEEP_SLICE];
 	unsigned candidate_count;
 	struct pending_hold resolved[SWEEP_SLICE]; /* their nodes are unused */
@@ -58,6 +63,7 @@ static void sweep_end(struct body_sweep_run *run, enum err err)
 
 	sweep->err = err;
 	sweep->run = NULL;
+	buf_fini(&run->segments);
 	mem_free(run);
 	task_post(sweep->home, &sweep->task, sweep_answer);
 	body_background_end(store);
@@ -122,6 +128,12 @@ static enum err slice_end(struct body_sweep_run *run,
 	return err;
 }
 
+static void defer(struct body_sweep *sweep, const struct sha256 *hash)
+{
+	if (sweep->defer)
+		sweep->defer(sweep->arg, hash);
+}
+
 /* ---- holds that have served (model step B5) ---- */
 
 static enum err holds_collect(struct body_sweep_run *run)
@@ -167,6 +179,10 @@ static enum err holds_drop(struct body_sweep_run *run)
 	err = body_index_commit(&write, &totals);
 	if (err != ERR_NONE)
 		return err;
+	/* A refused command leaves no row that could be released. */
+	for (unsigned i = 0; run->sweep->partial && i < run->resolved_count;
+	     i++)
+		defer(run->sweep, &run->resolved[i].hash);
 	run->sweep->holds += run->resolved_count;
 	body_lock(store);
 	store->totals = totals;
@@ -223,9 +239,36 @@ static void look_at_row(struct body_sweep_run *run, struct store_txn *txn,
 
 	if (!body_index_body_row(cursor, hash, &place))
 		return;
-	if ((!has_any_hold(txn, hash) || MUTANT("M22")) &&
-	    !sweep->is_named(sweep->arg, hash))
-		run->candidate_count++;
+	if ((has_any_hold(txn, hash) && !MUTANT("M22")) ||
+	    sweep->is_named(sweep->arg, hash))
+		return;
+	run->candidate_count++;
+	if (sweep->partial)
+		buf_add(&run->segments, &place.segment, sizeof(place.segment));
+}
+
+/*
+ * One step of a partial sweep: examines the cursor's row if it is listed, or
+ * else advances the cursor or the list. False: one of them has ended.
+ */
+static bool look_at_listed(struct body_sweep_run *run,
+			   struct store_cursor *cursor)
+{
+	const struct body_sweep *sweep = run->sweep;
+	struct store_key key;
+
+	if (run->prefixes_done == sweep->prefix_count)
+		return false;
+	store_key_init(&key);
+	store_key_u64(&key, sweep->prefixes[run->prefixes_done]);
+	if (store_cursor_in(cursor, store_key_slice(&key))) {
+		look_at_row(run, cursor->txn, cursor);
+		return store_cursor_next(cursor);
+	}
+	if (slice_cmp(cursor->key, store_key_slice(&key)) < 0)
+		return store_cursor_seek(cursor, store_key_slice(&key));
+	run->prefixes_done++;
+	return true;
 }
 
 static enum err look_collect(struct body_sweep_run *run)
@@ -241,6 +284,10 @@ static enum err look_collect(struct body_sweep_run *run)
 	store_cursor_init(&cursor, txn, BODY_TABLE_BODY);
 	more = store_cursor_seek(&cursor, store_key_slice(&run->at));
 	for (unsigned i = 0; more && i < SWEEP_SLICE; i++) {
+		if (run->sweep->partial) {
+			more = look_at_listed(run, &cursor);
+			continue;
+		}
 		look_at_row(run, txn, &cursor);
 		more = store_cursor_next(&cursor);
 	}
@@ -341,10 +388,12 @@ static void second_run(struct task *task)
 	enum err err = sweep_allowed(run->store);
 
 	for (unsigned i = 0; err == ERR_NONE && i < run->candidate_count; i++) {
-		if (drop_if_unused(run, &run->candidates[i]))
+		if (drop_if_unused(run, &run->candidates[i])) {
 			run->sweep->bodies++;
-		else
+		} else {
 			PROBE("sweep: a candidate is needed after all");
+			defer(run->sweep, &run->candidates[i]);
+		}
 	}
 	CRASH_POINT("sweep_after_drop");
 	if (err != ERR_NONE)
@@ -363,6 +412,22 @@ static void compacted(void *arg, enum err err, uint64_t octets)
 	sweep_end(run, err);
 }
 
+static void compact(struct body_sweep_run *run)
+{
+	struct body_sweep *sweep = run->sweep;
+	const struct body_compact_scope scope = {
+		.segments = (const void *)run->segments.data,
+		.count = run->segments.len / sizeof(uint64_t),
+		.from = sweep->partial ? sweep->new_segments : 0,
+	};
+
+	if (scope.count > 0)
+		qsort(run->segments.data, scope.count, sizeof(uint64_t),
+		      compare_u64);
+	sweep->new_segments = atomic_load(&run->store->next_segment);
+	body_compact_within(run->store, &scope, compacted, run);
+}
+
 static void look_run(struct task *task)
 {
 	struct body_sweep_run *run =
@@ -372,7 +437,11 @@ static void look_run(struct task *task)
 	enum err err = body_index_flush(store);
 
 	if (err == ERR_NONE && !run->more) {
-		body_compact(store, BODY_COMPACT_THIN, compacted, run);
+		compact(run);
+		return;
+	}
+	if (err == ERR_NONE && !atomic_load(&store->caught_up)) {
+		sweep_end(run, ERR_UNAVAILABLE);
 		return;
 	}
 	if (err == ERR_NONE)

@@ -11,6 +11,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/body_dictionary.c \
 	src/store/body_space.c \
 	src/store/body_files.c src/store/body_files.h \
+	src/store/body_filter.c src/store/body_filter.h \
 	src/store/body_index.c src/store/body_index.h \
 	src/store/body_indexer.c \
 	src/store/body_pending.c src/store/body_pending.h \
@@ -28,6 +29,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/body_upload.c \
 	src/store/body_verify.c \
 	src/store/body_writer.c \
+	src/store/body_watch.c src/store/body_watch.h \
 	src/store/buffer.c src/store/buffer.h \
 	src/store/checkpoint.c src/store/checkpoint.h \
 	src/store/checkpoint_file.c src/store/checkpoint_file.h \
