@@ -40,7 +40,9 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_record.c \
 	src/cluster/mailgroup/mailgroup_record.h \
 	src/cluster/mailgroup/mailgroup_recover.c \
+	src/cluster/mailgroup/mailgroup_refs.c \
 	src/cluster/mailgroup/mailgroup_replace.c \
+	src/cluster/mailgroup/mailgroup_refs.h \
 	src/cluster/mailgroup/mailgroup_replace.h \
 	src/cluster/mailgroup/mailgroup_result.c \
 	src/cluster/mailgroup/mailgroup_result.h \

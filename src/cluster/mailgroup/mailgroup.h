@@ -209,7 +209,7 @@ typedef void mailgroup_body(void *arg, const struct sha256 *hash,
 /*
  * Gives up to `rows` rows from `position` and moves it; false: that was all.
  * A row that is copied behind the position and expunged before it is missed:
- * the sweep walks the mailboxes that were published since it began once more,
+ * the audit walks the mailboxes that were published since it began once more,
  * from the UID that they had as UIDNEXT (mailgroup_bodies_from).
  */
 bool mailgroup_bodies(struct store_txn *txn,

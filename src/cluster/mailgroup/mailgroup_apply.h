@@ -55,6 +55,7 @@ void mailgroup_apply_purge(struct mailgroup_apply *a);
 void mailgroup_apply_restore(struct mailgroup_apply *a);
 void mailgroup_apply_reroot(struct mailgroup_apply *a);
 void mailgroup_apply_structures(struct mailgroup_apply *a);
+void mailgroup_apply_index_bodies(struct mailgroup_apply *a);
 void mailgroup_apply_share_seen(struct mailgroup_apply *a);
 void mailgroup_apply_claim(struct mailgroup_apply *a);
 void mailgroup_apply_claim_end(struct mailgroup_apply *a);

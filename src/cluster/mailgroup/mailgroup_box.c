@@ -9,6 +9,7 @@
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/meta.h"
 
@@ -168,7 +169,7 @@ static void put_message(struct mailgroup_box *box, uint32_t uid,
 	struct store_key index =
 		mailgroup_modseq_key(box->id, state->modseq, uid);
 
-	mailgroup_fixed_put(a->txn, a->scratch, box->id, uid, fixed);
+	mailgroup_ref_add(a, box->id, uid, fixed);
 	mailgroup_state_put(a->txn, a->scratch, box->id, uid, state);
 	mailgroup_mark(a->txn, MAILGROUP_TABLE_BY_MODSEQ, &index);
 	mailgroup_names_count(a, &box->names, box->id, &none, &state->keywords);
@@ -313,7 +314,7 @@ static uint64_t remove_message(struct mailgroup_box *box, uint32_t uid,
 	unindex(box, uid, state.modseq);
 	resource_index_remove(a, box->id, uid);
 	store_del(a->txn, MAILGROUP_TABLE_STATE, store_key_slice(&key));
-	store_del(a->txn, MAILGROUP_TABLE_FIXED, store_key_slice(&key));
+	mailgroup_ref_delete(a, box->id, uid);
 	mailgroup_names_count(a, &box->names, box->id, &state.keywords, &none);
 	row_want(a->txn, mailgroup_bits_clear(&box->uids, uid));
 	*flags_r = state.flags;

@@ -8,6 +8,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 
 #include "base/panic.h"
+#include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/mailgroup_structures.h"
 #include "cluster/mailgroup/resource/resource.h"
@@ -603,6 +604,7 @@ CHECK_DEFINE(restore)
 CHECK_DEFINE(reroot)
 CHECK_DEFINE(share_seen)
 CHECK_DEFINE(structures)
+CHECK_DEFINE(index_bodies)
 CHECK_DEFINE_UIDS(claim)
 CHECK_DEFINE(claim_end)
 CHECK_DEFINE_BODIES(append_stage)

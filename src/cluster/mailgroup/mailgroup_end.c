@@ -10,6 +10,7 @@
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/mailgroup_refs.h"
 #include "raft/apply/meta.h"
 
 /* ---- SEAL ---- */
@@ -60,6 +61,18 @@ static const unsigned purged[] = {
 	MAILGROUP_TABLE_MAILBOX,
 };
 
+static void purge_row(struct mailgroup_apply *a, struct store_cursor *cursor)
+{
+	uint64_t mailbox;
+	uint32_t uid;
+
+	if (cursor->table != MAILGROUP_TABLE_FIXED)
+		store_cursor_del(cursor);
+	else if (mailgroup_take_message_key(a->txn, cursor->key, &mailbox,
+					    &uid))
+		mailgroup_ref_delete(a, mailbox, uid);
+}
+
 /* Deletes up to *rows rows of one table; true: there is no more. */
 static bool purge_table(struct mailgroup_apply *a, unsigned table,
 			uint64_t mailbox, unsigned *rows)
@@ -73,7 +86,7 @@ static bool purge_table(struct mailgroup_apply *a, unsigned table,
 	while ((on = store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
 		     store_cursor_in(&cursor, store_key_slice(&prefix))) &&
 	       *rows > 0) {
-		store_cursor_del(&cursor);
+		purge_row(a, &cursor);
 		--*rows;
 	}
 	store_cursor_fini(&cursor);

@@ -12,6 +12,7 @@
 #include "base/compare.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "store/body_watch.h"
 
 void mailgroup_touched(struct mailgroup_apply *a, uint64_t mailbox)
 {
@@ -29,11 +30,21 @@ void mailgroup_touched(struct mailgroup_apply *a, uint64_t mailbox)
 	buf_add(changed, &mailbox, sizeof(mailbox));
 }
 
+static void opened(struct replica_fsm *replica,
+		   struct store_txn *txn unused_arg)
+{
+	struct mailgroup_fsm *fsm =
+		container_of(replica, struct mailgroup_fsm, fsm);
+
+	body_watch_set_incomplete(fsm->watch);
+}
+
 static void forget(struct replica_fsm *replica)
 {
 	struct mailgroup_fsm *fsm =
 		container_of(replica, struct mailgroup_fsm, fsm);
 
+	body_watch_end(fsm->watch);
 	buf_clear(&fsm->changed);
 	arena_clear(&fsm->arena);
 }
@@ -46,6 +57,7 @@ static void committed(struct replica_fsm *replica, uint64_t applied_index)
 	uint64_t *ids;
 	size_t unique = 0;
 
+	body_watch_end(fsm->watch);
 	if (count == 0)
 		return;
 	ids = arena_zalloc(&fsm->arena, count, sizeof(*ids));
@@ -255,6 +267,7 @@ void mailgroup_fsm_init(struct mailgroup_fsm *fsm, mailgroup_publish *publish,
 		.fsm = {
 			.tables = mailgroup_table_names,
 			.table_count = MAILGROUP_TABLES,
+			.opened = opened,
 			.check = check,
 			.apply = apply,
 			.recover = recover,
@@ -266,6 +279,7 @@ void mailgroup_fsm_init(struct mailgroup_fsm *fsm, mailgroup_publish *publish,
 			.bodies = bodies,
 			.named = named,
 		},
+		.watch = body_watch_new(),
 		.publish = publish,
 		.arg = arg,
 	};
@@ -273,6 +287,7 @@ void mailgroup_fsm_init(struct mailgroup_fsm *fsm, mailgroup_publish *publish,
 
 void mailgroup_fsm_fini(struct mailgroup_fsm *fsm)
 {
+	body_watch_free(&fsm->watch);
 	arena_fini(&fsm->arena);
 	buf_fini(&fsm->scratch);
 	buf_fini(&fsm->changed);

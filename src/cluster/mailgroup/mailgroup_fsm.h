@@ -25,6 +25,8 @@ struct mailgroup_fsm {
 	 */
 	uint32_t (*cluster_level)(void *arg);
 
+	struct body_watch *watch; /* of its references to bodies */
+
 	/* own */
 	mailgroup_publish *publish; /* may be NULL */
 	void *arg;

@@ -5,6 +5,7 @@
  * copy fits together only after an exact header, which makes it COMPLETE.
  */
 #include "cluster/mailgroup/mailgroup_move_row.h"
+#include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 
 /* The mailbox that the current run of items belongs to. */
@@ -79,8 +80,8 @@ static void put_message(struct receiving *r, const struct mailgroup_item *item)
 		return;
 	}
 	if (item->kind == MAILGROUP_ITEM_MESSAGE) {
-		mailgroup_fixed_put(a->txn, a->scratch, r->mailbox, item->uid,
-				    &item->fixed);
+		mailgroup_ref_delete(a, r->mailbox, item->uid);
+		mailgroup_ref_add(a, r->mailbox, item->uid, &item->fixed);
 		resource_index_add(a, r->mailbox, item->uid);
 	}
 	mailgroup_state_put(a->txn, a->scratch, r->mailbox, item->uid,
@@ -98,7 +99,7 @@ static void remove_message(struct receiving *r, uint32_t uid)
 		return;
 	resource_index_remove(r->apply, r->mailbox, uid);
 	store_del(r->apply->txn, MAILGROUP_TABLE_STATE, store_key_slice(&key));
-	store_del(r->apply->txn, MAILGROUP_TABLE_FIXED, store_key_slice(&key));
+	mailgroup_ref_delete(r->apply, r->mailbox, uid);
 	(void)mailgroup_bits_clear(&r->uids, uid);
 	r->marker.messages--;
 }

@@ -15,7 +15,7 @@ const char *const mailgroup_table_names[MAILGROUP_TABLES] = {
 	"mailbox",    "sealed",    "message_fixed",  "message",  "by_modseq",
 	"vanished",   "uids",      "seen",           "unseen",   "keyword",
 	"quota",      "delivered", "delivered_time", "time",     "claim",
-	"annotation", "record",    "outbox",         "resource",
+	"annotation", "record",    "outbox",         "resource", "by_body",
 };
 
 /* ---- keys ---- */

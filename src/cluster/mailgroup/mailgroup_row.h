@@ -29,6 +29,7 @@ enum mailgroup_table {
 	MAILGROUP_TABLE_RECORD,     /* mailgroup_record.c */
 	MAILGROUP_TABLE_OUTBOX,     /* mailgroup_outbox.c */
 	MAILGROUP_TABLE_RESOURCE,   /* resource_index.h */
+	MAILGROUP_TABLE_BY_BODY,    /* hash, mailbox, uid: mailgroup_refs.h */
 	MAILGROUP_TABLE_END,
 };
 
@@ -190,6 +191,7 @@ bool mailgroup_state_of_value(struct store_txn *txn,
 /* Rows of the table FIXED; false: there is none, *fixed_r is all zeroes. */
 bool mailgroup_fixed_get(struct store_txn *txn, uint64_t mailbox, uint32_t uid,
 			 struct mailgroup_fixed *fixed_r);
+/* Only to change a row and keep its hash; otherwise see mailgroup_refs.h. */
 void mailgroup_fixed_put(struct store_txn *txn, struct buf *scratch,
 			 uint64_t mailbox, uint32_t uid,
 			 const struct mailgroup_fixed *fixed);

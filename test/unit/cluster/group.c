@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "base/panic.h"
+#include "cluster/mailgroup/mailgroup_refs.h"
 
 static void published(void *arg, const uint64_t *mailboxes, size_t count,
 		      uint64_t applied_index)
@@ -52,6 +53,17 @@ enum err group_apply(struct group *g, enum err err, uint16_t kind)
 	cr_assert_eq(machine_check(&g->m, kind, MAILGROUP_COMMAND_VERSION),
 		     ERR_NONE);
 	return machine_apply(&g->m, kind, MAILGROUP_COMMAND_VERSION);
+}
+
+void group_index_bodies(struct group *g, uint32_t rows)
+{
+	const struct mailgroup_index_bodies command = { rows };
+
+	cr_assert_eq(mailgroup_index_bodies_encode(&command, &g->m.body),
+		     ERR_NONE);
+	cr_assert_eq(machine_apply(&g->m, MAILGROUP_INDEX_BODIES,
+				   MAILGROUP_COMMAND_VERSION),
+		     ERR_NONE);
 }
 
 struct mailgroup_target group_target(uint64_t mailbox)

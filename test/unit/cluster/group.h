@@ -59,6 +59,9 @@ enum err group_copy(struct group *g, uint64_t source, uint64_t target,
 		    struct mailgroup_copy_result *result_r);
 enum err group_seal(struct group *g, uint64_t mailbox);
 
+/* Applies INDEX_BODIES. */
+void group_index_bodies(struct group *g, uint32_t rows);
+
 struct mailgroup_status group_status(struct group *g, uint64_t mailbox,
 				     uint64_t user);
 struct mailgroup_row group_row(struct group *g, uint64_t mailbox, uint64_t user,

@@ -85,8 +85,14 @@ Test(damage, a_mail_groups_verify_misses_every_row)
 	random_seeded_init(&random, 21);
 	group_open(&group);
 	model_init(&model, &group, &random.random);
-	for (unsigned i = 0; i < 300; i++)
+	for (unsigned i = 0; i < 300; i++) {
 		model_step(&model);
+		if (i >= 100 && i % 10 == 0) {
+			group_index_bodies(&group, 3);
+			group_verify(&group);
+		}
+	}
+	group_index_bodies(&group, MAILGROUP_ROWS_MAX);
 	group_verify(&group);
 	store_end(&group.m.read);
 	each_row_is_missed(&group.m, alone, mailgroup_verify);
