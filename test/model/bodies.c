@@ -42,6 +42,13 @@
  *   B17 before a snapshot replaces the log, the entry's body is put and synced
  *   B18 no change of voters is appended until the entry is committed
  *
+ * With the option `marks`, B7 and B8 read no rows:
+ *
+ *   B19 a sweep begins. Its scan, or its lookup in the reference index, is only
+ *       sure to find a row that exists from now until it gets there
+ *   B20 apply marks the body of each row that it adds
+ *   B21 a snapshot or a crash ends the sweep
+ *
  * The adversary rolls uncommitted entries back, kills a replica, which comes
  * back with an older state, gives proposers up, and burns replicas: of the
  * committed configuration's n voters at most (n - 1) / 2.
@@ -93,6 +100,8 @@ static const char *const twin_names[TWINS] = {
 	"snapshot_unsaved",
 	"frontier_unsynced",
 	"change_overtakes",
+	"copy_unmarked",
+	"marks_outlive_tables",
 };
 
 /* What must be reached, or the model shows nothing. */
@@ -276,6 +285,26 @@ static void steps_of_change(struct explore *explore, const struct state *state,
 	}
 }
 
+static void keep_until_next_sweep(struct state *next, unsigned r)
+{
+	next->unmarked &= (uint8_t)~bit(r);
+	next->ahead &= (uint8_t)~bit(r);
+}
+
+/* B20 */
+static void mark_applied(struct state *next, unsigned r)
+{
+	uint8_t index = next->applied[r];
+	struct view view = view_of(next, index);
+	bool added = view.named && view.row == index;
+
+	if (added || !view.named)
+		next->ahead &= (uint8_t)~bit(r);
+	if (added && (run.twin != TWIN_COPY_UNMARKED ||
+		      KIND(next->log[index - 1]) != LOG_RENEW))
+		keep_until_next_sweep(next, r);
+}
+
 static void steps_of_sweep(struct explore *explore, const struct state *state,
 			   unsigned r)
 {
@@ -283,6 +312,13 @@ static void steps_of_sweep(struct explore *explore, const struct state *state,
 	struct state next = *state;
 	bool dead = is_dead(state, r);
 
+	if (run.marks && may_sweep(state, r) && !(state->unmarked & bit(r))) {
+		next.unmarked |= bit(r);
+		if (view_of(state, state->applied[r]).named)
+			next.ahead |= bit(r);
+		STEP("B19  %c begins a sweep", NAME(r));
+		return;
+	}
 	if (!(state->body & bit(r)) || !may_sweep(state, r))
 		return;
 	if (run.twin == TWIN_NO_SECOND_LOOK) {
@@ -361,6 +397,8 @@ static void steps_of_inline(struct explore *explore, const struct state *state,
 		if (run.twin != TWIN_SNAPSHOT_UNSAVED)
 			next.body |= state->logged & bit(r);
 		next.applied[r] = state->commit;
+		if (run.twin != TWIN_MARKS_OUTLIVE_TABLES)
+			keep_until_next_sweep(&next, r);
 		settle(&next);
 		STEP("B17  %c installs a snapshot of index %u", NAME(r),
 		     state->commit);
@@ -394,6 +432,7 @@ static void steps_of_replica(struct explore *explore, const struct state *state,
 	if (state->applied[r] < state->commit) {
 		next.applied[r]++;
 		put_inline(&next, r);
+		mark_applied(&next, r);
 		settle(&next);
 		STEP("B5   %c applies index %u", NAME(r),
 		     state->applied[r] + 1);
@@ -403,6 +442,7 @@ static void steps_of_replica(struct explore *explore, const struct state *state,
 			continue;
 		next = *state;
 		next.crashes--;
+		keep_until_next_sweep(&next, r);
 		next.body &= (uint8_t) ~(state->loose & bit(r));
 		next.loose &= (uint8_t)~bit(r);
 		next.applied[r] = i;
@@ -504,6 +544,7 @@ static void option(const char *name, const char *value)
 		{ "log", &run.log },
 		{ "ops", &run.ops },
 		{ "inlines", &run.inlines },
+		{ "marks", &run.marks },
 		{ "replicas", &run.replicas },
 		{ "crashes", &run.crashes },
 		{ "burns", &run.burns },

@@ -46,6 +46,8 @@ struct state {
 	uint8_t given_up; /* ops whose proposer is no more */
 	uint8_t decided;  /* of a twin: removals that are to be appended */
 	uint8_t candidate; /* of a twin: first looks of the sweep */
+	uint8_t unmarked;  /* run a sweep whose marks lack the body */
+	uint8_t ahead;     /* of those: the scan will still find a row */
 	uint8_t excused;   /* rows up to here were lost by a disaster */
 	uint8_t crashes;   /* that may still come */
 	uint8_t burns;
@@ -93,6 +95,8 @@ enum twin {
 	TWIN_SNAPSHOT_UNSAVED,
 	TWIN_FRONTIER_UNSYNCED,
 	TWIN_CHANGE_OVERTAKES,
+	TWIN_COPY_UNMARKED,
+	TWIN_MARKS_OUTLIVE_TABLES,
 	TWINS,
 };
 
@@ -102,6 +106,7 @@ struct run {
 	unsigned log; /* entries */
 	unsigned ops;
 	unsigned inlines;  /* 1: op 0 carries the body in its entry */
+	unsigned marks;    /* 1: the sweep goes by its marks, not by the rows */
 	unsigned replicas; /* 4: one standby; 5: two */
 	unsigned crashes;
 	unsigned burns;

@@ -169,6 +169,8 @@ void burn(struct state *state, unsigned r)
 	state->loose &= keep;
 	state->cut &= keep;
 	state->candidate &= keep;
+	state->unmarked &= keep;
+	state->ahead &= keep;
 	for (unsigned op = 0; op < OPS; op++)
 		state->hold[op] &= keep;
 	state->applied[r] = 0;
@@ -261,6 +263,8 @@ bool is_dead(const struct state *state, unsigned r)
 	for (unsigned op = 0; op < OPS; op++)
 		if (state->hold[op] & bit(r))
 			return false;
+	if (run.marks)
+		return state->unmarked & ~state->ahead & bit(r);
 	return !view.named;
 }
 

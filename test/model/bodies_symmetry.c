@@ -19,7 +19,8 @@ static uint64_t replica_key(const struct state *state, unsigned r)
 		state->burnt,   state->body,        state->hold[0],
 		state->hold[1], state->answered[0], state->answered[1],
 		state->decided, state->candidate,   state->logged,
-		state->loose,   state->cut,
+		state->loose,   state->cut,         state->unmarked,
+		state->ahead,
 	};
 	uint64_t key = 0;
 
@@ -53,7 +54,8 @@ static void swap_replicas(struct state *state, unsigned a, unsigned b)
 		&state->burnt,   &state->body,        &state->hold[0],
 		&state->hold[1], &state->answered[0], &state->answered[1],
 		&state->decided, &state->candidate,   &state->logged,
-		&state->loose,   &state->cut,
+		&state->loose,   &state->cut,         &state->unmarked,
+		&state->ahead,
 	};
 
 	for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)
