@@ -196,6 +196,10 @@ These commands need no running daemon.
 	waits up to 30 seconds for all groups to become readable. It deletes nothing
 	while a group is parked.
 
+	The command examines all stored mail. On a large node, most automatic sweeps
+	examine only what was expunged. On a node with 100 million messages, the
+	command leaves about one unused body in 10,000 to its next run.
+
 	The command then compacts each database file of this node that would shrink
 	by a tenth, and waits for that. A file that cannot be compacted, for example
 	because the disk has no room for its copy, gives a warning and stays as it

@@ -347,6 +347,27 @@ def a_move_waits_for_its_target_and_can_be_cancelled():
 
 
 @test
+def a_sweep_frees_space_while_a_user_moves():
+    with Apart() as nodes:
+        front, source, target = nodes.nodes
+        for number in range(3):
+            deliver(front, "john", number)
+        target.kill()
+        front.ctl("user", "move", "john", "2", "--no-wait")
+        deliver(front, "john", 3, 50_000)
+        with source.imap("john") as imap:
+            ok(imap.select("INBOX"))
+            ok(imap.store("2:4", "+FLAGS.SILENT", r"(\Deleted)"))
+            ok(imap.expunge())
+        swept = source.sweep()
+        # A refused upload would be needed again, so its hold stays.
+        assert (swept["bodies"], swept["holds"]) == (2, 0), swept
+        target.start()
+        until(lambda: not moves(front), "the move does not end", PATIENCE_S)
+        assert target.verify()["messages"] == 1
+
+
+@test
 def a_dead_target_does_not_keep_the_source_frozen():
     if not murder.has_faults():
         return

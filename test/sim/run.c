@@ -160,6 +160,15 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 		buf_add_str(tune, ",inline_max=0");
 	else if (seed % 3 == 1)
 		buf_printf(tune, ",offer_inline_max=%" PRIu64, seed % 7 * 200);
+	/* Sweeps in small steps; most of them partial, by the reference index.
+	 */
+	buf_printf(tune, ",sweep_rows=%" PRIu64 ",choose_slice=2",
+		   5 + seed % 50);
+	if (seed % 4 != 0)
+		buf_printf(tune,
+			   ",ref_index_ms=1000,ref_index_rows=5,ref_index_from="
+			   "%" PRIu64,
+			   1 + seed % 11);
 	mover_tune(seed, tune);
 	while (script.len > 0) { /* what it says comes last, and counts */
 		struct slice line = slice_cut(&script, '\n');

@@ -15,7 +15,7 @@
 
 #include "base/mem.h"
 #include "node/bodies/repair.h"
-#include "node/jobs/marks.h"
+#include "node/jobs/row_walk.h"
 #include "raft/apply/missing.h"
 #include "raft/replica/replica_report.h"
 

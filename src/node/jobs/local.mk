@@ -15,8 +15,11 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/body_audit.c src/node/jobs/body_audit.h \
 	src/node/jobs/group_audit.c src/node/jobs/group_audit.h \
 	src/node/jobs/marks.c src/node/jobs/marks.h \
+	src/node/jobs/ref_indexer.c src/node/jobs/ref_indexer.h \
+	src/node/jobs/row_walk.c src/node/jobs/row_walk.h \
 	src/node/jobs/save.c src/node/jobs/save.h \
 	src/node/jobs/shortage.c src/node/jobs/shortage.h \
+	src/node/jobs/sweeper.c src/node/jobs/sweeper.h \
 	src/node/jobs/unnamed.c src/node/jobs/unnamed.h \
 	src/node/jobs/quarantine_bodies.c \
 	src/node/jobs/quarantine_bodies.h \

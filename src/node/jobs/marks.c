@@ -1,344 +1,237 @@
 /*
- * Marks: a set of 64-bit beginnings of names, and how far each group was seen.
+ * The marks of a sweep (marks.h).
+ *
+ *   ATTACH -> each group: SCAN its rows, or LOOK UP the candidates ->
+ * QUARANTINE
+ *
+ * "Model step" is a step of test/model/bodies.c.
  */
 #include "node/jobs/marks.h"
 
 #include <stdlib.h>
-#include <string.h>
 
+#include "base/compare.h"
+#include "base/fault.h"
 #include "base/mem.h"
-#include "base/panic.h"
-#include "cluster/directory/directory_move.h"
-#include "cluster/mailgroup/mailgroup.h"
-#include "cluster/mailgroup/mailgroup_adopt.h"
-#include "raft/apply/meta.h"
+#include "cluster/mailgroup/mailgroup_refs.h"
 #include "node/core/node.h"
 #include "node/jobs/quarantine_bodies.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "store/body_watch.h"
 
-#define SCAN_ROWS 10000 /* of one transaction: some 20 ms */
+/* Of one transaction. Each lookup may read a page from the disk. */
+#define SCAN_ROWS 4096
+#define LOOKUPS 256
 
-/* Open addressing; 0 is no mark (a body whose mark is 0 counts as named). */
-struct mark_set {
-	uint64_t *slots;
-	size_t cap; /* a power of two, or 0 */
-	size_t count;
-};
-
-struct seen_mailbox {
-	uint64_t id;
-	uint32_t uidnext; /* rows below it are in the set */
-};
-
-struct seen_group {
+struct marked_group {
 	const struct node_group *group;
-	uint64_t applied;               /* the state that was looked at last */
-	struct seen_mailbox *mailboxes; /* by rising id */
-	size_t count;
-	uint64_t arrivals; /* of moving users' messages, before the scan */
+	struct store_env *env; /* a replaced one keeps its address */
+	bool by_index;
+	struct mailgroup_body_position position;
+	size_t looked_up;
 };
 
 struct marks {
 	struct node *node;
-	struct mark_set set;
-	struct seen_group *groups;
+	struct marks_options options;
+	struct marks_status status;
+	struct body_filter *filter; /* NULL until ATTACH */
+	uint64_t *candidates;
+	size_t candidate_count;
+	struct marked_group *groups;
 	unsigned group_count;
-	unsigned changes; /* of the node's groups, before the scan began */
-
-	uint64_t directory_applied; /* at which `user_leaves` was read */
-	uint64_t intents_after;     /* for directory_moves */
-	bool user_leaves;
+	unsigned groups_done;
+	unsigned changes; /* of the node's groups, at the beginning */
+	bool complete;
 };
 
-/* ---- the set ---- */
-
-static uint64_t mark_of(const struct sha256 *hash)
+/* Model step B21: rows that apply did not write here are not marked. */
+static bool is_spoiled(struct marks *marks)
 {
-	uint64_t mark;
+	bool *spoiled = &marks->status.spoiled;
 
-	memcpy(&mark, hash->octets, sizeof(mark));
-	return mark;
+	*spoiled |= atomic_load(&marks->node->group_changes) != marks->changes;
+	for (unsigned i = 0; i < marks->group_count; i++) {
+		const struct marked_group *group = &marks->groups[i];
+
+		*spoiled |= !group->env ||
+			    replica_env(group->group->replica) != group->env;
+	}
+	return *spoiled;
 }
 
-/* Where the mark is, or would be; names are as good as random. */
-static size_t slot_of(const struct mark_set *set, uint64_t mark)
-{
-	size_t at = (size_t)mark & (set->cap - 1);
+/* ---- ATTACH (model step B19) ---- */
 
-	while (set->slots[at] && set->slots[at] != mark)
-		at = (at + 1) & (set->cap - 1);
-	return at;
+static void sort_candidates(struct marks *marks)
+{
+	struct buf *candidates = marks->options.candidates;
+	uint64_t *list = (void *)candidates->data;
+	size_t count = candidates->len / sizeof(*list);
+	size_t unique = 0;
+
+	if (count > 0)
+		qsort(list, count, sizeof(*list), compare_u64);
+	for (size_t i = 0; i < count; i++)
+		if (unique == 0 || list[i] != list[unique - 1])
+			list[unique++] = list[i];
+	candidates->len = unique * sizeof(*list);
+	marks->candidates = list;
+	marks->candidate_count = unique;
 }
 
-static void grow(struct mark_set *set)
+static enum err attach(struct marks *marks)
 {
-	struct mark_set bigger = { .cap = set->cap ? 2 * set->cap : 1024 };
+	uint64_t expected;
 
-	bigger.slots = mem_zalloc(bigger.cap, sizeof(*bigger.slots));
-	bigger.count = set->count;
-	for (size_t i = 0; i < set->cap; i++)
-		if (set->slots[i])
-			bigger.slots[slot_of(&bigger, set->slots[i])] =
-				set->slots[i];
-	mem_free(set->slots);
-	*set = bigger;
+	if (marks->options.candidates)
+		sort_candidates(marks);
+	expected = marks->candidate_count;
+	for (unsigned i = 0; i < marks->group_count; i++) {
+		struct marked_group *group = &marks->groups[i];
+		struct mailgroup_refs_status refs;
+		struct store_txn *txn;
+
+		if (store_read_begin(group->env, &txn))
+			return ERR_UNAVAILABLE;
+		refs = mailgroup_refs_status(txn);
+		store_end(&txn);
+		group->by_index = marks->options.candidates && refs.usable &&
+				  !store_env_is_damaged(group->env);
+		marks->status.any_index |= refs.usable;
+		marks->status.total +=
+			group->by_index ? marks->candidate_count : refs.rows;
+		expected += group->by_index ? 0 : refs.rows;
+	}
+	if (expected < marks->options.expected)
+		expected = marks->options.expected;
+	marks->filter = body_filter_new(expected, marks->options.seed);
+	for (unsigned i = 0; i < marks->group_count; i++)
+		body_watch_attach(marks->groups[i].group->fsm.mail.watch,
+				  marks->filter);
+	return ERR_NONE;
 }
 
-static void add_mark(void *arg, const struct sha256 *hash,
+/* ---- SCAN, LOOK UP and QUARANTINE ---- */
+
+static void mark_row(void *arg, const struct sha256 *hash,
 		     uint64_t mailbox unused_arg, uint32_t uid unused_arg)
 {
-	struct mark_set *set = arg;
-	uint64_t mark = mark_of(hash);
-	size_t at;
+	struct marks *marks = arg;
 
-	if (mark == 0)
-		return;
-	if (2 * (set->count + 1) > set->cap)
-		grow(set);
-	at = slot_of(set, mark);
-	if (set->slots[at])
-		return;
-	set->slots[at] = mark;
-	set->count++;
+	marks->status.read++;
+	body_filter_add(marks->filter, body_prefix(hash));
 }
 
-static bool has_mark(const struct mark_set *set, uint64_t mark)
+/* False: that was all. */
+static bool look_up(struct marks *marks, struct marked_group *group,
+		    struct store_txn *txn)
 {
-	return mark == 0 || (set->cap && set->slots[slot_of(set, mark)]);
-}
+	uint64_t left = TUNED(sweep_rows, LOOKUPS);
 
-/* ---- groups ---- */
+	for (; left > 0 && group->looked_up < marks->candidate_count; left--) {
+		uint64_t prefix = marks->candidates[group->looked_up++];
 
-static bool begin(const struct seen_group *seen, struct store_txn **txn_r)
-{
-	struct store_env *env = replica_env(seen->group->replica);
-
-	return env && store_read_begin(env, txn_r) == ERR_NONE;
-}
-
-static uint32_t uidnext_of(struct store_txn *txn, uint64_t mailbox)
-{
-	struct mailgroup_status status;
-
-	mailgroup_status_get(txn, mailbox, 0, &status);
-	return status.uidnext;
-}
-
-/* The UIDNEXT up to which the mailbox was seen; 1: never. */
-static uint32_t seen_uidnext(const struct seen_group *seen, size_t *hint,
-			     uint64_t mailbox)
-{
-	while (*hint < seen->count && seen->mailboxes[*hint].id < mailbox)
-		(*hint)++;
-	if (*hint < seen->count && seen->mailboxes[*hint].id == mailbox)
-		return seen->mailboxes[*hint].uidnext;
-	return 1;
-}
-
-/*
- * Looks at every mailbox of the snapshot: adds the rows that are new since the
- * last look (with `each`), and notes how far they go.
- */
-static void look(struct seen_group *seen, struct store_txn *txn,
-		 mailgroup_body *each, void *arg)
-{
-	struct seen_mailbox *mailboxes = NULL;
-	struct op_id copy;
-	uint64_t since_ms;
-	size_t count = 0;
-	size_t cap = 0;
-	size_t hint = 0;
-	uint64_t id = 0;
-
-	while ((id = mailgroup_mailbox_next(txn, id))) {
-		uint32_t uidnext = uidnext_of(txn, id);
-		uint32_t from = seen_uidnext(seen, &hint, id);
-
-		if (each && mailgroup_adopted_since(txn, id, seen->applied))
-			from = 1;
-		/* Copies in the making stand ahead of UIDNEXT. */
-		if (each && (uidnext > from ||
-			     mailgroup_copying(txn, id, &copy, &since_ms)))
-			mailgroup_bodies_from(txn, id, from, each, arg);
-		if (count == cap) {
-			cap = cap ? 2 * cap : 64;
-			mailboxes = mem_realloc(mailboxes,
-						cap * sizeof(*mailboxes));
-		}
-		mailboxes[count++] = (struct seen_mailbox){ id, uidnext };
+		marks->status.read++;
+		if (!body_filter_has(marks->filter, prefix) &&
+		    mailgroup_refs_has(txn, prefix))
+			body_filter_add(marks->filter, prefix);
 	}
-	mem_free(seen->mailboxes);
-	seen->mailboxes = mailboxes;
-	seen->count = count;
+	return group->looked_up < marks->candidate_count;
 }
 
-static enum err scan_group(struct marks *marks, struct seen_group *seen)
+static enum err group_step(struct marks *marks, struct marked_group *group)
 {
-	struct mailgroup_body_position position = { 0 };
 	struct store_txn *txn;
-	struct meta meta;
 	enum err err;
 	bool more;
 
-	if (!begin(seen, &txn))
+	if (store_read_begin(group->env, &txn))
 		return ERR_UNAVAILABLE;
-	meta_get(txn, &meta);
-	look(seen, txn, NULL, NULL);
-	seen->arrivals = mailgroup_move_arrivals(txn);
-	seen->applied = meta.applied_index;
+	if (group->by_index)
+		more = look_up(marks, group, txn);
+	else
+		more = mailgroup_bodies(txn, &group->position,
+					(unsigned)TUNED(sweep_rows, SCAN_ROWS),
+					mark_row, marks);
 	err = store_txn_error(txn);
 	store_end(&txn);
-	do {
-		if (err || !begin(seen, &txn))
-			return ERR_UNAVAILABLE;
-		more = mailgroup_bodies(txn, &position, SCAN_ROWS, add_mark,
-					&marks->set);
-		err = store_txn_error(txn);
-		store_end(&txn);
-	} while (more);
-	return err ? ERR_UNAVAILABLE : ERR_NONE;
+	if (err)
+		return ERR_UNAVAILABLE;
+	if (!more)
+		marks->groups_done++;
+	return ERR_NONE;
 }
 
-enum err marks_scan(struct marks *marks)
+static enum err mark_quarantine(struct marks *marks)
 {
-	for (unsigned i = 0; i < marks->group_count; i++) {
-		enum err err = scan_group(marks, &marks->groups[i]);
+	uint64_t before = marks->status.read;
+	enum err err = quarantine_bodies(marks->node, mark_row, marks);
 
-		if (err)
-			return err;
-	}
-	return quarantine_bodies(marks->node, add_mark, &marks->set);
+	marks->status.quarantine = marks->status.read > before;
+	marks->complete = !err;
+	return err;
 }
 
-/* Adds what the group has got since the last look; false: unreadable. */
-static bool catch_up(struct marks *marks, struct seen_group *seen)
+enum err marks_step(struct marks *marks, bool *more_r)
 {
-	struct store_txn *txn;
-	struct meta meta;
 	enum err err;
 
-	if (!begin(seen, &txn))
-		return false;
-	meta_get(txn, &meta);
-	/* A moving user's rows come at any UID: keep all until the next sweep.
-	 */
-	if (mailgroup_move_arrivals(txn) != seen->arrivals) {
-		store_end(&txn);
-		return false;
-	}
-	if (meta.applied_index != seen->applied) {
-		look(seen, txn, add_mark, &marks->set);
-		seen->applied = meta.applied_index;
-	}
-	err = store_txn_error(txn);
-	store_end(&txn);
-	return err == ERR_NONE;
+	if (is_spoiled(marks))
+		err = ERR_UNAVAILABLE;
+	else if (!marks->filter)
+		err = attach(marks);
+	else if (marks->groups_done < marks->group_count)
+		err = group_step(marks, &marks->groups[marks->groups_done]);
+	else
+		err = mark_quarantine(marks);
+	*more_r = !err && !marks->complete;
+	return err;
 }
 
-/*
- * A write that a frozen mailbox refuses has ended its hold, but is repeated in
- * the user's new group with the same body. True also if it cannot be known.
- */
-static bool user_leaves_a_local_group(struct marks *marks)
-{
-	struct replica *directory = node_directory(marks->node);
-	uint64_t applied = directory ? replica_applied(directory) : 0;
-	struct directory_move moves[DIRECTORY_MOVES_MAX];
-	struct store_env *env;
-	struct store_txn *txn;
-	unsigned count;
+/* ---- results ---- */
 
-	if (applied == marks->directory_applied)
-		return marks->user_leaves;
-	env = replica_env(directory);
-	if (!env || store_read_begin(env, &txn))
-		return true;
-	count = directory_moves(txn, &marks->intents_after, moves);
-	marks->user_leaves = store_txn_error(txn) != ERR_NONE;
-	store_end(&txn);
-	for (unsigned i = 0; i < count; i++)
-		if (node_replica(marks->node, moves[i].source))
-			marks->user_leaves = true;
-	marks->directory_applied = applied;
-	return marks->user_leaves;
+static bool is_candidate(const struct marks *marks, uint64_t prefix)
+{
+	return !marks->options.candidates ||
+	       (marks->candidate_count > 0 &&
+		bsearch(&prefix, marks->candidates, marks->candidate_count,
+			sizeof(prefix), compare_u64));
 }
 
 bool marks_has(struct marks *marks, const struct sha256 *hash)
 {
-	/* A group that came meanwhile was not looked at. */
-	if (atomic_load(&marks->node->group_changes) != marks->changes)
-		return true;
-	if (user_leaves_a_local_group(marks))
-		return true;
-	for (unsigned i = 0; i < marks->group_count; i++)
-		if (!catch_up(marks, &marks->groups[i]))
-			return true;
-	return has_mark(&marks->set, mark_of(hash));
+	uint64_t prefix = body_prefix(hash);
+
+	return !marks->complete || body_filter_has(marks->filter, prefix) ||
+	       !is_candidate(marks, prefix) || is_spoiled(marks);
 }
 
-/* ---- one group in steps ---- */
-
-struct row_walk {
-	struct seen_group seen;
-	struct store_env *env; /* NULL before the first step */
-	struct mailgroup_body_position position;
-};
-
-struct row_walk *row_walk_new(const struct node_group *group)
+struct marks_status marks_status(const struct marks *marks)
 {
-	struct row_walk *walk = mem_zalloc(1, sizeof(*walk));
-
-	walk->seen.group = group;
-	return walk;
-}
-
-void row_walk_free(struct row_walk **walkp)
-{
-	mem_free((*walkp)->seen.mailboxes);
-	mem_free(*walkp);
-	*walkp = NULL;
-}
-
-enum err row_walk_step(struct row_walk *walk, unsigned rows,
-		       mailgroup_body *each, void *arg, bool *more_r)
-{
-	struct store_env *env = replica_env(walk->seen.group->replica);
-	struct store_txn *txn;
-	struct meta meta;
-	enum err err;
-
-	if (!env || (walk->env && walk->env != env) ||
-	    store_read_begin(env, &txn))
-		return ERR_UNAVAILABLE;
-	meta_get(txn, &meta);
-	if (!walk->env) {
-		walk->env = env;
-		look(&walk->seen, txn, NULL, NULL);
-		walk->seen.applied = meta.applied_index;
-	}
-	*more_r = mailgroup_bodies(txn, &walk->position, rows, each, arg);
-	if (!*more_r && meta.applied_index != walk->seen.applied)
-		look(&walk->seen, txn, each, arg);
-	err = store_txn_error(txn);
-	store_end(&txn);
-	return err;
+	return marks->status;
 }
 
 /* ---- life ---- */
 
-struct marks *marks_new(struct node *node)
+struct marks *marks_new(struct node *node, const struct marks_options *options)
 {
 	struct marks *marks = mem_zalloc(1, sizeof(*marks));
 	unsigned count;
 
 	marks->node = node;
+	marks->options = *options;
 	marks->changes = atomic_load(&node->group_changes);
 	count = atomic_load(&node->group_count);
 	marks->groups = mem_zalloc(count, sizeof(*marks->groups));
-	for (unsigned i = 0; i < count; i++)
-		if (node_group(node, i)->number != 0)
-			marks->groups[marks->group_count++].group =
-				node_group(node, i);
+	for (unsigned i = 0; i < count; i++) {
+		const struct node_group *group = node_group(node, i);
+
+		if (group->number != 0)
+			marks->groups[marks->group_count++] =
+				(struct marked_group){
+					.group = group,
+					.env = replica_env(group->replica),
+				};
+	}
 	return marks;
 }
 
@@ -347,9 +240,12 @@ void marks_free(struct marks **marksp)
 	struct marks *marks = *marksp;
 
 	*marksp = NULL;
-	for (unsigned i = 0; i < marks->group_count; i++)
-		mem_free(marks->groups[i].mailboxes);
+	if (marks->filter) {
+		for (unsigned i = 0; i < marks->group_count; i++)
+			body_watch_attach(
+				marks->groups[i].group->fsm.mail.watch, NULL);
+		body_filter_free(&marks->filter);
+	}
 	mem_free(marks->groups);
-	mem_free(marks->set.slots);
 	mem_free(marks);
 }

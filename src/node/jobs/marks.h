@@ -1,58 +1,56 @@
 /*
- * Which bodies the rows of this node's groups name: the mark of mark and sweep
- * (architecture.md 4, F3).
+ * The bodies that this node's groups refer to: the mark of mark and sweep. See
+ * docs/design/sweep.md.
  *
- * Marks are the first eight octets of a body's name: two bodies that share
- * them are kept or dropped as one, which is on the safe side.
+ * From the first step on, apply marks the body of each row that it adds. Any
+ * other row has existed all along, so the steps find it. After the last step
+ * the marks therefore cover the newest state, without further reads.
  *
- * marks_scan walks all rows once, in short transactions. Afterwards
- * marks_has looks first whether a group has moved on since, and if so adds
- * what its mailboxes have got: every new row has a UID of at least the UIDNEXT
- * that the mailbox had. So the answer holds for the newest state, not for that
- * of the scan.
- *
- * For one thread at a time.
+ * For one thread at a time, and one instance at a time on a node.
  */
 #ifndef SERVER_MARKS_H
 #define SERVER_MARKS_H
 
 #include <stdbool.h>
 
+#include "base/buf.h"
 #include "base/digest.h"
 #include "base/err.h"
-#include "cluster/mailgroup/mailgroup.h"
 
 struct marks;
 struct node;
 
-struct marks *marks_new(struct node *node);
+struct marks_options {
+	uint64_t seed;     /* differs from sweep to sweep */
+	uint64_t expected; /* bodies that are to fit at least */
+
+	/*
+	 * If set, only bodies with these prefixes (uint64_t) can be unmarked.
+	 * The first step sorts them and removes duplicates. Borrowed.
+	 */
+	struct buf *candidates;
+};
+
+struct marks_status {
+	uint64_t read;   /* rows and index lookups so far */
+	uint64_t total;  /* an estimate of `read` at the end */
+	bool any_index;  /* some group has a usable reference index */
+	bool quarantine; /* a quarantined replica keeps bodies */
+	bool spoiled;    /* a group was added, removed, parked or replaced */
+};
+
+struct marks *marks_new(struct node *node, const struct marks_options *options);
 void marks_free(struct marks **marksp);
 
-/* Walks everything; blocks. ERR_UNAVAILABLE: a group is parked. */
-must_use enum err marks_scan(struct marks *marks);
+/* Blocks. ERR_UNAVAILABLE: a group cannot be read, or the marks are spoiled. */
+must_use enum err marks_step(struct marks *marks, bool *more_r);
 
 /*
- * Does a row name the body, in a snapshot begun within this call? True also
- * when a group cannot be read: then nothing may be dropped. Blocks.
+ * False only if no row refers to the body. Always true before the last step and
+ * once the marks are spoiled. Reads no table.
  */
 bool marks_has(struct marks *marks, const struct sha256 *hash);
 
-/*
- * The same walk over one group, in steps and without a set. It gives every row
- * that exists at its end, some of them twice, except those that a moving user
- * has brought since it began.
- */
-struct node_group;
-struct row_walk;
-
-struct row_walk *row_walk_new(const struct node_group *group);
-void row_walk_free(struct row_walk **walkp);
-
-/*
- * Gives `rows` rows, and in the last step the new ones too. Blocks.
- * ERR_UNAVAILABLE: the tables are parked or were replaced.
- */
-must_use enum err row_walk_step(struct row_walk *walk, unsigned rows,
-				mailgroup_body *each, void *arg, bool *more_r);
+struct marks_status marks_status(const struct marks *marks);
 
 #endif

@@ -11,7 +11,7 @@ struct node;
 
 /*
  * Lets each group forget the missing bodies that no row names. On a worker,
- * behind marks_scan; blocks.
+ * after the last marks_step; blocks.
  */
 void unnamed_forget(struct node *node, struct marks *marks);
 

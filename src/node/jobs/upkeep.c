@@ -6,9 +6,9 @@
  * true: has every local group answered a read-index round begun after the
  * start?
  *
- * Sweep: WAIT until it is -> SCAN the rows on a worker -> body_sweep -> done
+ * Sweep: WAIT until it is -> sweeper.h -> done, or WAIT if the groups changed
  *
- * What the scan has seen also tells which bodies are missed for nothing
+ * What a sweep has seen also tells which bodies are missed for nothing
  * (unnamed.h): so one comes earlier if the repair finds bodies nowhere.
  */
 #include "node/jobs/upkeep.h"
@@ -16,11 +16,9 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "raft/apply/slots.h"
-#include "node/jobs/marks.h"
 #include "node/core/node.h"
 #include "node/bodies/repair.h"
-#include "node/jobs/unnamed.h"
+#include "node/jobs/sweeper.h"
 
 #define PACKED_BODIES_LEVEL 9 /* feature level */
 
@@ -32,6 +30,8 @@
 /* A sweep that was asked for waits so long for the groups, and asks them. */
 #define UPKEEP_WAIT_MS 30000
 #define UPKEEP_ASK_MS 250
+
+#define UPKEEP_ATTEMPTS 3 /* of a sweep during which the groups change */
 
 struct upkeep {
 	struct node *node;
@@ -54,10 +54,9 @@ struct upkeep {
 	bool waiting; /* a sweep, for the groups */
 	struct timer patience;
 
-	struct task task;
-	struct marks *marks; /* a sweep is under way */
-	struct body_sweep sweep;
-	enum err scan_err;
+	struct sweeper *sweeper;
+	struct upkeep_result result; /* of all attempts */
+	unsigned attempts;
 	upkeep_done *done;
 	void *done_arg;
 	uint64_t sweep_at_ms;  /* the next one */
@@ -188,49 +187,6 @@ static void convert_if_due(struct upkeep *upkeep)
 
 /* ---- the sweep ---- */
 
-/*
- * Of a group that has no replica here any more: its voters count their own
- * bodies. Only what this node itself is bringing to them is still needed, and
- * it brings nothing without a slot.
- */
-static bool is_over_elsewhere(const struct node *node,
-			      const struct body_hold *hold)
-{
-	struct proposer *proposer = node_proposer(node, hold->group);
-
-	return proposer &&
-	       (atomic_load(&proposer->slots_taken) == 0 ||
-		hold->proposer !=
-			proposer_of(node->identity.node,
-				    atomic_load(&proposer->incarnation)));
-}
-
-static bool is_resolved(void *arg, const struct body_hold *hold)
-{
-	struct upkeep *upkeep = arg;
-	struct replica *replica = node_replica(upkeep->node, hold->group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-	struct op_id op = { hold->proposer, hold->slot, hold->turn };
-	struct store_txn *txn;
-	bool resolved;
-
-	if (!replica)
-		return is_over_elsewhere(upkeep->node, hold);
-	if (!env || store_read_begin(env, &txn))
-		return false;
-	resolved = replica_op_resolved(replica, txn, &op) &&
-		   store_txn_error(txn) == ERR_NONE;
-	store_end(&txn);
-	return resolved;
-}
-
-static bool is_named(void *arg, const struct sha256 *hash)
-{
-	struct upkeep *upkeep = arg;
-
-	return marks_has(upkeep->marks, hash);
-}
-
 /* Grows with each command that a mail group applies here. Never 0. */
 static uint64_t count_changes(const struct node *node)
 {
@@ -265,23 +221,13 @@ static void sweep_next(struct upkeep *upkeep)
 
 static void sweep_end(struct upkeep *upkeep, enum err err)
 {
-	struct upkeep_result result = {
-		.err = err,
-		.bodies = upkeep->sweep.bodies,
-		.holds = upkeep->sweep.holds,
-		.octets = upkeep->sweep.octets,
-	};
+	struct upkeep_result result = upkeep->result;
 	upkeep_done *done = upkeep->done;
 
-	if (upkeep->marks)
-		marks_free(&upkeep->marks);
+	result.err = err;
 	upkeep->done = NULL;
 	if (err)
 		LOG_WARN("cannot sweep unused bodies: %s", err_text(err));
-	else if (result.bodies)
-		LOG_INFO("sweep: %llu bodies dropped, %llu bytes freed",
-			 (unsigned long long)result.bodies,
-			 (unsigned long long)result.octets);
 	reclaim_pause(upkeep, err);
 	if (done)
 		done(upkeep->done_arg, &result);
@@ -289,37 +235,12 @@ static void sweep_end(struct upkeep *upkeep, enum err err)
 		sweep_next(upkeep);
 }
 
-static void swept(struct body_sweep *sweep)
+static void wait_begin(struct upkeep *upkeep)
 {
-	sweep_end(sweep->owner, sweep->err);
-}
-
-static void scanned(struct task *task)
-{
-	struct upkeep *upkeep = container_of(task, struct upkeep, task);
-
-	upkeep->sweep = (struct body_sweep){
-		.home = upkeep->home,
-		.owner = upkeep,
-		.is_resolved = is_resolved,
-		.is_named = is_named,
-		.arg = upkeep,
-	};
-	if (upkeep->scan_err || upkeep->stopped)
-		sweep_end(upkeep,
-			  upkeep->stopped ? ERR_UNAVAILABLE : upkeep->scan_err);
-	else
-		body_sweep(upkeep->node->bodies, &upkeep->sweep, swept);
-}
-
-static void scan(struct task *task)
-{
-	struct upkeep *upkeep = container_of(task, struct upkeep, task);
-
-	upkeep->scan_err = marks_scan(upkeep->marks);
-	if (!upkeep->scan_err)
-		unnamed_forget(upkeep->node, upkeep->marks);
-	task_post(upkeep->home, &upkeep->task, scanned);
+	upkeep->waiting = true;
+	timer_set(io_loop_timers(upkeep->node->main), &upkeep->patience,
+		  TUNED(sweep_wait_ms, UPKEEP_WAIT_MS));
+	next_group(upkeep);
 }
 
 static void wait_end(struct upkeep *upkeep)
@@ -337,9 +258,7 @@ static void sweep_begin(struct upkeep *upkeep)
 	upkeep->began_ms = now;
 	upkeep->swept_changes = count_changes(node);
 	upkeep->sweep_at_ms = now + TUNED(sweep_ms, UPKEEP_SWEEP_MS);
-	upkeep->missed_at_ms = now + TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
-	upkeep->marks = marks_new(node);
-	task_post(io_pool_executor(node->pool), &upkeep->task, scan);
+	sweeper_start(upkeep->sweeper);
 }
 
 static void waited_enough(struct timer *timer)
@@ -363,11 +282,32 @@ static bool some_is_parked(const struct node *node)
 	return false;
 }
 
+static void swept(void *arg, const struct upkeep_result *result)
+{
+	struct upkeep *upkeep = arg;
+	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
+
+	upkeep->missed_at_ms = now + (now - upkeep->began_ms) +
+			       TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
+	upkeep->result.bodies += result->bodies;
+	upkeep->result.holds += result->holds;
+	upkeep->result.octets += result->octets;
+	if (result->err != ERR_STALE) {
+		sweep_end(upkeep, result->err);
+	} else if (upkeep->stopped || some_is_parked(upkeep->node) ||
+		   ++upkeep->attempts == UPKEEP_ATTEMPTS) {
+		sweep_end(upkeep, ERR_UNAVAILABLE);
+	} else {
+		upkeep_groups_changed(upkeep);
+		wait_begin(upkeep);
+	}
+}
+
 enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done, void *arg)
 {
 	if (upkeep->stopped)
 		return ERR_BUSY;
-	if (upkeep->marks || upkeep->waiting) {
+	if (sweeper_is_busy(upkeep->sweeper) || upkeep->waiting) {
 		if (!done || upkeep->done || upkeep->next_done)
 			return ERR_BUSY;
 		upkeep->next_done = done;
@@ -376,19 +316,20 @@ enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done, void *arg)
 	}
 	if (some_is_parked(upkeep->node))
 		return ERR_UNAVAILABLE;
-	upkeep->sweep = (struct body_sweep){ 0 };
+	if (done)
+		sweeper_want_full(upkeep->sweeper);
+	upkeep->result = (struct upkeep_result){ 0 };
+	upkeep->attempts = 0;
 	upkeep->done = done;
 	upkeep->done_arg = arg;
-	upkeep->waiting = true;
-	timer_set(io_loop_timers(upkeep->node->main), &upkeep->patience,
-		  TUNED(sweep_wait_ms, UPKEEP_WAIT_MS));
-	next_group(upkeep);
+	wait_begin(upkeep);
 	return ERR_NONE;
 }
 
 void upkeep_sweep_soon(struct upkeep *upkeep)
 {
 	upkeep->sweep_at_ms = 0;
+	sweeper_want_full(upkeep->sweeper);
 }
 
 void upkeep_reclaim(struct upkeep *upkeep)
@@ -414,8 +355,8 @@ void upkeep_groups_changed(struct upkeep *upkeep)
 
 bool upkeep_is_busy(const struct upkeep *upkeep)
 {
-	return upkeep->marks || upkeep->checkpointing || upkeep->converting ||
-	       upkeep->reading;
+	return sweeper_is_busy(upkeep->sweeper) || upkeep->checkpointing ||
+	       upkeep->converting || upkeep->reading;
 }
 
 static bool misses_in_vain(const struct upkeep *upkeep)
@@ -430,9 +371,12 @@ static void sweep_if_due(struct upkeep *upkeep)
 {
 	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
 
-	if (upkeep->caught_up == upkeep->node->group_count &&
-	    (now >= upkeep->sweep_at_ms ||
-	     (now >= upkeep->missed_at_ms && misses_in_vain(upkeep))))
+	if (upkeep->caught_up != upkeep->node->group_count ||
+	    sweeper_is_busy(upkeep->sweeper))
+		return;
+	if (now >= upkeep->missed_at_ms && misses_in_vain(upkeep))
+		upkeep_sweep_soon(upkeep);
+	if (now >= upkeep->sweep_at_ms || sweeper_has_backlog(upkeep->sweeper))
 		(void)!upkeep_sweep(upkeep, NULL, NULL);
 }
 
@@ -455,6 +399,7 @@ struct upkeep *upkeep_new(struct node *node)
 
 	upkeep->node = node;
 	upkeep->home = io_loop_executor(node->main);
+	upkeep->sweeper = sweeper_new(node, swept, upkeep);
 	/* The first one early: a node that is started daily sweeps as well. */
 	upkeep->sweep_at_ms =
 		now + TUNED(sweep_first_ms, UPKEEP_SWEEP_FIRST_MS);
@@ -471,6 +416,7 @@ struct upkeep *upkeep_new(struct node *node)
 void upkeep_stop(struct upkeep *upkeep)
 {
 	upkeep->stopped = true;
+	sweeper_stop(upkeep->sweeper);
 	timer_stop(io_loop_timers(upkeep->node->main), &upkeep->timer);
 	if (upkeep->waiting) {
 		wait_end(upkeep);
@@ -484,5 +430,6 @@ void upkeep_free(struct upkeep **upkeepp)
 
 	*upkeepp = NULL;
 	upkeep_stop(upkeep);
+	sweeper_free(&upkeep->sweeper);
 	mem_free(upkeep);
 }

@@ -32,14 +32,14 @@ struct upkeep *upkeep_new(struct node *node);
 /*
  * Sweeps as soon as all groups have caught up, for which it waits up to half a
  * minute; `done` runs later, on the main loop. If an automatic sweep is under
- * way, this one follows it.
+ * way, this one follows it. With `done`, it is a full sweep.
  * ERR_BUSY: another caller's sweep is under way, ERR_UNAVAILABLE: a group is
  * parked; `done` will not run.
  */
 must_use enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done,
 			       void *arg);
 
-/* Makes the next automatic sweep due now. On the main loop. */
+/* Makes the next automatic sweep a full one, due now. On the main loop. */
 void upkeep_sweep_soon(struct upkeep *upkeep);
 
 /*

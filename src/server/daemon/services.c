@@ -24,6 +24,7 @@
 #include "node/jobs/expiry.h"
 #include "node/jobs/holds.h"
 #include "node/jobs/intents.h"
+#include "node/jobs/ref_indexer.h"
 #include "node/jobs/upkeep.h"
 #include "node/jobs/user_moves.h"
 #include "node/mesh/loopback.h"
@@ -83,6 +84,8 @@
 	  copies_is_busy, copies_free) \
 	X(daemon, expiry, expiry_new, expiry_stop, \
 	  expiry_is_busy, expiry_free) \
+	X(daemon, ref_indexer, ref_indexer_new, ref_indexer_stop, \
+	  ref_indexer_is_busy, ref_indexer_free) \
 	X(daemon, reparse, reparse_new, reparse_stop, \
 	  reparse_is_busy, reparse_free) \
 	X(node, claims, claims_new, claims_stop, claims_is_busy, claims_free) \

@@ -6,10 +6,13 @@
 
 #include "../../cluster/group.h"
 #include "base/mem.h"
+#include "cluster/mailgroup/mailgroup_refs.h"
 #include "raft/apply/meta.h"
 #include "raft/replica/replica_impl.h"
 #include "node/jobs/marks.h"
 #include "node/core/node.h"
+#include "node/jobs/row_walk.h"
+#include "store/body_watch.h"
 
 #define FROM 7
 #define TO 3 /* the scan comes here first */
@@ -21,6 +24,7 @@ struct bench {
 	struct node_group groups[2];
 	struct replica replica; /* nothing of it is used but the environment */
 	struct marks *marks;
+	struct buf candidates;
 };
 
 static struct bench *bench_new(void)
@@ -36,13 +40,15 @@ static struct bench *bench_new(void)
 	b->groups[1].number = 1;
 	b->groups[1].replica = &b->replica;
 	atomic_store(&b->replica.published.env, b->g.m.env);
-	b->marks = marks_new(&b->node);
+	b->groups[1].fsm.mail.watch = b->g.fsm.watch;
+	b->marks = marks_new(&b->node, &(struct marks_options){ 0 });
 	return b;
 }
 
 static void bench_free(struct bench *b)
 {
 	marks_free(&b->marks);
+	buf_fini(&b->candidates);
 	group_close(&b->g);
 	mem_free(b);
 }
@@ -95,6 +101,15 @@ static void expunge(struct bench *b, const char *uids)
 		     ERR_NONE);
 	uidset_fini(&expunged);
 	commit(b);
+}
+
+static enum err marks_scan(struct marks *marks)
+{
+	enum err err = ERR_NONE;
+
+	for (bool more = true; more;)
+		err = marks_step(marks, &more);
+	return err;
 }
 
 static bool has(struct bench *b, unsigned n)
@@ -199,5 +214,120 @@ Test(marks, of_a_group_that_cannot_be_read_keep_all)
 	atomic_store(&b->replica.published.env, NULL);
 	cr_assert(has(b, 2));
 	cr_assert_eq(marks_scan(b->marks), ERR_UNAVAILABLE);
+	bench_free(b);
+}
+
+Test(marks, of_replaced_tables_keep_all)
+{
+	struct bench *b = bench_new();
+	struct group snapshot;
+
+	group_open(&snapshot);
+	cr_assert(has(b, 2), "before the scan");
+	cr_assert_eq(marks_scan(b->marks), ERR_NONE);
+	atomic_store(&b->replica.published.env, snapshot.m.env);
+	cr_assert(has(b, 2));
+	cr_assert(marks_status(b->marks).spoiled);
+	group_close(&snapshot);
+	bench_free(b);
+}
+
+Test(marks, see_a_transaction_that_was_open_before_the_scan)
+{
+	struct bench *b = bench_new();
+	struct sha256 hash = group_hash(1);
+
+	body_watch_add(b->g.fsm.watch, &hash);
+	cr_assert_eq(marks_scan(b->marks), ERR_NONE);
+	cr_assert(has(b, 1));
+	bench_free(b);
+}
+
+/* Of bodies 1 to 50, 1 and 2 are released, but 2 has a copy. */
+static struct bench *bench_with_candidates(uint32_t indexed)
+{
+	struct bench *b = bench_new();
+	const struct marks_options options = { .candidates = &b->candidates };
+
+	for (unsigned i = 1; i <= 50; i++)
+		append(b, FROM, i);
+	copy(b, "2");
+	group_index_bodies(&b->g, indexed);
+	(void)body_watch_take(b->g.fsm.watch, &b->candidates);
+	expunge(b, "1:2");
+	cr_assert(body_watch_take(b->g.fsm.watch, &b->candidates));
+	marks_free(&b->marks);
+	b->marks = marks_new(&b->node, &options);
+	return b;
+}
+
+static void expect_only_the_first_unmarked(struct bench *b, uint64_t reads)
+{
+	cr_assert_eq(marks_scan(b->marks), ERR_NONE);
+	for (unsigned i = 1; i <= 50; i++)
+		cr_assert_eq(has(b, i), i != 1);
+	cr_assert_eq(marks_status(b->marks).read, reads);
+}
+
+Test(marks, with_an_index_read_only_the_candidates)
+{
+	struct bench *b = bench_with_candidates(100);
+
+	expect_only_the_first_unmarked(b, 2);
+	append(b, TO, 1);
+	cr_assert(has(b, 1));
+	bench_free(b);
+}
+
+Test(marks, distrust_an_unfinished_index)
+{
+	struct bench *b = bench_with_candidates(0);
+
+	expect_only_the_first_unmarked(b, 49);
+	bench_free(b);
+}
+
+Test(marks, distrust_an_index_that_lacks_a_row)
+{
+	struct bench *b = bench_with_candidates(100);
+	struct sha256 hash = group_hash(2);
+	struct store_key key = mailgroup_hash_key(&hash);
+	struct store_txn *txn;
+
+	store_key_u64(&key, TO);
+	store_key_u32(&key, 1);
+	cr_assert_eq(store_write_begin(b->g.m.env, &txn), ERR_NONE);
+	cr_assert(
+		store_del(txn, MAILGROUP_TABLE_BY_BODY, store_key_slice(&key)));
+	cr_assert_eq(store_commit(&txn), ERR_NONE);
+	expect_only_the_first_unmarked(b, 49);
+	cr_assert_eq(store_write_begin(b->g.m.env, &txn), ERR_NONE);
+	mailgroup_mark(txn, MAILGROUP_TABLE_BY_BODY, &key);
+	cr_assert_eq(store_commit(&txn), ERR_NONE);
+	bench_free(b);
+}
+
+static void count_body(void *count, const struct sha256 *hash unused_arg,
+		       uint64_t mailbox unused_arg, uint32_t uid unused_arg)
+{
+	++*(unsigned *)count;
+}
+
+Test(marks, a_walk_by_the_index_gives_moved_bodies_once)
+{
+	struct bench *b = bench_with_candidates(100);
+	struct row_walk *walk = row_walk_new(&b->groups[1]);
+	unsigned count = 0;
+	bool more;
+
+	cr_assert_eq(row_walk_step(walk, 7, count_body, &count, &more),
+		     ERR_NONE);
+	copy(b, "3:50");
+	expunge(b, "3:30");
+	while (more)
+		cr_assert_eq(row_walk_step(walk, 7, count_body, &count, &more),
+			     ERR_NONE);
+	cr_assert_eq(count, 49);
+	row_walk_free(&walk);
 	bench_free(b);
 }
