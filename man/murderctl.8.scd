@@ -1605,6 +1605,13 @@ The script gets its candidates from *murderctl --complete*, so they always match
 the installed program. That option is only for the script, and its output may
 change.
 
+# ENVIRONMENT
+
+*TMPDIR*
+	Where *import* unpacks archives, and where the index of a large backup
+	is kept while a command uses it: up to 40 bytes for each message. The
+	default is _/var/tmp_.
+
 # EXIT STATUS
 
 *0*

@@ -1,12 +1,13 @@
 /*
- * Any bytes as a pack's index, a page and a list of rows. What is accepted can
- * be encoded and decoded again.
+ * Any bytes as a pack's index, a root, a page and a list of rows. What is
+ * accepted can be encoded and decoded again.
  */
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "cmd/backup/pack_index.h"
 #include "cmd/backup/pages.h"
+#include "cmd/backup/tree_list.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -51,11 +52,36 @@ static void try_document(const json_t *document)
 	mem_free(rows);
 }
 
+static void try_root(struct slice text)
+{
+	struct tree_list list = { 0 };
+	struct tree_list again = { 0 };
+	json_t *root = tree_list_decode(&list, text);
+	struct buf out = { 0 };
+
+	if (root) {
+		tree_list_encode(&list, root, true, &out);
+		json_decref(tree_list_decode(&again, buf_slice(&out)));
+	}
+	for (size_t i = 0; i < list.count; i++) {
+		const char *name = list.at[i].name;
+		const struct tree_entry *copy = tree_list_find(&again, name);
+
+		MUST(copy && sha256_eq(&copy->blob,
+				       &tree_list_find(&list, name)->blob));
+	}
+	buf_fini(&out);
+	json_decref(root);
+	tree_list_fini(&list);
+	tree_list_fini(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	json_t *document = field_parse(slice_of(data, size));
 
 	try_index(slice_of(data, size));
+	try_root(slice_of(data, size));
 	try_document(document);
 	json_decref(document);
 	return 0;

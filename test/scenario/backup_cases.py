@@ -281,6 +281,11 @@ def a_renamed_user_gets_the_mail_and_not_the_heir_of_the_name():
 
 @needs_faults
 def a_message_that_keeps_ahead_of_the_backup_is_caught():
+    for mailboxes in (0, 32):
+        keep_ahead(MURDER_TUNE=f"backup_ahead={mailboxes}")
+
+
+def keep_ahead(**env):
     """jane's INBOX is read first, then her Zoo, then john's INBOX."""
     with site.directory() as path, \
             murder.Node(settings="mail_groups = 2;") as node:
@@ -291,7 +296,8 @@ def a_message_that_keeps_ahead_of_the_backup_is_caught():
             ok(jane.setacl(folder, "john", "lrswite"))
         append(john, "INBOX", 1)
         append(jane, "Zoo", 2)
-        with site.paused(node, "backup_mailbox_read:1", "backup", path) as job:
+        with site.paused(node, "backup_mailbox_read:1", "backup", path,
+                         **env) as job:
             for client, source, target in ((john, "INBOX", site.JANES),
                                            (jane, "Zoo", "INBOX")):
                 ok(client.select(source))
@@ -363,7 +369,8 @@ def a_user_may_move_or_be_renamed_during_a_backup():
     with site.directory() as path, \
             murder.Node(settings="mail_groups = 3;") as node:
         site.fill(node)
-        with site.paused(node, "backup_mailbox_read:1", "backup", path) as job:
+        with site.paused(node, "backup_mailbox_read:1", "backup", path,
+                         MURDER_TUNE="backup_ahead=1") as job:
             node.ctl("user", "move", "jane", "3")
             node.ctl("user", "rename", "john", "adam")
             node.ctl("user", "passwd", "adam", stdin=murder.PASSWORD % "adam")

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/files.h"
+#include "cmd/backup/lookup.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
 #include "io/clock.h"
@@ -20,6 +21,7 @@
 #define FORMAT_PREFIX "Murder backup, format "
 #define FORMAT_TEXT FORMAT_PREFIX "1\n"
 #define SNAPSHOT_SUFFIX ".json"
+#define LOOKUP_FILE "lookup"
 #define SMALL_FILE_MAX (64u << 20)
 #define INVENTORY_SLACK (64u << 10) /* free bytes beside a second inventory */
 
@@ -307,8 +309,10 @@ static bool lists_last(const struct archive *archive, const json_t *inventory)
 }
 
 /* In this order, a backup that runs meanwhile leaves nothing missing. */
-static bool load(struct archive *archive, bool with_blobs)
+static bool load(struct archive *archive, enum archive_use use)
 {
+	bool with_blobs = use != ARCHIVE_LIST;
+	struct lookup *lookup = NULL;
 	const char *path = path_of(archive, "inventory.json");
 	json_t *inventory = read_json(path);
 	bool good = list_snapshots(archive, inventory);
@@ -317,9 +321,12 @@ static bool load(struct archive *archive, bool with_blobs)
 	if (good && json_array_size(archive->snapshots) > 0 &&
 	    !json_is_array(json_object_get(inventory, "packs")))
 		archive->complete = tell("%s is missing or damaged", path);
+	if (good && use == ARCHIVE_PICK)
+		lookup = lookup_open(path_of(archive, LOOKUP_FILE));
 	if (good && with_blobs)
-		good = blobs_open(&archive->blobs, path_of(archive, "packs"));
-	if (good && with_blobs)
+		good = blobs_open(&archive->blobs, path_of(archive, "packs"),
+				  lookup);
+	if (good && with_blobs && !lookup)
 		check_packs(archive, inventory);
 	json_decref(inventory);
 	return good;
@@ -333,7 +340,7 @@ bool archive_open(struct archive *archive, const char *path,
 	if (use == ARCHIVE_ADD ? !open_to_add(archive)
 			       : !check_format(archive) || !lock(archive, use))
 		return false;
-	return load(archive, use != ARCHIVE_LIST);
+	return load(archive, use);
 }
 
 void archive_close(struct archive *archive)
@@ -406,18 +413,37 @@ bool archive_is_complete(struct archive *archive, const char *name)
 	return complete;
 }
 
-json_t *archive_root(struct archive *archive, const char *name)
+json_t *archive_root(struct archive *archive, const char *name,
+		     struct tree_list *trees)
 {
 	json_t *summary = archive_summary(archive, name);
-	json_t *root =
-		blobs_get(&archive->blobs, json_object_get(summary, "root"));
+	struct buf text = { 0 };
+	json_t *root = NULL;
+	struct sha256 hash;
 
+	if (field_to_hash(json_object_get(summary, "root"), &hash) &&
+	    blobs_load_text(&archive->blobs, &hash, &text))
+		root = tree_list_decode(trees, buf_slice(&text));
+	buf_fini(&text);
 	if (summary && !root)
 		(void)tell("snapshot %s: its list of contents is missing or "
 			   "damaged",
 			   name);
 	json_decref(summary);
 	return root;
+}
+
+json_t *archive_tree(struct archive *archive, const struct tree_entry *entry)
+{
+	return entry ? blobs_load(&archive->blobs, &entry->blob) : NULL;
+}
+
+void archive_update_lookup(struct archive *archive, bool create)
+{
+	const char *path = path_of(archive, LOOKUP_FILE);
+
+	if (!archive->blobs.failed && (create || access(path, F_OK) == 0))
+		lookup_write(&archive->blobs, path);
 }
 
 bool archive_add(struct archive *archive, const char *name,

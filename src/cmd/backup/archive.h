@@ -7,10 +7,12 @@
 
 #include "base/arena.h"
 #include "cmd/backup/blobs.h"
+#include "cmd/backup/tree_list.h"
 
 enum archive_use {
 	ARCHIVE_LIST, /* without the blobs */
 	ARCHIVE_READ,
+	ARCHIVE_PICK,    /* reads few blobs; missing packs may go unnoticed */
 	ARCHIVE_RESTORE, /* of a whole cluster; one at a time */
 	ARCHIVE_ADD,     /* creates the directory; one at a time */
 	ARCHIVE_PRUNE,   /* excludes all others */
@@ -52,8 +54,18 @@ json_t *archive_peek(struct archive *archive, const char *name);
 /* False: the snapshot may lack messages, or its file cannot be read. */
 bool archive_is_complete(struct archive *archive, const char *name);
 
-/* The root document that the file names; NULL likewise. */
-json_t *archive_root(struct archive *archive, const char *name);
+/*
+ * The root document that the file names; NULL if it is missing or damaged. Its
+ * "trees" go into the empty list instead.
+ */
+json_t *archive_root(struct archive *archive, const char *name,
+		     struct tree_list *trees);
+
+/* The tree of an entry, which may be NULL. NULL: it is missing or damaged. */
+json_t *archive_tree(struct archive *archive, const struct tree_entry *entry);
+
+/* Writes the file of lookup.h, if it exists or `create` is set. */
+void archive_update_lookup(struct archive *archive, bool create);
 
 /* Seals the packs, and then writes the snapshot's file and the inventory. */
 must_use bool archive_add(struct archive *archive, const char *name,

@@ -17,11 +17,10 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "cmd/backup/files.h"
+#include "cmd/backup/lookup.h"
 #include "cmd/backup/tell.h"
 #include "server/backup/fields.h"
 
-#define PACK_BITS 19
-#define PLACE_BITS (PACK_BITS + PACK_BLOB_BITS)
 #define SLOTS_FIRST 1024
 #define OPEN_FILES_MAX 256
 
@@ -31,7 +30,7 @@ struct pack *blobs_new_pack(struct blobs *blobs, const char *name)
 {
 	struct pack *pack = mem_zalloc(1, sizeof(*pack));
 
-	MUST(blobs->pack_count + 1 < 1u << PACK_BITS);
+	MUST(blobs->pack_count + 1 < 1u << SLOT_PACK_BITS);
 	pack->number = blobs->pack_count++;
 	pack->fd = -1;
 	buf_printf(&pack->path, "%s/%s", buf_cstr(&blobs->path), name);
@@ -50,8 +49,6 @@ static void pack_free(struct pack *pack)
 	if (pack->fd >= 0)
 		close(pack->fd);
 	buf_fini(&pack->path);
-	buf_fini(&pack->ends);
-	mem_free(pack->marks);
 	mem_free(pack);
 }
 
@@ -121,18 +118,18 @@ bool pack_is_intact(struct blobs *blobs, struct pack *pack)
 
 /* ---- the index in memory ---- */
 
-static uint64_t tag_of(const struct sha256 *hash)
+uint64_t slot_tag_of(const struct sha256 *hash)
 {
-	uint64_t word;
+	struct unpack in = unpack_of(sha256_slice(hash));
 
-	memcpy(&word, hash->octets, sizeof(word));
-	return word >> PLACE_BITS;
+	return unpack_u64(&in) >> SLOT_PLACE_BITS;
 }
 
 static void slot_insert(struct blobs *blobs, uint64_t slot)
 {
 	size_t mask = blobs->slot_count - 1;
-	size_t at = (size_t)(slot >> PLACE_BITS) & mask;
+	size_t at =
+		(size_t)slot_home(slot >> SLOT_PLACE_BITS, blobs->slot_count);
 
 	while (blobs->slots[at] != 0)
 		at = (at + 1) & mask;
@@ -141,22 +138,25 @@ static void slot_insert(struct blobs *blobs, uint64_t slot)
 
 static void slots_grow(struct blobs *blobs)
 {
-	uint64_t *old = blobs->slots;
+	struct spill old_memory = blobs->slot_memory;
+	const uint64_t *old = blobs->slots;
 	size_t count = blobs->slot_count;
 
 	blobs->slot_count = count ? 2 * count : SLOTS_FIRST;
-	blobs->slots = mem_zalloc(blobs->slot_count, sizeof(*old));
+	blobs->slot_memory = (struct spill){ 0 };
+	blobs->slots = spill_alloc(&blobs->slot_memory,
+				   blobs->slot_count * sizeof(*old));
 	for (size_t i = 0; i < count; i++)
 		if (old[i] != 0)
 			slot_insert(blobs, old[i]);
-	mem_free(old);
+	spill_fini(&old_memory);
 }
 
 void blobs_index(struct blobs *blobs, const struct blob *blob)
 {
 	if (++blobs->slots_used > blobs->slot_count / 4 * 3)
 		slots_grow(blobs);
-	slot_insert(blobs, tag_of(&blob->entry.hash) << PLACE_BITS |
+	slot_insert(blobs, slot_tag_of(&blob->entry.hash) << SLOT_PLACE_BITS |
 				   (uint64_t)(blob->pack->number + 1)
 					   << PACK_BLOB_BITS |
 				   blob->number);
@@ -178,20 +178,20 @@ bool blob_at(struct blobs *blobs, struct pack *pack, uint32_t number,
 	return true;
 }
 
-bool blob_find(struct blobs *blobs, const struct sha256 *hash,
-	       struct blob *blob_r)
+static bool find_loaded(struct blobs *blobs, const struct sha256 *hash,
+			struct blob *blob_r)
 {
 	size_t mask = blobs->slot_count - 1;
-	uint64_t tag = tag_of(hash);
+	uint64_t tag = slot_tag_of(hash);
 	bool found = false;
 	struct blob copy;
 
-	for (size_t at = (size_t)tag & mask; blobs->slots[at] != 0;
-	     at = (at + 1) & mask) {
+	for (size_t at = (size_t)slot_home(tag, blobs->slot_count);
+	     blobs->slots[at] != 0; at = (at + 1) & mask) {
 		uint64_t slot = blobs->slots[at];
-		uint64_t pack = (slot >> PACK_BLOB_BITS) % (1u << PACK_BITS);
+		uint64_t pack = slot_pack(slot);
 
-		if (slot >> PLACE_BITS != tag ||
+		if (slot >> SLOT_PLACE_BITS != tag ||
 		    !blob_at(blobs, blobs->packs[pack - 1],
 			     (uint32_t)(slot % PACK_BLOBS_MAX), &copy) ||
 		    !sha256_eq(&copy.entry.hash, hash) ||
@@ -211,8 +211,6 @@ uint8_t *blob_marks(const struct blob *blob)
 	struct pack *pack = blob->pack;
 
 	MUST(!pack->writer);
-	if (!pack->marks)
-		pack->marks = mem_zalloc(pack->count, 1);
 	return &pack->marks[blob->number];
 }
 
@@ -239,16 +237,23 @@ static bool read_index(struct blobs *blobs, struct pack *pack,
 	       pack_index_decode(buf_slice(bytes), pack->size - size, index_r);
 }
 
+void pack_make_tables(struct blobs *blobs, struct pack *pack,
+		      struct slice frames)
+{
+	struct unpack sizes = unpack_of(frames);
+	size_t count = frames.len / sizeof(uint32_t);
+	uint64_t *ends =
+		spill_alloc(&blobs->pack_memory, count * sizeof(*ends));
+
+	for (size_t i = 0; i < count; i++)
+		ends[i] = (i > 0 ? ends[i - 1] : 0) + unpack_u32(&sizes);
+	pack->ends = slice_of(ends, count * sizeof(*ends));
+	pack->marks = spill_alloc(&blobs->pack_memory, pack->count);
+}
+
 static void take_index(struct blobs *blobs, struct pack *pack,
 		       const struct pack_index *index)
 {
-	struct unpack frames = unpack_of(index->frames);
-	uint64_t end = 0;
-
-	while (frames.rest.len > 0) {
-		end += unpack_u32(&frames);
-		buf_add(&pack->ends, &end, sizeof(end));
-	}
 	pack->content = index->content;
 	pack->entries_at = pack->size - PACK_FOOTER_SIZE - index->entries.len;
 	for (size_t at = 0; at < index->entries.len; at += PACK_ENTRY_SIZE) {
@@ -258,6 +263,7 @@ static void take_index(struct blobs *blobs, struct pack *pack,
 
 		blobs_index(blobs, &blob);
 	}
+	pack_make_tables(blobs, pack, index->frames);
 }
 
 static void load_pack(struct blobs *blobs, const char *name, struct buf *bytes)
@@ -269,34 +275,69 @@ static void load_pack(struct blobs *blobs, const char *name, struct buf *bytes)
 		take_index(blobs, pack, &index);
 		return;
 	}
-	if (errno != 0)
-		(void)tell_errno("read", buf_cstr(&pack->path));
-	else
+	if (errno == 0)
 		(void)tell("%s is damaged or incomplete",
 			   buf_cstr(&pack->path));
+	else if (errno != ENOENT || !blobs->lookup) /* that has pruned packs */
+		(void)tell_errno("read", buf_cstr(&pack->path));
 	blobs->unreadable++;
 	blobs->pack_count--;
 	pack_free(pack);
 }
 
-bool blobs_open(struct blobs *blobs, const char *path)
+/* Takes over the array of file names. */
+static void load_packs(struct blobs *blobs, json_t *names)
 {
-	json_t *names = directory_list(path, BLOBS_SUFFIX);
 	struct buf bytes = { 0 };
-	const json_t *name;
+	const json_t *item;
 
-	*blobs = (struct blobs){ .decompressor = ZSTD_createDCtx() };
+	FIELD_EACH (names, item) {
+		const char *name = json_string_value(item);
+
+		if (name[0] == '.' || json_object_get(blobs->tried, name))
+			continue;
+		if (blobs->lookup)
+			json_object_set_new(blobs->tried, name, json_true());
+		load_pack(blobs, name, &bytes);
+	}
+	buf_fini(&bytes);
+	json_decref(names);
+}
+
+static bool load_all_packs(struct blobs *blobs)
+{
+	json_t *names = directory_list(buf_cstr(&blobs->path), BLOBS_SUFFIX);
+
+	lookup_close(&blobs->lookup);
+	if (!names)
+		return false;
+	load_packs(blobs, names);
+	return true;
+}
+
+bool blobs_open(struct blobs *blobs, const char *path, struct lookup *lookup)
+{
+	*blobs = (struct blobs){ .lookup = lookup,
+				 .tried = json_object(),
+				 .decompressor = ZSTD_createDCtx() };
 	MUST(blobs->decompressor);
 	buf_add_str(&blobs->path, path);
 	slots_grow(blobs);
-	if (!names)
-		return false;
-	FIELD_EACH (names, name)
-		if (json_string_value(name)[0] != '.')
-			load_pack(blobs, json_string_value(name), &bytes);
-	buf_fini(&bytes);
-	json_decref(names);
-	return true;
+	return lookup || load_all_packs(blobs);
+}
+
+/* The lookup counts only if it leads to an intact copy. */
+bool blob_find(struct blobs *blobs, const struct sha256 *hash,
+	       struct blob *blob_r)
+{
+	if (blobs->lookup) {
+		load_packs(blobs, lookup_packs(blobs->lookup, hash));
+		if (find_loaded(blobs, hash, blob_r) &&
+		    blob_read(blobs, blob_r, NULL, NULL))
+			return true;
+		(void)load_all_packs(blobs);
+	}
+	return find_loaded(blobs, hash, blob_r);
 }
 
 void blobs_close(struct blobs *blobs)
@@ -306,7 +347,10 @@ void blobs_close(struct blobs *blobs)
 	for (size_t i = 0; i < BLOBS_CACHED; i++)
 		buf_fini(&blobs->cache[i].bytes);
 	mem_free(blobs->packs);
-	mem_free(blobs->slots);
+	lookup_close(&blobs->lookup);
+	json_decref(blobs->tried);
+	spill_fini(&blobs->pack_memory);
+	spill_fini(&blobs->slot_memory);
 	buf_fini(&blobs->frame);
 	buf_fini(&blobs->path);
 	ZSTD_freeCCtx(blobs->compressor);
@@ -400,17 +444,30 @@ static void collect(void *text, struct slice bytes)
 	buf_add_slice(text, bytes);
 }
 
-json_t *blobs_get(struct blobs *blobs, const json_t *hash)
+bool blobs_load_text(struct blobs *blobs, const struct sha256 *hash,
+		     struct buf *out)
+{
+	struct blob blob;
+
+	return blob_find(blobs, hash, &blob) &&
+	       blob.entry.size <= BACKUP_DOCUMENT_MAX &&
+	       blob_read(blobs, &blob, collect, out);
+}
+
+json_t *blobs_load(struct blobs *blobs, const struct sha256 *hash)
 {
 	json_t *document = NULL;
 	struct buf text = { 0 };
-	struct sha256 name;
-	struct blob blob;
 
-	if (field_to_hash(hash, &name) && blob_find(blobs, &name, &blob) &&
-	    blob.entry.size <= BACKUP_DOCUMENT_MAX &&
-	    blob_read(blobs, &blob, collect, &text))
+	if (blobs_load_text(blobs, hash, &text))
 		document = field_parse(buf_slice(&text));
 	buf_fini(&text);
 	return document;
+}
+
+json_t *blobs_get(struct blobs *blobs, const json_t *hash)
+{
+	struct sha256 name;
+
+	return field_to_hash(hash, &name) ? blobs_load(blobs, &name) : NULL;
 }

@@ -2,8 +2,8 @@
  * The blobs of a backup: bytes named by their SHA-256, in compressed pack files
  * that never change (docs/design/backup.md).
  *
- * Memory: 11 to 21 bytes for each blob, and a few blocks. A failed write is
- * printed and sets `failed`; later writes do nothing.
+ * Memory: a few blocks, and 12 to 22 bytes for each blob in a spill. A failed
+ * write is printed and sets `failed`; later writes do nothing.
  */
 #ifndef CMD_BACKUP_BLOBS_H
 #define CMD_BACKUP_BLOBS_H
@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "cmd/backup/pack_index.h"
+#include "cmd/backup/spill.h"
 
 #define BLOBS_SUFFIX ".pack"
 #define BLOBS_CACHED 8 /* blocks */
@@ -32,9 +33,9 @@ struct pack {
 	uint64_t content;
 	uint32_t count; /* of blobs */
 	uint64_t entries_at;
-	struct buf ends; /* uint64_t: where each frame ends in the file */
-	uint8_t *marks;  /* one for each blob; see blob_marks */
-	uint8_t hidden;  /* blob_find skips blobs with these marks */
+	struct slice ends; /* uint64_t: where each frame ends in the file */
+	uint8_t *marks;    /* one for each blob; see blob_marks */
+	uint8_t hidden;    /* blob_find skips blobs with these marks */
 	struct pack_writer *writer; /* NULL: the file is complete */
 };
 
@@ -53,6 +54,10 @@ struct blobs {
 	bool failed;
 
 	/* private */
+	struct lookup *lookup;    /* NULL: all packs are loaded */
+	json_t *tried;            /* the packs that it has led to, as keys */
+	struct spill pack_memory; /* ends and marks */
+	struct spill slot_memory;
 	uint64_t *slots;
 	size_t slot_count;
 	size_t slots_used;
@@ -72,8 +77,12 @@ struct blobs {
 
 /* ---- blobs.c: reading ---- */
 
-/* Reads the index of each pack in the directory, and names damaged ones. */
-must_use bool blobs_open(struct blobs *blobs, const char *path);
+/*
+ * Reads the index of each pack in the directory, and names damaged ones. With a
+ * `lookup`, which it takes over, that is left to blob_find; do not write then.
+ */
+must_use bool blobs_open(struct blobs *blobs, const char *path,
+			 struct lookup *lookup);
 
 /* Also of a zeroed one. Unfinished packs are deleted. */
 void blobs_close(struct blobs *blobs);
@@ -108,6 +117,11 @@ must_use bool blob_read(struct blobs *blobs, const struct blob *blob,
 
 /* The document with this hash; NULL if it is missing or damaged. */
 json_t *blobs_get(struct blobs *blobs, const json_t *hash);
+json_t *blobs_load(struct blobs *blobs, const struct sha256 *hash);
+
+/* Appends a document's text. False: it is missing or damaged. */
+must_use bool blobs_load_text(struct blobs *blobs, const struct sha256 *hash,
+			      struct buf *out);
 
 /* ---- blobs_write.c ---- */
 
@@ -117,17 +131,41 @@ void blobs_add(struct blobs *blobs, enum blob_kind kind, struct slice bytes);
 void blobs_end(struct blobs *blobs, enum blob_kind kind,
 	       const struct sha256 *hash);
 
+/* Stores a whole blob unless it is there already. */
+void blobs_store(struct blobs *blobs, enum blob_kind kind, struct slice bytes,
+		 const struct sha256 *hash);
+
 /* Stores a document unless it is there already, and returns its hash. */
 json_t *blobs_put(struct blobs *blobs, const json_t *document);
+json_t *blobs_put_text(struct blobs *blobs, struct slice text);
 
 /* Completes the unfinished packs. True: all that was written is durable. */
 must_use bool blobs_seal(struct blobs *blobs);
 
-/* ---- between these two files ---- */
+/* ---- between these two files and lookup.c ---- */
+
+/* A slot of the index has a tag, a pack's number plus 1, and a blob's number.
+ */
+#define SLOT_PACK_BITS 19
+#define SLOT_PLACE_BITS (SLOT_PACK_BITS + PACK_BLOB_BITS)
+
+uint64_t slot_tag_of(const struct sha256 *hash);
+
+/* Where the search for a tag starts. It rises with the tag. */
+static inline uint64_t slot_home(uint64_t tag, uint64_t slot_count)
+{
+	return tag * slot_count >> (64 - SLOT_PLACE_BITS);
+}
+
+static inline uint64_t slot_pack(uint64_t slot)
+{
+	return (slot >> PACK_BLOB_BITS) % (1u << SLOT_PACK_BITS);
+}
 
 struct pack_writer {
 	struct buf block; /* content that is not in a frame yet */
 	struct buf frames;
+	struct buf ends;
 	struct buf entries;
 	struct sha256_state *hash; /* of the file */
 	uint64_t begun;            /* offset of the current blob */
@@ -135,6 +173,10 @@ struct pack_writer {
 
 struct pack *blobs_new_pack(struct blobs *blobs, const char *name);
 void blobs_index(struct blobs *blobs, const struct blob *blob);
+
+/* Gives a complete pack its ends and marks. `frames` are those of its index. */
+void pack_make_tables(struct blobs *blobs, struct pack *pack,
+		      struct slice frames);
 void pack_writer_free(struct pack *pack);
 
 #endif

@@ -24,6 +24,7 @@ void pack_writer_free(struct pack *pack)
 
 	buf_fini(&writer->block);
 	buf_fini(&writer->frames);
+	buf_fini(&writer->ends);
 	buf_fini(&writer->entries);
 	if (writer->hash)
 		sha256_free(&writer->hash);
@@ -59,7 +60,8 @@ static void write_frame(struct blobs *blobs, struct pack *pack)
 	MUST(!ZSTD_isError(size));
 	write_bytes(blobs, pack, slice_of(frame, size));
 	pack_u32(&writer->frames, (uint32_t)size);
-	buf_add(&pack->ends, &pack->size, sizeof(pack->size));
+	buf_add(&writer->ends, &pack->size, sizeof(pack->size));
+	pack->ends = buf_slice(&writer->ends);
 	buf_clear(&writer->block);
 }
 
@@ -102,6 +104,7 @@ static void seal(struct blobs *blobs, enum blob_kind kind)
 	}
 	buf_fini(&pack->path);
 	pack->path = path;
+	pack_make_tables(blobs, pack, buf_slice(&pack->writer->frames));
 	pack_writer_free(pack);
 	blobs->writing[kind] = NULL;
 	CRASH_POINT("backup_pack_sealed");
@@ -168,25 +171,40 @@ void blobs_end(struct blobs *blobs, enum blob_kind kind,
 		seal(blobs, kind);
 }
 
-json_t *blobs_put(struct blobs *blobs, const json_t *document)
+void blobs_store(struct blobs *blobs, enum blob_kind kind, struct slice bytes,
+		 const struct sha256 *hash)
 {
-	struct buf text = { 0 };
-	struct sha256 hash;
 	struct blob blob;
 
-	field_dump(document, &text);
-	buf_add_octet(&text, '\n');
-	sha256(buf_slice(&text), &hash);
+	if (blob_find(blobs, hash, &blob))
+		return;
+	blobs_begin(blobs, kind);
+	blobs_add(blobs, kind, bytes);
+	blobs_end(blobs, kind, hash);
+}
+
+json_t *blobs_put_text(struct blobs *blobs, struct slice text)
+{
+	struct sha256 hash;
+
+	sha256(text, &hash);
 	if (text.len > BACKUP_DOCUMENT_MAX && !blobs->failed)
 		blobs->failed = !tell("the list of users is too large for a "
 				      "backup");
-	if (!blob_find(blobs, &hash, &blob)) {
-		blobs_begin(blobs, BLOB_DOCUMENT);
-		blobs_add(blobs, BLOB_DOCUMENT, buf_slice(&text));
-		blobs_end(blobs, BLOB_DOCUMENT, &hash);
-	}
-	buf_fini(&text);
+	blobs_store(blobs, BLOB_DOCUMENT, text, &hash);
 	return field_of_hash(&hash);
+}
+
+json_t *blobs_put(struct blobs *blobs, const json_t *document)
+{
+	struct buf text = { 0 };
+	json_t *hash;
+
+	field_dump(document, &text);
+	buf_add_octet(&text, '\n');
+	hash = blobs_put_text(blobs, buf_slice(&text));
+	buf_fini(&text);
+	return hash;
 }
 
 bool blobs_seal(struct blobs *blobs)

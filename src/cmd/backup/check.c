@@ -32,16 +32,22 @@ bool check_body(struct blobs *blobs, const struct row *row, struct blob *blob_r)
 }
 
 /* Its marks; NULL: it is missing or damaged. */
-static uint8_t *check_document(struct check *check, const json_t *hash)
+static uint8_t *mark_document(struct check *check, const struct sha256 *hash)
 {
 	struct blobs *blobs = &check->archive->blobs;
-	struct sha256 name;
 	struct blob blob;
 
-	if (!field_to_hash(hash, &name) || !blob_find(blobs, &name, &blob))
+	if (!blob_find(blobs, hash, &blob))
 		return NULL;
 	*blob_marks(&blob) |= CHECK_USED | CHECK_DOCUMENT;
 	return check_blob(blobs, &blob) ? blob_marks(&blob) : NULL;
+}
+
+static bool check_document(struct check *check, const json_t *hash)
+{
+	struct sha256 name;
+
+	return field_to_hash(hash, &name) && mark_document(check, &name);
 }
 
 /* Items are hashes, or objects with one. */
@@ -93,28 +99,26 @@ bool check_mailbox(struct check *check, const json_t *record)
 		    expected);
 }
 
-json_t *check_get_tree(struct check *check, const char *name,
-		       const json_t *entry)
+json_t *check_get_tree(struct check *check, const struct tree_entry *entry)
 {
-	json_t *tree = blobs_get(&check->archive->blobs,
-				 json_object_get(entry, "blob"));
+	json_t *tree = archive_tree(check->archive, entry);
 
 	if (!tree)
 		(void)tell("snapshot %s: all of %s is missing or damaged",
-			   check->snapshot, name);
+			   check->snapshot, entry->name);
 	return tree;
 }
 
-bool check_tree(struct check *check, const char *name, const json_t *entry)
+bool check_tree(struct check *check, const struct tree_entry *entry)
 {
-	uint8_t *marks = check_document(check, json_object_get(entry, "blob"));
+	uint8_t *marks = mark_document(check, &entry->blob);
 	const json_t *record;
 	json_t *tree;
 	bool good;
 
 	if (marks && (*marks & CHECK_WHOLE))
 		return true;
-	tree = check_get_tree(check, name, entry);
+	tree = check_get_tree(check, entry);
 	good = tree != NULL;
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record)
 		if (!check_mailbox(check, record))
@@ -127,8 +131,8 @@ bool check_tree(struct check *check, const char *name, const json_t *entry)
 
 bool check_snapshot(struct check *check, const char *name)
 {
-	json_t *root = archive_root(check->archive, name);
-	json_t *trees = json_object_get(root, "trees");
+	struct tree_list trees = { 0 };
+	json_t *root = archive_root(check->archive, name, &trees);
 	json_t *summary;
 	bool good;
 
@@ -145,10 +149,10 @@ bool check_snapshot(struct check *check, const char *name)
 		(void)tell("snapshot %s: the cluster's settings or foreign "
 			   "mailboxes are missing or damaged",
 			   name);
-	FIELD_EACH_KEY (trees, it)
-		if (!check_tree(check, json_object_iter_key(it),
-				json_object_iter_value(it)))
+	for (size_t i = 0; i < trees.count; i++)
+		if (!check_tree(check, &trees.at[i]))
 			good = false;
+	tree_list_fini(&trees);
 	json_decref(summary);
 	json_decref(root);
 	return good;

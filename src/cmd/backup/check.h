@@ -35,10 +35,9 @@ bool check_body(struct blobs *blobs, const struct row *row,
 bool check_mailbox(struct check *check, const json_t *record);
 
 /* The tree of an entry in the root; NULL if it is missing or damaged. */
-json_t *check_get_tree(struct check *check, const char *name,
-		       const json_t *entry);
+json_t *check_get_tree(struct check *check, const struct tree_entry *entry);
 
-bool check_tree(struct check *check, const char *name, const json_t *entry);
+bool check_tree(struct check *check, const struct tree_entry *entry);
 bool check_snapshot(struct check *check, const char *name);
 
 /* Writes a blob that a check has marked into a new pack. False: damaged. */

@@ -17,6 +17,12 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/files.c \
 	src/cmd/backup/files.h \
 	src/cmd/backup/inspect.c \
+	src/cmd/backup/json_split.c \
+	src/cmd/backup/json_split.h \
+	src/cmd/backup/lanes.c \
+	src/cmd/backup/lanes.h \
+	src/cmd/backup/lookup.c \
+	src/cmd/backup/lookup.h \
 	src/cmd/backup/moment.c \
 	src/cmd/backup/moment.h \
 	src/cmd/backup/pack_index.c \
@@ -38,14 +44,22 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore_people.c \
 	src/cmd/backup/restore_renamed.c \
 	src/cmd/backup/restore_rosters.c \
+	src/cmd/backup/spill.c \
+	src/cmd/backup/spill.h \
 	src/cmd/backup/stored.c \
 	src/cmd/backup/stored.h \
 	src/cmd/backup/take.c \
 	src/cmd/backup/take.h \
+	src/cmd/backup/take_ahead.c \
+	src/cmd/backup/take_ahead.h \
 	src/cmd/backup/take_cut.c \
 	src/cmd/backup/take_cut.h \
 	src/cmd/backup/take_departures.c \
 	src/cmd/backup/take_departures.h \
+	src/cmd/backup/take_listing.c \
+	src/cmd/backup/take_listing.h \
 	src/cmd/backup/take_mail.c \
 	src/cmd/backup/tell.c \
-	src/cmd/backup/tell.h
+	src/cmd/backup/tell.h \
+	src/cmd/backup/tree_list.c \
+	src/cmd/backup/tree_list.h

@@ -302,6 +302,8 @@ static bool prune_packs(struct prune *prune)
 							 20) +
 					    2);
 	}
+	if (prune->wasteful_count > 0)
+		archive_update_lookup(&prune->archive, false);
 	return true;
 }
 

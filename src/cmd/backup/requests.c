@@ -95,23 +95,28 @@ enum err request(struct ctl *ctl, const char *command, json_t *args,
 	return err;
 }
 
-/* Replaces the contents of `data`. */
-static enum err request_data(struct ctl *ctl, const char *command, json_t *args,
-			     struct buf *data)
+bool request_read_data(struct ctl *ctl, const json_t *result, struct buf *data)
+{
+	uint64_t size = field_number(result, "size");
+
+	buf_clear(data);
+	return size <= BACKUP_DOCUMENT_MAX &&
+	       !admin_client_read_data(&ctl->client, (size_t)size, data);
+}
+
+enum err request_data(struct ctl *ctl, const char *command, json_t *args,
+		      struct buf *data)
 {
 	json_t *result;
 	enum err err = request(ctl, command, args, &result);
-	uint64_t size = field_number(result, "size");
 
-	json_decref(result);
 	buf_clear(data);
-	if (err)
-		return err;
-	if (size <= BACKUP_DOCUMENT_MAX &&
-	    !admin_client_read_data(&ctl->client, (size_t)size, data))
-		return ERR_NONE;
-	(void)tell("lost the connection to murderd");
-	return ERR_CLOSED;
+	if (!err && !request_read_data(ctl, result, data)) {
+		(void)tell("lost the connection to murderd");
+		err = ERR_CLOSED;
+	}
+	json_decref(result);
+	return err;
 }
 
 enum err request_malformed(void)
@@ -141,14 +146,27 @@ static json_t *range_args(const char *what, uint64_t mailbox,
 			 "last", (json_int_t)range.last);
 }
 
-enum err request_state(struct ctl *ctl, uint64_t mailbox,
-		       struct uid_range range, uint32_t below,
-		       json_t **answer_r)
+json_t *request_state_args(uint64_t mailbox, struct uid_range range,
+			   uint32_t below)
 {
 	json_t *args = range_args("state", mailbox, range);
 
 	field_set_number(args, "below", below);
-	return request_document(ctl, "backup.read", args, answer_r);
+	return args;
+}
+
+json_t *request_rows_args(uint64_t mailbox, struct uid_range range)
+{
+	return range_args("rows", mailbox, range);
+}
+
+enum err request_state(struct ctl *ctl, uint64_t mailbox,
+		       struct uid_range range, uint32_t below,
+		       json_t **answer_r)
+{
+	return request_document(ctl, "backup.read",
+				request_state_args(mailbox, range, below),
+				answer_r);
 }
 
 enum err request_rows(struct ctl *ctl, uint64_t mailbox, struct uid_range range,
@@ -157,7 +175,7 @@ enum err request_rows(struct ctl *ctl, uint64_t mailbox, struct uid_range range,
 	json_t *document;
 	enum err err =
 		request_document(ctl, "backup.read",
-				 range_args("rows", mailbox, range), &document);
+				 request_rows_args(mailbox, range), &document);
 
 	if (!rows_decode(rows_r, document) && !err)
 		err = request_malformed();
@@ -177,27 +195,31 @@ struct body_reader {
 	struct buf piece;
 };
 
-static json_t *piece_of(const struct row *row, uint64_t offset, uint64_t len)
+json_t *request_piece(const struct row *row, uint64_t offset, uint64_t len)
 {
 	return json_pack("[o, I, I]", field_of_hash(&row->hash),
 			 (json_int_t)offset, (json_int_t)len);
+}
+
+json_t *request_bodies_args(uint64_t mailbox, json_t *pieces)
+{
+	return json_pack("{s:s, s:I, s:o}", "what", "bodies", "mailbox",
+			 (json_int_t)mailbox, "pieces", pieces);
 }
 
 /* `fetch`: a body that the replica should get from the others first. */
 static enum err read_pieces(struct body_reader *reader, json_t *pieces,
 			    const struct row *fetch, struct buf *out)
 {
-	return request_data(
-		reader->ctl, "backup.read",
-		json_pack("{s:s, s:I, s:o, s:o*}", "what", "bodies", "mailbox",
-			  (json_int_t)reader->mailbox, "pieces", pieces,
-			  "fetch", fetch ? field_of_hash(&fetch->hash) : NULL),
-		out);
+	json_t *args = request_bodies_args(reader->mailbox, pieces);
+
+	if (fetch)
+		json_object_set_new(args, "fetch", field_of_hash(&fetch->hash));
+	return request_data(reader->ctl, "backup.read", args, out);
 }
 
-/* False: the daemon does not have this piece. */
-static bool take_piece(struct slice *answer, uint64_t len,
-		       struct slice *bytes_r)
+bool request_take_piece(struct slice *answer, uint64_t len,
+			struct slice *bytes_r)
 {
 	bool present = answer->len > len && answer->data[0] == 1;
 
@@ -229,7 +251,7 @@ static enum err read_batch(struct body_reader *reader, const struct rows *rows,
 		if (!batched)
 			continue;
 		bytes += row->size;
-		json_array_append_new(pieces, piece_of(row, 0, row->size));
+		json_array_append_new(pieces, request_piece(row, 0, row->size));
 	}
 	if (json_array_size(pieces) > 0)
 		err = read_pieces(reader, json_incref(pieces), NULL,
@@ -248,12 +270,13 @@ static enum err read_piece(struct body_reader *reader, const struct row *row,
 	if (len > BACKUP_BODY_BYTES_MAX)
 		len = BACKUP_BODY_BYTES_MAX;
 	for (int fetches = 0; fetches <= 1; fetches++) {
-		json_t *pieces = json_pack("[o]", piece_of(row, offset, len));
+		json_t *pieces =
+			json_pack("[o]", request_piece(row, offset, len));
 		enum err err = read_pieces(reader, pieces, fetches ? row : NULL,
 					   &reader->piece);
 		struct slice answer = buf_slice(&reader->piece);
 
-		if (err || take_piece(&answer, len, bytes_r))
+		if (err || request_take_piece(&answer, len, bytes_r))
 			return err;
 	}
 	return ERR_MISSING_BODY;
@@ -305,7 +328,7 @@ static enum err give_body(struct body_reader *reader, const struct row *row,
 
 	*how_r = BODY_READ;
 	if (batched)
-		(void)take_piece(&reader->rest, row->size, &bytes);
+		(void)request_take_piece(&reader->rest, row->size, &bytes);
 	if (!sink->wants(sink, row))
 		return ERR_NONE;
 	sink->begin(sink, row);

@@ -21,6 +21,14 @@ must_use enum err request(struct ctl *ctl, const char *command, json_t *args,
 must_use enum err request_document(struct ctl *ctl, const char *command,
 				   json_t *args, json_t **document_r);
 
+/* The same for any bytes, which replace the contents of `data`. */
+must_use enum err request_data(struct ctl *ctl, const char *command,
+			       json_t *args, struct buf *data);
+
+/* Reads the bytes that `result` announces, likewise. It prints nothing. */
+must_use bool request_read_data(struct ctl *ctl, const json_t *result,
+				struct buf *data);
+
 /*
  * Reads the answer to a request that the caller has sent, and prints nothing.
  * *answer_r is NULL if the connection is lost.
@@ -70,5 +78,19 @@ struct body_sink {
 /* Gives the bodies to the sink in order, and drops rows that have none. */
 must_use enum err request_bodies(struct ctl *ctl, uint64_t mailbox,
 				 struct rows *rows, struct body_sink *sink);
+
+/* ---- the parts of these reads, for lanes.h ---- */
+
+json_t *request_state_args(uint64_t mailbox, struct uid_range range,
+			   uint32_t below);
+json_t *request_rows_args(uint64_t mailbox, struct uid_range range);
+
+/* Takes over `pieces`, an array of results of request_piece. */
+json_t *request_bodies_args(uint64_t mailbox, json_t *pieces);
+json_t *request_piece(const struct row *row, uint64_t offset, uint64_t len);
+
+/* Takes the next piece off an answer. False: the daemon does not have it. */
+bool request_take_piece(struct slice *answer, uint64_t len,
+			struct slice *bytes_r);
 
 #endif

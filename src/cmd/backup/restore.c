@@ -24,7 +24,8 @@ struct choice {
 	const char *user;
 	const char *folder;
 	bool merge;
-	json_t *trees;   /* entries of the root, by name */
+	const struct tree_entry *trees; /* one, or all of the snapshot */
+	size_t count;
 	json_t *mailbox; /* a record; NULL: all of those trees */
 	bool damaged;
 	enum err err; /* of the restore itself */
@@ -35,10 +36,11 @@ static bool is_partial(const struct choice *choice)
 	return choice->user || choice->folder;
 }
 
-static json_t *get_tree(struct restore *restore, void *it)
+static enum archive_use use_of(const struct choice *choice)
 {
-	return blobs_get(&restore->archive.blobs,
-			 json_object_get(json_object_iter_value(it), "blob"));
+	if (is_partial(choice))
+		return ARCHIVE_PICK;
+	return choice->merge ? ARCHIVE_READ : ARCHIVE_RESTORE;
 }
 
 /* ---- choosing ---- */
@@ -46,42 +48,36 @@ static json_t *get_tree(struct restore *restore, void *it)
 /* The exact spelling, or else the one in any case. */
 static bool choose_user(struct restore *restore, struct choice *choice)
 {
-	json_t *trees = json_object_get(restore->root, "trees");
-	void *found = NULL;
+	const struct tree_entry *found = NULL;
 
-	FIELD_EACH_KEY (trees, it) {
-		const char *user =
-			field_string(json_object_iter_value(it), "user");
+	for (size_t i = 0; i < restore->trees.count; i++) {
+		const char *user = restore->trees.at[i].user;
 
 		if (*user &&
 		    (strcmp(user, choice->user) == 0 ||
 		     (!found && slice_eq_nocase(slice_str(user),
 						slice_str(choice->user)))))
-			found = it;
+			found = &restore->trees.at[i];
 	}
 	if (!found)
 		return tell("snapshot %s has no user \"%s\"; --at chooses an "
 			    "earlier one",
 			    restore->snapshot, choice->user);
-	choice->user = field_string(json_object_iter_value(found), "user");
-	json_object_set(choice->trees, json_object_iter_key(found),
-			json_object_iter_value(found));
+	choice->user = found->user;
+	choice->trees = found;
 	return true;
 }
 
 /* The tree of an internal name. */
 static void choose_root(struct restore *restore, struct choice *choice)
 {
-	json_t *trees = json_object_get(restore->root, "trees");
-
-	FIELD_EACH_KEY (trees, it) {
-		const char *root = json_object_iter_key(it);
+	for (size_t i = 0; !choice->trees && i < restore->trees.count; i++) {
+		const char *root = restore->trees.at[i].name;
 		size_t len = strlen(root);
 
 		if (strncmp(choice->folder, root, len) == 0 &&
 		    (choice->folder[len] == '\0' || choice->folder[len] == '.'))
-			json_object_set(choice->trees, root,
-					json_object_iter_value(it));
+			choice->trees = &restore->trees.at[i];
 	}
 }
 
@@ -98,14 +94,12 @@ static bool is_called(const json_t *record, struct slice name)
 static bool choose_mailbox(struct restore *restore, struct choice *choice,
 			   struct check *check)
 {
-	void *it = json_object_iter(choice->trees);
-	json_t *tree = it ? check_get_tree(check, json_object_iter_key(it),
-					   json_object_iter_value(it))
-			  : NULL;
+	json_t *tree =
+		choice->trees ? check_get_tree(check, choice->trees) : NULL;
 	struct buf name = { 0 };
 	json_t *record;
 
-	if (it && !tree)
+	if (choice->trees && !tree)
 		return false;
 	if (!unicode_nfc(slice_str(choice->folder), &name))
 		FIELD_EACH (json_object_get(tree, "mailboxes"), record)
@@ -136,20 +130,16 @@ static bool choose(struct restore *restore, struct choice *choice)
 	if (choice->folder && !choose_mailbox(restore, choice, &check))
 		return false;
 	if (!is_partial(choice))
-		json_object_update(choice->trees,
-				   json_object_get(restore->root, "trees"));
-	FIELD_EACH_KEY (choice->trees, it)
-		restore->progress.all +=
-			field_number(json_object_iter_value(it), "messages");
+		choice->trees = restore->trees.at;
+	choice->count = is_partial(choice) ? 1 : restore->trees.count;
+	for (size_t i = 0; i < choice->count; i++)
+		restore->progress.all += choice->trees[i].messages;
 	if (choice->mailbox) {
 		restore->progress.all = field_number(
 			json_object_get(choice->mailbox, "mail"), "messages");
 		choice->damaged = !check_mailbox(&check, choice->mailbox);
 	} else if (choice->user) {
-		void *it = json_object_iter(choice->trees);
-
-		choice->damaged = !check_tree(&check, json_object_iter_key(it),
-					      json_object_iter_value(it));
+		choice->damaged = !check_tree(&check, choice->trees);
 	} else {
 		choice->damaged = !check_snapshot(&check, restore->snapshot);
 	}
@@ -329,8 +319,9 @@ static enum err restore_tree(struct restore *restore,
 static enum err restore_trees(struct restore *restore,
 			      const struct choice *choice, bool mail)
 {
-	FIELD_EACH_KEY (choice->trees, it) {
-		json_t *tree = get_tree(restore, it);
+	for (size_t i = 0; i < choice->count; i++) {
+		json_t *tree =
+			archive_tree(&restore->archive, &choice->trees[i]);
 		enum err err = restore_follow_user(
 			restore, tree, !mail && !is_partial(choice));
 
@@ -449,7 +440,7 @@ static void report(const struct restore *restore)
 /* A restore that is refused here does not count as unfinished. */
 static bool owner_is_ready(struct restore *restore, const struct choice *choice)
 {
-	json_t *tree = get_tree(restore, json_object_iter(choice->trees));
+	json_t *tree = archive_tree(&restore->archive, choice->trees);
 	enum err err = restore_follow_user(restore, tree, true);
 
 	if (!err && choice->mailbox && json_object_get(tree, "user"))
@@ -464,7 +455,8 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 	if (!restore->snapshot)
 		return false;
 	restore->summary = archive_peek(&restore->archive, restore->snapshot);
-	restore->root = archive_root(&restore->archive, restore->snapshot);
+	restore->root = archive_root(&restore->archive, restore->snapshot,
+				     &restore->trees);
 	if (!restore->root)
 		return tell("the backup is damaged or incomplete; nothing was "
 			    "changed. Use another copy, or an earlier snapshot "
@@ -540,12 +532,10 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 		return CTL_USAGE;
 	}
 	restore.losses = json_array();
-	choice.trees = json_object();
-	good = archive_open(&restore.archive, line->args[0],
-			    restore.whole ? ARCHIVE_RESTORE : ARCHIVE_READ) &&
+	good = archive_open(&restore.archive, line->args[0], use_of(&choice)) &&
 	       run(&restore, &choice, at);
 	archive_close(&restore.archive);
-	json_decref(choice.trees);
+	tree_list_fini(&restore.trees);
 	json_decref(choice.mailbox);
 	json_decref(restore.root);
 	json_decref(restore.summary);

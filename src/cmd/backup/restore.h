@@ -13,17 +13,17 @@ struct restore {
 	const char *snapshot;
 	json_t *summary;
 	json_t *root;
-	const char *into; /* --into, or NULL */
-	bool into_other;  /* that is an account with folders of its own */
-	bool everybody;   /* no user or mailbox was chosen */
-	json_t *info;     /* the answer to backup.info */
-	json_t *by_id;    /* users' entries of the root */
-	json_t *by_name;  /* likewise, by the name and by its other spellings */
-	json_t *people;   /* answers of restore.person, by id */
-	json_t *shares;   /* by id, for trees that do not list them */
-	json_t *rosters;  /* results of restore_check_roster */
-	json_t *losses;   /* sentences */
-	size_t harmless;  /* of those: ACL entries of removed users */
+	struct tree_list trees;
+	const char *into;  /* --into, or NULL */
+	bool into_other;   /* that is an account with folders of its own */
+	bool everybody;    /* no user or mailbox was chosen */
+	json_t *info;      /* the answer to backup.info */
+	json_t *spellings; /* users' ids; made at first use */
+	json_t *people;    /* answers of restore.person, by id */
+	json_t *shares;    /* by id, for trees that do not list them */
+	json_t *rosters;   /* results of restore_check_roster */
+	json_t *losses;    /* sentences */
+	size_t harmless;   /* of those: ACL entries of removed users */
 	bool whole; /* into a new cluster: the snapshot has the last word */
 	bool skips_damaged;
 	bool shares_partial; /* `shares` lacks a damaged tree */
@@ -65,7 +65,7 @@ void restore_note_loss(struct restore *restore, const char *text);
 
 /* ---- restore_people.c ---- */
 
-/* Indexes the snapshot's users, and frees that. */
+/* Makes the caches of what is known about users, and frees them. */
 void restore_people_init(struct restore *restore);
 void restore_people_fini(struct restore *restore);
 
@@ -88,8 +88,7 @@ must_use enum err restore_name_of(struct restore *restore, uint64_t id,
 must_use enum err restore_redirect(struct restore *restore, const json_t *tree);
 
 /* The id in the snapshot of the user that an ACL identifier means, or 0. */
-uint64_t restore_identify(const struct restore *restore,
-			  struct slice identifier);
+uint64_t restore_identify(struct restore *restore, struct slice identifier);
 
 /* The daemon is of a release without restore.person and "rights" records. */
 static inline bool restore_daemon_is_old(const struct restore *restore)

@@ -38,7 +38,7 @@ enum err restore_follow_user(struct restore *restore, json_t *tree, bool first)
 
 /* ---- in the mailboxes of others ---- */
 
-static void add_rights(const struct restore *restore, const json_t *user,
+static void add_rights(struct restore *restore, const json_t *user,
 		       const json_t *mailbox, json_t *records)
 {
 	struct arena arena = { 0 };
@@ -97,18 +97,16 @@ static void skip_share(struct restore *restore, const json_t *user,
 static enum err restore_share(struct restore *restore, const json_t *user,
 			      const char *root)
 {
-	const json_t *entry =
-		json_object_get(json_object_get(restore->root, "trees"), root);
+	const struct tree_entry *entry = tree_list_find(&restore->trees, root);
 	const json_t *mailbox;
 	json_t *records;
 	json_t *owner;
 	json_t *tree;
 	enum err err;
 
-	if (!entry || field_number(entry, "id") == field_number(user, "id"))
+	if (!entry || entry->id == field_number(user, "id"))
 		return ERR_NONE;
-	tree = blobs_get(&restore->archive.blobs,
-			 json_object_get(entry, "blob"));
+	tree = archive_tree(&restore->archive, entry);
 	if (!tree) {
 		restore->refused++;
 		restore->rights_damaged = true;
@@ -118,7 +116,7 @@ static enum err restore_share(struct restore *restore, const json_t *user,
 		return ERR_NONE;
 	}
 	progress_add(&restore->progress, 0, root);
-	err = restore_person(restore, field_number(entry, "id"), &owner);
+	err = restore_person(restore, entry->id, &owner);
 	if (field_flag(owner, "taken"))
 		skip_share(restore, user, tree);
 	else if (owner)
@@ -164,7 +162,6 @@ static void index_tree(struct restore *restore, const char *root,
 /* Snapshots of earlier releases lack "shares": all trees are read, once. */
 static json_t *shares_of(struct restore *restore, const json_t *user)
 {
-	json_t *trees = json_object_get(restore->root, "trees");
 	struct id_key key = id_key_of(field_number(user, "id"));
 
 	if (restore_daemon_is_old(restore))
@@ -174,11 +171,10 @@ static json_t *shares_of(struct restore *restore, const json_t *user)
 	if (restore->shares)
 		return json_object_get(restore->shares, key.text);
 	restore->shares = json_object();
-	FIELD_EACH_KEY (trees, it) {
-		const char *root = json_object_iter_key(it);
-		json_t *tree = blobs_get(
-			&restore->archive.blobs,
-			json_object_get(json_object_iter_value(it), "blob"));
+	for (size_t i = 0; i < restore->trees.count; i++) {
+		const char *root = restore->trees.at[i].name;
+		json_t *tree =
+			archive_tree(&restore->archive, &restore->trees.at[i]);
 
 		restore->shares_partial |= !tree;
 		if (!tree)

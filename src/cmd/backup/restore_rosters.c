@@ -20,10 +20,8 @@ static bool lists(const json_t *names, const char *wanted)
 static bool was_member(struct restore *restore, uint64_t user, const char *kind,
 		       const char *name)
 {
-	struct id_key key = id_key_of(user);
-	const json_t *entry = json_object_get(restore->by_id, key.text);
-	json_t *tree = blobs_get(&restore->archive.blobs,
-				 json_object_get(entry, "blob"));
+	json_t *tree = archive_tree(&restore->archive,
+				    tree_list_find_id(&restore->trees, user));
 	const json_t *record;
 	bool found = false;
 

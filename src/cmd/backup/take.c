@@ -11,37 +11,39 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
+#include "base/mem.h"
 #include "cmd/backup/archive.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
+#include "cmd/backup/take_ahead.h"
 #include "cmd/backup/take_cut.h"
 #include "cmd/backup/take_departures.h"
+#include "cmd/backup/take_listing.h"
 #include "cmd/ctl_command.h"
 
 #define PASSES_MAX 10
 
-/* Trees are objects by name, with the entries of a snapshot's root. */
 struct backup {
 	struct taker taker;
 	struct archive archive;
-	json_t *old_trees; /* of the last snapshot, if it can be built on */
+	unsigned passes;     /* that have ended */
+	bool counts_renames; /* the directory does: from feature level 12 */
 
 	bool moves_unknown; /* some group has not recorded all arrivals by MOVE
 			     */
 
 	json_t *busy; /* as keys: trees in which a pass may have missed mail */
 
-	/* of the pass before; NULL during the first */
-	json_t *last_trees;
+	/* of the pass before; at first, of a snapshot that can be built on */
+	struct tree_list last_trees;
 	uint64_t last_mailboxes;
 
 	/* of this pass */
-	json_t *trees;
+	struct tree_list trees;
 	json_t *before; /* hashes of the records that precede the trees */
 	json_t *after;
 	json_t *kinds;      /* as keys */
-	json_t *statuses;   /* by mailbox id, of one page of the directory */
 	json_t *departures; /* by group, at the start */
 	json_t *whole;      /* busy trees that were cut at the start, by name */
 	struct coverage coverage;
@@ -50,8 +52,23 @@ struct backup {
 	uint64_t found_again; /* mailboxes of the pass before */
 	uint64_t messages;
 	uint64_t lost;
-	bool missed;      /* a message came and went */
-	bool tree_missed; /* the same, in the current tree */
+	bool missed;        /* a message came and went */
+	bool tree_missed;   /* the same, in the current tree */
+	bool follows_users; /* trees are matched by the user's id, not by name
+			     */
+};
+
+/* A tree of the current page of the directory. */
+struct visit {
+	const struct listed_tree *listed;
+	const struct tree_entry *last; /* in last_trees, or NULL */
+	json_t *early; /* borrowed: its cut from the start of the pass, or NULL
+			*/
+
+	/* NULL if the tree is unchanged */
+	json_t *tree;
+	json_t *statuses; /* in the order of its mailboxes */
+	json_t *stored;   /* the mailbox records of `last`, by id */
 };
 
 static struct id_key key_of(const json_t *object, const char *field)
@@ -59,83 +76,7 @@ static struct id_key key_of(const json_t *object, const char *field)
 	return id_key_of(field_number(object, field));
 }
 
-/* ---- the status of many mailboxes at once ---- */
-
-static enum err read_statuses(struct backup *backup, json_t *records)
-{
-	json_t *ids = json_array();
-	const json_t *record;
-	json_t *answer;
-	enum err err;
-
-	FIELD_EACH (records, record)
-		json_array_append(ids, json_object_get(record, "id"));
-	err = request_document(
-		backup->taker.ctl, "backup.read",
-		json_pack("{s:s, s:O, s:o}", "what", "status", "group",
-			  json_object_get(json_array_get(records, 0), "group"),
-			  "mailboxes", ids),
-		&answer);
-	FIELD_EACH (records, record) {
-		struct id_key id = key_of(record, "id");
-
-		json_object_set(backup->statuses, id.text,
-				json_array_get(answer, record_at));
-	}
-	json_decref(answer);
-	json_array_clear(records);
-	return err;
-}
-
-/* Collects the record under its group, and asks when there are enough. */
-static enum err queue_status(struct backup *backup, json_t *groups,
-			     json_t *record)
-{
-	struct id_key group = key_of(record, "group");
-	json_t *queue = json_object_get(groups, group.text);
-
-	if (!json_object_get(backup->departures, group.text))
-		field_set_number(backup->departures, group.text, 0);
-	if (!queue) {
-		queue = json_array();
-		json_object_set_new(groups, group.text, queue);
-	}
-	json_array_append(queue, record);
-	return json_array_size(queue) == BACKUP_STATUS_MAX
-		       ? read_statuses(backup, queue)
-		       : ERR_NONE;
-}
-
-static enum err read_page_statuses(struct backup *backup, const json_t *trees)
-{
-	json_t *groups = json_object();
-	enum err err = ERR_NONE;
-	const json_t *tree;
-	json_t *record;
-
-	json_object_clear(backup->statuses);
-	FIELD_EACH (trees, tree)
-		FIELD_EACH (json_object_get(tree, "mailboxes"), record)
-			if (!err)
-				err = queue_status(backup, groups, record);
-	for (void *it = json_object_iter(groups); it && !err;
-	     it = json_object_iter_next(groups, it))
-		if (json_array_size(json_object_iter_value(it)) > 0)
-			err = read_statuses(backup, json_object_iter_value(it));
-	json_decref(groups);
-	return err;
-}
-
-/* ---- trees ---- */
-
-/* NULL if there is no such tree. */
-static json_t *stored_tree(struct backup *backup, const json_t *trees,
-			   const char *name)
-{
-	const json_t *entry = json_object_get(trees, name);
-
-	return blobs_get(backup->taker.blobs, json_object_get(entry, "blob"));
-}
+/* ---- mailboxes ---- */
 
 /* UIDs below UIDNEXT for which the backup has no message. */
 static uint64_t unused_uids(const json_t *mail)
@@ -145,12 +86,12 @@ static uint64_t unused_uids(const json_t *mail)
 }
 
 static enum err take_vacation(struct backup *backup, json_t *record,
-			      json_t *status)
+			      const json_t *status)
 {
 	json_t *records;
 	enum err err;
 
-	if (json_object_del(status, "vacation") != 0)
+	if (!json_object_get(status, "vacation"))
 		return ERR_NONE;
 	err = request_document(backup->taker.ctl, "backup.read",
 			       json_pack("{s:s, s:O}", "what", "vacation",
@@ -171,13 +112,33 @@ static bool only_new_mail(const struct backup *backup, uint64_t uidnext)
 	return !backup->moves_unknown && below != 0 && below <= uidnext;
 }
 
-/* `stored` is its record in the pass before, or else in the last snapshot. */
-static enum err take_mailbox(struct backup *backup, json_t *record,
-			     const json_t *stored)
+/* Its "mail" in the pass before, or else in the last snapshot; or NULL. */
+static json_t *stored_mail(const struct backup *backup,
+			   const struct visit *visit, const json_t *record)
 {
 	struct id_key id = key_of(record, "id");
-	json_t *status = json_object_get(backup->statuses, id.text);
-	json_t *mail = json_object_get(stored, "mail");
+	const json_t *stored = json_object_get(visit->stored, id.text);
+
+	if (backup->passes == 0 && field_number(stored, "uidvalidity") !=
+					   field_number(record, "uidvalidity"))
+		return NULL;
+	return json_object_get(stored, "mail");
+}
+
+/* Announces the read that take_mailbox will need. */
+static void plan_mailbox(struct backup *backup, const json_t *record,
+			 json_t *status, const json_t *mail)
+{
+	if (backup->passes == 0 || !mail)
+		take_plan_mail(&backup->taker, record, mail, status);
+	else if (field_number(status, "uidnext") !=
+		 field_number(mail, "uidnext"))
+		take_plan_arrivals(&backup->taker, record, mail, status);
+}
+
+static enum err take_mailbox(struct backup *backup, json_t *record,
+			     const json_t *status, json_t *mail)
+{
 	uint64_t unused = 0;
 	uint64_t uidnext = 0;
 	enum err err = take_vacation(backup, record, status);
@@ -186,20 +147,16 @@ static enum err take_mailbox(struct backup *backup, json_t *record,
 		backup->tree_missed = true;
 		return err;
 	}
-	if (json_is_object(status) &&
-	    json_object_del(status, "moved_below") != 0)
+	if (json_is_object(status) && !json_object_get(status, "moved_below"))
 		backup->moves_unknown = true;
 	backup->taker.moved_below = 0;
-	if (backup->last_trees && mail) {
+	if (backup->passes > 0 && mail) {
 		uidnext = field_number(mail, "uidnext");
 		backup->found_again++;
 		unused = unused_uids(json_incref(mail));
 		if (field_number(status, "uidnext") != uidnext)
 			err = take_arrivals(&backup->taker, record, mail);
 	} else {
-		if (field_number(stored, "uidvalidity") !=
-		    field_number(record, "uidvalidity"))
-			mail = NULL;
 		err = take_mail(&backup->taker, record, mail, status, &mail);
 	}
 	backup->tree_missed |= err || (unused_uids(mail) != unused &&
@@ -210,6 +167,8 @@ static enum err take_mailbox(struct backup *backup, json_t *record,
 	return err;
 }
 
+/* ---- trees ---- */
+
 static void note_kinds(struct backup *backup, const json_t *records)
 {
 	const json_t *record;
@@ -219,49 +178,58 @@ static void note_kinds(struct backup *backup, const json_t *records)
 				    json_true());
 }
 
-static void store_tree(struct backup *backup, const json_t *tree)
+static void add_entry(struct backup *backup, const struct tree_entry *entry)
+{
+	backup->users += entry->id != 0;
+	backup->mailboxes += entry->mailboxes;
+	backup->messages += entry->messages;
+	tree_list_add(&backup->trees, entry);
+}
+
+static void store_tree(struct backup *backup, const json_t *tree,
+		       struct tree_stamp stamp)
 {
 	const json_t *mailboxes = json_object_get(tree, "mailboxes");
+	json_t *hash = blobs_put(backup->taker.blobs, tree);
+	struct tree_entry entry = {
+		.name = field_string(tree, "name"),
+		.user = field_string(tree, "user"),
+		.id = field_number(tree, "id"),
+		.mailboxes = (uint32_t)json_array_size(mailboxes),
+		.stamp = stamp,
+	};
 	const json_t *record;
-	uint64_t messages = 0;
 
 	FIELD_EACH (mailboxes, record) {
 		const json_t *mail = json_object_get(record, "mail");
 
 		coverage_add(&backup->coverage, field_number(record, "id"));
-		messages += field_number(mail, "messages");
+		entry.messages += field_number(mail, "messages");
 		backup->lost += field_number(mail, "lost");
 		note_kinds(backup, json_object_get(record, "annotations"));
 	}
-	backup->users += json_object_get(tree, "user") != NULL;
-	backup->mailboxes += json_array_size(mailboxes);
-	backup->messages += messages;
 	note_kinds(backup, mailboxes);
 	note_kinds(backup, json_object_get(tree, "records"));
-	json_object_set_new(backup->trees, field_string(tree, "name"),
-			    json_pack("{s:o, s:O*, s:O*, s:I}", "blob",
-				      blobs_put(backup->taker.blobs, tree),
-				      "user", json_object_get(tree, "user"),
-				      "id", json_object_get(tree, "id"),
-				      "messages", (json_int_t)messages));
+	(void)field_to_hash(hash, &entry.blob);
+	json_decref(hash);
+	add_entry(backup, &entry);
 }
 
 /* Reads the tree's mailboxes one by one, and sets `tree_missed`. */
-static enum err take_mailboxes(struct backup *backup, json_t *tree,
-			       const json_t *old)
+static enum err take_mailboxes(struct backup *backup, const struct visit *visit)
 {
-	json_t *stored = take_mailboxes_by_id(old);
-	uint64_t expected = backup->found_again + json_object_size(stored);
+	uint64_t expected =
+		backup->found_again + json_object_size(visit->stored);
+	json_t *tree = visit->tree;
 	json_t *kept = json_array();
 	enum err err = ERR_NONE;
 	json_t *record;
 
 	backup->tree_missed = false;
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
-		struct id_key id = key_of(record, "id");
-
 		err = take_mailbox(backup, record,
-				   json_object_get(stored, id.text));
+				   json_array_get(visit->statuses, record_at),
+				   stored_mail(backup, visit, record));
 		if (!err)
 			json_array_append(kept, record);
 		else if (err == ERR_GONE)
@@ -269,7 +237,6 @@ static enum err take_mailboxes(struct backup *backup, json_t *tree,
 		else
 			break;
 	}
-	json_decref(stored);
 	json_object_set_new(tree, "mailboxes", kept);
 	backup->tree_missed |= backup->found_again < expected;
 	return err;
@@ -277,7 +244,7 @@ static enum err take_mailboxes(struct backup *backup, json_t *tree,
 
 static bool may_cut(const struct backup *backup)
 {
-	return backup->last_trees && !backup->moves_unknown;
+	return backup->passes > 0 && !backup->moves_unknown;
 }
 
 /* The tree that was noted first gives way. */
@@ -291,38 +258,36 @@ static void note_busy(json_t *busy, const char *name)
 }
 
 /* Gives the tree's cut, if it needs one and gets one. */
-static enum err read_tree(struct backup *backup, json_t *tree,
-			  const json_t *old, json_t **whole_r)
+static enum err read_tree(struct backup *backup, const struct visit *visit,
+			  json_t **whole_r)
 {
-	const char *name = field_string(tree, "name");
-	json_t *early = json_object_get(backup->whole, name);
 	uint64_t found_before = backup->found_again;
 	enum err err;
 
-	*whole_r = NULL;
-	if (early && field_number(early, "id") == field_number(tree, "id")) {
-		*whole_r = json_incref(early);
+	*whole_r = json_incref(visit->early);
+	if (*whole_r)
 		return ERR_NONE;
-	}
-	err = take_mailboxes(backup, tree, old);
+	err = take_mailboxes(backup, visit);
 	if (err || !backup->tree_missed)
 		return err;
 	/* A tree without any of the old mailboxes may just have their name. */
-	if (may_cut(backup) && (!old || backup->found_again > found_before)) {
-		err = cut_tree(&backup->taker, backup->departures, tree,
+	if (may_cut(backup) &&
+	    (!visit->last || backup->found_again > found_before)) {
+		err = cut_tree(&backup->taker, backup->departures, visit->tree,
 			       whole_r);
 		if (!*whole_r)
-			note_busy(backup->busy, name);
+			note_busy(backup->busy, visit->listed->name);
 	}
 	backup->missed |= !*whole_r;
 	return err;
 }
 
 /* Notes the mailboxes in which a cut has passed over old mail. */
-static void note_gaps(struct backup *backup, const json_t *cut)
+static void note_gaps(struct backup *backup, const struct tree_entry *last,
+		      const json_t *cut)
 {
 	const char *name = field_string(cut, "name");
-	json_t *old = stored_tree(backup, backup->last_trees, name);
+	json_t *old = archive_tree(&backup->archive, last);
 	json_t *by_id = take_mailboxes_by_id(old);
 	json_t *record;
 
@@ -343,47 +308,158 @@ static void note_gaps(struct backup *backup, const json_t *cut)
 	json_decref(old);
 }
 
-static enum err take_tree(struct backup *backup, json_t *tree)
+/*
+ * A stamp promises that the same listing and statuses would lead to the same
+ * stored tree again, without a request.
+ */
+static bool may_stamp(const struct visit *visit)
 {
-	json_t *old = stored_tree(backup,
-				  backup->last_trees ? backup->last_trees
-						     : backup->old_trees,
-				  field_string(tree, "name"));
-	uint64_t all_found = backup->found_again +
-			     json_array_size(json_object_get(old, "mailboxes"));
+	const json_t *mailboxes = json_object_get(visit->tree, "mailboxes");
+	const json_t *record;
+
+	FIELD_EACH (mailboxes, record) {
+		const json_t *status =
+			json_array_get(visit->statuses, record_at);
+
+		if (!take_is_current(json_object_get(record, "mail"), status) ||
+		    json_object_get(status, "vacation") ||
+		    !json_object_get(status, "moved_below"))
+			return false;
+	}
+	return json_array_size(mailboxes) == visit->listed->count;
+}
+
+static enum err take_tree(struct backup *backup, const struct visit *visit)
+{
+	uint64_t all_found =
+		backup->found_again + json_object_size(visit->stored);
+	struct tree_stamp stamp = { 0 };
 	json_t *whole;
-	enum err err = read_tree(backup, tree, old, &whole);
+	enum err err = read_tree(backup, visit, &whole);
 
 	if (whole) {
 		backup->found_again = all_found;
-		note_gaps(backup, whole);
+		note_gaps(backup, visit->last, whole);
+	} else if (may_stamp(visit)) {
+		stamp = visit->listed->stamp;
 	}
 	if (!err)
-		store_tree(backup, whole ? whole : tree);
+		store_tree(backup, whole ? whole : visit->tree, stamp);
 	json_decref(whole);
-	json_decref(old);
 	return !err && backup->taker.blobs->failed ? ERR_IO : err;
 }
 
-/* ---- passes ---- */
+/* What take_tree comes to for an unchanged tree. */
+static void keep_tree(struct backup *backup, const struct listing *listing,
+		      const struct visit *visit)
+{
+	const struct listed_tree *listed = visit->listed;
+	struct tree_entry entry = *visit->last;
 
-static enum err take_page(struct backup *backup, const json_t *page,
+	for (size_t i = 0; i < listed->count; i++) {
+		coverage_add(&backup->coverage,
+			     listing->mailboxes[listed->first + i].id);
+		CRASH_POINT("backup_mailbox_read");
+	}
+	entry.mailboxes = (uint32_t)listed->count;
+	add_entry(backup, &entry);
+	backup->found_again += listed->count;
+	progress_add(&backup->taker.progress,
+		     backup->passes == 0 ? entry.messages : 0, entry.name);
+}
+
+/* ---- pages of the directory ---- */
+
+static const struct tree_entry *find_last(struct backup *backup,
+					  const char *name, uint64_t user)
+{
+	if (backup->follows_users && user != 0)
+		return tree_list_find_id(&backup->last_trees, user);
+	return tree_list_find(&backup->last_trees, name);
+}
+
+static bool is_unchanged(struct backup *backup, const struct visit *visit)
+{
+	const struct tree_entry *last = visit->last;
+	struct blob blob;
+
+	return last && last->stamp.is_set &&
+	       memcmp(last->stamp.bytes, visit->listed->stamp.bytes,
+		      TREE_STAMP_SIZE) == 0 &&
+	       blob_find(backup->taker.blobs, &last->blob, &blob);
+}
+
+/* Parses the tree if it has changed, and announces the reads that it needs. */
+static enum err plan_visit(struct backup *backup, const struct listing *listing,
+			   const struct listed_tree *listed,
+			   struct visit *visit)
+{
+	json_t *early = json_object_get(backup->whole, listed->name);
+	const json_t *mailboxes;
+	const json_t *record;
+	json_t *old;
+
+	visit->listed = listed;
+	visit->last = find_last(backup, listed->name, listed->id);
+	if (early && field_number(early, "id") == listed->id &&
+	    visit->last == tree_list_find(&backup->last_trees, listed->name))
+		visit->early = early;
+	else if (is_unchanged(backup, visit))
+		return ERR_NONE;
+	CRASH_POINT("backup_tree_changed");
+	visit->tree = field_parse(listed->text);
+	mailboxes = json_object_get(visit->tree, "mailboxes");
+	if (!mailboxes || json_array_size(mailboxes) != listed->count)
+		return request_malformed();
+	old = archive_tree(&backup->archive, visit->last);
+	visit->stored = take_mailboxes_by_id(old);
+	json_decref(old);
+	if (visit->early)
+		return ERR_NONE;
+	visit->statuses = json_array();
+	FIELD_EACH (mailboxes, record) {
+		json_t *status = field_parse(
+			listing->mailboxes[listed->first + record_at].status);
+
+		json_array_append_new(visit->statuses,
+				      status ? status : json_null());
+		plan_mailbox(backup, record, status,
+			     stored_mail(backup, visit, record));
+	}
+	return ERR_NONE;
+}
+
+static enum err take_page(struct backup *backup, const struct listing *listing,
 			  json_t *hashes)
 {
-	const json_t *records = json_object_get(page, "records");
-	const json_t *trees = json_object_get(page, "trees");
-	enum err err = read_page_statuses(backup, trees);
-	json_t *tree;
+	size_t count = listing->tree_count;
+	struct visit *visits = mem_zalloc(count + 1, sizeof(*visits));
+	enum err err = ERR_NONE;
 
-	note_kinds(backup, records);
-	if (json_array_size(records) > 0)
-		json_array_append_new(hashes,
-				      blobs_put(backup->taker.blobs, records));
-	FIELD_EACH (trees, tree)
-		if (!err)
-			err = take_tree(backup, tree);
+	json_object_update_missing(backup->departures, listing->groups);
+	note_kinds(backup, listing->records);
+	json_object_update(backup->kinds, listing->kinds);
+	if (json_array_size(listing->records) > 0)
+		json_array_append_new(hashes, blobs_put(backup->taker.blobs,
+							listing->records));
+	for (size_t i = 0; !err && i < count; i++)
+		err = plan_visit(backup, listing, &listing->trees[i],
+				 &visits[i]);
+	for (size_t i = 0; i < count; i++) {
+		if (!err && visits[i].tree)
+			err = take_tree(backup, &visits[i]);
+		else if (!err)
+			keep_tree(backup, listing, &visits[i]);
+		json_decref(visits[i].tree);
+		json_decref(visits[i].statuses);
+		json_decref(visits[i].stored);
+	}
+	ahead_clear(&backup->taker);
+	mem_free(visits);
 	return err;
 }
+
+/* ---- passes ---- */
 
 static enum err begin_cuts(struct backup *backup)
 {
@@ -391,8 +467,10 @@ static enum err begin_cuts(struct backup *backup)
 	enum err err;
 
 	FIELD_EACH_KEY (backup->busy, it) {
-		json_t *tree = stored_tree(backup, backup->last_trees,
-					   json_object_iter_key(it));
+		json_t *tree =
+			archive_tree(&backup->archive,
+				     tree_list_find(&backup->last_trees,
+						    json_object_iter_key(it)));
 
 		if (tree)
 			json_array_append_new(trees, tree);
@@ -423,16 +501,32 @@ static enum err check_departures(struct backup *backup)
 	return err;
 }
 
+/*
+ * A user who is renamed during a pass can be listed twice in it. Later passes
+ * therefore follow users only if coverage_check would notice such a rename.
+ */
+static void build_on_last_pass(struct backup *backup)
+{
+	struct tree_list *last = &backup->last_trees;
+
+	*last = backup->trees;
+	backup->trees = (struct tree_list){ 0 };
+	backup->follows_users = backup->counts_renames && may_cut(backup);
+	backup->last_mailboxes = backup->mailboxes;
+	for (size_t i = 0; backup->follows_users && i < last->count; i++)
+		if (last->at[i].id != 0 &&
+		    tree_list_find_id(last, last->at[i].id) != &last->at[i])
+			backup->last_mailboxes -= last->at[i].mailboxes;
+}
+
 static enum err take_pass(struct backup *backup)
 {
 	json_t *args;
 	json_t *hashes = backup->before;
 	enum err err = ERR_NONE;
 
-	json_decref(backup->last_trees);
-	backup->last_trees = backup->trees;
-	backup->last_mailboxes = backup->mailboxes;
-	backup->trees = json_object();
+	if (backup->passes > 0)
+		build_on_last_pass(backup);
 	json_array_clear(backup->before);
 	json_array_clear(backup->after);
 	backup->users = backup->mailboxes = backup->found_again = 0;
@@ -444,22 +538,23 @@ static enum err take_pass(struct backup *backup)
 	CRASH_POINT("backup_pass_begun");
 	args = err ? NULL : json_pack("{s:s}", "part", "cluster");
 	while (args) {
-		json_t *page;
+		struct listing listing;
 
-		err = request_document(backup->taker.ctl, "backup.directory",
-				       args, &page);
+		err = listing_read(&listing, &backup->taker, args);
 		if (!err)
-			err = take_page(backup, page, hashes);
-		args = err ? NULL : json_incref(json_object_get(page, "next"));
+			err = take_page(backup, &listing, hashes);
+		args = err ? NULL : json_incref(listing.next);
 		hashes = backup->after;
-		json_decref(page);
+		listing_fini(&listing);
 	}
-	backup->missed |= !backup->last_trees ||
-			  backup->found_again < backup->last_mailboxes;
+	backup->missed |= backup->passes == 0 ||
+			  backup->found_again < backup->last_mailboxes ||
+			  (backup->follows_users && !may_cut(backup));
 	if (!err && may_cut(backup))
 		err = check_departures(backup);
 	coverage_fini(&backup->coverage);
-	json_object_clear(backup->old_trees);
+	tree_list_fini(&backup->last_trees);
+	backup->passes++;
 	return err;
 }
 
@@ -493,28 +588,40 @@ static bool read_last(struct backup *backup, const json_t *info)
 
 	if (count == 0)
 		return true;
-	root = archive_root(archive, archive_name(archive, count - 1));
+	root = archive_root(archive, archive_name(archive, count - 1),
+			    &backup->last_trees);
 	good = may_continue(backup, info, root);
 	if (!archive->complete)
 		(void)tell("warning: the backup is incomplete; this run stores "
 			   "again what the cluster still has");
-	else if (archive->last_listed &&
-		 json_equal(json_object_get(root, "cluster"),
-			    json_object_get(info, "cluster")))
-		backup->old_trees = json_incref(json_object_get(root, "trees"));
+	if (!archive->complete || !archive->last_listed ||
+	    !json_equal(json_object_get(root, "cluster"),
+			json_object_get(info, "cluster")))
+		tree_list_fini(&backup->last_trees);
 	json_decref(root);
 	return good;
 }
 
 static json_t *summary_of(struct backup *backup, const json_t *info)
 {
-	json_t *root = json_pack(
-		"{s:s, s:O, s:O, s:O, s:O}", "cluster",
-		field_string(info, "cluster"), "kinds", backup->kinds, "before",
-		backup->before, "trees", backup->trees, "after", backup->after);
-	json_t *summary = json_pack("{s:o}", "root",
-				    blobs_put(backup->taker.blobs, root));
+	json_t *root =
+		json_pack("{s:s, s:O, s:O, s:O}", "cluster",
+			  field_string(info, "cluster"), "kinds", backup->kinds,
+			  "before", backup->before, "after", backup->after);
+	struct buf text = { 0 };
+	json_t *summary;
 
+	tree_list_encode(&backup->trees, root, field_flag(info, "hints"),
+			 &text);
+	if (text.len >
+	    BACKUP_DOCUMENT_MAX) { /* it may fit without the stamps */
+		buf_clear(&text);
+		tree_list_encode(&backup->trees, root, false, &text);
+	}
+	summary = json_pack(
+		"{s:o}", "root",
+		blobs_put_text(backup->taker.blobs, buf_slice(&text)));
+	buf_fini(&text);
 	json_decref(root);
 	json_object_set(summary, "index", json_object_get(info, "index"));
 	field_set_number(summary, "users", backup->users);
@@ -552,8 +659,11 @@ static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
 	moment_name(dates_of_new(&backup->archive, info, began_ms, summary),
 		    &name);
 	good = archive_add(&backup->archive, buf_cstr(&name), summary);
-	if (good)
+	if (good) {
+		archive_update_lookup(&backup->archive,
+				      field_flag(info, "hints"));
 		report(backup->taker.ctl, buf_cstr(&name), summary);
+	}
 	json_decref(summary);
 	buf_fini(&name);
 	if (good && backup->lost > 0)
@@ -578,7 +688,6 @@ static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
 static bool run(struct backup *backup, const json_t *info)
 {
 	uint64_t began_ms = dates_now_ms(info);
-	unsigned passes = 0;
 	const json_t *group;
 	enum err err;
 
@@ -589,13 +698,15 @@ static bool run(struct backup *backup, const json_t *info)
 
 		field_set_number(backup->departures, key.text, 0);
 	}
+	backup->counts_renames = json_object_get(info, "groups") != NULL;
+	backup->follows_users = true;
 	heal_begin(&backup->archive);
 	if (!read_last(backup, info))
 		return false;
 	do
 		err = take_pass(backup);
 	while (!err && backup->missed &&
-	       ++passes < TUNED(backup_passes, PASSES_MAX));
+	       backup->passes < TUNED(backup_passes, PASSES_MAX));
 	if (!err)
 		return finish(backup, info, began_ms);
 	return tell("the backup is incomplete; run it again to %s",
@@ -623,13 +734,14 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 		backup.before = json_array();
 		backup.after = json_array();
 		backup.kinds = json_object();
-		backup.statuses = json_object();
 		backup.busy = json_object();
 		backup.departures = json_object();
 		backup.whole = json_object();
+		lanes_init(&backup.taker.lanes, ctl);
 		good = archive_open(&backup.archive, line->args[0],
 				    ARCHIVE_ADD) &&
 		       run(&backup, info);
+		lanes_fini(&backup.taker.lanes);
 		if (good)
 			heal_finish(ctl, &backup.archive);
 		archive_close(&backup.archive);
@@ -637,13 +749,11 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 	json_decref(backup.before);
 	json_decref(backup.after);
 	json_decref(backup.kinds);
-	json_decref(backup.statuses);
 	json_decref(backup.busy);
 	json_decref(backup.departures);
 	json_decref(backup.whole);
-	json_decref(backup.trees);
-	json_decref(backup.last_trees);
-	json_decref(backup.old_trees);
+	tree_list_fini(&backup.trees);
+	tree_list_fini(&backup.last_trees);
 	json_decref(info);
 	return good ? CTL_DONE : CTL_NOT_DONE;
 }

@@ -1,19 +1,40 @@
 /*
- * `murderctl backup`: what take.c, take_cut.c and take_mail.c share.
+ * `murderctl backup`: what its files share.
  */
 #ifndef CMD_BACKUP_TAKE_H
 #define CMD_BACKUP_TAKE_H
 
 #include "cmd/backup/blobs.h"
+#include "cmd/backup/lanes.h"
 #include "cmd/backup/requests.h"
 #include "cmd/backup/tell.h"
+
+/* Private to take_ahead.c. taken <= read <= count. */
+struct ahead_queue {
+	struct ahead *at;
+	size_t taken;
+	size_t read;
+	size_t count;
+};
 
 struct taker {
 	struct ctl *ctl;
 	struct blobs *blobs;
 	struct progress progress;
 	uint64_t moved_below; /* of the mailbox read last; 0: unknown */
+	struct lanes lanes;
+	struct ahead_queue ahead;
+	bool waited_in_vain; /* for a cut; no later one waits */
 };
+
+/* Is `mail`, which may be NULL, all that a mailbox with this status has? */
+bool take_is_current(const json_t *mail, const json_t *status);
+
+/* Announce a call of take_mail or take_arrivals, in the order of the calls. */
+void take_plan_mail(struct taker *taker, const json_t *record,
+		    const json_t *old, json_t *status);
+void take_plan_arrivals(struct taker *taker, const json_t *record,
+			const json_t *mail, json_t *status);
 
 /*
  * Stores a mailbox's messages, and returns the "mail" object for its record.

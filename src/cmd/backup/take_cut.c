@@ -4,11 +4,14 @@
  */
 #include "cmd/backup/take_cut.h"
 
+#include <poll.h>
 #include <stdlib.h>
 
 #include "base/fault.h"
 
 #define ATTEMPTS_MAX 50 /* each takes a few small requests for a tree */
+#define PAUSE_MS 100
+#define CUT_PATIENCE_MS 30000
 
 struct cut {
 	json_t *tree; /* as listed now, with the mail that is stored so far */
@@ -135,14 +138,34 @@ static enum err cut_store(struct cut *cut, struct taker *taker,
 	return err == ERR_GONE ? ERR_NONE : err;
 }
 
+/*
+ * A deleted or renamed mailbox counts in its tree's usage until a job has told
+ * the group. No pass can cut the tree before that, so this one waits.
+ */
+static bool await_group(struct taker *taker, const struct cut *cut,
+			unsigned *waited_ms)
+{
+	if (*waited_ms >= CUT_PATIENCE_MS)
+		taker->waited_in_vain = true;
+	if (taker->waited_in_vain || !is_refused(cut, "changed"))
+		return false;
+	progress_add(&taker->progress, 0, field_string(cut->tree, "name"));
+	(void)poll(NULL, 0, PAUSE_MS);
+	*waited_ms += PAUSE_MS;
+	return true;
+}
+
 enum err cut_tree(struct taker *taker, const json_t *departures,
 		  const json_t *tree, json_t **whole_r)
 {
 	struct cut cut = { 0 };
+	unsigned waited_ms = 0;
 	enum err err = ERR_NONE;
 
 	*whole_r = NULL;
-	for (unsigned n = 0; n < TUNED(backup_cuts, ATTEMPTS_MAX); n++) {
+	for (unsigned n = 0; n < TUNED(backup_cuts, ATTEMPTS_MAX) ||
+			     await_group(taker, &cut, &waited_ms);
+	     n++) {
 		err = cut_list(&cut, taker->ctl, tree);
 		if (!err)
 			err = cut_read(&cut, taker->ctl, departures);

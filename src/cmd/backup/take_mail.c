@@ -8,7 +8,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "cmd/backup/take.h"
+#include "cmd/backup/take_ahead.h"
 
 /* So many short lists of rows may gather at the end before they are joined. */
 #define SHORT_LISTS_MAX 8
@@ -21,9 +21,14 @@ struct job {
 	json_t *mail;
 	struct uidset uids; /* that exist, among those being read */
 	uint32_t uidnext;
-	uint64_t saved_below; /* see read_pages */
+	uint64_t saved_below;      /* see read_pages */
+	const struct ahead *ahead; /* or NULL */
 	struct rows rows;
 };
+
+/* Any change of a mailbox's messages or flags changes one of these. */
+static const char *const status_keys[] = { "uidnext", "modseq", "messages",
+					   "saved" };
 
 static void count_up(json_t *object, const char *key, uint64_t more)
 {
@@ -34,13 +39,11 @@ static void count_up(json_t *object, const char *key, uint64_t more)
 
 static void take_status(struct job *job, const json_t *answer)
 {
-	static const char *const keys[] = { "uidnext", "modseq", "messages",
-					    "saved" };
 	json_t *status = json_object();
 
-	for (size_t i = 0; i < ARRAY_LEN(keys); i++)
-		field_set_number(status, keys[i],
-				 field_number(answer, keys[i]));
+	for (size_t i = 0; i < ARRAY_LEN(status_keys); i++)
+		field_set_number(status, status_keys[i],
+				 field_number(answer, status_keys[i]));
 	if (!json_object_get(job->mail, "status"))
 		json_object_set(job->mail, "status", status);
 	json_decref(status);
@@ -73,14 +76,21 @@ static enum err take_page(struct job *job, const json_t *document)
  */
 static enum err read_pages(struct job *job, uint32_t first, uint32_t below)
 {
+	const struct ahead *ahead = ahead_take(job->taker, job->id);
 	struct uid_range range = { first, UINT32_MAX };
 	enum err err = ERR_NONE;
 
+	if (ahead && ahead->state && ahead->first == first &&
+	    ahead->below == below)
+		job->ahead = ahead;
 	while (!err && range.first != 0) {
 		json_t *answer;
 
-		err = request_state(job->taker->ctl, job->id, range, below,
-				    &answer);
+		if (job->ahead && range.first == first)
+			answer = json_incref(job->ahead->state);
+		else
+			err = request_state(job->taker->ctl, job->id, range,
+					    below, &answer);
 		if (!err && range.first == first) {
 			take_status(job, answer);
 			range.last = job->uidnext - 1;
@@ -168,6 +178,25 @@ static uint64_t count_between(const struct job *job, uint32_t first,
 	return uidset_rank(&job->uids, end) - uidset_rank(&job->uids, first);
 }
 
+/* The first rows with first <= UID < end, and most of their bodies. */
+static enum err next_rows(struct job *job, uint32_t first, uint32_t end)
+{
+	const struct ahead *ahead = job->ahead;
+	enum err err;
+
+	if (ahead && ahead->rows && end == job->uidnext &&
+	    (first == 1 || first <= ahead->below) &&
+	    count_between(job, first, ahead->below) == 0)
+		return rows_decode(&job->rows, ahead->rows)
+			       ? ERR_NONE
+			       : request_malformed();
+	err = request_rows(job->taker->ctl, job->id,
+			   (struct uid_range){ first, end - 1 }, &job->rows);
+	ahead_bodies(job->taker, job->id, &job->rows);
+	lanes_wait(&job->taker->lanes);
+	return err;
+}
+
 /* Those of the messages with first <= UID < end. */
 static enum err read_rows(struct job *job, uint32_t first, uint32_t end)
 {
@@ -175,9 +204,7 @@ static enum err read_rows(struct job *job, uint32_t first, uint32_t end)
 	bool more = count_between(job, first, end) > 0;
 
 	while (more) {
-		enum err err = request_rows(
-			ctl, job->id, (struct uid_range){ first, end - 1 },
-			&job->rows);
+		enum err err = next_rows(job, first, end);
 
 		more = job->rows.count == BACKUP_ROWS_MAX;
 		if (more)
@@ -264,6 +291,39 @@ static bool uids_were_reused(const struct job *job, const json_t *old)
 	       job->saved_below > field_number(old, "saved");
 }
 
+bool take_is_current(const json_t *mail, const json_t *status)
+{
+	const json_t *stored = json_object_get(mail, "status");
+
+	for (size_t i = 0; i < ARRAY_LEN(status_keys); i++)
+		if (!json_equal(json_object_get(status, status_keys[i]),
+				json_object_get(stored, status_keys[i])))
+			return false;
+	return field_number(mail, "lost") == 0 &&
+	       field_number(mail, "uidnext") == field_number(status, "uidnext");
+}
+
+void take_plan_mail(struct taker *taker, const json_t *record,
+		    const json_t *old, json_t *status)
+{
+	struct ahead read = { .mailbox = field_number(record, "id"),
+			      .first = 1 };
+
+	if (field_number(old, "lost") == 0)
+		read.below = (uint32_t)field_number(old, "uidnext");
+	if (!take_is_current(old, status))
+		ahead_plan(taker, read, status);
+}
+
+void take_plan_arrivals(struct taker *taker, const json_t *record,
+			const json_t *mail, json_t *status)
+{
+	struct ahead read = { .mailbox = field_number(record, "id") };
+
+	read.first = read.below = (uint32_t)field_number(mail, "uidnext");
+	ahead_plan(taker, read, status);
+}
+
 enum err take_mail(struct taker *taker, const json_t *record, json_t *old,
 		   const json_t *status, json_t **mail_r)
 {
@@ -272,8 +332,7 @@ enum err take_mail(struct taker *taker, const json_t *record, json_t *old,
 
 	if (field_number(old, "lost") > 0)
 		old = NULL;
-	if (json_equal(status, json_object_get(old, "status")) &&
-	    field_number(status, "uidnext") == field_number(old, "uidnext")) {
+	if (take_is_current(old, status)) {
 		*mail_r = json_incref(old);
 		progress_add(&taker->progress, field_number(old, "messages"),
 			     field_string(record, "name"));

@@ -17,6 +17,9 @@
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
 
+/* From this level, a backup has stamps and the file `lookup`. */
+#define LEVEL_HINTS 14
+
 /* ---- backup.info ---- */
 
 static void add_setting(json_t *result, const char *key, struct store_txn *txn,
@@ -65,6 +68,8 @@ static void info_read(struct admin_call *call)
 	if (node_feature_level(call->node) >= MAILGROUP_LEVEL_SOURCES)
 		json_object_set_new(result, "groups",
 				    mail_groups(call->node, txn));
+	if (node_feature_level(call->node) >= LEVEL_HINTS)
+		json_object_set_new(result, "hints", json_true());
 	field_set_number(result, "renames", directory_tree_renames(txn));
 	field_set_number(result, "time_ms", node_time_ms(call->node));
 	if (node_feature_level(call->node) >= DIRECTORY_LEVEL_CLOCK)

@@ -1,0 +1,69 @@
+/*
+ * The "trees" of a snapshot's root (docs/design/backup.md), in about 150 bytes
+ * of memory each. Pure.
+ */
+#ifndef CMD_BACKUP_TREE_LIST_H
+#define CMD_BACKUP_TREE_LIST_H
+
+#include "server/backup/fields.h"
+
+#define TREE_STAMP_SIZE 16
+
+/* A digest of a tree's listing and of the status of its mailboxes. */
+struct tree_stamp {
+	bool is_set;
+	uint8_t bytes[TREE_STAMP_SIZE];
+};
+
+struct tree_entry {
+	const char *name;
+	const char *user; /* "": a shared tree */
+	uint64_t id;      /* of the user; 0 likewise */
+	uint64_t messages;
+	struct sha256 blob;
+	uint32_t mailboxes; /* not stored in the root */
+	struct tree_stamp stamp;
+};
+
+enum tree_order {
+	TREE_BY_NAME,
+	TREE_BY_USER,
+	TREE_BY_ID,
+	TREE_ORDERS
+};
+
+/* Zeroed: an empty list. */
+struct tree_list {
+	struct tree_entry *at;
+	size_t count;
+
+	/* private */
+	size_t room;
+	struct arena names;
+	const struct tree_entry **sorted[TREE_ORDERS]; /* made at first use */
+};
+
+/* Leaves it empty. */
+void tree_list_fini(struct tree_list *list);
+
+/* Copies the entry and its names. Not after the first search. */
+void tree_list_add(struct tree_list *list, const struct tree_entry *entry);
+
+/* Of several matches, the one that was added last. NULL: there is none. */
+const struct tree_entry *tree_list_find(struct tree_list *list,
+					const char *name);
+const struct tree_entry *tree_list_find_user(struct tree_list *list,
+					     const char *user);
+const struct tree_entry *tree_list_find_id(struct tree_list *list, uint64_t id);
+
+/*
+ * Reads the text of a root into an empty list, and returns its other keys.
+ * NULL: it is malformed, and the list stays empty.
+ */
+json_t *tree_list_decode(struct tree_list *list, struct slice text);
+
+/* Appends the text of a root: the keys of the object `root`, and the trees. */
+void tree_list_encode(struct tree_list *list, const json_t *root,
+		      bool with_stamps, struct buf *out);
+
+#endif
