@@ -546,15 +546,11 @@ static void source_truncate(struct body_compact *compact, uint64_t segment)
 	struct body_store *store = compact->store;
 	struct body_current file = { .segment = segment,
 				     .end = compact->sources.cut };
-	struct buf path = { 0 };
 
 	body_files_drain(&store->files, segment);
-	file.open = store->disk->open(
-			    store->disk,
-			    body_segment_path(store->path, segment, &path),
-			    DISK_WRITE, &file.fd) == ERR_NONE;
+	file.open = body_segment_open(store->disk, store->path, segment,
+				      DISK_WRITE, &file.fd) == ERR_NONE;
 	body_current_close(store, &file, true);
-	buf_fini(&path);
 	if (compact->next > segment)
 		compact->next = segment;
 }
@@ -749,7 +745,13 @@ static enum err choose(struct body_compact *compact, bool *found_r)
 		err = source_open(compact, segment, octets);
 		if (err != ERR_IO && err != ERR_NOTFOUND)
 			return err;
-		source_unreadable(compact, segment);
+		if (err == ERR_IO || compact->sources.cut != 0) {
+			source_unreadable(compact, segment);
+			continue;
+		}
+		/* The row of a lost file goes once nothing lives in it. */
+		compact->sources.octets[compact->sources.count] = 0;
+		compact->sources.segments[compact->sources.count++] = segment;
 	}
 }
 

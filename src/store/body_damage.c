@@ -86,8 +86,7 @@ void body_gaps_clear(struct body_store *store, bool tails)
 	body_unlock(store);
 }
 
-/* A record that lacks only its padding can still be read. */
-static uint64_t data_end(const struct body_place *place)
+uint64_t body_place_end(const struct body_place *place)
 {
 	if (place->codec == BODY_CODEC_PACKED)
 		return place->offset + BODY_PACKED_HEADER + place->stored;
@@ -104,7 +103,7 @@ bool body_gaps_cover(struct body_store *store, const struct body_place *place)
 		return false;
 	body_lock(store);
 	tail = gap_find(store, place->segment, TAIL);
-	covered = (tail && data_end(place) > tail->size) ||
+	covered = (tail && body_place_end(place) > tail->size) ||
 		  gap_find(store, place->segment, place->offset);
 	body_unlock(store);
 	return covered;

@@ -53,8 +53,9 @@ struct body_survey {
 	/* set by the caller */
 	struct executor *home;
 	void *owner;
-	bool retry; /* bodies with read errors count as present again */
-	bool stop;  /* may be set on `home` at any time: ends early */
+	bool retry;  /* bodies with read errors count as present again */
+	bool sample; /* at most 8,192 files, unless one of them is lost */
+	bool stop;   /* may be set on `home` at any time: ends early */
 
 	/* valid in `done` */
 	enum err err;

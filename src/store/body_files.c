@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "store/body_segment.h"
+#include "store/segments/segment_tree.h"
 
 static uint64_t segment_of(const struct tree_node *node)
 {
@@ -96,14 +96,10 @@ static struct body_file *file_use(struct body_files *files, uint64_t segment)
 static enum err file_open(struct body_files *files, uint64_t segment,
 			  struct body_file **file_r)
 {
-	struct disk *disk = files->disk;
-	struct buf path = { 0 };
 	int fd;
-	enum err err =
-		disk->open(disk, body_segment_path(files->dir, segment, &path),
-			   DISK_READ, &fd);
+	enum err err = body_segment_open(files->disk, files->dir, segment,
+					 DISK_READ, &fd);
 
-	buf_fini(&path);
 	if (err != ERR_NONE)
 		return err;
 	*file_r = mem_zalloc(1, sizeof(**file_r));

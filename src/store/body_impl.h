@@ -12,6 +12,7 @@
  *   body_convert.c  compressing what was stored before feature level 9
  *   body_verify.c   reading everything
  *   body_damage.c   what cannot be read; body_survey.c: lost files
+ *   segments/       subdirectories; sorting records for a new index
  */
 #ifndef STORE_BODY_IMPL_H
 #define STORE_BODY_IMPL_H
@@ -27,6 +28,7 @@
 #include "store/body_index.h"
 #include "store/body_pending.h"
 #include "store/body_segment.h"
+#include "store/segments/fan_out.h"
 #include "store/serial.h"
 
 /* A batch begins here: no block with acknowledged octets is written again. */
@@ -118,6 +120,8 @@ struct body_store {
 	struct body_puts puts;
 	struct body_totals totals_at_open;
 	uint64_t probe_next; /* segment; body_damage_probe's */
+	bool probed_all;     /* it has seen every file once */
+	struct fan_out fan_out;
 
 	/* The serial executor's own. */
 	struct store_env *old_indexes[BODY_REBUILDS_MAX];
@@ -135,6 +139,8 @@ struct body_store {
 	atomic_bool packs; /* formats of feature level 9 are written */
 	atomic_bool caught_up;
 	atomic_bool index_bad;
+	atomic_bool index_absent; /* it is empty until its rebuild has ended */
+	atomic_uint rebuilt_percent;
 	_Atomic uint64_t sealed_below; /* segments that a rebuild scans */
 	atomic_bool had_gaps;
 	_Atomic uint64_t next_segment;
@@ -253,6 +259,9 @@ void body_gaps_init(struct body_store *store);
 /* Forgets the unreadable records, and with `tails` the short files too. */
 void body_gaps_clear(struct body_store *store, bool tails);
 
+/* The file size at which a record can be read: its padding is not needed. */
+uint64_t body_place_end(const struct body_place *place);
+
 /* The record cannot be read. */
 void body_gaps_add(struct body_store *store, const struct sha256 *hash,
 		   const struct body_place *place);
@@ -293,8 +302,11 @@ must_use enum err body_reserve_segment(struct body_store *store,
 
 /* ---- body_scan.c ---- */
 
-/* Brings the index up to what the segments say; sets next_segment. */
-must_use enum err body_scan(struct body_store *store);
+/*
+ * Brings the index up to what the segments say; sets next_segment. With
+ * `may_defer` it sets index_absent instead of reading a whole large store.
+ */
+must_use enum err body_scan(struct body_store *store, bool may_defer);
 
 /*
  * Fills a new index from the segments below sealed_below, and changes no file:

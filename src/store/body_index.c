@@ -13,12 +13,14 @@
 #define ROW_VERSION 1
 #define PACKED_ROW_VERSION 2 /* only for records of feature level 9 */
 
+#define SUMMARY_KEY SLICE_LIT("totals")
+
 #define DAMAGED_BIT 0x80 /* in the codec of such a row */
 
 const char *const body_table_names[BODY_TABLE_COUNT] = {
-	[BODY_TABLE_BODY] = "body",
-	[BODY_TABLE_HOLD] = "hold",
-	[BODY_TABLE_SEGMENT] = "segment",
+	[BODY_TABLE_BODY] = "body",       [BODY_TABLE_HOLD] = "hold",
+	[BODY_TABLE_SEGMENT] = "segment", [BODY_TABLE_SUMMARY] = "summary",
+	[BODY_TABLE_DROPPED] = "dropped",
 };
 
 /* ---- keys and fields ---- */
@@ -206,6 +208,63 @@ bool body_index_segment_row(const struct store_cursor *cursor,
 			      segment_unpack(&cursor->value, row_r));
 }
 
+bool body_index_next_dropped(struct store_txn *txn, uint64_t *segment)
+{
+	struct store_cursor cursor;
+	struct store_key key;
+	bool found;
+
+	body_index_segment_key(&key, *segment);
+	store_cursor_init(&cursor, txn, BODY_TABLE_DROPPED);
+	found = store_cursor_seek(&cursor, store_key_slice(&key));
+	if (found) {
+		struct slice rest = cursor.key;
+
+		found = row_ok(txn, store_key_take_u64(&rest, segment));
+	}
+	store_cursor_fini(&cursor);
+	return found;
+}
+
+/* ---- the summary ---- */
+
+static void summary_put(struct store_txn *txn, const struct body_totals *totals)
+{
+	struct buf fields = { 0 };
+
+	pack_u64(&fields, totals->round);
+	pack_u64(&fields, totals->segments);
+	pack_u64(&fields, totals->live);
+	pack_u64(&fields, totals->packed);
+	pack_u64(&fields, totals->raw);
+	pack_u64(&fields, totals->octets);
+	store_put(txn, BODY_TABLE_SUMMARY, SUMMARY_KEY, ROW_VERSION,
+		  buf_slice(&fields));
+	buf_fini(&fields);
+}
+
+static bool summary_get(struct store_txn *txn, struct body_totals *totals)
+{
+	struct store_value value;
+	struct unpack in;
+
+	if (!store_get(txn, BODY_TABLE_SUMMARY, SUMMARY_KEY, &value))
+		return false;
+	in = unpack_of(value.fields);
+	totals->round = unpack_u64(&in);
+	totals->segments = unpack_u64(&in);
+	totals->live = unpack_u64(&in);
+	totals->packed = unpack_u64(&in);
+	totals->raw = unpack_u64(&in);
+	totals->octets = unpack_u64(&in);
+	return row_ok(txn, value.version == ROW_VERSION && unpack_end(&in));
+}
+
+void body_index_drop_summary(struct store_txn *txn)
+{
+	store_del(txn, BODY_TABLE_SUMMARY, SUMMARY_KEY);
+}
+
 /* ---- writing ---- */
 
 static void put_row(struct store_txn *txn, unsigned table,
@@ -265,6 +324,9 @@ enum err body_index_commit(struct body_index_write *write,
 	segment_save(write);
 	write->totals.bodies = store_count(write->txn, BODY_TABLE_BODY);
 	write->totals.holds = store_count(write->txn, BODY_TABLE_HOLD);
+	write->totals.dropped = store_count(write->txn, BODY_TABLE_DROPPED);
+	if (write->totals.round > 0)
+		summary_put(write->txn, &write->totals);
 	err = store_commit(&write->txn);
 	if (err == ERR_NONE)
 		*totals = write->totals;
@@ -288,8 +350,8 @@ static void live_take(struct body_index_write *write,
 	row->raw -= row->raw < place->length ? row->raw : place->length;
 }
 
-static void live_add(struct body_index_write *write,
-		     const struct body_place *place)
+void body_index_count(struct body_index_write *write,
+		      const struct body_place *place)
 {
 	struct body_segment_row *row = segment_load(write, place->segment);
 
@@ -300,12 +362,33 @@ static void live_add(struct body_index_write *write,
 	row->raw += place->length;
 }
 
+static void place_put(struct store_txn *txn, const struct sha256 *hash,
+		      const struct body_place *place)
+{
+	struct buf fields = { 0 };
+	struct store_key key;
+
+	body_index_body_key(&key, hash);
+	put_row(txn, BODY_TABLE_BODY, &key, place_pack(place, &fields),
+		&fields);
+}
+
+void body_index_put_counted(struct body_index_write *write,
+			    const struct sha256 *hash,
+			    const struct body_place *place)
+{
+	struct body_place first;
+
+	if (body_index_find(write->txn, hash, &first))
+		live_take(write, place);
+	else
+		place_put(write->txn, hash, place);
+}
+
 void body_index_put(struct body_index_write *write, const struct sha256 *hash,
 		    const struct body_place *place)
 {
 	struct body_place old;
-	struct buf fields = { 0 };
-	struct store_key key;
 
 	if (body_index_find(write->txn, hash, &old)) {
 		/* Found damaged at a place that it has left since. */
@@ -313,11 +396,9 @@ void body_index_put(struct body_index_write *write, const struct sha256 *hash,
 			return;
 		live_take(write, &old);
 	}
-	body_index_body_key(&key, hash);
-	put_row(write->txn, BODY_TABLE_BODY, &key, place_pack(place, &fields),
-		&fields);
+	place_put(write->txn, hash, place);
 	if (!place->damaged)
-		live_add(write, place);
+		body_index_count(write, place);
 }
 
 void body_index_drop(struct body_index_write *write, const struct sha256 *hash)
@@ -389,6 +470,17 @@ void body_index_drop_segment(struct body_index_write *write, uint64_t segment)
 	write->totals.octets -= row.end;
 	body_index_segment_key(&key, segment);
 	store_del(write->txn, BODY_TABLE_SEGMENT, store_key_slice(&key));
+	if (write->totals.round > 0)
+		store_put(write->txn, BODY_TABLE_DROPPED, store_key_slice(&key),
+			  ROW_VERSION, SLICE_NONE);
+}
+
+void body_index_forget_dropped(struct body_index_write *write, uint64_t segment)
+{
+	struct store_key key;
+
+	body_index_segment_key(&key, segment);
+	store_del(write->txn, BODY_TABLE_DROPPED, store_key_slice(&key));
 }
 
 static void count_segments(struct store_txn *txn, struct body_totals *totals)
@@ -421,7 +513,9 @@ enum err body_index_totals(struct store_env *env, struct body_totals *totals_r)
 		return err;
 	totals_r->bodies = store_count(txn, BODY_TABLE_BODY);
 	totals_r->holds = store_count(txn, BODY_TABLE_HOLD);
-	count_segments(txn, totals_r);
+	totals_r->dropped = store_count(txn, BODY_TABLE_DROPPED);
+	if (!summary_get(txn, totals_r))
+		count_segments(txn, totals_r);
 	err = store_txn_error(txn);
 	store_end(&txn);
 	return err;

@@ -5,6 +5,11 @@
  *   body     SHA-256 -> place, damaged
  *   hold     SHA-256, hold -> nothing
  *   segment  number -> read so far, live octets, closed
+ *
+ * From the first round of the fan-out on (fan_out.h):
+ *
+ *   summary  one row: the round, and the sums over all segments
+ *   dropped  number -> nothing: a segment whose file may still exist
  */
 #ifndef STORE_BODY_INDEX_H
 #define STORE_BODY_INDEX_H
@@ -16,6 +21,8 @@ enum body_table {
 	BODY_TABLE_BODY,
 	BODY_TABLE_HOLD,
 	BODY_TABLE_SEGMENT,
+	BODY_TABLE_SUMMARY,
+	BODY_TABLE_DROPPED,
 	BODY_TABLE_COUNT,
 };
 
@@ -79,6 +86,9 @@ bool body_index_segment(struct store_txn *txn, uint64_t segment,
 bool body_index_has_hold(struct store_txn *txn, const struct sha256 *hash,
 			 const struct body_hold *hold);
 
+/* Advances `*segment` to the first dropped segment from there on. */
+bool body_index_next_dropped(struct store_txn *txn, uint64_t *segment);
+
 /* The key of a row at a cursor, and its fields. */
 must_use bool body_index_body_row(const struct store_cursor *cursor,
 				  struct sha256 *hash_r,
@@ -107,6 +117,8 @@ struct body_totals {
 	uint64_t packed;
 	uint64_t raw;
 	uint64_t octets; /* sum of all `end` */
+	uint64_t dropped;
+	uint64_t round; /* of the fan-out; 0: there is no summary */
 };
 
 /*
@@ -139,6 +151,17 @@ must_use enum err body_index_commit(struct body_index_write *write,
 void body_index_put(struct body_index_write *write, const struct sha256 *hash,
 		    const struct body_place *place);
 
+/*
+ * For a new index, body_index_put in two halves. Each record is counted in the
+ * order of the files, and later put in the order of hashes. The first record of
+ * a body wins.
+ */
+void body_index_count(struct body_index_write *write,
+		      const struct body_place *place);
+void body_index_put_counted(struct body_index_write *write,
+			    const struct sha256 *hash,
+			    const struct body_place *place);
+
 /* The body is not here any more. */
 void body_index_drop(struct body_index_write *write, const struct sha256 *hash);
 
@@ -163,7 +186,14 @@ uint64_t body_index_live(struct body_index_write *write, uint64_t segment);
 /* Nothing lives in it; its file goes next. */
 void body_index_drop_segment(struct body_index_write *write, uint64_t segment);
 
-/* Walks the segments and counts the rest. ERR_CORRUPT, ERR_BUSY, ERR_IO. */
+/* The deletion of its file is durable. */
+void body_index_forget_dropped(struct body_index_write *write,
+			       uint64_t segment);
+
+/* Before rows of segments are changed without a body_index_write. */
+void body_index_drop_summary(struct store_txn *txn);
+
+/* Reads the summary, or else all segments. ERR_CORRUPT, ERR_BUSY, ERR_IO. */
 must_use enum err body_index_totals(struct store_env *env,
 				    struct body_totals *totals_r);
 

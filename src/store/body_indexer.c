@@ -134,8 +134,10 @@ static void index_run(struct task *task)
 
 	if (indexing_begin(store))
 		err = index_generation(store);
-	if (err == ERR_NONE)
+	if (err == ERR_NONE) {
 		checkpoint_if_dirty(store);
+		fan_out_keep_up(store);
+	}
 	body_lock(store);
 	store->index_posted = false;
 	store->index_at = next_try(store, err);

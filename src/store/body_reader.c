@@ -68,8 +68,10 @@ static enum err reading_open(struct reading *reading, struct body_store *store,
 	}
 	if (err != ERR_NOTFOUND)
 		return err;
-	body_report_damage(store, hash, &reading->place);
-	return ERR_CORRUPT; /* the index names a segment that is not there */
+	/* The file is gone. The index keeps the body, in case it comes back. */
+	body_gaps_add(store, hash, &reading->place);
+	body_suspect(store, hash, &reading->place);
+	return ERR_CORRUPT;
 }
 
 static void reading_close(struct reading *reading)

@@ -7,6 +7,11 @@
  * from the disk: after the death of a process the page cache may show octets
  * that the disk has never seen.
  *
+ * If the index knows all files below seg/ (fan_out.h), only the top directory
+ * is listed, and lost files are left to the survey. An empty index is filled in
+ * the order of hashes (record_sort.h). The scan makes no checkpoint, so a crash
+ * leaves none of its rows.
+ *
  * Failures: a file without any record is an upload that never ended, and goes.
  * A row whose file is missing means that the index is not of these segments:
  * ERR_CORRUPT, and it is made again.
@@ -17,75 +22,69 @@
 #include "base/panic.h"
 #include "store/body_impl.h"
 #include "store/flush.h"
+#include "store/segments/record_sort.h"
 
 #define SCAN_BATCH 256 /* records of one index transaction */
+
+/* A start reads no larger store than this if peers can serve meanwhile. */
+#define START_FILES_MAX 4096
+#define START_BYTES_MAX ((uint64_t)1 << 30)
 
 struct scan {
 	struct body_store *store;
 	struct store_env *index;
-	bool read_only;     /* the store is running */
-	uint64_t *segments; /* files, in rising order */
-	size_t count;
-	size_t cap;
+	bool read_only;          /* the store is running */
+	const atomic_bool *stop; /* may be NULL */
+	struct segment_list files;
+	struct record_sort *sort; /* NULL unless the index was empty */
 
 	struct body_index_write write;
-	struct body_totals totals; /* counted anew when all is read */
-	unsigned batched;          /* records in it */
-	uint64_t records;          /* in this segment */
-	bool scanned; /* some segment: its name may not be durable */
+	struct body_totals totals;
+	unsigned batched; /* records in it */
+	uint64_t records; /* in this segment */
+	bool scanned;     /* some segment: its name may not be durable */
 };
+
+static bool is_stopped(const struct scan *scan)
+{
+	return scan->stop && atomic_load(scan->stop);
+}
 
 /* ---- files ---- */
 
-static void scan_file(void *arg, const char *name)
+/* No number is given out twice. */
+static uint64_t next_number(const struct scan *scan, struct store_txn *txn)
 {
-	struct scan *scan = arg;
-	uint64_t segment;
+	const struct segment_list *files = &scan->files;
+	uint64_t next = files->count > 0 ? files->at[files->count - 1] + 1 : 0;
+	struct body_segment_row row;
+	struct store_cursor cursor;
+	struct store_key key;
+	uint64_t last;
 
-	if (!body_segment_number(name, &segment))
-		return;
-	if (scan->count == scan->cap) {
-		scan->cap = scan->cap * 2 + 64;
-		scan->segments = mem_realloc(
-			scan->segments, scan->cap * sizeof(*scan->segments));
-	}
-	scan->segments[scan->count++] = segment;
+	body_index_segment_key(&key, UINT64_MAX);
+	store_cursor_init(&cursor, txn, BODY_TABLE_SEGMENT);
+	if (store_cursor_seek_before(&cursor, store_key_slice(&key)) &&
+	    body_index_segment_row(&cursor, &last, &row) && last >= next)
+		next = last + 1;
+	store_cursor_fini(&cursor);
+	return next;
 }
 
-static bool file_exists(const struct scan *scan, uint64_t segment)
-{
-	size_t low = 0;
-	size_t high = scan->count;
-
-	while (low < high) {
-		size_t mid = low + (high - low) / 2;
-
-		if (scan->segments[mid] < segment)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return low < scan->count && scan->segments[low] == segment;
-}
-
-/* Rows without files; and no number is given out twice. */
+/* Rows without files. */
 static void rows_compare(struct scan *scan, struct store_txn *txn)
 {
-	uint64_t next = 0;
 	struct body_segment_row row;
 	struct store_cursor cursor;
 	uint64_t segment;
 	bool more;
 
-	if (scan->count > 0)
-		next = scan->segments[scan->count - 1] + 1;
+	body_index_drop_summary(txn);
 	store_cursor_init(&cursor, txn, BODY_TABLE_SEGMENT);
 	for (more = store_cursor_seek(&cursor, SLICE_NONE);
 	     more && body_index_segment_row(&cursor, &segment, &row);
 	     more = store_cursor_next(&cursor)) {
-		if (segment >= next)
-			next = segment + 1;
-		if (file_exists(scan, segment))
+		if (segment_list_has(&scan->files, segment))
 			continue;
 		if (row.live > 0) {
 			LOG_ERROR("%s: segment %llu is missing",
@@ -96,35 +95,96 @@ static void rows_compare(struct scan *scan, struct store_txn *txn)
 		store_cursor_del(&cursor);
 	}
 	store_cursor_fini(&cursor);
-	atomic_store(&scan->store->next_segment, next);
 }
 
-static enum err scan_rows(struct scan *scan)
+/* Lists the files that the index may not know, and reads its totals. */
+static enum err scan_list(struct scan *scan)
 {
+	struct body_store *store = scan->store;
+	uint64_t round = store->fan_out.round;
+	enum err err = round > 0 ? body_index_totals(scan->index, &scan->totals)
+				 : ERR_NONE;
+	bool knows_tree = round > 0 && scan->totals.round >= round;
 	struct store_txn *txn;
-	enum err err = store_write_begin(scan->index, &txn);
 
-	if (err != ERR_NONE)
+	if (!err && knows_tree)
+		err = segment_list_top(store->disk, store->path, &scan->files);
+	else if (!err)
+		err = segment_list_all(store->disk, store->path, &scan->files);
+	if (!err)
+		err = store_write_begin(scan->index, &txn);
+	if (err)
 		return err;
-	rows_compare(scan, txn);
-	return store_commit(&txn);
+	atomic_store(&store->next_segment, next_number(scan, txn));
+	if (!knows_tree)
+		rows_compare(scan, txn);
+	err = store_commit(&txn);
+	return err ? err : body_index_totals(scan->index, &scan->totals);
+}
+
+/* 0 if the file cannot be opened. */
+static uint64_t file_size(const struct scan *scan, uint64_t segment)
+{
+	struct disk *disk = scan->store->disk;
+	uint64_t size;
+	int fd;
+
+	if (body_segment_open(disk, scan->store->path, segment, DISK_READ, &fd))
+		return 0;
+	if (disk->size(disk, fd, &size))
+		size = 0;
+	disk->close(disk, fd);
+	return size;
+}
+
+static bool is_large(const struct scan *scan)
+{
+	uint64_t total = 0;
+
+	if (scan->files.count > TUNED(body_start_files, START_FILES_MAX))
+		return true;
+	for (size_t i = 0; i < scan->files.count; i++)
+		total += file_size(scan, scan->files.at[i]);
+	return total > START_BYTES_MAX;
+}
+
+/* Then a second record of the body is its repair, and must replace it. */
+static bool is_lost(const struct scan *scan, const struct body_place *place)
+{
+	return file_size(scan, place->segment) < body_place_end(place);
 }
 
 /* ---- records ---- */
 
-static void scan_record(struct scan *scan, const struct body_record *record)
+static void record_put(struct scan *scan, const struct body_record *record)
 {
 	struct body_index_write *write = &scan->write;
 	struct body_place new = body_place_of(record);
 	struct body_place old;
-	bool known = body_index_find(write->txn, &record->hash, &old) &&
-		     !old.damaged;
 
-	scan->records++;
-	if (record->kind != BODY_KIND_HOLD && !known)
-		body_index_put(write, &record->hash, &new);
 	if (!body_hold_is_none(&record->hold))
 		body_index_put_hold(write, &record->hash, &record->hold);
+	if (record->kind == BODY_KIND_HOLD)
+		return;
+	if (scan->sort)
+		body_index_put_counted(write, &record->hash, &new);
+	else if (!body_index_find(write->txn, &record->hash, &old) ||
+		 old.damaged || is_lost(scan, &old))
+		body_index_put(write, &record->hash, &new);
+}
+
+static enum err scan_record(struct scan *scan, const struct body_record *record)
+{
+	struct body_place place = body_place_of(record);
+
+	scan->records++;
+	if (!scan->sort) {
+		record_put(scan, record);
+		return ERR_NONE;
+	}
+	if (record->kind != BODY_KIND_HOLD)
+		body_index_count(&scan->write, &place);
+	return record_sort_add(scan->sort, record);
 }
 
 static enum err scan_batch_begin(struct scan *scan)
@@ -147,7 +207,9 @@ static enum err scan_records(struct scan *scan, struct body_walk *walk)
 	enum err err;
 
 	while ((err = body_walk_next(walk, &record, &octets)) == ERR_NONE) {
-		scan_record(scan, &record);
+		err = scan_record(scan, &record);
+		if (err != ERR_NONE)
+			return err;
 		if (++scan->batched < TUNED(scan_batch, SCAN_BATCH))
 			continue;
 		err = scan_batch_end(scan, walk);
@@ -206,13 +268,12 @@ static enum err segment_scan(struct scan *scan, uint64_t segment, uint64_t from)
 {
 	struct body_store *store = scan->store;
 	struct disk *disk = store->disk;
-	struct buf path = { 0 };
 	int fd;
 	enum err err =
-		disk->open(disk, body_segment_path(store->path, segment, &path),
-			   DISK_WRITE, &fd);
+		body_segment_open(disk, store->path, segment, DISK_WRITE, &fd);
 
-	buf_fini(&path);
+	if (err == ERR_NOTFOUND && scan->read_only)
+		return ERR_NONE; /* an upload was aborted */
 	if (err != ERR_NONE)
 		return err;
 	if (!MUTANT("M57"))
@@ -227,11 +288,11 @@ static enum err segment_scan(struct scan *scan, uint64_t segment, uint64_t from)
 	return err;
 }
 
-static enum err segment_row(struct body_store *store, uint64_t segment,
+static enum err segment_row(struct store_env *index, uint64_t segment,
 			    struct body_segment_row *row_r)
 {
 	struct store_txn *txn;
-	enum err err = store_read_begin(store->index, &txn);
+	enum err err = store_read_begin(index, &txn);
 
 	if (err != ERR_NONE)
 		return err;
@@ -253,48 +314,131 @@ static enum err scan_flush(struct body_store *store)
 	return err == ERR_FULL ? ERR_NONE : err;
 }
 
-enum err body_scan(struct body_store *store)
-{
-	struct scan scan = { .store = store, .index = store->index };
-	enum err err =
-		store->disk->list(store->disk, store->path, scan_file, &scan);
+/* ---- all segments ---- */
 
-	if (err == ERR_NONE)
-		err = scan_rows(&scan);
-	for (size_t i = 0; err == ERR_NONE && i < scan.count; i++) {
+static void report_progress(struct scan *scan, size_t done)
+{
+	struct body_store *store = scan->store;
+	unsigned percent = (unsigned)(done * 100 / scan->files.count);
+
+	if (atomic_exchange(&store->rebuilt_percent, percent) != percent &&
+	    scan->files.count > START_FILES_MAX)
+		LOG_INFO(
+			"%s: rebuilding the body index: %u%% of %zu files read",
+			store->path, percent, scan->files.count);
+}
+
+static enum err read_files(struct scan *scan)
+{
+	struct body_store *store = scan->store;
+	enum err err = ERR_NONE;
+
+	for (size_t i = 0; err == ERR_NONE && i < scan->files.count; i++) {
 		struct body_segment_row row;
 
-		err = segment_row(store, scan.segments[i], &row);
+		if (is_stopped(scan))
+			return ERR_CANCELLED;
+		err = segment_row(scan->index, scan->files.at[i], &row);
 		if (err != ERR_NONE || row.closed || MUTANT("M49"))
 			continue;
-		err = segment_scan(&scan, scan.segments[i], row.end);
+		err = segment_scan(scan, scan->files.at[i], row.end);
+		if (scan->sort)
+			report_progress(scan, i);
 	}
-	if (err == ERR_NONE && scan.scanned)
+	if (err == ERR_NONE && scan->scanned)
 		err = store->disk->sync_dir(store->disk, store->path);
-	mem_free(scan.segments);
+	return err;
+}
+
+static enum err put_sorted(struct scan *scan)
+{
+	struct body_record record;
+	enum err next = record_sort_next(scan->sort, &record);
+
+	while (next == ERR_NONE) {
+		enum err err = is_stopped(scan) ? ERR_CANCELLED
+						: scan_batch_begin(scan);
+
+		if (err != ERR_NONE)
+			return err;
+		for (unsigned i = 0; i < SCAN_BATCH && next == ERR_NONE; i++) {
+			record_put(scan, &record);
+			next = record_sort_next(scan->sort, &record);
+		}
+		err = body_index_commit(&scan->write, &scan->totals);
+		if (err != ERR_NONE)
+			return err;
+	}
+	return next == ERR_END ? ERR_NONE : next;
+}
+
+/* After a full listing the index knows every file below seg/. */
+static enum err restore_summary(struct scan *scan)
+{
+	uint64_t round = scan->store->fan_out.round;
+	enum err err;
+
+	if (scan->totals.round > 0 || (round == 0 && !scan->files.has_tree))
+		return ERR_NONE;
+	scan->totals.round = round > 0 ? round : 1;
+	err = scan_batch_begin(scan);
+	return err ? err : body_index_commit(&scan->write, &scan->totals);
+}
+
+static bool needs_rebuild(const struct scan *scan)
+{
+	return scan->totals.segments == 0 && scan->totals.bodies == 0 &&
+	       scan->files.count > 0;
+}
+
+static enum err index_files(struct scan *scan)
+{
+	enum err err;
+
+	if (needs_rebuild(scan))
+		scan->sort =
+			record_sort_new(scan->store->disk, scan->store->path);
+	err = read_files(scan);
+	if (err == ERR_NONE && scan->sort)
+		err = put_sorted(scan);
+	if (scan->sort)
+		record_sort_free(&scan->sort);
+	atomic_store(&scan->store->rebuilt_percent, 0);
+	return err ? err : restore_summary(scan);
+}
+
+enum err body_scan(struct body_store *store, bool may_defer)
+{
+	struct scan scan = { .store = store, .index = store->index };
+	enum err err = scan_list(&scan);
+
+	if (!err && may_defer && needs_rebuild(&scan) && is_large(&scan))
+		atomic_store(&store->index_absent, true);
+	else if (!err)
+		err = index_files(&scan);
+	segment_list_fini(&scan.files);
 	return err == ERR_NONE ? scan_flush(store) : err;
 }
 
 enum err body_scan_sealed(struct body_store *store, struct store_env *index,
 			  const atomic_bool *stop)
 {
-	struct scan scan = { .store = store,
-			     .index = index,
-			     .read_only = true };
+	struct scan scan = {
+		.store = store,
+		.index = index,
+		.read_only = true,
+		.stop = stop,
+	};
+	struct segment_list *files = &scan.files;
 	uint64_t end = atomic_load(&store->sealed_below);
-	struct disk *disk = store->disk;
-	enum err err = disk->list(disk, store->path, scan_file, &scan);
+	enum err err = segment_list_all(store->disk, store->path, files);
 
-	for (size_t i = 0; !err && i < scan.count && scan.segments[i] < end;
-	     i++) {
-		err = atomic_load(stop)
-			      ? ERR_CANCELLED
-			      : segment_scan(&scan, scan.segments[i], 0);
-		if (err == ERR_NOTFOUND) /* an upload was aborted */
-			err = ERR_NONE;
-	}
-	mem_free(scan.segments);
-	return err ? err : disk->sync_dir(disk, store->path);
+	while (files->count > 0 && files->at[files->count - 1] >= end)
+		files->count--;
+	if (err == ERR_NONE)
+		err = index_files(&scan);
+	segment_list_fini(files);
+	return err;
 }
 
 void body_upload_file_remove(struct body_store *store, uint64_t segment)

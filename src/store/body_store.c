@@ -27,7 +27,13 @@
 #define SEGMENT_SIZE_DEFAULT (64u * 1024 * 1024)
 #define SEGMENT_SIZE_MIN (256u * 1024) /* a batch of one must fit */
 #define FILES_DEFAULT 256
-#define INDEX_MAP_DEFAULT ((uint64_t)64 << 30)
+
+/*
+ * A body takes about 100 bytes of the index, and 200 with its hold and a
+ * segment of its own. The least map thus fits 300 million bodies.
+ */
+#define INDEX_MAP_MIN ((uint64_t)64 << 30)
+#define INDEX_MAP_GROWTH 4
 
 /* The writer, the indexer, and slack, beside the caller's readers. */
 #define READERS_OWN 4
@@ -144,6 +150,9 @@ void body_segment_remove(struct body_store *store, uint64_t segment)
 	body_files_forget(&store->files, segment);
 	err = disk->unlink(disk,
 			   body_segment_path(store->path, segment, &path));
+	if (err == ERR_NOTFOUND)
+		err = disk->unlink(
+			disk, segment_leaf_path(store->path, segment, &path));
 	if (err != ERR_NONE && err != ERR_NOTFOUND)
 		LOG_WARN("%s: cannot remove: %s", (char *)path.data,
 			 err_text(err));
@@ -237,6 +246,8 @@ static enum err locate(struct body_store *store, const struct sha256 *hash,
 
 	if (locate_pending(store, hash, place_r, &err))
 		return err;
+	if (atomic_load(&store->index_absent))
+		return ERR_UNAVAILABLE; /* the body must not count as lost */
 	err = store_read_begin(store->index, &txn);
 	if (err != ERR_NONE)
 		return err;
@@ -338,6 +349,7 @@ static void store_free(struct body_store **storep)
 	body_pending_fini(&store->fresh);
 	body_pending_fini(&store->indexing);
 	buf_fini(&store->batch);
+	segment_list_fini(&store->fan_out.backlog);
 	mem_free(store->items);
 	MUST(pthread_cond_destroy(&store->quiet) == 0);
 	MUST(pthread_mutex_destroy(&store->lock) == 0);
@@ -347,13 +359,31 @@ static void store_free(struct body_store **storep)
 	mem_free(store);
 }
 
+/* A map cannot grow while it is open, so each start leaves ample room. */
+static uint64_t index_map_default(struct body_store *store)
+{
+	struct disk *disk = store->disk;
+	uint64_t map = INDEX_MAP_MIN;
+	struct buf path = { 0 };
+	uint64_t size;
+	int fd;
+
+	buf_printf(&path, "%s/data.mdb", store->index_path);
+	if (!disk->open(disk, buf_cstr(&path), DISK_READ, &fd)) {
+		if (!disk->size(disk, fd, &size))
+			map *= size / (INDEX_MAP_MIN / INDEX_MAP_GROWTH) + 1;
+		disk->close(disk, fd);
+	}
+	buf_fini(&path);
+	return map;
+}
+
 static enum err index_open(struct body_store *store,
 			   const struct body_options *options)
 {
 	struct store_env_options env = {
 		.path = store->index_path,
-		.map_size = options->index_map_size ? options->index_map_size
-						    : INDEX_MAP_DEFAULT,
+		.map_size = store->index_options.map_size,
 		.max_readers = options->max_readers + READERS_OWN,
 		.tables = body_table_names,
 		.table_count = BODY_TABLE_COUNT,
@@ -410,7 +440,7 @@ static enum err index_make_again(struct body_store *store,
 	if (err == ERR_NONE)
 		err = index_open(store, options);
 	if (err == ERR_NONE)
-		err = body_scan(store);
+		err = body_scan(store, options->has_peers);
 	return err;
 }
 
@@ -421,7 +451,7 @@ static enum err index_read(struct body_store *store,
 		is_marked_bad(store) ? ERR_CORRUPT : index_open(store, options);
 
 	CRASH_POINT("body_opening");
-	return err == ERR_NONE ? body_scan(store) : err;
+	return err == ERR_NONE ? body_scan(store, options->has_peers) : err;
 }
 
 static enum err index_begin(struct body_store *store,
@@ -432,11 +462,16 @@ static enum err index_begin(struct body_store *store,
 	enum err err =
 		deaths_enter_opening(&opening, store->disk, store->index_path);
 
+	store->index_options.map_size = options->index_map_size
+						? options->index_map_size
+						: index_map_default(store);
 	if (err == ERR_NONE)
 		err = index_read(store, options);
 	if (err == ERR_CORRUPT)
 		err = index_make_again(store, options);
-	if (err == ERR_NONE)
+	if (err == ERR_NONE && atomic_load(&store->index_absent))
+		body_store_error(store, ERR_CORRUPT);
+	else if (err == ERR_NONE)
 		err = body_store_unmark_index(store);
 	if (opening.fd >= 0) {
 		left = deaths_leave_opening(&opening);
@@ -453,6 +488,7 @@ enum err body_store_open(const struct body_options *options,
 	struct body_store *store = store_new(options);
 	enum err err = body_directory_make(store->disk, store->path);
 
+	fan_out_load(store);
 	if (err == ERR_NONE)
 		err = index_begin(store, options);
 	if (err == ERR_NONE)

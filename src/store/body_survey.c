@@ -8,10 +8,12 @@
  */
 #include <inttypes.h>
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "store/body_impl.h"
 
-#define SURVEY_SLICE 64 /* files of one step */
+#define SURVEY_SLICE 64  /* files of one step */
+#define SAMPLE_SLICES 64 /* of a sample, and of a probe in its first pass */
 #define SURVEY_LOGGED_MAX 10
 #define SURVEY_END UINT64_MAX
 
@@ -56,22 +58,19 @@ static enum err list_indexed(struct body_store *store, uint64_t *next,
 static uint64_t measure(struct body_store *store, const struct extent *extent)
 {
 	struct disk *disk = store->disk;
-	struct buf path = { 0 };
-	const char *name =
-		body_segment_path(store->path, extent->segment, &path);
 	enum err err = ERR_IO;
 	uint64_t size = 0;
 
 	for (unsigned i = 0; i < BODY_READ_TRIES && err == ERR_IO; i++) {
 		int fd;
 
-		err = disk->open(disk, name, DISK_READ, &fd);
+		err = body_segment_open(disk, store->path, extent->segment,
+					DISK_READ, &fd);
 		if (err != ERR_NONE)
 			continue;
 		err = disk->size(disk, fd, &size);
 		disk->close(disk, fd);
 	}
-	buf_fini(&path);
 	if (err == ERR_NOTFOUND || err == ERR_IO)
 		return 0;
 	if (err != ERR_NONE) /* says nothing about the file */
@@ -88,6 +87,27 @@ static bool any_changed(struct body_store *store, const struct extent *list,
 		if (measure(store, &list[i]) !=
 		    body_gaps_size(store, list[i].segment))
 			return true;
+	return false;
+}
+
+/* The first pass is faster, because the start has only taken a sample. */
+static bool probe_in_turn(struct body_store *store)
+{
+	struct extent list[SURVEY_SLICE];
+	unsigned slices = 0;
+	unsigned count;
+
+	do {
+		if (list_indexed(store, &store->probe_next, list, SURVEY_SLICE,
+				 &count))
+			return false;
+		if (store->probe_next == SURVEY_END) {
+			store->probe_next = 0;
+			store->probed_all = true;
+		}
+		if (any_changed(store, list, count))
+			return true;
+	} while (!store->probed_all && ++slices < SAMPLE_SLICES);
 	return false;
 }
 
@@ -113,11 +133,7 @@ bool body_damage_probe(struct body_store *store)
 	if (!list_indexed(store, &suspect, list, 1, &count) &&
 	    any_changed(store, list, count))
 		return true;
-	if (store->probe_next == SURVEY_END)
-		store->probe_next = 0;
-	return !list_indexed(store, &store->probe_next, list, SURVEY_SLICE,
-			     &count) &&
-	       any_changed(store, list, count);
+	return probe_in_turn(store);
 }
 
 /* ---- the survey ---- */
@@ -148,6 +164,28 @@ static enum err compare(struct body_survey *survey, const struct extent *extent)
 	return ERR_NONE;
 }
 
+/* Skips to the next slice of a sample, which ends with the newest files. */
+static void sample_advance(struct body_survey *survey)
+{
+	struct body_store *store = survey->store;
+	uint64_t slices = TUNED(body_sample_slices, SAMPLE_SLICES);
+	uint64_t end = atomic_load(&store->next_segment);
+	uint64_t size = slices * SURVEY_SLICE;
+	uint64_t files;
+
+	body_lock(store);
+	files = store->totals.segments;
+	body_unlock(store);
+	if (survey->lost > 0) {
+		survey->sample = false;
+		survey->next = 0;
+	} else if (files > size && survey->next < end - size) {
+		survey->next += end / slices;
+		if (survey->next > end - size)
+			survey->next = end - size;
+	}
+}
+
 static void survey_step(struct task *task);
 
 static void survey_compare(struct task *task)
@@ -161,6 +199,8 @@ static void survey_compare(struct task *task)
 				   SURVEY_SLICE, &count);
 	for (unsigned i = 0; i < count && !survey->err; i++)
 		survey->err = compare(survey, &list[i]);
+	if (survey->sample)
+		sample_advance(survey);
 	task_post(survey->home, task, survey_step);
 }
 

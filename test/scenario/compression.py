@@ -18,7 +18,7 @@ NEW = {"MURDER_TUNE": "upkeep_ms=50"}
 
 
 def segments(node):
-    return list(pathlib.Path(node.data).glob("bodies/*.seg"))
+    return list(pathlib.Path(node.data).glob("bodies/**/*.seg"))
 
 
 def fill(node):

@@ -61,7 +61,11 @@ def await_repair(nodes):
 
 
 def segments(node):
-    return list(pathlib.Path(node.data).glob("bodies/*.seg"))
+    return list(pathlib.Path(node.data).glob("bodies/**/*.seg"))
+
+
+def moved_segments(node):
+    return list(pathlib.Path(node.data).glob("bodies/seg/*/*/*.seg"))
 
 
 def delete(node):

@@ -339,7 +339,7 @@ def a_damaged_body_is_refused_and_told():
         digest = hashlib.sha256(message(4, 3000)).digest()
         (path, stored), = [
             (path, path.read_bytes())
-            for path in pathlib.Path(node.data).glob("bodies/*.seg")
+            for path in pathlib.Path(node.data).glob("bodies/**/*.seg")
             if digest in path.read_bytes()]
         at = stored.index(digest) + len(digest) + 20
         change(path, at, b"LINE")

@@ -74,7 +74,7 @@ def expect_recovery(node, mail):
     node.verify()
 
 
-def size_of(node, pattern="bodies/*.seg"):
+def size_of(node, pattern="bodies/**/*.seg"):
     total = 0
     for path in pathlib.Path(node.data).glob(pattern):
         with contextlib.suppress(FileNotFoundError):

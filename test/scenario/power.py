@@ -25,7 +25,7 @@ SMALL = """store = { wal_segment = "256K"; wal_keep = "1"; };"""
 OFTEN = ("checkpoint_age_ms=300,checkpoint_dirty=1000000,snapshot_entries=100,"
          "upkeep_ms=500,sweep_ms=400,sweep_first_ms=400,"
          "ref_index_from=20,ref_index_ms=100,ref_index_rows=5,sweep_rows=50,"
-         "body_segment=1000000,store_buffer=20000,"
+         "body_top_files=2,body_segment=1000000,store_buffer=20000,"
          "compaction_always=1,compaction_look_ms=200,compaction_pause_ms=0")
 TUNE = ({"MURDER_TUNE": OFTEN}, {"MURDER_TUNE": ""})
 

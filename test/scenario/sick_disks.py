@@ -137,7 +137,7 @@ def a_lost_body_fails_the_commands_that_need_it():
         node.user("ann")
         ok(node.imap("ann").append("INBOX", None, None, noise(1, 100_000)))
         node.stop()
-        for path in glob.glob(node.data + "/bodies/*.seg"):
+        for path in glob.glob(node.data + "/bodies/**/*.seg", recursive=True):
             os.remove(path)
         node.start()
         imap = selected(node, "ann")

@@ -182,11 +182,16 @@ void disk_wipe(unsigned host)
 
 bool disk_rot(unsigned host, const char *folder, bool is_log)
 {
+	uint64_t chance = random_u64(sim_random(SIM_DISK));
 	char path[PATH_MAX];
 
+	(void)snprintf(path, sizeof(path), "%s/%s/seg/000/000",
+		       machines[host].root, folder);
+	if (!is_log && rot_folder(path, false, chance))
+		return true;
 	(void)snprintf(path, sizeof(path), "%s/%s", machines[host].root,
 		       folder);
-	return rot_folder(path, is_log, random_u64(sim_random(SIM_DISK)));
+	return rot_folder(path, is_log, chance);
 }
 
 void disk_process_died(const struct sim_process *process)

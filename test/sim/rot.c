@@ -138,15 +138,25 @@ static int is_file(const struct dirent *entry)
 	return entry->d_name[0] != '.';
 }
 
+static int is_segment(const struct dirent *entry)
+{
+	return strstr(entry->d_name, ".seg") != NULL;
+}
+
 bool rot_folder(const char *path, bool is_log, uint64_t chance)
 {
 	struct dirent **names;
-	int count = scandir(path, &names, is_file, alphasort);
+	int count =
+		scandir(path, &names, is_log ? is_file : is_segment, alphasort);
+	int choices = is_log ? count - 1 : count;
 	bool rots = false;
 
-	MUST(count >= 0);
-	if (count > 1) {
-		int at = (int)(chance % (uint64_t)(count - 1));
+	if (count < 0) {
+		MUST(!is_log); /* no segment has moved there yet */
+		return false;
+	}
+	if (choices > 0) {
+		int at = (int)(chance % (uint64_t)choices);
 		uint64_t most =
 			is_log ? durable_len(path, names + at, count - at)
 			       : UINT64_MAX;

@@ -19,10 +19,19 @@ const (
 	metaTxnIDAt = 144
 )
 
+// matches lists paths in the data directory. Segments may be in subdirectories.
+func matches(t target, pattern string) []string {
+	paths, _ := filepath.Glob(filepath.Join(t.node.Data(), pattern))
+	if pattern == segments {
+		paths = append(paths, matches(t, "bodies/seg/*/*/*.seg")...)
+	}
+	return paths
+}
+
 // remove deletes what matches the pattern in the data directory.
 func remove(pattern string) step {
 	return func(t target) error {
-		paths, _ := filepath.Glob(filepath.Join(t.node.Data(), pattern))
+		paths := matches(t, pattern)
 		if len(paths) == 0 {
 			return fmt.Errorf("%s has no %s", t.node.Name, pattern)
 		}
@@ -41,10 +50,13 @@ type pageChooser func(content []byte) []int
 // zero overwrites the chosen pages in each file that matches the pattern.
 func zero(pattern string, choose pageChooser) step {
 	return func(t target) error {
-		paths, _ := filepath.Glob(filepath.Join(t.node.Data(), pattern))
+		paths := matches(t, pattern)
 		result := fmt.Errorf("%s has no page to damage in %s", t.node.Name, pattern)
 		for _, path := range paths {
 			content, err := os.ReadFile(path)
+			if os.IsNotExist(err) {
+				continue // a running node has moved it
+			}
 			if err != nil {
 				return err
 			}

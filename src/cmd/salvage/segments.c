@@ -4,6 +4,7 @@
  */
 #include "cmd/salvage/segments.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -12,6 +13,7 @@
 #include "store/body_index.h"
 #include "store/body_segment.h"
 #include "store/body_stream.h"
+#include "store/segments/segment_tree.h"
 
 struct found {
 	struct sha256 hash; /* first, for compare */
@@ -39,14 +41,10 @@ static enum err walk_open(struct segments *segments, uint64_t segment,
 			  uint64_t offset, struct body_walk *walk_r)
 {
 	struct disk *disk = io_disk();
-	struct buf path = { 0 };
 	int fd;
-	enum err err = disk->open(
-		disk,
-		body_segment_path(buf_cstr(&segments->path), segment, &path),
-		DISK_READ, &fd);
+	enum err err = body_segment_open(disk, buf_cstr(&segments->path),
+					 segment, DISK_READ, &fd);
 
-	buf_fini(&path);
 	*walk_r = (struct body_walk){ .fd = -1 };
 	return err ? err : body_walk_init(walk_r, disk, fd, segment, offset);
 }
@@ -122,26 +120,21 @@ static void add_found(struct segments *segments,
 	progress_add(&segments->progress, 1, "scanning bodies/");
 }
 
-static void scan_file(void *arg, const char *name)
+static void scan_file(struct segments *segments, uint64_t segment)
 {
-	struct segments *segments = arg;
 	struct body_record record;
 	struct body_walk walk;
 	struct slice stored;
-	uint64_t segment;
-	enum err err;
+	enum err err = walk_open(segments, segment, 0, &walk);
 
-	if (!body_segment_number(name, &segment))
-		return;
-	err = walk_open(segments, segment, 0, &walk);
 	while (err == ERR_NONE) {
 		err = body_walk_next(&walk, &record, &stored);
 		if (err == ERR_NONE && record.kind != BODY_KIND_HOLD)
 			add_found(segments, &record);
 	}
 	if (err != ERR_END)
-		(void)tell("cannot read %s/%s: %s", buf_cstr(&segments->path),
-			   name, err_text(err));
+		(void)tell("cannot read %016" PRIx64 ".seg in %s: %s", segment,
+			   buf_cstr(&segments->path), err_text(err));
 	walk_close(&walk);
 }
 
@@ -153,6 +146,7 @@ static int compare(const void *a, const void *b)
 static void scan_once(struct segments *segments)
 {
 	const char *path = buf_cstr(&segments->path);
+	struct segment_list files = { 0 };
 	struct found *found;
 	size_t kept = 1;
 	enum err err;
@@ -160,9 +154,12 @@ static void scan_once(struct segments *segments)
 	if (segments->scanned)
 		return;
 	segments->scanned = true;
-	err = io_disk()->list(io_disk(), path, scan_file, segments);
+	err = segment_list_all(io_disk(), path, &files);
 	if (err)
 		(void)tell("cannot list %s: %s", path, err_text(err));
+	for (size_t i = 0; i < files.count; i++)
+		scan_file(segments, files.at[i]);
+	segment_list_fini(&files);
 	if (segments->count == 0)
 		return;
 	found = segments->found;

@@ -268,7 +268,8 @@ static enum err wal_check_present(struct node *node, struct buf *why)
 	return err;
 }
 
-/* The index maps 64 GiB; under a lower limit it follows store.map_size. */
+/* The index sizes its own map, unless store.map_size is larger or must do. */
+#define INDEX_MAP_LARGE ((uint64_t)64 << 30)
 #define ADDRESS_SPACE_TIGHT ((rlim_t)128 << 30)
 
 static uint64_t index_map_size(const struct node *node)
@@ -278,7 +279,9 @@ static uint64_t index_map_size(const struct node *node)
 	if (getrlimit(RLIMIT_AS, &limit) == 0 &&
 	    limit.rlim_cur < ADDRESS_SPACE_TIGHT)
 		return node->settings->map_size;
-	return 0;
+	return node->settings->map_size > INDEX_MAP_LARGE
+		       ? node->settings->map_size
+		       : 0;
 }
 
 /* For an error of opening a store. */
@@ -298,6 +301,7 @@ static enum err bodies_begin(struct node *node, struct buf *why)
 		.max_readers = node->budget.readers,
 		.clean = node->storage->clean,
 		.segment_size = TUNED(body_segment, 0),
+		.has_peers = roster_has_others(node),
 		.index_map_size = index_map_size(node),
 		.min_free = node->settings->space_min,
 		.read_files = node->budget.read_files,

@@ -24,6 +24,7 @@
 #include "node/jobs/group_audit.h"
 #include "raft/replica/replica_report.h"
 #include "store/body_damage.h"
+#include "store/pages/index_rebuild.h"
 
 #define TICK_MS 200
 #define PROBE_MS 5000
@@ -99,7 +100,8 @@ static void advance_groups(struct body_audit *audit)
 	for (unsigned i = 1; i < audit->node->group_count; i++) {
 		struct group_audit *group = audit_at(audit, i);
 
-		group_audit_advance(group);
+		if (!index_is_absent(audit->node->bodies))
+			group_audit_advance(group);
 		replica_set_unverified(group->replica,
 				       suspect || group_audit_suspects(group));
 	}
@@ -171,8 +173,11 @@ static void survey_if_due(struct body_audit *audit)
 		checkpoint_if_due(audit);
 		return;
 	}
-	audit->survey =
-		(struct body_survey){ .home = home_of(audit), .owner = audit };
+	audit->survey = (struct body_survey){
+		.home = home_of(audit),
+		.owner = audit,
+		.sample = !audit->survey.owner, /* the first since the start */
+	};
 	body_survey(audit->node->bodies, &audit->survey, survey_done);
 }
 

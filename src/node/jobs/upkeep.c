@@ -19,6 +19,7 @@
 #include "node/core/node.h"
 #include "node/bodies/repair.h"
 #include "node/jobs/sweeper.h"
+#include "store/segments/fan_out.h"
 
 #define PACKED_BODIES_LEVEL 9 /* feature level */
 
@@ -158,6 +159,8 @@ static void allow_packing(void *arg, const struct node_event *event unused_arg)
 
 	if (node_feature_level(upkeep->node) >= PACKED_BODIES_LEVEL)
 		body_store_allow_packing(upkeep->node->bodies);
+	if (node_feature_level(upkeep->node) >= FAN_OUT_LEVEL)
+		body_store_allow_fan_out(upkeep->node->bodies);
 }
 
 static void converted(struct body_convert *convert)
@@ -175,6 +178,7 @@ static void convert_if_due(struct upkeep *upkeep)
 	struct node *node = upkeep->node;
 
 	allow_packing(upkeep, NULL);
+	body_store_fan_out(node->bodies);
 	if (upkeep->converting || !body_store_convert_due(node->bodies))
 		return;
 	upkeep->converting = true;

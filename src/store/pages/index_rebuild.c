@@ -27,6 +27,16 @@ bool index_rebuild_is_due(struct body_store *store)
 	       store_env_is_damaged(store->index);
 }
 
+bool index_is_absent(struct body_store *store)
+{
+	return atomic_load(&store->index_absent);
+}
+
+unsigned index_rebuild_percent(struct body_store *store)
+{
+	return atomic_load(&store->rebuilt_percent);
+}
+
 /* ---- SCAN ---- */
 
 static bool is_quiet(struct body_store *store)
@@ -64,6 +74,7 @@ static void take_over(struct body_store *store, struct store_env *index,
 	store->index_err = ERR_NONE;
 	store->index_at = BODY_INDEX_BATCH;
 	store->news.widespread = true; /* damaged records were left out */
+	atomic_store(&store->index_absent, false);
 	atomic_store(&store->parked, false);
 	atomic_store(&store->index_bad, false);
 	body_indexer_wake(store);

@@ -31,6 +31,15 @@ must_use enum err index_check(struct body_store *store);
 /* Some reader or writer has met damage. Any thread. */
 bool index_rebuild_is_due(struct body_store *store);
 
+/*
+ * The store was opened without an index. Until the rebuild has ended, reads
+ * fail with ERR_UNAVAILABLE. Any thread.
+ */
+bool index_is_absent(struct body_store *store);
+
+/* The share of the files that the rebuild has read. Any thread. */
+unsigned index_rebuild_percent(struct body_store *store);
+
 /* One at a time. The store is closed only after `done`. */
 void index_rebuild(struct index_rebuild *rebuild);
 

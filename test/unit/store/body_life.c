@@ -4,6 +4,7 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "body_world.h"
+#include "store/segments/fan_out.h"
 
 #define BODIES 24   /* different ones */
 #define OPS 400     /* operations in one run: each is a hold */
@@ -289,6 +290,10 @@ static void turn(struct life *l)
 {
 	if (l->options->packs && draw(l, 7) == 0)
 		packed_turn(l);
+	if (l->options->fans_out && draw(l, 15) == 0) {
+		body_store_allow_fan_out(l->world.store);
+		body_store_fan_out(l->world.store);
+	}
 	switch (draw(l, 15)) {
 	case 0:
 	case 1:

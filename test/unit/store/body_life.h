@@ -18,6 +18,7 @@ struct body_life_options {
 	bool sweeps;
 	bool full;  /* the disk is small */
 	bool packs; /* at some point the feature level reaches 9 */
+	bool fans_out;
 };
 
 /* NULL if all was right, else what was not. */

@@ -9,6 +9,7 @@ test_unit_store_unit_store_SOURCES = \
 	test/unit/store/test_body_crash.c \
 	test/unit/store/test_body_damage.c \
 	test/unit/store/test_body_descriptors.c \
+	test/unit/store/test_body_fan_out.c \
 	test/unit/store/test_body_faults.c \
 	test/unit/store/test_body_packed.c \
 	test/unit/store/test_body_put.c \

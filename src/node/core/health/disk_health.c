@@ -14,6 +14,7 @@
 #include "node/core/health/file_watch.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "store/pages/index_rebuild.h"
 
 #define REPORT_MS 500
 #define REPORT_BELIEVED_MS 3000
@@ -218,7 +219,8 @@ static void judge(struct disk_health *health)
 		health->failed = failing;
 	if (BUGGIFY(sick_disk))
 		health->feigns = !health->feigns;
-	health->own.sick = health->score.sick || health->feigns;
+	health->own.sick = health->score.sick || health->feigns ||
+			   index_is_absent(health->node->bodies);
 }
 
 /* A replica that still leads has to carry its node's proposals itself. */

@@ -26,6 +26,7 @@
 #include "server/conn/server.h"
 #include "server/sieve/sender.h"
 #include "server/sieve/sieve_service.h"
+#include "store/pages/index_rebuild.h"
 
 /* Groups that one text names; the rest is counted. */
 #define GROUPS_NAMED_MAX 8
@@ -193,8 +194,11 @@ static void check_body_index(const struct node *node,
 
 	body_store_get_stats(node->bodies, &stats);
 	if (stats.parked)
-		buf_add_str(out, "the index of message bodies is damaged, so "
-				 "this node stores no new mail");
+		buf_printf(out,
+			   "the index of message bodies is damaged, so "
+			   "this node stores no new mail (it is being rebuilt: "
+			   "%u%% of the files are read)",
+			   index_rebuild_percent(node->bodies));
 }
 
 static void check_bodies(const struct node *node,
