@@ -1555,7 +1555,8 @@ _network_
 
 _disk_
 	The bytes that are _free_ in the data directory, and those _reserved_ by
-	*store.space_min*.
+	*store.space_min*. With *store.bodies*, _free_ is the lower of _data_free_ and
+	_bodies_free_.
 
 _certificate_expires_ms_, _last_backup_ms_
 	When the first certificate for clients expires, and when the last complete

@@ -424,7 +424,8 @@ _/var/lib/murder_
 	- _log_end_: how far the log is known to be durable
 	- _directory/_: the database of the directory (group 0)
 	- _g1/_, _g2/_, ...: the databases of the mail groups
-	- _bodies/_: message bodies
+	- _bodies/_: message bodies, unless *store.bodies* is set
+	- _bodies.volume_: the path in that setting at the last start
 	- _search/_: the search index, which may be deleted at any time
 	- _sort/_: a cache for SORT and THREAD, which may be deleted at any time
 	- _quarantine/_: the databases of discarded replicas

@@ -919,9 +919,18 @@ Limits apply to each node separately. A client over a limit gets
 	Number of mail groups that *murderctl init* creates. The same number is
 	added for each backend that joins. Range: 1 to 1023. Default: 4.
 
+*store.bodies*
+	Absolute path of the directory for message bodies and their index, which may
+	be on another volume than *data*. It must exist. For a node that has mail, move
+	_bodies/_ there while the node is stopped. The node writes the file _owner_
+	into it, and from then on refuses to start if that file is missing or names
+	another node. An empty _owner_ lets it take a replacement for a lost volume.
+	*store.space_min* applies to each volume. Default: _bodies/_ in *data*.
+
 *store.map_size*
 	Maximum size of the database (the map) of one group. It reserves address
-	space only, not memory or disk. Range: "16M" to "16T". Default: "64G".
+	space only, not memory or disk. Range: "16M" to "16T". Default: "64G". A
+	larger value also applies to the index of message bodies.
 
 *store.wal_segment*
 	Size of one file of the write-ahead log. Range: "64K" to "1G". Default:

@@ -16,7 +16,6 @@
 #define SPACE_MARGIN (2 * BODY_CHUNK)
 
 #define PROBE_SIZE_MAX ((uint64_t)16 * 1024 * 1024)
-#define FREE_FILES_MIN 32 /* inodes that new bodies leave */
 
 /* The reserve is at most this part of min_free. */
 #define RESERVE_PARTS 4
@@ -163,8 +162,7 @@ static bool disk_denies(struct body_store *store, uint64_t bytes)
 
 	if (bytes < store->min_free)
 		return false;
-	if (disk->free_files &&
-	    disk->free_files(disk, store->path) < FREE_FILES_MIN)
+	if (reserve_lacks_inodes(disk, store->path))
 		return true;
 	return (doubted || body_store_is_denied(store)) && probe_fails(store);
 }

@@ -124,3 +124,9 @@ void reserve_fill_holes(struct disk *disk, const char *directory,
 
 	(void)!disk->list(disk, directory, fill_holes, &holes);
 }
+
+bool reserve_lacks_inodes(struct disk *disk, const char *path)
+{
+	return disk->free_files &&
+	       disk->free_files(disk, path) < RESERVE_INODES;
+}

@@ -12,6 +12,10 @@
 
 #define RESERVE_FILE_SIZE ((uint64_t)1024 * 1024)
 #define RESERVE_FILES_MAX 8
+#define RESERVE_INODES 32 /* that new mail leaves free */
+
+/* The file system of `path` has fewer free inodes than that. */
+bool reserve_lacks_inodes(struct disk *disk, const char *path);
 
 /* Creates what is missing of `count` files. One call at a time. */
 must_use enum err reserve_fill(struct disk *disk, const char *directory,

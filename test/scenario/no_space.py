@@ -6,6 +6,7 @@ import pathlib
 import signal
 import socket
 import subprocess
+import tempfile
 
 import backup_site as site
 import murder
@@ -89,6 +90,35 @@ def toggle_flags(node, count):
     for n in range(count):
         ok(imap.store("1", "+-"[n % 2] + "FLAGS.SILENT", r"(\Flagged)"))
     imap.logout()
+
+
+@test
+def each_of_two_volumes_is_reported_and_freed_when_it_is_full():
+    with tempfile.TemporaryDirectory() as path, \
+            contextlib.closing(Disk(path)) as volume, \
+            SmallDisk(ROOMY.replace("{", f'{{ bodies = "{path}";', 1),
+                      TUNE) as node:
+        mail = begin(node, 40, 30000)
+        for disk, key in ((volume, "bodies_free"), (node.disk, "data_free")):
+            disk.fill()
+            until(lambda d=disk: f"({d.path}: " in str(
+                node.ctl("status")["troubles"]), seconds=WAIT_S)
+            node.kill()
+            await_full(node.start())
+            free = until(lambda: node.ctl("status").get("disk"),
+                         seconds=WAIT_S)
+            assert free["free"] == free[key] < 16 * MIB, free
+            assert free["data_free"] + free["bodies_free"] > 16 * MIB, free
+            with node.imap("john") as imap:
+                text = noise(500, LARGE)
+                assert imap.append("INBOX", None, None, text)[0] == "NO"
+            expunge(node, mail, list(mail)[::2])
+            node.sweep()
+            disk.make_room()
+            await_full(node, False)
+            mail.update(store(node, [noise(len(mail), LARGE)]))
+            expect(node, mail)
+        node.verify()
 
 
 @test

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "cmd/backup/tell.h"
 #include "io/disk.h"
+#include "node/core/body_volume.h"
 #include "store/body_index.h"
 #include "store/body_segment.h"
 #include "store/body_stream.h"
@@ -234,8 +235,8 @@ struct segments *segments_open(const struct ctl *ctl, const char *data)
 	};
 	struct buf index = { 0 };
 
-	buf_printf(&segments->path, "%s/bodies", data);
-	buf_printf(&index, "%s/bodies/index", data);
+	buf_printf(&index, "%s/index",
+		   body_volume_last_path(data, &segments->path));
 	options.path = buf_cstr(&index);
 	if (store_env_open_read_only(&options, &segments->index) != ERR_NONE)
 		segments->index = NULL;

@@ -258,6 +258,7 @@ const struct config_row config_schema[] = {
 	{ "store.inline_max", CONFIG_SIZE, LIVE(inline_max), "0", "32K" },
 	{ "store.fill_limit", CONFIG_COUNT, RESTART(fill_limit), "10", "99" },
 	{ "store.space_min", CONFIG_SIZE, RESTART(space_min), "1M", "16T" },
+	{ "store.bodies", CONFIG_PATH, RESTART(bodies), NULL, NULL },
 	{ "store.scrub", CONFIG_DURATION, RESTART(scrub_ms), "1h", "365d" },
 	{ "store.keep_deleted", CONFIG_DURATION, LIVE(keep_deleted_ms), "0s",
 	  "365d" },

@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
+#include "node/core/body_volume.h"
 #include "node/core/keeper.h"
 #include "node/core/node_groups.h"
 #include "node/core/remotes.h"
@@ -131,8 +132,7 @@ static void look_run(struct task *task)
 	struct store_env *env = replica_env(directory);
 	struct store_txn *txn;
 
-	replicas->no_room =
-		body_store_lacks(replicas->node->bodies, REPLICAS_ROOM_MIN);
+	replicas->no_room = volumes_lack(replicas->node, REPLICAS_ROOM_MIN);
 	replicas->made = NULL;
 	replicas->unwanted = NULL;
 	replicas->wanted = (struct identity_replica){ 0 };

@@ -34,6 +34,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/special_use.c src/node/core/special_use.h \
 	src/node/core/share_seen.h \
 	src/node/core/sieve_settings.c src/node/core/sieve_settings.h \
+	src/node/core/body_volume.c src/node/core/body_volume.h \
 	src/node/core/room.c src/node/core/room.h \
 	src/node/core/small_file.c src/node/core/small_file.h \
 	src/node/core/usage_read.c \

@@ -21,6 +21,7 @@
 #include "base/panic.h"
 #include "io/disk.h"
 #include "io/read_guard.h"
+#include "node/core/body_volume.h"
 #include "node/core/cluster_clock.h"
 #include "raft/net/thrift.h"
 #include "raft/wal/wal_record.h"
@@ -308,17 +309,21 @@ static enum err bodies_begin(struct node *node, struct buf *why)
 		.upload_files = node->budget.upload_files,
 		.client_disk = io_read_guard_disk(node->read_guard),
 	};
+	const char *volume = node->settings->bodies;
 	struct buf path = { 0 };
 	struct buf reserve = { 0 };
 	enum err err;
 
-	path_of(node, "bodies", &path);
-	options.path = buf_cstr(&path);
-	path_of(node, NODE_RESERVE_NAME, &reserve);
+	options.path = body_volume_path(node->settings, &path);
+	/* Its files become segments, so they must be on the same volume. */
+	buf_printf(&reserve, "%s/" NODE_RESERVE_NAME,
+		   volume ? volume : node->settings->data);
 	options.reserve = buf_cstr(&reserve);
 	do {
 		err = body_store_open(&options, &node->bodies);
-	} while (node_make_room(node, err));
+	} while (volume ? err == ERR_FULL &&
+				  reserve_release(io_disk(), options.reserve, 0)
+			: node_make_room(node, err));
 	buf_fini(&reserve);
 	if (err)
 		buf_printf(why, "%s: %s", buf_cstr(&path), open_err_text(err));
@@ -399,6 +404,8 @@ enum err node_groups_open(struct node *node, struct buf *why)
 		err = wal_check_present(node, why);
 	if (!err)
 		err = quarantine_directory(node, why);
+	if (!err)
+		err = body_volume_claim(node, why);
 	if (!err)
 		err = bodies_begin(node, why);
 	if (!err)

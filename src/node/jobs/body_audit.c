@@ -19,6 +19,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/core/body_volume.h"
 #include "node/core/node.h"
 #include "node/jobs/audit_file.h"
 #include "node/jobs/group_audit.h"
@@ -397,17 +398,20 @@ uint64_t body_audit_count(const struct body_audit *audit)
 void body_audit_describe(const struct body_audit *audit, struct buf *out)
 {
 	uint64_t count = body_audit_count(audit);
+	struct buf path = { 0 };
 
+	body_volume_path(audit->node->settings, &path);
 	if (count > 0)
 		buf_printf(out,
 			   "message bodies are missing or damaged (%" PRIu64
-			   " in %s/bodies)",
-			   count, audit->node->settings->data);
+			   " in %s)",
+			   count, buf_cstr(&path));
 	else if (audit->reads_fail)
 		buf_printf(out,
 			   "the disk fails to read message bodies, even new "
-			   "copies (I/O errors in %s/bodies)",
-			   audit->node->settings->data);
+			   "copies (I/O errors in %s)",
+			   buf_cstr(&path));
+	buf_fini(&path);
 }
 
 /* ---- life ---- */

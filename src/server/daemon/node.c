@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "io/disk.h"
 #include "io/lock.h"
+#include "node/core/body_volume.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
@@ -132,7 +133,9 @@ static enum err open_groups(struct node *node, struct buf *why)
 			   node->settings->data);
 		return ERR_CANNOT;
 	}
-	err = daemon_open_links(node, why);
+	err = body_volume_check(node, why);
+	if (!err)
+		err = daemon_open_links(node, why);
 	if (!err)
 		err = node_groups_open(node, why);
 	if (!err)
@@ -154,9 +157,10 @@ static void note_stored(void *arg, const char *name)
  * The file `node` is written first, so data without it means that it was lost.
  * The folders alone prove nothing: they may be mount points.
  */
-static enum err check_unused(const char *data, struct buf *why)
+static enum err check_unused(const struct node *node, struct buf *why)
 {
 	static const char *const folders[] = { "directory", "wal", "bodies" };
+	const char *data = node->settings->data;
 	bool found = false;
 
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
@@ -169,7 +173,7 @@ static enum err check_unused(const char *data, struct buf *why)
 		buf_fini(&path);
 	}
 	if (!found)
-		return ERR_NONE;
+		return body_volume_check(node, why);
 	buf_printf(why,
 		   "%s/node is missing, but the directory has a node's data. "
 		   "In a cluster, move the directory aside, `murderctl remove` "
@@ -258,7 +262,7 @@ enum err node_start(struct node *node, const struct settings *settings,
 	if (!err)
 		err = open_groups(node, why);
 	else if (err == ERR_NOTFOUND)
-		err = check_unused(settings->data, why);
+		err = check_unused(node, why);
 	if (!err)
 		err = node_tls_open(node, why);
 	if (!err)

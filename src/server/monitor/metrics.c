@@ -320,7 +320,7 @@ static void add_storage(struct exposition *text, const json_t *status,
 
 	if (disk) {
 		exposition_gauge(text, "murder_disk_free_bytes",
-				 "Free space in the data directory.",
+				 "Free space on the fullest volume.",
 				 status_number(disk, "free"));
 		exposition_gauge(text, "murder_disk_reserved_bytes",
 				 "Free space below which new mail is refused.",

@@ -347,9 +347,9 @@ void disk_health_describe_errors(const struct disk_health *health,
 {
 	if (health->failed)
 		buf_printf(out,
-			   "the disk returns errors (a test block in %s%s "
+			   "the disk returns errors (a test block in %s "
 			   "could not be written and read back)",
-			   health->node->settings->data, health->failed);
+			   health->failed);
 }
 
 void disk_health_describe(const struct disk_health *health, struct buf *out)
@@ -370,8 +370,8 @@ struct disk_health *disk_health_new(struct node *node)
 	struct disk_health *health = mem_zalloc(1, sizeof(*health));
 
 	health->node = node;
-	health->probe = disk_probe_new(node->settings->data,
-				       io_loop_executor(node->main));
+	health->probe =
+		disk_probe_new(node->settings, io_loop_executor(node->main));
 	health->files = file_watch_new(node);
 	timer_init(&health->timer, step);
 	timer_set(io_loop_timers(node->main), &health->timer, DISK_STEP_MS);

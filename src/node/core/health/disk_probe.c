@@ -10,22 +10,30 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/thread.h"
+#include "node/core/body_volume.h"
 #include "node/core/health/disk_score.h"
+#include "node/core/settings.h"
 
 #define ROUND_MS 1000   /* between rounds, while the disk is fast */
 #define RETRY_MS 5000   /* while errors last, as each one is logged */
 #define FAILING_AFTER 2 /* errors in a row */
 
-static const char *const paths[] = { "", "/wal", "/bodies" };
+enum {
+	FOLDER_DATA,
+	FOLDER_WAL,
+	FOLDER_BODIES,
+	FOLDERS
+};
 
 struct probe_file {
+	const char *folder;
 	int fd; /* -1: not open */
 	uint64_t retry_at_ms;
 	atomic_uint errors; /* in a row */
 };
 
 struct disk_probe {
-	const char *data;
+	struct buf paths[FOLDERS];
 	struct executor *home;
 	struct io_thread *thread;
 	struct task task;
@@ -34,16 +42,16 @@ struct disk_probe {
 
 	_Atomic uint64_t began_ms; /* of the current folder; 0: none */
 	_Atomic uint64_t latency_ms;
-	struct probe_file files[ARRAY_LEN(paths)]; /* the thread's */
+	struct probe_file files[FOLDERS]; /* the thread's */
 };
 
-static enum err open_file(const char *data, const char *folder, int *fd_r)
+static enum err open_file(const char *folder, int *fd_r)
 {
 	struct disk *disk = io_disk_nowait();
 	struct buf path = { 0 };
 	enum err err;
 
-	buf_printf(&path, "%s%s/probe", data, folder);
+	buf_printf(&path, "%s/probe", folder);
 	err = disk->open(disk, buf_cstr(&path), DISK_CREATE, fd_r);
 	if (!err)
 		err = disk->unlink(disk, buf_cstr(&path));
@@ -88,7 +96,7 @@ static uint64_t measure(struct disk_probe *probe, size_t n)
 		return 0;
 	atomic_store(&probe->began_ms, began_ms);
 	if (file->fd < 0)
-		err = open_file(probe->data, paths[n], &file->fd);
+		err = open_file(file->folder, &file->fd);
 	note_result(file, err ? err : write_and_read(file->fd));
 	return clock_mono_ms(io_clock()) - began_ms;
 }
@@ -108,7 +116,7 @@ static void round_run(struct task *task)
 	struct disk_probe *probe = container_of(task, struct disk_probe, task);
 	uint64_t slowest = 0;
 
-	for (size_t n = 0; n < ARRAY_LEN(paths); n++) {
+	for (size_t n = 0; n < FOLDERS; n++) {
 		uint64_t ms = measure(probe, n);
 
 		if (ms > slowest)
@@ -148,21 +156,26 @@ uint64_t disk_probe_latency_ms(const struct disk_probe *probe)
 
 const char *disk_probe_failing(const struct disk_probe *probe)
 {
-	for (size_t n = 0; n < ARRAY_LEN(paths); n++)
+	for (size_t n = 0; n < FOLDERS; n++)
 		if (atomic_load(&probe->files[n].errors) >= FAILING_AFTER)
-			return paths[n];
+			return probe->files[n].folder;
 	return NULL;
 }
 
-struct disk_probe *disk_probe_new(const char *data, struct executor *home)
+struct disk_probe *disk_probe_new(const struct settings *settings,
+				  struct executor *home)
 {
 	struct disk_probe *probe = mem_zalloc(1, sizeof(*probe));
 
-	probe->data = data;
+	buf_add_str(&probe->paths[FOLDER_DATA], settings->data);
+	buf_printf(&probe->paths[FOLDER_WAL], "%s/wal", settings->data);
+	body_volume_path(settings, &probe->paths[FOLDER_BODIES]);
 	probe->home = home;
 	probe->thread = io_thread_new("disk-probe");
-	for (size_t n = 0; n < ARRAY_LEN(paths); n++)
+	for (size_t n = 0; n < FOLDERS; n++) {
+		probe->files[n].folder = buf_cstr(&probe->paths[n]);
 		probe->files[n].fd = -1;
+	}
 	return probe;
 }
 
@@ -172,8 +185,10 @@ void disk_probe_free(struct disk_probe **probep)
 
 	*probep = NULL;
 	io_thread_free(&probe->thread);
-	for (size_t n = 0; n < ARRAY_LEN(paths); n++)
+	for (size_t n = 0; n < FOLDERS; n++) {
 		if (probe->files[n].fd >= 0)
 			io_disk()->close(io_disk(), probe->files[n].fd);
+		buf_fini(&probe->paths[n]);
+	}
 	mem_free(probe);
 }

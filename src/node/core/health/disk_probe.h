@@ -14,9 +14,11 @@
 #include "base/task.h"
 
 struct disk_probe;
+struct settings;
 
-/* `data`, the data directory, is borrowed. */
-struct disk_probe *disk_probe_new(const char *data, struct executor *home);
+/* Starts the thread. */
+struct disk_probe *disk_probe_new(const struct settings *settings,
+				  struct executor *home);
 void disk_probe_free(struct disk_probe **probep);
 
 /* Starts a round if one is due. */
@@ -26,7 +28,7 @@ bool disk_probe_is_busy(const struct disk_probe *probe);
 /* The slowest folder of the last round, or the current one if it is slower. */
 uint64_t disk_probe_latency_ms(const struct disk_probe *probe);
 
-/* A folder whose probes keep failing: "", "/wal" or "/bodies". NULL: none. */
+/* The path of a folder whose probes keep failing. NULL: none. */
 const char *disk_probe_failing(const struct disk_probe *probe);
 
 #endif

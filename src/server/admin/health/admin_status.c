@@ -250,7 +250,9 @@ static json_t *migrations_json(const struct node *node)
 
 static void add_disk(json_t *result, const struct node *node)
 {
-	uint64_t free_bytes = troubles_disk_free(node->server->troubles);
+	struct volume_space space = troubles_disk_free(node->server->troubles);
+	uint64_t free_bytes =
+		space.data < space.bodies ? space.data : space.bodies;
 
 	if (free_bytes <= INT64_MAX)
 		json_object_set_new(
@@ -263,6 +265,13 @@ static void add_disk(json_t *result, const struct node *node)
 					  node->disk_health),
 				  "sick",
 				  (int)disk_health_is_sick(node->disk_health)));
+	if (node->settings->bodies && space.data <= INT64_MAX &&
+	    space.bodies <= INT64_MAX)
+		json_object_update_new(json_object_get(result, "disk"),
+				       json_pack("{s:I, s:I}", "data_free",
+						 (json_int_t)space.data,
+						 "bodies_free",
+						 (json_int_t)space.bodies));
 }
 
 /*

@@ -113,18 +113,23 @@ bool trouble_disk_is_full(const struct node *node)
 static void check_disk_full(const struct node *node,
 			    const struct trouble_facts *facts, struct buf *out)
 {
+	bool of_bodies =
+		node->settings->bodies && body_store_is_full(node->bodies);
+	uint64_t bytes =
+		of_bodies ? facts->disk_free.bodies : facts->disk_free.data;
+
 	if (!trouble_disk_is_full(node))
 		return;
 	buf_printf(out,
 		   "the disk is full, so this node stores no new mail (%s: ",
-		   node->settings->data);
+		   of_bodies ? node->settings->bodies : node->settings->data);
 	if (body_store_is_denied(node->bodies)) {
 		buf_add_str(out,
 			    "no inodes are left, or a disk quota is reached)");
 		return;
 	}
-	if (facts->disk_free != UINT64_MAX) {
-		units_format_size(facts->disk_free, out);
+	if (bytes != UINT64_MAX) {
+		units_format_size(bytes, out);
 		buf_add_str(out, " free, ");
 	}
 	buf_add_str(out, "store.space_min is ");

@@ -10,12 +10,13 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "node/core/body_volume.h"
 
 struct node;
 
 /* What the checks cannot read from the node. */
 struct trouble_facts {
-	uint64_t disk_free;      /* bytes; UINT64_MAX: unknown */
+	struct volume_space disk_free;
 	struct buf listen_error; /* empty: none */
 	uint64_t overdue_ms;     /* age of a measurement that hangs; 0: none */
 };

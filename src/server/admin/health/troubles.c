@@ -45,8 +45,8 @@ struct troubles {
 	bool busy;          /* `task` is with a worker */
 	uint64_t waited_ms; /* for it, in rounds: a pause does not count */
 	bool stopped;
-	uint64_t measured; /* free bytes; the worker's while busy */
-	bool settles;      /* the worker is to settle the end of the log */
+	struct volume_space measured; /* free bytes; the worker's while busy */
+	bool settles; /* the worker is to settle the end of the log */
 	bool settled;
 
 	struct trouble_facts facts;
@@ -141,9 +141,7 @@ static void measure(struct task *task)
 
 	if (troubles->settles)
 		log_end_settle(troubles->node->log_end);
-	troubles->measured = body_store_check_space(troubles->node->bodies);
-	wal_set_denied(troubles->node->wal,
-		       body_store_is_denied(troubles->node->bodies));
+	troubles->measured = volumes_measure(troubles->node);
 	task_post(io_loop_executor(troubles->node->main), task, measured);
 }
 
@@ -181,7 +179,7 @@ void troubles_cannot_listen(struct troubles *troubles, const char *why)
 	buf_add_str(&troubles->facts.listen_error, why);
 }
 
-uint64_t troubles_disk_free(const struct troubles *troubles)
+struct volume_space troubles_disk_free(const struct troubles *troubles)
 {
 	return troubles->facts.disk_free;
 }
@@ -288,7 +286,8 @@ struct troubles *troubles_new(struct node *node)
 	MUST(trouble_check_count <= CHECKS_MAX);
 	troubles->node = node;
 	troubles->thread = io_pool_new("status", 1);
-	troubles->facts.disk_free = UINT64_MAX;
+	troubles->facts.disk_free =
+		(struct volume_space){ UINT64_MAX, UINT64_MAX };
 	timer_init(&troubles->timer, fired);
 	timer_set(io_loop_timers(node->main), &troubles->timer, 0);
 	return troubles;

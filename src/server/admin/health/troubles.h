@@ -15,6 +15,7 @@
 
 #include "base/slice.h"
 #include "cluster/plan/trouble.h"
+#include "node/core/body_volume.h"
 
 struct node;
 struct troubles;
@@ -32,7 +33,7 @@ void troubles_free(struct troubles **troublesp);
 void troubles_cannot_listen(struct troubles *troubles, const char *why);
 
 /* Free bytes in the data directory, as last measured; UINT64_MAX: unknown. */
-uint64_t troubles_disk_free(const struct troubles *troubles);
+struct volume_space troubles_disk_free(const struct troubles *troubles);
 
 /* A thread for reading tables, so that status does not wait for a worker. */
 struct executor *troubles_executor(const struct troubles *troubles);
