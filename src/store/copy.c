@@ -58,14 +58,14 @@ struct store_copy {
 };
 
 /* A file without a name: it goes with its last descriptor. */
-static enum err nameless(struct store_env *env, int *fd_r)
+static enum err nameless(const char *directory, int *fd_r)
 {
-	char *path = join(env->path, "copy-XXXXXX");
+	char *path = join(directory, "copy-XXXXXX");
 	enum err err = ERR_NONE;
 
 	*fd_r = mkostemp(path, O_CLOEXEC);
 	if (*fd_r < 0)
-		err = file_error(path, "cannot create a file for a snapshot");
+		err = file_error(path, "cannot create a temporary file");
 	else if (unlink(path) != 0)
 		err = file_error(path, "unlink");
 	mem_free(path);
@@ -76,7 +76,7 @@ enum err store_copy_open(struct store_env *env, struct store_copy **copy_r)
 {
 	struct store_copy *copy = mem_zalloc(1, sizeof(*copy));
 	struct stat st;
-	enum err err = nameless(env, &copy->fd);
+	enum err err = nameless(env->path, &copy->fd);
 
 	if (err == ERR_NONE)
 		err = store_env_copy(env, copy->fd);
@@ -89,6 +89,26 @@ enum err store_copy_open(struct store_env *env, struct store_copy **copy_r)
 	copy->size = (uint64_t)st.st_size;
 	*copy_r = copy;
 	return ERR_NONE;
+}
+
+enum err store_copy_new(const char *directory, struct store_copy **copy_r)
+{
+	enum err err;
+
+	*copy_r = mem_zalloc(1, sizeof(**copy_r));
+	err = nameless(directory, &(*copy_r)->fd);
+	if (err != ERR_NONE)
+		store_copy_close(copy_r);
+	return err;
+}
+
+enum err store_copy_append(struct store_copy *copy, struct slice bytes)
+{
+	enum err err = store_side_write(copy->fd, copy->size, bytes);
+
+	if (err == ERR_NONE)
+		copy->size += bytes.len;
+	return err;
 }
 
 void store_copy_close(struct store_copy **copyp)
@@ -119,7 +139,7 @@ enum err store_copy_read(struct store_copy *copy, uint64_t offset, void *out,
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
-			return file_error("outgoing snapshot", "read");
+			return file_error("temporary file", "read");
 		if (n == 0)
 			return ERR_NONE;
 		*got_r += (size_t)n;
@@ -203,7 +223,7 @@ enum err store_side_write(int fd, uint64_t offset, struct slice octets)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
-			return file_error("incoming snapshot", "write");
+			return file_error("temporary file", "write");
 		done += (size_t)n;
 	}
 	return ERR_NONE;

@@ -32,6 +32,12 @@ must_use enum err store_copy_open(struct store_env *env,
 				  struct store_copy **copy_r);
 void store_copy_close(struct store_copy **copyp);
 
+/* An empty file of that kind, for other temporary data. ERR_FULL, ERR_IO. */
+must_use enum err store_copy_new(const char *directory,
+				 struct store_copy **copy_r);
+must_use enum err store_copy_append(struct store_copy *copy,
+				    struct slice bytes);
+
 /* Octets of the copy. */
 uint64_t store_copy_size(const struct store_copy *copy);
 

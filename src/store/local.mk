@@ -51,6 +51,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/pages/index_rebuild.c src/store/pages/index_rebuild.h \
 	src/store/pages/layout.c src/store/pages/layout.h \
 	src/store/pages/map_cursor.c src/store/pages/map_cursor.h \
+	src/store/pages/sorter.c src/store/pages/sorter.h \
 	src/store/reserve.c src/store/reserve.h \
 	src/store/segments/fan_out.c src/store/segments/fan_out.h \
 	src/store/segments/record_sort.c src/store/segments/record_sort.h \

@@ -1,0 +1,30 @@
+/*
+ * Sorts any number of fixed-size records in bounded memory, as memcmp orders
+ * them. What does not fit goes to a temporary file without a name.
+ *
+ * All calls block. One thread at a time.
+ */
+#ifndef STORE_SORTER_H
+#define STORE_SORTER_H
+
+#include <stddef.h>
+
+#include "base/err.h"
+
+#define SORTER_MEMORY (16u * 1024 * 1024)
+
+struct sorter;
+
+/* `directory` is for the temporary file, and is copied. */
+struct sorter *sorter_new(const char *directory, size_t record_size);
+
+/* `*sorterp` may be NULL. */
+void sorter_free(struct sorter **sorterp);
+
+/* Only before the first sorter_next, which reports any failure. */
+void sorter_add(struct sorter *sorter, const void *record);
+
+/* Copies the next record, duplicates included. ERR_END, ERR_FULL, ERR_IO. */
+must_use enum err sorter_next(struct sorter *sorter, void *record_r);
+
+#endif
