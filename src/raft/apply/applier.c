@@ -19,6 +19,7 @@
 #include "base/panic.h"
 #include "raft/apply/entry.h"
 #include "raft/apply/missing.h"
+#include "raft/apply/missing_import.h"
 #include "store/flush.h"
 
 enum apply_kind {
@@ -314,11 +315,15 @@ static enum err apply_all(struct applier *applier, struct store_txn *txn,
 
 static bool is_above_limit(const struct applier *applier)
 {
+	uint64_t own = atomic_load(&applier->missing_count) * MISSING_BODY_SIZE;
 	uint64_t used;
 	uint64_t size;
 
 	store_env_fill(applier->env, &used, &size);
-	return used > size / 100 * applier->fill_percent;
+	if (own > applier->map_extra)
+		own = applier->map_extra;
+	return used >
+	       (size - applier->map_extra) / 100 * applier->fill_percent + own;
 }
 
 /* The fill goes down only when the deletions have been flushed. */

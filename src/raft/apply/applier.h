@@ -82,6 +82,7 @@ struct applier {
 	void *have_arg;
 	uint64_t holder; /* its raft id in lists of holders; 0: not compared */
 	unsigned fill_percent; /* of the map: above it `is_full` [F9] */
+	uint64_t map_extra;    /* bytes that missing_open_env has added */
 	applier_drained *drained;
 
 	/* the loop's */

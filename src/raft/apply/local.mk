@@ -12,6 +12,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/apply/inline_body.c src/raft/apply/inline_body.h \
 	src/raft/apply/meta.c src/raft/apply/meta.h \
 	src/raft/apply/missing.c src/raft/apply/missing.h \
+	src/raft/apply/missing_import.c src/raft/apply/missing_import.h \
 	src/raft/apply/row.c src/raft/apply/row.h \
 	src/raft/apply/scrub.c src/raft/apply/scrub.h \
 	src/raft/apply/slots.c src/raft/apply/slots.h \

@@ -167,7 +167,30 @@ void missing_imported(struct store_txn *txn, const struct sha256 *hash)
 	if (meta_is_lost(txn, hash) || row_get(txn, hash, &row))
 		return;
 	row_put(txn, hash, &unknown);
-	index_put(txn, hash, 0, SLICE_NONE);
+}
+
+bool missing_index_imported(struct store_txn *txn, struct sha256 *next,
+			    unsigned rows)
+{
+	struct store_cursor cursor;
+	struct store_key key;
+	struct missing_row row;
+	bool more;
+
+	key_by_hash(&key, next);
+	store_cursor_init(&cursor, txn, REPLICA_TABLE_MISSING);
+	store_cursor_seek(&cursor, store_key_slice(&key));
+	/* Keys by index are longer. */
+	while ((more = cursor.valid && cursor.key.len == key.len)) {
+		memcpy(next->octets, cursor.key.data + 1, SHA256_SIZE);
+		if (rows-- == 0)
+			break;
+		if (row_get(txn, next, &row) && row.last == 0)
+			index_put(txn, next, 0, SLICE_NONE);
+		store_cursor_next(&cursor);
+	}
+	store_cursor_fini(&cursor);
+	return more;
 }
 
 void missing_came(struct store_txn *txn, const struct sha256 *hash)

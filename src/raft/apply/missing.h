@@ -55,6 +55,13 @@ void missing_spill(struct store_txn *txn, const struct sha256 *hash,
 void missing_imported(struct store_txn *txn, const struct sha256 *hash);
 
 /*
+ * Must follow the last missing_imported: lists those bodies by index too. Takes
+ * `rows` of them from `*next` on (zeroed: the first). True: there are more.
+ */
+bool missing_index_imported(struct store_txn *txn, struct sha256 *next,
+			    unsigned rows);
+
+/*
  * It is here now, or no row of the state that has applied `index` names it: an
  * entry behind that which names it again wins.
  */

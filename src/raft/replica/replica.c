@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "raft/apply/missing_import.h"
 #include "raft/apply/tables.h"
 #include "store/checkpoint.h"
 #include "store/copy.h"
@@ -397,7 +398,8 @@ static enum err open_env(struct replica *replica, struct meta *meta_r)
 	enum err err = store_side_settle(options->disk, options->path);
 
 	if (err == ERR_NONE)
-		err = store_env_open(options, &replica->env);
+		err = missing_open_env(options, &replica->env,
+				       &replica->applier.map_extra);
 	CRASH_POINT("replica_opening");
 	if (err != ERR_NONE)
 		return err;

@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "raft/apply/missing.h"
+#include "raft/apply/missing_import.h"
 #include "raft/replica/replica_impl.h"
 #include "store/checkpoint.h"
 #include "store/copy.h"
@@ -27,6 +28,9 @@
 
 /* Rows of a transaction on the side. */
 #define SLICE_ROWS 1000
+
+/* Bytes of freed pages that are worth a checkpoint. */
+#define REUSE_MIN (1024u * 1024)
 
 static struct replica *replica_of(struct task *task)
 {
@@ -180,58 +184,26 @@ enum err replica_import_copy_write(struct replica *replica, struct slice octets)
 
 /* ---- looking at it, on a worker ---- */
 
-struct naming {
-	struct replica *replica;
-	struct buf absent; /* hashes */
-};
-
-static void name_absent(void *arg, const struct sha256 *hash)
-{
-	struct naming *naming = arg;
-	const struct replica_options *options = &naming->replica->options;
-
-	if (options->have == NULL || !options->have(options->have_arg, hash))
-		buf_add(&naming->absent, hash, sizeof(*hash));
-}
-
-static void put_absent(struct store_txn *txn, const struct buf *absent)
-{
-	struct sha256 hash;
-
-	for (size_t at = 0; at < absent->len; at += sizeof(hash)) {
-		memcpy(&hash, absent->data + at, sizeof(hash));
-		missing_imported(txn, &hash);
-	}
-}
-
-/* One slice; `*more_r`: there are others. */
-static enum err name_slice(struct naming *naming, struct store_env *env,
-			   struct replica_fsm_place *place, bool *more_r)
-{
-	struct replica_fsm *fsm = naming->replica->options.fsm;
-	struct store_txn *txn;
-	enum err err = store_write_begin(env, &txn);
-
-	if (err != ERR_NONE)
-		return err;
-	buf_clear(&naming->absent);
-	*more_r = fsm->named(fsm, txn, place, SLICE_ROWS, name_absent, naming);
-	put_absent(txn, &naming->absent);
-	return store_commit(&txn);
-}
-
-/* Nobody knows when they were first named: index 0. */
 static enum err name_missing(struct replica *replica, struct store_env *env)
 {
-	struct naming naming = { .replica = replica };
-	struct replica_fsm_place place = { 0 };
-	bool more = replica->options.fsm->named != NULL;
-	enum err err = ERR_NONE;
+	const struct missing_import import = {
+		.env = env,
+		.directory = replica->path,
+		.fsm = replica->options.fsm,
+		.have = replica->options.have,
+		.have_arg = replica->options.have_arg,
+		.cancelled = &replica->import.over,
+	};
 
-	while (more && err == ERR_NONE)
-		err = name_slice(&naming, env, &place, &more);
-	buf_fini(&naming.absent);
-	return err;
+	return missing_import(&import);
+}
+
+static enum err side_checkpoint(struct store_env *env, const struct meta *meta)
+{
+	enum err err = store_checkpoint_begin(env, meta->applied_index,
+					      meta->applied_term);
+
+	return err == ERR_NONE ? store_checkpoint_sync(env) : err;
 }
 
 /* What the source has not got is no business of ours. */
@@ -278,6 +250,9 @@ static enum err side_prepare(struct replica *replica, struct store_env *env)
 
 	if (err == ERR_NONE)
 		err = clear_missing(env);
+	/* This lets the new rows reuse the pages of the source's. */
+	if (err == ERR_NONE && store_checkpoint_dirty(env) >= REUSE_MIN)
+		err = side_checkpoint(env, &meta);
 	if (err == ERR_NONE)
 		err = replica_inline_save(replica);
 	if (err == ERR_NONE)
@@ -285,10 +260,7 @@ static enum err side_prepare(struct replica *replica, struct store_env *env)
 	if (err == ERR_NONE)
 		err = inline_bodies_sync(&replica->applier.bodies);
 	CRASH_POINT("import_prepared");
-	if (err == ERR_NONE)
-		err = store_checkpoint_begin(env, meta.applied_index,
-					     meta.applied_term);
-	return err == ERR_NONE ? store_checkpoint_sync(env) : err;
+	return err == ERR_NONE ? side_checkpoint(env, &meta) : err;
 }
 
 static enum err side_open(struct replica *replica, struct store_env **env_r)
@@ -300,6 +272,15 @@ static enum err side_open(struct replica *replica, struct store_env **env_r)
 	options.path = side;
 	options.clean = true; /* synced above */
 	options.synced = NULL;
+	/* The rows of missing bodies are smaller than those of messages. */
+	if (replica->import.size <= options.map_size)
+		options.map_size += replica->import.size;
+	else
+		LOG_ERROR(
+			"group %u: the received snapshot of %llu MiB does not "
+			"fit into the map; raise store.map_size on this node",
+			replica->options.group,
+			(unsigned long long)replica->import.size >> 20);
 	err = store_env_open(&options, env_r);
 	mem_free(side);
 	return err;
@@ -450,7 +431,8 @@ static void swap_run(struct task *task)
 	if (err == ERR_NONE)
 		err = forget_deaths(replica);
 	if (err == ERR_NONE)
-		err = store_env_open(&replica->options.env, &import->env);
+		err = missing_open_env(&replica->options.env, &import->env,
+				       &replica->applier.map_extra);
 	import->err = err;
 	task_post(replica->options.log_loop, task, swap_done);
 }

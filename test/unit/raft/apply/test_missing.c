@@ -13,7 +13,9 @@
 #include "raft/apply/fsm.h"
 #include "raft/apply/meta.h"
 #include "raft/apply/missing.h"
+#include "raft/apply/missing_import.h"
 #include "raft/apply/slots.h"
+#include "store/checkpoint.h"
 #include "../scratch.h"
 
 static const char *const tables[REPLICA_TABLE_COUNT] = {
@@ -67,6 +69,15 @@ static void named(struct table *t, const char *body, uint64_t index, bool here)
 	struct sha256 hash = hash_of(body);
 
 	missing_named(t->txn, &hash, index, here);
+}
+
+static void imported(struct table *t, const struct sha256 *hash)
+{
+	struct sha256 next = { 0 };
+
+	missing_imported(t->txn, hash);
+	while (missing_index_imported(t->txn, &next, 1))
+		continue;
 }
 
 static void came(struct table *t, const char *body)
@@ -132,7 +143,7 @@ Test(missing, nobody_knows_of_an_imported_state_who_named_it)
 	struct table t = table_new();
 	struct sha256 hash = hash_of("a");
 
-	missing_imported(t.txn, &hash);
+	imported(&t, &hash);
 	named(&t, "a", 40, false);
 	cr_expect_eq(frontier(&t, 41), 0);
 	came(&t, "a");
@@ -177,7 +188,7 @@ Test(missing, a_lost_body_holds_nothing_back)
 	cr_expect_eq(frontier(&t, 9), 4);
 	missing_lost(t.txn, &hash, 8);
 	cr_expect_eq(frontier(&t, 9), 9);
-	missing_imported(t.txn, &hash);
+	imported(&t, &hash);
 	cr_expect_eq(frontier(&t, 9), 9);
 	table_free(&t);
 }
@@ -189,7 +200,7 @@ Test(missing, a_lost_body_that_is_brought_again_is_not_lost)
 
 	missing_lost(t.txn, &hash, 8);
 	named(&t, "a", 9, true);
-	missing_imported(t.txn, &hash);
+	imported(&t, &hash);
 	cr_expect_eq(frontier(&t, 9), 0);
 	table_free(&t);
 }
@@ -201,7 +212,7 @@ Test(missing, are_listed_in_the_order_of_their_index)
 	struct missing_body list[4];
 	struct sha256 zero = { 0 };
 
-	missing_imported(t.txn, &zero); /* the lowest key of all */
+	imported(&t, &zero); /* the lowest key of all */
 	named(&t, "a", 5, false);
 	named(&t, "b", 300, false);
 	named(&t, "c", 3, false);
@@ -343,3 +354,61 @@ Test(missing, damage_unrecorded__leaves_the_frontier)
 	cr_expect_eq(frontier_after_damage(), 9);
 }
 #endif
+
+#define MANY 20000
+
+/* Each body twice. */
+static bool name_many(struct replica_fsm *fsm unused_arg,
+		      struct store_txn *txn unused_arg,
+		      struct replica_fsm_place *place, unsigned rows,
+		      replica_fsm_body *each, void *arg)
+{
+	for (; rows > 0 && place->a < 2 * MANY; rows--) {
+		uint64_t number = place->a++ % MANY;
+		struct sha256 hash;
+
+		sha256(slice_of(&number, sizeof(number)), &hash);
+		each(arg, &hash);
+	}
+	return place->a < 2 * MANY;
+}
+
+static void remove_row(void *txn, const struct sha256 *hash)
+{
+	missing_came(txn, hash);
+}
+
+Test(missing, the_rows_of_a_snapshot_are_dense_and_may_exceed_the_map)
+{
+	struct replica_fsm fsm = { .named = name_many };
+	struct replica_fsm_place place = { 0 };
+	struct table t = { .dir = scratch_new() };
+	const atomic_bool cancelled = false;
+	struct store_env_options options = {
+		.path = t.dir,
+		.map_size = MANY * MISSING_BODY_SIZE * 2,
+		.max_readers = 2,
+		.tables = tables,
+		.table_count = REPLICA_TABLE_COUNT,
+		.disk = io_disk(),
+	};
+	struct missing_import import = { .directory = t.dir,
+					 .fsm = &fsm,
+					 .cancelled = &cancelled };
+	uint64_t extra;
+
+	fault_set_tune("sorter_memory=10000");
+	cr_assert_eq(store_env_open(&options, &import.env), ERR_NONE);
+	cr_assert_eq(missing_import(&import), ERR_NONE);
+	cr_assert_eq(store_checkpoint_begin(import.env, 1, 1), ERR_NONE);
+	cr_assert_eq(store_checkpoint_sync(import.env), ERR_NONE);
+	store_env_close(&import.env);
+
+	options.map_size = 2 << 20;
+	cr_assert_eq(missing_open_env(&options, &t.env, &extra), ERR_NONE);
+	cr_assert_eq(store_write_begin(t.env, &t.txn), ERR_NONE);
+	cr_expect_eq(missing_count(t.txn), MANY);
+	name_many(NULL, NULL, &place, MANY / 2, remove_row, t.txn);
+	cr_expect_eq(missing_count(t.txn), MANY / 2);
+	table_free(&t);
+}
