@@ -25,6 +25,7 @@
 #include "base/panic.h"
 #include "store/body_impl.h"
 #include "store/body_packed.h"
+#include "store/pages/body_bulk.h"
 
 #define PUT_BATCH (1024u * 1024) /* bytes of memory that one write frees */
 #define PUT_BATCH_COUNT 2048
@@ -360,6 +361,25 @@ static enum err batch_write(struct body_store *store, struct flush_item *items,
 	return err;
 }
 
+/* Under the store's lock too. */
+static void publish_places(struct body_store *store,
+			   const struct flush_item *items, size_t count)
+{
+	const struct body_current *segment = &store->puts.segment;
+
+	for (size_t i = 0; i < count; i++) {
+		if (!items[i].placed)
+			continue;
+		body_pending_put(&store->fresh, &items[i].put->hash,
+				 &items[i].place);
+		atomic_fetch_add(&store->appended, 1);
+	}
+	if (segment->open)
+		body_pending_note(&store->fresh, segment->segment, segment->end,
+				  false);
+	body_indexer_wake(store);
+}
+
 static void batch_publish(struct body_store *store,
 			  const struct flush_item *items, size_t count)
 {
@@ -369,11 +389,6 @@ static void batch_publish(struct body_store *store,
 	for (size_t i = 0; i < count; i++) {
 		struct put *put = items[i].put;
 
-		if (items[i].placed) {
-			body_pending_put(&store->fresh, &put->hash,
-					 &items[i].place);
-			atomic_fetch_add(&store->appended, 1);
-		}
 		puts->count--;
 		puts->memory -= sizeof(*put) + put->len;
 		puts->new_bodies -= put->known ? 0 : 1;
@@ -384,11 +399,8 @@ static void batch_publish(struct body_store *store,
 		list_remove(&put->link);
 		list_append(&puts->written, &put->link);
 	}
-	if (puts->segment.open)
-		body_pending_note(&store->fresh, puts->segment.segment,
-				  puts->segment.end, false);
+	publish_places(store, items, count);
 	written_forget(puts);
-	body_indexer_wake(store);
 	body_unlock(store);
 }
 
@@ -604,6 +616,75 @@ bool body_puts_read(struct body_store *store, struct body_piece *pieces,
 		piece_fill(&pieces[i], slice_of(raw, length));
 	body_codecs_give(&store->codecs, &codec);
 	return whole;
+}
+
+/* ---- bulk writes, which bypass the buffer ---- */
+
+bool body_index_is_behind(struct body_store *store)
+{
+	bool behind;
+
+	body_lock(store);
+	behind = body_pending_count(&store->fresh) >= BODY_PENDING_MAX / 4;
+	body_unlock(store);
+	return behind;
+}
+
+static enum err write_unbuffered(struct body_store *store,
+				 struct flush_item *items, size_t count)
+{
+	enum err err;
+
+	body_store_allow_packing(store);
+	body_flush_lock(store);
+	store->puts.flush_is_urgent = true;
+	err = flush_refusal(store);
+	if (err == ERR_NONE && batch_decide(store, items, count))
+		err = batch_write(store, items, count);
+	if (err == ERR_NONE) {
+		body_lock(store);
+		publish_places(store, items, count);
+		body_unlock(store);
+	}
+	err = body_store_error(store, err);
+	body_flush_unlock(store);
+	return err;
+}
+
+enum err body_write_frames(struct body_store *store,
+			   const struct body_frame *frames, size_t count)
+{
+	struct flush_item *items = mem_zalloc(count, sizeof(*items));
+	struct put *puts = mem_zalloc(count, sizeof(*puts));
+	enum err err = body_store_refusal(store);
+	uint64_t size = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		struct slice bytes = frames[i].bytes;
+
+		MUST(bytes.len <= frames[i].length &&
+		     frames[i].length <= BODY_CHUNK);
+		puts[i] = (struct put){
+			.hash = frames[i].hash,
+			.bytes = (uint8_t *)mem_dup(bytes.data, bytes.len),
+			.len = bytes.len,
+			.length = frames[i].length,
+			.known = true, /* so that it is looked up */
+		};
+		items[i].put = &puts[i];
+		size += BODY_PACKED_HEADER + bytes.len;
+	}
+	if (err == ERR_NONE)
+		err = body_space_room(store) < size
+			      ? ERR_FULL
+			      : write_unbuffered(store, items, count);
+	if (err == ERR_FULL)
+		body_space_refused(store, 0);
+	for (size_t i = 0; i < count; i++)
+		mem_free(puts[i].bytes);
+	mem_free(puts);
+	mem_free(items);
+	return err;
 }
 
 /* ---- frames outside the store ---- */

@@ -17,6 +17,7 @@
 #include "store/body_impl.h"
 #include "store/body_packed.h"
 #include "store/body_stream.h"
+#include "store/pages/body_bulk.h"
 
 /* Octets read at once: blocks and their sums, or a packed record. */
 #define READ_MAX BODY_CHUNK
@@ -190,13 +191,12 @@ static struct body_codec *reading_codec(struct reading *reading)
 	return reading->codec;
 }
 
-static enum err packed_read(struct reading *reading, uint8_t *out)
+static enum err packed_frame(struct reading *reading, struct slice *frame_r)
 {
 	const struct body_place *place = &reading->place;
 	struct disk *disk = reading->store->client_disk;
 	size_t size = BODY_PACKED_HEADER + (size_t)place->stored;
 	struct body_record record;
-	struct slice frame;
 	enum err err;
 
 	if (place->stored > BODY_CHUNK)
@@ -207,13 +207,23 @@ static enum err packed_read(struct reading *reading, uint8_t *out)
 		return err == ERR_END ? ERR_CORRUPT : err;
 	if (!body_packed_decode(slice_of(reading->scratch, size),
 				place->segment, place->offset, &record,
-				&frame) ||
+				frame_r) ||
 	    record.length != place->length ||
-	    !sha256_eq(&record.hash, reading->hash) ||
-	    !body_frame_decode(reading_codec(reading), frame, out,
-			       (size_t)record.length))
+	    !sha256_eq(&record.hash, reading->hash))
 		return ERR_CORRUPT;
 	return ERR_NONE;
+}
+
+static enum err packed_read(struct reading *reading, uint8_t *out)
+{
+	struct slice frame;
+	enum err err = packed_frame(reading, &frame);
+
+	if (err == ERR_NONE &&
+	    !body_frame_decode(reading_codec(reading), frame, out,
+			       (size_t)reading->place.length))
+		return ERR_CORRUPT;
+	return err;
 }
 
 /* From the disk: the BODY_CHUNK bytes of the body from `start`, or the rest. */
@@ -487,4 +497,46 @@ enum err body_check(struct body_store *store, const struct sha256 *hash)
 		err = ERR_NONE;
 	mem_free(scratch);
 	return err;
+}
+
+bool body_find_location(struct body_store *store, const struct sha256 *hash,
+			struct body_location *location_r)
+{
+	struct body_place place = { .segment = UINT64_MAX };
+
+	if (body_puts_length(store, hash, &place.length))
+		place.stored = place.length;
+	else if (body_locate(store, hash, &place) != ERR_NONE)
+		return false;
+	*location_r = (struct body_location){ place.segment, place.offset,
+					      place.stored, place.length };
+	return true;
+}
+
+enum err body_read_frame(struct body_store *store, const struct sha256 *hash,
+			 struct buf *out, size_t *length_r)
+{
+	struct reading reading;
+	struct slice frame;
+	uint8_t *scratch;
+	enum err err;
+
+	buf_clear(out);
+	scratch = buf_reserve(out, SCRATCH_SIZE);
+	if (reading_open(&reading, store, hash, scratch) == ERR_NONE) {
+		bool packed = reading.place.codec == BODY_CODEC_PACKED &&
+			      packed_frame(&reading, &frame) == ERR_NONE;
+
+		reading_close(&reading);
+		if (packed) {
+			memmove(scratch, frame.data, frame.len);
+			out->len = frame.len;
+			*length_r = (size_t)reading.place.length;
+			return ERR_NONE;
+		}
+	}
+	/* This knows all other forms, and reports damage. */
+	err = body_read(store, hash, 0, scratch, BODY_CHUNK + 1, length_r);
+	out->len = *length_r;
+	return *length_r > BODY_CHUNK ? ERR_TOO_BIG : err;
 }

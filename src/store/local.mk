@@ -43,6 +43,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/flush.c src/store/flush.h \
 	src/store/key.c \
 	src/store/merge.c src/store/merge.h \
+	src/store/pages/body_bulk.h \
 	src/store/pages/check.c src/store/pages/check.h \
 	src/store/pages/env_files.c src/store/pages/env_files.h \
 	src/store/pages/flag_file.c \
