@@ -22,14 +22,22 @@
 #include "raft/apply/scrub.h"
 #include "node/core/node.h"
 #include "node/control/reports.h"
+#include "store/body.h"
 
 #define LOOK_MS 5000
-/* Between two commands: a million rows take ten minutes. */
+/* Between two commands: a million rows take about a minute. */
 #define PAUSE_MS 50
+
+/* A command that takes longer halves the rows of the next one. */
+#define SLOW_MS 100
 
 /* Between two rounds of a group; the first an hour after a start. */
 #define EVERY_MS (24ull * 3600 * 1000)
 #define FIRST_MS (3600ull * 1000)
+
+/* A large node waits a day longer for each so many bodies. */
+#define BODIES_PER_DAY 20000000
+#define DAYS_MAX 7
 
 /* The same where damage is known: it may be that nobody can mend it. */
 #define DAMAGED_MS (3600ull * 1000)
@@ -49,6 +57,8 @@ struct scrubber {
 	bool stopped;
 	uint64_t began_ms;
 	uint64_t judged_ms;
+	uint64_t proposed_ms;
+	uint32_t rows;            /* of the next command */
 	struct list pasts;        /* of groups that were judged */
 	unsigned place;           /* of the group that had the last command */
 	struct replica_conf conf; /* scratch: it is large */
@@ -169,6 +179,18 @@ static void judge_all(struct scrubber *scrubber)
 
 /* ---- rounds ---- */
 
+static uint64_t interval_ms(const struct scrubber *scrubber)
+{
+	struct body_stats stats = { 0 };
+	uint64_t days;
+
+	if (scrubber->node->bodies)
+		body_store_get_stats(scrubber->node->bodies, &stats);
+	days = 1 + stats.bodies / BODIES_PER_DAY;
+	return TUNED(scrub_every_ms, EVERY_MS) *
+	       (days < DAYS_MAX ? days : DAYS_MAX);
+}
+
 /* Who has met damage does not wait for who leads, nor for the next day. */
 static bool is_due(struct scrubber *scrubber, struct replica *replica,
 		   bool leads, const struct scrub *scrub)
@@ -181,10 +203,9 @@ static bool is_due(struct scrubber *scrubber, struct replica *replica,
 
 	if (env)
 		store_env_get_damage(env, &damage);
-	if (damage.count == 0 &&
-	    (!leads || age_ms < TUNED(scrub_every_ms, EVERY_MS) ||
-	     now_ms(scrubber) - scrubber->began_ms <
-		     TUNED(scrub_first_ms, FIRST_MS)))
+	if (damage.count == 0 && (!leads || age_ms < interval_ms(scrubber) ||
+				  now_ms(scrubber) - scrubber->began_ms <
+					  TUNED(scrub_first_ms, FIRST_MS)))
 		return false;
 	if (age_ms < TUNED(scrub_damaged_ms, DAMAGED_MS))
 		return false;
@@ -211,11 +232,25 @@ static bool wants(struct scrubber *scrubber, const struct node_group *group,
 	replica_get_status(replica, &status);
 	*command_r = (struct scrub_command){
 		.round = scrub.round,
-		.rows = scrub.round == 0 || scrub.more ? SCRUB_ROWS : 0,
+		.rows = scrub.round == 0 || scrub.more ? scrubber->rows : 0,
 	};
 	if (scrub.round != 0)
 		return good && status.leader;
 	return good && is_due(scrubber, replica, status.leader, &scrub);
+}
+
+/* The group's writes wait while a command is applied. */
+static void adjust_rows(struct scrubber *scrubber)
+{
+	bool slow = now_ms(scrubber) - scrubber->proposed_ms >
+		    TUNED(scrub_command_ms, SLOW_MS);
+
+	scrubber->rows =
+		slow ? scrubber->rows / 2 : scrubber->rows + SCRUB_ROWS;
+	if (scrubber->rows < SCRUB_ROWS)
+		scrubber->rows = SCRUB_ROWS;
+	if (scrubber->rows > COMMAND_ROWS_MAX)
+		scrubber->rows = COMMAND_ROWS_MAX;
 }
 
 static void proposed(struct proposal *proposal)
@@ -223,6 +258,7 @@ static void proposed(struct proposal *proposal)
 	struct scrubber *scrubber = proposal->owner;
 
 	scrubber->busy = false;
+	adjust_rows(scrubber);
 	if (proposal->err) /* it may be full or have no leader for long */
 		scrubber->place++;
 	look_in(scrubber,
@@ -240,6 +276,7 @@ static void propose(struct scrubber *scrubber, const struct node_group *group,
 	proposal->kind = COMMAND_SCRUB;
 	scrub_encode(command, &proposal->body);
 	scrubber->busy = true;
+	scrubber->proposed_ms = now_ms(scrubber);
 	replica_propose(atomic_load(&group->replica), proposal, proposed);
 }
 
@@ -285,6 +322,7 @@ struct scrubber *scrubber_new(struct node *node)
 	struct scrubber *scrubber = mem_zalloc(1, sizeof(*scrubber));
 
 	scrubber->node = node;
+	scrubber->rows = SCRUB_ROWS;
 	list_init(&scrubber->pasts);
 	scrubber->began_ms = now_ms(scrubber);
 	scrubber->judged_ms = scrubber->began_ms;
