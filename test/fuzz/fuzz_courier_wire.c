@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "node/bodies/batch_wire.h"
 #include "node/bodies/courier_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -47,6 +48,25 @@ static void have_head(struct slice in)
 	buf_fini(&out);
 }
 
+static void batch(struct slice bytes)
+{
+	struct unpack in = unpack_of(bytes);
+	enum batch_operation operation;
+	struct body_location location;
+	struct body_frame frame;
+
+	if (!batch_head_decode(bytes, &operation))
+		MUST(operation == BATCH_LOCATE || operation == BATCH_READ);
+	while (unpack_ok(&in))
+		if (batch_location_decode(&in, &location))
+			MUST(location.length <= BODY_MAX);
+	in = unpack_of(bytes);
+	while (unpack_ok(&in))
+		if (batch_frame_decode(&in, &frame))
+			MUST(frame.bytes.len <= frame.length &&
+			     frame.length <= BODY_CHUNK);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice in = slice_of(data, size);
@@ -54,5 +74,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	body_head(in);
 	fetch_head(in);
 	have_head(in);
+	batch(in);
 	return 0;
 }

@@ -171,6 +171,9 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 			   ",ref_index_ms=1000,ref_index_rows=5,ref_index_from="
 			   "%" PRIu64,
 			   1 + seed % 11);
+	if (seed % 2 == 0)
+		buf_add_str(tune, ",repair_bulk_min=1,scrub_order_min=0,"
+				  "sorter_memory=640");
 	mover_tune(seed, tune);
 	while (script.len > 0) { /* what it says comes last, and counts */
 		struct slice line = slice_cut(&script, '\n');

@@ -40,6 +40,24 @@ bool courier_lets_in(struct courier *courier, struct peer_stream *stream,
 	return true;
 }
 
+enum err courier_check_reader(struct courier *courier,
+			      const struct peer_stream *stream)
+{
+	const struct courier_config *config = &courier->config;
+
+	if (!config->ops->may(config->arg, peer_stream_node(stream),
+			      COURIER_MAY_READ))
+		return ERR_DENIED;
+	return atomic_load(&courier->stopped) ? ERR_UNAVAILABLE : ERR_NONE;
+}
+
+bool courier_avoids(const struct courier *courier, uint32_t node)
+{
+	const struct courier_config *config = &courier->config;
+
+	return config->ops->avoids && config->ops->avoids(config->arg, node);
+}
+
 bool courier_awaits_links(struct courier *courier)
 {
 	const struct courier_config *config = &courier->config;
@@ -68,7 +86,8 @@ void courier_tell_came(struct courier *courier, const struct sha256 *hash)
 static bool is_idle(const struct courier *courier)
 {
 	return list_empty(&courier->spreads) && tree_empty(&courier->fetches) &&
-	       list_empty(&courier->gives);
+	       list_empty(&courier->gives) &&
+	       list_empty(&courier->batch_requests);
 }
 
 void courier_wake_tick(struct courier *courier)
@@ -86,6 +105,7 @@ static void tick(struct timer *timer)
 
 	courier_spread_tick(courier, now_ms);
 	courier_fetch_tick(courier, now_ms);
+	courier_batch_tick(courier, now_ms);
 	courier_give_tick(courier, now_ms);
 	if (!is_idle(courier))
 		courier_wake_tick(courier);
@@ -104,12 +124,16 @@ struct courier *courier_new(const struct courier_config *config)
 	list_init(&courier->waiting);
 	list_init(&courier->gives);
 	list_init(&courier->receives);
+	list_init(&courier->batch_requests);
+	list_init(&courier->batch_queue);
 	tree_init(&courier->fetches, courier_fetch_order);
 	timer_init(&courier->tick, tick);
 	if (bulk) {
 		bulk->accept(bulk, PEER_STREAM_BODY, courier_accept_body,
 			     courier);
 		bulk->accept(bulk, PEER_STREAM_FETCH, courier_accept_fetch,
+			     courier);
+		bulk->accept(bulk, PEER_STREAM_BATCH, courier_accept_batch,
 			     courier);
 		bulk->accept(bulk, PEER_STREAM_HAVE, courier_accept_have,
 			     courier);
@@ -123,6 +147,7 @@ static void stop_run(struct task *task)
 
 	courier_fetch_stop(courier);
 	courier_spread_stop(courier);
+	courier_batch_tick(courier, courier_now(courier));
 	if (timer_is_set(&courier->tick) && is_idle(courier)) {
 		timer_stop(courier->config.timers, &courier->tick);
 		courier_end(courier);

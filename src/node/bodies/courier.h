@@ -166,6 +166,7 @@ struct courier_fetch {
 	bool patient;         /* nobody waits for it: it comes at the pace of
 			       * the courier, and the deadline is for the time
 			       * before it comes */
+	bool quiet;           /* the caller will call courier_tell_came */
 
 	/* valid in `done` */
 	enum err err;

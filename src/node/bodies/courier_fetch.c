@@ -46,6 +46,7 @@ struct fetch_run {
 	uint32_t source; /* that is asked now */
 	bool stopping;
 	bool patient; /* all who wait are */
+	bool quiet;   /* likewise */
 	struct bucket_taker taker;
 
 	struct peer_stream *stream; /* NULL: none, or it is gone */
@@ -134,7 +135,7 @@ static void kept(struct body_write *write)
 	struct fetch_run *run = write->owner;
 
 	run->writing = false;
-	if (!write->err)
+	if (!write->err && !run->quiet)
 		courier_came(run->courier, &run->hash);
 	if (write->err != ERR_INVALID) {
 		run_end(run, write->err);
@@ -366,19 +367,13 @@ static void list_sources(struct fetch_run *run)
 	}
 }
 
-static bool avoids(const struct fetch_run *run, uint32_t node)
-{
-	const struct courier_config *config = &run->courier->config;
-
-	return config->ops->avoids && config->ops->avoids(config->arg, node);
-}
-
 /* The position of the first source that is not avoided, or else the count. */
 static unsigned healthy_source(const struct fetch_run *run)
 {
 	unsigned at = 0;
 
-	while (at < run->source_count && avoids(run, run->sources[at]))
+	while (at < run->source_count &&
+	       courier_avoids(run->courier, run->sources[at]))
 		at++;
 	return at;
 }
@@ -464,6 +459,7 @@ static struct fetch_run *run_new(struct courier *courier,
 	run->group = fetch->group;
 	run->hint = fetch->hint;
 	run->patient = true;
+	run->quiet = true;
 	timer_init(&run->taker.timer, paused);
 	list_init(&run->waiters);
 	list_init(&run->link);
@@ -502,6 +498,7 @@ static void join_run(struct task *task)
 		(fetch->deadline_ms ? fetch->deadline_ms : COURIER_FETCH_MS);
 	if (!fetch->patient)
 		hurry(run);
+	run->quiet &= fetch->quiet;
 	list_append(&run->waiters, &fetch->link);
 	start_waiting(courier);
 }
@@ -548,7 +545,7 @@ static bool run_tick(struct fetch_run *run, uint64_t now_ms)
 	if (run->state == FETCH_ASK && run->stream &&
 	    !timer_is_set(&run->taker.timer) &&
 	    (now_ms - run->moved_at_ms >= COURIER_STALL_MS ||
-	     (avoids(run, run->source) &&
+	     (courier_avoids(run->courier, run->source) &&
 	      healthy_source(run) < run->source_count))) {
 		source_bad(run, ERR_TIMEOUT);
 		return true;

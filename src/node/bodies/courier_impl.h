@@ -1,5 +1,5 @@
 /*
- * Inside of the courier: shared by courier*.c only.
+ * Inside of the courier: shared by courier*.c and batch*.c only.
  *
  *   courier.c          life, the tick, who may what
  *   courier_targets.c  sets of replicas: pure
@@ -30,10 +30,10 @@
 #define COURIER_RECEIVE_MAX 2048
 
 /* Bodies that are being read for peers; each occupies a worker at times. */
-#define COURIER_LEND_MAX 64
+#define COURIER_LEND_MAX 128
 
 /* Bodies being fetched; the others wait. */
-#define COURIER_FETCHES_MAX 32
+#define COURIER_FETCHES_MAX 48
 
 /* HAVE streams being answered. */
 #define COURIER_BRING_MAX 64
@@ -61,6 +61,10 @@ struct courier {
 	unsigned receiving;
 	unsigned lending;
 	unsigned bringing;
+	struct list batch_requests; /* struct batch_request */
+	struct list batch_queue;    /* struct served_batch, to be read */
+	struct served_batch *batch_reading;
+	unsigned batch_streams;
 	struct task stop;
 };
 
@@ -97,14 +101,23 @@ must_use bool courier_lets_in(struct courier *courier,
 			      struct peer_stream *stream, uint64_t to,
 			      const struct body_hold *hold);
 
+/* ERR_DENIED, ERR_UNAVAILABLE: the peer may not read bodies. */
+must_use enum err courier_check_reader(struct courier *courier,
+				       const struct peer_stream *stream);
+
+/* The node's disk is sick, so other nodes should be asked. */
+bool courier_avoids(const struct courier *courier, uint32_t node);
+
 /* Who takes streams of the kinds; `arg` is the courier. */
 peer_accept courier_accept_body;
 peer_accept courier_accept_fetch;
 peer_accept courier_accept_have;
+peer_accept courier_accept_batch;
 
 /* Each tick, on the loop. */
 void courier_spread_tick(struct courier *courier, uint64_t now_ms);
 void courier_fetch_tick(struct courier *courier, uint64_t now_ms);
+void courier_batch_tick(struct courier *courier, uint64_t now_ms);
 void courier_give_tick(struct courier *courier, uint64_t now_ms);
 
 /* All of them end. On the loop. */

@@ -172,16 +172,12 @@ void courier_accept_fetch(void *arg, struct peer_stream *stream,
 			  struct slice octets)
 {
 	struct courier *courier = arg;
-	const struct courier_config *config = &courier->config;
 	struct courier_fetch_head head;
 	enum err err = courier_fetch_head_decode(octets, &head);
 	struct lend *lend;
 
-	if (!err && !config->ops->may(config->arg, peer_stream_node(stream),
-				      COURIER_MAY_READ))
-		err = ERR_DENIED;
-	if (!err && atomic_load(&courier->stopped))
-		err = ERR_UNAVAILABLE;
+	if (!err)
+		err = courier_check_reader(courier, stream);
 	if (!err && courier->lending >= COURIER_LEND_MAX)
 		err = ERR_BUSY;
 	if (err) {

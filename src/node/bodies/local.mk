@@ -1,6 +1,11 @@
 # Replication of message bodies.
 
 src_node_libnode_a_SOURCES += \
+	src/node/bodies/arrivals.c src/node/bodies/arrivals.h \
+	src/node/bodies/batch_request.c src/node/bodies/batch_request.h \
+	src/node/bodies/batch_serve.c \
+	src/node/bodies/batch_wire.c src/node/bodies/batch_wire.h \
+	src/node/bodies/bulk_fetch.c src/node/bodies/bulk_fetch.h \
 	src/node/bodies/courier.c src/node/bodies/courier.h \
 	src/node/bodies/courier_bring.c \
 	src/node/bodies/courier_fetch.c \
@@ -13,4 +18,5 @@ src_node_libnode_a_SOURCES += \
 	src/node/bodies/courier_wire.c src/node/bodies/courier_wire.h \
 	src/node/bodies/offer.c src/node/bodies/offer.h \
 	src/node/bodies/repair.c src/node/bodies/repair.h \
+	src/node/bodies/scrub_order.c src/node/bodies/scrub_order.h \
 	src/node/bodies/upload.c src/node/bodies/upload.h

@@ -15,9 +15,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "node/bodies/bulk_fetch.h"
+#include "node/bodies/scrub_order.h"
 
 /* Bodies that a round tells of; an operator needs no list of thousands. */
 #define TELL_MAX 10
+
+/* A slice with so many missing bodies starts a bulk fetch. */
+#define BULK_MIN TUNED(repair_bulk_min, REPAIR_SLICE)
 
 struct round;
 
@@ -48,10 +53,17 @@ struct round {
 	unsigned fetching;
 	struct round_fetch fetches[REPAIR_AT_ONCE];
 	enum err err; /* of a check */
+
+	struct repair_place slice_place; /* where the slice began */
+	struct bulk_fetch *bulk;
+	uint64_t singles;    /* bodies that were fetched one by one */
+	uint64_t bulk_after; /* so many of them before the next bulk fetch */
+	struct scrub_order *order;
 };
 
 struct repair {
 	struct repair_config config;
+	char *directory;
 	bool stopped;
 	struct round missing;
 	struct round scrub;
@@ -147,6 +159,7 @@ static void fetched(struct courier_fetch *fetch)
 
 	slot->busy = false;
 	round->fetching--;
+	round->singles += !fetch->err;
 	if (!fetch->err)
 		round->status.mended++;
 	else if (!round->repair->stopped)
@@ -176,6 +189,42 @@ static void fetch_name(struct round *round, const struct repair_name *name)
 	courier_fetch(round->repair->config.courier, &slot->fetch, fetched);
 }
 
+/* ---- bulk fetch ---- */
+
+static bool has_batch_level(const struct repair_config *config)
+{
+	return config->has_batch_level && config->has_batch_level(config->arg);
+}
+
+/*
+ * The round goes on with what is left. If the bulk fetch got little, as when no
+ * source was reachable, it is tried again once single fetches succeed.
+ */
+static void bulk_ended(void *arg)
+{
+	struct round *round = arg;
+	uint64_t count = bulk_fetch_progress(round->bulk).fetched;
+
+	round->bulk = NULL;
+	round->status.looked += count;
+	round->status.lacked += count;
+	round->status.mended += count;
+	if (count < REPAIR_SLICE)
+		round->bulk_after = 2 * round->singles + REPAIR_SLICE;
+	round->place = round->slice_place;
+	round->more = true;
+	round->count = 0;
+	round_step(round);
+}
+
+static bool wants_bulk(const struct round *round)
+{
+	return !round->scrub && !round->repair->stopped &&
+	       round->looked >= BULK_MIN &&
+	       round->singles >= round->bulk_after &&
+	       has_batch_level(&round->repair->config);
+}
+
 /* ---- CHECK ---- */
 
 static void checked(struct task *task)
@@ -185,7 +234,10 @@ static void checked(struct task *task)
 
 	round->status.looked++;
 	round->repair->progress = (struct repair_progress){
-		round->at < round->count ? name[1].place : round->place,
+		round->at < round->count &&
+				round->place.group != SCRUB_ORDER_GROUP
+			? name[1].place
+			: round->place,
 		round->status.looked,
 	};
 	if (courier_can_fetch(round->err) && !MUTANT("damage_unrecorded"))
@@ -237,6 +289,12 @@ static void sliced(struct task *task)
 {
 	struct round *round = container_of(task, struct round, task);
 
+	if (wants_bulk(round)) {
+		round->bulk = bulk_fetch_start(&round->repair->config,
+					       &round->slice_place, bulk_ended,
+					       round);
+		return;
+	}
 	round->status.looked += round->looked;
 	round_step(round);
 }
@@ -257,6 +315,29 @@ static bool is_wanted(const struct round *round, unsigned kept,
 	return false;
 }
 
+/* Returns the number of names. */
+static unsigned slice_in_disk_order(struct round *round)
+{
+	unsigned count;
+	enum err err;
+
+	if (!round->order)
+		round->order = scrub_order_new(&round->repair->config,
+					       round->place.mailbox);
+	err = scrub_order_next(round->order, round->names, &count,
+			       &round->place.mailbox);
+	round->more = err != ERR_END;
+	if (err)
+		scrub_order_free(&round->order);
+	if (!err || err == ERR_END)
+		return count;
+	LOG_WARN("cannot sort the bodies for the scrub: %s; it reads them in "
+		 "the order of the messages",
+		 err_text(err));
+	round->place = (struct repair_place){ 0 };
+	return 0;
+}
+
 static void slice_run(struct task *task)
 {
 	struct round *round = container_of(task, struct round, task);
@@ -264,8 +345,13 @@ static void slice_run(struct task *task)
 	unsigned count = 0;
 	unsigned kept = 0;
 
-	round->more = config->names(config->arg, !round->scrub, &round->place,
-				    round->names, REPAIR_SLICE, &count);
+	round->slice_place = round->place;
+	if (round->place.group == SCRUB_ORDER_GROUP)
+		count = slice_in_disk_order(round);
+	else
+		round->more =
+			config->names(config->arg, !round->scrub, &round->place,
+				      round->names, REPAIR_SLICE, &count);
 	for (unsigned i = 0; i < count; i++)
 		if (is_wanted(round, kept, &round->names[i]))
 			round->names[kept++] = round->names[i];
@@ -295,6 +381,15 @@ static void round_step(struct round *round)
 					  : REPAIR_PAUSE_MS);
 }
 
+static bool wants_disk_order(const struct repair_config *config)
+{
+	struct body_stats stats;
+
+	body_store_get_stats(config->bodies, &stats);
+	return stats.bodies >= TUNED(scrub_order_min, SCRUB_ORDER_MIN) &&
+	       has_batch_level(config);
+}
+
 static void round_begin(struct round *round)
 {
 	uint64_t rounds = round->status.rounds;
@@ -311,6 +406,12 @@ static void round_begin(struct round *round)
 		round->status.looked = round->repair->progress.checked;
 	}
 	round->resumed = round->status.looked > 0;
+	if (round->scrub && !round->resumed &&
+	    wants_disk_order(&round->repair->config))
+		round->place =
+			(struct repair_place){ .group = SCRUB_ORDER_GROUP };
+	round->singles = 0;
+	round->bulk_after = 0;
 	round->count = 0;
 	round->at = 0;
 }
@@ -340,6 +441,9 @@ struct repair *repair_new(const struct repair_config *config)
 	struct repair *repair = mem_zalloc(1, sizeof(*repair));
 
 	repair->config = *config;
+	repair->directory =
+		mem_dup(config->directory, strlen(config->directory));
+	repair->config.directory = repair->directory;
 	round_init(&repair->missing, repair, false);
 	round_init(&repair->scrub, repair, true);
 	round_wait(&repair->missing, TUNED(repair_first_ms, REPAIR_FIRST_MS));
@@ -402,10 +506,20 @@ void repair_get_status(const struct repair *repair,
 	status_r->missing = repair->missing.status;
 	status_r->scrub = repair->scrub.status;
 	status_r->retrying = repair->retry_ms > 0;
+	if (repair->missing.bulk) {
+		struct bulk_progress bulk =
+			bulk_fetch_progress(repair->missing.bulk);
+
+		status_r->missing.looked += bulk.located;
+		status_r->missing.lacked += bulk.located;
+		status_r->missing.mended += bulk.fetched;
+	}
 }
 
 static void round_stop(struct round *round)
 {
+	if (round->bulk)
+		bulk_fetch_stop(round->bulk);
 	if (!timer_is_set(&round->timer))
 		return; /* its worker or fetch ends it */
 	timer_stop(round->repair->config.timers, &round->timer);
@@ -432,5 +546,7 @@ void repair_free(struct repair **repairp)
 	if (!repair->stopped)
 		repair_stop(repair);
 	MUST(!repair_is_busy(repair));
+	scrub_order_free(&repair->scrub.order);
+	mem_free(repair->directory);
 	mem_free(repair);
 }

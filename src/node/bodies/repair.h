@@ -6,7 +6,8 @@
  *
  *   missing  what the groups' tables of missing bodies list (missing.h)
  *            is fetched, REPAIR_AT_ONCE at a time. After the start, when
- *            woken, and each minute in case nobody has thought of it
+ *            woken, and each minute in case nobody has thought of it.
+ *            Many are fetched in bulk first (bulk_fetch.h)
  *   scrub    one body after the other is read and compared with its name,
  *            all of them once in the time of the setting
  *
@@ -24,7 +25,7 @@
 #include "node/bodies/courier.h"
 #include "store/body.h"
 
-/* Fetches: they share their syncs, and leave half of the courier to clients. */
+/* Fetches: they share their syncs, and leave most of the courier to clients. */
 #define REPAIR_AT_ONCE 16
 #define REPAIR_SLICE 256 /* names */
 #define REPAIR_PAUSE_MS 20
@@ -61,14 +62,20 @@ struct repair_config {
 	struct executor *pool;
 	uint64_t scrub_ms; /* for all bodies once; 0: no scrub */
 	/*
-	 * Up to `max` names from the place on, which is moved; false: that was
-	 * all. With `missing` those of the tables of missing bodies, else of
-	 * all rows. Called on the pool.
+	 * Up to `max` names of one group from the place on, which is moved;
+	 * false: that was all. With `missing` those of the tables of missing
+	 * bodies, else of all rows. Called on the pool.
 	 */
 	bool (*names)(void *arg, bool missing, struct repair_place *place,
 		      struct repair_name *names, unsigned max,
 		      unsigned *count_r);
+	/* Is the body in the group's table of missing bodies? On the pool. */
+	bool (*is_missing)(void *arg, uint32_t group,
+			   const struct sha256 *hash);
+	/* Has the cluster reached BATCH_LEVEL? NULL: no. */
+	bool (*has_batch_level)(void *arg);
 	void *arg;
+	const char *directory; /* for temporary files; copied */
 };
 
 struct repair_round_status {

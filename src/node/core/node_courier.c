@@ -16,6 +16,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/health/disk_health.h"
 #include "raft/apply/missing.h"
+#include "node/bodies/batch_wire.h"
 #include "node/bodies/courier.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
@@ -338,6 +339,23 @@ static bool next_names(void *arg, bool missing, struct repair_place *place,
 	return group != NULL;
 }
 
+static bool is_missing(void *arg, uint32_t group, const struct sha256 *hash)
+{
+	enum missing_state state;
+	struct store_txn *txn;
+
+	if (!begin_read(node_replica(arg, group), &txn))
+		return false;
+	state = missing_state_of(txn, hash);
+	store_end(&txn);
+	return state == MISSING_AWAITED || state == MISSING_DAMAGED;
+}
+
+static bool has_batch_level(void *arg)
+{
+	return node_feature_level(arg) >= BATCH_LEVEL;
+}
+
 struct repair *node_repair_new(struct node *node)
 {
 	struct repair_config config = {
@@ -349,6 +367,9 @@ struct repair *node_repair_new(struct node *node)
 		.pool = io_pool_executor(node->pool),
 		.scrub_ms = node->settings->scrub_ms,
 		.names = next_names,
+		.is_missing = is_missing,
+		.has_batch_level = has_batch_level,
+		.directory = node->settings->data,
 		.arg = node,
 	};
 

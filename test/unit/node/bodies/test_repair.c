@@ -3,10 +3,13 @@
  */
 #include <criterion/criterion.h>
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/bodies/repair.h"
+#include "node/bodies/scrub_order.h"
 #include "store/body_record.h"
+#include "store/pages/body_bulk.h"
 #include "town.h"
 
 #define SIZE 1000
@@ -18,6 +21,7 @@ struct bench {
 	unsigned named;   /* bodies 0 .. named - 1 */
 	bool none_listed; /* the table of missing bodies is empty */
 	unsigned most;    /* fetches at a time */
+	bool batches;     /* the feature level allows them */
 };
 
 static void quiet(void *arg unused_arg, enum log_level level unused_arg,
@@ -44,6 +48,17 @@ static bool names(void *arg, bool missing, struct repair_place *place,
 		buf_fini(&octets);
 	}
 	return place->uid < b->named;
+}
+
+static bool is_missing(void *arg unused_arg, uint32_t group unused_arg,
+		       const struct sha256 *hash unused_arg)
+{
+	return false;
+}
+
+static bool has_batch_level(void *arg)
+{
+	return ((struct bench *)arg)->batches;
 }
 
 /* The first node has those below `here`; the others have all. */
@@ -76,6 +91,9 @@ static struct bench *bench_new(unsigned named, unsigned here, uint64_t scrub_ms)
 		.pool = &node->world.queue.executor,
 		.scrub_ms = scrub_ms,
 		.names = names,
+		.is_missing = is_missing,
+		.has_batch_level = has_batch_level,
+		.directory = node->world.dir,
 		.arg = b,
 	};
 	b->repair = repair_new(&config);
@@ -252,4 +270,164 @@ Test(repair, stops_at_any_moment)
 			town_step(b->town);
 		bench_free(b);
 	}
+}
+
+/* ---- disk order ---- */
+
+static struct sha256 hash_of(unsigned number)
+{
+	struct buf bytes = body_octets(number, SIZE);
+	struct sha256 hash;
+
+	sha256(buf_slice(&bytes), &hash);
+	buf_fini(&bytes);
+	return hash;
+}
+
+/* Stores the bodies from `count` - 1 down to 0; body `wrong` has other bytes.
+ */
+static void put_reversed(struct bench *b, unsigned node, unsigned count,
+			 unsigned wrong)
+{
+	struct body_store *store = b->town->nodes[node].world.store;
+
+	for (unsigned i = count; i-- > 0;) {
+		struct buf bytes = body_octets(i + (i == wrong), SIZE);
+		struct sha256 hash = hash_of(i);
+
+		cr_assert_eq(body_put(store, &hash, buf_slice(&bytes)),
+			     ERR_NONE);
+		buf_fini(&bytes);
+	}
+	cr_assert_eq(body_store_sync(store), ERR_NONE);
+}
+
+/* The third node is asked first. */
+static struct bench *bulk_bench_new(unsigned count, unsigned wrong)
+{
+	struct bench *b = bench_new(0, 0, 0);
+
+	b->named = count;
+	b->batches = true;
+	put_reversed(b, 1, count, UINT32_MAX);
+	put_reversed(b, 2, count, wrong);
+	return b;
+}
+
+static void await_round(struct bench *b)
+{
+	for (unsigned i = 0; i < 1000 && !status_of(b).missing.rounds; i++)
+		town_pass(b->town, 500);
+	cr_assert_eq(status_of(b).missing.rounds, 1);
+}
+
+Test(repair, many_bodies_come_in_few_requests_in_the_order_of_the_source)
+{
+	struct bench *b = bulk_bench_new(2000, UINT32_MAX);
+	struct town_node *node = &b->town->nodes[0];
+	struct body_location before = { 0 };
+	unsigned jumps = 0;
+
+	fault_set_tune("sorter_memory=6400");
+	await_round(b);
+	cr_assert_eq(status_of(b).missing.mended, 2000);
+	cr_assert_eq(node->fetched, 0);
+	cr_assert_lt(node->opened, 20);
+	for (unsigned i = 2000; i-- > 0;) {
+		struct sha256 hash = hash_of(i);
+		struct body_location at;
+
+		cr_assert(body_find_location(node->world.store, &hash, &at));
+		jumps += at.offset < before.offset;
+		before = at;
+	}
+	cr_assert_lt(jumps, 20);
+	repair_stop(b->repair);
+	town_power_cut(b->town, 0);
+	cr_assert(has_all(b));
+	bench_free(b);
+}
+
+Test(repair, a_wrong_body_in_a_batch_is_fetched_from_another_node)
+{
+	struct bench *b = bulk_bench_new(300, 7);
+
+	await_round(b);
+	cr_assert(has_all(b));
+	cr_assert_geq(b->town->nodes[0].fetched, 1);
+	cr_assert_leq(b->town->nodes[0].fetched, 2);
+	cr_assert_eq(status_of(b).missing.failed, 0);
+	bench_free(b);
+}
+
+Test(repair, a_bulk_fetch_passes_over_a_source_that_hangs)
+{
+	struct bench *b = bulk_bench_new(300, UINT32_MAX);
+
+	b->town->nodes[2].frozen = true;
+	await_round(b);
+	b->town->nodes[2].frozen = false;
+	cr_assert(has_all(b));
+	cr_assert_eq(b->town->nodes[0].fetched, 0);
+	bench_free(b);
+}
+
+Test(repair, a_bulk_fetch_stops_or_loses_its_source_at_any_moment)
+{
+	for (unsigned steps = 0; steps < 80; steps++) {
+		struct bench *b = bulk_bench_new(260, UINT32_MAX);
+
+		town_run(b->town);
+		clock_manual_advance(&b->town->clock, REPAIR_FIRST_MS);
+		timers_run(&b->town->nodes[0].timers);
+		for (unsigned i = 0; i < steps / 2; i++)
+			town_step(b->town);
+		if (steps % 2) {
+			town_isolate(b->town, 2);
+			await_round(b);
+			cr_assert(has_all(b));
+		}
+		bench_free(b);
+	}
+}
+
+Test(repair, the_scrub_in_disk_order_finds_damage_and_absent_bodies)
+{
+	const struct repair_progress progress = {
+		.place.group = SCRUB_ORDER_GROUP,
+	};
+	struct bench *b = bench_new(0, 0, SCRUB_MS);
+
+	b->named = 301;
+	b->none_listed = true;
+	put_reversed(b, 0, 300, 298);
+	put_reversed(b, 1, 301, UINT32_MAX);
+	repair_scrub_resume(b->repair, &progress);
+	while (status_of(b).scrub.looked < 5)
+		town_pass(b->town, 1000);
+	cr_assert_eq(status_of(b).scrub.mended, 2);
+	cr_assert_eq(repair_scrub_progress(b->repair).place.group,
+		     SCRUB_ORDER_GROUP);
+	while (!status_of(b).scrub.rounds)
+		town_pass(b->town, 1000);
+	cr_assert_eq(status_of(b).scrub.looked, 301);
+	cr_assert(has_all(b));
+	bench_free(b);
+}
+
+Test(repair, the_scrub_in_disk_order_resumes_at_its_segment)
+{
+	const struct repair_progress progress = {
+		.place = { .group = SCRUB_ORDER_GROUP, .mailbox = 1000 },
+		.checked = 20,
+	};
+	struct bench *b = bench_new(21, 20, SCRUB_MS);
+
+	b->none_listed = true;
+	repair_scrub_resume(b->repair, &progress);
+	while (!status_of(b).scrub.rounds)
+		town_pass(b->town, 1000);
+	cr_assert_eq(status_of(b).scrub.looked, 21);
+	cr_assert(has_all(b));
+	bench_free(b);
 }
