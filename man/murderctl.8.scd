@@ -47,6 +47,11 @@ feature level
 murder
 	A set of Cyrus frontends and backends that share one MUPDATE master.
 
+Listings are printed as they are read. A long one is not a snapshot: an entry that
+is added, renamed or removed meanwhile may be missing, or appear under both names.
+If a listing is cut short, the exit status is not 0 and its JSON is left
+unfinished.
+
 # OPTIONS
 
 *-c*, *--config* _file_

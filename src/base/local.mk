@@ -25,6 +25,8 @@ src_base_libbase_a_SOURCES = \
 	src/base/err.c src/base/err.h \
 	src/base/fault.c src/base/fault.h \
 	src/base/hash_digest.c src/base/hash_digest.h \
+	src/base/json_split.c \
+	src/base/json_split.h \
 	src/base/ldap_filter.c src/base/ldap_filter.h \
 	src/base/json.c src/base/json.h \
 	src/base/list.h \

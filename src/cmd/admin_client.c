@@ -100,25 +100,32 @@ bool admin_client_is_readable(const struct admin_client *client, int wait_ms)
 
 static enum err read_more(struct admin_client *client)
 {
+	struct buf raw = { 0 };
+	struct buf *to = client->filter ? &raw : &client->in;
+	enum err err = ERR_NONE;
 	ssize_t got;
 
 	do {
-		got = read(client->fd, buf_reserve(&client->in, READ_CHUNK),
-			   READ_CHUNK);
+		got = read(client->fd, buf_reserve(to, READ_CHUNK), READ_CHUNK);
 	} while (got < 0 && errno == EINTR);
 	if (got <= 0)
-		return ERR_CLOSED;
-	client->in.len += (size_t)got;
-	return ERR_NONE;
+		err = ERR_CLOSED;
+	else
+		to->len += (size_t)got;
+	if (!err && client->filter)
+		err = client->filter->take(client->filter, buf_slice(&raw),
+					   &client->in);
+	buf_fini(&raw);
+	return err;
 }
 
 enum err admin_client_read(struct admin_client *client, bool wait,
 			   json_t **line_r)
 {
-	size_t len;
+	size_t len = 0;
 
-	while ((len = slice_find(buf_slice(&client->in), '\n')) ==
-	       client->in.len) {
+	while ((len += slice_find(slice_from(buf_slice(&client->in), len),
+				  '\n')) == client->in.len) {
 		enum err err;
 
 		if (!wait && !admin_client_is_readable(client, 0))

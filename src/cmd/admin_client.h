@@ -13,9 +13,16 @@
 #include "base/err.h"
 #include "base/slice.h"
 
+/* Gets all input first, and appends to `out` what is to be read as lines. */
+struct admin_filter {
+	enum err (*take)(struct admin_filter *filter, struct slice in,
+			 struct buf *out);
+};
+
 struct admin_client {
 	int fd;
-	struct buf in; /* read, not yet a line */
+	struct buf in;               /* read, not yet a line */
+	struct admin_filter *filter; /* may be NULL */
 };
 
 /* ERR_UNAVAILABLE: nobody listens; ERR_DENIED: not root or the owner. */

@@ -33,6 +33,12 @@ uint64_t ctl_number(const json_t *object, const char *key);
 /* On a line of standard output. */
 void ctl_print_json(const json_t *object);
 
+/* Prints the "warning" of a result, if it has one. */
+void ctl_print_warning(const json_t *result);
+
+/* False: some of standard output was lost, and the error was printed. */
+must_use bool ctl_flush_output(void);
+
 /* Behind a request that failed: the daemon has closed the connection. */
 must_use enum err ctl_reconnect(struct ctl *ctl);
 

@@ -33,6 +33,24 @@ void ctl_print_json(const json_t *object)
 	(void)ctl_printable_json(object, stdout);
 }
 
+void ctl_print_warning(const json_t *result)
+{
+	const char *warning = ctl_text(result, "warning");
+
+	if (*warning)
+		fprintf(stderr, "murderctl: warning: %s\n", warning);
+}
+
+bool ctl_flush_output(void)
+{
+	if (fflush(stdout) == 0 && !ferror(stdout))
+		return true;
+	fputs("murderctl: cannot write to standard output, so the output is "
+	      "incomplete; check the disk or the pipe\n",
+	      stderr);
+	return false;
+}
+
 /* ---- calls ---- */
 
 void ctl_print_failure(const struct ctl *ctl, const json_t *answer)

@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "cmd/ctl.h"
+#include "cmd/listing/ctl_listing.h"
 
 #define CTL_DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
@@ -75,7 +76,8 @@ struct ctl_command {
 	const char *name; /* "user.add" */
 	ctl_runner *run;
 	ctl_printer *print;
-	unsigned flags;    /* enum admin_flag */
+	const struct ctl_listing *listing; /* in place of `print`, or NULL */
+	unsigned flags;                    /* enum admin_flag */
 	const char *usage; /* its arguments, for help; NULL: none */
 	int min;           /* number of arguments */
 	int max;

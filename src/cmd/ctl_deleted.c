@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "cmd/ctl.h"
 #include "cmd/ctl_time.h"
+#include "cmd/listing/ctl_listing.h"
 
 static void print_time(uint64_t ms)
 {
@@ -28,35 +29,35 @@ static void print_sizes(const json_t *mailbox)
 	buf_fini(&size);
 }
 
-void ctl_print_deleted(const json_t *result)
+static void print_heading(void)
 {
-	const json_t *mailboxes = json_object_get(result, "mailboxes");
-	const json_t *mailbox;
-	size_t index;
-
-	if (!json_array_size(mailboxes)) {
-		printf("no deleted mailboxes\n");
-		return;
-	}
 	printf("%6s  %-16s  %-16s  %8s  %11s  %s\n", "id", "deleted",
 	       "kept until", "messages", "size", "mailbox");
-	json_array_foreach(mailboxes, index, mailbox)
-	{
-		bool has_folder = json_object_get(mailbox, "folder") != NULL;
-		uint64_t count = ctl_number(mailbox, "mailboxes");
-
-		printf("%6" PRIu64 "  ", ctl_number(mailbox, "id"));
-		print_time(ctl_number(mailbox, "deleted_ms"));
-		print_time(ctl_number(mailbox, "expires_ms"));
-		print_sizes(mailbox);
-		printf("%s", ctl_text(mailbox, has_folder ? "folder" : "name"));
-		if (count > 1)
-			printf(" and %" PRIu64 " more", count - 1);
-		if (json_object_get(mailbox, "former_user"))
-			printf(" (of an earlier user of this name)");
-		printf("\n");
-	}
 }
+
+static void print_mailbox(const json_t *mailbox)
+{
+	bool has_folder = json_object_get(mailbox, "folder") != NULL;
+	uint64_t count = ctl_number(mailbox, "mailboxes");
+
+	printf("%6" PRIu64 "  ", ctl_number(mailbox, "id"));
+	print_time(ctl_number(mailbox, "deleted_ms"));
+	print_time(ctl_number(mailbox, "expires_ms"));
+	print_sizes(mailbox);
+	printf("%s", ctl_text(mailbox, has_folder ? "folder" : "name"));
+	if (count > 1)
+		printf(" and %" PRIu64 " more", count - 1);
+	if (json_object_get(mailbox, "former_user"))
+		printf(" (of an earlier user of this name)");
+	printf("\n");
+}
+
+const struct ctl_listing ctl_listing_deleted = {
+	.key = "mailboxes",
+	.if_empty = "no deleted mailboxes",
+	.heading = print_heading,
+	.item = print_mailbox,
+};
 
 void ctl_print_undeleted(const json_t *result)
 {

@@ -35,7 +35,7 @@ static enum ctl_status finish(const struct ctl *ctl, json_t *answer)
 	}
 	printf("{\"end\":%" JSON_INTEGER_FORMAT "}\n",
 	       json_integer_value(json_object_get(result, "commands")));
-	return fflush(stdout) == 0 ? CTL_DONE : CTL_NOT_DONE;
+	return ctl_flush_output() ? CTL_DONE : CTL_NOT_DONE;
 }
 
 static enum ctl_status take(struct ctl *ctl, json_t *line, bool *more_r)

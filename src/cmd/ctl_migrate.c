@@ -14,6 +14,7 @@
 #include "base/units.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
+#include "cmd/listing/ctl_listing.h"
 #include "cmd/migrate/passwords.h"
 #include "cmd/migrate/summary.h"
 
@@ -641,19 +642,15 @@ enum ctl_status ctl_run_migrate_verify(struct ctl *ctl,
 
 /* ---- migrate list ---- */
 
-void ctl_print_migrations(const json_t *result)
+static void print_migration(const json_t *one)
 {
-	const json_t *all = json_object_get(result, "migrations");
-
-	for (size_t i = 0; i < json_array_size(all); i++) {
-		const json_t *one = json_array_get(all, i);
-
-		printf("%s%s: %s, from %s, last run on %s\n",
-		       ctl_text(one, "name"),
-		       json_is_true(json_object_get(one, "shared"))
-			       ? " (shared)"
-			       : "",
-		       ctl_text(one, "state"), ctl_text(one, "from"),
-		       ctl_text(one, "node"));
-	}
+	printf("%s%s: %s, from %s, last run on %s\n", ctl_text(one, "name"),
+	       json_is_true(json_object_get(one, "shared")) ? " (shared)" : "",
+	       ctl_text(one, "state"), ctl_text(one, "from"),
+	       ctl_text(one, "node"));
 }
+
+const struct ctl_listing ctl_listing_migrations = {
+	.key = "migrations",
+	.item = print_migration,
+};

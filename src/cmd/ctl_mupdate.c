@@ -208,5 +208,5 @@ enum ctl_status ctl_mupdate_export(struct ctl *ctl, bool text)
 				"the list is incomplete\n");
 		return CTL_UNKNOWN;
 	}
-	return fflush(stdout) == 0 ? status : CTL_NOT_DONE;
+	return ctl_flush_output() ? status : CTL_NOT_DONE;
 }

@@ -7,6 +7,7 @@
 
 #include "base/units.h"
 #include "cmd/ctl.h"
+#include "cmd/listing/ctl_listing.h"
 
 static bool flag(const json_t *object, const char *key)
 {
@@ -41,19 +42,17 @@ static void print_user(const json_t *user)
 	       *backend ? " on backend " : "", backend);
 }
 
-void ctl_print_users(const json_t *result)
+static void print_user_heading(void)
 {
-	const json_t *users = json_object_get(result, "users");
-	const json_t *user;
-	size_t index;
-
-	if (!json_array_size(users)) {
-		printf("no users\n");
-		return;
-	}
 	printf("%-32s  %6s  %9s  %s\n", "user", "group", "mailboxes", "");
-	json_array_foreach(users, index, user) print_user(user);
 }
+
+const struct ctl_listing ctl_listing_users = {
+	.key = "users",
+	.if_empty = "no users",
+	.heading = print_user_heading,
+	.item = print_user,
+};
 
 /* On one line, or a line each. */
 static void print_acl(bool inside, json_t *acl)
@@ -66,28 +65,25 @@ static void print_acl(bool inside, json_t *acl)
 		       json_string_value(rights));
 }
 
-void ctl_print_mailboxes(const json_t *result)
+static void print_mailbox(const json_t *mailbox)
 {
-	const json_t *mailboxes = json_object_get(result, "mailboxes");
-	const json_t *mailbox;
-	size_t index;
+	const char *folder = ctl_text(mailbox, "folder");
 
-	json_array_foreach(mailboxes, index, mailbox)
-	{
-		const char *folder = ctl_text(mailbox, "folder");
-
-		printf("%-40s  ", *folder ? folder : ctl_text(mailbox, "name"));
-		if (ctl_number(mailbox, "group"))
-			printf("group %" PRIu64 " ",
-			       ctl_number(mailbox, "group"));
-		else
-			printf("%s ", ctl_text(mailbox, "location"));
-		if (flag(mailbox, "quarantined"))
-			printf("in quarantine ");
-		print_acl(true, json_object_get(mailbox, "acl"));
-		printf("\n");
-	}
+	printf("%-40s  ", *folder ? folder : ctl_text(mailbox, "name"));
+	if (ctl_number(mailbox, "group"))
+		printf("group %" PRIu64 " ", ctl_number(mailbox, "group"));
+	else
+		printf("%s ", ctl_text(mailbox, "location"));
+	if (flag(mailbox, "quarantined"))
+		printf("in quarantine ");
+	print_acl(true, json_object_get(mailbox, "acl"));
+	printf("\n");
 }
+
+const struct ctl_listing ctl_listing_mailboxes = {
+	.key = "mailboxes",
+	.item = print_mailbox,
+};
 
 void ctl_print_seen(const json_t *result)
 {

@@ -6,6 +6,7 @@
 
 #include "base/units.h"
 #include "cmd/ctl.h"
+#include "cmd/listing/ctl_listing.h"
 
 /* `absent` stands for null: no limit, or an unknown usage. */
 static void print_value(const json_t *object, const char *key, bool is_size,
@@ -38,19 +39,18 @@ static void print_user(const json_t *user)
 	printf("\n");
 }
 
-void ctl_print_quotas(const json_t *result)
+static void print_heading(void)
 {
-	const json_t *users = json_object_get(result, "users");
-
-	if (json_array_size(users) == 0) {
-		printf("no users\n");
-		return;
-	}
 	printf("%-32s%12s%12s%10s%10s%8s\n", "user", "size", "limit",
 	       "messages", "limit", "used");
-	for (size_t i = 0; i < json_array_size(users); i++)
-		print_user(json_array_get(users, i));
 }
+
+const struct ctl_listing ctl_listing_quotas = {
+	.key = "users",
+	.if_empty = "no users",
+	.heading = print_heading,
+	.item = print_user,
+};
 
 void ctl_print_quota_default(const json_t *result)
 {

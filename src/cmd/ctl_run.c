@@ -120,24 +120,38 @@ void ctl_print_nothing(const json_t *result unused_arg)
 {
 }
 
+static enum ctl_status call_and_print(struct ctl *ctl,
+				      const struct ctl_command *command,
+				      json_t *args, json_t **result_r)
+{
+	enum ctl_status status;
+
+	if (command->listing)
+		return ctl_list(ctl, command->name, args, command->listing,
+				result_r);
+	status = ctl_call(ctl, command->name, args, result_r);
+	if (status != CTL_DONE)
+		return status;
+	if (ctl->json) {
+		ctl_print_json(*result_r);
+	} else {
+		ctl_print_warning(*result_r);
+		command->print(*result_r);
+	}
+	return CTL_DONE;
+}
+
 /* Takes over `args`. */
 static enum ctl_status
 send_request(struct ctl *ctl, const struct ctl_command *command, json_t *args)
 {
 	json_t *result;
-	enum ctl_status status = ctl_call(ctl, command->name, args, &result);
+	enum ctl_status status = call_and_print(ctl, command, args, &result);
 
 	if (status != CTL_DONE)
 		return status;
-	if (ctl->json) {
-		ctl_print_json(result);
-	} else {
-		const char *warning = ctl_text(result, "warning");
-
-		if (*warning)
-			fprintf(stderr, "murderctl: warning: %s\n", warning);
-		command->print(result);
-	}
+	if ((command->flags & ADMIN_READS) && !ctl_flush_output())
+		status = CTL_NOT_DONE;
 	if (command->fails_if && ctl_number(result, command->fails_if) > 0)
 		status = CTL_NOT_DONE;
 	json_decref(result);

@@ -6,68 +6,96 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "base/arena.h"
 #include "cmd/ctl.h"
+#include "cmd/listing/ctl_listing.h"
+
+struct row {
+	struct slice user;
+	struct slice node;
+	struct slice protocol;
+	struct slice ip;
+	struct slice rest; /* the other columns, formatted */
+	uint64_t seconds;
+};
+
+/* The rows are sorted, so all are kept: at most SESSIONS_LISTED_MAX. */
+static struct { /* tidy: allow globals: murderctl prints one table */
+	struct buf rows;
+	struct arena texts;
+} table;
 
 /* By user, then the oldest first. */
 static int order(const void *a, const void *b)
 {
-	const json_t *first = *(const json_t *const *)a;
-	const json_t *second = *(const json_t *const *)b;
-	int by_user = strcmp(ctl_text(first, "user"), ctl_text(second, "user"));
+	const struct row *first = a;
+	const struct row *second = b;
+	int by_user = slice_cmp(first->user, second->user);
 
 	if (by_user != 0)
 		return by_user;
-	return (ctl_number(first, "seconds") < ctl_number(second, "seconds")) -
-	       (ctl_number(first, "seconds") > ctl_number(second, "seconds"));
+	return (first->seconds < second->seconds) -
+	       (first->seconds > second->seconds);
 }
 
-static void print_note(const json_t *row, const char *key, const char *before)
+static struct slice keep_text(const json_t *session, const char *key)
 {
-	if (*ctl_text(row, key))
-		printf("  %s %s", before, ctl_text(row, key));
+	return arena_slice(&table.texts, slice_str(ctl_text(session, key)));
 }
 
-static int width(const json_t *sessions, const char *key, const char *title)
+static void keep_session(const json_t *session)
 {
-	size_t widest = strlen(title);
+	uint64_t s = ctl_number(session, "seconds");
+	struct buf rest = { 0 };
+	struct row row = {
+		.user = keep_text(session, "user"),
+		.node = keep_text(session, "node"),
+		.protocol = keep_text(session, "protocol"),
+		.ip = keep_text(session, "ip"),
+		.seconds = s,
+	};
 
-	for (size_t i = 0; i < json_array_size(sessions); i++) {
-		size_t len = strlen(ctl_text(json_array_get(sessions, i), key));
+	buf_printf(&rest, "%-3s  %3" PRIu64 ":%02" PRIu64 ":%02" PRIu64 "  %s",
+		   json_is_true(json_object_get(session, "tls")) ? "yes" : "no",
+		   s / 3600, s / 60 % 60, s % 60, ctl_text(session, "id"));
+	if (*ctl_text(session, "by"))
+		buf_printf(&rest, "  by %s", ctl_text(session, "by"));
+	if (*ctl_text(session, "backend"))
+		buf_printf(&rest, "  relayed to %s",
+			   ctl_text(session, "backend"));
+	row.rest = arena_slice(&table.texts, buf_slice(&rest));
+	buf_add(&table.rows, &row, sizeof(row));
+	buf_fini(&rest);
+}
 
-		widest = len > widest ? len : widest;
+static void widen(int *width, struct slice text)
+{
+	if ((int)text.len > *width)
+		*width = (int)text.len;
+}
+
+static void print_table(size_t count)
+{
+	struct row *rows = (struct row *)(void *)table.rows.data;
+	int user = (int)strlen("user");
+	int node = (int)strlen("node");
+	int ip = (int)strlen("address");
+
+	qsort(rows, count, sizeof(*rows), order);
+	for (size_t i = 0; i < count; i++) {
+		widen(&user, rows[i].user);
+		widen(&node, rows[i].node);
+		widen(&ip, rows[i].ip);
 	}
-	return (int)widest;
-}
-
-static void print_table(const json_t *sessions)
-{
-	size_t count = json_array_size(sessions);
-	const json_t **rows = mem_zalloc(count, sizeof(const json_t *));
-	int user = width(sessions, "user", "user");
-	int node = width(sessions, "node", "node");
-	int ip = width(sessions, "ip", "address");
-
-	for (size_t i = 0; i < count; i++)
-		rows[i] = json_array_get(sessions, i);
-	qsort(rows, count, sizeof(const json_t *), order);
 	printf("%-*s  %-*s  %-8s  %-*s  %-3s  %9s  %s\n", user, "user", node,
 	       "node", "protocol", ip, "address", "TLS", "connected", "id");
-	for (size_t i = 0; i < count; i++) {
-		const json_t *row = rows[i];
-		uint64_t s = ctl_number(row, "seconds");
-
-		printf("%-*s  %-*s  %-8s  %-*s  %-3s  %3" PRIu64 ":%02" PRIu64
-		       ":%02" PRIu64 "  %s",
-		       user, ctl_text(row, "user"), node, ctl_text(row, "node"),
-		       ctl_text(row, "protocol"), ip, ctl_text(row, "ip"),
-		       json_is_true(json_object_get(row, "tls")) ? "yes" : "no",
-		       s / 3600, s / 60 % 60, s % 60, ctl_text(row, "id"));
-		print_note(row, "by", "by");
-		print_note(row, "backend", "relayed to");
-		printf("\n");
-	}
-	mem_free(rows);
+	for (size_t i = 0; i < count; i++)
+		printf("%-*.*s  %-*.*s  %-8.*s  %-*.*s  %.*s\n", user,
+		       SLICE_FMT(rows[i].user), node, SLICE_FMT(rows[i].node),
+		       SLICE_FMT(rows[i].protocol), ip, SLICE_FMT(rows[i].ip),
+		       SLICE_FMT(rows[i].rest));
+	buf_fini(&table.rows);
+	arena_fini(&table.texts);
 }
 
 static void print_missing(const json_t *result, const char *consequence)
@@ -86,22 +114,30 @@ static void print_missing(const json_t *result, const char *consequence)
 	}
 }
 
-void ctl_print_sessions(const json_t *result)
+static void print_sessions(const json_t *result, uint64_t count)
 {
-	const json_t *sessions = json_object_get(result, "sessions");
-
-	if (json_array_size(sessions) > 0)
-		print_table(sessions);
-	else
-		printf("no sessions\n");
+	if (count > 0)
+		print_table((size_t)count);
 	if (json_is_true(json_object_get(result, "truncated")))
 		printf("there are more; name a user to see all of theirs\n");
 	print_missing(result, "its sessions are not listed");
 }
 
-void ctl_print_kick(const json_t *result)
+const struct ctl_listing ctl_listing_sessions = {
+	.key = "sessions",
+	.if_empty = "no sessions",
+	.item = keep_session,
+	.end = print_sessions,
+};
+
+static void print_kicked(const json_t *result, uint64_t listed unused_arg)
 {
 	ctl_print_count(ctl_number(result, "count"), "session", "sessions");
 	printf(" closed\n");
 	print_missing(result, "sessions there may still be open");
 }
+
+const struct ctl_listing ctl_listing_kicked = {
+	.key = "sessions",
+	.end = print_kicked,
+};

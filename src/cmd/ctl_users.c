@@ -10,6 +10,7 @@
 
 #include "base/units.h"
 #include "cmd/ctl_command.h"
+#include "cmd/listing/ctl_listing.h"
 
 #define LABEL "%-13s"
 
@@ -83,38 +84,42 @@ enum ctl_status ctl_run_user_remove(struct ctl *ctl,
 
 /* ---- lists ---- */
 
-static void print_rosters(const json_t *result, const char *key,
-			  const char *members)
+static void print_roster(const json_t *item, const char *members)
 {
-	const json_t *items = json_object_get(result, key);
-
-	if (json_array_size(items) == 0)
-		printf("no %s\n", key);
-	for (size_t i = 0; i < json_array_size(items); i++) {
-		const json_t *item = json_array_get(items, i);
-
-		if (json_array_size(json_object_get(item, members)) > 0)
-			printf("%-32s  ", ctl_text(item, "name"));
-		else
-			printf("%s", ctl_text(item, "name"));
-		print_names(item, members);
-	}
+	if (json_array_size(json_object_get(item, members)) > 0)
+		printf("%-32s  ", ctl_text(item, "name"));
+	else
+		printf("%s", ctl_text(item, "name"));
+	print_names(item, members);
 }
 
-void ctl_print_aliases(const json_t *result)
+static void print_with_users(const json_t *item)
 {
-	print_rosters(result, "aliases", "users");
+	print_roster(item, "users");
 }
 
-void ctl_print_acl_groups(const json_t *result)
+static void print_domain(const json_t *item)
 {
-	print_rosters(result, "groups", "users");
+	print_roster(item, "administrators");
 }
 
-void ctl_print_domains(const json_t *result)
-{
-	print_rosters(result, "domains", "administrators");
-}
+const struct ctl_listing ctl_listing_aliases = {
+	.key = "aliases",
+	.if_empty = "no aliases",
+	.item = print_with_users,
+};
+
+const struct ctl_listing ctl_listing_acl_groups = {
+	.key = "groups",
+	.if_empty = "no groups",
+	.item = print_with_users,
+};
+
+const struct ctl_listing ctl_listing_domains = {
+	.key = "domains",
+	.if_empty = "no domains",
+	.item = print_domain,
+};
 
 /* Values are quoted, as they may have several lines. */
 void ctl_print_metadata(const json_t *result)

@@ -79,6 +79,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/setup/ctl_setup_ask.c
 
 src_cmd_libcmd_a_SOURCES += \
+	src/cmd/listing/ctl_listing.c \
+	src/cmd/listing/ctl_listing.h \
 	src/cmd/migrate/passwords.c src/cmd/migrate/passwords.h \
 	src/cmd/pop3/import_uidls.c src/cmd/pop3/import_uidls.h \
 	src/cmd/scripts/ctl_sieve.c src/cmd/scripts/ctl_sieve.h \

@@ -9,6 +9,11 @@
 
 # base
 
+fuzz_programs += test/fuzz/fuzz_json_split
+test_fuzz_fuzz_json_split_SOURCES = test/fuzz/fuzz_json_split.c
+test_fuzz_fuzz_json_split_LDADD = $(BASE_STACK)
+test_fuzz_fuzz_json_split_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_ldap_filter
 test_fuzz_fuzz_ldap_filter_SOURCES = test/fuzz/fuzz_ldap_filter.c
 test_fuzz_fuzz_ldap_filter_LDADD = $(BASE_STACK)

@@ -6,6 +6,7 @@
 
 #include "cmd/ctl.h"
 #include "cmd/ctl_time.h"
+#include "cmd/listing/ctl_listing.h"
 
 static void print_unavailable(const json_t *result)
 {
@@ -35,23 +36,29 @@ static void print_message(const json_t *message)
 	printf("\n");
 }
 
-void ctl_print_queue(const json_t *result)
+static void print_heading(void)
 {
-	const json_t *messages = json_object_get(result, "messages");
-	uint64_t total = ctl_number(result, "total");
-	size_t count = json_array_size(messages);
+	printf("%-10s  %-8s  %-16s  %10s  %s\n", "id", "kind", "queued",
+	       "bytes", "user -> recipient");
+}
 
-	if (count > 0)
-		printf("%-10s  %-8s  %-16s  %10s  %s\n", "id", "kind", "queued",
-		       "bytes", "user -> recipient");
-	else if (ctl_number(result, "failed") == 0)
+static void print_end(const json_t *result, uint64_t count)
+{
+	uint64_t total = ctl_number(result, "total");
+
+	if (count == 0 && ctl_number(result, "failed") == 0)
 		printf("the queue is empty\n");
-	for (size_t i = 0; i < count; i++)
-		print_message(json_array_get(messages, i));
 	if (total > count)
 		printf("and %" PRIu64 " more\n", total - count);
 	print_unavailable(result);
 }
+
+const struct ctl_listing ctl_listing_queue = {
+	.key = "messages",
+	.heading = print_heading,
+	.item = print_message,
+	.end = print_end,
+};
 
 void ctl_print_queue_flushed(const json_t *result)
 {

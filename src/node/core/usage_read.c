@@ -36,6 +36,11 @@ static void read_replica(struct read_index *index)
 	finish(read, err);
 }
 
+static void read_stale(struct task *task)
+{
+	read_replica(&container_of(task, struct usage_read, task)->read);
+}
+
 static void read_result(struct proposal *proposal)
 {
 	struct usage_read *read = proposal->owner;
@@ -78,7 +83,10 @@ void usage_read_start(struct usage_read *read, usage_read_done *done)
 	MUST(read->count <= MAILGROUP_USAGE_ROOTS_MAX);
 	read->done = done;
 	read->read = (struct read_index){ .home = read->home, .owner = read };
-	if (replica)
+	if (read->stale)
+		task_post(read->home, &read->task,
+			  replica ? read_stale : finish_unavailable);
+	else if (replica)
 		replica_read_index(replica, &read->read, read_replica);
 	else if (remote && node_feature_level(read->node) >=
 				   mailgroup_command_level(MAILGROUP_USAGE))

@@ -25,6 +25,7 @@ struct usage_read {
 	const uint64_t *roots; /* directory_user.id */
 	struct mailgroup_usage *usages;
 	size_t count; /* of both; at most MAILGROUP_USAGE_ROOTS_MAX */
+	bool stale;   /* reads the local replica as it is, or fails at once */
 
 	/* the result: ERR_NONE and `usages`, or ERR_UNAVAILABLE */
 	enum err err;

@@ -36,6 +36,11 @@ struct admin_reply {
 struct admin_sink {
 	/* `progress` is borrowed. */
 	void (*progress)(struct admin_sink *sink, json_t *progress);
+	/*
+	 * The next items of the result's array `key` (admin_list.h), borrowed.
+	 * After false, call admin_output_taken when there is room for more.
+	 */
+	bool (*items)(struct admin_sink *sink, const char *key, json_t *items);
 	/* The call takes input again; offer it from a later turn. */
 	void (*resume)(struct admin_sink *sink);
 	/* Whether the caller has gone, even if it has left unread input. */
@@ -58,6 +63,9 @@ void admin_run(const struct admin_caller *caller, const char *name,
  * Returns how many were taken. After 0, wait for the sink's `resume` or `end`.
  */
 size_t admin_input(struct admin_call *call, struct slice in);
+
+/* The sink has room for more items. The call may end inside. */
+void admin_output_taken(struct admin_call *call);
 
 /* The caller has gone. The call ends as soon as it can, possibly at once. */
 void admin_hang_up(struct admin_call *call);

@@ -214,17 +214,6 @@ must_use bool admin_read(struct admin_call *call, uint32_t group,
 /* Ends it. False: it had failed, and so has the call. */
 must_use bool admin_read_end(struct admin_call *call, struct store_txn **txnp);
 
-/* Adds an object for each row; on a worker. */
-typedef void admin_list_walk(struct admin_call *call, struct store_txn *txn,
-			     json_t *items);
-
-/*
- * Ends the call with {key: [...]} of the directory's newest state. It has no
- * state of its own. `key` is static.
- */
-void admin_list(struct admin_call *call, const char *key,
-		admin_list_walk *walk);
-
 /* Adds what concerns the whole cluster to `result`, and ends the call. */
 void admin_cluster(struct admin_call *call, json_t *result);
 

@@ -42,6 +42,7 @@ struct admin_link {
 	struct client client;
 	struct buf caller; /* its name */
 	struct admin_sink sink;
+	const char *listing; /* the key of an array that is partly sent */
 	bool paused;
 	bool refused; /* a request failed: nothing more is read */
 	bool used;    /* it has sent a request */
@@ -49,15 +50,21 @@ struct admin_link {
 
 /* ---- answers ---- */
 
+static void send_json(struct admin_link *link, const json_t *value,
+		      size_t flags)
+{
+	char *text = json_dumps(value, JSON_COMPACT | flags);
+
+	MUST(text);
+	io_stream_write(link->stream, slice_str(text));
+	free(text); /* tidy: allow free: jansson's memory */
+}
+
 static void send_line(struct admin_link *link, json_t *object)
 {
 	if (link->stream) {
-		char *text = json_dumps(object, JSON_COMPACT);
-
-		MUST(text);
-		io_stream_write(link->stream, slice_str(text));
+		send_json(link, object, 0);
 		io_stream_write(link->stream, SLICE_LIT("\n"));
-		free(text); /* tidy: allow free: jansson's memory */
 	}
 	json_decref(object);
 }
@@ -115,6 +122,44 @@ static bool is_gone(struct admin_sink *sink)
 	       io_stream_peer_state(link->stream) == IO_PEER_GONE;
 }
 
+static bool send_items(struct admin_sink *sink, const char *key, json_t *items)
+{
+	struct admin_link *link = link_of(sink);
+
+	if (!link->stream || json_array_size(items) == 0)
+		return true;
+	if (link->listing) {
+		io_stream_write(link->stream, SLICE_LIT(","));
+	} else {
+		/* The client may write to a pager, and costs only one page. */
+		io_stream_set_stall(link->stream, UINT32_MAX);
+		io_stream_write(link->stream,
+				SLICE_LIT(ADMIN_RESULT_PREFIX "{\""));
+		io_stream_write(link->stream, slice_str(key));
+		io_stream_write(link->stream, SLICE_LIT("\":["));
+		link->listing = key;
+	}
+	send_json(link, items, JSON_EMBED);
+	return io_stream_queued(link->stream) < IO_STREAM_HIGH;
+}
+
+/* Sends the last items, and the result's other members. */
+static void finish_listing(struct admin_link *link, json_t *result)
+{
+	json_t *others = json_copy(result);
+
+	(void)send_items(&link->sink, link->listing,
+			 json_object_get(result, link->listing));
+	json_object_del(others, link->listing);
+	io_stream_write(link->stream, SLICE_LIT("]"));
+	if (json_object_size(others) > 0) {
+		io_stream_write(link->stream, SLICE_LIT(","));
+		send_json(link, others, JSON_EMBED);
+	}
+	io_stream_write(link->stream, SLICE_LIT("}}\n"));
+	json_decref(others);
+}
+
 static void send_reply(struct admin_sink *sink, struct admin_reply *reply)
 {
 	struct admin_link *link = link_of(sink);
@@ -123,11 +168,16 @@ static void send_reply(struct admin_sink *sink, struct admin_reply *reply)
 		link_free(link);
 		return;
 	}
-	if (reply->result)
+	if (link->listing && !reply->result)
+		io_stream_write(link->stream, SLICE_LIT("\n"));
+	if (link->listing && reply->result)
+		finish_listing(link, reply->result);
+	else if (reply->result)
 		send_line(link, json_pack("{s:i, s:b, s:O}", "v", ADMIN_VERSION,
 					  "ok", 1, "result", reply->result));
 	else
 		send_failure(link, reply->err, reply->text, reply->unknown);
+	link->listing = NULL;
 	if (reply->data.len > 0)
 		io_stream_write_buf(link->stream, &reply->data);
 	if (link->socket->stopped || link->refused)
@@ -214,6 +264,14 @@ static void stream_up(struct io_stream *stream)
 		io_stream_abort(stream, ERR_DENIED);
 }
 
+static void stream_below(struct io_stream *stream)
+{
+	struct admin_link *link = io_stream_owner(stream);
+
+	if (link->listing)
+		admin_output_taken(link->sink.call);
+}
+
 static void stream_closed(struct io_stream *stream, enum err err unused_arg)
 {
 	struct admin_link *link = io_stream_owner(stream);
@@ -228,6 +286,7 @@ static void stream_closed(struct io_stream *stream, enum err err unused_arg)
 static const struct io_stream_ops stream_ops = {
 	.up = stream_up,
 	.input = stream_input,
+	.below = stream_below,
 	.closed = stream_closed,
 };
 
@@ -273,6 +332,7 @@ static void accept_admin(void *arg, struct io_loop *loop,
 	buf_printf(&link->caller, "unix:%lu",
 		   (unsigned long)link->client.addr.local.uid);
 	link->sink = (struct admin_sink){ .progress = send_progress,
+					  .items = send_items,
 					  .resume = resume_input,
 					  .is_gone = is_gone,
 					  .end = send_reply };

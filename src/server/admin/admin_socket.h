@@ -13,6 +13,9 @@
  * is followed by messages: a line {"size":n,"flags":[..],"date":..} and then n
  * octets each (admin_import.c), and `log.dump` by a line for each piece
  * that the peer has taken (server/admin/repair/admin_log.c).
+ *
+ * The line of a long listing is written as the client reads it. If the listing
+ * fails midway, that line ends unfinished, and the error follows on the next.
  */
 #ifndef SERVER_ADMIN_ADMIN_SOCKET_H
 #define SERVER_ADMIN_ADMIN_SOCKET_H
@@ -24,6 +27,9 @@
 
 #define ADMIN_LINE_MAX (1024 * 1024) /* octets of one request line */
 #define ADMIN_CONNECTIONS_MAX 64
+
+/* How every release begins the line of a successful reply. */
+#define ADMIN_RESULT_PREFIX "{\"v\":1,\"ok\":true,\"result\":"
 
 struct admin_socket;
 struct node;

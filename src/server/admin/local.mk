@@ -10,12 +10,16 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_command.h \
 	src/server/admin/admin_commands.def \
 	src/server/admin/admin_input.c \
+	src/server/admin/admin_list.c \
+	src/server/admin/admin_list.h \
 	src/server/admin/admin_mail.c \
 	src/server/admin/admin_mail.h \
 	src/server/admin/admin_socket.c \
 	src/server/admin/admin_socket.h \
 	src/server/admin/admin_tell.c \
 	src/server/admin/admin_tell.h \
+	src/server/admin/group_probe.c \
+	src/server/admin/group_probe.h \
 	src/server/admin/accounts/admin_account.c \
 	src/server/admin/accounts/admin_password.c \
 	src/server/admin/accounts/admin_password.h \

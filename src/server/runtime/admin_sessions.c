@@ -7,7 +7,7 @@
 #include "cluster/directory/backends.h"
 #include "node/core/node_peers.h"
 #include "node/core/user_names.h"
-#include "server/admin/admin_call.h"
+#include "server/admin/admin_list.h"
 #include "server/runtime/sessions.h"
 #include "server/conn/server.h"
 
@@ -35,6 +35,7 @@ struct survey {
 	struct timer timer;
 	json_t *sessions;
 	json_t *missing;
+	uint64_t listed;
 	uint64_t count;
 	bool truncated;
 };
@@ -148,13 +149,17 @@ static void take_page(struct survey *survey, struct asked *member,
 	for (size_t i = 0; i < json_array_size(rows); i++) {
 		json_t *row = json_array_get(rows, i);
 
-		if (json_array_size(survey->sessions) == SESSIONS_LISTED_MAX)
+		if (survey->listed == SESSIONS_LISTED_MAX) {
 			survey->truncated = true;
-		else if (json_object_set(row, "node", member->name) == 0)
+		} else if (json_object_set(row, "node", member->name) == 0) {
 			json_array_append(survey->sessions, row);
+			survey->listed++;
+		}
 	}
 	survey->count = survey->kick ? survey->count + json_array_size(rows)
-				     : json_array_size(survey->sessions);
+				     : survey->listed;
+	/* A kick must not wait for its reader. The limit bounds the text. */
+	(void)admin_put_items(survey->call, "sessions", survey->sessions);
 	json_decref(rows);
 	member->loop = loop;
 	member->after = after;

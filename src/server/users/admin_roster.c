@@ -10,6 +10,7 @@
 #include "cluster/directory/people.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_list.h"
 #include "server/users/user_report.h"
 
 struct edit {
@@ -277,10 +278,12 @@ void admin_domain_remove(struct admin_call *call)
 
 /* ---- lists ---- */
 
+/* A page ends between two rosters. */
 static void list_rosters(const struct admin_call *call, struct store_txn *txn,
-			 enum roster_kind kind, json_t *items)
+			 enum roster_kind kind, struct admin_page *page)
 {
 	struct slice only = admin_text_or_none(call, "name");
+	const struct roster_entry after = { .kind = kind, .name = page->after };
 	struct slice name = SLICE_NONE;
 	struct directory_walk walk;
 	struct roster_entry entry;
@@ -289,46 +292,54 @@ static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 	if (only.len > 0)
 		roster_walk_members(&walk, txn, kind, only);
 	else
-		roster_walk(&walk, txn, kind, NULL);
+		roster_walk(&walk, txn, kind, after.name.len ? &after : NULL);
 	while (roster_next(&walk, &entry)) {
+		if (slice_eq(entry.name, after.name))
+			continue;
 		if (!slice_eq(entry.name, name)) {
+			if (page->is_full)
+				break;
 			users = json_array();
 			json_array_append_new(
-				items, json_pack("{s:o, s:o}", "name",
-						 admin_string(entry.name),
-						 "users", users));
+				page->items, json_pack("{s:o, s:o}", "name",
+						       admin_string(entry.name),
+						       "users", users));
 		}
 		name = entry.name;
+		admin_page_visit(page, name, 0);
 		json_array_append_new(users, admin_string(entry.user));
 	}
 	directory_walk_end(&walk);
 }
 
 static void list_aliases(struct admin_call *call, struct store_txn *txn,
-			 json_t *items)
+			 struct admin_page *page)
 {
-	list_rosters(call, txn, ROSTER_ALIAS, items);
+	list_rosters(call, txn, ROSTER_ALIAS, page);
 }
 
 static void list_groups(struct admin_call *call, struct store_txn *txn,
-			json_t *items)
+			struct admin_page *page)
 {
-	list_rosters(call, txn, ROSTER_GROUP, items);
+	list_rosters(call, txn, ROSTER_GROUP, page);
 }
 
 static void list_domains(struct admin_call *call unused_arg,
-			 struct store_txn *txn, json_t *items)
+			 struct store_txn *txn, struct admin_page *page)
 {
 	struct directory_walk domains;
 	struct slice name;
 
-	directory_domain_walk(&domains, txn, SLICE_NONE);
-	while (directory_domain_next(&domains, &name))
+	directory_domain_walk(&domains, txn, page->after);
+	while (!page->is_full && directory_domain_next(&domains, &name)) {
+		admin_page_visit(page, name, 0);
 		json_array_append_new(
-			items, json_pack("{s:o, s:o}", "name",
-					 admin_string(name), "administrators",
-					 user_report_members(txn, ROSTER_DOMAIN,
-							     name)));
+			page->items,
+			json_pack(
+				"{s:o, s:o}", "name", admin_string(name),
+				"administrators",
+				user_report_members(txn, ROSTER_DOMAIN, name)));
+	}
 	directory_walk_end(&domains);
 }
 

@@ -12,6 +12,8 @@
 #include "cluster/directory/quota.h"
 #include "node/core/usage_read.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/admin_list.h"
+#include "server/admin/group_probe.h"
 
 #define OVER_PERCENT_MAX 1000
 
@@ -254,8 +256,19 @@ void admin_quota_default(struct admin_call *call)
 			    default_put_messages);
 }
 
-/* ---- quota list: USERS (worker) -> USAGE, group by group -> the answer ----
- */
+/* ---- quota list ---- */
+
+/* Users in memory at once. Many, so that each request to a group has many. */
+#define BATCH_USERS_MAX 16384
+
+enum {
+	COLLECT,
+	PROBE,
+	READ,
+	NOTE,
+	FORMAT,
+	SEND
+};
 
 struct row {
 	struct slice name;
@@ -272,12 +285,15 @@ struct listing {
 	struct arena arena;
 	struct row *rows;
 	size_t count;
-	enum err err;
-	size_t at; /* the first row of the next batch */
+	struct buf after; /* the batch's last user; empty: no batch follows */
+	size_t at;        /* the first row of the next request */
+	size_t formatted;
+	struct group_probe probe;
 	uint64_t roots[MAILGROUP_USAGE_ROOTS_MAX];
 	struct mailgroup_usage usages[MAILGROUP_USAGE_ROOTS_MAX];
 	struct usage_read read;
-	json_t *result;
+	json_t *users;
+	json_int_t unknown;
 };
 
 static void listing_fini(struct admin_call *call)
@@ -285,6 +301,9 @@ static void listing_fini(struct admin_call *call)
 	struct listing *listing = call->state;
 
 	arena_fini(&listing->arena);
+	buf_fini(&listing->after);
+	group_probe_fini(&listing->probe);
+	json_decref(listing->users);
 	mem_free(listing->rows);
 	mem_free(listing);
 }
@@ -322,31 +341,110 @@ static int by_name(const void *a, const void *b)
 	return slice_cmp(left->name, right->name);
 }
 
-/* On a worker. Users without mailboxes here have no quota to show. */
-static void collect_users(struct admin_call *call)
+/* Users without mailboxes here have no quota to show. */
+static enum err read_users(struct flow *flow, struct store_txn *txn)
 {
-	struct listing *listing = call->state;
-	struct store_env *env = replica_env(node_directory(call->node));
-	struct slice name = admin_text_or_none(call, "name");
+	struct listing *listing = admin_state(flow);
+	struct slice name = admin_text_or_none(flow->owner, "name");
 	struct directory_walk walk;
 	struct directory_user user;
-	struct store_txn *txn;
+	size_t visited = 0;
 
-	listing->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-	if (listing->err)
-		return;
-	directory_user_walk(&walk, txn, SLICE_NONE);
-	while (!name.data && directory_user_next(&walk, &user))
+	if (name.data) {
+		if (directory_user_find(txn, name, &user))
+			add_row(listing, txn, &user);
+		return ERR_NONE;
+	}
+	directory_user_walk(&walk, txn, buf_slice(&listing->after));
+	for (; visited < BATCH_USERS_MAX && directory_user_next(&walk, &user);
+	     visited++)
 		if (user.mailboxes > 0)
 			add_row(listing, txn, &user);
+	buf_clear(&listing->after);
+	if (visited == BATCH_USERS_MAX)
+		buf_add_slice(&listing->after, user.name);
 	directory_walk_end(&walk);
-	if (name.data && directory_user_find(txn, name, &user))
-		add_row(listing, txn, &user);
-	listing->err = store_txn_error(txn);
-	store_end(&txn);
+	return ERR_NONE;
+}
+
+static enum err collect_users(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+	enum err err;
+
+	arena_fini(&listing->arena);
+	listing->arena = (struct arena){ 0 };
+	listing->count = 0;
+	listing->at = 0;
+	listing->formatted = 0;
+	err = flow_read(flow, 0, read_users);
 	if (listing->count > 0)
 		qsort(listing->rows, listing->count, sizeof(struct row),
 		      by_group);
+	return err;
+}
+
+static struct flow_next collect(struct flow *flow)
+{
+	return flow_on_pool(flow, collect_users, PROBE);
+}
+
+static struct flow_next probe(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+
+	for (size_t i = 0; listing->count > 1 && i < listing->count; i++)
+		group_probe_ask(flow, &listing->probe, listing->rows[i].group);
+	return group_probe_await(flow, &listing->probe, READ);
+}
+
+static void usage_arrived(struct usage_read *read)
+{
+	flow_resume(read->owner, read->err);
+}
+
+static struct flow_next read_usage(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+	struct usage_read *read = &listing->read;
+	uint32_t group;
+
+	if (flow->node->stopping)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (listing->at == listing->count)
+		return flow_go(flow, FORMAT);
+	group = listing->rows[listing->at].group;
+	*read = (struct usage_read){
+		.node = flow->node,
+		.home = flow->home,
+		.owner = flow,
+		.group = group,
+		.roots = listing->roots,
+		.usages = listing->usages,
+		.stale = id_set_has(&listing->probe.unavailable, group),
+	};
+	for (size_t i = listing->at;
+	     i < listing->count && listing->rows[i].group == group &&
+	     read->count < MAILGROUP_USAGE_ROOTS_MAX;
+	     i++)
+		listing->roots[read->count++] = listing->rows[i].root;
+	usage_read_start(read, usage_arrived);
+	return flow_wait(NOTE);
+}
+
+static struct flow_next note_usage(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+	struct row *rows = &listing->rows[listing->at];
+
+	for (size_t i = 0; !flow->err && i < listing->read.count; i++) {
+		rows[i].usage = listing->usages[i];
+		rows[i].known = true;
+	}
+	if (flow->err)
+		id_set_add(&listing->probe.unavailable, rows->group);
+	listing->at += listing->read.count;
+	return flow_go(flow, READ);
 }
 
 static json_t *known_json(const struct row *row, uint64_t value)
@@ -369,91 +467,71 @@ static json_t *row_json(const struct row *row, uint64_t percent)
 			 limited ? known_json(row, percent) : json_null());
 }
 
-/* On a worker. --over keeps users whose usage is unknown. */
-static void make_result(struct admin_call *call)
+/* --over keeps users whose usage is unknown. */
+static enum err format_rows(struct flow *flow)
 {
-	struct listing *listing = call->state;
-	json_t *users = json_array();
-	json_int_t unknown = 0;
+	struct listing *listing = admin_state(flow);
 
-	if (listing->count > 0)
+	if (listing->formatted == 0 && listing->count > 0)
 		qsort(listing->rows, listing->count, sizeof(struct row),
 		      by_name);
-	for (size_t i = 0; i < listing->count; i++) {
-		const struct row *row = &listing->rows[i];
+	for (unsigned i = 0;
+	     i < ADMIN_PAGE_ROWS && listing->formatted < listing->count; i++) {
+		const struct row *row = &listing->rows[listing->formatted++];
 		uint64_t percent = percent_used(row->usage, row->limits);
 
-		unknown += !row->known;
+		listing->unknown += !row->known;
 		if (!row->known || percent >= listing->over_percent)
-			json_array_append_new(users, row_json(row, percent));
+			json_array_append_new(listing->users,
+					      row_json(row, percent));
 	}
-	listing->result = json_pack(
-		"{s:o, s:I, s:s*}", "users", users, "unknown", unknown,
-		"warning",
-		unknown ? "the usage of some users is unknown, because their "
-			  "mail group is unavailable; see `murderctl status`"
-			: NULL);
+	return ERR_NONE;
 }
 
-static void send_result(struct admin_call *call)
+static struct flow_next format_page(struct flow *flow)
 {
+	return flow_on_pool(flow, format_rows, SEND);
+}
+
+static struct flow_next send_page(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+	bool ends_batch = listing->formatted == listing->count;
+
+	if (ends_batch && listing->after.len == 0)
+		return flow_end(flow, ERR_NONE);
+	return admin_send_items(flow, "users", listing->users,
+				ends_batch ? COLLECT : FORMAT);
+}
+
+static const struct flow_step list_steps[] = {
+	[COLLECT] = { "read a batch of users", collect, THEN(PROBE) },
+	[PROBE] = { "probe their groups", probe, THEN(READ) },
+	[READ] = { "read their usage", read_usage, THEN(NOTE, FORMAT) },
+	[NOTE] = { "note it", note_usage, THEN(READ), TAKES_ERRORS },
+	[FORMAT] = { "format a page", format_page, THEN(SEND) },
+	[SEND] = { "send it", send_page, THEN(COLLECT, FORMAT), WAITS_LONG },
+};
+
+static void list_finish(struct admin_call *call)
+{
+	static const char warning[] =
+		"the usage of some users is unknown, because their mail group "
+		"is unavailable; see `murderctl status`";
 	const struct listing *listing = call->state;
 
-	admin_ok(call, listing->result);
-}
-
-static void read_batch(struct admin_call *call);
-
-static void batch_read(struct usage_read *read)
-{
-	struct admin_call *call = read->owner;
-	struct listing *listing = call->state;
-
-	for (size_t i = 0; !read->err && i < read->count; i++) {
-		listing->rows[listing->at].usage = listing->usages[i];
-		listing->rows[listing->at++].known = true;
-	}
-	/* A group that does not answer costs one timeout, not one a batch. */
-	while (read->err && listing->at < listing->count &&
-	       listing->rows[listing->at].group == read->group)
-		listing->at++;
-	read_batch(call);
-}
-
-static void read_batch(struct admin_call *call)
-{
-	struct listing *listing = call->state;
-	struct usage_read *read = &listing->read;
-
-	if (listing->err || call->node->stopping) {
-		admin_fail(call, ERR_UNAVAILABLE,
-			   "cannot read the users on this node; see `murderctl "
-			   "status`");
-		return;
-	}
-	if (listing->at == listing->count) {
-		admin_on_pool(call, make_result, send_result);
-		return;
-	}
-	*read = (struct usage_read){
-		.node = call->node,
-		.home = io_loop_executor(call->node->main),
-		.owner = call,
-		.group = listing->rows[listing->at].group,
-		.roots = listing->roots,
-		.usages = listing->usages,
-	};
-	for (size_t i = listing->at;
-	     i < listing->count && listing->rows[i].group == read->group &&
-	     read->count < MAILGROUP_USAGE_ROOTS_MAX;
-	     i++)
-		listing->roots[read->count++] = listing->rows[i].root;
-	usage_read_start(read, batch_read);
+	if (call->flow.err)
+		admin_list_fail(call);
+	else
+		admin_ok(call,
+			 json_pack("{s:O, s:I, s:s*}", "users", listing->users,
+				   "unknown", listing->unknown, "warning",
+				   listing->unknown ? warning : NULL));
 }
 
 static void list_users(struct admin_call *call)
 {
-	admin_on_pool(call, collect_users, read_batch);
+	admin_start(call, list_steps, ARRAY_LEN(list_steps), list_finish);
 }
 
 void admin_quota_list(struct admin_call *call)
@@ -461,6 +539,7 @@ void admin_quota_list(struct admin_call *call)
 	struct listing *listing = mem_zalloc(1, sizeof(*listing));
 	struct slice over = admin_text_or_none(call, "over");
 
+	listing->users = json_array();
 	call->state = listing;
 	call->fini = listing_fini;
 	if (slice_has_suffix(over, SLICE_LIT("%")))

@@ -14,6 +14,7 @@
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/admin_list.h"
 
 static void user_fini(struct admin_call *call)
 {
@@ -226,15 +227,18 @@ static json_t *with_account(json_t *item, struct store_txn *txn,
 }
 
 static void list(struct admin_call *call unused_arg, struct store_txn *txn,
-		 json_t *items)
+		 struct admin_page *page)
 {
 	struct directory_walk walk;
 	struct directory_user user;
 
-	directory_user_walk(&walk, txn, SLICE_NONE);
-	while (directory_user_next(&walk, &user))
+	directory_user_walk(&walk, txn, page->after);
+	while (!page->is_full && directory_user_next(&walk, &user)) {
+		admin_page_visit(page, user.name, 0);
 		json_array_append_new(
-			items, with_account(user_json(&user), txn, user.name));
+			page->items,
+			with_account(user_json(&user), txn, user.name));
+	}
 	directory_walk_end(&walk);
 }
 

@@ -15,6 +15,7 @@
 #include "node/core/new_defaults.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_list.h"
 #include "server/migrate/left_behind.h"
 #include "server/migrate/source_names.h"
 
@@ -381,14 +382,14 @@ static json_t *backend_json(struct store_txn *txn,
 }
 
 static void list(struct admin_call *call unused_arg, struct store_txn *txn,
-		 json_t *items)
+		 struct admin_page *page)
 {
 	struct directory_backend backend;
 	struct directory_walk walk;
 
 	directory_backend_walk(&walk, txn);
 	while (directory_backend_next(&walk, &backend))
-		json_array_append_new(items, backend_json(txn, &backend));
+		json_array_append_new(page->items, backend_json(txn, &backend));
 	directory_walk_end(&walk);
 }
 

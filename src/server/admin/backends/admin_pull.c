@@ -13,6 +13,7 @@
 #include "cluster/directory/backends.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/health/stalls.h"
 #include "server/conn/server.h"
 #include "server/migrate/compare/verifier.h"
@@ -213,15 +214,17 @@ void admin_migrate_compare(struct admin_call *call)
 
 /* ---- migrate.candidates: what --all means ---- */
 
-static void add_candidate(const struct admin_call *call, json_t *items,
-			  struct slice name, bool shared, struct slice backend)
+static void add_candidate(const struct admin_call *call,
+			  struct admin_page *page, struct slice name,
+			  bool shared, struct slice backend)
 {
 	struct slice from = admin_text_or_none(call, "from");
 
 	if (from.len == 0 || slice_eq_nocase(from, backend))
-		json_array_append_new(items, json_pack("{s:o, s:b}", "name",
-						       admin_string(name),
-						       "shared", shared));
+		json_array_append_new(page->items,
+				      json_pack("{s:o, s:b}", "name",
+						admin_string(name), "shared",
+						shared));
 }
 
 /* Cyrus keeps deleted folders below DELETED, and others that begin with '#'. */
@@ -233,19 +236,20 @@ static bool is_cyrus_internal(struct slice root)
 	       slice_has_prefix(local, SLICE_LIT("#"));
 }
 
-static void add_located(const struct admin_call *call, struct store_txn *txn,
-			json_t *items)
+static void add_located(struct admin_call *call, struct store_txn *txn,
+			struct admin_page *page)
 {
 	struct directory_mailbox mailbox;
 	struct directory_backend backend;
 	struct directory_walk walk;
 	struct buf owner = { 0 };
 
-	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
-	while (directory_mailbox_next(&walk, &mailbox)) {
+	directory_mailbox_walk(&walk, txn, SLICE_NONE, page->after);
+	while (!page->is_full && directory_mailbox_next(&walk, &mailbox)) {
 		struct slice root = names_root(mailbox.name);
 		struct directory_mailbox top;
 
+		admin_page_visit(page, mailbox.name, 0);
 		/* A tree whose top is no mailbox is found by its children. */
 		if (mailbox.group != 0 || is_cyrus_internal(root) ||
 		    (root.len < mailbox.name.len &&
@@ -259,36 +263,39 @@ static void add_located(const struct admin_call *call, struct store_txn *txn,
 			backend.name = SLICE_NONE;
 		buf_clear(&owner);
 		if (names_add_owner(root, &owner))
-			add_candidate(call, items, buf_slice(&owner), false,
+			add_candidate(call, page, buf_slice(&owner), false,
 				      backend.name);
 		else
-			add_candidate(call, items, root, true, backend.name);
+			add_candidate(call, page, root, true, backend.name);
 	}
 	directory_walk_end(&walk);
 	buf_fini(&owner);
 }
 
-static void add_local_users(const struct admin_call *call,
-			    struct store_txn *txn, json_t *items)
+static void add_local_users(struct admin_call *call, struct store_txn *txn,
+			    struct admin_page *page)
 {
 	struct directory_backend backend;
 	struct directory_walk walk;
 	struct directory_user user;
 
-	directory_user_walk(&walk, txn, SLICE_NONE);
-	while (directory_user_next(&walk, &user)) {
+	if (!has_flag(call, "local"))
+		return;
+	directory_user_walk(&walk, txn, page->after);
+	while (!page->is_full && directory_user_next(&walk, &user)) {
+		admin_page_visit(page, user.name, 0);
 		if (user.mailboxes > 0 &&
 		    directory_user_home(txn, user.name, &backend) ==
 			    DIRECTORY_HOME_LOCAL)
-			add_candidate(call, items, user.name, false,
+			add_candidate(call, page, user.name, false,
 				      admin_text_or_none(call, "from"));
 	}
 	directory_walk_end(&walk);
 }
 
 /* Users of `user add` and `user import` may have mail there too. */
-static void add_default_users(const struct admin_call *call,
-			      struct store_txn *txn, json_t *items)
+static void add_default_users(struct admin_call *call, struct store_txn *txn,
+			      struct admin_page *page)
 {
 	struct directory_backend backend;
 	struct directory_walk walk;
@@ -296,32 +303,49 @@ static void add_default_users(const struct admin_call *call,
 
 	if (!directory_backend_default(txn, &backend))
 		return;
-	directory_user_walk(&walk, txn, SLICE_NONE);
-	while (directory_user_next(&walk, &user))
+	directory_user_walk(&walk, txn, page->after);
+	while (!page->is_full && directory_user_next(&walk, &user)) {
+		admin_page_visit(page, user.name, 0);
 		if (user.mailboxes > 0 &&
 		    left_behind_is_possible(txn, user.name))
-			add_candidate(call, items, user.name, false,
+			add_candidate(call, page, user.name, false,
 				      backend.name);
+	}
 	directory_walk_end(&walk);
 }
 
-static void walk_candidates(struct admin_call *call, struct store_txn *txn,
-			    json_t *items)
+static void add_assigned_users(struct admin_call *call, struct store_txn *txn,
+			       struct admin_page *page)
 {
 	struct directory_account account;
 	struct directory_walk walk;
 
-	directory_account_walk(&walk, txn, SLICE_NONE);
-	while (directory_account_next(&walk, &account)) {
+	directory_account_walk(&walk, txn, page->after);
+	while (!page->is_full && directory_account_next(&walk, &account)) {
+		admin_page_visit(page, account.user, 0);
 		if (account.backend.len > 0)
-			add_candidate(call, items, account.user, false,
+			add_candidate(call, page, account.user, false,
 				      account.backend);
 	}
 	directory_walk_end(&walk);
-	add_default_users(call, txn, items);
-	add_located(call, txn, items);
-	if (has_flag(call, "local"))
-		add_local_users(call, txn, items);
+}
+
+static void walk_candidates(struct admin_call *call, struct store_txn *txn,
+			    struct admin_page *page)
+{
+	static admin_list_walk *const parts[] = {
+		add_assigned_users,
+		add_default_users,
+		add_located,
+		add_local_users,
+	};
+
+	for (; page->part < ARRAY_LEN(parts); page->part++) {
+		parts[page->part](call, txn, page);
+		if (page->is_full)
+			return;
+		page->after = SLICE_NONE;
+	}
 }
 
 static void check_from(struct admin_call *call)
@@ -357,18 +381,19 @@ static bool is_live(const struct directory_migration *migration)
 }
 
 static void walk_migrations(struct admin_call *call unused_arg,
-			    struct store_txn *txn, json_t *items)
+			    struct store_txn *txn, struct admin_page *page)
 {
 	struct directory_migration migration;
 	struct directory_member member;
 	struct directory_walk walk;
 	struct buf name = { 0 };
 
-	directory_migration_walk(&walk, txn, SLICE_NONE);
-	while (directory_migration_next(&walk, &migration)) {
+	directory_migration_walk(&walk, txn, page->after);
+	while (!page->is_full && directory_migration_next(&walk, &migration)) {
 		bool held = migration.state == DIRECTORY_MIGRATION_HELD;
 		bool shared;
 
+		admin_page_visit(page, migration.top, 0);
 		if (!is_live(&migration))
 			continue;
 		buf_clear(&name);
@@ -376,7 +401,7 @@ static void walk_migrations(struct admin_call *call unused_arg,
 		if (!directory_member_find(txn, migration.node, &member))
 			member.name = SLICE_NONE;
 		json_array_append_new(
-			items,
+			page->items,
 			json_pack("{s:o, s:b, s:s, s:o, s:o}", "name",
 				  admin_string(shared ? migration.top
 						      : buf_slice(&name)),

@@ -6,10 +6,16 @@
 
 #include "base/mem.h"
 #include "node/core/cluster_clock.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/admin_query.h"
 #include "server/admin/deleted/deleted_owner.h"
+#include "server/admin/group_probe.h"
 #include "server/admin/mailboxes/admin_folder.h"
+
+/* A page ends at either limit. It costs a request to each of its groups. */
+#define PAGE_INTENTS_MAX 2000
+#define PAGE_PARTS_MAX 50000
 
 /* One of the mailboxes of an item. */
 struct part {
@@ -19,22 +25,29 @@ struct part {
 };
 
 struct listing {
-	json_t *items;
+	json_t *unsent;
+	json_t *items;    /* of this page */
+	uint64_t after;   /* the last intent of the page before */
+	uint64_t last;    /* of this page; 0: no page follows */
 	struct buf parts; /* struct part, sorted by group */
 	size_t at;        /* the first one of the request */
 	size_t count;     /* of the request */
 	struct admin_mail mail;
-	uint32_t stale_group; /* it has no majority */
-	bool skips_moving;    /* a user's move has taken too long */
+	struct group_probe probe; /* finds the groups without a majority */
+	struct id_set unreadable; /* groups without even a stale replica */
+	bool skips_moving;        /* a user's move has taken too long */
+	bool page_lacks_sizes;
 	bool lacks_sizes;
 };
 
 enum {
 	INDEX,
 	LIST,
+	PROBE,
 	READ,
 	ADD,
-	AGAIN
+	AGAIN,
+	SEND
 };
 
 static size_t part_count(const struct listing *listing)
@@ -96,18 +109,23 @@ static enum err read_items(struct flow *flow, struct store_txn *txn)
 	uint64_t now_ms = node_expiry_time_ms(call->node);
 	struct directory_intent intent;
 	struct directory_walk walk;
+	struct listing *listing = call->state;
+	unsigned visited = 0;
 
-	directory_intent_walk(&walk, txn, 0);
-	while (directory_intent_next(&walk, &intent)) {
+	directory_intent_walk(&walk, txn, listing->after);
+	while (!listing->last && directory_intent_next(&walk, &intent)) {
 		json_t *item;
 
+		if (++visited == PAGE_INTENTS_MAX ||
+		    part_count(listing) >= PAGE_PARTS_MAX)
+			listing->last = intent.id;
 		if (!directory_intent_keeps(&intent, now_ms) ||
 		    !slice_has_prefix(intent.name, prefix))
 			continue;
 		item = deleted_json(&intent);
 		if (admin_folder_describe(call, intent.name, item) &&
 		    describe_owner(call, txn, &intent, item))
-			add_item(call->state, intent, item);
+			add_item(listing, intent, item);
 		json_decref(item);
 	}
 	directory_walk_end(&walk);
@@ -130,7 +148,8 @@ static enum err find_items(struct flow *flow)
 	json_array_clear(listing->items);
 	buf_clear(&listing->parts);
 	listing->at = 0;
-	listing->lacks_sizes = false;
+	listing->last = 0;
+	listing->page_lacks_sizes = false;
 	err = flow_read(flow, 0, read_items);
 	if (part_count(listing) > 0)
 		qsort(listing->parts.data, part_count(listing),
@@ -140,10 +159,20 @@ static enum err find_items(struct flow *flow)
 
 static struct flow_next list(struct flow *flow)
 {
-	return flow_on_pool(flow, find_items, READ);
+	return flow_on_pool(flow, find_items, PROBE);
 }
 
 /* ---- their sizes ---- */
+
+static struct flow_next probe(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+
+	for (size_t i = 0; i < part_count(listing); i++)
+		group_probe_ask(flow, &listing->probe,
+				part_at(listing, i)->group);
+	return group_probe_await(flow, &listing->probe, READ);
+}
 
 static struct flow_next read_sizes(struct flow *flow)
 {
@@ -154,7 +183,7 @@ static struct flow_next read_sizes(struct flow *flow)
 	json_t *ids;
 
 	if (left == 0)
-		return flow_end(flow, ERR_NONE);
+		return flow_go(flow, SEND);
 	parts = part_at(listing, listing->at);
 	ids = json_array();
 	for (size_t i = 0; i < left && i < ADMIN_QUERY_SIZES_MAX &&
@@ -163,8 +192,13 @@ static struct flow_next read_sizes(struct flow *flow)
 		json_array_append_new(
 			ids, json_integer((json_int_t)parts[i].mailbox));
 	listing->count = json_array_size(ids);
-	request = json_pack("{s:o, s:b}", "sizes", ids, "stale",
-			    parts->group == listing->stale_group);
+	if (id_set_has(&listing->unreadable, parts->group)) {
+		json_decref(ids);
+		return flow_check(flow, ERR_UNAVAILABLE, ADD);
+	}
+	request = json_pack(
+		"{s:o, s:b}", "sizes", ids, "stale",
+		id_set_has(&listing->probe.unavailable, parts->group));
 	return admin_mail_read(flow, &listing->mail, parts->group, request,
 			       ADD);
 }
@@ -188,10 +222,12 @@ static struct flow_next add_sizes(struct flow *flow)
 	const json_t *sizes = flow->err ? NULL : listing->mail.answer;
 
 	if (flow->err == ERR_UNAVAILABLE &&
-	    listing->stale_group != parts->group) {
-		listing->stale_group = parts->group;
+	    !id_set_has(&listing->probe.unavailable, parts->group)) {
+		id_set_add(&listing->probe.unavailable, parts->group);
 		return flow_go(flow, READ);
 	}
+	if (flow->err == ERR_UNAVAILABLE)
+		id_set_add(&listing->unreadable, parts->group);
 	for (size_t i = 0; i < listing->count; i++) {
 		const json_t *size = json_array_get(sizes, i);
 
@@ -200,7 +236,7 @@ static struct flow_next add_sizes(struct flow *flow)
 		add_to(parts[i].item, "messages", json_array_get(size, 0));
 		add_to(parts[i].item, "octets", json_array_get(size, 1));
 		if (!json_is_array(size) && flow->err != ERR_VERSION)
-			listing->lacks_sizes = true;
+			listing->page_lacks_sizes = true;
 	}
 	listing->at += listing->count;
 	return flow_go(flow, READ);
@@ -214,12 +250,27 @@ static struct flow_next again(struct flow *flow)
 	return flow_go(flow, INDEX);
 }
 
+static struct flow_next send_page(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+
+	json_array_extend(listing->unsent, listing->items);
+	listing->lacks_sizes |= listing->page_lacks_sizes;
+	if (!listing->last)
+		return flow_end(flow, ERR_NONE);
+	listing->after = listing->last;
+	flow_forget_move(flow);
+	return admin_send_items(flow, "mailboxes", listing->unsent, LIST);
+}
+
 static const struct flow_step steps[] = {
 	[INDEX] = { "get a read index", read_index, THEN(LIST) },
-	[LIST] = { "list deleted mailboxes", list, THEN(READ) },
-	[READ] = { "read their sizes", read_sizes, THEN(ADD) },
+	[LIST] = { "list deleted mailboxes", list, THEN(PROBE) },
+	[PROBE] = { "probe their groups", probe, THEN(READ) },
+	[READ] = { "read their sizes", read_sizes, THEN(ADD, SEND) },
 	[ADD] = { "add them up", add_sizes, THEN(READ, AGAIN), TAKES_ERRORS },
 	[AGAIN] = { "follow a moved user", again, THEN(INDEX), TAKES_ERRORS },
+	[SEND] = { "send the page", send_page, THEN(LIST), WAITS_LONG },
 };
 
 static void finish(struct admin_call *call)
@@ -230,11 +281,10 @@ static void finish(struct admin_call *call)
 	const struct listing *listing = call->state;
 
 	if (call->flow.err)
-		admin_fail(call, call->flow.err,
-			   "cannot read the directory; see `murderctl status`");
+		admin_list_fail(call);
 	else
 		admin_ok(call,
-			 json_pack("{s:O, s:s*}", "mailboxes", listing->items,
+			 json_pack("{s:O, s:s*}", "mailboxes", listing->unsent,
 				   "warning",
 				   listing->lacks_sizes ? warning : NULL));
 }
@@ -243,7 +293,10 @@ static void listing_fini(struct admin_call *call)
 {
 	struct listing *listing = call->state;
 
+	json_decref(listing->unsent);
 	json_decref(listing->items);
+	group_probe_fini(&listing->probe);
+	id_set_fini(&listing->unreadable);
 	buf_fini(&listing->parts);
 	admin_mail_fini(&listing->mail);
 	mem_free(listing);
@@ -253,6 +306,7 @@ void admin_mailbox_deleted(struct admin_call *call)
 {
 	struct listing *listing = mem_zalloc(1, sizeof(*listing));
 
+	listing->unsent = json_array();
 	listing->items = json_array();
 	listing->mail.query.handler = &admin_query;
 	call->state = listing;

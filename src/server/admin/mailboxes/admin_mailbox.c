@@ -12,6 +12,7 @@
 #include "node/core/inheritance.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "node/core/user_names.h"
 
@@ -475,7 +476,8 @@ static json_t *mailbox_json(const struct directory_mailbox *mailbox)
 			 quarantined, "acl", acl_json(mailbox->acl));
 }
 
-static void list(struct admin_call *call, struct store_txn *txn, json_t *items)
+static void list(struct admin_call *call, struct store_txn *txn,
+		 struct admin_page *page)
 {
 	struct slice prefix = admin_text_or_none(call, "prefix");
 	struct slice user = admin_text_or_none(call, "user");
@@ -487,12 +489,13 @@ static void list(struct admin_call *call, struct store_txn *txn, json_t *items)
 		names_add_inbox(user, &inbox);
 		prefix = buf_slice(&inbox);
 	}
-	directory_mailbox_walk(&walk, txn, prefix, SLICE_NONE);
-	while (directory_mailbox_next(&walk, &mailbox)) {
+	directory_mailbox_walk(&walk, txn, prefix, page->after);
+	while (!page->is_full && directory_mailbox_next(&walk, &mailbox)) {
 		json_t *item = mailbox_json(&mailbox);
 
+		admin_page_visit(page, mailbox.name, mailbox.acl.len);
 		if (admin_folder_describe(call, mailbox.name, item))
-			json_array_append(items, item);
+			json_array_append(page->items, item);
 		json_decref(item);
 	}
 	directory_walk_end(&walk);

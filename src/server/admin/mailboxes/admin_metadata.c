@@ -4,6 +4,7 @@
 #include "cluster/directory/annotation/annotation.h"
 #include "imap/metadata/metadata.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_list.h"
 
 static void changed(struct admin_call *call)
 {
@@ -85,7 +86,7 @@ void admin_metadata_remove(struct admin_call *call)
 }
 
 static void list_entries(struct admin_call *call unused_arg,
-			 struct store_txn *txn, json_t *items)
+			 struct store_txn *txn, struct admin_page *page)
 {
 	struct directory_walk walk;
 	struct annotation entry;
@@ -93,10 +94,11 @@ static void list_entries(struct admin_call *call unused_arg,
 	annotation_walk(&walk, txn, ANNOTATION_SERVER, ANNOTATION_SHARED,
 			SLICE_LIT("/shared/"));
 	while (annotation_next(&walk, &entry))
-		json_array_append_new(
-			items, json_pack("{s:o, s:o}", "entry",
-					 admin_string(entry.name), "value",
-					 admin_string(entry.value)));
+		json_array_append_new(page->items,
+				      json_pack("{s:o, s:o}", "entry",
+						admin_string(entry.name),
+						"value",
+						admin_string(entry.value)));
 	directory_walk_end(&walk);
 }
 

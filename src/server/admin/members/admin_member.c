@@ -16,6 +16,7 @@
 #include "cluster/plan/welcome.h"
 #include "io/loop.h"
 #include "node/core/cluster_clock.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/members/admin_address.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/members/token_target.h"
@@ -212,14 +213,14 @@ static json_t *token_json(const struct directory_token *token)
 }
 
 static void list_tokens(struct admin_call *call unused_arg,
-			struct store_txn *txn, json_t *items)
+			struct store_txn *txn, struct admin_page *page)
 {
 	struct directory_walk walk;
 	struct directory_token token;
 
 	directory_token_walk(&walk, txn);
 	while (directory_token_next(&walk, &token))
-		json_array_append_new(items, token_json(&token));
+		json_array_append_new(page->items, token_json(&token));
 	directory_walk_end(&walk);
 }
 

@@ -4,6 +4,7 @@
 #include "cluster/directory/directory_command.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/admin_list.h"
 
 static void done(struct admin_call *call)
 {
@@ -65,7 +66,7 @@ void admin_mupdate_deny(struct admin_call *call)
 }
 
 static void list(struct admin_call *call unused_arg, struct store_txn *txn,
-		 json_t *items)
+		 struct admin_page *page)
 {
 	struct directory_grant grant;
 	struct directory_walk walk;
@@ -73,7 +74,7 @@ static void list(struct admin_call *call unused_arg, struct store_txn *txn,
 	directory_grant_walk(&walk, txn);
 	while (directory_grant_next(&walk, &grant))
 		json_array_append_new(
-			items,
+			page->items,
 			json_pack("{s:o, s:o, s:b}", "name",
 				  admin_string(grant.user), "servers",
 				  admin_string(grant.servers), "authoritative",

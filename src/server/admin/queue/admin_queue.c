@@ -9,7 +9,9 @@
 
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
+#include "server/admin/group_probe.h"
 
 #define ANSWER_MAX                                                 \
 	(32 * 1024 * 1024) /* bytes; enough for the longest fields \
@@ -18,7 +20,9 @@
 struct visit {
 	uint32_t group;
 	struct admin_mail mail;
-	json_t *messages; /* NULL: queue.flush */
+	struct group_probe probe;
+	enum err probe_err; /* of reading the groups to ask */
+	json_t *messages;   /* NULL: queue.flush */
 	json_t *unavailable;
 	json_int_t total; /* of the groups so far */
 };
@@ -79,11 +83,33 @@ const struct query_handler queue_query = {
 /* ---- visiting the groups ---- */
 
 enum {
+	PROBE,
 	LIST,
 	NOTE,
 	FLUSH,
 	FLUSHED
 };
+
+static enum err ask_groups(struct flow *flow, struct store_txn *txn)
+{
+	struct visit *visit = admin_state(flow);
+	struct directory_group group;
+	struct directory_walk walk;
+
+	directory_group_walk(&walk, txn);
+	while (directory_group_next(&walk, &group))
+		group_probe_ask(flow, &visit->probe, group.group);
+	directory_walk_end(&walk);
+	return ERR_NONE;
+}
+
+static struct flow_next probe(struct flow *flow)
+{
+	struct visit *visit = admin_state(flow);
+
+	visit->probe_err = flow_read(flow, 0, ask_groups);
+	return group_probe_await(flow, &visit->probe, LIST);
+}
 
 static enum err find_next_group(struct flow *flow, struct store_txn *txn)
 {
@@ -103,7 +129,8 @@ static enum err find_next_group(struct flow *flow, struct store_txn *txn)
 static struct flow_next list_next(struct flow *flow)
 {
 	struct visit *visit = admin_state(flow);
-	enum err err = flow_read(flow, 0, find_next_group);
+	enum err err = visit->probe_err ? visit->probe_err
+					: flow_read(flow, 0, find_next_group);
 
 	if (err)
 		return admin_refuse(
@@ -111,6 +138,8 @@ static struct flow_next list_next(struct flow *flow)
 			"cannot read the directory; see `murderctl status`");
 	if (visit->group == 0 || node_feature_level(flow->node) < QUERY_LEVEL)
 		return flow_end(flow, ERR_NONE);
+	if (id_set_has(&visit->probe.unavailable, visit->group))
+		return flow_check(flow, ERR_UNAVAILABLE, NOTE);
 	return admin_mail_read(flow, &visit->mail, visit->group, NULL, NOTE);
 }
 
@@ -134,7 +163,9 @@ static struct flow_next note(struct flow *flow)
 	if (!visit->messages)
 		return flow_go(flow, count > 0 ? FLUSH : LIST);
 	json_array_extend(visit->messages, json_object_get(answer, "messages"));
-	return flow_go(flow, LIST);
+	if (json_array_size(visit->messages) < ADMIN_PAGE_ROWS)
+		return flow_go(flow, LIST);
+	return admin_send_items(flow, "messages", visit->messages, LIST);
 }
 
 static struct flow_next flush(struct flow *flow)
@@ -156,8 +187,10 @@ static struct flow_next flushed(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
+	[PROBE] = { "probe the groups", probe, THEN(LIST) },
 	[LIST] = { "list a group's queue", list_next, THEN(NOTE) },
-	[NOTE] = { "note its messages", note, THEN(LIST, FLUSH), TAKES_ERRORS },
+	[NOTE] = { "note its messages", note, THEN(LIST, FLUSH), TAKES_ERRORS,
+		   WAITS_LONG },
 	[FLUSH] = { "make them due", flush, THEN(FLUSHED) },
 	[FLUSHED] = { "check for more", flushed, THEN(LIST, FLUSH),
 		      TAKES_ERRORS },
@@ -167,6 +200,10 @@ static void finish(struct admin_call *call)
 {
 	struct visit *visit = call->state;
 
+	if (call->flow.err) {
+		admin_list_fail(call);
+		return;
+	}
 	admin_ok(call,
 		 json_pack("{s:I, s:O*, s:I, s:O}", "total", visit->total,
 			   "messages", visit->messages, "failed",
@@ -178,6 +215,7 @@ static void visit_fini(struct admin_call *call)
 {
 	struct visit *visit = call->state;
 
+	group_probe_fini(&visit->probe);
 	admin_mail_fini(&visit->mail);
 	json_decref(visit->messages);
 	json_decref(visit->unavailable);

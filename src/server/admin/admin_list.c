@@ -1,0 +1,152 @@
+/*
+ * Listings (admin_list.h). No transaction is open while a page waits for the
+ * caller.
+ */
+#include "server/admin/admin_list.h"
+
+#include "base/mem.h"
+
+bool admin_put_items(struct admin_call *call, const char *key, json_t *items)
+{
+	bool is_ready;
+
+	if (!call->sink->items || json_array_size(items) == 0)
+		return true;
+	is_ready = call->sink->items(call->sink, key, items);
+	json_array_clear(items);
+	return is_ready;
+}
+
+struct flow_next admin_send_items(struct flow *flow, const char *key,
+				  json_t *items, unsigned next)
+{
+	struct admin_call *call = flow->owner;
+
+	if (admin_is_gone(call))
+		return flow_end(flow, ERR_CLOSED);
+	if (call->node->stopping)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (admin_put_items(call, key, items))
+		return flow_go(flow, next);
+	return admin_await_event(flow, next);
+}
+
+void admin_output_taken(struct admin_call *call)
+{
+	admin_wake(call, ERR_NONE);
+}
+
+void admin_list_fail(struct admin_call *call)
+{
+	admin_fail(
+		call, call->flow.err, "%s",
+		call->node->stopping
+			? "this node is stopping"
+			: "cannot read the directory; see `murderctl status`");
+}
+
+/* ---- listings of the directory ---- */
+
+struct listing {
+	const char *key;
+	admin_list_walk *walk;
+	struct admin_page page;
+	struct buf after;
+};
+
+enum {
+	READ,
+	SEND
+};
+
+void admin_page_visit(struct admin_page *page, struct slice key, size_t bytes)
+{
+	page->rows += 1 + bytes / ADMIN_PAGE_ROW_BYTES;
+	if (page->rows < ADMIN_PAGE_ROWS)
+		return;
+	page->is_full = true;
+	buf_clear(&page->last);
+	buf_add_slice(&page->last, key);
+}
+
+static enum err walk_page(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+	struct store_env *env = replica_env(node_directory(flow->node));
+	struct store_txn *txn;
+	enum err err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+
+	if (err)
+		return err;
+	listing->walk(flow->owner, txn, &listing->page);
+	err = store_txn_error(txn);
+	store_end(&txn);
+	return err;
+}
+
+static struct flow_next read_page(struct flow *flow)
+{
+	return flow_on_pool(flow, walk_page, SEND);
+}
+
+static struct flow_next send_page(struct flow *flow)
+{
+	struct listing *listing = admin_state(flow);
+	struct admin_page *page = &listing->page;
+
+	if (flow->err)
+		return admin_refuse(flow, flow->err,
+				    "cannot read the directory: %s",
+				    err_text(flow->err));
+	if (!page->is_full)
+		return flow_end(flow, ERR_NONE);
+	buf_clear(&listing->after);
+	buf_add_slice(&listing->after, buf_slice(&page->last));
+	page->after = buf_slice(&listing->after);
+	page->is_full = false;
+	page->rows = 0;
+	return admin_send_items(flow, listing->key, page->items, READ);
+}
+
+static const struct flow_step steps[] = {
+	[READ] = { "read a page", read_page, THEN(SEND) },
+	[SEND] = { "send it", send_page, THEN(READ), TAKES_ERRORS, WAITS_LONG },
+};
+
+static void finish(struct admin_call *call)
+{
+	const struct listing *listing = call->state;
+
+	if (call->flow.err)
+		admin_list_fail(call);
+	else
+		admin_ok(call,
+			 json_pack("{s:O}", listing->key, listing->page.items));
+}
+
+static void begin(struct admin_call *call)
+{
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
+}
+
+static void listing_fini(struct admin_call *call)
+{
+	struct listing *listing = call->state;
+
+	json_decref(listing->page.items);
+	buf_fini(&listing->page.last);
+	buf_fini(&listing->after);
+	mem_free(listing);
+}
+
+void admin_list(struct admin_call *call, const char *key, admin_list_walk *walk)
+{
+	struct listing *listing = mem_zalloc(1, sizeof(*listing));
+
+	listing->key = key;
+	listing->walk = walk;
+	listing->page.items = json_array();
+	call->state = listing;
+	call->fini = listing_fini;
+	admin_read_index(call, 0, begin);
+}
