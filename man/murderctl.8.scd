@@ -1631,7 +1631,8 @@ change.
 
 *3*
 	The outcome is unknown: the connection to the daemon was lost during the
-	command, or the daemon stopped before a majority had confirmed the change.
+	command, the daemon stopped before a majority had confirmed the change, or
+	the other master did not answer a change of *migrate to-mupdate*.
 
 # EXAMPLES
 

@@ -259,7 +259,8 @@ def what_a_master_refuses_is_told():
         new.dies_of = "user.u0900"
         new.names.clear()
         status, answer = migrate(node, new, way="to-mupdate")
-        assert status == 1 and answer["error"] == "CLOSED", answer
+        assert status == 3 and answer["error"] == "CLOSED", answer
+        assert answer["outcome"] == "unknown", answer
         assert "unknown: run it again" in answer["text"], answer
         new.dies_of, new.refuses = None, []
         assert migrate(node, new, way="to-mupdate")[0] == 0

@@ -120,6 +120,8 @@ static void moved(struct intake *intake)
 		admin_resume(call);
 		return;
 	}
+	if (err_outcome(intake->err) == OUTCOME_UNKNOWN)
+		admin_outcome_unknown(call);
 	if (intake->err)
 		admin_fail(call, intake->err,
 			   "%s; %llu names were already changed",

@@ -375,6 +375,7 @@ static void link_ended(struct master_link *link, enum err err)
 		end(handover, err, buf_cstr(&link->head.why));
 	admin_tell_rest(&handover->tell);
 	if (handover->err && handover->unknown > 0) {
+		admin_outcome_unknown(handover->call);
 		admin_fail(handover->call, handover->err,
 			   "%s; whether %llu names were changed is unknown: "
 			   "run it again",

@@ -89,6 +89,8 @@ static void answer(struct migrate *migrate)
 	const struct intake *intake = &migrate->intake;
 
 	admin_tell_rest(&migrate->tell);
+	if (err_outcome(intake->err) == OUTCOME_UNKNOWN)
+		admin_outcome_unknown(migrate->call);
 	if (!migrate->err)
 		admin_ok(migrate->call,
 			 tally_json(&intake->tally, intake->dry != NULL));
