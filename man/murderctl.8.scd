@@ -179,8 +179,8 @@ These commands need no running daemon.
 	- 1, WARNING: the state is _trouble_; or this node has found damaged data, has
 	  a stuck MOVE, or has a certificate that expires within 14 days.
 	- 2, CRITICAL: the state is _stopped_; or this node does not answer within 8
-	  seconds, is in no cluster, has a trouble other than _links_, or has an
-	  expired certificate.
+	  seconds, is in no cluster, has a trouble other than _links_ and
+	  _map_filling_, or has an expired certificate.
 	- 3, UNKNOWN: the check cannot be made, as without access to the socket.
 
 *verify*
@@ -1509,6 +1509,7 @@ _troubles_
 
 	- _listeners_: the listeners could not be bound, or none is configured
 	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
+	- _map_filling_: a database is above 75% of the size at which it is full
 	- _disk_slow_: the disk is much slower than those of the node's peers
 	- _disk_errors_: a test block could not be written and read back
 	- _writes_held_: writes to a group wait until a damaged replica is rebuilt

@@ -87,7 +87,8 @@ static void judge_troubles(struct check *check, const json_t *status)
 		const json_t *trouble = json_array_get(troubles, i);
 
 		if (ctl_number(trouble, "node") == ctl_number(status, "node") &&
-		    strcmp(ctl_text(trouble, "kind"), "links") != 0)
+		    strcmp(ctl_text(trouble, "kind"), "links") != 0 &&
+		    strcmp(ctl_text(trouble, "kind"), "map_filling") != 0)
 			check->level = LEVEL_CRITICAL;
 	}
 }

@@ -5,6 +5,7 @@ import os
 
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -58,6 +59,49 @@ def above_the_limit_mail_can_be_read_and_removed():
         assert ok(imap.select("INBOX")) == [b"%d" % (count + 1)]
         imap.logout()
         node.verify()
+
+
+def fill_until_reported(node, user):
+    imap = node.imap(user)
+    ok(imap.append("INBOX", None, None, message(1)))
+    ok(imap.create("Copies"))
+    ok(imap.select("INBOX"))
+    for _ in range(7):
+        ok(imap.copy("1:*", "INBOX"))
+        ok(imap.noop())
+    while not (troubles := node.status()["troubles"]):
+        ok(imap.copy("1:*", "Copies"))
+    assert [one["kind"] for one in troubles] == ["map_filling"], troubles
+    imap.logout()
+
+
+@test
+def a_group_near_its_limit_takes_no_new_users():
+    settings = SETTINGS.replace("groups = 1", "groups = 2").replace(
+        "fill_limit = 10;", 'fill_limit = 30;')
+    with murder.Node(settings=settings) as node:
+        near = node.user("john")
+        other = 3 - near
+        fill_until_reported(node, "john")
+        node.await_log(f"group {near} is closed to new users")
+        assert f"group {near} nears its size limit" in node.ctl_text("status")
+        assert node.run_ctl("status", "--check").returncode == 1
+        assert {node.user(f"new{n}") for n in range(4)} == {other}
+        assert node.ctl("rebalance", "--dry-run")["moves"] == []
+
+        node.ctl("group", "set", str(other), "--weight", "0")
+        assert node.user("nowhere-else") == near
+        node.ctl("group", "set", str(other), "--weight", "1")
+
+        node.stop()
+        with open(node.config) as config:
+            text = config.read()
+        with open(node.config, "w") as config:
+            config.write(text.replace('"16M"', '"64M"'))
+        node.start()
+        node.await_log(f"group {near} is open to new users again")
+        until(lambda: not node.status()["troubles"])
+        assert node.user("later") == near
 
 
 test.run()

@@ -8,6 +8,7 @@
 
 #include "base/panic.h"
 #include "cluster/directory/backend_row.h"
+#include "cluster/directory/closed/closed_group.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
@@ -312,7 +313,7 @@ static bool is_lighter(const struct directory_group *a,
 	return (wide)a->homes * b->weight < (wide)b->homes * a->weight;
 }
 
-uint32_t directory_group_for_home(struct store_txn *txn)
+static uint32_t lightest_group(struct store_txn *txn, bool only_open)
 {
 	struct directory_group group;
 	struct directory_group best = { .group = 0 };
@@ -321,10 +322,19 @@ uint32_t directory_group_for_home(struct store_txn *txn)
 	directory_group_walk(&walk, txn);
 	while (directory_group_next(&walk, &group))
 		if (takes_homes(&group) &&
-		    (best.group == 0 || is_lighter(&group, &best)))
+		    (best.group == 0 || is_lighter(&group, &best)) &&
+		    !(only_open && closed_group_by(txn, &group)))
 			best = group;
 	directory_walk_end(&walk);
 	return best.group;
+}
+
+/* A closed group still has room, so it is better than none. */
+uint32_t directory_group_for_home(struct store_txn *txn)
+{
+	uint32_t group = lightest_group(txn, true);
+
+	return group ? group : lightest_group(txn, false);
 }
 
 /* ---- intents and settings ---- */

@@ -4,6 +4,7 @@
  */
 #include "cluster/plan/rebalance.h"
 
+#include "cluster/directory/closed/closed_group.h"
 #include "cluster/directory/directory_move.h"
 
 struct planning {
@@ -37,6 +38,7 @@ static void find_groups(struct planning *p)
 		one = &p->plan->groups[p->plan->group_count++];
 		one->group = group.group;
 		one->weight = group.weight;
+		one->is_closed = closed_group_by(p->txn, &group) != 0;
 		one->before = group.homes;
 		for (unsigned i = 0; i < p->open_count; i++) {
 			if (p->open[i].step != DIRECTORY_MOVE_COPYING)
@@ -81,10 +83,10 @@ static bool shift_one(struct rebalance *plan)
 		if (one->after + one->movable > one->before &&
 		    (!from || load(one, 0) > load(from, 0)))
 			from = one;
-		if (!to || load(one, 1) < load(to, 1))
+		if (!one->is_closed && (!to || load(one, 1) < load(to, 1)))
 			to = one;
 	}
-	if (!from || load(to, 1) >= load(from, 0))
+	if (!from || !to || load(to, 1) >= load(from, 0))
 		return false;
 	from->after--;
 	to->after++;

@@ -20,6 +20,7 @@ struct rebalance_move {
 struct rebalance_group {
 	uint32_t group;
 	uint32_t weight;
+	bool is_closed;  /* it may lose users, but gains none */
 	uint64_t before; /* homes */
 	uint64_t after;
 	uint64_t movable; /* users */

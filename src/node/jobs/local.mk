@@ -9,6 +9,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/copies.c src/node/jobs/copies.h \
 	src/node/jobs/expiry.c \
 	src/node/jobs/expiry.h \
+	src/node/jobs/fill_watch.c \
+	src/node/jobs/fill_watch.h \
 	src/node/jobs/holds.c src/node/jobs/holds.h \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
 	src/node/jobs/audit_file.c src/node/jobs/audit_file.h \

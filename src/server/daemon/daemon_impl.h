@@ -23,6 +23,7 @@ struct daemon {
 	struct reparse *reparse;
 	struct ref_indexer *ref_indexer;
 	struct expiry *expiry;     /* destroys kept expunged messages */
+	struct fill_watch *fill;   /* closes groups that near their limit */
 	struct user_moves *moves;  /* moves users between groups */
 	struct replicas *replicas; /* opens replicas assigned to this node */
 	struct own_row *own_row;   /* updates this node's member row */

@@ -22,6 +22,7 @@
 #include "node/jobs/compactor.h"
 #include "node/jobs/copies.h"
 #include "node/jobs/expiry.h"
+#include "node/jobs/fill_watch.h"
 #include "node/jobs/holds.h"
 #include "node/jobs/intents.h"
 #include "node/jobs/ref_indexer.h"
@@ -86,6 +87,8 @@
 	  expiry_is_busy, expiry_free) \
 	X(daemon, ref_indexer, ref_indexer_new, ref_indexer_stop, \
 	  ref_indexer_is_busy, ref_indexer_free) \
+	X(daemon, fill, fill_watch_new, fill_watch_stop, \
+	  fill_watch_is_busy, fill_watch_free) \
 	X(daemon, reparse, reparse_new, reparse_stop, \
 	  reparse_is_busy, reparse_free) \
 	X(node, claims, claims_new, claims_stop, claims_is_busy, claims_free) \

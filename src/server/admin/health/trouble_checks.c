@@ -10,6 +10,7 @@
 #include "node/core/health/disk_health.h"
 #include "node/core/health/disk_score.h"
 #include "node/core/health/file_watch.h"
+#include "node/jobs/fill_watch.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
@@ -150,6 +151,31 @@ static void check_map_full(const struct node *node,
 	buf_printf(out, " is full, so additions are refused (above %u%% of ",
 		   node->settings->fill_limit);
 	units_format_size(node->settings->map_size, out);
+	buf_add_str(out, ")");
+}
+
+static bool map_is_filling(const struct node *node, struct replica *replica,
+			   const struct replica_status *status)
+{
+	return fill_watch_is_near(node, replica) &&
+	       !map_is_full(node, replica, status);
+}
+
+static void check_map_filling(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	struct group_list list = groups_where(node, map_is_filling);
+
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "the map of ");
+	group_list_print(&list, out);
+	buf_printf(out, " nears its size limit (above %u%% of ",
+		   FILL_CLOSE_PERCENT);
+	units_format_size(node->settings->map_size / 100 *
+				  node->settings->fill_limit,
+			  out);
 	buf_add_str(out, ")");
 }
 
@@ -591,6 +617,10 @@ const struct trouble_check trouble_checks[] = {
 	{ "cleanup_stalled", stalls_check_cleanup,
 	  "check that the groups have a leader and space; the work then "
 	  "resumes by itself" },
+	{ "map_filling", check_map_filling,
+	  "raise store.map_size and restart murderd, or move users with "
+	  "`murderctl user move`; until then such a mail group takes no new "
+	  "users, unless no other group can" },
 	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
 };
 

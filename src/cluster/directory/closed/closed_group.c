@@ -1,0 +1,28 @@
+/*
+ * The setting that closes a mail group to new users (closed_group.h).
+ */
+#include "cluster/directory/closed/closed_group.h"
+
+void closed_group_add_setting(uint32_t group, struct buf *out)
+{
+	buf_add_str(out, CLOSED_GROUP_SETTING);
+	buf_add_u64(out, group);
+}
+
+uint64_t closed_group_by(struct store_txn *txn,
+			 const struct directory_group *group)
+{
+	struct buf name = { 0 };
+	struct slice value;
+	uint64_t raft_id = 0;
+	bool found;
+
+	closed_group_add_setting(group->group, &name);
+	found = directory_setting_find(txn, buf_slice(&name), &value) &&
+		slice_to_u64(value, UINT64_MAX, &raft_id);
+	buf_fini(&name);
+	for (unsigned i = 0; found && i < group->replica_count; i++)
+		if (group->replicas[i].raft_id == raft_id)
+			return raft_id;
+	return 0;
+}

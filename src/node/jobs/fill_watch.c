@@ -1,0 +1,179 @@
+/*
+ * Each round closes or opens at most one group (fill_watch.h).
+ *
+ * A round needs no read index and ignores failures. If a stale node overwrites
+ * or deletes another replica's setting, a later round corrects that.
+ */
+#include "node/jobs/fill_watch.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/directory/closed/closed_group.h"
+#include "cluster/directory/directory_command.h"
+#include "node/core/node.h"
+#include "node/flow/flow.h"
+
+#define ROUND_MS 1000
+
+struct fill_watch {
+	struct flow flow;
+	struct timer timer;
+	bool stopped;
+
+	/* the change of this round */
+	uint32_t group;     /* 0: none */
+	uint64_t closed_by; /* 0: it is opened */
+};
+
+enum {
+	FIND,
+	PROPOSE,
+	REPORT
+};
+
+static bool is_above(const struct node *node, struct replica *replica,
+		     unsigned percent)
+{
+	struct store_env *env = replica_env(replica);
+	uint64_t used;
+	uint64_t size;
+
+	if (!env)
+		return false;
+	store_env_fill(env, &used, &size);
+	return used > size / 100 * node->settings->fill_limit / 100 * percent;
+}
+
+bool fill_watch_is_near(const struct node *node, struct replica *replica)
+{
+	return is_above(node, replica, FILL_CLOSE_PERCENT);
+}
+
+static void check_group(struct fill_watch *watch, struct store_txn *txn,
+			const struct directory_group *group)
+{
+	const struct node *node = watch->flow.node;
+	struct replica *replica = node_serving_replica(node, group->group);
+	uint64_t closed_by;
+	uint64_t own = 0;
+
+	for (unsigned i = 0; i < group->replica_count; i++)
+		if (group->replicas[i].node == node->identity.node)
+			own = group->replicas[i].raft_id;
+	if (group->group == 0 || own == 0 || !replica)
+		return;
+	closed_by = closed_group_by(txn, group);
+	if (closed_by == 0 && fill_watch_is_near(node, replica)) {
+		watch->group = group->group;
+		watch->closed_by = own;
+	} else if (closed_by == own &&
+		   !is_above(node, replica, FILL_REOPEN_PERCENT)) {
+		watch->group = group->group;
+		watch->closed_by = 0;
+	}
+}
+
+static enum err check_groups(struct flow *flow, struct store_txn *txn)
+{
+	struct fill_watch *watch = flow->owner;
+	struct directory_group group;
+	struct directory_walk walk;
+
+	watch->group = 0;
+	directory_group_walk(&walk, txn);
+	while (watch->group == 0 && directory_group_next(&walk, &group))
+		check_group(watch, txn, &group);
+	directory_walk_end(&walk);
+	return ERR_NONE;
+}
+
+static struct flow_next find(struct flow *flow)
+{
+	if (node_feature_level(flow->node) < CLOSED_GROUP_LEVEL)
+		return flow_end(flow, ERR_NONE);
+	return flow_check(flow, flow_read(flow, 0, check_groups), PROPOSE);
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	const struct fill_watch *watch = flow->owner;
+	struct directory_setting_put command = { 0 };
+	struct buf name = { 0 };
+	struct buf value = { 0 };
+	enum err err;
+
+	if (watch->group == 0)
+		return flow_end(flow, ERR_NONE);
+	closed_group_add_setting(watch->group, &name);
+	if (watch->closed_by)
+		buf_add_u64(&value, watch->closed_by);
+	command.name = buf_slice(&name);
+	command.value = buf_slice(&value);
+	err = directory_setting_put_encode(&command, flow_command(flow));
+	buf_fini(&name);
+	buf_fini(&value);
+	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT, err, REPORT);
+}
+
+static struct flow_next report(struct flow *flow)
+{
+	const struct fill_watch *watch = flow->owner;
+
+	LOG_INFO("group %u is %s", watch->group,
+		 watch->closed_by
+			 ? "closed to new users: it nears its size limit"
+			 : "open to new users again");
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[FIND] = { "find a group to change", find, THEN(PROPOSE) },
+	[PROPOSE] = { "close or open it", propose, THEN(REPORT) },
+	[REPORT] = { "log the change", report, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("the fill watch", steps);
+
+static void schedule(struct flow *flow)
+{
+	struct fill_watch *watch = flow->owner;
+
+	if (!watch->stopped)
+		timer_set(io_loop_timers(flow->loop), &watch->timer, ROUND_MS);
+}
+
+static void begin_round(struct timer *timer)
+{
+	struct fill_watch *watch =
+		container_of(timer, struct fill_watch, timer);
+
+	flow_start(&watch->flow, &table, schedule);
+}
+
+struct fill_watch *fill_watch_new(struct node *node)
+{
+	struct fill_watch *watch = mem_zalloc(1, sizeof(*watch));
+
+	flow_init(&watch->flow, node, node->main, watch);
+	timer_init(&watch->timer, begin_round);
+	schedule(&watch->flow);
+	return watch;
+}
+
+void fill_watch_stop(struct fill_watch *watch)
+{
+	watch->stopped = true;
+	timer_stop(io_loop_timers(watch->flow.loop), &watch->timer);
+}
+
+bool fill_watch_is_busy(const struct fill_watch *watch)
+{
+	return flow_is_active(&watch->flow);
+}
+
+void fill_watch_free(struct fill_watch **watchp)
+{
+	fill_watch_stop(*watchp);
+	mem_free(*watchp);
+	*watchp = NULL;
+}
