@@ -21,7 +21,6 @@ void plan_limits_init(struct plan_limits *limits)
 		.lag_max = 1000,
 		.imports_max = 2,
 		.groups_each = 4,
-		.standbys_max = 50,
 		.wanted = 3,
 		.weight = 1,
 	};

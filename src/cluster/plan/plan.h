@@ -130,7 +130,6 @@ struct plan_limits {
 	uint64_t lag_max;           /* entries that a new voter may lack */
 	unsigned imports_max;       /* joining replicas of one node */
 	unsigned groups_each;       /* mail groups for each backend */
-	unsigned standbys_max;      /* of the directory */
 
 	/* what the record of a new mail group says */
 	uint8_t wanted;

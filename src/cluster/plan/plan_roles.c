@@ -81,16 +81,17 @@ static bool add_member(struct plan_work *work)
 {
 	const struct plan_limits *limits = &work->cluster->limits;
 	const struct plan_member *member = next_member(work);
-	unsigned standbys =
+	unsigned replicas =
+		plan_count_recorded(work->group, DIRECTORY_REPLICA_VOTER) +
 		plan_count_recorded(work->group, DIRECTORY_REPLICA_STANDBY);
 
 	if (!member)
 		return false;
-	if (standbys >= limits->standbys_max)
+	if (replicas >= DIRECTORY_REPLICAS_MAX)
 		return plan_wait(work,
-				 "the limit of %u standbys is reached: %.*s "
+				 "the limit of %u replicas is reached: %.*s "
 				 "gets no replica",
-				 standbys, SLICE_FMT(member->name));
+				 replicas, SLICE_FMT(member->name));
 	if (count_joining(work) >= limits->imports_max)
 		return plan_wait(
 			work, "%.*s is waiting for other replicas to catch up",
@@ -135,14 +136,22 @@ static bool drop_replica(struct plan_work *work)
 	return false;
 }
 
+/* A full configuration refuses a new replica until an old one has left it. */
+static bool make_room(struct plan_work *work)
+{
+	return work->group->replica_count > DIRECTORY_REPLICAS_MAX &&
+	       plan_settle_less(work);
+}
+
 void plan_directory(struct plan_work *work)
 {
 	unsigned wanted = voters_wanted(work);
 
-	if (plan_is_blocked(work) || plan_settle_more(work) ||
-	    plan_leader_moves(work) || plan_no_broken_voter(work) ||
-	    plan_more_voters(work, wanted) || add_member(work) ||
-	    plan_settle_less(work) || plan_fewer_voters(work, wanted))
+	if (plan_is_blocked(work) || make_room(work) ||
+	    plan_settle_more(work) || plan_leader_moves(work) ||
+	    plan_no_broken_voter(work) || plan_more_voters(work, wanted) ||
+	    add_member(work) || plan_settle_less(work) ||
+	    plan_fewer_voters(work, wanted))
 		return;
 	(void)drop_replica(work);
 }

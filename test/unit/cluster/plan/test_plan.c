@@ -618,3 +618,85 @@ Test(plan, the_level_rises_in_the_directory_and_then_in_each_group)
 		cr_assert_eq(world->groups[group].level, 5);
 	end(world);
 }
+
+/* ---- the largest cluster ---- */
+
+/* One master and frontends; the first `placed` have a directory replica. */
+static struct plan_cluster large_cluster(unsigned nodes, unsigned placed,
+					 struct arena *arena)
+{
+	struct plan_group *group = ARENA_NEW(arena, struct plan_group);
+	struct plan_cluster cluster = {
+		.members = arena_zalloc(arena, nodes, sizeof(*cluster.members)),
+		.member_count = nodes,
+		.groups = group,
+		.group_count = 1,
+	};
+
+	plan_limits_init(&cluster.limits);
+	*group = (struct plan_group){
+		.recorded = true,
+		.replicas =
+			arena_zalloc(arena, nodes, sizeof(*group->replicas)),
+		.replica_count = placed,
+		.leader = directory_raft_id(1, 1),
+		.config_committed = true,
+	};
+	for (unsigned i = 0; i < nodes; i++) {
+		cluster.members[i] = (struct plan_member){
+			.node = i + 1,
+			.name = SLICE_LIT("n"),
+			.roles = i ? DIRECTORY_ROLE_FRONTEND
+				   : DIRECTORY_ROLE_MASTER,
+			.weight = 1,
+			.state = DIRECTORY_MEMBER_ACTIVE,
+		};
+		group->replicas[i] = (struct plan_replica){
+			.node = i + 1,
+			.raft_id = directory_raft_id(i + 1, 1),
+			.recorded = true,
+			.role = i ? DIRECTORY_REPLICA_STANDBY
+				  : DIRECTORY_REPLICA_VOTER,
+			.state = DIRECTORY_REPLICA_SERVING,
+			.vote = i ? PLAN_VOTE_STANDBY : PLAN_VOTE_VOTER,
+			.open = true,
+		};
+	}
+	return cluster;
+}
+
+Test(plan, each_of_128_nodes_gets_a_directory_replica)
+{
+	struct arena arena = { 0 };
+	struct plan plan;
+
+	for (unsigned nodes = 2; nodes <= 129; nodes++) {
+		struct plan_cluster cluster =
+			large_cluster(nodes, nodes - 1, &arena);
+
+		plan_make(&cluster, &plan, &arena);
+		cr_assert_eq(plan.steps[0].kind,
+			     nodes <= 128 ? PLAN_RECORD_ADD : PLAN_NOTHING,
+			     "%u nodes: %s", nodes, plan.steps[0].why);
+	}
+	arena_fini(&arena);
+}
+
+Test(plan, one_of_128_nodes_can_be_replaced)
+{
+	struct arena arena = { 0 };
+	struct plan_cluster cluster = large_cluster(129, 129, &arena);
+	struct plan_replica *replicas = cluster.groups->replicas;
+	struct plan plan;
+
+	cluster.members[9].state = DIRECTORY_MEMBER_REMOVED;
+	replicas[9].recorded = false;
+	replicas[128].state = DIRECTORY_REPLICA_JOINING;
+	replicas[128].vote = PLAN_VOTE_NONE;
+	plan_make(&cluster, &plan, &arena);
+	cr_assert_eq(plan.steps[0].kind, PLAN_RAFT_REMOVE);
+	replicas[9].vote = PLAN_VOTE_NONE;
+	plan_make(&cluster, &plan, &arena);
+	cr_assert_eq(plan.steps[0].kind, PLAN_RAFT_ADD);
+	arena_fini(&arena);
+}
