@@ -41,6 +41,7 @@ struct copies {
 	unsigned place;           /* in node->groups; others may change it */
 	struct node_group *group; /* being looked at */
 	uint64_t mailbox;
+	bool has_more;     /* mailboxes after that one */
 	struct op_id copy; /* what the look has found; turn 0: nothing */
 	struct proposal proposal;
 	struct read_index read;
@@ -150,24 +151,21 @@ static bool look_at_some(struct copies *copies, struct store_txn *txn)
 
 static void looked(struct task *task);
 
-/* On a worker: up to the next abandoned copy, or the end of the group. */
+/* On a worker: up to the next abandoned copy, or the end of a slice. */
 static void look(struct task *task)
 {
 	struct copies *copies = container_of(task, struct copies, task);
 	struct store_env *env = replica_env(replica_of(copies));
-	bool more = env != NULL;
-	bool good = more;
+	struct store_txn *txn;
+	bool good = env && store_read_begin(env, &txn) == ERR_NONE;
+	bool more = false;
 
-	while (more && good && copies->copy.turn == 0) {
-		struct store_txn *txn;
-
-		good = store_read_begin(env, &txn) == ERR_NONE;
-		if (!good)
-			break;
+	if (good) {
 		more = look_at_some(copies, txn);
 		good = store_txn_error(txn) == ERR_NONE;
 		store_end(&txn);
 	}
+	copies->has_more = good && more;
 	copies->failed |= env && !good;
 	if (good && !more)
 		copies_seen_all(&copies->seen, copies->group->number);
@@ -220,6 +218,10 @@ static void looked(struct task *task)
 {
 	struct copies *copies = container_of(task, struct copies, task);
 
+	if (copies->copy.turn == 0 && copies->has_more && !copies->stopped) {
+		look_on(copies);
+		return;
+	}
 	if (copies->copy.turn == 0 || copies->stopped) {
 		group_next(copies);
 		return;

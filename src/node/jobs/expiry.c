@@ -24,6 +24,9 @@
 #define EXPIRY_ROUND_MS (60 * 1000) /* between searches for expired mail */
 #define EXPIRY_VISITS_MAX 5000      /* mailboxes of one transaction */
 
+/* Rounds begin further apart on a node that keeps mail of many mailboxes. */
+#define EXPIRY_MAILBOX_MS 1
+
 /* A later time comes from a wrong clock, and must not hold up other messages.
  */
 #define EXPIRY_SKEW_MS (3600 * 1000)
@@ -37,6 +40,8 @@ struct expiry {
 	bool busy;
 	bool stopped;
 	uint64_t next_round_ms; /* monotonic */
+	uint64_t paced_ms; /* the round's start, plus the time of its mailboxes
+			    */
 
 	/* this pass over the groups */
 	bool expires;
@@ -107,6 +112,8 @@ static void find_in_group(struct expiry *expiry, struct store_txn *txn)
 			expiry->mailbox =
 				mailgroup_mailbox_next(txn, expiry->mailbox);
 			expiry->uid = 1;
+			if (expiry->expires)
+				expiry->paced_ms += EXPIRY_MAILBOX_MS;
 		}
 		expiry->ended = !mailgroup_is_kept_id(expiry->mailbox);
 		if (expiry->ended || mailgroup_is_blocked(txn, expiry->mailbox))
@@ -241,10 +248,13 @@ static void fired(struct timer *timer)
 	expiry->busy = true;
 	expiry->was_blocked = expiry->blocked;
 	expiry->blocked = false;
-	expiry->expires = mono_ms >= expiry->next_round_ms;
-	if (expiry->expires)
+	expiry->expires =
+		mono_ms >= expiry->next_round_ms && mono_ms >= expiry->paced_ms;
+	if (expiry->expires) {
+		expiry->paced_ms = mono_ms;
 		expiry->next_round_ms =
 			mono_ms + TUNED(expiry_round_ms, EXPIRY_ROUND_MS);
+	}
 	expiry->now_ms = node_expiry_time_ms(expiry->node);
 	expiry->place = 1; /* after the directory */
 	next_group(expiry);

@@ -24,8 +24,9 @@
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 
-#define INTENTS_RETRY_MS 5000 /* the next round, after a refusal */
-#define INTENTS_LOOK_MS 60000 /* for those whose time has not come yet */
+#define INTENTS_RETRY_MS 5000   /* the next round, after a refusal */
+#define INTENTS_LOOK_MS 60000   /* for those whose time has not come yet */
+#define INTENTS_VISITS_MAX 2000 /* in one turn of the loop */
 
 struct intents {
 	struct node *node;
@@ -495,17 +496,22 @@ static bool is_due(const struct node *node,
 	return false;
 }
 
-/* Copies the first due intent; false: there is none. */
+/* Copies the first due intent; false: none, or none yet if it sets `again`. */
 static bool find_due(struct intents *intents, struct store_txn *txn)
 {
 	uint64_t now = node_expiry_time_ms(intents->node);
 	uint64_t unconfirmed = node_time_ms(intents->node);
 	struct directory_intent intent;
 	struct directory_walk walk;
+	unsigned visits = 0;
 	bool found = false;
 
 	directory_intent_walk(&walk, txn, intents->after);
 	while (!found && directory_intent_next(&walk, &intent)) {
+		if (visits++ == INTENTS_VISITS_MAX) {
+			intents->again = true;
+			break;
+		}
 		if (intent.kind == DIRECTORY_INTENT_SHARE_SEEN)
 			share_seen_find(intents, txn, &intent);
 		found = is_due(intents->node, &intent, now);
