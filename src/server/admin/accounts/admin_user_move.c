@@ -12,6 +12,8 @@
 #include "cluster/plan/rebalance.h"
 #include "node/core/node_read.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/health/stalls.h"
+#include "server/conn/server.h"
 
 #define LOOK_MS 50
 
@@ -97,11 +99,11 @@ static void status_work(struct admin_call *call)
 	struct directory_move moves[DIRECTORY_MOVES_MAX];
 	json_t *list = json_array();
 	struct store_txn *txn;
-	uint64_t after = 0;
 	unsigned count = 0;
 
 	if (node_read_begin(call->node, 0, &txn)) {
-		count = directory_moves(txn, &after, moves);
+		count = stalls_open_moves(call->node->server->stalls, txn,
+					  moves);
 		store_end(&txn);
 	}
 	for (unsigned i = 0; i < count; i++)

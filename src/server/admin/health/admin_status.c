@@ -294,6 +294,17 @@ static void add_last_backup(json_t *result, const struct node *node)
 	store_end(&txn);
 }
 
+static void add_migrations(struct admin_call *call)
+{
+	json_object_set_new(call->state, "migrations",
+			    migrations_json(call->node));
+}
+
+static void add_user_moves(struct admin_call *call)
+{
+	admin_status_user_moves(call, call->state);
+}
+
 void admin_status(struct admin_call *call)
 {
 	const struct node *node = call->node;
@@ -335,6 +346,6 @@ void admin_status(struct admin_call *call)
 	reconciled = reconciler_last(node->server->reconciler);
 	if (reconciled)
 		json_object_set_new(result, "reconcile", reconciled);
-	json_object_set_new(result, "migrations", migrations_json(node));
-	admin_status_user_moves(call, result);
+	call->state = result;
+	admin_on_status_thread(call, add_migrations, add_user_moves);
 }

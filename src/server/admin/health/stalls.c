@@ -56,10 +56,16 @@ static bool has_token(const struct buf *tokens, uint64_t token)
 
 /* ---- the tables; on the status thread ---- */
 
+unsigned stalls_open_moves(struct stalls *stalls, struct store_txn *txn,
+			   struct directory_move *moves_r)
+{
+	return directory_moves(txn, &stalls->moves_after, moves_r);
+}
+
 static void note_moves(struct stalls *stalls, struct store_txn *txn)
 {
 	struct directory_move moves[DIRECTORY_MOVES_MAX];
-	unsigned count = directory_moves(txn, &stalls->moves_after, moves);
+	unsigned count = stalls_open_moves(stalls, txn, moves);
 
 	for (unsigned i = 0; i < count; i++) {
 		const struct directory_move *move = &moves[i];

@@ -7,8 +7,10 @@
 
 #include "server/admin/health/trouble_checks.h"
 
+struct directory_move;
 struct intents;
 struct stalls;
+struct store_txn;
 
 struct stalls *stalls_new(struct node *node, const struct intents *intents);
 void stalls_stop(struct stalls *stalls);
@@ -17,6 +19,10 @@ void stalls_free(struct stalls **stallsp);
 
 /* The migration or import with this token has copied something. */
 void stalls_note_migrated(struct stalls *stalls, uint64_t token);
+
+/* directory_moves without the intents seen before. On the status thread. */
+unsigned stalls_open_moves(struct stalls *stalls, struct store_txn *txn,
+			   struct directory_move *moves_r);
 
 trouble_check_fn stalls_check_membership;
 trouble_check_fn stalls_check_catch_up;
