@@ -18,6 +18,7 @@ struct printing {
 	struct ctl *ctl;
 	const struct ctl_listing *listing;
 	struct json_split split;
+	bool is_dry;
 	uint64_t count;
 	size_t head_len; /* of the reply's line, before the first item */
 	struct buf tail; /* of the result, after the last item */
@@ -50,7 +51,9 @@ static void print_as_text(struct printing *printing, const json_t *item)
 
 	if (printing->count++ == 0 && listing->heading)
 		listing->heading();
-	if (listing->item)
+	if (printing->is_dry && listing->dry_item)
+		listing->dry_item(item);
+	else if (listing->item)
 		listing->item(item);
 }
 
@@ -151,6 +154,7 @@ enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
 		.filter.take = take_input,
 		.ctl = ctl,
 		.listing = listing,
+		.is_dry = json_object_get(args, "dry") != NULL,
 		.split.prefix = SLICE_LIT(ADMIN_RESULT_PREFIX),
 		.split.item_depth = ITEM_DEPTH,
 	};

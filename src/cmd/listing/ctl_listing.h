@@ -13,6 +13,7 @@ struct ctl_listing {
 	const char *if_empty; /* a line */
 	void (*heading)(void);
 	ctl_printer *item;
+	ctl_printer *dry_item; /* in its place with --dry-run */
 	/* After `count` items, which the result need not have any more. */
 	void (*end)(const json_t *result, uint64_t count);
 };
@@ -28,6 +29,7 @@ extern const struct ctl_listing ctl_listing_domains;
 extern const struct ctl_listing ctl_listing_kicked;
 extern const struct ctl_listing ctl_listing_mailboxes;
 extern const struct ctl_listing ctl_listing_migrations;
+extern const struct ctl_listing ctl_listing_moves;
 extern const struct ctl_listing ctl_listing_queue;
 extern const struct ctl_listing ctl_listing_quotas;
 extern const struct ctl_listing ctl_listing_sessions;

@@ -12,6 +12,7 @@
 #include "cluster/plan/rebalance.h"
 #include "node/core/node_read.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/health/stalls.h"
 #include "server/conn/server.h"
 
@@ -23,8 +24,10 @@ struct moving {
 	struct rebalance plan; /* of `user move`: one move and no groups */
 	enum err err;          /* of making the plan */
 	bool rebalances;
-	size_t at; /* in plan.moves */
-	json_t *moved;
+	size_t at;     /* in plan.moves */
+	size_t moved;  /* these are gathered at the start of plan.moves */
+	size_t listed; /* of those */
+	json_t *page;
 	const char *outcome; /* of `user move` */
 
 	/* The current user. */
@@ -248,8 +251,7 @@ static struct flow_next arrived(struct flow *flow)
 	if (!m->rebalances)
 		return end_as(flow, m->begun ? "moved" : "unchanged");
 	if (m->begun && m->group != 0)
-		json_array_append_new(m->moved,
-				      planned_json(&m->plan.moves[m->at]));
+		m->plan.moves[m->moved++] = m->plan.moves[m->at];
 	m->at++;
 	return flow_go(flow, NEXT);
 }
@@ -331,11 +333,55 @@ static const struct flow_step steps[] = {
 
 /* ---- the answer ---- */
 
-static void answer_rebalance(struct admin_call *call, bool dry)
+static bool is_dry(const struct admin_call *call)
+{
+	return admin_text_or_none(call, "dry").len > 0;
+}
+
+enum {
+	FORMAT,
+	SEND
+};
+
+static enum err format_moves(struct flow *flow)
+{
+	struct moving *m = admin_state(flow);
+
+	for (unsigned i = 0; i < ADMIN_PAGE_ROWS && m->listed < m->moved; i++)
+		json_array_append_new(
+			m->page, planned_json(&m->plan.moves[m->listed++]));
+	return ERR_NONE;
+}
+
+static struct flow_next format_page(struct flow *flow)
+{
+	return flow_on_pool(flow, format_moves, SEND);
+}
+
+static struct flow_next send_page(struct flow *flow)
+{
+	const struct moving *m = admin_state(flow);
+
+	if (m->listed == m->moved)
+		return flow_end(flow, ERR_NONE);
+	return admin_send_items(flow, "moves", m->page, FORMAT);
+}
+
+static const struct flow_step list_steps[] = {
+	[FORMAT] = { "format a page of moves", format_page, THEN(SEND) },
+	[SEND] = { "send it", send_page, THEN(FORMAT), WAITS_LONG },
+};
+
+static void answer_rebalance(struct admin_call *call)
 {
 	const struct moving *m = call->state;
-	json_t *groups = json_array();
+	json_t *groups;
 
+	if (call->flow.err) {
+		admin_list_fail(call);
+		return;
+	}
+	groups = json_array();
 	for (size_t i = 0; i < m->plan.group_count; i++) {
 		const struct rebalance_group *one = &m->plan.groups[i];
 
@@ -346,8 +392,8 @@ static void answer_rebalance(struct admin_call *call, bool dry)
 					  (json_int_t)one->before, "after",
 					  (json_int_t)one->after));
 	}
-	admin_ok(call, json_pack("{s:b, s:O, s:o}", "dry", (int)dry, "moves",
-				 m->moved, "groups", groups));
+	admin_ok(call, json_pack("{s:b, s:O, s:o}", "dry", (int)is_dry(call),
+				 "moves", m->page, "groups", groups));
 }
 
 static void answer_move(struct admin_call *call, const char *state)
@@ -368,7 +414,8 @@ static void finish(struct admin_call *call)
 		admin_fail(call, err, "cannot read the directory: %s",
 			   err_text(err));
 	else if (m->rebalances)
-		answer_rebalance(call, false);
+		admin_start(call, list_steps, ARRAY_LEN(list_steps),
+			    answer_rebalance);
 	else
 		answer_move(call, m->outcome);
 }
@@ -379,7 +426,7 @@ static void moving_fini(struct admin_call *call)
 {
 	struct moving *m = call->state;
 
-	json_decref(m->moved);
+	json_decref(m->page);
 	arena_fini(&m->arena);
 	mem_free(m);
 }
@@ -389,7 +436,7 @@ static struct moving *moving_new(struct admin_call *call)
 	struct moving *m = mem_zalloc(1, sizeof(*m));
 
 	m->call = call;
-	m->moved = json_array();
+	m->page = json_array();
 	call->state = m;
 	call->fini = moving_fini;
 	call->what = "user move";
@@ -442,11 +489,6 @@ static void plan_work(struct admin_call *call)
 	m->err = flow_read(&call->flow, 0, read_plan);
 }
 
-static bool is_dry(const struct admin_call *call)
-{
-	return admin_text_or_none(call, "dry").len > 0;
-}
-
 static void planned(struct admin_call *call)
 {
 	struct moving *m = call->state;
@@ -454,10 +496,8 @@ static void planned(struct admin_call *call)
 	if (m->err) {
 		finish(call);
 	} else if (is_dry(call)) {
-		for (size_t i = 0; i < m->plan.move_count; i++)
-			json_array_append_new(m->moved,
-					      planned_json(&m->plan.moves[i]));
-		answer_rebalance(call, true);
+		m->moved = m->plan.move_count;
+		finish(call);
 	} else {
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 	}
