@@ -11,6 +11,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_bits.c \
 	src/cluster/mailgroup/mailgroup_bits.h \
 	src/cluster/mailgroup/mailgroup_box.c \
+	src/cluster/mailgroup/mailgroup_changes.h \
 	src/cluster/mailgroup/mailgroup_claim.c \
 	src/cluster/mailgroup/mailgroup_claim.h \
 	src/cluster/mailgroup/mailgroup_claim_query.c \

@@ -9,7 +9,9 @@
 
 #include <stdlib.h>
 
+#include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
+#include "cluster/mailgroup/mailgroup_changes.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
 #include "cluster/mailgroup/mailgroup_move.h"
@@ -273,39 +275,100 @@ static void add_ranges(struct buf *ranges, struct uidset *uids_r)
 	}
 }
 
-void mailgroup_changed(struct store_txn *txn, uint64_t mailbox, uint64_t since,
-		       struct uidset *uids_r)
+/* The UID under a cursor of the MODSEQ index. False: it is outside `row`. */
+static bool indexed_uid(const struct store_cursor *cursor, uint64_t mailbox,
+			const struct mailgroup_mailbox *row, uint32_t *uid_r)
+{
+	struct slice key = cursor->key;
+	uint64_t found = 0;
+	uint64_t modseq = 0;
+
+	return cursor->valid &&
+	       row_want(cursor->txn,
+			store_key_take_u64(&key, &found) &&
+				store_key_take_u64(&key, &modseq) &&
+				store_key_take_u32(&key, uid_r)) &&
+	       found == mailbox && modseq <= row->highestmodseq;
+}
+
+static void collect_uid(struct buf *ranges, uint32_t uid)
+{
+	const struct uid_range range = { uid, uid };
+
+	buf_add(ranges, &range, sizeof(range));
+}
+
+bool mailgroup_try_changed(struct store_txn *txn, uint64_t mailbox,
+			   uint64_t since, uint64_t limit,
+			   struct uidset *uids_r)
 {
 	struct store_key prefix = mailgroup_number_key(mailbox);
 	struct store_key from = mailgroup_modseq_key(mailbox, since + 1, 0);
 	struct mailgroup_mailbox row;
 	struct store_cursor cursor;
 	struct buf ranges = { 0 };
-	bool on;
+	uint64_t count = 0;
+	uint32_t uid = 0;
 
 	(void)mailgroup_mailbox_get(txn, mailbox, &row);
 	if (since >= row.highestmodseq)
-		return;
+		return true;
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_MODSEQ);
 	store_cursor_bound(&cursor, store_key_slice(&prefix));
-	on = store_cursor_seek(&cursor, store_key_slice(&from));
-	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
-		struct slice key = slice_from(cursor.key, prefix.len);
-		uint64_t modseq = 0;
-		struct uid_range range = { 0, 0 };
-
-		if (!row_want(txn,
-			      store_key_take_u64(&key, &modseq) &&
-				      store_key_take_u32(&key, &range.first)) ||
-		    modseq > row.highestmodseq)
-			break;
-		range.last = range.first;
-		buf_add(&ranges, &range, sizeof(range));
-		on = store_cursor_next(&cursor);
+	store_cursor_seek(&cursor, store_key_slice(&from));
+	while (indexed_uid(&cursor, mailbox, &row, &uid) && ++count <= limit) {
+		collect_uid(&ranges, uid);
+		store_cursor_next(&cursor);
 	}
 	store_cursor_fini(&cursor);
-	add_ranges(&ranges, uids_r);
+	if (count <= limit)
+		add_ranges(&ranges, uids_r);
 	buf_fini(&ranges);
+	return count <= limit;
+}
+
+void mailgroup_changed(struct store_txn *txn, uint64_t mailbox, uint64_t since,
+		       struct uidset *uids_r)
+{
+	bool complete =
+		mailgroup_try_changed(txn, mailbox, since, UINT64_MAX, uids_r);
+
+	MUST(complete);
+}
+
+bool mailgroup_try_deleted(struct store_txn *txn, uint64_t mailbox,
+			   uint64_t limit, struct uidset *uids_r)
+{
+	struct mailgroup_mailbox row;
+	struct mailgroup_state state;
+	struct store_cursor cursor;
+	struct store_key end;
+	struct buf ranges = { 0 };
+	uint32_t missing;
+	uint32_t uid = 0;
+
+	(void)mailgroup_mailbox_get(txn, mailbox, &row);
+	missing = row.deleted;
+	if (missing == 0)
+		return true;
+	end = mailgroup_modseq_key(mailbox, row.highestmodseq + 1, 0);
+	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_MODSEQ);
+	store_cursor_seek_before(&cursor, store_key_slice(&end));
+	for (; missing <= limit && indexed_uid(&cursor, mailbox, &row, &uid);
+	     limit--) {
+		if (mailgroup_state_get(txn, mailbox, uid, &state) &&
+		    (state.flags & MAILGROUP_DELETED) != 0) {
+			collect_uid(&ranges, uid);
+			if (--missing == 0)
+				break;
+		}
+		store_cursor_prev(&cursor);
+	}
+	store_cursor_fini(&cursor);
+	if (missing == 0)
+		add_ranges(&ranges, uids_r);
+	buf_fini(&ranges);
+	return missing == 0;
 }
 
 bool mailgroup_vanished(struct store_txn *txn, uint64_t mailbox, uint64_t since,

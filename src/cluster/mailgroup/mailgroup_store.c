@@ -6,6 +6,7 @@
  * anything is written.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_changes.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 
 /* ---- STORE ---- */
@@ -179,6 +180,19 @@ void mailgroup_apply_store(struct mailgroup_apply *a)
 
 /* ---- EXPUNGE ---- */
 
+/* Saves reads, and does not change the result: the others would be skipped. */
+static void expunge_narrow(struct store_txn *txn,
+			   struct mailgroup_expunge *command)
+{
+	uint64_t limit = uidset_size(&command->uids) / 2;
+	struct uidset deleted = { 0 };
+
+	if (command->only_deleted && limit > 0 &&
+	    mailgroup_try_deleted(txn, command->mailbox, limit, &deleted))
+		uidset_intersect(&command->uids, &deleted);
+	uidset_fini(&deleted);
+}
+
 /*
  * Those of `uids` that exist and, if it is asked for, have \Deleted. Claimed
  * ones stay: if the claim is refused they are still there (model step M11).
@@ -204,11 +218,12 @@ static void expunge_choose(const struct mailgroup_box *box,
 }
 
 static void expunge_write(struct mailgroup_apply *a,
-			  const struct mailgroup_expunge *command,
-			  uint64_t keep_ms, struct mailgroup_box *box)
+			  struct mailgroup_expunge *command, uint64_t keep_ms,
+			  struct mailgroup_box *box)
 {
 	struct mailgroup_expunge_result result = { 0 };
 
+	expunge_narrow(a->txn, command);
 	expunge_choose(box, command, &result.expunged);
 	if (result.expunged.count > 0 && keep_ms > 0) {
 		mailgroup_keep_copies(a, box->id, &result.expunged);

@@ -127,6 +127,7 @@ struct mail_handle {
 	uint64_t floor;
 	struct list channels; /* struct channel_near */
 	bool closing;
+	bool has_deleted; /* it has stored \Deleted since its last EXPUNGE */
 
 	struct save *save;       /* uploads for the next APPEND */
 	uint64_t save_began;     /* a mark of loop->directory_reads */

@@ -4,14 +4,19 @@
  * UNCHANGEDSINCE is checked by apply (M26). A later chunk that is refused ends
  * the op with its error; what the earlier ones did is done, and the session
  * shows it before the NO (architecture.md 7).
+ *
+ * EXPUNGE first reads which messages have \Deleted, after a read index. Apply
+ * checks the flag again. If the read fails, all UIDs are proposed, so only the
+ * log ever refuses an EXPUNGE.
  */
 #include "cluster/mailgroup/mailgroup_kept.h"
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "server/mailbox/imap_op.h"
+#include "server/mailbox/imap_copy.h"
 #include "node/core/node.h"
 #include "server/mailbox/imap_reroute.h"
+#include "server/query/query_deleted.h"
 
 /*
  * Messages that a MOVE has claimed are soon somewhere else, or here as they
@@ -25,6 +30,12 @@ struct store_op {
 	uint64_t patient_until_ms; /* 0: nothing was in use yet */
 	struct uidset rest;        /* UIDs not proposed yet */
 	struct uidset chunk;
+
+	/* EXPUNGE */
+	struct query query;
+	struct buf request;
+	uint32_t from; /* of the query's next page */
+	struct uidset deleted;
 };
 
 static void store_fini(struct imap_op *base)
@@ -33,6 +44,9 @@ static void store_fini(struct imap_op *base)
 
 	uidset_fini(&op->rest);
 	uidset_fini(&op->chunk);
+	uidset_fini(&op->deleted);
+	buf_fini(&op->request);
+	buf_fini(&op->query.answer);
 }
 
 /* ---- STORE ---- */
@@ -168,23 +182,94 @@ static bool is_store(const struct store_op *op)
 
 enum {
 	BEGIN,
+	FIND_DELETED,
+	NARROW,
 	NEXT,
 	PROPOSE,
 	RESULT,
 	REPEAT,
 };
 
+static bool fits_one_command(const struct store_op *op)
+{
+	return uidset_size(&op->rest) <= MAILGROUP_ROWS_MAX;
+}
+
+static struct flow_next begin_store(struct flow *flow, struct store_op *op)
+{
+	const struct imap_ask_store *ask =
+		container_of(op->op.ask, struct imap_ask_store, ask);
+
+	uidset_copy(&op->rest, ask->uids);
+	if (ask->op != IMAP_STORE_REMOVE && (ask->flags & IMAP_FLAG_DELETED))
+		op->op.handle->has_deleted = true;
+	return flow_go(flow, NEXT);
+}
+
+/* The read is skipped where it is unlikely to save a command. */
+static struct flow_next begin_expunge(struct flow *flow, struct store_op *op)
+{
+	const struct imap_ask_expunge *ask =
+		container_of(op->op.ask, struct imap_ask_expunge, ask);
+	bool has_deleted = op->op.handle->has_deleted;
+
+	uidset_copy(&op->rest, ask->uids);
+	op->op.handle->has_deleted = false;
+	if (ask->unflagged || op->rest.count == 0 ||
+	    (has_deleted && fits_one_command(op)))
+		return flow_go(flow, NEXT);
+	op->from = 1;
+	return flow_go(flow, FIND_DELETED);
+}
+
 static struct flow_next begin(struct flow *flow)
 {
 	struct store_op *op = flow->owner;
-	struct imap_ask *head = op->op.ask;
 
-	uidset_copy(
-		&op->rest,
-		is_store(op)
-			? container_of(head, struct imap_ask_store, ask)->uids
-			: container_of(head, struct imap_ask_expunge, ask)
-				  ->uids);
+	return is_store(op) ? begin_store(flow, op) : begin_expunge(flow, op);
+}
+
+static struct flow_next find_deleted(struct flow *flow)
+{
+	struct store_op *op = flow->owner;
+
+	buf_clear(&op->request);
+	deleted_query_request(op->op.mailbox, op->from, &op->request);
+	op->query.handler = &deleted_query;
+	op->query.group = op->op.group;
+	op->query.user = op->op.access->user.id;
+	op->query.request = buf_slice(&op->request);
+	return query_await(flow, &op->query, NARROW);
+}
+
+static enum err take_page(struct store_op *op)
+{
+	struct deleted_page page;
+	enum err err = deleted_query_page(buf_slice(&op->query.answer), &page);
+
+	if (!err) {
+		uidset_add_set(&op->deleted, &page.uids);
+		op->from = page.next;
+		/* The client must see what others have expunged before it. */
+		mail_access_wrote(op->op.access, op->op.group, page.applied);
+		mail_handle_is_behind(op->op.handle);
+	}
+	uidset_fini(&page.uids);
+	return err;
+}
+
+static struct flow_next narrow(struct flow *flow)
+{
+	struct store_op *op = flow->owner;
+
+	if (flow->err || take_page(op))
+		return flow_go(flow, NEXT);
+	if (op->from != 0)
+		return flow_go(flow, FIND_DELETED);
+	uidset_intersect(&op->deleted, &op->rest);
+	/* One command for the whole set is atomic, and costs no more. */
+	if (op->deleted.count == 0 || !fits_one_command(op))
+		uidset_copy(&op->rest, &op->deleted);
 	return flow_go(flow, NEXT);
 }
 
@@ -233,7 +318,11 @@ static struct flow_next repeat(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[BEGIN] = { "copy the UIDs", begin, THEN(NEXT) },
+	[BEGIN] = { "copy the UIDs", begin, THEN(FIND_DELETED, NEXT) },
+	[FIND_DELETED] = { "find the deleted messages", find_deleted,
+			   THEN(NARROW) },
+	[NARROW] = { "leave out the others", narrow, THEN(FIND_DELETED, NEXT),
+		     TAKES_ERRORS },
 	[NEXT] = { "take the next messages", next_chunk, THEN(PROPOSE) },
 	[PROPOSE] = { "commit the change", propose, THEN(RESULT) },
 	[RESULT] = { "read the result", read_result,

@@ -33,6 +33,7 @@ enum query_kind {
 	QUERY_COMPARE = 12,
 	QUERY_SEEN = 13,
 	QUERY_ADMIN = 14,
+	QUERY_DELETED = 15,
 };
 
 /* What a handler works with. */

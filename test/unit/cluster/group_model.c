@@ -1,5 +1,7 @@
 #include "group_model.h"
 
+#include "cluster/mailgroup/mailgroup_changes.h"
+
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
@@ -822,12 +824,15 @@ static void compare_sets(struct store_txn *txn, const struct model_box *box,
 	struct uidset want_uids = { 0 };
 	struct uidset want_changed = { 0 };
 	struct uidset want_vanished = { 0 };
+	struct uidset want_deleted = { 0 };
 	struct uidset got = { 0 };
 
 	for (unsigned i = 0; i < box->count; i++) {
 		const struct model_message *message = &box->messages[i];
 
 		uidset_add(&want_uids, message->uid, message->uid);
+		if (message->flags & MAILGROUP_DELETED)
+			uidset_add(&want_deleted, message->uid, message->uid);
 		if (message->modseq > since)
 			uidset_add(&want_changed, message->uid, message->uid);
 	}
@@ -841,6 +846,9 @@ static void compare_sets(struct store_txn *txn, const struct model_box *box,
 	expect_set(&got, &want_changed);
 	cr_assert(mailgroup_vanished(txn, box->id, since, &got));
 	expect_set(&got, &want_vanished);
+	cr_assert(mailgroup_try_deleted(txn, box->id, box->count, &got));
+	expect_set(&got, &want_deleted);
+	uidset_fini(&want_deleted);
 	uidset_fini(&want_uids);
 	uidset_fini(&want_changed);
 	uidset_fini(&want_vanished);
