@@ -230,3 +230,30 @@ void imap_search_narrow(const struct imap_search *search,
 	     node = node->next)
 		narrow(node, &sets, candidates);
 }
+
+/* Depth: SEARCH_DEPTH_MAX. */
+static void add_bounds(const struct search_node *node, bool negated,
+		       struct imap_search_bounds *bounds)
+{
+	if (node->key == SEARCH_NOT) {
+		add_bounds(node->child, !negated, bounds);
+	} else if (node->key == (negated ? SEARCH_OR : SEARCH_AND)) {
+		for (node = node->child; node != NULL; node = node->next)
+			add_bounds(node, negated, bounds);
+	} else if (node->key == SEARCH_FLAG && node->flag.set != negated) {
+		bounds->flags_set |= node->flag.flag;
+	} else if (node->key == SEARCH_FLAG) {
+		bounds->flags_clear |= node->flag.flag;
+	} else if (node->key == SEARCH_MODSEQ && !negated &&
+		   node->number > bounds->modseq) {
+		bounds->modseq = node->number;
+	}
+}
+
+struct imap_search_bounds imap_search_bounds(const struct imap_search *search)
+{
+	struct imap_search_bounds bounds = { 0 };
+
+	add_bounds(search->root, false, &bounds);
+	return bounds;
+}

@@ -90,6 +90,15 @@ bool imap_search_has_modseq(const struct imap_search *search);
 void imap_search_narrow(const struct imap_search *search,
 			struct uidset *candidates);
 
+/* What all matches have in common, as far as it is easy to tell. */
+struct imap_search_bounds {
+	uint64_t modseq;    /* at least this; 0: any */
+	uint32_t flags_set; /* enum imap_flag */
+	uint32_t flags_clear;
+};
+
+struct imap_search_bounds imap_search_bounds(const struct imap_search *search);
+
 /* Where the octets of messages come from; filled by the caller of match. */
 struct imap_search_reader {
 	/*

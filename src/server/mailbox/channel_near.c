@@ -521,7 +521,8 @@ struct flow_next imap_op_far(struct flow *flow, struct imap_ask *ask,
 
 /*
  * UIDs of one ask for rows: no more than the other end looks at for one
- * answer, so that what is asked is bounded.
+ * answer, so that what is asked is bounded. With CHANGEDSINCE it can skip
+ * unchanged messages, so the bound counts ranges.
  */
 #define FAR_ROWS_MAX 16384
 
@@ -568,7 +569,9 @@ static void limit_rows(struct selected_op *op)
 	uidset_copy(&op->part, rows->uids);
 	if (rows->from > 1)
 		uidset_remove(&op->part, 1, rows->from - 1);
-	if (uidset_size(&op->part) > FAR_ROWS_MAX)
+	if (op->part.count > FAR_ROWS_MAX)
+		op->part.count = FAR_ROWS_MAX;
+	if (!rows->changed_since && uidset_size(&op->part) > FAR_ROWS_MAX)
 		uidset_remove(&op->part, uidset_nth(&op->part, FAR_ROWS_MAX),
 			      UINT32_MAX);
 	rows->uids = &op->part;

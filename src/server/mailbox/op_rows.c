@@ -2,8 +2,11 @@
  * Rows of messages for FETCH, in slices.
  *
  * A few on the loop, many on a worker; either way one short transaction that
- * copies what it gives.
+ * copies what it gives. With CHANGEDSINCE, the MODSEQ index names the rows
+ * unless there are so many changes that a scan is cheaper.
  */
+#include "base/fault.h"
+#include "cluster/mailgroup/mailgroup_changes.h"
 #include "server/mailbox/imap_op.h"
 #include "server/mailbox/mailbox_view.h"
 #include "node/core/node.h"
@@ -11,12 +14,15 @@
 #define ROWS_ON_LOOP 64 /* messages (architecture.md 3) */
 
 /* Rows looked at for one answer: a transaction pins what is freed meanwhile. */
-#define ROWS_SCAN_MAX 16384
+#define ROWS_SCAN_MAX TUNED(scan_max, MAILGROUP_SCAN_MAX)
+
+/* Index entries that cost little beside the rows of one answer. */
+#define ROWS_INDEX_PROBE 64
 
 struct rows_op {
 	struct imap_op op;
-	size_t octets;  /* of structures so far */
-	size_t scanned; /* rows, wanted or not */
+	size_t octets; /* of structures so far */
+	uint64_t left; /* rows that it may still look at, wanted or not */
 };
 
 static struct imap_ask_rows *rows_ask(struct imap_op *op)
@@ -26,7 +32,7 @@ static struct imap_ask_rows *rows_ask(struct imap_op *op)
 
 static bool is_full(const struct rows_op *op, const struct imap_ask_rows *ask)
 {
-	return ask->count == IMAP_ROWS_CHUNK || op->scanned == ROWS_SCAN_MAX ||
+	return ask->count == IMAP_ROWS_CHUNK || op->left == 0 ||
 	       op->octets >= IMAP_ROWS_OCTETS_MAX;
 }
 
@@ -43,7 +49,7 @@ static bool fill_range(struct rows_op *op, struct store_txn *txn,
 	mailgroup_walk_begin(&walk, txn, ask->mailbox_id,
 			     op->op.access->user.id, first, last, parts);
 	while (!is_full(op, ask) && mailgroup_walk_next(&walk, &row)) {
-		op->scanned++;
+		op->left--;
 		ask->next = row.uid + 1;
 		if (row.modseq <= ask->changed_since)
 			continue;
@@ -68,26 +74,65 @@ static uint32_t next_uid(const struct uidset *uids, uint32_t from)
 	return 0;
 }
 
-static void fill(struct rows_op *op, struct store_txn *txn)
+/* Reads `uids` from ask->next on, and advances that. */
+static void fill_set(struct rows_op *op, struct store_txn *txn,
+		     const struct uidset *uids)
 {
 	struct imap_ask_rows *ask = rows_ask(&op->op);
-	const struct uidset *uids = ask->uids;
+	uint32_t from = ask->next;
 
-	ask->rows = arena_zalloc(ask->ask.arena, IMAP_ROWS_CHUNK,
-				 sizeof(*ask->rows));
+	op->left = ROWS_SCAN_MAX;
 	for (size_t i = 0; i < uids->count; i++) {
 		uint32_t first = uids->ranges[i].first;
 		uint32_t last = uids->ranges[i].last;
 
-		if (last < ask->from)
+		if (last < from)
 			continue;
-		if (!fill_range(op, txn, first > ask->from ? first : ask->from,
-				last)) {
+		if (!fill_range(op, txn, first > from ? first : from, last)) {
 			ask->next = next_uid(uids, ask->next);
 			return;
 		}
 	}
 	ask->next = 0;
+}
+
+/* False: there are more changes than `limit`, or than messages to scan. */
+static bool fill_changed(struct rows_op *op, struct store_txn *txn,
+			 uint64_t limit)
+{
+	const struct imap_ask_rows *ask = rows_ask(&op->op);
+	struct uidset changed = { 0 };
+	uint64_t size;
+
+	if (ask->changed_since == 0)
+		return false;
+	size = uidset_size(ask->uids);
+	if (!mailgroup_try_changed(txn, ask->mailbox_id, ask->changed_since,
+				   size < limit ? size : limit, &changed))
+		return false;
+	uidset_intersect(&changed, ask->uids);
+	fill_set(op, txn, &changed);
+	uidset_fini(&changed);
+	return true;
+}
+
+/*
+ * The index is not ordered by UID, so each answer would read all of it again.
+ * Later answers do that only after a long scan has found little.
+ */
+static void fill(struct rows_op *op, struct store_txn *txn)
+{
+	struct imap_ask_rows *ask = rows_ask(&op->op);
+	bool is_first = ask->from <= 1;
+
+	ask->rows = arena_zalloc(ask->ask.arena, IMAP_ROWS_CHUNK,
+				 sizeof(*ask->rows));
+	ask->next = ask->from;
+	if (fill_changed(op, txn, is_first ? ROWS_SCAN_MAX : ROWS_INDEX_PROBE))
+		return;
+	fill_set(op, txn, ask->uids);
+	if (!is_first && ask->next != 0 && op->left == 0)
+		(void)fill_changed(op, txn, ROWS_SCAN_MAX);
 }
 
 /*

@@ -9,9 +9,11 @@
  * from its body waits for one of the user's shares (memory_shares.h), and so
  * does a search with a great many text keys.
  *
- * The first slices let the search index rule out candidates (narrowing.h).
+ * The first slices rule out candidates: by the MODSEQ index and the \Seen
+ * bitmap, and then by the search index (narrowing.h).
  */
 #include "base/mem.h"
+#include "cluster/mailgroup/mailgroup_changes.h"
 #include "imap/search.h"
 #include "io/clock.h"
 #include "mail/structure.h"
@@ -27,10 +29,14 @@
 
 #define SLICE_ROWS 2048
 
+/* A seek costs about as much as reading so many rows in order. */
+#define ROWS_PER_SEEK 8
+
 struct search_op {
 	struct imap_op op;
 	struct imap_view *view; /* SEARCH_IN, with `uids` */
 	struct uidset uids;
+	struct uidset possible; /* what the mail group's indexes leave */
 	struct narrowing *narrowing;
 	const struct uidset *candidates; /* NULL: still being narrowed */
 	struct imap_search_run *run;
@@ -198,20 +204,55 @@ static void name_keywords(struct search_op *op, struct store_txn *txn)
 	imap_search_run_keywords(op->run, keywords.names, keywords.count);
 }
 
+static uint64_t scan_cost(const struct uidset *uids)
+{
+	return uidset_size(uids) + (uint64_t)uids->count * ROWS_PER_SEEK;
+}
+
+static void find_possible(struct search_op *op, struct store_txn *txn)
+{
+	const struct imap_ask_search *ask = search_ask(&op->op);
+	struct imap_search_bounds bounds = imap_search_bounds(ask->program);
+	uint64_t limit = uidset_size(ask->uids) / ROWS_PER_SEEK;
+	uint64_t mailbox = ask->view->mailbox_id;
+	struct uidset uids = { 0 };
+
+	uidset_copy(&op->possible, ask->uids);
+	if (limit == 0)
+		return;
+	if (limit > MAILGROUP_SCAN_MAX)
+		limit = MAILGROUP_SCAN_MAX;
+	if ((bounds.modseq > 0 &&
+	     mailgroup_try_changed(txn, mailbox, bounds.modseq - 1, limit,
+				   &uids)) ||
+	    ((bounds.flags_set & IMAP_FLAG_DELETED) &&
+	     mailgroup_try_deleted(txn, mailbox, limit, &uids))) {
+		uidset_intersect(&op->possible, &uids);
+	} else if (bounds.flags_clear & IMAP_FLAG_SEEN) {
+		mailgroup_seen(txn, mailbox, op->op.access->user.id, &uids);
+		uidset_remove_set(&op->possible, &uids);
+	}
+	uidset_fini(&uids);
+	if (scan_cost(&op->possible) > scan_cost(ask->uids))
+		uidset_copy(&op->possible, ask->uids);
+}
+
 /* False: the slice has ended first. */
 static bool narrow(struct search_op *op, struct store_txn *txn)
 {
 	const struct imap_ask_search *ask = search_ask(&op->op);
 	const struct node *node = op->op.access->loop->node;
 
-	if (!op->narrowing)
+	if (!op->narrowing) {
+		find_possible(op, txn);
 		op->narrowing = narrowing_new(node->server->mail->search_index,
 					      ask->view->mailbox_id,
-					      ask->program, ask->uids);
+					      ask->program, &op->possible);
+	}
 	do
 		op->candidates = op->narrowing
 					 ? narrowing_step(op->narrowing, txn)
-					 : ask->uids;
+					 : &op->possible;
 	while (!op->candidates && !is_slice_over(op));
 	return op->candidates != NULL;
 }
@@ -270,6 +311,7 @@ static void search_fini(struct imap_op *base)
 	if (base->ask->err) /* another replica may answer it anew */
 		uidset_clear(&search_ask(base)->matches);
 	uidset_fini(&op->uids);
+	uidset_fini(&op->possible);
 	arena_fini(&op->arena);
 	structure_maker_reset(&op->maker);
 	buf_fini(&op->structure);
