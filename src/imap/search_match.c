@@ -230,6 +230,18 @@ static enum err load_header(struct imap_search_run *run)
 	return ERR_NONE;
 }
 
+/* Leaves at least the fields with this name in run->header. */
+static enum err load_fields(struct imap_search_run *run, struct slice name)
+{
+	if (run->has_header)
+		return ERR_NONE;
+	buf_clear(&run->header);
+	if (slice_eq_nocase(name, SLICE_LIT("Message-ID")) &&
+	    mail_envelope_id_header(run->root->envelope, &run->header))
+		return ERR_NONE;
+	return load_header(run);
+}
+
 /* ---- keys of the row ---- */
 
 static int32_t internal_day(const struct imap_row *row)
@@ -399,8 +411,8 @@ static enum verdict match_text(struct imap_search_run *run,
 	if ((node->key == SEARCH_BODY || node->key == SEARCH_TEXT) &&
 	    run->searching != node && all_parts(run) == NULL)
 		return VERDICT_UNKNOWN;
-	if (node->key == SEARCH_HEADER && !run->has_header)
-		run->err = load_header(run);
+	if (node->key == SEARCH_HEADER && run->searching != node)
+		run->err = load_fields(run, node->text.field);
 	if (run->err == ERR_NONE && run->searching != node)
 		begin_text(run, node);
 	while (run->err == ERR_NONE && result == MAIL_TEXT_MORE) {

@@ -35,6 +35,15 @@ static const char *const envelope_names[ENVELOPE_NONE] = {
 	[ENVELOPE_MESSAGE_ID] = "Message-ID",
 };
 
+static const char *const id_prefixes[MAIL_ID_IRREGULAR + 1] = {
+	[MAIL_ID_BARE] = "",
+	[MAIL_ID_SPACE] = " ",
+	[MAIL_ID_FOLD_SPACE] = "\r\n ",
+	[MAIL_ID_FOLD_TAB] = "\r\n\t",
+	[MAIL_ID_SPACE_FOLD_SPACE] = " \r\n ",
+	[MAIL_ID_SPACE_FOLD_TAB] = " \r\n\t",
+};
+
 static enum envelope_field envelope_find(struct slice name)
 {
 	unsigned i;
@@ -54,6 +63,7 @@ void mail_envelope_begin(struct mail_envelope_maker *maker, struct arena *arena)
 {
 	struct mail_envelope *env = ARENA_NEW(arena, struct mail_envelope);
 
+	env->id_form = MAIL_ID_ABSENT;
 	*maker = (struct mail_envelope_maker){
 		.env = env,
 		.arena = arena,
@@ -75,6 +85,33 @@ static void envelope_add_string(struct mail_envelope_maker *maker,
 		*place = mail_header_text(value, maker->arena);
 }
 
+/* The form after a field with this value was added. */
+static enum mail_id_form id_form_with(const struct mail_envelope *env,
+				      struct slice value)
+{
+	if (env->id_form != MAIL_ID_ABSENT)
+		return MAIL_ID_IRREGULAR;
+	for (unsigned form = MAIL_ID_BARE; form < MAIL_ID_IRREGULAR; form++) {
+		struct slice prefix = slice_str(id_prefixes[form]);
+
+		if (slice_has_prefix(value, prefix) &&
+		    slice_eq(slice_from(value, prefix.len), env->message_id))
+			return (enum mail_id_form)form;
+	}
+	return MAIL_ID_IRREGULAR;
+}
+
+bool mail_envelope_id_header(const struct mail_envelope *env, struct buf *out)
+{
+	if (!id_prefixes[env->id_form])
+		return env->id_form == MAIL_ID_ABSENT;
+	buf_add_str(out, "Message-ID:");
+	buf_add_str(out, id_prefixes[env->id_form]);
+	buf_add_slice(out, env->message_id);
+	buf_add_str(out, "\r\n");
+	return true;
+}
+
 void mail_envelope_add(struct mail_envelope_maker *maker,
 		       const struct mail_header_field *field)
 {
@@ -93,6 +130,7 @@ void mail_envelope_add(struct mail_envelope_maker *maker,
 		break;
 	case ENVELOPE_MESSAGE_ID:
 		envelope_add_string(maker, &env->message_id, field->value);
+		env->id_form = id_form_with(env, field->value);
 		break;
 	case ENVELOPE_FROM:
 	case ENVELOPE_SENDER:

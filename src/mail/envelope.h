@@ -17,6 +17,22 @@
 #include "mail/address.h"
 #include "mail/header.h"
 
+/*
+ * How the header spells Message-ID: what precedes the envelope's string in the
+ * field's value. The numbers are stored (structure.c).
+ */
+enum mail_id_form {
+	MAIL_ID_UNKNOWN = 0, /* the cached structure does not say */
+	MAIL_ID_ABSENT = 1,
+	MAIL_ID_BARE = 2,
+	MAIL_ID_SPACE = 3,
+	MAIL_ID_FOLD_SPACE = 4,
+	MAIL_ID_FOLD_TAB = 5,
+	MAIL_ID_SPACE_FOLD_SPACE = 6,
+	MAIL_ID_SPACE_FOLD_TAB = 7,
+	MAIL_ID_IRREGULAR = 8, /* anything else, such as a repeated field */
+};
+
 /* A slice with data == NULL and an address list of NULL are NIL. */
 struct mail_envelope {
 	struct slice date;
@@ -29,6 +45,7 @@ struct mail_envelope {
 	struct mail_address *bcc;
 	struct slice in_reply_to;
 	struct slice message_id;
+	enum mail_id_form id_form;
 };
 
 /* From, Sender, Reply-To, To, Cc, Bcc. */
@@ -54,5 +71,11 @@ void mail_envelope_add(struct mail_envelope_maker *maker,
 
 /* After the last field: sender and reply_to default to from. */
 struct mail_envelope *mail_envelope_finish(struct mail_envelope_maker *maker);
+
+/*
+ * Appends a header with the message's Message-ID field, if it has one. The
+ * value is exact. False: only the message itself has all such fields.
+ */
+bool mail_envelope_id_header(const struct mail_envelope *env, struct buf *out);
 
 #endif

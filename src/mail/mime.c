@@ -184,6 +184,8 @@ static void mime_header_end(struct mime_parser *p, uint64_t body,
 		p->depth < MIME_DEPTH_MAX && !mime_full(p) && !p->header_over;
 
 	mime_field_end(p);
+	if (p->envelope.env && p->header_over)
+		p->envelope.env->id_form = MAIL_ID_IRREGULAR;
 	if (p->envelope.env)
 		top->part->envelope = mail_envelope_finish(&p->envelope);
 	p->limited |= !may_open || mime_boundary_too_long(top->part, p->arena);

@@ -18,6 +18,9 @@
  *   envelope  bits, date, subject, six lists, in-reply-to, message-id
  *   list      number of addresses; of each bits and strings
  *
+ * Versions 17 to 24 have the same layout. They are 16 plus the root's
+ * enum mail_id_form, so adding that to a stored row does not split its page.
+ *
  * Decoding checks all that mime.h promises; what does not hold is ERR_CORRUPT.
  */
 #include "mail/structure.h"
@@ -27,6 +30,7 @@
 #include "mail/content.h"
 
 #define STRUCTURE_VERSION 1
+#define STRUCTURE_VERSION_ID_FORM 16
 
 /* Offsets stay far from where sums could wrap. */
 #define STRUCTURE_OFFSET_MAX (UINT64_C(1) << 60)
@@ -342,6 +346,12 @@ enum err mail_structure_encode(const struct mime_part *root, size_t max,
 	return ERR_NONE;
 }
 
+void mail_structure_set_id_form(struct buf *encoded, enum mail_id_form form)
+{
+	MUST(encoded->len > 0 && form != MAIL_ID_UNKNOWN);
+	encoded->data[0] = (uint8_t)(STRUCTURE_VERSION_ID_FORM + form);
+}
+
 /* ---- decoding ---- */
 
 /* A part whose children are not all there. */
@@ -359,6 +369,7 @@ struct structure_reader {
 	struct structure_frame frames[MIME_DEPTH_MAX];
 	unsigned depth;
 	unsigned parts;
+	enum mail_id_form id_form; /* of the root */
 };
 
 /* Marks the input as damaged unless `cond` holds. */
@@ -455,6 +466,8 @@ static struct mail_envelope *decode_envelope(struct structure_reader *r)
 	struct mail_envelope *env = ARENA_NEW(r->arena, struct mail_envelope);
 	uint64_t bits = unpack_var(&r->in, ENVELOPE_BITS_MAX);
 
+	if (r->parts == 1)
+		env->id_form = r->id_form;
 	env->date = decode_optional(r, bits, ENVELOPE_DATE);
 	env->subject = decode_optional(r, bits, ENVELOPE_SUBJECT);
 	env->from = decode_list(r);
@@ -590,7 +603,11 @@ enum err mail_structure_decode(struct slice octets, struct arena *arena,
 	*root_r = NULL;
 	if (!unpack_ok(&r.in))
 		return ERR_CORRUPT;
-	if (version != STRUCTURE_VERSION)
+	if (version > STRUCTURE_VERSION_ID_FORM &&
+	    version <= STRUCTURE_VERSION_ID_FORM + MAIL_ID_IRREGULAR)
+		r.id_form = (enum mail_id_form)(version -
+						STRUCTURE_VERSION_ID_FORM);
+	else if (version != STRUCTURE_VERSION)
 		return ERR_VERSION;
 	*root_r = decode_parts(&r);
 	if (unpack_end(&r.in))

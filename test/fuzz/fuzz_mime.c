@@ -83,6 +83,25 @@ static void check_cached(const struct mime_part *root, struct slice shown)
 	arena_fini(&arena);
 }
 
+/* The envelope gives exactly the message's Message-ID fields, or declines. */
+static void check_id_header(const struct mime_part *root, struct slice text)
+{
+	struct mail_header_field field;
+	struct mail_header_field cached;
+	struct buf header = { 0 };
+	struct slice rest;
+
+	if (!mail_envelope_id_header(root->envelope, &header))
+		return;
+	rest = buf_slice(&header);
+	while (mail_header_next(&text, &field))
+		if (slice_eq_nocase(field.name, SLICE_LIT("Message-ID")))
+			MUST(mail_header_next(&rest, &cached) &&
+			     slice_eq(cached.value, field.value));
+	MUST(rest.len == 0);
+	buf_fini(&header);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct arena arena = { 0 };
@@ -96,6 +115,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	text = slice_of(data + 1, size - 1);
 	root = mime_parse(text, &arena);
 	check_parts(root, text.len);
+	check_id_header(root, text);
 	show_parts(root, &whole);
 	parse_in_pieces(text, data[0] + 1U, &pieces);
 	MUST(slice_eq(buf_slice(&whole), buf_slice(&pieces)));

@@ -46,6 +46,7 @@ struct upload {
 	struct buf waiting; /* octets that the writer has not taken */
 	struct arena arena;
 	struct mime_parser *mime; /* NULL: finished, or given up */
+	uint32_t level; /* the feature level that `structure` may use */
 	struct buf structure;
 	size_t keep_max;         /* 0: it is not kept */
 	struct sha256 kept_hash; /* from upload_finish on */
@@ -74,6 +75,11 @@ struct upload *upload_new(struct body_store *bodies, unsigned *live,
 	upload->arg = arg;
 	upload->mime = mime_parser_new(&upload->arena);
 	return upload;
+}
+
+void upload_set_level(struct upload *upload, uint32_t level)
+{
+	upload->level = level;
 }
 
 static void destroy(struct upload *upload)
@@ -325,6 +331,9 @@ static void parser_finish(struct upload *upload)
 	if (mail_structure_encode(root, MAIL_STRUCTURE_CACHED_MAX,
 				  &upload->structure) != ERR_NONE)
 		buf_fini(&upload->structure);
+	else if (upload->level >= MAIL_STRUCTURE_LEVEL_ID_FORM)
+		mail_structure_set_id_form(&upload->structure,
+					   root->envelope->id_form);
 	parser_end(upload);
 }
 
@@ -369,6 +378,7 @@ struct upload *upload_again(const struct upload *kept, upload_event *event,
 	struct upload *upload =
 		upload_new(kept->bodies, kept->live, kept->home, event, arg);
 
+	upload->level = kept->level;
 	parser_end(upload);
 	(void)upload_add(upload, upload_kept_bytes(kept));
 	upload_finish(upload);

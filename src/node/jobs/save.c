@@ -278,6 +278,7 @@ struct save_body *save_begin(struct save *save, uint64_t size)
 	body->upload =
 		upload_new(save->node->bodies, save->live,
 			   io_loop_executor(save->loop), upload_changed, body);
+	upload_set_level(body->upload, node_feature_level(save->node));
 	list_append(&save->bodies, &body->link);
 	save->pending++;
 	if (max > 0 && size <= max) {

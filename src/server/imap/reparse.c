@@ -19,6 +19,7 @@
 #include "mail/structure.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
+#include "raft/apply/meta.h"
 #include "server/mailbox/op_read.h"
 
 #define ROUND_MS 60000   /* between rounds over the groups */
@@ -28,10 +29,23 @@
 #define BATCH_BYTES (COMMAND_MAX / 4) /* of structures; one more must fit */
 #define PROGRESS_MESSAGES 100000      /* between log lines */
 
+_Static_assert(MAILGROUP_LEVEL_ID_FORMS == MAIL_STRUCTURE_LEVEL_ID_FORM,
+	       "a group adds id forms once structures may have them");
+
+/* What a cached structure needs. */
+enum repair_kind {
+	REPAIR_NONE,
+	REPAIR_PARTS,
+	REPAIR_ID_FORM,
+};
+
 struct pass {
 	struct node_group *group; /* NULL: none is under way */
 	struct mailgroup_structure at;
-	bool parsing; /* the body of `at` */
+	enum repair_kind repair; /* of `at` */
+	struct buf old;          /* its structure */
+	uint32_t level;          /* the group's, when the pass began */
+	bool outdated;           /* that has risen since */
 	bool ended;
 	bool failed; /* a row or a body could not be read */
 	uint64_t parsed;
@@ -81,16 +95,21 @@ static bool batch_is_ready(const struct pass *pass)
 
 /* ---- on a worker ---- */
 
-static bool is_old(struct slice structure)
+static enum repair_kind repair_of(const struct pass *pass)
 {
+	enum repair_kind repair = REPAIR_NONE;
 	struct arena arena = { 0 };
 	const struct mime_part *root;
-	bool old = structure.len > 0 &&
-		   !mail_structure_decode(structure, &arena, &root) &&
-		   mail_structure_may_lack_parts(root);
 
+	if (!mail_structure_decode(pass->at.structure, &arena, &root)) {
+		if (mail_structure_may_lack_parts(root))
+			repair = REPAIR_PARTS;
+		else if (root->envelope->id_form == MAIL_ID_UNKNOWN &&
+			 pass->level >= MAILGROUP_LEVEL_ID_FORMS)
+			repair = REPAIR_ID_FORM;
+	}
 	arena_fini(&arena);
-	return old;
+	return repair;
 }
 
 static void find(struct pass *pass, uint64_t end_ms)
@@ -101,38 +120,87 @@ static void find(struct pass *pass, uint64_t end_ms)
 		pass->ended = pass->failed = true;
 		return;
 	}
+	pass->outdated = meta_feature_level(txn) != pass->level;
 	do {
 		pass->ended = !mailgroup_structure_next(txn, &pass->at);
-		pass->parsing = !pass->ended && is_old(pass->at.structure);
-	} while (!pass->ended && !pass->parsing &&
+		pass->repair = pass->ended ? REPAIR_NONE : repair_of(pass);
+	} while (!pass->ended && pass->repair == REPAIR_NONE &&
 		 clock_mono_ms(io_clock()) < end_ms);
+	buf_clear(&pass->old);
+	buf_add_slice(&pass->old, pass->at.structure);
 	pass->at.structure = SLICE_NONE;
 	pass->failed |= store_txn_error(txn) != ERR_NONE;
 	store_end(&txn);
 }
 
-static void parse(struct pass *pass, struct body_store *bodies, uint64_t end_ms)
+static void add_to_batch(struct pass *pass, struct slice structure)
 {
 	struct mailgroup_structure item = pass->at;
+
+	if (structure.len <= MAILGROUP_STRUCTURE_MAX)
+		item.structure = arena_slice(&pass->arena, structure);
+	pass->batch[pass->count++] = item;
+	pass->bytes += item.structure.len;
+	if (++pass->parsed % PROGRESS_MESSAGES == 0)
+		LOG_INFO("group %u: parsed %" PRIu64 " older messages so far",
+			 pass->group->number, pass->parsed);
+}
+
+/* The next pass adds the id form. */
+static void parse(struct pass *pass, struct body_store *bodies, uint64_t end_ms)
+{
 	struct buf made = { 0 };
 
-	if (structure_maker_run(&pass->maker, bodies, &item.hash, end_ms,
+	if (structure_maker_run(&pass->maker, bodies, &pass->at.hash, end_ms,
 				&made)) {
 		pass->failed = true;
-		pass->parsing = false;
+		pass->repair = REPAIR_NONE;
 	} else if (made.len > 0) {
-		if (made.len <= MAILGROUP_STRUCTURE_MAX)
-			item.structure =
-				arena_slice(&pass->arena, buf_slice(&made));
-		pass->batch[pass->count++] = item;
-		pass->bytes += item.structure.len;
-		pass->parsing = false;
-		if (++pass->parsed % PROGRESS_MESSAGES == 0)
-			LOG_INFO("group %u: parsed %" PRIu64
-				 " older messages so far",
-				 pass->group->number, pass->parsed);
+		add_to_batch(pass, buf_slice(&made));
+		pass->repair = REPAIR_NONE;
 	}
 	buf_fini(&made);
+}
+
+/* MAIL_ID_UNKNOWN: the header cannot be read. */
+static enum mail_id_form read_id_form(const struct pass *pass,
+				      struct body_store *bodies,
+				      struct arena *arena)
+{
+	const struct mail_envelope *parsed;
+	const struct mime_part *root;
+	uint8_t *header;
+	size_t len;
+	size_t got;
+
+	if (mail_structure_decode(buf_slice(&pass->old), arena, &root))
+		return MAIL_ID_UNKNOWN;
+	if (root->body_begin == 0 || root->body_begin > MIME_HEADER_MAX)
+		return MAIL_ID_IRREGULAR;
+	len = (size_t)root->body_begin;
+	header = arena_alloc(arena, len);
+	if (body_read(bodies, &pass->at.hash, 0, header, len, &got) ||
+	    got != len)
+		return MAIL_ID_UNKNOWN;
+	parsed = mime_parse(slice_of(header, len), arena)->envelope;
+	return slice_eq(parsed->message_id, root->envelope->message_id)
+		       ? parsed->id_form
+		       : MAIL_ID_IRREGULAR;
+}
+
+static void add_id_form(struct pass *pass, struct body_store *bodies)
+{
+	struct arena arena = { 0 };
+	enum mail_id_form form = read_id_form(pass, bodies, &arena);
+
+	arena_fini(&arena);
+	pass->repair = REPAIR_NONE;
+	if (form == MAIL_ID_UNKNOWN) {
+		pass->failed = true;
+		return;
+	}
+	mail_structure_set_id_form(&pass->old, form);
+	add_to_batch(pass, buf_slice(&pass->old));
 }
 
 static void worked(struct task *task);
@@ -145,8 +213,10 @@ static void work(struct task *task)
 	uint64_t end_ms = start_ms + WORKER_SLICE_MS;
 
 	do {
-		if (pass->parsing)
+		if (pass->repair == REPAIR_PARTS)
 			parse(pass, reparse->node->bodies, end_ms);
+		else if (pass->repair == REPAIR_ID_FORM)
+			add_id_form(pass, reparse->node->bodies);
 		else
 			find(pass, end_ms);
 		pass->worked_ms = clock_mono_ms(io_clock()) - start_ms;
@@ -170,12 +240,14 @@ static void pass_end(struct pass *pass)
 {
 	structure_maker_reset(&pass->maker);
 	arena_fini(&pass->arena);
+	buf_fini(&pass->old);
 	*pass = (struct pass){ .group = NULL };
 }
 
 static bool found_nothing(const struct pass *pass)
 {
-	return pass->ended && !pass->failed && pass->parsed == 0;
+	return pass->ended && !pass->failed && !pass->outdated &&
+	       pass->parsed == 0;
 }
 
 static void proposed(struct proposal *proposal)
@@ -224,12 +296,16 @@ static void worked(struct task *task)
 		rest(reparse);
 }
 
-static bool is_upgraded(const struct node *node)
+/* Whether the cluster is older than the structures of a group at `level`. */
+static bool has_older_mail(const struct node *node, uint32_t level)
 {
-	uint32_t level = mailgroup_command_level(MAILGROUP_STRUCTURES);
+	uint32_t format =
+		level >= MAILGROUP_LEVEL_ID_FORMS
+			? MAILGROUP_LEVEL_ID_FORMS
+			: mailgroup_command_level(MAILGROUP_STRUCTURES);
 
-	return node_feature_level(node) >= level &&
-	       !new_defaults_apply_to(node, level);
+	return node_feature_level(node) >= format &&
+	       !new_defaults_apply_to(node, format);
 }
 
 /* NULL: the round is over. */
@@ -244,8 +320,10 @@ static struct node_group *next_group(struct reparse *reparse)
 		if (!is_led_here(group) || !read_begin(group->replica, &txn))
 			continue;
 		is_current = mailgroup_structures_are_current(txn);
+		reparse->pass.level = meta_feature_level(txn);
 		store_end(&txn);
-		if (!is_current)
+		if (!is_current &&
+		    has_older_mail(reparse->node, reparse->pass.level))
 			return group;
 	}
 	return NULL;
@@ -264,7 +342,8 @@ static void fired(struct timer *timer)
 {
 	struct reparse *reparse = container_of(timer, struct reparse, timer);
 
-	if (!reparse->pass.group && is_upgraded(reparse->node))
+	if (!reparse->pass.group &&
+	    has_older_mail(reparse->node, node_feature_level(reparse->node)))
 		reparse->pass.group = next_group(reparse);
 	reparse->busy = reparse->pass.group != NULL;
 	if (reparse->busy)
