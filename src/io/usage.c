@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -50,6 +51,14 @@ struct io_usage io_usage_now(void)
 			  (uint64_t)cpu.tv_nsec / 1000,
 		.resident_bytes = resident_bytes(),
 	};
+}
+
+uint64_t io_usage_major_faults(void)
+{
+	struct rusage usage = { 0 };
+
+	(void)getrusage(RUSAGE_SELF, &usage);
+	return (uint64_t)usage.ru_majflt;
 }
 
 /* The lower of `limit` and the number in the file, if it has one. */

@@ -17,4 +17,7 @@ struct io_usage io_usage_now(void);
 /* Bytes of the machine's memory, or a lower limit of the control group. */
 uint64_t io_usage_memory_limit(void);
 
+/* Page faults of all threads that had to read a disk. */
+uint64_t io_usage_major_faults(void);
+
 #endif

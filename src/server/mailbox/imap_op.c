@@ -7,16 +7,19 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "io/clock.h"
 #include "proxy/routes.h"
 #include "server/login/client_login.h"
 #include "server/mailbox/administration.h"
 #include "server/mailbox/channel_near.h"
+#include "server/mailbox/cold_reads.h"
 #include "server/mailbox/imap_copy.h"
 #include "node/core/node_read.h"
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
 #include "server/mailbox/imap_reroute.h"
 #include "server/mailbox/mail_rights.h"
+#include "server/mailbox/mail_service.h"
 #include "server/mailbox/op_append.h"
 
 /* ---- a request and its attempts ---- */
@@ -372,6 +375,59 @@ enum err imap_op_read_mailbox(struct flow *flow, flow_reader *reader)
 	op->moved = op->mailbox && mailgroup_is_absent(txn, op->mailbox);
 	err = op->moved ? ERR_UNAVAILABLE : reader(flow, txn);
 	return node_read_end(&txn) ? err : storage_failed(op);
+}
+
+static uint64_t read_key(const struct imap_op *op)
+{
+	return cold_reads_key(cold_reads_key(op->rows_key, op->mailbox),
+			      op->ask->kind);
+}
+
+static bool may_be_cold(const struct flow *flow)
+{
+	return cold_reads_predict(flow->node->server->mail->cold_reads,
+				  read_key(flow->owner),
+				  clock_mono_ms(io_clock()));
+}
+
+enum err imap_op_read_timed(struct flow *flow, flow_reader *reader)
+{
+	uint64_t start_ms = clock_mono_ms(io_clock());
+	enum err err = imap_op_read_mailbox(flow, reader);
+
+	cold_reads_record(flow->node->server->mail->cold_reads,
+			  read_key(flow->owner), start_ms,
+			  clock_mono_ms(io_clock()));
+	return err;
+}
+
+static enum err small_work(struct flow *flow)
+{
+	const struct imap_op *op = flow->owner;
+
+	return imap_op_read_timed(flow, op->reader);
+}
+
+struct flow_next imap_op_read_small(struct flow *flow, flow_reader *reader,
+				    unsigned next)
+{
+	struct imap_op *op = flow->owner;
+
+	op->reader = reader;
+	if (may_be_cold(flow))
+		return imap_op_on_worker(flow, small_work, next);
+	return flow_check(flow, small_work(flow), next);
+}
+
+struct flow_next imap_op_preload(struct flow *flow, flow_reader *loader,
+				 unsigned next)
+{
+	struct imap_op *op = flow->owner;
+
+	op->reader = loader;
+	if (may_be_cold(flow))
+		return imap_op_on_worker(flow, small_work, next);
+	return flow_go(flow, next);
 }
 
 /* ---- names ---- */

@@ -39,6 +39,8 @@ struct imap_op {
 	uint64_t applied;   /* the log index of that node's replica */
 	uint32_t command_group; /* imap_op_propose */
 	enum err encoded;       /* likewise */
+	flow_reader *reader;    /* imap_op_read_small */
+	uint64_t rows_key; /* tells small reads of one kind and mailbox apart */
 
 	/* Why the request may need another attempt */
 	bool lost;       /* the replica has left this node */
@@ -111,6 +113,22 @@ must_use enum err imap_op_read_names(struct flow *flow, flow_reader *reader);
  * has left the group. It sets `lost`, `moved` or `unreadable`. Any thread.
  */
 must_use enum err imap_op_read_mailbox(struct flow *flow, flow_reader *reader);
+
+/*
+ * imap_op_read_mailbox for a few rows: at once, or on a worker if they may have
+ * to come from the disk (cold_reads.h).
+ */
+must_use struct flow_next
+imap_op_read_small(struct flow *flow, flow_reader *reader, unsigned next);
+
+/*
+ * For a small read that must run on the loop, such as one that makes a view. If
+ * it may be cold, the first call lets `loader` touch its rows on a worker. Step
+ * `next` then makes the second.
+ */
+must_use struct flow_next imap_op_preload(struct flow *flow,
+					  flow_reader *loader, unsigned next);
+must_use enum err imap_op_read_timed(struct flow *flow, flow_reader *reader);
 
 /* ---- names ---- */
 

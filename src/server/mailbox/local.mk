@@ -18,6 +18,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mailbox/channel_seat.h \
 	src/server/mailbox/channel_wire.c \
 	src/server/mailbox/channel_wire.h \
+	src/server/mailbox/cold_reads.c \
+	src/server/mailbox/cold_reads.h \
 	src/server/mailbox/feeds.c \
 	src/server/mailbox/feeds.h \
 	src/server/mailbox/foreign_names.c \

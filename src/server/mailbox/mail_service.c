@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "node/core/node.h"
 #include "server/mailbox/channel_near.h"
+#include "server/mailbox/cold_reads.h"
 #include "server/mailbox/feeds.h"
 #include "server/mailbox/foreign_shares.h"
 #include "server/mailbox/sort_cache.h"
@@ -15,6 +16,7 @@ void mail_service_open(struct server *server)
 	server->mail = mem_zalloc(1, sizeof(*server->mail));
 	server->mail->foreign_shares =
 		foreign_shares_new(server->node->settings);
+	server->mail->cold_reads = cold_reads_new();
 	server->mail->sort_cache = sort_cache_new();
 	server->mail->feeds =
 		notify_feeds_new(server->node, &server->mail->watches);
@@ -36,6 +38,7 @@ bool mail_service_is_busy(const struct server *server)
 void mail_service_close(struct server *server)
 {
 	notify_feeds_free(&server->mail->feeds);
+	cold_reads_free(&server->mail->cold_reads);
 	sort_cache_free(&server->mail->sort_cache);
 	foreign_shares_free(&server->mail->foreign_shares);
 	mem_free(server->mail);

@@ -15,6 +15,7 @@ struct mail_service {
 	unsigned moves;              /* running MOVEs between groups (atomic) */
 	atomic_uint watches;         /* users of the feeds */
 	struct notify_feeds *feeds;
+	struct cold_reads *cold_reads;
 	struct sort_cache *sort_cache;
 	struct sort_sweeper *sort_sweeper;
 	struct search_index *search_index;

@@ -30,6 +30,16 @@ struct imap_view *mailbox_view_get(struct server_loop *loop,
 	return view;
 }
 
+void mailbox_view_preload(struct store_txn *txn, uint64_t mailbox)
+{
+	struct mailgroup_keywords keywords;
+	struct uidset uids = { 0 };
+
+	mailgroup_keywords_get(txn, mailbox, &keywords);
+	mailgroup_uids(txn, mailbox, &uids);
+	uidset_fini(&uids);
+}
+
 void mailbox_keywords_copy(const struct node *node, struct store_txn *txn,
 			   uint64_t mailbox, struct arena *arena,
 			   struct slice **names_r, size_t *count_r)

@@ -30,4 +30,7 @@ void mailbox_keywords_copy(const struct node *node, struct store_txn *txn,
 void mailbox_row_copy(const struct mailgroup_row *from, struct arena *arena,
 		      struct imap_row *to);
 
+/* Reads the rows of a view and the keywords, to bring them into memory. */
+void mailbox_view_preload(struct store_txn *txn, uint64_t mailbox);
+
 #endif

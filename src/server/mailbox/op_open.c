@@ -53,6 +53,17 @@ static enum err rights_now(struct mail_handle *handle, uint32_t *rights_r)
 	return *rights_r & IMAP_RIGHT_READ ? ERR_NONE : ERR_DENIED;
 }
 
+static enum err touch_rows(struct flow *flow, struct store_txn *txn)
+{
+	struct imap_op *op = flow->owner;
+	struct mailgroup_status status;
+
+	mailgroup_status_get(txn, op->mailbox, op->access->user.id, &status);
+	mailbox_view_preload(txn, op->mailbox);
+	(void)mailgroup_first_unseen(txn, op->mailbox, op->access->user.id);
+	return ERR_NONE;
+}
+
 static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
 {
 	struct imap_op *op = flow->owner;
@@ -88,6 +99,7 @@ enum {
 	FIND,
 	SERVE,
 	CHOOSE,
+	PRELOAD,
 	READ,
 };
 
@@ -151,7 +163,16 @@ static struct flow_next choose(struct flow *flow)
 	open->old_name = op->stale;
 	if (!op->access->serves_channel)
 		watch(op);
-	return flow_call(flow, &imap_choose_copy, READ);
+	return flow_call(flow, &imap_choose_copy, PRELOAD);
+}
+
+static struct flow_next preload(struct flow *flow)
+{
+	const struct imap_op *op = flow->owner;
+
+	if (flow->err || op->elsewhere)
+		return flow_check(flow, flow->err, READ);
+	return imap_op_preload(flow, touch_rows, READ);
 }
 
 static struct flow_next read_mailbox(struct flow *flow)
@@ -164,7 +185,7 @@ static struct flow_next read_mailbox(struct flow *flow)
 	if (!err)
 		err = rights_now(op->handle, &ask->rights);
 	if (!err && !op->elsewhere)
-		err = imap_op_read_mailbox(flow, take_snapshot);
+		err = imap_op_read_timed(flow, take_snapshot);
 	if (err) {
 		abandon(op);
 		return flow_end(flow, err);
@@ -187,7 +208,9 @@ static const struct flow_step steps[] = {
 		      TAKES_ERRORS },
 	[FIND] = { "find the mailbox", find, THEN(CHOOSE) },
 	[SERVE] = { "take both read indexes", serve, THEN(CHOOSE) },
-	[CHOOSE] = { "choose a replica", choose, THEN(READ) },
+	[CHOOSE] = { "choose a replica", choose, THEN(PRELOAD) },
+	[PRELOAD] = { "load a cold mailbox", preload, THEN(READ),
+		      TAKES_ERRORS },
 	[READ] = { "read the mailbox", read_mailbox, THEN_END, TAKES_ERRORS },
 };
 

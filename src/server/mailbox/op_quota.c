@@ -152,7 +152,7 @@ static struct flow_next count(struct flow *flow)
 
 	if (op->elsewhere)
 		return flow_end(flow, ERR_NONE);
-	return flow_end(flow, imap_op_read_mailbox(flow, read_usage));
+	return imap_op_read_small(flow, read_usage, FLOW_DONE);
 }
 
 static const struct flow_step get_steps[] = {

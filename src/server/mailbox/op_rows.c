@@ -7,11 +7,13 @@
  */
 #include "base/fault.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
+#include "server/mailbox/cold_reads.h"
 #include "server/mailbox/imap_op.h"
 #include "server/mailbox/mailbox_view.h"
 #include "node/core/node.h"
 
 #define ROWS_ON_LOOP 64 /* messages (architecture.md 3) */
+#define ROWS_NEARBY 8   /* UIDs that are taken to share their pages */
 
 /* Rows looked at for one answer: a transaction pins what is freed meanwhile. */
 #define ROWS_SCAN_MAX TUNED(scan_max, MAILGROUP_SCAN_MAX)
@@ -168,12 +170,28 @@ static enum err rows_work(struct flow *flow)
 	return imap_op_read_mailbox(flow, copy_rows);
 }
 
+static uint64_t rows_key(const struct imap_ask_rows *ask)
+{
+	uint64_t key = cold_reads_key(0, ask->want != 0);
+
+	for (size_t i = 0; i < ask->uids->count; i++) {
+		key = cold_reads_key(key,
+				     ask->uids->ranges[i].first / ROWS_NEARBY);
+		key = cold_reads_key(key,
+				     ask->uids->ranges[i].last / ROWS_NEARBY);
+	}
+	return key;
+}
+
 static struct flow_next read_rows(struct flow *flow)
 {
+	struct imap_op *op = flow->owner;
+
 	rows_ask(flow->owner)->count = 0; /* of an earlier attempt */
 	if (uidset_size(rows_ask(flow->owner)->uids) > ROWS_ON_LOOP)
 		return imap_op_on_worker(flow, rows_work, FLOW_DONE);
-	return flow_end(flow, rows_work(flow));
+	op->rows_key = rows_key(rows_ask(op));
+	return imap_op_read_small(flow, copy_rows, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {

@@ -370,6 +370,7 @@ static enum err bind_text(struct search_op *op)
 enum {
 	REFRESH,
 	FIND,
+	VIEW,
 	PREPARE,
 	SLICE,
 	CONTINUE,
@@ -382,7 +383,7 @@ static struct flow_next refresh(struct flow *flow)
 
 	uidset_clear(&ask->matches); /* of an earlier attempt */
 	if (ask->ask.kind == IMAP_ASK_SEARCH || op->op.access->serves_channel)
-		return flow_call(flow, &imap_choose_copy, PREPARE);
+		return flow_call(flow, &imap_choose_copy, VIEW);
 	op->op.stale = op->op.access->outage.directory;
 	return op->op.stale ? flow_go(flow, FIND) : imap_op_refresh(flow, FIND);
 }
@@ -396,7 +397,18 @@ static struct flow_next find(struct flow *flow)
 	op->op.access->outage.directory = op->op.stale;
 	if (err || ask->excepted)
 		return flow_end(flow, err);
-	return flow_call(flow, &imap_choose_copy, PREPARE);
+	return flow_call(flow, &imap_choose_copy, VIEW);
+}
+
+static struct flow_next make_view(struct flow *flow)
+{
+	const struct imap_op *op = flow->owner;
+
+	if (op->elsewhere)
+		return flow_end(flow, ERR_NONE);
+	if (op->ask->kind == IMAP_ASK_SEARCH)
+		return flow_go(flow, PREPARE);
+	return imap_op_read_small(flow, read_view, PREPARE);
 }
 
 static struct flow_next prepare(struct flow *flow)
@@ -404,13 +416,9 @@ static struct flow_next prepare(struct flow *flow)
 	struct search_op *op = flow->owner;
 	struct imap_ask_search *ask = search_ask(&op->op);
 
-	if (op->op.elsewhere)
-		return flow_end(flow, ERR_NONE);
 	if (ask->ask.kind == IMAP_ASK_SEARCH_IN) {
-		enum err err = imap_op_read_mailbox(flow, read_view);
+		enum err err = bind_text(op);
 
-		if (!err)
-			err = bind_text(op);
 		if (err)
 			return flow_end(flow, err);
 	}
@@ -451,8 +459,9 @@ static struct flow_next continue_search(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(FIND, PREPARE) },
-	[FIND] = { "find the mailbox", find, THEN(PREPARE) },
+	[REFRESH] = { "refresh the directory", refresh, THEN(FIND, VIEW) },
+	[FIND] = { "find the mailbox", find, THEN(VIEW) },
+	[VIEW] = { "read its UIDs", make_view, THEN(PREPARE) },
 	[PREPARE] = { "prepare the search", prepare, THEN(SLICE) },
 	[SLICE] = { "search some messages", run_slice, THEN(CONTINUE) },
 	[CONTINUE] = { "fetch a body", continue_search, THEN(SLICE),

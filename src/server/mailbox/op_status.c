@@ -77,7 +77,7 @@ static struct flow_next count(struct flow *flow)
 		imap_mailbox_id_text(ask->ask.arena, lookup->op.mailbox);
 	if (lookup->op.elsewhere)
 		return flow_end(flow, ERR_NONE);
-	return flow_end(flow, imap_op_read_mailbox(flow, read_counts));
+	return imap_op_read_small(flow, read_counts, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {

@@ -116,8 +116,9 @@ static struct flow_next read_counts(struct flow *flow)
 
 	if (op->elsewhere)
 		return flow_end(flow, ERR_NONE);
+	op->rows_key = statuses_ask(op)->mailboxes[0];
 	op->mailbox = 0; /* a moved mailbox fails only its own entry */
-	return flow_end(flow, imap_op_read_mailbox(flow, count_entries));
+	return imap_op_read_small(flow, count_entries, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {

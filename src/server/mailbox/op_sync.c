@@ -5,6 +5,7 @@
  * A SYNC that is to see everything and cannot ends with ERR_UNAVAILABLE; the
  * session then asks for what the copy has.
  */
+#include "cluster/mailgroup/mailgroup_changes.h"
 #include "server/mailbox/imap_copy.h"
 #include "server/mailbox/mailbox_view.h"
 #include "node/core/node.h"
@@ -18,6 +19,7 @@
 struct sync_op {
 	struct imap_op op;
 	struct uidset changed; /* UIDs whose rows are wanted */
+	bool too_many;         /* to find them on the loop */
 };
 
 static struct imap_ask_sync *sync_ask(struct imap_op *op)
@@ -54,12 +56,14 @@ static void sync_fill(struct sync_op *op, struct store_txn *txn)
 }
 
 /* UIDs in both views whose MODSEQ has grown. */
-static void sync_changed(struct sync_op *op, struct store_txn *txn)
+static void sync_changed(struct sync_op *op, struct store_txn *txn,
+			 uint64_t limit)
 {
 	const struct imap_ask_sync *ask = sync_ask(&op->op);
 
-	mailgroup_changed(txn, ask->view->mailbox_id, ask->view->modseq,
-			  &op->changed);
+	op->too_many =
+		!mailgroup_try_changed(txn, ask->view->mailbox_id,
+				       ask->view->modseq, limit, &op->changed);
 	uidset_intersect(&op->changed, &ask->view->uids);
 	uidset_intersect(&op->changed, &ask->now->uids);
 }
@@ -87,6 +91,20 @@ static void copy_keywords(struct flow *flow, struct store_txn *txn)
 			      &ask->keyword_count);
 }
 
+/* The changed rows are left out: the applier has had them in memory. */
+static enum err touch_rows(struct flow *flow, struct store_txn *txn)
+{
+	struct imap_op *op = flow->owner;
+	const struct imap_view *view = sync_ask(op)->view;
+	struct mailgroup_status status;
+
+	mailgroup_status_get(txn, view->mailbox_id, op->access->user.id,
+			     &status);
+	if (status.highestmodseq != view->modseq)
+		mailbox_view_preload(txn, view->mailbox_id);
+	return ERR_NONE;
+}
+
 static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
 {
 	struct sync_op *op = flow->owner;
@@ -102,10 +120,9 @@ static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
 	ask->now = mailbox_view_get(op->op.access->loop, txn, mailbox, &status);
 	if (ask->now->modseq != ask->view->modseq) {
 		copy_keywords(flow, txn);
-		sync_changed(op, txn);
-		sync_leave_rows(op);
+		sync_changed(op, txn, SYNC_ON_LOOP);
 	}
-	if (uidset_size(&op->changed) <= SYNC_ON_LOOP)
+	if (!op->too_many)
 		sync_fill(op, txn);
 	return ERR_NONE;
 }
@@ -114,6 +131,8 @@ static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
 static enum err read_rows(struct flow *flow, struct store_txn *txn)
 {
 	copy_keywords(flow, txn);
+	sync_changed(flow->owner, txn, UINT64_MAX);
+	sync_leave_rows(flow->owner);
 	sync_fill(flow->owner, txn);
 	return ERR_NONE;
 }
@@ -125,6 +144,7 @@ static enum err rows_work(struct flow *flow)
 
 enum {
 	CHOOSE,
+	PRELOAD,
 	READ,
 	FINISH,
 };
@@ -134,21 +154,27 @@ static struct flow_next choose(struct flow *flow)
 	struct imap_ask_sync *ask = sync_ask(flow->owner);
 
 	if (!ask->read_index)
-		return flow_go(flow, READ);
-	return flow_call(flow, &imap_choose_copy, READ);
+		return flow_go(flow, PRELOAD);
+	return flow_call(flow, &imap_choose_copy, PRELOAD);
 }
 
-static struct flow_next read_changes(struct flow *flow)
+static struct flow_next preload(struct flow *flow)
 {
 	struct sync_op *op = flow->owner;
-	enum err err;
 
 	if (op->op.elsewhere)
 		return flow_end(flow, ERR_NONE);
 	if (op->op.stale)
 		return flow_end(flow, ERR_UNAVAILABLE);
-	err = imap_op_read_mailbox(flow, take_snapshot);
-	if (err || uidset_size(&op->changed) <= SYNC_ON_LOOP)
+	return imap_op_preload(flow, touch_rows, READ);
+}
+
+static struct flow_next read_changes(struct flow *flow)
+{
+	struct sync_op *op = flow->owner;
+	enum err err = imap_op_read_timed(flow, take_snapshot);
+
+	if (err || !op->too_many)
 		return flow_check(flow, err, FINISH);
 	return imap_op_on_worker(flow, rows_work, FINISH);
 }
@@ -166,7 +192,8 @@ static struct flow_next finish(struct flow *flow)
 }
 
 static const struct flow_step sync_steps[] = {
-	[CHOOSE] = { "choose a replica", choose, THEN(READ) },
+	[CHOOSE] = { "choose a replica", choose, THEN(PRELOAD) },
+	[PRELOAD] = { "load a cold mailbox", preload, THEN(READ) },
 	[READ] = { "read the changes", read_changes, THEN(FINISH) },
 	[FINISH] = { "finish the answer", finish, THEN_END, TAKES_ERRORS },
 };
@@ -212,13 +239,47 @@ static enum err find_vanished(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static struct flow_next read_vanished(struct flow *flow)
+/* ERR_LIMIT: too much has happened since. Each MODSEQ has at most one row. */
+static enum err find_few_vanished(struct flow *flow, struct store_txn *txn)
 {
-	return flow_end(flow, imap_op_read_mailbox(flow, find_vanished));
+	struct imap_op *op = flow->owner;
+	const struct imap_ask_changes *changes =
+		container_of(op->ask, struct imap_ask_changes, ask);
+	struct mailgroup_status status;
+
+	mailgroup_status_get(txn, changes->mailbox_id, op->access->user.id,
+			     &status);
+	if (status.highestmodseq > changes->since + SYNC_ON_LOOP)
+		return ERR_LIMIT;
+	return find_vanished(flow, txn);
+}
+
+static enum err vanished_work(struct flow *flow)
+{
+	return imap_op_read_mailbox(flow, find_vanished);
+}
+
+enum {
+	READ_FEW,
+	READ_MANY,
+};
+
+static struct flow_next read_few(struct flow *flow)
+{
+	return imap_op_read_small(flow, find_few_vanished, READ_MANY);
+}
+
+static struct flow_next read_many(struct flow *flow)
+{
+	if (flow->err != ERR_LIMIT)
+		return flow_end(flow, flow->err);
+	return imap_op_on_worker(flow, vanished_work, FLOW_DONE);
 }
 
 static const struct flow_step changes_steps[] = {
-	{ "read the expunged UIDs", read_vanished, THEN_END },
+	[READ_FEW] = { "read recent expunges", read_few, THEN(READ_MANY) },
+	[READ_MANY] = { "read older expunges", read_many, THEN_END,
+			TAKES_ERRORS },
 };
 
 const struct imap_op_type op_changes =
