@@ -19,6 +19,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/special_use.h"
@@ -67,6 +68,11 @@ struct list_op {
 	size_t depth;
 	struct buf scratch;
 	bool again; /* the index of foreign mailboxes is being built */
+
+	/* The last mailbox whose ACL was evaluated in this snapshot */
+	struct buf last_name; /* empty: none */
+	struct buf last_acl;
+	uint32_t last_rights;
 };
 
 void list_names_free(struct list_names **listp)
@@ -112,13 +118,33 @@ static struct listed *add(struct list_op *op, struct slice internal)
 	return listed;
 }
 
+/* Folders of one tree mostly share an ACL, whose groups cost look-ups. */
+static uint32_t rights_in(struct list_op *op, struct store_txn *txn,
+			  const struct directory_mailbox *mailbox)
+{
+	const struct mail_access *access = op->op.access;
+	const struct directory_mailbox last = {
+		.name = buf_slice(&op->last_name),
+		.acl = buf_slice(&op->last_acl)
+	};
+
+	if (last.name.len > 0 && access_is_alike(&last, mailbox))
+		return op->last_rights;
+	buf_clear(&op->last_name);
+	buf_add_slice(&op->last_name, mailbox->name);
+	buf_clear(&op->last_acl);
+	buf_add_slice(&op->last_acl, mailbox->acl);
+	op->last_rights = user_names_rights(access->loop->node->settings, txn,
+					    mailbox, &access->user.identity);
+	return op->last_rights;
+}
+
 /* False if the mailbox is not listed. */
 static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 			const struct directory_mailbox *mailbox)
 {
 	const struct mail_access *access = op->op.access;
-	uint32_t rights = user_names_rights(access->loop->node->settings, txn,
-					    mailbox, &access->user.identity);
+	uint32_t rights = rights_in(op, txn, mailbox);
 	struct listed *listed;
 
 	if (op->administers && mailbox->group != 0)
@@ -508,6 +534,7 @@ static enum err collect_work(struct flow *flow)
 	enum err err = ERR_NONE;
 
 	op->list = list;
+	buf_clear(&op->last_name);
 	if (MUTANT("M33")) /* also the names of another snapshot */
 		err = imap_op_read_names(flow, collect_own);
 	if (!err)
@@ -583,6 +610,8 @@ static void list_fini(struct imap_op *base)
 		list_names_free(&op->list);
 	list_scope_fini(&op->scope);
 	buf_fini(&op->prefix);
+	buf_fini(&op->last_name);
+	buf_fini(&op->last_acl);
 	buf_fini(&op->scratch);
 }
 
