@@ -1,0 +1,199 @@
+#!/usr/bin/env python3
+"""Commands that must not cost by the size of their mailbox."""
+
+import pathlib
+import re
+
+import cluster
+import murder
+from imap_client import Imap, literal
+
+test = murder.Tests()
+
+ONE_GROUP = "mail_groups = 1;"
+
+# Headers. NAME is written as Message-ID, and as a field that no envelope has.
+PLAIN_IDS = [
+    b"NAME: <one@x>", b"NAME:<one@x>", b"NAME : <ONE@x>", b"NAME:", b"To: a",
+    b"NAME:\r\n <one@x>", b"NAME: \r\n\t<two@x>", b"NAME: <a\t b@x> (two)",
+    b"NAME: =?utf-8?q?=3Cone=40x=3E?=", b"NAME: <m\xfcller@x>",
+    b"NAME: <" + b"long" * 1000 + b"two@x>",
+    b"Content-Type: message/rfc822\r\n\r\nNAME: <one@x>"]
+ODD_IDS = [
+    b"NAME: <one@x>\r\nNAME: <two@x>", b"NAME:\r\nNAME: <two@x>",
+    b"NAME:   <one@x> ", b"NAME: <a\r\n b@x>", b"NAME:\t<one@x>",
+    b"NAME: <" + b"long" * 10000 + b"two@x>"]
+NEEDLES = ("", " ", "<one@x>", " <one", "  <one", "x> ", "two", "a b", "\t<",
+           "müller", "=?", "absent")
+
+
+def fill(imap, count):
+    """`count` is 64 times a power of two."""
+    imap.ok(b"APPEND INBOX" + (b" " + literal(b"To: a\r\n\r\n")) * 64)
+    while "* %d EXISTS" % count not in imap.ok("SELECT INBOX"):
+        imap.ok("COPY 1:* INBOX")
+
+
+def search(imap, keys):
+    line, = (r for r in imap.ok("UID SEARCH " + keys) if "* SEARCH" in r)
+    return [int(uid) for uid in line.partition("(")[0].split()[2:]]
+
+
+def uid_set(uids):
+    return ",".join(map(str, uids))
+
+
+def entries_of(node, imap, command):
+    def applied():
+        return node.status()["groups"][1]["applied_index"]
+
+    before = applied()
+    imap.ok(command)
+    return applied() - before
+
+
+def check_expunge(backend, node, user):
+    imap, other = Imap(node.imap_port, user), Imap(backend.imap_port, user)
+    fill(other, 4096)
+    uids = search(other, "ALL")
+    closes, expunges = [], []
+    for turn in range(3):  # background jobs write entries too
+        imap.ok("SELECT INBOX")
+        closes.append(entries_of(backend, imap, "CLOSE"))
+        imap.ok("SELECT INBOX")
+        doomed = uids[turn::800] + uids[-1:]
+        other.ok(r"UID STORE %s +FLAGS (\Deleted)" % uid_set(doomed))
+        other.ok("STORE 10:%d +FLAGS.SILENT (k%d)" % (10 + 400 * turn, turn))
+        assert search(other, "DELETED") == doomed
+        expunges.append(entries_of(backend, imap, "EXPUNGE"))
+        uids = [uid for uid in uids if uid not in doomed]
+        assert search(imap, "ALL") == uids
+    assert min(closes) == 0 and min(expunges) <= 1, (closes, expunges)
+
+    other.ok(r"UID STORE %d +FLAGS (\Deleted)" % uids[0])
+    imap.ok("UID EXPUNGE %d:*" % uids[1])
+    assert search(imap, "ALL") == uids
+    other.ok("EXPUNGE")
+    assert "* 1 EXPUNGE" in imap.ok("EXPUNGE")
+
+
+def check_changes(node, user):
+    def fetched(command):
+        return [int(uid) for uid in re.findall(r"FETCH \(.*?UID (\d+)",
+                                               imap.text(command))]
+
+    imap, other = Imap(node.imap_port, user), Imap(node.imap_port, user)
+    imap.ok("ENABLE QRESYNC")
+    other.ok("SELECT INBOX")
+    uids = search(other, "ALL")
+    for number, changed in enumerate(([], uids[::999], uids[::7], uids[::2],
+                                      uids[:520] + uids[-3:])):
+        selected = imap.text("SELECT INBOX")
+        validity, since = (int(re.search(name + r" (\d+)", selected)[1])
+                           for name in ("UIDVALIDITY", "HIGHESTMODSEQ"))
+        if changed:
+            other.ok("UID STORE %s +FLAGS.SILENT (c%d)"
+                     % (uid_set(changed), number))
+        assert fetched("NOOP") == changed
+        for first in (1, uids[2000], uids[-5]):
+            assert fetched("UID FETCH %d:* FLAGS (CHANGEDSINCE %d)" % (
+                first, since)) == [uid for uid in changed if uid >= first]
+        assert fetched("SELECT INBOX (QRESYNC (%d %d))"
+                       % (validity, since)) == changed
+        assert search(imap, "MODSEQ %d" % (since + 1)) == changed
+        assert sorted(search(imap, "NOT MODSEQ %d" % (since + 1))
+                      + changed) == uids
+    other.ok(r"UID STORE %d:* +FLAGS.SILENT (\Seen)" % uids[3])
+    assert search(imap, "NOT OR SEEN DELETED") == uids[:3]
+    assert search(imap, "NOT (SEEN DELETED)") == uids
+    assert search(imap, "OR UNSEEN UID *") == uids[:3] + uids[-1:]
+    assert "VANISHED (EARLIER) 1" in imap.text(
+        "UID FETCH 1:9 FLAGS (CHANGEDSINCE 1 VANISHED)")
+
+
+@test
+def expunges_and_changes_at_a_backend_and_a_frontend():
+    tune = {"MURDER_TUNE": "scan_max=600,cold_reads=1"}
+    with cluster.Cluster(1, ONE_GROUP, env=tune) as nodes:
+        for user, node in ("john", nodes[0]), ("jane", nodes.add_frontend()):
+            node.user(user)
+            check_expunge(nodes[0], node, user)
+            check_changes(node, user)
+        nodes[0].verify()
+
+
+def store_ids(node):
+    imap = Imap(node.imap_port, "john")
+    for number, header in enumerate(PLAIN_IDS + ODD_IDS):
+        # The noise makes reading a header show in the node's I/O.
+        imap.append("INBOX", b"\r\n".join([
+            b"X-Noise: " + b"".join(murder.noise(number, 50_000).split()),
+            header.replace(b"NAME", b"Message-Id"),
+            header.replace(b"NAME", b"X-Twin"), b"", b"text\r\n"]))
+
+
+def assert_ids_are_found(node):
+    imap = Imap(node.imap_port, "john", mailbox="INBOX")
+    for needle in NEEDLES:
+        cached, twin = ("HEADER %s %s" % (name, literal(needle))
+                        for name in ("message-ID", "X-Twin"))
+        wanted = search(imap, "CHARSET UTF-8 " + twin)
+        for keys in cached, cached + " " + twin, twin + " " + cached:
+            assert search(imap, "CHARSET UTF-8 " + keys) == wanted, keys
+
+
+def id_search_reads_bodies(node):
+    def bytes_read():
+        io = pathlib.Path("/proc/%d/io" % node.process.pid).read_text()
+        return int(re.search(r"rchar: (\d+)", io)[1])
+
+    node.stop()  # empties the cache of bodies
+    node.start()
+    imap = Imap(node.imap_port, "john", mailbox="INBOX")
+    before = bytes_read()
+    assert search(imap, "1:%d HEADER Message-ID two" % len(PLAIN_IDS))
+    return bytes_read() - before > 25_000
+
+
+def assert_ids_are_cached(node):
+    # Start-up jobs may read at the same time.
+    assert not all(id_search_reads_bodies(node) for _ in range(3))
+    assert_ids_are_found(node)
+
+
+def upgrade_ids(node):
+    """Starts the stopped node, and lets it update its structures."""
+    node.start()
+    node.ctl("upgrade", "finish")
+    node.stop()
+    node.start(env={"MURDER_TUNE": "reparse_round_ms=100"})
+    node.await_log("all MIME structures are up to date")
+
+
+@test
+def message_ids_are_searched_without_bodies():
+    with murder.Node(settings=ONE_GROUP) as node:
+        node.user("john")
+        store_ids(node)
+        assert_ids_are_cached(node)
+
+
+@test
+def message_ids_of_older_mail_are_cached_after_an_upgrade():
+    if not murder.has_faults():
+        return
+    with murder.Node(settings=ONE_GROUP,
+                     env={"MURDER_TUNE": "feature_level=13"}) as node:
+        node.user("john")
+        store_ids(node)
+        assert id_search_reads_bodies(node)
+        assert_ids_are_found(node)
+        node.stop()
+        del node.env["MURDER_TUNE"]
+        upgrade_ids(node)
+        assert_ids_are_cached(node)
+        node.verify()
+
+
+if __name__ == "__main__":
+    test.run()
