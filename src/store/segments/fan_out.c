@@ -41,8 +41,12 @@ struct round {
 	struct task task;
 };
 
-static task_run select_run, publish_run, move_run, purge_run, forget_run;
-static body_checkpoint_done checkpoint_done;
+static void select_run(struct task *task);
+static void checkpoint_done(struct body_checkpoint *checkpoint);
+static void publish_run(struct task *task);
+static void move_run(struct task *task);
+static void purge_run(struct task *task);
+static void forget_run(struct task *task);
 
 /* ---- the file `round` ---- */
 
