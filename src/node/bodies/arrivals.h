@@ -26,11 +26,14 @@ struct arrivals {
 	unsigned waits_left; /* for its row to go */
 };
 
+/* Bodies that were not reported keep their rows. */
 void arrivals_fini(struct arrivals *arrivals);
 
+/* It is reported only if the store has it by then. */
 void arrivals_add(struct arrivals *arrivals, uint32_t group,
 		  const struct sha256 *hash);
 
+/* How many wait to be reported. */
 size_t arrivals_count(const struct arrivals *arrivals);
 
 /* Reports some, unless the applier is still busy with the previous ones. */

@@ -31,6 +31,7 @@ enum batch_operation {
 must_use enum err batch_head_decode(struct slice head,
 				    enum batch_operation *operation_r);
 
+/* Each appends one item; a length of 0 gives an empty one. */
 void batch_location_encode(const struct body_location *location,
 			   struct buf *out);
 void batch_frame_encode(const struct body_frame *frame, struct buf *out);

@@ -10,8 +10,6 @@
  */
 #include "node/bodies/bulk_fetch.h"
 
-#include <endian.h>
-
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -132,9 +130,9 @@ static void add_located(struct bulk_fetch *bulk, uint32_t node, uint32_t group,
 	bool large = at->length > BODY_CHUNK || at->stored > BODY_CHUNK;
 
 	bulk->current = (struct located){
-		.node = htobe64(node),
-		.segment = htobe64(at->segment),
-		.offset = htobe64(at->offset),
+		.node = sorter_big_endian(node),
+		.segment = sorter_big_endian(at->segment),
+		.offset = sorter_big_endian(at->offset),
 		.hash = *hash,
 		.group = group,
 		.stored = large ? LARGE : (uint32_t)at->stored,
@@ -229,7 +227,7 @@ static void prepare_single(struct lane *lane, const struct located *body,
 		.owner = lane,
 		.hash = body->hash,
 		.group = body->group,
-		.hint = (uint32_t)be64toh(body->node),
+		.hint = (uint32_t)sorter_big_endian(body->node),
 		.once = true,
 		.patient = true,
 		.quiet = quiet,
@@ -243,7 +241,7 @@ static void prepare_batch(struct lane *lane)
 
 	lane->job = JOB_BATCH;
 	lane->request.operation = BATCH_READ;
-	lane->request.node = (uint32_t)be64toh(bodies->node);
+	lane->request.node = (uint32_t)sorter_big_endian(bodies->node);
 	lane_clear(lane);
 	for (size_t i = 0; i < bulk->batch.len / sizeof(*bodies); i++)
 		lane_add(lane, bodies[i].group, &bodies[i].hash);

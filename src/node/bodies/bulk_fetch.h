@@ -25,6 +25,7 @@ struct bulk_fetch *bulk_fetch_start(const struct repair_config *config,
 				    const struct repair_place *place,
 				    bulk_fetch_done *done, void *arg);
 
+/* On config->home, also inside `done`. */
 struct bulk_progress bulk_fetch_progress(const struct bulk_fetch *bulk);
 
 /* Sends no more requests; `done` follows. */

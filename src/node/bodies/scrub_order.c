@@ -4,8 +4,6 @@
  */
 #include "node/bodies/scrub_order.h"
 
-#include <endian.h>
-
 #include "base/mem.h"
 #include "store/pages/body_bulk.h"
 #include "store/pages/sorter.h"
@@ -67,8 +65,8 @@ static void list_some(struct scrub_order *order, struct repair_name *names)
 		if (!body_find_location(config->bodies, &record.hash, &at))
 			at = (struct body_location){ .segment =
 							     order->segment };
-		record.segment = htobe64(at.segment);
-		record.offset = htobe64(at.offset);
+		record.segment = sorter_big_endian(at.segment);
+		record.offset = sorter_big_endian(at.offset);
 		if (at.segment >= order->segment)
 			sorter_add(order->sorter, &record);
 	}
@@ -89,7 +87,7 @@ enum err scrub_order_next(struct scrub_order *order, struct repair_name *names,
 
 		if (err)
 			return err;
-		order->segment = be64toh(record.segment);
+		order->segment = sorter_big_endian(record.segment);
 		names[(*count_r)++] = (struct repair_name){
 			.group = record.group,
 			.hash = record.hash,

@@ -8,12 +8,24 @@
 #define STORE_SORTER_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/err.h"
 
 #define SORTER_MEMORY (16u * 1024 * 1024)
 
 struct sorter;
+
+/* Converts a number to the byte order in which it sorts, or back. */
+static inline uint64_t sorter_big_endian(uint64_t value)
+{
+	const uint8_t *bytes = (const uint8_t *)&value;
+	uint64_t result = 0;
+
+	for (size_t i = 0; i < sizeof(value); i++)
+		result = result << 8 | bytes[i];
+	return result;
+}
 
 /* `directory` is for the temporary file, and is copied. */
 struct sorter *sorter_new(const char *directory, size_t record_size);
