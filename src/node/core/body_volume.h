@@ -2,8 +2,8 @@
  * The directory of the message bodies, which store.bodies can put on a volume
  * of its own. Two files then tie it to the data directory:
  *
- *   <bodies>/owner         the cluster and the node; empty: any node may take
- * it <data>/bodies.volume   the path that was used last
+ *   <bodies>/owner         the cluster and the node; empty: any node
+ *   <data>/bodies.volume   the path that was used last
  *
  * All functions but body_volume_path block.
  */

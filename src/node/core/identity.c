@@ -13,6 +13,8 @@
 #include "node/core/small_file.h"
 
 #define IDENTITY_VERSION 1
+#define FAN_OUT_VERSION 2 /* the same fields; older releases must not start */
+
 #define IDENTITY_OCTETS_MAX (256 * 1024) /* 1,024 replicas take some 60 KiB */
 
 void identity_put_replica(struct identity_file *identity,
@@ -151,10 +153,12 @@ enum err identity_read(struct disk *disk, const char *data,
 				  JSON_REJECT_DUPLICATES, NULL);
 		if (!take_u32(root, "version", &version))
 			err = ERR_CORRUPT;
-		else if (version != IDENTITY_VERSION)
+		else if (version != IDENTITY_VERSION &&
+			 version != FAN_OUT_VERSION)
 			err = ERR_VERSION;
 		else if (!take_all(root, identity_r))
 			err = ERR_CORRUPT;
+		identity_r->fans_out = version == FAN_OUT_VERSION;
 	}
 	if (err && err != ERR_NOTFOUND)
 		buf_printf(why, "%s/node: %s", data, err_text(err));
@@ -169,6 +173,7 @@ enum err identity_read(struct disk *disk, const char *data,
 
 static json_t *json_of(const struct identity_file *identity)
 {
+	int version = identity->fans_out ? FAN_OUT_VERSION : IDENTITY_VERSION;
 	json_t *groups = json_array();
 	json_t *root;
 
@@ -185,7 +190,7 @@ static json_t *json_of(const struct identity_file *identity)
 		buf_fini(&id);
 	}
 	root = json_pack("{s:i, s:s, s:I, s:s, s:I, s:o, s:b, s:b}", "version",
-			 IDENTITY_VERSION, "cluster", identity->cluster, "node",
+			 version, "cluster", identity->cluster, "node",
 			 (json_int_t)identity->node, "name", identity->name,
 			 "start", (json_int_t)identity->start, "groups", groups,
 			 "ready", (int)identity->ready, "removed",

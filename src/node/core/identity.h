@@ -41,6 +41,9 @@ struct identity_file {
 	bool ready;   /* the groups were made: none is bootstrapped again */
 	bool removed; /* its cluster goes on without it: it never serves again
 		       */
+
+	/* Segments may be below bodies/seg. The file then has version 2. */
+	bool fans_out;
 };
 
 /* Letters, digits and inner hyphens: a DNS label. */
