@@ -1,6 +1,8 @@
 /*
  * An external merge sort with one merge pass. Each full buffer is sorted and
  * appended to the file as a run. The runs then share the memory for reading.
+ *
+ * The file is never synced, so only a checksum in memory shows a lost write.
  */
 #include "store/pages/sorter.h"
 
@@ -8,7 +10,9 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/digest.h"
 #include "base/fault.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/tree.h"
@@ -29,6 +33,7 @@ struct sorter {
 	size_t run_size;
 	struct buf buffer;
 	struct store_copy *file; /* NULL: all records are in `buffer` */
+	uint64_t sum; /* of the checksums of the records that are not taken */
 	enum err err;
 
 	struct run *runs; /* NULL until the first sorter_next */
@@ -96,12 +101,16 @@ static void write_run(struct sorter *sorter)
 	if (!sorter->err)
 		sorter->err = store_copy_append(sorter->file,
 						buf_slice(&sorter->buffer));
+	/* The disk may be full, and the caller may go on adding for hours. */
+	if (sorter->err && sorter->file)
+		store_copy_close(&sorter->file);
 	buf_clear(&sorter->buffer);
 }
 
 void sorter_add(struct sorter *sorter, const void *record)
 {
 	MUST(!sorter->runs);
+	sorter->sum += xxh3(slice_of(record, sorter->record_size));
 	if (sorter->buffer.len == sorter->run_size)
 		write_run(sorter);
 	if (!sorter->err)
@@ -168,6 +177,12 @@ enum err sorter_next(struct sorter *sorter, void *record_r)
 		else
 			merge_buffer(sorter);
 	}
+	if (!sorter->err && tree_empty(&sorter->heads) && sorter->sum != 0) {
+		LOG_ERROR("%s: a temporary file does not read back as it was "
+			  "written; check the disk",
+			  sorter->directory);
+		sorter->err = ERR_IO;
+	}
 	if (sorter->err)
 		return sorter->err;
 	if (tree_empty(&sorter->heads))
@@ -175,6 +190,7 @@ enum err sorter_next(struct sorter *sorter, void *record_r)
 	run = TREE_ENTRY(tree_first(&sorter->heads), struct run, node);
 	tree_remove(&sorter->heads, &run->node);
 	memcpy(record_r, run->rest.data, sorter->record_size);
+	sorter->sum -= xxh3(slice_of(record_r, sorter->record_size));
 	run->rest = slice_from(run->rest, sorter->record_size);
 	queue_run(sorter, run);
 	return ERR_NONE;

@@ -36,7 +36,10 @@ void sorter_free(struct sorter **sorterp);
 /* Only before the first sorter_next, which reports any failure. */
 void sorter_add(struct sorter *sorter, const void *record);
 
-/* Copies the next record, duplicates included. ERR_END, ERR_FULL, ERR_IO. */
+/*
+ * Copies the next record, duplicates included. ERR_FULL, ERR_IO. Only ERR_END
+ * proves that the records were those that were added.
+ */
 must_use enum err sorter_next(struct sorter *sorter, void *record_r);
 
 #endif
