@@ -9,6 +9,7 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "store/body.h"
+#include "store/segments/base64_lines.h"
 
 /* Every message is compressed on arrival, so the level is a cheap one. */
 #define COMPRESSION_LEVEL 1
@@ -23,6 +24,12 @@
 /* A frame stays raw unless compression saves 1/n of it. */
 #define SAVING_SHARE 8
 
+/* The first byte of a split frame. A zstd frame begins with 0x28. */
+#define SPLIT_MARK 0x64
+
+/* Fewer lines of base64 are compressed with the text around them. */
+#define SPLIT_LINES_MIN 32
+
 struct body_codec {
 	struct list link; /* in body_codecs.idle */
 	ZSTD_CCtx *compressor;
@@ -30,6 +37,8 @@ struct body_codec {
 	ZSTD_DDict *decompress_dictionary;
 	struct buf stored;
 	struct buf raw;
+	struct buf split;   /* a split frame being written */
+	struct buf decoded; /* the bytes of its base64 lines */
 };
 
 struct body_codec *body_codec_new(void)
@@ -50,6 +59,8 @@ void body_codec_free(struct body_codec **codecp)
 	ZSTD_freeDDict(codec->decompress_dictionary);
 	buf_fini(&codec->stored);
 	buf_fini(&codec->raw);
+	buf_fini(&codec->split);
+	buf_fini(&codec->decoded);
 	mem_free(codec);
 }
 
@@ -129,6 +140,108 @@ bool body_frame_decode(struct body_codec *codec, struct slice stored,
 	return ZSTD_decompress_usingDDict(
 		       codec->decompressor, out, length, stored.data,
 		       stored.len, codec->decompress_dictionary) == length;
+}
+
+/* ---- split frames ---- */
+
+/* `width` is 0 for text, and then `count` is its length. */
+static void part_add(struct body_codec *codec, size_t width, size_t count,
+		     struct slice bytes)
+{
+	if (count == 0)
+		return;
+	pack_u8(&codec->split, (uint8_t)width);
+	pack_var(&codec->split, count);
+	/* Most text parts are the cut line at one end of the frame. */
+	pack_bytes(&codec->split, bytes.len > BASE64_WIDTH_MAX
+					  ? body_frame_encode(codec, bytes)
+					  : bytes);
+}
+
+/* Adds the parts up to the last run of base64, and returns the rest. */
+static struct slice runs_add(struct body_codec *codec, struct slice rest)
+{
+	uint8_t *decoded = buf_reserve(&codec->decoded, BODY_CHUNK);
+	const uint8_t *end;
+	size_t at = 0;
+
+	while (at < rest.len &&
+	       (end = memchr(rest.data + at, '\n', rest.len - at)) != NULL) {
+		size_t line = (size_t)(end - rest.data) + 1 - at;
+		size_t width = line > 2 ? line - 2 : 0;
+		size_t count = 0;
+
+		if (base64_width_is_valid(width))
+			count = base64_lines_decode(slice_from(rest, at), width,
+						    decoded);
+		if (count < SPLIT_LINES_MIN) {
+			at += count > 0 ? count * line : line;
+			continue;
+		}
+		part_add(codec, 0, at, slice_first(rest, at));
+		part_add(codec, width, count,
+			 slice_of(decoded, count * base64_line_bytes(width)));
+		rest = slice_from(rest, at + count * line);
+		at = 0;
+	}
+	return rest;
+}
+
+struct slice body_split_encode(struct body_codec *codec, struct slice raw)
+{
+	struct slice rest;
+
+	MUST(raw.len <= BODY_CHUNK);
+	buf_clear(&codec->split);
+	pack_u8(&codec->split, SPLIT_MARK);
+	rest = runs_add(codec, raw);
+	if (rest.len == raw.len)
+		return body_frame_encode(codec, raw);
+	part_add(codec, 0, rest.len, rest);
+	MUST(codec->split.len < raw.len); /* a run saves more than it adds */
+	return buf_slice(&codec->split);
+}
+
+/* Returns how many bytes it has written, at most `room`; 0: it is no part. */
+static size_t part_decode(struct body_codec *codec, struct unpack *in,
+			  uint8_t *out, size_t room)
+{
+	size_t width = unpack_u8(in);
+	size_t count = unpack_var(in, width ? room / (width + 2) : room);
+	struct slice stored = unpack_bytes(in, BODY_CHUNK);
+	size_t size = count * base64_line_bytes(width);
+
+	if (!unpack_ok(in))
+		return 0;
+	if (width == 0)
+		return body_frame_decode(codec, stored, out, count) ? count : 0;
+	if (!base64_width_is_valid(width))
+		return 0;
+	if (stored.len != size) {
+		uint8_t *decoded = buf_reserve(&codec->decoded, BODY_CHUNK);
+
+		if (!body_frame_decode(codec, stored, decoded, size))
+			return 0;
+		stored = slice_of(decoded, size);
+	}
+	base64_lines_encode(stored.data, width, count, out);
+	return count * (width + 2);
+}
+
+bool body_split_decode(struct body_codec *codec, struct slice stored,
+		       uint8_t *out, size_t length)
+{
+	struct unpack in = unpack_of(stored);
+
+	MUST(length <= BODY_CHUNK);
+	if (stored.len >= length || unpack_u8(&in) != SPLIT_MARK)
+		return body_frame_decode(codec, stored, out, length);
+	for (size_t at = 0, len; at < length; at += len) {
+		len = part_decode(codec, &in, out + at, length - at);
+		if (len == 0)
+			return false;
+	}
+	return unpack_end(&in);
 }
 
 /* ---- idle codecs ---- */

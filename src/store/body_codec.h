@@ -34,6 +34,22 @@ struct slice body_frame_encode(struct body_codec *codec, struct slice raw);
 must_use bool body_frame_decode(struct body_codec *codec, struct slice stored,
 				uint8_t *out, size_t length);
 
+/*
+ * The same for a large body from BODY_SPLIT_LEVEL on. A frame with long runs of
+ * base64 is split into parts, and the runs are stored decoded. Each part is a
+ * frame as above. The decoder takes frames of both forms.
+ */
+struct slice body_split_encode(struct body_codec *codec, struct slice raw);
+must_use bool body_split_decode(struct body_codec *codec, struct slice stored,
+				uint8_t *out, size_t length);
+
+#define BODY_SPLIT_LEVEL 14 /* feature level */
+
+struct body_store;
+
+/* The cluster has reached that level. Any thread. */
+void body_store_allow_splitting(struct body_store *store);
+
 /* Two buffers of BODY_CHUNK bytes for the caller; decoding uses neither. */
 uint8_t *body_codec_stored_buffer(struct body_codec *codec);
 uint8_t *body_codec_raw_buffer(struct body_codec *codec);

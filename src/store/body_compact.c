@@ -119,7 +119,7 @@ static void round_undo(struct body_compact *compact)
 	struct body_store *store = compact->store;
 
 	for (size_t i = 0; i < compact->move_count; i++)
-		if (compact->moves[i].to.codec == BODY_CODEC_FRAMES)
+		if (body_codec_has_frames(compact->moves[i].to.codec))
 			body_segment_remove(store,
 					    compact->moves[i].to.segment);
 	if (compact->target.open)
@@ -598,7 +598,7 @@ static void moves_index(struct body_compact *compact,
 		if (body_index_find(write->txn, &move->hash, &place) &&
 		    body_place_eq(&place, &move->from) && !place.damaged)
 			body_index_put(write, &move->hash, &move->to);
-		if (move->to.codec == BODY_CODEC_FRAMES)
+		if (body_codec_has_frames(move->to.codec))
 			body_index_note(write, move->to.segment,
 					body_stream_size(move->to.stored),
 					true);

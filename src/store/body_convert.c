@@ -57,7 +57,7 @@ enum err body_convert_stream(struct body_store *store,
 
 	stream.record = (struct body_record){
 		.kind = BODY_KIND_STREAM,
-		.codec = BODY_CODEC_FRAMES,
+		.codec = body_stream_codec(store),
 		.segment = atomic_fetch_add(&store->next_segment, 1),
 		.hash = old->hash,
 		.hold = old->hold,
@@ -87,6 +87,11 @@ void body_store_allow_packing(struct body_store *store)
 {
 	if (!body_packs(store))
 		atomic_store(&store->packs, true);
+}
+
+void body_store_allow_splitting(struct body_store *store)
+{
+	atomic_store(&store->splits, true);
 }
 
 bool body_store_convert_due(struct body_store *store)

@@ -136,7 +136,8 @@ struct body_store {
 	void *fail_arg;
 	atomic_uint upload_files; /* kept open between flights */
 	atomic_bool parked;
-	atomic_bool packs; /* formats of feature level 9 are written */
+	atomic_bool packs;  /* formats of feature level 9 are written */
+	atomic_bool splits; /* so is BODY_CODEC_SPLIT */
 	atomic_bool caught_up;
 	atomic_bool index_bad;
 	atomic_bool index_absent; /* it is empty until its rebuild has ended */
@@ -210,6 +211,14 @@ static inline void body_unlock(struct body_store *store)
 static inline bool body_packs(struct body_store *store)
 {
 	return atomic_load(&store->packs);
+}
+
+/* The codec for a new large body. */
+static inline uint8_t body_stream_codec(struct body_store *store)
+{
+	if (atomic_load(&store->splits))
+		return BODY_CODEC_SPLIT;
+	return body_packs(store) ? BODY_CODEC_FRAMES : BODY_CODEC_NONE;
 }
 
 /* ---- body_store.c ---- */

@@ -57,7 +57,7 @@ static enum err reading_open(struct reading *reading, struct body_store *store,
 		err = body_locate(store, hash, &reading->place);
 		if (err != ERR_NONE)
 			return err;
-		if (reading->place.codec > BODY_CODEC_PACKED)
+		if (reading->place.codec > BODY_CODEC_SPLIT)
 			return ERR_VERSION;
 		err = body_files_get(&store->files, reading->place.segment,
 				     &reading->file);
@@ -238,7 +238,7 @@ static enum err frame_read(struct reading *reading, uint64_t start,
 	if (place->codec == BODY_CODEC_NONE)
 		return stored_read(reading, start, out,
 				   body_frame_length(place->length, start));
-	if (place->codec == BODY_CODEC_FRAMES)
+	if (body_codec_has_frames(place->codec))
 		return body_frames_read(&frames, reading_codec(reading), start,
 					out);
 	err = packed_read(reading, out);
@@ -272,7 +272,7 @@ static enum err frame_copy(struct reading *reading, uint64_t offset,
 	if (compressed)
 		body_cache_offer(cache, &key, slice_of(frame, length),
 				 skip + len < length &&
-					 place->codec == BODY_CODEC_FRAMES);
+					 body_codec_has_frames(place->codec));
 	return ERR_NONE;
 }
 

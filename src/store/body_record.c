@@ -109,7 +109,7 @@ enum err body_header_decode(struct slice octets, uint64_t segment,
 	if (version != RECORD_VERSION)
 		return ERR_VERSION;
 	if (record_r->codec != BODY_CODEC_NONE &&
-	    (record_r->codec != BODY_CODEC_FRAMES ||
+	    (!body_codec_has_frames(record_r->codec) ||
 	     record_r->kind != BODY_KIND_STREAM))
 		return ERR_VERSION;
 	return stored_is_legal(record_r->kind, record_r->stored) ? ERR_NONE

@@ -44,6 +44,12 @@
 #define BODY_CODEC_NONE 0   /* as it is */
 #define BODY_CODEC_FRAMES 1 /* a STREAM of frames: body_stream.h */
 #define BODY_CODEC_PACKED 2 /* in another layout: body_packed.h */
+#define BODY_CODEC_SPLIT 3  /* FRAMES that may be split; needs level 14 */
+
+static inline bool body_codec_has_frames(uint8_t codec)
+{
+	return codec == BODY_CODEC_FRAMES || codec == BODY_CODEC_SPLIT;
+}
 
 enum body_kind {
 	BODY_KIND_BODY = 1,   /* in a shared segment: at most BODY_CHUNK */

@@ -243,7 +243,7 @@ static bool stream_octets_fit(struct body_walk *walk,
 		at += len;
 		left -= len;
 	}
-	if (fit && record->codec == BODY_CODEC_FRAMES)
+	if (fit && body_codec_has_frames(record->codec))
 		fit = stream_frames_hash(walk, record, state, err_r);
 	sha256_finish(&state, &hash);
 	return fit && sha256_eq(&hash, &record->hash);

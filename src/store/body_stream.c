@@ -61,9 +61,11 @@ enum err body_stream_add(struct body_stream *stream, struct body_codecs *codecs,
 	if (record->length + chunk.len + stream->table.len + TABLE_ENTRY >
 	    BODY_MAX)
 		return ERR_TOO_BIG;
-	if (record->codec == BODY_CODEC_FRAMES) {
+	if (body_codec_has_frames(record->codec)) {
 		codec = body_codecs_take(codecs);
-		data = body_frame_encode(codec, chunk);
+		data = record->codec == BODY_CODEC_SPLIT
+			       ? body_split_encode(codec, chunk)
+			       : body_frame_encode(codec, chunk);
 		pack_u64(&stream->table, record->stored + data.len);
 	}
 	err = disk->write(disk, fd, BODY_HEADER_SIZE + record->stored, &data,
@@ -136,7 +138,7 @@ enum err body_frames_read(const struct body_frames *frames,
 	stored = body_codec_stored_buffer(codec);
 	err = frames->read(frames->arg, start, stored, len);
 	if (err == ERR_NONE &&
-	    !body_frame_decode(codec, slice_of(stored, len), out, length))
+	    !body_split_decode(codec, slice_of(stored, len), out, length))
 		err = ERR_CORRUPT;
 	return err;
 }

@@ -167,8 +167,7 @@ static enum err stream_open(struct body_upload *upload)
 	upload->open = true;
 	upload->stream.record = (struct body_record){
 		.kind = BODY_KIND_STREAM,
-		.codec = body_packs(upload->store) ? BODY_CODEC_FRAMES
-						   : BODY_CODEC_NONE,
+		.codec = body_stream_codec(upload->store),
 		.segment = segment,
 		.hold = upload->write->hold,
 	};

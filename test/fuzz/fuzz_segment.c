@@ -17,6 +17,7 @@
 #include "store/body_stream.h"
 
 #define SEGMENT 7
+#define REPEATS 40
 #define RECORDS_MAX 32
 #define LIST_END 0xffff
 #define DECODE_MARK 'Z'
@@ -112,7 +113,7 @@ static void decode(struct body_codec *codec, struct slice input)
 		size_t len = body_frame_length(length, at);
 		uint8_t *out = mem_alloc(len); /* exactly, for ASan */
 
-		(void)!body_frame_decode(codec, data, out, len);
+		(void)!body_split_decode(codec, data, out, len);
 		(void)!body_frames_read(&frames, codec, at, out);
 		mem_free(out);
 	}
@@ -125,11 +126,11 @@ static void round_trip(struct body_codec *codec, struct slice input)
 	uint8_t *out = mem_alloc(raw.len);
 	struct buf frame = { 0 };
 
-	buf_add_slice(&frame, body_frame_encode(codec, raw));
-	MUST(body_frame_decode(codec, buf_slice(&frame), out, raw.len));
+	buf_add_slice(&frame, body_split_encode(codec, raw));
+	MUST(body_split_decode(codec, buf_slice(&frame), out, raw.len));
 	MUST(slice_eq(slice_of(out, raw.len), raw));
 	frame.data[raw.data[0] % frame.len] ^= raw.data[raw.len - 1];
-	(void)!body_frame_decode(codec, buf_slice(&frame), out, raw.len);
+	(void)!body_split_decode(codec, buf_slice(&frame), out, raw.len);
 	buf_fini(&frame);
 	mem_free(out);
 }
@@ -157,6 +158,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size > 1 && data[0] == DECODE_MARK) {
 		decode(codec, slice_of(data + 1, size - 1));
 		round_trip(codec, slice_of(data + 1, size - 1));
+		/* Repeated, a short input can be a long run of base64. */
+		for (unsigned i = 0; i < REPEATS && segment.len < BODY_CHUNK;
+		     i++)
+			buf_add(&segment, data + 1, size - 1);
+		round_trip(codec, buf_slice(&segment));
+		buf_fini(&segment);
 		return 0;
 	}
 	walk(slice_of(data, size));

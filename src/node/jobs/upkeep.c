@@ -19,6 +19,7 @@
 #include "node/core/node.h"
 #include "node/bodies/repair.h"
 #include "node/jobs/sweeper.h"
+#include "store/body_codec.h"
 #include "store/segments/fan_out.h"
 
 #define PACKED_BODIES_LEVEL 9 /* feature level */
@@ -159,6 +160,8 @@ static void allow_packing(void *arg, const struct node_event *event unused_arg)
 
 	if (node_feature_level(upkeep->node) >= PACKED_BODIES_LEVEL)
 		body_store_allow_packing(upkeep->node->bodies);
+	if (node_feature_level(upkeep->node) >= BODY_SPLIT_LEVEL)
+		body_store_allow_splitting(upkeep->node->bodies);
 	if (node_feature_level(upkeep->node) >= FAN_OUT_LEVEL)
 		body_store_allow_fan_out(upkeep->node->bodies);
 }

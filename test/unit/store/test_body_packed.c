@@ -4,6 +4,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "base/base64.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -11,6 +12,7 @@
 #include "store/body_cache.h"
 #include "store/body_codec.h"
 #include "store/body_packed.h"
+#include "store/pages/body_bulk.h"
 
 static struct body_world world;
 
@@ -138,6 +140,101 @@ Test(body_packed, a_frame_has_exactly_its_declared_length)
 	buf_fini(&text);
 	buf_fini(&noise);
 	body_codec_free(&codec);
+}
+
+/* Frees `bytes`. */
+static void attach(struct buf *mail, struct buf bytes, size_t width)
+{
+	struct slice rest = buf_slice(&bytes);
+
+	buf_add_str(mail, "--b\r\nContent-Transfer-Encoding: base64\r\n\r\n");
+	while (rest.len > 0) {
+		struct slice line = slice_first(rest, width / 4 * 3);
+
+		base64_encode(line, mail);
+		buf_add_str(mail, "\r\n");
+		rest = slice_from(rest, line.len);
+	}
+	buf_fini(&bytes);
+}
+
+/* Returns the stored size. */
+static size_t split_round_trip(struct body_codec *codec, struct slice raw)
+{
+	struct slice frame = body_split_encode(codec, raw);
+	uint8_t *out = mem_alloc(raw.len);
+
+	if (!body_split_decode(codec, frame, out, raw.len) ||
+	    !slice_eq(slice_of(out, raw.len), raw) ||
+	    body_split_decode(codec, frame, out + 1, raw.len - 1))
+		cr_assert_fail("a frame of %zu bytes", raw.len);
+	mem_free(out);
+	return frame.len;
+}
+
+Test(body_packed, base64_of_each_width_takes_the_space_of_its_bytes)
+{
+	struct body_codec *codec = body_codec_new();
+
+	for (size_t width = 4; width <= 140; width += 4) {
+		struct buf mail = { 0 };
+		size_t stored;
+
+		attach(&mail, body_octets(width, 20000), width);
+		stored = split_round_trip(codec, buf_slice(&mail));
+		if (width >= 32 && width <= 128)
+			cr_assert_lt(stored, 20100, "width %zu", width);
+		attach(&mail, body_text(width, 10000), 76);
+		cr_assert_lt(split_round_trip(codec, buf_slice(&mail)),
+			     stored + 5500);
+		buf_fini(&mail);
+	}
+	body_codec_free(&codec);
+}
+
+Test(body_packed, base64_with_any_stray_byte_or_cut_is_restored)
+{
+	struct body_codec *codec = body_codec_new();
+	struct buf mail = { 0 };
+
+	attach(&mail, body_octets(1, 4000), 76);
+	for (size_t at = 2700; at < 2700 + 78; at++) {
+		split_round_trip(codec, slice_first(buf_slice(&mail), at));
+		split_round_trip(codec, slice_from(buf_slice(&mail), at));
+		for (unsigned i = 0; i < 256; i++) {
+			mail.data[at]++;
+			split_round_trip(codec, buf_slice(&mail));
+		}
+	}
+	buf_fini(&mail);
+	body_codec_free(&codec);
+}
+
+Test(body_packed, attachments_are_split_once_allowed_and_survive_a_rebuild)
+{
+	struct buf mail[2] = { 0 };
+	struct body_location place;
+	struct sha256 hash;
+
+	body_store_allow_packing(world.store);
+	for (unsigned i = 0; i < 2; i++) {
+		struct body_hold hold = body_hold_of(i);
+
+		attach(&mail[i], body_octets(i, 900000), 76);
+		cr_assert_eq(
+			body_world_put(&world, buf_slice(&mail[i]), &hold).err,
+			ERR_NONE);
+		body_store_allow_splitting(world.store);
+	}
+	rebuild_index();
+	for (unsigned i = 0; i < 2; i++) {
+		sha256(buf_slice(&mail[i]), &hash);
+		cr_assert(body_world_is(&world, buf_slice(&mail[i])));
+		cr_assert_eq(body_check(world.store, &hash), ERR_NONE);
+		cr_assert(body_find_location(world.store, &hash, &place));
+		cr_assert_eq(place.stored < 902000, i == 1);
+		buf_fini(&mail[i]);
+	}
 }
 
 Test(body_packed, a_record_notices_every_changed_byte_and_a_wrong_position)
