@@ -29,6 +29,15 @@ _Static_assert(READ_MAX / BODY_BLOCK * BODY_SUM_SIZE + SHA256_SIZE <= TAIL_MAX,
 /* A body moves once in a sweep: more often is a bug. */
 #define LOCATE_TRIES 8
 
+/* Bytes of a table of frames that are kept: enough for a few frames. */
+#define TABLE_KEPT 128
+
+/* A range of a record's data that has passed its checksums. */
+struct checked {
+	uint64_t offset;
+	struct slice bytes;
+};
+
 /* One body being read. */
 struct reading {
 	struct body_store *store;
@@ -38,6 +47,10 @@ struct reading {
 	struct body_file *file;
 	uint8_t *scratch;         /* SCRATCH_SIZE */
 	struct body_codec *codec; /* NULL until it is needed */
+	struct checked
+		blocks; /* in `scratch`; a frame starts in the last one's */
+	struct checked table; /* in `table_bytes` */
+	uint8_t table_bytes[TABLE_KEPT];
 };
 
 static enum err reading_open(struct reading *reading, struct body_store *store,
@@ -141,6 +154,15 @@ static enum err blocks_check(struct reading *reading, uint64_t block,
 	return err;
 }
 
+/* What it has from `offset` on. */
+static struct slice checked_from(const struct checked *checked, uint64_t offset)
+{
+	if (offset < checked->offset ||
+	    offset - checked->offset >= checked->bytes.len)
+		return SLICE_NONE;
+	return slice_from(checked->bytes, (size_t)(offset - checked->offset));
+}
+
 /* The whole blocks around [offset, offset + len), at most READ_MAX octets. */
 static enum err reading_step(struct reading *reading, uint64_t offset,
 			     size_t len, struct slice *octets_r)
@@ -152,6 +174,10 @@ static enum err reading_step(struct reading *reading, uint64_t offset,
 		(offset + len + BODY_BLOCK - 1) / BODY_BLOCK * BODY_BLOCK;
 	enum err err;
 
+	*octets_r = slice_first(checked_from(&reading->blocks, offset), len);
+	if (octets_r->len > 0)
+		return ERR_NONE;
+	reading->blocks.bytes = SLICE_NONE;
 	if (end > first + READ_MAX)
 		end = first + READ_MAX;
 	if (end > stored)
@@ -159,8 +185,8 @@ static enum err reading_step(struct reading *reading, uint64_t offset,
 	err = blocks_check(reading, block, end - first, octets_r);
 	if (err != ERR_NONE)
 		return err;
-	*octets_r = slice_first(slice_from(*octets_r, (size_t)(offset - first)),
-				len);
+	reading->blocks = (struct checked){ first, *octets_r };
+	*octets_r = slice_first(checked_from(&reading->blocks, offset), len);
 	return ERR_NONE;
 }
 
@@ -183,6 +209,31 @@ static enum err stored_read(void *arg, uint64_t offset, uint8_t *out,
 }
 
 /* ---- frames ---- */
+
+/* As stored_read, but the table's block is not read again for each frame. */
+static enum err frames_data_read(void *arg, uint64_t offset, uint8_t *out,
+				 size_t len)
+{
+	struct reading *reading = arg;
+	uint64_t rest = reading->place.stored - offset;
+	struct slice kept = checked_from(&reading->table, offset);
+
+	if (rest > body_frames_table_size(reading->place.length) ||
+	    len > TABLE_KEPT)
+		return stored_read(reading, offset, out, len);
+	if (kept.len == 0 || kept.len < len) {
+		size_t size = rest < TABLE_KEPT ? (size_t)rest : TABLE_KEPT;
+		enum err err = stored_read(reading, offset,
+					   reading->table_bytes, size);
+
+		kept = slice_of(reading->table_bytes, err ? 0 : size);
+		reading->table = (struct checked){ offset, kept };
+		if (err != ERR_NONE)
+			return err;
+	}
+	memcpy(out, kept.data, len);
+	return ERR_NONE;
+}
 
 static struct body_codec *reading_codec(struct reading *reading)
 {
@@ -231,8 +282,8 @@ static enum err frame_read(struct reading *reading, uint64_t start,
 			   uint8_t *out)
 {
 	const struct body_place *place = &reading->place;
-	struct body_frames frames = { place->stored, place->length, stored_read,
-				      reading };
+	struct body_frames frames = { place->stored, place->length,
+				      frames_data_read, reading };
 	enum err err;
 
 	if (place->codec == BODY_CODEC_NONE)

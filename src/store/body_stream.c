@@ -91,11 +91,16 @@ enum err body_stream_end(struct body_stream *stream, struct disk *disk, int fd)
 	return disk->write(disk, fd, at, &bytes, 1);
 }
 
+uint64_t body_frames_table_size(uint64_t length)
+{
+	return (length + BODY_CHUNK - 1) / BODY_CHUNK * TABLE_ENTRY;
+}
+
 /* Where a frame is in the data. */
 static enum err frame_find(const struct body_frames *frames, uint64_t number,
 			   uint64_t *start_r, uint64_t *end_r)
 {
-	uint64_t count = (frames->length + BODY_CHUNK - 1) / BODY_CHUNK;
+	uint64_t table_size = body_frames_table_size(frames->length);
 	uint64_t before = number > 0 ? 1 : 0;
 	uint8_t entries[2 * TABLE_ENTRY];
 	size_t len = (size_t)(before + 1) * TABLE_ENTRY;
@@ -103,9 +108,9 @@ static enum err frame_find(const struct body_frames *frames, uint64_t number,
 	uint64_t table;
 	enum err err;
 
-	if (frames->stored < count * TABLE_ENTRY)
+	if (frames->stored < table_size)
 		return ERR_CORRUPT;
-	table = frames->stored - count * TABLE_ENTRY;
+	table = frames->stored - table_size;
 	err = frames->read(frames->arg, table + (number - before) * TABLE_ENTRY,
 			   entries, len);
 	if (err != ERR_NONE)

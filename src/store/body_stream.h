@@ -54,6 +54,9 @@ struct body_frames {
 	void *arg;
 };
 
+/* The size of the table that ends the data of a body of `length` bytes. */
+uint64_t body_frames_table_size(uint64_t length);
+
 /* How many bytes of a body are in the frame that begins at `offset`. */
 static inline size_t body_frame_length(uint64_t length, uint64_t offset)
 {
