@@ -4,6 +4,7 @@ import collections
 import contextlib
 import os
 import re
+import resource
 import time
 from pathlib import Path
 
@@ -33,6 +34,21 @@ def cpu_s(pids: list[int]) -> float:
 def exact_cpu_s(pids: list[int]) -> float:
     """Without descendants. The clock is that of clock_getcpuclockid(3)."""
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
+def total_cpu_s(pids: list[int]) -> float:
+    """Of these processes, their living and exited descendants, and the exited
+    children of this program. A process's time stays in the sum when it exits.
+    """
+    while True:
+        family = {p.pid: p.reaped_ticks for p in proctree.tree(pids)}
+        with contextlib.suppress(OSError):  # one has exited: count again
+            living = exact_cpu_s(list(family))
+            if family == {p.pid: p.reaped_ticks for p in proctree.tree(pids)}:
+                break
+    own = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return (living + sum(family.values()) / os.sysconf("SC_CLK_TCK")
+            + own.ru_utime + own.ru_stime)
 
 
 def allocated(folder: Path) -> collections.Counter[str]:

@@ -7,6 +7,7 @@ import os
 import random
 import subprocess
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 from typing import Any
 
 import cost_meters
@@ -25,6 +26,25 @@ def balanced(ports: list[int], conns: int, turn: int) -> list[int]:
     picked = [ports[(turn + i) % len(ports)] for i in range(min(conns, 64))]
     random.Random(turn).shuffle(picked)
     return picked
+
+
+@contextlib.contextmanager
+def profiled(folder: Path | None, name: str, site: Site) -> Iterator[None]:
+    if not folder or isinstance(site, Peer):
+        yield
+        return
+    folder.mkdir(parents=True, exist_ok=True)
+    path = folder / (name.replace("/", "-") + ".data")
+    # perf starts the command once it records, and ends with it.
+    with subprocess.Popen(
+            ["perf", "record", "-g", "-q", "-o", path, "-p",
+             ",".join(map(str, site.pids())), "--", "sh", "-c",
+             "echo; exec cat"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE) as perf:
+        if not perf.stdout or not perf.stdout.readline():
+            raise RuntimeError("perf record did not start")
+        yield
+        perf.communicate()
 
 
 class Run:
@@ -89,7 +109,7 @@ class Run:
         done: list[int] = []
         before = cost_meters.Usage(site.pids()) if self.args.detail else None
         written = cost_meters.device_bytes() if before else 0
-        with self.profiled(name, site):
+        with profiled(self.args.perf, name, site):
             yield done
         if before and sum(done):
             print("   %s, %s, per operation of %d, all nodes: device %.1f KiB, "
@@ -98,21 +118,3 @@ class Run:
                           / sum(done), cost_meters.Usage(site.pids()).since(
                               before, sum(done), isinstance(site, Murder))),
                   flush=True)
-
-    @contextlib.contextmanager
-    def profiled(self, name: str, site: Site) -> Iterator[None]:
-        if not self.args.perf or isinstance(site, Peer):
-            yield
-            return
-        self.args.perf.mkdir(parents=True, exist_ok=True)
-        path = self.args.perf / (name.replace("/", "-") + ".data")
-        # perf starts the command once it records, and ends with it.
-        with subprocess.Popen(
-                ["perf", "record", "-g", "-q", "-o", path, "-p",
-                 ",".join(map(str, site.pids())), "--", "sh", "-c",
-                 "echo; exec cat"],
-                stdin=subprocess.PIPE, stdout=subprocess.PIPE) as perf:
-            if not perf.stdout or not perf.stdout.readline():
-                raise RuntimeError("perf record did not start")
-            yield
-            perf.communicate()

@@ -1,6 +1,6 @@
-"""Starts Dovecot and nginx on loopback, for comparison with Murder.
+"""Starts Dovecot, Cyrus and nginx on loopback, for comparison with Murder.
 
-Their Debian packages are unpacked into build-peers/, never installed. Each
+Cyrus is installed; the other packages are unpacked into build-peers/. Each
 server runs in a mount namespace of its own, where the unpacked files lie over
 /usr and its temporary folder is /mnt. That needs root.
 """
@@ -84,20 +84,24 @@ class Server:
         for port in filter(listens, ports.values()):
             sys.exit("cannot start %s: port %d is in use" % (name, port))
         self.command = command
-        self.files = unpacked(command[0])
         _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
         self.folder = Path(tempfile.mkdtemp(prefix="bench-", dir=ROOT))
         self.prepare(text)
         self.start()
 
+    def launcher(self) -> tuple[Path, str, str]:
+        """A folder, the script that mounts from there, and the program."""
+        return unpacked(self.command[0]), ENTER, "/usr/sbin/" + self.command[0]
+
     def start(self) -> None:
+        self.files, script, program = self.launcher()
         # Not a new session: the scheduler shares CPU between sessions first,
         # so the server would not compete with the load driver as Murder does.
         with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(
-                ["unshare", "--mount", "sh", "-c", ENTER, self.folder,
-                 "/usr/sbin/" + self.command[0], *self.command[1:]],
+                ["unshare", "--mount", "sh", "-c", script, self.folder,
+                 program, *self.command[1:]],
                 cwd=self.files, stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, process_group=0)
         try:
@@ -127,11 +131,13 @@ class Server:
     def log(self) -> str:
         return (self.folder / "log").read_text(errors="replace")
 
-    def doveadm(self, *words: str) -> None:
-        """Runs Dovecot's admin tool in the server's mount namespace."""
+    def inside(self, *words: str) -> None:
+        """Runs a command in the server's mount namespace."""
         subprocess.run(["nsenter", "--mount", "--target", str(self.process.pid),
-                        "/usr/bin/doveadm", "-c", "/mnt/conf", *words],
-                       check=True)
+                        *words], check=True)
+
+    def doveadm(self, *words: str) -> None:
+        self.inside("/usr/bin/doveadm", "-c", "/mnt/conf", *words)
 
     def pids(self) -> list[int]:
         return [self.process.pid]
@@ -140,6 +146,30 @@ class Server:
         self.process.terminate()
         self.process.wait(STOP_S)
         shutil.rmtree(self.folder, ignore_errors=True)
+
+
+class Cyrus(Server):
+    """A standalone server. It accepts any password; "cyrus" is its admin."""
+
+    BIN = "/usr/lib/cyrus/bin/"
+
+    def __init__(self, ports: dict[str, int]) -> None:
+        super().__init__("cyrus", ports, config("cyrus"), [
+            "master", "-C", "/mnt/conf", "-M", "/mnt/services", "-p",
+            "/mnt/pid"])
+
+    def prepare(self, text: str) -> None:
+        super().prepare(text)
+        (self.folder / "services").write_text(config("cyrus-services",
+                                                     **self.ports))
+        for name in ("run", "mail/spool", "mail/conf/db", "mail/conf/socket"):
+            (self.folder / name).mkdir(parents=True)
+        subprocess.run(["chown", "-R", "cyrus:mail", self.folder], check=True)
+
+    def launcher(self) -> tuple[Path, str, str]:
+        return (self.folder, 'mount --bind "$0" /mnt && '
+                'mount -t tmpfs tmpfs /mnt/run && cd / && exec "$@"',
+                self.BIN + self.command[0])
 
 
 def start_dovecot(name: str, ports: dict[str, int], text: str) -> Server:

@@ -24,13 +24,15 @@ class Process(NamedTuple):
     parent: int
     name: str
     ticks: int
+    reaped_ticks: int  # the part of `ticks` that exited children used
 
 
 def read_process(pid: int) -> Process:
     stat = Path("/proc/%d/stat" % pid).read_text(errors="replace")
     name, _, rest = stat.partition("(")[2].rpartition(")")
     fields = rest.split()
-    return Process(pid, int(fields[1]), name, sum(map(int, fields[11:15])))
+    return Process(pid, int(fields[1]), name, sum(map(int, fields[11:15])),
+                   sum(map(int, fields[13:15])))
 
 
 def read_kib(path: str) -> dict[str, int]:

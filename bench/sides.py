@@ -3,6 +3,7 @@
 Each bench overwrites its own tables in docs/performance.md.
 """
 
+import argparse
 import json
 import os
 import shutil
@@ -118,6 +119,12 @@ class Tools:
             return json.loads(run(os.path.join(self.folder, "disk_limit"),
                                   os.path.join(temp, "file"), str(writers),
                                   str(seconds), kind))
+
+
+def positive(text: str) -> float:
+    if not 0 < float(text) < float("inf"):
+        raise argparse.ArgumentTypeError("%s is not above 0" % text)
+    return float(text)
 
 
 def add_arguments(parser):

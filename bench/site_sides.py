@@ -1,0 +1,168 @@
+"""The servers of bench/site: their users, garbage collection and backup."""
+
+import abc
+import base64
+import contextlib
+import hashlib
+import os
+import random
+import tempfile
+from pathlib import Path
+
+import cost_meters
+import cost_sites
+import peers
+import sides
+from site_clients import Imap, Lmtp, User
+from site_day import Day, Operation
+
+TITLES = {"murder1": "Murder, 1 node", "murder3": "Murder, 3 nodes",
+          "dovecot": "Dovecot", "dovecot-zstd": "Dovecot, zstd",
+          "cyrus": "Cyrus"}
+SERVICES = ("imap", "imaps", "lmtp")
+
+
+class Side(abc.ABC):
+    """Each user is tied to a random node, as by a balancer."""
+
+    BODIES: str  # the pattern of the files with message bodies
+
+    def __init__(self, name: str, site: cost_sites.Site, day: Day) -> None:
+        self.name = name
+        self.site = site
+        self.day = day
+        self.backup_folder = tempfile.mkdtemp(prefix="backup-")
+        self.connected = False
+        self.idle_lmtp: list[list[Lmtp]] = [[] for _ in range(site.replicas)]
+        nodes = [({service: site.ports(service)[i] for service in SERVICES},
+                  idle) for i, idle in enumerate(self.idle_lmtp)]
+        chance = random.Random(1)
+        self.users = {account.name: User(account.name, *chance.choice(nodes))
+                      for account in day.accounts}
+
+    def run(self, operation: Operation) -> None:
+        try:
+            operation.method(self.users[operation.user], *operation.arguments)
+        except Exception as error:
+            error.add_note("on %s, in %s for %s" % (self.name, operation.kind,
+                                                    operation.user))
+            raise
+
+    def close_lmtp(self) -> None:
+        for idle in self.idle_lmtp:
+            while idle:
+                idle.pop().close()
+
+    def disconnect(self) -> None:
+        self.close_lmtp()
+        if self.connected:
+            for account in self.day.online:
+                self.users[account.name].session.close()
+        self.connected = False
+
+    @abc.abstractmethod
+    def add_users(self) -> None:
+        """All have the password "pass"."""
+
+    @abc.abstractmethod
+    def collect(self) -> None:
+        """Frees the space of expunged mail."""
+
+    def backup(self) -> None:
+        """A site would copy from a snapshot, where no file vanishes (24)."""
+        sides.run("sh", "-c", 'rsync -aH --delete "$0/" "$1" || [ $? = 24 ]',
+                  self.site.folder(), self.backup_folder)
+
+    def first_backup(self) -> None:
+        """Evicts the backup, to leave the page cache to the mail."""
+        self.collect()
+        self.backup()
+        os.sync()
+        for folder, _, names in os.walk(self.backup_folder):
+            for name in names:
+                with open(os.path.join(folder, name), "rb", 0) as file:
+                    os.posix_fadvise(file.fileno(), 0, 0,
+                                     os.POSIX_FADV_DONTNEED)
+
+    def disk(self) -> tuple[int, int]:
+        """Allocated bytes: all, and those of the files with message bodies."""
+        root = self.site.folder()
+        return cost_meters.allocated(root).total(), sum(
+            {stat.st_ino: stat.st_blocks * cost_meters.SECTOR
+             for stat in map(Path.stat, root.glob(self.BODIES))}.values())
+
+
+class Murder(Side):
+    site: cost_sites.Murder
+
+    def ctl(self, data: str, *words: str, stdin: str = "") -> None:
+        sides.run(os.path.join(sides.BUILD, "murderctl"), "--data", data,
+                  *words, input=stdin)
+
+    def add_users(self) -> None:
+        """The first login replaces this cheap hash by SCRAM keys."""
+        secret = base64.b64encode(hashlib.sha1(b"passsalt").digest() + b"salt")
+        self.ctl(self.site.nodes[0].data, "user", "import", "-", "--format",
+                 "csv", stdin="user,password\n" + "".join(
+                     "%s,{SSHA}%s\n" % (name, secret.decode())
+                     for name in self.users))
+
+    def collect(self) -> None:
+        for node in self.site.nodes:
+            self.ctl(node.data, "sweep")
+
+    def backup(self) -> None:
+        self.ctl(self.site.nodes[0].data, "backup", self.backup_folder)
+
+    def disk(self) -> tuple[int, int]:
+        nodes = [cost_meters.allocated(Path(node.data))
+                 for node in self.site.nodes]
+        return (sum(sizes.total() for sizes in nodes),
+                sum(sizes["bodies"] for sizes in nodes))
+
+
+class Dovecot(Side):
+    BODIES = "*/storage/m.*"
+    site: cost_sites.Peer
+
+    def add_users(self) -> None:
+        """It accepts any name, so this only lists the users to purge."""
+        (self.site.servers[0].folder / "online").write_text(
+            "".join(account.name + "\n" for account in self.day.online))
+
+    def collect(self) -> None:
+        self.site.servers[0].doveadm("purge", "-F", "/mnt/online")
+
+
+class Cyrus(Side):
+    BODIES = "spool/**/*."
+    site: cost_sites.Peer
+
+    def add_users(self) -> None:
+        with contextlib.closing(Imap(self.site.ports("imap")[0], "cyrus",
+                                     tls=False)) as admin:
+            for name in self.users:
+                admin.do("CREATE user/" + name)
+
+    def collect(self) -> None:
+        self.site.servers[0].inside(
+            peers.Cyrus.BIN + "cyr_expire", "-C", "/mnt/conf", "-a", "-X", "0",
+            "-p", "user.online")
+
+
+def start(stack: contextlib.ExitStack, name: str, day: Day,
+          murder_settings: str, dovecot_settings: str) -> Side:
+    side: Side
+    if name.startswith("murder"):
+        side = Murder(name, stack.enter_context(
+            cost_sites.nodes(int(name[-1]), 0, murder_settings)), day)
+    elif name == "cyrus":
+        server = peers.Cyrus(cost_sites.free_ports(*SERVICES))
+        stack.callback(server.stop)
+        side = Cyrus(name, cost_sites.Peer(server), day)
+    else:
+        zstd = peers.config(name) if name == "dovecot-zstd" else ""
+        side = Dovecot(name, stack.enter_context(cost_sites.dovecot(
+            peers.config("dovecot-site") + zstd + dovecot_settings)), day)
+    stack.callback(side.disconnect)
+    return side
