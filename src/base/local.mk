@@ -16,6 +16,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/printable.c \
 	src/base/printable.h \
 	src/base/base64.c src/base/base64.h \
+	src/base/base64_lines.c src/base/base64_lines.h \
 	src/base/bucket.c src/base/bucket.h \
 	src/base/buf.c src/base/buf.h \
 	src/base/clock.h \

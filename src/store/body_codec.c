@@ -5,11 +5,11 @@
 
 #include <zstd.h>
 
+#include "base/base64_lines.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "store/body.h"
-#include "store/segments/base64_lines.h"
 
 /* Every message is compressed on arrival, so the level is a cheap one. */
 #define COMPRESSION_LEVEL 1

@@ -6,7 +6,6 @@ src_store_libstore_a_SOURCES = \
 	src/store/body.h src/store/body_impl.h \
 	src/store/body_cache.c src/store/body_cache.h \
 	src/store/body_codec.c src/store/body_codec.h \
-	src/store/segments/base64_lines.c src/store/segments/base64_lines.h \
 	src/store/body_compact.c \
 	src/store/body_convert.c \
 	src/store/body_dictionary.c \

@@ -3,8 +3,8 @@
  * CRLF. Storing their bytes instead saves more than compressing the text, in a
  * fraction of the time.
  */
-#ifndef STORE_BASE64_LINES_H
-#define STORE_BASE64_LINES_H
+#ifndef BASE_BASE64_LINES_H
+#define BASE_BASE64_LINES_H
 
 #include "base/slice.h"
 

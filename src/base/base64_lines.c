@@ -5,7 +5,7 @@
  * The decoders do not validate. A line is encoded again and compared instead,
  * so no input can be stored as anything but itself.
  */
-#include "store/segments/base64_lines.h"
+#include "base/base64_lines.h"
 
 #include <openssl/evp.h>
 
