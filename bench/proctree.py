@@ -37,7 +37,7 @@ def read_process(pid: int) -> Process:
 
 def read_kib(path: str) -> dict[str, int]:
     return {name: int(value) for name, value in re.findall(
-        r"^(\w+): +(\d+) kB", Path(path).read_text(), re.M)}
+        r"^(\w+):\s+(\d+) kB", Path(path).read_text(), re.M)}
 
 
 def tree(roots: list[int]) -> list[Process]:
