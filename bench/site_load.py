@@ -9,7 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from site_day import Operation
 from site_sides import Side
 
-BULK_THREADS, PACED_THREADS = 8, 256
+BULK_THREADS, PACED_THREADS = 12, 256
 BULK_AHEAD = 64  # operations that are planned and not finished
 PROGRESS_S = 20
 

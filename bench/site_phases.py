@@ -18,7 +18,7 @@ from site_sides import Murder, Side
 from site_table import Results
 
 # Operations, as shares of those in the mix.
-ALONE, ATTACHMENTS = 1 / 12, 1 / 4
+ALONE, ATTACHMENTS = 0.1, 0.3
 SETTLE_S = 0.1  # for work that follows the last answer
 
 

@@ -13,7 +13,7 @@ import cost_meters
 import cost_sites
 import peers
 import sides
-from site_clients import Imap, Lmtp, User
+from site_clients import Lmtp, User
 from site_day import Day, Operation
 
 TITLES = {"murder1": "Murder, 1 node", "murder3": "Murder, 3 nodes",
@@ -24,8 +24,6 @@ SERVICES = ("imap", "imaps", "lmtp")
 
 class Side(abc.ABC):
     """Each user is tied to a random node, as by a balancer."""
-
-    BODIES: str  # the pattern of the files with message bodies
 
     def __init__(self, name: str, site: cost_sites.Site, day: Day) -> None:
         self.name = name
@@ -61,17 +59,16 @@ class Side(abc.ABC):
         self.connected = False
 
     @abc.abstractmethod
-    def add_users(self) -> None:
-        """All have the password "pass"."""
-
-    @abc.abstractmethod
     def collect(self) -> None:
         """Frees the space of expunged mail."""
 
+    @abc.abstractmethod
     def backup(self) -> None:
-        """A site would copy from a snapshot, where no file vanishes (24)."""
-        sides.run("sh", "-c", 'rsync -aH --delete "$0/" "$1" || [ $? = 24 ]',
-                  self.site.folder(), self.backup_folder)
+        """Brings the backup up to date."""
+
+    @abc.abstractmethod
+    def disk(self) -> tuple[int, int]:
+        """Allocated bytes: all, and those of the files with message bodies."""
 
     def first_backup(self) -> None:
         """Evicts the backup, to leave the page cache to the mail."""
@@ -83,13 +80,6 @@ class Side(abc.ABC):
                 with open(os.path.join(folder, name), "rb", 0) as file:
                     os.posix_fadvise(file.fileno(), 0, 0,
                                      os.POSIX_FADV_DONTNEED)
-
-    def disk(self) -> tuple[int, int]:
-        """Allocated bytes: all, and those of the files with message bodies."""
-        root = self.site.folder()
-        return cost_meters.allocated(root).total(), sum(
-            {stat.st_ino: stat.st_blocks * cost_meters.SECTOR
-             for stat in map(Path.stat, root.glob(self.BODIES))}.values())
 
 
 class Murder(Side):
@@ -121,33 +111,46 @@ class Murder(Side):
                 sum(sizes["bodies"] for sizes in nodes))
 
 
-class Dovecot(Side):
-    BODIES = "*/storage/m.*"
+class Peer(Side):
+    """Creates a user at the first login or delivery.
+
+    Collection and backup skip the offline users, as a site would that tracks
+    which users have changed.
+    """
+
+    BODIES: str  # the pattern of the files with message bodies
     site: cost_sites.Peer
 
-    def add_users(self) -> None:
-        """It accepts any name, so this only lists the users to purge."""
-        (self.site.servers[0].folder / "online").write_text(
-            "".join(account.name + "\n" for account in self.day.online))
+    def backup(self) -> None:
+        """A site would copy from a snapshot, where no file vanishes (24)."""
+        sides.run("sh", "-c", '"$@" || [ $? = 24 ]', "sh", "rsync", "-rtH",
+                  "--delete", "--exclude=offline*", self.site.folder(),
+                  self.backup_folder)
+
+    def disk(self) -> tuple[int, int]:
+        root = self.site.folder()
+        return cost_meters.allocated(root).total(), sum(
+            {stat.st_ino: stat.st_blocks * cost_meters.SECTOR
+             for stat in map(Path.stat, root.glob(self.BODIES))}.values())
+
+
+class Dovecot(Peer):
+    BODIES = "*/storage/m.*"
 
     def collect(self) -> None:
-        self.site.servers[0].doveadm("purge", "-F", "/mnt/online")
+        server = self.site.servers[0]
+        (server.folder / "online").write_text(
+            "".join(account.name + "\n" for account in self.day.online))
+        server.doveadm("purge", "-F", "/mnt/online")
 
 
-class Cyrus(Side):
+class Cyrus(Peer):
     BODIES = "spool/**/*."
-    site: cost_sites.Peer
-
-    def add_users(self) -> None:
-        with contextlib.closing(Imap(self.site.ports("imap")[0], "cyrus",
-                                     tls=False)) as admin:
-            for name in self.users:
-                admin.do("CREATE user/" + name)
 
     def collect(self) -> None:
         self.site.servers[0].inside(
             peers.Cyrus.BIN + "cyr_expire", "-C", "/mnt/conf", "-a", "-X", "0",
-            "-p", "user.online")
+            "-p", "user/online")
 
 
 def start(stack: contextlib.ExitStack, name: str, day: Day,
@@ -156,6 +159,7 @@ def start(stack: contextlib.ExitStack, name: str, day: Day,
     if name.startswith("murder"):
         side = Murder(name, stack.enter_context(
             cost_sites.nodes(int(name[-1]), 0, murder_settings)), day)
+        side.add_users()
     elif name == "cyrus":
         server = peers.Cyrus(cost_sites.free_ports(*SERVICES))
         stack.callback(server.stop)

@@ -36,6 +36,7 @@ class Results:
 
     def __init__(self, names: list[str]) -> None:
         self.names = names
+        self.complete = False
         self.values: dict[str, dict[str, list[float]]] = (
             collections.defaultdict(lambda: {name: [] for name in names}))
 
