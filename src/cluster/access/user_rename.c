@@ -6,6 +6,7 @@
 
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/user_lookup.h"
+#include "cluster/directory/xref/xref.h"
 
 static void add_spellings(struct store_txn *txn, struct slice user,
 			  struct slice default_domain, struct buf *list)
@@ -23,16 +24,15 @@ static void add_spellings(struct store_txn *txn, struct slice user,
 	arena_fini(&arena);
 }
 
-/* The ACLs of deleted mailboxes are in their intents, and in no index. */
+/* The ACLs of deleted mailboxes are in their intents, and not in BY_ACL. */
 static void add_deleted_denials(struct store_txn *txn, struct slice user,
 				struct slice default_domain, struct buf *list)
 {
 	struct directory_intent intent;
-	struct directory_walk walk;
+	struct intent_search search = { .txn = txn, .named_in_acl = true };
 	struct acl_entry entry;
 
-	directory_intent_walk(&walk, txn, 0);
-	while (directory_intent_next(&walk, &intent)) {
+	while (intent_search_next(&search, &intent)) {
 		while (acl_next(&intent.acl, &entry)) {
 			struct slice name = entry.identifier;
 
@@ -46,7 +46,6 @@ static void add_deleted_denials(struct store_txn *txn, struct slice user,
 				people_list_add(list, name);
 		}
 	}
-	directory_walk_end(&walk);
 }
 
 enum err user_rename_encode(struct store_env *directory,

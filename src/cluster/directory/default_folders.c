@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/xref/xref.h"
 
 bool default_folder_name_ok(struct slice name)
 {
@@ -92,13 +93,10 @@ void default_folders_yield(struct directory_apply *a,
 static void subscribe(struct directory_apply *a, struct directory_user *user,
 		      struct slice name)
 {
-	struct store_key key = directory_subscription_key(user->id, name);
-
 	if (user->subscriptions >= DIRECTORY_SUBSCRIPTIONS_MAX ||
 	    directory_is_subscribed(a->txn, user->id, name))
 		return;
-	store_put(a->txn, DIRECTORY_TABLE_SUBSCRIPTION, store_key_slice(&key),
-		  ROW_VERSION, SLICE_NONE);
+	xref_subscribe(a->txn, user->id, name);
 	user->subscriptions++;
 	directory_event(a, DIRECTORY_EVENT_SUBSCRIPTION, user->id, name);
 }

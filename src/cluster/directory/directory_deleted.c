@@ -10,6 +10,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
+#include "cluster/directory/xref/xref.h"
 
 /* Copies the slices to the arena, so that writing may begin. */
 static enum err take_intent(struct directory_apply *a, uint64_t id,
@@ -26,9 +27,7 @@ static enum err take_intent(struct directory_apply *a, uint64_t id,
 
 static void drop_intent(struct directory_apply *a, uint64_t id)
 {
-	struct store_key key = directory_number_key(id);
-
-	store_del(a->txn, DIRECTORY_TABLE_INTENT, store_key_slice(&key));
+	xref_write_intent(a->txn, id, NULL);
 }
 
 /* ---- PURGE ---- */
@@ -64,16 +63,14 @@ struct undeletion {
 bool directory_is_being_restored(struct directory_apply *a, uint64_t mailbox)
 {
 	struct directory_intent intent;
-	struct directory_walk walk;
+	struct intent_search search = { .txn = a->txn, .other_work = true };
 	bool found = false;
 	uint64_t id;
 
-	directory_intent_walk(&walk, a->txn, 0);
-	while (!found && directory_intent_next(&walk, &intent))
+	while (!found && intent_search_next(&search, &intent))
 		while (intent.kind == DIRECTORY_INTENT_RESTORE &&
 		       directory_intent_next_id(&intent, &id))
 			found = found || id == mailbox;
-	directory_walk_end(&walk);
 	return found;
 }
 

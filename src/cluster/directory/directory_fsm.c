@@ -16,6 +16,7 @@
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/xref/xref.h"
 
 /* ---- UIDVALIDITY (F7) ---- */
 
@@ -267,8 +268,10 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 	}
 	directory_counters_get(txn, &a.counters);
 	parts[command->kind - DIRECTORY_CREATE].apply(&a);
-	if (result_r->refusal == ERR_NONE)
+	if (result_r->refusal == ERR_NONE) {
 		directory_counters_put(txn, &fsm->scratch, &a.counters);
+		xref_build_step(&a);
+	}
 	atomic_store(&fsm->level, a.counters.feature_level);
 	arena_clear(&fsm->arena);
 }

@@ -6,6 +6,7 @@
  */
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
+#include "cluster/directory/xref/xref.h"
 
 /* ---- CREATE ---- */
 
@@ -331,16 +332,11 @@ static void subscribe_write(struct directory_apply *a,
 			    const struct directory_subscribe *command,
 			    struct directory_user *user)
 {
-	struct store_key key =
-		directory_subscription_key(user->id, command->name);
-
 	if (command->subscribed) {
-		store_put(a->txn, DIRECTORY_TABLE_SUBSCRIPTION,
-			  store_key_slice(&key), ROW_VERSION, SLICE_NONE);
+		xref_subscribe(a->txn, user->id, command->name);
 		user->subscriptions++;
 	} else {
-		store_del(a->txn, DIRECTORY_TABLE_SUBSCRIPTION,
-			  store_key_slice(&key));
+		xref_unsubscribe(a->txn, user->id, command->name);
 		user->subscriptions--;
 	}
 	directory_user_put(a->txn, a->scratch, user);

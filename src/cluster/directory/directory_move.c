@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration.h"
+#include "cluster/directory/xref/xref.h"
 
 const char *directory_move_reason_text(enum directory_move_reason reason)
 {
@@ -159,17 +160,19 @@ unsigned directory_moves(struct store_txn *txn, uint64_t *after,
 			 struct directory_move *moves_r)
 {
 	struct directory_intent intent;
-	struct directory_walk walk;
+	struct intent_search search = { .txn = txn,
+					.after = *after,
+					.other_work = true };
 	unsigned count = 0;
 
-	directory_intent_walk(&walk, txn, *after);
 	while (count < DIRECTORY_MOVES_MAX &&
-	       directory_intent_next(&walk, &intent)) {
-		count += move_of(txn, &intent, &moves_r[count]);
+	       intent_search_next(&search, &intent)) {
 		if (count == 0)
-			*after = intent.id;
+			*after = intent.id - 1;
+		count += move_of(txn, &intent, &moves_r[count]);
 	}
-	directory_walk_end(&walk);
+	if (count == 0)
+		*after = search.after;
 	return count;
 }
 
@@ -272,7 +275,9 @@ static enum err find_belongings(struct store_txn *txn,
 				struct belongings *b)
 {
 	struct directory_intent intent;
-	struct directory_walk walk;
+	struct intent_search search = { .txn = txn,
+					.other_work = true,
+					.owner = slice_str(move->user) };
 	struct directory_user user;
 	enum err err = ERR_NONE;
 	uint64_t id;
@@ -283,8 +288,7 @@ static enum err find_belongings(struct store_txn *txn,
 	if (directory_move_meets_migration(txn, user.name))
 		return ERR_INUSE;
 	find_live(txn, move, &b->live);
-	directory_intent_walk(&walk, txn, 0);
-	while (!err && directory_intent_next(&walk, &intent)) {
+	while (!err && intent_search_next(&search, &intent)) {
 		if (intent.group != move->source)
 			continue;
 		if (intent.kind == DIRECTORY_INTENT_REROOT ||
@@ -296,7 +300,6 @@ static enum err find_belongings(struct store_txn *txn,
 		while (directory_intent_next_id(&intent, &id))
 			buf_add(&b->deleted, &id, sizeof(id));
 	}
-	directory_walk_end(&walk);
 	return err;
 }
 

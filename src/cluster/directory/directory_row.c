@@ -8,6 +8,7 @@
 #include "cluster/directory/directory_row.h"
 
 #include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/xref/xref.h"
 #include "raft/apply/row.h"
 
 const char *const directory_table_names[DIRECTORY_TABLES] = {
@@ -16,7 +17,7 @@ const char *const directory_table_names[DIRECTORY_TABLES] = {
 	"setting",   "token",   "grant",        "backend",  "account",
 	"migration", "staged",  "adopted",      "roster",   "by_user",
 	"domain",    "history", "script",       "uidls",    "annotation",
-	"annotated", "undo",    "receipt",      "old_copy",
+	"annotated", "undo",    "receipt",      "old_copy", "xref",
 };
 
 /* ---- keys ---- */
@@ -387,12 +388,11 @@ bool directory_intent_next_id(struct directory_intent *intent, uint64_t *id_r)
 void directory_intent_put(struct store_txn *txn, struct buf *scratch,
 			  const struct directory_intent *intent)
 {
-	struct store_key key = directory_number_key(intent->id);
 	struct directory_intent fields = *intent;
 	struct codec codec = row_begin(scratch);
 
 	intent_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_INTENT, store_key_slice(&key), &codec);
+	xref_write_intent(txn, intent->id, &codec);
 }
 
 /* ---- counters and settings ---- */

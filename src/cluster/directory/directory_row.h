@@ -40,6 +40,7 @@ enum directory_table {
 	DIRECTORY_TABLE_UNDO,         /* undo/undo_apply.h */
 	DIRECTORY_TABLE_RECEIPT,      /* receipt/receipt.c */
 	DIRECTORY_TABLE_OLD_COPY,     /* old_copy/old_copy.c */
+	DIRECTORY_TABLE_XREF,         /* xref/xref.c */
 	DIRECTORY_TABLE_END,
 };
 

@@ -6,6 +6,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
+#include "cluster/directory/xref/xref.h"
 
 /* ---- SETTING_PUT ---- */
 
@@ -50,16 +51,13 @@ static void intent_write(struct directory_apply *a,
 			 const struct directory_intent_step *command,
 			 struct directory_intent *intent)
 {
-	struct store_key key = directory_number_key(intent->id);
-
 	intent->name = arena_slice(a->arena, intent->name);
 	intent->ids = arena_slice(a->arena, intent->ids);
 	if (command->end) {
 		undo_intent_ended(a, *intent);
 		if (intent->kind == DIRECTORY_INTENT_PURGE)
 			drop_annotations(a, intent);
-		store_del(a->txn, DIRECTORY_TABLE_INTENT,
-			  store_key_slice(&key));
+		xref_write_intent(a->txn, intent->id, NULL);
 	} else {
 		intent->step = command->to;
 		intent->acl = arena_slice(a->arena, intent->acl);

@@ -8,6 +8,7 @@
 #include "cluster/directory/old_copy/old_copy.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/undo/undo_apply.h"
+#include "cluster/directory/xref/xref.h"
 
 struct switching {
 	struct directory_apply *apply;
@@ -243,10 +244,8 @@ static void name_mailbox(struct switching *s,
 static void subscribe(struct switching *s, struct slice name)
 {
 	struct directory_user *user = &s->place.user;
-	struct store_key key = directory_subscription_key(user->id, name);
 
-	store_put(s->apply->txn, DIRECTORY_TABLE_SUBSCRIPTION,
-		  store_key_slice(&key), ROW_VERSION, SLICE_NONE);
+	xref_subscribe(s->apply->txn, user->id, name);
 	user->subscriptions++;
 	directory_event(s->apply, DIRECTORY_EVENT_SUBSCRIPTION, user->id, name);
 }

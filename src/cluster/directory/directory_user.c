@@ -16,6 +16,7 @@
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/user_lookup.h"
+#include "cluster/directory/xref/xref.h"
 
 /* ---- the lists of others ---- */
 
@@ -82,14 +83,12 @@ static void forget_in(struct directory_apply *a, uint64_t id,
 static bool is_being_forgotten(struct directory_apply *a, struct slice name)
 {
 	struct directory_intent intent;
-	struct directory_walk walk;
+	struct intent_search search = { .txn = a->txn, .other_work = true };
 	bool found = false;
 
-	directory_intent_walk(&walk, a->txn, 0);
-	while (!found && directory_intent_next(&walk, &intent))
+	while (!found && intent_search_next(&search, &intent))
 		found = intent.kind == DIRECTORY_INTENT_FORGET &&
 			slice_eq(intent.name, name);
-	directory_walk_end(&walk);
 	return found;
 }
 
@@ -395,15 +394,14 @@ static void removal_purge(struct directory_apply *a, const struct removal *r)
 static void removal_subscriptions(struct directory_apply *a,
 				  const struct removal *r)
 {
-	struct store_key prefix = directory_number_key(r->user.id);
-	struct store_cursor cursor;
+	struct directory_walk walk;
+	struct slice name;
 
-	store_cursor_init(&cursor, a->txn, DIRECTORY_TABLE_SUBSCRIPTION);
-	store_cursor_bound(&cursor, store_key_slice(&prefix));
-	while (store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
-	       store_cursor_in(&cursor, store_key_slice(&prefix)))
-		store_cursor_del(&cursor);
-	store_cursor_fini(&cursor);
+	directory_subscription_walk(&walk, a->txn, r->user.id, SLICE_NONE);
+	while (directory_subscription_next(&walk, &name))
+		xref_unsubscribe(a->txn, r->user.id,
+				 arena_slice(a->arena, name));
+	directory_walk_end(&walk);
 }
 
 static void removal_write(struct directory_apply *a, const struct removal *r)

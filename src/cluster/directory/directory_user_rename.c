@@ -11,6 +11,7 @@
 #include "cluster/directory/renames/tree_renames.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/user_lookup.h"
+#include "cluster/directory/xref/xref.h"
 
 struct subscription {
 	uint64_t user_id;
@@ -161,38 +162,32 @@ static enum err add_subscription(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-/* Skips from subscriber to subscriber: two seeks for each. */
+static enum err collect_subscriber(struct directory_apply *a,
+				   struct user_renaming *r, uint64_t id)
+{
+	struct directory_walk walk;
+	enum err err = ERR_NONE;
+	struct slice name;
+
+	if (directory_is_subscribed(a->txn, id, r->old_inbox))
+		err = add_subscription(a, r, id, r->old_inbox);
+	directory_subscription_walk(&walk, a->txn, id, r->old_inbox);
+	while (!err && directory_subscription_next(&walk, &name) &&
+	       slice_has_prefix(name, r->old_inbox))
+		if (is_in_tree(r, name))
+			err = add_subscription(a, r, id, name);
+	directory_walk_end(&walk);
+	return err;
+}
+
 static enum err collect_subscriptions(struct directory_apply *a,
 				      struct user_renaming *r)
 {
-	struct store_cursor cursor;
 	enum err err = ERR_NONE;
-	bool on;
+	uint64_t id = 0;
 
-	store_cursor_init(&cursor, a->txn, DIRECTORY_TABLE_SUBSCRIPTION);
-	on = store_cursor_seek(&cursor, SLICE_NONE);
-	while (on && !err) {
-		struct slice key = cursor.key;
-		struct slice name = SLICE_NONE;
-		struct store_key next;
-		uint64_t id = 0;
-
-		if (!row_want(a->txn, store_key_take_u64(&key, &id) &&
-					      store_key_take_str(&key, &name) &&
-					      id < UINT64_MAX))
-			break;
-		if (slice_has_prefix(name, r->old_inbox)) {
-			if (is_in_tree(r, name))
-				err = add_subscription(a, r, id, name);
-			on = store_cursor_next(&cursor);
-			continue;
-		}
-		next = directory_subscription_key(
-			slice_cmp(name, r->old_inbox) < 0 ? id : id + 1,
-			r->old_inbox);
-		on = store_cursor_seek(&cursor, store_key_slice(&next));
-	}
-	store_cursor_fini(&cursor);
+	while (!err && (id = xref_next_subscriber(a->txn, r->command.from, id)))
+		err = collect_subscriber(a, r, id);
 	return err;
 }
 
@@ -266,11 +261,13 @@ static enum err check_intents(struct directory_apply *a,
 {
 	struct directory_intent intent;
 	struct directory_move move;
-	struct directory_walk walk;
+	struct intent_search search = { .txn = a->txn,
+					.other_work = true,
+					.named_in_acl = true,
+					.owner = r->command.from };
 	enum err err = ERR_NONE;
 
-	directory_intent_walk(&walk, a->txn, 0);
-	while (!err && directory_intent_next(&walk, &intent)) {
+	while (!err && intent_search_next(&search, &intent)) {
 		if (is_deleted_in_lifetime(r, &intent))
 			err = name_fits(r, intent.name)
 				      ? new_deleted_acl(a, r, intent.acl)
@@ -280,7 +277,6 @@ static enum err check_intents(struct directory_apply *a,
 			 move.user_id == r->user.id)
 			err = ERR_INUSE;
 	}
-	directory_walk_end(&walk);
 	return err;
 }
 
@@ -379,25 +375,22 @@ static void write_subscription(struct directory_apply *a,
 			       const struct subscription *old)
 {
 	struct slice name = new_name(a, r, old->name);
-	struct store_key key =
-		directory_subscription_key(old->user_id, old->name);
 
-	store_del(a->txn, DIRECTORY_TABLE_SUBSCRIPTION, store_key_slice(&key));
+	xref_unsubscribe(a->txn, old->user_id, old->name);
 	if (directory_is_subscribed(a->txn, old->user_id, name))
 		drop_subscription(a, old->user_id);
-	key = directory_subscription_key(old->user_id, name);
-	store_put(a->txn, DIRECTORY_TABLE_SUBSCRIPTION, store_key_slice(&key),
-		  ROW_VERSION, SLICE_NONE);
+	xref_subscribe(a->txn, old->user_id, name);
 	directory_event(a, DIRECTORY_EVENT_SUBSCRIPTION, old->user_id, name);
 }
 
 static void write_intents(struct directory_apply *a, struct user_renaming *r)
 {
 	struct directory_intent intent;
-	struct directory_walk walk;
+	struct intent_search search = { .txn = a->txn,
+					.named_in_acl = true,
+					.owner = r->command.from };
 
-	directory_intent_walk(&walk, a->txn, 0);
-	while (directory_intent_next(&walk, &intent)) {
+	while (intent_search_next(&search, &intent)) {
 		if (!is_deleted_in_lifetime(r, &intent) ||
 		    new_deleted_acl(a, r, intent.acl) != ERR_NONE ||
 		    (!is_in_tree(r, intent.name) &&
@@ -410,7 +403,6 @@ static void write_intents(struct directory_apply *a, struct user_renaming *r)
 		intent.acl = buf_slice(&r->acl);
 		directory_intent_put(a->txn, a->scratch, &intent);
 	}
-	directory_walk_end(&walk);
 }
 
 /* What an earlier user of the new name has left must not pass for this one's.
@@ -419,17 +411,14 @@ static void mark_namesake(struct directory_apply *a,
 			  const struct user_renaming *r)
 {
 	struct directory_intent intent;
-	struct directory_walk walk;
+	struct intent_search search = { .txn = a->txn, .owner = r->command.to };
 
-	directory_intent_walk(&walk, a->txn, 0);
-	while (undo_is_on(a) && directory_intent_next(&walk, &intent)) {
-		if (intent.kind != DIRECTORY_INTENT_PURGE || intent.root != 0 ||
-		    !names_is_owner(intent.name, r->command.to))
+	while (undo_is_on(a) && intent_search_next(&search, &intent)) {
+		if (intent.root != 0)
 			continue;
 		intent.root = UNDO_OWNER_GONE;
 		directory_intent_put(a->txn, a->scratch, &intent);
 	}
-	directory_walk_end(&walk);
 }
 
 /* For the tables whose key is a user's name, and whose value has none. */

@@ -22,6 +22,7 @@
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/receipt/receipt.h"
 #include "cluster/directory/undo/undo_apply.h"
+#include "cluster/directory/xref/xref.h"
 #include "raft/apply/findings.h"
 #include "raft/apply/row.h"
 
@@ -459,6 +460,7 @@ uint64_t directory_verify(struct store_txn *txn, directory_finding *finding,
 	undo_verify(txn, &v.findings);
 	receipts_verify(txn, &v.findings);
 	old_copies_verify(txn, &v.findings);
+	xref_verify(txn, &v.findings);
 	check_intents(&v);
 	check_changes(&v);
 	buf_fini(&v.homes);

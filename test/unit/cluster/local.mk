@@ -25,6 +25,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/directory/test_receipt.c \
 	test/unit/cluster/directory/test_rights.c \
 	test/unit/cluster/directory/test_undo.c \
+	test/unit/cluster/directory/test_xref.c \
 	test/unit/cluster/directory/test_user_lookup.c \
 	test/unit/cluster/group.c test/unit/cluster/group.h \
 	test/unit/cluster/group_model.c test/unit/cluster/group_model.h \

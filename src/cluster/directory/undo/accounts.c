@@ -12,6 +12,7 @@
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/user_lookup.h"
+#include "cluster/directory/xref/xref.h"
 
 /* ---- keeping ---- */
 
@@ -204,15 +205,18 @@ static void return_rows(struct directory_apply *a, const struct undeletion *u)
 			     &number, &row) &&
 	       row_want(a->txn, row.first < DIRECTORY_TABLE_END &&
 					row.second <= row.bytes.len)) {
+		struct slice key = arena_slice(
+			a->arena, slice_first(row.bytes, row.second));
 		struct slice value = slice_from(row.bytes, row.second);
 
 		if (row.first == DIRECTORY_TABLE_BY_USER)
 			return_membership(a, u, value);
 		else if (row.first != DIRECTORY_TABLE_GRANT ||
 			 !u->command.no_password)
-			store_put(a->txn, (unsigned)row.first,
-				  slice_first(row.bytes, row.second),
-				  ROW_VERSION, value);
+			store_put(a->txn, (unsigned)row.first, key, ROW_VERSION,
+				  value);
+		if (row.first == DIRECTORY_TABLE_SUBSCRIPTION)
+			xref_add_subscription(a->txn, key);
 	}
 }
 

@@ -7,6 +7,7 @@
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/user_lookup.h"
+#include "cluster/directory/xref/xref.h"
 
 /* ACLs in which one command grants rights again. */
 #define RETURNS_MAX PEOPLE_RENAME_ROWS_MAX
@@ -164,13 +165,10 @@ void undo_denials_follow(struct directory_apply *a, uint64_t user,
 			 struct slice former)
 {
 	struct directory_intent intent;
-	struct directory_walk walk;
+	struct intent_search search = { .txn = a->txn, .named_in_acl = true };
 
-	directory_intent_walk(&walk, a->txn, 0);
-	while (directory_intent_next(&walk, &intent))
-		if (intent.kind == DIRECTORY_INTENT_PURGE)
-			park_denials(a, intent, user, former);
-	directory_walk_end(&walk);
+	while (intent_search_next(&search, &intent))
+		park_denials(a, intent, user, former);
 }
 
 /* The id of the user that the identifier means, or 0. */

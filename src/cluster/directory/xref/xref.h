@@ -1,0 +1,62 @@
+/*
+ * The table XREF indexes intents and subscriptions, so that a command about one
+ * user reads only that user's. All writes to those two tables must update it.
+ *
+ * It is built from feature level 14 on, a step with each log entry. Until it is
+ * complete, searches scan the tables themselves.
+ */
+#ifndef CLUSTER_DIRECTORY_XREF_H
+#define CLUSTER_DIRECTORY_XREF_H
+
+#include "cluster/directory/directory.h"
+#include "raft/apply/codec.h"
+#include "raft/apply/findings.h"
+
+#define DIRECTORY_LEVEL_XREF 14
+#define XREF_STEP_ROWS 256
+
+struct directory_apply;
+
+bool xref_is_complete(struct store_txn *txn);
+
+/* ---- reading ---- */
+
+/* Finds the intents that meet any of its conditions, by rising id. */
+struct intent_search {
+	struct store_txn *txn;
+	uint64_t after;     /* the last id that was examined */
+	bool other_work;    /* all that are not deleted mailboxes */
+	bool named_in_acl;  /* deleted; its ACL may name a user or a group */
+	struct slice owner; /* deleted from the tree of this user name */
+};
+
+/* The caller may change intents between two calls. */
+bool intent_search_next(struct intent_search *search,
+			struct directory_intent *intent_r);
+
+/*
+ * The lowest id above `after` of a user who may have subscriptions in the tree
+ * of `owner`; 0: none.
+ */
+uint64_t xref_next_subscriber(struct store_txn *txn, struct slice owner,
+			      uint64_t after);
+
+/* ---- writing ---- */
+
+/* The caller updates the user's count. `name` must not point into a table. */
+void xref_subscribe(struct store_txn *txn, uint64_t user, struct slice name);
+void xref_unsubscribe(struct store_txn *txn, uint64_t user, struct slice name);
+
+/* After a row with this key was put into SUBSCRIPTION directly. */
+void xref_add_subscription(struct store_txn *txn, struct slice key);
+
+/* Stores the encoded row of an intent, or deletes it if `row` is NULL. */
+void xref_write_intent(struct store_txn *txn, uint64_t id, struct codec *row);
+
+/* After each command that has succeeded. */
+void xref_build_step(struct directory_apply *a);
+
+/* A part of directory_verify. */
+void xref_verify(struct store_txn *txn, struct findings *findings);
+
+#endif
