@@ -339,6 +339,12 @@ static void was_read(struct session *session)
 		conversation_close(talk, "a message cannot be read to its end");
 		return;
 	}
+	if (request->err == ERR_DENIED) {
+		fail(session, "[SYS/PERM] ",
+		     "the right to read INBOX was revoked");
+		conversation_close(talk, "the right to read INBOX was revoked");
+		return;
+	}
 	if (request->err) {
 		fail(session, "[SYS/TEMP] ", "the message cannot be read");
 		return;

@@ -47,6 +47,20 @@ def delivered_mail_has_its_announced_size():
 
 
 @test
+def downloads_end_with_the_read_right():
+    imap = fill("rita", message(1), message(2))
+    pops = {command: Pop3(node.pop3_port, "rita")
+            for command in ("RETR 1", "TOP 1 0")}
+    pops["RETR 1"].ok("DELE 2")
+    ok(imap.setacl("INBOX", "rita", "-r"))
+    for command, pop in pops.items():
+        assert pop.command(command).startswith("-ERR [SYS/PERM]")
+        assert pop.line() is None
+    ok(imap.setacl("INBOX", "rita", "+r"))
+    assert len(uidls(node.pop3_port, "rita")) == 2
+
+
+@test
 def only_quit_deletes():
     imap = fill("john", *map(message, range(3)))
     before = uidls(node.pop3_port, "john")

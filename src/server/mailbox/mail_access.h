@@ -100,7 +100,6 @@ struct mail_access {
 	bool serves_channel; /* for another node: only local replicas count */
 	bool takes_old;      /* if so: that node accepts a stale replica */
 	bool listed_fresh; /* the last LIST had a read index of the directory */
-	bool keeps_bodies; /* READ goes on if the read right is revoked: POP3 */
 	/* Found without a majority. The owner clears it after each command. */
 	struct {
 		bool directory;

@@ -108,8 +108,6 @@ enum err mail_rights_check(struct mail_handle *handle, struct imap_ask *ask)
 	if (!open || need.mailbox != open->id ||
 	    (handle->read_only && need.rights != RIGHT_READ))
 		return ERR_DENIED;
-	if (ask->kind == IMAP_ASK_READ && access->keeps_bodies)
-		return ERR_NONE;
 
 	/* If the directory cannot be read, the last known rights apply. */
 	if (handle->rights_index !=

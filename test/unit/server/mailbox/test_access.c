@@ -611,7 +611,7 @@ Test(access, reading_ends_with_the_read_right)
 	expect_denied(&t.work, IMAP_ASK_LOCATE, &locate.ask);
 	expect_denied(&t.work, IMAP_ASK_STRUCTURE, &structure.ask);
 	expect_denied(&t.work, IMAP_ASK_READ, &read.ask);
-	t.access.keeps_bodies = true;
+	grant("john", "lr");
 	request(&t.work, IMAP_ASK_READ, &read.ask);
 	cr_assert_eq(piece.octets.len, 1);
 	end();
