@@ -203,6 +203,7 @@ static void finish(struct migrator *migrator)
 	buf_fini(&migrator->staging);
 	buf_fini(&migrator->old_copy.marks);
 	buf_fini(&migrator->reader_failure);
+	buf_fini(&migrator->relayed.user);
 	buf_fini(&migrator->why);
 	arena_fini(&migrator->arena);
 	mem_free(migrator);

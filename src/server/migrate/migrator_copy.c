@@ -440,7 +440,7 @@ static void judge_held_pass(struct migrator *migrator)
 	}
 }
 
-static void judge_pass(struct migrator *migrator)
+static void choose_next_step(struct migrator *migrator)
 {
 	const struct pull_counts *now = pull_counts(migrator->pull);
 	const struct pull_counts *before = &migrator->before_pass;
@@ -463,4 +463,9 @@ static void judge_pass(struct migrator *migrator)
 		migrator_next_reader(migrator);
 	else
 		migrator_prepare_logins(migrator, migrator_hold);
+}
+
+static void judge_pass(struct migrator *migrator)
+{
+	migrator_find_relayed(migrator, choose_next_step);
 }

@@ -4,6 +4,7 @@
  */
 #include "auth/keys.h"
 #include "cluster/directory/name_rules.h"
+#include "io/pool.h"
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
@@ -267,9 +268,22 @@ enum err migrator_locate(struct migrator *migrator, struct store_txn *txn,
 
 /* ---- whether it may be switched ---- */
 
-/* Relayed users see only the old copy of a shared folder. */
-static enum err check_relayed(struct migrator *migrator, struct store_txn *txn,
-			      struct buf *why)
+static void relayed_found(struct task *task)
+{
+	struct migrator *migrator =
+		container_of(task, struct migrator, relayed.task);
+
+	if (!migrator_resumes(migrator))
+		return;
+	if (migrator->relayed.failed)
+		migrator_fail(
+			migrator, ERR_UNAVAILABLE,
+			"cannot read the directory; see `murderctl status`");
+	else
+		migrator->relayed.then(migrator);
+}
+
+static void read_relayed(struct migrator *migrator, struct store_txn *txn)
 {
 	struct directory_account account;
 	struct directory_walk walk;
@@ -279,15 +293,52 @@ static enum err check_relayed(struct migrator *migrator, struct store_txn *txn,
 	while (!found && directory_account_next(&walk, &account))
 		found = slice_eq_nocase(account.backend,
 					migrator->backend.name);
+	buf_clear(&migrator->relayed.user);
 	if (found)
-		buf_printf(why,
-			   "users such as %.*s still live on %.*s and would go "
-			   "on using the old copy; migrate them first, or use "
-			   "--accept-loss",
-			   SLICE_FMT(account.user),
-			   SLICE_FMT(migrator->backend.name));
+		buf_add_slice(&migrator->relayed.user, account.user);
 	directory_walk_end(&walk);
-	return found ? ERR_INUSE : ERR_NONE;
+}
+
+static void relayed_work(struct task *task)
+{
+	struct migrator *migrator =
+		container_of(task, struct migrator, relayed.task);
+	struct store_txn *txn;
+
+	migrator->relayed.failed = true;
+	if (node_read_begin(migrator->node, 0, &txn)) {
+		read_relayed(migrator, txn);
+		migrator->relayed.failed = !node_read_end(&txn);
+	}
+	task_post(io_loop_executor(migrator->node->main), task, relayed_found);
+}
+
+void migrator_find_relayed(struct migrator *migrator, migrator_step *then)
+{
+	if (!migrator->request.shared || migrator->request.accept_loss ||
+	    migrator->located) {
+		then(migrator);
+		return;
+	}
+	migrator->busy = true;
+	migrator->relayed.then = then;
+	task_post(io_pool_executor(migrator->node->pool),
+		  &migrator->relayed.task, relayed_work);
+}
+
+/* Relayed users see only the old copy of a shared folder. */
+static enum err check_relayed(const struct migrator *migrator, struct buf *why)
+{
+	struct slice user = buf_slice(&migrator->relayed.user);
+
+	if (user.len == 0)
+		return ERR_NONE;
+	buf_printf(why,
+		   "users such as %.*s still live on %.*s and would go "
+		   "on using the old copy; migrate them first, or use "
+		   "--accept-loss",
+		   SLICE_FMT(user), SLICE_FMT(migrator->backend.name));
+	return ERR_INUSE;
 }
 
 static bool is_on_source(const struct migrator *migrator, struct store_txn *txn,
@@ -340,7 +391,7 @@ enum err migrator_check_switch(struct migrator *migrator, struct store_txn *txn,
 		return ERR_NONE;
 	if (request->shared)
 		return migrator->located ? check_all_listed(migrator, txn, why)
-					 : check_relayed(migrator, txn, why);
+					 : check_relayed(migrator, why);
 	if (request->no_password || request->password.len > 0 ||
 	    login_settings_are_external(migrator->node->settings) ||
 	    (directory_user_find(txn, migrator->user, &user) &&

@@ -98,6 +98,13 @@ struct migrator {
 		size_t proven; /* protocols */
 	} login;
 
+	struct {
+		struct task task;
+		migrator_step *then;
+		bool failed;
+		struct buf user; /* empty: none */
+	} relayed;
+
 	struct directory_migration_result begun; /* token 0: not yet */
 	struct pull *pull;
 	struct pull_port port;
@@ -298,6 +305,12 @@ bool migrator_read_end(struct migrator *migrator, struct store_txn **txnp);
  */
 enum err migrator_locate(struct migrator *migrator, struct store_txn *txn,
 			 struct buf *why);
+
+/*
+ * Looks for a user who still lives on the backend, if that would forbid the
+ * switch. It may read all accounts, so it uses a worker.
+ */
+void migrator_find_relayed(struct migrator *migrator, migrator_step *then);
 
 /* Appends to `why` what forbids the switch, apart from findings. */
 enum err migrator_check_switch(struct migrator *migrator, struct store_txn *txn,
