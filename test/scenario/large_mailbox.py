@@ -122,8 +122,8 @@ def expunges_and_changes_at_a_backend_and_a_frontend():
         nodes[0].verify()
 
 
-def store_ids(node):
-    imap = Imap(node.imap_port, "john")
+def store_ids(node, user="john"):
+    imap = Imap(node.imap_port, user)
     for number, header in enumerate(PLAIN_IDS + ODD_IDS):
         # The noise makes reading a header show in the node's I/O.
         imap.append("INBOX", b"\r\n".join([
@@ -142,14 +142,14 @@ def assert_ids_are_found(node):
             assert search(imap, "CHARSET UTF-8 " + keys) == wanted, keys
 
 
-def id_search_reads_bodies(node):
+def id_search_reads_bodies(node, user="john"):
     def bytes_read():
         io = pathlib.Path("/proc/%d/io" % node.process.pid).read_text()
         return int(re.search(r"rchar: (\d+)", io)[1])
 
     node.stop()  # empties the cache of bodies
     node.start()
-    imap = Imap(node.imap_port, "john", mailbox="INBOX")
+    imap = Imap(node.imap_port, user, mailbox="INBOX")
     before = bytes_read()
     assert search(imap, "1:%d HEADER Message-ID two" % len(PLAIN_IDS))
     return bytes_read() - before > 25_000
@@ -162,12 +162,13 @@ def assert_ids_are_cached(node):
 
 
 def upgrade_ids(node):
-    """Starts the stopped node, and lets it update its structures."""
+    """Starts the stopped node, and has it update john's structures."""
     node.start()
     node.ctl("upgrade", "finish")
     node.stop()
     node.start(env={"MURDER_TUNE": "reparse_round_ms=100"})
-    node.await_log("all MIME structures are up to date")
+    assert_ids_are_found(node)
+    node.await_log("cached the Message-IDs of mailbox")
 
 
 @test
@@ -179,19 +180,21 @@ def message_ids_are_searched_without_bodies():
 
 
 @test
-def message_ids_of_older_mail_are_cached_after_an_upgrade():
+def message_ids_of_older_mail_are_cached_where_they_are_searched():
     if not murder.has_faults():
         return
     with murder.Node(settings=ONE_GROUP,
                      env={"MURDER_TUNE": "feature_level=13"}) as node:
-        node.user("john")
-        store_ids(node)
+        for user in "john", "jane":
+            node.user(user)
+            store_ids(node, user)
         assert id_search_reads_bodies(node)
         assert_ids_are_found(node)
         node.stop()
         del node.env["MURDER_TUNE"]
         upgrade_ids(node)
         assert_ids_are_cached(node)
+        assert id_search_reads_bodies(node, "jane")
         node.verify()
 
 

@@ -6,15 +6,8 @@
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/resource/resource.h"
-#include "raft/apply/meta.h"
 
-/* In the table TIME. */
-static struct slice finished_key(struct store_txn *txn)
-{
-	return meta_feature_level(txn) >= MAILGROUP_LEVEL_ID_FORMS
-		       ? SLICE_LIT("structures14")
-		       : SLICE_LIT("structures");
-}
+#define FINISHED_KEY SLICE_LIT("structures") /* in the table TIME */
 
 static void item_fields(struct codec *codec, struct mailgroup_structure *item)
 {
@@ -39,7 +32,7 @@ bool mailgroup_structures_are_current(struct store_txn *txn)
 {
 	struct codec codec;
 
-	return row_find(txn, MAILGROUP_TABLE_TIME, finished_key(txn), &codec);
+	return row_find(txn, MAILGROUP_TABLE_TIME, FINISHED_KEY, &codec);
 }
 
 bool mailgroup_structure_next(struct store_txn *txn,
@@ -100,7 +93,6 @@ void mailgroup_apply_structures(struct mailgroup_apply *a)
 	if (command.finished) {
 		struct codec codec = row_begin(a->scratch);
 
-		row_put(a->txn, MAILGROUP_TABLE_TIME, finished_key(a->txn),
-			&codec);
+		row_put(a->txn, MAILGROUP_TABLE_TIME, FINISHED_KEY, &codec);
 	}
 }

@@ -9,9 +9,6 @@
 
 #define MAILGROUP_STRUCTURES_MAX 100 /* of one command */
 
-/* At this level of the group, an earlier `finished` no longer counts. */
-#define MAILGROUP_LEVEL_ID_FORMS 14
-
 struct mailgroup_structure {
 	uint64_t mailbox;
 	uint32_t uid;

@@ -1,5 +1,5 @@
 /*
- * The passes of reparse.h, over one group at a time:
+ * The passes of reparse.h, over one group or mailbox at a time:
  *
  *   rest -> find and parse on a worker -> propose a full batch -> rest ...
  *
@@ -14,12 +14,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_structures.h"
 #include "io/clock.h"
 #include "mail/structure.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
-#include "raft/apply/meta.h"
+#include "server/mailbox/mail_service.h"
 #include "server/mailbox/op_read.h"
 
 #define ROUND_MS 60000   /* between rounds over the groups */
@@ -28,9 +29,6 @@
 #define REST_MAX_MS 1000
 #define BATCH_BYTES (COMMAND_MAX / 4) /* of structures; one more must fit */
 #define PROGRESS_MESSAGES 100000      /* between log lines */
-
-_Static_assert(MAILGROUP_LEVEL_ID_FORMS == MAIL_STRUCTURE_LEVEL_ID_FORM,
-	       "a group adds id forms once structures may have them");
 
 /* What a cached structure needs. */
 enum repair_kind {
@@ -44,8 +42,7 @@ struct pass {
 	struct mailgroup_structure at;
 	enum repair_kind repair; /* of `at` */
 	struct buf old;          /* its structure */
-	uint32_t level;          /* the group's, when the pass began */
-	bool outdated;           /* that has risen since */
+	uint64_t mailbox; /* that gets id forms; 0: the group gets parts */
 	bool ended;
 	bool failed; /* a row or a body could not be read */
 	uint64_t parsed;
@@ -67,6 +64,7 @@ struct reparse {
 	bool stopped;
 	bool failed;    /* in this round */
 	unsigned place; /* of the round's last group in node->groups */
+	unsigned slot;  /* the next one in mail_service.lacking_ids */
 	struct pass pass;
 };
 
@@ -77,14 +75,25 @@ static bool read_begin(struct replica *replica, struct store_txn **txn_r)
 	return env && !store_read_begin(env, txn_r);
 }
 
+static bool is_whole(const struct node_group *group)
+{
+	return group->replica && replica_is_whole(group->replica);
+}
+
 static bool is_led_here(const struct node_group *group)
 {
 	struct replica_status status;
 
-	if (!group->replica || !replica_is_whole(group->replica))
+	if (!is_whole(group))
 		return false;
 	replica_get_status(group->replica, &status);
 	return status.leader;
+}
+
+/* Any replica may have served the search, so it need not lead. */
+static bool may_continue(const struct pass *pass)
+{
+	return pass->mailbox ? is_whole(pass->group) : is_led_here(pass->group);
 }
 
 static bool batch_is_ready(const struct pass *pass)
@@ -105,7 +114,7 @@ static enum repair_kind repair_of(const struct pass *pass)
 		if (mail_structure_may_lack_parts(root))
 			repair = REPAIR_PARTS;
 		else if (root->envelope->id_form == MAIL_ID_UNKNOWN &&
-			 pass->level >= MAILGROUP_LEVEL_ID_FORMS)
+			 pass->mailbox)
 			repair = REPAIR_ID_FORM;
 	}
 	arena_fini(&arena);
@@ -120,9 +129,10 @@ static void find(struct pass *pass, uint64_t end_ms)
 		pass->ended = pass->failed = true;
 		return;
 	}
-	pass->outdated = meta_feature_level(txn) != pass->level;
 	do {
-		pass->ended = !mailgroup_structure_next(txn, &pass->at);
+		pass->ended =
+			!mailgroup_structure_next(txn, &pass->at) ||
+			(pass->mailbox && pass->at.mailbox != pass->mailbox);
 		pass->repair = pass->ended ? REPAIR_NONE : repair_of(pass);
 	} while (!pass->ended && pass->repair == REPAIR_NONE &&
 		 clock_mono_ms(io_clock()) < end_ms);
@@ -146,7 +156,6 @@ static void add_to_batch(struct pass *pass, struct slice structure)
 			 pass->group->number, pass->parsed);
 }
 
-/* The next pass adds the id form. */
 static void parse(struct pass *pass, struct body_store *bodies, uint64_t end_ms)
 {
 	struct buf made = { 0 };
@@ -246,7 +255,7 @@ static void pass_end(struct pass *pass)
 
 static bool found_nothing(const struct pass *pass)
 {
-	return pass->ended && !pass->failed && !pass->outdated &&
+	return pass->ended && !pass->failed && !pass->mailbox &&
 	       pass->parsed == 0;
 }
 
@@ -256,7 +265,10 @@ static void proposed(struct proposal *proposal)
 	struct pass *pass = &reparse->pass;
 
 	pass->failed |= proposal->err != ERR_NONE;
-	reparse->failed |= pass->failed;
+	reparse->failed |= pass->failed && !pass->mailbox;
+	if (pass->mailbox && pass->ended && !pass->failed)
+		LOG_INFO("group %u: cached the Message-IDs of mailbox %" PRIu64,
+			 pass->group->number, pass->mailbox);
 	if (found_nothing(pass))
 		LOG_INFO("group %u: all MIME structures are up to date",
 			 pass->group->number);
@@ -288,7 +300,7 @@ static void worked(struct task *task)
 {
 	struct reparse *reparse = container_of(task, struct reparse, task);
 
-	if (reparse->stopped || !is_led_here(reparse->pass.group))
+	if (reparse->stopped || !may_continue(&reparse->pass))
 		pass_end(&reparse->pass);
 	if (batch_is_ready(&reparse->pass))
 		propose(reparse);
@@ -296,19 +308,15 @@ static void worked(struct task *task)
 		rest(reparse);
 }
 
-/* Whether the cluster is older than the structures of a group at `level`. */
-static bool has_older_mail(const struct node *node, uint32_t level)
+static bool is_upgraded(const struct node *node)
 {
-	uint32_t format =
-		level >= MAILGROUP_LEVEL_ID_FORMS
-			? MAILGROUP_LEVEL_ID_FORMS
-			: mailgroup_command_level(MAILGROUP_STRUCTURES);
+	uint32_t level = mailgroup_command_level(MAILGROUP_STRUCTURES);
 
-	return node_feature_level(node) >= format &&
-	       !new_defaults_apply_to(node, format);
+	return node_feature_level(node) >= level &&
+	       !new_defaults_apply_to(node, level);
 }
 
-/* NULL: the round is over. */
+/* NULL: this round has no further group. */
 static struct node_group *next_group(struct reparse *reparse)
 {
 	while (++reparse->place < reparse->node->group_count) {
@@ -320,13 +328,41 @@ static struct node_group *next_group(struct reparse *reparse)
 		if (!is_led_here(group) || !read_begin(group->replica, &txn))
 			continue;
 		is_current = mailgroup_structures_are_current(txn);
-		reparse->pass.level = meta_feature_level(txn);
 		store_end(&txn);
-		if (!is_current &&
-		    has_older_mail(reparse->node, reparse->pass.level))
+		if (!is_current)
 			return group;
 	}
 	return NULL;
+}
+
+/* NULL: the mailbox is deleted, or has no replica here. */
+static struct node_group *group_of(struct node *node, uint64_t id)
+{
+	struct directory_mailbox mailbox;
+	struct node_group *group = NULL;
+	struct store_txn *txn;
+
+	if (!read_begin(node_directory(node), &txn))
+		return NULL;
+	if (directory_mailbox_find_id(txn, id, &mailbox))
+		group = node_group_find(node, mailbox.group);
+	store_end(&txn);
+	return group && is_whole(group) ? group : NULL;
+}
+
+static void begin_next_mailbox(struct reparse *reparse)
+{
+	struct mail_service *mail = reparse->node->server->mail;
+	struct pass *pass = &reparse->pass;
+
+	while (!pass->group && reparse->slot < MAIL_LACKING_IDS_MAX) {
+		uint64_t id =
+			atomic_exchange(&mail->lacking_ids[reparse->slot++], 0);
+
+		pass->group = id ? group_of(reparse->node, id) : NULL;
+		if (pass->group)
+			pass->mailbox = pass->at.mailbox = id;
+	}
 }
 
 static void await_round(struct reparse *reparse)
@@ -335,6 +371,7 @@ static void await_round(struct reparse *reparse)
 		  reparse->failed ? RETRY_MS
 				  : TUNED(reparse_round_ms, ROUND_MS));
 	reparse->place = 0; /* the directory */
+	reparse->slot = 0;
 	reparse->failed = false;
 }
 
@@ -342,9 +379,11 @@ static void fired(struct timer *timer)
 {
 	struct reparse *reparse = container_of(timer, struct reparse, timer);
 
-	if (!reparse->pass.group &&
-	    has_older_mail(reparse->node, node_feature_level(reparse->node)))
+	if (!reparse->pass.group && is_upgraded(reparse->node))
 		reparse->pass.group = next_group(reparse);
+	if (!reparse->pass.group &&
+	    node_feature_level(reparse->node) >= MAIL_STRUCTURE_LEVEL_ID_FORM)
+		begin_next_mailbox(reparse);
 	reparse->busy = reparse->pass.group != NULL;
 	if (reparse->busy)
 		task_post(io_pool_executor(reparse->node->pool), &reparse->task,

@@ -1,8 +1,10 @@
 /*
  * After an upgrade to feature level 12, the leader of each mail group replaces
  * the cached structures that may lack parts (mail/structure.h). Until then,
- * each reader of such a message parses its body. After an upgrade to level 14,
- * it also adds the form of the Message-ID, for which it reads only the header.
+ * each reader of such a message parses its body.
+ *
+ * Structures from before level 14 lack the form of the Message-ID. A node adds
+ * it to a mailbox after a search there had to read headers for that reason.
  */
 #ifndef SERVER_IMAP_REPARSE_H
 #define SERVER_IMAP_REPARSE_H

@@ -8,6 +8,8 @@
 
 #include "server/conn/server.h"
 
+#define MAIL_LACKING_IDS_MAX 1021 /* a prime, as ids come in strides */
+
 struct mail_service {
 	atomic_uint channels;        /* open ends of channels */
 	atomic_bool channels_closed; /* new channels are refused */
@@ -20,6 +22,13 @@ struct mail_service {
 	struct sort_sweeper *sort_sweeper;
 	struct search_index *search_index;
 	struct foreign_shares *foreign_shares;
+
+	/*
+	 * Mailboxes whose structures lacked id forms in a search (reparse.h),
+	 * by id modulo the size; 0: none. One that is overwritten returns with
+	 * its next search.
+	 */
+	_Atomic uint64_t lacking_ids[MAIL_LACKING_IDS_MAX];
 };
 
 /* On the main loop. After a stop, close it once it is no longer busy. */

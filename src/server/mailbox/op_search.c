@@ -301,10 +301,19 @@ static enum err slice_work(struct flow *flow)
 	return imap_op_read_mailbox(flow, read_slice);
 }
 
+static void note_lacking_ids(const struct imap_op *op)
+{
+	struct mail_service *mail = op->access->loop->node->server->mail;
+
+	mail->lacking_ids[op->mailbox % MAIL_LACKING_IDS_MAX] = op->mailbox;
+}
+
 static void search_fini(struct imap_op *base)
 {
 	struct search_op *op = (struct search_op *)base;
 
+	if (op->run && imap_search_run_lacked_ids(op->run))
+		note_lacking_ids(base);
 	imap_search_run_free(&op->run);
 	narrowing_free(&op->narrowing);
 	imap_view_unref(&op->view);
