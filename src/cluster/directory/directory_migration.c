@@ -139,13 +139,14 @@ static bool take_below(struct directory_apply *a, struct slice root,
 {
 	struct directory_walk walk;
 	struct buf after = { 0 };
-	bool found;
+	bool found = false;
 
 	buf_add_slice(&after, root);
 	buf_add_octet(&after, '.');
 	directory_migration_walk(&walk, a->txn, buf_slice(&after));
-	found = directory_migration_next(&walk, migration_r) &&
-		names_is_below(migration_r->top, root);
+	while (!found && directory_migration_next(&walk, migration_r) &&
+	       names_is_below(migration_r->top, root))
+		found = directory_is_below(a->txn, migration_r->top, root);
 	if (found)
 		migration_r->top = arena_slice(a->arena, migration_r->top);
 	directory_walk_end(&walk);

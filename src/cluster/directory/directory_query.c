@@ -69,6 +69,48 @@ static struct store_key behind_name(struct slice name)
 
 /* ---- mailboxes ---- */
 
+#define LEVEL_TREES_END_AT_DOMAINS 14
+
+/* `name` begins with `top`. */
+static bool is_in_other_domain(struct store_txn *txn, struct slice name,
+			       struct slice top)
+{
+	struct directory_counters counters;
+
+	if (names_domain(name).len <= top.len)
+		return false;
+	directory_counters_get(txn, &counters);
+	return counters.feature_level >= LEVEL_TREES_END_AT_DOMAINS;
+}
+
+bool directory_is_below(struct store_txn *txn, struct slice name,
+			struct slice top)
+{
+	return names_is_below(name, top) && !is_in_other_domain(txn, name, top);
+}
+
+/* A prefix that ends with '.' means a subtree, which has no other domains. */
+static bool walk_next_name(struct directory_walk *walk)
+{
+	struct slice prefix = store_key_slice(&walk->prefix);
+	bool found = walk_next(walk);
+
+	if (!slice_has_suffix(prefix, SLICE_LIT(".")))
+		return found;
+	while (found &&
+	       is_in_other_domain(walk->txn, walk->cursor.key,
+				  slice_first(prefix, prefix.len - 1))) {
+		struct store_key end;
+
+		store_key_init(&end);
+		store_key_raw(&end, names_domain(walk->cursor.key));
+		store_key_u8(&end, '!' + 1);
+		store_cursor_seek(&walk->cursor, store_key_slice(&end));
+		found = store_cursor_in(&walk->cursor, prefix);
+	}
+	return found;
+}
+
 void directory_mailbox_walk(struct directory_walk *walk, struct store_txn *txn,
 			    struct slice prefix, struct slice after)
 {
@@ -83,29 +125,26 @@ void directory_mailbox_walk(struct directory_walk *walk, struct store_txn *txn,
 bool directory_mailbox_next(struct directory_walk *walk,
 			    struct directory_mailbox *mailbox_r)
 {
-	return walk_next(walk) &&
+	return walk_next_name(walk) &&
 	       directory_mailbox_of_row(walk->txn, &walk->cursor, mailbox_r);
 }
 
 bool directory_has_children(struct store_txn *txn, struct slice name)
 {
-	struct store_cursor cursor;
+	struct directory_walk walk;
 	struct store_key prefix;
-	bool found;
+	bool found = false;
 
 	if (name.len > NAMES_MAILBOX_MAX)
 		return false;
 	store_key_init(&prefix);
 	store_key_raw(&prefix, name);
 	store_key_u8(&prefix, '.');
-	store_cursor_init(&cursor, txn, DIRECTORY_TABLE_MAILBOX);
-	store_cursor_bound(&cursor, store_key_slice(&prefix));
-	found = store_cursor_seek(&cursor, store_key_slice(&prefix));
-	while (found && store_cursor_in(&cursor, store_key_slice(&prefix)) &&
-	       names_is_collection(cursor.key))
-		found = store_cursor_next(&cursor);
-	found = found && store_cursor_in(&cursor, store_key_slice(&prefix));
-	store_cursor_fini(&cursor);
+	directory_mailbox_walk(&walk, txn, store_key_slice(&prefix),
+			       SLICE_NONE);
+	while (!found && walk_next_name(&walk))
+		found = !names_is_collection(walk.cursor.key);
+	directory_walk_end(&walk);
 	return found;
 }
 

@@ -94,6 +94,13 @@ directory_mailbox_is_indexed(const struct directory_mailbox *mailbox)
 	return mailbox->group != 0;
 }
 
+/*
+ * names_is_below, but `acme.com!news` is not below `acme`. Earlier releases
+ * take it to be, and replicas must agree, so this holds from feature level 14.
+ */
+bool directory_is_below(struct store_txn *txn, struct slice name,
+			struct slice top);
+
 /* Walks the rows whose key begins with `prefix`, from `from` on. */
 void directory_walk_begin(struct directory_walk *walk, struct store_txn *txn,
 			  unsigned table, struct slice prefix,

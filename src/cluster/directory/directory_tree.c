@@ -133,7 +133,9 @@ void directory_homes_add(struct directory_apply *a, uint32_t group, int more)
 
 	if (!directory_group_find(a->txn, group, &record))
 		return;
-	row_want(a->txn, more > 0 || record.homes > 0);
+	/* Before level 14, `acme` was not counted beside a domain acme.com. */
+	if (more < 0 && record.homes == 0)
+		return;
 	record.homes = more > 0 ? record.homes + 1 : record.homes - 1;
 	record.zone = arena_slice(a->arena, record.zone);
 	directory_group_row_put(a->txn, a->scratch, &record);

@@ -19,6 +19,7 @@ struct subscription {
 };
 
 struct user_renaming {
+	struct store_txn *txn;
 	struct directory_user_rename command;
 	struct directory_user user;
 	struct slice old_inbox;
@@ -43,7 +44,7 @@ static struct slice inbox_of(struct directory_apply *a, struct slice user)
 static bool is_in_tree(const struct user_renaming *r, struct slice name)
 {
 	return slice_eq(name, r->old_inbox) ||
-	       names_is_below(name, r->old_inbox);
+	       directory_is_below(r->txn, name, r->old_inbox);
 }
 
 static bool name_fits(const struct user_renaming *r, struct slice name)
@@ -489,7 +490,7 @@ static struct slice identifiers_of(struct directory_apply *a,
 
 void directory_apply_user_rename(struct directory_apply *a)
 {
-	struct user_renaming r = { 0 };
+	struct user_renaming r = { .txn = a->txn };
 	enum err err =
 		directory_user_rename_decode(a->command->body, &r.command);
 

@@ -101,6 +101,25 @@ static size_t find_low(struct slice name, size_t at)
 	return at;
 }
 
+/* Whether a name begins with `start` and a dot, which may be a domain's. */
+static bool has_dotted_names(struct store_txn *txn, struct slice start)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	struct buf after = { 0 };
+	bool found;
+
+	if (start.len > NAMES_MAILBOX_MAX)
+		return false;
+	buf_printf(&after, "%.*s.", SLICE_FMT(start));
+	directory_mailbox_walk(&walk, txn, SLICE_NONE, buf_slice(&after));
+	found = directory_mailbox_next(&walk, &mailbox) &&
+		names_is_below(mailbox.name, start);
+	directory_walk_end(&walk);
+	buf_fini(&after);
+	return found;
+}
+
 /*
  * `user-x` stands before all that is below `user` in the directory, and behind
  * it in Cyrus. It would leave no room for these: it is moved, not they.
@@ -109,7 +128,7 @@ static bool jumps(struct store_txn *txn, struct slice name)
 {
 	for (size_t at = find_low(name, 0); at < name.len;
 	     at = find_low(name, at + 1))
-		if (directory_has_children(txn, slice_first(name, at)))
+		if (has_dotted_names(txn, slice_first(name, at)))
 			return true;
 	return false;
 }

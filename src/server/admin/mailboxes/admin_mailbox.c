@@ -481,6 +481,7 @@ static void list(struct admin_call *call, struct store_txn *txn,
 {
 	struct slice prefix = admin_text_or_none(call, "prefix");
 	struct slice user = admin_text_or_none(call, "user");
+	struct slice stem;
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
 	struct buf inbox = { 0 };
@@ -489,12 +490,17 @@ static void list(struct admin_call *call, struct store_txn *txn,
 		names_add_inbox(user, &inbox);
 		prefix = buf_slice(&inbox);
 	}
-	directory_mailbox_walk(&walk, txn, prefix, page->after);
+	/* Not a subtree: `acme.` also lists the domain acme.com. */
+	stem = prefix;
+	while (slice_has_suffix(stem, SLICE_LIT(".")))
+		stem.len--;
+	directory_mailbox_walk(&walk, txn, stem, page->after);
 	while (!page->is_full && directory_mailbox_next(&walk, &mailbox)) {
 		json_t *item = mailbox_json(&mailbox);
 
 		admin_page_visit(page, mailbox.name, mailbox.acl.len);
-		if (admin_folder_describe(call, mailbox.name, item))
+		if (slice_has_prefix(mailbox.name, prefix) &&
+		    admin_folder_describe(call, mailbox.name, item))
 			json_array_append(page->items, item);
 		json_decref(item);
 	}

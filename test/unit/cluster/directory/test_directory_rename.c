@@ -3,6 +3,7 @@
 #include "base/pack.h"
 #include "cluster/directory/foreign_limits.h"
 #include "base/mem.h"
+#include "cluster/directory/people.h"
 #include "../dir.h"
 
 static struct directory_rename_result renamed(struct dir *d)
@@ -314,5 +315,48 @@ Test(rename, more_mailboxes_than_a_transaction_should_touch_are_a_limit)
 	cr_assert_eq(dir_rename(&d, "news", "press", 0), ERR_NONE);
 	cr_assert_eq(renamed(&d).renamed, DIRECTORY_TREE_MAX);
 	buf_fini(&name);
+	dir_close(&d);
+}
+
+Test(rename, a_domain_is_not_below_a_name_that_it_begins_with)
+{
+	struct dir d;
+
+	dir_open(&d);
+	dir_raise_level(&d, DIRECTORY_FEATURE_LEVEL);
+	cr_assert_eq(dir_user(&d, "a@acme.com", 0), ERR_NONE);
+	cr_assert_eq(dir_user(&d, "b@user.acme.com", 0), ERR_NONE);
+	cr_assert_eq(dir_rename(&d, "acme", "new", 0), ERR_NOTFOUND);
+	cr_assert_eq(dir_create(&d, "acme"), ERR_NONE);
+	cr_assert(
+		!directory_has_children(machine_ask(&d.m), SLICE_LIT("acme")));
+	cr_assert_eq(dir_create(&d, "acme.com.x"), ERR_NONE);
+	cr_assert_eq(dir_rename(&d, "acme", "new", dir_id(&d, "acme")),
+		     ERR_NONE);
+	cr_assert_eq(dir_user(&d, "acme", 0), ERR_NONE);
+	cr_assert_eq(
+		dir_set_acl(&d, "user.acme.com!user.b", "acme", "l", ACL_ADD),
+		ERR_NONE);
+	cr_assert_eq(DIR_APPLY(&d, USER_RENAME, user_rename,
+			       .from = SLICE_LIT("acme"), .to = SLICE_LIT("c"),
+			       .id = dir_user_of(&d, "acme").id),
+		     ERR_NONE);
+	cr_assert_eq(dir_user(&d, "acme", 0), ERR_NONE);
+	cr_assert_eq(dir_remove(&d, "acme"), ERR_NONE);
+	dir_expect_names(&d, "acme.com!user.a new new.com new.com.x "
+			     "user.acme.com!user.b user.c ");
+	dir_close(&d);
+}
+
+Test(rename, a_tree_that_was_made_beside_such_a_domain_can_be_deleted)
+{
+	struct dir d;
+
+	dir_open(&d);
+	cr_assert_eq(dir_user(&d, "a@acme.com", 0), ERR_NONE);
+	cr_assert_eq(dir_create(&d, "acme"), ERR_NONE);
+	dir_raise_level(&d, DIRECTORY_FEATURE_LEVEL);
+	cr_assert_eq(dir_delete(&d, "acme", dir_id(&d, "acme")), ERR_NONE);
+	cr_assert_eq(dir_remove(&d, "a@acme.com"), ERR_NONE);
 	dir_close(&d);
 }
