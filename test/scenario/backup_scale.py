@@ -3,16 +3,19 @@
 
 import collections
 import contextlib
+import itertools
 import json
 import pathlib
 import random
 import socket
 import socketserver
+import subprocess
 import tempfile
 import threading
 import types
 
 import backup_site as site
+import damage
 import murder
 from backup_site import JANES, append, expunge, fails, run
 from murder import ok
@@ -122,6 +125,28 @@ def only_changed_trees_are_read():
             before, last = last, root(node, path)
             assert before != last == fresh_root(node), number
         assert run(node, "backup", "verify", path)["ok"]
+
+
+@needs_faults
+def damaged_documents_of_unchanged_users_are_stored_again():
+    """Each blob has a pack: the root, records, trees, pages and rows."""
+    with filled() as (node, path):
+        run(node, "backup", path, **LARGE)
+        unpacked = {pack: subprocess.check_output(["zstd", "-dc", pack])
+                    for pack in sorted(path.glob("packs/*"))}
+        inventory = path / "inventory.json"
+        for older, word in itertools.product((False, True), (
+                b'"trees"', b'"setting"', b'"mailboxes"', b'"uids"', b'[[1,"')):
+            damage.change(next(pack for pack, text in unpacked.items()
+                        if word in text), 20, b"rotten")
+            if older:  # an earlier release has written the inventory
+                inventory.write_text(
+                    inventory.read_text().replace("documents", "other"))
+            run(node, "backup", path, **LARGE)
+            assert run(node, "backup", "verify", path)["ok"], word
+        assert set(json.loads(inventory.read_text())["documents"]) == {
+            pack.name for pack, text in unpacked.items() if text[0] in b"{["}
+        assert_restores(node, path)
 
 
 @needs_faults

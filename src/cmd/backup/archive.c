@@ -262,6 +262,39 @@ static void check_packs(struct archive *archive, const json_t *inventory)
 	json_decref(set);
 }
 
+/* A pack that the inventory has, but not under "documents", has only bodies. */
+static void read_kinds(struct archive *archive, const json_t *inventory)
+{
+	const json_t *documents = json_object_get(inventory, "documents");
+	json_t *bodies = json_object();
+	const json_t *item;
+
+	archive->lists_documents = json_is_array(documents);
+	FIELD_EACH (json_object_get(inventory, "packs"), item)
+		json_object_set_new(bodies, json_string_value(item),
+				    json_true());
+	FIELD_EACH (documents, item)
+		if (json_object_del(bodies, json_string_value(item)) != 0)
+			archive->lists_documents = false; /* it is damaged */
+	for (uint32_t i = 0; i < archive->blobs.pack_count; i++) {
+		struct pack *pack = archive->blobs.packs[i];
+
+		pack->only_bodies = archive->lists_documents &&
+				    json_object_get(bodies, pack_name(pack));
+	}
+	json_decref(bodies);
+}
+
+/* Removes the packs of bodies from the set, and lists the rest. */
+static json_t *document_packs(struct archive *archive, json_t *packs)
+{
+	for (uint32_t i = 0; i < archive->blobs.pack_count; i++)
+		if (archive->blobs.packs[i]->only_bodies)
+			json_object_del(packs,
+					pack_name(archive->blobs.packs[i]));
+	return sorted_keys(packs);
+}
+
 /* Lists the snapshots from `first` on, and the packs that are not `dropped`. */
 static bool write_inventory(struct archive *archive, size_t first,
 			    json_t *dropped)
@@ -281,6 +314,9 @@ static bool write_inventory(struct archive *archive, size_t first,
 				json_array_get(archive->snapshots, i));
 	inventory = json_pack("{s:o, s:o}", "snapshots", snapshots, "packs",
 			      sorted_keys(packs));
+	if (archive->lists_documents)
+		json_object_set_new(inventory, "documents",
+				    document_packs(archive, packs));
 	/* A torn inventory loses nothing, and the next prune or backup rewrites
 	 * it. */
 	good = write_json(
@@ -326,8 +362,10 @@ static bool load(struct archive *archive, enum archive_use use)
 	if (good && with_blobs)
 		good = blobs_open(&archive->blobs, path_of(archive, "packs"),
 				  lookup);
-	if (good && with_blobs && !lookup)
+	if (good && with_blobs && !lookup) {
 		check_packs(archive, inventory);
+		read_kinds(archive, inventory);
+	}
 	json_decref(inventory);
 	return good;
 }

@@ -21,10 +21,11 @@ enum archive_use {
 struct archive {
 	const char *path;
 	struct blobs blobs;
-	json_t *snapshots; /* their names, oldest first; missing ones too */
-	bool complete;     /* all files of the inventory are there */
-	bool last_listed;  /* the inventory has the newest snapshot */
-	json_t *damaged;   /* packs, as keys; set by heal_begin */
+	json_t *snapshots;    /* their names, oldest first; missing ones too */
+	bool complete;        /* all files of the inventory are there */
+	bool last_listed;     /* the inventory has the newest snapshot */
+	bool lists_documents; /* the inventory names the packs that have them */
+	json_t *damaged;      /* packs, as keys; set by heal_begin */
 
 	/* private */
 	struct arena paths;

@@ -36,6 +36,7 @@ struct pack {
 	struct slice ends; /* uint64_t: where each frame ends in the file */
 	uint8_t *marks;    /* one for each blob; see blob_marks */
 	uint8_t hidden;    /* blob_find skips blobs with these marks */
+	bool only_bodies;  /* false: documents, or unknown */
 	struct pack_writer *writer; /* NULL: the file is complete */
 };
 

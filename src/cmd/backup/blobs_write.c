@@ -117,6 +117,7 @@ static void pack_begin(struct blobs *blobs, enum blob_kind kind)
 					 : "documents" FILE_PARTIAL);
 	const char *path = buf_cstr(&pack->path);
 
+	pack->only_bodies = kind == BLOB_BODY;
 	pack->writer = mem_zalloc(1, sizeof(*pack->writer));
 	pack->writer->hash = sha256_new();
 	pack->fd =

@@ -65,7 +65,45 @@ void heal_mark(struct archive *archive, const json_t *intact)
 	json_decref(files);
 }
 
-void heal_begin(struct archive *archive)
+static void keep_first_byte(void *arg, struct slice bytes)
+{
+	int *first = arg;
+
+	if (*first < 0)
+		*first = bytes.data[0];
+}
+
+/* Every document is a JSON object or array. */
+static bool starts_with_body(struct blobs *blobs, struct pack *pack)
+{
+	struct blob blob;
+	int first = -1;
+
+	return pack->count > 0 && blob_at(blobs, pack, 0, &blob) &&
+	       blob_read(blobs, &blob, keep_first_byte, &first) &&
+	       first != '{' && first != '[';
+}
+
+/*
+ * A new snapshot refers to old documents without loading them, and one of them
+ * can stand for all mail of a user.
+ */
+static void verify_documents(struct archive *archive, struct pack *pack,
+			     json_t *marked)
+{
+	if (!pack->only_bodies)
+		pack->only_bodies = starts_with_body(&archive->blobs, pack);
+	if (pack->only_bodies || pack_is_intact(&archive->blobs, pack))
+		return;
+	(void)tell("warning: %s is damaged; run `murderctl backup verify` to "
+		   "check the other files",
+		   buf_cstr(&pack->path));
+	json_object_set_new(marked, pack_name(pack), json_true());
+	/* For prune. A failure is printed, and this backup needs no file. */
+	(void)!file_replace(mark_path(archive, pack_name(pack)), SLICE_LIT(""));
+}
+
+void heal_begin(const struct ctl *ctl, struct archive *archive)
 {
 	struct blobs *blobs = &archive->blobs;
 	json_t *marked = marked_packs(archive);
@@ -74,6 +112,9 @@ void heal_begin(struct archive *archive)
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		struct pack *pack = blobs->packs[i];
 
+		ctl_draw_progress(ctl, i, blobs->pack_count, "checking packs");
+		if (!json_object_get(marked, pack_name(pack)))
+			verify_documents(archive, pack, marked);
 		if (!json_object_get(marked, pack_name(pack)))
 			continue;
 		pack->hidden = CHECK_BAD;
@@ -82,6 +123,7 @@ void heal_begin(struct archive *archive)
 			    !check_blob(blobs, &blob))
 				archive->complete = false;
 	}
+	ctl_end_progress(ctl);
 	archive->damaged = marked;
 }
 

@@ -1,7 +1,7 @@
 /*
- * Lets a backup store again what `backup verify` has found damaged.
+ * Lets a backup store again what it or `backup verify` has found damaged.
  *
- * Verify leaves the empty file packs/NAME.pack.damaged. A backup treats the
+ * Both leave the empty file packs/NAME.pack.damaged. A backup treats the
  * unreadable blobs of such a pack as absent. It deletes the pack once every
  * snapshot is whole without those blobs.
  */
@@ -15,8 +15,11 @@ void heal_mark(struct archive *archive, const json_t *intact);
 
 bool heal_any_marked(struct archive *archive);
 
-/* Before a backup: hides damaged blobs, and then clears archive->complete. */
-void heal_begin(struct archive *archive);
+/*
+ * Before a backup: verifies the packs of documents, hides the damaged blobs of
+ * all marked packs, and then clears archive->complete.
+ */
+void heal_begin(const struct ctl *ctl, struct archive *archive);
 
 /* After its snapshot was added. What stays damaged is a warning. */
 void heal_finish(const struct ctl *ctl, struct archive *archive);

@@ -700,7 +700,8 @@ static bool run(struct backup *backup, const json_t *info)
 	}
 	backup->counts_renames = json_object_get(info, "groups") != NULL;
 	backup->follows_users = true;
-	heal_begin(&backup->archive);
+	backup->archive.lists_documents = field_flag(info, "hints");
+	heal_begin(backup->taker.ctl, &backup->archive);
 	if (!read_last(backup, info))
 		return false;
 	do
