@@ -1,10 +1,14 @@
 /*
- * Any bytes as a pack's index, a root, a page and a list of rows. What is
- * accepted can be encoded and decoded again.
+ * Any bytes as a pack's index, the file `lookup`, a root, a page and a list of
+ * rows. What is accepted can be encoded and decoded again.
  */
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "cmd/backup/lookup.h"
 #include "cmd/backup/pack_index.h"
 #include "cmd/backup/pages.h"
 #include "cmd/backup/tree_list.h"
@@ -76,12 +80,38 @@ static void try_root(struct slice text)
 	tree_list_fini(&again);
 }
 
+/* The last bytes are also the hash. No name may lead out of packs/. */
+static void try_lookup(struct slice bytes)
+{
+	int fd = memfd_create("lookup", MFD_CLOEXEC);
+	struct sha256 hash = { 0 };
+	struct buf path = { 0 };
+	struct lookup *lookup;
+	const json_t *name;
+	json_t *names;
+
+	MUST(write(fd, bytes.data, bytes.len) == (ssize_t)bytes.len);
+	if (bytes.len >= SHA256_SIZE)
+		memcpy(hash.octets, bytes.data + bytes.len - SHA256_SIZE,
+		       SHA256_SIZE);
+	buf_printf(&path, "/proc/self/fd/%d", fd);
+	lookup = lookup_open(buf_cstr(&path));
+	names = lookup ? lookup_packs(lookup, &hash) : NULL;
+	FIELD_EACH (names, name)
+		MUST(!strchr(json_string_value(name), '/'));
+	json_decref(names);
+	lookup_close(&lookup);
+	buf_fini(&path);
+	close(fd);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	json_t *document = field_parse(slice_of(data, size));
 
 	try_index(slice_of(data, size));
 	try_root(slice_of(data, size));
+	try_lookup(slice_of(data, size));
 	try_document(document);
 	json_decref(document);
 	return 0;

@@ -38,8 +38,7 @@ test_fuzz_fuzz_uidset_unpack_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_backup
 test_fuzz_fuzz_backup_SOURCES = test/fuzz/fuzz_backup.c
-test_fuzz_fuzz_backup_LDADD = $(LIB_CMD) $(LIB_SERVER) $(JANSSON_LIBS) \
-	$(BASE_STACK)
+test_fuzz_fuzz_backup_LDADD = $(MURDER_LIBS)
 test_fuzz_fuzz_backup_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # calendar objects and cards
