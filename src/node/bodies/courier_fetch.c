@@ -428,11 +428,13 @@ static void look_run(struct task *task)
 	struct fetch_run *run = container_of(task, struct fetch_run, task);
 	struct courier *courier = run->courier;
 	uint64_t length;
+	enum err err = body_length(courier->config.bodies, &run->hash, &length);
 
-	run->here = body_length(courier->config.bodies, &run->hash, &length) ==
-		    ERR_NONE;
-	run->unsure = !run->here &&
-		      courier_find_targets(courier, run->group, &run->targets);
+	run->here = !err;
+	/* A store without its index may have the only copy. */
+	run->unsure = err == ERR_UNAVAILABLE ||
+		      (err && courier_find_targets(courier, run->group,
+						   &run->targets));
 	run->silent = 0;
 	if (run->unsure)
 		run->targets.count = 0;

@@ -420,7 +420,14 @@ static void waited(struct timer *timer)
 {
 	struct round *round = container_of(timer, struct round, timer);
 	struct executor *pool = round->repair->config.pool;
+	struct body_stats stats;
 
+	/* While its index is rebuilt, the store can neither check nor write. */
+	body_store_get_stats(round->repair->config.bodies, &stats);
+	if (stats.parked) {
+		round_wait(round, REPAIR_SOON_MS);
+		return;
+	}
 	if (!round->busy)
 		round_begin(round);
 	task_post(pool, &round->task,

@@ -8,6 +8,7 @@
 #include "raft/apply/missing.h"
 #include "server/admin/repair/message_name.h"
 #include "server/backup/fields.h"
+#include "store/pages/index_rebuild.h"
 
 #define ABSENT_ROWS 4096 /* looked at for one answer */
 
@@ -38,7 +39,7 @@ static void add_if_absent(void *arg, const struct sha256 *hash,
 	buf_fini(&text);
 }
 
-void absent_list(struct query_run *run, const json_t *request)
+enum err absent_list(struct query_run *run, const json_t *request)
 {
 	const json_t *from = json_object_get(request, "from");
 	struct mailgroup_body_position at = {
@@ -49,6 +50,10 @@ void absent_list(struct query_run *run, const json_t *request)
 				   json_array() };
 	json_t *answer = json_pack("{s:o}", "messages", listing.messages);
 
+	if (index_is_absent(run->node->bodies)) {
+		json_decref(answer);
+		return ERR_UNAVAILABLE;
+	}
 	if (mailgroup_bodies(run->txn, &at, ABSENT_ROWS, add_if_absent,
 			     &listing))
 		json_object_set_new(answer, "next",
@@ -57,4 +62,5 @@ void absent_list(struct query_run *run, const json_t *request)
 					      (json_int_t)at.uid));
 	field_dump(answer, run->answer);
 	json_decref(answer);
+	return ERR_NONE;
 }

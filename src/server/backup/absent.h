@@ -12,8 +12,9 @@
 /*
  * Answers {"messages":[{"hash","text",...}...]}, with "next" if there may be
  * more; the next request has that as "from". Bodies that are still on their way
- * are listed only with "awaited".
+ * are listed only with "awaited". ERR_UNAVAILABLE: the body index is being
+ * rebuilt.
  */
-void absent_list(struct query_run *run, const json_t *request);
+must_use enum err absent_list(struct query_run *run, const json_t *request);
 
 #endif

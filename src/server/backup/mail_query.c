@@ -41,7 +41,7 @@ static enum err run_request(struct query_run *run)
 	if (wants_bodies(request))
 		err = read_bodies(run, request);
 	else if (strcmp(field_string(request, "what"), "absent") == 0)
-		absent_list(run, request);
+		err = absent_list(run, request);
 	else if (strcmp(field_string(request, "what"), "departures") == 0)
 		cut_answer_departures(run->txn, request, run->answer);
 	else if (strcmp(field_string(request, "what"), "cut") == 0)

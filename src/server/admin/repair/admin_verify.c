@@ -333,6 +333,12 @@ static void await_node_files(struct timer *timer)
 			   "verify: this node is shutting down");
 		return;
 	}
+	if (index_is_absent(node->bodies)) {
+		admin_fail(verify->call, ERR_UNAVAILABLE,
+			   "verify: the body index is being rebuilt; try again "
+			   "when `murderctl status` no longer reports that");
+		return;
+	}
 	if (!file_watch_has_finished(watch, verify->round)) {
 		timer_set(io_loop_timers(node->main), timer, PUBLISH_POLL_MS);
 		return;

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "store/body_record.h"
+#include "store/body_impl.h"
 #include "town.h"
 
 #define WAITERS 20
@@ -207,6 +208,19 @@ Test(fetch, that_nobody_can_answer_says_so)
 
 	cr_assert_eq(fetch_at(town, 0, buf_slice(&octets)), ERR_MISSING_BODY);
 	cr_assert_eq(town->nodes[0].fetched, 2);
+	town_free(&town);
+	buf_fini(&octets);
+}
+
+Test(fetch, does_not_call_lost_what_the_absent_index_may_have)
+{
+	struct buf octets = body_octets(1, SMALL);
+	struct town *town = town_quiet(3);
+
+	given(town, 1, buf_slice(&octets));
+	cr_assert_eq(body_world_checkpoint(&town->nodes[0].world), ERR_NONE);
+	town->nodes[0].world.store->index_absent = true;
+	cr_assert_eq(fetch_at(town, 0, buf_slice(&octets)), ERR_UNAVAILABLE);
 	town_free(&town);
 	buf_fini(&octets);
 }

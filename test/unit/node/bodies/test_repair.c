@@ -10,6 +10,7 @@
 #include "node/bodies/scrub_order.h"
 #include "store/body_record.h"
 #include "store/pages/body_bulk.h"
+#include "store/pages/index_rebuild.h"
 #include "town.h"
 
 #define SIZE 1000
@@ -149,6 +150,28 @@ Test(repair, brings_all_that_is_missing_and_nothing_else)
 	cr_assert_eq(b->town->nodes[0].fetched, 400);
 	/* That the others are here is told, too: the table thought not. */
 	cr_assert_eq(b->town->nodes[0].came, 700);
+	bench_free(b);
+}
+
+static void rebuilt(struct task *task unused_arg)
+{
+}
+
+Test(repair, waits_while_the_body_index_is_rebuilt)
+{
+	struct bench *b = bench_new(5, 3, SCRUB_MS);
+	struct town_node *node = &b->town->nodes[0];
+	struct index_rebuild rebuild = { .store = node->world.store,
+					 .home = &node->world.queue.executor,
+					 .done = rebuilt };
+
+	body_store_park(node->world.store);
+	town_pass(b->town, 2 * REPAIR_SCRUB_SLOW_MS);
+	cr_assert_eq(node->fetched, 0);
+	cr_assert_eq(status_of(b).scrub.looked, 0);
+	index_rebuild(&rebuild);
+	town_pass(b->town, 10000);
+	cr_assert(has_all(b));
 	bench_free(b);
 }
 
