@@ -34,9 +34,13 @@ void body_damage_take(struct body_store *store, struct body_damage *damage_r);
 
 /*
  * Looks at the files that are being written, and at a few others in turn.
- * True: a survey is due. Blocking; one thread at a time.
+ * True: a survey is due. It also lists some directories, and records the files
+ * that they lack. Blocking; one thread at a time.
  */
 bool body_damage_probe(struct body_store *store);
+
+/* Some directories have not been listed since the start. Any thread. */
+bool body_census_is_pending(struct body_store *store);
 
 /* Does reading the body's start give an I/O error? Records nothing; blocks. */
 bool body_read_fails(struct body_store *store, const struct sha256 *hash);

@@ -100,6 +100,15 @@ struct body_sources {
 	unsigned count;
 };
 
+/* The comparison of the leaf directories with the index; body_damage_probe's.
+ */
+struct body_census {
+	atomic_bool pending; /* see body_census_is_pending */
+	uint64_t leaf;       /* the next one */
+	uint64_t credit;     /* paces the later passes */
+	bool found_unknown;  /* a file that the index lacks */
+};
+
 struct body_store {
 	char *path;
 	char *index_path;
@@ -119,8 +128,10 @@ struct body_store {
 	_Atomic uint64_t cache_epoch;
 	struct body_puts puts;
 	struct body_totals totals_at_open;
-	uint64_t probe_next; /* segment; body_damage_probe's */
-	bool probed_all;     /* it has seen every file once */
+	uint64_t probe_next;          /* segment; body_damage_probe's */
+	bool probed_all;              /* it has seen every file once */
+	_Atomic uint64_t probe_found; /* a changed segment plus 1; 0: none */
+	struct body_census census;
 	struct fan_out fan_out;
 
 	/* The serial executor's own. */

@@ -9,8 +9,8 @@
  *
  * If the index knows all files below seg/ (fan_out.h), only the top directory
  * is listed, and lost files are left to the survey. An empty index is filled in
- * the order of hashes (record_sort.h). The scan makes no checkpoint, so a crash
- * leaves none of its rows.
+ * the order of hashes, or nearly every row would copy a page. The scan makes no
+ * checkpoint, so a crash leaves none of its rows.
  *
  * Failures: a file without any record is an upload that never ended, and goes.
  * A row whose file is missing means that the index is not of these segments:
@@ -21,8 +21,10 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/body_impl.h"
+#include "store/checkpoint.h"
 #include "store/flush.h"
-#include "store/segments/record_sort.h"
+#include "store/pages/flag_file.h"
+#include "store/pages/sorter.h"
 
 #define SCAN_BATCH 256 /* records of one index transaction */
 
@@ -35,8 +37,9 @@ struct scan {
 	struct store_env *index;
 	bool read_only;          /* the store is running */
 	const atomic_bool *stop; /* may be NULL */
+	bool relists; /* a census has found files that the index lacks */
 	struct segment_list files;
-	struct record_sort *sort; /* NULL unless the index was empty */
+	struct sorter *sort; /* NULL unless the index was empty */
 
 	struct body_index_write write;
 	struct body_totals totals;
@@ -56,6 +59,7 @@ static bool is_stopped(const struct scan *scan)
 static uint64_t next_number(const struct scan *scan, struct store_txn *txn)
 {
 	const struct segment_list *files = &scan->files;
+	uint64_t moved_below = scan->store->fan_out.file.moved_below;
 	uint64_t next = files->count > 0 ? files->at[files->count - 1] + 1 : 0;
 	struct body_segment_row row;
 	struct store_cursor cursor;
@@ -68,7 +72,7 @@ static uint64_t next_number(const struct scan *scan, struct store_txn *txn)
 	    body_index_segment_row(&cursor, &last, &row) && last >= next)
 		next = last + 1;
 	store_cursor_fini(&cursor);
-	return next;
+	return next > moved_below ? next : moved_below;
 }
 
 /* Rows without files. */
@@ -101,10 +105,11 @@ static void rows_compare(struct scan *scan, struct store_txn *txn)
 static enum err scan_list(struct scan *scan)
 {
 	struct body_store *store = scan->store;
-	uint64_t round = store->fan_out.round;
+	uint64_t round = store->fan_out.file.round;
 	enum err err = round > 0 ? body_index_totals(scan->index, &scan->totals)
 				 : ERR_NONE;
-	bool knows_tree = round > 0 && scan->totals.round >= round;
+	bool knows_tree =
+		round > 0 && scan->totals.round >= round && !scan->relists;
 	struct store_txn *txn;
 
 	if (!err && knows_tree)
@@ -116,6 +121,7 @@ static enum err scan_list(struct scan *scan)
 	if (err)
 		return err;
 	atomic_store(&store->next_segment, next_number(scan, txn));
+	atomic_store(&store->census.pending, knows_tree);
 	if (!knows_tree)
 		rows_compare(scan, txn);
 	err = store_commit(&txn);
@@ -154,6 +160,55 @@ static bool is_lost(const struct scan *scan, const struct body_place *place)
 	return file_size(scan, place->segment) < body_place_end(place);
 }
 
+/* ---- sorting ---- */
+
+/* A body_record that sorts by hash and then by position. It has no padding. */
+struct sorted_record {
+	struct sha256 hash;
+	uint64_t segment; /* big-endian */
+	uint64_t offset;  /* likewise */
+	uint64_t stored;
+	uint64_t length;
+	struct body_hold hold;
+	uint32_t kind;
+	uint32_t codec;
+};
+
+static enum err sort_add(struct sorter *sort, const struct body_record *record)
+{
+	const struct sorted_record sorted = {
+		.hash = record->hash,
+		.segment = sorter_big_endian(record->segment),
+		.offset = sorter_big_endian(record->offset),
+		.stored = record->stored,
+		.length = record->length,
+		.hold = record->hold,
+		.kind = record->kind,
+		.codec = record->codec,
+	};
+
+	sorter_add(sort, &sorted);
+	return sorter_error(sort);
+}
+
+static enum err sort_next(struct sorter *sort, struct body_record *record_r)
+{
+	struct sorted_record sorted = { 0 };
+	enum err err = sorter_next(sort, &sorted);
+
+	*record_r = (struct body_record){
+		.hash = sorted.hash,
+		.segment = sorter_big_endian(sorted.segment),
+		.offset = sorter_big_endian(sorted.offset),
+		.stored = sorted.stored,
+		.length = sorted.length,
+		.hold = sorted.hold,
+		.kind = (uint8_t)sorted.kind,
+		.codec = (uint8_t)sorted.codec,
+	};
+	return err;
+}
+
 /* ---- records ---- */
 
 static void record_put(struct scan *scan, const struct body_record *record)
@@ -184,7 +239,7 @@ static enum err scan_record(struct scan *scan, const struct body_record *record)
 	}
 	if (record->kind != BODY_KIND_HOLD)
 		body_index_count(&scan->write, &place);
-	return record_sort_add(scan->sort, record);
+	return sort_add(scan->sort, record);
 }
 
 static enum err scan_batch_begin(struct scan *scan)
@@ -353,7 +408,7 @@ static enum err read_files(struct scan *scan)
 static enum err put_sorted(struct scan *scan)
 {
 	struct body_record record;
-	enum err next = record_sort_next(scan->sort, &record);
+	enum err next = sort_next(scan->sort, &record);
 
 	while (next == ERR_NONE) {
 		enum err err = is_stopped(scan) ? ERR_CANCELLED
@@ -363,7 +418,7 @@ static enum err put_sorted(struct scan *scan)
 			return err;
 		for (unsigned i = 0; i < SCAN_BATCH && next == ERR_NONE; i++) {
 			record_put(scan, &record);
-			next = record_sort_next(scan->sort, &record);
+			next = sort_next(scan->sort, &record);
 		}
 		err = body_index_commit(&scan->write, &scan->totals);
 		if (err != ERR_NONE)
@@ -375,7 +430,7 @@ static enum err put_sorted(struct scan *scan)
 /* After a full listing the index knows every file below seg/. */
 static enum err restore_summary(struct scan *scan)
 {
-	uint64_t round = scan->store->fan_out.round;
+	uint64_t round = scan->store->fan_out.file.round;
 	enum err err;
 
 	if (scan->totals.round > 0 || (round == 0 && !scan->files.has_tree))
@@ -396,26 +451,38 @@ static enum err index_files(struct scan *scan)
 	enum err err;
 
 	if (needs_rebuild(scan))
-		scan->sort =
-			record_sort_new(scan->store->disk, scan->store->path);
+		scan->sort = sorter_new(scan->store->index_path,
+					sizeof(struct sorted_record));
 	err = read_files(scan);
 	if (err == ERR_NONE && scan->sort)
 		err = put_sorted(scan);
-	if (scan->sort)
-		record_sort_free(&scan->sort);
+	/* It has closed segments without their bodies, so no open may use it.
+	 */
+	if (err && scan->sort &&
+	    store_env_remove(scan->store->disk, scan->store->index_path))
+		err = ERR_IO;
+	sorter_free(&scan->sort);
 	atomic_store(&scan->store->rebuilt_percent, 0);
 	return err ? err : restore_summary(scan);
 }
 
 enum err body_scan(struct body_store *store, bool may_defer)
 {
-	struct scan scan = { .store = store, .index = store->index };
+	struct scan scan = {
+		.store = store,
+		.index = store->index,
+		.relists = !flag_file_find(store->disk, store->path,
+					   FAN_OUT_RELIST_NAME),
+	};
 	enum err err = scan_list(&scan);
 
 	if (!err && may_defer && needs_rebuild(&scan) && is_large(&scan))
 		atomic_store(&store->index_absent, true);
 	else if (!err)
 		err = index_files(&scan);
+	if (!err && scan.relists)
+		err = flag_file_clear(store->disk, store->path,
+				      FAN_OUT_RELIST_NAME);
 	segment_list_fini(&scan.files);
 	return err == ERR_NONE ? scan_flush(store) : err;
 }

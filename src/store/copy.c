@@ -111,6 +111,12 @@ enum err store_copy_append(struct store_copy *copy, struct slice bytes)
 	return err;
 }
 
+void store_copy_discard(struct store_copy *copy, uint64_t from, uint64_t end)
+{
+	(void)!fallocate(copy->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+			 (off_t)from, (off_t)(end - from));
+}
+
 void store_copy_close(struct store_copy **copyp)
 {
 	struct store_copy *copy = *copyp;

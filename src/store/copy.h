@@ -38,6 +38,10 @@ must_use enum err store_copy_new(const char *directory,
 must_use enum err store_copy_append(struct store_copy *copy,
 				    struct slice bytes);
 
+/* Frees the disk space of a range, if the file system can. It reads as zeros.
+ */
+void store_copy_discard(struct store_copy *copy, uint64_t from, uint64_t end);
+
 /* Octets of the copy. */
 uint64_t store_copy_size(const struct store_copy *copy);
 

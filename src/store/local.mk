@@ -55,7 +55,6 @@ src_store_libstore_a_SOURCES = \
 	src/store/pages/sorter.c src/store/pages/sorter.h \
 	src/store/reserve.c src/store/reserve.h \
 	src/store/segments/fan_out.c src/store/segments/fan_out.h \
-	src/store/segments/record_sort.c src/store/segments/record_sort.h \
 	src/store/segments/segment_tree.c src/store/segments/segment_tree.h \
 	src/store/spare_file.c src/store/spare_file.h \
 	src/store/serial.c src/store/serial.h \

@@ -15,6 +15,7 @@
 #include "store/body_packed.h"
 #include "store/body_segment.h"
 #include "store/body_stream.h"
+#include "store/segments/fan_out.h"
 
 #define SEGMENT 7
 #define REPEATS 40
@@ -146,6 +147,27 @@ static void spoil(struct buf *segment, struct unpack *in)
 	}
 }
 
+/* The file `round` is read as it was written, or not at all. */
+static void try_round_file(struct slice input)
+{
+	struct unpack in = unpack_of(input);
+	struct round_file file = round_file_decode(input);
+	struct round_file again;
+	struct buf bytes = { 0 };
+
+	round_file_encode(&file, &bytes);
+	MUST(file.round == 0 || slice_eq(buf_slice(&bytes), input));
+	buf_clear(&bytes);
+	file.round = unpack_u64(&in);
+	file.moved_below = unpack_u64(&in);
+	round_file_encode(&file, &bytes);
+	MUST(round_file_decode(buf_slice(&bytes)).round == file.round);
+	bytes.data[file.round % bytes.len] ^= unpack_u8(&in);
+	again = round_file_decode(buf_slice(&bytes));
+	MUST(again.round == 0 || memcmp(&again, &file, sizeof(file)) == 0);
+	buf_fini(&bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct unpack in = unpack_of(slice_of(data, size));
@@ -166,6 +188,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		buf_fini(&segment);
 		return 0;
 	}
+	try_round_file(slice_of(data, size));
 	walk(slice_of(data, size));
 	while (records < RECORDS_MAX) {
 		uint16_t len = unpack_u16(&in);

@@ -9,7 +9,7 @@ import backup_site as site
 import cluster
 import murder
 from damage import (MAIL, ONE_GROUP, await_repair, fill, health, mail_of,
-                    moved_segments)
+                    moved_segments, start_fails)
 from murder import noise, ok
 from polling import until
 
@@ -69,6 +69,7 @@ def a_node_serves_from_peers_while_it_rebuilds_the_index():
             assert len(found[0].split()) == len(LARGE + MAIL)
         until(lambda: "is being rebuilt" in str(node.status()), node.diagnosis)
         assert health(node).get("may_fail") != 1
+        assert "is being rebuilt" in site.fails(node, "verify")
         node.sick.disk()
         node.await_log("the body index is rebuilt")
         await_repair(murders.nodes)
@@ -86,6 +87,20 @@ def a_single_node_and_salvage_find_moved_files_without_the_index():
         node.ctl("salvage", node.data, out)
         assert len(list(pathlib.Path(out).glob("**/cur/*"))) == len(LARGE)
         assert mail_of(node.start(init=False)) == LARGE
+
+
+@needs_faults
+def moved_files_are_not_taken_for_an_empty_data_directory():
+    with murder.Node() as node:
+        node.user("ann")
+        fill(node, LARGE)
+        fan_out(node)
+        node.stop()
+        data = pathlib.Path(node.data)
+        old = data.rename(data.with_name("old"))
+        (data / "bodies").mkdir(parents=True)
+        (old / "bodies/seg").rename(data / "bodies/seg")
+        assert "has a node's data" in start_fails(node)
 
 
 test.run()

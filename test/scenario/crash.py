@@ -39,7 +39,7 @@ import murder
 SETTINGS = 'store = { wal_segment = "128K"; wal_keep = "1"; };'
 TUNE = ("checkpoint_age_ms=200,checkpoint_dirty=300000,snapshot_entries=30,"
         "upkeep_ms=200,sweep_ms=1000000,sweep_first_ms=1000000,"
-        "body_top_files=2,body_sort_buffer=50,"
+        "body_top_files=2,sorter_memory=640,"
         "body_segment=262144,scan_batch=2,store_buffer=10000,"
         "compaction_always=1,compaction_look_ms=500,compaction_pause_ms=0")
 PASSES = 3  # of each point

@@ -20,6 +20,9 @@ import time
 
 import ledger
 import murder
+from backup_site import CRASHED
+from damage import moved_segments, segments
+from polling import until
 
 SMALL = """store = { wal_segment = "256K"; wal_keep = "1"; };"""
 OFTEN = ("checkpoint_age_ms=300,checkpoint_dirty=1000000,snapshot_entries=100,"
@@ -55,6 +58,27 @@ def one_round(node, load, mode, number):
                                            load.steps())
 
 
+def cut_while_segments_move(node, load):
+    """Between two renames. The last start completes the reference index."""
+    for mode in ("lose", "tear"):
+        node.stop()
+        node.start(env={"MURDER_TUNE": "body_top_files=1000000"})
+        load.start(node)
+        until(lambda: len(segments(node)) > len(moved_segments(node)) + 10,
+              node.diagnosis)
+        node.kill()
+        load.join()
+        node.try_start(env={"MURDER_TUNE": "body_top_files=2,upkeep_ms=100",
+                            "MURDER_CRASH_AT": "fan_out_after_move:3"})
+        assert node.process.wait(murder.START_S) == CRASHED
+        node.kill()
+        node.power_cut(mode, ledger.seed())
+        node.start(env=TUNE[0])
+        load.judge(node)
+        node.verify()
+    node.await_log("the reference index is complete")
+
+
 @test
 def nothing_acknowledged_is_lost_or_doubled():
     load = ledger.Load()
@@ -64,6 +88,8 @@ def nothing_acknowledged_is_lost_or_doubled():
             for mode in ("lose", "tear"):
                 print("# round %d: %s" % (number + 1, one_round(
                     node, load, mode, number)), flush=True)
+        if murder.has_faults():
+            cut_while_segments_move(node, load)
         node.stop()
         node.power_cut("lose", 0)
         node.start()

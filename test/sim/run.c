@@ -156,7 +156,7 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 			buf_printf(tune, ",%s=%" PRIu64, knobs[i].name,
 				   draw_size(knobs[i].min, knobs[i].max));
 	if (seed % 5 == 4)
-		buf_add_str(tune, ",body_top_files=2,body_sort_buffer=50");
+		buf_add_str(tune, ",body_top_files=2");
 	/* Small messages: all uploaded, all inline, or whatever has room. */
 	if (seed % 3 == 0)
 		buf_add_str(tune, ",inline_max=0");

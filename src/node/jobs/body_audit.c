@@ -96,7 +96,8 @@ static bool store_is_suspect(const struct body_audit *audit)
 
 static void advance_groups(struct body_audit *audit)
 {
-	bool suspect = store_is_suspect(audit) || audit->reads_unproven;
+	bool suspect = body_census_is_pending(audit->node->bodies) ||
+		       store_is_suspect(audit) || audit->reads_unproven;
 
 	for (unsigned i = 1; i < audit->node->group_count; i++) {
 		struct group_audit *group = audit_at(audit, i);

@@ -16,6 +16,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/core/keeper.h"
 #include "node/core/node.h"
 #include "node/bodies/repair.h"
 #include "node/jobs/sweeper.h"
@@ -47,6 +48,8 @@ struct upkeep {
 
 	struct body_convert convert;
 	bool converting;
+
+	struct keeper_write fence; /* of identity.fans_out */
 
 	struct read_index read;
 	bool reading;
@@ -152,6 +155,33 @@ static void checkpoint_if_due(struct upkeep *upkeep)
 	body_store_checkpoint(node->bodies, &upkeep->checkpoint, checkpointed);
 }
 
+/* ---- moving segments into subdirectories ---- */
+
+static void fence_written(struct keeper_write *write)
+{
+	struct node *node = write->owner;
+
+	if (write->err)
+		node->identity.fans_out = false;
+	else
+		body_store_allow_fan_out(node->bodies);
+}
+
+/* Before the first move, the identity file must stop older releases. */
+static void fan_out_if_due(struct upkeep *upkeep)
+{
+	struct node *node = upkeep->node;
+
+	if (!node->identity.fans_out &&
+	    node_feature_level(node) >= FAN_OUT_LEVEL &&
+	    body_store_wants_fan_out(node->bodies)) {
+		node->identity.fans_out = true;
+		upkeep->fence.owner = node;
+		keeper_write(node->keeper, &upkeep->fence, fence_written);
+	}
+	body_store_fan_out(node->bodies);
+}
+
 /* ---- compressing what was stored before the feature level allowed it ---- */
 
 static void allow_packing(void *arg, const struct node_event *event unused_arg)
@@ -162,8 +192,6 @@ static void allow_packing(void *arg, const struct node_event *event unused_arg)
 		body_store_allow_packing(upkeep->node->bodies);
 	if (node_feature_level(upkeep->node) >= BODY_SPLIT_LEVEL)
 		body_store_allow_splitting(upkeep->node->bodies);
-	if (node_feature_level(upkeep->node) >= FAN_OUT_LEVEL)
-		body_store_allow_fan_out(upkeep->node->bodies);
 }
 
 static void converted(struct body_convert *convert)
@@ -181,7 +209,6 @@ static void convert_if_due(struct upkeep *upkeep)
 	struct node *node = upkeep->node;
 
 	allow_packing(upkeep, NULL);
-	body_store_fan_out(node->bodies);
 	if (upkeep->converting || !body_store_convert_due(node->bodies))
 		return;
 	upkeep->converting = true;
@@ -392,6 +419,7 @@ static void tick(struct timer *timer)
 	struct upkeep *upkeep = container_of(timer, struct upkeep, timer);
 
 	checkpoint_if_due(upkeep);
+	fan_out_if_due(upkeep);
 	convert_if_due(upkeep);
 	if (upkeep->caught_up < upkeep->node->group_count)
 		next_group(upkeep);
@@ -412,6 +440,8 @@ struct upkeep *upkeep_new(struct node *node)
 		now + TUNED(sweep_first_ms, UPKEEP_SWEEP_FIRST_MS);
 	upkeep->missed_at_ms = now + TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
 	allow_packing(upkeep, NULL);
+	if (node->identity.fans_out)
+		body_store_allow_fan_out(node->bodies);
 	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED,
 		       allow_packing, upkeep);
 	timer_init(&upkeep->timer, tick);

@@ -27,6 +27,7 @@
 #include "server/monitor/monitor.h"
 #include "server/runtime/reloader.h"
 #include "server/sieve/sieve_service.h"
+#include "store/segments/segment_tree.h"
 
 /* LMDB readers besides session loops and workers: appliers, other loops. */
 #define OTHER_READERS 16
@@ -149,6 +150,7 @@ static void note_stored(void *arg, const char *name)
 	const char *suffix = strrchr(name, '.');
 	bool *found = arg;
 
+	*found |= strcmp(name, SEGMENT_TREE_NAME) == 0;
 	for (size_t i = 0; suffix && i < ARRAY_LEN(suffixes); i++)
 		*found |= strcmp(suffixes[i], suffix) == 0;
 }

@@ -23,6 +23,7 @@ struct run {
 	size_t record_size;
 	uint8_t *share;    /* of the sorter's buffer */
 	struct slice rest; /* the records in `share` that are not taken */
+	uint64_t start;    /* in the file */
 	uint64_t offset;   /* of the next read */
 	uint64_t end;
 };
@@ -117,6 +118,11 @@ void sorter_add(struct sorter *sorter, const void *record)
 		buf_add(&sorter->buffer, record, sorter->record_size);
 }
 
+enum err sorter_error(const struct sorter *sorter)
+{
+	return sorter->err;
+}
+
 /* Adds the run to `heads`, unless it has ended. */
 static void queue_run(struct sorter *sorter, struct run *run)
 {
@@ -131,6 +137,7 @@ static void queue_run(struct sorter *sorter, struct run *run)
 			sorter->err = ERR_IO;
 		run->rest = slice_of(run->share, len);
 		run->offset += len;
+		store_copy_discard(sorter->file, run->start, run->offset);
 	}
 	if (!sorter->err && run->rest.len > 0)
 		MUST(!tree_insert(&sorter->heads, &run->node));
@@ -159,6 +166,7 @@ static void merge_file(struct sorter *sorter)
 		sorter->runs[i] = (struct run){
 			.record_size = sorter->record_size,
 			.share = shares + i * sorter->share_size,
+			.start = i * sorter->run_size,
 			.offset = i * sorter->run_size,
 			.end = i + 1 < count ? (i + 1) * sorter->run_size
 					     : size,

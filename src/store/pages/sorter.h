@@ -1,6 +1,7 @@
 /*
  * Sorts any number of fixed-size records in bounded memory, as memcmp orders
- * them. What does not fit goes to a temporary file without a name.
+ * them. What does not fit goes to a temporary file without a name, which
+ * shrinks as the records are taken.
  *
  * All calls block. One thread at a time.
  */
@@ -35,6 +36,9 @@ void sorter_free(struct sorter **sorterp);
 
 /* Only before the first sorter_next, which reports any failure. */
 void sorter_add(struct sorter *sorter, const void *record);
+
+/* That failure, for a caller that wants to give up early. */
+must_use enum err sorter_error(const struct sorter *sorter);
 
 /*
  * Copies the next record, duplicates included. ERR_FULL, ERR_IO. Only ERR_END

@@ -26,9 +26,9 @@
 #define ROUND_PURGES_MAX 1024 /* each may need a sync */
 #define PROGRESS_ROUNDS 16    /* between lines in the log */
 
-/* The number and its complement. A torn file only costs a full listing. */
 #define ROUND_NAME "round"
-#define ROUND_SIZE 16
+#define ROUND_FIELDS_SIZE 16
+#define ROUND_SIZE (ROUND_FIELDS_SIZE + 8)
 
 struct round {
 	struct body_store *store;
@@ -50,6 +50,28 @@ static void forget_run(struct task *task);
 
 /* ---- the file `round` ---- */
 
+void round_file_encode(const struct round_file *file, struct buf *out)
+{
+	size_t start = out->len;
+
+	pack_u64(out, file->round);
+	pack_u64(out, file->moved_below);
+	pack_u64(out, xxh3(slice_from(buf_slice(out), start)));
+}
+
+struct round_file round_file_decode(struct slice bytes)
+{
+	struct unpack in = unpack_of(bytes);
+	struct round_file file;
+
+	file.round = unpack_u64(&in);
+	file.moved_below = unpack_u64(&in);
+	if (bytes.len != ROUND_SIZE ||
+	    unpack_u64(&in) != xxh3(slice_first(bytes, ROUND_FIELDS_SIZE)))
+		return (struct round_file){ 0 };
+	return file;
+}
+
 static enum err file_open(struct body_store *store, enum disk_open how,
 			  int *fd_r)
 {
@@ -70,17 +92,14 @@ void fan_out_load(struct body_store *store)
 
 	if (file_open(store, DISK_READ, &fd))
 		return;
-	if (!disk->read(disk, fd, 0, bytes, sizeof(bytes))) {
-		struct unpack in = unpack_of(slice_of(bytes, sizeof(bytes)));
-		uint64_t number = unpack_u64(&in);
-
-		if (unpack_u64(&in) == ~number)
-			store->fan_out.round = number;
-	}
+	if (!disk->read(disk, fd, 0, bytes, sizeof(bytes)))
+		store->fan_out.file =
+			round_file_decode(slice_of(bytes, sizeof(bytes)));
 	disk->close(disk, fd);
 }
 
-static enum err file_write(struct body_store *store, uint64_t number)
+static enum err file_write(struct body_store *store,
+			   const struct round_file *file)
 {
 	struct disk *disk = store->disk;
 	struct buf bytes = { 0 };
@@ -90,8 +109,7 @@ static enum err file_write(struct body_store *store, uint64_t number)
 
 	if (err)
 		return err;
-	pack_u64(&bytes, number);
-	pack_u64(&bytes, ~number);
+	round_file_encode(file, &bytes);
 	piece = buf_slice(&bytes);
 	err = disk->write(disk, fd, 0, &piece, 1);
 	if (!err)
@@ -125,7 +143,8 @@ static bool has_work(struct body_store *store)
 	if (store->totals.dropped > 0)
 		return true;
 	return !body_store_is_full(store) &&
-	       (fan->backlog.count > 0 || fan->round != store->totals.round);
+	       (fan->backlog.count > 0 ||
+		fan->file.round != store->totals.round);
 }
 
 /* ---- the steps ---- */
@@ -262,12 +281,14 @@ static void publish_run(struct task *task)
 {
 	struct round *round = container_of(task, struct round, task);
 	struct body_store *store = round->store;
+	const struct round_file file = { round->number,
+					 atomic_load(&store->next_segment) };
 	enum err err;
 
 	CRASH_POINT("fan_out_before_publish");
-	err = file_write(store, round->number);
+	err = file_write(store, &file);
 	if (!err)
-		store->fan_out.round = round->number;
+		store->fan_out.file = file;
 	round_go(round, err, store->pool, move_run);
 }
 
@@ -386,6 +407,11 @@ static void start_if_due(struct body_store *store, bool any_work)
 	fan->running = true;
 	store->background++;
 	task_post(store->pool, &round->task, list_run);
+}
+
+bool body_store_wants_fan_out(struct body_store *store)
+{
+	return atomic_load(&store->next_segment) >= top_files_max();
 }
 
 void body_store_allow_fan_out(struct body_store *store)

@@ -15,18 +15,39 @@
 
 #define FAN_OUT_LEVEL 14 /* feature level */
 
+/* With this flag file, a start lists all directories. */
+#define FAN_OUT_RELIST_NAME "relist"
+
+/* The content of the file `round`. Zeroed: unknown. */
+struct round_file {
+	uint64_t round;
+	uint64_t moved_below; /* no new segment gets a lower number */
+};
+
+/* Appends both numbers and a checksum. */
+void round_file_encode(const struct round_file *file, struct buf *out);
+
+/* Zeroed if the bytes are damaged, which only costs a full listing. */
+struct round_file round_file_decode(struct slice bytes);
+
 struct fan_out {
 	_Atomic bool allowed;
 	bool running; /* under the store's lock; that round owns the rest */
 
-	uint64_t round;              /* in the file; 0: unknown */
+	struct round_file file;
 	uint64_t listed_at;          /* next_segment at the last listing */
 	size_t left;                 /* files that it left in place */
 	struct segment_list backlog; /* files that it found to move */
 	size_t taken;                /* of the backlog */
 };
 
-/* The cluster has reached FAN_OUT_LEVEL. Any thread. */
+/* The store has created enough files for a first round. Any thread. */
+bool body_store_wants_fan_out(struct body_store *store);
+
+/*
+ * No release below FAN_OUT_LEVEL can open the store any more. It would miss the
+ * moved files, and give their numbers to new ones. Any thread.
+ */
 void body_store_allow_fan_out(struct body_store *store);
 
 /*

@@ -9,9 +9,8 @@
 #include "base/mem.h"
 #include "store/body_segment.h"
 
-/* A leaf has up to 1,024 files, and its parent as many leaves. */
-#define FAN 1024
-#define TREE_DEPTH 2 /* levels of directories below seg/ */
+#define FAN SEGMENT_LEAF_FILES /* also the leaves of one parent */
+#define TREE_DEPTH 2           /* levels of directories below seg/ */
 #define LIST_CAP_MIN 64
 
 /* ---- paths ---- */

@@ -14,6 +14,7 @@
 #include "base/disk.h"
 
 #define SEGMENT_TREE_NAME "seg"
+#define SEGMENT_LEAF_FILES 1024 /* consecutive numbers that share a leaf */
 
 /* Segment numbers, in rising order. Zeroed: empty. */
 struct segment_list {
@@ -27,7 +28,7 @@ void segment_list_add(struct segment_list *list, uint64_t segment);
 bool segment_list_has(const struct segment_list *list, uint64_t segment);
 void segment_list_fini(struct segment_list *list);
 
-/* Fills an empty list with the files of the top directory. */
+/* Fills an empty list with the files of the top directory, or of a leaf. */
 must_use enum err segment_list_top(struct disk *disk, const char *top,
 				   struct segment_list *list);
 

@@ -2,10 +2,12 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "body_life.h"
 #include "body_world.h"
 #include "host_disk.h"
 #include "store/body_impl.h"
+#include "store/pages/flag_file.h"
 #include "store/pages/index_rebuild.h"
 
 #ifdef ENABLE_FAULTS /* the limits are tuned */
@@ -25,7 +27,7 @@ static void begin(void)
 {
 	log_set_sink(quiet, NULL);
 	fault_set_tune("body_top_files=2,body_sample_slices=1,"
-		       "body_sort_buffer=2000");
+		       "sorter_memory=200000");
 	body_world_init(&world);
 	disk = disk_sim_disk(world.sim);
 	cr_assert_eq(body_world_open(&world, false), ERR_NONE);
@@ -64,7 +66,12 @@ static void expect_bodies(unsigned count)
 
 static void restart(enum disk_sim_crash how)
 {
-	body_world_crash(&world, NULL, how);
+	static uint64_t seed;
+	struct random_seeded random;
+
+	random_seeded_init(&random, seed++);
+	body_world_crash(&world, how == DISK_SIM_TEAR ? &random.random : NULL,
+			 how);
 	cr_assert_eq(body_world_open(&world, false), ERR_NONE);
 }
 
@@ -193,7 +200,80 @@ Test(body_fan_out, files_that_come_back_after_a_failed_read_are_kept)
 	body_world_fini(&world);
 }
 
-Test(body_fan_out, a_power_cut_at_any_step_loses_no_file)
+Test(body_fan_out, files_that_come_back_after_a_rebuild_are_read)
+{
+	begin();
+	put(0, FEW);
+	fan_out();
+	cr_assert_eq(disk->rename(disk, "bodies/seg", "away"), ERR_NONE);
+	cr_assert_eq(flag_file_set(disk, "bodies", "index.bad"), ERR_NONE);
+	restart(DISK_SIM_KILL);
+	put(FEW, 2 * FEW); /* must not take their numbers */
+	cr_assert_eq(disk->rename(disk, "away", "bodies/seg"), ERR_NONE);
+	fan_out();
+	cr_assert_eq(files(true), 2 * FEW);
+	restart(DISK_SIM_KILL);
+	(void)body_damage_probe(world.store);
+	restart(DISK_SIM_KILL);
+	expect_bodies(2 * FEW);
+	body_world_fini(&world);
+}
+
+/* A probe every 5 s. The turn of the file to be measured never comes. */
+static void expect_loss_within(unsigned probes)
+{
+	struct body_damage damage;
+
+	while (probes-- > 0) {
+		world.store->probed_all = true;
+		world.store->probe_next = 0;
+		cr_assert_not(body_damage_probe(world.store));
+	}
+	body_damage_take(world.store, &damage);
+	cr_assert(damage.widespread);
+}
+
+Test(body_fan_out, a_lost_file_is_found_at_a_start_and_later_within_minutes)
+{
+	begin();
+	put(0, 70);
+	world.store->next_segment = 5000;
+	put(70, 72);
+	fan_out();
+	lose(5001);
+	restart(DISK_SIM_KILL);
+	expect_loss_within(1);
+	lose(69);
+	expect_loss_within(120);
+	expect_bodies(69);
+	body_world_fini(&world);
+}
+
+Test(body_fan_out, a_failed_rebuild_leaves_no_index_without_bodies)
+{
+	bool failed = true;
+
+	for (uint64_t n = 1; failed; n++) {
+		char *index;
+
+		begin();
+		fault_set_tune("store_buffer=1");
+		put(0, FEW);
+		cr_assert_eq(body_store_close(&world.store, true), ERR_NONE);
+		index = host_path(world.dir, "index");
+		cr_assert_eq(store_env_remove(disk, index), ERR_NONE);
+		mem_free(index);
+		disk_sim_fail(world.sim, DISK_SIM_SYNC, n, 1, ERR_FULL);
+		failed = body_world_open(&world, true) != ERR_NONE;
+		if (failed) /* as a node does after it has freed some space */
+			cr_assert_eq(body_world_open(&world, true), ERR_NONE);
+		expect_bodies(FEW);
+		failed |= n < 2 * FEW;
+		body_world_fini(&world);
+	}
+}
+
+static void cut_at_each_step(enum disk_sim_crash how)
 {
 	bool cut = true;
 
@@ -204,7 +284,7 @@ Test(body_fan_out, a_power_cut_at_any_step_loses_no_file)
 		disk_sim_cut_at(world.sim, n);
 		fan_out();
 		cut = disk_sim_is_cut(world.sim);
-		restart(DISK_SIM_DROP);
+		restart(how);
 		expect_bodies(FEW);
 		put(FEW, FEW + 2);
 		fan_out();
@@ -212,6 +292,12 @@ Test(body_fan_out, a_power_cut_at_any_step_loses_no_file)
 		expect_bodies(FEW + 2);
 		body_world_fini(&world);
 	}
+}
+
+Test(body_fan_out, a_power_cut_at_any_step_loses_no_file)
+{
+	cut_at_each_step(DISK_SIM_DROP);
+	cut_at_each_step(DISK_SIM_TEAR);
 }
 
 Test(body_fan_out, a_power_cut_does_not_keep_expunged_mail)
