@@ -58,7 +58,7 @@ static void record(struct body_watch *watch, struct buf *list,
 
 	lock(watch);
 	buf_add(list, &prefix, sizeof(prefix));
-	if (watch->filter)
+	if (watch->filter && !MUTANT("apply_unmarked"))
 		body_filter_add(watch->filter, prefix);
 	unlock(watch);
 }

@@ -12,8 +12,10 @@
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "raft/apply/findings.h"
 #include "store/body_watch.h"
+#include "store/pages/check.h"
 
 #define FILL_KEY slice_str("by_body") /* in the table TIME */
+#define REF_KEY_SIZE (SHA256_SIZE + sizeof(uint64_t) + sizeof(uint32_t))
 
 struct fill {
 	struct mailgroup_body_position next;
@@ -153,6 +155,7 @@ struct mailgroup_refs_status mailgroup_refs_status(struct store_txn *txn)
 bool mailgroup_refs_has(struct store_txn *txn, uint64_t prefix)
 {
 	struct store_key key = mailgroup_number_key(prefix);
+	struct store_key end = mailgroup_number_key(prefix + 1);
 	struct store_cursor cursor;
 	bool found;
 
@@ -161,13 +164,33 @@ bool mailgroup_refs_has(struct store_txn *txn, uint64_t prefix)
 	found = store_cursor_seek(&cursor, store_key_slice(&key)) &&
 		store_cursor_in(&cursor, store_key_slice(&key));
 	store_cursor_fini(&cursor);
+	if (!found)
+		store_check_range(txn, MAILGROUP_TABLE_BY_BODY, REF_KEY_SIZE,
+				  store_key_slice(&key),
+				  prefix < UINT64_MAX ? store_key_slice(&end)
+						      : SLICE_NONE);
 	return found;
+}
+
+bool mailgroup_refs_scan(struct store_txn *txn,
+			 struct mailgroup_body_position *at, unsigned rows,
+			 mailgroup_body *each, void *arg)
+{
+	struct store_key from = mailgroup_message_key(at->mailbox, at->uid);
+	bool more = mailgroup_bodies(txn, at, rows, each, arg);
+	struct store_key to = mailgroup_message_key(at->mailbox, at->uid);
+
+	store_check_range(txn, MAILGROUP_TABLE_FIXED, from.len,
+			  store_key_slice(&from),
+			  more ? store_key_slice(&to) : SLICE_NONE);
+	return more && !store_txn_error(txn);
 }
 
 bool mailgroup_refs_walk(struct store_txn *txn, struct sha256 *from,
 			 unsigned count, mailgroup_body *each, void *arg)
 {
-	struct store_key key = mailgroup_hash_key(from);
+	const struct store_key first = mailgroup_hash_key(from);
+	struct store_key key = first;
 	struct store_cursor cursor;
 	struct ref ref;
 	bool more = false;
@@ -185,6 +208,9 @@ bool mailgroup_refs_walk(struct store_txn *txn, struct sha256 *from,
 		store_key_u8(&key, 0);
 	}
 	store_cursor_fini(&cursor);
+	store_check_range(txn, MAILGROUP_TABLE_BY_BODY, REF_KEY_SIZE,
+			  store_key_slice(&first),
+			  more ? sha256_slice(from) : SLICE_NONE);
 	return more;
 }
 

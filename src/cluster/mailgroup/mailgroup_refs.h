@@ -39,6 +39,14 @@ struct mailgroup_refs_status {
 
 struct mailgroup_refs_status mailgroup_refs_status(struct store_txn *txn);
 
+/*
+ * The next three fail the transaction if a damaged page may have hidden a
+ * reference. This one is otherwise like mailgroup_bodies.
+ */
+bool mailgroup_refs_scan(struct store_txn *txn,
+			 struct mailgroup_body_position *at, unsigned rows,
+			 mailgroup_body *each, void *arg);
+
 /* Does the index have a body with this body_prefix? */
 bool mailgroup_refs_has(struct store_txn *txn, uint64_t prefix);
 

@@ -1,8 +1,7 @@
 /*
  * The marks of a sweep (marks.h).
  *
- *   ATTACH -> each group: SCAN its rows, or LOOK UP the candidates ->
- * QUARANTINE
+ *   ATTACH -> each group: SCAN rows, or LOOK UP candidates -> QUARANTINE
  *
  * "Model step" is a step of test/model/bodies.c.
  */
@@ -53,8 +52,10 @@ static bool is_spoiled(struct marks *marks)
 	for (unsigned i = 0; i < marks->group_count; i++) {
 		const struct marked_group *group = &marks->groups[i];
 
-		*spoiled |= !group->env ||
-			    replica_env(group->group->replica) != group->env;
+		*spoiled |=
+			!group->env ||
+			replica_env(group->group->replica) != group->env ||
+			(group->by_index && store_env_is_damaged(group->env));
 	}
 	return *spoiled;
 }
@@ -132,7 +133,7 @@ static bool look_up(struct marks *marks, struct marked_group *group,
 
 		marks->status.read++;
 		if (!body_filter_has(marks->filter, prefix) &&
-		    mailgroup_refs_has(txn, prefix))
+		    mailgroup_refs_has(txn, prefix) && !MUTANT("index_ignored"))
 			body_filter_add(marks->filter, prefix);
 	}
 	return group->looked_up < marks->candidate_count;
@@ -149,9 +150,10 @@ static enum err group_step(struct marks *marks, struct marked_group *group)
 	if (group->by_index)
 		more = look_up(marks, group, txn);
 	else
-		more = mailgroup_bodies(txn, &group->position,
-					(unsigned)TUNED(sweep_rows, SCAN_ROWS),
-					mark_row, marks);
+		more = mailgroup_refs_scan(
+			txn, &group->position,
+			(unsigned)TUNED(sweep_rows, SCAN_ROWS), mark_row,
+			marks);
 	err = store_txn_error(txn);
 	store_end(&txn);
 	if (err)

@@ -36,7 +36,7 @@ struct marks_status {
 	uint64_t total;  /* an estimate of `read` at the end */
 	bool any_index;  /* some group has a usable reference index */
 	bool quarantine; /* a quarantined replica keeps bodies */
-	bool spoiled;    /* a group was added, removed, parked or replaced */
+	bool spoiled;    /* the groups have changed, or an index is damaged */
 };
 
 struct marks *marks_new(struct node *node, const struct marks_options *options);

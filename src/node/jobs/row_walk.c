@@ -118,7 +118,8 @@ enum err row_walk_step(struct row_walk *walk, unsigned rows,
 	meta_get(txn, &meta);
 	if (!walk->env) {
 		walk->env = env;
-		walk->by_hash = mailgroup_refs_status(txn).usable;
+		walk->by_hash = mailgroup_refs_status(txn).usable &&
+				!store_env_is_damaged(env);
 		if (!walk->by_hash)
 			look(&walk->seen, txn, NULL, NULL);
 		walk->seen.applied = meta.applied_index;

@@ -175,3 +175,13 @@ enum err store_env_check_structure(struct store_env *env)
 {
 	return check(env, true, NULL);
 }
+
+void store_check_range(struct store_txn *txn, unsigned table, size_t key_size,
+		       struct slice from, struct slice to)
+{
+	if (txn->err != ERR_NONE)
+		return;
+	txn->table = table;
+	store_txn_found(txn, store_layout_check_range(txn, key_size, from, to),
+			SLICE_NONE);
+}

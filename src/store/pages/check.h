@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 
 struct store_env;
 struct store_txn;
@@ -24,6 +25,15 @@ must_use enum err store_env_check(struct store_env *env,
 
 /* The same, but a row with a wrong checksum is only recorded as damage. */
 must_use enum err store_env_check_structure(struct store_env *env);
+
+/*
+ * Fails the transaction if a page for the keys from `from` on and before `to`
+ * has lost rows or belongs elsewhere. A cursor would find nothing there and
+ * report no error. An empty `to` is the end of the table. All keys of the
+ * table must have `key_size` bytes.
+ */
+void store_check_range(struct store_txn *txn, unsigned table, size_t key_size,
+		       struct slice from, struct slice to);
 
 /*
  * Lets a write transaction go on after a read has met a damaged page; the file

@@ -61,11 +61,19 @@ struct tree {
 	uint64_t root;
 };
 
+/* The keys from `from` on and before `to`. An empty `to` is no limit. */
+struct range {
+	struct slice from;
+	struct slice to;
+};
+
 struct walk {
 	const struct store_env *env;
 	MDB_txn *txn;
 	unsigned table;
 	const atomic_bool *stop;
+	const struct range *range; /* NULL: the whole table */
+	size_t key_size;           /* of all keys, with `range` */
 
 	const uint8_t *map;
 	size_t page_size;
@@ -249,6 +257,45 @@ static int check_subtree(struct walk *walk, uint64_t number, unsigned height)
 	return rc;
 }
 
+static bool is_before_end(struct slice key, const struct range *range)
+{
+	return range->to.len == 0 || slice_cmp(key, range->to) < 0;
+}
+
+/*
+ * The parent assigns the keys `own` to the page. After a lost write, it is
+ * intact but has the keys of its earlier use.
+ */
+static bool range_fits(struct walk *walk, uint64_t number, unsigned height,
+		       struct range own)
+{
+	const struct page *page = checked_page(walk, number, height);
+	size_t first = height > 1; /* a branch's first key means nothing */
+	size_t last;
+
+	if (page == NULL)
+		return false;
+	last = row_count(page) - 1;
+	if (first <= last && (slice_cmp(key_at(page, first), own.from) < 0 ||
+			      !is_before_end(key_at(page, last), &own)))
+		return false;
+	if (height == 1)
+		return key_at(page, 0).len == walk->key_size &&
+		       key_at(page, last).len == walk->key_size;
+	for (size_t n = search(page, walk->range->from); n <= last; n++) {
+		const struct range child = {
+			n > 0 ? key_at(page, n) : own.from,
+			n < last ? key_at(page, n + 1) : own.to,
+		};
+
+		if (!is_before_end(child.from, walk->range))
+			break;
+		if (!range_fits(walk, child_at(page, n), height - 1, child))
+			return false;
+	}
+	return true;
+}
+
 /* Also finds the map, from the page on which the table is listed. */
 static int find_tree(struct walk *walk, struct tree *tree_r)
 {
@@ -344,7 +391,13 @@ static int run_table(void *arg)
 	if (walk->env->tables[walk->table] == MAP_NO_TABLE || !walk_begin(walk))
 		return 0;
 	rc = find_tree(walk, &tree);
-	return rc == 0 ? check_subtree(walk, tree.root, tree.depth) : rc;
+	if (rc != 0 || tree.depth == 0)
+		return rc;
+	if (walk->range == NULL)
+		return check_subtree(walk, tree.root, tree.depth);
+	if (!range_fits(walk, tree.root, tree.depth, (struct range){ 0 }))
+		return MDB_CORRUPTED;
+	return 0;
 }
 
 int store_layout_check_flush(const struct store_env *env)
@@ -362,6 +415,21 @@ int store_layout_check_table(const struct store_txn *txn,
 		.txn = txn->mdb,
 		.table = txn->table,
 		.stop = stop,
+	};
+
+	return store_guard(run_table, &walk);
+}
+
+int store_layout_check_range(const struct store_txn *txn, size_t key_size,
+			     struct slice from, struct slice to)
+{
+	const struct range range = { from, to };
+	struct walk walk = {
+		.env = txn->env,
+		.txn = txn->mdb,
+		.table = txn->table,
+		.range = &range,
+		.key_size = key_size,
 	};
 
 	return store_guard(run_table, &walk);

@@ -3,8 +3,10 @@
  * came later or stood elsewhere, is found when it is asked for.
  */
 #include <criterion/criterion.h>
+#include <unistd.h>
 
 #include "../../cluster/group.h"
+#include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "raft/apply/meta.h"
@@ -13,6 +15,8 @@
 #include "node/core/node.h"
 #include "node/jobs/row_walk.h"
 #include "store/body_watch.h"
+#include "store/env_impl.h"
+#include "store/flush.h"
 
 #define FROM 7
 #define TO 3 /* the scan comes here first */
@@ -149,6 +153,19 @@ Test(marks, see_what_comes_after_the_scan)
 	cr_assert(!has(b, 5));
 	bench_free(b);
 }
+
+#ifdef ENABLE_FAULTS
+Test(marks, apply_unmarked__misses_what_comes_after_the_scan)
+{
+	struct bench *b = bench_new();
+
+	fault_set_mutant("apply_unmarked");
+	cr_assert_eq(marks_scan(b->marks), ERR_NONE);
+	append(b, FROM, 2);
+	cr_assert(!has(b, 2));
+	bench_free(b);
+}
+#endif
 
 Test(marks, see_a_copy_whose_original_went)
 {
@@ -305,6 +322,111 @@ Test(marks, distrust_an_index_that_lacks_a_row)
 	mailgroup_mark(txn, MAILGROUP_TABLE_BY_BODY, &key);
 	cr_assert_eq(store_commit(&txn), ERR_NONE);
 	bench_free(b);
+}
+
+Test(marks, distrust_an_index_that_is_found_damaged_meanwhile)
+{
+	struct bench *b = bench_with_candidates(100);
+
+	expect_only_the_first_unmarked(b, 2);
+	atomic_store(&b->g.m.env->damaged, true);
+	cr_assert(has(b, 1));
+	atomic_store(&b->g.m.env->damaged, false);
+	bench_free(b);
+}
+
+#define MANY 600
+
+struct lmdb_page {
+	uint64_t number;
+	uint16_t unused;
+	uint16_t flags;
+	uint16_t free_from; /* 16, and 2 for each row */
+	uint8_t rest[4082];
+};
+
+/* Writes the page, and marks. Returns whether that succeeded. */
+static bool expect_all_marked(struct bench *b, bool partial, int fd,
+			      const struct lmdb_page *page)
+{
+	const struct marks_options options = {
+		.candidates = partial ? &b->candidates : NULL,
+	};
+	enum err err;
+
+	cr_assert_eq(pwrite(fd, page, sizeof(*page),
+			    (off_t)(page->number * sizeof(*page))),
+		     sizeof(*page));
+	atomic_store(&b->g.m.env->damaged, false);
+	marks_free(&b->marks);
+	b->marks = marks_new(&b->node, &options);
+	err = marks_scan(b->marks);
+	for (unsigned i = 0; i < MANY; i++)
+		if (!has(b, i))
+			cr_assert_fail("body %u would be dropped", i);
+	return !err;
+}
+
+/* Each large leaf loses rows, or has those of another, as after a lost write.
+ */
+static void damage_each_leaf(bool partial, bool truncate)
+{
+	struct bench *b = bench_new();
+	struct lmdb_page other = { 0 };
+	struct lmdb_page page;
+	unsigned noticed = 0;
+	int fd;
+
+	if (b->g.m.env->page_size != sizeof(page)) {
+		bench_free(b);
+		cr_skip_test("needs pages of 4 KiB");
+	}
+	group_index_bodies(&b->g, 1);
+	for (unsigned i = 0; i < 2 * MANY; i++) {
+		struct sha256 hash = group_hash(i);
+		uint64_t prefix = body_prefix(&hash);
+
+		buf_add(&b->candidates, &prefix, sizeof(prefix));
+		if (i < MANY)
+			append(b, FROM, i);
+	}
+	cr_assert_eq(store_env_flush(b->g.m.env), ERR_NONE);
+	cr_assert_eq(mdb_env_get_fd(b->g.m.env->mdb, &fd), 0);
+	for (off_t at = 0; pread(fd, &page, sizeof(page), at) == sizeof(page);
+	     at += (off_t)sizeof(page)) {
+		struct lmdb_page damaged = truncate ? page : other;
+
+		if (page.flags != 2 || page.free_from < 16 + 2 * 30)
+			continue;
+		damaged.number = page.number;
+		if (truncate)
+			damaged.free_from -= 8;
+		noticed += !expect_all_marked(b, partial, fd, &damaged);
+		cr_assert(expect_all_marked(b, partial, fd, &page));
+		other = page;
+	}
+	cr_assert_gt(noticed, 3);
+	bench_free(b);
+}
+
+Test(marks, notice_a_lost_write_in_the_index)
+{
+	damage_each_leaf(true, false);
+}
+
+Test(marks, notice_vanished_rows_in_the_index)
+{
+	damage_each_leaf(true, true);
+}
+
+Test(marks, notice_a_lost_write_in_the_messages)
+{
+	damage_each_leaf(false, false);
+}
+
+Test(marks, notice_vanished_rows_in_the_messages)
+{
+	damage_each_leaf(false, true);
 }
 
 static void count_body(void *count, const struct sha256 *hash unused_arg,
