@@ -10,7 +10,7 @@ import murder
 from murder import noise as message
 from murder import ok
 from polling import until
-from small_disk import SETTINGS, SmallDisk, need_root
+from small_disk import SETTINGS, TUNE, SmallDisk, need_root
 
 test = murder.Tests()
 
@@ -101,6 +101,29 @@ def expunged_mail_is_reclaimed_without_a_command():
         imap.logout()
         expect_mail(node, [n for n in taken if n not in gone] + [1000], size)
         node.verify()
+
+
+@test
+def partial_sweeps_reclaim_uploads_that_became_no_message():
+    if not murder.has_faults():
+        return
+    with SmallDisk(tune=TUNE + ",ref_index_from=1,ref_index_ms=50") as node:
+        node.user("john")
+        with node.imap("john") as imap, node.imap("john") as other:
+            ok(imap.append("INBOX", None, None, message(0, 100)))
+            ok(imap.create("Gone"))
+            node.await_log("the reference index is complete")
+            node.sweep()
+            text = message(1, 12 << 20)
+            imap.send(b"t APPEND Gone {%d}\r\n" % len(text))
+            assert imap.readline().startswith(b"+")
+            ok(other.delete("Gone"))
+            imap.send(text + b"\r\n")
+            assert imap.readline().startswith(b"t NO")
+            ok(imap.append("INBOX", None, None, message(2, 100)))
+        node.disk.fill(leave=3 << 20)  # space_min is 4M
+        node.await_log("sweep: 1 bodies dropped")
+        await_state(node, "well")
 
 
 def await_log(node, text):

@@ -16,8 +16,9 @@ OFTEN = INDEXED + (",upkeep_ms=50,sweep_first_ms=50,sweep_ms=50,sweep_rows=3,"
 COMPLETE = "the reference index is complete"
 
 
-def two_groups(tune):
-    return murder.Node(settings="mail_groups = 2;", env={"MURDER_TUNE": tune})
+def two_groups(tune, **options):
+    return murder.Node(settings="mail_groups = 2;", env={"MURDER_TUNE": tune},
+                       **options)
 
 
 def fill(node, user, messages):
@@ -90,6 +91,37 @@ def the_index_is_finished_after_a_crash():
         node.await_log(COMPLETE)
         assert await_sweep(node, 3)[0] == "full"
         assert node.verify()["bodies"] == 37
+
+
+@test
+def the_first_sweep_after_a_restart_frees_what_was_queued():
+    with two_groups(INDEXED) as node:
+        fill(node, "john", map(message, range(10)))
+        await_indexes(node, 1)
+        expunge(node, "john", "1:4")
+        node.stop()
+        node.start({"MURDER_TUNE": "upkeep_ms=50,sweep_first_ms=50"})
+        assert await_sweep(node, 4)[0] == "full"
+
+
+@test
+def a_power_cut_after_a_partial_sweep_keeps_a_body_that_came_back():
+    texts = [murder.noise(i, size)
+             for i, size in enumerate([500, 30_000, 100_000] * 3)]
+    for mode in "lose", "tear":
+        with two_groups(OFTEN, shim=True) as node:
+            fill(node, "john", texts)
+            await_indexes(node, 1)
+            expunge(node, "john", "1:6")
+            assert await_sweep(node, 6)[0] == "partial"
+            fill(node, "jane", texts[3:])
+            expunge(node, "john", "7:9")
+            node.kill()
+            node.power_cut(mode, 1)
+            node.start()
+            node.sweep()
+            found = node.verify()
+            assert (found["messages"], found["bodies"]) == (6, 6), found
 
 
 @test

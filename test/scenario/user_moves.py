@@ -368,6 +368,20 @@ def a_sweep_frees_space_while_a_user_moves():
 
 
 @test
+def a_sweep_keeps_the_uploads_that_the_target_may_have_refused():
+    with Apart() as nodes:
+        _, source, target = nodes.nodes
+        target.sweep()
+        source.kill()
+        target.ctl("user", "move", "john", "2", "--no-wait")
+        deliver(target, "jane", 1, 50_000)
+        assert target.sweep()["holds"] == 0
+        source.start()
+        until(lambda: not moves(target), "the move does not end", PATIENCE_S)
+        assert target.sweep()["holds"] == 1
+
+
+@test
 def a_dead_target_does_not_keep_the_source_frozen():
     if not murder.has_faults():
         return

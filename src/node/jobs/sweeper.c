@@ -77,10 +77,10 @@ static struct body_stats stats_of(const struct sweeper *sweeper)
 /* ---- callbacks of the store: on other threads, one at a time ---- */
 
 /*
- * A write that a frozen mailbox refuses is resolved, but is repeated in the
- * user's new group with the same body. True also if it cannot be known.
+ * Both groups of a move refuse writes for a while. Such a write is resolved,
+ * but is repeated with the same body. True also if it cannot be known.
  */
-static bool user_leaves(struct sweeper *sweeper, uint32_t group)
+static bool user_moves(struct sweeper *sweeper, uint32_t group)
 {
 	struct replica *directory = node_directory(sweeper->node);
 	uint64_t applied = replica_applied(directory);
@@ -102,7 +102,8 @@ static bool user_leaves(struct sweeper *sweeper, uint32_t group)
 		moves->applied = applied;
 	}
 	for (unsigned i = 0; i < moves->count; i++)
-		if (moves->list[i].source == group)
+		if (moves->list[i].source == group ||
+		    moves->list[i].target == group)
 			return true;
 	return false;
 }
@@ -140,7 +141,7 @@ static bool is_resolved(void *arg, const struct body_hold *hold)
 	resolved = replica_op_resolved(replica, txn, &op) &&
 		   store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
-	return resolved && !user_leaves(sweeper, hold->group);
+	return resolved && !user_moves(sweeper, hold->group);
 }
 
 static bool is_named(void *arg, const struct sha256 *hash)
@@ -281,6 +282,8 @@ static void ended(struct flow *flow)
 	/* Deleting a quarantined replica queues nothing. */
 	if (result.err || status.quarantine || !status.any_index)
 		sweeper_want_full(sweeper);
+	if (result.bodies > 0 && sweeper->sweep.partial)
+		PROBE("sweep: a partial one drops a body");
 	if (result.bodies > 0)
 		LOG_INFO("sweep: %" PRIu64 " bodies dropped, %" PRIu64
 			 " bytes freed (%s, %" PRIu64 " rows read)",
@@ -300,6 +303,11 @@ void sweeper_start(struct sweeper *sweeper)
 void sweeper_want_full(struct sweeper *sweeper)
 {
 	sweeper->full_at_ms = 0;
+}
+
+bool sweeper_left_uploads(const struct sweeper *sweeper)
+{
+	return sweeper->sweep.partial && sweeper->sweep.holds > 0;
 }
 
 /* Holds count as well, because each one that ends is deferred. */

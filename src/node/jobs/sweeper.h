@@ -18,6 +18,9 @@ void sweeper_free(struct sweeper **sweeperp);
 /* Makes the next sweep a full one. */
 void sweeper_want_full(struct sweeper *sweeper);
 
+/* The last sweep has ended holds, and the next one examines their bodies. */
+bool sweeper_left_uploads(const struct sweeper *sweeper);
+
 /* A partial sweep should run now, before a queue overflows. */
 bool sweeper_has_backlog(struct sweeper *sweeper);
 

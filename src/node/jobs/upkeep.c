@@ -71,7 +71,7 @@ struct upkeep {
 	void *next_arg;
 
 	uint64_t began_ms;      /* of the last sweep */
-	uint64_t swept_changes; /* count_changes() then; 0 if it failed */
+	uint64_t swept_changes; /* count_changes() then; 0 if work is left */
 	uint64_t reclaim_at_ms; /* on a full disk, not before */
 };
 
@@ -323,6 +323,8 @@ static void swept(void *arg, const struct upkeep_result *result)
 
 	upkeep->missed_at_ms = now + (now - upkeep->began_ms) +
 			       TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
+	if (sweeper_left_uploads(upkeep->sweeper))
+		upkeep->swept_changes = 0;
 	upkeep->result.bodies += result->bodies;
 	upkeep->result.holds += result->holds;
 	upkeep->result.octets += result->octets;
