@@ -12,6 +12,8 @@
  */
 #include "node/control/scrubber.h"
 
+#include <inttypes.h>
+
 #include "base/arena.h"
 #include "base/fault.h"
 #include "base/log.h"
@@ -25,6 +27,7 @@
 #include "store/body.h"
 
 #define LOOK_MS 5000
+#define PROGRESS_MS 60000
 /* Between two commands: a million rows take about a minute. */
 #define PAUSE_MS 50
 
@@ -49,6 +52,15 @@ struct past {
 	struct sameness_past of;
 };
 
+/* Of the round for which this node has last proposed. */
+struct progress {
+	uint32_t group;
+	uint64_t round;
+	unsigned table;
+	uint64_t rows; /* of that table, since this node has led the round */
+	uint64_t logged_ms;
+};
+
 struct scrubber {
 	struct node *node;
 	struct timer timer;
@@ -58,6 +70,7 @@ struct scrubber {
 	uint64_t began_ms;
 	uint64_t judged_ms;
 	uint64_t proposed_ms;
+	struct progress progress;
 	uint32_t rows;            /* of the next command */
 	struct list pasts;        /* of groups that were judged */
 	unsigned place;           /* of the group that had the last command */
@@ -213,6 +226,35 @@ static bool is_due(struct scrubber *scrubber, struct replica *replica,
 	return scrubber->conf.count > 1; /* else there is nobody to ask */
 }
 
+static void log_progress(struct scrubber *scrubber,
+			 const struct node_group *group, struct store_txn *txn,
+			 const struct scrub *scrub)
+{
+	struct progress *progress = &scrubber->progress;
+	const struct replica_fsm *fsm = group->number
+						? &group->fsm.mail.fsm
+						: &group->fsm.directory.fsm;
+	unsigned tables = REPLICA_TABLE_COUNT + fsm->table_count;
+	uint64_t now = now_ms(scrubber);
+
+	if (progress->group != group->number || progress->round != scrub->round)
+		*progress = (struct progress){ .group = group->number,
+					       .round = scrub->round,
+					       .logged_ms = now };
+	if (progress->table != scrub->state.table)
+		progress->rows = 0;
+	progress->table = scrub->state.table;
+	if (progress->table >= tables ||
+	    now - progress->logged_ms < TUNED(scrub_progress_ms, PROGRESS_MS))
+		return;
+	progress->logged_ms = now;
+	LOG_INFO("group %u: state scrub: hashed %" PRIu64 " of about %" PRIu64
+		 " rows",
+		 group->number,
+		 state_hash_rows(txn, progress->table) + progress->rows,
+		 state_hash_rows(txn, tables));
+}
+
 /* What the group wants next; false: nothing, from this node. */
 static bool wants(struct scrubber *scrubber, const struct node_group *group,
 		  struct scrub_command *command_r)
@@ -228,8 +270,10 @@ static bool wants(struct scrubber *scrubber, const struct node_group *group,
 		return false;
 	scrub_get(txn, &scrub);
 	good = store_txn_error(txn) == ERR_NONE;
-	store_end(&txn);
 	replica_get_status(replica, &status);
+	if (good && status.leader && scrub.round != 0)
+		log_progress(scrubber, group, txn, &scrub);
+	store_end(&txn);
 	*command_r = (struct scrub_command){
 		.round = scrub.round,
 		.rows = scrub.round == 0 || scrub.more ? scrubber->rows : 0,
@@ -258,6 +302,8 @@ static void proposed(struct proposal *proposal)
 	struct scrubber *scrubber = proposal->owner;
 
 	scrubber->busy = false;
+	if (!proposal->err)
+		scrubber->progress.rows += scrubber->rows;
 	adjust_rows(scrubber);
 	if (proposal->err) /* it may be full or have no leader for long */
 		scrubber->place++;

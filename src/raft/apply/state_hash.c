@@ -96,6 +96,16 @@ bool state_hash_step(struct state_hash *state, struct store_txn *txn,
 	return false;
 }
 
+uint64_t state_hash_rows(struct store_txn *txn, unsigned count)
+{
+	uint64_t rows = 0;
+
+	for (unsigned table = 0; table < count; table++)
+		if (!is_own(table))
+			rows += store_count(txn, table);
+	return rows;
+}
+
 uint64_t state_hash(struct store_txn *txn, unsigned first, unsigned count)
 {
 	struct state_hash state;

@@ -38,6 +38,9 @@ void state_hash_begin(struct state_hash *state, unsigned first, unsigned count);
 bool state_hash_step(struct state_hash *state, struct store_txn *txn,
 		     uint64_t rows);
 
+/* How many rows of the first `count` tables are hashed. */
+uint64_t state_hash_rows(struct store_txn *txn, unsigned count);
+
 /* All at once. */
 uint64_t state_hash(struct store_txn *txn, unsigned first, unsigned count);
 
