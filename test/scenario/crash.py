@@ -54,6 +54,7 @@ REPORT = "ERROR: (Address|Leak)Sanitizer|runtime error:"
 # Who reaches these: a log is cut only when two nodes have written to it, and a key
 # is renamed when an operator wants a new one. Bodies are converted after an upgrade.
 ELSEWHERE = {"truncate": "test/sim", "key_half_renamed": "keys.py",
+             "bulk_fetch_ended": "new_replica.py",
              "body_convert_before_sync": "compression.py"}
 # Crash points elsewhere belong to the scenarios of their features.
 SOURCES = ("store/*.c", "store/segments/*.c",

@@ -92,6 +92,7 @@ struct bulk_fetch {
 	uint32_t failed_node; /* the last that did not answer */
 	struct sorter *sorter;
 	struct located current; /* the last that was added or taken */
+	struct sha256 taken;    /* the last that was taken */
 	bool keeps_current;     /* it did not fit into the last batch */
 	struct buf batch;       /* struct located: the next JOB_BATCH */
 	size_t batch_bytes;
@@ -262,8 +263,14 @@ static bool fits_batch(const struct bulk_fetch *bulk,
 
 static bool take_next(struct bulk_fetch *bulk)
 {
-	if (!bulk->keeps_current)
+	bool found = bulk->keeps_current;
+
+	/* Several groups may lack a body. Its arrival is reported to all. */
+	while (!found && !bulk->err) {
 		bulk->err = sorter_next(bulk->sorter, &bulk->current);
+		found = !sha256_eq(&bulk->current.hash, &bulk->taken);
+	}
+	bulk->taken = bulk->current.hash;
 	bulk->keeps_current = false;
 	return !bulk->err;
 }
@@ -451,6 +458,7 @@ static void finish(struct bulk_fetch *bulk)
 		LOG_WARN("the bulk fetch of bodies was interrupted: %s; repair "
 			 "continues with the rest",
 			 err_text(bulk->err));
+	CRASH_POINT("bulk_fetch_ended");
 	bulk->done(bulk->arg);
 	for (unsigned i = 0; i < LANES; i++) {
 		buf_fini(&bulk->lanes[i].request.hashes);

@@ -23,6 +23,7 @@ struct bench {
 	bool none_listed; /* the table of missing bodies is empty */
 	unsigned most;    /* fetches at a time */
 	bool batches;     /* the feature level allows them */
+	bool twice;       /* each body is listed twice, as by two groups */
 };
 
 static void quiet(void *arg unused_arg, enum log_level level unused_arg,
@@ -39,7 +40,7 @@ static bool names(void *arg, bool missing, struct repair_place *place,
 	if (missing && b->none_listed)
 		return false;
 	while (*count_r < max && place->uid < b->named) {
-		struct buf octets = body_octets(place->uid, SIZE);
+		struct buf octets = body_octets(place->uid >> b->twice, SIZE);
 		struct repair_name *name = &list[(*count_r)++];
 
 		name->group = TOWN_GROUP;
@@ -367,6 +368,19 @@ Test(repair, many_bodies_come_in_few_requests_in_the_order_of_the_source)
 	cr_assert_lt(jumps, 20);
 	repair_stop(b->repair);
 	town_power_cut(b->town, 0);
+	cr_assert(has_all(b));
+	bench_free(b);
+}
+
+Test(repair, a_body_that_two_groups_lack_is_transferred_once)
+{
+	struct bench *b = bulk_bench_new(300, UINT32_MAX);
+
+	b->twice = true;
+	b->named = 600;
+	await_round(b);
+	cr_assert_eq(status_of(b).missing.mended, 300);
+	b->named = 300;
 	cr_assert(has_all(b));
 	bench_free(b);
 }
