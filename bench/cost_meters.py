@@ -42,9 +42,10 @@ def total_cpu_s(pids: list[int]) -> float:
     """
     while True:
         family = {p.pid: p.reaped_ticks for p in proctree.tree(pids)}
-        with contextlib.suppress(OSError):  # one has exited: count again
+        with contextlib.suppress(OSError, IndexError):  # one has just exited
             living = exact_cpu_s(list(family))
-            if family == {p.pid: p.reaped_ticks for p in proctree.tree(pids)}:
+            if all(proctree.read_process(pid).reaped_ticks == ticks
+                   for pid, ticks in family.items()):
                 break
     own = resource.getrusage(resource.RUSAGE_CHILDREN)
     return (living + sum(family.values()) / os.sysconf("SC_CLK_TCK")
