@@ -10,7 +10,9 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/hunts/M09.script \
 	test/sim/hunts/M10.script \
 	test/sim/hunts/M48.script \
+	test/sim/hunts/apply_unmarked.script \
 	test/sim/regress/claim_of_the_future.script \
+	test/sim/regress/constant_sweeps.script \
 	test/sim/regress/drained.script \
 	test/sim/regress/last_voter_loses_the_demotion.script \
 	test/sim/regress/left_in_a_move.script \
