@@ -12,6 +12,7 @@ from site_mail import Message
 
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
+TLS.set_ecdh_curve("prime256v1")  # the same cost with any openssl.cnf
 FOLDERS = ("Sent", "Trash")
 PAGE = 50  # messages of a webmail listing
 SUMMARY = ("(FLAGS RFC822.SIZE INTERNALDATE BODYSTRUCTURE BODY.PEEK["
@@ -219,6 +220,15 @@ class User:
 
     def read(self, uid: int, message: Message) -> None:
         self.current().read(uid, message)
+
+    def download(self, messages: Messages) -> None:
+        """Without TLS, which Dovecot handles in a second process."""
+        with contextlib.closing(Imap(self.ports["imap"], self.name,
+                                     tls=False)) as client:
+            client.do("EXAMINE INBOX")
+            found = client.fetch(list(messages), "BODY.PEEK[]")
+        for uid, (_, data) in found.items():
+            expect("UID %d is intact" % uid, messages[uid].is_in(data), True)
 
     def search(self, key: str, uids: list[int]) -> None:
         expect(key, sorted(self.current().uids("UID SEARCH " + key)), uids)

@@ -142,14 +142,20 @@ class Day:
         return [self.operation(kind) for kind in kinds]
 
     def attachments(self, most: int) -> tuple[list[Operation], int]:
-        """Reads of distinct messages with an attachment, and their bytes."""
-        found = [(account, uid, message) for account in self.online
-                 for uid, message in account.inbox.items()
-                 if message.shape == "attachment"]
-        some = self.chance.sample(found, min(most, len(found)))
-        return ([account.does("read", User.read, uid, message)
-                 for account, uid, message in some],
-                sum(message.size for _, _, message in some))
+        """Downloads of distinct messages with attachments, and their bytes.
+
+        Each is one long FETCH, so that the cost of a command hardly counts.
+        """
+        downloads, size = [], 0
+        for account in sorted(self.online, key=lambda one: -len(one.inbox)):
+            some = dict([(uid, message)
+                         for uid, message in account.inbox.items()
+                         if message.shape == "attachment"][:most])
+            if some:
+                downloads.append(account.does("read", User.download, some))
+            size += sum(message.size for message in some.values())
+            most -= len(some)
+        return downloads, size
 
     def verifying(self) -> list[Operation]:
         """A sample of the new mail that no other operation reads."""

@@ -18,7 +18,7 @@ TABLES = {
         "writes/busy": ("With sweep and backup: device writes", "KiB"),
         "p99/busy": ("With sweep and backup: p99", "ms"),
         "maintenance": ("Duration of sweep and backup", "s"),
-        "cpu/attachments": ("CPU to FETCH mail with attachments", "s/GB"),
+        "cpu/attachments": ("CPU to FETCH attachments, without TLS", "s/GB"),
         "memory": ("Memory (PSS)", "MB"),
         "disk": ("Disk", "MB"),
         "disk/bodies": ("Disk, message bodies only", "MB")},
