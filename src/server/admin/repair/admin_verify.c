@@ -218,16 +218,45 @@ static void check_message(void *arg, const struct sha256 *hash,
 	buf_fini(&text);
 }
 
+static bool read_begin(struct verify *verify, struct store_env *env)
+{
+	if (env && !store_read_begin(env, &verify->txn))
+		return true;
+	add_finding(verify, "the group is parked: it cannot be read");
+	return false;
+}
+
+static bool read_end(struct verify *verify)
+{
+	enum err err = store_txn_error(verify->txn);
+
+	if (err)
+		add_finding(verify, "a damaged row was found");
+	store_end(&verify->txn);
+	return !err;
+}
+
+/* In short transactions, because LMDB reuses no page that a reader can see. */
+static void check_messages(struct verify *verify, struct store_env *env)
+{
+	struct mailgroup_body_position position = { 0 };
+	bool more = true;
+
+	while (more && read_begin(verify, env)) {
+		more = mailgroup_bodies(verify->txn, &position, WALK_ROWS,
+					check_message, verify);
+		if (!read_end(verify))
+			return;
+	}
+}
+
 static void group_run(struct admin_call *call)
 {
 	struct verify *verify = call->state;
 	struct store_env *env = replica_env(verify->group->replica);
-	struct mailgroup_body_position position = { 0 };
 
-	if (!env || store_read_begin(env, &verify->txn)) {
-		add_finding(verify, "the group is parked: it cannot be read");
+	if (!read_begin(verify, env))
 		return;
-	}
 	if (verify->group->number == 0) {
 		directory_verify(verify->txn, add_finding, verify);
 		names_verify(verify->txn,
@@ -235,13 +264,9 @@ static void group_run(struct admin_call *call)
 			     add_finding, verify);
 	} else {
 		mailgroup_verify(verify->txn, add_finding, verify);
-		while (mailgroup_bodies(verify->txn, &position, WALK_ROWS,
-					check_message, verify))
-			;
 	}
-	if (store_txn_error(verify->txn))
-		add_finding(verify, "a damaged row was found");
-	store_end(&verify->txn);
+	if (read_end(verify) && verify->group->number != 0)
+		check_messages(verify, env);
 	if (store_env_check(env, NULL))
 		add_finding(verify,
 			    "the database file cannot be read completely");
