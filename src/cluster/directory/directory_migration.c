@@ -145,7 +145,7 @@ static bool take_below(struct directory_apply *a, struct slice root,
 	buf_add_octet(&after, '.');
 	directory_migration_walk(&walk, a->txn, buf_slice(&after));
 	while (!found && directory_migration_next(&walk, migration_r) &&
-	       names_is_below(migration_r->top, root))
+	       slice_has_prefix(migration_r->top, buf_slice(&after)))
 		found = directory_is_below(a->txn, migration_r->top, root);
 	if (found)
 		migration_r->top = arena_slice(a->arena, migration_r->top);

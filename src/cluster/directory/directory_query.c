@@ -12,6 +12,7 @@
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/renames/domain_overlap.h"
 #include "raft/apply/row.h"
 
 /* ---- the walk itself ---- */
@@ -69,37 +70,32 @@ static struct store_key behind_name(struct slice name)
 
 /* ---- mailboxes ---- */
 
-#define LEVEL_TREES_END_AT_DOMAINS 14
-
-/* `name` begins with `top`. */
-static bool is_in_other_domain(struct store_txn *txn, struct slice name,
-			       struct slice top)
+static bool trees_end_at_domains(struct store_txn *txn)
 {
 	struct directory_counters counters;
 
-	if (names_domain(name).len <= top.len)
-		return false;
 	directory_counters_get(txn, &counters);
-	return counters.feature_level >= LEVEL_TREES_END_AT_DOMAINS;
+	return counters.feature_level >= DIRECTORY_LEVEL_TREES_END_AT_DOMAINS;
 }
 
 bool directory_is_below(struct store_txn *txn, struct slice name,
 			struct slice top)
 {
-	return names_is_below(name, top) && !is_in_other_domain(txn, name, top);
+	return names_is_below(name, top) ||
+	       (name.len > top.len && name.data[top.len] == '.' &&
+		slice_has_prefix(name, top) && !trees_end_at_domains(txn));
 }
 
 /* A prefix that ends with '.' means a subtree, which has no other domains. */
-static bool walk_next_name(struct directory_walk *walk)
+static bool walk_next_name(struct directory_walk *walk, bool at_any_level)
 {
 	struct slice prefix = store_key_slice(&walk->prefix);
 	bool found = walk_next(walk);
 
 	if (!slice_has_suffix(prefix, SLICE_LIT(".")))
 		return found;
-	while (found &&
-	       is_in_other_domain(walk->txn, walk->cursor.key,
-				  slice_first(prefix, prefix.len - 1))) {
+	while (found && names_domain(walk->cursor.key).len >= prefix.len &&
+	       (at_any_level || trees_end_at_domains(walk->txn))) {
 		struct store_key end;
 
 		store_key_init(&end);
@@ -125,7 +121,14 @@ void directory_mailbox_walk(struct directory_walk *walk, struct store_txn *txn,
 bool directory_mailbox_next(struct directory_walk *walk,
 			    struct directory_mailbox *mailbox_r)
 {
-	return walk_next_name(walk) &&
+	return walk_next_name(walk, false) &&
+	       directory_mailbox_of_row(walk->txn, &walk->cursor, mailbox_r);
+}
+
+bool directory_subtree_next(struct directory_walk *walk,
+			    struct directory_mailbox *mailbox_r)
+{
+	return walk_next_name(walk, true) &&
 	       directory_mailbox_of_row(walk->txn, &walk->cursor, mailbox_r);
 }
 
@@ -142,7 +145,7 @@ bool directory_has_children(struct store_txn *txn, struct slice name)
 	store_key_u8(&prefix, '.');
 	directory_mailbox_walk(&walk, txn, store_key_slice(&prefix),
 			       SLICE_NONE);
-	while (!found && walk_next_name(&walk))
+	while (!found && walk_next_name(&walk, false))
 		found = !names_is_collection(walk.cursor.key);
 	directory_walk_end(&walk);
 	return found;

@@ -125,10 +125,11 @@ static struct slice new_name(struct directory_apply *a,
 	return slice_of(octets, len);
 }
 
-static bool moves_away(const struct renaming *r, struct slice name)
+static bool moves_away(struct store_txn *txn, const struct renaming *r,
+		       struct slice name)
 {
 	return slice_eq(name, r->command.from) ||
-	       names_is_below(name, r->command.from);
+	       directory_is_below(txn, name, r->command.from);
 }
 
 static enum err look_at_names(struct directory_apply *a,
@@ -143,7 +144,7 @@ static enum err look_at_names(struct directory_apply *a,
 
 		if (name.len > NAMES_MAILBOX_MAX)
 			return ERR_LIMIT;
-		if (!moves_away(r, name) &&
+		if (!moves_away(a->txn, r, name) &&
 		    directory_mailbox_find(a->txn, name, &other))
 			return ERR_EXISTS;
 	}
@@ -203,7 +204,7 @@ static enum err tree_look(struct directory_apply *a, struct renaming *r)
 {
 	enum err err;
 
-	if (names_is_below(r->command.to, r->command.from))
+	if (directory_is_below(a->txn, r->command.to, r->command.from))
 		return ERR_CANNOT;
 	err = collect(a, r);
 	if (err == ERR_NONE && names_is_personal(r->command.to) &&

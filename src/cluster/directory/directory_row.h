@@ -95,8 +95,8 @@ directory_mailbox_is_indexed(const struct directory_mailbox *mailbox)
 }
 
 /*
- * names_is_below, but `acme.com!news` is not below `acme`. Earlier releases
- * take it to be, and replicas must agree, so this holds from feature level 14.
+ * names_is_below for apply. Earlier releases take `acme.com!news` to be below
+ * `acme`. Replicas must agree, so below feature level 14 this does too.
  */
 bool directory_is_below(struct store_txn *txn, struct slice name,
 			struct slice top);

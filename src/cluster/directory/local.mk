@@ -44,6 +44,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_tree.c \
 	src/cluster/directory/directory_user.c \
 	src/cluster/directory/directory_user_rename.c \
+	src/cluster/directory/renames/domain_overlap.c \
+	src/cluster/directory/renames/domain_overlap.h \
 	src/cluster/directory/renames/tree_renames.c \
 	src/cluster/directory/renames/tree_renames.h \
 	src/cluster/directory/directory_verify.c \

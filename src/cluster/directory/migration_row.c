@@ -105,9 +105,9 @@ bool directory_user_is_held(struct store_txn *txn, struct slice user)
 bool directory_tree_is_migrating(struct store_txn *txn, struct slice root)
 {
 	struct directory_migration migration;
-	struct store_cursor cursor;
+	struct directory_walk walk;
 	struct store_key prefix;
-	bool found;
+	bool found = false;
 
 	if (names_check_foreign(root) != ERR_NONE)
 		return false;
@@ -116,11 +116,12 @@ bool directory_tree_is_migrating(struct store_txn *txn, struct slice root)
 	store_key_init(&prefix);
 	store_key_raw(&prefix, root);
 	store_key_u8(&prefix, '.');
-	store_cursor_init(&cursor, txn, DIRECTORY_TABLE_MIGRATION);
-	store_cursor_bound(&cursor, store_key_slice(&prefix));
-	found = store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
-		store_cursor_in(&cursor, store_key_slice(&prefix));
-	store_cursor_fini(&cursor);
+	directory_walk_begin(&walk, txn, DIRECTORY_TABLE_MIGRATION,
+			     store_key_slice(&prefix),
+			     store_key_slice(&prefix));
+	while (!found && directory_walk_step(&walk))
+		found = directory_is_below(txn, walk.cursor.key, root);
+	directory_walk_end(&walk);
 	return found;
 }
 

@@ -151,7 +151,7 @@ struct slice names_leaf(struct slice name)
 bool names_is_below(struct slice name, struct slice top)
 {
 	return name.len > top.len && name.data[top.len] == '.' &&
-	       slice_has_prefix(name, top);
+	       slice_has_prefix(name, top) && names_domain(name).len <= top.len;
 }
 
 /* The component below the INBOX of a personal name; empty if there is none. */

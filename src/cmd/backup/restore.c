@@ -73,10 +73,9 @@ static void choose_root(struct restore *restore, struct choice *choice)
 {
 	for (size_t i = 0; !choice->trees && i < restore->trees.count; i++) {
 		const char *root = restore->trees.at[i].name;
-		size_t len = strlen(root);
 
-		if (strncmp(choice->folder, root, len) == 0 &&
-		    (choice->folder[len] == '\0' || choice->folder[len] == '.'))
+		if (restore_is_in_tree(slice_str(choice->folder),
+				       slice_str(root)))
 			choice->trees = &restore->trees.at[i];
 	}
 }

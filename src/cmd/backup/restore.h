@@ -138,4 +138,7 @@ must_use enum err restore_follow_user(struct restore *restore, json_t *tree,
 must_use enum err restore_account(struct restore *restore, const json_t *tree,
 				  bool one_mailbox);
 
+/* For internal names. `acme.com!news` is not in the tree `acme`. */
+bool restore_is_in_tree(struct slice name, struct slice root);
+
 #endif

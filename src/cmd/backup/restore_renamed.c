@@ -18,14 +18,22 @@ static struct slice slice_field(const json_t *object, const char *key)
 	return slice_str(field_string(object, key));
 }
 
+bool restore_is_in_tree(struct slice name, struct slice root)
+{
+	if (!slice_has_prefix(name, root))
+		return false;
+	name = slice_from(name, root.len);
+	return name.len == 0 ||
+	       (name.data[0] == '.' && slice_find(name, '!') == name.len);
+}
+
 static void rename_mailbox(const struct renaming *renaming, json_t *record)
 {
 	struct slice name = slice_field(record, "name");
 	size_t len = renaming->old_inbox.len;
 	struct buf text = { 0 };
 
-	if (!slice_has_prefix(name, renaming->old_inbox) ||
-	    (name.len > len && name.data[len] != '.'))
+	if (!restore_is_in_tree(name, renaming->old_inbox))
 		return;
 	buf_add_slice(&text, renaming->new_inbox);
 	buf_add_slice(&text, slice_from(name, len));

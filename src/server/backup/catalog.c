@@ -7,6 +7,7 @@
  * between pages, so a RENAME inside it is seen whole or not at all.
  */
 #include "base/mem.h"
+#include "cluster/directory/renames/domain_overlap.h"
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
@@ -80,7 +81,7 @@ static json_t *add_tree(struct catalog *catalog, struct slice root,
 	if (directory_mailbox_find(catalog->txn, root, &mailbox))
 		add_mailbox(catalog, &mailbox, view, mailboxes);
 	below_walk(&walk, catalog->txn, root);
-	while (directory_mailbox_next(&walk, &mailbox))
+	while (directory_subtree_next(&walk, &mailbox))
 		add_mailbox(catalog, &mailbox, view, mailboxes);
 	directory_walk_end(&walk);
 	catalog->count += json_array_size(mailboxes);
@@ -122,7 +123,7 @@ static bool opens_shared_tree(struct store_txn *txn, struct slice name)
 	if (directory_mailbox_find(txn, root, &first))
 		return slice_eq(root, name);
 	below_walk(&walk, txn, root);
-	found = directory_mailbox_next(&walk, &first) &&
+	found = directory_subtree_next(&walk, &first) &&
 		slice_eq(first.name, name);
 	directory_walk_end(&walk);
 	return found;

@@ -377,7 +377,8 @@ static void walk_subscriptions(struct list_op *op, struct store_txn *txn,
 		else
 			skip = add_subscribed(op, name) &&
 			       skip_deep(op, name, &after);
-		if (skip) {
+		/* The domain acme.com sorts among the subfolders of acme. */
+		if (skip && (start.len > 0 || names_domain(name).len > 0)) {
 			directory_walk_end(&walk);
 			directory_subscription_walk(&walk, txn, user_id, after);
 		}

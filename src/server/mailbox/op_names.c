@@ -7,6 +7,7 @@
  */
 #include "cluster/access/user_rename.h"
 #include "cluster/directory/name_rules.h"
+#include "cluster/directory/renames/domain_overlap.h"
 #include "node/core/inheritance.h"
 #include "server/mailbox/administration.h"
 #include "server/mailbox/foreign_names.h"
@@ -254,7 +255,7 @@ static enum err may_take_subfolders(struct names_op *op, struct store_txn *txn)
 		SLICE_NONE);
 	/* RENAME itself refuses a larger tree. */
 	for (unsigned i = 0; allowed && i < DIRECTORY_TREE_MAX &&
-			     directory_mailbox_next(&walk, &mailbox);
+			     directory_subtree_next(&walk, &mailbox);
 	     i++)
 		allowed = (access_rights(&access, &mailbox) &
 			   RIGHT_DELETE_MAILBOX) != 0;
@@ -369,10 +370,27 @@ static struct flow_next plan(struct flow *flow)
 	return flow_check(flow, err, PROPOSE);
 }
 
+static enum err check_overlap(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+	struct buf why = { 0 };
+
+	if (!domain_overlap_refuses(txn, op->kind,
+				    buf_slice(&flow->proposal.body), &why))
+		return ERR_NONE;
+	ask->why = arena_printf(ask->arena, "%s", buf_cstr(&why));
+	buf_fini(&why);
+	return ERR_CANNOT;
+}
+
 static struct flow_next propose(struct flow *flow)
 {
 	struct names_op *op = flow->owner;
+	enum err err = flow_read(flow, 0, check_overlap);
 
+	if (err)
+		return flow_end(flow, err);
 	return imap_op_propose(flow, 0, op->kind, ERR_NONE, CHECK);
 }
 

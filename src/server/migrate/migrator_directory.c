@@ -4,6 +4,7 @@
  */
 #include "auth/keys.h"
 #include "cluster/directory/name_rules.h"
+#include "cluster/directory/renames/domain_overlap.h"
 #include "io/pool.h"
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
@@ -156,7 +157,7 @@ static enum err locate_shared(struct migrator *migrator, struct store_txn *txn,
 	migrator->top = top;
 	walk_tree(migrator, txn, &walk);
 	if (directory_mailbox_find(txn, top, &mailbox) ||
-	    directory_mailbox_next(&walk, &mailbox))
+	    directory_subtree_next(&walk, &mailbox))
 		*home_r = directory_mailbox_home(txn, &mailbox,
 						 &migrator->backend);
 	else if (directory_backend_default(txn, &migrator->backend))
@@ -368,7 +369,7 @@ static enum err check_all_listed(struct migrator *migrator,
 	if (migrator->hold == 0 && !migrator->request.dry_run)
 		return ERR_NONE;
 	walk_tree(migrator, txn, &walk);
-	while (directory_mailbox_next(&walk, &mailbox))
+	while (directory_subtree_next(&walk, &mailbox))
 		count += is_on_source(migrator, txn, &mailbox);
 	directory_walk_end(&walk);
 	if (count <= copied)
@@ -528,7 +529,7 @@ static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 	    !pull_has_folder(migrator->pull, mailbox.name))
 		report_unlisted(migrator, &mailbox);
 	walk_tree(migrator, txn, &walk);
-	while (directory_mailbox_next(&walk, &mailbox)) {
+	while (directory_subtree_next(&walk, &mailbox)) {
 		enum source_dav dav = source_name_dav(mailbox.name);
 
 		if (mailbox.group != 0 ||

@@ -7,6 +7,7 @@
 #include "server/migrate/old_account.h"
 
 #include "base/mem.h"
+#include "cluster/directory/renames/domain_overlap.h"
 #include "node/core/node_read.h"
 #include "node/jobs/adopt.h"
 #include "server/migrate/source_names.h"
@@ -126,7 +127,7 @@ static enum old_account_state read_directory(struct old_account *account)
 	buf_add_octet(&name, '.');
 	directory_mailbox_walk(&walk, txn, buf_slice(&name), SLICE_NONE);
 	while (state != OLD_ACCOUNT_COPIED &&
-	       directory_mailbox_next(&walk, &mailbox))
+	       directory_subtree_next(&walk, &mailbox))
 		add_mailbox(account, &mailbox);
 	directory_walk_end(&walk);
 	if (store_txn_error(txn))

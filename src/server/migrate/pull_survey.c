@@ -275,8 +275,7 @@ static void defer_altered(struct pull *pull, const struct imap_listed *listed,
 static bool is_in_tree(const struct pull *pull, struct slice name)
 {
 	return slice_eq(name, pull->config.top) ||
-	       (names_is_below(name, pull->config.top) &&
-		slice_eq(names_domain(name), names_domain(pull->config.top)));
+	       names_is_below(name, pull->config.top);
 }
 
 static bool cut_domain(struct slice *name, struct slice domain)

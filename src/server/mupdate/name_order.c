@@ -114,7 +114,7 @@ static bool has_dotted_names(struct store_txn *txn, struct slice start)
 	buf_printf(&after, "%.*s.", SLICE_FMT(start));
 	directory_mailbox_walk(&walk, txn, SLICE_NONE, buf_slice(&after));
 	found = directory_mailbox_next(&walk, &mailbox) &&
-		names_is_below(mailbox.name, start);
+		slice_has_prefix(mailbox.name, buf_slice(&after));
 	directory_walk_end(&walk);
 	buf_fini(&after);
 	return found;

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory_move.h"
+#include "cluster/directory/renames/domain_overlap.h"
 #include "cluster/plan/rebalance.h"
 #include "node/core/node_read.h"
 #include "server/admin/accounts/admin_user_name.h"
@@ -187,11 +188,26 @@ static struct flow_next look(struct flow *flow)
 	return flow_on_pool(flow, look_work, DECIDE);
 }
 
+static enum err check_overlap(struct flow *flow, struct store_txn *txn)
+{
+	struct admin_call *call = flow->owner;
+
+	return domain_overlap_refuses(txn, DIRECTORY_MOVE_USER,
+				      buf_slice(&flow->proposal.body),
+				      &call->why)
+		       ? ERR_CANNOT
+		       : ERR_NONE;
+}
+
 static struct flow_next propose(struct flow *flow,
 				const struct directory_move_user *command)
 {
 	enum err err = directory_move_user_encode(command, flow_command(flow));
 
+	if (!err)
+		err = flow_read(flow, 0, check_overlap);
+	if (err == ERR_CANNOT)
+		return flow_end(flow, err);
 	return flow_propose(flow, 0, DIRECTORY_MOVE_USER, err, PROPOSED);
 }
 

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
+#include "cluster/directory/renames/domain_overlap.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/admin_query.h"
@@ -114,7 +115,7 @@ static void add_tree(struct job *job, struct store_txn *txn, struct slice user)
 		add_box(job, &mailbox);
 	buf_add_octet(&name, '.');
 	directory_mailbox_walk(&walk, txn, buf_slice(&name), SLICE_NONE);
-	while (directory_mailbox_next(&walk, &mailbox))
+	while (directory_subtree_next(&walk, &mailbox))
 		if (!names_is_collection(mailbox.name))
 			add_box(job, &mailbox);
 	directory_walk_end(&walk);

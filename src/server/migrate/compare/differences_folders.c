@@ -5,6 +5,7 @@
 #include "base/slice_set.h"
 #include "cluster/access/access.h"
 #include "cluster/directory/migration.h"
+#include "cluster/directory/renames/domain_overlap.h"
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
 #include "server/migrate/compare/differences.h"
@@ -236,7 +237,7 @@ void differences_report_additions(struct differences *diff, struct slice top)
 		return;
 	report_added_subscriptions(diff, user.id);
 	directory_mailbox_walk(&walk, diff->txn, slice_str(below), SLICE_NONE);
-	while (directory_mailbox_next(&walk, &mailbox)) {
+	while (directory_subtree_next(&walk, &mailbox)) {
 		if (directory_is_served(&mailbox) &&
 		    source_name_dav(mailbox.name) == SOURCE_DAV_NONE &&
 		    !old_view_find(diff->view, mailbox.name))

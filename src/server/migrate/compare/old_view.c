@@ -76,6 +76,9 @@ bool old_view_has_children(const struct old_view *view, struct slice name)
 	start = buf_slice(&prefix);
 	first = old_folder_by_name(
 		tree_lower(&view->by_name, &start, seek_name));
+	while (first && slice_has_prefix(first->name.text, start) &&
+	       !names_is_below(first->name.text, name))
+		first = old_folder_by_name(tree_next(&first->name.node));
 	buf_fini(&prefix);
 	return first && names_is_below(first->name.text, name);
 }
