@@ -9,8 +9,10 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/hunts/M02.script \
 	test/sim/hunts/M09.script \
 	test/sim/hunts/M10.script \
+	test/sim/hunts/M45.script \
 	test/sim/hunts/M48.script \
 	test/sim/hunts/apply_unmarked.script \
+	test/sim/hunts/M57.script \
 	test/sim/regress/claim_of_the_future.script \
 	test/sim/regress/constant_sweeps.script \
 	test/sim/regress/drained.script \
