@@ -160,7 +160,7 @@ enum err node_group_open(struct node *node,
 	struct node_group *group = mem_zalloc(1, sizeof(*group));
 	struct proposer *proposer =
 		identity->group ? node_proposer(node, identity->group) : NULL;
-	struct replica *replica;
+	struct replica *replica = NULL;
 	struct replica_options options = {
 		.group = identity->group,
 		.raft_id = identity->raft_id,
