@@ -10,12 +10,14 @@
 
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 #include "raft/apply/findings.h"
 #include "store/body_watch.h"
 #include "store/pages/check.h"
 
 #define FILL_KEY slice_str("by_body") /* in the table TIME */
 #define REF_KEY_SIZE (SHA256_SIZE + sizeof(uint64_t) + sizeof(uint32_t))
+#define BUCKET_KEY_SIZE 2
 
 struct fill {
 	struct mailgroup_body_position next;
@@ -70,15 +72,62 @@ static bool ref_at(const struct store_cursor *cursor, struct ref *ref_r)
 					  &ref_r->mailbox, &ref_r->uid);
 }
 
-static void index_row(void *txn, const struct sha256 *hash, uint64_t mailbox,
-		      uint32_t uid)
+/*
+ * The index rows whose keys begin alike form a bucket. Its checksum is the XOR
+ * of the hashes of these keys. It lies in another table, and so on another
+ * page.
+ */
+static struct slice bucket_of(const struct store_key *key)
 {
-	struct store_key key = ref_key(hash, mailbox, uid);
+	return slice_of(key->octets, BUCKET_KEY_SIZE);
+}
 
-	mailgroup_mark(txn, MAILGROUP_TABLE_BY_BODY, &key);
+/* Adds the number of its rows to `*rows`. */
+static bool bucket_is_whole(struct store_txn *txn, struct slice bucket,
+			    uint64_t *rows)
+{
+	uint64_t sum = row_number(txn, MAILGROUP_TABLE_BODY_SUM, bucket);
+	struct store_cursor cursor;
+
+	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_BODY);
+	store_cursor_bound(&cursor, bucket);
+	for (store_cursor_seek(&cursor, bucket);
+	     store_cursor_in(&cursor, bucket); store_cursor_next(&cursor)) {
+		sum ^= xxh3(cursor.key);
+		++*rows;
+	}
+	store_cursor_fini(&cursor);
+	return sum == 0;
 }
 
 /* ---- apply ---- */
+
+/* For an index row that was just added or deleted. */
+static void update_sum(struct mailgroup_apply *a, const struct store_key *key)
+{
+	const unsigned table = MAILGROUP_TABLE_BODY_SUM;
+	uint64_t sum = row_number(a->txn, table, bucket_of(key)) ^
+		       xxh3(store_key_slice(key));
+
+	if (sum)
+		row_put_number(a->txn, a->scratch, table, bucket_of(key), sum);
+	else
+		store_del(a->txn, table, bucket_of(key));
+}
+
+static void index_row(void *apply, const struct sha256 *hash, uint64_t mailbox,
+		      uint32_t uid)
+{
+	struct mailgroup_apply *a = apply;
+	struct store_key key = ref_key(hash, mailbox, uid);
+	struct store_value value;
+
+	if (store_get(a->txn, MAILGROUP_TABLE_BY_BODY, store_key_slice(&key),
+		      &value))
+		return;
+	mailgroup_mark(a->txn, MAILGROUP_TABLE_BY_BODY, &key);
+	update_sum(a, &key);
+}
 
 void mailgroup_ref_add(struct mailgroup_apply *a, uint64_t mailbox,
 		       uint32_t uid, const struct mailgroup_fixed *fixed)
@@ -88,7 +137,7 @@ void mailgroup_ref_add(struct mailgroup_apply *a, uint64_t mailbox,
 	body_watch_add(a->fsm->watch, &fixed->hash); /* model step B20 */
 	mailgroup_fixed_put(a->txn, a->scratch, mailbox, uid, fixed);
 	if (fill_get(a->txn, &fill))
-		index_row(a->txn, &fixed->hash, mailbox, uid);
+		index_row(a, &fixed->hash, mailbox, uid);
 }
 
 void mailgroup_ref_delete(struct mailgroup_apply *a, uint64_t mailbox,
@@ -102,7 +151,8 @@ void mailgroup_ref_delete(struct mailgroup_apply *a, uint64_t mailbox,
 	body_watch_release(a->fsm->watch, &fixed.hash);
 	store_del(a->txn, MAILGROUP_TABLE_FIXED, store_key_slice(&key));
 	key = ref_key(&fixed.hash, mailbox, uid);
-	store_del(a->txn, MAILGROUP_TABLE_BY_BODY, store_key_slice(&key));
+	if (store_del(a->txn, MAILGROUP_TABLE_BY_BODY, store_key_slice(&key)))
+		update_sum(a, &key);
 }
 
 static void index_bodies_fields(struct codec *codec,
@@ -130,7 +180,7 @@ void mailgroup_apply_index_bodies(struct mailgroup_apply *a)
 	if (fill_get(a->txn, &fill) && fill.done)
 		return;
 	fill.done = !mailgroup_bodies(a->txn, &fill.next, command.rows,
-				      index_row, a->txn);
+				      index_row, a);
 	codec = row_begin(a->scratch);
 	fill_fields(&codec, &fill);
 	row_put(a->txn, MAILGROUP_TABLE_TIME, FILL_KEY, &codec);
@@ -157,6 +207,7 @@ bool mailgroup_refs_has(struct store_txn *txn, uint64_t prefix)
 	struct store_key key = mailgroup_number_key(prefix);
 	struct store_key end = mailgroup_number_key(prefix + 1);
 	struct store_cursor cursor;
+	uint64_t rows = 0;
 	bool found;
 
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_BODY);
@@ -164,12 +215,63 @@ bool mailgroup_refs_has(struct store_txn *txn, uint64_t prefix)
 	found = store_cursor_seek(&cursor, store_key_slice(&key)) &&
 		store_cursor_in(&cursor, store_key_slice(&key));
 	store_cursor_fini(&cursor);
-	if (!found)
-		store_check_range(txn, MAILGROUP_TABLE_BY_BODY, REF_KEY_SIZE,
-				  store_key_slice(&key),
-				  prefix < UINT64_MAX ? store_key_slice(&end)
-						      : SLICE_NONE);
-	return found;
+	if (found)
+		return true;
+	store_check_range(txn, MAILGROUP_TABLE_BY_BODY, REF_KEY_SIZE,
+			  store_key_slice(&key),
+			  prefix < UINT64_MAX ? store_key_slice(&end)
+					      : SLICE_NONE);
+	row_want(txn, bucket_is_whole(txn, bucket_of(&key), &rows));
+	return false;
+}
+
+/* STATE has the same keys as FIXED, so a scan of both notices a lost row. */
+struct scan {
+	struct store_cursor state;
+	bool lost_rows;
+	mailgroup_body *each;
+	void *arg;
+};
+
+/* Such a mailbox loses its rows table by table, FIXED first. */
+static bool may_be_partly_deleted(struct store_txn *txn, uint64_t mailbox)
+{
+	struct mailgroup_sealed sealed;
+
+	return (mailgroup_sealed_get(txn, mailbox, &sealed) &&
+		sealed.purging) ||
+	       mailgroup_is_absent(txn, mailbox);
+}
+
+/* FIXED has no row between the cursor and `to`, which is empty at the end. */
+static void check_gap(struct scan *scan, struct slice to)
+{
+	struct store_cursor *state = &scan->state;
+	struct store_txn *txn = state->txn;
+	uint64_t mailbox;
+	uint32_t uid;
+
+	while (state->valid && (to.len == 0 || slice_cmp(state->key, to) < 0) &&
+	       mailgroup_take_message_key(txn, state->key, &mailbox, &uid)) {
+		struct store_key after =
+			mailgroup_message_key(mailbox, UINT32_MAX);
+
+		scan->lost_rows |= !may_be_partly_deleted(txn, mailbox);
+		store_key_u8(&after, 0);
+		store_cursor_seek(state, store_key_slice(&after));
+	}
+}
+
+static void scan_row(void *arg, const struct sha256 *hash, uint64_t mailbox,
+		     uint32_t uid)
+{
+	struct scan *scan = arg;
+	struct store_key key = mailgroup_message_key(mailbox, uid);
+
+	check_gap(scan, store_key_slice(&key));
+	if (store_cursor_in(&scan->state, store_key_slice(&key)))
+		store_cursor_next(&scan->state);
+	scan->each(scan->arg, hash, mailbox, uid);
 }
 
 bool mailgroup_refs_scan(struct store_txn *txn,
@@ -177,12 +279,21 @@ bool mailgroup_refs_scan(struct store_txn *txn,
 			 mailgroup_body *each, void *arg)
 {
 	struct store_key from = mailgroup_message_key(at->mailbox, at->uid);
-	bool more = mailgroup_bodies(txn, at, rows, each, arg);
-	struct store_key to = mailgroup_message_key(at->mailbox, at->uid);
+	struct store_key to = { 0 };
+	struct scan scan = { .each = each, .arg = arg };
+	bool more;
 
+	store_cursor_init(&scan.state, txn, MAILGROUP_TABLE_STATE);
+	store_cursor_seek(&scan.state, store_key_slice(&from));
+	more = mailgroup_bodies(txn, at, rows, scan_row, &scan);
+	if (more)
+		to = mailgroup_message_key(at->mailbox, at->uid);
+	check_gap(&scan, store_key_slice(&to));
+	store_cursor_fini(&scan.state);
+	/* This goes first, because it also marks the file as damaged. */
 	store_check_range(txn, MAILGROUP_TABLE_FIXED, from.len,
-			  store_key_slice(&from),
-			  more ? store_key_slice(&to) : SLICE_NONE);
+			  store_key_slice(&from), store_key_slice(&to));
+	row_want(txn, !scan.lost_rows);
 	return more && !store_txn_error(txn);
 }
 
@@ -241,6 +352,20 @@ static void check_row(void *arg, const struct sha256 *hash, uint64_t mailbox,
 			     mailbox, uid);
 }
 
+static bool sums_match(struct store_txn *txn)
+{
+	struct store_cursor sums;
+	uint64_t rows = 0;
+	bool whole = true;
+
+	store_cursor_init(&sums, txn, MAILGROUP_TABLE_BODY_SUM);
+	for (store_cursor_seek(&sums, SLICE_NONE); sums.valid;
+	     store_cursor_next(&sums))
+		whole &= bucket_is_whole(txn, sums.key, &rows);
+	store_cursor_fini(&sums);
+	return whole && rows == store_count(txn, MAILGROUP_TABLE_BY_BODY);
+}
+
 void mailgroup_refs_verify(struct findings *findings)
 {
 	struct mailgroup_body_position position = { 0 };
@@ -254,4 +379,6 @@ void mailgroup_refs_verify(struct findings *findings)
 	FINDINGS_WANT(findings,
 		      store_count(txn, MAILGROUP_TABLE_BY_BODY) == check.found,
 		      "the reference index lists messages that do not exist");
+	FINDINGS_WANT(findings, sums_match(txn),
+		      "the reference index does not match its checksums");
 }

@@ -429,6 +429,98 @@ Test(marks, notice_vanished_rows_in_the_messages)
 	damage_each_leaf(false, true);
 }
 
+/*
+ * An older version of a page is well formed and may have as many rows. This one
+ * lacks the row `live`, and has `old` instead unless that is empty.
+ */
+static void expect_a_stale_row_noticed(unsigned table, struct store_key live,
+				       struct store_key old)
+{
+	struct bench *b = bench_with_candidates(
+		table == MAILGROUP_TABLE_BY_BODY ? 100 : 0);
+	struct store_value value;
+	struct store_txn *txn;
+	struct buf fields = { 0 };
+
+	cr_assert_eq(store_write_begin(b->g.m.env, &txn), ERR_NONE);
+	cr_assert(store_get(txn, table, store_key_slice(&live), &value));
+	buf_add(&fields, value.fields.data, value.fields.len);
+	store_del(txn, table, store_key_slice(&live));
+	if (old.len)
+		mailgroup_mark(txn, table, &old);
+	cr_assert_eq(store_commit(&txn), ERR_NONE);
+
+	cr_assert_eq(marks_scan(b->marks), ERR_UNAVAILABLE);
+	for (unsigned i = 2; i <= 50; i++)
+		cr_assert(has(b, i));
+
+	cr_assert_eq(store_write_begin(b->g.m.env, &txn), ERR_NONE);
+	if (old.len)
+		store_del(txn, table, store_key_slice(&old));
+	store_put(txn, table, store_key_slice(&live), value.version,
+		  buf_slice(&fields));
+	cr_assert_eq(store_commit(&txn), ERR_NONE);
+	buf_fini(&fields);
+	bench_free(b);
+}
+
+static struct store_key index_key(unsigned body, uint64_t mailbox, uint32_t uid)
+{
+	struct sha256 hash = group_hash(body);
+	struct store_key key = mailgroup_hash_key(&hash);
+
+	store_key_u64(&key, mailbox);
+	store_key_u32(&key, uid);
+	return key;
+}
+
+Test(marks, notice_an_older_version_of_an_index_page)
+{
+	expect_a_stale_row_noticed(MAILGROUP_TABLE_BY_BODY, index_key(2, TO, 1),
+				   index_key(1, FROM, 1));
+}
+
+Test(marks, notice_an_older_version_of_a_page_of_messages)
+{
+	const struct store_key rows[] = {
+		mailgroup_message_key(TO, 1),
+		mailgroup_message_key(FROM, 20),
+		mailgroup_message_key(FROM, 50),
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+		expect_a_stale_row_noticed(MAILGROUP_TABLE_FIXED, rows[i],
+					   (struct store_key){ 0 });
+}
+
+Test(marks, accept_a_mailbox_that_is_half_purged)
+{
+	struct bench *b = bench_new();
+	const struct mailgroup_seal seal = { .mailbox = TO };
+	const struct mailgroup_purge purge = { .mailbox = TO };
+
+	for (unsigned i = 0; i < MAILGROUP_ROWS_MAX / 10 + 1; i++)
+		group_append(&b->g, TO, 10, 0);
+	append(b, FROM, 1);
+	cr_assert_eq(group_apply(&b->g,
+				 mailgroup_seal_encode(&seal, &b->g.m.body),
+				 MAILGROUP_SEAL),
+		     ERR_NONE);
+	for (unsigned i = 0; i < 3; i++) {
+		cr_assert_eq(group_apply(&b->g,
+					 mailgroup_purge_encode(&purge,
+								&b->g.m.body),
+					 MAILGROUP_PURGE),
+			     ERR_NONE);
+		commit(b);
+		cr_assert_eq(marks_scan(b->marks), ERR_NONE);
+		cr_assert(has(b, 1));
+		marks_free(&b->marks);
+		b->marks = marks_new(&b->node, &(struct marks_options){ 0 });
+	}
+	bench_free(b);
+}
+
 static void count_body(void *count, const struct sha256 *hash unused_arg,
 		       uint64_t mailbox unused_arg, uint32_t uid unused_arg)
 {
