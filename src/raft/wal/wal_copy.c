@@ -7,6 +7,9 @@
  * appended again, as a copy that changes nothing. The next file's head then
  * says that the oldest is not needed any more.
  *
+ * That head is written a file ahead, so this alone frees one file for every two
+ * that are filled. Other files are therefore emptied too when they are overdue.
+ *
  * Run by run: read on the pool, append by the loop, wait until it is durable.
  */
 #include "raft/wal/wal_internal.h"
@@ -135,10 +138,8 @@ static unsigned chain_length(const struct wal *wal)
 }
 
 /* Bytes of the log that copying would take: each run is a batch. */
-static uint64_t copy_cost(const struct wal *wal,
-			  const struct wal_segment *oldest)
+static uint64_t copy_cost(const struct wal *wal, uint64_t end)
 {
-	uint64_t end = oldest->head.start + oldest->head.size;
 	uint64_t cost = 0;
 
 	for (size_t i = 0; i < wal->group_count; i++) {
@@ -157,18 +158,30 @@ static bool copy_is_due(const struct wal *wal, const struct wal_segment *oldest)
 	if (!wal->cramped)
 		return chain_length(wal) > WAL_CHAIN_MAX;
 	return oldest != wal->current && !wal->next_failed &&
-	       copy_cost(wal, oldest) < oldest->head.size / 2;
+	       copy_cost(wal, oldest->head.start + oldest->head.size) <
+		       oldest->head.size / 2;
 }
 
-void wal_copy_kick(struct wal *wal)
+/*
+ * Files that begin before this lsn are overdue. The more there is to copy, the
+ * older it may get. Otherwise the copies would make each other overdue.
+ */
+static uint64_t overdue_before(const struct wal *wal)
+{
+	uint64_t now = wal->current->head.start;
+	uint64_t age = WAL_CHAIN_MAX * wal->segment_size;
+
+	if (wal->cramped || now <= age)
+		return 0;
+	age += 2 * copy_cost(wal, now - age);
+	return now > age ? now - age : 0;
+}
+
+/* False: nothing in this file is needed. */
+static bool copy_start(struct wal *wal, struct wal_segment *segment)
 {
 	struct wal_copy *copy = &wal->copy;
-	struct wal_segment *segment =
-		LIST_ENTRY(wal->segments.next, struct wal_segment, link);
 
-	if (copy->segment != NULL || wal->failed || wal->stopping ||
-	    !copy_is_due(wal, segment))
-		return;
 	for (size_t i = 0; i < wal->group_count; i++) {
 		const struct wal_run *run = run_in(wal->groups[i], segment);
 
@@ -178,6 +191,35 @@ void wal_copy_kick(struct wal *wal)
 		copy->group = wal->groups[i];
 		copy->run = *run;
 		task_post(wal->pool, &copy->task, copy_load);
-		return;
+		return true;
 	}
+	return false;
+}
+
+static void copy_overdue(struct wal *wal)
+{
+	uint64_t before = overdue_before(wal);
+	uint64_t needed = wal_needed(wal);
+
+	LIST_FOREACH (&wal->segments, it) {
+		struct wal_segment *segment =
+			LIST_ENTRY(it, struct wal_segment, link);
+
+		if (segment->head.start >= before ||
+		    (segment->head.start + segment->head.size > needed &&
+		     copy_start(wal, segment)))
+			return;
+	}
+}
+
+void wal_copy_kick(struct wal *wal)
+{
+	struct wal_segment *oldest =
+		LIST_ENTRY(wal->segments.next, struct wal_segment, link);
+
+	if (wal->copy.segment != NULL || wal->failed || wal->stopping ||
+	    !copy_is_due(wal, oldest))
+		return;
+	if (!copy_start(wal, oldest))
+		copy_overdue(wal);
 }

@@ -272,6 +272,9 @@ void wal_space_kick(struct wal *wal);
 /* A batch that opened a file is durable: older files may be released. */
 void wal_space_switched(struct wal *wal);
 
+/* No group needs a record before this lsn. */
+uint64_t wal_needed(const struct wal *wal);
+
 /* The next file is needed and not ready. */
 void wal_space_missing(struct wal *wal);
 

@@ -182,7 +182,7 @@ static void file_done(struct task *task)
 	wal_maybe_stopped(wal);
 }
 
-static uint64_t needed(const struct wal *wal)
+uint64_t wal_needed(const struct wal *wal)
 {
 	uint64_t lowest = wal->current->head.start;
 
@@ -294,7 +294,7 @@ void wal_space_kick(struct wal *wal)
 		head->start =
 			wal->current->head.start + wal->current->head.size;
 		head->size = wal->segment_size;
-		head->needed = needed(wal);
+		head->needed = wal_needed(wal);
 	}
 	drop_kept(wal);
 	if (head->size != 0)

@@ -608,6 +608,24 @@ Test(wal, a_slow_group_does_not_hold_old_files)
 	bench_free(bench);
 }
 
+/* A start reads all needed files, so their number must not grow. */
+Test(wal, a_group_with_an_entry_in_each_file_does_not_hold_them_all)
+{
+	struct wal_bench *bench = bench_new(42);
+
+	bench_term(bench, 0, 1);
+	bench_term(bench, 1, 7);
+	for (unsigned i = 1; i <= 100; i++) {
+		bench_append(bench, 1, 1, 100);
+		write_files(bench, 2);
+	}
+	cr_expect_leq(stats(bench).segments, 20, "%u files",
+		      (unsigned)stats(bench).segments);
+	expect_right(bench_crash(bench, DISK_SIM_DROP));
+	cr_expect_eq(bench->groups[1].last, 100);
+	bench_free(bench);
+}
+
 Test(wal, a_dropped_group_is_forgotten)
 {
 	struct wal_bench *bench = bench_new(43);
