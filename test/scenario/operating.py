@@ -138,6 +138,12 @@ def a_join_that_fails_halfway_says_how_it_goes_on():
             status, answer = node.try_ctl("join", token)
             assert status == 1, answer
             assert "restart murderd" in answer["text"], answer
+        for request in ("log.dump", "verify", "user.list", "sweep"):
+            with murder.Admin(node) as admin:
+                assert "not finished joining" in str(admin.ask(request))
+        node.try_ctl("status")
+        node.ctl("routes")
+        node.ctl("reload")
         os.unlink(in_the_way)
         node.stop()
         node.start(init=False)

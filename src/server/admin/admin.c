@@ -81,6 +81,10 @@ void admin_run(const struct admin_caller *caller, const char *name,
 		refuse(sink, ERR_UNAVAILABLE,
 		       "this node is not initialised: run `murderctl init` or "
 		       "`murderctl join` first");
+	else if (!(command->flags & ADMIN_BEFORE_INIT) && !node->serving)
+		refuse(sink, ERR_UNAVAILABLE,
+		       "this node has not finished joining; if `murderctl "
+		       "join` has failed, restart murderd");
 	else
 		start(caller, command, args, sink);
 }
