@@ -201,7 +201,7 @@ bool directory_is_subscribed(struct store_txn *txn, uint64_t user_id,
  * scrubbed, and the change table says what was deleted. Each later format has a
  * DIRECTORY_LEVEL_ constant of its own.
  */
-#define DIRECTORY_FEATURE_LEVEL 14
+#define DIRECTORY_FEATURE_LEVEL 15
 #define DIRECTORY_LEVEL_SCRUB 4
 #define DIRECTORY_LEVEL_GONE 4
 
@@ -209,6 +209,7 @@ enum directory_role {
 	DIRECTORY_ROLE_MASTER = 1 << 0,
 	DIRECTORY_ROLE_FRONTEND = 1 << 1,
 	DIRECTORY_ROLE_BACKEND = 1 << 2,
+	DIRECTORY_ROLE_WITNESS = 1 << 3, /* only with master and backend */
 };
 
 #define DIRECTORY_ROLES_ALL                                \
