@@ -42,6 +42,7 @@ struct courier_target {
 	uint64_t raft_id;
 	uint32_t node;
 	bool voter;
+	bool witness;
 	bool local; /* this node */
 	bool gone;  /* its node was removed: nobody asks it any more */
 };

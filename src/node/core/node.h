@@ -164,6 +164,7 @@ struct node {
 	struct upkeep *upkeep;   /* sweeps and checkpoints of bodies */
 	struct claims *claims;   /* those left open are carried out */
 
+	struct witness *witness;     /* acts on the role witness */
 	struct body_audit *audit;    /* records damaged bodies */
 	struct compactor *compactor; /* shrinks the LMDB files */
 
@@ -189,6 +190,7 @@ struct node {
 	struct recover *recover; /* `recover` is (recover.c) */
 	bool stop_asked;         /* as soon as these have ended */
 	bool start_failed;       /* it ends; nothing else may be asked of it */
+	atomic_bool is_witness;  /* it has that role, as far as it knows */
 	bool serving;            /* initialised, groups are open */
 	atomic_bool stopping;
 	bool stopped; /* regularly: what is kept may be whole */

@@ -54,6 +54,8 @@ enum told_kind {
 	TOLD_DISK = 48,            /* disk_score.h */
 	TOLD_LAST_COPY_ASKED = 49, /* last_copy.h */
 	TOLD_LAST_COPY_READ = 50,  /* likewise */
+	TOLD_FRONTIERS_ASKED = 51, /* peer_frontiers.h */
+	TOLD_FRONTIERS = 52,       /* likewise */
 	TOLD_CLOCK = 56, /* cluster_clock.h; handled on the log loop */
 };
 

@@ -27,6 +27,7 @@ struct replica_report {
 	bool stalls;         /* its disk does not answer */
 	bool refuses_bodies; /* its body store is full or parked */
 	bool backlogged;     /* it is rebuilt, and many entries wait for that */
+	bool witness;        /* replica_witness.h */
 	uint64_t applied;    /* index */
 	uint64_t frontier;   /* index: every body named up to it is there */
 	uint64_t missing;    /* bodies that are not */
