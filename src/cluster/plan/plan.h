@@ -58,6 +58,11 @@ struct plan_member {
 	/* Of the program that it last reported; empty and 0 if unknown. */
 	struct slice version;
 	uint32_t supported_level;
+
+	/* Of the disk of its bodies; filled in only for balancing. */
+	bool has_disk;
+	uint64_t used_bytes;
+	uint64_t free_bytes;
 };
 
 /* What a replica is by the newest configuration in its group's log. */
@@ -104,6 +109,10 @@ struct plan_group {
 	uint32_t weight;
 	uint64_t epoch;
 	uint64_t homes;
+	uint64_t move_from; /* raft id (plan_move.h); 0: no move is recorded */
+	uint32_t move_to;   /* node */
+
+	uint64_t bytes; /* of its mail; filled in only for balancing */
 
 	/* of the record or of the configuration; by rising raft id */
 	struct plan_replica *replicas;
@@ -147,9 +156,10 @@ struct plan_cluster {
 	unsigned member_count;
 	struct plan_group *groups; /* by rising number */
 	unsigned group_count;
-	bool transferring;   /* a leadership is being handed over */
-	bool roles_enforced; /* roles.h */
-	bool level_held;     /* upgrade.h */
+	bool transferring;        /* a leadership is being handed over */
+	bool roles_enforced;      /* roles.h */
+	bool level_held;          /* upgrade.h */
+	struct slice leader_zone; /* preferred; empty: none */
 };
 
 /* Settings of the directory: a decimal number, and of new mail groups .. */

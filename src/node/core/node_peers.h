@@ -42,7 +42,7 @@ enum told_kind {
 	TOLD_KEY_ASKED = 4,        /* roster.h; the hash of a key follows */
 	TOLD_KEY_KNOWN = 5,        /* the answer, likewise */
 	TOLD_TROUBLES = 16,        /* trouble.h */
-	TOLD_SWEEP = 17,           /* mailboxes were purged; nothing follows */
+	TOLD_SWEEP = 17,           /* mail has left the node; nothing follows */
 	TOLD_LINKS = 20,           /* wiring.h */
 	TOLD_GATE_ASKED = 24,      /* gate_drain.c */
 	TOLD_GATE_ANSWER = 25,     /* likewise */
@@ -56,7 +56,8 @@ enum told_kind {
 	TOLD_LAST_COPY_READ = 50,  /* likewise */
 	TOLD_FRONTIERS_ASKED = 51, /* peer_frontiers.h */
 	TOLD_FRONTIERS = 52,       /* likewise */
-	TOLD_CLOCK = 56, /* cluster_clock.h; handled on the log loop */
+	TOLD_CLOCK = 56,     /* cluster_clock.h; handled on the log loop */
+	TOLD_PLACEMENT = 60, /* placement_report.h */
 };
 
 /*

@@ -63,6 +63,8 @@ struct server {
 	struct troubles *troubles;     /* why nodes refuse work, for status */
 	struct outside *outside;       /* probes LDAP, the relay and others */
 	struct stalls *stalls;         /* changes that make no progress */
+	struct placement *placement;
+	struct balancer *balancer;
 	struct readiness *readiness;
 	struct sessions *sessions;
 	struct sender *sender; /* of the outgoing queues */
