@@ -56,7 +56,7 @@ static void grow_groups(struct plan_work *work, struct plan *plan)
 	for (unsigned i = 0; i < cluster->member_count; i++) {
 		const struct plan_member *member = &cluster->members[i];
 
-		if (!plan_is_candidate(work, member))
+		if (plan_is_witness(member) || !plan_is_candidate(work, member))
 			continue;
 		backends++;
 		if (!best || plan_compare_load(work, member, best) < 0)

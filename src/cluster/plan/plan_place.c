@@ -43,11 +43,49 @@ bool plan_is_candidate(const struct plan_work *work,
 	       has_directory(work->cluster, member->node);
 }
 
+static bool is_unborn(const struct plan_group *group);
+
+/* The group lacks full nodes, or they are in two zones and this is a third. */
+static bool needs_witness(const struct plan_work *work, struct slice zone)
+{
+	struct slice zones[2];
+	unsigned zone_count = 0;
+	unsigned full = 0;
+	bool is_third = true;
+
+	for (unsigned i = 0; i < work->cluster->member_count; i++) {
+		const struct plan_member *member = &work->cluster->members[i];
+		unsigned at = 0;
+
+		if (plan_is_witness(member) ||
+		    plan_fitness_of_member(work, member) != PLAN_FINE)
+			continue;
+		full++;
+		while (at < zone_count && !slice_eq(zones[at], member->zone))
+			at++;
+		if (at == ARRAY_LEN(zones) || slice_eq(member->zone, zone))
+			is_third = false;
+		else if (at == zone_count)
+			zones[zone_count++] = member->zone;
+	}
+	return full < work->group->wanted || (is_third && zone_count == 2);
+}
+
+static bool has_seat_for(const struct plan_work *work,
+			 const struct plan_member *member)
+{
+	if (plan_has_replica(work->group, member->node))
+		return false;
+	return !plan_is_witness(member) ||
+	       (!is_unborn(work->group) && !plan_witness_of(work) &&
+		needs_witness(work, member->zone));
+}
+
 static bool is_free(const struct plan_work *work,
 		    const struct plan_member *member)
 {
 	return member && plan_is_candidate(work, member) &&
-	       !plan_has_replica(work->group, member->node);
+	       has_seat_for(work, member);
 }
 
 static bool has_room(const struct plan_work *work,
@@ -76,24 +114,33 @@ static const struct plan_member *successor(const struct plan_work *work)
 		next = plan_member_find(work->cluster, member->successor);
 		if (plan_fitness_of_member(work, next) == PLAN_FINE &&
 		    plan_is_heard(work->cluster, next->node) &&
-		    !plan_has_replica(group, next->node))
+		    has_seat_for(work, next))
 			return next;
 	}
 	return NULL;
 }
 
+/* A group waits for a busy node rather than take one in a worse zone. */
 static const struct plan_member *best_candidate(const struct plan_work *work)
 {
 	const struct plan_cluster *cluster = work->cluster;
+	const struct plan_member *ideal = NULL;
 	const struct plan_member *best = NULL;
 
 	for (unsigned i = 0; i < cluster->member_count; i++) {
 		const struct plan_member *member = &cluster->members[i];
 
-		if (is_free(work, member) && has_room(work, member) &&
+		if (!is_free(work, member))
+			continue;
+		if (!ideal || plan_is_better(work, member, ideal, false))
+			ideal = member;
+		if (has_room(work, member) &&
 		    (!best || plan_is_better(work, member, best, false)))
 			best = member;
 	}
+	if (best && plan_count_in_zone(work, best->zone, false) >
+			    plan_count_in_zone(work, ideal->zone, false))
+		return NULL;
 	return best;
 }
 
@@ -112,6 +159,7 @@ static bool has_candidate(const struct plan_work *work)
 static unsigned count_willing(const struct plan_work *work)
 {
 	const struct plan_cluster *cluster = work->cluster;
+	bool has_witness = false;
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < cluster->member_count; i++) {
@@ -123,10 +171,12 @@ static unsigned count_willing(const struct plan_work *work)
 		if (fitness == PLAN_FINE ||
 		    (fitness == PLAN_SILENT &&
 		     member->state == DIRECTORY_MEMBER_ACTIVE &&
-		     member->weight > 0))
-			count++;
+		     member->weight > 0)) {
+			has_witness |= plan_is_witness(member);
+			count += !plan_is_witness(member);
+		}
 	}
-	return count;
+	return count + has_witness;
 }
 
 /* Silent or not: who drains keeps what it has until another one has it. */
@@ -138,6 +188,7 @@ static bool is_drained(const struct plan_work *work,
 	enum plan_fitness fitness = plan_fitness_of_member(work, member);
 
 	return fitness == PLAN_UNWILLING ||
+	       plan_fitness(work, replica) == PLAN_UNWILLING ||
 	       (fitness == PLAN_SILENT &&
 		(member->state != DIRECTORY_MEMBER_ACTIVE ||
 		 member->weight == 0));
@@ -296,7 +347,9 @@ static const char *reason_of(const struct plan_work *work,
 	case PLAN_SILENT:
 		return "the node has been unreachable for too long";
 	case PLAN_UNWILLING:
-		return "the node is draining";
+		return plan_on_witness(work->cluster, replica)
+			       ? "the witness is draining or surplus"
+			       : "the node is draining";
 	case PLAN_FINE:
 		break;
 	}

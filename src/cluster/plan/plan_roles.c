@@ -13,6 +13,7 @@
 static unsigned voters_wanted(const struct plan_work *work)
 {
 	const struct plan_cluster *cluster = work->cluster;
+	unsigned witnesses = 0;
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < cluster->member_count; i++) {
@@ -24,10 +25,14 @@ static unsigned voters_wanted(const struct plan_work *work)
 			continue;
 		if (member->state == DIRECTORY_MEMBER_ACTIVE ||
 		    (member->state == DIRECTORY_MEMBER_DRAINING && replica &&
-		     replica->role == DIRECTORY_REPLICA_VOTER))
-			count++;
+		     replica->role == DIRECTORY_REPLICA_VOTER)) {
+			witnesses += plan_is_witness(member);
+			count += !plan_is_witness(member);
+		}
 	}
-	return plan_voters_of(count);
+	if (count > 0 && witnesses >= count) /* they stay a minority */
+		witnesses = count - 1;
+	return plan_voters_of(count + witnesses);
 }
 
 /* ---- every member has it ---- */

@@ -116,6 +116,8 @@ static bool has_place(const struct plan_work *work,
 {
 	if (work->group->group == 0)
 		return (member->roles & DIRECTORY_ROLE_MASTER) != 0;
+	if (plan_is_witness(member) && work->group->wanted < 3)
+		return false;
 	return (member->roles & DIRECTORY_ROLE_BACKEND) != 0 &&
 	       directory_zone_allowed(work->group->zone, member->zone);
 }
@@ -140,6 +142,21 @@ enum plan_fitness plan_fitness_of_member(const struct plan_work *work,
 	return PLAN_FINE;
 }
 
+const struct plan_replica *plan_witness_of(const struct plan_work *work)
+{
+	const struct plan_group *group = work->group;
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		const struct plan_member *member = plan_member_find(
+			work->cluster, group->replicas[i].node);
+
+		if (group->replicas[i].recorded && plan_is_witness(member) &&
+		    plan_fitness_of_member(work, member) == PLAN_FINE)
+			return &group->replicas[i];
+	}
+	return NULL;
+}
+
 enum plan_fitness plan_fitness(const struct plan_work *work,
 			       const struct plan_replica *replica)
 {
@@ -149,6 +166,10 @@ enum plan_fitness plan_fitness(const struct plan_work *work,
 	if (fitness > PLAN_BROKEN && replica->open && replica->parked &&
 	    plan_is_heard(work->cluster, replica->node))
 		return PLAN_BROKEN;
+	if (fitness == PLAN_FINE && work->group->group != 0 &&
+	    plan_on_witness(work->cluster, replica) &&
+	    plan_witness_of(work) != replica)
+		return PLAN_UNWILLING;
 	return fitness;
 }
 
@@ -338,6 +359,8 @@ bool plan_is_better(const struct plan_work *work, const struct plan_member *a,
 
 	if (in_a != in_b)
 		return in_a < in_b;
+	if (plan_is_witness(a) != plan_is_witness(b))
+		return plan_is_witness(b);
 	return load != 0 ? load < 0 : a->node < b->node;
 }
 

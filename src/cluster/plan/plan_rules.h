@@ -23,7 +23,7 @@ enum plan_fitness {
 	PLAN_OUT,       /* leaving, removed, or without role or zone for it */
 	PLAN_BROKEN,    /* a parked replica */
 	PLAN_SILENT,    /* for too long */
-	PLAN_UNWILLING, /* draining, or its weight is 0 */
+	PLAN_UNWILLING, /* draining, of weight 0, or a second witness */
 	PLAN_FINE,
 };
 
@@ -44,6 +44,20 @@ struct slice plan_name(const struct plan_work *work, uint32_t node);
 
 /* Heard of lately, and not removed. */
 bool plan_is_heard(const struct plan_cluster *cluster, uint32_t node);
+
+static inline bool plan_is_witness(const struct plan_member *member)
+{
+	return member && (member->roles & DIRECTORY_ROLE_WITNESS) != 0;
+}
+
+static inline bool plan_on_witness(const struct plan_cluster *cluster,
+				   const struct plan_replica *replica)
+{
+	return plan_is_witness(plan_member_find(cluster, replica->node));
+}
+
+/* A mail group has one witness: its first fit replica on one. NULL: none. */
+const struct plan_replica *plan_witness_of(const struct plan_work *work);
 
 /* As the directory has it: it shall vote; it has what the group has. */
 bool plan_is_recorded_voter(const struct plan_replica *replica);
@@ -88,7 +102,9 @@ unsigned plan_count_in_zone(const struct plan_work *work, struct slice zone,
 int plan_compare_load(const struct plan_work *work, const struct plan_member *a,
 		      const struct plan_member *b);
 
-/* Should `a` get a replica (or a vote) before `b`? The rarer zone, then load.
+/*
+ * Should `a` get a replica (or a vote) before `b`? The rarer zone decides, then
+ * a full node comes before a witness, then the lower load.
  */
 bool plan_is_better(const struct plan_work *work, const struct plan_member *a,
 		    const struct plan_member *b, bool voters);

@@ -58,33 +58,48 @@ static bool is_worse_member(const struct plan_work *work,
 	return plan_is_better(work, member_b, member_a, true);
 }
 
-static bool is_worse(const struct plan_work *work, const struct plan_replica *a,
-		     const struct plan_replica *b)
+/* A witness is no use as the only voter. */
+static enum plan_fitness fitness_to_vote(const struct plan_work *work,
+					 const struct plan_replica *replica,
+					 unsigned target)
 {
-	enum plan_fitness fitness_a = plan_fitness(work, a);
-	enum plan_fitness fitness_b = plan_fitness(work, b);
+	enum plan_fitness fitness = plan_fitness(work, replica);
+
+	if (target < 3 && fitness > PLAN_BROKEN &&
+	    plan_on_witness(work->cluster, replica))
+		return PLAN_BROKEN;
+	return fitness;
+}
+
+static bool is_worse(const struct plan_work *work, const struct plan_replica *a,
+		     const struct plan_replica *b, unsigned target)
+{
+	enum plan_fitness fitness_a = fitness_to_vote(work, a, target);
+	enum plan_fitness fitness_b = fitness_to_vote(work, b, target);
 
 	if (fitness_a != fitness_b)
 		return fitness_a < fitness_b;
 	return is_worse_member(work, a, b);
 }
 
-static struct voters count_voters(const struct plan_work *work)
+static struct voters count_voters(const struct plan_work *work, unsigned target)
 {
 	const struct plan_group *group = work->group;
 	struct voters voters = { 0 };
 
 	for (unsigned i = 0; i < group->replica_count; i++) {
 		const struct plan_replica *replica = &group->replicas[i];
+		bool is_fine =
+			fitness_to_vote(work, replica, target) == PLAN_FINE;
 
 		if (plan_is_recorded_voter(replica)) {
 			voters.count++;
-			if (plan_fitness(work, replica) == PLAN_FINE)
+			if (is_fine)
 				voters.fine++;
 			if (!voters.worst ||
-			    is_worse(work, replica, voters.worst))
+			    is_worse(work, replica, voters.worst, target))
 				voters.worst = replica;
-		} else if (is_ready(work, replica)) {
+		} else if (is_fine && is_ready(work, replica)) {
 			voters.ready++;
 			if (!voters.best ||
 			    plan_is_better(work, member_of(work, replica),
@@ -98,6 +113,11 @@ static struct voters count_voters(const struct plan_work *work)
 static const char *trouble_of(const struct plan_work *work,
 			      const struct plan_replica *replica)
 {
+	if (plan_on_witness(work->cluster, replica) &&
+	    plan_fitness_of_member(work, member_of(work, replica)) ==
+		    PLAN_FINE &&
+	    !replica->parked)
+		return "is a witness";
 	switch (plan_fitness(work, replica)) {
 	case PLAN_OUT:
 		return "is leaving";
@@ -125,7 +145,7 @@ static bool is_time(const struct voters *voters)
 
 bool plan_more_voters(struct plan_work *work, unsigned target)
 {
-	struct voters voters = count_voters(work);
+	struct voters voters = count_voters(work, target);
 
 	if (voters.fine >= target)
 		return false;
@@ -153,6 +173,19 @@ bool plan_more_voters(struct plan_work *work, unsigned target)
 		       voters.fine, target);
 }
 
+static bool has_other_full_voter(const struct plan_work *work,
+				 const struct plan_replica *replica)
+{
+	for (unsigned i = 0; i < work->group->replica_count; i++) {
+		const struct plan_replica *other = &work->group->replicas[i];
+
+		if (other != replica && plan_is_recorded_voter(other) &&
+		    !plan_on_witness(work->cluster, other))
+			return true;
+	}
+	return false;
+}
+
 static bool demote(struct plan_work *work, const struct plan_replica *replica)
 {
 	struct slice name = plan_name(work, replica->node);
@@ -164,6 +197,10 @@ static bool demote(struct plan_work *work, const struct plan_replica *replica)
 				 SLICE_FMT(name), trouble_of(work, replica));
 	if (!plan_may_demote(work, replica))
 		return false;
+	if (!has_other_full_voter(work, replica))
+		return plan_wait(
+			work, "%.*s remains a voter: no other full node votes",
+			SLICE_FMT(name));
 	work->step->role = DIRECTORY_REPLICA_STANDBY;
 	return plan_do(work, PLAN_RECORD_ROLE, replica,
 		       "demoting %.*s to standby: it %s", SLICE_FMT(name),
@@ -172,7 +209,7 @@ static bool demote(struct plan_work *work, const struct plan_replica *replica)
 
 bool plan_fewer_voters(struct plan_work *work, unsigned target)
 {
-	struct voters voters = count_voters(work);
+	struct voters voters = count_voters(work, target);
 
 	return voters.worst && voters.count > target &&
 	       demote(work, voters.worst);
@@ -208,6 +245,7 @@ bool plan_can_lead(const struct plan_work *work,
 		   const struct plan_replica *replica)
 {
 	return plan_is_recorded_voter(replica) &&
+	       !plan_on_witness(work->cluster, replica) &&
 	       replica->vote == PLAN_VOTE_VOTER && !replica->full &&
 	       !replica->stalls && plan_fitness(work, replica) == PLAN_FINE &&
 	       plan_is_caught_up(work, replica);
@@ -218,6 +256,7 @@ static bool should_lead(const struct plan_work *work,
 			const struct plan_replica *leader)
 {
 	return plan_is_recorded_voter(leader) &&
+	       !plan_on_witness(work->cluster, leader) &&
 	       plan_fitness(work, leader) >= PLAN_SILENT &&
 	       plan_fitness(work, leader) != PLAN_UNWILLING;
 }
