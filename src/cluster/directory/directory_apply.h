@@ -31,6 +31,7 @@ struct directory_apply {
 
 /* One a kind of command: decodes a->command, acts, sets the result. */
 void directory_apply_move_user(struct directory_apply *a);
+void directory_apply_move_shared(struct directory_apply *a);
 void directory_apply_create(struct directory_apply *a);
 void directory_apply_delete(struct directory_apply *a);
 void directory_apply_rename(struct directory_apply *a);

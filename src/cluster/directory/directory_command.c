@@ -537,6 +537,7 @@ COMMAND_DEFINE(migration_abort)
 
 /* Commands whose fields are in other files. */
 CHECK_DEFINE(move_user)
+CHECK_DEFINE(move_shared)
 CHECK_DEFINE(roster_edit)
 CHECK_DEFINE(roster_sync)
 CHECK_DEFINE(groups_change)

@@ -11,6 +11,7 @@
 #include "base/compare.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/migration.h"
 #include "cluster/directory/xref/xref.h"
 
@@ -22,7 +23,8 @@ const char *directory_move_reason_text(enum directory_move_reason reason)
 	case DIRECTORY_MOVE_CANCELLED:
 		return "it was cancelled";
 	case DIRECTORY_MOVE_NO_USER:
-		return "the user was removed";
+		return "the user was removed, or the shared folder deleted or "
+		       "renamed";
 	case DIRECTORY_MOVE_TARGET_FULL:
 		return "the target group is full";
 	case DIRECTORY_MOVE_UNAVAILABLE:
@@ -108,9 +110,23 @@ enum err directory_move_user_result(struct slice payload,
 	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
 }
 
+static void move_shared_fields(struct codec *codec,
+			       struct directory_move_shared *command)
+{
+	codec_bytes(codec, &command->name, NAMES_MAILBOX_MAX);
+	if (!codec->err)
+		codec_check(codec, names_check_foreign(command->name));
+	if (!codec->err &&
+	    (names_is_personal(command->name) || !names_is_root(command->name)))
+		codec_fail(codec, ERR_INVALID);
+	codec_var32(codec, &command->group);
+}
+
+DIRECTORY_CODEC_DEFINE(move_shared)
+
 /* ---- the intent ---- */
 
-#define INTENT_NUMBERS 6
+#define INTENT_NUMBERS 6 /* a shared tree has one more */
 
 /* The fields that an intent has no place for are its `ids`. */
 static void numbers_fields(struct codec *codec, struct directory_move *move)
@@ -124,6 +140,8 @@ static void numbers_fields(struct codec *codec, struct directory_move *move)
 	codec_var32(codec, &move->mailboxes);
 	codec_var(codec, &reason, DIRECTORY_MOVE_DIFFERS);
 	move->reason = (enum directory_move_reason)reason;
+	if (move->is_shared)
+		codec_bool(codec, &move->is_shared);
 }
 
 static bool move_of(struct store_txn *txn,
@@ -133,11 +151,12 @@ static bool move_of(struct store_txn *txn,
 	struct codec codec = codec_decoder(intent->ids, NULL);
 
 	if (intent->kind != DIRECTORY_INTENT_MOVE ||
-	    !row_want(txn, intent->name.len <= NAMES_USER_MAX))
+	    !row_want(txn, intent->name.len <= NAMES_MAILBOX_MAX))
 		return false;
 	*move_r = (struct directory_move){
 		.id = intent->id,
 		.user_id = intent->root,
+		.is_shared = intent->id_count > INTENT_NUMBERS,
 		.source = intent->group,
 		.step = (enum directory_move_step)intent->step,
 		.since_ms = intent->since_ms,
@@ -193,7 +212,7 @@ static void move_put(struct directory_apply *a, struct directory_move *move)
 	intent.root = move->user_id;
 	intent.name = slice_str(move->user);
 	intent.ids = buf_slice(&numbers);
-	intent.id_count = INTENT_NUMBERS;
+	intent.id_count = INTENT_NUMBERS + (move->is_shared ? 1 : 0);
 	if (move->id == 0) {
 		move->id = directory_new_intent(a, &intent);
 	} else {
@@ -215,6 +234,23 @@ bool directory_move_meets_migration(struct store_txn *txn, struct slice user)
 	found = directory_tree_is_migrating(txn, buf_slice(&inbox));
 	buf_fini(&inbox);
 	return found;
+}
+
+uint32_t directory_home_find(struct store_txn *txn, struct slice name,
+			     bool is_shared, uint64_t *root_r)
+{
+	struct directory_mailbox mailbox;
+	struct directory_user user;
+
+	*root_r = 0;
+	if (is_shared && directory_tree_first(txn, name, &mailbox)) {
+		*root_r = mailbox.root;
+		return mailbox.group;
+	}
+	if (is_shared || !directory_user_find(txn, name, &user))
+		return 0;
+	*root_r = user.id;
+	return user.group;
 }
 
 /* Arrays of uint64_t. */
@@ -246,7 +282,10 @@ static void find_live(struct store_txn *txn, const struct directory_move *move,
 	struct directory_walk walk;
 	struct buf name = { 0 };
 
-	names_add_inbox(slice_str(move->user), &name);
+	if (move->is_shared)
+		buf_add_str(&name, move->user);
+	else
+		names_add_inbox(slice_str(move->user), &name);
 	if (directory_mailbox_find(txn, buf_slice(&name), &mailbox) &&
 	    mailbox.group == move->source)
 		buf_add(ids, &mailbox.id, sizeof(mailbox.id));
@@ -263,29 +302,36 @@ static void find_live(struct store_txn *txn, const struct directory_move *move,
 static bool is_kept(const struct directory_intent *intent,
 		    const struct directory_move *move)
 {
-	return intent->kind == DIRECTORY_INTENT_PURGE &&
-	       intent->step != DIRECTORY_PURGE_BEGUN &&
-	       intent->not_before_ms != 0 &&
-	       (intent->root == 0 || intent->root == move->user_id) &&
-	       names_is_owner(intent->name, slice_str(move->user));
+	if (intent->kind != DIRECTORY_INTENT_PURGE ||
+	    intent->step == DIRECTORY_PURGE_BEGUN ||
+	    intent->not_before_ms == 0 ||
+	    (intent->root != 0 && intent->root != move->user_id))
+		return false;
+	if (!move->is_shared)
+		return names_is_owner(intent->name, slice_str(move->user));
+	return intent->root != 0 ||
+	       slice_eq(names_root(intent->name), slice_str(move->user));
 }
 
 static enum err find_belongings(struct store_txn *txn,
 				const struct directory_move *move,
 				struct belongings *b)
 {
+	struct slice name = slice_str(move->user);
 	struct directory_intent intent;
 	struct intent_search search = { .txn = txn,
+					.all = move->is_shared,
 					.other_work = true,
-					.owner = slice_str(move->user) };
-	struct directory_user user;
+					.owner = name };
 	enum err err = ERR_NONE;
 	uint64_t id;
 
-	if (!directory_user_find(txn, slice_str(move->user), &user) ||
-	    user.id != move->user_id || user.group != move->source)
+	if (directory_home_find(txn, name, move->is_shared, &id) !=
+		    move->source ||
+	    id != move->user_id)
 		return ERR_NOTFOUND;
-	if (directory_move_meets_migration(txn, user.name))
+	if (move->is_shared ? directory_tree_is_migrating(txn, name)
+			    : directory_move_meets_migration(txn, name))
 		return ERR_INUSE;
 	find_live(txn, move, &b->live);
 	while (!err && intent_search_next(&search, &intent)) {
@@ -337,33 +383,37 @@ enum err directory_move_set_find(struct store_txn *txn,
 
 /* ---- apply ---- */
 
-static enum err begin(struct directory_apply *a,
-		      const struct directory_move_user *command,
+static enum err begin(struct directory_apply *a, struct slice name,
+		      bool is_shared, uint32_t target,
 		      struct directory_move *move_r)
 {
 	struct directory_move others[DIRECTORY_MOVES_MAX];
 	struct directory_group group;
-	struct directory_user user;
 	uint64_t after = 0;
 	unsigned count = directory_moves(a->txn, &after, others);
+	uint64_t root;
+	uint32_t source = directory_home_find(a->txn, name, is_shared, &root);
 
-	if (!directory_user_find(a->txn, command->name, &user) ||
-	    command->group == 0 ||
-	    !directory_group_find(a->txn, command->group, &group))
+	if (root == 0 || target == 0 ||
+	    !directory_group_find(a->txn, target, &group))
 		return ERR_NOTFOUND;
+	/* A shared tree can be renamed while it moves. */
 	for (unsigned i = 0; i < count; i++)
-		if (slice_eq(slice_str(others[i].user), command->name))
+		if (others[i].is_shared == is_shared &&
+		    (slice_eq(slice_str(others[i].user), name) ||
+		     (is_shared && others[i].user_id == root)))
 			return ERR_INUSE;
-	if (user.group == command->group)
+	if (source == target)
 		return ERR_EXISTS;
 	if (count == DIRECTORY_MOVES_MAX)
 		return ERR_LIMIT;
 	*move_r = (struct directory_move){
-		.user_id = user.id,
-		.source = user.group,
-		.target = command->group,
+		.user_id = root,
+		.is_shared = is_shared,
+		.source = source,
+		.target = target,
 	};
-	memcpy(move_r->user, command->name.data, command->name.len);
+	memcpy(move_r->user, name.data, name.len);
 	return ERR_NONE;
 }
 
@@ -392,11 +442,12 @@ static void switch_write(struct directory_apply *a,
 		intent.group = move->target;
 		directory_intent_put(a->txn, a->scratch, &intent);
 	}
-	if (!directory_take_user(a, slice_str(move->user), &user))
-		return;
-	user.group = move->target;
-	directory_user_put(a->txn, a->scratch, &user);
-	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
+	if (!move->is_shared &&
+	    directory_take_user(a, slice_str(move->user), &user)) {
+		user.group = move->target;
+		directory_user_put(a->txn, a->scratch, &user);
+		directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
+	}
 	directory_homes_add(a, move->source, -1);
 	directory_homes_add(a, move->target, 1);
 }
@@ -450,6 +501,18 @@ static enum err carry_on(struct directory_apply *a,
 	return ERR_NONE;
 }
 
+static void conclude(struct directory_apply *a, enum err err,
+		     struct directory_move *move)
+{
+	if (err) {
+		directory_refuse(a, err);
+		return;
+	}
+	move_put(a, move);
+	pack_var(&a->result->payload, move->id);
+	pack_var(&a->result->payload, move->attempt);
+}
+
 void directory_apply_move_user(struct directory_apply *a)
 {
 	struct directory_move_user command;
@@ -457,14 +520,19 @@ void directory_apply_move_user(struct directory_apply *a)
 	enum err err = directory_move_user_decode(a->command->body, &command);
 
 	if (!err && command.action == DIRECTORY_MOVE_BEGIN)
-		err = begin(a, &command, &move);
+		err = begin(a, command.name, false, command.group, &move);
 	else if (!err)
 		err = carry_on(a, &command, &move);
-	if (err) {
-		directory_refuse(a, err);
-		return;
-	}
-	move_put(a, &move);
-	pack_var(&a->result->payload, move.id);
-	pack_var(&a->result->payload, move.attempt);
+	conclude(a, err, &move);
+}
+
+void directory_apply_move_shared(struct directory_apply *a)
+{
+	struct directory_move_shared command;
+	struct directory_move move;
+	enum err err = directory_move_shared_decode(a->command->body, &command);
+
+	if (!err)
+		err = begin(a, command.name, true, command.group, &move);
+	conclude(a, err, &move);
 }

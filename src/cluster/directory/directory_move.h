@@ -34,9 +34,10 @@ enum directory_move_reason {
 const char *directory_move_reason_text(enum directory_move_reason reason);
 
 struct directory_move {
-	uint64_t id; /* of the intent */
-	char user[NAMES_USER_MAX + 1];
-	uint64_t user_id;
+	uint64_t id;                      /* of the intent */
+	char user[NAMES_MAILBOX_MAX + 1]; /* or the top of a shared tree */
+	uint64_t user_id;                 /* or that tree's quota root */
+	bool is_shared;
 	uint32_t source;
 	uint32_t target;
 	enum directory_move_step step;
@@ -47,6 +48,16 @@ struct directory_move {
 	enum directory_move_reason reason;
 	uint64_t since_ms;
 };
+
+static inline const char *directory_move_noun(const struct directory_move *move)
+{
+	return move->is_shared ? "shared folder" : "user";
+}
+
+/* The group of a user or a shared tree, and its quota root; 0: there is none.
+ */
+uint32_t directory_home_find(struct store_txn *txn, struct slice name,
+			     bool is_shared, uint64_t *root_r);
 
 /* False: it has ended, or never was. */
 bool directory_move_find(struct store_txn *txn, uint64_t id,
@@ -123,5 +134,13 @@ DIRECTORY_CODEC(move_user);
 must_use enum err
 directory_move_user_result(struct slice payload,
 			   struct directory_move_user_result *result_r);
+
+/* MOVE_SHARED: BEGIN for a top-level shared folder and all below it. */
+struct directory_move_shared {
+	struct slice name;
+	uint32_t group;
+};
+
+DIRECTORY_CODEC(move_shared);
 
 #endif

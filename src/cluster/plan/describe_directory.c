@@ -239,6 +239,19 @@ static enum err move_user(struct slice body, struct arena *arena unused_arg,
 	return ERR_NONE;
 }
 
+static enum err move_shared(struct slice body, struct arena *arena unused_arg,
+			    struct buf *out)
+{
+	struct directory_move_shared command;
+	enum err err = directory_move_shared_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "name", command.name);
+	json_number(out, "target", command.group);
+	return ERR_NONE;
+}
+
 static enum err foreign_put(struct slice body, struct arena *arena unused_arg,
 			    struct buf *out)
 {

@@ -356,23 +356,26 @@ static void ending_done(struct user_move_run *run)
 	if (run->ending == 2)
 		CRASH_POINT("user_move_arrived");
 	if (run->ending == 2 && run->frozen_since_ms)
-		LOG_INFO("user %s moved from group %u to group %u; writes "
+		LOG_INFO("%s %s moved from group %u to group %u; writes "
 			 "paused for %llu ms",
-			 run->move.user, run->move.source, run->move.target,
+			 directory_move_noun(&run->move), run->move.user,
+			 run->move.source, run->move.target,
 			 (unsigned long long)(now_ms(run) -
 					      run->frozen_since_ms));
 	else if (run->ending == 2)
-		LOG_INFO("user %s moved from group %u to group %u",
-			 run->move.user, run->move.source, run->move.target);
+		LOG_INFO("%s %s moved from group %u to group %u",
+			 directory_move_noun(&run->move), run->move.user,
+			 run->move.source, run->move.target);
 	end_next(run);
 }
 
 static void ending_answered(struct user_move_run *run)
 {
 	if (run->err == ERR_STALE && run->retry_ms == RETRY_FIRST_MS)
-		LOG_ERROR("cannot finish moving user %s: group %u has lost the "
+		LOG_ERROR("cannot finish moving %s %s: group %u has lost the "
 			  "copy; the mail is kept in group %u",
-			  run->move.user, run->move.target, run->move.source);
+			  directory_move_noun(&run->move), run->move.user,
+			  run->move.target, run->move.source);
 	if (run->err) {
 		back_off(run, end_next);
 	} else if (run->more) {
@@ -899,9 +902,9 @@ static void taken(struct user_move_run *run)
 	run->move.done = 0;
 	run->move.total = 0;
 	run->move.reason = DIRECTORY_MOVE_FINE;
-	LOG_INFO("moving user %s from group %u to group %u (attempt %u)",
-		 run->move.user, run->move.source, run->move.target,
-		 result.attempt);
+	LOG_INFO("moving %s %s from group %u to group %u (attempt %u)",
+		 directory_move_noun(&run->move), run->move.user,
+		 run->move.source, run->move.target, result.attempt);
 	open_source(run);
 }
 
@@ -928,8 +931,8 @@ struct user_move_run *user_move_run_start(struct node *node,
 	proposal_init(&run->proposal, run->home, run);
 	proposal_init(&run->thaw, run->home, run);
 	if (move->step == DIRECTORY_MOVE_ABORTED)
-		LOG_WARN("rolling back the move of user %s to group %u: %s",
-			 move->user, move->target,
+		LOG_WARN("rolling back the move of %s %s to group %u: %s",
+			 directory_move_noun(move), move->user, move->target,
 			 directory_move_reason_text(move->reason));
 	if (move->step == DIRECTORY_MOVE_COPYING)
 		tell_directory(run, DIRECTORY_MOVE_TAKE, taken);

@@ -224,7 +224,7 @@ static bool scan_intents(struct intent_search *search,
 	directory_intent_walk(&walk, search->txn, search->after);
 	while (!found && directory_intent_next(&walk, intent_r)) {
 		search->after = intent_r->id;
-		found = is_match(search, intent_r);
+		found = search->all || is_match(search, intent_r);
 	}
 	directory_walk_end(&walk);
 	return found;
@@ -245,7 +245,7 @@ bool intent_search_next(struct intent_search *search,
 {
 	uint64_t id = 0;
 
-	if (!xref_is_complete(search->txn))
+	if (search->all || !xref_is_complete(search->txn))
 		return scan_intents(search, intent_r);
 	if (search->other_work)
 		take_lower(search, LIST_OTHER_WORK, SLICE_NONE, &id);

@@ -25,6 +25,7 @@ bool xref_is_complete(struct store_txn *txn);
 struct intent_search {
 	struct store_txn *txn;
 	uint64_t after;     /* the last id that was examined */
+	bool all;           /* a scan: deleted shared folders have no index */
 	bool other_work;    /* all that are not deleted mailboxes */
 	bool named_in_acl;  /* deleted; its ACL may name a user or a group */
 	struct slice owner; /* deleted from the tree of this user name */
