@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "cluster/plan/balance/placement_report.h"
 #include "cluster/plan/cluster_time.h"
 #include "cluster/plan/report.h"
 #include "cluster/plan/trouble.h"
@@ -124,6 +125,20 @@ static void disk(struct slice in)
 	buf_fini(&out);
 }
 
+static void placement(struct slice in)
+{
+	struct placement_report decoded;
+	struct arena arena = { 0 };
+	struct buf out = { 0 };
+
+	if (placement_report_decode(in, &arena, &decoded) == ERR_NONE) {
+		placement_report_encode(&decoded, &out);
+		MUST(slice_eq(buf_slice(&out), in));
+	}
+	buf_fini(&out);
+	arena_fini(&arena);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice rest = slice_of(data, size);
@@ -147,6 +162,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		clocks(rest);
 		links(rest);
 		disk(rest);
+		placement(rest);
 		break;
 	}
 	return 0;

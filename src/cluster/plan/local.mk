@@ -1,6 +1,14 @@
 # Placement of replicas, and the status of a cluster.
 
 src_cluster_libcluster_a_SOURCES += \
+	src/cluster/plan/balance/balance.c \
+	src/cluster/plan/balance/balance.h \
+	src/cluster/plan/balance/layout.c \
+	src/cluster/plan/balance/layout.h \
+	src/cluster/plan/balance/placement_report.c \
+	src/cluster/plan/balance/placement_report.h \
+	src/cluster/plan/balance/placement_settings.c \
+	src/cluster/plan/balance/placement_settings.h \
 	src/cluster/plan/cluster_time.c \
 	src/cluster/plan/cluster_time.h \
 	src/cluster/plan/describe.c src/cluster/plan/describe.h \
@@ -26,6 +34,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/plan.c src/cluster/plan/plan.h \
 	src/cluster/plan/plan_grow.c \
 	src/cluster/plan/plan_load.c \
+	src/cluster/plan/plan_move.c \
+	src/cluster/plan/plan_move.h \
 	src/cluster/plan/plan_place.c \
 	src/cluster/plan/progress_watch.c \
 	src/cluster/plan/progress_watch.h \
@@ -41,4 +51,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/sameness.c src/cluster/plan/sameness.h \
 	src/cluster/plan/trouble.c src/cluster/plan/trouble.h \
 	src/cluster/plan/welcome.c src/cluster/plan/welcome.h \
-	src/cluster/plan/wiring.c src/cluster/plan/wiring.h
+	src/cluster/plan/wiring.c src/cluster/plan/wiring.h \
+	src/cluster/plan/zone_safety.c \
+	src/cluster/plan/zone_safety.h

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/panic.h"
-#include "cluster/plan/plan_rules.h"
+#include "cluster/plan/plan_move.h"
 
 /* ---- the verdict ---- */
 
@@ -17,18 +17,6 @@ struct group_health {
 	unsigned healthy;
 	unsigned reliable; /* of those: could stand in for one that fails */
 };
-
-/*
- * Each body is on a majority of the voters, unless one has lost it or the
- * voters have changed. Bodies that are only on their way do not count.
- */
-static bool lacks_old_bodies(const struct plan_group *group,
-			     const struct plan_replica *replica)
-{
-	if (replica->missing_bodies > 0)
-		return replica->frontier < group->config_index;
-	return group->replica_count > 1 && plan_lacks_bodies(replica);
-}
 
 static struct group_health group_health_of(const struct plan_cluster *cluster,
 					   const struct plan_group *group)
@@ -44,8 +32,7 @@ static struct group_health group_health_of(const struct plan_cluster *cluster,
 		if (!plan_is_healthy(cluster, replica))
 			continue;
 		health.healthy++;
-		if (!replica->stalls && !replica->full &&
-		    !lacks_old_bodies(group, replica))
+		if (!replica->full && plan_is_complete(cluster, group, replica))
 			health.reliable++;
 	}
 	return health;
@@ -87,7 +74,7 @@ static bool is_brought_up(const struct plan_cluster *cluster,
 {
 	return replica->recorded && plan_is_heard(cluster, replica->node) &&
 	       (replica->state == DIRECTORY_REPLICA_JOINING ||
-		lacks_old_bodies(group, replica));
+		plan_lacks_old_bodies(group, replica));
 }
 
 bool overview_is_changing(const struct plan_cluster *cluster,
@@ -99,6 +86,8 @@ bool overview_is_changing(const struct plan_cluster *cluster,
 	for (unsigned i = 0; i < cluster->group_count; i++) {
 		const struct plan_group *group = &cluster->groups[i];
 
+		if (plan_move_is_valid(cluster, group))
+			return true;
 		for (unsigned j = 0; j < group->replica_count; j++)
 			if (is_brought_up(cluster, group, &group->replicas[j]))
 				return true;
@@ -236,11 +225,14 @@ void overview_verdict(const struct plan_cluster *cluster,
 {
 	say_state(cluster, health, out);
 	if (health->may_fail > 1)
-		buf_printf(out, "; any %u nodes may fail\n", health->may_fail);
+		buf_printf(out, "; any %u nodes may fail", health->may_fail);
 	else if (health->may_fail == 1)
-		buf_add_str(out, "; any one node may fail\n");
+		buf_add_str(out, "; any one node may fail");
 	else
-		buf_add_str(out, "; no node may fail (no failover)\n");
+		buf_add_str(out, "; no node may fail (no failover)");
+	if (health->may_fail > 0)
+		zone_safety_summary(&health->zones, out);
+	buf_add_octet(out, '\n');
 }
 
 /* ---- tables ---- */

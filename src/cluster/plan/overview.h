@@ -24,6 +24,7 @@
 
 #include "base/buf.h"
 #include "cluster/plan/plan.h"
+#include "cluster/plan/zone_safety.h"
 
 /* With more groups only those are shown that are not as they shall be. */
 #define OVERVIEW_GROUPS_MAX 32
@@ -41,10 +42,11 @@ enum overview_state {
 
 struct overview_health {
 	enum overview_state state;
-	unsigned may_fail;   /* nodes, whichever: all is served still */
-	unsigned stopped;    /* groups */
-	bool checking;       /* the only change is a check of bodies */
-	const char *trouble; /* of overview_add_trouble; NULL: none */
+	unsigned may_fail;        /* nodes, whichever: all is served still */
+	unsigned stopped;         /* groups */
+	bool checking;            /* the only change is a check of bodies */
+	const char *trouble;      /* of overview_add_trouble; NULL: none */
+	struct zone_safety zones; /* the caller's to set, for the verdict */
 };
 
 struct overview_health overview_health_of(const struct plan_cluster *cluster,

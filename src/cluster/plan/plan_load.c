@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/panic.h"
 #include "cluster/directory/roles.h"
+#include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/upgrade.h"
 
 /* ---- members ---- */
@@ -176,5 +177,6 @@ enum err plan_load(struct plan_cluster *cluster, struct store_txn *txn,
 	load_members(cluster, txn, arena);
 	load_groups(cluster, txn, arena);
 	load_settings(cluster, txn, arena);
+	placement_settings_load(cluster, txn, arena);
 	return store_txn_error(txn);
 }

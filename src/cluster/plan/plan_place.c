@@ -12,6 +12,7 @@
 #include "cluster/plan/plan_rules.h"
 
 #include "base/panic.h"
+#include "cluster/plan/plan_move.h"
 
 struct place {
 	unsigned wanted;  /* replicas, if there were nodes without end */
@@ -88,8 +89,8 @@ static bool is_free(const struct plan_work *work,
 	       has_seat_for(work, member);
 }
 
-static bool has_room(const struct plan_work *work,
-		     const struct plan_member *member)
+bool plan_has_room(const struct plan_work *work,
+		   const struct plan_member *member)
 {
 	return work->joining[member - work->cluster->members] <
 	       work->cluster->limits.imports_max;
@@ -134,7 +135,7 @@ static const struct plan_member *best_candidate(const struct plan_work *work)
 			continue;
 		if (!ideal || plan_is_better(work, member, ideal, false))
 			ideal = member;
-		if (has_room(work, member) &&
+		if (plan_has_room(work, member) &&
 		    (!best || plan_is_better(work, member, best, false)))
 			best = member;
 	}
@@ -242,7 +243,7 @@ static bool add_replica(struct plan_work *work, const struct place *place)
 
 	if (place->fine >= possible)
 		return false;
-	if (member && !(is_free(work, member) && has_room(work, member)))
+	if (member && !(is_free(work, member) && plan_has_room(work, member)))
 		return plan_wait(work,
 				 "waiting until %.*s can take over the replica",
 				 SLICE_FMT(member->name));
@@ -498,7 +499,7 @@ void plan_mail_group(struct plan_work *work)
 	}
 	if (plan_is_blocked(work) || plan_settle_more(work) ||
 	    plan_leader_moves(work) || plan_no_broken_voter(work) ||
-	    drop_joiner(work))
+	    drop_joiner(work) || plan_move_step(work))
 		return;
 	place = place_of(work);
 	if (add_replica(work, &place) || plan_more_voters(work, place.voters) ||

@@ -8,6 +8,56 @@
 #include "cluster/plan/plan_rules.h"
 
 #include "base/panic.h"
+#include "cluster/plan/plan_move.h"
+
+static bool is_active_master(const struct plan_member *member)
+{
+	return (member->roles & DIRECTORY_ROLE_MASTER) != 0 &&
+	       member->state == DIRECTORY_MEMBER_ACTIVE;
+}
+
+bool plan_directory_prefers_three(const struct plan_cluster *cluster)
+{
+	const struct plan_member *members = cluster->members;
+	unsigned zones = 0;
+	unsigned seconds = 0; /* zones with a second master */
+
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		unsigned earlier = 0;
+
+		if (!is_active_master(&members[i]))
+			continue;
+		for (unsigned j = 0; j < i; j++)
+			earlier += is_active_master(&members[j]) &&
+				   slice_eq(members[j].zone, members[i].zone);
+		zones += earlier == 0;
+		seconds += earlier == 1;
+	}
+	if (zones != 3 || seconds > 1)
+		return false;
+	for (unsigned i = 0; i < cluster->group_count; i++)
+		if (cluster->groups[i].group != 0 &&
+		    cluster->groups[i].wanted <= 3)
+			return true;
+	return false;
+}
+
+/* Only a move takes the directory down from five voters; this keeps it there.
+ */
+static bool stays_at_three(const struct plan_work *work)
+{
+	const struct plan_cluster *cluster = work->cluster;
+
+	if (plan_count_recorded(work->group, DIRECTORY_REPLICA_VOTER) >= 5 ||
+	    !plan_directory_prefers_three(cluster))
+		return false;
+	for (unsigned i = 0; i < cluster->member_count; i++)
+		if (is_active_master(&cluster->members[i]) &&
+		    plan_count_in_zone(work, cluster->members[i].zone, true) ==
+			    0)
+			return false;
+	return true;
+}
 
 /* Masters that may vote; those that drain only while they do it anyway. */
 static unsigned voters_wanted(const struct plan_work *work)
@@ -30,6 +80,8 @@ static unsigned voters_wanted(const struct plan_work *work)
 			count += !plan_is_witness(member);
 		}
 	}
+	if (count >= 2 && stays_at_three(work))
+		return 3;
 	if (count > 0 && witnesses >= count) /* they stay a minority */
 		witnesses = count - 1;
 	return plan_voters_of(count + witnesses);
@@ -154,9 +206,9 @@ void plan_directory(struct plan_work *work)
 
 	if (plan_is_blocked(work) || make_room(work) ||
 	    plan_settle_more(work) || plan_leader_moves(work) ||
-	    plan_no_broken_voter(work) || plan_more_voters(work, wanted) ||
-	    add_member(work) || plan_settle_less(work) ||
-	    plan_fewer_voters(work, wanted))
+	    plan_no_broken_voter(work) || plan_move_step(work) ||
+	    plan_more_voters(work, wanted) || add_member(work) ||
+	    plan_settle_less(work) || plan_fewer_voters(work, wanted))
 		return;
 	(void)drop_replica(work);
 }

@@ -56,6 +56,23 @@ static inline bool plan_on_witness(const struct plan_cluster *cluster,
 	return plan_is_witness(plan_member_find(cluster, replica->node));
 }
 
+static inline struct slice plan_zone_of(const struct plan_cluster *cluster,
+					const struct plan_replica *replica)
+{
+	const struct plan_member *member =
+		plan_member_find(cluster, replica->node);
+
+	return member ? member->zone : SLICE_NONE;
+}
+
+/* A full node in the zone that is preferred for leaders. */
+static inline bool plan_is_preferred(const struct plan_cluster *cluster,
+				     const struct plan_member *member)
+{
+	return cluster->leader_zone.len > 0 && !plan_is_witness(member) &&
+	       slice_eq(member->zone, cluster->leader_zone);
+}
+
 /* A mail group has one witness: its first fit replica on one. NULL: none. */
 const struct plan_replica *plan_witness_of(const struct plan_work *work);
 
@@ -139,6 +156,27 @@ unsigned plan_count_recorded(const struct plan_group *group,
 /* A leader that should not lead hands over. */
 bool plan_leader_moves(struct plan_work *work);
 
+/* The best voter to take over from the leader; NULL: none can. */
+const struct plan_replica *plan_next_leader(const struct plan_work *work);
+
+/* Transfers leadership to it. `reason` follows the name of the leader. */
+bool plan_hand_over(struct plan_work *work, const struct plan_replica *leader,
+		    const char *reason);
+
+/* A standby that could vote at once. */
+bool plan_is_ready_to_vote(const struct plan_work *work,
+			   const struct plan_replica *replica);
+
+/* The member may begin another catch-up. */
+bool plan_has_room(const struct plan_work *work,
+		   const struct plan_member *member);
+
+/*
+ * Three of the masters survive the loss of any zone, five do not, and some mail
+ * group survives the loss of only one node anyway.
+ */
+bool plan_directory_prefers_three(const struct plan_cluster *cluster);
+
 /* 5, 3 or 1 voters of `replicas`; 0 of none. */
 unsigned plan_voters_of(unsigned replicas);
 
@@ -164,6 +202,27 @@ static inline bool plan_lacks_bodies(const struct plan_replica *replica)
 {
 	return replica->open && !replica->parked &&
 	       replica->applied_index > 0 && replica->frontier == 0;
+}
+
+/*
+ * Each body is on a majority of the voters, unless one has lost it or the
+ * voters have changed. Bodies that are only on their way do not count.
+ */
+static inline bool plan_lacks_old_bodies(const struct plan_group *group,
+					 const struct plan_replica *replica)
+{
+	if (replica->missing_bodies > 0)
+		return replica->frontier < group->config_index;
+	return group->replica_count > 1 && plan_lacks_bodies(replica);
+}
+
+/* Healthy, with a disk that answers and with all the bodies that it needs. */
+static inline bool plan_is_complete(const struct plan_cluster *cluster,
+				    const struct plan_group *group,
+				    const struct plan_replica *replica)
+{
+	return plan_is_healthy(cluster, replica) && !replica->stalls &&
+	       !plan_lacks_old_bodies(group, replica);
 }
 
 #endif

@@ -5,6 +5,8 @@
  * weights. One leadership moves at a time, from the node that has most for its
  * weight to the one that has least, and only if the difference is smaller
  * afterwards in the same order: so it comes to an end, and stays there.
+ *
+ * A preferred zone comes before that, and applies to the directory too.
  */
 #include "cluster/plan/plan_rules.h"
 
@@ -25,6 +27,9 @@ struct spread {
 /* Parts of a leadership a weight unit, for comparing gains only. */
 #define SHARE (1u << 20)
 
+/* More than any gain in evenness. */
+#define ZONE_GAIN (1ull << 62)
+
 static const struct plan_replica *leader_of(const struct plan_group *group)
 {
 	for (unsigned i = 0; group && i < group->replica_count; i++)
@@ -37,9 +42,7 @@ static const struct plan_replica *leader_of(const struct plan_group *group)
 static bool leading_member(const struct plan_cluster *cluster,
 			   const struct plan_group *group, unsigned *place_r)
 {
-	const struct plan_replica *leader =
-		group->group != 0 && group->leader != 0 ? leader_of(group)
-							: NULL;
+	const struct plan_replica *leader = leader_of(group);
 
 	if (!leader || !plan_member_find(cluster, leader->node))
 		return false;
@@ -63,6 +66,33 @@ static uint64_t gain_of(const struct spread *spread, unsigned from, unsigned to)
 	return 1 + left * SHARE / weight_from - right * SHARE / weight_to;
 }
 
+/* A member that is behind may not know the new leader, and would refuse it. */
+static bool all_follow(const struct plan_cluster *cluster,
+		       const struct plan_group *directory)
+{
+	for (unsigned i = 0; i < directory->replica_count; i++)
+		if (plan_is_heard(cluster, directory->replicas[i].node) &&
+		    directory->replicas[i].applied_index <
+			    directory->config_index)
+			return false;
+	return true;
+}
+
+static uint64_t gain_with_zone(const struct spread *spread,
+			       const struct plan_group *group, unsigned from,
+			       unsigned to)
+{
+	const struct plan_cluster *cluster = spread->cluster;
+	bool was_preferred =
+		plan_is_preferred(cluster, &cluster->members[from]);
+
+	if (was_preferred == plan_is_preferred(cluster, &cluster->members[to]))
+		return group->group == 0 ? 0 : gain_of(spread, from, to);
+	if (was_preferred || (group->group == 0 && !all_follow(cluster, group)))
+		return 0;
+	return ZONE_GAIN - spread->leads[to];
+}
+
 static void look_at_group(struct spread *spread, struct plan_step *step)
 {
 	const struct plan_group *group =
@@ -82,8 +112,9 @@ static void look_at_group(struct spread *spread, struct plan_step *step)
 		if (replica->raft_id == group->leader ||
 		    !plan_can_lead(&work, replica))
 			continue;
-		gain = gain_of(spread, from,
-			       plan_place_of(spread->cluster, replica->node));
+		gain = gain_with_zone(
+			spread, group, from,
+			plan_place_of(spread->cluster, replica->node));
 		if (gain > spread->best.gain)
 			spread->best = (struct move){ step, replica, gain };
 	}
@@ -102,7 +133,8 @@ static void count_leads(struct spread *spread)
 	for (unsigned i = 0; i < spread->cluster->group_count; i++) {
 		unsigned place;
 
-		if (leading_member(spread->cluster, &spread->cluster->groups[i],
+		if (spread->cluster->groups[i].group != 0 &&
+		    leading_member(spread->cluster, &spread->cluster->groups[i],
 				   &place))
 			spread->leads[place]++;
 	}
@@ -130,7 +162,9 @@ void plan_spread(const struct plan_cluster *cluster, struct plan *plan,
 	work.step = spread.best.step;
 	work.group = plan_group_find(cluster, work.step->group);
 	plan_do(&work, PLAN_TRANSFER, spread.best.to,
-		"moving leadership to %.*s: it leads fewer groups than other "
-		"nodes",
-		SLICE_FMT(plan_name(&work, spread.best.to->node)));
+		"moving leadership to %.*s: %s",
+		SLICE_FMT(plan_name(&work, spread.best.to->node)),
+		spread.best.gain > ZONE_GAIN / 2
+			? "it is in the preferred zone"
+			: "it leads fewer groups than other nodes");
 }

@@ -12,9 +12,8 @@
 
 /* ---- more ---- */
 
-/* A standby that could vote at once. */
-static bool is_ready(const struct plan_work *work,
-		     const struct plan_replica *replica)
+bool plan_is_ready_to_vote(const struct plan_work *work,
+			   const struct plan_replica *replica)
 {
 	return replica->recorded &&
 	       replica->role == DIRECTORY_REPLICA_STANDBY &&
@@ -50,6 +49,8 @@ static bool is_worse_member(const struct plan_work *work,
 
 	if (healthy_a != healthy_b)
 		return healthy_b;
+	if ((a->vote == PLAN_VOTE_VOTER) != (b->vote == PLAN_VOTE_VOTER))
+		return b->vote == PLAN_VOTE_VOTER;
 	if (a->raft_id == work->group->leader ||
 	    b->raft_id == work->group->leader)
 		return b->raft_id == work->group->leader;
@@ -99,7 +100,7 @@ static struct voters count_voters(const struct plan_work *work, unsigned target)
 			if (!voters.worst ||
 			    is_worse(work, replica, voters.worst, target))
 				voters.worst = replica;
-		} else if (is_fine && is_ready(work, replica)) {
+		} else if (is_fine && plan_is_ready_to_vote(work, replica)) {
 			voters.ready++;
 			if (!voters.best ||
 			    plan_is_better(work, member_of(work, replica),
@@ -261,22 +262,39 @@ static bool should_lead(const struct plan_work *work,
 	       plan_fitness(work, leader) != PLAN_UNWILLING;
 }
 
-bool plan_leader_moves(struct plan_work *work)
+static bool leads_better(const struct plan_work *work,
+			 const struct plan_member *a,
+			 const struct plan_member *b)
+{
+	bool preferred = plan_is_preferred(work->cluster, a);
+
+	if (preferred != plan_is_preferred(work->cluster, b))
+		return preferred;
+	return plan_is_better(work, a, b, true);
+}
+
+const struct plan_replica *plan_next_leader(const struct plan_work *work)
 {
 	const struct plan_group *group = work->group;
-	const struct plan_replica *leader = leader_of(group);
 	const struct plan_replica *best = NULL;
 
-	if (!leader || should_lead(work, leader))
-		return false;
 	for (unsigned i = 0; i < group->replica_count; i++) {
 		const struct plan_replica *replica = &group->replicas[i];
 
-		if (replica != leader && plan_can_lead(work, replica) &&
-		    (!best || plan_is_better(work, member_of(work, replica),
-					     member_of(work, best), true)))
+		if (replica->raft_id != group->leader &&
+		    plan_can_lead(work, replica) &&
+		    (!best || leads_better(work, member_of(work, replica),
+					   member_of(work, best))))
 			best = replica;
 	}
+	return best;
+}
+
+bool plan_hand_over(struct plan_work *work, const struct plan_replica *leader,
+		    const char *reason)
+{
+	const struct plan_replica *best = plan_next_leader(work);
+
 	if (!best)
 		return false;
 	if (work->cluster->transferring)
@@ -284,6 +302,13 @@ bool plan_leader_moves(struct plan_work *work)
 	return plan_do(work, PLAN_TRANSFER, best,
 		       "moving leadership to %.*s: %.*s %s",
 		       SLICE_FMT(plan_name(work, best->node)),
-		       SLICE_FMT(plan_name(work, leader->node)),
-		       trouble_of(work, leader));
+		       SLICE_FMT(plan_name(work, leader->node)), reason);
+}
+
+bool plan_leader_moves(struct plan_work *work)
+{
+	const struct plan_replica *leader = leader_of(work->group);
+
+	return leader && !should_lead(work, leader) &&
+	       plan_hand_over(work, leader, trouble_of(work, leader));
 }

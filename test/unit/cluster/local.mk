@@ -47,6 +47,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/move.c test/unit/cluster/move.h \
 	test/unit/cluster/plan/plan_world.c \
 	test/unit/cluster/plan/plan_world.h \
+	test/unit/cluster/plan/test_balance.c \
 	test/unit/cluster/plan/test_cluster_time.c \
 	test/unit/cluster/plan/test_describe.c \
 	test/unit/cluster/plan/test_overview.c \
