@@ -400,14 +400,34 @@ the local node.
 	group gets no new users.
 
 *rebalance* [*--dry-run*]
-	Move users between the mail groups, one at a time and as *user move* does,
-	until each group has its weight's share of the users and shared trees. The
-	amount of mail is not considered. Groups of weight 0 are left alone, and so
-	are shared trees and users without mailboxes. *--dry-run* prints the moves
-	and changes nothing.
+	Move users and top-level shared folders between the mail groups, eight at a
+	time and as *user move* does, until each group has its weight's share of the
+	bytes. Groups of weight 0 are left alone, and so are users without mailboxes.
+	Then move replicas as *placement on* does, once, and wait for that.
+	*--dry-run* prints the moves with their bytes and changes nothing.
 
-	If the command is interrupted, the current move finishes; run it again for
-	the rest. It stops at the first move that is rolled back.
+	The tables show each group's users and shared folders, and each node's
+	replicas, before and after. Below feature level 15 only users move.
+
+	If the command is interrupted, the current moves finish; run it again for the
+	rest. It fails if a move was rolled back, and tries no further user after 16
+	such moves. It also fails if no replica could move for 30 seconds; they then
+	move as soon as they can.
+
+*placement on*, *placement off*
+	Set whether replicas move by themselves, so that no zone has the majority of a
+	group and disk use follows the nodes' weights and free space. The default is
+	on in a cluster created with release 0.15 or later, and otherwise off. *off*
+	also cancels the moves of replicas that are under way. Failed, draining and
+	leaving nodes are always replaced.
+
+*placement pause*, *placement resume*
+	Begin no further moves, or end that pause. Moves under way finish. A running
+	*rebalance* waits, and a new one is refused.
+
+*placement leaders* _zone_
+	Let a voter in _zone_ lead each group and the directory, whenever one is
+	healthy. _""_ ends the preference.
 
 ## Users
 
@@ -1457,6 +1477,8 @@ permanently, an administrator has to declare that.
 . The groups: leader, configuration (*group set*), voters, standbys, the lag of the
   slowest replica in log entries, and the number of missing bodies. With more than
   32 groups, only those that need attention are shown.
+. With several zones, whether each may fail and what prevents it.
+. The moves of replicas that are left, with their bytes.
 . One line for each change that is in progress or blocked, and for replicas whose
   states differ.
 . The local node: its release, its connections, including those of other nodes,
@@ -1501,6 +1523,15 @@ _health_
 	- _trouble_: a node is unreachable or refuses normal work, a replica is parked
 	  or differs, or reconciling needs an administrator
 	- _stopped_: a group has no leader or no majority
+
+	_zones_ has _zone_, _may_fail_ and _why_ for each zone. It is empty if all
+	nodes are in one.
+
+_placement_
+	_automatic_, _paused_ and _leader_zone_ are set by *placement*. _moves_ and
+	_bytes_ are what is left to move, including the moves _under_way_. _text_ is
+	the line of the text output. _state_ is _balanced_, _moving_, _held_ (off or
+	paused), _waiting_ (for other changes), _blocked_ or _unknown_.
 
 _troubles_
 	The reasons why nodes refuse normal work; the text output lists them after the

@@ -164,8 +164,11 @@ static void print_user_moves(const json_t *moves)
 	const json_t *move;
 	size_t index;
 
-	json_array_foreach(moves, index, move)
-		printf("moving user %s\n", ctl_text(move, "text"));
+	json_array_foreach(moves, index, move) printf(
+		"moving %s %s\n",
+		json_is_true(json_object_get(move, "shared")) ? "shared folder"
+							      : "user",
+		ctl_text(move, "text"));
 }
 
 static void print_status(const json_t *result)

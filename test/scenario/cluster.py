@@ -60,9 +60,10 @@ class Cluster:
     def living(self):
         return [node for node in self.nodes if node.process]
 
-    def join(self, node):
+    def join(self, node, *options):
         """A node that was never initialised becomes a member."""
-        token = self.living()[0].ctl("token", "create", node.name)["token"]
+        token = self.living()[0].ctl("token", "create", node.name,
+                                     *options)["token"]
         node.start(init=False)
         node.ctl("join", token)
         node.await_port(node.imap_port)

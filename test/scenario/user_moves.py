@@ -432,4 +432,41 @@ def rebalance_follows_the_weights():
         node.verify()
 
 
+@test
+def rebalance_goes_by_bytes_and_moves_shared_folders():
+    with murder.Node(settings="mail_groups = 2;") as node:
+        node.ctl("group", "set", "2", "--weight", "0")
+        node.ctl("mailbox", "create", "news")
+        for name in ("john", "jane", "news", "joe"):
+            node.user(name)
+            deliver(node, name, 1, 110000)
+        node.ctl("mailbox", "acl", "news", "john", "lrswipkxtea")
+        john = node.imap("john")
+        top, below, old = (f'"Shared Folders/news{name}"'
+                           for name in ("", "/2026", "/old"))
+        for folder in (below, old):
+            ok(john.create(folder))
+        for number, folder in enumerate((top, below, old)):
+            ok(john.append(folder, r"(\Seen)", None, message(number, 220000)))
+        ok(john.delete(old))
+        ok(john.select(top))
+        before = snapshot(node, "john", (top, below))
+
+        node.ctl("group", "set", "2", "--weight", "1")
+        assert "would move shared folder news from group 1 to group 2 (4" in (
+            node.ctl_text("rebalance", "--dry-run"))
+        assert [(move["name"], move["shared"])
+                for move in node.ctl("rebalance")["moves"]] == [("news", True)]
+        assert group_of(node, "news") == 1
+        assert node.ctl("rebalance")["moves"] == []
+        node.sweep()
+        assert snapshot(node, "john", (top, below)) == before
+        ok(john.store("1", "+FLAGS", r"(\Flagged)"))
+        node.ctl("mailbox", "undelete", "news.old")
+        assert ok(john.select(old)) == [b"1"]
+        assert [group["homes"] for group
+                in node.status()["cluster_groups"][1:]] == [4, 1]
+        node.verify()
+
+
 test.run()

@@ -83,3 +83,27 @@ void mailgroup_apply_read_usage(struct mailgroup_apply *a)
 	err = codec_end(&codec);
 	MUST(!err);
 }
+
+uint64_t mailgroup_usage_total(struct store_txn *txn,
+			       struct mailgroup_usage *total_r)
+{
+	struct store_cursor cursor;
+	uint64_t roots = 0;
+
+	*total_r = (struct mailgroup_usage){ 0 };
+	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_QUOTA);
+	for (bool on = store_cursor_seek(&cursor, SLICE_NONE); on;
+	     on = store_cursor_next(&cursor)) {
+		struct slice key = cursor.key;
+		struct mailgroup_usage usage;
+		uint64_t root = 0;
+
+		row_want(txn, store_key_take_u64(&key, &root));
+		mailgroup_usage_get(txn, root, &usage);
+		total_r->octets += usage.octets;
+		total_r->messages += usage.messages;
+		roots++;
+	}
+	store_cursor_fini(&cursor);
+	return roots;
+}

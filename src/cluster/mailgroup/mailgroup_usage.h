@@ -22,4 +22,8 @@ must_use enum err mailgroup_read_usage_result(struct slice payload,
 					      struct mailgroup_usage *usages_r,
 					      size_t count);
 
+/* The sum over all roots of the group. Returns their number. */
+uint64_t mailgroup_usage_total(struct store_txn *txn,
+			       struct mailgroup_usage *total_r);
+
 #endif

@@ -17,6 +17,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/plan.h"
 #include "raft/replica/replica.h"
 #include "node/core/admin_string.h"
@@ -226,6 +227,7 @@ struct admin_view {
 	struct arena arena;
 	struct plan_cluster cluster;
 	struct plan plan;
+	struct placement_switches switches;
 	enum err err; /* of reading the directory: the rest is empty */
 };
 

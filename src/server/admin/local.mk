@@ -93,6 +93,17 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/members/admin_wait.c \
 	src/server/admin/members/token_target.c \
 	src/server/admin/members/token_target.h \
+	src/server/admin/placement/admin_placement.c \
+	src/server/admin/placement/admin_rebalance.c \
+	src/server/admin/placement/balancer.c \
+	src/server/admin/placement/balancer.h \
+	src/server/admin/placement/placement.c \
+	src/server/admin/placement/placement.h \
+	src/server/admin/placement/placement_status.c \
+	src/server/admin/placement/placement_status.h \
+	src/server/admin/placement/rebalance_reply.c \
+	src/server/admin/placement/rebalance_run.c \
+	src/server/admin/placement/rebalancing.h \
 	src/server/admin/mupdate/admin_dump.c \
 	src/server/admin/mupdate/admin_handover.c \
 	src/server/admin/mupdate/admin_migrate.c \

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cluster/directory/closed/closed_group.h"
 #include "cluster/directory/roles.h"
+#include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/upgrade.h"
@@ -42,6 +43,7 @@ static void add_settings(struct store_txn *txn, json_t *records)
 	directory_setting_walk(&walk, txn);
 	while (directory_setting_next(&walk, &name, &value))
 		if (!slice_has_prefix(name, SLICE_LIT("backup.")) &&
+		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CLOSED_GROUP_SETTING)))
 			field_set_text(record_add(records, "setting", name),
 				       "value", value);

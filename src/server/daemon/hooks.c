@@ -13,6 +13,7 @@
 #include "node/jobs/claims.h"
 #include "node/jobs/upkeep.h"
 #include "server/admin/health/troubles.h"
+#include "server/admin/placement/placement.h"
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/monitor/frontends.h"
@@ -70,6 +71,7 @@ static node_message_handler *const messages[] = {
 	[TOLD_LAST_COPY_READ] = manager_on_last_copy,
 	[TOLD_REPORT] = on_report,
 	[TOLD_VERSION] = reports_take_version,
+	[TOLD_PLACEMENT] = placement_take_report,
 	[TOLD_ORDER] = on_order,
 	[TOLD_CLAIM] = on_claim,
 	[TOLD_KEY_ASKED] = on_key_asked,

@@ -32,6 +32,8 @@
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
 #include "server/admin/health/troubles.h"
+#include "server/admin/placement/balancer.h"
+#include "server/admin/placement/placement.h"
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/external/external.h"
@@ -136,6 +138,10 @@
 	  stalls_is_busy, stalls_free) \
 	X(server, troubles, troubles_new, troubles_stop, \
 	  troubles_is_busy, troubles_free) \
+	X(server, placement, placement_new, placement_stop, \
+	  placement_is_busy, placement_free) \
+	X(server, balancer, balancer_new, balancer_stop, \
+	  balancer_is_busy, balancer_free) \
 	X(server, readiness, readiness_new, readiness_stop, \
 	  readiness_is_busy, readiness_free) \
 	X(server, sessions, sessions_new, no_stop, \

@@ -198,6 +198,26 @@ static void add_health(struct exposition *text, const json_t *status)
 	}
 }
 
+static void add_placement(struct exposition *text, const json_t *status)
+{
+	const json_t *health = json_object_get(status, "health");
+	const json_t *placement = json_object_get(status, "placement");
+	const json_t *zone;
+
+	exposition_family(text, "murder_zone_may_fail", "gauge",
+			  "1 if the zone can fail now without an outage.");
+	for (size_t i = 0; (zone = status_item(health, "zones", i)); i++) {
+		exposition_label(text, "zone", status_text(zone, "zone"));
+		exposition_number(text, status_flag(zone, "may_fail"));
+	}
+	exposition_gauge(text, "murder_placement_pending_moves",
+			 "Moves of replicas that are planned or under way.",
+			 status_number(placement, "moves"));
+	exposition_gauge(text, "murder_placement_pending_bytes",
+			 "The size of those replicas.",
+			 status_number(placement, "bytes"));
+}
+
 static bool has_trouble(const json_t *status, const char *kind)
 {
 	const json_t *one;
@@ -484,6 +504,7 @@ static void respond(struct monitor_link *link)
 	add_deliveries(&text, &meters);
 	if (json_object_get(status, "health")) { /* it is in a cluster */
 		add_health(&text, status);
+		add_placement(&text, status);
 		add_backup(&text, status);
 		add_clock(&text, status);
 		add_sieve(&text, observer->node);

@@ -1,7 +1,6 @@
 /*
- * `user move` and `rebalance`: they begin moves in the directory, one after the
- * other, and watch them. The work is done by node/jobs/user_moves.c, and goes
- * on if the caller hangs up.
+ * `user move`: begins a move in the directory and watches it. The work is done
+ * by node/jobs/user_moves.c, and goes on if the caller hangs up.
  */
 #include "server/admin/accounts/admin_user_move.h"
 
@@ -10,28 +9,23 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_move.h"
 #include "cluster/directory/renames/domain_overlap.h"
-#include "cluster/plan/rebalance.h"
 #include "node/core/node_read.h"
 #include "server/admin/accounts/admin_user_name.h"
-#include "server/admin/admin_list.h"
 #include "server/admin/health/stalls.h"
 #include "server/conn/server.h"
 
 #define LOOK_MS 50
 
+struct wanted_move {
+	struct slice user;
+	uint32_t source;
+	uint32_t target;
+};
+
 struct moving {
 	struct admin_call *call;
-	struct arena arena;
-	struct rebalance plan; /* of `user move`: one move and no groups */
-	enum err err;          /* of making the plan */
-	bool rebalances;
-	size_t at;     /* in plan.moves */
-	size_t moved;  /* these are gathered at the start of plan.moves */
-	size_t listed; /* of those */
-	json_t *page;
-	const char *outcome; /* of `user move` */
-
-	/* The current user. */
+	struct wanted_move wanted;
+	const char *outcome;
 	bool begun; /* this call has begun the move, or has seen it go on */
 	bool cancels;
 	enum directory_move_reason reason;
@@ -85,15 +79,9 @@ static json_t *move_json(const struct directory_move *move)
 		"messages", (json_int_t)move->total, "since_ms",
 		(json_int_t)move->since_ms, "text",
 		admin_string(buf_slice(&text)));
+	json_object_set_new(json, "shared", json_boolean(move->is_shared));
 	buf_fini(&text);
 	return json;
-}
-
-static json_t *planned_json(const struct rebalance_move *move)
-{
-	return json_pack("{s:o, s:I, s:I}", "name", admin_string(move->user),
-			 "from", (json_int_t)move->source, "to",
-			 (json_int_t)move->target);
 }
 
 /* ---- status ---- */
@@ -126,10 +114,9 @@ void admin_status_user_moves(struct admin_call *call, json_t *result)
 	admin_on_status_thread(call, status_work, status_done);
 }
 
-/* ---- one user after the other ---- */
+/* ---- the command ---- */
 
 enum {
-	NEXT,
 	LOOK,
 	DECIDE,
 	PROPOSED
@@ -148,19 +135,10 @@ static struct flow_next end_as(struct flow *flow, const char *outcome)
 	return flow_end(flow, ERR_NONE);
 }
 
-static struct flow_next next_user(struct flow *flow)
-{
-	struct moving *m = admin_state(flow);
-
-	m->begun = false;
-	m->reason = DIRECTORY_MOVE_FINE;
-	return flow_go(flow, m->at < m->plan.move_count ? LOOK : FLOW_DONE);
-}
-
 static enum err read_move(struct flow *flow, struct store_txn *txn)
 {
 	struct moving *m = admin_state(flow);
-	const struct rebalance_move *wanted = &m->plan.moves[m->at];
+	const struct wanted_move *wanted = &m->wanted;
 	struct directory_move moves[DIRECTORY_MOVES_MAX];
 	struct directory_group group;
 	struct directory_user user;
@@ -173,7 +151,8 @@ static enum err read_move(struct flow *flow, struct store_txn *txn)
 	m->has_move = false;
 	for (unsigned i = 0; i < m->open && !m->has_move; i++) {
 		m->move = moves[i];
-		m->has_move = slice_eq(slice_str(m->move.user), wanted->user);
+		m->has_move = !m->move.is_shared &&
+			      slice_eq(slice_str(m->move.user), wanted->user);
 	}
 	return ERR_NONE;
 }
@@ -199,8 +178,10 @@ static enum err check_overlap(struct flow *flow, struct store_txn *txn)
 		       : ERR_NONE;
 }
 
-static struct flow_next propose(struct flow *flow,
-				const struct directory_move_user *command)
+struct flow_next
+admin_propose_user_move(struct flow *flow,
+			const struct directory_move_user *command,
+			unsigned next)
 {
 	enum err err = directory_move_user_encode(command, flow_command(flow));
 
@@ -208,7 +189,13 @@ static struct flow_next propose(struct flow *flow,
 		err = flow_read(flow, 0, check_overlap);
 	if (err == ERR_CANNOT)
 		return flow_end(flow, err);
-	return flow_propose(flow, 0, DIRECTORY_MOVE_USER, err, PROPOSED);
+	return flow_propose(flow, 0, DIRECTORY_MOVE_USER, err, next);
+}
+
+static struct flow_next propose(struct flow *flow,
+				const struct directory_move_user *command)
+{
+	return admin_propose_user_move(flow, command, PROPOSED);
 }
 
 static void show_progress(struct moving *m)
@@ -216,17 +203,12 @@ static void show_progress(struct moving *m)
 	struct buf text = { 0 };
 
 	describe(&m->move, &text);
-	if (m->rebalances)
-		admin_progress_step(m->call, buf_slice(&text), m->at,
-				    m->plan.move_count);
-	else
-		admin_progress_step(m->call, buf_slice(&text), m->move.done,
-				    m->move.total);
+	admin_progress_step(m->call, buf_slice(&text), m->move.done,
+			    m->move.total);
 	buf_fini(&text);
 }
 
-static struct flow_next with_move(struct flow *flow,
-				  struct rebalance_move *wanted)
+static struct flow_next with_move(struct flow *flow, struct wanted_move *wanted)
 {
 	struct moving *m = admin_state(flow);
 	bool copying = m->move.step == DIRECTORY_MOVE_COPYING;
@@ -238,7 +220,7 @@ static struct flow_next with_move(struct flow *flow,
 	}
 	if (m->move.step == DIRECTORY_MOVE_ABORTED)
 		m->reason = m->move.reason;
-	if (copying && m->move.source == wanted->target && !m->rebalances) {
+	if (copying && m->move.source == wanted->target) {
 		wanted->source = m->move.source;
 		m->cancels = true;
 		return propose(flow, &(struct directory_move_user){
@@ -260,28 +242,16 @@ static struct flow_next with_move(struct flow *flow,
 	return flow_delay(flow, LOOK_MS, LOOK);
 }
 
-static struct flow_next arrived(struct flow *flow)
-{
-	struct moving *m = admin_state(flow);
-
-	if (!m->rebalances)
-		return end_as(flow, m->begun ? "moved" : "unchanged");
-	if (m->begun && m->group != 0)
-		m->plan.moves[m->moved++] = m->plan.moves[m->at];
-	m->at++;
-	return flow_go(flow, NEXT);
-}
-
 static struct flow_next without_move(struct flow *flow,
-				     struct rebalance_move *wanted)
+				     struct wanted_move *wanted)
 {
 	struct moving *m = admin_state(flow);
 	const char *reason = directory_move_reason_text(m->reason);
 
 	if (!m->begun)
 		wanted->source = m->group;
-	if (m->group == wanted->target || (m->group == 0 && m->rebalances))
-		return arrived(flow);
+	if (m->group == wanted->target)
+		return end_as(flow, m->begun ? "moved" : "unchanged");
 	if (m->group == 0)
 		return admin_refuse(flow, ERR_NOTFOUND, "user %.*s was removed",
 				    SLICE_FMT(wanted->user));
@@ -327,8 +297,8 @@ static struct flow_next decide(struct flow *flow)
 				    "this node is shutting down; a move that "
 				    "has begun goes on");
 	if (m->has_move)
-		return with_move(flow, &m->plan.moves[m->at]);
-	return without_move(flow, &m->plan.moves[m->at]);
+		return with_move(flow, &m->wanted);
+	return without_move(flow, &m->wanted);
 }
 
 static struct flow_next proposed(struct flow *flow)
@@ -340,111 +310,31 @@ static struct flow_next proposed(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[NEXT] = { "take the next user", next_user, THEN(LOOK) },
 	[LOOK] = { "look for a move", look, THEN(DECIDE) },
 	[DECIDE] = { "begin, cancel or await it", decide,
-		     THEN(NEXT, LOOK, PROPOSED) },
+		     THEN(LOOK, PROPOSED) },
 	[PROPOSED] = { "check the result", proposed, THEN(LOOK), TAKES_ERRORS },
 };
-
-/* ---- the answer ---- */
-
-static bool is_dry(const struct admin_call *call)
-{
-	return admin_text_or_none(call, "dry").len > 0;
-}
-
-enum {
-	FORMAT,
-	SEND
-};
-
-static enum err format_moves(struct flow *flow)
-{
-	struct moving *m = admin_state(flow);
-
-	for (unsigned i = 0; i < ADMIN_PAGE_ROWS && m->listed < m->moved; i++)
-		json_array_append_new(
-			m->page, planned_json(&m->plan.moves[m->listed++]));
-	return ERR_NONE;
-}
-
-static struct flow_next format_page(struct flow *flow)
-{
-	return flow_on_pool(flow, format_moves, SEND);
-}
-
-static struct flow_next send_page(struct flow *flow)
-{
-	const struct moving *m = admin_state(flow);
-
-	if (m->listed == m->moved)
-		return flow_end(flow, ERR_NONE);
-	return admin_send_items(flow, "moves", m->page, FORMAT);
-}
-
-static const struct flow_step list_steps[] = {
-	[FORMAT] = { "format a page of moves", format_page, THEN(SEND) },
-	[SEND] = { "send it", send_page, THEN(FORMAT), WAITS_LONG },
-};
-
-static void answer_rebalance(struct admin_call *call)
-{
-	const struct moving *m = call->state;
-	json_t *groups;
-
-	if (call->flow.err) {
-		admin_list_fail(call);
-		return;
-	}
-	groups = json_array();
-	for (size_t i = 0; i < m->plan.group_count; i++) {
-		const struct rebalance_group *one = &m->plan.groups[i];
-
-		json_array_append_new(
-			groups, json_pack("{s:I, s:I, s:I, s:I}", "group",
-					  (json_int_t)one->group, "weight",
-					  (json_int_t)one->weight, "before",
-					  (json_int_t)one->before, "after",
-					  (json_int_t)one->after));
-	}
-	admin_ok(call, json_pack("{s:b, s:O, s:o}", "dry", (int)is_dry(call),
-				 "moves", m->page, "groups", groups));
-}
-
-static void answer_move(struct admin_call *call, const char *state)
-{
-	const struct moving *m = call->state;
-	json_t *result = planned_json(&m->plan.moves[0]);
-
-	json_object_set_new(result, "state", json_string(state));
-	admin_ok(call, result);
-}
 
 static void finish(struct admin_call *call)
 {
 	const struct moving *m = call->state;
-	enum err err = m->err ? m->err : call->flow.err;
 
-	if (err)
-		admin_fail(call, err, "cannot read the directory: %s",
-			   err_text(err));
-	else if (m->rebalances)
-		admin_start(call, list_steps, ARRAY_LEN(list_steps),
-			    answer_rebalance);
+	if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "cannot read the directory: %s",
+			   err_text(call->flow.err));
 	else
-		answer_move(call, m->outcome);
+		admin_ok(call, json_pack("{s:o, s:I, s:I, s:s}", "name",
+					 admin_string(m->wanted.user), "from",
+					 (json_int_t)m->wanted.source, "to",
+					 (json_int_t)m->wanted.target, "state",
+					 m->outcome));
 }
-
-/* ---- the two commands ---- */
 
 static void moving_fini(struct admin_call *call)
 {
-	struct moving *m = call->state;
-
-	json_decref(m->page);
-	arena_fini(&m->arena);
-	mem_free(m);
+	mem_free(call->state);
 }
 
 static struct moving *moving_new(struct admin_call *call)
@@ -452,7 +342,6 @@ static struct moving *moving_new(struct admin_call *call)
 	struct moving *m = mem_zalloc(1, sizeof(*m));
 
 	m->call = call;
-	m->page = json_array();
 	call->state = m;
 	call->fini = moving_fini;
 	call->what = "user move";
@@ -463,8 +352,7 @@ static void move_named(struct admin_call *call)
 {
 	struct moving *m = call->state;
 
-	m->plan.moves[0].user =
-		arena_slice(&m->arena, admin_text_or_none(call, "name"));
+	m->wanted.user = admin_text_or_none(call, "name");
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
@@ -484,51 +372,6 @@ void admin_user_move(struct admin_call *call)
 		return;
 	}
 	m = moving_new(call);
-	m->plan.moves = ARENA_NEW(&m->arena, struct rebalance_move);
-	m->plan.move_count = 1;
-	m->plan.moves[0].target = (uint32_t)group;
+	m->wanted.target = (uint32_t)group;
 	admin_user_name_find(call, move_named);
-}
-
-static enum err read_plan(struct flow *flow, struct store_txn *txn)
-{
-	struct moving *m = admin_state(flow);
-
-	rebalance_plan(txn, &m->arena, &m->plan);
-	return ERR_NONE;
-}
-
-static void plan_work(struct admin_call *call)
-{
-	struct moving *m = call->state;
-
-	m->err = flow_read(&call->flow, 0, read_plan);
-}
-
-static void planned(struct admin_call *call)
-{
-	struct moving *m = call->state;
-
-	if (m->err) {
-		finish(call);
-	} else if (is_dry(call)) {
-		m->moved = m->plan.move_count;
-		finish(call);
-	} else {
-		admin_start(call, steps, ARRAY_LEN(steps), finish);
-	}
-}
-
-static void plan(struct admin_call *call)
-{
-	admin_on_pool(call, plan_work, planned);
-}
-
-void admin_rebalance(struct admin_call *call)
-{
-	if (!is_dry(call) && !admin_all_know(call, DIRECTORY_MOVE_USER))
-		return;
-	json_object_del(call->args, "wait");
-	moving_new(call)->rebalances = true;
-	admin_read_index(call, 0, plan);
 }

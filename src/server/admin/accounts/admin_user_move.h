@@ -1,5 +1,5 @@
 /*
- * Users that are moving between mail groups, for `status`.
+ * Users that are moving between mail groups, for `status` and `rebalance`.
  */
 #ifndef SERVER_ADMIN_USER_MOVE_H
 #define SERVER_ADMIN_USER_MOVE_H
@@ -8,5 +8,13 @@
 
 /* Adds "user_moves" to `result`, and continues with admin_cluster. */
 void admin_status_user_moves(struct admin_call *call, json_t *result);
+
+struct directory_move_user;
+
+/* A step's flow_propose of MOVE_USER; it may refuse the call instead. */
+must_use struct flow_next
+admin_propose_user_move(struct flow *flow,
+			const struct directory_move_user *command,
+			unsigned next);
 
 #endif

@@ -15,6 +15,7 @@
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/health/admin_troubles.h"
+#include "server/admin/placement/placement_status.h"
 #include "node/control/reports.h"
 
 struct cluster_state {
@@ -42,6 +43,7 @@ static void view_load(struct admin_call *call)
 	view->err = ERR_UNAVAILABLE;
 	if (!node_read_begin(call->node, 0, &txn))
 		return;
+	view->switches = placement_read_switches(txn);
 	view->err = plan_load(&view->cluster, txn, &view->arena);
 	store_end(&txn);
 }
@@ -50,13 +52,11 @@ static void view_loaded(struct admin_call *call)
 {
 	struct reports *reports = call->node->reports;
 	struct admin_view *view = call->view;
-	uint64_t now = clock_mono_ms(io_loop_clock(call->node->main));
 
 	if (view->err)
 		view->cluster = (struct plan_cluster){ 0 };
 	reports_now(reports);
-	reports_fill(reports, &view->cluster,
-		     now - reports_listened_ms(reports), &view->arena);
+	(void)placement_fill(call->node, &view->cluster, &view->arena);
 	plan_make(&view->cluster, &view->plan, &view->arena);
 	view->next(call);
 }
@@ -272,10 +272,28 @@ static json_t *plan_json(const struct plan *plan)
 	return items;
 }
 
+static void add_placement_notes(const struct admin_view *view,
+				const struct zone_safety *safety,
+				const json_t *placement, struct buf *out)
+{
+	const char *text =
+		json_string_value(json_object_get(placement, "text"));
+
+	for (unsigned i = 0; i < safety->count; i++) {
+		zone_verdict_describe(&safety->zones[i], out);
+		buf_add_octet(out, '\n');
+	}
+	if (view->cluster.leader_zone.len > 0)
+		buf_printf(out, "leaders prefer zone %.*s\n",
+			   SLICE_FMT(view->cluster.leader_zone));
+	if (text && *text)
+		buf_printf(out, "placement: %s\n", text);
+}
+
 /* For people: overview.h. */
 static json_t *page_json(const struct admin_view *view,
 			 const struct overview_health *health,
-			 const json_t *troubles)
+			 const json_t *troubles, const json_t *placement)
 {
 	struct buf page = { 0 };
 	struct buf notes = { 0 };
@@ -289,6 +307,7 @@ static json_t *page_json(const struct admin_view *view,
 	overview_nodes(&view->cluster, &page);
 	buf_add_octet(&page, '\n');
 	overview_groups(&view->cluster, &view->plan, &page);
+	add_placement_notes(view, &health->zones, placement, &notes);
 	overview_advice(&view->cluster, health, &notes);
 	overview_states(&view->cluster, &notes);
 	overview_work(&view->cluster, &view->plan, &notes);
@@ -312,6 +331,19 @@ static bool is_unreconciled(const struct node *node, const json_t *last)
 		json_integer_value(json_object_get(last, "refused")) > 0);
 }
 
+static json_t *zones_json(const struct zone_safety *safety)
+{
+	json_t *items = json_array();
+
+	for (unsigned i = 0; i < safety->count; i++)
+		json_array_append_new(
+			items, json_pack("{s:o, s:b, s:s}", "zone",
+					 admin_string(safety->zones[i].zone),
+					 "may_fail", safety->zones[i].may_fail,
+					 "why", safety->zones[i].why));
+	return items;
+}
+
 static json_t *health_json(const struct plan_cluster *cluster,
 			   const struct overview_health *health)
 {
@@ -326,6 +358,7 @@ static json_t *health_json(const struct plan_cluster *cluster,
 			 overview_state_name(health->state), "may_fail",
 			 (json_int_t)health->may_fail, "verdict",
 			 admin_string(verdict));
+	json_object_set_new(json, "zones", zones_json(&health->zones));
 	buf_fini(&line);
 	return json;
 }
@@ -344,16 +377,22 @@ static bool awaits_reports(const struct node *node,
 }
 
 static void add_health(const struct admin_call *call,
-		       const struct cluster_state *state)
+		       struct cluster_state *state)
 {
 	const struct admin_view *view = &state->view;
 	struct overview_health health =
 		overview_health_of(&view->cluster, &view->plan);
 	json_t *troubles = admin_troubles_json(call->node, &view->cluster);
+	json_t *placement =
+		placement_json(call->node, &view->cluster, view->switches);
+	struct placement_progress progress = placement_progress(call->node);
 	struct buf summary = { 0 };
 
+	json_object_set_new(state->result, "placement", placement);
+	health.zones = zone_safety_of(&view->cluster, &state->view.arena);
 	if (health.state == OVERVIEW_WELL &&
-	    awaits_reports(call->node, &view->cluster))
+	    (awaits_reports(call->node, &view->cluster) ||
+	     (progress.state == PLACEMENT_MOVING && progress.moves > 0)))
 		health.state = OVERVIEW_CHANGING;
 	json_object_set_new(state->result, "troubles", troubles);
 	if (json_array_size(troubles) > 0) {
@@ -366,8 +405,9 @@ static void add_health(const struct admin_call *call,
 	json_object_set_new(state->result, "health",
 			    health_json(&view->cluster, &health));
 	if (json_is_true(json_object_get(call->args, "page")))
-		json_object_set_new(state->result, "page",
-				    page_json(view, &health, troubles));
+		json_object_set_new(
+			state->result, "page",
+			page_json(view, &health, troubles, placement));
 	buf_fini(&summary);
 }
 

@@ -178,6 +178,12 @@ function problemsOf(status) {
   if ([status.bodies, ...status.groups].some((part) => part?.damaged))
     problems.push(["warning", `${status.name}: damaged data was found`,
                    "Run `murderctl verify`"]);
+  for (const { zone, may_fail, why } of status.health?.zones ?? [])
+    if (!may_fail)
+      problems.push(["warning", `Zone ${zone || "(none)"} must not fail`,
+                     capital(why)]);
+  if (status.placement?.text)
+    problems.push(["info", "Placement", capital(status.placement.text)]);
   const groupsByReason = new Map();
   for (const { step, why, group } of status.managers ?? []) {
     if (STEPS_WITHOUT_GROUP.includes(step)) problems.push(["info", why]);
@@ -189,7 +195,9 @@ function problemsOf(status) {
     problems.push(["info", `${which}: ${why}`]);
   }
   for (const move of status.user_moves ?? [])
-    problems.push(["info", `Moving user ${move.text}`]);
+    problems.push([
+      "info", `Moving ${move.shared ? "shared folder" : "user"} ${move.text}`,
+    ]);
   return problems;
 }
 
