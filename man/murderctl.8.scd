@@ -414,16 +414,21 @@ the local node.
 	such moves. It also fails if no replica could move for 30 seconds; they then
 	move as soon as they can.
 
-*placement on*, *placement off*
-	Set whether replicas move by themselves, so that no zone has the majority of a
-	group and disk use follows the nodes' weights and free space. The default is
-	on in a cluster created with release 0.15 or later, and otherwise off. *off*
-	also cancels the moves of replicas that are under way. Failed, draining and
-	leaving nodes are always replaced.
+*placement on*
+	Let replicas move by themselves, so that no zone has the majority of a group
+	and disk use follows the nodes' weights and free space. This is the default
+	in a cluster created with release 0.15 or later.
 
-*placement pause*, *placement resume*
-	Begin no further moves, or end that pause. Moves under way finish. A running
-	*rebalance* waits, and a new one is refused.
+*placement off*
+	Move healthy replicas only on *rebalance*, and cancel the copies that are
+	under way. Failed, draining and leaving nodes are still replaced.
+
+*placement pause*
+	Begin no further moves. Those under way finish. A running *rebalance* waits,
+	and a new one is refused.
+
+*placement resume*
+	End the pause.
 
 *placement leaders* _zone_
 	Let a voter in _zone_ lead each group and the directory, whenever one is
