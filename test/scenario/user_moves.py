@@ -469,4 +469,46 @@ def rebalance_goes_by_bytes_and_moves_shared_folders():
         node.verify()
 
 
+@test
+def moves_of_shared_folders_survive_a_crash_a_writer_and_a_rename():
+    if not murder.has_faults():
+        return
+    with murder.Node(settings="mail_groups = 2;",
+                     env={"MURDER_TUNE": "user_move_batch=1"}) as node:
+        node.ctl("group", "set", "2", "--weight", "0")
+        node.user("john")
+        john = node.imap("john")
+        for name in "ab":
+            node.ctl("mailbox", "create", name)
+            node.ctl("mailbox", "acl", name, "john", "lrswi")
+            folder = f'"Shared Folders/{name}"'
+            ok(john.append(folder, None, None, message(0)))
+            ok(john.select(folder))
+            for _ in range(8):
+                ok(john.copy("1:*", folder))
+                ok(john.noop())
+        node.ctl("group", "set", "2", "--weight", "100")
+        node.stop()
+        node.start({"MURDER_CRASH_AT": "user_move_rows:100"})
+        node.try_ctl("rebalance")
+        assert node.process.wait(PATIENCE_S) != 0
+        node.process = None
+        for name in "ab":  # in parallel: neither can have ended
+            assert f"moving shared folder {name} from" in node.log_text()
+
+        node.start()
+        node.ctl("mailbox", "rename", "b", "c")
+        john = node.imap("john")
+        count = 256
+        while moves(node):
+            count += 1
+            ok(john.append('"Shared Folders/a"', None, None, message(count)))
+        node.ctl("rebalance")
+        node.sweep()
+        assert ok(john.select('"Shared Folders/a"')) == [b"%d" % count]
+        assert ok(john.select('"Shared Folders/c"')) == [b"256"]
+        assert node.status()["cluster_groups"][1]["homes"] <= 1
+        assert node.verify()["messages"] == count + 256
+
+
 test.run()
