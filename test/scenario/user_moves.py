@@ -474,7 +474,7 @@ def moves_of_shared_folders_survive_a_crash_a_writer_and_a_rename():
     if not murder.has_faults():
         return
     with murder.Node(settings="mail_groups = 2;",
-                     env={"MURDER_TUNE": "user_move_batch=1"}) as node:
+                     env={"MURDER_TUNE": "user_move_batch=2"}) as node:
         node.ctl("group", "set", "2", "--weight", "0")
         node.user("john")
         john = node.imap("john")
@@ -494,7 +494,8 @@ def moves_of_shared_folders_survive_a_crash_a_writer_and_a_rename():
         assert node.process.wait(PATIENCE_S) != 0
         node.process = None
         for name in "ab":  # in parallel: neither can have ended
-            assert f"moving shared folder {name} from" in node.log_text()
+            assert f"moving shared folder {name} from" in node.log_text(), (
+                node.diagnosis())
 
         node.start()
         node.ctl("mailbox", "rename", "b", "c")
