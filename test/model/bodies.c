@@ -49,6 +49,18 @@
  *   B20 apply marks the body of each row that it adds
  *   B21 a snapshot or a crash ends the sweep
  *
+ * With the options `witnesses` and `conversions`:
+ *
+ *   B22 a witness is a holder like any other, but fetches nothing and reports
+ *       no frontier
+ *   B23 it releases a body without a hold when all other voters of a committed
+ *       configuration, at least two, have a frontier at the body's newest row.
+ *       They have reported that since it became a witness
+ *   B24 a witness is promoted, or a removal leaves one among the voters, if at
+ *       least half of the new voters have a frontier at the barrier
+ *   B25 a replica becomes a witness, and its last report still counts at the
+ *       leader; or a witness becomes a full replica, and lists what it lacks
+ *
  * The adversary rolls uncommitted entries back, kills a replica, which comes
  * back with an older state, gives proposers up, and burns replicas: of the
  * committed configuration's n voters at most (n - 1) / 2.
@@ -102,6 +114,10 @@ static const char *const twin_names[TWINS] = {
 	"change_overtakes",
 	"copy_unmarked",
 	"marks_outlive_tables",
+	"release_early",
+	"release_stale",
+	"witness_counts",
+	"witness_unchecked",
 };
 
 /* What must be reached, or the model shows nothing. */
@@ -362,7 +378,8 @@ static void steps_of_body(struct explore *explore, const struct state *state,
 		     state->body & bit(r) ? "has" : "writes", op);
 	}
 	next = *state;
-	if (own.named && !(state->body & bit(r)) && state->body != 0) {
+	if (own.named && !(state->body & bit(r)) && state->body != 0 &&
+	    !(state->witnesses & bit(r))) {
 		reached("a_fetch", true);
 		next.body |= bit(r);
 		settle(&next);
@@ -423,6 +440,31 @@ static bool may_come_back(const struct state *state, unsigned r, uint8_t index)
 	return !(state->loose & bit(r)) || index < inline_index(state);
 }
 
+static void steps_of_witness(struct explore *explore, const struct state *state,
+			     unsigned r)
+{
+	const char *fallen = NULL;
+	struct state next = *state;
+	bool is_witness = state->witnesses & bit(r);
+
+	if (is_witness && (state->body & bit(r)) && may_release(state, r)) {
+		reached("a_witness_releases", true);
+		next.body &= (uint8_t)~bit(r);
+		next.loose &= (uint8_t)~bit(r);
+		STEP("B23  %c, at index %u, releases the body", NAME(r),
+		     state->applied[r]);
+	}
+	next = *state;
+	if (state->conversions > 0) {
+		reached("a_witness_becomes_full", is_witness);
+		next.conversions--;
+		convert(&next, r);
+		settle(&next);
+		STEP("B25  %c becomes a %s", NAME(r),
+		     is_witness ? "full replica" : "witness");
+	}
+}
+
 static void steps_of_replica(struct explore *explore, const struct state *state,
 			     const struct view *committed, unsigned r)
 {
@@ -460,6 +502,7 @@ static void steps_of_replica(struct explore *explore, const struct state *state,
 	}
 	steps_of_body(explore, state, committed, r);
 	steps_of_inline(explore, state, r);
+	steps_of_witness(explore, state, r);
 }
 
 static void steps_of_disaster(struct explore *explore,
@@ -550,6 +593,8 @@ static void option(const char *name, const char *value)
 		{ "burns", &run.burns },
 		{ "disasters", &run.disasters },
 		{ "give-ups", &run.give_ups },
+		{ "witnesses", &run.witnesses },
+		{ "conversions", &run.conversions },
 		{ "states", &run.states },
 		{ "promotions", &run.promotions },
 		{ "removals", &run.removals },
@@ -605,6 +650,9 @@ int main(int argc, char **argv)
 	first.crashes = (uint8_t)run.crashes;
 	first.burns = (uint8_t)run.burns;
 	first.disasters = (uint8_t)run.disasters;
+	first.witnesses = (uint8_t)run.witnesses;
+	first.conversions = (uint8_t)run.conversions;
+	settle(&first);
 	model.max = run.states;
 	for (uint8_t r = 0; r < REPLICAS; r++)
 		first.name[r] = r;

@@ -52,6 +52,9 @@ struct state {
 	uint8_t crashes;   /* that may still come */
 	uint8_t burns;
 	uint8_t disasters;
+	uint8_t conversions;
+	uint8_t witnesses;
+	uint8_t heard[REPLICAS]; /* of a witness: replied as full replicas */
 	uint8_t applied[REPLICAS];
 	uint8_t reported[REPLICAS];  /* the highest frontier */
 	uint8_t caught_up[REPLICAS]; /* index that the sweep waits for */
@@ -97,6 +100,10 @@ enum twin {
 	TWIN_CHANGE_OVERTAKES,
 	TWIN_COPY_UNMARKED,
 	TWIN_MARKS_OUTLIVE_TABLES,
+	TWIN_RELEASE_EARLY,
+	TWIN_RELEASE_STALE,
+	TWIN_WITNESS_COUNTS,
+	TWIN_WITNESS_UNCHECKED,
 	TWINS,
 };
 
@@ -112,6 +119,8 @@ struct run {
 	unsigned burns;
 	unsigned disasters;
 	unsigned give_ups;
+	unsigned witnesses; /* at the start, as a set: 4 votes, 8 stands by */
+	unsigned conversions;
 	unsigned promotions; /* 0: none */
 	unsigned removals;   /* 0: none */
 	unsigned cover;      /* 1: say what was reached */
@@ -168,6 +177,12 @@ bool may_burn(const struct state *state, unsigned r);
 /* B7: neither hold nor row; the state is new enough for a sweep. */
 bool is_dead(const struct state *state, unsigned r);
 bool may_sweep(const struct state *state, unsigned r);
+
+/* B23: the witness may drop the body although rows refer to it. */
+bool may_release(const struct state *state, unsigned r);
+
+/* B25: a full replica becomes a witness, or the reverse. */
+void convert(struct state *state, unsigned r);
 
 /* No live member has a body that is named. */
 bool is_lost(const struct state *state, const struct view *view);

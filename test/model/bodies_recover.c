@@ -23,7 +23,8 @@ static bool recover_log(struct state *state)
 		    (state->burnt & bit(r)))
 			continue;
 		state->applied[r] = state->commit;
-		if (view.named && (state->body & ~(unsigned)state->burnt))
+		if (view.named && !(state->witnesses & bit(r)) &&
+		    (state->body & ~(unsigned)state->burnt))
 			state->body |= bit(r);
 	}
 	settle(state);
@@ -54,6 +55,7 @@ static bool recover_machine(struct state *state, const struct view *view)
 		burn(state, r);
 		state->burnt &= (uint8_t)~bit(r);
 		state->reported[r] = 0;
+		state->witnesses &= (uint8_t)~bit(r);
 		for (unsigned op = 0; op < OPS; op++)
 			state->answered[op] &= (uint8_t)~bit(r);
 		append(state, LOG_STANDBY, r);
@@ -109,6 +111,10 @@ bool recovers(const struct state *from)
 {
 	struct state state = *from;
 
+	/* A group has one witness at most. */
+	for (unsigned r = 0; size_of(state.witnesses) > 1; r++)
+		if (state.witnesses & bit(r))
+			convert(&state, r);
 	for (;;) {
 		struct view view;
 		unsigned members;

@@ -106,6 +106,8 @@ static uint8_t frontier(const struct state *state, unsigned replica)
 	struct view view = view_of(state, applied);
 	unsigned have = state->body;
 
+	if (state->witnesses & bit(replica)) /* B22 */
+		return run.twin == TWIN_WITNESS_COUNTS ? applied : 0;
 	/* Entries that a peer has sent are in no log here. */
 	if (run.twin != TWIN_FRONTIER_UNSYNCED && !(state->cut & bit(replica)))
 		have &= ~(unsigned)state->loose | state->logged;
@@ -147,6 +149,8 @@ void settle(struct state *state)
 		for (unsigned op = 0; op < OPS; op++)
 			if (view_of(state, index).resolved & bit(op))
 				state->hold[op] &= (uint8_t)~bit(r);
+		if (state->witnesses & bit(r))
+			state->heard[r] |= (uint8_t)~state->witnesses;
 		best = frontier(state, r);
 		if (best > state->reported[r])
 			state->reported[r] = best;
@@ -177,6 +181,14 @@ void burn(struct state *state, unsigned r)
 	state->caught_up[r] = 0;
 }
 
+void convert(struct state *state, unsigned r)
+{
+	state->witnesses ^= bit(r);
+	state->heard[r] = 0;
+	if (!(state->witnesses & bit(r)))
+		state->reported[r] = 0;
+}
+
 /* ---- rules: whether a step is allowed ---- */
 
 /* B2 */
@@ -198,6 +210,23 @@ bool has_holders(const struct state *state, unsigned op,
 	return is_majority(holders, newest->voters);
 }
 
+/* The replicas that have reported a frontier of at least `index`. */
+static unsigned complete_at(const struct state *state, uint8_t index)
+{
+	unsigned complete = 0;
+
+	for (unsigned r = 0; r < run.replicas; r++)
+		if (state->reported[r] >= index)
+			complete |= bit(r);
+	return complete;
+}
+
+/* B24 */
+static bool is_half(unsigned some, unsigned voters)
+{
+	return 2 * size_of(some & voters) >= size_of(voters);
+}
+
 /* B9 */
 bool may_promote(const struct state *state, const struct view *newest,
 		 unsigned r)
@@ -206,8 +235,13 @@ bool may_promote(const struct state *state, const struct view *newest,
 
 	if (run.twin != TWIN_BARRIER_STANDBY && newest->change > barrier)
 		barrier = newest->change;
-	return (newest->standbys & bit(r)) && newest->config <= state->commit &&
-	       state->reported[r] >= barrier;
+	if (!(newest->standbys & bit(r)) || newest->config > state->commit)
+		return false;
+	if ((state->witnesses & bit(r)) &&
+	    (is_half(complete_at(state, barrier), newest->voters | bit(r)) ||
+	     run.twin == TWIN_WITNESS_UNCHECKED))
+		return true;
+	return state->reported[r] >= barrier;
 }
 
 /* B10 */
@@ -215,14 +249,14 @@ bool may_remove(const struct state *state, const struct view *newest,
 		unsigned r)
 {
 	unsigned remaining = newest->voters & ~(unsigned)bit(r);
-	unsigned good = 0;
+	unsigned good = complete_at(state, newest->change);
 
 	if (!(newest->voters & bit(r)) || newest->config > state->commit)
 		return false;
-	for (unsigned i = 0; i < run.replicas; i++)
-		if (state->reported[i] >= newest->change ||
-		    run.twin == TWIN_REMOVE_UNCHECKED)
-			good |= bit(i);
+	if (run.twin == TWIN_REMOVE_UNCHECKED)
+		good = remaining;
+	if (remaining & state->witnesses)
+		return is_half(good, remaining);
 	return is_majority(good, remaining);
 }
 
@@ -274,6 +308,30 @@ bool may_sweep(const struct state *state, unsigned r)
 	       run.twin == TWIN_SWEEP_EARLY;
 }
 
+/* By B19 and B20, an unmarked body has no row after the sweep's start. */
+bool may_release(const struct state *state, unsigned r)
+{
+	struct view own = view_of(state, state->applied[r]);
+	unsigned complete = complete_at(state, own.row);
+
+	for (unsigned op = 0; op < OPS; op++)
+		if (state->hold[op] & bit(r))
+			return false;
+	if (!own.named || !may_sweep(state, r))
+		return false;
+	if (run.twin != TWIN_RELEASE_STALE)
+		complete &= state->heard[r];
+	if (run.twin == TWIN_RELEASE_EARLY)
+		return complete & own.voters;
+	for (uint8_t i = state->applied[r]; i <= state->commit; i++) {
+		unsigned others = view_of(state, i).voters & ~(unsigned)bit(r);
+
+		if (size_of(others) >= 2 && !(others & ~complete))
+			return true;
+	}
+	return false;
+}
+
 bool is_lost(const struct state *state, const struct view *view)
 {
 	unsigned live =
@@ -320,7 +378,8 @@ const char *check_bodies(const struct state *state)
 	if (survivors(state, &view) == 0)
 		return "SAFE";
 	for (unsigned r = 0; r < run.replicas; r++)
-		if (!(state->burnt & bit(r)) && !(durable(state) & bit(r)) &&
+		if (!((state->burnt | state->witnesses | durable(state)) &
+		      bit(r)) &&
 		    state->reported[r] >= view.first && view.first > view.lost)
 			return "FRONTIER";
 	return NULL;

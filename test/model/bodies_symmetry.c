@@ -85,6 +85,13 @@ void make_canonical(struct state *state)
 {
 	if (run.twin == TWIN_HOLDERS_BY_NODE)
 		return; /* there, replicas 0 and 3 share a node */
+	if (run.conversions > 0)
+		return; /* `witnesses` and `heard` are not swapped */
+	if (run.witnesses != 0) {
+		if ((run.witnesses & 0x03) == 0)
+			order(state, 0, 1);
+		return;
+	}
 	order(state, 0, 1);
 	order(state, 1, 2);
 	order(state, 0, 1);
