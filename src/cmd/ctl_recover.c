@@ -150,6 +150,11 @@ static void print_look(const json_t *look)
 		printf("  %u groups are healthy\n", well);
 	if (json_is_true(json_object_get(look, "possible")))
 		print_lost(json_object_get(look, "lost"));
+	if (json_is_true(json_object_get(look, "witness")))
+		printf("\nThis node is a witness: it has the folders and "
+		       "flags, but hardly any message\n"
+		       "bodies. Without a full node, they can only come from a "
+		       "backup.\n");
 }
 
 /* ---- asking ---- */

@@ -7,6 +7,7 @@
  */
 #include "base/fault.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/roles.h"
 
 /* ---- looking ---- */
 
@@ -114,7 +115,7 @@ static void look_at_first(struct directory_apply *a,
 	if (a->counters.feature_level < 2 || group->homes == 0 ||
 	    !directory_group_find(a->txn, group->group, &old))
 		return;
-	if (directory_group_place(&old) != directory_group_place(group))
+	if (roles_group_place(a->txn, &old) != roles_group_place(a->txn, group))
 		directory_changes_missed(a);
 }
 

@@ -235,11 +235,14 @@ void directory_apply_member_set(struct directory_apply *a)
 		change(&member, &command);
 		err = change_look(a, &old, &member, command.fields);
 	}
-	if (err != ERR_NONE)
+	if (err != ERR_NONE) {
 		directory_refuse(a, err);
-	else
-		change_write(a, &member,
-			     member.state == DIRECTORY_MEMBER_REMOVED);
+		return;
+	}
+	change_write(a, &member, member.state == DIRECTORY_MEMBER_REMOVED);
+	/* MUPDATE never names a witness as the location of a mailbox. */
+	if ((old.roles ^ member.roles) & DIRECTORY_ROLE_WITNESS)
+		directory_changes_missed(a);
 }
 
 /* ---- the feature level ---- */

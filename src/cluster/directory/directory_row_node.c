@@ -7,6 +7,7 @@
  */
 #include "cluster/directory/directory_row.h"
 
+#include "cluster/directory/roles.h"
 #include "raft/apply/row.h"
 
 /* ---- words ---- */
@@ -109,8 +110,10 @@ void directory_addresses_fields(struct codec *codec, struct slice *addresses,
 
 void directory_roles_field(struct codec *codec, uint8_t *roles)
 {
-	codec_bits(codec, roles, DIRECTORY_ROLES_ALL);
+	codec_bits(codec, roles, DIRECTORY_ROLES_ALL | DIRECTORY_ROLE_WITNESS);
 	want(codec, *roles != 0);
+	want(codec,
+	     !(*roles & DIRECTORY_ROLE_WITNESS) || *roles == ROLES_WITNESS);
 }
 
 void directory_zone_field(struct codec *codec, struct slice *zone)

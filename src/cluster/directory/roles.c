@@ -4,7 +4,23 @@
 #include "cluster/directory/roles.h"
 
 #include "base/mem.h"
-#include "cluster/directory/directory.h"
+
+bool roles_is_witness(struct store_txn *txn, uint32_t node)
+{
+	struct directory_member member;
+
+	return directory_member_find(txn, node, &member) &&
+	       member.roles == ROLES_WITNESS;
+}
+
+uint32_t roles_group_place(struct store_txn *txn,
+			   const struct directory_group *group)
+{
+	for (unsigned i = 0; i < group->replica_count; i++)
+		if (!roles_is_witness(txn, group->replicas[i].node))
+			return group->replicas[i].node;
+	return directory_group_place(group);
+}
 
 bool roles_are_enforced(struct store_txn *txn)
 {
@@ -19,7 +35,7 @@ bool roles_admit_users(struct store_txn *txn, uint32_t node)
 
 	return !directory_member_find(txn, node, &member) ||
 	       (member.roles & DIRECTORY_ROLE_FRONTEND) != 0 ||
-	       !roles_are_enforced(txn);
+	       (member.roles != ROLES_WITNESS && !roles_are_enforced(txn));
 }
 
 static bool has_mail_replica(struct store_txn *txn, uint32_t node)

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cluster/directory/directory.h"
 #include "store/env.h"
 
 /* From this level nodes enforce roles and forward for each other. */
@@ -20,6 +21,25 @@
 /* A setting of the directory. The roles are enforced while it is set. */
 #define ROLES_SETTING "enforce_roles"
 #define ROLES_SETTING_ON "on"
+
+#define DIRECTORY_LEVEL_WITNESS 15
+
+/* A witness has exactly these roles. It is shown as "witness" alone. */
+#define ROLES_WITNESS                                     \
+	(DIRECTORY_ROLE_MASTER | DIRECTORY_ROLE_BACKEND | \
+	 DIRECTORY_ROLE_WITNESS)
+
+/* The roles as an administrator names them. */
+static inline uint8_t roles_shown(uint8_t roles)
+{
+	return roles & DIRECTORY_ROLE_WITNESS ? DIRECTORY_ROLE_WITNESS : roles;
+}
+
+bool roles_is_witness(struct store_txn *txn, uint32_t node);
+
+/* As directory_group_place, but passes over witnesses. */
+uint32_t roles_group_place(struct store_txn *txn,
+			   const struct directory_group *group);
 
 bool roles_are_enforced(struct store_txn *txn);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "cluster/directory/roles.h"
 #include "cluster/plan/plan_move.h"
 
 /* ---- the verdict ---- */
@@ -38,12 +39,24 @@ static struct group_health group_health_of(const struct plan_cluster *cluster,
 	return health;
 }
 
+/* Witnesses alone can elect a leader, but cannot serve mail. */
+static bool has_full_replica(const struct plan_cluster *cluster,
+			     const struct plan_group *group)
+{
+	for (unsigned i = 0; i < group->replica_count; i++)
+		if (plan_is_healthy(cluster, &group->replicas[i]) &&
+		    !plan_on_witness(cluster, &group->replicas[i]))
+			return true;
+	return false;
+}
+
 static bool is_served(const struct plan_cluster *cluster,
 		      const struct plan_group *group)
 {
 	struct group_health health = group_health_of(cluster, group);
 
-	return group->leader != 0 && health.healthy * 2 > health.voters;
+	return group->leader != 0 && health.healthy * 2 > health.voters &&
+	       (group->group == 0 || has_full_replica(cluster, group));
 }
 
 /* Who leaves may be silent: it is got rid of. */
@@ -191,6 +204,18 @@ static void say_trouble(const struct plan_cluster *cluster, struct buf *out)
 			"the MUPDATE master is out of sync with this cluster");
 }
 
+static bool has_only_witnesses(const struct plan_cluster *cluster)
+{
+	for (unsigned i = 0; i < cluster->group_count; i++) {
+		const struct plan_group *group = &cluster->groups[i];
+
+		if (group->group != 0 && group->leader != 0 &&
+		    !has_full_replica(cluster, group))
+			return true;
+	}
+	return false;
+}
+
 static void say_state(const struct plan_cluster *cluster,
 		      const struct overview_health *health, struct buf *out)
 {
@@ -216,6 +241,8 @@ static void say_state(const struct plan_cluster *cluster,
 		buf_printf(out,
 			   "NOT ALL IS SERVED: %u group%s without a leader",
 			   health->stopped, health->stopped == 1 ? "" : "s");
+		if (has_only_witnesses(cluster))
+			buf_add_str(out, ", or with only a witness");
 		return;
 	}
 }
@@ -342,11 +369,12 @@ static const char *state_text(enum directory_member_state state)
 
 static void roles_cell(struct table *table, uint8_t roles)
 {
-	static const char *const names[] = { "master", "frontend", "backend" };
+	static const char *const names[] = { "master", "frontend", "backend",
+					     "witness" };
 	size_t from = table->text.len;
 
 	for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
-		if ((roles >> i & 1) == 0)
+		if ((roles_shown(roles) >> i & 1) == 0)
 			continue;
 		if (table->text.len > from)
 			buf_add_octet(&table->text, ',');

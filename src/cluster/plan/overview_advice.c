@@ -56,7 +56,7 @@ static void advise_roles(const struct plan_cluster *cluster, struct buf *out)
 			continue;
 		if (member->roles & DIRECTORY_ROLE_FRONTEND)
 			frontends++;
-		else
+		else if (!(member->roles & DIRECTORY_ROLE_WITNESS))
 			others++;
 	}
 	if (others == 0 || cluster->feature_level < DIRECTORY_LEVEL_ROLES)

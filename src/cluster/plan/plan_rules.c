@@ -252,23 +252,21 @@ bool plan_is_blocked(struct plan_work *work)
 
 /* ---- what may be changed ---- */
 
-/* Model step B9; the leader has the last word in the step that appends (B11).
- */
-bool plan_may_promote(const struct plan_work *work,
-		      const struct plan_replica *replica)
-{
-	return work->group->config_committed &&
-	       plan_is_caught_up(work, replica) &&
-	       (replica->frontier >= work->group->config_index ||
-		MUTANT("M48"));
-}
-
 /* How many of the voters but `without` there are, and are .. */
 struct rest {
 	unsigned voters;
 	unsigned healthy;
 	unsigned complete; /* frontier at the barrier */
+	bool has_witness;
 };
+
+/* The directory has no bodies, so there a witness is like any replica. */
+static bool is_mail_witness(const struct plan_work *work,
+			    const struct plan_replica *replica)
+{
+	return work->group->group != 0 &&
+	       plan_on_witness(work->cluster, replica);
+}
 
 static struct rest rest_of(const struct plan_work *work,
 			   const struct plan_replica *without)
@@ -282,16 +280,32 @@ static struct rest rest_of(const struct plan_work *work,
 		if (replica == without || replica->vote != PLAN_VOTE_VOTER)
 			continue;
 		rest.voters++;
+		rest.has_witness |= is_mail_witness(work, replica);
 		if (!plan_is_healthy(work->cluster, replica))
 			continue;
 		rest.healthy++;
-		if (replica->frontier >= group->voters_index)
+		if (replica->frontier >= group->voters_index &&
+		    !is_mail_witness(work, replica))
 			rest.complete++;
 	}
 	return rest;
 }
 
-/* Model step B10. */
+/* Model steps B9 and B24. The leader checks them again when it appends. */
+bool plan_may_promote(const struct plan_work *work,
+		      const struct plan_replica *replica)
+{
+	if (!work->group->config_committed || !plan_is_caught_up(work, replica))
+		return false;
+	if (is_mail_witness(work, replica)) {
+		struct rest rest = rest_of(work, replica);
+
+		return rest.complete * 2 >= rest.voters + 1;
+	}
+	return replica->frontier >= work->group->config_index || MUTANT("M48");
+}
+
+/* Model steps B10 and B24: beside a witness, half of the voters is enough. */
 bool plan_may_demote(struct plan_work *work, const struct plan_replica *replica)
 {
 	struct rest rest = rest_of(work, replica);
@@ -304,7 +318,7 @@ bool plan_may_demote(struct plan_work *work, const struct plan_replica *replica)
 				 "%.*s remains a voter: of the %u others, only "
 				 "%u are healthy",
 				 SLICE_FMT(name), rest.voters, rest.healthy);
-	if (rest.complete * 2 <= rest.voters)
+	if (rest.complete * 2 < rest.voters + !rest.has_witness)
 		return plan_wait(work,
 				 "%.*s remains a voter: of the %u others, only "
 				 "%u have all message bodies",
@@ -386,6 +400,11 @@ static bool promote(struct plan_work *work, const struct plan_replica *replica)
 			work,
 			"%.*s cannot become a voter yet: it is not healthy",
 			SLICE_FMT(name));
+	if (is_mail_witness(work, replica) && plan_is_caught_up(work, replica))
+		return plan_wait(work,
+				 "the witness %.*s becomes a voter once the "
+				 "other voters have all message bodies",
+				 SLICE_FMT(name));
 	return plan_wait(
 		work,
 		"%.*s becomes a voter once caught up: it has applied %" PRIu64

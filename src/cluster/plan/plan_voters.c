@@ -198,7 +198,8 @@ static bool demote(struct plan_work *work, const struct plan_replica *replica)
 				 SLICE_FMT(name), trouble_of(work, replica));
 	if (!plan_may_demote(work, replica))
 		return false;
-	if (!has_other_full_voter(work, replica))
+	if (replica->vote == PLAN_VOTE_VOTER &&
+	    !has_other_full_voter(work, replica))
 		return plan_wait(
 			work, "%.*s remains a voter: no other full node votes",
 			SLICE_FMT(name));

@@ -4,6 +4,7 @@
 #include "cluster/plan/removal.h"
 
 #include "cluster/plan/plan_rules.h"
+#include "raft/apply/missing.h"
 
 struct left {
 	bool has;         /* the node has a replica that may serve */
@@ -24,9 +25,19 @@ static bool votes(const struct plan_group *group,
 	return plan_is_recorded_voter(replica);
 }
 
+/* A node whose role has just changed may still report as a witness. */
+static bool reports_as_witness(const struct plan_replica *replica)
+{
+	return replica->frontier == WITNESS_FRONTIER &&
+	       replica->applied_index > WITNESS_FRONTIER &&
+	       replica->missing_bodies == 0;
+}
+
 bool removal_can_tell(const struct plan_cluster *cluster,
 		      const struct plan_replica *replica, uint64_t end)
 {
+	if (plan_on_witness(cluster, replica) || reports_as_witness(replica))
+		return false;
 	return plan_is_serving(replica) && plan_is_healthy(cluster, replica) &&
 	       !replica->importing && replica->applied_index >= end &&
 	       (replica->missing_bodies > 0 || !plan_lacks_bodies(replica));
@@ -37,7 +48,8 @@ static void count_other(struct left *left, const struct plan_cluster *cluster,
 			const struct plan_replica *replica, uint64_t end)
 {
 	bool healthy = plan_is_healthy(cluster, replica);
-	bool serves = plan_is_serving(replica);
+	bool serves = plan_is_serving(replica) &&
+		      (group->group == 0 || !plan_on_witness(cluster, replica));
 
 	left->copies += serves;
 	left->healthy += healthy && votes(group, replica);

@@ -349,22 +349,29 @@ static void round_end(struct fetch_run *run)
 		run->state = FETCH_PAUSE; /* the tick goes on */
 }
 
-static void list_sources(struct fetch_run *run)
+static void add_sources(struct fetch_run *run, bool witnesses)
 {
 	const struct courier_targets *targets = &run->targets;
 
-	run->source_count = 0;
-	if (run->hint)
-		run->sources[run->source_count++] = run->hint;
 	for (unsigned i = 1; i <= targets->count; i++) {
 		/* Not all nodes ask the same one first. */
 		const struct courier_target *at =
 			&targets->at[(i + run->hash.octets[0]) %
 				     targets->count];
 
-		if (!at->local && !at->gone && at->node != run->hint)
+		if (!at->local && !at->gone && at->node != run->hint &&
+		    at->witness == witnesses)
 			run->sources[run->source_count++] = at->node;
 	}
+}
+
+static void list_sources(struct fetch_run *run)
+{
+	run->source_count = 0;
+	if (run->hint)
+		run->sources[run->source_count++] = run->hint;
+	add_sources(run, false);
+	add_sources(run, true);
 }
 
 /* The position of the first source that is not avoided, or else the count. */

@@ -8,10 +8,15 @@
  * What is slower than the majority goes on behind the answer, up to the
  * deadline. A replica that fails is no holder, whatever it has done by then.
  * Who has patience hears of the slower ones, too.
+ *
+ * A witness is asked only if the others fail or are slow. It would otherwise
+ * fetch all mail of a user who moves, and hold it until the move has ended.
  */
 #include "node/bodies/courier_impl.h"
 
 #include "base/mem.h"
+
+#define WITNESS_AFTER_MS 1000
 
 struct give_lane {
 	struct give_run *run;
@@ -43,7 +48,9 @@ struct give_run {
 	bool bringing;
 	bool lacks; /* nobody has one of them */
 	bool opening;
-	unsigned left; /* lanes, and the bring */
+	unsigned left;             /* lanes, and the bring */
+	struct give_lane *witness; /* its lane, while that is not open */
+	uint64_t witness_at_ms;
 	struct give_lane lanes[COMMAND_HOLDERS_MAX];
 };
 
@@ -81,11 +88,30 @@ static void run_free(struct give_run *run)
 	courier_end(courier);
 }
 
+static void lane_open(struct give_lane *lane);
+
+/* run_check must follow. */
+static void ask_witness(struct give_run *run)
+{
+	struct give_lane *lane = run->witness;
+
+	run->witness = NULL;
+	if (!lane || !run->give ||
+	    courier_is_held(&run->targets, &run->holders))
+		return;
+	run->left++;
+	run->opening = true;
+	lane_open(lane);
+	run->opening = false;
+}
+
 /* Something has ended: is it enough, or over? */
 static void run_check(struct give_run *run)
 {
 	if (run->opening)
 		return;
+	if (run->left == 0)
+		ask_witness(run);
 	if (courier_is_held(&run->targets, &run->holders) &&
 	    (run->left == 0 || !timer_is_set(&run->patience)))
 		answer(run, ERR_NONE);
@@ -258,7 +284,15 @@ static void targets_found(struct task *task)
 		}
 		lane->run = run;
 		lane->target = run->targets.at[i];
-		lane_open(lane);
+		if (!lane->target.witness || run->witness ||
+		    timer_is_set(&run->patience)) {
+			lane_open(lane);
+			continue;
+		}
+		run->witness = lane;
+		run->witness_at_ms =
+			courier_now(run->courier) + WITNESS_AFTER_MS;
+		run->left--;
 	}
 	run->opening = false;
 	run_check(run);
@@ -346,7 +380,11 @@ void courier_give_tick(struct courier *courier, uint64_t now_ms)
 	LIST_FOREACH_SAFE (&courier->gives, it) {
 		struct give_run *run = LIST_ENTRY(it, struct give_run, link);
 
-		if (now_ms >= run->deadline_at_ms)
+		if (now_ms >= run->deadline_at_ms) {
 			run_late(run);
+		} else if (run->witness && now_ms >= run->witness_at_ms) {
+			ask_witness(run);
+			run_check(run);
+		}
 	}
 }

@@ -258,13 +258,25 @@ static bool is_still_named(const struct repair_config *config,
 	return count == 1 && sha256_eq(&now.hash, &name->hash);
 }
 
+static bool is_released(const struct repair_config *config,
+			const struct repair_name *name)
+{
+	uint64_t length;
+
+	return config->is_witness && config->is_witness(config->arg) &&
+	       body_length(config->bodies, &name->hash, &length) ==
+		       ERR_MISSING_BODY;
+}
+
 static void check_run(struct task *task)
 {
 	struct round *round = container_of(task, struct round, task);
 	const struct repair_config *config = &round->repair->config;
 	const struct repair_name *name = &round->names[round->at];
 
-	round->err = body_check(config->bodies, &name->hash);
+	round->err = is_released(config, name)
+			     ? ERR_NONE
+			     : body_check(config->bodies, &name->hash);
 	if (round->err && !is_still_named(config, name))
 		round->err = ERR_NONE;
 	task_post(config->home, task, checked);
@@ -307,8 +319,10 @@ static bool is_wanted(const struct round *round, unsigned kept,
 
 	if (kept && sha256_eq(&round->names[kept - 1].hash, &name->hash))
 		return false;
+	if (round->scrub)
+		return !is_released(config, name);
 	/* After a crash the index may list a body that was found damaged. */
-	if (round->scrub || body_check(config->bodies, &name->hash))
+	if (body_check(config->bodies, &name->hash))
 		return true;
 	/* It came while the row was being made: the table must hear of it. */
 	courier_tell_came(config->courier, &name->hash);

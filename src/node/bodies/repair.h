@@ -74,6 +74,8 @@ struct repair_config {
 			   const struct sha256 *hash);
 	/* Has the cluster reached BATCH_LEVEL? NULL: no. */
 	bool (*has_batch_level)(void *arg);
+	/* Is an absent body no finding of the scrub? Any thread. NULL: no. */
+	bool (*is_witness)(void *arg);
 	void *arg;
 	const char *directory; /* for temporary files; copied */
 };

@@ -30,7 +30,8 @@ static uint32_t sole_holder(const struct plan_cluster *cluster,
 	for (unsigned i = 0; i < group->replica_count; i++) {
 		const struct plan_replica *replica = &group->replicas[i];
 		bool serves = replica->recorded &&
-			      replica->state == DIRECTORY_REPLICA_SERVING;
+			      replica->state == DIRECTORY_REPLICA_SERVING &&
+			      !plan_on_witness(cluster, replica);
 
 		if (replica->raft_id == step->raft_id) {
 			if (!serves || !plan_is_healthy(cluster, replica))

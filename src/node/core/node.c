@@ -29,7 +29,8 @@ struct replica *node_serving_replica(const struct node *node, uint32_t group)
 	struct node_group *found = node_group_find(node, group);
 	struct replica *replica = found ? atomic_load(&found->replica) : NULL;
 
-	if (!replica || !replica_is_whole(replica))
+	if (!replica || !replica_is_whole(replica) ||
+	    (group != 0 && node->is_witness))
 		return NULL;
 	return atomic_load(&found->bypassed) ? NULL : replica;
 }

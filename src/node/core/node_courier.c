@@ -59,6 +59,7 @@ static void add_target(const struct node *node, struct store_txn *txn,
 		.raft_id = replica->raft_id,
 		.node = replica->node,
 		.voter = replica->role == DIRECTORY_REPLICA_VOTER,
+		.witness = roles_is_witness(txn, replica->node),
 		.local = replica->node == node->identity.node,
 		.gone = is_gone(txn, replica->node),
 	};
@@ -356,6 +357,13 @@ static bool has_batch_level(void *arg)
 	return node_feature_level(arg) >= BATCH_LEVEL;
 }
 
+static bool is_witness(void *arg)
+{
+	const struct node *node = arg;
+
+	return node->is_witness;
+}
+
 struct repair *node_repair_new(struct node *node)
 {
 	struct repair_config config = {
@@ -369,6 +377,7 @@ struct repair *node_repair_new(struct node *node)
 		.names = next_names,
 		.is_missing = is_missing,
 		.has_batch_level = has_batch_level,
+		.is_witness = is_witness,
 		.directory = node->settings->data,
 		.arg = node,
 	};

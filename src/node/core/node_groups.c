@@ -19,11 +19,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/roles.h"
 #include "io/disk.h"
 #include "io/read_guard.h"
 #include "node/core/body_volume.h"
 #include "node/core/cluster_clock.h"
 #include "raft/net/thrift.h"
+#include "raft/replica/witness/replica_witness.h"
 #include "raft/wal/wal_record.h"
 #include "node/core/group_hooks.h"
 #include "node/core/log_end.h"
@@ -153,6 +155,24 @@ static void group_init(struct node_group *group, struct node *node,
 	group->applier = io_strand_new(node->storage->crew, IO_STRAND_QUICK);
 }
 
+/* The directory is opened first, so the role is known before any replay. */
+static void group_set_replica(struct node_group *group, struct replica *replica)
+{
+	struct node *node = group->node;
+	struct store_env *env = replica_env(replica);
+	struct store_txn *txn;
+
+	if (group->number != 0) {
+		replica_enable_audit(replica);
+	} else if (env && !store_read_begin(env, &txn)) {
+		node->is_witness = roles_is_witness(txn, node->identity.node);
+		store_end(&txn);
+	}
+	if (node->is_witness)
+		replica_set_witness(replica, WITNESS_ON);
+	atomic_store(&group->replica, replica);
+}
+
 enum err node_group_open(struct node *node,
 			 const struct identity_replica *identity,
 			 struct node_group **group_r)
@@ -211,10 +231,8 @@ enum err node_group_open(struct node *node,
 	do {
 		err = replica_open(&options, &replica);
 	} while (node_make_room(node, err));
-	if (!err && identity->group)
-		replica_enable_audit(replica);
 	if (!err)
-		atomic_store(&group->replica, replica);
+		group_set_replica(group, replica);
 	buf_fini(&path);
 	return err;
 }

@@ -24,6 +24,7 @@
 #include "node/jobs/audit_file.h"
 #include "node/jobs/group_audit.h"
 #include "raft/replica/replica_report.h"
+#include "raft/replica/witness/replica_witness.h"
 #include "store/body_damage.h"
 #include "store/pages/index_rebuild.h"
 
@@ -290,7 +291,7 @@ static void load_done(struct task *task)
 		file->clean_start + 1 != node_start_count(node) ||
 		file->fingerprint != body_fingerprint_at_open(node->bodies);
 	file->clean_start = 0;
-	if (audit->suspicious && node->identity.ready)
+	if (audit->suspicious && node->identity.ready && !node->is_witness)
 		LOG_INFO("checking that each message has its body");
 	else if (!audit->suspicious)
 		LOG_INFO("the body index is as the last stop left it");
@@ -357,8 +358,8 @@ bool body_audit_has_read(struct body_audit *audit, uint32_t group,
 	own = audit_of(audit, found);
 	group_audit_read_all(own, epoch);
 	advance(audit);
-	return !store_is_suspect(audit) && !group_audit_suspects(own) &&
-	       !replica_has_damage(own->replica);
+	return !own->was_witness && !store_is_suspect(audit) &&
+	       !group_audit_suspects(own) && !replica_has_damage(own->replica);
 }
 
 bool body_audit_is_settled(struct body_audit *audit)
@@ -384,11 +385,16 @@ bool body_audit_is_working(const struct body_audit *audit)
 uint64_t body_audit_count(const struct body_audit *audit)
 {
 	const struct node *node = audit->node;
+	struct repair_status repair;
 	uint64_t count = 0;
 
+	repair_get_status(node->repair, &repair);
 	for (unsigned i = 1; i < node->group_count; i++) {
 		const struct group_audit *group = node_group(node, i)->audit;
 
+		/* A former witness lacks bodies without being damaged. */
+		if (group && group->was_witness && !repair.retrying)
+			continue;
 		if (group && group->found_damage &&
 		    replica_has_damage(group->replica))
 			count += replica_missing(group->replica);
@@ -445,6 +451,15 @@ bool body_audit_is_busy(const struct body_audit *audit)
 	return audit->busy || audit->turn.active > 0;
 }
 
+/* The node may be a full one at its next start, and must then be audited. */
+static bool has_witness_replica(const struct node *node)
+{
+	for (unsigned i = 1; i < node->group_count; i++)
+		if (replica_is_witness(node_group(node, i)->replica))
+			return true;
+	return false;
+}
+
 static void save(struct body_audit *audit)
 {
 	struct node *node = audit->node;
@@ -452,7 +467,7 @@ static void save(struct body_audit *audit)
 
 	file->scrub = repair_scrub_progress(node->repair);
 	if (!body_fingerprint_at_close(node->bodies, &file->fingerprint) &&
-	    !body_audit_has_damage(audit))
+	    !body_audit_has_damage(audit) && !has_witness_replica(node))
 		file->clean_start = node_start_count(node);
 	audit_file_write(node, file);
 }

@@ -209,7 +209,9 @@ static bool begin_group(struct expiry *expiry, struct node_group *group)
 	struct replica_status status;
 	bool blocked;
 
-	if (!group->replica || !replica_is_whole(group->replica))
+	/* The settings of a witness need not be those of the site. */
+	if (!group->replica || !replica_is_whole(group->replica) ||
+	    expiry->node->is_witness)
 		return false;
 	replica_get_status(group->replica, &status);
 	/* The retained log and the sweep get the time of one pass first. */

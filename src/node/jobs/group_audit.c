@@ -16,8 +16,10 @@
 #include "base/mem.h"
 #include "node/bodies/repair.h"
 #include "node/jobs/row_walk.h"
+#include "node/jobs/witness.h"
 #include "raft/apply/missing.h"
 #include "raft/replica/replica_report.h"
+#include "raft/replica/witness/replica_witness.h"
 
 #define CANDIDATES_MAX 65536 /* of one walk; repair reports the rest again */
 #define STEP_ROWS 4096
@@ -360,12 +362,66 @@ static bool is_due(const struct group_audit *audit)
 	       (audit->next.candidates.len > 0 && now >= audit->rested_at_ms);
 }
 
+/* ---- on a witness ---- */
+
+/*
+ * A witness cannot tell a lost body from a released one. A suspicion therefore
+ * lasts until the other voters have all that its log had at the time.
+ */
+static void doubt_instead_of_walking(struct group_audit *audit)
+{
+	const struct node_group *group = audit->group;
+	struct replica_status status;
+	uint64_t last;
+
+	replica_get_status(audit->replica, &status);
+	last = status.last_index > 0 ? status.last_index : UINT64_MAX;
+	if (audit->next.suspects || audit->doubted > last)
+		audit->doubted = last;
+	buf_fini(&audit->next.candidates);
+	audit->next = (struct audit_work){ 0 };
+	audit->read_epoch = 0;
+	if (witness_frontier(group->node->witness, group->number) >=
+	    audit->doubted)
+		audit->doubted = 0;
+}
+
+/* Model step B25 (test/model/bodies.c). */
+static void follow_role(struct group_audit *audit)
+{
+	const struct node *node = audit->group->node;
+	struct replica *replica = audit->replica;
+	enum replica_witness state = replica_get_witness(replica);
+
+	if (node->is_witness) {
+		replica_set_witness(replica, WITNESS_ON);
+	} else if (state == WITNESS_ON &&
+		   !witness_releases(node->witness, audit->group->number)) {
+		replica_set_witness(replica, WITNESS_ENDING);
+	} else if (state == WITNESS_ENDED) {
+		audit->doubted = 0;
+		group_audit_add_all(audit);
+		replica_set_unverified(replica, true);
+		replica_set_witness(replica, WITNESS_OFF);
+	}
+	if (replica_is_witness(replica)) {
+		audit->was_witness = true;
+		doubt_instead_of_walking(audit);
+	} else if (!group_audit_suspects(audit) &&
+		   !replica_has_damage(replica)) {
+		audit->was_witness = false;
+	}
+}
+
+/* ---- for body_audit.c ---- */
+
 void group_audit_advance(struct group_audit *audit)
 {
 	bool damaged = replica_has_damage(audit->replica);
 
 	if (audit->turn->stopped)
 		return;
+	follow_role(audit);
 	if (damaged && !audit->was_damaged) /* apply records damage too */
 		repair_wake(audit->group->node->repair);
 	audit->was_damaged = damaged;
@@ -379,7 +435,7 @@ void group_audit_advance(struct group_audit *audit)
 
 bool group_audit_suspects(const struct group_audit *audit)
 {
-	return audit->next.suspects ||
+	return audit->next.suspects || audit->doubted > 0 ||
 	       (audit->walk && audit->walk->work.suspects);
 }
 

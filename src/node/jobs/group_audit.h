@@ -34,6 +34,7 @@ struct group_audit {
 	struct node_group *group;
 	struct replica *replica;
 	bool found_damage; /* as opposed to bodies that a new replica awaits */
+	bool was_witness;  /* it is one, or has not had all bodies since */
 
 	/* private */
 	struct audit_turn *turn;
@@ -41,6 +42,7 @@ struct group_audit {
 	struct audit_walk *walk; /* NULL: idle */
 	bool was_damaged;
 	uint64_t read_epoch; /* of group_audit_read_all, plus 1 */
+	uint64_t doubted; /* a witness may have lost bodies up to this index */
 	uint64_t retry_at_ms;
 	uint64_t rested_at_ms; /* work that is not urgent waits until then */
 };

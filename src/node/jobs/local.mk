@@ -29,4 +29,5 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/user_move_run.c \
 	src/node/jobs/user_move_run.h \
 	src/node/jobs/user_moves.c \
-	src/node/jobs/user_moves.h
+	src/node/jobs/user_moves.h \
+	src/node/jobs/witness.c src/node/jobs/witness.h

@@ -15,6 +15,7 @@
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "node/core/node.h"
 #include "node/jobs/quarantine_bodies.h"
+#include "node/jobs/witness.h"
 #include "store/body_watch.h"
 
 /* Of one transaction. Each lookup may read a page from the disk. */
@@ -25,6 +26,7 @@ struct marked_group {
 	const struct node_group *group;
 	struct store_env *env; /* a replaced one keeps its address */
 	bool by_index;
+	bool released; /* only its new references are marked (witness.h) */
 	struct mailgroup_body_position position;
 	size_t looked_up;
 };
@@ -91,6 +93,8 @@ static enum err attach(struct marks *marks)
 		struct mailgroup_refs_status refs;
 		struct store_txn *txn;
 
+		if (group->released)
+			continue;
 		if (store_read_begin(group->env, &txn))
 			return ERR_UNAVAILABLE;
 		refs = mailgroup_refs_status(txn);
@@ -147,7 +151,9 @@ static enum err group_step(struct marks *marks, struct marked_group *group)
 
 	if (store_read_begin(group->env, &txn))
 		return ERR_UNAVAILABLE;
-	if (group->by_index)
+	if (group->released)
+		more = false;
+	else if (group->by_index)
 		more = look_up(marks, group, txn);
 	else
 		more = mailgroup_refs_scan(
@@ -232,6 +238,10 @@ struct marks *marks_new(struct node *node, const struct marks_options *options)
 				(struct marked_group){
 					.group = group,
 					.env = replica_env(group->replica),
+					.released = options->witness &&
+						    witness_releases(
+							    options->witness,
+							    group->number),
 				};
 	}
 	return marks;

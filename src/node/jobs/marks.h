@@ -19,6 +19,7 @@
 
 struct marks;
 struct node;
+struct witness;
 
 struct marks_options {
 	uint64_t seed;     /* differs from sweep to sweep */
@@ -29,6 +30,9 @@ struct marks_options {
 	 * The first step sorts them and removes duplicates. Borrowed.
 	 */
 	struct buf *candidates;
+
+	/* If set, the groups that it releases are not read. */
+	const struct witness *witness;
 };
 
 struct marks_status {

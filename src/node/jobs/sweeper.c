@@ -16,11 +16,13 @@
 #include "node/flow/flow.h"
 #include "node/jobs/marks.h"
 #include "node/jobs/unnamed.h"
+#include "node/jobs/witness.h"
 #include "raft/apply/slots.h"
 #include "store/body_watch.h"
 
 #define FULL_MS (30ull * 24 * 3600 * 1000) /* at most between full sweeps */
 #define PROGRESS_MS 60000
+#define CONFIRM_POLL_MS 100
 #define BACKLOG (BODY_WATCH_QUEUE_MAX / 2)
 
 /* The user moves, as of an index of the directory. */
@@ -49,6 +51,7 @@ struct sweeper {
 	struct buf candidates; /* prefixes, if it is partial */
 	struct marks *marks;
 	bool more;
+	bool releases; /* bodies that a witness need not keep */
 	uint64_t progress_at_ms;
 	struct known_moves moves;
 	struct body_sweep sweep;
@@ -58,6 +61,8 @@ enum {
 	CHOOSE,
 	MARK,
 	MARKED,
+	CONFIRM,
+	FORGET,
 	DROP
 };
 
@@ -183,6 +188,11 @@ static struct flow_next choose(struct flow *flow)
 	bool partial = take_candidates(sweeper) && now < sweeper->full_at_ms;
 	struct marks_options options = { .seed = now };
 
+	sweeper->releases = witness_release_begin(flow->node->witness);
+	if (sweeper->releases) {
+		options.witness = flow->node->witness;
+		partial = false;
+	}
 	if (partial) {
 		PROBE("sweep: a partial one");
 		options.candidates = &sweeper->candidates;
@@ -210,11 +220,8 @@ static struct flow_next choose(struct flow *flow)
 static enum err mark_some(struct flow *flow)
 {
 	struct sweeper *sweeper = flow->owner;
-	enum err err = marks_step(sweeper->marks, &sweeper->more);
 
-	if (!err && !sweeper->more)
-		unnamed_forget(flow->node, sweeper->marks);
-	return err;
+	return marks_step(sweeper->marks, &sweeper->more);
 }
 
 static struct flow_next mark(struct flow *flow)
@@ -234,7 +241,35 @@ static struct flow_next marked(struct flow *flow)
 		LOG_INFO("sweep: read %" PRIu64 " of about %" PRIu64 " rows",
 			 status.read, status.total);
 	}
-	return flow_go(flow, sweeper->more ? MARK : DROP);
+	return flow_go(flow, sweeper->more ? MARK : CONFIRM);
+}
+
+static struct flow_next confirm(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+	enum witness_verdict verdict = WITNESS_CONFIRMED;
+
+	if (sweeper->stopped)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (sweeper->releases)
+		verdict = witness_release_confirm(flow->node->witness);
+	if (verdict == WITNESS_WAIT)
+		return flow_delay(flow, CONFIRM_POLL_MS, CONFIRM);
+	return verdict == WITNESS_FAILED ? flow_end(flow, ERR_STALE)
+					 : flow_go(flow, FORGET);
+}
+
+static enum err forget_unmarked(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+
+	unnamed_forget(flow->node, sweeper->marks);
+	return ERR_NONE;
+}
+
+static struct flow_next forget(struct flow *flow)
+{
+	return flow_on_pool(flow, forget_unmarked, DROP);
 }
 
 static void dropped(struct body_sweep *sweep)
@@ -256,7 +291,10 @@ static struct flow_next drop(struct flow *flow)
 static const struct flow_step steps[] = {
 	[CHOOSE] = { "choose the bodies", choose, THEN(MARK) },
 	[MARK] = { "mark", mark, THEN(MARKED), WAITS_LONG },
-	[MARKED] = { "report progress", marked, THEN(MARK, DROP) },
+	[MARKED] = { "report progress", marked, THEN(MARK, CONFIRM) },
+	[CONFIRM] = { "wait for the full replicas", confirm,
+		      THEN(CONFIRM, FORGET) },
+	[FORGET] = { "forget missing bodies", forget, THEN(DROP), WAITS_LONG },
 	[DROP] = { "drop and compact", drop, THEN_END, WAITS_LONG },
 };
 
@@ -276,6 +314,7 @@ static void ended(struct flow *flow)
 	};
 
 	marks_free(&sweeper->marks);
+	witness_release_end(flow->node->witness, !result.err);
 	buf_fini(&sweeper->candidates);
 	sweeper->new_segments = sweeper->sweep.new_segments;
 	sweeper->holds_left = stats_of(sweeper).holds;
@@ -284,7 +323,9 @@ static void ended(struct flow *flow)
 		sweeper_want_full(sweeper);
 	if (result.bodies > 0 && sweeper->sweep.partial)
 		PROBE("sweep: a partial one drops a body");
-	if (result.bodies > 0)
+	if (result.bodies > 0 && sweeper->releases)
+		PROBE("sweep: a witness releases a body");
+	else if (result.bodies > 0)
 		LOG_INFO("sweep: %" PRIu64 " bodies dropped, %" PRIu64
 			 " bytes freed (%s, %" PRIu64 " rows read)",
 			 result.bodies, result.octets,

@@ -20,6 +20,7 @@
 #include "node/core/node.h"
 #include "node/bodies/repair.h"
 #include "node/jobs/sweeper.h"
+#include "node/jobs/witness.h"
 #include "store/body_codec.h"
 #include "store/segments/fan_out.h"
 
@@ -412,7 +413,9 @@ static void sweep_if_due(struct upkeep *upkeep)
 		return;
 	if (now >= upkeep->missed_at_ms && misses_in_vain(upkeep))
 		upkeep_sweep_soon(upkeep);
-	if (now >= upkeep->sweep_at_ms || sweeper_has_backlog(upkeep->sweeper))
+	if (now >= upkeep->sweep_at_ms ||
+	    sweeper_has_backlog(upkeep->sweeper) ||
+	    witness_wants_sweep(upkeep->node->witness))
 		(void)!upkeep_sweep(upkeep, NULL, NULL);
 }
 

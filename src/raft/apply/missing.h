@@ -29,6 +29,12 @@
 /* No body is missing. */
 #define MISSING_NONE UINT64_MAX
 
+/*
+ * The frontier of a witness. Entry 1 is a configuration, so this claims no
+ * body, and yet differs from the 0 that reports damage.
+ */
+#define WITNESS_FRONTIER 1
+
 /* Rows of one slice of missing_list. */
 #define MISSING_LIST_MAX 256
 

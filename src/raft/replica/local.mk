@@ -51,6 +51,8 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/replica_renew.c \
 	src/raft/replica/replica_report.c src/raft/replica/replica_report.h \
 	src/raft/replica/replica_rest.c \
+	src/raft/replica/witness/replica_witness.c \
+	src/raft/replica/witness/replica_witness.h \
 	src/raft/replica/replica_yield.c \
 	src/raft/replica/rules.c src/raft/replica/rules.h \
 	src/raft/replica/sizes.c src/raft/replica/sizes.h \

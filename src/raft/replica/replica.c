@@ -21,6 +21,7 @@
 #include "base/panic.h"
 #include "raft/apply/missing_import.h"
 #include "raft/apply/tables.h"
+#include "raft/replica/witness/replica_witness.h"
 #include "store/checkpoint.h"
 #include "store/copy.h"
 
@@ -356,8 +357,8 @@ static void replica_init(struct replica *replica)
 	replica->applier.fsm = replica->options.fsm;
 	replica->applier.applying = &replica->applying;
 	replica->applier.draining = &replica->draining;
-	replica->applier.have = replica->options.have;
-	replica->applier.have_arg = replica->options.have_arg;
+	replica->applier.have = replica_witness_have;
+	replica->applier.have_arg = replica;
 	replica->applier.bodies.store = replica->options.bodies;
 	replica->applier.fill_percent = replica->options.fill_percent;
 	replica->applier.drained = drained;

@@ -160,7 +160,7 @@ struct replica_elect {
 
 struct replica_reports {
 	atomic_bool unverified;
-	atomic_int witness; /* enum replica_witness */
+	atomic_int witness;          /* enum replica_witness */
 	_Atomic uint64_t read_check; /* configuration that asks for one; or 0 */
 	_Atomic uint64_t read_checked;
 

@@ -22,6 +22,7 @@
 #include "raft/apply/missing.h"
 #include "raft/apply/missing_import.h"
 #include "raft/replica/replica_impl.h"
+#include "raft/replica/witness/replica_witness.h"
 #include "store/checkpoint.h"
 #include "store/copy.h"
 #include "store/pages/check.h"
@@ -190,8 +191,8 @@ static enum err name_missing(struct replica *replica, struct store_env *env)
 		.env = env,
 		.directory = replica->path,
 		.fsm = replica->options.fsm,
-		.have = replica->options.have,
-		.have_arg = replica->options.have_arg,
+		.have = replica_witness_have,
+		.have_arg = replica,
 		.cancelled = &replica->import.over,
 	};
 

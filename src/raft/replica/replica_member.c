@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "base/panic.h"
 #include "raft/replica/replica_impl.h"
+#include "raft/replica/witness/replica_witness.h"
 
 /* ---- answers ---- */
 
@@ -79,6 +80,66 @@ static struct verdict check_conf(struct replica *replica,
 	return GOOD;
 }
 
+/* The directory has no bodies, so there a witness is like any replica. */
+static bool is_witness(struct replica *replica, uint64_t raft_id)
+{
+	const struct replica_heard *heard =
+		replica_report_heard(replica, raft_id);
+
+	if (replica->options.group == 0)
+		return false;
+	if (raft_id == replica->options.raft_id)
+		return replica_is_witness(replica);
+	return heard != NULL && heard->report.witness;
+}
+
+struct other_voters {
+	unsigned count;
+	unsigned complete; /* their frontier is at the newest configuration */
+	bool has_witness;
+};
+
+static struct other_voters count_others(struct replica *replica,
+					uint64_t without)
+{
+	const struct raft_configuration *conf = compat_conf(&replica->raft);
+	struct other_voters others = { 0 };
+	struct compat_view view;
+
+	replica_view(replica, &view);
+	for (unsigned i = 0; i < conf->n; i++) {
+		const struct raft_server *server = &conf->servers[i];
+
+		if (server->role != RAFT_VOTER || server->id == without)
+			continue;
+		others.count++;
+		if (is_witness(replica, server->id))
+			others.has_witness = true;
+		else if (replica_report_best(replica, server->id) >=
+			 view.conf_index)
+			others.complete++;
+	}
+	return others;
+}
+
+/* Model step B24: one more than the voters that may be lost. */
+static unsigned half_of(unsigned voters)
+{
+	return (voters + 1) / 2;
+}
+
+static struct verdict check_witness(struct replica *replica,
+				    const struct replica_change *change)
+{
+	struct other_voters others = count_others(replica, change->raft_id);
+
+	if (others.complete >= half_of(others.count + 1))
+		return GOOD;
+	return refuse(ERR_MISSING_BODY,
+		      "it is a witness, and too few voters have confirmed that "
+		      "they store all bodies from before the last change");
+}
+
 /*
  * Model step B9. The barrier is the newest configuration itself: it is behind
  * the moment when the replica became a standby, and the last change of voters.
@@ -102,28 +163,17 @@ static struct verdict check_promotion(struct replica *replica,
 	return GOOD;
 }
 
-/* Model step B10. */
+/* Model steps B10 and B24. */
 static struct verdict check_removal(struct replica *replica,
 				    const struct replica_change *change)
 {
-	const struct raft_configuration *conf = compat_conf(&replica->raft);
-	struct compat_view view;
-	unsigned remaining = 0;
-	unsigned good = 0;
+	struct other_voters rest = count_others(replica, change->raft_id);
+	unsigned needed =
+		rest.has_witness ? half_of(rest.count) : rest.count / 2 + 1;
 
-	replica_view(replica, &view);
-	for (unsigned i = 0; i < conf->n; i++) {
-		const struct raft_server *server = &conf->servers[i];
-
-		if (server->role != RAFT_VOTER || server->id == change->raft_id)
-			continue;
-		remaining++;
-		if (replica_report_best(replica, server->id) >= view.conf_index)
-			good++;
-	}
-	if (remaining == 0)
+	if (rest.count == 0)
 		return refuse(ERR_INVALID, "it is the only voter");
-	if (good <= remaining / 2 && !change->lose_bodies) {
+	if (rest.complete < needed && !change->lose_bodies) {
 		PROBE("member: a removal waits for bodies");
 		return refuse(
 			ERR_MISSING_BODY,
@@ -160,6 +210,8 @@ static struct verdict check_server(struct replica *replica,
 		return refuse(ERR_NOTFOUND, "the group has no such replica");
 	if (server->role == role)
 		return refuse(ERR_INVALID, "it already has this role");
+	if (role == RAFT_VOTER && is_witness(replica, server->id))
+		return check_witness(replica, change);
 	if (role == RAFT_VOTER)
 		return check_promotion(replica, change);
 	if (server->role == RAFT_VOTER)

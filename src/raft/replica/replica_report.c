@@ -19,6 +19,7 @@
 #include "raft/replica/frame.h"
 #include "raft/apply/missing.h"
 #include "raft/replica/replica_impl.h"
+#include "raft/replica/witness/replica_witness.h"
 
 /* ---- codec ---- */
 
@@ -29,6 +30,7 @@ enum report_flag {
 	REPORT_STALLS = 8,
 	REPORT_REFUSES_BODIES = 16, /* older releases ignore it */
 	REPORT_BACKLOGGED = 32,     /* as above */
+	REPORT_WITNESS = 64,
 };
 
 void replica_report_encode(const struct replica_report *report, struct buf *out)
@@ -47,6 +49,8 @@ void replica_report_encode(const struct replica_report *report, struct buf *out)
 		flags |= REPORT_REFUSES_BODIES;
 	if (report->backlogged)
 		flags |= REPORT_BACKLOGGED;
+	if (report->witness)
+		flags |= REPORT_WITNESS;
 	frame_begin(out, FRAME_REPORT);
 	pack_u32(out, report->start_count);
 	pack_u8(out, flags);
@@ -71,6 +75,7 @@ enum err replica_report_decode(struct slice fields,
 	report_r->stalls = (flags & REPORT_STALLS) != 0;
 	report_r->refuses_bodies = (flags & REPORT_REFUSES_BODIES) != 0;
 	report_r->backlogged = (flags & REPORT_BACKLOGGED) != 0;
+	report_r->witness = (flags & REPORT_WITNESS) != 0;
 	report_r->applied = unpack_var(&in, UINT64_MAX);
 	report_r->frontier = unpack_var(&in, UINT64_MAX);
 	report_r->missing = unpack_var(&in, UINT64_MAX);
@@ -131,7 +136,7 @@ static void update_read_check(struct replica *replica)
 		voters++;
 		votes |= conf->servers[i].id == replica->options.raft_id;
 	}
-	if (voters != 2 || !votes) {
+	if (voters != 2 || !votes || replica_is_witness(replica)) {
 		atomic_store(&replica->reports.read_check, 0);
 	} else if (atomic_load(&replica->reports.read_check) == 0) {
 		replica_view(replica, &view);
@@ -142,12 +147,15 @@ static void update_read_check(struct replica *replica)
 /* The audit writes these in the reverse order, and the table before them. */
 static uint64_t frontier_limit(struct replica *replica)
 {
+	bool is_witness = replica_is_witness(replica);
 	uint64_t check;
 
 	update_read_check(replica);
 	check = replica_read_check_due(replica);
 	if (atomic_load(&replica->reports.unverified) || replica->import.renews)
 		return 0;
+	if (is_witness && replica->options.group != 0)
+		return WITNESS_FRONTIER;
 	return check ? check - 1 : UINT64_MAX;
 }
 
@@ -199,6 +207,7 @@ static void report_make(struct replica *replica,
 		.stalls = replica->yield.stalls || replica->yield.sick,
 		.refuses_bodies = replica_refuses_bodies(replica),
 		.backlogged = replica_renew_is_backlogged(replica),
+		.witness = replica_is_witness(replica),
 		.applied = applied_of(replica),
 		.missing = atomic_load(&replica->applier.missing_count),
 	};
@@ -256,7 +265,7 @@ static void heard_put(struct replica *replica, uint64_t id,
 	heard = heard_get(replica, id);
 	heard->report = *report;
 	heard->at_ms = replica_now(replica);
-	if (report->frontier > heard->best ||
+	if (report->frontier > heard->best || report->witness ||
 	    (report->frontier == 0 && !report->parked))
 		heard->best = report->frontier;
 	replica_unlock(replica);
@@ -300,6 +309,7 @@ static bool is_news(const struct replica_report *before,
 	       before->importing != now->importing ||
 	       before->full != now->full || before->stalls != now->stalls ||
 	       before->refuses_bodies != now->refuses_bodies ||
+	       before->witness != now->witness ||
 	       before->backlogged != now->backlogged ||
 	       (before->missing == 0) != (now->missing == 0);
 }
@@ -348,6 +358,7 @@ void replica_report_tick(struct replica *replica)
 	bool due = now - reports->sent_ms >= REPLICA_REPORT_MS;
 	bool news;
 
+	replica_witness_tick(replica);
 	report_make(replica, &report);
 	news = !reports->sent || reports->conf_index != replica->conf.index ||
 	       is_news(&reports->own, &report, replica->conf.index);

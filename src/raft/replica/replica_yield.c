@@ -4,7 +4,7 @@
  * Its disk is full: it could only refuse what the group may well take. Or its
  * disk does not answer: a write or sync that never returns is no error, so the
  * process lives on, its heartbeats go out, and the group waits for an entry
- * that will never be durable.
+ * that will never be durable. Or its node is a witness.
  *
  * Happy path: a voter that has all entries and neither trouble takes over.
  * Failures: there is none, or it does not come about. A full disk then goes on
@@ -15,6 +15,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "raft/replica/witness/replica_witness.h"
 
 /* Between two attempts to hand over, and before it falls silent. */
 #define YIELD_MS 1000
@@ -89,6 +90,17 @@ static bool is_well(const struct replica *replica,
 	       !report->parked && !report->importing && !report->stalls;
 }
 
+/* False if the other voter would only hand leadership back. */
+static bool may_succeed(const struct replica *replica,
+			const struct replica_report *other)
+{
+	if (is_unfit(&replica->yield))
+		return true;
+	if (replica_is_witness(replica))
+		return !other->witness;
+	return !other->full && !(other->witness && replica_is_full(replica));
+}
+
 static void look_at_voter(struct replica *replica, uint64_t raft_id,
 			  uint64_t last, struct others *others)
 {
@@ -100,10 +112,10 @@ static void look_at_voter(struct replica *replica, uint64_t raft_id,
 		return;
 	others->well++;
 	others->roomy += !heard->report.full;
-	/* One full disk is no better than the other. */
 	if (replica_io_matched(&replica->io, raft_id) == last &&
-	    (!heard->report.full || is_unfit(&replica->yield))) {
-		others->heir = raft_id;
+	    may_succeed(replica, &heard->report)) {
+		if (others->heir == 0 || !heard->report.witness)
+			others->heir = raft_id;
 		if (others->eldest == 0 || raft_id < others->eldest)
 			others->eldest = raft_id;
 	}
@@ -192,7 +204,14 @@ static void give_way(struct replica *replica, const struct compat_view *view)
 	    (yield->tried_ms != 0 && now - yield->tried_ms < YIELD_MS))
 		return;
 	yield->tried_ms = now;
-	if (replica_transfer(replica, others.heir) == ERR_NONE)
+	if (replica_transfer(replica, others.heir) != ERR_NONE)
+		return;
+	if (replica_is_witness(replica))
+		LOG_INFO("group %u: transferring leadership to replica %llx: "
+			 "this node is a witness",
+			 replica->options.group,
+			 (unsigned long long)others.heir);
+	else
 		LOG_WARN("group %u: transferring leadership to replica %llx: "
 			 "the local disk %s",
 			 replica->options.group,
@@ -221,7 +240,8 @@ void replica_yield_tick(struct replica *replica)
 	replica_view(replica, &view);
 	watch_disk(replica, &view);
 	if (view.state == RAFT_LEADER &&
-	    (is_unfit(&replica->yield) || replica_is_full(replica)))
+	    (is_unfit(&replica->yield) || replica_is_full(replica) ||
+	     replica_is_witness(replica)))
 		give_way(replica, &view);
 	else
 		replica->yield.term = 0;

@@ -32,7 +32,12 @@ bool admin_text(struct admin_call *call, const char *name, struct slice *text_r)
 
 bool admin_all_know(struct admin_call *call, uint16_t kind)
 {
-	if (node_feature_level(call->node) >= directory_command_level(kind))
+	return admin_has_level(call, directory_command_level(kind));
+}
+
+bool admin_has_level(struct admin_call *call, uint32_t level)
+{
+	if (node_feature_level(call->node) >= level)
 		return true;
 	admin_fail(call, ERR_UNAVAILABLE,
 		   "some nodes run an older release, or the level is held: "

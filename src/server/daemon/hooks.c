@@ -5,6 +5,7 @@
 #include "node/control/admit.h"
 #include "node/control/last_copy.h"
 #include "node/control/manager.h"
+#include "node/control/peer_frontiers.h"
 #include "node/control/reports.h"
 #include "node/control/topology.h"
 #include "node/core/health/disk_health.h"
@@ -12,6 +13,7 @@
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
 #include "node/jobs/upkeep.h"
+#include "node/jobs/witness.h"
 #include "server/admin/health/troubles.h"
 #include "server/admin/placement/placement.h"
 #include "server/conn/ticket_keys.h"
@@ -69,6 +71,8 @@ static node_message_handler *const messages[] = {
 	[TOLD_DISK] = disk_health_take,
 	[TOLD_LAST_COPY_ASKED] = last_copy_on_request,
 	[TOLD_LAST_COPY_READ] = manager_on_last_copy,
+	[TOLD_FRONTIERS_ASKED] = peer_frontiers_on_request,
+	[TOLD_FRONTIERS] = witness_take_frontiers,
 	[TOLD_REPORT] = on_report,
 	[TOLD_VERSION] = reports_take_version,
 	[TOLD_PLACEMENT] = placement_take_report,

@@ -28,6 +28,7 @@
 #include "node/jobs/ref_indexer.h"
 #include "node/jobs/upkeep.h"
 #include "node/jobs/user_moves.h"
+#include "node/jobs/witness.h"
 #include "node/mesh/loopback.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
@@ -75,6 +76,7 @@
 	  courier_is_busy, courier_free) \
 	X(node, repair, node_repair_new, repair_stop, \
 	  repair_is_busy, repair_free) \
+	X(node, witness, witness_new, witness_stop, never_busy, witness_free) \
 	X(node, audit, body_audit_new, body_audit_stop, \
 	  body_audit_is_busy, body_audit_free) \
 	X(daemon, intents, intents_new, intents_stop, \

@@ -77,7 +77,8 @@ static bool read_begin(struct replica *replica, struct store_txn **txn_r)
 
 static bool is_whole(const struct node_group *group)
 {
-	return group->replica && replica_is_whole(group->replica);
+	return group->replica && replica_is_whole(group->replica) &&
+	       !group->node->is_witness;
 }
 
 static bool is_led_here(const struct node_group *group)

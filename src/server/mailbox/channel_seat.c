@@ -404,7 +404,7 @@ static bool has_copy(const struct node *node, uint32_t group)
 {
 	struct replica *replica = node_replica(node, group);
 
-	return replica && replica_is_whole(replica);
+	return replica && replica_is_whole(replica) && !node->is_witness;
 }
 
 /* On the bulk loop. */

@@ -337,7 +337,13 @@ static void add_storage(struct exposition *text, const json_t *status,
 {
 	const json_t *bodies = json_object_get(status, "bodies");
 	const json_t *disk = json_object_get(status, "disk");
+	const json_t *witness = json_object_get(status, "witness");
 
+	if (json_object_get(witness, "disk_lasts_s"))
+		exposition_gauge(text, "murder_witness_disk_lasts_seconds",
+				 "Time until this witness is full, while it "
+				 "cannot release mail.",
+				 status_number(witness, "disk_lasts_s"));
 	if (disk) {
 		exposition_gauge(text, "murder_disk_free_bytes",
 				 "Free space on the fullest volume.",

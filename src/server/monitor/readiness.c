@@ -68,7 +68,8 @@ static const struct unready *check_member(const struct node *node,
 		return &no_majority;
 	if (!directory_member_find(txn, node->identity.node, &member))
 		unready = &starting;
-	else if (!(member.roles & roles))
+	else if (!(member.roles & roles) ||
+		 (node->is_witness && roles != DIRECTORY_ROLES_ALL))
 		unready = &wrong_role;
 	else if (member.state != DIRECTORY_MEMBER_ACTIVE)
 		unready = &draining;

@@ -16,6 +16,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/migration.h"
+#include "cluster/directory/roles.h"
 #include "raft/apply/meta.h"
 #include "io/stream.h"
 #include "server/mupdate/mupdate_op.h"
@@ -63,7 +64,7 @@ struct slice mupdate_group_location(struct store_txn *txn, uint32_t number,
 	struct directory_group group;
 
 	if (directory_group_find(txn, number, &group))
-		(void)directory_member_find(txn, directory_group_place(&group),
+		(void)directory_member_find(txn, roles_group_place(txn, &group),
 					    &member);
 	return slice_str(arena_printf(arena, "%.*s!g%u", SLICE_FMT(member.name),
 				      number));

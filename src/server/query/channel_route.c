@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
+#include "cluster/directory/roles.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/node_read.h"
 #include "server/conn/server.h"
@@ -17,13 +18,15 @@
 struct route {
 	const struct node *node;
 	uint32_t *nodes;
+	struct store_txn *txn; /* of the directory */
 	unsigned count;
 	unsigned max;
 };
 
 static void add(struct route *route, uint32_t node)
 {
-	if (node == route->node->identity.node || route->count == route->max)
+	if (node == route->node->identity.node || route->count == route->max ||
+	    roles_is_witness(route->txn, node))
 		return;
 	for (unsigned i = 0; i < route->count; i++)
 		if (route->nodes[i] == node)
@@ -65,7 +68,7 @@ static void add_replicas(struct route *route, const struct directory_group *row)
 unsigned channel_route(const struct node *node, uint32_t group, uint32_t *nodes,
 		       unsigned max)
 {
-	struct route route = { node, nodes, 0, max };
+	struct route route = { .node = node, .nodes = nodes, .max = max };
 	struct directory_group *row;
 	struct store_txn *txn;
 
@@ -75,6 +78,7 @@ unsigned channel_route(const struct node *node, uint32_t group, uint32_t *nodes,
 	}
 	if (!node_read_begin(node, 0, &txn))
 		return 0;
+	route.txn = txn;
 	row = mem_zalloc(1, sizeof(*row));
 	if (directory_group_find(txn, group, row) && row->replica_count > 0)
 		add_replicas(&route, row);

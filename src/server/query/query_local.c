@@ -183,7 +183,8 @@ void query_local_start(struct query *query, query_done *done)
 	query->fetches_ended = 0;
 	query->read =
 		(struct read_index){ .home = query->home, .owner = query };
-	if (query->group == 0 || !replica || !replica_is_whole(replica))
+	if (query->group == 0 || !replica || !replica_is_whole(replica) ||
+	    query->node->is_witness)
 		end(query, ERR_UNAVAILABLE);
 	else if (handler->skips_index && handler->skips_index(query->request))
 		post_work(query);

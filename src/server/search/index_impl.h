@@ -75,13 +75,19 @@ bool index_discard(struct search_index *index,
 		   const struct segment_folder *folder, struct uid_range range,
 		   enum err why);
 
+/* A witness has no bodies to index. */
+static inline bool index_is_enabled(const struct search_index *index)
+{
+	return index->node->settings->search_index && !index->node->is_witness;
+}
+
 /* ---- on the index's thread ---- */
 
 /* Whether the job should end now. */
 static inline bool index_is_interrupted(const struct search_index *index)
 {
 	return index->stopped || index->erase_wanted ||
-	       !index->node->settings->search_index;
+	       !index_is_enabled(index);
 }
 
 /* ERR_UNAVAILABLE: the node cannot read the group now. */

@@ -28,7 +28,7 @@ struct narrowing *narrowing_new(struct search_index *index, uint64_t mailbox,
 {
 	struct narrowing *narrowing;
 
-	if (!index || !index->node->settings->search_index ||
+	if (!index || !index_is_enabled(index) ||
 	    uidset_size(candidates) < SEARCH_INDEX_MESSAGES_MIN)
 		return NULL;
 	narrowing = mem_zalloc(1, sizeof(*narrowing));

@@ -73,7 +73,7 @@ static void on_changed(void *arg, const struct node_event *event)
 {
 	struct search_index *index = arg;
 
-	if (!index->node->settings->search_index)
+	if (!index_is_enabled(index))
 		return;
 	for (size_t i = 0; i < event->mailboxes.count; i++)
 		index_note_change(index, event->mailboxes.ids[i]);
@@ -184,10 +184,14 @@ static void schedule(struct search_index *index)
 		return;
 	timer_stop(io_loop_timers(index->node->main), &index->timer);
 	job.erase = atomic_exchange(&index->erase_wanted, false);
-	if (!index->node->settings->search_index) {
+	if (!index_is_enabled(index)) {
 		index->served = index->requested;
 		if (index->has_files)
 			start_job(index, (struct index_job){ .erase = true });
+		else if (index->node->settings
+				 ->search_index) /* a witness, for now */
+			timer_set(io_loop_timers(index->node->main),
+				  &index->timer, TICK_MS);
 		index->has_files = false;
 		return;
 	}
@@ -267,7 +271,7 @@ void search_index_free(struct search_index **indexp)
 
 static enum search_index_state state_of(const struct search_index *index)
 {
-	if (!index->node->settings->search_index)
+	if (!index_is_enabled(index))
 		return SEARCH_INDEX_OFF;
 	if (index->pass_end_ms == 0 || index->served < index->requested ||
 	    (index->busy && index->job.pass))

@@ -481,7 +481,8 @@ static void scan_group(struct sender *sender, struct node_group *group)
 	struct store_txn *txn;
 	bool ready;
 
-	if (group->number == 0 || !replica || !replica_is_whole(replica))
+	if (group->number == 0 || !replica || !replica_is_whole(replica) ||
+	    group->node->is_witness)
 		return;
 	replica_get_status(replica, &status);
 	env = replica_env(replica);

@@ -11,6 +11,7 @@
 #include "node/core/health/disk_health.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
+#include "node/jobs/witness.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/health/admin_clock.h"
@@ -294,6 +295,25 @@ static void add_last_backup(json_t *result, const struct node *node)
 	store_end(&txn);
 }
 
+static void add_witness(json_t *result, const struct node *node)
+{
+	struct witness_status status = witness_get_status(
+		node->witness,
+		troubles_disk_free(node->server->troubles).bodies);
+	json_t *item;
+
+	if (!node->is_witness)
+		return;
+	item = json_pack("{s:I, s:I}", "stored_bytes",
+			 (json_int_t)status.stored_bytes, "waiting_groups",
+			 (json_int_t)status.waiting_groups);
+	if (status.lasts_ms != UINT64_MAX)
+		json_object_set_new(
+			item, "disk_lasts_s",
+			json_integer((json_int_t)(status.lasts_ms / 1000)));
+	json_object_set_new(result, "witness", item);
+}
+
 static void add_migrations(struct admin_call *call)
 {
 	json_object_set_new(call->state, "migrations",
@@ -340,6 +360,7 @@ void admin_status(struct admin_call *call)
 	add_repair(result, node->repair);
 	add_log_end(result, node->log_end);
 	add_disk(result, node);
+	add_witness(result, node);
 	json_object_set_new(result, "clock", admin_clock_json(node));
 	json_object_set_new(result, "search_index", admin_index_json(node));
 	add_last_backup(result, node);

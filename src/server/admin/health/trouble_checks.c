@@ -11,6 +11,7 @@
 #include "node/core/health/disk_score.h"
 #include "node/core/health/file_watch.h"
 #include "node/jobs/fill_watch.h"
+#include "node/jobs/witness.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
@@ -488,6 +489,25 @@ static void check_links(const struct node *node,
 	topology_describe_missing(node->topology, out);
 }
 
+static void check_witness(const struct node *node,
+			  const struct trouble_facts *facts, struct buf *out)
+{
+	struct witness_status status =
+		witness_get_status(node->witness, facts->disk_free.bodies);
+
+	if (status.waiting_groups == 0 || status.stored_bytes == 0)
+		return;
+	buf_add_str(out, "this witness keeps ");
+	units_format_size(status.stored_bytes, out);
+	buf_add_str(out, " of mail until two full nodes have it");
+	if (status.lasts_ms == 0) {
+		buf_add_str(out, "; its disk is full");
+	} else if (status.lasts_ms != UINT64_MAX) {
+		buf_add_str(out, "; at this rate its disk lasts ");
+		units_format_duration(status.lasts_ms, out);
+	}
+}
+
 /* ---- Sieve ---- */
 
 static void check_relay(const struct node *node,
@@ -579,6 +599,9 @@ const struct trouble_check trouble_checks[] = {
 	{ "links", check_links,
 	  "check the firewall, and cluster_address and listen.cluster on both "
 	  "nodes; restart a node after you correct its settings" },
+	{ "witness_filling", check_witness,
+	  "start or replace the missing full node, or let it catch up; new "
+	  "mail is deferred while it is away and the witness is full" },
 	{ "checks_stalled", check_measurement,
 	  "check the disk, the kernel log and the load; restart murderd if it "
 	  "stays" },

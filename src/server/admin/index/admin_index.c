@@ -117,6 +117,12 @@ static void request(struct admin_call *call, bool rebuild)
 	struct watch *watch;
 	uint64_t ticket;
 
+	if (call->node->is_witness) {
+		admin_fail(call, ERR_CANNOT,
+			   "a witness has no search index; run the command on "
+			   "a full node");
+		return;
+	}
 	if (!call->node->settings->search_index || !index_of(call->node)) {
 		refuse_off(call);
 		return;

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/units.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/roles.h"
 #include "cluster/plan/welcome.h"
 #include "io/loop.h"
 #include "node/core/cluster_clock.h"
@@ -34,6 +35,7 @@ static const struct {
 	{ "master", DIRECTORY_ROLE_MASTER },
 	{ "frontend", DIRECTORY_ROLE_FRONTEND },
 	{ "backend", DIRECTORY_ROLE_BACKEND },
+	{ "witness", DIRECTORY_ROLE_WITNESS },
 };
 
 /* "master,backend"; false: an unknown word, or none. */
@@ -53,7 +55,10 @@ static bool roles_of_text(struct slice text, uint8_t *roles_r)
 		*roles_r |= role;
 		text = slice_from(text, len < text.len ? len + 1 : len);
 	}
-	return *roles_r != 0;
+	if (*roles_r != DIRECTORY_ROLE_WITNESS)
+		return *roles_r != 0 && !(*roles_r & DIRECTORY_ROLE_WITNESS);
+	*roles_r = ROLES_WITNESS;
+	return true;
 }
 
 json_t *admin_roles_json(uint8_t roles)
@@ -61,7 +66,7 @@ json_t *admin_roles_json(uint8_t roles)
 	json_t *names = json_array();
 
 	for (size_t i = 0; i < ARRAY_LEN(role_names); i++)
-		if (roles & role_names[i].role)
+		if (roles_shown(roles) & role_names[i].role)
 			json_array_append_new(names,
 					      json_string(role_names[i].name));
 	return names;
@@ -75,10 +80,11 @@ static bool take_roles(struct admin_call *call, uint8_t otherwise,
 
 	*roles_r = otherwise;
 	if (text.len == 0 || roles_of_text(text, roles_r))
-		return true;
+		return *roles_r != ROLES_WITNESS ||
+		       admin_has_level(call, DIRECTORY_LEVEL_WITNESS);
 	admin_fail(call, ERR_INVALID,
 		   "the roles must be a comma-separated list of master, "
-		   "frontend and backend");
+		   "frontend and backend, or witness alone");
 	return false;
 }
 
@@ -366,7 +372,7 @@ static bool can_lose(struct admin_call *call, struct store_txn *txn,
 	while (directory_member_next(&walk, &other))
 		if (other.node != member->node &&
 		    other.state == DIRECTORY_MEMBER_ACTIVE)
-			left |= other.roles;
+			left |= roles_shown(other.roles);
 	directory_walk_end(&walk);
 	roles &= (uint8_t)~left;
 	if ((roles & (DIRECTORY_ROLE_MASTER | DIRECTORY_ROLE_BACKEND)) == 0)
@@ -391,7 +397,7 @@ static bool has_place(const struct plan_cluster *cluster, struct slice zones,
 		}
 		if (member.state != DIRECTORY_MEMBER_LEAVING &&
 		    member.state != DIRECTORY_MEMBER_REMOVED &&
-		    (member.roles & DIRECTORY_ROLE_BACKEND) &&
+		    (roles_shown(member.roles) & DIRECTORY_ROLE_BACKEND) &&
 		    directory_zone_allowed(zones, member.zone))
 			return true;
 	}
@@ -456,10 +462,40 @@ static bool to_replaced(struct admin_call *call, struct store_txn *txn,
 			   SLICE_FMT(by));
 		return false;
 	}
+	if (next.roles == ROLES_WITNESS &&
+	    command->member.roles != ROLES_WITNESS) {
+		admin_fail(call, ERR_CANNOT,
+			   "replace: %.*s is a witness, and can only replace "
+			   "another witness",
+			   SLICE_FMT(by));
+		return false;
+	}
 	command->fields = DIRECTORY_MEMBER_STATE;
 	command->member.state = DIRECTORY_MEMBER_LEAVING;
 	command->member.successor = next.node;
 	return leaves_places(call, txn, &command->member);
+}
+
+/* A witness can release its mail only to two full nodes. */
+static bool may_become_witness(struct admin_call *call, struct store_txn *txn,
+			       const struct directory_member *member)
+{
+	struct directory_member other;
+	struct directory_walk walk;
+	unsigned backends = 0;
+
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &other))
+		backends += other.node != member->node &&
+			    other.state == DIRECTORY_MEMBER_ACTIVE &&
+			    (roles_shown(other.roles) & DIRECTORY_ROLE_BACKEND);
+	directory_walk_end(&walk);
+	if (backends < 2)
+		admin_fail(call, ERR_CANNOT,
+			   "%.*s cannot become a witness: that needs two other "
+			   "active backends, and the cluster has %u",
+			   SLICE_FMT(member->name), backends);
+	return backends >= 2;
 }
 
 static bool set_fields(struct admin_call *call, struct store_txn *txn,
@@ -479,6 +515,8 @@ static bool set_fields(struct admin_call *call, struct store_txn *txn,
 	return take_roles(call, roles, &member->roles) &&
 	       take_zone(call, member->zone, &member->zone) &&
 	       admin_weight(call, member->weight, &member->weight) &&
+	       (member->roles != ROLES_WITNESS || roles == ROLES_WITNESS ||
+		may_become_witness(call, txn, member)) &&
 	       can_lose(call, txn, member, roles & (uint8_t)~member->roles) &&
 	       leaves_places(call, txn, member);
 }
@@ -496,6 +534,12 @@ static bool from_master(struct admin_call *call, struct store_txn *txn,
 			struct directory_member_set *command)
 {
 	command->fields = DIRECTORY_MEMBER_ROLES;
+	if (command->member.roles == ROLES_WITNESS) {
+		admin_fail(call, ERR_CANNOT,
+			   "demote: a witness exists to vote; use `murderctl "
+			   "drain` or `murderctl leave`");
+		return false;
+	}
 	command->member.roles &= (uint8_t)~DIRECTORY_ROLE_MASTER;
 	if (command->member.roles)
 		return can_lose(call, txn, &command->member,

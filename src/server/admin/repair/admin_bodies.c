@@ -43,5 +43,10 @@ void admin_recover_bodies(struct admin_call *call)
 
 	call->state = hunt;
 	call->fini = hunt_fini;
-	admin_hunt_begin(call, hunt, 0, hunted);
+	if (call->node->is_witness)
+		admin_fail(call, ERR_CANNOT,
+			   "recover bodies: a witness does not track missing "
+			   "bodies; run the command on a full node");
+	else
+		admin_hunt_begin(call, hunt, 0, hunted);
 }

@@ -171,11 +171,12 @@ void admin_recover_look(struct admin_call *call)
 	enum err err = recover_look(node, plan, &why);
 
 	admin_ok(call,
-		 json_pack("{s:s, s:b, s:o, s:o, s:o, s:o?}", "cluster",
+		 json_pack("{s:s, s:b, s:o, s:o, s:o, s:o?, s:b}", "cluster",
 			   node->identity.cluster, "possible", (int)!err, "why",
 			   admin_string(slice_str(buf_cstr(&why))), "groups",
 			   surveys_json(node), "lost", lost_json(plan),
-			   "remote", remotes_json(node)));
+			   "remote", remotes_json(node), "witness",
+			   (int)node->is_witness));
 	buf_fini(&why);
 	mem_free(plan);
 }

@@ -20,6 +20,7 @@
 #include "node/jobs/body_audit.h"
 #include "raft/apply/missing.h"
 #include "raft/replica/replica_member.h"
+#include "raft/replica/witness/replica_witness.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/repair/message_name.h"
 #include "store/body_damage.h"
@@ -201,7 +202,8 @@ static void check_message(void *arg, const struct sha256 *hash,
 
 	verify->messages++;
 	if (!damaged) {
-		if (body_length(node->bodies, hash, &length) == ERR_NONE)
+		if (replica_is_witness(verify->group->replica) ||
+		    body_length(node->bodies, hash, &length) == ERR_NONE)
 			return;
 		verify->missing++;
 		if (missing_state_of(verify->txn, hash) == MISSING_UNLISTED)

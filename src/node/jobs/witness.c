@@ -1,0 +1,418 @@
+/*
+ * The service of a witness (witness.h). "Model step" is a step of
+ * test/model/bodies.c.
+ */
+#include "node/jobs/witness.h"
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/pack.h"
+#include "base/panic.h"
+#include "cluster/directory/roles.h"
+#include "cluster/plan/report.h"
+#include "node/core/node.h"
+#include "node/core/node_peers.h"
+#include "raft/replica/replica_member.h"
+#include "raft/replica/witness/replica_witness.h"
+
+#define TICK_MS 500
+#define REPLY_VALID_MS 3000
+#define LAG_MAX_MS 30000 /* a sweep waits so long for the other voters */
+#define WAITING_MS                                                \
+	TUNED(witness_waiting_ms, 10000) /* until status shows it \
+					  */
+#define LEFTOVER_MS                                              \
+	TUNED(witness_leftover_ms, 60000) /* between idle sweeps \
+					   */
+#define REST_FACTOR 3 /* sweeps take at most a quarter of the time */
+#define LASTS_MAX_MS (3650ull * 24 * 3600 * 1000)
+#define VOTERS_MAX 8
+#define FULL_VOTERS_MIN 2
+
+struct voter {
+	uint64_t raft_id;
+	uint64_t frontier;
+	uint64_t replied_ms;
+};
+
+struct watched_group {
+	struct voter voters[VOTERS_MAX]; /* the others */
+	unsigned voter_count;
+
+	/* as of the last tick */
+	uint64_t applied;
+	uint64_t frontier; /* witness_frontier */
+
+	/* An index that was applied at that time, and is not yet confirmed. */
+	uint64_t awaited;
+	uint64_t awaited_ms;
+
+	/* of the current or last sweep that released the group */
+	bool releasing;
+	uint64_t swept;  /* the applied index at its start; 0: it failed */
+	uint64_t needed; /* the frontier that it waits for; 0: not yet */
+};
+
+struct witness {
+	struct node *node;
+	struct timer timer;
+	bool stopped;
+	uint64_t nonce; /* new each time that the node becomes a witness */
+	struct watched_group *groups; /* by number; NULL: never a witness */
+
+	uint64_t sweep_began_ms;
+	uint64_t sweep_ended_ms;
+
+	/* The store when it last shrank, or all groups were confirmed. */
+	uint64_t base_bytes;
+	uint64_t base_ms;
+};
+
+static uint64_t now_ms(const struct witness *witness)
+{
+	return clock_mono_ms(io_loop_clock(witness->node->main));
+}
+
+static struct watched_group *watched_at(const struct witness *witness,
+					unsigned place)
+{
+	uint32_t number = node_group(witness->node, place)->number;
+
+	MUST(number <= DIRECTORY_GROUPS_MAX);
+	return &witness->groups[number];
+}
+
+static uint64_t stored_bytes(const struct witness *witness)
+{
+	struct body_stats stats;
+
+	body_store_get_stats(witness->node->bodies, &stats);
+	return stats.live_octets + stats.fresh_octets;
+}
+
+/* ---- the frontiers of the other voters ---- */
+
+static struct voter *voter_find(struct watched_group *group, uint64_t raft_id)
+{
+	for (unsigned i = 0; i < group->voter_count; i++)
+		if (group->voters[i].raft_id == raft_id)
+			return &group->voters[i];
+	return NULL;
+}
+
+void witness_take_frontiers(struct node *node, uint32_t from,
+			    struct slice payload)
+{
+	struct witness *witness = node->witness;
+	struct unpack in = unpack_of(payload);
+	struct arena arena = { 0 };
+	struct report report;
+
+	if (!witness->groups || payload.len < sizeof(witness->nonce) ||
+	    unpack_u64(&in) != witness->nonce)
+		return;
+	if (report_decode(slice_from(payload, sizeof(witness->nonce)), &arena,
+			  &report)) {
+		LOG_WARN("cannot decode the frontiers of node %u", from);
+		report.group_count = 0;
+	}
+	for (size_t i = 0; i < report.group_count; i++) {
+		const struct report_group *row = &report.groups[i];
+		struct voter *voter;
+
+		if (row->group > DIRECTORY_GROUPS_MAX ||
+		    row->raft_id >> 32 != from)
+			continue;
+		voter = voter_find(&witness->groups[row->group], row->raft_id);
+		if (voter) {
+			voter->frontier = row->frontier;
+			voter->replied_ms = now_ms(witness);
+		}
+	}
+	arena_fini(&arena);
+}
+
+/* False: the configuration is not one that bodies may be released under. */
+static bool update_voters(struct watched_group *group,
+			  const struct node_group *own)
+{
+	struct watched_group before = *group;
+	struct replica_conf conf;
+
+	replica_get_conf(own->replica, &conf);
+	group->voter_count = 0;
+	for (unsigned i = 0; i < conf.count; i++) {
+		uint64_t raft_id = conf.servers[i].raft_id;
+		const struct voter *known = voter_find(&before, raft_id);
+
+		if (conf.servers[i].role != REPLICA_VOTER ||
+		    raft_id == own->raft_id)
+			continue;
+		if (group->voter_count == VOTERS_MAX)
+			return false;
+		group->voters[group->voter_count++] =
+			known ? *known : (struct voter){ .raft_id = raft_id };
+	}
+	return conf.committed && group->voter_count >= FULL_VOTERS_MIN;
+}
+
+static uint64_t lowest_frontier(const struct watched_group *group, uint64_t now)
+{
+	uint64_t lowest = UINT64_MAX;
+
+	for (unsigned i = 0; i < group->voter_count; i++) {
+		const struct voter *voter = &group->voters[i];
+
+		if (now - voter->replied_ms > REPLY_VALID_MS)
+			return 0;
+		if (voter->frontier < lowest)
+			lowest = voter->frontier;
+	}
+	return lowest;
+}
+
+/* The index is read first, so the configuration is at least as new. */
+static void update_group(struct watched_group *group,
+			 const struct node_group *own, uint64_t now)
+{
+	group->applied = replica_applied(own->replica);
+	group->frontier = 0;
+	if (replica_is_whole(own->replica) && update_voters(group, own))
+		group->frontier = MUTANT("witness_forgets")
+					  ? UINT64_MAX
+					  : lowest_frontier(group, now);
+	if (group->awaited_ms == 0 ||
+	    (group->frontier > 0 && group->frontier >= group->awaited)) {
+		group->awaited = group->applied;
+		group->awaited_ms = now;
+	}
+}
+
+static unsigned count_waiting(const struct witness *witness, uint64_t for_ms)
+{
+	uint64_t now = now_ms(witness);
+	unsigned count = 0;
+
+	for (unsigned i = 1; i < witness->node->group_count; i++) {
+		uint64_t since = watched_at(witness, i)->awaited_ms;
+
+		count += since > 0 && now - since >= for_ms;
+	}
+	return count;
+}
+
+static void tick(struct timer *timer)
+{
+	struct witness *witness = container_of(timer, struct witness, timer);
+	struct node *node = witness->node;
+	uint64_t stored = stored_bytes(witness);
+	struct buf request = { 0 };
+
+	for (unsigned i = 1; i < node->group_count; i++)
+		update_group(watched_at(witness, i), node_group(node, i),
+			     now_ms(witness));
+	if (stored < witness->base_bytes ||
+	    count_waiting(witness, TICK_MS) == 0) {
+		witness->base_bytes = stored;
+		witness->base_ms = now_ms(witness);
+	}
+	pack_u64(&request, witness->nonce);
+	node_peers_tell(node, 0, TOLD_FRONTIERS_ASKED, buf_slice(&request));
+	buf_fini(&request);
+	timer_set(io_loop_timers(node->main), timer, TICK_MS);
+}
+
+uint64_t witness_frontier(const struct witness *witness, uint32_t group)
+{
+	return witness->groups ? witness->groups[group].frontier : 0;
+}
+
+/* ---- releasing (model step B23) ---- */
+
+static bool can_release(const struct witness *witness, unsigned place)
+{
+	const struct node *node = witness->node;
+
+	return node->is_witness &&
+	       replica_get_witness(node_group(node, place)->replica) ==
+		       WITNESS_ON &&
+	       watched_at(witness, place)->frontier > 0 &&
+	       now_ms(witness) - watched_at(witness, place)->awaited_ms <
+		       LAG_MAX_MS;
+}
+
+/* Holds and false positives of the marks can leave bodies in an idle group. */
+bool witness_wants_sweep(const struct witness *witness)
+{
+	uint64_t rested = now_ms(witness) - witness->sweep_ended_ms;
+	uint64_t took = witness->sweep_ended_ms - witness->sweep_began_ms;
+
+	for (unsigned i = 1; i < witness->node->group_count; i++) {
+		struct replica *replica = node_group(witness->node, i)->replica;
+
+		if (!can_release(witness, i) || (stored_bytes(witness) == 0 &&
+						 replica_missing(replica) == 0))
+			continue;
+		if (rested >= LEFTOVER_MS ||
+		    watched_at(witness, i)->swept != replica_applied(replica))
+			return rested >= REST_FACTOR * took;
+	}
+	return false;
+}
+
+bool witness_release_begin(struct witness *witness)
+{
+	bool any = false;
+
+	witness->sweep_began_ms = now_ms(witness);
+	for (unsigned i = 1; i < witness->node->group_count; i++) {
+		struct watched_group *group;
+
+		if (!can_release(witness, i))
+			continue;
+		group = watched_at(witness, i);
+		group->releasing = true;
+		group->swept = group->applied;
+		group->needed = 0;
+		any = true;
+	}
+	return any;
+}
+
+bool witness_releases(const struct witness *witness, uint32_t group)
+{
+	return witness->groups && witness->groups[group].releasing;
+}
+
+enum witness_verdict witness_release_confirm(struct witness *witness)
+{
+	const struct node *node = witness->node;
+	enum witness_verdict verdict = WITNESS_CONFIRMED;
+
+	for (unsigned i = 1; i < node->group_count; i++) {
+		struct watched_group *group = watched_at(witness, i);
+
+		if (!group->releasing)
+			continue;
+		if (!can_release(witness, i))
+			return WITNESS_FAILED;
+		if (group->needed == 0)
+			group->needed =
+				replica_applied(node_group(node, i)->replica);
+		if (group->applied < group->needed ||
+		    group->frontier < group->needed)
+			verdict = WITNESS_WAIT;
+	}
+	return verdict;
+}
+
+void witness_release_end(struct witness *witness, bool complete)
+{
+	witness->sweep_ended_ms = now_ms(witness);
+	for (unsigned i = 0; witness->groups && i <= DIRECTORY_GROUPS_MAX;
+	     i++) {
+		witness->groups[i].releasing = false;
+		if (!complete)
+			witness->groups[i].swept = 0;
+	}
+}
+
+/* ---- status ---- */
+
+struct witness_status witness_get_status(const struct witness *witness,
+					 uint64_t free_bytes)
+{
+	struct witness_status status = { .lasts_ms = UINT64_MAX };
+	uint64_t reserved = witness->node->settings->space_min;
+	double lasts_ms;
+
+	if (!witness->node->is_witness)
+		return status;
+	status.waiting_groups = count_waiting(witness, WAITING_MS);
+	status.stored_bytes = stored_bytes(witness);
+	if (free_bytes <= reserved ||
+	    body_store_is_full(witness->node->bodies)) {
+		status.lasts_ms = 0;
+	} else if (status.waiting_groups > 0 && free_bytes != UINT64_MAX &&
+		   status.stored_bytes > witness->base_bytes) {
+		lasts_ms = (double)(free_bytes - reserved) /
+			   (double)(status.stored_bytes - witness->base_bytes) *
+			   (double)(now_ms(witness) - witness->base_ms);
+		status.lasts_ms = lasts_ms < (double)LASTS_MAX_MS
+					  ? (uint64_t)lasts_ms
+					  : LASTS_MAX_MS;
+	}
+	return status;
+}
+
+/* ---- the role ---- */
+
+/*
+ * Earlier replies are void: their sender may have become a witness since, and
+ * released bodies because this node had them.
+ */
+static void begin(struct witness *witness)
+{
+	struct node *node = witness->node;
+
+	if (!witness->groups)
+		witness->groups = mem_zalloc(DIRECTORY_GROUPS_MAX + 1,
+					     sizeof(*witness->groups));
+	for (unsigned i = 0; i <= DIRECTORY_GROUPS_MAX; i++) {
+		witness->groups[i].voter_count = 0;
+		witness->groups[i].frontier = 0;
+		witness->groups[i].awaited_ms = 0;
+	}
+	witness->nonce = random_u64(node->random);
+	timer_set(io_loop_timers(node->main), &witness->timer, 0);
+}
+
+/* The audit converts the replicas of the mail groups (group_audit.c). */
+static void on_own_row(void *arg, const struct node_event *event)
+{
+	struct witness *witness = arg;
+	struct node *node = witness->node;
+	bool is_witness = event->member.row->roles == ROLES_WITNESS;
+
+	if (witness->stopped || is_witness == node->is_witness)
+		return;
+	node->is_witness = is_witness;
+	replica_set_witness(node_directory(node),
+			    is_witness ? WITNESS_ON : WITNESS_OFF);
+	if (is_witness) {
+		LOG_INFO("this node is a witness: it keeps a message only "
+			 "until the other replicas have it");
+		begin(witness);
+		node_announce(&node->events, NODE_EVENT_REPLICA_LOST);
+	} else {
+		LOG_INFO("this node is no longer a witness: it fetches all "
+			 "messages of its groups");
+		timer_stop(io_loop_timers(node->main), &witness->timer);
+	}
+}
+
+struct witness *witness_new(struct node *node)
+{
+	struct witness *witness = mem_zalloc(1, sizeof(*witness));
+
+	witness->node = node;
+	timer_init(&witness->timer, tick);
+	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, on_own_row, witness);
+	if (node->is_witness)
+		begin(witness);
+	return witness;
+}
+
+void witness_stop(struct witness *witness)
+{
+	witness->stopped = true;
+	timer_stop(io_loop_timers(witness->node->main), &witness->timer);
+}
+
+void witness_free(struct witness **witnessp)
+{
+	mem_free((*witnessp)->groups);
+	mem_free(*witnessp);
+	*witnessp = NULL;
+}
