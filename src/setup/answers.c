@@ -15,6 +15,11 @@ bool answers_have_cluster(const struct answers *answers)
 	return strcmp(answers->cluster, "none") != 0;
 }
 
+bool answers_are_for_witness(const struct answers *answers)
+{
+	return strcmp(answers->cluster, "witness") == 0;
+}
+
 static void set_if_given(struct draft *draft, const char *key, const char *text)
 {
 	if (text[0])
@@ -138,11 +143,26 @@ static void draft_users(const struct answers *answers, struct draft *draft)
 	set_if_given(draft, "pam.service", answers->pam);
 }
 
+static void draft_witness(const struct answers *answers, struct draft *draft)
+{
+	draft_add(draft, "listen.imap", SLICE_LIT(LOOPBACK ":143"));
+	draft_comment(draft, "listen.imap",
+		      "A witness serves no users. Without this line, murderd "
+		      "would listen\n"
+		      "# on the standard ports of all addresses.");
+	draft_add(draft, "listen.monitor", SLICE_LIT(LOOPBACK ":8080"));
+	draft_cluster(answers, draft);
+}
+
 void answers_draft(const struct answers *answers, struct draft *draft)
 {
 	set_if_given(draft, "hostname", answers->hostname);
 	set_if_given(draft, "user", answers->user);
 	set_if_given(draft, "data", answers->data);
+	if (answers_are_for_witness(answers)) {
+		draft_witness(answers, draft);
+		return;
+	}
 	draft_clients(answers, draft);
 	draft_mta(answers, draft);
 	if (answers_have_cluster(answers))

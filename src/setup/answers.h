@@ -10,7 +10,7 @@
 
 /* An answer that was not given is "". Lists have commas or spaces. */
 struct answers {
-	const char *cluster; /* "none", "first" or "join" */
+	const char *cluster; /* "none", "first", "join" or "witness" */
 	const char *hostname;
 	const char *cluster_address; /* a host, perhaps with a port */
 	const char *domains;
@@ -31,6 +31,8 @@ struct answers {
 
 /* Whether the node listens for other nodes. */
 bool answers_have_cluster(const struct answers *answers);
+
+bool answers_are_for_witness(const struct answers *answers);
 
 /* Adds the settings. Whether their values are valid is not checked. */
 void answers_draft(const struct answers *answers, struct draft *draft);

@@ -434,12 +434,22 @@ def setup_at_terminal(typed: str, *words: str) -> Any:
 
 
 @test
+def setup_of_a_witness_opens_only_the_cluster_port() -> None:
+    words = ("setup", "--dry-run", "--cluster", "witness", "--hostname", "w")
+    config = ctl(*words).stdout
+    assert config.count('"*:') == 1 and '"w:2005"' in config, config
+    assert setup_at_terminal("witness\nw\n\n", "--dry-run").stdout == config
+    for option in (["--pop3"], ["--domain", "example.org"]):
+        assert "serves clients" in ctl(*words, *option).stderr
+
+
+@test
 def setup_gives_the_same_for_answers_and_options() -> None:
     asked = setup_at_terminal(
         "second\nfirst\nn1.example.org\n2001:db8::1\nexample.org, example.net"
         "\n\nldaps://a ldaps://b\n\ndc=example\n192.0.2.25\n192.0.2.1\n",
         "--dry-run")
-    assert "The answer needs none, first or join" in asked.stderr, asked
+    assert "needs none, first, join or witness" in asked.stderr, asked
     assert "The answer is needed" in asked.stderr, asked
     assert asked.stdout == ctl(
         "setup", "--dry-run", "--cluster", "first", "--hostname",

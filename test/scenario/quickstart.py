@@ -20,7 +20,7 @@ import murder
 test = murder.Tests()
 
 NODES = ("n1", "n2", "n3", "f1", "f2")
-OTHERS = {"replicated": 6, "discrete": 7}  # topologies, and their nodes
+OTHERS = {"replicated": 6, "discrete": 7, "pair": 3}  # and their nodes
 PORTS = ("IMAP", "IMAPS", "POP3", "POP3S", "SIEVE", "DAVS", "LMTP",
          "MUPDATE", "CLUSTER", "MONITOR")
 SAMPLE = os.path.join(murder.ROOT, "share/sample/plain.eml")
@@ -31,6 +31,10 @@ def tracked():
     return subprocess.run(
         ["git", "-c", "safe.directory=*", "-C", murder.ROOT, "ls-files", "-z"],
         capture_output=True, check=True).stdout
+
+
+def at_node(command, number):
+    return command.replace("127.0.0.1", "127.0.0.%d" % number)
 
 
 def environment():
@@ -123,9 +127,10 @@ def a_clone_becomes_a_cluster_in_one_command():
             assert len(tree.daemons()) == count, text
             assert "all is well" in text and "not enforced" not in text, text
             tree.shell(told(text, "kill a node").split(",")[0])
-            assert tree.shell(fetch) == sample
-            assert tree.shell(events).count(b".ics<") == 4
-            tree.shell("! " + fetch.replace("127.0.0.1", "127.0.0.4"))
+            up, closed = (2, 3) if topology == "pair" else (1, 4)
+            assert tree.shell(at_node(fetch, up)) == sample
+            assert tree.shell(at_node(events, up)).count(b".ics<") == 4
+            tree.shell("! " + at_node(fetch, closed))
             assert "A %s cluster" % topology in tree.shell(
                 "./quickstart").decode()
             tree.shell("./quickstart stop")

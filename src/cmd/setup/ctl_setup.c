@@ -182,12 +182,15 @@ static void print_next_steps(struct setup *setup)
 		buf_fini(&options);
 		printf("\nStart the node:\n    murderd%s\n", config);
 	}
-	if (strcmp(answers->cluster, "join") == 0) {
+	if (strcmp(answers->cluster, "join") == 0 ||
+	    answers_are_for_witness(answers)) {
 		printf("On a node of the cluster, run:\n"
-		       "    murderctl token create %.*s\n"
+		       "    murderctl token create %.*s%s\n"
 		       "Then run the `murderctl join` line that it prints "
 		       "here.\n",
-		       SLICE_FMT(name));
+		       SLICE_FMT(name),
+		       answers_are_for_witness(answers) ? " --roles witness"
+							: "");
 		return;
 	}
 	printf("Unless it has mail already, create its cluster:\n"

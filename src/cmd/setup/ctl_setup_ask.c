@@ -28,9 +28,10 @@ struct question {
 static const char *check_cluster(const char *answer)
 {
 	return strcmp(answer, "none") == 0 || strcmp(answer, "first") == 0 ||
-			       strcmp(answer, "join") == 0
+			       strcmp(answer, "join") == 0 ||
+			       strcmp(answer, "witness") == 0
 		       ? NULL
-		       : "needs none, first or join";
+		       : "needs none, first, join or witness";
 }
 
 static const char *check_word(const char *answer)
@@ -80,8 +81,8 @@ static const char *check_address(const char *answer)
 
 static const struct question questions[] = {
 	{ OPT_SETUP_CLUSTER, AT(cluster),
-	  "Is this a single node (none), the first of a cluster (first), or "
-	  "one more (join)",
+	  "Is this a single node (none), the first of a cluster (first), "
+	  "one more (join), or a witness (witness)",
 	  check_cluster, false },
 	{ OPT_SETUP_HOSTNAME, AT(hostname), "Host name of this node",
 	  check_word, false },
@@ -111,6 +112,9 @@ static const struct question questions[] = {
 /* What an option is useless without, if that is missing; else NULL. */
 static const char *lacks(enum ctl_option_id id, const struct answers *answers)
 {
+	if (id != OPT_SETUP_CLUSTER && id != OPT_SETUP_HOSTNAME &&
+	    id != OPT_SETUP_CLUSTER_ADDRESS && answers_are_for_witness(answers))
+		return "a node that serves clients, not --cluster witness";
 	if (id == OPT_SETUP_CLUSTER_ADDRESS && !answers_have_cluster(answers))
 		return "--cluster first or --cluster join";
 	if (id == OPT_SETUP_KEY && !answers->certificate[0])
@@ -120,6 +124,14 @@ static const char *lacks(enum ctl_option_id id, const struct answers *answers)
 	if (id == OPT_SETUP_PRIVATE_ADDRESS && !answers->mtas[0])
 		return "--mta";
 	return NULL;
+}
+
+static enum ctl_status refuse(enum ctl_option_id id,
+			      const struct answers *answers)
+{
+	fprintf(stderr, "murderctl: --%s needs %s\n", ctl_options[id].name,
+		lacks(id, answers));
+	return CTL_USAGE;
 }
 
 static const char *default_answer(enum ctl_option_id id,
@@ -198,10 +210,8 @@ static enum ctl_status answer(const struct question *question,
 	const char *fault;
 
 	*to = "";
-	if (missing && given) {
-		fprintf(stderr, "murderctl: --%s needs %s\n", option, missing);
-		return CTL_USAGE;
-	}
+	if (missing && given)
+		return refuse(question->option, answers);
 	if (missing)
 		return CTL_DONE;
 	*to = given ? given : default_answer(question->option, answers, arena);
@@ -220,12 +230,18 @@ static enum ctl_status answer(const struct question *question,
 enum ctl_status ctl_setup_ask(const struct ctl_invocation *line, bool asks,
 			      struct arena *arena, struct answers *answers_r)
 {
+	static const enum ctl_option_id others[] = {
+		OPT_SETUP_IMPORT, OPT_SETUP_POP3, OPT_SETUP_SIEVE, OPT_SETUP_DAV
+	};
 	enum ctl_status status = CTL_DONE;
 
 	for (size_t i = 0; i < ARRAY_LEN(questions) && status == CTL_DONE; i++)
 		status = answer(&questions[i],
 				line->options[questions[i].option], asks, arena,
 				answers_r);
+	for (size_t i = 0; i < ARRAY_LEN(others) && status == CTL_DONE; i++)
+		if (line->options[others[i]] && lacks(others[i], answers_r))
+			status = refuse(others[i], answers_r);
 	return status;
 }
 
