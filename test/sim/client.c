@@ -28,7 +28,7 @@ struct crowd {
 	uint64_t think_ms; /* at most, between two operations */
 	unsigned left;     /* operations to begin */
 	unsigned busy;     /* clients in the middle of one */
-	unsigned avoided;  /* node; 0: none */
+	uint32_t avoided;  /* nodes, as bits */
 	bool apart;        /* nobody uses the folders of others any more */
 	unsigned outcomes[3];
 	struct sim_client clients[CLIENTS_MAX];
@@ -485,7 +485,8 @@ static void begin(struct sim_client *client)
 	do
 		client->node =
 			(unsigned)sim_draw(SIM_CLIENT, 1, crowd->world->count);
-	while (client->node == crowd->avoided);
+	while ((crowd->avoided >> client->node & 1) ||
+	       client->node == crowd->world->witness);
 	if (client->run == lmtp_deliver)
 		client->run(client);
 	else
@@ -554,9 +555,9 @@ void crowd_go_on(struct crowd *crowd, unsigned operations)
 			talk_end(&crowd->clients[i].talk);
 }
 
-void crowd_avoid(struct crowd *crowd, unsigned node)
+void crowd_avoid(struct crowd *crowd, uint32_t nodes)
 {
-	crowd->avoided = node;
+	crowd->avoided = nodes;
 }
 
 bool crowd_is_done(const struct crowd *crowd)

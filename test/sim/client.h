@@ -32,8 +32,8 @@ struct crowd *crowd_begin(struct world *world, struct ledger *ledger,
 /* Lets them begin `operations` from now on, and then no more. */
 void crowd_go_on(struct crowd *crowd, unsigned operations);
 
-/* Nobody connects to this node from now on; 0: to any. */
-void crowd_avoid(struct crowd *crowd, unsigned node);
+/* New connections avoid these nodes, given as bits. */
+void crowd_avoid(struct crowd *crowd, uint32_t nodes);
 
 /* All operations were done; no client is in the middle of one. */
 bool crowd_is_done(const struct crowd *crowd);

@@ -257,6 +257,23 @@ void world_settle(struct world *world, uint64_t ms)
 	buf_fini(&why);
 }
 
+bool world_zone_may_fail(struct world *world, unsigned number)
+{
+	json_t *status = world->zones ? must_ask(world, 1, "status", "") : NULL;
+	const json_t *zones =
+		json_object_get(json_object_get(status, "health"), "zones");
+	bool may_fail = false;
+
+	for (size_t i = 0; i < json_array_size(zones); i++) {
+		const json_t *zone = json_array_get(zones, i);
+
+		if (word(zone, "zone")[0] == world->zones[number - 1])
+			may_fail = is_true(zone, "may_fail");
+	}
+	json_decref(status);
+	return may_fail;
+}
+
 /* What it finds it mends, if others have it. */
 static bool is_whole(struct world *world, unsigned node, bool last)
 {
@@ -285,13 +302,22 @@ void world_verify(struct world *world)
 
 /* ---- the beginning ---- */
 
+static json_t *ask_about(struct world *world, const char *cmd, unsigned node)
+{
+	struct buf args = { 0 };
+	json_t *result;
+
+	world_token_args(world, node, &args);
+	result = must_ask(world, 1, cmd, buf_cstr(&args));
+	buf_fini(&args);
+	return result;
+}
+
 static void join(struct world *world, unsigned node)
 {
+	json_t *token = ask_about(world, "token.create", node);
 	char args[ARGS_MAX];
-	json_t *token;
 
-	(void)snprintf(args, sizeof(args), "\"name\":\"n%u\"", node);
-	token = must_ask(world, 1, "token.create", args);
 	(void)snprintf(args, sizeof(args), "\"token\":\"%s\"",
 		       word(token, "token"));
 	json_decref(token);
@@ -320,6 +346,8 @@ void world_found(struct world *world)
 			json_decref(must_ask(world, 1, "init", ""));
 		else
 			join(world, i);
+		if (i == 1 && world->zones)
+			json_decref(ask_about(world, "node.set", 1));
 	}
 	while (!is_formed(world) &&
 	       sim_now_us() - began_us < SETTLE_MS * SIM_MS)

@@ -236,7 +236,8 @@ void judge_bodies(struct world *world, unsigned node, struct replica *replica,
 		fsm->bodies = hear_bodies;
 	}
 	note_applied(node, replica);
-	if (own->rotten || known->checked == own->process ||
+	if (own->rotten || node == world->witness ||
+	    known->checked == own->process ||
 	    status->applied_index < known->index)
 		return;
 	if (check_names(own, replica))

@@ -32,10 +32,14 @@ static void check_promotion(uint32_t group, struct replica *leader)
 	const struct replica_change *change = leader->member.active;
 	const struct conf_item *before =
 		change ? confs_before(&leader->io.confs, change->index) : NULL;
+	const struct replica_heard *heard;
 
 	if (!before || change->kind != REPLICA_ASSIGN ||
 	    change->role != REPLICA_VOTER ||
 	    replica_report_best(leader, change->raft_id) >= before->index)
+		return;
+	heard = replica_report_heard(leader, change->raft_id);
+	if (heard && heard->report.witness) /* B24 applies instead */
 		return;
 	fail("group %u: server %" PRIx64 " votes from entry %" PRIu64
 	     " on, and has bodies up to %" PRIu64 " only",

@@ -7,6 +7,7 @@
  *     murdersim --stop 1-1000   until one has found something
  *     murdersim --shrink 7      the fewest faults with which it finds something
  *     murdersim --script FILE 7 the faults of a file instead of the seed's
+ *     murdersim --shape pair 7  in this cluster: pair, sites or zones
  *     murdersim --here 7        in this process, for a debugger
  *     murdersim --probes 1-1000 where they have been, and how many of them
  *
@@ -341,6 +342,7 @@ static bool read_options(int argc, char **argv)
 		{ "log", no_argument, NULL, 'l' },
 		{ "probes", no_argument, NULL, 'p' },
 		{ "results", required_argument, NULL, 'r' },
+		{ "shape", required_argument, NULL, 'H' },
 		{ "script", required_argument, NULL, 's' },
 		{ "seconds", required_argument, NULL, 't' },
 		{ "shrink", no_argument, NULL, 'k' },
@@ -360,6 +362,8 @@ static bool read_options(int argc, char **argv)
 			options.results = optarg;
 		else if (option == 'c')
 			options.commit = optarg;
+		else if (option == 'H' && run_force_shape(optarg))
+			continue;
 		else if (option == 'h')
 			options.here = true;
 		else if (option == 'l')
@@ -432,7 +436,7 @@ int main(int argc, char **argv)
 	if (!read_options(argc, argv)) {
 		fprintf(stderr, "usage: murdersim [--jobs N] [--log] [--stop] "
 				"[--twice] "
-				"[--probes] [--here] "
+				"[--probes] [--here] [--shape NAME] "
 				"[--seconds N] [--shrink] [--script FILE] "
 				"SEED[-SEED]\n");
 		return 2;

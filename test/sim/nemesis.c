@@ -33,18 +33,19 @@ struct nemesis {
 };
 
 static const char *const names[FAULT_KINDS] = {
-	[FAULT_KILL] = "kill",   [FAULT_DARK] = "dark",
-	[FAULT_TORN] = "torn",   [FAULT_NIGHT] = "night",
-	[FAULT_DISK] = "disk",   [FAULT_STOP] = "stop",
-	[FAULT_PAUSE] = "pause", [FAULT_CUT] = "cut",
-	[FAULT_MUTE] = "mute",   [FAULT_DEAF] = "deaf",
-	[FAULT_RESET] = "reset", [FAULT_SLOW] = "slow",
-	[FAULT_JUMP] = "jump",   [FAULT_FULL] = "full",
-	[FAULT_FAIL] = "fail",   [FAULT_SYNC] = "sync",
-	[FAULT_DRAIN] = "drain", [FAULT_DEMOTE] = "demote",
-	[FAULT_KEY] = "key",     [FAULT_LEAVE] = "leave",
-	[FAULT_LOST] = "lost",   [FAULT_BANISH] = "banish",
-	[FAULT_ROT] = "rot",
+	[FAULT_KILL] = "kill",     [FAULT_DARK] = "dark",
+	[FAULT_TORN] = "torn",     [FAULT_NIGHT] = "night",
+	[FAULT_DISK] = "disk",     [FAULT_STOP] = "stop",
+	[FAULT_PAUSE] = "pause",   [FAULT_CUT] = "cut",
+	[FAULT_MUTE] = "mute",     [FAULT_DEAF] = "deaf",
+	[FAULT_RESET] = "reset",   [FAULT_SLOW] = "slow",
+	[FAULT_JUMP] = "jump",     [FAULT_FULL] = "full",
+	[FAULT_FAIL] = "fail",     [FAULT_SYNC] = "sync",
+	[FAULT_DRAIN] = "drain",   [FAULT_DEMOTE] = "demote",
+	[FAULT_KEY] = "key",       [FAULT_LEAVE] = "leave",
+	[FAULT_LOST] = "lost",     [FAULT_BANISH] = "banish",
+	[FAULT_ROT] = "rot",       [FAULT_OUTAGE] = "outage",
+	[FAULT_ISLAND] = "island", [FAULT_ROLE] = "role",
 };
 
 /* ---- what they do ---- */
@@ -58,6 +59,26 @@ static void cut(const struct fault *fault, const struct world *world, bool on)
 			net_cut(fault->node, other, on);
 		if (fault->kind != FAULT_MUTE)
 			net_cut(other, fault->node, on);
+	}
+}
+
+static void strike_zone(const struct fault *fault, struct world *world, bool on)
+{
+	uint32_t zone = world_zone(world, fault->node);
+
+	for (unsigned i = 1; i <= world->count; i++) {
+		const struct fault one = { .kind = FAULT_CUT,
+					   .node = i,
+					   .detail = ~zone };
+
+		if (!(zone >> i & 1))
+			continue;
+		if (fault->kind == FAULT_ISLAND)
+			cut(&one, world, on);
+		else if (on)
+			world_kill(world, i, WORLD_TORN, 0);
+		else
+			world_start(world, i);
 	}
 }
 
@@ -90,6 +111,8 @@ static void order(const struct fault *fault, struct world *world,
 	};
 	const char *command = commands[fault->kind][which];
 
+	if (fault->kind == FAULT_ROLE && (which == 0 || fault->detail == 0))
+		world_order_role(world, which == 0);
 	if (command)
 		world_order(world, command, fault->node,
 			    fault->kind == FAULT_KEY);
@@ -104,6 +127,13 @@ static enum steward_way way_of(const struct fault *fault)
 					   : STEWARD_BANISH;
 }
 
+static enum world_end end_of(const struct fault *fault)
+{
+	if (fault->kind == FAULT_KILL)
+		return WORLD_KILLED;
+	return fault->kind == FAULT_DARK ? WORLD_DARK : WORLD_TORN;
+}
+
 static void apply(const struct fault *fault, struct world *world)
 {
 	struct world_node *node = &world->nodes[fault->node];
@@ -111,13 +141,9 @@ static void apply(const struct fault *fault, struct world *world)
 
 	switch (fault->kind) {
 	case FAULT_KILL:
-		world_kill(world, fault->node, WORLD_KILLED, fault->detail);
-		return;
 	case FAULT_DARK:
-		world_kill(world, fault->node, WORLD_DARK, fault->detail);
-		return;
 	case FAULT_TORN:
-		world_kill(world, fault->node, WORLD_TORN, fault->detail);
+		world_kill(world, fault->node, end_of(fault), fault->detail);
 		return;
 	case FAULT_NIGHT:
 		for (unsigned i = 1; i <= world->count; i++)
@@ -155,13 +181,17 @@ static void apply(const struct fault *fault, struct world *world)
 		set_delay(fault, world, fault->detail);
 		return;
 	case FAULT_JUMP:
-		node->wall_ms = (int32_t)fault->detail;
-		node->process->wall_ms = (int32_t)fault->detail;
+		node->wall_ms = node->process->wall_ms = (int32_t)fault->detail;
 		return;
 	case FAULT_DRAIN:
 	case FAULT_DEMOTE:
 	case FAULT_KEY:
+	case FAULT_ROLE:
 		order(fault, world, 0);
+		return;
+	case FAULT_OUTAGE:
+	case FAULT_ISLAND:
+		strike_zone(fault, world, true);
 		return;
 	case FAULT_LEAVE:
 	case FAULT_LOST:
@@ -216,7 +246,12 @@ static void revoke(const struct fault *fault, struct world *world)
 	case FAULT_DRAIN:
 	case FAULT_DEMOTE:
 	case FAULT_KEY:
+	case FAULT_ROLE:
 		order(fault, world, 1);
+		return;
+	case FAULT_OUTAGE:
+	case FAULT_ISLAND:
+		strike_zone(fault, world, false);
 		return;
 	case FAULT_RESET:
 	case FAULT_LEAVE:
@@ -258,7 +293,7 @@ static void begin(struct sim_event *event)
 
 static bool takes_power(const struct fault *fault, unsigned node)
 {
-	return fault->kind == FAULT_NIGHT ||
+	return fault->kind == FAULT_NIGHT || fault->kind == FAULT_OUTAGE ||
 	       ((fault->leads || fault->node == node) &&
 		(fault->kind == FAULT_DARK || fault->kind == FAULT_TORN ||
 		 fault->kind == FAULT_FAIL || fault->kind == FAULT_SYNC));
@@ -475,6 +510,21 @@ static void draw_drums(struct nemesis *nemesis, uint32_t kinds, uint32_t ms)
 		draw_drum(nemesis, kinds, ms);
 }
 
+static void draw_zone_faults(struct nemesis *nemesis, uint32_t ms)
+{
+	const struct world *world = nemesis->world;
+
+	for (unsigned left = draw(1, 3);
+	     left > 0 && nemesis->count < NEMESIS_MAX; left--) {
+		struct fault fault = draw_place(world, ms, NULL);
+
+		fault.kind = draw(FAULT_OUTAGE,
+				  world->witness ? FAULT_ROLE : FAULT_ISLAND);
+		fault.detail = draw(0, 1);
+		nemesis->planned[nemesis->count++].fault = fault;
+	}
+}
+
 struct nemesis *nemesis_new(struct world *world, uint32_t ms)
 {
 	struct nemesis *nemesis = mem_zalloc(1, sizeof(*nemesis));
@@ -493,11 +543,12 @@ struct nemesis *nemesis_new(struct world *world, uint32_t ms)
 		draw_drums(nemesis, kinds, ms);
 	if (count > 0 && draw(0, 99) < MOVES_PERCENT) {
 		nemesis->planned[0].fault.kind =
-			draw(0, 2) ? draw(FAULT_DRAWN, FAULT_KINDS - 1)
-				   : FAULT_ROT;
+			draw(0, 2) ? draw(FAULT_DRAWN, FAULT_ROT) : FAULT_ROT;
 		nemesis->planned[0].fault.detail = draw(0, 1);
 		draw_orders(nemesis);
 	}
+	if (world->zones)
+		draw_zone_faults(nemesis, ms);
 	return nemesis;
 }
 

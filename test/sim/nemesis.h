@@ -43,6 +43,10 @@ enum fault_kind {
 	FAULT_LOST,   /* likewise, because its disk is gone */
 	FAULT_BANISH, /* likewise: nobody hears it, so it is removed */
 	FAULT_ROT,    /* a bit of its bodies changes, or of its log */
+	FAULT_OUTAGE, /* the power of its zone fails */
+	FAULT_ISLAND, /* its zone is cut off from the others */
+	FAULT_ROLE, /* the witness becomes a full node; with detail 0, and back
+		     */
 	FAULT_KINDS,
 };
 

@@ -46,22 +46,46 @@ static void stop_all(struct world *world)
 }
 
 static const struct world_shape shapes[RUN_SHAPES] = {
-	{ .nodes = 4, .groups = 1 }, { .nodes = 3, .groups = 1 },
-	{ .nodes = 4, .groups = 2 }, { .nodes = 3, .groups = 2 },
-	{ .nodes = 5, .groups = 1 }, { .nodes = 3, .groups = 5 },
+	{ .nodes = 4, .groups = 1 },
+	{ .nodes = 3, .groups = 1 },
+	{ .nodes = 4, .groups = 2 },
+	{ .nodes = 3, .groups = 2 },
+	{ .nodes = 5, .groups = 1 },
+	{ .nodes = 3, .groups = 5 },
 	{ .nodes = 7, .groups = 1 },
+	{ .nodes = 3, .groups = 1, .witness = 3, .zones = "abc" },
+	{ .nodes = 5, .groups = 1, .witness = 3, .zones = "abcab" },
+	{ .nodes = 6, .groups = 1, .zones = "abcabc" },
 };
 
 #define LARGE 4 /* the first of those that are drawn seldom */
 #define LARGE_IN 20
+#define PAIR 7 /* the first of those with zones */
+
+static unsigned forced_shape; /* 0: none */
+
+bool run_force_shape(const char *name)
+{
+	static const char *const names[] = { "pair", "sites", "zones" };
+
+	for (unsigned i = 0; i < ARRAY_LEN(names); i++)
+		if (strcmp(name, names[i]) == 0)
+			forced_shape = PAIR + i;
+	return forced_shape != 0;
+}
 
 unsigned run_shape(uint64_t seed)
 {
 	unsigned digit = (unsigned)(seed % 10);
 
+	if (forced_shape)
+		return forced_shape;
+	if (seed % LARGE_IN == 9 || seed % LARGE_IN == 17)
+		return PAIR;
+	if (seed % LARGE_IN == 18)
+		return PAIR + 1 + (unsigned)(seed / LARGE_IN % 2);
 	if (seed % LARGE_IN == 0)
-		return LARGE +
-		       (unsigned)(seed / LARGE_IN % (RUN_SHAPES - LARGE));
+		return LARGE + (unsigned)(seed / LARGE_IN % (PAIR - LARGE));
 	return digit % 2 + (digit == 4 || digit == 5 ? 2 : 0);
 }
 
@@ -174,6 +198,8 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 	if (seed % 2 == 0)
 		buf_add_str(tune, ",repair_bulk_min=1,scrub_order_min=0,"
 				  "sorter_memory=640");
+	if (shapes[run_shape(seed)].witness)
+		buf_add_str(tune, ",upkeep_ms=300"); /* it releases often */
 	mover_tune(seed, tune);
 	while (script.len > 0) { /* what it says comes last, and counts */
 		struct slice line = slice_cut(&script, '\n');
@@ -229,18 +255,27 @@ static void prove_life(struct world *world, struct crowd *crowd)
 		fail("all is well, and yet not everything was done");
 }
 
-/* The same with one node less: a majority is enough, and for everything. */
+/* The same without one node, or without its zone if status allows that. */
 static void prove_life_without_one(struct world *world, struct crowd *crowd)
 {
 	unsigned node = (unsigned)sim_draw(SIM_FAULT, 1, world->count);
+	uint32_t gone = world_zone_may_fail(world, node)
+				? world_zone(world, node)
+				: 1u << node;
 
-	trace("n%u is gone, and all others are to go on", node);
-	world_kill(world, node, WORLD_KILLED, 0);
-	crowd_avoid(crowd, node);
+	for (unsigned i = 1; i <= world->count; i++) {
+		if (!(gone >> i & 1))
+			continue;
+		trace("n%u is gone, and all others are to go on", i);
+		world_kill(world, i, WORLD_KILLED, 0);
+	}
+	crowd_avoid(crowd, gone);
 	sim_pass(NOTICE_MS * SIM_MS);
 	prove_life(world, crowd);
 	crowd_avoid(crowd, 0);
-	world_start(world, node);
+	for (unsigned i = 1; i <= world->count; i++)
+		if (gone >> i & 1)
+			world_start(world, i);
 	world_settle(world, CALM_MS);
 }
 
@@ -251,7 +286,8 @@ static uint64_t read_round(struct world *world, struct ledger *ledger,
 	uint64_t digest = read_all(world, ledger, 1, READ_MS, wrong);
 
 	for (unsigned i = 2; i <= world->count && wrong->len == 0; i++)
-		if (read_all(world, ledger, i, READ_MS, wrong) != digest)
+		if (i != world->witness &&
+		    read_all(world, ledger, i, READ_MS, wrong) != digest)
 			buf_printf(wrong, "n%u has other mail than n1", i);
 	return digest;
 }
@@ -346,7 +382,7 @@ void run_seed(uint64_t seed, const char *dir, struct slice script,
 	world_restore(world);
 	world_settle(world, CALM_MS);
 	mover_settle(CALM_MS);
-	if (sim_percent(SIM_FAULT, LESS_PERCENT))
+	if (sim_percent(SIM_FAULT, LESS_PERCENT) || world->zones)
 		prove_life_without_one(world, crowd);
 	mover_resume();
 	prove_life(world, crowd);

@@ -24,9 +24,13 @@ struct run_result {
 /*
  * Clusters with which seeds begin. Groups have three replicas, so of four nodes
  * each lacks some. A group costs much of a seed's time, whatever happens in it:
- * most seeds have few, and one of 20 has many, or up to seven nodes.
+ * most seeds have few, and one of 20 has many, or up to seven nodes. Three of
+ * 20 have zones or a witness.
  */
-#define RUN_SHAPES 7
+#define RUN_SHAPES 10
+
+/* All seeds get this shape: pair, sites or zones. False: no such name. */
+bool run_force_shape(const char *name);
 
 /* Which of them. */
 unsigned run_shape(uint64_t seed);

@@ -120,6 +120,8 @@ static const struct talk_ops ops = { answered, cut };
 static void say(unsigned asked, const char *cmd, const char *name,
 		const char *value)
 {
+	struct buf args = { 0 };
+
 	if (asked == 0 || !steward.world->nodes[asked].is_up) {
 		go_on(steward.step, AGAIN_MS);
 		return;
@@ -127,9 +129,13 @@ static void say(unsigned asked, const char *cmd, const char *name,
 	trace("steward: n%u: %s %s", asked, cmd, value);
 	talk_begin(&steward.talk, steward.world->client_loop,
 		   steward.world->nodes[asked].settings.admin_socket, &ops);
-	talk_say(&steward.talk,
-		 "{\"v\":1,\"cmd\":\"%s\",\"args\":{\"%s\":\"%s\"}}\n", cmd,
-		 name, value);
+	if (steward.step == STEP_TOKEN)
+		world_token_args(steward.world, steward.node->number, &args);
+	else
+		buf_printf(&args, "\"%s\":\"%s\"", name, value);
+	talk_say(&steward.talk, "{\"v\":1,\"cmd\":\"%s\",\"args\":{%s}}\n", cmd,
+		 buf_cstr(&args));
+	buf_fini(&args);
 }
 
 /* ---- steps ---- */

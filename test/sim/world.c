@@ -276,6 +276,26 @@ static void clients_begin(void *arg)
 	world->client_loop = io_loop_new("clients");
 }
 
+uint32_t world_zone(const struct world *world, unsigned number)
+{
+	uint32_t nodes = 1u << number;
+
+	for (unsigned i = 1; world->zones && i <= world->count; i++)
+		if (world->zones[i - 1] == world->zones[number - 1])
+			nodes |= 1u << i;
+	return nodes;
+}
+
+void world_token_args(const struct world *world, unsigned number,
+		      struct buf *out)
+{
+	buf_printf(out, "\"name\":\"n%u\"", number);
+	if (world->zones)
+		buf_printf(out, ",\"zone\":\"%c\"", world->zones[number - 1]);
+	if (number == world->witness)
+		buf_add_str(out, ",\"roles\":\"witness\"");
+}
+
 void world_begin(struct world *world, const char *dir,
 		 const struct world_shape *shape, uint64_t delay_us)
 {
@@ -283,6 +303,8 @@ void world_begin(struct world *world, const char *dir,
 		.dir = dir,
 		.count = shape->nodes,
 		.groups = shape->groups,
+		.witness = shape->witness,
+		.zones = shape->zones,
 		.delay_us = delay_us,
 	};
 	net_begin(delay_us);
@@ -377,8 +399,8 @@ static void order_answered(struct talk *talk, struct slice line)
 
 static const struct talk_ops order_ops = { order_answered, order_cut };
 
-void world_order(struct world *world, const char *cmd, unsigned about,
-		 bool itself)
+static void send_order(struct world *world, const char *cmd, unsigned about,
+		       bool itself, const char *more_args)
 {
 	struct order *order;
 	unsigned asked = itself ? about : 1;
@@ -392,8 +414,21 @@ void world_order(struct world *world, const char *cmd, unsigned about,
 	talk_begin(&order->talk, world->client_loop,
 		   world->nodes[asked].settings.admin_socket, &order_ops);
 	talk_say(&order->talk,
-		 "{\"v\":1,\"cmd\":\"%s\",\"args\":{\"name\":\"n%u\"}}\n", cmd,
-		 about);
+		 "{\"v\":1,\"cmd\":\"%s\",\"args\":{\"name\":\"n%u\"%s}}\n",
+		 cmd, about, more_args);
+}
+
+void world_order(struct world *world, const char *cmd, unsigned about,
+		 bool itself)
+{
+	send_order(world, cmd, about, itself, "");
+}
+
+void world_order_role(struct world *world, bool full)
+{
+	send_order(world, "node.set", world->witness, false,
+		   full ? ",\"roles\":\"master,backend\""
+			: ",\"roles\":\"witness\"");
 }
 
 static bool are_obeyed(struct world *world unused_arg, void *arg unused_arg)

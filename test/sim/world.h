@@ -43,13 +43,17 @@ struct world_node {
 
 struct world_shape {
 	unsigned nodes;
-	unsigned groups; /* of mail, for each node */
+	unsigned groups;   /* of mail, for each node */
+	unsigned witness;  /* that node has the role; 0: none */
+	const char *zones; /* a letter for each node; NULL: no zones */
 };
 
 struct world {
 	const char *dir;
 	unsigned count;
 	unsigned groups;
+	unsigned witness;
+	const char *zones;
 	uint64_t delay_us; /* of the network when all is well */
 	struct world_node nodes[WORLD_NODES_MAX + 1]; /* from 1 */
 	struct sim_process *clients;
@@ -79,6 +83,13 @@ struct world_node *world_member(struct world *world, uint32_t id);
 /* The node that leads a group, by the newest term that any knows; else 1. */
 unsigned world_leader(const struct world *world, uint32_t group);
 
+/* The nodes in the zone of this one, as bits. Without zones, it alone. */
+uint32_t world_zone(const struct world *world, unsigned number);
+
+/* Appends the arguments of token.create for a node. */
+void world_token_args(const struct world *world, unsigned number,
+		      struct buf *out);
+
 /* No node runs; for world_await. */
 bool world_is_down(struct world *world, void *arg);
 
@@ -96,6 +107,9 @@ char *world_ask(struct world *world, unsigned number, const char *cmd,
  */
 void world_order(struct world *world, const char *cmd, unsigned about,
 		 bool itself);
+
+/* Likewise: makes the witness a full node, or a witness again. */
+void world_order_role(struct world *world, bool full);
 
 /* All nodes are up: each may have replicas again, and votes. */
 void world_restore(struct world *world);
@@ -115,6 +129,9 @@ void world_found(struct world *world);
  * what is missing is appended to `why`.
  */
 bool world_is_settled(struct world *world, struct buf *why);
+
+/* Does status say that the zone of this node may fail? */
+bool world_zone_may_fail(struct world *world, unsigned number);
 
 /* `murderctl verify` finds nothing, on any node. */
 void world_verify(struct world *world);
