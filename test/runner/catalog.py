@@ -115,6 +115,8 @@ def jepsen_tests():
     for name, option in (("sample", "--only"), ("rest", "--except")):
         yield Script("jepsen/" + name, ["jepsen/run", option, JEPSEN_SAMPLE],
                      ["build/jepsen", *DAEMON], LONG_S, slots=SLOTS)
+    yield Script("jepsen/layouts", ["jepsen/run", "--layouts"],
+                 ["build/jepsen", *DAEMON], LONG_S, slots=SLOTS)
     yield Script("jepsen/sick", ["jepsen/run", "--sick"],
                  ["build/jepsen", *DAEMON], 2 * LONG_S, slots=SLOTS)
 

@@ -92,6 +92,7 @@ func newSettings(name string) *settings {
 	s.Float64Var(&o.Rate, "rate", 300, "operations a second at most")
 	s.IntVar(&o.Workers, "workers", 15, "clients")
 	s.IntVar(&o.Nodes, "nodes", 3, "of the cluster")
+	s.StringVar(&o.Layout, "layout", "", "zones and roles, instead of -nodes: pair, sites, zones")
 	s.IntVar(&o.Groups, "groups", 0, "of mail, that each node brings; 0: murderd's default")
 	s.StringVar(&o.Mode, "mode", "calm", "of faults: default, calm, storm, short")
 	s.BoolVar(&o.GoIMAP, "go-imap", false, "the independent client")

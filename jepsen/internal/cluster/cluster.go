@@ -28,10 +28,11 @@ type Conn = net.Conn
 
 // Options of a cluster.
 type Options struct {
-	Dir        string   // of the nodes; made if absent
-	Origin     string   // what they begin with: see there
-	Build      string   // where murderd and murderctl are
-	Nodes      int      // that are a cluster at first
+	Dir        string // of the nodes; made if absent
+	Origin     string // what they begin with: see there
+	Build      string // where murderd and murderctl are
+	Nodes      int    // that are a cluster at first
+	Layout     Layout
 	Spares     int      // that may join it
 	Shim       string   // faultshim.so; "": disks lose nothing
 	SickShim   string   // sickshim.so; "": disks and clocks are healthy
@@ -164,6 +165,7 @@ type Caps struct {
 	Faults  bool // crash points
 	Members int  // nodes of the cluster
 	Spares  int  // that may join it
+	Layout  Layout
 }
 
 // Caps of this cluster.
@@ -171,7 +173,7 @@ func (c *Cluster) Caps() Caps {
 	config, _ := os.ReadFile(filepath.Join(c.options.Build, "config.h"))
 	return Caps{Shim: c.options.Shim != "", Members: c.options.Nodes,
 		Faults: bytes.Contains(config, []byte("#define ENABLE_FAULTS 1")),
-		Spares: c.options.Spares}
+		Spares: c.options.Spares, Layout: c.options.Layout}
 }
 
 // Node by name; it must be there.

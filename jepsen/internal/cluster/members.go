@@ -71,9 +71,12 @@ func (c *Cluster) TakeSpare() *Node {
 func (c *Cluster) admit(ctx context.Context, n *Node, first bool) error {
 	if first {
 		_, err := n.Ctl(ctx, "", "init", n.Name)
+		if err == nil && n.Zone() != "" {
+			_, err = n.Ctl(ctx, "", n.withLayout("node", "set", n.Name)...)
+		}
 		return err
 	}
-	out, err := c.askOther(ctx, n, "token", "create", n.Name)
+	out, err := c.askOther(ctx, n, n.withLayout("token", "create", n.Name)...)
 	if err != nil {
 		return err
 	}

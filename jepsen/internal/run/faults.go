@@ -37,6 +37,7 @@ type faults struct {
 // touchesProcesses: of these one at a time, so that "all" means all.
 var touchesProcesses = map[string]bool{
 	"kill": true, "stop": true, "pause": true, "power": true, "crash": true,
+	"zone": true, "last-copy": true,
 }
 
 func newFaults(ctx context.Context, o *Options, c *cluster.Cluster, seed *gen.Seed,

@@ -161,7 +161,7 @@ func (l *load) final(ctx context.Context, c *cluster.Cluster) {
 	l.out.Write(history.Event{P: history.Nemesis, Type: history.OK, F: history.FinalF})
 	keys := l.usedKeys()
 	var readers sync.WaitGroup
-	for _, node := range c.Members() {
+	for _, node := range c.Frontends() {
 		readers.Add(1)
 		go func(node *cluster.Node) {
 			defer readers.Done()

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"murder/jepsen/internal/cluster"
 	"murder/jepsen/internal/nemesis"
 )
 
@@ -22,7 +23,8 @@ type Options struct {
 	Rate     float64       `json:"rate"` // operations a second, at most
 	Workers  int           `json:"workers"`
 	Nodes    int           `json:"nodes"`
-	Groups   int           `json:"groups"` // of mail, that each node brings; 0: the default
+	Layout   string        `json:"layout,omitempty"` // of cluster.Layouts; sets Nodes
+	Groups   int           `json:"groups"`           // of mail, that each node brings; 0: the default
 	Mode     string        `json:"mode"`
 	GoIMAP   bool          `json:"go_imap"` // the independent client
 	Mutant   string        `json:"mutant,omitempty"`
@@ -57,6 +59,11 @@ func (o *Options) Check() error {
 	}
 	if _, ok := nemesis.Modes[o.Mode]; !ok {
 		return fmt.Errorf("no mode %q", o.Mode)
+	}
+	if layout, ok := cluster.Layouts[o.Layout]; ok {
+		o.Nodes = len(layout.Zones)
+	} else if o.Layout != "" {
+		return fmt.Errorf("no layout %q", o.Layout)
 	}
 	for _, name := range []string{"murderd", "murderctl"} {
 		if _, err := os.Stat(filepath.Join(o.Build, name)); err != nil {
@@ -96,9 +103,9 @@ func (o *Options) writeRepro(path string) error {
 	text := fmt.Sprintf("#!/bin/sh\n# At commit %s, from the root of the repository.\n"+
 		"cd jepsen && go run ./cmd/jepsen run -build %q -w %s -n %q -seed %d -time %s "+
 		"-rate %g -workers %d -nodes %d -groups %d -mode %s -recovery %s -go-imap=%t -mutant %q -tune %q "+
-		"-rounds %d -bound %s\n",
+		"-rounds %d -bound %s -layout %q\n",
 		o.Commit, o.Build, o.Workload, strings.Join(o.Nemeses, ","), o.Seed, o.Time, o.Rate,
-		o.Workers, o.Nodes, o.Groups, o.Mode, o.Recovery, o.GoIMAP, o.Mutant, o.Tune, o.Rounds, o.Bound)
+		o.Workers, o.Nodes, o.Groups, o.Mode, o.Recovery, o.GoIMAP, o.Mutant, o.Tune, o.Rounds, o.Bound, o.Layout)
 	return os.WriteFile(path, []byte(text), 0o755)
 }
 

@@ -112,7 +112,7 @@ func (s *state) open(ctx context.Context) error {
 	}
 	s.notes.Data = data
 	options := cluster.Options{
-		Dir: data, Build: s.o.Build, Nodes: s.o.Nodes,
+		Dir: data, Build: s.o.Build, Nodes: s.o.Nodes, Layout: cluster.Layouts[s.o.Layout],
 		Tools: filepath.Join(s.o.Root, "test/shim"),
 	}
 	if s.o.Groups > 0 {
@@ -140,7 +140,7 @@ func (s *state) open(ctx context.Context) error {
 		options.Env = append(options.Env, "MURDER_MUTANT="+s.o.Mutant)
 	}
 	// Temporary files are this process's own: so is the origin of its runs.
-	options.Origin = filepath.Join(os.TempDir(), fmt.Sprintf("origin%d-%d", s.o.Nodes, s.o.Groups))
+	options.Origin = filepath.Join(os.TempDir(), fmt.Sprintf("origin%d-%d%s", s.o.Nodes, s.o.Groups, s.o.Layout))
 	s.step("a cluster is made, if there is none yet")
 	if err := cluster.Origin(ctx, options, options.Origin); err != nil {
 		return fmt.Errorf("make a cluster: %w", err)

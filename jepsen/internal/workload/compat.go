@@ -215,7 +215,7 @@ func (c *compatClient) compare() Result {
 	var out check.CompatOut
 	err := c.both(&out)
 	readers := atomic.AddInt64(&c.env.cyrus.readers, 1)
-	if err == nil && int(readers) == len(c.env.Cluster.Members()) {
+	if err == nil && int(readers) == len(c.env.Cluster.Frontends()) {
 		out.Pushed = &check.CompatOut{}
 		if err = c.env.cyrus.ask("push", &struct{}{}); err == nil {
 			err = c.both(out.Pushed)

@@ -45,7 +45,7 @@ type connsClient struct {
 
 func (connsLoad) NewClient(e *Env, draws *gen.Stream, node *cluster.Node) Client {
 	c := &connsClient{draws: draws}
-	nodes := e.Cluster.Members()
+	nodes := e.Cluster.Frontends()
 	at := draws.Intn(len(nodes))
 	for i := range c.both {
 		on := node

@@ -87,7 +87,7 @@ func (c *feedClient) Invoke(ctx context.Context, op gen.Op) Result {
 		return c.dirClient.Invoke(ctx, op)
 	}
 	if home, ok := op.V.(int); ok {
-		members := c.env.Cluster.Members()
+		members := c.env.Cluster.Frontends()
 		c.stream.fixed = members[home%len(members)]
 	}
 	act := c.stream.watch

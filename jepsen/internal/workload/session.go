@@ -44,7 +44,7 @@ func (s *session) pick() *cluster.Node {
 	if s.fixed != nil {
 		return s.fixed
 	}
-	members := s.env.Cluster.Members()
+	members := s.env.Cluster.Frontends()
 	return members[s.draws.Intn(len(members))]
 }
 
