@@ -14,6 +14,7 @@ from typing import NamedTuple
 import site_mail
 from site_clients import FOLDERS, Flags, Messages, User
 
+ONLINE, OFFLINE = 300, 9700  # users
 # Percent of the operations. bench/README.md describes them.
 MIX = {"deliver": 15, "phone": 15, "list": 15, "read": 22, "flag": 16,
        "move": 5, "expunge": 5, "send": 3, "search-subject": 3.5,
