@@ -98,9 +98,9 @@ These commands need no running daemon.
 	the result passes the checks of *murderd --check*. The old file is kept as
 	_murderd.conf.old_. *--data* sets the data directory.
 
-	*--cluster* none|first|join
-		A single node (the default), the first node of a cluster, or one that
-		joins.
+	*--cluster* none|first|join|witness
+		A single node (the default), the first node of a cluster, one that
+		joins, or a witness. A witness takes no options about clients or mail.
 
 	*--import* _file_,...
 		Start from the configuration of Dovecot or Cyrus, as *import-config*
@@ -270,6 +270,8 @@ the local node.
 	- *master*: votes in the directory
 	- *frontend*: serves users; other nodes admit only proxies and administrators
 	- *backend*: stores mail
+	- *witness*, alone: votes, serves no users, and keeps a message only until the
+	  other replicas have it; needs feature level 15
 
 	The replicas of a group are placed in different zones where possible. A _zone_
 	is one word of at most 63 bytes, without commas. Nodes with a higher weight
@@ -1564,6 +1566,7 @@ _troubles_
 	- _slots_: a group has no free proposal slots
 	- _descriptors_: the limit of open files leaves no room for new clients
 	- _connections_: logged-in clients have reached *limits.connections*
+	- _witness_filling_: a witness keeps mail for a full node that is away
 	- _checks_stalled_: the worker threads or the disk do not respond
 	- _clock_skew_: the clock is more than 10 seconds from the cluster's time
 	- _clock_jump_: the time has jumped; see *clock accept*
