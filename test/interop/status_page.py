@@ -138,6 +138,20 @@ def the_page_follows_a_cluster_through_failures():
 
 
 @test
+def the_page_names_the_zone_that_must_not_fail():
+    with scrape.monitored_cluster(3) as murders, browser.Browser() as page:
+        for node, zone in zip(murders, "aab", strict=True):
+            node.ctl("node", "set", node.name, "--zone", zone)
+        murders[0].ctl("placement", "pause")
+        page.open(murders[0].url)
+        page.await_text("#verdict", "Any one node may fail, but not zone a")
+        page.await_text("#problems", "It has at least half of the voters")
+        page.await_text("#problems", "paused")
+        look(page, "zones")
+        assert not page.errors()
+
+
+@test
 def text_stays_text_from_before_init():
     node = scrape.monitored(murder.Node(init=False))
     with open(node.config, encoding="utf-8") as file:
