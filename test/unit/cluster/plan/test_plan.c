@@ -700,3 +700,63 @@ Test(plan, one_of_128_nodes_can_be_replaced)
 	cr_assert_eq(plan.steps[0].kind, PLAN_RAFT_ADD);
 	arena_fini(&arena);
 }
+
+/* ---- witnesses ---- */
+
+#define WITNESS                                           \
+	(DIRECTORY_ROLE_MASTER | DIRECTORY_ROLE_BACKEND | \
+	 DIRECTORY_ROLE_WITNESS)
+
+static bool votes(struct world *world, uint32_t group, uint32_t node)
+{
+	const struct world_replica *replica = world_replica(world, group, node);
+
+	return replica && replica->vote == PLAN_VOTE_VOTER;
+}
+
+Test(plan, a_witness_is_the_third_voter_and_neither_leads_nor_adds_groups)
+{
+	struct world *world = given(2);
+	uint32_t witness = world_join(world, WITNESS, "c");
+
+	world_settle(world);
+	world->groups[1].leader = world_replica(world, 1, witness)->raft_id;
+	world_join(world, WITNESS, "d");
+	world_settle(world);
+	cr_assert_eq(world->cluster.group_count, 1 + 8);
+	for (uint32_t group = 0; group <= 8; group++) {
+		expect(world, group, 3, group == 0);
+		cr_assert(votes(world, group, witness));
+		cr_assert_neq(world->groups[group].leader >> 32, witness);
+	}
+	end(world);
+}
+
+Test(plan, a_witness_is_never_the_only_voter)
+{
+	struct world *world = given(2);
+
+	world_join(world, WITNESS, "c");
+	world_settle(world);
+	world_set_state(world, 1, DIRECTORY_MEMBER_DRAINING, 0);
+	world_set_state(world, 2, DIRECTORY_MEMBER_REMOVED, 0);
+	world_settle(world);
+	for (uint32_t group = 0; group <= 8; group++) {
+		expect(world, group, 1, 1);
+		cr_assert(votes(world, group, 1));
+	}
+	end(world);
+}
+
+Test(plan, with_enough_backends_a_witness_votes_only_as_the_third_zone)
+{
+	for (unsigned zones = 2; zones <= 3; zones++) {
+		struct world *world = given(zones);
+		uint32_t witness = world_join(world, WITNESS, "w");
+
+		world_join(world, DIRECTORY_ROLES_ALL, "b");
+		world_settle(world);
+		cr_assert_eq(votes(world, 12, witness), zones == 2);
+		end(world);
+	}
+}
