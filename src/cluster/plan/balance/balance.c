@@ -300,6 +300,10 @@ unsigned balance_choose(const struct plan_cluster *cluster,
 		struct layout_move move =
 			layout_find(&layout, one->group, one->raft_id, one->to);
 
+		if (one->reason < BALANCE_EVEN)
+			move.group->has_urgent_move = true;
+		else if (move.group->has_urgent_move)
+			continue;
 		one->begins = open < BALANCE_MOVES_MAX &&
 			      !move.group->has_moved &&
 			      is_idle(cluster, move.group->group) &&

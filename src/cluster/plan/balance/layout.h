@@ -37,6 +37,7 @@ struct layout_group {
 	double load; /* of each full replica */
 	bool vote_only;
 	bool has_moved;
+	bool has_urgent_move; /* which no move for even load may delay */
 	struct layout_voter voters[LAYOUT_VOTERS_MAX];
 	unsigned voter_count; /* 0: the group is being repaired or changed */
 };
