@@ -15,6 +15,9 @@
 #define KILL_NTH_MAX 120 /* writes and crash points of a short move */
 #define DEAD_MS_MAX 1500
 #define LOOK_MS 200
+#define WEIGHT_MAX 8
+#define NOTICE_MS 3000 /* until the balancer has reported on the last weight \
+			*/
 
 static struct {
 	struct world *world; /* NULL: this seed has no mover */
@@ -33,6 +36,8 @@ static unsigned draw(unsigned min, unsigned max)
 
 void mover_tune(uint64_t seed, struct buf *tune)
 {
+	if (seed % 20 == 12 || seed % 60 == 18)
+		buf_add_str(tune, ",replica_moves=1,placement_quiet_ms=0");
 	if (seed % 10 == 0 || seed % 10 % 3 != 0)
 		return;
 	buf_add_str(tune, ",user_moves=1");
@@ -90,6 +95,17 @@ static void cut(struct talk *talk unused_arg)
 	go_on();
 }
 
+static void set_weight(unsigned node)
+{
+	unsigned weight = draw(1, WEIGHT_MAX);
+
+	trace("mover: node set n%u --weight %u", node, weight);
+	talk_say(&mover.talk,
+		 "{\"v\":1,\"cmd\":\"node.set\",\"args\":{\"name\":\"n%u\","
+		 "\"weight\":\"%u\"}}\n",
+		 node, weight);
+}
+
 /* Naming the group that a moving user is still in cancels the move. */
 static void command(struct sim_event *event unused_arg)
 {
@@ -103,9 +119,13 @@ static void command(struct sim_event *event unused_arg)
 		go_on();
 		return;
 	}
-	trace("mover: n%u: user move u%u %u", node->number, user, group);
 	talk_begin(&mover.talk, world->client_loop, node->settings.admin_socket,
 		   &ops);
+	if (TUNED(replica_moves, 0)) {
+		set_weight(draw(1, world->count));
+		return;
+	}
+	trace("mover: n%u: user move u%u %u", node->number, user, group);
 	talk_say(&mover.talk,
 		 "{\"v\":1,\"cmd\":\"user.move\",\"args\":{\"name\":\"u%u\","
 		 "\"group\":\"%u\",\"wait\":\"no\"}}\n",
@@ -114,7 +134,7 @@ static void command(struct sim_event *event unused_arg)
 
 void mover_begin(struct world *world)
 {
-	if (!TUNED(user_moves, 0))
+	if (!TUNED(user_moves, 0) && !TUNED(replica_moves, 0))
 		return;
 	mover.world = world;
 	mover.kills = true;
@@ -149,6 +169,9 @@ static char *find_move(void)
 
 		if (text && !strstr(text, "\"user_moves\":[]"))
 			return text;
+		if (text && TUNED(replica_moves, 0) &&
+		    !strstr(text, "\"state\":\"balanced\""))
+			return text;
 		mem_free(text);
 	}
 	return NULL;
@@ -159,11 +182,15 @@ void mover_settle(uint64_t ms)
 	uint64_t end_us = sim_now_us() + ms * SIM_MS;
 	char *text;
 
+	if (TUNED(replica_moves, 0))
+		sim_pass(NOTICE_MS * SIM_MS);
 	while (mover.world && (text = find_move())) {
-		const char *moves = strstr(text, "\"user_moves\"");
+		const char *moves = strstr(text, TUNED(replica_moves, 0)
+							 ? "\"placement\""
+							 : "\"user_moves\"");
 
 		if (sim_now_us() > end_us)
-			fail("a user's move does not end: %.400s",
+			fail("a move does not end: %.400s",
 			     moves ? moves : text);
 		mem_free(text);
 		sim_pass(LOOK_MS * SIM_MS);

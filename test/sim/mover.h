@@ -5,6 +5,9 @@
  *
  * Seeds that end in 3, 6 or 9 have one. "tune user_moves=0" or "=1" in a script
  * overrides that.
+ *
+ * With "replica_moves=1", which a few other seeds have, it changes the nodes'
+ * weights instead, so that the balancer moves replicas.
  */
 #ifndef TEST_SIM_MOVER_H
 #define TEST_SIM_MOVER_H

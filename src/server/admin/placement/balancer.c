@@ -247,6 +247,7 @@ static struct flow_next begin_moves(struct flow *flow)
 
 		if (!move->begins)
 			continue;
+		PROBE("placement: a move begins");
 		LOG_INFO("placement: group %u: moving a %s off node %u (%s)",
 			 move->group, move->vote_only ? "vote" : "replica",
 			 move->from, balance_reason_text(move->reason));
