@@ -12,6 +12,20 @@ type Health struct {
 	State   string `json:"state"`
 	MayFail int    `json:"may_fail"`
 	Verdict string `json:"verdict"`
+	Zones   []struct {
+		Zone    string `json:"zone"`
+		MayFail bool   `json:"may_fail"`
+	} `json:"zones"`
+}
+
+// promises is whether that zone may fail, or any one node if it is "".
+func (h *Health) promises(zone string) bool {
+	for _, one := range h.Zones {
+		if zone != "" && one.Zone == zone {
+			return one.MayFail
+		}
+	}
+	return zone == "" && h.MayFail > 0
 }
 
 // promisePause is the time between two questions of AwaitPromise to one node.
@@ -29,15 +43,15 @@ func (c *Cluster) Inspect(ctx context.Context) error {
 	})
 }
 
-// AwaitPromise returns the first status of any node that says that a node may
-// fail, or "" if there is none within the limit.
-func (c *Cluster) AwaitPromise(ctx context.Context, limit time.Duration) (promise string) {
+// AwaitPromise returns the first status of any node that says that the zone ("":
+// any node) may fail, or "" if there is none within the limit.
+func (c *Cluster) AwaitPromise(ctx context.Context, zone string, limit time.Duration) (promise string) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var first sync.Once
 	_ = c.Each(func(n *Node) error {
 		for ctx.Err() == nil {
-			if s, err := n.Status(ctx); err == nil && s.Health.MayFail > 0 {
+			if s, err := n.Status(ctx); err == nil && s.Health.promises(zone) {
 				first.Do(func() { promise = n.Name + ": " + s.Health.Verdict })
 				cancel()
 			}
@@ -67,7 +81,7 @@ func (c *Cluster) AwaitRepair(ctx context.Context, n *Node) error {
 	if err != nil {
 		return err
 	}
-	if c.AwaitPromise(ctx, recoveryLimit) == "" {
+	if c.AwaitPromise(ctx, "", recoveryLimit) == "" {
 		return fmt.Errorf("no node may fail even %s after the repair of %s", recoveryLimit, n.Name)
 	}
 	if err := c.awaitCopies(ctx); err != nil {
@@ -87,12 +101,35 @@ func (n *Node) Destroy() error {
 	return n.wipe()
 }
 
-// Rejoin removes a destroyed node from the cluster and joins it as a new one.
-func (c *Cluster) Rejoin(ctx context.Context, n *Node) error {
+// Rejoin removes destroyed nodes from the cluster and joins them as new ones.
+func (c *Cluster) Rejoin(ctx context.Context, nodes ...*Node) error {
 	ctx, cancel := c.patience(ctx, memberTimeout)
 	defer cancel()
-	if _, err := c.askOther(ctx, n, "remove", n.Name); err != nil {
-		return err
+	for _, n := range nodes {
+		if _, err := c.askOther(ctx, n, "remove", n.Name); err != nil {
+			return err
+		}
 	}
-	return c.Join(ctx, n)
+	for _, n := range nodes {
+		if err := c.Join(ctx, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Rebalance spreads the replicas over the zones. Afterwards they stay where they are.
+func (c *Cluster) Rebalance(ctx context.Context) error {
+	ctx, cancel := c.patience(ctx, memberTimeout)
+	defer cancel()
+	for _, words := range [][]string{
+		{"group", "set", "all", "--weight", "0"}, // no user moves
+		{"rebalance"},
+		{"placement", "off"},
+	} {
+		if _, err := c.askOther(ctx, nil, words...); err != nil {
+			return err
+		}
+	}
+	return nil
 }

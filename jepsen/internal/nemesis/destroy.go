@@ -12,7 +12,8 @@ import (
 
 // Destroy is the nemesis that tests `murderctl status`. It damages some nodes and
 // runs `verify` on all. As soon as any node says that a node may fail, it destroys
-// an undamaged one. The run then reads all mail (check.Status).
+// an undamaged one. The run then reads all mail (check.Status). If the nodes have
+// zones, it does the same with a whole zone.
 const Destroy = "destroy"
 
 func init() {
@@ -40,21 +41,44 @@ const askTime = 2 * time.Second
 type destroy struct {
 	rotation
 	c         *cluster.Cluster
-	destroyed *cluster.Node
+	destroyed []*cluster.Node
 }
 
-func (d *destroy) Name() string                   { return Destroy }
-func (d *destroy) Needs(caps cluster.Caps) string { return needsThreeNodes(caps) }
+func (d *destroy) Name() string { return Destroy }
+
+func (d *destroy) Needs(caps cluster.Caps) string {
+	if caps.Layout.Witness != 0 {
+		return "a witness has no bodies to damage"
+	}
+	if caps.Layout.Zones != "" {
+		return ""
+	}
+	return needsThreeNodes(caps)
+}
+
+// failsWith is whether two names are of the same node or zone.
+func (v View) failsWith(a, b string) bool {
+	zone := v.Zones[a]
+	return a == b || zone != "" && zone == v.Zones[b]
+}
 
 // Acted is always nil: Inject fails unless it destroys a node.
 func (d *destroy) Acted(*Fault) error { return nil }
 
-// Next lists the node to destroy, and then those to damage.
+// Next lists the node to destroy, those to damage, and the rest of its zone.
 func (d *destroy) Next(draws *gen.Stream, v View) Fault {
 	i := d.next(draws, len(preludes))
 	f := Fault{Nemesis: Destroy, What: preludes[i].what, Variant: i}
-	for _, at := range draws.Perm(len(v.Nodes))[:1+preludes[i].nodes] {
-		f.Nodes = append(f.Nodes, v.Nodes[at])
+	for _, at := range draws.Perm(len(v.Nodes)) {
+		name := v.Nodes[at]
+		if len(f.Nodes) == 0 || len(f.Nodes) <= preludes[i].nodes && !v.failsWith(name, f.Nodes[0]) {
+			f.Nodes = append(f.Nodes, name)
+		}
+	}
+	for _, name := range v.Nodes {
+		if name != f.Nodes[0] && v.failsWith(name, f.Nodes[0]) {
+			f.Nodes = append(f.Nodes, name)
+		}
 	}
 	f.Down = f.Nodes
 	return f
@@ -62,6 +86,12 @@ func (d *destroy) Next(draws *gen.Stream, v View) Fault {
 
 func (d *destroy) Inject(ctx context.Context, f *Fault) (err error) {
 	chosen := preludes[f.Variant]
+	zone := d.c.Node(f.Nodes[0]).Zone()
+	if zone != "" {
+		if err := d.c.Rebalance(ctx); err != nil {
+			return err
+		}
+	}
 	if !chosen.lasting {
 		// Clients pause. A read could repair what verify has missed, and a new
 		// message could have both of its copies on the damaged nodes.
@@ -75,26 +105,35 @@ func (d *destroy) Inject(ctx context.Context, f *Fault) (err error) {
 		}
 	}
 	d.c.ArchiveRunning(ctx)
-	var damaged []*cluster.Node
-	for _, name := range f.Nodes[1:] {
-		damaged = append(damaged, d.c.Node(name))
+	var damaged, doomed []*cluster.Node
+	for i, name := range f.Nodes {
+		if i == 0 || i > chosen.nodes {
+			doomed = append(doomed, d.c.Node(name))
+		} else {
+			damaged = append(damaged, d.c.Node(name))
+		}
 	}
 	if err := chosen.apply(ctx, f, damaged...); err != nil {
 		return err
 	}
-	if f.Promise, err = d.awaitPromise(ctx, chosen.lasting); err != nil {
+	if f.Promise, err = d.awaitPromise(ctx, zone, chosen.lasting); err != nil {
 		return err
 	}
-	d.destroyed = d.c.Node(f.Nodes[0])
-	return d.destroyed.Destroy()
+	d.destroyed = doomed
+	for _, n := range doomed {
+		if err := n.Destroy(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // awaitPromise cures a lasting fault only if status promises nothing during it.
-func (d *destroy) awaitPromise(ctx context.Context, lasting bool) (string, error) {
+func (d *destroy) awaitPromise(ctx context.Context, zone string, lasting bool) (string, error) {
 	if lasting {
 		time.Sleep(check.SickGrace)
 		if d.c.Inspect(ctx) == nil {
-			if promise := d.c.AwaitPromise(ctx, askTime); promise != "" {
+			if promise := d.c.AwaitPromise(ctx, zone, askTime); promise != "" {
 				return promise, nil
 			}
 		}
@@ -105,20 +144,20 @@ func (d *destroy) awaitPromise(ctx context.Context, lasting bool) (string, error
 	if err := d.c.Inspect(ctx); err != nil {
 		return "", err
 	}
-	if promise := d.c.AwaitPromise(ctx, cluster.WholeTimeout); promise != "" {
+	if promise := d.c.AwaitPromise(ctx, zone, cluster.WholeTimeout); promise != "" {
 		return promise, nil
 	}
-	return "", fmt.Errorf("no node may fail even %s after verify", cluster.WholeTimeout)
+	return "", fmt.Errorf("status promises nothing even %s after verify", cluster.WholeTimeout)
 }
 
 func (d *destroy) Heal(ctx context.Context) error {
-	n := d.destroyed
+	nodes := d.destroyed
 	d.destroyed = nil
-	if err := d.c.Each((*cluster.Node).Cure); err != nil || n == nil {
+	if err := d.c.Each((*cluster.Node).Cure); err != nil || nodes == nil {
 		return err
 	}
-	if err := d.c.Rejoin(ctx, n); err != nil {
+	if err := d.c.Rejoin(ctx, nodes...); err != nil {
 		return err
 	}
-	return d.c.AwaitRepair(ctx, n)
+	return d.c.AwaitRepair(ctx, nodes[0])
 }

@@ -44,7 +44,8 @@ const Clients = "clients"
 // no function of the seed; a fault names "leader" and means who it is then.
 type View struct {
 	Nodes    []string
-	Points   []string // steps at which a node may end: see crash
+	Zones    map[string]string // of the nodes
+	Points   []string          // steps at which a node may end: see crash
 	HoldLow  time.Duration
 	HoldHigh time.Duration
 }

@@ -20,10 +20,10 @@ func needsZones(caps cluster.Caps) string {
 }
 
 // drawZone divides the nodes into those of one zone and the rest.
-func drawZone(draws *gen.Stream, c *cluster.Cluster, v View) (zone string, in, out []string) {
-	zone = c.Node(v.Nodes[draws.Intn(len(v.Nodes))]).Zone()
+func drawZone(draws *gen.Stream, v View) (zone string, in, out []string) {
+	zone = v.Zones[v.Nodes[draws.Intn(len(v.Nodes))]]
 	for _, name := range v.Nodes {
-		if c.Node(name).Zone() == zone {
+		if v.Zones[name] == zone {
 			in = append(in, name)
 		} else {
 			out = append(out, name)
@@ -39,7 +39,7 @@ func (z *zoneKill) Name() string                   { return "zone" }
 func (z *zoneKill) Needs(caps cluster.Caps) string { return needsZones(caps) }
 
 func (z *zoneKill) Next(draws *gen.Stream, v View) Fault {
-	zone, in, _ := drawZone(draws, z.c, v)
+	zone, in, _ := drawZone(draws, v)
 	return Fault{Nemesis: z.Name(), What: zone, Nodes: in, Hold: v.hold(draws)}
 }
 
@@ -49,7 +49,7 @@ type zoneCut struct{ links }
 func (z *zoneCut) Needs(caps cluster.Caps) string { return needsZones(caps) }
 
 func (z *zoneCut) Next(draws *gen.Stream, v View) Fault {
-	zone, in, out := drawZone(draws, z.c, v)
+	zone, in, out := drawZone(draws, v)
 	return Fault{Nemesis: z.Name(), What: zone, Down: in, Hold: v.hold(draws),
 		Rules: between(in, out, cutRule)}
 }

@@ -196,7 +196,8 @@ func (s *state) underFaults(ctx context.Context) {
 	if len(s.faults.nemeses) > 1 {
 		s.cluster.BrokenUntil = time.Now().Add(s.o.Time)
 	}
-	if s.o.needs("member") {
+	// A replica that the balancer moves leaves its log behind too.
+	if s.o.needs("member") || s.o.Nodes > 3 {
 		defer s.cluster.KeepArchiving(ctx)()
 	}
 	load, stop := context.WithCancel(ctx)
