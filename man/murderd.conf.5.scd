@@ -51,7 +51,7 @@ settings and advertised message size.
 
 These settings need a restart, and a reload names those that differ: *data*,
 *admin_socket*, *user*, *hostname*, *cluster_address*, *default_domain*,
-*mail_groups*, *nginx.imap_address*, *nginx.pop3_address*,
+*election_timeout*, *mail_groups*, *nginx.imap_address*, *nginx.pop3_address*,
 *pam.threads*, *proxy.trusted_networks*,
 *proxy.timeout*, *tls.client_ca*, the sections *listen*, *namespace* and
 *threads*, the section *master* except *tls* and *imap_port*, and the section
@@ -184,6 +184,13 @@ MUPDATE on "\*:3905".
 	The "host:port" that the other nodes use to reach this node. Default:
 	*hostname* with the port of the first *listen.cluster* address, or with
 	port 2005.
+
+*election_timeout*
+	How long a replica waits for a silent leader before it starts an election.
+	Each wait is random, up to twice this value. Between distant sites, set about
+	ten times the round-trip time on every node. A node with more than 50 groups
+	uses at least 1s. Above 1s, clients may get temporary errors while a failed
+	leader is replaced. Range: 300ms to 10s. Default: 300ms.
 
 # MONITORING
 

@@ -266,6 +266,8 @@ const struct config_row config_schema[] = {
 	  "365d" },
 	{ "store.import_rate", CONFIG_SIZE, LIVE(import_rate), "0", "16T" },
 	{ "search.index", CONFIG_BOOL, LIVE(search_index), NULL, NULL },
+	{ "election_timeout", CONFIG_DURATION, RESTART(election_timeout_ms),
+	  "300ms", "10s" },
 	{ "mail_groups", CONFIG_COUNT, RESTART(mail_groups), "1", "1023" },
 	{ "log_level", CONFIG_LEVEL, LIVE(log_level), NULL, NULL },
 };

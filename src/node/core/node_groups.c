@@ -380,6 +380,8 @@ static enum err groups_begin(struct node *node, struct buf *why)
 	replica_turns_init(&node->storage->turns);
 	replica_pace_init(&node->storage->group_pace,
 			  io_loop_timers(node->log));
+	replica_pace_set_minimum(&node->storage->group_pace,
+				 (unsigned)node->settings->election_timeout_ms);
 	for (unsigned i = 0; i < identity->replica_count; i++) {
 		enum err err = group_begin(node, &identity->replicas[i]);
 

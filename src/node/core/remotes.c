@@ -110,6 +110,7 @@ static struct remote *open_remote(struct remote_group *group)
 		.node = node->identity.node,
 		.start_count = node_start_count(node),
 		.boot = random_u64(node->random) | 1,
+		.election_ms = node->settings->election_timeout_ms,
 		.net = peers_net(node->peers),
 		.log_loop = io_loop_executor(node->log),
 		.timers = io_loop_timers(node->log),

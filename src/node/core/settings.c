@@ -93,6 +93,7 @@ void settings_init(struct settings *settings)
 		/* half of a link of 1 Gbit/s */
 		.import_rate = 64 * MIB,
 		.mail_groups = 4,
+		.election_timeout_ms = 300,
 		.keep_deleted_ms = 7 * 24 * 60 * MINUTE_MS,
 		.log_level = LOG_LEVEL_INFO,
 	};

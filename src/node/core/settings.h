@@ -246,6 +246,7 @@ struct settings {
 	uint64_t import_rate;   /* octets a second that come for replicas that
 				 * are brought up; 0: as many as can */
 	unsigned mail_groups;   /* made by init */
+	uint64_t election_timeout_ms;
 
 	uint64_t keep_deleted_ms;  /* the mail of a deleted mailbox */
 	uint64_t keep_expunged_ms; /* expunged messages; 0: not kept */

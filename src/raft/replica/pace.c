@@ -9,7 +9,10 @@
 static void pace_set(struct replica_pace *pace, unsigned election_ms,
 		     unsigned heartbeat_ms)
 {
-	if (pace->election_ms == election_ms)
+	if (election_ms < pace->election_min_ms)
+		election_ms = pace->election_min_ms;
+	if (pace->election_ms == election_ms &&
+	    pace->heartbeat_ms == heartbeat_ms)
 		return;
 	LOG_INFO("%u groups: the election timeout is now %u ms", pace->count,
 		 election_ms);
@@ -57,6 +60,13 @@ void replica_pace_init(struct replica_pace *pace, struct timers *timers)
 	};
 	timer_init(&pace->timer, pace_beat);
 	list_init(&pace->beats);
+}
+
+void replica_pace_set_minimum(struct replica_pace *pace, unsigned election_ms)
+{
+	pace->election_min_ms = election_ms;
+	if (pace->election_ms < election_ms)
+		pace->election_ms = election_ms;
 }
 
 void replica_beat_init(struct replica_beat *beat, replica_beat_run *tick,

@@ -54,12 +54,19 @@ struct replica_pace {
 	struct timer timer; /* set while there are groups */
 	struct list beats;
 	unsigned count;
+	unsigned election_min_ms;
 	unsigned election_ms;
 	unsigned heartbeat_ms;
 };
 
 /* `timers` are the log loop's, and outlive it. */
 void replica_pace_init(struct replica_pace *pace, struct timers *timers);
+
+/*
+ * The election timeout is at least this. Heartbeats keep their interval, so
+ * nodes with different timeouts work together. Before any group joins.
+ */
+void replica_pace_set_minimum(struct replica_pace *pace, unsigned election_ms);
 
 /*
  * `tick` runs with each beat, `paced` before one when the pace is another. They

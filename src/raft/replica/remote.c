@@ -369,6 +369,13 @@ static void repeat_lost(struct remote *remote)
 		send_ask(remote);
 }
 
+static bool is_silent(struct remote *remote)
+{
+	uint64_t ms = now_ms(remote) - remote->moved_ms;
+
+	return ms >= REMOTE_REPEAT_MS && ms >= remote->options.election_ms;
+}
+
 static void tick_fire(struct timer *timer)
 {
 	struct remote *remote = container_of(timer, struct remote, tick);
@@ -381,8 +388,7 @@ static void tick_fire(struct timer *timer)
 	if (carries(remote))
 		proposer_tick(&remote->proposer);
 	reader_tick(&remote->reader, now_ms(remote), remote->target != 0);
-	if (waits(remote) &&
-	    now_ms(remote) - remote->moved_ms >= REMOTE_REPEAT_MS)
+	if (waits(remote) && is_silent(remote))
 		next_target(remote);
 	else
 		repeat_lost(remote);

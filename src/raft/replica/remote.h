@@ -40,7 +40,8 @@ struct remote_options {
 	uint32_t group;
 	uint32_t node;
 	uint32_t start_count;
-	uint64_t boot; /* random, not 0, another one at each opening */
+	uint64_t boot;        /* random, not 0, another one at each opening */
+	uint64_t election_ms; /* a silent leader gets at least this long */
 	struct replica_net *net;
 	struct executor *log_loop;
 	struct timers *timers; /* of the log loop */
