@@ -286,6 +286,12 @@ void io_stream_set_dead(struct io_stream *stream, uint32_t ms)
 	(void)setsockopt(stream->fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
 }
 
+void io_stream_limit_unsent(struct io_stream *stream, int bytes)
+{
+	(void)setsockopt(stream->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes,
+			 sizeof(bytes));
+}
+
 /* ---- input ---- */
 
 void stream_read_later(struct io_stream *stream)

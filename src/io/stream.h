@@ -119,6 +119,10 @@ void io_stream_set_idle(struct io_stream *stream, uint32_t ms);
  */
 void io_stream_set_dead(struct io_stream *stream, uint32_t ms);
 
+/* The kernel holds at most about `bytes` that it cannot send yet. After `up`.
+ */
+void io_stream_limit_unsent(struct io_stream *stream, int bytes);
+
 /*
  * Hands the stream over to another loop, with its TLS and with input that was
  * not taken: for connections that say themselves where they belong. From the

@@ -79,6 +79,8 @@ static void put_body(const struct peer_frame *frame, struct buf *out)
 		buf_add_slice(out, slice_first(frame->text, PEER_TEXT_MAX));
 		return;
 	case PEER_BEAT:
+	case PEER_PING:
+	case PEER_PONG:
 		return;
 	case PEER_GROUP:
 		put_group(frame, out);
@@ -117,6 +119,8 @@ static size_t frame_max(enum peer_type type)
 	case PEER_STRANGER:
 		return PEER_TEXT_MAX;
 	case PEER_BEAT:
+	case PEER_PING:
+	case PEER_PONG:
 		return 0;
 	case PEER_GROUP:
 		return PEER_GROUP_MAX;
@@ -240,6 +244,8 @@ static bool get_body(struct slice body, struct peer_frame *frame)
 		frame->text = body;
 		return true;
 	case PEER_BEAT:
+	case PEER_PING:
+	case PEER_PONG:
 		return true;
 	case PEER_GROUP:
 		return get_group(in, frame);
@@ -301,7 +307,7 @@ static bool reader_gather(struct peer_reader *reader, struct slice *in,
 
 static bool reader_knows(unsigned type, unsigned version)
 {
-	return type >= PEER_HELLO && type <= PEER_STRANGER &&
+	return type >= PEER_HELLO && type <= PEER_PONG &&
 	       version == FRAME_VERSION;
 }
 

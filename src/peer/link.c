@@ -62,7 +62,8 @@ static unsigned kind_allows(const struct peer_link *link)
 		return ALWAYS | PEER_BIT(PEER_GROUP) | PEER_BIT(PEER_NODE);
 	case PEER_BULK:
 		return ALWAYS | PEER_BIT(PEER_OPEN) | PEER_BIT(PEER_DATA) |
-		       PEER_BIT(PEER_CREDIT) | PEER_BIT(PEER_CLOSE);
+		       PEER_BIT(PEER_CREDIT) | PEER_BIT(PEER_CLOSE) |
+		       PEER_BIT(PEER_PING) | PEER_BIT(PEER_PONG);
 	case PEER_JOIN:
 		return ALWAYS | PEER_BIT(link->dials ? PEER_ANSWER : PEER_ASK);
 	}
@@ -297,7 +298,21 @@ static enum peer_link_event take_refusal(struct peer_link *link,
 	return link_over(link, "refused by the peer: %s", copy);
 }
 
-static enum peer_link_event link_frame(struct peer_link *link,
+static enum peer_link_event take_frame(struct peer_link *link, uint64_t now_ms,
+				       enum peer_type type)
+{
+	const struct peer_frame pong = { .type = PEER_PONG };
+
+	if (type == PEER_PING)
+		link_put(link, now_ms, &pong);
+	else if (type == PEER_PONG)
+		peer_rtt_end(&link->rtt, now_ms);
+	else if (type != PEER_BEAT)
+		return PEER_LINK_FRAME;
+	return PEER_LINK_MORE;
+}
+
+static enum peer_link_event link_frame(struct peer_link *link, uint64_t now_ms,
 				       const struct peer_frame *frame)
 {
 	/*
@@ -315,8 +330,7 @@ static enum peer_link_event link_frame(struct peer_link *link,
 	case PEER_LINK_WAIT_ANSWER:
 		return take_answer(link, &frame->hello);
 	case PEER_LINK_OPEN:
-		return frame->type == PEER_BEAT ? PEER_LINK_MORE
-						: PEER_LINK_FRAME;
+		return take_frame(link, now_ms, frame->type);
 	case PEER_LINK_WAIT_ACCEPT:
 	case PEER_LINK_ENDED:
 		break;
@@ -341,7 +355,7 @@ enum peer_link_event peer_link_feed(struct peer_link *link, uint64_t now_ms,
 			return PEER_LINK_MORE;
 		if (feed == PEER_FEED_BAD)
 			return link_refuse(link, link->reader.why);
-		event = link_frame(link, frame_r);
+		event = link_frame(link, now_ms, frame_r);
 	}
 	return link->state == PEER_LINK_ENDED ? PEER_LINK_OVER : event;
 }
@@ -351,6 +365,14 @@ void peer_link_send(struct peer_link *link, uint64_t now_ms,
 {
 	if (link->state == PEER_LINK_OPEN)
 		link_put(link, now_ms, frame);
+}
+
+void peer_link_ping(struct peer_link *link, uint64_t now_ms)
+{
+	const struct peer_frame ping = { .type = PEER_PING };
+
+	if (link->state == PEER_LINK_OPEN && peer_rtt_begin(&link->rtt, now_ms))
+		link_put(link, now_ms, &ping);
 }
 
 void peer_link_said(struct peer_link *link, uint64_t now_ms)

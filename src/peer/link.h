@@ -21,6 +21,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "peer/frame.h"
+#include "peer/rtt.h"
 
 #define PEER_BEAT_MS 1000  /* nothing was sent for so long: BEAT */
 #define PEER_DEAD_MS 5000  /* nothing has come: the link is dead */
@@ -67,6 +68,7 @@ struct peer_link {
 	char peer_software[PEER_SOFTWARE_MAX + 1];
 	uint16_t version; /* that both speak */
 
+	struct peer_rtt rtt;
 	uint64_t begun_ms;
 	uint64_t heard_ms;
 	uint64_t said_ms;
@@ -111,6 +113,12 @@ void peer_link_refuse_as(struct peer_link *link, enum peer_type how,
 /* Appends a frame to `out`; open links only, others drop it. */
 void peer_link_send(struct peer_link *link, uint64_t now_ms,
 		    const struct peer_frame *frame);
+
+/*
+ * Appends a PING to `out` if one is due; its PONG updates `rtt`. Bulk links
+ * only. The other side finds the PONG in its `out` after a feed.
+ */
+void peer_link_ping(struct peer_link *link, uint64_t now_ms);
 
 /* The owner has sent something past `out` (a large frame). */
 void peer_link_said(struct peer_link *link, uint64_t now_ms);

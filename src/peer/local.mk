@@ -5,4 +5,5 @@ noinst_LIBRARIES += $(LIB_PEER)
 src_peer_libpeer_a_SOURCES = \
 	src/peer/frame.c src/peer/frame.h \
 	src/peer/link.c src/peer/link.h \
-	src/peer/mux.c src/peer/mux.h
+	src/peer/mux.c src/peer/mux.h \
+	src/peer/rtt.c src/peer/rtt.h

@@ -23,6 +23,9 @@
 /* The same if data is sent anyway: the reply to it gets a full window. */
 #define GRANT_MIN_WITH_DATA 1024
 
+/* A stream gets at most this part of the budget that the others have left. */
+#define BUDGET_SHARE 4
+
 struct stream_piece {
 	struct list link;
 	struct buf octets;
@@ -58,6 +61,9 @@ struct peer_stream {
 	/* from the peer */
 	struct buf in; /* not taken, from in_at on */
 	size_t in_at;
+	uint32_t window;  /* `granted`, `taken` and what waits in `in` */
+	uint32_t charged; /* of that, to the budget */
+	bool replies;     /* peer_stream_carries_replies */
 	uint32_t granted; /* octets that it may send */
 	uint32_t taken;   /* not granted anew yet */
 	size_t expected;  /* peer_stream_expect; SIZE_MAX: unknown */
@@ -106,6 +112,7 @@ static struct peer_stream *stream_new(struct peer_mux *mux, uint32_t id,
 	stream->peer = mux->config.node;
 	stream->own = own;
 	stream->credit = PEER_WINDOW;
+	stream->window = PEER_WINDOW;
 	stream->granted = PEER_WINDOW;
 	stream->expected = SIZE_MAX;
 	list_init(&stream->ready);
@@ -127,6 +134,15 @@ static void piece_free(struct stream_piece *piece)
 	mem_free(piece);
 }
 
+static void stream_charge(struct peer_stream *stream, uint32_t bytes)
+{
+	struct peer_budget *budget = stream->mux->config.budget;
+
+	if (budget)
+		budget->used = budget->used - stream->charged + bytes;
+	stream->charged = bytes;
+}
+
 /* What it holds of octets, both ways. */
 static void stream_drop(struct peer_stream *stream)
 {
@@ -135,6 +151,7 @@ static void stream_drop(struct peer_stream *stream)
 	stream->queued = 0;
 	buf_fini(&stream->in);
 	stream->in_at = 0;
+	stream_charge(stream, 0);
 	list_remove(&stream->resumed);
 }
 
@@ -335,6 +352,11 @@ void peer_stream_expect(struct peer_stream *stream, size_t bytes)
 	stream->expected = bytes;
 }
 
+void peer_stream_carries_replies(struct peer_stream *stream)
+{
+	stream->replies = true;
+}
+
 void peer_stream_adopt(struct peer_stream *stream,
 		       const struct peer_stream_ops *ops, void *owner)
 {
@@ -385,8 +407,9 @@ static void stream_took(struct peer_stream *stream, size_t took, size_t of)
 static void stream_deliver(struct peer_stream *stream)
 {
 	while (stream->ops && !stream->paused && stream->in.len > 0) {
-		struct slice in =
-			slice_from(buf_slice(&stream->in), stream->in_at);
+		struct slice in = slice_first(
+			slice_from(buf_slice(&stream->in), stream->in_at),
+			PEER_WINDOW);
 		size_t took = stream->ops->octets(stream, in);
 
 		MUST(took <= in.len);
@@ -412,7 +435,7 @@ static void stream_octets(struct peer_stream *stream, struct slice octets)
 		if (!stream->ops)
 			return;
 		stream_took(stream, took, octets.len);
-	} else if (stream->in_at > 0) {
+	} else if (stream->in_at > stream->in.len / 4) {
 		buf_drop(&stream->in, stream->in_at);
 		stream->in_at = 0;
 	}
@@ -492,10 +515,11 @@ static enum err feed_credit(struct peer_mux *mux,
 {
 	struct peer_stream *stream;
 	enum err err = stream_named(mux, frame->credit.stream, &stream);
+	uint32_t max = mux->config.budget ? PEER_WINDOW_MAX : PEER_WINDOW;
 
 	if (err || !stream)
 		return err;
-	if (frame->credit.octets > PEER_WINDOW - stream->credit)
+	if (frame->credit.octets > max - stream->credit)
 		return mux_bad(mux, "more credit than data sent", stream->id);
 	stream->credit += frame->credit.octets;
 	if (stream->queued > 0)
@@ -535,6 +559,8 @@ static enum err mux_feed(struct peer_mux *mux, const struct peer_frame *frame)
 	case PEER_HELLO:
 	case PEER_REFUSE:
 	case PEER_BEAT:
+	case PEER_PING:
+	case PEER_PONG:
 	case PEER_GROUP:
 	case PEER_NODE:
 	case PEER_ASK:
@@ -555,6 +581,45 @@ enum err peer_mux_feed(struct peer_mux *mux, const struct peer_frame *frame)
 	err = mux_feed(mux, frame);
 	mux_leave(mux);
 	return err;
+}
+
+/* ---- windows ---- */
+
+/*
+ * Credit cannot be taken back. So a stream of requests, which may be idle for
+ * days, gets none from the budget.
+ */
+static uint32_t window_wanted(const struct peer_stream *stream)
+{
+	const struct peer_mux *mux = stream->mux;
+	const struct peer_budget *budget = mux->config.budget;
+	size_t others;
+	size_t max;
+
+	if (!budget || mux->window == 0)
+		return PEER_WINDOW;
+	if (stream->replies)
+		return PEER_WINDOW_MAX;
+	others = budget->used - stream->charged;
+	if (stream->expected != SIZE_MAX || others >= budget->max)
+		return PEER_WINDOW;
+	max = PEER_WINDOW + (budget->max - others) / BUDGET_SHARE;
+	return mux->window < max ? mux->window : (uint32_t)max;
+}
+
+/* A window grows by extra credit, and shrinks by credit that is withheld. */
+static void window_adjust(struct peer_stream *stream)
+{
+	uint32_t in_use = stream->window - stream->taken;
+	uint32_t wanted;
+
+	if (stream->ended || (!stream->replies && stream->taken < GRANT_MIN))
+		return;
+	wanted = window_wanted(stream);
+	stream->window = wanted > in_use ? wanted : in_use;
+	stream->taken = stream->window - in_use;
+	if (!stream->replies)
+		stream_charge(stream, stream->window - PEER_WINDOW);
 }
 
 /* ---- frames to the peer ---- */
@@ -580,7 +645,7 @@ static void say_credit(struct peer_stream *stream, struct buf *out)
 	peer_frame_encode(&frame, out);
 	stream->granted += stream->taken;
 	stream->taken = 0;
-	MUST(stream->granted <= PEER_WINDOW);
+	MUST(stream->granted <= stream->window);
 }
 
 static void say_data(struct peer_stream *stream, struct buf *out)
@@ -635,6 +700,7 @@ static void stream_say(struct peer_stream *stream, struct buf *out)
 {
 	if (stream->say_open)
 		say_open(stream, out);
+	window_adjust(stream);
 	if (stream_has_credit(stream))
 		say_credit(stream, out);
 	if (stream_has_data(stream))

@@ -39,6 +39,9 @@
  */
 #define PEER_WINDOW (256 * 1024)
 
+/* From PEER_LEVEL_WINDOWS, a receiver may widen a window up to this. */
+#define PEER_WINDOW_MAX (8 * 1024 * 1024)
+
 /* Octets that a stream holds for its owner before they are sent. */
 #define PEER_ROOM (256 * 1024)
 
@@ -117,6 +120,12 @@ void peer_stream_resume(struct peer_stream *stream);
  */
 void peer_stream_expect(struct peer_stream *stream, size_t bytes);
 
+/*
+ * The peer sends only replies, and the owner accounts for their memory when it
+ * requests them. The stream gets the widest window, outside the budget.
+ */
+void peer_stream_carries_replies(struct peer_stream *stream);
+
 /* ---- accepting ---- */
 
 /*
@@ -167,10 +176,17 @@ peer_stream_open(struct peer_bulk *bulk, uint32_t node, uint8_t kind,
 
 /* ---- the mux, for its driver ---- */
 
+/* Bytes by which the windows of all of a node's streams exceed PEER_WINDOW. */
+struct peer_budget {
+	size_t max;
+	size_t used;
+};
+
 struct peer_mux_config {
 	bool odd;      /* this side's ids; the dialer's are */
 	uint32_t node; /* at the other end */
 	const struct peer_acceptors *acceptors; /* outlive the mux */
+	struct peer_budget *budget; /* NULL: one side knows only PEER_WINDOW */
 	/* There is something for peer_mux_turn to do; any number of times. */
 	void (*wake)(void *arg);
 	void *arg;
@@ -182,6 +198,8 @@ struct peer_mux {
 	struct list ready;   /* have something to send, in turn */
 	struct list resumed; /* their owners want octets again */
 	struct list gone;    /* freed at the end of a call */
+	/* Set by the driver: the window that suits the link. 0: widen none. */
+	uint32_t window;
 	uint32_t next_id;
 	uint32_t peer_id; /* the highest that the peer has opened */
 	unsigned own_count;

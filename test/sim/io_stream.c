@@ -495,6 +495,11 @@ static void dead_timeout(struct timer *timer)
 		timer_set(timers_of(stream), timer, stream->dead_ms / 3);
 }
 
+void io_stream_limit_unsent(struct io_stream *stream unused_arg,
+			    int bytes unused_arg)
+{
+}
+
 void io_stream_set_dead(struct io_stream *stream, uint32_t ms)
 {
 	stream->dead_ms = ms;

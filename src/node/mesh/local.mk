@@ -5,6 +5,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/mesh/peers.c src/node/mesh/peers.h \
 	src/node/mesh/peers_bulk.c \
 	src/node/mesh/peers_conn.c \
+	src/node/mesh/peers_distance.c \
+	src/node/mesh/peers_distance.h \
 	src/node/mesh/peers_forward.c \
 	src/node/mesh/peers_internal.h \
 	src/node/mesh/peers_join.c \

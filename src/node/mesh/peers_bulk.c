@@ -17,6 +17,9 @@
  */
 #define READS_PER_TURN (PEER_WINDOW / IO_STREAM_READ_MAX + 1)
 
+/* More waits in the mux, where a request can overtake another stream's data. */
+#define UNSENT_MAX (2 * PEER_WINDOW)
+
 static struct timers *bulk_timers(const struct peers_conn *conn)
 {
 	return io_loop_timers(conn->side->loop);
@@ -34,6 +37,7 @@ void peers_bulk_pump(struct peers_conn *conn)
 	if (conn->over || conn->pumping ||
 	    io_stream_queued(conn->stream) >= IO_STREAM_HIGH)
 		return;
+	peers_distance_measure(conn);
 	conn->pumping = true;
 	more = peer_mux_turn(&conn->mux, &out, PUMP_MAX);
 	conn->pumping = false;
@@ -92,6 +96,10 @@ void peers_bulk_up(struct peers_conn *conn)
 		.arg = conn,
 	};
 
+	if (conn->core.own_feature_level >= PEER_LEVEL_WINDOWS &&
+	    conn->core.peer_feature_level >= PEER_LEVEL_WINDOWS)
+		config.budget = &conn->side->peers->budget;
+	io_stream_limit_unsent(conn->stream, UNSENT_MAX);
 	io_stream_set_reads(conn->stream, READS_PER_TURN);
 	io_hook_init(&conn->pump_soon, pump_soon);
 	timer_init(&conn->pump_next, pump_next);
@@ -104,6 +112,7 @@ void peers_bulk_down(struct peers_conn *conn)
 {
 	io_hook_cancel(&conn->pump_soon);
 	timer_stop(bulk_timers(conn), &conn->pump_next);
+	peers_distance_forget(conn);
 	peer_mux_end(&conn->mux, conn->why);
 	atomic_fetch_sub(links_to(conn->side->peers, conn->core.peer), 1);
 }

@@ -396,6 +396,8 @@ static size_t conn_input(struct io_stream *stream, struct slice in)
 					  &in, &frame),
 			   &frame);
 	}
+	if (!conn->moving && conn->has_mux)
+		peers_distance_update(conn);
 	if (!conn->moving)
 		return len;
 	conn->octets_in -= in.len;

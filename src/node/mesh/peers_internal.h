@@ -6,6 +6,7 @@
  *   peers_conn.c  one connection: TLS, HELLO, who is let in
  *   peers_log.c   frames of groups
  *   peers_bulk.c  streams
+ *   peers_distance.c  round-trip times and windows
  *   peers_route.c  who is dialled, and who is reached through whom
  *   peers_forward.c  streams through a third node
  *   peers_join.c  questions of nodes that are no members yet
@@ -105,6 +106,12 @@ struct peers_side {
 	struct task stop_task;
 };
 
+/* Of one bulk link, for other threads. 0: unknown. */
+struct peers_distance {
+	_Atomic uint32_t rtt_ms;
+	_Atomic uint32_t window;
+};
+
 struct peers {
 	struct peers_options options;
 	char software[PEER_SOFTWARE_MAX + 1];
@@ -130,6 +137,11 @@ struct peers {
 	atomic_bool forwarded[256];  /* has a route with `via`, likewise */
 	unsigned asked;              /* not answered yet */
 	unsigned joining;            /* peers_join under way */
+
+	struct peer_budget budget;
+	atomic_size_t budget_max; /* as other threads set it */
+	atomic_bool measures;
+	struct peers_distance distances[256]; /* by node id modulo 256 */
 
 	peers_stopped *stopped;
 	void *stopped_arg;
@@ -242,6 +254,17 @@ void peers_bulk_frame(struct peers_conn *conn, const struct peer_frame *frame);
 
 /* There is room in the stream again. */
 void peers_bulk_pump(struct peers_conn *conn);
+
+/* ---- peers_distance.c; for connections that have a mux ---- */
+
+/* Sends a PING if one is due. */
+void peers_distance_measure(struct peers_conn *conn);
+
+/* After input: sends a waiting PONG, and applies a new sample. */
+void peers_distance_update(struct peers_conn *conn);
+
+/* The link has ended. */
+void peers_distance_forget(struct peers_conn *conn);
 
 /* ---- peers_join.c ---- */
 

@@ -332,6 +332,8 @@ static void side_tick(struct timer *timer)
 
 		if (!conn->begun || conn->over)
 			continue;
+		if (conn->has_mux)
+			peers_distance_measure(conn);
 		if (peer_link_tick(&conn->core, now_ms))
 			peers_conn_flush(conn);
 		else

@@ -17,6 +17,7 @@
 #include "io/process.h"
 #include "io/usage.h"
 #include "node/core/node_read.h"
+#include "node/mesh/peers_distance.h"
 #include "server/conn/server.h"
 
 #define UPDATE_MS 1000
@@ -131,6 +132,15 @@ static void update_memory(struct capacity *capacity)
 	memory_shares_set_budget(capacity->memory, bytes ? bytes : UINT64_MAX);
 }
 
+static void update_windows(struct capacity *capacity)
+{
+	const struct node *node = capacity->node;
+
+	if (node->serving && node_feature_level(node) >= PEER_LEVEL_WINDOWS)
+		peers_set_window_budget(node->peers,
+					memory_shares_spare(capacity->memory));
+}
+
 static void update(struct timer *timer)
 {
 	struct capacity *capacity = container_of(timer, struct capacity, timer);
@@ -140,6 +150,7 @@ static void update(struct timer *timer)
 		budget(capacity, limit, files_per_client(capacity->node));
 
 	update_memory(capacity);
+	update_windows(capacity);
 	admission_set_limits(capacity->connections, &limits);
 	atomic_store(&capacity->gate.max,
 		     limits.connections + limits.lmtp + FILES_IN_TRANSIT);

@@ -280,6 +280,24 @@ enum memory_verdict memory_shares_set_bytes(struct memory_shares *shares,
 	return verdict;
 }
 
+/* ---- spare memory ---- */
+
+static size_t spare_of(const struct memory_stats *stats)
+{
+	uint64_t bytes = stats->used < stats->budget
+				 ? (stats->budget - stats->used) / 4
+				 : 0;
+
+	return bytes < MEMORY_SPARE_MAX ? (size_t)bytes : MEMORY_SPARE_MAX;
+}
+
+size_t memory_shares_spare(struct memory_shares *shares)
+{
+	struct memory_stats stats = memory_shares_stats(shares);
+
+	return spare_of(&stats);
+}
+
 /* ---- the table ---- */
 
 void memory_shares_set_budget(struct memory_shares *shares, uint64_t budget)

@@ -44,6 +44,9 @@
 /* Bytes of the budget for each structure or read beyond a user's first. */
 #define MEMORY_PER_TURN ((uint64_t)64 * 1024 * 1024)
 
+/* The most that memory_shares_spare returns. */
+#define MEMORY_SPARE_MAX ((size_t)128 * 1024 * 1024)
+
 struct memory_shares;
 struct memory_user;
 
@@ -97,6 +100,9 @@ struct memory_shares *memory_shares_new(uint64_t budget);
 void memory_shares_set_budget(struct memory_shares *shares, uint64_t budget);
 
 struct memory_stats memory_shares_stats(struct memory_shares *shares);
+
+/* Bytes for buffers that only save time: a quarter of the unused budget. */
+size_t memory_shares_spare(struct memory_shares *shares);
 
 /* No ticket holds anything. *sharesp becomes NULL. */
 void memory_shares_free(struct memory_shares **sharesp);

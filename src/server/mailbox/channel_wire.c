@@ -265,7 +265,9 @@ static void open_run(struct task *task)
 			bulk, wire->to, PEER_STREAM_CHANNEL,
 			buf_slice(&message->octets), &stream_ops, wire);
 	message_free(message);
-	if (!wire->stream)
+	if (wire->stream)
+		peer_stream_carries_replies(wire->stream);
+	else
 		stream_is_gone(wire);
 }
 

@@ -43,6 +43,8 @@ static struct peer_frame sample(enum peer_type type)
 		frame.text = SLICE_LIT("this is node 3");
 		break;
 	case PEER_BEAT:
+	case PEER_PING:
+	case PEER_PONG:
 		break;
 	case PEER_GROUP:
 		frame.group.group = 5;
@@ -81,7 +83,7 @@ static struct peer_frame sample(enum peer_type type)
 
 static void add_samples(struct buf *out)
 {
-	for (int type = PEER_HELLO; type <= PEER_STRANGER; type++) {
+	for (int type = PEER_HELLO; type <= PEER_PONG; type++) {
 		struct peer_frame frame = sample((enum peer_type)type);
 
 		peer_frame_encode(&frame, out);

@@ -400,3 +400,39 @@ Test(peer_link, a_busy_link_sends_no_beats)
 	cr_assert(pair.b.out.len == PEER_HEAD_SIZE);
 	pair_fini(&pair);
 }
+
+/* ---- round-trip times ---- */
+
+static void sample(struct peer_rtt *rtt, uint64_t at_ms, uint64_t takes_ms)
+{
+	cr_assert(peer_rtt_begin(rtt, at_ms));
+	cr_assert(!peer_rtt_begin(rtt, at_ms + takes_ms));
+	peer_rtt_end(rtt, at_ms + takes_ms);
+}
+
+Test(peer_rtt, one_slow_sample_widens_the_window_but_not_the_distance)
+{
+	struct peer_rtt rtt = { 0 };
+	uint32_t narrow = peer_rtt_window(&rtt);
+
+	sample(&rtt, 1000, 0);
+	sample(&rtt, 2000, 2);
+	peer_rtt_end(&rtt, 2500); /* a PONG without a PING */
+	cr_assert_eq(peer_rtt_window(&rtt), narrow);
+	cr_assert_eq(peer_rtt_minimum_ms(&rtt), 0);
+	sample(&rtt, 3000, 200);
+	cr_assert_eq(peer_rtt_window(&rtt), 32 * narrow);
+	cr_assert_eq(peer_rtt_minimum_ms(&rtt), 1);
+	sample(&rtt, 5000, 80);
+	sample(&rtt, 6000, 90);
+	cr_assert_eq(peer_rtt_minimum_ms(&rtt), 80);
+}
+
+Test(peer_rtt, only_a_clear_difference_is_farther)
+{
+	cr_assert(peer_rtt_is_farther(10, 1));
+	cr_assert(!peer_rtt_is_farther(3, 1));
+	cr_assert(!peer_rtt_is_farther(90, 80));
+	cr_assert(!peer_rtt_is_farther(80, 0));
+	cr_assert(!peer_rtt_is_farther(0, 80));
+}

@@ -448,6 +448,69 @@ static void pass_message(struct leg *leg, size_t len)
 	cr_assert_eq(other(leg)->got, other(leg)->message_end);
 }
 
+static void widen(struct rig *rig, struct peer_budget *budget, uint32_t window)
+{
+	for (unsigned i = 0; i < 2; i++) {
+		rig->end[i].mux.config.budget = budget;
+		rig->end[i].mux.window = window;
+	}
+}
+
+/* Bytes that the reader is sent while it takes none. Then it takes them. */
+static uint64_t window_of(struct leg *writer)
+{
+	uint64_t bytes;
+
+	other(writer)->take = 0;
+	while (leg_write(writer, PEER_ROOM) > 0)
+		settle(writer->rig);
+	bytes = writer->sent - other(writer)->got - PEER_ROOM;
+	other(writer)->take = SIZE_MAX;
+	leg_resume(other(writer));
+	settle(writer->rig);
+	cr_assert_eq(other(writer)->got, writer->sent);
+	return bytes;
+}
+
+Test(peer_mux, a_window_follows_the_link_within_the_budget)
+{
+	struct peer_budget budget = { .max = 64 * PEER_WINDOW };
+	struct rig rig;
+	struct leg *leg;
+
+	rig_init(&rig, 1);
+	widen(&rig, &budget, 3 * PEER_WINDOW);
+	leg = leg_open(&rig, 0);
+	settle(&rig);
+	cr_assert_eq(budget.used, 0);
+	cr_assert_eq(window_of(leg), PEER_WINDOW);
+	cr_assert_eq(budget.used, 2 * PEER_WINDOW);
+	budget.max = 4 * PEER_WINDOW;
+	cr_assert_gt(window_of(leg), 2 * PEER_WINDOW);
+	cr_assert_leq(window_of(leg), 2 * PEER_WINDOW);
+	cr_assert_eq(budget.used, PEER_WINDOW);
+	rig_fini(&rig);
+	cr_assert_eq(budget.used, 0);
+}
+
+Test(peer_mux, a_large_reply_needs_no_credit_on_its_way)
+{
+	struct peer_budget budget = { 0 };
+	struct rig rig;
+	struct leg *asker;
+
+	rig_init(&rig, 1);
+	widen(&rig, &budget, PEER_WINDOW);
+	asker = leg_open(&rig, 0);
+	peer_stream_carries_replies(asker->stream);
+	pass_message(asker, 10);
+	rig.end[0].wakes = 0;
+	pass_message(other(asker), PEER_BUF_MAX);
+	cr_assert_eq(rig.end[0].wakes, 0);
+	cr_assert_eq(budget.used, 0);
+	rig_fini(&rig);
+}
+
 Test(peer_mux, credit_for_a_reply_that_fits_goes_with_the_next_request)
 {
 	struct rig rig;
