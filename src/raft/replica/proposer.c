@@ -185,6 +185,9 @@ static void reserve_run(struct task *task)
 	}
 	list_append(&proposer->reserving, &proposal->link);
 	proposer->reserving_count++;
+	if (proposal->state == PROPOSAL_RESERVING && proposer->port &&
+	    proposer->port->reserving)
+		proposer->port->reserving(proposer->carrier);
 	proposer_reserving_serve(proposer);
 }
 

@@ -163,6 +163,9 @@ struct proposer_port {
 
 	/* proposer_next has something: fetch it from a later turn. */
 	void (*waiting)(void *arg);
+
+	/* A slot is reserved for a command that follows later. May be NULL. */
+	void (*reserving)(void *arg);
 };
 
 /* What concerns its node, whoever carries it. */

@@ -434,11 +434,23 @@ static void port_waiting(void *arg)
 	kick(arg);
 }
 
+/* The leader proves itself during the upload, instead of after it. */
+static void port_reserving(void *arg)
+{
+	struct remote *remote = arg;
+	uint64_t now = now_ms(remote);
+
+	if (remote->target != 0 && !remote->stopping && !is_led(remote) &&
+	    now - remote->reader.asked_at_ms >= REMOTE_REPEAT_MS)
+		send_ask(remote);
+}
+
 void remote_carry(struct remote *remote)
 {
 	static const struct proposer_port port = {
 		.may_submit = port_may_submit,
 		.waiting = port_waiting,
+		.reserving = port_reserving,
 	};
 
 	remote->moved_ms = now_ms(remote);
