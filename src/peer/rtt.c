@@ -3,6 +3,7 @@
  */
 #include "peer/rtt.h"
 
+#include "base/fault.h"
 #include "peer/mux.h"
 
 /* Up to this, a delay may be only the scheduling of busy machines. */
@@ -61,5 +62,6 @@ uint32_t peer_rtt_window(const struct peer_rtt *rtt)
 
 bool peer_rtt_is_farther(uint32_t a_ms, uint32_t b_ms)
 {
-	return b_ms > 0 && a_ms > b_ms + b_ms / 4 + NOISE_MS;
+	return b_ms > 0 &&
+	       a_ms > b_ms + b_ms / 4 + TUNED(rtt_noise_ms, NOISE_MS);
 }

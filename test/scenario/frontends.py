@@ -228,7 +228,8 @@ class WholeFrontend(Frontend):
 
 @test
 def one_frontend_reads_evenly_from_all_mail_nodes():
-    with WholeFrontend(3) as nodes:
+    equally_near = {"MURDER_TUNE": "rtt_noise_ms=60000"}  # under any load
+    with WholeFrontend(3, env=equally_near) as nodes:
         groups = len(nodes.status()["cluster_groups"]) - 1
         for user in ("user%d" % i for i in range(groups)):
             nodes.user(user)

@@ -31,6 +31,9 @@
 /* How often all are asked for what a client must be told. */
 #define FAR_AGAIN_MS 50
 
+/* How often a channel in use is compared with the other replicas. */
+#define NEARER_CHECK_MS 30000
+
 struct channel_near {
 	struct list link; /* in the handle's channels */
 	struct list in_loop;
@@ -42,6 +45,7 @@ struct channel_near {
 	bool owes_leave;  /* it still watches one that the session has left */
 	struct imap_view *base;
 	struct far *asking;
+	uint64_t compared_ms;
 	bool dead; /* nothing is asked over it any more */
 };
 
@@ -251,6 +255,11 @@ static const struct channel_wire_ops wire_ops = {
 
 /* ---- channels of a handle ---- */
 
+static uint64_t now_ms(const struct mail_handle *handle)
+{
+	return clock_mono_ms(io_loop_clock(handle->access->loop->io));
+}
+
 static struct channel_near *near_find(const struct mail_handle *handle,
 				      uint32_t group)
 {
@@ -301,6 +310,7 @@ static struct channel_near *near_open(struct mail_handle *handle,
 				       &wire_ops, near);
 	list_append(&handle->channels, &near->link);
 	near->node = node;
+	near->compared_ms = now_ms(handle);
 	list_append(&handle->access->loop->channels, &near->in_loop);
 	return near;
 }
@@ -342,7 +352,7 @@ void channels_close(struct mail_handle *handle)
 		near_kill(LIST_ENTRY(it, struct channel_near, link));
 }
 
-/* ---- leaving sick nodes ---- */
+/* ---- leaving sick and distant nodes ---- */
 
 /* True: it is closed, and its request starts over with the best replica. */
 static bool leave_if_avoided(struct channel_near *near)
@@ -353,6 +363,21 @@ static bool leave_if_avoided(struct channel_near *near)
 		return false;
 	if (near->asking)
 		near->asking->tried = 0;
+	near_kill(near);
+	return true;
+}
+
+/* After an outage, a session returns to its own site. True: it is closed. */
+static bool leave_if_distant(struct channel_near *near)
+{
+	uint64_t now = now_ms(near->owner);
+
+	if (now - near->compared_ms < TUNED(nearer_check_ms, NEARER_CHECK_MS))
+		return false;
+	near->compared_ms = now;
+	if (!channel_route_has_nearer(near->owner->access->loop->node,
+				      near->group, near->node))
+		return false;
 	near_kill(near);
 	return true;
 }
@@ -495,7 +520,9 @@ struct flow_next imap_op_far(struct flow *flow, struct imap_ask *ask,
 	struct channel_near *near = near_find(op->handle, group);
 	/* One that was opened as a last resort is not kept for ever. */
 	bool has_channel =
-		near && !(ask->kind == IMAP_ASK_OPEN && leave_if_avoided(near));
+		near &&
+		!(ask->kind == IMAP_ASK_OPEN && leave_if_avoided(near)) &&
+		!leave_if_distant(near);
 	struct far *far = mem_zalloc(1, sizeof(*far));
 
 	far->op = op;

@@ -1,10 +1,10 @@
 /*
  * From a group to nodes.
  *
- * Voters come before standbys, which may lag far behind. The first choice
- * rotates with the frontend and with the group, so that even one frontend uses
- * all mail nodes: any replica answers as well as the leader, after a read
- * index.
+ * Voters come before standbys, which may lag far behind, and near voters before
+ * distant ones. Among equally near ones, the first choice rotates with the
+ * frontend and with the group, so that even one frontend uses all mail nodes:
+ * any replica answers as well as the leader, after a read index.
  */
 #include "server/query/channel_route.h"
 
@@ -13,6 +13,7 @@
 #include "cluster/directory/roles.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/node_read.h"
+#include "node/mesh/peers_distance.h"
 #include "server/conn/server.h"
 
 struct route {
@@ -61,6 +62,7 @@ static void add_replicas(struct route *route, const struct directory_group *row)
 		if (replica->role == DIRECTORY_REPLICA_VOTER)
 			add(route, replica->node);
 	}
+	peers_sort_by_distance(route->node->peers, route->nodes, route->count);
 	for (unsigned i = 0; i < row->replica_count; i++)
 		add(route, row->replicas[i].node);
 }
@@ -117,4 +119,22 @@ bool channel_route_has_better(const struct node *node, uint32_t group,
 		if (!disk_health_avoids(node, nodes[i]))
 			return true;
 	return false;
+}
+
+bool channel_route_has_nearer(const struct node *node, uint32_t group,
+			      uint32_t peer)
+{
+	uint32_t nodes[DIRECTORY_REPLICAS_MAX];
+	unsigned tried = 0;
+	unsigned count;
+	uint32_t best;
+
+	if (peers_window(node->peers, peer) == PEER_WINDOW)
+		return false; /* it is near: spare the transaction */
+	count = channel_route(node, group, nodes, ARRAY_LEN(nodes));
+	if (count == 0)
+		return false;
+	best = channel_route_next(node, nodes, count, &tried);
+	return !disk_health_avoids(node, best) &&
+	       peers_is_farther(node->peers, peer, best);
 }

@@ -28,4 +28,8 @@ uint32_t channel_route_next(const struct node *node, uint32_t *nodes,
 bool channel_route_has_better(const struct node *node, uint32_t group,
 			      uint32_t peer);
 
+/* Is the group's first choice healthy, and clearly nearer than `peer`? */
+bool channel_route_has_nearer(const struct node *node, uint32_t group,
+			      uint32_t peer);
+
 #endif
