@@ -56,6 +56,19 @@ struct imap_port {
 	bool (*structure_enter)(struct imap_port *port);
 	void (*structure_leave)(struct imap_port *port);
 
+	/*
+	 * The bytes that one READ of the selected mailbox should return to fill
+	 * the link to its replica. 0: the replica is local. May be NULL.
+	 */
+	size_t (*window)(struct imap_port *port);
+
+	/*
+	 * Reserves memory for a READ, beyond IMAP_READ_OCTETS_MAX and in place
+	 * of the last reservation. Returns how much it got. Needed with
+	 * `window`.
+	 */
+	size_t (*reserve_read)(struct imap_port *port, size_t bytes);
+
 	/* Seconds since 1970 UTC: SEARCH YOUNGER and OLDER. */
 	int64_t (*now_s)(struct imap_port *port);
 

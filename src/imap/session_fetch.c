@@ -28,7 +28,7 @@ void session_fetch_free(struct imap_session *session)
 	arena_fini(&fetch->rows_arena);
 	arena_fini(&fetch->root_arena);
 	fetch_release_share(session);
-	arena_fini(&fetch->read_arena);
+	fetch_read_fini(session, &fetch->read);
 	mail_header_filter_fini(&fetch->filter);
 	mail_decoder_fini(&fetch->binary.at.decoder);
 	buf_fini(&fetch->binary.step);
@@ -64,7 +64,7 @@ size_t session_fetch_bytes(const struct imap_session *session)
 		return 0;
 	return (fetch->uids.count + fetch->asked.count) *
 		       sizeof(struct uid_range) +
-	       arena_used(&fetch->rows_arena) + arena_used(&fetch->read_arena) +
+	       arena_used(&fetch->rows_arena) + arena_used(&fetch->read.arena) +
 	       fetch->scratch.cap + fetch->filter.held.cap;
 }
 
@@ -366,6 +366,8 @@ static void ask_rows(struct imap_session *session, uint32_t from)
 	session->ask.rows.changed_since =
 		!fetch->then && args->has_changedsince ? args->changedsince : 0;
 	session->ask.rows.want = fetch->want;
+	session->ask.rows.wide = !fetch->sets_seen &&
+				 session_window(session) > IMAP_READ_OCTETS_MAX;
 	session_ask(session, rows_answered);
 }
 

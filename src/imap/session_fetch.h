@@ -52,6 +52,15 @@ enum fetch_stage {
 	FETCH_DECODE, /* its literal: decoded octets */
 };
 
+/* One READ and its answer. */
+struct fetch_read {
+	struct arena arena;
+	struct imap_read_piece *pieces;
+	size_t count;
+	size_t next;     /* after the piece that was taken last */
+	size_t reserved; /* imap_port.reserve_read */
+};
+
 struct session_fetch {
 	const struct imap_fetch_item *items; /* with what is implied */
 	size_t item_count;
@@ -80,9 +89,7 @@ struct session_fetch {
 	const struct mime_part *root; /* NULL: not decoded yet */
 	size_t root_size;             /* bytes of its encoded form */
 
-	struct arena read_arena; /* of one READ */
-	struct imap_read_piece *pieces;
-	size_t piece_count;
+	struct fetch_read read;
 
 	enum fetch_stage stage;
 	uint64_t offset; /* in the message: next octet to read */
@@ -137,6 +144,9 @@ must_use bool fetch_root_ready(struct imap_session *session);
 
 /* The row was told or left out: its structure is freed. */
 void fetch_next_row(struct imap_session *session);
+
+/* Frees the answer and its reservation. */
+void fetch_read_fini(struct imap_session *session, struct fetch_read *read);
 
 /* The command holds no large structure any more. */
 void fetch_release_share(struct imap_session *session);

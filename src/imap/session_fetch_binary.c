@@ -83,7 +83,7 @@ static uint64_t read_max(const struct fetch_binary *binary)
 {
 	uint64_t left = binary->end - binary->at.decoded;
 
-	return 2 * lower_of(left, IMAP_READ_OCTETS_MAX) + BINARY_STEP;
+	return 2 * lower_of(left, IMAP_READ_WIDE_MAX) + BINARY_STEP;
 }
 
 /* Decodes to the end of the window or of the part: FETCH_SUPPLY_END. */

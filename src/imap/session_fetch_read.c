@@ -4,8 +4,8 @@
  *
  * What an item needs is taken from the pieces at hand, or asked for together
  * with what the next items and rows will need (plan), up to
- * IMAP_READ_OCTETS_MAX at once. Only one row's structure is kept decoded: it
- * can be many times larger than its message.
+ * IMAP_READ_OCTETS_MAX at once, or more from a distant replica. Only one row's
+ * structure is kept decoded: it can be many times larger than its message.
  */
 #include "base/panic.h"
 #include "imap/session_fetch.h"
@@ -28,8 +28,12 @@
 
 /* A READ being put together. */
 struct plan {
+	struct fetch_read *read;
+	size_t pieces_max;
 	uint64_t octets; /* that it may still ask for */
 	size_t work;     /* done for it */
+	size_t work_max;
+	struct arena arena; /* of one structure */
 };
 
 bool fetch_item_is_filter(const struct imap_fetch_item *item)
@@ -260,12 +264,18 @@ const struct mime_part *fetch_root(const struct session_fetch *fetch)
 
 /* ---- pieces ---- */
 
-/* What is at hand from `offset` on of the row's body; NULL: nothing. */
+/*
+ * The piece at `offset` of the row's body, or NULL. Pieces are mostly taken in
+ * their order.
+ */
 static const struct imap_read_piece *at_hand(const struct session_fetch *fetch,
 					     uint64_t offset)
 {
-	for (size_t i = 0; i < fetch->piece_count; i++) {
-		const struct imap_read_piece *piece = &fetch->pieces[i];
+	const struct fetch_read *read = &fetch->read;
+
+	for (size_t i = 0; i < read->count; i++) {
+		const struct imap_read_piece *piece =
+			&read->pieces[(read->next + i) % read->count];
 
 		if (piece->offset == offset &&
 		    sha256_eq(&piece->body, &row_of(fetch)->body))
@@ -275,28 +285,35 @@ static const struct imap_read_piece *at_hand(const struct session_fetch *fetch,
 }
 
 /*
- * Adds a piece to the plan; false: the plan is full. Only the first is cut to
- * size: the block in which a piece ends is read again for the next.
+ * Adds a range to the plan; false: the plan is full. Only the first is cut to
+ * size: the block in which a range ends is read again for the next.
  */
-static bool plan_piece(struct session_fetch *fetch, const struct sha256 *body,
-		       uint64_t offset, uint64_t end, uint64_t *budget)
+static bool plan_range(struct plan *plan, const struct sha256 *body,
+		       uint64_t offset, uint64_t end)
 {
-	uint64_t len = end - offset;
+	struct fetch_read *read = plan->read;
 
 	if (offset >= end)
 		return true;
-	if (fetch->piece_count == IMAP_READ_PIECES_MAX ||
-	    (fetch->piece_count > 0 && len + PLAN_SPARE > *budget))
+	if (read->count > 0 && end - offset + PLAN_SPARE > plan->octets)
 		return false;
-	if (len > *budget)
-		len = *budget;
-	fetch->pieces[fetch->piece_count++] = (struct imap_read_piece){
-		.body = *body,
-		.offset = offset,
-		.len = (uint32_t)len,
-	};
-	*budget -= len;
-	return offset + len == end;
+	while (offset < end && plan->octets > 0 &&
+	       read->count < plan->pieces_max) {
+		uint64_t len = end - offset;
+
+		if (len > IMAP_READ_OCTETS_MAX)
+			len = IMAP_READ_OCTETS_MAX;
+		if (len > plan->octets)
+			len = plan->octets;
+		read->pieces[read->count++] = (struct imap_read_piece){
+			.body = *body,
+			.offset = offset,
+			.len = (uint32_t)len,
+		};
+		plan->octets -= len;
+		offset += len;
+	}
+	return offset == end;
 }
 
 /*
@@ -347,58 +364,109 @@ static bool is_planned(const struct imap_fetch_item *item,
 	       !(item->partial && item->offset > 0);
 }
 
-/* The row's items from `item` on; false: the plan is full. */
-static bool plan_items(struct session_fetch *fetch, const struct imap_row *row,
+/* False: the plan is full. */
+static bool plan_items(struct plan *plan, const struct imap_row *row,
 		       const struct mime_part *root, size_t root_size,
-		       size_t item, struct plan *plan)
+		       const struct imap_fetch_item *items, size_t count)
 {
-	for (; item < fetch->item_count; item++) {
-		const struct imap_fetch_item *what = &fetch->items[item];
+	for (size_t i = 0; i < count; i++) {
+		const struct imap_fetch_item *what = &items[i];
 		struct mail_range range;
 
-		if (plan->work > PLAN_WORK_MAX)
+		if (plan->work > plan->work_max)
 			return false;
 		plan->work += fetch_item_cost(what, root_size);
 		if (!imap_fetch_item_needs_body(what) ||
 		    !range_of(row, root, what, &range) ||
 		    !is_planned(what, range))
 			continue;
-		if (!plan_piece(fetch, &row->body, range.offset,
-				range.offset + range.len, &plan->octets))
+		if (!plan_range(plan, &row->body, range.offset,
+				range.offset + range.len))
 			return false;
 	}
 	return true;
 }
 
-/* Their cached structures are decoded for this alone, one at a time. */
-static void plan_next_rows(struct session_fetch *fetch, struct plan *plan)
+/* The same for a later row, whose structure is decoded for this alone. */
+static bool plan_row(struct plan *plan, const struct imap_row *row,
+		     const struct imap_fetch_item *items, size_t count)
 {
-	struct arena arena = { 0 };
-	bool more = true;
+	const struct mime_part *root = NULL;
 
-	for (size_t i = fetch->row + 1; more && i < fetch->row_count; i++) {
-		const struct imap_row *row = &fetch->rows[i];
-		const struct mime_part *root = NULL;
+	arena_clear(&plan->arena);
+	plan->work += DECODE_COST * row->structure.len;
+	if (row->structure.len &&
+	    mail_structure_decode(row->structure, &plan->arena, &root))
+		root = NULL;
+	return plan_items(plan, row, root, row->structure.len, items, count);
+}
 
-		plan->work += DECODE_COST * row->structure.len;
-		if (row->structure.len &&
-		    mail_structure_decode(row->structure, &arena, &root))
-			root = NULL;
-		more = plan_items(fetch, row, root, row->structure.len, 0,
-				  plan);
-		arena_clear(&arena);
-	}
-	arena_fini(&arena);
+/* What follows the item under way. */
+static void plan_ahead(const struct imap_session *session, struct plan *plan)
+{
+	const struct session_fetch *fetch = session->fetch;
+	size_t item = fetch->item + 1;
+
+	if (!plan_items(plan, row_of(fetch), fetch->root, fetch->root_size,
+			fetch->items + item, fetch->item_count - item))
+		return;
+	for (size_t i = fetch->row + 1; i < fetch->row_count; i++)
+		if (!plan_row(plan, &fetch->rows[i], fetch->items,
+			      fetch->item_count))
+			return;
+}
+
+/* Memory for a READ of `bytes`, as far as there is some. */
+static void reserve(struct imap_session *session, struct fetch_read *read,
+		    size_t bytes)
+{
+	size_t extra =
+		bytes > IMAP_READ_OCTETS_MAX ? bytes - IMAP_READ_OCTETS_MAX : 0;
+
+	if (extra != read->reserved)
+		read->reserved =
+			session->port->reserve_read(session->port, extra);
+}
+
+void fetch_read_fini(struct imap_session *session, struct fetch_read *read)
+{
+	reserve(session, read, 0);
+	arena_fini(&read->arena);
+	*read = (struct fetch_read){ 0 };
+}
+
+/* Drops the last answer. If most of it was unused, the next one is small. */
+static struct plan plan_begin(struct imap_session *session)
+{
+	struct fetch_read *read = &session->fetch->read;
+	size_t window =
+		read->next < read->count / 2 ? 0 : session_window(session);
+	struct plan plan = { .read = read };
+	size_t scale;
+
+	reserve(session, read,
+		window < IMAP_READ_WIDE_MAX ? window : IMAP_READ_WIDE_MAX);
+	scale = 1 + read->reserved / IMAP_READ_OCTETS_MAX;
+	plan.octets = scale * IMAP_READ_OCTETS_MAX;
+	plan.pieces_max = scale * IMAP_READ_PIECES_MAX;
+	plan.work_max = (scale + 1) / 2 * PLAN_WORK_MAX;
+	MUST(plan.pieces_max <= IMAP_READ_WIDE_PIECES_MAX);
+	arena_clear(&read->arena);
+	read->pieces = arena_alloc(&read->arena,
+				   plan.pieces_max * sizeof(*read->pieces));
+	read->count = 0;
+	read->next = 0;
+	return plan;
 }
 
 /* What fails as a whole fails for each piece. */
 static void read_answered(struct imap_session *session)
 {
-	struct session_fetch *fetch = session->fetch;
+	struct fetch_read *read = &session->fetch->read;
 	enum err err = session->ask.head.err;
 
-	for (size_t i = 0; err && i < fetch->piece_count; i++)
-		fetch->pieces[i].err = err;
+	for (size_t i = 0; err && i < read->count; i++)
+		read->pieces[i].err = err;
 	fetch_run(session);
 }
 
@@ -406,24 +474,20 @@ static void read_answered(struct imap_session *session)
 static void ask_octets(struct imap_session *session, uint64_t read_max)
 {
 	struct session_fetch *fetch = session->fetch;
-	struct plan plan = { .octets = IMAP_READ_OCTETS_MAX };
+	struct plan plan = plan_begin(session);
+	uint64_t allowed = plan.octets;
 	uint64_t end = fetch->end;
 
 	if (end - fetch->offset > read_max)
 		end = fetch->offset + read_max;
-	arena_clear(&fetch->read_arena);
-	fetch->pieces = arena_zalloc(&fetch->read_arena, IMAP_READ_PIECES_MAX,
-				     sizeof(*fetch->pieces));
-	fetch->piece_count = 0;
-	if (plan_piece(fetch, &row_of(fetch)->body, fetch->offset, end,
-		       &plan.octets) &&
-	    plan_items(fetch, row_of(fetch), fetch->root, fetch->root_size,
-		       fetch->item + 1, &plan))
-		plan_next_rows(fetch, &plan);
+	if (plan_range(&plan, &row_of(fetch)->body, fetch->offset, end))
+		plan_ahead(session, &plan);
+	arena_fini(&plan.arena);
+	reserve(session, &fetch->read, (size_t)(allowed - plan.octets));
 	session_ask_new(session, IMAP_ASK_READ);
-	session->ask.head.arena = &fetch->read_arena;
-	session->ask.read.pieces = fetch->pieces;
-	session->ask.read.count = fetch->piece_count;
+	session->ask.head.arena = &fetch->read.arena;
+	session->ask.read.pieces = fetch->read.pieces;
+	session->ask.read.count = fetch->read.count;
 	session_ask(session, read_answered);
 }
 
@@ -487,5 +551,6 @@ enum fetch_supply fetch_take(struct imap_session *session, uint64_t read_max,
 	*octets_r = slice_first(piece->octets,
 				(size_t)(fetch->end - fetch->offset));
 	fetch->offset += octets_r->len;
+	fetch->read.next = (size_t)(piece - fetch->read.pieces) + 1;
 	return FETCH_SUPPLY_OCTETS;
 }

@@ -235,6 +235,12 @@ static inline bool session_utf8(const struct imap_session *session)
 	return session->utf8_accept || session->rev2;
 }
 
+/* See imap_port.window. */
+static inline size_t session_window(const struct imap_session *session)
+{
+	return session->port->window ? session->port->window(session->port) : 0;
+}
+
 /* ---- session.c ---- */
 
 /*

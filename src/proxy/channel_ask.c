@@ -8,6 +8,7 @@
  * far end holds, else the view itself. From feature level 7 on, a STATUS ends
  * with a 1 if the size of the \Deleted messages is wanted too. From level 9 on,
  * an OPEN ends with a 1 if a read index of the directory is wanted too.
+ * From level 15 on, a ROWS ends with a 1 if it is `wide`.
  */
 #include "proxy/channel.h"
 
@@ -38,6 +39,8 @@ static void pack_rows_ask(const struct imap_ask_rows *rows, struct buf *out)
 	pack_var(out, rows->changed_since);
 	pack_var(out, rows->want);
 	channel_pack_uids(out, rows->uids);
+	if (rows->wide)
+		pack_u8(out, true);
 }
 
 static void pack_read(const struct imap_ask_read *read, struct buf *out)
@@ -186,13 +189,17 @@ static void unpack_rows_ask(struct unpack *in, struct channel_asked *asked)
 		in, IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE | IMAP_ROWS_SAVED);
 	channel_unpack_uids(in, &asked->uids);
 	rows->uids = &asked->uids;
+	if (in->rest.len > 0) {
+		in->bad |= !channel_unpack_bool(in);
+		rows->wide = true;
+	}
 }
 
 static void unpack_read(struct unpack *in, struct arena *arena,
 			struct channel_asked *asked)
 {
 	struct imap_ask_read *read = &asked->ask.read;
-	uint64_t count = unpack_var(in, IMAP_READ_PIECES_MAX);
+	uint64_t count = unpack_var(in, IMAP_READ_WIDE_PIECES_MAX);
 	uint64_t octets = 0;
 
 	read->pieces =
@@ -205,7 +212,7 @@ static void unpack_read(struct unpack *in, struct arena *arena,
 		piece->len = (uint32_t)unpack_var(in, IMAP_READ_OCTETS_MAX);
 		octets += piece->len;
 	}
-	in->bad |= octets > IMAP_READ_OCTETS_MAX;
+	in->bad |= octets > IMAP_READ_WIDE_MAX;
 }
 
 static void unpack_statuses(struct unpack *in, struct arena *arena,

@@ -432,6 +432,7 @@ enum imap_rows_want {
 };
 
 #define IMAP_ROWS_CHUNK 512                /* rows of one answer */
+#define IMAP_ROWS_WIDE_CHUNK 1024          /* the same with `wide` */
 #define IMAP_ROWS_OCTETS_MAX (1024 * 1024) /* structures of one answer */
 
 /*
@@ -446,6 +447,7 @@ struct imap_ask_rows {
 	uint32_t from;
 	uint64_t changed_since; /* only rows with a greater MODSEQ; 0: all */
 	uint32_t want;          /* enum imap_rows_want */
+	bool wide;              /* for a distant replica; feature level 15 */
 	/* answer */
 	struct imap_row *rows;
 	size_t count;
@@ -465,6 +467,13 @@ struct imap_read_piece {
 
 #define IMAP_READ_PIECES_MAX 64           /* of one ask */
 #define IMAP_READ_OCTETS_MAX (256 * 1024) /* of one ask, in all */
+
+/*
+ * The same for a distant replica, from feature level 15. No piece is longer
+ * than IMAP_READ_OCTETS_MAX.
+ */
+#define IMAP_READ_WIDE_PIECES_MAX 1024
+#define IMAP_READ_WIDE_MAX (4 * 1024 * 1024)
 
 /* Parts of bodies, from the cache or read on a worker. */
 struct imap_ask_read {

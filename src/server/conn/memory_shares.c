@@ -17,6 +17,7 @@ struct memory_user {
 	struct list waiting; /* reads; only while another one runs */
 	unsigned structures;
 	unsigned reads;
+	size_t reserved;
 	uint64_t excess;
 	uint64_t staying; /* counted bytes that an eviction would free */
 	uint64_t leaving; /* the other ones */
@@ -27,6 +28,7 @@ struct memory_shares {
 	struct tree users; /* that hold anything */
 	struct memory_stats stats;
 	uint64_t staying;
+	size_t reserved;
 	unsigned extra_turns; /* beyond the first of each user */
 };
 
@@ -92,7 +94,8 @@ static void ticket_enter(struct memory_shares *shares,
 static void ticket_leave_if_empty(struct memory_shares *shares,
 				  struct memory_ticket *ticket)
 {
-	if (ticket->structure || ticket->excess > 0 || ticket->counted > 0)
+	if (ticket->structure || ticket->excess > 0 || ticket->counted > 0 ||
+	    ticket->reserved > 0)
 		return;
 	list_remove(&ticket->link);
 	user_put(shares, ticket->user);
@@ -296,6 +299,35 @@ size_t memory_shares_spare(struct memory_shares *shares)
 	struct memory_stats stats = memory_shares_stats(shares);
 
 	return spare_of(&stats);
+}
+
+static size_t fit(size_t bytes, size_t used, size_t max)
+{
+	if (used >= max)
+		return 0;
+	return bytes < max - used ? bytes : max - used;
+}
+
+size_t memory_shares_reserve(struct memory_shares *shares,
+			     struct memory_ticket *ticket, uint64_t user_id,
+			     size_t bytes)
+{
+	lock(shares);
+	ticket_enter(shares, ticket, user_id);
+	shares->reserved -= ticket->reserved;
+	ticket->user->reserved -= ticket->reserved;
+	if (bytes > ticket->reserved) {
+		size_t spare = spare_of(&shares->stats);
+
+		bytes = fit(bytes, shares->reserved, spare);
+		bytes = fit(bytes, ticket->user->reserved, spare / 4);
+	}
+	ticket->reserved = bytes;
+	shares->reserved += bytes;
+	ticket->user->reserved += bytes;
+	ticket_leave_if_empty(shares, ticket);
+	unlock(shares);
+	return bytes;
 }
 
 /* ---- the table ---- */

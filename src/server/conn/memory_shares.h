@@ -66,9 +66,10 @@ struct memory_ticket {
 	/* the table's own */
 	struct memory_user *user; /* NULL: it holds nothing */
 	bool structure;
-	bool leaving;   /* its bytes are about to be freed */
-	size_t excess;  /* bytes above the allowance */
-	size_t counted; /* bytes of the budget */
+	bool leaving;    /* its bytes are about to be freed */
+	size_t excess;   /* bytes above the allowance */
+	size_t counted;  /* bytes of the budget */
+	size_t reserved; /* memory_shares_reserve */
 	struct list link;
 };
 
@@ -103,6 +104,15 @@ struct memory_stats memory_shares_stats(struct memory_shares *shares);
 
 /* Bytes for buffers that only save time: a quarter of the unused budget. */
 size_t memory_shares_spare(struct memory_shares *shares);
+
+/*
+ * Reserves up to `bytes` of the spare memory for reading ahead, in place of
+ * what the ticket has. One user gets a quarter of it. Returns the new
+ * reservation.
+ */
+size_t memory_shares_reserve(struct memory_shares *shares,
+			     struct memory_ticket *ticket, uint64_t user_id,
+			     size_t bytes);
 
 /* No ticket holds anything. *sharesp becomes NULL. */
 void memory_shares_free(struct memory_shares **sharesp);

@@ -18,6 +18,7 @@
 #include "server/imap/imap_relay.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/notify/watch.h"
+#include "server/mailbox/channel_near.h"
 #include "server/mailbox/op_append.h"
 #include "server/login/login_route.h"
 
@@ -342,6 +343,20 @@ static void port_structure_leave(struct imap_port *port)
 				     &link->structure);
 }
 
+static size_t port_window(struct imap_port *port)
+{
+	return channels_window(&link_of(port)->handle);
+}
+
+static size_t port_reserve_read(struct imap_port *port, size_t bytes)
+{
+	struct imap_link *link = link_of(port);
+
+	return memory_shares_reserve(link->loop->capacity->memory,
+				     &link->structure, link->access.user.id,
+				     bytes);
+}
+
 static void port_starttls(struct imap_port *port)
 {
 	struct imap_link *link = link_of(port);
@@ -448,6 +463,8 @@ static const struct imap_port port_table = {
 	.upload_abort = port_upload_abort,
 	.structure_enter = port_structure_enter,
 	.structure_leave = port_structure_leave,
+	.window = port_window,
+	.reserve_read = port_reserve_read,
 	.now_s = port_now_s,
 	.passes = foreign_passes,
 	.withholds = foreign_withholds,

@@ -24,6 +24,7 @@
 #include "server/mailbox/imap_copy.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/mesh/peers_distance.h"
 
 /* How often it is tried whether there are links. */
 #define FAR_LINKS_MS 20
@@ -271,6 +272,20 @@ static struct channel_near *near_find(const struct mail_handle *handle,
 			return near;
 	}
 	return NULL;
+}
+
+_Static_assert(PEER_WINDOW <= IMAP_READ_OCTETS_MAX,
+	       "older nodes get no wide requests");
+
+size_t channels_window(const struct mail_handle *handle)
+{
+	const struct channel_near *near = near_find(handle, handle->group);
+
+	if (!handle->far)
+		return 0;
+	return near ? peers_window(handle->access->loop->node->peers,
+				   near->node)
+		    : PEER_WINDOW;
 }
 
 /* The oldest of those that are not needed now. */

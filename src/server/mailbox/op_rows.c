@@ -32,9 +32,14 @@ static struct imap_ask_rows *rows_ask(struct imap_op *op)
 	return container_of(op->ask, struct imap_ask_rows, ask);
 }
 
+static size_t rows_max(const struct imap_ask_rows *ask)
+{
+	return ask->wide ? IMAP_ROWS_WIDE_CHUNK : IMAP_ROWS_CHUNK;
+}
+
 static bool is_full(const struct rows_op *op, const struct imap_ask_rows *ask)
 {
-	return ask->count == IMAP_ROWS_CHUNK || op->left == 0 ||
+	return ask->count == rows_max(ask) || op->left == 0 ||
 	       op->octets >= IMAP_ROWS_OCTETS_MAX;
 }
 
@@ -127,8 +132,8 @@ static void fill(struct rows_op *op, struct store_txn *txn)
 	struct imap_ask_rows *ask = rows_ask(&op->op);
 	bool is_first = ask->from <= 1;
 
-	ask->rows = arena_zalloc(ask->ask.arena, IMAP_ROWS_CHUNK,
-				 sizeof(*ask->rows));
+	ask->rows =
+		arena_zalloc(ask->ask.arena, rows_max(ask), sizeof(*ask->rows));
 	ask->next = ask->from;
 	if (fill_changed(op, txn, is_first ? ROWS_SCAN_MAX : ROWS_INDEX_PROBE))
 		return;
