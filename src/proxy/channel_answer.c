@@ -69,6 +69,8 @@ static void pack_status(const struct imap_ask_status *status, struct buf *out)
 	pack_var(out, status->uidnext);
 	if (status->items & IMAP_STATUS_DELETED_STORAGE)
 		pack_var(out, status->deleted_size);
+	if (status->wants_directory_index)
+		pack_var(out, status->directory_index);
 }
 
 static void pack_statuses(const struct imap_ask_statuses *statuses,
@@ -263,6 +265,8 @@ static void unpack_status(struct unpack *in, struct imap_ask_status *status)
 	status->uidnext = (uint32_t)unpack_var(in, UINT32_MAX);
 	if (status->items & IMAP_STATUS_DELETED_STORAGE)
 		status->deleted_size = unpack_var(in, UINT64_MAX);
+	if (status->wants_directory_index)
+		status->directory_index = unpack_var(in, UINT64_MAX);
 }
 
 static void unpack_usage(struct unpack *in, struct imap_quota *usage)

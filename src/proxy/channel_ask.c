@@ -19,6 +19,10 @@
 
 #define AS(ask, type) container_of(ask, struct type, ask)
 
+/* The last byte of a STATUS, which is left out if it is 0. */
+#define STATUS_DELETED_SIZE 1
+#define STATUS_DIRECTORY_INDEX 2 /* CHANNEL_LEVEL_EARLY_STATUS */
+
 /* ---- encoding ---- */
 
 static void pack_sync(const struct imap_ask_sync *sync,
@@ -51,6 +55,19 @@ static void pack_read(const struct imap_ask_read *read, struct buf *out)
 		pack_var(out, read->pieces[i].offset);
 		pack_var(out, read->pieces[i].len);
 	}
+}
+
+static void pack_status_ask(const struct imap_ask_status *status,
+			    struct buf *out)
+{
+	uint8_t bits = 0;
+
+	if (status->items & IMAP_STATUS_DELETED_STORAGE)
+		bits |= STATUS_DELETED_SIZE;
+	if (status->wants_directory_index)
+		bits |= STATUS_DIRECTORY_INDEX;
+	if (bits)
+		pack_u8(out, bits);
 }
 
 static void pack_statuses(const struct imap_ask_statuses *statuses,
@@ -106,9 +123,7 @@ static void pack_kind(struct imap_ask *ask, const struct imap_view *base,
 		pack_statuses(AS(ask, imap_ask_statuses), out);
 		break;
 	case CHANNEL_STATUS:
-		if (AS(ask, imap_ask_status)->items &
-		    IMAP_STATUS_DELETED_STORAGE)
-			pack_u8(out, true);
+		pack_status_ask(AS(ask, imap_ask_status), out);
 		break;
 	case CHANNEL_QUOTA:
 		pack_var(out, AS(ask, imap_ask_quota)->root_id);
@@ -215,6 +230,20 @@ static void unpack_read(struct unpack *in, struct arena *arena,
 	in->bad |= octets > IMAP_READ_WIDE_MAX;
 }
 
+static void unpack_status_ask(struct unpack *in, struct imap_ask_status *status)
+{
+	uint8_t bits;
+
+	if (in->rest.len == 0)
+		return;
+	bits = unpack_u8(in);
+	in->bad |= bits == 0 ||
+		   bits > (STATUS_DELETED_SIZE | STATUS_DIRECTORY_INDEX);
+	if (bits & STATUS_DELETED_SIZE)
+		status->items = IMAP_STATUS_DELETED_STORAGE;
+	status->wants_directory_index = bits & STATUS_DIRECTORY_INDEX;
+}
+
 static void unpack_statuses(struct unpack *in, struct arena *arena,
 			    struct imap_ask_statuses *statuses)
 {
@@ -306,10 +335,7 @@ static void unpack_kind(struct unpack *in, struct arena *arena,
 		unpack_statuses(in, arena, &asked->ask.statuses);
 		break;
 	case CHANNEL_STATUS:
-		if (in->rest.len > 0) {
-			in->bad |= !channel_unpack_bool(in);
-			asked->ask.status.items = IMAP_STATUS_DELETED_STORAGE;
-		}
+		unpack_status_ask(in, &asked->ask.status);
 		break;
 	case CHANNEL_QUOTA:
 		asked->ask.quota.root_id = unpack_var(in, UINT64_MAX);

@@ -396,6 +396,9 @@ struct imap_ask_status {
 	struct imap_ask ask;
 	struct slice name;
 	uint32_t items; /* enum imap_status_item */
+	/* As in imap_ask_open, from feature level 15. */
+	bool wants_directory_index;
+	uint64_t directory_index;
 	/* answer; RECENT is always 0 */
 	uint64_t messages;
 	uint64_t unseen;

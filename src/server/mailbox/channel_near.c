@@ -491,9 +491,12 @@ static void find_route(struct far *far)
 				   far->nodes, CHANNEL_NODES_MAX);
 }
 
-/* An early OPEN (op_open.c) gets one try: the ordinary one follows it. */
+/* An early OPEN or STATUS gets one try: the ordinary one follows it. */
 static bool is_early(struct imap_ask *ask)
 {
+	if (ask->kind == IMAP_ASK_STATUS)
+		return container_of(ask, struct imap_ask_status, ask)
+			->wants_directory_index;
 	return ask->kind == IMAP_ASK_OPEN &&
 	       container_of(ask, struct imap_ask_open, ask)
 		       ->wants_directory_index;

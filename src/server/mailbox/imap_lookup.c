@@ -120,6 +120,32 @@ bool imap_lookup_remote(struct flow *flow)
 	       channel_is_far(op->access, op->group);
 }
 
+static void both_served(struct read_pair *pair)
+{
+	struct flow *flow = pair->owner;
+	struct imap_lookup *lookup = flow->owner;
+
+	*lookup->directory_index =
+		pair->reads[0].err ? 0 : pair->reads[0].index;
+	lookup->op.has_index = true;
+	lookup->op.index_err = pair->reads[1].err;
+	flow_resume(flow, ERR_NONE);
+}
+
+struct flow_next imap_lookup_serve(struct flow *flow, uint64_t *index_r,
+				   unsigned next)
+{
+	struct imap_lookup *lookup = flow->owner;
+	struct replica *directory = node_directory(flow->node);
+
+	if (!directory || !lookup->op.replica)
+		return flow_go(flow, next);
+	lookup->directory_index = index_r;
+	read_pair_begin(&lookup->pair, directory, lookup->op.replica,
+			flow->home, flow, both_served);
+	return flow_wait(next);
+}
+
 bool imap_lookup_is_current(const struct imap_lookup *lookup, uint64_t index)
 {
 	struct replica *directory =

@@ -18,8 +18,9 @@ struct imap_lookup {
 	struct slice name; /* set by the operation */
 	struct imap_found found;
 	struct read_pair pair;
-	struct store_env *env; /* of the directory, at the early lookup */
-	uint64_t applied;      /* likewise */
+	struct store_env *env;     /* of the directory, at the early lookup */
+	uint64_t applied;          /* likewise */
+	uint64_t *directory_index; /* imap_lookup_serve */
 };
 
 /*
@@ -43,6 +44,13 @@ extern const struct flow_table imap_look_up;
  * imap_lookup_is_current has confirmed it.
  */
 must_use bool imap_lookup_remote(struct flow *flow);
+
+/*
+ * The serving node's part: takes both read indexes, for imap_choose_copy.
+ * `*index_r` gets the directory's, unless that fails.
+ */
+must_use struct flow_next imap_lookup_serve(struct flow *flow,
+					    uint64_t *index_r, unsigned next);
 
 /* `index`: a read index of the directory, taken after the lookup; 0: none. */
 must_use bool imap_lookup_is_current(const struct imap_lookup *lookup,

@@ -81,18 +81,6 @@ static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
 	return status.sealed ? ERR_NOTFOUND : ERR_NONE;
 }
 
-static void both_are_read(struct read_pair *pair)
-{
-	struct flow *flow = pair->owner;
-	struct imap_op *op = flow->owner;
-
-	open_ask(op)->directory_index =
-		pair->reads[0].err ? 0 : pair->reads[0].index;
-	op->has_index = true;
-	op->index_err = pair->reads[1].err;
-	flow_resume(flow, ERR_NONE);
-}
-
 enum {
 	EARLY,
 	CONFIRM,
@@ -145,14 +133,11 @@ static struct flow_next serve(struct flow *flow)
 {
 	struct open_op *open = flow->owner;
 	struct imap_op *op = &open->lookup.op;
-	struct replica *directory = node_directory(flow->node);
 
 	open_ask(op)->mailbox_id = op->mailbox;
-	if (!open_ask(op)->wants_directory_index || !directory || !op->replica)
+	if (!open_ask(op)->wants_directory_index)
 		return flow_go(flow, CHOOSE);
-	read_pair_begin(&open->lookup.pair, directory, op->replica, flow->home,
-			flow, both_are_read);
-	return flow_wait(CHOOSE);
+	return imap_lookup_serve(flow, &open_ask(op)->directory_index, CHOOSE);
 }
 
 static struct flow_next choose(struct flow *flow)

@@ -1,5 +1,6 @@
 /*
- * STATUS of a mailbox that need not be selected.
+ * STATUS of a mailbox that need not be selected. Without a replica it is first
+ * sent early, like OPEN (op_open.c).
  *
  * Without a majority old numbers are told, as if nothing had happened: clients
  * take a refusal for a mailbox that is no more.
@@ -7,6 +8,8 @@
 #include "server/mailbox/op_status.h"
 
 #include "cluster/directory/quota.h"
+#include "proxy/channel.h"
+#include "server/mailbox/channel_near.h"
 #include "server/mailbox/imap_copy.h"
 #include "server/mailbox/imap_lookup.h"
 #include "node/core/node.h"
@@ -40,30 +43,55 @@ static enum err read_counts(struct flow *flow, struct store_txn *txn)
 }
 
 enum {
+	EARLY,
+	CONFIRM,
 	FIND,
 	CHOOSE,
 	COUNT,
 };
 
-/* RFC 4314 section 4: STATUS needs "r". */
-static struct flow_next find(struct flow *flow)
+static struct flow_next send_early(struct flow *flow)
 {
 	struct imap_lookup *lookup = flow->owner;
 	struct imap_ask_status *ask = status_ask(flow->owner);
 
 	if (lookup->op.access->serves_channel)
-		return flow_call(flow, &imap_choose_copy, COUNT);
+		return ask->wants_directory_index
+			       ? imap_lookup_serve(flow, &ask->directory_index,
+						   CHOOSE)
+			       : flow_go(flow, CHOOSE);
 	lookup->name = ask->name;
+	if (node_feature_level(flow->node) < CHANNEL_LEVEL_EARLY_STATUS ||
+	    !imap_lookup_remote(flow))
+		return flow_go(flow, FIND);
+	ask->wants_directory_index = true;
+	return imap_op_far(flow, &ask->ask, CONFIRM);
+}
+
+static struct flow_next confirm(struct flow *flow)
+{
+	struct imap_lookup *lookup = flow->owner;
+	struct imap_ask_status *ask = status_ask(flow->owner);
+
+	ask->wants_directory_index = false;
+	if (!flow->err && imap_lookup_is_current(lookup, ask->directory_index))
+		return flow_go(flow, COUNT);
+	lookup->op.moved = false;
+	return flow_go(flow, FIND);
+}
+
+/* RFC 4314 section 4: STATUS needs "r". */
+static struct flow_next find(struct flow *flow)
+{
+	/* An older node would close the channel on this item. */
+	if (node_feature_level(flow->node) < DIRECTORY_LEVEL_QUOTA)
+		status_ask(flow->owner)->items &=
+			~(uint32_t)IMAP_STATUS_DELETED_STORAGE;
 	return flow_call(flow, &imap_look_up, CHOOSE);
 }
 
 static struct flow_next choose(struct flow *flow)
 {
-	struct imap_ask_status *ask = status_ask(flow->owner);
-
-	/* An older node would close the channel on this item. */
-	if (node_feature_level(flow->node) < DIRECTORY_LEVEL_QUOTA)
-		ask->items &= ~(uint32_t)IMAP_STATUS_DELETED_STORAGE;
 	return flow_call(flow, &imap_choose_copy, COUNT);
 }
 
@@ -81,7 +109,11 @@ static struct flow_next count(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[FIND] = { "find the mailbox", find, THEN(CHOOSE, COUNT) },
+	[EARLY] = { "count it early on another node", send_early,
+		    THEN(CONFIRM, FIND, CHOOSE) },
+	[CONFIRM] = { "confirm the early lookup", confirm, THEN(FIND, COUNT),
+		      TAKES_ERRORS },
+	[FIND] = { "find the mailbox", find, THEN(CHOOSE) },
 	[CHOOSE] = { "choose a replica", choose, THEN(COUNT) },
 	[COUNT] = { "read the counts", count, THEN_END },
 };
