@@ -128,6 +128,13 @@ struct imap_port {
 	void (*responded)(struct imap_port *port, enum imap_kind kind,
 			  enum imap_status_word word);
 
+	/*
+	 * The session has taken input that it had not been offered at the last
+	 * such call. Until the next call, it runs only commands that have
+	 * arrived by now. May be NULL.
+	 */
+	void (*arrived)(struct imap_port *port);
+
 	/* An ID command before the login; borrowed. May be NULL. */
 	void (*id)(struct imap_port *port, const struct imap_id *id);
 };

@@ -388,6 +388,29 @@ static void stop_if_idle(struct imap_session *session)
 			    "server is stopping");
 }
 
+/* STARTTLS discards unread input, so it is counted only after the login. */
+static void note_input(struct imap_session *session, size_t taken, size_t left)
+{
+	if (taken <= session->offered) {
+		session->offered -= taken;
+		return;
+	}
+	session->offered = session->state == IMAP_STATE_NONAUTH ? 0 : left;
+	if (session->port->arrived)
+		session->port->arrived(session->port);
+}
+
+static void take_input(struct imap_session *session, struct slice *in)
+{
+	size_t before = in->len;
+	enum imap_feed event = imap_parser_feed(session->parser, in);
+
+	note_input(session, before - in->len, in->len);
+	take_event(session, event);
+	if (session->feed_ends)
+		session->offered = 0;
+}
+
 size_t imap_session_feed(struct imap_session *session, uint64_t now_ms,
 			 struct slice in)
 {
@@ -400,7 +423,7 @@ size_t imap_session_feed(struct imap_session *session, uint64_t now_ms,
 	session->feed_ends = false;
 	while (in.len && !session->feed_ends &&
 	       imap_session_wants_input(session))
-		take_event(session, imap_parser_feed(session->parser, &in));
+		take_input(session, &in);
 	stop_if_idle(session);
 	return before - in.len;
 }

@@ -147,6 +147,7 @@ struct imap_session {
 	bool administers; /* imap_session_administer */
 	bool compressed;
 	bool feed_ends; /* the following bytes belong to another layer */
+	size_t offered; /* unread bytes that preceded imap_port.arrived */
 
 	struct fetch_memory *fetch_memory; /* may be NULL */
 	struct session_mailbox mailbox;

@@ -439,6 +439,12 @@ static void port_responded(struct imap_port *port, enum imap_kind kind,
 	link->began_us = 0;
 	link->access.outage.directory = false;
 	link->access.outage.group = 0;
+	index_reuse_end_command(&link->handle.indexes);
+}
+
+static void port_arrived(struct imap_port *port)
+{
+	index_reuse_forget(&link_of(port)->handle.indexes);
 }
 
 /* A session whose connection is gone does not know why. */
@@ -477,6 +483,7 @@ static const struct imap_port port_table = {
 	.finished = port_finished,
 	.began = port_began,
 	.responded = port_responded,
+	.arrived = port_arrived,
 	.bye = port_bye,
 	.id = port_id,
 };

@@ -549,6 +549,7 @@ struct flow_next imap_op_far(struct flow *flow, struct imap_ask *ask,
 	far->group = group;
 	far->mailbox = op->mailbox;
 	op->elsewhere = true;
+	index_reuse_begin_mail(&op->handle->indexes, flow->node);
 	/* An ESEARCH waits for an outage once, not for each mailbox. */
 	far->takes_old = ask->kind == IMAP_ASK_SEARCH_IN &&
 			 op->access->outage.group == group;

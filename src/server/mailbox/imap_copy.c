@@ -117,6 +117,12 @@ static struct flow_next refresh(struct flow *flow)
 		op->stale = true;
 		return read_here(flow, op);
 	}
+	if (!op->handle->detoured &&
+	    index_reuse_covers(&op->handle->indexes, flow->node, op->group)) {
+		op->stale = false;
+		return read_here(flow, op);
+	}
+	index_reuse_begin_mail(&op->handle->indexes, flow->node);
 	return flow_read_index(flow, op->group, TRY_OTHERS);
 }
 
@@ -127,6 +133,8 @@ static struct flow_next try_others(struct flow *flow)
 	bool detours = op->handle->detoured && !is_about_selected(op);
 
 	op->stale = flow->err != ERR_NONE;
+	if (!op->stale)
+		index_reuse_record(&op->handle->indexes, flow->node, op->group);
 	if (!detours && (!op->stale || op->access->takes_old))
 		return read_here(flow, op);
 	if (op->access->serves_channel)

@@ -68,6 +68,9 @@ static struct flow_next guess(struct flow *flow)
 	struct replica *directory = node_directory(flow->node);
 
 	op->replica = NULL;
+	if (index_reuse_covers(&op->handle->indexes, flow->node, 0))
+		return flow_end(flow, imap_op_read_names(flow, find_mailbox));
+	index_reuse_begin_mail(&op->handle->indexes, flow->node);
 	if (look_up_early(flow, directory) &&
 	    !channel_is_far(op->access, op->group))
 		op->replica = node_replica(flow->node, op->group);
@@ -89,6 +92,7 @@ static struct flow_next confirm(struct flow *flow)
 		PROBE("lookup: the early lookup is repeated");
 		return flow_check(flow, read->err, FIND);
 	}
+	index_reuse_record(&op->handle->indexes, flow->node, 0);
 	op->has_index = node_replica(flow->node, op->group) == op->replica;
 	op->index_err = lookup->pair.reads[1].err;
 	return flow_end(flow, ERR_NONE);
@@ -99,6 +103,8 @@ static struct flow_next find(struct flow *flow)
 	struct imap_lookup *lookup = flow->owner;
 
 	lookup->op.stale = flow->err != ERR_NONE;
+	if (!flow->err)
+		index_reuse_record(&lookup->op.handle->indexes, flow->node, 0);
 	return flow_end(flow, imap_op_read_names(flow, find_mailbox));
 }
 
@@ -148,9 +154,12 @@ struct flow_next imap_lookup_serve(struct flow *flow, uint64_t *index_r,
 
 bool imap_lookup_is_current(const struct imap_lookup *lookup, uint64_t index)
 {
-	struct replica *directory =
-		node_directory(lookup->op.access->loop->node);
+	const struct node *node = lookup->op.access->loop->node;
+	struct replica *directory = node_directory(node);
 
-	return index > 0 && index <= lookup->applied && directory &&
-	       replica_env(directory) == lookup->env;
+	if (index == 0 || index > lookup->applied || !directory ||
+	    replica_env(directory) != lookup->env)
+		return false;
+	index_reuse_record(&lookup->op.handle->indexes, node, 0);
+	return true;
 }

@@ -188,6 +188,7 @@ static void start(struct mail_handle *handle, struct imap_ask *ask,
 	struct server_loop *loop = handle->access->loop;
 
 	MUST(ask->kind < ARRAY_LEN(types) && (type || types[ask->kind]));
+	index_reuse_begin_request(&handle->indexes, ask->kind);
 	request->handle = handle;
 	request->ask = ask;
 	request->type = type ? type : types[ask->kind];
@@ -242,7 +243,12 @@ enum {
 
 static struct flow_next refresh(struct flow *flow)
 {
-	return flow_read_index(flow, 0, NOTE_STALE);
+	struct imap_op *op = flow->owner;
+
+	if (!index_reuse_covers(&op->handle->indexes, flow->node, 0))
+		return flow_read_index(flow, 0, NOTE_STALE);
+	op->stale = false;
+	return flow_end(flow, ERR_NONE);
 }
 
 static struct flow_next note_stale(struct flow *flow)
@@ -250,6 +256,8 @@ static struct flow_next note_stale(struct flow *flow)
 	struct imap_op *op = flow->owner;
 
 	op->stale = flow->err != ERR_NONE;
+	if (!op->stale)
+		index_reuse_record(&op->handle->indexes, flow->node, 0);
 	return flow_end(flow, ERR_NONE);
 }
 

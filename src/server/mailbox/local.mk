@@ -69,6 +69,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mailbox/op_statuses.c \
 	src/server/mailbox/op_store.c \
 	src/server/mailbox/op_sync.c \
+	src/server/mailbox/pipeline/index_reuse.c \
+	src/server/mailbox/pipeline/index_reuse.h \
 	src/server/mailbox/sort_cache.c \
 	src/server/mailbox/sort_cache.h \
 	src/server/mailbox/sort_file.c \

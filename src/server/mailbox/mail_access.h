@@ -20,6 +20,7 @@
 #include "imap/request/ask.h"
 #include "server/conn/loop.h"
 #include "server/login/client_login.h"
+#include "server/mailbox/pipeline/index_reuse.h"
 
 /* The feature level of the requests SORT and SEARCH_IN. */
 #define IMAP_LEVEL_SORT 8
@@ -130,7 +131,10 @@ struct mail_handle {
 
 	struct save *save;       /* uploads for the next APPEND */
 	uint64_t save_began;     /* a mark of loop->directory_reads */
+	uint64_t save_arrivals;  /* indexes.arrivals at that time */
 	struct list_names *list; /* of a LIST that has more slices */
+
+	struct index_reuse indexes;
 
 	/* Of the request under way */
 	bool rerouted; /* it has met a move (imap_reroute.h) */

@@ -77,6 +77,7 @@ enum err append_upload_begin(struct mail_handle *handle, struct slice name,
 		handle->save = mail_save_new(node, access->loop->io);
 		handle->save_began =
 			shared_reads_mark(&access->loop->directory_reads);
+		handle->save_arrivals = handle->indexes.arrivals;
 		save_add_group(handle->save, found.group);
 	}
 	upload = (struct imap_upload *)save_begin(handle->save, size);
@@ -161,11 +162,15 @@ enum {
 	REPORT,
 };
 
+/* A shared read index may be older than input that came after save_began. */
 static void directory_is_current(struct task *task)
 {
 	struct append_op *op =
 		container_of(task, struct append_op, directory.task);
 
+	if (!op->directory.err &&
+	    op->op.handle->indexes.arrivals == op->op.handle->save_arrivals)
+		index_reuse_record(&op->op.handle->indexes, op->flow->node, 0);
 	flow_resume(op->flow, op->directory.err ? ERR_UNAVAILABLE : ERR_NONE);
 }
 
@@ -177,6 +182,8 @@ static struct flow_next refresh(struct flow *flow)
 	MUST(op->op.handle->save);
 	end_uploading(op->op.access);
 	op->flow = flow;
+	if (index_reuse_covers(&op->op.handle->indexes, flow->node, 0))
+		return flow_go(flow, FIND);
 	shared_reads_await(&op->op.access->loop->directory_reads,
 			   op->op.handle->save_began, &op->directory,
 			   directory_is_current);

@@ -147,7 +147,7 @@ enum {
 
 static struct flow_next refresh(struct flow *flow)
 {
-	return flow_read_index(flow, 0, FIND);
+	return imap_op_refresh(flow, FIND);
 }
 
 static struct flow_next find(struct flow *flow)
@@ -155,7 +155,8 @@ static struct flow_next find(struct flow *flow)
 	struct copy_op *op = flow->owner;
 	struct imap_ask_copy *ask = copy_ask(op);
 	const struct uidset *done = &ask->source;
-	enum err err = imap_op_read_names(flow, find_target);
+	enum err err = op->op.stale ? ERR_UNAVAILABLE
+				    : imap_op_read_names(flow, find_target);
 
 	if (err)
 		return flow_end(flow, err);
