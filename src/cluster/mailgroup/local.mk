@@ -53,6 +53,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_row.h \
 	src/cluster/mailgroup/mailgroup_shared_seen.c \
 	src/cluster/mailgroup/mailgroup_store.c \
+	src/cluster/mailgroup/mailgroup_stores.c \
+	src/cluster/mailgroup/mailgroup_stores.h \
 	src/cluster/mailgroup/mailgroup_structures.c \
 	src/cluster/mailgroup/mailgroup_structures.h \
 	src/cluster/mailgroup/mailgroup_usage.c \

@@ -44,6 +44,7 @@ void mailgroup_apply_append(struct mailgroup_apply *a);
 void mailgroup_apply_deliver(struct mailgroup_apply *a);
 void mailgroup_apply_deliver_window(struct mailgroup_apply *a);
 void mailgroup_apply_store(struct mailgroup_apply *a);
+void mailgroup_apply_stores(struct mailgroup_apply *a);
 void mailgroup_apply_expunge(struct mailgroup_apply *a);
 void mailgroup_apply_expunge_keep(struct mailgroup_apply *a);
 void mailgroup_apply_copy(struct mailgroup_apply *a);

@@ -18,6 +18,7 @@
 #include "cluster/mailgroup/mailgroup_filter.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_replace.h"
+#include "cluster/mailgroup/mailgroup_stores.h"
 #include "cluster/mailgroup/mailgroup_result.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
@@ -621,6 +622,7 @@ CHECK_DEFINE(records)
 #define filter_check mailgroup_filter_check
 #define move_rows_check mailgroup_move_rows_check
 #define replace_check mailgroup_replace_check
+#define stores_check mailgroup_stores_check
 
 static enum err deliver_window_check(struct slice body, struct arena *arena,
 				     struct command_holders *holders_r)

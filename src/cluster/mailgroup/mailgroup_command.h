@@ -93,7 +93,8 @@ enum mailgroup_space {
 	X(RESTORE_ALL, 160, 11, KEEPS, restore, restore, no_bodies)          \
 	X(SHARE_SEEN, 161, 12, KEEPS, share_seen, share_seen, no_bodies)     \
 	X(STRUCTURES, 162, 12, GROWS, structures, no_fields, no_bodies)      \
-	X(INDEX_BODIES, 163, 14, GROWS, index_bodies, no_fields, no_bodies)
+	X(INDEX_BODIES, 163, 14, GROWS, index_bodies, no_fields, no_bodies)  \
+	X(STORES, 164, 15, FREES, stores, stores, no_bodies)
 /* clang-format on */
 
 /* From this level a command may carry its one body inline (command.h). */

@@ -7,6 +7,7 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_replace.h"
+#include "cluster/mailgroup/mailgroup_stores.h"
 #include "cluster/plan/describe_adopt.h"
 #include "cluster/plan/describe_dav.h"
 #include "cluster/plan/describe_fields.h"
@@ -165,6 +166,23 @@ static enum err store(struct slice body, struct arena *arena, struct buf *out)
 	if (!err && command.conditional)
 		json_number(out, "unchangedsince", command.unchangedsince);
 	uidset_fini(&command.uids);
+	return err;
+}
+
+static enum err stores(struct slice body, struct arena *arena, struct buf *out)
+{
+	struct mailgroup_stores command;
+	enum err err = mailgroup_stores_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	json_array_begin(out, "stores");
+	for (size_t i = 0; !err && i < command.count; i++) {
+		json_object_begin(out, NULL);
+		err = store(command.bodies[i], arena, out);
+		json_object_end(out);
+	}
+	json_array_end(out);
 	return err;
 }
 
