@@ -15,6 +15,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "imap/batch/batch.h"
 #include "imap/list_match.h"
 #include "imap/session_internal.h"
 
@@ -36,6 +37,8 @@ void session_send(struct imap_session *session, struct imap_ask *ask,
 	session->asked = ask;
 	session->resume = resume;
 	ask->promised = session->promises;
+	if (imap_ask_writes(ask->kind))
+		batch_forget_reads(session);
 	if (session->phase == PHASE_READ)
 		session->phase = PHASE_RUN;
 	session->port->ask(session->port, ask);
@@ -185,19 +188,26 @@ static void command_free(struct imap_session *session)
 	session->stopped_by_output = false;
 }
 
-/* Ready for the next command; an idle session keeps no memory for it. */
-static void next_command(struct imap_session *session)
+struct imap_parser_mode session_parser_mode(const struct imap_session *session)
 {
-	struct imap_parser_mode mode = {
+	return (struct imap_parser_mode){
 		.authenticated = session->state != IMAP_STATE_NONAUTH,
 		.utf8 = session_utf8(session),
 		.literal_plus = session->state != IMAP_STATE_NONAUTH,
 	};
+}
+
+/* Ready for the next command; an idle session keeps no memory for it. */
+static void next_command(struct imap_session *session)
+{
+	struct imap_parser_mode mode = session_parser_mode(session);
 
 	command_free(session);
 	arena_fini(&session->arena);
 	imap_parser_set_mode(session->parser, &mode);
-	imap_parser_start(session->parser, &session->arena);
+	/* The later commands of a batch have not used this parser. */
+	if (!session->batch || !session->batch->current)
+		imap_parser_start(session->parser, &session->arena);
 	session->phase = PHASE_READ;
 	session->deadline_ms =
 		session->state == IMAP_STATE_NONAUTH
@@ -260,7 +270,7 @@ void session_finish(struct imap_session *session)
 		session->bad = 0;
 	else
 		count_bad(session);
-	if (session->shutdown)
+	if (!batch_continue(session) && session->shutdown)
 		session_bye(session, IMAP_CODE_UNAVAILABLE,
 			    "server is stopping");
 }
@@ -285,9 +295,10 @@ void session_drop(struct imap_session *session)
 
 /* ---- octets ---- */
 
-static void take_command(struct imap_session *session)
+void session_begin_command(struct imap_session *session,
+			   struct imap_command *command)
 {
-	session->command = imap_parser_command(session->parser);
+	session->command = command;
 	session->phase = PHASE_RUN;
 	if (session->port->began)
 		session->port->began(session->port);
@@ -348,7 +359,8 @@ static void take_event(struct imap_session *session, enum imap_feed event)
 		session_append_body_end(session);
 		break;
 	case IMAP_FEED_DONE:
-		take_command(session);
+		session_begin_command(session,
+				      imap_parser_command(session->parser));
 		break;
 	case IMAP_FEED_LINE:
 		take_line(session);
@@ -405,6 +417,8 @@ static void take_input(struct imap_session *session, struct slice *in)
 	size_t before = in->len;
 	enum imap_feed event = imap_parser_feed(session->parser, in);
 
+	if (event == IMAP_FEED_DONE)
+		batch_gather(session, imap_parser_command(session->parser), in);
 	note_input(session, before - in->len, in->len);
 	take_event(session, event);
 	if (session->feed_ends)
@@ -612,6 +626,7 @@ static void session_clear(struct imap_session *session)
 {
 	MUST(!session->asking);
 	command_free(session);
+	batch_free(session);
 	session_unselect(session);
 	session_notify_free(session);
 	session_fetch_forget(session);
@@ -746,7 +761,8 @@ size_t imap_session_memory(const struct imap_session *session)
 	       arena_used(&session->statuses_arena) +
 	       arena_used(&session->report.arena) +
 	       ranges * sizeof(struct uid_range) +
-	       session_fetch_bytes(session) + session_contexts_bytes(session);
+	       session_fetch_bytes(session) + session_contexts_bytes(session) +
+	       batch_bytes(session);
 }
 
 bool imap_session_busy(const struct imap_session *session)

@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "imap/batch/batch.h"
 #include "imap/object_id.h"
 
 void session_fetch_free(struct imap_session *session)
@@ -21,6 +22,7 @@ void session_fetch_free(struct imap_session *session)
 
 	if (!fetch)
 		return;
+	batch_keep_bodies(session);
 	session->fetch = NULL;
 	uidset_fini(&fetch->uids);
 	uidset_fini(&fetch->asked);
@@ -368,7 +370,7 @@ static void ask_rows(struct imap_session *session, uint32_t from)
 	session->ask.rows.want = fetch->want;
 	session->ask.rows.wide = !fetch->sets_seen &&
 				 session_window(session) > IMAP_READ_OCTETS_MAX;
-	session_ask(session, rows_answered);
+	batch_ask_rows(session, rows_answered);
 }
 
 /*
@@ -523,6 +525,7 @@ void session_run_fetch(struct imap_session *session)
 		imap_partial_narrow(&args->partial, &uids);
 	session->fetch = mem_zalloc(1, sizeof(*session->fetch));
 	session->fetch->uids = uids;
+	batch_take_bodies(session);
 	if (args->has_changedsince)
 		session_enable_condstore(session);
 	fill_items(session);
@@ -550,6 +553,7 @@ void session_fetch_unasked(struct imap_session *session,
 	session_fetch_free(session); /* of a FETCH that has ended */
 	fetch = session->fetch = mem_zalloc(1, sizeof(*fetch));
 	fetch->uids = *uids;
+	batch_take_bodies(session);
 	fetch->items = items;
 	fetch->item_count = count;
 	fetch->then = then;

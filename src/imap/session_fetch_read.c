@@ -8,6 +8,7 @@
  * structure is kept decoded: it can be many times larger than its message.
  */
 #include "base/panic.h"
+#include "imap/batch/batch.h"
 #include "imap/session_fetch.h"
 #include "mail/preview.h"
 
@@ -401,6 +402,23 @@ static bool plan_row(struct plan *plan, const struct imap_row *row,
 	return plan_items(plan, row, root, row->structure.len, items, count);
 }
 
+/* The FETCH commands that the client has sent after this one. */
+static void plan_batch(const struct session_batch *batch, struct plan *plan)
+{
+	for (const struct batch_entry *it = batch->waiting;
+	     it && it->uids.count > 0; it = it->next) {
+		const struct imap_fetch *args = &it->command->fetch;
+
+		for (size_t i = 0; i < batch->rows.count; i++) {
+			const struct imap_row *row = &batch->rows.rows[i];
+
+			if (uidset_has(&it->uids, row->uid) &&
+			    !plan_row(plan, row, args->items, args->count))
+				return;
+		}
+	}
+}
+
 /* What follows the item under way. */
 static void plan_ahead(const struct imap_session *session, struct plan *plan)
 {
@@ -414,6 +432,8 @@ static void plan_ahead(const struct imap_session *session, struct plan *plan)
 		if (!plan_row(plan, &fetch->rows[i], fetch->items,
 			      fetch->item_count))
 			return;
+	if (session->batch && session->batch->covered.count > 0 && !fetch->then)
+		plan_batch(session->batch, plan);
 }
 
 /* Memory for a READ of `bytes`, as far as there is some. */

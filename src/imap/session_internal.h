@@ -155,6 +155,8 @@ struct imap_session {
 	bool left;              /* another one; the client is to hear of it */
 	struct imap_pass *pass; /* the port's; NULL until it is needed */
 
+	struct session_batch *batch; /* batch/batch.h; may be NULL */
+
 	/* the command under way */
 	struct imap_command *command;
 	struct imap_command *idle_command; /* IDLE's, outside the arena */
@@ -305,6 +307,13 @@ const char *session_completed(struct imap_session *session);
 
 /* Writes the tagged line and makes ready for the next command. */
 void session_finish(struct imap_session *session);
+
+/* Runs a command that has been read whole. */
+void session_begin_command(struct imap_session *session,
+			   struct imap_command *command);
+
+/* How commands are parsed in the present state. */
+struct imap_parser_mode session_parser_mode(const struct imap_session *session);
 
 /* Ready for a command in the present state. */
 void session_next_command(struct imap_session *session);
@@ -560,6 +569,11 @@ void session_contexts_free(struct imap_session *session);
 void session_run_store(struct imap_session *session);
 void session_run_expunge(struct imap_session *session);
 void session_run_copy(struct imap_session *session);
+
+/* Fills the request, except for its UIDs. False: the user lacks the rights. */
+must_use bool session_fill_store(const struct imap_session *session,
+				 const struct imap_store *args,
+				 struct imap_ask_store *ask);
 
 /* ---- session_append.c ---- */
 

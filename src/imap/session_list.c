@@ -9,6 +9,7 @@
  * for which that fails gets a STATUS of its own, unless it is unavailable.
  */
 #include "base/mem.h"
+#include "imap/batch/batch.h"
 #include "imap/list_match.h"
 #include "imap/session_internal.h"
 
@@ -41,7 +42,7 @@ static void ask_status(struct imap_session *session, struct slice name,
 	session_ask_new(session, IMAP_ASK_STATUS);
 	session->ask.status.name = name;
 	session->ask.status.items = items;
-	session_ask(session, resume);
+	batch_ask_status(session, resume);
 }
 
 static void status_answered(struct imap_session *session)

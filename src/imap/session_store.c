@@ -4,6 +4,7 @@
  * One ask each; what changed in the mailbox is told by session_sync.c before
  * the tagged line.
  */
+#include "imap/batch/batch.h"
 #include "imap/session_internal.h"
 
 /* For want of a majority only if there is still none. */
@@ -61,8 +62,10 @@ static void set_echo(struct imap_session *session)
 {
 	const struct imap_ask_store *answer = &session->ask.store;
 	const struct imap_store *args = &session->command->store;
+	bool owes_modseq = batch_done(session) && session->condstore &&
+			   answer->modseq_count > 0;
 
-	if (args->silent && !args->has_unchangedsince)
+	if (args->silent && !args->has_unchangedsince && !owes_modseq)
 		return;
 	uidset_copy(&session->echo, &session->store_uids);
 	uidset_remove_set(&session->echo, &answer->expunged);
@@ -110,24 +113,10 @@ static void stored(struct imap_session *session)
 	uidset_fini(&expunged);
 }
 
-static void ask_store(struct imap_session *session, uint32_t allowed)
+static void store_answered(struct imap_session *session)
 {
-	const struct imap_store *args = &session->command->store;
-	bool keywords = allowed & IMAP_FLAG_FLAGGED; /* go with "w" */
-
-	session_ask_new(session, IMAP_ASK_STORE);
-	session->ask.store.mailbox_id = session->mailbox.id;
-	session->ask.store.uids = &session->store_uids;
-	session->ask.store.op = args->op;
-	session->ask.store.flags = args->flags.flags & allowed;
-	session->ask.store.flags_mask = allowed;
-	session->ask.store.keywords_kept = !keywords;
-	session->ask.store.keywords = args->flags.keywords;
-	session->ask.store.keyword_count =
-		keywords ? args->flags.keyword_count : 0;
-	session->ask.store.conditional = args->has_unchangedsince;
-	session->ask.store.unchangedsince = args->unchangedsince;
-	session_ask(session, stored);
+	batch_store_answered(session);
+	stored(session);
 }
 
 /* One of the flags that are named may be changed; keywords go with "w". */
@@ -139,17 +128,39 @@ static bool may_store(const struct imap_store *args, uint32_t allowed)
 	       (args->flags.keyword_count && (allowed & IMAP_FLAG_FLAGGED));
 }
 
+bool session_fill_store(const struct imap_session *session,
+			const struct imap_store *args,
+			struct imap_ask_store *ask)
+{
+	uint32_t allowed = may_change(&session->mailbox);
+	bool keywords = allowed & IMAP_FLAG_FLAGGED; /* go with "w" */
+
+	ask->mailbox_id = session->mailbox.id;
+	ask->op = args->op;
+	ask->flags = args->flags.flags & allowed;
+	ask->flags_mask = allowed;
+	ask->keywords_kept = !keywords;
+	ask->keywords = args->flags.keywords;
+	ask->keyword_count = keywords ? args->flags.keyword_count : 0;
+	ask->conditional = args->has_unchangedsince;
+	ask->unchangedsince = args->unchangedsince;
+	return may_store(args, allowed);
+}
+
 void session_run_store(struct imap_session *session)
 {
 	const struct imap_store *args = &session->command->store;
-	const struct session_mailbox *mailbox = &session->mailbox;
-	uint32_t allowed = may_change(mailbox);
 
-	if (mailbox->read_only) {
+	if (batch_store_take(session)) {
+		stored(session);
+		return;
+	}
+	if (session->mailbox.read_only) {
 		refuse_read_only(session);
 		return;
 	}
-	if (!may_store(args, allowed)) {
+	session_ask_new(session, IMAP_ASK_STORE);
+	if (!session_fill_store(session, args, &session->ask.store)) {
 		session_err(session, ERR_DENIED, false);
 		return;
 	}
@@ -157,10 +168,13 @@ void session_run_store(struct imap_session *session)
 		session_enable_condstore(session);
 	if (!session_resolve(session, &args->set, &session->store_uids))
 		return;
-	if (!uidset_size(&session->store_uids))
+	if (!uidset_size(&session->store_uids)) {
 		session_ok(session);
-	else
-		ask_store(session, allowed);
+		return;
+	}
+	session->ask.store.uids = &session->store_uids;
+	batch_store_extend(session);
+	session_ask(session, store_answered);
 }
 
 /* ---- EXPUNGE ---- */
@@ -180,10 +194,20 @@ static void expunged(struct imap_session *session)
 	session_end_text(session, session_completed(session));
 }
 
+static void expunge_answered(struct imap_session *session)
+{
+	batch_expunge_answered(session);
+	expunged(session);
+}
+
 void session_run_expunge(struct imap_session *session)
 {
 	const struct session_mailbox *mailbox = &session->mailbox;
 
+	if (batch_expunge_take(session)) {
+		expunged(session);
+		return;
+	}
 	if (mailbox->read_only) {
 		refuse_read_only(session);
 		return;
@@ -206,7 +230,8 @@ void session_run_expunge(struct imap_session *session)
 	session_ask_new(session, IMAP_ASK_EXPUNGE);
 	session->ask.expunge.mailbox_id = mailbox->id;
 	session->ask.expunge.uids = &session->store_uids;
-	session_ask(session, expunged);
+	batch_expunge_extend(session);
+	session_ask(session, expunge_answered);
 }
 
 /* ---- COPY, MOVE ---- */
@@ -275,6 +300,27 @@ static void copied(struct imap_session *session)
 	uidset_fini(&copies);
 }
 
+static void prepare_copy(struct imap_session *session)
+{
+	session_ask_new(session, IMAP_ASK_COPY);
+	session->ask.copy.mailbox_id = session->mailbox.id;
+	session->ask.copy.uids = &session->store_uids;
+	session->ask.copy.target = session->command->copy.mailbox.name;
+	session->ask.copy.move = session->command->kind == IMAP_MOVE;
+}
+
+static void copy_answered(struct imap_session *session)
+{
+	if (batch_copy_answered(session)) {
+		copied(session);
+		return;
+	}
+	uidset_fini(&session->ask.copy.source);
+	uidset_fini(&session->ask.copy.copies);
+	prepare_copy(session);
+	session_ask(session, copied);
+}
+
 /* MOVE deletes: it needs the rights of STORE \Deleted and EXPUNGE. */
 static bool may_move(struct imap_session *session)
 {
@@ -296,6 +342,10 @@ void session_run_copy(struct imap_session *session)
 {
 	const struct imap_copy *args = &session->command->copy;
 
+	if (batch_copy_take(session)) {
+		copied(session);
+		return;
+	}
 	if (!may_move(session))
 		return;
 	if (!args->mailbox.valid) {
@@ -312,10 +362,7 @@ void session_run_copy(struct imap_session *session)
 	}
 	if (session_pass_copy(session))
 		return;
-	session_ask_new(session, IMAP_ASK_COPY);
-	session->ask.copy.mailbox_id = session->mailbox.id;
-	session->ask.copy.uids = &session->store_uids;
-	session->ask.copy.target = args->mailbox.name;
-	session->ask.copy.move = session->command->kind == IMAP_MOVE;
-	session_ask(session, copied);
+	prepare_copy(session);
+	batch_copy_extend(session);
+	session_ask(session, copy_answered);
 }

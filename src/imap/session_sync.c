@@ -8,6 +8,7 @@
  */
 #include "base/mem.h"
 #include "base/panic.h"
+#include "imap/batch/batch.h"
 #include "imap/session_internal.h"
 
 /* Ranges of one VANISHED line: at most 90 kB. */
@@ -126,7 +127,8 @@ static void tell_changed_row(struct imap_session *session,
 	bool own = is_own(&session->own, row->modseq);
 	bool quiet;
 
-	if (!uidset_has(&session->mailbox.view->uids, row->uid))
+	if (!uidset_has(&session->mailbox.view->uids, row->uid) ||
+	    batch_store_defers(session, row->modseq))
 		return;
 	if (!own && session_notify_mutes_flags(session) &&
 	    !uidset_has(&session->echo, row->uid))
@@ -333,10 +335,12 @@ static void tell(struct imap_session *session, bool may_expunge,
 	struct imap_view *now = sync->now;
 
 	report->view_modseq = mailbox->view->modseq;
-	report->held = false;
+	report->held = batch_hold_expunges(session, &now);
 	report->from = sync->changed_uids.count > 0;
 	report->then = then;
 	sync->now = NULL;
+	if (now->modseq != report->view_modseq)
+		batch_forget_reads(session);
 	tell_flags(session);
 	if (!may_expunge) {
 		struct imap_view *grown_view = grown(mailbox->view, now);
@@ -414,6 +418,19 @@ static void end_untold(struct imap_session *session, enum err err)
 
 static void ask_echo(struct imap_session *session);
 
+/* In a batch, the rows that a silent STORE has changed are reported here too.
+ */
+static void echo_row(struct imap_session *session, const struct imap_row *row)
+{
+	const struct imap_store *args = &session->command->store;
+
+	if (args->silent && batch_done(session) &&
+	    is_own(&session->own, row->modseq))
+		session_write_row(session, row, false);
+	else if (!args->silent || args->has_unchangedsince)
+		session_write_row(session, row, true);
+}
+
 static void echo_answered(struct imap_session *session)
 {
 	const struct imap_ask_rows *answer = &session->ask.rows;
@@ -424,7 +441,7 @@ static void echo_answered(struct imap_session *session)
 	}
 	session_name_keywords(session, answer);
 	for (size_t i = 0; i < answer->count; i++)
-		session_write_row(session, &answer->rows[i], true);
+		echo_row(session, &answer->rows[i]);
 	if (answer->next) {
 		uidset_remove(&session->echo, 1, answer->next - 1);
 		ask_echo(session);
@@ -443,7 +460,7 @@ static void ask_echo(struct imap_session *session)
 	session->ask.rows.mailbox_id = session->mailbox.id;
 	session->ask.rows.uids = &session->echo;
 	session->ask.rows.from = 1;
-	session_ask(session, echo_answered);
+	batch_ask_rows(session, echo_answered);
 }
 
 /* All news were told. */
@@ -484,6 +501,8 @@ void session_sync_end(struct imap_session *session)
 	if (session->mailbox.open && session->mailbox.dirty &&
 	    !selects(session->command) && !session_notify_mutes(session))
 		ask_sync(session, false, end_synced);
+	else if (batch_replay_sync(session))
+		end_synced(session);
 	else
 		told(session);
 }

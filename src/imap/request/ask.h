@@ -423,6 +423,7 @@ struct imap_ask_statuses {
 	struct imap_ask ask;
 	struct imap_ask_status *entries; /* all with the same items */
 	size_t count;
+	bool without_list;   /* no LIST has refreshed the directory */
 	uint64_t *mailboxes; /* the port's own: the id of each entry */
 };
 
@@ -549,7 +550,13 @@ struct imap_ask_store {
 	bool conditional; /* UNCHANGEDSINCE was given */
 	uint64_t unchangedsince;
 	bool implied; /* by FETCH: not worth a wait */
+	/*
+	 * The STOREs that the client has sent after this one. The port may
+	 * apply the first few in the same step, and marks those `done`.
+	 */
+	struct imap_ask_store *next;
 	/* answer */
+	bool done;
 	uint64_t *modseqs; /* of this STORE's own changes, in the arena */
 	size_t modseq_count;
 	struct uidset modified; /* failed the condition; uidset_fini */
@@ -576,6 +583,11 @@ struct imap_ask_copy {
 	const struct uidset *uids;
 	struct slice target;
 	bool move;
+	/*
+	 * Higher UIDs, of the commands that follow; or NULL. The port may take
+	 * them in the same atomic step. They are then part of the answer.
+	 */
+	const struct uidset *more;
 	/* answer: n-th source UID became n-th target UID */
 	uint32_t uidvalidity; /* 0: the user may not read the target */
 	struct uidset source; /* uidset_fini both */

@@ -135,6 +135,8 @@ static enum err find_target(struct flow *flow, struct store_txn *txn)
 enum {
 	REFRESH,
 	FIND,
+	COPY_MORE,
+	COPIED_MORE,
 	COPY,
 	COPIED,
 	STAGE,
@@ -166,6 +168,8 @@ static struct flow_next find(struct flow *flow)
 	if (done->count > 0) /* the chunks of a MOVE before a reroute */
 		uidset_remove(&op->rest, 1, done->ranges[done->count - 1].last);
 	op->stages = !ask->move && uidset_size(&op->rest) > MAILGROUP_ROWS_MAX;
+	if (op->found.group == op->op.group && ask->more && done->count == 0)
+		return flow_go(flow, COPY_MORE);
 	if (op->found.group == op->op.group)
 		return flow_go(flow, op->stages ? STAGE : COPY);
 	if (ask->move)
@@ -173,7 +177,7 @@ static struct flow_next find(struct flow *flow)
 	return flow_call(flow, &copy_to_group, REVEAL);
 }
 
-static struct flow_next copy(struct flow *flow)
+static struct flow_next propose_chunk(struct flow *flow, unsigned next)
 {
 	struct copy_op *op = flow->owner;
 	struct imap_ask_copy *ask = copy_ask(op);
@@ -182,14 +186,41 @@ static struct flow_next copy(struct flow *flow)
 		.target = op->found.target,
 		.move = ask->move,
 		.left_out = copy_left_out(op),
+		.uids = op->chunk,
 	};
+
+	return imap_op_propose(
+		flow, op->found.group, MAILGROUP_COPY,
+		mailgroup_copy_encode(&command, flow_command(flow)), next);
+}
+
+static struct flow_next copy_more(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+
+	uidset_copy(&op->chunk, &op->rest);
+	uidset_add_set(&op->chunk, copy_ask(op)->more);
+	return propose_chunk(flow, COPIED_MORE);
+}
+
+/* The additional messages may be the cause of a refusal, as with a quota. */
+static struct flow_next copied_more(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+
+	if (flow->err == ERR_OVERQUOTA || flow->err == ERR_LIMIT)
+		return flow_go(flow, op->stages ? STAGE : COPY);
+	uidset_clear(&op->rest);
+	return flow_check(flow, flow->err, COPIED);
+}
+
+static struct flow_next copy(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
 
 	if (!imap_op_next_chunk(&op->rest, &op->chunk))
 		return flow_end(flow, ERR_NONE);
-	command.uids = op->chunk;
-	return imap_op_propose(
-		flow, op->found.group, MAILGROUP_COPY,
-		mailgroup_copy_encode(&command, flow_command(flow)), COPIED);
+	return propose_chunk(flow, COPIED);
 }
 
 static struct flow_next copied(struct flow *flow)
@@ -306,7 +337,12 @@ static struct flow_next dropped(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the directory", refresh, THEN(FIND) },
-	[FIND] = { "find the target", find, THEN(COPY, STAGE, REVEAL) },
+	[FIND] = { "find the target", find,
+		   THEN(COPY_MORE, COPY, STAGE, REVEAL) },
+	[COPY_MORE] = { "copy or move for several commands", copy_more,
+			THEN(COPIED_MORE) },
+	[COPIED_MORE] = { "fall back to the first command", copied_more,
+			  THEN(COPY, COPIED, STAGE), TAKES_ERRORS },
 	[COPY] = { "copy or move a chunk", copy, THEN(COPIED) },
 	[COPIED] = { "note the new UIDs", copied, THEN(COPY) },
 	[STAGE] = { "stage a chunk", stage, THEN(STAGED, REVEAL) },

@@ -1,5 +1,5 @@
 /*
- * STATUS of many mailboxes at once, for LIST (RFC 5819).
+ * STATUS of many mailboxes at once, for LIST (RFC 5819) and pipelined STATUS.
  *
  * The LIST's read index of the directory serves all its batches, even if it
  * failed: each further one would take READER_SHORT_MS to fail. The request is
@@ -86,12 +86,13 @@ static enum err count_entries(struct flow *flow, struct store_txn *txn)
 }
 
 enum {
+	REFRESH,
 	FIND,
 	CHOOSE,
 	COUNT,
 };
 
-static struct flow_next find(struct flow *flow)
+static struct flow_next refresh(struct flow *flow)
 {
 	struct imap_op *op = flow->owner;
 
@@ -100,7 +101,14 @@ static struct flow_next find(struct flow *flow)
 	/* Even a node with a replica may have to send it to another. */
 	if (node_feature_level(flow->node) < CHANNEL_LEVEL_BATCHES)
 		return flow_end(flow, ERR_VERSION);
+	if (statuses_ask(op)->without_list)
+		return imap_op_refresh(flow, FIND);
 	op->stale = !op->access->listed_fresh;
+	return flow_go(flow, FIND);
+}
+
+static struct flow_next find(struct flow *flow)
+{
 	return flow_check(flow, imap_op_read_names(flow, find_mailboxes),
 			  CHOOSE);
 }
@@ -122,6 +130,7 @@ static struct flow_next read_counts(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(FIND, CHOOSE) },
 	[FIND] = { "find the mailboxes", find, THEN(CHOOSE) },
 	[CHOOSE] = { "choose a replica", choose, THEN(COUNT) },
 	[COUNT] = { "read the counts", read_counts, THEN_END },

@@ -13,9 +13,11 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cluster/mailgroup/mailgroup_stores.h"
 #include "server/mailbox/imap_copy.h"
 #include "node/core/node.h"
 #include "server/mailbox/imap_reroute.h"
+#include "server/mailbox/mail_rights.h"
 #include "server/query/query_deleted.h"
 
 /*
@@ -30,6 +32,7 @@ struct store_op {
 	uint64_t patient_until_ms; /* 0: nothing was in use yet */
 	struct uidset rest;        /* UIDs not proposed yet */
 	struct uidset chunk;
+	bool several; /* the command is a STORES */
 
 	/* EXPUNGE */
 	struct query query;
@@ -83,21 +86,37 @@ static void add_modseq(struct imap_ask_store *ask, uint64_t modseq)
 	ask->modseq_count = count + 1;
 }
 
-static enum err take_store_result(struct store_op *op, struct slice payload)
+static enum err take_one_result(struct imap_ask_store *ask,
+				struct slice payload)
 {
-	struct imap_ask_store *ask =
-		container_of(op->op.ask, struct imap_ask_store, ask);
 	struct mailgroup_store_result result = { 0 };
 	enum err err =
 		command_payload_err(mailgroup_store_result(payload, &result));
 
 	if (!err) {
+		ask->done = true;
 		add_modseq(ask, result.modseq);
 		uidset_add_set(&ask->modified, &result.modified);
 		uidset_add_set(&ask->expunged, &result.missing);
 	}
 	uidset_fini(&result.modified);
 	uidset_fini(&result.missing);
+	return err;
+}
+
+static enum err take_store_result(struct store_op *op, struct slice payload)
+{
+	struct imap_ask_store *ask =
+		container_of(op->op.ask, struct imap_ask_store, ask);
+	struct mailgroup_stores_result result;
+	enum err err;
+
+	if (!op->several)
+		return take_one_result(ask, payload);
+	err = command_payload_err(mailgroup_stores_result(payload, &result));
+	for (size_t i = 0; !err && ask && i < result.count;
+	     i++, ask = ask->next)
+		err = take_one_result(ask, result.payloads[i]);
 	return err;
 }
 
@@ -114,10 +133,10 @@ static enum mailgroup_store_mode mode_of(enum imap_store_op op)
 	return MAILGROUP_STORE_REMOVE;
 }
 
-static enum err encode_store(struct store_op *op, struct buf *out)
+static enum err encode_one(const struct store_op *op,
+			   const struct imap_ask_store *ask,
+			   const struct uidset *uids, struct buf *out)
 {
-	const struct imap_ask_store *ask =
-		container_of(op->op.ask, struct imap_ask_store, ask);
 	struct mailgroup_store command = {
 		.mailbox = ask->mailbox_id,
 		.user = op->op.access->user.id,
@@ -130,10 +149,47 @@ static enum err encode_store(struct store_op *op, struct buf *out)
 		.conditional = ask->conditional,
 		.unchangedsince = ask->unchangedsince,
 		.keywords = { ask->keywords, ask->keyword_count },
-		.uids = op->chunk,
+		.uids = *uids,
 	};
 
 	return mailgroup_store_encode(&command, out);
+}
+
+/* False: `ask` has to go alone. Any that is left out gets its own turn. */
+static bool encode_several(const struct store_op *op,
+			   struct imap_ask_store *ask, struct buf *out)
+{
+	struct mailgroup_stores command = { .count = 0 };
+	struct arena arena = { 0 };
+	struct buf body = { 0 };
+	bool encoded;
+
+	for (; ask && command.count < MAILGROUP_STORES_MAX; ask = ask->next) {
+		buf_clear(&body);
+		if (mail_rights_check(op->op.handle, &ask->ask) ||
+		    encode_one(op, ask, ask->uids, &body))
+			break;
+		command.bodies[command.count++] =
+			arena_slice(&arena, buf_slice(&body));
+	}
+	encoded = command.count > 1 && !mailgroup_stores_encode(&command, out);
+	buf_fini(&body);
+	arena_fini(&arena);
+	return encoded;
+}
+
+static enum err encode_store(struct store_op *op, struct buf *out,
+			     uint16_t *kind_r)
+{
+	struct imap_ask_store *ask =
+		container_of(op->op.ask, struct imap_ask_store, ask);
+
+	op->several = ask->next &&
+		      node_feature_level(op->op.access->loop->node) >=
+			      mailgroup_command_level(MAILGROUP_STORES) &&
+		      encode_several(op, ask, out);
+	*kind_r = op->several ? MAILGROUP_STORES : MAILGROUP_STORE;
+	return op->several ? ERR_NONE : encode_one(op, ask, &op->chunk, out);
 }
 
 /* ---- EXPUNGE ---- */
@@ -201,8 +257,10 @@ static struct flow_next begin_store(struct flow *flow, struct store_op *op)
 		container_of(op->op.ask, struct imap_ask_store, ask);
 
 	uidset_copy(&op->rest, ask->uids);
-	if (ask->op != IMAP_STORE_REMOVE && (ask->flags & IMAP_FLAG_DELETED))
-		op->op.handle->has_deleted = true;
+	for (; ask; ask = ask->next)
+		if (ask->op != IMAP_STORE_REMOVE &&
+		    (ask->flags & IMAP_FLAG_DELETED))
+			op->op.handle->has_deleted = true;
 	return flow_go(flow, NEXT);
 }
 
@@ -285,9 +343,9 @@ static struct flow_next next_chunk(struct flow *flow)
 static struct flow_next propose(struct flow *flow)
 {
 	struct store_op *op = flow->owner;
-	uint16_t kind = MAILGROUP_STORE;
+	uint16_t kind;
 	enum err err = is_store(op)
-			       ? encode_store(op, flow_command(flow))
+			       ? encode_store(op, flow_command(flow), &kind)
 			       : encode_expunge(op, flow_command(flow), &kind);
 
 	return imap_op_propose(flow, op->op.handle->group, kind, err, RESULT);
