@@ -100,6 +100,8 @@ struct courier_ops {
 	bool (*awaits_links)(void *arg);
 	/* Should this node be asked for a body last? NULL: no. */
 	bool (*avoids)(void *arg, uint32_t node);
+	/* Puts nearer nodes first. May be NULL. */
+	void (*sort)(void *arg, uint32_t *nodes, unsigned count);
 	/*
 	 * Appends the body if it waits in the group's table because the store
 	 * has refused it (raft/apply/inline_body.h). May be NULL.

@@ -352,6 +352,8 @@ static void round_end(struct fetch_run *run)
 static void add_sources(struct fetch_run *run, bool witnesses)
 {
 	const struct courier_targets *targets = &run->targets;
+	const struct courier_config *config = &run->courier->config;
+	unsigned first = run->hint ? 1 : 0;
 
 	for (unsigned i = 1; i <= targets->count; i++) {
 		/* Not all nodes ask the same one first. */
@@ -363,6 +365,9 @@ static void add_sources(struct fetch_run *run, bool witnesses)
 		    at->witness == witnesses)
 			run->sources[run->source_count++] = at->node;
 	}
+	if (config->ops->sort)
+		config->ops->sort(config->arg, run->sources + first,
+				  run->source_count - first);
 }
 
 static void list_sources(struct fetch_run *run)

@@ -20,6 +20,7 @@
 #include "node/bodies/courier.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/mesh/peers_distance.h"
 #include "node/mesh/peers.h"
 #include "node/bodies/repair.h"
 
@@ -225,6 +226,13 @@ static bool avoids(void *arg, uint32_t peer)
 	return disk_health_avoids(arg, peer);
 }
 
+static void sort_by_distance(void *arg, uint32_t *nodes, unsigned count)
+{
+	const struct node *node = arg;
+
+	peers_sort_by_distance(node->peers, nodes, count);
+}
+
 static const struct courier_ops node_ops = {
 	.targets = find_targets,
 	.raft_id = raft_id,
@@ -232,6 +240,7 @@ static const struct courier_ops node_ops = {
 	.came = tell_came,
 	.awaits_links = awaits_links,
 	.avoids = avoids,
+	.sort = sort_by_distance,
 	.read_spilled = read_spilled,
 };
 
