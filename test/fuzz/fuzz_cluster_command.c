@@ -15,6 +15,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/mailgroup/mailgroup_replace.h"
 #include "cluster/mailgroup/mailgroup_filter.h"
+#include "cluster/mailgroup/mailgroup_stores.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -99,6 +100,7 @@ MAILGROUP(claim, uidset_fini(&command.uids))
 MAILGROUP(claim_end, (void)0)
 MAILGROUP(append_stage, (void)0)
 MAILGROUP(replace, (void)0)
+MAILGROUP(stores, (void)0)
 
 static void fuzz_store_result(struct slice body)
 {
@@ -178,6 +180,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_mailgroup_records,
 		fuzz_directory_annotate,
 		fuzz_mailgroup_replace,
+		fuzz_mailgroup_stores,
 	};
 
 	if (size > 0)

@@ -118,10 +118,12 @@ static void feed_link(struct peer_link *link, struct peer_mux *mux,
 static void try_link(struct slice in, bool dials)
 {
 	struct peer_acceptors acceptors = { 0 };
+	struct peer_budget budget = { .max = PEER_WINDOW_MAX };
 	struct peer_mux_config mux_config = {
 		.odd = dials,
 		.node = 1,
 		.acceptors = &acceptors,
+		.budget = dials ? &budget : NULL,
 		.wake = wake,
 	};
 	struct peer_link_config config = {
@@ -138,10 +140,12 @@ static void try_link(struct slice in, bool dials)
 	acceptors.by_kind[1].accept = accept_stream;
 	peer_link_init(&link, &config, 0);
 	peer_mux_init(&mux, &mux_config);
+	mux.window = PEER_WINDOW_MAX;
 	if (dials)
 		(void)peer_mux_open(&mux, 1, SLICE_LIT("head"), &ops, NULL);
 	feed_link(&link, &mux, in);
 	peer_mux_end(&mux, "over");
+	MUST(budget.used == 0);
 	peer_mux_fini(&mux);
 	peer_link_fini(&link);
 }

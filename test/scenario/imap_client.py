@@ -102,6 +102,13 @@ class Imap(Connection):
         assert status.startswith("OK "), (command[:200], status)
         return self.untagged
 
+    def pipeline(self, commands):
+        """Sends them in one write. Returns (status, untagged) of each."""
+        self.send(b"".join(b"p%d %s\r\n" % (number, encode(command))
+                           for number, command in enumerate(commands)))
+        return [(self.finish("p%d" % number), self.untagged)
+                for number in range(len(commands))]
+
     def data(self, command):
         """As ok(), without the leading "* "."""
         return [response[2:] for response in self.ok(command)]

@@ -196,7 +196,8 @@ enum err fake_read(struct fake_port *port, struct imap_ask_read *ask)
 	uint64_t octets = 0;
 
 	MUST(ask->count > 0);
-	MUST(ask->count <= IMAP_READ_PIECES_MAX);
+	MUST(ask->count <= (port->port.window ? IMAP_READ_WIDE_PIECES_MAX
+					      : IMAP_READ_PIECES_MAX));
 	for (size_t i = 0; i < ask->count; i++) {
 		struct imap_read_piece *piece = &ask->pieces[i];
 		const struct fake_body *body =
@@ -213,7 +214,7 @@ enum err fake_read(struct fake_port *port, struct imap_ask_read *ask)
 				slice_of(body->octets.data + piece->offset,
 					 piece->len));
 	}
-	MUST(octets <= IMAP_READ_OCTETS_MAX);
+	MUST(octets <= IMAP_READ_OCTETS_MAX + port->reserved);
 	return ERR_NONE;
 }
 

@@ -361,6 +361,7 @@ bool fake_port_step(struct fake_port *port)
 	if (!ask)
 		return false;
 	port->asked = NULL;
+	port->turns += ask->kind == IMAP_ASK_TURN;
 	if (takes_fault(port, ask)) {
 		fault = port->fault;
 		port->fault = (struct fake_fault){ 0 };

@@ -37,6 +37,8 @@ struct fake_port {
 	struct fake_watcher watcher;
 	struct imap_ask *asked; /* NULL: nothing */
 	uint64_t asks;          /* so far */
+	uint64_t turns;         /* those of them that were a TURN */
+	size_t reserved;        /* by reserve_read, if a test provides that */
 	struct list uploads;
 	size_t room;     /* octets that an upload takes before it is full */
 	size_t list_max; /* entries of one LIST answer */

@@ -34,7 +34,7 @@ static bool store_one(struct fake_port *port, struct imap_ask_store *ask,
 				   modseq);
 }
 
-enum err fake_store_ask(struct fake_port *port, struct imap_ask_store *ask)
+static enum err store_set(struct fake_port *port, struct imap_ask_store *ask)
 {
 	struct fake_mailbox *mailbox;
 	enum err err = fake_selected(port, ask->mailbox_id, &mailbox);
@@ -56,6 +56,15 @@ enum err fake_store_ask(struct fake_port *port, struct imap_ask_store *ask)
 	ask->modseq_count = 1;
 	fake_changed(mailbox);
 	return ERR_NONE;
+}
+
+enum err fake_store_ask(struct fake_port *port, struct imap_ask_store *ask)
+{
+	enum err err = store_set(port, ask);
+
+	while (!err && (ask = ask->next) && !store_set(port, ask))
+		ask->done = true;
+	return err;
 }
 
 /* ---- EXPUNGE ---- */

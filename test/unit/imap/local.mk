@@ -39,6 +39,7 @@ unit_imap_session = \
 	test/unit/imap/test_notify.c \
 	test/unit/imap/test_session_append.c \
 	test/unit/imap/test_session_bad.c \
+	test/unit/imap/test_session_batch.c \
 	test/unit/imap/test_session_condstore.c \
 	test/unit/imap/test_session_degraded.c \
 	test/unit/imap/test_session_fetch.c \

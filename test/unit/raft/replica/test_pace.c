@@ -92,6 +92,29 @@ Test(pace, many_groups_are_slower_until_they_are_few)
 	timers_fini(&timers); /* none is set */
 }
 
+Test(pace, a_longer_election_timeout_leaves_the_heartbeat_alone)
+{
+	struct crowd crowd = { 0 };
+	struct clock_manual clock;
+	struct replica_pace pace;
+	struct timers timers;
+
+	clock_manual_init(&clock, 1000, 0);
+	timers_init(&timers, &clock.clock);
+	replica_pace_init(&pace, &timers);
+	replica_pace_set_minimum(&pace, 2000);
+	crowd_come(&crowd, &pace, 1);
+	next_beat(&clock, &timers);
+	cr_expect_eq(pace.election_ms, 2000);
+	cr_expect_eq(pace.heartbeat_ms, REPLICA_HEARTBEAT_MS);
+	crowd_come(&crowd, &pace, REPLICA_GROUPS_MANY + 1);
+	next_beat(&clock, &timers);
+	cr_expect_eq(pace.election_ms, 2000);
+	cr_expect_eq(pace.heartbeat_ms, REPLICA_HEARTBEAT_MANY_MS);
+	crowd_leave(&crowd, &pace, 0);
+	timers_fini(&timers);
+}
+
 /* ---- replicas ---- */
 
 static struct rc *cluster_of(uint64_t seed)

@@ -117,3 +117,19 @@ Test(memory_shares, only_further_reads_of_a_user_wait)
 	memory_shares_end_read(shares, &reads[0]);
 	memory_shares_free(&shares);
 }
+
+Test(memory_spare, reservations_are_bounded_for_a_user_and_for_the_node)
+{
+	struct memory_shares *table = memory_shares_new(1600);
+	struct memory_ticket readers[6] = { 0 };
+
+	cr_expect_eq(memory_shares_spare(table), 400);
+	cr_expect_eq(memory_shares_reserve(table, &readers[0], 1, 70), 70);
+	cr_expect_eq(memory_shares_reserve(table, &readers[1], 1, 70), 30);
+	for (unsigned i = 2; i < 6; i++)
+		cr_expect_eq(memory_shares_reserve(table, &readers[i], i, 500),
+			     i < 5 ? 100 : 0);
+	for (unsigned i = 0; i < 6; i++)
+		memory_shares_reserve(table, &readers[i], i, 0);
+	memory_shares_free(&table);
+}
