@@ -893,6 +893,8 @@ Limits apply to each node separately. A client over a limit gets
 	that is lower. In a cluster that was created below feature level 11, "0"
 	means no limit. At most "16T". Default: "0".
 
+	Buffers for distant nodes use up to half of what is unused, and at most 256M.
+
 *limits.upload_timeout*
 	A client that sends nothing for this long in the middle of a message is
 	disconnected. Range: "1s" to "1d". Default: "1m".
