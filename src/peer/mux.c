@@ -52,6 +52,7 @@ struct peer_stream {
 	struct list pieces;
 	size_t queued; /* octets in them */
 	uint32_t credit;
+	uint32_t extra_credit;
 	bool wants_room;
 	bool finishing; /* no more is written */
 	bool said_end;  /* and the peer knows */
@@ -245,6 +246,11 @@ void peer_stream_set_node(struct peer_stream *stream, uint32_t node)
 size_t peer_stream_room(const struct peer_stream *stream)
 {
 	return stream->queued < PEER_ROOM ? PEER_ROOM - stream->queued : 0;
+}
+
+uint32_t peer_stream_extra_credit(const struct peer_stream *stream)
+{
+	return stream->extra_credit;
 }
 
 static struct stream_piece *piece_new(struct peer_stream *stream)
@@ -522,6 +528,8 @@ static enum err feed_credit(struct peer_mux *mux,
 	if (frame->credit.octets > max - stream->credit)
 		return mux_bad(mux, "more credit than data sent", stream->id);
 	stream->credit += frame->credit.octets;
+	if (stream->credit > PEER_WINDOW + stream->extra_credit)
+		stream->extra_credit = stream->credit - PEER_WINDOW;
 	if (stream->queued > 0)
 		stream_ready(stream);
 	return ERR_NONE;

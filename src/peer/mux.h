@@ -100,6 +100,9 @@ must_use bool peer_stream_write_buf(struct peer_stream *stream,
 /* Octets that a write would take now. */
 size_t peer_stream_room(const struct peer_stream *stream);
 
+/* The most credit that the peer has given at once, beyond PEER_WINDOW. */
+uint32_t peer_stream_extra_credit(const struct peer_stream *stream);
+
 /* No more octets from this side; those written still go. Once. */
 void peer_stream_finish(struct peer_stream *stream);
 

@@ -55,7 +55,8 @@ struct spread {
 	struct body_hold hold;
 	struct executor *home;
 	_Atomic unsigned refs;
-	atomic_bool telling; /* the task `news` is posted */
+	atomic_bool telling;           /* the task `news` is posted */
+	_Atomic uint32_t extra_credit; /* the most of any lane */
 	struct task begin;
 	struct task news;
 	struct task release;
@@ -100,6 +101,11 @@ static void spread_unref(struct spread *spread)
 static enum spread_state lane_state(struct lane *lane)
 {
 	return (enum spread_state)atomic_load(&lane->state);
+}
+
+size_t spread_behind_max(struct spread *spread)
+{
+	return SPREAD_BEHIND_MAX + atomic_load(&spread->extra_credit);
 }
 
 /* ---- the loop: news ---- */
@@ -200,7 +206,10 @@ static void lane_write(struct lane *lane)
 {
 	struct spread *spread = lane->spread;
 	uint64_t before = lane->sent;
+	uint32_t extra = peer_stream_extra_credit(lane->stream);
 
+	if (extra > atomic_load(&spread->extra_credit))
+		atomic_store(&spread->extra_credit, extra);
 	LIST_FOREACH (&spread->chunks, it) {
 		const struct chunk *chunk = LIST_ENTRY(it, struct chunk, link);
 		uint64_t from = lane->sent - chunk->offset;
@@ -363,7 +372,7 @@ static void chunk_run(struct task *task)
 		if (lane->stream)
 			lane_write(lane);
 		if (lane_is_in(lane) &&
-		    spread->queued - lane->sent > SPREAD_BEHIND_MAX)
+		    spread->queued - lane->sent > spread_behind_max(spread))
 			lane_fail(lane, ERR_BUSY);
 	}
 	trim(spread);

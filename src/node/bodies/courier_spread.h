@@ -6,7 +6,7 @@
  * asks for spread_lag and spread_decide; spread_free. All on the home executor,
  * which also tells what became of this node's own copy (spread->local).
  *
- * Memory: at most SPREAD_BEHIND_MAX and an add are kept for who is slow, and
+ * Memory: at most spread_behind_max and an add are kept for who is slow, and
  * PEER_ROOM a stream. Who is further behind is dropped from this upload, and
  * repair brings it the body later; what a majority does not take slows the
  * client down.
@@ -74,6 +74,13 @@ void spread_finish(struct spread *spread);
 
 /* Octets that the fastest majority has not taken; 0 if there is none. */
 size_t spread_lag(struct spread *spread);
+
+/*
+ * SPREAD_BEHIND_MAX and the widest window's extra bytes. A distant replica
+ * takes those long before it stores them, which must not make a near one look
+ * slow.
+ */
+size_t spread_behind_max(struct spread *spread);
 
 /*
  * True: a majority of the voters has it durable under the same name, or none

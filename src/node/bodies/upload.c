@@ -44,6 +44,7 @@ struct upload {
 	bool starved;       /* upload_add has said false */
 	bool last;          /* upload_finish was called */
 	struct buf waiting; /* octets that the writer has not taken */
+	size_t given;       /* except for these, at most half of them */
 	struct arena arena;
 	struct mime_parser *mime; /* NULL: finished, or given up */
 	uint32_t level; /* the feature level that `structure` may use */
@@ -96,6 +97,11 @@ static void destroy(struct upload *upload)
 	mem_free(upload);
 }
 
+static struct slice unwritten(const struct upload *upload)
+{
+	return slice_from(buf_slice(&upload->waiting), upload->given);
+}
+
 /* ---- many replicas ---- */
 
 /* A majority has it, or never will: the end, which is told once. */
@@ -134,7 +140,7 @@ static void tell_local(struct upload *upload)
 
 	if (local->state == SPREAD_FAILED)
 		return; /* it was left behind */
-	local->lag = upload->waiting.len;
+	local->lag = unwritten(upload).len;
 	if (!upload->finished)
 		return;
 	local->state = upload->write.err ? SPREAD_FAILED : SPREAD_DURABLE;
@@ -168,6 +174,7 @@ static void leave_local(struct upload *upload)
 
 	local->state = SPREAD_FAILED;
 	local->err = ERR_BUSY;
+	upload->given = 0;
 	buf_fini(&upload->waiting);
 	upload->ending = true;
 	body_write_abort(&upload->write, write_done);
@@ -182,13 +189,17 @@ static void pump(struct upload *upload)
 		return;
 	while (upload->waiting.len &&
 	       (room = body_write_room(&upload->write)) > 0) {
-		struct slice piece =
-			slice_first(buf_slice(&upload->waiting), room);
+		struct slice piece = slice_first(unwritten(upload), room);
 
 		body_write_add(&upload->write, piece);
-		buf_drop(&upload->waiting, piece.len);
+		upload->given += piece.len;
+		if (upload->given > upload->waiting.len / 2) {
+			buf_drop(&upload->waiting, upload->given);
+			upload->given = 0;
+		}
 	}
-	if (upload->spread && upload->waiting.len > SPREAD_BEHIND_MAX)
+	if (upload->spread &&
+	    unwritten(upload).len > spread_behind_max(upload->spread))
 		leave_local(upload);
 	if (upload->waiting.len || !upload->last || upload->ending)
 		return;
@@ -448,6 +459,8 @@ void upload_free(struct upload **uploadp)
 	bool goes_on = upload->spread && upload->last;
 
 	*uploadp = NULL;
+	if (goes_on && unwritten(upload).len > SPREAD_BEHIND_MAX)
+		leave_local(upload);
 	if (upload->spread)
 		spread_free(&upload->spread);
 	if (!upload->writing || upload->finished) {

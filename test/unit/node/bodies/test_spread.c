@@ -345,6 +345,26 @@ Test(spread, slows_the_client_down_to_what_a_majority_takes)
 	buf_fini(&octets);
 }
 
+Test(spread, a_wide_window_leaves_no_other_replica_behind)
+{
+	struct buf octets = body_octets(1, 40 * BODY_CHUNK);
+	struct send *send = send_new(town_new(3), 0);
+	struct town *town = send->town;
+
+	town->nodes[2].budget.max = 8 * PEER_WINDOW_MAX;
+	town->links[0][2].ends[1].mux.window = PEER_WINDOW_MAX;
+	town->nodes[1].frozen = true;
+	send_all(send, buf_slice(&octets));
+	town->nodes[2].frozen = true;
+	town->nodes[1].frozen = false;
+	town_run(town);
+	cr_assert_eq(holders(send), 3);
+	town->nodes[2].frozen = false;
+	town_run(town);
+	send_free(&send);
+	buf_fini(&octets);
+}
+
 Test(spread, survives_a_dead_replica)
 {
 	struct buf octets = body_octets(1, LARGE);

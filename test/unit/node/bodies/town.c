@@ -133,6 +133,7 @@ void town_join(struct town *town, unsigned a, unsigned b)
 			.odd = i == 0,
 			.node = (i == 0 ? high : low) + 1,
 			.acceptors = &own->acceptors,
+			.budget = &own->budget,
 			.wake = no_wake,
 		};
 

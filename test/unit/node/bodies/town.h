@@ -24,6 +24,7 @@ struct town_node {
 	struct body_world world;
 	struct peer_bulk bulk;
 	struct peer_acceptors acceptors;
+	struct peer_budget budget;
 	struct timers timers;
 	struct bucket bucket; /* of who is patient; as fast as it goes */
 	struct courier *courier;
