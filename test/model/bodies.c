@@ -54,7 +54,7 @@
  *   B22 a witness is a holder like any other, but fetches nothing and reports
  *       no frontier
  *   B23 it releases a body without a hold when all other voters of a committed
- *       configuration, at least two, have a frontier at the body's newest row.
+ *       configuration, a majority, have a frontier at the body's newest row.
  *       They have reported that since it became a witness
  *   B24 a witness is promoted, or a removal leaves one among the voters, if at
  *       least half of the new voters have a frontier at the barrier

@@ -324,9 +324,10 @@ bool may_release(const struct state *state, unsigned r)
 	if (run.twin == TWIN_RELEASE_EARLY)
 		return complete & own.voters;
 	for (uint8_t i = state->applied[r]; i <= state->commit; i++) {
-		unsigned others = view_of(state, i).voters & ~(unsigned)bit(r);
+		unsigned voters = view_of(state, i).voters;
+		unsigned others = voters & ~(unsigned)bit(r);
 
-		if (size_of(others) >= 2 && !(others & ~complete))
+		if (is_majority(others, voters) && !(others & ~complete))
 			return true;
 	}
 	return false;

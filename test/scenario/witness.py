@@ -170,6 +170,9 @@ def jobs_do_not_expect_bodies_on_a_witness():
 
         nodes.leave(b)
         refused(a, "last active", "leave")
+        add_mail(a, mail)
+        w.sweep()
+        await_stored(w, 0)
         w.kill()
         check_mail(a, add_mail(a, mail))
 

@@ -28,7 +28,6 @@
 #define REST_FACTOR 3 /* sweeps take at most a quarter of the time */
 #define LASTS_MAX_MS (3650ull * 24 * 3600 * 1000)
 #define VOTERS_MAX 8
-#define FULL_VOTERS_MIN 2
 
 struct voter {
 	uint64_t raft_id;
@@ -139,6 +138,7 @@ static bool update_voters(struct watched_group *group,
 {
 	struct watched_group before = *group;
 	struct replica_conf conf;
+	unsigned voters = 0;
 
 	replica_get_conf(own->replica, &conf);
 	group->voter_count = 0;
@@ -146,6 +146,7 @@ static bool update_voters(struct watched_group *group,
 		uint64_t raft_id = conf.servers[i].raft_id;
 		const struct voter *known = voter_find(&before, raft_id);
 
+		voters += conf.servers[i].role == REPLICA_VOTER;
 		if (conf.servers[i].role != REPLICA_VOTER ||
 		    raft_id == own->raft_id)
 			continue;
@@ -154,7 +155,7 @@ static bool update_voters(struct watched_group *group,
 		group->voters[group->voter_count++] =
 			known ? *known : (struct voter){ .raft_id = raft_id };
 	}
-	return conf.committed && group->voter_count >= FULL_VOTERS_MIN;
+	return conf.committed && group->voter_count > voters / 2;
 }
 
 static uint64_t lowest_frontier(const struct watched_group *group, uint64_t now)

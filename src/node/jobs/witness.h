@@ -24,7 +24,7 @@ void witness_free(struct witness **witnessp);
 void witness_take_frontiers(struct node *node, uint32_t from,
 			    struct slice payload);
 
-/* All other voters, at least two, have the bodies up to this index. Or 0. */
+/* All other voters, a majority, have the bodies up to this index. Or 0. */
 uint64_t witness_frontier(const struct witness *witness, uint32_t group);
 
 /* ---- releasing bodies, in the order of a sweep's calls ---- */
