@@ -16,8 +16,7 @@
 #define DEAD_MS_MAX 1500
 #define LOOK_MS 200
 #define WEIGHT_MAX 8
-#define NOTICE_MS 3000 /* until the balancer has reported on the last weight \
-			*/
+#define NOTICE_MS 3000 /* until the balancer has reported */
 
 static struct {
 	struct world *world; /* NULL: this seed has no mover */
