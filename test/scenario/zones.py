@@ -158,6 +158,23 @@ def rebalance_reports_a_dead_node_and_goes_on_when_it_returns():
         assert not site.status()["placement"]["automatic"]
 
 
+@test
+def a_witness_that_joins_later_becomes_the_third_zone():
+    with Site() as site:
+        site.add_users(3, 100000)
+        site.grow("b")
+        site.settle()
+        witness = site.new_node()
+        token = site[0].ctl("token", "create", witness.name, "--zone", "c",
+                            "--roles", "witness")["token"]
+        witness.start(init=False)
+        witness.ctl("join", token)
+        with site.load():
+            site[0].ctl("rebalance")
+        site.wait(lambda: site.may_fail() == "abc")
+        site.lose("a")
+
+
 def assert_even_and_safe(site):
     site.settle()
     for node in site:
