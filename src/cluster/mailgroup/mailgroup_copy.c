@@ -350,13 +350,6 @@ void mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
 
 /* ---- RESTORE ---- */
 
-static bool is_purging(struct mailgroup_apply *a, uint64_t mailbox)
-{
-	struct mailgroup_sealed sealed;
-
-	return mailgroup_sealed_get(a->txn, mailbox, &sealed) && sealed.purging;
-}
-
 static void choose_first(struct mailgroup_apply *a, struct copying *c)
 {
 	struct uidset all = { 0 };
@@ -402,7 +395,8 @@ static enum err restore_look(struct mailgroup_apply *a,
 				  command->root);
 	if (!c->source.sealed)
 		return ERR_INVALID;
-	if (is_purging(a, command->source) || is_purging(a, command->target))
+	if (mailgroup_is_purging(a->txn, command->source) ||
+	    mailgroup_is_purging(a->txn, command->target))
 		return ERR_NONE;
 	if (c->source.row.claimed > 0)
 		return ERR_INUSE;
@@ -427,7 +421,8 @@ static bool restore_kept(struct mailgroup_apply *a,
 	struct mailgroup_copy_result moved = { 0 };
 
 	if (!mailgroup_kept_exists(a->txn, command->source) ||
-	    is_purging(a, command->source) || is_purging(a, command->target) ||
+	    mailgroup_is_purging(a->txn, command->source) ||
+	    mailgroup_is_purging(a->txn, command->target) ||
 	    open_both(a, c, mailgroup_kept_id(command->source), &kept) ||
 	    c->source.id == c->target.id ||
 	    mailgroup_box_may_change(&c->source))

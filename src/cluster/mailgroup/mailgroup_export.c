@@ -451,10 +451,7 @@ static bool stage_header(struct reading *r)
 /* A purge deletes rows in any order. Such a mailbox does not move. */
 static bool is_readable(const struct reading *r)
 {
-	struct mailgroup_sealed sealed;
-
-	(void)mailgroup_sealed_get(r->txn, r->box->id, &sealed);
-	return !sealed.purging && !mailgroup_is_absent(r->txn, r->box->id);
+	return mailgroup_is_consistent(r->txn, r->box->id);
 }
 
 static void read_mailboxes(struct reading *r)

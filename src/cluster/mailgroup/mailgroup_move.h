@@ -52,6 +52,22 @@ static inline bool mailgroup_is_absent(struct store_txn *txn, uint64_t mailbox)
 	       MAILGROUP_MARKER_LEFT;
 }
 
+/* A purge is deleting its rows, table by table. */
+static inline bool mailgroup_is_purging(struct store_txn *txn, uint64_t mailbox)
+{
+	struct mailgroup_sealed sealed;
+
+	return mailgroup_sealed_get(txn, mailbox, &sealed) && sealed.purging;
+}
+
+/* Its rows and counters fit together. */
+static inline bool mailgroup_is_consistent(struct store_txn *txn,
+					   uint64_t mailbox)
+{
+	return !mailgroup_is_purging(txn, mailbox) &&
+	       !mailgroup_is_absent(txn, mailbox);
+}
+
 /* Counts the MOVE_ROWS commands that have added messages to this group. */
 uint64_t mailgroup_move_arrivals(struct store_txn *txn);
 

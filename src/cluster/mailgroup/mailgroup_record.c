@@ -317,14 +317,11 @@ void mailgroup_records_verify(struct findings *findings)
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_RECORD);
 	while (store_cursor_seek(&cursor, store_key_slice(&from))) {
 		struct slice key = cursor.key;
-		struct mailgroup_sealed sealed;
 		uint64_t mailbox;
 
 		if (!row_want(txn, store_key_take_u64(&key, &mailbox)))
 			break;
-		/* A purge deletes rows in any order. */
-		(void)mailgroup_sealed_get(txn, mailbox, &sealed);
-		if (!sealed.purging && !mailgroup_is_absent(txn, mailbox))
+		if (mailgroup_is_consistent(txn, mailbox))
 			verify_mailbox(findings, mailbox);
 		from = key_of(mailbox, UINT8_MAX);
 	}

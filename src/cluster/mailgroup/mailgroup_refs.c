@@ -236,11 +236,9 @@ struct scan {
 /* Such a mailbox loses its rows table by table, FIXED first. */
 static bool may_be_partly_deleted(struct store_txn *txn, uint64_t mailbox)
 {
-	struct mailgroup_sealed sealed;
-
-	return (mailgroup_sealed_get(txn, mailbox, &sealed) &&
-		sealed.purging) ||
-	       mailgroup_is_absent(txn, mailbox);
+	return mailgroup_is_purging(txn, mailbox) ||
+	       mailgroup_marker_get(txn, mailbox).state ==
+		       MAILGROUP_MARKER_LEFT;
 }
 
 /* FIXED has no row between the cursor and `to`, which is empty at the end. */

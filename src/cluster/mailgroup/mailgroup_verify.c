@@ -491,8 +491,7 @@ static void check_mailbox(struct verify *v)
 {
 	bool sealed = mailgroup_sealed_get(v->txn, v->mailbox, &v->sealed);
 
-	if ((sealed && v->sealed.purging) ||
-	    mailgroup_is_absent(v->txn, v->mailbox)) {
+	if (!mailgroup_is_consistent(v->txn, v->mailbox)) {
 		/* Some of it is gone, in no order that matters. */
 		v->rows += count_rows(v, MAILGROUP_TABLE_STATE);
 		return;

@@ -8,6 +8,7 @@
 #include "../../cluster/group.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cluster/mailgroup/mailgroup_move_row.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "raft/apply/meta.h"
 #include "raft/replica/replica_impl.h"
@@ -304,15 +305,22 @@ Test(marks, distrust_an_unfinished_index)
 	bench_free(b);
 }
 
+static struct store_key index_key(unsigned body, uint64_t mailbox, uint32_t uid)
+{
+	struct sha256 hash = group_hash(body);
+	struct store_key key = mailgroup_hash_key(&hash);
+
+	store_key_u64(&key, mailbox);
+	store_key_u32(&key, uid);
+	return key;
+}
+
 Test(marks, distrust_an_index_that_lacks_a_row)
 {
 	struct bench *b = bench_with_candidates(100);
-	struct sha256 hash = group_hash(2);
-	struct store_key key = mailgroup_hash_key(&hash);
+	struct store_key key = index_key(2, TO, 1);
 	struct store_txn *txn;
 
-	store_key_u64(&key, TO);
-	store_key_u32(&key, 1);
 	cr_assert_eq(store_write_begin(b->g.m.env, &txn), ERR_NONE);
 	cr_assert(
 		store_del(txn, MAILGROUP_TABLE_BY_BODY, store_key_slice(&key)));
@@ -429,12 +437,23 @@ Test(marks, notice_vanished_rows_in_the_messages)
 	damage_each_leaf(false, true);
 }
 
+static void set_marker(struct store_txn *txn, enum mailgroup_marker_state state)
+{
+	struct buf scratch = { 0 };
+	struct mailgroup_apply apply = { .txn = txn, .scratch = &scratch };
+
+	mailgroup_marker_put(&apply, TO,
+			     (struct mailgroup_marker){ .state = state });
+	buf_fini(&scratch);
+}
+
 /*
  * An older version of a page is well formed and may have as many rows. This one
  * lacks the row `live`, and has `old` instead unless that is empty.
  */
 static void expect_a_stale_row_noticed(unsigned table, struct store_key live,
-				       struct store_key old)
+				       struct store_key old,
+				       enum mailgroup_marker_state marker)
 {
 	struct bench *b = bench_with_candidates(
 		table == MAILGROUP_TABLE_BY_BODY ? 100 : 0);
@@ -448,6 +467,7 @@ static void expect_a_stale_row_noticed(unsigned table, struct store_key live,
 	store_del(txn, table, store_key_slice(&live));
 	if (old.len)
 		mailgroup_mark(txn, table, &old);
+	set_marker(txn, marker);
 	cr_assert_eq(store_commit(&txn), ERR_NONE);
 
 	cr_assert_eq(marks_scan(b->marks), ERR_UNAVAILABLE);
@@ -459,25 +479,17 @@ static void expect_a_stale_row_noticed(unsigned table, struct store_key live,
 		store_del(txn, table, store_key_slice(&old));
 	store_put(txn, table, store_key_slice(&live), value.version,
 		  buf_slice(&fields));
+	set_marker(txn, MAILGROUP_MARKER_NONE);
 	cr_assert_eq(store_commit(&txn), ERR_NONE);
 	buf_fini(&fields);
 	bench_free(b);
 }
 
-static struct store_key index_key(unsigned body, uint64_t mailbox, uint32_t uid)
-{
-	struct sha256 hash = group_hash(body);
-	struct store_key key = mailgroup_hash_key(&hash);
-
-	store_key_u64(&key, mailbox);
-	store_key_u32(&key, uid);
-	return key;
-}
-
 Test(marks, notice_an_older_version_of_an_index_page)
 {
 	expect_a_stale_row_noticed(MAILGROUP_TABLE_BY_BODY, index_key(2, TO, 1),
-				   index_key(1, FROM, 1));
+				   index_key(1, FROM, 1),
+				   MAILGROUP_MARKER_NONE);
 }
 
 Test(marks, notice_an_older_version_of_a_page_of_messages)
@@ -490,7 +502,19 @@ Test(marks, notice_an_older_version_of_a_page_of_messages)
 
 	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
 		expect_a_stale_row_noticed(MAILGROUP_TABLE_FIXED, rows[i],
-					   (struct store_key){ 0 });
+					   (struct store_key){ 0 },
+					   MAILGROUP_MARKER_NONE);
+}
+
+Test(marks, notice_an_older_page_in_the_target_of_a_user_move)
+{
+	const struct store_key row = mailgroup_message_key(TO, 1);
+	const struct store_key none = { 0 };
+
+	expect_a_stale_row_noticed(MAILGROUP_TABLE_FIXED, row, none,
+				   MAILGROUP_MARKER_INCOMING);
+	expect_a_stale_row_noticed(MAILGROUP_TABLE_FIXED, row, none,
+				   MAILGROUP_MARKER_COMPLETE);
 }
 
 Test(marks, accept_a_mailbox_that_is_half_purged)
