@@ -37,6 +37,15 @@ def filled(murders):
 
 
 @needs_faults
+def the_first_burst_of_large_messages_does_not_wait_for_a_timer():
+    tune = {"MURDER_TUNE": "body_top_files=100,upkeep_ms=3600000"}
+    with cluster.Cluster(1, ONE_GROUP, env=tune) as murders:
+        murders.user("ann")
+        fill(murders[0], [murder.message(n, 70000) for n in range(270)])
+        until(lambda: moved_segments(murders[0]), murders[0].diagnosis)
+
+
+@needs_faults
 def lost_and_truncated_files_in_subdirectories_are_repaired():
     with cluster.Cluster(3, ONE_GROUP) as murders:
         node = filled(murders)

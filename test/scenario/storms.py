@@ -252,7 +252,7 @@ def a_damaged_identity_refuses_to_start():
 
         groups = identity["groups"]
         for bad in ("", "{", "[]", "{}", good[:40], good + "x",
-                    without(version=2), without(groups=[]),
+                    without(version=3), without(groups=[]),
                     without(groups=groups[1:]), without(node=0),
                     without(groups=groups + groups[-1:]),
                     without(cluster="x"), without(name=""),

@@ -169,18 +169,17 @@ static void fence_written(struct keeper_write *write)
 }
 
 /* Before the first move, the identity file must stop older releases. */
-static void fan_out_if_due(struct upkeep *upkeep)
+static void allow_fan_out(void *arg, const struct node_event *event unused_arg)
 {
+	struct upkeep *upkeep = arg;
 	struct node *node = upkeep->node;
 
-	if (!node->identity.fans_out &&
-	    node_feature_level(node) >= FAN_OUT_LEVEL &&
-	    body_store_wants_fan_out(node->bodies)) {
+	if (!upkeep->stopped && !node->identity.fans_out &&
+	    node_feature_level(node) >= FAN_OUT_LEVEL) {
 		node->identity.fans_out = true;
 		upkeep->fence.owner = node;
 		keeper_write(node->keeper, &upkeep->fence, fence_written);
 	}
-	body_store_fan_out(node->bodies);
 }
 
 /* ---- compressing what was stored before the feature level allowed it ---- */
@@ -424,7 +423,8 @@ static void tick(struct timer *timer)
 	struct upkeep *upkeep = container_of(timer, struct upkeep, timer);
 
 	checkpoint_if_due(upkeep);
-	fan_out_if_due(upkeep);
+	allow_fan_out(upkeep, NULL);
+	body_store_fan_out(upkeep->node->bodies);
 	convert_if_due(upkeep);
 	if (upkeep->caught_up < upkeep->node->group_count)
 		next_group(upkeep);
@@ -449,6 +449,8 @@ struct upkeep *upkeep_new(struct node *node)
 		body_store_allow_fan_out(node->bodies);
 	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED,
 		       allow_packing, upkeep);
+	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, allow_fan_out,
+		       upkeep);
 	timer_init(&upkeep->timer, tick);
 	timer_init(&upkeep->patience, waited_enough);
 	again(upkeep);

@@ -409,11 +409,6 @@ static void start_if_due(struct body_store *store, bool any_work)
 	task_post(store->pool, &round->task, list_run);
 }
 
-bool body_store_wants_fan_out(struct body_store *store)
-{
-	return atomic_load(&store->next_segment) >= top_files_max();
-}
-
 void body_store_allow_fan_out(struct body_store *store)
 {
 	atomic_store(&store->fan_out.allowed, true);

@@ -41,9 +41,6 @@ struct fan_out {
 	size_t taken;                /* of the backlog */
 };
 
-/* The store has created enough files for a first round. Any thread. */
-bool body_store_wants_fan_out(struct body_store *store);
-
 /*
  * No release below FAN_OUT_LEVEL can open the store any more. It would miss the
  * moved files, and give their numbers to new ones. Any thread.
