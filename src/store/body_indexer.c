@@ -15,6 +15,7 @@
 #include "store/body_impl.h"
 #include "store/checkpoint.h"
 #include "store/compaction.h"
+#include "store/pages/body_bulk.h"
 
 /* Rows that come in before what failed is tried again. */
 #define INDEX_RETRY 2048
@@ -99,6 +100,24 @@ static size_t next_try(const struct body_store *store, enum err err)
 	return count < BODY_PENDING_MAX / 2 ? count : BODY_PENDING_MAX / 2;
 }
 
+static bool is_dirty(struct body_store *store)
+{
+	return store_checkpoint_dirty(store->index) >=
+	       TUNED(body_index_dirty, INDEX_DIRTY_MAX);
+}
+
+/* What is rewritten during a checkpoint makes the next one take longer. */
+bool body_index_is_behind(struct body_store *store)
+{
+	bool behind;
+
+	body_lock(store);
+	behind = body_pending_count(&store->fresh) >= BODY_PENDING_MAX / 4 ||
+		 (store->checkpoint && is_dirty(store));
+	body_unlock(store);
+	return behind;
+}
+
 static void own_checkpoint_done(struct body_checkpoint *checkpoint)
 {
 	/* After a failure, the regular checkpoint tries again and reports. */
@@ -113,9 +132,7 @@ static void own_checkpoint_done(struct body_checkpoint *checkpoint)
  */
 static void checkpoint_if_dirty(struct body_store *store)
 {
-	if (store->own_checkpointing ||
-	    store_checkpoint_dirty(store->index) <
-		    TUNED(body_index_dirty, INDEX_DIRTY_MAX))
+	if (store->own_checkpointing || !is_dirty(store))
 		return;
 	store->own_checkpointing = true;
 	store->own_checkpoint = (struct body_checkpoint){

@@ -620,16 +620,6 @@ bool body_puts_read(struct body_store *store, struct body_piece *pieces,
 
 /* ---- bulk writes, which bypass the buffer ---- */
 
-bool body_index_is_behind(struct body_store *store)
-{
-	bool behind;
-
-	body_lock(store);
-	behind = body_pending_count(&store->fresh) >= BODY_PENDING_MAX / 4;
-	body_unlock(store);
-	return behind;
-}
-
 static enum err write_unbuffered(struct body_store *store,
 				 struct flush_item *items, size_t count)
 {

@@ -44,7 +44,7 @@ must_use enum err body_write_frames(struct body_store *store,
 				    const struct body_frame *frames,
 				    size_t count);
 
-/* Bulk writes must wait, or uploads would have to wait for the index. */
+/* Bulk writes must wait, or they would delay uploads or bloat the index. */
 bool body_index_is_behind(struct body_store *store);
 
 #endif

@@ -3,10 +3,13 @@
  */
 #include <criterion/criterion.h>
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "body_world.h"
 #include "host_disk.h"
+#include "store/body_impl.h"
+#include "store/pages/body_bulk.h"
 
 static struct body_world world;
 
@@ -268,3 +271,27 @@ Test(body_put, a_full_disk_bounds_the_memory_and_loses_nothing)
 	for (unsigned i = 0; i < count; i++)
 		cr_assert(has(i, BODY_CHUNK));
 }
+
+#ifdef ENABLE_FAULTS
+
+static void checkpointed(struct body_checkpoint *checkpoint)
+{
+	cr_assert_eq(checkpoint->err, ERR_NONE);
+}
+
+Test(body_put, bulk_writes_wait_for_the_checkpoint_of_a_dirty_index)
+{
+	struct body_checkpoint checkpoint = { .home = &world.queue.executor };
+
+	fault_set_tune("body_index_dirty=1");
+	cr_assert_eq(put(1, 1100), ERR_NONE);
+	sync_puts();
+	cr_assert_eq(body_index_flush(world.store), ERR_NONE);
+	cr_assert_not(body_index_is_behind(world.store));
+	body_store_checkpoint(world.store, &checkpoint, checkpointed);
+	cr_assert(body_index_is_behind(world.store));
+	task_queue_drain(&world.queue);
+	cr_assert_not(body_index_is_behind(world.store));
+}
+
+#endif
