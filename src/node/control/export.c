@@ -135,6 +135,8 @@ static void read_done(struct task *task)
 		export_free(export);
 	else if (export->err == ERR_END)
 		peer_stream_finish(export->stream);
+	else if (export->err == ERR_NOTFOUND && !export->copy)
+		fail(export, export->err, "the log no longer has the entries");
 	else if (export->err)
 		fail(export, export->err, "cannot read the replica");
 	else
