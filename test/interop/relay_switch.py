@@ -120,7 +120,10 @@ def a_hold_waits_for_a_command_on_another_node_and_stops_new_ones():
         count = 0
         while count == 0 or select.select([busy.sock], [], [], 2)[0]:
             if count:
-                assert busy.until("b ")[-1].startswith("b OK")
+                # Dovecot reports this if the migration opens the new folder
+                # before CREATE has written its index.
+                assert busy.until("b ")[-1].startswith(
+                    ("b OK", "b NO [ALREADYEXISTS] Mailbox already exists ("))
             count += 1
             busy.send("b CREATE Folder%d\r\n" % count)
         assert not migration.done()
