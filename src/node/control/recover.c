@@ -19,6 +19,7 @@
 #include "cluster/directory/directory_command.h"
 #include "raft/replica/replica_recover.h"
 #include "node/core/node.h"
+#include "node/core/roster.h"
 #include "node/control/reports.h"
 #include "node/control/survey.h"
 
@@ -131,6 +132,20 @@ static enum err look_at_groups(const struct node *node, struct survey *survey,
 	return ERR_NOTFOUND;
 }
 
+/* A member that refuses this node sends no reports, but it is not lost. */
+static enum err check_refusals(const struct node *node,
+			       const struct recover_plan *plan, struct buf *why)
+{
+	for (unsigned i = 0; i < plan->count; i++) {
+		if (!roster_is_unknown_to(node->roster, plan->lost[i].node))
+			continue;
+		roster_describe_refusal(node->roster,
+					slice_str(plan->lost[i].name), why);
+		return ERR_STALE;
+	}
+	return ERR_NONE;
+}
+
 enum err recover_look(const struct node *node, struct recover_plan *plan_r,
 		      struct buf *why)
 {
@@ -148,7 +163,7 @@ enum err recover_look(const struct node *node, struct recover_plan *plan_r,
 	survey = mem_zalloc(1, sizeof(*survey));
 	err = look_at_groups(node, survey, plan_r, why);
 	mem_free(survey);
-	return err;
+	return err ? err : check_refusals(node, plan_r, why);
 }
 
 /* ---- the end ---- */

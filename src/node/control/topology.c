@@ -20,6 +20,7 @@
 #include "node/control/reports.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/core/roster.h"
 #include "node/jobs/upkeep.h"
 
 #define ROUND_MS 1000
@@ -37,6 +38,7 @@ struct neighbour {
 	bool joining;        /* a new member that has had no link yet */
 	uint64_t linked_ms;  /* when it last was, or became a member */
 	uint64_t missing_ms; /* since when only others reach it; 0: not so */
+	uint64_t refused_ms; /* since when it refuses this node; 0: not so */
 	struct wiring_links links; /* its own, as last received */
 	uint64_t links_ms;
 	char error[PEERS_TEXT_MAX + 1]; /* of the link that is down */
@@ -180,6 +182,11 @@ static void note_links(struct topology *topology, struct neighbour *neighbour)
 		neighbour->joining = false;
 	if (neighbour->linked)
 		neighbour->linked_ms = now_ms(topology);
+	if (up > 0 || !roster_is_unknown_to(topology->node->roster,
+					    neighbour->wiring.node))
+		neighbour->refused_ms = 0;
+	else if (neighbour->refused_ms == 0)
+		neighbour->refused_ms = now_ms(topology);
 }
 
 static void note_missing(struct topology *topology, struct neighbour *neighbour)
@@ -482,12 +489,33 @@ void topology_take_links(struct topology *topology, uint32_t from,
 	neighbour->links_ms = now_ms(topology);
 }
 
+static bool describe_refusal(const struct topology *topology, struct buf *out)
+{
+	const struct roster *roster = topology->node->roster;
+
+	for (unsigned i = 0; i < topology->count; i++) {
+		const struct neighbour *neighbour = &topology->neighbours[i];
+		uint32_t peer = neighbour->wiring.node;
+
+		if (neighbour->refused_ms == 0 ||
+		    !is_long_ago(topology, neighbour->refused_ms))
+			continue;
+		roster_describe_refusal(
+			roster,
+			plan_member_find(&topology->cluster, peer)->name, out);
+		return true;
+	}
+	return false;
+}
+
 void topology_describe_missing(const struct topology *topology, struct buf *out)
 {
 	const struct neighbour *first = NULL;
 	const struct plan_member *member;
 	unsigned count = 0;
 
+	if (describe_refusal(topology, out))
+		return;
 	for (unsigned i = 0; i < topology->count; i++)
 		if (is_missed(topology, &topology->neighbours[i]) &&
 		    count++ == 0)

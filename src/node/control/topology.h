@@ -29,7 +29,8 @@ void topology_take_links(struct topology *topology, uint32_t from,
 
 /*
  * Describes in `out` the members to which this node has lacked a link for long
- * although other nodes have one. Appends nothing if there is none.
+ * although other nodes have one, or a member that keeps refusing it as unknown.
+ * Appends nothing if there is none.
  */
 void topology_describe_missing(const struct topology *topology,
 			       struct buf *out);

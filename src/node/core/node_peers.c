@@ -156,14 +156,19 @@ static void removed_on_main(struct task *task)
 	mem_free(told);
 }
 
-static void hook_removed(void *arg, uint32_t from)
+static void post_to_main(struct node *node, uint32_t from,
+			 void (*run)(struct task *task))
 {
-	struct node *node = arg;
 	struct told *told = mem_zalloc(1, sizeof(*told));
 
 	told->node = node;
 	told->peer = from;
-	task_post(io_loop_executor(node->main), &told->task, removed_on_main);
+	task_post(io_loop_executor(node->main), &told->task, run);
+}
+
+static void hook_removed(void *arg, uint32_t from)
+{
+	post_to_main(arg, from, removed_on_main);
 }
 
 static void hook_ask(void *arg, struct peers_asked *asked)
@@ -202,6 +207,15 @@ static void hook_gone(void *arg, uint32_t peer)
 	}
 }
 
+static void refused_on_main(struct task *task)
+{
+	struct told *told = container_of(task, struct told, task);
+
+	if (!told->node->stopping && told->node->roster)
+		roster_note_refusal(told->node->roster, told->peer);
+	mem_free(told);
+}
+
 /*
  * Its copy of the directory is older than this node's row. If this one leads
  * the directory, only another leader can bring it the entry with the row.
@@ -210,6 +224,7 @@ static void hook_stranger(void *arg, uint32_t peer)
 {
 	struct replica *directory = node_replica(arg, 0);
 
+	post_to_main(arg, peer, refused_on_main);
 	if (directory && replica_hand_over(directory))
 		LOG_INFO("node %u does not know this node yet: transferring "
 			 "leadership of the directory to an older member",

@@ -30,6 +30,14 @@
 #define ROSTER_FILE_MAX 65536 /* octets: no welcome is longer */
 #define ROSTER_RETRY_MS 5000  /* after a directory that does not answer */
 
+/* A refusal counts for this long; the next dial renews it. */
+#define REFUSAL_MS (UINT64_C(3) * PEERS_DIAL_MAX_MS)
+
+struct refusal {
+	uint32_t peer;
+	uint64_t until_ms;
+};
+
 struct roster {
 	struct node *node;
 	struct timer retry;
@@ -48,6 +56,8 @@ struct roster {
 	/* a new key of this node, and the others whose files have it */
 	struct sha256 key;
 	struct id_set knowers;
+
+	struct refusal refusals[PEERS_MAX];
 };
 
 /* ---- the file ---- */
@@ -284,6 +294,45 @@ void roster_key_known(struct roster *roster, uint32_t from, struct slice key)
 {
 	if (slice_eq(key, sha256_slice(&roster->key)))
 		id_set_add(&roster->knowers, from);
+}
+
+/* ---- members that have missed this node's join ---- */
+
+static uint64_t now_ms(const struct roster *roster)
+{
+	return clock_mono_ms(io_loop_clock(roster->node->main));
+}
+
+/* Reuses the peer's entry, or else the oldest. */
+void roster_note_refusal(struct roster *roster, uint32_t peer)
+{
+	struct refusal *entry = roster->refusals;
+
+	for (unsigned i = 1; i < PEERS_MAX && entry->peer != peer; i++)
+		if (roster->refusals[i].peer == peer ||
+		    roster->refusals[i].until_ms < entry->until_ms)
+			entry = &roster->refusals[i];
+	*entry = (struct refusal){ peer, now_ms(roster) + REFUSAL_MS };
+}
+
+bool roster_is_unknown_to(const struct roster *roster, uint32_t peer)
+{
+	for (unsigned i = 0; i < PEERS_MAX; i++)
+		if (roster->refusals[i].peer == peer)
+			return now_ms(roster) < roster->refusals[i].until_ms;
+	return false;
+}
+
+void roster_describe_refusal(const struct roster *roster, struct slice name,
+			     struct buf *out)
+{
+	buf_printf(out,
+		   "%.*s is running, but has missed the join of %s and refuses "
+		   "it: stop %.*s, copy %s/" ROSTER_FILE " from %s to its data "
+		   "directory, and start it",
+		   SLICE_FMT(name), roster->node->identity.name,
+		   SLICE_FMT(name), roster->node->settings->data,
+		   roster->node->identity.name);
 }
 
 /* ---- life ---- */

@@ -44,6 +44,17 @@ bool roster_poll_key(struct roster *roster, uint32_t peer,
 void roster_key_asked(struct roster *roster, uint32_t from, struct slice key);
 void roster_key_known(struct roster *roster, uint32_t from, struct slice key);
 
+/*
+ * `peer` has refused a link because its list lacks this node. That proves that
+ * it runs. roster_is_unknown_to is true while such refusals keep arriving.
+ */
+void roster_note_refusal(struct roster *roster, uint32_t peer);
+bool roster_is_unknown_to(const struct roster *roster, uint32_t peer);
+
+/* Appends that problem and its remedy, for the peer with this name. */
+void roster_describe_refusal(const struct roster *roster, struct slice name,
+			     struct buf *out);
+
 /* No new look begins; one that is under way comes to its end. */
 void roster_stop(struct roster *roster);
 bool roster_is_busy(const struct roster *roster);
