@@ -48,8 +48,10 @@ struct courier {
 	_Atomic unsigned busy; /* things under way, anywhere */
 	atomic_bool stopped;
 	_Atomic uint64_t inline_bytes; /* of offers that are under way */
+	atomic_size_t spread_budget;   /* spread_set_budget */
 
 	/* the loop's own */
+	size_t spread_reserved; /* of spread_budget */
 	struct timer tick;
 	struct list spreads; /* struct spread */
 	uint64_t lingering;  /* octets of those that nobody waits for */

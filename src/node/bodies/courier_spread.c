@@ -21,6 +21,12 @@
 #include "base/mem.h"
 #include "node/bodies/courier_impl.h"
 
+/* An upload gets at most this part of the budget that the others have left. */
+#define BUDGET_SHARE 4
+
+/* A waiting byte is in a chunk, and costs two in the local disk's buffer. */
+#define BYTE_COST 3
+
 struct chunk {
 	struct task task;
 	struct list link;
@@ -55,8 +61,8 @@ struct spread {
 	struct body_hold hold;
 	struct executor *home;
 	_Atomic unsigned refs;
-	atomic_bool telling;           /* the task `news` is posted */
-	_Atomic uint32_t extra_credit; /* the most of any lane */
+	atomic_bool telling; /* the task `news` is posted */
+	atomic_size_t extra; /* allowed beyond SPREAD_BEHIND_MAX */
 	struct task begin;
 	struct task news;
 	struct task release;
@@ -105,7 +111,12 @@ static enum spread_state lane_state(struct lane *lane)
 
 size_t spread_behind_max(struct spread *spread)
 {
-	return SPREAD_BEHIND_MAX + atomic_load(&spread->extra_credit);
+	return SPREAD_BEHIND_MAX + atomic_load(&spread->extra);
+}
+
+void spread_set_budget(struct courier *courier, size_t bytes)
+{
+	atomic_store(&courier->spread_budget, bytes);
 }
 
 /* ---- the loop: news ---- */
@@ -138,6 +149,26 @@ static void chunk_free(struct spread *spread, struct chunk *chunk)
 	list_remove(&chunk->link);
 	buf_fini(&chunk->octets);
 	mem_free(chunk);
+}
+
+/* Raises spread->extra towards `wanted`. It stays reserved until the end. */
+static void reserve_extra(struct spread *spread, size_t wanted)
+{
+	struct courier *courier = spread->courier;
+	size_t budget = atomic_load(&courier->spread_budget);
+	size_t before = atomic_load(&spread->extra);
+	size_t others = courier->spread_reserved - before * BYTE_COST;
+	size_t left = budget > others ? budget - others : 0;
+	size_t extra = left / BUDGET_SHARE / BYTE_COST;
+
+	if (extra > wanted)
+		extra = wanted;
+	if (extra > spread->queued)
+		extra = (size_t)spread->queued;
+	if (extra <= before)
+		return;
+	courier->spread_reserved = others + extra * BYTE_COST;
+	atomic_store(&spread->extra, extra);
 }
 
 /* It wants octets, now or later. */
@@ -175,6 +206,8 @@ static void end_if_over(struct spread *spread)
 		if (lane_is_in(&spread->lanes[i]))
 			return;
 	trim(spread);
+	spread->courier->spread_reserved -=
+		atomic_load(&spread->extra) * BYTE_COST;
 	list_remove(&spread->link);
 	spread_unref(spread);
 }
@@ -206,10 +239,8 @@ static void lane_write(struct lane *lane)
 {
 	struct spread *spread = lane->spread;
 	uint64_t before = lane->sent;
-	uint32_t extra = peer_stream_extra_credit(lane->stream);
 
-	if (extra > atomic_load(&spread->extra_credit))
-		atomic_store(&spread->extra_credit, extra);
+	reserve_extra(spread, peer_stream_extra_credit(lane->stream));
 	LIST_FOREACH (&spread->chunks, it) {
 		const struct chunk *chunk = LIST_ENTRY(it, struct chunk, link);
 		uint64_t from = lane->sent - chunk->offset;

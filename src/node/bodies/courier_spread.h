@@ -78,9 +78,12 @@ size_t spread_lag(struct spread *spread);
 /*
  * SPREAD_BEHIND_MAX and the widest window's extra bytes. A distant replica
  * takes those long before it stores them, which must not make a near one look
- * slow.
+ * slow. The extra bytes count only as far as the budget has room.
  */
 size_t spread_behind_max(struct spread *spread);
+
+/* The memory for those extra bytes, in all uploads; 0 at first. Any thread. */
+void spread_set_budget(struct courier *courier, size_t bytes);
 
 /*
  * True: a majority of the voters has it durable under the same name, or none

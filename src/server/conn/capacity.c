@@ -16,6 +16,7 @@
 #include "cluster/plan/memory_default.h"
 #include "io/process.h"
 #include "io/usage.h"
+#include "node/bodies/courier_spread.h"
 #include "node/core/node_read.h"
 #include "node/mesh/peers_distance.h"
 #include "server/conn/server.h"
@@ -135,10 +136,13 @@ static void update_memory(struct capacity *capacity)
 static void update_windows(struct capacity *capacity)
 {
 	const struct node *node = capacity->node;
+	size_t spare = memory_shares_spare(capacity->memory);
 
-	if (node->serving && node_feature_level(node) >= PEER_LEVEL_WINDOWS)
-		peers_set_window_budget(node->peers,
-					memory_shares_spare(capacity->memory));
+	if (!node->serving || node_feature_level(node) < PEER_LEVEL_WINDOWS)
+		return;
+	peers_set_window_budget(node->peers, spare);
+	if (node->courier)
+		spread_set_budget(node->courier, spare);
 }
 
 static void update(struct timer *timer)

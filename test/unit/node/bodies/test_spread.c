@@ -7,6 +7,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/bodies/courier_impl.h"
 #include "node/bodies/courier_spread.h"
 #include "node/bodies/upload.h"
 #include "town.h"
@@ -345,12 +346,19 @@ Test(spread, slows_the_client_down_to_what_a_majority_takes)
 	buf_fini(&octets);
 }
 
-Test(spread, a_wide_window_leaves_no_other_replica_behind)
+/*
+ * Node 1 stalls until all is sent. Node 2 has a wide window, and answers only
+ * if the upload needs it.
+ */
+static uint64_t holders_after_a_stall(size_t senders_budget)
 {
 	struct buf octets = body_octets(1, 40 * BODY_CHUNK);
 	struct send *send = send_new(town_new(3), 0);
 	struct town *town = send->town;
+	struct upload_result result;
+	uint64_t who;
 
+	spread_set_budget(town->nodes[0].courier, senders_budget);
 	town->nodes[2].budget.max = 8 * PEER_WINDOW_MAX;
 	town->links[0][2].ends[1].mux.window = PEER_WINDOW_MAX;
 	town->nodes[1].frozen = true;
@@ -358,11 +366,27 @@ Test(spread, a_wide_window_leaves_no_other_replica_behind)
 	town->nodes[2].frozen = true;
 	town->nodes[1].frozen = false;
 	town_run(town);
-	cr_assert_eq(holders(send), 3);
-	town->nodes[2].frozen = false;
+	town->nodes[2].frozen = is_done(send, &result);
 	town_run(town);
+	who = holders(send);
+	town->nodes[2].frozen = false;
+	cr_assert_leq(town->nodes[0].courier->spread_reserved, senders_budget);
+	upload_free(&send->upload);
+	town_run(town);
+	cr_assert_eq(town->nodes[0].courier->spread_reserved, 0);
 	send_free(&send);
 	buf_fini(&octets);
+	return who;
+}
+
+Test(spread, a_wide_window_leaves_no_other_replica_behind)
+{
+	cr_assert_eq(holders_after_a_stall(8 * PEER_WINDOW_MAX), 3);
+}
+
+Test(spread, keeps_no_more_for_a_stalled_replica_than_its_own_budget)
+{
+	cr_assert_eq(holders_after_a_stall(PEER_WINDOW), 5);
 }
 
 Test(spread, survives_a_dead_replica)
