@@ -485,6 +485,7 @@ static void read_answered(struct imap_session *session)
 	struct fetch_read *read = &session->fetch->read;
 	enum err err = session->ask.head.err;
 
+	read->count = session->ask.read.count;
 	for (size_t i = 0; err && i < read->count; i++)
 		read->pieces[i].err = err;
 	fetch_run(session);

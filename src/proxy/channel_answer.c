@@ -6,7 +6,8 @@
  *
  * The view of a SYNC's answer is told as what differs from the question's. From
  * feature level 5 on, the UIDs of changed rows may follow an empty list of
- * rows.
+ * rows. A READ's answer may end before any piece that takes it beyond
+ * IMAP_READ_OCTETS_MAX.
  */
 #include "proxy/channel.h"
 
@@ -293,9 +294,16 @@ static void unpack_statuses(struct unpack *in,
 
 static void unpack_read(struct unpack *in, struct imap_ask_read *read)
 {
+	size_t bytes = 0;
+
 	for (size_t i = 0; i < read->count && unpack_ok(in); i++) {
 		struct imap_read_piece *piece = &read->pieces[i];
 
+		bytes += piece->len;
+		if (in->rest.len == 0 && bytes > IMAP_READ_OCTETS_MAX) {
+			read->count = i;
+			return;
+		}
 		piece->err = unpack_err(in);
 		if (piece->err)
 			continue;

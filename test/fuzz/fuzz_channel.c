@@ -103,7 +103,9 @@ static void question(struct slice in, struct imap_view *base)
 static void answer(struct slice in, enum imap_ask_kind kind,
 		   struct imap_view *base)
 {
-	struct imap_read_piece pieces[2] = { { .len = 3 }, { .len = 0 } };
+	struct imap_read_piece pieces[3] = { { .len = 3 },
+					     { .len = 0 },
+					     { .len = IMAP_READ_OCTETS_MAX } };
 	struct imap_ask_status entries[2] = {
 		{ .items = IMAP_STATUS_DELETED_STORAGE },
 		{ .items = IMAP_STATUS_DELETED_STORAGE },
@@ -130,7 +132,7 @@ static void answer(struct slice in, enum imap_ask_kind kind,
 	}
 	if (kind == IMAP_ASK_READ) {
 		asked.ask.read.pieces = pieces;
-		asked.ask.read.count = 2;
+		asked.ask.read.count = 3;
 	}
 	if (channel_answer_decode(in, &asked.ask.head, &with) == ERR_NONE)
 		channel_asked_fini(&asked);

@@ -4,6 +4,7 @@
 import base64
 import os
 import re
+import time
 
 import batches
 import cluster
@@ -181,6 +182,44 @@ def large_messages_cross_a_long_link_whole():
         for command in ("FETCH 1:* (BODY.PEEK[HEADER] BODY.PEEK[])",
                         "FETCH * (BINARY.SIZE[1] BINARY.PEEK[1]<9.2000000>)"):
             assert remote.ok(command) == local.ok(command), command
+
+
+@test
+def a_backend_answers_within_its_own_memory_budget():
+    small = SETTINGS + 'limits = { memory = "8M"; };'
+    with DistantCluster(1, small) as nodes:
+        nodes.settings = SETTINGS
+        backend, frontend = nodes[0], nodes.add_frontend()
+        nodes.user("jane")
+        text = message(0, 3_000_000)
+        Imap(backend.imap_port, "jane").append("INBOX", text)
+        jane = Imap(frontend.imap_port, "jane", mailbox="INBOX")
+
+        def first_answer():
+            """Its bytes: the second request is held up until they are known."""
+            sizes = []
+
+            def rtt(source, _):
+                if (source is frontend and not sizes
+                        and nodes.sent[backend, frontend] > 100_000):
+                    time.sleep(0.5)
+                    sizes.append(nodes.sent[backend, frontend])
+                return 0.1
+
+            nodes.sent.clear()
+            nodes.rtt = rtt
+            assert jane.body(1) == text
+            return until(lambda: sizes)[0]
+
+        def is_wide():
+            size = first_answer()
+            assert size < 1_000_000, size
+            return size > 500_000
+
+        until(is_wide)
+        idle, jane = jane, Imap(frontend.imap_port, "jane", mailbox="INBOX")
+        until(is_wide)  # so the idle session has returned its share
+        idle.close()
 
 
 test.run()

@@ -479,7 +479,10 @@ struct imap_read_piece {
 #define IMAP_READ_WIDE_PIECES_MAX 1024
 #define IMAP_READ_WIDE_MAX (4 * 1024 * 1024)
 
-/* Parts of bodies, from the cache or read on a worker. */
+/*
+ * Parts of bodies, from the cache or read on a worker. A replica that is short
+ * of memory lowers `count`, but reads all that fits IMAP_READ_OCTETS_MAX.
+ */
 struct imap_ask_read {
 	struct imap_ask ask;
 	struct imap_read_piece *pieces;

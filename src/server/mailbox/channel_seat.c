@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "cluster/access/access.h"
 #include "proxy/channel_fields.h"
+#include "server/conn/capacity.h"
 #include "server/mailbox/mail_service.h"
 #include "server/login/client_login.h"
 #include "server/mailbox/channel_wire.h"
@@ -35,15 +36,46 @@ struct channel_seat {
 	struct arena arena;
 	struct buf body;
 	struct channel_asked asked;
+	struct memory_ticket memory;
+	size_t reserved; /* for a wide READ, until its answer is sent */
 
 	struct imap_view *base; /* as the other end knows it */
 	bool told;              /* CHANGED, since the last SYNC */
 };
 
+/* ---- memory ---- */
+
+static void reserve(struct channel_seat *seat, size_t bytes)
+{
+	if (bytes != seat->reserved)
+		seat->reserved = memory_shares_reserve(
+			seat->access.loop->capacity->memory, &seat->memory,
+			seat->access.user.id, bytes);
+}
+
+/* Drops the last pieces if memory is short. The session requests them again. */
+static void fit_read(struct channel_seat *seat, struct imap_ask_read *read)
+{
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < read->count; i++)
+		bytes += read->pieces[i].len;
+	if (bytes > IMAP_READ_OCTETS_MAX)
+		reserve(seat, bytes - IMAP_READ_OCTETS_MAX);
+	while (bytes > IMAP_READ_OCTETS_MAX + seat->reserved)
+		bytes -= read->pieces[--read->count].len;
+}
+
+static void wire_sent(void *owner)
+{
+	reserve(owner, 0);
+}
+
 /* ---- life ---- */
 
 static void seat_free(struct channel_seat *seat)
 {
+	reserve(seat, 0);
 	mail_handle_close(&seat->handle);
 	if (seat->base)
 		imap_view_unref(&seat->base);
@@ -128,6 +160,8 @@ static void seat_answer(struct flow *flow)
 	/* Before its answer a mailbox is not open, and cannot have changed. */
 	if (open && seat->told)
 		add_changed(&out);
+	if (out.len <= PEER_BUF_MAX) /* or else in wire_sent */
+		reserve(seat, 0);
 	if (seat->wire) {
 		channel_wire_next(seat->wire);
 		channel_wire_send(seat->wire, &out);
@@ -254,6 +288,8 @@ static struct flow_next run(struct flow *flow)
 		seat->told = false;
 	if (ask->kind == IMAP_ASK_SYNC)
 		set_base(seat, seat->asked.view);
+	if (ask->kind == IMAP_ASK_READ)
+		fit_read(seat, &seat->asked.ask.read);
 	seat->access.takes_old = seat->asked.takes_old;
 	imap_op_start_found(&seat->handle, ask, seat->asked.mailbox);
 	return flow_wait(FLOW_DONE);
@@ -309,6 +345,7 @@ static void wire_frame(void *owner, enum channel_type type, struct buf *body)
 
 static const struct channel_wire_ops wire_ops = {
 	.frame = wire_frame,
+	.sent = wire_sent,
 	.ended = wire_ended,
 };
 

@@ -141,6 +141,16 @@ static void frame_came(struct task *task)
 	message_free(message);
 }
 
+static void sent(struct task *task)
+{
+	struct wire_message *message;
+	struct channel_wire *wire = message_take(task, &message);
+
+	message_free(message);
+	if (wire->ops->sent)
+		wire->ops->sent(wire->owner);
+}
+
 /* ---- on the bulk loop ---- */
 
 static void drop_out(struct channel_wire *wire)
@@ -173,6 +183,8 @@ static void write_out(struct channel_wire *wire)
 
 		if (!write_message(wire->stream, message))
 			return;
+		if (message->octets.len > PEER_BUF_MAX)
+			post(wire, wire->home, sent);
 		list_remove(&message->link);
 		message_free(message);
 		wire->out_count--;

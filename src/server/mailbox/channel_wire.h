@@ -23,6 +23,8 @@ struct channel_wire_ops {
 	 * he says channel_wire_next.
 	 */
 	void (*frame)(void *owner, enum channel_type type, struct buf *body);
+	/* A buffer above PEER_BUF_MAX was sent and is freed. May be NULL. */
+	void (*sent)(void *owner);
 	/*
 	 * The last call: the stream has ended and the wire is gone, or will be
 	 * when the call returns.
