@@ -62,6 +62,7 @@ imap_session = \
 	src/imap/append/session_replace.c \
 	src/imap/metadata/session_metadata.c \
 	src/imap/batch/batch.c src/imap/batch/batch.h \
+	src/imap/batch/batch_append.c \
 	src/imap/batch/batch_copy.c \
 	src/imap/batch/batch_read.c \
 	src/imap/batch/batch_store.c \

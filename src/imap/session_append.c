@@ -9,20 +9,29 @@
  * The steps that it has read up to there are carried out before it goes on. A
  * literal that cannot be taken is refused before the client sends it, or read
  * and thrown away if the client does not wait.
+ *
+ * The later commands of a batch take their messages from it (batch_append.c).
  */
 #include "imap/append/session_append.h"
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "imap/batch/batch.h"
+
+static const struct imap_command *command_of(const struct imap_session *session)
+{
+	return session->command ? session->command
+				: imap_parser_command(session->parser);
+}
 
 static const struct imap_append *args_of(const struct imap_session *session)
 {
-	return &imap_parser_command(session->parser)->append;
+	return &command_of(session)->append;
 }
 
 static bool replaces(const struct imap_session *session)
 {
-	return imap_parser_command(session->parser)->kind == IMAP_REPLACE;
+	return command_of(session)->kind == IMAP_REPLACE;
 }
 
 void session_append_free(struct imap_session *session)
@@ -74,8 +83,21 @@ void append_refuse(struct imap_session *session, enum imap_status_word word,
 	session_end_text(session, text);
 }
 
+/* True: the refusal may be another command's, so this one starts again. */
+static bool retry_alone(struct imap_session *session)
+{
+	if (!session->append || !session->append->shared)
+		return false;
+	session->batch->appends_alone = true;
+	session_append_free(session);
+	session_yield(session, 0, session_run_append);
+	return true;
+}
+
 void append_refuse_err(struct imap_session *session, enum err err)
 {
+	if (retry_alone(session))
+		return;
 	if (err == ERR_NOTFOUND)
 		append_refuse(session, IMAP_NO, IMAP_CODE_TRYCREATE,
 			      "no such mailbox");
@@ -152,6 +174,7 @@ static void ask_upload(struct imap_session *session, bool finish,
 	session_ask_new(session, IMAP_ASK_UPLOAD);
 	session->ask.upload.upload = session->append->upload;
 	session->ask.upload.finish = finish;
+	session->ask.upload.more = session->append->queued != NULL;
 	append_ask(session, resume);
 }
 
@@ -297,6 +320,17 @@ static void appended(struct imap_session *session)
 	uidset_fini(&uids);
 }
 
+static void committed(struct imap_session *session)
+{
+	enum err err = session->ask.head.err;
+
+	if (err && err_outcome(err) != OUTCOME_UNKNOWN && retry_alone(session))
+		return;
+	if (!err && session->append->shared)
+		batch_append_answered(session);
+	appended(session);
+}
+
 static void commit(struct imap_session *session)
 {
 	struct session_append *append = session->append;
@@ -308,10 +342,26 @@ static void commit(struct imap_session *session)
 	session->ask.append.messages = append->messages;
 	session->ask.append.count = append->count;
 	session->ask.append.replaced = append->replaced;
-	session_ask(session, appended);
+	session_ask(session, committed);
 }
 
 /* ---- the steps ---- */
+
+/* It does not wait for room: BATCH_INPUT_MAX bounds all these messages. */
+static void upload_queued(struct imap_session *session)
+{
+	struct session_append *append = session->append;
+	const struct batch_entry *entry = append->queued;
+
+	append->item = entry->command->append.first;
+	if (!append->upload && !begin_message(session, false))
+		return;
+	(void)session->port->upload_add(session->port, append->upload,
+					entry->message);
+	append->size = entry->message.len;
+	append->queued = append->shared ? entry->next : NULL;
+	end_message(session, append_run);
+}
 
 void append_run(struct imap_session *session)
 {
@@ -335,7 +385,9 @@ void append_run(struct imap_session *session)
 			return;
 		}
 	}
-	if (session->command)
+	if (append->queued)
+		upload_queued(session);
+	else if (session->command)
 		commit(session);
 	else
 		accept_literal(session);
@@ -343,11 +395,18 @@ void append_run(struct imap_session *session)
 
 void session_append_here(struct imap_session *session)
 {
+	const struct session_batch *batch = session->batch;
+
 	if (!session->append)
 		session->append = mem_zalloc(1, sizeof(*session->append));
 	if (replaces(session) && !replace_check(session))
 		return;
 	session->append->step = args_of(session)->steps;
+	if (batch && batch->current) {
+		session->append->queued = batch->current;
+		session->append->shared =
+			batch->waiting && !batch->appends_alone;
+	}
 	append_run(session);
 }
 
@@ -393,6 +452,8 @@ void session_append_literal(struct imap_session *session)
 
 void session_run_append(struct imap_session *session)
 {
-	if (may_begin(session))
+	if (batch_append_take(session))
+		appended(session);
+	else if (may_begin(session))
 		session_append_here(session);
 }

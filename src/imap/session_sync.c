@@ -581,12 +581,16 @@ bool session_look_again(struct imap_session *session)
  */
 static void noop_synced(struct imap_session *session)
 {
+	if (session->batch)
+		session->batch->synced = !session->sync.ask.err;
 	synced(session, session_ok);
 }
 
+/* All commands of a batch had arrived before its first read index. */
 void session_run_noop(struct imap_session *session)
 {
-	if (session->mailbox.open && !session_notify_mutes(session))
+	if (session->mailbox.open && !session_notify_mutes(session) &&
+	    !(session->batch && session->batch->synced))
 		ask_sync(session, true, noop_synced);
 	else
 		session_ok(session);

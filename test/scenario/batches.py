@@ -24,6 +24,15 @@ def some_store(draw, condstore):
             f"{draw.choice(['', '.SILENT'])} ({draw.choice(FLAGS)})")
 
 
+def some_append(draw):
+    """Only the first forms can join a batch."""
+    text = "{{5+}}\r\nab\ncd"
+    return draw.choices(
+        [text, f"({draw.choice(FLAGS)}) {text}", f"~{text}", f"{text} {text}",
+         f"CATENATE (TEXT {text})", "{{0+}}\r\n", f"{text} junk"],
+        [8, 8, 3, 1, 1, 1, 1])[0]
+
+
 def some_run(draw, condstore, removes):
     """Commands of one kind; "@" stands for the prefix of the mailboxes."""
     def target():
@@ -33,6 +42,7 @@ def some_run(draw, condstore, removes):
     kinds = [lambda: uid + some_store(draw, condstore)] * 3 + [
         lambda: uid + "FETCH {set} " + draw.choice(ITEMS),
         lambda: "UID COPY {set} " + target(),
+        lambda: f"APPEND {target()} {some_append(draw)}",
         lambda: "STATUS {} ({})".format(
             draw.choice(["@from", target()]),
             draw.choice(["MESSAGES UNSEEN", "UIDNEXT", "DELETED-STORAGE"])),
@@ -55,7 +65,7 @@ def normalise(answer, prefix, modseqs):
     text = "\n".join([*lines, status]).replace(prefix, "@")
     if not modseqs:
         text = re.sub(r"MODSEQ \(\d+\)|\[HIGHESTMODSEQ \d+\] ", "", text)
-    return re.sub(r"COPYUID \d+", "COPYUID", text)
+    return re.sub(r"(COPYUID|APPENDUID) \d+", r"\1", text)
 
 
 def connect(node, user, prefix, condstore):
@@ -76,7 +86,8 @@ def compare(node, user, seed, runs=20):
     condstore, removes = bool(seed & 1), bool(seed & 2)
     commands = [command for _ in range(runs) for command in some_run(
         draw, condstore and not removes, removes)]
-    commands += ["UID FETCH 1:* FLAGS", "STATUS @to (MESSAGES UNSEEN UIDNEXT)"]
+    commands += ["UID FETCH 1:* FLAGS",
+                 "STATUS @to (MESSAGES UNSEEN UIDNEXT SIZE)"]
     results = []
     for size in (1, len(commands)):
         prefix = f"{node.name}-{seed}-{size}-"

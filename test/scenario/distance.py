@@ -54,6 +54,33 @@ def a_run_of_writes_shares_its_log_entries():
 
 
 @test
+def pipelined_appends_keep_their_own_messages_and_results():
+    with cluster.Cluster(3, SETTINGS) as nodes:
+        frontend = nodes.add_frontend()
+        group = nodes[0].user("jane")
+        leader = until(lambda: nodes.leader(group))
+        texts = [message(n // 2) for n in range(100)]
+        for node in (leader, frontend):
+            jane = Imap(node.imap_port, "jane")
+            jane.ok(f"CREATE {node.name}")
+            jane.ok(f"SELECT {node.name}")
+            before = last_index(leader, group)
+            answers = jane.pipeline([
+                f"APPEND {node.name} (k{n}) ".encode()
+                + literal(text.replace(b"\r", b"") if n % 3 else text)
+                for n, text in enumerate(texts)])
+            assert last_index(leader, group) - before < 20
+            for n, (status, _) in enumerate(answers):
+                assert re.match(rf"OK \[APPENDUID \d+ {n + 1}\]", status)
+                assert f"(k{n})" in jane.text(f"FETCH {n + 1} FLAGS")
+                assert jane.body(n + 1) == texts[n]
+        leader.ctl("user", "set", "jane", "--quota-messages", "203")
+        assert statuses(jane, [b"APPEND INBOX " + literal(text) for text
+                               in texts[:5]]) == ["OK"] * 3 + ["NO"] * 2
+        assert jane.count("INBOX") == 3
+
+
+@test
 def a_refusal_affects_only_its_own_command():
     with murder.Node() as node:
         node.user("jane")

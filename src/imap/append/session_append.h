@@ -38,6 +38,9 @@ struct session_append {
 	uint32_t replaced;    /* the UID that REPLACE removes */
 	uint32_t uidvalidity; /* REPLACE: of the new message, and its UID */
 	uint32_t uid;
+
+	const struct batch_entry *queued; /* has the next message; NULL: none */
+	bool shared; /* with the batch's waiting commands */
 };
 
 /* ---- session_append.c ---- */

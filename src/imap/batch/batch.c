@@ -17,9 +17,11 @@ static bool may_begin(const struct imap_session *session,
 
 	if (kind == IMAP_STATUS)
 		return session->state != IMAP_STATE_NONAUTH;
+	if (kind == IMAP_APPEND) /* its mailbox is on no foreign backend */
+		return session->append && !session->passing;
 	if (!session->mailbox.open)
 		return false;
-	if (kind == IMAP_FETCH)
+	if (kind == IMAP_FETCH || kind == IMAP_NOOP || kind == IMAP_CHECK)
 		return session_window(session) > 0;
 	if (kind == IMAP_COPY || kind == IMAP_MOVE || kind == IMAP_EXPUNGE)
 		return command->uid;
@@ -27,17 +29,24 @@ static bool may_begin(const struct imap_session *session,
 }
 
 /* A UID command may report expunges, so the two forms are not mixed. */
-static struct batch_entry *parse_entry(struct imap_parser *parser,
-				       struct arena *arena,
+static struct batch_entry *parse_entry(struct imap_session *session,
+				       struct imap_parser *parser,
 				       const struct imap_command *first,
 				       struct slice *in)
 {
+	struct arena *arena = &session->batch->arena;
+	bool appends = first->kind == IMAP_APPEND;
+	struct slice message = SLICE_NONE;
 	struct imap_command *command;
 	struct batch_entry *entry;
 	struct slice rest = *in;
 
 	imap_parser_start(parser, arena);
-	if (imap_parser_feed(parser, &rest) != IMAP_FEED_DONE)
+	if (imap_parser_feed(parser, &rest) !=
+	    (appends ? IMAP_FEED_LITERAL : IMAP_FEED_DONE))
+		return NULL;
+	if (appends &&
+	    !batch_append_parse(session, parser, first, &rest, &message))
 		return NULL;
 	command = imap_parser_command(parser);
 	if (command->kind != first->kind || command->uid != first->uid)
@@ -45,6 +54,7 @@ static struct batch_entry *parse_entry(struct imap_parser *parser,
 	*in = rest;
 	entry = ARENA_NEW(arena, struct batch_entry);
 	entry->command = command;
+	entry->message = message;
 	return entry;
 }
 
@@ -66,7 +76,7 @@ void batch_gather(struct imap_session *session,
 	parser = imap_parser_new();
 	imap_parser_set_mode(parser, &mode);
 	for (unsigned n = 1; n < BATCH_COMMANDS_MAX && ahead.len > 0; n++) {
-		*end = parse_entry(parser, &batch->arena, first, &ahead);
+		*end = parse_entry(session, parser, first, &ahead);
 		if (!*end)
 			break;
 		end = &(*end)->next;

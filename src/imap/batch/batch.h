@@ -23,12 +23,13 @@
 struct batch_entry {
 	struct batch_entry *next;
 	struct imap_command *command;
-	struct uidset uids; /* batch_resolve */
-	bool done;          /* its change is committed */
+	struct uidset uids;   /* batch_resolve */
+	bool done;            /* its change is committed */
+	struct slice message; /* of APPEND, as it will be stored */
 
 	/* its answer, by its kind */
 	struct imap_ask_store store;
-	struct uidset copies; /* of `uids`, once it is done */
+	struct uidset copies; /* the new messages, once it is done */
 	uint32_t uidvalidity; /* of their mailbox */
 	uint64_t modseq;      /* of STORE and EXPUNGE; 0: no change */
 	const struct imap_ask_status *counts; /* may be NULL */
@@ -49,7 +50,10 @@ struct session_batch {
 	/* MOVE, EXPUNGE: the last SYNC's view, while expunges are held back */
 	struct imap_view *newest;
 
+	bool appends_alone; /* a shared APPEND was refused */
+
 	/* reads */
+	bool synced; /* NOOP, CHECK: a SYNC with a read index has succeeded */
 	struct arena answer_arena; /* of `rows` or `statuses` */
 	struct imap_ask_rows rows;
 	struct uidset covered; /* the UIDs for which `rows` is valid */
@@ -99,6 +103,23 @@ size_t batch_bytes(const struct imap_session *session);
 must_use bool batch_resolve(const struct imap_session *session,
 			    struct batch_entry *entry,
 			    const struct imap_seqset *set, uint64_t *total);
+
+/* ---- batch_append.c ---- */
+
+/*
+ * At a literal after the APPEND `first`: reads the rest of that command from
+ * `in`, and its message into the batch's arena. False: it cannot join.
+ */
+must_use bool batch_append_parse(struct imap_session *session,
+				 struct imap_parser *parser,
+				 const struct imap_command *first,
+				 struct slice *in, struct slice *message_r);
+
+/* Gives each waiting command its UID from the shared request's answer. */
+void batch_append_answered(struct imap_session *session);
+
+/* True: the running APPEND is done, and session->ask has its answer. */
+must_use bool batch_append_take(struct imap_session *session);
 
 /* ---- batch_store.c ---- */
 

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "imap/notify/request.h"
+#include "imap/batch/batch.h"
 #include "imap/session_internal.h"
 
 /* Between two reports of a busy mailbox, so that the client's input is read. */
@@ -113,6 +114,10 @@ static void note_own_messages(struct imap_session *session)
 	if ((kind == IMAP_COPY || kind == IMAP_MOVE) &&
 	    copy->ask.kind == IMAP_ASK_COPY && copy->uidvalidity == selected)
 		uidset_add_set(own, &copy->copies);
+	for (const struct batch_entry *it = batch_waiting(session); it;
+	     it = it->next)
+		if (it->done && it->uidvalidity == selected)
+			uidset_add_set(own, &it->copies);
 }
 
 bool session_notify_ending(struct imap_session *session)

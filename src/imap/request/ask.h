@@ -607,6 +607,8 @@ struct imap_ask_upload {
 	struct imap_ask ask;
 	struct imap_upload *upload;
 	bool finish; /* all octets were given: hash, structure, durable */
+	bool more;   /* the next message's `finish` may do the waiting for this
+			one */
 };
 
 struct imap_append_message {

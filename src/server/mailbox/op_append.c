@@ -19,6 +19,12 @@
 #include "server/mailbox/imap_reroute.h"
 #include "server/mailbox/mail_save.h"
 
+/*
+ * A session uploads several messages at once only while server->uploads is
+ * below this, so that they do not crowd out other clients' at the replicas.
+ */
+#define OVERLAPPING_UPLOADS_MAX 128
+
 /* A struct imap_upload is only the requests' name for a body of the save. */
 static struct save_body *body_of(struct imap_upload *upload)
 {
@@ -106,6 +112,10 @@ static struct flow_next await_upload(struct flow *flow)
 	if (!ask->finish)
 		return mail_save_await_room(flow, op->handle->save, FLOW_DONE);
 	save_end(body_of(ask->upload));
+	if (ask->more &&
+	    __atomic_load_n(&flow->node->server->uploads, __ATOMIC_SEQ_CST) <
+		    OVERLAPPING_UPLOADS_MAX)
+		return flow_end(flow, save_err(op->handle->save));
 	return mail_save_await_ready(flow, op->handle->save, FLOW_DONE);
 }
 

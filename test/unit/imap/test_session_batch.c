@@ -21,6 +21,17 @@ Test(session_batch, each_store_reports_its_own_result)
 				     "S: A4 OK STORE completed\n");
 }
 
+Test(session_batch, each_append_reports_its_own_uid)
+{
+	scene_play(scene_given_john,
+		   "P: A1 APPEND INBOX {1+}\nP: a\n"
+		   "P: A2 APPEND INBOX {1+}\nP: b\n"
+		   "P: A3 APPEND INBOX {1+}\nC: c\n"
+		   "S: A1 OK [APPENDUID 1 5] APPEND completed\n"
+		   "S: A2 OK [APPENDUID 1 6] APPEND completed\n"
+		   "S: A3 OK [APPENDUID 1 7] APPEND completed\n");
+}
+
 static struct fake_store *store;
 static struct scene_client client;
 static size_t spare = SIZE_MAX;
@@ -97,6 +108,32 @@ Test(session_distant, a_run_shares_its_requests)
 	cr_expect_eq(requests("a STORE ", " +FLAGS.SILENT (\\Seen)", 20), 2);
 	cr_expect_eq(requests("a STORE ", " +FLAGS (\\Deleted)", 20), 3);
 	cr_expect_eq(requests("a UID EXPUNGE ", "", 20), 2);
+	cr_expect_eq(requests("a", " NOOP", 20), 1);
+}
+
+static void append_three(struct fake_fault fault)
+{
+	client.port.fault = fault;
+	scene_say(&client, SLICE_LIT("a APPEND INBOX {1+}\r\na\r\n"
+				     "b APPEND INBOX {1+}\r\nb\r\n"
+				     "c APPEND INBOX {1+}\r\nc\r\n"));
+}
+
+Test(session_distant, appends_run_alone_after_a_failed_upload)
+{
+	append_three(
+		(struct fake_fault){ IMAP_ASK_UPLOAD, 2, ERR_FULL, false });
+	scene_expect(&client, "a OK [APPENDUID 1 5] APPEND completed\r\n"
+			      "b OK [APPENDUID 1 6] APPEND completed\r\n"
+			      "c OK [APPENDUID 1 7] APPEND completed\r\n");
+}
+
+Test(session_distant, appends_with_an_unknown_outcome_are_not_repeated)
+{
+	append_three(
+		(struct fake_fault){ IMAP_ASK_APPEND, 1, ERR_TIMEOUT, true });
+	cr_expect(imap_session_closing(client.session));
+	scene_expect(&client, "a OK [APPENDUID 1 5] APPEND completed\r\n");
 }
 
 Test(session_distant, reads_are_as_large_as_memory_allows)
