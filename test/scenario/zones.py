@@ -175,6 +175,25 @@ def a_witness_that_joins_later_becomes_the_third_zone():
         site.lose("a")
 
 
+@test
+def a_witness_needs_full_nodes():
+    with Site() as site:
+        def refused(words, *command):
+            status, answer = site[0].try_ctl(*command)
+            assert status == 1 and words in answer["text"], answer
+
+        for node, zone in zip(site, "abc"):
+            site[0].ctl("node", "set", node.name, "--zone", zone)
+        site[0].ctl("group", "set", "1", "--zones", "a,b")
+        refused("zones of group 1", "node", "set-roles", "n2", "witness")
+        site[0].ctl("demote", "n1")
+        site[0].ctl("demote", "n2")
+        refused("last active master", "node", "set-roles", "n3", "witness")
+        site[0].ctl("promote", "n1")
+        site[0].ctl("node", "set-roles", "n3", "witness")
+        refused("full backend", "group", "set", "1", "--zones", "c")
+
+
 def assert_even_and_safe(site):
     site.settle()
     for node in site:

@@ -17,6 +17,7 @@ struct group_health {
 	unsigned voters;
 	unsigned healthy;
 	unsigned reliable; /* of those: could stand in for one that fails */
+	unsigned serving;  /* reliable, and no witness of a mail group */
 };
 
 static struct group_health group_health_of(const struct plan_cluster *cluster,
@@ -33,8 +34,11 @@ static struct group_health group_health_of(const struct plan_cluster *cluster,
 		if (!plan_is_healthy(cluster, replica))
 			continue;
 		health.healthy++;
-		if (!replica->full && plan_is_complete(cluster, group, replica))
-			health.reliable++;
+		if (replica->full || !plan_is_complete(cluster, group, replica))
+			continue;
+		health.reliable++;
+		if (group->group == 0 || !plan_on_witness(cluster, replica))
+			health.serving++;
 	}
 	return health;
 }
@@ -135,6 +139,8 @@ struct overview_health overview_health_of(const struct plan_cluster *cluster,
 			health.stopped++;
 		else if (one.reliable > one.voters / 2)
 			spare = one.reliable - one.voters / 2 - 1;
+		if (spare >= one.serving)
+			spare = one.serving > 0 ? one.serving - 1 : 0;
 		if (spare < health.may_fail)
 			health.may_fail = spare;
 	}

@@ -159,6 +159,7 @@ struct plan_cluster {
 	bool transferring;        /* a leadership is being handed over */
 	bool roles_enforced;      /* roles.h */
 	bool level_held;          /* upgrade.h */
+	bool three_voters;        /* PLACEMENT_THREE_VOTERS */
 	struct slice leader_zone; /* preferred; empty: none */
 };
 

@@ -382,6 +382,41 @@ static bool is_needed_for_repair(struct plan_work *work,
 	return false;
 }
 
+/*
+ * A failed voter counts as a replica for an hour. Meanwhile a healthy standby
+ * is not surplus, and one that is to leave stays if it is the second copy.
+ */
+static bool covers_failed_voter(struct plan_work *work,
+				const struct plan_replica *standby)
+{
+	const struct plan_cluster *cluster = work->cluster;
+	const struct plan_group *group = work->group;
+	const struct plan_replica *failed = NULL;
+	unsigned copies = 0;
+
+	if (!plan_is_serving(standby) || !plan_is_healthy(cluster, standby))
+		return false;
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		const struct plan_replica *voter = &group->replicas[i];
+
+		if (!plan_is_recorded_voter(voter))
+			continue;
+		if (!plan_is_complete(cluster, group, voter))
+			failed = voter;
+		else if (!plan_on_witness(cluster, voter))
+			copies++;
+	}
+	if (!failed ||
+	    (plan_fitness(work, standby) != PLAN_FINE && copies >= 2))
+		return false;
+	(void)plan_wait(
+		work,
+		"%.*s keeps its replica until %.*s is healthy or replaced",
+		SLICE_FMT(plan_name(work, standby->node)),
+		SLICE_FMT(plan_name(work, failed->node)));
+	return true;
+}
+
 static bool drop_replica(struct plan_work *work, const struct place *place)
 {
 	const struct plan_group *group = work->group;
@@ -407,7 +442,8 @@ static bool drop_replica(struct plan_work *work, const struct place *place)
 			first = replica;
 		}
 	}
-	if (!first || is_needed_for_repair(work, first))
+	if (!first || is_needed_for_repair(work, first) ||
+	    covers_failed_voter(work, first))
 		return false;
 	return plan_do(work, PLAN_RECORD_DROP, first,
 		       "removing the replica on %.*s: %s",

@@ -42,13 +42,28 @@ bool plan_directory_prefers_three(const struct plan_cluster *cluster)
 	return false;
 }
 
+bool plan_wants_three_voters(const struct plan_cluster *cluster,
+			     bool placement_runs)
+{
+	const struct plan_group *directory = plan_group_find(cluster, 0);
+
+	if (!directory || !plan_directory_prefers_three(cluster))
+		return false;
+	if (placement_runs)
+		return true;
+	return cluster->three_voters &&
+	       (directory->move_from != 0 ||
+		plan_count_recorded(directory, DIRECTORY_REPLICA_VOTER) < 5);
+}
+
 /* Only a move takes the directory down from five voters; this keeps it there.
  */
 static bool stays_at_three(const struct plan_work *work)
 {
 	const struct plan_cluster *cluster = work->cluster;
 
-	if (plan_count_recorded(work->group, DIRECTORY_REPLICA_VOTER) >= 5 ||
+	if (!cluster->three_voters ||
+	    plan_count_recorded(work->group, DIRECTORY_REPLICA_VOTER) >= 5 ||
 	    !plan_directory_prefers_three(cluster))
 		return false;
 	for (unsigned i = 0; i < cluster->member_count; i++)

@@ -177,6 +177,13 @@ bool plan_has_room(const struct plan_work *work,
  */
 bool plan_directory_prefers_three(const struct plan_cluster *cluster);
 
+/*
+ * What `cluster->three_voters` should be. While placement does not run, the
+ * choice is never made, and stays only if it has taken effect.
+ */
+bool plan_wants_three_voters(const struct plan_cluster *cluster,
+			     bool placement_runs);
+
 /* 5, 3 or 1 voters of `replicas`; 0 of none. */
 unsigned plan_voters_of(unsigned replicas);
 

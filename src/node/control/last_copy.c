@@ -21,6 +21,7 @@ static uint32_t sole_holder(const struct plan_cluster *cluster,
 			    const struct plan_step *step)
 {
 	uint32_t holder = 0;
+	uint32_t absent = 0;
 
 	if (step->kind != PLAN_RECORD_DROP || step->group == 0)
 		return 0;
@@ -36,13 +37,15 @@ static uint32_t sole_holder(const struct plan_cluster *cluster,
 		if (replica->raft_id == step->raft_id) {
 			if (!serves || !plan_is_healthy(cluster, replica))
 				return 0; /* it could repair nothing */
+		} else if (serves && !plan_is_healthy(cluster, replica)) {
+			absent = replica->node;
 		} else if (serves) {
 			if (holder)
 				return 0;
 			holder = replica->node;
 		}
 	}
-	return holder;
+	return holder ? holder : absent;
 }
 
 bool last_copy_allows(struct node *node,

@@ -54,6 +54,7 @@ void placement_settings_load(struct plan_cluster *cluster,
 	if (directory_setting_find(txn, SLICE_LIT(PLACEMENT_LEADER_ZONE),
 				   &zone))
 		cluster->leader_zone = arena_slice(arena, zone);
+	cluster->three_voters = is_set_to(txn, PLACEMENT_THREE_VOTERS, "yes");
 	for (unsigned i = 0; i < cluster->group_count; i++)
 		load_move(&cluster->groups[i], txn);
 }

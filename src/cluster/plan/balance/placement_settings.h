@@ -21,6 +21,9 @@
 
 #define PLACEMENT_LEADER_ZONE PLACEMENT_PREFIX "leader_zone"
 
+/* "yes" or unset: the balancer has chosen three directory voters over five. */
+#define PLACEMENT_THREE_VOTERS PLACEMENT_PREFIX "three_voters"
+
 /* Followed by a group's number. The value is "RAFT_ID NODE", in decimal. */
 #define PLACEMENT_MOVE PLACEMENT_PREFIX "move."
 
@@ -35,7 +38,7 @@ struct placement_switches {
 struct placement_switches placement_switches_get(struct store_txn *txn,
 						 bool is_new);
 
-/* A part of plan_load: the leaders' zone, and the move of each group. */
+/* A part of plan_load: the settings that the planner follows. */
 void placement_settings_load(struct plan_cluster *cluster,
 			     struct store_txn *txn, struct arena *arena);
 

@@ -11,6 +11,7 @@
  */
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/roles.h"
 #include "server/admin/admin_call.h"
 
 /* So often a record is read again before it is given up. */
@@ -194,6 +195,22 @@ static bool has_zone(struct store_txn *txn, struct slice zone)
 	return found;
 }
 
+static bool has_only_witnesses(struct store_txn *txn, struct slice zones)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	uint8_t roles = 0;
+
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &member))
+		if (member.state != DIRECTORY_MEMBER_REMOVED &&
+		    directory_zone_allowed(zones, member.zone))
+			roles |= roles_shown(member.roles);
+	directory_walk_end(&walk);
+	return (roles & DIRECTORY_ROLE_WITNESS) &&
+	       !(roles & DIRECTORY_ROLE_BACKEND);
+}
+
 /* A slip of the pen would take the replicas away: no node would be allowed. */
 static bool check_zones(struct admin_call *call, struct store_txn *txn)
 {
@@ -204,6 +221,13 @@ static bool check_zones(struct admin_call *call, struct store_txn *txn)
 			call, ERR_INVALID,
 			"--zones needs a list like \"a,b\", of up to %d bytes",
 			DIRECTORY_ZONES_MAX);
+		return false;
+	}
+	if (has_only_witnesses(txn, zones)) {
+		admin_fail(call, ERR_CANNOT,
+			   "zones: no full backend is in \"%.*s\", and a "
+			   "witness cannot serve mail",
+			   SLICE_FMT(zones));
 		return false;
 	}
 	while (zones.len > 0) {

@@ -476,9 +476,9 @@ static bool to_replaced(struct admin_call *call, struct store_txn *txn,
 	return leaves_places(call, txn, &command->member);
 }
 
-/* A witness can release its mail only to two full nodes. */
-static bool may_become_witness(struct admin_call *call, struct store_txn *txn,
-			       const struct directory_member *member)
+/* The full nodes in `zones`, other than `node`, that accept replicas. */
+static unsigned count_other_backends(struct store_txn *txn, uint32_t node,
+				     struct slice zones)
 {
 	struct directory_member other;
 	struct directory_walk walk;
@@ -486,15 +486,44 @@ static bool may_become_witness(struct admin_call *call, struct store_txn *txn,
 
 	directory_member_walk(&walk, txn);
 	while (directory_member_next(&walk, &other))
-		backends += other.node != member->node &&
-			    other.state == DIRECTORY_MEMBER_ACTIVE &&
-			    (roles_shown(other.roles) & DIRECTORY_ROLE_BACKEND);
+		backends +=
+			other.node != node && other.weight > 0 &&
+			other.state == DIRECTORY_MEMBER_ACTIVE &&
+			(roles_shown(other.roles) & DIRECTORY_ROLE_BACKEND) &&
+			directory_zone_allowed(zones, other.zone);
+	directory_walk_end(&walk);
+	return backends;
+}
+
+/* A witness can release its mail only to two full nodes. */
+static bool may_become_witness(struct admin_call *call, struct store_txn *txn,
+			       const struct directory_member *member)
+{
+	unsigned backends = count_other_backends(txn, member->node, SLICE_NONE);
+	struct directory_group group;
+	struct directory_walk walk;
+
+	if (backends < 2) {
+		admin_fail(call, ERR_CANNOT,
+			   "%.*s cannot become a witness: that needs two other "
+			   "active backends with a weight above 0, and the "
+			   "cluster has %u",
+			   SLICE_FMT(member->name), backends);
+		return false;
+	}
+	directory_group_walk(&walk, txn);
+	while (backends >= 2 && directory_group_next(&walk, &group))
+		if (group.zone.len > 0 && group.wanted != 1 &&
+		    directory_zone_allowed(group.zone, member->zone))
+			backends = count_other_backends(txn, member->node,
+							group.zone);
 	directory_walk_end(&walk);
 	if (backends < 2)
 		admin_fail(call, ERR_CANNOT,
 			   "%.*s cannot become a witness: that needs two other "
-			   "active backends, and the cluster has %u",
-			   SLICE_FMT(member->name), backends);
+			   "active backends in the zones of group %u; see "
+			   "`murderctl group set`",
+			   SLICE_FMT(member->name), group.group);
 	return backends >= 2;
 }
 
@@ -517,7 +546,9 @@ static bool set_fields(struct admin_call *call, struct store_txn *txn,
 	       admin_weight(call, member->weight, &member->weight) &&
 	       (member->roles != ROLES_WITNESS || roles == ROLES_WITNESS ||
 		may_become_witness(call, txn, member)) &&
-	       can_lose(call, txn, member, roles & (uint8_t)~member->roles) &&
+	       can_lose(call, txn, member,
+			roles_shown(roles) &
+				(uint8_t)~roles_shown(member->roles)) &&
 	       leaves_places(call, txn, member);
 }
 

@@ -59,6 +59,7 @@ struct balancer {
 enum {
 	CONFIRM,
 	LOAD,
+	CHOOSE_VOTERS,
 	PLAN,
 	END_MOVES,
 	BEGIN_MOVES,
@@ -118,7 +119,23 @@ static struct flow_next load(struct flow *flow)
 		b->request_ms = 0;
 	b->current_term = b->term;
 	arena_clear(&b->arena);
-	return flow_on_pool(flow, load_work, PLAN);
+	return flow_on_pool(flow, load_work, CHOOSE_VOTERS);
+}
+
+static struct flow_next choose_voters(struct flow *flow)
+{
+	struct balancer *b = flow->owner;
+	bool three = plan_wants_three_voters(&b->cluster,
+					     is_on(b) && !b->switches.paused);
+
+	if (three == b->cluster.three_voters || b->stopped)
+		return flow_go(flow, PLAN);
+	b->cluster.three_voters = three;
+	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT,
+			    placement_setting_encode(PLACEMENT_THREE_VOTERS,
+						     three ? "yes" : "",
+						     flow_command(flow)),
+			    PLAN);
 }
 
 /* ---- PLAN ---- */
@@ -200,8 +217,7 @@ static bool move_ends(struct balancer *b, const struct plan_group *group)
 	if (plan_move_is_valid(&b->cluster, group))
 		return false;
 	LOG_WARN("placement: group %u: giving up the move to node %u: a node "
-		 "has "
-		 "failed, is full or was changed",
+		 "has failed, is full or was changed",
 		 group->group, group->move_to);
 	b->retry_ms = after_quiet_ms(b);
 	return true;
@@ -322,7 +338,9 @@ static struct flow_next report(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[CONFIRM] = { "confirm the leadership", confirm, THEN(LOAD) },
-	[LOAD] = { "read the directory", load, THEN(PLAN) },
+	[LOAD] = { "read the directory", load, THEN(CHOOSE_VOTERS) },
+	[CHOOSE_VOTERS] = { "record the number of voters", choose_voters,
+			    THEN(PLAN) },
 	[PLAN] = { "plan the moves", plan, THEN(END_MOVES) },
 	[END_MOVES] = { "delete a move", end_moves,
 			THEN(END_MOVES, BEGIN_MOVES) },

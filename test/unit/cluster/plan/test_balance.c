@@ -6,6 +6,7 @@
 
 #include "base/random.h"
 #include "cluster/plan/balance/balance.h"
+#include "cluster/plan/overview.h"
 #include "cluster/plan/plan_move.h"
 #include "cluster/plan/zone_safety.h"
 #include "../../../support/drivers.h"
@@ -27,6 +28,7 @@ static struct site {
 	bool is_rough;                 /* steps get lost, nodes fail */
 	unsigned survived[GROUPS_MAX]; /* bits of zones */
 	unsigned exposed[GROUPS_MAX];  /* rounds in which it survives fewer */
+	bool is_off;                   /* no move begins */
 	uint64_t copied;
 } site;
 
@@ -95,6 +97,8 @@ static void site_open(uint64_t seed)
 	site.cluster.groups = site.groups;
 	plan_limits_init(&site.cluster.limits);
 	site.cluster.limits.groups_each = 0;
+	/* Unlike a move, the replacement of a dead master takes any zone. */
+	site.cluster.limits.master_silent_ms = PLAN_NEVER;
 	add_group(0, 0, 0);
 }
 
@@ -269,6 +273,10 @@ static unsigned begin_moves(struct arena *arena)
 	struct balance plan;
 	unsigned count;
 
+	site.cluster.three_voters =
+		plan_wants_three_voters(&site.cluster, !site.is_off);
+	if (site.is_off)
+		return 0;
 	balance_plan(&site.cluster, arena, &plan);
 	count = balance_choose(&site.cluster, &plan, BALANCE_EVEN, arena);
 	cr_assert_leq(plan.under_way + count, BALANCE_MOVES_MAX);
@@ -431,6 +439,8 @@ Test(balance, so_does_a_cluster_of_128_nodes)
 
 Test(balance, failures_and_cancelled_moves_lower_no_safety)
 {
+	static const uint64_t silences_ms[] = { 0, 0, 10000, 360000 };
+
 	for (uint64_t seed = 1; seed <= 20; seed++) {
 		struct plan_member *down = site.members;
 
@@ -443,7 +453,7 @@ Test(balance, failures_and_cancelled_moves_lower_no_safety)
 			if (draw(0, 5) == 0) {
 				down->silent_ms = 0;
 				down = &site.members[draw(0, 8)];
-				down->silent_ms = draw(0, 1) * 10000ull;
+				down->silent_ms = silences_ms[draw(0, 3)];
 				if (!plan_move_is_decided(any))
 					any->move_from = 0;
 			}
@@ -519,4 +529,99 @@ Test(balance, a_witness_is_the_third_zone_until_a_full_node_is)
 	add_node(2, false);
 	settle();
 	cr_assert_eq(bytes_on(5), 0);
+}
+
+/* ---- failures at the worst time ---- */
+
+/* One group on nodes 1 to 3, and a free node 4 in the zone of node 1. */
+static struct plan_group *given_one_group(void)
+{
+	given("abca");
+	site.cluster.group_count = 2;
+	site.is_off = site.is_rough = true;
+	site.groups[1].leader = plan_recorded_at(&site.groups[1], 2)->raft_id;
+	return &site.groups[1];
+}
+
+static void run_until_node_1_is_demoted(const struct plan_group *group)
+{
+	while (plan_recorded_at(group, 1)->vote == PLAN_VOTE_VOTER ||
+	       plan_is_recorded_voter(plan_recorded_at(group, 1)))
+		cr_assert(run_round());
+}
+
+static struct plan_group *given_a_move_before_its_last_step(void)
+{
+	struct plan_group *group = given_one_group();
+
+	group->move_from = plan_recorded_at(group, 1)->raft_id;
+	group->move_to = 4;
+	run_until_node_1_is_demoted(group);
+	return group;
+}
+
+static void check_node_1_stays_while_down(uint32_t node)
+{
+	site.members[node - 1].silent_ms = 301000;
+	settle();
+	cr_assert_gt(bytes_on(1), 0);
+	site.members[node - 1].silent_ms = 0;
+	settle();
+	cr_assert_eq(bytes_on(1), 0);
+}
+
+Test(balance, the_source_stays_while_the_target_is_down)
+{
+	given_a_move_before_its_last_step();
+	check_node_1_stays_while_down(4);
+}
+
+Test(balance, the_source_stays_while_the_target_is_full_and_a_voter_is_down)
+{
+	given_a_move_before_its_last_step()->replicas[3].full = true;
+	check_node_1_stays_while_down(3);
+}
+
+Test(balance, the_source_votes_again_if_the_target_never_returns)
+{
+	const struct plan_group *group = given_a_move_before_its_last_step();
+
+	site.members[3].silent_ms = 301000;
+	settle();
+	site.members[3].silent_ms = 7200000;
+	settle();
+	cr_assert_eq(plan_recorded_at(group, 1)->vote, PLAN_VOTE_VOTER);
+	cr_assert_eq(site.copied, group->bytes);
+}
+
+Test(balance, a_draining_node_does_not_leave_one_copy_beside_a_witness)
+{
+	const struct plan_group *group = given_one_group();
+
+	site.members[2].roles |= DIRECTORY_ROLE_WITNESS;
+	site.members[0].state = DIRECTORY_MEMBER_DRAINING;
+	run_until_node_1_is_demoted(group);
+	check_node_1_stays_while_down(4);
+}
+
+Test(balance, the_directory_returns_to_five_voters_while_placement_is_off)
+{
+	given("aaabc");
+	site.is_off = site.is_rough = true;
+	settle();
+	site.groups[0].replicas[1].role = DIRECTORY_REPLICA_STANDBY;
+	site.groups[0].replicas[1].vote = PLAN_VOTE_STANDBY;
+	settle();
+	cr_assert_eq(voters_in(site.groups, ZONES_MAX), 5);
+}
+
+Test(balance, no_node_may_fail_while_only_one_voter_is_a_full_node)
+{
+	const struct plan plan = { 0 };
+
+	given_one_group();
+	site.members[2].roles |= DIRECTORY_ROLE_WITNESS;
+	cr_assert_eq(overview_health_of(&site.cluster, &plan).may_fail, 1);
+	site.members[0].roles |= DIRECTORY_ROLE_WITNESS;
+	cr_assert_eq(overview_health_of(&site.cluster, &plan).may_fail, 0);
 }
