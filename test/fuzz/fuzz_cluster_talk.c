@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "cluster/plan/balance/placement_report.h"
 #include "cluster/plan/cluster_time.h"
+#include "cluster/plan/order.h"
 #include "cluster/plan/report.h"
 #include "cluster/plan/trouble.h"
 #include "cluster/plan/welcome.h"
@@ -125,6 +126,18 @@ static void disk(struct slice in)
 	buf_fini(&out);
 }
 
+static void order(struct slice in)
+{
+	struct order decoded;
+	struct buf out = { 0 };
+
+	if (order_decode(in, &decoded) != ERR_NONE)
+		return;
+	MUST(order_encode(&decoded, &out) == ERR_NONE);
+	MUST(slice_eq(buf_slice(&out), in));
+	buf_fini(&out);
+}
+
 static void placement(struct slice in)
 {
 	struct placement_report decoded;
@@ -163,6 +176,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		links(rest);
 		disk(rest);
 		placement(rest);
+		order(rest);
 		break;
 	}
 	return 0;

@@ -18,7 +18,7 @@ static void order_codec(struct codec *codec, struct order *order)
 	if (version != ORDER_VERSION)
 		codec_fail(codec, ERR_VERSION);
 	codec_var32(codec, &order->group);
-	codec_choice(codec, &kind, ORDER_ADD, ORDER_LEVEL);
+	codec_choice(codec, &kind, ORDER_ADD, ORDER_SWAP);
 	order->kind = kind;
 	codec_var64(codec, &order->raft_id);
 	codec_var64(codec, &order->config_index);
@@ -29,6 +29,8 @@ static void order_codec(struct codec *codec, struct order *order)
 			     REPORT_VOTE_VOTER);
 	else if (kind == ORDER_LEVEL)
 		codec_var32(codec, &order->level);
+	else if (kind == ORDER_SWAP)
+		codec_var64(codec, &order->replaces);
 }
 
 enum err order_encode(const struct order *order, struct buf *out)

@@ -19,6 +19,7 @@ enum order_kind {
 	ORDER_REMOVE,   /* raft_id, which does not vote */
 	ORDER_TRANSFER, /* raft_id shall lead */
 	ORDER_LEVEL,    /* the group's feature level rises to `level` */
+	ORDER_SWAP,     /* raft_id votes, then `replaces` does not; level 15 */
 };
 
 #define ORDER_ADDRESS_MAX 255 /* octets */
@@ -31,6 +32,7 @@ struct order {
 	struct slice address;  /* ADD */
 	unsigned vote;         /* ASSIGN: enum report_vote */
 	uint32_t level;        /* LEVEL */
+	uint64_t replaces;     /* SWAP */
 };
 
 /* Appends. ERR_LIMIT, ERR_INVALID. */

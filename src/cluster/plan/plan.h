@@ -233,6 +233,7 @@ struct plan_step {
 	uint64_t raft_id;
 	enum directory_replica_role role;
 	enum plan_vote vote;
+	uint64_t replaces; /* of a promotion: the voter to demote next, or 0 */
 	uint32_t level;
 	uint64_t epoch;         /* of the record that it was decided on */
 	uint64_t config_index;  /* likewise */

@@ -225,6 +225,39 @@ static bool advance(struct plan_work *work, const struct move *move)
 	return drop_source(work, move);
 }
 
+bool plan_move_swap(struct plan_work *work)
+{
+	const struct plan_group *group = work->group;
+	struct move move = move_of(work);
+
+	if (!move.source || !move.target ||
+	    !plan_is_recorded_voter(move.source) ||
+	    !plan_is_recorded_voter(move.target) ||
+	    !plan_move_is_valid(work->cluster, group))
+		return false;
+	if (move.source->vote != PLAN_VOTE_VOTER)
+		return move.target->vote == PLAN_VOTE_VOTER &&
+		       set_role(work, &move, move.source,
+				DIRECTORY_REPLICA_STANDBY);
+	if (move.target->vote != PLAN_VOTE_STANDBY ||
+	    !plan_may_promote(work, move.target))
+		return false;
+	/* Since promote_target, a voter has failed or the source was elected.
+	 */
+	if (!rest_is_complete(work, &move) ||
+	    (move.source->raft_id == group->leader && plan_next_leader(work)))
+		return set_role(work, &move, move.target,
+				DIRECTORY_REPLICA_STANDBY);
+	if (move.source->raft_id == group->leader)
+		return false;
+	work->step->vote = PLAN_VOTE_VOTER;
+	work->step->replaces = move.source->raft_id;
+	return plan_do(work, PLAN_RAFT_ASSIGN, move.target,
+		       "moving off %.*s: %.*s takes over its vote",
+		       SLICE_FMT(plan_name(work, move.source->node)),
+		       SLICE_FMT(plan_name(work, move.target->node)));
+}
+
 bool plan_move_step(struct plan_work *work)
 {
 	struct move move = move_of(work);

@@ -27,6 +27,13 @@ static inline bool plan_move_is_decided(const struct plan_group *group)
 	return target && plan_is_recorded_voter(target);
 }
 
+/*
+ * Passes the vote from the source to the target in one order, and records the
+ * demotion afterwards. True if it has set a step. It must come before
+ * plan_settle_more, which would promote either replica by itself.
+ */
+bool plan_move_swap(struct plan_work *work);
+
 /* True if the group has a valid move. Its next step, or its wait, is set. */
 bool plan_move_step(struct plan_work *work);
 

@@ -533,9 +533,10 @@ void plan_mail_group(struct plan_work *work)
 		plan_unborn(work);
 		return;
 	}
-	if (plan_is_blocked(work) || plan_settle_more(work) ||
-	    plan_leader_moves(work) || plan_no_broken_voter(work) ||
-	    drop_joiner(work) || plan_move_step(work))
+	if (plan_is_blocked(work) || plan_move_swap(work) ||
+	    plan_settle_more(work) || plan_leader_moves(work) ||
+	    plan_no_broken_voter(work) || drop_joiner(work) ||
+	    plan_move_step(work))
 		return;
 	place = place_of(work);
 	if (add_replica(work, &place) || plan_more_voters(work, place.voters) ||

@@ -219,7 +219,7 @@ void plan_directory(struct plan_work *work)
 {
 	unsigned wanted = voters_wanted(work);
 
-	if (plan_is_blocked(work) || make_room(work) ||
+	if (plan_is_blocked(work) || make_room(work) || plan_move_swap(work) ||
 	    plan_settle_more(work) || plan_leader_moves(work) ||
 	    plan_no_broken_voter(work) || plan_move_step(work) ||
 	    plan_more_voters(work, wanted) || add_member(work) ||

@@ -368,7 +368,8 @@ static struct order order_of(struct manager *manager,
 		order.address = address_of(manager, step);
 		break;
 	case PLAN_RAFT_ASSIGN:
-		order.kind = ORDER_ASSIGN;
+		order.kind = step->replaces ? ORDER_SWAP : ORDER_ASSIGN;
+		order.replaces = step->replaces;
 		order.vote = step->vote == PLAN_VOTE_VOTER ? REPORT_VOTE_VOTER
 			     : step->vote == PLAN_VOTE_STANDBY
 				     ? REPORT_VOTE_STANDBY

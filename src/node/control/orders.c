@@ -23,6 +23,13 @@
 #define TRANSFER_RETRY_MS 20
 #define TRANSFER_TRIES 10
 
+/*
+ * The demotion of a swap waits for the voters to confirm the promotion. If they
+ * take longer than this, the planner finishes the move.
+ */
+#define SWAP_RETRY_MS 5
+#define SWAP_TRIES 400
+
 struct orders {
 	struct node *node;
 	unsigned count;
@@ -33,6 +40,7 @@ struct order_run {
 	uint32_t group;
 	enum order_kind kind;
 	uint64_t raft_id;
+	uint64_t replaces;
 	char address[ORDER_ADDRESS_MAX + 1];
 	struct replica *replica;
 	struct replica_change change;
@@ -49,6 +57,7 @@ static const char *const kind_texts[] = {
 	[ORDER_REMOVE] = "removing replica",
 	[ORDER_TRANSFER] = "transferring leadership to replica",
 	[ORDER_LEVEL] = "raising the feature level",
+	[ORDER_SWAP] = "passing a vote to replica",
 };
 
 static void log_result(const struct order_run *run, enum err err,
@@ -84,6 +93,40 @@ static void changed(struct replica_change *change)
 	run_end(change->owner, change->err, change->why);
 }
 
+static void demoted(struct replica_change *change)
+{
+	struct order_run *run = change->owner;
+
+	if (change->err != ERR_MISSING_BODY || ++run->tries == SWAP_TRIES)
+		changed(change);
+	else
+		timer_set(io_loop_timers(run->orders->node->main), &run->retry,
+			  SWAP_RETRY_MS);
+}
+
+static void demote(struct timer *timer)
+{
+	struct order_run *run = container_of(timer, struct order_run, retry);
+
+	replica_change(run->replica, &run->change, demoted);
+}
+
+/* Any other change after the promotion makes the demotion stale. */
+static void promoted(struct replica_change *change)
+{
+	struct order_run *run = change->owner;
+
+	if (change->err) {
+		changed(change);
+		return;
+	}
+	change->conf_index = change->index;
+	change->raft_id = run->replaces;
+	change->role = REPLICA_STANDBY;
+	timer_init(&run->retry, demote);
+	demote(&run->retry);
+}
+
 static enum replica_role role_of(unsigned vote)
 {
 	if (vote == REPORT_VOTE_VOTER)
@@ -94,6 +137,7 @@ static enum replica_role role_of(unsigned vote)
 static void change(struct order_run *run, const struct order *order)
 {
 	struct node *node = run->orders->node;
+	bool swaps = order->kind == ORDER_SWAP;
 
 	run->change = (struct replica_change){
 		.home = io_loop_executor(node->main),
@@ -104,9 +148,9 @@ static void change(struct order_run *run, const struct order *order)
 		.conf_index = order->config_index,
 		.raft_id = order->raft_id,
 		.address = run->address,
-		.role = role_of(order->vote),
+		.role = swaps ? REPLICA_VOTER : role_of(order->vote),
 	};
-	replica_change(run->replica, &run->change, changed);
+	replica_change(run->replica, &run->change, swaps ? promoted : changed);
 }
 
 /* ---- transfer ---- */
@@ -181,6 +225,7 @@ void orders_take(struct orders *orders, const struct order *order)
 	run->group = order->group;
 	run->kind = order->kind;
 	run->raft_id = order->raft_id;
+	run->replaces = order->replaces;
 	run->replica = replica;
 	if (order->address.len)
 		memcpy(run->address, order->address.data, order->address.len);

@@ -27,7 +27,6 @@ static struct site {
 	uint32_t incarnation;
 	bool is_rough;                 /* steps get lost, nodes fail */
 	unsigned survived[GROUPS_MAX]; /* bits of zones */
-	unsigned exposed[GROUPS_MAX];  /* rounds in which it survives fewer */
 	bool is_off;                   /* no move begins */
 	uint64_t copied;
 } site;
@@ -180,8 +179,8 @@ static uint64_t bytes_on(uint32_t node)
 }
 
 /*
- * Raft changes one voter at a time, so a move within a zone has a fourth voter
- * for two steps. At all other times a group survives what it once did.
+ * Between two rounds a group survives what it once did, unless a swap was
+ * interrupted and has left it with a fourth voter.
  */
 static void check_safety(const struct plan_group *group)
 {
@@ -192,14 +191,15 @@ static void check_safety(const struct plan_group *group)
 	cr_assert_geq(voters, group->group ? group->wanted : 3, "seed %lu",
 		      site.seed);
 	if (lost == 0) {
-		site.survived[group->group] = now;
-		site.exposed[group->group] = 0;
+		/* A swap that is not recorded yet may still be undone. */
+		if (plan_count_recorded(group, DIRECTORY_REPLICA_VOTER) ==
+		    voters)
+			site.survived[group->group] = now;
 		return;
 	}
 	cr_assert(voters % 2 == 0 && (lost & (lost - 1)) == 0,
 		  "seed %lu, group %u", site.seed, group->group);
-	cr_assert(++site.exposed[group->group] <= 2 || site.is_rough,
-		  "seed %lu", site.seed);
+	cr_assert(site.is_rough, "seed %lu", site.seed);
 }
 
 /* Whenever status says that a zone may fail, every group can do without it. */
@@ -264,6 +264,12 @@ static void carry_out(struct plan_group *group, const struct plan_step *step)
 		cr_assert_neq(step->raft_id, group->leader, "%s", step->why);
 		replica->vote = step->kind == PLAN_RAFT_ADD ? PLAN_VOTE_SPARE
 							    : step->vote;
+	}
+	/* The leader may fail between the two changes of a swap. */
+	if (step->replaces && (!site.is_rough || draw(0, 2) > 0)) {
+		cr_assert_neq(step->replaces, group->leader);
+		plan_replica_get(group, step->replaces, &site.arena)->vote =
+			PLAN_VOTE_STANDBY;
 	}
 }
 
