@@ -296,6 +296,11 @@ store_compaction_new(struct store_env *env,
 	compaction->env = env;
 	compaction->options = *options;
 	compaction->deaths.fd = -1;
+	store_env_lock(env);
+	env->compactions++;
+	if (env->released)
+		compaction->err = ERR_UNAVAILABLE;
+	store_env_unlock(env);
 	return compaction;
 }
 
@@ -310,6 +315,9 @@ void store_compaction_free(struct store_compaction **compactionp)
 	env->compaction = NULL;
 	store_write_unlock(env);
 	compaction_side_drop(compaction);
+	store_env_lock(env);
+	env->compactions--;
+	store_env_unlock(env);
 	deaths_close(&compaction->deaths);
 	buf_fini(&compaction->changed);
 	buf_fini(&compaction->stale);

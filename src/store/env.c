@@ -27,6 +27,7 @@
 #include "store/env_impl.h"
 #include "store/flush.h"
 #include "store/pages/check.h"
+#include "store/pages/env_files.h"
 #include "store/pages/guard.h"
 #include "store/pages/map_cursor.h"
 
@@ -397,6 +398,40 @@ enum err store_env_open_read_only(const struct store_env_options *options,
 	return err;
 }
 
+static void close_files(struct store_env *env)
+{
+	MUST(env->readers == 0);
+	MUST(store_env_close_replaced(env));
+	if (env->counter)
+		mdb_txn_abort(env->counter);
+	env->counter = NULL;
+	store_checkpoint_stop(env);
+	if (env->mdb)
+		mdb_env_close(env->mdb);
+	env->mdb = NULL;
+	buffer_unref(&env->buffer);
+	store_gaps_forget(env);
+}
+
+bool store_env_release(struct store_env *env)
+{
+	bool unused;
+
+	store_write_lock(env);
+	store_env_lock(env);
+	env->released = true;
+	store_readers_drop_idle(env);
+	unused = env->readers == 0 && env->copies == 0 &&
+		 env->replaced_users == 0 && env->compactions == 0;
+	store_env_unlock(env);
+	if (unused) {
+		atomic_store(&env->failed, (int)ERR_UNAVAILABLE);
+		close_files(env);
+	}
+	store_write_unlock(env);
+	return unused;
+}
+
 void store_env_close(struct store_env **envp)
 {
 	struct store_env *env = *envp;
@@ -404,15 +439,7 @@ void store_env_close(struct store_env **envp)
 	*envp = NULL;
 	MUST(!env->writer.mdb);
 	store_readers_drop_idle(env);
-	MUST(env->readers == 0);
-	MUST(store_env_close_replaced(env));
-	if (env->counter)
-		mdb_txn_abort(env->counter);
-	store_checkpoint_stop(env);
-	if (env->mdb)
-		mdb_env_close(env->mdb);
-	buffer_unref(&env->buffer);
-	store_gaps_forget(env);
+	close_files(env);
 	MUST(pthread_cond_destroy(&env->swap_ended) == 0);
 	MUST(pthread_mutex_destroy(&env->write_lock) == 0);
 	MUST(pthread_mutex_destroy(&env->lock) == 0);
@@ -455,9 +482,11 @@ enum err store_env_copy(struct store_env *env, int fd)
 	if (err != ERR_NONE)
 		return err;
 	store_env_lock(env);
-	mdb = env->mdb;
-	env->copies++;
+	mdb = env->released ? NULL : env->mdb;
+	env->copies += mdb != NULL;
 	store_env_unlock(env);
+	if (!mdb)
+		return ERR_UNAVAILABLE;
 	rc = mdb_env_copyfd2(mdb, fd, MDB_CP_COMPACT);
 	store_env_lock(env);
 	if (mdb == env->mdb)

@@ -92,6 +92,8 @@ struct store_env {
 	unsigned readers; /* idle and open ones */
 	unsigned max_readers;
 	unsigned copies;          /* store_env_copy calls that read `mdb` */
+	unsigned compactions;     /* that exist, copying or not */
+	_Atomic bool released;    /* store_env_release: no new user may begin */
 	MDB_env *replaced;        /* the file before the last compaction */
 	unsigned replaced_users;  /* its open snapshots and copies */
 	struct store_pin durable; /* of the last durable checkpoint */

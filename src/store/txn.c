@@ -36,10 +36,10 @@ static struct store_txn *reader_take(struct store_env *env, uint64_t *base_r)
 	struct list *link;
 
 	store_env_lock(env);
-	link = list_take(&env->idle);
+	link = env->released ? NULL : list_take(&env->idle);
 	if (link) {
 		txn = LIST_ENTRY(link, struct store_txn, link);
-	} else if (env->readers < env->max_readers) {
+	} else if (!env->released && env->readers < env->max_readers) {
 		env->readers++;
 		txn = mem_zalloc(1, sizeof(*txn));
 		txn->env = env;
@@ -131,7 +131,7 @@ static enum err reader_begin(struct store_env *env, struct store_txn **txn_r)
 
 	*txn_r = NULL;
 	if (!txn)
-		return ERR_BUSY;
+		return env->released ? ERR_UNAVAILABLE : ERR_BUSY;
 	if (!txn->mdb)
 		rc = mdb_txn_begin(txn->map, NULL, MDB_RDONLY, &txn->mdb);
 	else if (!txn->is_open)

@@ -4,6 +4,8 @@
 import concurrent.futures
 import contextlib
 import itertools
+import os
+import pathlib
 import threading
 
 import cluster
@@ -192,6 +194,37 @@ def a_witness_needs_full_nodes():
         site[0].ctl("promote", "n1")
         site[0].ctl("node", "set-roles", "n3", "witness")
         refused("full backend", "group", "set", "1", "--zones", "c")
+
+
+@test
+def a_moved_replica_frees_its_space():
+    with Site(env={"MURDER_TUNE": "purge_grace_ms=0"}) as site:
+        def leftovers(node):
+            maps = pathlib.Path(f"/proc/{node.process.pid}/maps").read_text()
+            return ([path.name for path in pathlib.Path(node.data).glob("quarantine/*")]
+                    + [line for line in maps.splitlines() if "/quarantine/" in line])
+
+        site.add_users(3, 100000)
+        site.grow("bc")
+        site.settle()
+        with site.load():
+            site[0].ctl("rebalance")
+            site.wait(lambda: site.may_fail() == "abc")
+            until(lambda: [name for node in site for name in leftovers(node)],
+                  site[0].diagnosis, PATIENCE_S, accept=lambda names: not names)
+
+        # What an earlier run has left goes too, unless it may be needed.
+        node = site[1]
+        node.stop()
+        for name, flags in {"g1-a": [], "g1-b": ["moved", "parked"],
+                            "g1-c": ["moved"]}.items():
+            os.makedirs(f"{node.data}/quarantine/{name}/compact")
+            for flag in flags:
+                pathlib.Path(node.data, "quarantine", name, flag).touch()
+        node.start()
+        site.settle()
+        node.sweep()
+        site.wait(lambda: sorted(leftovers(node)) == ["g1-a", "g1-b"])
 
 
 def assert_even_and_safe(site):

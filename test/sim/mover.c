@@ -36,7 +36,8 @@ static unsigned draw(unsigned min, unsigned max)
 void mover_tune(uint64_t seed, struct buf *tune)
 {
 	if (seed % 20 == 12 || seed % 60 == 18)
-		buf_add_str(tune, ",replica_moves=1,placement_quiet_ms=0");
+		buf_add_str(tune, ",replica_moves=1,placement_quiet_ms=0,purge_"
+				  "grace_ms=0");
 	if (seed % 10 == 0 || seed % 10 % 3 != 0)
 		return;
 	buf_add_str(tune, ",user_moves=1");

@@ -15,6 +15,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/control/own_row.c src/node/control/own_row.h \
 	src/node/control/peer_frontiers.c \
 	src/node/control/peer_frontiers.h \
+	src/node/control/purge.c src/node/control/purge.h \
 	src/node/control/recover.c src/node/control/recover.h \
 	src/node/control/replicas.c src/node/control/replicas.h \
 	src/node/control/reports.c src/node/control/reports.h \

@@ -12,11 +12,13 @@
 #include "base/panic.h"
 #include "io/disk.h"
 #include "raft/replica/replica_discard.h"
+#include "node/control/purge.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/quarantine.h"
 #include "store/pages/flag_file.h"
 #include "node/core/room.h"
+#include "node/jobs/upkeep.h"
 
 struct retire {
 	struct node *node;
@@ -30,7 +32,9 @@ struct retire {
 	struct keeper_write write;
 	struct task task;
 	enum err err;
-	bool parked;
+	const char *flag; /* the file that marks its tables, or NULL */
+	uint64_t sweeps;
+	struct purge *purge;
 
 	/* the log loop's */
 	bool leaving;
@@ -54,6 +58,8 @@ static void left(struct task *task)
 
 	LOG_INFO("group %u: removed the local replica", retire->group->number);
 	quarantine_move_end(node->quarantine);
+	purge_add(retire->purge, retire->group->replica,
+		  buf_cstr(&retire->quarantine), retire->sweeps);
 	identity_drop_replica(&node->identity, retire->group->number);
 	retire->write.owner = retire;
 	keeper_write(node->keeper, &retire->write, written);
@@ -107,15 +113,14 @@ static void place_run(struct task *task)
 
 	io_strand_free(&group->applier);
 	do {
-		retire->err = retire->parked
-				      ? flag_file_set(io_disk(), path,
-						      QUARANTINE_PARKED_FILE)
-				      : ERR_NONE;
+		retire->err = retire->flag ? flag_file_set(io_disk(), path,
+							   retire->flag)
+					   : ERR_NONE;
 	} while (node_make_room(retire->node, retire->err));
 	if (retire->err)
-		LOG_WARN("%s: cannot mark the replica as parked; the sweep "
-			 "will not keep its messages",
-			 path);
+		LOG_WARN("%s: cannot mark the replica as %s; the sweep "
+			 "will not keep its messages, and its tables stay",
+			 path, retire->flag);
 	do {
 		retire->err = quarantine_place(
 			retire->node->settings->data, group->number,
@@ -150,9 +155,14 @@ void retire_begin(struct retire *retire, struct node_group *group,
 
 	MUST(group->number != 0);
 	replica_get_status(group->replica, &status);
-	retire->parked = status.parked;
-	if (retire->parked)
+	retire->sweeps = upkeep_sweep_count(retire->node->upkeep);
+	retire->flag = NULL;
+	if (status.parked) {
+		retire->flag = QUARANTINE_PARKED_FILE;
 		quarantine_move_begin(retire->node->quarantine, group);
+	} else if (node_feature_level(retire->node) >= PURGE_LEVEL) {
+		retire->flag = PURGE_FLAG_FILE;
+	}
 	node_group_retire(retire->node, group);
 	retire->group = group;
 	retire->done = done;
@@ -180,7 +190,18 @@ struct retire *retire_new(struct node *node)
 	struct retire *retire = mem_zalloc(1, sizeof(*retire));
 
 	retire->node = node;
+	retire->purge = purge_new(node);
 	return retire;
+}
+
+void retire_stop(struct retire *retire)
+{
+	purge_stop(retire->purge);
+}
+
+bool retire_is_busy(const struct retire *retire)
+{
+	return purge_is_busy(retire->purge);
 }
 
 void retire_free(struct retire **retirep)
@@ -190,6 +211,7 @@ void retire_free(struct retire **retirep)
 	*retirep = NULL;
 	if (!retire)
 		return;
+	purge_free(&retire->purge);
 	buf_fini(&retire->path);
 	buf_fini(&retire->parent);
 	buf_fini(&retire->quarantine);

@@ -20,6 +20,8 @@ struct retire;
 
 /* One a node; on the main loop. */
 struct retire *retire_new(struct node *node);
+void retire_stop(struct retire *retire);
+bool retire_is_busy(const struct retire *retire);
 
 /* When no thread runs any more. */
 void retire_free(struct retire **retirep);

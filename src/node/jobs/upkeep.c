@@ -65,6 +65,7 @@ struct upkeep {
 	unsigned attempts;
 	upkeep_done *done;
 	void *done_arg;
+	uint64_t sweep_count;
 	uint64_t sweep_at_ms;  /* the next one */
 	uint64_t missed_at_ms; /* or then, if bodies are found nowhere */
 
@@ -262,6 +263,8 @@ static void sweep_end(struct upkeep *upkeep, enum err err)
 	upkeep->done = NULL;
 	if (err)
 		LOG_WARN("cannot sweep unused bodies: %s", err_text(err));
+	else
+		upkeep->sweep_count++;
 	reclaim_pause(upkeep, err);
 	if (done)
 		done(upkeep->done_arg, &result);
@@ -360,6 +363,11 @@ enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done, void *arg)
 	upkeep->done_arg = arg;
 	wait_begin(upkeep);
 	return ERR_NONE;
+}
+
+uint64_t upkeep_sweep_count(const struct upkeep *upkeep)
+{
+	return upkeep->sweep_count;
 }
 
 void upkeep_sweep_soon(struct upkeep *upkeep)

@@ -39,6 +39,9 @@ struct upkeep *upkeep_new(struct node *node);
 must_use enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done,
 			       void *arg);
 
+/* The sweeps that have succeeded since the start. On the main loop. */
+uint64_t upkeep_sweep_count(const struct upkeep *upkeep);
+
 /* Makes the next automatic sweep a full one, due now. On the main loop. */
 void upkeep_sweep_soon(struct upkeep *upkeep);
 

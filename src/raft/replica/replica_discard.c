@@ -5,8 +5,10 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "raft/replica/replica_impl.h"
 #include "store/compaction.h"
 #include "store/copy.h"
+#include "store/pages/env_files.h"
 
 static struct replica_discard *discard_of(struct task *task)
 {
@@ -71,4 +73,13 @@ void replica_discard(struct replica_discard *discard,
 	discard->done = done;
 	wal_drop_group(wal_group_open(discard->wal, discard->group),
 		       &discard->op, log_dropped);
+}
+
+bool replica_release_files(struct replica *replica)
+{
+	bool closed = !replica->env || store_env_release(replica->env);
+
+	for (unsigned i = 0; i < replica->import.retired_count; i++)
+		closed &= store_env_release(replica->import.retired[i]);
+	return closed;
 }

@@ -16,6 +16,7 @@
 #include "base/task.h"
 #include "raft/wal/wal.h"
 
+struct replica;
 struct replica_discard;
 
 typedef void replica_discard_done(struct replica_discard *discard);
@@ -49,5 +50,8 @@ struct replica_discard {
  */
 void replica_discard(struct replica_discard *discard,
 		     replica_discard_done *done);
+
+/* store_env_release for all tables of a stopped replica. Blocks. */
+bool replica_release_files(struct replica *replica);
 
 #endif

@@ -98,7 +98,7 @@
 	X(node, claims, claims_new, claims_stop, claims_is_busy, claims_free) \
 	X(daemon, moves, user_moves_new, user_moves_stop, \
 	  user_moves_are_busy, user_moves_free) \
-	X(node, retire, retire_new, no_stop, never_busy, retire_free) \
+	X(node, retire, retire_new, retire_stop, retire_is_busy, retire_free) \
 	X(daemon, replicas, replicas_new, replicas_stop, \
 	  replicas_is_busy, replicas_free) \
 	X(daemon, own_row, own_row_new, own_row_stop, \

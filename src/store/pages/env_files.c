@@ -24,11 +24,11 @@ bool store_env_map_is_lost(struct store_env *env)
 {
 	struct buf path = { 0 };
 	bool lost;
-	int fd;
+	int fd = -1;
 
 	buf_printf(&path, "%s/data.mdb", env->path);
 	store_write_lock(env);
-	MUST(mdb_env_get_fd(env->mdb, &fd) == 0);
+	MUST(!env->mdb || mdb_env_get_fd(env->mdb, &fd) == 0);
 	/* A compaction renames its copy before it uses it. */
 	lost = !store_compaction_holds_flushes(env) &&
 	       !atomic_load(&env->failed) && is_other_file(fd, buf_cstr(&path));

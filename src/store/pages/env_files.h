@@ -18,4 +18,11 @@ bool store_env_checkpoint_is_lost(struct store_env *env);
 /* Marks it as damaged, and creates the directory that a rebuild needs. */
 void store_env_report_loss(struct store_env *env);
 
+/*
+ * Closes the files of an environment that takes no more writes or checkpoints.
+ * `env` stays valid until store_env_close, but new reads get ERR_UNAVAILABLE.
+ * False: a snapshot, copy or compaction still uses them; call it again later.
+ */
+bool store_env_release(struct store_env *env);
+
 #endif

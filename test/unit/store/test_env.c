@@ -9,9 +9,11 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "store/checkpoint.h"
+#include "store/compaction.h"
 #include "store/env.h"
 #include "store/flush.h"
 #include "store/pages/check.h"
+#include "store/pages/env_files.h"
 #include "host_disk.h"
 #include "../../support/drivers.h"
 
@@ -866,4 +868,31 @@ Test(env, a_copy_opens_as_an_environment)
 	mem_free(path);
 	fix_free(&f);
 	fix_free(&g);
+}
+
+Test(env, a_release_waits_for_its_users_and_refuses_new_ones)
+{
+	const struct store_compaction_options options = { 0 };
+	struct store_compaction_status status;
+	struct store_compaction *compaction;
+	struct fix f = fix_new(1 << 24);
+	struct store_txn *early;
+	struct store_txn *late;
+
+	open_env(&f);
+	cr_assert_eq(store_read_begin(f.env, &early), ERR_NONE);
+	cr_assert_not(store_env_release(f.env));
+	store_end(&early);
+	cr_assert_eq(store_read_begin(f.env, &late), ERR_UNAVAILABLE);
+	compaction = store_compaction_new(f.env, &options);
+	cr_assert_not(store_env_release(f.env));
+	cr_assert_eq(store_compaction_step(compaction, &status),
+		     ERR_UNAVAILABLE);
+	store_compaction_free(&compaction);
+	cr_assert(store_env_release(f.env));
+	cr_assert(store_env_release(f.env));
+	cr_assert_eq(store_write_begin(f.env, &late), ERR_UNAVAILABLE);
+	cr_assert_eq(store_env_copy(f.env, -1), ERR_UNAVAILABLE);
+	cr_assert_not(store_env_map_is_lost(f.env));
+	fix_free(&f);
 }
