@@ -157,6 +157,23 @@ const struct plan_replica *plan_witness_of(const struct plan_work *work)
 	return NULL;
 }
 
+static bool is_moving(const struct plan_group *group,
+		      const struct plan_replica *replica)
+{
+	return replica && (replica->raft_id == group->move_from ||
+			   replica->node == group->move_to);
+}
+
+/* A group has two only while its replica moves from one to the other. */
+static bool is_surplus_witness(const struct plan_work *work,
+			       const struct plan_replica *replica)
+{
+	const struct plan_replica *first = plan_witness_of(work);
+
+	return first != replica && !(is_moving(work->group, first) &&
+				     is_moving(work->group, replica));
+}
+
 enum plan_fitness plan_fitness(const struct plan_work *work,
 			       const struct plan_replica *replica)
 {
@@ -168,7 +185,7 @@ enum plan_fitness plan_fitness(const struct plan_work *work,
 		return PLAN_BROKEN;
 	if (fitness == PLAN_FINE && work->group->group != 0 &&
 	    plan_on_witness(work->cluster, replica) &&
-	    plan_witness_of(work) != replica)
+	    is_surplus_witness(work, replica))
 		return PLAN_UNWILLING;
 	return fitness;
 }

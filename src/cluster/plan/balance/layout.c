@@ -155,7 +155,7 @@ struct census {
 	unsigned in_target;
 	unsigned zones;
 	unsigned preferred;
-	bool has_witness;
+	bool has_witness; /* other than the one that moves */
 	bool has_target;
 };
 
@@ -174,7 +174,8 @@ static struct census census_of(const struct layout_move *move)
 		census.in_source += node->zone == move->voter->node->zone;
 		census.in_target += move->to && node->zone == move->to->zone;
 		census.preferred += node->is_preferred;
-		census.has_witness |= plan_is_witness(node->member);
+		census.has_witness |= node != move->voter->node &&
+				      plan_is_witness(node->member);
 		census.has_target |= node == move->to;
 	}
 	return census;

@@ -537,6 +537,16 @@ Test(balance, a_witness_is_the_third_zone_until_a_full_node_is)
 	cr_assert_eq(bytes_on(5), 0);
 }
 
+Test(balance, votes_move_to_the_witness_in_the_third_zone)
+{
+	given("abbc");
+	site.members[2].roles |= DIRECTORY_ROLE_WITNESS;
+	site.members[3].roles |= DIRECTORY_ROLE_WITNESS;
+	settle();
+	cr_assert(survives_any_zone());
+	cr_assert_eq(bytes_on(3), 0);
+}
+
 /* ---- failures at the worst time ---- */
 
 /* One group on nodes 1 to 3, and a free node 4 in the zone of node 1. */
