@@ -6,8 +6,8 @@
 
 #include <errno.h>
 #include <ftw.h>
-#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/fault.h"
 #include "base/list.h"
@@ -49,15 +49,19 @@ struct purge {
 
 /* The flag goes last, so the next start finishes an interrupted deletion. */
 static int remove_entry(const char *path, const struct stat *st unused_arg,
-			int type unused_arg, struct FTW *place)
+			int type, struct FTW *place)
 {
+	struct disk *disk = io_disk();
+
 	if (strcmp(path + place->base, PURGE_FLAG_FILE) == 0)
 		return 0;
-	if (place->level == 0 &&
-	    flag_file_clear(io_disk(), path, PURGE_FLAG_FILE))
+	if (type != FTW_DP)
+		return disk->unlink(disk, path) ? -1 : 0;
+	if (disk->sync_dir(disk, path) ||
+	    (place->level == 0 && flag_file_clear(disk, path, PURGE_FLAG_FILE)))
 		return -1;
-	/* tidy: allow remove: the table of files cannot remove folders */
-	return remove(path);
+	/* tidy: allow rmdir: the table of files cannot remove folders */
+	return rmdir(path);
 }
 
 static bool delete_if_flagged(const char *path)
