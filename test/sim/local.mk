@@ -13,6 +13,7 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/hunts/M48.script \
 	test/sim/hunts/apply_unmarked.script \
 	test/sim/hunts/M57.script \
+	test/sim/hunts/witness_forgets.script \
 	test/sim/regress/claim_of_the_future.script \
 	test/sim/regress/constant_sweeps.script \
 	test/sim/regress/drained.script \
@@ -23,7 +24,8 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/regress/new_key.script \
 	test/sim/regress/replica_leaves_a_move.script \
 	test/sim/regress/stops_without_a_majority.script \
-	test/sim/regress/swept_during_a_user_move.script
+	test/sim/regress/swept_during_a_user_move.script \
+	test/sim/regress/witness_has_the_only_copy.script
 EXTRA_PROGRAMS += test/sim/murdersim
 CLEANFILES += test/sim/murdersim
 test_sim_murdersim_SOURCES = \
