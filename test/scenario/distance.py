@@ -81,6 +81,17 @@ def pipelined_appends_keep_their_own_messages_and_results():
 
 
 @test
+def with_condstore_each_pipelined_append_has_its_own_modseq():
+    with murder.Node() as node:
+        node.user("jane")
+        jane = Imap(node.imap_port, "jane")
+        jane.ok("SELECT INBOX (CONDSTORE)")
+        jane.pipeline([b"APPEND INBOX " + literal(message(0))] * 4)
+        rows = jane.text("FETCH 1:* MODSEQ")
+        assert len(set(re.findall(r"MODSEQ \((\d+)", rows))) == 4, rows
+
+
+@test
 def a_refusal_affects_only_its_own_command():
     with murder.Node() as node:
         node.user("jane")

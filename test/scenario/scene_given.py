@@ -63,7 +63,7 @@ class Box:
 
     def make(self):
         if self.given["uidnext"] > 1:
-            self.client.run("SELECT " + self.name)
+            self.client.run("SELECT %s (CONDSTORE)" % self.name)
             self.append_all()
             self.order()
             self.client.run("UNSELECT")

@@ -17,8 +17,10 @@ static bool may_begin(const struct imap_session *session,
 
 	if (kind == IMAP_STATUS)
 		return session->state != IMAP_STATE_NONAUTH;
-	if (kind == IMAP_APPEND) /* its mailbox is on no foreign backend */
-		return session->append && !session->passing;
+	/* With CONDSTORE, each APPEND needs its own MODSEQ (RFC 7162 3.1). */
+	if (kind == IMAP_APPEND)
+		return session->append && !session->passing &&
+		       !session->condstore;
 	if (!session->mailbox.open)
 		return false;
 	if (kind == IMAP_FETCH || kind == IMAP_NOOP || kind == IMAP_CHECK)
