@@ -267,9 +267,37 @@ func (n *Node) Kill() {
 	if p == nil {
 		return
 	}
-	p.cmd.Process.Kill()
+	killGroup(p.cmd.Process)
 	<-p.ended
 	n.forget()
+}
+
+// killGroup kills a process together with its children. LeakSanitizer checks an
+// exiting process from a child, which writes a report if it outlives the process.
+func killGroup(leader *os.Process) {
+	if leader.Signal(syscall.Signal(0)) == nil {
+		_ = syscall.Kill(-leader.Pid, syscall.SIGKILL)
+	}
+}
+
+// runInGroup runs the command, and kills its process group when the context ends.
+func runInGroup(ctx context.Context, cmd *exec.Cmd) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	select {
+	case err := <-ended:
+		return err
+	case <-ctx.Done():
+		killGroup(cmd.Process)
+		return <-ended
+	}
 }
 
 // Stop ends murderd cleanly; anything else than status 0 is an error.
@@ -378,11 +406,10 @@ func (n *Node) DumpLog(ctx context.Context, path string) error {
 
 func (n *Node) ctlTo(ctx context.Context, out io.Writer, input string, words ...string) error {
 	words = append([]string{"--socket", n.socket(), "--json"}, words...)
-	cmd := exec.CommandContext(ctx, filepath.Join(n.options.Build, "murderctl"), words...)
+	cmd := exec.Command(filepath.Join(n.options.Build, "murderctl"), words...)
 	var text bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), out, &text
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := cmd.Run(); err != nil {
+	if err := runInGroup(ctx, cmd); err != nil {
 		return fmt.Errorf("%s: murderctl %s: %w: %s", n.Name,
 			strings.Join(words[3:], " "), err, strings.TrimSpace(text.String()))
 	}
