@@ -197,6 +197,11 @@ void compat_election_due(struct raft *raft)
 	raft->election_timer_start = 0;
 }
 
+void compat_election_extend(struct raft *raft)
+{
+	raft->election_timer_start = raft->io->time(raft->io);
+}
+
 /* Ticks in which a follower that lives has answered, whatever was sent. */
 #define CONTACT_TICKS 2
 

@@ -124,6 +124,9 @@ void compat_set_election(struct raft *raft, unsigned election_ms,
 void compat_leader_forget(struct raft *raft);
 void compat_election_due(struct raft *raft);
 
+/* A candidate or leader gets a whole election timeout to reach a majority. */
+void compat_election_extend(struct raft *raft);
+
 /*
  * Around each tick of raft, with the time between two. A leader of 0.22 asks
  * every time who has answered since the last tick; to others entries go with

@@ -205,7 +205,16 @@ static uint64_t io_now(void *arg)
 
 static void beat_tick(struct replica_beat *beat)
 {
-	rules_tick(&container_of(beat, struct replica_io, beat)->rules);
+	struct replica_io *io = container_of(beat, struct replica_io, beat);
+
+	/*
+	 * A candidate's requests leave only when its own vote is durable. If
+	 * that time counted, a node with a slow disk could never be elected.
+	 */
+	if (io->gate_durable < io->gate_queued &&
+	    raft_state(io->rules.raft) == RAFT_CANDIDATE)
+		compat_election_extend(io->rules.raft);
+	rules_tick(&io->rules);
 }
 
 static void beat_paced(struct replica_beat *beat)

@@ -311,6 +311,7 @@ static void lead(struct rules *rules, const struct compat_view *v)
 	rules->led_term = v->term;
 	rules->barrier_index = v->last_index + 1;
 	rules->replayed_index = 0;
+	rules->led_since_ms = rules->port->now_ms(rules->port_arg);
 	if (compat_barrier(rules->raft, &rules->barrier) != 0) {
 		PROBE("R2: the barrier was refused");
 		rules->led_term = 0;
@@ -477,6 +478,21 @@ void rules_recv(struct rules *rules, struct raft_message *message)
 	rules_after(rules);
 }
 
+/* How long a new leader may take to store its barrier. */
+#define BARRIER_PATIENCE_MS 2000
+
+/*
+ * R2 hides the followers' replies from raft until the barrier is stored. A new
+ * leader with a slow disk must not take that for the loss of its majority.
+ */
+static bool awaits_barrier(const struct rules *rules,
+			   const struct compat_view *v, uint64_t now)
+{
+	return v->state == RAFT_LEADER && rules->held_count > 0 &&
+	       v->last_stored < rules->barrier_index &&
+	       now - rules->led_since_ms < BARRIER_PATIENCE_MS;
+}
+
 void rules_tick(struct rules *rules)
 {
 	struct compat_view v = view(rules);
@@ -495,6 +511,8 @@ void rules_tick(struct rules *rules)
 		PROBE("R3: a tick was kept back while the disk is busy");
 		return;
 	}
+	if (awaits_barrier(rules, &v, now))
+		compat_election_extend(rules->raft);
 	rules->port->tick(rules->port_arg);
 	rules_after(rules);
 }

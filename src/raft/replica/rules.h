@@ -85,6 +85,7 @@ struct rules {
 	unsigned committed_voters; /* in the last committed configuration */
 
 	uint64_t led_term; /* for which barrier_index is; 0: none */
+	uint64_t led_since_ms;
 	uint64_t barrier_index;
 	uint64_t replayed_index; /* last_stored when held ones were given */
 	struct raft_barrier barrier;
