@@ -162,6 +162,21 @@ static void ask_next_source(struct lane *lane)
 	}
 }
 
+/* Sources are asked from the end, and a witness has few bodies. */
+static void put_witnesses_first(struct courier_targets *sources)
+{
+	unsigned witnesses = 0;
+
+	for (unsigned i = 0; i < sources->count; i++) {
+		struct courier_target source = sources->at[i];
+
+		if (source.witness) {
+			sources->at[i] = sources->at[witnesses];
+			sources->at[witnesses++] = source;
+		}
+	}
+}
+
 static void prepare_locate(struct lane *lane)
 {
 	struct bulk_fetch *bulk = lane->bulk;
@@ -184,8 +199,10 @@ static void prepare_locate(struct lane *lane)
 			lane_add(lane, name->group, &name->hash);
 	}
 	if (count > 0 && !courier_find_targets(config->courier, names[0].group,
-					       &lane->sources))
+					       &lane->sources)) {
+		put_witnesses_first(&lane->sources);
 		ask_next_source(lane);
+	}
 	mem_free(names);
 }
 

@@ -353,7 +353,7 @@ static void add_sources(struct fetch_run *run, bool witnesses)
 {
 	const struct courier_targets *targets = &run->targets;
 	const struct courier_config *config = &run->courier->config;
-	unsigned first = run->hint ? 1 : 0;
+	unsigned first = run->source_count;
 
 	for (unsigned i = 1; i <= targets->count; i++) {
 		/* Not all nodes ask the same one first. */

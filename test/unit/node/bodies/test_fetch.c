@@ -99,6 +99,19 @@ Test(fetch, brings_a_body_of_any_length)
 	}
 }
 
+Test(fetch, asks_a_near_witness_last)
+{
+	struct town *town = town_quiet(3);
+
+	town->witnesses = 4;
+	given(town, 2, SLICE_LIT("old"));
+	given(town, 4, SLICE_LIT("new"));
+	cr_assert_eq(fetch_at(town, 0, SLICE_LIT("old")), ERR_NONE);
+	cr_assert_eq(town->nodes[2].asked, 0);
+	cr_assert_eq(fetch_at(town, 0, SLICE_LIT("new")), ERR_NONE);
+	town_free(&town);
+}
+
 Test(fetch, of_a_body_that_is_here_asks_nobody)
 {
 	struct buf octets = body_octets(1, SMALL);

@@ -372,6 +372,22 @@ Test(repair, many_bodies_come_in_few_requests_in_the_order_of_the_source)
 	bench_free(b);
 }
 
+Test(repair, a_bulk_fetch_asks_a_witness_last)
+{
+	for (unsigned isolated = 0; isolated <= 1; isolated++) {
+		struct bench *b = bulk_bench_new(300, UINT32_MAX);
+
+		b->town->witnesses = 4;
+		if (isolated)
+			town_isolate(b->town, 1);
+		await_round(b);
+		cr_assert(has_all(b));
+		cr_assert_eq(b->town->nodes[0].fetched, 0);
+		cr_assert_eq(b->town->nodes[2].asked > 0, isolated);
+		bench_free(b);
+	}
+}
+
 Test(repair, a_body_that_two_groups_lack_is_transferred_once)
 {
 	struct bench *b = bulk_bench_new(300, UINT32_MAX);

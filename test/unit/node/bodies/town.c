@@ -39,6 +39,7 @@ static enum err find_targets(void *arg, uint32_t group,
 					   : town_raft_id(i),
 			.node = i + 1,
 			.voter = voter,
+			.witness = town->witnesses >> i & 1,
 			.local = i == node->number,
 			.gone = town->removed >> i & 1,
 		};
@@ -74,7 +75,22 @@ static bool awaits_links(void *arg)
 	return node->is_young;
 }
 
+static void sort(void *arg, uint32_t *nodes, unsigned count)
+{
+	const struct town_node *node = arg;
+
+	for (unsigned i = 1; i < count; i++) {
+		uint32_t other = nodes[i];
+
+		if (node->town->witnesses >> (other - 1) & 1) {
+			nodes[i] = nodes[0];
+			nodes[0] = other;
+		}
+	}
+}
+
 static const struct courier_ops ops = {
+	.sort = sort,
 	.targets = find_targets,
 	.raft_id = raft_id,
 	.may = may,
@@ -100,6 +116,7 @@ static struct peer_stream *bulk_open(struct peer_bulk *bulk, uint32_t to,
 	MUST(to - 1 != node->number);
 	if (!link->up)
 		return NULL;
+	node->town->nodes[to - 1].asked++;
 	node->opened++;
 	node->fetched += kind == PEER_STREAM_FETCH;
 	return peer_mux_open(&link->ends[node->number > to - 1].mux, kind, head,

@@ -34,6 +34,7 @@ struct town_node {
 	uint64_t raft_id; /* of its replica; 0: none */
 	unsigned came;    /* bodies */
 	unsigned fetched; /* FETCH streams that it has opened */
+	unsigned asked;   /* streams that others have opened to it */
 	unsigned opened;  /* all streams that it has opened */
 };
 
@@ -54,9 +55,10 @@ struct town {
 	struct clock_manual clock;
 	struct town_node nodes[TOWN_MAX];
 	struct town_link links[TOWN_MAX][TOWN_MAX]; /* [low][high] */
-	uint64_t voters;   /* bits: nodes that vote in the group */
-	uint64_t standbys; /* bits */
-	uint64_t removed;  /* bits: members no more */
+	uint64_t voters;    /* bits: nodes that vote in the group */
+	uint64_t standbys;  /* bits */
+	uint64_t removed;   /* bits: members no more */
+	uint64_t witnesses; /* bits; they are nearer than the others */
 	enum err targets_err;
 };
 
