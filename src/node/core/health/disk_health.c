@@ -8,6 +8,8 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/directory/directory.h"
 #include "io/read_guard.h"
 #include "node/core/health/disk_probe.h"
 #include "node/core/health/disk_score.h"
@@ -52,6 +54,9 @@ struct disk_health {
 	atomic_bool posted;
 	bool replicas_sick; /* what it tells them */
 	bool diverting;     /* they may differ from their normal state */
+
+	/* By group number: the only other healthy voter is a witness. */
+	bool last_server[DIRECTORY_GROUPS_MAX + 1];
 
 	struct peer_disk peers[PEERS_MAX];
 	atomic_uint peer_count;
@@ -134,12 +139,16 @@ static void update_avoided(struct disk_health *health)
 			      NODE_EVENT_AVOIDED_CHANGED);
 }
 
-/* The other replicas of one group. */
+/*
+ * The other replicas of one group. A witness may have the only other copy of
+ * new mail, but it serves no reads, so its latency is no reference.
+ */
 struct partners {
 	const struct peer_disk *reporting[COMMAND_HOLDERS_MAX];
 	unsigned count;
 	unsigned voters;
 	unsigned healthy_voters;
+	unsigned healthy_servers; /* those that are not witnesses */
 };
 
 static struct partners partners_of(struct disk_health *health, uint32_t group)
@@ -156,10 +165,13 @@ static struct partners partners_of(struct disk_health *health, uint32_t group)
 		partners.voters += at->voter && !at->local;
 		if (!peer || !is_fresh(health, peer))
 			continue;
-		partners.reporting[partners.count++] = peer;
-		partners.healthy_voters +=
-			at->voter && !peer->report.sick &&
-			peers_may_reach(health->node->peers, at->node);
+		if (!at->witness)
+			partners.reporting[partners.count++] = peer;
+		if (at->voter && !peer->report.sick &&
+		    peers_may_reach(health->node->peers, at->node)) {
+			partners.healthy_voters++;
+			partners.healthy_servers += !at->witness;
+		}
 	}
 	return partners;
 }
@@ -236,7 +248,9 @@ static void tell_replicas(struct task *task)
 
 		if (!replica)
 			continue;
-		replica_set_sick(replica, health->replicas_sick);
+		replica_set_sick(replica,
+				 health->replicas_sick &&
+					 !health->last_server[group->number]);
 		replica_get_status(replica, &status);
 		presence_divert(group, atomic_load(&group->bypassed) &&
 					       !status.leader);
@@ -254,7 +268,7 @@ static bool bypass_replicas(struct disk_health *health)
 	for (unsigned i = 1; i < node->group_count; i++) {
 		struct node_group *group = node_group(node, i);
 		struct partners partners = partners_of(health, group->number);
-		bool bypass = health->own.sick && partners.healthy_voters > 0;
+		bool bypass = health->own.sick && partners.healthy_servers > 0;
 
 		lost |= !atomic_exchange(&group->bypassed, bypass) && bypass;
 		redundant &=
@@ -263,6 +277,19 @@ static bool bypass_replicas(struct disk_health *health)
 	if (lost)
 		node_announce(&node->events, NODE_EVENT_REPLICA_LOST);
 	return redundant;
+}
+
+/* A slow server leads better than a witness, which runs no jobs. */
+static void find_last_servers(struct disk_health *health)
+{
+	for (unsigned i = 0; i < health->node->group_count; i++) {
+		uint32_t group = node_group(health->node, i)->number;
+		struct partners partners = partners_of(health, group);
+
+		MUST(group <= DIRECTORY_GROUPS_MAX);
+		health->last_server[group] = partners.healthy_voters > 0 &&
+					     partners.healthy_servers == 0;
+	}
 }
 
 static void route(struct disk_health *health)
@@ -281,6 +308,7 @@ static void route(struct disk_health *health)
 		return;
 	health->diverting = health->own.sick;
 	health->replicas_sick = health->score.sick;
+	find_last_servers(health);
 	task_post(io_loop_executor(node->log), &health->task, tell_replicas);
 }
 
