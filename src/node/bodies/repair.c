@@ -69,6 +69,8 @@ struct repair {
 	struct round scrub;
 	struct repair_progress progress; /* of the scrub */
 	uint64_t retry_ms; /* doubles with each round that has failures */
+	bool failing;      /* repair_status */
+	bool failing_now;  /* the same, of the current round */
 	repair_failure *failure;
 	void *failure_arg;
 };
@@ -102,6 +104,8 @@ static void back_off(struct repair *repair)
 {
 	uint64_t max_ms = TUNED(repair_retry_ms, REPAIR_RETRY_MS);
 
+	repair->failing = repair->failing_now;
+	repair->failing_now = false;
 	if (repair->missing.status.failed == 0)
 		repair->retry_ms = 0;
 	else
@@ -143,6 +147,8 @@ static void tell_failure(struct round *round, const struct courier_fetch *fetch)
 	if (round->repair->failure)
 		round->repair->failure(round->repair->failure_arg, fetch,
 				       round->scrub);
+	if (!round->scrub && fetch->err != ERR_UNAVAILABLE)
+		round->repair->failing_now = true;
 	if (round->status.failed++ >= TELL_MAX)
 		return;
 	hex_encode(slice_of(fetch->hash.octets, SHA256_SIZE), &name);
@@ -527,6 +533,7 @@ void repair_get_status(const struct repair *repair,
 	status_r->missing = repair->missing.status;
 	status_r->scrub = repair->scrub.status;
 	status_r->retrying = repair->retry_ms > 0;
+	status_r->failing = repair->failing;
 	if (repair->missing.bulk) {
 		struct bulk_progress bulk =
 			bulk_fetch_progress(repair->missing.bulk);

@@ -93,6 +93,7 @@ struct repair_status {
 	struct repair_round_status missing;
 	struct repair_round_status scrub;
 	bool retrying; /* the last whole round left bodies missing */
+	bool failing;  /* and not only because a node was unreachable */
 };
 
 /* `config` is copied. The first round begins a little later. */

@@ -1,5 +1,6 @@
 /*
- * The file has a SHA-256, and then the fixed-size fields that it covers.
+ * The file has a SHA-256, and then the fixed-size fields that it covers. One
+ * more byte follows if `was_witness` is set, which implies feature level 15.
  */
 #include "node/jobs/audit_file.h"
 
@@ -24,6 +25,8 @@ static void encode(const struct audit_file *file, struct buf *out)
 	pack_u64(&fields, file->scrub.place.mailbox);
 	pack_u32(&fields, file->scrub.place.uid);
 	pack_u64(&fields, file->scrub.checked);
+	if (file->was_witness)
+		pack_u8(&fields, 1);
 	sha256(buf_slice(&fields), &hash);
 	buf_add_slice(out, sha256_slice(&hash));
 	buf_add_slice(out, buf_slice(&fields));
@@ -49,6 +52,7 @@ void audit_file_read(const struct node *node, struct audit_file *file_r)
 		file.scrub.place.mailbox = unpack_u64(&in);
 		file.scrub.place.uid = unpack_u32(&in);
 		file.scrub.checked = unpack_u64(&in);
+		file.was_witness = unpack_u8(&in) != 0;
 		encode(&file, &expected);
 		if (slice_eq(buf_slice(&stored), buf_slice(&expected)))
 			*file_r = file;

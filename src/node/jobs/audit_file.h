@@ -16,6 +16,7 @@ struct audit_file {
 	uint32_t clean_start; /* of a process that stopped without damage */
 	uint64_t fingerprint; /* of the store at that stop */
 	struct repair_progress scrub;
+	bool was_witness; /* it is one, or has not had all bodies since */
 };
 
 /* Zeroed if the file is missing or damaged. */

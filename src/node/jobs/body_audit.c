@@ -257,6 +257,14 @@ static void probe_run(struct task *task)
 	task_post(home_of(audit), task, probe_done);
 }
 
+static bool was_witness(struct body_audit *audit)
+{
+	for (unsigned i = 1; i < audit->node->group_count; i++)
+		if (audit_at(audit, i)->was_witness)
+			return true;
+	return false;
+}
+
 static void probe_if_due(struct body_audit *audit)
 {
 	struct node *node = audit->node;
@@ -264,8 +272,9 @@ static void probe_if_due(struct body_audit *audit)
 	uint64_t checked = audit->file.scrub.checked;
 	bool sample_due = audit->reads_unproven && !audit->reads_fail &&
 			  is_repaired(audit);
+	bool role_changed = audit->file.was_witness != was_witness(audit);
 
-	if (now_ms < audit->probe_at_ms && !sample_due &&
+	if (now_ms < audit->probe_at_ms && !sample_due && !role_changed &&
 	    !body_damage_is_pending(node->bodies))
 		return;
 	audit->busy = true;
@@ -275,7 +284,8 @@ static void probe_if_due(struct body_audit *audit)
 		audit->damage.widespread || audit->damage.count > 0;
 	sample_prepare(audit);
 	audit->file.scrub = repair_scrub_progress(node->repair);
-	audit->saves = audit->file.scrub.checked != checked;
+	audit->file.was_witness = was_witness(audit);
+	audit->saves = role_changed || audit->file.scrub.checked != checked;
 	task_post(io_pool_executor(node->pool), &audit->task, probe_run);
 }
 
@@ -298,6 +308,7 @@ static void load_done(struct task *task)
 	for (unsigned i = 1; i < node->group_count; i++) {
 		struct group_audit *group = audit_at(audit, i);
 
+		group->was_witness |= file->was_witness;
 		if (audit->suspicious && group->group->reopened)
 			group_audit_add_all(group);
 	}
@@ -393,7 +404,7 @@ uint64_t body_audit_count(const struct body_audit *audit)
 		const struct group_audit *group = node_group(node, i)->audit;
 
 		/* A former witness lacks bodies without being damaged. */
-		if (group && group->was_witness && !repair.retrying)
+		if (group && group->was_witness && !repair.failing)
 			continue;
 		if (group && group->found_damage &&
 		    replica_has_damage(group->replica))
