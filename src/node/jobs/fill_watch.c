@@ -53,14 +53,15 @@ static void check_group(struct fill_watch *watch, struct store_txn *txn,
 			const struct directory_group *group)
 {
 	const struct node *node = watch->flow.node;
-	struct replica *replica = node_serving_replica(node, group->group);
+	struct replica *replica = node_replica(node, group->group);
 	uint64_t closed_by;
 	uint64_t own = 0;
 
 	for (unsigned i = 0; i < group->replica_count; i++)
 		if (group->replicas[i].node == node->identity.node)
 			own = group->replicas[i].raft_id;
-	if (group->group == 0 || own == 0 || !replica)
+	if (group->group == 0 || own == 0 || !replica ||
+	    !replica_is_whole(replica))
 		return;
 	closed_by = closed_group_by(txn, group);
 	if (closed_by == 0 && fill_watch_is_near(node, replica)) {
