@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cluster/directory/people.h"
 #include "cluster/directory/quota.h"
+#include "cluster/directory/roles.h"
 #include "node/core/admin_string.h"
 
 json_t *user_report_members(struct store_txn *txn, enum roster_kind kind,
@@ -45,7 +46,8 @@ json_t *user_report_nodes(struct store_txn *txn, uint32_t group)
 	if (directory_group_find(txn, group, record))
 		for (unsigned i = 0; i < record->replica_count; i++)
 			if (directory_member_find(txn, record->replicas[i].node,
-						  &member))
+						  &member) &&
+			    member.roles != ROLES_WITNESS)
 				json_array_append_new(
 					nodes, admin_string(member.name));
 	mem_free(record);
