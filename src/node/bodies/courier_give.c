@@ -9,8 +9,8 @@
  * deadline. A replica that fails is no holder, whatever it has done by then.
  * Who has patience hears of the slower ones, too.
  *
- * A witness is asked only if the others fail or are slow. It would otherwise
- * fetch all mail of a user who moves, and hold it until the move has ended.
+ * A witness is asked only if the others fail or are slow, because it has to
+ * fetch every body.
  */
 #include "node/bodies/courier_impl.h"
 
@@ -51,6 +51,7 @@ struct give_run {
 	unsigned left;             /* lanes, and the bring */
 	struct give_lane *witness; /* its lane, while that is not open */
 	uint64_t witness_at_ms;
+	bool skips_witness;
 	struct give_lane lanes[COMMAND_HOLDERS_MAX];
 };
 
@@ -278,6 +279,10 @@ static void targets_found(struct task *task)
 	for (unsigned i = 0; i < run->targets.count; i++) {
 		struct give_lane *lane = &run->lanes[i];
 
+		if (run->targets.at[i].witness && run->skips_witness) {
+			run->left--;
+			continue;
+		}
 		if (run->targets.at[i].local) {
 			bring_own(run);
 			continue;
@@ -336,8 +341,8 @@ static void begin_run(struct task *task)
 		task_post(courier->config.pool, &run->task, targets_run);
 }
 
-void courier_give(struct courier *courier, struct courier_give *give,
-		  courier_give_done *done)
+static void run_start(struct courier *courier, struct courier_give *give,
+		      bool skips_witness, courier_give_done *done)
 {
 	struct give_run *run = mem_zalloc(1, sizeof(*run));
 
@@ -346,6 +351,7 @@ void courier_give(struct courier *courier, struct courier_give *give,
 	give->done = done;
 	run->courier = courier;
 	run->give = give;
+	run->skips_witness = skips_witness;
 	run->hold = give->hold;
 	run->source = give->source;
 	run->count = give->count;
@@ -358,6 +364,19 @@ void courier_give(struct courier *courier, struct courier_give *give,
 	timer_init(&run->delay, delayed);
 	timer_init(&run->patience, patience_ended);
 	task_post(courier->config.loop, &run->task, begin_run);
+}
+
+void courier_give(struct courier *courier, struct courier_give *give,
+		  courier_give_done *done)
+{
+	run_start(courier, give, false, done);
+}
+
+void courier_give_without_witness(struct courier *courier,
+				  struct courier_give *give,
+				  courier_give_done *done)
+{
+	run_start(courier, give, true, done);
 }
 
 /* Late: the answer is given, and who has not answered is left alone. */

@@ -122,6 +122,11 @@ void courier_fetch_tick(struct courier *courier, uint64_t now_ms);
 void courier_batch_tick(struct courier *courier, uint64_t now_ms);
 void courier_give_tick(struct courier *courier, uint64_t now_ms);
 
+/* As courier_give, but the full replicas alone must form the majority. */
+void courier_give_without_witness(struct courier *courier,
+				  struct courier_give *give,
+				  courier_give_done *done);
+
 /* All of them end. On the loop. */
 void courier_fetch_stop(struct courier *courier);
 void courier_spread_stop(struct courier *courier);

@@ -90,7 +90,11 @@ static void give(struct offer *offer, uint32_t delay_ms, uint32_t patience_ms)
 				       ? (uint32_t)(offer->until_ms - now_ms)
 				       : 1,
 	};
-	courier_give(offer->courier, &offer->give, given);
+	if (offer->skips_witness)
+		courier_give_without_witness(offer->courier, &offer->give,
+					     given);
+	else
+		courier_give(offer->courier, &offer->give, given);
 	mem_free(hashes);
 }
 

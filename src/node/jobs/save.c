@@ -41,6 +41,7 @@ struct save {
 	enum save_state state;
 	enum err err;
 	bool freed; /* by its owner, while a callback was due */
+	bool skips_witness;
 
 	struct buf groups; /* uint32_t: those of save_add_group */
 	size_t groups_tried;
@@ -340,6 +341,11 @@ void save_drop(struct save_body *body)
 	mem_free(body);
 }
 
+void save_skip_witness(struct save *save)
+{
+	save->skips_witness = true;
+}
+
 void save_add_stored(struct save *save, uint32_t source,
 		     const struct sha256 *hash)
 {
@@ -492,6 +498,7 @@ static void prepare_offer(struct save *save, uint32_t group)
 		.proposer = node_proposer(save->node, group),
 		.proposal = &save->proposal,
 		.kept = save->kept,
+		.skips_witness = save->skips_witness,
 		.compress = save->kept &&
 			    node_compresses_inline(save->node, &save->targets),
 		.group = group,

@@ -66,6 +66,12 @@ void save_drop(struct save_body *body);
 void save_add_stored(struct save *save, uint32_t source,
 		     const struct sha256 *hash);
 
+/*
+ * For stored bodies that can wait and might fill a witness: the commit fails
+ * with ERR_UNAVAILABLE unless the full replicas alone form a majority.
+ */
+void save_skip_witness(struct save *save);
+
 /* Why the bodies cannot be stored. It is final, and nothing was proposed. */
 enum err save_err(const struct save *save);
 

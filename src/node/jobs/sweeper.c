@@ -146,7 +146,9 @@ static bool is_resolved(void *arg, const struct body_hold *hold)
 	resolved = replica_op_resolved(replica, txn, &op) &&
 		   store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
-	return resolved && !user_moves(sweeper, hold->group);
+	/* Each majority of holders has a full replica, which keeps its hold. */
+	return resolved &&
+	       (sweeper->node->is_witness || !user_moves(sweeper, hold->group));
 }
 
 static bool is_named(void *arg, const struct sha256 *hash)

@@ -662,6 +662,7 @@ static void send_with_bodies(struct user_move_run *run)
 	struct sha256 hash;
 
 	run->save = save_new(run->node, run->node->main, NULL);
+	save_skip_witness(run->save);
 	for (size_t at = 0; at < hashes->len; at += SHA256_SIZE) {
 		memcpy(hash.octets, hashes->data + at, SHA256_SIZE);
 		save_add_stored(run->save, run->move.source, &hash);
