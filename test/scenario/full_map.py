@@ -61,8 +61,8 @@ def above_the_limit_mail_can_be_read_and_removed():
         node.verify()
 
 
-def fill_until_reported(node, user):
-    imap = node.imap(user)
+def fill_until_reported(node, user, through=None):
+    imap = (through or node).imap(user)
     ok(imap.append("INBOX", None, None, message(1)))
     ok(imap.create("Copies"))
     ok(imap.select("INBOX"))
@@ -73,6 +73,15 @@ def fill_until_reported(node, user):
         ok(imap.copy("1:*", "Copies"))
     assert [one["kind"] for one in troubles] == ["map_filling"], troubles
     imap.logout()
+
+
+def enlarge_map(node):
+    node.stop()
+    with open(node.config) as config:
+        text = config.read()
+    with open(node.config, "w") as config:
+        config.write(text.replace('"16M"', '"64M"'))
+    node.start()
 
 
 @test
@@ -93,15 +102,11 @@ def a_group_near_its_limit_takes_no_new_users():
         assert node.user("nowhere-else") == near
         node.ctl("group", "set", str(other), "--weight", "1")
 
-        node.stop()
-        with open(node.config) as config:
-            text = config.read()
-        with open(node.config, "w") as config:
-            config.write(text.replace('"16M"', '"64M"'))
-        node.start()
+        enlarge_map(node)
         node.await_log(f"group {near} is open to new users again")
         until(lambda: not node.status()["troubles"])
         assert node.user("later") == near
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

@@ -2,11 +2,13 @@
 """Two servers and a witness."""
 
 import contextlib
+import functools
 import imaplib
 import os
 import shutil
 
 import cluster
+import full_map
 import murder
 import new_replica
 import small_disk
@@ -22,8 +24,9 @@ TUNE = ("upkeep_ms=200,witness_waiting_ms=1000,witness_leftover_ms=1000,"
 
 
 @contextlib.contextmanager
-def pair(settings="mail_groups = 1;", tune=TUNE, witness=None):
-    with cluster.Cluster(2, settings, env={"MURDER_TUNE": tune}) as nodes:
+def pair(settings="mail_groups = 1;", tune=TUNE, witness=None, **options):
+    with cluster.Cluster(2, settings, env={"MURDER_TUNE": tune},
+                         **options) as nodes:
         if witness:
             nodes.nodes.append(witness())
         else:
@@ -79,6 +82,10 @@ def await_leading(node):
           node.diagnosis, WAIT_S, interval=0.2)
 
 
+def troubles(node):
+    return {trouble["kind"] for trouble in node.status()["troubles"]}
+
+
 def refused(node, words, *command):
     done = node.run_ctl(*command)
     assert done.returncode != 0 and words in done.stderr, done
@@ -123,6 +130,7 @@ def roles_change_in_both_directions():
         w.sweep()
         await_stored(w, 0)
         assert a.status()["members"][2]["roles"] == ["witness"]
+        assert a.ctl("user", "show", "john")["nodes"] == ["n1", "n2"]
         refused(a, "two other active", "node", "set-roles", "n2", "witness")
         refused(a, "alone", "node", "set-roles", "n3", "witness,frontend")
         refused(a, "another witness", "replace", "n2", "n3")
@@ -192,6 +200,98 @@ def a_witness_that_has_lost_bodies_is_not_counted_on():
         b.kill()
         await_leading(a)
         check_mail(a, mail)
+
+
+@test
+def the_last_server_serves_with_a_slow_disk():
+    with pair(sick=True) as nodes:
+        a, b, _ = nodes.nodes
+        mail = add_mail(a, [])
+        await_stored(b, len(mail))
+        b.sick.disk(sync_ms=300)
+        until(lambda: "disk_slow" in troubles(b), b.diagnosis, WAIT_S)
+        a.kill()
+        await_leading(b)
+        check_mail(b, mail)
+        until(lambda: "disk_slow" not in troubles(b), b.diagnosis, WAIT_S,
+              interval=0.5)
+        check_mail(b, mail)
+        b.sick.disk()
+
+
+@test
+def a_move_waits_for_both_servers_and_spares_the_witness():
+    with pair() as nodes:
+        a, b, w = nodes.nodes
+        mail = add_mail(a, [])
+        w.sweep()
+        await_stored(w, 0)
+        a.kill()
+        await_leading(b)
+        b.ctl("user", "move", "john", "2", "--no-wait")
+        until(lambda: stored(w) or "lacks a full replica" in b.run_ctl(
+            "status").stdout, b.diagnosis, WAIT_S, interval=0.2)
+        assert stored(w) == 0
+        add_mail(b, mail)
+        a.start()
+        until(lambda: not b.status()["user_moves"], b.diagnosis, WAIT_S)
+        assert b.ctl("user", "show", "john")["group"] == 2
+        check_mail(b, mail)
+
+
+@test
+def a_witness_releases_mail_during_a_move():
+    with pair() as nodes:
+        a, _, w = nodes.nodes
+        a.ctl("placement", "off")
+        nodes.join(nodes.new_node(), "--roles", "backend", "--zone", "far")
+        a.ctl("group", "set", "2", "--replicas", "1", "--zones", "far")
+        until(lambda: len(a.status()["cluster_groups"][2]["replicas"]) == 1,
+              a.diagnosis, WAIT_S, interval=0.2)
+        nodes[3].kill()
+        a.ctl("user", "move", "john", "2", "--no-wait")
+        mail = add_mail(a, [])
+        w.sweep()
+        await_stored(w, 0)
+        assert a.status()["user_moves"]
+        check_mail(a, mail)
+
+
+@test
+def a_witness_closes_and_reopens_a_group():
+    def small():
+        return murder.Node(cluster=True, init=False, name="n3",
+                           settings=full_map.SETTINGS.replace("= 10", "= 30"))
+
+    with pair(witness=small) as nodes:
+        a, _, w = nodes.nodes
+        full_map.fill_until_reported(w, "john", through=a)
+        w.await_log("group 1 is closed to new users")
+        full_map.enlarge_map(w)
+        w.await_log("group 1 is open to new users again")
+
+
+@test
+def a_former_witness_is_not_damaged_after_a_restart():
+    with pair('mail_groups = 1; store = { import_rate = "256K"; };') as nodes:
+        a, _, w = nodes.nodes
+        for number in range(40):
+            assert deliver(a, noise(number, 150000)) == 250
+        w.sweep()
+        await_stored(w, 0)
+        a.ctl("node", "set-roles", "n3", FULL)
+
+        def has_fetched(count):
+            assert "bodies_damaged" not in troubles(w)
+            return stored(w) >= count
+
+        for count, end in (5, w.kill), (20, w.stop), (40, w.stop):
+            until(functools.partial(has_fetched, count), w.diagnosis, WAIT_S,
+                  interval=0.2)
+            end()
+            w.start()
+        await_well(nodes)
+        assert w.verify()["bodies"] == 40
 
 
 @test
