@@ -25,7 +25,14 @@
 #define LEFTOVER_MS                                              \
 	TUNED(witness_leftover_ms, 60000) /* between idle sweeps \
 					   */
-#define REST_FACTOR 3 /* sweeps take at most a quarter of the time */
+
+/*
+ * The pause after a sweep, relative to its duration. Without a maximum, steady
+ * mail could make each pause and the next sweep longer than the last.
+ */
+#define REST_FACTOR 3
+#define REST_MAX_MS 10000
+
 #define LASTS_MAX_MS (3650ull * 24 * 3600 * 1000)
 #define VOTERS_MAX 8
 
@@ -257,7 +264,8 @@ bool witness_wants_sweep(const struct witness *witness)
 			continue;
 		if (rested >= LEFTOVER_MS ||
 		    watched_at(witness, i)->swept != replica_applied(replica))
-			return rested >= REST_FACTOR * took;
+			return rested >= REST_FACTOR * took ||
+			       rested >= REST_MAX_MS;
 	}
 	return false;
 }
