@@ -45,6 +45,7 @@ void arrivals_report(struct arrivals *arrivals)
 	const struct repair_config *config = arrivals->config;
 	struct arrival *list = (void *)arrivals->list.data;
 	size_t count = arrivals_count(arrivals);
+	bool is_final = count <= REPORT_MAX;
 
 	if (arrivals->waits_left > 0 &&
 	    config->is_missing(config->arg, arrivals->last.group,
@@ -64,7 +65,9 @@ void arrivals_report(struct arrivals *arrivals)
 		if (body_length(config->bodies, &arrival->hash, &length))
 			continue;
 		courier_tell_came(config->courier, &arrival->hash);
-		arrivals->last = *arrival;
+		/* The next report may begin while this one is being applied. */
+		if (arrivals->waits_left == 0 || is_final)
+			arrivals->last = *arrival;
 		arrivals->waits_left = WAITS_MAX;
 	}
 	arrivals->list.len = count * sizeof(*list);

@@ -22,7 +22,7 @@ struct arrivals {
 	const struct repair_config *config;
 	struct buf list; /* struct arrival */
 	bool sorted;
-	struct arrival last; /* that was reported */
+	struct arrival last; /* the next report waits for this one */
 	unsigned waits_left; /* for its row to go */
 };
 

@@ -7,6 +7,7 @@
  * A lane carries one request at a time. All decisions are made in turns on a
  * worker: a turn takes some lanes, processes their replies and gives them new
  * requests. The home executor only sends those, and starts the next turn.
+ * Meanwhile a second worker verifies the batches for that turn, one at a time.
  */
 #include "node/bodies/bulk_fetch.h"
 
@@ -61,6 +62,9 @@ struct lane {
 	struct buf groups;              /* uint32_t for each hash */
 	struct courier_targets sources; /* JOB_LOCATE: not yet asked */
 	struct courier_fetch fetch;
+	struct buf
+		frames; /* the verified struct body_frame, within the reply */
+	struct task task;
 };
 
 struct bulk_fetch {
@@ -72,7 +76,8 @@ struct bulk_fetch {
 	/* the home executor's */
 	struct list idle;
 	struct list replied;
-	unsigned in_flight;
+	struct list unverified; /* the first is on a worker */
+	unsigned in_flight;     /* these included */
 	bool in_turn;
 	bool stopped;
 	struct bulk_progress published;
@@ -332,36 +337,53 @@ static bool matches_hash(struct body_store *bodies,
 	return sha256_eq(&hash, &frame->hash);
 }
 
-/* Appends the good ones to `frames`; they point into the lane's reply. */
-static void take_frames(struct lane *lane, struct buf *frames)
+static void on_verified(struct task *task);
+
+/* Runs beside a turn. Keeps only the good bodies in `frames` and `groups`. */
+static void verify_batch(struct task *task)
 {
-	struct bulk_fetch *bulk = lane->bulk;
+	struct lane *lane = container_of(task, struct lane, task);
+	const struct repair_config *config = lane->bulk->config;
 	const struct batch_request *request = &lane->request;
 	struct unpack in = unpack_of(buf_slice(&request->reply));
 	const struct sha256 *hashes = (const void *)request->hashes.data;
-	const uint32_t *groups = (const void *)lane->groups.data;
+	uint32_t *groups = (void *)lane->groups.data;
 	struct buf scratch = { 0 };
 	unsigned wrong = 0;
+	size_t good = 0;
 
-	if (request->err)
-		fail(bulk, request->err);
+	buf_clear(&lane->frames);
 	for (size_t i = 0; i < request->hashes.len / SHA256_SIZE; i++) {
 		struct body_frame frame = { .hash = hashes[i] };
 
 		if (!batch_frame_decode(&in, &frame))
 			continue;
-		if (!matches_hash(bulk->config->bodies, &frame, &scratch)) {
+		if (!matches_hash(config->bodies, &frame, &scratch)) {
 			wrong++;
 			continue;
 		}
-		buf_add(frames, &frame, sizeof(frame));
-		arrivals_add(&bulk->arrivals, groups[i], &frame.hash);
+		buf_add(&lane->frames, &frame, sizeof(frame));
+		groups[good++] = groups[i];
 	}
 	if (wrong > 0)
 		LOG_WARN("%u bodies received from node %u do not match their "
 			 "hashes; run `murderctl verify` there",
 			 wrong, request->node);
 	buf_fini(&scratch);
+	task_post(config->home, task, on_verified);
+}
+
+static void take_frames(struct lane *lane, struct buf *frames)
+{
+	const struct body_frame *good = (const void *)lane->frames.data;
+	const uint32_t *groups = (const void *)lane->groups.data;
+
+	if (lane->request.err)
+		fail(lane->bulk, lane->request.err);
+	for (size_t i = 0; i < lane->frames.len / sizeof(*good); i++) {
+		buf_add(frames, &good[i], sizeof(*good));
+		arrivals_add(&lane->bulk->arrivals, groups[i], &good[i].hash);
+	}
 }
 
 static void take_single(struct bulk_fetch *bulk,
@@ -481,6 +503,7 @@ static void finish(struct bulk_fetch *bulk)
 		buf_fini(&bulk->lanes[i].request.hashes);
 		buf_fini(&bulk->lanes[i].request.reply);
 		buf_fini(&bulk->lanes[i].groups);
+		buf_fini(&bulk->lanes[i].frames);
 	}
 	sorter_free(&bulk->sorter);
 	buf_fini(&bulk->batch);
@@ -553,9 +576,36 @@ static void on_reply(struct lane *lane)
 	advance(lane->bulk);
 }
 
+static void verify_first(struct bulk_fetch *bulk)
+{
+	struct lane *lane =
+		LIST_ENTRY(bulk->unverified.next, struct lane, link);
+
+	task_post(bulk->config->pool, &lane->task, verify_batch);
+}
+
+static void on_verified(struct task *task)
+{
+	struct lane *lane = container_of(task, struct lane, task);
+
+	list_remove(&lane->link);
+	if (!list_empty(&lane->bulk->unverified))
+		verify_first(lane->bulk);
+	on_reply(lane);
+}
+
 static void on_batch_reply(struct batch_request *request)
 {
-	on_reply(container_of(request, struct lane, request));
+	struct lane *lane = container_of(request, struct lane, request);
+	struct bulk_fetch *bulk = lane->bulk;
+
+	if (lane->job != JOB_BATCH) {
+		on_reply(lane);
+		return;
+	}
+	list_append(&bulk->unverified, &lane->link);
+	if (bulk->unverified.next == &lane->link)
+		verify_first(bulk);
 }
 
 static void on_single_reply(struct courier_fetch *fetch)
@@ -609,6 +659,7 @@ struct bulk_fetch *bulk_fetch_start(const struct repair_config *config,
 	timer_init(&bulk->pause, on_pause_end);
 	list_init(&bulk->idle);
 	list_init(&bulk->replied);
+	list_init(&bulk->unverified);
 	list_init(&bulk->turn);
 	for (unsigned i = 0; i < LANES; i++) {
 		struct lane *lane = &bulk->lanes[i];
