@@ -29,6 +29,8 @@ def recover_spares_a_node_that_has_missed_a_join():
         await_status(new, "n1 is running, but has missed the join of n4")
         until(lambda: "just started" not in new.run_ctl("recover").stderr)
         refused(new, "has missed the join", "recover", "--yes")
+        until(lambda: "just started" not in old.run_ctl("recover").stderr)
+        refused(old, "missed the join of node 4", "recover", "--yes")
 
         old.stop()
         shutil.copy(os.path.join(new.data, "welcome"), old.data)

@@ -22,6 +22,7 @@
 #include "node/core/roster.h"
 #include "node/control/reports.h"
 #include "node/control/survey.h"
+#include "node/mesh/peers_strangers.h"
 
 #define RECOVER_LOOK_MS 50    /* does it lead? */
 #define RECOVER_WAIT_MS 30000 /* an election, and a slow disk */
@@ -146,6 +147,22 @@ static enum err check_refusals(const struct node *node,
 	return ERR_NONE;
 }
 
+/* Recovery here would discard all that was written since that join. */
+static enum err check_missed_join(const struct node *node, struct buf *why)
+{
+	uint32_t unknown = peers_unknown_member(
+		node->peers, clock_mono_ms(io_loop_clock(node->main)));
+
+	if (unknown == 0)
+		return ERR_NONE;
+	buf_printf(why,
+		   "this node seems to have missed the join of node %u, which "
+		   "keeps connecting and may have newer mail: see `murderctl "
+		   "status` there; if it is not a member, stop or block it",
+		   unknown);
+	return ERR_STALE;
+}
+
 enum err recover_look(const struct node *node, struct recover_plan *plan_r,
 		      struct buf *why)
 {
@@ -163,6 +180,8 @@ enum err recover_look(const struct node *node, struct recover_plan *plan_r,
 	survey = mem_zalloc(1, sizeof(*survey));
 	err = look_at_groups(node, survey, plan_r, why);
 	mem_free(survey);
+	if (!err)
+		err = check_missed_join(node, why);
 	return err ? err : check_refusals(node, plan_r, why);
 }
 

@@ -15,4 +15,5 @@ src_node_libnode_a_SOURCES += \
 	src/node/mesh/peers_route.c \
 	src/node/mesh/peers_side.c \
 	src/node/mesh/peers_strangers.c \
+	src/node/mesh/peers_strangers.h \
 	src/node/mesh/streams.h

@@ -268,6 +268,7 @@ static void conn_judge(struct peers_conn *conn)
 	if (was_removed(side, node)) {
 		peers_conn_dismiss(conn);
 	} else if (!peer || !peer->row.active) {
+		peers_note_unknown_member(conn);
 		conn_refuse(conn, PEER_STRANGER,
 			    "node %u is not an active member of the cluster",
 			    node);

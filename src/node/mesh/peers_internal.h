@@ -122,6 +122,8 @@ struct peers {
 	struct peers_side bulk;
 	bool started;
 	unsigned moving; /* connections between the sides (atomic) */
+	_Atomic uint32_t unknown_member; /* peers_strangers.h */
+	_Atomic uint64_t unknown_until_ms;
 
 	/* the log side's */
 	struct replica_net net;
@@ -233,6 +235,9 @@ uint64_t peers_conn_now(const struct peers_conn *conn);
 
 /* A connection has come to the side: cuts one above PEERS_STRANGERS_MAX. */
 void peers_strangers_trim(struct peers_side *side);
+
+/* Its HELLO names this cluster, and a node that is not in the list. */
+void peers_note_unknown_member(const struct peers_conn *conn);
 
 /* ---- peers_log.c ---- */
 

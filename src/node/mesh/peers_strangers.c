@@ -5,10 +5,15 @@
  * Above the bound an old one is cut, never the new one: connections that say
  * nothing must not keep a member or a joining node out.
  */
+#include "node/mesh/peers_strangers.h"
+
 #include "io/network.h"
 #include "node/mesh/peers_internal.h"
 
 #define STRANGERS_SEEN_MAX (PEERS_STRANGERS_MAX + 1)
+
+/* A refusal counts for this long; the next dial renews it. */
+#define UNKNOWN_MEMBER_MS (UINT64_C(3) * PEERS_DIAL_MAX_MS)
 
 static bool is_stranger(const struct peers_conn *conn)
 {
@@ -61,4 +66,20 @@ void peers_strangers_trim(struct peers_side *side)
 	peers_conn_end(victim,
 		       "too many connections that have not become links");
 	io_stream_abort(victim->stream, ERR_LIMIT);
+}
+
+void peers_note_unknown_member(const struct peers_conn *conn)
+{
+	struct peers *peers = conn->side->peers;
+
+	atomic_store(&peers->unknown_member, conn->core.peer);
+	atomic_store(&peers->unknown_until_ms,
+		     peers_conn_now(conn) + UNKNOWN_MEMBER_MS);
+}
+
+uint32_t peers_unknown_member(struct peers *peers, uint64_t now_ms)
+{
+	if (now_ms >= atomic_load(&peers->unknown_until_ms))
+		return 0;
+	return atomic_load(&peers->unknown_member);
 }
