@@ -184,7 +184,7 @@ def a_witness_needs_full_nodes():
             status, answer = site[0].try_ctl(*command)
             assert status == 1 and words in answer["text"], answer
 
-        for node, zone in zip(site, "abc"):
+        for node, zone in zip(site, "abc", strict=False):
             site[0].ctl("node", "set", node.name, "--zone", zone)
         site[0].ctl("group", "set", "1", "--zones", "a,b")
         refused("zones of group 1", "node", "set-roles", "n2", "witness")
@@ -201,8 +201,9 @@ def a_moved_replica_frees_its_space():
     with Site(env={"MURDER_TUNE": "purge_grace_ms=0"}) as site:
         def leftovers(node):
             maps = pathlib.Path(f"/proc/{node.process.pid}/maps").read_text()
-            return ([path.name for path in pathlib.Path(node.data).glob("quarantine/*")]
-                    + [line for line in maps.splitlines() if "/quarantine/" in line])
+            paths = pathlib.Path(node.data).glob("quarantine/*")
+            return [path.name for path in paths] + [
+                line for line in maps.splitlines() if "/quarantine/" in line]
 
         site.add_users(3, 100000)
         site.grow("bc")
