@@ -582,6 +582,9 @@ void applier_push_came(struct applier *applier, const struct sha256 *hash,
 		       uint64_t index)
 {
 	push(applier, APPLY_BODY, index)->hash = *hash;
+	/* A bulk fetch waits for these rows to go before it reports more. */
+	if (atomic_load(&applier->missing_count) >= MISSING_LIST_MAX)
+		applier_hurry(applier);
 }
 
 void applier_push_damaged(struct applier *applier, struct slice hashes)
