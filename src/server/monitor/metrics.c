@@ -339,11 +339,11 @@ static void add_storage(struct exposition *text, const json_t *status,
 	const json_t *disk = json_object_get(status, "disk");
 	const json_t *witness = json_object_get(status, "witness");
 
+	exposition_family(text, "murder_witness_disk_lasts_seconds", "gauge",
+			  "Time until this witness is full, while it cannot "
+			  "release mail.");
 	if (json_object_get(witness, "disk_lasts_s"))
-		exposition_gauge(text, "murder_witness_disk_lasts_seconds",
-				 "Time until this witness is full, while it "
-				 "cannot release mail.",
-				 status_number(witness, "disk_lasts_s"));
+		exposition_number(text, status_number(witness, "disk_lasts_s"));
 	if (disk) {
 		exposition_gauge(text, "murder_disk_free_bytes",
 				 "Free space on the fullest volume.",
