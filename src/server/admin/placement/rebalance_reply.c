@@ -80,7 +80,7 @@ static struct holding holding_of(const struct plan_cluster *cluster,
 		holding.replicas++;
 		holding.bytes += (json_int_t)group->bytes;
 	}
-	for (unsigned i = 0; i < plan->count; i++) {
+	for (unsigned i = 0; plan && i < plan->count; i++) {
 		const struct balance_move *move = &plan->moves[i];
 		const struct plan_group *group;
 		int more;
@@ -97,13 +97,12 @@ static struct holding holding_of(const struct plan_cluster *cluster,
 
 static json_t *nodes_json(const struct rebalancing *r)
 {
-	static const struct balance none = { 0 };
 	json_t *nodes = json_array();
 
 	for (unsigned i = 0; i < r->after.member_count; i++) {
 		const struct plan_member *member = &r->after.members[i];
 		struct holding before =
-			holding_of(&r->before, &none, member->node);
+			holding_of(&r->before, NULL, member->node);
 		struct holding after =
 			holding_of(&r->after, &r->replicas, member->node);
 
