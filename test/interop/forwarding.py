@@ -163,7 +163,8 @@ def deliveries_follow_a_user_who_migrates():
         stalled.sock.sendall(message(1) + b".\r\n")
         assert stalled.reply()[0] == 451
     node.ctl("user", "passwd", "mover", stdin=murder.PASSWORD % "mover")
-    assert subjects(node.imap("mover")) == stored
+    found = subjects(node.imap("mover"))
+    assert found == stored, (found, stored, node.log_text())
     assert number in stored and number not in subjects(dovecot.imap("mover"))
 
 

@@ -69,7 +69,7 @@ def a_damaged_identity_stops_the_start():
         with open(path, "rb") as file:
             whole = file.read()
         for text in (b"", whole[:len(whole) // 2], b"\xff" * 100,
-                     whole.replace(b"1", b"7", 1)):
+                     whole.replace(b'"version": ', b'"version": 7', 1)):
             with open(path, "wb") as out:
                 out.write(text)
             assert "node" in start_fails(node)
