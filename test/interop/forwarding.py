@@ -164,8 +164,11 @@ def deliveries_follow_a_user_who_migrates():
         assert stalled.reply()[0] == 451
     node.ctl("user", "passwd", "mover", stdin=murder.PASSWORD % "mover")
     found = subjects(node.imap("mover"))
-    assert found == stored, (found, stored, node.log_text())
-    assert number in stored and number not in subjects(dovecot.imap("mover"))
+    assert sorted(found) == stored, (found, stored)
+    # While the folder is being read, Dovecot may number mail out of order.
+    old = subjects(dovecot.imap("mover"))
+    assert found == old + stored[len(old):], (found, old)
+    assert number in stored and number not in old
 
 
 def killed_at(step, server, user):
