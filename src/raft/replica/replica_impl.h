@@ -202,6 +202,7 @@ struct replica_import {
 	bool kept;           /* a message for raft */
 	struct raft_message message;
 	uint64_t began; /* where the state was */
+	uint64_t began_ms;
 	uint64_t asked_ms;
 	atomic_bool holds_writes; /* replica_holds_writes */
 
@@ -484,6 +485,9 @@ must_use bool replica_renew(struct replica *replica, const char *why);
 
 /* A transaction has ended: what was condemned meanwhile goes now. */
 void replica_condemn_step(struct replica *replica);
+
+/* Turns the import at the start into a rebuild, and begins raft. */
+void replica_renew_instead(struct replica *replica);
 
 /* The state was `unfit` already when it was opened; begins raft, or parks. */
 void replica_renew_at_start(struct replica *replica,

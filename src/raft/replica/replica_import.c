@@ -51,6 +51,7 @@ void replica_import_begin(struct replica *replica,
 	import->state = IMPORT_ASKED;
 	import->want = *want;
 	import->began = replica->applier.done;
+	import->began_ms = replica_now(replica);
 	replica->importing = true;
 	replica->condemned = NULL; /* that state goes, or gets on */
 	replica->io.rules.importing = !import->renews; /* R3 */
@@ -338,6 +339,19 @@ static void hand_over(struct replica *replica)
 			 replica->options.group);
 }
 
+/*
+ * The peers may have the marker's entry without knowing that it is committed,
+ * and need this replica's vote to find out.
+ */
+static bool waits_in_vain(struct replica *replica)
+{
+	const struct replica_import *import = &replica->import;
+
+	return import->at_start && !replica->applier.busy &&
+	       replica->applier.handed < import->want.index &&
+	       replica_now(replica) - import->began_ms >= REPLICA_IMPORT_ASK_MS;
+}
+
 void replica_import_tick(struct replica *replica)
 {
 	struct replica_import *import = &replica->import;
@@ -350,7 +364,10 @@ void replica_import_tick(struct replica *replica)
 	    replica_renew_ends(replica))
 		return;
 	import->state = IMPORT_ASKED;
-	ask(replica);
+	if (waits_in_vain(replica))
+		replica_renew_instead(replica);
+	if (replica->park_why == NULL)
+		ask(replica);
 }
 
 void replica_import_cancel(struct replica *replica)

@@ -233,6 +233,19 @@ void replica_renew_at_start(struct replica *replica,
 	renew_begin(replica, replica->unfit, index);
 }
 
+void replica_renew_instead(struct replica *replica)
+{
+	PROBE("renew: no peer could bring a state up at the start");
+	LOG_WARN("group %u: no other replica has sent tables that are new "
+		 "enough; voting without them meanwhile",
+		 replica->options.group);
+	replica->import.at_start = false;
+	replica->io.rules.importing = false;
+	atomic_store(&replica->published.env, NULL);
+	rest(replica);
+	replica_raft_begin(replica);
+}
+
 bool replica_renew_is_backlogged(const struct replica *replica)
 {
 	return replica->import.renews && replica->park_why == NULL &&

@@ -2,11 +2,14 @@
  * A damaged state is made anew while its replica takes part.
  */
 #include <criterion/criterion.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/fault.h"
+#include "base/mem.h"
 #include "io/disk.h"
 #include "../member_cluster.h"
+#include "../scratch.h"
 #include "raft/replica/replica_impl.h"
 #include "store/flush.h"
 
@@ -640,6 +643,61 @@ Test(renew, the_only_state_is_kept_though_it_is_unfit)
 }
 
 #ifdef ENABLE_FAULTS /* its probes tell what a life has met */
+
+/* Until the leader has a marker that `peer` does not know to be committed. */
+static void cut_log_ahead_of(struct mc *mc, unsigned leader, unsigned peer)
+{
+	struct replica *other = replica_at(mc, peer);
+	uint64_t floors[RC_KEYS] = { 0 };
+	struct wal_state state = { 0 };
+
+	for (unsigned i = 0; state.marker.index <= other->applier.handed; i++) {
+		uint64_t last = atomic_load(&other->published.last_index);
+		struct rc_op write;
+
+		cr_assert_lt(i, 20);
+		rc_heal(mc->rc);
+		mc_run(mc, 300);
+		rc_write(&write, mc->rc, leader, 0, 0, floors);
+		while (atomic_load(&other->published.last_index) == last)
+			mc_step(mc);
+		rc_cut(mc->rc, leader, peer, true);
+		mc_run(mc, 200);
+		rc_heal(mc->rc);
+		rc_wait(mc->rc, &write, SOON_MS);
+		rc_op_fini(&write);
+		wal_group_get_state(replica_at(mc, leader)->io.log, &state);
+	}
+}
+
+Test(renew, a_replica_without_tables_votes_if_no_copy_is_new_enough)
+{
+	struct mc mc;
+	unsigned node;
+	unsigned away;
+	char *dir;
+
+	begin(&mc, 47);
+	node = (unsigned)rc_leader(mc.rc, 0, 5000);
+	away = (node + 1) % 3;
+	rc_node_crash(&mc.rc->nodes[away], DISK_SIM_DROP);
+	mc_bury(&mc, away);
+	cut_log_ahead_of(&mc, node, (node + 2) % 3);
+	rc_node_crash(&mc.rc->nodes[node], DISK_SIM_DROP);
+	mc_bury(&mc, node);
+	dir = mc_member(&mc, node)->dir;
+	dir = mem_dup(dir, strlen(dir));
+	scratch_free(&dir);
+	rc_node_start(&mc.rc->nodes[node]);
+	mc_run(&mc, 1000);
+	cr_assert(replica_at(&mc, node)->import.at_start);
+	mc_run(&mc, SOON_MS);
+	cr_assert(replica_is_whole(replica_at(&mc, node)));
+	mc_write(&mc, 3);
+	rc_node_start(&mc.rc->nodes[away]);
+	expect_renewed(&mc, node);
+	end(&mc);
+}
 
 static void expect_life(uint64_t seed)
 {
