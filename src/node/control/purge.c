@@ -13,8 +13,10 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/plan/balance/placement_settings.h"
 #include "io/disk.h"
-#include "node/core/node.h"
+#include "node/core/new_defaults.h"
+#include "node/core/node_read.h"
 #include "node/core/quarantine.h"
 #include "node/jobs/upkeep.h"
 #include "raft/replica/divergence/divergence.h"
@@ -164,6 +166,19 @@ static void look(struct timer *timer)
 	list_remove(&first->link);
 	purge->current = first;
 	task_post(io_pool_executor(node->pool), &purge->task, work);
+}
+
+bool purge_is_allowed(const struct node *node)
+{
+	struct store_txn *txn;
+	bool allowed;
+
+	if (node_feature_level(node) < PLACEMENT_LEVEL ||
+	    !node_read_begin(node, 0, &txn))
+		return false;
+	allowed = new_defaults_apply(txn, PLACEMENT_LEVEL) ||
+		  placement_switches_get(txn, false).automatic;
+	return node_read_end(&txn) && allowed;
 }
 
 void purge_add(struct purge *purge, struct replica *replica, const char *path,

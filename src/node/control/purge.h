@@ -3,7 +3,8 @@
  *
  * Their files are closed, and the tables of a replica that was healthy are
  * deleted from the quarantine. Both wait for a sweep: until that has removed
- * the bodies, the tables are of use to `murderctl salvage`.
+ * the bodies, the tables are of use to `murderctl salvage`. The first sweep
+ * after a replica has left is always a full one (sweeper.c).
  */
 #ifndef NODE_PURGE_H
 #define NODE_PURGE_H
@@ -11,13 +12,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The flag file of a replica that may be deleted, and its feature level. */
+/* The flag file of a replica that may be deleted. */
 #define PURGE_FLAG_FILE "moved"
-#define PURGE_LEVEL 15
 
 struct node;
 struct purge;
 struct replica;
+
+/* In a new cluster; in an upgraded one only after `placement on`. */
+bool purge_is_allowed(const struct node *node);
 
 /* All on the main loop. It begins with what earlier runs have left. */
 struct purge *purge_new(struct node *node);

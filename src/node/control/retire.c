@@ -160,7 +160,7 @@ void retire_begin(struct retire *retire, struct node_group *group,
 	if (status.parked) {
 		retire->flag = QUARANTINE_PARKED_FILE;
 		quarantine_move_begin(retire->node->quarantine, group);
-	} else if (node_feature_level(retire->node) >= PURGE_LEVEL) {
+	} else if (purge_is_allowed(retire->node)) {
 		retire->flag = PURGE_FLAG_FILE;
 	}
 	node_group_retire(retire->node, group);
