@@ -62,8 +62,7 @@ struct lane {
 	struct buf groups;              /* uint32_t for each hash */
 	struct courier_targets sources; /* JOB_LOCATE: not yet asked */
 	struct courier_fetch fetch;
-	struct buf
-		frames; /* the verified struct body_frame, within the reply */
+	struct buf frames; /* struct body_frame: verified, in the reply */
 	struct task task;
 };
 

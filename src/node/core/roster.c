@@ -30,9 +30,6 @@
 #define ROSTER_FILE_MAX 65536 /* octets: no welcome is longer */
 #define ROSTER_RETRY_MS 5000  /* after a directory that does not answer */
 
-/* A refusal counts for this long; the next dial renews it. */
-#define REFUSAL_MS (UINT64_C(3) * PEERS_DIAL_MAX_MS)
-
 struct refusal {
 	uint32_t peer;
 	uint64_t until_ms;
@@ -312,7 +309,7 @@ void roster_note_refusal(struct roster *roster, uint32_t peer)
 		if (roster->refusals[i].peer == peer ||
 		    roster->refusals[i].until_ms < entry->until_ms)
 			entry = &roster->refusals[i];
-	*entry = (struct refusal){ peer, now_ms(roster) + REFUSAL_MS };
+	*entry = (struct refusal){ peer, now_ms(roster) + PEERS_REFUSAL_MS };
 }
 
 bool roster_is_unknown_to(const struct roster *roster, uint32_t peer)

@@ -19,12 +19,12 @@
 #define TICK_MS 500
 #define REPLY_VALID_MS 3000
 #define LAG_MAX_MS 30000 /* a sweep waits so long for the other voters */
-#define WAITING_MS                                                \
-	TUNED(witness_waiting_ms, 10000) /* until status shows it \
-					  */
-#define LEFTOVER_MS                                              \
-	TUNED(witness_leftover_ms, 60000) /* between idle sweeps \
-					   */
+
+/* Until status shows that the witness waits for a full node. */
+#define WAITING_MS TUNED(witness_waiting_ms, 10000)
+
+/* Between sweeps while no mail arrives. */
+#define LEFTOVER_MS TUNED(witness_leftover_ms, 60000)
 
 /*
  * The pause after a sweep, relative to its duration. Without a maximum, steady

@@ -46,6 +46,8 @@
 
 #define PEERS_DIAL_MIN_MS 50
 #define PEERS_DIAL_MAX_MS 2000
+/* A refusal counts for this long; the next dial renews it. */
+#define PEERS_REFUSAL_MS (UINT64_C(3) * PEERS_DIAL_MAX_MS)
 /* The node with the higher id dials this much later, so dials rarely cross. */
 #define PEERS_DIAL_LAG_MS 100
 /* Attempts at an address that is not in the member's row (peers_try_address).

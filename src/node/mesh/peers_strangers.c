@@ -12,9 +12,6 @@
 
 #define STRANGERS_SEEN_MAX (PEERS_STRANGERS_MAX + 1)
 
-/* A refusal counts for this long; the next dial renews it. */
-#define UNKNOWN_MEMBER_MS (UINT64_C(3) * PEERS_DIAL_MAX_MS)
-
 static bool is_stranger(const struct peers_conn *conn)
 {
 	return !conn->dials && !conn->cut && (!conn->up || conn->over);
@@ -74,7 +71,7 @@ void peers_note_unknown_member(const struct peers_conn *conn)
 
 	atomic_store(&peers->unknown_member, conn->core.peer);
 	atomic_store(&peers->unknown_until_ms,
-		     peers_conn_now(conn) + UNKNOWN_MEMBER_MS);
+		     peers_conn_now(conn) + PEERS_REFUSAL_MS);
 }
 
 uint32_t peers_unknown_member(struct peers *peers, uint64_t now_ms)

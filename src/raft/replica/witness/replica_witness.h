@@ -16,8 +16,7 @@ struct sha256;
 enum replica_witness {
 	WITNESS_OFF,
 	WITNESS_ON,
-	WITNESS_ENDING, /* waits until no transaction or snapshot skips bodies
-			 */
+	WITNESS_ENDING, /* a transaction or snapshot may still skip bodies */
 	WITNESS_ENDED,  /* lists missing bodies again, but lacks older ones */
 };
 
