@@ -1449,7 +1449,7 @@ permanently, an administrator has to declare that.
 	without content, and *verify* lists them. Small messages that this node has,
 	but could not write to its body store, are counted as waiting and are not
 	declared lost. The exit status is 1 if a body is neither found nor declared
-	lost.
+	lost, or if a replica on this node could not be checked.
 
 ## The Raft log
 

@@ -74,7 +74,9 @@ static void print_state(FILE *out, const json_t *group)
 	else if (strcmp(state, "gone") == 0)
 		fprintf(out, "no reachable node has a replica of it\n");
 	else
-		fprintf(out, "the replica on this node is parked\n");
+		fprintf(out,
+			"the replica on this node is parked, has no tables, or "
+			"is catching up from a node that is still reachable\n");
 }
 
 static void print_replica(const json_t *replica)
@@ -271,14 +273,21 @@ enum ctl_status ctl_recover(struct ctl *ctl, bool yes)
 
 static void print_bodies(const json_t *result)
 {
+	uint64_t unchecked = ctl_number(result, "unchecked_groups");
 	uint64_t lost = ctl_number(result, "lost");
 
 	if (ctl_number(result, "waiting"))
 		printf("%" PRIu64 " not lost, but waiting for this node's body "
 		       "store to accept writes: check its disk\n",
 		       ctl_number(result, "waiting"));
+	if (unchecked)
+		printf("%" PRIu64
+		       " groups could not be checked: their replicas on this "
+		       "node are damaged or catching up\n",
+		       unchecked);
 	if (!ctl_number(result, "missing")) {
-		printf("no message bodies are missing on this node\n");
+		if (!unchecked)
+			printf("no message bodies are missing on this node\n");
 		return;
 	}
 	printf("%" PRIu64 " bodies were missing on this node: %" PRIu64
@@ -310,6 +319,7 @@ enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes)
 	else
 		print_bodies(result);
 	if (ctl_number(result, "unasked") > 0 ||
+	    ctl_number(result, "unchecked_groups") > 0 ||
 	    ctl_number(result, "lost") > ctl_number(result, "declared"))
 		status = CTL_NOT_DONE;
 	json_decref(result);

@@ -20,13 +20,14 @@ static void answer(struct admin_call *call)
 {
 	const struct admin_hunt *hunt = call->state;
 
-	admin_ok(call, json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "missing",
-				 (json_int_t)hunt->missing, "waiting",
-				 (json_int_t)hunt->waiting, "brought",
-				 (json_int_t)hunt->brought, "unasked",
-				 (json_int_t)hunt->unasked, "lost",
+	admin_ok(call, json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+				 "missing", (json_int_t)hunt->missing,
+				 "waiting", (json_int_t)hunt->waiting,
+				 "brought", (json_int_t)hunt->brought,
+				 "unasked", (json_int_t)hunt->unasked, "lost",
 				 (json_int_t)hunt->lost, "declared",
-				 (json_int_t)hunt->declared));
+				 (json_int_t)hunt->declared, "unchecked_groups",
+				 (json_int_t)hunt->unchecked_groups));
 }
 
 static void hunted(struct admin_call *call)

@@ -60,17 +60,17 @@ static void collect(struct admin_call *call)
 		uint32_t group = node_group(node, i)->number;
 		struct replica *replica = node_replica(node, group);
 		struct store_env *env = replica ? replica_env(replica) : NULL;
+		bool is_read = false;
 		struct store_txn *txn;
 
-		if (!env) /* parked */
-			continue;
-		if (store_read_begin(env, &txn)) {
-			call->hunt->unasked++;
-			continue;
+		if (env && store_read_begin(env, &txn) == ERR_NONE) {
+			collect_group(call->hunt, group, txn);
+			is_read = store_txn_error(txn) == ERR_NONE;
+			store_end(&txn);
 		}
-		collect_group(call->hunt, group, txn);
-		call->hunt->unasked += store_txn_error(txn) != ERR_NONE;
-		store_end(&txn);
+		call->hunt->unasked += env && !is_read;
+		call->hunt->unchecked_groups +=
+			replica && !(is_read && replica_is_whole(replica));
 	}
 }
 

@@ -32,6 +32,7 @@ struct admin_hunt {
 			   or they are too many for one hunt */
 	size_t lost;    /* nobody has them: the first of `list` */
 	size_t declared;
+	size_t unchecked_groups;      /* their tables here are not complete */
 	struct admin_hunt_body *list; /* by group; owned */
 
 	/* its own */
