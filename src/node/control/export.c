@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "raft/replica/replica_import.h"
+#include "raft/replica/replica_member.h"
 #include "raft/wal/wal_read.h"
 #include "node/control/export_copy.h"
 #include "node/control/import_wire.h"
@@ -197,7 +198,25 @@ static const struct peer_stream_ops stream_ops = {
 	.closed = stream_closed,
 };
 
-/* The directory is for every member, mail for backends. */
+static bool is_in_configuration(struct replica *replica, uint32_t peer)
+{
+	struct replica_conf *conf = mem_zalloc(1, sizeof(*conf));
+	bool found = false;
+
+	if (replica)
+		replica_get_conf(replica, conf);
+	for (unsigned i = 0; i < conf->count; i++)
+		found |= conf->servers[i].raft_id >> 32 == peer &&
+			 conf->servers[i].role != REPLICA_SPARE;
+	mem_free(conf);
+	return found;
+}
+
+/*
+ * The directory is for every member, mail for backends. A node that has lost
+ * its directory serves those to whom Raft sends the log anyway: it may get a
+ * new one only after they have caught up.
+ */
 static bool is_allowed(const struct node *node, uint32_t peer, uint32_t group)
 {
 	struct store_env *env = replica_env(node_directory(node));
@@ -205,7 +224,9 @@ static bool is_allowed(const struct node *node, uint32_t peer, uint32_t group)
 	struct store_txn *txn;
 	bool allowed;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!env)
+		return is_in_configuration(node_replica(node, group), peer);
+	if (store_read_begin(env, &txn))
 		return false;
 	allowed = directory_member_find(txn, peer, &member) &&
 		  member.state != DIRECTORY_MEMBER_REMOVED &&
