@@ -6,6 +6,7 @@ import shutil
 
 import cluster
 import murder
+import new_replica
 from murder import message, ok
 from polling import until
 
@@ -218,6 +219,82 @@ def a_text_that_nobody_has_is_given_up():
         assert imap.fetch("1", "(BODY.PEEK[])")[0] == "NO"
         ok(imap.append("INBOX", None, None, message(2)))
         imap.logout()
+
+
+def short_logs(settings=""):
+    return cluster.Cluster(3, "mail_groups = 1;" + settings,
+                           env={"MURDER_TUNE": new_replica.CUT_SOON})
+
+
+def fall_behind(nodes, number, size=300):
+    """The second node misses so much that it must catch up by an import."""
+    mail = [murder.noise(i, size) for i in range(number)]
+    nodes.user("john")
+    nodes.settle()
+    nodes[1].stop()
+    for i in range(20):
+        nodes[0].user("user%d" % i)
+    with nodes[0].imap("john") as imap:
+        for text in mail:
+            ok(imap.append("INBOX", None, None, text))
+    return mail
+
+
+@test
+def a_node_without_its_directory_lets_a_peer_catch_up():
+    with short_logs() as nodes:
+        mail = fall_behind(nodes, 20)
+        nodes[2].kill()
+        nodes[0].stop()
+        shutil.rmtree(nodes[0].data + "/directory")
+        nodes[0].start(init=False)
+        status, found = nodes[0].try_ctl("recover", "bodies")[:2]
+        assert (status, found["unchecked_groups"]) == (1, 1), found
+        nodes[1].start(init=False)
+        until(lambda: all(group["state"] == "serves" and sum(
+            "last_index" in replica for replica in group["replicas"]) == 2
+            for group in look(nodes[1])["groups"]), nodes[0].diagnosis, 60,
+            interval=0.5)
+        with nodes[1].imap("john") as imap:
+            assert texts(imap) == mail
+
+
+def recover_in_catch_up(restart):
+    with short_logs('store = { import_rate = "256K"; };') as nodes:
+        def applied():
+            return sum(group["applied_index"]
+                       for group in left.status()["groups"])
+
+        left = nodes[1]
+        mail = fall_behind(nodes, 400, 12000)
+        left.start()
+        until(lambda: applied() > 150, left.diagnosis, 60)
+        burn(nodes[0])
+        burn(nodes[2])
+        if restart:
+            left.stop()
+            left.start()
+        recover(left)
+        left.kill()
+        left.start()
+        with left.imap("john") as imap:
+            found = texts(imap)
+            assert 0 < len(found) < len(mail) and found == mail[:len(found)]
+            ok(imap.append("INBOX", None, None, message(1)))
+        left.verify()
+        nodes.join(nodes.new_node())
+        with nodes[3].imap("john") as imap:
+            assert texts(imap) == found + [message(1)]
+
+
+@test
+def a_survivor_that_is_catching_up_keeps_what_it_has():
+    recover_in_catch_up(restart=False)
+
+
+@test
+def a_survivor_that_was_stopped_in_its_catch_up_is_recovered():
+    recover_in_catch_up(restart=True)
 
 
 test.run()

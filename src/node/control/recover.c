@@ -40,6 +40,8 @@ struct recover {
 	uint64_t left[COMPAT_SERVERS_MAX];
 	struct replica_recovery recovery;
 	struct timer look;
+	struct timer again;
+	bool ends_catch_up;
 	uint64_t until_ms;
 	struct task task;
 	enum err err;
@@ -93,9 +95,10 @@ static bool directory_allows(const struct survey *survey, struct buf *why)
 			   (unsigned long long)survey->last_index,
 			   (unsigned long long)survey->last_term);
 	else if (survey->verdict == SURVEY_BROKEN)
-		buf_add_str(why,
-			    "the directory has lost its majority, and the "
-			    "local replica is parked: see `murderctl status`");
+		buf_add_str(why, "the directory has lost its majority, and the "
+				 "local replica is parked, has no tables, or "
+				 "is catching up from a node that is still "
+				 "reachable: see `murderctl status`");
 	else if (survey->verdict == SURVEY_WAITS)
 		buf_add_str(
 			why,
@@ -248,6 +251,14 @@ static void led(struct task *task)
 {
 	struct recover *recover = container_of(task, struct recover, task);
 
+	recover->ends_catch_up |= recover->err == ERR_BUSY;
+	if (recover->ends_catch_up &&
+	    (recover->err == ERR_BUSY || recover->err == ERR_INUSE) &&
+	    now_ms(recover) < recover->until_ms && !recover->node->stop_asked) {
+		timer_set(io_loop_timers(recover->node->main), &recover->again,
+			  RECOVER_LOOK_MS);
+		return;
+	}
 	if (recover->err) {
 		buf_printf(&recover->why, "group %u", recover->survey.group);
 		finish(recover, recover->err);
@@ -268,11 +279,20 @@ static void lead(struct task *task)
 	task_post(io_loop_executor(node->main), task, led);
 }
 
+static void lead_again(struct timer *timer)
+{
+	struct recover *recover = container_of(timer, struct recover, again);
+
+	task_post(io_loop_executor(recover->node->log), &recover->task, lead);
+}
+
 static void group_lead(struct recover *recover)
 {
 	const struct survey *survey = &recover->survey;
 	struct replica_recovery *recovery = &recover->recovery;
 
+	recover->ends_catch_up = false;
+	recover->until_ms = now_ms(recover) + RECOVER_WAIT_MS;
 	*recovery = (struct replica_recovery){ .left = recover->left };
 	for (unsigned i = 0; i < survey->count; i++) {
 		const struct survey_server *server = &survey->servers[i];
@@ -425,6 +445,7 @@ void recover_begin(struct node *node, const struct recover_plan *plan,
 	recover->plan = *plan;
 	recover->done = done;
 	recover->arg = arg;
+	timer_init(&recover->again, lead_again);
 	timer_init(&recover->look, look);
 	proposal_init(&recover->proposal, io_loop_executor(node->main),
 		      recover);

@@ -76,6 +76,24 @@ static bool has_majority(const struct survey *survey)
 	return there > voters / 2;
 }
 
+/* The local replica, if it has tables and nobody is left to catch up from. */
+static const struct survey_server *last_resort(const struct node *node,
+					       const struct survey *survey)
+{
+	struct replica *replica = node_replica(node, survey->group);
+	const struct survey_server *own = NULL;
+
+	for (unsigned i = 0; i < survey->count; i++) {
+		const struct survey_server *server = &survey->servers[i];
+
+		if (server->raft_id == node_raft_id(node, survey->group))
+			own = server;
+		else if (server->alive)
+			return NULL;
+	}
+	return replica && replica_env(replica) ? own : NULL;
+}
+
 static enum survey_verdict judge(const struct node *node, struct survey *survey)
 {
 	uint64_t own = node_raft_id(node, survey->group);
@@ -95,6 +113,8 @@ static enum survey_verdict judge(const struct node *node, struct survey *survey)
 		    (server->raft_id == own && !is_newer(best, server)))
 			best = server;
 	}
+	if (!best)
+		best = last_resort(node, survey);
 	survey->best = best;
 	if (!best)
 		return SURVEY_BROKEN;

@@ -456,6 +456,9 @@ uint64_t replica_report_best(struct replica *replica, uint64_t id);
 void replica_import_at_start(struct replica *replica,
 			     const struct wal_state *state);
 
+/* Stays with the state that it has. False: that is still changing. */
+bool replica_import_give_up(struct replica *replica);
+
 /* A snapshot has come. False: raft does not get it now; it was taken. */
 bool replica_import_may_install(struct replica *replica,
 				struct raft_message *message);

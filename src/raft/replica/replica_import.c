@@ -387,6 +387,19 @@ void replica_import_cancel(struct replica *replica)
 		import->asked_ms -= REPLICA_IMPORT_ASK_MS - IMPORT_AGAIN_MS;
 }
 
+bool replica_import_give_up(struct replica *replica)
+{
+	struct replica_import *import = &replica->import;
+
+	if (import->state > IMPORT_ENTRIES ||
+	    replica->applier.done < replica->applier.handed)
+		return false;
+	message_drop(replica);
+	if (import->state != IMPORT_IDLE)
+		import_finish(replica);
+	return true;
+}
+
 void replica_import_stop(struct replica *replica)
 {
 	struct replica_import *import = &replica->import;

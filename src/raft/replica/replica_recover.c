@@ -13,16 +13,21 @@
  * rule is bent: the sender is a server that never was, in a term that nobody
  * has led.
  *
+ * A replica whose catch-up was cut short may have tables that are ahead of its
+ * log. It first gets a marker for them, from the same sender.
+ *
  * Failures: a process that dies between the two entries has the old
  * configuration still. RECOVER in a log that goes on with the old majority
  * after all does no harm.
  */
 #include "raft/replica/replica_recover.h"
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/panic.h"
 #include "raft/replica/message.h"
 #include "raft/replica/replica_impl.h"
+#include "store/checkpoint.h"
 
 /* Who has a leader hears of it much more often. */
 #define HEARTBEATS_SILENT 10
@@ -40,7 +45,8 @@ static bool has_leader(struct replica *replica)
 static enum err check(struct replica *replica)
 {
 	if (replica->state != REPLICA_RUNNING || replica->park_why != NULL ||
-	    !replica->raft_open || replica->importing)
+	    !replica->raft_open || replica->import.at_start ||
+	    replica->import.renews)
 		return ERR_UNAVAILABLE;
 	if (has_leader(replica))
 		return ERR_INUSE;
@@ -96,11 +102,18 @@ static struct raft_entry entry_of(uint64_t term, uint8_t type,
 }
 
 /* As a peer would send it, so that the core gets memory of its own. */
-static void receive(struct replica *replica, const struct compat_view *view,
-		    struct raft_entry *entries, unsigned count)
+static void deliver(struct replica *replica, struct buf *frame)
 {
 	uint64_t nobody =
 		proposer_of(proposer_node(replica->options.raft_id), 0);
+
+	replica_io_receive(&replica->io, nobody, buf_slice(frame));
+	buf_fini(frame);
+}
+
+static void receive(struct replica *replica, const struct compat_view *view,
+		    struct raft_entry *entries, unsigned count)
+{
 	struct raft_message message;
 	struct buf frame = { 0 };
 
@@ -114,8 +127,51 @@ static void receive(struct replica *replica, const struct compat_view *view,
 	message_encode(&message, &frame);
 	for (unsigned i = 0; i < count; i++)
 		buf_add(&frame, entries[i].buf.base, entries[i].buf.len);
-	replica_io_receive(&replica->io, nobody, buf_slice(&frame));
-	buf_fini(&frame);
+	deliver(replica, &frame);
+}
+
+static void receive_marker(struct replica *replica, struct compat_view view,
+			   struct store_position at)
+{
+	struct raft_message message;
+	struct raft_install_snapshot *install = &message.install_snapshot;
+	struct buf marker = { 0 };
+	struct buf frame = { 0 };
+
+	view.last_applied = at.index;
+	replica_marker_encode(replica, &view, &marker);
+	compat_message_init(&message, RAFT_IO_INSTALL_SNAPSHOT);
+	install->term = 1 + (at.term > view.term ? at.term : view.term);
+	install->last_index = at.index;
+	install->last_term = at.term;
+	install->conf = *compat_conf(&replica->raft);
+	install->conf_index = at.index;
+	install->data.base = marker.data;
+	install->data.len = marker.len;
+	message_encode(&message, &frame);
+	buf_fini(&marker);
+	deliver(replica, &frame);
+}
+
+/* One step. No peer has the tables, so they are durable before the log goes. */
+static void end_catch_up(struct replica *replica)
+{
+	struct store_position durable;
+	struct compat_view view;
+
+	if (!replica_import_give_up(replica))
+		return;
+	replica_view(replica, &view);
+	store_checkpoint_last(replica->env, &durable);
+	if (replica->applier.done <= view.last_stored) {
+		replica_after(replica);
+	} else if (durable.index < replica->applier.done) {
+		replica->checkpoint_wanted = replica->applier.done;
+		replica_checkpoint_kick(replica);
+	} else {
+		PROBE("recover: the tables are ahead of the log");
+		receive_marker(replica, view, durable);
+	}
 }
 
 enum err replica_recover(struct replica *replica,
@@ -130,6 +186,12 @@ enum err replica_recover(struct replica *replica,
 
 	if (err != ERR_NONE)
 		return err;
+	if (replica->io.rules.snapshotting)
+		return ERR_BUSY;
+	if (replica->importing) {
+		end_catch_up(replica);
+		return ERR_BUSY;
+	}
 	replica_view(replica, &view);
 	term = 1 + (recovery->term > view.term ? recovery->term : view.term);
 	LOG_WARN("group %u: majority lost: this replica continues as the only "

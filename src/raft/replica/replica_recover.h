@@ -30,7 +30,9 @@ struct replica_recovery {
  * timeouts, as soon as its disk has it; a process that dies before that finds
  * the group as it was, and it may be done again.
  *
- * ERR_UNAVAILABLE: parked, stopping, or being brought up itself; ERR_INUSE: the
+ * ERR_BUSY: it ends its catch-up first; call again. ERR_INUSE may follow for a
+ * few heartbeats, because that looks like a leader's work.
+ * ERR_UNAVAILABLE: parked, stopping, or without usable tables; ERR_INUSE: the
  * group has a leader; ERR_INVALID: this replica is none of its servers.
  */
 must_use enum err replica_recover(struct replica *replica,
