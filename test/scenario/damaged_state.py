@@ -276,6 +276,9 @@ class Way:
                     self.cut_at = None
                     break
                 sink.sendall(octets)
+                # Below store.import_rate, so what has passed was also stored.
+                if self.cut_at is not None:
+                    time.sleep(len(octets) / 450000)
         except OSError:
             pass
         for end in (source, sink):
