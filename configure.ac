@@ -1,5 +1,5 @@
 AC_PREREQ([2.71])
-AC_INIT([murder], [0.15.0])
+AC_INIT([murder], [0.16.0])
 AC_CONFIG_SRCDIR([src/LAYERS])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
@@ -62,6 +62,11 @@ MURDER_PKG([LDAP], [ldap >= 2.5], [libldap-dev])
 # pam.pc of Debian 13 requires audit.pc, which its package does not depend on.
 MURDER_LIB([PAM], [security/pam_appl.h], [pam], [pam_start_confdir],
 	[libpam0g-dev])
+MURDER_PKG([PQ], [libpq], [libpq-dev])
+MURDER_PKG([MARIADB], [libmariadb], [libmariadb-dev])
+MURDER_PKG([CURL], [libcurl >= 7.85], [libcurl4-openssl-dev])
+MURDER_PKG([GSSAPI], [krb5-gssapi], [libkrb5-dev])
+MURDER_PKG([SODIUM], [libsodium], [libsodium-dev])
 MURDER_PKG([CJOSE], [cjose >= 0.6], [libcjose-dev])
 MURDER_PKG([ICAL], [libical >= 3.0], [libical-dev])
 MURDER_PKG([XML], [libxml-2.0 >= 2.9], [libxml2-dev])
