@@ -574,6 +574,7 @@ struct imap_ask_expunge {
 	bool unflagged; /* also those without \Deleted */
 	/* answer */
 	uint64_t modseq; /* of the expunge; 0 if there was nothing */
+	uint64_t count;  /* of expunged messages, also after an error */
 };
 
 /*

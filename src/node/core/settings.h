@@ -107,6 +107,14 @@ struct settings_domains {
 	unsigned count;
 };
 
+/* Automatic expiry of old mail. Ages of 0 mean never. */
+struct settings_expire {
+	uint64_t use_ms[SETTINGS_FOLDERS]; /* in the order of default_folders */
+	struct settings_texts folders;     /* "PATTERN AGE" */
+	bool annotations;                  /* Cyrus's "expire" counts */
+	uint64_t interval_ms;              /* between two passes */
+};
+
 /* What clients may take of one node. */
 struct settings_limits {
 	unsigned connections; /* IMAP and MUPDATE; fewer if descriptors are */
@@ -250,10 +258,13 @@ struct settings {
 
 	uint64_t keep_deleted_ms;  /* the mail of a deleted mailbox */
 	uint64_t keep_expunged_ms; /* expunged messages; 0: not kept */
+	struct settings_expire expire;
 
 	bool search_index; /* keep a full-text index on this node */
 
 	int log_level; /* enum log_level */
+
+	bool log_mail_changes; /* clients' expunges and moves are logged */
 };
 
 /* Defaults; no listener. */

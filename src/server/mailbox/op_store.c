@@ -225,6 +225,8 @@ static enum err take_expunge_result(struct store_op *op, struct slice payload)
 
 	if (!err && result.modseq)
 		ask->modseq = result.modseq;
+	if (!err)
+		ask->count += uidset_size(&result.expunged);
 	uidset_fini(&result.expunged);
 	return err;
 }
