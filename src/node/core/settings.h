@@ -149,6 +149,8 @@ struct settings {
 	struct settings_listen mupdate;     /* STARTTLS offered */
 	struct settings_listen cluster;     /* other nodes (peers.h) */
 	struct settings_listen monitor;     /* HTTP */
+	struct settings_listen api;         /* HTTP */
+	struct settings_listen apis;        /* HTTPS */
 
 	struct settings_listen auth; /* Dovecot's authentication protocol */
 	struct settings_listen socketmap;      /* Postfix's table lookups */
@@ -162,6 +164,11 @@ struct settings {
 	struct settings_networks metrics_networks; /* /metrics without login */
 	bool monitor_always_login;                 /* also on the loopback */
 	uint64_t probe_interval_ms; /* of outside services; 0: never */
+
+	/* What mail clients are told (docs/autoconfig.md). */
+	struct settings_texts autoconfig_servers; /* URLs; none: it is off */
+	char *autoconfig_name;                    /* NULL: the mail domain */
+	unsigned autoconfig_login;                /* enum autoconfig_login */
 
 	char *tls_certificate; /* PEM; default <data>/tls/cert.pem, made at
 				* the first start */

@@ -17,6 +17,8 @@ struct settings_scanner {
 struct settings_sieve {
 	struct settings_texts before; /* files or directories */
 	struct settings_texts after;
+	char *user_before; /* a path with variables for the user's name */
+	char *user_after;
 	char *global_directory;
 	unsigned max_redirects;
 	char *postmaster;

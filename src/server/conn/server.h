@@ -44,6 +44,7 @@ struct server {
 	struct mupdate_service *mupdate;
 	struct admin *admin;
 	struct monitor *monitor;
+	struct api *api;
 	struct reloader *reloader;
 
 	/*
