@@ -39,6 +39,43 @@ struct settings_ldap {
 	uint64_t timeout_ms;   /* for each answer of a server */
 };
 
+struct settings_sql {
+	char *driver;                  /* NULL: SQL is off */
+	struct settings_texts servers; /* "host", "host:port" or a socket */
+	char *database;                /* for SQLite, the file */
+	char *user;
+	char *password_file;
+	bool tls; /* required of servers on other machines */
+	char *ca;
+	char *password_query; /* base/sql_query.h */
+	char *user_query;
+	char *scheme; /* of a hash that names none; NULL: CRYPT */
+	uint64_t timeout_ms;
+};
+
+struct settings_passwd_file {
+	char *path; /* NULL: it is off */
+	char *scheme;
+};
+
+struct settings_http_lookup {
+	struct settings_texts password_urls;
+	struct settings_texts user_urls; /* with variables (base/variables.h) */
+	char *token_file;
+	char *ca;
+	char *scheme;
+	uint64_t timeout_ms;
+};
+
+/* The account sources other than LDAP and PAM (source_settings.h). */
+struct settings_sources {
+	struct settings_sql sql;
+	struct settings_passwd_file passwd_file;
+	struct settings_http_lookup http;
+	uint64_t cache_ms;   /* of a recipient that was found */
+	uint64_t recheck_ms; /* of open sessions; UINT64_MAX: not set */
+};
+
 struct settings_pam {
 	char *service; /* NULL: PAM is off */
 	char *config_dir;
@@ -67,7 +104,7 @@ void login_settings_check(const struct settings *settings,
 /* Do users get ACL groups from LDAP? */
 bool login_settings_have_groups(const struct settings *settings);
 
-/* Does LDAP or PAM check the passwords of users who have none here? */
+/* Does an account source check the passwords of users who have none here? */
 bool login_settings_are_external(const struct settings *settings);
 
 #endif

@@ -196,6 +196,7 @@ struct settings {
 	struct settings_networks plain_networks; /* may log in without TLS */
 	/* Sets of enum auth_mechanism; 0: not set. */
 	unsigned mechanisms[SETTINGS_SASL_COUNT];
+	struct settings_sources sources;
 	struct settings_ldap ldap;
 	struct settings_pam pam;
 	struct settings_oauth oauth;

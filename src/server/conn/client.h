@@ -59,6 +59,8 @@ struct client {
 	/* group_watch.h; monotonic */
 	uint64_t groups_tried_ms; /* the last attempt to read the LDAP groups */
 	uint64_t groups_read_ms;  /* the last success */
+
+	struct source_ticket *tickets; /* source_watch.h; owned */
 };
 
 /* How many `refused` lines a loop has logged lately. */

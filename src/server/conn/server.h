@@ -57,7 +57,8 @@ struct server {
 	struct login_guard *login_guard;
 	struct last_logins *last_logins;
 	struct group_watch *group_watch;
-	struct external *external;     /* LDAP and PAM */
+	struct external *external;     /* the account sources */
+	struct source_watch *rechecks; /* of open sessions, in those */
 	struct gate *gate;             /* in front of foreign servers */
 	struct authzid_proofs *proofs; /* of logins at foreign servers */
 	struct reconciler *reconciler; /* with the master of a murder */
