@@ -19,6 +19,7 @@
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/old_copy/old_copy.h"
+#include "cluster/directory/owned/profile.h"
 #include "cluster/directory/owned/uidls.h"
 #include "cluster/directory/people.h"
 #include "cluster/directory/receipt/receipt.h"
@@ -549,6 +550,7 @@ CHECK_DEFINE(script_rename)
 CHECK_DEFINE(script_activate)
 CHECK_DEFINE(uidls_put)
 CHECK_DEFINE(uidls_swap)
+CHECK_DEFINE(profile_edit)
 CHECK_DEFINE(user_undelete)
 CHECK_DEFINE(user_restore)
 CHECK_DEFINE(roster_rejoin)

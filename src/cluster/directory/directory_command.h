@@ -144,7 +144,10 @@ enum directory_space {
 	X(GUEST_ADD, 122, 12, GROWS, user_add, user_add, "GUEST_ADD")        \
 	X(OLD_COPY_PUT, 123, 12, GROWS, old_copy_put,                        \
 	  describe_old_copy_put, "OLD_COPY_PUT")                             \
-	X(MOVE_SHARED, 124, 15, FREES, move_shared, move_shared, "MOVE_SHARED")
+	X(MOVE_SHARED, 124, 15, FREES, move_shared,                          \
+	  move_shared, "MOVE_SHARED")                                        \
+	X(PROFILE_EDIT, 125, 16, KEEPS, profile_edit,                        \
+	  describe_profile_edit, "PROFILE_EDIT")
 /* clang-format on */
 
 enum directory_command_kind {

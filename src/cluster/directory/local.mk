@@ -82,6 +82,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/rights.c src/cluster/directory/rights.h \
 	src/cluster/directory/roles.c src/cluster/directory/roles.h \
 	src/cluster/directory/roster.h \
+	src/cluster/directory/owned/profile.c \
+	src/cluster/directory/owned/profile.h \
 	src/cluster/directory/owned/scripts.c \
 	src/cluster/directory/owned/scripts.h \
 	src/cluster/directory/spelling.c src/cluster/directory/spelling.h \

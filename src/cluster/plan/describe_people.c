@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "cluster/directory/old_copy/old_copy.h"
+#include "cluster/directory/owned/profile.h"
 #include "cluster/directory/people.h"
 #include "cluster/directory/receipt/receipt.h"
 #include "cluster/directory/undo/undo.h"
@@ -43,6 +44,27 @@ enum err describe_roster_sync(struct slice body, struct arena *arena unused_arg,
 	json_text(out, "name", command.user);
 	put_list(out, command.kind == ROSTER_ALIAS ? "aliases" : "groups",
 		 command.names);
+	return ERR_NONE;
+}
+
+enum err describe_profile_edit(struct slice body,
+			       struct arena *arena unused_arg, struct buf *out)
+{
+	static const char *const actions[] = {
+		[PROFILE_SET] = "set",
+		[PROFILE_ADD] = "add",
+		[PROFILE_REVOKE] = "revoke",
+		[PROFILE_NOTE_USE] = "note_use",
+		[PROFILE_PASSWORD] = "password",
+		[PROFILE_REVOKE_ALL] = "revoke_all",
+	};
+	struct directory_profile_edit command;
+	enum err err = directory_profile_edit_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "name", command.owner.name);
+	json_text(out, "action", slice_str(actions[command.action]));
 	return ERR_NONE;
 }
 

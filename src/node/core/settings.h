@@ -201,6 +201,11 @@ struct settings {
 	struct settings_pam pam;
 	struct settings_oauth oauth;
 
+	bool account_page;             /* /account on the DAV listeners */
+	unsigned account_password_min; /* characters */
+	uint64_t account_session_ms;
+	char *account_password_url; /* for users of outside sources; or NULL */
+
 	bool altnamespace;     /* personal folders beside INBOX, not below */
 	bool shared_by_domain; /* each domain has its own shared folders */
 	char separator;        /* '/' or '.' */

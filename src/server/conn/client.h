@@ -50,6 +50,8 @@ struct client {
 	/* client_login.h */
 	uint64_t user_id; /* 0: not logged in */
 	uint32_t key_version;
+	uint64_t credential;    /* its id; 0: the user's own password */
+	uint8_t login_protocol; /* enum protocol; 0: none of those */
 	bool by_backend;  /* it has checked the password: the keys are free */
 	bool needs_grant; /* the login ends when its grant is revoked */
 	bool needs_proxy; /* likewise, when its proxy right is */

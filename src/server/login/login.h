@@ -50,6 +50,9 @@ struct login {
 	enum login_role role;
 	enum backend_protocol protocol; /* of a relay; zeroed: IMAP */
 	bool elsewhere; /* any frontend may serve it: this node need be none */
+	uint8_t serves; /* enum protocol; 0: by the link's protocol */
+	bool resumes; /* the password is the secret of an account page's session
+		       */
 	struct { /* whose keys login_keys has returned last; 0: fake keys */
 		uint64_t user_id;
 		uint32_t key_version;
@@ -67,6 +70,7 @@ struct login_user {
 	uint64_t id;
 	uint32_t group; /* the user's home */
 	uint32_t key_version;
+	uint64_t credential; /* its id, if it stood in for the password */
 	struct { /* who has logged in for this user (login_actor.h) */
 		struct slice name;
 		uint64_t id; /* 0: the user */
@@ -100,7 +104,7 @@ void login_keys(struct login *login, struct slice name, login_keys_done *done,
  * is NULL after an `early` attempt, which binds nothing, and after an error:
  *
  *   ERR_AUTH         wrong password or unknown user
- *   ERR_DISABLED     the account is disabled
+ *   ERR_DISABLED     the account is disabled, or this protocol for it
  *   ERR_DENIED       no right to the authorization identity, or no grant
  *   ERR_CANNOT       this node is no frontend, and the user is no proxy
  *   ERR_LOCKED       too many failed logins; the password is not judged

@@ -44,6 +44,8 @@ void directory_owned_drop(struct store_txn *txn, uint64_t user_id)
 
 	owned_rows_drop(txn, DIRECTORY_TABLE_SCRIPT, user_id,
 			store_key_slice(&key));
+	owned_rows_drop(txn, DIRECTORY_TABLE_PROFILE, user_id,
+			store_key_slice(&key));
 	owned_rows_drop(txn, DIRECTORY_TABLE_UIDLS, user_id,
 			store_key_slice(&key));
 }
@@ -54,11 +56,13 @@ void directory_verify_owned(struct store_txn *txn, struct findings *findings)
 	struct directory_walk walk;
 	uint64_t scripts = 0;
 	uint64_t parts = 0;
+	uint64_t profiles = 0;
 
 	directory_user_walk(&walk, txn, SLICE_NONE);
 	while (directory_user_next(&walk, &user)) {
 		scripts += scripts_verify(txn, &user, findings);
 		parts += uidls_count(txn, user.id);
+		profiles += profile_count(txn, user.id);
 	}
 	directory_walk_end(&walk);
 	FINDINGS_WANT(findings,
@@ -67,4 +71,7 @@ void directory_verify_owned(struct store_txn *txn, struct findings *findings)
 	FINDINGS_WANT(findings,
 		      store_count(txn, DIRECTORY_TABLE_UIDLS) == parts,
 		      "POP3 UIDLs have a gap or belong to a removed user");
+	FINDINGS_WANT(findings,
+		      store_count(txn, DIRECTORY_TABLE_PROFILE) == profiles,
+		      "a profile or application password has no user");
 }

@@ -1,6 +1,6 @@
 /*
- * What the tables of Sieve scripts and POP3 UIDLs have in common: their keys
- * begin with a user id. For the directory's own files.
+ * What the tables of Sieve scripts, POP3 UIDLs and profiles have in common:
+ * their keys begin with a user id. For the directory's own files.
  */
 #ifndef CLUSTER_DIRECTORY_OWNED_ROW_H
 #define CLUSTER_DIRECTORY_OWNED_ROW_H
@@ -20,8 +20,11 @@ must_use enum err owner_check(struct directory_apply *a, enum err err,
 void owned_rows_drop(struct store_txn *txn, unsigned table, uint64_t user_id,
 		     struct slice from);
 
-/* Deletes the scripts and UIDLs of a user who is being removed. */
+/* Deletes the rows of a user who is being removed. */
 void directory_owned_drop(struct store_txn *txn, uint64_t user_id);
+
+/* Deletes a user's application passwords and sessions. */
+void credentials_drop(struct store_txn *txn, uint64_t user_id);
 
 /* The UIDVALIDITY that the user's UIDLs are for; 0: there are none. */
 uint32_t uidls_uidvalidity(struct store_txn *txn, uint64_t user_id);
@@ -38,8 +41,9 @@ uint64_t scripts_verify(struct store_txn *txn,
 			const struct directory_user *user,
 			struct findings *findings);
 uint64_t uidls_count(struct store_txn *txn, uint64_t user_id);
+uint64_t profile_count(struct store_txn *txn, uint64_t user_id);
 
-/* Checks both tables, as a part of directory_verify. */
+/* Checks these tables, as a part of directory_verify. */
 void directory_verify_owned(struct store_txn *txn, struct findings *findings);
 
 #endif

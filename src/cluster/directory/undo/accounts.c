@@ -9,6 +9,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_codec.h"
+#include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/user_lookup.h"
@@ -59,6 +60,7 @@ static void save_rows(struct directory_apply *a,
 		{ DIRECTORY_TABLE_SUBSCRIPTION, true },
 		{ DIRECTORY_TABLE_SCRIPT, true },
 		{ DIRECTORY_TABLE_UIDLS, true },
+		{ DIRECTORY_TABLE_PROFILE, true },
 	};
 	struct directory_walk walk;
 	uint64_t count = 0;
@@ -242,6 +244,7 @@ static void undelete_write(struct directory_apply *a,
 							    1 };
 		account.admin = account.proxy = false;
 		account.learned = 0;
+		credentials_drop(a->txn, user.id);
 	}
 	directory_account_row_put(a->txn, a->scratch, &account);
 	user.group = u->intent.group;
