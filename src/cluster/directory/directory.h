@@ -82,6 +82,8 @@ bool directory_is_trash(struct slice name, uint8_t special_use);
 
 #define DIRECTORY_USES 8
 
+#define DIRECTORY_LEVEL_NAMED_TIME 16 /* directory_mailbox.named_ms */
+
 struct directory_mailbox {
 	struct slice name;
 	uint64_t id; /* never used again; MAILBOXID is its text form */
@@ -94,6 +96,8 @@ struct directory_mailbox {
 	uint32_t uidvalidity;   /* 0: foreign */
 	uint64_t created_index; /* log indexes; 0: foreign */
 	uint64_t changed_index;
+	/* Of its last rename, undelete or new special use; 0: none is known. */
+	uint64_t named_ms;
 	/* Set when it is read: `name` may be that of a caller, and freed. */
 	bool is_collection;
 };

@@ -27,6 +27,14 @@ struct directory_apply {
 	uint32_t change_n; /* rows of the change table so far */
 };
 
+/* For directory_mailbox.named_ms. */
+static inline uint64_t directory_named_now(const struct directory_apply *a)
+{
+	return a->counters.feature_level >= DIRECTORY_LEVEL_NAMED_TIME
+		       ? a->command->proposed_at_ms
+		       : 0;
+}
+
 /* ---- one per kind; the body is undecoded ---- */
 
 /* One a kind of command: decodes a->command, acts, sets the result. */

@@ -244,6 +244,9 @@ static void undelete_write(struct directory_apply *a, struct undeletion *u)
 			.id_count = 2,
 		};
 
+		mailbox.named_ms = directory_named_now(a);
+		if (mailbox.named_ms != 0)
+			directory_mailbox_put(a->txn, a->scratch, &mailbox);
 		restore_use(a, u, &mailbox);
 		annotations_move(a, u->ids[i], mailbox.id);
 		buf_clear(&ids);

@@ -262,6 +262,8 @@ enum err directory_use_replace(struct directory_apply *a,
 
 	if (err != ERR_NONE)
 		return err;
+	if (mailbox.special_use != command->special_use)
+		mailbox.named_ms = directory_named_now(a);
 	mailbox.special_use = command->special_use;
 	mailbox.changed_index = a->at->index;
 	directory_mailbox_put(a->txn, a->scratch, &mailbox);

@@ -273,6 +273,7 @@ static void put_renamed(struct directory_apply *a, const struct renaming *r,
 
 	mailbox.name = new_name(a, r, old->name);
 	mailbox.changed_index = a->at->index;
+	mailbox.named_ms = directory_named_now(a);
 	if (mailbox.root != r->place.root)
 		mailbox.special_use = 0;
 	mailbox.root = r->place.root;
@@ -343,6 +344,7 @@ static void inbox_write(struct directory_apply *a, struct renaming *r)
 	directory_superiors_make(a, &r->place, &r->superiors);
 	inbox.name = r->command.to;
 	inbox.changed_index = a->at->index;
+	inbox.named_ms = directory_named_now(a);
 	directory_uidvalidity_arrive(a, &inbox);
 	directory_mailbox_insert(a, &inbox);
 	annotations_keep_on_inbox(a, inbox.id, result.inbox_id, user->id);
