@@ -16,6 +16,8 @@ void channel_hello_encode(const struct channel_hello *hello, struct buf *out)
 	pack_u8(out, CHANNEL_VERSION);
 	pack_u32(out, hello->group);
 	pack_bytes(out, hello->user);
+	if (hello->is_operator)
+		pack_u8(out, 1);
 }
 
 enum err channel_hello_decode(struct slice in, struct channel_hello *hello_r)
@@ -27,7 +29,10 @@ enum err channel_hello_decode(struct slice in, struct channel_hello *hello_r)
 		return ERR_VERSION;
 	hello_r->group = unpack_u32(&fields);
 	hello_r->user = unpack_bytes(&fields, CHANNEL_USER_MAX);
-	return unpack_end(&fields) && hello_r->user.len ? ERR_NONE : ERR_SYNTAX;
+	hello_r->is_operator = hello_r->user.len == 0;
+	if (hello_r->is_operator && unpack_u8(&fields) != 1)
+		return ERR_SYNTAX;
+	return unpack_end(&fields) ? ERR_NONE : ERR_SYNTAX;
 }
 
 size_t channel_frame_begin(struct buf *out, enum channel_type type)

@@ -19,7 +19,6 @@
 #include "server/mailbox/imap_op.h"
 #include "node/core/node_read.h"
 #include "node/mesh/streams.h"
-#include "node/core/user_names.h"
 
 struct channel_seat {
 	struct server_link head;
@@ -177,7 +176,7 @@ static void load_user(struct channel_seat *seat, struct store_txn *txn)
 	struct mail_user *user = &seat->access.user;
 	struct directory_user row;
 
-	if (user->name.len > 0 ||
+	if (user->is_operator || user->name.len > 0 ||
 	    !directory_user_find(txn, buf_slice(&seat->name), &row))
 		return;
 	buf_add_slice(&user->name, buf_slice(&seat->name));
@@ -200,14 +199,14 @@ static enum err check_mailbox(struct channel_seat *seat, struct store_txn *txn,
 			       : ERR_GONE;
 	if (mailbox.group != seat->group)
 		return ERR_MOVED;
+	if (seat->access.user.is_operator)
+		mail_access_read_as_owner(&seat->access, &mailbox);
 	/* The mailbox only locates the root, which the near end has judged. */
 	if (seat->asked.ask.head.kind == IMAP_ASK_QUOTA)
 		return ERR_NONE;
 	if (readable->id != 0 && access_is_alike(readable, &mailbox))
 		return ERR_NONE;
-	if (!(user_names_rights(seat->access.loop->node->settings, txn,
-				&mailbox, &seat->access.user.identity) &
-	      RIGHT_READ))
+	if (!(mail_access_rights(&seat->access, txn, &mailbox) & RIGHT_READ))
 		return ERR_DENIED;
 	*readable = mailbox;
 	return ERR_NONE;
@@ -220,7 +219,8 @@ static enum err look(struct flow *flow, struct store_txn *txn)
 	struct directory_mailbox readable = { 0 };
 
 	load_user(seat, txn);
-	if (seat->access.user.name.len == 0 ||
+	if ((seat->access.user.name.len == 0 &&
+	     !seat->access.user.is_operator) ||
 	    !client_login_owns_name(txn, &seat->access.user))
 		return ERR_DENIED;
 	if (seat->asked.ask.head.kind != IMAP_ASK_STATUSES)
@@ -410,6 +410,7 @@ static struct channel_seat *seat_new(struct node *node,
 			 node->server->loops[turn % node->server->loop_count],
 			 &hooks);
 	seat->access.serves_channel = true;
+	seat->access.user.is_operator = hello->is_operator;
 	mail_handle_init(&seat->handle, &seat->access);
 	seat->handle.group = hello->group;
 	seat->head.shutdown = link_shutdown;

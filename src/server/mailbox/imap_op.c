@@ -279,8 +279,11 @@ struct flow_next imap_op_on_worker(struct flow *flow, flow_work *work,
 				   unsigned next)
 {
 	const struct imap_op *op = flow->owner;
+	const struct mail_user *user = &op->access->user;
 
-	return flow_on_worker(flow, op->access->user.id, work, next);
+	/* All operators together get the share of one user. */
+	return flow_on_worker(flow, user->is_operator ? 0 : user->id, work,
+			      next);
 }
 
 enum {
@@ -460,8 +463,7 @@ static enum err describe(struct mail_access *access, struct store_txn *txn,
 	found_r->special_use = special_use_for_owner(
 		access->loop->node->settings, txn, mailbox);
 	found_r->acl = arena_slice(arena, mailbox->acl);
-	found_r->rights = user_names_rights(access->loop->node->settings, txn,
-					    mailbox, &access->user.identity) |
+	found_r->rights = mail_access_rights(access, txn, mailbox) |
 			  administration_rights(access, txn, mailbox->name);
 	return found_r->rights & RIGHTS_TO_KNOW ? ERR_NONE : ERR_NOTFOUND;
 }
@@ -490,8 +492,14 @@ enum err imap_find_id(struct mail_access *access, struct store_txn *txn,
 	struct buf client = { 0 };
 
 	*found_r = (struct imap_found){ 0 };
-	if (directory_mailbox_find_id(txn, id, &mailbox) &&
-	    namespace_to_client(&access->user.ns, mailbox.name, &client))
+	if (!directory_mailbox_find_id(txn, id, &mailbox) ||
+	    !directory_is_served(&mailbox))
+		return ERR_NOTFOUND;
+	if (access->user.is_operator) {
+		found_r->name = arena_slice(arena, mailbox.name);
+		return describe(access, txn, &mailbox, arena, found_r);
+	}
+	if (namespace_to_client(&access->user.ns, mailbox.name, &client))
 		err = imap_find(access, txn, buf_slice(&client), arena,
 				found_r);
 	buf_fini(&client);

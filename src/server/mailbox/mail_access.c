@@ -3,6 +3,7 @@
  */
 #include "server/mailbox/mail_access.h"
 
+#include "base/panic.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 #include "server/mailbox/administration.h"
@@ -33,6 +34,24 @@ void mail_access_set_user(struct mail_access *access,
 	user_names_view(access->loop->node->settings, buf_slice(&user->name),
 			&user->ns);
 	administration_begin(access);
+}
+
+void mail_access_read_as_owner(struct mail_access *access,
+			       const struct directory_mailbox *mailbox)
+{
+	MUST(access->user.is_operator);
+	access->user.id = names_is_personal(mailbox->name) ? mailbox->root : 0;
+	access->user.group = mailbox->group;
+}
+
+uint32_t mail_access_rights(const struct mail_access *access,
+			    struct store_txn *txn,
+			    const struct directory_mailbox *mailbox)
+{
+	if (access->user.is_operator)
+		return RIGHTS_ALL;
+	return user_names_rights(access->loop->node->settings, txn, mailbox,
+				 &access->user.identity);
 }
 
 void mail_access_logout(struct mail_access *access)
@@ -86,9 +105,8 @@ bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r)
 					  &mailbox) &&
 		directory_is_served(&mailbox);
 	if (found)
-		*rights_r = imap_rights_of(user_names_rights(
-			handle->access->loop->node->settings, txn, &mailbox,
-			&handle->access->user.identity));
+		*rights_r = imap_rights_of(
+			mail_access_rights(handle->access, txn, &mailbox));
 	if (found)
 		mail_access_saw_mailbox(handle->access, &mailbox);
 	ok = store_txn_error(txn) == ERR_NONE;

@@ -25,6 +25,10 @@
 /* The feature level of the requests SORT and SEARCH_IN. */
 #define IMAP_LEVEL_SORT 8
 
+/* The feature level from which channels serve mail_user.is_operator. */
+#define MAIL_LEVEL_OPERATOR 16
+
+struct directory_mailbox;
 struct log_event;
 struct mail_access;
 struct mail_handle;
@@ -39,13 +43,19 @@ struct mail_user {
 	struct namespace_view ns; /* borrows name and settings */
 	bool administers;         /* at login: see administration.h */
 	bool sees_users;          /* if so: "user/" is no folder of its own */
+	/*
+	 * No user, but the help desk: it has all rights, and finds mailboxes by
+	 * id. `name` is empty, and `id` is set by mail_access_read_as_owner.
+	 */
+	bool is_operator;
 };
 
 /* login_user_owns_name for the user of a session. */
 static inline bool client_login_owns_name(struct store_txn *txn,
 					  const struct mail_user *user)
 {
-	return login_user_owns_name(txn, buf_slice(&user->name), user->id);
+	return user->is_operator ||
+	       login_user_owns_name(txn, buf_slice(&user->name), user->id);
 }
 
 /*
@@ -145,6 +155,15 @@ void mail_access_init(struct mail_access *access, struct server_loop *loop,
 		      const struct mail_hooks *hooks);
 void mail_access_set_user(struct mail_access *access,
 			  const struct login_user *from);
+
+/* An operator sees the \Seen flags of the mailbox's owner, if it has one. */
+void mail_access_read_as_owner(struct mail_access *access,
+			       const struct directory_mailbox *mailbox);
+
+/* The user's rights (enum right) by the mailbox's ACL. */
+uint32_t mail_access_rights(const struct mail_access *access,
+			    struct store_txn *txn,
+			    const struct directory_mailbox *mailbox);
 
 /* Forgets the user. Afterwards the access owns no memory. */
 void mail_access_logout(struct mail_access *access);

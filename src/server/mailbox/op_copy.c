@@ -67,8 +67,10 @@ struct mailgroup_left_out copy_left_out(const struct copy_op *op)
 		.flags = MAILGROUP_FLAGS_ALL & (uint8_t)~allowed,
 		.keywords = !(rights & RIGHT_WRITE),
 		.user = op->op.access->user.id,
-		.names_user = node_feature_level(op->op.access->loop->node) >=
-			      mailgroup_command_level(MAILGROUP_SHARE_SEEN),
+		.names_user =
+			op->op.access->user.id != 0 &&
+			node_feature_level(op->op.access->loop->node) >=
+				mailgroup_command_level(MAILGROUP_SHARE_SEEN),
 	};
 }
 

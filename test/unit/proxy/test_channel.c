@@ -120,7 +120,7 @@ static void converse(void (*talk)(struct pair *pair))
 
 Test(channel, hello_says_for_whom)
 {
-	struct channel_hello hello = { 7, SLICE_LIT("john") };
+	struct channel_hello hello = { 7, SLICE_LIT("john"), false };
 	struct channel_hello got;
 	struct buf head = { 0 };
 

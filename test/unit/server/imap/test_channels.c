@@ -515,7 +515,7 @@ static void peer_say(struct peer *peer, struct rig *rig, const char *user,
 		     uint32_t group)
 {
 	peer->node = rig->node;
-	peer->hello = (struct channel_hello){ group, slice_str(user) };
+	peer->hello = (struct channel_hello){ group, slice_str(user), false };
 	sem_init(&peer->done, 0, 0);
 	task_post(rig->node->bulk_loop, &peer->task, peer_run);
 	sem_wait(&peer->done);
