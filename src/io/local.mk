@@ -9,6 +9,7 @@ src_io_libio_a_SOURCES = \
 	src/io/disk.c src/io/disk.h \
 	src/io/file_time.c src/io/file_time.h \
 	src/io/handoff.c src/io/handoff.h \
+	src/io/http_client.c src/io/http_client.h \
 	src/io/input.c src/io/input.h \
 	src/io/listener.c src/io/listener.h \
 	src/io/listener_proxy.c src/io/listener_uv.h \

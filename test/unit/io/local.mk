@@ -5,6 +5,7 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_addr.c \
 	test/unit/io/test_crew.c \
 	test/unit/io/test_disk.c \
+	test/unit/io/test_http_client.c \
 	test/unit/io/test_input.c \
 	test/unit/io/test_listener.c \
 	test/unit/io/test_loop.c \
