@@ -338,6 +338,8 @@ static unsigned refused_mechanisms(const struct conversation *talk)
 
 	if (!talk->transport.offers_oauth)
 		refused |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
+	if (!talk->transport.offers_gssapi)
+		refused |= AUTH_GSSAPI;
 	if (talk->exporter.len == 0)
 		refused |= AUTH_SCRAM_SHA_256_PLUS;
 	return refused;
@@ -346,8 +348,9 @@ static unsigned refused_mechanisms(const struct conversation *talk)
 void conversation_mechanisms(const struct conversation *talk, struct buf *out)
 {
 	static const enum auth_mechanism order[] = {
-		AUTH_PLAIN, AUTH_SCRAM_SHA_256_PLUS, AUTH_SCRAM_SHA_256,
-		AUTH_LOGIN, AUTH_OAUTHBEARER,        AUTH_XOAUTH2,
+		AUTH_PLAIN,  AUTH_SCRAM_SHA_256_PLUS, AUTH_SCRAM_SHA_256,
+		AUTH_LOGIN,  AUTH_OAUTHBEARER,        AUTH_XOAUTH2,
+		AUTH_GSSAPI,
 	};
 	unsigned hidden = refused_mechanisms(talk);
 	size_t start = out->len;

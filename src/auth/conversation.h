@@ -38,6 +38,7 @@ struct conversation_transport {
 	bool can_starttls;
 	bool offers_scram;
 	bool offers_oauth;
+	bool offers_gssapi;
 	unsigned disabled_mechanisms; /* enum auth_mechanism */
 	struct slice exporter;        /* channel bindings; copied */
 	struct slice unique;

@@ -3,6 +3,7 @@
  */
 #include "auth/exchange.h"
 
+#include "auth/gssapi.h"
 #include "base/base64.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -14,6 +15,7 @@ struct auth_exchange {
 	struct buf line;
 	struct buf user; /* SASLprepped */
 	struct auth_login login;
+	struct auth_gssapi gssapi;
 	const char *error;
 };
 
@@ -43,6 +45,10 @@ void auth_exchange_free(struct auth_exchange **exchangep)
 	if (!exchange)
 		return;
 	auth_server_free(&exchange->server);
+	if (exchange->gssapi.context)
+		exchange->gssapi.free_context(exchange->gssapi.context);
+	secret_fini(&exchange->gssapi.response);
+	buf_fini(&exchange->gssapi.challenge);
 	buf_fini(&exchange->line);
 	buf_fini(&exchange->user);
 	mem_free(exchange);
@@ -128,6 +134,19 @@ static enum auth_next next(struct auth_exchange *exchange, enum auth_step step)
 	PANIC("step %d of SASL", (int)step);
 }
 
+static enum auth_next pass_to_gssapi(struct auth_exchange *exchange,
+				     struct slice response)
+{
+	struct auth_gssapi *gssapi = &exchange->gssapi;
+
+	secret_fini(&gssapi->response);
+	buf_add_slice(&gssapi->response, response);
+	buf_clear(&gssapi->challenge);
+	exchange->login.gssapi = gssapi;
+	exchange->login.early = !gssapi->is_last;
+	return gssapi->is_last ? AUTH_NEXT_LOGIN : AUTH_NEXT_LINE;
+}
+
 static enum auth_next feed(struct auth_exchange *exchange, struct slice base64,
 			   bool has_response)
 {
@@ -136,6 +155,8 @@ static enum auth_next feed(struct auth_exchange *exchange, struct slice base64,
 
 	if (base64_decode(base64, &response))
 		then = bad(exchange, "not base64");
+	else if (exchange->login.mechanism == AUTH_GSSAPI && has_response)
+		then = pass_to_gssapi(exchange, buf_slice(&response));
 	else if (exchange->proved && response.len)
 		then = bad(exchange, "an empty line was expected");
 	else if (exchange->proved)
@@ -192,6 +213,8 @@ bool auth_exchange_has_refused(const struct auth_exchange *exchange)
 
 struct slice auth_exchange_line(const struct auth_exchange *exchange)
 {
+	if (exchange->login.gssapi)
+		return buf_slice(&exchange->gssapi.challenge);
 	return buf_slice(&exchange->line);
 }
 

@@ -35,6 +35,7 @@ struct auth_login {
 	 * must see the attempt before the line is sent; LOGIN follows later.
 	 */
 	bool early;
+	struct auth_gssapi *gssapi; /* in place of the names; see gssapi.h */
 };
 
 struct auth_exchange;

@@ -7,6 +7,7 @@ src_auth_libauth_a_SOURCES = \
 	src/auth/client.c src/auth/client.h \
 	src/auth/conversation.c src/auth/conversation.h \
 	src/auth/exchange.c src/auth/exchange.h \
+	src/auth/gssapi.h \
 	src/auth/hash.c src/auth/hash.h \
 	src/auth/hash_pbkdf2.c src/auth/hash_pbkdf2.h \
 	src/auth/password_doubt.c src/auth/password_doubt.h \

@@ -54,6 +54,7 @@ static const struct {
 	{ AUTH_EXTERNAL, "EXTERNAL" },
 	{ AUTH_OAUTHBEARER, "OAUTHBEARER" },
 	{ AUTH_XOAUTH2, "XOAUTH2" },
+	{ AUTH_GSSAPI, "GSSAPI" },
 };
 
 enum auth_mechanism auth_mechanism_find(struct slice name)
@@ -375,6 +376,8 @@ static enum auth_step feed_first(struct auth_server *server,
 	case AUTH_SCRAM_SHA_256:
 	case AUTH_SCRAM_SHA_256_PLUS:
 		return scram_first(server, response);
+	case AUTH_GSSAPI:
+		break;
 	}
 	PANIC("mechanism %d", (int)server->mechanism);
 }

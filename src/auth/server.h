@@ -25,6 +25,7 @@ enum auth_mechanism {
 	AUTH_EXTERNAL = 1 << 4,
 	AUTH_OAUTHBEARER = 1 << 5,
 	AUTH_XOAUTH2 = 1 << 6,
+	AUTH_GSSAPI = 1 << 7, /* only by exchange.h; see gssapi.h */
 };
 
 /* Whether turning these mechanisms off leaves IMAP's LOGIN and POP3's USER. */

@@ -574,6 +574,7 @@ static void set_transport(struct imap_session *session,
 	session->can_starttls = transport->can_starttls;
 	session->hides_scram = transport->hides_scram;
 	session->offers_oauth = transport->offers_oauth;
+	session->offers_gssapi = transport->offers_gssapi;
 	session->disabled_mechanisms = transport->disabled_mechanisms;
 	buf_clear(&session->tls_unique);
 	buf_add_slice(&session->tls_unique, transport->tls_unique);
@@ -665,6 +666,7 @@ void session_reset(struct imap_session *session)
 		.can_starttls = old.can_starttls,
 		.hides_scram = old.hides_scram,
 		.offers_oauth = old.offers_oauth,
+		.offers_gssapi = old.offers_gssapi,
 		.disabled_mechanisms = old.disabled_mechanisms,
 		.peer = old.peer,
 		.exporter = old.exporter,

@@ -63,6 +63,7 @@ struct imap_transport {
 	bool can_starttls;
 	bool hides_scram;             /* it is accepted, but not advertised */
 	bool offers_oauth;            /* OAUTHBEARER and XOAUTH2 */
+	bool offers_gssapi;           /* Kerberos */
 	unsigned disabled_mechanisms; /* enum auth_mechanism */
 	const char *peer;             /* for log lines */
 	struct slice tls_exporter; /* RFC 9266 channel binding; empty: none */

@@ -125,6 +125,7 @@ static void ask_password(struct imap_session *session,
 	session->ask.password.mechanism = login->mechanism;
 	session->ask.password.wrong = login->wrong;
 	session->ask.password.early = login->early;
+	session->ask.password.gssapi = login->gssapi;
 	session_ask(session, password_answered);
 }
 
@@ -221,6 +222,8 @@ unsigned session_refused_mechanisms(const struct imap_session *session)
 
 	if (!session->offers_oauth)
 		refused |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
+	if (!session->offers_gssapi)
+		refused |= AUTH_GSSAPI;
 	if (!session->exporter.len)
 		refused |= AUTH_SCRAM_SHA_256_PLUS;
 	return refused;

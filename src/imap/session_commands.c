@@ -109,6 +109,7 @@ static size_t list_mechanisms(const struct imap_session *session,
 		{ AUTH_LOGIN, "AUTH=LOGIN" },
 		{ AUTH_OAUTHBEARER, "AUTH=OAUTHBEARER" },
 		{ AUTH_XOAUTH2, "AUTH=XOAUTH2" },
+		{ AUTH_GSSAPI, "AUTH=GSSAPI" },
 	};
 	unsigned hidden = session_refused_mechanisms(session);
 	size_t count = 0;

@@ -118,6 +118,7 @@ struct imap_session {
 	bool can_starttls;
 	bool hides_scram;
 	bool offers_oauth;
+	bool offers_gssapi;
 	unsigned disabled_mechanisms;
 	bool relayed; /* imap_session_relayed_tag */
 	char *peer;

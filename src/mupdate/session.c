@@ -237,6 +237,7 @@ static void set_transport(struct mupdate_session *session,
 {
 	session->tls = transport->tls;
 	session->allows_plain = transport->allows_plain;
+	session->offers_gssapi = transport->offers_gssapi;
 	session->can_starttls = transport->can_starttls;
 	buf_clear(&session->exporter);
 	buf_add_slice(&session->exporter, transport->tls_exporter);

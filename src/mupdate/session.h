@@ -42,6 +42,7 @@ struct mupdate_config {
 struct mupdate_transport {
 	bool tls;
 	bool can_starttls;
+	bool offers_gssapi;
 	bool allows_plain; /* the peer may send a password without TLS */
 	struct slice tls_exporter; /* RFC 9266 channel binding; empty: none */
 	struct slice tls_unique;   /* RFC 5929 channel binding; empty: none */

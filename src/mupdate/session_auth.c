@@ -11,11 +11,15 @@
 
 /* Best first. LOGIN is accepted, but no client should pick it by itself. */
 static const enum auth_mechanism mechanisms[] = {
-	AUTH_EXTERNAL,
-	AUTH_SCRAM_SHA_256_PLUS,
-	AUTH_SCRAM_SHA_256,
-	AUTH_PLAIN,
+	AUTH_EXTERNAL,      AUTH_GSSAPI, AUTH_SCRAM_SHA_256_PLUS,
+	AUTH_SCRAM_SHA_256, AUTH_PLAIN,
 };
+
+static bool is_private(const struct mupdate_session *session)
+{
+	return session->tls || session->allows_plain ||
+	       session->config->plain_without_tls;
+}
 
 static bool is_offered(const struct mupdate_session *session,
 		       enum auth_mechanism mechanism)
@@ -29,8 +33,9 @@ static bool is_offered(const struct mupdate_session *session,
 		return true;
 	case AUTH_PLAIN:
 	case AUTH_LOGIN:
-		return session->tls || session->allows_plain ||
-		       session->config->plain_without_tls;
+		return is_private(session);
+	case AUTH_GSSAPI: /* it has no security layer here */
+		return session->offers_gssapi && is_private(session);
 	case AUTH_OAUTHBEARER:
 	case AUTH_XOAUTH2:
 		break;

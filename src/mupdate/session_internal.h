@@ -42,6 +42,7 @@ struct mupdate_session {
 	struct mupdate_port *port;
 	bool tls;
 	bool allows_plain;
+	bool offers_gssapi;
 	bool can_starttls;
 	struct buf exporter;
 	struct buf tls_unique;

@@ -157,6 +157,7 @@ struct imap_ask_password {
 	unsigned mechanism;    /* enum auth_mechanism; 0: the LOGIN command */
 	bool wrong;            /* it has failed already */
 	bool early;            /* only the verdict: see struct auth_login */
+	struct auth_gssapi *gssapi;
 	/* answer */
 	struct slice user; /* whom the session serves: normalised name */
 	bool relayed;      /* a foreign backend serves that user */

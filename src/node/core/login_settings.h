@@ -84,11 +84,28 @@ struct settings_pam {
 };
 
 struct settings_oauth {
-	char *keys_file; /* NULL: OAuth is off */
+	char *keys_file;
+	char *keys_url;
 	char *issuer;
 	struct settings_texts audience;
 	char *user_claim;
 	char *scope;
+	struct settings_texts require; /* each is "claim=value" */
+	char *introspection_url;
+	char *userinfo_url;
+	char *client_id;
+	char *client_secret_file;
+	char *ca;
+	bool allow_http;
+	uint64_t timeout_ms;
+	uint64_t keys_refresh_ms;
+};
+
+struct settings_kerberos {
+	char *keytab;                        /* NULL: Kerberos is off */
+	char *realm;                         /* jane@REALM is the user jane */
+	struct settings_texts domain_realms; /* jane@REALM is jane@realm */
+	char *map_file;
 };
 
 struct settings;

@@ -200,6 +200,7 @@ struct settings {
 	struct settings_ldap ldap;
 	struct settings_pam pam;
 	struct settings_oauth oauth;
+	struct settings_kerberos kerberos;
 
 	bool account_page;             /* /account on the DAV listeners */
 	unsigned account_password_min; /* characters */

@@ -59,6 +59,7 @@ struct server {
 	struct group_watch *group_watch;
 	struct external *external;     /* the account sources */
 	struct source_watch *rechecks; /* of open sessions, in those */
+	struct oauth *oauth;           /* keys and introspection */
 	struct gate *gate;             /* in front of foreign servers */
 	struct authzid_proofs *proofs; /* of logins at foreign servers */
 	struct reconciler *reconciler; /* with the master of a murder */

@@ -77,6 +77,7 @@ static struct flow_next check_password(struct flow *flow)
 		.proved = ask->proved,
 		.wrong = ask->wrong,
 		.early = ask->early,
+		.gssapi = ask->gssapi,
 	};
 
 	login_check(&imap_link_of(op->access)->login, &credentials,
