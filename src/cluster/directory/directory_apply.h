@@ -94,6 +94,7 @@ void directory_apply_roster_rejoin(struct directory_apply *a);
 void directory_apply_denial_park(struct directory_apply *a);
 void directory_apply_rights_park(struct directory_apply *a);
 void directory_apply_receipts(struct directory_apply *a);
+void directory_apply_events(struct directory_apply *a);
 void directory_apply_old_copy_put(struct directory_apply *a);
 void directory_apply_profile_edit(struct directory_apply *a);
 void directory_apply_uidls_put(struct directory_apply *a);

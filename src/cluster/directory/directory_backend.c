@@ -4,6 +4,7 @@
  */
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/events/user_events.h"
 #include "cluster/directory/migration.h"
 #include "cluster/directory/old_copy/old_copy.h"
 
@@ -194,6 +195,7 @@ static enum err change_account(struct directory_apply *a,
 		return err;
 	directory_account_row_put(a->txn, a->scratch, &account);
 	directory_event(a, DIRECTORY_EVENT_USER, user->id, user->name);
+	user_event(a, EVENT_USER_CHANGED, user);
 	return ERR_NONE;
 }
 

@@ -24,6 +24,7 @@
 #include "cluster/directory/people.h"
 #include "cluster/directory/receipt/receipt.h"
 #include "cluster/directory/undo/undo.h"
+#include "cluster/events/event_queue.h"
 
 /* ---- fields that several have ---- */
 
@@ -488,6 +489,13 @@ static void migration_abort_fields(struct codec *codec,
 {
 	any_name(codec, &command->top);
 	codec_var64(codec, &command->token);
+}
+
+static enum err events_check(struct slice body)
+{
+	struct events_command command;
+
+	return events_command_decode(body, &command);
 }
 
 #define CHECK_DEFINE(x)                                        \

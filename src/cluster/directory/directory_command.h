@@ -147,7 +147,8 @@ enum directory_space {
 	X(MOVE_SHARED, 124, 15, FREES, move_shared,                          \
 	  move_shared, "MOVE_SHARED")                                        \
 	X(PROFILE_EDIT, 125, 16, KEEPS, profile_edit,                        \
-	  describe_profile_edit, "PROFILE_EDIT")
+	  describe_profile_edit, "PROFILE_EDIT") \
+	X(EVENTS, 126, 16, FREES, events, no_fields, "EVENTS")
 /* clang-format on */
 
 enum directory_command_kind {

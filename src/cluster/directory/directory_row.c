@@ -18,7 +18,7 @@ const char *const directory_table_names[DIRECTORY_TABLES] = {
 	"migration", "staged",  "adopted",      "roster",   "by_user",
 	"domain",    "history", "script",       "uidls",    "annotation",
 	"annotated", "undo",    "receipt",      "old_copy", "xref",
-	"profile",
+	"event",     "profile",
 };
 
 /* ---- keys ---- */

@@ -41,6 +41,7 @@ enum directory_table {
 	DIRECTORY_TABLE_RECEIPT,      /* receipt/receipt.c */
 	DIRECTORY_TABLE_OLD_COPY,     /* old_copy/old_copy.c */
 	DIRECTORY_TABLE_XREF,         /* xref/xref.c */
+	DIRECTORY_TABLE_EVENT,        /* cluster/events/event_queue.c */
 	DIRECTORY_TABLE_PROFILE,      /* owned/profile.c */
 	DIRECTORY_TABLE_END,
 };

@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/events/user_events.h"
 #include "cluster/directory/guest/guest.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/owned_row.h"
@@ -205,6 +206,7 @@ static void user_add_write(struct directory_apply *a,
 	buf_fini(&acl);
 	default_folders_make(a, user.name, &command->folders);
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
+	user_event(a, EVENT_USER_ADDED, &user);
 	result = (struct directory_user_add_result){
 		.id = user.id,
 		.inbox_id = mailbox.id,
@@ -312,6 +314,8 @@ void directory_apply_user_set(struct directory_apply *a)
 	}
 	directory_user_put(a->txn, a->scratch, &user);
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
+	if (command.fields != DIRECTORY_USER_UPGRADE)
+		user_event(a, EVENT_USER_CHANGED, &user);
 }
 
 /* ---- USER_REMOVE ---- */
@@ -439,6 +443,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	removal_purge(a, r);
 	(void)directory_new_intent(a, &forget);
 	directory_event(a, DIRECTORY_EVENT_USER, r->user.id, r->user.name);
+	user_event(a, EVENT_USER_REMOVED, &r->user);
 	directory_user_remove_result_encode(&result, &a->result->payload);
 }
 

@@ -5,6 +5,7 @@
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/directory_move.h"
+#include "cluster/directory/events/user_events.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
@@ -451,6 +452,7 @@ static void write_user(struct directory_apply *a, const struct user_renaming *r)
 	directory_history_put(a->txn, a->scratch, r->user.id, &history);
 	directory_event(a, DIRECTORY_EVENT_USER, r->user.id, r->command.from);
 	directory_event(a, DIRECTORY_EVENT_USER, r->user.id, r->command.to);
+	user_event_renamed(a, r->user.id, r->command.from, r->command.to);
 }
 
 static void write_all(struct directory_apply *a, struct user_renaming *r)

@@ -23,6 +23,7 @@
 #include "cluster/directory/receipt/receipt.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/xref/xref.h"
+#include "cluster/events/event_queue.h"
 #include "raft/apply/findings.h"
 #include "raft/apply/row.h"
 
@@ -459,6 +460,7 @@ uint64_t directory_verify(struct store_txn *txn, directory_finding *finding,
 	directory_verify_owned(txn, &v.findings);
 	undo_verify(txn, &v.findings);
 	receipts_verify(txn, &v.findings);
+	event_queues_verify(&v.findings, DIRECTORY_TABLE_EVENT);
 	old_copies_verify(txn, &v.findings);
 	xref_verify(txn, &v.findings);
 	check_intents(&v);

@@ -70,6 +70,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/closed/closed_group.h \
 	src/cluster/directory/xref/xref.c \
 	src/cluster/directory/xref/xref.h \
+	src/cluster/directory/events/user_events.c \
+	src/cluster/directory/events/user_events.h \
 	src/cluster/directory/guest/guest.c \
 	src/cluster/directory/guest/guest.h \
 	src/cluster/directory/people.h \

@@ -20,6 +20,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_command.h \
 	src/cluster/mailgroup/mailgroup_copy.c \
 	src/cluster/mailgroup/mailgroup_end.c \
+	src/cluster/mailgroup/mailgroup_events.c \
+	src/cluster/mailgroup/mailgroup_events.h \
 	src/cluster/mailgroup/mailgroup_export.c \
 	src/cluster/mailgroup/mailgroup_export.h \
 	src/cluster/mailgroup/mailgroup_filter.c \

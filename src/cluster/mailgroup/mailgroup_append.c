@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
 
@@ -104,6 +105,7 @@ void mailgroup_append_write(struct mailgroup_apply *a,
 	if (count > 0)
 		mailgroup_seen_add(a, box->id, seen.of.user, count);
 	mailgroup_box_close(box);
+	mailgroup_event_copied(box, command->target.purpose, result.count);
 	result.modseq = box->modseq;
 	mailgroup_append_result_encode(&result, &a->result->payload);
 }
@@ -368,6 +370,7 @@ uint32_t mailgroup_box_deliver(struct mailgroup_box *box, uint64_t user,
 		mailgroup_seen_add(box->apply, box->id, user, 1);
 	}
 	mailgroup_box_close(box);
+	mailgroup_event_delivered(box, uid, message->size);
 	return uid;
 }
 

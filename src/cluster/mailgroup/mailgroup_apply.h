@@ -79,6 +79,7 @@ void mailgroup_apply_resource_delete(struct mailgroup_apply *a);
 void mailgroup_apply_resource_copy(struct mailgroup_apply *a);
 void mailgroup_apply_filter(struct mailgroup_apply *a);
 void mailgroup_apply_outbox(struct mailgroup_apply *a);
+void mailgroup_apply_events(struct mailgroup_apply *a);
 void mailgroup_apply_records(struct mailgroup_apply *a);
 
 /* Deletes up to *rows rows of a mailbox, its record last; true: that's all. */
@@ -172,6 +173,7 @@ struct mailgroup_box {
 	struct mailgroup_names names;
 	struct mailgroup_usage gained; /* by the root, not yet written */
 	struct mailgroup_usage lost;
+	struct mailgroup_usage limits;   /* that mailgroup_box_quota has seen */
 	struct mailgroup_usage rootless; /* was counted to root 0 so far */
 	struct uidset displaced; /* resources to remove when it is closed */
 	uint64_t modseq; /* of this command; 0: it changed nothing yet */
@@ -203,7 +205,7 @@ must_use enum err mailgroup_box_has_room(const struct mailgroup_box *box,
 					 uint64_t count);
 
 /* Would the target's root stay below its limits? OVERQUOTA. */
-must_use enum err mailgroup_box_quota(const struct mailgroup_box *box,
+must_use enum err mailgroup_box_quota(struct mailgroup_box *box,
 				      const struct mailgroup_target *target,
 				      uint64_t octets, uint64_t messages);
 

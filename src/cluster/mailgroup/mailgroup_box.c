@@ -8,6 +8,7 @@
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/resource/resource_index.h"
@@ -95,6 +96,8 @@ void mailgroup_box_close(struct mailgroup_box *box)
 				     box->row.uidnext);
 	mailgroup_mailbox_put(a->txn, a->scratch, box->id, &box->row);
 	mailgroup_touched(a, box->id);
+	if (box->limits.octets > 0 || box->limits.messages > 0)
+		mailgroup_event_usage(box);
 }
 
 /* ---- looking ---- */
@@ -129,13 +132,16 @@ enum err mailgroup_box_has_room(const struct mailgroup_box *box, uint64_t count)
 }
 
 /* The row decides whose root it is; the command, what the root may have. */
-enum err mailgroup_box_quota(const struct mailgroup_box *box,
+enum err mailgroup_box_quota(struct mailgroup_box *box,
 			     const struct mailgroup_target *target,
 			     uint64_t octets, uint64_t messages)
 {
 	struct mailgroup_usage usage;
 
-	if (target->quota_octets == 0 && target->quota_messages == 0)
+	box->limits = (struct mailgroup_usage){ target->quota_octets,
+						target->quota_messages };
+	if ((target->quota_octets == 0 && target->quota_messages == 0) ||
+	    target->purpose == MAILGROUP_WARNING)
 		return ERR_NONE;
 	mailgroup_usage_get(box->apply->txn, box->row.root, &usage);
 	if (target->quota_octets > 0 &&

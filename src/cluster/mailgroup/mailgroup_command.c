@@ -8,6 +8,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 
 #include "base/panic.h"
+#include "cluster/events/event_queue.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/mailgroup_structures.h"
@@ -32,10 +33,22 @@ void mailgroup_mailbox_field(struct codec *codec, uint64_t *mailbox)
 		codec_fail(codec, ERR_INVALID);
 }
 
+/* A purpose comes first, after a 0 in the place of the mailbox. */
 void mailgroup_target_fields(struct codec *codec,
 			     struct mailgroup_target *target)
 {
-	mailgroup_mailbox_field(codec, &target->mailbox);
+	unsigned purpose = target->purpose;
+	uint64_t first = purpose == MAILGROUP_ORDINARY ? target->mailbox : 0;
+
+	codec_var64(codec, &first);
+	if (first == 0) {
+		codec_choice(codec, &purpose, MAILGROUP_JUNK,
+			     MAILGROUP_WARNING);
+		target->purpose = (enum mailgroup_purpose)purpose;
+		mailgroup_mailbox_field(codec, &target->mailbox);
+	} else {
+		target->mailbox = first;
+	}
 	codec_var64(codec, &target->root);
 	codec_var64(codec, &target->quota_octets);
 	codec_var64(codec, &target->quota_messages);
@@ -564,6 +577,14 @@ void mailgroup_give_holders(const struct mailgroup_holders *holders,
 		(void)none;                                               \
 		return mailgroup_##x##_decode(body, arena, &command);     \
 	}
+
+static enum err events_check(struct slice body, struct arena *arena unused_arg,
+			     struct command_holders *none unused_arg)
+{
+	struct events_command command;
+
+	return events_command_decode(body, &command);
+}
 
 /* Of those that bring bodies. */
 #define CHECK_DEFINE_BODIES(x)                                                \

@@ -94,7 +94,8 @@ enum mailgroup_space {
 	X(SHARE_SEEN, 161, 12, KEEPS, share_seen, share_seen, no_bodies)     \
 	X(STRUCTURES, 162, 12, GROWS, structures, no_fields, no_bodies)      \
 	X(INDEX_BODIES, 163, 14, GROWS, index_bodies, no_fields, no_bodies)  \
-	X(STORES, 164, 15, FREES, stores, stores, no_bodies)
+	X(STORES, 164, 15, FREES, stores, stores, no_bodies)                 \
+	X(EVENTS, 165, 16, FREES, events, no_fields, no_bodies)
 /* clang-format on */
 
 /* From this level a command may carry its one body inline (command.h). */
@@ -132,6 +133,14 @@ must_use enum err mailgroup_command_check(uint16_t kind, uint8_t version,
 /* "APPEND", for logs; NULL: not a mail group's. */
 const char *mailgroup_command_name(uint16_t kind);
 
+/* Why messages are added. Stored in logs; from feature level 16. */
+enum mailgroup_purpose {
+	MAILGROUP_ORDINARY = 0,
+	MAILGROUP_JUNK = 1,     /* the user reports them as spam */
+	MAILGROUP_NOT_JUNK = 2, /* the user takes them out of Junk */
+	MAILGROUP_WARNING = 3,  /* a quota warning, which no quota refuses */
+};
+
 /*
  * Where messages go. The root is that of the directory's record; it takes
  * effect when the command makes the mailbox's record, later REROOT only.
@@ -141,6 +150,7 @@ struct mailgroup_target {
 	uint64_t root;
 	uint64_t quota_octets;   /* limits of the root; 0: none */
 	uint64_t quota_messages; /* OVERQUOTA if it would have more */
+	enum mailgroup_purpose purpose;
 };
 
 /*

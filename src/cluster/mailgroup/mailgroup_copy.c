@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
@@ -308,6 +309,8 @@ void mailgroup_apply_copy(struct mailgroup_apply *a)
 	} else {
 		if (c->count > 0)
 			copy_write(a, command.move, c, &result);
+		mailgroup_event_copied(&c->target, command.target.purpose,
+				       c->count);
 		mailgroup_copy_result_encode(&result, &a->result->payload);
 	}
 	uidset_fini(&result.copied);
@@ -675,6 +678,7 @@ void mailgroup_apply_copy_reveal(struct mailgroup_apply *a)
 		return;
 	}
 	reveal_write(a, &box);
+	mailgroup_event_copied(&box, command.target.purpose, command.staged);
 	mailgroup_note_copied(a->txn, a->scratch, command.source, box.id);
 }
 

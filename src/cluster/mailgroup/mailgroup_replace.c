@@ -6,6 +6,7 @@
 
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
+#include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 
 /* ---- bytes ---- */
@@ -84,7 +85,7 @@ static enum err look_at_source(struct mailgroup_apply *a, struct replacing *r)
 
 /* A root that is over its quota may still replace a message by a smaller one.
  */
-static enum err look_at_quota(const struct replacing *r)
+static enum err look_at_quota(struct replacing *r)
 {
 	struct mailgroup_target limits = r->command.append.target;
 	uint64_t size = r->command.append.messages[0].size;
@@ -129,6 +130,7 @@ static void replace_write(struct mailgroup_apply *a, struct replacing *r)
 	if (r->source != &r->target)
 		mailgroup_box_close(r->source);
 	mailgroup_append_write(a, &r->command.append, &r->target, &r->keywords);
+	mailgroup_event_expunged(r->source, &uids);
 	uidset_fini(&uids);
 }
 

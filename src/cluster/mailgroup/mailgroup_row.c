@@ -8,6 +8,7 @@
  */
 #include "cluster/mailgroup/mailgroup_row.h"
 
+#include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "raft/apply/row.h"
 
@@ -16,7 +17,7 @@ const char *const mailgroup_table_names[MAILGROUP_TABLES] = {
 	"vanished",   "uids",      "seen",           "unseen",   "keyword",
 	"quota",      "delivered", "delivered_time", "time",     "claim",
 	"annotation", "record",    "outbox",         "resource", "by_body",
-	"body_sum",
+	"body_sum",   "event",
 };
 
 /* ---- keys ---- */
@@ -527,10 +528,7 @@ static void claim_fields(struct codec *codec, struct mailgroup_claim_row *row)
 	codec_op(codec, &row->op);
 	codec_var64(codec, &row->since_ms);
 	codec_var64(codec, &row->source);
-	codec_var64(codec, &row->target.mailbox);
-	codec_var64(codec, &row->target.root);
-	codec_var64(codec, &row->target.quota_octets);
-	codec_var64(codec, &row->target.quota_messages);
+	mailgroup_target_fields(codec, &row->target);
 	codec_var64(codec, &row->user);
 	codec_bits(codec, &row->left_out.flags, MAILGROUP_FLAGS_ALL);
 	codec_bool(codec, &row->left_out.keywords);

@@ -7,6 +7,7 @@
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
+#include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 
 /* ---- STORE ---- */
@@ -232,6 +233,7 @@ static void expunge_write(struct mailgroup_apply *a,
 	if (result.expunged.count > 0) {
 		mailgroup_box_expunge(box, &result.expunged);
 		mailgroup_box_close(box);
+		mailgroup_event_expunged(box, &result.expunged);
 		result.modseq = box->modseq;
 	}
 	mailgroup_expunge_result_encode(&result, &a->result->payload);

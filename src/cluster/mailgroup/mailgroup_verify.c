@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "cluster/events/event_queue.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/findings.h"
@@ -533,6 +534,7 @@ uint64_t mailgroup_verify(struct store_txn *txn, mailgroup_finding *finding,
 	check_claims(v);
 	mailgroup_records_verify(&v->findings);
 	outbox_verify(&v->findings);
+	event_queues_verify(&v->findings, MAILGROUP_TABLE_EVENT);
 	mailgroup_refs_verify(&v->findings);
 	FINDINGS_WANT(&v->findings,
 		      store_count(txn, MAILGROUP_TABLE_STATE) == v->rows,

@@ -99,6 +99,7 @@ void settings_init(struct settings *settings)
 	};
 	login_settings_init(settings);
 	sieve_settings_init(settings);
+	event_settings_init(settings);
 	settings->hostname = own_hostname();
 	settings->others_prefix = text_dup("Other Users");
 	settings->shared_prefix = text_dup("Shared Folders");
@@ -145,6 +146,7 @@ void settings_fini(struct settings *settings)
 	mem_free(settings->lmtp_domains.at);
 	login_settings_fini(settings);
 	sieve_settings_fini(settings);
+	event_settings_fini(settings);
 	mem_free(settings->default_domain);
 	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++) {
 		mem_free(settings->default_folders[i]);
@@ -471,6 +473,7 @@ void settings_check(const struct settings *settings,
 	check_domains(settings, fault, arg);
 	login_settings_check(settings, fault, arg);
 	sieve_settings_check(settings, fault, arg);
+	event_settings_check(settings, fault, arg);
 	new_folders_check(settings, fault, arg);
 	special_use_check(settings, fault, arg);
 	check_prefix(settings, others, settings->others_prefix, fault, arg);

@@ -11,6 +11,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "node/core/event_settings.h"
 #include "node/core/login_settings.h"
 #include "node/core/sieve_settings.h"
 
@@ -154,7 +155,8 @@ struct settings {
 
 	struct settings_listen auth; /* Dovecot's authentication protocol */
 	struct settings_listen socketmap;      /* Postfix's table lookups */
-	struct settings_networks mta_networks; /* for both; none: loopback */
+	struct settings_listen policy;         /* Postfix's policy protocol */
+	struct settings_networks mta_networks; /* for all; none: loopback */
 
 	struct settings_proxy proxy;
 	char *nginx_secret_file;  /* NULL: /nginx/auth refuses everything */
@@ -233,6 +235,8 @@ struct settings {
 
 	struct settings_sieve sieve;
 	struct settings_smtp smtp;
+	struct settings_events events;
+	struct settings_quota quota;
 
 	/* Sent, Drafts, Trash, Junk and Archive of new users; NULL: none. */
 	char *default_folders[SETTINGS_FOLDERS];

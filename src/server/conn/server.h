@@ -71,6 +71,8 @@ struct server {
 	struct readiness *readiness;
 	struct sessions *sessions;
 	struct sender *sender; /* of the outgoing queues */
+	struct event_sender *event_sender;
+	struct domain_watch *domain_watch; /* of the quotas of domains */
 	struct frontends *frontends;
 	struct ticket_keys *ticket_keys;
 	struct loopback *loopback; /* tests: channels lead to this node */

@@ -34,6 +34,8 @@ enum query_kind {
 	QUERY_SEEN = 13,
 	QUERY_ADMIN = 14,
 	QUERY_DELETED = 15,
+	QUERY_USAGE = 20,
+	QUERY_EVENTS = 21,
 };
 
 /* What a handler works with. */

@@ -130,7 +130,8 @@ Test(limits, the_largest_keyword_list_and_structure_apply)
 	struct slice names[MAILGROUP_KEYWORDS_MAX];
 	struct mailgroup_message message = group_message(1, 0x1f);
 	struct mailgroup_append append = {
-		.target = { UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT64_MAX },
+		.target = { UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT64_MAX,
+			    MAILGROUP_JUNK },
 		.user = UINT64_MAX,
 		.messages = &message,
 		.count = 1,

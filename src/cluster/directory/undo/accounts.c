@@ -9,6 +9,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_codec.h"
+#include "cluster/directory/events/user_events.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -253,6 +254,7 @@ static void undelete_write(struct directory_apply *a,
 	directory_homes_add(a, user.group, 1);
 	welcome_back(a, &user);
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
+	user_event(a, EVENT_USER_ADDED, &user);
 }
 
 void directory_apply_user_undelete(struct directory_apply *a)

@@ -86,7 +86,7 @@ static enum err look_at_uid(struct writing *w, const struct resource *old)
 }
 
 /* A user who is over quota may still shorten a resource, or move it. */
-static enum err look_at_quota(const struct writing *w,
+static enum err look_at_quota(struct writing *w,
 			      const struct mailgroup_target *limits)
 {
 	struct mailgroup_target target = *limits;

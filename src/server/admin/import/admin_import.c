@@ -267,8 +267,8 @@ static enum err encode(void *call, struct save_command *command)
 	struct import *import = ((struct admin_call *)call)->state;
 	struct mailgroup_message messages[BATCH_MESSAGES];
 	const struct mailgroup_append append = {
-		.target = { import->target.mailbox.id,
-			    import->target.mailbox.root, 0, 0 },
+		.target = { .mailbox = import->target.mailbox.id,
+			    .root = import->target.mailbox.root },
 		.user = import->target.user_id,
 		.holders = command->holders,
 		.messages = messages,

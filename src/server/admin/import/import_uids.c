@@ -102,7 +102,8 @@ static struct flow_next look(struct flow *flow)
 	uids->name = buf_slice(&target->name);
 	uids->place = (struct adopt_place){
 		.group = target->mailbox.group,
-		.target = { target->mailbox.id, target->mailbox.root, 0 },
+		.target = { .mailbox = target->mailbox.id,
+			    .root = target->mailbox.root },
 		.user = target->user_id,
 	};
 	adopt_op_init(&uids->op, call->node, flow->home, flow);

@@ -498,7 +498,8 @@ Test(claim, results_and_commands_of_a_thousand_lonely_uids_fit)
 	struct mailgroup_claim command = {
 		.source = UINT64_MAX,
 		.group = UINT32_MAX,
-		.target = { UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT64_MAX },
+		.target = { UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT64_MAX,
+			    MAILGROUP_JUNK },
 		.user = UINT64_MAX,
 	};
 	struct buf body = { 0 };
