@@ -108,8 +108,8 @@ Option *tls_offloaded*
 	offered.
 
 Option *tls*
-	Only in *listen.monitor*, *listen.auth* and *listen.socketmap*: connections
-	begin with TLS, with the certificate of IMAP.
+	Only in *listen.monitor*, *listen.auth*, *listen.socketmap* and
+	*listen.policy*: connections begin with TLS, with the certificate of IMAP.
 
 Options *owner=*_user_, *group=*_group_, *mode=*_octal_
 	The file of a Unix socket, as in "unix:/run/murder/lmtp group=postfix
@@ -162,9 +162,13 @@ MUPDATE on "\*:3905".
 	Postfix's socketmap protocol, with the maps *recipients*, *senders*,
 	*aliases* and *domains*. Default: none.
 
+*listen.policy*
+	Postfix's policy protocol, which refuses mail for full mailboxes at RCPT.
+	Default: none.
+
 *mta.trusted_networks*
-	The addresses or networks that may connect to *listen.auth* and
-	*listen.socketmap* over TCP. These protocols have no login: a client can
+	The addresses or networks that may connect to *listen.auth*, *listen.policy*
+	and *listen.socketmap* over TCP. These protocols have no login: a client can
 	list users, and try passwords under any address that it names. Default:
 	loopback only.
 
@@ -594,6 +598,15 @@ RSA or ECDSA and has an expiry. Clocks may differ by a minute.
 	The reply when a message does not fit in the recipient's quota. With false
 	it is 452, and the MTA tries again later. With true it is 552, and the MTA
 	returns the message to its sender. Default: false.
+
+# QUOTAS
+
+Limits are set with *murderctl*(8).
+
+*quota.policy_reply*
+	The SMTP reply of *listen.policy* for a full mailbox. Default: "452 4.2.2
+	Mailbox is full", or with *lmtp.bounce_over_quota* "552 5.2.2 Mailbox is
+	full".
 
 # SIEVE
 

@@ -275,6 +275,7 @@ static void probe_listeners(struct probe *probe)
 	probe_service(probe, "listen.monitor", &settings->monitor);
 	probe_service(probe, "listen.auth", &settings->auth);
 	probe_service(probe, "listen.socketmap", &settings->socketmap);
+	probe_service(probe, "listen.policy", &settings->policy);
 	io_loop_stop(probe->loop);
 	io_loop_run(probe->loop);
 	for (size_t at = 0; at < probe->listeners.len; at += size) {

@@ -72,6 +72,11 @@ test_fuzz_fuzz_dovecot_auth_SOURCES = test/fuzz/fuzz_dovecot_auth.c
 test_fuzz_fuzz_dovecot_auth_LDADD = $(MTA_STACK)
 test_fuzz_fuzz_dovecot_auth_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_policy
+test_fuzz_fuzz_policy_SOURCES = test/fuzz/fuzz_policy.c
+test_fuzz_fuzz_policy_LDADD = $(MTA_STACK)
+test_fuzz_fuzz_policy_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_socketmap
 test_fuzz_fuzz_socketmap_SOURCES = test/fuzz/fuzz_socketmap.c
 test_fuzz_fuzz_socketmap_LDADD = $(MTA_STACK)

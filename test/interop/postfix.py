@@ -169,6 +169,28 @@ def one_node_answers_every_question() -> None:
 
 
 @test
+def mail_for_a_full_mailbox_is_refused_in_the_smtp_session() -> None:
+    with running_postfix() as postfix, Node("n1", "machine of Postfix") as node:
+        node.user("jane")
+        node.user("john")
+        node.ctl("user", "set", "jane", "--quota", "10K")
+        with postfix.smtp() as client:
+            client.mail("a@example.net", ["SIZE=20000"])
+            code, text = client.rcpt("jane+x@example.org")
+            assert code == 452 and b"Mailbox is full" in text, text
+            assert client.rcpt("john@example.org")[0] == 250
+            client.rset()
+            client.mail("a@example.net")
+            assert client.rcpt("jane@example.org")[0] == 250
+            assert client.data(murder.message(1, 20000))[0] == 452
+        send(postfix, "john", "jane@example.org")
+        node.ctl("user", "set", "jane", "--quota-messages", "1")
+        assert rcpt(postfix, "jane@example.org") == 452
+        send(postfix, "john", "jane@example.com")
+        assert node.count("jane") == 1
+
+
+@test
 def users_of_a_default_backend_send_and_receive() -> None:
     with running_postfix() as postfix, dovecot_server.Dovecot(
             "auth_username_format = %Ln") as old, Node(

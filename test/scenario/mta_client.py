@@ -1,4 +1,4 @@
-"""Clients of listen.auth and listen.socketmap."""
+"""Clients of listen.auth, listen.policy and listen.socketmap."""
 
 import base64
 
@@ -58,3 +58,17 @@ class Socketmap:
     def ask(self, name: str, key: str) -> str:
         self.send(name, key)
         return self.reply()
+
+
+class Policy:
+    def __init__(self, where: int | str, source: str = "127.0.0.1") -> None:
+        self.sock = connect(where, source)
+        self.file = self.sock.makefile("rb")
+
+    def ask(self, recipient: str, size: object = 0) -> str:
+        """The action; "" if the connection was closed."""
+        self.sock.sendall("request=smtpd_access_policy\nprotocol_state=RCPT\n"
+                          f"recipient={recipient}\nsize={size}\n\n".encode())
+        action = self.file.readline().decode()
+        assert self.file.readline() == (b"\n" if action else b"")
+        return action.rstrip("\n").removeprefix("action=")

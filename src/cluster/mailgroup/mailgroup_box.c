@@ -11,6 +11,7 @@
 #include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
+#include "cluster/mailgroup/mailgroup_usage.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/meta.h"
 
@@ -144,13 +145,9 @@ enum err mailgroup_box_quota(struct mailgroup_box *box,
 	    target->purpose == MAILGROUP_WARNING)
 		return ERR_NONE;
 	mailgroup_usage_get(box->apply->txn, box->row.root, &usage);
-	if (target->quota_octets > 0 &&
-	    usage.octets + octets > target->quota_octets)
-		return ERR_OVERQUOTA;
-	if (target->quota_messages > 0 &&
-	    usage.messages + messages > target->quota_messages)
-		return ERR_OVERQUOTA;
-	return ERR_NONE;
+	usage.octets += octets;
+	usage.messages += messages;
+	return mailgroup_usage_check(target, usage);
 }
 
 /* ---- messages come ---- */

@@ -84,6 +84,17 @@ void mailgroup_apply_read_usage(struct mailgroup_apply *a)
 	MUST(!err);
 }
 
+enum err mailgroup_usage_check(const struct mailgroup_target *target,
+			       struct mailgroup_usage usage)
+{
+	if (target->quota_octets > 0 && usage.octets > target->quota_octets)
+		return ERR_OVERQUOTA;
+	if (target->quota_messages > 0 &&
+	    usage.messages > target->quota_messages)
+		return ERR_OVERQUOTA;
+	return ERR_NONE;
+}
+
 uint64_t mailgroup_usage_total(struct store_txn *txn,
 			       struct mailgroup_usage *total_r)
 {

@@ -22,6 +22,10 @@ must_use enum err mailgroup_read_usage_result(struct slice payload,
 					      struct mailgroup_usage *usages_r,
 					      size_t count);
 
+/* ERR_OVERQUOTA if `usage` is above a limit of the target. */
+must_use enum err mailgroup_usage_check(const struct mailgroup_target *target,
+					struct mailgroup_usage usage);
+
 /* The sum over all roots of the group. Returns their number. */
 uint64_t mailgroup_usage_total(struct store_txn *txn,
 			       struct mailgroup_usage *total_r);

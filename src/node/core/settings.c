@@ -127,6 +127,7 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->monitor);
 	listen_fini(&settings->auth);
 	listen_fini(&settings->socketmap);
+	listen_fini(&settings->policy);
 	mem_free(settings->mta_networks.at);
 	mem_free(settings->plain_networks.at);
 	mem_free(settings->proxy.trusted.at);
@@ -381,10 +382,11 @@ static void check_proxied(const struct settings *settings, const char *key,
 	for (unsigned i = 0; i < listen->count; i++) {
 		if ((listen->options[i] & SETTINGS_TLS) &&
 		    listen != &settings->monitor && listen != &settings->auth &&
-		    listen != &settings->socketmap)
+		    listen != &settings->socketmap &&
+		    listen != &settings->policy)
 			fault(arg, key,
 			      "has the option tls, which is only for "
-			      "listen.monitor, listen.auth and "
+			      "listen.monitor, listen.auth, listen.policy and "
 			      "listen.socketmap");
 		if (!(listen->options[i] & ~(unsigned)SETTINGS_TLS))
 			continue;
@@ -423,6 +425,7 @@ static void check_proxies(const struct settings *settings,
 	check_proxied(settings, "listen.auth", &settings->auth, fault, arg);
 	check_proxied(settings, "listen.socketmap", &settings->socketmap, fault,
 		      arg);
+	check_proxied(settings, "listen.policy", &settings->policy, fault, arg);
 	check_proxied(settings, "listen.cluster", &settings->cluster, fault,
 		      arg);
 	if (settings->nginx_secret_file && settings->monitor.count == 0)

@@ -102,6 +102,12 @@ static const struct protocol protocols[] = {
 		.accept_tls = mta_socketmap_accept_tls,
 	},
 	{
+		.name = "policy",
+		.setting = offsetof(struct settings, policy),
+		.accept = mta_policy_accept,
+		.accept_tls = mta_policy_accept_tls,
+	},
+	{
 		.name = "mupdate",
 		.setting = offsetof(struct settings, mupdate),
 		.accept = mupdate_service_accept,

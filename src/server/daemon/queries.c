@@ -15,11 +15,12 @@
 #include "server/migrate/compare/seen_query.h"
 #include "server/query/query_bodies.h"
 #include "server/query/query_deleted.h"
+#include "server/query/query_usage.h"
 
 static const struct query_handler *const handlers[] = {
 	&backup_query, &bodies_query,    &queue_query,   &notify_counts_query,
 	&locate_query, &dav_store_query, &message_query, &seen_query,
-	&admin_query,  &deleted_query,
+	&admin_query,  &deleted_query,   &usage_query,
 };
 
 static bool is_closed(const struct node *node)

@@ -1,5 +1,5 @@
 /*
- * What the two listeners for MTAs share (mta_service.h).
+ * What the listeners for MTAs share (mta_service.h).
  */
 #include "server/mta/mta_service.h"
 

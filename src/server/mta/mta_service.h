@@ -1,8 +1,8 @@
 /*
- * The listeners at which an MTA asks about users: listen.auth and
- * listen.socketmap.
+ * The listeners at which an MTA asks about users: listen.auth, listen.policy
+ * and listen.socketmap.
  *
- * Neither protocol has a login. A client can test passwords under any address
+ * None of them has a login. A client can test passwords under any address
  * that it names, and learn who exists. So over TCP only mta.trusted_networks
  * may connect, and without that setting only loopback.
  */
@@ -13,6 +13,7 @@
 
 /* For the table of listeners (node_serve.c). */
 io_listener_accept mta_auth_accept, mta_auth_accept_tls;
+io_listener_accept mta_policy_accept, mta_policy_accept_tls;
 io_listener_accept mta_socketmap_accept, mta_socketmap_accept_tls;
 
 /* ---- for the drivers ---- */

@@ -11,4 +11,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/query/query_deleted.h \
 	src/server/query/query_local.c \
 	src/server/query/query_local.h \
-	src/server/query/query_serve.c
+	src/server/query/query_serve.c \
+	src/server/query/query_usage.c \
+	src/server/query/query_usage.h

@@ -1,0 +1,68 @@
+/*
+ * The query for usage (query_usage.h). It has the formats of the command USAGE.
+ */
+#include "server/query/query_usage.h"
+
+#include "base/pack.h"
+
+#define USAGE_QUERY_LEVEL 16
+#define ANSWER_MAX 32 /* bytes */
+
+static enum err add_up(struct query_run *run)
+{
+	struct mailgroup_usage total = { 0 };
+	struct mailgroup_read_usage request;
+	struct arena arena = { 0 };
+	enum err err =
+		mailgroup_read_usage_decode(run->request, &arena, &request);
+
+	for (size_t i = 0; !err && i < request.count; i++) {
+		struct mailgroup_usage usage;
+
+		mailgroup_usage_get(run->txn, request.roots[i], &usage);
+		total.octets += usage.octets;
+		total.messages += usage.messages;
+	}
+	arena_fini(&arena);
+	pack_var(run->answer, total.octets);
+	pack_var(run->answer, total.messages);
+	return err;
+}
+
+const struct query_handler usage_query = {
+	.kind = QUERY_USAGE,
+	.level = USAGE_QUERY_LEVEL,
+	.answer_max = ANSWER_MAX,
+	.run = add_up,
+};
+
+void usage_sum_fini(struct usage_sum *sum)
+{
+	buf_fini(&sum->request);
+	buf_fini(&sum->query.answer);
+}
+
+struct flow_next usage_sum_await(struct flow *flow, struct usage_sum *sum,
+				 uint32_t group,
+				 const struct mailgroup_read_usage *roots,
+				 unsigned next)
+{
+	enum err err;
+
+	buf_clear(&sum->request);
+	buf_clear(&sum->query.answer);
+	err = mailgroup_read_usage_encode(roots, &sum->request);
+	if (err)
+		return flow_check(flow, err, next);
+	sum->query.handler = &usage_query;
+	sum->query.group = group;
+	sum->query.request = buf_slice(&sum->request);
+	return query_await(flow, &sum->query, next);
+}
+
+enum err usage_sum_result(const struct usage_sum *sum,
+			  struct mailgroup_usage *total_r)
+{
+	return mailgroup_read_usage_result(buf_slice(&sum->query.answer),
+					   total_r, 1);
+}

@@ -1,0 +1,29 @@
+/*
+ * Reads the total usage of some quota roots of one mail group, on any node.
+ * Unlike usage_read.h, it is never stale and adds nothing to the log.
+ */
+#ifndef SERVER_QUERY_QUERY_USAGE_H
+#define SERVER_QUERY_QUERY_USAGE_H
+
+#include "cluster/mailgroup/mailgroup_usage.h"
+#include "server/query/query.h"
+
+extern const struct query_handler usage_query;
+
+/* Zero it. It may be used several times. */
+struct usage_sum {
+	struct query query;
+	struct buf request;
+};
+
+void usage_sum_fini(struct usage_sum *sum);
+
+must_use struct flow_next
+usage_sum_await(struct flow *flow, struct usage_sum *sum, uint32_t group,
+		const struct mailgroup_read_usage *roots, unsigned next);
+
+/* After that wait has succeeded. */
+must_use enum err usage_sum_result(const struct usage_sum *sum,
+				   struct mailgroup_usage *total_r);
+
+#endif
