@@ -461,9 +461,9 @@ exact spelling selects that user. Any other spelling selects the lower-case name
 or the older user if neither is lower-case. For such a pair, *user passwd* and
 *user remove* require the exact spelling.
 
-*user add* _name_ [*--hash* [*--scheme* _name_] | *--external*] [*--no-mailbox*] [*--quota* _size_] [*--quota-messages* _n_]
+*user add* _name_ [*--hash* [*--scheme* _name_] | *--external*] [*--no-mailbox*] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_]
 	Create a user with a password, an INBOX and the *default_folders* of
-	*murderd.conf*(5). The quota options are those of *user set*.
+	*murderd.conf*(5). The options for the full name, protocols and quota are those of *user set*.
 
 	*--hash* reads a password hash instead of the password. The first login
 	replaces it by SCRAM keys. These are accepted:
@@ -514,7 +514,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	there is a default backend, adding users needs *--yes*, as they would no
 	longer see their mail there; *--update* alone skips them.
 
-*user set* _name_ [*--disable* | *--enable*] [*--no-login* | *--login*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--quota* _size_] [*--quota-messages* _n_]
+*user set* _name_ [*--disable* | *--enable*] [*--no-login* | *--login*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_]
 	Change where a user's mail is, or the user's quota or privileges. No mail is copied.
 
 	*--disable* closes the user's connections on all nodes. Logins are refused, and
@@ -522,6 +522,12 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 	*--no-login* does the same, but mail still arrives, and an administrator can
 	log in for the user. *--login* undoes it. Needs feature level 12.
+
+	*--full-name* sets the user's full name; an empty text removes it.
+	*--protocols* lists what the user may log in to, separated by commas: _imap_,
+	_pop3_, _smtp_, _sieve_, _dav_, _account_, _all_ or _none_. If every item starts
+	with + or -, the others stay as they are. Connections of a protocol that is
+	turned off are closed. Both need feature level 16.
 
 	*--backend* says that the mail is on a foreign backend. An unknown user is
 	created, without a password or mailboxes. If the user has mail in this
@@ -543,7 +549,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Show a user's state, location, aliases, ACL groups, size and last login. Logins
 	are recorded at most once an hour.
 
-	JSON keys: *name*, *former_name*, *enabled*, *no_login*, *proxy*, *admin*, *admin_of*,
+	JSON keys: *name*, *full_name*, *protocols*, *disabled_protocols*, *app_passwords*,
+	*former_name*, *enabled*, *no_login*, *proxy*, *admin*, *admin_of*,
 	*password* (_keys_, _learned_, _hash_ or _none_),
 	*aliases*, *acl_groups*, *local*, *backend*, *migrating*, *group*, *nodes*,
 	*mailboxes*, *messages*, *bytes*, *limit_messages*, *limit_bytes* and
@@ -584,6 +591,19 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	stays on disk for *store.keep_deleted*; see *mailbox deleted*. At a terminal
 	the command asks first, unless *--yes* is given.
 
+*app-password add* _user_ _label_ [*--protocols* _list_]
+	Create an application password and print it. It cannot be shown again. It works
+	with PLAIN and LOGIN for _imap_, _pop3_, _smtp_, _sieve_ and _dav_, or for those
+	listed. Needs feature level 16. JSON keys: *label*, *protocols*, *password*.
+
+*app-password list* _user_
+	List them. JSON key: *app_passwords*, each with *label*, *protocols*, *created*
+	and *last_used* (Unix seconds or null; recorded at most once an hour).
+
+*app-password remove* _user_ [_label_] [*--all*]
+	Revoke one, and close its connections on all nodes. *--all* revokes all, and
+	signs the user out of the account page.
+
 *quota list* [_name_] [*--over* _percent_]
 	Show the usage and the limits of one user, or of all users with mailboxes in
 	this cluster. *--over* shows only those who have used at least _percent_ of a
@@ -610,11 +630,15 @@ group exists while it has users.
 	without a domain, which is valid in all domains; or _@DOMAIN_, which gets the
 	domain's mail for unknown addresses.
 
+	From feature level 16, a _user_ may be another alias, and *alias add* _@OLD_
+	_@NEW_ makes an alias domain: _NAME@OLD_ is delivered as _NAME@NEW_.
+
 *alias remove* _alias_ [_user_...]
 	Remove these users from the alias, or all.
 
 *alias list* [_alias_]
-	List the aliases with their users.
+	List the aliases with their members. In JSON, those that are not *users* are in
+	*aliases*.
 
 *acl-group add* _group_ _user_...
 	Give these users the rights that ACLs give to _group:GROUP_.

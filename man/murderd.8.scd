@@ -219,6 +219,8 @@ tokens are never logged.
 
 	- *credentials*: wrong user name or password
 	- *disabled*: the account is disabled
+	- *protocol_disabled*: this protocol is turned off for the user
+	- *app_password_protocol*: the application password is for other protocols
 	- *authzid*: the user may not log in for the one named in *for*, or that one
 	  does not exist
 	- *not_frontend*: the node admits only proxies and administrators

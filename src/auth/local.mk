@@ -3,6 +3,8 @@
 LIB_AUTH = src/auth/libauth.a
 noinst_LIBRARIES += $(LIB_AUTH)
 src_auth_libauth_a_SOURCES = \
+	src/auth/app_password.c \
+	src/auth/app_password.h \
 	src/auth/bearer.c src/auth/bearer.h \
 	src/auth/client.c src/auth/client.h \
 	src/auth/conversation.c src/auth/conversation.h \

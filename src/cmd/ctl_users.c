@@ -24,15 +24,31 @@ static bool is_number(const json_t *object, const char *key)
 	return json_is_integer(json_object_get(object, key));
 }
 
-/* The strings of an array, with commas, and a newline. */
-static void print_names(const json_t *object, const char *key)
+/* The strings of an array, with commas. */
+static void print_joined(const json_t *names)
 {
-	const json_t *names = json_object_get(object, key);
-
 	for (size_t i = 0; i < json_array_size(names); i++)
 		printf("%s%s", i > 0 ? ", " : "",
 		       json_string_value(json_array_get(names, i)));
+}
+
+static void print_names(const json_t *object, const char *key)
+{
+	print_joined(json_object_get(object, key));
 	printf("\n");
+}
+
+/* Prints the Unix time `key` in `width` columns, or `if_none`. */
+static void print_time(const json_t *object, const char *key, int width,
+		       const char *if_none)
+{
+	time_t at = (time_t)ctl_number(object, key);
+	char text[48] = "";
+	struct tm local;
+
+	if (at > 0 && localtime_r(&at, &local))
+		(void)strftime(text, sizeof(text), "%Y-%m-%d %H:%M %Z", &local);
+	printf("%-*s", width, *text ? text : if_none);
 }
 
 /* ---- user remove ---- */
@@ -95,7 +111,13 @@ static void print_roster(const json_t *item, const char *members)
 
 static void print_with_users(const json_t *item)
 {
-	print_roster(item, "users");
+	const json_t *users = json_object_get(item, "users");
+
+	printf("%-32s  ", ctl_text(item, "name"));
+	print_joined(users);
+	if (json_array_size(users) > 0 && json_object_get(item, "aliases"))
+		printf(", ");
+	print_names(item, "aliases");
 }
 
 static void print_domain(const json_t *item)
@@ -166,7 +188,11 @@ static const char *describe_password(const char *kind)
 
 static void print_identity(const json_t *user)
 {
+	size_t apps = json_array_size(json_object_get(user, "app_passwords"));
+
 	printf(LABEL "%s\n", "user:", ctl_text(user, "name"));
+	if (*ctl_text(user, "full_name"))
+		printf(LABEL "%s\n", "full name:", ctl_text(user, "full_name"));
 	if (*ctl_text(user, "former_name"))
 		printf(LABEL "%s\n",
 		       "formerly:", ctl_text(user, "former_name"));
@@ -177,8 +203,13 @@ static void print_identity(const json_t *user)
 	       is_true(user, "admin") ? ", administrator" : "",
 	       is_true(user, "proxy") ? ", proxy" : "",
 	       is_true(user, "migrating") ? ", being migrated" : "");
-	printf(LABEL "%s\n",
+	print_list_line("turned off:", user, "disabled_protocols");
+	printf(LABEL "%s",
 	       "password:", describe_password(ctl_text(user, "password")));
+	if (apps > 0)
+		printf("; %zu application password%s", apps,
+		       apps == 1 ? "" : "s");
+	printf("\n");
 	printf(LABEL, "stored in:");
 	if (is_true(user, "local"))
 		print_group(user);
@@ -212,16 +243,38 @@ static void print_usage(const json_t *user)
 
 void ctl_print_user(const json_t *result)
 {
-	time_t at = (time_t)ctl_number(result, "last_login");
-	char text[48] = "none recorded";
-	struct tm local;
-
 	print_identity(result);
 	if (is_true(result, "local"))
 		print_usage(result);
-	if (at > 0 && localtime_r(&at, &local))
-		(void)strftime(text, sizeof(text), "%Y-%m-%d %H:%M %Z", &local);
-	printf(LABEL "%s\n", "last login:", text);
+	printf(LABEL, "last login:");
+	print_time(result, "last_login", 0, "none recorded");
+	printf("\n");
+}
+
+/* ---- app-password ---- */
+
+void ctl_print_app_password(const json_t *result)
+{
+	puts(ctl_text(result, "password"));
+}
+
+void ctl_print_app_passwords(const json_t *result)
+{
+	const json_t *items = json_object_get(result, "app_passwords");
+
+	if (json_array_size(items) == 0)
+		puts("no application passwords");
+	else
+		printf("%-20s  %-23s%-23s%s\n", "label", "created", "last used",
+		       "protocols");
+	for (size_t i = 0; i < json_array_size(items); i++) {
+		const json_t *item = json_array_get(items, i);
+
+		printf("%-20s  ", ctl_text(item, "label"));
+		print_time(item, "created", 23, "");
+		print_time(item, "last_used", 23, "never");
+		print_names(item, "protocols");
+	}
 }
 
 /* ---- explain ---- */

@@ -85,6 +85,10 @@ def system_users_log_in_and_get_mail() -> None:
                 assert deliver(node, name + "@example.org") == 550
             assert [user["name"] for user in node.ctl("user", "list")["users"]
                     ] == ["jane", "john"]
+            phone = node.ctl("app-password", "add", "jane", "phone")["password"]
+            assert login(node, "jane", phone) == "OK"
+            write_users(folder, root=(0, ""), jane=(1000, "1"))
+            assert login(node, "jane", phone) == WRONG
             write_users(folder, root=(0, ""))
             assert login(node, "jane") == WRONG
 

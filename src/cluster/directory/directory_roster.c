@@ -2,6 +2,7 @@
  * Applies ROSTER_EDIT, ROSTER_SYNC, GROUPS_CHANGE, DOMAIN_SET and LOGINS_NOTE.
  * Each refuses before it writes anything.
  */
+#include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -141,7 +142,6 @@ static enum err add_check(struct store_txn *txn,
 			  const struct directory_roster_edit *command)
 {
 	struct slice users = command->users;
-	struct directory_user user;
 	struct slice name;
 	size_t more = 0;
 
@@ -149,9 +149,14 @@ static enum err add_check(struct store_txn *txn,
 	    !directory_domain_is_added(txn, command->name))
 		return ERR_NONEXISTENT_PARENT;
 	while (people_list_next(&users, &name)) {
-		if (!directory_user_find(txn, name, &user))
-			return ERR_NOTFOUND;
-		if (roster_sources(txn, command->kind, command->name, name))
+		struct roster_entry entry =
+			entry_get(txn, command->kind, command->name, name);
+		enum err err = roster_member_check(
+			txn, &entry, name.len + 1 == command->users.len);
+
+		if (err)
+			return err;
+		if (entry.sources != 0)
 			continue;
 		if (count_rosters(txn, command->kind, name) >=
 		    rosters_of_user_max(txn, command->kind))

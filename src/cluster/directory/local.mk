@@ -2,6 +2,8 @@
 
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/acl_lookup.c src/cluster/directory/acl_lookup.h \
+	src/cluster/directory/alias/alias_link.c \
+	src/cluster/directory/alias/alias_link.h \
 	src/cluster/directory/annotation/annotate.c \
 	src/cluster/directory/annotation/shared_seen.c \
 	src/cluster/directory/annotation/shared_seen.h \

@@ -1,6 +1,7 @@
 /*
  * The commands of people.h as bytes.
  */
+#include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/people_row.h"
 
@@ -42,13 +43,21 @@ static void kind_field(struct codec *codec, enum roster_kind *kind,
 	*kind = (enum roster_kind)value;
 }
 
+static enum err check_alias_member(struct slice name)
+{
+	return alias_link_target(name).len > 0 ? check_roster_name(name)
+					       : names_check_user(name);
+}
+
 static void roster_edit_fields(struct codec *codec,
 			       struct directory_roster_edit *command)
 {
 	kind_field(codec, &command->kind, ROSTER_DOMAIN);
 	name_field(codec, &command->name, check_roster_name);
 	codec_bool(codec, &command->add);
-	list_field(codec, &command->users, names_check_user);
+	list_field(codec, &command->users,
+		   command->kind == ROSTER_ALIAS ? check_alias_member
+						 : names_check_user);
 }
 
 static void roster_sync_fields(struct codec *codec,

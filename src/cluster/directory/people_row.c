@@ -6,6 +6,7 @@
  */
 #include "cluster/directory/people_row.h"
 
+#include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/directory_row.h"
 #include "raft/apply/row.h"
 
@@ -326,9 +327,8 @@ static void verify_entry(struct store_txn *txn, struct findings *findings,
 			 const struct roster_entry *entry)
 {
 	const char *kind = roster_kind_name(entry->kind);
-	struct directory_user user;
 
-	FINDINGS_WANT(findings, directory_user_find(txn, entry->user, &user),
+	FINDINGS_WANT(findings, !roster_member_check(txn, entry, true),
 		      "%s %.*s: there is no user %.*s", kind,
 		      SLICE_FMT(entry->name), SLICE_FMT(entry->user));
 	FINDINGS_WANT(findings, roster_row_is_indexed(txn, entry),

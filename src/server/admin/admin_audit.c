@@ -13,13 +13,15 @@
 
 /* The most telling ones first: a line has limited room. */
 static const char *const public_args[] = {
-	"name",    "user",    "to",      "identifier",    "rights", "by",
-	"mailbox", "folder",  "id",      "group",         "roles",  "zone",
-	"zones",   "weight",  "life",    "replicas",      "mode",   "server",
-	"servers", "follow",  "drop",    "authoritative", "all",    "address",
-	"backend", "local",   "proxy",   "admin",         "imap",   "lmtp",
-	"tls",     "default", "disable", "enable",        "alias",  "users",
-	"pop3",    "sieve",   "script",
+	"name",      "user",          "to",      "identifier", "rights",
+	"by",        "mailbox",       "folder",  "id",         "group",
+	"roles",     "zone",          "zones",   "weight",     "life",
+	"replicas",  "mode",          "server",  "servers",    "follow",
+	"drop",      "authoritative", "all",     "address",    "backend",
+	"local",     "proxy",         "admin",   "imap",       "lmtp",
+	"tls",       "default",       "disable", "enable",     "alias",
+	"users",     "pop3",          "sieve",   "script",     "label",
+	"protocols",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

@@ -16,6 +16,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/backup/records_annotation.c \
 	src/server/backup/records_mailbox.c \
 	src/server/backup/records_old_copy.c \
+	src/server/backup/records_profile.c \
 	src/server/backup/records_rights.c \
 	src/server/backup/records_roster.c \
 	src/server/backup/records_scripts.c \

@@ -153,6 +153,7 @@ void records_of_cluster(struct store_txn *txn, json_t *records)
 	add_backends(txn, records);
 	records_of_shared_old_copies(txn, records);
 	records_of_domains(txn, records);
+	records_of_alias_links(txn, records);
 	records_of_server_annotations(txn, NULL, records);
 }
 
@@ -166,6 +167,9 @@ static const struct {
 	{ "backend", plan_backend },
 	{ "domain", record_plan_domain },
 	{ "user", record_plan_user },
+	{ "profile", record_plan_profile },
+	{ "app_password", record_plan_app_password },
+	{ "alias_link", record_plan_alias_link },
 	{ "memberships", record_plan_memberships },
 	{ "rights", record_plan_rights },
 	{ "login", record_plan_login },

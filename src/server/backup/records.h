@@ -14,6 +14,7 @@
 #include "server/backup/fields.h"
 
 struct node;
+struct script_owner;
 
 /* Where and when the snapshot was taken. */
 struct record_source {
@@ -108,15 +109,25 @@ record_plan record_plan_user;
 record_plan record_plan_grant;
 record_plan record_plan_subscription;
 
+/* ---- records_profile.c ---- */
+
+void records_of_profile(struct store_txn *txn,
+			const struct directory_user *user, json_t *records);
+
+record_plan record_plan_profile;
+record_plan record_plan_app_password;
+
 /* ---- records_roster.c ---- */
 
 void records_of_domains(struct store_txn *txn, json_t *records);
+void records_of_alias_links(struct store_txn *txn, json_t *records);
 void records_of_memberships(struct store_txn *txn, struct slice user,
 			    json_t *records);
 void record_of_login(struct store_txn *txn, const struct directory_user *user,
 		     json_t *records);
 
 record_plan record_plan_domain;
+record_plan record_plan_alias_link;
 record_plan record_plan_memberships;
 record_plan record_plan_login;
 
@@ -125,6 +136,10 @@ record_plan record_plan_login;
 /* The user's Sieve scripts and carried POP3 UIDLs. */
 void records_of_scripts(struct store_txn *txn,
 			const struct directory_user *user, json_t *records);
+
+/* The user whom the field `key` names. */
+bool record_find_owner(struct record_step *step, const char *key,
+		       struct script_owner *owner_r);
 
 record_plan record_plan_script;
 record_plan record_plan_uidls;

@@ -2,6 +2,7 @@
  * The records of domains, and of a user's aliases, ACL groups and domains to
  * administer (cluster/directory/roster.h).
  */
+#include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/people.h"
 #include "server/backup/records.h"
 
@@ -25,6 +26,48 @@ enum err record_plan_domain(struct record_step *step)
 	if (directory_domain_is_added(step->txn, set.name))
 		return ERR_END;
 	return RECORD_PROPOSE(step, DOMAIN_SET, domain_set, &set);
+}
+
+/* ---- aliases of aliases, and alias domains ---- */
+
+void records_of_alias_links(struct store_txn *txn, json_t *records)
+{
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	alias_link_walk(&walk, txn);
+	while (roster_next(&walk, &entry))
+		field_set_text(record_add(records, "alias_link", entry.name),
+			       "to", alias_link_target(entry.user));
+	directory_walk_end(&walk);
+}
+
+/* A merge does not bring back a link that this cluster has removed. */
+enum err record_plan_alias_link(struct record_step *step)
+{
+	struct slice to = record_text(step, "to");
+	const char *member = arena_printf(step->arena, "%c%.*s",
+					  ALIAS_LINK_MARK, SLICE_FMT(to));
+	const struct directory_roster_rejoin rejoin = {
+		{ ROSTER_ALIAS, record_text(step, "name"), slice_str(member),
+		  ROSTER_BY_HAND }
+	};
+	const struct roster_entry *entry = &rejoin.entry;
+	struct directory_counters counters;
+	enum undo_loss loss;
+
+	directory_counters_get(step->txn, &counters);
+	if (counters.feature_level < DIRECTORY_LEVEL_ALIAS_LINKS)
+		return ERR_VERSION;
+	if ((step->source.is_own && !step->overwrite) ||
+	    roster_sources(step->txn, ROSTER_ALIAS, entry->name, entry->user))
+		return ERR_END;
+	loss = undo_membership_check(step->txn, entry, step->source.since);
+	if (!loss)
+		return RECORD_PROPOSE(step, ROSTER_REJOIN, roster_rejoin,
+				      &rejoin);
+	record_note_loss(step, to, loss, entry->name);
+	return ERR_END;
 }
 
 /* ---- memberships ---- */

@@ -29,7 +29,7 @@ void records_of_scripts(struct store_txn *txn,
 	}
 }
 
-static bool find_owner(struct record_step *step, const char *key,
+bool record_find_owner(struct record_step *step, const char *key,
 		       struct script_owner *owner_r)
 {
 	struct directory_user user;
@@ -48,7 +48,7 @@ enum err record_plan_script(struct record_step *step)
 					    .text = record_text(step, "text") };
 	struct script now;
 
-	if (!find_owner(step, "user", &put.owner) ||
+	if (!record_find_owner(step, "user", &put.owner) ||
 	    script_find(step->txn, put.owner.id, put.name, &now))
 		return ERR_END;
 	if (script_check_space(step->txn, put.owner.id, put.name, put.text.len))
@@ -67,7 +67,7 @@ enum err record_plan_uidls(struct record_step *step)
 	};
 	struct slice now;
 
-	if (put.part.len == 0 || !find_owner(step, "name", &put.owner) ||
+	if (put.part.len == 0 || !record_find_owner(step, "name", &put.owner) ||
 	    (uidls_find(step->txn, put.owner.id, put.number, &now) &&
 	     (!field_flag(step->record, "replaces") ||
 	      slice_eq(now, put.part))))

@@ -25,6 +25,7 @@
 #include "server/login/login_address.h"
 #include "server/login/login_recipient.h"
 #include "server/mailbox/mail_find.h"
+#include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"
 #include "server/sieve/sieve_service.h"
 #include "node/core/user_names.h"
@@ -168,24 +169,40 @@ static struct slice member_address(struct recipient_op *op,
 	return member;
 }
 
-/* The session asks again for each member. */
+/* The session asks again for each member. `users` is a list of people.h. */
+static void set_members(struct recipient_op *op, struct store_txn *txn,
+			struct slice users, struct slice detail)
+{
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct slice *members;
+	struct slice user;
+	size_t count = 0;
+
+	for (struct slice rest = users; people_list_next(&rest, &user);)
+		count++;
+	members = arena_zalloc(ask->ask.arena, count, sizeof(*members));
+	while (people_list_next(&users, &user))
+		members[ask->member_count++] =
+			member_address(op, txn, user, detail);
+	ask->members = members;
+}
+
+_Static_assert(ALIAS_USERS_MAX <= LMTP_RECIPIENTS_MAX,
+	       "one message can reach them all");
+
 static enum err expand(struct recipient_op *op, struct store_txn *txn,
 		       const struct recipient *alias)
 {
-	struct lmtp_ask_recipient *ask = op->ask;
-	struct slice *members = arena_zalloc(ask->ask.arena, ROSTER_MEMBERS_MAX,
-					     sizeof(*members));
-	struct directory_walk walk;
-	struct roster_entry entry;
+	struct buf users = { 0 };
+	enum err err = alias_expand(op->flow.node->settings, txn, alias->alias,
+				    &users);
 
-	roster_walk_members(&walk, txn, ROSTER_ALIAS, alias->alias);
-	while (ask->member_count < ROSTER_MEMBERS_MAX &&
-	       roster_next(&walk, &entry))
-		members[ask->member_count++] =
-			member_address(op, txn, entry.user, alias->detail);
-	directory_walk_end(&walk);
-	ask->members = members;
-	return ask->member_count > 0 ? ERR_NONE : ERR_UNAVAILABLE;
+	if (!err && users.len == 0)
+		err = ERR_NOTFOUND;
+	if (!err)
+		set_members(op, txn, buf_slice(&users), alias->detail);
+	buf_fini(&users);
+	return err;
 }
 
 /* For an address that is neither a user nor an alias. */
@@ -231,20 +248,9 @@ _Static_assert(EXTERNAL_USERS_MAX <= LMTP_RECIPIENTS_MAX,
 static enum err take_members(struct flow *flow, struct store_txn *txn)
 {
 	struct recipient_op *op = flow->owner;
-	struct lmtp_ask_recipient *ask = op->ask;
-	struct slice users = op->users;
-	struct slice *members;
-	struct slice user;
-	size_t count = 0;
 
-	contacts_add(flow->node, txn, users, op->contacts, ask);
-	for (struct slice rest = users; people_list_next(&rest, &user);)
-		count++;
-	members = arena_zalloc(ask->ask.arena, count, sizeof(*members));
-	while (people_list_next(&users, &user))
-		members[ask->member_count++] =
-			member_address(op, txn, user, op->detail);
-	ask->members = members;
+	contacts_add(flow->node, txn, op->users, op->contacts, op->ask);
+	set_members(op, txn, op->users, op->detail);
 	return ERR_NONE;
 }
 
@@ -299,6 +305,26 @@ enum {
 	TAKE_OUTSIDE
 };
 
+/* A foreign backend gets the new domain too. */
+static void follow_alias_domain(struct recipient_op *op, struct store_txn *txn)
+{
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct slice address = recipient_rewrite(op->flow.node->settings, txn,
+						 ask->address, ask->ask.arena);
+	struct slice quoted;
+	struct slice local;
+	struct slice domain;
+
+	if (ask->is_member || slice_eq(address, ask->address))
+		return;
+	names_split_user(ask->written, &quoted, &domain);
+	names_split_user(address, &local, &domain);
+	ask->address = address;
+	ask->written =
+		slice_str(arena_printf(ask->ask.arena, "%.*s@%.*s",
+				       SLICE_FMT(quoted), SLICE_FMT(domain)));
+}
+
 /* Succeeds only for a local user who can receive. */
 static enum err find_local_user(struct flow *flow, struct store_txn *txn)
 {
@@ -308,6 +334,7 @@ static enum err find_local_user(struct flow *flow, struct store_txn *txn)
 	struct forward_route route;
 	struct recipient found;
 
+	follow_alias_domain(op, txn);
 	if (!recipient_find(settings, txn, ask->address, &found) ||
 	    found.alias.len > 0 ||
 	    (!ask->is_member &&
@@ -337,6 +364,7 @@ static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 	struct forward_route route;
 	struct recipient found;
 
+	follow_alias_domain(op, txn);
 	op->needs_outside = must_ask_outside(op, txn);
 	if (op->needs_outside)
 		return ERR_NONE;
@@ -347,7 +375,7 @@ static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
 	if (route.home == DIRECTORY_HOME_DEFAULT && !ask->is_member &&
 	    recipient_find_catch_all(txn, ask->address, &found))
-		(void)expand(op, txn, &found); /* fails only with `txn` */
+		(void)expand(op, txn, &found); /* or there is no catch-all */
 	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {
 		op->forwarded = true;
 		forward_recipient(op->link, ask, txn, &route);
@@ -362,6 +390,8 @@ static struct flow_next look_up(struct flow *flow)
 	struct recipient_op *op = flow->owner;
 	enum err err = flow_read(flow, 0, find_recipient);
 
+	if (err == ERR_LIMIT)
+		op->ask->reply = "451 4.5.3 the alias has too many members";
 	if (err || !op->needs_outside)
 		return flow_end(flow, err);
 	login_recipient_provide(op->link->loop, op->ask->address,

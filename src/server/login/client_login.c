@@ -20,6 +20,7 @@
 #include "server/login/login_actor.h"
 #include "server/login/login_backend.h"
 #include "server/login/login_guard.h"
+#include "server/login/login_profile.h"
 #include "server/login/login_request.h"
 #include "server/login/login_route.h"
 #include "node/core/node.h"
@@ -54,6 +55,8 @@ static bool actor_is_valid(const struct node *node, struct store_txn *txn,
 	return directory_user_find(txn, name, &row) &&
 	       row.id == client->actor->id && directory_user_may_log_in(&row) &&
 	       row.keys.version == client->actor->key_version &&
+	       !login_protocol_is_off(node, txn, client->login_protocol, name,
+				      SLICE_NONE) &&
 	       login_may_act_for(node, txn, name, buf_slice(&client->user));
 }
 
@@ -81,11 +84,32 @@ static bool was_renamed(struct store_txn *txn, uint64_t user_id)
 	return history.former_name.len > 0;
 }
 
+/* Why the user's profile no longer allows the login; or NULL. */
+static const char *why_revoked(const struct node *node, struct store_txn *txn,
+			       const struct client *client)
+{
+	struct credential credential;
+	struct slice actor;
+
+	if (client->credential != 0 &&
+	    !credential_find(txn, client->user_id, client->credential,
+			     &credential))
+		return client->login_protocol == PROTOCOL_ACCOUNT
+			       ? "signed out"
+			       : "the application password was revoked";
+	(void)client_login_actor(client, &actor);
+	if (login_protocol_is_off(node, txn, client->login_protocol,
+				  buf_slice(&client->user), actor))
+		return "this protocol was turned off for the user";
+	return NULL;
+}
+
 /* Why the login is no longer valid; NULL: it is, or the row is unreadable. */
 static const char *why_invalid(const struct node *node, struct store_txn *txn,
 			       const struct client *client)
 {
 	const char *forbidden = why_forbidden(node, txn, client);
+	const char *revoked = why_revoked(node, txn, client);
 	struct directory_user row;
 	bool found = directory_user_find(txn, buf_slice(&client->user), &row);
 	struct directory_grant grant;
@@ -96,7 +120,7 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 	if (store_txn_error(txn))
 		return NULL;
 	if (login_id_is_unrecorded(client->user_id))
-		return forbidden;
+		return revoked ? revoked : forbidden;
 	if (!found || row.id != client->user_id)
 		return was_renamed(txn, client->user_id)
 			       ? "the user was renamed"
@@ -107,6 +131,8 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 		return "logins to the account were turned off";
 	if (row.keys.version != client->key_version && !client->by_backend)
 		return "the password was changed";
+	if (revoked)
+		return revoked;
 	return granted ? forbidden : "the MUPDATE grant was revoked";
 }
 
@@ -191,13 +217,31 @@ static void count_login(const struct server_link *link,
 	meter_add(&link->loop->meters->logins[result], 1);
 }
 
-void client_login_accepted(const struct server_link *link, struct slice name,
+static void add_app_password(struct log_event *event,
+			     const struct server_link *link,
+			     const struct login_user *user)
+{
+	struct credential row;
+	struct store_txn *txn;
+
+	if (user->credential == 0 ||
+	    !node_read_begin(link->loop->node, 0, &txn))
+		return;
+	if (credential_find(txn, user->id, user->credential, &row) &&
+	    !credential_is_session(&row))
+		log_event_text(event, "app_password", row.name);
+	store_end(&txn);
+}
+
+void client_login_accepted(const struct server_link *link,
+			   const struct login_user *user,
 			   enum auth_mechanism mechanism)
 {
 	struct log_event event;
 
 	count_login(link, METERS_LOGIN_OK);
-	login_event(link, "login", NULL, name, mechanism, &event);
+	login_event(link, "login", NULL, user->name, mechanism, &event);
+	add_app_password(&event, link, user);
 	log_event_write(&event, LOG_LEVEL_INFO);
 }
 
@@ -333,6 +377,8 @@ enum err client_login_begin(const struct login *login,
 	buf_add_slice(&client->user, name);
 	client->user_id = user->id;
 	client->key_version = user->key_version;
+	client->credential = user->credential;
+	client->login_protocol = login_protocol(login);
 	client->by_backend = user->by_backend;
 	client->groups_read_ms = clock_mono_ms(io_loop_clock(link->loop->io));
 	client->groups_tried_ms = client->groups_read_ms;
@@ -352,6 +398,7 @@ enum err client_login_begin(const struct login *login,
 	count_login(link, METERS_LOGIN_OK);
 	login_event(link, "login", NULL, name, mechanism, &event);
 	add_actor(&event, client);
+	add_app_password(&event, link, user);
 	if (login->backend)
 		log_event_text(&event, "backend",
 			       buf_slice(&login->backend->name));

@@ -33,7 +33,8 @@ must_use enum err client_login_begin(const struct login *login,
 				     enum auth_mechanism mechanism);
 
 /* Logs a login that binds no connection. */
-void client_login_accepted(const struct server_link *link, struct slice name,
+void client_login_accepted(const struct server_link *link,
+			   const struct login_user *user,
 			   enum auth_mechanism mechanism);
 
 /* Logs a failed login; `reason` is one word from the table in murderd(8). */

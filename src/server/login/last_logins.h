@@ -16,6 +16,7 @@
 
 struct node;
 struct last_logins;
+struct login_user;
 
 /* A service of the main loop (services.c). */
 struct last_logins *last_logins_new(struct node *node);
@@ -26,5 +27,9 @@ void last_logins_free(struct last_logins **loginsp);
 /* `user` has logged in. `txn` reads the directory. Any thread. */
 void last_logins_note(struct last_logins *logins, struct store_txn *txn,
 		      struct slice user, uint64_t now_ms);
+
+/* The same for the user's application password; each takes one command. */
+void last_logins_note_use(struct last_logins *logins,
+			  const struct login_user *user);
 
 #endif

@@ -11,6 +11,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/login/login_address.c src/server/login/login_address.h \
 	src/server/login/login_explain.c src/server/login/login_explain.h \
 	src/server/login/login_hash.c src/server/login/login_hash.h \
+	src/server/login/login_profile.c \
+	src/server/login/login_profile.h \
 	src/server/login/login_recipient.c src/server/login/login_recipient.h \
 	src/server/login/login_actor.c src/server/login/login_actor.h \
 	src/server/login/login_backend.c src/server/login/login_backend.h \

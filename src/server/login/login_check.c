@@ -13,9 +13,11 @@
 #include "base/letter_case.h"
 #include "base/mem.h"
 #include "io/pool.h"
+#include "node/core/cluster_clock.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"
+#include "server/login/last_logins.h"
 #include "server/login/login_account.h"
 #include "server/login/login_check_impl.h"
 #include "server/login/login_hash.h"
@@ -260,6 +262,29 @@ static enum err hash_password(struct flow *flow)
 	return err;
 }
 
+/*
+ * The source of the user's password never sees an application password, so
+ * cannot count it as a failure. It must still have the user, enabled.
+ */
+static struct flow_next verify_credential(struct flow *flow)
+{
+	struct check *check = flow->owner;
+	struct login_external *external = &check->external;
+	bool is_valid = check->user.credential != 0;
+	bool needs_source = !check->has_password &&
+			    login_settings_are_external(flow->node->settings);
+
+	if (needs_source && !external->asked &&
+	    (is_valid || !check->has_account)) {
+		external->now_s = node_time_ms(flow->node) / 1000;
+		return login_external_ask(external, buf_slice(&check->actor),
+					  SLICE_NONE, RELOAD);
+	}
+	check->right = is_valid && (!needs_source || external->vouches);
+	check->by_backend = false;
+	return flow_go(flow, JUDGE);
+}
+
 static struct flow_next verify(struct flow *flow)
 {
 	struct check *check = flow->owner;
@@ -268,6 +293,8 @@ static struct flow_next verify(struct flow *flow)
 			    !has_token(check);
 
 	check->upgrades = false;
+	if (check->by_credential)
+		return verify_credential(flow);
 	if (must_ask(check)) {
 		check->external.is_optional = check->has_password;
 		return login_external_ask(&check->external,
@@ -400,6 +427,7 @@ static struct flow_next reconsider(struct flow *flow)
 {
 	struct check *check = flow->owner;
 	uint64_t id = check->user.id;
+	uint64_t credential = check->user.credential;
 	uint32_t key_version = check->user.key_version;
 	enum login_way way = check->foreign.route.way;
 
@@ -409,6 +437,7 @@ static struct flow_next reconsider(struct flow *flow)
 	if (flow_read(flow, 0, login_check_load))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (check->user.id != id || check->user.key_version != key_version ||
+	    check->user.credential != credential ||
 	    check->foreign.route.way != way)
 		return flow_go(flow, VERIFY);
 	return flow_go(flow, DECIDE);
@@ -536,8 +565,11 @@ static struct flow_next admit(struct flow *flow)
 		return unavailable(check, check->groups.stale);
 	if (check->target.id != 0)
 		become_target(check);
+	if (check->user.credential != 0)
+		last_logins_note_use(flow->node->server->last_logins,
+				     &check->user);
 	if (role == LOGIN_ROLE_SUBMISSION) {
-		client_login_accepted(link_of(check), check->user.name,
+		client_login_accepted(link_of(check), &check->user,
 				      check->credentials.mechanism);
 		return flow_end(flow, ERR_NONE);
 	}

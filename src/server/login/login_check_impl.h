@@ -23,6 +23,7 @@ struct check {
 	bool right;                   /* the password or the proof */
 
 	/* the user's row */
+	bool has_account;
 	bool has_password;  /* login_has_password */
 	bool known;         /* the user has one, or is vouched for */
 	bool needs_backend; /* its learned keys do not count by themselves */
@@ -33,6 +34,13 @@ struct check {
 	struct auth_keys keys;
 	struct buf hash; /* an imported one, in place of `keys` */
 	bool upgrades;   /* `keys` are to replace it */
+
+	/*
+	 * The password is an application password or a session's secret, valid
+	 * if `user.credential` is set. This is never cleared: the source is
+	 * then asked without a password, so `external.vouches` proves nothing.
+	 */
+	bool by_credential;
 
 	struct login_external external;
 	struct buf actor; /* the name that LDAP or PAM is asked about */

@@ -2,11 +2,13 @@
  * What the directory says about a login attempt: the user, the user for whom
  * it acts, and the server that has the mail.
  */
+#include "auth/app_password.h"
 #include "cluster/access/access.h"
 #include "node/core/new_defaults.h"
 #include "node/core/user_names.h"
 #include "server/login/login_actor.h"
 #include "server/login/login_check_impl.h"
+#include "server/login/login_profile.h"
 
 static void forbid(struct check *check, enum err err, const char *why)
 {
@@ -193,6 +195,42 @@ static bool needs_backend(const struct node *node, struct store_txn *txn,
 			DIRECTORY_HOME_LOCAL);
 }
 
+static bool offers_credential(const struct auth_login *credentials)
+{
+	return !credentials->proved && !credentials->wrong &&
+	       !auth_mechanism_has_token(credentials->mechanism) &&
+	       app_password_has_form(credentials->password);
+}
+
+/* `credential` has stood in for the password, or is NULL. */
+static void load_profile(struct check *check, struct store_txn *txn,
+			 const struct credential *credential)
+{
+	const struct login *login = check->request.login;
+	uint8_t protocol = login_protocol(login);
+	bool acts = check->target.id != 0;
+
+	check->by_credential |= credential || login->resumes ||
+				(check->foreign.route.way == LOGIN_WAY_LOCAL &&
+				 offers_credential(&check->credentials));
+	if (credential)
+		check->user.credential = credential_id(&credential->hash);
+	if ((credential || protocol == PROTOCOL_ACCOUNT) &&
+	    check->target_name.len > 0) {
+		check->target_is_new = false;
+		forbid(check, ERR_DENIED, "authzid");
+	} else if (credential && !(credential->protocols & protocol)) {
+		forbid(check, ERR_AUTH, "app_password_protocol");
+	} else if (!check->forbidden && check->user.name.len > 0 &&
+		   (login_protocol_is_off(node_of(check), txn, protocol,
+					  check->user.name, SLICE_NONE) ||
+		    (acts && login_protocol_is_off(node_of(check), txn,
+						   protocol, check->target.name,
+						   check->user.name)))) {
+		forbid(check, ERR_DISABLED, "protocol_disabled");
+	}
+}
+
 enum err login_check_load(struct flow *flow, struct store_txn *txn)
 {
 	struct check *check = flow->owner;
@@ -200,6 +238,8 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 	const struct node *node = node_of(check);
 	struct directory_user row;
 	struct login_names names;
+	struct credential credential;
+	bool has_credential;
 	bool found;
 
 	names = login_names_split(node, txn, credentials->authcid);
@@ -209,8 +249,15 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 	check->has_password = found && load_password(check, txn, &row);
 	check->needs_backend =
 		check->has_password && needs_backend(node, txn, &row);
-	check->known =
-		check->has_password || (found && check->external.vouches);
+	has_credential =
+		found && offers_credential(credentials) &&
+		login_find_credential(node, txn, &row, credentials->password,
+				      &credential) &&
+		credential_is_session(&credential) ==
+			check->request.login->resumes;
+	check->has_account = found;
+	check->known = check->has_password || has_credential ||
+		       (found && check->external.vouches);
 	check->privileged = found && (login_is_privileged(txn, row.name) ||
 				      access_is_administrator(txn, row.name));
 	buf_clear(&check->actor);
@@ -231,5 +278,6 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 		load_rights(check, txn, names.target);
 	}
 	load_route(check, txn, names.target);
+	load_profile(check, txn, has_credential ? &credential : NULL);
 	return ERR_NONE;
 }

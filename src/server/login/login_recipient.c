@@ -15,6 +15,7 @@
 #include "server/login/login_account.h"
 #include "server/login/login_address.h"
 #include "server/login/login_request.h"
+#include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"
 
 struct lookup {
@@ -67,16 +68,23 @@ static void add_user(struct lookup *lookup, struct store_txn *txn,
 static enum err take_recipient(struct lookup *lookup, struct store_txn *txn,
 			       const struct recipient *recipient)
 {
-	struct directory_walk walk;
-	struct roster_entry entry;
+	struct buf members = { 0 };
+	enum err err = ERR_NONE;
+	struct slice user;
 
-	if (recipient->alias.len == 0) {
+	if (recipient->alias.len == 0)
 		add_user(lookup, txn, recipient->user.name);
-	} else {
-		roster_walk_members(&walk, txn, ROSTER_ALIAS, recipient->alias);
-		while (roster_next(&walk, &entry))
-			add_user(lookup, txn, entry.user);
-		directory_walk_end(&walk);
+	else
+		err = alias_expand(node_of(lookup)->settings, txn,
+				   recipient->alias, &members);
+	for (struct slice rest = buf_slice(&members);
+	     people_list_next(&rest, &user);)
+		add_user(lookup, txn, user);
+	buf_fini(&members);
+	if (err) {
+		note(lookup, "cluster: too many users or aliases in ",
+		     recipient->alias);
+		return ERR_UNAVAILABLE;
 	}
 	return lookup->users.len > 0 ? ERR_NONE : ERR_DISABLED;
 }
@@ -117,8 +125,13 @@ static enum err find_here(struct flow *flow, struct store_txn *txn)
 	const struct settings *settings = node_of(lookup)->settings;
 	struct directory_mailbox folder;
 	struct recipient recipient;
-	bool found = recipient_find(settings, txn, lookup->address, &recipient);
+	struct slice address = recipient_rewrite(settings, txn, lookup->address,
+						 &lookup->arena);
+	bool found = recipient_find(settings, txn, address, &recipient);
 
+	if (!slice_eq(address, lookup->address))
+		note(lookup, "cluster: the alias domain leads to ", address);
+	lookup->address = address;
 	if (!found)
 		note(lookup, "cluster: no such account or alias", SLICE_NONE);
 	else if (recipient.alias.len > 0)

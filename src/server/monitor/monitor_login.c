@@ -10,6 +10,7 @@
 #include "node/core/node_read.h"
 #include "server/login/client_login.h"
 #include "server/login/login_actor.h"
+#include "server/login/login_profile.h"
 #include "server/login/login_request.h"
 
 void monitor_login_free(struct monitor_login *attempt)
@@ -92,6 +93,9 @@ static void check_begin(struct task *task)
 	head->client.proxied = attempt->proxied;
 	login_init(&attempt->login, head, LOGIN_ROLE_USER);
 	attempt->login.elsewhere = true;
+	if (!attempt->needs_admin)
+		attempt->login.serves =
+			attempt->pop3 ? PROTOCOL_POP3 : PROTOCOL_IMAP;
 	login_check(&attempt->login, &attempt->credentials, check_done,
 		    attempt);
 }

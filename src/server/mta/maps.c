@@ -4,6 +4,7 @@
 #include "server/mta/maps.h"
 
 #include "node/core/user_names.h"
+#include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"
 
 #define NO_OWNER "*"
@@ -121,12 +122,12 @@ static bool add_address(const struct settings *settings, struct store_txn *txn,
 bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
 		     struct slice address, struct buf *value)
 {
-	struct directory_walk walk;
-	struct roster_entry member;
+	struct buf members = { 0 };
+	struct slice rest;
 	struct recipient alias;
 	struct slice local;
 	struct slice domain;
-	bool ok = true;
+	bool ok;
 
 	/* Postfix asks again without the detail, and passes that on. */
 	if (!maps_is_own_address(settings, txn, address) ||
@@ -134,11 +135,14 @@ bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
 	    alias.alias.len == 0 || alias.detail.len > 0)
 		return false;
 	names_split_user(address, &local, &domain);
-	roster_walk_members(&walk, txn, ROSTER_ALIAS, alias.alias);
-	while (ok && roster_next(&walk, &member))
-		ok = add_address(settings, txn, member.user, domain, value) ||
-		     add_address(settings, txn, member.user,
+	ok = !alias_expand(settings, txn, alias.alias, &members);
+	for (rest = buf_slice(&members); ok && rest.len > 0;) {
+		struct slice user = slice_cut(&rest, 0);
+
+		ok = add_address(settings, txn, user, domain, value) ||
+		     add_address(settings, txn, user,
 				 user_names_default_domain(settings), value);
-	directory_walk_end(&walk);
+	}
+	buf_fini(&members);
 	return ok && value->len > 0;
 }

@@ -152,15 +152,17 @@ static enum err add_route(struct flow *flow, struct store_txn *txn)
 	struct socketmap_request *request = link->request;
 	const struct settings *settings = flow->node->settings;
 	struct arena arena = { 0 };
+	struct slice address =
+		recipient_rewrite(settings, txn, request->key, &arena);
 	struct forward_route route;
 
-	forward_route_find(settings, txn, request->key, &arena, &route);
-	maps_add_route(settings, txn, &route, request->key, &request->value);
+	forward_route_find(settings, txn, address, &arena, &route);
+	maps_add_route(settings, txn, &route, address, &request->value);
 	link->probing =
 		route.home == DIRECTORY_HOME_DEFAULT && !store_txn_error(txn);
 	if (link->probing)
 		backend_probe_start(&link->probe, link->dialog.head.loop,
-				    &route.backend, request->key, probed);
+				    &route.backend, address, probed);
 	arena_fini(&arena);
 	return ERR_NONE;
 }

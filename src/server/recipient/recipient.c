@@ -7,6 +7,7 @@
 #include "base/letter_case.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
+#include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/user_lookup.h"
 #include "lmtp/idn.h"
 #include "node/core/user_names.h"
@@ -183,38 +184,99 @@ static bool find_bare(const struct lookup *lookup, struct slice local,
 static bool find_in_domain(const struct lookup *lookup, struct slice local,
 			   struct slice domain)
 {
-	/* A quoted "john@example.org"@example.net is not john@example.org. */
-	if (slice_find(local, '@') < local.len)
-		return false;
 	return find_with_domain(lookup, local, domain) ||
 	       (domain.len > 0 && find_bare(lookup, local, domain));
 }
+
+typedef bool name_finder(const struct lookup *lookup, struct slice local,
+			 struct slice domain);
 
 /*
  * A name may contain the detail separator, so the longest name wins: the whole
  * local part, then what precedes each separator from the right.
  */
-static bool find_longest(const struct lookup *lookup, struct slice address)
+static bool find_longest(const struct lookup *lookup, struct slice local,
+			 struct slice domain, name_finder *find)
 {
 	uint8_t separator = (uint8_t)lookup->settings->detail_separator;
-	struct slice local;
-	struct slice domain;
+	/* A quoted "john@example.org"@example.net is not john@example.org. */
+	size_t most = slice_find(slice_first(local, NAMES_USER_MAX), '@');
 
 	*lookup->found = (struct recipient){ .alias = SLICE_NONE };
-	names_split_user(address, &local, &domain);
-	for (size_t len = slice_first(local, NAMES_USER_MAX).len; len > 0;
-	     len--) {
+	for (size_t len = most; len > 0; len--) {
 		bool whole = len == local.len;
 
 		if (!whole && local.data[len] != separator)
 			continue;
 		lookup->found->detail =
 			whole ? SLICE_NONE : slice_from(local, len + 1);
-		if (find_in_domain(lookup, slice_first(local, len),
-				   without_root(domain)))
+		if (find(lookup, slice_first(local, len), without_root(domain)))
 			return true;
 	}
 	return false;
+}
+
+/* The alias "@domain", which is a catch-all or an alias domain. */
+static bool find_domain_alias(struct store_txn *txn, struct slice domain,
+			      struct recipient *recipient_r)
+{
+	const struct lookup lookup = { NULL, txn, true, recipient_r };
+
+	*recipient_r = (struct recipient){ .alias = SLICE_NONE };
+	return domain.len > 0 &&
+	       find_with_domain(&lookup, SLICE_NONE, without_root(domain));
+}
+
+/* The target of an alias domain; any other domain itself. */
+static struct slice follow_domain(struct store_txn *txn, struct slice domain)
+{
+	struct slice target = SLICE_NONE;
+	struct recipient found;
+
+	if (alias_domains_exist(txn) && find_domain_alias(txn, domain, &found))
+		target = alias_domain_target(txn, found.alias);
+	return target.len > 0 ? target : domain;
+}
+
+/* The same, unless the name exists in the alias domain itself. */
+static struct slice domain_for(const struct settings *settings,
+			       struct store_txn *txn, struct slice local,
+			       struct slice domain)
+{
+	struct slice target = follow_domain(txn, domain);
+	struct recipient found;
+	const struct lookup lookup = { settings, txn, true, &found };
+
+	if (slice_eq(target, domain) ||
+	    find_longest(&lookup, local, domain, find_with_domain))
+		return domain;
+	return target;
+}
+
+static bool find_address(const struct lookup *lookup, struct slice address)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(address, &local, &domain);
+	domain = domain_for(lookup->settings, lookup->txn, local, domain);
+	return find_longest(lookup, local, domain, find_in_domain);
+}
+
+struct slice recipient_rewrite(const struct settings *settings,
+			       struct store_txn *txn, struct slice address,
+			       struct arena *arena)
+{
+	struct slice local;
+	struct slice domain;
+	struct slice target;
+
+	names_split_user(address, &local, &domain);
+	target = domain_for(settings, txn, local, domain);
+	if (slice_eq(target, domain))
+		return address;
+	return slice_str(arena_printf(arena, "%.*s@%.*s", SLICE_FMT(local),
+				      SLICE_FMT(target)));
 }
 
 bool recipient_find(const struct settings *settings, struct store_txn *txn,
@@ -222,7 +284,7 @@ bool recipient_find(const struct settings *settings, struct store_txn *txn,
 {
 	const struct lookup lookup = { settings, txn, true, recipient_r };
 
-	return find_longest(&lookup, address);
+	return find_address(&lookup, address);
 }
 
 bool recipient_find_user(const struct settings *settings, struct store_txn *txn,
@@ -231,7 +293,7 @@ bool recipient_find_user(const struct settings *settings, struct store_txn *txn,
 {
 	struct recipient recipient;
 	const struct lookup lookup = { settings, txn, false, &recipient };
-	bool found = find_longest(&lookup, address);
+	bool found = find_address(&lookup, address);
 
 	*user_r = recipient.user;
 	*detail_r = recipient.detail;
@@ -241,14 +303,11 @@ bool recipient_find_user(const struct settings *settings, struct store_txn *txn,
 bool recipient_find_catch_all(struct store_txn *txn, struct slice address,
 			      struct recipient *recipient_r)
 {
-	const struct lookup lookup = { NULL, txn, true, recipient_r };
 	struct slice local;
 	struct slice domain;
 
-	*recipient_r = (struct recipient){ .alias = SLICE_NONE };
 	names_split_user(address, &local, &domain);
-	return domain.len > 0 &&
-	       find_with_domain(&lookup, SLICE_NONE, without_root(domain));
+	return find_domain_alias(txn, follow_domain(txn, domain), recipient_r);
 }
 
 /* ---- shared folders ---- */

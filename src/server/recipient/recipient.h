@@ -21,8 +21,8 @@ struct recipient {
 
 /*
  * The user or the alias that an address means. A name with the domain wins over
- * one without, and a user over an alias. The members of an alias come from
- * roster_walk_members with ROSTER_ALIAS.
+ * one without, and a user over an alias. The users of an alias come from
+ * alias_expand. It follows an alias domain.
  */
 bool recipient_find(const struct settings *settings, struct store_txn *txn,
 		    struct slice address, struct recipient *recipient_r);
@@ -31,6 +31,15 @@ bool recipient_find(const struct settings *settings, struct store_txn *txn,
 bool recipient_find_user(const struct settings *settings, struct store_txn *txn,
 			 struct slice address, struct directory_user *user_r,
 			 struct slice *detail_r);
+
+/*
+ * The address with its alias domain replaced, in `arena`. It stays as it is if
+ * a user or an alias has the name in that very domain. Outside sources, foreign
+ * backends and shared folders are looked up by the result.
+ */
+struct slice recipient_rewrite(const struct settings *settings,
+			       struct store_txn *txn, struct slice address,
+			       struct arena *arena);
 
 /* The alias "@domain" of the address. Ask only when nothing else matches. */
 bool recipient_find_catch_all(struct store_txn *txn, struct slice address,

@@ -8,6 +8,7 @@
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/foreign/route.h"
+#include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"
 #include "server/users/user_report.h"
 
@@ -169,9 +170,17 @@ static enum err explain_mailbox(struct question *q,
 
 static void explain_alias(struct question *q, struct slice alias)
 {
+	struct buf list = { 0 };
+	json_t *users = json_array();
+
+	if (alias_expand(q->settings, q->access.txn, alias, &list))
+		set(q->result, "warning", json_string(ALIAS_TOO_LARGE));
+	for (struct slice rest = buf_slice(&list); rest.len > 0;)
+		json_array_append_new(users, admin_string(slice_cut(&rest, 0)));
 	set(q->result, "alias",
 	    json_pack("{s:o, s:o}", "name", admin_string(alias), "users",
-		      user_report_members(q->access.txn, ROSTER_ALIAS, alias)));
+		      users));
+	buf_fini(&list);
 }
 
 /* For a name that is neither a user with a record nor an alias. */

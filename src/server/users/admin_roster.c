@@ -7,15 +7,19 @@
 #include "base/mem.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
+#include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/people.h"
+#include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
+#include "server/recipient/alias_expand.h"
 #include "server/users/user_report.h"
 
 struct edit {
 	enum roster_kind kind;
 	bool add;
+	bool has_links;
 	struct buf name;
 	struct buf users; /* a list of people.h */
 	size_t proposed;  /* bytes of it */
@@ -82,18 +86,70 @@ static enum err check_member(struct edit *edit, struct store_txn *txn,
 	return ERR_NOTFOUND;
 }
 
+/* `member` gets the link. False: there is no such alias or domain. */
+static bool find_link(struct admin_call *call, struct store_txn *txn,
+		      struct slice typed, struct buf *member)
+{
+	struct edit *edit = call->state;
+	struct slice target;
+
+	buf_add_octet(member, ALIAS_LINK_MARK);
+	if (edit->kind != ROSTER_ALIAS ||
+	    roster_name_prepare(ROSTER_ALIAS, typed, member, &edit->why)) {
+		buf_clear(&edit->why);
+		return false;
+	}
+	target = alias_link_target(buf_slice(member));
+	if (!edit->add)
+		return roster_sources(txn, ROSTER_ALIAS, buf_slice(&edit->name),
+				      buf_slice(member)) != 0;
+	if (slice_has_prefix(target, SLICE_LIT("@")))
+		return recipient_domain_exists(call->node->settings, txn,
+					       slice_from(target, 1));
+	return roster_exists(txn, ROSTER_ALIAS, target);
+}
+
+static bool add_link(struct admin_call *call, struct store_txn *txn,
+		     struct slice typed)
+{
+	struct edit *edit = call->state;
+	struct buf member = { 0 };
+	bool found = find_link(call, txn, typed, &member);
+
+	if (found)
+		people_list_add(&edit->users, buf_slice(&member));
+	edit->has_links |= found;
+	buf_fini(&member);
+	return found;
+}
+
 static enum err add_user(struct admin_call *call, struct store_txn *txn,
 			 struct slice typed)
 {
 	struct edit *edit = call->state;
 	struct directory_user user;
+	bool is_user =
+		user_names_resolve(call->node->settings, txn, typed, &user);
 
-	if (!user_names_resolve(call->node->settings, txn, typed, &user)) {
+	if ((!is_user || !edit->add) && add_link(call, txn, typed)) {
+		if (is_user) /* who may be a member too */
+			people_list_add(&edit->users, user.name);
+		return ERR_NONE;
+	}
+	if (edit->kind == ROSTER_ALIAS && edit->add &&
+	    slice_has_prefix(typed, SLICE_LIT("@"))) {
+		buf_printf(&edit->why,
+			   "\"%.*s\" is not a domain of this cluster; add a "
+			   "user in it, or list it in lmtp.domains",
+			   SLICE_FMT(slice_from(typed, 1)));
+		return ERR_NOTFOUND;
+	}
+	if (!is_user) {
 		buf_printf(&edit->why, "user \"%.*s\" does not exist%s",
 			   SLICE_FMT(typed),
 			   edit->kind == ROSTER_ALIAS && edit->add
 				   ? "; an alias delivers only to users of "
-				     "this cluster"
+				     "this cluster and to other aliases"
 				   : "");
 		return ERR_NOTFOUND;
 	}
@@ -155,6 +211,10 @@ static enum err collect(struct admin_call *call, struct store_txn *txn)
 
 static const char *explain_refusal(enum err err)
 {
+	if (err == ERR_CANNOT)
+		return "an alias domain is one @DOMAIN that leads to one other "
+		       "@DOMAIN; it has no catch-all, and no other alias "
+		       "domain leads to it";
 	return err == ERR_LIMIT
 		       ? "an alias has at most 100 users, a domain 100 "
 			 "administrators, and a user 500 aliases and "
@@ -165,6 +225,40 @@ static const char *explain_refusal(enum err err)
 _Static_assert(ROSTER_MEMBERS_MAX == 100 && ROSTERS_OF_USER_MAX == 500 &&
 		       GROUPS_OF_USER_MAX == 5000,
 	       "explain_refusal names the limits");
+
+/* A warning if the alias now fails, or leaves another with a dead link. */
+static json_t *check_alias(struct admin_call *call, struct store_txn *txn)
+{
+	const struct edit *edit = call->state;
+	struct slice name = buf_slice(&edit->name);
+	struct slice outer = alias_link_source(txn, name);
+	struct buf users = { 0 };
+	enum err err = alias_expand(call->node->settings, txn, name, &users);
+
+	buf_fini(&users);
+	if (err)
+		return json_string(ALIAS_TOO_LARGE);
+	if (outer.len == 0 || name.data[0] == '@' ||
+	    roster_exists(txn, ROSTER_ALIAS, name))
+		return NULL;
+	return json_sprintf("the alias \"%.*s\" still lists this name, and "
+			    "will deliver to a new alias or user that has it",
+			    SLICE_FMT(outer));
+}
+
+static void edited(struct admin_call *call)
+{
+	const struct edit *edit = call->state;
+	json_t *warning = NULL;
+	struct store_txn *txn;
+
+	if (edit->kind == ROSTER_ALIAS &&
+	    node_read_begin(call->node, 0, &txn)) {
+		warning = check_alias(call, txn);
+		store_end(&txn);
+	}
+	admin_ok(call, json_pack("{s:o*}", "warning", warning));
+}
 
 static void propose_next(struct admin_call *call)
 {
@@ -178,7 +272,7 @@ static void propose_next(struct admin_call *call)
 	};
 
 	if (rest.len == 0) {
-		admin_ok(call, NULL);
+		edited(call);
 		return;
 	}
 	for (unsigned i = 0; i < PEOPLE_LIST_MAX; i++)
@@ -204,7 +298,8 @@ static void edit_members(struct admin_call *call)
 		return;
 	if (err)
 		admin_fail(call, err, "%s", buf_cstr(&edit->why));
-	else
+	else if (!edit->has_links ||
+		 admin_has_level(call, DIRECTORY_LEVEL_ALIAS_LINKS))
 		propose_next(call);
 }
 
@@ -278,6 +373,17 @@ void admin_domain_remove(struct admin_call *call)
 
 /* ---- lists ---- */
 
+/* Adds to "aliases" of the last item. */
+static void list_link(json_t *items, struct slice target)
+{
+	json_t *item = json_array_get(items, json_array_size(items) - 1);
+
+	if (!json_object_get(item, "aliases"))
+		json_object_set_new(item, "aliases", json_array());
+	json_array_append_new(json_object_get(item, "aliases"),
+			      admin_string(target));
+}
+
 /* A page ends between two rosters. */
 static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 			 enum roster_kind kind, struct admin_page *page)
@@ -307,7 +413,10 @@ static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 		}
 		name = entry.name;
 		admin_page_visit(page, name, 0);
-		json_array_append_new(users, admin_string(entry.user));
+		if (alias_link_target(entry.user).len > 0)
+			list_link(page->items, alias_link_target(entry.user));
+		else
+			json_array_append_new(users, admin_string(entry.user));
 	}
 	directory_walk_end(&walk);
 }

@@ -8,6 +8,7 @@
 #include "cluster/directory/quota.h"
 #include "cluster/directory/roles.h"
 #include "node/core/admin_string.h"
+#include "server/admin/accounts/admin_profile.h"
 
 json_t *user_report_members(struct store_txn *txn, enum roster_kind kind,
 			    struct slice name)
@@ -93,6 +94,23 @@ static void add_history(json_t *report, struct store_txn *txn, uint64_t id)
 				    : json_null());
 }
 
+static void add_profile(json_t *report, struct store_txn *txn, uint64_t id)
+{
+	struct profile profile;
+
+	(void)profile_find(txn, id, &profile);
+	json_object_set_new(report, "full_name",
+			    profile.full_name.len > 0
+				    ? admin_string(profile.full_name)
+				    : json_null());
+	json_object_set_new(report, "protocols",
+			    admin_protocols_json(~(unsigned)profile.disabled));
+	json_object_set_new(report, "disabled_protocols",
+			    admin_protocols_json(profile.disabled));
+	json_object_set_new(report, "app_passwords",
+			    admin_app_passwords_json(txn, id));
+}
+
 static const char *password_kind(const struct directory_user *user,
 				 const struct directory_account *account)
 {
@@ -125,5 +143,6 @@ json_t *user_report(struct store_txn *txn, const struct directory_user *user)
 	json_object_set_new(report, "no_login", json_boolean(user->no_login));
 	add_home(report, txn, user);
 	add_history(report, txn, user->id);
+	add_profile(report, txn, user->id);
 	return report;
 }

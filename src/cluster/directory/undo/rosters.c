@@ -3,6 +3,7 @@
  * name last changed its meaning, so that an older membership or ACL entry is
  * not applied to a namesake. Also ROSTER_REJOIN.
  */
+#include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -103,6 +104,8 @@ enum undo_loss undo_membership_check(struct store_txn *txn,
 		return UNDO_NO_LOSS;
 	switch (entry->kind) {
 	case ROSTER_ALIAS:
+		if (roster_member_check(txn, entry, true) == ERR_CANNOT)
+			return UNDO_ALIAS_TAKEN;
 		if (roster_exists(txn, entry->kind, entry->name)
 			    ? replaced
 			    : is_new_user(txn, entry, since))
@@ -144,8 +147,8 @@ void directory_apply_roster_rejoin(struct directory_apply *a)
 		directory_roster_rejoin_decode(a->command->body, &command);
 	struct directory_user user;
 
-	if (!err && !directory_user_find(a->txn, command.entry.user, &user))
-		err = ERR_NOTFOUND;
+	if (!err)
+		err = roster_member_check(a->txn, &command.entry, true);
 	if (!err && undo_membership_check(a->txn, &command.entry,
 					  (struct undo_since){ 0 }))
 		err = ERR_LIMIT;
@@ -153,5 +156,7 @@ void directory_apply_roster_rejoin(struct directory_apply *a)
 	if (err)
 		return;
 	undo_membership_add(a, command.entry);
-	directory_event(a, DIRECTORY_EVENT_USER, user.id, command.entry.user);
+	if (directory_user_find(a->txn, command.entry.user, &user))
+		directory_event(a, DIRECTORY_EVENT_USER, user.id,
+				command.entry.user);
 }

@@ -8,6 +8,7 @@
 #include "node/core/new_folders.h"
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
+#include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
@@ -104,10 +105,15 @@ static bool may_hide(struct admin_call *call, const struct directory_user *user)
 	return true;
 }
 
-static void done(struct admin_call *call)
+static void report(struct admin_call *call)
 {
 	admin_ok(call, json_pack("{s:O*}", "warning",
 				 json_object_get(call->args, "warning")));
+}
+
+static void done(struct admin_call *call)
+{
+	admin_profile_set(call, "user set", report);
 }
 
 static void propose(struct admin_call *call)
@@ -195,6 +201,8 @@ static void set_account(struct admin_call *call)
 		admin_read_index(call, 0, assign);
 	else if (changes_account(call))
 		admin_user_name_find(call, propose);
+	else if (admin_profile_is_given(call))
+		admin_user_name_find(call, done);
 	else
 		done(call);
 }
@@ -241,7 +249,7 @@ void admin_user_set(struct admin_call *call)
 	struct slice name;
 
 	if (!admin_all_know(call, DIRECTORY_ACCOUNT_SET) ||
-	    !admin_text(call, "name", &name))
+	    !admin_text(call, "name", &name) || !admin_profile_check(call))
 		return;
 	if (is_given(call, "backend") && is_given(call, "local"))
 		admin_fail(call, ERR_INVALID,
@@ -256,12 +264,13 @@ void admin_user_set(struct admin_call *call)
 			"some nodes run an older release: upgrade them first");
 	else if (admin_quota_is_given(call))
 		admin_quota_set(call, set_all_but_quota);
-	else if (changes_state(call) || changes_account(call))
+	else if (changes_state(call) || changes_account(call) ||
+		 admin_profile_is_given(call))
 		set_all_but_quota(call);
 	else
 		admin_fail(call, ERR_INVALID,
 			   "nothing to change: give --disable, --enable, "
-			   "--login, --no-login, "
+			   "--login, --no-login, --full-name, --protocols, "
 			   "--quota, --quota-messages, --backend, --local, "
 			   "--proxy, --no-proxy, --admin or --no-admin");
 }

@@ -3,6 +3,7 @@
  */
 #include "server/admin/accounts/admin_password.h"
 
+#include "auth/app_password.h"
 #include "auth/hash.h"
 #include "node/core/node.h"
 #include "server/login/login_request.h"
@@ -19,7 +20,9 @@ static void refuse(struct admin_password *password, enum err err,
 static void make_keys(struct admin_password *password, struct slice text,
 		      const struct node *node, bool check_only)
 {
-	const char *fault = auth_password_fault(text);
+	const char *fault = app_password_has_form(text)
+				    ? "is an application password"
+				    : auth_password_fault(text);
 
 	if (fault)
 		refuse(password, ERR_INVALID, "the password", fault);

@@ -10,6 +10,7 @@
 #include "cluster/directory/rights.h"
 #include "node/core/new_folders.h"
 #include "node/core/node_read.h"
+#include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_quota.h"
@@ -69,6 +70,12 @@ static bool has_default_backend(const struct node *node)
 	return found;
 }
 
+static void report_added(struct admin_call *call)
+{
+	admin_ok(call, json_incref(json_object_get(call->args, "added")));
+}
+
+/* The result travels in the request while the profile is stored. */
 static void added(struct admin_call *call)
 {
 	struct directory_user_add_result result;
@@ -83,13 +90,19 @@ static void added(struct admin_call *call)
 		warning = "mailboxes cannot be shared with this user: in an "
 			  "access list the name means the owner of the mailbox";
 	if (directory_user_add_result(buf_slice(&call->proposal.result),
-				      &result))
+				      &result)) {
 		admin_fail(call, ERR_CORRUPT,
 			   "the command's result cannot be decoded");
-	else
-		admin_ok(call, json_pack("{s:I, s:s*}", "group",
-					 (json_int_t)result.group, "warning",
-					 warning));
+		return;
+	}
+	json_object_set_new(call->args, "added",
+			    json_pack("{s:I, s:s*}", "group",
+				      (json_int_t)result.group, "warning",
+				      warning));
+	admin_profile_set(call,
+			  "the user was added, but the full name and protocols "
+			  "are not set for",
+			  report_added);
 }
 
 static uint16_t kind_of_add(const struct admin_call *call)
@@ -123,7 +136,8 @@ static void add_named(struct admin_call *call)
 
 void admin_user_add(struct admin_call *call)
 {
-	if (admin_all_know(call, kind_of_add(call)) && user_begin(call))
+	if (admin_all_know(call, kind_of_add(call)) && user_begin(call) &&
+	    admin_profile_check(call))
 		admin_user_name_new(call, add_named);
 }
 
@@ -131,7 +145,22 @@ void admin_user_add(struct admin_call *call)
 
 static void done(struct admin_call *call)
 {
-	admin_ok(call, NULL);
+	const char *warning = NULL;
+	struct directory_user user;
+	struct store_txn *txn;
+	json_t *others = NULL;
+
+	if (node_read_begin(call->node, 0, &txn)) {
+		if (directory_user_find(txn, admin_text_or_none(call, "name"),
+					&user))
+			others = admin_app_passwords_json(txn, user.id);
+		store_end(&txn);
+	}
+	if (json_array_size(others) > 0)
+		warning = "the user's application passwords still work; see "
+			  "`murderctl app-password list`";
+	json_decref(others);
+	admin_ok(call, json_pack("{s:s*}", "warning", warning));
 }
 
 static void set(struct admin_call *call)
@@ -211,11 +240,15 @@ static json_t *user_json(const struct directory_user *user)
 
 /* These keys appear only where they are set. */
 static json_t *with_account(json_t *item, struct store_txn *txn,
-			    struct slice user)
+			    const struct directory_user *user)
 {
 	struct directory_account account;
+	struct profile profile;
 
-	directory_account_get(txn, user, &account);
+	if (profile_find(txn, user->id, &profile) && profile.full_name.len > 0)
+		json_object_set_new(item, "full_name",
+				    admin_string(profile.full_name));
+	directory_account_get(txn, user->name, &account);
 	if (account.backend.len > 0)
 		json_object_set_new(item, "backend",
 				    admin_string(account.backend));
@@ -237,7 +270,7 @@ static void list(struct admin_call *call unused_arg, struct store_txn *txn,
 		admin_page_visit(page, user.name, 0);
 		json_array_append_new(
 			page->items,
-			with_account(user_json(&user), txn, user.name));
+			with_account(user_json(&user), txn, &user));
 	}
 	directory_walk_end(&walk);
 }

@@ -1,0 +1,35 @@
+/*
+ * What a user's profile means for a login: disabled protocols, application
+ * passwords and sessions of the account page. `txn` reads the directory. Any
+ * thread.
+ */
+#ifndef SERVER_LOGIN_PROFILE_H
+#define SERVER_LOGIN_PROFILE_H
+
+#include "cluster/directory/owned/profile.h"
+
+struct login;
+struct node;
+
+/* An enum protocol; 0 for LMTP, MUPDATE and the status page. */
+uint8_t login_protocol(const struct login *login);
+
+/*
+ * `actor` logs in for the user, or is empty. A proxy passes on the user's own
+ * login, so only the user's administrators are exempt.
+ */
+bool login_protocol_is_off(const struct node *node, struct store_txn *txn,
+			   uint8_t protocol, struct slice user,
+			   struct slice actor);
+
+/* False also for a session that has ended, and for a user of a backend. */
+bool login_find_credential(const struct node *node, struct store_txn *txn,
+			   const struct directory_user *user,
+			   struct slice secret,
+			   struct credential *credential_r);
+
+/* Appends a new secret, and sets the hash and the time of `credential`. */
+void login_make_credential(const struct node *node,
+			   struct credential *credential, struct buf *secret);
+
+#endif
