@@ -161,6 +161,20 @@ These commands need no running daemon.
 *metadata list*
 	List the server's shared entries with their values.
 
+*api-token create* _name_ [*--domain* _domain_] [*--read-only*]
+	Print a new Bearer token for the REST API on *listen.api* and *listen.apis*.
+	Only its hash is stored, so it cannot be shown again. _name_ has up to 48
+	letters, digits, dots, hyphens and underscores. *--read-only* allows only GET.
+	*--domain* limits the token to the names in a domain that was added, other
+	than the *default_domain*; *domain remove* deletes such a token. Needs feature
+	level 16.
+
+*api-token list*
+	List the API tokens with their limits.
+
+*api-token revoke* _name_
+	Delete an API token. All nodes refuse it at once.
+
 ## Status and maintenance
 
 *init* [_name_] [*--replicas* _n_]

@@ -264,6 +264,9 @@ tokens are never logged.
 	Each thread logs at most 100 such lines per second;
 	*left_out* counts the suppressed lines.
 
+	The REST API logs *api_token* for a missing or wrong token, and *api_denied*
+	for a *command* that the *caller* may not run.
+
 	*source_unavailable* means that LDAP, PAM or the OAuth keys gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
 	of their users gets no account, because an alias has the name. *ldap_members*
@@ -301,7 +304,8 @@ tokens are never logged.
 
 *event=admin*
 	A *murderctl* command that changes something. Fields: *caller*, *command*,
-	*result* and the command's arguments. The caller is _unix:_ and a user id.
+	*result* and the command's arguments. The caller is _unix:_ and a user id,
+	or _api:_ and the name of a token for a request to the REST API.
 	The result is _ok_, the name of an error, or
 	_failed_ for a *reload* or *kick* that did not succeed in full.
 

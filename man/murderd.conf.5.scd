@@ -172,6 +172,14 @@ MUPDATE on "\*:3905".
 	list users, and try passwords under any address that it names. Default:
 	loopback only.
 
+*listen.api*
+	The REST API over HTTP; see *api-token* in *murderctl*(8).
+	Without TLS, tokens are accepted only where *listen.monitor* would accept a
+	password: by default, from this machine. Default: none.
+
+*listen.apis*
+	The REST API over HTTPS, with the certificate of IMAP. Default: none.
+
 *listen.monitor*
 	HTTP, for the status page, metrics, health checks and NGINX; see HTTP in
 	*murderd*(8). With the option *tls*, as in "\*:8443 tls", an address serves

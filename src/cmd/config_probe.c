@@ -272,6 +272,8 @@ static void probe_listeners(struct probe *probe)
 	probe_service(probe, "listen.lmtp", &settings->lmtp);
 	probe_service(probe, "listen.mupdate", &settings->mupdate);
 	probe_service(probe, "listen.cluster", &settings->cluster);
+	probe_service(probe, "listen.api", &settings->api);
+	probe_service(probe, "listen.apis", &settings->apis);
 	probe_service(probe, "listen.monitor", &settings->monitor);
 	probe_service(probe, "listen.auth", &settings->auth);
 	probe_service(probe, "listen.socketmap", &settings->socketmap);

@@ -69,6 +69,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/import_walk.c \
 	src/cmd/privileges.c \
 	src/cmd/privileges.h \
+	src/cmd/api/ctl_api_token.c \
 	src/cmd/upgrade/ctl_upgrade.c \
 	src/cmd/index/ctl_index.c \
 	src/cmd/queue/ctl_queue.c

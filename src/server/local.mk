@@ -30,4 +30,5 @@ include $(srcdir)/src/server/backup/local.mk
 include $(srcdir)/src/server/runtime/local.mk
 include $(srcdir)/src/server/users/local.mk
 include $(srcdir)/src/server/monitor/local.mk
+include $(srcdir)/src/server/api/local.mk
 include $(srcdir)/src/server/daemon/local.mk

@@ -34,6 +34,13 @@ test_fuzz_fuzz_uidset_unpack_SOURCES = test/fuzz/fuzz_uidset_unpack.c
 test_fuzz_fuzz_uidset_unpack_LDADD = $(BASE_STACK)
 test_fuzz_fuzz_uidset_unpack_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+# the REST API
+
+fuzz_programs += test/fuzz/fuzz_api_request
+test_fuzz_fuzz_api_request_SOURCES = test/fuzz/fuzz_api_request.c
+test_fuzz_fuzz_api_request_LDADD = $(MURDER_LIBS)
+test_fuzz_fuzz_api_request_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # backups
 
 fuzz_programs += test/fuzz/fuzz_backup

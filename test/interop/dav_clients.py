@@ -47,16 +47,6 @@ password = "{password}"
 """
 
 
-def install():
-    seal = VENV / "installed"
-    if seal.exists() and seal.read_text() == REQUIREMENTS.read_text():
-        return
-    interop.run(sys.executable, "-m", "venv", "--clear", str(VENV))
-    interop.run(str(VENV / "bin/python"), "-m", "pip", "install", "--quiet",
-                "--no-compile", "-r", str(REQUIREMENTS), timeout=200)
-    seal.write_text(REQUIREMENTS.read_text())
-
-
 def tool(name, *words, **options):
     """Away from this folder, whose modules would hide the tool's."""
     return interop.run(str(VENV / "bin/python"), "-I", str(name), *words,
@@ -210,7 +200,7 @@ def litmus_passes_what_applies():
         "propfind_d0", "propextended", "propwformed", "expect100"}, text
 
 
-install()
+interop.pip_install(VENV, REQUIREMENTS)
 with dav_site.frontend() as NODE:
     STATUS = dav.run_all(test)
 raise SystemExit(STATUS)

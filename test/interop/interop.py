@@ -31,6 +31,17 @@ def run(*words, status=0, **options):
     return done.stdout
 
 
+def pip_install(venv, requirements):
+    """Makes a virtual environment, unless it has these packages already."""
+    seal = venv / "installed"
+    if seal.exists() and seal.read_text() == requirements.read_text():
+        return
+    run(sys.executable, "-m", "venv", "--clear", str(venv))
+    run(str(venv / "bin/python"), "-m", "pip", "install", "--quiet",
+        "--no-compile", "-r", str(requirements), timeout=200)
+    seal.write_text(requirements.read_text())
+
+
 def certificate(node):
     """The self-signed certificate of a node: clients verify it."""
     return os.path.join(node.data, "tls", "cert.pem")

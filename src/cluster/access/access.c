@@ -248,18 +248,24 @@ bool access_administers(const struct access *access, struct slice mailbox)
 					 access->default_domain, access->user);
 }
 
-bool access_manages_user(const struct access *access, struct slice target)
+bool access_is_privileged(struct store_txn *txn, struct slice user)
 {
 	struct directory_account account;
 	struct directory_grant grant;
 
+	directory_account_get(txn, user, &account);
+	return account.proxy || directory_grant_find(txn, user, &grant) ||
+	       access_is_administrator(txn, user);
+}
+
+bool access_manages_user(const struct access *access, struct slice target)
+{
+	struct directory_account account;
+
 	directory_account_get(access->txn, access->user, &account);
 	if (account.admin)
 		return true;
-	directory_account_get(access->txn, target, &account);
-	return !account.proxy &&
-	       !directory_grant_find(access->txn, target, &grant) &&
-	       !access_is_administrator(access->txn, target) &&
+	return !access_is_privileged(access->txn, target) &&
 	       domain_is_administered_by(access->txn, domain_of_user(target),
 					 access->default_domain, access->user);
 }

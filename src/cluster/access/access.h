@@ -57,6 +57,9 @@ bool access_is_group(struct store_txn *txn, struct slice identifier);
 /* Does the user administer the cluster, or at least one domain? */
 bool access_is_administrator(struct store_txn *txn, struct slice user);
 
+/* Is the user an administrator or a proxy, or has it MUPDATE access? */
+bool access_is_privileged(struct store_txn *txn, struct slice user);
+
 /* Does the user administer the domain of this internal name? */
 bool access_administers(const struct access *access, struct slice mailbox);
 

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/api_token/api_token.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
@@ -378,6 +379,8 @@ static bool revokes_rights(struct slice body)
  */
 static bool keeps_size(uint16_t kind, struct slice body)
 {
+	if (kind == DIRECTORY_SETTING_PUT)
+		return api_token_is_removal(body);
 	switch (space_of(kind)) {
 	case DIRECTORY_SPACE_KEEPS:
 		return true;

@@ -3,6 +3,7 @@
  * Each refuses before it writes anything.
  */
 #include "cluster/directory/alias/alias_link.h"
+#include "cluster/directory/api_token/api_token.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -327,8 +328,10 @@ void directory_apply_domain_set(struct directory_apply *a)
 		set_sources(a, &entry, 0);
 	directory_walk_end(&walk);
 	directory_domain_row_set(a->txn, command.name, command.add);
-	if (!command.add)
+	if (!command.add) {
 		undo_roster_replaced(a, ROSTER_DOMAIN, command.name);
+		api_tokens_drop_domain(a, command.name);
+	}
 	/* The meaning of "anyone" changes in mailboxes of every domain. */
 	directory_event(a, DIRECTORY_EVENT_MANY, 0, SLICE_NONE);
 }

@@ -4,6 +4,7 @@
  * Failures are refusals, before anything is written.
  */
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/api_token/api_token.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/xref/xref.h"
@@ -17,6 +18,8 @@ void directory_apply_setting_put(struct directory_apply *a)
 	struct codec codec;
 	enum err err = directory_setting_put_decode(a->command->body, &command);
 
+	if (err == ERR_NONE)
+		err = api_token_check_put(a, &command);
 	if (err != ERR_NONE) {
 		directory_refuse(a, err);
 		return;

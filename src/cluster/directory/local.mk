@@ -68,6 +68,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/old_copy/old_copy.h \
 	src/cluster/directory/owned/owned_row.c \
 	src/cluster/directory/owned/owned_row.h \
+	src/cluster/directory/api_token/api_token.c \
+	src/cluster/directory/api_token/api_token.h \
 	src/cluster/directory/closed/closed_group.c \
 	src/cluster/directory/closed/closed_group.h \
 	src/cluster/directory/xref/xref.c \

@@ -31,6 +31,8 @@ const struct config_row config_schema[] = {
 	{ "listen.mupdate", CONFIG_LISTEN, RESTART(mupdate), NULL, NULL },
 	{ "listen.cluster", CONFIG_LISTEN, RESTART(cluster), NULL, NULL },
 	{ "listen.monitor", CONFIG_LISTEN, RESTART(monitor), NULL, NULL },
+	{ "listen.api", CONFIG_LISTEN, RESTART(api), NULL, NULL },
+	{ "listen.apis", CONFIG_LISTEN, RESTART(apis), NULL, NULL },
 	{ "listen.auth", CONFIG_LISTEN, RESTART(auth), NULL, NULL },
 	{ "listen.socketmap", CONFIG_LISTEN, RESTART(socketmap), NULL, NULL },
 	{ "listen.policy", CONFIG_LISTEN, RESTART(policy), NULL, NULL },

@@ -125,6 +125,8 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->mupdate);
 	listen_fini(&settings->cluster);
 	listen_fini(&settings->monitor);
+	listen_fini(&settings->api);
+	listen_fini(&settings->apis);
 	listen_fini(&settings->auth);
 	listen_fini(&settings->socketmap);
 	listen_fini(&settings->policy);
@@ -417,6 +419,8 @@ static void check_proxies(const struct settings *settings,
 		      arg);
 	check_proxied(settings, "listen.dav", &settings->dav, fault, arg);
 	check_proxied(settings, "listen.davs", &settings->davs, fault, arg);
+	check_proxied(settings, "listen.api", &settings->api, fault, arg);
+	check_proxied(settings, "listen.apis", &settings->apis, fault, arg);
 	check_proxied(settings, "listen.lmtp", &settings->lmtp, fault, arg);
 	check_proxied(settings, "listen.mupdate", &settings->mupdate, fault,
 		      arg);

@@ -28,7 +28,7 @@ static const struct admin_command commands[] = {
 
 /* ---- starting a call ---- */
 
-static const struct admin_command *find_command(const char *name)
+const struct admin_command *admin_command_find(const char *name)
 {
 	for (size_t i = 0; i < ARRAY_LEN(commands); i++)
 		if (strcmp(commands[i].name, name) == 0)
@@ -68,7 +68,7 @@ static void start(const struct admin_caller *caller,
 void admin_run(const struct admin_caller *caller, const char *name,
 	       json_t *args, struct admin_sink *sink)
 {
-	const struct admin_command *command = find_command(name);
+	const struct admin_command *command = admin_command_find(name);
 	const struct node *node = caller->node;
 
 	MUST(!sink->call);

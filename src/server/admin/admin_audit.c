@@ -13,24 +13,26 @@
 
 /* The most telling ones first: a line has limited room. */
 static const char *const public_args[] = {
-	"name",      "user",          "to",      "identifier", "rights",
-	"by",        "mailbox",       "folder",  "id",         "group",
-	"roles",     "zone",          "zones",   "weight",     "life",
-	"replicas",  "mode",          "server",  "servers",    "follow",
-	"drop",      "authoritative", "all",     "address",    "backend",
-	"local",     "proxy",         "admin",   "imap",       "lmtp",
-	"tls",       "default",       "disable", "enable",     "alias",
-	"users",     "pop3",          "sieve",   "script",     "label",
-	"protocols",
+	"name",      "user",           "to",      "identifier", "rights",
+	"by",        "mailbox",        "folder",  "id",         "group",
+	"roles",     "zone",           "zones",   "weight",     "life",
+	"replicas",  "mode",           "server",  "servers",    "follow",
+	"drop",      "authoritative",  "all",     "address",    "backend",
+	"local",     "proxy",          "admin",   "imap",       "lmtp",
+	"tls",       "default",        "disable", "enable",     "alias",
+	"users",     "pop3",           "sieve",   "script",     "label",
+	"protocols", "place",          "domain",  "read-only",  "login",
+	"quota",     "quota-messages",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,
-		      uint64_t serial, const struct io_addr *addr)
+		      const char *protocol, uint64_t serial,
+		      const struct io_addr *addr)
 {
-	*client = (struct client){ .protocol = "admin", .addr = *addr };
+	*client = (struct client){ .protocol = protocol, .addr = *addr };
 	(void)snprintf(client->id, sizeof(client->id),
-		       "%" PRIu32 "-%" PRIu32 "-admin%" PRIu32,
-		       node->identity.node, node_start_count(node),
+		       "%" PRIu32 "-%" PRIu32 "-%s%" PRIu32,
+		       node->identity.node, node_start_count(node), protocol,
 		       (uint32_t)serial);
 }
 

@@ -12,9 +12,10 @@
 #include "server/admin/admin_command.h"
 #include "server/conn/client.h"
 
-/* The node's admin connection number `serial` has come from `addr`. */
+/* Number `serial` of the protocol "admin" or "api" has come from `addr`. */
 void admin_audit_init(struct client *client, const struct node *node,
-		      uint64_t serial, const struct io_addr *addr);
+		      const char *protocol, uint64_t serial,
+		      const struct io_addr *addr);
 
 /*
  * Logs the request unless it only reads. Of `args` only those are logged that

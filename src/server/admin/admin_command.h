@@ -30,4 +30,7 @@ struct admin_command {
 	unsigned flags; /* enum admin_flag */
 };
 
+/* NULL: the table has no such row. */
+const struct admin_command *admin_command_find(const char *name);
+
 #endif

@@ -4,6 +4,7 @@
  */
 #include "server/admin/admin_list.h"
 
+#include "base/letter_case.h"
 #include "base/mem.h"
 
 bool admin_put_items(struct admin_call *call, const char *key, json_t *items)
@@ -45,6 +46,28 @@ void admin_list_fail(struct admin_call *call)
 			: "cannot read the directory; see `murderctl status`");
 }
 
+struct slice admin_list_after(const struct admin_call *call)
+{
+	return slice_first(admin_text_or_none(call, "after"), NAMES_USER_MAX);
+}
+
+size_t admin_list_limit(const struct admin_call *call)
+{
+	json_int_t limit =
+		json_integer_value(json_object_get(call->args, "limit"));
+
+	return limit > 0 ? (size_t)limit : SIZE_MAX;
+}
+
+bool admin_list_selects(const struct admin_call *call, struct slice name)
+{
+	struct slice wanted = admin_text_or_none(call, "domain");
+	struct slice domain;
+
+	names_split_user(name, &name, &domain);
+	return wanted.len == 0 || letter_case_eq(domain, wanted);
+}
+
 /* ---- listings of the directory ---- */
 
 struct listing {
@@ -52,6 +75,7 @@ struct listing {
 	admin_list_walk *walk;
 	struct admin_page page;
 	struct buf after;
+	size_t count; /* of the items so far */
 };
 
 enum {
@@ -73,12 +97,14 @@ static enum err walk_page(struct flow *flow)
 {
 	struct listing *listing = admin_state(flow);
 	struct store_env *env = replica_env(node_directory(flow->node));
+	size_t unsent = json_array_size(listing->page.items);
 	struct store_txn *txn;
 	enum err err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
 
 	if (err)
 		return err;
 	listing->walk(flow->owner, txn, &listing->page);
+	listing->count += json_array_size(listing->page.items) - unsent;
 	err = store_txn_error(txn);
 	store_end(&txn);
 	return err;
@@ -98,7 +124,7 @@ static struct flow_next send_page(struct flow *flow)
 		return admin_refuse(flow, flow->err,
 				    "cannot read the directory: %s",
 				    err_text(flow->err));
-	if (!page->is_full)
+	if (!page->is_full || listing->count >= admin_list_limit(flow->owner))
 		return flow_end(flow, ERR_NONE);
 	buf_clear(&listing->after);
 	buf_add_slice(&listing->after, buf_slice(&page->last));
@@ -146,6 +172,7 @@ void admin_list(struct admin_call *call, const char *key, admin_list_walk *walk)
 	listing->key = key;
 	listing->walk = walk;
 	listing->page.items = json_array();
+	listing->page.after = admin_list_after(call);
 	call->state = listing;
 	call->fini = listing_fini;
 	admin_read_index(call, 0, begin);

@@ -30,6 +30,17 @@ must_use struct flow_next admin_send_items(struct flow *flow, const char *key,
 /* Ends a listing of the directory whose steps have failed. */
 void admin_list_fail(struct admin_call *call);
 
+/*
+ * A caller that wants only a part of a listing gives some of these arguments:
+ * "after", the name before the first item; "limit", a number of items that is
+ * enough, though more may come; and "domain".
+ */
+struct slice admin_list_after(const struct admin_call *call);
+size_t admin_list_limit(const struct admin_call *call); /* or SIZE_MAX */
+
+/* Is this name of a user, an alias or a group in that domain, if any? */
+bool admin_list_selects(const struct admin_call *call, struct slice name);
+
 /* ---- listings of the directory ---- */
 
 /* What is read in one transaction. */

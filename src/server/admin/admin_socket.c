@@ -327,8 +327,8 @@ static void accept_admin(void *arg, struct io_loop *loop,
 	}
 	link = mem_zalloc(1, sizeof(*link));
 	link->socket = socket;
-	admin_audit_init(&link->client, socket->node, ++socket->accepted,
-			 io_accepted_peer(accepted));
+	admin_audit_init(&link->client, socket->node, "admin",
+			 ++socket->accepted, io_accepted_peer(accepted));
 	buf_printf(&link->caller, "unix:%lu",
 		   (unsigned long)link->client.addr.local.uid);
 	link->sink = (struct admin_sink){ .progress = send_progress,

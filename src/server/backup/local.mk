@@ -14,6 +14,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/backup/records.c \
 	src/server/backup/records.h \
 	src/server/backup/records_annotation.c \
+	src/server/backup/records_api_token.c \
 	src/server/backup/records_mailbox.c \
 	src/server/backup/records_old_copy.c \
 	src/server/backup/records_profile.c \

@@ -4,6 +4,7 @@
 #include "server/backup/records.h"
 
 #include "base/mem.h"
+#include "cluster/directory/api_token/api_token.h"
 #include "cluster/directory/closed/closed_group.h"
 #include "cluster/directory/roles.h"
 #include "cluster/plan/balance/placement_settings.h"
@@ -43,6 +44,7 @@ static void add_settings(struct store_txn *txn, json_t *records)
 	directory_setting_walk(&walk, txn);
 	while (directory_setting_next(&walk, &name, &value))
 		if (!slice_has_prefix(name, SLICE_LIT("backup.")) &&
+		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CLOSED_GROUP_SETTING)))
 			field_set_text(record_add(records, "setting", name),
@@ -154,6 +156,7 @@ void records_of_cluster(struct store_txn *txn, json_t *records)
 	records_of_shared_old_copies(txn, records);
 	records_of_domains(txn, records);
 	records_of_alias_links(txn, records);
+	records_of_api_tokens(txn, records);
 	records_of_server_annotations(txn, NULL, records);
 }
 
@@ -166,6 +169,7 @@ static const struct {
 	{ "setting", plan_setting },
 	{ "backend", plan_backend },
 	{ "domain", record_plan_domain },
+	{ "api_token", record_plan_api_token },
 	{ "user", record_plan_user },
 	{ "profile", record_plan_profile },
 	{ "app_password", record_plan_app_password },

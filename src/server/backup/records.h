@@ -131,6 +131,12 @@ record_plan record_plan_alias_link;
 record_plan record_plan_memberships;
 record_plan record_plan_login;
 
+/* ---- records_api_token.c ---- */
+
+void records_of_api_tokens(struct store_txn *txn, json_t *records);
+
+record_plan record_plan_api_token;
+
 /* ---- records_scripts.c ---- */
 
 /* The user's Sieve scripts and carried POP3 UIDLs. */

@@ -53,6 +53,15 @@ static unsigned share(uint64_t files, unsigned part, unsigned max)
 	return files < part ? 1 : (unsigned)(files / part);
 }
 
+/* Each of the HTTP services on the main loop has its own descriptors. */
+static unsigned http_files(const struct capacity *capacity,
+			   const struct settings_listen *listen)
+{
+	if (listen->count == 0)
+		return 0;
+	return capacity->monitor_files + FILES_PER_ADDRESS * listen->count;
+}
+
 static uint64_t reserve(const struct capacity *capacity, uint64_t limit)
 {
 	const struct node *node = capacity->node;
@@ -70,8 +79,9 @@ static uint64_t reserve(const struct capacity *capacity, uint64_t limit)
 	if (settings->cluster.count > 0)
 		files += PEERS_STRANGERS_MAX + PEERS_JOINS_MAX +
 			 share(limit, 32, 2 * PEERS_MAX);
-	return files + capacity->monitor_files +
-	       FILES_PER_ADDRESS * settings->monitor.count;
+	return files + http_files(capacity, &settings->monitor) +
+	       http_files(capacity, &settings->api) +
+	       http_files(capacity, &settings->apis);
 }
 
 /* A client of a foreign backend has a second connection, to that backend. */
@@ -182,10 +192,9 @@ struct capacity *capacity_new(const struct node *node)
 	capacity->node = node;
 	capacity->read_files = share(limit, 32, READ_FILES_MAX);
 	capacity->upload_files = share(limit, 64, UPLOAD_FILES_MAX);
-	if (node->settings->monitor.count > 0)
-		capacity->monitor_files =
-			MONITOR_FILES_MIN +
-			share(limit, 16, MONITOR_FILES_MAX - MONITOR_FILES_MIN);
+	capacity->monitor_files =
+		MONITOR_FILES_MIN +
+		share(limit, 16, MONITOR_FILES_MAX - MONITOR_FILES_MIN);
 	limits = budget(capacity, limit, 1);
 	capacity->connections = admission_new(&limits);
 	capacity->uploads =

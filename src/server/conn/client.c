@@ -56,9 +56,13 @@ void client_set_bye(struct client *client, const char *why)
 
 void client_log_refusal(struct server_loop *loop, struct log_event *event)
 {
-	struct client_refusals *refusals = &loop->refusals;
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(loop->io));
+	client_refusals_log(&loop->refusals,
+			    clock_mono_ms(io_loop_clock(loop->io)), event);
+}
 
+void client_refusals_log(struct client_refusals *refusals, uint64_t now_ms,
+			 struct log_event *event)
+{
 	if (now_ms - refusals->since_ms >= REFUSALS_PERIOD_MS) {
 		refusals->since_ms = now_ms;
 		refusals->logged = 0;

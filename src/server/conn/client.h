@@ -93,4 +93,8 @@ void client_set_bye(struct client *client, const char *why);
  */
 void client_log_refusal(struct server_loop *loop, struct log_event *event);
 
+/* The same outside a session loop. */
+void client_refusals_log(struct client_refusals *refusals, uint64_t now_ms,
+			 struct log_event *event);
+
 #endif

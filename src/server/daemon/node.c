@@ -20,6 +20,7 @@
 #include "node/core/node_peers.h"
 #include "node/core/room.h"
 #include "server/admin/admin.h"
+#include "server/api/api.h"
 #include "server/conn/capacity.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
@@ -198,6 +199,8 @@ static void start_failed(struct node *node)
 		admin_stop(node->server->admin);
 	if (node->server->monitor)
 		(void)monitor_drain(node->server->monitor);
+	if (node->server->api)
+		(void)api_drain(node->server->api);
 	node_groups_abandon(node);
 	io_loop_stop(node->main); /* runs what closes, waits for nothing */
 	io_loop_run(node->main);
@@ -271,6 +274,8 @@ enum err node_start(struct node *node, const struct settings *settings,
 		err = open_admin(node, why);
 	if (!err)
 		err = monitor_open(node, why);
+	if (!err)
+		err = api_open(node, why);
 	if (!err && node->serving && node->identity.ready)
 		err = node_listen(node, why);
 	if (err) {
@@ -316,6 +321,8 @@ void node_fini(struct node *node)
 		admin_close(&server->admin);
 	if (server->monitor)
 		monitor_free(&server->monitor);
+	if (server->api)
+		api_free(&server->api);
 	node_peers_free(node);
 	node_unlisten_free(node);
 	services_free(node);

@@ -13,6 +13,7 @@
 #include "node/core/remotes.h"
 #include "raft/replica/proposer.h"
 #include "server/admin/admin.h"
+#include "server/api/api.h"
 #include "server/conn/loop.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
@@ -57,6 +58,7 @@ static void drain_admin(struct timer *timer)
 	    __atomic_load_n(&node->server->uploads, __ATOMIC_SEQ_CST) > 0 ||
 	    mail_service_is_busy(node->server) || services_are_busy(node) ||
 	    reloader_is_busy(node->server->reloader) ||
+	    !api_drain(node->server->api) ||
 	    !monitor_drain(node->server->monitor)) {
 		timer_set(io_loop_timers(node->main), timer, DRAIN_MS);
 		return;

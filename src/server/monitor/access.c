@@ -84,6 +84,25 @@ static struct origin origin_of(const struct monitor_link *link,
 	return origin;
 }
 
+static bool takes_secrets(const struct settings *settings,
+			  const struct origin *origin)
+{
+	return origin->proxied.tls || origin->is_local ||
+	       settings->plain_without_tls ||
+	       (origin->is_known &&
+		settings_allow_plain(settings, &origin->client));
+}
+
+bool access_takes_secrets(const struct monitor_link *link,
+			  const struct http_request *request,
+			  struct io_addr *client_r)
+{
+	struct origin origin = origin_of(link, request);
+
+	*client_r = origin.client;
+	return takes_secrets(settings_of(link), &origin);
+}
+
 static bool needs_login(const struct settings *settings,
 			const struct origin *origin,
 			enum access_resource resource)
@@ -194,10 +213,7 @@ void access_check(struct monitor_link *link, const struct http_request *request,
 	link->granted = granted;
 	if (!needs_login(settings, &origin, resource))
 		granted(link);
-	else if (origin.proxied.tls || origin.is_local ||
-		 settings->plain_without_tls ||
-		 (origin.is_known &&
-		  settings_allow_plain(settings, &origin.client)))
+	else if (takes_secrets(settings, &origin))
 		log_in(link, request, &origin,
 		       resource == ACCESS_PAGE_DATA ? data_checked : checked);
 	else

@@ -20,4 +20,9 @@ enum access_resource {
 void access_check(struct monitor_link *link, const struct http_request *request,
 		  enum access_resource resource, monitor_link_step *granted);
 
+/* May the client send a password or token here? Also finds its address. */
+bool access_takes_secrets(const struct monitor_link *link,
+			  const struct http_request *request,
+			  struct io_addr *client_r);
+
 #endif

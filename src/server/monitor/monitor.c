@@ -12,6 +12,7 @@
 #include "server/monitor/monitor_link.h"
 #include "server/monitor/nginx_auth.h"
 #include "server/monitor/observer.h"
+#include "server/monitor/routes.h"
 
 enum err monitor_reload(struct monitor *monitor, struct buf *why)
 {
@@ -21,7 +22,8 @@ enum err monitor_reload(struct monitor *monitor, struct buf *why)
 		    : ERR_NONE;
 }
 
-enum err monitor_open(struct node *node, struct buf *why)
+struct monitor *monitor_new(struct node *node,
+			    const struct http_exchange_ops *ops)
 {
 	struct monitor *monitor = mem_zalloc(1, sizeof(*monitor));
 	unsigned files = capacity_of(node)->monitor_files;
@@ -30,32 +32,59 @@ enum err monitor_open(struct node *node, struct buf *why)
 		.connections = files / 2,
 		.per_address = files,
 	};
-	struct listen_service service = {
-		.name = "monitor",
-		.listen = &node->settings->monitor,
-		.accept = monitor_link_accept,
-		.gate = &monitor->gate,
-		.loops = &node->main,
-		.loop_count = 1,
-	};
-	enum err err;
 
-	node->server->monitor = monitor;
 	monitor->node = node;
+	monitor->ops = ops;
 	monitor->connections = admission_new(&limits);
 	atomic_store(&monitor->gate.max, files);
 	list_init(&monitor->links);
-	err = monitor_reload(monitor, why);
-	for (unsigned i = 0; i < service.listen->count && !err; i++) {
+	return monitor;
+}
+
+enum err monitor_listen(struct monitor *monitor, const char *name,
+			const struct settings_listen *listen, unsigned options,
+			struct buf *why)
+{
+	struct listen_service service = {
+		.name = name,
+		.listen = listen,
+		.accept = monitor_link_accept,
+		.gate = &monitor->gate,
+		.loops = &monitor->node->main,
+		.loop_count = 1,
+	};
+	enum err err = ERR_NONE;
+
+	for (unsigned i = 0; i < listen->count && !err; i++) {
 		monitor->addresses[i] = (struct monitor_address){
 			.monitor = monitor,
-			.options = service.listen->options[i],
+			.options = listen->options[i] | options,
 		};
 		service.arg = &monitor->addresses[i];
-		err = listen_open(node, &service, i, why,
+		err = listen_open(monitor->node, &service, i, why,
 				  &monitor->listeners[i]);
 		monitor->listener_count += !err;
 	}
+	return err;
+}
+
+static void on_head(void *owner, const struct http_request *request)
+{
+	struct monitor_link *link = owner;
+
+	http_route(link->session, monitor_routes, owner, request);
+}
+
+enum err monitor_open(struct node *node, struct buf *why)
+{
+	static const struct http_exchange_ops ops = { .head = on_head };
+	struct monitor *monitor = monitor_new(node, &ops);
+	enum err err = monitor_reload(monitor, why);
+
+	node->server->monitor = monitor;
+	if (!err)
+		err = monitor_listen(monitor, "monitor",
+				     &node->settings->monitor, 0, why);
 	if (monitor->listener_count > 0)
 		monitor->observer = observer_new(node);
 	return err;
@@ -69,7 +98,8 @@ bool monitor_drain(struct monitor *monitor)
 		return atomic_load(&monitor->gate.open) == 0 &&
 		       monitor->logins == 0;
 	monitor->closed = true;
-	observer_stop(monitor->observer);
+	if (monitor->observer)
+		observer_stop(monitor->observer);
 	for (unsigned i = 0; i < monitor->listener_count; i++)
 		io_listener_close(monitor->listeners[i]);
 	LIST_FOREACH (&monitor->links, it)

@@ -16,6 +16,7 @@
 #include "io/listener.h"
 #include "node/core/settings.h"
 
+struct http_exchange_ops;
 struct node;
 
 /* An address of listen.monitor. */
@@ -27,6 +28,7 @@ struct monitor_address {
 /* For the files of this folder. */
 struct monitor {
 	struct node *node;
+	const struct http_exchange_ops *ops; /* their owner is a monitor_link */
 	struct io_listener *listeners[SETTINGS_LISTEN_MAX];
 	struct monitor_address addresses[SETTINGS_LISTEN_MAX];
 	unsigned listener_count;
@@ -47,6 +49,15 @@ struct monitor {
 
 /* Sets server->monitor, also after an error, and opens its listeners. */
 must_use enum err monitor_open(struct node *node, struct buf *why);
+
+/* Another HTTP service of this kind, with descriptors of its own. */
+struct monitor *monitor_new(struct node *node,
+			    const struct http_exchange_ops *ops);
+
+/* Opens its listeners, once. `options` are added to those of each address. */
+must_use enum err monitor_listen(struct monitor *monitor, const char *name,
+				 const struct settings_listen *listen,
+				 unsigned options, struct buf *why);
 
 /* Reads nginx.secret_file again. After an error the old secret stays. */
 must_use enum err monitor_reload(struct monitor *monitor, struct buf *why);

@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
-#include "server/monitor/routes.h"
 
 static struct io_loop *loop_of(const struct monitor_link *link)
 {
@@ -71,14 +70,11 @@ void monitor_link_respond_text(struct monitor_link *link, unsigned status,
 				   });
 }
 
-static void on_head(void *owner, const struct http_request *request)
+void monitor_link_read(struct monitor_link *link, uint64_t max)
 {
-	struct monitor_link *link = owner;
-
-	http_route(link->session, monitor_routes, owner, request);
+	http_exchange_read(link->session, max);
+	settle_soon(link);
 }
-
-static const struct http_exchange_ops http_ops = { .head = on_head };
 
 static void on_up(struct io_stream *stream)
 {
@@ -174,7 +170,8 @@ void monitor_link_accept(void *arg, struct io_loop *loop,
 	}
 	list_append(&monitor->links, &link->link);
 	timer_init(&link->tick, on_tick);
-	link->session = http_exchange_new(&http_ops, link, io_loop_clock(loop));
+	link->session =
+		http_exchange_new(monitor->ops, link, io_loop_clock(loop));
 	link->stream = io_stream_accept(loop, accepted, tls, &stream_ops, link);
 	io_stream_set_stall(link->stream, HTTP_HEAD_MS);
 }

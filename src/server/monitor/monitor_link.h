@@ -40,6 +40,9 @@ struct monitor_link {
 void monitor_link_accept(void *arg, struct io_loop *loop,
 			 struct io_accepted *accepted);
 
+/* http_exchange_read, from a handler or later. */
+void monitor_link_read(struct monitor_link *link, uint64_t max);
+
 /* Answers the current request, from its handler or later. */
 void monitor_link_respond(struct monitor_link *link,
 			  const struct http_response *response);

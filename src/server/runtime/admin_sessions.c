@@ -148,7 +148,12 @@ static void take_page(struct survey *survey, struct asked *member,
 		return;
 	for (size_t i = 0; i < json_array_size(rows); i++) {
 		json_t *row = json_array_get(rows, i);
+		const char *user =
+			json_string_value(json_object_get(row, "user"));
 
+		if (!admin_list_selects(survey->call,
+					slice_str(user ? user : "")))
+			continue;
 		if (survey->listed == SESSIONS_LISTED_MAX) {
 			survey->truncated = true;
 		} else if (json_object_set(row, "node", member->name) == 0) {

@@ -4,6 +4,7 @@
  * All users of a request are looked up before anything is proposed. A long list
  * takes several commands; after a failure, repeating the request is safe.
  */
+#include "base/letter_case.h"
 #include "base/mem.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
@@ -384,12 +385,36 @@ static void list_link(json_t *items, struct slice target)
 			      admin_string(target));
 }
 
+/*
+ * Rosters are sorted by domain. The walk of one domain starts inside it,
+ * whatever `after` is, so its result does not depend on other domains.
+ */
+static void walk_rosters(const struct admin_call *call, struct store_txn *txn,
+			 enum roster_kind kind, struct slice after,
+			 struct directory_walk *walk)
+{
+	struct slice domain = admin_text_or_none(call, "domain");
+	struct roster_entry from = { .kind = kind, .name = after };
+	struct buf name = { 0 };
+	struct slice local;
+
+	if (domain.len > 0 && domain.len < ROSTER_NAME_MAX) {
+		names_split_user(after, &local, &after);
+		buf_add_slice(&name, slice_first(local, ROSTER_NAME_MAX - 1 -
+								domain.len));
+		buf_add_octet(&name, '@');
+		letter_case_fold(domain, &name);
+		from.name = buf_slice(&name);
+	}
+	roster_walk(walk, txn, kind, from.name.len > 0 ? &from : NULL);
+	buf_fini(&name);
+}
+
 /* A page ends between two rosters. */
 static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 			 enum roster_kind kind, struct admin_page *page)
 {
 	struct slice only = admin_text_or_none(call, "name");
-	const struct roster_entry after = { .kind = kind, .name = page->after };
 	struct slice name = SLICE_NONE;
 	struct directory_walk walk;
 	struct roster_entry entry;
@@ -398,9 +423,10 @@ static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 	if (only.len > 0)
 		roster_walk_members(&walk, txn, kind, only);
 	else
-		roster_walk(&walk, txn, kind, after.name.len ? &after : NULL);
-	while (roster_next(&walk, &entry)) {
-		if (slice_eq(entry.name, after.name))
+		walk_rosters(call, txn, kind, page->after, &walk);
+	while (roster_next(&walk, &entry) &&
+	       admin_list_selects(call, entry.name)) {
+		if (slice_eq(entry.name, page->after))
 			continue;
 		if (!slice_eq(entry.name, name)) {
 			if (page->is_full)
@@ -433,15 +459,18 @@ static void list_groups(struct admin_call *call, struct store_txn *txn,
 	list_rosters(call, txn, ROSTER_GROUP, page);
 }
 
-static void list_domains(struct admin_call *call unused_arg,
-			 struct store_txn *txn, struct admin_page *page)
+static void list_domains(struct admin_call *call, struct store_txn *txn,
+			 struct admin_page *page)
 {
+	struct slice only = admin_text_or_none(call, "domain");
 	struct directory_walk domains;
 	struct slice name;
 
 	directory_domain_walk(&domains, txn, page->after);
 	while (!page->is_full && directory_domain_next(&domains, &name)) {
 		admin_page_visit(page, name, 0);
+		if (only.len > 0 && !letter_case_eq(name, only))
+			continue;
 		json_array_append_new(
 			page->items,
 			json_pack(

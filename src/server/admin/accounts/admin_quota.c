@@ -244,6 +244,11 @@ static void default_put_messages(struct admin_call *call)
 			    default_show);
 }
 
+void admin_quota_default_show(struct admin_call *call)
+{
+	admin_read_index(call, 0, default_show);
+}
+
 void admin_quota_default(struct admin_call *call)
 {
 	uint64_t bytes = QUOTA_DEFAULT;
@@ -288,6 +293,7 @@ struct listing {
 	struct buf after; /* the batch's last user; empty: no batch follows */
 	size_t at;        /* the first row of the next request */
 	size_t formatted;
+	size_t listed; /* in all batches */
 	struct group_probe probe;
 	uint64_t roots[MAILGROUP_USAGE_ROOTS_MAX];
 	struct mailgroup_usage usages[MAILGROUP_USAGE_ROOTS_MAX];
@@ -349,6 +355,7 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 	struct directory_walk walk;
 	struct directory_user user;
 	size_t visited = 0;
+	bool is_full = false;
 
 	if (name.data) {
 		if (directory_user_find(txn, name, &user))
@@ -356,12 +363,16 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 		return ERR_NONE;
 	}
 	directory_user_walk(&walk, txn, buf_slice(&listing->after));
-	for (; visited < BATCH_USERS_MAX && directory_user_next(&walk, &user);
-	     visited++)
-		if (user.mailboxes > 0)
+	while (!is_full && directory_user_next(&walk, &user)) {
+		if (user.mailboxes > 0 &&
+		    admin_list_selects(flow->owner, user.name))
 			add_row(listing, txn, &user);
+		is_full = ++visited == BATCH_USERS_MAX ||
+			  (listing->over_percent == 0 &&
+			   listing->count == admin_list_limit(flow->owner));
+	}
 	buf_clear(&listing->after);
-	if (visited == BATCH_USERS_MAX)
+	if (is_full)
 		buf_add_slice(&listing->after, user.name);
 	directory_walk_end(&walk);
 	return ERR_NONE;
@@ -481,9 +492,10 @@ static enum err format_rows(struct flow *flow)
 		uint64_t percent = percent_used(row->usage, row->limits);
 
 		listing->unknown += !row->known;
-		if (!row->known || percent >= listing->over_percent)
-			json_array_append_new(listing->users,
-					      row_json(row, percent));
+		if (row->known && percent < listing->over_percent)
+			continue;
+		listing->listed++;
+		json_array_append_new(listing->users, row_json(row, percent));
 	}
 	return ERR_NONE;
 }
@@ -498,7 +510,8 @@ static struct flow_next send_page(struct flow *flow)
 	struct listing *listing = admin_state(flow);
 	bool ends_batch = listing->formatted == listing->count;
 
-	if (ends_batch && listing->after.len == 0)
+	if ((ends_batch && listing->after.len == 0) ||
+	    listing->listed >= admin_list_limit(flow->owner))
 		return flow_end(flow, ERR_NONE);
 	return admin_send_items(flow, "users", listing->users,
 				ends_batch ? COLLECT : FORMAT);
@@ -540,6 +553,7 @@ void admin_quota_list(struct admin_call *call)
 	struct slice over = admin_text_or_none(call, "over");
 
 	listing->users = json_array();
+	buf_add_slice(&listing->after, admin_list_after(call));
 	call->state = listing;
 	call->fini = listing_fini;
 	if (slice_has_suffix(over, SLICE_LIT("%")))

@@ -259,7 +259,7 @@ static json_t *with_account(json_t *item, struct store_txn *txn,
 	return item;
 }
 
-static void list(struct admin_call *call unused_arg, struct store_txn *txn,
+static void list(struct admin_call *call, struct store_txn *txn,
 		 struct admin_page *page)
 {
 	struct directory_walk walk;
@@ -268,6 +268,8 @@ static void list(struct admin_call *call unused_arg, struct store_txn *txn,
 	directory_user_walk(&walk, txn, page->after);
 	while (!page->is_full && directory_user_next(&walk, &user)) {
 		admin_page_visit(page, user.name, 0);
+		if (!admin_list_selects(call, user.name))
+			continue;
 		json_array_append_new(
 			page->items,
 			with_account(user_json(&user), txn, &user));

@@ -1,0 +1,147 @@
+/*
+ * The routes of the REST API. Each exposes one command of admin_commands.def,
+ * and lists the arguments that a client may give and the keys of the result
+ * that it gets. Nothing else passes. The checks of input, the limits of a
+ * domain's token and openapi.json are all derived from these lists.
+ */
+#ifndef SERVER_API_ROUTE_H
+#define SERVER_API_ROUTE_H
+
+#include "base/buf.h"
+
+#define API_PREFIX "/api/v1"
+
+#define API_INPUTS_MAX 16    /* of a route, wherever they are given */
+#define API_TEXT_MAX 1024    /* bytes of a string, by default */
+#define API_ARRAY_MAX 1000   /* items of an array in a request */
+#define API_PAGE_DEFAULT 100 /* items of a list in one response */
+#define API_PAGE_MAX 1000
+#define API_NUMBER_MAX ((1ULL << 53) - 1) /* exact in every JSON library */
+
+enum api_type {
+	API_TEXT,
+	API_SCRIPT, /* text that the command has in base64 */
+
+	/* A domain's token can give and see only those of its domain. */
+	API_DOMAIN,
+	API_NAME,    /* of a user, an alias or a group */
+	API_ACCOUNT, /* of the user on whom the command acts */
+
+	API_BOOL, /* the argument is "yes" or "no" */
+	API_FLAG, /* true gives the argument `key`, false `opposite` or none */
+	API_NUMBER,
+	API_QUOTA_BYTES, /* a number, or one of `choices` */
+	API_QUOTA_COUNT,
+	API_ANY, /* only in results */
+};
+
+enum api_field_flag {
+	API_REQUIRED = 1 << 0,
+	API_ONE_OF = 1 << 1,  /* exactly one field with this flag is required */
+	API_ARRAY = 1 << 2,   /* in a path: the argument is an array of one */
+	API_NULL = 1 << 3,    /* the result may have null */
+	API_CLUSTER = 1 << 4, /* not for the token of a domain */
+	API_EMPTY = 1 << 5,   /* it may be "" or 0 */
+};
+
+/* A list of fields ends with a zeroed one. */
+struct api_field {
+	const char *name;
+	enum api_type type;
+	unsigned flags; /* enum api_field_flag */
+	const char *help;
+	const char *key;      /* as the command has it; NULL: `name` */
+	const char *opposite; /* of an API_FLAG */
+	const char *choices;  /* the valid strings, separated by spaces */
+	uint64_t max;         /* bytes or value; 0: by its type */
+};
+
+enum api_route_flag {
+	/* Open to a domain's token. Its names must cover all that it touches.
+	 */
+	API_FOR_DOMAINS = 1 << 0,
+	API_CREATES = 1 << 1,   /* the status is 201 */
+	API_BY_DOMAIN = 1 << 2, /* a list that takes the parameter "domain" */
+	API_UNSORTED = 1 << 3,  /* a list whose command does no paging */
+	API_SINGLE = 1 << 4,    /* the result is the list's only item */
+};
+
+struct api_route {
+	const char *id;      /* the operationId */
+	const char *method;  /* GET exactly if the command only reads */
+	const char *path;    /* after API_PREFIX: "/users/{user}" */
+	const char *command; /* in admin_commands.def */
+	unsigned flags;      /* enum api_route_flag */
+	const char *summary;
+	const struct api_field *in;  /* the query of a GET, else the body */
+	const struct api_field *out; /* may be NULL, as may the others */
+	const char *list;            /* the key of the result's long array */
+	/* Its items. The first field is the cursor. */
+	const struct api_field *item;
+	const char *fails_if; /* a count of unreachable nodes in the result */
+};
+
+/* The last row has no id. */
+extern const struct api_route api_routes[];
+
+/* The variables of all paths. */
+extern const struct api_field api_path_fields[];
+
+struct api_input {
+	const struct api_field *field;
+	enum {
+		API_IN_PATH,
+		API_IN_QUERY,
+		API_IN_BODY
+	} where;
+};
+
+/* Those of the path are first, in their order. */
+struct api_inputs {
+	struct api_input at[API_INPUTS_MAX];
+	size_t count;
+};
+
+/* Everything that a client may give to the route. */
+struct api_inputs api_route_inputs(const struct api_route *route);
+
+/* NULL: there is none, and the methods of the path are appended to `allow`. */
+const struct api_route *api_route_find(struct slice method, struct slice path,
+				       struct buf *allow);
+
+/* The longest string or the largest number that the field takes. */
+uint64_t api_field_max(const struct api_field *field);
+
+static inline const char *api_field_key(const struct api_field *field)
+{
+	return field->key ? field->key : field->name;
+}
+
+static inline bool api_field_has_domain(const struct api_field *field)
+{
+	return field->type == API_DOMAIN || field->type == API_NAME ||
+	       field->type == API_ACCOUNT;
+}
+
+static inline bool api_field_is_numeric(const struct api_field *field)
+{
+	return field->type == API_NUMBER || field->type == API_QUOTA_BYTES ||
+	       field->type == API_QUOTA_COUNT;
+}
+
+static inline bool api_route_only_reads(const struct api_route *route)
+{
+	return strcmp(route->method, "GET") == 0;
+}
+
+static inline bool api_route_has_body(const struct api_route *route)
+{
+	return route->in && !api_route_only_reads(route);
+}
+
+static inline bool api_route_is_paged(const struct api_route *route)
+{
+	return route->list && !(route->flags & API_SINGLE);
+}
+
+#endif
