@@ -20,6 +20,12 @@ static void put_list(struct buf *out, const char *key, struct slice list)
 	json_array_end(out);
 }
 
+/* In a log dump, "group" is already the key of the Raft group. */
+static const char *roster_key(enum roster_kind kind)
+{
+	return kind == ROSTER_GROUP ? "acl_group" : roster_kind_name(kind);
+}
+
 enum err describe_roster_edit(struct slice body, struct arena *arena unused_arg,
 			      struct buf *out)
 {
@@ -28,7 +34,7 @@ enum err describe_roster_edit(struct slice body, struct arena *arena unused_arg,
 
 	if (err)
 		return err;
-	json_text(out, roster_kind_name(command.kind), command.name);
+	json_text(out, roster_key(command.kind), command.name);
 	put_list(out, command.add ? "add" : "remove", command.users);
 	return ERR_NONE;
 }
@@ -148,7 +154,7 @@ enum err describe_roster_rejoin(struct slice body,
 	enum err err = directory_roster_rejoin_decode(body, &command);
 
 	if (!err)
-		json_text(out, roster_kind_name(command.entry.kind),
+		json_text(out, roster_key(command.entry.kind),
 			  command.entry.name);
 	return err;
 }
