@@ -618,6 +618,17 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Revoke one, and close its connections on all nodes. *--all* revokes all, and
 	signs the user out of the account page.
 
+*vacation set* _user_ _text_ [*--subject* _text_] [*--first-day* _date_] [*--last-day* _date_]
+	Turn on the vacation reply of the account page. The user's Sieve scripts stay as
+	they are. A _date_ is YYYY-MM-DD, in the time zone of the delivering node. Needs
+	*smtp.relay* and feature level 16.
+
+*vacation show* _user_
+	Show that reply. JSON keys: *enabled*, *subject*, *text*, *first_day*, *last_day*.
+
+*vacation off* _user_
+	Turn it off, and keep its text.
+
 *quota list* [_name_] [*--over* _percent_]
 	Show the usage and the limits of one user, or of all users with mailboxes in
 	this cluster. *--over* shows only those who have used at least _percent_ of a

@@ -302,10 +302,14 @@ tokens are never logged.
 	*reason* (*secret*, *request* or *no_frontend*), *detail*. At most one line
 	per second is logged.
 
+*event=password_change*
+	A user has set a new password on the account page. Fields: *result*, *user*.
+
 *event=admin*
 	A *murderctl* command that changes something. Fields: *caller*, *command*,
 	*result* and the command's arguments. The caller is _unix:_ and a user id,
 	or _api:_ and the name of a token for a request to the REST API.
+	For the account page it is _account:_ and the user.
 	The result is _ok_, the name of an error, or
 	_failed_ for a *reload* or *kick* that did not succeed in full.
 

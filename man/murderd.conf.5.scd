@@ -560,6 +560,21 @@ RSA or ECDSA and has an expiry. Clocks may differ by a minute.
 	Every TCP connection also gets keepalive probes after three minutes without
 	traffic.
 
+*account.page*
+	Serve the account page at _/account_ on *listen.dav* and *listen.davs*. Users
+	manage their passwords, vacation reply and deleted mail there. It needs
+	feature level 16. Default: false.
+
+*account.password_min*
+	The fewest characters of a password that is set on that page. Default: 10.
+
+*account.password_url*
+	The page links to this URL for users whose password an outside source checks.
+	Default: none.
+
+*account.session_lifetime*
+	The page signs a user out this long after the sign-in. Default: 30m.
+
 *pop3.mark_seen*
 	At the QUIT of a POP3 session, set \\Seen on the messages that it has
 	retrieved, as Dovecot does. With false they stay unread in IMAP, as in

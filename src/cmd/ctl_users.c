@@ -277,6 +277,25 @@ void ctl_print_app_passwords(const json_t *result)
 	}
 }
 
+/* ---- vacation show ---- */
+
+void ctl_print_vacation(const json_t *result)
+{
+	static const char *const lines[][2] = {
+		{ "first day:", "first_day" },
+		{ "last day:", "last_day" },
+		{ "subject:", "subject" },
+		{ "text:", "text" },
+	};
+
+	printf(LABEL "%s\n",
+	       "state:", is_true(result, "enabled") ? "on" : "off");
+	for (size_t i = 0; i < ARRAY_LEN(lines); i++)
+		if (*ctl_text(result, lines[i][1]))
+			printf(LABEL "%s\n", lines[i][0],
+			       ctl_text(result, lines[i][1]));
+}
+
 /* ---- explain ---- */
 
 static const char *reason_text(const json_t *entry)

@@ -1,10 +1,11 @@
 /*
  * Takes each request through its login and its body to its method (session.h).
  *
- * No body is read before the login has succeeded.
+ * No DAV body is read before the login has succeeded.
  */
 #include "dav/session.h"
 
+#include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "dav/request.h"
@@ -101,7 +102,7 @@ static void on_data(void *owner, struct slice data)
 {
 	struct dav_request *request = ((struct dav_session *)owner)->request;
 
-	if (request->method == DAV_PUT) {
+	if (request->method == DAV_PUT || request->is_claimed) {
 		buf_add_slice(&request->data, data);
 		return;
 	}
@@ -115,6 +116,12 @@ static void on_end(void *owner)
 {
 	struct dav_request *request = ((struct dav_session *)owner)->request;
 
+	if (request->is_claimed) {
+		request->busy = true;
+		request->port->serve(request->port, request->http,
+				     buf_slice(&request->data));
+		return;
+	}
 	if (request->parser) {
 		request->xml = xml_parser_end(request->parser);
 		if (!request->xml) {
@@ -134,7 +141,7 @@ static void on_failed(void *owner, unsigned status)
 		&request->arena, "The body is larger than %zu MiB.",
 		(is_put ? DAV_RESOURCE_MAX : XML_BODY_MAX) >> 20);
 
-	if (status != 413)
+	if (status != 413 || request->is_claimed)
 		dav_refuse(request, status, NULL);
 	else if (is_put)
 		dav_refuse_for(request, 403,
@@ -211,7 +218,12 @@ static void on_head(void *owner, const struct http_request *http)
 	       !slice_eq(http->method,
 			 slice_str(dav_method_name(request->method))))
 		request->method++;
-	if (is_well_known(request->path)) {
+	request->is_claimed =
+		session->port->claims &&
+		session->port->claims(session->port, request->path);
+	if (request->is_claimed) {
+		http_exchange_read(request->exchange, DAV_SITE_BODY_MAX);
+	} else if (is_well_known(request->path)) {
 		/* Relative, as only the client knows a proxy's host name. */
 		dav_add_field(request, "Location", SLICE_LIT(DAV_ROOT));
 		dav_reply(request, 301, NULL);
@@ -256,6 +268,8 @@ static void free_request(struct dav_session *session)
 	arena_fini(&request->arena);
 	arena_fini(&request->page);
 	arena_fini(&request->names);
+	if (request->is_claimed)
+		secret_fini(&request->data);
 	buf_fini(&request->data);
 	buf_fini(&request->body);
 	buf_fini(&request->cursor);
@@ -319,6 +333,13 @@ void dav_session_answer(struct dav_session *session)
 	else
 		request->next(request);
 	settle(session);
+}
+
+void dav_session_respond(struct dav_session *session,
+			 const struct http_response *response)
+{
+	http_exchange_respond(session->exchange, response);
+	free_request(session);
 }
 
 struct buf *dav_session_output(struct dav_session *session)

@@ -8,7 +8,9 @@
 
 #include "base/clock.h"
 #include "dav/port.h"
-#include "http/request.h"
+#include "http/response.h"
+
+#define DAV_SITE_BODY_MAX (32 * 1024) /* of a request that the port claims */
 
 /* clang-format off */
 #define DAV_METHOD_TABLE(X)                                                \
@@ -54,6 +56,13 @@ struct dav_port {
 	/* The answer comes through dav_session_answer. */
 	void (*ask)(struct dav_port *port, struct dav_ask *ask);
 	void (*ended)(struct dav_port *port, const struct dav_outcome *outcome);
+	/*
+	 * May be NULL. True: the path is not DAV. The request then goes to
+	 * `serve` without a login, which later calls dav_session_respond.
+	 */
+	bool (*claims)(struct dav_port *port, struct slice path);
+	void (*serve)(struct dav_port *port, const struct http_request *request,
+		      struct slice body);
 };
 
 /* Whether the request may change stored data. */
@@ -77,6 +86,8 @@ bool dav_session_wants_input(const struct dav_session *session);
 /* The port has filled in the answer. */
 void dav_session_logged_in(struct dav_session *session);
 void dav_session_answer(struct dav_session *session);
+void dav_session_respond(struct dav_session *session,
+			 const struct http_response *response);
 
 /* What is to be sent; the driver empties it and calls dav_session_sent. */
 struct buf *dav_session_output(struct dav_session *session);

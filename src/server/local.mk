@@ -3,6 +3,18 @@
 LIB_SERVER = src/server/libserver.a
 noinst_LIBRARIES += $(LIB_SERVER)
 src_server_libserver_a_SOURCES =
+nodist_src_server_libserver_a_SOURCES =
+
+# A recipe that turns the files of a web page into the arrays that $name.h
+# declares.
+embed_files = $(MKDIR_P) $(@D) && { \
+	printf '\043include "%s.h"\n' "$(@D:src/%=%)/$$name"; \
+	for file in $^; do \
+		suffix=$$(echo "$$file" | sed 's/.*[.]//'); \
+		echo "const unsigned char $${name}_file_$${suffix}[] = {"; \
+		od -An -v -tu1 "$$file" | sed 's/[0-9][0-9]*/&,/g'; \
+		echo '0 };'; \
+	done; } >$@.new && mv $@.new $@
 
 include $(srcdir)/src/server/outbound/local.mk
 include $(srcdir)/src/server/conn/local.mk
@@ -29,6 +41,7 @@ include $(srcdir)/src/server/admin/local.mk
 include $(srcdir)/src/server/backup/local.mk
 include $(srcdir)/src/server/runtime/local.mk
 include $(srcdir)/src/server/users/local.mk
+include $(srcdir)/src/server/account/local.mk
 include $(srcdir)/src/server/monitor/local.mk
 include $(srcdir)/src/server/api/local.mk
 include $(srcdir)/src/server/daemon/local.mk

@@ -358,6 +358,17 @@ static bool run_stage(struct sieve_run *run, const struct sieve_script *script)
 	return true;
 }
 
+static void run_epilogue(struct sieve_run *run)
+{
+	size_t count = sieve_action_count(run);
+
+	if (run->env->epilogue == NULL || !sieve_running(run) ||
+	    count >= SIEVE_ACTIONS_MAX)
+		return;
+	(void)run_stage(run, run->env->epilogue);
+	run->result->epilogue_replies = sieve_action_count(run) > count;
+}
+
 static void finish(struct sieve_run *run)
 {
 	struct sieve_result *result = run->result;
@@ -407,6 +418,7 @@ enum err sieve_run(struct sieve_script *const *scripts, size_t count,
 	}
 	if (kept)
 		sieve_final_keep(&run);
+	run_epilogue(&run);
 	finish(&run);
 	return run.err;
 }

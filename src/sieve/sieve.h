@@ -199,6 +199,12 @@ struct sieve_env {
 	struct slice separators;      /* of user+detail; empty: "+" */
 	unsigned redirects_max;       /* 0 makes "redirect" an error */
 
+	/*
+	 * Runs after all scripts, even if the message is no longer kept. Its
+	 * only action may be "vacation". NULL: none.
+	 */
+	const struct sieve_script *epilogue;
+
 	struct slice hostname; /* for "environment" */
 	struct slice version;
 	struct sieve_scanner spam;
@@ -312,6 +318,8 @@ struct sieve_result {
 
 	/* The actions may differ for another address of the same user. */
 	bool read_recipient;
+
+	bool epilogue_replies; /* the last action is from the epilogue */
 
 	/* Why "vacation" gave no action, as a static string; or NULL. */
 	const char *no_reply;

@@ -56,6 +56,8 @@ void settings_init(struct settings *settings)
 		.idle_notify_ms = 2 * MINUTE_MS,
 		.login_confirm = SETTINGS_CONFIRM_AUTO,
 		.login_delay_ms = 2000,
+		.account_password_min = 10,
+		.account_session_ms = 30 * 60 * 1000,
 		.login_remember_ms = 10 * MINUTE_MS,
 		/* some clients try one password with three mechanisms */
 		.login_failures_per_connection = 4,
@@ -169,6 +171,7 @@ void settings_fini(struct settings *settings)
 	mem_free(settings->master_user);
 	mem_free(settings->master_password_file);
 	mem_free(settings->others_prefix);
+	mem_free(settings->account_password_url);
 	mem_free(settings->shared_prefix);
 	*settings = (struct settings){ 0 };
 }
@@ -463,6 +466,17 @@ static void check_master(const struct settings *settings,
 }
 
 /* Also if the view does not use them: the setting may be turned one day. */
+static void check_account_page(const struct settings *settings,
+			       settings_fault *fault, void *arg)
+{
+	const char *url = settings->account_password_url;
+
+	if (url && !slice_has_prefix(slice_str(url), SLICE_LIT("https://")) &&
+	    !slice_has_prefix(slice_str(url), SLICE_LIT("http://")))
+		fault(arg, "account.password_url",
+		      "must start with https:// or http://");
+}
+
 void settings_check(const struct settings *settings,
 		    settings_master_check *is_master, settings_fault *fault,
 		    void *arg)
@@ -478,6 +492,7 @@ void settings_check(const struct settings *settings,
 	check_proxies(settings, fault, arg);
 	check_master(settings, is_master, fault, arg);
 	check_domains(settings, fault, arg);
+	check_account_page(settings, fault, arg);
 	login_settings_check(settings, fault, arg);
 	sieve_settings_check(settings, fault, arg);
 	event_settings_check(settings, fault, arg);

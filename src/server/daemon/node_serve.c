@@ -12,6 +12,7 @@
 #include "server/conn/capacity.h"
 #include "server/conn/listen.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/daemon/dav_sites.h"
 #include "server/dav/dav_link.h"
 #include "server/imap/imap_service.h"
 #include "server/lmtp/lmtp_service.h"

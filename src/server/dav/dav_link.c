@@ -14,6 +14,7 @@
 #include "server/dav/dav_login.h"
 #include "server/dav/dav_op.h"
 #include "server/dav/dav_principals.h"
+#include "server/dav/dav_site.h"
 
 struct dav_link {
 	struct dialog dialog;
@@ -24,6 +25,10 @@ struct dav_link {
 	struct memory_read turn; /* of that, unless it writes */
 	struct task task;
 	uint64_t began_us; /* the current request; 0: it needs no login */
+
+	const struct dav_site *sites;
+	const struct dav_site *site; /* that has claimed the current request */
+	struct dav_site_request site_request;
 };
 
 _Static_assert(DAV_METHODS == METERS_DAV_METHODS, "one meter for each method");
@@ -55,10 +60,12 @@ static bool core_wants_input(const void *session)
 	return dav_session_wants_input(session);
 }
 
-/* Without a request it is the answer to a login. */
+/* `ask` is a site's response, a request of the port, or NULL for a login. */
 static void core_answer(void *session, uint64_t now_ms unused_arg, void *ask)
 {
-	if (ask)
+	if (link_of(dav_session_port(session))->site)
+		dav_session_respond(session, ask);
+	else if (ask)
 		dav_session_answer(session);
 	else
 		dav_session_logged_in(session);
@@ -282,6 +289,51 @@ static void port_ended(struct dav_port *port, const struct dav_outcome *outcome)
 	log_request(head, outcome);
 }
 
+/* ---- sites ---- */
+
+static bool port_claims(struct dav_port *port, struct slice path)
+{
+	struct dav_link *link = link_of(port);
+	const struct settings *settings =
+		link->dialog.head.loop->node->settings;
+	const struct dav_site *site = link->sites;
+
+	while (site->has && !site->has(settings, path))
+		site++;
+	link->site = site->has ? site : NULL;
+	return link->site != NULL;
+}
+
+static void run_site(struct task *task)
+{
+	struct dav_link *link = container_of(task, struct dav_link, task);
+
+	link->site->serve(&link->site_request);
+}
+
+static void port_serve(struct dav_port *port, const struct http_request *http,
+		       struct slice body)
+{
+	struct dav_link *link = link_of(port);
+
+	link->site_request = (struct dav_site_request){
+		.gate = &link->gate,
+		.http = http,
+		.body = body,
+		.is_private = dav_gate_take_origin(&link->gate, http),
+	};
+	link->dialog.head.client.commands++;
+	task_post(link->dialog.head.loop->executor, &link->task, run_site);
+}
+
+void dav_site_respond(struct dav_site_request *request,
+		      const struct http_response *response)
+{
+	struct http_response copy = *response;
+
+	dialog_answer(request->gate->dialog, &copy);
+}
+
 /* ---- listeners ---- */
 
 void dav_service_open(struct server *server unused_arg)
@@ -289,8 +341,9 @@ void dav_service_open(struct server *server unused_arg)
 	xml_init();
 }
 
-static void accept_with(struct server *server, struct io_loop *io,
-			struct io_accepted *accepted, struct io_tls *tls)
+void dav_link_accept(struct server *server, struct io_loop *io,
+		     struct io_accepted *accepted, struct io_tls *tls,
+		     const struct dav_site *sites)
 {
 	struct server_loop *loop = server_loop_of(server, io);
 	struct dav_link *link;
@@ -304,21 +357,11 @@ static void accept_with(struct server *server, struct io_loop *io,
 		.login = port_login,
 		.ask = port_ask,
 		.ended = port_ended,
+		.claims = port_claims,
+		.serve = port_serve,
 	};
+	link->sites = sites;
 	link->turn.granted = turn_granted;
 	dav_gate_init(&link->gate, &link->dialog);
 	dialog_accept(&link->dialog, &core, loop, accepted, tls);
-}
-
-void dav_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted)
-{
-	accept_with(arg, loop, accepted, NULL);
-}
-
-void dav_accept_tls(void *arg, struct io_loop *loop,
-		    struct io_accepted *accepted)
-{
-	struct server *server = arg;
-
-	accept_with(server, loop, accepted, server->tls);
 }

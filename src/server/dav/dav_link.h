@@ -6,14 +6,16 @@
 
 #include "io/listener.h"
 
+struct dav_site;
+struct io_tls;
 struct server;
 
 /* Before the first connection. */
 void dav_service_open(struct server *server);
 
-/* For the listeners of listen.dav and listen.davs; `arg` is the server. */
-void dav_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted);
-void dav_accept_tls(void *arg, struct io_loop *loop,
-		    struct io_accepted *accepted);
+/* `tls` may be NULL. `sites` is static, and ends with a row of NULL. */
+void dav_link_accept(struct server *server, struct io_loop *io,
+		     struct io_accepted *accepted, struct io_tls *tls,
+		     const struct dav_site *sites);
 
 #endif

@@ -5,6 +5,7 @@
 #include "server/dav/dav_login.h"
 
 #include "base/mem.h"
+#include "base/pack.h"
 #include "http/sender.h"
 #include "io/network.h"
 #include "node/core/node.h"
@@ -13,16 +14,11 @@
 #include "server/login/client_login.h"
 #include "server/login/login_backend.h"
 #include "server/login/login_guard.h"
+#include "server/login/login_profile.h"
 #include "server/login/login_route.h"
 
 /* Without a majority the local replica decides, as for other logins. */
 #define REFRESH_MS 1000
-
-#define NOT_ENCRYPTED                                                       \
-	"Logins need HTTPS. A proxy that terminates TLS must be in "        \
-	"proxy.trusted_networks and send X-Forwarded-Proto: https, or use " \
-	"the "                                                              \
-	"PROXY protocol with tls_offloaded."
 
 static const struct node *node_of(const struct dav_gate *gate)
 {
@@ -94,8 +90,8 @@ static void set_address(struct dav_gate *gate, const struct io_addr *addr)
 	dialog_limits_readmit(gate->dialog);
 }
 
-/* Returns whether a password may be sent this way. */
-static bool take_origin(struct dav_gate *gate, const struct http_request *http)
+bool dav_gate_take_origin(struct dav_gate *gate,
+			  const struct http_request *http)
 {
 	struct slice scheme = http_sender_last_item(http, "X-Forwarded-Proto");
 	struct slice sender = http_sender_last_item(http, "X-Forwarded-For");
@@ -135,6 +131,8 @@ static struct slice authorization_of(const struct dav_gate *gate)
 {
 	struct slice value;
 
+	if (gate->page.waiter)
+		return buf_slice(&gate->page_key);
 	(void)http_request_field(gate->request->request, "Authorization",
 				 &value);
 	return value;
@@ -153,8 +151,13 @@ static bool read_credentials(struct dav_gate *gate,
 		credentials->password = slice_trim(value);
 		return true;
 	}
-	if (!http_sender_basic(gate->request->request, &typed, &gate->secret))
+	if (gate->page.waiter) {
+		buf_add_slice(&typed, gate->page.user);
+		buf_add_slice(&gate->secret, gate->page.secret);
+	} else if (!http_sender_basic(gate->request->request, &typed,
+				      &gate->secret)) {
 		return false;
+	}
 	credentials->wrong =
 		auth_user_prepare(buf_slice(&typed), &gate->user) != ERR_NONE;
 	if (credentials->wrong)
@@ -202,6 +205,9 @@ static struct flow_next check(struct flow *flow)
 		return flow_end(flow, ERR_NONE);
 	if (!read_credentials(gate, &credentials))
 		return flow_end(flow, ERR_AUTH);
+	gate->login.serves =
+		gate->page.waiter ? PROTOCOL_ACCOUNT : PROTOCOL_DAV;
+	gate->login.resumes = gate->page.resumes;
 	login_check(&gate->login, &credentials, checked, flow);
 	return flow_wait(CONCLUDE);
 }
@@ -244,16 +250,47 @@ static const struct flow_table table = FLOW_TABLE("a DAV login", steps);
 static void answer(struct flow *flow)
 {
 	struct dav_gate *gate = flow->owner;
+	struct flow *waiter = gate->page.waiter;
 
 	gate->request->err = flow->err;
 	gate->request->user = buf_slice(&gate->dialog->head.client.user);
 	mem_free(flow);
 	buf_fini(&gate->user);
 	secret_fini(&gate->secret);
-	dialog_answer(gate->dialog, NULL);
+	secret_fini(&gate->page_key);
+	gate->page = (struct dav_page_login){ .waiter = NULL };
+	if (waiter)
+		flow_resume(waiter, gate->request->err);
+	else
+		dialog_answer(gate->dialog, NULL);
 }
 
 /* ---- the start ---- */
+
+static void start(struct dav_gate *gate)
+{
+	struct server_loop *loop = gate->dialog->head.loop;
+	struct flow *flow = mem_zalloc(1, sizeof(*flow));
+
+	flow_init(flow, loop->node, loop->io, gate);
+	flow_start(flow, &table, answer);
+}
+
+void dav_gate_check_page(struct dav_gate *gate, struct dav_login *request,
+			 const struct dav_page_login *page)
+{
+	*request = (struct dav_login){ .err = ERR_NONE };
+	gate->request = request;
+	gate->page = *page;
+	/* No field has a line feed, so DAV cannot reuse this login. */
+	buf_add_str(&gate->page_key,
+		    page->resumes ? "session\n" : "password\n");
+	pack_bytes(&gate->page_key, page->user);
+	pack_bytes(&gate->page_key, page->secret);
+	if (!page->resumes)
+		gate->accepted_until_ms = 0;
+	start(gate);
+}
 
 bool dav_gate_check(struct dav_gate *gate, struct dav_login *request)
 {
@@ -261,19 +298,16 @@ bool dav_gate_check(struct dav_gate *gate, struct dav_login *request)
 
 	gate->request = request;
 	request->offers_bearer = login_offers_oauth(node_of(gate));
-	if (!take_origin(gate, request->request)) {
+	if (!dav_gate_take_origin(gate, request->request)) {
 		/* Without a challenge, so that no client sends its password. */
 		request->err = ERR_CANNOT;
-		request->why = NOT_ENCRYPTED;
+		request->why = DAV_NOT_ENCRYPTED;
 	} else if (authorization_of(gate).len == 0) {
 		request->err = ERR_AUTH;
 	} else if (!node_directory(loop->node)) {
 		request->err = ERR_UNAVAILABLE;
 	} else {
-		struct flow *flow = mem_zalloc(1, sizeof(*flow));
-
-		flow_init(flow, loop->node, loop->io, gate);
-		flow_start(flow, &table, answer);
+		start(gate);
 		return false;
 	}
 	return true;

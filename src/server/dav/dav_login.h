@@ -15,10 +15,27 @@
 /* Then LDAP, PAM or the token's expiry is consulted again. */
 #define DAV_LOGIN_MS 60000
 
+#define DAV_NOT_ENCRYPTED                                                   \
+	"Logins need HTTPS. A proxy that terminates TLS must be in "        \
+	"proxy.trusted_networks and send X-Forwarded-Proto: https, or use " \
+	"the PROXY protocol with tls_offloaded."
+
+struct flow;
+
+/* A login to the account page. The slices are borrowed until it ends. */
+struct dav_page_login {
+	struct slice user;
+	struct slice secret;
+	bool resumes;        /* as in struct login */
+	struct flow *waiter; /* is resumed with the error of struct dav_login */
+};
+
 struct dav_gate {
 	struct dialog *dialog;
 	struct login login;
-	struct dav_login *request; /* that is being decided */
+	struct dav_login *request;  /* that is being decided */
+	struct dav_page_login page; /* without a waiter: a DAV request */
+	struct buf page_key;        /* in place of its Authorization field */
 
 	/* the connection itself, without what a proxy's fields say */
 	struct io_addr peer;
@@ -47,5 +64,16 @@ void dav_gate_fini(struct dav_gate *gate);
  * majority.
  */
 must_use bool dav_gate_check(struct dav_gate *gate, struct dav_login *request);
+
+/*
+ * Takes the client's address from the request. Returns whether a password may
+ * be sent this way.
+ */
+must_use bool dav_gate_take_origin(struct dav_gate *gate,
+				   const struct http_request *http);
+
+/* After that has returned true. `request` only takes the answer. */
+void dav_gate_check_page(struct dav_gate *gate, struct dav_login *request,
+			 const struct dav_page_login *page);
 
 #endif

@@ -8,6 +8,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/dav_principals.c \
 	src/server/dav/dav_principals.h \
 	src/server/dav/dav_op.h \
+	src/server/dav/dav_site.h \
 	src/server/dav/op.c \
 	src/server/dav/op.h \
 	src/server/dav/op_collection.c \

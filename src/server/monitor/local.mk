@@ -21,15 +21,8 @@ src_server_libserver_a_SOURCES += \
 status_page_files = src/server/monitor/page/status.html \
 	src/server/monitor/page/status.css src/server/monitor/page/status.js
 EXTRA_DIST += $(status_page_files)
-nodist_src_server_libserver_a_SOURCES = src/server/monitor/page_files.c
+nodist_src_server_libserver_a_SOURCES += src/server/monitor/page_files.c
 CLEANFILES += src/server/monitor/page_files.c
 
 src/server/monitor/page_files.c: $(status_page_files)
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && { \
-		echo '#include "server/monitor/status_page.h"'; \
-		for file in $^; do \
-			echo "const unsigned char" \
-				"status_page_file_$${file##*.}[] = {"; \
-			od -An -v -tu1 "$$file" | sed 's/[0-9][0-9]*/&,/g'; \
-			echo '0 };'; \
-		done; } >$@.new && mv $@.new $@
+	$(AM_V_GEN)name=status_page; $(embed_files)

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "cluster/directory/owned/profile.h"
 #include "node/core/admin_string.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
@@ -83,6 +84,8 @@ static void add_row(struct page *page, const struct dialog *dialog)
 		(json_int_t)client->bytes_out);
 	size_t len;
 
+	if (client->login_protocol == PROTOCOL_ACCOUNT)
+		set_text(row, "protocol", SLICE_LIT("account"));
 	set_text(row, "user", buf_slice(&client->user));
 	set_host(row, "ip", &client->addr);
 	set_host(row, "via", &client->proxied.via);

@@ -63,12 +63,19 @@ void filing_fini(struct filing *filing)
 
 /* ---- RUN ---- */
 
+/* The vacation reply must not change which deliveries are the same. */
+static size_t scripts_action_count(const struct sieve_result *result)
+{
+	return result->action_count - result->epilogue_replies;
+}
+
 static bool only_keeps(const struct sieve_result *result)
 {
 	const struct sieve_action *action = result->actions;
 
-	return result->action_count == 1 && action->kind == SIEVE_STORE &&
-	       action->store.keep && action->store.flag_count == 0;
+	return scripts_action_count(result) == 1 &&
+	       action->kind == SIEVE_STORE && action->store.keep &&
+	       action->store.flag_count == 0;
 }
 
 static void pack_action(const struct sieve_action *action, struct buf *out)
@@ -108,7 +115,7 @@ static void add_actions_to_key(struct filing *filing)
 
 	buf_add_slice(&text, sha256_slice(&filing->key));
 	pack_bytes(&text, SLICE_LIT("actions"));
-	for (size_t i = 0; i < result->action_count; i++)
+	for (size_t i = 0; i < scripts_action_count(result); i++)
 		pack_action(&result->actions[i], &text);
 	sha256(buf_slice(&text), &filing->home_key);
 	buf_fini(&text);

@@ -1,6 +1,8 @@
 # Sieve at delivery, and the outgoing queue.
 
 src_server_libserver_a_SOURCES += \
+	src/server/sieve/away.c \
+	src/server/sieve/away.h \
 	src/server/sieve/bounce.c \
 	src/server/sieve/bounce.h \
 	src/server/sieve/downgrade.c \

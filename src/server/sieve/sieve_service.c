@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "server/sieve/away.h"
 #include "server/sieve/script_cache.h"
 
 const char *sieve_count_name(enum sieve_count what)
@@ -39,7 +40,8 @@ bool sieve_applies(const struct node *node, struct store_txn *txn,
 	struct script script;
 
 	return can_filter(node) && (site_has_chain(node) ||
-				    script_find_active(txn, user_id, &script));
+				    script_find_active(txn, user_id, &script) ||
+				    away_of(txn, user_id).enabled);
 }
 
 bool sieve_site_waits(const struct node *node)

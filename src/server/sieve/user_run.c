@@ -12,6 +12,7 @@
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
 #include "server/recipient/recipient.h"
+#include "server/sieve/away.h"
 #include "server/sieve/folders.h"
 #include "server/sieve/script_cache.h"
 #include "server/sieve/sieve_service.h"
@@ -312,6 +313,57 @@ static enum err own_script(struct user_run *run, struct sieve_script **script_r)
 	return ERR_NONE;
 }
 
+/* A reference; NULL if the user has no vacation reply (away.h). */
+static enum err away_script(const struct user_run *run,
+			    struct sieve_script **script_r)
+{
+	struct script_cache *cache = sieve_service_of(run->node)->cache;
+	const struct away away = away_of(run->txn, run->user_id);
+	struct script made = { .name = SLICE_LIT("(vacation reply)") };
+	struct sieve_error error;
+	struct buf text = { 0 };
+
+	*script_r = NULL;
+	if (!away.enabled)
+		return ERR_NONE;
+	away_add_script(&away, &text);
+	made.text = buf_slice(&text);
+	sha256(made.text, &made.hash);
+	if (run->brief)
+		*script_r = script_cache_find(cache, &made);
+	else if (script_cache_get(cache, &made, script_r, &error))
+		*script_r = NULL;
+	buf_fini(&text);
+	return run->brief && !*script_r ? ERR_BUSY : ERR_NONE;
+}
+
+/* Runs the scripts, and then the vacation reply. */
+static enum err run_chain(const struct running *r,
+			  struct sieve_script *const *chain, size_t count,
+			  struct sieve_env *env)
+{
+	struct user_run *run = r->run;
+	struct sieve_script *away;
+	enum err err = away_script(run, &away);
+
+	env->epilogue = away;
+	if (away && !env->addresses)
+		add_addresses(run, env);
+	if (is_too_many(run, env->address_count))
+		err = ERR_BUSY;
+	if (!err)
+		err = sieve_run(chain, count, &run->message, env, &run->result);
+	if (!err && run->result.epilogue_replies &&
+	    !away_is_wanted(&r->folders, &run->result)) {
+		run->result.action_count--;
+		run->result.epilogue_replies = false;
+		run->result.no_reply =
+			"the message was rejected, discarded or filed as junk";
+	}
+	sieve_script_unref(&away);
+	return err;
+}
+
 enum err user_run(struct user_run *run)
 {
 	const struct settings *settings = run->node->settings;
@@ -345,11 +397,8 @@ enum err user_run(struct user_run *run)
 		err = ERR_BUSY;
 	if (!err && (needs & (SIEVE_NEEDS_ADDRESSES | SIEVE_NEEDS_INCLUDE)))
 		add_addresses(run, &env);
-	if (is_too_many(run, env.address_count))
-		err = ERR_BUSY;
 	if (!err)
-		err = sieve_run(chain, count, &run->message, &env,
-				&run->result);
+		err = run_chain(&r, chain, count, &env);
 	sieve_script_unref(&own);
 	return store_txn_error(run->txn) ? ERR_UNAVAILABLE : err;
 }

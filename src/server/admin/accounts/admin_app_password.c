@@ -36,6 +36,9 @@ static struct job *job_load(struct admin_call *call)
 	call->fini = job_fini;
 	edit->owner.name = admin_text_or_none(call, "name");
 	edit->credential.name = admin_text_or_none(call, "label");
+	/* The account page must not outrun a reset of the user's password. */
+	edit->session = (uint64_t)json_integer_value(
+		json_object_get(call->args, "page_session"));
 	if (!admin_read(call, 0, &txn))
 		return NULL;
 	if (directory_user_find(txn, edit->owner.name, &user))
@@ -106,6 +109,10 @@ static void add(struct admin_call *call)
 			   "the label is empty; name the device or program");
 	else if (edit->credential.protocols == 0)
 		admin_fail(call, ERR_INVALID, "protocols: give at least one");
+	else if (edit->id != 0)
+		admin_fail(call, ERR_EXISTS,
+			   "the account already has one named \"%.*s\"",
+			   SLICE_FMT(edit->credential.name));
 	else if (!job->is_local)
 		admin_fail(call, ERR_CANNOT,
 			   "a foreign backend checks the passwords of user "

@@ -7,6 +7,7 @@
  * only misses the answer.
  */
 #include "cluster/access/access.h"
+#include "cluster/directory/xref/xref.h"
 #include "server/admin/admin_call.h"
 
 #include <inttypes.h>
@@ -183,16 +184,20 @@ static enum err read_intents(struct flow *flow, struct store_txn *txn)
 	struct job *job = admin_state(flow);
 	uint64_t now_ms = node_expiry_time_ms(flow->node);
 	struct directory_intent intent;
-	struct directory_walk walk;
+	struct intent_search search = {
+		.txn = txn,
+		.other_work = true,
+		.owner = admin_text_or_none(job->call, "user"),
+	};
 
-	directory_intent_walk(&walk, txn, 0);
-	while (directory_intent_next(&walk, &intent)) {
+	/* A name may be that of a folder which is only shared with the user. */
+	search.all = search.owner.len == 0 || job->name.len > 0 || job->purges;
+	while (intent_search_next(&search, &intent)) {
 		if (job->first_index)
 			count_one(job, &intent);
 		else if (directory_intent_keeps(&intent, now_ms))
 			choose_one(job, txn, &intent);
 	}
-	directory_walk_end(&walk);
 	return ERR_NONE;
 }
 

@@ -12,6 +12,7 @@
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/admin_query.h"
 #include "server/admin/mailboxes/admin_folder.h"
+#include "server/mailbox/mail_find.h"
 
 #define UNEXPUNGE_RANGES_MAX 1000 /* of --id */
 
@@ -24,7 +25,7 @@ enum action {
 struct box {
 	struct slice name;
 	uint64_t id;
-	uint64_t root;
+	struct mailgroup_target target;
 	uint32_t last;     /* later expunges are left alone; 0: not yet known */
 	uint64_t messages; /* done */
 };
@@ -33,6 +34,8 @@ struct job {
 	enum action action;
 	uint64_t since_ms;
 	struct uidset ids; /* empty: all */
+	/* Who asks on the account page; empty for an administrator. */
+	struct slice owner;
 
 	struct arena arena;
 	struct buf boxes; /* struct box */
@@ -93,12 +96,27 @@ static json_t *box_json(const struct admin_call *call, const struct box *box)
 
 /* ---- the mailboxes ---- */
 
-static void add_box(struct job *job, const struct directory_mailbox *mailbox)
+static bool is_for_owner(const struct job *job,
+			 const struct directory_mailbox *mailbox)
 {
-	struct box box = { .id = mailbox->id, .root = mailbox->root };
+	return names_is_owner(mailbox->name, job->owner) &&
+	       directory_is_served(mailbox);
+}
 
-	if (mailbox->group == 0)
+/* No quota applies if the administrator wants this mail back. */
+static void add_box(struct job *job, struct store_txn *txn,
+		    const struct directory_mailbox *mailbox)
+{
+	struct box box = {
+		.id = mailbox->id,
+		.target = { .mailbox = mailbox->id, .root = mailbox->root },
+	};
+
+	if (mailbox->group == 0 ||
+	    (job->owner.len > 0 && !is_for_owner(job, mailbox)))
 		return;
+	if (job->owner.len > 0)
+		box.target = mail_target(txn, mailbox);
 	box.name = arena_slice(&job->arena, mailbox->name);
 	job->group = mailbox->group;
 	buf_add(&job->boxes, &box, sizeof(box));
@@ -112,12 +130,12 @@ static void add_tree(struct job *job, struct store_txn *txn, struct slice user)
 
 	names_add_inbox(user, &name);
 	if (directory_mailbox_find(txn, buf_slice(&name), &mailbox))
-		add_box(job, &mailbox);
+		add_box(job, txn, &mailbox);
 	buf_add_octet(&name, '.');
 	directory_mailbox_walk(&walk, txn, buf_slice(&name), SLICE_NONE);
 	while (directory_subtree_next(&walk, &mailbox))
 		if (!names_is_collection(mailbox.name))
-			add_box(job, &mailbox);
+			add_box(job, txn, &mailbox);
 	directory_walk_end(&walk);
 	buf_fini(&name);
 }
@@ -131,7 +149,7 @@ static enum err read_boxes(struct flow *flow, struct store_txn *txn)
 	if (name.len == 0)
 		add_tree(call->state, txn, admin_text_or_none(call, "user"));
 	else if (directory_mailbox_find(txn, name, &mailbox))
-		add_box(call->state, &mailbox);
+		add_box(call->state, txn, &mailbox);
 	return ERR_NONE;
 }
 
@@ -220,7 +238,6 @@ static struct flow_next choose(struct flow *flow)
 	return flow_go(flow, job->batch.count > 0 ? PROPOSE : ADVANCE);
 }
 
-/* No quota applies: the administrator wants this mail back. */
 static struct flow_next propose(struct flow *flow)
 {
 	const struct job *job = admin_state(flow);
@@ -231,7 +248,7 @@ static struct flow_next propose(struct flow *flow)
 	};
 	const struct mailgroup_copy move = {
 		.source = purge.mailbox,
-		.target = { .mailbox = box->id, .root = box->root },
+		.target = box->target,
 		.move = true,
 		.uids = job->batch,
 		.left_out = { .flags = MAILGROUP_DELETED,
@@ -436,6 +453,8 @@ static const char *take_arguments(const struct admin_call *call,
 	if (ids.data && (uidset_parse(&job->ids, ids, UNEXPUNGE_RANGES_MAX) ||
 			 job->ids.count == 0))
 		return "--id takes ids from --list, such as 7 or 3,10:20";
+	if (json_is_true(json_object_get(call->args, "as_owner")))
+		job->owner = admin_text_or_none(call, "user");
 	job->since_ms = (uint64_t)json_integer_value(since);
 	job->action = lists    ? ACTION_LIST
 		      : purges ? ACTION_PURGE

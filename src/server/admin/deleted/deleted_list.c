@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "cluster/directory/xref/xref.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
@@ -108,12 +109,16 @@ static enum err read_items(struct flow *flow, struct store_txn *txn)
 				      : admin_text_or_none(call, "prefix");
 	uint64_t now_ms = node_expiry_time_ms(call->node);
 	struct directory_intent intent;
-	struct directory_walk walk;
 	struct listing *listing = call->state;
+	struct intent_search search = {
+		.txn = txn,
+		.after = listing->after,
+		.owner = admin_text_or_none(call, "user"),
+	};
 	unsigned visited = 0;
 
-	directory_intent_walk(&walk, txn, listing->after);
-	while (!listing->last && directory_intent_next(&walk, &intent)) {
+	search.all = search.owner.len == 0;
+	while (!listing->last && intent_search_next(&search, &intent)) {
 		json_t *item;
 
 		if (++visited == PAGE_INTENTS_MAX ||
@@ -128,7 +133,6 @@ static enum err read_items(struct flow *flow, struct store_txn *txn)
 			add_item(listing, intent, item);
 		json_decref(item);
 	}
-	directory_walk_end(&walk);
 	return ERR_NONE;
 }
 

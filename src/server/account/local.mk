@@ -1,0 +1,19 @@
+# The account page, /account on the DAV listeners.
+
+src_server_libserver_a_SOURCES += \
+	src/server/account/account_admin.c \
+	src/server/account/account_call.c src/server/account/account_call.h \
+	src/server/account/account_deleted.c \
+	src/server/account/account_password.c \
+	src/server/account/account_session.c \
+	src/server/account/account_site.c src/server/account/account_site.h \
+	src/server/account/account_views.c
+
+account_site_files = src/server/account/page/account.html \
+	src/server/account/page/account.css src/server/account/page/account.js
+EXTRA_DIST += $(account_site_files)
+nodist_src_server_libserver_a_SOURCES += src/server/account/site_files.c
+CLEANFILES += src/server/account/site_files.c
+
+src/server/account/site_files.c: $(account_site_files)
+	$(AM_V_GEN)name=account_site; $(embed_files)

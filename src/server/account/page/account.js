@@ -1,0 +1,408 @@
+// The account page. All data is inserted as text, never as markup.
+"use strict";
+
+const HOUR_MS = 3600 * 1000;
+const STORAGE_KEY = "mail-account";
+const ENDED = "Your session has ended. Sign in again.";
+const PERMISSIONS = {
+  imap: "Read mail (IMAP)",
+  smtp: "Send mail (SMTP)",
+  dav: "Use calendars and contacts",
+  sieve: "Edit filters",
+  pop3: "Download mail (POP3)",
+};
+const PROTOCOLS = {
+  imap: "IMAP",
+  smtp: "SMTP",
+  dav: "Calendars and contacts",
+  sieve: "Filters",
+  pop3: "POP3",
+  account: "Account page",
+};
+
+let login = null; // {user, session, ends_ms}
+let loginTimer = 0;
+
+// ---- elements and words ----
+
+const $ = (selector) => document.querySelector(selector);
+const valuesOf = (form) => Object.fromEntries(new FormData(form));
+
+function make(tag, properties, ...children) {
+  const element = Object.assign(document.createElement(tag), properties);
+  element.append(...children);
+  return element;
+}
+
+// A line of a list. With `verb`, it has a button that runs `action`.
+function item(title, detail, { verb, action, className = "" } = {}) {
+  const line = make("li", { className }, make("div", {},
+    make("bdi", {}, title), make("p", { className: "hint" }, detail)));
+  if (verb) {
+    const button = make("button", { ariaLabel: `${verb}: ${title}` }, verb);
+    line.append(on(button, "click", action));
+  }
+  return line;
+}
+
+function count(number, noun) {
+  return `${number.toLocaleString("en")} ${noun}${number === 1 ? "" : "s"}`;
+}
+
+function size(bytes) {
+  const units = ["bytes", "KB", "MB", "GB", "TB"];
+  const power = Math.min(4, Math.floor(Math.log2(bytes || 1) / 10));
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${units[power]}`;
+}
+
+function time(ms) {
+  return new Date(ms).toLocaleString([],
+    { dateStyle: "medium", timeStyle: "short" });
+}
+
+function period(ms) {
+  const hours = Math.floor(ms / HOUR_MS);
+  if (hours >= 48) return count(Math.floor(hours / 24), "day");
+  return hours ? count(hours, "hour") : count(Math.ceil(ms / 60000), "minute");
+}
+
+function sentence(text) {
+  return text.trim().replace(/^./, (first) => first.toUpperCase())
+    .replace(/[^.]$/, "$&.");
+}
+
+// ---- calls ----
+
+async function call(action, input = {}) {
+  const caller = login;
+  const response = await fetch(`/account/${action}`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ ...input, ...caller }),
+  }).catch(() => null);
+  const text = await response?.text().catch(() => null);
+  if (caller && caller === login && response?.status === 401) leave(ENDED, true);
+  if (caller !== login) throw new Error(ENDED);
+  if (response?.ok && text) return JSON.parse(text);
+  if (text && response.headers.get("Content-Type")?.startsWith("text/plain")) {
+    throw new Error(text);
+  }
+  throw new Error("The server did not answer. If you made a change, " +
+    "check whether it was saved.");
+}
+
+function report(section, text, failed) {
+  const status = section.querySelector("[role=status]");
+  status.classList.toggle("failed", failed);
+  status.textContent = sentence(text);
+}
+
+// Shows the text that `work` returns, or its error, in the section.
+async function run(section, work) {
+  section.ariaBusy = "true";
+  report(section, "", false);
+  try {
+    report(section, await work() ?? "", false);
+  } catch (error) {
+    report(section, error.message, true);
+  }
+  section.ariaBusy = "false";
+}
+
+function on(element, type, work) {
+  element.addEventListener(type, async (event) => {
+    const section = element.closest("section, header");
+    const status = section.querySelector("[role=status]");
+    event.preventDefault();
+    if (section.ariaBusy === "true" && type !== "change") return;
+    await run(section, () => work(element));
+    if (!status.textContent) return;
+    status.scrollIntoView({ block: "nearest" });
+    if (!element.offsetParent) { // keep the keyboard's place
+      status.tabIndex = -1;
+      status.focus();
+    }
+  });
+  return element;
+}
+
+// ---- storage, and what the account can do ----
+
+function gauge(text, used, limit) {
+  if (limit === null) return make("p", {}, text);
+  const percent = limit ? Math.floor(100 * used / limit) : 100;
+  const fill = make("div", {});
+  fill.style.width = `${Math.min(percent, 100)}%`;
+  return make("div", {}, `${text} (${percent}%)`,
+    make("div", { className: percent >= 90 ? "bar full" : "bar" }, fill));
+}
+
+function showUsage({ bytes, limit_bytes, messages, limit_messages }) {
+  if (bytes === null) throw new Error("Your usage cannot be read now.");
+  const ofBytes = limit_bytes === null ? "" : ` of ${size(limit_bytes)}`;
+  const number = limit_messages === null ? count(messages, "message") :
+    `${messages.toLocaleString("en")} of ${count(limit_messages, "message")}`;
+  $("#usage").replaceChildren(
+    gauge(`${size(bytes)}${ofBytes} used`, bytes, limit_bytes),
+    gauge(number, messages, limit_messages));
+}
+
+function showAbilities(user) {
+  const kept = (ms) => ms ? `are kept for ${period(ms)}` : "are not kept";
+  $("#password form").hidden = !user.can_change_password;
+  $("#password [name=user]").value = user.name;
+  $("#password-rule").textContent =
+    `Use at least ${count(user.password_min, "character")}.`;
+  $("#password-elsewhere").hidden = user.can_change_password;
+  if (user.password_url) {
+    Object.assign($("#password a"), { href: user.password_url, hidden: false });
+  }
+  $("#no-relay").hidden = user.can_reply;
+  $("#retention").textContent = "Look in your Trash folder first. Messages " +
+    `that are deleted for good ${kept(user.keep_messages_ms)}. ` +
+    `Folders ${kept(user.keep_folders_ms)}.`;
+  for (const [value, text] of Object.entries(PERMISSIONS)) {
+    if (!user.protocols.includes(value)) continue;
+    const box = make("input", { type: "checkbox", name: "protocols", value,
+      defaultChecked: value === "imap" || value === "smtp" });
+    $("#apps fieldset").append(make("label", { className: "choice" }, box, text));
+  }
+}
+
+async function loadAccount() {
+  const user = await call("overview");
+  $("#who h1").textContent = user.full_name ?? "Mail account";
+  showAbilities(user);
+  if (user.can_reply) {
+    run($("#vacation"), async () => showVacation(await call("vacation")));
+  }
+  run($("#apps"), loadApps);
+  run($("#deleted"), loadDeleted);
+  run($("#connections"), loadConnections);
+  showUsage(user);
+}
+
+// ---- the vacation reply ----
+
+function vacationState({ enabled, first_day, last_day }) {
+  if (!enabled) return "Off";
+  if (first_day && new Date(`${first_day}T00:00`) > Date.now()) return "Planned";
+  if (last_day && new Date(`${last_day}T24:00`) <= Date.now()) return "Ended";
+  return "On";
+}
+
+function showVacation(vacation) {
+  const form = $("#vacation form");
+  const state = vacationState(vacation);
+  for (const name of ["subject", "text", "first_day", "last_day"]) {
+    form.elements[name].value = vacation[name];
+  }
+  form.hidden = false;
+  Object.assign($("#vacation .badge"), { hidden: false, textContent: state,
+    className: state === "On" ? "badge" : "badge idle" });
+  $("#vacation .primary").textContent = vacation.enabled ? "Save" : "Turn on";
+  $("#vacation-off").hidden = !vacation.enabled;
+}
+
+async function saveVacation(form) {
+  const vacation = { ...valuesOf(form), enabled: true };
+  const state = vacationState(vacation);
+  if (state === "Ended") throw new Error("The last day has already passed.");
+  showVacation(await call("vacation-set", vacation));
+  return state === "On" ? "Your vacation reply is on." :
+    "Your vacation reply starts on the first day.";
+}
+
+async function endVacation() {
+  showVacation(await call("vacation-off"));
+  return "Your vacation reply is off.";
+}
+
+// ---- passwords ----
+
+async function changePassword(form) {
+  const { password, new_password, repeated, revoke } = valuesOf(form);
+  if (new_password !== repeated) throw new Error("The new passwords differ.");
+  await call("password", { password, new_password, revoke: Boolean(revoke) });
+  leave("Your password was changed. Sign in with the new one.", false);
+}
+
+async function loadApps() {
+  const { app_passwords } = await call("app-passwords");
+  $("#apps ul").replaceChildren(...app_passwords.map((app) => item(app.label,
+    app.protocols.map((name) => PROTOCOLS[name]).join(", ") + " · " +
+      (app.last_used ? `last used ${time(1000 * app.last_used)}` : "never used"),
+    { verb: "Revoke", action: () => revokeApp(app.label) })));
+}
+
+async function addApp(form) {
+  const label = valuesOf(form).label.trim();
+  const protocols = new FormData(form).getAll("protocols").join(",");
+  if (!protocols) throw new Error("Choose what the password is allowed to do.");
+  const { password } = await call("app-password-add", { label, protocols });
+  form.reset();
+  $("#new-secret bdi").textContent = label;
+  $("#new-secret code").textContent = password;
+  $("#new-secret").hidden = false;
+  $("#new-secret").focus();
+  await loadApps();
+}
+
+async function copySecret() {
+  getSelection().selectAllChildren($("#new-secret code"));
+  if (!navigator.clipboard) throw new Error("Copy the selected text.");
+  await navigator.clipboard.writeText($("#new-secret code").textContent);
+  return "The password was copied.";
+}
+
+async function revokeApp(label) {
+  if (!confirm(`Revoke the password of “${label}”?`)) return "";
+  await call("app-password-remove", { label });
+  if ($("#new-secret bdi").textContent === label) $("#new-secret").hidden = true;
+  await loadApps();
+  return `The password of “${label}” was revoked.`;
+}
+
+// ---- deleted mail ----
+
+// A restore that fails may have brought back a part, so the list is read anyway.
+async function restore(action, input) {
+  try {
+    return await call(action, input);
+  } finally {
+    if (login) {
+      run($("#storage"), async () => showUsage(await call("overview")));
+      await loadDeleted().catch(() => null);
+    }
+  }
+}
+
+async function restoreFolder({ id }) {
+  const { folder, incomplete } = await restore("restore-folder", { id });
+  return `The folder “${folder}” is back.` + (incomplete ?
+    " Its messages may still be arriving. Check who it is shared with." : "");
+}
+
+async function restoreMessages({ name, folder }, choice) {
+  const result = await restore("restore-messages", { mailbox: name, ...choice });
+  return `Restored ${count(result.count, "message")} to “${folder}”. ` +
+    sentence(result.warning ?? "");
+}
+
+function folderItem(folder) {
+  const content = "messages" in folder ?
+    ` with ${count(folder.messages, "message")}` : "";
+  return item(folder.folder, `Folder${content} · ${time(folder.deleted_ms)}`,
+    { className: "group", verb: "Restore", action: () => restoreFolder(folder) });
+}
+
+function mailboxItems(mailbox, since_ms) {
+  const { folder, messages, listed } = mailbox;
+  const shown = listed.length < messages ? `, ${listed.length} shown` : "";
+  return [
+    item(folder, count(messages, "deleted message") + shown, {
+      className: "group",
+      verb: "Restore all",
+      action: () => restoreMessages(mailbox, { since_ms }),
+    }),
+    ...listed.map(({ id, subject, from, expunged_ms }) => item(
+      subject || "(no subject)",
+      `${from || "Unknown sender"} · ${time(expunged_ms)}`, {
+        className: "member",
+        verb: "Restore",
+        action: () => restoreMessages(mailbox, { id }),
+      })),
+  ];
+}
+
+async function loadDeleted() {
+  const hours = $("#deleted select").value;
+  const { folders, folder_count, mailboxes, since_ms } =
+    await call("deleted", { within_ms: hours * HOUR_MS });
+  if (hours !== $("#deleted select").value) return;
+  const items = folders.map(folderItem);
+  const more = folder_count - folders.length;
+  if (more) items.push(item("", `${count(more, "older folder")} not shown`));
+  items.push(...mailboxes.flatMap((mailbox) => mailboxItems(mailbox, since_ms)));
+  if (!items.length) items.push(item("", "There is nothing to restore."));
+  $("#deleted ul").replaceChildren(...items);
+}
+
+// ---- connections ----
+
+async function loadConnections() {
+  const { connections, incomplete } = await call("connections");
+  const groups = new Map();
+  for (const { protocol, ip, tls, seconds } of connections) {
+    const title = `${PROTOCOLS[protocol] ?? protocol} from ${ip}` +
+      (tls ? "" : ", not encrypted");
+    groups.set(title, [...groups.get(title) ?? [], seconds]);
+  }
+  $("#connections ul").replaceChildren(...[...groups].sort().map(
+    ([title, ages]) => item(title, `${count(ages.length, "connection")} · ` +
+      `since ${time(Date.now() - 1000 * Math.max(...ages))}`)));
+  if (incomplete) {
+    throw new Error("A server did not answer, so the list may be incomplete.");
+  }
+}
+
+// ---- signing in and out ----
+
+// A browser may forbid storage. A reload then signs the user out.
+function withStorage(use) {
+  try {
+    return use(sessionStorage);
+  } catch {
+    return null;
+  }
+}
+
+function enter(newLogin) {
+  login = newLogin;
+  withStorage((storage) => storage.setItem(STORAGE_KEY, JSON.stringify(login)));
+  loginTimer = setTimeout(() => leave(ENDED, true), login.ends_ms - Date.now());
+  $("#welcome").hidden = true;
+  $("#account").hidden = false;
+  $("#account").replaceChildren($("#account-template").content.cloneNode(true));
+  $("#address").textContent = login.user;
+  $("#who h1").focus();
+  on($("#sign-out"), "click", signOut);
+  on($("#vacation form"), "submit", saveVacation);
+  on($("#vacation-off"), "click", endVacation);
+  on($("#password form"), "submit", changePassword);
+  on($("#apps form"), "submit", addApp);
+  on($("#copy"), "click", copySecret);
+  on($("#deleted select"), "change", loadDeleted);
+  on($("#connections button"), "click", loadConnections);
+  run($("#storage"), loadAccount);
+}
+
+function leave(text, failed) {
+  login = null;
+  withStorage((storage) => storage.removeItem(STORAGE_KEY));
+  clearTimeout(loginTimer);
+  $("#account").replaceChildren();
+  $("#account").hidden = true;
+  $("#welcome").hidden = false;
+  $("#sign-in [name=user]").focus();
+  report($("#sign-in"), text, failed);
+}
+
+async function signIn(form) {
+  const { user, password } = valuesOf(form);
+  const result = await call("sign-in", { user: user.trim(), password });
+  form.reset();
+  enter({ user: result.user, session: result.session,
+    ends_ms: Date.now() + result.lifetime_ms });
+}
+
+// The browser forgets the secret even if the server cannot be reached.
+async function signOut() {
+  await call("sign-out").catch(() => null);
+  leave("You are signed out.", false);
+}
+
+on($("#sign-in form"), "submit", signIn);
+const saved = withStorage((storage) => JSON.parse(storage.getItem(STORAGE_KEY)));
+if (saved) enter(saved);
+else leave("", false);

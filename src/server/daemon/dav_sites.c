@@ -1,0 +1,26 @@
+/*
+ * The table of sites beside CalDAV and CardDAV (server/dav/dav_site.h).
+ */
+#include "server/daemon/dav_sites.h"
+
+#include "server/account/account_site.h"
+#include "server/conn/server.h"
+#include "server/dav/dav_link.h"
+
+static const struct dav_site sites[] = {
+	{ account_site_has, account_site_serve },
+	{ NULL, NULL },
+};
+
+void dav_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted)
+{
+	dav_link_accept(arg, loop, accepted, NULL, sites);
+}
+
+void dav_accept_tls(void *arg, struct io_loop *loop,
+		    struct io_accepted *accepted)
+{
+	struct server *server = arg;
+
+	dav_link_accept(server, loop, accepted, server->tls, sites);
+}
