@@ -1622,7 +1622,8 @@ _troubles_
 	- _smtp_relay_: the relay for outgoing mail cannot be used
 	- _ldap_: an LDAP server cannot be used
 	- _pam_: the PAM service cannot be loaded, or failed at the last login
-	- _oauth_keys_: the file of OAuth keys is unreadable or has no usable key
+	- _oauth_keys_: the OAuth keys or the provider cannot be used
+	- _kerberos_: the keytab, the realm or the map file cannot be used
 	- _backend_: a foreign backend cannot be used
 	- _mupdate_master_: the outside MUPDATE master cannot be used
 	- _change_stalled_: a change of members or replicas has made no progress

@@ -267,7 +267,7 @@ tokens are never logged.
 	The REST API logs *api_token* for a missing or wrong token, and *api_denied*
 	for a *command* that the *caller* may not run.
 
-	*source_unavailable* means that LDAP, PAM or the OAuth keys gave no answer
+	*source_unavailable* means that LDAP, PAM, OAuth or Kerberos gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
 	of their users gets no account, because an alias has the name. *ldap_members*
 	means that an LDAP address has no users, or too many.
@@ -451,7 +451,7 @@ in parentheses):
 
 ACL and RIGHTS= (4314), APPENDLIMIT (7889), AUTH=PLAIN (4616), AUTH=LOGIN,
 AUTH=SCRAM-SHA-256 and -PLUS (7677), AUTH=OAUTHBEARER (7628) and AUTH=XOAUTH2 (with
-*oauth.keys_file*),
+the *oauth* settings), AUTH=GSSAPI (4752, with *kerberos.keytab*),
 BINARY (3516), CHILDREN (3348), CONDSTORE and QRESYNC (7162), CREATE-SPECIAL-USE
 and SPECIAL-USE (6154), ENABLE (5161), ESEARCH (4731), ID (2971), IDLE (2177),
 LIST-EXTENDED (5258), LIST-STATUS (5819), LITERAL+ and LITERAL- (7888), MOVE

@@ -303,7 +303,8 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 *login.mechanisms*
 	The only SASL mechanisms that IMAP, POP3, ManageSieve and *listen.auth* offer
 	and accept: a list of "PLAIN", "LOGIN", "SCRAM-SHA-256", "SCRAM-SHA-256-PLUS",
-	"OAUTHBEARER" and "XOAUTH2". The last two also need *oauth.keys_file*, and
+	"OAUTHBEARER", "XOAUTH2" and "GSSAPI". The last three also need the settings
+	of OAUTH or KERBEROS, and
 	SCRAM may need *login.always_scram*. A list with neither PLAIN nor LOGIN also
 	disables the commands LOGIN and USER. HTTP, LMTP and MUPDATE are not affected.
 	Default: an empty list, which allows all.
@@ -521,18 +522,58 @@ PAM checks the passwords of users who have none in the cluster and are not in LD
 
 # OAUTH
 
-IMAP and *listen.auth* accept OAUTHBEARER and XOAUTH2 with a JWT that is signed with
-RSA or ECDSA and has an expiry. Clocks may differ by a minute.
-
-*oauth.keys_file*
-	The provider's public keys, as a JWK set. The file is read at each login.
-	Default: none, which turns OAuth off.
+OAUTHBEARER and XOAUTH2 are accepted if *oauth.issuer*, *oauth.introspection_url*
+or *oauth.userinfo_url* is set. See _single-sign-on.md_.
 
 *oauth.issuer*
-	The exact value of the claim _iss_. Required.
+	The exact value of the claim _iss_. The URLs that are not set below are found
+	by OpenID discovery at this URL. Default: none.
 
 *oauth.audience*
-	Up to 8 values, of which the claim _aud_ must have one. Required.
+	Up to 8 values, of which the claim _aud_ must have one. Required, except with
+	*oauth.userinfo_url*.
+
+*oauth.keys_url*
+	The provider's public keys, as a JWK set, for JWTs that are signed with RSA or
+	ECDSA. Default: by discovery, unless introspection is on.
+
+*oauth.keys_file*
+	The same in a file, which is read at each login. Default: none.
+
+*oauth.keys_refresh*
+	The age at which keys are downloaded again. An unknown key or a reload causes
+	that earlier. Range: "1s" to "12h". Default: "15m".
+
+*oauth.introspection_url*
+	Check tokens at this endpoint (RFC 7662). If keys are set too, it is used only
+	for tokens that are not JWTs. Default: by discovery if *oauth.client_id* is
+	set.
+
+*oauth.client_id*
+	Murder's name at the provider. It turns on introspection. Default: none.
+
+*oauth.client_secret_file*
+	A file whose first line is the client's secret, for HTTP Basic
+	authentication. It is read at each login. Default: none.
+
+*oauth.userinfo_url*
+	Accept every token that this UserInfo endpoint accepts, whichever application
+	it was issued for. It excludes the settings above and *oauth.scope*. Default:
+	none.
+
+*oauth.ca*
+	A PEM file with the CAs of the provider. Default: those of the system.
+
+*oauth.allow_http*
+	Allow URLs without TLS to hosts other than the loopback. Default: false.
+
+*oauth.timeout*
+	Time limit for each request to the provider. Range: "100ms" to "1m". Default:
+	"5s".
+
+*oauth.require*
+	Up to 8 texts such as "groups=mail". Each claim must have that value, or be a
+	list that includes it. Default: none.
 
 *oauth.user_claim*
 	The claim with the user's name. Users must not be able to choose its value.
@@ -541,6 +582,28 @@ RSA or ECDSA and has an expiry. Clocks may differ by a minute.
 
 *oauth.scope*
 	A scope that the claim _scope_ or _scp_ must have. Default: none.
+
+# KERBEROS
+
+GSSAPI is offered, without a security layer, where a password would be accepted.
+See _single-sign-on.md_.
+
+*kerberos.keytab*
+	The keys of the services _imap_, _pop_, _sieve_, _mupdate_ and _smtp_, for any
+	host names. It is read at each login. Default: none, which turns Kerberos off.
+
+*kerberos.realm*
+	The realm in which _jane@REALM_ is the user _jane_. Default: _default_realm_
+	of _/etc/krb5.conf_.
+
+*kerberos.domain_realms*
+	Up to 8 realms in which _jane@REALM_ is the user _jane@realm_. This takes
+	precedence over *kerberos.realm*. Default: none.
+
+*kerberos.map_file*
+	Lines with a principal and the user whose account it opens; # starts a
+	comment. It is read at each login, and takes precedence over the realms.
+	Default: none.
 
 # SESSIONS
 

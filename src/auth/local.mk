@@ -14,6 +14,7 @@ src_auth_libauth_a_SOURCES = \
 	src/auth/hash_pbkdf2.c src/auth/hash_pbkdf2.h \
 	src/auth/password_doubt.c src/auth/password_doubt.h \
 	src/auth/keys.c src/auth/keys.h \
+	src/auth/principal.c src/auth/principal.h \
 	src/auth/remember.c src/auth/remember.h \
 	src/auth/server.c src/auth/server.h \
 	src/auth/throttle.c src/auth/throttle.h

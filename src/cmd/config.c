@@ -409,7 +409,7 @@ static void read_mechanisms(const struct config_reader *reader,
 			needs(reader, at,
 			      "a list of \"PLAIN\", \"LOGIN\", "
 			      "\"SCRAM-SHA-256\", \"SCRAM-SHA-256-PLUS\", "
-			      "\"OAUTHBEARER\" or \"XOAUTH2\"");
+			      "\"OAUTHBEARER\", \"XOAUTH2\" or \"GSSAPI\"");
 			return;
 		}
 		*set |= found;

@@ -324,6 +324,11 @@ void config_probe(const struct settings *settings, settings_fault *fault,
 	probe_file(&probe, "ldap.bind_password_file",
 		   settings->ldap.bind_password_file);
 	probe_file(&probe, "oauth.keys_file", settings->oauth.keys_file);
+	probe_file(&probe, "oauth.client_secret_file",
+		   settings->oauth.client_secret_file);
+	probe_file(&probe, "oauth.ca", settings->oauth.ca);
+	probe_file(&probe, "kerberos.keytab", settings->kerberos.keytab);
+	probe_file(&probe, "kerberos.map_file", settings->kerberos.map_file);
 	if (!as_root)
 		probe_listeners(&probe);
 	buf_fini(&probe.why);

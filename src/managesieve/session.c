@@ -183,9 +183,15 @@ static void run_authenticate(struct session *session)
 				  session->count > 1 ? &initial : NULL);
 }
 
+/* Cyrus's clients, which use GSSAPI, read a challenge only as a literal. */
 static void challenge(struct conversation *talk, struct slice base64)
 {
-	managesieve_add_string(&talk->out, base64, false);
+	if (auth_exchange_login(talk->exchange)->mechanism == AUTH_GSSAPI) {
+		buf_printf(&talk->out, "{%zu}\r\n", base64.len);
+		buf_add_slice(&talk->out, base64);
+	} else {
+		managesieve_add_string(&talk->out, base64, false);
+	}
 	buf_add_str(&talk->out, "\r\n");
 }
 

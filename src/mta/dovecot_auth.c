@@ -310,8 +310,9 @@ static void write_handshake(struct dovecot_auth_session *session)
 			buf_printf(
 				&session->out, "MECH\t%s\t%s\n",
 				auth_mechanism_name((enum auth_mechanism)bit),
-				bit == AUTH_SCRAM_SHA_256 ? "mutual-auth"
-							  : "plaintext");
+				bit & (AUTH_SCRAM_SHA_256 | AUTH_GSSAPI)
+					? "mutual-auth"
+					: "plaintext");
 	/* The cookie is for Dovecot's own login processes. */
 	buf_printf(&session->out,
 		   "SPID\t%" PRIu32 "\nCUID\t%" PRIu32

@@ -22,6 +22,7 @@ include $(srcdir)/src/server/query/local.mk
 include $(srcdir)/src/server/recipient/local.mk
 include $(srcdir)/src/server/foreign/local.mk
 include $(srcdir)/src/server/external/local.mk
+include $(srcdir)/src/server/sso/local.mk
 include $(srcdir)/src/server/login/local.mk
 include $(srcdir)/src/server/search/local.mk
 include $(srcdir)/src/server/mailbox/local.mk

@@ -194,11 +194,13 @@ void convert(struct conf *conf, struct draft *draft, convert_skipped *skipped,
 		convert_dovecot_folders(conf, draft);
 		convert_dovecot_sasl(conf, draft);
 		convert_dovecot_logins(conf, draft);
+		convert_dovecot_sso(conf, draft);
 		convert_dovecot_sieve(conf, draft);
 	} else {
 		convert_cyrus(conf, draft);
 		convert_cyrus_sasl(conf, draft);
 		convert_cyrus_logins(conf, draft);
+		convert_cyrus_sso(conf, draft);
 		convert_cyrus_sieve(conf, draft);
 	}
 	draft_step(draft, "Bring the mail over; see docs/migration.md or "

@@ -46,6 +46,10 @@ void convert_cyrus_sieve(struct conf *conf, struct draft *draft);
 void convert_dovecot_sasl(struct conf *conf, struct draft *draft);
 void convert_cyrus_sasl(struct conf *conf, struct draft *draft);
 
+/* OAuth and Kerberos; after the mechanisms and the passdbs. */
+void convert_dovecot_sso(struct conf *conf, struct draft *draft);
+void convert_cyrus_sso(struct conf *conf, struct draft *draft);
+
 /* Whether the configuration is of Dovecot 2.4 or later. */
 bool convert_is_dovecot_24(const struct conf_entry *top);
 

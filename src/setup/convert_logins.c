@@ -347,7 +347,7 @@ static const char *why_not_passdb(const struct conf_entry *passdb,
 		       "for "
 		       "`murderctl user import FILE`";
 	if (conf_is_one_of(driver, "oauth2"))
-		return "Murder checks tokens itself; set oauth.*";
+		return NULL; /* convert_sso.c */
 	if (!conf_is_one_of(driver, "ldap pam passwd-file shadow"))
 		return "Murder has LDAP, PAM, OAuth and its own passwords";
 	return NULL;
@@ -431,7 +431,7 @@ static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
 	if ((is_ldap && draft_find(draft, "ldap.servers")) ||
 	    (is_pam && draft_find(draft, "pam.service")))
 		passdb->reason = "Murder has only one of this kind";
-	if (passdb->reason)
+	if (passdb->reason || conf_is_one_of(driver, "oauth2"))
 		return;
 	if (is_ldap)
 		convert_dovecot_ldap(passdb, draft);

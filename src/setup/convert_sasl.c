@@ -5,8 +5,9 @@
 #include "base/printable.h"
 #include "setup/convert_impl.h"
 
-#define MECHANISMS \
-	"PLAIN LOGIN SCRAM-SHA-256 SCRAM-SHA-256-PLUS OAUTHBEARER XOAUTH2"
+#define MECHANISMS                                                          \
+	"PLAIN LOGIN SCRAM-SHA-256 SCRAM-SHA-256-PLUS OAUTHBEARER XOAUTH2 " \
+	"GSSAPI"
 #define LOOPBACK SLICE_LIT("127.0.0.1 ::1")
 
 static const struct {

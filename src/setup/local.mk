@@ -14,4 +14,5 @@ src_setup_libsetup_a_SOURCES = \
 	src/setup/convert_reasons.c \
 	src/setup/convert_sasl.c \
 	src/setup/convert_sieve.c \
+	src/setup/convert_sso.c \
 	src/setup/draft.c src/setup/draft.h

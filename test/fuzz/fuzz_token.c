@@ -1,7 +1,10 @@
 /*
  * A JWK set, a newline and an OAuth token. The seeds are tokens for jane that
  * their keys have signed, and no change of them logs in as another user.
+ * The same input also serves as a provider's answer, and as a Kerberos
+ * principal with a map file.
  */
+#include "auth/principal.h"
 #include "base/panic.h"
 #include "server/external/token.h"
 
@@ -22,12 +25,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct slice token = slice_of(data, size);
 	struct slice keys = slice_cut(&token, '\n');
 	struct buf user = { 0 };
+	struct slice name, realm;
 	const char *why;
 
 	if (token_check(&settings, keys, token, NOW_S, &user, &why))
 		MUST(why);
 	else
 		MUST(slice_eq(buf_slice(&user), SLICE_LIT("jane")));
+	if (token_check_answer(&settings, keys, NOW_S, &user, &why))
+		MUST(why);
+	if (principal_split_user(keys, &name, &realm))
+		MUST(name.len + 1 + realm.len == keys.len);
+	if (principal_map(token, keys, &name))
+		MUST(name.len == 0);
 	buf_fini(&user);
 	return 0;
 }

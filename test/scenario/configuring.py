@@ -357,7 +357,7 @@ def the_forms_that_doveconf_2_4_prints() -> None:
 def the_behaviour_of_cyrus_is_kept() -> None:
     result = convert(
         b"anysievefolder: yes\nsearch_engine: xapian\ncrossdomains: on\n"
-        b"sieve_sasl_mech_list: PLAIN GSSAPI\nlocal_allowplaintext: yes\n"
+        b"sieve_sasl_mech_list: PLAIN NTLM\nlocal_allowplaintext: yes\n"
         b"postuser: bb\n",
         b'SERVICES {\nlocal cmd="imapd" listen="localhost:imap"\n}')
     expect_among(result["config"], """
@@ -368,6 +368,40 @@ def the_behaviour_of_cyrus_is_kept() -> None:
         login.plain_networks = [ "127.0.0.1", "::1" ]
         """)
     assert losses(result) == ["sieve_sasl_mech_list", "postuser"]
+
+
+@test
+def oauth_and_kerberos_are_converted() -> None:
+    passdb = (b"auth_mechanisms = plain gssapi xoauth2\n"
+              b"passdb {\ndriver = oauth2\nmechanisms = xoauth2\n}\n")
+    url = b"introspection_url = https://mail:secret-1@sso.test/in\n"
+    result = convert(passdb, url + b"introspection_mode = post\nscope = mail\n"
+                     b"active_attribute = enabled\nactive_value = true\n")
+    expect_among(result["config"], """
+        oauth.introspection_url = "https://sso.test/in"
+        oauth.client_id = "mail"
+        oauth.client_secret_file = "/etc/murder/oauth.secret"
+        oauth.scope = "mail"
+        oauth.require = [ "enabled=true" ]
+        kerberos.keytab = "/etc/murder/krb5.keytab"
+        """)
+    assert not losses(result), result
+    for more in (b"introspection_mode = auth\nscope = mail",
+                 b"introspection_mode = post\nactive_attribute = paid",
+                 b"introspection_mode = get"):
+        result = convert(passdb, url + more)
+        assert "oauth." not in result["config"] and "passdb" in losses(result)
+    for settings, wanted in (
+            (url + b"introspection_mode = auth",
+             'oauth.userinfo_url = "https://sso.test/in"'),
+            (b"introspection_mode = local\nissuers = https://sso.test",
+             'oauth.issuer = "https://sso.test"')):
+        expect_among(convert(b"dovecot_config_version = 2.4.1\noauth2 {\n%s\n}"
+                             % settings)["config"], wanted)
+    expect_among(convert(b"sieve_sasl_mech_list: PLAIN GSSAPI\n")["config"], """
+        login.sieve_mechanisms = [ "PLAIN", "GSSAPI" ]
+        kerberos.keytab = "/etc/murder/krb5.keytab"
+        """)
 
 
 @test

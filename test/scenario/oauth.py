@@ -15,6 +15,9 @@ import perimeter
 from login_client import Client, encode, events
 from mta_client import Auth
 from oauth_provider import Provider
+from oauth_server import SECRET, Server, make_certificate
+from polling import until
+from troubles import await_trouble, await_well
 
 test = murder.Tests()
 
@@ -22,6 +25,7 @@ JANE = "jane@example.org"
 LOGIN = ('plain_without_tls = true; delay = "0s"; failures_per_user = 0; '
          "failures_per_address = 0;")
 WRONG = "NO [AUTHENTICATIONFAILED]"
+LATER = "NO [UNAVAILABLE]"
 
 
 @contextlib.contextmanager
@@ -165,6 +169,128 @@ def new_keys_count_at_once() -> None:
         assert login(node, new, "jane") == "NO [UNAVAILABLE]"
         provider.path.unlink()
         assert login(node, new, "jane") == "NO [UNAVAILABLE]"
+
+
+@contextlib.contextmanager
+def online_site(tune: str = "") -> Iterator[tuple[Server, murder.Node]]:
+    with (tempfile.TemporaryDirectory() as folder,
+          Provider(Path(folder, "jwks.json")) as provider,
+          Server(provider) as server,
+          murder.Node(settings="mail_groups = 1;", login=LOGIN, env={
+              "MURDER_TUNE": "oauth_gap_ms=20," + tune}) as node):
+        yield server, node
+
+
+def configure(node: murder.Node, server: Server, **changes: object) -> None:
+    values = {"issuer": server.url, "audience": "imap", "ca": server.ca,
+              "timeout": "1m", **changes}
+    path = Path(node.config)
+    path.write_text(path.read_text().split("\noauth.")[0] + "".join(
+        f'\noauth.{key} = "{value}";'
+        for key, value in values.items() if value))
+    node.ctl("reload")
+
+
+def last_outage(node: murder.Node) -> str:
+    return str(events(node, reason="source_unavailable")[-1]["error"])
+
+
+@test
+def keys_are_discovered_and_follow_a_rotation() -> None:
+    with online_site() as (server, node):
+        provider = server.provider
+        old, new = (provider.token(JANE, key, iss=server.url)
+                    for key in ("rsa", "next"))
+        configure(node, server)
+        assert [login(node, old), login(node, old)] == ["OK", "OK"]
+        assert login(node, "opaque") == WRONG
+        assert server.paths.count("/keys") == 1
+        provider.publish("next")
+        assert [login(node, new), login(node, old)] == ["OK", WRONG]
+        for server.outage in ((503, {}), (200, "<html>")):
+            configure(node, server)
+            assert [login(node, new), login(node, old)] == ["OK", LATER]
+        server.outage = None
+        configure(node, server, keys_url=server.url + "/keys",
+                  keys_refresh="1s")
+        assert login(node, new) == "OK"
+        provider.publish("rsa")
+        until(lambda: login(node, new) == WRONG, node.diagnosis, 30,
+              interval=0.3)
+        for changes, why in (
+                ({"ca": make_certificate(server.ca.with_name("other"))},
+                 "certificate"),
+                ({"issuer": server.url.replace("127.0.0.1", "localhost")},
+                 "host name"),
+                ({"issuer": server.url + "/"}, "not exactly oauth.issuer")):
+            configure(node, server, **changes)
+            assert login(node, old) == LATER
+            assert why in last_outage(node), last_outage(node)
+        server.discovery["jwks_uri"] = server.url.replace("https", "http")
+        configure(node, server)
+        assert login(node, old) == LATER and "jwks_uri" in last_outage(node)
+
+
+@test
+def the_provider_judges_opaque_tokens() -> None:
+    with online_site() as (server, node):
+        secret = server.ca.with_name("secret")
+        secret.write_text(SECRET + "\r\n")
+        client = {"client_id": "imap", "client_secret_file": secret}
+        configure(node, server, require="groups=mail", **client)
+        good = {"active": True, "client_id": "imap", "email": JANE,
+                "groups": ["web", "mail"]}
+        for changes, result in (
+                ({"active": False}, WRONG), ({"active": "false"}, LATER),
+                ({"aud": "web"}, WRONG), ({"client_id": "web"}, WRONG),
+                ({"iss": "other"}, WRONG), ({"exp": 1}, WRONG),
+                ({"typ": "Refresh"}, WRONG), ({"groups": ["web"]}, WRONG),
+                ({"more": "x" * 263000}, LATER), ({}, "OK")):
+            server.tokens["t+k/n=="] = {**good, **changes}
+            assert login(node, "t+k/n==") == result, changes.keys()
+        signed = server.provider.token(JANE, iss=server.url)
+        assert login(node, signed) == WRONG
+        configure(node, server, keys_url=server.url + "/keys", **client)
+        assert [login(node, signed), login(node, "t+k/n==")] == ["OK", "OK"]
+        secret.write_text("old")
+        assert login(node, "t+k/n==") == LATER and "401" in last_outage(node)
+        configure(node, server, issuer=None, audience=None,
+                  userinfo_url=server.url + "/userinfo", require="active=true")
+        assert [login(node, "t+k/n=="), login(node, "other")] == ["OK", WRONG]
+        assert "t+k" not in node.log_text() and SECRET not in node.log_text()
+
+
+@test
+def a_provider_that_fails_is_reported_and_holds_nothing_up() -> None:
+    with online_site("probe_ms=100") as (server, node):
+        server.outage = (503, {})
+        configure(node, server)
+        assert "503" in await_trouble(node, "oauth_keys")["problem"]
+        server.outage = None
+        await_well(node)
+        server.awake.clear()
+        server.paths.clear()
+        waiting = Client(node)
+        waiting.authenticate("OAUTHBEARER", "n,,\1auth=Bearer %s\1\1"
+                             % server.provider.token(JANE, "next"))
+        until(lambda: server.paths, node.diagnosis, 30)
+        node.user("john")
+        node.imap("john").logout()
+        node.stop()
+
+
+@test
+def a_throttled_token_is_checked_once_when_its_turn_comes() -> None:
+    with online_site() as (server, node):
+        path = Path(node.config)
+        path.write_text(path.read_text().replace(
+            "failures_per_address = 0;",
+            "failures_per_address = 1;") + "limits.trusted_networks = [];")
+        configure(node, server, issuer=None, audience=None,
+                  userinfo_url=server.url + "/userinfo")
+        server.tokens["good"] = {"email": JANE}
+        assert [login(node, "bad"), login(node, "good")] == [WRONG, "OK"]
+        assert len(server.paths) == 2
 
 
 test.run()

@@ -40,4 +40,5 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/small_file.c src/node/core/small_file.h \
 	src/node/core/usage_read.c \
 	src/node/core/usage_read.h \
+	src/node/core/sso_settings.c src/node/core/sso_settings.h \
 	src/node/core/user_names.c src/node/core/user_names.h

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "node/core/ldap_preset.h"
 #include "node/core/settings.h"
+#include "node/core/sso_settings.h"
 
 static char *copy(const char *text)
 {
@@ -28,8 +29,11 @@ void login_settings_init(struct settings *settings)
 	/* Not every PAM module is safe in threads. */
 	settings->pam =
 		(struct settings_pam){ .first_uid = 1000, .threads = 1 };
-	settings->oauth =
-		(struct settings_oauth){ .user_claim = copy("email") };
+	settings->oauth = (struct settings_oauth){
+		.user_claim = copy("email"),
+		.timeout_ms = 5000,
+		.keys_refresh_ms = UINT64_C(15) * 60 * 1000,
+	};
 }
 
 static void texts_fini(struct settings_texts *texts)
@@ -61,6 +65,17 @@ void login_settings_fini(struct settings *settings)
 	texts_fini(&settings->oauth.audience);
 	mem_free(settings->oauth.user_claim);
 	mem_free(settings->oauth.scope);
+	texts_fini(&settings->oauth.require);
+	mem_free(settings->oauth.keys_url);
+	mem_free(settings->oauth.introspection_url);
+	mem_free(settings->oauth.userinfo_url);
+	mem_free(settings->oauth.client_id);
+	mem_free(settings->oauth.client_secret_file);
+	mem_free(settings->oauth.ca);
+	mem_free(settings->kerberos.keytab);
+	mem_free(settings->kerberos.realm);
+	texts_fini(&settings->kerberos.domain_realms);
+	mem_free(settings->kerberos.map_file);
 }
 
 bool login_settings_are_external(const struct settings *settings)
@@ -160,8 +175,6 @@ static void check_groups(const struct settings_ldap *ldap,
 void login_settings_check(const struct settings *settings,
 			  settings_fault *fault, void *arg)
 {
-	const struct settings_oauth *oauth = &settings->oauth;
-
 	check_ldap(&settings->ldap, fault, arg);
 	check_groups(&settings->ldap, fault, arg);
 	if (settings->ldap.preset && !ldap_preset_exists(settings->ldap.preset))
@@ -170,9 +183,5 @@ void login_settings_check(const struct settings *settings,
 		fault(arg, "pam.config_dir", "needs pam.service");
 	if (settings->pam.service && strchr(settings->pam.service, '/'))
 		fault(arg, "pam.service", "needs a name, not a path");
-	if (oauth->keys_file && (!oauth->issuer || !oauth->audience.count))
-		fault(arg, "oauth.keys_file",
-		      "needs oauth.issuer and oauth.audience");
-	if (!oauth->keys_file && oauth->issuer)
-		fault(arg, "oauth.issuer", "needs oauth.keys_file");
+	sso_settings_check(settings, fault, arg);
 }

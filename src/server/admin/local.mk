@@ -64,6 +64,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/probe_relay.c \
 	src/server/admin/health/restores.c \
 	src/server/admin/health/restores.h \
+	src/server/admin/health/probe_sso.c \
 	src/server/admin/health/stalls.c \
 	src/server/admin/health/stalls.h \
 	src/server/admin/health/trouble_checks.c \

@@ -169,6 +169,7 @@ bool driver_up(struct driver *driver, enum settings_sasl protocol,
 		.can_starttls = !tls && !offloaded && node->server->tls,
 		.offers_scram = login_offers_scram(node),
 		.offers_oauth = login_offers_oauth(node),
+		.offers_gssapi = settings->kerberos.keytab != NULL,
 		.disabled_mechanisms =
 			settings_disabled_mechanisms(settings, protocol),
 	};

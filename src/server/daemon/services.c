@@ -44,6 +44,7 @@
 #include "server/imap/imap_service.h"
 #include "server/imap/reparse.h"
 #include "server/mailbox/sort_file.h"
+#include "server/sso/oauth.h"
 #include "server/login/client_login.h"
 #include "server/login/group_watch.h"
 #include "server/login/last_logins.h"
@@ -111,6 +112,7 @@
 	  external_is_busy, external_free) \
 	X(server, group_watch, group_watch_new, group_watch_stop, \
 	  group_watch_is_busy, group_watch_free) \
+	X(server, oauth, oauth_new, oauth_stop, oauth_is_busy, oauth_free) \
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(server, proofs, authzid_proofs_new, no_stop, \
 	  never_busy, authzid_proofs_free) \

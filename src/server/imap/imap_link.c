@@ -158,6 +158,8 @@ static void fill_transport(const struct imap_link *link,
 			!tls && !offloaded && link->loop->node->server->tls,
 		.hides_scram = !login_offers_scram(link->loop->node),
 		.offers_oauth = login_offers_oauth(link->loop->node),
+		.offers_gssapi =
+			link->loop->node->settings->kerberos.keytab != NULL,
 		.disabled_mechanisms = settings_disabled_mechanisms(
 			settings, SETTINGS_SASL_IMAP),
 		.peer = peer,

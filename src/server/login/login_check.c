@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "io/pool.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/sso_settings.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"
@@ -65,9 +66,11 @@ static uint64_t now_ms(const struct check *check)
 	return clock_mono_ms(io_loop_clock(check->request.loop->io));
 }
 
+/* An OAuth token or a Kerberos ticket. */
 static bool has_token(const struct check *check)
 {
-	return auth_mechanism_has_token(check->credentials.mechanism);
+	return auth_mechanism_has_token(check->credentials.mechanism) ||
+	       check->credentials.gssapi;
 }
 
 /* ---- delays and refusals ---- */
@@ -114,6 +117,7 @@ static struct flow_next unavailable(struct check *check, const char *why)
 static struct flow_next token(struct flow *flow)
 {
 	struct check *check = flow->owner;
+	uint64_t wait_ms = 0;
 
 	if (io_pool_waiting(flow->node->pool) >= LOGIN_BACKLOG_MAX) {
 		client_login_refused(link_of(check), check->credentials.authcid,
@@ -123,6 +127,18 @@ static struct flow_next token(struct flow *flow)
 	}
 	if (!has_token(check) || check->credentials.wrong)
 		return flow_go(flow, RESOLVE);
+	if (check->credentials.gssapi)
+		return login_external_ticket(&check->external,
+					     check->credentials.gssapi,
+					     TAKE_TOKEN);
+	/* A guesser must not keep the provider busy. */
+	check->attempt.user = check->credentials.authcid;
+	if (sso_asks_provider(&flow->node->settings->oauth))
+		wait_ms = login_guard_wait_ms(guard_of(check), now_ms(check),
+					      &check->attempt);
+	check->token_waits = wait_ms > 0;
+	if (check->token_waits)
+		return hold_back(check, wait_ms);
 	return login_external_token(&check->external,
 				    check->credentials.password, TAKE_TOKEN);
 }
@@ -135,10 +151,14 @@ static struct flow_next take_token(struct flow *flow)
 
 	if (check->external.unavailable)
 		return unavailable(check, check->external.why);
+	if (credentials->early && !check->external.why)
+		return flow_end(flow, ERR_NONE); /* GSSAPI has a challenge */
 	credentials->password = SLICE_NONE;
 	credentials->wrong = !check->external.vouches;
 	if (check->external.vouches) {
-		credentials->authzid = credentials->authcid;
+		credentials->authzid = credentials->gssapi
+					       ? check->external.ticket.authzid
+					       : credentials->authcid;
 		credentials->authcid = check->external.user;
 	}
 	return flow_go(flow, RESOLVE);
@@ -236,13 +256,17 @@ static bool must_ask(const struct check *check)
 
 /*
  * An account with a password of its own is not the namesake in LDAP or PAM. A
- * token is good for it, unless it is an administrator or a proxy.
+ * token is good for it, unless it is an administrator, a proxy or a server of
+ * a murder. Those need a line in kerberos.map_file.
  */
 static bool is_vouched_for(const struct check *check)
 {
+	bool is_plain_user = !check->privileged &&
+			     check->request.login->role != LOGIN_ROLE_SERVER;
+
 	return check->external.vouches &&
-	       (!check->has_password ||
-		(has_token(check) && !check->privileged));
+	       (!check->has_password || check->external.ticket.is_mapped ||
+		(has_token(check) && is_plain_user));
 }
 
 /* The keys of an unknown user are hashed too. */
@@ -296,7 +320,8 @@ static struct flow_next verify(struct flow *flow)
 	if (check->by_credential)
 		return verify_credential(flow);
 	if (must_ask(check)) {
-		check->external.is_optional = check->has_password;
+		check->external.is_optional =
+			check->has_password || check->external.ticket.is_mapped;
 		return login_external_ask(&check->external,
 					  buf_slice(&check->actor),
 					  credentials->password, RELOAD);
@@ -615,9 +640,10 @@ static struct flow_next delay(struct flow *flow)
 	uint64_t left_ms =
 		check->wait_until_ms > now ? check->wait_until_ms - now : 0;
 
+	if (left_ms == 0 && check->refusal)
+		return flow_end(flow, check->refusal);
 	if (left_ms == 0)
-		return check->refusal ? flow_end(flow, check->refusal)
-				      : flow_go(flow, LOOK);
+		return flow_go(flow, check->token_waits ? TOKEN : LOOK);
 	if (check->request.loop->stop ||
 	    (!link->stream && !atomic_load(&link->awaited)))
 		return flow_end(flow, ERR_UNAVAILABLE);
@@ -628,7 +654,8 @@ static struct flow_next delay(struct flow *flow)
 /* ---- the request ---- */
 
 static const struct flow_step steps[] = {
-	[TOKEN] = { "check the token", token, THEN(TAKE_TOKEN, RESOLVE) },
+	[TOKEN] = { "check the token", token,
+		    THEN(TAKE_TOKEN, RESOLVE, DELAY) },
 	[TAKE_TOKEN] = { "take its user", take_token, THEN(RESOLVE) },
 	[RESOLVE] = { "resolve the name in LDAP", resolve, THEN(BEGIN) },
 	[BEGIN] = { "refresh a stale directory", begin, THEN(LOOK) },
@@ -660,7 +687,7 @@ static const struct flow_step steps[] = {
 	[CHECK_GRANT] = { "check a new grant", check_grant, THEN(BIND),
 			  TAKES_ERRORS },
 	[BIND] = { "bind the connection", bind_user, THEN_END },
-	[DELAY] = { "wait for the throttle", delay, THEN(DELAY, LOOK) },
+	[DELAY] = { "wait for the throttle", delay, THEN(DELAY, TOKEN, LOOK) },
 };
 
 static const struct flow_table table = FLOW_TABLE("a login", steps);

@@ -61,6 +61,7 @@ struct check {
 	bool keys_match;   /* the password is that of the stored keys */
 	bool has_new_keys; /* they were just learned, and are yet to be read */
 
+	bool token_waits; /* the wait is before the check of the token */
 	uint64_t wait_until_ms;
 	enum err refusal; /* after the wait; ERR_NONE: the attempt goes on */
 };

@@ -83,7 +83,10 @@ static enum err look_here(struct login_explanation *e, struct store_txn *txn)
 		return note(e, ERR_NONE,
 			    "cluster: its password was learned from a backend",
 			    SLICE_NONE);
-	if (settings->oauth.keys_file)
+	if (settings->kerberos.keytab)
+		return note(e, ERR_NONE, "Kerberos: a ticket can open it",
+			    SLICE_NONE);
+	if (login_offers_oauth(e->node))
 		return note(e, ERR_NONE, "OAuth: a token can open it",
 			    SLICE_NONE);
 	return note(e, ERR_DISABLED, "LDAP, PAM and OAuth are off", SLICE_NONE);

@@ -15,11 +15,11 @@
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/external/external_job.h"
-#include "server/external/token.h"
 #include "server/login/login_account.h"
 #include "server/login/login_actor.h"
 #include "server/login/login_address.h"
 #include "server/login/login_route.h"
+#include "server/sso/oauth_check.h"
 
 static struct login_external *external_of(struct task *task)
 {
@@ -44,36 +44,58 @@ void login_external_fini(struct login_external *external)
 
 /* ---- tokens ---- */
 
-static void token_done(struct task *task)
+/* `text` has the reason of an error. */
+static void take_verdict(struct login_external *external, enum err err,
+			 struct slice user)
+{
+	external->unavailable = err == ERR_UNAVAILABLE;
+	external->vouches = !err && user.len > 0;
+	external->why = err ? buf_cstr(&external->text) : NULL;
+	if (!external->vouches)
+		return;
+	buf_add_slice(&external->claim, user);
+	external->user = buf_slice(&external->claim);
+}
+
+static void ticket_done(struct task *task)
 {
 	go_on(external_of(task));
 }
 
-/* On a worker. The keys are read each time, so new ones need no reload. */
-static void token_run(struct task *task)
+/* On a worker. */
+static void ticket_run(struct task *task)
 {
 	struct login_external *external = external_of(task);
-	const struct server_loop *loop = external->request->loop;
-	const struct settings_oauth *oauth = &loop->node->settings->oauth;
-	const char *path = oauth->keys_file ? oauth->keys_file : "";
-	struct buf keys = { 0 };
-	int errnum = external_read_file(path, &keys);
-	enum err err = errnum ? ERR_UNAVAILABLE
-			      : token_check(oauth, buf_slice(&keys),
-					    external->token, external->now_s,
-					    &external->claim, &external->why);
+	const struct login_request *request = external->request;
+	enum err err = kerberos_step(&request->loop->node->settings->kerberos,
+				     request->login->link->client.protocol,
+				     external->gssapi, &external->ticket,
+				     &external->text);
 
-	external->vouches = err == ERR_NONE;
-	external->unavailable = err == ERR_UNAVAILABLE;
-	if (external->vouches)
-		external->user = buf_slice(&external->claim);
-	if (external->unavailable) {
-		buf_printf(&external->text, "%s: %s", path,
-			   errnum ? strerror(errnum) : external->why);
-		external->why = buf_cstr(&external->text);
-	}
-	buf_fini(&keys);
-	task_post(loop->executor, task, token_done);
+	take_verdict(external, err, external->ticket.account);
+	task_post(request->loop->executor, task, ticket_done);
+}
+
+struct flow_next login_external_ticket(struct login_external *external,
+				       struct auth_gssapi *gssapi,
+				       unsigned next)
+{
+	struct node *node = external->request->loop->node;
+
+	external->gssapi = gssapi;
+	external->token = buf_slice(&gssapi->response);
+	external->now_s = node_time_ms(node) / 1000;
+	io_pool_post_login(node->pool, &external->ask.task, ticket_run);
+	return flow_wait(next);
+}
+
+static void token_done(void *owner, enum err err, const char *text)
+{
+	struct login_external *external = owner;
+
+	buf_add_str(&external->text, text);
+	take_verdict(external, err, slice_str(text));
+	go_on(external);
 }
 
 struct flow_next login_external_token(struct login_external *external,
@@ -83,7 +105,7 @@ struct flow_next login_external_token(struct login_external *external,
 
 	external->token = token;
 	external->now_s = node_time_ms(loop->node) / 1000;
-	io_pool_post_login(loop->node->pool, &external->ask.task, token_run);
+	oauth_check(loop->node, token, loop->executor, token_done, external);
 	return flow_wait(next);
 }
 
@@ -163,7 +185,8 @@ struct flow_next login_external_ask(struct login_external *external,
 	};
 	login_external_names(node->settings, name, EXTERNAL_NAME,
 			     &external->text, &ask->question);
-	if (has_token && strcmp(node->settings->oauth.user_claim, "email") == 0)
+	if (has_token && !external->gssapi &&
+	    strcmp(node->settings->oauth.user_claim, "email") == 0)
 		ask->question.names[ask->question.count++] =
 			(struct external_name){ name, EXTERNAL_ADDRESS };
 	external_ask(node, ask);

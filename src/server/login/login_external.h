@@ -8,6 +8,7 @@
 #include "node/core/settings.h"
 #include "server/external/external.h"
 #include "server/login/login_request.h"
+#include "server/sso/kerberos.h"
 
 /* Zeroed, with `request` set. The steps are waits of the request's flow. */
 struct login_external {
@@ -26,7 +27,10 @@ struct login_external {
 
 	bool is_optional; /* set by the caller: a token needs no LDAP entry */
 
+	struct kerberos_identity ticket; /* after login_external_ticket */
+
 	/* private */
+	struct auth_gssapi *gssapi;
 	struct external_ask ask;
 	struct external_user token_user;
 	struct buf claim; /* the name to ask LDAP about, if it is fixed */
@@ -56,6 +60,11 @@ login_external_resolve(struct login_external *actor,
 /* After that: is the target's name the address of others than this account? */
 bool login_external_is_others(const struct login_external *target,
 			      struct slice account);
+
+/* Takes a response of a GSSAPI exchange. The last one counts as a token. */
+must_use struct flow_next login_external_ticket(struct login_external *external,
+						struct auth_gssapi *gssapi,
+						unsigned next);
 
 /* Checks an OAuth token, which is borrowed. */
 must_use struct flow_next login_external_token(struct login_external *external,

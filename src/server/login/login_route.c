@@ -5,6 +5,7 @@
 
 #include "node/core/node.h"
 #include "node/core/node_read.h"
+#include "node/core/sso_settings.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
 #include "server/login/login_request.h"
@@ -161,5 +162,5 @@ bool login_offers_scram(const struct node *node)
 
 bool login_offers_oauth(const struct node *node)
 {
-	return node->settings->oauth.keys_file != NULL;
+	return sso_has_oauth(&node->settings->oauth);
 }

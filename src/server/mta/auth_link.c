@@ -91,6 +91,8 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 
 	if (login_offers_oauth(loop->node))
 		config.mechanisms |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
+	if (settings->kerberos.keytab)
+		config.mechanisms |= AUTH_GSSAPI;
 	if (login_offers_scram(loop->node))
 		config.mechanisms |= AUTH_SCRAM_SHA_256;
 	config.mechanisms &=

@@ -60,6 +60,7 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 	struct mupdate_transport transport = {
 		.tls = tls || offloaded,
 		.can_starttls = !tls && !offloaded && node->server->mupdate_tls,
+		.offers_gssapi = node->settings->kerberos.keytab != NULL,
 		.allows_plain = settings_allow_plain(node->settings,
 						     &dialog->head.client.addr),
 	};

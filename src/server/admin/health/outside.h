@@ -19,6 +19,7 @@ void outside_free(struct outside **outsidep);
 trouble_check_fn outside_check_ldap;
 trouble_check_fn outside_check_pam;
 trouble_check_fn outside_check_oauth;
+trouble_check_fn outside_check_kerberos;
 trouble_check_fn outside_check_relay;
 trouble_check_fn outside_check_master;
 trouble_check_fn outside_check_backends;

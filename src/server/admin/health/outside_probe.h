@@ -54,6 +54,7 @@ void outside_probe_end(struct outside_probe *probe);
 extern const struct outside_service outside_ldap;
 extern const struct outside_service outside_pam;
 extern const struct outside_service outside_oauth;
+extern const struct outside_service outside_kerberos;
 extern const struct outside_service outside_relay;
 extern const struct outside_service outside_master;
 extern const struct outside_service outside_backends;

@@ -1,13 +1,11 @@
 /*
- * Probes of LDAP, PAM and the OAuth keys (outside_probe.h). None tries a user's
- * password.
+ * Probes of LDAP and PAM (outside_probe.h). None tries a user's password.
  */
 #include "cluster/directory/roles.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/conn/server.h"
 #include "server/external/ldap_lookup.h"
 #include "server/external/pam_lookup.h"
-#include "server/external/token.h"
 
 /* The user who is looked up, and need not exist. */
 #define PROBE_USER "murder-health-check"
@@ -98,32 +96,4 @@ const struct outside_service outside_pam = {
 	.is_wanted = wants_pam,
 	.work = probe_pam,
 	.connect = add_last_login,
-};
-
-/* ---- OAuth ---- */
-
-static bool wants_oauth(const struct node *node, struct store_txn *directory)
-{
-	return node->settings->oauth.keys_file &&
-	       roles_admit_users(directory, node->identity.node);
-}
-
-static void probe_oauth(struct outside_probe *probe)
-{
-	const char *path = probe->settings->oauth.keys_file;
-	struct buf keys = { 0 };
-	int errnum = external_read_file(path, &keys);
-
-	if (errnum)
-		outside_probe_fail(probe, "%s: %s", path, strerror(errnum));
-	else if (!token_has_usable_key(buf_slice(&keys)))
-		outside_probe_fail(
-			probe, "%s has no RSA or EC key for signatures", path);
-	buf_fini(&keys);
-}
-
-const struct outside_service outside_oauth = {
-	.problem = "OAuth tokens cannot be checked",
-	.is_wanted = wants_oauth,
-	.work = probe_oauth,
 };

@@ -618,7 +618,9 @@ const struct trouble_check trouble_checks[] = {
 	{ "pam", outside_check_pam,
 	  "check the service's file in /etc/pam.d, and the system log" },
 	{ "oauth_keys", outside_check_oauth,
-	  "download the provider's keys to oauth.keys_file again" },
+	  "check the provider, or correct the oauth settings and reload" },
+	{ "kerberos", outside_check_kerberos,
+	  "correct the file, or the kerberos settings and reload" },
 	{ "backend", outside_check_backends,
 	  "start the backend, or correct it with `murderctl backend set`; "
 	  "`murderctl backend check` has details" },

@@ -1,0 +1,59 @@
+/*
+ * Probes of the OAuth provider and of the Kerberos keytab (outside_probe.h).
+ */
+#include "cluster/directory/roles.h"
+#include "node/core/sso_settings.h"
+#include "server/admin/health/outside_probe.h"
+#include "server/sso/kerberos.h"
+#include "server/sso/oauth_check.h"
+
+static bool wants_oauth(const struct node *node, struct store_txn *directory)
+{
+	return sso_has_oauth(&node->settings->oauth) &&
+	       roles_admit_users(directory, node->identity.node);
+}
+
+static void oauth_probed(void *probe, enum err err, const char *text)
+{
+	if (err)
+		outside_probe_fail(probe, "%s", text);
+	outside_probe_end(probe);
+}
+
+static void probe_oauth(struct outside_probe *probe)
+{
+	oauth_probe(probe->node, oauth_probed, probe);
+}
+
+/* oauth_stop ends its requests. */
+static void cancel_oauth(struct outside_probe *probe unused_arg)
+{
+}
+
+const struct outside_service outside_oauth = {
+	.problem = "OAuth tokens cannot be checked",
+	.is_wanted = wants_oauth,
+	.connect = probe_oauth,
+	.cancel = cancel_oauth,
+};
+
+static bool wants_kerberos(const struct node *node,
+			   struct store_txn *directory unused_arg)
+{
+	return node->settings->kerberos.keytab != NULL;
+}
+
+static void probe_kerberos(struct outside_probe *probe)
+{
+	struct buf why = { 0 };
+
+	if (kerberos_probe(&probe->settings->kerberos, &why))
+		outside_probe_fail(probe, "%s", buf_cstr(&why));
+	buf_fini(&why);
+}
+
+const struct outside_service outside_kerberos = {
+	.problem = "Kerberos tickets cannot be checked",
+	.is_wanted = wants_kerberos,
+	.work = probe_kerberos,
+};

@@ -1,0 +1,35 @@
+/*
+ * The server's side of the SASL mechanism GSSAPI (RFC 4752), by MIT Kerberos.
+ *
+ * It offers no security layer, as TLS protects the connection. The functions
+ * read files, so they are for workers. They never contact the KDC.
+ */
+#ifndef SERVER_SSO_KERBEROS_H
+#define SERVER_SSO_KERBEROS_H
+
+#include "auth/gssapi.h"
+#include "base/err.h"
+#include "node/core/login_settings.h"
+
+struct kerberos_identity {
+	struct slice account; /* empty: the exchange goes on */
+	struct slice authzid; /* for whom the client acts; may be empty */
+	bool is_mapped;       /* kerberos.map_file names the account */
+};
+
+/*
+ * Takes the client's response, and sets either a challenge or the identity,
+ * which borrows from `gssapi`. `protocol` is the name in the log, such as
+ * "pop3". ERR_AUTH and ERR_UNAVAILABLE append their reason to `why`.
+ */
+must_use enum err kerberos_step(const struct settings_kerberos *settings,
+				const char *protocol,
+				struct auth_gssapi *gssapi,
+				struct kerberos_identity *identity_r,
+				struct buf *why);
+
+/* Checks that the keytab, the realm and the map file can be used. */
+must_use enum err kerberos_probe(const struct settings_kerberos *settings,
+				 struct buf *why);
+
+#endif
