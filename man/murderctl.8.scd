@@ -1035,16 +1035,20 @@ until *smtp.relay* takes them. These commands work on any node.
 murderctl itself reads and writes _dir_. The _backup_ page of the manual has the
 details.
 
-*backup* _dir_
+*backup* [*--key-file* _file_] _dir_
 	Add a snapshot of the running cluster to _dir_, which is created if
 	necessary. It works on any node, and writes only what _dir_ lacks. The
-	backup is compressed but not encrypted. If a message cannot be read, the
+	backup is compressed. If a message cannot be read, the
 	snapshot is written without it and the exit status is 1. It is also 1 if
 	a message that kept being moved may have been missed. Monitoring counts
 	neither snapshot.
 
 	Expunged messages, deleted mailboxes and removed users are not backed up,
 	even while the cluster still keeps them.
+
+	With *--key-file*, a new _dir_ is encrypted. The file has 64 hexadecimal digits,
+	as *openssl rand -hex 32* prints them. All *backup* commands, *restore* and
+	*repair --from* then need this option.
 
 *backup list* _dir_
 	List the snapshots. This and the next two commands need no daemon.
@@ -1077,7 +1081,10 @@ details.
 	*--at* selects the newest snapshot up to _time_: an age such as _2d_, a
 	date with an optional time of day and zone, or a snapshot's name.
 
-*restore* [*--user* _user_ [*--into* _name_]] [*--mailbox* _name_] [*--at* _time_] _dir_
+	In both forms, *--dry-run* lists the users and mail that would be added, and
+	changes nothing.
+
+*restore* [*--user* _user_ [*--into* _name_] [*--to* _folder_]] [*--mailbox* _name_] [*--at* _time_] _dir_
 	Restore one user, one of the user's folders, or a mailbox with this internal
 	name. A missing folder comes back with its UIDs. A folder in use gets the
 	messages that it lacks, with new UIDs, and the bodies that are damaged.
@@ -1088,6 +1095,9 @@ details.
 	If another account has the removed user's name, the restore is refused.
 	*--into* names the account that gets the mail. If there is none of that name,
 	the removed user returns under it.
+
+	*--to* restores only messages, into subfolders of this folder of an existing
+	account, or with *--mailbox* into the folder itself.
 
 *export* *--user* _user_ [*--format* _maildir_|_mbox_] _dir_
 	Write the user's folders to _dir_, which must be new or empty. Dovecot opens

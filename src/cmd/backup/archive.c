@@ -20,6 +20,7 @@
 
 #define FORMAT_PREFIX "Murder backup, format "
 #define FORMAT_TEXT FORMAT_PREFIX "1\n"
+#define FORMAT_ENCRYPTED FORMAT_PREFIX "1, encrypted\n"
 #define SNAPSHOT_SUFFIX ".json"
 #define LOOKUP_FILE "lookup"
 #define SMALL_FILE_MAX (64u << 20)
@@ -43,24 +44,33 @@ static const char *snapshot_path(struct archive *archive, const char *name)
 			    archive->path, name);
 }
 
-static json_t *read_json(const char *path)
+/* The cipher binds a file to its name, so no snapshot can pose as another. */
+static const char *label_of(const char *path)
+{
+	return strrchr(path, '/') + 1;
+}
+
+static json_t *read_json(const char *path, const struct cipher *cipher)
 {
 	struct buf text = { 0 };
 	json_t *value = NULL;
 
-	if (file_read(path, SMALL_FILE_MAX, &text))
+	if (file_read(path, SMALL_FILE_MAX, &text) &&
+	    cipher_decrypt(cipher, label_of(path), &text))
 		value = field_parse(buf_slice(&text));
 	buf_fini(&text);
 	return value;
 }
 
-static bool write_json(const char *path, const json_t *value, bool in_place)
+static bool write_json(const char *path, const struct cipher *cipher,
+		       const json_t *value, bool in_place)
 {
 	struct buf text = { 0 };
 	bool good;
 
 	field_dump(value, &text);
 	buf_add_octet(&text, '\n');
+	cipher_encrypt(cipher, label_of(path), &text);
 	good = in_place ? file_overwrite(path, buf_slice(&text))
 			: file_replace(path, buf_slice(&text));
 	buf_fini(&text);
@@ -68,6 +78,21 @@ static bool write_json(const char *path, const json_t *value, bool in_place)
 }
 
 /* ---- the format and the lock ---- */
+
+static struct slice format_text(struct archive *archive)
+{
+	struct buf text = { 0 };
+	struct slice kept;
+
+	if (!archive->cipher)
+		return SLICE_LIT(FORMAT_TEXT);
+	buf_add_str(&text, FORMAT_ENCRYPTED);
+	cipher_add_fingerprint(archive->cipher, &text);
+	buf_add_octet(&text, '\n');
+	kept = arena_slice(&archive->paths, buf_slice(&text));
+	buf_fini(&text);
+	return kept;
+}
 
 static bool check_format(struct archive *archive)
 {
@@ -79,8 +104,17 @@ static bool check_format(struct archive *archive)
 		(void)tell("%s is not a backup, or an incomplete copy of one: "
 			   "%s: %s",
 			   archive->path, path, strerror(errno));
-	else if (slice_eq(buf_slice(&text), SLICE_LIT(FORMAT_TEXT)))
+	else if (slice_eq(buf_slice(&text), format_text(archive)))
 		good = true;
+	else if (slice_eq(buf_slice(&text), SLICE_LIT(FORMAT_TEXT)))
+		(void)tell("%s is not encrypted; leave out --key-file, or "
+			   "start an encrypted backup in a new directory",
+			   archive->path);
+	else if (slice_has_prefix(buf_slice(&text),
+				  SLICE_LIT(FORMAT_ENCRYPTED)))
+		(void)tell("%s is encrypted%s; give its key with --key-file",
+			   archive->path,
+			   archive->cipher ? " with another key" : "");
 	else if (slice_has_prefix(buf_slice(&text), SLICE_LIT(FORMAT_PREFIX)))
 		(void)tell("%s has a format that this release does not know; "
 			   "use a newer one",
@@ -163,7 +197,7 @@ static bool open_to_add(struct archive *archive)
 	if (!is_new && !check_format(archive))
 		return false;
 	return lock(archive, ARCHIVE_ADD) &&
-	       (!is_new || file_replace(format, SLICE_LIT(FORMAT_TEXT))) &&
+	       (!is_new || file_replace(format, format_text(archive))) &&
 	       directory_make(path_of(archive, "packs")) &&
 	       directory_make(path_of(archive, "snapshots")) &&
 	       directory_sync(archive->path);
@@ -320,7 +354,7 @@ static bool write_inventory(struct archive *archive, size_t first,
 	/* A torn inventory loses nothing, and the next prune or backup rewrites
 	 * it. */
 	good = write_json(
-		path_of(archive, "inventory.json"), inventory,
+		path_of(archive, "inventory.json"), NULL, inventory,
 		dropped && directory_lacks_room(
 				   archive->path,
 				   INVENTORY_SLACK +
@@ -350,7 +384,7 @@ static bool load(struct archive *archive, enum archive_use use)
 	bool with_blobs = use != ARCHIVE_LIST;
 	struct lookup *lookup = NULL;
 	const char *path = path_of(archive, "inventory.json");
-	json_t *inventory = read_json(path);
+	json_t *inventory = read_json(path, NULL);
 	bool good = list_snapshots(archive, inventory);
 
 	archive->last_listed = lists_last(archive, inventory);
@@ -361,7 +395,7 @@ static bool load(struct archive *archive, enum archive_use use)
 		lookup = lookup_open(path_of(archive, LOOKUP_FILE));
 	if (good && with_blobs)
 		good = blobs_open(&archive->blobs, path_of(archive, "packs"),
-				  lookup);
+				  archive->cipher, lookup);
 	if (good && with_blobs && !lookup) {
 		check_packs(archive, inventory);
 		read_kinds(archive, inventory);
@@ -371,10 +405,13 @@ static bool load(struct archive *archive, enum archive_use use)
 }
 
 bool archive_open(struct archive *archive, const char *path,
-		  enum archive_use use)
+		  const char *key_file, enum archive_use use)
 {
 	*archive =
 		(struct archive){ .path = path, .complete = true, .lock = -1 };
+	archive->cipher = key_file ? cipher_new(key_file) : NULL;
+	if (key_file && !archive->cipher)
+		return false;
 	if (use == ARCHIVE_ADD ? !open_to_add(archive)
 			       : !check_format(archive) || !lock(archive, use))
 		return false;
@@ -384,6 +421,7 @@ bool archive_open(struct archive *archive, const char *path,
 void archive_close(struct archive *archive)
 {
 	blobs_close(&archive->blobs);
+	cipher_free(&archive->cipher);
 	json_decref(archive->snapshots);
 	json_decref(archive->damaged);
 	arena_fini(&archive->paths);
@@ -425,13 +463,13 @@ const char *archive_choose(const struct archive *archive, const char *at)
 
 json_t *archive_peek(struct archive *archive, const char *name)
 {
-	return read_json(snapshot_path(archive, name));
+	return read_json(snapshot_path(archive, name), archive->cipher);
 }
 
 json_t *archive_summary(struct archive *archive, const char *name)
 {
 	const char *path = snapshot_path(archive, name);
-	json_t *summary = read_json(path);
+	json_t *summary = read_json(path, archive->cipher);
 
 	if (json_is_string(json_object_get(summary, "root")))
 		return summary;
@@ -488,7 +526,8 @@ bool archive_add(struct archive *archive, const char *name,
 		 const json_t *summary)
 {
 	if (!blobs_seal(&archive->blobs) ||
-	    !write_json(snapshot_path(archive, name), summary, false))
+	    !write_json(snapshot_path(archive, name), archive->cipher, summary,
+			false))
 		return false;
 	json_array_append_new(archive->snapshots, json_string(name));
 	return write_inventory(archive, 0, NULL);

@@ -29,12 +29,16 @@ struct archive {
 
 	/* private */
 	struct arena paths;
+	struct cipher *cipher; /* NULL: not encrypted */
 	int lock;
 };
 
-/* Close it after a failure too. Missing files are named. */
+/*
+ * Close it after a failure too. Missing files are named. `key_file` is for an
+ * encrypted backup, and else NULL.
+ */
 must_use bool archive_open(struct archive *archive, const char *path,
-			   enum archive_use use);
+			   const char *key_file, enum archive_use use);
 void archive_close(struct archive *archive);
 
 /* Excludes all other commands from now on. False: one is running. */

@@ -315,9 +315,11 @@ static bool load_all_packs(struct blobs *blobs)
 	return true;
 }
 
-bool blobs_open(struct blobs *blobs, const char *path, struct lookup *lookup)
+bool blobs_open(struct blobs *blobs, const char *path,
+		const struct cipher *cipher, struct lookup *lookup)
 {
 	*blobs = (struct blobs){ .lookup = lookup,
+				 .cipher = cipher,
 				 .tried = json_object(),
 				 .decompressor = ZSTD_createDCtx() };
 	MUST(blobs->decompressor);
@@ -330,14 +332,16 @@ bool blobs_open(struct blobs *blobs, const char *path, struct lookup *lookup)
 bool blob_find(struct blobs *blobs, const struct sha256 *hash,
 	       struct blob *blob_r)
 {
+	const struct sha256 id = cipher_blob_id(blobs->cipher, hash);
+
 	if (blobs->lookup) {
-		load_packs(blobs, lookup_packs(blobs->lookup, hash));
-		if (find_loaded(blobs, hash, blob_r) &&
+		load_packs(blobs, lookup_packs(blobs->lookup, &id));
+		if (find_loaded(blobs, &id, blob_r) &&
 		    blob_read(blobs, blob_r, NULL, NULL))
 			return true;
 		(void)load_all_packs(blobs);
 	}
-	return find_loaded(blobs, hash, blob_r);
+	return find_loaded(blobs, &id, blob_r);
 }
 
 void blobs_close(struct blobs *blobs)
@@ -379,7 +383,8 @@ static void decompress(struct blobs *blobs, struct pack *pack, uint64_t number,
 	buf_clear(out);
 	if (!pack_read(blobs, pack, start,
 		       (size_t)(frame_start(pack, number + 1) - start),
-		       &blobs->frame))
+		       &blobs->frame) ||
+	    !cipher_decrypt(blobs->cipher, BLOBS_FRAME_LABEL, &blobs->frame))
 		return;
 	size = ZSTD_decompressDCtx(blobs->decompressor,
 				   buf_reserve(out, PACK_BLOCK), PACK_BLOCK,
@@ -436,6 +441,7 @@ bool blob_read(struct blobs *blobs, const struct blob *blob, blob_sink *sink,
 		at += bytes.len;
 	}
 	sha256_finish(&state, &hash);
+	hash = cipher_blob_id(blobs->cipher, &hash);
 	return at == end && sha256_eq(&hash, &blob->entry.hash);
 }
 

@@ -12,11 +12,13 @@
 #include <zstd.h>
 
 #include "base/err.h"
+#include "cmd/backup/cipher.h"
 #include "cmd/backup/pack_index.h"
 #include "cmd/backup/spill.h"
 
 #define BLOBS_SUFFIX ".pack"
-#define BLOBS_CACHED 8 /* blocks */
+#define BLOBS_FRAME_LABEL "frame" /* for the cipher */
+#define BLOBS_CACHED 8            /* blocks */
 
 /* Documents have packs of their own: they are read and dropped together. */
 enum blob_kind {
@@ -55,9 +57,10 @@ struct blobs {
 	bool failed;
 
 	/* private */
-	struct lookup *lookup;    /* NULL: all packs are loaded */
-	json_t *tried;            /* the packs that it has led to, as keys */
-	struct spill pack_memory; /* ends and marks */
+	const struct cipher *cipher; /* NULL: not encrypted */
+	struct lookup *lookup;       /* NULL: all packs are loaded */
+	json_t *tried;               /* the packs that it has led to, as keys */
+	struct spill pack_memory;    /* ends and marks */
 	struct spill slot_memory;
 	uint64_t *slots;
 	size_t slot_count;
@@ -83,7 +86,7 @@ struct blobs {
  * `lookup`, which it takes over, that is left to blob_find; do not write then.
  */
 must_use bool blobs_open(struct blobs *blobs, const char *path,
-			 struct lookup *lookup);
+			 const struct cipher *cipher, struct lookup *lookup);
 
 /* Also of a zeroed one. Unfinished packs are deleted. */
 void blobs_close(struct blobs *blobs);
@@ -131,6 +134,10 @@ void blobs_begin(struct blobs *blobs, enum blob_kind kind);
 void blobs_add(struct blobs *blobs, enum blob_kind kind, struct slice bytes);
 void blobs_end(struct blobs *blobs, enum blob_kind kind,
 	       const struct sha256 *hash);
+
+/* In place of blobs_end, if the bytes were those of this blob. */
+void blobs_end_copy(struct blobs *blobs, enum blob_kind kind,
+		    const struct blob *original);
 
 /* Stores a whole blob unless it is there already. */
 void blobs_store(struct blobs *blobs, enum blob_kind kind, struct slice bytes,

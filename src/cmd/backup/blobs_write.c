@@ -58,8 +58,10 @@ static void write_frame(struct blobs *blobs, struct pack *pack)
 				 writer->block.data, writer->block.len,
 				 COMPRESSION_LEVEL);
 	MUST(!ZSTD_isError(size));
-	write_bytes(blobs, pack, slice_of(frame, size));
-	pack_u32(&writer->frames, (uint32_t)size);
+	blobs->frame.len = size;
+	cipher_encrypt(blobs->cipher, BLOBS_FRAME_LABEL, &blobs->frame);
+	write_bytes(blobs, pack, buf_slice(&blobs->frame));
+	pack_u32(&writer->frames, (uint32_t)blobs->frame.len);
 	buf_add(&writer->ends, &pack->size, sizeof(pack->size));
 	pack->ends = buf_slice(&writer->ends);
 	buf_clear(&writer->block);
@@ -153,11 +155,10 @@ void blobs_add(struct blobs *blobs, enum blob_kind kind, struct slice bytes)
 	}
 }
 
-void blobs_end(struct blobs *blobs, enum blob_kind kind,
-	       const struct sha256 *hash)
+static void end_blob(struct blobs *blobs, enum blob_kind kind, struct sha256 id)
 {
 	struct pack *pack = blobs->writing[kind];
-	struct blob blob = { .pack = pack, .entry.hash = *hash };
+	struct blob blob = { .pack = pack, .entry.hash = id };
 
 	if (blobs->failed)
 		return;
@@ -170,6 +171,18 @@ void blobs_end(struct blobs *blobs, enum blob_kind kind,
 	    pack->size >= TUNED(pack_bytes, PACK_BYTES) ||
 	    pack->writer->frames.len / 4 >= PACK_FRAMES_MAX / 2)
 		seal(blobs, kind);
+}
+
+void blobs_end(struct blobs *blobs, enum blob_kind kind,
+	       const struct sha256 *hash)
+{
+	end_blob(blobs, kind, cipher_blob_id(blobs->cipher, hash));
+}
+
+void blobs_end_copy(struct blobs *blobs, enum blob_kind kind,
+		    const struct blob *original)
+{
+	end_blob(blobs, kind, original->entry.hash);
 }
 
 void blobs_store(struct blobs *blobs, enum blob_kind kind, struct slice bytes,

@@ -179,6 +179,6 @@ bool check_copy_blob(struct blobs *blobs, const struct blob *blob)
 	blobs_begin(blobs, copy.kind);
 	if (!blob_read(blobs, blob, copy_bytes, &copy))
 		return false;
-	blobs_end(blobs, copy.kind, &blob->entry.hash);
+	blobs_end_copy(blobs, copy.kind, blob);
 	return true;
 }

@@ -49,7 +49,8 @@ enum ctl_status ctl_run_backup_list(struct ctl *ctl,
 				    const struct ctl_invocation *line)
 {
 	struct archive archive;
-	bool good = archive_open(&archive, line->args[0], ARCHIVE_LIST);
+	bool good = archive_open(&archive, line->args[0],
+				 line->options[OPT_KEY_FILE], ARCHIVE_LIST);
 	json_t *items = json_array();
 	json_t *result = json_pack("{s:o}", "snapshots", items);
 	const json_t *item;
@@ -178,7 +179,8 @@ enum ctl_status ctl_run_backup_verify(struct ctl *ctl,
 				      const struct ctl_invocation *line)
 {
 	struct archive archive;
-	bool good = archive_open(&archive, line->args[0], ARCHIVE_READ) &&
+	bool good = archive_open(&archive, line->args[0],
+				 line->options[OPT_KEY_FILE], ARCHIVE_READ) &&
 		    verify(ctl, &archive);
 
 	archive_close(&archive);

@@ -8,6 +8,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/blobs_write.c \
 	src/cmd/backup/check.c \
 	src/cmd/backup/check.h \
+	src/cmd/backup/cipher.c \
+	src/cmd/backup/cipher.h \
 	src/cmd/backup/dates.c \
 	src/cmd/backup/dates.h \
 	src/cmd/backup/export.c \
@@ -44,6 +46,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore_people.c \
 	src/cmd/backup/restore_renamed.c \
 	src/cmd/backup/restore_rosters.c \
+	src/cmd/backup/restore_target.c \
 	src/cmd/backup/spill.c \
 	src/cmd/backup/spill.h \
 	src/cmd/backup/stored.c \

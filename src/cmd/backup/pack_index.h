@@ -16,7 +16,7 @@
 
 /* Where a blob is in the pack's uncompressed content. */
 struct pack_entry {
-	struct sha256 hash;
+	struct sha256 hash; /* cipher_blob_id */
 	uint64_t offset;
 	uint64_t size;
 };

@@ -348,6 +348,7 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 		return CTL_USAGE;
 	prune.packs = json_object();
 	good = archive_open(&prune.archive, line->args[0],
+			    line->options[OPT_KEY_FILE],
 			    prune.dry ? ARCHIVE_READ : ARCHIVE_PRUNE) &&
 	       archive_choose(&prune.archive, NULL);
 	prune.dropped = count_dropped(&prune);

@@ -217,7 +217,8 @@ enum ctl_status ctl_run_repair(struct ctl *ctl,
 				  .blobs = path ? &archive.blobs : NULL,
 				  .listed = json_array() };
 
-	if (!path || archive_open(&archive, path, ARCHIVE_READ))
+	if (!path || archive_open(&archive, path, line->options[OPT_KEY_FILE],
+				  ARCHIVE_READ))
 		status = run(&job);
 	if (path)
 		archive_close(&archive);

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "base/digest.h"
+#include "base/printable.h"
 #include "base/unicode.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/moment.h"
@@ -36,11 +37,11 @@ static bool is_partial(const struct choice *choice)
 	return choice->user || choice->folder;
 }
 
-static enum archive_use use_of(const struct choice *choice)
+static enum archive_use use_of(const struct choice *choice, bool dry)
 {
 	if (is_partial(choice))
 		return ARCHIVE_PICK;
-	return choice->merge ? ARCHIVE_READ : ARCHIVE_RESTORE;
+	return choice->merge || dry ? ARCHIVE_READ : ARCHIVE_RESTORE;
 }
 
 /* ---- choosing ---- */
@@ -223,6 +224,32 @@ void restore_note_loss(struct restore *restore, const char *text)
 	json_array_append_new(restore->losses, json_string(text));
 }
 
+void restore_note_plan(struct restore *restore, json_t *item)
+{
+	bool is_user = json_object_get(item, "user") != NULL;
+	uint64_t messages = field_number(item, "messages");
+	struct buf name = { 0 };
+
+	printable_add(
+		slice_str(field_string(item, is_user ? "user" : "mailbox")),
+		&name);
+	ctl_end_progress(restore->ctl);
+	if (restore->ctl->json) {
+		json_array_append(restore->plan, item);
+	} else if (is_user) {
+		printf("would add the user %s\n", buf_cstr(&name));
+	} else if (field_flag(item, "exists")) {
+		fputs("would add ", stdout);
+		ctl_print_count(messages, "message", "messages");
+		printf(" to %s\n", buf_cstr(&name));
+	} else {
+		printf("would create %s with ", buf_cstr(&name));
+		ctl_print_count(messages, "message\n", "messages\n");
+	}
+	buf_fini(&name);
+	json_decref(item);
+}
+
 /* Takes over the records. */
 static enum err send_records(struct restore *restore, json_t *records,
 			     bool overwrite)
@@ -249,7 +276,7 @@ static enum err send_records(struct restore *restore, json_t *records,
 enum err restore_records(struct restore *restore, const json_t *records,
 			 bool overwrite)
 {
-	size_t count = json_array_size(records);
+	size_t count = restore->dry ? 0 : json_array_size(records);
 	enum err err = ERR_NONE;
 
 	for (size_t at = 0; !err && at < count;) {
@@ -308,7 +335,11 @@ static enum err restore_tree(struct restore *restore,
 		    field_number(record, "id") !=
 			    field_number(choice->mailbox, "id"))
 			continue;
-		err = restore_mailbox(restore, tree, record);
+		if (restore->to)
+			err = restore_to_target(restore, tree, record,
+						choice->mailbox != NULL);
+		else
+			err = restore_mailbox(restore, tree, record);
 		if (restore_pass_refusal(restore, err))
 			return err;
 	}
@@ -328,7 +359,7 @@ static enum err restore_trees(struct restore *restore,
 			err = restore_tree(restore, choice, tree);
 		else if (!err && json_object_get(tree, "user"))
 			err = restore_account(restore, tree,
-					      choice->mailbox != NULL);
+					      choice->mailbox || restore->to);
 		json_decref(tree);
 		if (is_partial(choice) ? err
 				       : restore_pass_refusal(restore, err))
@@ -385,6 +416,8 @@ static enum err restore_marked(struct restore *restore,
 		buf_printf(&text, " --user %s", choice->user);
 	if (choice->folder)
 		buf_printf(&text, " --mailbox %s", choice->folder);
+	if (restore->to)
+		buf_printf(&text, " --to %s", restore->to);
 	if (!is_partial(choice))
 		buf_add_str(&text, " --merge");
 	buf_printf(
@@ -411,6 +444,8 @@ static void report(const struct restore *restore)
 	field_set_number(result, "new_uids", restore->renumbered);
 	field_set_number(result, "new_uidvalidity", restore->renewed);
 	json_object_set(result, "not_restored", restore->losses);
+	if (restore->dry)
+		json_object_set(result, "plan", restore->plan);
 	ctl_end_progress(restore->ctl);
 	if (restore->ctl->json) {
 		ctl_print_json(result);
@@ -421,7 +456,9 @@ static void report(const struct restore *restore)
 		       "earlier one\n",
 		       restore->snapshot);
 	} else {
-		printf("restored from snapshot %s: ", restore->snapshot);
+		printf("%s from snapshot %s: ",
+		       restore->dry ? "would restore" : "restored",
+		       restore->snapshot);
 		tell_counts(result);
 		if (restore->renumbered > 0)
 			printf(" (%" PRIu64 " with new UIDs)",
@@ -442,10 +479,28 @@ static bool owner_is_ready(struct restore *restore, const struct choice *choice)
 	json_t *tree = archive_tree(&restore->archive, choice->trees);
 	enum err err = restore_follow_user(restore, tree, true);
 
-	if (!err && choice->mailbox && json_object_get(tree, "user"))
+	if (!err && (choice->mailbox || restore->to) &&
+	    json_object_get(tree, "user"))
 		err = restore_account(restore, tree, true); /* only checks */
+	if (!err && restore->to)
+		err = restore_find_target(restore, tree,
+					  choice->mailbox != NULL);
 	json_decref(tree);
 	return !err;
+}
+
+static bool end_dry_run(const struct restore *restore,
+			const struct choice *choice)
+{
+	if (choice->err)
+		return tell("the dry run is incomplete; nothing was changed");
+	report(restore);
+	if (restore->refused > 0 || choice->damaged ||
+	    json_array_size(restore->losses) > restore->harmless ||
+	    json_is_false(json_object_get(restore->summary, "settled")))
+		return tell("the restore would be incomplete, as shown above; "
+			    "nothing was changed");
+	return true;
 }
 
 static bool run(struct restore *restore, struct choice *choice, const char *at)
@@ -473,10 +528,15 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 			"warning: murderd is of an older release, which takes "
 			"a new user of an old name for the same person and "
 			"does not restore rights in others' folders");
+	if (restore->to && restore_why_no_target(choice->mailbox))
+		return tell("%s is %s; leave out --to", choice->folder,
+			    restore_why_no_target(choice->mailbox));
 	restore_people_init(restore);
 	if (is_partial(choice) && !owner_is_ready(restore, choice))
 		return tell("nothing was changed");
 	choice->err = restore_marked(restore, choice);
+	if (restore->dry)
+		return end_dry_run(restore, choice);
 	if (restore_is_refusal(choice->err))
 		return tell("the restore is incomplete; remove the cause above "
 			    "and run it again");
@@ -512,6 +572,8 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 		.ctl = ctl,
 		.skips_damaged = line->options[OPT_SKIP_DAMAGED] != NULL,
 		.into = line->options[OPT_RESTORE_INTO],
+		.to = line->options[OPT_RESTORE_TO],
+		.dry = line->options[OPT_DRY_RUN] != NULL,
 		.everybody = !is_partial(&choice),
 		.whole = !is_partial(&choice) && !choice.merge,
 		.progress.ctl = ctl,
@@ -526,12 +588,15 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 			   at);
 		return CTL_USAGE;
 	}
-	if (restore.into && !choice.user) {
-		(void)tell("--into needs --user");
+	if ((restore.into || restore.to) && !choice.user) {
+		(void)tell("%s needs --user", restore.into ? "--into" : "--to");
 		return CTL_USAGE;
 	}
 	restore.losses = json_array();
-	good = archive_open(&restore.archive, line->args[0], use_of(&choice)) &&
+	restore.plan = json_array();
+	good = archive_open(&restore.archive, line->args[0],
+			    line->options[OPT_KEY_FILE],
+			    use_of(&choice, restore.dry)) &&
 	       run(&restore, &choice, at);
 	archive_close(&restore.archive);
 	tree_list_fini(&restore.trees);
@@ -540,8 +605,10 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	json_decref(restore.summary);
 	json_decref(restore.info);
 	json_decref(restore.losses);
+	json_decref(restore.plan);
+	json_decref(restore.target);
 	restore_people_fini(&restore);
-	if (err_outcome(choice.err) == OUTCOME_UNKNOWN)
+	if (!restore.dry && err_outcome(choice.err) == OUTCOME_UNKNOWN)
 		return CTL_UNKNOWN;
 	return good ? CTL_DONE : CTL_NOT_DONE;
 }

@@ -16,6 +16,10 @@ struct restore {
 	struct tree_list trees;
 	const char *into;  /* --into, or NULL */
 	bool into_other;   /* that is an account with folders of its own */
+	const char *to;    /* --to, or NULL */
+	json_t *target;    /* the answer to restore.target */
+	bool dry;          /* nothing may be changed */
+	json_t *plan;      /* of a dry run with --json */
 	bool everybody;    /* no user or mailbox was chosen */
 	json_t *info;      /* the answer to backup.info */
 	json_t *spellings; /* users' ids; made at first use */
@@ -62,6 +66,26 @@ must_use enum err restore_setting(struct restore *restore, const char *name,
 
 /* Reports something that cannot return. The restore goes on, and exits 1. */
 void restore_note_loss(struct restore *restore, const char *text);
+
+/* In a dry run, reports a user or mailbox that would change. Takes `item`. */
+void restore_note_plan(struct restore *restore, json_t *item);
+
+/* ---- restore_target.c; `alone`: one mailbox was chosen ---- */
+
+/* Checks --to for the tree's user, and sets `target`. */
+must_use enum err restore_find_target(struct restore *restore,
+				      const json_t *tree, bool alone);
+
+/* Why --to leaves this mailbox out, to follow "is"; or NULL. */
+const char *restore_why_no_target(const json_t *record);
+
+/* In place of restore_mailbox. */
+must_use enum err restore_to_target(struct restore *restore, const json_t *tree,
+				    const json_t *record, bool alone);
+
+/* Creates a folder in which only the user has rights, and subscribes to it. */
+must_use enum err restore_create_target(struct restore *restore,
+					const json_t *tree, const char *name);
 
 /* ---- restore_people.c ---- */
 

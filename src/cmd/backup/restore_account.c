@@ -270,7 +270,7 @@ static enum err add_account(struct restore *restore, const json_t *tree)
 	else if (!err)
 		err = restore_setting(restore, buf_cstr(&mark), "");
 	buf_fini(&mark);
-	if (!err &&
+	if (!err && !restore->dry &&
 	    (field_flag(account, "admin") || field_flag(account, "proxy")))
 		(void)tell("%s is an administrator or proxy again, with the "
 			   "password of the snapshot",
@@ -292,9 +292,9 @@ enum err restore_account(struct restore *restore, const json_t *tree,
 	if (err || (exists && one_mailbox))
 		return err;
 	if (one_mailbox) {
-		(void)tell("the user %s does not exist; leave out --mailbox, "
+		(void)tell("the user %s does not exist; leave out %s, "
 			   "or name another user with --into",
-			   user);
+			   user, restore->to ? "--to" : "--mailbox");
 		return ERR_NOTFOUND;
 	}
 	field_set_number(json_array_get(records, 0), "id", id);
@@ -307,6 +307,8 @@ enum err restore_account(struct restore *restore, const json_t *tree,
 		json_object_del(restore->people, key.text);
 	else
 		json_object_set_new(person, "exists", json_true());
+	if (restore->dry && !exists && !err)
+		restore_note_plan(restore, json_pack("{s:s}", "user", user));
 	restore->users += !exists && !err;
 	return err;
 }

@@ -352,6 +352,8 @@ static enum way way_for(const struct job *job, const json_t *now)
 		return WAY_REPLACE;
 	if (!field_flag(now, "served"))
 		return WAY_NONE;
+	if (job->restore->to)
+		return WAY_MERGE;
 	if (!job->restore->whole)
 		return same || used ? WAY_MERGE : WAY_REPLACE;
 	/*
@@ -487,6 +489,18 @@ static enum err prepare(struct job *job)
 	enum way way = WAY_NONE;
 	enum err err = look(job, &way);
 
+	if (!err && way == WAY_REPLACE && job->restore->to) {
+		if (field_number(job->mail, "messages") == 0)
+			return ERR_END;
+		err = restore_create_target(job->restore, job->tree, job->name);
+		if (err || job->restore->dry)
+			return err;
+		err = look(job, &way);
+		if (!err && way == WAY_REPLACE)
+			return ERR_GONE;
+	}
+	if (!err && way == WAY_NONE && job->restore->to)
+		return ERR_CANNOT;
 	job->merges = way == WAY_MERGE;
 	if (err || way == WAY_NONE)
 		return err ? err : ERR_END;
@@ -502,7 +516,7 @@ static void count(struct job *job, uint64_t messages, const json_t *answer)
 
 	restore->mailboxes++;
 	restore->messages += messages;
-	if (job->merges)
+	if (job->merges || restore->to)
 		restore->renumbered += messages;
 	restore->renewed +=
 		field_flag(json_object_get(answer, "result"), "renewed");
@@ -545,6 +559,34 @@ static enum err transfer(struct job *job)
 	return err == ERR_END ? ERR_NONE : err;
 }
 
+/* In place of `transfer`. restore_records sends nothing in a dry run. */
+static enum err preview(struct job *job)
+{
+	struct restore *restore = job->restore;
+	enum err err = prepare(job);
+	struct stored *stored;
+	const struct row *row;
+	uint64_t messages = 0;
+	struct blob blob;
+
+	progress_add(&restore->progress, field_number(job->mail, "messages"),
+		     job->name);
+	if (err)
+		return err == ERR_END ? ERR_NONE : err;
+	stored = stored_begin(&restore->archive.blobs, job->mail);
+	while ((row = stored_next(stored)))
+		if (!job->merges || uidset_has(&job->missing, row->uid))
+			messages +=
+				check_body(&restore->archive.blobs, row, &blob);
+	stored_end(&stored);
+	count(job, messages, NULL);
+	restore_note_plan(restore,
+			  json_pack("{s:s, s:I, s:b}", "mailbox", job->name,
+				    "messages", (json_int_t)messages, "exists",
+				    job->id != 0));
+	return ERR_NONE;
+}
+
 static void note_lost(const struct job *job)
 {
 	struct buf text = { 0 };
@@ -567,14 +609,14 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 			   .mail = json_object_get(record, "mail"),
 			   .name = field_string(record, "name"),
 			   .readers = json_array() };
-	enum err err = transfer(&job);
+	enum err err = restore->dry ? preview(&job) : transfer(&job);
 
 	/* Last, because an added message may share a damaged body. */
-	if (!err && !restore->whole)
+	if (!err && !restore->whole && !restore->dry)
 		err = restore_bodies(restore, job.name);
 	if (!err)
 		err = annotate(&job);
-	if (!err)
+	if (!err && !restore->dry)
 		err = restore_vacation(&job);
 	if (!err && !job.merges && field_flag(record, "quarantined"))
 		err = quarantine(&job);

@@ -731,6 +731,10 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 		good = tell("the restore of snapshot %s has not finished; run "
 			    "`murderctl restore` again first",
 			    field_string(info, "restoring"));
+	if (good && line->options[OPT_KEY_FILE] &&
+	    !field_flag(info, "can_encrypt"))
+		good = tell("encrypted backups need feature level 16; finish "
+			    "the upgrade of all nodes first");
 	if (good) {
 		backup.before = json_array();
 		backup.after = json_array();
@@ -740,7 +744,7 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 		backup.whole = json_object();
 		lanes_init(&backup.taker.lanes, ctl);
 		good = archive_open(&backup.archive, line->args[0],
-				    ARCHIVE_ADD) &&
+				    line->options[OPT_KEY_FILE], ARCHIVE_ADD) &&
 		       run(&backup, info);
 		lanes_fini(&backup.taker.lanes);
 		if (good)

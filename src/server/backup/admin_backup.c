@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/migration.h"
+#include "cluster/directory/name_rules.h"
 #include "cluster/directory/renames/tree_renames.h"
 #include "node/control/reports.h"
 #include "node/core/cluster_clock.h"
@@ -14,11 +15,15 @@
 #include "node/core/user_names.h"
 #include "raft/apply/meta.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/mailboxes/admin_folder.h"
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
 
 /* From this level, a backup has stamps and the file `lookup`. */
 #define LEVEL_HINTS 14
+
+/* From this level, every node can read an encrypted backup. */
+#define LEVEL_ENCRYPTION 16
 
 /* ---- backup.info ---- */
 
@@ -70,6 +75,8 @@ static void info_read(struct admin_call *call)
 				    mail_groups(call->node, txn));
 	if (node_feature_level(call->node) >= LEVEL_HINTS)
 		json_object_set_new(result, "hints", json_true());
+	if (node_feature_level(call->node) >= LEVEL_ENCRYPTION)
+		json_object_set_new(result, "can_encrypt", json_true());
 	field_set_number(result, "renames", directory_tree_renames(txn));
 	field_set_number(result, "time_ms", node_time_ms(call->node));
 	if (node_feature_level(call->node) >= DIRECTORY_LEVEL_CLOCK)
@@ -202,6 +209,42 @@ void admin_backup_read(struct admin_call *call)
 
 	if (admin_backup_group(call, &group))
 		read_group(call, group);
+}
+
+/* ---- restore.target ---- */
+
+static void check_target(struct admin_call *call)
+{
+	struct slice name = slice_str(field_string(call->args, "name"));
+	struct slice user = slice_str(field_string(call->args, "user"));
+	struct buf why = { 0 };
+	struct store_txn *txn;
+	enum err err = ERR_INVALID;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (!names_is_owner(name, user))
+		buf_add_str(&why, "is not that of a folder of this user");
+	else if (names_is_root(name) && !field_flag(call->args, "alone"))
+		buf_add_str(&why, "INBOX needs --mailbox");
+	else
+		err = name_rules_mailbox(txn, name, &why);
+	if (admin_read_end(call, &txn)) {
+		if (err)
+			admin_fail(call, err, "--to: the name %s",
+				   buf_cstr(&why));
+		else
+			admin_ok(call, json_pack("{s:o}", "name",
+						 admin_string(name)));
+	}
+	buf_fini(&why);
+}
+
+/* The internal name of the "folder" of "user", which need not exist. */
+void admin_restore_target(struct admin_call *call)
+{
+	call->what = "restore to";
+	admin_folder_resolve(call, check_target);
 }
 
 /* ---- restore.look ---- */

@@ -133,7 +133,8 @@ enum err record_plan_mailbox(struct record_step *step)
 	}
 	if (now.group == 0)
 		return ERR_CANNOT;
-	if (!step->overwrite)
+	/* A "bare" record has only a name. */
+	if (!step->overwrite || field_flag(step->record, "bare"))
 		return ERR_END;
 	set.id = now.id;
 	if (find_difference(now.acl, now.acl, acl, &set.entry) ||
