@@ -108,6 +108,9 @@ extern const struct ctl_command ctl_commands[];
 #include "server/admin/admin_commands.def"
 #pragma GCC diagnostic pop
 
+/* The request for the arguments and options. NULL: the error was printed. */
+json_t *ctl_request_args(const struct ctl_invocation *line);
+
 /* The runner of `import` for mail. `divert` may be NULL. */
 enum ctl_status ctl_import_mail(struct ctl *ctl,
 				const struct ctl_invocation *line,

@@ -114,6 +114,13 @@ static enum ctl_status make_args(const struct ctl_invocation *line,
 	return status;
 }
 
+json_t *ctl_request_args(const struct ctl_invocation *line)
+{
+	json_t *args;
+
+	return make_args(line, false, &args) == CTL_DONE ? args : NULL;
+}
+
 /* ---- one request, one result ---- */
 
 void ctl_print_nothing(const json_t *result unused_arg)

@@ -80,6 +80,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/setup/ctl_setup_ask.c
 
 src_cmd_libcmd_a_SOURCES += \
+	src/cmd/helpdesk/ctl_fetch.c \
+	src/cmd/helpdesk/ctl_helpdesk.c src/cmd/helpdesk/ctl_helpdesk.h \
 	src/cmd/listing/ctl_listing.c \
 	src/cmd/listing/ctl_listing.h \
 	src/cmd/migrate/passwords.c src/cmd/migrate/passwords.h \

@@ -40,6 +40,7 @@ include $(srcdir)/src/server/migrate/local.mk
 include $(srcdir)/src/server/migrate/compare/local.mk
 include $(srcdir)/src/server/admin/local.mk
 include $(srcdir)/src/server/backup/local.mk
+include $(srcdir)/src/server/helpdesk/local.mk
 include $(srcdir)/src/server/runtime/local.mk
 include $(srcdir)/src/server/users/local.mk
 include $(srcdir)/src/server/account/local.mk

@@ -51,7 +51,9 @@ static void print_as_text(struct printing *printing, const json_t *item)
 
 	if (printing->count++ == 0 && listing->heading)
 		listing->heading();
-	if (printing->is_dry && listing->dry_item)
+	if (listing->take)
+		listing->take(listing->state, item);
+	else if (printing->is_dry && listing->dry_item)
 		listing->dry_item(item);
 	else if (listing->item)
 		listing->item(item);

@@ -14,6 +14,9 @@ struct ctl_listing {
 	void (*heading)(void);
 	ctl_printer *item;
 	ctl_printer *dry_item; /* in its place with --dry-run */
+	/* In place of both, for a printer with a state. */
+	void (*take)(void *state, const json_t *item);
+	void *state;
 	/* After `count` items, which the result need not have any more. */
 	void (*end)(const json_t *result, uint64_t count);
 };

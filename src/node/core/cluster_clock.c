@@ -16,6 +16,7 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/file_time.h"
+#include "node/core/expire_settings.h"
 #include "node/core/node_peers.h"
 #include "node/core/small_file.h"
 
@@ -94,6 +95,7 @@ static uint64_t update(struct cluster_clock *clock, bool accept)
 		.members = clock->members,
 		.old_members = clock->old_members,
 		.hold_max_ms = longest_retention_ms(clock->node->settings),
+		.needs_accept = expire_is_on(clock->node->settings),
 		.accept = accept,
 	};
 

@@ -22,6 +22,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/new_folders.h \
 	src/node/core/node.c src/node/core/node.h \
 	src/node/core/node_courier.c src/node/core/node_courier.h \
+	src/node/core/expire_settings.c \
+	src/node/core/expire_settings.h \
 	src/node/core/group_hooks.c src/node/core/group_hooks.h \
 	src/node/core/node_groups.c src/node/core/node_groups.h \
 	src/node/core/node_peers.c src/node/core/node_peers.h \

@@ -19,6 +19,7 @@
 #include "io/addr.h"
 #include "io/network.h"
 #include "io/tls.h"
+#include "node/core/expire_settings.h"
 #include "node/core/new_folders.h"
 #include "node/core/special_use.h"
 #include "node/mesh/peers.h"
@@ -96,8 +97,10 @@ void settings_init(struct settings *settings)
 		.import_rate = 64 * MIB,
 		.mail_groups = 4,
 		.election_timeout_ms = 300,
+		.expire.interval_ms = 60 * MINUTE_MS,
 		.keep_deleted_ms = 7 * 24 * 60 * MINUTE_MS,
 		.log_level = LOG_LEVEL_INFO,
+		.log_mail_changes = true,
 	};
 	login_settings_init(settings);
 	sieve_settings_init(settings);
@@ -158,6 +161,8 @@ void settings_fini(struct settings *settings)
 		for (unsigned k = 0; k < settings->special_use[i].count; k++)
 			mem_free(settings->special_use[i].at[k]);
 	}
+	for (unsigned i = 0; i < settings->expire.folders.count; i++)
+		mem_free(settings->expire.folders.at[i]);
 	mem_free(settings->data);
 	mem_free(settings->bodies);
 	mem_free(settings->admin_socket);
@@ -498,6 +503,7 @@ void settings_check(const struct settings *settings,
 	event_settings_check(settings, fault, arg);
 	new_folders_check(settings, fault, arg);
 	special_use_check(settings, fault, arg);
+	expire_settings_check(settings, fault, arg);
 	check_prefix(settings, others, settings->others_prefix, fault, arg);
 	check_prefix(settings, shared, settings->shared_prefix, fault, arg);
 	/* People take names that differ only in case for one. */

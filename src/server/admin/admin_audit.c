@@ -22,7 +22,7 @@ static const char *const public_args[] = {
 	"tls",       "default",        "disable", "enable",     "alias",
 	"users",     "pop3",           "sieve",   "script",     "label",
 	"protocols", "place",          "domain",  "read-only",  "login",
-	"quota",     "quota-messages",
+	"quota",     "quota-messages", "target",  "query",      "no-keep",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

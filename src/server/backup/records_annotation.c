@@ -4,6 +4,7 @@
  * names of the "mailbox" and the "user".
  */
 #include "cluster/directory/annotation/annotation.h"
+#include "node/core/expire_settings.h"
 #include "server/backup/records.h"
 
 static json_t *add_annotation(const struct annotation *entry, json_t *records)
@@ -32,6 +33,18 @@ void records_of_server_annotations(struct store_txn *txn,
 	directory_walk_end(&walk);
 }
 
+/* A restore loses the writer, and must not put a guest's expiry into force. */
+static void disarm_expiry(struct store_txn *txn, struct annotation *entry)
+{
+	struct directory_mailbox mailbox;
+
+	if (entry->writer != 0 &&
+	    slice_eq(entry->name, SLICE_LIT(EXPIRE_ENTRY)) &&
+	    directory_mailbox_find_id(txn, entry->mailbox, &mailbox) &&
+	    entry->writer != mailbox.root)
+		entry->value = SLICE_LIT("0");
+}
+
 size_t record_add_annotations(struct store_txn *txn, uint64_t mailbox,
 			      json_t *record)
 {
@@ -41,9 +54,11 @@ size_t record_add_annotations(struct store_txn *txn, uint64_t mailbox,
 	size_t count;
 
 	annotation_walk_mailbox(&walk, txn, mailbox);
-	while (annotation_next(&walk, &entry))
+	while (annotation_next(&walk, &entry)) {
+		disarm_expiry(txn, &entry);
 		field_set_number(add_annotation(&entry, records), "user_id",
 				 entry.user);
+	}
 	directory_walk_end(&walk);
 	count = json_array_size(records);
 	if (count > 0)

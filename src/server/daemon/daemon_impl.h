@@ -23,6 +23,7 @@ struct daemon {
 	struct reparse *reparse;
 	struct ref_indexer *ref_indexer;
 	struct expiry *expiry;     /* destroys kept expunged messages */
+	struct expirer *expirer;   /* expunges old mail */
 	struct fill_watch *fill;   /* closes groups that near their limit */
 	struct user_moves *moves;  /* moves users between groups */
 	struct replicas *replicas; /* opens replicas assigned to this node */

@@ -40,6 +40,7 @@
 #include "server/external/external.h"
 #include "server/federation/reconciler.h"
 #include "server/foreign/gate.h"
+#include "server/helpdesk/expirer.h"
 #include "server/imap/foreign_capabilities.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/reparse.h"
@@ -90,6 +91,8 @@
 	  copies_is_busy, copies_free) \
 	X(daemon, expiry, expiry_new, expiry_stop, \
 	  expiry_is_busy, expiry_free) \
+	X(daemon, expirer, expirer_new, expirer_stop, \
+	  never_busy, expirer_free) \
 	X(daemon, ref_indexer, ref_indexer_new, ref_indexer_stop, \
 	  ref_indexer_is_busy, ref_indexer_free) \
 	X(daemon, fill, fill_watch_new, fill_watch_stop, \

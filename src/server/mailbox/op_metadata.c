@@ -6,6 +6,7 @@
  */
 #include "cluster/directory/annotation/annotation.h"
 #include "imap/metadata/metadata.h"
+#include "node/core/expire_settings.h"
 #include "node/core/node.h"
 #include "node/core/share_seen.h"
 #include "node/core/special_use.h"
@@ -129,6 +130,7 @@ struct set_op {
 	struct imap_found found;
 	struct mailgroup_share_seen share_seen;
 	bool group_answers;
+	bool as_administrator; /* the entries are stored without a writer */
 	uint32_t group; /* of the mailbox whose \Seen is set; 0: none is */
 };
 
@@ -219,6 +221,38 @@ static enum err plan_shared_seen(struct imap_op *base,
 	return ERR_NONE;
 }
 
+/* It destroys mail, also in subfolders that a guest may have no rights in. */
+static enum err plan_expire(struct set_op *op, struct store_txn *txn)
+{
+	const struct imap_ask_set_metadata *ask = set_ask(&op->op);
+	const struct mail_access *access = op->op.access;
+	const struct imap_found *found = &op->found;
+
+	for (size_t i = 0; i < ask->count; i++) {
+		struct slice value = ask->entries[i].value;
+		uint64_t age_ms;
+
+		if (!slice_eq(ask->entries[i].name, SLICE_LIT(EXPIRE_ENTRY)))
+			continue;
+		if (value.data && !expire_parse_entry(value, &age_ms))
+			return refuse(&op->op, ERR_INVALID,
+				      "expire is a number of days");
+		if (found->exists &&
+		    names_is_owner(found->name, buf_slice(&access->user.name)))
+			continue;
+		if (found->exists &&
+		    !administration_rights(access, txn, found->name))
+			return refuse(&op->op, ERR_DENIED,
+				      "only the owner or an administrator sets "
+				      "expire");
+		if (ask->count > 1)
+			return refuse(&op->op, ERR_CANNOT,
+				      "set expire in a command of its own");
+		op->as_administrator = true;
+	}
+	return ERR_NONE;
+}
+
 static enum err add_changes(struct imap_op *op, struct buf *changes)
 {
 	const struct imap_ask_set_metadata *ask = set_ask(op);
@@ -247,10 +281,12 @@ static enum err encode(struct imap_op *op, const struct imap_found *found,
 {
 	struct buf changes = { 0 };
 	enum err err = add_changes(op, &changes);
+	bool has_writer = !((struct set_op *)op)->as_administrator;
 	const struct directory_annotate command = {
 		.mailbox = found->id,
-		.user = buf_slice(&op->access->user.name),
-		.user_id = op->access->user.id,
+		.user = has_writer ? buf_slice(&op->access->user.name)
+				   : SLICE_NONE,
+		.user_id = has_writer ? op->access->user.id : 0,
 		.changes = buf_slice(&changes),
 		.sets_use = set_ask(op)->sets_use,
 		.special_use = (uint8_t)set_ask(op)->special_use,
@@ -292,6 +328,8 @@ static enum err check_change(struct flow *flow, struct store_txn *txn)
 
 	if (!err)
 		err = may_set(&op->op, txn, &op->found);
+	if (!err)
+		err = plan_expire(op, txn);
 	return err ? err : plan_shared_seen(&op->op, &op->found);
 }
 

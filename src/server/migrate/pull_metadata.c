@@ -8,6 +8,7 @@
 #include "cluster/directory/annotation/shared_seen.h"
 #include "imap/metadata/metadata.h"
 #include "imap/scan.h"
+#include "node/core/expire_settings.h"
 #include "server/migrate/pull_impl.h"
 
 /* Dovecot 2.3 finds nothing below the server's "/private" itself. */
@@ -15,7 +16,7 @@
 	" (/private /private/comment /private/filters /private/vendor)"
 
 /* The old server computes these, or keeps its own state in them. */
-static bool is_servers_own(struct slice name)
+static bool is_servers_own(const struct pull *pull, struct slice name)
 {
 	static const char *const prefixes[] = {
 		"/private/vendor/cmu/cyrus-imapd/",
@@ -24,6 +25,8 @@ static bool is_servers_own(struct slice name)
 		"/shared/vendor/vendor.dovecot/",
 	};
 
+	if (pull_is_cyrus(pull) && slice_eq(name, SLICE_LIT(EXPIRE_ENTRY)))
+		return false;
 	for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
 		if (slice_has_prefix(name, slice_str(prefixes[i])))
 			return true;
@@ -114,7 +117,7 @@ static void add_entry(struct pull *pull, struct slice given, struct slice value)
 	if (pull->folder && slice_eq(change.name, SLICE_LIT(SHARED_SEEN_ENTRY)))
 		pull->folder->shares_seen |=
 			slice_eq_nocase(value, SLICE_LIT("true"));
-	if (is_servers_own(change.name) ||
+	if (is_servers_own(pull, change.name) ||
 	    (change.is_private ? !copies_private(pull) : !pull->folder))
 		return;
 	for (; annotation_change_next(&rest, &other); count++)

@@ -33,9 +33,8 @@ static void set_text(json_t *item, const char *key, struct buf *text)
 	buf_clear(text);
 }
 
-/* A message whose structure is too large to be cached has neither key. */
-static void add_envelope(struct mail_charsets *charsets, struct slice structure,
-			 json_t *item)
+void admin_add_envelope(struct mail_charsets *charsets, struct slice structure,
+			json_t *item)
 {
 	const struct mail_envelope *envelope;
 	const struct mime_part *root;
@@ -53,6 +52,8 @@ static void add_envelope(struct mail_charsets *charsets, struct slice structure,
 		set_text(item, "from", &text);
 		mail_word_decode(envelope->subject, charsets, &text);
 		set_text(item, "subject", &text);
+		buf_add_slice(&text, envelope->message_id);
+		set_text(item, "message_id", &text);
 	}
 	buf_fini(&text);
 	arena_fini(&arena);
@@ -78,7 +79,7 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 				 "expunged_ms", (json_int_t)row.saved_ms,
 				 "bytes", (json_int_t)row.size);
 		if (envelopes)
-			add_envelope(&charsets, row.structure, item);
+			admin_add_envelope(&charsets, row.structure, item);
 		json_array_append_new(messages, item);
 	}
 	mail_charsets_fini(&charsets);

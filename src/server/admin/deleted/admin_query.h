@@ -13,11 +13,22 @@
 #ifndef SERVER_ADMIN_DELETED_ADMIN_QUERY_H
 #define SERVER_ADMIN_DELETED_ADMIN_QUERY_H
 
+#include <jansson.h>
+
 #include "server/query/query.h"
 
 #define ADMIN_QUERY_LEVEL 13
 #define ADMIN_QUERY_SIZES_MAX 1000 /* mailboxes of one request */
 
 extern const struct query_handler admin_query;
+
+struct mail_charsets;
+
+/*
+ * Sets "from", "subject" and "message_id". A message whose structure is too
+ * large to be cached gets none of them.
+ */
+void admin_add_envelope(struct mail_charsets *charsets, struct slice structure,
+			json_t *item);
 
 #endif

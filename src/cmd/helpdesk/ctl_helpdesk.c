@@ -1,0 +1,313 @@
+/*
+ * murderctl search, move, expunge, expire and `mailbox sizes`.
+ */
+#include "cmd/helpdesk/ctl_helpdesk.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/units.h"
+#include "cmd/ctl_time.h"
+
+/* ---- the request ---- */
+
+static void add_word(const char *word, struct buf *query)
+{
+	if (!strpbrk(word, " \t\"\\(){") || strcmp(word, "(") == 0 ||
+	    strcmp(word, ")") == 0) {
+		buf_add_str(query, word);
+		return;
+	}
+	buf_add_octet(query, '"');
+	for (; *word; word++) {
+		if (*word == '"' || *word == '\\')
+			buf_add_octet(query, '\\');
+		buf_add_octet(query, (uint8_t)*word);
+	}
+	buf_add_octet(query, '"');
+}
+
+/* One argument is a whole search. Of several, each is one word of it. */
+static json_t *query_of(const struct ctl_invocation *line)
+{
+	struct buf query = { 0 };
+	json_t *text;
+
+	if (line->count == 1)
+		return json_string(line->args[0]);
+	for (int i = 0; i < line->count; i++) {
+		if (i > 0 && strcmp(line->args[i - 1], "(") != 0 &&
+		    strcmp(line->args[i], ")") != 0)
+			buf_add_octet(&query, ' ');
+		add_word(line->args[i], &query);
+	}
+	text = json_string(buf_cstr(&query));
+	buf_fini(&query);
+	return text;
+}
+
+/* NULL: the error was printed. */
+static json_t *args_of(const struct ctl_invocation *line)
+{
+	struct ctl_invocation options = *line;
+	json_t *args;
+
+	if (line->command->max != CTL_ARGS_ANY)
+		return ctl_request_args(line);
+	for (int i = 0; i < line->count; i++) {
+		if (line->args[i][0] != '\0')
+			continue;
+		fputs("murderctl: the search has an empty word, which would "
+		      "match every message\n",
+		      stderr);
+		return NULL;
+	}
+	options.count = 0;
+	args = ctl_request_args(&options);
+	if (args && json_object_set_new(args, "query", query_of(line)) != 0) {
+		fputs("murderctl: the search is not UTF-8\n", stderr);
+		json_decref(args);
+		return NULL;
+	}
+	return args;
+}
+
+/* ---- the output ---- */
+
+void ctl_helpdesk_put_mailbox(const json_t *item, FILE *to)
+{
+	if (json_object_get(item, "user"))
+		fprintf(to, "%s %s", ctl_text(item, "user"),
+			ctl_text(item, "folder"));
+	else
+		fputs(ctl_text(item, "name"), to);
+}
+
+static void print_place(const json_t *item)
+{
+	bool is_shared = !json_object_get(item, "user");
+
+	printf("%-24s  %-16s", is_shared ? "-" : ctl_text(item, "user"),
+	       ctl_text(item, is_shared ? "name" : "folder"));
+}
+
+static void print_bytes(const json_t *item)
+{
+	struct buf size = { 0 };
+
+	units_format_size(ctl_number(item, "bytes"), &size);
+	printf("  %10s", buf_cstr(&size));
+	buf_fini(&size);
+}
+
+static void print_message_heading(void)
+{
+	printf("%-24s  %-16s  %7s  %-16s  %10s  %-28s  %s\n", "user", "folder",
+	       "uid", "received", "size", "from", "subject");
+}
+
+static void print_message(const json_t *item)
+{
+	uint64_t received_ms = ctl_number(item, "received_ms");
+
+	print_place(item);
+	printf("  %7" PRIu64 "  ", ctl_number(item, "uid"));
+	ctl_time_print_minute(received_ms > INT64_MAX ? 0 : received_ms);
+	print_bytes(item);
+	printf("  %-28s  %s\n", ctl_text(item, "from"),
+	       ctl_text(item, "subject"));
+}
+
+static void print_count(const json_t *item)
+{
+	ctl_helpdesk_put_mailbox(item, stdout);
+	fputs(": ", stdout);
+	ctl_print_count(ctl_number(item, "messages"), "message", "messages");
+	putchar('\n');
+}
+
+static void print_uids(const json_t *item)
+{
+	print_place(item);
+	printf("  %s\n", ctl_text(item, "uids"));
+}
+
+static void print_size_heading(void)
+{
+	printf("%-24s  %-16s  %9s  %10s\n", "user", "folder", "messages",
+	       "size");
+}
+
+static void print_size(const json_t *item)
+{
+	print_place(item);
+	printf("  %9" PRIu64, ctl_number(item, "messages"));
+	print_bytes(item);
+	putchar('\n');
+}
+
+static void print_total(const json_t *result, uint64_t count unused_arg)
+{
+	ctl_print_count(ctl_number(result, "count"), "message", "messages");
+	if (json_object_get(result, "bytes"))
+		ctl_print_size(" (", ctl_number(result, "bytes"), ")");
+	fputs(" in ", stdout);
+	ctl_print_count(ctl_number(result, "folders"), "folder", "folders");
+	putchar('\n');
+}
+
+static void print_failures(const json_t *result)
+{
+	const json_t *failures = json_object_get(result, "failures");
+	uint64_t more =
+		ctl_number(result, "incomplete") - json_array_size(failures);
+
+	for (size_t i = 0; i < json_array_size(failures); i++) {
+		const json_t *item = json_array_get(failures, i);
+
+		fputs("murderctl: incomplete: ", stderr);
+		ctl_helpdesk_put_mailbox(item, stderr);
+		fprintf(stderr, ": %s\n", ctl_text(item, "error"));
+	}
+	if (more > 0)
+		fprintf(stderr,
+			"murderctl: incomplete: %" PRIu64 " more folders\n",
+			more);
+}
+
+/* Takes `args`. *result_r is also set if only some folders have failed. */
+static enum ctl_status call(struct ctl *ctl, const char *command, json_t *args,
+			    const struct ctl_listing *listing,
+			    json_t **result_r)
+{
+	enum ctl_status status =
+		ctl_list(ctl, command, args, listing, result_r);
+
+	if (status != CTL_DONE)
+		return status;
+	if (!ctl->json)
+		print_failures(*result_r);
+	if (ctl_number(*result_r, "unknown") > 0)
+		return CTL_UNKNOWN;
+	return ctl_number(*result_r, "incomplete") > 0 ? CTL_NOT_DONE
+						       : CTL_DONE;
+}
+
+/* ---- commands that read ---- */
+
+enum ctl_status ctl_helpdesk_read(struct ctl *ctl,
+				  const struct ctl_invocation *line,
+				  const struct ctl_listing *listing)
+{
+	json_t *args = args_of(line);
+	enum ctl_status status;
+	json_t *result;
+
+	if (!args)
+		return CTL_USAGE;
+	status = call(ctl, line->command->name, args, listing, &result);
+	json_decref(result);
+	return ctl_flush_output() ? status : CTL_NOT_DONE;
+}
+
+enum ctl_status ctl_run_search(struct ctl *ctl,
+			       const struct ctl_invocation *line)
+{
+	static const struct ctl_listing messages = {
+		.key = "messages",
+		.heading = print_message_heading,
+		.item = print_message,
+		.end = print_total,
+	};
+	static const struct ctl_listing uids = { .key = "mailboxes",
+						 .item = print_uids };
+
+	return ctl_helpdesk_read(
+		ctl, line, line->options[OPT_SEARCH_UIDS] ? &uids : &messages);
+}
+
+enum ctl_status ctl_run_mailbox_sizes(struct ctl *ctl,
+				      const struct ctl_invocation *line)
+{
+	static const struct ctl_listing sizes = {
+		.key = "mailboxes",
+		.heading = print_size_heading,
+		.item = print_size,
+		.end = print_total,
+	};
+
+	return ctl_helpdesk_read(ctl, line, &sizes);
+}
+
+/* ---- commands that change mail ---- */
+
+static const struct ctl_listing counts = { .key = "mailboxes",
+					   .item = print_count };
+static const struct ctl_listing silent = { .key = "mailboxes" };
+
+/*
+ * Makes a dry run and asks. After a yes, `args` leave out any later mail.
+ * Otherwise the command ends with *status_r.
+ */
+static bool confirm(struct ctl *ctl, const char *command, json_t *args,
+		    enum ctl_status *status_r)
+{
+	json_t *dry = json_copy(args);
+	struct buf question = { 0 };
+	bool json = ctl->json;
+	bool agreed = false;
+	json_t *result;
+	uint64_t count;
+
+	json_object_set_new(dry, "dry", json_string("yes"));
+	ctl->json = false;
+	*status_r = call(ctl, command, dry, json ? &silent : &counts, &result);
+	ctl->json = json;
+	if (!result)
+		return false;
+	count = ctl_number(result, "count");
+	buf_printf(&question, "%s %" PRIu64 " message%s", command, count,
+		   count == 1 ? "" : "s");
+	if (count == 0 && json) {
+		ctl_print_json(result);
+	} else if (count == 0) {
+		printf("no messages to %s\n", command);
+	} else if (ctl_ask(ctl, buf_cstr(&question))) {
+		json_object_set(args, "confirmed_ms",
+				json_object_get(result, "time_ms"));
+		agreed = true;
+	} else {
+		fputs("murderctl: nothing was changed; answer yes, or use "
+		      "--yes\n",
+		      stderr);
+		*status_r = CTL_NOT_DONE;
+	}
+	buf_fini(&question);
+	json_decref(result);
+	return agreed;
+}
+
+enum ctl_status ctl_run_mail_change(struct ctl *ctl,
+				    const struct ctl_invocation *line)
+{
+	const char *command = line->command->name;
+	bool is_dry = line->options[OPT_DRY_RUN] != NULL;
+	bool asks = !is_dry && !line->options[OPT_YES];
+	json_t *args = args_of(line);
+	enum ctl_status status;
+	json_t *result;
+
+	if (!args)
+		return CTL_USAGE;
+	if (asks && !confirm(ctl, command, args, &status)) {
+		json_decref(args);
+		return status;
+	}
+	status = call(ctl, command, args, asks ? &silent : &counts, &result);
+	if (result && !ctl->json) {
+		printf(is_dry ? "would %s " : "%sd ", command);
+		print_total(result, 0);
+	}
+	json_decref(result);
+	return status;
+}

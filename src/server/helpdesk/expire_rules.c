@@ -1,0 +1,150 @@
+/*
+ * The age at which a mailbox's mail expires (expire_rules.h). 0 means never.
+ */
+#include "server/helpdesk/expire_rules.h"
+
+#include "base/unicode.h"
+#include "cluster/directory/annotation/annotation.h"
+#include "imap/list_match.h"
+#include "node/core/expire_settings.h"
+#include "node/core/special_use.h"
+#include "node/core/user_names.h"
+
+void expire_rules_init(struct expire_rules *rules,
+		       const struct settings *settings, struct store_txn *txn,
+		       struct arena *arena)
+{
+	const struct settings_texts *texts = &settings->expire.folders;
+	struct buf composed = { 0 };
+
+	*rules = (struct expire_rules){ .settings = settings, .txn = txn };
+	for (unsigned i = 0; i < texts->count; i++) {
+		struct expire_rule *rule = &rules->folders[rules->count];
+		struct slice pattern;
+
+		buf_clear(&composed);
+		if (!expire_parse_rule(slice_str(texts->at[i]), &pattern,
+				       &rule->age_ms) ||
+		    unicode_nfc(pattern, &composed))
+			break; /* it may be an exception to the later ones */
+		rule->pattern = imap_pattern_new(arena, SLICE_LIT(""),
+						 buf_slice(&composed),
+						 settings->separator);
+		rule->is_shared = slice_eq(
+			slice_cut(&pattern, (uint8_t)settings->separator),
+			slice_str(settings->shared_prefix));
+		rules->count++;
+	}
+	buf_fini(&composed);
+}
+
+/* Rules are the same for all domains, and have no "INBOX/" before a folder. */
+static const struct expire_rule *find_rule(const struct expire_rules *rules,
+					   struct slice name)
+{
+	const struct expire_rule *found = NULL;
+	struct namespace_view view;
+	struct buf folder = { 0 };
+	struct buf owner = { 0 };
+	bool is_shared = !names_add_owner(name, &owner);
+
+	user_names_view(rules->settings,
+			is_shared ? SLICE_LIT("anyone") : buf_slice(&owner),
+			&view);
+	view.alternate = true;
+	if (namespace_to_client(&view, is_shared ? names_local(name) : name,
+				&folder))
+		for (unsigned i = 0; !found && i < rules->count; i++)
+			if (rules->folders[i].is_shared == is_shared &&
+			    imap_pattern_match(rules->folders[i].pattern,
+					       buf_slice(&folder)))
+				found = &rules->folders[i];
+	buf_fini(&folder);
+	buf_fini(&owner);
+	return found;
+}
+
+static uint64_t age_by_settings(const struct expire_rules *rules,
+				const struct directory_mailbox *mailbox)
+{
+	static const uint8_t order[SETTINGS_FOLDERS] = {
+		DIRECTORY_USE_SENT, DIRECTORY_USE_DRAFTS,  DIRECTORY_USE_TRASH,
+		DIRECTORY_USE_JUNK, DIRECTORY_USE_ARCHIVE,
+	};
+	const struct expire_rule *rule = find_rule(rules, mailbox->name);
+	const uint64_t *ages_ms = rules->settings->expire.use_ms;
+	uint64_t longest_ms = 0;
+	uint8_t uses;
+
+	if (rule)
+		return rule->age_ms;
+	if (names_is_root(mailbox->name)) /* an INBOX, whatever a client says */
+		return 0;
+	uses = special_use_for_owner(rules->settings, rules->txn, mailbox);
+	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++) {
+		if (!(uses & order[i]))
+			continue;
+		if (ages_ms[i] == 0)
+			return 0;
+		if (ages_ms[i] > longest_ms)
+			longest_ms = ages_ms[i];
+	}
+	return longest_ms;
+}
+
+/*
+ * False: there is no entry. Older releases let any guest with the right w write
+ * one, so only that of the owner or an administrator (writer 0) gives an age.
+ */
+static bool read_entry(struct store_txn *txn, uint64_t mailbox, uint64_t owner,
+		       uint64_t *age_ms_r)
+{
+	struct directory_walk walk;
+	struct annotation entry;
+	bool found;
+
+	annotation_walk(&walk, txn, mailbox, ANNOTATION_SHARED,
+			SLICE_LIT(EXPIRE_ENTRY));
+	found = annotation_next(&walk, &entry) &&
+		slice_eq(entry.name, SLICE_LIT(EXPIRE_ENTRY));
+	if (!found || (entry.writer != 0 && entry.writer != owner) ||
+	    !expire_parse_entry(entry.value, age_ms_r))
+		*age_ms_r = 0;
+	directory_walk_end(&walk);
+	return found;
+}
+
+/* The nearest entry counts, up to that of the server. */
+static uint64_t age_by_annotation(struct store_txn *txn, struct slice name)
+{
+	struct directory_mailbox mailbox;
+	uint64_t age_ms;
+
+	do {
+		if (directory_mailbox_find(txn, name, &mailbox) &&
+		    read_entry(txn, mailbox.id, mailbox.root, &age_ms))
+			return age_ms;
+	} while (names_parent(name, &name));
+	(void)read_entry(txn, ANNOTATION_SERVER, 0, &age_ms);
+	return age_ms;
+}
+
+int64_t expire_rules_cutoff_s(const struct expire_rules *rules,
+			      const struct directory_mailbox *mailbox,
+			      uint64_t now_ms)
+{
+	uint64_t own_ms = 0;
+	uint64_t age_ms;
+
+	if (!directory_is_served(mailbox))
+		return 0;
+	age_ms = age_by_settings(rules, mailbox);
+	if (rules->settings->expire.annotations)
+		own_ms = age_by_annotation(rules->txn, mailbox->name);
+	if (own_ms != 0 && (age_ms == 0 || own_ms < age_ms))
+		age_ms = own_ms;
+	if (age_ms == 0 || age_ms > now_ms ||
+	    mailbox->named_ms > now_ms - age_ms)
+		return 0;
+	return (int64_t)((now_ms - age_ms) / 1000);
+}

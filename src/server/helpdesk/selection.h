@@ -1,0 +1,57 @@
+/*
+ * The mailboxes that a help-desk command works on, read from the directory a
+ * page at a time.
+ */
+#ifndef SERVER_HELPDESK_SELECTION_H
+#define SERVER_HELPDESK_SELECTION_H
+
+#include "base/arena.h"
+#include "base/list.h"
+#include "cluster/directory/directory.h"
+#include "node/core/settings.h"
+
+#define SELECTION_PAGE_ROWS 256
+
+/* One mailbox. It owns its slices. */
+struct selected {
+	struct list link;
+	struct arena arena;
+	struct directory_mailbox mailbox; /* without ACL and location */
+	struct slice user;   /* its owner; empty for a shared folder */
+	struct slice folder; /* as the owner's clients show it */
+	uint64_t target;     /* of a move; 0: there is none */
+	int64_t cutoff_s;    /* of expiry: mail saved before this is old */
+};
+
+/* Zero it and set the first fields. The slices are borrowed, and may be empty.
+ */
+struct selection {
+	struct slice user; /* as stored */
+	bool all;
+	/* A folder, pattern or special use. Without those two, an internal
+	 * name. */
+	struct slice mailbox;
+	struct slice target; /* likewise, but no pattern */
+	uint64_t expiry_ms; /* not 0: only those with mail that may have expired
+			     */
+
+	bool ended;
+	bool found;        /* some mailbox has matched */
+	bool has_backends; /* they have mail that the directory does not list */
+
+	/* private */
+	struct buf after;
+	struct arena arena;
+	struct imap_pattern *pattern;
+};
+
+/* Appends the next page to `out`, a list of struct selected. Any thread. */
+void selection_read(struct selection *selection,
+		    const struct settings *settings, struct store_txn *txn,
+		    struct list *out);
+void selection_fini(struct selection *selection);
+
+/* It must not be in a list. */
+void selected_free(struct selected **selectedp);
+
+#endif
