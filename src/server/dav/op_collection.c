@@ -7,6 +7,7 @@
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "server/dav/op.h"
+#include "server/mailbox/log/mail_log.h"
 
 struct change_op {
 	struct dav_op op;
@@ -14,6 +15,7 @@ struct change_op {
 	struct slice timezone;           /* to validate first */
 	struct directory_set_acl *edits; /* those still to propose */
 	size_t edit_count;
+	struct slice acl; /* of ACL_PUT */
 };
 
 static enum err explain(struct dav_op *op, enum err err, const char *why)
@@ -60,12 +62,24 @@ static struct flow_next propose(struct flow *flow)
 	return flow_propose(flow, 0, change->command, ERR_NONE, REPORT);
 }
 
+/* NULL for an admin command, which has its own line in the log. */
+static const struct client *client_of(const struct dav_op *op)
+{
+	return op->caller->link ? &op->caller->link->client : NULL;
+}
+
 static struct flow_next report(struct flow *flow)
 {
 	struct dav_op *op = flow->owner;
 	uint16_t command = ((struct change_op *)op)->command;
 	enum err err = flow->err;
 
+	if (command == DIRECTORY_DELETE)
+		mail_log_folder(op->node, client_of(op), op->found.name,
+				SLICE_NONE, err);
+	if (command == DIRECTORY_ACL_PUT)
+		mail_log_acl(op->node, client_of(op), op->found.name, NULL,
+			     ((struct change_op *)op)->acl, err);
 	if (!err && command == DIRECTORY_DELETE)
 		node_run_intents(op->node);
 	if (err == ERR_LIMIT && command != DIRECTORY_RENAME)
@@ -402,6 +416,7 @@ static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
 	if (DAV_ASK_OF(op, set_acl)->edits)
 		return plan_edits(op, txn, &mailbox);
 	err = build_acl(op, txn, mailbox.acl, &acl);
+	((struct change_op *)op)->acl = arena_slice(op->arena, buf_slice(&acl));
 	if (!err)
 		err = directory_acl_put_encode(
 			&(struct directory_acl_put){ mailbox.id,
@@ -438,6 +453,9 @@ static struct flow_next acl_edited(struct flow *flow)
 {
 	struct dav_op *op = flow->owner;
 
+	mail_log_acl(op->node, client_of(op), op->found.name,
+		     ((struct change_op *)op)->edits - 1, SLICE_NONE,
+		     flow->err);
 	if (flow->err == ERR_LIMIT)
 		op->ask->why = "The ACL has too many entries.";
 	op->partly_done |= !flow->err;

@@ -504,6 +504,7 @@ void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 	link->loop = loop;
 	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
 	mail_access_init(&link->access, loop, &hooks);
+	link->access.client = &link->dialog.head.client;
 	mail_handle_init(&link->handle, &link->access);
 	imap_cancel_init(link);
 	dialog_accept(&link->dialog, &core, loop, accepted,

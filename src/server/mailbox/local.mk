@@ -36,6 +36,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mailbox/imap_reroute.h \
 	src/server/mailbox/list_scope.c \
 	src/server/mailbox/list_scope.h \
+	src/server/mailbox/log/mail_log.c \
+	src/server/mailbox/log/mail_log.h \
 	src/server/mailbox/mail_access.c \
 	src/server/mailbox/mail_access.h \
 	src/server/mailbox/mail_rights.c \

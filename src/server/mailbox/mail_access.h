@@ -106,6 +106,7 @@ struct mail_hooks {
 struct mail_access {
 	struct server_loop *loop;
 	const struct mail_hooks *hooks;
+	const struct client *client; /* for the log; may be NULL */
 	struct mail_user user; /* its id also names the share of the workers */
 	struct list handles;
 	bool serves_channel; /* for another node: only local replicas count */

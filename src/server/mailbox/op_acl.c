@@ -9,6 +9,7 @@
 #include "server/mailbox/imap_op.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "server/mailbox/log/mail_log.h"
 
 struct acl_op {
 	struct imap_op op;
@@ -203,6 +204,8 @@ static struct flow_next check(struct flow *flow)
 	struct acl_op *op = flow->owner;
 	enum err err = flow->err;
 
+	mail_log_acl(flow->node, op->op.access->client, op->found.name,
+		     &op->edit.commands[op->proposed - 1], SLICE_NONE, err);
 	if (err == ERR_LIMIT)
 		op->op.ask->why = arena_printf(
 			op->op.ask->arena,

@@ -18,6 +18,7 @@
 #include "server/mailbox/imap_copy.h"
 #include "server/mailbox/imap_reroute.h"
 #include "server/mailbox/mail_save.h"
+#include "server/mailbox/log/mail_log.h"
 
 /*
  * A session uploads several messages at once only while server->uploads is
@@ -298,6 +299,12 @@ static struct flow_next report(struct flow *flow)
 	if (!err)
 		err = command_payload_err(mailgroup_append_result(
 			mail_save_result(save), &result));
+	if (op->source != 0) {
+		struct uid_range range = { ask->replaced, ask->replaced };
+		const struct uidset uids = { .ranges = &range, .count = 1 };
+
+		mail_log_expunge(op->op.access, op->source, &uids, err);
+	}
 	if (err) /* ERR_GONE: it was deleted after it was found */
 		return flow_end(flow, err == ERR_GONE ? ERR_NOTFOUND : err);
 	ask->has_replaced = op->source != 0;

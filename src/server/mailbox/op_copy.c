@@ -20,11 +20,25 @@
 #include "node/core/node.h"
 #include "server/mailbox/administration.h"
 #include "server/mailbox/imap_reroute.h"
+#include "server/mailbox/log/mail_log.h"
+
+/* If the outcome is unknown, any of the remaining messages may have moved. */
+static void log_failed_move(struct copy_op *op)
+{
+	const struct imap_ask_copy *ask = copy_ask(op);
+
+	uidset_add_set(&op->chunk, ask->uids);
+	uidset_remove_set(&op->chunk, &ask->source);
+	mail_log_move(op->op.access, ask->mailbox_id, &op->chunk,
+		      op->found.name, 0, ask->ask.err);
+}
 
 static void copy_fini(struct imap_op *base)
 {
 	struct copy_op *op = (struct copy_op *)base;
 
+	if (base->ask->err && copy_ask(op)->move)
+		log_failed_move(op);
 	uidset_fini(&op->rest);
 	uidset_fini(&op->chunk);
 	if (op->across)
@@ -45,6 +59,9 @@ void copy_add_pairs(struct copy_op *op, const struct uidset *source,
 
 	if (count == 0)
 		return;
+	if (ask->move)
+		mail_log_move(op->op.access, ask->mailbox_id, source,
+			      op->found.name, first_uid, ERR_NONE);
 	uidset_add_set(&ask->source, source);
 	uidset_add(&ask->copies, first_uid, (uint32_t)(first_uid + count - 1));
 }

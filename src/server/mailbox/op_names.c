@@ -14,6 +14,7 @@
 #include "server/mailbox/imap_op.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "server/mailbox/log/mail_log.h"
 
 /* Tries before somebody who renames all the time gets the better of us. */
 #define STALE_TRIES 8
@@ -400,6 +401,9 @@ static struct flow_next check(struct flow *flow)
 	struct imap_ask *ask = op->op.ask;
 	enum err err = flow->err;
 
+	if (op->kind == DIRECTORY_DELETE || op->kind == DIRECTORY_RENAME)
+		mail_log_folder(flow->node, op->op.access->client,
+				op->found.name, op->target.name, err);
 	if (err == ERR_LIMIT)
 		ask->why = limit_text(op);
 	if (op->kind == DIRECTORY_USER_RENAME)

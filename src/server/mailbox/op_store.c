@@ -19,6 +19,7 @@
 #include "server/mailbox/imap_reroute.h"
 #include "server/mailbox/mail_rights.h"
 #include "server/query/query_deleted.h"
+#include "server/mailbox/log/mail_log.h"
 
 /*
  * Messages that a MOVE has claimed are soon somewhere else, or here as they
@@ -225,8 +226,11 @@ static enum err take_expunge_result(struct store_op *op, struct slice payload)
 
 	if (!err && result.modseq)
 		ask->modseq = result.modseq;
-	if (!err)
+	if (!err) {
 		ask->count += uidset_size(&result.expunged);
+		mail_log_expunge(op->op.access, ask->mailbox_id,
+				 &result.expunged, ERR_NONE);
+	}
 	uidset_fini(&result.expunged);
 	return err;
 }
@@ -365,6 +369,9 @@ static struct flow_next read_result(struct flow *flow)
 	if (!err)
 		err = is_store(op) ? take_store_result(op, flow_result(flow))
 				   : take_expunge_result(op, flow_result(flow));
+	if (err && !is_store(op))
+		mail_log_expunge(op->op.access, op->op.mailbox, &op->chunk,
+				 err);
 	return flow_check(flow, err, NEXT);
 }
 

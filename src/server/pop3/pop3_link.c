@@ -475,6 +475,7 @@ static void accept_client(struct server_loop *loop,
 	link = mem_zalloc(1, sizeof(*link));
 	flow_init(&link->flow, loop->node, loop->io, link);
 	mail_access_init(&link->access, loop, &hooks);
+	link->access.client = &link->dialog.head.client;
 	mail_handle_init(&link->inbox, &link->access);
 	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
 	link->login.protocol = BACKEND_POP3;
