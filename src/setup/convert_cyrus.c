@@ -131,6 +131,15 @@ static void set_days(struct draft *draft, const char *key, struct slice time)
 	buf_fini(&text);
 }
 
+/* Not if the job skips annotations or expunges, or covers only some users. */
+static bool expires_by_annotation(const char *command)
+{
+	return strstr(command, "expire") &&
+	       (strstr(command, " -E") || strstr(command, " -X")) &&
+	       !strstr(command, " -a") && !strstr(command, " -x") &&
+	       !strstr(command, " -p") && !strstr(command, " -u");
+}
+
 /* cyr_expire says how long mail is kept, and squatter that it is indexed. */
 static void convert_job(struct conf_entry *job, struct draft *draft)
 {
@@ -140,8 +149,10 @@ static void convert_job(struct conf_entry *job, struct draft *draft)
 
 	if (strstr(command, "squatter"))
 		draft_set_bool(draft, "search.index", true);
+	if (expires_by_annotation(command))
+		draft_set_bool(draft, "expire.annotations", true);
 	if (strstr(command, "ipurge")) {
-		job->reason = "no setting expunges old mail";
+		job->reason = "use expire.folders instead; see docs/expiry.md";
 		return;
 	}
 	if (!strstr(command, "expire") || expunged.len + deleted.len == 0) {

@@ -116,6 +116,7 @@ static void convert_personal(struct folders *old, struct conf_entry *space)
 	CONF_FOREACH (entry, space)
 		if (conf_is_section(entry, "mailbox"))
 			convert_mailbox(old->draft, entry);
+	convert_dovecot_expiry(space, old->draft);
 }
 
 /* ---- shared and public namespaces ---- */

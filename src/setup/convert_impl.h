@@ -38,6 +38,10 @@ void convert_dovecot_logins(struct conf *conf, struct draft *draft);
 void convert_cyrus(struct conf *conf, struct draft *draft);
 void convert_cyrus_logins(struct conf *conf, struct draft *draft);
 
+/* Maps autoexpunge in the mailboxes of the personal namespace. */
+void convert_dovecot_expiry(const struct conf_entry *space,
+			    struct draft *draft);
+
 /* After the listeners and sections are mapped. */
 void convert_dovecot_sieve(struct conf *conf, struct draft *draft);
 void convert_cyrus_sieve(struct conf *conf, struct draft *draft);

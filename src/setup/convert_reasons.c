@@ -56,7 +56,7 @@ const struct convert_reason convert_dovecot_reasons[] = {
 	  "storage_percentage message_percentage",
 	  "only the default quota of a whole account is mapped" },
 	{ CONVERT_LOSS, "autoexpunge* expire*",
-	  "no setting expunges old mail" },
+	  "only ages of personal folders are mapped; see docs/expiry.md" },
 	{ CONVERT_LOSS, "mailbox autocreate* autosubscribe*",
 	  "only the mailboxes of the personal namespace's section are mapped" },
 	{ CONVERT_LOSS, "lazy_expunge*", "see store.keep_expunged" },

@@ -9,6 +9,7 @@ src_setup_libsetup_a_SOURCES = \
 	src/setup/convert.c src/setup/convert.h src/setup/convert_impl.h \
 	src/setup/convert_cyrus.c \
 	src/setup/convert_dovecot.c \
+	src/setup/convert_expiry.c \
 	src/setup/convert_folders.c \
 	src/setup/convert_logins.c \
 	src/setup/convert_reasons.c \

@@ -289,9 +289,9 @@ def both_versions_of_dovecot_give_the_same_behaviour() -> None:
         ldap.quota_attribute = "mailQuota"
         """)
     for result in (old, new):
-        assert losses(result)[:3] == skipped(result)[:3] == [
-            "auth_mechanisms", "mail_plugins",
-            "namespace inbox > mailbox Sent > autoexpunge"], result
+        assert losses(result)[:2] == skipped(result)[:2] == [
+            "auth_mechanisms", "mail_plugins"], result
+        assert "autoexpunge" not in str(skipped(result)), result
         assert "10143 proxy_protocol\" is left out" in result["steps"][0]
 
 
