@@ -384,6 +384,7 @@ static void start(struct admin_call *call, enum lane_action action,
 	command->confirmed_s = json_integer_value(json_object_get(
 				       call->args, "confirmed_ms")) /
 			       1000;
+	command->keeps_nothing = has(call, "no-keep");
 	command->caller = call->caller.name;
 	command->page_ready = page_ready;
 	job->call = call;

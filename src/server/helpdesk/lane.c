@@ -570,6 +570,7 @@ struct lane *lane_new(struct server_loop *loop, struct lane_command *command)
 	lane->link.is_busy = is_busy;
 	mail_access_init(&lane->access, loop, &hooks);
 	lane->access.user.is_operator = true;
+	lane->access.keeps_nothing = command->keeps_nothing;
 	mail_handle_init(&lane->handle, &lane->access);
 	flow_init(&lane->flow, loop->node, loop->io, lane);
 	task_post(loop->executor, &lane->enter, enter_loop);

@@ -29,6 +29,7 @@ enum lane_action {
 struct lane_command {
 	enum lane_action action;
 	bool only_counts; /* lists the UIDs, and does nothing with them */
+	bool keeps_nothing;
 	struct slice query;
 	int64_t now_s;
 	int64_t confirmed_s; /* not 0: mail saved after this is left alone */

@@ -111,6 +111,7 @@ struct mail_access {
 	struct list handles;
 	bool serves_channel; /* for another node: only local replicas count */
 	bool takes_old;      /* if so: that node accepts a stale replica */
+	bool keeps_nothing;  /* its expunges ignore store.keep_expunged */
 	bool listed_fresh; /* the last LIST had a read index of the directory */
 	/* Found without a majority. The owner clears it after each command. */
 	struct {

@@ -15,11 +15,11 @@
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_stores.h"
 #include "server/mailbox/imap_copy.h"
+#include "server/mailbox/log/mail_log.h"
 #include "node/core/node.h"
 #include "server/mailbox/imap_reroute.h"
 #include "server/mailbox/mail_rights.h"
 #include "server/query/query_deleted.h"
-#include "server/mailbox/log/mail_log.h"
 
 /*
  * Messages that a MOVE has claimed are soon somewhere else, or here as they
@@ -207,7 +207,7 @@ static enum err encode_expunge(struct store_op *op, struct buf *out,
 			     .only_deleted = !ask->unflagged,
 			     .uids = op->chunk },
 	};
-	bool keeps = command.keep_ms > 0 &&
+	bool keeps = command.keep_ms > 0 && !op->op.access->keeps_nothing &&
 		     node_feature_level(node) >=
 			     mailgroup_command_level(MAILGROUP_EXPUNGE_KEEP);
 
