@@ -1,12 +1,13 @@
 /*
  * Any text as a configuration file: the rewritten text has the same lines, and
- * a hint points at one of them.
+ * a hint points at one of them. The text is also tried as a rule of expiry.
  */
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/panic.h"
 #include "cmd/config_text.h"
+#include "node/core/expire_settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -17,6 +18,16 @@ static size_t line_ends(struct slice text)
 	for (size_t i = 0; i < text.len; i++)
 		count += text.data[i] == '\n';
 	return count;
+}
+
+static void try_expiry(struct slice text)
+{
+	struct slice pattern;
+	uint64_t age_ms;
+
+	if (!expire_parse_entry(text, &age_ms) &&
+	    expire_parse_rule(text, &pattern, &age_ms))
+		MUST(pattern.len > 0 && pattern.len < text.len);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -31,5 +42,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	MUST((hint.line == 0) == (hint.text == NULL));
 	MUST(config_text_line(text, hint.line).len <= size);
 	buf_fini(&out);
+	try_expiry(text);
 	return 0;
 }

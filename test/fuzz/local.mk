@@ -64,7 +64,7 @@ test_fuzz_fuzz_vobject_file_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_config_text
 test_fuzz_fuzz_config_text_SOURCES = test/fuzz/fuzz_config_text.c
-test_fuzz_fuzz_config_text_LDADD = $(LIB_CMD) $(BASE_STACK)
+test_fuzz_fuzz_config_text_LDADD = $(LIB_CMD) $(LIB_NODE) $(BASE_STACK)
 test_fuzz_fuzz_config_text_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_convert_config

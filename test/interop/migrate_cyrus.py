@@ -191,6 +191,7 @@ def copying_server_entries_leaves_cyrus_with_distinct_mailbox_ids():
     entries = ["/private/" + name for name in (
         "comment", "one/two/three", "filters/values/a/b", "vendor/acme/a/b/c",
         "vendor/cool/a/b", "vendor/3com/a/b", "vendor/cmu/a")]
+    expire = "/shared/vendor/cmu/cyrus-imapd/expire"
     # A process of Cyrus reseeds only once, so it takes new ones.
     site.first.__exit__()
     site.first.__enter__()
@@ -199,6 +200,7 @@ def copying_server_entries_leaves_cyrus_with_distinct_mailbox_ids():
         client = add_user(name, site.first)
         for entry in entries:
             ok(client.xatom("SETMETADATA", '"" (%s "%s")' % (entry, name)))
+        ok(client.xatom("SETMETADATA", 'INBOX (%s "30")' % expire))
         client.logout()
     node.ctl("migrate", "user", "--all")
     # METADATA is not offered while a backend has mailboxes.
@@ -210,6 +212,8 @@ def copying_server_entries_leaves_cyrus_with_distinct_mailbox_ids():
             ok(client.xatom("GETMETADATA", '"" ' + entry))
             assert client.response("METADATA")[1] == [
                 ('"" (%s "%s")' % (entry, name)).encode()]
+        ok(client.xatom("GETMETADATA", "INBOX " + expire))
+        assert client.response("METADATA")[1][0].endswith(b' "30")')
 
     # So many at once that they occupy all processes that the migration used.
     admins = [site.first.imap("cyrus") for _ in range(4 * len(TOGETHER))]

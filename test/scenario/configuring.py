@@ -165,6 +165,7 @@ def cyrus_with_cyrus_conf_and_saslauthd_conf() -> None:
         listen.lmtp = [ "localhost:2003" ]
         listen.pop3 = [ "*:110" ]
         store.keep_expunged = "28d"
+        expire.annotations = true
         store.keep_deleted = "12h"
         tls.certificate = "/etc/ssl/a.pem"
         tls.key = "/etc/ssl/a.key"
@@ -276,6 +277,7 @@ def both_versions_of_dovecot_give_the_same_behaviour() -> None:
         namespace.others_inbox = true
         special_use.sent = [ "Sent", "Sent Items" ]
         search.index = true
+        expire.folders = [ "Sent 30d" ]
         sieve.create_folders = true
         sieve.default_script = "/etc/sieve/default.sieve"
         sieve.redirect_sender = "recipient"
@@ -293,6 +295,18 @@ def both_versions_of_dovecot_give_the_same_behaviour() -> None:
             "auth_mechanisms", "mail_plugins"], result
         assert "autoexpunge" not in str(skipped(result)), result
         assert "10143 proxy_protocol\" is left out" in result["steps"][0]
+
+
+@test
+def autoexpunge_never_covers_more_mail() -> None:
+    ages = {"Old/*": "2 weeks", "Old/Keep": "0", "Junk Mail": "12H", "*": "1d",
+            "100%": "1d", "Sent": "3 months"}
+    result = convert(("namespace inbox {\n" + "".join(
+        f'mailbox "{name}" {{\nautoexpunge = {age}\n}}\n'
+        for name, age in ages.items()) + "}\n").encode())
+    expect_among(result["config"], 'expire.folders = [ "Old/Keep 0s", '
+                 '"Junk Mail 12h", "Old/* 14d" ]')
+    assert len(losses(result)) == 3, result
 
 
 @test

@@ -49,6 +49,21 @@ Test(rename, a_tree_goes_as_one_and_keeps_ids_and_values)
 	dir_close(&d);
 }
 
+Test(rename, its_time_is_recorded_from_its_feature_level)
+{
+	static const char *const names[] = { "user.john.a.x" };
+	struct dir d;
+
+	given(&d, names, ARRAY_LEN(names));
+	dir_raise_level(&d, DIRECTORY_LEVEL_NAMED_TIME - 1);
+	cr_assert_eq(dir_rename(&d, "user.john.a", "user.john.b", 0), ERR_NONE);
+	cr_assert_eq(dir_mailbox(&d, "user.john.b.x").named_ms, 0);
+	dir_raise_level(&d, DIRECTORY_LEVEL_NAMED_TIME);
+	cr_assert_eq(dir_rename(&d, "user.john.b", "user.john.c", 0), ERR_NONE);
+	cr_assert_eq(dir_mailbox(&d, "user.john.c.x").named_ms, d.m.now_ms);
+	dir_close(&d);
+}
+
 Test(rename, what_is_in_the_way_is_told)
 {
 	static const char *const names[] = { "user.john.a.x", "user.john.b.x",

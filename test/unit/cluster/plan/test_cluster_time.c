@@ -49,6 +49,17 @@ Test(cluster_time, a_minority_that_is_cut_off_expires_nothing)
 	expect(&time, READINGS(5, NOW + YEAR, NOW + YEAR), NOW + YEAR, NOW);
 }
 
+Test(cluster_time, with_expiry_only_an_administrator_accepts_a_jump)
+{
+	struct time_readings readings = READINGS(1, NOW + YEAR);
+	struct cluster_time time = { .steady_ms = NOW, .held_ms = 2 * YEAR };
+
+	readings.needs_accept = true;
+	expect(&time, readings, NOW + YEAR, NOW);
+	readings.accept = true;
+	expect(&time, readings, NOW + YEAR, NOW + YEAR);
+}
+
 Test(cluster_time, two_that_start_apart_follow_the_plausible_clock)
 {
 	struct cluster_time time = { .steady_ms = NOW - HOUR };

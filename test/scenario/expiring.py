@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+"""Old mail expires by the rules, and never early."""
+
+import os
+
+import cluster
+import murder
+from clocks import jump
+from murder import ok
+from polling import until
+from quota_words import fill, refused, talk
+from troubles import await_trouble
+
+test = murder.Tests()
+
+ENTRY = "/shared/vendor/cmu/cyrus-imapd/expire"
+RULES = """mail_groups = 1; expire = { trash = "30d"; annotations = true;
+    folders = [ "Lists/Keep 0s", "Lists/* 10d", "Shared Folders/news 10d" ];
+    interval = "%s"; };"""
+
+
+def due(node):
+    return sorted(item.get("folder", item["name"]) for item in node.ctl(
+        "expire", "--all", "--dry-run")["mailboxes"])
+
+
+def count(node):
+    return node.try_ctl("mailbox", "sizes", "--all")[1].get("count")
+
+
+def pass_days(node, days):
+    """`days` count from the start of the test."""
+    before = due(node)
+    jump(node, days)
+    await_trouble(node, "clock_jump")
+    assert due(node) == before
+    node.ctl("clock", "accept")
+    until(lambda: not node.status()["troubles"], "the new time", 120)
+
+
+@test
+def rules_and_annotations_give_each_folder_its_age():
+    with murder.Node(settings=RULES % "0s", sick=True) as node:
+        until(lambda: os.path.exists(node.data + "/clock"), "the clock", 120)
+        for user in ("john@example.org", "mary@example.org", "boss"):
+            node.user(user)
+        node.ctl("user", "set", "boss", "--admin")
+        node.ctl("mailbox", "create", "example.org!news")
+        node.ctl("mailbox", "acl", "example.org!news", "anyone", "lri")
+        john = node.imap("john@example.org")
+        talk(john, r"CREATE Bin (USE (\Trash))")
+        folders = ["Lists/A", "Lists/Keep", "Work", "Own", "Own/Sub",
+                   "Own/Keep", "Set"]
+        for folder in folders:
+            ok(john.create(folder))
+        for folder in [*folders, "Bin", "INBOX", '"Shared Folders/news"']:
+            fill(john, folder, [1])
+        for folder, days in (("Own", 20), ("Own/Keep", 0), ("Bin", 99)):
+            talk(john, f'SETMETADATA {folder} ({ENTRY} "{days}")')
+        talk(node.imap("boss"),
+             f'SETMETADATA user/john/Set@example.org ({ENTRY} "20")')
+        talk(john, "SETACL Work mary@example.org lrwa")
+        assert "only the owner" in refused(
+            node.imap("mary@example.org"),
+            f'SETMETADATA "Other Users/john/Work" ({ENTRY} "1")')
+        refused(john, f'SETMETADATA Work ({ENTRY} "-1")')
+        assert due(node) == []
+
+        pass_days(node, 11)
+        talk(john, "RENAME Work Lists/Work")
+        fill(john, "Bin", [2])
+        assert due(node) == ["Lists/A", "example.org!news"]
+        ok(john.delete("Lists/A"))
+        node.ctl("mailbox", "undelete", "--user", "john@example.org", "Lists/A")
+        assert due(node) == ["example.org!news"]
+        pass_days(node, 31)
+        assert due(node) == ["Bin", "Lists/A", "Lists/Work", "Own", "Own/Sub",
+                             "Set", "example.org!news"]
+        assert node.ctl("expire", "--all", stdin="y\n")["count"] == 7
+        assert count(node) == 4
+        node.verify()
+
+
+def await_pass(node):
+    def passes():
+        return node.log_text().count("caller=expiry command=expire result=ok")
+    wanted = passes() + 2
+    until(lambda: passes() >= wanted, "a whole pass", 120)
+
+
+@test
+def one_wrong_clock_expires_nothing_and_a_dead_node_stops_nothing():
+    with cluster.Cluster(3, RULES % "1s", sick=True) as nodes:
+        nodes.user("john")
+        leader = nodes.leader(1)
+        john = leader.imap("john")
+        talk(john, r"CREATE Trash (USE (\Trash))")
+        fill(john, "INBOX", [1])
+        for days in (-365, 365):
+            jump(leader, days)
+            fill(john, "Trash", [2])
+            await_pass(leader)
+        assert (count(leader), due(leader)) == (3, [])
+        leader.kill()
+        for node in nodes.living():
+            jump(node, 31)
+        until(lambda: any("event=expunge caller=expiry" in node.log_text()
+                          for node in nodes.living()), "expiry", 120)
+        assert count(nodes.living()[0]) == 1
+
+
+if __name__ == "__main__":
+    test.run()
