@@ -719,6 +719,10 @@ shared mailbox of that name exists.
 	List the mailboxes whose names start with _prefix_, including quarantined
 	ones.
 
+*mailbox sizes* [*--user* _name_ | *--all*] [_folder_]
+	Show the number of messages in each folder, and their size. _folder_ is like
+	*--mailbox* of *search*.
+
 *mailbox create* _name_
 	Create a mailbox. All users can read a new top-level shared mailbox
 	(_anyone lrs_); change that with *mailbox acl*. The same holds for the first
@@ -805,6 +809,42 @@ shared mailbox of that name exists.
 
 *mailbox restore* _name_
 	Return a quarantined mailbox to service, unchanged.
+
+## Messages
+
+These commands work on any node, ignore ACLs, and need feature level 16. Each
+takes *--user* _name_ for a user's own folders, or *--all* for those of all users
+and the shared ones. *--mailbox* _folder_ narrows that to a name, a pattern with
+\* or %, or a special use such as \\Junk, in each user's folders. Alone, it takes
+an internal name.
+
+_search_ has the keys of IMAP SEARCH. Each argument is one word, and none may be
+empty. A single argument is a whole search.
+
+If some folders fail, the first 100 are named and the exit status is 1, or 3 if
+the outcome of a change is unknown. The JSON has *count*, *folders*,
+*incomplete* and *failures*.
+
+*search* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--uids*] _search_...
+	List the matching messages, or with *--uids* only the UIDs in each folder.
+
+*fetch* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--output* _dir_] _search_...
+	Write the messages to standard output, and a line about each to standard
+	error. Control characters are escaped on a terminal. *--output* writes a new
+	file for each message instead. The JSON has *pieces* with *offset* and *base64*.
+
+*move* [*--user* _name_ | *--all*] [*--mailbox* _folder_] *--to* _folder_ [*--dry-run*] [*--yes*] _search_...
+	Count the messages, ask, and move them to an existing folder of each user,
+	given by name or special use. Without *--user* and *--all*, _folder_ is an
+	internal name.
+
+*expunge* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*] _search_...
+	Count the messages, ask, and remove them. They are kept for
+	*store.keep_expunged*, which is off by default, except with *--no-keep*.
+
+*expire* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--dry-run*] [*--yes*]
+	The same for the messages that have expired by this node's settings. See
+	EXPIRY in *murderd.conf*(5).
 
 ## Importing mail
 

@@ -306,12 +306,13 @@ tokens are never logged.
 	A user has set a new password on the account page. Fields: *result*, *user*.
 
 *event=admin*
-	A *murderctl* command that changes something. Fields: *caller*, *command*,
+	A *murderctl* command that changes something or reads mail. Fields:
+	*caller*, *command*,
 	*result* and the command's arguments. The caller is _unix:_ and a user id,
 	or _api:_ and the name of a token for a request to the REST API.
 	For the account page it is _account:_ and the user.
 	The result is _ok_, the name of an error, or
-	_failed_ for a *reload* or *kick* that did not succeed in full.
+	_failed_ for a command that did not succeed in full.
 
 *event=user_add*, *event=user_rename*, *event=user_remove*
 	An administrator has changed a user over IMAP. Fields: *user*, *by*, and *to*
@@ -321,6 +322,33 @@ tokens are never logged.
 	A user or shared folder was switched from a foreign backend. Fields: *name*,
 	*from*, *folders*, *messages*, *bytes*, *losses* (errors accepted with
 	*--accept-loss*) and *held_ms*.
+
+## Changes to mail and folders
+
+In these events *user* is who made the change, and *by* a proxy that logged in
+for that user. Lines of *murderctl* and of expiry have *caller* instead. The
+folder is *mailbox* as its *owner* sees it; a shared one has its internal name.
+*outcome=unknown* marks a change that may not have taken effect.
+
+*event=expunge*
+	Messages were removed, also by POP3 or REPLACE. Fields: *count*, *uids*. A
+	long list continues on further lines.
+
+*event=move*
+	The same for MOVE, with *to_owner* and *to*. The new UIDs count up from
+	*to_uid*.
+
+*event=mailbox_delete*, *event=mailbox_rename*
+	A client has deleted a folder, calendar or address book, or has renamed a
+	folder (*to_owner*, *to*).
+
+*event=acl*
+	A client has changed an ACL. Fields: *identifier* and *rights* as in SETACL, or
+	the whole *acl* if WebDAV has replaced it.
+
+*event=expiry_incomplete*
+	Expiry has failed in some *folders*, and tries again in its next pass. Fields:
+	the *first* of them, and its *error*.
 
 ## Deliveries
 

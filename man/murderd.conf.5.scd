@@ -87,6 +87,10 @@ and every file whose path is new.
 	The least severe level that is logged: "error", "warn", "info" or
 	"debug". Default: "info".
 
+*log_mail_changes*
+	Log each expunge and move of a client. Those of *murderctl* and of expiry are
+	always logged. Default: true.
+
 # LISTENERS
 
 Each listener setting takes one address or a list of at most 16. An address is
@@ -884,6 +888,40 @@ the owner of a folder sees its special use.
 
 *special_use.archive*
 	The names of folders with the special use \\Archive.
+
+# EXPIRY
+
+Mail is expunged when it has been in a folder for the given time. "0s", the
+default, means never. Use the same values on all nodes. Expiry needs feature
+level 16.
+
+*expire.sent*
+	The time for folders with the special use \\Sent.
+
+*expire.drafts*
+	The time for folders with the special use \\Drafts.
+
+*expire.trash*
+	The time for folders with the special use \\Trash.
+
+*expire.junk*
+	The time for folders with the special use \\Junk.
+
+*expire.archive*
+	The time for folders with the special use \\Archive.
+
+*expire.folders*
+	Up to 8 items with a folder or pattern and a time, such as "Lists/\* 90d". The
+	first that matches counts, in place of the special use. Shared folders match
+	only items that begin with *namespace.shared*.
+
+*expire.annotations*
+	Also expire by _/shared/vendor/cmu/cyrus-imapd/expire_, a number of days that
+	subfolders inherit. The shorter time applies. Default: false.
+
+*expire.interval*
+	The pause between two passes. The first is at most 10 minutes after the start.
+	With "0s", only *murderctl expire* applies the rules. Default: "1h".
 
 # RIGHTS OF NEW FOLDERS
 
