@@ -364,6 +364,106 @@ static void read_pairs(const struct config_reader *reader,
 			  pairs);
 }
 
+/* Element `i` of a list, or NULL. Any other value is a list of one. */
+static const config_setting_t *element(const config_setting_t *at, unsigned i)
+{
+	if (config_setting_is_aggregate(at) && !config_setting_is_group(at))
+		return config_setting_get_elem(at, i);
+	return i == 0 ? at : NULL;
+}
+
+static uint32_t read_event_types(const struct config_reader *reader,
+				 const config_setting_t *at)
+{
+	uint32_t all = 0;
+
+	for (unsigned i = 0; element(at, i); i++) {
+		const char *name = config_setting_get_string(element(at, i));
+		uint32_t types = name ? event_settings_types(name) : 0;
+
+		if (types == 0)
+			needs(reader, element(at, i),
+			      "types like \"message.delivered\" or \"user.*\"");
+		all |= types;
+	}
+	return all;
+}
+
+static void read_endpoint(const struct config_reader *reader,
+			  const config_setting_t *at,
+			  struct settings_endpoint *endpoint)
+{
+	endpoint->types = event_settings_types("*");
+	for (int i = 0; i < config_setting_length(at); i++) {
+		const config_setting_t *field =
+			config_setting_get_elem(at, (unsigned)i);
+		const char *key = config_setting_name(field);
+		const char *text = config_setting_get_string(field);
+
+		if (strcmp(key, "types") == 0)
+			endpoint->types = read_event_types(reader, field);
+		else if (text && strcmp(key, "name") == 0)
+			set_text(&endpoint->name, text);
+		else if (text && strcmp(key, "url") == 0)
+			set_text(&endpoint->url, text);
+		else if (text && strcmp(key, "secret_file") == 0)
+			set_text(&endpoint->secret_file, text);
+		else
+			problem(reader, field,
+				"%s: %s is not one of the strings name, url, "
+				"secret_file and types",
+				reader->key, key);
+	}
+}
+
+static void read_endpoints(const struct config_reader *reader,
+			   const config_setting_t *list,
+			   struct settings_endpoints *endpoints)
+{
+	for (unsigned i = 0; element(list, i); i++) {
+		const config_setting_t *at = element(list, i);
+		const char *fault;
+
+		if (!config_setting_is_group(at) ||
+		    endpoints->count == SETTINGS_ENDPOINTS_MAX) {
+			problem(reader, at,
+				"%s needs a list of at most %d like ( { name = "
+				"\"NAME\"; url = \"URL\"; secret_file = "
+				"\"FILE\"; }, ... )",
+				reader->key, SETTINGS_ENDPOINTS_MAX);
+			return;
+		}
+		read_endpoint(reader, at, &endpoints->at[endpoints->count++]);
+		fault = event_settings_judge(endpoints);
+		if (fault)
+			problem(reader, at, "%s: endpoint %u %s", reader->key,
+				i + 1, fault);
+	}
+}
+
+static void read_percents(const struct config_reader *reader,
+			  const config_setting_t *at, uint8_t *percents)
+{
+	for (unsigned i = 0; element(at, i); i++) {
+		const char *quoted = config_setting_get_string(element(at, i));
+		struct slice text = slice_str(quoted ? quoted : "");
+		uint64_t value = 0;
+
+		(void)slice_cut_end(&text, '%');
+		if (i == SETTINGS_PERCENTS_MAX ||
+		    !(quoted ? slice_to_u64(text, 100, &value)
+			     : get_number(element(at, i), &value)) ||
+		    value < 1 || value > 100) {
+			needs(reader, at,
+			      "at most %d percentages from 1 to 100, like [ "
+			      "80, 95 ]",
+			      SETTINGS_PERCENTS_MAX);
+			return;
+		}
+		percents[i] = (uint8_t)value;
+	}
+}
+
 static void read_octet(const struct config_reader *reader,
 		       const config_setting_t *at, const char *choice,
 		       char *octet)
@@ -509,6 +609,12 @@ static void read_row(struct config_reader *reader, const struct config_row *row,
 		break;
 	case CONFIG_TEXTS:
 		read_texts(reader, row, at, to);
+		break;
+	case CONFIG_ENDPOINTS:
+		read_endpoints(reader, at, to);
+		break;
+	case CONFIG_PERCENTS:
+		read_percents(reader, at, to);
 		break;
 	case CONFIG_PAIRS:
 		read_pairs(reader, at, to);

@@ -72,6 +72,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/api/ctl_api_token.c \
 	src/cmd/upgrade/ctl_upgrade.c \
 	src/cmd/index/ctl_index.c \
+	src/cmd/events/ctl_events.c \
 	src/cmd/queue/ctl_queue.c
 
 src_cmd_libcmd_a_SOURCES += \

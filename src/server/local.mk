@@ -28,6 +28,7 @@ include $(srcdir)/src/server/search/local.mk
 include $(srcdir)/src/server/mailbox/local.mk
 include $(srcdir)/src/server/imap/local.mk
 include $(srcdir)/src/server/sieve/local.mk
+include $(srcdir)/src/server/events/local.mk
 include $(srcdir)/src/server/lmtp/local.mk
 include $(srcdir)/src/server/dav/local.mk
 include $(srcdir)/src/server/conversation/local.mk

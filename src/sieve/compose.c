@@ -13,6 +13,7 @@
 #include "mail/mime.h"
 #include "sieve/mailto.h"
 #include "sieve/parts.h"
+#include "sieve/plain_message.h"
 #include "sieve/text.h"
 
 #define LINE_WANTED 76
@@ -488,6 +489,19 @@ void sieve_compose_vacation(const struct sieve_vacation *vacation,
 		add_entity(vacation->reason, out);
 	else
 		add_text_part(vacation->reason, out);
+}
+
+void sieve_compose_plain(struct slice to, struct slice subject,
+			 struct slice text, const struct sieve_reply_env *env,
+			 struct buf *out)
+{
+	add_postmaster(env, out);
+	(void)add_mailboxes("To", to, out);
+	add_unstructured("Subject", subject, out);
+	add_date_and_id(env, out);
+	buf_add_str(out,
+		    "Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n");
+	add_text_part(text, out);
 }
 
 /* Notifications */

@@ -26,6 +26,7 @@ src_sieve_libsieve_a_SOURCES = \
 	src/sieve/outline.c src/sieve/outline.h \
 	src/sieve/parser.c \
 	src/sieve/parts.c src/sieve/parts.h \
+	src/sieve/plain_message.h \
 	src/sieve/recover.c \
 	src/sieve/regex.c src/sieve/regex.h \
 	src/sieve/run.c src/sieve/run.h \

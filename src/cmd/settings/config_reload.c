@@ -85,6 +85,18 @@ static bool same_pairs(const struct settings_certificates *a,
 	return a->count == b->count;
 }
 
+static bool same_endpoints(const struct settings_endpoints *a,
+			   const struct settings_endpoints *b)
+{
+	for (unsigned i = 0; i < a->count && i < b->count; i++)
+		if (!same_text(a->at[i].name, b->at[i].name) ||
+		    !same_text(a->at[i].url, b->at[i].url) ||
+		    !same_text(a->at[i].secret_file, b->at[i].secret_file) ||
+		    a->at[i].types != b->at[i].types)
+			return false;
+	return a->count == b->count;
+}
+
 static size_t plain_difference(const void *a, const void *b, size_t size)
 {
 	return memcmp(a, b, size) == 0 ? 0 : size;
@@ -122,6 +134,11 @@ static size_t difference(enum config_type type, const void *a, const void *b)
 		return same_texts(a, b) ? 0 : sizeof(struct settings_domains);
 	case CONFIG_TEXTS:
 		return same_few_texts(a, b) ? 0 : sizeof(struct settings_texts);
+	case CONFIG_ENDPOINTS:
+		return same_endpoints(a, b) ? 0
+					    : sizeof(struct settings_endpoints);
+	case CONFIG_PERCENTS:
+		return plain_difference(a, b, SETTINGS_PERCENTS_MAX);
 	case CONFIG_PAIRS:
 		return same_pairs(a, b) ? 0
 					: sizeof(struct settings_certificates);
@@ -189,6 +206,10 @@ static void check_files(const struct settings *settings, struct buf *problems)
 			check_readable(row->key, *(char *const *)path,
 				       problems);
 	}
+	for (unsigned i = 0; i < settings->events.endpoints.count; i++)
+		check_readable("events.endpoints",
+			       settings->events.endpoints.at[i].secret_file,
+			       problems);
 	check_readable("master.password_file", settings->master_password_file,
 		       problems);
 }

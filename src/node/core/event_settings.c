@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "cluster/events/event_queue.h"
+#include "io/http_client.h"
 #include "node/core/settings.h"
 
 #define LINE_LENGTH_MAX 400
@@ -51,18 +52,6 @@ static bool is_ascii_line(const char *text)
 	return strlen(text) <= LINE_LENGTH_MAX;
 }
 
-static bool starts_with(const char *text, const char *prefix)
-{
-	return strlen(text) > strlen(prefix) &&
-	       slice_has_prefix(slice_str(text), slice_str(prefix));
-}
-
-static bool is_url(const char *text)
-{
-	return is_ascii_line(text) && !strchr(text, ' ') &&
-	       (starts_with(text, "http://") || starts_with(text, "https://"));
-}
-
 const char *event_settings_judge(const struct settings_endpoints *endpoints)
 {
 	const struct settings_endpoint *last =
@@ -78,8 +67,9 @@ const char *event_settings_judge(const struct settings_endpoints *endpoints)
 	     at++)
 		if (at->name && strcmp(at->name, last->name) == 0)
 			return "has the name of another one";
-	if (!last->url || !is_url(last->url))
-		return "needs a url like \"https://example.org/events\"";
+	if (!last->url || io_http_url_fault(last->url))
+		return "needs a url like \"https://example.org/events\", "
+		       "without a password";
 	if (!last->secret_file || last->secret_file[0] != '/')
 		return "needs a secret_file with an absolute path";
 	return last->types == 0 ? "has no types" : NULL;
@@ -99,8 +89,9 @@ void event_settings_check(const struct settings *settings,
 	const struct settings_events *events = &settings->events;
 	const struct settings_quota *quota = &settings->quota;
 
-	if (events->rspamd_url && !is_url(events->rspamd_url) &&
-	    !starts_with(events->rspamd_url, "unix:/"))
+	if (events->rspamd_url && io_http_url_fault(events->rspamd_url) &&
+	    !slice_has_prefix(slice_str(events->rspamd_url),
+			      SLICE_LIT("unix:/")))
 		fault(arg, "rspamd.url",
 		      "needs the address of rspamd's controller, like "
 		      "\"http://127.0.0.1:11334\" or \"unix:/PATH\"");

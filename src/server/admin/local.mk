@@ -114,6 +114,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/mupdate/admin_migrate.h \
 	src/server/admin/mupdate/admin_mupdate.c \
 	src/server/admin/mupdate/admin_reconcile.c \
+	src/server/admin/events/admin_events.c \
+	src/server/admin/events/admin_events.h \
 	src/server/admin/queue/admin_queue.c \
 	src/server/admin/queue/admin_queue.h \
 	src/server/admin/repair/admin_bodies.c \

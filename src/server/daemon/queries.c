@@ -2,6 +2,7 @@
  * The queries that a node answers for other nodes (server/query/query.h).
  */
 #include "server/admin/deleted/admin_query.h"
+#include "server/admin/events/admin_events.h"
 #include "server/admin/queue/admin_queue.h"
 #include "server/backup/mail_query.h"
 #include "server/conn/server.h"
@@ -20,7 +21,7 @@
 static const struct query_handler *const handlers[] = {
 	&backup_query, &bodies_query,    &queue_query,   &notify_counts_query,
 	&locate_query, &dav_store_query, &message_query, &seen_query,
-	&admin_query,  &deleted_query,   &usage_query,
+	&admin_query,  &deleted_query,   &usage_query,   &events_query,
 };
 
 static bool is_closed(const struct node *node)

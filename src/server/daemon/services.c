@@ -37,6 +37,7 @@
 #include "server/admin/placement/placement.h"
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/events/event_sender.h"
 #include "server/external/external.h"
 #include "server/federation/reconciler.h"
 #include "server/foreign/gate.h"
@@ -139,6 +140,8 @@
 	  damage_watch_is_busy, damage_watch_free) \
 	X(server, sender, sender_new, sender_stop, \
 	  sender_is_busy, sender_free) \
+	X(server, event_sender, event_sender_new, event_sender_stop, \
+	  event_sender_is_busy, event_sender_free) \
 	X(server, outside, outside_new, outside_stop, \
 	  outside_is_busy, outside_free) \
 	X(server, stalls, watch_stalls, stalls_stop, \

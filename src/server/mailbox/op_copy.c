@@ -15,6 +15,8 @@
 #include "server/mailbox/op_copy.h"
 
 #include "base/mem.h"
+#include "cluster/events/event_queue.h"
+#include "node/core/special_use.h"
 #include "server/mailbox/imap_op.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "node/core/node.h"
@@ -124,6 +126,35 @@ static void exempt_trash(struct copy_op *op, bool deletes)
 					 : 0;
 }
 
+static bool is_junk(struct slice name, uint8_t uses)
+{
+	struct slice folder =
+		names_is_personal(name)
+			? slice_from(name, names_root(name).len + 1)
+			: names_leaf(name);
+
+	return (uses & DIRECTORY_USE_JUNK) != 0 ||
+	       slice_eq_nocase(folder, SLICE_LIT("Junk")) ||
+	       slice_eq_nocase(folder, SLICE_LIT("Spam"));
+}
+
+/* For events. A user who deletes spam does not say that it is wanted. */
+static enum mailgroup_purpose purpose_of(const struct settings *settings,
+					 struct store_txn *txn,
+					 const struct directory_mailbox *source,
+					 const struct imap_found *target)
+{
+	uint8_t uses = target->special_use |
+		       special_use_by_name(settings, txn, target->name);
+	bool to_junk = is_junk(target->name, uses);
+
+	if (to_junk == is_junk(source->name,
+			       special_use_for_owner(settings, txn, source)) ||
+	    directory_is_trash(target->name, uses))
+		return MAILGROUP_ORDINARY;
+	return to_junk ? MAILGROUP_JUNK : MAILGROUP_NOT_JUNK;
+}
+
 static enum err find_target(struct flow *flow, struct store_txn *txn)
 {
 	struct copy_op *op = flow->owner;
@@ -145,6 +176,9 @@ static enum err find_target(struct flow *flow, struct store_txn *txn)
 	if (ask->source.count > 0 && ask->uidvalidity != 0 &&
 	    ask->uidvalidity != op->found.uidvalidity)
 		return ERR_NOTFOUND;
+	if (has_source && node_feature_level(flow->node) >= EVENTS_LEVEL)
+		op->found.target.purpose = purpose_of(flow->node->settings, txn,
+						      &source, &op->found);
 	exempt_trash(op, has_source && may_be_deleting(op, txn, &source));
 	return ERR_NONE;
 }

@@ -19,6 +19,7 @@
 #include "server/admin/health/trouble_checks.h"
 #include "server/conn/capacity.h"
 #include "server/conn/meters.h"
+#include "server/events/event_sender.h"
 #include "server/monitor/access.h"
 #include "server/monitor/exposition.h"
 #include "server/monitor/observer.h"
@@ -163,6 +164,22 @@ static void add_sieve(struct exposition *text, const struct node *node)
 		exposition_label(text, "result", sender_count_name(i));
 		exposition_number(text, sender_count(node->server->sender, i));
 	}
+}
+
+static void add_event_queues(struct exposition *text, const struct node *node)
+{
+	struct event_counts counts =
+		event_sender_counts(node->server->event_sender);
+
+	exposition_family(text, "murder_events_sent_total", "counter",
+			  "Events that their receiver has taken.");
+	exposition_number(text, counts.sent);
+	exposition_family(text, "murder_events_queued", "gauge",
+			  "Events that wait in the groups this node leads.");
+	exposition_number(text, counts.queued);
+	exposition_family(text, "murder_events_dropped", "gauge",
+			  "Events dropped in the groups this node leads.");
+	exposition_number(text, counts.dropped);
 }
 
 /* ---- the cluster ---- */
@@ -514,6 +531,7 @@ static void respond(struct monitor_link *link)
 		add_backup(&text, status);
 		add_clock(&text, status);
 		add_sieve(&text, observer->node);
+		add_event_queues(&text, observer->node);
 		add_troubles(&text, status);
 		add_replicas(&text, status);
 		add_lag(&text, status);

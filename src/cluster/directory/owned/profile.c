@@ -6,6 +6,7 @@
 
 #include "base/panic.h"
 #include "cluster/directory/directory_codec.h"
+#include "cluster/directory/events/user_events.h"
 #include "cluster/directory/owned/owned_row.h"
 
 #define TABLE DIRECTORY_TABLE_PROFILE
@@ -310,8 +311,12 @@ void directory_apply_profile_edit(struct directory_apply *a)
 	if (!err)
 		err = edit_profile(a, &edit);
 	directory_refuse(a, err);
+	if (err || edit.action == PROFILE_NOTE_USE)
+		return;
 	/* The user's sessions check their login again. */
-	if (!err && edit.action != PROFILE_NOTE_USE)
-		directory_event(a, DIRECTORY_EVENT_USER, edit.owner.id,
-				edit.owner.name);
+	directory_event(a, DIRECTORY_EVENT_USER, edit.owner.id,
+			edit.owner.name);
+	user_event(a, EVENT_USER_CHANGED,
+		   &(struct directory_user){ .id = edit.owner.id,
+					     .name = edit.owner.name });
 }

@@ -26,6 +26,7 @@
 #include "node/core/remotes.h"
 #include "node/jobs/body_audit.h"
 #include "server/conn/server.h"
+#include "server/events/event_sender.h"
 #include "server/sieve/sender.h"
 #include "server/sieve/sieve_service.h"
 #include "store/pages/index_rebuild.h"
@@ -508,6 +509,15 @@ static void check_witness(const struct node *node,
 	}
 }
 
+/* ---- events ---- */
+
+static void check_events(const struct node *node,
+			 const struct trouble_facts *facts unused_arg,
+			 struct buf *out)
+{
+	event_sender_describe_trouble(node->server->event_sender, out);
+}
+
 /* ---- Sieve ---- */
 
 static void check_relay(const struct node *node,
@@ -613,6 +623,11 @@ const struct trouble_check trouble_checks[] = {
 	{ "smtp_relay", check_relay,
 	  "start the relay, or correct the smtp settings and reload; "
 	  "`murderctl queue list` shows the messages" },
+	{ "events", check_events,
+	  "start the receiver, or correct the settings on all nodes and "
+	  "reload; "
+	  "see `murderctl events list`; `murderctl events drop` deletes the "
+	  "queue of a removed receiver" },
 	{ "ldap", outside_check_ldap,
 	  "start the server, or correct the ldap settings and reload" },
 	{ "pam", outside_check_pam,
