@@ -1,5 +1,5 @@
 /*
- * Results of `quota list` and `quota default` as text.
+ * Results of the `quota` commands as text.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -39,10 +39,27 @@ static void print_user(const json_t *user)
 	printf("\n");
 }
 
+static void print_columns(const char *first)
+{
+	printf("%-32s%12s%12s%10s%10s%8s\n", first, "size", "limit", "messages",
+	       "limit", "used");
+}
+
 static void print_heading(void)
 {
-	printf("%-32s%12s%12s%10s%10s%8s\n", "user", "size", "limit",
-	       "messages", "limit", "used");
+	print_columns("user");
+}
+
+void ctl_print_quotas(const json_t *result)
+{
+	const json_t *rows = json_object_get(result, "quotas");
+
+	if (json_array_size(rows) == 0)
+		printf("no domain has a quota\n");
+	else
+		print_columns("name");
+	for (size_t i = 0; i < json_array_size(rows); i++)
+		print_user(json_array_get(rows, i));
 }
 
 const struct ctl_listing ctl_listing_quotas = {

@@ -19,6 +19,7 @@ embed_files = $(MKDIR_P) $(@D) && { \
 include $(srcdir)/src/server/outbound/local.mk
 include $(srcdir)/src/server/conn/local.mk
 include $(srcdir)/src/server/query/local.mk
+include $(srcdir)/src/server/quota/local.mk
 include $(srcdir)/src/server/recipient/local.mk
 include $(srcdir)/src/server/foreign/local.mk
 include $(srcdir)/src/server/external/local.mk

@@ -83,6 +83,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/people_row.c src/cluster/directory/people_row.h \
 	src/cluster/directory/quota.c \
 	src/cluster/directory/quota.h \
+	src/cluster/directory/quota_roots/quota_roots.c \
+	src/cluster/directory/quota_roots/quota_roots.h \
 	src/cluster/directory/receipt/receipt.c \
 	src/cluster/directory/receipt/receipt.h \
 	src/cluster/directory/rights.c src/cluster/directory/rights.h \

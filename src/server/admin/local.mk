@@ -28,6 +28,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/accounts/admin_profile.h \
 	src/server/admin/accounts/admin_quota.c \
 	src/server/admin/accounts/admin_quota.h \
+	src/server/admin/accounts/admin_quota_roots.c \
 	src/server/admin/accounts/admin_user.c \
 	src/server/admin/accounts/admin_user_import.c \
 	src/server/admin/accounts/admin_user_move.c \

@@ -54,6 +54,7 @@
 #include "server/monitor/frontends.h"
 #include "server/monitor/readiness.h"
 #include "server/outbound/authzid_check.h"
+#include "server/quota/domain_watch.h"
 #include "server/runtime/sessions.h"
 #include "server/search/search_index.h"
 #include "server/sieve/sender.h"
@@ -142,6 +143,8 @@
 	  sender_is_busy, sender_free) \
 	X(server, event_sender, event_sender_new, event_sender_stop, \
 	  event_sender_is_busy, event_sender_free) \
+	X(server, domain_watch, domain_watch_new, domain_watch_stop, \
+	  domain_watch_is_busy, domain_watch_free) \
 	X(server, outside, outside_new, outside_stop, \
 	  outside_is_busy, outside_free) \
 	X(server, stalls, watch_stalls, stalls_stop, \

@@ -3,7 +3,7 @@
  */
 #include "server/mailbox/mail_find.h"
 
-#include "cluster/directory/quota.h"
+#include "cluster/directory/quota_roots/quota_roots.h"
 #include "node/core/inheritance.h"
 #include "node/core/user_names.h"
 
@@ -64,13 +64,22 @@ struct mailgroup_target mail_target(struct store_txn *txn,
 {
 	struct mailgroup_target target = { .mailbox = mailbox->id,
 					   .root = mailbox->root };
+	struct quota_limits limits = { QUOTA_UNLIMITED, QUOTA_UNLIMITED };
+	struct directory_mailbox top;
 	struct directory_user owner;
 	struct buf name = { 0 };
+	bool is_personal = names_add_owner(mailbox->name, &name);
 
-	if (names_add_owner(mailbox->name, &name) &&
-	    directory_user_find(txn, buf_slice(&name), &owner))
-		quota_for_command(quota_of_user(txn, &owner),
-				  &target.quota_octets, &target.quota_messages);
+	if (domain_quota_refuses(txn, mailbox->name))
+		limits.bytes = 0;
+	else if (is_personal &&
+		 directory_user_find(txn, buf_slice(&name), &owner))
+		limits = quota_of_user(txn, &owner);
+	else if (!is_personal &&
+		 directory_mailbox_find(txn, names_root(mailbox->name), &top) &&
+		 top.group != 0)
+		limits = quota_of_shared(txn, top.id);
+	quota_for_command(limits, &target.quota_octets, &target.quota_messages);
 	buf_fini(&name);
 	return target;
 }

@@ -46,8 +46,9 @@ must_use enum err mail_needs(uint32_t rights, uint32_t any);
 uint8_t mail_flags_allowed(uint32_t rights);
 
 /*
- * A mailbox as the target of a command, with the quota of its owner. A shared
- * mailbox has no owner and no quota. Only its name, id and root are used.
+ * A mailbox as the target of a command, with the quota of its owner or of its
+ * shared tree. In a full domain nothing fits. Only its name, id and root are
+ * used.
  */
 struct mailgroup_target mail_target(struct store_txn *txn,
 				    const struct directory_mailbox *mailbox);

@@ -1,11 +1,10 @@
 /*
- * Reads and sets the quota of a user.
+ * Reads and sets the quota of a user or of a shared tree.
  *
- * Each user has one root. Shared mailboxes, and those on foreign backends, have
- * none.
+ * Each of them has one root. Mailboxes on foreign backends have none.
  */
 #include "cluster/access/domains.h"
-#include "cluster/directory/quota.h"
+#include "cluster/directory/quota_roots/quota_roots.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 #include "server/mailbox/administration.h"
@@ -13,8 +12,9 @@
 
 /* The quota root that a client's name belongs to. */
 struct root {
-	struct directory_user user;
-	struct directory_mailbox inbox;
+	bool is_shared;
+	struct directory_user user;     /* unless it is shared */
+	struct directory_mailbox inbox; /* or the top of the shared tree */
 	bool is_named; /* the name is that of the root itself */
 	bool may_read;
 	bool may_set;
@@ -50,7 +50,9 @@ static bool find_root(struct imap_op *op, struct store_txn *txn,
 			   txn, arena_slice(op->ask->arena, buf_slice(&owner)),
 			   &root_r->user);
 	buf_fini(&owner);
-	if (!has_user ||
+	root_r->is_shared =
+		found.name.len > 0 && !names_is_personal(found.name);
+	if ((!has_user && !root_r->is_shared) ||
 	    !directory_mailbox_find(txn, names_root(found.name),
 				    &root_r->inbox) ||
 	    !directory_is_served(&root_r->inbox))
@@ -58,7 +60,7 @@ static bool find_root(struct imap_op *op, struct store_txn *txn,
 	root_r->is_named = names_is_root(found.name);
 	/* RFC 9208 section 6: the usage is told to those who may read. */
 	root_r->may_read = root_r->may_set ||
-			   root_r->user.id == access->user.id ||
+			   (has_user && root_r->user.id == access->user.id) ||
 			   (!err && (found.rights & RIGHT_READ) &&
 			    (!imap_rights_are_old(op, &found) ||
 			     access->loop->node->settings->stale_sharing));
@@ -93,9 +95,9 @@ static enum err describe_root(struct flow *flow, struct store_txn *txn)
 	if (!find_root(op, txn, ask->name, &root) || !root.may_read ||
 	    (ask->is_root && !root.is_named))
 		return ERR_NONE;
-	limits = quota_of_user(txn, &root.user);
-	limited = limits.bytes != QUOTA_UNLIMITED ||
-		  limits.messages != QUOTA_UNLIMITED;
+	limits = root.is_shared ? quota_of_shared(txn, root.inbox.id)
+				: quota_of_user(txn, &root.user);
+	limited = quota_is_limited(limits);
 	(void)administration_view(op->access, ask->name, &view);
 	if ((limited || ask->is_root) &&
 	    namespace_to_client(&view, root.inbox.name, &name))
@@ -103,7 +105,7 @@ static enum err describe_root(struct flow *flow, struct store_txn *txn)
 	buf_fini(&name);
 	ask->limits = (struct imap_quota){ limit_to_port(limits.bytes),
 					   limit_to_port(limits.messages) };
-	ask->root_id = root.user.id;
+	ask->root_id = root.inbox.root;
 	op->group = root.inbox.group;
 	op->mailbox = limited ? root.inbox.id : 0;
 	return ERR_NONE;
@@ -166,6 +168,16 @@ const struct imap_op_type op_quota =
 
 /* ---- SET_QUOTA ---- */
 
+struct set_quota_op {
+	struct imap_op op;
+	uint16_t kind; /* of the command */
+};
+
+static uint64_t limit_of_port(uint64_t limit)
+{
+	return limit == IMAP_QUOTA_UNLIMITED ? QUOTA_UNLIMITED : limit;
+}
+
 static bool limit_to_store(uint64_t limit, uint64_t *stored_r)
 {
 	if (limit == IMAP_QUOTA_UNLIMITED)
@@ -198,13 +210,25 @@ static enum err encode_limits(struct flow *flow, struct store_txn *txn)
 	if (!found || !root.is_named)
 		return refuse(op, ERR_NOTFOUND,
 			      "no such quota root: only the INBOX of a user in "
-			      "this cluster can have a quota");
-	if (node_feature_level(op->access->loop->node) < DIRECTORY_LEVEL_QUOTA)
+			      "this cluster and a top-level shared folder can "
+			      "have a quota");
+	if (node_feature_level(op->access->loop->node) <
+	    (root.is_shared ? DIRECTORY_LEVEL_QUOTA_ROOTS
+			    : DIRECTORY_LEVEL_QUOTA))
 		return refuse(op, ERR_UNAVAILABLE,
-			      "some nodes run a release without quotas");
+			      "some nodes run a release without such quotas");
 	if (!limit_to_store(ask->limits.bytes, &command.quota_octets) ||
 	    !limit_to_store(ask->limits.messages, &command.quota_messages))
 		return refuse(op, ERR_LIMIT, "the limit is too large");
+	((struct set_quota_op *)op)->kind =
+		root.is_shared ? DIRECTORY_ANNOTATE : DIRECTORY_USER_SET;
+	if (root.is_shared)
+		return quota_shared_encode(
+			root.inbox.id,
+			(struct quota_limits){
+				limit_of_port(ask->limits.bytes),
+				limit_of_port(ask->limits.messages) },
+			flow_command(flow));
 	command.name = root.user.name;
 	return directory_user_set_encode(&command, flow_command(flow));
 }
@@ -221,9 +245,10 @@ static struct flow_next set_refresh(struct flow *flow)
 
 static struct flow_next set_propose(struct flow *flow)
 {
-	return imap_op_propose(flow, 0, DIRECTORY_USER_SET,
-			       imap_op_read_names(flow, encode_limits),
-			       FLOW_DONE);
+	const struct set_quota_op *op = flow->owner;
+	enum err err = imap_op_read_names(flow, encode_limits);
+
+	return imap_op_propose(flow, 0, op->kind, err, FLOW_DONE);
 }
 
 static const struct flow_step set_steps[] = {
@@ -233,4 +258,4 @@ static const struct flow_step set_steps[] = {
 };
 
 const struct imap_op_type op_set_quota =
-	IMAP_OP("SETQUOTA", set_steps, struct imap_op, NULL);
+	IMAP_OP("SETQUOTA", set_steps, struct set_quota_op, NULL);

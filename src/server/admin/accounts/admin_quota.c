@@ -478,6 +478,18 @@ static json_t *row_json(const struct row *row, uint64_t percent)
 			 limited ? known_json(row, percent) : json_null());
 }
 
+json_t *admin_quota_row(struct slice name, struct quota_limits limits,
+			const struct mailgroup_usage *usage)
+{
+	struct row row = { .name = name,
+			   .limits = limits,
+			   .known = usage != NULL };
+
+	if (usage)
+		row.usage = *usage;
+	return row_json(&row, percent_used(row.usage, limits));
+}
+
 /* --over keeps users whose usage is unknown. */
 static enum err format_rows(struct flow *flow)
 {

@@ -4,6 +4,8 @@
 #ifndef SERVER_ADMIN_QUOTA_H
 #define SERVER_ADMIN_QUOTA_H
 
+#include "cluster/directory/quota.h"
+#include "cluster/mailgroup/mailgroup.h"
 #include "server/admin/admin_call.h"
 
 /* Whether the request has either option. */
@@ -22,5 +24,9 @@ must_use bool admin_quota_options(struct admin_call *call, uint64_t *bytes,
  * until then.
  */
 void admin_quota_set(struct admin_call *call, admin_step *next);
+
+/* A row like those of `quota list`. `usage` is NULL if it is unknown. */
+json_t *admin_quota_row(struct slice name, struct quota_limits limits,
+			const struct mailgroup_usage *usage);
 
 #endif

@@ -56,7 +56,8 @@ struct quota_limits differences_old_quota(struct differences *diff)
 			finding_set_add(
 				diff->findings, finding,
 				"the quota root \"%.*s\" (%s) is not kept: "
-				"only users have a quota here, one each",
+				"see `murderctl quota domain` and `murderctl "
+				"quota shared`",
 				SLICE_FMT(quota->root),
 				describe(diff, quota->limits));
 	}
