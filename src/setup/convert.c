@@ -190,6 +190,7 @@ void convert(struct conf *conf, struct draft *draft, convert_skipped *skipped,
 	if (conf->server == CONF_DOVECOT) {
 		report.reasons = convert_dovecot_reasons;
 		conf_normalize(conf);
+		convert_dovecot_mail_flow(conf, draft);
 		convert_dovecot(conf, draft);
 		convert_dovecot_folders(conf, draft);
 		convert_dovecot_sasl(conf, draft);

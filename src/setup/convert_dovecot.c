@@ -18,6 +18,9 @@
 	"notify environment mailbox date index ihave duplicate mime "          \
 	"foreverypart extracttext editheader spamtest spamtestplus virustest " \
 	"mboxmetadata servermetadata special-use"
+#define FOR_TRAINING                                       \
+	"imap_sieve vnd.dovecot.pipe vnd.dovecot.execute " \
+	"vnd.dovecot.environment"
 
 struct dovecot {
 	struct conf_entry *top;
@@ -166,11 +169,11 @@ static void convert_service(struct dovecot *old, const char *name,
 		} else if (conf_is_section(entry, "inet_listener")) {
 			entry->mapped = true;
 			add_inet(old, entry, key, "0");
-			if (strcmp(name, "auth") == 0)
-				draft_step(
-					old->draft,
-					"List the MTAs that may use "
-					"listen.auth in mta.trusted_networks.");
+			if (strcmp(name, "lmtp") != 0)
+				draft_step(old->draft,
+					   "List the MTAs that may use "
+					   "%s in mta.trusted_networks.",
+					   key);
 		}
 	}
 }
@@ -239,6 +242,11 @@ static void convert_listeners(struct dovecot *old)
 	if (convert_dovecot_serves(old->top, "lmtp"))
 		convert_service(old, "lmtp", "listen.lmtp");
 	convert_service(old, "auth", "listen.auth");
+	if (conf_take(take_section(old, old->top, "service", "quota-status"),
+		      "executable", NULL)) {
+		convert_service(old, "quota-status", "listen.policy");
+		convert_dovecot_policy(old->top, old->draft);
+	}
 }
 
 /* ---- protocols, plugins and extensions ---- */
@@ -257,7 +265,9 @@ static void check_features(struct dovecot *old, struct conf_entry *list,
 			draft_set_bool(old->draft, "search.index", true);
 		} else if (slice_has_prefix(word, SLICE_LIT("-"))) {
 			list->reason = "extensions cannot be turned off";
-		} else if (!conf_is_one_of(word, known)) {
+		} else if (!conf_is_one_of(word, known) &&
+			   !(conf_is_one_of(word, FOR_TRAINING) &&
+			     draft_find(old->draft, "rspamd.url"))) {
 			buf_add_str(&missing, missing.len ? ", " : "");
 			printable_add(word, &missing);
 		}

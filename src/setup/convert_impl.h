@@ -14,7 +14,7 @@
 	"brings them along"
 #define WHY_SOCKET                                                         \
 	"this socket is in the old server's own folder; point the MTA at " \
-	"listen.lmtp or listen.auth instead"
+	"listen.lmtp, listen.auth or listen.policy instead"
 
 #define STEP_STRICT_QUOTA                                                    \
 	"Check the users who are near their quota: the old server accepted " \
@@ -41,6 +41,12 @@ void convert_cyrus_logins(struct conf *conf, struct draft *draft);
 /* Maps autoexpunge in the mailboxes of the personal namespace. */
 void convert_dovecot_expiry(const struct conf_entry *space,
 			    struct draft *draft);
+
+/* Quota warnings and spam training; before convert_dovecot. */
+void convert_dovecot_mail_flow(struct conf *conf, struct draft *draft);
+
+/* The replies of quota-status. */
+void convert_dovecot_policy(const struct conf_entry *top, struct draft *draft);
 
 /* After the listeners and sections are mapped. */
 void convert_dovecot_sieve(struct conf *conf, struct draft *draft);

@@ -12,6 +12,7 @@ src_setup_libsetup_a_SOURCES = \
 	src/setup/convert_expiry.c \
 	src/setup/convert_folders.c \
 	src/setup/convert_logins.c \
+	src/setup/convert_mail_flow.c \
 	src/setup/convert_reasons.c \
 	src/setup/convert_sasl.c \
 	src/setup/convert_sieve.c \

@@ -70,6 +70,24 @@ def skipped(result: Any) -> list[str]:
 
 
 @test
+def quota_status_warnings_and_spam_training() -> None:
+    old, new = sample("mail-flow")
+    for text, lost in ((old, ["plugin > quota_warning3",
+                              "plugin > imapsieve_mailbox3_name",
+                              "plugin > imapsieve_mailbox3_before"]),
+                       (new, ["quota user > warning room"])):
+        result = convert(text)
+        found = settings_in(result["config"])
+        assert [found[key] for key in (
+            "listen.policy", "quota.policy_reply", "quota.warn_at",
+            "rspamd.url")] == ['[ "127.0.0.1:12340" ]', '"552 5.2.2 No room"',
+                               '[ "95", "80" ]', '"http://127.0.0.1:11334"']
+        assert [name for name in skipped(result)
+                if "execute" not in name] == lost, result
+        assert "rspamd.url is a guess" in str(result)
+
+
+@test
 def dovecot_2_3_with_its_ldap_file() -> None:
     result = convert(*sample("dovecot-2.3"))
     expect(result["config"], """
