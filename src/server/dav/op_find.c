@@ -92,7 +92,7 @@ void dav_found_take(const struct dav_op *op, struct store_txn *txn,
 	struct access access = dav_op_access(op, txn);
 
 	found->group = mailbox->group;
-	found->target = mail_target(txn, mailbox);
+	found->target = mail_target(op->node->settings, txn, mailbox);
 	found->incarnation = incarnation_of(op->node, mailbox);
 	found->rights = op->caller->admin ? RIGHTS_ALL
 					  : access_rights(&access, mailbox);

@@ -136,7 +136,8 @@ static enum err find_inbox(struct flow *flow, struct store_txn *txn)
 		return ERR_END;
 	warning->group = mailbox.group;
 	warning->delivery.user = event->root;
-	warning->delivery.target = mail_target(txn, &mailbox);
+	warning->delivery.target =
+		mail_target(flow->node->settings, txn, &mailbox);
 	warning->delivery.target.purpose = MAILGROUP_WARNING;
 	sha256(slice_str(arena_printf(
 		       &job->arena, "quota warning %" PRIu64 " %u %" PRIu64,

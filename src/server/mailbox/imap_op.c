@@ -519,7 +519,8 @@ enum err imap_find_target(struct mail_access *access, struct store_txn *txn,
 
 	if (err)
 		return err;
-	found_r->target = mail_target(txn, &mailbox);
+	found_r->target =
+		mail_target(access->loop->node->settings, txn, &mailbox);
 	return mail_needs(found_r->rights, RIGHT_INSERT);
 }
 

@@ -59,7 +59,8 @@ uint8_t mail_flags_allowed(uint32_t rights)
 	return flags;
 }
 
-struct mailgroup_target mail_target(struct store_txn *txn,
+struct mailgroup_target mail_target(const struct settings *settings,
+				    struct store_txn *txn,
 				    const struct directory_mailbox *mailbox)
 {
 	struct mailgroup_target target = { .mailbox = mailbox->id,
@@ -69,8 +70,11 @@ struct mailgroup_target mail_target(struct store_txn *txn,
 	struct directory_user owner;
 	struct buf name = { 0 };
 	bool is_personal = names_add_owner(mailbox->name, &name);
+	struct slice domain = names_domain(mailbox->name);
 
-	if (domain_quota_refuses(txn, mailbox->name))
+	if (domain.len == 0)
+		domain = user_names_default_domain(settings);
+	if (domain_quota_refuses(txn, domain))
 		limits.bytes = 0;
 	else if (is_personal &&
 		 directory_user_find(txn, buf_slice(&name), &owner))

@@ -50,7 +50,8 @@ uint8_t mail_flags_allowed(uint32_t rights);
  * shared tree. In a full domain nothing fits. Only its name, id and root are
  * used.
  */
-struct mailgroup_target mail_target(struct store_txn *txn,
+struct mailgroup_target mail_target(const struct settings *settings,
+				    struct store_txn *txn,
 				    const struct directory_mailbox *mailbox);
 
 #endif

@@ -111,7 +111,7 @@ static enum err find_limits(struct flow *flow, struct store_txn *txn)
 
 	if (!found || !directory_is_served(&mailbox))
 		return ERR_NOTFOUND;
-	check->target = mail_target(txn, &mailbox);
+	check->target = mail_target(flow->node->settings, txn, &mailbox);
 	check->group = mailbox.group;
 	return ERR_NONE;
 }

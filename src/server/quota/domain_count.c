@@ -6,8 +6,10 @@
 
 #include <stdlib.h>
 
+#include "base/letter_case.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/spelling.h"
+#include "node/core/user_names.h"
 
 struct root {
 	uint64_t id;
@@ -86,11 +88,14 @@ static enum err read_roots(struct flow *flow, struct store_txn *txn)
 		.found = add_roots,
 		.arg = &search,
 	};
+	struct buf default_domain = { 0 };
 
-	if (count->quota.name.len > 0)
-		(void)spelling_search(txn, &spellings);
-	else
+	(void)spelling_search(txn, &spellings);
+	letter_case_fold(user_names_default_domain(flow->node->settings),
+			 &default_domain);
+	if (slice_eq(count->quota.name, buf_slice(&default_domain)))
 		add_roots(&search, SLICE_NONE);
+	buf_fini(&default_domain);
 	return ERR_NONE;
 }
 

@@ -122,7 +122,7 @@ struct domain_quota domain_quota_get(struct store_txn *txn, struct slice name)
 }
 
 /* For each new message: one seek, unless some domain is full. */
-bool domain_quota_refuses(struct store_txn *txn, struct slice mailbox)
+bool domain_quota_refuses(struct store_txn *txn, struct slice spelling)
 {
 	struct buf domain = { 0 };
 	struct slice value;
@@ -132,7 +132,7 @@ bool domain_quota_refuses(struct store_txn *txn, struct slice mailbox)
 	if (!first_setting(txn, SLICE_LIT(FULL_PREFIX), SLICE_NONE, &name,
 			   &value))
 		return false;
-	letter_case_fold(names_domain(mailbox), &domain);
+	letter_case_fold(spelling, &domain);
 	is_full = domain_quota_get(txn, buf_slice(&domain)).is_full;
 	buf_fini(&domain);
 	return is_full;

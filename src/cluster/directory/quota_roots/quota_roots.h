@@ -1,5 +1,5 @@
 /*
- * The quotas of shared folders and of domains (docs/design/events.md).
+ * The quotas of shared folders and of domains (docs/design/expunged.md).
  *
  * That of a shared tree is an annotation of its top folder, which no protocol
  * can name. That of a domain is a setting. So both follow renames, undeletes
@@ -27,7 +27,7 @@ must_use enum err quota_shared_encode(uint64_t top, struct quota_limits limits,
 				      struct buf *out);
 
 struct domain_quota {
-	struct slice name; /* in lower case; empty: names without a domain */
+	struct slice name; /* in lower case */
 	struct quota_limits limits;
 	bool is_full; /* at the last count with these limits */
 };
@@ -35,8 +35,8 @@ struct domain_quota {
 /* `name` is in lower case, and is borrowed by the result. */
 struct domain_quota domain_quota_get(struct store_txn *txn, struct slice name);
 
-/* Whether the domain of an internal mailbox name is full. */
-bool domain_quota_refuses(struct store_txn *txn, struct slice mailbox);
+/* Whether a domain, in any letter case, is full. */
+bool domain_quota_refuses(struct store_txn *txn, struct slice spelling);
 
 /*
  * The next domain with a quota, in no useful order. `place` is empty at first.

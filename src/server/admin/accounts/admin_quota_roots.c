@@ -7,7 +7,6 @@
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/directory_command.h"
-#include "node/core/user_names.h"
 #include "server/admin/accounts/admin_quota.h"
 #include "server/quota/domain_count.h"
 #include "server/recipient/recipient.h"
@@ -122,18 +121,13 @@ static enum err read_domain(struct flow *flow, struct store_txn *txn)
 	struct job *job = admin_state(flow);
 	struct domain_quota *quota = &job->count.quota;
 	struct slice name = buf_slice(&job->name);
-	bool is_default =
-		slice_eq_nocase(name, user_names_default_domain(settings));
 
 	arena_clear(&job->arena);
 	if (name.len == 0)
 		return domain_quota_next(txn, &job->place, &job->arena, quota)
 			       ? ERR_NONE
 			       : ERR_END;
-	/* A quota from before the domain became the default can be removed. */
 	*quota = domain_quota_get(txn, name);
-	if (is_default && !quota_is_limited(quota->limits))
-		*quota = domain_quota_get(txn, SLICE_NONE);
 	if (quota_is_limited(quota->limits) || domain_is_in_use(txn, name))
 		return ERR_NONE;
 	return recipient_domain_exists(settings, txn, name) ? ERR_NONE
@@ -182,11 +176,7 @@ static struct flow_next note_domain(struct flow *flow)
 	struct job *job = admin_state(flow);
 	const struct domain_quota *quota = &job->count.quota;
 
-	add_row(job,
-		quota->name.len > 0
-			? quota->name
-			: user_names_default_domain(flow->node->settings),
-		quota->limits,
+	add_row(job, quota->name, quota->limits,
 		job->count.is_partial ? NULL : &job->count.usage);
 	if (!admin_quota_is_given(flow->owner))
 		return flow_go(flow, NEXT);

@@ -104,7 +104,8 @@ static bool is_for_owner(const struct job *job,
 }
 
 /* No quota applies if the administrator wants this mail back. */
-static void add_box(struct job *job, struct store_txn *txn,
+static void add_box(struct job *job, const struct settings *settings,
+		    struct store_txn *txn,
 		    const struct directory_mailbox *mailbox)
 {
 	struct box box = {
@@ -116,13 +117,14 @@ static void add_box(struct job *job, struct store_txn *txn,
 	    (job->owner.len > 0 && !is_for_owner(job, mailbox)))
 		return;
 	if (job->owner.len > 0)
-		box.target = mail_target(txn, mailbox);
+		box.target = mail_target(settings, txn, mailbox);
 	box.name = arena_slice(&job->arena, mailbox->name);
 	job->group = mailbox->group;
 	buf_add(&job->boxes, &box, sizeof(box));
 }
 
-static void add_tree(struct job *job, struct store_txn *txn, struct slice user)
+static void add_tree(struct job *job, const struct settings *settings,
+		     struct store_txn *txn, struct slice user)
 {
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
@@ -130,12 +132,12 @@ static void add_tree(struct job *job, struct store_txn *txn, struct slice user)
 
 	names_add_inbox(user, &name);
 	if (directory_mailbox_find(txn, buf_slice(&name), &mailbox))
-		add_box(job, txn, &mailbox);
+		add_box(job, settings, txn, &mailbox);
 	buf_add_octet(&name, '.');
 	directory_mailbox_walk(&walk, txn, buf_slice(&name), SLICE_NONE);
 	while (directory_subtree_next(&walk, &mailbox))
 		if (!names_is_collection(mailbox.name))
-			add_box(job, txn, &mailbox);
+			add_box(job, settings, txn, &mailbox);
 	directory_walk_end(&walk);
 	buf_fini(&name);
 }
@@ -147,9 +149,10 @@ static enum err read_boxes(struct flow *flow, struct store_txn *txn)
 	struct directory_mailbox mailbox;
 
 	if (name.len == 0)
-		add_tree(call->state, txn, admin_text_or_none(call, "user"));
+		add_tree(call->state, flow->node->settings, txn,
+			 admin_text_or_none(call, "user"));
 	else if (directory_mailbox_find(txn, name, &mailbox))
-		add_box(call->state, txn, &mailbox);
+		add_box(call->state, flow->node->settings, txn, &mailbox);
 	return ERR_NONE;
 }
 
