@@ -16,6 +16,7 @@
 
 #define FILE_MAX ((size_t)8 * 1024)
 #define BATCH_TEXT_MAX ((size_t)128 * 1024) /* bytes of UIDs and names */
+#define PROBE_DISTANCE_MAX 2000             /* events */
 
 /* ---- for receivers ---- */
 
@@ -119,15 +120,36 @@ static bool take_expired(struct event_job *job, const struct event_table *table)
 	return true;
 }
 
+/*
+ * A probe sends a much later event, as several bad ones may be in a row. That
+ * event stays, and is sent again in its turn. Returns the serial before it.
+ */
+static uint64_t prepare_probe(struct event_job *job,
+			      const struct event_table *table)
+{
+	const char *name = job->command.queue.name;
+	struct queued_event event;
+	uint64_t after;
+
+	(void)event_next(table, name, 0, &event);
+	job->command.action = EVENTS_DROP;
+	job->command.serial = after = event.serial;
+	for (unsigned i = 0; i < PROBE_DISTANCE_MAX &&
+			     event_next(table, name, event.serial, &event);
+	     i++)
+		after = event.serial - 1;
+	return after;
+}
+
 static void take_batch(struct event_job *job, const struct event_table *table)
 {
 	struct queued_event event = { .serial = 0 };
 	const char *name = job->command.queue.name;
 	size_t bytes = 0;
 
-	job->command.action = job->probes ? EVENTS_DROP : EVENTS_SENT;
-	if (job->probes && event_next(table, name, 0, &event))
-		job->command.serial = event.serial;
+	job->command.action = EVENTS_SENT;
+	if (job->probes)
+		event.serial = prepare_probe(job, table);
 	while ((job->has_more =
 			event_next(table, name, event.serial, &event)) &&
 	       job->count < job->receiver.batch && bytes < BATCH_TEXT_MAX) {

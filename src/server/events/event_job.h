@@ -33,7 +33,7 @@ struct event_job {
 	struct event_receiver receiver;
 	uint32_t group;
 	bool subscribes; /* it only creates or changes the queue */
-	bool probes; /* if the second event succeeds, the first is dropped */
+	bool probes;     /* if a later event succeeds, the first is dropped */
 
 	/* results */
 	const char *why; /* of a failure; may be NULL */
