@@ -1,0 +1,75 @@
+#!/usr/bin/env python3
+"""Moves into and out of Junk train Debian's rspamd, in a private network."""
+
+import balancer
+import cluster
+import layouts
+import rspamd_server
+from event_endpoint import await_queues, await_sent, queues
+from interop import murder
+from polling import until
+from quota_words import FOLDERS, talk
+
+test = murder.Tests()
+
+
+def text(number):
+    words = " ".join(f"offer{number}x{i}" for i in range(40))
+    return murder.message(number) + words.encode() + b"\r\n"
+
+
+def report(node, *texts):
+    imap = node.imap("jane")
+    for one in texts:
+        murder.ok(imap.append("INBOX", None, None, one))
+    talk(imap, "SELECT INBOX")
+    talk(imap, "MOVE 1:* Junk")
+    return imap
+
+
+@test
+def rspamd_learns_also_with_a_node_killed():
+    with rspamd_server.Rspamd() as rspamd, cluster.Cluster(
+            3, FOLDERS + rspamd.settings()) as site:
+        assert rspamd.learned() == 0
+        group = site[0].user("jane")
+        await_queues(site[0], rspamd=12)
+        report(site[1], b"Subject: a\r\n\r\nshort\r\n", text(1), text(1), b"x")
+        await_sent(site[0])
+        assert rspamd.learned() == 1
+        until(lambda: site.leader(group), "a leader").kill()
+        node = site.living()[0]
+        await_sent(node)
+        imap = report(node, text(2))
+        talk(imap, "SELECT Junk")
+        talk(imap, "MOVE 2 INBOX")
+        await_sent(node)
+        assert rspamd.learned() == 3
+        assert queues(node)["rspamd"]["dropped"] == 0
+
+
+@test
+def a_wrong_password_loses_no_message():
+    with rspamd_server.Rspamd(own_network=False) as rspamd:
+        assert rspamd.learned() == 0
+        password = rspamd.folder / "password"
+        password.write_text("wrong\n")
+        with murder.Node(settings=f"""{FOLDERS}
+                rspamd.url = "http://127.0.0.1:11334";
+                rspamd.password_file = "{password}";""") as node:
+            node.user("jane")
+            await_queues(node, rspamd=4)
+            report(node, text(1))
+            node.await_log("Unauthorized")
+            password.write_text("secret of rspamd\n")
+            await_sent(node)
+            assert rspamd.learned() == 1
+            assert "secret of" not in node.log_text()
+
+
+if reason := rspamd_server.missing():
+    balancer.skip(reason)
+layouts.isolate()
+if not layouts.is_isolated():
+    balancer.skip("needs a private network")
+test.run()
