@@ -639,6 +639,14 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Show or set the limits of all users who have none of their own, including
 	existing users. _none_ removes a limit. Needs feature level 7.
 
+*quota domain* [_domain_ [_size_]] [*--messages* _n_]
+	Show or set the limits on the sum of a domain's users and shared folders.
+	_none_ removes a limit. Without _domain_, list all domains that have one. Needs
+	feature level 16.
+
+*quota shared* _folder_ [_size_] [*--messages* _n_]
+	The same for a top-level shared folder with all folders below it.
+
 *explain* _user_ [_mailbox_]
 	Show where a user is stored. _user_ may also be an alias or a mail address.
 	With _mailbox_, show where that is stored, why each entry of its ACL applies to
@@ -1069,6 +1077,16 @@ until *smtp.relay* takes them. These commands work on any node.
 *queue remove* _id_
 	Delete a message without sending it. A redirected message is lost unless the
 	script has also kept a copy.
+
+## Events
+
+*events list*
+	Show how many events wait for each receiver, and how many were dropped. The
+	exit status is 1 if a group is unavailable. Needs feature level 16.
+
+*events drop* _name_
+	Delete a receiver's queue with its events. A receiver that is still configured
+	on some node gets a new, empty queue.
 
 ## Backup and export
 
@@ -1670,6 +1688,7 @@ _troubles_
 	- _clock_skew_: the clock is more than 10 seconds from the cluster's time
 	- _clock_jump_: the time has jumped; see *clock accept*
 	- _smtp_relay_: the relay for outgoing mail cannot be used
+	- _events_: events cannot be sent, or were dropped
 	- _ldap_: an LDAP server cannot be used
 	- _pam_: the PAM service cannot be loaded, or failed at the last login
 	- _oauth_keys_: the OAuth keys or the provider cannot be used

@@ -373,6 +373,25 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 *event=sieve_error*
 	A script or one of its actions has failed. Fields: *script*, *line*, *reason*.
 
+*event=policy*
+	*listen.policy* has refused a recipient or could not check it. Fields: *result*
+	(_refused_ or _unchecked_), *to*, *size*, *reason*.
+
+*event=quota_warning*
+	A warning was stored. Fields: *user*, *percent*.
+
+*event=domain_quota*
+	A domain has become full or has room again. Fields: *domain*, *full*,
+	*bytes*, *messages*.
+
+*event=spam_training*
+	rspamd has taken a message. Fields: *class* (_spam_ or _ham_), *result*
+	(_learned_ or _skipped_), *user*, *reason*.
+
+*event=events_deferred*, *event=events_dropped*
+	Events will be sent later, or never. Fields: *receiver*, *group*, *count*,
+	*reason*.
+
 *event=outgoing*
 	An attempt to send a queued message, on the leader of its group. Fields: *id*,
 	*kind*, *user*, *to*, *reason*, and *result*: _sent_, _deferred_, _refused_,

@@ -698,6 +698,50 @@ Limits are set with *murderctl*(8).
 	Mailbox is full", or with *lmtp.bounce_over_quota* "552 5.2.2 Mailbox is
 	full".
 
+*quota.warn_at*
+	Up to 8 percentages of a quota at which the user gets a warning, such as
+	[ 80, 95 ]. Default: none.
+
+*quota.warning_from*
+	The sender of a warning. Default: *sieve.postmaster*.
+
+*quota.warning_file*
+	A UTF-8 file of at most 8 KiB with the subject in its first line, and then the
+	text. ${user}, ${percent}, ${used} and ${limit} are replaced. Default: a text
+	in English.
+
+# EVENTS
+
+Use the same values on all nodes. These settings and *quota.warn_at* need feature
+level 16. The _events_ page of the manual has the format of requests.
+
+*rspamd.url*
+	rspamd's controller, as a URL or as "unix:/path". It learns the messages that
+	users move into or out of Junk. Default: none.
+
+*rspamd.password_file*
+	A file whose first line is the controller's password. Default: none.
+
+*events.endpoints*
+	A list of up to 8 groups, each with a *name*, a *url* and a *secret_file* for
+	the signature. Its *types* may limit the events, as in [ "user.\*",
+	"message.delivered" ]. Default: none.
+
+*events.ca*
+	A PEM file with the CAs of the endpoints and of rspamd. Default: those of the
+	system.
+
+*events.timeout*
+	The time for one request, from 1s to 5m. Default: 30s.
+
+*events.queue_max*
+	The events that may wait for one receiver in one group, from 10 to 1000000. One
+	user may have a tenth of them. Further events are dropped. Default: 100000.
+
+*events.queue_lifetime*
+	An event that cannot be sent is dropped after this time, from 1s to 30d.
+	Default: 3d.
+
 # SIEVE
 
 See _docs/sieve.md_. Use the same values and files on all nodes.
