@@ -66,7 +66,8 @@ def use_by_keyboard(page, node):
     press(page, 2 * TAB + "Away" + TAB + "Back on Monday." + TAB + ENTER)
     await_status(page, "vacation", "is on")
     assert node.ctl("vacation", "show", JANE)["text"] == "Back on Monday."
-    page.type("#apps [name=label]", MARKUP + ENTER)
+    page.type("#apps [name=label]", MARKUP)
+    press(page, 6 * TAB + PASSWORD % JANE + ENTER)
     page.await_text("#apps li", MARKUP)
     press(page, TAB)
     assert page.run("return document.activeElement.id") == "copy"

@@ -10,7 +10,7 @@ import murder
 from account_client import JSON, SETTINGS, Page, delete_mail
 from dav_client import basic, configure, listening
 from ldap_cases import LOGIN, WRONG, login, node_for
-from ldap_server import Directory
+from ldap_server import INVALID_CREDENTIALS, Directory
 from login_client import events
 from murder import PASSWORD
 from polling import until
@@ -45,7 +45,10 @@ def check_requests(node, page):
                         fields).expect(status)
     for user in (BOB, "", "x" * 9000, 7):
         page.call("overview", 401, user=user)
-    page.call("app-password-add", label="x", protocols="imap", name=BOB)
+    for status, password in ((403, ""), (403, page.login["session"]),
+                             (200, PASSWORD % JANE)):
+        page.call("app-password-add", status, label="x", protocols="imap",
+                  password=password, name=BOB)
     assert not node.ctl("user", "show", BOB)["app_passwords"]
 
 
@@ -58,8 +61,8 @@ def only_the_users_own_password_opens_the_page():
         add_administrator(node, "root")
         page = Page(node, "JANE@example.org", PASSWORD % JANE)
         secret = page.login["session"]
-        app = page.call("app-password-add", label="phone",
-                        protocols="all")["password"]
+        app = page.call("app-password-add", label="phone", protocols="all",
+                        password=PASSWORD % JANE)["password"]
         check_requests(node, page)
         page.send("OPTIONS", "/dav/", None,
                   {"Authorization": basic(JANE, secret)}).expect(401)
@@ -85,7 +88,9 @@ def only_the_users_own_password_opens_the_page():
         Page(node).call("overview", 401, **page.login)
         assert events(node, event="password_change", user=JANE, result="ok")
         assert events(node, caller="account:" + JANE, label="phone")
-        assert not any(text in node.log_text() for text in (app, secret, NEW))
+        logs = node.log_text() + node.ctl_text("log", "dump")
+        assert "PROFILE_EDIT" in logs
+        assert not any(text in logs for text in (app, secret, NEW))
 
 
 @test
@@ -97,10 +102,14 @@ def a_password_of_ldap_is_not_changed():
         assert "not changed" in page.call(
             "password", 409, password=PASSWORD % "ann", new_password=NEW)
         assert node.ctl("user", "show", "ann")["password"] == "none"
-        app = page.call("app-password-add", label="phone", protocols="imap")
+        app = page.call("app-password-add", label="phone", protocols="imap",
+                        password=PASSWORD % "ann")
         assert login(node, "ann", app["password"]) == "OK"
         Page(node).call("sign-in", 403, user="ann", password=app["password"])
         assert "smtp.relay" in page.call("vacation-set", 400, text="Away")
+        ldap.bind_code = INVALID_CREDENTIALS  # the password was changed there
+        page.call("app-password-add", 403, label="other", protocols="imap",
+                  password=PASSWORD % "ann")
         ldap.remove("ann")
         Page(node).call("overview", 401, **page.login)
 

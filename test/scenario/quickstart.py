@@ -108,6 +108,8 @@ def a_clone_becomes_a_cluster_in_one_command():
         assert tree.shell(events).count(b".ics<") == 4
         page = told(text, "status page").split()[0]
         assert b"<title>Murder" in tree.shell("curl --noproxy '*' -f " + page)
+        page = told(text, "account page").split()[0]
+        assert b"Sign in" in tree.shell("curl --noproxy '*' -kf " + page)
         first = tree.daemons()
         assert len(first) == len(NODES), first
 

@@ -13,6 +13,8 @@
 
 #define ACCOUNT_FIELDS_MAX 4
 
+#define ACCOUNT_WRONG_PASSWORD "The current password is wrong."
+
 struct account_action {
 	const char *name; /* the path after /account/ */
 	const struct flow_table *table;
@@ -96,6 +98,7 @@ extern const struct flow_table account_change_password;
 extern const struct flow_table account_overview;
 extern const struct flow_table account_connections;
 extern const struct flow_table account_forward;
+extern const struct flow_table account_confirm_and_forward;
 
 /* ---- account_deleted.c ---- */
 

@@ -74,8 +74,7 @@ static enum err make_keys(struct flow *flow)
 static struct flow_next hash(struct flow *flow)
 {
 	if (flow->err == ERR_AUTH)
-		return account_refuse(flow, 403,
-				      "The current password is wrong.");
+		return account_refuse(flow, 403, ACCOUNT_WRONG_PASSWORD);
 	if (flow->err)
 		return flow_end(flow, flow->err);
 	return flow_on_login_worker(flow, make_keys, STORE);

@@ -40,7 +40,7 @@ static const struct account_action actions[] = {
 	{ "restore-messages", .table = &account_restore_messages },
 	{ "restore-folder", .table = &account_restore_folder },
 	{ "app-passwords", &account_forward, "app-password.list", { NULL } },
-	{ "app-password-add", &account_forward, "app-password.add",
+	{ "app-password-add", &account_confirm_and_forward, "app-password.add",
 	  { "label", "protocols" } },
 	{ "app-password-remove", &account_forward, "app-password.remove",
 	  { "label" } },

@@ -129,3 +129,30 @@ static const struct flow_step forward_steps[] = {
 
 const struct flow_table account_forward =
 	FLOW_TABLE("the account page", forward_steps);
+
+/*
+ * A session does not notice a new password in an outside source. Whoever has
+ * stolen the old one must not turn the session into an application password.
+ */
+static struct flow_next confirm(struct flow *flow)
+{
+	return account_check_password(flow, REPORT);
+}
+
+static struct flow_next forward_if_confirmed(struct flow *flow)
+{
+	if (flow->err == ERR_AUTH)
+		return account_refuse(flow, 403, ACCOUNT_WRONG_PASSWORD);
+	if (flow->err)
+		return flow_end(flow, flow->err);
+	return flow_call(flow, &account_forward, FLOW_DONE);
+}
+
+static const struct flow_step confirm_steps[] = {
+	[ASK] = { "check the password", confirm, THEN(REPORT), WAITS_LONG },
+	[REPORT] = { "run the request", forward_if_confirmed, THEN_END,
+		     TAKES_ERRORS },
+};
+
+const struct flow_table account_confirm_and_forward =
+	FLOW_TABLE("the account page", confirm_steps);

@@ -37,10 +37,23 @@ static void on_ended(struct dav_port *port, const struct dav_outcome *outcome)
 	fake_of(port)->status = outcome->status;
 }
 
+static bool on_claims(struct dav_port *port unused_arg, struct slice path)
+{
+	return slice_eq(path, SLICE_LIT("/site"));
+}
+
+static void on_serve(struct dav_port *port,
+		     const struct http_request *request unused_arg,
+		     struct slice body)
+{
+	MUST(body.len <= DAV_SITE_BODY_MAX);
+	fake_of(port)->serves = true;
+}
+
 void fake_init(struct fake *fake)
 {
 	*fake = (struct fake){
-		.port = { on_login, on_ask, on_ended },
+		.port = { on_login, on_ask, on_ended, on_claims, on_serve },
 		.count = 3,
 		.bytes = SLICE_LIT("text"),
 	};
@@ -207,6 +220,10 @@ void fake_settle(struct fake *fake)
 {
 	struct buf *out = dav_session_output(fake->session);
 
+	if (fake->serves)
+		dav_session_respond(fake->session,
+				    &(struct http_response){ .status = 200 });
+	fake->serves = false;
 	while (fake->pending || out->len > 0) {
 		size_t memory = dav_session_memory(fake->session);
 

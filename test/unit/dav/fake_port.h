@@ -11,6 +11,7 @@
 
 struct fake {
 	struct dav_port port;
+	bool serves; /* a request for /site waits for its response */
 	struct clock_manual clock;
 	struct dav_session *session;
 

@@ -150,7 +150,8 @@ function showUsage({ bytes, limit_bytes, messages, limit_messages }) {
 function showAbilities(user) {
   const kept = (ms) => ms ? `are kept for ${period(ms)}` : "are not kept";
   $("#password form").hidden = !user.can_change_password;
-  $("#password [name=user]").value = user.name;
+  $("#password [name=user]").defaultValue = user.name;
+  $("#apps [name=user]").defaultValue = user.name;
   $("#password-rule").textContent =
     `Use at least ${count(user.password_min, "character")}.`;
   $("#password-elsewhere").hidden = user.can_change_password;
@@ -159,8 +160,8 @@ function showAbilities(user) {
   }
   $("#no-relay").hidden = user.can_reply;
   $("#retention").textContent = "Look in your Trash folder first. Messages " +
-    `that are deleted for good ${kept(user.keep_messages_ms)}. ` +
-    `Folders ${kept(user.keep_folders_ms)}.`;
+    `that are no longer there ${kept(user.keep_messages_ms)}. ` +
+    `Deleted folders ${kept(user.keep_folders_ms)}.`;
   for (const [value, text] of Object.entries(PERMISSIONS)) {
     if (!user.protocols.includes(value)) continue;
     const box = make("input", { type: "checkbox", name: "protocols", value,
@@ -239,7 +240,8 @@ async function addApp(form) {
   const label = valuesOf(form).label.trim();
   const protocols = new FormData(form).getAll("protocols").join(",");
   if (!protocols) throw new Error("Choose what the password is allowed to do.");
-  const { password } = await call("app-password-add", { label, protocols });
+  const { password } = await call("app-password-add",
+    { label, protocols, password: valuesOf(form).password });
   form.reset();
   $("#new-secret bdi").textContent = label;
   $("#new-secret code").textContent = password;

@@ -1,0 +1,88 @@
+/*
+ * PROFILE_EDIT: what a session of the account page may still do.
+ */
+#include <criterion/criterion.h>
+
+#include "cluster/directory/owned/profile.h"
+#include "../dir.h"
+
+static struct dir d;
+static struct script_owner jane;
+
+static void begin(void)
+{
+	dir_open(&d);
+	(void)dir_group(&d, 1);
+	cr_assert_eq(dir_user(&d, "jane", 0), ERR_NONE);
+	jane.name = SLICE_LIT("jane");
+	jane.id = dir_user_of(&d, "jane").id;
+}
+
+static void end(void)
+{
+	dir_verify(&d);
+	dir_close(&d);
+}
+
+TestSuite(profile, .init = begin, .fini = end);
+
+static uint64_t id_of(uint8_t number)
+{
+	const struct sha256 hash = { { number } };
+
+	return credential_id(&hash);
+}
+
+/* Without a name it is a session. */
+static enum err add(uint8_t number, const char *name, uint64_t session)
+{
+	struct directory_profile_edit edit = { .owner = jane,
+					       .session = session,
+					       .action = PROFILE_ADD };
+
+	edit.credential = (struct credential){
+		.hash = { { number } },
+		.name = slice_str(name),
+		.protocols = *name ? PROTOCOL_IMAP : PROTOCOL_ACCOUNT,
+		.key_version = dir_user_of(&d, "jane").keys.version,
+		.created_s = number,
+	};
+	cr_assert_eq(directory_profile_edit_encode(&edit, &d.m.body), ERR_NONE);
+	return machine_apply(&d.m, DIRECTORY_PROFILE_EDIT, 1);
+}
+
+Test(profile, a_reset_of_the_password_refuses_an_edit_that_is_under_way)
+{
+	const struct directory_user_set reset = { .name = jane.name,
+						  .fields =
+							  DIRECTORY_USER_KEYS };
+
+	cr_assert_eq(add(1, "", 0), ERR_NONE);
+	cr_assert_eq(add(2, "phone", id_of(1)), ERR_NONE);
+	cr_assert_eq(add(3, "laptop", id_of(2)), ERR_DENIED);
+	cr_assert_eq(directory_user_set_encode(&reset, &d.m.body), ERR_NONE);
+	cr_assert_eq(machine_apply(&d.m, DIRECTORY_USER_SET, 1), ERR_NONE);
+	cr_assert_eq(add(3, "laptop", id_of(1)), ERR_DENIED);
+}
+
+Test(profile, a_session_too_many_ends_the_oldest_and_no_password)
+{
+	cr_assert_eq(add(1, "phone", 0), ERR_NONE);
+	for (uint8_t i = 2; i <= 2 + PAGE_SESSIONS_MAX; i++)
+		cr_assert_eq(add(i, "", 0), ERR_NONE);
+	cr_assert_eq(add(99, "phone", id_of(2)), ERR_DENIED);
+	cr_assert_eq(add(99, "phone", id_of(3)), ERR_EXISTS);
+}
+
+Test(profile, no_application_password_is_for_the_page)
+{
+	const struct directory_profile_edit edit = {
+		.owner = jane,
+		.action = PROFILE_ADD,
+		.credential.name = SLICE_LIT("phone"),
+		.credential.protocols = PROTOCOLS_ALL,
+	};
+
+	cr_assert_eq(directory_profile_edit_encode(&edit, &d.m.body),
+		     ERR_INVALID);
+}
