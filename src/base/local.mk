@@ -28,6 +28,8 @@ src_base_libbase_a_SOURCES = \
 	src/base/hash_digest.c src/base/hash_digest.h \
 	src/base/json_split.c \
 	src/base/json_split.h \
+	src/base/template/sql_query.c src/base/template/sql_query.h \
+	src/base/template/variables.c src/base/template/variables.h \
 	src/base/ldap_filter.c src/base/ldap_filter.h \
 	src/base/json.c src/base/json.h \
 	src/base/list.h \
