@@ -141,7 +141,8 @@ These commands need no running daemon.
 *import-config* _file_...
 	Convert the configuration of Dovecot 2.3 or 2.4, or of Cyrus 3, and print a
 	*murderd.conf*(5). A _file_ is the output of *doveconf -nP*,
-	_dovecot-ldap.conf.ext_, _imapd.conf_, _cyrus.conf_ or _saslauthd.conf_; *-* is
+	_dovecot-ldap.conf.ext_, _dovecot-sql.conf.ext_,
+	_imapd.conf_, _cyrus.conf_ or _saslauthd.conf_; *-* is
 	standard input. Standard error lists each setting that was not mapped, with
 	its line and the reason, losses first, and then what is left to do. A setting
 	that *murderd* would refuse is commented out; of a list, only the refused items
@@ -493,7 +494,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 	*--scheme* names the scheme of a hash that has none; the default is CRYPT.
 
-	*--external* stores no password: the user logs in through LDAP, PAM or OAuth.
+	*--external* stores no password: the user logs in through an account source or OAuth.
 
 	*--no-mailbox* creates an account without an INBOX, for example for the
 	servers of a murder. Over IMAP it sees only what others share with it. SELECT
@@ -572,7 +573,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 *user test* _name_
 	Look a name or an address up as a login and as a recipient, and show each step:
-	in the cluster, in LDAP and in PAM. No password is checked, no backend is asked
+	in the cluster and in each account source. No password is checked, no backend is asked
 	and no account is created. The exit status is 1 if a lookup fails, or if the name
 	can neither log in nor get mail.
 
@@ -1690,6 +1691,9 @@ _troubles_
 	- _smtp_relay_: the relay for outgoing mail cannot be used
 	- _events_: events cannot be sent, or were dropped
 	- _ldap_: an LDAP server cannot be used
+	- _sql_: a database cannot be reached, or refuses a query
+	- _passwd_file_: the passwd-file cannot be read
+	- _http_lookup_: a server with accounts gives no valid response
 	- _pam_: the PAM service cannot be loaded, or failed at the last login
 	- _oauth_keys_: the OAuth keys or the provider cannot be used
 	- _kerberos_: the keytab, the realm or the map file cannot be used

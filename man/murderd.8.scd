@@ -267,7 +267,7 @@ tokens are never logged.
 	The REST API logs *api_token* for a missing or wrong token, and *api_denied*
 	for a *command* that the *caller* may not run.
 
-	*source_unavailable* means that LDAP, PAM, OAuth or Kerberos gave no answer
+	*source_unavailable* means that an account source, OAuth or Kerberos gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
 	of their users gets no account, because an alias has the name. *ldap_members*
 	means that an LDAP address has no users, or too many.

@@ -505,9 +505,92 @@ same settings on all nodes.
 	How long to wait for each answer of a server. Range: "100ms" to "1m". Default:
 	"5s".
 
+# SQL, PASSWD-FILE AND HTTP
+
+These account sources are asked in this order, after LDAP and before PAM, about users
+who have no password in the cluster. _docs/account-sources.md_ lists the variables and
+fields, which are those of Dovecot.
+
+*sql.driver*
+	"sqlite", "mysql" (or "mariadb"), or "pgsql" (or "postgresql"). Default: none,
+	which turns SQL off.
+
+*sql.servers*
+	Up to 8 servers with the same data, each "host", "host:port" or the path of a
+	socket. The next one is tried when one fails. For MySQL, "localhost" without a
+	port is the default socket. Required, except with SQLite.
+
+*sql.database*
+	The name of the database, or the absolute path of the SQLite file.
+
+*sql.user*
+	The node's login at the database. Default: murderd's user.
+
+*sql.password_file*
+	Its first line is the password, which is read for each new connection. Default:
+	none.
+
+*sql.tls*
+	Require TLS with a valid certificate. Sockets are exempt, and so is the loopback
+	unless *sql.ca* is set. Default: true.
+
+*sql.ca*
+	A PEM file with the authorities to trust. Default: those of the system.
+
+*sql.password_query*
+	Returns one row with the column _password_ for a login. Default: none; another
+	source checks passwords.
+
+*sql.user_query*
+	Returns a row for a user who has a mailbox, with the quota. Default: none;
+	deliveries run *sql.password_query*.
+
+*sql.scheme*
+	The scheme of a hash without "{SCHEME}". Default: "CRYPT".
+
+*sql.timeout*
+	How long to wait for each answer of a server. MySQL rounds it up to seconds.
+	Range: "100ms" to "1m". Default: "5s".
+
+*passwd_file.path*
+	A passwd-file of Dovecot. It is read again when it changes. Default: none.
+
+*passwd_file.scheme*
+	As *sql.scheme*.
+
+*http_lookup.password_url*
+	Up to 8 URLs, tried in turn, that check a password sent by POST. They need
+	https://, except on the loopback. Default: none.
+
+*http_lookup.user_url*
+	Up to 8 URLs with %u or %n, tried in turn, that return a user as JSON. Default:
+	none.
+
+*http_lookup.token_file*
+	Its first line is sent with each request as a Bearer token. Default: none.
+
+*http_lookup.ca*
+	A PEM file with the authorities to trust. Default: those of the system.
+
+*http_lookup.scheme*
+	As *sql.scheme*.
+
+*http_lookup.timeout*
+	As *sql.timeout*.
+
+*sources.cache*
+	How long a recipient that SQL or HTTP has found is remembered. Logins and unknown
+	names are never cached. Range: "0s" to "1h". Default: "5s".
+
+*sources.recheck*
+	How often the users of open sessions are looked up again, also in LDAP. A session
+	ends if its user is disabled or gone, or has another hash. "0s" is never. Default:
+	"1m"; for LDAP, never in a cluster that was created below feature level 16.
+
 # PAM
 
-PAM checks the passwords of users who have none in the cluster and are not in LDAP.
+PAM checks the passwords of users who have none in the cluster and are in no other
+source.
 
 *pam.service*
 	The service whose _auth_ and _account_ stacks run. Default: none, which turns

@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "auth/hash.h"
 #include "auth/server.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -742,6 +743,23 @@ static void on_fault(void *arg, const char *key, const char *text)
 			key, text);
 }
 
+static void check_scheme(struct config_reader *reader, const char *key,
+			 const char *scheme)
+{
+	if (scheme && !auth_hash_is_scheme(slice_str(scheme)))
+		on_fault(reader, key,
+			 "needs a supported scheme, such as \"SHA512-CRYPT\"");
+}
+
+static void check_schemes(struct config_reader *reader)
+{
+	const struct settings_sources *sources = &reader->settings->sources;
+
+	check_scheme(reader, "sql.scheme", sources->sql.scheme);
+	check_scheme(reader, "passwd_file.scheme", sources->passwd_file.scheme);
+	check_scheme(reader, "http_lookup.scheme", sources->http.scheme);
+}
+
 static bool is_set(void *arg, const char *key)
 {
 	const struct config_reader *reader = arg;
@@ -821,6 +839,7 @@ static void read_settings(struct config_reader *reader, struct slice text)
 		walk(reader, config_root_setting(&file), "", 0);
 		ldap_preset_apply(&reader->settings->ldap, is_set, reader);
 		settings_check(reader->settings, is_master, on_fault, reader);
+		check_schemes(reader);
 	} else {
 		syntax_problem(reader, &file, text, &hint);
 	}

@@ -303,6 +303,19 @@ static void probe_as_root(struct probe *probe)
 		probe_data(probe);
 }
 
+static void probe_sources(struct probe *probe)
+{
+	const struct settings_sources *sources = &probe->settings->sources;
+
+	if (sources->sql.driver && sources->sql.servers.count == 0)
+		probe_file(probe, "sql.database", sources->sql.database);
+	probe_file(probe, "sql.password_file", sources->sql.password_file);
+	probe_file(probe, "sql.ca", sources->sql.ca);
+	probe_file(probe, "passwd_file.path", sources->passwd_file.path);
+	probe_file(probe, "http_lookup.token_file", sources->http.token_file);
+	probe_file(probe, "http_lookup.ca", sources->http.ca);
+}
+
 void config_probe(const struct settings *settings, settings_fault *fault,
 		  settings_fault *warn, void *arg)
 {
@@ -320,6 +333,7 @@ void config_probe(const struct settings *settings, settings_fault *fault,
 	probe_sieve(&probe);
 	probe_file(&probe, "master.password_file",
 		   settings->master_password_file);
+	probe_sources(&probe);
 	probe_file(&probe, "ldap.ca", settings->ldap.ca);
 	probe_file(&probe, "ldap.bind_password_file",
 		   settings->ldap.bind_password_file);

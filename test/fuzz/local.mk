@@ -19,6 +19,16 @@ test_fuzz_fuzz_ldap_filter_SOURCES = test/fuzz/fuzz_ldap_filter.c
 test_fuzz_fuzz_ldap_filter_LDADD = $(BASE_STACK)
 test_fuzz_fuzz_ldap_filter_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_sql_query
+test_fuzz_fuzz_sql_query_SOURCES = test/fuzz/fuzz_sql_query.c
+test_fuzz_fuzz_sql_query_LDADD = $(BASE_STACK)
+test_fuzz_fuzz_sql_query_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_account_record
+test_fuzz_fuzz_account_record_SOURCES = test/fuzz/fuzz_account_record.c
+test_fuzz_fuzz_account_record_LDADD = $(SERVER_STACK)
+test_fuzz_fuzz_account_record_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_base64
 test_fuzz_fuzz_base64_SOURCES = test/fuzz/fuzz_base64.c
 test_fuzz_fuzz_base64_LDADD = $(BASE_STACK)

@@ -14,6 +14,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/identity.c src/node/core/identity.h \
 	src/node/core/inheritance.c src/node/core/inheritance.h \
 	src/node/core/keeper.c src/node/core/keeper.h \
+	src/node/core/source_settings.c src/node/core/source_settings.h \
 	src/node/core/ldap_preset.c src/node/core/ldap_preset.h \
 	src/node/core/login_settings.c src/node/core/login_settings.h \
 	src/node/core/log_end.c src/node/core/log_end.h \

@@ -10,6 +10,7 @@
 #include "node/core/ldap_preset.h"
 #include "node/core/settings.h"
 #include "node/core/sso_settings.h"
+#include "node/core/source_settings.h"
 
 static char *copy(const char *text)
 {
@@ -18,6 +19,7 @@ static char *copy(const char *text)
 
 void login_settings_init(struct settings *settings)
 {
+	source_settings_init(&settings->sources);
 	settings->ldap = (struct settings_ldap){
 		.tls = true,
 		.filter = copy("(uid=%u)"),
@@ -44,6 +46,7 @@ static void texts_fini(struct settings_texts *texts)
 
 void login_settings_fini(struct settings *settings)
 {
+	source_settings_fini(&settings->sources);
 	texts_fini(&settings->ldap.servers);
 	texts_fini(&settings->ldap.referral_servers);
 	mem_free(settings->ldap.preset);
@@ -80,7 +83,8 @@ void login_settings_fini(struct settings *settings)
 
 bool login_settings_are_external(const struct settings *settings)
 {
-	return settings->ldap.servers.count > 0 || settings->pam.service;
+	return settings->ldap.servers.count > 0 || settings->pam.service ||
+	       source_settings_are_on(settings);
 }
 
 bool login_settings_have_groups(const struct settings *settings)
@@ -177,6 +181,7 @@ void login_settings_check(const struct settings *settings,
 {
 	check_ldap(&settings->ldap, fault, arg);
 	check_groups(&settings->ldap, fault, arg);
+	source_settings_check(&settings->sources, fault, arg);
 	if (settings->ldap.preset && !ldap_preset_exists(settings->ldap.preset))
 		fault(arg, "ldap.preset", "needs one of " LDAP_PRESET_NAMES);
 	if (settings->pam.config_dir && !settings->pam.service)

@@ -51,6 +51,7 @@
 #include "server/login/group_watch.h"
 #include "server/login/last_logins.h"
 #include "server/login/login_guard.h"
+#include "server/login/source_watch.h"
 #include "server/monitor/frontends.h"
 #include "server/monitor/readiness.h"
 #include "server/outbound/authzid_check.h"
@@ -118,6 +119,8 @@
 	X(server, group_watch, group_watch_new, group_watch_stop, \
 	  group_watch_is_busy, group_watch_free) \
 	X(server, oauth, oauth_new, oauth_stop, oauth_is_busy, oauth_free) \
+	X(server, rechecks, source_watch_new, source_watch_stop, \
+	  source_watch_is_busy, source_watch_free) \
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(server, proofs, authzid_proofs_new, no_stop, \
 	  never_busy, authzid_proofs_free) \

@@ -23,6 +23,7 @@
 #include "server/login/login_profile.h"
 #include "server/login/login_request.h"
 #include "server/login/login_route.h"
+#include "server/login/source_watch.h"
 #include "node/core/node.h"
 
 /* Ids in a review, two for each user; with more it checks every connection. */
@@ -325,6 +326,7 @@ static void unbind(struct server_link *link)
 		buf_fini(&link->client.actor->name);
 	mem_free(link->client.actor);
 	link->client.actor = NULL;
+	source_watch_remove(&link->client);
 	buf_fini(&link->client.user);
 	link->client.user_id = 0;
 	atomic_fetch_sub(&link->loop->logins, 1);

@@ -2,6 +2,7 @@
 
 src_server_libserver_a_SOURCES += \
 	src/server/login/client_login.c src/server/login/client_login.h \
+	src/server/login/source_watch.c src/server/login/source_watch.h \
 	src/server/login/group_watch.c src/server/login/group_watch.h \
 	src/server/login/last_logins.c src/server/login/last_logins.h \
 	src/server/login/login.h \

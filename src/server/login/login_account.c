@@ -138,11 +138,14 @@ static bool plan_quota(struct update *update, struct store_txn *txn,
 
 	if (!user->has_quota ||
 	    node_feature_level(node_of(update)) < DIRECTORY_LEVEL_QUOTA ||
-	    !find_external(update, txn, user->name, &row) ||
-	    row.quota_octets == user->quota)
+	    !find_external(update, txn, user->name, &row))
 		return false;
 	set.name = row.name;
-	set.quota_messages = row.quota_messages;
+	set.quota_messages = user->has_quota_messages ? user->quota_messages
+						      : row.quota_messages;
+	if (set.quota_octets == row.quota_octets &&
+	    set.quota_messages == row.quota_messages)
+		return false;
 	update->kind = DIRECTORY_USER_SET;
 	return !directory_user_set_encode(&set, update->command);
 }

@@ -7,9 +7,11 @@
 #include "base/ldap_filter.h"
 #include "base/letter_case.h"
 #include "base/panic.h"
+#include "cluster/directory/backends.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
+#include "node/core/source_settings.h"
 #include "node/core/user_names.h"
 #include "server/external/external_job.h"
 #include "server/login/login_request.h"
@@ -54,6 +56,34 @@ static bool name_wins(const struct settings *settings, struct slice domain)
 				   recipient_is_main_domain(settings, domain));
 }
 
+/*
+ * SQL, the passwd-file and HTTP are asked about their users at each delivery.
+ * They may also have admin@example.org where the cluster has its own "admin".
+ */
+static bool needs_records(const struct settings *settings,
+			  struct store_txn *txn, struct slice domain,
+			  const struct recipient *found)
+{
+	if (found->alias.len > 0 || !source_settings_find_users(settings))
+		return false;
+	return !login_has_own_password(txn, &found->user) ||
+	       (domain.len > 0 && !has_domain(found->user.name) &&
+		!letter_case_eq(domain, user_names_default_domain(settings)));
+}
+
+/* The accounts of LDAP and PAM get mail even when those do not know them. */
+static bool must_be_found(const struct settings *settings,
+			  struct store_txn *txn,
+			  const struct directory_user *user)
+{
+	struct directory_backend backend;
+
+	return settings->ldap.servers.count == 0 && !settings->pam.service &&
+	       !user->no_login && !login_has_own_password(txn, user) &&
+	       directory_user_home(txn, user->name, &backend) ==
+		       DIRECTORY_HOME_LOCAL;
+}
+
 bool login_address_needs_ldap(const struct settings *settings,
 			      struct store_txn *txn, struct slice address,
 			      const struct recipient *found)
@@ -62,6 +92,8 @@ bool login_address_needs_ldap(const struct settings *settings,
 	struct slice domain;
 
 	split(address, &local, &domain);
+	if (needs_records(settings, txn, domain, found))
+		return true;
 	if (settings->ldap.servers.count == 0 || found->alias.len > 0 ||
 	    (domain.len == 0 && found->detail.len == 0))
 		return false;
@@ -147,6 +179,21 @@ static void add_names_longer_than(struct making *m, size_t shortest)
 		add_names(m, cuts[--count], false);
 }
 
+/* The source may spell the account with or without the default domain. */
+static void add_account_forms(struct making *m)
+{
+	struct buf other = { 0 };
+
+	if (m->domain.len == 0)
+		add_name(m, m->made->account, EXTERNAL_ACCOUNT);
+	if (user_name_add_other_form(m->made->account,
+				     user_names_default_domain(m->settings),
+				     &other))
+		add_name(m, arena_slice(m->arena, buf_slice(&other)),
+			 EXTERNAL_ACCOUNT);
+	buf_fini(&other);
+}
+
 void login_address_make(const struct settings *settings, struct store_txn *txn,
 			struct slice address, const struct recipient *found,
 			struct arena *arena, struct login_address *made_r)
@@ -167,8 +214,12 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 		return;
 	made_r->longer_names = made_r->question.count;
 	made_r->account = arena_slice(arena, found->user.name);
-	made_r->question.only_ldap = true;
+	made_r->question.skips = EXTERNAL_PAM;
 	add_names(&m, len, true);
+	if (!source_settings_find_users(settings))
+		return;
+	add_account_forms(&m);
+	made_r->must_be_found = must_be_found(settings, txn, &found->user);
 }
 
 /* ---- the answer ---- */

@@ -15,6 +15,7 @@ struct login_address {
 	struct slice details[EXTERNAL_NAMES_MAX]; /* that each name leaves */
 	struct slice account; /* that the address looks like; or empty */
 	size_t longer_names;  /* the first ones are longer than the account's */
+	bool must_be_found;   /* or else the account gets no mail */
 };
 
 /* May LDAP give the address to others than recipient_find has found? */

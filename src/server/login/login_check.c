@@ -22,6 +22,7 @@
 #include "server/login/login_account.h"
 #include "server/login/login_check_impl.h"
 #include "server/login/login_hash.h"
+#include "server/login/source_watch.h"
 
 /* How often a waiting attempt checks whether its client or the node is gone. */
 #define WAIT_STEP_MS 250
@@ -235,7 +236,7 @@ static bool is_proved(const struct check *check)
 		login->scram.key_version == check->user.key_version);
 }
 
-/* With a token, LDAP still says whether the user exists, and by which name. */
+/* With a token, a source says whether the user exists, and by which name. */
 static bool must_ask(const struct check *check)
 {
 	const struct settings *settings = node_of(check)->settings;
@@ -245,7 +246,7 @@ static bool must_ask(const struct check *check)
 		return false;
 	/* jane@example.org may be the address of another than the user jane. */
 	if (has_token(check))
-		return settings->ldap.servers.count > 0 &&
+		return login_external_finds_users(settings) &&
 		       (!check->has_password ||
 			!letter_case_eq(credentials->authcid,
 					check->user.name));
@@ -626,10 +627,15 @@ static struct flow_next check_grant(struct flow *flow)
 static struct flow_next bind_user(struct flow *flow)
 {
 	struct check *check = flow->owner;
+	const struct login *login = check->request.login;
+	enum err err = client_login_begin(login, &check->user,
+					  check->credentials.mechanism);
 
-	return flow_end(flow,
-			client_login_begin(check->request.login, &check->user,
-					   check->credentials.mechanism));
+	if (!err && check->external.asked && !check->has_password)
+		source_watch_add(login, &check->external.ask);
+	else if (!err && check->user.by_backend)
+		source_watch_add_foreign(login, check->user.name);
+	return flow_end(flow, err);
 }
 
 static struct flow_next delay(struct flow *flow)

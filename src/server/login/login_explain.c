@@ -68,7 +68,7 @@ static enum err look_here(struct login_explanation *e, struct store_txn *txn)
 	login_route_find(e->node, txn, buf_slice(&e->account), &route);
 	if (err == ERR_END && route.way != LOGIN_WAY_LOCAL &&
 	    (route.home != DIRECTORY_HOME_DEFAULT ||
-	     settings->ldap.servers.count == 0)) {
+	     !login_external_finds_users(settings))) {
 		buf_clear(&e->account);
 		err = note(e, ERR_NONE,
 			   "cluster: the login is decided by the backend ",
@@ -144,6 +144,11 @@ static enum err take_answer(struct login_explanation *e, struct store_txn *txn)
 
 	if (err != ERR_UNAVAILABLE && goes_to_default(e, txn))
 		return ERR_NONE;
+	if (err == ERR_NOTFOUND && answer->source == 0)
+		return note(e, ERR_NONE,
+			    "only a login with the password shows whether the "
+			    "user exists",
+			    SLICE_NONE);
 	if (err)
 		return answer->why ? note(e, err, answer->why, SLICE_NONE)
 				   : err;

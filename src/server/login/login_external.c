@@ -1,9 +1,10 @@
 /*
- * Logins by LDAP, PAM and OAuth (login_external.h). Nothing is remembered, so a
- * change there counts from the next login.
+ * Logins by an account source or OAuth (login_external.h). No answer is cached,
+ * so a change there counts from the next login.
  */
 #include "server/login/login_external.h"
 
+#include "auth/remember.h"
 #include "base/ldap_filter.h"
 #include "base/letter_case.h"
 #include "cluster/directory/people.h"
@@ -13,13 +14,16 @@
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
+#include "node/core/source_settings.h"
 #include "node/core/user_names.h"
 #include "server/external/external_job.h"
 #include "server/login/login_account.h"
 #include "server/login/login_actor.h"
 #include "server/login/login_address.h"
+#include "server/login/login_hash.h"
 #include "server/login/login_route.h"
 #include "server/sso/oauth_check.h"
+#include "server/login/source_watch.h"
 
 static struct login_external *external_of(struct task *task)
 {
@@ -109,11 +113,10 @@ struct flow_next login_external_token(struct login_external *external,
 	return flow_wait(next);
 }
 
-/* ---- LDAP and PAM ---- */
+/* ---- account sources ---- */
 
-static void answered(struct task *task)
+static void take_answer(struct login_external *external)
 {
-	struct login_external *external = external_of(task);
 	const struct external_answer *answer = &external->ask.answer;
 
 	external->asked = true;
@@ -123,11 +126,65 @@ static void answered(struct task *task)
 	external->unavailable = answer->err == ERR_UNAVAILABLE;
 	external->why = answer->why;
 	if (answer->err == ERR_NOTFOUND && !external->vouches &&
-	    external->ask.question.only_ldap)
-		external->why = "the token's user is not in LDAP";
+	    external->token.len > 0)
+		external->why =
+			answer->source == EXTERNAL_LDAP
+				? "the token's user is not in LDAP"
+				: "the token's user is in no account source";
 	if (answer->count > 0)
 		external->user = answer->users[0].name;
 	go_on(external);
+}
+
+static void hashed(struct task *task)
+{
+	struct login_external *external = external_of(task);
+	struct external_answer *answer = &external->ask.answer;
+	const struct server_loop *loop = external->request->loop;
+
+	if (answer->err == ERR_UNAVAILABLE)
+		answer->why = "the user's hash cannot be computed";
+	if (!answer->err)
+		remember_add(loop->remember,
+			     clock_mono_ms(io_loop_clock(loop->io)),
+			     answer->hash, 0, external->ask.question.password);
+	take_answer(external);
+}
+
+/* On a worker, so that a slow hash holds no connection to the source. */
+static void hash_run(struct task *task)
+{
+	struct external_ask *ask = &external_of(task)->ask;
+
+	ask->answer.err = login_hash_check(ask->answer.hash,
+					   ask->question.password, NULL, NULL);
+	task_post(ask->home, task, hashed);
+}
+
+/* A password is remembered with its hash, so a new hash counts at once. */
+static void answered(struct task *task)
+{
+	struct login_external *external = external_of(task);
+	struct external_answer *answer = &external->ask.answer;
+	const struct server_loop *loop = external->request->loop;
+
+	if (answer->needs_hashing) {
+		if (!remember_has(loop->remember,
+				  clock_mono_ms(io_loop_clock(loop->io)),
+				  answer->hash, 0,
+				  external->ask.question.password)) {
+			io_pool_post_login(loop->node->pool, task, hash_run);
+			return;
+		}
+		answer->err = ERR_NONE;
+	}
+	take_answer(external);
+}
+
+bool login_external_finds_users(const struct settings *settings)
+{
+	return settings->ldap.servers.count > 0 ||
+	       source_settings_find_users(settings);
 }
 
 static bool is_account_name(struct slice name)
@@ -178,7 +235,8 @@ struct flow_next login_external_ask(struct login_external *external,
 	ask->question = (struct external_question){
 		.password = password,
 		.client = slice_str(external->client),
-		.only_ldap = has_token,
+		.origin = source_origin_of(request->login),
+		.skips = has_token ? EXTERNAL_PAM : 0,
 		.has_new_defaults =
 			new_defaults_apply_to(node, NEW_DEFAULTS_LEVEL),
 		.enabled_at_s = external->now_s,
@@ -206,7 +264,7 @@ struct slice login_external_actor(struct login_external *external,
 	     found.id != meant.id)) {
 		external->vouches = false;
 		external->user = SLICE_NONE;
-		external->why = "the account has another name in LDAP or PAM";
+		external->why = "the account has another name in its source";
 	}
 	return external->user.len > 0 ? external->user : typed;
 }
@@ -260,12 +318,11 @@ static void end_read(struct login_external *external, struct store_txn **txnp)
 		note_unreadable(external);
 }
 
-static void ask_ldap(struct login_external *external)
+static void ask_for_name(struct login_external *external)
 {
 	const struct server_loop *loop = external->request->loop;
 
 	external->ask.home = loop->executor;
-	external->ask.question.only_ldap = true;
 	/* The groups are not needed yet. */
 	external->ask.question.is_mail = true;
 	external_ask(loop->node, &external->ask);
@@ -304,7 +361,8 @@ static bool plan_account(struct login_external *external, struct store_txn *txn)
 	struct login_route route = { .way = LOGIN_WAY_LOCAL };
 	bool asks;
 
-	if (ldap_filter_only_compares(slice_str(ldap->filter),
+	if (!source_settings_find_users(node->settings) &&
+	    ldap_filter_only_compares(slice_str(ldap->filter),
 				      slice_str(ldap->name_attribute)))
 		return false;
 	login_route_find(node, txn, name, &route);
@@ -313,6 +371,7 @@ static bool plan_account(struct login_external *external, struct store_txn *txn)
 	if (!asks)
 		return false;
 	external->ask.done = resolved;
+	external->ask.question.skips = EXTERNAL_PAM;
 	login_external_names(node->settings, name, EXTERNAL_NAME,
 			     &external->text, &external->ask.question);
 	return true;
@@ -334,7 +393,7 @@ static void owners_found(struct task *task)
 		end_read(target, &txn);
 	}
 	if (asks && !target->unavailable)
-		ask_ldap(target);
+		ask_for_name(target);
 	else
 		go_on(target);
 }
@@ -373,6 +432,7 @@ static bool plan_owners(struct login_external *target, struct store_txn *txn,
 		.names = { { names->target, EXTERNAL_LOGIN_ADDRESS },
 			   { names->target, EXTERNAL_ADDRESS } },
 		.count = node->settings->ldap.addresses_first ? 2 : 1,
+		.skips = EXTERNAL_ALL_BUT_LDAP,
 		.has_new_defaults = new_defaults_apply(txn, NEW_DEFAULTS_LEVEL),
 	};
 	return true;
@@ -405,7 +465,7 @@ struct flow_next login_external_resolve(struct login_external *actor,
 	struct store_txn *txn;
 	bool asks;
 
-	if (node->settings->ldap.servers.count == 0 || credentials->wrong ||
+	if (!login_external_finds_users(node->settings) || credentials->wrong ||
 	    !begin_read(actor, &txn))
 		return flow_go(&request->flow, next);
 	names = login_names_split(node, txn, credentials->authcid);
@@ -422,6 +482,6 @@ struct flow_next login_external_resolve(struct login_external *actor,
 	end_read(external, &txn);
 	if (!asks || external->unavailable)
 		return flow_go(&request->flow, next);
-	ask_ldap(external);
+	ask_for_name(external);
 	return flow_wait(next);
 }

@@ -72,14 +72,17 @@ must_use struct flow_next login_external_token(struct login_external *external,
 					       unsigned next);
 
 /*
- * Asks LDAP and PAM about the password, or without one, whether the user
- * exists. After a token only LDAP is asked, about its claim. Both slices are
+ * Asks the sources about the password, or without one, whether the user
+ * exists. After a token all but PAM are asked, about its claim. Both slices are
  * borrowed.
  */
 must_use struct flow_next login_external_ask(struct login_external *external,
 					     struct slice name,
 					     struct slice password,
 					     unsigned next);
+
+/* Whether a source other than PAM can say that a user exists. */
+bool login_external_finds_users(const struct settings *settings);
 
 /* Sets the names that a login name stands for. One may be kept in `other`. */
 void login_external_names(const struct settings *settings, struct slice name,

@@ -70,7 +70,7 @@ static bool make_question(struct login_groups *groups, const struct node *node)
 	if (!node_read_end(&txn))
 		return false;
 	groups->stale = NULL;
-	question->only_ldap = true;
+	question->skips = EXTERNAL_ALL_BUT_LDAP;
 	login_external_names(node->settings, groups->user.name,
 			     EXTERNAL_ACCOUNT, &groups->other_name, question);
 	return needed;

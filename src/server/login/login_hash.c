@@ -96,8 +96,10 @@ static enum err check(struct auth_hash *hash, struct slice password)
 	case AUTH_HASH_PBKDF2:
 		return check_digest(hash, password);
 	case AUTH_HASH_PLAIN:
+		return secret_eq(buf_slice(&hash->text), password) ? ERR_NONE
+								   : ERR_AUTH;
 	case AUTH_HASH_SCRAM:
-		break; /* these are stored as keys */
+		return auth_keys_check(&hash->keys, password);
 	}
 	return ERR_UNAVAILABLE;
 }
@@ -111,8 +113,8 @@ enum err login_hash_check(struct slice stored, struct slice password,
 			       : check(&hash, password);
 
 	/* Made for a wrong password too: a fast hash must not stand out. */
-	if (auth_keys_make(keys_r, password, random) || err ||
-	    !auth_hash_proves_all(&hash, password))
+	if (keys_r && (auth_keys_make(keys_r, password, random) || err ||
+		       !auth_hash_proves_all(&hash, password)))
 		*keys_r = (struct auth_keys){ 0 };
 	auth_hash_fini(&hash);
 	return err;

@@ -11,7 +11,7 @@
  * cannot compute the hash.
  *
  * After ERR_NONE, `keys_r` has the SCRAM keys that may replace the hash. Their
- * iterations are 0 if the hash must stay.
+ * iterations are 0 if the hash must stay. It may be NULL.
  */
 must_use enum err login_hash_check(struct slice stored, struct slice password,
 				   struct random *random,

@@ -1,8 +1,8 @@
 /*
  * Recipients (login_recipient.h). The first of these that applies wins: an
  * alias here, a user here unless LDAP gives the address to others, a shared
- * folder, a backend of a murder, LDAP, PAM, the default backend, the domain's
- * catch-all alias.
+ * folder, a backend of a murder, an account source, the default backend, the
+ * domain's catch-all alias.
  */
 #include "server/login/login_recipient.h"
 
@@ -310,10 +310,21 @@ static struct flow_next provide(struct flow *flow)
 		log_refusal(lookup);
 		return flow_end(flow, answer->err);
 	}
-	if (lookup->is_accounts || !lookup->provided)
+	if (answer->err == ERR_NOTFOUND && answer->source != 0 &&
+	    lookup->names.must_be_found) {
+		note(lookup, "no account source has the account ",
+		     lookup->names.account);
+		return flow_end(flow, ERR_DISABLED);
+	}
+	if (lookup->provided && !lookup->is_accounts)
+		login_accounts_provide(lookup->loop, answer->users,
+				       answer->count, NULL, provided, flow);
+	else if (lookup->loop && !answer->err &&
+		 answer->source != EXTERNAL_LDAP)
+		login_account_update(lookup->loop, answer->users, NULL,
+				     provided, flow); /* the quota */
+	else
 		return flow_go(flow, CONCLUDE);
-	login_accounts_provide(lookup->loop, answer->users, answer->count, NULL,
-			       provided, flow);
 	return flow_wait(CONCLUDE);
 }
 
@@ -324,7 +335,7 @@ static struct flow_next conclude(struct flow *flow)
 
 static const struct flow_step lookup_steps[] = {
 	[BEGIN] = { "refresh the directory", begin, THEN(ASK) },
-	[ASK] = { "ask LDAP or PAM", ask, THEN(PROVIDE) },
+	[ASK] = { "ask the account sources", ask, THEN(PROVIDE) },
 	[PROVIDE] = { "create the accounts", provide, THEN(CONCLUDE) },
 	[CONCLUDE] = { "list the users", conclude, THEN_END },
 };

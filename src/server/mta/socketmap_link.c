@@ -175,8 +175,9 @@ static struct flow_next take_users(struct flow *flow)
 	if (err == ERR_NOTFOUND || err == ERR_DISABLED || err == ERR_LIMIT)
 		return end(flow, ERR_NOTFOUND, "");
 	if (err)
-		return end(flow, err,
-			   "the node reaches no majority, or no LDAP server");
+		return end(
+			flow, err,
+			"the node reaches no majority, or no account source");
 	err = flow_read(flow, 0, link->users.len > 0 ? add_users : add_route);
 	return link->probing ? flow_wait(TAKE_PROBE)
 			     : end(flow, err, WHY_UNREADABLE);

@@ -203,7 +203,7 @@ static enum err explain_unknown(struct question *q, struct slice typed)
 			&q->why, "\"%.*s\" is neither a user nor an alias%s",
 			SLICE_FMT(typed),
 			login_settings_are_external(q->settings)
-				? " in the cluster; LDAP and PAM were not asked"
+				? " in the cluster; no account source was asked"
 				: "");
 		return ERR_NOTFOUND;
 	}

@@ -14,7 +14,11 @@
 #define REFUSED_INTERVALS 4 /* until the next probe, after a refused login */
 
 #define OUTSIDE_SERVICES(X) \
-	X(ldap) X(pam) X(oauth) X(kerberos) X(relay) X(master) X(backends)
+	X(ldap)             \
+	X(sql)              \
+	X(passwd_file)      \
+	X(http_lookup)      \
+	X(pam) X(oauth) X(kerberos) X(relay) X(master) X(backends)
 
 #define SERVICE_INDEX(name) INDEX_##name,
 #define SERVICE_ROW(name) &outside_##name,

@@ -17,6 +17,9 @@ void outside_free(struct outside **outsidep);
 
 /* What the last probe of each service has found. */
 trouble_check_fn outside_check_ldap;
+trouble_check_fn outside_check_sql;
+trouble_check_fn outside_check_passwd_file;
+trouble_check_fn outside_check_http_lookup;
 trouble_check_fn outside_check_pam;
 trouble_check_fn outside_check_oauth;
 trouble_check_fn outside_check_kerberos;

@@ -52,6 +52,9 @@ void outside_probe_note_smtp(struct outside_probe *probe, const char *text);
 void outside_probe_end(struct outside_probe *probe);
 
 extern const struct outside_service outside_ldap;
+extern const struct outside_service outside_sql;
+extern const struct outside_service outside_passwd_file;
+extern const struct outside_service outside_http_lookup;
 extern const struct outside_service outside_pam;
 extern const struct outside_service outside_oauth;
 extern const struct outside_service outside_kerberos;

@@ -4,8 +4,8 @@
 #include "cluster/directory/roles.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/conn/server.h"
-#include "server/external/ldap_lookup.h"
 #include "server/external/pam_lookup.h"
+#include "server/external/source.h"
 
 /* The user who is looked up, and need not exist. */
 #define PROBE_USER "murder-health-check"
@@ -14,6 +14,7 @@ static struct external_job job_for(const struct outside_probe *probe)
 {
 	return (struct external_job){
 		.settings = probe->settings,
+		.is_probe = true,
 		.question = { .names[0].text = SLICE_LIT(PROBE_USER),
 			      .count = 1 },
 	};
@@ -26,17 +27,112 @@ static bool has_clients(const struct node *node, struct store_txn *directory)
 	       roles_store_mail(directory, node->identity.node);
 }
 
-/* ---- LDAP ---- */
-
-static bool wants_ldap(const struct node *node, struct store_txn *directory)
+/* On the main loop, before the probe's thread. */
+static bool wants(const struct source_driver *source, const struct node *node,
+		  struct store_txn *directory)
 {
-	if (node->settings->ldap.servers.count == 0)
+	if (source->plan(node->settings).count == 0)
 		return false;
-	ldap_lookup_init(); /* on the main loop, before the probe's thread */
+	if (source->init)
+		source->init(node->settings);
 	return has_clients(node, directory);
 }
 
 /* Every server: a spare one that is down would be noticed too late. */
+static void probe_servers(struct outside_probe *probe,
+			  const struct source_driver *source,
+			  struct external_job *job)
+{
+	const struct source_plan plan = source->plan(probe->settings);
+
+	if (source->accepts && !source->accepts(job))
+		return;
+	for (unsigned i = 0; i < plan.count && !probe->stopped; i++) {
+		enum source_result result =
+			source_probe(source, plan.servers[i], job);
+
+		if (result != SOURCE_ANSWERED)
+			outside_probe_fail(probe, "%s", job->answer.why);
+		probe->login_refused |= result == SOURCE_REFUSED;
+	}
+	arena_fini(&job->answer.arena);
+}
+
+/* ---- SQL, the passwd-file and HTTP ---- */
+
+/* A recipient and then a login, as each has its own query or URL. */
+static void probe_records(struct outside_probe *probe,
+			  const struct source_driver *users,
+			  const struct source_driver *passwords)
+{
+	struct external_job job = job_for(probe);
+
+	job.question.names[job.question.count++].text =
+		SLICE_LIT(PROBE_USER "@example.invalid");
+	job.question.is_mail = true;
+	probe_servers(probe, users, &job);
+	job.question.is_mail = false;
+	job.question.password = SLICE_LIT(PROBE_USER);
+	if (passwords && probe->found.len == 0)
+		probe_servers(probe, passwords, &job);
+}
+
+static bool wants_sql(const struct node *node, struct store_txn *directory)
+{
+	return wants(&source_sql, node, directory);
+}
+
+static void probe_sql(struct outside_probe *probe)
+{
+	probe_records(probe, &source_sql, &source_sql);
+}
+
+const struct outside_service outside_sql = {
+	.problem = "an SQL database cannot be used",
+	.is_wanted = wants_sql,
+	.work = probe_sql,
+};
+
+static bool wants_file(const struct node *node, struct store_txn *directory)
+{
+	return wants(&source_passwd_file, node, directory);
+}
+
+static void probe_file(struct outside_probe *probe)
+{
+	probe_records(probe, &source_passwd_file, NULL);
+}
+
+const struct outside_service outside_passwd_file = {
+	.problem = "the passwd-file cannot be used",
+	.is_wanted = wants_file,
+	.work = probe_file,
+};
+
+static bool wants_http(const struct node *node, struct store_txn *directory)
+{
+	return wants(&source_http_user, node, directory) ||
+	       wants(&source_http_password, node, directory);
+}
+
+static void probe_http(struct outside_probe *probe)
+{
+	probe_records(probe, &source_http_user, &source_http_password);
+}
+
+const struct outside_service outside_http_lookup = {
+	.problem = "an HTTP server with accounts cannot be used",
+	.is_wanted = wants_http,
+	.work = probe_http,
+};
+
+/* ---- LDAP ---- */
+
+static bool wants_ldap(const struct node *node, struct store_txn *directory)
+{
+	return wants(&source_ldap, node, directory);
+}
+
 static void probe_ldap(struct outside_probe *probe)
 {
 	struct external_job job = job_for(probe);
@@ -47,15 +143,7 @@ static void probe_ldap(struct outside_probe *probe)
 			(struct external_name){ SLICE_LIT(PROBE_USER),
 						EXTERNAL_ADDRESS };
 	}
-	for (unsigned i = 0;
-	     i < probe->settings->ldap.servers.count && !probe->stopped; i++) {
-		enum err err = ldap_lookup_probe(&job, i);
-
-		if (err)
-			outside_probe_fail(probe, "%s", job.answer.why);
-		probe->login_refused |= err == ERR_AUTH;
-	}
-	arena_fini(&job.answer.arena);
+	probe_servers(probe, &source_ldap, &job);
 }
 
 const struct outside_service outside_ldap = {

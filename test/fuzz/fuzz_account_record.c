@@ -1,0 +1,24 @@
+/*
+ * A line of a passwd-file: no field takes an earlier nologin back.
+ */
+#include "base/panic.h"
+#include "server/external/record.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	const struct io_addr addr = { .kind = IO_ADDR_IPV4 };
+	struct arena arena = { 0 };
+	struct record record = { .arena = &arena,
+				 .user = SLICE_LIT("jane@example.org") };
+
+	MUST(record_add_field(&record, SLICE_LIT("nologin"), SLICE_LIT("")));
+	record_add_passwd_line(&record, slice_of(data, size));
+	(void)record_allows(record.allow_nets, &addr);
+	MUST(record.refusal);
+	MUST(slice_find(record.user, 0) == record.user.len);
+	MUST(record.hash.len <= RECORD_FIELD_MAX);
+	arena_fini(&arena);
+	return 0;
+}
