@@ -11,6 +11,7 @@
 
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 #define KEY_CHARACTERS "_-./@!+"
+#define QUERY_KEY_MAX 32 /* bytes */
 
 struct parser {
 	struct conf *conf;
@@ -31,6 +32,15 @@ static bool is_space(uint8_t c)
 	return c == ' ' || c == '\t';
 }
 
+/* Its lines are joined by spaces, and a comment among them does not end it. */
+static bool is_query(struct slice line)
+{
+	struct slice head = slice_first(line, QUERY_KEY_MAX);
+
+	return slice_has_suffix(slice_trim(slice_cut(&head, '=')),
+				SLICE_LIT("query"));
+}
+
 /* The next line that is neither empty nor a comment; empty at the end. */
 static struct slice next_line(struct parser *parser)
 {
@@ -44,6 +54,11 @@ static struct slice next_line(struct parser *parser)
 			if (line.len == 0 || line.data[0] == '#')
 				continue;
 			parser->line = parser->lines_read;
+		} else if (is_query(buf_slice(&parser->text))) {
+			if (slice_has_prefix(line, SLICE_LIT("#")))
+				continue;
+			if (!is_space(parser->text.data[parser->text.len - 1]))
+				buf_add_octet(&parser->text, ' ');
 		}
 		continued = slice_cut_end(&line, '\\');
 		buf_add_slice(&parser->text, line);

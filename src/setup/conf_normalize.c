@@ -14,7 +14,8 @@
 	"ssl_server sieve_script sieve_editheader_header"
 
 /* doveconf prints ssl_client_ca_file as `ssl_client { ca_file }`. */
-#define GROUPING_SECTIONS "ssl_client passdb_ldap userdb_ldap"
+#define GROUPING_SECTIONS \
+	"ssl_client passdb_ldap userdb_ldap passdb_sql userdb_sql"
 
 #define LIST_MAX 16384 /* bytes of a list that a later line may extend */
 

@@ -60,6 +60,12 @@ void convert_cyrus_sasl(struct conf *conf, struct draft *draft);
 void convert_dovecot_sso(struct conf *conf, struct draft *draft);
 void convert_cyrus_sso(struct conf *conf, struct draft *draft);
 
+/* Maps a passdb or userdb with the driver "sql". */
+void convert_sql_db(struct conf_entry *db, struct draft *draft);
+
+/* Maps a dovecot-sql.conf.ext that comes without any passdb or userdb. */
+void convert_sql_file(const struct conf_entry *top, struct draft *draft);
+
 /* Whether the configuration is of Dovecot 2.4 or later. */
 bool convert_is_dovecot_24(const struct conf_entry *top);
 

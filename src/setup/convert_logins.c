@@ -1,16 +1,20 @@
 /*
- * Where Dovecot and Cyrus check passwords: LDAP and PAM become settings, the
- * rest becomes steps.
+ * Where Dovecot and Cyrus check passwords: LDAP, PAM, SQL and a passwd-file
+ * become settings, the rest becomes steps.
  */
 #include "setup/convert_impl.h"
 
 #define PASSWORD_FILE "/etc/murder/ldap.password"
 #define DOVECOT_FILTER "(&(objectClass=posixAccount)(uid=%u))"
+#define STORE_FIELDS "home uid gid mail mail_path mail_driver"
 #define WHY_FIELD \
 	"only the user's name, quota and ACL groups are read from LDAP"
 #define WHY_RESTRICTION                                                    \
 	"this condition is not checked, so Murder may accept logins that " \
 	"Dovecot refuses"
+#define WHY_DICT                                                \
+	"Murder reads no dict; set sql.* or http_lookup.*, as " \
+	"docs/account-sources.md shows for Mailu"
 #define GROUP_FILTER                                                    \
 	"(|(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)(" \
 	"objectClass=posixGroup)(objectClass=group))"
@@ -166,8 +170,7 @@ static bool convert_field(struct slice field, struct slice attribute,
 
 	if (slice_has_prefix(field, SLICE_LIT("userdb_")))
 		field = slice_from(field, strlen("userdb_"));
-	if (conf_is_one_of(field,
-			   "password home uid gid mail mail_path mail_driver"))
+	if (conf_is_one_of(field, "password " STORE_FIELDS))
 		return true;
 	if (attribute.len == 0)
 		attribute = attribute_in(template);
@@ -342,19 +345,40 @@ static const char *why_not_passdb(const struct conf_entry *passdb,
 	if (conf_is_true(conf_take(passdb, "deny", "")))
 		return "lock users out with `murderctl user set NAME "
 		       "--no-login`";
-	if (conf_is_one_of(driver, "sql"))
-		return "Murder reads no SQL; export names and hashes as CSV "
-		       "for "
-		       "`murderctl user import FILE`";
+	if (conf_is_one_of(driver, "lua checkpassword"))
+		return "Murder runs no scripts; set http_lookup.password_url, "
+		       "as docs/account-sources.md shows for mailcow";
+	if (conf_is_one_of(driver, "dict"))
+		return WHY_DICT;
 	if (conf_is_one_of(driver, "oauth2"))
 		return NULL; /* convert_sso.c */
-	if (!conf_is_one_of(driver, "ldap pam passwd-file shadow"))
-		return "Murder has LDAP, PAM, OAuth and its own passwords";
+	if (!conf_is_one_of(driver, "ldap pam passwd-file shadow sql"))
+		return "Murder has no such source; see docs/logins.md";
 	return NULL;
 }
 
-static void add_import_step(struct conf_entry *passdb, const char *arguments,
+static void use_passwd_file(struct conf_entry *passdb, const char *arguments,
 			    struct slice file, struct draft *draft)
+{
+	const char *option = strstr(arguments, "username_format=");
+	struct slice rest = slice_str(option ? strchr(option, '=') + 1 : "%u");
+	struct slice format = conf_next_word(&rest);
+	const char *key = conf_take(passdb, "auth_username_format", NULL);
+
+	draft_set(draft, "passwd_file.path", file);
+	draft_step(draft, "Keep a current copy of passwd_file.path on every "
+			  "node, readable for the user murder.");
+	if (key)
+		format = slice_str(key);
+	if (!conf_is_one_of(format, "%u %Lu %{user} %{user|lower}") &&
+	    !slice_eq(format, SLICE_LIT("%{user | lower}")))
+		draft_step(draft, "Set default_domain if the names in "
+				  "passwd_file.path have no domain.");
+}
+
+/* The first passwd-file stays in use; other files are imported once. */
+static void convert_file(struct conf_entry *passdb, const char *arguments,
+			 struct slice file, struct draft *draft)
 {
 	const char *option = strstr(arguments, "scheme=");
 	struct slice rest = slice_str(
@@ -362,6 +386,8 @@ static void add_import_step(struct conf_entry *passdb, const char *arguments,
 		       : conf_take(passdb, "default_password_scheme", ""));
 	struct slice scheme = conf_next_word(&rest);
 	bool named = scheme.len > 0 && !conf_is_one_of(scheme, "CRYPT");
+	bool stays = !draft_find(draft, "passwd_file.path") &&
+		     !conf_is_one_of(file, "/etc/shadow");
 
 	if (!slice_has_prefix(file, SLICE_LIT("/")) ||
 	    strstr(arguments, "/%") || slice_find(file, '%') < file.len) {
@@ -370,7 +396,14 @@ static void add_import_step(struct conf_entry *passdb, const char *arguments,
 			"domains, into one for `murderctl user import FILE`";
 		return;
 	}
-	draft_step(draft, "Import the users: murderctl user import %s%s%s",
+	if (stays)
+		use_passwd_file(passdb, arguments, file, draft);
+	if (stays && named)
+		draft_set(draft, "passwd_file.scheme", scheme);
+	draft_step(draft, "%s: murderctl user import %s%s%s",
+		   stays ? "Only if you give that file up, remove "
+			   "passwd_file.* and import it"
+			 : "Import the users",
 		   draft_shell_word(draft, file), named ? " --scheme " : "",
 		   named ? draft_shell_word(draft, scheme) : "");
 }
@@ -437,13 +470,77 @@ static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
 		convert_dovecot_ldap(passdb, draft);
 	else if (is_pam)
 		use_pam(last_argument(arguments, "dovecot"), draft);
+	else if (conf_is_one_of(driver, "sql"))
+		convert_sql_db(passdb, draft);
 	else
-		add_import_step(passdb, arguments,
-				last_argument(arguments,
-					      conf_is_one_of(driver, "shadow")
-						      ? "/etc/shadow"
-						      : ""),
-				draft);
+		convert_file(passdb, arguments,
+			     last_argument(arguments,
+					   conf_is_one_of(driver, "shadow")
+						   ? "/etc/shadow"
+						   : ""),
+			     draft);
+}
+
+static struct slice file_of(const struct conf_entry *db)
+{
+	return last_argument(conf_take(db, "args passwd_file_path", ""), "");
+}
+
+static bool is_also_passdb(const struct conf_entry *userdb)
+{
+	CONF_FOREACH (entry, userdb->parent)
+		if (conf_is_section(entry, "passdb") && !entry->reason &&
+		    slice_eq(file_of(entry), file_of(userdb)))
+			return true;
+	return false;
+}
+
+/* Fields for all users matter unless they only say where the mail is stored. */
+static void note_default_fields(const struct conf_entry *userdb)
+{
+	CONF_FOREACH (entry, userdb) {
+		struct slice rest = slice_str(entry->value), word;
+		bool harmless = true;
+
+		if (!strstr(entry->key, "fields"))
+			continue;
+		while ((word = conf_next_word(&rest)).len > 0)
+			harmless &= conf_is_one_of(slice_cut(&word, '='),
+						   STORE_FIELDS);
+		CONF_FOREACH (field, entry) {
+			word = slice_str(field->key);
+			harmless &= conf_is_one_of(slice_cut(&word, ':'),
+						   STORE_FIELDS);
+		}
+		entry->harmless = harmless;
+		entry->reason = harmless ? "Murder has its own store"
+					 : "only each user's own fields count; "
+					   "see `murderctl quota default`";
+	}
+}
+
+static void convert_userdb(struct conf_entry *userdb, struct draft *draft)
+{
+	struct slice driver =
+		slice_str(conf_take(userdb, "driver", userdb->value));
+
+	if (conf_is_one_of(driver, "sql")) {
+		convert_sql_db(userdb, draft);
+		if (draft_find(draft, "ldap.servers") ||
+		    draft_find(draft, "pam.service"))
+			draft_step(draft,
+				   "Check who can log in: sql.user_query "
+				   "does not limit logins by LDAP or PAM.");
+	} else if (conf_is_one_of(driver, "passwd-file") &&
+		   is_also_passdb(userdb)) {
+		(void)conf_take(userdb, "auth_username_format", NULL);
+	} else if (!conf_is_one_of(driver, "prefetch")) {
+		if (conf_is_one_of(driver, "dict lua"))
+			userdb->reason = WHY_DICT;
+		return;
+	}
+	userdb->mapped = true;
+	note_default_fields(userdb);
 }
 
 void convert_dovecot_logins(struct conf *conf, struct draft *draft)
@@ -462,6 +559,19 @@ void convert_dovecot_logins(struct conf *conf, struct draft *draft)
 	CONF_FOREACH (entry, &conf->top)
 		if (conf_is_section(entry, "passdb"))
 			convert_passdb(entry, draft);
+	CONF_FOREACH (entry, &conf->top)
+		if (conf_is_section(entry, "userdb"))
+			convert_userdb(entry, draft);
+	convert_sql_file(&conf->top, draft);
+	if ((draft_find(draft, "ldap.servers") != NULL) +
+		    (draft_find(draft, "sql.password_query") != NULL) +
+		    (draft_find(draft, "passwd_file.path") != NULL) +
+		    (draft_find(draft, "pam.service") != NULL) >
+	    1)
+		draft_step(draft,
+			   "Check users who are in two sources: only the "
+			   "first of LDAP, SQL, the passwd-file and PAM that "
+			   "knows a name checks its password.");
 }
 
 /* ---- Cyrus ---- */

@@ -14,6 +14,7 @@ src_setup_libsetup_a_SOURCES = \
 	src/setup/convert_logins.c \
 	src/setup/convert_mail_flow.c \
 	src/setup/convert_reasons.c \
+	src/setup/convert_sql.c \
 	src/setup/convert_sasl.c \
 	src/setup/convert_sieve.c \
 	src/setup/convert_sso.c \

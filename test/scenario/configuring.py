@@ -132,6 +132,7 @@ key = "/etc/ssl/b.key"; } )
         ldap.bind_dn = "cn=dovecot,dc=example,dc=org"
         ldap.bind_password_file = "/etc/murder/ldap.password"
         ldap.quota_attribute = "mailQuota"
+        passwd_file.path = "/etc/dovecot/users"
         """)
     assert skipped(result) == [
         "passdb", "plugin > recipient_delimiter", "doveadm_password",

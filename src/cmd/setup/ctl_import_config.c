@@ -124,6 +124,7 @@ static void withdraw_refused(struct conversion *conversion)
 {
 	struct draft *draft = &conversion->draft;
 	struct draft_setting *servers = draft_find(draft, "ldap.servers");
+	struct draft_setting *driver = draft_find(draft, "sql.driver");
 	struct draft_setting *it;
 	struct buf why = { 0 };
 
@@ -135,6 +136,9 @@ static void withdraw_refused(struct conversion *conversion)
 		/* The default filter may admit more users. */
 		if (strcmp(it->key, "ldap.filter") == 0 && servers)
 			servers->withdrawn = true;
+		/* So may one query without the other. */
+		if (strstr(it->key, "_query") && driver)
+			driver->withdrawn = true;
 		json_array_append_new(
 			conversion->refused,
 			json_sprintf("Correct %s, which is commented out:%s.",

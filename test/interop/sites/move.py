@@ -35,8 +35,8 @@ class Move:
         self.node = node = murder.Node()
         node.sieve_port = murder.free_port()
         Path(node.config).write_text(LOCAL.format(node=node) + re.sub(
-            r"(?m)^(listen\.\w+|data|user|login\.learn) = .*", "",
-            self.converted["config"]))
+            r"(?m)^((listen|passwd_file)\.\w+|data|user|login\.learn) = .*",
+            "", self.converted["config"]))
         self.service = client.Service(
             "127.0.0.1", node.imap_port, node.lmtp_port, node.sieve_port,
             tuple(dict.fromkeys((*old.service.owners, "{local}", "{user}"))),

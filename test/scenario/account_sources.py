@@ -1,0 +1,240 @@
+#!/usr/bin/env python3
+"""Accounts in SQLite, in a passwd-file and behind HTTP, all on one node."""
+
+import contextlib
+import http.server
+import json
+import re
+import shutil
+import threading
+import urllib.parse
+from pathlib import Path
+
+import murder
+import source_site
+from mta_client import Auth, Socketmap
+from murder import PASSWORD
+from pam import LATER, WRONG, login
+from source_site import accounts, configure, deliver, hashed, section, session
+from troubles import await_trouble, await_well
+
+test = murder.Tests()
+
+
+@test
+def sqlite_passes_the_cases_of_every_database():
+    source_site.check_database(node, db)
+
+
+@test
+def the_mta_and_own_accounts_work_beside_sql():
+    configure(node, db.settings())
+    sender, namesake, own = map(db.add, ("sender", "boss", "own"))
+    assert Socketmap(node.map_port).ask("recipients", sender).startswith("OK")
+    assert Auth(node.auth_port).plain(sender).startswith("OK")
+    db.set(sender, "smtpsecured = 0")
+    assert Auth(node.auth_port).plain(sender).startswith("FAIL")
+    node.imap(sender, tls=True).logout()
+    node.user("boss")
+    assert deliver(node, namesake) == deliver(node, "boss") == 250
+    assert session(node, namesake).count() == session(node, "boss").count() == 1
+    node.ctl("user", "add", own, stdin="its own\n")
+    assert login(node, own) == WRONG
+    db.set(own, "active = 0")
+    assert login(node, own, "its own") == "OK" and deliver(node, own) == 250
+
+
+@test
+def a_query_without_the_domain_admits_no_other_domain():
+    user = db.add("short")
+    db.set(user, "login = 'short'")
+    configure(node, db.settings(user_query=None, password_query=(
+        "SELECT password FROM account WHERE login = '%n'")))
+    assert login(node, "short@any.test", PASSWORD % user) == WRONG
+    assert login(node, "short", PASSWORD % user) == "OK"
+
+
+@test
+def a_replaced_database_file_is_opened_again():
+    configure(node, db.settings())
+    assert login(node, db.add("before")) == "OK"
+    Path(shutil.copy(db.path, f"{db.path}.new")).replace(db.path)
+    assert login(node, db.add("after")) == "OK"
+
+
+def converted(*texts):
+    """The settings of the sources, and the losses."""
+    for number, text in enumerate(texts):
+        Path(node.folder, f"{number}.ext").write_text(text)
+    result = node.ctl("import-config", *(
+        f"{node.folder}/{number}.ext" for number in range(len(texts))))
+    assert "hidden" not in str(result)
+    return ("".join(re.findall(r"(?m)^sql\..*\n", result["config"])),
+            [one["setting"] for one in result["not_mapped"]
+             if one["effect"] != "none"])
+
+
+@test
+def import_config_keeps_the_queries():
+    main = "".join(f"{kind} {{\ndriver = sql\nargs = /etc/1.ext\n}}\n"
+                   for kind in ("passdb", "userdb"))
+    queries = """
+        password_query = SELECT password FROM account\\
+            WHERE email = '%u' \\
+            # AND quota = 7 \\
+            AND active = 1
+        user_query = SELECT '%d' AS home FROM account WHERE email = '%u';"""
+    own = f"driver = sqlite\nconnect = {db.path}" + queries
+    settings, losses = converted(main, own)
+    assert not losses and converted(own)[0] == settings
+    assert converted(main, own, own.replace("account", "other"))[0] == settings
+    configure(node, settings)
+    user = db.add("converted")
+    assert login(node, user) == "OK"
+    db.set(user, "active = 0")
+    assert login(node, user) == WRONG
+    assert converted(main) == ("", ["passdb", "userdb"])
+    assert "sql.driver" not in converted(main, own.replace("%d", "%h"))[0]
+    for texts in (
+            (main, "driver = pgsql\nconnect = host=a host=::2 port=7 dbname=m "
+             "password='hidden user=hidden'" + queries),
+            ("sql_driver = pgsql\npgsql a {\nparameters {\nport = 7\n"
+             "dbname = m\npassword = hidden\n}\n}\npgsql b {\nhost = ::2\n}\n"
+             "passdb sql {\nquery = SELECT '%{user}'\n}\n",)):
+        settings, losses = converted(*texts)
+        assert 'sql.servers = [ "a:7", "[::2]:7" ]' in settings, settings
+        assert "sql.password_query" in settings and not losses
+
+
+@test
+def bad_settings_are_named():
+    for settings, text in (
+            (db.settings(driver="oracle"), "sql.driver needs"),
+            (db.settings(driver="mysql", database="a"), "needs sql.servers"),
+            (db.settings(scheme="NTLM"), "sql.scheme needs"),
+            (db.settings(user_query="SELECT 1"), "needs %u or %n"),
+            (db.settings(user_query="SELECT '%u' FROM t_%d"), "name of a"),
+            (db.settings(user_query="SELECT '%u', '%h'"), "not supported"),
+            (db.settings(user_query="SELECT '%u"), "not closed"),
+            (db.settings(user_query="SELECT '%u'; END"), "more than one")):
+        source_site.write(node, settings)
+        assert text in node.run_ctl("reload").stderr, text
+
+
+@test
+def a_passwd_file_is_followed():
+    path = Path(node.folder, "users")
+    path.write_text(
+        f"\ufeff# users\r\nAnn:{hashed('one')}:1:1::/home::"
+        "userdb_quota_rule=*:storage=2048:messages=7\r\n"
+        "ben:two::::::nologin\nann:second\nanne:three::::::user=ann\n"
+        "open:::::::nopassword\nshared:four::::::user=%n")
+    configure(node, section("passwd_file", path=str(path), scheme="PLAIN"))
+    client = session(node, "ann", "one")
+    quota = client.text("GETQUOTAROOT INBOX")
+    assert "STORAGE 0 2048" in quota and "MESSAGE 0 7" in quota, quota
+    for name, password, result in (
+            ("ben", "two", WRONG), ("ann", "second", WRONG),
+            ("anne", "three", "OK"), ("open", "any", WRONG),
+            ("shared", "four", LATER)):
+        assert login(node, name, password) == result, name
+    assert deliver(node, "ben") == 250 and "anne" not in accounts(node)
+    node.await_log("users:4: an earlier line")
+    path.write_text("ben:two\n")
+    assert login(node, "ben", "two") == "OK"
+    assert client.response().startswith("* BYE")
+    assert deliver(node, "ann") == 550
+    path.unlink()
+    assert login(node, "ben", "two") == LATER and deliver(node, "ben") == 451
+    assert str(path) in await_trouble(node, "passwd_file")["problem"]
+
+
+class Panel(http.server.BaseHTTPRequestHandler):
+    def log_message(self, *_):
+        pass
+
+    def reply(self, status, value):
+        if self.headers["Authorization"] != "Bearer key":
+            status, value = 401, "no token"
+        status, value = self.server.fixed or (status, value)
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps(value).encode())
+
+    def do_GET(self):
+        user = self.server.users.get(urllib.parse.unquote(self.path[1:]))
+        self.reply(404 if user is None else 200, user)
+
+    def do_POST(self):
+        asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        right = asked == {
+            "username": asked["username"], "real_rip": "127.0.0.1",
+            "password": PASSWORD % asked["username"], "service": "imap"}
+        self.reply(200 if right else 401, {"success": right})
+
+
+@contextlib.contextmanager
+def panel(users):
+    token = Path(node.folder, "token")
+    token.write_text("key\n")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Panel) as server:
+        server.users, server.fixed = users, None
+        server.url = f"http://127.0.0.1:{server.server_port}/"
+        server.settings = section("http_lookup", token_file=str(token),
+                                  timeout="30s")
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield server
+        configure(node, "")
+        server.shutdown()
+
+
+@test
+def http_finds_users_at_the_server_that_answers():
+    user = "a&b@web.test"
+    fields = {"password": hashed("one"), "quota": 4096, "nologin": False}
+    with panel({user: fields}) as server:
+        dead = f"http://127.0.0.1:{murder.free_port()}/%u"
+        configure(node, server.settings + section(
+            "http_lookup", user_url=[dead, server.url + "%u"]))
+        assert login(node, user) == WRONG
+        client = session(node, user, "one")
+        assert "STORAGE 0 4" in client.text("GETQUOTAROOT INBOX")
+        assert deliver(node, user) == 250 and deliver(node, "a@web.test") == 550
+        assert dead in await_trouble(node, "http_lookup")["problem"]
+        for server.fixed in ((500, {}), (200, "a page"), (302, {})):
+            assert login(node, user, "one") == LATER
+            assert deliver(node, user) == 451
+        client.ok("NOOP")
+        server.fixed, fields["nologin"] = None, True
+        assert client.response().startswith("* BYE")
+
+
+@test
+def http_checks_the_passwords_of_users_in_sql():
+    user = db.add("cow")
+    db.set(user, "password = NULL, quota = 8192")
+    with panel({}) as server:
+        settings = server.settings + section("http_lookup",
+                                             password_url=server.url)
+        configure(node, settings)
+        assert login(node, "only@web.test") == "OK"
+        assert deliver(node, "only@web.test") == 250
+        configure(node, settings + db.settings(password_query=None))
+        await_well(node)
+        assert login(node, user, "wrong") == WRONG
+        assert login(node, "absent@" + db.domain) == WRONG
+        client = session(node, user)
+        assert "STORAGE 0 8" in client.text("GETQUOTAROOT INBOX")
+        for server.fixed in ((200, {}), (401, {}), (500, {"success": False}),
+                             (200, {"success": "false"})):
+            assert login(node, user) == LATER, server.fixed
+        db.set(user, "active = 0")
+        assert client.response().startswith("* BYE")
+
+
+with source_site.new_node() as node:
+    db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+    try:
+        test.run()
+    finally:
+        node.stop()
