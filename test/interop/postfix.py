@@ -314,7 +314,8 @@ def exim_checks_passwords() -> None:
         assert exim("AUTH PLAIN " + encode("\0john\0x")) == [435]
 
 
-def main() -> None:
+def enter() -> None:
+    """Returns only in the private network."""
     packages = []
     if balancer.TOP not in os.environ:
         if reason := (postfix_server.missing() or dovecot_server.missing()
@@ -330,7 +331,8 @@ def main() -> None:
     interop.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
                 "ec_paramgen_curve:P-256", "-nodes", "-keyout", KEY, "-subj",
                 "/CN=mail.example.org", "-out", CERTIFICATE)
+
+
+if __name__ == "__main__":
+    enter()
     test.run()
-
-
-main()
