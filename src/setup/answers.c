@@ -62,6 +62,7 @@ static const struct service {
 	{ "listen.lmtp", "24", "", POSTFIX_SOCKET("murder-lmtp") },
 	{ "listen.auth", "12345", " tls", POSTFIX_SOCKET("murder-auth") },
 	{ "listen.socketmap", "12346", " tls", POSTFIX_SOCKET("murder-map") },
+	{ "listen.policy", "12340", " tls", POSTFIX_SOCKET("murder-policy") },
 	{ "listen.monitor", "8080", "", NULL },
 };
 
@@ -74,7 +75,8 @@ static void draft_mta(const struct answers *answers, struct draft *draft)
 		draft_add_words(draft, "mta.trusted_networks",
 				slice_str(answers->mtas));
 		draft_comment(draft, "mta.trusted_networks",
-			      "Who may use listen.auth and listen.socketmap.");
+			      "Who may use listen.auth, listen.socketmap and "
+			      "listen.policy.");
 	}
 	for (size_t i = 0; i < ARRAY_LEN(services); i++) {
 		const struct service *service = &services[i];
