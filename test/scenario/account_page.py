@@ -4,6 +4,7 @@
 import itertools
 import json
 import tempfile
+from pathlib import Path
 
 import cluster
 import murder
@@ -111,6 +112,35 @@ def a_password_of_ldap_is_not_changed():
         page.call("app-password-add", 403, label="other", protocols="imap",
                   password=PASSWORD % "ann")
         ldap.remove("ann")
+        Page(node).call("overview", 401, **page.login)
+
+
+@test
+def a_passwd_file_keeps_its_password_and_a_full_domain_restores_nothing():
+    def write(fields):
+        new = path.with_suffix(".new")
+        new.write_text(f"{JANE}:{{PLAIN}}{PASSWORD % JANE}::::::{fields}\n")
+        new.replace(path)
+
+    node = new_node('passwd_file.path = "USERS";')
+    path = Path(node.folder, "users")
+    configure(node, "USERS", str(path))
+    write("")
+    with node:
+        page = Page(node, JANE)
+        page.call("password", 409, password=PASSWORD % JANE, new_password=NEW)
+        app = page.call("app-password-add", label="phone", protocols="imap",
+                        password=PASSWORD % JANE)["password"]
+        assert login(node, JANE, app) == "OK"
+
+        delete_mail(node, JANE).append("INBOX", murder.message(1, 2000))
+        node.ctl("quota", "domain", "example.org", "1K")
+        assert send(node, letter(2))[0].startswith("452")
+        page.call("restore-folder", 507,
+                  id=page.call("deleted")["folders"][0]["id"])
+
+        write("nologin")
+        until(lambda: login(node, JANE, app) == WRONG)
         Page(node).call("overview", 401, **page.login)
 
 

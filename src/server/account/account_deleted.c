@@ -4,7 +4,9 @@
  */
 #include <inttypes.h>
 
+#include "cluster/directory/quota_roots/quota_roots.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/user_names.h"
 #include "server/account/account_call.h"
 #include "server/backup/fields.h"
 
@@ -198,12 +200,17 @@ static bool fits(const json_t *user, const char *used, const char *limit,
 	       field_number(user, used) + more <= field_number(user, limit);
 }
 
-static enum err check_name(struct flow *flow, struct store_txn *txn)
+static enum err check_place(struct flow *flow, struct store_txn *txn)
 {
 	const struct account_call *call = flow->owner;
 	struct slice name = slice_str(field_string(call->chosen, "name"));
+	struct slice domain = names_domain(name);
 	struct directory_mailbox mailbox;
 
+	if (domain.len == 0)
+		domain = user_names_default_domain(flow->node->settings);
+	if (domain_quota_refuses(txn, domain))
+		return ERR_OVERQUOTA;
 	return directory_mailbox_find(txn, name, &mailbox) ? ERR_EXISTS
 							   : ERR_NONE;
 }
@@ -214,18 +221,20 @@ static struct flow_next undelete(struct flow *flow)
 	const json_t *folder = call->chosen;
 	const char *name = field_string(folder, "folder");
 	const json_t *user = call->answer;
+	enum err err = flow_read(flow, 0, check_place);
 	json_t *args;
 
-	if (!json_object_get(folder, "octets") ||
+	if (err == ERR_UNAVAILABLE || !json_object_get(folder, "octets") ||
 	    !json_is_integer(json_object_get(user, "bytes")))
 		return flow_end(flow, ERR_UNAVAILABLE);
-	if (!fits(user, "bytes", "limit_bytes",
+	if (err == ERR_OVERQUOTA ||
+	    !fits(user, "bytes", "limit_bytes",
 		  field_number(folder, "octets")) ||
 	    !fits(user, "messages", "limit_messages",
 		  field_number(folder, "messages")))
 		return account_refuse(flow, 507, NO_ROOM);
 	args = json_pack("{s:o}", "id", id_text(call));
-	if (flow_read(flow, 0, check_name) == ERR_EXISTS) {
+	if (err == ERR_EXISTS) {
 		json_object_set_new(args, "to",
 				    json_sprintf("%s (restored %" PRIu64 ")",
 						 name,
