@@ -13,7 +13,7 @@ from interop import murder
 
 import databases  # of the benchmarks
 import source_site  # of the scenarios
-from pam import LATER, login
+from pam import LATER, WRONG, login
 from source_site import configure
 from troubles import await_trouble
 
@@ -79,6 +79,9 @@ def mariadb():
         source_site.check_database(node, db)
         check_connections(node, db, server, "socket")
         check_failures(node, db, server, "SLEEP")
+        db.run("ALTER TABLE account CONVERT TO CHARACTER SET latin1")
+        assert login(node, "иван@example.org") == WRONG
+        assert login(node, db.add("latin")) == "OK"
         db.run("CREATE PROCEDURE find(name TEXT) "
                "SELECT password FROM account WHERE email = name")
         configure(node, db.settings(password_query='CALL find("%u")'))

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import murder
 import source_site
+from ldap_server import Directory
 from mta_client import Auth, Socketmap
 from murder import PASSWORD
 from pam import LATER, WRONG, login
@@ -42,6 +43,35 @@ def the_mta_and_own_accounts_work_beside_sql():
     assert login(node, own) == WRONG
     db.set(own, "active = 0")
     assert login(node, own, "its own") == "OK" and deliver(node, own) == 250
+
+
+@test
+def an_application_password_follows_the_source():
+    configure(node, db.settings())
+    user = db.add("phone")
+    assert login(node, user) == "OK"
+    secret = node.ctl("app-password", "add", user, "phone")["password"]
+    for change in ("active = 0", "nologin = 'y'", "imapsecured = 0"):
+        client = session(node, user, secret)
+        db.set(user, change)
+        assert login(node, user, secret) == WRONG
+        assert client.response().startswith("* BYE")
+        db.set(user, "active = 1, nologin = NULL")
+
+
+@test
+def a_session_ends_when_ldap_disables_its_user():
+    with Directory() as ldap:
+        configure(node, ldap.preset() + db.settings())
+        entry = ldap.entries[ldap.person("lou")]
+        ldap.person("max")
+        leaving, *staying = (session(node, name)
+                             for name in ("lou", "max", db.add("beside")))
+        entry["useraccountcontrol"] = ["514"]
+        assert leaving.response().startswith("* BYE")
+        for client in staying:
+            client.ok("NOOP")
+        configure(node, "")
 
 
 @test
@@ -144,6 +174,8 @@ def a_passwd_file_is_followed():
     assert login(node, "ben", "two") == "OK"
     assert client.response().startswith("* BYE")
     assert deliver(node, "ann") == 550
+    path.write_text("")
+    assert deliver(node, "ben") == 451
     path.unlink()
     assert login(node, "ben", "two") == LATER and deliver(node, "ben") == 451
     assert str(path) in await_trouble(node, "passwd_file")["problem"]
@@ -163,7 +195,7 @@ class Panel(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         user = self.server.users.get(urllib.parse.unquote(self.path[1:]))
-        self.reply(404 if user is None else 200, user)
+        self.reply(404 if user is None else 200, user or {})
 
     def do_POST(self):
         asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -201,7 +233,8 @@ def http_finds_users_at_the_server_that_answers():
         assert "STORAGE 0 4" in client.text("GETQUOTAROOT INBOX")
         assert deliver(node, user) == 250 and deliver(node, "a@web.test") == 550
         assert dead in await_trouble(node, "http_lookup")["problem"]
-        for server.fixed in ((500, {}), (200, "a page"), (302, {})):
+        for server.fixed in ((500, {}), (200, "a page"), (302, {}),
+                             (404, "a page")):
             assert login(node, user, "one") == LATER
             assert deliver(node, user) == 451
         client.ok("NOOP")

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "io/pool.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/source_settings.h"
 #include "node/core/sso_settings.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
@@ -310,6 +311,15 @@ static struct flow_next verify_credential(struct flow *flow)
 	return flow_go(flow, JUDGE);
 }
 
+/* SQL has no row for a disabled user, so a mapped principal needs one too. */
+static bool needs_no_source(const struct check *check)
+{
+	return check->has_password ||
+	       (check->external.ticket.is_mapped &&
+		(check->request.login->role == LOGIN_ROLE_SERVER ||
+		 !source_settings_find_users(node_of(check)->settings)));
+}
+
 static struct flow_next verify(struct flow *flow)
 {
 	struct check *check = flow->owner;
@@ -321,8 +331,7 @@ static struct flow_next verify(struct flow *flow)
 	if (check->by_credential)
 		return verify_credential(flow);
 	if (must_ask(check)) {
-		check->external.is_optional =
-			check->has_password || check->external.ticket.is_mapped;
+		check->external.is_optional = needs_no_source(check);
 		return login_external_ask(&check->external,
 					  buf_slice(&check->actor),
 					  credentials->password, RELOAD);
