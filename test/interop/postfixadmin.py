@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""A PostfixAdmin site moves from Dovecot to three nodes by docs/postfixadmin.md.
+"""A PostfixAdmin site moves to three nodes by docs/postfixadmin.md.
 
-MariaDB, PostfixAdmin, Dovecot, Postfix, HAProxy and Roundcube are Debian's, in
-the private network of postfix.py. The SQL file is that of PostfixAdmin's manual.
+MariaDB, PostfixAdmin, Dovecot, Postfix, HAProxy, Roundcube and rspamd are
+Debian's, in the private network of postfix.py. The SQL file is that of
+PostfixAdmin's manual.
 """
 
 import contextlib
@@ -21,12 +22,14 @@ import dovecot_server
 import interop
 import postfix
 import postfix_server
+import rspamd_server
 from interop import murder
 from murder import PASSWORD, ok
 from postfix_server import peers
 
 import databases  # of the benchmarks
-from polling import until  # of the scenarios
+from event_endpoint import await_queues  # of the scenarios
+from polling import until
 
 test = murder.Tests()
 PAGE = Path(murder.ROOT, "docs/postfixadmin.md").read_text()
@@ -59,6 +62,13 @@ $config['password_algorithm'] = 'md5-crypt';
 $config['password_db_dsn'] = 'mysql://mail:{databases.PASSWORD}@127.0.0.1/mail';
 $config['password_query'] = 'UPDATE mailbox SET password=%P WHERE username=%u';
 """
+JUNK = r"""
+namespace inbox {
+  mailbox Junk {
+    auto = subscribe
+    special_use = \Junk
+  }
+}"""
 TABLES = {
     "virtual_mailbox_domains": "domain FROM domain WHERE domain",
     "virtual_mailbox_maps": "maildir FROM mailbox WHERE username",
@@ -113,7 +123,7 @@ class Dovecot(databases.DovecotWithMySQL, dovecot_server.Dovecot):
 
 
 def converted(old):
-    """The listeners come from docs/postfix.md, and the certificate with them."""
+    """The listeners and the certificate are those of postfix.py."""
     text = interop.run(
         murder.BUILD + "/murderctl", "import-config", "-",
         old.folder / "dovecot-sql.conf.ext",
@@ -221,10 +231,21 @@ def move(db, old, nodes, mta):
     return client
 
 
-def use(nodes, mta, user):
+def report_spam(node, rspamd, user):
+    learned = rspamd.learned()
+    words = " ".join(f"offer{learned}x{number}" for number in range(40))
+    client = session(node, user)
+    ok(client.append("INBOX", None, None, murder.message(0) + words.encode()))
+    ok(client.select())
+    ok(client.uid("MOVE", "*", "Junk"))
+    until(lambda: rspamd.learned() == learned + 1, "rspamd", interval=0.5)
+
+
+def use(nodes, mta, rspamd, user):
     add_mailbox(user)
     send(mta, user)
     assert [node.count(user) for node in nodes] == [1] * len(nodes)
+    report_spam(nodes[0], rspamd, user)
     change_password(user, "changed-in-Roundcube")
     for node in nodes:
         assert not session(node, user)
@@ -247,28 +268,31 @@ def the_site_moves_and_survives_the_death_of_a_node():
         add_mailbox(JANE)
         add_mailbox("idle@example.org")
         before = contents(db)
-        with Dovecot() as old:
+        with Dovecot(JUNK) as old, rspamd_server.Rspamd() as rspamd:
             with old.imap(JANE) as client:
                 ok(client.append("INBOX", None, None, murder.message(0)))
             Path("/etc/murder/sql.password").write_text(databases.PASSWORD)
             nodes = postfix.Cluster(3)
             for node in nodes.nodes:
                 with open(node.config, "a") as config:
-                    config.write(converted(old) + 'sources.recheck = "1s";')
+                    config.write(converted(old) + rspamd.settings()
+                                 + 'sources.recheck = "1s";')
             with nodes, running_mta() as mta, running_roundcube():
                 client = move(db, old, nodes, mta)
                 assert contents(db) == before
-                use(nodes.nodes, mta, "kim@example.org")
+                await_queues(nodes[0], rspamd=12)
+                use(nodes.nodes, mta, rspamd, "kim@example.org")
                 nodes[0].kill()
                 until(lambda: "auth/n1 is DOWN" in mta.haproxy_log.read_text())
-                use(nodes.nodes[1:], mta, "lee@example.org")
+                use(nodes.nodes[1:], mta, rspamd, "lee@example.org")
                 panel("mailbox", "update", JANE, "--active", "0")
                 assert client.readline().startswith(b"* BYE")
                 assert not session(nodes[1], JANE)
 
 
 if balancer.TOP not in os.environ and not dovecot_server.missing():
-    for program in ("dovecot-mysql", "mariadb", "postfixadmin", "roundcube"):
+    for program in ("dovecot-mysql", "mariadb", "postfixadmin", "roundcube",
+                    "rspamd"):
         peers.unpacked(program)
 postfix.enter()
 test.run()
