@@ -83,17 +83,25 @@ static void run_library(struct slice head, struct parse *parse)
 		.on_header_value = on_value,
 		.on_headers_complete = on_head_end,
 	};
-	const char *text = (const char *)head.data;
+	/* Older libraries refuse the method QUERY, so they see a POST. */
+	bool is_query = slice_eq(parse->request->method, SLICE_LIT("QUERY"));
+	struct slice rest = slice_from(head, is_query ? strlen("QUERY") : 0);
+	const char *text = (const char *)rest.data;
 	library_parser parser;
 
 #ifdef HTTP_USE_LLHTTP
 	llhttp_init(&parser, HTTP_REQUEST, &settings);
 	parser.data = parse;
-	(void)llhttp_execute(&parser, text, head.len);
+	if (is_query)
+		(void)llhttp_execute(&parser, "POST", strlen("POST"));
+	(void)llhttp_execute(&parser, text, rest.len);
 #else
 	http_parser_init(&parser, HTTP_REQUEST);
 	parser.data = parse;
-	(void)http_parser_execute(&parser, &settings, text, head.len);
+	if (is_query)
+		(void)http_parser_execute(&parser, &settings, "POST",
+					  strlen("POST"));
+	(void)http_parser_execute(&parser, &settings, text, rest.len);
 #endif
 }
 

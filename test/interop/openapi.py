@@ -15,9 +15,13 @@ VENV = Path(murder.ROOT, "build-peers", "schemathesis")
 
 # A schema cannot say which strings are valid names, hashes or Sieve scripts.
 # The API refuses those with 422, and with 400 only what breaks the schema.
+# Schemathesis does not count 413 and 414 as refusals by itself.
 CONFIG = """
 [checks.positive_data_acceptance]
 expected-statuses = ["2xx", "403", "404", "409", "422"]
+
+[checks.negative_data_rejection]
+expected-statuses = ["400", "401", "403", "404", "405", "413", "414", "415", "422"]
 """
 
 # Random names would rarely get past the check of the domain.
@@ -48,7 +52,7 @@ def schemathesis(config, token_options, *options):
             "--header", "Authorization: Bearer " + api.token, "--checks", "all",
             "--max-examples", "15", "--generation-deterministic", "--no-shrink",
             "--suppress-health-check", "too_slow", "--request-timeout", "120",
-            *options, cwd=node.folder, timeout=900).decode()[-1500:])
+            "--warnings", "off", *options, cwd=node.folder, timeout=900).decode()[-1500:])
         session.shutdown()
         node.verify()
 

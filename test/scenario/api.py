@@ -128,7 +128,7 @@ def a_domain_manages_itself():
 def changes_take_effect():
     path = "/users/ann@a.test"
     add_user("ann@a.test")
-    A.ok("PATCH", path, {"limit_bytes": 12345, "limit_messages": 7})
+    A.ok("PATCH", path, {"limit_bytes": 12345.0, "limit_messages": 7})
     A.ok("PATCH", path, {"limit_messages": "none", "login": False})
     user = A.ok("GET", "/users/ANN@A.test")
     assert (user["limit_bytes"], user["limit_messages"], user["no_login"],
@@ -229,6 +229,8 @@ def errors_name_their_cause():
             (404, "ghost", "GET", "/users/ghost"),
             (404, "unknown path", "DELETE", "/aliases/x/users/"),
             (405, "method", "PUT", "/users"),
+            (405, "method", "QUERY", "/users"),
+            (400, "integer", "PATCH", user, {"limit_bytes": 1.5}),
             (409, "exists", "POST", "/users", {"name": LEE, "password": "x"}),
             (413, "larger", "PATCH", user, b"", {"Content-Length": "9999999"}),
             (415, "json", "PATCH", user, b"x", {"Content-Type": "text/plain"}),

@@ -186,12 +186,50 @@ static json_t *reference(const char *kind, const char *name)
 			 json_sprintf("#/components/%s/%s", kind, name));
 }
 
+/* The first field of the body names the new object. */
+static json_t *link_to(const struct api_route *from, const struct api_route *to)
+{
+	struct api_inputs inputs = api_route_inputs(to);
+	json_t *values = json_object();
+	const char *name = NULL;
+
+	for (size_t i = 0;
+	     i < inputs.count && inputs.at[i].where == API_IN_PATH; i++) {
+		name = inputs.at[i].field->name;
+		json_object_set_new(values, name,
+				    json_sprintf("$request.path.%s", name));
+	}
+	json_object_set_new(values, name,
+			    json_sprintf("$request.body#/%s", from->in->name));
+	return json_pack("{s:s, s:o}", "operationId", to->id, "parameters",
+			 values);
+}
+
+/* From POST /users to the operations of /users/{user}. */
+static json_t *links(const struct api_route *from)
+{
+	json_t *all = json_object();
+
+	for (const struct api_route *to = api_routes; to->id; to++) {
+		const char *last = strrchr(to->path, '/');
+		struct slice parent =
+			slice_of(to->path, (size_t)(last - to->path));
+
+		if (last[1] == '{' && slice_eq(parent, slice_str(from->path)))
+			json_object_set_new(all, to->id, link_to(from, to));
+	}
+	return all;
+}
+
 static json_t *responses(const struct api_route *route)
 {
 	json_t *all =
 		json_pack("{s:o}", route->flags & API_CREATES ? "201" : "200",
 			  response("Success.", result_schema(route)));
 
+	if (route->flags & API_CREATES)
+		json_object_set_new(json_object_get(all, "201"), "links",
+				    links(route));
 	for (size_t i = 0; i < ARRAY_LEN(errors); i++)
 		json_object_set_new(all, errors[i].status,
 				    reference("responses", errors[i].status));

@@ -174,20 +174,24 @@ static json_t *take_text(struct parser *p, const struct api_field *field,
 	return value;
 }
 
+/* As in JSON Schema, 5.0 and 5e9 are integers. */
 static json_t *take_number(struct parser *p, const struct api_field *field,
 			   json_t *value)
 {
-	json_int_t number = json_integer_value(value);
+	double number = json_number_value(value);
+	uint64_t max = api_field_max(field);
 	int min = field->flags & API_EMPTY ? 0 : 1;
 
 	if (field->choices && json_is_string(value))
 		return take_text(p, field, value);
-	if (!json_is_integer(value))
-		refuse(p, ERR_SYNTAX, "\"%s\" must be an integer", field->name);
-	else if (number < min || (uint64_t)number > api_field_max(field))
+	if (json_is_number(value) && (number < min || number > (double)max))
 		refuse(p, ERR_INVALID, "\"%s\" must be from %d to %" PRIu64,
-		       field->name, min, api_field_max(field));
-	return json_sprintf("%" JSON_INTEGER_FORMAT "%s", number,
+		       field->name, min, max);
+	else if (!json_is_number(value) || (double)(uint64_t)number < number)
+		refuse(p, ERR_SYNTAX, "\"%s\" must be an integer", field->name);
+	if (p->err)
+		return NULL;
+	return json_sprintf("%" PRIu64 "%s", (uint64_t)number,
 			    field->type == API_QUOTA_BYTES ? "B" : "");
 }
 
