@@ -162,6 +162,10 @@ These commands need no running daemon.
 *metadata list*
 	List the server's shared entries with their values.
 
+*dns* _domain_
+	Print the SRV and CNAME records by which mail clients find the servers of
+	_domain_, as lines of a zone file. They follow this node's *autoconfig.servers*.
+
 *api-token create* _name_ [*--domain* _domain_] [*--read-only*]
 	Print a new Bearer token for the REST API on *listen.api* and *listen.apis*.
 	Only its hash is stored, so it cannot be shown again. _name_ has up to 48

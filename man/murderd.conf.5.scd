@@ -210,6 +210,19 @@ MUPDATE on "\*:3905".
 
 # MONITORING
 
+*autoconfig.servers*
+	The servers that *listen.dav* and *listen.davs* name to Thunderbird, Outlook and
+	Apple's devices: up to 8 URLs such as "imaps://mail.example.org", the preferred
+	ones first. A port is optional. The schemes are _imaps_, _imap_, _pop3s_,
+	_pop3_, _submissions_, _submission_, _sieve_ and _https_. IMAP and submission
+	are required. Default: none, which turns this off.
+
+*autoconfig.name*
+	The provider's name, which clients show. Default: the domain of the address.
+
+*autoconfig.login*
+	What clients log in with: "address" or "local_part". Default: "address".
+
 *monitor.metrics_networks*
 	The addresses or networks that may read */metrics* without a login:
 	\["10.0.0.5"]. Default: none.

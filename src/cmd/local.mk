@@ -70,6 +70,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/privileges.c \
 	src/cmd/privileges.h \
 	src/cmd/api/ctl_api_token.c \
+	src/cmd/api/ctl_dns.c \
 	src/cmd/upgrade/ctl_upgrade.c \
 	src/cmd/index/ctl_index.c \
 	src/cmd/events/ctl_events.c \

@@ -48,4 +48,5 @@ include $(srcdir)/src/server/users/local.mk
 include $(srcdir)/src/server/account/local.mk
 include $(srcdir)/src/server/monitor/local.mk
 include $(srcdir)/src/server/api/local.mk
+include $(srcdir)/src/server/autoconfig/local.mk
 include $(srcdir)/src/server/daemon/local.mk

@@ -51,6 +51,13 @@ test_fuzz_fuzz_api_request_SOURCES = test/fuzz/fuzz_api_request.c
 test_fuzz_fuzz_api_request_LDADD = $(MURDER_LIBS)
 test_fuzz_fuzz_api_request_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+# the setup of mail clients
+
+fuzz_programs += test/fuzz/fuzz_autoconfig
+test_fuzz_fuzz_autoconfig_SOURCES = test/fuzz/fuzz_autoconfig.c
+test_fuzz_fuzz_autoconfig_LDADD = $(MURDER_LIBS)
+test_fuzz_fuzz_autoconfig_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # backups
 
 fuzz_programs += test/fuzz/fuzz_backup

@@ -19,6 +19,7 @@
 #include "io/addr.h"
 #include "io/network.h"
 #include "io/tls.h"
+#include "node/core/autoconfig_settings.h"
 #include "node/core/expire_settings.h"
 #include "node/core/new_folders.h"
 #include "node/core/special_use.h"
@@ -154,6 +155,7 @@ void settings_fini(struct settings *settings)
 	mem_free(settings->lmtp_domains.at);
 	login_settings_fini(settings);
 	sieve_settings_fini(settings);
+	autoconfig_settings_fini(settings);
 	event_settings_fini(settings);
 	mem_free(settings->default_domain);
 	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++) {
@@ -495,6 +497,7 @@ void settings_check(const struct settings *settings,
 		fault(arg, "hostname", "contains a control character");
 	check_cluster(settings, fault, arg);
 	check_proxies(settings, fault, arg);
+	autoconfig_settings_check(settings, fault, arg);
 	check_master(settings, is_master, fault, arg);
 	check_domains(settings, fault, arg);
 	check_account_page(settings, fault, arg);

@@ -4,11 +4,13 @@
 #include "server/daemon/dav_sites.h"
 
 #include "server/account/account_site.h"
+#include "server/autoconfig/autoconfig.h"
 #include "server/conn/server.h"
 #include "server/dav/dav_link.h"
 
 static const struct dav_site sites[] = {
 	{ account_site_has, account_site_serve },
+	{ autoconfig_has, autoconfig_serve },
 	{ NULL, NULL },
 };
 

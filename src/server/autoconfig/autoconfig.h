@@ -1,0 +1,23 @@
+/*
+ * The paths on the DAV listeners from which mail clients configure themselves
+ * (docs/autoconfig.md). They need no login, so an answer depends only on the
+ * settings and the request, and never on whether a user exists.
+ */
+#ifndef SERVER_AUTOCONFIG_H
+#define SERVER_AUTOCONFIG_H
+
+#include "http/response.h"
+
+struct dav_site_request;
+struct settings;
+
+/* A struct dav_site. */
+bool autoconfig_has(const struct settings *settings, struct slice path);
+void autoconfig_serve(struct dav_site_request *request);
+
+/* The response, whose body is appended to `out`, which is empty. No I/O. */
+struct http_response autoconfig_answer(const struct settings *settings,
+				       const struct http_request *request,
+				       struct slice body, struct buf *out);
+
+#endif
