@@ -1026,6 +1026,17 @@ These commands are refused for a user on a foreign backend.
 *sieve delete* _user_ _script_
 	Delete a script that is not active.
 
+*sieve attach* _user_ *before*|*after* _file_ [*--force*]
+	Store a script that runs before or after the user's active one, and that the
+	user can neither see nor change. *sieve list* shows it in parentheses, and as
+	_attached_ in JSON. *--force* is as in *sieve put*. Needs feature level 16.
+
+*sieve attached* _user_ *before*|*after*
+	Print such a script.
+
+*sieve detach* _user_ *before*|*after*
+	Delete such a script.
+
 *sieve test* _user_ _message_ [*--script* _file_] [*--from* _address_] [*--to* _address_]
 	Run the site's scripts and the user's active one, or _file_, on the first
 	500 KiB of the file _message_, and print the actions. Nothing is stored or

@@ -851,6 +851,16 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 *sieve.after*
 	The same for scripts that run after each user's. Default: none.
 
+*sieve.user_before*
+	A file for each user that runs directly before the user's script, as
+	in "/var/vmail/%d/%n/before.sieve". %u is the user's name, %n its local part
+	and %d its domain. The file is read at each delivery and need not exist; if it
+	cannot be read, the mail is deferred. A script from *murderctl sieve attach*
+	takes its place. Default: none.
+
+*sieve.user_after*
+	The same, directly after the user's script. Default: none.
+
 *sieve.global_directory*
 	The directory in which *include :global* finds _name.sieve_. Default: none.
 

@@ -26,6 +26,8 @@ static void default_relay(struct draft *draft, bool has_sieve)
 	if (draft_find(draft, "smtp.relay") ||
 	    !(has_sieve || draft_find(draft, "listen.sieve") ||
 	      draft_find(draft, "sieve.before") ||
+	      draft_find(draft, "sieve.user_before") ||
+	      draft_find(draft, "sieve.user_after") ||
 	      draft_find(draft, "sieve.default_script") ||
 	      draft_find(draft, "sieve.after")))
 		return;
@@ -49,22 +51,64 @@ static void convert_postmaster(const struct conf_entry *section,
 
 /* ---- Dovecot ---- */
 
+#define WHY_ORDER                                                        \
+	"a user's before and after scripts run next to the user's own, " \
+	"inside those of the site, so the order changes"
+
+/* A before or after script that differs from user to user. */
+static void add_user_script(struct conf_entry *entry, struct slice path,
+			    struct draft *draft, bool is_before)
+{
+	const char *to = is_before ? "sieve.user_before" : "sieve.user_after";
+
+	if (!slice_has_prefix(path, SLICE_LIT("/")) &&
+	    !slice_has_prefix(path, SLICE_LIT("~")) &&
+	    !slice_has_prefix(path, SLICE_LIT("%"))) {
+		entry->reason =
+			"scripts are not read from a dict or LDAP; copy them "
+			"with `murderctl sieve attach`, as docs/sieve.md shows";
+	} else if (!slice_has_prefix(path, SLICE_LIT("/")) ||
+		   !slice_has_suffix(path, SLICE_LIT(".sieve")) ||
+		   draft_find(draft, to)) {
+		entry->reason =
+			"set sieve.user_before or sieve.user_after to one "
+			"file, such as /var/vmail/%d/%n/before.sieve, or use "
+			"`murderctl sieve attach`";
+	} else {
+		entry->mapped = true;
+		if (!is_before && draft_find(draft, "sieve.after"))
+			entry->reason = WHY_ORDER;
+		draft_set(draft, to, path);
+		draft_step(draft,
+			   "Let murderd read the files of %s on every node "
+			   "that takes LMTP.",
+			   to);
+	}
+}
+
 /* "file:/etc/sieve/spam.sieve;bindir=/tmp" is a path with options. */
 static void add_scripts(struct conf_entry *entry, struct draft *draft,
 			const char *to)
 {
 	struct slice rest = slice_str(entry->value);
 	struct slice path = slice_cut(&rest, ';');
+	bool is_before = strcmp(to, "sieve.before") == 0;
 
 	if (slice_has_prefix(path, SLICE_LIT("file:")))
 		path = slice_from(path, strlen("file:"));
 	if (!slice_has_prefix(path, SLICE_LIT("/")) ||
 	    slice_find(path, '%') < path.len) {
-		entry->reason = "the site's scripts must be files that are the "
+		if (is_before || strcmp(to, "sieve.after") == 0)
+			add_user_script(entry, path, draft, is_before);
+		else
+			entry->reason =
+				"the site's scripts must be files that are the "
 				"same for all users";
 		return;
 	}
 	entry->mapped = true;
+	if (is_before && draft_find(draft, "sieve.user_before"))
+		entry->reason = WHY_ORDER;
 	if (conf_is_one_of(slice_str(to),
 			   "sieve.global_directory sieve.default_script"))
 		draft_set(draft, to, path);

@@ -19,7 +19,8 @@ KIM = "kim@a.test"
 LEE = "lee@a.test"
 BOB = "bob@b.test"
 VARIABLES = {"user": KIM, "member": KIM, "alias": "info@a.test",
-             "group": "staff@a.test", "domain": "a.test", "script": "a/b é"}
+             "group": "staff@a.test", "domain": "a.test", "script": "a/b é",
+             "place": "before"}
 
 # Each operation, with its body and other variables. They succeed in this order.
 SAMPLES = [
@@ -40,6 +41,9 @@ SAMPLES = [
     ("getActiveScript",),
     ("deactivateScript",),
     ("deleteScript",),
+    ("attachScript", {"text": "keep;"}),
+    ("getAttachedScript",),
+    ("detachScript",),
     ("listQuotas",),
     ("updateDefaultQuota", {"limit_messages": "none"}),
     ("getDefaultQuota",),

@@ -17,6 +17,7 @@
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/owned/scripts.h"
 #include "cluster/directory/xref/xref.h"
 
 /* ---- UIDVALIDITY (F7) ---- */
@@ -414,6 +415,9 @@ static enum err check(struct replica_fsm *replica,
 	if (atomic_load(&fsm->level) < DIRECTORY_LEVEL_WIDE_FOREIGN &&
 	    foreign_command_is_wide(command->kind, command->body))
 		return ERR_LIMIT;
+	if (atomic_load(&fsm->level) < DIRECTORY_LEVEL_ATTACHED &&
+	    script_command_is_attached(command->kind, command->body))
+		return ERR_VERSION;
 	return directory_command_check(command->kind, command->version,
 				       command->body);
 }

@@ -15,7 +15,7 @@ enum err describe_script_put(struct slice body, struct arena *arena unused_arg,
 	if (err)
 		return err;
 	json_text(out, "name", command.owner.name);
-	json_text(out, "script", command.name);
+	json_text(out, command.attached ? "place" : "script", command.name);
 	json_number(out, "size", command.text.len);
 	return ERR_NONE;
 }
@@ -29,7 +29,7 @@ enum err describe_script_delete(struct slice body,
 	if (err)
 		return err;
 	json_text(out, "name", command.owner.name);
-	json_text(out, "script", command.name);
+	json_text(out, command.attached ? "place" : "script", command.name);
 	return ERR_NONE;
 }
 

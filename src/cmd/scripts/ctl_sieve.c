@@ -119,7 +119,7 @@ enum ctl_status ctl_sieve_put(struct ctl *ctl, const struct script_upload *put,
 	json_t *result;
 
 	if (!add_text(args, "name", put->user) ||
-	    !add_text(args, "script", put->script) ||
+	    !add_text(args, put->attached ? "place" : "script", put->script) ||
 	    !add_text(args, "activate", put->activate) ||
 	    !add_text(args, "force", put->force) ||
 	    (put->path && !add_script(args, put->path))) {
@@ -129,7 +129,8 @@ enum ctl_status ctl_sieve_put(struct ctl *ctl, const struct script_upload *put,
 	if (!put->path)
 		set_base64(args, "text",
 			   slice_first(put->text, SCRIPT_FILE_MAX));
-	status = ctl_call(ctl, "sieve.put", args, &result);
+	status = ctl_call(ctl, put->attached ? "sieve.attach" : "sieve.put",
+			  args, &result);
 	if (status == CTL_DONE && !ctl->json && *ctl_text(result, "warning")) {
 		fputs("murderctl: warning: ", stderr);
 		ctl_printable_put(slice_str(ctl_text(result, "warning")),
@@ -140,7 +141,8 @@ enum ctl_status ctl_sieve_put(struct ctl *ctl, const struct script_upload *put,
 		json_array_append_new(
 			stored,
 			json_pack("{s:s, s:b, s:O*}", "name", put->script,
-				  "active", put->activate != NULL, "warning",
+				  "active", put->activate || put->attached,
+				  "warning",
 				  json_object_get(result, "warning")));
 	json_decref(result);
 	return status;
@@ -154,7 +156,8 @@ enum ctl_status ctl_run_sieve_put(struct ctl *ctl,
 		.script = line->args[1],
 		.path = line->args[2],
 		.activate = line->options[OPT_SIEVE_ACTIVATE],
-		.force = line->options[OPT_SIEVE_FORCE]
+		.force = line->options[OPT_SIEVE_FORCE],
+		.attached = strcmp(line->command->name, "sieve.attach") == 0,
 	};
 	json_t *stored = json_array();
 	enum ctl_status status = ctl_sieve_put(ctl, &put, stored);
@@ -266,9 +269,14 @@ void ctl_print_script(const json_t *result)
 void ctl_print_scripts(const json_t *result)
 {
 	const json_t *scripts = json_object_get(result, "scripts");
+	const json_t *attached = json_object_get(result, "attached");
 
-	if (json_array_size(scripts) == 0)
+	if (json_array_size(scripts) + json_array_size(attached) == 0)
 		puts("no scripts");
+	for (size_t i = 0; i < json_array_size(attached); i++)
+		printf("active  %6" PRIu64 " bytes  (%s)\n",
+		       ctl_number(json_array_get(attached, i), "bytes"),
+		       ctl_text(json_array_get(attached, i), "name"));
 	for (size_t i = 0; i < json_array_size(scripts); i++) {
 		const json_t *script = json_array_get(scripts, i);
 

@@ -13,6 +13,7 @@ struct script_upload {
 	struct slice text;
 	const char *activate; /* "yes" or NULL */
 	const char *force;    /* likewise */
+	bool attached;        /* `script` is "before" or "after" */
 };
 
 /* Appends {"name", "active", "warning"} to `stored`. Failures are printed. */

@@ -46,4 +46,6 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/usage_read.c \
 	src/node/core/usage_read.h \
 	src/node/core/sso_settings.c src/node/core/sso_settings.h \
+	src/node/core/user_path.c \
+	src/node/core/user_path.h \
 	src/node/core/user_names.c src/node/core/user_names.h

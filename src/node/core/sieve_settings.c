@@ -7,6 +7,7 @@
 #include "cluster/directory/backends.h"
 #include "io/addr.h"
 #include "node/core/settings.h"
+#include "node/core/user_path.h"
 
 void sieve_settings_init(struct settings *settings)
 {
@@ -37,6 +38,8 @@ void sieve_settings_fini(struct settings *settings)
 	texts_fini(&settings->sieve.protected_headers);
 	scanner_fini(&settings->sieve.spam);
 	scanner_fini(&settings->sieve.virus);
+	mem_free(settings->sieve.user_before);
+	mem_free(settings->sieve.user_after);
 	mem_free(settings->sieve.default_script);
 	mem_free(settings->sieve.redirect_sender);
 	mem_free(settings->sieve.vacation_sender);
@@ -69,6 +72,18 @@ static void check_paths(const char *key, const struct settings_texts *paths,
 	for (unsigned i = 0; i < paths->count; i++)
 		if (paths->at[i][0] != '/')
 			fault(arg, key, "needs absolute paths");
+}
+
+static void check_user_path(const char *key, const char *pattern,
+			    settings_fault *fault, void *arg)
+{
+	struct buf path = { 0 };
+
+	if (pattern && !user_path(pattern, SLICE_LIT("user@domain"), &path))
+		fault(arg, key,
+		      "needs an absolute path with %u, %n or %d, and without "
+		      "other variables, \".\" or \"..\"");
+	buf_fini(&path);
 }
 
 static bool is_address(const char *text)
@@ -110,6 +125,10 @@ void sieve_settings_check(const struct settings *settings,
 
 	check_paths("sieve.before", &settings->sieve.before, fault, arg);
 	check_paths("sieve.after", &settings->sieve.after, fault, arg);
+	check_user_path("sieve.user_before", settings->sieve.user_before, fault,
+			arg);
+	check_user_path("sieve.user_after", settings->sieve.user_after, fault,
+			arg);
 	check_senders(&settings->sieve, fault, arg);
 	if (settings->sieve.postmaster &&
 	    !is_address(settings->sieve.postmaster))

@@ -24,6 +24,8 @@ const struct api_field api_path_fields[] = {
 	FIELD("domain", DOMAIN, 0, "The domain.", .key = "name"),
 	FIELD("member", NAME, API_ARRAY, "A user's name.", .key = "users"),
 	FIELD("script", TEXT, 0, "The script's name.", .max = SCRIPT_NAME_MAX),
+	FIELD("place", TEXT, 0, "When it runs, relative to the user's script.",
+		.choices = "before after"),
 	{ 0 },
 };
 
@@ -232,6 +234,18 @@ ROUTE("activateScript", PUT, "/users/{user}/active-script", "sieve.activate",
 
 ROUTE("deactivateScript", DELETE, "/users/{user}/active-script",
 	"sieve.deactivate", API_FOR_DOMAINS, "Leave no script active"),
+
+ROUTE("getAttachedScript", GET, "/users/{user}/attached-scripts/{place}",
+	"sieve.attached", API_FOR_DOMAINS, "Get an attached script",
+	.out = script),
+
+ROUTE("attachScript", PUT, "/users/{user}/attached-scripts/{place}",
+	"sieve.attach", API_FOR_DOMAINS,
+	"Run a script that the user can neither see nor change",
+	.in = FIELDS(SCRIPT_INPUT)),
+
+ROUTE("detachScript", DELETE, "/users/{user}/attached-scripts/{place}",
+	"sieve.detach", API_FOR_DOMAINS, "Delete an attached script"),
 
 /* ---- quotas ---- */
 

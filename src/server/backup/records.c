@@ -180,6 +180,7 @@ static const struct {
 	{ "grant", record_plan_grant },
 	{ "subscription", record_plan_subscription },
 	{ "script", record_plan_script },
+	{ "attached_script", record_plan_attached_script },
 	{ "uidls", record_plan_uidls },
 	{ "old_copy", record_plan_old_copy },
 	{ "mailbox", record_plan_mailbox },

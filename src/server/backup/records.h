@@ -148,6 +148,7 @@ bool record_find_owner(struct record_step *step, const char *key,
 		       struct script_owner *owner_r);
 
 record_plan record_plan_script;
+record_plan record_plan_attached_script;
 record_plan record_plan_uidls;
 
 /* ---- records_old_copy.c ---- */

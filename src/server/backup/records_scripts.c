@@ -21,6 +21,15 @@ void records_of_scripts(struct store_txn *txn,
 				    json_boolean(script.active));
 	}
 	directory_walk_end(&walk);
+	script_walk_attached(&walk, txn, user->id);
+	while (script_next(&walk, &script)) {
+		json_t *record =
+			record_add(records, "attached_script", script.name);
+
+		field_set_text(record, "user", user->name);
+		field_set_text(record, "text", script.text);
+	}
+	directory_walk_end(&walk);
 	for (uint32_t i = 0; uidls_find(txn, user->id, i, &part); i++) {
 		json_t *record = record_add(records, "uidls", user->name);
 
@@ -55,6 +64,20 @@ enum err record_plan_script(struct record_step *step)
 		return ERR_LIMIT; /* the restore reports it and goes on */
 	put.activate = step->overwrite && field_flag(step->record, "active") &&
 		       !script_find_active(step->txn, put.owner.id, &now);
+	return RECORD_PROPOSE(step, SCRIPT_PUT, script_put, &put);
+}
+
+/* It runs at once, so only a user who is restored whole gets it back. */
+enum err record_plan_attached_script(struct record_step *step)
+{
+	struct directory_script_put put = { .name = record_text(step, "name"),
+					    .text = record_text(step, "text"),
+					    .attached = true };
+	struct script now;
+
+	if (!step->overwrite || !record_find_owner(step, "user", &put.owner) ||
+	    script_find_attached(step->txn, put.owner.id, put.name, &now))
+		return ERR_END;
 	return RECORD_PROPOSE(step, SCRIPT_PUT, script_put, &put);
 }
 

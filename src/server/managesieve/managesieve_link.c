@@ -84,9 +84,10 @@ static enum err encode(struct link *link, uint16_t *kind_r, struct buf *out)
 	switch (request->kind) {
 	case MANAGESIEVE_PUT:
 		return ENCODE(SCRIPT_PUT, script_put, request->name,
-			      request->text, false);
+			      .text = request->text);
 	case MANAGESIEVE_DELETE:
-		return ENCODE(SCRIPT_DELETE, script_delete, request->name);
+		return ENCODE(SCRIPT_DELETE, script_delete,
+			      .name = request->name);
 	case MANAGESIEVE_RENAME:
 		return ENCODE(SCRIPT_RENAME, script_rename, request->name,
 			      request->text);

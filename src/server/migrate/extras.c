@@ -148,9 +148,11 @@ static enum err encode_step(struct extras *extras, struct buf *out)
 	if (extras->step < scripts) {
 		const struct downloaded_script *script =
 			&extras->download.scripts[extras->step];
-		const struct directory_script_put put = { extras->request.owner,
-							  script->name,
-							  script->text, false };
+		const struct directory_script_put put = {
+			.owner = extras->request.owner,
+			.name = script->name,
+			.text = script->text,
+		};
 
 		extras->kind = DIRECTORY_SCRIPT_PUT;
 		return script->refused ? ERR_END

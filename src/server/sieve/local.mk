@@ -25,5 +25,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/sieve/sieve_service.h \
 	src/server/sieve/site.c \
 	src/server/sieve/site.h \
+	src/server/sieve/user_file.c \
+	src/server/sieve/user_file.h \
 	src/server/sieve/user_run.c \
 	src/server/sieve/user_run.h

@@ -23,9 +23,11 @@ const char *sieve_count_name(enum sieve_count what)
 static bool site_has_chain(const struct node *node)
 {
 	const struct sieve_site *site = sieve_service_of(node)->site;
+	const struct settings_sieve *sieve = &node->settings->sieve;
 
-	return site->before.count + site->after.count + site->fallback.count >
-	       0;
+	return site->before.count > 0 || site->after.count > 0 ||
+	       site->fallback.count > 0 || sieve->user_before ||
+	       sieve->user_after;
 }
 
 static bool can_filter(const struct node *node)
@@ -34,14 +36,27 @@ static bool can_filter(const struct node *node)
 	       mailgroup_command_level(MAILGROUP_FILTER);
 }
 
+static bool has_attached(struct store_txn *txn, uint64_t user_id)
+{
+	struct directory_walk walk;
+	struct script script;
+	bool found;
+
+	script_walk_attached(&walk, txn, user_id);
+	found = script_next(&walk, &script);
+	directory_walk_end(&walk);
+	return found;
+}
+
 bool sieve_applies(const struct node *node, struct store_txn *txn,
 		   uint64_t user_id)
 {
 	struct script script;
 
-	return can_filter(node) && (site_has_chain(node) ||
-				    script_find_active(txn, user_id, &script) ||
-				    away_of(txn, user_id).enabled);
+	return can_filter(node) &&
+	       (site_has_chain(node) ||
+		script_find_active(txn, user_id, &script) ||
+		has_attached(txn, user_id) || away_of(txn, user_id).enabled);
 }
 
 bool sieve_site_waits(const struct node *node)

@@ -12,6 +12,7 @@
 #include "base/pack.h"
 #include "io/disk.h"
 #include "node/core/small_file.h"
+#include "server/sieve/user_file.h"
 
 #define SUFFIX ".sieve"
 
@@ -139,6 +140,17 @@ static void check_scanner(struct loading *l, const char *key,
 	buf_fini(&why);
 }
 
+static void check_pattern(struct loading *l, const char *key,
+			  const char *pattern)
+{
+	int error = pattern ? sieve_user_file_check(pattern) : 0;
+
+	l->key = key;
+	if (error)
+		report(l, "cannot open the directory of %s: %s", pattern,
+		       strerror(error));
+}
+
 struct sieve_site *sieve_site_load(const struct settings *settings,
 				   settings_fault *fault, void *arg)
 {
@@ -160,6 +172,8 @@ struct sieve_site *sieve_site_load(const struct settings *settings,
 	load_setting(&l, "sieve.global_directory", &site->global,
 		     SITE_GLOBAL_MAX, &global);
 	load_setting(&l, "sieve.default_script", &site->fallback, 1, &fallback);
+	check_pattern(&l, "sieve.user_before", sieve->user_before);
+	check_pattern(&l, "sieve.user_after", sieve->user_after);
 	check_scanner(&l, "sieve.spam_header", &sieve->spam, SIEVE_SPAM_TOP);
 	check_scanner(&l, "sieve.virus_header", &sieve->virus, SIEVE_VIRUS_TOP);
 	sha256(buf_slice(&l.digested), &digest);

@@ -3,6 +3,7 @@
  */
 #include "server/sieve/user_run.h"
 
+#include <stdio.h>
 #include <time.h>
 
 #include "cluster/directory/annotation/annotation.h"
@@ -16,12 +17,16 @@
 #include "server/sieve/folders.h"
 #include "server/sieve/script_cache.h"
 #include "server/sieve/sieve_service.h"
+#include "server/sieve/user_file.h"
 #include "store/body.h"
 
 /* A brief run has a small message, and scripts that look nothing up. */
 #define BRIEF_TEXT_MAX (128 * 1024)
 #define BRIEF_ADDRESSES_MAX 256
 #define BRIEF_NEEDS (SIEVE_NEEDS_DUPLICATE | SIEVE_NEEDS_ADDRESSES)
+
+#define USER_SCRIPTS (SCRIPT_PLACES + 1) /* the attached ones and the active \
+					  */
 
 struct running {
 	struct user_run *run;
@@ -293,24 +298,95 @@ bool user_run_forecast(const struct node *node,
 
 /* ---- the run ---- */
 
-/* A reference; NULL if there is no active script, or it does not compile. */
-static enum err own_script(struct user_run *run, struct sieve_script **script_r)
+/* These set a reference, or NULL if the script is absent or does not compile.
+ */
+
+static enum err compile(struct user_run *run, const struct script *stored,
+			struct sieve_script **script_r)
 {
 	struct script_cache *cache = sieve_service_of(run->node)->cache;
-	struct script stored;
+	struct sieve_error error;
 
-	*script_r = run->script ? sieve_script_ref(run->script) : NULL;
-	if (*script_r || !script_find_active(run->txn, run->user_id, &stored))
-		return ERR_NONE;
 	if (run->brief) {
-		*script_r = script_cache_find(cache, &stored);
+		*script_r = script_cache_find(cache, stored);
 		return *script_r ? ERR_NONE : ERR_BUSY;
 	}
-	if (script_cache_get(cache, &stored, script_r, &run->broken_error)) {
-		run->broken = arena_slice(&run->arena, stored.name);
+	if (script_cache_get(cache, stored, script_r, &error)) {
+		run->broken = arena_slice(&run->arena, stored->name);
+		run->broken_error = error;
 		*script_r = NULL;
 	}
 	return ERR_NONE;
+}
+
+static enum err own_script(struct user_run *run, const struct sieve_site *site,
+			   struct sieve_script **script_r)
+{
+	struct script stored;
+
+	if (run->script)
+		*script_r = sieve_script_ref(run->script);
+	else if (script_find_active(run->txn, run->user_id, &stored))
+		return compile(run, &stored, script_r);
+	else if (site->fallback.count > 0)
+		*script_r = sieve_script_ref(site->fallback.at->script);
+	return ERR_NONE;
+}
+
+static enum err file_script(struct user_run *run, const char *pattern,
+			    struct sieve_script **script_r)
+{
+	struct buf path = { 0 };
+	struct buf text = { 0 };
+	enum err err = sieve_user_file_read(pattern, run->user, &path, &text);
+	struct script file = { .name = buf_slice(&path),
+			       .text = buf_slice(&text) };
+
+	if (err == ERR_TOO_BIG) {
+		run->broken = arena_slice(&run->arena, file.name);
+		run->broken_error.line = 1;
+		(void)snprintf(run->broken_error.text,
+			       sizeof(run->broken_error.text),
+			       "it is larger than %d bytes", SIEVE_SCRIPT_MAX);
+	} else if (!err) {
+		sha256(file.text, &file.hash);
+		err = compile(run, &file, script_r);
+	}
+	buf_fini(&path);
+	buf_fini(&text);
+	return err == ERR_UNAVAILABLE ? err : ERR_NONE;
+}
+
+/* A stored script takes the place of the file. */
+static enum err attached_script(struct user_run *run, enum script_place place,
+				struct sieve_script **script_r)
+{
+	const struct settings_sieve *sieve = &run->node->settings->sieve;
+	bool is_before = place == SCRIPT_BEFORE;
+	const char *pattern =
+		is_before ? sieve->user_before : sieve->user_after;
+	struct script stored;
+
+	if (script_find_attached(run->txn, run->user_id,
+				 script_place_name(place), &stored)) {
+		/* The user may have a script called "before", too. */
+		stored.name = slice_str(is_before ? "(before)" : "(after)");
+		return compile(run, &stored, script_r);
+	}
+	if (!pattern)
+		return ERR_NONE;
+	return run->brief ? ERR_BUSY : file_script(run, pattern, script_r);
+}
+
+static enum err user_scripts(struct user_run *run,
+			     const struct sieve_site *site,
+			     struct sieve_script *scripts_r[USER_SCRIPTS])
+{
+	enum err err = attached_script(run, SCRIPT_BEFORE, &scripts_r[0]);
+
+	if (!err)
+		err = own_script(run, site, &scripts_r[1]);
+	return err ? err : attached_script(run, SCRIPT_AFTER, &scripts_r[2]);
 }
 
 /* A reference; NULL if the user has no vacation reply (away.h). */
@@ -367,8 +443,8 @@ static enum err run_chain(const struct running *r,
 enum err user_run(struct user_run *run)
 {
 	const struct settings *settings = run->node->settings;
-	struct sieve_script *chain[2 * SITE_CHAIN_MAX + 1];
-	struct sieve_script *own;
+	struct sieve_script *chain[2 * SITE_CHAIN_MAX + USER_SCRIPTS];
+	struct sieve_script *own[USER_SCRIPTS] = { 0 };
 	struct running r = {
 		.run = run,
 		.site = sieve_service_of(run->node)->site,
@@ -378,16 +454,15 @@ enum err user_run(struct user_run *run)
 	struct sieve_env env = site_env(run->node, &r);
 	unsigned needs = 0;
 	size_t count = 0;
-	enum err err = own_script(run, &own);
+	enum err err = user_scripts(run, r.site, own);
 
 	env.default_mailbox = default_name(run);
 	env.work_trial = run->brief ? SIEVE_WORK_BRIEF : 0;
 	for (size_t i = 0; i < r.site->before.count; i++)
 		chain[count++] = r.site->before.at[i].script;
-	if (own)
-		chain[count++] = own;
-	else if (run->broken.len == 0 && r.site->fallback.count > 0)
-		chain[count++] = r.site->fallback.at->script;
+	for (size_t i = 0; i < USER_SCRIPTS; i++)
+		if (own[i])
+			chain[count++] = own[i];
 	for (size_t i = 0; i < r.site->after.count; i++)
 		chain[count++] = r.site->after.at[i].script;
 	for (size_t i = 0; i < count; i++)
@@ -399,7 +474,8 @@ enum err user_run(struct user_run *run)
 		add_addresses(run, &env);
 	if (!err)
 		err = run_chain(&r, chain, count, &env);
-	sieve_script_unref(&own);
+	for (size_t i = 0; i < USER_SCRIPTS; i++)
+		sieve_script_unref(&own[i]);
 	return store_txn_error(run->txn) ? ERR_UNAVAILABLE : err;
 }
 

@@ -34,7 +34,7 @@ struct user_run {
 	struct mailgroup_assumed *assumed; /* what "duplicate" was told */
 	size_t assumed_count;
 	bool uses_groups; /* as in struct folders */
-	/* The active script does not compile, and was left out. Or empty. */
+	/* A script of the user does not compile, and was left out. Or empty. */
 	struct slice broken;
 	struct sieve_error broken_error;
 
@@ -43,8 +43,9 @@ struct user_run {
 
 /*
  * A failing script is no error: see result.failed. ERR_UNAVAILABLE: the
- * directory cannot be read. ERR_LIMIT: too many "duplicate" tests.
- * ERR_MISSING_BODY: this node cannot read `body`; set `file` and run again.
+ * directory or a user's file cannot be read. ERR_LIMIT: too many "duplicate"
+ * tests. ERR_MISSING_BODY: this node cannot read `body`; set `file` and run
+ * again.
  */
 must_use enum err user_run(struct user_run *run);
 

@@ -1,6 +1,7 @@
 /*
  * The requests of `murderctl sieve`. "name" is the user, "script" the name of a
- * script, and "text" and "message" are in base64.
+ * script, and "text" and "message" are in base64. The requests for attached
+ * scripts have "place" instead of "script".
  */
 #include "base/base64.h"
 #include "base/mem.h"
@@ -13,6 +14,7 @@ struct state {
 	admin_step *next;
 	struct script_owner owner;
 	struct slice script;
+	bool attached;
 	struct buf text;
 	struct buf message;
 	struct arena arena;
@@ -57,7 +59,8 @@ static void user_found(struct admin_call *call)
 	bool foreign;
 
 	state->owner.name = admin_text_or_none(call, "name");
-	state->script = admin_text_or_none(call, "script");
+	state->script =
+		admin_text_or_none(call, state->attached ? "place" : "script");
 	if (!admin_read(call, 0, &txn))
 		return;
 	if (directory_user_find(txn, state->owner.name, &user))
@@ -68,7 +71,7 @@ static void user_found(struct admin_call *call)
 		return;
 	if (state->owner.id == 0)
 		fail(call, ERR_NOTFOUND, "the user was just removed");
-	else if (foreign)
+	else if (foreign && !state->attached)
 		fail(call, ERR_CANNOT,
 		     "the user's scripts are on a foreign backend; use a "
 		     "ManageSieve client, or `murderctl migrate user`");
@@ -83,14 +86,34 @@ static void user_found(struct admin_call *call)
 		state->next(call);
 }
 
-static void begin(struct admin_call *call, admin_step *next)
+static void start(struct admin_call *call, bool attached, admin_step *next)
 {
 	struct state *state = mem_zalloc(1, sizeof(*state));
 
 	state->next = next;
+	state->attached = attached;
 	call->state = state;
 	call->fini = state_fini;
 	admin_user_name_find(call, user_found);
+}
+
+static void begin(struct admin_call *call, admin_step *next)
+{
+	start(call, false, next);
+}
+
+/* These work for a user on a foreign backend too, ahead of the migration. */
+static void begin_attached(struct admin_call *call, admin_step *next)
+{
+	struct slice place = admin_text_or_none(call, "place");
+
+	if (!script_is_place(place))
+		admin_fail(
+			call, ERR_INVALID,
+			"the place \"%.*s\" is not valid; give before or after",
+			SLICE_FMT(place));
+	else if (admin_has_level(call, DIRECTORY_LEVEL_ATTACHED))
+		start(call, true, next);
 }
 
 /* ---- list, get ---- */
@@ -102,27 +125,49 @@ static json_t *script_json(const struct script *script)
 			 (int)script->active);
 }
 
+/* Ends the walk. */
+static json_t *scripts_json(struct directory_walk *walk)
+{
+	json_t *scripts = json_array();
+	struct script script;
+
+	while (script_next(walk, &script))
+		json_array_append_new(scripts, script_json(&script));
+	directory_walk_end(walk);
+	return scripts;
+}
+
 static void list(struct admin_call *call)
 {
 	struct state *state = call->state;
 	struct directory_walk walk;
 	struct store_txn *txn;
-	struct script script;
 
 	if (!admin_read(call, 0, &txn))
 		return;
-	state->result = json_array();
 	script_walk(&walk, txn, state->owner.id);
-	while (script_next(&walk, &script))
-		json_array_append_new(state->result, script_json(&script));
-	directory_walk_end(&walk);
+	state->result = json_pack("{s:o}", "scripts", scripts_json(&walk));
+	script_walk_attached(&walk, txn, state->owner.id);
+	json_object_set_new(state->result, "attached", scripts_json(&walk));
 	if (admin_read_end(call, &txn))
-		admin_ok(call, json_pack("{s:O}", "scripts", state->result));
+		admin_ok(call, json_incref(state->result));
 }
 
 void admin_sieve_list(struct admin_call *call)
 {
 	begin(call, list);
+}
+
+static bool find(const struct state *state, struct store_txn *txn,
+		 struct script *script_r)
+{
+	if (state->attached)
+		return script_find_attached(txn, state->owner.id, state->script,
+					    script_r);
+	if (state->script.data)
+		return script_find(txn, state->owner.id, state->script,
+				   script_r);
+	return script_find_active(txn, state->owner.id, script_r);
 }
 
 static void get(struct admin_call *call)
@@ -133,9 +178,7 @@ static void get(struct admin_call *call)
 
 	if (!admin_read(call, 0, &txn))
 		return;
-	if (state->script.data
-		    ? script_find(txn, state->owner.id, state->script, &script)
-		    : script_find_active(txn, state->owner.id, &script)) {
+	if (find(state, txn, &script)) {
 		state->result = script_json(&script);
 		base64_encode(script.text, &state->text);
 		json_object_set_new(state->result, "base64",
@@ -154,6 +197,11 @@ static void get(struct admin_call *call)
 void admin_sieve_get(struct admin_call *call)
 {
 	begin(call, get);
+}
+
+void admin_sieve_attached(struct admin_call *call)
+{
+	begin_attached(call, get);
 }
 
 /* ---- put, activate, deactivate, delete ---- */
@@ -203,6 +251,7 @@ static void put_compiled(struct admin_call *call)
 		.name = state->script,
 		.text = buf_slice(&state->text),
 		.activate = admin_text_or_none(call, "activate").len > 0,
+		.attached = state->attached,
 	};
 
 	if (state->fault && admin_text_or_none(call, "force").len == 0)
@@ -210,7 +259,7 @@ static void put_compiled(struct admin_call *call)
 	else
 		propose(call, DIRECTORY_SCRIPT_PUT,
 			directory_script_put_encode(&command, admin_body(call)),
-			"sieve put");
+			state->attached ? "sieve attach" : "sieve put");
 }
 
 static void put(struct admin_call *call)
@@ -226,6 +275,11 @@ static void put(struct admin_call *call)
 void admin_sieve_put(struct admin_call *call)
 {
 	begin(call, put);
+}
+
+void admin_sieve_attach(struct admin_call *call)
+{
+	begin_attached(call, put);
 }
 
 static void activate(struct admin_call *call)
@@ -249,16 +303,22 @@ static void delete_script(struct admin_call *call)
 {
 	const struct state *state = call->state;
 	const struct directory_script_delete command = { state->owner,
-							 state->script };
+							 state->script,
+							 state->attached };
 
 	propose(call, DIRECTORY_SCRIPT_DELETE,
 		directory_script_delete_encode(&command, admin_body(call)),
-		"sieve delete");
+		state->attached ? "sieve detach" : "sieve delete");
 }
 
 void admin_sieve_delete(struct admin_call *call)
 {
 	begin(call, delete_script);
+}
+
+void admin_sieve_detach(struct admin_call *call)
+{
+	begin_attached(call, delete_script);
 }
 
 /* ---- test ---- */

@@ -3,6 +3,7 @@
  *
  *   user id, KEY_ACTIVE        -> the name of the active script
  *   user id, KEY_SCRIPT, name  -> hash, text
+ *   user id, KEY_ATTACHED, place -> hash, text
  */
 #include "cluster/directory/owned/scripts.h"
 
@@ -12,7 +13,8 @@
 
 enum {
 	KEY_ACTIVE = 1,
-	KEY_SCRIPT = 2
+	KEY_SCRIPT = 2,
+	KEY_ATTACHED = 3
 };
 
 enum err script_name_check(struct slice name)
@@ -33,6 +35,17 @@ enum err script_name_check(struct slice name)
 	return ERR_NONE;
 }
 
+struct slice script_place_name(enum script_place place)
+{
+	return slice_str(place == SCRIPT_BEFORE ? "before" : "after");
+}
+
+bool script_is_place(struct slice name)
+{
+	return slice_eq(name, script_place_name(SCRIPT_BEFORE)) ||
+	       slice_eq(name, script_place_name(SCRIPT_AFTER));
+}
+
 /* ---- rows ---- */
 
 static struct store_key kind_key(uint64_t user_id, uint32_t kind)
@@ -43,9 +56,10 @@ static struct store_key kind_key(uint64_t user_id, uint32_t kind)
 	return key;
 }
 
-static struct store_key script_key(uint64_t user_id, struct slice name)
+static struct store_key script_key(uint64_t user_id, uint32_t kind,
+				   struct slice name)
 {
-	struct store_key key = kind_key(user_id, KEY_SCRIPT);
+	struct store_key key = kind_key(user_id, kind);
 
 	store_key_str(&key, name);
 	return key;
@@ -86,10 +100,10 @@ static void script_fields(struct codec *codec, struct script *script)
 	codec_bytes(codec, &script->text, SCRIPT_SIZE_MAX);
 }
 
-static void put_row(struct directory_apply *a, uint64_t user_id,
+static void put_row(struct directory_apply *a, uint64_t user_id, uint32_t kind,
 		    struct script *script)
 {
-	struct store_key key = script_key(user_id, script->name);
+	struct store_key key = script_key(user_id, kind, script->name);
 	struct codec codec;
 
 	buf_clear(a->scratch);
@@ -98,32 +112,45 @@ static void put_row(struct directory_apply *a, uint64_t user_id,
 	row_put(a->txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key), &codec);
 }
 
-static void delete_row(struct store_txn *txn, uint64_t user_id,
+static void delete_row(struct store_txn *txn, uint64_t user_id, uint32_t kind,
 		       struct slice name)
 {
-	struct store_key key = script_key(user_id, name);
+	struct store_key key = script_key(user_id, kind, name);
 
 	store_del(txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key));
 }
 
 /* ---- queries ---- */
 
-bool script_find(struct store_txn *txn, uint64_t user_id, struct slice name,
-		 struct script *script_r)
+static bool find_row(struct store_txn *txn, uint64_t user_id, uint32_t kind,
+		     struct slice name, struct script *script_r)
 {
 	struct store_key key;
 	struct codec codec;
 
 	if (script_name_check(name))
 		return false;
-	key = script_key(user_id, name);
+	key = script_key(user_id, kind, name);
 	if (!row_find(txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key),
 		      &codec))
 		return false;
 	script_r->name = name;
-	script_r->active = slice_eq(name, active_name(txn, user_id));
+	script_r->active = kind == KEY_ATTACHED ||
+			   slice_eq(name, active_name(txn, user_id));
 	script_fields(&codec, script_r);
 	return row_end(txn, &codec);
+}
+
+bool script_find(struct store_txn *txn, uint64_t user_id, struct slice name,
+		 struct script *script_r)
+{
+	return find_row(txn, user_id, KEY_SCRIPT, name, script_r);
+}
+
+bool script_find_attached(struct store_txn *txn, uint64_t user_id,
+			  struct slice place, struct script *script_r)
+{
+	return find_row(txn, user_id, KEY_ATTACHED, place, script_r);
 }
 
 bool script_find_active(struct store_txn *txn, uint64_t user_id,
@@ -132,14 +159,26 @@ bool script_find_active(struct store_txn *txn, uint64_t user_id,
 	return script_find(txn, user_id, active_name(txn, user_id), script_r);
 }
 
-void script_walk(struct directory_walk *walk, struct store_txn *txn,
-		 uint64_t user_id)
+static void walk_kind(struct directory_walk *walk, struct store_txn *txn,
+		      uint64_t user_id, uint32_t kind)
 {
-	struct store_key prefix = kind_key(user_id, KEY_SCRIPT);
+	struct store_key prefix = kind_key(user_id, kind);
 
 	directory_walk_begin(walk, txn, DIRECTORY_TABLE_SCRIPT,
 			     store_key_slice(&prefix),
 			     store_key_slice(&prefix));
+}
+
+void script_walk(struct directory_walk *walk, struct store_txn *txn,
+		 uint64_t user_id)
+{
+	walk_kind(walk, txn, user_id, KEY_SCRIPT);
+}
+
+void script_walk_attached(struct directory_walk *walk, struct store_txn *txn,
+			  uint64_t user_id)
+{
+	walk_kind(walk, txn, user_id, KEY_ATTACHED);
 }
 
 bool script_next(struct directory_walk *walk, struct script *script_r)
@@ -155,8 +194,8 @@ bool script_next(struct directory_walk *walk, struct script *script_r)
 	return row_want(walk->txn, store_key_take_u64(&key, &user_id) &&
 					   store_key_take_u32(&key, &kind) &&
 					   store_key_take_str(&key, &name) &&
-					   script_find(walk->txn, user_id, name,
-						       script_r));
+					   find_row(walk->txn, user_id, kind,
+						    name, script_r));
 }
 
 enum err script_check_space(struct store_txn *txn, uint64_t user_id,
@@ -195,14 +234,17 @@ uint64_t scripts_verify(struct store_txn *txn,
 		      !has_active || script_find_active(txn, user->id, &script),
 		      "user %.*s: the active Sieve script does not exist",
 		      SLICE_FMT(user->name));
-	script_walk(&walk, txn, user->id);
-	for (; script_next(&walk, &script); rows++) {
-		sha256(script.text, &hash);
-		FINDINGS_WANT(findings, sha256_eq(&hash, &script.hash),
-			      "user %.*s: Sieve script %.*s has a wrong hash",
-			      SLICE_FMT(user->name), SLICE_FMT(script.name));
+	for (uint32_t kind = KEY_SCRIPT; kind <= KEY_ATTACHED; kind++) {
+		walk_kind(&walk, txn, user->id, kind);
+		for (; script_next(&walk, &script); rows++) {
+			sha256(script.text, &hash);
+			FINDINGS_WANT(
+				findings, sha256_eq(&hash, &script.hash),
+				"user %.*s: Sieve script %.*s has a wrong hash",
+				SLICE_FMT(user->name), SLICE_FMT(script.name));
+		}
+		directory_walk_end(&walk);
 	}
-	directory_walk_end(&walk);
 	return rows;
 }
 
@@ -215,6 +257,17 @@ static void name_field(struct codec *codec, struct slice *name, bool optional)
 		codec_check(codec, script_name_check(*name));
 }
 
+/* Absent when false, so the command is then that of older releases. */
+static void attached_field(struct codec *codec, bool *attached,
+			   struct slice name)
+{
+	if (codec_decodes(codec) ? codec->in.rest.len == 0 : !*attached)
+		return;
+	codec_bool(codec, attached);
+	if (!*attached || !script_is_place(name))
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 static void script_put_fields(struct codec *codec,
 			      struct directory_script_put *command)
 {
@@ -222,6 +275,7 @@ static void script_put_fields(struct codec *codec,
 	name_field(codec, &command->name, false);
 	codec_bytes(codec, &command->text, SCRIPT_SIZE_MAX);
 	codec_bool(codec, &command->activate);
+	attached_field(codec, &command->attached, command->name);
 }
 
 static void script_delete_fields(struct codec *codec,
@@ -229,6 +283,7 @@ static void script_delete_fields(struct codec *codec,
 {
 	owner_fields(codec, &command->owner);
 	name_field(codec, &command->name, false);
+	attached_field(codec, &command->attached, command->name);
 }
 
 static void script_rename_fields(struct codec *codec,
@@ -251,6 +306,17 @@ DIRECTORY_CODEC_DEFINE(script_delete)
 DIRECTORY_CODEC_DEFINE(script_rename)
 DIRECTORY_CODEC_DEFINE(script_activate)
 
+bool script_command_is_attached(uint16_t kind, struct slice body)
+{
+	struct directory_script_delete del;
+	struct directory_script_put put;
+
+	if (kind == DIRECTORY_SCRIPT_PUT)
+		return !directory_script_put_decode(body, &put) && put.attached;
+	return kind == DIRECTORY_SCRIPT_DELETE &&
+	       !directory_script_delete_decode(body, &del) && del.attached;
+}
+
 /* ---- apply ---- */
 
 void directory_apply_script_put(struct directory_apply *a)
@@ -260,15 +326,16 @@ void directory_apply_script_put(struct directory_apply *a)
 	struct script script = { .name = put.name, .text = put.text };
 
 	err = owner_check(a, err, &put.owner);
-	if (!err)
+	if (!err && !put.attached)
 		err = script_check_space(a->txn, put.owner.id, put.name,
 					 put.text.len);
 	directory_refuse(a, err);
 	if (err)
 		return;
 	sha256(script.text, &script.hash);
-	put_row(a, put.owner.id, &script);
-	if (put.activate)
+	put_row(a, put.owner.id, put.attached ? KEY_ATTACHED : KEY_SCRIPT,
+		&script);
+	if (put.activate && !put.attached)
 		set_active(a, put.owner.id, put.name);
 }
 
@@ -276,16 +343,17 @@ void directory_apply_script_delete(struct directory_apply *a)
 {
 	struct directory_script_delete del;
 	enum err err = directory_script_delete_decode(a->command->body, &del);
+	uint32_t kind = del.attached ? KEY_ATTACHED : KEY_SCRIPT;
 	struct script script;
 
 	err = owner_check(a, err, &del.owner);
-	if (!err && !script_find(a->txn, del.owner.id, del.name, &script))
+	if (!err && !find_row(a->txn, del.owner.id, kind, del.name, &script))
 		err = ERR_NOTFOUND;
-	if (!err && script.active)
+	if (!err && script.active && !del.attached)
 		err = ERR_INUSE;
 	directory_refuse(a, err);
 	if (!err)
-		delete_row(a->txn, del.owner.id, del.name);
+		delete_row(a->txn, del.owner.id, kind, del.name);
 }
 
 void directory_apply_script_rename(struct directory_apply *a)
@@ -304,8 +372,8 @@ void directory_apply_script_rename(struct directory_apply *a)
 	if (err)
 		return;
 	script.name = move.to;
-	put_row(a, move.owner.id, &script);
-	delete_row(a->txn, move.owner.id, move.from);
+	put_row(a, move.owner.id, KEY_SCRIPT, &script);
+	delete_row(a->txn, move.owner.id, KEY_SCRIPT, move.from);
 	if (script.active)
 		set_active(a, move.owner.id, move.to);
 }

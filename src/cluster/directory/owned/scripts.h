@@ -15,6 +15,7 @@
 #include "cluster/directory/directory_command.h"
 
 #define DIRECTORY_LEVEL_SCRIPTS 8
+#define DIRECTORY_LEVEL_ATTACHED 16
 
 #define SCRIPT_NAME_MAX 384            /* bytes: 128 characters of the BMP */
 #define SCRIPT_SIZE_MAX (120 * 1024)   /* bytes; it must fit one command */
@@ -52,6 +53,28 @@ bool script_next(struct directory_walk *walk, struct script *script_r);
 must_use enum err script_check_space(struct store_txn *txn, uint64_t user_id,
 				     struct slice name, uint64_t size);
 
+/*
+ * An administrator can attach a script that runs before the user's, and one
+ * that runs after it. The functions above neither see nor count those.
+ */
+enum script_place {
+	SCRIPT_BEFORE,
+	SCRIPT_AFTER,
+	SCRIPT_PLACES
+};
+
+/* "before" or "after", which is also the name of the attached script. */
+struct slice script_place_name(enum script_place place);
+bool script_is_place(struct slice name);
+
+/* False also for a name that is no place. */
+bool script_find_attached(struct store_txn *txn, uint64_t user_id,
+			  struct slice place, struct script *script_r);
+
+/* For script_next. Ended by directory_walk_end. */
+void script_walk_attached(struct directory_walk *walk, struct store_txn *txn,
+			  uint64_t user_id);
+
 /* ---- commands ---- */
 
 /* Each command is refused with NONEXISTENT_PARENT unless both match a user. */
@@ -69,12 +92,14 @@ struct directory_script_put {
 	struct slice name;
 	struct slice text;
 	bool activate;
+	bool attached; /* `name` is a place; from DIRECTORY_LEVEL_ATTACHED */
 };
 
 /* NOTFOUND; INUSE: it is active. */
 struct directory_script_delete {
 	struct script_owner owner;
 	struct slice name;
+	bool attached; /* as above */
 };
 
 /* An active one stays active. NOTFOUND; EXISTS. */
@@ -89,6 +114,9 @@ struct directory_script_activate {
 	struct script_owner owner;
 	struct slice name;
 };
+
+/* Is it a command with `attached`, which an older node cannot decode? */
+bool script_command_is_attached(uint16_t kind, struct slice body);
 
 /* Encoder and decoder of each command above. */
 DIRECTORY_CODEC(script_put);

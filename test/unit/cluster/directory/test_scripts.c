@@ -31,9 +31,10 @@ TestSuite(scripts, .init = begin, .fini = end);
 				&d.m.body)                                    \
 		 ? ERR_SYNTAX                                                 \
 		 : machine_apply(&d.m, DIRECTORY_##KIND, 1))
-#define PUT(name, text) APPLY(SCRIPT_PUT, script_put, slice_str(name), text, 0)
+#define PUT(name, text) \
+	APPLY(SCRIPT_PUT, script_put, slice_str(name), text, false, false)
 #define ACTIVATE(name) APPLY(SCRIPT_ACTIVATE, script_activate, slice_str(name))
-#define DELETE(name) APPLY(SCRIPT_DELETE, script_delete, slice_str(name))
+#define DELETE(name) APPLY(SCRIPT_DELETE, script_delete, slice_str(name), false)
 #define RENAME(from, to) \
 	APPLY(SCRIPT_RENAME, script_rename, slice_str(from), slice_str(to))
 #define PART(number, text) APPLY(UIDLS_PUT, uidls_put, number, slice_str(text))

@@ -161,7 +161,7 @@ Test(undo, an_account_returns_with_its_id_and_rows)
 	join_staff(SLICE_LIT("ann\0"));
 	OK(dir_subscribe(&d, "ann", FOLDER, true));
 	OK(APPLY(SCRIPT_PUT, script_put, { SLICE_LIT("ann"), ann },
-		 SLICE_LIT("a"), SLICE_LIT("keep;"), true));
+		 SLICE_LIT("a"), SLICE_LIT("keep;"), true, false));
 	remove_user("ann", "ann");
 	OK(undelete_user("user.ann"));
 	cr_assert_eq(machine_payload(&d.m).len, 0, "nothing is lost");
