@@ -19,8 +19,8 @@ KIM = "kim@a.test"
 LEE = "lee@a.test"
 BOB = "bob@b.test"
 VARIABLES = {"user": KIM, "member": KIM, "alias": "info@a.test",
-             "group": "staff@a.test", "domain": "a.test", "script": "a/b é",
-             "place": "before"}
+             "group": "staff@a.test", "domain": "a.test", "label": "my phone",
+             "script": "a/b é", "place": "before"}
 
 # Each operation, with its body and other variables. They succeed in this order.
 SAMPLES = [
@@ -31,6 +31,12 @@ SAMPLES = [
     ("updateUser", {"limit_bytes": 12345, "enabled": True}),
     ("getUser",),
     ("listUsers",),
+    ("createAppPassword", {"label": "my phone"}),
+    ("listAppPasswords",),
+    ("deleteAppPassword",),
+    ("setVacation", {"text": "Away.", "last_day": "2099-01-31"}),
+    ("getVacation",),
+    ("endVacation",),
     ("listSessions",),
     ("listUserSessions",),
     ("closeUserSessions",),
@@ -145,6 +151,14 @@ def changes_take_effect():
     imap.login("ann@a.test", "changed")
     assert A.ok("POST", path + "/kick") == {"count": 1}
     imap.shutdown()
+    profile = {"full_name": "Ann É", "protocols": ["imap", "smtp"]}
+    A.ok("PATCH", path, profile)
+    assert profile.items() <= A.ok("GET", path).items()
+    made = A.ok("POST", path + "/app-passwords",
+                {"label": "phone", "protocols": ["imap"]})
+    with SITE[1].imap(tls=True) as imap:
+        imap.login("ann@a.test", made["password"])
+    assert made["password"] not in NODE.log_text()
     text = "# é\r\n" * 20000 + "keep;"
     A.ok("PUT", path + "/scripts/big", {"text": text, "activate": True})
     assert A.ok("GET", path + "/active-script")["text"] == text
@@ -177,6 +191,8 @@ def a_domain_gains_nothing_outside():
         for spelling in (boss, "BOSS@A.TEST", "bo\u00adss@a.test"):
             assert A.send("PUT", f"/users/{quote(spelling)}/password",
                           {"password": "x"})[0] == 403, (words, spelling)
+        assert A.send("POST", f"/users/{boss}/app-passwords",
+                      {"label": "x"})[0] == 403
         assert A.ok("GET", "/users/" + boss)["admin_of"] == []
         ROOT.ok("DELETE", "/users/" + boss)
 
@@ -187,8 +203,12 @@ def a_domain_sees_nothing_outside():
         for name in ("both@a.test", "both@b.test", "both"):
             ROOT.ok("POST", path, {"name": name, "users": [LEE, BOB]})
         for after in ("", "a", "a@a.test", "a@z.test"):
-            assert B.items(path, after=after) == [
-                {"name": "both@b.test", "users": [BOB]}]
+            [item] = B.items(path, after=after)
+            assert (item["name"], item["users"]) == ("both@b.test", [BOB])
+    ROOT.ok("POST", "/aliases", {"name": "both@b.test", "users": ["both@a.test"]})
+    assert ROOT.ok("GET", "/aliases/both@b.test")["aliases"] == ["both@a.test"]
+    assert B.ok("GET", "/aliases/both@b.test")["aliases"] == []
+    assert A.ok("DELETE", "/aliases/both@a.test") == {}  # no warning of the link
     user = B.ok("GET", "/users/" + BOB)
     assert user["aliases"] == user["acl_groups"] == ["both@b.test"]
     assert "group" not in user
@@ -326,7 +346,8 @@ def tokens_wait_for_the_level_and_return_only_to_a_new_cluster():
 
 
 if __name__ == "__main__":
-    SITE = cluster.Cluster(3, login='delay = "10ms";')
+    SITE = cluster.Cluster(3, 'smtp.relay = "127.0.0.1:%d";' % murder.free_port(),
+                           login='delay = "10ms";')
     for member in SITE.nodes:
         with_api(member)
     with SITE:

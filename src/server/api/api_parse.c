@@ -211,6 +211,21 @@ static json_t *take_array(struct parser *p, const struct api_field *field,
 	return items;
 }
 
+/* Takes `items` over. They are `choices`, so none has a comma. */
+static json_t *join(json_t *items)
+{
+	struct buf text = { 0 };
+	json_t *joined;
+
+	for (size_t i = 0; i < json_array_size(items); i++)
+		buf_printf(&text, "%s%s", i > 0 ? "," : "",
+			   json_string_value(json_array_get(items, i)));
+	joined = json_string(buf_cstr(&text));
+	buf_fini(&text);
+	json_decref(items);
+	return joined;
+}
+
 static json_t *take_bool(struct parser *p, const struct api_field *field,
 			 const json_t *value)
 {
@@ -241,7 +256,8 @@ static void take(struct parser *p, const struct api_input *input, json_t *value)
 		arg = json_pack("[o*]", take_text(p, field, value));
 	else
 		arg = take_array(p, field, value);
-	json_object_set_new(p->args, key, arg);
+	json_object_set_new(p->args, key,
+			    field->flags & API_JOINED ? join(arg) : arg);
 }
 
 static void take_all(struct parser *p)

@@ -42,6 +42,7 @@ enum api_field_flag {
 	API_NULL = 1 << 3,    /* the result may have null */
 	API_CLUSTER = 1 << 4, /* not for the token of a domain */
 	API_EMPTY = 1 << 5,   /* it may be "" or 0 */
+	API_JOINED = 1 << 6,  /* the argument has an array with commas */
 };
 
 /* A list of fields ends with a zeroed one. */

@@ -5,8 +5,10 @@
  * that keeps the token of a domain inside it. test/scenario/api.py fails until
  * it has a sample request for a new route.
  */
+#include "cluster/directory/owned/profile.h"
 #include "cluster/directory/owned/scripts.h"
 #include "server/api/api_route.h"
+#include "server/sieve/away.h"
 
 /* clang-format off */
 
@@ -23,6 +25,7 @@ const struct api_field api_path_fields[] = {
 	FIELD("group", NAME, 0, "The group's name.", .key = "name"),
 	FIELD("domain", DOMAIN, 0, "The domain.", .key = "name"),
 	FIELD("member", NAME, API_ARRAY, "A user's name.", .key = "users"),
+	FIELD("label", TEXT, 0, "Its label.", .max = CREDENTIAL_NAME_MAX),
 	FIELD("script", TEXT, 0, "The script's name.", .max = SCRIPT_NAME_MAX),
 	FIELD("place", TEXT, 0, "When it runs, relative to the user's script.",
 		.choices = "before after"),
@@ -44,8 +47,12 @@ const struct api_field api_path_fields[] = {
 	FIELD("limit_messages", QUOTA_COUNT, 0, "The quota in messages.", \
 		.key = "quota-messages", .choices = (words))
 
-#define USERS_INPUT \
-	FIELD("users", NAME, API_REQUIRED | API_ARRAY, "The users to add.")
+#define PROFILE_INPUTS \
+	FIELD("full_name", TEXT, API_EMPTY, "The user's full name.", \
+		.max = PROFILE_FULL_NAME_MAX), \
+	FIELD("protocols", TEXT, API_ARRAY | API_JOINED, \
+		"What the user may log in to.", \
+		.choices = "imap pop3 smtp sieve dav account all none")
 
 #define SCRIPT_INPUT \
 	FIELD("text", SCRIPT, API_REQUIRED, "The script. It must compile.")
@@ -70,6 +77,7 @@ const struct api_field api_path_fields[] = {
 
 #define USER_SUMMARY \
 	FIELD("name", NAME, API_REQUIRED, "The name as it is stored."), \
+	FIELD("full_name", TEXT, API_NULL, "The user's full name."), \
 	FIELD("enabled", BOOL, API_REQUIRED, \
 		"False: logins and new mail are refused."), \
 	FIELD("no_login", BOOL, API_REQUIRED, "Only logins are refused."), \
@@ -89,6 +97,8 @@ static const struct api_field warning[] = { WARNING, { 0 } };
 
 static const struct api_field user[] = {
 	USER_SUMMARY, USAGE, LIMITS,
+	FIELD("protocols", TEXT, API_REQUIRED | API_ARRAY,
+		"What the user may log in to."),
 	FIELD("aliases", NAME, API_REQUIRED | API_ARRAY, "The user's aliases."),
 	FIELD("acl_groups", NAME, API_REQUIRED | API_ARRAY,
 		"The user's groups."),
@@ -99,7 +109,15 @@ static const struct api_field user[] = {
 	{ 0 },
 };
 
-static const struct api_field roster[] = {
+static const struct api_field alias[] = {
+	FIELD("name", NAME, API_REQUIRED, "The name as it is stored."),
+	FIELD("users", NAME, API_REQUIRED | API_ARRAY, "Its users."),
+	FIELD("aliases", NAME, API_REQUIRED | API_ARRAY,
+		"The aliases or the @DOMAIN that it leads to."),
+	{ 0 },
+};
+
+static const struct api_field group[] = {
 	FIELD("name", NAME, API_REQUIRED, "The name as it is stored."),
 	FIELD("users", NAME, API_REQUIRED | API_ARRAY, "Its members."),
 	{ 0 },
@@ -110,6 +128,15 @@ static const struct api_field script[] = {
 	FIELD("text", SCRIPT, API_REQUIRED | API_NULL,
 		"The script; null if it is not UTF-8.", .key = "base64"),
 	FIELD("base64", TEXT, API_REQUIRED, "Its exact bytes."),
+	{ 0 },
+};
+
+static const struct api_field vacation[] = {
+	FIELD("enabled", BOOL, API_REQUIRED, "The reply is turned on."),
+	FIELD("text", TEXT, API_REQUIRED, "The reply."),
+	FIELD("subject", TEXT, API_REQUIRED, "Its subject, or empty."),
+	FIELD("first_day", TEXT, API_REQUIRED, "YYYY-MM-DD, or empty."),
+	FIELD("last_day", TEXT, API_REQUIRED, "YYYY-MM-DD, or empty."),
 	{ 0 },
 };
 
@@ -157,7 +184,7 @@ ROUTE("createUser", POST, "/users", "user.add",
 	API_FOR_DOMAINS | API_CREATES, "Create a user with an INBOX",
 	.in = FIELDS(
 		FIELD("name", ACCOUNT, API_REQUIRED, "The login name."),
-		PASSWORD_INPUTS, QUOTA_INPUTS("none default")),
+		PASSWORD_INPUTS, PROFILE_INPUTS, QUOTA_INPUTS("none default")),
 	.out = warning),
 
 ROUTE("getUser", GET, "/users/{user}", "user.show",
@@ -170,7 +197,7 @@ ROUTE("updateUser", PATCH, "/users/{user}", "user.set",
 		FIELD("enabled", FLAG, 0, "False refuses logins and new mail.",
 			.key = "enable", .opposite = "disable"),
 		FIELD("login", BOOL, 0, "False refuses only logins."),
-		QUOTA_INPUTS("none default")),
+		PROFILE_INPUTS, QUOTA_INPUTS("none default")),
 	.out = warning),
 
 ROUTE("deleteUser", DELETE, "/users/{user}", "user.remove",
@@ -179,7 +206,7 @@ ROUTE("deleteUser", DELETE, "/users/{user}", "user.remove",
 		"The number of deleted mailboxes."))),
 
 ROUTE("setPassword", PUT, "/users/{user}/password", "user.passwd",
-	API_FOR_DOMAINS, "Set a user's password and close the user's sessions",
+	API_FOR_DOMAINS, "Set a password; application passwords stay valid",
 	.in = FIELDS(PASSWORD_INPUTS), .out = warning),
 
 ROUTE("renameUser", POST, "/users/{user}/rename", "user.rename",
@@ -189,6 +216,58 @@ ROUTE("renameUser", POST, "/users/{user}/rename", "user.rename",
 		FIELD("keep_address", FLAG, 0, "Make the old name an alias.",
 			.key = "alias")),
 	.out = FIELDS(FIELD("name", NAME, 0, "The stored name."), WARNING)),
+
+/* ---- application passwords ---- */
+
+ROUTE("listAppPasswords", GET, "/users/{user}/app-passwords",
+	"app-password.list", API_FOR_DOMAINS | API_UNSORTED,
+	"List a user's application passwords",
+	.list = "app_passwords",
+	.item = FIELDS(
+		FIELD("label", TEXT, API_REQUIRED, "The device or program."),
+		FIELD("protocols", TEXT, API_REQUIRED | API_ARRAY,
+			"Where it is valid."),
+		FIELD("created", NUMBER, API_REQUIRED, "Seconds since 1970."),
+		FIELD("last_used", NUMBER, API_REQUIRED | API_NULL,
+			"Likewise; recorded at most once an hour."))),
+
+ROUTE("createAppPassword", POST, "/users/{user}/app-passwords",
+	"app-password.add", API_FOR_DOMAINS | API_CREATES,
+	"Create a password for one device",
+	.in = FIELDS(
+		FIELD("label", TEXT, API_REQUIRED, "The device or program.",
+			.max = CREDENTIAL_NAME_MAX),
+		FIELD("protocols", TEXT, API_ARRAY | API_JOINED,
+			"Where it is valid; by default in all of these.",
+			.choices = "imap pop3 smtp sieve dav")),
+	.out = FIELDS(
+		FIELD("label", TEXT, API_REQUIRED, "The device or program."),
+		FIELD("password", TEXT, API_REQUIRED, "Shown only once."))),
+
+ROUTE("deleteAppPassword", DELETE, "/users/{user}/app-passwords/{label}",
+	"app-password.remove", API_FOR_DOMAINS,
+	"Revoke an application password and close its connections"),
+
+/* ---- vacation replies ---- */
+
+ROUTE("getVacation", GET, "/users/{user}/vacation", "vacation.show",
+	API_FOR_DOMAINS, "Show the vacation reply of the account page",
+	.out = vacation),
+
+ROUTE("setVacation", PUT, "/users/{user}/vacation", "vacation.set",
+	API_FOR_DOMAINS, "Turn on the vacation reply",
+	.in = FIELDS(
+		FIELD("text", TEXT, API_REQUIRED, "The reply.",
+			.max = AWAY_TEXT_MAX),
+		FIELD("subject", TEXT, API_EMPTY, "Its subject.",
+			.max = AWAY_SUBJECT_MAX),
+		FIELD("first_day", TEXT, API_EMPTY, "YYYY-MM-DD."),
+		FIELD("last_day", TEXT, API_EMPTY, "YYYY-MM-DD.")),
+	.out = vacation),
+
+ROUTE("endVacation", POST, "/users/{user}/vacation/off", "vacation.off",
+	API_FOR_DOMAINS, "Turn off the vacation reply, and keep its text",
+	.out = vacation),
 
 /* ---- sessions ---- */
 
@@ -273,40 +352,43 @@ ROUTE("updateDefaultQuota", PATCH, "/quotas/default", "quota.default", 0,
 
 ROUTE("listAliases", GET, "/aliases", "alias.list",
 	API_FOR_DOMAINS | API_BY_DOMAIN, "List the aliases",
-	.list = "aliases", .item = roster),
+	.list = "aliases", .item = alias),
 
 ROUTE("addAlias", POST, "/aliases", "alias.add",
 	API_FOR_DOMAINS | API_CREATES, "Create an alias, or add users to it",
 	.in = FIELDS(
 		FIELD("name", NAME, API_REQUIRED, "An address, a name for all "
 			"domains, or @DOMAIN for its unknown addresses."),
-		USERS_INPUT)),
+		FIELD("users", NAME, API_REQUIRED | API_ARRAY, "Users or other "
+			"aliases. For an alias domain, one @DOMAIN.")),
+	.out = warning),
 
 ROUTE("getAlias", GET, "/aliases/{alias}", "alias.list",
 	API_FOR_DOMAINS | API_SINGLE, "Show an alias",
-	.list = "aliases", .item = roster),
+	.list = "aliases", .item = alias),
 
 ROUTE("deleteAlias", DELETE, "/aliases/{alias}", "alias.remove",
-	API_FOR_DOMAINS, "Remove an alias"),
+	API_FOR_DOMAINS, "Remove an alias", .out = warning),
 
 ROUTE("deleteAliasMember", DELETE, "/aliases/{alias}/users/{member}",
-	"alias.remove", API_FOR_DOMAINS, "Remove a user from an alias"),
+	"alias.remove", API_FOR_DOMAINS, "Remove a member of an alias",
+	.out = warning),
 
 /* ---- ACL groups ---- */
 
 ROUTE("listGroups", GET, "/groups", "acl-group.list",
 	API_FOR_DOMAINS | API_BY_DOMAIN, "List the ACL groups",
-	.list = "groups", .item = roster),
+	.list = "groups", .item = group),
 
 ROUTE("addGroup", POST, "/groups", "acl-group.add",
 	API_FOR_DOMAINS | API_CREATES, "Create a group, or add users to it",
 	.in = FIELDS(
 		FIELD("name", NAME, API_REQUIRED, "Such as staff@example.org."),
-		USERS_INPUT)),
+		FIELD("users", NAME, API_REQUIRED | API_ARRAY, "The users."))),
 
 ROUTE("getGroup", GET, "/groups/{group}", "acl-group.list",
 	API_FOR_DOMAINS | API_SINGLE, "Show a group",
-	.list = "groups", .item = roster),
+	.list = "groups", .item = group),
 
 ROUTE("deleteGroup", DELETE, "/groups/{group}", "acl-group.remove",
 	API_FOR_DOMAINS, "Remove a group"),

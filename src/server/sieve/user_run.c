@@ -25,8 +25,9 @@
 #define BRIEF_ADDRESSES_MAX 256
 #define BRIEF_NEEDS (SIEVE_NEEDS_DUPLICATE | SIEVE_NEEDS_ADDRESSES)
 
-#define USER_SCRIPTS (SCRIPT_PLACES + 1) /* the attached ones and the active \
-					  */
+#define USER_SCRIPTS                                            \
+	(SCRIPT_PLACES + 1) /* the attached ones and the active \
+			     */
 
 struct running {
 	struct user_run *run;
