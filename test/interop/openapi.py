@@ -21,7 +21,8 @@ CONFIG = """
 expected-statuses = ["2xx", "403", "404", "409", "422"]
 
 [checks.negative_data_rejection]
-expected-statuses = ["400", "401", "403", "404", "405", "413", "414", "415", "422"]
+expected-statuses = ["400", "401", "403", "404", "405",
+                     "413", "414", "415", "422"]
 """
 
 # Random names would rarely get past the check of the domain.
@@ -41,7 +42,8 @@ def schemathesis(config, token_options, *options):
         node.user("kim@a.test")
         api = Api(node, new_token(node, "test", *token_options))
         for path in ("/aliases", "/groups"):
-            api.ok("POST", path, {"name": "info@a.test", "users": ["kim@a.test"]})
+            api.ok("POST", path, {"name": "info@a.test",
+                                  "users": ["kim@a.test"]})
         api.ok("PUT", "/users/kim@a.test/scripts/main",
                {"text": "keep;", "activate": True})
         session = node.imap("kim@a.test")
@@ -52,7 +54,8 @@ def schemathesis(config, token_options, *options):
             "--header", "Authorization: Bearer " + api.token, "--checks", "all",
             "--max-examples", "15", "--generation-deterministic", "--no-shrink",
             "--suppress-health-check", "too_slow", "--request-timeout", "120",
-            "--warnings", "off", *options, cwd=node.folder, timeout=900).decode()[-1500:])
+            "--warnings", "off", *options,
+            cwd=node.folder, timeout=900).decode()[-1500:])
         session.shutdown()
         node.verify()
 

@@ -12,6 +12,7 @@ from api_client import Api, new_token, with_api
 from dav_client import run_all
 from perimeter import await_event, connect
 from polling import until
+from sieve_site import Relay
 
 test = murder.Tests()
 
@@ -116,8 +117,8 @@ def every_route_checks_its_token():
             else:
                 assert status == 403, (name, result)
             ROOT.ok(*request)
-    await_event(NODE, r"event=admin .*proto=api ip=127\.0\.0\.1 .*caller=api:root"
-                " command=user.remove result=ok name=kim@a.test")
+    await_event(NODE, r"event=admin .*proto=api ip=127\.0\.0\.1 .*"
+                "caller=api:root command=user.remove result=ok name=kim@a.test")
     await_event(NODE, "event=refused .*reason=api_denied caller=api:b ")
     log = NODE.log_text() + SITE[0].log_text()
     log += SITE[0].ctl_text("log", "dump")
@@ -205,10 +206,11 @@ def a_domain_sees_nothing_outside():
         for after in ("", "a", "a@a.test", "a@z.test"):
             [item] = B.items(path, after=after)
             assert (item["name"], item["users"]) == ("both@b.test", [BOB])
-    ROOT.ok("POST", "/aliases", {"name": "both@b.test", "users": ["both@a.test"]})
+    ROOT.ok("POST", "/aliases",
+            {"name": "both@b.test", "users": ["both@a.test"]})
     assert ROOT.ok("GET", "/aliases/both@b.test")["aliases"] == ["both@a.test"]
     assert B.ok("GET", "/aliases/both@b.test")["aliases"] == []
-    assert A.ok("DELETE", "/aliases/both@a.test") == {}  # no warning of the link
+    assert A.ok("DELETE", "/aliases/both@a.test") == {}  # without a warning
     user = B.ok("GET", "/users/" + BOB)
     assert user["aliases"] == user["acl_groups"] == ["both@b.test"]
     assert "group" not in user
@@ -322,7 +324,7 @@ def it_works_while_a_majority_lives():
 @test
 def tokens_wait_for_the_level_and_return_only_to_a_new_cluster():
     with with_api(murder.Node(env={"MURDER_TUNE": "feature_level=15"})) as old:
-        assert "older release" in old.try_ctl("api-token", "create", "x")[1]["text"]
+        assert "older release" in str(old.try_ctl("api-token", "create", "x"))
         old.stop()
         old.start(env={"MURDER_TUNE": ""})
         until(lambda: old.status().get("feature_level", 0) >= 16)
@@ -337,7 +339,8 @@ def tokens_wait_for_the_level_and_return_only_to_a_new_cluster():
         old.ctl("api-token", "revoke", "a.test")
         old.ctl("restore", backup, "--merge")
         assert Api(old, tokens["a.test"]).send("GET", "/users")[0] == 401
-        with with_api(murder.Node(settings='default_domain = "b.test";')) as new:
+        new = murder.Node(settings='default_domain = "b.test";')
+        with with_api(new):
             new.ctl("restore", backup)
             assert new.ctl("api-token", "list")["tokens"] == listed
             Api(new, tokens["a.test"]).ok("GET", "/users")
@@ -346,8 +349,7 @@ def tokens_wait_for_the_level_and_return_only_to_a_new_cluster():
 
 
 if __name__ == "__main__":
-    SITE = cluster.Cluster(3, 'smtp.relay = "127.0.0.1:%d";' % murder.free_port(),
-                           login='delay = "10ms";')
+    SITE = cluster.Cluster(3, Relay().setting, login='delay = "10ms";')
     for member in SITE.nodes:
         with_api(member)
     with SITE:

@@ -22,7 +22,8 @@ def marks(word):
 
 
 def attach(user, place, text, *options):
-    return NODE.try_ctl("sieve", "attach", user, place, "-", *options, stdin=text)
+    return NODE.try_ctl("sieve", "attach", user, place, "-", *options,
+                        stdin=text)
 
 
 def ran(user, node=None):

@@ -18,8 +18,10 @@ from perimeter import listen
 test = murder.Tests()
 
 SERVERS = """servers = [ "imaps://mail.a.test", "imap://mail.a.test:1143",
-    "submission://smtp.a.test", "sieve://mail.a.test", "https://web.a.test/" ];"""
+    "submission://smtp.a.test", "sieve://mail.a.test",
+    "https://web.a.test/" ];"""
 ODD = "j+<é>&\"@a.test"
+SCHEMAS = "http://schemas.microsoft.com/exchange/autodiscover/"
 OUTLOOK = "/Autodiscover/Autodiscover.xml"
 
 
@@ -38,8 +40,7 @@ def get(path, body=None, status=200):
 
 
 def discover(address, schema="outlook"):
-    return f"""<Autodiscover xmlns=
-        "http://schemas.microsoft.com/exchange/autodiscover/{schema}/requestschema/2006">
+    return f"""<Autodiscover xmlns="{SCHEMAS}{schema}/requestschema/2006">
         <Request><EMailAddress>{escape(address)}</EMailAddress></Request>
         </Autodiscover>""".encode()
 
@@ -51,7 +52,7 @@ def rows(document, path, *names):
 
 @test
 def it_is_off_until_valid_servers_are_named():
-    for url, fault in (("imaps://a.test", "submission"), ("smtp://a", "smtp://a"),
+    for url, fault in (("imaps://a", "submission"), ("smtp://a", "smtp://a"),
                        ("imaps://a<b", "a<b"), ("imaps://a:0", "a:0")):
         status, answer = reload('servers = [ "%s" ];' % url)
         assert status == 1 and fault in str(answer), answer
@@ -93,7 +94,8 @@ def outlook_gets_one_server_of_each_kind():
 @test
 def an_apple_profile_has_mail_calendars_and_contacts():
     reload(SERVERS)
-    profile = plistlib.loads(get("/mail.mobileconfig?emailaddress=" + quote(ODD)))
+    profile = plistlib.loads(
+        get("/mail.mobileconfig?emailaddress=" + quote(ODD)))
     mail, calendars, contacts = profile["PayloadContent"]
     assert mail["EmailAddress"] == calendars["CalDAVUsername"] == ODD
     assert mail["OutgoingMailServerPortNumber"] == 587
