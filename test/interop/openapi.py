@@ -33,6 +33,7 @@ EXISTING = """
 "path.alias" = "info@a.test"
 "path.group" = "info@a.test"
 "path.script" = "main"
+"path.domain" = "a.test"
 """
 
 

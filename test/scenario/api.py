@@ -21,7 +21,7 @@ LEE = "lee@a.test"
 BOB = "bob@b.test"
 VARIABLES = {"user": KIM, "member": KIM, "alias": "info@a.test",
              "group": "staff@a.test", "domain": "a.test", "label": "my phone",
-             "script": "a/b é", "place": "before"}
+             "script": "a/b é", "place": "before", "folder": "news"}
 
 # Each operation, with its body and other variables. They succeed in this order.
 SAMPLES = [
@@ -54,6 +54,10 @@ SAMPLES = [
     ("listQuotas",),
     ("updateDefaultQuota", {"limit_messages": "none"}),
     ("getDefaultQuota",),
+    ("updateDomainQuota", {"limit_bytes": 10 ** 9}),
+    ("getDomainQuota",),
+    ("updateSharedQuota", {"limit_messages": 5}),
+    ("getSharedQuota",),
     ("addAlias", {"name": "info@a.test", "users": [KIM, LEE]}),
     ("listAliases",),
     ("getAlias",),
@@ -72,6 +76,7 @@ SAMPLES = [
     ("deleteUser",),
 ]
 CLUSTER_ONLY = {"getStatus", "updateDefaultQuota", "getDefaultQuota",
+                "updateDomainQuota", "updateSharedQuota", "getSharedQuota",
                 "addDomain", "deleteDomain", "addDomainAdministrator",
                 "deleteDomainAdministrator"}
 
@@ -144,6 +149,9 @@ def changes_take_effect():
     user = A.ok("GET", "/users/ANN@A.test")
     assert (user["limit_bytes"], user["limit_messages"], user["no_login"],
             user["enabled"]) == (12345, None, True, True), user
+    ROOT.ok("PATCH", "/quotas/domains/a.test", {"limit_messages": 99})
+    assert A.ok("GET", "/quotas/domains/a.test")["limit_messages"] == 99
+    await_event(NODE, "command=quota.domain result=ok .*quota-messages=99")
     A.ok("PATCH", path, {"enabled": False})
     assert not SITE[0].ctl("user", "show", "ann@a.test")["enabled"]
     A.ok("PATCH", path, {"enabled": True, "login": True})
@@ -354,6 +362,7 @@ if __name__ == "__main__":
         with_api(member)
     with SITE:
         NODE = SITE[2]
+        NODE.ctl("mailbox", "create", "news")
         ROOT = Api(NODE, new_token(SITE[0], "root"))
         for first_user in (LEE, BOB):
             ROOT.ok("POST", "/domains", {"name": first_user[4:]})

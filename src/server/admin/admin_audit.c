@@ -40,6 +40,9 @@ static bool only_reads(const struct admin_command *command, const json_t *args)
 {
 	if (command->flags & ADMIN_READS)
 		return true;
+	if (command->flags & ADMIN_READS_WITHOUT_QUOTA)
+		return !json_object_get(args, "quota") &&
+		       !json_object_get(args, "quota-messages");
 	if (command->flags & ADMIN_READS_WITHOUT_IDENTIFIER)
 		return !json_object_get(args, "identifier");
 	return json_string_length(json_object_get(args, "dry")) > 0;

@@ -22,6 +22,8 @@ enum admin_flag {
 	ADMIN_MAILBOX_NAMES = 1 << 3,
 	/* A failure is logged without arguments: one may be a secret. */
 	ADMIN_HIDE_FAILED_ARGS = 1 << 4,
+	/* Only reads, unless it has "quota" or "quota-messages". */
+	ADMIN_READS_WITHOUT_QUOTA = 1 << 5,
 };
 
 struct admin_command {

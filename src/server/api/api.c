@@ -18,10 +18,12 @@ static void check_routes(void)
 	for (const struct api_route *route = api_routes; route->id; route++) {
 		const struct admin_command *command =
 			admin_command_find(route->command);
+		unsigned reads = ADMIN_READS |
+				 (route->in ? 0 : ADMIN_READS_WITHOUT_QUOTA);
 
 		MUST(command);
 		MUST(api_route_only_reads(route) ==
-		     ((command->flags & ADMIN_READS) != 0));
+		     ((command->flags & reads) != 0));
 	}
 }
 

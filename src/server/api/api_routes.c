@@ -25,6 +25,7 @@ const struct api_field api_path_fields[] = {
 	FIELD("group", NAME, 0, "The group's name.", .key = "name"),
 	FIELD("domain", DOMAIN, 0, "The domain.", .key = "name"),
 	FIELD("member", NAME, API_ARRAY, "A user's name.", .key = "users"),
+	FIELD("folder", TEXT, 0, "Its internal name.", .key = "name"),
 	FIELD("label", TEXT, 0, "Its label.", .max = CREDENTIAL_NAME_MAX),
 	FIELD("script", TEXT, 0, "The script's name.", .max = SCRIPT_NAME_MAX),
 	FIELD("place", TEXT, 0, "When it runs, relative to the user's script.",
@@ -130,6 +131,8 @@ static const struct api_field script[] = {
 	FIELD("base64", TEXT, API_REQUIRED, "Its exact bytes."),
 	{ 0 },
 };
+
+static const struct api_field quota[] = { USAGE, LIMITS, { 0 } };
 
 static const struct api_field vacation[] = {
 	FIELD("enabled", BOOL, API_REQUIRED, "The reply is turned on."),
@@ -341,12 +344,28 @@ ROUTE("listQuotas", GET, "/quotas", "quota.list",
 		FIELD("percent", NUMBER, API_REQUIRED | API_NULL,
 			"The usage of the nearer limit."))),
 
-ROUTE("getDefaultQuota", GET, "/quotas/default", "quota.default.show", 0,
+ROUTE("getDefaultQuota", GET, "/quotas/default", "quota.default", 0,
 	"Show the default quota", .out = FIELDS(LIMITS)),
 
 ROUTE("updateDefaultQuota", PATCH, "/quotas/default", "quota.default", 0,
 	"Set the quota of all users who have none of their own",
 	.in = FIELDS(QUOTA_INPUTS("none")), .out = FIELDS(LIMITS)),
+
+ROUTE("getDomainQuota", GET, "/quotas/domains/{domain}", "quota.domain",
+	API_FOR_DOMAINS | API_SINGLE, "Show the usage and quota of a domain",
+	.list = "quotas", .item = quota),
+
+ROUTE("updateDomainQuota", PATCH, "/quotas/domains/{domain}", "quota.domain",
+	API_SINGLE, "Limit the sum of a domain's mail",
+	.in = FIELDS(QUOTA_INPUTS("none")), .list = "quotas", .item = quota),
+
+ROUTE("getSharedQuota", GET, "/quotas/shared/{folder}", "quota.shared",
+	API_SINGLE, "Show the usage and quota of a top-level shared folder",
+	.list = "quotas", .item = quota),
+
+ROUTE("updateSharedQuota", PATCH, "/quotas/shared/{folder}", "quota.shared",
+	API_SINGLE, "Set the quota of a top-level shared folder",
+	.in = FIELDS(QUOTA_INPUTS("none")), .list = "quotas", .item = quota),
 
 /* ---- aliases ---- */
 

@@ -244,11 +244,6 @@ static void default_put_messages(struct admin_call *call)
 			    default_show);
 }
 
-void admin_quota_default_show(struct admin_call *call)
-{
-	admin_read_index(call, 0, default_show);
-}
-
 void admin_quota_default(struct admin_call *call)
 {
 	uint64_t bytes = QUOTA_DEFAULT;
