@@ -37,8 +37,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/settings.c src/node/core/settings.h \
 	src/node/core/special_use.c src/node/core/special_use.h \
 	src/node/core/share_seen.h \
-	src/node/core/autoconfig_settings.c \
-	src/node/core/autoconfig_settings.h \
+	src/node/core/autoconfig/autoconfig_settings.c \
+	src/node/core/autoconfig/autoconfig_settings.h \
 	src/node/core/sieve_settings.c src/node/core/sieve_settings.h \
 	src/node/core/body_volume.c src/node/core/body_volume.h \
 	src/node/core/room.c src/node/core/room.h \

@@ -19,7 +19,7 @@
 #include "io/addr.h"
 #include "io/network.h"
 #include "io/tls.h"
-#include "node/core/autoconfig_settings.h"
+#include "node/core/autoconfig/autoconfig_settings.h"
 #include "node/core/expire_settings.h"
 #include "node/core/new_folders.h"
 #include "node/core/special_use.h"

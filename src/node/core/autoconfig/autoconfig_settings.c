@@ -1,7 +1,7 @@
 /*
  * Parses and checks the URLs of autoconfig.servers.
  */
-#include "node/core/autoconfig_settings.h"
+#include "node/core/autoconfig/autoconfig_settings.h"
 
 #include "base/buf.h"
 #include "base/mem.h"
