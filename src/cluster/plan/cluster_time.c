@@ -94,10 +94,8 @@ static bool passes_guard(const struct cluster_time *time,
 	if (!time->was_confirmed && time_ms > time->steady_ms &&
 	    jump_ms <= TIME_RESTART_MS)
 		return true;
-	if (readings->needs_accept && !readings->accept &&
-	    (time->was_confirmed || time_ms < time->steady_ms ||
-	     jump_ms > TIME_DOWNTIME_MS))
-		return false;
+	if (readings->needs_accept) /* even if it looks like downtime */
+		return readings->accept;
 	return readings->accept ||
 	       time->held_ms >= lesser(jump_ms, readings->hold_max_ms);
 }

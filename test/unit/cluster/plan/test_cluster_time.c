@@ -60,6 +60,16 @@ Test(cluster_time, with_expiry_only_an_administrator_accepts_a_jump)
 	expect(&time, readings, NOW + YEAR, NOW + YEAR);
 }
 
+Test(cluster_time, with_expiry_a_jump_does_not_pass_for_downtime)
+{
+	struct time_readings readings = READINGS(1, NOW + HOUR);
+	struct cluster_time time = { .steady_ms = NOW, .held_ms = YEAR };
+
+	readings.needs_accept = true;
+	expect(&time, readings, NOW + HOUR, NOW);
+	cr_assert_not(cluster_time_has_jumped(&time));
+}
+
 Test(cluster_time, two_that_start_apart_follow_the_plausible_clock)
 {
 	struct cluster_time time = { .steady_ms = NOW - HOUR };
