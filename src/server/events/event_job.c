@@ -94,10 +94,13 @@ enum {
 	COMMIT
 };
 
+/* A queue must reach the log before the first mail of a new group. */
 static struct flow_next refresh(struct flow *flow)
 {
 	const struct event_job *job = flow->owner;
 
+	if (job->subscribes)
+		return flow_go(flow, COMMIT);
 	return flow_read_index(flow, job->group, READ);
 }
 
@@ -184,9 +187,7 @@ static enum err read_events(struct flow *flow, struct store_txn *txn)
 static struct flow_next read_queue(struct flow *flow)
 {
 	const struct event_job *job = flow->owner;
-	enum err err = job->subscribes
-			       ? ERR_NONE
-			       : flow_read(flow, job->group, read_events);
+	enum err err = flow_read(flow, job->group, read_events);
 
 	if (err)
 		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
@@ -216,7 +217,7 @@ static struct flow_next commit(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[REFRESH] = { "refresh the queue", refresh, THEN(READ) },
+	[REFRESH] = { "refresh the queue", refresh, THEN(READ, COMMIT) },
 	[READ] = { "read the events", read_queue, THEN(SEND, COMMIT) },
 	[SEND] = { "send them", send_events, THEN(COMMIT), WAITS_LONG },
 	[COMMIT] = { "update the queue", commit, THEN_END },

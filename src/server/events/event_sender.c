@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/fault.h"
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
@@ -55,6 +56,9 @@ struct event_sender {
 	struct node *node;
 	struct timer timer;
 	struct io_http *http; /* made for the first job */
+	struct task wake;
+	atomic_bool waking; /* `wake` is posted, or must no longer be */
+	bool awaits_wake;   /* it was posted before the stop */
 	bool stopped;
 	bool starved; /* a lane waits for RECEIVER_JOBS_MAX */
 	uint64_t scans;
@@ -366,7 +370,8 @@ static void scan_group(struct event_sender *sender, struct node_group *group)
 		return;
 	replica_get_status(replica, &status);
 	env = replica_env(replica);
-	if (status.leader_id == 0 || !env || store_read_begin(env, &txn))
+	if ((!status.leader && status.leader_id == 0) || !env ||
+	    store_read_begin(env, &txn))
 		return;
 	table = event_table_of(group->number, txn);
 	for (size_t i = 0; i < sender->receiver_count; i++)
@@ -392,7 +397,7 @@ static void scan(struct timer *timer)
 
 	scan_in(sender,
 		sender->receiver_count > 0 || !list_empty(&sender->lanes)
-			? SCAN_MS
+			? TUNED(event_scan_ms, SCAN_MS)
 			: UNUSED_SCAN_MS);
 	if (node->is_witness || node_feature_level(node) < EVENTS_LEVEL)
 		count = 0;
@@ -416,6 +421,29 @@ static void scan(struct timer *timer)
 	atomic_store(&sender->dropped, totals.dropped);
 }
 
+static void woken(struct task *task)
+{
+	struct event_sender *sender =
+		container_of(task, struct event_sender, wake);
+
+	sender->awaits_wake = false;
+	if (sender->stopped)
+		return;
+	atomic_store(&sender->waking, false);
+	if (sender->receiver_count > 0)
+		scan(&sender->timer);
+}
+
+/* Any thread. A new group may get mail before the next regular scan. */
+static void wake(void *arg, const struct node_event *event unused_arg)
+{
+	struct event_sender *sender = arg;
+
+	if (!atomic_exchange(&sender->waking, true))
+		task_post(io_loop_executor(sender->node->main), &sender->wake,
+			  woken);
+}
+
 /* ---- the service ---- */
 
 struct event_sender *event_sender_new(struct node *node)
@@ -427,11 +455,15 @@ struct event_sender *event_sender_new(struct node *node)
 	timer_init(&sender->timer, scan);
 	configure(sender, NULL);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, sender);
+	node_subscribe(&node->events, NODE_EVENT_LEADING, wake, sender);
+	node_subscribe(&node->events, NODE_EVENT_GROUPS_CHANGED, wake, sender);
 	return sender;
 }
 
 void event_sender_stop(struct event_sender *sender)
 {
+	if (!sender->stopped)
+		sender->awaits_wake = atomic_exchange(&sender->waking, true);
 	sender->stopped = true;
 	timer_stop(io_loop_timers(sender->node->main), &sender->timer);
 	if (sender->http)
@@ -440,7 +472,7 @@ void event_sender_stop(struct event_sender *sender)
 
 bool event_sender_is_busy(const struct event_sender *sender)
 {
-	return count_jobs(sender, NULL) > 0;
+	return sender->awaits_wake || count_jobs(sender, NULL) > 0;
 }
 
 void event_sender_free(struct event_sender **senderp)
