@@ -9,6 +9,7 @@ from pathlib import Path
 import murder
 import perimeter
 from event_endpoint import POISON, Endpoint, await_queues, await_sent, queues
+from mta_client import Policy
 from murder import message, ok
 from polling import until
 from quota_words import FOLDERS, deliver, fill, talk, usage
@@ -150,6 +151,28 @@ def quotas_come_back_from_a_deletion_and_a_backup():
             assert "5 KiB" in node.ctl_text("quota", "shared", name)
             assert "full" in node.ctl_text("quota", "domain")
             assert deliver(node, ["jane@example.net"], 2) == [452]
+
+
+@test
+def a_new_group_gets_its_queues_without_waiting_for_a_scan():
+    if not murder.has_faults():
+        return
+    with murder.Node(settings=f"events.endpoints = {Endpoint().entry('a')};",
+                     env={"MURDER_TUNE": "event_scan_ms=600000"}) as node:
+        await_queues(node, a=5)
+
+
+@test
+def the_policy_service_reveals_only_nearly_full_users_to_the_mta():
+    port = murder.free_port()
+    with murder.Node(settings=f"""listen.policy = "127.0.0.1:{port}";
+                     mta.trusted_networks = [ "127.0.0.1" ];""") as node:
+        node.user("jane@example.org")
+        for quota, action in ("1G", "DUNNO"), ("1M", "452"):
+            node.ctl("user", "set", "jane@example.org", "--quota", quota)
+            answer = Policy(port).ask("jane@example.org", 2 ** 40)
+            assert answer.startswith(action), answer
+        assert Policy(port, "127.0.0.2").file.read() == b""
 
 
 @test

@@ -132,12 +132,16 @@ static struct flow_next read_usage(struct flow *flow)
 static struct flow_next compare(struct flow *flow)
 {
 	const struct check *check = flow->owner;
+	uint64_t size_max = flow->node->settings->message_max;
 	uint64_t size = check->request->size;
 	struct mailgroup_usage usage;
 	enum err err = usage_sum_result(&check->usage, &usage);
 
 	if (err)
 		return flow_end(flow, err);
+	/* Larger sizes would let a client measure any user's free space. */
+	if (size > size_max)
+		size = size_max;
 	usage.octets += size > MESSAGE_MIN ? size : MESSAGE_MIN;
 	usage.messages++;
 	return flow_end(flow, mailgroup_usage_check(&check->target, usage));
