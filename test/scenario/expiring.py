@@ -2,6 +2,7 @@
 """Old mail expires by the rules, and never early."""
 
 import os
+import tempfile
 
 import cluster
 import murder
@@ -79,6 +80,48 @@ def rules_and_annotations_give_each_folder_its_age():
         assert node.ctl("expire", "--all", stdin="y\n")["count"] == 7
         assert count(node) == 4
         node.verify()
+
+
+def annotate(node, user):
+    node.user(user)
+    imap = node.imap(user)
+    fill(imap, "INBOX", [1])
+    talk(imap, f'SETMETADATA INBOX ({ENTRY} "1s")')
+    return imap
+
+
+def await_due(node, *users):
+    """Mail that is older than the new user's is due when that is."""
+    annotate(node, "witness")
+    found = until(lambda: {item["user"] for item in node.ctl(
+        "expire", "--all", "--dry-run")["mailboxes"]}, "old mail",
+        accept=lambda names: "witness" in names, interval=0.5)
+    assert found == {"witness", *users}, found
+
+
+@test
+def a_restore_starts_no_expiry_that_was_not_in_force():
+    if not murder.has_faults():
+        return
+    with tempfile.TemporaryDirectory() as backup:
+        with murder.Node(settings=RULES % "0s",
+                         env={"MURDER_TUNE": "feature_level=15"}) as node:
+            annotate(node, "old")
+            node.stop()
+            node.start(env={"MURDER_TUNE": ""})
+            until(lambda: count(node), "feature level 16", interval=0.3)
+            jane = annotate(node, "jane")
+            node.ctl("backup", backup)
+            talk(jane, f"SETMETADATA INBOX ({ENTRY} NIL)")
+            node.user("john")
+            fill(node.imap("john"), "INBOX", [2])
+            node.ctl("restore", backup, "--user", "jane")
+            node.ctl("restore", backup, "--user", "jane", "--into", "john")
+            await_due(node)
+        with murder.Node(settings=RULES % "0s") as node:
+            node.ctl("restore", backup)
+            await_due(node, "jane")
+            node.verify()
 
 
 def await_pass(node):

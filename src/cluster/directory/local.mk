@@ -10,6 +10,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/annotation/annotation.h \
 	src/cluster/directory/annotation/annotation_row.c \
 	src/cluster/directory/annotation/annotation_row.h \
+	src/cluster/directory/annotation/expire_approval.h \
 	src/cluster/directory/backend_row.c \
 	src/cluster/directory/backend_row.h \
 	src/cluster/directory/backends.c src/cluster/directory/backends.h \

@@ -273,6 +273,20 @@ static enum err send_records(struct restore *restore, json_t *records,
 	return err;
 }
 
+/* In a cluster that is in use, it would also remove mail that is there. */
+static bool skips_expiry(const struct restore *restore, const json_t *record)
+{
+	if (restore->whole || !field_flag(record, "starts_expiry"))
+		return false;
+	(void)tell("warning: the expiry of %s is left as it is; to apply the "
+		   "snapshot's, set the annotation expire to %s",
+		   json_object_get(record, "mailbox")
+			   ? field_string(record, "mailbox")
+			   : "the server",
+		   field_string(record, "value"));
+	return true;
+}
+
 enum err restore_records(struct restore *restore, const json_t *records,
 			 bool overwrite)
 {
@@ -285,10 +299,15 @@ enum err restore_records(struct restore *restore, const json_t *records,
 		for (size_t bytes = 0; at < count && bytes < REQUEST_BYTES;) {
 			json_t *record = json_array_get(records, at++);
 
+			if (skips_expiry(restore, record))
+				continue;
 			bytes += json_dumpb(record, NULL, 0, JSON_COMPACT);
 			json_array_append(part, record);
 		}
-		err = send_records(restore, part, overwrite);
+		if (json_array_size(part) > 0)
+			err = send_records(restore, part, overwrite);
+		else
+			json_decref(part);
 	}
 	return err;
 }

@@ -4,14 +4,28 @@
  * names of the "mailbox" and the "user".
  */
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/annotation/expire_approval.h"
 #include "node/core/expire_settings.h"
 #include "server/backup/records.h"
+
+static bool starts_expiry(const struct annotation *entry)
+{
+	const char *name = entry->mailbox == ANNOTATION_SERVER
+				   ? EXPIRE_ENTRY
+				   : EXPIRE_APPROVAL;
+	uint64_t age_ms;
+
+	return slice_eq(entry->name, slice_str(name)) &&
+	       expire_parse_entry(entry->value, &age_ms) && age_ms != 0;
+}
 
 static json_t *add_annotation(const struct annotation *entry, json_t *records)
 {
 	json_t *record = record_add(records, "annotation", entry->name);
 
 	field_set_text(record, "value", entry->value);
+	if (starts_expiry(entry))
+		json_object_set_new(record, "starts_expiry", json_true());
 	return record;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/unicode.h"
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/annotation/expire_approval.h"
 #include "imap/list_match.h"
 #include "node/core/expire_settings.h"
 #include "node/core/special_use.h"
@@ -92,9 +93,20 @@ static uint64_t age_by_settings(const struct expire_rules *rules,
 	return longest_ms;
 }
 
+/* Only administrators have ever been able to write the server's entry. */
+static bool is_approved(struct store_txn *txn, const struct annotation *entry)
+{
+	struct slice value;
+
+	return entry->mailbox == ANNOTATION_SERVER ||
+	       (annotation_find(txn, entry->mailbox, ANNOTATION_SHARED,
+				SLICE_LIT(EXPIRE_APPROVAL), &value) &&
+		slice_eq(value, entry->value));
+}
+
 /*
- * False: there is no entry. Older releases let any guest with the right w write
- * one, so only that of the owner or an administrator (writer 0) gives an age.
+ * False: there is no entry. A folder can change its owner, so only an entry of
+ * the present owner or of an administrator (writer 0) gives an age.
  */
 static bool read_entry(struct store_txn *txn, uint64_t mailbox, uint64_t owner,
 		       uint64_t *age_ms_r)
@@ -108,6 +120,7 @@ static bool read_entry(struct store_txn *txn, uint64_t mailbox, uint64_t owner,
 	found = annotation_next(&walk, &entry) &&
 		slice_eq(entry.name, SLICE_LIT(EXPIRE_ENTRY));
 	if (!found || (entry.writer != 0 && entry.writer != owner) ||
+	    !is_approved(txn, &entry) ||
 	    !expire_parse_entry(entry.value, age_ms_r))
 		*age_ms_r = 0;
 	directory_walk_end(&walk);

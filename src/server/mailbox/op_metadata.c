@@ -5,6 +5,7 @@
  * protocols, whose names begin otherwise, stay out of reach.
  */
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/annotation/expire_approval.h"
 #include "imap/metadata/metadata.h"
 #include "node/core/expire_settings.h"
 #include "node/core/node.h"
@@ -253,6 +254,19 @@ static enum err plan_expire(struct set_op *op, struct store_txn *txn)
 	return ERR_NONE;
 }
 
+/* plan_expire has checked the writer. */
+static enum err add_approval(struct imap_op *op,
+			     struct annotation_change change,
+			     struct buf *changes)
+{
+	if (!slice_eq(change.name, SLICE_LIT(EXPIRE_ENTRY)) ||
+	    ((struct set_op *)op)->found.id == ANNOTATION_SERVER ||
+	    node_feature_level(op->access->loop->node) < EXPIRE_APPROVAL_LEVEL)
+		return ERR_NONE;
+	change.name = SLICE_LIT(EXPIRE_APPROVAL);
+	return annotation_change_add(&change, changes);
+}
+
 static enum err add_changes(struct imap_op *op, struct buf *changes)
 {
 	const struct imap_ask_set_metadata *ask = set_ask(op);
@@ -266,7 +280,8 @@ static enum err add_changes(struct imap_op *op, struct buf *changes)
 			.value = entry->value,
 		};
 
-		if (annotation_change_add(&change, changes))
+		if (annotation_change_add(&change, changes) ||
+		    add_approval(op, change, changes))
 			return refuse(op, ERR_TOO_BIG,
 				      arena_printf(op->ask->arena,
 						   "an entry name has at most "

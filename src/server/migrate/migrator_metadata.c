@@ -3,6 +3,8 @@
  * to the old server's entries, one command at a time.
  */
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/annotation/expire_approval.h"
+#include "node/core/expire_settings.h"
 #include "server/migrate/migrator_impl.h"
 
 /* A command ends with the change that reaches this. */
@@ -14,6 +16,7 @@ struct difference {
 	struct slice wanted;
 	struct buf changes;
 	unsigned count;
+	bool approves_expiry;
 	bool only_adds; /* the user may have set entries here */
 };
 
@@ -53,24 +56,39 @@ static void add_removals(struct difference *difference, uint64_t user)
 	directory_walk_end(&walk);
 }
 
+static void add_if_different(struct difference *difference,
+			     const struct annotation_change *change)
+{
+	const struct directory_annotate *command = difference->command;
+	struct slice now;
+
+	if (!annotation_find(difference->txn, command->mailbox,
+			     change->is_private ? command->user_id
+						: ANNOTATION_SHARED,
+			     change->name, &now) ||
+	    !slice_eq(now, change->value))
+		add_change(difference, change);
+}
+
 static void find_difference(struct difference *difference)
 {
 	const struct directory_annotate *command = difference->command;
 	struct slice rest = difference->wanted;
 	struct annotation_change change;
-	struct slice now;
 
 	if (command->user_id != 0 && !difference->only_adds)
 		add_removals(difference, command->user_id);
 	if (command->mailbox != ANNOTATION_SERVER)
 		add_removals(difference, ANNOTATION_SHARED);
-	while (annotation_change_next(&rest, &change))
-		if (!annotation_find(difference->txn, command->mailbox,
-				     change.is_private ? command->user_id
-						       : ANNOTATION_SHARED,
-				     change.name, &now) ||
-		    !slice_eq(now, change.value))
-			add_change(difference, &change);
+	while (annotation_change_next(&rest, &change)) {
+		add_if_different(difference, &change);
+		/* It comes only from Cyrus, where it was in force. */
+		if (difference->approves_expiry &&
+		    slice_eq(change.name, SLICE_LIT(EXPIRE_ENTRY))) {
+			change.name = SLICE_LIT(EXPIRE_APPROVAL);
+			add_if_different(difference, &change);
+		}
+	}
 }
 
 static void annotated(struct adopt_op *op)
@@ -114,6 +132,8 @@ enum err migrator_annotate(struct pull_port *port, uint64_t mailbox,
 	command.user = buf_slice(&owner);
 	difference.only_adds =
 		mailbox == ANNOTATION_SERVER && migrator->request.merge;
+	difference.approves_expiry =
+		node_feature_level(migrator->node) >= EXPIRE_APPROVAL_LEVEL;
 	find_difference(&difference);
 	store_end(&difference.txn);
 	command.changes = buf_slice(&difference.changes);

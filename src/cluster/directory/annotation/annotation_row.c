@@ -6,6 +6,7 @@
  *                writer, mailbox, user, name -> nothing
  */
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/annotation/expire_approval.h"
 #include "cluster/directory/annotation/shared_seen.h"
 
 #include <inttypes.h>
@@ -329,6 +330,15 @@ static void walk_written(struct directory_walk *walk, struct store_txn *txn,
 			     store_key_slice(&prefix), store_key_slice(&from));
 }
 
+/* Without its writer, an approval would pass for an administrator's. */
+static bool outlives_writer(const struct directory_apply *a,
+			    const struct annotation *entry)
+{
+	return entry->user == ANNOTATION_SHARED &&
+	       (a->counters.feature_level < EXPIRE_APPROVAL_LEVEL ||
+		!slice_eq(entry->name, SLICE_LIT(EXPIRE_APPROVAL)));
+}
+
 void annotations_drop_user(struct directory_apply *a, uint64_t user)
 {
 	struct directory_walk walk;
@@ -347,7 +357,7 @@ void annotations_drop_user(struct directory_apply *a, uint64_t user)
 		if (!found)
 			break;
 		entry.writer = 0;
-		if (entry.user == ANNOTATION_SHARED)
+		if (outlives_writer(a, &entry))
 			annotation_row_put(a, &entry);
 		else
 			annotation_row_del(a, &entry);

@@ -1,0 +1,13 @@
+/*
+ * A mailbox's expire entry counts only while this shared annotation, which
+ * clients cannot see or set, has the same value. Older releases let guests
+ * write the entry, and its writer is lost in a restore or with the guest's
+ * account.
+ */
+#ifndef CLUSTER_EXPIRE_APPROVAL_H
+#define CLUSTER_EXPIRE_APPROVAL_H
+
+#define EXPIRE_APPROVAL "expire"
+#define EXPIRE_APPROVAL_LEVEL 16
+
+#endif
