@@ -630,8 +630,7 @@ or *oauth.userinfo_url* is set. See _single-sign-on.md_.
 	by OpenID discovery at this URL. Default: none.
 
 *oauth.audience*
-	Up to 8 values, of which the claim _aud_ must have one. Required, except with
-	*oauth.userinfo_url*.
+	Up to 8 values, of which the claim _aud_ must have one. Required.
 
 *oauth.keys_url*
 	The provider's public keys, as a JWK set, for JWTs that are signed with RSA or
@@ -658,8 +657,8 @@ or *oauth.userinfo_url* is set. See _single-sign-on.md_.
 
 *oauth.userinfo_url*
 	Accept every token that this UserInfo endpoint accepts, whichever application
-	it was issued for. It excludes the settings above and *oauth.scope*. Default:
-	none.
+	it was issued for. Confirm that by setting *oauth.audience* to "\*". It
+	excludes the other settings above and *oauth.scope*. Default: none.
 
 *oauth.ca*
 	A PEM file with the CAs of the provider. Default: those of the system.

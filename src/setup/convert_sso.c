@@ -10,6 +10,10 @@
 
 /* ---- OAuth ---- */
 
+static const char why_userinfo[] =
+	"UserInfo accepts the tokens of all applications; to allow that, set "
+	"oauth.userinfo_url and oauth.audience = \"*\"";
+
 struct oauth2 {
 	struct conf *conf;
 	struct conf_entry *section; /* `oauth2` in 2.4, the passdb in 2.3 */
@@ -149,7 +153,7 @@ static const char *convert_method(const struct oauth2 *old, bool has_scope)
 	} else if (has_scope) {
 		return "a scope needs oauth.introspection_url";
 	} else {
-		(void)set_url(old, "oauth.userinfo_url", url);
+		return why_userinfo;
 	}
 	return NULL;
 }
@@ -169,7 +173,7 @@ static const char *convert_oauth2(const struct oauth2 *old)
 	    (claim[0] && !value[0] && strcmp(claim, "active") != 0))
 		return "oauth.require needs a value; set oauth.* by hand";
 	why = convert_method(old, scope[0]);
-	if (why)
+	if (why && why != why_userinfo) /* that keeps its conditions */
 		return why;
 	if (scope[0])
 		draft_set(old->draft, "oauth.scope", slice_str(scope));
@@ -183,7 +187,7 @@ static const char *convert_oauth2(const struct oauth2 *old)
 	copy(old, "ssl_client_ca_file", "oauth.ca");
 	(void)take(old, "force_introspection");
 	(void)take(old, "mechanisms");
-	return NULL;
+	return why;
 }
 
 static void convert_dovecot_oauth(struct conf *conf, struct draft *draft)

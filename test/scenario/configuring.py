@@ -421,12 +421,12 @@ def oauth_and_kerberos_are_converted() -> None:
     assert not losses(result), result
     for more in (b"introspection_mode = auth\nscope = mail",
                  b"introspection_mode = post\nactive_attribute = paid",
-                 b"introspection_mode = get"):
+                 b"introspection_mode = get", b"introspection_mode = auth"):
         result = convert(passdb, url + more)
         assert "oauth." not in result["config"] and "passdb" in losses(result)
     for settings, wanted in (
-            (url + b"introspection_mode = auth",
-             'oauth.userinfo_url = "https://sso.test/in"'),
+            (url + b"introspection_mode = auth\nusername_attribute = uid",
+             'oauth.user_claim = "uid"'),
             (b"introspection_mode = local\nissuers = https://sso.test",
              'oauth.issuer = "https://sso.test"')):
         expect_among(convert(b"dovecot_config_version = 2.4.1\noauth2 {\n%s\n}"

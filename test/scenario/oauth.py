@@ -254,7 +254,7 @@ def the_provider_judges_opaque_tokens() -> None:
         assert [login(node, signed), login(node, "t+k/n==")] == ["OK", "OK"]
         secret.write_text("old")
         assert login(node, "t+k/n==") == LATER and "401" in last_outage(node)
-        configure(node, server, issuer=None, audience=None,
+        configure(node, server, issuer=None, audience="*",
                   userinfo_url=server.url + "/userinfo", require="active=true")
         assert [login(node, "t+k/n=="), login(node, "other")] == ["OK", WRONG]
         assert "t+k" not in node.log_text() and SECRET not in node.log_text()
@@ -286,7 +286,7 @@ def a_throttled_token_is_checked_once_when_its_turn_comes() -> None:
         path.write_text(path.read_text().replace(
             "failures_per_address = 0;",
             "failures_per_address = 1;") + "limits.trusted_networks = [];")
-        configure(node, server, issuer=None, audience=None,
+        configure(node, server, issuer=None, audience="*",
                   userinfo_url=server.url + "/userinfo")
         server.tokens["good"] = {"email": JANE}
         assert [login(node, "bad"), login(node, "good")] == [WRONG, "OK"]

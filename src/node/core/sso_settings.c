@@ -85,10 +85,16 @@ static void check_oauth(const struct settings_oauth *oauth,
 	if (oauth->client_secret_file && !oauth->client_id)
 		fault(arg, "oauth.client_secret_file", "needs oauth.client_id");
 	if (oauth->userinfo_url &&
-	    (oauth->issuer || has_audience || oauth->scope))
+	    (oauth->issuer || oauth->introspection_url || oauth->scope))
 		fault(arg, "oauth.userinfo_url",
-		      "cannot check oauth.issuer, oauth.audience or "
-		      "oauth.scope; use introspection instead");
+		      "cannot be combined with oauth.issuer, oauth.scope or "
+		      "oauth.introspection_url");
+	else if (oauth->userinfo_url &&
+		 (oauth->audience.count != 1 ||
+		  !slice_eq(slice_str(oauth->audience.at[0]), SLICE_LIT("*"))))
+		fault(arg, "oauth.userinfo_url",
+		      "accepts the tokens of all applications; confirm that "
+		      "with oauth.audience = \"*\", or use introspection");
 }
 
 void sso_settings_check(const struct settings *settings, settings_fault *fault,
