@@ -4,6 +4,7 @@
 import itertools
 import json
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import cluster
@@ -230,6 +231,26 @@ def a_user_restores_only_own_mail_within_the_quota():
         node.user(BOB)
         Page(node).call("deleted", 401, **bob.login)
         assert not Page(node, BOB).call("deleted")["folders"]
+
+
+@test
+def simultaneous_restores_stay_within_the_quota():
+    def restore(folder):
+        return Page(node).send("POST", "/account/restore-folder", json.dumps(
+            {**page.login, "id": folder["id"]})).status
+
+    with new_node() as node, ThreadPoolExecutor(4) as pool:
+        node.user(JANE)
+        for name in "abcd":
+            delete_mail(node, JANE, name, ())
+        node.ctl("user", "set", JANE, "--quota-messages", "1")
+        page = Page(node, JANE)
+        until(lambda: page.call("overview")["messages"] == 0)
+        first, *rest = sorted(pool.map(restore,
+                                       page.call("deleted")["folders"]))
+        assert first == 200 and set(rest) <= {409, 507}, (first, rest)
+        assert page.call("overview")["messages"] == 1
+        node.verify()
 
 
 @test

@@ -10,16 +10,21 @@ import threading
 import urllib.parse
 from pathlib import Path
 
+import dav_client
 import murder
 import source_site
+from account_client import Page
 from ldap_server import Directory
 from mta_client import Auth, Socketmap
 from murder import PASSWORD
 from pam import LATER, WRONG, login
+from polling import until
 from source_site import accounts, configure, deliver, hashed, section, session
 from troubles import await_trouble, await_well
 
 test = murder.Tests()
+
+PAGE = "account.page = true;"
 
 
 @test
@@ -57,6 +62,72 @@ def an_application_password_follows_the_source():
         assert login(node, user, secret) == WRONG
         assert client.response().startswith("* BYE")
         db.set(user, "active = 1, nologin = NULL")
+
+
+@test
+def credentials_end_with_the_password_or_the_identity():
+    configure(node, PAGE + db.settings(
+        password_query=source_site.PASSWORD_QUERY.replace(
+            "nologin,", "login AS account_id,")))
+    for name, identity, result in (("anon", "NULL", WRONG),
+                                   ("known", "'1'", "OK")):
+        user = db.add(name)
+        db.set(user, "login = " + identity)
+        page = Page(node, user)
+        secret = page.call("app-password-add", label="a", protocols="imap",
+                           password=PASSWORD % user)["password"]
+        db.set(user, f"password = '{hashed('new')}'")
+        Page(node).call("overview", 401, **page.login)
+        assert login(node, user, secret) == result
+    client = session(node, user, secret)
+    db.set(user, "login = '2'")
+    assert login(node, user, secret) == WRONG
+    assert client.response().startswith("* BYE")
+
+    db.set(user, "active = 0")  # so the first use binds it
+    secret = node.ctl("app-password", "add", user, "b")["password"]
+    db.set(user, "active = 1")
+    assert login(node, user, secret) == "OK"
+    until(lambda: all(one["last_used"] for one in node.ctl(
+        "app-password", "list", user)["app_passwords"]))
+    db.set(user, "login = '3'")
+    assert login(node, user, secret) == WRONG
+
+
+@test
+def credentials_follow_the_ldap_entry():
+    with Directory() as ldap:
+        configure(node, PAGE + ldap.preset())
+        entry = ldap.entries[ldap.person("eve")]
+        entry.update(objectguid=["1"], pwdlastset=["1"])
+        page = Page(node, "eve")
+        page.call("overview")
+        secret = node.ctl("app-password", "add", "eve", "a")["password"]
+        entry["pwdlastset"] = ["2"]
+        Page(node).call("overview", 401, **page.login)
+        assert login(node, "eve", secret) == "OK"
+        entry["objectguid"] = ["2"]
+        assert login(node, "eve", secret) == WRONG
+        configure(node, "")
+
+
+@test
+def two_sources_neither_hide_a_lock_nor_bounce_mail():
+    user, other = db.add("listed"), db.add("unlisted")
+    path = Path(node.folder, "passwords")
+    path.write_text(f"{user}:{hashed('one')}\n")
+    passwords = section("passwd_file", path=str(path))
+    configure(node, passwords + db.settings(password_query=None))
+    assert login(node, user, "one") == "OK"
+    secret = node.ctl("app-password", "add", user, "a")["password"]
+    assert login(node, user, secret) == "OK"
+    path.write_text(f"{user}:{hashed('one')}::::::nologin\n")
+    assert login(node, user, secret) == WRONG
+    configure(node, passwords + db.settings(user_query=None, password_query=(
+        "SELECT password, '%w' AS typed FROM account WHERE email = '%u'")))
+    assert login(node, other) == "OK" and deliver(node, other) == 250
+    configure(node, "")
+    assert deliver(node, user) == 250
 
 
 @test
@@ -139,6 +210,7 @@ def import_config_keeps_the_queries():
 @test
 def bad_settings_are_named():
     for settings, text in (
+            (section("oauth", userinfo_url="https://127.0.0.1/"), "confirm"),
             (db.settings(driver="oracle"), "sql.driver needs"),
             (db.settings(driver="mysql", database="a"), "needs sql.servers"),
             (db.settings(scheme="NTLM"), "sql.scheme needs"),
@@ -265,7 +337,23 @@ def http_checks_the_passwords_of_users_in_sql():
         assert client.response().startswith("* BYE")
 
 
-with source_site.new_node() as node:
+@test
+def a_panels_application_password_opens_only_its_protocol():
+    user = db.add("calf")
+    with panel({}) as server:
+        configure(node, PAGE + server.settings
+                  + section("http_lookup", password_url=server.url)
+                  + db.settings(password_query=None))
+        assert login(node, user) == "OK"
+        Page(node).call("sign-in", 403, user=user, password=PASSWORD % user)
+        Page(node).send("OPTIONS", "/dav/", None, {
+            "Authorization": dav_client.basic(user, PASSWORD % user),
+        }).expect(401)
+        server.fixed = (200, {"success": True})
+        Page(node, user).call("overview")
+
+
+with dav_client.listening(source_site.new_node()) as node:
     db = source_site.Sqlite(Path(node.folder, "accounts.db"))
     try:
         test.run()

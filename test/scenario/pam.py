@@ -87,7 +87,14 @@ def system_users_log_in_and_get_mail() -> None:
                     ] == ["jane", "john"]
             phone = node.ctl("app-password", "add", "jane", "phone")["password"]
             assert login(node, "jane", phone) == "OK"
-            write_users(folder, root=(0, ""), jane=(1000, "1"))
+            shadow = (folder / "shadow").read_text()
+            for old, new in (("jane:", "jane:!"), (":7:::", ":7::1:")):
+                (folder / "shadow").write_text(shadow.replace(old, new))
+                assert login(node, "jane", phone) == WRONG
+            node.await_log("the password is locked")
+            (folder / "shadow").write_text(shadow)
+            assert login(node, "jane", phone) == "OK"
+            write_users(folder, root=(0, ""), jane=(1000, ""))  # a namesake
             assert login(node, "jane", phone) == WRONG
             write_users(folder, root=(0, ""))
             assert login(node, "jane") == WRONG

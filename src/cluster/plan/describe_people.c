@@ -63,6 +63,8 @@ enum err describe_profile_edit(struct slice body,
 		[PROFILE_NOTE_USE] = "note_use",
 		[PROFILE_PASSWORD] = "password",
 		[PROFILE_REVOKE_ALL] = "revoke_all",
+		[PROFILE_RESTORE_BEGIN] = "restore_begin",
+		[PROFILE_RESTORE_END] = "restore_end",
 	};
 	struct directory_profile_edit command;
 	enum err err = directory_profile_edit_decode(body, &command);

@@ -40,6 +40,11 @@ struct account_call {
 	json_t *answer;        /* of the last account_admin */
 	json_t *chosen;        /* a part of an earlier answer */
 
+	struct {
+		uint64_t began_s;
+		enum err err;
+	} restore;
+
 	json_t *result;  /* NULL: an empty object */
 	unsigned status; /* of account_refuse */
 	struct buf why;

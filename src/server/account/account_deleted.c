@@ -159,7 +159,7 @@ static const struct flow_step message_steps[] = {
 			      TAKES_ERRORS },
 };
 
-const struct flow_table account_restore_messages =
+static const struct flow_table messages_table =
 	FLOW_TABLE("the account page", message_steps);
 
 /* ---- a folder ---- */
@@ -267,5 +267,79 @@ static const struct flow_step folder_steps[] = {
 			    TAKES_ERRORS },
 };
 
-const struct flow_table account_restore_folder =
+static const struct flow_table folder_table =
 	FLOW_TABLE("the account page", folder_steps);
+
+/* ---- one restore at a time, or each would count on the same free space ----
+ */
+
+enum {
+	BEGIN,
+	RESTORE,
+	END,
+	REPORT
+};
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct account_call *call = flow->owner;
+	const struct directory_profile_edit edit = {
+		.action = PROFILE_RESTORE_BEGIN,
+		.used_s = node_time_ms(flow->node) / 1000,
+	};
+
+	call->restore.began_s = edit.used_s;
+	return account_propose(flow, edit, RESTORE);
+}
+
+static struct flow_next restore(struct flow *flow)
+{
+	const struct account_call *call = flow->owner;
+	bool is_folder = call->action->table == &account_restore_folder;
+
+	if (flow->err == ERR_INUSE)
+		return account_refuse(flow, 409,
+				      "Another restore is still running. Try "
+				      "again in a few minutes.");
+	if (flow->err)
+		return flow_end(flow, flow->err);
+	return flow_call(flow, is_folder ? &folder_table : &messages_table,
+			 END);
+}
+
+/* Work that may go on in the background keeps others out for PAGE_RESTORE_S. */
+static struct flow_next end(struct flow *flow)
+{
+	struct account_call *call = flow->owner;
+	const struct directory_profile_edit edit = {
+		.action = PROFILE_RESTORE_END,
+		.used_s = call->restore.began_s,
+	};
+
+	if (flow->unknown || field_flag(call->result, "incomplete"))
+		return flow_end(flow, flow->err);
+	call->restore.err = flow->err;
+	call->session = 0; /* it may have ended meanwhile */
+	return account_propose(flow, edit, REPORT);
+}
+
+static struct flow_next report(struct flow *flow)
+{
+	const struct account_call *call = flow->owner;
+
+	flow->unknown = ERR_NONE; /* the restore's own outcome is known */
+	return flow_end(flow, call->restore.err);
+}
+
+static const struct flow_step restore_steps[] = {
+	[BEGIN] = { "keep other restores out", begin, THEN(RESTORE) },
+	[RESTORE] = { "restore", restore, THEN(END), TAKES_ERRORS },
+	[END] = { "let them in again", end, THEN(REPORT), TAKES_ERRORS },
+	[REPORT] = { "report the restore", report, THEN_END, TAKES_ERRORS },
+};
+
+const struct flow_table account_restore_messages =
+	FLOW_TABLE("a restore of messages", restore_steps);
+
+const struct flow_table account_restore_folder =
+	FLOW_TABLE("a restore of a folder", restore_steps);

@@ -5,6 +5,7 @@
  */
 #include "server/account/account_call.h"
 #include "server/login/login_profile.h"
+#include "server/login/source_watch.h"
 
 static const struct client *client_of(const struct account_call *call)
 {
@@ -81,6 +82,8 @@ static struct flow_next open_session(struct flow *flow)
 				      "Your mail is on another server, which "
 				      "this page cannot manage.");
 	login_make_credential(flow->node, &edit.credential, &secret);
+	edit.credential.stamp = login_credential_stamp(
+		source_watch_state(client_of(call)), buf_slice(&secret));
 	call->result = json_pack(
 		"{s:o, s:o, s:I}", "user", admin_string(buf_slice(&call->user)),
 		"session", admin_string(buf_slice(&secret)), "lifetime_ms",

@@ -131,8 +131,8 @@ const struct flow_table account_forward =
 	FLOW_TABLE("the account page", forward_steps);
 
 /*
- * A session does not notice a new password in an outside source. Whoever has
- * stolen the old one must not turn the session into an application password.
+ * Not every outside source shows that a password has changed. A session of the
+ * old one must not turn into an application password.
  */
 static struct flow_next confirm(struct flow *flow)
 {

@@ -29,6 +29,7 @@ void records_of_profile(struct store_txn *txn,
 		field_set_number(record, "protocols", row.protocols);
 		field_set_number(record, "created", row.created_s);
 		field_set_number(record, "used", row.used_s);
+		field_set_number(record, "stamp", row.stamp);
 	}
 	directory_walk_end(&walk);
 }
@@ -71,6 +72,7 @@ enum err record_plan_app_password(struct record_step *step)
 	row->protocols = (uint8_t)field_number(record, "protocols");
 	row->created_s = field_number(record, "created");
 	row->used_s = field_number(record, "used");
+	row->stamp = field_number(record, "stamp");
 	if (row->name.len == 0 ||
 	    !field_to_hash(json_object_get(record, "sha256"), &row->hash))
 		return ERR_SYNTAX;

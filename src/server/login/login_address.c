@@ -71,14 +71,19 @@ static bool needs_records(const struct settings *settings,
 		!letter_case_eq(domain, user_names_default_domain(settings)));
 }
 
-/* The accounts of LDAP and PAM get mail even when those do not know them. */
+/*
+ * The accounts of LDAP and PAM get mail even when those do not know them. So do
+ * those of an SQL query that needs the password.
+ */
 static bool must_be_found(const struct settings *settings,
 			  struct store_txn *txn,
 			  const struct directory_user *user)
 {
+	const struct settings_sql *sql = &settings->sources.sql;
 	struct directory_backend backend;
 
 	return settings->ldap.servers.count == 0 && !settings->pam.service &&
+	       (!sql->driver || source_settings_sql_finds_users(sql)) &&
 	       !user->no_login && !login_has_own_password(txn, user) &&
 	       directory_user_home(txn, user->name, &backend) ==
 		       DIRECTORY_HOME_LOCAL;

@@ -23,6 +23,7 @@
 #include "server/login/login_account.h"
 #include "server/login/login_check_impl.h"
 #include "server/login/login_hash.h"
+#include "server/login/login_profile.h"
 #include "server/login/source_watch.h"
 
 /* How often a waiting attempt checks whether its client or the node is gone. */
@@ -288,9 +289,20 @@ static enum err hash_password(struct flow *flow)
 	return err;
 }
 
+static uint64_t current_stamp(const struct check *check)
+{
+	uint64_t state = login_source_state(&check->external.ask.answer,
+					    check->request.login->resumes);
+
+	return check->has_password
+		       ? 0
+		       : login_credential_stamp(state,
+						check->credentials.password);
+}
+
 /*
  * The source of the user's password never sees an application password, so
- * cannot count it as a failure. It must still have the user, enabled.
+ * cannot count it as a failure. It must still have the same user, enabled.
  */
 static struct flow_next verify_credential(struct flow *flow)
 {
@@ -307,6 +319,12 @@ static struct flow_next verify_credential(struct flow *flow)
 					  SLICE_NONE, RELOAD);
 	}
 	check->right = is_valid && (!needs_source || external->vouches);
+	if (check->right && needs_source && check->stamp != 0 &&
+	    check->stamp != current_stamp(check)) {
+		check->right = false;
+		external->why = "the source has a new password or a new user "
+				"under this name";
+	}
 	check->by_backend = false;
 	return flow_go(flow, JUDGE);
 }
@@ -455,6 +473,9 @@ static struct flow_next decide(struct flow *flow)
 				       check->why);
 		return flow_end(flow, check->forbidden);
 	}
+	if (check->user.credential != 0)
+		last_logins_note_use(flow->node->server->last_logins,
+				     &check->user, current_stamp(check));
 	return flow_go(flow, check->credentials.early ? FLOW_DONE : ROUTE);
 }
 
@@ -600,9 +621,6 @@ static struct flow_next admit(struct flow *flow)
 		return unavailable(check, check->groups.stale);
 	if (check->target.id != 0)
 		become_target(check);
-	if (check->user.credential != 0)
-		last_logins_note_use(flow->node->server->last_logins,
-				     &check->user);
 	if (role == LOGIN_ROLE_SUBMISSION) {
 		client_login_accepted(link_of(check), &check->user,
 				      check->credentials.mechanism);

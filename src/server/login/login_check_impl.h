@@ -41,6 +41,7 @@ struct check {
 	 * then asked without a password, so `external.vouches` proves nothing.
 	 */
 	bool by_credential;
+	uint64_t stamp; /* as that credential has stored it */
 
 	struct login_external external;
 	struct buf actor; /* the name that LDAP or PAM is asked about */

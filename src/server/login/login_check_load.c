@@ -213,6 +213,9 @@ static void load_profile(struct check *check, struct store_txn *txn,
 	check->by_credential |= credential || login->resumes ||
 				(check->foreign.route.way == LOGIN_WAY_LOCAL &&
 				 offers_credential(&check->credentials));
+	check->external.wants_identity =
+		check->by_credential || protocol == PROTOCOL_ACCOUNT;
+	check->stamp = credential ? credential->stamp : 0;
 	if (credential)
 		check->user.credential = credential_id(&credential->hash);
 	if ((credential || protocol == PROTOCOL_ACCOUNT) &&

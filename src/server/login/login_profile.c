@@ -4,10 +4,12 @@
 #include "server/login/login_profile.h"
 
 #include "auth/app_password.h"
+#include "base/pack.h"
 #include "cluster/access/access.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "server/external/external.h"
 #include "server/login/login_request.h"
 
 uint8_t login_protocol(const struct login *login)
@@ -63,4 +65,33 @@ void login_make_credential(const struct node *node,
 	app_password_make(node->random, secret);
 	sha256(slice_from(buf_slice(secret), start), &credential->hash);
 	credential->created_s = node_time_ms(node) / 1000;
+}
+
+uint64_t login_source_state(const struct external_answer *answer,
+			    bool is_session)
+{
+	struct buf text = { 0 };
+	struct sha256 hash;
+
+	if (answer->identity.len + answer->password_version.len == 0)
+		return 0;
+	pack_bytes(&text, answer->identity);
+	if (is_session || answer->identity.len == 0)
+		pack_bytes(&text, answer->password_version);
+	sha256(buf_slice(&text), &hash);
+	secret_fini(&text);
+	return credential_id(&hash);
+}
+
+uint64_t login_credential_stamp(uint64_t state, struct slice secret)
+{
+	struct buf text = { 0 };
+	struct sha256 mac;
+
+	if (state == 0)
+		return 0;
+	pack_u64(&text, state);
+	hmac_sha256(secret, buf_slice(&text), &mac);
+	secret_fini(&text);
+	return credential_id(&mac) & INT64_MAX; /* backups are JSON */
 }

@@ -8,6 +8,7 @@
 
 #include "cluster/directory/owned/profile.h"
 
+struct external_answer;
 struct login;
 struct node;
 
@@ -31,5 +32,18 @@ bool login_find_credential(const struct node *node, struct store_txn *txn,
 /* Appends a new secret, and sets the hash and the time of `credential`. */
 void login_make_credential(const struct node *node,
 			   struct credential *credential, struct buf *secret);
+
+/*
+ * A digest of what a credential depends on in the user's source: the identity,
+ * and the password for a session or without an identity. 0: neither is known.
+ */
+uint64_t login_source_state(const struct external_answer *answer,
+			    bool is_session);
+
+/*
+ * That state as a credential stores it; 0 stays 0. It is keyed with the secret,
+ * so that it does not help to guess the user's password.
+ */
+uint64_t login_credential_stamp(uint64_t state, struct slice secret);
 
 #endif

@@ -20,6 +20,7 @@
 #include "node/core/source_settings.h"
 #include "server/conn/dialog.h"
 #include "server/login/login.h"
+#include "server/login/login_profile.h"
 
 #define RECHECK_MS 60000      /* the default of sources.recheck */
 #define LDAP_RECHECK_LEVEL 16 /* older clusters must set it, for LDAP */
@@ -31,11 +32,12 @@
 struct source_ticket {
 	struct sha256 key; /* of all that the answer depends on */
 	struct external_origin origin;
-	unsigned source; /* enum external_source; 0: none has found the user */
+	unsigned source; /* those of enum external_source that have the user */
 	struct buf name; /* that was found */
 	struct buf account;
 	bool has_stamp;
 	struct sha256 stamp; /* of the hash that the password has matched */
+	uint64_t state;      /* of source_watch_state; or 0 */
 	uint64_t checked_ms;
 };
 
@@ -49,12 +51,15 @@ struct recheck {
 	const char *why; /* the sessions must end; or NULL */
 	bool has_stamp;
 	struct sha256 stamp;
+	bool is_found;
+	uint64_t states[2]; /* indexed by whether it is for the account page */
 };
 
 struct lane {
 	struct source_watch *watch;
 	struct recheck *recheck;
 	struct external_ask ask;
+	char client[IO_ADDR_TEXT_MAX];
 };
 
 struct source_watch {
@@ -90,6 +95,15 @@ static const char *service_of(const struct login *login)
 	return login->serves == PROTOCOL_POP3 ? "pop3" : "imap";
 }
 
+/* The status page needs the user's own password, as the account page does. */
+static const char *password_service_of(const struct login *login)
+{
+	if (login->serves == PROTOCOL_ACCOUNT ||
+	    (login->elsewhere && !login->serves))
+		return "account";
+	return login->serves == PROTOCOL_DAV ? "dav" : NULL;
+}
+
 struct external_origin source_origin_of(const struct login *login)
 {
 	const struct server_link *link = login->link;
@@ -97,6 +111,7 @@ struct external_origin source_origin_of(const struct login *login)
 	struct external_origin origin = {
 		.service = service_of(login),
 		.secured = "",
+		.password_service = password_service_of(login),
 		.addr = client->addr,
 		.real_addr = client->addr,
 	};
@@ -156,15 +171,24 @@ void source_watch_add(const struct login *login, const struct external_ask *ask)
 	const struct external_answer *answer = &ask->answer;
 	struct source_ticket *ticket;
 
-	/* These two judge only a login with its password. */
+	/* A password may open an account that these two cannot look up. */
 	if (answer->err || answer->count != 1 ||
-	    (answer->source & (EXTERNAL_PAM | EXTERNAL_HTTP_PASSWORD)))
+	    answer->source == EXTERNAL_HTTP_PASSWORD ||
+	    (answer->source == EXTERNAL_PAM && !ask->question.wants_identity))
 		return;
-	ticket = add_ticket(login, answer->source, answer->found,
-			    answer->users->name);
+	ticket = add_ticket(login, answer->source | answer->lister,
+			    answer->found, answer->users->name);
 	ticket->has_stamp = answer->needs_hashing;
 	if (ticket->has_stamp)
 		sha256(answer->hash, &ticket->stamp);
+	if (ask->question.wants_identity)
+		ticket->state = login_source_state(
+			answer, login->serves == PROTOCOL_ACCOUNT);
+}
+
+uint64_t source_watch_state(const struct client *client)
+{
+	return client->tickets ? client->tickets->state : 0;
 }
 
 void source_watch_add_foreign(const struct login *login, struct slice user)
@@ -206,6 +230,7 @@ static void settle_link(const struct source_watch *watch,
 			struct server_link *link)
 {
 	struct source_ticket *ticket = link->client.tickets;
+	bool is_page = link->client.login_protocol == PROTOCOL_ACCOUNT;
 	const struct recheck *recheck;
 	const struct tree_node *node;
 	const char *why;
@@ -223,6 +248,9 @@ static void settle_link(const struct source_watch *watch,
 	if (!why && ticket->has_stamp && recheck->has_stamp &&
 	    memcmp(&ticket->stamp, &recheck->stamp, sizeof(ticket->stamp)) != 0)
 		why = "the password was changed";
+	if (!why && ticket->state != 0 && recheck->is_found &&
+	    ticket->state != recheck->states[is_page])
+		why = "the password was changed, or the user was replaced";
 	if (why)
 		dialog_end(container_of(link, struct dialog, head), why);
 }
@@ -263,7 +291,10 @@ static void take_answer(struct recheck *recheck,
 	if (answer->err == ERR_UNAVAILABLE || answer->source == 0)
 		return;
 	if (is_same) {
-		recheck->source = answer->source;
+		recheck->source = answer->source | answer->lister;
+		recheck->is_found = true;
+		recheck->states[false] = login_source_state(answer, false);
+		recheck->states[true] = login_source_state(answer, true);
 		recheck->has_stamp = answer->has_hash_field;
 		sha256(answer->hash, &recheck->stamp);
 	} else if (recheck->source != 0) {
@@ -288,6 +319,10 @@ static void ask_next(struct lane *lane)
 	watch->next = tree_next(watch->next);
 	lane->ask.home = loop_of(watch)->executor;
 	lane->ask.done = answered;
+	lane->client[0] = '\0';
+	if (recheck->origin.addr.kind == IO_ADDR_IPV4 ||
+	    recheck->origin.addr.kind == IO_ADDR_IPV6)
+		io_addr_host(&recheck->origin.addr, lane->client);
 	lane->ask.question = (struct external_question){
 		.names = { { recheck->name, EXTERNAL_NAME },
 			   { recheck->account, EXTERNAL_ACCOUNT } },
@@ -296,6 +331,8 @@ static void ask_next(struct lane *lane)
 		.skips = recheck->source ? ~recheck->source
 					 : EXTERNAL_LDAP | EXTERNAL_PAM,
 		.skips_groups = true,
+		.wants_identity = true,
+		.client = slice_str(lane->client),
 		.is_optional = true,
 		.enabled_at_s = node_time_ms(watch->node) / 1000,
 	};

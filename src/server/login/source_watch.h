@@ -24,6 +24,9 @@ void source_watch_add(const struct login *login,
  */
 void source_watch_add_foreign(const struct login *login, struct slice user);
 
+/* login_source_state at a login by a credential or to the account page. */
+uint64_t source_watch_state(const struct client *client);
+
 /* The login has ended. */
 void source_watch_remove(struct client *client);
 

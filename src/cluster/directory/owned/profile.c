@@ -42,6 +42,7 @@ static void profile_fields(struct codec *codec, struct profile *profile)
 {
 	codec_bytes(codec, &profile->full_name, PROFILE_FULL_NAME_MAX);
 	codec_bits(codec, &profile->disabled, PROTOCOLS_ALL);
+	codec_var64(codec, &profile->restore_s);
 }
 
 bool profile_find(struct store_txn *txn, uint64_t user_id,
@@ -73,6 +74,7 @@ static void credential_fields(struct codec *codec, struct credential *row)
 	codec_bits(codec, &row->protocols,
 		   row->name.len > 0 ? PROTOCOLS_OF_APPS : PROTOCOL_ACCOUNT);
 	codec_var32(codec, &row->key_version);
+	codec_var64(codec, &row->stamp);
 	codec_var64(codec, &row->created_s);
 	codec_var64(codec, &row->used_s);
 	if (row->protocols == 0)
@@ -177,7 +179,7 @@ static void profile_edit_fields(struct codec *codec,
 
 	owner_fields(codec, &edit->owner);
 	codec_var64(codec, &edit->session);
-	codec_choice(codec, &action, PROFILE_SET, PROFILE_REVOKE_ALL);
+	codec_choice(codec, &action, PROFILE_SET, PROFILE_RESTORE_END);
 	edit->action = (enum profile_action)action;
 	switch (edit->action) {
 	case PROFILE_SET:
@@ -195,6 +197,11 @@ static void profile_edit_fields(struct codec *codec,
 	case PROFILE_NOTE_USE:
 		codec_u64(codec, &edit->id);
 		codec_var64(codec, &edit->used_s);
+		codec_var64(codec, &edit->stamp);
+		break;
+	case PROFILE_RESTORE_BEGIN:
+	case PROFILE_RESTORE_END:
+		codec_var64(codec, &edit->used_s);
 		break;
 	case PROFILE_PASSWORD:
 		directory_keys_fields(codec, &edit->keys);
@@ -209,9 +216,19 @@ static void profile_edit_fields(struct codec *codec,
 
 DIRECTORY_CODEC_DEFINE(profile_edit)
 
+/* The clock of the node that began it may be ahead. */
+static bool restore_runs(const struct profile *profile, uint64_t now_s)
+{
+	uint64_t began_s = profile->restore_s;
+
+	return began_s != 0 &&
+	       (now_s > began_s ? now_s - began_s : began_s - now_s) <
+		       PAGE_RESTORE_S;
+}
+
 /* An empty profile keeps its row, so that a restore does not refill it. */
-static void set_profile(struct directory_apply *a,
-			const struct directory_profile_edit *edit)
+static enum err set_profile(struct directory_apply *a,
+			    const struct directory_profile_edit *edit)
 {
 	struct store_key key = key_of(edit->owner.id, 0);
 	struct codec codec = row_begin(a->scratch);
@@ -219,12 +236,22 @@ static void set_profile(struct directory_apply *a,
 
 	if (!profile_find(a->txn, edit->owner.id, &profile))
 		profile = (struct profile){ .full_name = SLICE_NONE };
-	if (edit->sets_name)
-		profile.full_name = edit->full_name;
-	profile.disabled =
-		(uint8_t)((profile.disabled & ~edit->enable) | edit->disable);
+	if (edit->action == PROFILE_SET) {
+		if (edit->sets_name)
+			profile.full_name = edit->full_name;
+		profile.disabled =
+			(uint8_t)((profile.disabled & ~edit->enable) |
+				  edit->disable);
+	} else if (edit->action == PROFILE_RESTORE_BEGIN) {
+		if (restore_runs(&profile, edit->used_s))
+			return ERR_INUSE;
+		profile.restore_s = edit->used_s;
+	} else if (profile.restore_s == edit->used_s) {
+		profile.restore_s = 0;
+	}
 	profile_fields(&codec, &profile);
 	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	return ERR_NONE;
 }
 
 static enum err add_credential(struct directory_apply *a, uint64_t user_id,
@@ -272,8 +299,9 @@ static enum err edit_profile(struct directory_apply *a,
 		return ERR_DENIED;
 	switch (edit->action) {
 	case PROFILE_SET:
-		set_profile(a, edit);
-		break;
+	case PROFILE_RESTORE_BEGIN:
+	case PROFILE_RESTORE_END:
+		return set_profile(a, edit);
 	case PROFILE_ADD:
 		return add_credential(a, user.id, &edit->credential);
 	case PROFILE_REVOKE:
@@ -286,6 +314,8 @@ static enum err edit_profile(struct directory_apply *a,
 			return ERR_NOTFOUND;
 		if (row.used_s < edit->used_s)
 			row.used_s = edit->used_s;
+		if (row.stamp == 0)
+			row.stamp = edit->stamp;
 		credential_put(a, user.id, row);
 		break;
 	case PROFILE_PASSWORD:
@@ -311,7 +341,9 @@ void directory_apply_profile_edit(struct directory_apply *a)
 	if (!err)
 		err = edit_profile(a, &edit);
 	directory_refuse(a, err);
-	if (err || edit.action == PROFILE_NOTE_USE)
+	if (err || edit.action == PROFILE_NOTE_USE ||
+	    edit.action == PROFILE_RESTORE_BEGIN ||
+	    edit.action == PROFILE_RESTORE_END)
 		return;
 	/* The user's sessions check their login again. */
 	directory_event(a, DIRECTORY_EVENT_USER, edit.owner.id,

@@ -15,6 +15,9 @@
 #define APP_PASSWORDS_MAX 50      /* of a user */
 #define PAGE_SESSIONS_MAX 10      /* of a user; one more ends the oldest */
 
+/* A restore that has not reported its end keeps others out for this long. */
+#define PAGE_RESTORE_S 300
+
 /* What a user logs in to. Stored in rows, logs and backups. */
 enum protocol {
 	PROTOCOL_IMAP = 1 << 0,
@@ -36,7 +39,8 @@ uint8_t protocol_named(struct slice name);
 
 struct profile {
 	struct slice full_name;
-	uint8_t disabled; /* enum protocol */
+	uint8_t disabled;   /* enum protocol */
+	uint64_t restore_s; /* when a restore on the page began; 0: none runs */
 };
 
 /* False: it was never set, and reads as zeroes. */
@@ -49,6 +53,7 @@ struct credential {
 	uint8_t protocols;  /* PROTOCOL_ACCOUNT, or some of PROTOCOLS_OF_APPS */
 	struct slice name;  /* empty for a session */
 	uint32_t key_version; /* of the password that has opened a session */
+	uint64_t stamp; /* of the user in an outside source; 0: not known */
 	uint64_t created_s;
 	uint64_t used_s; /* 0: never */
 };
@@ -80,9 +85,11 @@ enum profile_action {
 	PROFILE_SET = 1,      /* sets_name, full_name, enable, disable */
 	PROFILE_ADD = 2,      /* credential. EXISTS: its name; LIMIT */
 	PROFILE_REVOKE = 3,   /* id. NOTFOUND */
-	PROFILE_NOTE_USE = 4, /* id, used_s. NOTFOUND */
+	PROFILE_NOTE_USE = 4, /* id, used_s, stamp. NOTFOUND */
 	PROFILE_PASSWORD = 5, /* keys, revokes_all */
 	PROFILE_REVOKE_ALL = 6,
+	PROFILE_RESTORE_BEGIN = 7, /* used_s. INUSE: another one runs */
+	PROFILE_RESTORE_END = 8,   /* used_s, as at its beginning */
 };
 
 /* NONEXISTENT_PARENT: no such owner. DENIED: `session` has ended. */
@@ -98,6 +105,7 @@ struct directory_profile_edit {
 	struct credential credential;
 	uint64_t id;
 	uint64_t used_s;
+	uint64_t stamp; /* for a credential that has none */
 	struct directory_keys keys;
 	bool revokes_all;
 };

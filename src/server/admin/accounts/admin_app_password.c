@@ -2,13 +2,21 @@
  * app-password add, list and remove.
  */
 #include "base/mem.h"
+#include "base/panic.h"
+#include "io/network.h"
+#include "node/core/new_defaults.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/login/login_external.h"
 #include "server/login/login_profile.h"
 
 struct job {
 	struct directory_profile_edit edit;
 	bool is_local;
+	bool has_source; /* an outside source checks the user's password */
+	struct admin_call *call;
+	struct external_ask ask;
+	struct buf other_name;
 	struct buf secret;
 	json_t *list;
 };
@@ -18,6 +26,8 @@ static void job_fini(struct admin_call *call)
 	struct job *job = call->state;
 
 	secret_fini(&job->secret);
+	arena_fini(&job->ask.answer.arena);
+	buf_fini(&job->other_name);
 	json_decref(job->list);
 	mem_free(job);
 }
@@ -41,8 +51,12 @@ static struct job *job_load(struct admin_call *call)
 		json_object_get(call->args, "page_session"));
 	if (!admin_read(call, 0, &txn))
 		return NULL;
-	if (directory_user_find(txn, edit->owner.name, &user))
+	if (directory_user_find(txn, edit->owner.name, &user)) {
 		edit->owner.id = user.id;
+		job->has_source =
+			login_settings_are_external(call->node->settings) &&
+			!login_has_password(call->node, txn, &user);
+	}
 	job->is_local = directory_user_home(txn, edit->owner.name, &backend) ==
 			DIRECTORY_HOME_LOCAL;
 	job->list = admin_app_passwords_json(txn, edit->owner.id);
@@ -92,6 +106,49 @@ static void propose(struct admin_call *call, enum profile_action action)
 		"application password", report);
 }
 
+/* If the source refuses this login, the first use sets the stamp. */
+static void source_answered(struct task *task)
+{
+	struct job *job = container_of(task, struct job, ask.task);
+	const struct external_answer *answer = &job->ask.answer;
+
+	if (answer->err == ERR_UNAVAILABLE) {
+		admin_fail(job->call, ERR_UNAVAILABLE,
+			   "cannot look the user up in the account source; see "
+			   "`murderctl status`");
+		return;
+	}
+	if (!answer->err)
+		job->edit.credential.stamp = login_credential_stamp(
+			login_source_state(answer, false),
+			buf_slice(&job->secret));
+	propose(job->call, PROFILE_ADD);
+}
+
+/* As for an IMAP login on the loopback. */
+static void ask_source(struct admin_call *call)
+{
+	struct job *job = call->state;
+	struct external_question *question = &job->ask.question;
+
+	job->call = call;
+	job->ask.home = io_loop_executor(call->node->main);
+	job->ask.done = source_answered;
+	*question = (struct external_question){
+		.origin.secured = "secured",
+		.skips_groups = true,
+		.wants_identity = true,
+		.has_new_defaults =
+			new_defaults_apply_to(call->node, NEW_DEFAULTS_LEVEL),
+		.enabled_at_s = job->edit.credential.created_s,
+	};
+	MUST(io_addr_parse(SLICE_LIT("127.0.0.1"), &question->origin.addr));
+	question->origin.real_addr = question->origin.addr;
+	login_external_names(call->node->settings, job->edit.owner.name,
+			     EXTERNAL_NAME, &job->other_name, question);
+	external_ask(call->node, &job->ask);
+}
+
 static void add(struct admin_call *call)
 {
 	struct job *job = job_load(call);
@@ -118,6 +175,8 @@ static void add(struct admin_call *call)
 			   "a foreign backend checks the passwords of user "
 			   "\"%.*s\"; migrate the user first",
 			   SLICE_FMT(edit->owner.name));
+	else if (job->has_source)
+		ask_source(call);
 	else
 		propose(call, PROFILE_ADD);
 }
