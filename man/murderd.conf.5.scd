@@ -795,7 +795,7 @@ Limits are set with *murderctl*(8).
 
 *quota.warn_at*
 	Up to 8 percentages of a quota at which the user gets a warning, such as
-	[ 80, 95 ]. Default: none.
+	\[ 80, 95 ]. Default: none.
 
 *quota.warning_from*
 	The sender of a warning. Default: *sieve.postmaster*.
