@@ -208,7 +208,7 @@ These commands need no running daemon.
 	messages by user, folder and UID. When it ends, *status* on every node takes
 	the damaged bodies into account, and their repair has begun.
 
-*repair* [*--from* _backup_]
+*repair* [*--key-file* _file_] [*--from* _backup_]
 	Run *verify*, and fetch this node's missing and damaged bodies from other
 	replicas. With *--from*, restore the bodies that any group still lacks from
 	that backup directory. The exit status is 1 if known damage remains on any
@@ -1124,15 +1124,15 @@ details.
 	as *openssl rand -hex 32* prints them. All *backup* commands, *restore* and
 	*repair --from* then need this option.
 
-*backup list* _dir_
+*backup list* [*--key-file* _file_] _dir_
 	List the snapshots. This and the next two commands need no daemon.
 
-*backup verify* _dir_
+*backup verify* [*--key-file* _file_] _dir_
 	Read all files and name what is damaged or missing. The exit status is 1
 	if anything is. The next backup stores that data again. Snapshots whose
 	backup was incomplete are named too, but do not change the exit status.
 
-*backup prune* [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--dry-run*] _dir_
+*backup prune* [*--key-file* _file_] [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--dry-run*] _dir_
 	Delete the snapshots that are neither among the newest _n_ nor younger than
 	_time_, such as _30d_. The newest one always stays, and so does the newest
 	complete one in which *backup verify* has found no damage. If it has found
@@ -1145,7 +1145,7 @@ details.
 	Give up all unfinished restores. What was restored stays, and the rest stays
 	missing. *status* no longer reports them, and backups can be taken again.
 
-*restore* [*--at* _time_] [*--merge*] [*--skip-damaged*] _dir_
+*restore* [*--at* _time_] [*--merge*] [*--skip-damaged*] [*--dry-run*] [*--key-file* _file_] _dir_
 	Restore the newest snapshot into a new cluster that has no users. With
 	*--merge*, add what is missing to a cluster that has some. Nothing is
 	changed if the snapshot is damaged, unless *--skip-damaged* is given. A
