@@ -101,6 +101,14 @@ def the_example_is_right():
 
 
 @test
+def accounts_do_not_come_from_plain_http():
+    for key in ("user_url", "password_url"):
+        status, lines = check('http_lookup.%s = [ "http://a.invalid/%%u" ];'
+                              % key, start=False)
+        assert status == 1 and key + " needs https://" in lines[0], lines
+
+
+@test
 def a_second_daemon_on_the_same_data_refuses():
     with murder.Node() as node:
         node.user("john")

@@ -154,6 +154,16 @@ static bool has_fixed_host(const char *url)
 					    strcspn(host + strlen("://"), "/?");
 }
 
+/* Requests carry passwords, and responses carry the hashes that are trusted. */
+static const char *url_fault(const char *url)
+{
+	const char *text = io_http_url_fault(url);
+
+	if (text || io_http_url_is_private(url))
+		return text;
+	return "needs https://, unless the server is on the loopback";
+}
+
 static const char *user_url_fault(const char *pattern)
 {
 	const struct variables none = { 0 };
@@ -171,7 +181,7 @@ static const char *user_url_fault(const char *pattern)
 	else if (!(used & (VARIABLE_BIT(USER) | VARIABLE_BIT(LOCAL_PART))))
 		text = "needs %u or %n, for the user's name";
 	else
-		text = io_http_url_fault(buf_cstr(&url));
+		text = url_fault(buf_cstr(&url));
 	buf_fini(&url);
 	return text;
 }
@@ -180,12 +190,8 @@ static void check_http(const struct settings_http_lookup *http,
 		       settings_fault *fault, void *arg)
 {
 	for (unsigned i = 0; i < http->password_urls.count; i++) {
-		const char *url = http->password_urls.at[i];
-		const char *text = io_http_url_fault(url);
+		const char *text = url_fault(http->password_urls.at[i]);
 
-		if (!text && !io_http_url_is_private(url))
-			text = "needs https://, unless the server is on the "
-			       "loopback";
 		if (text)
 			fault(arg, "http_lookup.password_url", text);
 	}
