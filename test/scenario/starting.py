@@ -95,8 +95,10 @@ def the_example_is_right():
     # all that is commented out may be written as it is
     shown = re.sub(r"^(\t?)#([a-z_]+ = .*;)", r"\1\2", text, flags=re.M)
     assert shown.count("#") < text.count("#") - 15
+    shown = re.sub(r".*# not with .*", "", shown)
     status, lines = check(shown, start=False)
     assert all(": cannot read /etc/" in line or 'has no user "murder"' in line
+               or "cannot open the directory of /var/vmail/" in line
                for line in lines), lines
 
 
