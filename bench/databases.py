@@ -75,6 +75,7 @@ class Server(peers.Server):
 
 class MariaDB(Server):
     script = """
+        export TMPDIR=/mnt  # that of ./check belongs to root
         options="--no-defaults --datadir=/mnt/data --skip-name-resolve
             --innodb-log-file-size=8M --innodb-use-native-aio=0"
         [ -d /mnt/data ] || mariadb-install-db $options --skip-test-db
