@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
+#include "raft/apply/slots.h"
 #include "raft/replica/replica_import.h"
 #include "raft/replica/replica_member.h"
 #include "raft/wal/wal_read.h"
@@ -206,7 +207,7 @@ static bool is_in_configuration(struct replica *replica, uint32_t peer)
 	if (replica)
 		replica_get_conf(replica, conf);
 	for (unsigned i = 0; i < conf->count; i++)
-		found |= conf->servers[i].raft_id >> 32 == peer &&
+		found |= proposer_node(conf->servers[i].raft_id) == peer &&
 			 conf->servers[i].role != REPLICA_SPARE;
 	mem_free(conf);
 	return found;
