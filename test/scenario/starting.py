@@ -87,8 +87,9 @@ def a_broken_file_is_told_with_its_line():
 def the_example_is_right():
     with open(os.path.join(murder.ROOT, "etc", "murderd.conf")) as file:
         text = file.read()
-    # this user may not have the standard ports and directory
-    text = re.sub(r':(143|993|24|3905)"', ':0"', text)
+    # this user may not have the directory, and other tests may have the ports
+    listen = re.search(r"^listen = {.*?^};", text, re.M | re.S)[0]
+    text = text.replace(listen, re.sub(r':\d+"', ':0"', listen))
     text = text.replace('#data = "/var/lib/murder"', 'data = "/tmp"')
     text = text.replace("/var/lib/murder/admin", "/tmp/%d" % os.getpid())
     assert check(text) == (0, [])
