@@ -47,12 +47,19 @@ struct vobject_select; /* the parts to return, and expansion */
  */
 #define DAV_SHARED_MARK '~'
 
+/* The address book of the domain's users, in each user's own home set. */
+#define DAV_USERS_BOOK "~users"
+
+/* A calendar's link is this, its id, ".ics?key=" and the secret. */
+#define DAV_PUBLISHED "/dav/published/"
+
 /* name, whether it may change a resource or a collection */
 #define DAV_ASK_TABLE(X)        \
 	X(PRINCIPALS, false)    \
 	X(HOME, false)          \
 	X(COLLECTION, false)    \
 	X(QUOTA, false)         \
+	X(DELEGATES, false)     \
 	X(GET, false)           \
 	X(LIST, false)          \
 	X(CHANGES, false)       \
@@ -63,6 +70,8 @@ struct vobject_select; /* the parts to return, and expansion */
 	X(CREATE, true)         \
 	X(DESTROY, true)        \
 	X(RENAME, true)         \
+	X(LEAVE, true)          \
+	X(PUBLISH, true)        \
 	X(SET_PROPERTIES, true) \
 	X(SET_ACL, true)
 
@@ -83,6 +92,12 @@ struct dav_place {
 	struct slice owner;
 	struct slice name;
 };
+
+static inline bool dav_is_users_book(const struct dav_place *place)
+{
+	return place->kind == DAV_ADDRESSBOOK &&
+	       slice_eq(place->name, SLICE_LIT(DAV_USERS_BOOK));
+}
 
 /* Says more precisely why a request has failed. */
 enum dav_refusal {
@@ -106,6 +121,12 @@ struct dav_ask {
 	enum dav_ask_kind kind;
 	struct arena *arena;
 	struct dav_place place; /* not for PRINCIPALS */
+	/*
+	 * LIST, GET and the source of COPY, for the owner only: the resources
+	 * that were deleted there. Their `modified_s` is the time of the
+	 * deletion.
+	 */
+	bool deleted;
 	/* answer */
 	enum err err;
 	enum dav_refusal refusal; /* only with an error, and any will do */
@@ -127,6 +148,12 @@ enum dav_right {
 	DAV_RIGHT_EXPUNGE = 1 << 9, /* e: unused, but granted with t */
 	DAV_RIGHT_ADMIN = 1 << 11,  /* a: read and change the ACL */
 };
+
+/* What users grant each other. */
+#define DAV_SHARE_READ (DAV_RIGHT_LOOKUP | DAV_RIGHT_READ | DAV_RIGHT_SEEN)
+#define DAV_SHARE_WRITE                                        \
+	(DAV_SHARE_READ | DAV_RIGHT_WRITE | DAV_RIGHT_INSERT | \
+	 DAV_RIGHT_DELETE | DAV_RIGHT_EXPUNGE)
 
 /* An entry of a mailbox's ACL. */
 struct dav_ace {
@@ -188,6 +215,8 @@ struct dav_collection {
 	size_t personal_count;
 	const struct dav_ace *acl; /* only with DAV_RIGHT_ADMIN */
 	size_t ace_count;
+	bool is_left;      /* the user has left this share, but keeps rights */
+	bool is_published; /* it has a link; only for its owner */
 };
 
 /*
@@ -246,13 +275,46 @@ struct dav_ask_rename {
 	struct slice name;
 };
 
-/* Replaces all entries but the owner's. Needs the admin right. */
+/*
+ * Replaces all entries but the owner's. Needs the admin right. The entries of
+ * the user's own calendar home set are the delegates, and can only be edited.
+ */
 struct dav_ask_set_acl {
 	struct dav_ask ask;
 	const struct dav_ace *acl;
 	size_t count;
-	/* Replaces only the entries of acl[0]'s identifier; rights 0: none. */
+	/*
+	 * Replaces only the entries of these identifiers, which may be mail
+	 * addresses; rights 0: none.
+	 */
 	bool edits;
+};
+
+/* Delegates have rights in all calendars of a user. Only about oneself. */
+struct dav_ask_delegates {
+	struct dav_ask ask;
+	/* answer */
+	const struct dav_ace *delegates; /* who act for the user */
+	size_t delegate_count;
+	const struct dav_ace *owners; /* for whom the user acts */
+	size_t owner_count;
+};
+
+/*
+ * Takes another's collection out of the user's home set, and gives up the
+ * rights that were granted to the user by name.
+ */
+struct dav_ask_leave {
+	struct dav_ask ask;
+	bool returns; /* lists it again instead */
+};
+
+/* Gives the user's own calendar a new link. Its earlier one stops working. */
+struct dav_ask_publish {
+	struct dav_ask ask;
+	bool revokes; /* makes no new one */
+	/* answer */
+	struct slice path; /* with the secret */
 };
 
 /* ---- reading resources: these need the read right ---- */

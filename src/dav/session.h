@@ -32,6 +32,12 @@ const char *dav_method_name(enum dav_method method);
 /* Who has sent a request. */
 struct dav_login {
 	const struct http_request *request;
+	/* The URL is the credential. ERR_NOTFOUND: it is not a valid link. */
+	bool by_link;
+	struct {
+		uint64_t calendar; /* 0: malformed */
+		struct slice secret;
+	} link;
 	/*
 	 * answer. ERR_AUTH: no or wrong credentials. ERR_LOCKED: throttled.
 	 * ERR_CANNOT: no login is possible here. ERR_UNAVAILABLE.
@@ -40,6 +46,7 @@ struct dav_login {
 	const char *why;   /* static, for ERR_CANNOT */
 	struct slice user; /* as stored; it is copied */
 	bool offers_bearer;
+	struct dav_place published; /* in place of `user`; it is not copied */
 };
 
 /* A request that has ended, for logs and metrics. */

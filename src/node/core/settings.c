@@ -58,6 +58,7 @@ void settings_init(struct settings *settings)
 		.idle_notify_ms = 2 * MINUTE_MS,
 		.login_confirm = SETTINGS_CONFIRM_AUTO,
 		.login_delay_ms = 2000,
+		.calendar_links = true,
 		.account_password_min = 10,
 		.account_session_ms = 30 * 60 * 1000,
 		.login_remember_ms = 10 * MINUTE_MS,

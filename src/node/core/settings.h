@@ -204,6 +204,9 @@ struct settings {
 	struct settings_oauth oauth;
 	struct settings_kerberos kerberos;
 
+	bool calendar_links; /* calendars may be published */
+	enum settings_switch users_addressbook;
+
 	bool account_page;             /* /account on the DAV listeners */
 	unsigned account_password_min; /* characters */
 	uint64_t account_session_ms;
