@@ -206,6 +206,7 @@ struct settings {
 
 	bool calendar_links; /* calendars may be published */
 	enum settings_switch users_addressbook;
+	enum settings_switch hide_private_events;
 
 	bool account_page;             /* /account on the DAV listeners */
 	unsigned account_password_min; /* characters */
