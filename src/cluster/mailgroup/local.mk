@@ -62,6 +62,11 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_usage.c \
 	src/cluster/mailgroup/mailgroup_usage.h \
 	src/cluster/mailgroup/mailgroup_verify.c \
+	src/cluster/mailgroup/schedule/duty.c \
+	src/cluster/mailgroup/schedule/duty.h \
+	src/cluster/mailgroup/schedule/schedule_apply.c \
+	src/cluster/mailgroup/schedule/schedule_command.c \
+	src/cluster/mailgroup/schedule/schedule_command.h \
 	src/cluster/mailgroup/resource/resource.h \
 	src/cluster/mailgroup/resource/resource_apply.c \
 	src/cluster/mailgroup/resource/resource_command.c \

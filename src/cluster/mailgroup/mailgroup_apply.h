@@ -77,6 +77,7 @@ void mailgroup_append_write(struct mailgroup_apply *a,
 void mailgroup_apply_resource_put(struct mailgroup_apply *a);
 void mailgroup_apply_resource_delete(struct mailgroup_apply *a);
 void mailgroup_apply_resource_copy(struct mailgroup_apply *a);
+void mailgroup_apply_schedule(struct mailgroup_apply *a);
 void mailgroup_apply_filter(struct mailgroup_apply *a);
 void mailgroup_apply_outbox(struct mailgroup_apply *a);
 void mailgroup_apply_events(struct mailgroup_apply *a);

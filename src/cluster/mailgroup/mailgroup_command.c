@@ -13,6 +13,7 @@
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/mailgroup_structures.h"
 #include "cluster/mailgroup/resource/resource.h"
+#include "cluster/mailgroup/schedule/schedule_command.h"
 #include "raft/apply/codec.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_codec.h"

@@ -95,7 +95,11 @@ enum mailgroup_space {
 	X(STRUCTURES, 162, 12, GROWS, structures, no_fields, no_bodies)      \
 	X(INDEX_BODIES, 163, 14, GROWS, index_bodies, no_fields, no_bodies)  \
 	X(STORES, 164, 15, FREES, stores, stores, no_bodies)                 \
-	X(EVENTS, 165, 16, FREES, events, no_fields, no_bodies)
+	X(EVENTS, 165, 16, FREES, events, no_fields, no_bodies)              \
+	X(SCHEDULE, 166, 17, GROWS,                                          \
+	  schedule, describe_schedule, mailgroup_schedule_bodies)            \
+	X(SCHEDULE_NOTE, 167, 17, FREES,                                     \
+	  schedule, describe_schedule, mailgroup_schedule_bodies)
 /* clang-format on */
 
 /* From this level a command may carry its one body inline (command.h). */

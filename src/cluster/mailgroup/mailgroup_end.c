@@ -11,6 +11,7 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
+#include "cluster/mailgroup/schedule/duty.h"
 #include "raft/apply/meta.h"
 
 /* ---- SEAL ---- */
@@ -141,7 +142,8 @@ void mailgroup_apply_purge(struct mailgroup_apply *a)
 	if (err == ERR_NONE &&
 	    !mailgroup_sealed_get(a->txn, command.mailbox, &sealed))
 		err = ERR_INVALID;
-	if (err == ERR_NONE && has_claims(a, command.mailbox))
+	if (err == ERR_NONE && (has_claims(a, command.mailbox) ||
+				duty_holds_calendar(a->txn, command.mailbox)))
 		err = ERR_INUSE;
 	if (err != ERR_NONE) {
 		mailgroup_refuse(a, err);

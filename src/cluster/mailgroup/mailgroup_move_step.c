@@ -6,6 +6,7 @@
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move_row.h"
+#include "cluster/mailgroup/schedule/duty.h"
 
 struct stepping {
 	struct mailgroup_apply *apply;
@@ -145,7 +146,10 @@ static enum err step_reset(struct stepping *s)
 	return err;
 }
 
-/* Model step U4. The end of a claim cannot be refused, so it comes first. */
+/*
+ * Model step U4. The end of a claim cannot be refused, so it comes first. So do
+ * the user's duties, which those of the new group must not overtake.
+ */
 static enum err step_freeze(struct stepping *s)
 {
 	if (!is_open(s))
@@ -160,7 +164,9 @@ static enum err step_freeze(struct stepping *s)
 		if (marker.state >= MAILGROUP_MARKER_LEFT ||
 		    is_in_other_move(s, id, &marker) || row.copying.id.turn)
 			return ERR_INUSE;
-		s->result.more |= row.claimed > 0;
+		s->result.more |= row.claimed > 0 ||
+				  (row.root != 0 &&
+				   duty_load_get(s->txn, row.root).count > 0);
 	}
 	for (size_t i = 0; i < s->command.count; i++)
 		mark(s, s->command.mailboxes[i],

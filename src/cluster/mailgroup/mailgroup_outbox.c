@@ -4,6 +4,7 @@
  *   'D', due, id   the order of sending
  *   'E', id        an entry
  *   'N', 0         the last id, as a count of messages
+ *   'Q', 'S'       see schedule/duty.c
  *   'T', 0         messages and bytes in all
  *   'U', user      the same of one user
  */
@@ -20,9 +21,10 @@
 
 const char *outbox_kind_name(enum outbox_kind kind)
 {
-	static const char *const names[OUTBOX_KINDS] = { "redirect", "vacation",
-							 "reject", "notify",
-							 "bounce" };
+	static const char *const names[OUTBOX_KINDS] = {
+		"redirect", "vacation", "reject",
+		"notify",   "bounce",   "invitation"
+	};
 
 	return names[kind];
 }
@@ -86,7 +88,7 @@ static void outbox_fields(struct codec *codec, struct mailgroup_outbox *command)
 
 MAILGROUP_CODEC_DEFINE(outbox)
 
-static struct store_key key_of(uint8_t letter, uint64_t number)
+struct store_key outbox_key(uint8_t letter, uint64_t number)
 {
 	struct store_key key;
 
@@ -98,7 +100,7 @@ static struct store_key key_of(uint8_t letter, uint64_t number)
 
 static struct store_key due_key(const struct outbox_entry *entry)
 {
-	struct store_key key = key_of('D', entry->due_ms);
+	struct store_key key = outbox_key('D', entry->due_ms);
 
 	store_key_u64(&key, entry->id);
 	return key;
@@ -109,7 +111,7 @@ static struct store_key due_key(const struct outbox_entry *entry)
 static struct mailgroup_usage count_get(struct store_txn *txn, uint8_t letter,
 					uint64_t number)
 {
-	struct store_key key = key_of(letter, number);
+	struct store_key key = outbox_key(letter, number);
 	struct mailgroup_usage count = { 0 };
 	struct codec codec;
 
@@ -130,7 +132,7 @@ struct mailgroup_usage outbox_totals(struct store_txn *txn)
 bool outbox_find(struct store_txn *txn, uint64_t id,
 		 struct outbox_entry *entry_r)
 {
-	struct store_key key = key_of('E', id);
+	struct store_key key = outbox_key('E', id);
 	struct codec codec;
 
 	*entry_r = (struct outbox_entry){ .id = id };
@@ -159,7 +161,7 @@ static bool entry_at(struct store_cursor *cursor, uint8_t letter,
 static bool seek_entry(struct store_txn *txn, uint8_t letter, uint64_t from,
 		       struct outbox_entry *entry_r)
 {
-	struct store_key key = key_of(letter, from);
+	struct store_key key = outbox_key(letter, from);
 	struct store_cursor cursor;
 	bool found;
 
@@ -188,7 +190,7 @@ static uint64_t count_add(struct mailgroup_apply *a, uint8_t letter,
 			  uint64_t number, int64_t messages, int64_t bytes)
 {
 	struct mailgroup_usage count = count_get(a->txn, letter, number);
-	struct store_key key = key_of(letter, number);
+	struct store_key key = outbox_key(letter, number);
 	struct codec codec = row_begin(a->scratch);
 
 	count.messages += (uint64_t)messages;
@@ -217,7 +219,7 @@ static void entry_put(struct mailgroup_apply *a, struct outbox_entry *entry,
 		      uint64_t due_ms)
 {
 	struct store_key old = due_key(entry);
-	struct store_key key = key_of('E', entry->id);
+	struct store_key key = outbox_key('E', entry->id);
 	struct codec codec = row_begin(a->scratch);
 
 	entry->due_ms = due_ms;
@@ -242,6 +244,39 @@ bool outbox_has_room(struct mailgroup_apply *a, uint64_t user,
 	       (used.octets <= OUTBOX_USER_BYTES_MAX || used.messages == 1);
 }
 
+uint32_t outbox_body_add(struct mailgroup_apply *a,
+			 const struct mailgroup_message *message)
+{
+	const struct mailgroup_state state = { 0 };
+	const struct mailgroup_fixed fixed = {
+		.date_s = message->date_s,
+		.saved_ms = a->command->proposed_at_ms,
+		.size = message->size,
+		.hash = message->hash,
+	};
+	struct mailgroup_box box;
+	uint32_t uid;
+
+	mailgroup_box_open_sealed(&box, a, OUTBOX_MAILBOX, OUTBOX_MAILBOX);
+	uid = mailgroup_box_add(&box, &state, &fixed);
+	mailgroup_box_close(&box);
+	return uid;
+}
+
+void outbox_body_remove(struct mailgroup_apply *a, uint32_t uid)
+{
+	struct uidset uids = { 0 };
+	struct mailgroup_box box;
+
+	if (uid == 0)
+		return;
+	uidset_add(&uids, uid, uid);
+	mailgroup_box_open_sealed(&box, a, OUTBOX_MAILBOX, OUTBOX_MAILBOX);
+	mailgroup_box_remove(&box, &uids);
+	mailgroup_box_close(&box);
+	uidset_fini(&uids);
+}
+
 uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
 		    const struct mailgroup_message *message)
 {
@@ -253,21 +288,11 @@ uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
 		.has_copy = entry->has_copy,
 		.queued_ms = a->command->proposed_at_ms,
 	};
-	const struct mailgroup_state state = { 0 };
-	const struct mailgroup_fixed fixed = {
-		.date_s = message->date_s,
-		.saved_ms = added.queued_ms,
-		.size = message->size,
-		.hash = message->hash,
-	};
-	struct mailgroup_box box;
 
-	if (added.mail.kind == OUTBOX_REDIRECT) {
-		mailgroup_box_open_sealed(&box, a, OUTBOX_MAILBOX,
-					  OUTBOX_MAILBOX);
-		added.uid = mailgroup_box_add(&box, &state, &fixed);
+	if (added.mail.kind == OUTBOX_REDIRECT ||
+	    added.mail.kind == OUTBOX_INVITATION) {
+		added.uid = outbox_body_add(a, message);
 		added.size += message->size;
-		mailgroup_box_close(&box);
 	}
 	entry_put(a, &added, 0);
 	count_entry(a, &added, 1);
@@ -277,21 +302,13 @@ uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
 static void remove_entry(struct mailgroup_apply *a,
 			 const struct outbox_entry *entry)
 {
-	struct store_key key = key_of('E', entry->id);
-	struct uidset uids = { 0 };
-	struct mailgroup_box box;
+	struct store_key key = outbox_key('E', entry->id);
 
 	store_del(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key));
 	key = due_key(entry);
 	store_del(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key));
 	count_entry(a, entry, -1);
-	if (entry->uid == 0)
-		return;
-	uidset_add(&uids, entry->uid, entry->uid);
-	mailgroup_box_open_sealed(&box, a, OUTBOX_MAILBOX, OUTBOX_MAILBOX);
-	mailgroup_box_remove(&box, &uids);
-	mailgroup_box_close(&box);
-	uidset_fini(&uids);
+	outbox_body_remove(a, entry->uid);
 }
 
 static void replace_by_bounce(struct mailgroup_apply *a,
@@ -315,7 +332,7 @@ static void replace_by_bounce(struct mailgroup_apply *a,
 /* True: there are more. */
 static bool flush(struct mailgroup_apply *a)
 {
-	struct store_key from = key_of('D', 1);
+	struct store_key from = outbox_key('D', 1);
 	struct outbox_entry entry;
 	struct store_cursor cursor;
 	unsigned count = 0;

@@ -33,14 +33,15 @@ enum outbox_kind {
 	OUTBOX_REDIRECT = 0,
 	OUTBOX_VACATION = 1,
 	OUTBOX_NOTICE = 2,
-	OUTBOX_NOTIFY = 3, /* from OUTBOX_NOTIFY_LEVEL on */
-	OUTBOX_BOUNCE = 4, /* made by OUTBOX_FAIL */
+	OUTBOX_NOTIFY = 3,     /* from OUTBOX_NOTIFY_LEVEL on */
+	OUTBOX_BOUNCE = 4,     /* made by OUTBOX_FAIL */
+	OUTBOX_INVITATION = 5, /* made by SCHEDULE; it has a body */
 };
 
-#define OUTBOX_KINDS 5
+#define OUTBOX_KINDS 6
 #define OUTBOX_NOTIFY_LEVEL 12
 
-/* "redirect", "vacation", "reject", "notify" or "bounce". */
+/* "redirect", "vacation", "reject", "notify", "bounce" or "invitation". */
 const char *outbox_kind_name(enum outbox_kind kind);
 
 /* Addresses have no <> and no control characters. */
@@ -126,6 +127,13 @@ MAILGROUP_CODEC(outbox);
 
 void outbox_mail_fields(struct codec *codec, struct outbox_mail *mail);
 void outbox_owner_fields(struct codec *codec, struct outbox_owner *owner);
+
+struct store_key outbox_key(uint8_t letter, uint64_t number);
+
+/* Keeps a body in OUTBOX_MAILBOX under the returned UID. UID 0 is ignored. */
+uint32_t outbox_body_add(struct mailgroup_apply *a,
+			 const struct mailgroup_message *message);
+void outbox_body_remove(struct mailgroup_apply *a, uint32_t uid);
 
 /* Whether `user` may add this much. */
 bool outbox_has_room(struct mailgroup_apply *a, uint64_t user,

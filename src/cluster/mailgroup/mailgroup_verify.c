@@ -21,6 +21,7 @@
 #include "raft/apply/row.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
+#include "cluster/mailgroup/schedule/duty.h"
 
 /* What was counted of one mailbox; [1]: of its COPY in the making. */
 struct counted {
@@ -534,6 +535,7 @@ uint64_t mailgroup_verify(struct store_txn *txn, mailgroup_finding *finding,
 	check_claims(v);
 	mailgroup_records_verify(&v->findings);
 	outbox_verify(&v->findings);
+	duty_verify(&v->findings);
 	event_queues_verify(&v->findings, MAILGROUP_TABLE_EVENT);
 	mailgroup_refs_verify(&v->findings);
 	FINDINGS_WANT(&v->findings,

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "cluster/directory/collection/collection.h"
 #include "cluster/mailgroup/resource/resource.h"
+#include "cluster/mailgroup/schedule/schedule_command.h"
 
 enum err describe_collection_create(struct slice body,
 				    struct arena *arena unused_arg,
@@ -75,4 +76,15 @@ enum err describe_resource_copy(struct slice body, struct arena *arena,
 	json_text(out, "name", command.name);
 	json_flag(out, "move", command.move);
 	return ERR_NONE;
+}
+
+enum err describe_schedule(struct slice body, struct arena *arena,
+			   struct buf *out)
+{
+	struct mailgroup_schedule command;
+	enum err err = mailgroup_schedule_decode(body, arena, &command);
+
+	if (!err)
+		json_number(out, "changes", command.count);
+	return err;
 }

@@ -12,5 +12,6 @@ DESCRIBE_ADOPT(acl_put);
 DESCRIBE_ADOPT(resource_put);
 DESCRIBE_ADOPT(resource_delete);
 DESCRIBE_ADOPT(resource_copy);
+DESCRIBE_ADOPT(schedule);
 
 #endif

@@ -60,6 +60,7 @@ void settings_init(struct settings *settings)
 		.login_delay_ms = 2000,
 		.calendar_links = true,
 		.account_password_min = 10,
+		.scheduling = { .max_attendees = 250, .per_day = 5000 },
 		.account_session_ms = 30 * 60 * 1000,
 		.login_remember_ms = 10 * MINUTE_MS,
 		/* some clients try one password with three mechanisms */

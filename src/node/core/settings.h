@@ -213,6 +213,13 @@ struct settings {
 	uint64_t account_session_ms;
 	char *account_password_url; /* for users of outside sources; or NULL */
 
+	struct {
+		enum settings_switch enabled;
+		bool mail_invitations; /* from outside enter the calendar */
+		unsigned max_attendees;
+		unsigned per_day; /* messages of one user */
+	} scheduling;
+
 	bool altnamespace;     /* personal folders beside INBOX, not below */
 	bool shared_by_domain; /* each domain has its own shared folders */
 	char separator;        /* '/' or '.' */

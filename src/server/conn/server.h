@@ -72,6 +72,7 @@ struct server {
 	struct sessions *sessions;
 	struct sender *sender; /* of the outgoing queues */
 	struct event_sender *event_sender;
+	struct scheduler *scheduler;       /* delivers invitations */
 	struct domain_watch *domain_watch; /* of the quotas of domains */
 	struct frontends *frontends;
 	struct ticket_keys *ticket_keys;

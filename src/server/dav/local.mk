@@ -18,5 +18,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/op_tags.c \
 	src/server/dav/op_tags.h \
 	src/server/dav/op_write.c \
+	src/server/dav/schedule/schedule.c \
+	src/server/dav/schedule/schedule.h \
 	src/server/dav/store_query.c \
 	src/server/dav/store_query.h

@@ -456,6 +456,8 @@ static enum err take_source(struct write_op *write)
 		return refuse_as(op, RESOURCE_CONDITION_FAILED);
 	write->put.record = item.resource.record; /* borrows from the query */
 	write->put.record.name = ask->to_name;
+	write->put.record.schedule_tag = 0; /* the owner is another one */
+	write->put.record.busy = 0;
 	write->put.hash = item.resource.hash;
 	write->put.size = item.resource.size;
 	if (node_feature_level(op->node) >= MAILGROUP_LEVEL_SOURCES)

@@ -92,7 +92,7 @@ static void item_fields(struct codec *codec, struct store_item *item)
 	if (item->missing)
 		return;
 	codec_bytes(codec, &resource->record.uid, RESOURCE_UID_MAX);
-	codec_u8(codec, &resource->record.kind);
+	resource_kind_fields(codec, &resource->record);
 	codec_bool(codec, &resource->record.exact);
 	codec_signed(codec, &resource->record.start_s);
 	codec_signed(codec, &resource->record.end_s);

@@ -36,6 +36,8 @@ enum query_kind {
 	QUERY_DELETED = 15,
 	QUERY_USAGE = 20,
 	QUERY_EVENTS = 21,
+	QUERY_DUTY = 25,
+	QUERY_COPIES = 26,
 };
 
 /* What a handler works with. */

@@ -253,7 +253,7 @@ static void send_mail(struct relay_send *send)
 {
 	const struct outbox_entry *entry = send->order.entry;
 	uint64_t size_max = lmtp_dial_offers(send->dial).size_max;
-	bool is_reply = entry->mail.kind != OUTBOX_REDIRECT;
+	bool is_reply = entry->uid == 0;
 	/* A reply can do with the empty sender. */
 	bool has_sender =
 		add_path(send, entry->mail.sender, &send->sender) || is_reply;

@@ -273,6 +273,7 @@ static struct flow_next take(struct flow *flow)
 	job->ending = true;
 	flow->node->server->hiding++;
 	if (job->entry.mail.kind == OUTBOX_REDIRECT ||
+	    job->entry.mail.kind == OUTBOX_INVITATION ||
 	    job->entry.mail.kind == OUTBOX_BOUNCE)
 		return flow_go(flow, FINAL_DOT);
 	job->taking = true;

@@ -12,10 +12,12 @@
 
 #include "cluster/mailgroup/mailgroup_command.h"
 
+struct codec;
+
 #define RESOURCE_LEVEL 8
 #define RESOURCE_NAME_MAX 255 /* bytes */
 #define RESOURCE_UID_MAX 1024 /* bytes of an iCalendar or vCard UID */
-#define RESOURCE_RECORD_MAX (RESOURCE_NAME_MAX + RESOURCE_UID_MAX + 32)
+#define RESOURCE_RECORD_MAX (RESOURCE_NAME_MAX + RESOURCE_UID_MAX + 48)
 #define RESOURCE_KIND_MAX 7
 #define RESOURCE_TAG_SIZE 16 /* an ETag is so many bytes of the body's hash */
 #define RESOURCE_TAGS_MAX 16 /* in one condition */
@@ -27,7 +29,13 @@ struct resource_record {
 	uint8_t kind; /* enum vobject_kind */
 	bool exact;   /* this and the times are a struct vobject_span */
 	int64_t start_s, end_s;
+	/* These are 0 below feature level 17. */
+	uint64_t schedule_tag; /* 0: it has none */
+	uint8_t busy;          /* enum itip_busy, for the collection's owner */
 };
+
+/* The kind, with the fields of level 17 if one is set. */
+void resource_kind_fields(struct codec *codec, struct resource_record *record);
 
 must_use enum err resource_record_encode(const struct resource_record *record,
 					 struct buf *out);

@@ -235,6 +235,10 @@ void mailgroup_apply_resource_copy(struct mailgroup_apply *a)
 	w->resource.modified_s = now_s(a);
 	if (!err)
 		err = look_at_target(w, &command.target);
+	if (!w->moves || w->source.row.root != w->target.row.root) {
+		w->resource.record.schedule_tag = 0;
+		w->resource.record.busy = 0;
+	}
 	if (!err)
 		write_target(w, w->moves ? 0 : w->source.id);
 	if (!err && w->moves && !moves_within(w))

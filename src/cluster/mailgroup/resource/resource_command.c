@@ -7,6 +7,9 @@
 /* A MIME structure begins with its version, a small number. */
 #define RECORD_MARK 0xd1
 
+/* In the byte of the kind: the fields of scheduling follow. */
+#define KIND_EXTENDED 0x80
+
 static void text_field(struct codec *codec, struct slice *text, size_t max)
 {
 	codec_bytes(codec, text, max);
@@ -16,6 +19,20 @@ static void text_field(struct codec *codec, struct slice *text, size_t max)
 
 /* ---- records ---- */
 
+void resource_kind_fields(struct codec *codec, struct resource_record *record)
+{
+	uint8_t kind = record->kind;
+
+	if (record->schedule_tag != 0 || record->busy != 0)
+		kind |= KIND_EXTENDED;
+	codec_bits(codec, &kind, RESOURCE_KIND_MAX | KIND_EXTENDED);
+	record->kind = kind & RESOURCE_KIND_MAX;
+	if (!(kind & KIND_EXTENDED))
+		return;
+	codec_var64(codec, &record->schedule_tag);
+	codec_u8(codec, &record->busy);
+}
+
 static void record_fields(struct codec *codec, struct resource_record *record)
 {
 	uint8_t mark = RECORD_MARK;
@@ -23,7 +40,7 @@ static void record_fields(struct codec *codec, struct resource_record *record)
 	codec_u8(codec, &mark);
 	text_field(codec, &record->name, RESOURCE_NAME_MAX);
 	text_field(codec, &record->uid, RESOURCE_UID_MAX);
-	codec_bits(codec, &record->kind, RESOURCE_KIND_MAX);
+	resource_kind_fields(codec, record);
 	codec_bool(codec, &record->exact);
 	codec_signed(codec, &record->start_s);
 	codec_signed(codec, &record->end_s);
