@@ -53,6 +53,10 @@ struct vobject_select; /* the parts to return, and expansion */
 /* A calendar's link is this, its id, ".ics?key=" and the secret. */
 #define DAV_PUBLISHED "/dav/published/"
 
+/* The names of the scheduling collections (RFC 6638) in a dav_place. */
+#define DAV_INBOX "~inbox"
+#define DAV_OUTBOX "~outbox" /* never sent to the port */
+
 /* name, whether it may change a resource or a collection */
 #define DAV_ASK_TABLE(X)        \
 	X(PRINCIPALS, false)    \
@@ -114,6 +118,7 @@ enum dav_refusal {
 	DAV_REFUSED_TIMEZONE,    /* `timezone` is not one valid VTIMEZONE */
 	DAV_REFUSED_TOKEN,       /* unknown or too old */
 	DAV_REFUSED_PRINCIPAL,   /* SET_ACL: no such user or group */
+	DAV_REFUSED_SCHEDULING,  /* see `precondition` */
 };
 
 /* The head of every request. */
@@ -132,6 +137,7 @@ struct dav_ask {
 	enum dav_refusal refusal; /* only with an error, and any will do */
 	const char *why;          /* a sentence for the user, or NULL */
 	struct slice conflict;    /* a resource in the target collection */
+	const char *precondition; /* an element in the CalDAV namespace */
 };
 
 /* ---- rights ---- */
@@ -203,6 +209,9 @@ struct dav_property {
 /* Set by CREATE only: "VEVENT,VTODO". Without it, all types are allowed. */
 #define DAV_COMPONENTS \
 	"{urn:ietf:params:xml:ns:caldav}supported-calendar-component-set"
+/* Of the inbox: the name of the calendar that receives invitations. */
+#define DAV_DEFAULT_CALENDAR \
+	"{urn:ietf:params:xml:ns:caldav}schedule-default-calendar-URL"
 
 struct dav_collection {
 	struct dav_place place; /* with the owner as stored */
@@ -322,8 +331,9 @@ struct dav_ask_publish {
 struct dav_resource {
 	struct slice name;
 	bool missing; /* GET: not found; CHANGES: deleted. No more is set. */
-	struct slice uid;  /* of the iCalendar object or vCard */
-	struct slice etag; /* without quotes; differs if the bytes do */
+	struct slice uid;          /* of the iCalendar object or vCard */
+	struct slice etag;         /* without quotes; differs if the bytes do */
+	struct slice schedule_tag; /* without quotes; or empty */
 	uint64_t size;
 	int64_t modified_s; /* since 1970 */
 	struct slice data;  /* if it was wanted */
@@ -402,6 +412,7 @@ struct dav_etags {
 struct dav_condition {
 	struct dav_etags match;
 	struct dav_etags none_match;
+	struct slice schedule_tag; /* If-Schedule-Tag-Match; NULL: absent */
 };
 
 /*
@@ -415,6 +426,7 @@ struct dav_ask_put {
 	struct dav_condition condition;
 	/* answer */
 	bool created;
+	struct slice schedule_tag; /* or empty */
 	struct slice etag;
 };
 
@@ -423,6 +435,7 @@ struct dav_ask_delete {
 	struct dav_ask ask;
 	struct slice name;
 	struct dav_condition condition;
+	bool no_reply; /* Schedule-Reply: F */
 };
 
 /*
@@ -439,6 +452,7 @@ struct dav_ask_copy {
 	bool overwrite; /* false: DAV_REFUSED_CONDITION if the target exists */
 	/* answer */
 	bool created;
+	struct slice schedule_tag; /* or empty */
 };
 
 #endif

@@ -233,6 +233,9 @@ static const char *element_of(struct dav_request *request)
 		return "D:valid-sync-token";
 	case DAV_REFUSED_PRINCIPAL:
 		return "D:recognized-principal";
+	case DAV_REFUSED_SCHEDULING:
+		return dav_element(request, request->ask.head.precondition,
+				   NULL);
 	case DAV_REFUSED_NONE:
 	case DAV_REFUSED_CONDITION:
 	case DAV_REFUSED_NO_RESOURCE:

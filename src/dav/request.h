@@ -14,7 +14,7 @@
 #include "http/exchange.h"
 
 #define DAV_CHUNK 65536  /* bytes of output that are sent together */
-#define DAV_FIELDS_MAX 3 /* that a method adds to its response */
+#define DAV_FIELDS_MAX 6 /* that a method adds to its response */
 #define DAV_ACES_MAX 256 /* entries of an ACL request */
 #define DAV_TERMS_MAX 8  /* of a principal search */
 #define DAV_XML_TYPE "application/xml; charset=utf-8"

@@ -58,10 +58,19 @@ static bool read_etags(struct dav_request *request, const char *name,
 static bool read_condition(struct dav_request *request,
 			   struct dav_condition *condition)
 {
+	struct dav_etags schedule = { 0 };
+
 	*condition = (struct dav_condition){ 0 };
 	if (read_etags(request, "If-Match", false, &condition->match) &&
-	    read_etags(request, "If-None-Match", true, &condition->none_match))
+	    read_etags(request, "If-None-Match", true,
+		       &condition->none_match) &&
+	    read_etags(request, "If-Schedule-Tag-Match", false, &schedule)) {
+		if (schedule.etags)
+			condition->schedule_tag = schedule.any
+							  ? SLICE_LIT("*")
+							  : schedule.etags[0];
 		return true;
+	}
 	dav_refuse(request, 400, "A condition has too many entity tags.");
 	return false;
 }
@@ -79,6 +88,15 @@ static void add_etag(struct dav_request *request, struct slice etag)
 	dav_add_field(request, "ETag",
 		      slice_str(arena_printf(&request->arena, "\"%.*s\"",
 					     SLICE_FMT(etag))));
+}
+
+static void add_schedule_tag(struct dav_request *request, struct slice tag)
+{
+	if (tag.len > 0)
+		dav_add_field(
+			request, "Schedule-Tag",
+			slice_str(arena_printf(&request->arena, "\"%.*s\"",
+					       SLICE_FMT(tag))));
 }
 
 /* A collection has no entity tag. False: refused. */
@@ -104,6 +122,7 @@ static void send_resource(struct dav_request *request,
 
 	http_add_date(resource->modified_s, &date);
 	add_etag(request, resource->etag);
+	add_schedule_tag(request, resource->schedule_tag);
 	dav_add_field(request, "Last-Modified", buf_slice(&date));
 	dav_add_field(request, "X-Content-Type-Options", SLICE_LIT("nosniff"));
 	buf_fini(&date);
@@ -200,7 +219,9 @@ static void put_done(struct dav_request *request)
 {
 	if (dav_failed(request))
 		return;
-	add_etag(request, request->ask.put.etag);
+	if (request->ask.put.etag.len > 0)
+		add_etag(request, request->ask.put.etag);
+	add_schedule_tag(request, request->ask.put.schedule_tag);
 	dav_reply(request, request->ask.put.created ? 201 : 204, NULL);
 }
 
@@ -241,8 +262,12 @@ void dav_delete(struct dav_request *request)
 	const struct dav_url *url = &request->url;
 
 	if (url->type == DAV_RESOURCE) {
-		request->ask.delete =
-			(struct dav_ask_delete){ .name = url->name };
+		request->ask.delete = (struct dav_ask_delete){
+			.name = url->name,
+			.no_reply = slice_eq_nocase(
+				dav_field(request, "Schedule-Reply"),
+				SLICE_LIT("F")),
+		};
 		if (read_condition(request, &request->ask.delete.condition))
 			dav_ask(request, DAV_ASK_DELETE, &url->place, deleted);
 	} else if (url->type != DAV_COLLECTION) {
@@ -261,8 +286,11 @@ static void copied(struct dav_request *request)
 	bool created = request->ask.head.kind == DAV_ASK_RENAME ||
 		       request->ask.copy.created;
 
-	if (!dav_failed(request))
-		dav_reply(request, created ? 201 : 204, NULL);
+	if (dav_failed(request))
+		return;
+	if (request->ask.head.kind == DAV_ASK_COPY)
+		add_schedule_tag(request, request->ask.copy.schedule_tag);
+	dav_reply(request, created ? 201 : 204, NULL);
 }
 
 static void move_collection(struct dav_request *request,

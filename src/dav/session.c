@@ -77,6 +77,7 @@ static const struct {
 	[DAV_MKCALENDAR] = { dav_mkcol, true, true },
 	[DAV_REPORT] = { dav_report, true, false },
 	[DAV_ACL] = { dav_acl, true, true },
+	[DAV_POST] = { not_implemented, false, false },
 	[DAV_OTHER] = { not_implemented, false, false },
 };
 

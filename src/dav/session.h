@@ -16,7 +16,7 @@
 #define DAV_METHOD_TABLE(X)                                                \
 	X(OPTIONS) X(GET) X(HEAD) X(PUT) X(DELETE) X(COPY) X(MOVE)         \
 	X(PROPFIND) X(PROPPATCH) X(MKCOL) X(MKCALENDAR) X(REPORT) X(ACL)   \
-	X(OTHER)
+	X(POST) X(OTHER)
 /* clang-format on */
 
 enum dav_method {

@@ -5,9 +5,12 @@
  */
 #include "mail/word.h"
 
+#include "base/base64.h"
 #include "mail/decode.h"
 #include "mail/header.h"
 #include "mail/lex.h"
+
+#define WORD_BYTES 39 /* in one encoded word, so that its line fits */
 
 /* =?charset?encoding?text?= */
 struct word {
@@ -189,4 +192,19 @@ void mail_word_decode(struct slice value, struct mail_charsets *charsets,
 	mail_header_unfold(value, &line);
 	word_decode_line(buf_slice(&line), charsets, out);
 	buf_fini(&line);
+}
+
+void mail_word_encode(struct slice text, struct buf *out)
+{
+	while (text.len > 0) {
+		size_t len = WORD_BYTES;
+
+		while (len < text.len && len > WORD_BYTES - 3 &&
+		       (text.data[len] & 0xc0) == 0x80)
+			len--;
+		buf_add_str(out, "=?utf-8?B?");
+		base64_encode(slice_first(text, len), out);
+		text = slice_from(text, len);
+		buf_add_str(out, text.len > 0 ? "?=\r\n " : "?=");
+	}
 }

@@ -30,4 +30,7 @@
 void mail_word_decode(struct slice value, struct mail_charsets *charsets,
 		      struct buf *out);
 
+/* Appends UTF-8 as encoded words, with folds between them. */
+void mail_word_encode(struct slice text, struct buf *out);
+
 #endif

@@ -14,6 +14,7 @@
 #include "sieve/mailto.h"
 #include "sieve/parts.h"
 #include "sieve/plain_message.h"
+#include "mail/word.h"
 #include "sieve/text.h"
 
 #define LINE_WANTED 76
@@ -89,7 +90,7 @@ void sieve_add_field(struct slice name, struct slice text, struct buf *out)
 	if (!ascii_only(text) ||
 	    has_long_line(slice_from(buf_slice(out), start))) {
 		out->len = start + name.len + strlen(": ");
-		sieve_add_encoded_words(text, out);
+		mail_word_encode(text, out);
 	}
 	buf_add_str(out, "\r\n");
 	buf_fini(&clean);
@@ -107,7 +108,7 @@ static void add_display_name(struct slice name, struct buf *out)
 	bool encoded = slice_has_prefix(name, SLICE_LIT("=?"));
 
 	if (!ascii_only(name)) {
-		sieve_add_encoded_words(name, out);
+		mail_word_encode(name, out);
 		buf_add_str(out, "\r\n ");
 		return;
 	}

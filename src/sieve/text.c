@@ -3,11 +3,8 @@
  */
 #include "sieve/text.h"
 
-#include "base/base64.h"
 #include "base/printable.h"
 #include "mail/lex.h"
-
-#define WORD_BYTES 39 /* in one encoded word, so that its line fits */
 
 size_t sieve_lookup(struct slice word, const char *const *words, size_t count)
 {
@@ -246,18 +243,6 @@ void sieve_percent_encode(struct slice text, struct buf *out)
 			buf_add_octet(out, c);
 		else
 			buf_printf(out, "%%%02X", c);
-	}
-}
-
-void sieve_add_encoded_words(struct slice text, struct buf *out)
-{
-	while (text.len > 0) {
-		struct slice word = sieve_cut(text, WORD_BYTES);
-
-		buf_add_str(out, "=?utf-8?B?");
-		base64_encode(word, out);
-		text = slice_from(text, word.len);
-		buf_add_str(out, text.len > 0 ? "?=\r\n " : "?=");
 	}
 }
 

@@ -72,9 +72,6 @@ struct slice sieve_first_characters(struct slice text, uint64_t count);
 /* Appends the text, with %XX for all but the unreserved bytes of a URI. */
 void sieve_percent_encode(struct slice text, struct buf *out);
 
-/* Appends UTF-8 as encoded words (RFC 2047), with folds between them. */
-void sieve_add_encoded_words(struct slice text, struct buf *out);
-
 /* An entry of a parsed header field that has both of its parts. */
 bool sieve_address_complete(const struct mail_address *address);
 

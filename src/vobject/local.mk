@@ -9,7 +9,19 @@ src_vobject_libvobject_a_SOURCES = \
 	src/vobject/content.h \
 	src/vobject/file.h \
 	src/vobject/freebusy.c \
+	src/vobject/imip.c \
+	src/vobject/imip.h \
 	src/vobject/instances.c \
+	src/vobject/itip.c \
+	src/vobject/itip.h \
+	src/vobject/itip_apply.c \
+	src/vobject/itip_attendee.c \
+	src/vobject/itip_edit.c \
+	src/vobject/itip_message.c \
+	src/vobject/itip_object.c \
+	src/vobject/itip_object.h \
+	src/vobject/itip_organizer.c \
+	src/vobject/itip_series.c \
 	src/vobject/join.c \
 	src/vobject/match.c \
 	src/vobject/query.c \

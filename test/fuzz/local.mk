@@ -67,6 +67,11 @@ test_fuzz_fuzz_backup_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # calendar objects and cards
 
+fuzz_programs += test/fuzz/fuzz_itip
+test_fuzz_fuzz_itip_SOURCES = test/fuzz/fuzz_itip.c
+test_fuzz_fuzz_itip_LDADD = $(VOBJECT_STACK)
+test_fuzz_fuzz_itip_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_vobject
 test_fuzz_fuzz_vobject_SOURCES = test/fuzz/fuzz_vobject.c
 test_fuzz_fuzz_vobject_LDADD = $(VOBJECT_STACK)

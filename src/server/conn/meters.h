@@ -57,7 +57,7 @@ enum meters_dav {
 	METERS_DAV_RESULTS
 };
 
-#define METERS_DAV_METHODS 14 /* the values of enum dav_method */
+#define METERS_DAV_METHODS 15 /* the values of enum dav_method */
 
 /* An enum imap_kind is an index too. */
 enum {

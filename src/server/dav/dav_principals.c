@@ -6,11 +6,11 @@
 
 #include "base/letter_case.h"
 #include "base/mem.h"
-#include "cluster/access/domains.h"
 #include "cluster/directory/roster.h"
 #include "io/pool.h"
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
+#include "server/dav/schedule_address.h"
 
 #define STEP_ROWS 5000
 
@@ -28,25 +28,17 @@ struct search {
 	struct buf member; /* of that group */
 };
 
-static struct slice domain_of(const struct search *search, struct slice name)
+static struct schedule_scope scope_of(const struct search *search)
 {
-	struct slice local;
-	struct slice domain;
-
-	names_split_user(name, &local, &domain);
-	return domain.len > 0 ? domain
-			      : user_names_default_domain(
-					search->caller->node->settings);
+	return (struct schedule_scope){ search->caller->node->settings,
+					search->txn, search->caller->user };
 }
 
 static bool is_visible(const struct search *search, struct slice name)
 {
-	struct slice ours = domain_of(search, search->caller->user);
-	struct slice theirs = domain_of(search, name);
+	struct schedule_scope scope = scope_of(search);
 
-	return letter_case_eq(ours, theirs) ||
-	       (!domain_is_separate(search->txn, ours) &&
-		!domain_is_separate(search->txn, theirs));
+	return schedule_sees(&scope, name);
 }
 
 static bool is_member(const struct search *search, struct slice group)

@@ -20,5 +20,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/op_write.c \
 	src/server/dav/schedule/schedule.c \
 	src/server/dav/schedule/schedule.h \
+	src/server/dav/schedule_address.c \
+	src/server/dav/schedule_address.h \
 	src/server/dav/store_query.c \
 	src/server/dav/store_query.h

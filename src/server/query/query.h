@@ -38,6 +38,7 @@ enum query_kind {
 	QUERY_EVENTS = 21,
 	QUERY_DUTY = 25,
 	QUERY_COPIES = 26,
+	QUERY_BUSY = 27,
 };
 
 /* What a handler works with. */

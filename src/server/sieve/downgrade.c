@@ -6,6 +6,7 @@
 
 #include "base/unicode.h"
 #include "lmtp/idn.h"
+#include "mail/word.h"
 #include "sieve/text.h"
 
 bool downgrade_address(struct slice address, struct buf *out)
@@ -43,10 +44,9 @@ static void add_mailbox_line(struct slice line, struct buf *out)
 	if (downgrade_address(address, &ascii)) {
 		buf_printf(out, "<%s>", buf_cstr(&ascii));
 	} else {
-		sieve_add_encoded_words(
-			slice_first(slice_from(line, before.len),
-				    address.len + strlen("<>")),
-			out);
+		mail_word_encode(slice_first(slice_from(line, before.len),
+					     address.len + strlen("<>")),
+				 out);
 		buf_add_str(out, " :;");
 	}
 	buf_add_slice(out, after);

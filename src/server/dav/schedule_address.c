@@ -1,0 +1,155 @@
+/*
+ * Calendar user addresses (schedule_address.h).
+ */
+#include "server/dav/schedule_address.h"
+
+#include "base/letter_case.h"
+#include "cluster/access/domains.h"
+#include "cluster/directory/backends.h"
+#include "cluster/directory/people.h"
+#include "dav/url.h"
+#include "node/core/user_names.h"
+#include "server/recipient/alias_expand.h"
+#include "vobject/imip.h"
+
+static struct slice domain_of(struct slice name, struct slice otherwise)
+{
+	struct slice local, domain;
+
+	names_split_user(name, &local, &domain);
+	return domain.len > 0 ? domain : otherwise;
+}
+
+/* The mail domain of names that have none. */
+static struct slice main_domain(const struct settings *settings)
+{
+	if (user_names_default_domain(settings).len > 0)
+		return user_names_default_domain(settings);
+	return slice_str(settings->lmtp_domains.count > 0
+				 ? settings->lmtp_domains.at[0]
+				 : settings->hostname);
+}
+
+bool schedule_sees(const struct schedule_scope *scope, struct slice name)
+{
+	struct slice usual = user_names_default_domain(scope->settings);
+	struct slice ours = domain_of(scope->user, usual);
+	struct slice theirs = domain_of(name, usual);
+
+	return letter_case_eq(ours, theirs) ||
+	       (!domain_is_separate(scope->txn, ours) &&
+		!domain_is_separate(scope->txn, theirs));
+}
+
+/* ---- from an address to a user ---- */
+
+static bool find_only_member(const struct schedule_scope *scope,
+			     struct slice alias, struct directory_user *user_r)
+{
+	struct buf users = { 0 };
+	bool found = !alias_expand(scope->settings, scope->txn, alias, &users);
+	struct slice rest = buf_slice(&users), name;
+
+	found = found && people_list_next(&rest, &name) && rest.len == 0 &&
+		user_names_resolve(scope->settings, scope->txn, name, user_r);
+	buf_fini(&users);
+	return found;
+}
+
+/*
+ * LMTP may take "john" in any domain, because the MTA has already chosen this
+ * server. Here john@elsewhere.example is another person.
+ */
+static bool find_by_mail(const struct schedule_scope *scope,
+			 struct slice address, struct directory_user *user_r)
+{
+	struct slice domain = domain_of(address, SLICE_NONE);
+	struct recipient recipient;
+
+	if (domain.len == 0 ||
+	    !recipient_find(scope->settings, scope->txn, address, &recipient) ||
+	    !(letter_case_eq(domain, main_domain(scope->settings)) ||
+	      recipient_domain_exists(scope->settings, scope->txn, domain)))
+		return false;
+	*user_r = recipient.user;
+	return recipient.alias.len == 0 ||
+	       find_only_member(scope, recipient.alias, user_r);
+}
+
+static bool find_by_url(const struct schedule_scope *scope, struct slice path,
+			struct directory_user *user_r)
+{
+	struct arena arena = { 0 };
+	struct dav_url url = dav_url_parse(path, &arena);
+	bool found = url.type == DAV_USER &&
+		     user_names_resolve(scope->settings, scope->txn, url.user,
+					user_r);
+
+	arena_fini(&arena);
+	return found;
+}
+
+bool schedule_find_user(const struct schedule_scope *scope,
+			struct slice address, struct directory_user *user_r)
+{
+	struct directory_backend backend;
+	bool found = imip_is_address(address)
+			     ? find_by_mail(scope, address, user_r)
+			     : find_by_url(scope, address, user_r);
+
+	return found && schedule_sees(scope, user_r->name) &&
+	       directory_user_home(scope->txn, user_r->name, &backend) ==
+		       DIRECTORY_HOME_LOCAL;
+}
+
+struct itip_party schedule_look_up(void *arg, struct slice address)
+{
+	const struct schedule_scope *scope = arg;
+	struct directory_user user;
+
+	if (schedule_find_user(scope, address, &user))
+		return (struct itip_party){ user.id, ITIP_PENDING };
+	if (!imip_is_address(address))
+		return (struct itip_party){ 0, ITIP_NO_SUCH_USER };
+	return (struct itip_party){ 0, scope->settings->smtp.relay != NULL
+					       ? ITIP_SENT
+					       : ITIP_NO_ROUTE };
+}
+
+/* ---- from a user to addresses ---- */
+
+static struct slice qualify(struct arena *arena, struct slice name,
+			    struct slice domain)
+{
+	if (domain_of(name, SLICE_NONE).len > 0)
+		return arena_slice(arena, name);
+	return slice_str(arena_printf(arena, "%.*s@%.*s", SLICE_FMT(name),
+				      SLICE_FMT(domain)));
+}
+
+size_t schedule_addresses(const struct schedule_scope *scope,
+			  const struct directory_user *user,
+			  struct arena *arena, const struct slice **addresses_r)
+{
+	struct slice domain =
+		domain_of(user->name, main_domain(scope->settings));
+	struct slice found[SCHEDULE_ADDRESSES_MAX];
+	struct directory_user reached;
+	struct directory_walk walk;
+	struct roster_entry entry;
+	size_t count = 0;
+
+	found[count++] = qualify(arena, user->name, domain);
+	roster_walk_user(&walk, scope->txn, ROSTER_ALIAS, user->name);
+	while (count < ARRAY_LEN(found) && roster_next(&walk, &entry)) {
+		found[count] = qualify(arena, entry.name, domain);
+		if (!letter_case_eq(found[count], found[0]) &&
+		    schedule_find_user(scope, found[count], &reached) &&
+		    reached.id == user->id)
+			count++;
+	}
+	directory_walk_end(&walk);
+	*addresses_r = memcpy(arena_alloc(arena, count * sizeof(*found)), found,
+			      count * sizeof(*found));
+	return count;
+}

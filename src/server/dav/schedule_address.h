@@ -1,0 +1,42 @@
+/*
+ * Calendar user addresses: the user that one names, and those that a user has.
+ * An alias counts as an address of its user if it reaches no other. Any thread.
+ */
+#ifndef SERVER_DAV_SCHEDULE_ADDRESS_H
+#define SERVER_DAV_SCHEDULE_ADDRESS_H
+
+#include "cluster/directory/directory.h"
+#include "vobject/itip.h"
+
+#define SCHEDULE_ADDRESSES_MAX 100 /* listed for one user */
+
+struct settings;
+
+/* The directory as one user sees it. Check store_txn_error afterwards. */
+struct schedule_scope {
+	const struct settings *settings;
+	struct store_txn *txn;
+	struct slice user; /* the stored spelling */
+};
+
+/* False if a separate domain lies between the user and this user or group. */
+bool schedule_sees(const struct schedule_scope *scope, struct slice name);
+
+/* The visible user of this cluster with this mail address or principal URL. */
+bool schedule_find_user(const struct schedule_scope *scope,
+			struct slice address, struct directory_user *user_r);
+
+/*
+ * The `look_up` of an itip_context; `arg` is a scope. Such a user gets
+ * ITIP_PENDING. Other mail addresses, also of lists, foreign backends and
+ * separate domains, get ITIP_SENT, or ITIP_NO_ROUTE if mail cannot be sent.
+ */
+struct itip_party schedule_look_up(void *arg, struct slice address);
+
+/* The mail addresses of `user`, the main one first, in the arena. */
+size_t schedule_addresses(const struct schedule_scope *scope,
+			  const struct directory_user *user,
+			  struct arena *arena,
+			  const struct slice **addresses_r);
+
+#endif

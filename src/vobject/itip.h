@@ -1,0 +1,180 @@
+/*
+ * Scheduling (RFC 5546, RFC 6638): the messages that a change of a calendar
+ * object causes, and what a message does to its recipient's copy.
+ *
+ * These functions do no I/O and belong on a worker (see vobject.h). An empty
+ * text means that there is no object. Results are in the context's arena, or
+ * are one of the arguments. An address is a mail address in lower case, without
+ * "mailto:", or else the URI as it was written.
+ */
+#ifndef VOBJECT_ITIP_H
+#define VOBJECT_ITIP_H
+
+#include "base/arena.h"
+#include "vobject/vobject.h"
+
+#define ITIP_ATTENDEES_MAX 1000      /* addresses in one object */
+#define ITIP_COMPONENTS_MAX 2000     /* instances that one call handles */
+#define ITIP_OUTPUT_MAX (32ul << 20) /* bytes that one call generates */
+#define ITIP_REFRESHED_MAX 100 /* attendees who see each other's answers */
+#define ITIP_HISTORY_DAYS 7    /* after its end, an event causes no more mail */
+
+/* Values of SCHEDULE-STATUS. */
+#define ITIP_PENDING "1.0"
+#define ITIP_SENT "1.1"
+#define ITIP_DELIVERED "1.2"
+#define ITIP_NO_SUCH_USER "3.7"
+#define ITIP_NO_PRIVILEGE "3.8"
+#define ITIP_FAILED "5.1"
+#define ITIP_NO_ROUTE "5.2"
+#define ITIP_NOT_ALLOWED "5.3"
+
+/* The numbers are stored: do not change them. */
+enum itip_method {
+	ITIP_REQUEST = 1,
+	ITIP_REPLY = 2,
+	ITIP_CANCEL = 3,
+};
+
+/* "REQUEST" and so on. */
+const char *itip_method_name(enum itip_method method);
+
+/* The address in the value of an ORGANIZER or ATTENDEE. */
+struct slice itip_address(struct arena *arena, struct slice uri);
+
+/* Whom an address names. */
+struct itip_party {
+	uint64_t user;      /* the id of a user of this cluster, else 0 */
+	const char *status; /* to record; only with 1.x is a message made */
+};
+
+struct itip_context {
+	struct arena *arena;
+	int64_t now_s;
+	uint64_t owner; /* the user whose calendar has the object */
+	struct itip_party (*look_up)(void *arg, struct slice address);
+	void *arg;
+};
+
+struct itip_message {
+	struct itip_message *next;
+	enum itip_method method;
+	struct slice from, to; /* addresses */
+	uint64_t user;         /* of `to`; 0: it goes by mail */
+	struct slice text;     /* equal texts have the same `data` */
+	bool refresh;          /* only the answers of others have changed */
+};
+
+enum itip_role {
+	ITIP_NO_ROLE, /* not a scheduling object resource */
+	ITIP_ORGANIZER,
+	ITIP_ATTENDEE,
+};
+
+/* ---- a user's change ---- */
+
+struct itip_change {
+	struct slice before, after; /* `after` has been validated */
+	bool merge;    /* If-Schedule-Tag-Match: stored answers of others win */
+	bool no_reply; /* Schedule-Reply: F */
+};
+
+struct itip_plan {
+	enum itip_role role; /* the owner's, in `text` */
+	struct slice text;   /* to store; `after` itself if that is unaltered */
+	struct itip_message *messages; /* to deliver in this order */
+	size_t count;
+};
+
+/* A quick test without parsing. False: the text has no ORGANIZER. */
+bool itip_may_schedule(struct slice text);
+
+/*
+ * PUT or DELETE. ERR_INVALID, with same-organizer-in-all-components,
+ * allowed-attendee-scheduling-object-change, max-attendees-per-instance,
+ * max-instances or max-resource-size.
+ */
+must_use enum err itip_plan(const struct itip_context *context,
+			    const struct itip_change *change,
+			    struct itip_plan *plan_r,
+			    struct vobject_problem *problem_r);
+
+/*
+ * The owner's answer to all instances of `copy`, as a room gives it: `partstat`
+ * is ACCEPTED or DECLINED. The plan has a REPLY if that changes anything.
+ */
+must_use enum err itip_answer(const struct itip_context *context,
+			      struct slice copy, const char *partstat,
+			      struct itip_plan *plan_r,
+			      struct vobject_problem *problem_r);
+
+/* ---- a message's arrival ---- */
+
+enum itip_outcome {
+	ITIP_CHANGED,  /* store `text` with a new Schedule-Tag */
+	ITIP_ANSWERED, /* store `text`, and keep the Schedule-Tag */
+	ITIP_IGNORED,  /* a repetition, outdated, or about no stored object */
+	ITIP_REFUSED,  /* malformed, or the sender may not do this */
+};
+
+struct itip_applied {
+	enum itip_outcome outcome;
+	const char *why;   /* it was ignored or refused */
+	struct slice text; /* a valid resource; a cancelled event stays */
+	/*
+	 * To deliver like those of a plan: refreshes after a REPLY, or the
+	 * owner's REPLY again if a REQUEST lacks that answer.
+	 */
+	struct itip_message *messages;
+	size_t count;
+};
+
+/*
+ * Applies a message to the owner's object with the same UID. It reads `from`,
+ * which the caller has authenticated, `text`, which may be anything, and
+ * `refresh`. The owner's alarms, transparency and answer are kept.
+ */
+void itip_apply(const struct itip_context *context,
+		const struct itip_message *message, struct slice copy,
+		struct itip_applied *applied_r);
+
+struct itip_status {
+	struct slice address;
+	const char *status;
+};
+
+/*
+ * Records the results of deliveries in the sender's copy, where the status is
+ * still 1.x. Returns `copy` itself if nothing changes. The Schedule-Tag stays.
+ */
+struct slice itip_set_status(const struct itip_context *context,
+			     struct slice copy,
+			     const struct itip_status *statuses, size_t count);
+
+/* Validates a message, and summarises it like a resource. */
+must_use enum err itip_check_message(struct slice text,
+				     enum itip_method *method_r,
+				     struct vobject_summary *summary_r,
+				     struct vobject_problem *problem_r);
+
+/* ---- availability ---- */
+
+/* What an object's span means for its owner. The numbers are stored. */
+enum itip_busy {
+	ITIP_BUSY_UNKNOWN = 0, /* only the body can tell */
+	ITIP_FREE = 1,         /* transparent, cancelled, declined, no event */
+	ITIP_BUSY = 2,         /* during the span, if that is exact */
+	ITIP_BUSY_TENTATIVE = 3,
+};
+
+/* An invitation that the owner has not accepted is tentative. */
+enum itip_busy itip_busy_of(const struct itip_context *context,
+			    struct slice text);
+
+struct vcomp;
+
+/* The same for one VEVENT. Without a context, answers do not count. */
+enum itip_busy itip_busy_in(const struct itip_context *context,
+			    const struct vcomp *event);
+
+#endif

@@ -1,0 +1,167 @@
+/*
+ * An attendee's change (RFC 6638 3.2.2).
+ *
+ * Clients rewrite much of an event when they save it, and a refusal stops the
+ * synchronization of some. So only the time and the title are protected.
+ */
+#include "vobject/itip_object.h"
+
+#define DECLINED SLICE_LIT("DECLINED")
+
+static struct itip_attendee *own(const struct itip_part *part)
+{
+	return part ? itip_attendee(part, &part->object->call->owner) : NULL;
+}
+
+/* ---- allowed changes ---- */
+
+static uint64_t highest_sequence(const struct itip_object *object)
+{
+	uint64_t highest = 0;
+
+	ITIP_EACH_PART (object, part) {
+		if (part->sequence > highest)
+			highest = part->sequence;
+	}
+	return highest;
+}
+
+/*
+ * A change with a higher SEQUENCE is an update that the client has received by
+ * mail. Without a change the number stays, as it is the organizer's.
+ */
+static void protect(struct itip_object *before, struct itip_object *after)
+{
+	bool is_update = highest_sequence(after) > highest_sequence(before);
+
+	ITIP_EACH_PART (after, part) {
+		const struct itip_part *was = itip_instance(before, part->key);
+
+		if (!itip_is_rescheduled(was, part) &&
+		    itip_digest(was->comp, "SUMMARY", false) ==
+			    itip_digest(part->comp, "SUMMARY", false)) {
+			if (!part->omitted)
+				itip_set_sequence(part, was->sequence);
+		} else if (!is_update &&
+			   (was == NULL || part->sequence <= was->sequence)) {
+			vproblem(&after->call->problem, ITIP_NOT_FOR_ATTENDEES,
+				 part->comp->line,
+				 "only the organizer can change the time or "
+				 "the title");
+		}
+	}
+}
+
+/* ---- replies ---- */
+
+static void include(struct itip_draft *draft, const struct itip_part *part)
+{
+	if (own(part) == NULL || part->cancelled ||
+	    itip_part(part->object, part->key) != part)
+		return;
+	draft->choices[part->index] = ITIP_INCLUDE;
+	draft->attendee = own(part);
+}
+
+static void send_reply(struct itip_draft *draft, struct itip_object *stored)
+{
+	draft->method = ITIP_REPLY;
+	draft->alone = true;
+	if (draft->attendee != NULL)
+		itip_note_status(stored, draft->object->organizer,
+				 itip_send(draft));
+}
+
+void itip_reply_all(struct itip_object *object)
+{
+	struct itip_draft draft = { .object = object };
+
+	ITIP_EACH_PART (object, part)
+		include(&draft, part);
+	send_reply(&draft, object);
+}
+
+void itip_answer_all(struct itip_object *object, struct slice answer)
+{
+	ITIP_EACH_PART (object, part) {
+		if (own(part) == NULL || part->cancelled ||
+		    slice_eq_nocase(itip_answer_of(own(part)), answer))
+			continue;
+		itip_set_attendee(own(part), "PARTSTAT", answer);
+		itip_set_attendee(own(part), "RSVP", SLICE_NONE);
+	}
+}
+
+static bool has_new_answer(struct itip_object *before,
+			   const struct itip_part *part)
+{
+	const struct itip_part *was;
+
+	if (own(part) == NULL)
+		return false;
+	was = itip_instance(before, part->key);
+	return !slice_eq_nocase(itip_answer_of(own(part)),
+				own(was) && !itip_is_rescheduled(was, part)
+					? itip_answer_of(own(was))
+					: ITIP_UNANSWERED);
+}
+
+/* An answer to the series lists its exceptions, to which it does not apply. */
+static void reply_changed(struct itip_object *before, struct itip_object *after)
+{
+	struct itip_draft draft = { .object = after };
+	bool all = after->organizer->forced ||
+		   has_new_answer(before, after->master);
+
+	ITIP_EACH_PART (after, part) {
+		if (all || has_new_answer(before, part))
+			include(&draft, part);
+	}
+	send_reply(&draft, after);
+}
+
+static void decline_removed(struct itip_object *before,
+			    struct itip_object *after)
+{
+	const struct vdated *dates = (const void *)after->cal.excluded.data;
+	struct itip_draft draft = { .object = before };
+
+	for (size_t i = 0; i < after->cal.excluded.len / sizeof(*dates); i++) {
+		if (!itip_excludes(before, dates[i].key))
+			itip_instance(before, dates[i].key);
+	}
+	ITIP_EACH_PART (before, was) {
+		if (own(was) == NULL || own(itip_part(after, was->key)) ||
+		    slice_eq_nocase(itip_answer_of(own(was)), DECLINED))
+			continue;
+		itip_set_attendee(own(was), "PARTSTAT", DECLINED);
+		include(&draft, was);
+	}
+	send_reply(&draft, after);
+}
+
+void itip_attendee_change(struct itip_object *before, struct itip_object *after,
+			  bool merge)
+{
+	const struct vprop *organizer =
+		(after->parts != NULL ? after : before)->organizer_prop;
+
+	if (!itip_by_server(organizer))
+		return;
+	if (after->parts == NULL) {
+		decline_removed(before, after);
+		return;
+	}
+	after->organizer->forced = VNAME_IS(
+		vprop_param(organizer, "SCHEDULE-FORCE-SEND"), "REPLY");
+	itip_set_organizer(after, "SCHEDULE-FORCE-SEND", SLICE_NONE);
+	if (merge || (after->organizer->party.user != 0 && before->parts))
+		itip_copy_answers(after, before);
+	itip_align(after, before);
+	if (before->parts != NULL && after->organizer->party.user != 0)
+		protect(before, after);
+	reply_changed(before, after);
+	/* What an update from the organizer removes is not declined. */
+	if (highest_sequence(after) <= highest_sequence(before))
+		decline_removed(before, after);
+}

@@ -1,0 +1,170 @@
+/*
+ * Writes scheduling messages (RFC 5546 3.2). Recipients who get the same
+ * instances share one text.
+ */
+#include <inttypes.h>
+
+#include "vobject/imip.h"
+#include "vobject/itip_object.h"
+
+/* A reply does not reveal what the attendee has noted in the event. */
+#define IN_REPLY                                                      \
+	"UID RECURRENCE-ID DTSTART DTEND DURATION DUE SUMMARY CLASS " \
+	"PERCENT-COMPLETE COMPLETED"
+
+/* These are written separately. */
+#define REPLACED "DTSTAMP SEQUENCE ORGANIZER ATTENDEE REQUEST-STATUS"
+
+struct itip_text {
+	struct itip_text *next;
+	struct itip_draft draft;
+	struct slice text;
+};
+
+const char *itip_method_name(enum itip_method method)
+{
+	static const char *const names[] = { [ITIP_REQUEST] = "REQUEST",
+					     [ITIP_REPLY] = "REPLY",
+					     [ITIP_CANCEL] = "CANCEL" };
+
+	return names[method];
+}
+
+static void write_person(const struct vprop *prop, struct buf *out)
+{
+	struct buf line = { 0 };
+
+	itip_write_head(prop, ITIP_SERVER_PARAMS, &line);
+	buf_add_octet(&line, ':');
+	buf_add_slice(&line, prop->value);
+	vline_write(buf_slice(&line), out);
+	buf_fini(&line);
+}
+
+static bool is_copied(const struct itip_draft *draft, struct slice name)
+{
+	if (draft->method == ITIP_REPLY)
+		return itip_name_in(name, IN_REPLY);
+	return !itip_name_in(name, REPLACED " " ITIP_PERSONAL) &&
+	       !(draft->method == ITIP_CANCEL && VNAME_IS(name, "STATUS"));
+}
+
+static void write_part(const struct itip_draft *draft,
+		       const struct itip_part *part, struct buf *out)
+{
+	const struct itip_object *object = draft->object;
+	const struct vcomp *comp = part->comp;
+
+	vcomp_write_begin(comp, out);
+	buf_add_str(out, "DTSTAMP:");
+	vtime_write(VTIME_UTC, object->call->context->now_s, out);
+	buf_printf(out, "\r\nSEQUENCE:%" PRIu64 "\r\n",
+		   part->sequence + draft->raise);
+	write_person(object->organizer_prop, out);
+	for (const struct vprop *p = comp->props; p != NULL; p = p->next) {
+		if (!draft->alone && VNAME_IS(p->name, "ATTENDEE"))
+			write_person(p, out);
+		else if (is_copied(draft, p->name))
+			vline_write(p->text, out);
+		itip_spend(object->call, 4);
+	}
+	if (draft->alone)
+		write_person(itip_attendee(part, draft->attendee->person)->prop,
+			     out);
+	else if (draft->method == ITIP_CANCEL)
+		buf_add_str(out, "STATUS:CANCELLED\r\n");
+	for (const struct itip_part *other = object->parts;
+	     part == object->master && other != NULL; other = other->next) {
+		if (draft->choices[other->index] == ITIP_EXCLUDE)
+			vline_write(itip_exdate(other), out);
+	}
+	for (const struct vcomp *c = comp->comps; c != NULL; c = c->next) {
+		if (is_copied(draft, c->name))
+			vcomp_write(c, out);
+	}
+	vcomp_write_end(comp, out);
+}
+
+static struct slice write_text(const struct itip_draft *draft)
+{
+	const struct itip_object *object = draft->object;
+	struct buf out = { 0 };
+	struct slice text;
+
+	buf_printf(&out,
+		   "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:" VOBJECT_PRODID
+		   "\r\nMETHOD:%s\r\n",
+		   itip_method_name(draft->method));
+	for (const struct vcomp *c = object->root->comps; c; c = c->next) {
+		if (VNAME_IS(c->name, "VTIMEZONE"))
+			vcomp_write(c, &out);
+	}
+	TREE_FOREACH (&object->by_key, node) {
+		const struct itip_part *part = (const struct itip_part *)node;
+
+		if (draft->choices[part->index] == ITIP_INCLUDE &&
+		    out.len <= ITIP_OUTPUT_MAX)
+			write_part(draft, part, &out);
+	}
+	buf_add_str(&out, "END:VCALENDAR\r\n");
+	itip_spend(object->call, out.len);
+	text = arena_slice(object->call->context->arena, buf_slice(&out));
+	buf_fini(&out);
+	return text;
+}
+
+static struct slice text_of(const struct itip_draft *draft)
+{
+	struct itip_call *call = draft->object->call;
+	struct itip_text *known;
+
+	if (draft->alone)
+		return write_text(draft);
+	for (known = call->texts; known != NULL; known = known->next) {
+		if (known->draft.object == draft->object &&
+		    known->draft.method == draft->method &&
+		    memcmp(known->draft.choices, draft->choices,
+			   draft->object->part_count) == 0)
+			return known->text;
+	}
+	known = ARENA_NEW(&call->arena, struct itip_text);
+	*known = (struct itip_text){ call->texts, *draft, write_text(draft) };
+	call->texts = known;
+	return known->text;
+}
+
+const char *itip_send(const struct itip_draft *draft)
+{
+	const struct itip_object *object = draft->object;
+	struct itip_call *call = object->call;
+	struct arena *arena = call->context->arena;
+	bool replies = draft->method == ITIP_REPLY;
+	struct slice organizer = object->organizer_prop->value;
+	struct slice attendee = draft->attendee->prop->value;
+	const struct itip_person *to =
+		replies ? object->organizer : draft->attendee->person;
+	bool by_mail = to->party.user == 0;
+	struct itip_message *message;
+
+	if ((by_mail && call->is_history && !to->forced) ||
+	    !itip_spend(call, organizer.len + attendee.len))
+		return NULL;
+	if (to->party.status[0] != '1')
+		return to->party.status;
+	message = ARENA_NEW(arena, struct itip_message);
+	*message = (struct itip_message){
+		.method = draft->method,
+		.from = itip_address(arena, replies ? attendee : organizer),
+		.to = itip_address(arena, replies ? organizer : attendee),
+		.user = to->party.user,
+		.refresh = draft->refresh,
+	};
+	if (by_mail &&
+	    !(imip_is_address(message->from) && imip_is_address(message->to)))
+		return ITIP_NO_ROUTE;
+	message->text = text_of(draft);
+	*call->messages_end = message;
+	call->messages_end = &message->next;
+	call->message_count++;
+	return to->party.status;
+}

@@ -1,0 +1,377 @@
+/*
+ * Reads an object into parts, attendees and persons (itip_object.h).
+ */
+#include "vobject/itip_object.h"
+
+#include "base/digest.h"
+#include "base/letter_case.h"
+
+/* An attendee's copy may list more persons than a user can invite. */
+#define ADDRESSES_MAX (5ul * ITIP_ATTENDEES_MAX)
+
+struct address {
+	struct tree_node node;
+	struct slice text;
+	struct itip_person *person;
+};
+
+static int seek_address(const void *key, const struct tree_node *node)
+{
+	return slice_cmp(*(const struct slice *)key,
+			 ((const struct address *)node)->text);
+}
+
+static int order_addresses(const struct tree_node *a, const struct tree_node *b)
+{
+	return seek_address(&((const struct address *)a)->text, b);
+}
+
+static int seek_part(const void *key, const struct tree_node *node)
+{
+	int64_t a = *(const int64_t *)key;
+	int64_t b = ((const struct itip_part *)node)->key;
+
+	return (a > b) - (a < b);
+}
+
+static int order_parts(const struct tree_node *a, const struct tree_node *b)
+{
+	return seek_part(&((const struct itip_part *)a)->key, b);
+}
+
+static int seek_attendee(const void *key, const struct tree_node *node)
+{
+	return (int)((const struct itip_person *)key)->number -
+	       (int)((const struct itip_attendee *)node)->person->number;
+}
+
+static int order_attendees(const struct tree_node *a, const struct tree_node *b)
+{
+	return seek_attendee(((const struct itip_attendee *)a)->person, b);
+}
+
+/* ---- the call and its persons ---- */
+
+void itip_call_init(struct itip_call *call, const struct itip_context *context)
+{
+	*call = (struct itip_call){
+		.context = context,
+		.owner.party.user = context->owner,
+		.last = &call->owner,
+		.messages_end = &call->messages,
+	};
+	tree_init(&call->addresses, order_addresses);
+}
+
+void itip_call_fini(struct itip_call *call)
+{
+	for (struct itip_object *o = call->objects; o != NULL; o = o->next)
+		vcal_fini(&o->cal);
+	arena_fini(&call->arena);
+}
+
+bool itip_spend(struct itip_call *call, size_t bytes)
+{
+	call->spent += bytes;
+	if (call->spent > ITIP_OUTPUT_MAX)
+		vproblem(&call->problem, "max-resource-size", 0,
+			 "the scheduling messages would exceed %lu MiB",
+			 ITIP_OUTPUT_MAX >> 20);
+	return !itip_failed(call);
+}
+
+struct slice itip_address(struct arena *arena, struct slice uri)
+{
+	struct slice scheme = SLICE_LIT("mailto:");
+	struct buf folded = { 0 };
+
+	uri = slice_trim(uri);
+	if (slice_has_prefix_nocase(uri, scheme))
+		uri = slice_from(uri, scheme.len);
+	else if (slice_find(uri, ':') < uri.len ||
+		 slice_has_prefix(uri, SLICE_LIT("/")))
+		return arena_slice(arena, uri);
+	letter_case_fold(uri, &folded);
+	uri = arena_slice(arena, buf_slice(&folded));
+	buf_fini(&folded);
+	return uri;
+}
+
+static struct itip_person *person_of(struct itip_call *call,
+				     struct itip_party party)
+{
+	struct itip_person *person = &call->owner;
+
+	for (; party.user != 0 && person != NULL; person = person->next) {
+		if (person->party.user == party.user)
+			return person;
+	}
+	person = ARENA_NEW(&call->arena, struct itip_person);
+	person->number = call->last->number + 1;
+	person->party = party;
+	call->last->next = person;
+	call->last = person;
+	return person;
+}
+
+struct itip_person *itip_person(struct itip_call *call, struct slice uri)
+{
+	const struct itip_context *context = call->context;
+	struct slice text = itip_address(&call->arena, uri);
+	struct address *address = (struct address *)tree_find(
+		&call->addresses, &text, seek_address);
+
+	if (address != NULL)
+		return address->person;
+	if (call->addresses.count == ADDRESSES_MAX) {
+		vproblem(&call->problem, "max-attendees-per-instance", 0,
+			 "more than %lu addresses", ADDRESSES_MAX);
+		return NULL;
+	}
+	address = ARENA_NEW(&call->arena, struct address);
+	address->text = text;
+	address->person = person_of(call, context->look_up(context->arg, text));
+	tree_insert(&call->addresses, &address->node);
+	return address->person;
+}
+
+/* ---- parts ---- */
+
+bool itip_by_server(const struct vprop *prop)
+{
+	struct slice agent = vprop_param(prop, "SCHEDULE-AGENT");
+
+	return agent.len == 0 || VNAME_IS(agent, "SERVER");
+}
+
+static void add_attendee(struct itip_part *part, struct vprop *prop)
+{
+	struct itip_call *call = part->object->call;
+	struct itip_attendee *added, *first;
+
+	added = ARENA_NEW(&call->arena, struct itip_attendee);
+	added->person = itip_person(call, prop->value);
+	added->part = part;
+	added->prop = prop;
+	added->by_server = itip_by_server(prop);
+	if (added->person == NULL)
+		return;
+	first = (struct itip_attendee *)tree_insert(&part->by_person,
+						    &added->node);
+	if (first != NULL) {
+		added->twin = first->twin;
+		first->twin = added;
+	} else {
+		added->next = part->attendees;
+		part->attendees = added;
+	}
+}
+
+static void add_organizer(struct itip_object *object, const struct vprop *prop)
+{
+	struct itip_person *person = itip_person(object->call, prop->value);
+
+	if (object->organizer == NULL) {
+		object->organizer = person;
+		object->organizer_prop = prop;
+	} else if (object->organizer != person) {
+		vproblem(&object->call->problem,
+			 "same-organizer-in-all-components", prop->line,
+			 "the components have different organizers");
+	}
+}
+
+struct itip_part *itip_add_part(struct itip_object *object, struct vcomp *comp,
+				int64_t key, struct vobject_range time)
+{
+	struct itip_call *call = object->call;
+	struct itip_part *part;
+
+	if (object->part_count == ITIP_COMPONENTS_MAX)
+		vproblem(&call->problem, "max-instances", comp->line,
+			 "more than %d instances differ from their series",
+			 ITIP_COMPONENTS_MAX);
+	if (itip_failed(call))
+		return NULL;
+	part = ARENA_NEW(&call->arena, struct itip_part);
+	*part = (struct itip_part){
+		.object = object,
+		.index = object->part_count++,
+		.comp = comp,
+		.key = key,
+		.time = time,
+		.cancelled = VNAME_IS(vcomp_value(comp, "STATUS"), "CANCELLED"),
+	};
+	if (!slice_to_u64(vcomp_value(comp, "SEQUENCE"), INT64_MAX,
+			  &part->sequence))
+		part->sequence = 0;
+	tree_init(&part->by_person, order_attendees);
+	for (struct vprop *p = comp->props; p != NULL; p = p->next) {
+		if (VNAME_IS(p->name, "ATTENDEE"))
+			add_attendee(part, p);
+		else if (VNAME_IS(p->name, "ORGANIZER"))
+			add_organizer(object, p);
+	}
+	/* Of two overrides of one instance, only the first is found. */
+	if (!tree_insert(&object->by_key, &part->node) && key == ITIP_MASTER)
+		object->master = part;
+	*object->parts_end = part;
+	object->parts_end = &part->next;
+	return part;
+}
+
+struct itip_part *itip_part(const struct itip_object *object, int64_t key)
+{
+	return (struct itip_part *)tree_find(&object->by_key, &key, seek_part);
+}
+
+struct itip_attendee *itip_attendee(const struct itip_part *part,
+				    const struct itip_person *person)
+{
+	if (part == NULL)
+		return NULL;
+	return (struct itip_attendee *)tree_find(&part->by_person, person,
+						 seek_attendee);
+}
+
+struct slice itip_answer_of(const struct itip_attendee *attendee)
+{
+	struct slice answer = vprop_param(attendee->prop, "PARTSTAT");
+
+	return answer.len > 0 ? answer : ITIP_UNANSWERED;
+}
+
+/* ---- objects ---- */
+
+static bool attends(const struct itip_object *object,
+		    const struct itip_person *person)
+{
+	ITIP_EACH_PART (object, part) {
+		if (itip_attendee(part, person))
+			return true;
+	}
+	return false;
+}
+
+size_t itip_count_attendees(const struct itip_object *object)
+{
+	size_t count = 0;
+
+	for (const struct itip_person *p = &object->call->owner; p; p = p->next)
+		count += attends(object, p);
+	return count;
+}
+
+/* Outlook names an instance of an all-day series by a time in its own zone. */
+static int64_t key_of(struct vcal *cal, const struct vitem *item,
+		      const struct itip_object *series)
+{
+	if (item->id.form == VTIME_NONE)
+		return ITIP_MASTER;
+	if (cal->master != NULL)
+		return item->key;
+	if (series != NULL && series->cal.master != NULL &&
+	    series->cal.master->start.form == VTIME_DATE)
+		return item->id.local - vmod(item->id.local, VDAY);
+	return vcal_utc(cal, item->id);
+}
+
+static void add_parts(struct itip_object *object,
+		      const struct itip_object *series)
+{
+	struct vcal *cal = &object->cal;
+	const struct vitem *item = cal->items;
+
+	for (struct vcomp *c = object->root->comps; c && item; c = c->next) {
+		struct vobject_range time = { 0 };
+
+		if (item->comp != c)
+			continue;
+		if (item->start.form != VTIME_NONE)
+			time = vcal_instance(cal, item, item->start).time;
+		if (item->kind == VOBJECT_EVENT || item->kind == VOBJECT_TODO)
+			itip_add_part(object, c, key_of(cal, item, series),
+				      time);
+		item = item->next;
+	}
+}
+
+static struct itip_object *new_object(struct itip_call *call)
+{
+	struct itip_object *object =
+		ARENA_NEW(&call->arena, struct itip_object);
+
+	object->next = call->objects;
+	call->objects = object;
+	object->call = call;
+	object->parts_end = &object->parts;
+	tree_init(&object->by_key, order_parts);
+	vcal_init(&object->cal, NULL);
+	return object;
+}
+
+struct itip_object *itip_load(struct itip_call *call, struct slice text,
+			      const struct itip_object *series)
+{
+	struct itip_object *object = new_object(call);
+
+	if (text.len == 0 || itip_failed(call))
+		return object;
+	object->root =
+		vcomp_parse(&call->arena, text, VCAL_INVALID, &call->problem);
+	if (object->root == NULL)
+		return object;
+	if (vcal_load(&object->cal, object->root))
+		add_parts(object, series);
+	else
+		call->problem = object->cal.problem;
+	if (itip_failed(call))
+		return new_object(call);
+	if (object->organizer == &call->owner)
+		object->role = ITIP_ORGANIZER;
+	else if (object->organizer != NULL && attends(object, &call->owner))
+		object->role = ITIP_ATTENDEE;
+	return object;
+}
+
+/* ---- properties ---- */
+
+bool itip_name_in(struct slice name, const char *names)
+{
+	struct slice rest = slice_str(names);
+
+	while (rest.len > 0) {
+		struct slice word = slice_cut(&rest, ' ');
+
+		if (slice_cut_end(&word, '*')
+			    ? slice_has_prefix_nocase(name, word)
+			    : slice_eq_nocase(name, word))
+			return true;
+	}
+	return false;
+}
+
+/* Clients reorder lines, escape differently, and drop empty properties. */
+uint64_t itip_digest(const struct vcomp *comp, const char *names, bool others)
+{
+	struct buf line = { 0 };
+	uint64_t sum = 0;
+
+	for (const struct vprop *p = comp->props; p != NULL; p = p->next) {
+		struct slice value = slice_trim(p->value);
+
+		if (value.len == 0 || itip_name_in(p->name, names) == others)
+			continue;
+		buf_clear(&line);
+		letter_case_fold(p->name, &line);
+		buf_add_octet(&line, ':');
+		vtext_unescape(value, &line);
+		sum += xxh3(buf_slice(&line));
+	}
+	for (const struct vcomp *c = comp->comps; c != NULL; c = c->next) {
+		if (itip_name_in(c->name, names) != others)
+			sum += 3 * itip_digest(c, "", true);
+	}
+	buf_fini(&line);
+	return sum;
+}

@@ -1,0 +1,95 @@
+/*
+ * Scheduling. The input is two texts with a form feed between them: an object
+ * before and after a change, a copy and a message, or mail.
+ */
+#include "base/panic.h"
+#include "vobject/imip.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* Addresses that begin with a, b or c are those of the users 1 to 3. */
+static struct itip_party look_up(void *arg unused_arg, struct slice address)
+{
+	if (address.len > 0 && address.data[0] >= 'a' && address.data[0] <= 'c')
+		return (struct itip_party){ address.data[0] - 'a' + 1u,
+					    ITIP_PENDING };
+	return (struct itip_party){ 0, ITIP_SENT };
+}
+
+static bool is_valid(struct slice text)
+{
+	struct vobject_summary summary;
+	struct vobject_problem problem;
+
+	return text.len == 0 ||
+	       !vobject_check_calendar(text, &summary, &problem);
+}
+
+static void apply(struct itip_context context,
+		  const struct itip_message *message, struct slice copy)
+{
+	struct itip_applied applied;
+
+	context.owner = message->user;
+	itip_apply(&context, message, copy, &applied);
+	MUST(applied.outcome <= ITIP_ANSWERED ? is_valid(applied.text)
+					      : applied.why != NULL);
+}
+
+static bool read_mail(struct arena *arena, struct slice mail)
+{
+	const struct mime_part *root = mime_parse(mail, arena);
+	const struct mime_part *part = imip_find(root);
+	struct itip_message message;
+
+	if (part != NULL)
+		imip_read(arena, root,
+			  slice_of(mail.data + part->body_begin,
+				   mime_part_size(part)),
+			  &message);
+	return part != NULL;
+}
+
+static void change(const struct itip_context *context,
+		   const struct itip_change *wanted)
+{
+	struct vobject_problem problem;
+	struct itip_plan plan;
+	struct buf mail = { 0 };
+
+	if (itip_plan(context, wanted, &plan, &problem))
+		return;
+	MUST(is_valid(plan.text));
+	for (const struct itip_message *m = plan.messages; m; m = m->next) {
+		buf_clear(&mail);
+		if (m->user != 0)
+			apply(*context, m, wanted->before);
+		else
+			MUST(!imip_write(m, context->now_s, &mail) &&
+			     read_mail(context->arena, buf_slice(&mail)));
+	}
+	buf_fini(&mail);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct slice second = slice_of(data, size);
+	struct slice first = slice_cut(&second, '\f');
+	struct arena arena = { 0 };
+	struct itip_context context = { &arena, 1767225600, 1, look_up, NULL };
+	struct itip_change wanted = { first, second, size % 2, false };
+
+	read_mail(&arena, second);
+	for (; context.owner <= 2 && is_valid(first); context.owner++) {
+		struct itip_message message = { .from = SLICE_LIT("x@x"),
+						.user = context.owner,
+						.text = second };
+
+		itip_busy_of(&context, first);
+		apply(context, &message, first);
+		if (is_valid(second))
+			change(&context, &wanted);
+	}
+	arena_fini(&arena);
+	return 0;
+}

@@ -1,0 +1,323 @@
+/*
+ * Scheduling among the users a, b and c, and the outsider x.
+ */
+#include "samples.h"
+
+#include "vobject/imip.h"
+
+#define WEEKLY                                                           \
+	"DTSTART;TZID=E:20270301T090000\nDTEND;TZID=E:20270301T100000\n" \
+	"RRULE:FREQ=WEEKLY;COUNT=9\nSUMMARY:Board\n"
+#define SECOND "RECURRENCE-ID;TZID=E:20270308T090000\n"
+#define MOVED SECOND "DTSTART:20270309T120000Z\nSUMMARY:Moved\n"
+#define BY(who) "ORGANIZER:mailto:" #who "@e\n"
+#define WITH(who) "ATTENDEE:mailto:" #who "@e\n"
+#define SAYS(who, what) "ATTENDEE;PARTSTAT=" #what ":mailto:" #who "@e\n"
+#define ALARM(when) "BEGIN:VALARM\nTRIGGER:" when "\nEND:VALARM\n"
+#define MEETING(more) CALENDAR(EASTERN EVENT(WEEKLY BY(a) more))
+#define MESSAGE(method, body) \
+	CALENDAR("METHOD:" #method "\n" EASTERN EVENT(body))
+#define END "END:VCALENDAR\n"
+
+enum {
+	X,
+	A,
+	B,
+	C
+};
+
+static struct arena arena;
+static const char *copies[] = { "", "", "", "" }; /* of X: the last mail */
+static struct itip_message *queue;
+static struct vobject_problem problem;
+
+static void clean(void)
+{
+	arena_fini(&arena);
+}
+
+TestSuite(itip, .fini = clean);
+
+static struct itip_party look_up(void *arg unused_arg, struct slice address)
+{
+	if (address.data[0] > 'c')
+		return (struct itip_party){ 0, ITIP_SENT };
+	return (struct itip_party){ address.data[0] - 'a' + 1u, ITIP_PENDING };
+}
+
+static const struct itip_context *as(uint64_t user)
+{
+	static struct itip_context context = { &arena, 1798761600, 0, look_up,
+					       NULL };
+
+	context.owner = user;
+	return &context;
+}
+
+static const char *replaced(const char *text, const char *old, const char *now)
+{
+	const char *at = strstr(text, old);
+
+	cr_assert(at, "no %s in %s", old, text);
+	return arena_printf(&arena, "%.*s%s%s", (int)(at - text), text, now,
+			    at + strlen(old));
+}
+
+static const char *unfolded(struct slice slice)
+{
+	const char *text = arena_dup(&arena, slice.data, slice.len);
+
+	while (strchr(text, '\r'))
+		text = replaced(text, strstr(text, "\r\n ") ? "\r\n " : "\r",
+				"");
+	return text;
+}
+
+static void enqueue(struct itip_message *messages)
+{
+	struct itip_message **end = &queue;
+
+	while (*end != NULL)
+		end = &(*end)->next;
+	*end = messages;
+}
+
+static enum itip_outcome receive(const struct itip_message *m)
+{
+	struct itip_applied applied;
+
+	itip_apply(as(m->user), m, slice_str(copies[m->user]), &applied);
+	if (applied.outcome <= ITIP_ANSWERED)
+		copies[m->user] = unfolded(applied.text);
+	enqueue(applied.messages);
+	return applied.outcome;
+}
+
+static enum itip_outcome mail(const char *from, unsigned to, const char *text)
+{
+	return receive(&(struct itip_message){
+		.from = slice_str(from), .user = to, .text = slice_str(text) });
+}
+
+/* Delivers all that waits, and lists it. */
+static const char *deliver(void)
+{
+	const char *log = "";
+
+	for (; queue != NULL; queue = queue->next) {
+		log = arena_printf(&arena, "%s%s%c:%s", log, *log ? " " : "",
+				   queue->to.data[0],
+				   queue->refresh
+					   ? "refresh"
+					   : itip_method_name(queue->method));
+		if (queue->user == X)
+			copies[X] = unfolded(queue->text);
+		else
+			cr_assert_neq(receive(queue), ITIP_REFUSED);
+	}
+	return log;
+}
+
+static bool put(unsigned user, const char *text)
+{
+	struct itip_change change = { slice_str(copies[user]), slice_str(text),
+				      true, false };
+	struct itip_plan plan;
+
+	if (itip_plan(as(user), &change, &plan, &problem))
+		return false;
+	copies[user] = unfolded(plan.text);
+	enqueue(plan.messages);
+	return true;
+}
+
+static bool edit(unsigned user, const char *old, const char *now)
+{
+	return put(user, replaced(copies[user], old, now));
+}
+
+static void sends(bool stored, const char *expected)
+{
+	const char *log = deliver();
+
+	cr_assert(stored, "%s", problem.text);
+	cr_assert_str_eq(log, expected, "%s, not %s", log, expected);
+}
+
+#define HAS(user, text) \
+	cr_assert(strstr(copies[user], text), "%s", copies[user])
+#define LACKS(user, text) \
+	cr_assert(!strstr(copies[user], text), "%s", copies[user])
+
+static void invite_and_accept(void)
+{
+	sends(put(A, MEETING(WITH(b) WITH(c) WITH(x) ALARM("-PT1M"))),
+	      "b:REQUEST c:REQUEST x:REQUEST");
+	sends(edit(B, WITH(b), SAYS(b, ACCEPTED) ALARM("-PT2M")),
+	      "a:REPLY c:refresh");
+}
+
+Test(itip, answers_spread_and_alarms_do_not)
+{
+	invite_and_accept();
+	HAS(A, "PARTSTAT=ACCEPTED;SCHEDULE-STATUS=2.0:mailto:b@e");
+	HAS(A, "SCHEDULE-STATUS=1.1:mailto:x@e");
+	HAS(C, SAYS(b, ACCEPTED));
+	LACKS(X, "VALARM");
+	sends(edit(A, "-PT1M", "-PT3M"), "");
+	sends(edit(A, "Board", "Lunch"), "b:REQUEST c:REQUEST x:REQUEST");
+	LACKS(X, "SCHEDULE-");
+	HAS(B, "Lunch");
+	HAS(B, SAYS(b, ACCEPTED));
+	HAS(B, "-PT2M");
+	LACKS(B, "-PT3M");
+	sends(put(A, ""), "b:CANCEL c:CANCEL x:CANCEL");
+	HAS(B, "STATUS:CANCELLED");
+	sends(put(B, ""), "");
+}
+
+Test(itip, only_new_time_resets_answers)
+{
+	invite_and_accept();
+	sends(edit(A, "COUNT=9", "COUNT=5"), "b:REQUEST c:REQUEST x:REQUEST");
+	HAS(A, "ACCEPTED");
+	HAS(B, "ACCEPTED");
+	sends(edit(A, "COUNT=5", "COUNT=6"), "b:REQUEST c:REQUEST x:REQUEST");
+	LACKS(A, "ACCEPTED");
+	LACKS(B, "ACCEPTED");
+	HAS(B, "SEQUENCE:2");
+}
+
+Test(itip, each_sees_only_its_instances)
+{
+	sends(put(A, MEETING(WITH(b) WITH(x))), "b:REQUEST x:REQUEST");
+	sends(edit(A, END, EVENT(MOVED BY(a) WITH(c) WITH(x)) END),
+	      "b:REQUEST x:REQUEST c:REQUEST");
+	HAS(B, "EXDATE;TZID=E:20270308T090000");
+	LACKS(B, "Moved");
+	LACKS(C, "Board");
+	LACKS(X, "Board");
+	sends(put(A, MEETING(WITH(b) WITH(x))), "b:REQUEST x:REQUEST c:CANCEL");
+	LACKS(A, "RECURRENCE-ID");
+	LACKS(B, "EXDATE");
+	HAS(C, "CANCELLED");
+}
+
+Test(itip, a_removed_instance_is_declined_and_stays_so)
+{
+	invite_and_accept();
+	sends(edit(B, "SUMMARY", "EXDATE:20270308T140000Z\nSUMMARY"),
+	      "a:REPLY c:refresh");
+	HAS(A, SECOND "DTSTART;TZID=E:20270308T090000\n"
+		      "DTEND;TZID=E:20270308T100000\n");
+	HAS(C, SAYS(b, DECLINED));
+	/* The organizer's client has seen none of the answers. */
+	sends(put(A, MEETING(WITH(b) WITH(c) WITH(x) "LOCATION:Here\n")),
+	      "b:REQUEST c:REQUEST x:REQUEST");
+	HAS(A, "ACCEPTED");
+	HAS(A, "DECLINED");
+	HAS(B, "EXDATE");
+	LACKS(B, "RECURRENCE-ID");
+}
+
+Test(itip, a_reply_that_crosses_an_update)
+{
+	sends(put(A, MEETING(WITH(b))), "b:REQUEST");
+	cr_assert(edit(B, WITH(b), SAYS(b, ACCEPTED)));
+	sends(edit(A, "Board", "Lunch\nSEQUENCE:1"),
+	      "a:REPLY b:REQUEST a:REPLY");
+	HAS(A, "ACCEPTED");
+	cr_assert(edit(B, "ACCEPTED", "TENTATIVE"));
+	sends(edit(A, "T090000", "T080000"), "a:REPLY b:REQUEST");
+	HAS(A, "NEEDS-ACTION");
+	HAS(B, "NEEDS-ACTION");
+}
+
+Test(itip, agents_and_forced_messages)
+{
+	sends(put(A,
+		  MEETING(WITH(a) SAYS(b, ACCEPTED) WITH(
+			  b2) "ATTENDEE;SCHEDULE-AGENT=CLIENT:mailto:c@e\n")),
+	      "b:REQUEST");
+	LACKS(B, "ACCEPTED");
+	sends(edit(A, ":mailto:b@", ";SCHEDULE-FORCE-SEND=REQUEST:mailto:b@"),
+	      "b:REQUEST");
+	LACKS(A, "FORCE");
+	sends(edit(B, ":mailto:a@", ";SCHEDULE-FORCE-SEND=REPLY:mailto:a@"),
+	      "a:REPLY");
+	sends(edit(A, ":mailto:b@", ";SCHEDULE-AGENT=NONE:mailto:b@"),
+	      "b:CANCEL");
+}
+
+Test(itip, what_an_attendee_may_do)
+{
+	invite_and_accept();
+	cr_assert(!edit(B, "T090000", "T080000"));
+	cr_assert(!edit(B, "Board", "Mine"));
+	cr_assert(!edit(B, "mailto:a@", "mailto:b@"));
+	cr_assert(!edit(B, END, EVENT(MOVED BY(c)) END));
+	sends(edit(B, WITH(c), SAYS(c, DECLINED)), "");
+	cr_assert_eq(itip_busy_of(as(B), slice_str(copies[B])), ITIP_BUSY);
+	sends(put(B, ""), "a:REPLY c:refresh");
+	cr_assert_eq(itip_busy_of(as(B), slice_str(copies[A])), ITIP_FREE);
+	cr_assert_eq(itip_busy_of(as(C), slice_str(copies[C])),
+		     ITIP_BUSY_TENTATIVE);
+}
+
+Test(itip, mail_speaks_only_for_its_sender)
+{
+	const char *yes =
+		MESSAGE(REPLY, "DTSTAMP:20261202T000000Z\n" BY(a)
+				       SAYS(x, TENTATIVE) SAYS(c, DECLINED));
+
+	invite_and_accept();
+	cr_assert_eq(mail("y@e", A, yes), ITIP_IGNORED);
+	cr_assert_eq(mail("x@e", B, yes), ITIP_REFUSED);
+	cr_assert_eq(mail("x@e", A, yes), ITIP_ANSWERED);
+	cr_assert_eq(mail("x@e", A, yes), ITIP_IGNORED);
+	cr_assert_eq(mail("x@e", A,
+			  replaced(replaced(yes, "1202", "1201"), "TENTATIVE",
+				   "DECLINED")),
+		     ITIP_IGNORED);
+	LACKS(A, "DECLINED");
+	cr_assert_eq(mail("x@e", B, MESSAGE(CANCEL, BY(a))), ITIP_REFUSED);
+	cr_assert_eq(mail("x@e", B, MESSAGE(REQUEST, WEEKLY BY(x) WITH(b))),
+		     ITIP_REFUSED);
+}
+
+Test(itip, invitations_by_mail)
+{
+	mail("x@e", B,
+	     MESSAGE(REQUEST, WEEKLY BY(x) SAYS(b, ACCEPTED) ALARM("PT0S")));
+	LACKS(B, "ACCEPTED");
+	LACKS(B, "VALARM");
+	mail("x@e", B, MESSAGE(REQUEST, MOVED "SEQUENCE:1\n" BY(x) WITH(b)));
+	HAS(B, "Board");
+	HAS(B, "Moved");
+	cr_assert_eq(mail("x@e", B, MESSAGE(CANCEL, SECOND BY(x))),
+		     ITIP_IGNORED);
+	mail("x@e", B,
+	     MESSAGE(CANCEL, "RECURRENCE-ID:20270315T140000Z\n" BY(x)));
+	HAS(B, "DTEND;TZID=E:20270315T100000\nSTATUS:CANCELLED");
+}
+
+Test(itip, an_old_event_causes_no_mail)
+{
+	sends(put(A, CALENDAR(EVENT("DTSTART:20200101T000000Z\n" BY(a) WITH(b)
+					    WITH(x)))),
+	      "b:REQUEST");
+}
+
+Test(itip, text_stays_text_in_mail)
+{
+	struct buf out = { 0 };
+
+	cr_assert(
+		put(A, replaced(MEETING(WITH(x) "ATTENDEE:mailto:y@e>,<z@e\n"),
+				"Board", "a\\nBcc: z@e")));
+	HAS(A, "SCHEDULE-STATUS=5.2:mailto:y");
+	cr_assert(!imip_write(queue, 0, &out) && queue->next == NULL);
+	cr_assert(
+		strstr(buf_cstr(&out), "Subject: Invitation: a Bcc: z@e\r\n"));
+	buf_fini(&out);
+}
