@@ -256,6 +256,8 @@ static void keep_own(struct arrival *a, struct itip_part *part)
 	const struct itip_attendee *old = itip_attendee(was, &a->call.owner);
 	struct itip_attendee *own = itip_attendee(part, &a->call.owner);
 
+	if (was != NULL && was->comp == part->comp)
+		return;
 	if (was != NULL || a->copy->parts != NULL)
 		keep_personal(part, was               ? was
 				    : a->copy->master ? a->copy->master
@@ -300,15 +302,21 @@ static void keep_zones(struct arrival *a)
 	}
 }
 
-/* Mail may name only the instances that have changed. */
+/* Mail may have only some instances, or a master without its later overrides.
+ */
 static void keep_unnamed(struct arrival *a)
 {
+	const struct itip_part *master = a->message->master;
+
+	if (master != NULL && itip_is_rescheduled(a->copy->master, master))
+		return;
 	ITIP_EACH_PART (a->copy, was) {
-		if (!was->omitted && !itip_part(a->message, was->key))
+		if (!was->omitted && !itip_part(a->message, was->key) &&
+		    (master == NULL || (was->sequence > master->sequence &&
+					!itip_excludes(a->message, was->key))))
 			itip_add_part(a->message, was->comp, was->key,
 				      was->time);
 	}
-	keep_zones(a);
 }
 
 static void apply_request(struct arrival *a)
@@ -320,6 +328,8 @@ static void apply_request(struct arrival *a)
 	message->edited = true;
 	if (message->master != NULL)
 		keep_own(a, message->master);
+	if (a->by_mail)
+		keep_unnamed(a);
 	itip_align(message, a->copy);
 	ITIP_EACH_PART (message, part) {
 		if (part != message->master)
@@ -332,8 +342,8 @@ static void apply_request(struct arrival *a)
 	itip_set_organizer(
 		message, "SCHEDULE-AGENT",
 		vprop_param(a->copy->organizer_prop, "SCHEDULE-AGENT"));
-	if (a->by_mail && message->master == NULL)
-		keep_unnamed(a);
+	if (a->by_mail)
+		keep_zones(a);
 	/* The owner's reply has crossed this update, and may be outdated. */
 	if (!a->by_mail && a->answer_differs &&
 	    itip_by_server(a->copy->organizer_prop))

@@ -42,7 +42,7 @@ static void settle_answer(const struct change *change,
 {
 	bool is_user = attendee->person->party.user != 0;
 
-	if (old != NULL && !rescheduled) {
+	if (old != NULL && !rescheduled && (old->by_server || !is_user)) {
 		if (is_user || (change->merge && has_answered(old)))
 			itip_copy_answer(attendee, old);
 	} else if ((is_user || old != NULL) && has_answered(attendee)) {
@@ -96,6 +96,29 @@ static void settle(const struct change *change, struct itip_part *part)
 			 itip_digest(part->comp, ITIP_RECURRENCE, false));
 	if (part->sequence < least)
 		itip_set_sequence(part, least);
+}
+
+/*
+ * An instance that returns to its series takes the master's SEQUENCE. That must
+ * outdate the replies to what the instance was.
+ */
+static void outdate_overrides(const struct change *change)
+{
+	struct itip_part *master = change->after->master;
+	int64_t length = master->time.end - master->time.start;
+	uint64_t sequence = master->sequence;
+
+	ITIP_EACH_PART (change->before, was) {
+		bool moved = was->time.start != was->key ||
+			     was->time.end != was->key + length ||
+			     was->cancelled;
+
+		if (!itip_part(change->after, was->key) &&
+		    was->sequence + moved > sequence)
+			sequence = was->sequence + moved;
+	}
+	if (master->attendees != NULL)
+		itip_set_sequence(master, sequence);
 }
 
 static bool is_optional(const struct itip_attendee *attendee)
@@ -264,8 +287,10 @@ void itip_organizer_change(struct itip_object *before,
 	struct itip_call *call = after->call;
 
 	/* The master comes first, because instances are derived from it. */
-	if (after->master != NULL)
+	if (after->master != NULL) {
 		settle(&change, after->master);
+		outdate_overrides(&change);
+	}
 	itip_align(after, before);
 	ITIP_EACH_PART (after, part) {
 		if (part != after->master)

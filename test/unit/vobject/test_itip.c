@@ -3,7 +3,9 @@
  */
 #include "samples.h"
 
+#include "base/digest.h"
 #include "vobject/imip.h"
+#include "vobject/itip_object.h"
 
 #define WEEKLY                                                           \
 	"DTSTART;TZID=E:20270301T090000\nDTEND;TZID=E:20270301T100000\n" \
@@ -199,6 +201,7 @@ Test(itip, each_sees_only_its_instances)
 	LACKS(X, "Board");
 	sends(put(A, MEETING(WITH(b) WITH(x))), "b:REQUEST x:REQUEST c:CANCEL");
 	LACKS(A, "RECURRENCE-ID");
+	HAS(X, "SEQUENCE:2");
 	LACKS(B, "EXDATE");
 	HAS(C, "CANCELLED");
 }
@@ -247,6 +250,9 @@ Test(itip, agents_and_forced_messages)
 	      "a:REPLY");
 	sends(edit(A, ":mailto:b@", ";SCHEDULE-AGENT=NONE:mailto:b@"),
 	      "b:CANCEL");
+	sends(edit(A, "CLIENT", "CLIENT;PARTSTAT=ACCEPTED"), "");
+	sends(edit(A, "CLIENT", "SERVER"), "c:REQUEST");
+	LACKS(C, "ACCEPTED");
 }
 
 Test(itip, what_an_attendee_may_do)
@@ -293,6 +299,7 @@ Test(itip, invitations_by_mail)
 	LACKS(B, "VALARM");
 	mail("x@e", B, MESSAGE(REQUEST, MOVED "SEQUENCE:1\n" BY(x) WITH(b)));
 	HAS(B, "Board");
+	mail("x@e", B, MESSAGE(REQUEST, WEEKLY BY(x) WITH(b)));
 	HAS(B, "Moved");
 	cr_assert_eq(mail("x@e", B, MESSAGE(CANCEL, SECOND BY(x))),
 		     ITIP_IGNORED);
@@ -320,4 +327,118 @@ Test(itip, text_stays_text_in_mail)
 	cr_assert(
 		strstr(buf_cstr(&out), "Subject: Invitation: a Bcc: z@e\r\n"));
 	buf_fini(&out);
+}
+
+/* ---- random histories ---- */
+
+static const int64_t keys[] = { ITIP_MASTER, 1804514400, 1805119200 };
+
+static unsigned draw(unsigned below)
+{
+	static uint64_t count;
+
+	count++;
+	return (unsigned)(xxh3(slice_of(&count, sizeof(count))) % below);
+}
+
+static void set_line(struct itip_part *part, const char *name,
+		     const char *value)
+{
+	itip_remove(part->comp, name);
+	itip_add_line(part->object->call, part->comp,
+		      slice_str(arena_printf(&arena, "%s:%s", name, value)));
+	part->omitted = false;
+}
+
+static void edit_as_organizer(struct itip_part *part)
+{
+	unsigned what = draw(4);
+
+	if (what == 0)
+		set_line(part, "DURATION", draw(2) ? "PT1H" : "PT2H");
+	else if (what == 1)
+		set_line(part, "SUMMARY", draw(2) ? "One" : "Two");
+	else if (what == 2)
+		itip_set_sequence(part, part->sequence + 1);
+	else
+		part->omitted = part->key != ITIP_MASTER;
+}
+
+static void edit_at_random(unsigned user)
+{
+	struct itip_object *object;
+	struct itip_part *part;
+	struct itip_call call;
+
+	itip_call_init(&call, as(user));
+	object = itip_load(&call, slice_str(copies[user]), NULL);
+	part = itip_instance(object, keys[draw(ARRAY_LEN(keys))]);
+	if (user == A)
+		edit_as_organizer(part);
+	else
+		itip_set_attendee(itip_attendee(part, &call.owner), "PARTSTAT",
+				  slice_str(draw(2) ? "ACCEPTED" : "DECLINED"));
+	cr_assert(put(user, unfolded(itip_write(object))), "%s", problem.text);
+	itip_call_fini(&call);
+}
+
+/* Only the messages between two users keep their order. */
+static void deliver_one(unsigned from, unsigned to)
+{
+	for (struct itip_message **at = &queue; *at; at = &(*at)->next) {
+		struct itip_message *m = *at;
+
+		if (m->user == to && look_up(NULL, m->from).user == from) {
+			*at = m->next;
+			cr_assert_neq(receive(m), ITIP_REFUSED);
+			return;
+		}
+	}
+}
+
+static const char *state_of(unsigned user)
+{
+	struct itip_object *object;
+	struct itip_call call;
+	const char *text = "";
+
+	itip_call_init(&call, as(user));
+	object = itip_load(&call, slice_str(copies[user]), NULL);
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+		struct itip_part *part = itip_instance(object, keys[i]);
+
+		text = arena_printf(
+			&arena, "%s\n%.*s %d", text,
+			SLICE_FMT(vcomp_value(part->comp, "SUMMARY")),
+			(int)(part->time.end - part->time.start));
+		for (struct itip_attendee *a = part->attendees; a; a = a->next)
+			text = arena_printf(&arena, "%s %.*s", text,
+					    SLICE_FMT(itip_answer_of(a)));
+	}
+	itip_call_fini(&call);
+	return text;
+}
+
+Test(itip, copies_converge)
+{
+	for (unsigned run = 0; run < 200; run++) {
+		arena_clear(&arena);
+		copies[A] = copies[B] = copies[C] = "";
+		sends(put(A, CALENDAR(EVENT(
+				     "DTSTART:20270301T140000Z\nDURATION:PT1H\n"
+				     "RRULE:FREQ=WEEKLY;COUNT=3\n" BY(a) WITH(b)
+					     WITH(c)))),
+		      "b:REQUEST c:REQUEST");
+		for (unsigned step = 0; step < 12; step++) {
+			edit_at_random(A + draw(3));
+			while (draw(4) > 0)
+				deliver_one(A + draw(3), A + draw(3));
+		}
+		deliver();
+		for (unsigned user = B; user <= C; user++)
+			cr_assert_str_eq(state_of(user), state_of(A),
+					 "run %u, user %u: %s\norganizer: %s",
+					 run, user, state_of(user),
+					 state_of(A));
+	}
 }
