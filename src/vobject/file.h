@@ -50,4 +50,20 @@ must_use enum err vobject_join_add(struct vobject_join *join,
 void vobject_join_finish(struct vobject_join **joinp, struct slice title,
 			 struct buf *out);
 
+/*
+ * Instead of the last two, for a file of any size: its head, and then each
+ * object, after those of its time zones that are new. The caller ends the file
+ * with END:VCALENDAR. ERR_LIMIT: above VOBJECT_JOIN_ZONES_BYTES.
+ */
+void vobject_join_begin(struct vobject_join *join, struct slice title,
+			struct buf *out);
+must_use enum err vobject_join_stream(struct vobject_join *join,
+				      struct slice text, struct buf *out);
+
+/* Memory for the names of a streamed file's time zones: about 10,000. */
+#define VOBJECT_JOIN_ZONES_BYTES (1u << 20)
+
+/* `*joinp` may be NULL. */
+void vobject_join_free(struct vobject_join **joinp);
+
 #endif

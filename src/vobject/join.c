@@ -5,6 +5,8 @@
  * clients cut a zone down to the years that an event needs, and Outlook gives
  * one name to different zones. The system's complete zone settles the first
  * case. In the second, each further definition gets a name of its own.
+ * A streamed file cannot wait for a disagreement, so it always has the system's
+ * zone if there is one.
  */
 #include "vobject/file.h"
 
@@ -27,6 +29,7 @@ struct vobject_join {
 	struct buf items, scratch;
 
 	/* The object that is being added. */
+	struct buf *stream; /* takes new zones at once; may be NULL */
 	struct arena *object_arena;
 	const struct vcomp *root;
 	struct slice last_tzid, last_name;
@@ -67,7 +70,13 @@ static struct slice name_zone(struct vobject_join *join,
 		buf_clear(&join->scratch);
 		vzone_write(definition, zone->name, &join->scratch);
 	}
-	zone->text = arena_slice(&join->arena, buf_slice(&join->scratch));
+	if (join->stream == NULL)
+		zone->text =
+			arena_slice(&join->arena, buf_slice(&join->scratch));
+	else if ((zone->system = vzone_system(tzid)) != NULL)
+		vzone_write(zone->system, zone->name, join->stream);
+	else
+		buf_add_slice(join->stream, buf_slice(&join->scratch));
 	return zone->name;
 }
 
@@ -118,12 +127,25 @@ enum err vobject_join_add(struct vobject_join *join, struct slice text)
 	return root != NULL ? ERR_NONE : ERR_INVALID;
 }
 
-void vobject_join_finish(struct vobject_join **joinp, struct slice title,
-			 struct buf *out)
+enum err vobject_join_stream(struct vobject_join *join, struct slice text,
+			     struct buf *out)
 {
-	struct vobject_join *join = *joinp;
+	enum err err;
 
-	*joinp = NULL;
+	if (arena_used(&join->arena) > VOBJECT_JOIN_ZONES_BYTES)
+		return ERR_LIMIT;
+	join->stream = out;
+	err = vobject_join_add(join, text);
+	join->stream = NULL;
+	buf_add_slice(out, buf_slice(&join->items));
+	buf_fini(&join->items);
+	buf_fini(&join->scratch);
+	return err;
+}
+
+void vobject_join_begin(struct vobject_join *join, struct slice title,
+			struct buf *out)
+{
 	buf_add_str(out, "BEGIN:VCALENDAR\r\nVERSION:2.0\r\n"
 			 "PRODID:" VOBJECT_PRODID "\r\n");
 	if (title.len > 0) {
@@ -132,6 +154,14 @@ void vobject_join_finish(struct vobject_join **joinp, struct slice title,
 		vtext_escape(title, &join->scratch);
 		vline_write(buf_slice(&join->scratch), out);
 	}
+}
+
+void vobject_join_finish(struct vobject_join **joinp, struct slice title,
+			 struct buf *out)
+{
+	struct vobject_join *join = *joinp;
+
+	vobject_join_begin(join, title, out);
 	for (const struct joined_zone *z = join->zones; z != NULL;
 	     z = z->next) {
 		if (z->system != NULL)
@@ -141,6 +171,16 @@ void vobject_join_finish(struct vobject_join **joinp, struct slice title,
 	}
 	buf_add_slice(out, buf_slice(&join->items));
 	buf_add_str(out, "END:VCALENDAR\r\n");
+	vobject_join_free(joinp);
+}
+
+void vobject_join_free(struct vobject_join **joinp)
+{
+	struct vobject_join *join = *joinp;
+
+	if (join == NULL)
+		return;
+	*joinp = NULL;
 	buf_fini(&join->items);
 	buf_fini(&join->scratch);
 	arena_fini(&join->arena);

@@ -24,6 +24,8 @@ src_vobject_libvobject_a_SOURCES = \
 	src/vobject/itip_series.c \
 	src/vobject/join.c \
 	src/vobject/match.c \
+	src/vobject/personal.c \
+	src/vobject/personal.h \
 	src/vobject/query.c \
 	src/vobject/query.h \
 	src/vobject/query_state.h \

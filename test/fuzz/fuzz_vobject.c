@@ -4,6 +4,7 @@
  */
 #include "base/digest.h"
 #include "base/panic.h"
+#include "vobject/personal.h"
 #include "vobject/query.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -48,6 +49,27 @@ static void check_reports(struct vobject_query *query, struct slice text,
 	buf_fini(&out);
 }
 
+/* A sharee takes the owner's alarms, and then sends their view back. */
+static void check_views(struct slice text, bool hides_private)
+{
+	struct vobject_shared shared = { .stored = text,
+					 .hides_private = hides_private };
+	struct vobject_edit first = { 0 };
+	struct vobject_edit second = { 0 };
+	struct buf view = { 0 };
+	bool redacted;
+
+	if (vobject_edit(&shared, text, &first) == ERR_NONE)
+		shared.personal = buf_slice(&first.personal);
+	MUST(vobject_view(&shared, &view, &redacted) == ERR_NONE);
+	MUST(!redacted || vobject_is_redacted(buf_slice(&view)));
+	if (vobject_edit(&shared, buf_slice(&view), &second) == ERR_NONE)
+		MUST(second.change == VOBJECT_SAME);
+	vobject_edit_fini(&first);
+	vobject_edit_fini(&second);
+	buf_fini(&view);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice text = slice_of(data, size);
@@ -65,6 +87,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		check_reports(query, text, &summary, range);
 	else
 		MUST(problem.precondition != NULL && problem.text[0] != '\0');
+	if (problem.precondition == NULL && summary.kind != VOBJECT_CARD)
+		check_views(text, hash & 1);
 	vobject_query_free(&query);
 	return 0;
 }
