@@ -72,4 +72,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/resource/resource_command.c \
 	src/cluster/mailgroup/resource/resource_index.c \
 	src/cluster/mailgroup/resource/resource_index.h \
+	src/cluster/mailgroup/resource/resource_personal.c \
+	src/cluster/mailgroup/resource/resource_personal.h \
 	src/cluster/mailgroup/resource/resource_read.c

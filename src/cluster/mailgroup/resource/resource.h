@@ -62,7 +62,7 @@ bool resource_get(struct store_txn *txn, uint64_t mailbox, uint32_t message,
 /* False ends the walk. */
 typedef bool resource_visit(void *arg, const struct resource *resource);
 
-/* The resources whose names follow `after`, in byte order. */
+/* The resources whose names follow `after`, in byte order; no personal rows. */
 void resource_walk(struct store_txn *txn, uint64_t mailbox, struct slice after,
 		   resource_visit *visit, void *arg);
 

@@ -3,7 +3,9 @@
  * first, and then either refuses or writes.
  */
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/resource/resource_index.h"
+#include "cluster/mailgroup/resource/resource_personal.h"
 
 /* One command. A PUT has no source, and a DELETE no target. */
 struct writing {
@@ -123,6 +125,10 @@ static enum err look_at_target(struct writing *w,
 	if (!resource_condition_holds(&target->condition,
 				      exists ? &old.hash : NULL))
 		return refuse(w, RESOURCE_CONDITION_FAILED);
+	if (record->kind == RESOURCE_PERSONAL_KIND &&
+	    !resource_personal_event(w->apply->txn, w->target.id, record->name,
+				     &(struct resource){ 0 }))
+		return refuse(w, RESOURCE_MISSING);
 	if (!(target->kinds >> record->kind & 1))
 		return refuse(w, RESOURCE_WRONG_KIND);
 	err = look_at_uid(w, exists ? &old : NULL);
@@ -146,11 +152,25 @@ static void expunge(struct mailgroup_box *box, uint32_t message,
 
 static void write_source(struct writing *w)
 {
+	uint32_t message = w->resource.message;
+	struct uidset uids = { 0 };
+
 	if (w->source.row.root != w->target.row.root)
 		mailgroup_note_departure(w->apply->txn, w->apply->scratch,
 					 w->source.row.root, w->source.id);
-	expunge(&w->source, w->resource.message, w->source_name);
+	uidset_add(&uids, message, message);
+	resource_personal_list(w->apply->txn, w->source.id, message, &uids);
+	mailgroup_box_expunge_named(&w->source, &uids, w->source_name);
+	uidset_fini(&uids);
 	mailgroup_box_close(&w->source);
+}
+
+/* A move to another collection of the same user, or an undelete. */
+static bool stays_with_owner(const struct writing *w)
+{
+	return w->moves && !moves_within(w) &&
+	       (w->source.row.root == w->target.row.root ||
+		mailgroup_is_kept_id(w->source.id));
 }
 
 static void write_target(struct writing *w, uint64_t copied_from)
@@ -173,6 +193,9 @@ static void write_target(struct writing *w, uint64_t copied_from)
 		expunge(&w->target, w->replaced, SLICE_NONE);
 	(void)mailgroup_box_add(&w->target, &(struct mailgroup_state){ 0 },
 				&fixed);
+	if (stays_with_owner(w))
+		resource_personal_copy(&w->target, w->source.id,
+				       w->resource.message);
 	mailgroup_box_close(&w->target);
 	mailgroup_note_copied(w->apply->txn, w->apply->scratch, copied_from,
 			      w->target.id);

@@ -2,6 +2,7 @@
  * Reads resources by name, by time and in the order of changes (resource.h).
  */
 #include "cluster/mailgroup/resource/resource_index.h"
+#include "cluster/mailgroup/resource/resource_personal.h"
 
 bool resource_get(struct store_txn *txn, uint64_t mailbox, uint32_t message,
 		  struct resource *resource_r)
@@ -64,6 +65,7 @@ void resource_walk(struct store_txn *txn, uint64_t mailbox, struct slice after,
 	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&from));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix)) &&
+	       !resource_personal_user(slice_from(cursor.key, prefix.len)) &&
 	       visit_row(&cursor, mailbox, visit, arg))
 		on = store_cursor_next(&cursor);
 	store_cursor_fini(&cursor);
