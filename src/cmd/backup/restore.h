@@ -108,6 +108,10 @@ must_use enum err restore_person(struct restore *restore, uint64_t id,
 must_use enum err restore_name_of(struct restore *restore, uint64_t id,
 				  json_t **name_r);
 
+/* The same for the user's id; 0 if there is no such user today. */
+must_use enum err restore_id_of(struct restore *restore, uint64_t id,
+				uint64_t *today_r);
+
 /* From now on the tree's user is the account of --into. */
 must_use enum err restore_redirect(struct restore *restore, const json_t *tree);
 

@@ -17,6 +17,7 @@
 #include "cmd/backup/restore.h"
 #include "cmd/backup/restore_bodies.h"
 #include "cmd/backup/stored.h"
+#include "server/backup/sharee.h"
 
 /*
  * Clients may know UIDs that were given out after the snapshot. UIDNEXT skips
@@ -48,7 +49,53 @@ struct job {
 	uint64_t sent;
 	json_t *readers;     /* of the current page */
 	struct uidset *seen; /* by each of them, and not sent yet */
+
+	struct row personal; /* the current row, if it has a sharee's alarms */
+	struct buf personal_record;
 };
+
+/* ---- the alarms of sharees ---- */
+
+/* No request can be sent while messages are. Only collections have a '/'. */
+static enum err find_sharees(struct job *job)
+{
+	struct stored *stored;
+	enum err err = ERR_NONE;
+	const struct row *row;
+	uint64_t today;
+
+	if (!strchr(job->name, '/'))
+		return ERR_NONE;
+	stored = stored_begin(&job->restore->archive.blobs, job->mail);
+	while (!err && (row = stored_next(stored)))
+		if (backup_sharee_of(row->name) != 0)
+			err = restore_id_of(job->restore,
+					    backup_sharee_of(row->name),
+					    &today);
+	stored_end(&stored);
+	return err;
+}
+
+/* stored_next with today's user ids, and without the rows of removed users. */
+static const struct row *next_row(struct job *job, struct stored *stored)
+{
+	const struct row *row;
+	uint64_t today;
+
+	while ((row = stored_next(stored)) && backup_sharee_of(row->name)) {
+		/* find_sharees has asked, so this sends no request. */
+		if (restore_id_of(job->restore, backup_sharee_of(row->name),
+				  &today) ||
+		    today == 0)
+			continue;
+		job->personal = *row;
+		job->personal.name = backup_sharee_record(
+			row->name, today, &job->personal_record);
+		job->personal.record = buf_slice(&job->personal_record);
+		return &job->personal;
+	}
+	return row;
+}
 
 /* ---- which messages are missing ---- */
 
@@ -130,7 +177,7 @@ static enum err find_missing(struct job *job)
 	uidset_clear(&job->missing);
 	if (count > 0)
 		qsort(all, count, sizeof(*all), by_hash);
-	while (!err && (row = stored_next(stored)))
+	while (!err && (row = next_row(job, stored)))
 		if (!match(all, count, row))
 			uidset_add(&job->missing, row->uid, row->uid);
 	stored_end(&stored);
@@ -258,6 +305,8 @@ static bool send_message(struct job *job, const struct page *page,
 	if (row->record.len > 0)
 		json_object_set_new(line, "resource",
 				    row_bytes_encode(row->record));
+	if (row == &job->personal)
+		field_set_number(line, "sharee", backup_sharee_of(row->name));
 	send_line(job, line);
 	if (!blob_read(blobs, &blob, send_bytes, job))
 		return tell("%s can no longer be read",
@@ -277,7 +326,7 @@ static bool send_messages(struct job *job)
 	size_t page = 0;
 	bool good = true;
 
-	while (good && !job->err && (row = stored_next(stored))) {
+	while (good && !job->err && (row = next_row(job, stored))) {
 		if (page != stored->pages_read)
 			begin_page(job, &stored->page);
 		page = stored->pages_read;
@@ -574,7 +623,7 @@ static enum err preview(struct job *job)
 	if (err)
 		return err == ERR_END ? ERR_NONE : err;
 	stored = stored_begin(&restore->archive.blobs, job->mail);
-	while ((row = stored_next(stored)))
+	while ((row = next_row(job, stored)))
 		if (!job->merges || uidset_has(&job->missing, row->uid))
 			messages +=
 				check_body(&restore->archive.blobs, row, &blob);
@@ -609,8 +658,10 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 			   .mail = json_object_get(record, "mail"),
 			   .name = field_string(record, "name"),
 			   .readers = json_array() };
-	enum err err = restore->dry ? preview(&job) : transfer(&job);
+	enum err err = find_sharees(&job);
 
+	if (!err)
+		err = restore->dry ? preview(&job) : transfer(&job);
 	/* Last, because an added message may share a damaged body. */
 	if (!err && !restore->whole && !restore->dry)
 		err = restore_bodies(restore, job.name);
@@ -626,6 +677,7 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 		(void)tell("%s was deleted during the restore", job.name);
 	uidset_fini(&job.missing);
 	buf_fini(&job.out);
+	buf_fini(&job.personal_record);
 	json_decref(job.readers);
 	return err;
 }

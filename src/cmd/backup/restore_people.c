@@ -180,6 +180,32 @@ enum err restore_name_of(struct restore *restore, uint64_t id, json_t **name_r)
 	return err;
 }
 
+enum err restore_id_of(struct restore *restore, uint64_t id, uint64_t *today_r)
+{
+	json_t *person;
+	json_t *added = NULL;
+	enum err err = restore_person(restore, id, &person);
+
+	*today_r = field_number(person, "user_id");
+	if (err || *today_r != 0 || !field_flag(person, "exists") ||
+	    restore->dry)
+		return err;
+	/* This restore has added the user since it asked. */
+	err = request(restore->ctl, "restore.person",
+		      json_pack("{s:O, s:b}", "user",
+				json_object_get(person, "name"), "into", 1),
+		      &added);
+	*today_r = field_number(added, "user_id");
+	field_set_number(person, "user_id", *today_r);
+	json_decref(added);
+	if (err || *today_r != 0)
+		return err;
+	(void)tell("cannot restore the calendar alarms of %s: the user was "
+		   "removed, or murderd is older than the backup",
+		   field_string(person, "name"));
+	return ERR_CANNOT;
+}
+
 enum err restore_redirect(struct restore *restore, const json_t *tree)
 {
 	json_t *person;

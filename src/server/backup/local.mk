@@ -29,5 +29,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/backup/restore_mail.c \
 	src/server/backup/restore_person.c \
 	src/server/backup/restore_records.c \
+	src/server/backup/sharee.c \
+	src/server/backup/sharee.h \
 	src/server/backup/vacation.c \
 	src/server/backup/vacation.h

@@ -5,7 +5,8 @@
  * "uidnext" and "modseq". The input is made of these lines:
  *
  *   {"uid","size","date","zone","flags":[...]}, followed by `size` bytes
- *     and with "resource", its record in hexadecimal, in a collection
+ *     and with "resource", its record in hexadecimal, in a collection;
+ *     a personal row also has "sharee", the id that its user has today
  *   {"seen":USER,"uids":"1:5"}, for readers other than the owner
  *   {"end":true}
  *
@@ -13,7 +14,7 @@
  */
 #include "base/base64.h"
 #include "base/mem.h"
-#include "cluster/mailgroup/resource/resource.h"
+#include "cluster/mailgroup/resource/resource_personal.h"
 #include "node/jobs/adopt.h"
 #include "node/jobs/adopt_writer.h"
 #include "server/admin/admin_call.h"
@@ -227,7 +228,9 @@ static bool take_resource(struct mail_restore *r)
 	return !names_is_collection(r->name) ||
 	       (!hex_decode(slice_str(field_string(r->line, "resource")),
 			    &r->resource) &&
-		resource_record_decode(buf_slice(&r->resource), &record));
+		resource_record_decode(buf_slice(&r->resource), &record) &&
+		resource_personal_user(record.name) ==
+			field_number(r->line, "sharee"));
 }
 
 static struct flow_next take_line(struct flow *flow)
@@ -237,6 +240,9 @@ static struct flow_next take_line(struct flow *flow)
 
 	json_decref(r->line);
 	r->line = field_parse(call->input);
+	if (field_number(r->line, "sharee") != 0 &&
+	    node_feature_level(flow->node) < RESOURCE_PERSONAL_LEVEL)
+		return flow_end(flow, ERR_VERSION);
 	if (field_number(r->line, "uid") != 0 && take_resource(r)) {
 		r->left = field_number(r->line, "size");
 		adopt_writer_begin(r->writer, &r->place);

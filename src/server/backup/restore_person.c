@@ -5,6 +5,7 @@
  *
  * The answer has "name" and "inbox", and one of "exists", "taken" (by another
  * person) and "missing". With "into", it is about the user of that name.
+ * A user who exists has a "user_id".
  * "unfinished" says that the setting "mark" names the user.
  */
 #include "base/mem.h"
@@ -130,6 +131,7 @@ static void work(struct admin_call *call)
 	struct store_env *env = replica_env(node_directory(call->node));
 	struct slice name = slice_str(field_string(call->args, "user"));
 	struct lookup *lookup = call->state;
+	struct directory_user user;
 	struct buf inbox = { 0 };
 	struct slice value;
 
@@ -141,6 +143,9 @@ static void work(struct admin_call *call)
 	lookup->source = record_source_of(call->node, lookup->txn, call->args);
 	json_object_set_new(lookup->result, identify(lookup, &name),
 			    json_true());
+	if (field_flag(lookup->result, "exists") &&
+	    directory_user_find(lookup->txn, name, &user))
+		field_set_number(lookup->result, "user_id", user.id);
 	names_add_inbox(name, &inbox);
 	field_set_text(lookup->result, "name", name);
 	field_set_text(lookup->result, "inbox", buf_slice(&inbox));
