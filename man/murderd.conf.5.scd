@@ -1072,6 +1072,14 @@ level 16.
 	The pause between two passes. The first is at most 10 minutes after the start.
 	With "0s", only *murderctl expire* applies the rules. Default: "1h".
 
+# PRIVATE EVENTS
+
+*dav.hide_private_events*
+	With _true_, everyone but a calendar's owner sees only the time of its private
+	and confidential events, and cannot change them. It needs feature level 17.
+	Set it alike on all frontends. The default is _true_ in a cluster that was
+	created at level 17 or later, and otherwise _false_.
+
 # RIGHTS OF NEW FOLDERS
 
 *acl.inherit_from_inbox*

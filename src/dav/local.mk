@@ -4,6 +4,7 @@ LIB_DAV = src/dav/libdav.a
 noinst_LIBRARIES += $(LIB_DAV)
 src_dav_libdav_a_SOURCES = \
 	src/dav/acl.c \
+	src/dav/download.c \
 	src/dav/filter.c src/dav/filter.h \
 	src/dav/listing.c \
 	src/dav/live.c \

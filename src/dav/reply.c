@@ -65,40 +65,65 @@ void dav_reply(struct dav_request *request, unsigned status, const char *type)
 	respond(request, status, type, NULL);
 }
 
-/* ---- 207 ---- */
+/* ---- streamed responses ---- */
 
-void dav_multistatus_begin(struct dav_request *request)
+void dav_stream_begin(struct dav_request *request, unsigned status,
+		      const char *type)
 {
-	XML_ADD(&request->body, XML_PROLOG "<D:multistatus" XML_PREFIXES ">\n");
+	request->head = (struct http_response){
+		.status = status,
+		.fields = request->fields,
+		.field_count = request->field_count,
+		.type = type,
+	};
+}
+
+static void send_body(struct dav_request *request)
+{
+	if (!request->streaming)
+		http_exchange_begin(request->exchange, &request->head);
+	request->streaming = true;
+	http_exchange_write(request->exchange, buf_slice(&request->body));
+	buf_clear(&request->body);
 }
 
 bool dav_pause(struct dav_request *request, dav_step *again)
 {
-	const struct http_response head = { .status = 207,
-					    .type = DAV_XML_TYPE };
-
 	if (request->body.len < DAV_CHUNK)
 		return false;
-	if (!request->streaming)
-		http_exchange_begin(request->exchange, &head);
-	request->streaming = true;
-	http_exchange_write(request->exchange, buf_slice(&request->body));
-	buf_clear(&request->body);
+	send_body(request);
 	request->paused = true;
 	request->next = again;
 	return true;
 }
 
+void dav_stream_end(struct dav_request *request)
+{
+	if (!request->streaming) {
+		dav_reply(request, request->head.status, request->head.type);
+		return;
+	}
+	send_body(request);
+	http_exchange_end(request->exchange);
+	finish(request, request->head.status, NULL);
+}
+
+void dav_stream_head(struct dav_request *request)
+{
+	send_body(request);
+	dav_stream_end(request);
+}
+
+void dav_multistatus_begin(struct dav_request *request)
+{
+	dav_stream_begin(request, 207, DAV_XML_TYPE);
+	XML_ADD(&request->body, XML_PROLOG "<D:multistatus" XML_PREFIXES ">\n");
+}
+
 void dav_multistatus_end(struct dav_request *request)
 {
 	XML_ADD(&request->body, "</D:multistatus>\n");
-	if (!request->streaming) {
-		dav_reply(request, 207, DAV_XML_TYPE);
-		return;
-	}
-	http_exchange_write(request->exchange, buf_slice(&request->body));
-	http_exchange_end(request->exchange);
-	finish(request, 207, NULL);
+	dav_stream_end(request);
 }
 
 /* ---- errors ---- */

@@ -67,18 +67,10 @@ static struct slice timezone_of(struct dav_request *request)
 {
 	const struct xml_node *given =
 		xml_child(request->xml, NS_CALDAV, "timezone");
-	const struct dav_property *stored =
-		dav_stored(request->target.collection, SLICE_LIT(DAV_TIMEZONE));
-	struct buf text = { 0 };
-	struct slice result;
 
 	if (given)
 		return slice_first(slice_trim(given->text), DAV_PROPERTIES_MAX);
-	if (stored)
-		xml_unescape(stored->value, &text);
-	result = arena_slice(&request->arena, slice_trim(buf_slice(&text)));
-	buf_fini(&text);
-	return result;
+	return dav_stored_text(request, DAV_TIMEZONE);
 }
 
 static void begin_listing(struct dav_request *request)

@@ -73,6 +73,20 @@ struct slice dav_keep_cursor(struct dav_request *request, struct slice cursor)
 
 /* ---- the target ---- */
 
+struct slice dav_stored_text(struct dav_request *request, const char *name)
+{
+	const struct dav_property *stored =
+		dav_stored(request->target.collection, slice_str(name));
+	struct buf text = { 0 };
+	struct slice result;
+
+	if (stored)
+		xml_unescape(stored->value, &text);
+	result = arena_slice(&request->arena, slice_trim(buf_slice(&text)));
+	buf_fini(&text);
+	return result;
+}
+
 static void got_principal(struct dav_request *request)
 {
 	if (dav_failed(request))

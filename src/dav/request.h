@@ -67,8 +67,9 @@ struct dav_request {
 
 	struct http_field fields[DAV_FIELDS_MAX];
 	size_t field_count;
-	struct buf body; /* of the response, not sent yet */
-	bool streaming;  /* the head of a 207 is sent */
+	struct buf body;           /* of the response, not sent yet */
+	struct http_response head; /* of dav_stream_begin */
+	bool streaming;            /* it is sent */
 	bool finished;
 
 	/* for listings */
@@ -105,6 +106,9 @@ void dav_resolve(struct dav_request *request, dav_step *next);
 /* A header field of the request; empty if it is missing. */
 struct slice dav_field(const struct dav_request *request, const char *name);
 
+/* A stored property of the resolved target, as plain text; may be empty. */
+struct slice dav_stored_text(struct dav_request *request, const char *name);
+
 /* By the User-Agent. Its address book needs two workarounds. */
 bool dav_is_thunderbird(const struct dav_request *request);
 
@@ -137,7 +141,15 @@ const char *dav_element(struct dav_request *request, const char *calendar,
 /* Closes the connection without completing the response. */
 void dav_abandon(struct dav_request *request, const char *why);
 
-/* A 207 response: between these two, append to `request->body`. */
+/* A response of any size: between these two, append to `request->body`. */
+void dav_stream_begin(struct dav_request *request, unsigned status,
+		      const char *type);
+void dav_stream_end(struct dav_request *request);
+
+/* For HEAD, in place of dav_stream_end: no length is sent. */
+void dav_stream_head(struct dav_request *request);
+
+/* Begin and end a 207 response in that way. */
 void dav_multistatus_begin(struct dav_request *request);
 void dav_multistatus_end(struct dav_request *request);
 
@@ -164,6 +176,13 @@ void dav_put(struct dav_request *request);
 void dav_get(struct dav_request *request);
 void dav_delete(struct dav_request *request);
 void dav_copy(struct dav_request *request);
+
+/* Adds the ETag to a GET's response. False: it was answered with 304 or 412. */
+must_use bool dav_check_weak_etag(struct dav_request *request,
+				  struct slice etag);
+
+/* download.c */
+void dav_get_collection(struct dav_request *request);
 
 /* ---- listing.c: they complete a 207 response that has begun ---- */
 

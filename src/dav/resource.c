@@ -152,6 +152,22 @@ static void got(struct dav_request *request)
 	}
 }
 
+bool dav_check_weak_etag(struct dav_request *request, struct slice etag)
+{
+	struct dav_condition condition;
+
+	if (!read_condition(request, &condition))
+		return false;
+	dav_add_field(request, "ETag",
+		      slice_str(arena_printf(&request->arena, "W/\"%.*s\"",
+					     SLICE_FMT(etag))));
+	if (condition.match.etags && !condition.match.any)
+		dav_refuse(request, 412, NULL);
+	else if (has_etag(&condition.none_match, etag))
+		dav_reply(request, 304, NULL);
+	return !request->finished;
+}
+
 static void explain(struct dav_request *request)
 {
 	buf_add_str(&request->body,
@@ -162,6 +178,10 @@ static void explain(struct dav_request *request)
 
 void dav_get(struct dav_request *request)
 {
+	if (request->url.type == DAV_COLLECTION) {
+		dav_get_collection(request);
+		return;
+	}
 	if (request->url.type != DAV_RESOURCE) {
 		dav_resolve(request, explain);
 		return;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "dav/request.h"
+#include "vobject/file.h"
 
 #define COMPLIANCE \
 	"1, 3, access-control, calendar-access, addressbook, extended-mkcol"
@@ -266,6 +267,7 @@ static void free_request(struct dav_session *session)
 
 	session->request = NULL;
 	xml_parser_free(&request->parser);
+	vobject_join_free(&request->wanted.join);
 	arena_fini(&request->arena);
 	arena_fini(&request->page);
 	arena_fini(&request->names);

@@ -117,7 +117,7 @@ void http_exchange_write(struct http_exchange *exchange, struct slice data)
 {
 	bool chunked = exchange->request.minor > 0;
 
-	if (data.len == 0)
+	if (data.len == 0 || exchange->framing.head_only)
 		return;
 	if (chunked)
 		buf_printf(&exchange->out, "%zx\r\n", data.len);
@@ -128,7 +128,7 @@ void http_exchange_write(struct http_exchange *exchange, struct slice data)
 
 void http_exchange_end(struct http_exchange *exchange)
 {
-	if (exchange->request.minor > 0)
+	if (exchange->request.minor > 0 && !exchange->framing.head_only)
 		buf_add_str(&exchange->out, "0\r\n\r\n");
 	responded(exchange);
 }

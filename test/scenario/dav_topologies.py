@@ -23,6 +23,12 @@ def available(request):
                  "a response other than 503", 120)
 
 
+def event_with_alarm(uid, text):
+    """john's alarm is stored apart from jane's event."""
+    return event(uid, text, more=("BEGIN:VALARM", "TRIGGER:-PT5M",
+                                  "DESCRIPTION:" + text, "END:VALARM"))
+
+
 class Shared:
     """One of jane's collections, at its place in john's home set."""
 
@@ -102,7 +108,7 @@ def run(layout):
         jane = Client(site.frontends[1], "jane")
         for path in (jane.calendar, jane.addressbook):
             jane.share(path, john="read write").expect(200)
-        collections = [Shared(john, john.calendars, event),
+        collections = [Shared(john, john.calendars, event_with_alarm),
                        Shared(john, john.addressbooks, card)]
         survives_each_node(site, janes, collections)
         john.close()

@@ -269,6 +269,8 @@ const struct config_row config_schema[] = {
 	  NULL },
 	{ "acl.inherit_from_inbox", CONFIG_SWITCH, LIVE(inherit_from_inbox),
 	  NULL, NULL },
+	{ "dav.hide_private_events", CONFIG_SWITCH, LIVE(hide_private_events),
+	  NULL, NULL },
 	{ "stale_sharing", CONFIG_BOOL, LIVE(stale_sharing), NULL, NULL },
 	{ "lmtp.detail_separator", CONFIG_OCTET, LIVE(detail_separator), "+-=#",
 	  NULL },

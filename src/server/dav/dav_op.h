@@ -14,6 +14,13 @@ struct io_loop;
 struct node;
 struct server_link;
 
+/* How the caller sees events (docs/design/dav-personal.md). */
+enum dav_sight {
+	DAV_AS_USER,   /* as their owner or as a sharee */
+	DAV_AS_STORED, /* as their owner does, but with the user's rights */
+	DAV_AS_PUBLIC, /* no alarms, and only the time of private events */
+};
+
 struct dav_caller {
 	struct node *node;
 	struct io_loop *loop; /* a session loop or the main loop */
@@ -26,6 +33,8 @@ struct dav_caller {
 	 * all rights. `user` and `user_id` are ignored.
 	 */
 	bool admin;
+	enum dav_sight sight;
+	bool copies; /* its requests are parts of a COPY or MOVE */
 };
 
 typedef void dav_op_done(void *owner);

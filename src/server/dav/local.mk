@@ -15,8 +15,11 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/op_find.c \
 	src/server/dav/op_home.c \
 	src/server/dav/op_read.c \
+	src/server/dav/op_shared.c \
 	src/server/dav/op_tags.c \
 	src/server/dav/op_tags.h \
+	src/server/dav/op_view.c \
+	src/server/dav/op_view.h \
 	src/server/dav/op_write.c \
 	src/server/dav/schedule/schedule.c \
 	src/server/dav/schedule/schedule.h \

@@ -120,7 +120,10 @@ static enum err look(struct flow *flow, struct store_txn *txn)
 	if (err)
 		return err;
 	op->missing = missing_default(op, txn);
-	return op->missing.len > 0 ? ERR_NONE : op->kind->look(op, txn);
+	if (op->missing.len > 0)
+		return ERR_NONE;
+	return dav_shared_is_needed(op, txn) ? dav_shared_look(op, txn)
+					     : op->kind->look(op, txn);
 }
 
 static struct flow_next find(struct flow *flow)
@@ -140,7 +143,8 @@ static struct flow_next run(struct flow *flow)
 		return flow_check(flow, flow->err, RETRY);
 	if (op->missing.len > 0)
 		return flow_go(flow, CREATE_DEFAULT);
-	return flow_call(flow, op->kind->table, RETRY);
+	return flow_call(flow, op->shared ? &dav_shared_table : op->kind->table,
+			 RETRY);
 }
 
 static struct flow_next create_default(struct flow *flow)
@@ -212,6 +216,7 @@ static void ended(struct flow *flow)
 	op->ask->err = err && op->partly_done ? ERR_TIMEOUT : err;
 	if (op->kind->fini)
 		op->kind->fini(op);
+	dav_shared_fini(op);
 	buf_fini(&op->query.answer);
 	buf_fini(&op->request);
 	mem_free(op);

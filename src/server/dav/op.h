@@ -12,6 +12,7 @@
 #include "cluster/directory/collection/collection.h"
 #include "server/dav/dav_op.h"
 #include "server/dav/op_tags.h"
+#include "server/dav/op_view.h"
 #include "server/dav/store_query.h"
 
 struct dav_op;
@@ -27,6 +28,7 @@ struct dav_found {
 	struct mailgroup_target target;
 	uint32_t rights;
 	uint64_t incarnation;
+	struct dav_view view;
 };
 
 struct dav_op_kind {
@@ -51,6 +53,7 @@ struct dav_op {
 
 	struct flow flow; /* its owner is this op */
 	struct query query;
+	struct dav_shared *shared; /* of op_shared.c; may be NULL */
 
 	/* private to op.c */
 	dav_op_done *done;
@@ -81,6 +84,20 @@ must_use struct flow_next dav_op_on_worker(struct dav_op *op, flow_work *work,
 must_use struct flow_next dav_op_query(struct dav_op *op, uint32_t group,
 				       const struct store_request *request,
 				       unsigned next);
+
+/* ---- op_write.c ---- */
+
+/* Reads a resource of the request's place; `step` calls dav_op_decode_row. */
+must_use struct flow_next dav_op_read_row(struct dav_op *op, struct slice name,
+					  bool with_data, unsigned step);
+must_use enum err dav_op_decode_row(const struct dav_op *op,
+				    struct store_item *item_r);
+
+must_use enum err dav_check_name(struct dav_op *op, struct slice name);
+
+/* On a worker. It may replace `*data` with a repaired text in the arena. */
+must_use enum err dav_check_data(struct dav_op *op, struct slice *data,
+				 struct vobject_summary *summary_r);
 
 /* ---- op_collection.c ---- */
 

@@ -93,7 +93,10 @@ void dav_found_take(const struct dav_op *op, struct store_txn *txn,
 
 	found->group = mailbox->group;
 	found->target = mail_target(op->node->settings, txn, mailbox);
-	found->incarnation = incarnation_of(op->node, mailbox);
+	found->view = dav_view_of(op, txn, mailbox->root);
+	/* Another view has other data, so earlier sync tokens are invalid. */
+	found->incarnation =
+		incarnation_of(op->node, mailbox) + found->view.variant;
 	found->rights = op->caller->admin ? RIGHTS_ALL
 					  : access_rights(&access, mailbox);
 }

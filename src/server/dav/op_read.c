@@ -6,6 +6,7 @@
  */
 #include "io/clock.h"
 #include "server/dav/op.h"
+#include "vobject/file.h"
 
 #define SLICE_MS 5 /* of a worker */
 
@@ -21,6 +22,7 @@ struct read_op {
 	struct store_item last;   /* that was taken */
 	uint64_t bytes;           /* of data in the answer */
 	struct buf scratch;
+	struct buf view; /* of `last` */
 };
 
 static void read_fini(struct dav_op *op)
@@ -30,6 +32,7 @@ static void read_fini(struct dav_op *op)
 	if (read->parser)
 		vobject_query_free(&read->parser);
 	buf_fini(&read->scratch);
+	buf_fini(&read->view);
 }
 
 /* ---- taking items ---- */
@@ -67,6 +70,11 @@ static void take_data(struct read_op *read, const struct store_item *item,
 			vobject_render(parser_of(read), read->page->select,
 				       data, &read->scratch);
 		data = buf_slice(&read->scratch);
+	} else if (read->page->join) {
+		buf_clear(&read->scratch);
+		to->data_err = vobject_join_stream(read->page->join, data,
+						   &read->scratch);
+		data = buf_slice(&read->scratch);
 	}
 	to->data = arena_slice(read->op.arena, data);
 	read->bytes += data.len;
@@ -79,6 +87,9 @@ static void take_resource(struct read_op *read, struct store_item *item)
 	struct dav_page *page = read->page;
 	struct dav_resource *to;
 
+	if (read->request.what == STORE_CHANGES && from->record.name.len == 0)
+		return;
+	(void)dav_view_apply(&read->op.found.view, item, &read->view);
 	apply_filter(read, item);
 	if (item->missing && read->request.what == STORE_LIST)
 		return;
@@ -116,6 +127,12 @@ static bool has_items(const struct read_op *read)
 				read->page->count < read->request.max));
 }
 
+static bool parses(const struct read_op *read)
+{
+	return !read->page || read->page->select || read->page->join ||
+	       read->filter || read->op.found.view.applies;
+}
+
 static enum err take_items(struct flow *flow)
 {
 	struct read_op *read = flow->owner;
@@ -128,7 +145,7 @@ static enum err take_items(struct flow *flow)
 			take_resource(read, &read->last);
 		else if (!err)
 			err = take_busy_time(read, &read->last);
-		if (read->parser && clock_mono_ms(io_clock()) >= end_ms)
+		if (parses(read) && clock_mono_ms(io_clock()) >= end_ms)
 			break;
 	}
 	return err;
@@ -168,6 +185,10 @@ static struct flow_next query(struct flow *flow)
 	struct dav_op *op = &read->op;
 
 	read->request.changes.mailbox = op->found.target.mailbox;
+	if (read->page && op->found.view.applies) {
+		read->request.viewer = op->found.view.user;
+		read->request.with_data = true;
+	}
 	return dav_op_query(op, op->found.group, &read->request, DECODE);
 }
 
@@ -189,7 +210,7 @@ static struct flow_next decode(struct flow *flow)
 	if (read->stored.items.len > 0)
 		page->resources = arena_zalloc(op->arena, read->request.max,
 					       sizeof(*page->resources));
-	if (!page->select && !read->filter)
+	if (!parses(read))
 		err = take_items(flow);
 	return flow_check(flow, err, TAKE);
 }

@@ -97,15 +97,16 @@ static enum err encode_put(void *owner, struct save_command *command)
 	return mailgroup_resource_put_encode(&write->put, command->out);
 }
 
-/* Reads the row of a resource in the request's place. */
-static struct flow_next read_row(struct dav_op *op, struct slice name,
-				 unsigned step)
+struct flow_next dav_op_read_row(struct dav_op *op, struct slice name,
+				 bool with_data, unsigned step)
 {
 	struct store_request request = {
 		.what = STORE_GET,
 		.changes.mailbox = op->found.target.mailbox,
 		.scope.complete = true,
+		.with_data = with_data,
 		.max = 1,
+		.viewer = op->found.view.user,
 	};
 	struct buf list = { 0 };
 	struct flow_next next;
@@ -117,7 +118,7 @@ static struct flow_next read_row(struct dav_op *op, struct slice name,
 	return next;
 }
 
-static enum err decode_row(const struct dav_op *op, struct store_item *item_r)
+enum err dav_op_decode_row(const struct dav_op *op, struct store_item *item_r)
 {
 	struct store_page page;
 
@@ -127,7 +128,7 @@ static enum err decode_row(const struct dav_op *op, struct store_item *item_r)
 	return ERR_NONE;
 }
 
-static enum err check_name(struct dav_op *op, struct slice name)
+enum err dav_check_name(struct dav_op *op, struct slice name)
 {
 	if (name.len > 0 && name.len <= DAV_NAME_MAX)
 		return ERR_NONE;
@@ -160,7 +161,7 @@ static enum err put_look(struct dav_op *op, struct store_txn *txn)
 	write->put.target.condition =
 		dav_condition_of(op->arena, &ask->condition);
 	return ask->data.len > DAV_RESOURCE_MAX ? ERR_TOO_BIG
-						: check_name(op, ask->name);
+						: dav_check_name(op, ask->name);
 }
 
 static enum err refuse_data(struct dav_op *op,
@@ -190,18 +191,28 @@ static enum err refuse_data(struct dav_op *op,
 	return dav_op_refuse(op, ERR_INVALID, refusal, why);
 }
 
+enum err dav_check_data(struct dav_op *op, struct slice *data,
+			struct vobject_summary *summary_r)
+{
+	struct vobject_problem problem;
+
+	if (op->ask->place.kind == DAV_CALENDAR
+		    ? vobject_check_calendar(*data, summary_r, &problem)
+		    : vobject_check_card(*data, summary_r, &problem))
+		return refuse_data(op, &problem);
+	return ERR_NONE;
+}
+
 static enum err check_data(struct flow *flow)
 {
 	struct write_op *write = flow->owner;
 	struct dav_op *op = &write->op;
-	const struct dav_ask_put *ask = DAV_ASK_OF(op, put);
+	struct dav_ask_put *ask = DAV_ASK_OF(op, put);
 	struct vobject_summary summary;
-	struct vobject_problem problem;
+	enum err err = dav_check_data(op, &ask->data, &summary);
 
-	if (op->ask->place.kind == DAV_CALENDAR
-		    ? vobject_check_calendar(ask->data, &summary, &problem)
-		    : vobject_check_card(ask->data, &summary, &problem))
-		return refuse_data(op, &problem);
+	if (err)
+		return err;
 	MUST(ask->data.len > 0);
 	write->put.record = (struct resource_record){
 		.name = ask->name,
@@ -256,7 +267,8 @@ static struct flow_next put_uploaded(struct flow *flow)
 	write->put.hash = body.hash;
 	write->put.size = body.size;
 	if (MUTANT("M62"))
-		return read_row(&write->op, write->put.record.name, PUT_COMMIT);
+		return dav_op_read_row(&write->op, write->put.record.name,
+				       false, PUT_COMMIT);
 	return flow_go(flow, PUT_COMMIT);
 }
 
@@ -267,7 +279,7 @@ static struct flow_next put_commit(struct flow *flow)
 	struct resource_condition *condition = &write->put.target.condition;
 	struct store_item item;
 
-	if (MUTANT("M62") && !decode_row(&write->op, &item) &&
+	if (MUTANT("M62") && !dav_op_decode_row(&write->op, &item) &&
 	    resource_condition_holds(condition,
 				     item.missing ? NULL : &item.resource.hash))
 		*condition = (struct resource_condition){ 0 };
@@ -397,8 +409,8 @@ static enum err copy_look(struct dav_op *op, struct store_txn *txn)
 	set_target(write, txn, &to);
 	write->put.target.condition.none_match =
 		(struct resource_tags){ .given = !ask->overwrite, .any = true };
-	err = check_name(op, ask->name);
-	return err ? err : check_name(op, ask->to_name);
+	err = dav_check_name(op, ask->name);
+	return err ? err : dav_check_name(op, ask->to_name);
 }
 
 static struct flow_next copy_begin(struct flow *flow)
@@ -410,7 +422,8 @@ static struct flow_next copy_begin(struct flow *flow)
 		return flow_go(flow, COPY_DELETE);
 	if (write->group == op->found.group)
 		return flow_go(flow, COPY_WITHIN);
-	return read_row(op, DAV_ASK_OF(op, copy)->name, COPY_ACROSS);
+	return dav_op_read_row(op, DAV_ASK_OF(op, copy)->name, false,
+			       COPY_ACROSS);
 }
 
 static struct flow_next copy_within(struct flow *flow)
@@ -448,7 +461,7 @@ static enum err take_source(struct write_op *write)
 		dav_condition_of(op->arena, &ask->condition);
 	struct store_item item;
 
-	if (decode_row(op, &item))
+	if (dav_op_decode_row(op, &item))
 		return ERR_UNAVAILABLE;
 	if (item.missing)
 		return refuse_as(op, RESOURCE_MISSING);

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/resource/resource_personal.h"
 #include "dav/port.h"
+#include "vobject/personal.h"
 
 /* Names that one page of a LIST looks at: a few milliseconds. */
 #define LIST_VISITS_MAX 5000
@@ -14,9 +16,10 @@
 /* A time range with more resources than this is read in the order of names. */
 #define SPAN_MATCHES_MAX 2000
 
-#define ITEM_MAX (RESOURCE_RECORD_MAX + 128) /* bytes without the data */
-#define ANSWER_MAX \
-	(DAV_PAGE_BYTES + DAV_RESOURCE_MAX + (DAV_PAGE_COUNT + 1) * ITEM_MAX)
+#define ITEM_MAX (RESOURCE_RECORD_MAX + 192) /* bytes without the data */
+#define ANSWER_MAX                                                  \
+	(DAV_PAGE_BYTES + DAV_RESOURCE_MAX + VOBJECT_PERSONAL_MAX + \
+	 (DAV_PAGE_COUNT + 1) * ITEM_MAX)
 
 /* ---- bytes ---- */
 
@@ -49,6 +52,9 @@ static void request_fields(struct codec *codec, struct store_request *request)
 	codec_bool(codec, &scope->complete);
 	codec_bool(codec, &request->with_data);
 	codec_var32(codec, &request->max);
+	if (codec_decodes(codec) ? codec->in.rest.len > 0
+				 : request->viewer != 0)
+		codec_var64(codec, &request->viewer);
 	if (request->max > DAV_PAGE_COUNT)
 		codec_fail(codec, ERR_LIMIT);
 }
@@ -81,6 +87,20 @@ enum err store_page_decode(struct slice answer, struct store_page *page_r)
 	return codec_end(&codec);
 }
 
+/* Only a request with a viewer gets more than the first bit. */
+static void flag_fields(struct codec *codec, struct store_item *item)
+{
+	uint8_t bits = (uint8_t)(item->undecided | item->has_personal << 1);
+
+	codec_bits(codec, &bits, 3);
+	item->undecided = bits & 1;
+	item->has_personal = bits & 2;
+	if (!item->has_personal)
+		return;
+	codec_hash(codec, &item->personal_hash);
+	codec_bytes(codec, &item->personal, VOBJECT_PERSONAL_MAX);
+}
+
 static void item_fields(struct codec *codec, struct store_item *item)
 {
 	struct resource *resource = &item->resource;
@@ -99,7 +119,7 @@ static void item_fields(struct codec *codec, struct store_item *item)
 	codec_hash(codec, &resource->hash);
 	codec_var64(codec, &resource->size);
 	codec_signed(codec, &resource->modified_s);
-	codec_bool(codec, &item->undecided);
+	flag_fields(codec, item);
 	codec_u8(codec, &err);
 	item->data_err = (enum err)err;
 	codec_bytes(codec, &item->data, DAV_RESOURCE_MAX);
@@ -124,8 +144,10 @@ struct reading {
 	struct store_page page;
 	struct buf items;
 	struct buf data;
+	struct buf personal;
 	unsigned count;
 	unsigned visits;
+	unsigned skipped; /* changes that are not the viewer's */
 	uint64_t data_bytes;
 	enum err err;
 };
@@ -137,6 +159,29 @@ static bool is_full(struct reading *r)
 		       r->data_bytes > DAV_PAGE_BYTES ||
 		       r->visits >= LIST_VISITS_MAX;
 	return r->page.more || r->err;
+}
+
+/* Lost alarms must not hide their event. */
+static void read_personal(struct reading *r, struct store_item *item)
+{
+	struct resource row;
+	enum err err;
+
+	item->has_personal = resource_personal_find(
+		r->run->txn, r->request.changes.mailbox,
+		item->resource.record.uid, r->request.viewer, &row);
+	if (!item->has_personal)
+		return;
+	buf_clear(&r->personal);
+	err = query_read_body(r->run, &row.hash, 0, (size_t)row.size,
+			      &r->personal);
+	if (err && err != ERR_MISSING_BODY)
+		item->data_err = err;
+	if (row.modified_s > item->resource.modified_s)
+		item->resource.modified_s = row.modified_s;
+	item->personal_hash = row.hash;
+	item->personal = buf_slice(&r->personal);
+	r->data_bytes += row.size;
 }
 
 static void add_item(struct reading *r, struct store_item *item)
@@ -154,6 +199,7 @@ static void add_item(struct reading *r, struct store_item *item)
 						  &r->data);
 		item->data = buf_slice(&r->data);
 		r->data_bytes += resource->size;
+		read_personal(r, item);
 	}
 	item_fields(&codec, item);
 	r->err = codec_end(&codec);
@@ -267,10 +313,19 @@ static bool change_one(void *arg, struct resource_position at,
 	struct store_item item = { .resource = *resource,
 				   .at = at,
 				   .missing = at.message == 0 };
+	struct reading *r = arg;
 
-	if (is_full(arg))
+	if (!item.missing &&
+	    !resource_personal_change(r->run->txn, r->request.changes.mailbox,
+				      r->request.viewer, at, &item.resource)) {
+		if (++r->skipped < LIST_VISITS_MAX)
+			return true;
+		item = (struct store_item){ .at = at, .missing = true };
+	}
+	if (is_full(r))
 		return false;
-	add_item(arg, &item);
+	add_item(r, &item);
+	r->visits = r->skipped;
 	return true;
 }
 
@@ -308,6 +363,7 @@ static enum err read_page(struct reading *r, void (*read)(struct reading *r))
 	page_fields(&codec, &r->page);
 	buf_fini(&r->items);
 	buf_fini(&r->data);
+	buf_fini(&r->personal);
 	return r->err ? r->err : codec_end(&codec);
 }
 

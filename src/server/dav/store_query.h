@@ -37,7 +37,8 @@ struct store_request {
 	struct slice after;         /* LIST: the name before the first */
 	struct vobject_scope scope; /* GET, LIST */
 	bool with_data;
-	uint32_t max; /* items */
+	uint32_t max;    /* items */
+	uint64_t viewer; /* whose personal rows count; 0: none. Level 17. */
 };
 
 /* The answer to MODSEQS and USAGE is one pack_var for each number. */
@@ -48,6 +49,7 @@ struct store_page {
 	struct slice items;
 };
 
+/* In CHANGES, a missing item without a name only advances the position. */
 struct store_item {
 	struct resource resource;
 	struct resource_position at; /* CHANGES */
@@ -55,6 +57,10 @@ struct store_item {
 	bool undecided; /* the filter needs `data` */
 	enum err data_err;
 	struct slice data;
+	/* The viewer's personal row. Its text is empty if the body is lost. */
+	bool has_personal;
+	struct sha256 personal_hash;
+	struct slice personal;
 };
 
 must_use enum err store_request_encode(const struct store_request *request,

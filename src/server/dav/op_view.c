@@ -1,0 +1,56 @@
+/*
+ * Chooses the caller's view of a calendar, and applies it (op_view.h).
+ */
+#include "server/dav/op_view.h"
+
+#include "cluster/mailgroup/resource/resource_personal.h"
+#include "node/core/new_defaults.h"
+#include "server/dav/op.h"
+#include "vobject/personal.h"
+
+struct dav_view dav_view_of(const struct dav_op *op, struct store_txn *txn,
+			    uint64_t owner)
+{
+	const struct dav_caller *caller = op->caller;
+	bool is_new;
+	bool hides;
+
+	if (op->ask->place.kind != DAV_CALENDAR)
+		return (struct dav_view){ 0 };
+	if (caller->sight == DAV_AS_PUBLIC)
+		return (struct dav_view){ .applies = true,
+					  .hides_private = true };
+	if (caller->sight == DAV_AS_STORED || caller->admin ||
+	    caller->user_id == owner ||
+	    node_feature_level(op->node) < RESOURCE_PERSONAL_LEVEL)
+		return (struct dav_view){ 0 };
+	is_new = new_defaults_apply(txn, RESOURCE_PERSONAL_LEVEL);
+	hides = settings_switch_is_on(op->node->settings->hide_private_events,
+				      is_new);
+	return (struct dav_view){
+		.applies = true,
+		.hides_private = hides,
+		.user = caller->user_id,
+		.variant = is_new ? !hides : 1u + hides,
+	};
+}
+
+/* The stored hash and size would confirm a guess at what is hidden. */
+bool dav_view_apply(const struct dav_view *view, struct store_item *item,
+		    struct buf *text)
+{
+	const struct vobject_shared shared = { item->data, item->personal,
+					       view->hides_private };
+	bool redacted = false;
+
+	if (!view->applies || item->missing)
+		return false;
+	buf_clear(text);
+	if (!item->data_err)
+		item->data_err = vobject_view(&shared, text, &redacted);
+	item->data = buf_slice(text);
+	item->resource.size = text->len;
+	if (item->data_err || !slice_eq(item->data, shared.stored))
+		sha256(item->data, &item->resource.hash);
+	return redacted;
+}
