@@ -102,6 +102,13 @@ enum err itip_plan(const struct itip_context *context,
 		before = itip_load(&call, SLICE_NONE, NULL);
 	}
 	after = load_checked(&call, change->after);
+	if (after->role == ITIP_ORGANIZER && change->attendees_max > 0 &&
+	    itip_count_attendees(after) > change->attendees_max &&
+	    (before->role != ITIP_ORGANIZER ||
+	     itip_count_attendees(after) > itip_count_attendees(before)))
+		vproblem(&call.problem, "max-attendees-per-instance", 0,
+			 "more than %u attendees (dav.max_attendees)",
+			 change->attendees_max);
 	call.is_history = is_history(before) && is_history(after);
 	if (before->role != after->role ||
 	    before->organizer != after->organizer) {

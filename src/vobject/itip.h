@@ -77,6 +77,7 @@ struct itip_change {
 	struct slice before, after; /* `after` has been validated */
 	bool merge;    /* If-Schedule-Tag-Match: stored answers of others win */
 	bool no_reply; /* Schedule-Reply: F */
+	unsigned attendees_max; /* to which an event may grow; 0: any */
 };
 
 struct itip_plan {

@@ -1,6 +1,8 @@
 LIB_VOBJECT = src/vobject/libvobject.a
 noinst_LIBRARIES += $(LIB_VOBJECT)
 src_vobject_libvobject_a_SOURCES = \
+	src/vobject/booking.c \
+	src/vobject/booking.h \
 	src/vobject/calendar.c \
 	src/vobject/calendar.h \
 	src/vobject/check.c \
