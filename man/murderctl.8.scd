@@ -979,6 +979,10 @@ named _Default_. The _calendars_ page of the manual has examples.
 *addressbook unshare* _user_ _name_ _who_
 	Remove that entry. Access through a group remains.
 
+*calendar type* _user_ [*person* | *room* | *resource*]
+	Show or set what the user is. A room or resource accepts invitations when it
+	is free, and declines the others. Needs feature level 17.
+
 *import* *--user* _user_ [*--calendar* _name_] [*--addressbook* _name_] [*--update*] [*--dry-run*] _path_...
 	Import _.ics_ and _.vcf_ files, and folders and archives of them. If the
 	paths also have mail, give one of the first two options, or *--format* with

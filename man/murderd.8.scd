@@ -388,6 +388,10 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	rspamd has taken a message. Fields: *class* (_spam_ or _ham_), *result*
 	(_learned_ or _skipped_), *user*, *reason*.
 
+*event=invitation_failed*
+	An invitation, reply or cancellation from _user_ was not delivered to the address
+	_to_. _status_ is its SCHEDULE-STATUS, and _uid_ names the event.
+
 *event=events_deferred*, *event=events_dropped*
 	Events will be sent later, or never. Fields: *receiver*, *group*, *count*,
 	*reason*.

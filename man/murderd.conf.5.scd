@@ -1072,6 +1072,28 @@ level 16.
 	The pause between two passes. The first is at most 10 minutes after the start.
 	With "0s", only *murderctl expire* applies the rules. Default: "1h".
 
+# INVITATIONS
+
+Set these alike on all nodes.
+
+*dav.scheduling*
+	With _true_, the server delivers invitations, replies and cancellations, and
+	calendar clients stop sending them by mail. Outside attendees need *smtp.relay*.
+	It needs feature level 17. The default is _true_ in a cluster that was created
+	at that level or later, and otherwise _false_.
+
+*dav.mail_invitations*
+	With _true_, invitations and cancellations that arrive by mail also change the
+	recipient's calendar. Default: _false_.
+
+*dav.max_attendees*
+	The number of attendees to which an event may grow, at most 1000. Default: 250.
+
+*dav.invitations_per_day*
+	How many messages the calendars of one user may send in a day (UTC). Each
+	recipient of an invitation, update, cancellation or reply counts. Further changes
+	are refused; deletions only at twice the number. Default: 5000.
+
 # PRIVATE EVENTS
 
 *dav.hide_private_events*

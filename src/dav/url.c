@@ -136,6 +136,9 @@ static struct dav_url in_home(struct dav_url url, const struct slice *names,
 
 	while (mark > 0 && name.data[mark - 1] != DAV_SHARED_MARK)
 		mark--;
+	if (url.place.kind == DAV_CALENDAR &&
+	    slice_eq(name, SLICE_LIT(DAV_INBOX)))
+		mark = 0;
 	url.type = count == 1 ? DAV_COLLECTION : DAV_RESOURCE;
 	url.is_alias = mark > 0;
 	if (url.is_alias)

@@ -97,6 +97,11 @@ enum ctl_status ctl_dav_call(struct ctl *ctl, const char *command, json_t *args,
 	return status;
 }
 
+void ctl_print_calendar_type(const json_t *result)
+{
+	puts(ctl_text(result, "type"));
+}
+
 void ctl_print_collections(const json_t *result)
 {
 	const json_t *items = json_object_get(result, "collections");

@@ -15,6 +15,7 @@
 #include "base/base64.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
+#include "cluster/mailgroup/schedule/schedule_command.h"
 #include "node/jobs/adopt.h"
 #include "node/jobs/adopt_writer.h"
 #include "server/admin/admin_call.h"
@@ -220,17 +221,27 @@ static void end_message(struct mail_restore *r)
 }
 
 /* Collections have only resources, and other mailboxes have none. */
-static bool take_resource(struct mail_restore *r)
+static bool take_resource(struct mail_restore *r, uint32_t level)
 {
 	struct resource_record record;
+	struct buf bytes = { 0 };
+	bool valid;
 
 	buf_clear(&r->resource);
-	return !names_is_collection(r->name) ||
-	       (!hex_decode(slice_str(field_string(r->line, "resource")),
-			    &r->resource) &&
-		resource_record_decode(buf_slice(&r->resource), &record) &&
+	if (!names_is_collection(r->name))
+		return true;
+	valid = !hex_decode(slice_str(field_string(r->line, "resource")),
+			    &bytes) &&
+		resource_record_decode(buf_slice(&bytes), &record) &&
 		resource_personal_user(record.name) ==
-			field_number(r->line, "sharee"));
+			field_number(r->line, "sharee");
+	if (level < SCHEDULE_LEVEL) { /* older nodes cannot read these */
+		record.schedule_tag = 0;
+		record.busy = 0;
+	}
+	valid = valid && !resource_record_encode(&record, &r->resource);
+	buf_fini(&bytes);
+	return valid;
 }
 
 static struct flow_next take_line(struct flow *flow)
@@ -243,7 +254,8 @@ static struct flow_next take_line(struct flow *flow)
 	if (field_number(r->line, "sharee") != 0 &&
 	    node_feature_level(flow->node) < RESOURCE_PERSONAL_LEVEL)
 		return flow_end(flow, ERR_VERSION);
-	if (field_number(r->line, "uid") != 0 && take_resource(r)) {
+	if (field_number(r->line, "uid") != 0 &&
+	    take_resource(r, node_feature_level(flow->node))) {
 		r->left = field_number(r->line, "size");
 		adopt_writer_begin(r->writer, &r->place);
 		if (r->left == 0)

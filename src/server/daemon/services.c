@@ -37,6 +37,7 @@
 #include "server/admin/placement/placement.h"
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/dav/schedule/scheduler.h"
 #include "server/events/event_sender.h"
 #include "server/external/external.h"
 #include "server/federation/reconciler.h"
@@ -146,6 +147,8 @@
 	  sender_is_busy, sender_free) \
 	X(server, event_sender, event_sender_new, event_sender_stop, \
 	  event_sender_is_busy, event_sender_free) \
+	X(server, scheduler, scheduler_new, scheduler_stop, \
+	  scheduler_is_busy, scheduler_free) \
 	X(server, domain_watch, domain_watch_new, domain_watch_stop, \
 	  domain_watch_is_busy, domain_watch_free) \
 	X(server, outside, outside_new, outside_stop, \

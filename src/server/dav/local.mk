@@ -21,8 +21,31 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/op_view.c \
 	src/server/dav/op_view.h \
 	src/server/dav/op_write.c \
+	src/server/dav/schedule/arena_buf.h \
+	src/server/dav/schedule/calendar_user.c \
+	src/server/dav/schedule/calendar_user.h \
+	src/server/dav/schedule/copy_query.c \
+	src/server/dav/schedule/copy_query.h \
+	src/server/dav/schedule/deliver.c \
+	src/server/dav/schedule/deliver.h \
+	src/server/dav/schedule/duty_query.c \
+	src/server/dav/schedule/duty_query.h \
+	src/server/dav/schedule/edit.c \
+	src/server/dav/schedule/edit.h \
+	src/server/dav/schedule/edit_plan.c \
+	src/server/dav/schedule/job.c \
+	src/server/dav/schedule/job.h \
+	src/server/dav/schedule/job_cancel.c \
+	src/server/dav/schedule/job_send.c \
+	src/server/dav/schedule/op_schedule.c \
+	src/server/dav/schedule/op_schedule.h \
+	src/server/dav/schedule/parcel.c \
+	src/server/dav/schedule/parcel.h \
+	src/server/dav/schedule/receive.c \
 	src/server/dav/schedule/schedule.c \
 	src/server/dav/schedule/schedule.h \
+	src/server/dav/schedule/scheduler.c \
+	src/server/dav/schedule/scheduler.h \
 	src/server/dav/schedule_address.c \
 	src/server/dav/schedule_address.h \
 	src/server/dav/store_query.c \

@@ -8,8 +8,6 @@
 #include "base/panic.h"
 #include "server/login/client_login.h"
 
-#define DEFAULT_NAME SLICE_LIT("Default")
-
 static const struct dav_op_kind *const kinds[] = {
 	[DAV_ASK_HOME] = &dav_op_home,
 	[DAV_ASK_COLLECTION] = &dav_op_collection,
@@ -105,7 +103,7 @@ static struct slice missing_default(struct dav_op *op, struct store_txn *txn)
 	if (directory_mailbox_find(txn, home, &mailbox) ||
 	    !collection_may_exist(txn, op->found.owner))
 		return SLICE_NONE;
-	name = dav_mailbox_name(op, op->found.owner, kind, DEFAULT_NAME);
+	name = dav_mailbox_name(op, op->found.owner, kind, DAV_DEFAULT_NAME);
 	if (op->defaults_tried > 0 ||
 	    directory_mailbox_find(txn, name, &mailbox))
 		return home;

@@ -15,6 +15,8 @@
 #include "server/dav/op_view.h"
 #include "server/dav/store_query.h"
 
+#define DAV_DEFAULT_NAME SLICE_LIT("Default")
+
 struct dav_op;
 
 /* A collection or a home set. Slices are in the request's arena. */
@@ -54,6 +56,11 @@ struct dav_op {
 	struct flow flow; /* its owner is this op */
 	struct query query;
 	struct dav_shared *shared; /* of op_shared.c; may be NULL */
+
+	/* of schedule/op_schedule.h */
+	bool schedules;
+	bool is_altered;      /* what is stored differs from what was sent */
+	struct slice written; /* the result of the command */
 
 	/* private to op.c */
 	dav_op_done *done;
@@ -126,6 +133,16 @@ must_use enum err dav_find(struct dav_op *op, struct store_txn *txn,
 /* The same for `ask->place` into `op->found`, but never a home set. */
 must_use enum err dav_op_find(struct dav_op *op, struct store_txn *txn,
 			      uint32_t rights);
+
+/* Bit n: the collection takes objects of kind n. */
+uint8_t dav_kinds_of(struct store_txn *txn, uint64_t mailbox);
+
+/* The scheduling inbox, whose messages are in the home set's mailbox. */
+static inline bool dav_is_inbox(const struct dav_place *place)
+{
+	return place->kind == DAV_CALENDAR &&
+	       slice_eq(place->name, SLICE_LIT(DAV_INBOX));
+}
 
 /* The internal name of a collection, in the arena. */
 struct slice dav_mailbox_name(struct dav_op *op, struct slice owner,

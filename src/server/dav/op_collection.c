@@ -7,6 +7,7 @@
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "server/dav/op.h"
+#include "server/dav/schedule/op_schedule.h"
 #include "server/mailbox/log/mail_log.h"
 
 struct change_op {
@@ -50,6 +51,8 @@ static struct flow_next validate(struct flow *flow)
 {
 	struct change_op *change = flow->owner;
 
+	if (change->op.schedules)
+		return dav_schedule_destroy(&change->op, PROPOSE);
 	if (change->timezone.len == 0)
 		return flow_go(flow, PROPOSE);
 	return dav_op_on_worker(&change->op, check_timezone, PROPOSE);
@@ -96,7 +99,7 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step change_steps[] = {
-	[VALIDATE] = { "check the time zone", validate, THEN(PROPOSE) },
+	[VALIDATE] = { "prepare", validate, THEN(PROPOSE) },
 	[PROPOSE] = { "commit", propose, THEN(REPORT) },
 	[REPORT] = { "read the result", report, THEN_END, TAKES_ERRORS },
 };
@@ -264,6 +267,7 @@ static enum err destroy_look(struct dav_op *op, struct store_txn *txn)
 		.keep_ms = op->node->settings->keep_deleted_ms,
 	};
 
+	op->schedules = dav_schedules(op, txn);
 	return err ? err
 		   : directory_delete_encode(&command,
 					     body_of(op, DIRECTORY_DELETE));

@@ -1,6 +1,7 @@
 /*
  * From the place of a request to a mailbox, its group and the user's rights.
  */
+#include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/backends.h"
 #include "node/core/user_names.h"
 #include "server/dav/op.h"
@@ -31,6 +32,8 @@ struct slice dav_mailbox_name(struct dav_op *op, struct slice owner,
 {
 	struct buf internal = { 0 };
 
+	if (dav_is_inbox(&(struct dav_place){ kind, owner, name }))
+		name = SLICE_NONE;
 	collection_add_mailbox(owner,
 			       kind == DAV_CALENDAR ? NAMES_CALENDAR
 						    : NAMES_ADDRESSBOOK,
@@ -38,6 +41,28 @@ struct slice dav_mailbox_name(struct dav_op *op, struct slice owner,
 	name = arena_slice(op->arena, buf_slice(&internal));
 	buf_fini(&internal);
 	return name;
+}
+
+/* The kinds of a list such as "VEVENT,VTODO". */
+uint8_t dav_kinds_of(struct store_txn *txn, uint64_t mailbox)
+{
+	struct slice list;
+	unsigned kinds = 1u << VOBJECT_CARD;
+
+	if (!annotation_find(txn, mailbox, ANNOTATION_SHARED,
+			     SLICE_LIT(DAV_COMPONENTS), &list))
+		return UINT8_MAX;
+	while (list.len > 0)
+		kinds |= 1u << vobject_kind_of(slice_cut(&list, ','));
+	return (uint8_t)kinds;
+}
+
+static bool inbox_allows(enum dav_ask_kind kind)
+{
+	return kind == DAV_ASK_COLLECTION || kind == DAV_ASK_QUOTA ||
+	       kind == DAV_ASK_GET || kind == DAV_ASK_LIST ||
+	       kind == DAV_ASK_CHANGES || kind == DAV_ASK_DELETE ||
+	       kind == DAV_ASK_SET_PROPERTIES;
 }
 
 enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
@@ -59,6 +84,9 @@ enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
 					      "This user's data is on another "
 					      "server, not in this cluster.")
 			      : ERR_NOTFOUND;
+	if (dav_is_inbox(place) && !(is_own && place == &op->ask->place &&
+				     inbox_allows(op->ask->kind)))
+		return is_own ? ERR_DENIED : ERR_NOTFOUND;
 	*found_r = (struct dav_found){
 		.owner = arena_slice(op->arena, owner.name),
 		.owner_id = owner.id,

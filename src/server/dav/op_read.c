@@ -102,6 +102,8 @@ static void take_resource(struct read_op *read, struct store_item *item)
 	to->etag = dav_etag_of(arena, &from->hash);
 	to->size = from->size;
 	to->modified_s = from->modified_s;
+	to->schedule_tag =
+		dav_schedule_tag_of(arena, from->record.schedule_tag);
 	to->data_err = item->data_err;
 	if (page->with_data && !item->data_err)
 		take_data(read, item, to);

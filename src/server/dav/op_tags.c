@@ -89,3 +89,38 @@ bool sync_token_read(struct slice text, struct sync_token *token_r)
 	token_r->at.message = (uint32_t)message;
 	return slice_to_u64(text, INT64_MAX, &token_r->deleted_after);
 }
+
+struct resource_condition dav_condition_same(const struct sha256 *hash)
+{
+	return (struct resource_condition){
+		.match = { .given = true,
+			   .tags = slice_of(hash->octets, RESOURCE_TAG_SIZE) }
+	};
+}
+
+struct slice dav_schedule_tag_of(struct arena *arena, uint64_t tag)
+{
+	return tag ? slice_str(arena_printf(arena, "%" PRIu64, tag))
+		   : SLICE_NONE;
+}
+
+bool dav_schedule_tag_holds(struct slice field, uint64_t tag)
+{
+	uint64_t wanted;
+
+	return !field.data ||
+	       (tag != 0 && slice_to_u64(field, UINT64_MAX, &wanted) &&
+		wanted == tag);
+}
+
+void dav_record_summary(struct arena *arena,
+			const struct vobject_summary *summary,
+			struct resource_record *record)
+{
+	record->uid =
+		arena_slice(arena, slice_of(summary->uid, summary->uid_len));
+	record->kind = (uint8_t)summary->kind;
+	record->exact = summary->span.exact;
+	record->start_s = summary->span.range.start;
+	record->end_s = summary->span.range.end;
+}

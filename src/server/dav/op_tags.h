@@ -6,12 +6,27 @@
 
 #include "cluster/mailgroup/resource/resource.h"
 #include "dav/port.h"
+#include "vobject/vobject.h"
 
 struct slice dav_etag_of(struct arena *arena, const struct sha256 *hash);
 
 /* Text that is not one of our ETags matches nothing. */
 struct resource_condition dav_condition_of(struct arena *arena,
 					   const struct dav_condition *from);
+
+/* If-Match with the ETag of this body. Borrows the hash. */
+struct resource_condition dav_condition_same(const struct sha256 *hash);
+
+/* Empty for 0. */
+struct slice dav_schedule_tag_of(struct arena *arena, uint64_t tag);
+
+/* If-Schedule-Tag-Match; true if the field is absent. */
+bool dav_schedule_tag_holds(struct slice field, uint64_t tag);
+
+/* Sets the record's UID, kind and span. */
+void dav_record_summary(struct arena *arena,
+			const struct vobject_summary *summary,
+			struct resource_record *record);
 
 /*
  * The client has all changes up to `at`. A token from the middle of a first

@@ -6,9 +6,8 @@
  */
 #include "base/fault.h"
 #include "base/panic.h"
-#include "cluster/directory/annotation/annotation.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
-#include "server/dav/op.h"
+#include "server/dav/schedule/op_schedule.h"
 #include "server/mailbox/mail_save.h"
 
 #define RIGHTS_TO_WRITE (RIGHT_INSERT | RIGHT_WRITE)
@@ -31,20 +30,6 @@ static void write_fini(struct dav_op *op)
 
 /* ---- commands ---- */
 
-/* The kinds of a list such as "VEVENT,VTODO". */
-static uint8_t kinds_of(struct store_txn *txn, uint64_t mailbox)
-{
-	struct slice list;
-	unsigned kinds = 1u << VOBJECT_CARD;
-
-	if (!annotation_find(txn, mailbox, ANNOTATION_SHARED,
-			     SLICE_LIT(DAV_COMPONENTS), &list))
-		return UINT8_MAX;
-	while (list.len > 0)
-		kinds |= 1u << vobject_kind_of(slice_cut(&list, ','));
-	return (uint8_t)kinds;
-}
-
 static void set_target(struct write_op *write, struct store_txn *txn,
 		       const struct dav_found *found)
 {
@@ -53,7 +38,7 @@ static void set_target(struct write_op *write, struct store_txn *txn,
 		.mailbox = found->target,
 		.may_add = found->rights & RIGHT_INSERT,
 		.may_replace = found->rights & RIGHT_WRITE,
-		.kinds = kinds_of(txn, found->target.mailbox),
+		.kinds = dav_kinds_of(txn, found->target.mailbox),
 	};
 }
 
@@ -142,6 +127,7 @@ enum err dav_check_name(struct dav_op *op, struct slice name)
 
 enum {
 	PUT_VALIDATE,
+	PUT_SCHEDULE,
 	PUT_BEGIN,
 	PUT_UPLOAD,
 	PUT_UPLOADED,
@@ -157,6 +143,7 @@ static enum err put_look(struct dav_op *op, struct store_txn *txn)
 
 	if (err)
 		return err;
+	op->schedules = dav_schedules(op, txn);
 	set_target(write, txn, &op->found);
 	write->put.target.condition =
 		dav_condition_of(op->arena, &ask->condition);
@@ -214,15 +201,9 @@ static enum err check_data(struct flow *flow)
 	if (err)
 		return err;
 	MUST(ask->data.len > 0);
-	write->put.record = (struct resource_record){
-		.name = ask->name,
-		.uid = arena_slice(op->arena,
-				   slice_of(summary.uid, summary.uid_len)),
-		.kind = (uint8_t)summary.kind,
-		.exact = summary.span.exact,
-		.start_s = summary.span.range.start,
-		.end_s = summary.span.range.end,
-	};
+	dav_record_summary(op->arena, &summary, &write->put.record);
+	write->put.record.name = ask->name;
+	write->put.record.busy = dav_busy_of(op, ask->data);
 	return ERR_NONE;
 }
 
@@ -233,13 +214,22 @@ static struct flow_next put_validate(struct flow *flow)
 
 	if (write->save)
 		return flow_check(flow, save_err(write->save), PUT_UPLOADED);
-	return dav_op_on_worker(&write->op, check_data, PUT_BEGIN);
+	return dav_op_on_worker(&write->op, check_data, PUT_SCHEDULE);
+}
+
+static struct flow_next put_schedule(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+
+	return dav_schedule_write(&write->op, &write->put, PUT_BEGIN);
 }
 
 static struct flow_next put_begin(struct flow *flow)
 {
 	struct write_op *write = flow->owner;
 
+	if (flow->err != ERR_END)
+		return flow_check(flow, flow->err, PUT_REPORT);
 	write->rest = DAV_ASK_OF(&write->op, put)->data;
 	write->save = mail_save_new(flow->node, flow->loop);
 	save_add_group(write->save, write->group);
@@ -295,14 +285,21 @@ static struct flow_next put_report(struct flow *flow)
 
 	CRASH_POINT("dav_put_applied");
 	ask->etag = dav_etag_of(op->arena, &write->put.hash);
-	return flow_end(flow, outcome_of(op, mail_save_result(write->save),
-					 &ask->created));
+	if (op->is_altered)
+		ask->etag = SLICE_NONE;
+	ask->schedule_tag =
+		dav_schedule_tag_of(op->arena, write->put.record.schedule_tag);
+	if (write->save)
+		op->written = mail_save_result(write->save);
+	return flow_end(flow, outcome_of(op, op->written, &ask->created));
 }
 
 static const struct flow_step put_steps[] = {
 	[PUT_VALIDATE] = { "validate the data", put_validate,
-			   THEN(PUT_BEGIN, PUT_UPLOADED) },
-	[PUT_BEGIN] = { "begin the save", put_begin, THEN(PUT_UPLOAD) },
+			   THEN(PUT_SCHEDULE, PUT_UPLOADED) },
+	[PUT_SCHEDULE] = { "schedule", put_schedule, THEN(PUT_BEGIN) },
+	[PUT_BEGIN] = { "begin the save", put_begin,
+			THEN(PUT_UPLOAD, PUT_REPORT), TAKES_ERRORS },
 	[PUT_UPLOAD] = { "store the data", put_upload,
 			 THEN(PUT_UPLOAD, PUT_UPLOADED) },
 	[PUT_UPLOADED] = { "take its hash", put_uploaded, THEN(PUT_COMMIT) },
@@ -323,12 +320,14 @@ const struct dav_op_kind dav_op_put = {
 /* ---- DELETE ---- */
 
 enum {
+	DELETE_SCHEDULE,
 	DELETE_COMMIT,
 	DELETE_REPORT
 };
 
 static enum err delete_look(struct dav_op *op, struct store_txn *txn)
 {
+	op->schedules = dav_schedules(op, txn);
 	return dav_op_find(op, txn, RIGHT_DELETE_MESSAGE);
 }
 
@@ -346,11 +345,18 @@ static struct flow_next propose_delete(struct dav_op *op, struct slice name,
 			    ERR_NONE, next);
 }
 
+static struct flow_next delete_schedule(struct flow *flow)
+{
+	return dav_schedule_write(flow->owner, NULL, DELETE_COMMIT);
+}
+
 static struct flow_next delete_commit(struct flow *flow)
 {
 	struct dav_op *op = flow->owner;
 	const struct dav_ask_delete *ask = DAV_ASK_OF(op, delete);
 
+	if (flow->err != ERR_END)
+		return flow_end(flow, outcome_of(op, op->written, NULL));
 	return propose_delete(op, ask->name,
 			      dav_condition_of(op->arena, &ask->condition),
 			      DELETE_REPORT);
@@ -362,7 +368,10 @@ static struct flow_next delete_report(struct flow *flow)
 }
 
 static const struct flow_step delete_steps[] = {
-	[DELETE_COMMIT] = { "commit", delete_commit, THEN(DELETE_REPORT) },
+	[DELETE_SCHEDULE] = { "schedule", delete_schedule,
+			      THEN(DELETE_COMMIT) },
+	[DELETE_COMMIT] = { "commit", delete_commit, THEN(DELETE_REPORT),
+			    TAKES_ERRORS },
 	[DELETE_REPORT] = { "read the result", delete_report, THEN_END,
 			    TAKES_ERRORS },
 };
@@ -420,7 +429,8 @@ static struct flow_next copy_begin(struct flow *flow)
 
 	if (op->partly_done)
 		return flow_go(flow, COPY_DELETE);
-	if (write->group == op->found.group)
+	if (write->group == op->found.group &&
+	    !DAV_ASK_OF(op, copy)->condition.schedule_tag.data)
 		return flow_go(flow, COPY_WITHIN);
 	return dav_op_read_row(op, DAV_ASK_OF(op, copy)->name, false,
 			       COPY_ACROSS);
@@ -439,6 +449,8 @@ static struct flow_next copy_within(struct flow *flow)
 		.move = ask->move,
 	};
 
+	if (ask->condition.schedule_tag.data)
+		command.source.condition = dav_condition_same(&write->put.hash);
 	return flow_propose(
 		flow, write->group, MAILGROUP_RESOURCE_COPY,
 		mailgroup_resource_copy_encode(&command, flow_command(flow)),
@@ -465,7 +477,9 @@ static enum err take_source(struct write_op *write)
 		return ERR_UNAVAILABLE;
 	if (item.missing)
 		return refuse_as(op, RESOURCE_MISSING);
-	if (!resource_condition_holds(&condition, &item.resource.hash))
+	if (!resource_condition_holds(&condition, &item.resource.hash) ||
+	    !dav_schedule_tag_holds(ask->condition.schedule_tag,
+				    item.resource.record.schedule_tag))
 		return refuse_as(op, RESOURCE_CONDITION_FAILED);
 	write->put.record = item.resource.record; /* borrows from the query */
 	write->put.record.name = ask->to_name;
@@ -485,6 +499,8 @@ static struct flow_next copy_across(struct flow *flow)
 
 	if (err)
 		return flow_end(flow, err);
+	if (write->group == write->op.found.group)
+		return flow_go(flow, COPY_WITHIN);
 	save_free(&write->save);
 	write->save = mail_save_new(flow->node, flow->loop);
 	save_add_stored(write->save, write->op.found.group, &write->put.hash);
@@ -512,11 +528,7 @@ static struct flow_next copy_stored(struct flow *flow)
 static struct flow_next copy_delete(struct flow *flow)
 {
 	struct write_op *write = flow->owner;
-	struct resource_condition same = {
-		.match = { .given = true,
-			   .tags = slice_of(write->put.hash.octets,
-					    RESOURCE_TAG_SIZE) }
-	};
+	struct resource_condition same = dav_condition_same(&write->put.hash);
 
 	return propose_delete(&write->op, DAV_ASK_OF(&write->op, copy)->name,
 			      same, COPY_DELETED);
@@ -537,7 +549,8 @@ static const struct flow_step copy_steps[] = {
 	[COPY_WITHIN] = { "commit", copy_within, THEN(COPY_REPORT) },
 	[COPY_REPORT] = { "read the result", copy_report, THEN_END,
 			  TAKES_ERRORS },
-	[COPY_ACROSS] = { "store the copy", copy_across, THEN(COPY_STORED) },
+	[COPY_ACROSS] = { "store the copy", copy_across,
+			  THEN(COPY_STORED, COPY_WITHIN) },
 	[COPY_STORED] = { "read the result", copy_stored, THEN(COPY_DELETE),
 			  TAKES_ERRORS },
 	[COPY_DELETE] = { "delete the source", copy_delete,

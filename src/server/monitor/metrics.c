@@ -19,6 +19,7 @@
 #include "server/admin/health/trouble_checks.h"
 #include "server/conn/capacity.h"
 #include "server/conn/meters.h"
+#include "server/dav/schedule/scheduler.h"
 #include "server/events/event_sender.h"
 #include "server/monitor/access.h"
 #include "server/monitor/exposition.h"
@@ -180,6 +181,23 @@ static void add_event_queues(struct exposition *text, const struct node *node)
 	exposition_family(text, "murder_events_dropped", "gauge",
 			  "Events dropped in the groups this node leads.");
 	exposition_number(text, counts.dropped);
+}
+
+static void add_scheduling(struct exposition *text, const struct node *node)
+{
+	struct scheduler_counts counts =
+		scheduler_counts(node->server->scheduler);
+
+	exposition_family(text, "murder_scheduling_messages_total", "counter",
+			  "Invitations, replies and cancellations by result.");
+	exposition_label(text, "result", "delivered");
+	exposition_number(text, counts.delivered);
+	exposition_label(text, "result", "failed");
+	exposition_number(text, counts.failed);
+	exposition_family(text, "murder_scheduling_queued", "gauge",
+			  "Calendar changes that wait for delivery in the "
+			  "groups this node leads.");
+	exposition_number(text, counts.queued);
 }
 
 /* ---- the cluster ---- */
@@ -532,6 +550,7 @@ static void respond(struct monitor_link *link)
 		add_clock(&text, status);
 		add_sieve(&text, observer->node);
 		add_event_queues(&text, observer->node);
+		add_scheduling(&text, observer->node);
 		add_troubles(&text, status);
 		add_replicas(&text, status);
 		add_lag(&text, status);

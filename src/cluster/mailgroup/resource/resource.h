@@ -36,6 +36,8 @@ struct resource_record {
 
 /* The kind, with the fields of level 17 if one is set. */
 void resource_kind_fields(struct codec *codec, struct resource_record *record);
+void resource_record_fields(struct codec *codec,
+			    struct resource_record *record);
 
 must_use enum err resource_record_encode(const struct resource_record *record,
 					 struct buf *out);
@@ -56,6 +58,8 @@ struct resource {
 
 bool resource_find(struct store_txn *txn, uint64_t mailbox, struct slice name,
 		   struct resource *resource_r);
+bool resource_find_uid(struct store_txn *txn, uint64_t mailbox,
+		       struct slice uid, struct resource *resource_r);
 bool resource_get(struct store_txn *txn, uint64_t mailbox, uint32_t message,
 		  struct resource *resource_r);
 

@@ -33,7 +33,7 @@ void resource_kind_fields(struct codec *codec, struct resource_record *record)
 	codec_u8(codec, &record->busy);
 }
 
-static void record_fields(struct codec *codec, struct resource_record *record)
+void resource_record_fields(struct codec *codec, struct resource_record *record)
 {
 	uint8_t mark = RECORD_MARK;
 
@@ -54,7 +54,7 @@ enum err resource_record_encode(const struct resource_record *record,
 	struct resource_record fields = *record;
 	struct codec codec = codec_encoder(out, RESOURCE_RECORD_MAX);
 
-	record_fields(&codec, &fields);
+	resource_record_fields(&codec, &fields);
 	return codec_end(&codec);
 }
 
@@ -66,7 +66,7 @@ bool resource_record_decode(struct slice bytes,
 	*record_r = (struct resource_record){ 0 };
 	if (bytes.len == 0 || bytes.data[0] != RECORD_MARK)
 		return false;
-	record_fields(&codec, record_r);
+	resource_record_fields(&codec, record_r);
 	return codec_end(&codec) == ERR_NONE;
 }
 
@@ -128,7 +128,7 @@ static void resource_put_fields(struct codec *codec,
 {
 	target_fields(codec, &command->target);
 	mailgroup_holders_fields(codec, &command->holders);
-	record_fields(codec, &command->record);
+	resource_record_fields(codec, &command->record);
 	codec_hash(codec, &command->hash);
 	codec_var(codec, &command->size, MAILGROUP_SIZE_MAX);
 	mailgroup_source_field(codec, &command->source);

@@ -19,6 +19,16 @@ bool resource_get(struct store_txn *txn, uint64_t mailbox, uint32_t message,
 	return true;
 }
 
+bool resource_find_uid(struct store_txn *txn, uint64_t mailbox,
+		       struct slice uid, struct resource *resource_r)
+{
+	struct store_key key = resource_uid_key(mailbox, uid);
+	uint32_t message = (uint32_t)resource_index_get(txn, &key);
+
+	return message != 0 &&
+	       row_want(txn, resource_get(txn, mailbox, message, resource_r));
+}
+
 bool resource_find(struct store_txn *txn, uint64_t mailbox, struct slice name,
 		   struct resource *resource_r)
 {

@@ -26,6 +26,7 @@
 #include "node/core/remotes.h"
 #include "node/jobs/body_audit.h"
 #include "server/conn/server.h"
+#include "server/dav/schedule/scheduler.h"
 #include "server/events/event_sender.h"
 #include "server/sieve/sender.h"
 #include "server/sieve/sieve_service.h"
@@ -518,6 +519,13 @@ static void check_events(const struct node *node,
 	event_sender_describe_trouble(node->server->event_sender, out);
 }
 
+static void check_scheduling(const struct node *node,
+			     const struct trouble_facts *facts unused_arg,
+			     struct buf *out)
+{
+	scheduler_describe_trouble(node->server->scheduler, out);
+}
+
 /* ---- Sieve ---- */
 
 static void check_relay(const struct node *node,
@@ -628,6 +636,9 @@ const struct trouble_check trouble_checks[] = {
 	  "reload; "
 	  "see `murderctl events list`; `murderctl events drop` deletes the "
 	  "queue of a removed receiver" },
+	{ "scheduling", check_scheduling,
+	  "bring back the attendees' mail groups, or let the outgoing queue "
+	  "drain; delivery then goes on by itself" },
 	{ "ldap", outside_check_ldap,
 	  "start the server, or correct the ldap settings and reload" },
 	{ "sql", outside_check_sql,

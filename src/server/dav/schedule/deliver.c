@@ -1,0 +1,199 @@
+/*
+ * What a scheduling message does to its recipient: the new copy, the notice in
+ * the inbox, and a room's answer (deliver.h).
+ */
+#include "server/dav/schedule/deliver.h"
+
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "vobject/booking.h"
+
+/* A copy may grow so much despite the quota, so cancellations still arrive. */
+#define QUOTA_GRACE_BYTES 1024
+
+#define PLAIN_CHARACTERS \
+	"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_.@"
+
+static struct slice unique_name(struct edit *edit)
+{
+	return slice_str(arena_printf(&edit->arena, "%016" PRIx64 ".ics",
+				      edit_new_tag()));
+}
+
+/* Some clients answer an invitation by a PUT to UID.ics, without a search. */
+static struct slice copy_name(struct edit *edit, const struct edit_item *item)
+{
+	struct slice uid = edit->event.uid;
+	const char *name =
+		arena_printf(&edit->arena, "%.*s.ics", SLICE_FMT(uid));
+	size_t plain = strspn(name, PLAIN_CHARACTERS);
+
+	if (item->conflicts > 0 || plain < uid.len || plain > RESOURCE_NAME_MAX)
+		return unique_name(edit);
+	return slice_str(name);
+}
+
+static bool asks_for_room(const struct itip_message *message)
+{
+	return message->method == ITIP_REQUEST && !message->refresh;
+}
+
+static bool room_is_free(struct edit *edit, const struct edit_item *item,
+			 struct slice text)
+{
+	struct unpack others = unpack_of(item->copy.bookings);
+	struct booking *booking =
+		booking_new(&edit->context, text, item->user.timezone);
+	bool is_free = !item->copy.lacks_bookings;
+
+	while (is_free && others.rest.len > 0)
+		is_free =
+			booking_fits(booking, unpack_bytes(&others, SIZE_MAX));
+	booking_free(&booking);
+	return is_free;
+}
+
+/* The guard makes the second of two concurrent bookings read the first. */
+static enum err answer_for_room(struct edit *edit, struct edit_item *item,
+				struct itip_applied *applied)
+{
+	bool is_free = room_is_free(edit, item, applied->text);
+	struct vobject_problem problem = { 0 };
+	struct itip_plan plan;
+	enum err err =
+		itip_answer(&edit->context, applied->text,
+			    is_free ? "ACCEPTED" : "DECLINED", &plan, &problem);
+
+	if (err)
+		return err;
+	if (is_free && !MUTANT("room_unguarded"))
+		item->change.guard =
+			(struct schedule_guard){ item->user.calendars,
+						 item->copy.version };
+	applied->text = plan.text;
+	if (plan.messages)
+		applied->messages = plan.messages;
+	return ERR_NONE;
+}
+
+static enum err store_copy(struct edit *edit, struct edit_item *item,
+			   const struct itip_applied *applied)
+{
+	struct mailgroup_resource_put put = edit_replacement(item);
+	const struct copy *copy = &item->copy;
+	enum err err = edit_summarize(edit, applied->text, &put.record);
+
+	if (err || !slice_eq(put.record.uid, edit->event.uid))
+		return ERR_INVALID;
+	if (copy->mailbox == 0 ||
+	    applied->text.len > copy->text.len + QUOTA_GRACE_BYTES)
+		put.target.mailbox = item->user.inbox;
+	put.target.mailbox.mailbox =
+		copy->mailbox ? copy->mailbox : item->user.preferred;
+	if (put.target.mailbox.mailbox == 0)
+		return ERR_NOTFOUND;
+	if (copy->mailbox == 0)
+		put.record.name = copy_name(edit, item);
+	if (applied->outcome == ITIP_CHANGED || put.record.schedule_tag == 0)
+		put.record.schedule_tag = edit_new_tag();
+	err = edit_encode_put(edit, &put, applied->text, &item->change.write);
+	return err ? err
+		   : edit_send(edit, item, &put.record, applied->messages);
+}
+
+/* An inbox has many messages about one event, so the name stands as the UID. */
+static enum err store_notice(struct edit *edit, struct edit_item *item)
+{
+	struct mailgroup_resource_put put = {
+		.target = { .mailbox = item->user.inbox,
+			    .may_add = true,
+			    .kinds = UINT8_MAX },
+		.record = { .name = unique_name(edit),
+			    .kind = edit->event.kind,
+			    .start_s = VOBJECT_TIME_MIN,
+			    .end_s = VOBJECT_TIME_MAX },
+	};
+
+	put.record.uid = put.record.name;
+	return edit_encode_put(edit, &put, item->message->text,
+			       &item->change.receipt.notice);
+}
+
+static enum err store(struct edit *edit, struct edit_item *item,
+		      struct itip_applied *applied)
+{
+	enum err err = ERR_NONE;
+
+	if (item->user.is_room && asks_for_room(item->message))
+		err = answer_for_room(edit, item, applied);
+	if (!err)
+		err = store_copy(edit, item, applied);
+	return err || item->message->refresh ? err : store_notice(edit, item);
+}
+
+/* A refusal gets a receipt too, or a slow attempt could succeed out of turn. */
+static enum err plan_delivery(struct edit *edit, struct edit_item *item)
+{
+	struct schedule_receipt receipt = { .inbox = item->user.inbox.mailbox,
+					    .key = item->key,
+					    .state = DUTY_DELIVERED };
+	size_t bodies = edit->bodies.len;
+	struct itip_applied applied = { .outcome = ITIP_REFUSED };
+	struct directory_user sender;
+
+	if (receipt.inbox == 0)
+		return ERR_NONEXISTENT_PARENT;
+	item->change.receipt = receipt;
+	/* Without its text, the copy's organiser is not known. */
+	if (item->copy.mailbox != 0 && item->copy.text.len == 0) {
+		item->change.receipt.state = DUTY_FAILED;
+		return ERR_NONE;
+	}
+	/* Colleagues never schedule by mail, whose sender is easily forged. */
+	if (item->sender.id != 0 ||
+	    !schedule_find_user(&edit->scope, item->message->from, &sender))
+		itip_apply(&edit->context, item->message, item->copy.text,
+			   &applied);
+	if (applied.outcome == ITIP_REFUSED) {
+		item->change.receipt.state = DUTY_REFUSED;
+	} else if (applied.outcome != ITIP_IGNORED &&
+		   store(edit, item, &applied)) {
+		receipt.state = DUTY_FAILED;
+		item->change = (struct schedule_change){ .receipt = receipt };
+		edit->bodies.len = bodies;
+	}
+	return ERR_NONE;
+}
+
+struct edit *deliver_new(size_t max, const struct resource_record *event,
+			 void *owner)
+{
+	struct edit *edit = edit_new(max, plan_delivery, owner);
+
+	edit->event = *event;
+	edit->delivers = true;
+	return edit;
+}
+
+struct edit_item *deliver_add(struct edit *edit,
+			      const struct parcel_message *message,
+			      struct slice identity)
+{
+	struct edit_item *item = edit_add(edit, message->recipient);
+
+	item->message = &message->itip;
+	sha256(identity, &item->key);
+	if (asks_for_room(item->message))
+		item->request.lookup = COPY_OF_ROOM;
+	item->request.range = (struct vobject_range){ edit->event.start_s,
+						      edit->event.end_s };
+	return item;
+}
+
+enum duty_state deliver_state(const struct edit_item *item)
+{
+	if (item->outcome.err == ERR_NONEXISTENT_PARENT)
+		return DUTY_NO_USER;
+	return (enum duty_state)item->outcome.state;
+}

@@ -1,0 +1,297 @@
+/*
+ * A client's PUT or DELETE as an edit, which adds the duty to deliver its
+ * messages (op_schedule.h).
+ */
+#include "server/dav/schedule/op_schedule.h"
+
+#include "base/mem.h"
+#include "node/core/node_read.h"
+#include "server/dav/schedule/edit.h"
+#include "server/dav/schedule/schedule.h"
+#include "server/dav/schedule/scheduler.h"
+
+struct request {
+	struct flow flow;
+	struct dav_op *op;
+	struct edit *edit;
+	struct mailgroup_resource_put *put; /* NULL: DELETE */
+	struct itip_change change;
+	struct resource_condition condition;
+	struct slice schedule_tag; /* of If-Schedule-Tag-Match */
+};
+
+bool dav_schedules(const struct dav_op *op, struct store_txn *txn)
+{
+	return !op->caller->admin && !op->caller->copies &&
+	       op->ask->place.kind == DAV_CALENDAR &&
+	       !dav_is_inbox(&op->ask->place) &&
+	       schedule_is_on(op->node, txn) &&
+	       collection_may_exist(txn, op->found.owner);
+}
+
+uint8_t dav_busy_of(struct dav_op *op, struct slice text)
+{
+	struct schedule_scope scope = { op->node->settings, NULL,
+					op->found.owner };
+	struct itip_context context = { op->arena, 0, op->found.owner_id,
+					schedule_look_up, &scope };
+	enum itip_busy busy;
+
+	if (op->ask->place.kind != DAV_CALENDAR ||
+	    node_feature_level(op->node) < SCHEDULE_LEVEL ||
+	    !node_read_begin(op->node, 0, &scope.txn))
+		return ITIP_BUSY_UNKNOWN;
+	busy = itip_busy_of(&context, text);
+	return node_read_end(&scope.txn) ? (uint8_t)busy : ITIP_BUSY_UNKNOWN;
+}
+
+/* ---- planning, on a worker ---- */
+
+static enum err refuse(struct dav_op *op, const char *precondition,
+		       const char *why)
+{
+	op->ask->precondition = precondition;
+	return dav_op_refuse(op, ERR_INVALID, DAV_REFUSED_SCHEDULING,
+			     arena_printf(op->arena, "%s", why));
+}
+
+/* The refusals of the command, which itself only tests for a change. */
+static enum err check_conditions(struct request *r, const struct copy *copy)
+{
+	const struct resource *old = copy->mailbox ? &copy->resource : NULL;
+	struct dav_op *op = r->op;
+
+	if (!r->put && !old)
+		return dav_op_refuse(op, ERR_NOTFOUND, DAV_REFUSED_NO_RESOURCE,
+				     NULL);
+	if (r->put &&
+	    !(old ? r->put->target.may_replace : r->put->target.may_add))
+		return ERR_DENIED;
+	if (!resource_condition_holds(&r->condition, old ? &old->hash : NULL) ||
+	    !dav_schedule_tag_holds(r->schedule_tag,
+				    copy->resource.record.schedule_tag))
+		return dav_op_refuse(op, ERR_CANNOT, DAV_REFUSED_CONDITION,
+				     NULL);
+	return ERR_NONE;
+}
+
+/* Whether the client's own condition admits only the version that was read. */
+static bool is_pinned(const struct request *r)
+{
+	const struct resource_condition *condition = &r->condition;
+
+	return !r->change.merge &&
+	       ((condition->none_match.given && condition->none_match.any) ||
+		(condition->match.given && !condition->match.any &&
+		 condition->match.tags.len == RESOURCE_TAG_SIZE));
+}
+
+static enum err plan_put(struct request *r, struct edit_item *item,
+			 const struct itip_plan *plan)
+{
+	struct mailgroup_resource_put put = *r->put;
+	struct edit *edit = r->edit;
+	enum err err = ERR_NONE;
+
+	if (plan->role != ITIP_NO_ROLE && item->copy.has_twin)
+		return refuse(r->op, "unique-scheduling-object-resource",
+			      "Another calendar has an event with this UID.");
+	if (plan->text.data != r->change.after.data)
+		err = edit_summarize(edit, plan->text, &put.record);
+	put.record.schedule_tag =
+		plan->role != ITIP_NO_ROLE ? edit_new_tag() : 0;
+	put.target.condition = edit_unchanged(item);
+	if (!err)
+		err = edit_encode_put(edit, &put, plan->text,
+				      &item->change.write);
+	r->put->hash = put.hash;
+	r->put->record.schedule_tag = put.record.schedule_tag;
+	r->op->is_altered =
+		plan->count > 0 || !slice_eq(plan->text, r->change.after);
+	if (err || item->copy.has_twin)
+		return err;
+	return edit_send(edit, item, &put.record, plan->messages);
+}
+
+static enum err plan_delete(struct request *r, struct edit_item *item,
+			    const struct itip_plan *plan)
+{
+	const struct mailgroup_resource_delete command = {
+		.mailbox = item->copy.mailbox,
+		.name = item->request.name,
+		.condition = edit_unchanged(item),
+	};
+	struct buf out = { 0 };
+	enum err err = mailgroup_resource_delete_encode(&command, &out);
+
+	item->change.write = arena_take(&r->edit->arena, &out);
+	item->change.deletes = true;
+	item->change.per_day *= SCHEDULE_DELETE_ALLOWANCE;
+	if (err || item->copy.has_twin)
+		return err;
+	return edit_send(r->edit, item, &item->copy.resource.record,
+			 plan->messages);
+}
+
+static enum err plan_write(struct edit *edit, struct edit_item *item)
+{
+	const struct settings *settings = edit->scope.settings;
+	struct request *r = edit->owner;
+	struct itip_plan plan = { .text = r->change.after };
+	struct vobject_problem problem = { 0 };
+	enum err err = check_conditions(r, &item->copy);
+
+	if (err)
+		return err;
+	/* A PUT with another UID goes on to the refusal of its command. */
+	r->change.before = item->copy.text;
+	if (r->put &&
+	    !slice_eq(r->put->record.uid, item->copy.resource.record.uid))
+		r->change.before = SLICE_NONE;
+	r->change.attendees_max = settings->scheduling.max_attendees;
+	if (r->op->schedules && (itip_may_schedule(r->change.before) ||
+				 itip_may_schedule(r->change.after)))
+		err = itip_plan(&edit->context, &r->change, &plan, &problem);
+	else if (is_pinned(r))
+		return ERR_END;
+	if (err)
+		return refuse(r->op, problem.precondition, problem.text);
+	item->change.calendar = item->request.mailbox;
+	item->change.per_day = settings->scheduling.per_day;
+	return r->put ? plan_put(r, item, &plan) : plan_delete(r, item, &plan);
+}
+
+static enum err plan_destroy(struct edit *edit unused_arg,
+			     struct edit_item *item)
+{
+	item->change = (struct schedule_change){
+		.adds_duty = true,
+		.duty = { .id = { item->user.who.id, item->request.mailbox, 0 },
+			  .sender = item->user.who,
+			  .nonce = edit_new_tag() },
+		.calendar = item->request.mailbox,
+	};
+	return ERR_NONE;
+}
+
+/* ---- the flow ---- */
+
+enum {
+	COMMIT,
+	DELIVER
+};
+
+static struct flow_next commit(struct flow *flow)
+{
+	return edit_await(flow, ((struct request *)flow->owner)->edit, DELIVER);
+}
+
+static struct flow_next deliver(struct flow *flow)
+{
+	struct request *r = flow->owner;
+	struct duty_id id;
+
+	if (!edit_added_duty(r->edit->items, &id))
+		return flow_end(flow, ERR_NONE);
+	return scheduler_await(flow, r->edit->group, id, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[COMMIT] = { "commit", commit, THEN(DELIVER) },
+	[DELIVER] = { "deliver the messages", deliver, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("a calendar change", steps);
+
+static enum err explain(struct dav_op *op, const struct edit_item *item,
+			enum err err)
+{
+	if (err == ERR_LIMIT && item->change.adds_duty)
+		op->ask->why = arena_printf(
+			op->arena,
+			"A user may send %u invitations, updates and replies a "
+			"day (dav.invitations_per_day).",
+			op->node->settings->scheduling.per_day);
+	if (err == ERR_BUSY && item->change.adds_duty)
+		op->ask->why = "Too many of this user's invitations wait for "
+			       "delivery; try again later.";
+	if (err == ERR_NONEXISTENT_PARENT)
+		return ERR_NOTFOUND;
+	/* The calendar itself is not deleted yet. */
+	if (op->ask->kind == DAV_ASK_DESTROY &&
+	    err_outcome(err) == OUTCOME_UNKNOWN)
+		return ERR_UNAVAILABLE;
+	return err;
+}
+
+static void ended(struct flow *flow)
+{
+	struct request *r = flow->owner;
+	struct dav_op *op = r->op;
+	enum err err = explain(op, r->edit->items, flow->err);
+
+	op->written = arena_slice(op->arena, r->edit->items->outcome.written);
+	edit_free(&r->edit);
+	mem_free(r);
+	flow_resume_written(&op->flow, err);
+}
+
+static struct flow_next start(const struct request *request, edit_planner *plan,
+			      struct slice name, unsigned next)
+{
+	struct request *r = mem_zalloc(1, sizeof(*r));
+	struct dav_op *op = request->op;
+	const struct outbox_owner owner = { .id = op->found.owner_id,
+					    .inbox = op->found.target.mailbox,
+					    .name = op->found.owner };
+
+	*r = *request;
+	r->edit = edit_new(1, plan, r);
+	r->edit->share = op->caller->user_id;
+	r->edit->skips_copies = op->ask->kind == DAV_ASK_DESTROY;
+	r->edit->is_current = true;
+	if (r->put)
+		r->edit->event = r->put->record;
+	edit_add(r->edit, owner)->request =
+		(struct copy_request){ .lookup = COPY_BY_NAME,
+				       .mailbox = op->found.target.mailbox,
+				       .name = name };
+	flow_init(&r->flow, op->node, op->flow.loop, r);
+	flow_start(&r->flow, &table, ended);
+	return flow_wait(next);
+}
+
+struct flow_next dav_schedule_write(struct dav_op *op,
+				    struct mailgroup_resource_put *put,
+				    unsigned next)
+{
+	struct request r = { .op = op, .put = put };
+	const struct dav_condition *condition;
+	struct slice name;
+
+	if (put) {
+		condition = &DAV_ASK_OF(op, put)->condition;
+		name = put->record.name;
+		r.change.after = DAV_ASK_OF(op, put)->data;
+	} else {
+		condition = &DAV_ASK_OF(op, delete)->condition;
+		name = DAV_ASK_OF(op, delete)->name;
+		r.change.no_reply = DAV_ASK_OF(op, delete)->no_reply;
+	}
+	r.condition = dav_condition_of(op->arena, condition);
+	r.schedule_tag = condition->schedule_tag;
+	r.change.merge = r.schedule_tag.data != NULL;
+	/* Events keep their tags when scheduling is turned off. */
+	if (r.change.merge && node_feature_level(op->node) >= SCHEDULE_LEVEL)
+		return start(&r, plan_write, name, next);
+	if (!op->schedules || (condition->none_match.any && is_pinned(&r) &&
+			       !itip_may_schedule(r.change.after)))
+		return flow_check(&op->flow, ERR_END, next);
+	return start(&r, plan_write, name, next);
+}
+
+struct flow_next dav_schedule_destroy(struct dav_op *op, unsigned next)
+{
+	return start(&(struct request){ .op = op }, plan_destroy, SLICE_NONE,
+		     next);
+}

@@ -1,0 +1,299 @@
+#!/usr/bin/env python3
+"""Invitations reach each attendee once and in order: across groups, crashes,
+moves and renames. Rooms, limits, and who may change whose event."""
+
+import concurrent.futures
+import contextlib
+import functools
+import http.client
+import re
+import sys
+
+import backup_site
+import dav_client
+import layouts
+import murder
+import scrape
+from dav_client import event, prop
+from polling import until
+from sieve_site import Relay
+
+test = murder.Tests()
+DOMAIN = 'default_domain = "example.org";'
+CRASHED = 86
+stack = contextlib.ExitStack()
+relay = Relay()
+
+
+def address(name):
+    return name if "@" in name else name + "@example.org"
+
+
+def meeting(uid, organizer, *attendees, title="1", start="20900104T100000Z",
+            more=()):
+    return event(uid, title, start, [
+        "ORGANIZER:mailto:" + address(organizer), *more,
+        *("ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:" + address(name)
+          for name in attendees)])
+
+
+class User(dav_client.Client):
+    def __init__(self, node, name, password=None):
+        super().__init__(node, name, password)
+        self.name = name
+
+    def path(self, uid):
+        return self.calendar + uid + ".ics"
+
+    def invite(self, uid, *attendees, **options):
+        return self.put(self.path(uid),
+                        meeting(uid, self.name, *attendees, **options))
+
+    def copy(self, uid):
+        reply = self.get(self.path(uid))
+        return reply.body.decode().replace("\r\n ", "") * (reply.status == 200)
+
+    def sees(self, uid, name, wanted):
+        """Waits for a parameter of an attendee or the organiser."""
+        pattern = re.escape(wanted) + ".*:mailto:" + address(name)
+        until(lambda: re.search(pattern, self.copy(uid)), pattern, 120)
+
+    def accept(self, uid):
+        self.put(self.path(uid), re.sub(
+            "NEEDS-ACTION(?=.*:mailto:%s)" % address(self.name), "ACCEPTED",
+            self.copy(uid)).encode()).expect(204)
+
+    def notices(self, uid):
+        """The title of each REQUEST, or else the method; oldest first."""
+        texts = self.report(
+            self.calendars + "~inbox/", "D:sync-collection",
+            "<D:sync-token/><D:sync-level>1</D:sync-level>"
+            + prop("C:calendar-data")).texts("C:calendar-data").values()
+        return [re.search(r"(?:METHOD:(?!REQUEST)|SUMMARY:)(\w+)", text)[1]
+                for text in texts if "UID:" + uid in text.split()]
+
+
+def new_node(settings="", **options):
+    return scrape.monitored(dav_client.listening(murder.Node(
+        settings="mail_groups = 2;" + DOMAIN + settings, **options)))
+
+
+@functools.cache
+def shared():
+    node = stack.enter_context(new_node(
+        relay.setting + "dav.max_attendees = 40; dav.invitations_per_day = 60;"))
+    stack.callback(node.verify)
+    return node
+
+
+def users(*names, node=None):
+    node = node or shared()
+    for name in names:
+        node.user(name)
+    return [User(node, name) for name in names]
+
+
+@test
+def invite_reply_update_and_cancel():
+    ann, bob, cat = users("ann", "bob", "cat")
+    guests = "bob", "cat", "out@example.net"
+    reply = ann.invite("a", *guests).expect(201)
+    tag = reply.fields["Schedule-Tag"]
+    assert tag and not reply.etag
+    for name, status in zip(guests, ("1.2", "1.2", "1.1")):
+        ann.sees("a", name, "SCHEDULE-STATUS=" + status)
+    bob.accept("a")
+    for user in (ann, cat):
+        user.sees("a", "bob", "ACCEPTED")
+    assert ann.get(ann.path("a")).fields["Schedule-Tag"] == tag
+    for status in (204, 412):
+        ann.put(ann.path("a"), meeting("a", "ann", *guests, title="2"),
+                If_Schedule_Tag_Match=tag).expect(status)
+    ann.sees("a", "bob", "ACCEPTED")
+    ann.delete(ann.path("a"), If_Schedule_Tag_Match=tag).expect(412)
+    ann.delete(ann.path("a")).expect(204)
+    for user in (bob, cat):
+        until(lambda user=user: "STATUS:CANCELLED" in user.copy("a"))
+        assert user.notices("a") == ["1", "2", "CANCEL"]
+    assert ann.notices("a") == ["REPLY"]
+    until(lambda: len(relay.to("out@example.net")) == 3)
+    scrape.await_sample(shared(), "murder_scheduling_queued", 0)
+    assert bob.propfind(ann.calendars + "~inbox/", "D:getetag",
+                        depth=1).status in (403, 404)
+
+
+@test
+def only_its_organiser_changes_an_event():
+    dan, eve, fay = users("dan", "eve", "fay")
+    dan.invite("b", "fay").expect(201)
+    dan.sees("b", "fay", "STATUS=1.2")
+    fay.put(fay.path("own"), event("own")).expect(201)
+    for uid in ("b", "own"):
+        before = fay.copy(uid)
+        eve.invite(uid, "fay", title="stolen").expect(201)
+        eve.sees(uid, "fay", "STATUS=3.8")
+        eve.delete(eve.path(uid)).expect(204)
+        eve.put(eve.path(uid), meeting(uid, "dan", "fay", "eve")).expect(201)
+        eve.accept(uid)
+        eve.sees(uid, "dan", "STATUS=1.2")
+        assert fay.copy(uid) == before
+    assert "eve@" not in dan.copy("b") and fay.notices("b") == ["1"]
+
+    other = dan.calendars + "Other/"
+    dan.request("MKCALENDAR", other).expect(201)
+    dan.put(other + "b", meeting("b", "dan", "fay")).expect(
+        403, "C:unique-scheduling-object-resource")
+    dan.request("COPY", dan.path("b"), Destination=other + "b").expect(201)
+    dan.delete(other + "b").expect(204)
+    dan.request("MOVE", dan.path("b"), Destination=other + "b").expect(201)
+    fay.accept("b")
+    until(lambda: b"ACCEPTED" in dan.get(other + "b").body)
+    assert fay.notices("b") == ["1"]
+    dan.put(other + "past", meeting("past", "dan", "fay",
+                                    start="20200101T100000Z")).expect(201)
+    dan.delete(other).expect(204)
+    until(lambda: fay.notices("b") == ["1", "CANCEL"])
+    scrape.await_sample(shared(), "murder_scheduling_queued", 0)
+    assert "CANCEL" not in fay.notices("past")
+
+
+@test
+def quotas_aliases_domains_imports_and_limits():
+    node = shared()
+    node.ctl("domain", "add", "apart.example")
+    gus, hal, ida, far = users("gus", "hal", "ida", "far@apart.example")
+    node.ctl("alias", "add", "boss", "ida")
+    node.ctl("user", "set", "hal", "--quota", "0.1K")
+    gus.invite("c", "hal", "boss", far.name).expect(201)
+    gus.sees("c", "hal", "STATUS=5.1")
+    gus.sees("c", "boss", "STATUS=1.2")
+    until(lambda: relay.to(far.name))
+    assert not hal.copy("c") and not far.copy("c")
+    node.ctl("user", "set", "ida", "--quota", "0.1K")
+    gus.delete(gus.path("c")).expect(204)
+    until(lambda: "STATUS:CANCELLED" in ida.copy("c"))
+
+    with backup_site.directory() as path:
+        path.mkdir(exist_ok=True)
+        (path / "a.ics").write_bytes(meeting("i", "gus", "never@example.net"))
+        node.ctl("import", "--user", "gus", "--calendar", "Default",
+                 str(path / "a.ics"))
+    crowd = ["p%d@example.net" % n for n in range(41)]
+    gus.invite("d", *crowd).expect(403, "C:max-attendees-per-instance")
+    gus.invite("d", *crowd[1:]).expect(201)
+    assert b"dav.invitations_per_day" in gus.invite("e", *crowd[1:]).body
+    assert not gus.copy("e")
+    gus.delete(gus.path("d")).expect(204)
+    until(lambda: all(len(relay.to(name)) == 2 for name in crowd[1:]))
+    assert not relay.to("never@example.net")
+
+
+@test
+def an_inbox_drops_its_oldest_messages():
+    joe, kim = users("joe", "kim")
+    for title in "123":
+        joe.invite("f", "kim", title=title, more=["COMMENT:" + "x" * 1500000])
+        joe.sees("f", "kim", "STATUS=1.2")
+    assert kim.notices("f") == ["2", "3"]
+
+
+@test
+def a_room_is_booked_once():
+    users("lea", "hall")
+    shared().ctl("calendar", "type", "hall", "room")
+    assert shared().ctl("calendar", "type", "hall")["type"] == "room"
+
+    def book(uid, start="20900104T100000Z", *more):
+        lea = User(shared(), "lea")
+        assert lea.invite(uid, "hall", start=start, more=more).status < 300
+        return until(lambda: re.search("ACCEPTED|DECLINED",
+                                       lea.copy(uid)))[0] == "ACCEPTED"
+
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        won = list(pool.map(book, "012345"))
+    assert sum(won) == 1, won
+    assert book("next", "20900104T110000Z", "TRANSP:TRANSPARENT")
+    assert not book("daily", "20891201T113000Z", "RRULE:FREQ=DAILY")
+    assert book("weekly", "20900105T113000Z", "RRULE:FREQ=WEEKLY")
+    assert not book("later", "20900119T120000Z")
+    assert book(str(won.index(True)), "20900104T080000Z")
+    assert book("freed")
+
+
+def a_crash_loses_and_repeats_nothing():
+    with new_node() as node:
+        ann, bob = users("ann", "bob", node=node)
+        for title, point in enumerate(("schedule_queued", "schedule_delivered")):
+            node.stop()
+            node.start({"MURDER_CRASH_AT": point + ":1"})
+            ann.close()
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                ann.invite("a", "bob", title=str(title))
+            assert node.process.wait(60) == CRASHED
+            node.start()
+            ann.close()
+            ann.sees("a", "bob", "STATUS=1.2")
+        assert bob.notices("a") == ["0", "1"]
+        node.sweep()
+        node.verify()
+
+
+def an_upgraded_cluster_turns_it_on():
+    node = new_node(env={"MURDER_TUNE": "feature_level=16"})
+
+    def is_on(uid):
+        return "Schedule-Tag" in User(node, "ann").invite(uid, "bob").fields
+
+    with node:
+        users("ann", "bob", node=node)
+        dav_client.configure(node, DOMAIN, DOMAIN + "dav.scheduling = true;")
+        node.ctl("reload")
+        assert not is_on("a")
+        node.stop()
+        node.start({"MURDER_TUNE": ""})
+        until(lambda: is_on("b"))
+        dav_client.configure(node, "dav.scheduling = true;", "")
+        node.ctl("reload")
+        assert not is_on("c") and not User(node, "bob").copy("a")
+
+
+class Site(layouts.Site):
+    def new_node(self):
+        return dav_client.listening(super().new_node())
+
+
+def a_group_that_is_down_holds_up_no_other():
+    with Site(layouts.DISCRETE, "mail_groups = 1;" + DOMAIN,
+              env={"MURDER_TUNE": "duty_stuck_ms=1000"}) as site:
+        near, far = site.groups_apart()
+        for name, group in (("ann", near), ("bob", near), ("cat", far)):
+            site.user_in(name, group)
+        node = site.frontends[0]
+        ann, bob = User(node, "ann"), User(node, "bob")
+        [victim] = site.replicas(far, "voter")
+        victim.kill()
+        for title in "123":
+            assert ann.invite("a", "bob", "cat", title=title).status < 300
+        until(lambda: bob.notices("a") == list("123"), "bob's notices", 120)
+        until(lambda: "invitations or replies for 1 event"
+              in node.run_ctl("status").stdout, "the backlog in status", 120)
+        node.ctl("user", "rename", "cat", "kate")
+        node.ctl("user", "rename", "ann", "anne", "--keep-address")
+        victim.start(init=False)
+        node.ctl("user", "move", "anne", str(far))
+        node.ctl("user", "move", "kate", str(near))
+        kate = User(node, "kate", murder.PASSWORD % "cat")
+        assert kate.notices("a") == list("123")
+        bob.accept("a")
+        User(node, "anne", murder.PASSWORD % "ann").sees("a", "bob", "ACCEPTED")
+        for one in site.nodes:
+            one.verify()
+
+
+if murder.has_faults():
+    test(a_crash_loses_and_repeats_nothing)
+    test(an_upgraded_cluster_turns_it_on)
+    test(a_group_that_is_down_holds_up_no_other)
+with stack:
+    result = dav_client.run_all(test)
+sys.exit(result)
