@@ -401,7 +401,8 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	*kind*, *user*, *to*, *reason*, and *result*: _sent_, _deferred_, _refused_,
 	_expired_, or _unknown_ for a reply that may not have been sent. With
 	*stored=INBOX*, a redirect has gone back to its user. The kind _bounce_ tells
-	a sender that an outside member of an LDAP group was not reached.
+	a sender that an outside member of an LDAP group was not reached. The kind
+	_invitation_ is a calendar message for an outside address.
 
 *event=refused*
 	The *command* (MAIL, RCPT or DATA) was refused. *reason* is the reply.

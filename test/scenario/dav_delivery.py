@@ -144,6 +144,8 @@ def only_its_organiser_changes_an_event():
     dan.put(other + "b", meeting("b", "dan", "fay")).expect(
         403, "C:unique-scheduling-object-resource")
     dan.request("COPY", dan.path("b"), Destination=other + "b").expect(201)
+    dan.share(other, eve="read write").expect(200)
+    eve.put(other + "b", meeting("b", "dan", "fay", title="stolen")).expect(204)
     dan.delete(other + "b").expect(204)
     dan.request("MOVE", dan.path("b"), Destination=other + "b").expect(201)
     fay.accept("b")
@@ -212,12 +214,33 @@ def a_room_is_booked_once():
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         won = list(pool.map(book, "012345"))
     assert sum(won) == 1, won
+    assert all(User(shared(), "hall").copy(uid) for uid in "012345")
     assert book("next", "20900104T110000Z", "TRANSP:TRANSPARENT")
     assert not book("daily", "20891201T113000Z", "RRULE:FREQ=DAILY")
     assert book("weekly", "20900105T113000Z", "RRULE:FREQ=WEEKLY")
     assert not book("later", "20900119T120000Z")
     assert book(str(won.index(True)), "20900104T080000Z")
     assert book("freed")
+
+
+@test
+def a_restore_invites_nobody_and_keeps_rooms():
+    with new_node() as node, backup_site.directory() as path:
+        ann, _, _ = users("ann", "bob", "hall", node=node)
+        node.ctl("calendar", "type", "hall", "room")
+        ann.invite("a", "bob", "hall").expect(201)
+        ann.sees("a", "bob", "STATUS=1.2")
+        ann.sees("a", "hall", "ACCEPTED")
+        backup_site.run(node, "backup", path)
+        with new_node() as other:
+            backup_site.run(other, "restore", path)
+            ann, bob = User(other, "ann"), User(other, "bob")
+            ann.invite("b", "hall").expect(201)
+            ann.sees("b", "hall", "DECLINED")
+            bob.accept("a")
+            ann.sees("a", "bob", "ACCEPTED")
+            assert bob.notices("a") == ["1"]
+            other.verify()
 
 
 def a_crash_loses_and_repeats_nothing():

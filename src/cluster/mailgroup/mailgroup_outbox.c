@@ -129,6 +129,11 @@ struct mailgroup_usage outbox_totals(struct store_txn *txn)
 	return count_get(txn, 'T', 0);
 }
 
+struct mailgroup_usage outbox_usage(struct store_txn *txn, uint64_t user)
+{
+	return count_get(txn, 'U', user);
+}
+
 bool outbox_find(struct store_txn *txn, uint64_t id,
 		 struct outbox_entry *entry_r)
 {

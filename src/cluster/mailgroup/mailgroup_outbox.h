@@ -78,6 +78,7 @@ struct outbox_entry {
 /* ---- reading; slices are borrowed from the transaction ---- */
 
 struct mailgroup_usage outbox_totals(struct store_txn *txn);
+struct mailgroup_usage outbox_usage(struct store_txn *txn, uint64_t user);
 
 bool outbox_find(struct store_txn *txn, uint64_t id,
 		 struct outbox_entry *entry_r);

@@ -26,7 +26,7 @@ struct outbox_owner calendar_user_ref(struct store_txn *txn,
 }
 
 static bool find_user(struct store_txn *txn, const struct outbox_owner *ref,
-		      struct directory_user *user_r)
+		      struct arena *arena, struct directory_user *user_r)
 {
 	struct directory_mailbox inbox;
 	struct buf name = { 0 };
@@ -37,7 +37,8 @@ static bool find_user(struct store_txn *txn, const struct outbox_owner *ref,
 		return true;
 	found = directory_mailbox_find_id(txn, ref->inbox, &inbox) &&
 		names_add_owner(inbox.name, &name) &&
-		directory_user_find(txn, buf_slice(&name), user_r) &&
+		directory_user_find(txn, arena_slice(arena, buf_slice(&name)),
+				    user_r) &&
 		user_r->id == ref->id;
 	buf_fini(&name);
 	return found;
@@ -108,7 +109,7 @@ bool calendar_user_load(const struct settings *settings, struct store_txn *txn,
 	struct directory_user record;
 	struct buf zone = { 0 };
 
-	if (!find_user(txn, &user->who, &record) ||
+	if (!find_user(txn, &user->who, arena, &record) ||
 	    !collection_may_exist(txn, record.name))
 		return false;
 	record.name = arena_slice(arena, record.name);

@@ -44,6 +44,7 @@ void copy_fields(struct codec *codec, struct copy *copy)
 	codec_u8(codec, &err);
 	copy->err = (enum err)err;
 	codec_bool(codec, &copy->has_twin);
+	codec_bool(codec, &copy->twin_has_tag);
 	codec_var32(codec, &copy->reached);
 	codec_var64(codec, &copy->version);
 	codec_bytes(codec, &copy->bookings, ANSWER_MAX);
@@ -116,8 +117,8 @@ static void find_twin(struct search *s)
 
 	if (find_uid(s, exists ? own->uid : s->request.uid, &twin) == 0)
 		return;
-	s->copy.has_twin = !exists || s->request.lookup == COPY_OF_DELETED ||
-			   (twin.record.schedule_tag && !own->schedule_tag);
+	s->copy.has_twin = true;
+	s->copy.twin_has_tag = twin.record.schedule_tag != 0;
 }
 
 static bool add_booking(void *arg, const struct resource *resource)

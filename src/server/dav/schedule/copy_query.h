@@ -42,9 +42,9 @@ struct copy {
 	struct resource resource;
 	struct slice text; /* empty if no replica has the body */
 
-	/* Another calendar has the UID, and scheduling goes by that object. */
-	bool has_twin;
-	uint32_t reached; /* OF_DELETED: the next `after`; 0: it is finished */
+	bool has_twin;     /* another calendar has the UID */
+	bool twin_has_tag; /* a Schedule-Tag */
+	uint32_t reached;  /* OF_DELETED: the next `after`; 0: it is finished */
 
 	uint64_t version;      /* schedule_version of the calendars */
 	struct slice bookings; /* a pack_bytes for each other event in range */

@@ -29,7 +29,7 @@ static struct slice copy_name(struct edit *edit, const struct edit_item *item)
 		arena_printf(&edit->arena, "%.*s.ics", SLICE_FMT(uid));
 	size_t plain = strspn(name, PLAIN_CHARACTERS);
 
-	if (item->conflicts > 0 || plain < uid.len || plain > RESOURCE_NAME_MAX)
+	if (item->name_is_taken || plain < uid.len || plain > RESOURCE_NAME_MAX)
 		return unique_name(edit);
 	return slice_str(name);
 }

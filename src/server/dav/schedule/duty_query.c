@@ -72,6 +72,15 @@ static bool mark_ready(const struct duty *duty, struct buf *waiting,
 	return any || duty_is_settled(duty->states);
 }
 
+/* Half of a user's share of the outgoing queue is left for Sieve. */
+static bool has_room_for_mail(struct store_txn *txn, uint64_t user)
+{
+	struct mailgroup_usage used = outbox_usage(txn, user);
+
+	return used.messages < OUTBOX_USER_MESSAGES_MAX / 2 &&
+	       used.octets < OUTBOX_USER_BYTES_MAX / 2;
+}
+
 static enum err answer(struct query_run *run, struct duty_work *work)
 {
 	struct codec codec = codec_encoder(run->answer, ANSWER_MAX);
@@ -101,6 +110,8 @@ static enum err find_work(struct query_run *run)
 	duty_id_fields(&codec, &from);
 	if (codec_end(&codec))
 		return ERR_SYNTAX;
+	if (!has_room_for_mail(run->txn, from.user))
+		(void)add_user(&waiting, 0);
 	for (bool on = duty_seek(run->txn,
 				 (struct duty_id){ from.user, from.event, 0 },
 				 duty);

@@ -135,6 +135,8 @@ static struct flow_next created(struct flow *flow)
 	enum err err = flow->err;
 
 	edit->cannot_create = err == ERR_LIMIT || err == ERR_CANNOT;
+	if (err == ERR_NONEXISTENT_PARENT) /* the user may have a new name */
+		err = ERR_STALE;
 	if (err == ERR_EXISTS || edit->cannot_create)
 		err = ERR_NONE;
 	return flow_check(flow, err, FIND);
@@ -326,6 +328,8 @@ static struct flow_next take(struct flow *flow)
 		item->stage = EDIT_DONE;
 		if (!is_conflict(&item->outcome))
 			continue;
+		item->name_is_taken |= item->copy.mailbox == 0 &&
+				       item->outcome.err == ERR_CANNOT;
 		item->outcome = (struct schedule_outcome){ .err = ERR_STALE };
 		if (++item->conflicts < CONFLICTS_MAX)
 			item->stage = EDIT_OPEN;

@@ -27,6 +27,7 @@ struct edit_item {
 	struct calendar_user user;
 	struct copy copy;
 	unsigned conflicts; /* so far */
+	bool name_is_taken; /* that of a new copy, in an earlier attempt */
 	struct schedule_change change;
 
 	/*

@@ -86,6 +86,19 @@ static bool is_pinned(const struct request *r)
 		 condition->match.tags.len == RESOURCE_TAG_SIZE));
 }
 
+/*
+ * Whether the meeting is an object of another calendar, so that changes of this
+ * one send nothing. Of two that were imported, only their owner may choose.
+ */
+static bool is_duplicate(const struct request *r, const struct copy *copy)
+{
+	if (!copy->has_twin || copy->mailbox == 0)
+		return false;
+	if (copy->resource.record.schedule_tag != 0)
+		return !r->put && copy->twin_has_tag;
+	return !r->put || copy->twin_has_tag || !r->op->found.is_own;
+}
+
 static enum err plan_put(struct request *r, struct edit_item *item,
 			 const struct itip_plan *plan)
 {
@@ -93,7 +106,8 @@ static enum err plan_put(struct request *r, struct edit_item *item,
 	struct edit *edit = r->edit;
 	enum err err = ERR_NONE;
 
-	if (plan->role != ITIP_NO_ROLE && item->copy.has_twin)
+	if (plan->role != ITIP_NO_ROLE && item->copy.has_twin &&
+	    item->copy.mailbox == 0)
 		return refuse(r->op, "unique-scheduling-object-resource",
 			      "Another calendar has an event with this UID.");
 	if (plan->text.data != r->change.after.data)
@@ -108,7 +122,7 @@ static enum err plan_put(struct request *r, struct edit_item *item,
 	r->put->record.schedule_tag = put.record.schedule_tag;
 	r->op->is_altered =
 		plan->count > 0 || !slice_eq(plan->text, r->change.after);
-	if (err || item->copy.has_twin)
+	if (err)
 		return err;
 	return edit_send(edit, item, &put.record, plan->messages);
 }
@@ -127,7 +141,7 @@ static enum err plan_delete(struct request *r, struct edit_item *item,
 	item->change.write = arena_take(&r->edit->arena, &out);
 	item->change.deletes = true;
 	item->change.per_day *= SCHEDULE_DELETE_ALLOWANCE;
-	if (err || item->copy.has_twin)
+	if (err)
 		return err;
 	return edit_send(r->edit, item, &item->copy.resource.record,
 			 plan->messages);
@@ -149,8 +163,9 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 	    !slice_eq(r->put->record.uid, item->copy.resource.record.uid))
 		r->change.before = SLICE_NONE;
 	r->change.attendees_max = settings->scheduling.max_attendees;
-	if (r->op->schedules && (itip_may_schedule(r->change.before) ||
-				 itip_may_schedule(r->change.after)))
+	if (r->op->schedules && !is_duplicate(r, &item->copy) &&
+	    (itip_may_schedule(r->change.before) ||
+	     itip_may_schedule(r->change.after)))
 		err = itip_plan(&edit->context, &r->change, &plan, &problem);
 	else if (is_pinned(r))
 		return ERR_END;
