@@ -41,6 +41,7 @@ var gate = []plan{
 	{"tree", []string{"partition"}},
 	{"feed", []string{"power"}}, // with all that dir has
 	{"dav", []string{"kill", "partition"}},
+	{"schedule", []string{"kill", "partition"}},
 	{"compat", []string{"kill"}},
 }
 
@@ -50,7 +51,7 @@ const gateGroups = 1
 // How long the gate may take in all, and the load of one run for each of its
 // nemeses: they take turns.
 const (
-	gateTime    = 370 * time.Second
+	gateTime    = 400 * time.Second
 	gateLoadMin = 8 * time.Second
 	gateLoadMax = 11 * time.Second
 )
@@ -256,7 +257,7 @@ func ran(o *run.Options, v *run.Verdict) report.Run {
 // pairsOf gives each workload with each nemesis, and with all of them at once.
 func pairsOf(o *run.Options) []plan {
 	workloads := []string{"append", "flags", "expunge", "conns", "move", "tree", "dir",
-		"feed", "backend", "usermove", "usermove-expunge", "sieve", "dav"}
+		"feed", "backend", "usermove", "usermove-expunge", "sieve", "dav", "schedule"}
 	if workload.Missing("compat") == "" {
 		workloads = append(workloads, "compat")
 	}

@@ -21,6 +21,8 @@ type Response struct {
 	Status int
 	ETag   string
 	Body   string
+
+	ScheduleTag string
 }
 
 // NewHTTP takes over the connection.
@@ -59,5 +61,6 @@ func (h *HTTP) Do(timeout time.Duration, method, path string, header http.Header
 	if response.Close {
 		h.Close()
 	}
-	return &Response{response.StatusCode, response.Header.Get("ETag"), string(content)}, nil
+	return &Response{response.StatusCode, response.Header.Get("ETag"), string(content),
+		response.Header.Get("Schedule-Tag")}, nil
 }
