@@ -70,6 +70,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/resource/resource.h \
 	src/cluster/mailgroup/resource/resource_apply.c \
 	src/cluster/mailgroup/resource/resource_command.c \
+	src/cluster/mailgroup/resource/resource_kept.c \
+	src/cluster/mailgroup/resource/resource_kept.h \
 	src/cluster/mailgroup/resource/resource_index.c \
 	src/cluster/mailgroup/resource/resource_index.h \
 	src/cluster/mailgroup/resource/resource_personal.c \

@@ -16,6 +16,7 @@
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/resource/resource.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/jobs/shortage.h"
@@ -80,6 +81,7 @@ static void find_in_mailbox(struct expiry *expiry, struct store_txn *txn)
 {
 	uint64_t keep_ms = period_ms(expiry, txn);
 	uint64_t now_ms = expiry->now_ms;
+	struct resource_record record;
 	struct mailgroup_walk walk;
 	struct mailgroup_row row;
 	unsigned rows = 0;
@@ -92,6 +94,8 @@ static void find_in_mailbox(struct expiry *expiry, struct store_txn *txn)
 			expiry->uid = row.uid;
 			break;
 		}
+		if (resource_record_decode(row.structure, &record))
+			keep_ms = expiry->node->settings->keep_deleted_ms;
 		if (expiry->full || (row.saved_ms <= now_ms &&
 				     now_ms - row.saved_ms >= keep_ms))
 			uidset_add(&expiry->batch, row.uid, row.uid);

@@ -6,6 +6,7 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
+#include "cluster/mailgroup/resource/resource_kept.h"
 
 /* One command. A PUT has no source, and a DELETE no target. */
 struct writing {
@@ -238,6 +239,7 @@ void mailgroup_apply_resource_delete(struct mailgroup_apply *a)
 	if (!err)
 		err = look_at_source(w, &command);
 	if (!err) {
+		resource_keep(a, w->source.id, w->resource.message);
 		write_source(w);
 		w->result.outcome = RESOURCE_DELETED;
 	}
