@@ -3,6 +3,8 @@
 
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/access/access.c src/cluster/access/access.h \
+	src/cluster/access/domain_inboxes.c \
+	src/cluster/access/domain_inboxes.h \
 	src/cluster/access/domains.c src/cluster/access/domains.h \
 	src/cluster/access/group_sync.c src/cluster/access/group_sync.h \
 	src/cluster/access/roster_name.c src/cluster/access/roster_name.h \
