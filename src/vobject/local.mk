@@ -39,6 +39,7 @@ src_vobject_libvobject_a_SOURCES = \
 	src/vobject/rule_parse.c \
 	src/vobject/split.c \
 	src/vobject/vobject.h \
+	src/vobject/user_card.c src/vobject/user_card.h \
 	src/vobject/vtime.c \
 	src/vobject/vtime.h \
 	src/vobject/zone.c \
