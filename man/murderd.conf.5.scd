@@ -1094,7 +1094,16 @@ Set these alike on all nodes.
 	recipient of an invitation, update, cancellation or reply counts. Further changes
 	are refused; deletions only at twice the number. Default: 5000.
 
-# PRIVATE EVENTS
+# SHARING CALENDARS AND CONTACTS
+
+*dav.links*
+	With _false_, this node neither makes nor serves the secret links of
+	published calendars. Default: true.
+
+*dav.users_addressbook*
+	Give each user a read-only address book of the users in the same domain. It
+	needs feature level 17. Set it alike on all frontends. The default is _true_
+	in a cluster that was created at level 17 or later, and otherwise _false_.
 
 *dav.hide_private_events*
 	With _true_, everyone but a calendar's owner sees only the time of its private
@@ -1304,6 +1313,9 @@ Limits apply to each node separately. A client over a limit gets
 	that *murderctl mailbox undelete* can restore it. The value on the node that
 	performs the deletion applies. Range: "0s" (keep nothing) to "365d".
 	Default: "7d".
+
+	Deleted events and contacts are kept as long, by the value on the leader of
+	their mail group. They are destroyed early if the group runs out of space.
 
 *store.keep_expunged*
 	How long expunged messages stay on disk, so that *murderctl unexpunge* can

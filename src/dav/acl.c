@@ -3,6 +3,7 @@
  * that show them, and the ACL method.
  */
 #include "dav/request.h"
+#include "dav/sharing.h"
 
 #define GROUP_PREFIX "group:"
 
@@ -61,8 +62,11 @@ unsigned dav_add_current_user_privilege_set(const struct dav_value *value)
 	const struct dav_subject *subject = value->subject;
 	uint32_t rights = READ;
 
-	if (subject->url.type == DAV_HOME &&
-	    dav_is_own(subject->collection, value->selection->user))
+	if (subject->url.type == DAV_PROXY &&
+	    slice_eq(subject->url.user, value->selection->user))
+		rights = READ | DAV_RIGHT_WRITE;
+	else if (subject->url.type == DAV_HOME &&
+		 dav_is_own(subject->collection, value->selection->user))
 		rights = READ | WRITE;
 	else if (subject->url.type != DAV_HOME && subject->collection)
 		rights = subject->collection->rights | DAV_RIGHT_LOOKUP;
@@ -163,12 +167,39 @@ static bool is_reserved(struct slice user)
 	       slice_has_prefix_nocase(user, SLICE_LIT(GROUP_PREFIX));
 }
 
+/* Empty: it is no principal's. */
+static struct slice identifier_of_url(struct slice href, struct arena *arena)
+{
+	struct dav_url url = dav_url_parse(href, arena);
+
+	if (!(url.type & DAV_PRINCIPAL) ||
+	    (url.type == DAV_USER && is_reserved(url.user)))
+		return SLICE_NONE;
+	return slice_str(arena_printf(arena, "%s%.*s",
+				      url.type == DAV_GROUP ? GROUP_PREFIX : "",
+				      SLICE_FMT(url.user)));
+}
+
+struct slice dav_sharee_of(const struct xml_node *href, struct arena *arena)
+{
+	struct slice text = href ? slice_trim(href->text) : SLICE_NONE;
+	struct buf address = { 0 };
+	bool is_valid;
+
+	if (!slice_has_prefix_nocase(text, SLICE_LIT("mailto:")))
+		return identifier_of_url(text, arena);
+	is_valid = http_percent_decode(slice_from(text, strlen("mailto:")),
+				       &address);
+	text = arena_slice(arena, buf_slice(&address));
+	buf_fini(&address);
+	return is_valid && !is_reserved(text) ? text : SLICE_NONE;
+}
+
 static const char *read_principal(struct dav_request *request,
 				  const struct xml_node *principal,
 				  struct slice *identifier_r)
 {
 	const struct xml_node *who = principal ? principal->children : NULL;
-	struct dav_url url;
 
 	if (xml_is(who, NS_DAV, "all") ||
 	    xml_is(who, NS_DAV, "authenticated")) {
@@ -182,15 +213,9 @@ static const char *read_principal(struct dav_request *request,
 	}
 	if (!who || !xml_is(who, NS_DAV, "href"))
 		return "D:allowed-principal";
-	url = dav_url_parse(slice_trim(who->text), &request->arena);
-	if (!(url.type & DAV_PRINCIPAL) ||
-	    (url.type == DAV_USER && is_reserved(url.user)))
-		return "D:recognized-principal";
-	*identifier_r = slice_str(
-		arena_printf(&request->arena, "%s%.*s",
-			     url.type == DAV_GROUP ? GROUP_PREFIX : "",
-			     SLICE_FMT(url.user)));
-	return NULL;
+	*identifier_r =
+		identifier_of_url(slice_trim(who->text), &request->arena);
+	return identifier_r->len > 0 ? NULL : "D:recognized-principal";
 }
 
 static const char *read_rights(const struct xml_node *list, struct dav_ace *ace)

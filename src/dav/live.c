@@ -2,6 +2,7 @@
  * The properties that the server computes (properties.h).
  */
 #include "dav/properties.h"
+#include "dav/sharing.h"
 #include "dav/xml_write.h"
 #include "http/response.h"
 #include "vobject/vobject.h"
@@ -26,8 +27,7 @@ static unsigned add_number(const struct dav_value *value, uint64_t number)
 	return 200;
 }
 
-/* An href, or in an expand-property report the response that replaces it. */
-static unsigned add_link(const struct dav_value *value, struct dav_url url)
+unsigned dav_add_link(const struct dav_value *value, struct dav_url url)
 {
 	const struct dav_subject subject = { .url = url };
 
@@ -54,6 +54,7 @@ static unsigned resourcetype(const struct dav_value *value)
 		add_literal(value, url->place.kind == DAV_CALENDAR
 					   ? "<C:calendar/>"
 					   : "<CR:addressbook/>");
+	dav_add_sharing_type(value);
 	return 200;
 }
 
@@ -63,32 +64,28 @@ static unsigned displayname(const struct dav_value *value)
 
 	xml_add_text(url->type == DAV_COLLECTION ? url->place.name : url->user,
 		     value->out);
-	/* Everyone has a "Default". */
-	if (url->is_alias) {
-		XML_ADD(value->out, " (");
-		xml_add_text(url->place.owner, value->out);
-		XML_ADD(value->out, ")");
-	}
+	dav_add_owner_suffix(url, value->out);
 	return 200;
 }
 
 static unsigned current_user_principal(const struct dav_value *value)
 {
-	return add_link(value,
-			dav_url_principal(value->selection->user, false));
+	return dav_add_link(value,
+			    dav_url_principal(value->selection->user, false));
 }
 
 static unsigned principal_collection_set(const struct dav_value *value)
 {
-	return add_link(value, (struct dav_url){ .type = DAV_FOLDER,
-						 .folder = DAV_PRINCIPALS });
+	return dav_add_link(value,
+			    (struct dav_url){ .type = DAV_FOLDER,
+					      .folder = DAV_PRINCIPALS });
 }
 
 static unsigned owner(const struct dav_value *value)
 {
 	const struct dav_subject *subject = value->subject;
 
-	return add_link(
+	return dav_add_link(
 		value,
 		dav_url_principal(subject->collection
 					  ? subject->collection->place.owner
@@ -110,7 +107,7 @@ static unsigned empty(const struct dav_value *value unused_arg)
 
 static unsigned principal_url(const struct dav_value *value)
 {
-	return add_link(value, value->subject->url);
+	return dav_add_link(value, value->subject->url);
 }
 
 static unsigned add_related(const struct dav_value *value, bool are_groups)
@@ -118,31 +115,35 @@ static unsigned add_related(const struct dav_value *value, bool are_groups)
 	const struct dav_principal *principal = value->subject->principal;
 
 	for (size_t i = 0; principal && i < principal->related_count; i++)
-		add_link(value,
-			 dav_url_principal(principal->related[i], are_groups));
+		dav_add_link(value, dav_url_principal(principal->related[i],
+						      are_groups));
 	return 200;
 }
 
 static unsigned group_member_set(const struct dav_value *value)
 {
+	if (value->subject->url.type == DAV_PROXY)
+		return dav_add_proxy_members(value);
 	return add_related(value, false);
 }
 
 static unsigned group_membership(const struct dav_value *value)
 {
-	return value->subject->url.type == DAV_USER ? add_related(value, true)
-						    : 200;
+	if (value->subject->url.type != DAV_USER)
+		return 200;
+	add_related(value, true);
+	return dav_add_proxy_memberships(value);
 }
 
 static unsigned calendar_home_set(const struct dav_value *value)
 {
-	return add_link(value,
-			dav_url_home(DAV_CALENDAR, value->subject->url.user));
+	return dav_add_link(
+		value, dav_url_home(DAV_CALENDAR, value->subject->url.user));
 }
 
 static unsigned addressbook_home_set(const struct dav_value *value)
 {
-	return add_link(
+	return dav_add_link(
 		value, dav_url_home(DAV_ADDRESSBOOK, value->subject->url.user));
 }
 
@@ -162,12 +163,18 @@ static unsigned calendar_user_address_set(const struct dav_value *value)
 
 /* ---- collections ---- */
 
-static unsigned sync_token(const struct dav_value *value)
+static unsigned ctag(const struct dav_value *value)
 {
 	struct slice token = value->subject->collection->token;
 
 	xml_add_text(token, value->out);
 	return token.len > 0 ? 200 : 503;
+}
+
+static unsigned sync_token(const struct dav_value *value)
+{
+	return dav_is_users_book(&value->subject->url.place) ? 404
+							     : ctag(value);
 }
 
 static unsigned component_set(const struct dav_value *value)
@@ -267,6 +274,8 @@ static unsigned content_length(const struct dav_value *value)
 
 static unsigned last_modified(const struct dav_value *value)
 {
+	if (dav_is_users_book(&value->subject->url.place))
+		return 404;
 	http_add_date(value->subject->resource->modified_s, value->out);
 	return 200;
 }
@@ -284,7 +293,7 @@ static unsigned data(const struct dav_value *value)
 /* clang-format off */
 const struct dav_live dav_live_table[] = {
 	{ NS_DAV, "resourcetype", DAV_ANYWHERE, DAV_IN_ALLPROP, resourcetype },
-	{ NS_DAV, "displayname", DAV_PRINCIPAL | STORAGE,
+	{ NS_DAV, "displayname", DAV_PRINCIPAL | DAV_PROXY | STORAGE,
 	  DAV_IN_ALLPROP | DAV_WRITABLE, displayname },
 	{ NS_DAV, "getetag", DAV_RESOURCE, DAV_IN_ALLPROP, etag },
 	{ NS_DAV, "getcontenttype", DAV_RESOURCE, DAV_IN_ALLPROP,
@@ -296,8 +305,7 @@ const struct dav_live dav_live_table[] = {
 	{ NS_DAV, "supported-report-set", DAV_ANYWHERE, 0,
 	  dav_add_supported_report_set },
 	{ NS_DAV, "sync-token", DAV_COLLECTION, 0, sync_token },
-	{ NS_CALENDARSERVER, "getctag", DAV_COLLECTION, DAV_IN_ALLPROP,
-	  sync_token },
+	{ NS_CALENDARSERVER, "getctag", DAV_COLLECTION, DAV_IN_ALLPROP, ctag },
 	{ NS_DAV, "quota-used-bytes", STORAGE, DAV_IS_QUOTA, quota_used },
 	{ NS_DAV, "quota-available-bytes", STORAGE, DAV_IS_QUOTA,
 	  quota_available },
@@ -316,10 +324,23 @@ const struct dav_live dav_live_table[] = {
 	  dav_add_acl },
 	{ NS_DAV, "acl-restrictions", DAV_COLLECTION, 0, acl_restrictions },
 	{ NS_DAV, "inherited-acl-set", DAV_COLLECTION, 0, empty },
-	{ NS_DAV, "principal-URL", DAV_PRINCIPAL, 0, principal_url },
+	{ NS_DAV, "principal-URL", DAV_PRINCIPAL | DAV_PROXY, 0,
+	  principal_url },
 	{ NS_DAV, "alternate-URI-set", DAV_PRINCIPAL, 0, empty },
-	{ NS_DAV, "group-member-set", DAV_GROUP, 0, group_member_set },
-	{ NS_DAV, "group-membership", DAV_PRINCIPAL, 0, group_membership },
+	{ NS_DAV, "group-member-set", DAV_GROUP | DAV_PROXY, DAV_IS_DELEGATION,
+	  group_member_set },
+	{ NS_DAV, "group-membership", DAV_PRINCIPAL, DAV_IS_DELEGATION,
+	  group_membership },
+
+	{ NS_CALENDARSERVER, "calendar-proxy-read-for", DAV_USER,
+	  DAV_IS_DELEGATION, dav_add_proxy_read_for },
+	{ NS_CALENDARSERVER, "calendar-proxy-write-for", DAV_USER,
+	  DAV_IS_DELEGATION, dav_add_proxy_write_for },
+	{ NS_CALENDARSERVER, "invite", DAV_COLLECTION, 0, dav_add_invite },
+	{ NS_CALENDARSERVER, "allowed-sharing-modes", DAV_COLLECTION, 0,
+	  dav_add_allowed_sharing_modes },
+	{ NS_CALENDARSERVER, "shared-url", DAV_COLLECTION, 0,
+	  dav_add_shared_url },
 
 	{ NS_CALDAV, "calendar-home-set", DAV_USER, 0, calendar_home_set },
 	{ NS_CALDAV, "calendar-user-address-set", DAV_USER, 0,

@@ -4,6 +4,7 @@
  */
 #include "dav/properties.h"
 
+#include "dav/sharing.h"
 #include "dav/xml_write.h"
 #include "http/response.h"
 
@@ -268,6 +269,10 @@ static unsigned add_value(const struct dav_wanted *wanted,
 		stored = dav_stored(subject->collection, wanted->key);
 	if (stored) {
 		add_stored_value(stored->value, value->out);
+		if (slice_eq(wanted->key, SLICE_LIT(DAV_DISPLAYNAME)) &&
+		    !find(subject->collection->personal,
+			  subject->collection->personal_count, wanted->key))
+			dav_add_owner_suffix(&subject->url, value->out);
 		return 200;
 	}
 	return live && applies(live, &subject->url) ? live->add(value) : 404;

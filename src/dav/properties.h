@@ -10,7 +10,7 @@
 
 #define DAV_WANTED_MAX 256 /* properties named in one request */
 #define DAV_NESTED_MAX 16  /* inside one of an expand-property report */
-#define DAV_LIVE_MAX 48    /* rows of dav_live_table */
+#define DAV_LIVE_MAX 64    /* rows of dav_live_table */
 
 #define DAV_TIMEZONE "{" NS_CALDAV "}calendar-timezone"
 
@@ -40,6 +40,7 @@ enum dav_live_flag {
 	DAV_IS_DATA = 1 << 4,
 	DAV_IS_QUOTA = 1 << 5,
 	DAV_NEEDS_COLLECTION = 1 << 6, /* also for a resource */
+	DAV_IS_DELEGATION = 1 << 10,
 };
 
 struct dav_live {
@@ -77,6 +78,8 @@ struct dav_selection {
 	unsigned flags;  /* those of all live properties among them */
 	bool has_quota;
 	uint64_t quota_used, quota_limit;
+	/* Only if the target is the user's own principal. */
+	const struct dav_ask_delegates *delegation;
 };
 
 /* Fills in the name of a property. `name` must be a valid XML name. */
@@ -103,6 +106,9 @@ void dav_add_response(const struct dav_selection *selection,
 /* Appends an href element, and a status element. */
 void dav_add_href(const struct dav_url *url, struct buf *out);
 void dav_add_status(unsigned status, struct buf *out);
+
+/* An href, or in an expand-property report the response that replaces it. */
+unsigned dav_add_link(const struct dav_value *value, struct dav_url url);
 
 /* The user's own value if there is one, else the owner's, else NULL. */
 const struct dav_property *dav_stored(const struct dav_collection *collection,

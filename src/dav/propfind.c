@@ -2,6 +2,7 @@
  * PROPFIND (RFC 4918 section 9.1).
  */
 #include "dav/request.h"
+#include "dav/sharing.h"
 
 static void add(struct dav_request *request, const struct dav_subject *subject)
 {
@@ -53,7 +54,8 @@ static void write_home(struct dav_request *request)
 		member.url.is_alias = !slice_eq(member.url.place.owner, owner);
 		/* Clients would try to sync one that shows only free-busy. */
 		if (!member.url.is_alias ||
-		    (member.collection->rights & DAV_RIGHT_READ))
+		    ((member.collection->rights & DAV_RIGHT_READ) &&
+		     !member.collection->is_left))
 			add(request, &member);
 	}
 	if (ask->more)
@@ -88,7 +90,9 @@ static void write_target(struct dav_request *request)
 		return;
 	}
 	add(request, &request->target);
-	if (!request->with_members || (type & DAV_PRINCIPAL))
+	if (request->with_members && type == DAV_USER)
+		dav_add_proxy_groups(request);
+	if (!request->with_members || (type & (DAV_PRINCIPAL | DAV_PROXY)))
 		dav_multistatus_end(request);
 	else if (type == DAV_FOLDER)
 		list_folder(request);
@@ -111,6 +115,11 @@ static void got_quota(struct dav_request *request)
 
 static void resolved(struct dav_request *request)
 {
+	if ((request->selection.flags & DAV_IS_DELEGATION) &&
+	    dav_is_own_principal(request)) {
+		dav_read_delegation(request, write_target);
+		return;
+	}
 	if (!(request->selection.flags & DAV_IS_QUOTA) ||
 	    !dav_is_own(request->target.collection, request->user)) {
 		write_target(request);

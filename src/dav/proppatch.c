@@ -6,6 +6,7 @@
  * colour stay as they are.
  */
 #include "dav/request.h"
+#include "dav/sharing.h"
 #include "vobject/vobject.h"
 
 #define PROTECTED "D:cannot-modify-protected-property"
@@ -282,6 +283,8 @@ void dav_proppatch(struct dav_request *request)
 	if (!xml_is(request->xml, NS_DAV, "propertyupdate"))
 		dav_refuse(request, 400,
 			   "The body must be a DAV:propertyupdate element.");
+	else if (request->url.type == DAV_PROXY)
+		dav_resolve(request, dav_set_delegates);
 	else if (read_patch(request))
 		find_target(request);
 }

@@ -207,6 +207,8 @@ static bool is_offered(const struct report *report, const struct dav_url *url)
 	const char *other =
 		url->place.kind == DAV_CALENDAR ? NS_CARDDAV : NS_CALDAV;
 
+	if (report->run == sync_collection && dav_is_users_book(&url->place))
+		return false;
 	return (report->types & url->type) && strcmp(report->ns, other) != 0;
 }
 

@@ -115,6 +115,10 @@ static void got_collection(struct dav_request *request)
 	copy = ARENA_NEW(&request->arena, struct dav_collection);
 	*copy = request->ask.collection.collection;
 	request->target.collection = copy;
+	if (request->url.is_alias && copy->is_left) {
+		dav_refuse(request, 404, "You have left this share.");
+		return;
+	}
 	/* Another's home set is as visible as its owner. */
 	if (request->url.type == DAV_HOME && !dav_is_own(copy, request->user))
 		ask_principal(request);
@@ -130,7 +134,7 @@ void dav_resolve(struct dav_request *request, dav_step *next)
 	request->resolved = next;
 	if (url->type == DAV_FOLDER) {
 		next(request);
-	} else if (url->type & DAV_PRINCIPAL) {
+	} else if (url->type & (DAV_PRINCIPAL | DAV_PROXY)) {
 		ask_principal(request);
 	} else {
 		request->ask.collection = (struct dav_ask_collection){ 0 };

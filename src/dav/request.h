@@ -51,6 +51,8 @@ struct dav_request {
 		struct dav_ask_properties properties;
 		struct dav_ask_rename rename;
 		struct dav_ask_set_acl set_acl;
+		struct dav_ask_delegates delegates;
+		struct dav_ask_leave leave;
 		struct dav_ask_get get;
 		struct dav_ask_list list;
 		struct dav_ask_changes changes;

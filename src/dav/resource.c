@@ -3,10 +3,7 @@
  * 13).
  */
 #include "dav/request.h"
-
-#define NOT_YOURS                                                    \
-	"This collection is shared with you. Ask its owner to stop " \
-	"sharing it."
+#include "dav/sharing.h"
 
 /* ---- conditions ---- */
 
@@ -263,16 +260,6 @@ static void deleted(struct dav_request *request)
 		dav_reply(request, 204, NULL);
 }
 
-static void refuse_shared(struct dav_request *request)
-{
-	request->ask.head = (struct dav_ask){
-		.kind = DAV_ASK_DESTROY,
-		.err = ERR_DENIED,
-		.why = NOT_YOURS,
-	};
-	deleted(request);
-}
-
 /*
  * A client that removes a shared calendar from its list sends DELETE. Whatever
  * the user's rights, that must not delete it for the owner.
@@ -293,7 +280,8 @@ void dav_delete(struct dav_request *request)
 	} else if (url->type != DAV_COLLECTION) {
 		dav_refuse(request, 403, "This cannot be deleted.");
 	} else if (url->is_alias) {
-		dav_resolve(request, refuse_shared);
+		if (check_collection_condition(request))
+			dav_resolve(request, dav_leave);
 	} else if (check_collection_condition(request)) {
 		dav_ask(request, DAV_ASK_DESTROY, &url->place, deleted);
 	}

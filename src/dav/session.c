@@ -9,13 +9,15 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "dav/request.h"
+#include "dav/sharing.h"
 #include "vobject/file.h"
 
-#define COMPLIANCE \
-	"1, 3, access-control, calendar-access, addressbook, extended-mkcol"
+#define COMPLIANCE                                                             \
+	"1, 3, access-control, calendar-access, addressbook, extended-mkcol, " \
+	"calendarserver-sharing, calendar-proxy"
 #define METHODS                                                              \
 	"OPTIONS, GET, HEAD, PUT, DELETE, COPY, MOVE, PROPFIND, PROPPATCH, " \
-	"MKCOL, MKCALENDAR, REPORT, ACL"
+	"MKCOL, MKCALENDAR, REPORT, ACL, POST"
 
 struct dav_session {
 	struct dav_port *port;
@@ -78,7 +80,7 @@ static const struct {
 	[DAV_MKCALENDAR] = { dav_mkcol, true, true },
 	[DAV_REPORT] = { dav_report, true, false },
 	[DAV_ACL] = { dav_acl, true, true },
-	[DAV_POST] = { not_implemented, false, false },
+	[DAV_POST] = { dav_share, true, true },
 	[DAV_OTHER] = { not_implemented, false, false },
 };
 
@@ -181,6 +183,10 @@ static void logged_in(struct dav_request *request)
 	}
 	if (dav_failed(request))
 		return;
+	if (login->by_link) {
+		dav_get_published(request);
+		return;
+	}
 	request->user = arena_slice(&request->arena, login->user);
 	request->url = dav_url_parse(request->path, &request->arena);
 	if (request->url.type == DAV_NOWHERE && request->method != DAV_OPTIONS)
@@ -220,6 +226,8 @@ static void on_head(void *owner, const struct http_request *http)
 	       !slice_eq(http->method,
 			 slice_str(dav_method_name(request->method))))
 		request->method++;
+	if (slice_has_prefix(request->path, SLICE_LIT(DAV_PUBLISHED)))
+		dav_read_link(request);
 	request->is_claimed =
 		session->port->claims &&
 		session->port->claims(session->port, request->path);

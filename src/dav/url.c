@@ -49,6 +49,20 @@ struct dav_url dav_url_home(enum dav_kind kind, struct slice user)
 	};
 }
 
+struct dav_url dav_url_proxy(struct slice user, bool writes)
+{
+	struct dav_url url = dav_url_principal(user, false);
+
+	url.type = DAV_PROXY;
+	url.proxy_writes = writes;
+	return url;
+}
+
+const char *dav_url_proxy_name(bool writes)
+{
+	return writes ? "calendar-proxy-write" : "calendar-proxy-read";
+}
+
 const char *dav_url_subfolder(const char *folder, size_t index)
 {
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
@@ -136,8 +150,9 @@ static struct dav_url in_home(struct dav_url url, const struct slice *names,
 
 	while (mark > 0 && name.data[mark - 1] != DAV_SHARED_MARK)
 		mark--;
-	if (url.place.kind == DAV_CALENDAR &&
-	    slice_eq(name, SLICE_LIT(DAV_INBOX)))
+	if (slice_eq(name, slice_str(url.place.kind == DAV_CALENDAR
+					     ? DAV_INBOX
+					     : DAV_USERS_BOOK)))
 		mark = 0;
 	url.type = count == 1 ? DAV_COLLECTION : DAV_RESOURCE;
 	url.is_alias = mark > 0;
@@ -152,6 +167,14 @@ static struct dav_url in_home(struct dav_url url, const struct slice *names,
 	    url.name.len > DAV_NAME_MAX)
 		return nowhere("A name in the URL is too long.");
 	return url;
+}
+
+static struct dav_url in_principal(struct slice user, struct slice name)
+{
+	for (int writes = 0; writes < 2; writes++)
+		if (slice_eq(name, slice_str(dav_url_proxy_name(writes))))
+			return dav_url_proxy(user, writes);
+	return nowhere(NULL);
 }
 
 static struct slice path_of(struct slice text)
@@ -186,6 +209,8 @@ struct dav_url dav_url_parse(struct slice text, struct arena *arena)
 					 .folder = folders[folder] };
 	if (segments[3].len > OWNER_MAX)
 		return nowhere(NULL);
+	if (folder == USERS && count == 5)
+		return in_principal(segments[3], segments[4]);
 	if (folder == USERS || folder == GROUPS)
 		return count == 4 ? dav_url_principal(segments[3],
 						      folder == GROUPS)
@@ -231,6 +256,8 @@ void dav_url_add(const struct dav_url *url, struct buf *out)
 		return;
 	dav_url_add_name(url->user, out);
 	buf_add_octet(out, '/');
+	if (url->type == DAV_PROXY)
+		buf_printf(out, "%s/", dav_url_proxy_name(url->proxy_writes));
 	if (!(url->type & (DAV_COLLECTION | DAV_RESOURCE)))
 		return;
 	if (url->is_alias) {

@@ -5,6 +5,7 @@
  *   /dav/calendars/user/NAME/COLLECTION/RESOURCE
  *   /dav/addressbooks/user/NAME/COLLECTION/RESOURCE
  *
+ * A user's principal contains calendar-proxy-read/ and calendar-proxy-write/.
  * In a home set, OWNER~COLLECTION is another name for a shared collection.
  */
 #ifndef DAV_URL_H
@@ -25,10 +26,11 @@ enum dav_type {
 	DAV_HOME = 1 << 3,
 	DAV_COLLECTION = 1 << 4,
 	DAV_RESOURCE = 1 << 5,
+	DAV_PROXY = 1 << 8, /* the group of a user's delegates */
 };
 
 #define DAV_PRINCIPAL (DAV_USER | DAV_GROUP)
-#define DAV_ANYWHERE 0x3f
+#define DAV_ANYWHERE 0x1ff
 
 struct dav_url {
 	enum dav_type type;
@@ -37,6 +39,7 @@ struct dav_url {
 	struct dav_place place; /* from DAV_HOME on */
 	bool is_alias;          /* OWNER~COLLECTION */
 	struct slice name;      /* of the resource */
+	bool proxy_writes;      /* which DAV_PROXY it is */
 	/* DAV_NOWHERE: why no such URL can exist, or NULL if it is unknown. */
 	const char *fault;
 };
@@ -47,6 +50,10 @@ struct dav_url dav_url_parse(struct slice text, struct arena *arena);
 /* The URL of a principal, and of a user's home set. */
 struct dav_url dav_url_principal(struct slice name, bool is_group);
 struct dav_url dav_url_home(enum dav_kind kind, struct slice user);
+
+/* The URL of a group of delegates, and its last segment. */
+struct dav_url dav_url_proxy(struct slice user, bool writes);
+const char *dav_url_proxy_name(bool writes);
 
 /* The path of the `index`-th folder directly in `folder`, or NULL. */
 const char *dav_url_subfolder(const char *folder, size_t index);

@@ -171,7 +171,7 @@ def a_shared_calendar_appears_and_stays_the_owners():
     john.put(alias + "b.ics", event("b")).expect(201)
     for path in alias, jane.calendar:
         john.proppatch(path, "<D:displayname>Hers</D:displayname>").expect(207)
-        john.delete(path).expect(403)
+    john.delete(jane.calendar).expect(403)
     for who, path, name in (john, alias, "Hers"), (jane, jane.calendar,
                                                    "Default"):
         names = who.propfind(who.calendars, "D:displayname", depth=1)

@@ -14,6 +14,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/backend_row.c \
 	src/cluster/directory/backend_row.h \
 	src/cluster/directory/backends.c src/cluster/directory/backends.h \
+	src/cluster/directory/collection/calendar_link.h \
 	src/cluster/directory/collection/collection.c \
 	src/cluster/directory/collection/collection.h \
 	src/cluster/directory/default_folders.c \

@@ -5,6 +5,7 @@
  */
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/annotation/expire_approval.h"
+#include "cluster/directory/collection/calendar_link.h"
 #include "node/core/expire_settings.h"
 #include "server/backup/records.h"
 
@@ -69,6 +70,8 @@ size_t record_add_annotations(struct store_txn *txn, uint64_t mailbox,
 
 	annotation_walk_mailbox(&walk, txn, mailbox);
 	while (annotation_next(&walk, &entry)) {
+		if (slice_eq(entry.name, SLICE_LIT(CALENDAR_LINK)))
+			continue;
 		disarm_expiry(txn, &entry);
 		field_set_number(add_annotation(&entry, records), "user_id",
 				 entry.user);

@@ -28,6 +28,15 @@ struct meters;
 struct node;
 struct remember;
 
+#define USERS_BOOK_TAGS 64 /* domains whose ctag a loop keeps */
+
+/* See server/dav/sharing/users_book.h. */
+struct users_book_slot {
+	uint64_t domain; /* a hash */
+	uint64_t digest;
+	uint64_t until_ms;
+};
+
 struct server_loop {
 	struct node *node;
 	struct capacity *capacity; /* the server's */
@@ -59,6 +68,7 @@ struct server_loop {
 	} told;                    /* about MUPDATE clients, in the log */
 	struct remember *remember; /* verified passwords */
 	struct loop_stop *stop;    /* node_stop.c; NULL: not stopping */
+	struct users_book_slot users_books[USERS_BOOK_TAGS];
 	/* Called when a connection has gone; may be NULL. */
 	void (*link_left)(struct server_loop *loop);
 };

@@ -5,6 +5,7 @@
 #include "server/dav/dav_link.h"
 
 #include "base/mem.h"
+#include "base/panic.h"
 #include "dav/xml.h"
 #include "io/clock.h"
 #include "node/core/node.h"
@@ -15,14 +16,16 @@
 #include "server/dav/dav_op.h"
 #include "server/dav/dav_principals.h"
 #include "server/dav/dav_site.h"
+#include "server/dav/sharing/published.h"
 
 struct dav_link {
 	struct dialog dialog;
 	struct dav_port port;
 	struct dav_gate gate;
 	struct dav_caller caller;
-	struct dav_ask *ask;     /* under way */
-	struct memory_read turn; /* of that, unless it writes */
+	struct published_reader *reader; /* NULL: the client sent no link */
+	struct dav_ask *ask;             /* under way */
+	struct memory_read turn;         /* of that, unless it writes */
 	struct task task;
 	uint64_t began_us; /* the current request; 0: it needs no login */
 
@@ -122,6 +125,7 @@ static void core_ended(struct dialog *dialog)
 	struct dav_link *link = container_of(dialog, struct dav_link, dialog);
 
 	dav_gate_fini(&link->gate);
+	published_reader_free(link->reader);
 	server_link_leave(&dialog->head);
 	mem_free(link);
 }
@@ -151,7 +155,16 @@ static bool port_login(struct dav_port *port, struct dav_login *login)
 	struct dav_link *link = link_of(port);
 
 	link->began_us = io_clock_us();
-	return dav_gate_check(&link->gate, login);
+	MUST(!link->reader);
+	if (!login->by_link)
+		return dav_gate_check(&link->gate, login);
+	if (!dav_gate_take_origin(&link->gate, login->request)) {
+		login->err = ERR_CANNOT;
+		login->why = DAV_NOT_ENCRYPTED;
+		return true;
+	}
+	link->reader = published_reader_new(&link->dialog, login);
+	return false;
 }
 
 static struct memory_shares *shares_of(const struct dav_link *link)
@@ -230,6 +243,14 @@ static void port_ask(struct dav_port *port, struct dav_ask *ask)
 		.user_id = head->client.user_id,
 		.link = head,
 	};
+	if (link->reader)
+		link->caller = (struct dav_caller){
+			.node = head->loop->node,
+			.loop = head->loop->io,
+			.reader = link->reader,
+			.admin = true,
+			.sight = DAV_AS_PUBLIC,
+		};
 	link->ask = ask;
 	if (!dialog_limits_memory_fits(&link->dialog)) {
 		task_post(head->loop->executor, &link->task, refuse_ask);
@@ -237,7 +258,9 @@ static void port_ask(struct dav_port *port, struct dav_ask *ask)
 		dialog_expects(&link->dialog);
 		begin_ask(link);
 	} else if (memory_shares_begin_read(shares_of(link), &link->turn,
-					    head->client.user_id)) {
+					    link->reader
+						    ? link->reader->share
+						    : head->client.user_id)) {
 		begin_ask(link);
 	}
 }
@@ -260,7 +283,8 @@ static void log_request(const struct server_link *head,
 	log_event_number(&event, "status", outcome->status);
 	if (outcome->why)
 		log_event_text(&event, "reason", slice_str(outcome->why));
-	if (head->client.user_id)
+	if (head->client.user_id &&
+	    !slice_eq(outcome->path, SLICE_LIT(DAV_PUBLISHED)))
 		log_event_text(&event, "user", buf_slice(&head->client.user));
 	log_event_text(&event, "path", outcome->path);
 	if (refused)

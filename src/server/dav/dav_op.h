@@ -10,8 +10,12 @@
 /* Bytes of events that one free-busy report may parse. */
 #define FREE_BUSY_BYTES_MAX (256 * 1024 * 1024)
 
+/* Of delegates, leaving a share, links and the users' address book. */
+#define SHARING_LEVEL 17
+
 struct io_loop;
 struct node;
+struct published_reader;
 struct server_link;
 
 /* How the caller sees events (docs/design/dav-personal.md). */
@@ -26,6 +30,8 @@ struct dav_caller {
 	struct io_loop *loop; /* a session loop or the main loop */
 	struct slice user;    /* the stored spelling */
 	uint64_t user_id;
+	/* Limits `admin` to reading the calendar of a link; or NULL. */
+	const struct published_reader *reader;
 	struct server_link
 		*link; /* whose login is checked again; may be NULL */
 	/*

@@ -48,5 +48,13 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/schedule/scheduler.h \
 	src/server/dav/schedule_address.c \
 	src/server/dav/schedule_address.h \
+	src/server/dav/sharing/op_acl.c \
+	src/server/dav/sharing/op_delegates.c \
+	src/server/dav/sharing/published.c \
+	src/server/dav/sharing/published.h \
+	src/server/dav/sharing/shares.c \
+	src/server/dav/sharing/shares.h \
+	src/server/dav/sharing/users_book.c \
+	src/server/dav/sharing/users_book.h \
 	src/server/dav/store_query.c \
 	src/server/dav/store_query.h

@@ -6,12 +6,16 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "server/dav/sharing/published.h"
+#include "server/dav/sharing/shares.h"
+#include "server/dav/sharing/users_book.h"
 #include "server/login/client_login.h"
 
 static const struct dav_op_kind *const kinds[] = {
 	[DAV_ASK_HOME] = &dav_op_home,
 	[DAV_ASK_COLLECTION] = &dav_op_collection,
 	[DAV_ASK_QUOTA] = &dav_op_quota,
+	[DAV_ASK_DELEGATES] = &dav_op_delegates,
 	[DAV_ASK_GET] = &dav_op_get,
 	[DAV_ASK_LIST] = &dav_op_list,
 	[DAV_ASK_CHANGES] = &dav_op_changes,
@@ -22,6 +26,8 @@ static const struct dav_op_kind *const kinds[] = {
 	[DAV_ASK_CREATE] = &dav_op_create,
 	[DAV_ASK_DESTROY] = &dav_op_destroy,
 	[DAV_ASK_RENAME] = &dav_op_rename,
+	[DAV_ASK_LEAVE] = &dav_op_leave,
+	[DAV_ASK_PUBLISH] = &dav_op_publish,
 	[DAV_ASK_SET_PROPERTIES] = &dav_op_set_properties,
 	[DAV_ASK_SET_ACL] = &dav_op_set_acl,
 };
@@ -36,6 +42,8 @@ enum err dav_op_refuse(struct dav_op *op, enum err err,
 
 static uint64_t worker_share(const struct dav_op *op)
 {
+	if (op->caller->reader)
+		return op->caller->reader->share;
 	return op->caller->admin ? op->found.owner_id : op->caller->user_id;
 }
 
@@ -228,6 +236,9 @@ void dav_op_begin(const struct dav_caller *caller, struct dav_ask *ask,
 	struct dav_op *op;
 
 	MUST(kind);
+	if (dav_is_users_book(&ask->place) && ask->kind != DAV_ASK_COLLECTION &&
+	    ask->kind != DAV_ASK_QUOTA)
+		kind = &dav_op_users_book;
 	op = mem_zalloc(1, kind->size);
 	op->kind = kind;
 	op->caller = caller;

@@ -17,6 +17,7 @@
 
 #define DAV_DEFAULT_NAME SLICE_LIT("Default")
 
+struct client;
 struct dav_op;
 
 /* A collection or a home set. Slices are in the request's arena. */
@@ -110,6 +111,17 @@ must_use enum err dav_check_data(struct dav_op *op, struct slice *data,
 
 /* On a worker. */
 must_use enum err dav_check_timezone(struct dav_op *op, struct slice text);
+
+/* NULL for an admin command, which has its own line in the log. */
+const struct client *dav_op_client(const struct dav_op *op);
+
+/* ---- op_home.c: the results are in the arena ---- */
+
+struct dav_ace *dav_aces_of(struct arena *arena, struct slice acl,
+			    size_t *count_r);
+
+/* The reverse of dav_mailbox_name. */
+struct dav_place dav_place_of(struct arena *arena, struct slice mailbox);
 
 /* ---- op_find.c ---- */
 

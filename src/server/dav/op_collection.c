@@ -1,10 +1,8 @@
 /*
- * CREATE, DESTROY, RENAME, SET_PROPERTIES and SET_ACL. Each is one command of
- * the directory, which its first step encodes. Only the edit of an ACL can take
- * more.
+ * CREATE, DESTROY, RENAME and SET_PROPERTIES. Each is one command of the
+ * directory, which its first step encodes.
  */
 #include "base/printable.h"
-#include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "server/dav/op.h"
 #include "server/dav/schedule/op_schedule.h"
@@ -13,10 +11,7 @@
 struct change_op {
 	struct dav_op op;
 	uint16_t command;
-	struct slice timezone;           /* to validate first */
-	struct directory_set_acl *edits; /* those still to propose */
-	size_t edit_count;
-	struct slice acl; /* of ACL_PUT */
+	struct slice timezone; /* to validate first */
 };
 
 static enum err explain(struct dav_op *op, enum err err, const char *why)
@@ -65,8 +60,7 @@ static struct flow_next propose(struct flow *flow)
 	return flow_propose(flow, 0, change->command, ERR_NONE, REPORT);
 }
 
-/* NULL for an admin command, which has its own line in the log. */
-static const struct client *client_of(const struct dav_op *op)
+const struct client *dav_op_client(const struct dav_op *op)
 {
 	return op->caller->link ? &op->caller->link->client : NULL;
 }
@@ -78,11 +72,8 @@ static struct flow_next report(struct flow *flow)
 	enum err err = flow->err;
 
 	if (command == DIRECTORY_DELETE)
-		mail_log_folder(op->node, client_of(op), op->found.name,
+		mail_log_folder(op->node, dav_op_client(op), op->found.name,
 				SLICE_NONE, err);
-	if (command == DIRECTORY_ACL_PUT)
-		mail_log_acl(op->node, client_of(op), op->found.name, NULL,
-			     ((struct change_op *)op)->acl, err);
 	if (!err && command == DIRECTORY_DELETE)
 		node_run_intents(op->node);
 	if (err == ERR_LIMIT && command != DIRECTORY_RENAME)
@@ -294,187 +285,3 @@ static enum err rename_look(struct dav_op *op, struct store_txn *txn)
 }
 
 CHANGE_OP(rename);
-
-/* ---- SET_ACL ---- */
-
-static bool is_listed(struct slice acl, struct slice identifier)
-{
-	struct acl_entry entry;
-
-	while (acl_next(&acl, &entry))
-		if (slice_eq(entry.identifier, identifier))
-			return true;
-	return false;
-}
-
-/* The stored spelling. An entry that is in the ACL already may stay. */
-static enum err resolve(struct dav_op *op, struct store_txn *txn,
-			struct slice acl, struct slice *identifier)
-{
-	struct slice domain = dav_op_access(op, txn).default_domain;
-	struct slice name = acl_identifier_resolve(txn, *identifier, domain);
-	struct directory_user user;
-
-	*identifier = name;
-	if (!acl_check_identifier(name) &&
-	    (slice_eq(name, SLICE_LIT("anyone")) || is_listed(acl, name) ||
-	     access_is_group(txn, name) ||
-	     directory_user_find(txn, name, &user)))
-		return ERR_NONE;
-	return dav_op_refuse(op, ERR_INVALID, DAV_REFUSED_PRINCIPAL,
-			     "There is no such user or group.");
-}
-
-static enum err acl_add(struct dav_op *op, const struct acl_entry *entry,
-			struct buf *acl)
-{
-	struct buf longer = { 0 };
-	enum err err = acl_set(buf_slice(acl), entry, ACL_ADD, &longer);
-
-	buf_fini(acl);
-	*acl = longer;
-	return err ? explain(op, err, "The ACL has too many entries.") : err;
-}
-
-static enum err build_acl(struct dav_op *op, struct store_txn *txn,
-			  struct slice old, struct buf *acl)
-{
-	const struct dav_ask_set_acl *ask = DAV_ASK_OF(op, set_acl);
-	struct acl_entry entry;
-	enum err err = ERR_NONE;
-
-	for (struct slice rest = old; acl_next(&rest, &entry);)
-		if (slice_eq(entry.identifier, op->found.owner))
-			acl_add_entry(&entry, acl);
-	for (size_t i = 0; !err && i < ask->count; i++) {
-		entry = (struct acl_entry){ ask->acl[i].identifier,
-					    ask->acl[i].negative,
-					    ask->acl[i].rights & RIGHTS_ALL };
-		err = resolve(op, txn, old, &entry.identifier);
-		if (!err && !slice_eq(entry.identifier, op->found.owner))
-			err = acl_add(op, &entry, acl);
-	}
-	return err;
-}
-
-/*
- * One command for each entry, so that edits for different users cannot undo
- * each other. Denials go last: no step grants more than the result does.
- */
-static enum err plan_edits(struct dav_op *op, struct store_txn *txn,
-			   const struct directory_mailbox *mailbox)
-{
-	const struct dav_ace *ace = DAV_ASK_OF(op, set_acl)->acl;
-	struct slice domain = dav_op_access(op, txn).default_domain;
-	struct change_op *change = (struct change_op *)op;
-	struct slice acl = arena_slice(op->arena, mailbox->acl);
-	struct slice who = ace->identifier;
-	enum err err = resolve(op, txn, acl, &who);
-	struct acl_entry entry;
-	size_t count = 1;
-
-	if (err)
-		return err;
-	if (slice_eq(who, op->found.owner))
-		return explain(op, ERR_INVALID,
-			       "the owner always has all rights");
-	for (struct slice rest = acl; acl_next(&rest, &entry);)
-		count++;
-	change->edits = arena_zalloc(op->arena, count, sizeof(*change->edits));
-	count = 0;
-	if (ace->rights != 0)
-		change->edits[count++].entry =
-			(struct acl_entry){ arena_slice(op->arena, who), false,
-					    ace->rights & RIGHTS_ALL };
-	for (int denials = 0; denials < 2; denials++) {
-		for (struct slice rest = acl; acl_next(&rest, &entry);) {
-			bool is_replaced = ace->rights != 0 && !denials &&
-					   slice_eq(entry.identifier, who);
-
-			entry.rights = 0;
-			if (entry.negative == denials && !is_replaced &&
-			    slice_eq(who,
-				     acl_identifier_resolve(
-					     txn, entry.identifier, domain)))
-				change->edits[count++].entry = entry;
-		}
-	}
-	change->edit_count = count;
-	if (count > 0 || op->partly_done)
-		return ERR_NONE;
-	return explain(op, ERR_NOTFOUND,
-		       arena_printf(op->arena, "it is not shared with %.*s",
-				    SLICE_FMT(ace->identifier)));
-}
-
-static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
-{
-	struct directory_mailbox mailbox;
-	struct buf acl = { 0 };
-	enum err err = dav_op_find(op, txn, RIGHT_ADMIN);
-
-	if (err)
-		return err;
-	if (!directory_mailbox_find(txn, op->found.name, &mailbox))
-		return ERR_NOTFOUND;
-	if (DAV_ASK_OF(op, set_acl)->edits)
-		return plan_edits(op, txn, &mailbox);
-	err = build_acl(op, txn, mailbox.acl, &acl);
-	((struct change_op *)op)->acl = arena_slice(op->arena, buf_slice(&acl));
-	if (!err)
-		err = directory_acl_put_encode(
-			&(struct directory_acl_put){ mailbox.id,
-						     buf_slice(&acl) },
-			body_of(op, DIRECTORY_ACL_PUT));
-	buf_fini(&acl);
-	return err;
-}
-
-enum {
-	EDIT,
-	EDITED
-};
-
-static struct flow_next edit_acl(struct flow *flow)
-{
-	struct change_op *change = flow->owner;
-	struct directory_set_acl *edit = change->edits;
-
-	if (!DAV_ASK_OF(&change->op, set_acl)->edits)
-		return flow_call(flow, &change_table, FLOW_DONE);
-	if (change->edit_count == 0)
-		return flow_end(flow, ERR_NONE);
-	change->edits++;
-	change->edit_count--;
-	edit->id = change->op.found.target.mailbox;
-	edit->change = ACL_REPLACE;
-	return flow_propose(flow, 0, DIRECTORY_SET_ACL,
-			    directory_set_acl_encode(edit, flow_command(flow)),
-			    EDITED);
-}
-
-static struct flow_next acl_edited(struct flow *flow)
-{
-	struct dav_op *op = flow->owner;
-
-	mail_log_acl(op->node, client_of(op), op->found.name,
-		     ((struct change_op *)op)->edits - 1, SLICE_NONE,
-		     flow->err);
-	if (flow->err == ERR_LIMIT)
-		op->ask->why = "The ACL has too many entries.";
-	op->partly_done |= !flow->err;
-	return flow_check(flow, flow->err, EDIT);
-}
-
-static const struct flow_step acl_steps[] = {
-	[EDIT] = { "commit", edit_acl, THEN(EDITED) },
-	[EDITED] = { "read the result", acl_edited, THEN(EDIT), TAKES_ERRORS },
-};
-
-static const struct flow_table acl_table = FLOW_TABLE("DAV ACL", acl_steps);
-
-const struct dav_op_kind dav_op_set_acl = {
-	.size = sizeof(struct change_op),
-	.look = set_acl_look,
-	.table = &acl_table,
-};

@@ -3,8 +3,10 @@
  */
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/backends.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/core/user_names.h"
-#include "server/dav/op.h"
+#include "server/dav/sharing/published.h"
+#include "server/dav/sharing/shares.h"
 #include "server/mailbox/mail_find.h"
 
 #define SAME_RIGHT(dav, mail) ((unsigned)DAV_RIGHT_##dav == RIGHT_##mail)
@@ -117,7 +119,7 @@ void dav_found_take(const struct dav_op *op, struct store_txn *txn,
 		    const struct directory_mailbox *mailbox,
 		    struct dav_found *found)
 {
-	struct access access = dav_op_access(op, txn);
+	const struct published_reader *reader = op->caller->reader;
 
 	found->group = mailbox->group;
 	found->target = mail_target(op->node->settings, txn, mailbox);
@@ -125,8 +127,14 @@ void dav_found_take(const struct dav_op *op, struct store_txn *txn,
 	/* Another view has other data, so earlier sync tokens are invalid. */
 	found->incarnation =
 		incarnation_of(op->node, mailbox) + found->view.variant;
-	found->rights = op->caller->admin ? RIGHTS_ALL
-					  : access_rights(&access, mailbox);
+	if (reader)
+		found->rights = published_admits(reader, txn, mailbox->id)
+					? DAV_SHARE_READ
+					: 0;
+	else if (op->caller->admin)
+		found->rights = RIGHTS_ALL;
+	else
+		found->rights = shares_rights(op, txn, mailbox);
 }
 
 static enum err find_mailbox(struct dav_op *op, struct store_txn *txn,
@@ -152,7 +160,13 @@ enum err dav_find(struct dav_op *op, struct store_txn *txn,
 
 enum err dav_op_find(struct dav_op *op, struct store_txn *txn, uint32_t rights)
 {
+	enum err err;
+
 	if (op->ask->place.name.len == 0)
 		return op->found.is_own ? ERR_DENIED : ERR_NOTFOUND;
-	return find_mailbox(op, txn, rights, &op->found);
+	err = find_mailbox(op, txn, rights, &op->found);
+	if (err || !op->ask->deleted)
+		return err;
+	op->found.target.mailbox = mailgroup_kept_id(op->found.target.mailbox);
+	return op->found.is_own ? ERR_NONE : ERR_DENIED;
 }

@@ -4,11 +4,11 @@
  */
 #include <stdlib.h>
 
-#include "cluster/directory/acl_lookup.h"
-#include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/backends.h"
+#include "base/mem.h"
 #include "cluster/directory/quota.h"
-#include "server/dav/op.h"
+#include "server/dav/sharing/published.h"
+#include "server/dav/sharing/shares.h"
+#include "server/dav/sharing/users_book.h"
 
 struct home_op {
 	struct dav_op op;
@@ -16,6 +16,7 @@ struct home_op {
 	struct dav_found *found; /* of each; group 0: its token is settled */
 	size_t count;
 	size_t bytes; /* of their properties and ACLs */
+	struct users_book_tag users;
 };
 
 /* ---- one collection ---- */
@@ -48,35 +49,35 @@ read_properties(struct home_op *home, struct store_txn *txn, uint64_t mailbox,
 	return copy;
 }
 
-static void read_acl(struct home_op *home, struct slice acl,
-		     struct dav_collection *collection)
+struct dav_ace *dav_aces_of(struct arena *arena, struct slice acl,
+			    size_t *count_r)
 {
 	struct acl_entry entry;
 	struct dav_ace *aces;
-	size_t count = 0;
 
-	acl = arena_slice(home->op.arena, acl);
-	home->bytes += acl.len;
+	acl = arena_slice(arena, acl);
+	*count_r = 0;
 	for (struct slice rest = acl; acl_next(&rest, &entry);)
-		count++;
-	aces = arena_zalloc(home->op.arena, count + 1, sizeof(*aces));
-	collection->acl = aces;
-	collection->ace_count = count;
-	while (acl_next(&acl, &entry))
-		*aces++ = (struct dav_ace){ entry.identifier, entry.negative,
+		++*count_r;
+	aces = arena_zalloc(arena, *count_r + 1, sizeof(*aces));
+	for (size_t i = 0; acl_next(&acl, &entry); i++)
+		aces[i] = (struct dav_ace){ entry.identifier, entry.negative,
 					    entry.rights };
+	return aces;
 }
 
-static struct dav_place place_of(struct dav_op *op, struct slice mailbox)
+struct dav_place dav_place_of(struct arena *arena, struct slice mailbox)
 {
-	struct dav_place place = { .kind = op->ask->place.kind };
+	struct dav_place place = { .kind = DAV_CALENDAR };
 	struct buf text = { 0 };
 
+	if (names_collection_of(mailbox) == NAMES_ADDRESSBOOK)
+		place.kind = DAV_ADDRESSBOOK;
 	(void)names_add_owner(mailbox, &text);
-	place.owner = arena_slice(op->arena, buf_slice(&text));
+	place.owner = arena_slice(arena, buf_slice(&text));
 	buf_clear(&text);
 	collection_add_name(mailbox, &text);
-	place.name = arena_slice(op->arena, buf_slice(&text));
+	place.name = arena_slice(arena, buf_slice(&text));
 	buf_fini(&text);
 	return place;
 }
@@ -96,8 +97,9 @@ static bool add_collection(struct home_op *home, struct store_txn *txn,
 	dav_found_take(op, txn, &mailbox, found);
 	if (!(found->rights & RIGHT_LOOKUP))
 		return false;
-	*collection = (struct dav_collection){ .place = place_of(op, name),
-					       .rights = found->rights };
+	*collection =
+		(struct dav_collection){ .place = dav_place_of(op->arena, name),
+					 .rights = found->rights };
 	collection->properties =
 		read_properties(home, txn, mailbox.id, ANNOTATION_SHARED,
 				&collection->property_count);
@@ -105,9 +107,26 @@ static bool add_collection(struct home_op *home, struct store_txn *txn,
 		collection->personal = read_properties(
 			home, txn, mailbox.id, op->caller->user_id,
 			&collection->personal_count);
-	if (found->rights & RIGHT_ADMIN)
-		read_acl(home, mailbox.acl, collection);
+	if (found->rights & RIGHT_ADMIN) {
+		collection->acl = dav_aces_of(op->arena, mailbox.acl,
+					      &collection->ace_count);
+		home->bytes += mailbox.acl.len;
+	}
+	if (names_is_owner(name, dav_op_access(op, txn).user))
+		collection->is_published = published_has_link(txn, mailbox.id);
+	else
+		collection->is_left = shares_is_left(op, txn, &mailbox);
 	home->count++;
+	return true;
+}
+
+/* It is always the last one. */
+static bool add_users_book(struct home_op *home, struct store_txn *txn)
+{
+	if (!users_book_exists(&home->op, txn))
+		return false;
+	home->found[home->count].group = 0;
+	home->collections[home->count++] = users_book_describe(&home->op);
 	return true;
 }
 
@@ -115,7 +134,8 @@ static bool add_collection(struct home_op *home, struct store_txn *txn,
 
 enum {
 	QUERY,
-	TAKE
+	TAKE,
+	USERS
 };
 
 static struct flow_next query_tokens(struct flow *flow)
@@ -134,7 +154,7 @@ static struct flow_next query_tokens(struct flow *flow)
 	}
 	request.list = buf_slice(&ids);
 	next = group ? dav_op_query(&home->op, group, &request, TAKE)
-		     : flow_end(flow, ERR_NONE);
+		     : flow_go(flow, USERS);
 	buf_fini(&ids);
 	return next;
 }
@@ -164,9 +184,37 @@ static struct flow_next take_tokens(struct flow *flow)
 	return flow_go(flow, QUERY);
 }
 
+static enum err read_users(struct flow *flow, struct store_txn *txn)
+{
+	struct home_op *home = flow->owner;
+
+	users_book_tag_advance(&home->op, txn, &home->users);
+	return ERR_NONE;
+}
+
+static enum err read_users_on_worker(struct flow *flow)
+{
+	return flow_read(flow, 0, read_users);
+}
+
+static struct flow_next tag_users_book(struct flow *flow)
+{
+	struct home_op *home = flow->owner;
+	struct dav_collection *last =
+		home->count > 0 ? &home->collections[home->count - 1] : NULL;
+
+	if (!last || !dav_is_users_book(&last->place))
+		return flow_end(flow, ERR_NONE);
+	last->token = users_book_tag_get(&home->op, &home->users);
+	if (last->token.len > 0)
+		return flow_end(flow, ERR_NONE);
+	return dav_op_on_worker(&home->op, read_users_on_worker, USERS);
+}
+
 static const struct flow_step token_steps[] = {
-	[QUERY] = { "read sync tokens", query_tokens, THEN(TAKE) },
+	[QUERY] = { "read sync tokens", query_tokens, THEN(TAKE, USERS) },
 	[TAKE] = { "take them", take_tokens, THEN(QUERY), TAKES_ERRORS },
+	[USERS] = { "read the domain's users", tag_users_book, THEN(USERS) },
 };
 
 static const struct flow_table token_table =
@@ -183,6 +231,8 @@ static enum err collection_look(struct dav_op *op, struct store_txn *txn)
 	home->collections = collection;
 	home->found = &op->found;
 	home->count = 0;
+	if (dav_is_users_book(&op->ask->place))
+		return add_users_book(home, txn) ? ERR_NONE : ERR_NOTFOUND;
 	if (op->ask->place.name.len > 0)
 		return add_collection(home, txn, op->found.name) ? ERR_NONE
 								 : ERR_NOTFOUND;
@@ -216,86 +266,70 @@ static void list_own(struct dav_op *op, struct store_txn *txn,
 	directory_walk_end(&walk);
 }
 
-/* The collections of a user who was sent back to a backend are not served. */
-static bool owner_is_local(struct store_txn *txn, struct slice name)
-{
-	struct directory_backend backend;
-	struct buf owner = { 0 };
-	bool is_local = names_add_owner(name, &owner) &&
-			directory_user_home(txn, buf_slice(&owner), &backend) ==
-				DIRECTORY_HOME_LOCAL;
-
-	buf_fini(&owner);
-	return is_local;
-}
-
-static void list_shared_with(struct dav_op *op, struct store_txn *txn,
-			     const struct identity *who, struct buf *names)
-{
-	enum names_collection kind = names_collection_of(op->found.name);
-	struct directory_shared_walk walk;
+/* macOS Contacts syncs only the first address book: the user's default. */
+struct position {
+	enum {
+		START,
+		OWN_DEFAULT,
+		OWN,
+		SHARED
+	} rank;
 	struct slice name;
+};
 
-	directory_shared_walk(&walk, txn, who, 0);
-	while (directory_shared_next(&walk, &name))
-		if (names_collection_of(name) == kind &&
-		    !slice_has_suffix(name, SLICE_LIT("/")) &&
-		    owner_is_local(txn, name))
-			buf_add(names, &name, sizeof(name));
-	directory_shared_walk_end(&walk);
+static struct position position_of(const struct dav_op *op, struct slice name)
+{
+	struct slice home = op->found.name;
+	struct position position = { OWN, name };
+
+	if (!slice_has_prefix(name, home))
+		position.rank = name.len > 0 ? SHARED : START;
+	else if (slice_eq(slice_from(name, home.len), DAV_DEFAULT_NAME))
+		position.rank = OWN_DEFAULT;
+	return position;
 }
 
-/* With the user in any spelling, with the user's groups, or with anyone. */
-static void list_shared(struct dav_op *op, struct store_txn *txn,
-			struct buf *names)
+static int by_position(const void *a, const void *b)
 {
-	struct access access = dav_op_access(op, txn);
-	struct slice others[IDENTITY_GROUPS_MAX];
-	struct identity who = { .user = access.user, .groups = others };
-	struct buf groups = { 0 };
-	struct slice rest;
+	const struct position *left = a;
+	const struct position *right = b;
 
-	who.group_count = acl_other_spellings(
-		txn, who.user, access.default_domain, op->arena, others);
-	access_add_group_identifiers(&access, &groups);
-	for (rest = buf_slice(&groups);; who.group_count = 0) {
-		for (; rest.len > 0 && who.group_count < IDENTITY_GROUPS_MAX;
-		     who.group_count++)
-			others[who.group_count] = slice_cut(&rest, 0);
-		list_shared_with(op, txn, &who, names);
-		if (rest.len == 0)
-			break;
-	}
-	buf_fini(&groups);
-}
-
-static int by_name(const void *a, const void *b)
-{
-	return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+	if (left->rank != right->rank)
+		return left->rank < right->rank ? -1 : 1;
+	return slice_cmp(left->name, right->name);
 }
 
 /* Takes the names that follow the cursor, each once. */
 static void add_page(struct home_op *home, struct store_txn *txn,
-		     struct slice *names, size_t count, struct slice after)
+		     const struct slice *names, size_t count,
+		     struct slice cursor)
 {
-	struct dav_ask_home *ask = DAV_ASK_OF(&home->op, home);
+	struct dav_op *op = &home->op;
+	struct dav_ask_home *ask = DAV_ASK_OF(op, home);
 	size_t max = count < DAV_PAGE_COUNT ? count : DAV_PAGE_COUNT;
-	struct arena *arena = home->op.arena;
+	struct position *all = mem_zalloc(count + 1, sizeof(*all));
+	struct position after = position_of(op, cursor);
 
 	home->collections =
-		arena_zalloc(arena, max, sizeof(*home->collections));
-	home->found = arena_zalloc(arena, max, sizeof(*home->found));
-	qsort(names, count, sizeof(*names), by_name);
+		arena_zalloc(op->arena, max + 1, sizeof(*home->collections));
+	home->found = arena_zalloc(op->arena, max + 1, sizeof(*home->found));
+	for (size_t i = 0; i < count; i++)
+		all[i] = position_of(op, names[i]);
+	qsort(all, count, sizeof(*all), by_position);
 	for (size_t i = 0; i < count; i++) {
-		if (slice_cmp(names[i], after) <= 0)
+		if (by_position(&all[i], &after) <= 0 ||
+		    slice_has_suffix(all[i].name, SLICE_LIT("/")))
 			continue;
 		ask->more = home->count == max || home->bytes > DAV_PAGE_BYTES;
 		if (ask->more)
 			break;
-		after = names[i];
-		(void)add_collection(home, txn, after);
+		after = all[i];
+		(void)add_collection(home, txn, after.name);
 	}
-	ask->cursor = arena_slice(arena, after);
+	ask->cursor = arena_slice(op->arena, after.name);
+	if (!ask->more)
+		(void)add_users_book(home, txn);
+	mem_free(all);
 }
 
 struct listing_op {
@@ -335,10 +369,9 @@ static enum err read_home(struct flow *flow, struct store_txn *txn)
 	ask->more = false;
 	list_own(op, txn, &names);
 	if (op->found.is_own && !op->caller->admin)
-		list_shared(op, txn, &names);
-	if (names.len > 0)
-		add_page(home, txn, (void *)names.data,
-			 names.len / sizeof(struct slice), listing->after);
+		shares_list(op, txn, &names);
+	add_page(home, txn, (void *)names.data,
+		 names.len / sizeof(struct slice), listing->after);
 	buf_fini(&names);
 	ask->collections = home->collections;
 	ask->count = home->count;

@@ -30,6 +30,7 @@ static void on_ask(struct dav_port *port, struct dav_ask *ask)
 	MUST(!fake_of(port)->pending);
 	fake_of(port)->pending = ask;
 	fake_of(port)->writes += dav_ask_writes(ask->kind);
+	fake_of(port)->last_ask = ask->kind;
 }
 
 static void on_ended(struct dav_port *port, const struct dav_outcome *outcome)

@@ -21,6 +21,7 @@ struct fake {
 	enum err err;       /* the answer to ... */
 	unsigned good_asks; /* ... all requests after this many */
 
+	enum dav_ask_kind last_ask;
 	struct dav_ask *pending;
 	unsigned asks;
 	unsigned writes;

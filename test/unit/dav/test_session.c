@@ -290,13 +290,14 @@ Test(session, an_end_starts_no_write)
 
 Test(session, a_shared_collection_is_not_deleted_or_moved_by_its_alias)
 {
-	cr_assert_eq(ask("DELETE " HOME "jane~A/", "", ""), 403);
 	cr_assert_eq(ask("MOVE " HOME "jane~A/",
 			 "Destination: /dav/calendars/user/jane/B\r\n", ""),
 		     403);
 	cr_assert_eq(ask("MKCALENDAR " HOME "jane~A/", "", ""), 403);
 	cr_assert_eq(ask("DELETE " CALENDAR "0", "If: ([\"a\"])\r\n", ""), 412);
 	cr_assert_eq(fake.writes, 0);
+	cr_assert_eq(ask("DELETE " HOME "jane~A/", "", ""), 204);
+	cr_assert(fake.writes == 1 && fake.last_ask == DAV_ASK_LEAVE);
 }
 
 Test(session, privileges_become_mailbox_rights)
