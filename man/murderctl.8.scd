@@ -983,6 +983,30 @@ named _Default_. The _calendars_ page of the manual has examples.
 	Show or set what the user is. A room or resource accepts invitations when it
 	is free, and declines the others. Needs feature level 17.
 
+*calendar delegate* _user_ _who_ *read*|*write*++
+*calendar undelegate* _user_ _who_
+	Give a user or a group access to all calendars of _user_, or end it.
+
+*calendar delegates* _user_
+	List the delegates of _user_, and those for whom _user_ is one.
+
+*calendar publish* _user_ _name_++
+*calendar unpublish* _user_ _name_
+	Make a secret link with which anyone can read the calendar, or revoke it.
+	The link's path is printed only once, and replaces the earlier link. Backups
+	do not contain links.
+
+*calendar deleted* _user_ _name_ [*--since* _time_]++
+*addressbook deleted* _user_ _name_ [*--since* _time_]
+	List the deleted entries, which are kept for *store.keep_deleted*. _time_ is
+	as for *unexpunge*.
+
+*calendar undelete* _user_ _name_ [_entry_] [*--since* _time_] [*--all*]++
+*addressbook undelete* _user_ _name_ [_entry_] [*--since* _time_] [*--all*]
+	Bring back one entry, those deleted since _time_, or all, within the user's
+	quota. An entry whose name or UID is in use again is skipped, and the exit
+	status is then 1. No invitations are sent.
+
 *import* *--user* _user_ [*--calendar* _name_] [*--addressbook* _name_] [*--update*] [*--dry-run*] _path_...
 	Import _.ics_ and _.vcf_ files, and folders and archives of them. If the
 	paths also have mail, give one of the first two options, or *--format* with

@@ -105,8 +105,10 @@ typedef void ctl_printer(const json_t *result);
 #include "server/admin/admin_commands.def"
 #pragma GCC diagnostic pop
 
-/* The printer of a command that has a runner of its own. */
+/* The printers of commands that have a runner of their own. */
 ctl_printer ctl_print_unexpunged;
+ctl_printer ctl_print_deleted_entries;
+ctl_printer ctl_print_undeleted_entries;
 
 struct ctl_remove_options {
 	bool lose_bodies; /* though messages lose their text */

@@ -226,22 +226,17 @@ enum ctl_status ctl_run_status(struct ctl *ctl,
 	return ctl_status(ctl, has(line, OPT_WATCH));
 }
 
-enum ctl_status ctl_run_unexpunge(struct ctl *ctl,
-				  const struct ctl_invocation *line)
+/* `since` is the value of --since, or NULL. */
+static enum ctl_status send_since(struct ctl *ctl,
+				  const struct ctl_invocation *line,
+				  const char *since)
 {
-	const char *since = line->options[OPT_KEPT_SINCE];
-	const char *mailbox = line->options[OPT_KEPT_MAILBOX];
 	enum ctl_status status;
 	uint64_t since_ms = 0;
 	json_t *args;
 
 	if (since && !ctl_time_parse(since, &since_ms)) {
 		fputs("murderctl: --since takes " CTL_TIME_FORMS "\n", stderr);
-		return CTL_USAGE;
-	}
-	/* An unset variable in a script must not select all mailboxes. */
-	if (mailbox && !*mailbox) {
-		fputs("murderctl: --mailbox needs a name\n", stderr);
 		return CTL_USAGE;
 	}
 	status = make_args(line, false, &args);
@@ -251,6 +246,28 @@ enum ctl_status ctl_run_unexpunge(struct ctl *ctl,
 		json_object_set_new(args, "since_ms",
 				    json_integer((json_int_t)since_ms));
 	return send_request(ctl, line->command, args);
+}
+
+enum ctl_status ctl_run_unexpunge(struct ctl *ctl,
+				  const struct ctl_invocation *line)
+{
+	const char *mailbox = line->options[OPT_KEPT_MAILBOX];
+
+	/* An unset variable in a script must not select all mailboxes. */
+	if (mailbox && !*mailbox) {
+		fputs("murderctl: --mailbox needs a name\n", stderr);
+		return CTL_USAGE;
+	}
+	return send_since(ctl, line, line->options[OPT_KEPT_SINCE]);
+}
+
+enum ctl_status ctl_run_deleted_entries(struct ctl *ctl,
+					const struct ctl_invocation *line)
+{
+	const char *since = line->options[OPT_CALENDAR_SINCE];
+
+	return send_since(ctl, line,
+			  since ? since : line->options[OPT_ADDRESSBOOK_SINCE]);
 }
 
 enum ctl_status ctl_run_log_dump(struct ctl *ctl,

@@ -1,5 +1,5 @@
 /*
- * The result of `unexpunge` as text.
+ * The results of `unexpunge`, and of its kin for events and cards, as text.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -63,4 +63,34 @@ void ctl_print_unexpunged(const json_t *result)
 		printf(" %s\n", strcmp(action, "purge") == 0 ? "destroyed"
 							     : "brought back");
 	}
+}
+
+/* ---- deleted events and cards ---- */
+
+void ctl_print_deleted_entries(const json_t *result)
+{
+	const json_t *entries = json_object_get(result, "entries");
+	uint64_t count = ctl_number(result, "count");
+
+	for (size_t i = 0; i < json_array_size(entries); i++) {
+		const json_t *entry = json_array_get(entries, i);
+
+		ctl_time_print(ctl_number(entry, "deleted_ms"));
+		printf("  %-40s  %s\n", ctl_text(entry, "entry"),
+		       ctl_text(entry, "title"));
+	}
+	printf("%" PRIu64 " can be brought back\n", count);
+	if (count > json_array_size(entries))
+		puts("not all are listed; choose fewer with --since");
+}
+
+void ctl_print_undeleted_entries(const json_t *result)
+{
+	const json_t *entries = json_object_get(result, "skipped_entries");
+
+	for (size_t i = 0; i < json_array_size(entries); i++)
+		printf("%s: skipped, because its name or UID is in use\n",
+		       ctl_text(json_array_get(entries, i), "entry"));
+	printf("%" PRIu64 " brought back, %" PRIu64 " skipped\n",
+	       ctl_number(result, "count"), ctl_number(result, "skipped"));
 }

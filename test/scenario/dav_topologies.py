@@ -99,6 +99,17 @@ def survives_each_node(site, group, collections):
                 shared.expect_changes(Client(victim, "john"))
 
 
+def undeletes_and_publishes(site, link):
+    """The link and the deletions date from before each node's death."""
+    for node in site.frontends:
+        entry = "doomed-" + node.name
+        node.ctl("calendar", "undelete", "jane", "Default", entry)
+        assert entry.encode() in Client(node, None).get(link).expect(200).body
+    site.nodes[0].ctl("calendar", "unpublish", "jane", "Default")
+    for node in site.frontends:
+        Client(node, None).get(link).expect(404)
+
+
 def run(layout):
     with Site(layout) as site:
         johns, janes = site.groups_apart()
@@ -110,7 +121,9 @@ def run(layout):
             jane.share(path, john="read write").expect(200)
         collections = [Shared(john, john.calendars, event_with_alarm),
                        Shared(john, john.addressbooks, card)]
+        link = site.nodes[0].ctl("calendar", "publish", "jane", "Default")
         survives_each_node(site, janes, collections)
+        undeletes_and_publishes(site, link["path"])
         john.close()
         jane.close()
 

@@ -119,6 +119,29 @@ void ctl_print_collections(const json_t *result)
 			printf("%s%s (%s)", k > 0 ? ", " : "",
 			       ctl_text(json_array_get(shares, k), "with"),
 			       ctl_text(json_array_get(shares, k), "access"));
+		if (json_is_true(json_object_get(item, "published")))
+			fputs("; published", stdout);
 		putchar('\n');
 	}
+}
+
+static void print_people(const char *label, const json_t *people)
+{
+	printf("%s:%s", label, json_array_size(people) == 0 ? " -" : "");
+	for (size_t i = 0; i < json_array_size(people); i++)
+		printf("%s %s (%s)", i > 0 ? "," : "",
+		       ctl_text(json_array_get(people, i), "name"),
+		       ctl_text(json_array_get(people, i), "access"));
+	putchar('\n');
+}
+
+void ctl_print_delegates(const json_t *result)
+{
+	print_people("delegates", json_object_get(result, "delegates"));
+	print_people("acts for", json_object_get(result, "acts_for"));
+}
+
+void ctl_print_calendar_link(const json_t *result)
+{
+	puts(ctl_text(result, "path"));
 }

@@ -43,6 +43,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/dav/admin_dav.h \
 	src/server/admin/dav/admin_dav_data.c \
 	src/server/admin/dav/admin_room.c \
+	src/server/admin/dav/admin_dav_deleted.c \
+	src/server/admin/dav/admin_dav_sharing.c \
 	src/server/admin/dav/batch.h \
 	src/server/admin/deleted/admin_deleted.c \
 	src/server/admin/deleted/admin_query.c \

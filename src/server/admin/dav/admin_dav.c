@@ -9,9 +9,6 @@
 
 #define CALENDAR_COLOR "{http://apple.com/ns/ical/}calendar-color"
 
-#define SHARE_READ (DAV_RIGHT_LOOKUP | DAV_RIGHT_READ)
-#define SHARE_WRITE \
-	(SHARE_READ | DAV_RIGHT_WRITE | DAV_RIGHT_INSERT | DAV_RIGHT_DELETE)
 #define UNUSED_RIGHTS ((uint32_t)(DAV_RIGHT_SEEN | DAV_RIGHT_EXPUNGE))
 
 static const struct {
@@ -19,9 +16,9 @@ static const struct {
 	uint32_t rights;
 } levels[] = {
 	{ "free-busy", DAV_RIGHT_LOOKUP },
-	{ "read", SHARE_READ | DAV_RIGHT_SEEN },
-	{ "write", SHARE_WRITE | UNUSED_RIGHTS },
-	{ "admin", SHARE_WRITE | UNUSED_RIGHTS | DAV_RIGHT_ADMIN },
+	{ "read", DAV_SHARE_READ },
+	{ "write", DAV_SHARE_WRITE },
+	{ "admin", DAV_SHARE_WRITE | DAV_RIGHT_ADMIN },
 };
 
 struct collection_call {
@@ -54,6 +51,8 @@ static bool is_name(struct slice text)
 void *admin_dav_begin(struct admin_call *call, size_t size, enum dav_kind kind,
 		      const char *verb, bool named)
 {
+	uint64_t user_id = (uint64_t)json_integer_value(
+		json_object_get(call->args, "as_user_id"));
 	struct dav_place place = { .kind = kind };
 	struct admin_dav *dav;
 
@@ -72,7 +71,9 @@ void *admin_dav_begin(struct admin_call *call, size_t size, enum dav_kind kind,
 	call->fini = admin_dav_fini;
 	dav->caller = (struct dav_caller){ .node = call->node,
 					   .loop = call->node->main,
-					   .admin = true };
+					   .user = place.owner,
+					   .user_id = user_id,
+					   .admin = user_id == 0 };
 	dav->place = place;
 	dav->verb = verb;
 	return dav;
@@ -160,7 +161,7 @@ bool admin_dav_failed(struct admin_call *call, const struct dav_ask *ask)
 	return true;
 }
 
-static void finish(struct admin_call *call)
+void admin_dav_finish(struct admin_call *call)
 {
 	struct admin_dav *dav = call->state;
 
@@ -226,10 +227,30 @@ static json_t *describe(const struct dav_collection *c)
 					  admin_string(c->acl[i].identifier),
 					  "access", level_of(&c->acl[i])));
 	}
-	return json_pack("{s:o, s:o, s:o, s:o}", "name",
+	return json_pack("{s:o, s:o, s:o, s:o, s:b}", "name",
 			 admin_string(c->place.name), "title",
 			 property_text(c, DAV_DISPLAYNAME), "color",
-			 property_text(c, CALENDAR_COLOR), "shares", shares);
+			 property_text(c, CALENDAR_COLOR), "shares", shares,
+			 "published", c->is_published);
+}
+
+/* A user's own list also has what others share. */
+static void add_listed(struct collection_call *state,
+		       const struct dav_collection *c)
+{
+	const struct dav_caller *caller = &state->dav.caller;
+	const struct dav_ace own = { .rights = c->rights };
+
+	if (caller->admin || slice_eq(c->place.owner, caller->user))
+		json_array_append_new(state->items, describe(c));
+	else if (c->rights & DAV_RIGHT_READ)
+		json_array_append_new(
+			state->items,
+			json_pack("{s:o, s:o, s:o, s:s, s:b}", "owner",
+				  admin_string(c->place.owner), "name",
+				  admin_string(c->place.name), "title",
+				  property_text(c, DAV_DISPLAYNAME), "access",
+				  level_of(&own), "left", c->is_left));
 }
 
 static void listed(struct admin_call *call)
@@ -241,8 +262,7 @@ static void listed(struct admin_call *call)
 	if (admin_dav_failed(call, &home->ask))
 		return;
 	for (size_t i = 0; i < home->count; i++)
-		json_array_append_new(state->items,
-				      describe(&home->collections[i]));
+		add_listed(state, &home->collections[i]);
 	if (!home->more) {
 		admin_ok(call, json_pack("{s:O}", "collections", state->items));
 		return;
@@ -300,7 +320,7 @@ static void send_create(struct admin_call *call)
 		properties[ask->count++].value = color;
 	}
 	ask->properties = properties;
-	admin_dav_run(call, finish);
+	admin_dav_run(call, admin_dav_finish);
 }
 
 static void create(struct admin_call *call, enum dav_kind kind)
@@ -326,7 +346,7 @@ static void create_if_missing(struct admin_call *call)
 	if (dav->ask->err == ERR_NOTFOUND)
 		send_create(call);
 	else
-		finish(call);
+		admin_dav_finish(call);
 }
 
 /* For imports. A title or color from a file that is not valid is ignored. */
@@ -346,12 +366,13 @@ static void destroy(struct admin_call *call, enum dav_kind kind)
 			    true) == NULL)
 		return;
 	admin_dav_ask(call, DAV_ASK_DESTROY, sizeof(struct dav_ask));
-	admin_dav_run(call, finish);
+	admin_dav_run(call, admin_dav_finish);
 }
 
-/* ---- share and unshare ---- */
+/* ---- shares and delegates ---- */
 
-static void set_rights(struct admin_call *call, enum dav_kind kind,
+/* Without a name, the rights are those in all calendars. */
+static void set_rights(struct admin_call *call, enum dav_kind kind, bool named,
 		       uint32_t rights)
 {
 	struct dav_ask_set_acl *ask;
@@ -359,7 +380,7 @@ static void set_rights(struct admin_call *call, enum dav_kind kind,
 	struct slice who;
 
 	if (!admin_dav_begin(call, sizeof(struct admin_dav), kind,
-			     rights != 0 ? "share" : "unshare", true) ||
+			     rights != 0 ? "share" : "unshare", named) ||
 	    !admin_text(call, "identifier", &who))
 		return;
 	ask = admin_dav_ask(call, DAV_ASK_SET_ACL, sizeof(*ask));
@@ -368,7 +389,7 @@ static void set_rights(struct admin_call *call, enum dav_kind kind,
 	ask->acl = ace;
 	ask->count = 1;
 	ask->edits = true;
-	admin_dav_run(call, finish);
+	admin_dav_run(call, admin_dav_finish);
 }
 
 static void share(struct admin_call *call, enum dav_kind kind)
@@ -378,7 +399,7 @@ static void share(struct admin_call *call, enum dav_kind kind)
 	for (size_t i = kind == DAV_CALENDAR ? 0 : 1;
 	     i < sizeof(levels) / sizeof(*levels); i++) {
 		if (slice_eq_nocase(word, slice_str(levels[i].word))) {
-			set_rights(call, kind, levels[i].rights);
+			set_rights(call, kind, true, levels[i].rights);
 			return;
 		}
 	}
@@ -389,7 +410,26 @@ static void share(struct admin_call *call, enum dav_kind kind)
 
 static void unshare_with(struct admin_call *call, enum dav_kind kind)
 {
-	set_rights(call, kind, 0);
+	set_rights(call, kind, true, 0);
+}
+
+void admin_calendar_delegate(struct admin_call *call)
+{
+	struct slice word = admin_text_or_none(call, "rights");
+
+	if (slice_eq_nocase(word, SLICE_LIT("read")))
+		set_rights(call, DAV_CALENDAR, false, DAV_SHARE_READ);
+	else if (slice_eq_nocase(word, SLICE_LIT("write")))
+		set_rights(call, DAV_CALENDAR, false, DAV_SHARE_WRITE);
+	else
+		admin_fail(call, ERR_INVALID,
+			   "the access must be read or write, not \"%.*s\"",
+			   SLICE_FMT(word));
+}
+
+void admin_calendar_undelegate(struct admin_call *call)
+{
+	set_rights(call, DAV_CALENDAR, false, 0);
 }
 
 #define FOR_BOTH_KINDS(verb, function)                         \

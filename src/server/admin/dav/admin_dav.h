@@ -1,6 +1,7 @@
 /*
  * What the admin commands for calendars and address books share. Each has the
- * arguments "user" and, but for the lists, "name".
+ * arguments "user" and, but for the lists, "name". With "as_user_id" it has
+ * only that user's rights.
  */
 #ifndef SERVER_ADMIN_DAV_ADMIN_DAV_H
 #define SERVER_ADMIN_DAV_ADMIN_DAV_H
@@ -37,5 +38,8 @@ void admin_dav_run(struct admin_call *call, admin_step *next);
 
 /* If the request has failed, so has the call, and the result is true. */
 bool admin_dav_failed(struct admin_call *call, const struct dav_ask *ask);
+
+/* Ends the call with the error of the newest request, or an empty result. */
+admin_step admin_dav_finish;
 
 #endif

@@ -1,0 +1,282 @@
+/*
+ * `deleted` and `undelete` of `murderctl calendar` and `addressbook`.
+ *
+ * An entry leaves the kept mailbox in the command that brings it back, and
+ * never replaces another. An interrupted request can therefore be repeated.
+ */
+#include <inttypes.h>
+
+#include "base/printable.h"
+#include "cluster/mailgroup/resource/resource_kept.h"
+#include "server/admin/dav/admin_dav.h"
+#include "vobject/content.h"
+
+#define DELETED_LISTED_MAX 5000 /* entries that one answer describes */
+#define TITLE_MAX 200           /* bytes */
+
+struct job {
+	struct admin_dav dav;
+	bool restores;
+	int64_t since_s;
+	struct slice entry; /* the only one that is wanted, or empty */
+
+	struct dav_ask_list list; /* the current page */
+	struct buf cursor;
+	size_t index; /* of its next resource */
+
+	uint64_t count; /* found, or brought back */
+	uint64_t skipped;
+	json_t *entries; /* those found, or skipped */
+};
+
+static void job_fini(struct admin_call *call)
+{
+	struct job *job = call->state;
+
+	json_decref(job->entries);
+	buf_fini(&job->cursor);
+	admin_dav_fini(call);
+}
+
+/* ---- describing entries ---- */
+
+static void add_text(json_t *item, const char *key, struct slice value)
+{
+	struct buf text = { 0 };
+	struct buf shown = { 0 };
+
+	vtext_unescape(slice_first(value, TITLE_MAX), &text);
+	printable_add(buf_slice(&text), &shown);
+	json_object_set_new(item, key,
+			    admin_string(slice_str(buf_cstr(&shown))));
+	buf_fini(&text);
+	buf_fini(&shown);
+}
+
+static void add_title(struct slice data, json_t *item)
+{
+	struct vobject_problem problem = { 0 };
+	struct arena arena = { 0 };
+	const struct vcomp *comp = vcomp_parse(&arena, data, "", &problem);
+	bool is_card = comp && VNAME_IS(comp->name, "VCARD");
+
+	if (comp && !is_card)
+		comp = comp->comps;
+	while (comp && VNAME_IS(comp->name, "VTIMEZONE"))
+		comp = comp->next;
+	if (comp)
+		add_text(item, "title",
+			 vcomp_value(comp, is_card ? "FN" : "SUMMARY"));
+	if (comp && !is_card)
+		add_text(item, "start", vcomp_value(comp, "DTSTART"));
+	arena_fini(&arena);
+}
+
+static void add_entry(struct job *job, const struct dav_resource *resource)
+{
+	json_t *item;
+
+	if (json_array_size(job->entries) == DELETED_LISTED_MAX)
+		return;
+	item = json_pack("{s:o, s:I}", "entry", admin_string(resource->name),
+			 "deleted_ms", (json_int_t)resource->modified_s * 1000);
+	if (resource->data.len > 0)
+		add_title(resource->data, item);
+	json_array_append_new(job->entries, item);
+}
+
+/* The page's next resource that is wanted, or NULL. */
+static const struct dav_resource *next_wanted(struct job *job)
+{
+	while (job->index < job->list.page.count) {
+		const struct dav_resource *at =
+			&job->list.page.resources[job->index++];
+
+		if (at->modified_s >= job->since_s &&
+		    (job->entry.len == 0 || slice_eq(at->name, job->entry)))
+			return at;
+	}
+	return NULL;
+}
+
+static enum err describe_page(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	for (const struct dav_resource *at; (at = next_wanted(job));
+	     job->count++)
+		add_entry(job, at);
+	return ERR_NONE;
+}
+
+/* ---- steps ---- */
+
+enum {
+	READ,
+	TAKE,
+	RESTORE,
+	COUNT,
+	ADVANCE
+};
+
+static void answered(struct admin_call *call)
+{
+	const struct admin_dav *dav = call->state;
+
+	flow_resume(&call->flow, dav->ask->err);
+}
+
+static struct flow_next read_page(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	struct dav_ask_list *ask;
+
+	arena_clear(&job->dav.arena);
+	ask = admin_dav_ask(flow->owner, DAV_ASK_LIST, sizeof(*ask));
+	ask->ask.deleted = true;
+	ask->cursor = buf_slice(&job->cursor);
+	ask->page.with_data = !job->restores && job->count < DELETED_LISTED_MAX;
+	admin_dav_run(flow->owner, answered);
+	return flow_wait(TAKE);
+}
+
+static struct flow_next take(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	job->list = *container_of(job->dav.ask, struct dav_ask_list, ask);
+	job->index = 0;
+	if (job->restores)
+		return flow_go(flow, RESTORE);
+	return flow_on_pool(flow, describe_page, ADVANCE);
+}
+
+static struct flow_next restore(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	const struct dav_resource *resource = next_wanted(job);
+	struct dav_ask_copy *ask;
+
+	if (!resource)
+		return flow_go(flow, ADVANCE);
+	ask = admin_dav_ask(flow->owner, DAV_ASK_COPY, sizeof(*ask));
+	ask->ask.deleted = true;
+	ask->name = ask->to_name = resource->name;
+	ask->to = job->dav.place;
+	ask->move = true;
+	admin_dav_run(flow->owner, answered);
+	return flow_wait(COUNT);
+}
+
+/* An entry that has expired or come back meanwhile is not counted. */
+static struct flow_next count(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	enum dav_refusal refusal = job->dav.ask->refusal;
+
+	if (!flow->err) {
+		job->count++;
+	} else if (refusal == DAV_REFUSED_CONDITION ||
+		   refusal == DAV_REFUSED_UID) {
+		job->skipped++;
+		add_entry(job, &job->list.page.resources[job->index - 1]);
+	} else if (refusal != DAV_REFUSED_NO_RESOURCE) {
+		return flow_end(flow, flow->err);
+	}
+	return flow_go(flow, RESTORE);
+}
+
+static struct flow_next advance(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	buf_clear(&job->cursor);
+	buf_add_slice(&job->cursor, job->list.cursor);
+	return flow_go(flow, job->list.page.more ? READ : FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[READ] = { "read deleted entries", read_page, THEN(TAKE) },
+	[TAKE] = { "take them", take, THEN(RESTORE, ADVANCE) },
+	[RESTORE] = { "bring one back", restore, THEN(COUNT, ADVANCE) },
+	[COUNT] = { "count it", count, THEN(RESTORE), TAKES_ERRORS },
+	[ADVANCE] = { "go to the next page", advance, THEN(READ) },
+};
+
+static void finish(struct admin_call *call)
+{
+	struct job *job = call->state;
+	struct admin_dav *dav = &job->dav;
+
+	dav->ask->err = call->flow.err;
+	if (!call->flow.err && job->entry.len > 0 &&
+	    job->count + job->skipped == 0) {
+		dav->ask->err = ERR_NOTFOUND;
+		dav->ask->why = "no such deleted entry is kept";
+	}
+	if (job->restores && job->count > 0)
+		dav->verb = arena_printf(&dav->arena,
+					 "bring back more than %" PRIu64
+					 " of the entries of",
+					 job->count);
+	if (admin_dav_failed(call, dav->ask))
+		return;
+	if (job->restores)
+		admin_ok(call, json_pack("{s:I, s:I, s:O}", "count",
+					 (json_int_t)job->count, "skipped",
+					 (json_int_t)job->skipped,
+					 "skipped_entries", job->entries));
+	else
+		admin_ok(call, json_pack("{s:I, s:O}", "count",
+					 (json_int_t)job->count, "entries",
+					 job->entries));
+}
+
+static void start(struct admin_call *call, enum dav_kind kind, bool restores)
+{
+	struct slice entry = admin_text_or_none(call, "entry");
+	const json_t *since = json_object_get(call->args, "since_ms");
+	bool takes_many = since || admin_text_or_none(call, "all").len > 0;
+	struct job *job;
+
+	if (restores && (entry.len > 0) == takes_many) {
+		admin_fail(call, ERR_INVALID,
+			   "give either an ENTRY, or --since or --all");
+		return;
+	}
+	if (!admin_has_level(call, RESOURCE_KEPT_LEVEL))
+		return;
+	job = admin_dav_begin(call, sizeof(*job), kind,
+			      restores ? "bring back entries of"
+				       : "list deleted entries of",
+			      true);
+	if (!job)
+		return;
+	call->fini = job_fini;
+	job->dav.caller.admin = true; /* no invitations are sent */
+	job->restores = restores;
+	job->entry = entry;
+	job->since_s = json_integer_value(since) / 1000;
+	job->entries = json_array();
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
+}
+
+void admin_calendar_deleted(struct admin_call *call)
+{
+	start(call, DAV_CALENDAR, false);
+}
+
+void admin_calendar_undelete(struct admin_call *call)
+{
+	start(call, DAV_CALENDAR, true);
+}
+
+void admin_addressbook_deleted(struct admin_call *call)
+{
+	start(call, DAV_ADDRESSBOOK, false);
+}
+
+void admin_addressbook_undelete(struct admin_call *call)
+{
+	start(call, DAV_ADDRESSBOOK, true);
+}
