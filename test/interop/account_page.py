@@ -8,7 +8,7 @@ import os
 
 import browser
 from account_client import SETTINGS, delete_mail
-from dav_client import listening
+from dav_client import Client, event, listening
 from interop import murder
 from ldap_cases import WRONG, login, node_for
 from ldap_server import Directory
@@ -18,6 +18,7 @@ from sieve_site import Relay
 test = murder.Tests()
 
 JANE = "jane@example.org"
+JOHN = "john@example.org"
 MARKUP = "<img src=x onerror=alert(1)>&amp;"
 NEW = "a new password"
 URL = "https://login.example.org/password"
@@ -86,6 +87,46 @@ def restore_mail(page, imap):
     page.await_text("#usage", "5 messages")
 
 
+def make_calendars(node):
+    node.user(JOHN)
+    node.ctl("calendar", "create", JOHN, "Team", "--title", MARKUP)
+    node.ctl("calendar", "share", JOHN, "Team", JANE, "write")
+    jane = Client(node, JANE)
+    for name, title in ("a", "Budget review"), ("b", "<img src=x>"):
+        jane.put(jane.calendar + name, event(name, title)).expect(201)
+        jane.delete(jane.calendar + name).expect(204)
+    return jane.calendar
+
+
+def share_calendars(page, node, calendar):
+    page.type("#sharing input", "nobody" + ENTER)
+    await_status(page, "sharing", "no such user")
+    page.type("#sharing input", JOHN + ENTER)
+    await_status(page, "sharing", "Shared with")
+    page.click("#sharing [name=collection] option:last-child")
+    page.type("#sharing input", JOHN + ENTER)
+    page.await_text("#sharing ul", "Delegates")
+    page.click("#links li button")
+    page.await_text("#links li", "Has a link")
+    link = "/" + page.texts("#new-link code")[0].split("/", 3)[3]
+    look(page, "sharing")
+    page.find("#entries [value='0']:checked")
+    page.click("#entries .member button")
+    await_status(page, "entries", "Restored 1 item")
+    page.click("#entries .group button")
+    page.await_text("#entries li", "nothing to restore")
+    assert b"Budget review" in Client(node, None).get(link).expect(200).body
+    for section, words in ("links", "was revoked"), ("received", "have left"):
+        page.click(f"#{section} li button")
+        page.call("POST", "/alert/accept", {})
+        await_status(page, section, words)
+    Client(node, None).get(link).expect(404)
+    for status in 200, 404:
+        page.click("#sharing .member button")
+        await_status(page, "sharing", "Removed")
+        Client(node, JOHN).get(calendar + "a").expect(status)
+
+
 def change_password(page, node):
     for current, repeated, section, words in (
             ("wrong", "other", "password", "differ"),
@@ -126,6 +167,7 @@ def a_user_manages_the_account():
         imap = delete_mail(node, JANE, "<b>Plans",
                            ("Lunch on Friday?", "W" * 70, MARKUP))
         imap.append("INBOX", murder.message(1, 400_000))
+        calendar = make_calendars(node)
         url = f"https://127.0.0.1:{node.davs_port}/account"
         page.open(url)
         secret = use_by_keyboard(page, node)
@@ -145,6 +187,7 @@ def a_user_manages_the_account():
         assert login(node, JANE, secret) == WRONG
         restore_mail(page, imap)
         assert page.errors() == []
+        share_calendars(page, node, calendar)
         change_password(page, node)
         look(page, "sign-in")
         use_as_ldap_user(page, node)

@@ -105,6 +105,19 @@ extern const struct flow_table account_connections;
 extern const struct flow_table account_forward;
 extern const struct flow_table account_confirm_and_forward;
 
+/* A new object with the texts that the action passes on. */
+json_t *account_fields(const struct account_call *call);
+
+/* A last step: the answer of account_admin becomes the result. */
+struct flow_next account_report_answer(struct flow *flow);
+
+/* ---- account_sharing.c ---- */
+
+bool account_has_calendars(const struct account_call *call,
+			   struct store_txn *txn);
+
+extern const struct flow_table account_sharing;
+
 /* ---- account_deleted.c ---- */
 
 extern const struct flow_table account_deleted;

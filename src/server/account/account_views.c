@@ -36,6 +36,10 @@ static enum err add_abilities(struct flow *flow, struct store_txn *txn)
 			 settings->account_password_min);
 	json_object_set_new(call->result, "can_reply",
 			    json_boolean(settings->smtp.relay));
+	json_object_set_new(call->result, "has_calendars",
+			    json_boolean(account_has_calendars(call, txn)));
+	json_object_set_new(call->result, "can_publish",
+			    json_boolean(settings->calendar_links));
 	field_set_number(call->result, "keep_messages_ms",
 			 settings->keep_expunged_ms);
 	field_set_number(call->result, "keep_folders_ms",
@@ -100,21 +104,28 @@ const struct flow_table account_connections =
 
 /* ---- application passwords and the vacation reply ---- */
 
-static struct flow_next forward(struct flow *flow)
+json_t *account_fields(const struct account_call *call)
 {
-	const struct account_call *call = flow->owner;
 	const char *const *fields = call->action->fields;
 	json_t *args = json_object();
 
-	field_set_number(args, "page_session", call->session);
 	for (size_t i = 0; i < ACCOUNT_FIELDS_MAX && fields[i]; i++)
 		json_object_set_new(
 			args, fields[i],
 			admin_string(account_text(call, fields[i])));
+	return args;
+}
+
+static struct flow_next forward(struct flow *flow)
+{
+	const struct account_call *call = flow->owner;
+	json_t *args = account_fields(call);
+
+	field_set_number(args, "page_session", call->session);
 	return account_admin(flow, call->action->command, "name", args, REPORT);
 }
 
-static struct flow_next report_answer(struct flow *flow)
+struct flow_next account_report_answer(struct flow *flow)
 {
 	struct account_call *call = flow->owner;
 
@@ -124,7 +135,7 @@ static struct flow_next report_answer(struct flow *flow)
 
 static const struct flow_step forward_steps[] = {
 	[ASK] = { "run the request", forward, THEN(REPORT) },
-	[REPORT] = { "pass on its result", report_answer, THEN_END },
+	[REPORT] = { "pass on its result", account_report_answer, THEN_END },
 };
 
 const struct flow_table account_forward =

@@ -6,6 +6,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/account/account_deleted.c \
 	src/server/account/account_password.c \
 	src/server/account/account_session.c \
+	src/server/account/account_sharing.c \
 	src/server/account/account_site.c src/server/account/account_site.h \
 	src/server/account/account_views.c
 

@@ -19,6 +19,16 @@ const PROTOCOLS = {
   pop3: "POP3",
   account: "Account page",
 };
+const KINDS = { calendar: "Calendar", addressbook: "Address book" };
+const ACCESS = {
+  read: "Can read",
+  write: "Can edit",
+  admin: "Can edit and share",
+  "free-busy": "Sees only busy times",
+  denied: "Restricted",
+  custom: "Custom access",
+};
+const ENTRIES_SHOWN = 100;
 
 let login = null; // {user, session, ends_ms}
 let loginTimer = 0;
@@ -180,6 +190,7 @@ async function loadAccount() {
   run($("#apps"), loadApps);
   run($("#deleted"), loadDeleted);
   run($("#connections"), loadConnections);
+  if (user.has_calendars) run($("#sharing"), () => startSharing(user));
   showUsage(user);
 }
 
@@ -250,11 +261,12 @@ async function addApp(form) {
   await loadApps();
 }
 
-async function copySecret() {
-  getSelection().selectAllChildren($("#new-secret code"));
+async function copySecret(button, noun = "password") {
+  const code = button.previousElementSibling;
+  getSelection().selectAllChildren(code);
   if (!navigator.clipboard) throw new Error("Copy the selected text.");
-  await navigator.clipboard.writeText($("#new-secret code").textContent);
-  return "The password was copied.";
+  await navigator.clipboard.writeText(code.textContent);
+  return `The ${noun} was copied.`;
 }
 
 async function revokeApp(label) {
@@ -328,6 +340,192 @@ async function loadDeleted() {
   items.push(...mailboxes.flatMap((mailbox) => mailboxItems(mailbox, since_ms)));
   if (!items.length) items.push(item("", "There is nothing to restore."));
   $("#deleted ul").replaceChildren(...items);
+}
+
+// ---- sharing ----
+
+const titleOf = ({ title, name }) => title || name;
+
+// The value of an option is [kind, name]. Without a name it means delegation.
+const chosenIn = (section) => JSON.parse($(`${section} [name=collection]`).value);
+
+function setOptions(select, options) {
+  const { value } = select;
+  select.replaceChildren(...options);
+  $("#entries [name=hours]").value = "0";
+  if (options.some((option) => option.value === value)) select.value = value;
+}
+
+function collectionOption(collection) {
+  const { kind, name } = collection;
+  return new Option(`${KINDS[kind]}: ${titleOf(collection)}`,
+    JSON.stringify([kind, name]));
+}
+
+function showAccessChoices() {
+  const [kind, name] = chosenIn("#sharing");
+  const words = ["read", "write"];
+  if (name) words.push("admin");
+  if (name && kind === "calendar") words.push("free-busy");
+  setOptions($("#sharing [name=rights]"),
+    words.map((word) => new Option(ACCESS[word], word)));
+}
+
+async function changeSharing(action, input, done) {
+  await call(action, input);
+  await loadSharing();
+  return done;
+}
+
+async function share(form) {
+  const [kind, name] = chosenIn("#sharing");
+  const identifier = valuesOf(form).identifier.trim();
+  await changeSharing(name ? `${kind}-share` : "calendar-delegate",
+    { name, identifier, rights: valuesOf(form).rights });
+  form.elements.identifier.value = "";
+  return `Shared with ${identifier}.`;
+}
+
+function shareeItem(identifier, access, action, name) {
+  return item(identifier, ACCESS[access], {
+    className: "member",
+    verb: access === "denied" ? "" : "Remove",
+    action: () => changeSharing(action, { name, identifier },
+      `Removed ${identifier}.`),
+  });
+}
+
+function showShares(own, delegates) {
+  const group = (title, detail, members) => members.length ?
+    [item(title, detail, { className: "group" }), ...members] : [];
+  $("#sharing ul").replaceChildren(
+    ...own.flatMap((each) => group(titleOf(each), KINDS[each.kind],
+      each.shares.map((sharee) => shareeItem(sharee.with, sharee.access,
+        `${each.kind}-unshare`, each.name)))),
+    ...group("All calendars", "Delegates", delegates.map(({ name, access }) =>
+      shareeItem(name, access, "calendar-undelegate"))));
+  setOptions($("#sharing [name=collection]"), [...own.map(collectionOption),
+    new Option("All calendars, with a delegate", JSON.stringify(["calendar"]))]);
+  showAccessChoices();
+}
+
+function receivedItem(collection) {
+  const { kind, owner, name, access, left } = collection;
+  const title = titleOf(collection);
+  const action = () => {
+    if (!left && !confirm(`Leave “${title}” of ${owner}?`)) return "";
+    return changeSharing("dav-leave",
+      { kind, owner, name, returns: left ? "yes" : "" },
+      left ? `“${title}” is shown again.` : `You have left “${title}”.`);
+  };
+  return item(title, `${KINDS[kind]} of ${owner} · ${ACCESS[access]}`,
+    { verb: left ? "Show again" : "Leave", action });
+}
+
+async function publish(calendar) {
+  const { path } = await call("calendar-publish", { name: calendar.name });
+  $("#new-link bdi").textContent = titleOf(calendar);
+  $("#new-link code").textContent = location.origin + path;
+  $("#new-link").dataset.name = calendar.name;
+  $("#new-link").hidden = false;
+  $("#new-link").focus();
+  await loadSharing();
+}
+
+async function unpublish(calendar) {
+  const { name } = calendar;
+  if (!confirm(`Revoke the link to “${titleOf(calendar)}”?`)) return "";
+  await changeSharing("calendar-unpublish", { name });
+  if ($("#new-link").dataset.name === name) $("#new-link").hidden = true;
+  return "The link was revoked.";
+}
+
+function linkItem(calendar) {
+  const [detail, verb, change] = calendar.published ?
+    ["Has a link", "Revoke", unpublish] : ["No link", "Create link", publish];
+  return item(titleOf(calendar), detail, { verb, action: () => change(calendar) });
+}
+
+async function loadSharing() {
+  const all = [];
+  for (const kind of Object.keys(KINDS)) {
+    const { collections } = await call(`${kind}-list`);
+    all.push(...collections.map((collection) => ({ ...collection, kind })));
+  }
+  const { delegates, acts_for } = await call("calendar-delegates");
+  const own = all.filter(({ owner }) => !owner);
+  const received = [
+    ...all.filter(({ owner }) => owner).map(receivedItem),
+    ...acts_for.map(({ name, access }) =>
+      item("All calendars", `As a delegate of ${name} · ${ACCESS[access]}`)),
+  ];
+  showShares(own, delegates);
+  $("#received ul").replaceChildren(...received);
+  if (received.length) $("#received").hidden = false;
+  $("#links ul").replaceChildren(
+    ...own.filter(({ kind }) => kind === "calendar").map(linkItem));
+  setOptions($("#entries [name=collection]"), own.map(collectionOption));
+}
+
+async function startSharing(user) {
+  $("#sharing").hidden = false;
+  $("#links").hidden = !user.can_publish;
+  on($("#sharing form"), "submit", share);
+  on($("#sharing [name=collection]"), "change", showAccessChoices);
+  on($("#new-link button"), "click", (button) => copySecret(button, "link"));
+  await loadSharing();
+  if (user.keep_folders_ms && $("#entries option")) startEntries(user);
+}
+
+// ---- deleted events and contacts ----
+
+async function restoreEntries([kind, name], choice) {
+  const { count: restored, skipped } = await call(`${kind}-undelete`,
+    { name, ...choice }).finally(() => loadEntries().catch(() => null));
+  const done = `Restored ${count(restored, "item")}.`;
+  if (!skipped) return done;
+  throw new Error(`${done} Skipped ${count(skipped, "item")} with a newer version.`);
+}
+
+function entryItem(chosen, { entry, title, start, deleted_ms }) {
+  const day = start?.match(/^(\d{4})(\d\d)(\d\d)/)?.slice(1).join("-");
+  return item(title || "(no title)",
+    `${day ? `Starts ${day} · ` : ""}Deleted ${time(deleted_ms)}`, {
+      className: "member",
+      verb: "Restore",
+      action: () => restoreEntries(chosen, { entry }),
+    });
+}
+
+async function loadEntries() {
+  const chosen = chosenIn("#entries");
+  const hours = $("#entries [name=hours]").value;
+  const since_ms = Number(hours) ? Date.now() - hours * HOUR_MS : 0;
+  const { count: total, entries } =
+    await call(`${chosen[0]}-deleted`, { name: chosen[1], since_ms });
+  if (String(chosen) !== String(chosenIn("#entries")) ||
+      hours !== $("#entries [name=hours]").value) return;
+  const shown = entries.sort((a, b) => b.deleted_ms - a.deleted_ms)
+    .slice(0, ENTRIES_SHOWN).map((entry) => entryItem(chosen, entry));
+  const head = item(count(total, "deleted item"),
+    shown.length < total ? `${shown.length} shown` : "", {
+      className: "group",
+      verb: "Restore all",
+      action: () => restoreEntries(chosen, { since_ms }),
+    });
+  $("#entries ul").replaceChildren(
+    total ? head : item("", "There is nothing to restore."), ...shown);
+}
+
+function startEntries(user) {
+  $("#entries").hidden = false;
+  $("#entries .hint").textContent = "They are kept for " +
+    `${period(user.keep_folders_ms)}. Restoring a meeting sends no invitations.`;
+  $("#entries [name=hours]").append(
+    ...$("#deleted select").cloneNode(true).options);
+  on($("#entries [name=collection]"), "change", loadEntries);
+  on($("#entries [name=hours]"), "change", loadEntries);
+  run($("#entries"), loadEntries);
 }
 
 // ---- connections ----
