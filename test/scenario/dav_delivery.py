@@ -81,7 +81,8 @@ def new_node(settings="", **options):
 @functools.cache
 def shared():
     node = stack.enter_context(new_node(
-        relay.setting + "dav.max_attendees = 40; dav.invitations_per_day = 60;"))
+        relay.setting
+        + "dav.max_attendees = 40; dav.invitations_per_day = 60;"))
     stack.callback(node.verify)
     return node
 
@@ -100,7 +101,7 @@ def invite_reply_update_and_cancel():
     reply = ann.invite("a", *guests).expect(201)
     tag = reply.fields["Schedule-Tag"]
     assert tag and not reply.etag
-    for name, status in zip(guests, ("1.2", "1.2", "1.1")):
+    for name, status in zip(guests, ("1.2", "1.2", "1.1"), strict=True):
         ann.sees("a", name, "SCHEDULE-STATUS=" + status)
     bob.accept("a")
     for user in (ann, cat):
@@ -246,9 +247,9 @@ def a_restore_invites_nobody_and_keeps_rooms():
 def a_crash_loses_and_repeats_nothing():
     with new_node() as node:
         ann, bob = users("ann", "bob", node=node)
-        for title, point in enumerate(("schedule_queued", "schedule_delivered")):
+        for title, point in enumerate(("queued", "delivered")):
             node.stop()
-            node.start({"MURDER_CRASH_AT": point + ":1"})
+            node.start({"MURDER_CRASH_AT": "schedule_%s:1" % point})
             ann.close()
             with contextlib.suppress(OSError, http.client.HTTPException):
                 ann.invite("a", "bob", title=str(title))
