@@ -11,6 +11,10 @@
 #define WRITE (DAV_RIGHT_WRITE | DAV_RIGHT_INSERT | DAV_RIGHT_DELETE)
 #define ALL (READ | WRITE | DAV_RIGHT_ADMIN)
 
+/* Not rights: the owner has them on the inbox and on the outbox. */
+#define DELIVER (1u << 30)
+#define SEND (1u << 31)
+
 /* An aggregate comes before what it contains, which has a greater depth. */
 static const struct privilege {
 	const char *ns;
@@ -27,6 +31,14 @@ static const struct privilege {
 	{ NS_DAV, "write-properties", DAV_RIGHT_WRITE, 2 },
 	{ NS_DAV, "bind", DAV_RIGHT_INSERT, 2 },
 	{ NS_DAV, "unbind", DAV_RIGHT_DELETE, 2 },
+	{ NS_CALDAV, "schedule-deliver", DELIVER, 1 },
+	{ NS_CALDAV, "schedule-deliver-invite", DELIVER, 2 },
+	{ NS_CALDAV, "schedule-deliver-reply", DELIVER, 2 },
+	{ NS_CALDAV, "schedule-query-freebusy", DELIVER, 2 },
+	{ NS_CALDAV, "schedule-send", SEND, 1 },
+	{ NS_CALDAV, "schedule-send-invite", SEND, 2 },
+	{ NS_CALDAV, "schedule-send-reply", SEND, 2 },
+	{ NS_CALDAV, "schedule-send-freebusy", SEND, 2 },
 	{ NS_DAV, "read-acl", DAV_RIGHT_ADMIN, 1 },
 	{ NS_DAV, "write-acl", DAV_RIGHT_ADMIN, 1 },
 };
@@ -68,6 +80,10 @@ unsigned dav_add_current_user_privilege_set(const struct dav_value *value)
 	else if (subject->url.type == DAV_HOME &&
 		 dav_is_own(subject->collection, value->selection->user))
 		rights = READ | WRITE;
+	else if (dav_url_is(&subject->url, DAV_INBOX))
+		rights = READ | DAV_RIGHT_DELETE | DELIVER;
+	else if (dav_url_is(&subject->url, DAV_OUTBOX))
+		rights = READ | SEND;
 	else if (subject->url.type != DAV_HOME && subject->collection)
 		rights = subject->collection->rights | DAV_RIGHT_LOOKUP;
 	add_privileges(rights, false, value->out);
@@ -81,6 +97,9 @@ unsigned dav_add_supported_privilege_set(const struct dav_value *value)
 					? privileges[i + 1].depth
 					: 0;
 
+		if (!(privileges[i].rights & ALL) &&
+		    !dav_url_is_box(&value->subject->url))
+			continue;
 		XML_ADD(value->out, "<D:supported-privilege>");
 		add_privilege(&privileges[i], value->out);
 		buf_printf(value->out,
@@ -227,7 +246,7 @@ static const char *read_rights(const struct xml_node *list, struct dav_ace *ace)
 		       !xml_is(child->children, privileges[i].ns,
 			       privileges[i].name))
 			i++;
-		if (i == ARRAY_LEN(privileges))
+		if (i == ARRAY_LEN(privileges) || !(privileges[i].rights & ALL))
 			return "D:not-supported-privilege";
 		ace->rights |= privileges[i].rights;
 	}

@@ -50,6 +50,10 @@ static unsigned resourcetype(const struct dav_value *value)
 	add_literal(value, "<D:collection/>");
 	if (url->type & DAV_PRINCIPAL)
 		add_literal(value, "<D:principal/>");
+	if (dav_url_is_box(url))
+		return add_literal(value, dav_url_is(url, DAV_INBOX)
+						  ? "<C:schedule-inbox/>"
+						  : "<C:schedule-outbox/>");
 	if (url->type == DAV_COLLECTION)
 		add_literal(value, url->place.kind == DAV_CALENDAR
 					   ? "<C:calendar/>"
@@ -61,9 +65,14 @@ static unsigned resourcetype(const struct dav_value *value)
 static unsigned displayname(const struct dav_value *value)
 {
 	const struct dav_url *url = &value->subject->url;
+	const struct dav_principal *principal = value->subject->principal;
+	struct slice name = url->user;
 
-	xml_add_text(url->type == DAV_COLLECTION ? url->place.name : url->user,
-		     value->out);
+	if (url->type == DAV_COLLECTION)
+		name = url->place.name;
+	else if (url->type == DAV_USER && principal && principal->full_name.len)
+		name = principal->full_name;
+	xml_add_text(name, value->out);
 	dav_add_owner_suffix(url, value->out);
 	return 200;
 }
@@ -147,18 +156,94 @@ static unsigned addressbook_home_set(const struct dav_value *value)
 		value, dav_url_home(DAV_ADDRESSBOOK, value->subject->url.user));
 }
 
-/* Apple's Calendar needs it, though the server does no scheduling. */
+static void add_addresses(const struct dav_value *value, const char *start,
+			  const char *end)
+{
+	const struct dav_principal *principal = value->subject->principal;
+	const struct slice *name = &value->subject->url.user;
+	bool known = principal && principal->address_count > 0;
+	const struct slice *all = known ? principal->addresses : name;
+	size_t count = known ? principal->address_count
+			     : slice_find(*name, '@') < name->len;
+
+	for (size_t i = 0; i < count; i++) {
+		add_literal(value, start);
+		xml_add_text(all[i], value->out);
+		add_literal(value, end);
+	}
+}
+
+/* Apple's Calendar needs it also without scheduling. */
 static unsigned calendar_user_address_set(const struct dav_value *value)
+{
+	add_addresses(value, "<D:href>mailto:", "</D:href>");
+	dav_add_href(&value->subject->url, value->out);
+	return 200;
+}
+
+static unsigned email_address_set(const struct dav_value *value)
+{
+	add_addresses(value, "<CS:email-address>", "</CS:email-address>");
+	return 200;
+}
+
+/* ---- scheduling ---- */
+
+struct slice dav_user_type(const struct dav_principal *principal)
+{
+	if (principal->user_type.len > 0)
+		return principal->user_type;
+	return slice_str(principal->is_group ? "GROUP" : "INDIVIDUAL");
+}
+
+static unsigned calendar_user_type(const struct dav_value *value)
+{
+	const struct dav_principal *principal = value->subject->principal;
+
+	if (!principal)
+		return 404;
+	xml_add_text(dav_user_type(principal), value->out);
+	return 200;
+}
+
+static unsigned add_calendar(const struct dav_value *value, struct slice name)
+{
+	struct dav_url url = dav_url_calendar(value->subject->url.user, name);
+
+	dav_add_href(&url, value->out);
+	return 200;
+}
+
+static unsigned inbox_url(const struct dav_value *value)
+{
+	return add_calendar(value, SLICE_LIT(DAV_INBOX));
+}
+
+static unsigned outbox_url(const struct dav_value *value)
+{
+	return add_calendar(value, SLICE_LIT(DAV_OUTBOX));
+}
+
+static unsigned default_calendar(const struct dav_value *value)
+{
+	const struct dav_property *stored = dav_stored(
+		value->subject->collection, SLICE_LIT(DAV_DEFAULT_CALENDAR));
+
+	if (!dav_url_is(&value->subject->url, DAV_INBOX))
+		return 404;
+	return add_calendar(value,
+			    stored ? stored->value : SLICE_LIT("Default"));
+}
+
+/* A calendar counts only for the busy time of its owner. */
+static unsigned calendar_transp(const struct dav_value *value)
 {
 	const struct dav_url *url = &value->subject->url;
 
-	if (slice_find(url->user, '@') < url->user.len) {
-		XML_ADD(value->out, "<D:href>mailto:");
-		dav_url_add_name(url->user, value->out);
-		XML_ADD(value->out, "</D:href>");
-	}
-	dav_add_href(url, value->out);
-	return 200;
+	if (dav_url_is_box(url) || !value->selection->scheduling)
+		return 404;
+	return add_literal(value,
+			   url->is_alias ? "<C:transparent/>" : "<C:opaque/>");
 }
 
 /* ---- collections ---- */
@@ -167,6 +252,8 @@ static unsigned ctag(const struct dav_value *value)
 {
 	struct slice token = value->subject->collection->token;
 
+	if (dav_url_is(&value->subject->url, DAV_OUTBOX))
+		return 404;
 	xml_add_text(token, value->out);
 	return token.len > 0 ? 200 : 503;
 }
@@ -254,11 +341,23 @@ static unsigned quota_available(const struct dav_value *value)
 
 /* ---- resources ---- */
 
-static unsigned etag(const struct dav_value *value)
+static unsigned add_tag(const struct dav_value *value, struct slice tag)
 {
 	XML_ADD(value->out, "\"");
-	xml_add_text(value->subject->resource->etag, value->out);
+	xml_add_text(tag, value->out);
 	return add_literal(value, "\"");
+}
+
+static unsigned etag(const struct dav_value *value)
+{
+	return add_tag(value, value->subject->resource->etag);
+}
+
+static unsigned schedule_tag(const struct dav_value *value)
+{
+	struct slice tag = value->subject->resource->schedule_tag;
+
+	return tag.len > 0 ? add_tag(value, tag) : 404;
 }
 
 static unsigned content_type(const struct dav_value *value)
@@ -355,6 +454,21 @@ const struct dav_live dav_live_table[] = {
 	  max_resource_size },
 	{ NS_CALDAV, "calendar-data", DAV_RESOURCE,
 	  DAV_ONLY_CALENDAR | DAV_IS_DATA, data },
+
+	{ NS_CALENDARSERVER, "email-address-set", DAV_USER, 0,
+	  email_address_set },
+	{ NS_CALDAV, "calendar-user-type", DAV_PRINCIPAL, DAV_IS_SCHEDULING,
+	  calendar_user_type },
+	{ NS_CALDAV, "schedule-inbox-URL", DAV_USER, DAV_IS_SCHEDULING,
+	  inbox_url },
+	{ NS_CALDAV, "schedule-outbox-URL", DAV_USER, DAV_IS_SCHEDULING,
+	  outbox_url },
+	{ NS_CALDAV, "schedule-default-calendar-URL", DAV_COLLECTION,
+	  DAV_IS_SCHEDULING, default_calendar },
+	{ NS_CALDAV, "schedule-calendar-transp", DAV_COLLECTION,
+	  DAV_ONLY_CALENDAR | DAV_IN_ALLPROP | DAV_WRITABLE, calendar_transp },
+	{ NS_CALDAV, "schedule-tag", DAV_RESOURCE, DAV_IS_SCHEDULING,
+	  schedule_tag },
 
 	{ NS_CARDDAV, "addressbook-home-set", DAV_USER, 0,
 	  addressbook_home_set },

@@ -19,6 +19,7 @@ src_dav_libdav_a_SOURCES = \
 	src/dav/report_principals.c \
 	src/dav/request.c src/dav/request.h \
 	src/dav/resource.c \
+	src/dav/scheduling.c src/dav/scheduling.h \
 	src/dav/session.c src/dav/session.h \
 	src/dav/sharing.c src/dav/sharing.h \
 	src/dav/url.c src/dav/url.h \

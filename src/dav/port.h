@@ -69,6 +69,7 @@ struct vobject_select; /* the parts to return, and expansion */
 	X(LIST, false)          \
 	X(CHANGES, false)       \
 	X(FREE_BUSY, false)     \
+	X(AVAILABILITY, false)  \
 	X(PUT, true)            \
 	X(DELETE, true)         \
 	X(COPY, true)           \
@@ -174,6 +175,11 @@ struct dav_ace {
 struct dav_principal {
 	struct slice name; /* as stored; of a group without "group:" */
 	bool is_group;
+	/* Of a user: the main mail address, and for the caller the aliases. */
+	const struct slice *addresses;
+	size_t address_count;
+	struct slice full_name; /* only with scheduling; may be empty */
+	struct slice user_type; /* "ROOM", "RESOURCE" or empty */
 	/* Only with `exact`: a group's users, or the user's own groups. */
 	const struct slice *related;
 	size_t related_count;
@@ -181,8 +187,8 @@ struct dav_principal {
 
 /*
  * The users and ACL groups with whom the user may share. With `exact`, the one
- * called `text`, or ERR_NOTFOUND. Otherwise those whose name contains `text` in
- * any case, DAV_PAGE_COUNT at most.
+ * called `text`, or ERR_NOTFOUND. Otherwise those whose name, main address or
+ * full name contains `text` in any case, DAV_PAGE_COUNT at most.
  */
 struct dav_ask_principals {
 	struct dav_ask ask;
@@ -397,6 +403,21 @@ struct dav_ask_free_busy {
 	struct slice timezone; /* as in `struct dav_page` */
 	/* answer */
 	struct slice data; /* a VCALENDAR with one VFREEBUSY */
+};
+
+struct dav_availability {
+	struct slice recipient; /* as in the request */
+	const char *status;     /* "2.0;Success" and so on */
+	struct slice data;      /* a VFREEBUSY reply; empty after a failure */
+};
+
+/* The busy time of colleagues. The place is the organizer's home set. */
+struct dav_ask_availability {
+	struct dav_ask ask;
+	struct slice data; /* a VFREEBUSY request */
+	/* answer */
+	struct dav_availability *answers;
+	size_t count;
 };
 
 /* ---- writing resources ---- */

@@ -125,6 +125,7 @@ static bool select_level(struct dav_selection *selection,
 		if (is_top && child->children) {
 			nested = ARENA_NEW(arena, struct dav_selection);
 			nested->user = selection->user;
+			nested->scheduling = selection->scheduling;
 			wanted.nested = nested;
 			if (!select_level(nested, child, false, arena))
 				return false;
@@ -264,6 +265,9 @@ static unsigned add_value(const struct dav_wanted *wanted,
 	const struct dav_live *live = wanted->live;
 	const struct dav_property *stored = NULL;
 
+	if (live && (live->flags & DAV_IS_SCHEDULING) &&
+	    !value->selection->scheduling)
+		return 404;
 	if (subject->url.type != DAV_RESOURCE &&
 	    (!live || (live->flags & DAV_WRITABLE)))
 		stored = dav_stored(subject->collection, wanted->key);

@@ -41,6 +41,7 @@ enum dav_live_flag {
 	DAV_IS_QUOTA = 1 << 5,
 	DAV_NEEDS_COLLECTION = 1 << 6, /* also for a resource */
 	DAV_IS_DELEGATION = 1 << 10,
+	DAV_IS_SCHEDULING = 1 << 8, /* only while that is on */
 };
 
 struct dav_live {
@@ -76,6 +77,7 @@ struct dav_selection {
 	bool minimal;    /* leave out the properties that do not exist */
 	size_t named;    /* the first ones, which the request has named */
 	unsigned flags;  /* those of all live properties among them */
+	bool scheduling; /* it is on */
 	bool has_quota;
 	uint64_t quota_used, quota_limit;
 	/* Only if the target is the user's own principal. */
@@ -116,6 +118,9 @@ const struct dav_property *dav_stored(const struct dav_collection *collection,
 
 /* Whether the user owns the collection or home set. */
 bool dav_is_own(const struct dav_collection *collection, struct slice user);
+
+/* Its calendar-user-type. */
+struct slice dav_user_type(const struct dav_principal *principal);
 
 /* The media type of the resources in a collection of this kind. */
 const char *dav_media_type(enum dav_kind kind);

@@ -2,6 +2,7 @@
  * PROPFIND (RFC 4918 section 9.1).
  */
 #include "dav/request.h"
+#include "dav/scheduling.h"
 #include "dav/sharing.h"
 
 static void add(struct dav_request *request, const struct dav_subject *subject)
@@ -61,7 +62,7 @@ static void write_home(struct dav_request *request)
 	if (ask->more)
 		ask_home(request, ask->cursor);
 	else
-		dav_multistatus_end(request);
+		dav_list_boxes(request);
 }
 
 static void home_listed(struct dav_request *request)
@@ -92,7 +93,8 @@ static void write_target(struct dav_request *request)
 	add(request, &request->target);
 	if (request->with_members && type == DAV_USER)
 		dav_add_proxy_groups(request);
-	if (!request->with_members || (type & (DAV_PRINCIPAL | DAV_PROXY)))
+	if (!request->with_members || dav_url_is(&request->url, DAV_OUTBOX) ||
+	    (type & (DAV_PRINCIPAL | DAV_PROXY)))
 		dav_multistatus_end(request);
 	else if (type == DAV_FOLDER)
 		list_folder(request);

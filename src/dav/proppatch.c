@@ -6,6 +6,7 @@
  * colour stay as they are.
  */
 #include "dav/request.h"
+#include "dav/scheduling.h"
 #include "dav/sharing.h"
 #include "vobject/vobject.h"
 
@@ -87,6 +88,13 @@ static void read_value(struct dav_request *request, const struct xml_node *node,
 	} else if (creates(request) &&
 		   slice_eq(key, SLICE_LIT(DAV_COMPONENTS))) {
 		read_components(node, change, &value);
+	} else if (dav_url_is(&request->url, DAV_INBOX) &&
+		   slice_eq(key, SLICE_LIT(DAV_DEFAULT_CALENDAR))) {
+		buf_add_slice(&value, dav_read_default_calendar(request, node));
+		change->is_stored = true;
+		if (value.len == 0 && !change->property.remove)
+			reject(change, 403,
+			       "C:valid-schedule-default-calendar-URL");
 	} else if (live && !(live->flags & DAV_WRITABLE)) {
 		reject(change, 403, PROTECTED);
 	} else if (!(request->url.type & (DAV_HOME | DAV_COLLECTION))) {

@@ -1,8 +1,8 @@
 /*
  * The reports on principals (RFC 3744 section 9).
  *
- * A principal has only a name, so a search for its display name or its address
- * is a search for that.
+ * A search for a display name or an address looks at both, and at the user's
+ * name.
  */
 #include "base/unicode.h"
 #include "dav/request.h"
@@ -12,6 +12,7 @@
 /* Principals that are still to be written. */
 struct found {
 	struct dav_url *urls;
+	const struct dav_principal *principals; /* of each; or NULL */
 	size_t count;
 	bool is_truncated;
 };
@@ -23,6 +24,10 @@ static void write_found(struct dav_request *request)
 	for (; request->index < found->count; request->index++) {
 		const struct dav_subject subject = {
 			.url = found->urls[request->index],
+			.principal =
+				found->principals
+					? &found->principals[request->index]
+					: NULL,
 		};
 
 		if (dav_pause(request, write_found))
@@ -86,19 +91,32 @@ static bool is_any_of(const struct dav_request *request)
 			SLICE_LIT("anyof"));
 }
 
-static bool matches(const struct dav_request *request, struct slice name)
+static bool has_term(const struct dav_principal *one,
+		     const struct xml_node *search)
+{
+	struct slice text;
+
+	if (read_term(search, &text))
+		return contains(one->name, text) ||
+		       contains(one->full_name, text) ||
+		       (one->address_count > 0 &&
+			contains(one->addresses[0], text));
+	return xml_child(xml_child(search, NS_DAV, "prop"), NS_CALDAV,
+			 "calendar-user-type") &&
+	       slice_eq_nocase(text, dav_user_type(one));
+}
+
+static bool matches(const struct dav_request *request,
+		    const struct dav_principal *one)
 {
 	bool any_of = is_any_of(request);
 	bool has_terms = false;
 
 	XML_FOREACH (request->xml, search) {
-		struct slice text;
-
 		if (!xml_is(search, NS_DAV, "property-search"))
 			continue;
 		has_terms = true;
-		if ((read_term(search, &text) && contains(name, text)) ==
-		    any_of)
+		if (has_term(one, search) == any_of)
 			return any_of;
 	}
 	return !any_of || !has_terms;
@@ -113,11 +131,16 @@ static void searched(struct dav_request *request)
 		return;
 	found = begin_found(request, ask->count);
 	found->is_truncated = ask->count == DAV_PAGE_COUNT;
-	for (size_t i = 0; i < ask->count; i++)
-		if (matches(request, ask->principals[i].name))
-			found->urls[found->count++] =
-				dav_url_principal(ask->principals[i].name,
-						  ask->principals[i].is_group);
+	found->principals = ask->principals;
+	for (size_t i = 0; i < ask->count; i++) {
+		struct dav_principal one = ask->principals[i];
+
+		if (!matches(request, &one))
+			continue;
+		ask->principals[found->count] = one;
+		found->urls[found->count++] =
+			dav_url_principal(one.name, one.is_group);
+	}
 	write_found(request);
 }
 

@@ -2,6 +2,7 @@
  * Sends requests to the port, and finds out what a URL names (request.h).
  */
 #include "dav/request.h"
+#include "dav/scheduling.h"
 
 struct slice dav_field(const struct dav_request *request, const char *name)
 {
@@ -114,6 +115,8 @@ static void got_collection(struct dav_request *request)
 		return;
 	copy = ARENA_NEW(&request->arena, struct dav_collection);
 	*copy = request->ask.collection.collection;
+	if (dav_url_is_box(&request->url))
+		dav_box_hide_acl(copy);
 	request->target.collection = copy;
 	if (request->url.is_alias && copy->is_left) {
 		dav_refuse(request, 404, "You have left this share.");
@@ -137,8 +140,12 @@ void dav_resolve(struct dav_request *request, dav_step *next)
 	} else if (url->type & (DAV_PRINCIPAL | DAV_PROXY)) {
 		ask_principal(request);
 	} else {
+		struct dav_place place = url->place;
+
+		/* The outbox exists for the user who has the inbox. */
+		if (dav_url_is(url, DAV_OUTBOX))
+			place.name = SLICE_LIT(DAV_INBOX);
 		request->ask.collection = (struct dav_ask_collection){ 0 };
-		dav_ask(request, DAV_ASK_COLLECTION, &url->place,
-			got_collection);
+		dav_ask(request, DAV_ASK_COLLECTION, &place, got_collection);
 	}
 }

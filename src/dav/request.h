@@ -40,7 +40,7 @@ struct dav_request {
 	struct arena names; /* of one batch of a multiget */
 	struct xml_parser *parser;
 	const struct xml_node *xml; /* NULL: the body is empty */
-	struct buf data;            /* the body of a PUT */
+	struct buf data;            /* the body, unless it is XML */
 
 	union {
 		struct dav_ask head;
@@ -57,6 +57,7 @@ struct dav_request {
 		struct dav_ask_list list;
 		struct dav_ask_changes changes;
 		struct dav_ask_free_busy free_busy;
+		struct dav_ask_availability availability;
 		struct dav_ask_put put;
 		struct dav_ask_delete delete;
 		struct dav_ask_copy copy;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "dav/request.h"
+#include "dav/scheduling.h"
 #include "dav/sharing.h"
 #include "vobject/file.h"
 
@@ -51,7 +52,10 @@ bool dav_ask_writes(enum dav_ask_kind kind)
 
 static void options(struct dav_request *request)
 {
-	dav_add_field(request, "DAV", SLICE_LIT(COMPLIANCE));
+	dav_add_field(request, "DAV",
+		      request->selection.scheduling
+			      ? SLICE_LIT(COMPLIANCE ", calendar-auto-schedule")
+			      : SLICE_LIT(COMPLIANCE));
 	dav_add_field(request, "Allow", SLICE_LIT(METHODS));
 	dav_reply(request, 200, NULL);
 }
@@ -86,6 +90,13 @@ static const struct {
 
 /* ---- the body ---- */
 
+static bool is_for_outbox(const struct dav_request *request,
+			  enum dav_method method)
+{
+	return request->method == method &&
+	       dav_url_is(&request->url, DAV_OUTBOX);
+}
+
 static void refuse_xml(struct dav_request *request)
 {
 	struct slice type = dav_field(request, "Content-Type");
@@ -106,7 +117,8 @@ static void on_data(void *owner, struct slice data)
 {
 	struct dav_request *request = ((struct dav_session *)owner)->request;
 
-	if (request->method == DAV_PUT || request->is_claimed) {
+	if (request->method == DAV_PUT || request->is_claimed ||
+	    is_for_outbox(request, DAV_POST)) {
 		buf_add_slice(&request->data, data);
 		return;
 	}
@@ -134,7 +146,12 @@ static void on_end(void *owner)
 		}
 		xml_parser_free(&request->parser);
 	}
-	methods[request->method].run(request);
+	if (is_for_outbox(request, DAV_POST))
+		dav_post_outbox(request);
+	else if (is_for_outbox(request, DAV_REPORT))
+		dav_report_outbox(request);
+	else
+		methods[request->method].run(request);
 }
 
 static void on_failed(void *owner, unsigned status)
@@ -189,6 +206,8 @@ static void logged_in(struct dav_request *request)
 	}
 	request->user = arena_slice(&request->arena, login->user);
 	request->url = dav_url_parse(request->path, &request->arena);
+	if (!dav_box_check(request))
+		return;
 	if (request->url.type == DAV_NOWHERE && request->method != DAV_OPTIONS)
 		refuse_url(request);
 	else if (methods[request->method].writes &&
@@ -222,6 +241,8 @@ static void on_head(void *owner, const struct http_request *http)
 	request->http = request->login.request = http;
 	request->path = arena_slice(&request->arena, http->path);
 	request->room = UINT64_MAX;
+	request->selection.scheduling = session->port->schedules &&
+					session->port->schedules(session->port);
 	while (request->method != DAV_OTHER &&
 	       !slice_eq(http->method,
 			 slice_str(dav_method_name(request->method))))

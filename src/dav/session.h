@@ -63,6 +63,8 @@ struct dav_port {
 	/* The answer comes through dav_session_answer. */
 	void (*ask)(struct dav_port *port, struct dav_ask *ask);
 	void (*ended)(struct dav_port *port, const struct dav_outcome *outcome);
+	/* May be NULL. True: scheduling (RFC 6638) is on. */
+	bool (*schedules)(struct dav_port *port);
 	/*
 	 * May be NULL. True: the path is not DAV. The request then goes to
 	 * `serve` without a login, which later calls dav_session_respond.

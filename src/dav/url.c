@@ -63,6 +63,26 @@ const char *dav_url_proxy_name(bool writes)
 	return writes ? "calendar-proxy-write" : "calendar-proxy-read";
 }
 
+struct dav_url dav_url_calendar(struct slice user, struct slice name)
+{
+	struct dav_url url = dav_url_home(DAV_CALENDAR, user);
+
+	url.type = DAV_COLLECTION;
+	url.place.name = name;
+	return url;
+}
+
+bool dav_url_is(const struct dav_url *url, const char *box)
+{
+	return url->place.kind == DAV_CALENDAR &&
+	       slice_eq(url->place.name, slice_str(box));
+}
+
+bool dav_url_is_box(const struct dav_url *url)
+{
+	return dav_url_is(url, DAV_INBOX) || dav_url_is(url, DAV_OUTBOX);
+}
+
 const char *dav_url_subfolder(const char *folder, size_t index)
 {
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
@@ -150,9 +170,8 @@ static struct dav_url in_home(struct dav_url url, const struct slice *names,
 
 	while (mark > 0 && name.data[mark - 1] != DAV_SHARED_MARK)
 		mark--;
-	if (slice_eq(name, slice_str(url.place.kind == DAV_CALENDAR
-					     ? DAV_INBOX
-					     : DAV_USERS_BOOK)))
+	url.place.name = name;
+	if (dav_is_users_book(&url.place) || dav_url_is_box(&url))
 		mark = 0;
 	url.type = count == 1 ? DAV_COLLECTION : DAV_RESOURCE;
 	url.is_alias = mark > 0;

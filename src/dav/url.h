@@ -7,6 +7,7 @@
  *
  * A user's principal contains calendar-proxy-read/ and calendar-proxy-write/.
  * In a home set, OWNER~COLLECTION is another name for a shared collection.
+ * ~inbox and ~outbox are the scheduling collections.
  */
 #ifndef DAV_URL_H
 #define DAV_URL_H
@@ -54,6 +55,13 @@ struct dav_url dav_url_home(enum dav_kind kind, struct slice user);
 /* The URL of a group of delegates, and its last segment. */
 struct dav_url dav_url_proxy(struct slice user, bool writes);
 const char *dav_url_proxy_name(bool writes);
+
+/* The URL of one of the user's own calendars, or of a box. */
+struct dav_url dav_url_calendar(struct slice user, struct slice name);
+
+/* Whether it is DAV_INBOX or DAV_OUTBOX, or a resource there; or either. */
+bool dav_url_is(const struct dav_url *url, const char *box);
+bool dav_url_is_box(const struct dav_url *url);
 
 /* The path of the `index`-th folder directly in `folder`, or NULL. */
 const char *dav_url_subfolder(const char *folder, size_t index);

@@ -202,7 +202,8 @@ static bool read_item(struct vcal *cal, struct vitem *item)
 	}
 	if (item->start.form != VTIME_NONE)
 		return read_length(cal, item);
-	return item->kind != VOBJECT_EVENT ||
+	/* A scheduling message need not have one (RFC 5545 3.6.1). */
+	return item->kind != VOBJECT_EVENT || cal->is_message ||
 	       vproblem(&cal->problem, VCAL_INVALID, comp->line,
 			"VEVENT has no DTSTART");
 }
@@ -327,6 +328,7 @@ bool vcal_load(struct vcal *cal, const struct vcomp *root)
 	struct vitem **end = &cal->items;
 
 	cal->root = root;
+	cal->is_message = vcomp_prop(root, "METHOD") != NULL;
 	for (const struct vcomp *c = root->comps; c != NULL; c = c->next) {
 		enum vobject_kind kind = vobject_kind_of(c->name);
 		struct vitem *item;

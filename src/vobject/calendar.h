@@ -37,6 +37,7 @@ struct vcal {
 	struct vwork work;
 	struct vobject_problem problem;
 	const struct vcomp *root;
+	bool is_message;        /* it has a METHOD */
 	struct vzone *floating; /* borrowed; NULL is UTC */
 
 	/* A time depended on `floating` or on the system's database. */

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 
 #include "base/digest.h"
+#include "base/pack.h"
+#include "vobject/availability.h"
 
 enum busy {
 	BUSY,
@@ -25,6 +27,7 @@ struct collector {
 	struct buf *periods;
 	struct vobject_range range;
 	enum busy type;
+	const struct itip_context *owner;
 };
 
 static bool add_period(struct collector *c, struct vobject_range time)
@@ -49,12 +52,11 @@ static bool add_instance(void *arg, const struct vinstance *instance)
 static bool add_event(struct collector *c, struct vcal *cal,
 		      const struct vitem *item)
 {
-	struct slice status = vcomp_value(item->comp, "STATUS");
+	enum itip_busy busy = itip_busy_in(c->owner, item->comp);
 
-	if (VNAME_IS(vcomp_value(item->comp, "TRANSP"), "TRANSPARENT") ||
-	    VNAME_IS(status, "CANCELLED"))
+	if (busy == ITIP_FREE)
 		return true;
-	c->type = VNAME_IS(status, "TENTATIVE") ? BUSY_TENTATIVE : BUSY;
+	c->type = busy == ITIP_BUSY_TENTATIVE ? BUSY_TENTATIVE : BUSY;
 	return vcal_walk(cal, item, c->range, add_instance, c);
 }
 
@@ -86,7 +88,9 @@ static bool add_published(struct collector *c, struct vcal *cal,
 enum err vobject_freebusy_add(struct vobject_query *query,
 			      struct vobject_range range, struct slice text)
 {
-	struct collector c = { .periods = &query->periods, .range = range };
+	struct collector c = { .periods = &query->periods,
+			       .range = range,
+			       .owner = query->owner };
 	struct vcal cal;
 	enum err err = vquery_open(query, text, &cal);
 
@@ -101,6 +105,22 @@ enum err vobject_freebusy_add(struct vobject_query *query,
 	return vquery_close(query, &cal, err);
 }
 
+void vobject_freebusy_set_owner(struct vobject_query *query,
+				const struct itip_context *context)
+{
+	query->owner = context;
+}
+
+enum err vobject_freebusy_add_time(struct vobject_query *query,
+				   struct vobject_range range,
+				   struct vobject_range time, bool tentative)
+{
+	struct collector c = { &query->periods, range,
+			       tentative ? BUSY_TENTATIVE : BUSY, NULL };
+
+	return add_period(&c, time) ? ERR_NONE : ERR_LIMIT;
+}
+
 static int compare_periods(const void *a, const void *b)
 {
 	const struct period *x = a, *y = b;
@@ -111,8 +131,10 @@ static int compare_periods(const void *a, const void *b)
 }
 
 /* Sorts, and joins periods of one type that touch. Returns how many remain. */
-static size_t merge(struct period *periods, size_t count)
+static size_t merge(struct buf *list)
 {
+	struct period *periods = (void *)list->data;
+	size_t count = list->len / sizeof(*periods);
 	struct period *last[BUSY_UNAVAILABLE + 1] = { 0 };
 	size_t kept = 0;
 
@@ -128,7 +150,40 @@ static size_t merge(struct period *periods, size_t count)
 			last[period.type] = &periods[kept++];
 		}
 	}
+	list->len = kept * sizeof(*periods);
 	return kept;
+}
+
+void vobject_freebusy_pack(struct vobject_query *query, struct buf *out)
+{
+	const struct period *periods = (void *)query->periods.data;
+	size_t count = merge(&query->periods);
+
+	for (size_t i = 0; i < count; i++) {
+		pack_u8(out, (uint8_t)periods[i].type);
+		pack_u64(out, (uint64_t)periods[i].time.start);
+		pack_u64(out, (uint64_t)periods[i].time.end);
+	}
+}
+
+enum err vobject_freebusy_unpack(struct vobject_query *query,
+				 struct slice bytes)
+{
+	struct collector c = { &query->periods, VOBJECT_ALWAYS, BUSY, NULL };
+	struct unpack in = unpack_of(bytes);
+	struct vobject_range time;
+
+	merge(&query->periods);
+	while (in.rest.len > 0) {
+		c.type = (enum busy)unpack_u8(&in);
+		time.start = (int64_t)unpack_u64(&in);
+		time.end = (int64_t)unpack_u64(&in);
+		if (!unpack_ok(&in) || c.type > BUSY_UNAVAILABLE)
+			return ERR_SYNTAX;
+		if (!add_period(&c, time))
+			return ERR_LIMIT;
+	}
+	return ERR_NONE;
 }
 
 static void write_utc(const char *name, int64_t time, struct buf *out)
@@ -142,15 +197,22 @@ void vobject_freebusy_write(struct vobject_query *query,
 			    struct vobject_range range, int64_t now_s,
 			    struct buf *out)
 {
-	struct period *periods = (void *)query->periods.data;
-	size_t count = merge(periods, query->periods.len / sizeof(*periods));
-
-	query->periods.len = count * sizeof(*periods);
+	merge(&query->periods);
 	buf_printf(out,
 		   "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:" VOBJECT_PRODID
 		   "\r\nBEGIN:VFREEBUSY\r\nUID:%llx-%llx\r\n",
 		   (unsigned long long)now_s,
 		   (unsigned long long)xxh3(buf_slice(&query->periods)));
+	vobject_freebusy_finish(query, range, now_s, out);
+}
+
+void vobject_freebusy_finish(struct vobject_query *query,
+			     struct vobject_range range, int64_t now_s,
+			     struct buf *out)
+{
+	const struct period *periods = (void *)query->periods.data;
+	size_t count = merge(&query->periods);
+
 	write_utc("DTSTAMP", now_s, out);
 	if (range.start != VOBJECT_TIME_MIN)
 		write_utc("DTSTART", range.start, out);

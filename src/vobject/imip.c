@@ -238,6 +238,35 @@ const struct mime_part *imip_find(const struct mime_part *part)
 	return found;
 }
 
+static bool reports_forgery(struct slice results)
+{
+	while (results.len > 0) {
+		if (slice_has_prefix_nocase(
+			    slice_trim(slice_cut(&results, ';')),
+			    SLICE_LIT("dmarc=fail")))
+			return true;
+	}
+	return false;
+}
+
+/* A sender gains nothing by adding these fields, so any of them counts. */
+bool imip_is_suspect(struct slice header)
+{
+	struct mail_header_field field;
+
+	while (mail_header_next(&header, &field)) {
+		if (VNAME_IS(field.name, "Authentication-Results") &&
+		    reports_forgery(field.value))
+			return true;
+		if ((VNAME_IS(field.name, "X-Spam") ||
+		     VNAME_IS(field.name, "X-Spam-Flag")) &&
+		    slice_has_prefix_nocase(slice_trim(field.value),
+					    SLICE_LIT("yes")))
+			return true;
+	}
+	return false;
+}
+
 static struct slice decode(struct arena *arena, const struct mime_part *part,
 			   struct slice body)
 {

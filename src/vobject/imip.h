@@ -22,6 +22,9 @@ must_use enum err imip_write(const struct itip_message *message, int64_t now_s,
 /* The scheduling part, or NULL. Attached messages and bounces have none. */
 const struct mime_part *imip_find(const struct mime_part *part);
 
+/* Whether a filter has noted in the header that it is spam or fails DMARC. */
+bool imip_is_suspect(struct slice header);
+
 /*
  * Reads the mail's method, text and author, which is not authenticated. `body`
  * is that of the part that imip_find has found. Returns NULL, or what is wrong.

@@ -3,6 +3,8 @@ noinst_LIBRARIES += $(LIB_VOBJECT)
 src_vobject_libvobject_a_SOURCES = \
 	src/vobject/booking.c \
 	src/vobject/booking.h \
+	src/vobject/availability.c \
+	src/vobject/availability.h \
 	src/vobject/calendar.c \
 	src/vobject/calendar.h \
 	src/vobject/check.c \

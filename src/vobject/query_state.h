@@ -10,9 +10,10 @@
 struct vobject_query {
 	struct arena arena;
 	struct vzone *floating;
-	struct vwork work;               /* of VOBJECT_QUERY_STEPS_MAX */
-	struct buf periods;              /* see freebusy.c */
-	struct buf text, folded, needle; /* scratch */
+	struct vwork work;                /* of VOBJECT_QUERY_STEPS_MAX */
+	struct buf periods;               /* see freebusy.c */
+	const struct itip_context *owner; /* of their calendar; or NULL */
+	struct buf text, folded, needle;  /* scratch */
 };
 
 /* Parses a stored object; a card has no items. Always call vquery_close. */

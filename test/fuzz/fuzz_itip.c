@@ -1,8 +1,10 @@
 /*
  * Scheduling. The input is two texts with a form feed between them: an object
- * before and after a change, a copy and a message, or mail.
+ * before and after a change, a copy and a message, mail, or a free-busy
+ * request.
  */
 #include "base/panic.h"
+#include "vobject/availability.h"
 #include "vobject/imip.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -42,12 +44,28 @@ static bool read_mail(struct arena *arena, struct slice mail)
 	const struct mime_part *part = imip_find(root);
 	struct itip_message message;
 
-	if (part != NULL)
+	if (part != NULL && !imip_is_suspect(mail))
 		imip_read(arena, root,
 			  slice_of(mail.data + part->body_begin,
 				   mime_part_size(part)),
 			  &message);
 	return part != NULL;
+}
+
+static void read_free_busy(struct arena *arena, struct slice text,
+			   struct slice periods)
+{
+	struct vobject_query *query = vobject_query_new(SLICE_NONE);
+	struct availability_request request;
+	struct vobject_problem problem;
+	struct buf out = { 0 };
+
+	if (availability_read(arena, text, &request, &problem))
+		MUST(problem.precondition != NULL);
+	else if (!vobject_freebusy_unpack(query, periods))
+		availability_write(query, &request, 0, 0, &out);
+	vobject_query_free(&query);
+	buf_fini(&out);
 }
 
 static void change(const struct itip_context *context,
@@ -80,6 +98,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct itip_change wanted = { first, second, size % 2, false };
 
 	read_mail(&arena, second);
+	read_free_busy(&arena, first, second);
 	for (; context.owner <= 2 && is_valid(first); context.owner++) {
 		struct itip_message message = { .from = SLICE_LIT("x@x"),
 						.user = context.owner,

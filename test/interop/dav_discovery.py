@@ -41,7 +41,7 @@ def href(reply, name):
 def offers(john, path):
     reply = john.request("OPTIONS", path).expect(200)
     words = {word.strip() for word in reply.fields["DAV"].split(",")}
-    assert not any("schedule" in word for word in words), words
+    assert "calendar-auto-schedule" in words, words
     return words
 
 
@@ -55,8 +55,11 @@ def collections(reply, kind):
             is not None
             for name in ("write", "write-content", "write-properties", "all"))
         for props in found.values()}
+    if kind == "CR:addressbook":
+        assert writable.pop("Users of example.org") is False
     assert writable == {"Default": True, "Default (jane)": False}, writable
-    return found
+    return {path: props for path, props in found.items()
+            if not path.endswith("/~users/")}
 
 
 def first_sync(john, path, kind):
@@ -156,7 +159,10 @@ def apple_finds_both_and_sets_colours():
                     "CS:notification-URL", "D:principal-collection-set",
                     "D:principal-URL", "D:resource-id", "C:schedule-inbox-URL",
                     "C:schedule-outbox-URL", "D:supported-report-set", **brief)
-        assert b"404" not in reply.body and b"schedule" not in reply.body
+        assert b"404" not in reply.body
+        for box in "C:schedule-inbox", "C:schedule-outbox":
+            assert ask(john, href(reply, box + "-URL"), "D:resourcetype").find(
+                ".//" + box) is not None
         assert href(reply, "D:principal-URL") == principal
         john.report(href(reply, "D:principal-collection-set"),
                     "D:principal-search-property-set", "").expect(200)
@@ -179,7 +185,8 @@ def apple_finds_both_and_sets_colours():
                 "</A:calendar-color><A:calendar-order>6</A:calendar-order>"
             ).expect(207).body
         colours = ask(john, home, "A:calendar-color", depth=1)
-        assert set(colours.texts("A:calendar-color").values()) == {"#CC73E1FF"}
+        assert {colours.texts("A:calendar-color")[path]
+                for path in (home, *found)} == {"#CC73E1FF"}
     jane = Client(NODE, "jane")
     assert jane.propfind(jane.calendar, "A:calendar-color").responses() == {
         jane.calendar: 404}

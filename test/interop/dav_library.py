@@ -19,7 +19,7 @@ def summaries(objects):
 def main(url, user, password):
     client = caldav.DAVClient(url, username=user, password=password,
                               enable_rfc6764=False)
-    assert not client.check_scheduling_support()
+    assert client.check_scheduling_support()
     principal = client.principal()
     assert [one.get_display_name() for one in principal.calendars()] == [
         "Default"]

@@ -83,7 +83,8 @@ def collections_keep_their_properties_and_exchange_resources():
     bob.proppatch(work + "a.ics", "<A:x/>").expect(404)
     bob.request("MOVE", work, Destination=moved).expect(201)
     assert set(bob.propfind(bob.calendars, "D:displayname", depth=1).responses()
-               ) == {bob.calendars, bob.calendar, moved}
+               ) == {bob.calendars, bob.calendar, moved,
+                     bob.calendars + "~inbox/", bob.calendars + "~outbox/"}
     bob.delete(moved).expect(204)
     bob.put(moved + "a.ics", event("a")).expect(409)
     bob.request("MKCOL", bob.addressbooks + "Club/", element("D:mkcol", (

@@ -49,7 +49,8 @@ def colour(client, path):
 
 def collections(client):
     return sorted(href[len(client.calendars):] for href in client.propfind(
-        client.calendars, "D:resourcetype", depth=1).responses())[1:]
+        client.calendars, "D:resourcetype", depth=1).responses()
+        if not href.endswith(("/~inbox/", "/~outbox/")))[1:]
 
 
 @test

@@ -7,6 +7,7 @@
 #include "server/backup/mail_query.h"
 #include "server/conn/server.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/dav/busy_query.h"
 #include "server/dav/schedule/copy_query.h"
 #include "server/dav/schedule/duty_query.h"
 #include "server/dav/store_query.h"
@@ -21,10 +22,10 @@
 #include "server/query/query_usage.h"
 
 static const struct query_handler *const handlers[] = {
-	&backup_query, &bodies_query,    &queue_query,   &notify_counts_query,
-	&locate_query, &dav_store_query, &message_query, &seen_query,
-	&admin_query,  &deleted_query,   &usage_query,   &events_query,
-	&copy_query,   &duty_query,
+	&backup_query, &bodies_query,    &queue_query,    &notify_counts_query,
+	&locate_query, &dav_store_query, &dav_busy_query, &message_query,
+	&seen_query,   &admin_query,     &deleted_query,  &usage_query,
+	&events_query, &copy_query,      &duty_query,
 };
 
 static bool is_closed(const struct node *node)

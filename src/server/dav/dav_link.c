@@ -9,6 +9,7 @@
 #include "dav/xml.h"
 #include "io/clock.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/conn/capacity.h"
 #include "server/conn/dialog_limits.h"
 #include "server/conn/meters.h"
@@ -16,6 +17,7 @@
 #include "server/dav/dav_op.h"
 #include "server/dav/dav_principals.h"
 #include "server/dav/dav_site.h"
+#include "server/dav/schedule/schedule.h"
 #include "server/dav/sharing/published.h"
 
 struct dav_link {
@@ -165,6 +167,19 @@ static bool port_login(struct dav_port *port, struct dav_login *login)
 	}
 	link->reader = published_reader_new(&link->dialog, login);
 	return false;
+}
+
+static bool port_schedules(struct dav_port *port)
+{
+	struct node *node = link_of(port)->dialog.head.loop->node;
+	struct store_txn *txn;
+	bool is_on;
+
+	if (!node_read_begin(node, 0, &txn))
+		return false;
+	is_on = schedule_is_on(node, txn);
+	store_end(&txn);
+	return is_on;
 }
 
 static struct memory_shares *shares_of(const struct dav_link *link)
@@ -381,6 +396,7 @@ void dav_link_accept(struct server *server, struct io_loop *io,
 		.login = port_login,
 		.ask = port_ask,
 		.ended = port_ended,
+		.schedules = port_schedules,
 		.claims = port_claims,
 		.serve = port_serve,
 	};

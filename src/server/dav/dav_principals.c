@@ -6,10 +6,12 @@
 
 #include "base/letter_case.h"
 #include "base/mem.h"
+#include "cluster/directory/owned/profile.h"
 #include "cluster/directory/roster.h"
 #include "io/pool.h"
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
+#include "server/dav/schedule/schedule.h"
 #include "server/dav/schedule_address.h"
 
 #define STEP_ROWS 5000
@@ -62,6 +64,35 @@ static void add(struct search *search, struct slice name, bool is_group)
 	};
 }
 
+static struct slice full_name(const struct search *search,
+			      const struct directory_user *user)
+{
+	struct profile profile;
+
+	return schedule_is_on(search->caller->node, search->txn) &&
+			       profile_find(search->txn, user->id, &profile)
+		       ? profile.full_name
+		       : SLICE_NONE;
+}
+
+static void add_user(struct search *search, const struct directory_user *user)
+{
+	struct dav_principal *one =
+		&search->ask->principals[search->ask->count];
+	struct arena *arena = search->ask->ask.arena;
+	struct schedule_scope scope = scope_of(search);
+	size_t max = user->id == search->caller->user_id
+			     ? SCHEDULE_ADDRESSES_MAX
+			     : 1;
+
+	add(search, user->name, false);
+	one->address_count =
+		schedule_addresses(&scope, user, max, arena, &one->addresses);
+	one->full_name = arena_slice(arena, full_name(search, user));
+	one->user_type =
+		arena_slice(arena, schedule_user_type(search->txn, user->name));
+}
+
 /* ---- one principal ---- */
 
 static void add_related(struct search *search, struct dav_principal *principal)
@@ -103,7 +134,7 @@ static void find_exact(struct search *search)
 		   user_names_resolve(caller->node->settings, search->txn,
 				      ask->text, &user) &&
 		   is_visible(search, user.name)) {
-		add(search, user.name, false);
+		add_user(search, &user);
 		if (user.id == caller->user_id)
 			add_related(search, ask->principals);
 	} else if (!ask->group && slice_eq(ask->text, caller->user)) {
@@ -127,6 +158,21 @@ static bool matches(struct search *search, struct slice name)
 	return false;
 }
 
+static bool user_matches(struct search *search,
+			 const struct directory_user *user)
+{
+	struct schedule_scope scope = scope_of(search);
+	const struct slice *address;
+	struct arena arena = { 0 };
+	bool found = matches(search, user->name) ||
+		     matches(search, full_name(search, user)) ||
+		     (schedule_addresses(&scope, user, 1, &arena, &address) &&
+		      matches(search, *address));
+
+	arena_fini(&arena);
+	return found;
+}
+
 static void replace(struct buf *buf, struct slice text)
 {
 	buf_clear(buf);
@@ -147,9 +193,9 @@ static bool step_users(struct search *search)
 	directory_user_walk(&walk, search->txn, buf_slice(&search->after));
 	for (; has_room(search, rows) && directory_user_next(&walk, &user);
 	     rows++)
-		if (user.enabled && matches(search, user.name) &&
-		    is_visible(search, user.name))
-			add(search, user.name, false);
+		if (user.enabled && is_visible(search, user.name) &&
+		    user_matches(search, &user))
+			add_user(search, &user);
 	search->in_groups = rows < STEP_ROWS;
 	replace(&search->after, search->in_groups ? SLICE_NONE : user.name);
 	directory_walk_end(&walk);

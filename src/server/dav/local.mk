@@ -1,6 +1,8 @@
 # The driver of CalDAV and CardDAV.
 
 src_server_libserver_a_SOURCES += \
+	src/server/dav/busy_query.c \
+	src/server/dav/busy_query.h \
 	src/server/dav/dav_link.c \
 	src/server/dav/dav_link.h \
 	src/server/dav/dav_login.c \
@@ -11,6 +13,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/dav_site.h \
 	src/server/dav/op.c \
 	src/server/dav/op.h \
+	src/server/dav/op_availability.c \
 	src/server/dav/op_collection.c \
 	src/server/dav/op_find.c \
 	src/server/dav/op_home.c \

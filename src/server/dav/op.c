@@ -20,6 +20,7 @@ static const struct dav_op_kind *const kinds[] = {
 	[DAV_ASK_LIST] = &dav_op_list,
 	[DAV_ASK_CHANGES] = &dav_op_changes,
 	[DAV_ASK_FREE_BUSY] = &dav_op_free_busy,
+	[DAV_ASK_AVAILABILITY] = &dav_op_availability,
 	[DAV_ASK_PUT] = &dav_op_put,
 	[DAV_ASK_DELETE] = &dav_op_delete,
 	[DAV_ASK_COPY] = &dav_op_copy,

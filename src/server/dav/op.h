@@ -74,9 +74,10 @@ struct dav_op {
 #define DAV_ASK_OF(op, type) container_of((op)->ask, struct dav_ask_##type, ask)
 
 extern const struct dav_op_kind dav_op_home, dav_op_collection, dav_op_quota,
-	dav_op_get, dav_op_list, dav_op_changes, dav_op_free_busy, dav_op_put,
-	dav_op_delete, dav_op_copy, dav_op_create, dav_op_destroy,
-	dav_op_rename, dav_op_set_properties, dav_op_set_acl;
+	dav_op_get, dav_op_list, dav_op_changes, dav_op_free_busy,
+	dav_op_availability, dav_op_put, dav_op_delete, dav_op_copy,
+	dav_op_create, dav_op_destroy, dav_op_rename, dav_op_set_properties,
+	dav_op_set_acl;
 
 /* ---- op.c ---- */
 

@@ -20,14 +20,14 @@ static struct slice domain_of(struct slice name, struct slice otherwise)
 	return domain.len > 0 ? domain : otherwise;
 }
 
-/* The mail domain of names that have none. */
+/* The mail domain of names that have none; may be empty. */
 static struct slice main_domain(const struct settings *settings)
 {
 	if (user_names_default_domain(settings).len > 0)
 		return user_names_default_domain(settings);
 	return slice_str(settings->lmtp_domains.count > 0
 				 ? settings->lmtp_domains.at[0]
-				 : settings->hostname);
+				 : "");
 }
 
 bool schedule_sees(const struct schedule_scope *scope, struct slice name)
@@ -68,8 +68,7 @@ static bool find_by_mail(const struct schedule_scope *scope,
 
 	if (domain.len == 0 ||
 	    !recipient_find(scope->settings, scope->txn, address, &recipient) ||
-	    !(letter_case_eq(domain, main_domain(scope->settings)) ||
-	      recipient_domain_exists(scope->settings, scope->txn, domain)))
+	    !recipient_domain_exists(scope->settings, scope->txn, domain))
 		return false;
 	*user_r = recipient.user;
 	return recipient.alias.len == 0 ||
@@ -128,7 +127,7 @@ static struct slice qualify(struct arena *arena, struct slice name,
 }
 
 size_t schedule_addresses(const struct schedule_scope *scope,
-			  const struct directory_user *user,
+			  const struct directory_user *user, size_t max,
 			  struct arena *arena, const struct slice **addresses_r)
 {
 	struct slice domain =
@@ -139,17 +138,19 @@ size_t schedule_addresses(const struct schedule_scope *scope,
 	struct roster_entry entry;
 	size_t count = 0;
 
-	found[count++] = qualify(arena, user->name, domain);
+	if (domain.len > 0)
+		found[count++] = qualify(arena, user->name, domain);
 	roster_walk_user(&walk, scope->txn, ROSTER_ALIAS, user->name);
-	while (count < ARRAY_LEN(found) && roster_next(&walk, &entry)) {
+	while (count < max && count < ARRAY_LEN(found) &&
+	       roster_next(&walk, &entry)) {
 		found[count] = qualify(arena, entry.name, domain);
-		if (!letter_case_eq(found[count], found[0]) &&
+		if ((count == 0 || !letter_case_eq(found[count], found[0])) &&
 		    schedule_find_user(scope, found[count], &reached) &&
 		    reached.id == user->id)
 			count++;
 	}
 	directory_walk_end(&walk);
-	*addresses_r = memcpy(arena_alloc(arena, count * sizeof(*found)), found,
-			      count * sizeof(*found));
+	*addresses_r = memcpy(arena_alloc(arena, count * sizeof(*found) + 1),
+			      found, count * sizeof(*found));
 	return count;
 }

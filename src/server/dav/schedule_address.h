@@ -33,9 +33,9 @@ bool schedule_find_user(const struct schedule_scope *scope,
  */
 struct itip_party schedule_look_up(void *arg, struct slice address);
 
-/* The mail addresses of `user`, the main one first, in the arena. */
+/* Up to `max` mail addresses of `user`, the main one first, in the arena. */
 size_t schedule_addresses(const struct schedule_scope *scope,
-			  const struct directory_user *user,
+			  const struct directory_user *user, size_t max,
 			  struct arena *arena,
 			  const struct slice **addresses_r);
 

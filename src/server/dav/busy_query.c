@@ -1,0 +1,154 @@
+/*
+ * Reads busy time at a replica, on a worker (busy_query.h).
+ */
+#include "server/dav/busy_query.h"
+
+#include <stdlib.h>
+
+#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/schedule/schedule_command.h"
+#include "dav/port.h"
+#include "dav/xml_write.h"
+#include "io/clock.h"
+#include "node/core/node_read.h"
+#include "server/dav/schedule_address.h"
+#include "vobject/availability.h"
+
+#define ANSWER_MAX (24ul * VOBJECT_PERIODS_MAX) /* bytes */
+
+/* A page ends after this time, or after DAV_PAGE_COUNT bodies. */
+#define PAGE_MS 20
+
+static void request_fields(struct codec *codec, struct busy_request *request)
+{
+	codec_var64(codec, &request->mailbox);
+	codec_var64(codec, &request->owner_id);
+	codec_bytes(codec, &request->owner, QUERY_REQUEST_MAX);
+	codec_signed(codec, &request->range.start);
+	codec_signed(codec, &request->range.end);
+	codec_bytes(codec, &request->timezone, DAV_PROPERTIES_MAX);
+	codec_bytes(codec, &request->after, RESOURCE_NAME_MAX);
+}
+
+enum err busy_request_encode(const struct busy_request *request,
+			     struct buf *out)
+{
+	struct busy_request fields = *request;
+	struct codec codec = codec_encoder(out, QUERY_REQUEST_MAX);
+
+	request_fields(&codec, &fields);
+	return codec_end(&codec);
+}
+
+struct reading {
+	struct query_run *run;
+	struct busy_request request;
+	struct vobject_query *busy;
+	struct buf undecided; /* struct resource */
+	size_t visits;
+	enum err err;
+};
+
+/* The span of an event without length is one second. */
+static bool take_record(void *arg, const struct resource *resource)
+{
+	const struct resource_record *record = &resource->record;
+	struct vobject_range span = { record->start_s, record->end_s };
+	struct reading *r = arg;
+
+	if (++r->visits > VOBJECT_PERIODS_MAX)
+		r->err = ERR_LIMIT;
+	else if (record->busy == ITIP_FREE ||
+		 slice_cmp(record->name, r->request.after) <= 0)
+		return true;
+	else if (record->busy == ITIP_BUSY_UNKNOWN || !record->exact ||
+		 span.end - 1 == span.start)
+		buf_add(&r->undecided, resource, sizeof(*resource));
+	else
+		r->err = vobject_freebusy_add_time(
+			r->busy, r->request.range, span,
+			record->busy == ITIP_BUSY_TENTATIVE);
+	return !r->err;
+}
+
+static int by_name(const void *a, const void *b)
+{
+	return slice_cmp(((const struct resource *)a)->record.name,
+			 ((const struct resource *)b)->record.name);
+}
+
+/* It goes on after a missing body, so that all of them are fetched at once. */
+static void take_body(struct reading *r, const struct resource *resource)
+{
+	struct buf text = { 0 };
+	enum err err = query_read_body(r->run, &resource->hash, 0,
+				       (size_t)resource->size, &text);
+
+	if (!r->err)
+		r->err = err ? err
+			     : vobject_freebusy_add(r->busy, r->request.range,
+						    buf_slice(&text));
+	buf_fini(&text);
+}
+
+/* Returns the last name that was read, if others remain. */
+static struct slice take_bodies(struct reading *r)
+{
+	struct schedule_scope scope = { .settings = r->run->node->settings,
+					.user = r->request.owner };
+	const struct itip_context owner = { .owner = r->request.owner_id,
+					    .look_up = schedule_look_up,
+					    .arg = &scope };
+	uint64_t end_ms = clock_mono_ms(io_clock()) + PAGE_MS;
+	struct resource *all = (void *)r->undecided.data;
+	size_t count = r->undecided.len / sizeof(*all), done = 0;
+
+	if (!node_read_begin(r->run->node, 0, &scope.txn)) {
+		r->err = ERR_UNAVAILABLE;
+		return SLICE_NONE;
+	}
+	qsort(all, count, sizeof(*all), by_name);
+	vobject_freebusy_set_owner(r->busy, &owner);
+	do
+		take_body(r, &all[done++]);
+	while (done < count && done < DAV_PAGE_COUNT &&
+	       clock_mono_ms(io_clock()) < end_ms);
+	vobject_freebusy_set_owner(r->busy, NULL);
+	if (store_txn_error(scope.txn))
+		r->err = ERR_UNAVAILABLE;
+	store_end(&scope.txn);
+	return done < count ? all[done - 1].record.name : SLICE_NONE;
+}
+
+static enum err run_request(struct query_run *run)
+{
+	struct codec codec = codec_decoder(run->request, NULL);
+	struct reading r = { .run = run };
+	struct slice after = SLICE_NONE;
+	struct buf zone = { 0 };
+
+	request_fields(&codec, &r.request);
+	if (codec_end(&codec))
+		return ERR_SYNTAX;
+	if (mailgroup_is_absent(run->txn, r.request.mailbox))
+		return ERR_MOVED;
+	xml_unescape(r.request.timezone, &zone);
+	r.busy = vobject_query_new(buf_slice(&zone));
+	resource_walk_span(run->txn, r.request.mailbox, r.request.range.start,
+			   r.request.range.end, take_record, &r);
+	if (!r.err && r.undecided.len > 0)
+		after = take_bodies(&r);
+	pack_bytes(run->answer, after);
+	vobject_freebusy_pack(r.busy, run->answer);
+	vobject_query_free(&r.busy);
+	buf_fini(&r.undecided);
+	buf_fini(&zone);
+	return r.err;
+}
+
+const struct query_handler dav_busy_query = {
+	.kind = QUERY_BUSY,
+	.level = SCHEDULE_LEVEL,
+	.answer_max = ANSWER_MAX,
+	.run = run_request,
+};
