@@ -14,63 +14,15 @@ import dav_client
 import layouts
 import murder
 import scrape
-from dav_client import event, prop
+from dav_client import event
+from dav_user import DOMAIN, User, meeting
 from polling import until
 from sieve_site import Relay
 
 test = murder.Tests()
-DOMAIN = 'default_domain = "example.org";'
 CRASHED = 86
 stack = contextlib.ExitStack()
 relay = Relay()
-
-
-def address(name):
-    return name if "@" in name else name + "@example.org"
-
-
-def meeting(uid, organizer, *attendees, title="1", start="20900104T100000Z",
-            more=()):
-    return event(uid, title, start, [
-        "ORGANIZER:mailto:" + address(organizer), *more,
-        *("ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:" + address(name)
-          for name in attendees)])
-
-
-class User(dav_client.Client):
-    def __init__(self, node, name, password=None):
-        super().__init__(node, name, password)
-        self.name = name
-
-    def path(self, uid):
-        return self.calendar + uid + ".ics"
-
-    def invite(self, uid, *attendees, **options):
-        return self.put(self.path(uid),
-                        meeting(uid, self.name, *attendees, **options))
-
-    def copy(self, uid):
-        reply = self.get(self.path(uid))
-        return reply.body.decode().replace("\r\n ", "") * (reply.status == 200)
-
-    def sees(self, uid, name, wanted):
-        """Waits for a parameter of an attendee or the organiser."""
-        pattern = re.escape(wanted) + ".*:mailto:" + address(name)
-        until(lambda: re.search(pattern, self.copy(uid)), pattern, 120)
-
-    def accept(self, uid):
-        self.put(self.path(uid), re.sub(
-            "NEEDS-ACTION(?=.*:mailto:%s)" % address(self.name), "ACCEPTED",
-            self.copy(uid)).encode()).expect(204)
-
-    def notices(self, uid):
-        """The title of each REQUEST, or else the method; oldest first."""
-        texts = self.report(
-            self.calendars + "~inbox/", "D:sync-collection",
-            "<D:sync-token/><D:sync-level>1</D:sync-level>"
-            + prop("C:calendar-data")).texts("C:calendar-data").values()
-        return [re.search(r"(?:METHOD:(?!REQUEST)|SUMMARY:)(\w+)", text)[1]
-                for text in texts if "UID:" + uid in text.split()]
 
 
 def new_node(settings="", **options):

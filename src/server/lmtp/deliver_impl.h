@@ -32,6 +32,8 @@ struct deliver {
 	bool has_scripts;
 	struct buf text; /* the start of the message, for them */
 	struct filter_op *filter;
+
+	struct deliver_imip *imip; /* NULL: it has no scheduling message */
 };
 
 /* The key by which a group recognises a retry, and for how long it does. */
@@ -46,6 +48,8 @@ uint64_t deliver_guarded_ms(const struct deliver *deliver);
 
 /* A piece of the uploaded body. Zeroed at first; the owner frees `bytes`. */
 struct deliver_piece {
+	uint32_t
+		group; /* that has stored it; 0: the one that took the upload */
 	struct bodies_read read;
 	struct body_piece range;
 	struct buf bytes;

@@ -6,6 +6,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/lmtp/body_spool.c \
 	src/server/lmtp/body_spool.h \
 	src/server/lmtp/deliver_impl.h \
+	src/server/lmtp/deliver_imip.c src/server/lmtp/deliver_imip.h \
 	src/server/lmtp/deliver_log.c src/server/lmtp/deliver_log.h \
 	src/server/lmtp/contacts.c src/server/lmtp/contacts.h \
 	src/server/lmtp/edited_body.c \

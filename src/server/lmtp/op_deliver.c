@@ -27,6 +27,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/cluster_clock.h"
+#include "server/lmtp/deliver_imip.h"
 #include "server/lmtp/deliver_impl.h"
 #include "server/lmtp/deliver_log.h"
 #include "server/conn/dialog_limits.h"
@@ -145,7 +146,8 @@ void deliver_read(struct deliver *deliver, struct deliver_piece *piece,
 		.node = node_of(deliver),
 		.home = deliver->link->loop->executor,
 		.owner = owner,
-		.group = save_source(deliver->save),
+		.group = piece->group ? piece->group
+				      : save_source(deliver->save),
 		.pieces = &piece->range,
 		.count = 1,
 	};
@@ -232,7 +234,8 @@ enum {
 	CHOOSE,
 	COMMIT,
 	RESULT,
-	FOLLOW
+	FOLLOW,
+	SCHEDULE
 };
 
 static struct deliver_target *target_at(const struct deliver *deliver, size_t i)
@@ -263,8 +266,9 @@ static struct flow_next prepare(struct flow *flow)
 	deliver->body = save_message(deliver->upload);
 	if (!may_be_retry(deliver))
 		random->fill(random, deliver->nonce, sizeof(deliver->nonce));
+	deliver_imip_prepare(deliver);
 	if (deliver->has_scripts)
-		return flow_call(flow, &filter_table, FLOW_DONE);
+		return flow_call(flow, &filter_table, SCHEDULE);
 	deliver->done = arena_zalloc(ask->ask.arena, ask->count,
 				     sizeof(*deliver->done));
 	for (size_t i = 0; i < ask->count; i++)
@@ -295,7 +299,7 @@ static struct flow_next choose(struct flow *flow)
 			next = group;
 	}
 	deliver->group = next;
-	return flow_go(flow, next ? COMMIT : FLOW_DONE);
+	return flow_go(flow, next ? COMMIT : SCHEDULE);
 }
 
 /* Up to MAILGROUP_TARGETS_MAX recipients; the rest is a command of its own. */
@@ -427,13 +431,23 @@ static struct flow_next follow(struct flow *flow)
 	return flow_read_directory(flow, find_groups, CHOOSE);
 }
 
+static struct flow_next schedule(struct flow *flow)
+{
+	const struct deliver *deliver = flow->owner;
+
+	return deliver->imip ? flow_call(flow, &deliver_imip_table, FLOW_DONE)
+			     : flow_end(flow, ERR_NONE);
+}
+
 static const struct flow_step steps[] = {
-	[PREPARE] = { "prepare", prepare, THEN(CHOOSE) },
-	[CHOOSE] = { "choose a group", choose, THEN(COMMIT), TAKES_ERRORS },
+	[PREPARE] = { "prepare", prepare, THEN(CHOOSE, SCHEDULE) },
+	[CHOOSE] = { "choose a group", choose, THEN(COMMIT, SCHEDULE),
+		     TAKES_ERRORS },
 	[COMMIT] = { "commit", commit, THEN(RESULT) },
 	[RESULT] = { "read the result", take_result, THEN(CHOOSE, FOLLOW),
 		     TAKES_ERRORS },
 	[FOLLOW] = { "follow moved users", follow, THEN(CHOOSE), TAKES_ERRORS },
+	[SCHEDULE] = { "update calendars", schedule, THEN_END },
 };
 
 static const struct flow_table table = FLOW_TABLE("a delivery", steps);

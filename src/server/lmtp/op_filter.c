@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "server/lmtp/body_spool.h"
+#include "server/lmtp/deliver_imip.h"
 #include "server/lmtp/edited_body.h"
 #include "server/lmtp/filter_log.h"
 #include "server/login/login_groups.h"
@@ -76,6 +77,7 @@ static struct recipient *recipient_new(struct filter_op *op, size_t n)
 		.user_id = target->user_id,
 		.default_mailbox = target->to.mailbox,
 		.body = &deliver->body.hash,
+		.reports_junk = deliver->imip != NULL,
 		.message = { .header = buf_slice(&deliver->text),
 			     .size = deliver->body.size,
 			     .sender = deliver->ask->mail_from,
@@ -102,6 +104,8 @@ static void recipient_end(struct filter_op *op, struct recipient *recipient)
 	if (filing->refusal)
 		delivery->reply =
 			arena_printf(ask->ask.arena, "%s", filing->refusal);
+	if (filing->run.is_junk)
+		deliver_imip_skip(op->deliver, recipient->n);
 	filing_fini(filing);
 	mem_free(recipient);
 }

@@ -430,6 +430,8 @@ static enum err run_chain(const struct running *r,
 		err = ERR_BUSY;
 	if (!err)
 		err = sieve_run(chain, count, &run->message, env, &run->result);
+	run->is_junk = !err && run->reports_junk &&
+		       !away_is_wanted(&r->folders, &run->result);
 	if (!err && run->result.epilogue_replies &&
 	    !away_is_wanted(&r->folders, &run->result)) {
 		run->result.action_count--;

@@ -28,11 +28,13 @@ struct user_run {
 	const struct mailgroup_assumed *known;
 	size_t known_count;
 	bool brief; /* give up with ERR_BUSY rather than take a millisecond */
+	bool reports_junk; /* set `is_junk` */
 
 	/* the results; free them with user_run_fini, also after an error */
 	struct sieve_result result;
 	struct mailgroup_assumed *assumed; /* what "duplicate" was told */
 	size_t assumed_count;
+	bool is_junk;     /* rejected, discarded, or filed as junk or trash */
 	bool uses_groups; /* as in struct folders */
 	/* A script of the user does not compile, and was left out. Or empty. */
 	struct slice broken;

@@ -1,0 +1,245 @@
+#!/usr/bin/env python3
+"""Scheduling on the wire: discovery, the two boxes, free-busy requests, and
+replies that arrive by mail."""
+
+import contextlib
+import email.message
+import email.policy
+import functools
+import re
+import sys
+
+import dav_client as dav
+import layouts
+import murder
+import sieve_site
+from dav_user import DOMAIN, User, address, meeting
+from login_client import events
+from polling import until
+
+test = murder.Tests()
+stack = contextlib.ExitStack()
+GUEST = "guest@example.net"
+
+
+@functools.cache
+def frontend():
+    """It holds no data."""
+    site = layouts.Site(layouts.Layout(
+        "two", {"b1": "master,backend", "f1": "frontend"}, "1"),
+        "mail_groups = 2; dav.mail_invitations = false;" + DOMAIN)
+    node = sieve_site.with_managesieve(dav.listening(site.named("f1")))
+    stack.enter_context(site)
+    return node
+
+
+def users(*names):
+    for name in names:
+        frontend().user(name)
+    return [User(frontend(), name) for name in names]
+
+
+def hrefs(user, path, name):
+    return [one.text for one in user.propfind(path, name).find(".//" + name)]
+
+
+def post(user, *attendees, organizer=None, home=None):
+    return user.request(
+        "POST", (home or user.calendars) + "~outbox/", dav.calendar(
+            "METHOD:REQUEST", "BEGIN:VFREEBUSY", "UID:f",
+            "DTSTART:20900101T000000Z", "DTEND:20900201T000000Z",
+            "ORGANIZER:mailto:" + address(organizer or user.name),
+            *("ATTENDEE:mailto:" + address(name) for name in attendees),
+            "END:VFREEBUSY"), Content_Type="text/calendar")
+
+
+def busy(user, *attendees):
+    """For each, the status and the busy days; ? marks a tentative one."""
+    return [" ".join([one[1].text[:3]] + [
+        day + "?" * bool(tentative) for tentative, day in re.findall(
+            r"BUSY(-TENTATIVE)?:209001(\d\d)", "".join(one.itertext()))])
+        for one in post(user, *attendees).expect(200).find(".")]
+
+
+def day(number):
+    return "209001%02dT100000Z" % number
+
+
+@test
+def clients_discover_addresses_and_boxes():
+    ann, bob = users("ann", "bob")
+    frontend().ctl("alias", "add", "boss@example.org", "ann")
+    frontend().ctl("alias", "add", "all@example.org", "ann", "bob")
+    assert "calendar-auto-schedule" in ann.request("OPTIONS", "/").fields["DAV"]
+    own = ["mailto:ann@example.org", "mailto:boss@example.org", ann.principal]
+    assert hrefs(ann, ann.principal, "C:calendar-user-address-set") == own
+    assert hrefs(bob, ann.principal, "C:calendar-user-address-set") == own[::2]
+    found = bob.report("/dav/principals/", "D:principal-property-search", (
+        "<D:property-search>%s<D:match>ann@ex</D:match></D:property-search>"
+        % dav.prop("CS:email-address-set")) + dav.prop("C:calendar-user-type"))
+    assert found.texts("C:calendar-user-type") == {ann.principal: "INDIVIDUAL"}
+    listed = ann.propfind(ann.calendars, "D:resourcetype",
+                          "D:current-user-privilege-set", depth=1).responses()
+    ann.put(ann.path("a"), dav.event("a")).expect(201)
+    for name, privilege in ("inbox", "deliver"), ("outbox", "send"):
+        box, = hrefs(ann, ann.principal, f"C:schedule-{name}-URL")
+        for word in name, privilege:
+            assert listed[box].findall(".//C:schedule-" + word, dav.NS)
+        assert ann.sync(box)[0] == {}
+        ann.put(box + "a.ics", dav.event("a")).expect(403)
+        ann.request("MOVE", ann.path("a"), Destination=box + "a").expect(403)
+        ann.request("MOVE", ann.calendar, Destination=box).expect(403)
+        ann.delete(box).expect(403)
+        ann.share(box, bob="read").expect(403)
+        bob.propfind(box, "D:getetag", depth=1).expect(404)
+
+
+@test
+def a_user_chooses_the_calendar_for_invitations():
+    cat, dan = users("cat", "dan")
+    inbox, mine = dan.calendars + "~inbox/", dan.calendars + "Inbox/"
+    name = "C:schedule-default-calendar-URL"
+    dan.request("MKCALENDAR", mine).expect(201)
+    for target, result in (cat.calendar, dan.calendar), (mine, mine):
+        dan.proppatch(inbox, f"<{name}><D:href>{target}</D:href></{name}>")
+        assert hrefs(dan, inbox, name) == [result]
+    tag = cat.invite("a", "dan").expect(201).fields["Schedule-Tag"]
+    assert cat.propfind(cat.path("a"), "C:schedule-tag").texts(
+        "C:schedule-tag") == {cat.path("a"): tag}
+    copy, = until(lambda: dan.sync(mine)[0])
+    notice, = dan.sync(inbox)[0]
+    dan.delete(notice).expect(204)
+    dan.delete(copy, Schedule_Reply="F").expect(204)
+    assert "DECLINED" not in cat.copy("a")
+
+
+@test
+def colleagues_see_when_a_user_is_busy():
+    frontend().ctl("domain", "add", "apart.example")
+    eve, fay, far = users("eve", "fay", "far@apart.example")
+    frontend().ctl("alias", "add", "desk@example.org", "fay")
+    twice = "RRULE:FREQ=WEEKLY;COUNT=2"
+    for number, line in enumerate(("CLASS:PRIVATE", "TRANSP:TRANSPARENT",
+                                   "STATUS:TENTATIVE", twice), 1):
+        fay.put(fay.path(str(number)),
+                dav.event(str(number), start=day(number), more=[line]))
+    eve.invite("once", "desk", start=day(5)).expect(201)
+    eve.invite("twice", "fay", start=day(6), more=[twice]).expect(201)
+    until(lambda: fay.copy("once") and fay.copy("twice"))
+    assert busy(eve, "fay", "DESK") == ["2.0 01 03? 04 05? 06? 11 13?"] * 2
+    for uid in "once", "twice":
+        fay.put(fay.path(uid), fay.copy(uid).replace(
+            "NEEDS-ACTION", "DECLINED").encode()).expect(204)
+    assert busy(eve, *["fay"] * 20) == ["2.0 01 03? 04 11"] * 20
+    assert busy(eve, far.name, "nobody", "fay@example.net") == ["3.7"] * 3
+    assert busy(far, "fay", "desk", far.name) == ["3.7", "3.7", "2.0"]
+    post(far, "fay", organizer="eve").expect(403, "C:valid-organizer")
+    post(far, "fay", organizer="eve", home=eve.calendars).expect(404)
+    post(eve).expect(403, "C:valid-scheduling-message")
+    post(eve, *["fay"] * 251).expect(403, "C:max-attendees-per-instance")
+    fay.request("ACL", fay.calendar, dav.element("D:acl", (
+        f"<D:ace><D:principal><D:href>{eve.principal}</D:href></D:principal>"
+        "<D:deny><D:privilege><C:read-free-busy/></D:privilege></D:deny>"
+        "</D:ace>"))).expect(200)
+    assert busy(eve, "fay") == ["3.8"]
+    fay.proppatch(fay.calendar, "<C:schedule-calendar-transp><C:transparent/>"
+                                "</C:schedule-calendar-transp>")
+    assert busy(fay, "fay") == ["2.0"]
+
+
+@test
+def busy_time_that_needs_several_pages():
+    gus, = users("gus")
+    path = frontend().folder + "/floating.ics"
+    with open(path, "wb") as out:
+        out.write(dav.calendar(*(
+            "BEGIN:VEVENT\r\nUID:%d\r\nDTSTART:209001%02dT%02d0000%s\r\n"
+            "DURATION:PT5M\r\nEND:VEVENT"
+            % (n, 1 + n // 24, n % 24, "Z" * (n < 10)) for n in range(520))))
+    frontend().ctl("import", "--user", "gus", "--calendar", "Other", path)
+    assert post(gus, "gus").body.count(b"FBTYPE") == 520
+
+
+def mail(author, to, method, text, header=(), size=0):
+    message = email.message.EmailMessage(email.policy.SMTP)
+    for name, value in ("From", author), *header:
+        message[name] = value
+    message.set_content("text\n" * size)
+    message.add_alternative(
+        text.decode().replace("VERSION", f"METHOD:{method}\r\nVERSION"),
+        subtype="calendar", params={"method": method}, cte="base64")
+    with frontend().lmtp() as lmtp:
+        replies = lmtp.deliver(author, [address(to)], message.as_bytes())
+    assert "250" in str(replies[address(to)]), replies
+
+
+def answer(attendee, partstat):
+    return dav.calendar(
+        "BEGIN:VEVENT", "UID:a", "ORGANIZER:MAILTO:Hal@example.org",
+        f"ATTENDEE;PARTSTAT={partstat}:mailto:{attendee}", "END:VEVENT")
+
+
+@test
+def a_reply_by_mail_counts_only_from_its_attendee():
+    hal, _ = users("hal", "ida")
+    hal.invite("a", GUEST, "ida").expect(201)
+    hal.sees("a", GUEST, "SCHEDULE-STATUS=5.2")
+    mail(GUEST, "hal", "REPLY", answer(GUEST, "TENTATIVE"), size=60000)
+    assert "TENTATIVE" in hal.copy("a")
+    sieve_site.put(frontend(), "hal", 'if exists "X-Bad" { fileinto :create '
+                                      '"Junk"; }')
+    for author, attendee in (("other@example.net", GUEST),
+                             ("other@example.net", "other@example.net"),
+                             (GUEST, address("ida")),
+                             (address("ida"), address("ida"))):
+        mail(author, "hal", "REPLY", answer(attendee, "DECLINED"))
+    for field in (("X-Bad", "1"), ("X-Spam", "Yes"),
+                  ("Authentication-Results", "mx; spf=pass; dmarc=fail")):
+        mail(GUEST, "hal", "REPLY", answer(GUEST, "DECLINED"), [field])
+    mail(GUEST, "hal", "REPLY", b"BEGIN:nonsense")
+    assert "DECLINED" not in hal.copy("a")
+    until(lambda: events(frontend(), event="imip_not_applied", user="hal"))
+    mail(GUEST, "hal", "REPLY", answer(GUEST, "ACCEPTED"))
+    assert "ACCEPTED" in hal.copy("a")
+    assert frontend().imap("hal").select()[1] == [b"9"]
+    notices = hal.report(hal.calendars + "~inbox/", "C:calendar-query", (
+        dav.prop("C:calendar-data") + '<C:filter><C:comp-filter name='
+        '"VCALENDAR"><C:prop-filter name="METHOD"/></C:comp-filter></C:filter>'
+    )).texts("C:calendar-data").values()
+    assert len(notices) == 2 and all(notices), notices
+
+
+@test
+def invitations_stay_mail_unless_the_setting_is_on():
+    joe, = users("joe")
+    mail(GUEST, "joe", "REQUEST", meeting("a", GUEST, "joe"))
+    assert not joe.copy("a")
+    dav.configure(frontend(), "invitations = false", "invitations = true")
+    frontend().ctl("reload")
+    mail(GUEST, "joe", "REQUEST", meeting("a", GUEST, "joe"))
+    for author in "other@example.net", GUEST:
+        assert b"CANCELLED" not in joe.get(joe.path("a")).expect(200).body
+        mail(author, "joe", "CANCEL", meeting("a", author, "joe"))
+    assert "CANCELLED" in joe.copy("a")
+
+
+@test
+def nothing_is_offered_below_the_level():
+    if not murder.has_faults():
+        return
+    with dav.listening(murder.Node(
+            {"MURDER_TUNE": "feature_level=16"},
+            DOMAIN + "dav.scheduling = true;")) as node:
+        node.user("kim")
+        kim = User(node, "kim")
+        assert "schedule" not in kim.request("OPTIONS", "/").fields["DAV"]
+        assert b"~" not in kim.propfind(kim.calendars, depth=1).body
+        assert b"~" not in kim.propfind(kim.principal,
+                                        "C:schedule-inbox-URL").body
+        post(kim, "kim").expect(404)
+
+
+if __name__ == "__main__":
+    with stack:
+        status = dav.run_all(test)
+    sys.exit(status)
