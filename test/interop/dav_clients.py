@@ -5,7 +5,6 @@ frontend that holds no data.
 pip installs the first three, as dav_requirements.txt pins them, in build-peers.
 """
 
-import ast
 import concurrent.futures
 import contextlib
 import json
@@ -18,6 +17,7 @@ from pathlib import Path
 import dav_site
 import dav_client as dav
 import interop
+from dav_site import VENV, tool
 from interop import murder
 
 sys.path.insert(0, os.path.join(murder.ROOT, "bench"))
@@ -25,8 +25,6 @@ import peers  # noqa: E402
 from polling import until  # noqa: E402
 
 test = murder.Tests()
-VENV = Path(murder.ROOT, "build-peers", "dav-clients")
-REQUIREMENTS = Path(interop.HERE, "dav_requirements.txt")
 
 PAIR = """
 [pair {kind}]
@@ -45,12 +43,6 @@ url = "{url}"
 username = "{user}"
 password = "{password}"
 """
-
-
-def tool(name, *words, **options):
-    """Away from this folder, whose modules would hide the tool's."""
-    return interop.run(str(VENV / "bin/python"), "-I", str(name), *words,
-                       cwd=NODE.folder, **options)
 
 
 # ---- vdirsyncer ----
@@ -155,32 +147,13 @@ def radicale():
             process.terminate()
 
 
-def features(url):
-    """name: support, of each feature that the tester has checked."""
-    report = ast.literal_eval(tool(
-        VENV / "bin/caldav-server-tester", "--caldav-url", url,
-        "--caldav-username", "tester", "--caldav-password",
-        murder.PASSWORD % "tester", "--format", "hints", timeout=200).decode())
-    return {name: found["support"] for name, found in report.items()
-            if "support" in found and not name.startswith("scheduling")}
-
-
 @test
 def the_tester_finds_all_that_radicale_has():
     NODE.user("tester")
     with radicale() as url, concurrent.futures.ThreadPoolExecutor() as pool:
-        theirs, ours = pool.map(features, (url, NODE.url))
-    wanted = {name for name, support in theirs.items()
-              if support not in ("unsupported", "unknown", "ungraceful",
-                                 "broken")}
-    lacking = {name: support for name, support in ours.items()
-               if support != "full"}
-    print("# Radicale has %d features; Murder has %d, and lacks %r"
-          % (len(wanted), len(ours) - len(lacking), lacking))
-    assert len(wanted) > 40, theirs
-    missing = {name: (theirs[name], ours.get(name)) for name in wanted
-               if ours.get(name) not in ("full", theirs[name])}
-    assert not missing, missing
+        theirs, ours = pool.map(dav_site.features, (url, NODE.url),
+                                ("tester", "tester"))
+    dav_site.compare_features("Radicale", theirs, ours)
 
 
 # ---- litmus ----
@@ -200,7 +173,7 @@ def litmus_passes_what_applies():
         "propfind_d0", "propextended", "propwformed", "expect100"}, text
 
 
-interop.pip_install(VENV, REQUIREMENTS)
+dav_site.install_clients()
 with dav_site.frontend() as NODE:
     STATUS = dav.run_all(test)
 raise SystemExit(STATUS)
