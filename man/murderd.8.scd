@@ -388,6 +388,10 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	rspamd has taken a message. Fields: *class* (_spam_ or _ham_), *result*
 	(_learned_ or _skipped_), *user*, *reason*.
 
+*event=imip_not_applied*
+	The mail with this *message_id* was delivered to _user_, but its invitation or reply was not
+	applied to the calendar. _reason_ says why.
+
 *event=invitation_failed*
 	An invitation, reply or cancellation from _user_ was not delivered to the address
 	_to_. _status_ is its SCHEDULE-STATUS, and _uid_ names the event.
@@ -599,8 +603,8 @@ Mail for users on foreign backends is forwarded; see _docs/backends.md_.
 
 CalDAV (RFC 4791), CardDAV (RFC 6352), WebDAV without locks (RFC 4918), access control
 (RFC 3744), quotas (RFC 4331), current-user-principal (RFC 5397), extended MKCOL
-(RFC 5689), sync-collection (RFC 6578), well-known URLs (RFC 6764) and getctag. There
-is no scheduling (RFC 6638).
+(RFC 5689), sync-collection (RFC 6578), well-known URLs (RFC 6764) and getctag. With
+*dav.scheduling* they include scheduling (RFC 6638, RFC 6047).
 
 ## MUPDATE
 
