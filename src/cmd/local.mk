@@ -7,8 +7,6 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/config.c src/cmd/config.h \
 	src/cmd/config_probe.c \
 	src/cmd/config_probe.h \
-	src/cmd/config_text.c \
-	src/cmd/config_text.h \
 	src/cmd/ctl.h \
 	src/cmd/ctl_backend.c \
 	src/cmd/ctl_call.c \

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "cmd/config_text.h"
+#include "cmd/settings/config_text.h"
 #include "node/core/expire_settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

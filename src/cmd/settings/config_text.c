@@ -3,7 +3,7 @@
  * name or a value comes next. Whatever it does not rewrite is copied, so the
  * verdict on the syntax stays libconfig's.
  */
-#include "cmd/config_text.h"
+#include "cmd/settings/config_text.h"
 
 #include <string.h>
 

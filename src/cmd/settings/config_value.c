@@ -1,0 +1,605 @@
+/*
+ * One reader for each type of value in the schema.
+ */
+#include "cmd/settings/config_value.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "auth/server.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "base/printable.h"
+#include "base/units.h"
+#include "cmd/settings/config_text.h"
+#include "cmd/settings/config_listen.h"
+#include "io/network.h"
+#include "io/tls.h"
+
+void config_problem(const struct config_reader *reader,
+		    const config_setting_t *at, const char *fmt, ...)
+{
+	const char *file = config_setting_source_file(at);
+	va_list args;
+
+	buf_printf(reader->problems, "%s:%u: ", file ? file : reader->path,
+		   (unsigned)config_setting_source_line(at));
+	va_start(args, fmt);
+	buf_vprintf(reader->problems, fmt, args);
+	va_end(args);
+	buf_add_octet(reader->problems, '\n');
+}
+
+/* A value of the wrong form: names the setting, the form and the value. */
+static void __attribute__((format(printf, 3, 4)))
+needs(const struct config_reader *reader, const config_setting_t *at,
+      const char *fmt, ...)
+{
+	const char *value = config_setting_get_string(at);
+	struct buf text = { 0 };
+	va_list args;
+
+	va_start(args, fmt);
+	buf_vprintf(&text, fmt, args);
+	va_end(args);
+	if (value && strlen(value) <= CONFIG_SHOWN_MAX) {
+		buf_add_str(&text, ", not \"");
+		printable_add(slice_str(value), &text);
+		buf_add_octet(&text, '"');
+	}
+	config_problem(reader, at, "%s needs %s", reader->key, buf_cstr(&text));
+	buf_fini(&text);
+}
+
+static void set_text(char **text, const char *value)
+{
+	mem_free(*text);
+	*text = mem_dup(value, strlen(value));
+}
+
+static void read_text(const struct config_reader *reader,
+		      const struct config_row *row, const config_setting_t *at,
+		      char **text)
+{
+	const char *value = config_setting_get_string(at);
+
+	if (!value)
+		needs(reader, at, "a string in quotes");
+	else if (value[0] == '\0')
+		config_problem(reader, at, "%s is empty", row->key);
+	else if (row->type == CONFIG_PATH && value[0] != '/')
+		needs(reader, at, "an absolute path: \"/...\"");
+	else
+		set_text(text, value);
+}
+
+/* What a row says of its bounds is known to be right. */
+static uint64_t bound(enum config_type type, const char *text)
+{
+	uint64_t value = 0;
+	enum err err = ERR_NONE;
+
+	if (type == CONFIG_SIZE)
+		err = units_size(slice_str(text), &value);
+	else if (type == CONFIG_DURATION)
+		err = units_duration(slice_str(text), &value);
+	else
+		MUST(slice_to_u64(slice_str(text), UINT32_MAX, &value));
+	MUST(!err);
+	return value;
+}
+
+static bool get_number(const config_setting_t *at, uint64_t *value_r)
+{
+	const char *text = config_setting_get_string(at);
+	int value = config_setting_get_int(at);
+
+	if (text)
+		return slice_to_u64(slice_str(text), UINT64_MAX, value_r);
+	*value_r = (uint64_t)value;
+	return config_setting_type(at) == CONFIG_TYPE_INT && value >= 0;
+}
+
+static void read_count(const struct config_reader *reader,
+		       const struct config_row *row, const config_setting_t *at,
+		       unsigned *count)
+{
+	uint64_t value;
+
+	if (!get_number(at, &value) || value < bound(row->type, row->from) ||
+	    value > bound(row->type, row->to))
+		needs(reader, at, "a number from %s to %s", row->from, row->to);
+	else
+		*count = (unsigned)value;
+}
+
+/* A number without a unit is a size in bytes, but no duration unless it is 0.
+ */
+static enum err get_unit(const config_setting_t *at, bool size,
+			 uint64_t *value_r)
+{
+	const char *text = config_setting_get_string(at);
+	struct buf plain = { 0 };
+	enum err err;
+
+	if (get_number(at, value_r))
+		return size || *value_r == 0 ? ERR_NONE : ERR_SYNTAX;
+	if (!text)
+		return ERR_SYNTAX;
+	config_text_unit(slice_str(text), size, &plain);
+	err = size ? units_size(buf_slice(&plain), value_r)
+		   : units_duration(buf_slice(&plain), value_r);
+	buf_fini(&plain);
+	return err;
+}
+
+static void read_unit(const struct config_reader *reader,
+		      const struct config_row *row, const config_setting_t *at,
+		      uint64_t *value)
+{
+	bool size = row->type == CONFIG_SIZE;
+	uint64_t read = 0;
+
+	if (get_unit(at, size, &read))
+		needs(reader, at, "%s",
+		      size ? "a size like \"64M\" (a whole number of K, M, G "
+			     "or T)"
+			   : "a duration like \"30s\" (a whole number of ms, "
+			     "s, m, h or d)");
+	else if (read < bound(row->type, row->from) ||
+		 read > bound(row->type, row->to))
+		needs(reader, at, "a %s from \"%s\" to \"%s\"",
+		      size ? "size" : "duration", row->from, row->to);
+	else
+		*value = read;
+}
+
+/* "host:port" or "unix:/path"; whether it can be bound is seen at start. */
+static bool address_ok(const char *text)
+{
+	const char *colon = strrchr(text, ':');
+	uint64_t port;
+
+	if (strncmp(text, "unix:/", 6) == 0)
+		return true;
+	return colon && colon != text &&
+	       slice_to_u64(slice_str(colon + 1), 65535, &port);
+}
+
+static void read_address(const struct config_reader *reader,
+			 const config_setting_t *at, const char *text,
+			 struct settings_listen *listen)
+{
+	struct slice rest = slice_str(text ? text : "");
+	struct settings_socket socket = { 0 };
+	struct buf why = { 0 };
+	unsigned options = config_listen_cut(&rest, &socket, &why);
+	char *address = mem_dup(rest.data, rest.len);
+
+	if (!address_ok(address)) {
+		needs(reader, at,
+		      "\"host:port\", \"*:port\" or \"unix:/path\"%s",
+		      strchr(address, ' ') ? ", then only proxy_protocol and "
+					     "tls_offloaded"
+					   : "");
+	} else if (why.len > 0) {
+		config_problem(reader, at, "%s: %s", reader->key,
+			       buf_cstr(&why));
+	} else if (listen->count == SETTINGS_LISTEN_MAX) {
+		config_problem(reader, at, "more than %d addresses",
+			       SETTINGS_LISTEN_MAX);
+	} else {
+		listen->options[listen->count] = options;
+		listen->sockets[listen->count] = socket;
+		listen->addresses[listen->count++] = address;
+		address = NULL;
+	}
+	mem_free(address);
+	buf_fini(&why);
+}
+
+static void read_listen(const struct config_reader *reader,
+			const config_setting_t *at,
+			struct settings_listen *listen)
+{
+	int count = config_setting_length(at);
+
+	if (!config_setting_is_aggregate(at)) {
+		read_address(reader, at, config_setting_get_string(at), listen);
+		return;
+	}
+	for (int i = 0; i < count; i++)
+		read_address(reader, config_setting_get_elem(at, (unsigned)i),
+			     config_setting_get_string_elem(at, i), listen);
+}
+
+static void read_network(const struct config_reader *reader,
+			 const config_setting_t *at,
+			 struct settings_networks *networks)
+{
+	const char *text = config_setting_get_string(at);
+	struct io_network network;
+	enum err err =
+		text ? io_network_parse(slice_str(text), &network) : ERR_SYNTAX;
+
+	if (err == ERR_INVALID) {
+		config_problem(
+			reader, at,
+			"network \"%s\" has address bits set after its prefix",
+			text);
+	} else if (err) {
+		needs(reader, at,
+		      "a network like \"192.0.2.0/24\" or "
+		      "\"2001:db8::/32\" in quotes");
+	} else {
+		networks->at = mem_realloc(
+			networks->at, (networks->count + 1) * sizeof(network));
+		networks->at[networks->count++] = network;
+	}
+}
+
+static void read_networks(const struct config_reader *reader,
+			  const config_setting_t *at,
+			  struct settings_networks *networks)
+{
+	if (!config_setting_is_aggregate(at))
+		read_network(reader, at, networks);
+	for (int i = 0; i < config_setting_length(at); i++)
+		read_network(reader, config_setting_get_elem(at, (unsigned)i),
+			     networks);
+}
+
+static void read_domain(const struct config_reader *reader,
+			const config_setting_t *at,
+			struct settings_domains *domains)
+{
+	const char *text = config_setting_get_string(at);
+
+	if (!text) {
+		needs(reader, at, "a domain like \"example.org\" in quotes");
+		return;
+	}
+	domains->at = mem_realloc(domains->at,
+				  (domains->count + 1) * sizeof(*domains->at));
+	domains->at[domains->count++] = mem_dup(text, strlen(text));
+}
+
+static void read_domains(const struct config_reader *reader,
+			 const config_setting_t *at,
+			 struct settings_domains *domains)
+{
+	if (!config_setting_is_aggregate(at))
+		read_domain(reader, at, domains);
+	for (int i = 0; i < config_setting_length(at); i++)
+		read_domain(reader, config_setting_get_elem(at, (unsigned)i),
+			    domains);
+}
+
+static void read_texts(const struct config_reader *reader,
+		       const struct config_row *row, const config_setting_t *at,
+		       struct settings_texts *texts)
+{
+	bool is_list = config_setting_is_aggregate(at);
+	int count = is_list ? config_setting_length(at) : 1;
+
+	if (count > SETTINGS_TEXTS_MAX)
+		config_problem(reader, at, "%s has more than %d values",
+			       row->key, SETTINGS_TEXTS_MAX);
+	for (int i = 0; i < count && i < SETTINGS_TEXTS_MAX; i++) {
+		read_text(reader, row,
+			  is_list ? config_setting_get_elem(at, (unsigned)i)
+				  : at,
+			  &texts->at[texts->count]);
+		texts->count += texts->at[texts->count] != NULL;
+	}
+}
+
+static void read_pair(const struct config_reader *reader,
+		      const config_setting_t *at,
+		      struct settings_certificates *pairs)
+{
+	const char *certificate = NULL;
+	const char *key = NULL;
+
+	if (!config_setting_is_group(at) || config_setting_length(at) != 2 ||
+	    !config_setting_lookup_string(at, "certificate", &certificate) ||
+	    !config_setting_lookup_string(at, "key", &key) || !certificate[0] ||
+	    !key[0]) {
+		needs(reader, at,
+		      "a list like ( { certificate = \"FILE\"; key = \"FILE\"; "
+		      "}, ... )");
+	} else if (pairs->count == IO_TLS_PAIRS_MAX - 1) {
+		config_problem(reader, at, "%s has more than %d certificates",
+			       reader->key, IO_TLS_PAIRS_MAX - 1);
+	} else {
+		pairs->at = mem_realloc(pairs->at, (pairs->count + 1) *
+							   sizeof(*pairs->at));
+		pairs->at[pairs->count++] = (struct settings_certificate){
+			.certificate =
+				mem_dup(certificate, strlen(certificate)),
+			.key = mem_dup(key, strlen(key)),
+		};
+	}
+}
+
+/* Element `i` of a list, or NULL. Any other value is a list of one. */
+static const config_setting_t *element(const config_setting_t *at, unsigned i)
+{
+	if (config_setting_is_aggregate(at) && !config_setting_is_group(at))
+		return config_setting_get_elem(at, i);
+	return i == 0 ? at : NULL;
+}
+
+static void read_pairs(const struct config_reader *reader,
+		       const config_setting_t *at,
+		       struct settings_certificates *pairs)
+{
+	for (unsigned i = 0; element(at, i); i++)
+		read_pair(reader, element(at, i), pairs);
+}
+
+static uint32_t read_event_types(const struct config_reader *reader,
+				 const config_setting_t *at)
+{
+	uint32_t all = 0;
+
+	for (unsigned i = 0; element(at, i); i++) {
+		const char *name = config_setting_get_string(element(at, i));
+		uint32_t types = name ? event_settings_types(name) : 0;
+
+		if (types == 0)
+			needs(reader, element(at, i),
+			      "types like \"message.delivered\" or \"user.*\"");
+		all |= types;
+	}
+	return all;
+}
+
+static void read_endpoint(const struct config_reader *reader,
+			  const config_setting_t *at,
+			  struct settings_endpoint *endpoint)
+{
+	endpoint->types = event_settings_types("*");
+	for (int i = 0; i < config_setting_length(at); i++) {
+		const config_setting_t *field =
+			config_setting_get_elem(at, (unsigned)i);
+		const char *key = config_setting_name(field);
+		const char *text = config_setting_get_string(field);
+
+		if (strcmp(key, "types") == 0)
+			endpoint->types = read_event_types(reader, field);
+		else if (text && strcmp(key, "name") == 0)
+			set_text(&endpoint->name, text);
+		else if (text && strcmp(key, "url") == 0)
+			set_text(&endpoint->url, text);
+		else if (text && strcmp(key, "secret_file") == 0)
+			set_text(&endpoint->secret_file, text);
+		else
+			config_problem(
+				reader, field,
+				"%s: %s is not one of the strings name, url, "
+				"secret_file and types",
+				reader->key, key);
+	}
+}
+
+static void read_endpoints(const struct config_reader *reader,
+			   const config_setting_t *list,
+			   struct settings_endpoints *endpoints)
+{
+	for (unsigned i = 0; element(list, i); i++) {
+		const config_setting_t *at = element(list, i);
+		const char *fault;
+
+		if (!config_setting_is_group(at) ||
+		    endpoints->count == SETTINGS_ENDPOINTS_MAX) {
+			config_problem(
+				reader, at,
+				"%s needs a list of at most %d like ( { name = "
+				"\"NAME\"; url = \"URL\"; secret_file = "
+				"\"FILE\"; }, ... )",
+				reader->key, SETTINGS_ENDPOINTS_MAX);
+			return;
+		}
+		read_endpoint(reader, at, &endpoints->at[endpoints->count++]);
+		fault = event_settings_judge(endpoints);
+		if (fault)
+			config_problem(reader, at, "%s: endpoint %u %s",
+				       reader->key, i + 1, fault);
+	}
+}
+
+static void read_percents(const struct config_reader *reader,
+			  const config_setting_t *at, uint8_t *percents)
+{
+	for (unsigned i = 0; element(at, i); i++) {
+		const char *quoted = config_setting_get_string(element(at, i));
+		struct slice text = slice_str(quoted ? quoted : "");
+		uint64_t value = 0;
+
+		(void)slice_cut_end(&text, '%');
+		if (i == SETTINGS_PERCENTS_MAX ||
+		    !(quoted ? slice_to_u64(text, 100, &value)
+			     : get_number(element(at, i), &value)) ||
+		    value < 1 || value > 100) {
+			needs(reader, at,
+			      "at most %d percentages from 1 to 100, like [ "
+			      "80, 95 ]",
+			      SETTINGS_PERCENTS_MAX);
+			return;
+		}
+		percents[i] = (uint8_t)value;
+	}
+}
+
+static void read_octet(const struct config_reader *reader,
+		       const config_setting_t *at, const char *choice,
+		       char *octet)
+{
+	const char *text = config_setting_get_string(at);
+
+	if (!text || strlen(text) != 1 || !strchr(choice, text[0]))
+		needs(reader, at, "one of the characters %s in quotes", choice);
+	else
+		*octet = text[0];
+}
+
+static void read_choice(const struct config_reader *reader,
+			const config_setting_t *at, const char *words,
+			unsigned *choice)
+{
+	const char *text = config_setting_get_string(at);
+	struct slice rest = slice_str(words);
+
+	for (unsigned i = 0; text && rest.len > 0; i++) {
+		if (slice_eq_nocase(slice_cut(&rest, ' '), slice_str(text))) {
+			*choice = i;
+			return;
+		}
+	}
+	needs(reader, at, "one of these words in quotes: %s", words);
+}
+
+static void read_mechanisms(const struct config_reader *reader,
+			    const config_setting_t *at, unsigned *set)
+{
+	bool is_list = config_setting_is_aggregate(at);
+	int count = is_list ? config_setting_length(at) : 1;
+
+	for (int i = 0; i < count; i++) {
+		const char *name = config_setting_get_string(
+			is_list ? config_setting_get_elem(at, (unsigned)i)
+				: at);
+		enum auth_mechanism found =
+			auth_mechanism_find(slice_str(name ? name : ""));
+
+		if (!found || found == AUTH_EXTERNAL) {
+			needs(reader, at,
+			      "a list of \"PLAIN\", \"LOGIN\", "
+			      "\"SCRAM-SHA-256\", \"SCRAM-SHA-256-PLUS\", "
+			      "\"OAUTHBEARER\", \"XOAUTH2\" or \"GSSAPI\"");
+			return;
+		}
+		*set |= found;
+	}
+}
+
+static void read_level(const struct config_reader *reader,
+		       const config_setting_t *at, int *level)
+{
+	static const char *const names[] = {
+		[LOG_LEVEL_ERROR] = "error",
+		[LOG_LEVEL_WARN] = "warn",
+		[LOG_LEVEL_INFO] = "info",
+		[LOG_LEVEL_DEBUG] = "debug",
+	};
+	const char *text = config_setting_get_string(at);
+
+	if (text && slice_eq_nocase(slice_str(text), SLICE_LIT("warning")))
+		text = "warn";
+	for (size_t i = 0; text && i < ARRAY_LEN(names); i++) {
+		if (slice_eq_nocase(slice_str(text), slice_str(names[i]))) {
+			*level = (int)i;
+			return;
+		}
+	}
+	needs(reader, at, "\"error\", \"warn\", \"info\" or \"debug\"");
+}
+
+static void read_bool(const struct config_reader *reader,
+		      const config_setting_t *at, bool *value)
+{
+	static const char *const words[] = { "false", "true", "no",
+					     "yes",   "off",  "on" };
+	const char *text = config_setting_get_string(at);
+
+	if (config_setting_type(at) == CONFIG_TYPE_BOOL) {
+		*value = config_setting_get_bool(at) != 0;
+		return;
+	}
+	for (size_t i = 0; text && i < ARRAY_LEN(words); i++) {
+		if (slice_eq_nocase(slice_str(text), slice_str(words[i]))) {
+			*value = i % 2 == 1;
+			return;
+		}
+	}
+	needs(reader, at, "true or false");
+}
+
+static void read_switch(const struct config_reader *reader,
+			const config_setting_t *at, enum settings_switch *value)
+{
+	bool on = false;
+
+	read_bool(reader, at, &on);
+	*value = on ? SETTINGS_ON : SETTINGS_OFF;
+}
+
+void config_read_row(struct config_reader *reader, const struct config_row *row,
+		     const config_setting_t *at)
+{
+	void *to = (char *)reader->settings + row->offset;
+	const config_setting_t **found = &reader->found[row - config_schema];
+
+	if (*found) {
+		config_problem(reader, at, "%s is already set in line %u",
+			       row->key,
+			       (unsigned)config_setting_source_line(*found));
+		return;
+	}
+	*found = at;
+	reader->key = row->key;
+	switch (row->type) {
+	case CONFIG_TEXT:
+	case CONFIG_PATH:
+		read_text(reader, row, at, to);
+		break;
+	case CONFIG_BOOL:
+		read_bool(reader, at, to);
+		break;
+	case CONFIG_SWITCH:
+		read_switch(reader, at, to);
+		break;
+	case CONFIG_COUNT:
+		read_count(reader, row, at, to);
+		break;
+	case CONFIG_SIZE:
+	case CONFIG_DURATION:
+		read_unit(reader, row, at, to);
+		break;
+	case CONFIG_LISTEN:
+		read_listen(reader, at, to);
+		break;
+	case CONFIG_NETWORKS:
+		read_networks(reader, at, to);
+		break;
+	case CONFIG_DOMAINS:
+		read_domains(reader, at, to);
+		break;
+	case CONFIG_TEXTS:
+		read_texts(reader, row, at, to);
+		break;
+	case CONFIG_ENDPOINTS:
+		read_endpoints(reader, at, to);
+		break;
+	case CONFIG_PERCENTS:
+		read_percents(reader, at, to);
+		break;
+	case CONFIG_PAIRS:
+		read_pairs(reader, at, to);
+		break;
+	case CONFIG_OCTET:
+		read_octet(reader, at, row->from, to);
+		break;
+	case CONFIG_CHOICE:
+		read_choice(reader, at, row->from, to);
+		break;
+	case CONFIG_MECHANISMS:
+		read_mechanisms(reader, at, to);
+		break;
+	case CONFIG_LEVEL:
+		read_level(reader, at, to);
+		break;
+	}
+}
