@@ -65,7 +65,8 @@ struct ctl_invocation {
 	const char *options[OPT_COUNT];
 	const char *excludes[CTL_EXCLUDES_MAX]; /* each value of --exclude */
 	size_t exclude_count;
-	char *const *args; /* after the command's name */
+	const char *repeated; /* an option that has lost a value, or NULL */
+	char *const *args;    /* after the command's name */
 	int count;
 };
 

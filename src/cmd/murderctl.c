@@ -91,6 +91,15 @@ static int option_id(int found)
 	return OPT_NONE;
 }
 
+static void note_repeated(struct ctl_invocation *line,
+			  const struct ctl_option *option)
+{
+	line->repeated = option->name;
+	fprintf(stderr,
+		"murderctl: warning: a second --%s replaces the first\n",
+		option->name);
+}
+
 /* Exit status, or -1: go on. */
 static int take_option(struct ctl_invocation *line, int id)
 {
@@ -119,6 +128,9 @@ static int take_option(struct ctl_invocation *line, int id)
 	}
 	if (id == OPT_EXCLUDE)
 		line->excludes[line->exclude_count++] = optarg;
+	else if (option->value && !option->general && line->options[id] &&
+		 strcmp(line->options[id], optarg) != 0)
+		note_repeated(line, option);
 	if (option->value)
 		line->options[id] = optarg;
 	else

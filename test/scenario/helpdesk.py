@@ -87,9 +87,11 @@ def check_caution(node):
                   ["--all", "--user", "john", "ALL"], ["--all", "FORM", "x"],
                   ["--all", "--mailbox", "", "ALL"], ["--all", "ALL)"],
                   ["--all", "--folder", "Spam", "ALL"],
-                  ["--mailbox", "*", "ALL"],
+                  ["--mailbox", "*", "ALL"], ["--all", 'SEEN FROM ""'],
+                  ["--user", "john", "--user", "john2", "ALL"],
                   ["--user", "john", "--mailbox", "None", "ALL"]):
         assert node.run_ctl("expunge", "--yes", *words).returncode in (1, 2)
+    assert node.ctl("expunge", "--all", "-y", r'FROM "x\""')["count"] == 0
     assert node.run_ctl("expunge", "--all", "ALL").returncode == 1
     assert node.ctl("expunge", "--all", "-n", "--yes", "ALL")["count"] == 7
     assert len(found(node, "--all", "ALL")) == 7
@@ -120,7 +122,8 @@ def a_phishing_mail_is_pulled_from_every_inbox():
         front.await_log(f"event=expunge caller=unix:{os.getuid()} owner={JANE}"
                         " mailbox=Spam count=1 uids=1")
         assert front.ctl("unexpunge", "--user", JANE)["count"] == 1
-        assert front.ctl("expunge", "--all", "-y", "--no-keep", *EVIL)["count"]
+        final = front.ctl("expunge", "--all", "-y", "--no-keep", *EVIL)
+        assert final["count"] and "expunged earlier" in final["warning"]
         assert front.ctl("unexpunge", "--user", JANE)["count"] == 0
 
 

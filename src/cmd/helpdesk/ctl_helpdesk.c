@@ -46,16 +46,42 @@ static json_t *query_of(const struct ctl_invocation *line)
 	return text;
 }
 
+/* Is a quoted string of the search empty, as from an unset shell variable? */
+static bool has_empty_string(const char *search)
+{
+	bool quoted = false;
+
+	for (const char *at = search; *at; at++) {
+		if (quoted && at[0] == '\\' && at[1])
+			at++;
+		else if (!quoted && at[0] == '"' && at[1] == '"')
+			return true;
+		else if (at[0] == '"')
+			quoted = !quoted;
+	}
+	return false;
+}
+
 /* NULL: the error was printed. */
 static json_t *args_of(const struct ctl_invocation *line)
 {
 	struct ctl_invocation options = *line;
+	bool changes = line->command->run == ctl_run_mail_change;
 	json_t *args;
 
+	if (line->repeated) {
+		fprintf(stderr,
+			"murderctl: nothing was done; run the command once for "
+			"each --%s\n",
+			line->repeated);
+		return NULL;
+	}
 	if (line->command->max != CTL_ARGS_ANY)
 		return ctl_request_args(line);
 	for (int i = 0; i < line->count; i++) {
-		if (line->args[i][0] != '\0')
+		if (line->args[i][0] != '\0' &&
+		    !(changes && line->count == 1 &&
+		      has_empty_string(line->args[i])))
 			continue;
 		fputs("murderctl: the search has an empty word, which would "
 		      "match every message\n",

@@ -238,17 +238,27 @@ static void report(struct admin_call *call, const struct job *job)
 			  (json_int_t)job->incomplete, "unknown",
 			  (json_int_t)job->unknown, "failures", job->failures,
 			  "time_ms", (json_int_t)node_time_ms(call->node));
-	const char *warning = NULL;
+	struct buf warning = { 0 };
 
 	if (job->command.action == LANE_SIZES)
 		json_object_set_new(result, "bytes",
 				    json_integer((json_int_t)job->bytes));
 	if (selection->all && selection->has_backends)
-		warning = "mail on foreign backends is not included";
+		buf_add_str(&warning,
+			    "mail on foreign backends is not included");
 	else if (!selection->found)
-		warning = "no user has such a folder";
-	if (warning)
-		json_object_set_new(result, "warning", json_string(warning));
+		buf_add_str(&warning, "no user has such a folder");
+	if (job->command.keeps_nothing &&
+	    call->node->settings->keep_expunged_ms > 0)
+		buf_printf(
+			&warning,
+			"%susers can still bring back copies that were "
+			"expunged earlier; see `murderctl unexpunge --purge`",
+			warning.len > 0 ? ", and " : "");
+	if (warning.len > 0)
+		json_object_set_new(result, "warning",
+				    json_string(buf_cstr(&warning)));
+	buf_fini(&warning);
 	admin_ok(call, result);
 }
 
