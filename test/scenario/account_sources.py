@@ -15,7 +15,7 @@ import murder
 import source_site
 from account_client import Page
 from ldap_server import Directory
-from mta_client import Auth, Socketmap
+from mta_client import Auth, Policy, Socketmap
 from murder import PASSWORD
 from pam import LATER, WRONG, login
 from polling import until
@@ -251,6 +251,40 @@ def a_passwd_file_is_followed():
     path.unlink()
     assert login(node, "ben", "two") == LATER and deliver(node, "ben") == 451
     assert str(path) in await_trouble(node, "passwd_file")["problem"]
+
+
+@test
+def a_damaged_passwd_file_unlocks_and_bounces_nobody():
+    path = Path(node.folder, "damaged")
+    whole = ("tab:one::::::quota=1G\tnologin\nlock:one::::::nologin\n"
+             "real:one::::::quota=2048.0\n")
+    path.write_text(whole)
+    configure(node, section("passwd_file", path=str(path), scheme="PLAIN"))
+    assert login(node, "tab", "one") != "OK"
+    path.write_text(whole.partition("::::::nologin")[0])
+    assert login(node, "lock", "one") == LATER and deliver(node, "real") == 451
+    path.write_text(whole.rstrip())
+    assert "STORAGE 0 2)" in session(node, "real", "one").text(
+        "GETQUOTAROOT INBOX")
+
+
+@test
+def a_user_counts_before_the_first_login():
+    path = Path(node.folder, "domains")
+    path.write_text("".join(f"{user}.test:one\n" for user in (
+        "sam@new", "sam@old", "tom@new", "uma@new")))
+    configure(node, section("passwd_file", path=str(path), scheme="PLAIN"))
+    node.user("own@new.test")
+    namesake = session(node, "sam@new.test", "one")
+    node.ctl("alias", "add", "@old.test", "@new.test")
+    for address, user in (("sam+x@old.test", "sam@old.test"),
+                          ("tom@old.test", "tom@new.test")):
+        assert user in Socketmap(node.map_port).ask("recipients", address)
+        assert deliver(node, address) == 250
+        assert session(node, user, "one").count() == 1
+    assert namesake.count() == 0 and deliver(node, "none@old.test") == 550
+    node.ctl("quota", "domain", "new.test", "--messages", "1")
+    assert Policy(node.policy_port).ask("uma@new.test").startswith("452")
 
 
 class Panel(http.server.BaseHTTPRequestHandler):

@@ -50,8 +50,10 @@ def new_node():
         login='plain_without_tls = true; delay = "0s"; '
               "failures_per_user = 0; failures_per_address = 0;"))
     node.auth_port, node.map_port = murder.free_port(), murder.free_port()
+    node.policy_port = murder.free_port()
     with open(node.config, "a") as config:
         config.write(section("listen", auth=f"127.0.0.1:{node.auth_port}",
+                             policy=f"127.0.0.1:{node.policy_port}",
                              socketmap=f"127.0.0.1:{node.map_port}"))
     return node
 

@@ -37,6 +37,7 @@ struct recipient_op {
 	bool forwarded;     /* the forwarder answers the request */
 	bool needs_outside; /* LDAP and PAM must be asked first */
 	bool asked_outside; /* LDAP and PAM do not know the address */
+	bool asks_literal;  /* for the address in its alias domain */
 
 	/* their answer, borrowed during TAKE_OUTSIDE */
 	struct slice users;
@@ -259,7 +260,7 @@ static void outside_answered(void *owner, enum err err, struct slice users,
 {
 	struct recipient_op *op = owner;
 
-	op->asked_outside = true;
+	op->asked_outside = !op->asks_literal;
 	op->users = users;
 	op->contacts = contacts;
 	op->detail = detail;
@@ -305,8 +306,11 @@ enum {
 	TAKE_OUTSIDE
 };
 
-/* A foreign backend gets the new domain too. */
-static void follow_alias_domain(struct recipient_op *op, struct store_txn *txn)
+/*
+ * A foreign backend gets the new domain too. False: the account sources must
+ * first be asked for the literal address.
+ */
+static bool follow_alias_domain(struct recipient_op *op, struct store_txn *txn)
 {
 	struct lmtp_ask_recipient *ask = op->ask;
 	struct slice address = recipient_rewrite(op->flow.node->settings, txn,
@@ -316,13 +320,17 @@ static void follow_alias_domain(struct recipient_op *op, struct store_txn *txn)
 	struct slice domain;
 
 	if (ask->is_member || slice_eq(address, ask->address))
-		return;
+		return true;
+	if (!op->asks_literal &&
+	    login_settings_are_external(op->flow.node->settings))
+		return false;
 	names_split_user(ask->written, &quoted, &domain);
 	names_split_user(address, &local, &domain);
 	ask->address = address;
 	ask->written =
 		slice_str(arena_printf(ask->ask.arena, "%.*s@%.*s",
 				       SLICE_FMT(quoted), SLICE_FMT(domain)));
+	return true;
 }
 
 /* Succeeds only for a local user who can receive. */
@@ -334,8 +342,8 @@ static enum err find_local_user(struct flow *flow, struct store_txn *txn)
 	struct forward_route route;
 	struct recipient found;
 
-	follow_alias_domain(op, txn);
-	if (!recipient_find(settings, txn, ask->address, &found) ||
+	if (!follow_alias_domain(op, txn) ||
+	    !recipient_find(settings, txn, ask->address, &found) ||
 	    found.alias.len > 0 ||
 	    (!ask->is_member &&
 	     login_address_needs_ldap(settings, txn, ask->address, &found)))
@@ -364,8 +372,8 @@ static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 	struct forward_route route;
 	struct recipient found;
 
-	follow_alias_domain(op, txn);
-	op->needs_outside = must_ask_outside(op, txn);
+	op->asks_literal = !follow_alias_domain(op, txn);
+	op->needs_outside = op->asks_literal || must_ask_outside(op, txn);
 	if (op->needs_outside)
 		return ERR_NONE;
 	if (!ask->is_member &&

@@ -227,6 +227,24 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 	made_r->must_be_found = must_be_found(settings, txn, &found->user);
 }
 
+void login_address_make_literal(const struct settings *settings,
+				struct store_txn *txn, struct slice address,
+				struct arena *arena,
+				struct login_address *made_r)
+{
+	struct external_question *question = &made_r->question;
+	size_t kept = 0;
+
+	login_address_make(settings, txn, address, NULL, arena, made_r);
+	for (size_t i = 0; i < question->count; i++) {
+		if (!has_domain(question->names[i].text))
+			continue;
+		made_r->details[kept] = made_r->details[i];
+		question->names[kept++] = question->names[i];
+	}
+	question->count = kept;
+}
+
 /* ---- the answer ---- */
 
 bool login_address_is_accounts(const struct settings *settings,

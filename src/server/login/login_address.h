@@ -32,6 +32,12 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 			struct slice address, const struct recipient *found,
 			struct arena *arena, struct login_address *made_r);
 
+/* The same for an address in an alias domain: only names with that domain. */
+void login_address_make_literal(const struct settings *settings,
+				struct store_txn *txn, struct slice address,
+				struct arena *arena,
+				struct login_address *made_r);
+
 /* Does LDAP's answer show that only `account` gets the mail? */
 bool login_address_is_accounts(const struct settings *settings,
 			       const struct login_address *address,

@@ -2,7 +2,8 @@
  * Recipients (login_recipient.h). The first of these that applies wins: an
  * alias here, a user here unless LDAP gives the address to others, a shared
  * folder, a backend of a murder, an account source, the default backend, the
- * domain's catch-all alias.
+ * domain's catch-all alias. An alias domain is followed only if no account
+ * source has the literal address.
  */
 #include "server/login/login_recipient.h"
 
@@ -27,6 +28,7 @@ struct lookup {
 	bool needs_no_users;
 	bool needs_read_index;
 	bool only_catch_all;
+	bool asks_literal; /* for the address in its alias domain */
 
 	struct arena arena;
 	struct slice address;
@@ -129,6 +131,15 @@ static enum err find_here(struct flow *flow, struct store_txn *txn)
 						 &lookup->arena);
 	bool found = recipient_find(settings, txn, address, &recipient);
 
+	lookup->asks_literal = !lookup->asks_literal &&
+			       !slice_eq(address, lookup->address) &&
+			       login_settings_are_external(settings);
+	if (lookup->asks_literal) {
+		login_address_make_literal(settings, txn, lookup->address,
+					   &lookup->arena, &lookup->names);
+		lookup->ask.question = lookup->names.question;
+		return ERR_NOTFOUND;
+	}
 	if (!slice_eq(address, lookup->address))
 		note(lookup, "cluster: the alias domain leads to ", address);
 	lookup->address = address;
@@ -297,6 +308,11 @@ static struct flow_next provide(struct flow *flow)
 	struct lookup *lookup = flow->owner;
 	const struct external_answer *answer = &lookup->ask.answer;
 
+	if (lookup->asks_literal && answer->err == ERR_NOTFOUND) {
+		lookup->ask.question.count = 0;
+		return lookup->provided ? flow_end(flow, ERR_NOTFOUND)
+					: flow_go(flow, ASK);
+	}
 	if (answer->err == ERR_UNAVAILABLE)
 		lookup->is_accounts = lookup->ask.question.is_optional &&
 				      !answer->has_entries;
@@ -336,7 +352,7 @@ static struct flow_next conclude(struct flow *flow)
 static const struct flow_step lookup_steps[] = {
 	[BEGIN] = { "refresh the directory", begin, THEN(ASK) },
 	[ASK] = { "ask the account sources", ask, THEN(PROVIDE) },
-	[PROVIDE] = { "create the accounts", provide, THEN(CONCLUDE) },
+	[PROVIDE] = { "create the accounts", provide, THEN(ASK, CONCLUDE) },
 	[CONCLUDE] = { "list the users", conclude, THEN_END },
 };
 

@@ -6,7 +6,9 @@
  */
 #include "base/mem.h"
 #include "cluster/access/domains.h"
+#include "cluster/directory/quota_roots/quota_roots.h"
 #include "mta/policy.h"
+#include "node/core/user_names.h"
 #include "server/login/login_recipient.h"
 #include "server/mailbox/mail_find.h"
 #include "server/mta/maps.h"
@@ -99,6 +101,25 @@ static bool find_only_inbox(struct check *check, struct store_txn *txn,
 	return found;
 }
 
+/* A user of an account source has no INBOX before the first delivery. */
+static bool is_new_in_full_domain(const struct check *check,
+				  struct store_txn *txn)
+{
+	struct slice others = check->users;
+	struct slice user = slice_cut(&others, 0);
+	struct directory_backend backend;
+	struct slice local;
+	struct slice domain;
+
+	if (user.len == 0 || others.len > 0 ||
+	    directory_user_home(txn, user, &backend) != DIRECTORY_HOME_NONE)
+		return false;
+	names_split_user(user, &local, &domain);
+	if (domain.len == 0 && check->is_hosted)
+		domain = user_names_default_domain(check->flow.node->settings);
+	return domain_quota_refuses(txn, domain);
+}
+
 static enum err find_limits(struct flow *flow, struct store_txn *txn)
 {
 	struct check *check = flow->owner;
@@ -109,6 +130,8 @@ static enum err find_limits(struct flow *flow, struct store_txn *txn)
 						     check->request->recipient,
 						     &check->arena, &mailbox);
 
+	if (!found && is_new_in_full_domain(check, txn))
+		return ERR_OVERQUOTA;
 	if (!found || !directory_is_served(&mailbox))
 		return ERR_NOTFOUND;
 	check->target = mail_target(flow->node->settings, txn, &mailbox);
