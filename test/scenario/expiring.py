@@ -3,10 +3,11 @@
 
 import os
 import tempfile
+from pathlib import Path
 
 import cluster
 import murder
-from clocks import jump
+from clocks import boot, jump
 from murder import ok
 from polling import until
 from quota_words import fill, refused, talk
@@ -18,6 +19,7 @@ ENTRY = "/shared/vendor/cmu/cyrus-imapd/expire"
 RULES = """mail_groups = 1; expire = { trash = "30d"; annotations = true;
     folders = [ "Lists/Keep 0s", "Lists/* 10d", "Shared Folders/news 10d" ];
     interval = "%s"; };"""
+NO_MARGIN = {"MURDER_TUNE": "expiry_margin_ms=0"}
 
 
 def due(node):
@@ -108,7 +110,7 @@ def a_restore_starts_no_expiry_that_was_not_in_force():
                          env={"MURDER_TUNE": "feature_level=15"}) as node:
             annotate(node, "old")
             node.stop()
-            node.start(env={"MURDER_TUNE": ""})
+            node.start(env=NO_MARGIN)
             until(lambda: count(node), "feature level 16", interval=0.3)
             jane = annotate(node, "jane")
             node.ctl("backup", backup)
@@ -118,10 +120,69 @@ def a_restore_starts_no_expiry_that_was_not_in_force():
             node.ctl("restore", backup, "--user", "jane")
             node.ctl("restore", backup, "--user", "jane", "--into", "john")
             await_due(node)
-        with murder.Node(settings=RULES % "0s") as node:
+        with murder.Node(settings=RULES % "0s", env=NO_MARGIN) as node:
             node.ctl("restore", backup)
             await_due(node, "jane")
             node.verify()
+
+
+@test
+def a_merge_leaves_out_the_entry_of_the_server():
+    with murder.Node() as node:
+        backup = node.folder + "/backup"
+        node.user("jane")
+        node.ctl("metadata", "set", ENTRY, "1")
+        node.ctl("backup", backup)
+        node.ctl("metadata", "remove", ENTRY)
+        done = node.run_ctl("restore", backup, "--merge")
+        assert "the expiry of the server" in done.stderr, done
+        assert ENTRY not in node.ctl_text("metadata", "list")
+
+
+@test
+def a_clock_that_is_ahead_after_a_restart_expires_nothing_early():
+    with murder.Node(settings='expire.folders = [ "INBOX 5m" ];',
+                     sick=True) as node:
+        until(lambda: os.path.exists(node.data + "/clock"), "the clock", 120)
+        node.user("jane")
+        fill(node.imap("jane"), "INBOX", [1])
+        boot(node, 1 / 128)  # 11 minutes
+        node.imap("jane")
+        assert due(node) == []
+        pass_days(node, 2)
+        assert due(node) == ["INBOX"]
+
+
+@test
+def a_guest_writes_the_entry_while_it_is_off_and_expires_nothing():
+    if not murder.has_faults():
+        return
+    rules = (RULES % "0s").replace("annotations = true", "annotations = false")
+    with murder.Node(settings=rules, env=NO_MARGIN) as node:
+        john = annotate(node, "john")
+        node.user("mary")
+        mary = node.imap("mary")
+        for folder, value in ("A", '"1s"'), ("B", "NIL"), ("C", '"soon"'):
+            ok(john.create(folder))
+            fill(john, folder, [1])
+            talk(john, f"SETACL {folder} mary lrw")
+            talk(john, f'SETMETADATA {folder} ({ENTRY} "99")')
+            talk(mary, f'SETMETADATA "Other Users/john/{folder}" '
+                       f'({ENTRY} {value} /shared/comment "x")')
+        backup = node.folder + "/backup"
+        node.ctl("backup", backup)
+        node.ctl("user", "remove", "mary")
+        config = Path(node.config)
+        config.write_text(config.read_text().replace(rules, RULES % "0s"))
+        node.ctl("reload")
+        with murder.Node(settings=RULES % "0s", env=NO_MARGIN) as new:
+            new.ctl("restore", backup)
+            for one in node, new:
+                await_due(one, "john")
+                assert due(one) == ["INBOX", "INBOX"]
+                assert "soon" in str(
+                    talk(one.imap("john"), f"GETMETADATA C {ENTRY}"))
+                one.verify()
 
 
 def await_pass(node):

@@ -16,6 +16,7 @@
 #include "cmd/backup/dates.h"
 #include "cmd/backup/moment.h"
 #include "cmd/ctl_command.h"
+#include "node/core/expire_settings.h"
 
 /* Of the records in one request; far below ADMIN_LINE_MAX. */
 #define REQUEST_BYTES (256 * 1024)
@@ -273,10 +274,24 @@ static enum err send_records(struct restore *restore, json_t *records,
 	return err;
 }
 
+/* The flag marks a folder's approval. The server's entry needs none. */
+static bool starts_expiry(const json_t *record)
+{
+	uint64_t age_ms;
+
+	return field_flag(record, "starts_expiry") ||
+	       (strcmp(field_string(record, "kind"), "annotation") == 0 &&
+		strcmp(field_string(record, "name"), EXPIRE_ENTRY) == 0 &&
+		!json_object_get(record, "mailbox") &&
+		expire_parse_entry(slice_str(field_string(record, "value")),
+				   &age_ms) &&
+		age_ms != 0);
+}
+
 /* In a cluster that is in use, it would also remove mail that is there. */
 static bool skips_expiry(const struct restore *restore, const json_t *record)
 {
-	if (restore->whole || !field_flag(record, "starts_expiry"))
+	if (restore->whole || !starts_expiry(record))
 		return false;
 	(void)tell("warning: the expiry of %s is left as it is; to apply the "
 		   "snapshot's, set the annotation expire to %s",

@@ -8,14 +8,12 @@
 #include "node/core/expire_settings.h"
 #include "server/backup/records.h"
 
+/* murderctl recognises the server's entry by its name. */
 static bool starts_expiry(const struct annotation *entry)
 {
-	const char *name = entry->mailbox == ANNOTATION_SERVER
-				   ? EXPIRE_ENTRY
-				   : EXPIRE_APPROVAL;
 	uint64_t age_ms;
 
-	return slice_eq(entry->name, slice_str(name)) &&
+	return slice_eq(entry->name, SLICE_LIT(EXPIRE_APPROVAL)) &&
 	       expire_parse_entry(entry->value, &age_ms) && age_ms != 0;
 }
 
@@ -47,16 +45,16 @@ void records_of_server_annotations(struct store_txn *txn,
 	directory_walk_end(&walk);
 }
 
-/* A restore loses the writer, and must not put a guest's expiry into force. */
+/* A restore loses the writer, who may be a former owner of the folder. */
 static void disarm_expiry(struct store_txn *txn, struct annotation *entry)
 {
 	struct directory_mailbox mailbox;
 
 	if (entry->writer != 0 &&
-	    slice_eq(entry->name, SLICE_LIT(EXPIRE_ENTRY)) &&
+	    slice_eq(entry->name, SLICE_LIT(EXPIRE_APPROVAL)) &&
 	    directory_mailbox_find_id(txn, entry->mailbox, &mailbox) &&
 	    entry->writer != mailbox.root)
-		entry->value = SLICE_LIT("0");
+		entry->value = SLICE_LIT(EXPIRE_NEVER);
 }
 
 size_t record_add_annotations(struct store_txn *txn, uint64_t mailbox,

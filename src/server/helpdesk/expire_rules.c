@@ -3,13 +3,18 @@
  */
 #include "server/helpdesk/expire_rules.h"
 
+#include "base/fault.h"
 #include "base/unicode.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/annotation/expire_approval.h"
+#include "cluster/plan/cluster_time.h"
 #include "imap/list_match.h"
 #include "node/core/expire_settings.h"
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
+
+/* A restart accepts a clock that is ahead by this much. */
+#define MARGIN_MS TUNED(expiry_margin_ms, TIME_RESTART_MS)
 
 void expire_rules_init(struct expire_rules *rules,
 		       const struct settings *settings, struct store_txn *txn,
@@ -93,15 +98,21 @@ static uint64_t age_by_settings(const struct expire_rules *rules,
 	return longest_ms;
 }
 
+static bool has_approval(struct store_txn *txn, uint64_t mailbox,
+			 struct slice value)
+{
+	struct slice approved;
+
+	return annotation_find(txn, mailbox, ANNOTATION_SHARED,
+			       SLICE_LIT(EXPIRE_APPROVAL), &approved) &&
+	       slice_eq(approved, value);
+}
+
 /* Only administrators have ever been able to write the server's entry. */
 static bool is_approved(struct store_txn *txn, const struct annotation *entry)
 {
-	struct slice value;
-
 	return entry->mailbox == ANNOTATION_SERVER ||
-	       (annotation_find(txn, entry->mailbox, ANNOTATION_SHARED,
-				SLICE_LIT(EXPIRE_APPROVAL), &value) &&
-		slice_eq(value, entry->value));
+	       has_approval(txn, entry->mailbox, entry->value);
 }
 
 /*
@@ -124,7 +135,7 @@ static bool read_entry(struct store_txn *txn, uint64_t mailbox, uint64_t owner,
 	    !expire_parse_entry(entry.value, age_ms_r))
 		*age_ms_r = 0;
 	directory_walk_end(&walk);
-	return found;
+	return found || has_approval(txn, mailbox, SLICE_LIT(EXPIRE_NEVER));
 }
 
 /* The nearest entry counts, up to that of the server. */
@@ -156,6 +167,7 @@ int64_t expire_rules_cutoff_s(const struct expire_rules *rules,
 		own_ms = age_by_annotation(rules->txn, mailbox->name);
 	if (own_ms != 0 && (age_ms == 0 || own_ms < age_ms))
 		age_ms = own_ms;
+	now_ms = now_ms > MARGIN_MS ? now_ms - MARGIN_MS : 0;
 	if (age_ms == 0 || age_ms > now_ms ||
 	    mailbox->named_ms > now_ms - age_ms)
 		return 0;

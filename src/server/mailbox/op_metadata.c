@@ -131,6 +131,7 @@ struct set_op {
 	struct imap_found found;
 	struct mailgroup_share_seen share_seen;
 	bool group_answers;
+	bool approves_expiry;
 	bool as_administrator; /* the entries are stored without a writer */
 	uint32_t group; /* of the mailbox whose \Seen is set; 0: none is */
 };
@@ -223,7 +224,7 @@ static enum err plan_shared_seen(struct imap_op *base,
 }
 
 /* It destroys mail, also in subfolders that a guest may have no rights in. */
-static enum err plan_expire(struct set_op *op, struct store_txn *txn)
+static enum err check_expire(struct set_op *op, struct store_txn *txn)
 {
 	const struct imap_ask_set_metadata *ask = set_ask(&op->op);
 	const struct mail_access *access = op->op.access;
@@ -254,7 +255,18 @@ static enum err plan_expire(struct set_op *op, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-/* plan_expire has checked the writer. */
+/* Without expire.annotations it is an entry like any other, but unapproved. */
+static enum err plan_expire(struct set_op *op, struct store_txn *txn)
+{
+	enum err err = check_expire(op, txn);
+
+	op->approves_expiry = !err;
+	if (op->op.access->loop->node->settings->expire.annotations)
+		return err;
+	op->op.ask->why = NULL;
+	return ERR_NONE;
+}
+
 static enum err add_approval(struct imap_op *op,
 			     struct annotation_change change,
 			     struct buf *changes)
@@ -264,6 +276,10 @@ static enum err add_approval(struct imap_op *op,
 	    node_feature_level(op->access->loop->node) < EXPIRE_APPROVAL_LEVEL)
 		return ERR_NONE;
 	change.name = SLICE_LIT(EXPIRE_APPROVAL);
+	if (!((struct set_op *)op)->approves_expiry) {
+		change.removes = false;
+		change.value = SLICE_LIT(EXPIRE_NEVER);
+	}
 	return annotation_change_add(&change, changes);
 }
 

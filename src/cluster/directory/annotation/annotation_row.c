@@ -336,7 +336,8 @@ static bool outlives_writer(const struct directory_apply *a,
 {
 	return entry->user == ANNOTATION_SHARED &&
 	       (a->counters.feature_level < EXPIRE_APPROVAL_LEVEL ||
-		!slice_eq(entry->name, SLICE_LIT(EXPIRE_APPROVAL)));
+		!slice_eq(entry->name, SLICE_LIT(EXPIRE_APPROVAL)) ||
+		slice_eq(entry->value, SLICE_LIT(EXPIRE_NEVER)));
 }
 
 void annotations_drop_user(struct directory_apply *a, uint64_t user)

@@ -10,4 +10,10 @@
 #define EXPIRE_APPROVAL "expire"
 #define EXPIRE_APPROVAL_LEVEL 16
 
+/*
+ * The approval after a guest's change. It ends the inheritance even without an
+ * entry, so that removing one does not expose the mail to a parent's age.
+ */
+#define EXPIRE_NEVER "0"
+
 #endif
