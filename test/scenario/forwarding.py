@@ -197,6 +197,19 @@ def a_catch_all_gets_what_the_default_backend_does_not_know():
 
 
 @test
+def a_catch_all_that_is_too_large_defers_unknown_addresses():
+    with murder.Node() as node:
+        node.user("a0")
+        for number in range(101):
+            node.ctl("alias", "add", f"a{number + 1}", f"a{number}")
+        node.ctl("alias", "add", "@example.org", "a101")
+        backend = Backend(node, "a", "--default")
+        backend.script = {"RCPT none@example.org": "550 5.1.1 who?"}
+        found = codes(node, "none@example.org", "known@example.org")
+        assert found == [451, 250], found
+
+
+@test
 def the_envelope_and_chunks_are_passed_on():
     with murder.Node() as node, node.lmtp() as lmtp:
         backend = Backend(node, "a", "--default", "--user", "proxy")

@@ -380,6 +380,9 @@ static void answer_recipient(struct forward *forward)
 		return;
 	if (target->is_unknown && target->catch_all_count > 0) {
 		ask->member_count = target->catch_all_count;
+	} else if (target->is_unknown && ask->deferral) {
+		ask->ask.err = ERR_UNAVAILABLE;
+		ask->reply = ask->deferral;
 	} else if (target->reply) {
 		ask->ask.err = ERR_UNAVAILABLE;
 		ask->reply = target->reply;

@@ -30,6 +30,8 @@
 #include "server/sieve/sieve_service.h"
 #include "node/core/user_names.h"
 
+#define TOO_MANY_MEMBERS "451 4.5.3 the alias has too many members"
+
 struct recipient_op {
 	struct lmtp_link *link;
 	struct lmtp_ask_recipient *ask;
@@ -382,8 +384,9 @@ static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 		return expand(op, txn, &found);
 	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
 	if (route.home == DIRECTORY_HOME_DEFAULT && !ask->is_member &&
-	    recipient_find_catch_all(txn, ask->address, &found))
-		(void)expand(op, txn, &found); /* or there is no catch-all */
+	    recipient_find_catch_all(txn, ask->address, &found) &&
+	    expand(op, txn, &found) == ERR_LIMIT)
+		ask->deferral = TOO_MANY_MEMBERS;
 	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {
 		op->forwarded = true;
 		forward_recipient(op->link, ask, txn, &route);
@@ -399,7 +402,7 @@ static struct flow_next look_up(struct flow *flow)
 	enum err err = flow_read(flow, 0, find_recipient);
 
 	if (err == ERR_LIMIT)
-		op->ask->reply = "451 4.5.3 the alias has too many members";
+		op->ask->reply = TOO_MANY_MEMBERS;
 	if (err || !op->needs_outside)
 		return flow_end(flow, err);
 	login_recipient_provide(op->link->loop, op->ask->address,
