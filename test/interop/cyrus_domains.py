@@ -92,6 +92,19 @@ def a_folder_that_the_reader_cannot_see_is_not_left_behind():
 
 
 @test
+def the_quota_of_a_domain_is_reported_until_it_is_set():
+    # Cyrus puts only later mailboxes under this root.
+    site.user("first@full.test", site.first)
+    site.first.admin("SETQUOTA", "@full.test", "(STORAGE 4096)")
+    name = site.user("ida@full.test", site.first)
+    site.login(name)
+    answer = site.node.ctl("migrate", "user", name, "--dry-run")
+    assert '"full.test" (4 MiB) is not kept' in str(answer), answer
+    site.node.ctl("quota", "domain", "full.test", "4M")
+    migrate("user", name)
+
+
+@test
 def anyone_means_the_users_of_an_added_domain():
     owner, friend, stranger = (site.login(site.user(name, site.first))
                                for name in ("kim@one.test", "lee@one.test",

@@ -59,6 +59,7 @@ def shared_folders_move_and_cyrus_keeps_its_copies():
     ok(jane.setacl("INBOX.Team", "john", "lrs"))
     ok(jane.subscribe("news"))
     ok(admin.setquota("user.jane", "(STORAGE 2048)"))
+    ok(admin.setquota("news", "(STORAGE 3072)"))
     for number in range(1, 4):
         for name in ("INBOX.Team", "news"):
             ok(jane.append(name, None, None, message(number)))
@@ -99,6 +100,7 @@ def shared_folders_move_and_cyrus_keeps_its_copies():
         assert seen(john, "Shared Folders/news") == {2}
         assert seen(john, "Other Users/jane/Team") == {1}
         assert node.ctl("user", "show", "jane")["limit_bytes"] == 2 << 20
+        assert "3 MiB" in node.ctl_text("quota", "shared", "news")
         node.ctl("migrate", "verify", "jane", "john", "--from", site.first.name)
     check()
 

@@ -89,6 +89,21 @@ def the_summary_names_the_setting_that_keeps_a_name():
 
 
 @test
+def the_quota_of_a_shared_folder_is_kept():
+    name = "example.org!news"
+    with site() as (old, node):
+        old.ctl("mailbox", "create", name)
+        old.ctl("mailbox", "acl", name, ANN, "lrswia")
+        old.ctl("quota", "shared", name, "5M")
+        report(node, "user", ANN, BOB)
+        assert "quota" not in report(node, "shared", name, "--user", ANN,
+                                     "--from", "old")
+        assert "5 MiB" in node.ctl_text("quota", "shared", name)
+        assert "5 MiB" not in node.ctl_text("quota", "shared", name, "none")
+        node.verify()
+
+
+@test
 def a_quota_that_was_set_here_stays_and_is_reported():
     with site() as (old, node):
         old.ctl("user", "set", ANN, "--quota", "10M")

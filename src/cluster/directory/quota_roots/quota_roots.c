@@ -10,6 +10,7 @@
 
 #include "base/base64.h"
 #include "base/letter_case.h"
+#include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/directory_row.h"
 
@@ -49,25 +50,30 @@ struct quota_limits quota_of_shared(struct store_txn *txn, uint64_t top)
 	return take_limits(&value);
 }
 
-enum err quota_shared_encode(uint64_t top, struct quota_limits limits,
-			     struct buf *out)
+void quota_shared_add_change(struct quota_limits limits, struct buf *changes)
 {
 	struct annotation_change change = { .removes =
 						    !quota_is_limited(limits),
 					    .name = SLICE_LIT(SHARED_ENTRY) };
-	struct directory_annotate command = { .mailbox = top };
-	struct buf changes = { 0 };
 	struct buf value = { 0 };
-	enum err err;
 
 	format_limits(limits, &value);
 	change.value = buf_slice(&value);
-	err = annotation_change_add(&change, &changes);
-	command.changes = buf_slice(&changes);
-	if (!err)
-		err = directory_annotate_encode(&command, out);
-	buf_fini(&changes);
+	MUST(annotation_change_add(&change, changes) == ERR_NONE);
 	buf_fini(&value);
+}
+
+enum err quota_shared_encode(uint64_t top, struct quota_limits limits,
+			     struct buf *out)
+{
+	struct directory_annotate command = { .mailbox = top };
+	struct buf changes = { 0 };
+	enum err err;
+
+	quota_shared_add_change(limits, &changes);
+	command.changes = buf_slice(&changes);
+	err = directory_annotate_encode(&command, out);
+	buf_fini(&changes);
 	return err;
 }
 

@@ -22,6 +22,9 @@ static inline bool quota_is_limited(struct quota_limits limits)
 /* `top` is the id of a top-level shared folder. */
 struct quota_limits quota_of_shared(struct store_txn *txn, uint64_t top);
 
+/* Appends the change of an ANNOTATE that sets them. */
+void quota_shared_add_change(struct quota_limits limits, struct buf *changes);
+
 /* Encodes the ANNOTATE that sets them. */
 must_use enum err quota_shared_encode(uint64_t top, struct quota_limits limits,
 				      struct buf *out);

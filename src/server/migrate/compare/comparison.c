@@ -8,6 +8,8 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/pack.h"
+#include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/quota_roots/quota_roots.h"
 #include "server/migrate/compare/comparison_impl.h"
 
 #define ROUNDS_MAX 20 /* of one migration */
@@ -257,8 +259,31 @@ void comparison_name_readable(const struct comparison *comparison,
 	}
 }
 
+static bool copy_shared_quota(struct comparison *comparison, adopt_done *done)
+{
+	struct migrator *migrator = comparison->migrator;
+	const struct folder *top =
+		pull_folder_find(migrator->pull, migrator->top);
+	struct directory_annotate command = {
+		.mailbox = top ? top->staged.id : 0,
+		.migration = migrator->begun.migration,
+		.staged_name = migrator->top,
+	};
+	struct buf changes = { 0 };
+
+	if (command.mailbox == 0) /* it was deleted meanwhile */
+		return false;
+	quota_shared_add_change(comparison->shared_quota, &changes);
+	command.changes = buf_slice(&changes);
+	adopt_annotate(&migrator->op, &command, done);
+	buf_fini(&changes);
+	return true;
+}
+
 bool comparison_copy_quota(struct comparison *comparison, adopt_done *done)
 {
+	if (comparison && comparison->sets_shared_quota)
+		return copy_shared_quota(comparison, done);
 	if (!comparison || comparison->quota.fields == 0)
 		return false;
 	adopt_set_user(&comparison->migrator->op, &comparison->quota, done);

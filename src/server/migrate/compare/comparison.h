@@ -41,7 +41,7 @@ struct slice comparison_readers(const struct comparison *comparison);
 void comparison_name_readable(const struct comparison *comparison,
 			      struct slice reader);
 
-/* Proposes the owner's old quota on migrator->op. False: there is no need. */
+/* Proposes the tree's old quota on migrator->op. False: there is no need. */
 bool comparison_copy_quota(struct comparison *comparison, adopt_done *done);
 
 /* After `done`. *comparisonp becomes NULL. */

@@ -52,6 +52,8 @@ struct comparison {
 
 	bool knows_quota;
 	struct directory_user_set quota; /* no fields: nothing to set */
+	bool sets_shared_quota;
+	struct quota_limits shared_quota;
 };
 
 /* The next folder that is copied; with NULL, the first. NULL after the last. */

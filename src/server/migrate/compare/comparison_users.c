@@ -234,4 +234,10 @@ void comparison_choose_users(struct comparison *comparison,
 		add_others(&choice);
 	if (comparison->incomplete)
 		report_left_out(&choice);
+	if (comparison->user_count == 0 && pull_can(migrator->pull, "QUOTA"))
+		finding_set_add(&comparison->findings,
+				(struct finding){ .kind = FINDING_QUOTA,
+						  .folder = migrator->top },
+				"its quota, if any, is not kept: no reader is "
+				"known; name one with --user");
 }

@@ -4,6 +4,7 @@
  * an entry for that user corrects the ACL.
  */
 #include "base/pack.h"
+#include "cluster/directory/quota_roots/quota_roots.h"
 #include "node/core/special_use.h"
 #include "server/migrate/compare/comparison_impl.h"
 #include "server/migrate/left_behind.h"
@@ -265,9 +266,15 @@ static void check_quota(struct comparison *comparison, struct differences *diff)
 	struct directory_user user;
 	struct quota_limits here;
 
-	comparison->knows_quota = diff->view->has_quota;
-	if (migrator->request.shared)
+	/* A server may show a quota root only to users who may read. */
+	comparison->knows_quota =
+		diff->view->quotas ||
+		(diff->view->has_quota && comparison->reader_count > 0);
+	if (migrator->request.shared) {
+		comparison->sets_shared_quota = quota_is_limited(old);
+		comparison->shared_quota = old;
 		return;
+	}
 	if (!directory_user_find(diff->txn, migrator->user, &user))
 		user = (struct directory_user){ 0 };
 	here = quota_of_user(diff->txn, &user);

@@ -104,7 +104,7 @@ void differences_report_shared(struct differences *diff);
 
 /* ---- differences_quota.c ---- */
 
-/* The old limits of the user's INBOX. Reports all other quota roots. */
+/* The old limits of INBOX or the top shared folder. Reports other roots. */
 struct quota_limits differences_old_quota(struct differences *diff);
 
 /* Reports each limit that differs. */

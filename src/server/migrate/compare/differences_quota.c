@@ -1,7 +1,10 @@
 /*
- * The old server's quota roots against the one quota that a user has here.
+ * The old server's quota roots against the quotas here.
  */
+#include "base/letter_case.h"
 #include "base/units.h"
+#include "cluster/directory/quota_roots/quota_roots.h"
+#include "node/core/user_names.h"
 #include "server/migrate/compare/differences.h"
 
 static const char *describe(struct differences *diff,
@@ -38,6 +41,47 @@ static bool is_users_root(const struct old_view *view,
 		slice_has_prefix(quota->root, SLICE_LIT("user")));
 }
 
+/* A root of another name covers more: a domain, or a namespace of Dovecot. */
+static bool is_shared_root(const struct differences *diff,
+			   const struct old_quota *quota)
+{
+	struct slice folder = quota->folder->name.text;
+	struct directory_counters counters;
+
+	directory_counters_get(diff->txn, &counters);
+	return counters.feature_level >= DIRECTORY_LEVEL_QUOTA_ROOTS &&
+	       !diff->view->dovecot && names_is_root(folder) &&
+	       !names_is_personal(folder) &&
+	       slice_eq(quota->root, quota->folder->raw.text);
+}
+
+/* Has the administrator given these limits to the domain of the tree? */
+static bool is_set_for_domain(const struct differences *diff,
+			      const struct old_quota *quota)
+{
+	struct slice folder = quota->folder->name.text;
+	struct slice domain = names_domain(folder);
+	struct buf folded = { 0 };
+	struct quota_limits here;
+
+	if (domain.len == 0)
+		domain = user_names_default_domain(diff->settings);
+	letter_case_fold(domain, &folded);
+	here = domain_quota_get(diff->txn, buf_slice(&folded)).limits;
+	buf_fini(&folded);
+	return names_is_root(folder) && here.bytes == quota->limits.bytes &&
+	       here.messages == quota->limits.messages;
+}
+
+/* Cyrus shows the root of a domain to its users as NIL. */
+static struct slice root_name(const struct old_view *view,
+			      const struct old_quota *quota)
+{
+	return view->cyrus && slice_eq(quota->root, SLICE_LIT("NIL"))
+		       ? names_domain(quota->folder->name.text)
+		       : quota->root;
+}
+
 struct quota_limits differences_old_quota(struct differences *diff)
 {
 	struct quota_limits own = { QUOTA_UNLIMITED, QUOTA_UNLIMITED };
@@ -49,16 +93,17 @@ struct quota_limits differences_old_quota(struct differences *diff)
 			.folder = quota->folder->name.text
 		};
 
-		if (is_users_root(diff->view, quota))
+		if (is_users_root(diff->view, quota) ||
+		    is_shared_root(diff, quota))
 			own = quota->limits;
-		else if (quota->limits.bytes != QUOTA_UNLIMITED ||
-			 quota->limits.messages != QUOTA_UNLIMITED)
+		else if (quota_is_limited(quota->limits) &&
+			 !is_set_for_domain(diff, quota))
 			finding_set_add(
 				diff->findings, finding,
 				"the quota root \"%.*s\" (%s) is not kept: "
 				"see `murderctl quota domain` and `murderctl "
 				"quota shared`",
-				SLICE_FMT(quota->root),
+				SLICE_FMT(root_name(diff->view, quota)),
 				describe(diff, quota->limits));
 	}
 	return own;
