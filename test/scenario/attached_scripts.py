@@ -66,6 +66,12 @@ def they_stay_with_the_user():
     NODE.ctl("user", "add", "old@a.test", stdin=murder.PASSWORD % user)
     attach("old@a.test", "before", marks("kim"))
     NODE.ctl("user", "rename", "old@a.test", user)
+    assert ran(user) == ["kim"]
+    group = NODE.ctl("user", "show", user)["group"]
+    NODE.ctl("user", "move", user, "2" if group == 1 else "1")
+    assert ran(user) == ["kim"]
+    NODE.user("old@a.test")
+    assert ran("old@a.test") == []
     NODE.ctl("user", "remove", user)
     NODE.verify()
     NODE.ctl("mailbox", "undelete", "a.test!user.kim")
