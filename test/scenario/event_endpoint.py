@@ -4,8 +4,10 @@ import base64
 import hmac
 import http.server
 import json
+import ssl
 import tempfile
 import threading
+from pathlib import Path
 from typing import Any
 
 import murder
@@ -41,9 +43,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Endpoint(http.server.ThreadingHTTPServer):
-    def __init__(self) -> None:
+    def __init__(self, certificate: Path | None = None) -> None:
         super().__init__(("127.0.0.1", murder.free_port()), Handler)
         self.url = f"http://127.0.0.1:{self.server_port}"
+        if certificate:
+            self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            self.tls.load_cert_chain(certificate)
+            self.socket = self.tls.wrap_socket(self.socket, server_side=True)
+            self.url = self.url.replace("http", "https")
         self.status = 200
         self.events: dict[tuple[str, str], dict[str, Any]] = {}
         self.learned: list[tuple[str, str, bytes]] = []

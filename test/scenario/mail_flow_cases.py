@@ -6,11 +6,13 @@ import socket
 import tempfile
 from pathlib import Path
 
+import cluster
 import murder
 import perimeter
 from event_endpoint import POISON, Endpoint, await_queues, await_sent, queues
 from mta_client import Policy
 from murder import message, ok
+from oauth_server import make_certificate
 from polling import until
 from quota_words import FOLDERS, deliver, fill, talk, usage
 
@@ -76,7 +78,14 @@ def a_silent_receiver_delays_neither_others_nor_a_stop():
             node.stop()
         node.start()
         row = queues(node)["rspamd"]
-        assert (row["queued"], row["dropped"]) == (1000, 24), row
+        assert (row["queued"], row["dropped"]) == (1024, 0), row
+        imap = node.imap("jane")
+        talk(imap, "SELECT INBOX")
+        for _ in range(4):
+            talk(imap, "COPY 1:* INBOX")
+        talk(imap, "COPY 1:* Junk")
+        row = queues(node)["rspamd"]
+        assert (row["queued"], row["dropped"]) == (10000, 7408), row
         node.ctl("events", "drop", "rspamd")
         await_sent(node)
         node.verify()
@@ -160,6 +169,51 @@ def a_new_group_gets_its_queues_without_waiting_for_a_scan():
     with murder.Node(settings=f"events.endpoints = {Endpoint().entry('a')};",
                      env={"MURDER_TUNE": "event_scan_ms=600000"}) as node:
         await_queues(node, a=5)
+
+
+@test
+def a_group_gets_no_user_before_its_queues():
+    if not murder.has_faults():
+        return
+    endpoint = Endpoint()
+    settings = f"mail_groups = 1; events.endpoints = {endpoint.entry('a')};"
+    slow = {"MURDER_TUNE": "event_first_job_ms=3000"}
+    users = []
+
+    def add_user(node):
+        users.append(f"u{len(users)}")
+        group = node.user(users[-1])
+        assert deliver(node, users[-1:], 1) == [250]
+        return group
+
+    with cluster.Cluster(1, settings, env=slow) as nodes:
+        node, = nodes.living()
+        add_user(node)
+        nodes.join(nodes.new_node())
+        until(lambda: add_user(node) > 1, "a new group", 120, interval=0.3)
+        await_sent(node)
+        for kind in "user.added", "message.delivered":
+            found = {event["user"] for event in endpoint.found("a", type=kind)}
+            assert found == set(users), (kind, set(users) - found)
+
+
+@test
+def https_needs_a_trusted_certificate_for_the_host():
+    with tempfile.TemporaryDirectory() as folder:
+        trusted = make_certificate(Path(folder, "trusted"))
+        good = Endpoint(trusted)
+        bad = Endpoint(make_certificate(Path(folder, "other")))
+        misnamed = good.entry("c").replace("127.0.0.1", "localhost")
+        with murder.Node(settings=f"""events.ca = "{trusted}"; events.endpoints
+                = ({good.entry("a")}, {bad.entry("b")}, {misnamed});""") as node:
+            node.user("jane")
+            until(lambda: good.found("a", user="jane"), "an event")
+            for name in "bc":
+                perimeter.await_event(
+                    node, f"event=events_deferred receiver={name} .*certificate")
+            assert not bad.events and not good.found("c")
+            bad.tls.load_cert_chain(trusted)
+            until(lambda: bad.found("b", user="jane"), "the deferred event")
 
 
 @test

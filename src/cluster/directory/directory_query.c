@@ -338,12 +338,8 @@ bool directory_group_next(struct directory_walk *walk,
 
 static bool takes_homes(const struct directory_group *group)
 {
-	if (group->group == 0 || group->weight == 0)
-		return false;
-	for (unsigned i = 0; i < group->replica_count; i++)
-		if (group->replicas[i].state == DIRECTORY_REPLICA_SERVING)
-			return true;
-	return false;
+	return group->group != 0 && group->weight != 0 &&
+	       group_is_serving(group);
 }
 
 /* Fewer homes for its weight; the product of both is below 2^96. */

@@ -10,6 +10,9 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
 
+/* Bounds the rows of one apply. It is a user's share of a default queue. */
+#define COPY_BODIES_MAX 10000
+
 static struct event_table table_of(const struct mailgroup_apply *a)
 {
 	return (struct event_table){ a->txn, MAILGROUP_TABLE_EVENT, a->scratch,
@@ -65,7 +68,6 @@ void mailgroup_event_expunged(const struct mailgroup_box *box,
 	buf_fini(&text);
 }
 
-/* Of a larger COPY, only MAILGROUP_ROWS_MAX messages are kept. */
 static void add_with_bodies(const struct mailgroup_box *box,
 			    struct event_queue *queue, enum event_type type,
 			    uint32_t count)
@@ -73,7 +75,7 @@ static void add_with_bodies(const struct mailgroup_box *box,
 	struct mailgroup_apply *a = box->apply;
 	const struct event_table table = table_of(a);
 	const struct mailgroup_state state = { 0 };
-	uint32_t kept = count < MAILGROUP_ROWS_MAX ? count : MAILGROUP_ROWS_MAX;
+	uint32_t kept = count < COPY_BODIES_MAX ? count : COPY_BODIES_MAX;
 	struct mailgroup_box outbox;
 
 	mailgroup_box_open_sealed(&outbox, a, OUTBOX_MAILBOX, OUTBOX_MAILBOX);

@@ -24,14 +24,6 @@
 
 /* ---- the homes ---- */
 
-static bool is_serving(const struct directory_group *group)
-{
-	for (unsigned i = 0; i < group->replica_count; i++)
-		if (group->replicas[i].state == DIRECTORY_REPLICA_SERVING)
-			return true;
-	return false;
-}
-
 static void list_groups(struct rebalance *plan, struct store_txn *txn)
 {
 	struct directory_group group;
@@ -46,7 +38,7 @@ static void list_groups(struct rebalance *plan, struct store_txn *txn)
 		struct rebalance_group *one;
 
 		if (group.group == 0 || group.group > DIRECTORY_GROUPS_MAX ||
-		    group.weight == 0 || !is_serving(&group))
+		    group.weight == 0 || !group_is_serving(&group))
 			continue;
 		one = &plan->groups[plan->group_count++];
 		one->group = group.group;

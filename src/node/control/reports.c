@@ -58,6 +58,7 @@ struct kept_node {
 
 struct reports {
 	struct node *node;
+	reports_hold *holds; /* may be NULL */
 	struct timer timer;
 	bool stopped;
 	struct task wake;
@@ -269,7 +270,13 @@ static bool has_lost_files(const struct node *node)
 	return health && file_watch_problem(disk_health_files(health)).len > 0;
 }
 
-static void add_group(const struct node_group *group, struct report *report,
+void reports_set_hold(struct reports *reports, reports_hold *holds)
+{
+	reports->holds = holds;
+}
+
+static void add_group(const struct reports *reports,
+		      const struct node_group *group, struct report *report,
 		      struct arena *arena)
 {
 	struct replica *replica = atomic_load(&group->replica);
@@ -295,7 +302,7 @@ static void add_group(const struct node_group *group, struct report *report,
 	add_state(replica, out);
 	if (damage_watch_suspects(group) || has_lost_files(group->node))
 		out->frontier = 0; /* it is no complete copy */
-	if (!status.leader)
+	if (!status.leader || (reports->holds && reports->holds(group)))
 		return;
 	out->flags |= REPORT_LEADS;
 	add_configuration(replica, out, arena);
@@ -329,7 +336,7 @@ void reports_now(struct reports *reports)
 
 	report.groups = arena_zalloc(&arena, count, sizeof(*report.groups));
 	for (unsigned i = 0; i < count; i++)
-		add_group(node_group(node, i), &report, &arena);
+		add_group(reports, node_group(node, i), &report, &arena);
 	keep(reports, &report);
 	send(reports, &report);
 	reports_take_version(node, report.node, SLICE_LIT(PACKAGE_VERSION));

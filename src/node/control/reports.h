@@ -15,6 +15,7 @@
 #include "cluster/plan/report.h"
 
 struct node;
+struct node_group;
 struct reports;
 
 #define REPORTS_MS 500           /* between two reports of a node */
@@ -26,6 +27,13 @@ void reports_stop(struct reports *reports);
 
 /* When no thread runs any more. */
 void reports_free(struct reports **reportsp);
+
+/*
+ * While `holds` is true for a group, this node does not report that it leads
+ * it. The planner then gives a new group no users.
+ */
+typedef bool reports_hold(const struct node_group *group);
+void reports_set_hold(struct reports *reports, reports_hold *holds);
 
 /* A report has come from `node`, as its link proves. */
 void reports_take(struct reports *reports, uint32_t node, struct slice octets);

@@ -22,17 +22,20 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "server/admin/health/troubles.h"
+#include "server/events/event_sender.h"
 
 #define FIRST_NODE 1u
 #define READ_MS 30000 /* a read index may wait for the first election */
+#define QUEUES_POLL_MS 20
 
 struct init_op {
 	struct node *node;
 	node_done *done; /* NULL: resumed at start, nobody waits */
 	void *arg;
 	struct flow flow;
-	uint16_t kind; /* of the next command */
-	bool is_new;   /* the groups are not open yet */
+	uint16_t kind;  /* of the next command */
+	bool is_new;    /* the groups are not open yet */
+	unsigned polls; /* for the queues of events */
 	struct keeper_write write;
 	struct task task;
 	enum err err; /* of the checks, or of opening the groups */
@@ -158,6 +161,7 @@ enum {
 	SERVE,
 	REFRESH,
 	ADD,
+	AWAIT_QUEUES,
 	MAKE_READY,
 	LISTEN
 };
@@ -213,8 +217,24 @@ static struct flow_next add(struct flow *flow)
 	if (flow->read.err)
 		return flow_end(flow, flow->read.err);
 	if (flow->err == ERR_END)
-		return flow_go(flow, MAKE_READY);
+		return flow_go(flow, AWAIT_QUEUES);
 	return flow_propose(flow, 0, op->kind, flow->err, REFRESH);
+}
+
+/* Otherwise the first user or message could come before them. */
+static struct flow_next await_queues(struct flow *flow)
+{
+	struct init_op *op = flow->owner;
+
+	for (unsigned i = 0; i < op->node->group_count; i++) {
+		if (!event_queues_are_missing(node_group(op->node, i)))
+			continue;
+		if (++op->polls <= READ_MS / QUEUES_POLL_MS)
+			return flow_delay(flow, QUEUES_POLL_MS, AWAIT_QUEUES);
+		buf_add_str(&op->why, "cannot create the queues of events");
+		return flow_end(flow, ERR_UNAVAILABLE);
+	}
+	return flow_go(flow, MAKE_READY);
 }
 
 static void ready_written(struct keeper_write *write)
@@ -256,8 +276,10 @@ static const struct flow_step steps[] = {
 	[BEGIN] = { "open the groups", begin, THEN(SERVE, REFRESH) },
 	[SERVE] = { "start the groups", serve, THEN(REFRESH) },
 	[REFRESH] = { "read the directory", refresh, THEN(ADD) },
-	[ADD] = { "fill the directory", add, THEN(REFRESH, MAKE_READY),
+	[ADD] = { "fill the directory", add, THEN(REFRESH, AWAIT_QUEUES),
 		  TAKES_ERRORS },
+	[AWAIT_QUEUES] = { "wait for the queues of events", await_queues,
+			   THEN(AWAIT_QUEUES, MAKE_READY) },
 	[MAKE_READY] = { "write the identity", make_ready, THEN(LISTEN) },
 	[LISTEN] = { "listen", start_listening, THEN_END },
 };

@@ -10,10 +10,13 @@
 #include "base/fault.h"
 #include "base/log_event.h"
 #include "base/mem.h"
+#include "cluster/directory/closed/closed_group.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "node/control/reports.h"
 #include "node/core/cluster_clock.h"
+#include "server/conn/server.h"
 #include "server/events/event_job.h"
 
 #define RECEIVERS_MAX (SETTINGS_ENDPOINTS_MAX + 2)
@@ -189,6 +192,7 @@ static struct lane *lane_get(struct event_sender *sender, uint32_t group,
 	lane->sender = sender;
 	lane->group = group;
 	lane->logged_drops = queue->dropped;
+	lane->retry_ms = mono_ms(sender) + TUNED(event_first_job_ms, 0);
 	list_init(&lane->link);
 	list_append(&sender->lanes, &lane->link);
 	return lane;
@@ -321,6 +325,11 @@ static void start_job(struct lane *lane, const struct event_receiver *receiver,
 
 /* ---- finding work ---- */
 
+static uint32_t types_of(uint32_t group)
+{
+	return group == 0 ? EVENTS_OF_DIRECTORY : EVENTS_OF_MAIL;
+}
+
 /*
  * Any replica creates a missing queue, so that a leader without the settings
  * loses no events. Only the leader changes one, or two nodes would take turns.
@@ -334,8 +343,7 @@ static void scan_queue(struct event_sender *sender, uint32_t group, bool leads,
 	struct queued_event first;
 	struct lane *lane;
 
-	receiver.wants.types &=
-		group == 0 ? EVENTS_OF_DIRECTORY : EVENTS_OF_MAIL;
+	receiver.wants.types &= types_of(group);
 	if (exists ? !leads : receiver.wants.types == 0)
 		return;
 	lane = lane_get(sender, group, &queue);
@@ -434,7 +442,7 @@ static void woken(struct task *task)
 		scan(&sender->timer);
 }
 
-/* Any thread. A new group may get mail before the next regular scan. */
+/* Any thread. A new group gets no users until it has its queues. */
 static void wake(void *arg, const struct node_event *event unused_arg)
 {
 	struct event_sender *sender = arg;
@@ -442,6 +450,56 @@ static void wake(void *arg, const struct node_event *event unused_arg)
 	if (!atomic_exchange(&sender->waking, true))
 		task_post(io_loop_executor(sender->node->main), &sender->wake,
 			  woken);
+}
+
+/* ---- new groups ---- */
+
+static bool begin_read(struct replica *replica, struct store_txn **txn_r)
+{
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+
+	return env && !store_read_begin(env, txn_r);
+}
+
+bool event_queues_are_missing(const struct node_group *group)
+{
+	const struct event_sender *sender = group->node->server->event_sender;
+	struct event_table table;
+	struct event_queue queue;
+	struct store_txn *txn;
+	bool missing = false;
+
+	if (!sender || sender->receiver_count == 0 ||
+	    node_feature_level(group->node) < EVENTS_LEVEL)
+		return false;
+	if (!begin_read(group->replica, &txn))
+		return true;
+	table = event_table_of(group->number, txn);
+	for (size_t i = 0; !missing && i < sender->receiver_count; i++) {
+		const struct event_subscription *wants =
+			&sender->receivers[i].wants;
+
+		missing = (wants->types & types_of(group->number)) &&
+			  !event_queue_find(&table, wants->name, &queue);
+	}
+	store_end(&txn);
+	return missing;
+}
+
+/* A group that serves already is never held up by its events. */
+static bool holds_new_group(const struct node_group *group)
+{
+	struct directory_group row;
+	struct store_txn *txn;
+	bool is_new;
+
+	if (!event_queues_are_missing(group) ||
+	    !begin_read(node_directory(group->node), &txn))
+		return false;
+	is_new = directory_group_find(txn, group->number, &row) &&
+		 !group_is_serving(&row);
+	store_end(&txn);
+	return is_new;
 }
 
 /* ---- the service ---- */
@@ -454,6 +512,7 @@ struct event_sender *event_sender_new(struct node *node)
 	list_init(&sender->lanes);
 	timer_init(&sender->timer, scan);
 	configure(sender, NULL);
+	reports_set_hold(node->reports, holds_new_group);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, sender);
 	node_subscribe(&node->events, NODE_EVENT_LEADING, wake, sender);
 	node_subscribe(&node->events, NODE_EVENT_GROUPS_CHANGED, wake, sender);

@@ -26,3 +26,11 @@ uint64_t closed_group_by(struct store_txn *txn,
 			return raft_id;
 	return 0;
 }
+
+bool group_is_serving(const struct directory_group *group)
+{
+	for (unsigned i = 0; i < group->replica_count; i++)
+		if (group->replicas[i].state == DIRECTORY_REPLICA_SERVING)
+			return true;
+	return false;
+}

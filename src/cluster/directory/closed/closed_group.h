@@ -22,4 +22,7 @@ void closed_group_add_setting(uint32_t group, struct buf *out);
 uint64_t closed_group_by(struct store_txn *txn,
 			 const struct directory_group *group);
 
+/* A new group takes no users either, until one of its replicas serves. */
+bool group_is_serving(const struct directory_group *group);
+
 #endif

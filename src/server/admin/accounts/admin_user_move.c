@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
+#include "cluster/directory/closed/closed_group.h"
 #include "cluster/directory/directory_move.h"
 #include "cluster/directory/renames/domain_overlap.h"
 #include "node/core/node_read.h"
@@ -34,6 +35,7 @@ struct moving {
 	uint64_t after;
 	uint32_t group; /* the user's; 0: there is no such user */
 	bool has_target;
+	bool target_serves;
 	bool migrates;
 	bool has_move;
 	unsigned open;
@@ -146,6 +148,7 @@ static enum err read_move(struct flow *flow, struct store_txn *txn)
 	m->group =
 		directory_user_find(txn, wanted->user, &user) ? user.group : 0;
 	m->has_target = directory_group_find(txn, wanted->target, &group);
+	m->target_serves = m->has_target && group_is_serving(&group);
 	m->migrates = directory_move_meets_migration(txn, wanted->user);
 	m->open = directory_moves(txn, &m->after, moves);
 	m->has_move = false;
@@ -267,6 +270,11 @@ static struct flow_next without_move(struct flow *flow,
 			flow, ERR_NOTFOUND,
 			"there is no mail group %u; `murderctl status` "
 			"lists the groups",
+			wanted->target);
+	if (!m->target_serves)
+		return admin_refuse(
+			flow, ERR_UNAVAILABLE,
+			"mail group %u is still being created; try again later",
 			wanted->target);
 	if (m->migrates)
 		return admin_refuse(
