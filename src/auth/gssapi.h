@@ -12,6 +12,9 @@
 
 struct kerberos_context;
 
+/* A line with Active Directory's largest ticket, 48,000 bytes, in base64. */
+#define GSSAPI_LINE_MAX (64 * 1024)
+
 struct auth_gssapi {
 	struct buf response; /* decoded */
 

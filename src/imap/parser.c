@@ -12,6 +12,7 @@
  */
 #include "imap/parser.h"
 
+#include "auth/gssapi.h"
 #include "base/literal.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -45,6 +46,13 @@ static const struct parser_limits limits_raw = {
 	IMAP_NONAUTH_MAX,
 	IMAP_NONAUTH_MAX,
 };
+static const struct parser_limits limits_ticket = {
+	GSSAPI_LINE_MAX,
+	GSSAPI_LINE_MAX,
+	GSSAPI_LINE_MAX,
+};
+_Static_assert(GSSAPI_LINE_MAX <= IMAP_NONAUTH_ID_MAX,
+	       "limits_nonauth admits a ticket");
 static const struct parser_limits limits_auth = {
 	IMAP_LINE_MAX,
 	IMAP_LITERAL_MAX,
@@ -135,7 +143,8 @@ void imap_parser_want_line(struct imap_parser *parser)
 	begin(parser);
 	MUST(parser->state == PARSER_LINE);
 	parser->state = PARSER_RAW;
-	parser->limits = &limits_raw;
+	parser->limits =
+		parser->mode.takes_tickets ? &limits_ticket : &limits_raw;
 }
 
 /* ---- the end of a command ---- */
@@ -238,6 +247,9 @@ static bool read_head(struct imap_parser *parser, struct slice *text,
 /* Of all lines and literals of the command whose head was read. */
 static size_t command_max(const struct imap_parser *parser)
 {
+	if (parser->mode.takes_tickets &&
+	    parser->command->kind == IMAP_AUTHENTICATE)
+		return GSSAPI_LINE_MAX;
 	if (!parser->mode.authenticated && parser->command->kind != IMAP_ID)
 		return IMAP_NONAUTH_MAX;
 	return parser->limits->command;

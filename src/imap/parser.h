@@ -116,6 +116,7 @@ struct imap_parser_mode {
 	bool utf8; /* UTF8=ACCEPT or IMAP4rev2 is enabled: names are UTF-8 */
 	/* LITERAL+ is offered: no limit of 4,096; else LITERAL- is. */
 	bool literal_plus;
+	bool takes_tickets; /* SASL lines may have GSSAPI_LINE_MAX */
 };
 
 struct imap_parser;

@@ -194,6 +194,8 @@ struct imap_parser_mode session_parser_mode(const struct imap_session *session)
 		.authenticated = session->state != IMAP_STATE_NONAUTH,
 		.utf8 = session_utf8(session),
 		.literal_plus = session->state != IMAP_STATE_NONAUTH,
+		.takes_tickets = session->offers_gssapi &&
+				 session->state == IMAP_STATE_NONAUTH,
 	};
 }
 

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 
+#include "auth/gssapi.h"
 #include "base/digest.h"
 #include "base/mem.h"
 #include "managesieve/wire.h"
@@ -394,12 +395,15 @@ static size_t feed(struct conversation *talk, struct slice in)
 	struct session *session = session_of(talk);
 	struct slice rest = in;
 	enum literal_feed event;
+	size_t login_max = talk->transport.offers_gssapi
+				   ? GSSAPI_LINE_MAX
+				   : CONVERSATION_LINE_MAX;
 
 	if (session->whole)
 		forget_command(session);
 	event = literal_frame_feed(&session->frame, &rest,
 				   talk->logged_in ? MANAGESIEVE_TEXT_MAX
-						   : CONVERSATION_LINE_MAX);
+						   : login_max);
 	if (event == LITERAL_FEED_TOO_LONG) {
 		add_status(talk,
 			   talk->logged_in ? "BYE (QUOTA/MAXSIZE)" : "BYE",

@@ -25,8 +25,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-/* More than any SMTP line that Postfix or Exim accepts, with the fields. */
-#define DOVECOT_AUTH_LINE_MAX 32768
+/* GSSAPI_LINE_MAX, and the other fields. */
+#define DOVECOT_AUTH_LINE_MAX (68 * 1024)
 
 #define DOVECOT_AUTH_ADDRESS_MAX 64 /* bytes of rip= that are kept */
 

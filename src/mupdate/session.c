@@ -9,6 +9,7 @@
  */
 #include "mupdate/session.h"
 
+#include "auth/gssapi.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "mupdate/session_internal.h"
@@ -188,8 +189,9 @@ size_t mupdate_session_feed(struct mupdate_session *session, uint64_t now_ms,
 	session->now_ms = now_ms;
 	while (in.len > 0 && session->compressed == compressed &&
 	       mupdate_session_wants_input(session)) {
-		size_t max = session->authenticated ? MUPDATE_COMMAND_MAX
-						    : MUPDATE_NONAUTH_MAX;
+		size_t max = session->authenticated   ? MUPDATE_COMMAND_MAX
+			     : session->offers_gssapi ? GSSAPI_LINE_MAX
+						      : MUPDATE_NONAUTH_MAX;
 
 		take_event(session,
 			   literal_frame_feed(&session->frame, &in, max));

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 
+#include "auth/gssapi.h"
 #include "base/mem.h"
 #include "pop3/wire.h"
 
@@ -568,8 +569,11 @@ static size_t feed(struct conversation *talk, struct slice in)
 	struct session *session = session_of(talk);
 	size_t len = slice_find(in, '\n');
 	struct slice line;
+	size_t max = talk->transport.offers_gssapi && !talk->logged_in
+			     ? GSSAPI_LINE_MAX
+			     : CONVERSATION_LINE_MAX;
 
-	if (session->line.len + len > CONVERSATION_LINE_MAX) {
+	if (session->line.len + len > max) {
 		conversation_end(talk, "the line is too long");
 		return in.len;
 	}

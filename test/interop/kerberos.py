@@ -8,15 +8,17 @@ import base64
 import contextlib
 import os
 import shutil
+import socket
 import subprocess
 import sys
 from pathlib import Path
 
 import dovecot_server  # noqa: F401  # knows where peers.py is
 import perimeter
+import source_site
 import stock
 from interop import murder
-from login_client import Client, events
+from login_client import Client, await_events, events
 from mta_client import Auth
 from polling import until
 from troubles import await_trouble, await_well
@@ -206,6 +208,44 @@ def the_mta_passes_tickets_on_and_bad_ones_are_refused():
         client.begin("AUTHENTICATE GSSAPI " + bad)
         assert client.verdict().startswith("NO [AUTHENTICATIONFAILED]")
         assert why in last_error(), last_error()
+
+
+@test
+def a_ticket_of_48000_bytes_reaches_the_library():
+    """MIT's KDC issues none so large, so this one is invalid."""
+    ticket = base64.b64encode(bytes(48000)).decode()
+    for port, text in (
+            ("imtest", "a AUTHENTICATE GSSAPI %s"),
+            ("imtest", "a AUTHENTICATE GSSAPI\r\n%s"),
+            ("pop3test", "AUTH GSSAPI\r\n%s"),
+            ("sivtest", 'AUTHENTICATE "GSSAPI" "%s"'),
+            ("sivtest", 'AUTHENTICATE "GSSAPI" {64000+}\r\n%s'),
+            ("mupdatetest", 'a AUTHENTICATE "GSSAPI" {64000+}\r\n%s')):
+        before = len(events(node, event="login_failed"))
+        with socket.create_connection(("127.0.0.1", ports[port]),
+                                      source_address=("127.0.0.9", 0)) as peer:
+            peer.sendall((text % ticket + "\r\n").encode())
+            await_events(node, before + 1, event="login_failed")
+        assert "the ticket" in last_error(), text
+    assert Auth(ports["auth"]).ask("AUTH", "1", "GSSAPI", "service=smtp",
+                                   "resp=" + ticket).startswith("FAIL")
+
+
+@test
+def a_ticket_follows_the_account_in_sql():
+    db = source_site.Sqlite(HOME / "accounts.db")
+    db.domain = "other.org"
+    user = db.add("jane")
+    db.run("ALTER TABLE account ADD pop3tls INT DEFAULT 1;")
+    source_site.configure(node, db.settings())
+    kinit("jane@OTHER.ORG")
+    for change, *results in (("active = 1", user, user),
+                             ("imaptls = 0", None, user),
+                             ("imaptls = 1, nologin = 'y'", None, None),
+                             ("nologin = NULL, active = 0", None, None)):
+        db.set(user, change)
+        assert [login(user), login(user, "pop3test")] == results, change
+    source_site.configure(node, "")
 
 
 @test

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import murder
 import perimeter
+import source_site
 from login_client import Client, encode, events
 from mta_client import Auth
 from oauth_provider import Provider
@@ -291,6 +292,24 @@ def a_throttled_token_is_checked_once_when_its_turn_comes() -> None:
         server.tokens["good"] = {"email": JANE}
         assert [login(node, "bad"), login(node, "good")] == [WRONG, "OK"]
         assert len(server.paths) == 2
+
+
+@test
+def a_token_follows_the_account_in_sql() -> None:
+    with site() as (provider, node):
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        source_site.configure(node, db.settings())
+        user = db.add("jane")
+        token = provider.token(user)
+        for change, result in (("pop3secured = 0", "OK"),
+                               ("imapsecured = 0", WRONG),
+                               ("imapsecured = 1, nologin = 'y'", WRONG),
+                               ("nologin = NULL, active = 0", WRONG),
+                               ("active = 1", "OK")):
+            db.set(user, change)
+            assert login(node, token, user) == result, change
+        node.ctl("user", "set", user, "--protocols=-imap")
+        assert login(node, token, user) != "OK"
 
 
 test.run()
