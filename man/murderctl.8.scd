@@ -1145,7 +1145,7 @@ details.
 	Give up all unfinished restores. What was restored stays, and the rest stays
 	missing. *status* no longer reports them, and backups can be taken again.
 
-*restore* [*--at* _time_] [*--merge*] [*--skip-damaged*] [*--dry-run*] [*--key-file* _file_] _dir_
+*restore* [*--at* _time_] [*--merge*] [*--with-credentials*] [*--skip-damaged*] [*--dry-run*] [*--key-file* _file_] _dir_
 	Restore the newest snapshot into a new cluster that has no users. With
 	*--merge*, add what is missing to a cluster that has some. Nothing is
 	changed if the snapshot is damaged, unless *--skip-damaged* is given. A
@@ -1154,6 +1154,9 @@ details.
 
 	*--at* selects the newest snapshot up to _time_: an age such as _2d_, a
 	date with an optional time of day and zone, or a snapshot's name.
+
+	API tokens and application passwords may have been revoked since the snapshot.
+	They are left out, with exit status 1, unless *--with-credentials* is given.
 
 	In both forms, *--dry-run* lists the users and mail that would be added, and
 	changes nothing.

@@ -349,7 +349,10 @@ def tokens_wait_for_the_level_and_return_only_to_a_new_cluster():
         assert Api(old, tokens["a.test"]).send("GET", "/users")[0] == 401
         new = murder.Node(settings='default_domain = "b.test";')
         with with_api(new):
-            new.ctl("restore", backup)
+            done = new.run_ctl("restore", backup)
+            assert Api(new, tokens["a.test"]).send("GET", "/users")[0] == 401
+            assert done.returncode == 1 and "a.test: the API" in done.stderr
+            new.ctl("restore", backup, "--merge", "--with-credentials")
             assert new.ctl("api-token", "list")["tokens"] == listed
             Api(new, tokens["a.test"]).ok("GET", "/users")
             assert Api(new, tokens["b.test"]).send("GET", "/users")[0] == 403

@@ -119,9 +119,18 @@ def they_follow_the_user_through_rename_undelete_and_restore():
         assert "still work" in node.ctl("user", "passwd", "jane",
                                         stdin="other")["warning"]
         node.ctl("user", "rename", "jane", "ann")
+        assert login(node, "ann", password) == "OK"
+        node.user("jane")
+        assert login(node, "jane", password) == WRONG
+        for group in "12":
+            node.ctl("user", "move", "ann", group)
+            assert login(node, "ann", password) == "OK"
         node.ctl("backup", path)
         with murder.Node() as other:
-            other.ctl("restore", path)
+            done = other.run_ctl("restore", path)
+            assert login(other, "ann", password) == WRONG
+            assert done.returncode == 1 and "ann: the app" in done.stderr
+            other.ctl("restore", path, "--merge", "--with-credentials")
             check(other)
             assert other.ctl("alias", "list") == node.ctl("alias", "list")
         node.ctl("user", "remove", "ann")
@@ -131,6 +140,9 @@ def they_follow_the_user_through_rename_undelete_and_restore():
         node.ctl("mailbox", "undelete", "user.ann", "--no-password")
         node.ctl("restore", path, "--user", "ann")
         assert login(node, "ann", password) == WRONG
+        node.ctl("user", "remove", "ann")
+        node.ctl("restore", path, "--user", "ann", "--with-credentials")
+        check(node)
 
 
 @test

@@ -266,6 +266,8 @@ static enum err send_records(struct restore *restore, json_t *records,
 
 	if (moment_of_name(restore->snapshot, &time_ms))
 		field_set_number(args, "time_ms", time_ms);
+	if (restore->with_credentials)
+		json_object_set_new(args, "with_credentials", json_true());
 	err = request(restore->ctl, "restore.records", args, &result);
 	losses = json_object_get(result, "not_restored");
 	FIELD_EACH_KEY (losses, it)
@@ -605,6 +607,7 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	struct restore restore = {
 		.ctl = ctl,
 		.skips_damaged = line->options[OPT_SKIP_DAMAGED] != NULL,
+		.with_credentials = line->options[OPT_WITH_CREDENTIALS] != NULL,
 		.into = line->options[OPT_RESTORE_INTO],
 		.to = line->options[OPT_RESTORE_TO],
 		.dry = line->options[OPT_DRY_RUN] != NULL,

@@ -205,6 +205,8 @@ static enum err complete_account(struct restore *restore, const json_t *tree)
 
 		/* The "user" record only tells the cluster who this is. */
 		if (strcmp(kind, "script") == 0 ||
+		    (strcmp(kind, "app_password") == 0 &&
+		     restore->with_credentials && !restore->into) ||
 		    (strcmp(kind, "user") == 0 && !restore->into))
 			json_array_append(records, record);
 	}

@@ -33,6 +33,26 @@ void record_note_loss(struct record_step *step, struct slice subject,
 	buf_fini(&text);
 }
 
+bool record_restores_credential(struct record_step *step, struct slice subject,
+				const char *what)
+{
+	/* A merge may add what the full restore of this cluster has left out.
+	 */
+	if (step->with_credentials &&
+	    (step->overwrite || step->source.is_origin))
+		return true;
+	if (step->with_credentials || step->overwrite) {
+		const char *text = arena_printf(
+			step->arena, "%.*s: %s, which may have been revoked%s",
+			SLICE_FMT(subject), what,
+			step->with_credentials ? ""
+					       : "; see --with-credentials");
+
+		json_object_set_new(step->losses, text, json_true());
+	}
+	return false;
+}
+
 /* ---- settings ---- */
 
 static void add_settings(struct store_txn *txn, json_t *records)

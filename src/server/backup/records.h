@@ -20,7 +20,8 @@ struct script_owner;
 struct record_source {
 	struct slice cluster; /* empty: the request does not say */
 	bool is_own;
-	bool has_ids; /* its user ids can be followed in this cluster */
+	bool is_origin; /* this cluster began as a full restore of that one */
+	bool has_ids;   /* its user ids can be followed in this cluster */
 	struct undo_since since;
 };
 
@@ -37,6 +38,7 @@ struct record_step {
 	unsigned done; /* commands so far */
 	/* Change what exists. A plan sets it when it creates the object. */
 	bool overwrite;
+	bool with_credentials;
 
 	/* The next command */
 	uint16_t kind;
@@ -86,6 +88,14 @@ record_plan record_plan_rights;
 /* Reports what a user or mailbox, the `subject`, does not get back. */
 void record_note_loss(struct record_step *step, struct slice subject,
 		      enum undo_loss loss, struct slice name);
+
+/*
+ * Whether a missing API token or application password returns. A snapshot
+ * cannot know of later revocations, so the administrator must ask for it.
+ * Otherwise `what` is reported as a loss of `subject`.
+ */
+bool record_restores_credential(struct record_step *step, struct slice subject,
+				const char *what);
 
 /* Appends a record with a kind and a name to `records`, and lends it. */
 json_t *record_add(json_t *records, const char *kind, struct slice name);

@@ -35,8 +35,9 @@ enum err record_plan_api_token(struct record_step *step)
 	struct directory_counters counters;
 	struct api_token now;
 
-	if (!step->overwrite || step->source.is_own ||
-	    api_token_find(step->txn, token.name, &now))
+	if ((step->source.is_own && !step->with_credentials) ||
+	    api_token_find(step->txn, token.name, &now) ||
+	    !record_restores_credential(step, token.name, "the API token"))
 		return ERR_END;
 	directory_counters_get(step->txn, &counters);
 	if (counters.feature_level < DIRECTORY_LEVEL_API_TOKENS)

@@ -1,7 +1,6 @@
 /*
- * The records of a user's profile and application passwords. Like the user's
- * password, they are restored only with the account, so a restore of mail does
- * not bring back a revoked one. Sessions of the account page are left out.
+ * The records of a user's profile and application passwords. Sessions of the
+ * account page are left out.
  */
 #include "cluster/directory/owned/profile.h"
 #include "server/backup/records.h"
@@ -76,8 +75,10 @@ enum err record_plan_app_password(struct record_step *step)
 	if (row->name.len == 0 ||
 	    !field_to_hash(json_object_get(record, "sha256"), &row->hash))
 		return ERR_SYNTAX;
-	if (!step->overwrite || !record_find_owner(step, "user", &edit.owner) ||
-	    credential_find_name(step->txn, edit.owner.id, row->name, &now))
+	if (!record_find_owner(step, "user", &edit.owner) ||
+	    credential_find_name(step->txn, edit.owner.id, row->name, &now) ||
+	    !record_restores_credential(step, edit.owner.name,
+					"the application passwords"))
 		return ERR_END;
 	return propose(step, &edit);
 }

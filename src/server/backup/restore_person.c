@@ -32,12 +32,14 @@ struct record_source record_source_of(const struct node *node,
 
 	source.is_own =
 		slice_eq(source.cluster, slice_str(node->identity.cluster));
+	source.is_origin =
+		!source.is_own &&
+		directory_setting_find(txn, SLICE_LIT(BACKUP_SETTING_ORIGIN),
+				       &origin) &&
+		slice_eq(origin, source.cluster);
 	source.has_ids =
 		source.is_own ||
-		(directory_setting_find(txn, SLICE_LIT(BACKUP_SETTING_ORIGIN),
-					&origin) &&
-		 slice_eq(origin, source.cluster) &&
-		 undo_origin_is_known(txn, source.cluster));
+		(source.is_origin && undo_origin_is_known(txn, source.cluster));
 	if (source.is_own)
 		source.since.index = field_number(args, "index");
 	if (source.has_ids)

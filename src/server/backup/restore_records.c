@@ -1,7 +1,8 @@
 /*
  * restore.records: proposes what the plan of each record asks for (records.h).
  *
- *   {"records":[...], "overwrite":bool, "cluster", "index", "time_ms"}
+ *   {"records":[...], "overwrite":bool, "cluster", "index", "time_ms",
+ *    "with_credentials":bool}
  *
  * The keys of "not_restored" in the answer say what could not return.
  */
@@ -48,6 +49,7 @@ static void go_to(struct admin_call *call, size_t at)
 		.record = json_array_get(records, at),
 		.arena = &restoring->arena,
 		.overwrite = field_flag(call->args, "overwrite"),
+		.with_credentials = field_flag(call->args, "with_credentials"),
 	};
 }
 
