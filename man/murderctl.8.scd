@@ -533,7 +533,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	there is a default backend, adding users needs *--yes*, as they would no
 	longer see their mail there; *--update* alone skips them.
 
-*user set* _name_ [*--disable* | *--enable*] [*--no-login* | *--login*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_]
+*user set* _name_ [*--disable* | *--enable*] [*--no-login* | *--login*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--reset-identity*] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_]
 	Change where a user's mail is, or the user's quota or privileges. No mail is copied.
 
 	*--disable* closes the user's connections on all nodes. Logins are refused, and
@@ -541,6 +541,9 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 	*--no-login* does the same, but mail still arrives, and an administrator can
 	log in for the user. *--login* undoes it. Needs feature level 12.
+
+	*--reset-identity* gives the account and its mail to the user who now has its
+	name in the account source, after the id there has changed.
 
 	*--full-name* sets the user's full name; an empty text removes it.
 	*--protocols* lists what the user may log in to, separated by commas: _imap_,

@@ -595,10 +595,15 @@ fields, which are those of Dovecot.
 	How long a recipient that SQL or HTTP has found is remembered. Logins and unknown
 	names are never cached. Range: "0s" to "1h". Default: "5s".
 
+*sources.check_identity*
+	Refuse logins to an account if its source shows another id than at first; see
+	*user set --reset-identity* in *murderctl*(8). Default: true, except for LDAP in a
+	cluster that was created below feature level 16.
+
 *sources.recheck*
-	How often the users of open sessions are looked up again, also in LDAP. A session
+	How often the users of open sessions are looked up again, in any source. A session
 	ends if its user is disabled or gone, or has another hash. "0s" is never. Default:
-	"1m"; for LDAP, never in a cluster that was created below feature level 16.
+	"1m"; for LDAP and PAM, never in a cluster that was created below feature level 16.
 
 # PAM
 
@@ -733,6 +738,14 @@ See _single-sign-on.md_.
 *account.password_url*
 	The page links to this URL for users whose password an outside source checks.
 	Default: none.
+
+*account.ldap*
+	Let users of LDAP sign in to the page. Set it only if the LDAP server accepts no
+	application passwords. Default: false.
+
+*account.pam_service*
+	The PAM service for the account page and the status page. It must accept no
+	application passwords. Default: none; users of PAM cannot use the account page.
 
 *account.session_lifetime*
 	The page signs a user out this long after the sign-in. Default: 30m.

@@ -128,6 +128,9 @@ def converted(old):
         murder.BUILD + "/murderctl", "import-config", "-",
         old.folder / "dovecot-sql.conf.ext",
         input=old.doveadm("config", "-nP")).decode()
+    text, count = re.subn(r'(?m)^sql.user_query = "SELECT ',
+                          r"\g<0>created AS account_id, ", text)
+    assert count == 1, text
     return re.sub(r"(?m)^((listen|tls)\.\w+|user|login\.delay) = .*", "", text)
 
 

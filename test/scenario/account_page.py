@@ -97,8 +97,10 @@ def only_the_users_own_password_opens_the_page():
 
 @test
 def a_password_of_ldap_is_not_changed():
-    with Directory() as ldap, listening(node_for(ldap, SETTINGS)) as node:
-        ldap.person("ann", "a.smith@example.org")
+    settings = SETTINGS + "account.ldap = true;"
+    with Directory() as ldap, listening(node_for(ldap, settings)) as node:
+        entry = ldap.entries[ldap.person("ann", "a.smith@example.org")]
+        entry["pwdlastset"] = ["1"]
         page = Page(node, "a.smith@example.org", PASSWORD % "ann")
         assert not page.call("overview")["can_change_password"]
         assert "not changed" in page.call(

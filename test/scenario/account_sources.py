@@ -21,10 +21,12 @@ from pam import LATER, WRONG, login
 from polling import until
 from source_site import accounts, configure, deliver, hashed, section, session
 from troubles import await_trouble, await_well
+from users_site import add_administrator, refused
 
 test = murder.Tests()
 
 PAGE = "account.page = true;"
+HELD = "NO [CONTACTADMIN]"
 
 
 @test
@@ -84,14 +86,111 @@ def credentials_end_with_the_password_or_the_identity():
     assert login(node, user, secret) == WRONG
     assert client.response().startswith("* BYE")
 
-    db.set(user, "active = 0")  # so the first use binds it
-    secret = node.ctl("app-password", "add", user, "b")["password"]
+    assert deliver(node, user) == 451
+    node.ctl("user", "set", user, "--reset-identity")
+    assert login(node, user, secret) == WRONG
+    db.set(user, "active = 0")  # so nothing could bind it
+    refused(node, "does not let", "app-password", "add", user, "b")
     db.set(user, "active = 1")
+    secret = node.ctl("app-password", "add", user, "b")["password"]
     assert login(node, user, secret) == "OK"
-    until(lambda: all(one["last_used"] for one in node.ctl(
-        "app-password", "list", user)["app_passwords"]))
     db.set(user, "login = '3'")
     assert login(node, user, secret) == WRONG
+
+
+def with_ids(**changes):
+    return db.settings(user_query=db.user_query.replace(
+        "SELECT", "SELECT login AS account_id,"), **changes)
+
+
+@test
+def a_recreated_name_waits_for_the_administrator():
+    configure(node, with_ids())
+    add_administrator(node, "root")
+    node.user("front")
+    node.ctl("user", "set", "front", "--proxy")
+    user = db.add("again")
+    db.set(user, "login = 'first'")
+    assert deliver(node, user) == 250
+    for identity in ("NULL", "'second'"):
+        db.set(user, "login = " + identity)
+        assert login(node, user) == HELD
+        assert login(node, user + "*front", PASSWORD % "front") == HELD
+    assert deliver(node, user) == 451
+    assert session(node, user + "*root", PASSWORD % "root").count() == 1
+    assert "--reset-identity" in node.run_ctl("user", "test", user).stdout
+    node.ctl("backup", node.folder + "/backup")
+    node.ctl("user", "remove", user)
+    node.ctl("restore", node.folder + "/backup", "--user", user)
+    assert login(node, user) == HELD
+
+    node.ctl("user", "set", user, "--reset-identity")
+    client = session(node, user)
+    assert client.count() == 1
+    assert login(node, user + "*front", PASSWORD % "front") == "OK"
+    db.set(user, "login = 'third'")
+    assert client.response().startswith("* BYE")
+    node.ctl("user", "rename", user, "old." + user)
+    assert session(node, user).count() == 0
+    assert session(node, f"old.{user}*root", PASSWORD % "root").count() == 1
+
+
+@test
+def each_source_can_give_the_id():
+    def check(user, settings, set_id):
+        set_id(1)
+        configure(node, settings)
+        assert deliver(node, user) == 250 and login(node, user, "one") == "OK"
+        set_id(22)
+        assert login(node, user, "one") == HELD
+        configure(node, settings + "sources.check_identity = false;")
+        assert login(node, user, "one") == "OK"
+
+    path, split = Path(node.folder, "ids"), db.add("split")
+    passwords = section("passwd_file", path=str(path))
+    check("filed", passwords, lambda value: path.write_text(
+        f"filed:{hashed('one')}::::::account_id={value}\n"
+        f"{split}:{hashed('one')}\n"))
+    check(split, passwords + with_ids(password_query=None),
+          lambda value: db.set(split, f"login = '{value}'"))
+    fields = {"password": hashed("one")}
+    with panel({"id@web.test": fields}) as server:
+        check("id@web.test", server.settings + section(
+            "http_lookup", user_url=server.url + "%u"),
+            lambda value: fields.update(account_id=value))
+
+
+@test
+def an_upgraded_ldap_site_chooses_whether_ids_count():
+    if not murder.has_faults():
+        return
+    with (Directory() as ldap,
+          murder.Node(env={"MURDER_TUNE": "feature_level=15"}) as old):
+        def logins(settings):
+            configure(old, ldap.preset() + settings)
+            for entry["objectguid"] in (["1"], ["2"]):
+                yield login(old, "eve")
+
+        entry = ldap.entries[ldap.person("eve")]
+        assert list(logins("sources.check_identity = true;")) == ["OK", "OK"]
+        old.stop()
+        old.start(env={"MURDER_TUNE": ""})
+        until(lambda: old.status().get("feature_level", 0) >= 16)
+        assert list(logins("")) == ["OK", "OK"]
+        assert list(logins("sources.check_identity = true;")) == ["OK", HELD]
+
+
+@test
+def a_source_without_id_or_hash_gets_no_credentials():
+    user = db.add("blind")
+    configure(node, PAGE + db.settings(password_query=(
+        "SELECT password, '%w' AS typed FROM account WHERE email = '%u'")))
+    node.user(user)
+    secret = node.ctl("app-password", "add", user, "early")["password"]
+    node.ctl("user", "passwd", user, "--external")
+    assert login(node, user) == "OK" and login(node, user, secret) == WRONG
+    refused(node, "neither an id", "app-password", "add", user, "a")
+    Page(node).call("sign-in", 403, user=user, password=PASSWORD % user)
 
 
 @test
@@ -100,6 +199,8 @@ def credentials_follow_the_ldap_entry():
         configure(node, PAGE + ldap.preset())
         entry = ldap.entries[ldap.person("eve")]
         entry.update(objectguid=["1"], pwdlastset=["1"])
+        Page(node).call("sign-in", 403, user="eve", password=PASSWORD % "eve")
+        configure(node, PAGE + ldap.preset() + "account.ldap = true;")
         page = Page(node, "eve")
         page.call("overview")
         secret = node.ctl("app-password", "add", "eve", "a")["password"]
@@ -108,6 +209,7 @@ def credentials_follow_the_ldap_entry():
         assert login(node, "eve", secret) == "OK"
         entry["objectguid"] = ["2"]
         assert login(node, "eve", secret) == WRONG
+        assert login(node, "eve") == HELD
         configure(node, "")
 
 
@@ -377,14 +479,19 @@ def a_panels_application_password_opens_only_its_protocol():
     with panel({}) as server:
         configure(node, PAGE + server.settings
                   + section("http_lookup", password_url=server.url)
-                  + db.settings(password_query=None))
+                  + db.settings(password_query=None, user_query=(
+                      "SELECT quota AS password_version FROM account "
+                      "WHERE email = '%u'")))
         assert login(node, user) == "OK"
         Page(node).call("sign-in", 403, user=user, password=PASSWORD % user)
         Page(node).send("OPTIONS", "/dav/", None, {
             "Authorization": dav_client.basic(user, PASSWORD % user),
         }).expect(401)
         server.fixed = (200, {"success": True})
-        Page(node, user).call("overview")
+        page = Page(node, user)
+        page.call("overview")
+        db.set(user, "quota = 1")
+        Page(node).call("overview", 401, **page.login)
 
 
 with dav_client.listening(source_site.new_node()) as node:

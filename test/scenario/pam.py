@@ -8,7 +8,9 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+import dav_client
 import murder
+from account_client import Page
 from login_client import Client, events
 from murder import PASSWORD, message
 
@@ -27,7 +29,8 @@ def site(stack: str, tune: str = "") -> Iterator[tuple[Path, murder.Node]]:
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "mail").write_text(stack.format(folder))
         yield Path(folder), murder.Node(
-            settings='pam = { service = "mail"; config_dir = "%s"; };' % folder,
+            settings='sources.recheck = "200ms"; account.page = true; '
+            'pam = { service = "mail"; config_dir = "%s"; };' % folder,
             env={"MURDER_TUNE": tune} if tune else None)
 
 
@@ -61,6 +64,27 @@ def write_users(folder: Path, **users: tuple[int, str]) -> None:
     (folder / "shadow").write_text(shadow)
 
 
+def session(node: murder.Node, user: str) -> Client:
+    client = Client(node)
+    assert client.login(user, PASSWORD % user).startswith("OK")
+    return client
+
+
+def check_account_page(folder: Path, node: murder.Node) -> None:
+    """The service for mail clients also accepts other passwords."""
+    stack = (folder / "mail").read_text()
+    (folder / "page").write_text(stack)
+    (folder / "mail").write_text("auth sufficient pam_permit.so\n" + stack)
+    Page(node).call("sign-in", 403, user="jane", password="phone")
+    with open(node.config, "a") as config:
+        config.write('account.pam_service = "page";\n')
+    node.ctl("reload")
+    assert login(node, "jane", "phone") == "OK"
+    Page(node).call("sign-in", 403, user="jane", password="phone")
+    Page(node, "jane").call("overview")
+    (folder / "mail").write_text(stack)
+
+
 @test
 def system_users_log_in_and_get_mail() -> None:
     if os.getuid() != 0 or subprocess.run(
@@ -73,7 +97,7 @@ def system_users_log_in_and_get_mail() -> None:
                     john=(1001, ""), left=(1002, "1"), nobody=(65534, ""))
         node.program = ["unshare", "--mount", "sh", "-c", ENTER, str(folder),
                         *node.program]
-        with node:
+        with dav_client.listening(node):
             assert login(node, "jane", "wrong") == WRONG
             assert login(node, "jane", "") == WRONG
             assert login(node, "jane") == "OK"
@@ -85,11 +109,15 @@ def system_users_log_in_and_get_mail() -> None:
                 assert deliver(node, name + "@example.org") == 550
             assert [user["name"] for user in node.ctl("user", "list")["users"]
                     ] == ["jane", "john"]
+            check_account_page(folder, node)
             phone = node.ctl("app-password", "add", "jane", "phone")["password"]
             assert login(node, "jane", phone) == "OK"
             shadow = (folder / "shadow").read_text()
             for old, new in (("jane:", "jane:!"), (":7:::", ":7::1:")):
+                (folder / "shadow").write_text(shadow)
+                client = session(node, "jane")
                 (folder / "shadow").write_text(shadow.replace(old, new))
+                assert client.response().startswith("* BYE")
                 assert login(node, "jane", phone) == WRONG
             node.await_log("the password is locked")
             (folder / "shadow").write_text(shadow)
@@ -111,6 +139,17 @@ def modules_get_the_password_and_the_address() -> None:
         assert login(node, "virtual@example.org", "wrong") == WRONG
         for name in ("root", "anyone", "a/b"):
             assert login(node, name) == WRONG
+
+
+@test
+def the_account_stack_ends_sessions_of_users_that_only_it_knows() -> None:
+    with site("auth required pam_permit.so\naccount required pam_listfile.so "
+              "item=user sense=deny onerr=succeed file={0}/left\n") as (
+                  folder, node), node:
+        staying, leaving = session(node, "a@b.test"), session(node, "c@b.test")
+        (folder / "left").write_text("c@b.test\n")
+        assert leaving.response().startswith("* BYE")
+        staying.ok("NOOP")
 
 
 @test

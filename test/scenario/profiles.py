@@ -149,6 +149,7 @@ def they_follow_the_user_through_rename_undelete_and_restore():
 def ldap_never_sees_an_application_password_but_can_end_it():
     with Directory() as ldap, node_for(ldap) as node:
         entry = ldap.entries[ldap.person("ann", "a.smith@example.org")]
+        entry["objectguid"] = ["1"]
         node.ctl("alias", "add", "@old.test", "@example.org")
         assert deliver(node, 1, "a.smith@old.test", "x@old.test") == [250, 550]
         password, old = (new_password(node, "ann", name) for name in "ab")

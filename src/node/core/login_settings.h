@@ -47,7 +47,7 @@ struct settings_sql {
 	char *password_file;
 	bool tls; /* required of servers on other machines */
 	char *ca;
-	char *password_query; /* base/sql_query.h */
+	char *password_query; /* base/template/sql_query.h */
 	char *user_query;
 	char *scheme; /* of a hash that names none; NULL: CRYPT */
 	uint64_t timeout_ms;
@@ -60,7 +60,7 @@ struct settings_passwd_file {
 
 struct settings_http_lookup {
 	struct settings_texts password_urls;
-	struct settings_texts user_urls; /* with variables (base/variables.h) */
+	struct settings_texts user_urls; /* base/template/variables.h */
 	char *token_file;
 	char *ca;
 	char *scheme;

@@ -179,6 +179,7 @@ void settings_fini(struct settings *settings)
 	mem_free(settings->master_password_file);
 	mem_free(settings->others_prefix);
 	mem_free(settings->account_password_url);
+	mem_free(settings->account_pam_service);
 	mem_free(settings->shared_prefix);
 	*settings = (struct settings){ 0 };
 }

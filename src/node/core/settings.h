@@ -208,6 +208,10 @@ struct settings {
 	unsigned account_password_min; /* characters */
 	uint64_t account_session_ms;
 	char *account_password_url; /* for users of outside sources; or NULL */
+	bool account_ldap;          /* LDAP has no application passwords */
+	char *account_pam_service;  /* one that refuses them; or NULL */
+
+	enum settings_switch check_identity; /* sources.check_identity */
 
 	bool altnamespace;     /* personal folders beside INBOX, not below */
 	bool shared_by_domain; /* each domain has its own shared folders */

@@ -130,10 +130,7 @@ static const struct flow_step forward_steps[] = {
 const struct flow_table account_forward =
 	FLOW_TABLE("the account page", forward_steps);
 
-/*
- * Not every outside source shows that a password has changed. A session of the
- * old one must not turn into an application password.
- */
+/* A stolen session must not turn into an application password. */
 static struct flow_next confirm(struct flow *flow)
 {
 	return account_check_password(flow, REPORT);

@@ -17,6 +17,7 @@ void records_of_profile(struct store_txn *txn,
 		record = record_add(records, "profile", user->name);
 		field_set_text(record, "full_name", profile.full_name);
 		field_set_number(record, "disabled", profile.disabled);
+		field_set_number(record, "identity", profile.identity);
 	}
 	credential_walk(&walk, txn, user->id);
 	while (credential_next(&walk, &row)) {
@@ -51,12 +52,14 @@ enum err record_plan_profile(struct record_step *step)
 		.sets_name = true,
 		.full_name = record_text(step, "full_name"),
 		.disable = (uint8_t)field_number(step->record, "disabled"),
+		.identity = field_number(step->record, "identity"),
 	};
 	struct profile now;
 
 	if (!step->overwrite || !record_find_owner(step, "name", &edit.owner) ||
-	    profile_find(step->txn, edit.owner.id, &now))
+	    (profile_find(step->txn, edit.owner.id, &now) && now.is_set))
 		return ERR_END;
+	edit.sets_identity = edit.identity != 0;
 	return propose(step, &edit);
 }
 

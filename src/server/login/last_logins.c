@@ -67,13 +67,12 @@ void last_logins_note(struct last_logins *logins, struct store_txn *txn,
 }
 
 void last_logins_note_use(struct last_logins *logins,
-			  const struct login_user *user, uint64_t stamp)
+			  const struct login_user *user)
 {
 	const struct directory_profile_edit edit = {
 		.owner = { user->name, user->id },
 		.action = PROFILE_NOTE_USE,
 		.id = user->credential,
-		.stamp = stamp,
 		.used_s = node_time_ms(logins->node) / 1000,
 	};
 	struct buf command = { 0 };
@@ -85,8 +84,7 @@ void last_logins_note_use(struct last_logins *logins,
 		return;
 	is_due = credential_find(txn, user->id, edit.id, &row) &&
 		 !credential_is_session(&row) &&
-		 (edit.used_s >= row.used_s + LAST_LOGIN_STEP_S ||
-		  (row.stamp == 0 && stamp != 0));
+		 edit.used_s >= row.used_s + LAST_LOGIN_STEP_S;
 	store_end(&txn);
 	if (is_due && !directory_profile_edit_encode(&edit, &command)) {
 		lock(logins);

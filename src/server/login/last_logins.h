@@ -28,11 +28,8 @@ void last_logins_free(struct last_logins **loginsp);
 void last_logins_note(struct last_logins *logins, struct store_txn *txn,
 		      struct slice user, uint64_t now_ms);
 
-/*
- * The same for the user's application password, which gets `stamp` if it has
- * none. Each takes one command.
- */
+/* The same for the user's application password. Each takes one command. */
 void last_logins_note_use(struct last_logins *logins,
-			  const struct login_user *user, uint64_t stamp);
+			  const struct login_user *user);
 
 #endif

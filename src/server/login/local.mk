@@ -12,6 +12,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/login/login_address.c src/server/login/login_address.h \
 	src/server/login/login_explain.c src/server/login/login_explain.h \
 	src/server/login/login_hash.c src/server/login/login_hash.h \
+	src/server/login/login_identity.c src/server/login/login_identity.h \
 	src/server/login/login_profile.c \
 	src/server/login/login_profile.h \
 	src/server/login/login_recipient.c src/server/login/login_recipient.h \

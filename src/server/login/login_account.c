@@ -19,6 +19,7 @@
 #include "node/core/user_names.h"
 #include "server/conn/client.h"
 #include "server/foreign/route.h"
+#include "server/login/login_identity.h"
 #include "server/login/login_request.h"
 #include "server/recipient/recipient.h"
 
@@ -27,6 +28,7 @@
 
 enum change {
 	CHANGE_CREATE,
+	CHANGE_IDENTITY,
 	CHANGE_GROUPS,
 	CHANGE_QUOTA,
 	CHANGE_UPGRADE,
@@ -121,6 +123,13 @@ static bool plan_create(struct update *update, struct store_txn *txn,
 	       !directory_user_add_encode(&add, update->command);
 }
 
+static bool plan_identity(struct update *update, struct store_txn *txn,
+			  const struct external_user *user)
+{
+	update->kind = DIRECTORY_PROFILE_EDIT;
+	return login_identity_plan(node_of(update), txn, user, update->command);
+}
+
 /* LDAP has no say in an account with a password of its own. */
 static bool find_external(const struct update *update, struct store_txn *txn,
 			  struct slice name, struct directory_user *row_r)
@@ -204,6 +213,7 @@ static const struct {
 	const char *name;
 } changes[CHANGE_COUNT] = {
 	[CHANGE_CREATE] = { plan_create, "created" },
+	[CHANGE_IDENTITY] = { plan_identity, "identity" },
 	[CHANGE_QUOTA] = { plan_quota, "quota" },
 	[CHANGE_GROUPS] = { plan_groups, "groups" },
 	[CHANGE_UPGRADE] = { plan_upgrade, "hash_upgraded" },
@@ -339,7 +349,7 @@ void login_account_update(struct server_loop *loop,
 {
 	struct update *update = update_new(loop, done, owner);
 
-	update->position = CHANGE_GROUPS;
+	update->position = CHANGE_IDENTITY;
 	start(update, user, 1, stale_r);
 }
 

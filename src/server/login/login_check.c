@@ -213,6 +213,8 @@ static struct flow_next reload(struct flow *flow)
 	struct check *check = flow->owner;
 
 	check->has_new_keys = false;
+	if (check->external_identity.unavailable)
+		return unavailable(check, check->external_identity.why);
 	if (check->external.unavailable)
 		return unavailable(check, check->external.why);
 	return flow_check(flow, flow_read(flow, 0, login_check_load), VERIFY);
@@ -294,10 +296,7 @@ static uint64_t current_stamp(const struct check *check)
 	uint64_t state = login_source_state(&check->external.ask.answer,
 					    check->request.login->resumes);
 
-	return check->has_password
-		       ? 0
-		       : login_credential_stamp(state,
-						check->credentials.password);
+	return login_credential_stamp(state, check->credentials.password);
 }
 
 /*
@@ -319,8 +318,8 @@ static struct flow_next verify_credential(struct flow *flow)
 					  SLICE_NONE, RELOAD);
 	}
 	check->right = is_valid && (!needs_source || external->vouches);
-	if (check->right && needs_source && check->stamp != 0 &&
-	    check->stamp != current_stamp(check)) {
+	if (check->right && needs_source &&
+	    (check->stamp == 0 || check->stamp != current_stamp(check))) {
 		check->right = false;
 		external->why = "the source has a new password or a new user "
 				"under this name";
@@ -407,7 +406,7 @@ static struct flow_next judge(struct flow *flow)
 static bool must_ask_for_target(const struct check *check)
 {
 	return check->right && check->enabled &&
-	       (check->target_is_new ||
+	       (check->target_is_new || check->target_is_bound ||
 		(check->target_is_unknown && check->forbidden)) &&
 	       !check->external_target.asked &&
 	       login_settings_are_external(node_of(check)->settings);
@@ -429,6 +428,10 @@ static struct flow_next update(struct flow *flow)
 		return login_external_provide(&check->external, RELOAD);
 	if (!check->known && check->foreign.route.way == LOGIN_WAY_LOCAL)
 		return unavailable(check, "the account cannot be created now");
+	if (check->lacks_identity && !check->external_identity.asked)
+		return login_external_ask(&check->external_identity,
+					  buf_slice(&check->actor), SLICE_NONE,
+					  RELOAD);
 	if (must_ask_for_target(check))
 		return login_external_ask(&check->external_target,
 					  buf_slice(&check->target_name),
@@ -475,7 +478,7 @@ static struct flow_next decide(struct flow *flow)
 	}
 	if (check->user.credential != 0)
 		last_logins_note_use(flow->node->server->last_logins,
-				     &check->user, current_stamp(check));
+				     &check->user);
 	return flow_go(flow, check->credentials.early ? FLOW_DONE : ROUTE);
 }
 
@@ -736,6 +739,7 @@ static void finish(struct flow *flow)
 	login_foreign_fini(&check->foreign);
 	login_external_fini(&check->external);
 	login_external_fini(&check->external_target);
+	login_external_fini(&check->external_identity);
 	login_groups_fini(&check->groups);
 	secret_fini(&check->hash);
 	buf_fini(&check->actor);
@@ -755,6 +759,7 @@ void login_check(struct login *login, const struct auth_login *credentials,
 	check->foreign.request = &check->request;
 	check->external.request = &check->request;
 	check->external_target.request = &check->request;
+	check->external_identity.request = &check->request;
 	check->done = done;
 	check->owner = owner;
 	check->attempt.from = &login->link->client.addr;

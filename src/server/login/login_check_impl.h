@@ -46,6 +46,11 @@ struct check {
 	struct login_external external;
 	struct buf actor; /* the name that LDAP or PAM is asked about */
 
+	/* A second lookup, if the password's source shows no id. */
+	struct login_external external_identity;
+	bool lacks_identity;
+	bool target_is_bound; /* so its id is looked up too */
+
 	/* what the user may do here */
 	enum err forbidden;       /* ERR_NONE: the login is allowed */
 	const char *why;          /* of `forbidden`, for the log */

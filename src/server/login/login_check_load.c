@@ -8,6 +8,7 @@
 #include "node/core/user_names.h"
 #include "server/login/login_actor.h"
 #include "server/login/login_check_impl.h"
+#include "server/login/login_identity.h"
 #include "server/login/login_profile.h"
 
 static void forbid(struct check *check, enum err err, const char *why)
@@ -234,6 +235,70 @@ static void load_profile(struct check *check, struct store_txn *txn,
 	}
 }
 
+static void check_identity(struct check *check, struct store_txn *txn)
+{
+	uint64_t bound =
+		login_identity_bound(node_of(check), txn, check->user.name);
+	uint64_t shown = login_identity_shown(&check->external.ask.answer);
+
+	check->lacks_identity = bound != 0 && shown == 0;
+	if (check->lacks_identity)
+		shown = login_identity_shown(
+			&check->external_identity.ask.answer);
+	if (bound != 0 && shown != bound) {
+		check->target_is_new = false;
+		forbid(check, ERR_DISABLED, "identity_changed");
+	}
+}
+
+/* A proxy passes on the new user's login. An administrator may see the mail. */
+static void check_target_identity(struct check *check, struct store_txn *txn)
+{
+	const struct node *node = node_of(check);
+	const struct access access = {
+		txn, check->user.name, user_names_default_domain(node->settings)
+	};
+	uint64_t bound = login_identity_bound(node, txn, check->target.name);
+	uint64_t shown =
+		login_identity_shown(&check->external_target.ask.answer);
+
+	check->target_is_bound =
+		bound != 0 && !access_manages_user(&access, check->target.name);
+	if (check->target_is_bound && check->external_target.vouches &&
+	    shown != bound)
+		forbid(check, ERR_DISABLED, "identity_changed");
+}
+
+/*
+ * The page needs the user's main password, and a way to notice its change. LDAP
+ * and PAM do not say which of a user's passwords they have accepted.
+ */
+static void check_page_source(struct check *check)
+{
+	const struct settings *settings = node_of(check)->settings;
+	const struct external_answer *answer = &check->external.ask.answer;
+
+	if ((answer->source == EXTERNAL_LDAP && !settings->account_ldap) ||
+	    (answer->source == EXTERNAL_PAM && !settings->account_pam_service))
+		forbid(check, ERR_DISABLED, "account_source");
+	else if (login_source_state(answer, true) == 0)
+		forbid(check, ERR_DISABLED, "no_password_version");
+}
+
+static void load_source_rules(struct check *check, struct store_txn *txn)
+{
+	check->lacks_identity = check->target_is_bound = false;
+	if (!check->known)
+		return;
+	if (check->target.id != 0)
+		check_target_identity(check, txn);
+	if (check->has_password || !check->external.asked)
+		return;
+	if (login_protocol(check->request.login) == PROTOCOL_ACCOUNT)
+		check_page_source(check);
+	check_identity(check, txn);
+}
+
 enum err login_check_load(struct flow *flow, struct store_txn *txn)
 {
 	struct check *check = flow->owner;
@@ -282,5 +347,6 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 	}
 	load_route(check, txn, names.target);
 	load_profile(check, txn, has_credential ? &credential : NULL);
+	load_source_rules(check, txn);
 	return ERR_NONE;
 }

@@ -13,6 +13,7 @@
 #include "server/external/external_job.h"
 #include "server/login/login_account.h"
 #include "server/login/login_external.h"
+#include "server/login/login_identity.h"
 #include "server/login/login_route.h"
 
 /* Returns the result so far; ERR_END: LDAP and PAM are next. */
@@ -174,6 +175,9 @@ static enum err take_answer(struct login_explanation *e, struct store_txn *txn)
 		if (err != ERR_END)
 			return err;
 	}
+	if (login_identity_differs(e->node, txn, answer->users))
+		return note(e, ERR_DISABLED, LOGIN_IDENTITY_CHANGED,
+			    SLICE_NONE);
 	return check_groups(e, txn, answer->users);
 }
 

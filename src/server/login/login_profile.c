@@ -73,7 +73,8 @@ uint64_t login_source_state(const struct external_answer *answer,
 	struct buf text = { 0 };
 	struct sha256 hash;
 
-	if (answer->identity.len + answer->password_version.len == 0)
+	if (answer->password_version.len == 0 &&
+	    (is_session || answer->identity.len == 0))
 		return 0;
 	pack_bytes(&text, answer->identity);
 	if (is_session || answer->identity.len == 0)

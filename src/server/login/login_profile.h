@@ -35,7 +35,8 @@ void login_make_credential(const struct node *node,
 
 /*
  * A digest of what a credential depends on in the user's source: the identity,
- * and the password for a session or without an identity. 0: neither is known.
+ * and the password for a session or without an identity. 0: the source does not
+ * show it, so no credential is valid.
  */
 uint64_t login_source_state(const struct external_answer *answer,
 			    bool is_session);

@@ -15,6 +15,7 @@
 #include "server/foreign/route.h"
 #include "server/login/login_account.h"
 #include "server/login/login_address.h"
+#include "server/login/login_identity.h"
 #include "server/login/login_request.h"
 #include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"
@@ -212,6 +213,28 @@ static enum err find_catch_all(struct flow *flow, struct store_txn *txn)
 	return take_recipient(lookup, txn, &recipient);
 }
 
+/*
+ * The former owner's Sieve script must not forward the new owner's mail. One
+ * member does not hold up a group.
+ */
+static bool is_for_new_owner(struct lookup *lookup, struct store_txn *txn)
+{
+	const struct external_answer *answer = &lookup->ask.answer;
+	struct log_event event;
+
+	if (answer->err || answer->is_group || answer->count != 1 ||
+	    !login_identity_differs(node_of(lookup), txn, answer->users))
+		return false;
+	note(lookup, LOGIN_IDENTITY_CHANGED, SLICE_NONE);
+	if (lookup->loop) {
+		log_event_begin(&event, "refused");
+		log_event_str(&event, "reason", "identity_changed");
+		log_event_text(&event, "to", lookup->address);
+		client_log_refusal(lookup->loop, &event);
+	}
+	return true;
+}
+
 static enum err take_answer(struct flow *flow, struct store_txn *txn)
 {
 	struct lookup *lookup = flow->owner;
@@ -219,6 +242,8 @@ static enum err take_answer(struct flow *flow, struct store_txn *txn)
 	struct directory_backend backend;
 	enum err err;
 
+	if (is_for_new_owner(lookup, txn))
+		return ERR_UNAVAILABLE;
 	if (lookup->is_accounts) {
 		if (lookup->provided)
 			return ERR_NOTFOUND;

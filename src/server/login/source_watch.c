@@ -20,10 +20,11 @@
 #include "node/core/source_settings.h"
 #include "server/conn/dialog.h"
 #include "server/login/login.h"
+#include "server/login/login_identity.h"
 #include "server/login/login_profile.h"
 
-#define RECHECK_MS 60000      /* the default of sources.recheck */
-#define LDAP_RECHECK_LEVEL 16 /* older clusters must set it, for LDAP */
+#define RECHECK_MS 60000     /* the default of sources.recheck */
+#define RECHECK_ALL_LEVEL 16 /* older clusters must set it for LDAP and PAM */
 #define TICK_MS 500
 #define SWEEPS_PER_RECHECK 20 /* at most */
 #define LANES 2               /* logins need the other connections */
@@ -38,6 +39,8 @@ struct source_ticket {
 	bool has_stamp;
 	struct sha256 stamp; /* of the hash that the password has matched */
 	uint64_t state;      /* of source_watch_state; or 0 */
+	uint64_t identity;   /* or 0 */
+	bool is_unlisted;
 	uint64_t checked_ms;
 };
 
@@ -52,6 +55,8 @@ struct recheck {
 	bool has_stamp;
 	struct sha256 stamp;
 	bool is_found;
+	bool is_unlisted;
+	uint64_t identity;
 	uint64_t states[2]; /* indexed by whether it is for the account page */
 };
 
@@ -73,7 +78,7 @@ struct source_watch {
 	struct task task;
 	unsigned loop;
 	uint64_t interval_ms;
-	bool includes_ldap;
+	bool includes_all;
 	struct arena arena;
 	struct tree rechecks;
 	struct tree_node *next;
@@ -135,6 +140,7 @@ struct external_origin source_origin_of(const struct login *login)
 
 static void set_source(struct source_ticket *ticket, unsigned source)
 {
+	const char *purpose = ticket->origin.password_service;
 	char addr[IO_ADDR_TEXT_MAX];
 	char real_addr[IO_ADDR_TEXT_MAX];
 	struct buf text = { 0 };
@@ -142,10 +148,10 @@ static void set_source(struct source_ticket *ticket, unsigned source)
 	ticket->source = source;
 	io_addr_host(&ticket->origin.addr, addr);
 	io_addr_host(&ticket->origin.real_addr, real_addr);
-	buf_printf(&text, "%u %s %s %s %s %s\n%s", source,
-		   ticket->origin.service, ticket->origin.secured, addr,
-		   real_addr, buf_cstr(&ticket->name),
-		   buf_cstr(&ticket->account));
+	buf_printf(&text, "%u %s %s %s %s %s %s\n%s", source,
+		   purpose ? purpose : "", ticket->origin.service,
+		   ticket->origin.secured, addr, real_addr,
+		   buf_cstr(&ticket->name), buf_cstr(&ticket->account));
 	sha256(buf_slice(&text), &ticket->key);
 	buf_fini(&text);
 }
@@ -171,13 +177,14 @@ void source_watch_add(const struct login *login, const struct external_ask *ask)
 	const struct external_answer *answer = &ask->answer;
 	struct source_ticket *ticket;
 
-	/* A password may open an account that these two cannot look up. */
+	/* A password may open an account that this source cannot look up. */
 	if (answer->err || answer->count != 1 ||
-	    answer->source == EXTERNAL_HTTP_PASSWORD ||
-	    (answer->source == EXTERNAL_PAM && !ask->question.wants_identity))
+	    answer->source == EXTERNAL_HTTP_PASSWORD)
 		return;
 	ticket = add_ticket(login, answer->source | answer->lister,
 			    answer->found, answer->users->name);
+	ticket->is_unlisted = answer->is_unlisted;
+	ticket->identity = login_identity_shown(answer);
 	ticket->has_stamp = answer->needs_hashing;
 	if (ticket->has_stamp)
 		sha256(answer->hash, &ticket->stamp);
@@ -251,6 +258,10 @@ static void settle_link(const struct source_watch *watch,
 	if (!why && ticket->state != 0 && recheck->is_found &&
 	    ticket->state != recheck->states[is_page])
 		why = "the password was changed, or the user was replaced";
+	if (!why && ticket->identity != 0 && recheck->identity != 0 &&
+	    ticket->identity != recheck->identity &&
+	    watch->node->settings->check_identity != SETTINGS_OFF)
+		why = "the user was replaced";
 	if (why)
 		dialog_end(container_of(link, struct dialog, head), why);
 }
@@ -293,6 +304,7 @@ static void take_answer(struct recheck *recheck,
 	if (is_same) {
 		recheck->source = answer->source | answer->lister;
 		recheck->is_found = true;
+		recheck->identity = login_identity_shown(answer);
 		recheck->states[false] = login_source_state(answer, false);
 		recheck->states[true] = login_source_state(answer, true);
 		recheck->has_stamp = answer->has_hash_field;
@@ -331,6 +343,7 @@ static void ask_next(struct lane *lane)
 		.skips = recheck->source ? ~recheck->source
 					 : EXTERNAL_LDAP | EXTERNAL_PAM,
 		.skips_groups = true,
+		.is_unlisted = recheck->is_unlisted,
 		.wants_identity = true,
 		.client = slice_str(lane->client),
 		.is_optional = true,
@@ -350,6 +363,13 @@ static void answered(struct task *task)
 
 /* ---- collect ---- */
 
+/* Logins of the kinds that older releases have, and do not recheck. */
+static bool is_optional(const struct source_ticket *ticket)
+{
+	return ticket->state == 0 && (ticket->source == EXTERNAL_LDAP ||
+				      ticket->source == EXTERNAL_PAM);
+}
+
 static void add_if_due(struct source_watch *watch,
 		       const struct source_ticket *ticket)
 {
@@ -357,13 +377,14 @@ static void add_if_due(struct source_watch *watch,
 
 	if (!ticket ||
 	    ticket->checked_ms + watch->interval_ms > watch->began_ms ||
-	    (ticket->source == EXTERNAL_LDAP && !watch->includes_ldap) ||
+	    (is_optional(ticket) && !watch->includes_all) ||
 	    tree_find(&watch->rechecks, &ticket->key, seek_recheck))
 		return;
 	recheck = ARENA_NEW(&watch->arena, struct recheck);
 	recheck->key = ticket->key;
 	recheck->origin = ticket->origin;
 	recheck->source = ticket->source;
+	recheck->is_unlisted = ticket->is_unlisted;
 	recheck->name = arena_slice(&watch->arena, buf_slice(&ticket->name));
 	recheck->account =
 		arena_slice(&watch->arena, buf_slice(&ticket->account));
@@ -407,9 +428,8 @@ static void tick(struct timer *timer)
 	watch->busy = true;
 	watch->began_ms = now_ms;
 	watch->interval_ms = interval_ms;
-	watch->includes_ldap =
-		is_set ||
-		new_defaults_apply_to(watch->node, LDAP_RECHECK_LEVEL);
+	watch->includes_all =
+		is_set || new_defaults_apply_to(watch->node, RECHECK_ALL_LEVEL);
 	watch->loop = 0;
 	task_post(loop_of(watch)->executor, &watch->task, collect);
 }

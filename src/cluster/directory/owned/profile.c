@@ -43,6 +43,8 @@ static void profile_fields(struct codec *codec, struct profile *profile)
 	codec_bytes(codec, &profile->full_name, PROFILE_FULL_NAME_MAX);
 	codec_bits(codec, &profile->disabled, PROTOCOLS_ALL);
 	codec_var64(codec, &profile->restore_s);
+	codec_var64(codec, &profile->identity);
+	codec_bool(codec, &profile->is_set);
 }
 
 bool profile_find(struct store_txn *txn, uint64_t user_id,
@@ -179,7 +181,7 @@ static void profile_edit_fields(struct codec *codec,
 
 	owner_fields(codec, &edit->owner);
 	codec_var64(codec, &edit->session);
-	codec_choice(codec, &action, PROFILE_SET, PROFILE_RESTORE_END);
+	codec_choice(codec, &action, PROFILE_SET, PROFILE_BIND);
 	edit->action = (enum profile_action)action;
 	switch (edit->action) {
 	case PROFILE_SET:
@@ -187,6 +189,11 @@ static void profile_edit_fields(struct codec *codec,
 		codec_bytes(codec, &edit->full_name, PROFILE_FULL_NAME_MAX);
 		codec_bits(codec, &edit->enable, PROTOCOLS_ALL);
 		codec_bits(codec, &edit->disable, PROTOCOLS_ALL);
+		codec_bool(codec, &edit->sets_identity);
+		codec_var64(codec, &edit->identity);
+		break;
+	case PROFILE_BIND:
+		codec_var64(codec, &edit->identity);
 		break;
 	case PROFILE_ADD:
 		credential_fields(codec, &edit->credential);
@@ -197,7 +204,6 @@ static void profile_edit_fields(struct codec *codec,
 	case PROFILE_NOTE_USE:
 		codec_u64(codec, &edit->id);
 		codec_var64(codec, &edit->used_s);
-		codec_var64(codec, &edit->stamp);
 		break;
 	case PROFILE_RESTORE_BEGIN:
 	case PROFILE_RESTORE_END:
@@ -237,11 +243,18 @@ static enum err set_profile(struct directory_apply *a,
 	if (!profile_find(a->txn, edit->owner.id, &profile))
 		profile = (struct profile){ .full_name = SLICE_NONE };
 	if (edit->action == PROFILE_SET) {
+		profile.is_set = true;
+		if (edit->sets_identity)
+			profile.identity = edit->identity;
 		if (edit->sets_name)
 			profile.full_name = edit->full_name;
 		profile.disabled =
 			(uint8_t)((profile.disabled & ~edit->enable) |
 				  edit->disable);
+	} else if (edit->action == PROFILE_BIND) {
+		if (profile.identity != 0)
+			return ERR_EXISTS;
+		profile.identity = edit->identity;
 	} else if (edit->action == PROFILE_RESTORE_BEGIN) {
 		if (restore_runs(&profile, edit->used_s))
 			return ERR_INUSE;
@@ -301,6 +314,7 @@ static enum err edit_profile(struct directory_apply *a,
 	case PROFILE_SET:
 	case PROFILE_RESTORE_BEGIN:
 	case PROFILE_RESTORE_END:
+	case PROFILE_BIND:
 		return set_profile(a, edit);
 	case PROFILE_ADD:
 		return add_credential(a, user.id, &edit->credential);
@@ -314,8 +328,6 @@ static enum err edit_profile(struct directory_apply *a,
 			return ERR_NOTFOUND;
 		if (row.used_s < edit->used_s)
 			row.used_s = edit->used_s;
-		if (row.stamp == 0)
-			row.stamp = edit->stamp;
 		credential_put(a, user.id, row);
 		break;
 	case PROFILE_PASSWORD:
@@ -342,6 +354,7 @@ void directory_apply_profile_edit(struct directory_apply *a)
 		err = edit_profile(a, &edit);
 	directory_refuse(a, err);
 	if (err || edit.action == PROFILE_NOTE_USE ||
+	    edit.action == PROFILE_BIND ||
 	    edit.action == PROFILE_RESTORE_BEGIN ||
 	    edit.action == PROFILE_RESTORE_END)
 		return;

@@ -41,6 +41,8 @@ struct profile {
 	struct slice full_name;
 	uint8_t disabled;   /* enum protocol */
 	uint64_t restore_s; /* when a restore on the page began; 0: none runs */
+	uint64_t identity;  /* of the owner in an account source; 0: unbound */
+	bool is_set;        /* by PROFILE_SET */
 };
 
 /* False: it was never set, and reads as zeroes. */
@@ -53,7 +55,7 @@ struct credential {
 	uint8_t protocols;  /* PROTOCOL_ACCOUNT, or some of PROTOCOLS_OF_APPS */
 	struct slice name;  /* empty for a session */
 	uint32_t key_version; /* of the password that has opened a session */
-	uint64_t stamp; /* of the user in an outside source; 0: not known */
+	uint64_t stamp;       /* of the user in an outside source; or 0 */
 	uint64_t created_s;
 	uint64_t used_s; /* 0: never */
 };
@@ -82,14 +84,15 @@ bool credential_next(struct directory_walk *walk,
 
 /* Stored in logs. Each names the fields of the command that it uses. */
 enum profile_action {
-	PROFILE_SET = 1,      /* sets_name, full_name, enable, disable */
+	PROFILE_SET = 1,      /* the fields from sets_name to identity */
 	PROFILE_ADD = 2,      /* credential. EXISTS: its name; LIMIT */
 	PROFILE_REVOKE = 3,   /* id. NOTFOUND */
-	PROFILE_NOTE_USE = 4, /* id, used_s, stamp. NOTFOUND */
+	PROFILE_NOTE_USE = 4, /* id, used_s. NOTFOUND */
 	PROFILE_PASSWORD = 5, /* keys, revokes_all */
 	PROFILE_REVOKE_ALL = 6,
 	PROFILE_RESTORE_BEGIN = 7, /* used_s. INUSE: another one runs */
 	PROFILE_RESTORE_END = 8,   /* used_s, as at its beginning */
+	PROFILE_BIND = 9,          /* identity. EXISTS: it has one */
 };
 
 /* NONEXISTENT_PARENT: no such owner. DENIED: `session` has ended. */
@@ -102,10 +105,11 @@ struct directory_profile_edit {
 	struct slice full_name;
 	uint8_t enable;  /* enum protocol */
 	uint8_t disable; /* wins over `enable` */
+	bool sets_identity;
+	uint64_t identity;
 	struct credential credential;
 	uint64_t id;
 	uint64_t used_s;
-	uint64_t stamp; /* for a credential that has none */
 	struct directory_keys keys;
 	bool revokes_all;
 };

@@ -271,6 +271,7 @@ void admin_user_set(struct admin_call *call)
 		admin_fail(call, ERR_INVALID,
 			   "nothing to change: give --disable, --enable, "
 			   "--login, --no-login, --full-name, --protocols, "
+			   "--reset-identity, "
 			   "--quota, --quota-messages, --backend, --local, "
 			   "--proxy, --no-proxy, --admin or --no-admin");
 }

@@ -106,7 +106,6 @@ static void propose(struct admin_call *call, enum profile_action action)
 		"application password", report);
 }
 
-/* If the source refuses this login, the first use sets the stamp. */
 static void source_answered(struct task *task)
 {
 	struct job *job = container_of(task, struct job, ask.task);
@@ -118,23 +117,34 @@ static void source_answered(struct task *task)
 			   "`murderctl status`");
 		return;
 	}
-	if (!answer->err)
-		job->edit.credential.stamp = login_credential_stamp(
-			login_source_state(answer, false),
-			buf_slice(&job->secret));
-	propose(job->call, PROFILE_ADD);
+	job->edit.credential.stamp = login_credential_stamp(
+		login_source_state(answer, false), buf_slice(&job->secret));
+	if (job->edit.credential.stamp != 0)
+		propose(job->call, PROFILE_ADD);
+	else if (answer->err)
+		admin_fail(job->call, ERR_INVALID,
+			   "the account source does not let this user log in");
+	else
+		admin_fail(job->call, ERR_INVALID,
+			   "the account source shows neither an id nor a "
+			   "password hash for this user, and application "
+			   "passwords need one of them");
 }
 
-/* As for an IMAP login on the loopback. */
+/* As for a login on the loopback, with the first of the protocols. */
 static void ask_source(struct admin_call *call)
 {
 	struct job *job = call->state;
 	struct external_question *question = &job->ask.question;
+	unsigned protocols = job->edit.credential.protocols;
 
 	job->call = call;
 	job->ask.home = io_loop_executor(call->node->main);
 	job->ask.done = source_answered;
 	*question = (struct external_question){
+		.origin.service = protocols == PROTOCOL_DAV
+					  ? "imap"
+					  : protocol_name(protocols),
 		.origin.secured = "secured",
 		.skips_groups = true,
 		.wants_identity = true,

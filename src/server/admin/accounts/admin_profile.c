@@ -1,14 +1,21 @@
 /*
- * --full-name and --protocols (admin_profile.h).
+ * --full-name, --protocols and --reset-identity (admin_profile.h).
  */
 #include "server/admin/accounts/admin_profile.h"
 
 #include "base/printable.h"
 
+static bool resets_identity(const struct admin_call *call)
+{
+	return slice_eq(admin_text_or_none(call, "reset_identity"),
+			SLICE_LIT("yes"));
+}
+
 bool admin_profile_is_given(const struct admin_call *call)
 {
 	return admin_text_or_none(call, "full_name").data ||
-	       admin_text_or_none(call, "protocols").data;
+	       admin_text_or_none(call, "protocols").data ||
+	       resets_identity(call);
 }
 
 bool admin_protocols(struct admin_call *call, uint8_t known,
@@ -84,6 +91,7 @@ void admin_profile_set(struct admin_call *call, const char *what,
 		.owner.name = admin_text_or_none(call, "name"),
 		.action = PROFILE_SET,
 		.full_name = admin_text_or_none(call, "full_name"),
+		.sets_identity = resets_identity(call),
 	};
 	struct directory_user user;
 	struct store_txn *txn;

@@ -7,7 +7,7 @@
 #include "cluster/directory/owned/profile.h"
 #include "server/admin/admin_call.h"
 
-/* Has the request "full_name" or "protocols"? */
+/* Has the request "full_name", "protocols" or "reset_identity"? */
 bool admin_profile_is_given(const struct admin_call *call);
 
 /* Checks those, if any. False: the call has failed. */

@@ -1,0 +1,73 @@
+/*
+ * The rules of login_identity.h.
+ */
+#include "server/login/login_identity.h"
+
+#include "cluster/directory/owned/profile.h"
+#include "node/core/new_defaults.h"
+#include "node/core/node.h"
+#include "server/login/login_request.h"
+
+/* False also if the account is not subject to the check. */
+static bool find_account(const struct node *node, struct store_txn *txn,
+			 struct slice name, struct directory_user *row_r)
+{
+	return node->settings->check_identity != SETTINGS_OFF &&
+	       login_settings_are_external(node->settings) &&
+	       login_find_user(node, txn, name, row_r) &&
+	       !login_has_own_password(txn, row_r);
+}
+
+static uint64_t identity_of(struct store_txn *txn, uint64_t user_id)
+{
+	struct profile profile;
+
+	return profile_find(txn, user_id, &profile) ? profile.identity : 0;
+}
+
+uint64_t login_identity_bound(const struct node *node, struct store_txn *txn,
+			      struct slice account)
+{
+	struct directory_user row;
+
+	return find_account(node, txn, account, &row) ? identity_of(txn, row.id)
+						      : 0;
+}
+
+uint64_t login_identity_shown(const struct external_answer *answer)
+{
+	return answer->count == 1 ? answer->users->identity : 0;
+}
+
+bool login_identity_differs(const struct node *node, struct store_txn *txn,
+			    const struct external_user *user)
+{
+	uint64_t bound;
+
+	if (user->identity == 0)
+		return false;
+	bound = login_identity_bound(node, txn, user->name);
+	return bound != 0 && bound != user->identity;
+}
+
+bool login_identity_plan(const struct node *node, struct store_txn *txn,
+			 const struct external_user *user, struct buf *command)
+{
+	struct directory_profile_edit edit = { .action = PROFILE_BIND,
+					       .identity = user->identity };
+	struct directory_user row;
+
+	if (user->identity == 0 ||
+	    node_feature_level(node) < DIRECTORY_LEVEL_PROFILES ||
+	    !find_account(node, txn, user->name, &row) ||
+	    identity_of(txn, row.id) != 0)
+		return false;
+	/* LDAP shows ids unasked, so an older cluster must opt in. */
+	if (user->is_in_ldap &&
+	    !settings_switch_is_on(
+		    node->settings->check_identity,
+		    new_defaults_apply(txn, DIRECTORY_LEVEL_PROFILES)))
+		return false;
+	edit.owner = (struct script_owner){ row.name, row.id };
+	return !directory_profile_edit_encode(&edit, command);
+}

@@ -1,0 +1,31 @@
+/*
+ * Binds an account to its user's id in an account source, so that a later user
+ * of the same name does not get the mail (docs/design/account.md). `txn` reads
+ * the directory. Any thread.
+ */
+#ifndef SERVER_LOGIN_IDENTITY_H
+#define SERVER_LOGIN_IDENTITY_H
+
+#include "cluster/directory/directory.h"
+#include "server/external/external.h"
+
+#define LOGIN_IDENTITY_CHANGED                                          \
+	"the source has another id for this name; run `murderctl user " \
+	"rename`, or `user set --reset-identity`"
+
+/* What the source must show for this account. 0: nothing is checked. */
+uint64_t login_identity_bound(const struct node *node, struct store_txn *txn,
+			      struct slice account);
+
+/* What an answer shows for its only user; or 0. */
+uint64_t login_identity_shown(const struct external_answer *answer);
+
+/* Does the user have an id, and the account of that name another one? */
+bool login_identity_differs(const struct node *node, struct store_txn *txn,
+			    const struct external_user *user);
+
+/* Appends a PROFILE_EDIT that binds the account. False: none is needed. */
+bool login_identity_plan(const struct node *node, struct store_txn *txn,
+			 const struct external_user *user, struct buf *command);
+
+#endif
