@@ -14,6 +14,7 @@ import dav_client
 import murder
 import source_site
 from account_client import Page
+from api_client import Api, new_token, with_api
 from ldap_server import Directory
 from mta_client import Auth, Policy, Socketmap
 from murder import PASSWORD
@@ -389,6 +390,29 @@ def a_user_counts_before_the_first_login():
     assert Policy(node.policy_port).ask("uma@new.test").startswith("452")
 
 
+@test
+def only_the_administrator_takes_a_user_from_the_source():
+    user, path = "val@own.test", Path(node.folder, "leaving")
+    path.write_text(user + ":one\n")
+    configure(node, section("passwd_file", path=str(path), scheme="PLAIN"))
+    assert login(node, user, "one") == "OK"
+    secret = node.ctl("app-password", "add", user, "a")["password"]
+    assert login(node, user, secret) == "OK"
+    assert "source" in node.ctl("user", "set", user, "--quota", "1G")["warning"]
+    path.write_text(user + ":two::::::nologin\n")
+    node.ctl("domain", "add", "own.test")
+    api = Api(node, new_token(node, "own", "--domain", "own.test"))
+    for request in (
+            ("PUT", f"/users/{user}/password", {"password": "a new secret"}),
+            ("POST", f"/users/{user}/rename", {"to": "x@own.test"}),
+            ("POST", "/users", {"name": "x@own.test", "password": "a secret"})):
+        assert api.send(*request)[0] == 403, request
+    assert "no longer" in node.ctl("user", "passwd", user,
+                                   stdin="three\n")["warning"]
+    assert login(node, user, "three") == "OK"
+    assert login(node, user, secret) == WRONG
+
+
 class Panel(http.server.BaseHTTPRequestHandler):
     def log_message(self, *_):
         pass
@@ -494,7 +518,7 @@ def a_panels_application_password_opens_only_its_protocol():
         Page(node).call("overview", 401, **page.login)
 
 
-with dav_client.listening(source_site.new_node()) as node:
+with dav_client.listening(with_api(source_site.new_node())) as node:
     db = source_site.Sqlite(Path(node.folder, "accounts.db"))
     try:
         test.run()

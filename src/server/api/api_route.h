@@ -65,6 +65,8 @@ enum api_route_flag {
 	API_BY_DOMAIN = 1 << 2, /* a list that takes the parameter "domain" */
 	API_UNSORTED = 1 << 3,  /* a list whose command does no paging */
 	API_SINGLE = 1 << 4,    /* the result is the list's only item */
+	/* It can give a name a password, which overrides account sources. */
+	API_CLAIMS_NAME = 1 << 5,
 };
 
 struct api_route {

@@ -184,7 +184,8 @@ ROUTE("listUsers", GET, "/users", "user.list",
 	.list = "users", .item = FIELDS(USER_SUMMARY)),
 
 ROUTE("createUser", POST, "/users", "user.add",
-	API_FOR_DOMAINS | API_CREATES, "Create a user with an INBOX",
+	API_FOR_DOMAINS | API_CREATES | API_CLAIMS_NAME,
+	"Create a user with an INBOX",
 	.in = FIELDS(
 		FIELD("name", ACCOUNT, API_REQUIRED, "The login name."),
 		PASSWORD_INPUTS, PROFILE_INPUTS, QUOTA_INPUTS("none default")),
@@ -209,11 +210,12 @@ ROUTE("deleteUser", DELETE, "/users/{user}", "user.remove",
 		"The number of deleted mailboxes."))),
 
 ROUTE("setPassword", PUT, "/users/{user}/password", "user.passwd",
-	API_FOR_DOMAINS, "Set a password; application passwords stay valid",
+	API_FOR_DOMAINS | API_CLAIMS_NAME,
+	"Set a password; application passwords stay valid",
 	.in = FIELDS(PASSWORD_INPUTS), .out = warning),
 
 ROUTE("renameUser", POST, "/users/{user}/rename", "user.rename",
-	API_FOR_DOMAINS, "Rename a user",
+	API_FOR_DOMAINS | API_CLAIMS_NAME, "Rename a user",
 	.in = FIELDS(
 		FIELD("to", ACCOUNT, API_REQUIRED, "The new name."),
 		FIELD("keep_address", FLAG, 0, "Make the old name an alias.",

@@ -38,6 +38,12 @@ bool api_scope_allows_route(const struct api_scope *scope)
 		 !(scope->route->flags & API_FOR_DOMAINS))
 		buf_add_str(scope->why,
 			    "this request needs a token for the whole cluster");
+	else if (token->domain.len > 0 &&
+		 (scope->route->flags & API_CLAIMS_NAME) &&
+		 login_settings_are_external(scope->settings))
+		buf_add_str(scope->why,
+			    "this request would override the account source, "
+			    "so it needs a token for the whole cluster");
 	else if (api_scope_is_default(scope->settings, token->domain))
 		buf_add_str(scope->why, API_SCOPE_DEFAULT_TEXT);
 	else

@@ -324,6 +324,9 @@ static struct flow_next verify_credential(struct flow *flow)
 		external->why = "the source has a new password or a new user "
 				"under this name";
 	}
+	/* Only the source can tell whether a stamped credential has ended. */
+	if (!needs_source && check->stamp != 0)
+		check->right = false;
 	check->by_backend = false;
 	return flow_go(flow, JUDGE);
 }

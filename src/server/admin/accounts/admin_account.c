@@ -7,6 +7,7 @@
 #include "cluster/mailgroup/mailgroup.h"
 #include "node/core/new_folders.h"
 #include "node/core/node_read.h"
+#include "node/core/source_settings.h"
 #include "node/core/user_names.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_call.h"
@@ -238,6 +239,11 @@ static void set_enabled(struct admin_call *call)
 
 static void set_all_but_quota(struct admin_call *call)
 {
+	if (admin_quota_is_given(call) &&
+	    source_settings_find_users(call->node->settings) &&
+	    !is_given(call, "warning"))
+		warn(call, "if an account source has a quota field for this "
+			   "user, that replaces these limits");
 	if (changes_state(call))
 		admin_user_name_find(call, set_enabled);
 	else

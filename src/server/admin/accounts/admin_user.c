@@ -16,6 +16,7 @@
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_list.h"
+#include "server/login/login_request.h"
 
 static void user_fini(struct admin_call *call)
 {
@@ -163,6 +164,32 @@ static void done(struct admin_call *call)
 	admin_ok(call, json_pack("{s:s*}", "warning", warning));
 }
 
+static bool leaves_source(struct admin_call *call)
+{
+	struct directory_user user;
+	struct store_txn *txn;
+	bool found;
+
+	if (admin_text_or_none(call, "external").data ||
+	    !login_settings_are_external(call->node->settings) ||
+	    !node_read_begin(call->node, 0, &txn))
+		return false;
+	found = directory_user_find(txn, admin_text_or_none(call, "name"),
+				    &user) &&
+		!login_has_own_password(txn, &user);
+	store_end(&txn);
+	return found;
+}
+
+static void left_source(struct admin_call *call)
+{
+	const char *warning = "account sources no longer control this user, "
+			      "whose application passwords have ended; "
+			      "--external hands the account back";
+
+	admin_ok(call, json_pack("{s:s}", "warning", warning));
+}
+
 static void set(struct admin_call *call)
 {
 	struct directory_user_set command = {
@@ -174,7 +201,8 @@ static void set(struct admin_call *call)
 	if (!take_keys(call, &command.keys))
 		return;
 	err = directory_user_set_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_USER_SET, err, "user passwd", done);
+	admin_propose(call, 0, DIRECTORY_USER_SET, err, "user passwd",
+		      leaves_source(call) ? left_source : done);
 }
 
 static void set_named(struct admin_call *call)
