@@ -1,7 +1,6 @@
 /*
- * The records of a user's profile and application passwords. Like the user's
- * password, they are restored only with the account, so a restore of mail does
- * not bring back a revoked one. Sessions of the account page are left out.
+ * The records of a user's profile and application passwords. Sessions of the
+ * account page are left out.
  */
 #include "cluster/directory/owned/profile.h"
 #include "server/backup/records.h"
@@ -18,6 +17,7 @@ void records_of_profile(struct store_txn *txn,
 		record = record_add(records, "profile", user->name);
 		field_set_text(record, "full_name", profile.full_name);
 		field_set_number(record, "disabled", profile.disabled);
+		field_set_number(record, "identity", profile.identity);
 	}
 	credential_walk(&walk, txn, user->id);
 	while (credential_next(&walk, &row)) {
@@ -52,12 +52,14 @@ enum err record_plan_profile(struct record_step *step)
 		.sets_name = true,
 		.full_name = record_text(step, "full_name"),
 		.disable = (uint8_t)field_number(step->record, "disabled"),
+		.identity = field_number(step->record, "identity"),
 	};
 	struct profile now;
 
 	if (!step->overwrite || !record_find_owner(step, "name", &edit.owner) ||
-	    profile_find(step->txn, edit.owner.id, &now))
+	    (profile_find(step->txn, edit.owner.id, &now) && now.is_set))
 		return ERR_END;
+	edit.sets_identity = edit.identity != 0;
 	return propose(step, &edit);
 }
 
@@ -76,8 +78,10 @@ enum err record_plan_app_password(struct record_step *step)
 	if (row->name.len == 0 ||
 	    !field_to_hash(json_object_get(record, "sha256"), &row->hash))
 		return ERR_SYNTAX;
-	if (!step->overwrite || !record_find_owner(step, "user", &edit.owner) ||
-	    credential_find_name(step->txn, edit.owner.id, row->name, &now))
+	if (!record_find_owner(step, "user", &edit.owner) ||
+	    credential_find_name(step->txn, edit.owner.id, row->name, &now) ||
+	    !record_restores_credential(step, edit.owner.name,
+					"the application passwords"))
 		return ERR_END;
 	return propose(step, &edit);
 }
