@@ -205,12 +205,14 @@ def https_needs_a_trusted_certificate_for_the_host():
         bad = Endpoint(make_certificate(Path(folder, "other")))
         misnamed = good.entry("c").replace("127.0.0.1", "localhost")
         with murder.Node(settings=f"""events.ca = "{trusted}"; events.endpoints
-                = ({good.entry("a")}, {bad.entry("b")}, {misnamed});""") as node:
+                = ({good.entry("a")}, {bad.entry("b")},
+                   {misnamed});""") as node:
             node.user("jane")
             until(lambda: good.found("a", user="jane"), "an event")
             for name in "bc":
                 perimeter.await_event(
-                    node, f"event=events_deferred receiver={name} .*certificate")
+                    node,
+                    f"event=events_deferred receiver={name} .*certificate")
             assert not bad.events and not good.found("c")
             bad.tls.load_cert_chain(trusted)
             until(lambda: bad.found("b", user="jane"), "the deferred event")
