@@ -36,6 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct fake fake;
 
 	fake_init(&fake);
+	fake.schedules = size % 8 != 0;
 	fake.bytes = slice_from(in, size > 24 ? size - 24 : 0);
 	if (size > 0 && data[0] >= '0' && data[0] <= '9') {
 		fake.good_asks = data[0] - (unsigned)'0';

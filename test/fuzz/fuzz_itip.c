@@ -95,7 +95,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct slice first = slice_cut(&second, '\f');
 	struct arena arena = { 0 };
 	struct itip_context context = { &arena, 1767225600, 1, look_up, NULL };
-	struct itip_change wanted = { first, second, size % 2, false };
+	struct itip_change wanted = { first, second, size % 2, false, 0 };
 
 	read_mail(&arena, second);
 	read_free_busy(&arena, first, second);

@@ -51,10 +51,16 @@ static void on_serve(struct dav_port *port,
 	fake_of(port)->serves = true;
 }
 
+static bool on_schedules(struct dav_port *port)
+{
+	return fake_of(port)->schedules;
+}
+
 void fake_init(struct fake *fake)
 {
 	*fake = (struct fake){
-		.port = { on_login, on_ask, on_ended, on_claims, on_serve },
+		.port = { on_login, on_ask, on_ended, on_schedules, on_claims,
+			  on_serve },
 		.count = 3,
 		.bytes = SLICE_LIT("text"),
 	};
@@ -163,9 +169,24 @@ static void answer_principals(const struct fake *fake,
 			      struct dav_ask_principals *ask)
 {
 	ask->principals = ARENA_NEW(ask->ask.arena, struct dav_principal);
-	*ask->principals =
-		(struct dav_principal){ SLICE_LIT("jane"), ask->group,
-					&fake->bytes, 1 };
+	*ask->principals = (struct dav_principal){
+		.name = SLICE_LIT("jane"),
+		.is_group = ask->group,
+		.addresses = &fake->bytes,
+		.address_count = 1,
+		.full_name = fake->schedules ? fake->bytes : SLICE_NONE,
+		.related = &fake->bytes,
+		.related_count = 1,
+	};
+	ask->count = 1;
+}
+
+static void answer_availability(const struct fake *fake,
+				struct dav_ask_availability *ask)
+{
+	ask->answers = ARENA_NEW(ask->ask.arena, struct dav_availability);
+	*ask->answers =
+		(struct dav_availability){ fake->bytes, "2.0", ask->data };
 	ask->count = 1;
 }
 
@@ -199,6 +220,8 @@ static void fill(struct fake *fake, struct dav_ask *ask)
 		fill_page(fake, &changes->cursor, changes->max, &changes->page);
 		changes->token = changes->cursor;
 	}
+	if (ask->kind == DAV_ASK_AVAILABILITY)
+		answer_availability(fake, ASK(availability, ask));
 	if (ask->kind == DAV_ASK_PUT)
 		ASK(put, ask)->etag = SLICE_LIT("new");
 	if (ask->kind == DAV_ASK_SET_ACL)

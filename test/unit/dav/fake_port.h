@@ -17,6 +17,7 @@ struct fake {
 
 	/* set by the test */
 	size_t count;
+	bool schedules;
 	struct slice bytes; /* of each resource and stored property */
 	enum err err;       /* the answer to ... */
 	unsigned good_asks; /* ... all requests after this many */

@@ -123,7 +123,7 @@ static const char *deliver(void)
 static bool put(unsigned user, const char *text)
 {
 	struct itip_change change = { slice_str(copies[user]), slice_str(text),
-				      true, false };
+				      true, false, 0 };
 	struct itip_plan plan;
 
 	if (itip_plan(as(user), &change, &plan, &problem))
