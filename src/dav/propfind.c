@@ -1,6 +1,7 @@
 /*
  * PROPFIND (RFC 4918 section 9.1).
  */
+#include "dav/negotiate.h"
 #include "dav/request.h"
 #include "dav/scheduling.h"
 #include "dav/sharing.h"
@@ -135,6 +136,7 @@ void dav_describe(struct dav_request *request, bool with_members)
 {
 	request->with_members = with_members;
 	request->wanted.with_data = request->selection.flags & DAV_IS_DATA;
+	request->wanted.select = dav_negotiate(request, NULL);
 	dav_resolve(request, resolved);
 }
 

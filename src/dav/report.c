@@ -5,6 +5,7 @@
  * disagree about what to send.
  */
 #include "dav/filter.h"
+#include "dav/negotiate.h"
 #include "dav/request.h"
 
 #define IN_COLLECTION (DAV_COLLECTION | DAV_RESOURCE)
@@ -44,7 +45,8 @@ static bool read_wanted(struct dav_request *request)
 	struct dav_reader reader = reader_of(request);
 
 	request->wanted.with_data = data != NULL;
-	request->wanted.select = dav_read_select(&reader, data);
+	request->wanted.select =
+		dav_negotiate(request, dav_read_select(&reader, data));
 	return check_reader(request, &reader) && dav_read_selection(request);
 }
 

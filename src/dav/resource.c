@@ -2,6 +2,7 @@
  * GET, HEAD, PUT, DELETE, COPY and MOVE, and their conditions (RFC 9110 section
  * 13).
  */
+#include "dav/negotiate.h"
 #include "dav/request.h"
 #include "dav/sharing.h"
 
@@ -134,6 +135,8 @@ static void got(struct dav_request *request)
 
 	if (dav_failed(request) || !read_condition(request, &condition))
 		return;
+	if (request->url.place.kind == DAV_ADDRESSBOOK)
+		dav_add_field(request, "Vary", SLICE_LIT("Accept, User-Agent"));
 	if (resource->missing) {
 		dav_refuse(request, 404, NULL);
 	} else if (condition.match.etags &&
@@ -187,6 +190,7 @@ void dav_get(struct dav_request *request)
 		.names = &request->url.name,
 		.count = 1,
 		.page.with_data = true,
+		.page.select = dav_negotiate(request, NULL),
 	};
 	dav_ask(request, DAV_ASK_GET, &request->url.place, got);
 }

@@ -26,6 +26,17 @@ bool vproblem(struct vobject_problem *problem, const char *precondition,
 	return false;
 }
 
+bool vname_in(struct slice word, const char *words)
+{
+	struct slice rest = slice_str(words);
+
+	while (rest.len > 0) {
+		if (slice_eq_nocase(word, slice_cut(&rest, ' ')))
+			return true;
+	}
+	return false;
+}
+
 struct vreader vreader_of(struct slice text)
 {
 	if (slice_has_prefix(text, SLICE_LIT("\xef\xbb\xbf")))

@@ -32,6 +32,9 @@ struct vcomp {
 
 #define VNAME_IS(name, literal) slice_eq_nocase(name, SLICE_LIT(literal))
 
+/* Ignores case. `words` are separated by spaces. */
+bool vname_in(struct slice word, const char *words);
+
 /* Fills in the problem, unless it has one already. Returns false. */
 bool vproblem(struct vobject_problem *problem, const char *precondition,
 	      unsigned line, const char *fmt, ...) printf_like(4, 5);

@@ -17,6 +17,19 @@ enum vobject_kind vobject_file_kind(struct slice start);
 /* Appends the calendar's X-WR-CALNAME, if the start of the file has one. */
 void vobject_file_title(struct slice file, struct buf *out);
 
+/* The same for the first of these properties, separated by spaces. */
+void vobject_file_property(struct slice file, const char *names,
+			   struct buf *out);
+
+/* Appends a value for calendar-timezone. False: the zone is unknown. */
+bool vobject_timezone_write(struct slice tzid, struct buf *out);
+
+/* Appends the TZID of such a value, if it has one. */
+void vobject_timezone_name(struct slice timezone, struct buf *out);
+
+/* How the warning about an earlier revision of an object starts. */
+#define VOBJECT_SUPERSEDED "left out: "
+
 /* Arguments are borrowed. Lines are those of the file. */
 struct vobject_file_handler {
 	/* A valid resource. Returns false to stop. */
@@ -41,6 +54,9 @@ void vobject_file_split(struct slice file,
 struct vobject_join;
 
 struct vobject_join *vobject_join_new(void);
+
+/* Names the calendar's time zone in X-WR-TIMEZONE, unless `tzid` is empty. */
+void vobject_join_set_zone(struct vobject_join *join, struct slice tzid);
 
 /* ERR_INVALID: `text` cannot be parsed, and is left out. */
 must_use enum err vobject_join_add(struct vobject_join *join,

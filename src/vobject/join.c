@@ -25,6 +25,7 @@ struct joined_zone {
 
 struct vobject_join {
 	struct arena arena;
+	struct slice zone_line; /* X-WR-TIMEZONE, or empty */
 	struct joined_zone *zones;
 	struct buf items, scratch;
 
@@ -38,6 +39,16 @@ struct vobject_join {
 struct vobject_join *vobject_join_new(void)
 {
 	return mem_zalloc(1, sizeof(struct vobject_join));
+}
+
+void vobject_join_set_zone(struct vobject_join *join, struct slice tzid)
+{
+	if (tzid.len == 0)
+		return;
+	buf_clear(&join->scratch);
+	buf_add_str(&join->scratch, "X-WR-TIMEZONE:");
+	vtext_escape(tzid, &join->scratch);
+	join->zone_line = arena_slice(&join->arena, buf_slice(&join->scratch));
 }
 
 /* The name that the file has for this definition. */
@@ -148,6 +159,8 @@ void vobject_join_begin(struct vobject_join *join, struct slice title,
 {
 	buf_add_str(out, "BEGIN:VCALENDAR\r\nVERSION:2.0\r\n"
 			 "PRODID:" VOBJECT_PRODID "\r\n");
+	if (join->zone_line.len > 0)
+		vline_write(join->zone_line, out);
 	if (title.len > 0) {
 		buf_clear(&join->scratch);
 		buf_add_str(&join->scratch, "X-WR-CALNAME:");

@@ -1,17 +1,24 @@
 LIB_VOBJECT = src/vobject/libvobject.a
 noinst_LIBRARIES += $(LIB_VOBJECT)
 src_vobject_libvobject_a_SOURCES = \
+	src/vobject/accept.c \
+	src/vobject/accept.h \
 	src/vobject/booking.c \
 	src/vobject/booking.h \
 	src/vobject/availability.c \
 	src/vobject/availability.h \
 	src/vobject/calendar.c \
 	src/vobject/calendar.h \
+	src/vobject/card_version.c \
+	src/vobject/card_version.h \
 	src/vobject/check.c \
 	src/vobject/check.h \
 	src/vobject/content.c \
 	src/vobject/content.h \
 	src/vobject/file.h \
+	src/vobject/file_header.c \
+	src/vobject/fix.c \
+	src/vobject/fix.h \
 	src/vobject/freebusy.c \
 	src/vobject/imip.c \
 	src/vobject/imip.h \

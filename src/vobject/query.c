@@ -203,3 +203,18 @@ struct vobject_scope vobject_filter_scope(const struct vobject_filter *filter)
 	}
 	return scope;
 }
+
+enum vobject_verdict vobject_scope_decide_stored(struct vobject_scope scope,
+						 enum vobject_kind kind,
+						 struct vobject_span span)
+{
+	struct vobject_scope wide = scope, narrow = scope;
+	enum vobject_verdict verdict;
+
+	wide.range = vobject_range_widen(scope.range, VOBJECT_SPAN_SLACK);
+	narrow.range = vobject_range_widen(scope.range, -VOBJECT_SPAN_SLACK);
+	verdict = vobject_scope_decide(wide, kind, span);
+	return verdict == vobject_scope_decide(narrow, kind, span)
+		       ? verdict
+		       : VOBJECT_MAYBE;
+}

@@ -100,6 +100,11 @@ vobject_scope_decide(struct vobject_scope scope, enum vobject_kind kind,
 							 : verdict;
 }
 
+/* The same for a stored span, which may be off by VOBJECT_SPAN_SLACK. */
+enum vobject_verdict vobject_scope_decide_stored(struct vobject_scope scope,
+						 enum vobject_kind kind,
+						 struct vobject_span span);
+
 /* A comp or prop element of calendar-data, or a prop of address-data. */
 struct vobject_part {
 	struct vobject_part *next;
@@ -117,6 +122,7 @@ struct vobject_select {
 	struct vobject_range range;
 	bool limit_freebusy;
 	struct vobject_range freebusy_range;
+	unsigned card_version; /* 3 or 4; 0: as it is stored */
 };
 
 /* The state of one report. One thread at a time may use it. */

@@ -6,6 +6,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "vobject/card_version.h"
+
 struct render {
 	struct vobject_query *query;
 	const struct vobject_select *select;
@@ -282,9 +284,9 @@ static void write_stored(struct render *r, const struct vobject_part *part)
 	}
 }
 
-enum err vobject_render(struct vobject_query *query,
-			const struct vobject_select *select, struct slice text,
-			struct buf *out)
+static enum err render(struct vobject_query *query,
+		       const struct vobject_select *select, struct slice text,
+		       struct buf *out)
 {
 	const struct vobject_part *part = or_all(select->part);
 	struct render r = { .query = query, .select = select, .out = out };
@@ -311,5 +313,20 @@ enum err vobject_render(struct vobject_query *query,
 	err = vquery_close(query, &r.cal, err);
 	if (err != ERR_NONE)
 		out->len = start;
+	return err;
+}
+
+enum err vobject_render(struct vobject_query *query,
+			const struct vobject_select *select, struct slice text,
+			struct buf *out)
+{
+	struct buf converted = { 0 };
+	enum err err;
+
+	if (select->card_version != 0 &&
+	    vcard_convert(text, select->card_version, &converted))
+		text = buf_slice(&converted);
+	err = render(query, select, text, out);
+	buf_fini(&converted);
 	return err;
 }

@@ -8,6 +8,8 @@
 #include "vobject/check.h"
 #include "vobject/file.h"
 
+#define STRAY_BYTES_MAX 64 /* in a value that is otherwise UTF-8 */
+
 static const char *utf16_of(struct slice file)
 {
 	if (file.len < 2)
@@ -53,27 +55,15 @@ void vrepair_fini(struct vrepair *repair)
 	buf_fini(&repair->value);
 }
 
-/* `words` are separated by spaces. */
-static bool is_one_of(struct slice word, const char *words)
-{
-	struct slice rest = slice_str(words);
-
-	while (rest.len > 0) {
-		if (slice_eq_nocase(word, slice_cut(&rest, ' ')))
-			return true;
-	}
-	return false;
-}
-
 /* As ENCODING=word, or as a bare parameter. */
 static bool has_encoding(const struct vprop *prop, const char *words)
 {
 	struct slice params = prop->params, name, value;
 
 	while (vparam_next(&params, &name, &value)) {
-		if (value.data == NULL ? is_one_of(name, words)
+		if (value.data == NULL ? vname_in(name, words)
 				       : VNAME_IS(name, "ENCODING") &&
-						 is_one_of(value, words))
+						 vname_in(value, words))
 			return true;
 	}
 	return false;
@@ -93,6 +83,7 @@ static void gather(struct vrepair *repair, bool quoted, bool base64)
 {
 	struct vreader *reader = &repair->reader;
 	struct buf *raw = &repair->raw;
+	bool in_value = false;
 
 	buf_clear(raw);
 	for (bool first = true; reader->rest.len > 0; first = false) {
@@ -101,7 +92,7 @@ static void gather(struct vrepair *repair, bool quoted, bool base64)
 		if (first) {
 			/* It is taken as it is. */
 		} else if (quoted && raw->len > 0 &&
-			   raw->data[raw->len - 1] == '=') {
+			   raw->data[raw->len - 1] == '=' && in_value) {
 			raw->len--;
 			if (VNAME_IS(line, "END:VCARD"))
 				return;
@@ -113,34 +104,147 @@ static void gather(struct vrepair *repair, bool quoted, bool base64)
 			return;
 		}
 		buf_add_slice(raw, line);
+		in_value |= slice_find(line, ':') < line.len;
 		slice_cut(&reader->rest, '\n');
 		reader->lines++;
 	}
 }
 
-/* Text that is not UTF-8 and names no charset is taken for Windows-1252. */
+static bool has_replacement(struct slice text)
+{
+	return text.len > 0 &&
+	       memmem(text.data, text.len, "\xef\xbf\xbd", 3) != NULL;
+}
+
+static bool has_long_character(struct slice utf8)
+{
+	for (size_t i = 0; i < utf8.len; i++) {
+		if (utf8.data[i] >= 0xe0)
+			return true;
+	}
+	return false;
+}
+
+static size_t count_characters(struct slice utf8)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < utf8.len; i++)
+		count += (utf8.data[i] & 0xc0) != 0x80;
+	return count;
+}
+
+/*
+ * Whether bytes that are valid UTF-8 are still in their declared charset.
+ * Programs keep the CHARSET of what they have converted. Only the East Asian
+ * charsets look like UTF-8 by chance, and then like its two-byte characters.
+ */
+static bool is_as_declared(struct slice charset, struct slice bytes,
+			   struct slice decoded)
+{
+	if (ascii_only(bytes))
+		return slice_has_prefix_nocase(charset,
+					       SLICE_LIT("ISO-2022")) ||
+		       vname_in(charset, "UTF-7 HZ-GB-2312") ||
+		       slice_find(bytes, 0) < bytes.len;
+	return slice_eq(bytes, decoded) ||
+	       (!has_replacement(decoded) && !has_long_character(bytes) &&
+		count_characters(decoded) < bytes.len);
+}
+
+static void doubt_once(struct vrepair *repair, bool *reported, const char *text)
+{
+	if (*reported || repair->doubt != NULL)
+		return;
+	*reported = true;
+	repair->doubt = text;
+}
+
+/* Like utf8_decode, but it also takes Java's pairs of encoded surrogates. */
+static size_t decode_character(struct slice text, uint32_t *c_r)
+{
+	const uint8_t *b = text.data;
+
+	if (text.len < 6 || b[0] != 0xed || (b[1] & 0xf0) != 0xa0 ||
+	    b[3] != 0xed || (b[4] & 0xf0) != 0xb0)
+		return utf8_decode(text, c_r);
+	*c_r = 0x10000 + ((b[1] & 0x0fu) << 16 | (b[2] & 0x3fu) << 10 |
+			  (b[4] & 0x0fu) << 6 | (b[5] & 0x3fu));
+	return 6;
+}
+
+/* A few stray bytes do not make UTF-8 another charset. False: there are many.
+ */
+static bool add_nearly_utf8(struct vrepair *repair, struct slice bytes,
+			    struct buf *out)
+{
+	size_t valid = 0, stray = 0;
+	uint32_t c;
+
+	for (size_t at = 0, len; at<bytes.len; at += len> 0 ? len : 1) {
+		len = decode_character(slice_from(bytes, at), &c);
+		valid += len > 1;
+		stray += len == 0;
+	}
+	if (stray > valid || stray > STRAY_BYTES_MAX)
+		return false;
+	for (size_t at = 0, len; at<bytes.len; at += len> 0 ? len : 1) {
+		len = decode_character(slice_from(bytes, at), &c);
+		if (len > 0)
+			utf8_add(c, out);
+		else if (mail_charset_decode(
+				 &repair->charsets, SLICE_LIT("WINDOWS-1252"),
+				 slice_of(bytes.data + at, 1), out) != ERR_NONE)
+			buf_add_octet(out, '?');
+	}
+	return true;
+}
+
 static void add_decoded(struct vrepair *repair, struct slice charset,
 			struct slice bytes, struct buf *out)
 {
-	/* Programs keep CHARSET=windows-1252 on what they have converted. */
-	if (utf8_valid(bytes) &&
-	    (!ascii_only(bytes) ||
-	     !slice_has_prefix_nocase(charset, SLICE_LIT("ISO-2022")))) {
-		buf_add_slice(out, bytes);
-		return;
-	}
-	if (charset.len == 0 || is_one_of(charset, "US-ASCII ISO-8859-1") ||
-	    !mail_charsets_known(&repair->charsets, charset))
+	bool utf8 = utf8_valid(bytes);
+	size_t start = out->len;
+	struct slice decoded;
+
+	if (charset.len == 0 ||
+	    !mail_charsets_known(&repair->charsets, charset)) {
+		if (utf8) {
+			buf_add_slice(out, bytes);
+			return;
+		}
+		doubt_once(repair, &repair->guessed,
+			   "the text is not UTF-8 and names no known charset; "
+			   "it is read as Windows-1252");
+		if (add_nearly_utf8(repair, bytes, out))
+			return;
 		charset = SLICE_LIT("WINDOWS-1252");
+	} else if (vname_in(charset, "US-ASCII ISO-8859-1")) {
+		charset = SLICE_LIT("WINDOWS-1252");
+	}
 	if (mail_charset_decode(&repair->charsets, charset, bytes, out) !=
 	    ERR_NONE)
 		buf_add_slice(out, bytes);
+	decoded = slice_from(buf_slice(out), start);
+	if (utf8 && !is_as_declared(charset, bytes, decoded)) {
+		out->len = start;
+		buf_add_slice(out, bytes);
+		if (!ascii_only(bytes))
+			doubt_once(repair, &repair->overruled,
+				   "the text is read as UTF-8, although it "
+				   "names another charset");
+	} else if (!utf8 && has_replacement(decoded)) {
+		repair->doubt = "characters that are not valid in the charset "
+				"were replaced";
+		repair->damaged = true;
+	}
 }
 
 static void add_params(struct vrepair *repair, const struct vprop *prop,
 		       bool base64)
 {
 	struct slice params = prop->params, name, value;
+	struct slice charset = vprop_param(prop, "CHARSET");
 	struct buf *line = &repair->line;
 
 	while (vparam_next(&params, &name, &value)) {
@@ -148,11 +252,11 @@ static void add_params(struct vrepair *repair, const struct vprop *prop,
 
 		if (name.len == 0 || VNAME_IS(name, "CHARSET") ||
 		    ((bare || VNAME_IS(name, "ENCODING")) &&
-		     is_one_of(bare ? name : value,
-			       "QUOTED-PRINTABLE 7BIT 8BIT INLINE")))
+		     vname_in(bare ? name : value,
+			      "QUOTED-PRINTABLE 7BIT 8BIT INLINE")))
 			continue;
 		if (base64 &&
-		    (bare ? is_one_of(name, "BASE64 B")
+		    (bare ? vname_in(name, "BASE64 B")
 			  : repair->old_card && VNAME_IS(name, "ENCODING"))) {
 			buf_add_str(line, ";ENCODING=b");
 		} else if (repair->old_card && VNAME_IS(name, "VALUE") &&
@@ -163,8 +267,10 @@ static void add_params(struct vrepair *repair, const struct vprop *prop,
 			add_decoded(repair, SLICE_NONE,
 				    bare ? SLICE_LIT("TYPE") : name, line);
 			buf_add_octet(line, '=');
-			add_decoded(repair, SLICE_NONE, bare ? name : value,
-				    line);
+			value = bare ? name : value;
+			add_decoded(repair,
+				    ascii_only(value) ? SLICE_NONE : charset,
+				    value, line);
 		}
 	}
 }
@@ -172,9 +278,9 @@ static void add_params(struct vrepair *repair, const struct vprop *prop,
 /* The characters that vCard 3.0 escapes in this property and 2.1 does not. */
 static const char *new_escapes(struct slice name)
 {
-	if (is_one_of(name, "N ADR ORG"))
+	if (vname_in(name, "N ADR ORG"))
 		return "\\,";
-	if (is_one_of(name, "FN NOTE LABEL TITLE ROLE MAILER SORT-STRING"))
+	if (vname_in(name, "FN NOTE LABEL TITLE ROLE MAILER SORT-STRING"))
 		return "\\,;";
 	return "";
 }
@@ -215,8 +321,8 @@ static bool quote_tzid(struct vrepair *repair, const struct vprop *prop)
 	struct buf *value = &repair->value;
 
 	if (colon == NULL || tzid.data + tzid.len != prop->value.data - 1 ||
-	    !is_one_of(prop->name,
-		       "DTSTART DTEND DUE EXDATE RDATE RECURRENCE-ID"))
+	    !vname_in(prop->name,
+		      "DTSTART DTEND DUE EXDATE RDATE RECURRENCE-ID"))
 		return false;
 	buf_add(value, prop->text.data, (size_t)(tzid.data - prop->text.data));
 	buf_add_octet(value, '"');
@@ -275,17 +381,24 @@ static void replace_controls(struct buf *line)
 bool vrepair_next(struct vrepair *repair, struct slice *text_r,
 		  unsigned *line_r)
 {
+	repair->doubt = NULL;
+	repair->damaged = false;
 	while (repair->reader.rest.len > 0) {
 		bool quoted = false, base64 = false;
-		struct slice first = peek_line(repair->reader.rest);
+		struct vreader start = repair->reader;
 		struct vprop prop;
 
 		*line_r = repair->reader.lines + 1;
-		if (vprop_parse(first, &prop)) {
+		/* The parameters may be folded too. */
+		gather(repair, false, false);
+		if (vprop_parse(buf_slice(&repair->raw), &prop)) {
 			quoted = has_encoding(&prop, "QUOTED-PRINTABLE");
 			base64 = has_encoding(&prop, "BASE64 B");
 		}
-		gather(repair, quoted, base64);
+		if (quoted || base64) {
+			repair->reader = start;
+			gather(repair, quoted, base64);
+		}
 		rewrite(repair, quoted, base64);
 		replace_controls(&repair->line);
 		if (slice_trim(buf_slice(&repair->line)).len > 0) {
@@ -315,24 +428,4 @@ enum vobject_kind vobject_file_kind(struct slice start)
 	vrepair_fini(&repair);
 	arena_fini(&arena);
 	return kind;
-}
-
-void vobject_file_title(struct slice file, struct buf *out)
-{
-	struct arena arena = { 0 };
-	struct vrepair repair;
-	struct slice text;
-	struct vprop prop;
-	unsigned line;
-
-	vrepair_init(&repair, &arena, slice_first(file, 16384));
-	while (vrepair_next(&repair, &text, &line)) {
-		if (vprop_parse(text, &prop) &&
-		    VNAME_IS(prop.name, "X-WR-CALNAME")) {
-			vtext_unescape(slice_trim(prop.value), out);
-			break;
-		}
-	}
-	vrepair_fini(&repair);
-	arena_fini(&arena);
 }

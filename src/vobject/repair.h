@@ -11,6 +11,12 @@ struct vrepair {
 	struct vreader reader;
 	struct arena *arena;
 	bool old_card; /* the caller sets it within a vCard 2.1 */
+
+	/* Of the last line. Each kind of guess is reported once. */
+	const char *doubt; /* about its character set; or NULL */
+	bool damaged;      /* characters were lost */
+	bool guessed, overruled;
+
 	struct mail_charsets charsets;
 	struct buf file, raw, line, value;
 };

@@ -12,6 +12,7 @@
 #include "base/digest.h"
 #include "vobject/calendar.h"
 #include "vobject/check.h"
+#include "vobject/fix.h"
 #include "vobject/repair.h"
 
 #define WARNED_ZONES_MAX 32 /* unknown TZIDs that are reported once each */
@@ -63,121 +64,27 @@ static void report(struct split *s, bool lost)
 	(vproblem(&(s)->problem, VCAL_INVALID, line, __VA_ARGS__), \
 	 report(s, lost))
 
-/* Puts a property first, or after VERSION, where vCard 4 wants that. */
-static void insert_prop(struct split *s, struct vcomp *comp, const char *text)
-{
-	struct vprop *prop = ARENA_NEW(&s->arena, struct vprop);
-	struct vprop **at = &comp->props;
-
-	if (!vprop_parse(slice_str(text), prop))
-		return;
-	if (*at != NULL && VNAME_IS((*at)->name, "VERSION"))
-		at = &(*at)->next;
-	prop->line = comp->line;
-	prop->next = *at;
-	*at = prop;
-}
-
-static void remove_props(struct vcomp *comp, const char *name)
-{
-	for (struct vprop **at = &comp->props; *at != NULL;) {
-		if (slice_eq_nocase((*at)->name, slice_str(name)))
-			*at = (*at)->next;
-		else
-			at = &(*at)->next;
-	}
-}
-
-/* Some programs write "DTEND:" for an event that has no end. */
-static void remove_empty_times(struct vcomp *comp)
-{
-	for (struct vprop **at = &comp->props; *at != NULL;) {
-		struct slice name = (*at)->name;
-
-		if (slice_trim((*at)->value).len == 0 &&
-		    (VNAME_IS(name, "DTSTART") || VNAME_IS(name, "DTEND") ||
-		     VNAME_IS(name, "DUE") || VNAME_IS(name, "DURATION") ||
-		     VNAME_IS(name, "RECURRENCE-ID") ||
-		     VNAME_IS(name, "RRULE") || VNAME_IS(name, "RDATE") ||
-		     VNAME_IS(name, "EXDATE") || VNAME_IS(name, "COMPLETED")))
-			*at = (*at)->next;
-		else
-			at = &(*at)->next;
-	}
-}
-
-/* Of the content, without the properties that change with each export. */
-static struct sha256 fingerprint(const struct vcomp *comp)
-{
-	struct sha256_state *state = sha256_new();
-	struct sha256 hash;
-
-	sha256_add(state, comp->name);
-	for (const struct vprop *p = comp->props; p != NULL; p = p->next) {
-		if (VNAME_IS(p->name, "DTSTAMP") || VNAME_IS(p->name, "REV") ||
-		    VNAME_IS(p->name, "PRODID") ||
-		    VNAME_IS(p->name, "CREATED") ||
-		    VNAME_IS(p->name, "LAST-MODIFIED"))
-			continue;
-		sha256_add(state, slice_trim(p->text));
-		sha256_add(state, SLICE_LIT("\n"));
-	}
-	sha256_finish(&state, &hash);
-	return hash;
-}
-
 static void add_uid(struct split *s, struct vcomp *comp)
 {
 	struct sha256 hash;
 	struct buf hex = { 0 };
 	const char *h;
 
-	remove_props(comp, "UID");
-	hash = fingerprint(comp);
+	vfix_remove_props(comp, "UID");
+	hash = vfix_fingerprint(comp);
 	/* A UUID of version 8 (RFC 9562). */
 	hash.octets[6] = (uint8_t)((hash.octets[6] & 0x0f) | 0x80);
 	hash.octets[8] = (uint8_t)((hash.octets[8] & 0x3f) | 0x80);
 	hex_encode(sha256_slice(&hash), &hex);
 	h = buf_cstr(&hex);
-	insert_prop(s, comp,
-		    arena_printf(&s->arena, "UID:%s%.8s-%.4s-%.4s-%.4s-%.12s",
-				 VNAME_IS(vcomp_value(comp, "VERSION"), "4.0")
-					 ? "urn:uuid:"
-					 : "",
-				 h, h + 8, h + 12, h + 16, h + 20));
+	vfix_insert_prop(
+		&s->arena, comp,
+		arena_printf(&s->arena, "UID:%s%.8s-%.4s-%.4s-%.4s-%.12s",
+			     VNAME_IS(vcomp_value(comp, "VERSION"), "4.0")
+				     ? "urn:uuid:"
+				     : "",
+			     h, h + 8, h + 12, h + 16, h + 20));
 	buf_fini(&hex);
-}
-
-/* Clients list a card by its FN, which vCard 2.1 does not require. */
-static void add_formatted_name(struct split *s, struct vcomp *card)
-{
-	struct slice n = vcomp_value(card, "N"), org = vcomp_value(card, "ORG");
-	struct slice family = slice_cut(&n, ';'), given = slice_cut(&n, ';');
-
-	if (family.len + given.len == 0)
-		family = slice_cut(&org, ';');
-	if (family.len + given.len == 0)
-		family = vcomp_value(card, "EMAIL");
-	if (family.len + given.len == 0)
-		family = vcomp_value(card, "TEL");
-	insert_prop(s, card,
-		    arena_printf(&s->arena, "FN:%.*s%s%.*s", SLICE_FMT(given),
-				 given.len > 0 && family.len > 0 ? " " : "",
-				 SLICE_FMT(family)));
-}
-
-static void complete_card(struct split *s, struct vcomp *card)
-{
-	struct slice version = vcomp_value(card, "VERSION");
-
-	if (version.len == 0 || VNAME_IS(version, "2.1")) {
-		remove_props(card, "VERSION");
-		insert_prop(s, card, "VERSION:3.0");
-		if (vcomp_prop(card, "N") == NULL)
-			insert_prop(s, card, "N:;;;;");
-	}
-	if (vcomp_prop(card, "FN") == NULL)
-		add_formatted_name(s, card);
 }
 
 static void keep(struct split *s, struct vcomp *comp)
@@ -186,7 +93,7 @@ static void keep(struct split *s, struct vcomp *comp)
 
 	if (VNAME_IS(comp->name, "VCARD")) {
 		entry.container = NULL;
-		complete_card(s, comp);
+		vfix_complete_card(&s->arena, comp);
 	} else if (s->open->obsolete) {
 		return;
 	} else if (VNAME_IS(comp->name, "VTIMEZONE")) {
@@ -198,7 +105,7 @@ static void keep(struct split *s, struct vcomp *comp)
 		       comp->line, "%.*s is not supported", VQUOTE(comp->name));
 		return;
 	}
-	remove_empty_times(comp);
+	vfix_remove_empty_times(comp);
 	if (vcomp_value(comp, "UID").len == 0)
 		add_uid(s, comp);
 	entry.uid = vcomp_value(comp, "UID");
@@ -276,6 +183,9 @@ static void open_container(struct split *s, unsigned line)
 static void take_header(struct split *s, const struct vprop *prop,
 			unsigned line)
 {
+	if (VNAME_IS(prop->name, "END"))
+		REPORT(s, true, line, "END:%.*s has no BEGIN",
+		       VQUOTE(prop->value));
 	if (VNAME_IS(prop->name, "PRODID"))
 		s->open->prodid = prop->text;
 	if (VNAME_IS(prop->name, "VERSION") &&
@@ -360,15 +270,13 @@ static size_t link_entries(struct split *s, struct entry *entries, size_t count)
 			last->next = e;
 		} else if (e->sequence < last->sequence) {
 			REPORT(s, false, e->comp->line,
-			       "left out: line %u has a later revision of this "
+			       VOBJECT_SUPERSEDED
+			       "line %u has a later revision of this "
 			       "%.*s",
 			       last->comp->line, VQUOTE(e->comp->name));
 			continue;
 		} else {
-			struct sha256 a = fingerprint(last->comp);
-			struct sha256 b = fingerprint(e->comp);
-
-			if (!sha256_eq(&a, &b))
+			if (!vfix_same(last->comp, e->comp))
 				REPORT(s, true, e->comp->line,
 				       "another %.*s, on line %u, has the "
 				       "same UID \"%.*s\"",
@@ -505,8 +413,12 @@ void vobject_file_split(struct slice file,
 	unsigned line;
 
 	vrepair_init(&s.repair, &s.arena, file);
-	while (vrepair_next(&s.repair, &text, &line))
+	while (vrepair_next(&s.repair, &text, &line)) {
+		if (s.repair.doubt != NULL)
+			REPORT(&s, s.repair.damaged, line, "%s",
+			       s.repair.doubt);
 		take_line(&s, text, line);
+	}
 	abandon(&s);
 	if (s.open != NULL)
 		REPORT(&s, true, s.open_line,

@@ -72,6 +72,26 @@ struct vobject_span {
 	bool exact;
 };
 
+/*
+ * A stored span may have been computed with other rules for its time zone: by
+ * an earlier release, or from an earlier tz database. Seconds that it may be
+ * off.
+ */
+#define VOBJECT_SPAN_SLACK INT64_C(14400)
+
+/* Moves both sides outwards, or with a negative value inwards. */
+static inline struct vobject_range
+vobject_range_widen(struct vobject_range range, int64_t seconds)
+{
+	if (range.start > VOBJECT_TIME_MIN / 2 &&
+	    range.start < VOBJECT_TIME_MAX / 2)
+		range.start -= seconds;
+	if (range.end > VOBJECT_TIME_MIN / 2 &&
+	    range.end < VOBJECT_TIME_MAX / 2)
+		range.end += seconds;
+	return range;
+}
+
 enum vobject_verdict {
 	VOBJECT_NO,
 	VOBJECT_YES,

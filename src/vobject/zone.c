@@ -1,5 +1,8 @@
 /*
  * The offset of a VTIMEZONE at a local time (RFC 5545 3.6.5).
+ *
+ * Some clients write only the changes around an event's start. If the system
+ * knows the zone's name, its later changes continue such a definition.
  */
 #include "vobject/zone.h"
 
@@ -7,6 +10,9 @@
 
 #define INVALID "valid-calendar-data"
 #define KNOWN_MAX 64 /* stretches of one offset that a zone remembers */
+
+/* Of the system's offset from the last one. An event's end can move twice. */
+#define DEVIATION_MAX (VOBJECT_SPAN_SLACK / 2)
 
 struct observance {
 	struct observance *next; /* the one before it in the text */
@@ -27,6 +33,13 @@ struct vzone {
 	struct observance *observances;
 	int64_t first, first_offset; /* onset, and the offset before it */
 	int64_t least, most;
+
+	int64_t last;      /* no onset is later */
+	struct slice tzid; /* empty: the system does not continue this zone */
+	struct arena *arena;
+	struct vzone *system; /* loaded when it is needed; may be NULL */
+	bool looked_up;
+
 	struct stretch known[KNOWN_MAX];
 	unsigned known_count;
 };
@@ -111,6 +124,15 @@ static bool parse_observance(struct arena *arena, const struct vcomp *comp,
 	return true;
 }
 
+static int64_t last_onset(const struct observance *o)
+{
+	int64_t last = o->rule != NULL ? o->until : o->start;
+
+	for (size_t i = 0; i < o->date_count; i++)
+		last = vmax(last, o->dates[i]);
+	return last;
+}
+
 struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
 			  struct vwork *work, struct vobject_problem *problem)
 {
@@ -118,6 +140,8 @@ struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
 	unsigned count = 0;
 
 	zone->first = VOBJECT_TIME_MAX;
+	zone->last = VTIME_FIRST;
+	zone->arena = arena;
 	zone->least = VDAY;
 	zone->most = -VDAY;
 	for (const struct vcomp *c = vtimezone->comps; c != NULL; c = c->next) {
@@ -140,11 +164,14 @@ struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
 		zone->observances = o;
 		zone->least = vmin(zone->least, vmin(o->from, o->to));
 		zone->most = vmax(zone->most, vmax(o->from, o->to));
+		zone->last = vmax(zone->last, last_onset(o));
 		if (o->start < zone->first) {
 			zone->first = o->start;
 			zone->first_offset = o->from;
 		}
 	}
+	if (zone->last < VTIME_LAST)
+		zone->tzid = arena_slice(arena, vcomp_value(vtimezone, "TZID"));
 	return count > 0 ? zone : NULL;
 }
 
@@ -211,6 +238,38 @@ static struct stretch find_stretch(const struct vzone *zone, int64_t local,
 	return s;
 }
 
+/* Corrects the stretch around `local` after the zone's last onset. */
+static void continue_by_system(struct vzone *zone, struct stretch *s,
+			       int64_t local, struct vwork *work)
+{
+	/* Writers disagree by hours about when the same change happens. */
+	int64_t horizon = zone->last + VDAY;
+	struct stretch later;
+
+	if (local < horizon) {
+		s->end = vmin(s->end, horizon);
+		return;
+	}
+	if (!zone->looked_up) {
+		const struct vcomp *comp = vzone_system(zone->tzid);
+		struct vobject_problem ignored = { 0 };
+
+		zone->looked_up = true;
+		if (comp != NULL)
+			zone->system =
+				vzone_parse(zone->arena, comp, work, &ignored);
+	}
+	if (zone->system == NULL)
+		return;
+	later = find_stretch(zone->system, local, work);
+	s->start = vmax(s->start, later.start);
+	s->end = vmin(s->end, later.end);
+	if (later.start >= horizon &&
+	    later.offset >= s->offset - DEVIATION_MAX &&
+	    later.offset <= s->offset + DEVIATION_MAX)
+		s->offset = later.offset;
+}
+
 int64_t vzone_to_utc(struct vzone *zone, int64_t local, struct vwork *work)
 {
 	struct stretch s;
@@ -223,6 +282,8 @@ int64_t vzone_to_utc(struct vzone *zone, int64_t local, struct vwork *work)
 			return local - s.offset;
 	}
 	s = find_stretch(zone, local, work);
+	if (zone->tzid.len > 0)
+		continue_by_system(zone, &s, local, work);
 	if (work->left >= 0)
 		zone->known[zone->known_count++ % KNOWN_MAX] = s;
 	return local - s.offset;
@@ -237,6 +298,10 @@ void vzone_offsets(const struct vzone *zone, int64_t *least_r, int64_t *most_r)
 {
 	*least_r = zone != NULL ? zone->least : 0;
 	*most_r = zone != NULL ? zone->most : 0;
+	if (zone != NULL && zone->tzid.len > 0) {
+		*least_r -= DEVIATION_MAX;
+		*most_r += DEVIATION_MAX;
+	}
 }
 
 void vzone_write(const struct vcomp *vtimezone, struct slice tzid,

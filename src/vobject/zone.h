@@ -10,7 +10,10 @@
 #include "vobject/content.h"
 #include "vobject/vtime.h"
 
-/* NULL with a problem: malformed. NULL without: it has no observances. */
+/*
+ * NULL with a problem: malformed. NULL without: it has no observances. The zone
+ * allocates from `arena` later too.
+ */
 struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
 			  struct vwork *work, struct vobject_problem *problem);
 
@@ -23,7 +26,7 @@ int64_t vzone_to_utc(struct vzone *zone, int64_t local, struct vwork *work);
 /* False before its first onset, where its offset is only a guess. */
 bool vzone_covers(const struct vzone *zone, int64_t local);
 
-/* The least and the greatest offset that the zone ever has. */
+/* Bounds of the offsets that the zone ever has. */
 void vzone_offsets(const struct vzone *zone, int64_t *least_r, int64_t *most_r);
 
 /*

@@ -4,6 +4,8 @@
  */
 #include "base/digest.h"
 #include "base/panic.h"
+#include "vobject/accept.h"
+#include "vobject/card_version.h"
 #include "vobject/personal.h"
 #include "vobject/query.h"
 
@@ -70,6 +72,27 @@ static void check_views(struct slice text, bool hides_private)
 	buf_fini(&view);
 }
 
+/* A repaired text needs no second repair. */
+static void check_repair(struct slice text, bool card)
+{
+	struct vobject_summary summary;
+	struct vobject_problem problem;
+	struct arena arena = { 0 };
+	struct buf other = { 0 };
+
+	if (vobject_accept(&arena, card, &text, &summary, &problem)) {
+		MUST(problem.precondition != NULL);
+	} else if (card) {
+		MUST(vobject_check_card(text, &summary, &problem) == ERR_NONE);
+		MUST(vcard_convert(text, 7 - summary.version, &other));
+	} else {
+		MUST(vobject_check_calendar(text, &summary, &problem) ==
+		     ERR_NONE);
+	}
+	buf_fini(&other);
+	arena_fini(&arena);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice text = slice_of(data, size);
@@ -89,6 +112,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		MUST(problem.precondition != NULL && problem.text[0] != '\0');
 	if (problem.precondition == NULL && summary.kind != VOBJECT_CARD)
 		check_views(text, hash & 1);
+	check_repair(text, false);
+	check_repair(text, true);
 	vobject_query_free(&query);
 	return 0;
 }

@@ -134,6 +134,23 @@ def thunderbird_gets_the_status_that_makes_it_sync_again():
 
 
 @test
+def a_card_is_repaired_and_comes_in_the_wanted_version():
+    vic = client("vic")
+    path = vic.addressbook + "a.vcf"
+    assert vic.put(path, card("a", "A\1B", "4.0")).expect(201).etag is None
+    assert vic.get(path).body == card("a", "A B", "4.0")
+    three, four = "text/vcard; version=3.0", 'text/vcard;version="4.0"'
+    for version, fields in (("3.0", {"Accept": four + ";q=0.5, " + three}),
+                            ("4.0", {"Accept": three + ", " + four}),
+                            ("3.0", {"User_Agent": "iOS/17 dataaccessd/1.0"})):
+        assert vic.get(path, **fields).body == card("a", "A B", version), fields
+    wanted = 'CR:address-data version="3.0"'
+    for reply in (vic.propfind(vic.addressbook, wanted, depth=1), vic.report(
+            vic.addressbook, "CR:addressbook-query", prop(wanted))):
+        assert "VERSION:3.0" in reply.texts("CR:address-data")[path]
+
+
+@test
 def thunderbird_gets_one_spelling_of_a_cards_href():
     tim = client("tim")
     paths = [tim.addressbook + name for name in ("1:ABPerson.vcf", "a+b.vcf")]

@@ -9,6 +9,7 @@
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "server/dav/schedule/op_schedule.h"
 #include "server/mailbox/mail_save.h"
+#include "vobject/accept.h"
 
 #define RIGHTS_TO_WRITE (RIGHT_INSERT | RIGHT_WRITE)
 
@@ -19,6 +20,7 @@ struct write_op {
 	struct save *save;
 
 	/* PUT */
+	bool repaired; /* the client then gets no ETag: RFC 4791 5.3.4 */
 	struct save_body *body;
 	struct slice rest; /* of the data, still to be added */
 };
@@ -183,11 +185,10 @@ enum err dav_check_data(struct dav_op *op, struct slice *data,
 {
 	struct vobject_problem problem;
 
-	if (op->ask->place.kind == DAV_CALENDAR
-		    ? vobject_check_calendar(*data, summary_r, &problem)
-		    : vobject_check_card(*data, summary_r, &problem))
+	if (vobject_accept(op->arena, op->ask->place.kind == DAV_ADDRESSBOOK,
+			   data, summary_r, &problem))
 		return refuse_data(op, &problem);
-	return ERR_NONE;
+	return data->len > DAV_RESOURCE_MAX ? ERR_TOO_BIG : ERR_NONE;
 }
 
 static enum err check_data(struct flow *flow)
@@ -195,11 +196,13 @@ static enum err check_data(struct flow *flow)
 	struct write_op *write = flow->owner;
 	struct dav_op *op = &write->op;
 	struct dav_ask_put *ask = DAV_ASK_OF(op, put);
+	const uint8_t *sent = ask->data.data;
 	struct vobject_summary summary;
 	enum err err = dav_check_data(op, &ask->data, &summary);
 
 	if (err)
 		return err;
+	write->repaired |= ask->data.data != sent;
 	MUST(ask->data.len > 0);
 	dav_record_summary(op->arena, &summary, &write->put.record);
 	write->put.record.name = ask->name;
@@ -285,7 +288,7 @@ static struct flow_next put_report(struct flow *flow)
 
 	CRASH_POINT("dav_put_applied");
 	ask->etag = dav_etag_of(op->arena, &write->put.hash);
-	if (op->is_altered)
+	if (op->is_altered || write->repaired)
 		ask->etag = SLICE_NONE;
 	ask->schedule_tag =
 		dav_schedule_tag_of(op->arena, write->put.record.schedule_tag);

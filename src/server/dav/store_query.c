@@ -214,7 +214,7 @@ static struct store_item item_of(const struct reading *r,
 	const struct resource_record *record = &resource->record;
 	struct vobject_span span = { { record->start_s, record->end_s },
 				     record->exact };
-	enum vobject_verdict verdict = vobject_scope_decide(
+	enum vobject_verdict verdict = vobject_scope_decide_stored(
 		r->request.scope, (enum vobject_kind)record->kind, span);
 
 	return (struct store_item){ .resource = *resource,
@@ -279,7 +279,8 @@ static int by_name(const void *a, const void *b)
  */
 static bool list_by_span(struct reading *r)
 {
-	struct vobject_range range = r->request.scope.range;
+	struct vobject_range range =
+		vobject_range_widen(r->request.scope.range, VOBJECT_SPAN_SLACK);
 	struct buf found = { 0 };
 	struct resource *all;
 	size_t count;

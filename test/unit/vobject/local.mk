@@ -2,6 +2,7 @@ check_PROGRAMS += test/unit/vobject/unit_vobject
 test_unit_vobject_unit_vobject_SOURCES = \
 	test/unit/vobject/samples.c \
 	test/unit/vobject/samples.h \
+	test/unit/vobject/test_clients.c \
 	test/unit/vobject/test_check.c \
 	test/unit/vobject/test_file.c \
 	test/unit/vobject/test_itip.c \

@@ -176,6 +176,40 @@ Test(file, encodings)
 	buf_fini(&wide);
 }
 
+Test(file, a_declared_charset_counts_and_guesses_are_reported)
+{
+	static const char *const cases[][3] = {
+		{ CARD("FN;CHARSET=gb2312:\xd0\xbb\xce\xb0\n"),
+		  CARD("FN:谢伟\n"), "" },
+		{ CARD("FN;CHARSET=gb2312:谢伟\n"), CARD("FN:谢伟\n"),
+		  "4: warning: the text is read as UTF-8" },
+		{ CARD("FN;CHARSET=windows-1251:Ян\n"), CARD("FN:Ян\n"),
+		  "4: warning: the text is read as UTF-8" },
+		{ CARD("FN;CHARSET=x:\xe9\n"), CARD("FN:é\n"),
+		  "4: warning: the text is not UTF-8" },
+		{ CARD("FN;CHARSET=utf-8:\xe9\n"), CARD("FN:\xef\xbf\xbd\n"),
+		  "4: characters" },
+		{ CARD("FN;ENCODING=\n QUOTED-PRINTABLE:=C3=\n=A9\n"),
+		  CARD("FN:é\n"), "" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		cr_expect_str_eq(split(slice_str(cases[i][0])), cases[i][1],
+				 "%zu", i);
+		cr_expect(strstr(buf_cstr(&problems), cases[i][2]) &&
+				  (*cases[i][2] || problems.len == 0),
+			  "%zu", i);
+	}
+}
+
+Test(file, nothing_is_dropped_silently)
+{
+	split(SLICE_LIT(CALENDAR(" " TODO(""))));
+	cr_assert_str_eq(buf_cstr(&problems), "5: END:VTODO has no BEGIN\n");
+	split(SLICE_LIT(CALENDAR(TODO("") TODO("BEGIN:VALARM\nEND:VALARM\n"))));
+	cr_assert(strstr(buf_cstr(&problems), "6: another VTODO"));
+}
+
 Test(file, vcard_2_1)
 {
 	cr_assert_str_eq(

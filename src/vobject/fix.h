@@ -1,0 +1,32 @@
+/*
+ * Repairs and comparisons of parsed components, for imports and for PUT.
+ */
+#ifndef VOBJECT_FIX_H
+#define VOBJECT_FIX_H
+
+#include "base/digest.h"
+#include "vobject/content.h"
+
+/* Puts a property first, or after VERSION. `text` is borrowed. */
+void vfix_insert_prop(struct arena *arena, struct vcomp *comp,
+		      const char *text);
+
+/* Removes all properties of that name. */
+void vfix_remove_props(struct vcomp *comp, const char *name);
+
+/* Removes dates, durations and rules that have no value. */
+void vfix_remove_empty_times(struct vcomp *comp);
+
+/* Labels a vCard 2.1 as 3.0, and adds the properties that are then required. */
+void vfix_complete_card(struct arena *arena, struct vcomp *card);
+
+/*
+ * A hash of the component's own properties, without those that change with each
+ * export. Missing UIDs are derived from it, so it must stay as it is.
+ */
+struct sha256 vfix_fingerprint(const struct vcomp *comp);
+
+/* Compares fingerprints at all depths, except of VCALENDAR and VTIMEZONE. */
+bool vfix_same(const struct vcomp *a, const struct vcomp *b);
+
+#endif
