@@ -137,6 +137,42 @@ def folders_and_archives_become_collections_and_come_back():
 
 
 @tests
+def several_files_lose_nothing():
+    def instance(day):
+        return calendar(event("s", start="DTSTART:20270201T100000Z\n"
+                              "RECURRENCE-ID:202701%02dT100000Z" % day))
+
+    with murder.Node() as node:
+        node.user("jane")
+        write(node, "s/.1.ics", instance(5))
+        write(node, "s/2.ics", calendar(
+            "X-WR-TIMEZONE:Asia/Tokyo\n", event("s", "x\nRRULE:FREQ=DAILY")))
+        assert load(node, node.folder + "/s") == {DEFAULT: 1}
+        assert load(node, node.folder + "/s", key="different") == {DEFAULT: 0}
+        later = write(node, "later.ics", instance(6))
+        refused(node, "later.ics:3: not imported",
+                "import", "--user", "jane", later, status=0)
+        assert load(node, "--update", later, key="updated") == {DEFAULT: 1}
+        text = exported(node, "--format", "ics")
+        assert text.count("BEGIN:VEVENT") == 3, text
+        assert "X-WR-TIMEZONE:Asia/Tokyo" in text
+
+        ann, ben = (write(node, name + ".vcf", card(name + "\r\nUID:1"))
+                    for name in ("Ann", "Ben"))
+        for words in (), ("--dry-run",), ("--update",):
+            done = refused(node, ben + ":1: left out",
+                           "import", "--user", "jane", *words, ann, ben)
+            assert ann + ":1" in done.stderr, done
+
+        for folder in "work/Events", "home/Events", "a~b", "a_b":
+            write(node, "apple/%s/1.ics" % folder, calendar(event("1", folder)))
+        apart = load(node, node.folder + "/apple")
+        assert list(apart.values()) == [1] * 4, apart
+        os.rename(node.folder + "/apple", node.folder + "/moved")
+        assert load(node, node.folder + "/moved", key="present") == apart
+
+
+@tests
 def collections_are_created_shared_and_deleted():
     with murder.Node() as node:
         for name in ("jane", "john"):

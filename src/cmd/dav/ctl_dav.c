@@ -4,8 +4,13 @@
  */
 #include "cmd/dav/ctl_dav.h"
 
+#include "base/base64.h"
+#include "base/digest.h"
 #include "base/unicode.h"
 #include "cmd/backup/tell.h"
+#include "dav/properties.h"
+#include "dav/xml_write.h"
+#include "vobject/file.h"
 
 const struct ctl_dav_kind ctl_dav_kinds[CTL_DAV_KINDS] = {
 	[DAV_CALENDAR] = { "calendar", "calendar", "calendar.list", "calendars",
@@ -70,20 +75,70 @@ json_t *ctl_dav_args(const struct ctl_invocation *line, enum dav_kind kind,
 			 "kind", ctl_dav_kinds[kind].word, "name", name);
 }
 
+json_t *ctl_dav_item(const json_t *result, const char *key, size_t index)
+{
+	return json_array_get(json_object_get(result, key), index);
+}
+
+struct slice ctl_dav_slice(const json_t *string)
+{
+	return json_is_string(string) ? slice_of(json_string_value(string),
+						 json_string_length(string))
+				      : SLICE_LIT("");
+}
+
+json_t *ctl_dav_resource_name(enum dav_kind kind, struct slice key)
+{
+	struct buf name = { 0 };
+	struct sha256 hash;
+	json_t *string;
+
+	sha256(key, &hash);
+	hex_encode(slice_first(sha256_slice(&hash), 16), &name);
+	buf_printf(&name, ".%s", ctl_dav_kinds[kind].format);
+	string = json_string(buf_cstr(&name));
+	buf_fini(&name);
+	return string;
+}
+
+json_t *ctl_dav_exchange(struct admin_client *client, const char *command,
+			 json_t *args, struct slice data)
+{
+	enum err err = admin_client_request(client, command, args);
+	json_t *answer = NULL;
+
+	if (err == ERR_NONE && data.len > 0)
+		err = admin_client_send(client, data);
+	/* A daemon that refuses the request closes after it has answered. */
+	if (err == ERR_NONE || err == ERR_CLOSED)
+		err = admin_client_read(client, true, &answer);
+	return err == ERR_NONE ? answer : NULL;
+}
+
+enum ctl_status ctl_dav_zone(struct ctl *ctl, json_t *args, struct buf *out)
+{
+	struct buf text = { 0 };
+	json_t *result;
+	enum ctl_status status =
+		ctl_dav_call(ctl, "dav.describe", args, SLICE_NONE, &result);
+
+	xml_unescape(slice_str(ctl_text(json_object_get(result, "properties"),
+					DAV_TIMEZONE)),
+		     &text);
+	vobject_timezone_name(slice_str(buf_cstr(&text)), out);
+	json_decref(result);
+	buf_fini(&text);
+	return status;
+}
+
 enum ctl_status ctl_dav_call(struct ctl *ctl, const char *command, json_t *args,
 			     struct slice data, json_t **result_r)
 {
-	enum err err = admin_client_request(&ctl->client, command, args);
+	json_t *answer = ctl_dav_exchange(&ctl->client, command, args, data);
 	enum ctl_status status = CTL_DONE;
-	json_t *answer = NULL;
 
 	*result_r = NULL;
-	if (err == ERR_NONE && data.len > 0)
-		err = admin_client_send(&ctl->client, data);
-	/* A daemon that refuses the request closes after it has answered. */
-	if (err == ERR_NONE || err == ERR_CLOSED)
-		err = admin_client_read(&ctl->client, true, &answer);
-	if (err != ERR_NONE) {
+	if (answer == NULL) {
 		tell("lost the connection to murderd");
 		status = CTL_UNKNOWN;
 	} else if (json_is_true(json_object_get(answer, "ok"))) {

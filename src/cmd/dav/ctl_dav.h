@@ -42,4 +42,20 @@ json_t *ctl_dav_args(const struct ctl_invocation *line, enum dav_kind kind,
 enum ctl_status ctl_dav_call(struct ctl *ctl, const char *command, json_t *args,
 			     struct slice data, json_t **result_r);
 
+/* The same without output. Returns the answer; NULL: the connection is lost. */
+json_t *ctl_dav_exchange(struct admin_client *client, const char *command,
+			 json_t *args, struct slice data);
+
+/* Appends the name of a calendar's time zone, if it has one. Takes `args`. */
+enum ctl_status ctl_dav_zone(struct ctl *ctl, json_t *args, struct buf *out);
+
+/* An element of an array in a result, or NULL. */
+json_t *ctl_dav_item(const json_t *result, const char *key, size_t index);
+
+/* The bytes of a JSON string; empty for anything else. */
+struct slice ctl_dav_slice(const json_t *string);
+
+/* A name for a resource that depends only on `key`. */
+json_t *ctl_dav_resource_name(enum dav_kind kind, struct slice key);
+
 #endif

@@ -57,6 +57,17 @@ static void add_page(struct dav_export *e, const char *name, const json_t *page)
 	ctl_draw_progress(e->ctl, 0, 0, what);
 }
 
+static enum ctl_status add_zone(struct dav_export *e, const char *name)
+{
+	struct buf tzid = { 0 };
+	enum ctl_status status = ctl_dav_zone(
+		e->ctl, ctl_dav_args(e->line, DAV_CALENDAR, name), &tzid);
+
+	vobject_join_set_zone(e->join, buf_slice(&tzid));
+	buf_fini(&tzid);
+	return status;
+}
+
 static bool read_collection(struct dav_export *e, enum dav_kind kind,
 			    const char *name, const char *title)
 {
@@ -77,6 +88,8 @@ static bool read_collection(struct dav_export *e, enum dav_kind kind,
 		cursor = json_incref(json_object_get(page, "cursor"));
 		json_decref(page);
 	} while (cursor != NULL);
+	if (e->join != NULL && status == CTL_DONE)
+		status = add_zone(e, name);
 	if (e->join != NULL)
 		vobject_join_finish(&e->join, slice_str(*title ? title : name),
 				    &e->file);

@@ -6,56 +6,23 @@
  * whose UID the collection has is not added again, so an import can be
  * repeated.
  */
+#include "cmd/dav/import.h"
+
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "base/pack.h"
 #include "cmd/backup/tell.h"
-#include "cmd/dav/layout.h"
 #include "cmd/import_plan.h"
 #include "cmd/import_unpack.h"
-#include "server/admin/dav/batch.h"
 #include "vobject/file.h"
 
-struct import {
-	struct ctl *ctl;
-	const struct ctl_invocation *line;
-	struct source *source;
-	bool wanted[CTL_DAV_KINDS];
-	enum ctl_status status; /* not CTL_DONE: the import has stopped */
-	json_t *collections;    /* the rows of the report, by kind and name */
-	json_t *problems;
-	uint64_t lost, ignored, bytes, bytes_done, objects;
-
-	/* The file that is being read. */
-	const struct source_file *file;
-	struct slice text;
-	json_t *rows[CTL_DAV_KINDS]; /* its collections, once they are known */
-	size_t file_objects;
-
-	/* The batch, which is for one collection. */
-	json_t *row;
-	enum dav_kind kind;
-	struct buf data;
-	size_t count;
-	struct {
-		const struct source_file *file;
-		unsigned line;
-	} origins[ADMIN_DAV_BATCH_COUNT];
-};
-
-static void count_in(json_t *row, const char *key)
-{
-	json_t *number = json_object_get(row, key);
-
-	json_integer_set(number, json_integer_value(number) + 1);
-}
-
-static void note(struct import *import, const struct source_file *file,
+void import_note(struct import *import, const struct source_file *file,
 		 unsigned line, const char *text, bool lost)
 {
 	struct buf path = { 0 };
 
+	if (import->planning)
+		return;
 	source_path(file, &path);
 	json_array_append_new(
 		import->problems,
@@ -69,77 +36,6 @@ static void note(struct import *import, const struct source_file *file,
 		     text);
 	import->lost += lost;
 	buf_fini(&path);
-}
-
-static void send_batch(struct import *import)
-{
-	json_t *args, *result;
-	const json_t *results;
-
-	if (import->count == 0 || import->status != CTL_DONE)
-		return;
-	args = ctl_dav_args(import->line, import->kind,
-			    ctl_text(import->row, "name"));
-	json_object_set_new(args, "size",
-			    json_integer((json_int_t)import->data.len));
-	json_object_set_new(
-		args, "update",
-		json_boolean(import->line->options[OPT_IMPORT_UPDATE]));
-	import->status = ctl_dav_call(import->ctl, "dav.put", args,
-				      buf_slice(&import->data), &result);
-	results = json_object_get(result, "results");
-	for (size_t i = 0; i < json_array_size(results) && i < import->count;
-	     i++) {
-		const json_t *one = json_array_get(results, i);
-		const char *word = json_string_value(one);
-
-		if (word != NULL)
-			count_in(import->row,
-				 strcmp(word, "new") == 0 ? "imported" : word);
-		else
-			note(import, import->origins[i].file,
-			     import->origins[i].line, ctl_text(one, "refused"),
-			     true);
-	}
-	json_decref(result);
-	buf_clear(&import->data);
-	import->count = 0;
-}
-
-/* The row of the file's collection, which is created if it is missing. */
-static json_t *open_collection(struct import *import, enum dav_kind kind,
-			       size_t objects)
-{
-	const char *name = import->line->options[ctl_dav_kinds[kind].option];
-	json_t *args = ctl_dav_args(import->line, kind, name), *row, *result;
-	struct buf key = { 0 };
-
-	if (name == NULL) {
-		layout_choose(import->source, import->file, kind, import->text,
-			      objects, args);
-	} else {
-		vobject_file_title(import->text, &key);
-		json_object_set_new(args, "title", json_string(buf_cstr(&key)));
-		buf_clear(&key);
-	}
-	buf_printf(&key, "%d%s", kind, ctl_text(args, "name"));
-	row = json_object_get(import->collections, buf_cstr(&key));
-	if (row == NULL) {
-		row = json_pack("{s:s, s:s, s:i, s:i, s:i}", "kind",
-				ctl_dav_kinds[kind].word, "name",
-				ctl_text(args, "name"), "imported", 0,
-				"updated", 0, "present", 0);
-		json_object_set_new(import->collections, buf_cstr(&key), row);
-		if (import->line->options[OPT_DRY_RUN] == NULL) {
-			import->status = ctl_dav_call(
-				import->ctl, "dav.prepare", json_incref(args),
-				SLICE_NONE, &result);
-			json_decref(result);
-		}
-	}
-	json_decref(args);
-	buf_fini(&key);
-	return row;
 }
 
 static void show_progress(struct import *import, size_t total)
@@ -164,35 +60,34 @@ static bool take_object(void *arg, struct slice text,
 	struct import *import = arg;
 	enum dav_kind kind =
 		summary->kind == VOBJECT_CARD ? DAV_ADDRESSBOOK : DAV_CALENDAR;
+	struct import_object object = { .kind = kind,
+					.text = text,
+					.uid = slice_str(summary->uid),
+					.file = import->file,
+					.line = line };
 
+	if (import->planning) {
+		if (!import->placed[kind])
+			import_place_plan(import, kind, total);
+		import->placed[kind] = true;
+		import_join_plan(import, object.uid);
+		return true;
+	}
 	show_progress(import, total);
-	if (!import->wanted[kind] || text.len > DAV_RESOURCE_MAX) {
-		note(import, import->file, line,
-		     import->wanted[kind] ? "the object is larger than 10 MiB"
-		     : kind == DAV_CALENDAR
-			     ? "an address book cannot hold a calendar object"
-			     : "a calendar cannot hold a contact",
-		     true);
+	if (!import->wanted[kind]) {
+		import_note(import, import->file, line,
+			    kind == DAV_CALENDAR
+				    ? "an address book cannot hold a calendar "
+				      "object"
+				    : "a calendar cannot hold a contact",
+			    true);
 		return true;
 	}
 	if (import->rows[kind] == NULL)
-		import->rows[kind] = open_collection(import, kind, total);
-	if (import->line->options[OPT_DRY_RUN] != NULL) {
-		count_in(import->rows[kind], "imported");
-		return true;
-	}
-	if (import->row != import->rows[kind])
-		send_batch(import);
-	if (import->status != CTL_DONE)
-		return false;
-	import->row = import->rows[kind];
-	import->kind = kind;
-	import->origins[import->count].file = import->file;
-	import->origins[import->count++].line = line;
-	pack_bytes(&import->data, text);
-	if (import->count == ADMIN_DAV_BATCH_COUNT ||
-	    import->data.len >= ADMIN_DAV_BATCH_BYTES)
-		send_batch(import);
+		import->rows[kind] = import_place_open(import, kind, total);
+	object.row = import->rows[kind];
+	if (import->status == CTL_DONE && !import_join_hold(import, &object))
+		import_queue(import, &object);
 	return import->status == CTL_DONE;
 }
 
@@ -200,14 +95,19 @@ static void take_problem(void *arg, unsigned line, const char *text, bool lost)
 {
 	struct import *import = arg;
 
-	note(import, import->file, line, text, lost);
+	import_note(import, import->file, line, text, lost);
 }
 
 /* ---- the files ---- */
 
-/* Such as .Radicale.cache and .git. */
+/* Such as .Radicale.cache and .git. A UID can start with a dot too. */
 static bool is_hidden(const struct source_file *file)
 {
+	if (file->type == SOURCE_FILE &&
+	    !slice_has_prefix(file->name, SLICE_LIT("._")) &&
+	    (ctl_dav_has_extension(file->name, DAV_CALENDAR) ||
+	     ctl_dav_has_extension(file->name, DAV_ADDRESSBOOK)))
+		return false;
 	return file->parent != NULL &&
 	       (slice_has_prefix(file->name, SLICE_LIT(".")) ||
 		slice_eq(file->name, SLICE_LIT("__MACOSX")));
@@ -267,16 +167,16 @@ static void import_file(struct import *import, const struct source_file *file)
 			: source_read(import->source, file, SIZE_MAX, &view);
 
 	if (error != NULL) {
-		note(import, file, 0, error, true);
+		import_note(import, file, 0, error, true);
 	} else if (slice_trim(view.bytes).len == 0) {
-		note(import, file, 0, "the file is empty",
-		     file->parent == NULL);
+		import_note(import, file, 0, "the file is empty",
+			    file->parent == NULL);
 	} else {
 		import->file = file;
 		import->text = view.bytes;
 		import->file_objects = 0;
-		import->rows[DAV_CALENDAR] = import->rows[DAV_ADDRESSBOOK] =
-			NULL;
+		memset(import->rows, 0, sizeof(import->rows));
+		memset(import->placed, 0, sizeof(import->placed));
 		vobject_file_split(view.bytes, &handler);
 		import->bytes_done += file->size;
 	}
@@ -290,7 +190,7 @@ static void walk(struct import *import, const struct source_file *file)
 	if (import->status != CTL_DONE || is_hidden(file))
 		return;
 	if (file->error != NULL)
-		note(import, file, 0, file->error, true);
+		import_note(import, file, 0, file->error, true);
 	if (file->type == SOURCE_DIRECTORY) {
 		SOURCE_FOREACH (file, inner)
 			walk(import, inner);
@@ -325,6 +225,9 @@ static void print_report(const json_t *result)
 		if (ctl_number(row, "present") > 0)
 			printf(", %" PRIu64 " already there",
 			       ctl_number(row, "present"));
+		if (ctl_number(row, "different") > 0)
+			printf(" (%" PRIu64 " with other content)",
+			       ctl_number(row, "different"));
 		putchar('\n');
 	}
 	if (json_array_size(rows) == 0)
@@ -370,11 +273,19 @@ static enum ctl_status run(struct ctl *ctl, const struct ctl_invocation *line,
 	import.wanted[DAV_ADDRESSBOOK] = cards || !calendars;
 	import.collections = json_object();
 	import.problems = json_array();
+	import.names = json_object();
+	import.origins = json_object();
 	for (int i = 0; i < line->count; i++)
 		survey(source, roots[i], &import.bytes, NULL);
+	import.planning = line->count > 1 || roots[0]->type == SOURCE_DIRECTORY;
+	for (int i = 0; import.planning && i < line->count; i++)
+		walk(&import, roots[i]);
+	import.planning = false;
+	import.ignored = import.bytes_done = 0;
 	for (int i = 0; i < line->count; i++)
 		walk(&import, roots[i]);
-	send_batch(&import);
+	import_join_finish(&import);
+	import_send_batch(&import);
 	report(&import);
 	if (import.status != CTL_DONE)
 		tell("the import is incomplete; run it again to add what is "
@@ -383,7 +294,10 @@ static enum ctl_status run(struct ctl *ctl, const struct ctl_invocation *line,
 		import.status = CTL_NOT_DONE;
 	json_decref(import.collections);
 	json_decref(import.problems);
-	buf_fini(&import.data);
+	json_decref(import.names);
+	json_decref(import.origins);
+	slice_set_fini(&import.zones);
+	arena_fini(&import.batch_arena);
 	return import.status;
 }
 

@@ -5,6 +5,7 @@
  */
 #include "cmd/dav/layout.h"
 
+#include "base/digest.h"
 #include "base/unicode.h"
 #include "vobject/file.h"
 
@@ -56,8 +57,7 @@ static void read_metadata(const struct source *source,
 	source_view_fini(&view);
 }
 
-/* Replaces what a collection's name cannot have, and cuts it to size. */
-static void set_name(json_t *args, struct slice name)
+void layout_set_name(json_t *args, struct slice name)
 {
 	struct buf clean = { 0 };
 
@@ -76,6 +76,8 @@ static void set_name(json_t *args, struct slice name)
 	}
 	if (strspn(buf_cstr(&clean), ". ") < clean.len)
 		set_text(args, "name", buf_slice(&clean));
+	else
+		json_object_set_new(args, "name", json_string("_"));
 	buf_fini(&clean);
 }
 
@@ -88,11 +90,24 @@ static bool is_in_archive(const struct source_file *file)
 	return false;
 }
 
-void layout_choose(const struct source *source, const struct source_file *file,
-		   enum dav_kind kind, struct slice text, size_t objects,
-		   json_t *args)
+void layout_read_header(struct slice text, json_t *args)
 {
-	const struct source_file *folder = file->parent;
+	struct buf value = { 0 };
+
+	vobject_file_title(text, &value);
+	set_text(args, "title", buf_slice(&value));
+	buf_clear(&value);
+	vobject_file_property(text, "X-APPLE-CALENDAR-COLOR COLOR", &value);
+	set_text(args, "color", buf_slice(&value));
+	buf_fini(&value);
+}
+
+const struct source_file *layout_choose(const struct source *source,
+					const struct source_file *file,
+					enum dav_kind kind, struct slice text,
+					size_t objects, json_t *args)
+{
+	const struct source_file *folder = file->parent, *origin = NULL;
 	struct buf title = { 0 };
 	struct slice stem = file->name;
 	bool marked; /* the folder is a collection */
@@ -100,7 +115,7 @@ void layout_choose(const struct source *source, const struct source_file *file,
 
 	json_object_set_new(args, "name", json_string("Default"));
 	if (folder == NULL)
-		return;
+		return NULL;
 	if (ctl_dav_has_extension(stem, kind))
 		stem.len -= 4;
 	vobject_file_title(text, &title);
@@ -109,11 +124,26 @@ void layout_choose(const struct source *source, const struct source_file *file,
 	whole = objects > 1 || (title.len > 0 && is_in_archive(file)) ||
 		slice_eq(folder->name, slice_str(ctl_dav_kinds[kind].folder));
 	if (whole && !marked) {
-		set_name(args, stem);
-		set_text(args, "title", buf_slice(&title));
+		layout_set_name(args, stem);
+		layout_read_header(text, args);
+		origin = file;
 	} else if (marked || folder->parent != NULL) {
-		set_name(args, folder->name);
+		layout_set_name(args, folder->name);
 		read_metadata(source, folder, args);
+		origin = folder;
 	}
 	buf_fini(&title);
+	return origin;
+}
+
+void layout_distinguish(json_t *args, struct slice path)
+{
+	struct buf name = { 0 };
+
+	buf_printf(&name, "%.*s-%08x",
+		   SLICE_FMT(slice_first(slice_str(ctl_text(args, "name")),
+					 DAV_COLLECTION_MAX / 2)),
+		   (uint32_t)xxh3(path));
+	layout_set_name(args, buf_slice(&name));
+	buf_fini(&name);
 }

@@ -5,5 +5,9 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/dav/ctl_dav.h \
 	src/cmd/dav/export.c \
 	src/cmd/dav/import.c \
+	src/cmd/dav/import.h \
+	src/cmd/dav/import_join.c \
+	src/cmd/dav/import_place.c \
+	src/cmd/dav/import_send.c \
 	src/cmd/dav/layout.c \
 	src/cmd/dav/layout.h

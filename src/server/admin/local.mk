@@ -42,6 +42,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/dav/admin_dav.c \
 	src/server/admin/dav/admin_dav.h \
 	src/server/admin/dav/admin_dav_data.c \
+	src/server/admin/dav/admin_dav_settings.c \
 	src/server/admin/dav/admin_room.c \
 	src/server/admin/dav/admin_dav_deleted.c \
 	src/server/admin/dav/admin_dav_sharing.c \

@@ -10,10 +10,22 @@
 
 #define PUTS_AT_ONCE 64
 
+/* Of an argument that is an array of strings; empty if there is none. */
+static struct slice string_at(const struct admin_call *call, const char *key,
+			      size_t index)
+{
+	const json_t *item =
+		json_array_get(json_object_get(call->args, key), index);
+
+	return slice_of(json_string_value(item), json_string_length(item));
+}
+
 /* ---- dav.put ---- */
 
 struct put {
 	struct dav_ask_put ask;
+	struct dav_ask_delete removal; /* runs instead if there is no data */
+	struct slice etag; /* that the resource must have; empty: it is new */
 	struct arena arena;
 	struct admin_call *call;
 };
@@ -48,16 +60,21 @@ static bool is_present(const struct dav_ask *ask)
 static void answer_batch(struct admin_call *call)
 {
 	struct batch *batch = call->state;
-	json_t *results;
+	json_t *results, *names;
 
 	if (batch->failure != NULL && admin_dav_failed(call, batch->failure))
 		return;
 	results = json_array();
+	names = json_array();
 	for (size_t i = 0; i < batch->count; i++) {
 		const struct dav_ask_put *put = &batch->puts[i].ask;
 		const char *why = put->ask.why != NULL ? put->ask.why
 						       : err_text(put->ask.err);
 
+		json_array_append_new(names,
+				      admin_string(put->ask.conflict.len > 0
+							   ? put->ask.conflict
+							   : put->name));
 		json_array_append_new(
 			results,
 			put->ask.err == ERR_NONE
@@ -67,10 +84,16 @@ static void answer_batch(struct admin_call *call)
 				: json_pack("{s:o}", "refused",
 					    admin_string(slice_str(why))));
 	}
-	admin_ok(call, json_pack("{s:o}", "results", results));
+	admin_ok(call,
+		 json_pack("{s:o, s:o}", "results", results, "names", names));
 }
 
 static void put_done(void *owner);
+
+static bool removes(const struct put *put)
+{
+	return put->ask.data.len == 0 && put->etag.len > 0;
+}
 
 static void start_put(struct put *put, struct slice name, bool overwrite)
 {
@@ -84,8 +107,19 @@ static void start_put(struct put *put, struct slice name, bool overwrite)
 		.data = put->ask.data,
 		.condition.none_match.any = !overwrite,
 	};
+	if (put->etag.len > 0)
+		put->ask.condition =
+			(struct dav_condition){ .match = { .etags = &put->etag,
+							   .count = 1 } };
+	put->removal =
+		(struct dav_ask_delete){ .ask = put->ask.ask,
+					 .name = name,
+					 .condition = put->ask.condition };
+	put->removal.ask.kind = DAV_ASK_DELETE;
 	batch->running++;
-	dav_op_begin(&batch->dav.caller, &put->ask.ask, put_done, put);
+	dav_op_begin(&batch->dav.caller,
+		     removes(put) ? &put->removal.ask : &put->ask.ask, put_done,
+		     put);
 }
 
 /* A name from the content cannot belong to an object with another UID. */
@@ -111,7 +145,11 @@ static void run_batch(struct admin_call *call)
 	       batch->running < PUTS_AT_ONCE) {
 		struct put *put = &batch->puts[batch->started++];
 
-		start_put(put, name_of(put, batch->dav.place.kind), false);
+		start_put(put,
+			  put->ask.name.len > 0
+				  ? put->ask.name
+				  : name_of(put, batch->dav.place.kind),
+			  false);
 	}
 	if (batch->running == 0)
 		answer_batch(call);
@@ -124,6 +162,8 @@ static void put_done(void *owner)
 	const struct dav_ask *ask = &put->ask.ask;
 
 	batch->running--;
+	if (removes(put))
+		put->ask.ask = put->removal.ask;
 	if (is_present(ask) && batch->update &&
 	    put->ask.condition.none_match.any) {
 		start_put(put,
@@ -146,8 +186,10 @@ static void split_batch(struct admin_call *call)
 
 	while (unpack_ok(&in) && !unpack_end(&in) &&
 	       batch->count < ADMIN_DAV_BATCH_COUNT) {
-		struct put *put = &batch->puts[batch->count++];
+		struct put *put = &batch->puts[batch->count];
 
+		put->ask.name = string_at(call, "names", batch->count);
+		put->etag = string_at(call, "etags", batch->count++);
 		put->call = call;
 		put->ask.data = unpack_bytes(&in, DAV_RESOURCE_MAX);
 	}
@@ -198,35 +240,47 @@ void admin_dav_put(struct admin_call *call)
 
 /* ---- dav.read: one page of objects ---- */
 
-static void page_read(struct admin_call *call)
+static json_t *describe_page(const struct dav_page *page)
 {
-	struct admin_dav *dav = call->state;
-	const struct dav_ask_list *list = (const void *)dav->ask;
-	struct buf cursor = { 0 };
-	json_t *objects, *unreadable, *result;
+	json_t *objects = json_array(), *unreadable = json_array();
+	json_t *names = json_array(), *etags = json_array();
+	json_t *uids = json_array();
 
-	if (admin_dav_failed(call, &list->ask))
-		return;
-	objects = json_array();
-	unreadable = json_array();
-	for (size_t i = 0; i < list->page.count; i++) {
-		const struct dav_resource *r = &list->page.resources[i];
+	for (size_t i = 0; i < page->count; i++) {
+		const struct dav_resource *r = &page->resources[i];
 		json_t *text =
 			r->data_err == ERR_NONE && r->data.len > 0
 				? json_stringn((const char *)r->data.data,
 					       r->data.len)
 				: NULL;
 
-		if (text != NULL)
+		json_array_append_new(text != NULL ? names : unreadable,
+				      admin_string(r->name));
+		if (text != NULL) {
 			json_array_append_new(objects, text);
-		else
-			json_array_append_new(unreadable,
-					      admin_string(r->name));
+			json_array_append_new(etags, admin_string(r->etag));
+			json_array_append_new(uids, admin_string(r->uid));
+		}
 	}
+	return json_pack("{s:o, s:o, s:o, s:o, s:o}", "objects", objects,
+			 "uids", uids, "names", names, "etags", etags,
+			 "unreadable", unreadable);
+}
+
+static void page_read(struct admin_call *call)
+{
+	struct admin_dav *dav = call->state;
+	const struct dav_ask_list *list = (const void *)dav->ask;
+	struct buf cursor = { 0 };
+	json_t *result;
+
+	if (admin_dav_failed(call, &list->ask))
+		return;
+	result = describe_page(&list->page);
 	hex_encode(list->cursor, &cursor);
-	result = json_pack("{s:o, s:o, s:s*}", "objects", objects, "unreadable",
-			   unreadable, "cursor",
-			   list->page.more ? buf_cstr(&cursor) : NULL);
+	if (list->page.more)
+		json_object_set_new(result, "cursor",
+				    json_string(buf_cstr(&cursor)));
 	buf_fini(&cursor);
 	admin_ok(call, result);
 }
@@ -248,4 +302,40 @@ void admin_dav_read(struct admin_call *call)
 		admin_dav_run(call, page_read);
 	}
 	buf_fini(&cursor);
+}
+
+/* ---- dav.get: the same for the first of "names", as many as fit ---- */
+
+static void names_read(struct admin_call *call)
+{
+	struct admin_dav *dav = call->state;
+	const struct dav_ask_get *get = (const void *)dav->ask;
+
+	if (!admin_dav_failed(call, &get->ask))
+		admin_ok(call, describe_page(&get->page));
+}
+
+void admin_dav_get(struct admin_call *call)
+{
+	size_t count = json_array_size(json_object_get(call->args, "names"));
+	struct dav_ask_get *ask;
+	struct slice *names;
+
+	if (count == 0 || count > DAV_PAGE_COUNT) {
+		admin_fail(call, ERR_INVALID,
+			   "\"names\" must have 1 to %d entries",
+			   DAV_PAGE_COUNT);
+		return;
+	}
+	if (!admin_dav_begin(call, sizeof(struct admin_dav),
+			     admin_dav_kind(call), "read", true))
+		return;
+	ask = admin_dav_ask(call, DAV_ASK_GET, sizeof(*ask));
+	names = arena_zalloc(ask->ask.arena, count, sizeof(*names));
+	for (size_t i = 0; i < count; i++)
+		names[i] = string_at(call, "names", i);
+	ask->names = names;
+	ask->count = count;
+	ask->page.with_data = true;
+	admin_dav_run(call, names_read);
 }
