@@ -1021,7 +1021,8 @@ named _Default_. The _calendars_ page of the manual has examples.
 	are created.
 
 	An object whose UID the collection has is left as it is, or replaced with
-	*--update*. An invalid object is reported with its file and line, the others
+	*--update*. An invalid object, or a second one with the same UID,
+	is reported with its file and line, the others
 	are imported, and the exit status is 1. *--dry-run* only checks and counts.
 
 *export* *--user* _user_ [*--calendar* _name_ | *--addressbook* _name_] _file_
@@ -1346,6 +1347,15 @@ use. The backend needs a proxy user, and is only read.
 	is refused unless *--accept-loss* is given. Otherwise there is a warning,
 	and _skips_scripts_ or _skips_uidls_ in JSON.
 
+	*--dav* _url_ then copies the users' calendars and address books, with their
+	properties and shares, from that CalDAV or CardDAV server. *--all* then includes
+	users who live here. It logs in with *--passwords*, or as the Cyrus proxy user
+	in the file of *--dav-proxy*, which has the same format. *--dav-ca* _file_ has the
+	certificates to trust, and *--dav-plaintext* allows a _url_ without TLS. A repeated
+	run keeps what was changed here, unless *--dav-update* is given. In JSON, _dav_ has
+	_calendars_, _addressbooks_, _objects_ and _outcome_ (_copied_, _would-copy_,
+	_absent_, _incomplete_ or _unknown_). An incomplete copy makes the exit status 1.
+
 	The exit status is 1 if any user was not migrated, and 3 if the outcome for
 	one is unknown. With *--json*, _migrations_ has an object for each, with
 	_name_, _shared_, _outcome_ (_switched_, _local_, _would-switch_, _failed_
@@ -1381,7 +1391,8 @@ use. The backend needs a proxy user, and is only read.
 	is _backend_, the one that the user came from, the default backend, or the
 	only one. If _user_ is *-*, names are read from standard input.
 
-	*--exclude* and *--passwords* work as above. Views and second names of
+	*--exclude*, *--passwords*, *--dav*, *--dav-proxy*, *--dav-ca* and
+	*--dav-plaintext* work as above. Views and second names of
 	folders are passed over.
 
 	The exit status is 1 if anything differs, or a user is not migrated or cannot

@@ -15,6 +15,7 @@
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
 #include "cmd/listing/ctl_listing.h"
+#include "cmd/migrate/collections.h"
 #include "cmd/migrate/passwords.h"
 #include "cmd/migrate/summary.h"
 
@@ -35,7 +36,10 @@ struct run {
 	json_t *users; /* names in the order given, each under a unique key */
 	json_t *shared;
 	json_t *entries;
-	json_t *passwords; /* may be NULL */
+	json_t *passwords;             /* may be NULL */
+	const struct migrate_dav *dav; /* NULL: the command has no --dav */
+	struct migrate_collections collections;
+	json_t *await_dav; /* entries whose mail is done */
 	struct job jobs[JOBS_MAX];
 	size_t job_count;
 	size_t running;
@@ -80,11 +84,11 @@ static void warn_once(struct run *run, const char *subject, const char *text)
 	buf_fini(&line);
 }
 
-static void print_findings(struct run *run, const json_t *entry)
+static void print_findings(struct run *run, const json_t *entry, size_t first)
 {
 	const json_t *findings = json_object_get(entry, "findings");
 
-	for (size_t i = 0; i < json_array_size(findings); i++) {
+	for (size_t i = first; i < json_array_size(findings); i++) {
 		const json_t *finding = json_array_get(findings, i);
 		const char *folder = ctl_text(finding, "folder");
 
@@ -149,7 +153,7 @@ static void print_entry(struct run *run, const json_t *entry)
 	const char *outcome = ctl_text(entry, "outcome");
 
 	ctl_end_progress(run->ctl);
-	print_findings(run, entry);
+	print_findings(run, entry, 0);
 	if (json_object_get(entry, "skips_scripts"))
 		warn_once(run, "murderctl",
 			  "Sieve scripts are not copied without `murderctl "
@@ -220,26 +224,63 @@ static void draw(const struct run *run)
 
 /* ---- jobs ---- */
 
+static bool has_outcome(const json_t *entry, const char *outcome)
+{
+	return strcmp(ctl_text(entry, "outcome"), outcome) == 0;
+}
+
+static void count_entry(struct run *run, json_t *entry)
+{
+	const json_t *dav = json_object_get(entry, "dav");
+
+	migrate_summary_add(&run->summary, entry);
+	run->failed +=
+		has_outcome(entry, "failed") || has_outcome(entry, "differs") ||
+		has_outcome(dav, "incomplete") || has_outcome(dav, "differs");
+	run->assigned += has_outcome(entry, "assigned");
+	run->absent += has_outcome(entry, "absent");
+	run->unknown +=
+		has_outcome(entry, "unknown") || has_outcome(dav, "unknown");
+	if (run->ctl->json)
+		json_array_append(run->entries, entry);
+}
+
 static void end_job(struct run *run, struct job *job)
 {
-	const char *outcome = ctl_text(job->entry, "outcome");
-
-	migrate_summary_add(&run->summary, job->entry);
-	run->failed += strcmp(outcome, "failed") == 0 ||
-		       strcmp(outcome, "differs") == 0;
-	run->assigned += strcmp(outcome, "assigned") == 0;
-	run->absent += strcmp(outcome, "absent") == 0;
-	run->unknown += strcmp(outcome, "unknown") == 0;
 	run->finished++;
 	run->running--;
-	if (run->ctl->json)
-		json_array_append(run->entries, job->entry);
-	else
+	if (!run->ctl->json)
 		print_entry(run, job->entry);
+	if (run->dav && has(run, OPT_DAV) &&
+	    !json_object_get(job->entry, "text") &&
+	    !has_outcome(job->entry, "absent") &&
+	    !json_is_true(json_object_get(job->entry, "shared")))
+		json_array_append(run->await_dav, job->entry);
+	else
+		count_entry(run, job->entry);
 	json_decref(job->entry);
 	json_decref(job->progress);
 	admin_client_close(&job->client);
 	*job = (struct job){ 0 };
+}
+
+/* After all mail, so that the users with whom they are shared exist here. */
+static void run_collections(struct run *run)
+{
+	for (size_t i = 0; i < json_array_size(run->await_dav); i++) {
+		json_t *entry = json_array_get(run->await_dav, i);
+		size_t printed =
+			json_array_size(json_object_get(entry, "findings"));
+
+		run->dav->run(&run->collections, entry);
+		count_entry(run, entry);
+		if (run->ctl->json)
+			continue;
+		ctl_end_progress(run->ctl);
+		print_findings(run, entry, printed);
+		run->dav->print(entry);
+		(void)fflush(stdout);
+	}
 }
 
 static void lose_job(struct run *run, struct job *job, const char *outcome)
@@ -319,7 +360,10 @@ static void take_line(struct run *run, struct job *job, json_t *line)
 	json_t *finding = json_object_get(progress, "finding");
 	json_t *summary = json_object_get(progress, "summary");
 
-	if (finding) {
+	if (has(run, OPT_DAV) &&
+	    strcmp(ctl_text(finding, "text"), PULL_COLLECTION_NOTE) == 0) {
+		json_object_set_new(job->entry, "has_collections", json_true());
+	} else if (finding) {
 		json_array_append(json_object_get(job->entry, "findings"),
 				  finding);
 	} else if (summary) {
@@ -452,11 +496,11 @@ static enum ctl_status find_all(struct run *run, bool only_shared)
 	bool only_users = run->verifies || run->assigns;
 	const json_t *trees;
 	json_t *result;
-	enum ctl_status status =
-		ctl_call(run->ctl, "migrate.candidates",
-			 json_pack("{s:s*, s:s*}", "from", from, "local",
-				   only_users ? "yes" : NULL),
-			 &result);
+	enum ctl_status status = ctl_call(
+		run->ctl, "migrate.candidates",
+		json_pack("{s:s*, s:s*}", "from", from, "local",
+			  only_users || has(run, OPT_DAV) ? "yes" : NULL),
+		&result);
 
 	if (status != CTL_DONE)
 		return status;
@@ -522,6 +566,14 @@ static enum ctl_status plan(struct run *run, bool shared)
 		return usage("give either names or --all");
 	if (read_source_options(run, shared) != CTL_DONE)
 		return CTL_USAGE;
+	run->collections = (struct migrate_collections){
+		.ctl = run->ctl,
+		.line = line,
+		.passwords = run->passwords,
+		.verifies = run->verifies,
+	};
+	if (run->dav && !run->dav->prepare(&run->collections))
+		return CTL_USAGE;
 	if (has(run, OPT_ALL))
 		return find_all(run, shared);
 	for (int i = 0; i < line->count; i++) {
@@ -584,8 +636,9 @@ enum mode {
 	MODE_VERIFY
 };
 
-static enum ctl_status
-migrate(struct ctl *ctl, const struct ctl_invocation *line, enum mode mode)
+static enum ctl_status migrate(struct ctl *ctl,
+			       const struct ctl_invocation *line,
+			       enum mode mode, const struct migrate_dav *dav)
 {
 	struct run run = {
 		.ctl = ctl,
@@ -595,6 +648,8 @@ migrate(struct ctl *ctl, const struct ctl_invocation *line, enum mode mode)
 		.users = json_object(),
 		.shared = json_object(),
 		.entries = json_array(),
+		.dav = dav,
+		.await_dav = json_array(),
 	};
 	enum ctl_status status = plan(&run, mode == MODE_SHARED);
 
@@ -602,6 +657,7 @@ migrate(struct ctl *ctl, const struct ctl_invocation *line, enum mode mode)
 		/* Users first: their \Seen flags need their records. */
 		run_jobs(&run, run.users, false);
 		run_jobs(&run, run.shared, true);
+		run_collections(&run);
 		if (run.unknown > 0)
 			status = CTL_UNKNOWN;
 		else if (run.failed > 0 || lacks_users(&run))
@@ -613,31 +669,28 @@ migrate(struct ctl *ctl, const struct ctl_invocation *line, enum mode mode)
 	json_decref(run.users);
 	json_decref(run.shared);
 	json_decref(run.entries);
+	json_decref(run.await_dav);
+	json_decref(run.collections.proxy);
 	return status;
 }
 
-enum ctl_status ctl_run_migrate_user(struct ctl *ctl,
-				     const struct ctl_invocation *line)
+enum ctl_status ctl_migrate_users(struct ctl *ctl,
+				  const struct ctl_invocation *line,
+				  bool verifies, const struct migrate_dav *dav)
 {
-	return migrate(ctl, line, MODE_USERS);
+	return migrate(ctl, line, verifies ? MODE_VERIFY : MODE_USERS, dav);
 }
 
 enum ctl_status ctl_run_migrate_shared(struct ctl *ctl,
 				       const struct ctl_invocation *line)
 {
-	return migrate(ctl, line, MODE_SHARED);
+	return migrate(ctl, line, MODE_SHARED, NULL);
 }
 
 enum ctl_status ctl_run_migrate_assign(struct ctl *ctl,
 				       const struct ctl_invocation *line)
 {
-	return migrate(ctl, line, MODE_ASSIGN);
-}
-
-enum ctl_status ctl_run_migrate_verify(struct ctl *ctl,
-				       const struct ctl_invocation *line)
-{
-	return migrate(ctl, line, MODE_VERIFY);
+	return migrate(ctl, line, MODE_ASSIGN, NULL);
 }
 
 /* ---- migrate list ---- */

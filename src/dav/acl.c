@@ -177,8 +177,7 @@ unsigned dav_add_acl(const struct dav_value *value)
 
 /* ---- the method; these return a precondition that fails, or NULL ---- */
 
-/* A user with such a name would be read as something else in an ACL. */
-static bool is_reserved(struct slice user)
+bool dav_is_reserved_name(struct slice user)
 {
 	return slice_eq_nocase(user, SLICE_LIT("anyone")) ||
 	       slice_eq_nocase(user, SLICE_LIT("anonymous")) ||
@@ -192,7 +191,7 @@ static struct slice identifier_of_url(struct slice href, struct arena *arena)
 	struct dav_url url = dav_url_parse(href, arena);
 
 	if (!(url.type & DAV_PRINCIPAL) ||
-	    (url.type == DAV_USER && is_reserved(url.user)))
+	    (url.type == DAV_USER && dav_is_reserved_name(url.user)))
 		return SLICE_NONE;
 	return slice_str(arena_printf(arena, "%s%.*s",
 				      url.type == DAV_GROUP ? GROUP_PREFIX : "",
@@ -211,7 +210,7 @@ struct slice dav_sharee_of(const struct xml_node *href, struct arena *arena)
 				       &address);
 	text = arena_slice(arena, buf_slice(&address));
 	buf_fini(&address);
-	return is_valid && !is_reserved(text) ? text : SLICE_NONE;
+	return is_valid && !dav_is_reserved_name(text) ? text : SLICE_NONE;
 }
 
 static const char *read_principal(struct dav_request *request,
@@ -237,25 +236,34 @@ static const char *read_principal(struct dav_request *request,
 	return identifier_r->len > 0 ? NULL : "D:recognized-principal";
 }
 
-static const char *read_rights(const struct xml_node *list, struct dav_ace *ace)
+uint32_t dav_privilege_rights(const struct xml_node *privilege)
 {
-	XML_FOREACH (list, child) {
-		size_t i = 0;
+	for (size_t i = 0; i < ARRAY_LEN(privileges); i++)
+		if (xml_is(privilege, privileges[i].ns, privileges[i].name))
+			return privileges[i].rights & ALL;
+	return 0;
+}
 
-		while (i < ARRAY_LEN(privileges) &&
-		       !xml_is(child->children, privileges[i].ns,
-			       privileges[i].name))
-			i++;
-		if (i == ARRAY_LEN(privileges) || !(privileges[i].rights & ALL))
-			return "D:not-supported-privilege";
-		ace->rights |= privileges[i].rights;
-	}
+void dav_ace_complete(struct dav_ace *ace)
+{
 	if (ace->rights & DAV_RIGHT_READ)
 		ace->rights |= DAV_RIGHT_SEEN;
 	if (ace->rights & DAV_RIGHT_DELETE)
 		ace->rights |= DAV_RIGHT_EXPUNGE;
 	if (!ace->negative)
 		ace->rights |= DAV_RIGHT_LOOKUP;
+}
+
+static const char *read_rights(const struct xml_node *list, struct dav_ace *ace)
+{
+	XML_FOREACH (list, child) {
+		uint32_t rights = dav_privilege_rights(child->children);
+
+		if (rights == 0)
+			return "D:not-supported-privilege";
+		ace->rights |= rights;
+	}
+	dav_ace_complete(ace);
 	return ace->rights && list->children ? NULL
 					     : "D:not-supported-privilege";
 }

@@ -9,6 +9,7 @@ src_dav_libdav_a_SOURCES = \
 	src/dav/filter.c src/dav/filter.h \
 	src/dav/listing.c \
 	src/dav/live.c \
+	src/dav/multistatus.c src/dav/multistatus.h \
 	src/dav/negotiate.c src/dav/negotiate.h \
 	src/dav/port.h \
 	src/dav/properties.c src/dav/properties.h \

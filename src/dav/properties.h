@@ -132,8 +132,22 @@ unsigned dav_add_current_user_privilege_set(const struct dav_value *value);
 unsigned dav_add_supported_privilege_set(const struct dav_value *value);
 unsigned dav_add_acl(const struct dav_value *value);
 
+/* The rights of an element such as DAV:read; 0 if it is unknown or NULL. */
+uint32_t dav_privilege_rights(const struct xml_node *privilege);
+
+/* Adds the rights that go with those of the entry. */
+void dav_ace_complete(struct dav_ace *ace);
+
+/* A user with such a name would be read as something else in an ACL. */
+bool dav_is_reserved_name(struct slice user);
+
 /* The principal that an identifier names; DAV_NOWHERE for "anyone". */
 struct dav_url dav_principal_of(struct slice identifier, struct slice owner);
+
+/* ---- proppatch.c ---- */
+
+/* Writes the stored form of DAV_COMPONENTS into the empty `value`. */
+void dav_read_components(const struct xml_node *node, struct buf *value);
 
 /* ---- report.c ---- */
 

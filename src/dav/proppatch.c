@@ -54,8 +54,7 @@ static void check_resourcetype(const struct dav_request *request,
 			reject(change, 403, "D:valid-resourcetype");
 }
 
-static void read_components(const struct xml_node *node, struct change *change,
-			    struct buf *value)
+void dav_read_components(const struct xml_node *node, struct buf *value)
 {
 	unsigned seen = 0;
 
@@ -70,8 +69,14 @@ static void read_components(const struct xml_node *node, struct change *change,
 		buf_printf(value, "%s%s", value->len ? "," : "",
 			   vobject_kind_name(kind));
 	}
-	change->is_stored = seen != 0;
-	if (!seen && node->children)
+}
+
+static void read_components(const struct xml_node *node, struct change *change,
+			    struct buf *value)
+{
+	dav_read_components(node, value);
+	change->is_stored = value->len > 0;
+	if (!change->is_stored && node->children)
 		reject(change, 403, "C:supported-calendar-component");
 }
 

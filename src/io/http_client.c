@@ -229,6 +229,7 @@ static void prepare(struct transfer *transfer,
 
 	transfer->easy = easy;
 	SET(easy, URL, request->url);
+	SET(easy, CUSTOMREQUEST, request->method);
 	SET(easy, UNIX_SOCKET_PATH, request->socket_path);
 	if (request->ca) {
 		SET(easy, CAINFO, request->ca);
@@ -274,12 +275,22 @@ static void finish(struct transfer *transfer, enum err err, const char *why)
 	mem_free(transfer);
 }
 
+static void take_location(struct transfer *transfer)
+{
+	char *url = NULL;
+
+	(void)curl_easy_getinfo(transfer->easy, CURLINFO_REDIRECT_URL, &url);
+	if (url && strlen(url) < IO_HTTP_LOCATION_SIZE)
+		memcpy(transfer->call->response.location, url, strlen(url) + 1);
+}
+
 static void report(struct transfer *transfer, CURLcode code)
 {
 	long status = 0;
 	char text[40];
 
 	if (transfer->limit[0]) {
+		transfer->call->response.too_large = true;
 		finish(transfer, ERR_IO, transfer->limit);
 	} else if (code != CURLE_OK) {
 		finish(transfer,
@@ -290,6 +301,7 @@ static void report(struct transfer *transfer, CURLcode code)
 		(void)curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE,
 					&status);
 		transfer->call->response.status = (unsigned)status;
+		take_location(transfer);
 		(void)snprintf(text, sizeof(text), "HTTP status %ld", status);
 		finish(transfer, ERR_NONE, text);
 	}
@@ -498,16 +510,27 @@ static void wake(struct executor *executor, struct task *task)
 	MUST(sem_post(&waiter->ended) == 0);
 }
 
+void io_http_wait_all(struct io_http *http,
+		      const struct io_http_request *requests, size_t count,
+		      struct io_http_call *calls)
+{
+	struct waiter waiter = { .executor.post = wake };
+
+	MUST(sem_init(&waiter.ended, 0, 0) == 0);
+	for (size_t i = 0; i < count; i++)
+		io_http_start(http, &requests[i], &calls[i], &waiter.executor,
+			      NULL);
+	for (size_t i = 0; i < count; i++)
+		while (sem_wait(&waiter.ended) != 0)
+			MUST(errno == EINTR);
+	MUST(sem_destroy(&waiter.ended) == 0);
+}
+
 void io_http_wait(struct io_http *http, const struct io_http_request *request,
 		  struct io_http_response *response_r)
 {
-	struct waiter waiter = { .executor.post = wake };
 	struct io_http_call call;
 
-	MUST(sem_init(&waiter.ended, 0, 0) == 0);
-	io_http_start(http, request, &call, &waiter.executor, NULL);
-	while (sem_wait(&waiter.ended) != 0)
-		MUST(errno == EINTR);
-	MUST(sem_destroy(&waiter.ended) == 0);
+	io_http_wait_all(http, request, 1, &call);
 	*response_r = call.response;
 }

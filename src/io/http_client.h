@@ -24,6 +24,7 @@
 #define IO_HTTP_HEAD_MAX (64u << 10) /* bytes of a response's header */
 #define IO_HTTP_BODY_MAX (1u << 20)  /* the default of `body_max` */
 #define IO_HTTP_WHY_SIZE 256
+#define IO_HTTP_LOCATION_SIZE 256 /* a longer one is left empty */
 
 struct io_http;
 
@@ -32,6 +33,7 @@ struct io_http_request {
 	const char *url;
 	const char *socket_path;  /* a Unix socket in place of the host */
 	const char *content_type; /* set: POST `body`; NULL: GET */
+	const char *method;       /* in place of those two; or NULL */
 	struct slice body;
 	struct io_http_header {
 		const char *name;
@@ -54,8 +56,10 @@ struct io_http_response {
 	 * malformed or too large) and ERR_CLOSED (io_http_stop).
 	 */
 	enum err err;
+	bool too_large; /* the reason for ERR_IO */
 	unsigned status;
 	struct buf body; /* empty after an error; the caller frees it */
+	char location[IO_HTTP_LOCATION_SIZE]; /* the whole URL of a redirect */
 	/* One line for the log: the error, or "HTTP status 404". No secrets. */
 	char why[IO_HTTP_WHY_SIZE];
 };
@@ -88,6 +92,11 @@ void io_http_start(struct io_http *http, const struct io_http_request *request,
 /* The same, but it blocks: for workers and murderctl, never for a loop. */
 void io_http_wait(struct io_http *http, const struct io_http_request *request,
 		  struct io_http_response *response_r);
+
+/* The same for several requests at once; `calls` has room for as many. */
+void io_http_wait_all(struct io_http *http,
+		      const struct io_http_request *requests, size_t count,
+		      struct io_http_call *calls);
 
 /*
  * What is wrong with a URL, as static text that can follow the name of a

@@ -438,6 +438,11 @@ test_fuzz_fuzz_http_session_SOURCES = test/fuzz/fuzz_http_session.c
 test_fuzz_fuzz_http_session_LDADD = $(LIB_SUPPORT) $(HTTP_STACK)
 test_fuzz_fuzz_http_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_dav_multistatus
+test_fuzz_fuzz_dav_multistatus_SOURCES = test/fuzz/fuzz_dav_multistatus.c
+test_fuzz_fuzz_dav_multistatus_LDADD = $(DAV_STACK)
+test_fuzz_fuzz_dav_multistatus_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_dav_session
 test_fuzz_fuzz_dav_session_SOURCES = test/fuzz/fuzz_dav_session.c \
 	test/unit/dav/fake_port.c test/unit/dav/fake_port.h

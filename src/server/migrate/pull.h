@@ -172,11 +172,6 @@ struct pull_totals {
 struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
 			       void *arg);
 
-/* The finding for a calendar or address book of Cyrus. */
-#define PULL_COLLECTION_NOTE                                               \
-	"calendars and address books are not migrated; download this one " \
-	"from the old server and use `murderctl import`"
-
 /* Whether the old server has listed a mailbox with this internal name. */
 bool pull_has_folder(const struct pull *pull, struct slice name);
 

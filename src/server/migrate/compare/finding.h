@@ -19,6 +19,10 @@
 	"compare `doveadm mailbox list -A` with and without ACLs; see " \
 	"\"Hidden folders\" in docs/migration-checks.md"
 
+/* The finding for a calendar or address book of Cyrus. */
+#define PULL_COLLECTION_NOTE \
+	"calendars and address books are not migrated without --dav"
+
 /*
  * The columns: the constant; the name in JSON; the title in the summary; the
  * cure for findings that name none. The summary has this order.
@@ -42,6 +46,8 @@
 	X(SPECIAL_USE, "special-use", "Special uses differ", "")            \
 	X(SUBSCRIPTIONS, "subscriptions", "Subscriptions differ", "")       \
 	X(MESSAGES, "messages", "Messages differ", "")                      \
+	X(COLLECTIONS, "dav", "Calendars or address books differ",          \
+	  "repair it and run the command again, or use --accept-loss")      \
 	X(METADATA, "metadata", "METADATA is not copied", "")               \
 	X(POP3, "pop3", "POP3 clients download mail again", "")             \
 	X(ACL, "acl", "ACLs are rewritten to keep their effect", "")        \
