@@ -251,10 +251,11 @@ static void store(struct dav_request *request)
 	*ask = (struct dav_ask_properties){
 		.properties = properties,
 		.timezone = patch->timezone,
-		.personal =
-			!creates(request) &&
-			request->url.type == DAV_COLLECTION &&
-			!dav_is_own(request->target.collection, request->user),
+		.personal = !creates(request) &&
+			    request->url.type == DAV_COLLECTION &&
+			    (!dav_is_own(request->target.collection,
+					 request->user) ||
+			     dav_is_users_book(&request->url.place)),
 	};
 	for (size_t i = 0; i < patch->count; i++)
 		if (patch->changes[i].is_stored)

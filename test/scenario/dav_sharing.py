@@ -33,7 +33,8 @@ def users(*names, at=None):
 
 def titles(client, home):
     """The collections in their order, without inbox and outbox."""
-    found = client.propfind(home, "D:displayname", depth=1).texts("D:displayname")
+    found = client.propfind(home, "D:displayname", depth=1).texts(
+        "D:displayname")
     return {href[len(home):-1]: title for href, title in found.items()
             if href[len(home):] not in ("", "~inbox/", "~outbox/")}
 
@@ -91,7 +92,8 @@ def a_user_leaves_a_share():
         bob.propfind(alias, "D:displayname").expect(404)
         bob.get(bea.calendar + "a").expect(status)
     bea.get(bea.calendar + "a").expect(200)
-    Page(node, "bob").call("dav-leave", owner="bea", name="Default", returns="yes")
+    Page(node, "bob").call("dav-leave", owner="bea", name="Default",
+                           returns="yes")
     assert "bea~Default" in titles(bob, bob.calendars)
 
 
@@ -105,14 +107,15 @@ def apple_clients_share():
     alias = cid.calendars + "cal~Default/"
     for href in ("mailto:nobody@example.org", "mailto:anyone", "mailto:%00", "",
                  "mailto:far@apart.example", far.principal):
-        share(cal, cal.calendar, (cid.principal, "read"), (href, "read")).expect(
-            403, "D:recognized-principal")
+        share(cal, cal.calendar, (cid.principal, "read"),
+              (href, "read")).expect(403, "D:recognized-principal")
     cid.propfind(alias).expect(404)
     share(cal, cal.calendar, ("mailto:desk@example.org", "read-write"),
           ("MAILTO:Coy@example.org", "read")).expect(200)
     cal.propfind(cal.calendar, "D:resourcetype").expect(207, "CS:shared-owner")
     cid.propfind(alias, "D:resourcetype").expect(207, "CS:shared")
-    assert hrefs(cal, cal.calendar, "CS:invite") == [cid.principal, coy.principal]
+    assert hrefs(cal, cal.calendar, "CS:invite") == [
+        cid.principal, coy.principal]
     assert hrefs(cid, alias, "CS:invite") == [cal.principal, cid.principal]
     assert hrefs(cid, alias, "CS:shared-url") == [cal.calendar]
     cid.put(alias + "a", event("a")).expect(201)
@@ -128,24 +131,29 @@ def apple_clients_share():
 @test
 def delegates_reach_all_calendars_and_nothing_else():
     dee, dan, dot = users("dee", "dan", "dot")
-    read, write = (f"{dee.principal}calendar-proxy-{word}/" for word in ("read", "write"))
+    read, write = (f"{dee.principal}calendar-proxy-{word}/"
+                   for word in ("read", "write"))
     assert list(dee.propfind(dee.principal, "D:resourcetype", depth=1).expect(
-        207, "CS:calendar-proxy-write").responses()) == [dee.principal, read, write]
+        207, "CS:calendar-proxy-write").responses()) == [
+            dee.principal, read, write]
     delegate(dee, read, dan, dot).expect(207)
     delegate(dee, write, dan).expect(207)
     delegate(dee, read, dot).expect(207)
     delegate(dan, write, dot).expect(403)
     assert hrefs(dee, write, "D:group-member-set") == [dan.principal]
     assert dan.propfind(read, "D:group-member-set").responses() == {read: 403}
-    assert hrefs(dot, dot.principal, "CS:calendar-proxy-read-for") == [dee.principal]
+    assert hrefs(dot, dot.principal, "CS:calendar-proxy-read-for") == [
+        dee.principal]
     assert hrefs(dan, dan.principal, "D:group-membership") == [write]
     assert dan.request("REPORT", dan.principal, element("D:expand-property", (
         f'<D:property name="calendar-proxy-write-for" namespace="{NS["CS"]}">'
-        '<D:property name="displayname"/></D:property>'))).find(".//D:displayname").text == "dee"
+        '<D:property name="displayname"/></D:property>'))).find(
+            ".//D:displayname").text == "dee"
 
     later = dee.calendars + "Later/"
     dee.request("MKCALENDAR", later).expect(201)
-    dee.put(later + "p", event("p", "Doctor", more=["CLASS:PRIVATE"])).expect(201)
+    dee.put(later + "p",
+            event("p", "Doctor", more=["CLASS:PRIVATE"])).expect(201)
     dee.put(dee.addressbook + "c", card("c")).expect(201)
     assert list(titles(dan, dee.calendars)) == ["Default", "Later"]
     assert list(titles(dan, dan.calendars)) == ["Default"]
@@ -159,13 +167,15 @@ def delegates_reach_all_calendars_and_nothing_else():
     dan.proppatch(dee.calendars, "<D:displayname>x</D:displayname>").expect(404)
     dee.request("ACL", later, element("D:acl", (
         f"<D:ace><D:principal><D:href>{dot.principal}</D:href></D:principal>"
-        "<D:deny><D:privilege><D:all/></D:privilege></D:deny></D:ace>"))).expect(200)
+        "<D:deny><D:privilege><D:all/></D:privilege></D:deny></D:ace>"
+    ))).expect(200)
     assert list(titles(dot, dee.calendars)) == ["Default"]
 
     delegate(dee, write).expect(207)
     dan.get(later + "a").expect(404)
     node.ctl("user", "rename", "dot", "dora")
-    assert "delegates: dora (read)" in node.ctl_text("calendar", "delegates", "dee")
+    assert "delegates: dora (read)" in node.ctl_text(
+        "calendar", "delegates", "dee")
     assert node.try_ctl("calendar", "delegate", "dee", "anyone", "read")[0] == 1
 
 
@@ -173,17 +183,20 @@ def delegates_reach_all_calendars_and_nothing_else():
 def a_link_shows_one_calendar_until_it_is_revoked():
     (eve,), anyone = users("eve"), Client(node, None)
     eve.put(eve.calendar + "a", event("a", "Concert", more=ALARM)).expect(201)
-    eve.put(eve.calendar + "p", event("p", "Doctor", more=["CLASS:PRIVATE"])).expect(201)
+    eve.put(eve.calendar + "p",
+            event("p", "Doctor", more=["CLASS:PRIVATE"])).expect(201)
     node.ctl("calendar", "create", "eve", "Other")
     old, other = publish("eve"), publish("eve", "Other")
     link = Page(node, "eve").call("calendar-publish", name="Default")["path"]
     path, secret = link.split("?key=")
     for client in anyone, eve:
         reply = client.get(link).expect(200)
-        assert b"Concert" in reply.body and reply.body.count(b"BEGIN:VEVENT") == 2
+        assert b"Concert" in reply.body
+        assert reply.body.count(b"BEGIN:VEVENT") == 2
         assert b"Doctor" not in reply.body and b"VALARM" not in reply.body
     anyone.get(link, If_None_Match=reply.etag).expect(304)
-    for wrong in old, path, link[:-1], link.replace("?", "%3F"), other[:-len(secret)] + secret:
+    for wrong in (old, path, link[:-1], link.replace("?", "%3F"),
+                  other[:-len(secret)] + secret):
         anyone.get(wrong).expect(404)
     anyone.get("/x" + link).expect(401)
     anyone.delete(link).expect(405)
@@ -199,7 +212,8 @@ def a_link_shows_one_calendar_until_it_is_revoked():
     node.ctl("mailbox", "undelete", "user.eva.#calendars/Other")
     anyone.get(other).expect(404)
     assert "published" not in node.ctl_text("calendar", "list", "eva")
-    assert "/dav/published/" in node.log_text() and secret not in node.log_text()
+    assert "/dav/published/" in node.log_text()
+    assert secret not in node.log_text()
 
 
 @test
@@ -223,7 +237,8 @@ def a_restore_revives_no_link():
 @test
 def the_book_of_users_has_one_domain():
     names = ["g@g.example", "g-h@g.example", "g.h@G.example"]
-    gil, *_, plain, _ = users(*names, "g@g.example.net", "gus", "guy@example.org")
+    gil, *_, plain, _ = users(*names, "g@g.example.net",
+                              "gus", "guy@example.org")
     book = gil.addressbooks + "~users/"
 
     def ctag():
@@ -233,7 +248,8 @@ def the_book_of_users_has_one_domain():
         return {name.lower() for name in client.propfind(
             client.addressbooks + "~users/", "D:getetag", depth=1).responses()}
 
-    assert listed(gil) == {book, *(f"{book}{name}.vcf".lower() for name in names)}
+    assert listed(gil) == {
+        book, *(f"{book}{name}.vcf".lower() for name in names)}
     cards = plain.get(plain.addressbooks + "~users/").expect(200).body
     assert b":gus@example.org" in cards and b":guy@example.org" in cards
     assert b"g.example" not in cards
@@ -245,10 +261,15 @@ def the_book_of_users_has_one_domain():
     assert ctag() == before
     node.ctl("user", "set", names[1], "--full-name", "Zoë; Hall")
     assert ctag() != before
-    (href, text), = gil.report(book, "CR:addressbook-query", prop("CR:address-data") + (
-        '<CR:filter><CR:prop-filter name="FN"><CR:text-match>ZOË</CR:text-match>'
+    data = prop("CR:address-data")
+    (href, text), = gil.report(book, "CR:addressbook-query", data + (
+        '<CR:filter><CR:prop-filter name="FN">'
+        '<CR:text-match>ZOË</CR:text-match>'
         "</CR:prop-filter></CR:filter>")).texts("CR:address-data").items()
     assert "FN:Zoë\\; Hall" in text
+    gil.proppatch(book, "<D:displayname>Office</D:displayname>").expect(207)
+    assert titles(gil, gil.addressbooks)["~users"] == "Office"
+    assert b"Office" not in gil.propfind(gil.addressbooks, "D:displayname").body
     gil.put(href, card("c")).expect(403)
     gil.delete(href).expect(403)
     gil.delete(book).expect(403)
@@ -262,7 +283,8 @@ def the_book_of_users_has_many_pages():
     node.ctl("user", "import", "-", stdin="".join(
         f"u{n}@big.example:{{SHA}}{'A' * 27}=\n" for n in range(1100)))
     book = first.addressbooks + "~users/"
-    tags = [first.propfind(book, "CS:getctag", depth=1).texts("CS:getctag") for _ in range(2)]
+    tags = [first.propfind(book, "CS:getctag", depth=1).texts("CS:getctag")
+            for _ in range(2)]
     assert len(tags[0]) == 1102 and tags[0] == tags[1]
 
 
@@ -280,7 +302,8 @@ def deleted_entries_come_back():
     node.ctl("mailbox", "undelete", "user.hal.#calendars/Default")
     node.ctl("user", "move", "hal", str(3 - group))
     assert deleted("hal") == {"a": "Second", "b": "B", "c": "C"}
-    assert "Kim" in node.ctl_text("addressbook", "deleted", "hal", "Default", "--since", "1h")
+    assert "Kim" in node.ctl_text("addressbook", "deleted", "hal", "Default",
+                                  "--since", "1h")
     token = hal.sync(hal.calendar)[1]
     undelete = "calendar", "undelete", "hal", "Default"
     for words in (), ("",), ("nothing",), ("a", "--all"):
@@ -289,14 +312,18 @@ def deleted_entries_come_back():
     assert hal.get(hal.calendar + "a").body == event("a", "Second")
     done = node.run_ctl(*undelete, "--all")
     assert done.returncode == 1 and "1 brought back, 1 skipped" in done.stdout
-    assert set(hal.sync(hal.calendar, token)[0]) == {hal.calendar + "a", hal.calendar + "b"}
+    assert set(hal.sync(hal.calendar, token)[0]) == {
+        hal.calendar + "a", hal.calendar + "b"}
 
     node.ctl("addressbook", "share", "hal", "Default", "hub", "admin")
     other, own = Page(node, "hub"), Page(node, "hal")
-    assert other.call("addressbook-deleted", name="Default", owner="hal")["count"] == 0
+    assert other.call("addressbook-deleted", name="Default",
+                      owner="hal")["count"] == 0
     other.call("addressbook-deleted", 400, name="hal~Default")
-    assert own.call("addressbook-undelete", name="Default", since_ms=2**50)["count"] == 0
-    assert own.call("addressbook-undelete", name="Default", since_ms=0)["count"] == 1
+    assert own.call("addressbook-undelete", name="Default",
+                    since_ms=2**50)["count"] == 0
+    assert own.call("addressbook-undelete", name="Default",
+                    since_ms=0)["count"] == 1
     assert hal.get(hal.addressbook + "k").body == card("k", "Kim")
 
 
@@ -305,8 +332,9 @@ def the_page_refuses_bad_names_and_users_without_dav():
     users("kai", "kit")
     page = Page(node, "kai")
     for bad in "", "x" * 600, "x" * 20000, "a\tb", "~inbox", "~users", "../x":
-        for action in ("calendar-publish", "addressbook-share", "calendar-share",
-                       "calendar-undelete", "addressbook-undelete", "dav-leave"):
+        for action in ("calendar-publish", "addressbook-share",
+                       "calendar-share", "calendar-undelete",
+                       "addressbook-undelete", "dav-leave"):
             page.call(action, 400, name=bad, identifier="kit", rights="read",
                       owner="kit", entry="a")
         page.call("dav-leave", 400, name="Default", owner=bad)
@@ -335,17 +363,21 @@ def an_upgraded_cluster_waits_and_chooses():
         jan.put(jan.calendar + "a", event("a")).expect(201)
         jan.delete(jan.calendar + "a").expect(204)
         jan.share(jan.calendar, joe="read").expect(200)
-        assert b"level 17" in joe.delete(joe.calendars + "jan~Default/").expect(403).body
-        for words in ("publish jan Default", "delegate jan joe read", "deleted jan Default"):
+        assert b"level 17" in joe.delete(
+            joe.calendars + "jan~Default/").expect(403).body
+        for words in ("publish jan Default", "delegate jan joe read",
+                      "deleted jan Default"):
             assert "level" in backup_site.fails(old, "calendar", *words.split())
         old.stop()
         old.start(env={"MURDER_TUNE": "feature_level=17"})
-        until(lambda: old.try_ctl("calendar", "deleted", "jan", "Default")[0] == 0,
+        until(lambda: old.try_ctl("calendar", "deleted", "jan",
+                                  "Default")[0] == 0,
               "feature level 17", 120)
         jan, link = Client(old, "jan"), publish("jan", at=old)
         assert not deleted("jan", at=old)
         assert list(titles(jan, jan.addressbooks)) == ["Default"]
-        dav_client.configure(old, "account.page", "dav = { users_addressbook = true; "
+        dav_client.configure(old, "account.page",
+                             "dav = { users_addressbook = true; "
                              "links = false; }; account.page")
         old.ctl("reload")
         assert list(titles(jan, jan.addressbooks)) == ["Default", "~users"]

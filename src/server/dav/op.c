@@ -238,7 +238,7 @@ void dav_op_begin(const struct dav_caller *caller, struct dav_ask *ask,
 
 	MUST(kind);
 	if (dav_is_users_book(&ask->place) && ask->kind != DAV_ASK_COLLECTION &&
-	    ask->kind != DAV_ASK_QUOTA)
+	    ask->kind != DAV_ASK_QUOTA && ask->kind != DAV_ASK_SET_PROPERTIES)
 		kind = &dav_op_users_book;
 	op = mem_zalloc(1, kind->size);
 	op->kind = kind;

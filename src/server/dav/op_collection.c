@@ -183,9 +183,11 @@ static enum err set_properties_look(struct dav_op *op, struct store_txn *txn)
 	bool personal = DAV_ASK_OF(op, properties)->personal;
 	struct directory_annotate command = { 0 };
 	struct buf changes = { 0 };
-	enum err err =
-		dav_find(op, txn, &op->ask->place,
-			 personal ? RIGHT_LOOKUP : RIGHT_WRITE, &op->found);
+	const struct dav_place *place = &op->ask->place;
+	const struct dav_place home = { place->kind, place->owner, SLICE_NONE };
+	enum err err = dav_find(
+		op, txn, personal && dav_is_users_book(place) ? &home : place,
+		personal ? RIGHT_LOOKUP : RIGHT_WRITE, &op->found);
 
 	command.mailbox = op->found.target.mailbox;
 	command.user = caller->admin ? op->found.owner : caller->user;

@@ -123,10 +123,21 @@ static bool add_collection(struct home_op *home, struct store_txn *txn,
 /* It is always the last one. */
 static bool add_users_book(struct home_op *home, struct store_txn *txn)
 {
-	if (!users_book_exists(&home->op, txn))
+	struct dav_collection *book = &home->collections[home->count];
+	struct dav_op *op = &home->op;
+	struct directory_mailbox record;
+	struct slice name;
+
+	if (!users_book_exists(op, txn))
 		return false;
-	home->found[home->count].group = 0;
-	home->collections[home->count++] = users_book_describe(&home->op);
+	*book = users_book_describe(op);
+	name = dav_mailbox_name(op, op->found.owner, DAV_ADDRESSBOOK,
+				SLICE_NONE);
+	if (directory_mailbox_find(txn, name, &record))
+		book->personal = read_properties(home, txn, record.id,
+						 op->found.owner_id,
+						 &book->personal_count);
+	home->found[home->count++].group = 0;
 	return true;
 }
 
@@ -242,7 +253,8 @@ static enum err collection_look(struct dav_op *op, struct store_txn *txn)
 	};
 	if (op->found.is_own)
 		(void)add_collection(home, txn, op->found.name);
-	home->count = 0; /* a home set has no token */
+	collection->personal_count = 0; /* those belong to DAV_USERS_BOOK */
+	home->count = 0;                /* a home set has no token */
 	return ERR_NONE;
 }
 
