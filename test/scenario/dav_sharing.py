@@ -292,7 +292,10 @@ def the_book_of_users_has_many_pages():
 def deleted_entries_come_back():
     group = node.user("hal")
     hal, _ = Client(node, "hal"), users("hub")
-    for name, title in ("a", "First"), ("a", "Second"), ("b", "B"), ("c", "C"):
+    hal.put(hal.calendar + "b", event("b", "B", more=[
+        "ORGANIZER:mailto:hal@example.org", "ATTENDEE:mailto:hub@example.org"]))
+    hal.delete(hal.calendar + "b").expect(204)
+    for name, title in ("a", "First"), ("a", "Second"), ("c", "C"):
         hal.put(hal.calendar + name, event(name, title)).expect(201)
         hal.delete(hal.calendar + name).expect(204)
     hal.put(hal.addressbook + "k", card("k", "Kim")).expect(201)

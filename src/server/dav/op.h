@@ -157,6 +157,9 @@ static inline bool dav_is_inbox(const struct dav_place *place)
 	       slice_eq(place->name, SLICE_LIT(DAV_INBOX));
 }
 
+/* Whether a resource that is deleted in `ask->place` can be brought back. */
+bool dav_keeps_deleted(const struct dav_op *op);
+
 /* The internal name of a collection, in the arena. */
 struct slice dav_mailbox_name(struct dav_op *op, struct slice owner,
 			      enum dav_kind kind, struct slice name);

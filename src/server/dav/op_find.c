@@ -3,7 +3,7 @@
  */
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/backends.h"
-#include "cluster/mailgroup/mailgroup_kept.h"
+#include "cluster/mailgroup/resource/resource_kept.h"
 #include "node/core/user_names.h"
 #include "server/dav/sharing/published.h"
 #include "server/dav/sharing/shares.h"
@@ -156,6 +156,13 @@ enum err dav_find(struct dav_op *op, struct store_txn *txn,
 	enum err err = dav_find_owner(op, txn, place, found_r);
 
 	return err ? err : find_mailbox(op, txn, rights, found_r);
+}
+
+bool dav_keeps_deleted(const struct dav_op *op)
+{
+	return node_feature_level(op->node) >= RESOURCE_KEPT_LEVEL &&
+	       op->node->settings->keep_deleted_ms > 0 &&
+	       !dav_is_inbox(&op->ask->place);
 }
 
 enum err dav_op_find(struct dav_op *op, struct store_txn *txn, uint32_t rights)

@@ -339,7 +339,8 @@ static struct flow_next propose_delete(struct dav_op *op, struct slice name,
 				       unsigned next)
 {
 	struct mailgroup_resource_delete command = { op->found.target.mailbox,
-						     name, condition };
+						     name, condition,
+						     dav_keeps_deleted(op) };
 	struct flow *flow = &op->flow;
 
 	if (mailgroup_resource_delete_encode(&command, flow_command(flow)))
@@ -445,8 +446,10 @@ static struct flow_next copy_within(struct flow *flow)
 	struct dav_op *op = &write->op;
 	const struct dav_ask_copy *ask = DAV_ASK_OF(op, copy);
 	struct mailgroup_resource_copy command = {
-		.source = { op->found.target.mailbox, ask->name,
-			    dav_condition_of(op->arena, &ask->condition) },
+		.source = { .mailbox = op->found.target.mailbox,
+			    .name = ask->name,
+			    .condition = dav_condition_of(op->arena,
+							  &ask->condition) },
 		.target = write->put.target,
 		.name = ask->to_name,
 		.move = ask->move,

@@ -158,6 +158,7 @@ struct mailgroup_resource_delete {
 	uint64_t mailbox;
 	struct slice name;
 	struct resource_condition condition;
+	bool keeps; /* see resource_kept.h; not in RESOURCE_COPY */
 };
 
 /* RESOURCE_COPY, within the group. It has the refusals of both. */

@@ -239,7 +239,8 @@ void mailgroup_apply_resource_delete(struct mailgroup_apply *a)
 	if (!err)
 		err = look_at_source(w, &command);
 	if (!err) {
-		resource_keep(a, w->source.id, w->resource.message);
+		if (command.keeps)
+			resource_keep(a, w->source.id, w->resource.message);
 		write_source(w);
 		w->result.outcome = RESOURCE_DELETED;
 	}

@@ -134,18 +134,30 @@ static void resource_put_fields(struct codec *codec,
 	mailgroup_source_field(codec, &command->source);
 }
 
-static void resource_delete_fields(struct codec *codec,
-				   struct mailgroup_resource_delete *command)
+static void source_fields(struct codec *codec,
+			  struct mailgroup_resource_delete *command)
 {
 	mailgroup_mailbox_field(codec, &command->mailbox);
 	text_field(codec, &command->name, RESOURCE_NAME_MAX);
 	condition_fields(codec, &command->condition);
 }
 
+/* Without `keeps` it has the bytes that older releases know. */
+static void resource_delete_fields(struct codec *codec,
+				   struct mailgroup_resource_delete *command)
+{
+	source_fields(codec, command);
+	if (codec_decodes(codec) ? codec->in.rest.len > 0 : command->keeps) {
+		codec_bool(codec, &command->keeps);
+		if (!command->keeps)
+			codec_fail(codec, ERR_INVALID);
+	}
+}
+
 static void resource_copy_fields(struct codec *codec,
 				 struct mailgroup_resource_copy *command)
 {
-	resource_delete_fields(codec, &command->source);
+	source_fields(codec, &command->source);
 	target_fields(codec, &command->target);
 	text_field(codec, &command->name, RESOURCE_NAME_MAX);
 	codec_bool(codec, &command->move);

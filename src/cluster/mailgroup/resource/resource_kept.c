@@ -5,7 +5,6 @@
 
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
-#include "raft/apply/meta.h"
 
 void resource_keep(struct mailgroup_apply *a, uint64_t mailbox,
 		   uint32_t message)
@@ -13,8 +12,7 @@ void resource_keep(struct mailgroup_apply *a, uint64_t mailbox,
 	struct mailgroup_box *kept = ARENA_NEW(a->arena, struct mailgroup_box);
 	struct mailgroup_fixed fixed;
 
-	if (meta_feature_level(a->txn) < RESOURCE_KEPT_LEVEL ||
-	    mailgroup_is_kept_id(mailbox) ||
+	if (mailgroup_is_kept_id(mailbox) ||
 	    !mailgroup_fixed_get(a->txn, mailbox, message, &fixed) ||
 	    mailgroup_box_open(kept, a, mailgroup_kept_id(mailbox),
 			       MAILGROUP_KEPT_ROOT) ||

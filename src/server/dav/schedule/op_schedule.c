@@ -134,6 +134,7 @@ static enum err plan_delete(struct request *r, struct edit_item *item,
 		.mailbox = item->copy.mailbox,
 		.name = item->request.name,
 		.condition = edit_unchanged(item),
+		.keeps = dav_keeps_deleted(r->op),
 	};
 	struct buf out = { 0 };
 	enum err err = mailgroup_resource_delete_encode(&command, &out);
