@@ -719,7 +719,9 @@ void sieve_compose_bounce(struct slice member, struct slice reason,
 			 "\r\n--" BOUNDARY "\r\n");
 	buf_add_str(&text, "Your message to <");
 	add_clean(group, &text);
-	buf_add_str(&text, "> did not reach this member:\r\n\r\n<");
+	buf_add_str(&text, slice_eq(group, member)
+				   ? "> was not delivered:\r\n\r\n<"
+				   : "> did not reach this member:\r\n\r\n<");
 	add_clean(member, &text);
 	buf_add_str(&text, ">: ");
 	add_clean(reason, &text);

@@ -144,6 +144,38 @@ def quotas_aliases_domains_imports_and_limits():
 
 
 @test
+def an_invitation_that_the_relay_refuses_bounces():
+    max_, = users("max")
+    relay.replies["RCPT", "typo@example.net"] = "550 5.1.1 no such user"
+    max_.invite("g", "typo@example.net").expect(201)
+    bounce, = until(lambda: relay.to("max@example.org"))
+    assert bounce["Subject"] == "Undelivered: Invitation: 1"
+    text = bounce.get_payload(0).get_payload(decode=True)
+    assert b"<typo@example.net> was not delivered" in text, text
+    assert b"no such user" in text, text
+
+
+@test
+def a_meeting_above_the_daily_limit_can_be_deleted():
+    ned, oli = users("ned", "oli")
+    crowd = ["q%d@example.net" % n for n in range(121)]
+    for user, target in (ned, "Big/"), (oli, "Big/h.ics"):
+        # COPY from another user invites no attendee, like an import.
+        other = oli if user is ned else ned
+        big = user.calendars + "Big/"
+        user.request("MKCALENDAR", big).expect(201)
+        other.put(other.path("h"), meeting("h", user.name, *crowd)).expect(201)
+        other.share(other.calendar, **{user.name: "read"}).expect(200)
+        user.request("COPY", other.path("h"),
+                     Destination=big + "h.ics").expect(201)
+        other.delete(other.path("h")).expect(204)
+        user.delete(user.calendars + target).expect(204)
+        until(lambda user=user: any(
+            user.name in one["From"] for one in relay.to(crowd[-1])))
+    scrape.await_sample(shared(), "murder_scheduling_queued", 0)
+
+
+@test
 def an_inbox_drops_its_oldest_messages():
     joe, kim = users("joe", "kim")
     for title in "123":
@@ -214,6 +246,44 @@ def a_crash_loses_and_repeats_nothing():
         node.verify()
 
 
+def a_calendar_that_was_not_deleted_cancels_nothing():
+    with new_node() as node:
+        node.stop()
+        node.start({"MURDER_CRASH_AT": "schedule_committed:2"})
+        ann, bob = users("ann", "bob", node=node)
+        other = ann.calendars + "Other/"
+        ann.request("MKCALENDAR", other).expect(201)
+        ann.put(other + "a", meeting("a", "ann", "bob")).expect(201)
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            ann.delete(other)
+        assert node.process.wait(60) == CRASHED
+        node.start()
+        scrape.await_sample(node, "murder_scheduling_queued", 1)
+        node.stop()
+        node.start({"MURDER_TUNE": "duty_abandoned_ms=0"})
+        group = node.ctl("user", "show", "ann")["group"]
+        node.ctl("user", "move", "ann", str(3 - group))  # waits for the duty
+        User(node, "ann").get(other + "a").expect(200)
+        assert bob.notices("a") == ["1"]
+        node.verify()
+
+
+def mail_waits_in_order_for_room_in_the_queue():
+    late = Relay(running=False)
+    with new_node(late.setting, env={"MURDER_TUNE": "duty_mail_max=1"}) as node:
+        ann, bob = users("ann", "bob", node=node)
+        for title in "123":
+            ann.invite("a", "bob", "out@example.net", title=title)
+        until(lambda: bob.notices("a") == list("123"))
+        scrape.await_sample(node, "murder_scheduling_queued", 2)
+        late.start()
+        until(lambda: len(late.received) == 3)
+        assert [one["Subject"][-1]
+                for one in late.to("out@example.net")] == list("123")
+        scrape.await_sample(node, "murder_scheduling_queued", 0)
+        node.verify()
+
+
 def an_upgraded_cluster_turns_it_on():
     node = new_node(env={"MURDER_TUNE": "feature_level=16"})
 
@@ -266,7 +336,24 @@ def a_group_that_is_down_holds_up_no_other():
             one.verify()
 
 
+def a_message_that_cannot_be_delivered_expires():
+    with Site(layouts.DISCRETE, "mail_groups = 1;" + DOMAIN,
+              env={"MURDER_TUNE": "duty_lifetime_ms=1000"}) as site:
+        near, far = site.groups_apart()
+        site.user_in("ann", near)
+        site.user_in("cat", far)
+        [victim] = site.replicas(far, "voter")
+        victim.kill()
+        ann = User(site.frontends[0], "ann")
+        ann.invite("a", "cat").expect(201)
+        ann.sees("a", "cat", "STATUS=5.1")
+        victim.start(init=False)
+
+
 if murder.has_faults():
+    test(a_calendar_that_was_not_deleted_cancels_nothing)
+    test(mail_waits_in_order_for_room_in_the_queue)
+    test(a_message_that_cannot_be_delivered_expires)
     test(a_crash_loses_and_repeats_nothing)
     test(an_upgraded_cluster_turns_it_on)
     test(a_group_that_is_down_holds_up_no_other)

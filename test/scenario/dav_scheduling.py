@@ -221,6 +221,11 @@ def invitations_stay_mail_unless_the_setting_is_on():
         assert b"CANCELLED" not in joe.get(joe.path("a")).expect(200).body
         mail(author, "joe", "CANCEL", meeting("a", author, "joe"))
     assert "CANCELLED" in joe.copy("a")
+    hall, = users("hall")
+    frontend().ctl("calendar", "type", "hall", "room")
+    mail(GUEST, "hall", "REQUEST", meeting("a", GUEST, "hall"))
+    assert not hall.copy("a")
+    until(lambda: events(frontend(), event="imip_not_applied", user="hall"))
 
 
 @test

@@ -26,6 +26,8 @@ void bounce_compose(const struct node *node, const struct outbox_entry *entry,
 	struct buf header = { 0 };
 	struct buf unique = { 0 };
 
+	if (entry->mail.kind == OUTBOX_INVITATION)
+		message.recipient = entry->mail.recipient;
 	/* A bounce without the header is better than none. */
 	if (!body_read(node->bodies, body, 0, buf_reserve(&header, HEADER_MAX),
 		       HEADER_MAX, &header.len))

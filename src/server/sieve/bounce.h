@@ -1,5 +1,6 @@
 /*
- * The bounce for an LDAP group's outside member whose copy cannot be sent.
+ * The bounce for an LDAP group's outside member whose copy cannot be sent,
+ * and for an invitation.
  */
 #ifndef SERVER_SIEVE_BOUNCE_H
 #define SERVER_SIEVE_BOUNCE_H

@@ -324,12 +324,14 @@ static void on_returned(struct redirect_return *back)
 	flow_resume(&((struct job *)back->owner)->flow, back->err);
 }
 
-/* A redirect that was not sent goes to its user's INBOX. */
+/* A redirect that was not sent goes to INBOX; an invitation bounces. */
 static struct flow_next settle(struct flow *flow)
 {
 	struct job *job = flow->owner;
 
-	if (job->result != SENDER_SENT && job->entry.owner.id == 0)
+	if (job->result != SENDER_SENT &&
+	    (job->entry.owner.id == 0 ||
+	     job->entry.mail.kind == OUTBOX_INVITATION))
 		return flow_go(flow, GROUP_MAIL);
 	if (job->result == SENDER_SENT || job->entry.uid == 0 ||
 	    job->entry.has_copy)

@@ -132,6 +132,18 @@ static enum err store(struct edit *edit, struct edit_item *item,
 	return err || item->message->refresh ? err : store_notice(edit, item);
 }
 
+/*
+ * Colleagues never schedule by mail, whose sender is easily forged. A room's
+ * answer would let any sender occupy it, or learn when it is taken.
+ */
+static bool takes_mail(const struct edit *edit, const struct edit_item *item)
+{
+	struct directory_user sender;
+
+	return !(item->user.is_room && asks_for_room(item->message)) &&
+	       !schedule_find_user(&edit->scope, item->message->from, &sender);
+}
+
 /* A refusal gets a receipt too, or a slow attempt could succeed out of turn. */
 static enum err plan_delivery(struct edit *edit, struct edit_item *item)
 {
@@ -140,7 +152,6 @@ static enum err plan_delivery(struct edit *edit, struct edit_item *item)
 					    .state = DUTY_DELIVERED };
 	size_t bodies = edit->bodies.len;
 	struct itip_applied applied = { .outcome = ITIP_REFUSED };
-	struct directory_user sender;
 
 	if (receipt.inbox == 0)
 		return ERR_NONEXISTENT_PARENT;
@@ -150,9 +161,7 @@ static enum err plan_delivery(struct edit *edit, struct edit_item *item)
 		item->change.receipt.state = DUTY_FAILED;
 		return ERR_NONE;
 	}
-	/* Colleagues never schedule by mail, whose sender is easily forged. */
-	if (item->sender.id != 0 ||
-	    !schedule_find_user(&edit->scope, item->message->from, &sender))
+	if (item->sender.id != 0 || takes_mail(edit, item))
 		itip_apply(&edit->context, item->message, item->copy.text,
 			   &applied);
 	if (applied.outcome == ITIP_REFUSED) {

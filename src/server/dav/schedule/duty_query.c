@@ -3,6 +3,8 @@
  */
 #include "server/dav/schedule/duty_query.h"
 
+#include "base/fault.h"
+
 #define ANSWER_MAX (PARCEL_MAX + (size_t)COMMAND_MAX)
 
 static void work_fields(struct codec *codec, struct duty_work *work)
@@ -77,7 +79,8 @@ static bool has_room_for_mail(struct store_txn *txn, uint64_t user)
 {
 	struct mailgroup_usage used = outbox_usage(txn, user);
 
-	return used.messages < OUTBOX_USER_MESSAGES_MAX / 2 &&
+	return used.messages <
+		       TUNED(duty_mail_max, OUTBOX_USER_MESSAGES_MAX / 2) &&
 	       used.octets < OUTBOX_USER_BYTES_MAX / 2;
 }
 

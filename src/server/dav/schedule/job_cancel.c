@@ -3,11 +3,25 @@
  * deletes the calendar, and acts once the mailbox is sealed: each meeting that
  * is not over then gets the duty that its own DELETE would have added.
  */
+#include "base/fault.h"
+#include "base/log_event.h"
 #include "server/dav/schedule/job.h"
 #include "server/dav/schedule/op_schedule.h"
 
 /* By then the request that recorded the duty has ended. */
 #define ABANDONED_MS (5ULL * 60 * 1000)
+
+static void log_skipped(const struct edit_item *item, const char *reason)
+{
+	struct log_event event;
+
+	log_event_begin(&event, "invitation_failed");
+	log_event_text(&event, "user", item->user.who.name);
+	log_event_str(&event, "status", ITIP_FAILED);
+	log_event_text(&event, "reason", slice_str(reason));
+	log_event_text(&event, "uid", item->copy.resource.record.uid);
+	log_event_write(&event, LOG_LEVEL_WARN);
+}
 
 static enum err plan_cancel(struct edit *edit, struct edit_item *item)
 {
@@ -20,13 +34,15 @@ static enum err plan_cancel(struct edit *edit, struct edit_item *item)
 	item->change.progress = job_progress(
 		edit->owner, copy->reached ? SCHEDULE_CANCEL : SCHEDULE_FINISH);
 	item->change.progress.at = copy->reached;
-	if (copy->mailbox == 0 || copy->has_twin ||
-	    itip_plan(&edit->context, &change, &plan, &problem))
+	if (copy->mailbox == 0 || copy->has_twin)
 		return ERR_NONE;
-	item->change.per_day = edit->scope.settings->scheduling.per_day *
-			       SCHEDULE_DELETE_ALLOWANCE;
-	err = edit_send(edit, item, &copy->resource.record, plan.messages);
-	return err == ERR_TOO_BIG ? ERR_NONE : err;
+	err = itip_plan(&edit->context, &change, &plan, &problem);
+	item->change.per_day =
+		schedule_delete_limit(edit->scope.settings, plan.count);
+	if (err || edit_send(edit, item, &copy->resource.record, plan.messages))
+		log_skipped(item, err ? problem.text
+				      : "its cancellations exceed 32 MiB");
+	return ERR_NONE;
 }
 
 static enum err plan_abandon(struct edit *edit, struct edit_item *item)
@@ -69,7 +85,8 @@ static struct flow_next cancelled(struct flow *flow)
 
 	if (edit_added_duty(job->edit->items, &caused))
 		scheduler_run(job->scheduler, job->group, caused);
-	if (flow->err != ERR_EXISTS || !job_is_older(job, ABANDONED_MS))
+	if (flow->err != ERR_EXISTS ||
+	    !job_is_older(job, TUNED(duty_abandoned_ms, ABANDONED_MS)))
 		return flow_end(flow, flow->err);
 	edit_free(&job->edit);
 	job->edit = job_edit_new(job, 1, plan_abandon, job);

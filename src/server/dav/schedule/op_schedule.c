@@ -4,6 +4,7 @@
  */
 #include "server/dav/schedule/op_schedule.h"
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "node/core/node_read.h"
 #include "server/dav/schedule/edit.h"
@@ -127,6 +128,14 @@ static enum err plan_put(struct request *r, struct edit_item *item,
 	return edit_send(edit, item, &put.record, plan->messages);
 }
 
+uint32_t schedule_delete_limit(const struct settings *settings, size_t messages)
+{
+	uint32_t limit =
+		settings->scheduling.per_day * SCHEDULE_DELETE_ALLOWANCE;
+
+	return limit > 0 && messages > limit ? (uint32_t)messages : limit;
+}
+
 static enum err plan_delete(struct request *r, struct edit_item *item,
 			    const struct itip_plan *plan)
 {
@@ -141,7 +150,8 @@ static enum err plan_delete(struct request *r, struct edit_item *item,
 
 	item->change.write = arena_take(&r->edit->arena, &out);
 	item->change.deletes = true;
-	item->change.per_day *= SCHEDULE_DELETE_ALLOWANCE;
+	item->change.per_day =
+		schedule_delete_limit(r->edit->scope.settings, plan->count);
 	if (err)
 		return err;
 	return edit_send(r->edit, item, &item->copy.resource.record,
@@ -207,6 +217,7 @@ static struct flow_next deliver(struct flow *flow)
 	struct request *r = flow->owner;
 	struct duty_id id;
 
+	CRASH_POINT("schedule_committed");
 	if (!edit_added_duty(r->edit->items, &id))
 		return flow_end(flow, ERR_NONE);
 	return scheduler_await(flow, r->edit->group, id, FLOW_DONE);

@@ -10,6 +10,10 @@
 /* Deletions may go on to so many times dav.invitations_per_day. */
 #define SCHEDULE_DELETE_ALLOWANCE 2
 
+/* The daily limit for a deletion. A day's first one fits, however large. */
+uint32_t schedule_delete_limit(const struct settings *settings,
+			       size_t messages);
+
 /* Whether the request is a user's, in a calendar, with scheduling on. */
 bool dav_schedules(const struct dav_op *op, struct store_txn *txn);
 
