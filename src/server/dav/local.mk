@@ -44,6 +44,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/schedule/op_schedule.h \
 	src/server/dav/schedule/parcel.c \
 	src/server/dav/schedule/parcel.h \
+	src/server/dav/schedule/party_cache.c \
+	src/server/dav/schedule/party_cache.h \
 	src/server/dav/schedule/receive.c \
 	src/server/dav/schedule/schedule.c \
 	src/server/dav/schedule/schedule.h \

@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "cluster/directory/collection/collection.h"
 #include "node/core/cluster_clock.h"
+#include "server/dav/schedule/party_cache.h"
 #include "server/mailbox/mail_save.h"
 
 #define CONFLICTS_MAX 8
@@ -155,7 +156,7 @@ static struct itip_party look_up(void *arg, struct slice address)
 	if (item->sender.id != 0 && message->user != 0 &&
 	    slice_eq(address, message->to))
 		return (struct itip_party){ message->user, ITIP_PENDING };
-	return schedule_look_up(&edit->scope, address);
+	return party_cache_look_up(edit->parties, &edit->scope, address);
 }
 
 static enum err plan_item(struct edit *edit, struct edit_item *item)
@@ -190,6 +191,7 @@ static enum err plan_items(struct flow *flow, struct store_txn *txn)
 	struct codec in = codec_decoder(buf_slice(&edit->query.answer), NULL);
 
 	edit->scope.txn = txn;
+	edit->parties = party_cache_new(&edit->arena);
 	for (struct edit_item *item = NULL;
 	     (item = next_item(edit, item, EDIT_OPEN));) {
 		enum err err;

@@ -71,6 +71,7 @@ struct edit {
 	edit_done *done;
 	struct flow *caller;
 	const struct edit_item *planning;
+	struct party_cache *parties;
 	struct query query;
 	struct buf request;
 	struct buf bodies; /* struct slice */
