@@ -217,6 +217,7 @@ static void answered(void *owner)
 
 static void begin_ask(struct dav_link *link)
 {
+	link->caller.is_refreshed = dav_gate_take_refresh(&link->gate);
 	if (link->ask->kind == DAV_ASK_PRINCIPALS)
 		dav_principals_find(
 			&link->caller,
@@ -325,6 +326,7 @@ static void port_ended(struct dav_port *port, const struct dav_outcome *outcome)
 	if (link->began_us)
 		meter_time(&meters->dav_time[outcome->method], link->began_us);
 	link->began_us = 0;
+	(void)dav_gate_take_refresh(&link->gate);
 	log_request(head, outcome);
 }
 

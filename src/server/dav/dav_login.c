@@ -20,6 +20,10 @@
 /* Without a majority the local replica decides, as for other logins. */
 #define REFRESH_MS 1000
 
+/* A request whose body takes longer has its rights checked under a new index.
+ */
+#define REFRESH_LASTS_MS 20
+
 static const struct node *node_of(const struct dav_gate *gate)
 {
 	return gate->dialog->head.loop->node;
@@ -177,6 +181,14 @@ static struct flow_next refresh(struct flow *flow)
 	return flow_read_index(flow, 0, CHECK);
 }
 
+bool dav_gate_take_refresh(struct dav_gate *gate)
+{
+	uint64_t until_ms = gate->refreshed_until_ms;
+
+	gate->refreshed_until_ms = 0;
+	return dialog_now_ms(gate->dialog) < until_ms;
+}
+
 static enum err follow_login(struct flow *flow, struct store_txn *txn)
 {
 	struct dav_gate *gate = flow->owner;
@@ -197,6 +209,9 @@ static struct flow_next check(struct flow *flow)
 	struct dav_gate *gate = flow->owner;
 	struct auth_login credentials = { 0 };
 
+	if (!flow->err && !gate->page.waiter)
+		gate->refreshed_until_ms =
+			dialog_now_ms(gate->dialog) + REFRESH_LASTS_MS;
 	if (!secret_eq(authorization_of(gate), buf_slice(&gate->accepted)))
 		log_out(gate);
 	else if (dialog_now_ms(gate->dialog) < gate->accepted_until_ms &&

@@ -44,6 +44,7 @@ struct dav_gate {
 
 	struct buf accepted; /* the Authorization field of the login */
 	uint64_t accepted_until_ms;
+	uint64_t refreshed_until_ms; /* see dav_gate_take_refresh */
 	unsigned failures;
 
 	struct buf user;
@@ -54,6 +55,12 @@ void dav_gate_init(struct dav_gate *gate, struct dialog *dialog);
 
 /* The connection is established, with TLS if it has it. */
 void dav_gate_up(struct dav_gate *gate);
+
+/*
+ * True, once, if the current request's login has just had a read index of the
+ * directory. Call it also when the request ends.
+ */
+bool dav_gate_take_refresh(struct dav_gate *gate);
 
 /* Logs the end of the connection. No check is under way. */
 void dav_gate_fini(struct dav_gate *gate);

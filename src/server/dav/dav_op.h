@@ -39,6 +39,9 @@ struct dav_caller {
 	 * all rights. `user` and `user_id` are ignored.
 	 */
 	bool admin;
+	/* The directory has had a read index since the client's request came.
+	 */
+	bool is_refreshed;
 	enum dav_sight sight;
 	bool copies; /* its requests are parts of a COPY or MOVE */
 };

@@ -139,6 +139,8 @@ static struct flow_next find(struct flow *flow)
 
 	op->ask->refusal = DAV_REFUSED_NONE;
 	op->ask->why = NULL;
+	if (op->looks++ == 0 && op->caller->is_refreshed)
+		return flow_check(flow, flow_read(flow, 0, look), RUN);
 	return flow_read_directory(flow, look, RUN);
 }
 

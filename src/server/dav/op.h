@@ -69,6 +69,7 @@ struct dav_op {
 	struct buf request;
 	struct slice missing; /* a default collection that is to be created */
 	unsigned defaults_tried;
+	unsigned looks; /* at the directory so far */
 };
 
 #define DAV_ASK_OF(op, type) container_of((op)->ask, struct dav_ask_##type, ask)
