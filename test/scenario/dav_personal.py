@@ -14,7 +14,7 @@ from dav_client import Client, calendar, card, event, prop
 from polling import until
 
 test = murder.Tests()
-SETTINGS = 'mail_groups = 2; store = { keep_expunged = "1d"; };'
+SETTINGS = 'mail_groups = 2; default_domain = "example.org";'
 USERS = ("jane", "john", "rita")
 ALL = '<C:filter><C:comp-filter name="VCALENDAR">%s</C:comp-filter></C:filter>'
 numbers = itertools.count()
@@ -60,8 +60,10 @@ def set_alarms(path, uid, *clients):
 
 
 def matches(client, home, inner):
-    return list(client.report(home, "C:calendar-query", prop("D:getetag") + ALL % (
-        '<C:comp-filter name="VEVENT">%s</C:comp-filter>' % inner)).responses())
+    return list(client.report(
+        home, "C:calendar-query", prop("D:getetag") + ALL % (
+            '<C:comp-filter name="VEVENT">%s</C:comp-filter>' % inner)
+    ).responses())
 
 
 def is_busy(client, home):
@@ -102,8 +104,8 @@ def alarms_and_their_dismissal_are_personal():
     # A reader changes nothing else, however the client rewrites the event.
     rita.put(path, event("a", "Mine", more=alarm(1))).expect(403)
     rita.put(home + "b", event("b")).expect(403)
-    assert rita.put(path, event("a", more=(
-        "SEQUENCE:1", "X-MOZ-GENERATION:2", *alarm(5)))).expect(204).etag is None
+    assert not rita.put(path, event("a", more=(
+        "SEQUENCE:1", "X-MOZ-GENERATION:2", *alarm(5)))).expect(204).etag
     assert jane.get(path).body == hers
     rita.put(path, event("a", more=alarm(5) * 100)).expect(
         403, "C:max-resource-size")
@@ -176,11 +178,14 @@ def copies_take_only_the_alarms_that_belong_there():
     john.request("MOVE", home + "a", Destination=home + "b").expect(201)
     john.request("MOVE", home + "b", Destination=other + "a").expect(201)
     assert alarms(other + "a", jane, john, rita) == [[1], [2], [3]]
-    rita.request("COPY", other + "a", Destination=rita.calendar + "a").expect(201)
-    john.request("MOVE", other + "a", Destination=john.calendar + "a").expect(201)
+    rita.request("COPY", other + "a",
+                 Destination=rita.calendar + "a").expect(201)
+    john.request("MOVE", other + "a",
+                 Destination=john.calendar + "a").expect(201)
     assert alarms(rita.calendar + "a", rita) == [[3]]
     assert jane.sync(other)[0] == {}
-    john.request("COPY", john.calendar + "a", Destination=home + "a").expect(201)
+    john.request("COPY", john.calendar + "a",
+                 Destination=home + "a").expect(201)
     assert alarms(home + "a", jane, john, rita) == [[], [2], []]
     john.put(john.calendar + "a", event("copied", "New")).expect(204)
     for overwrite, status in (("F", 412), ("T", 204)):
@@ -264,6 +269,37 @@ def private_events_are_not_overwritten():
     assert b"LOCATION:open" in john.get(path).body
 
 
+def people(organiser, attendee, answer="NEEDS-ACTION"):
+    return ("ORGANIZER:mailto:%s@example.org" % organiser,
+            "ATTENDEE;PARTSTAT=%s:mailto:%s@example.org" % (answer, attendee))
+
+
+@test
+def scheduling_neither_shows_nor_changes_a_private_event():
+    home, jane, john, rita = office()
+    other = office()[0]
+    path, hers = home + "m", rita.calendar + "m.ics"
+    jane.put(path, event("m", "secret", more=(
+        "CLASS:PRIVATE", *people("jane", "rita"), *alarm(1)))).expect(201)
+    until(lambda: b"STATUS=1.2" in jane.get(path).body.replace(b"\r\n ", b""),
+          "the delivery")
+    before = jane.get(path).body, rita.get(hers).body
+    seen = john.get(path)
+    tag, own = seen.fields["Schedule-Tag"], adding(seen.body, *alarm(2))
+    assert b"mailto" not in seen.body
+    john.put(path, own, If_Schedule_Tag_Match='"1"').expect(412)
+    assert john.put(path, own, If_Schedule_Tag_Match=tag).expect(
+        204).fields["Schedule-Tag"] == tag
+
+    # john knows the UID: he answers uninvited, invites, and acts for jane.
+    for lines in (people("jane", "john", "ACCEPTED"), people("john", "jane")):
+        john.put(john.calendar + "m", event("m", more=lines)).expect(201)
+        assert b"secret" not in john.get(john.calendar).body
+        john.delete(john.calendar + "m").expect(204)
+    john.put(other + "m", event("m", more=people("jane", "rita"))).expect(403)
+    assert (jane.get(path).body, rita.get(hers).body) == before
+
+
 @test
 def a_collection_is_one_file():
     home, jane, john, rita = office()
@@ -308,6 +344,9 @@ def alarms_survive_what_administrators_do():
     node.ctl("user", "rename", "rose", "rita")
     rita = Client(node, "rita")
     name = home.split("/")[-2]
+    jane.delete(path).expect(204)
+    assert node.ctl("calendar", "undelete", "jane", name, "--all")["count"] == 1
+    assert alarms(path, jane, john, rita) == wanted
     jane.delete(home).expect(204)
     node.ctl("mailbox", "undelete", "user.jane.#calendars/" + name)
     assert alarms(path, jane, john, rita) == wanted

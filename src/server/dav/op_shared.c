@@ -139,7 +139,9 @@ static enum err check_condition(struct dav_op *op)
 		dav_condition_of(op->arena, op->shared->condition);
 
 	if (resource_condition_holds(
-		    &condition, seen->missing ? NULL : &seen->resource.hash))
+		    &condition, seen->missing ? NULL : &seen->resource.hash) &&
+	    dav_schedule_tag_holds(op->shared->condition->schedule_tag,
+				   seen->resource.record.schedule_tag))
 		return ERR_NONE;
 	return dav_op_refuse(op, ERR_CANNOT, DAV_REFUSED_CONDITION, NULL);
 }
@@ -287,6 +289,7 @@ static struct flow_next send_inner(struct dav_op *op, enum dav_sight sight,
 
 	s->caller = *op->caller;
 	s->caller.sight = sight;
+	s->caller.is_refreshed = true;
 	s->caller.copies |= op->ask->kind == DAV_ASK_COPY;
 	dav_op_begin(&s->caller, &s->inner.head, inner_done, op);
 	return flow_wait(next);
@@ -376,6 +379,8 @@ static struct flow_next write_event(struct flow *flow)
 		return end_as_inner(op);
 	if (op->ask->kind == DAV_ASK_PUT) {
 		DAV_ASK_OF(op, put)->etag = s->etag;
+		DAV_ASK_OF(op, put)->schedule_tag = dav_schedule_tag_of(
+			op->arena, s->stored.resource.record.schedule_tag);
 		if (!s->needs_inner)
 			return flow_go(flow, SAVE);
 		s->inner.put = *DAV_ASK_OF(op, put);
