@@ -39,7 +39,7 @@ class Murder:
 
     name = "murder"
 
-    def __init__(self, port, login="", listen=""):
+    def __init__(self, port, login="", listen="", settings=""):
         self.ports = {"imap": port, "imaps": port + 1, "lmtp": port + 2}
         self.folder = tempfile.mkdtemp(prefix="bench-", dir=ROOT)
         self.data = os.path.join(self.folder, "data")
@@ -49,7 +49,8 @@ class Murder:
 listen = { imap = "127.0.0.1:%d"; imaps = "127.0.0.1:%d";
            lmtp = "127.0.0.1:%d"; %s };
 login = { plain_without_tls = true; %s };
-""" % (self.data, *self.ports.values(), listen, login))
+%s
+""" % (self.data, *self.ports.values(), listen, login, settings))
         self.log = open(os.path.join(self.folder, "log"), "w")
         self.config = config
         self.launch()
