@@ -126,6 +126,7 @@ static enum err run_request(struct query_run *run)
 	struct reading r = { .run = run };
 	struct slice after = SLICE_NONE;
 	struct buf zone = { 0 };
+	struct vobject_range near;
 
 	request_fields(&codec, &r.request);
 	if (codec_end(&codec))
@@ -134,8 +135,9 @@ static enum err run_request(struct query_run *run)
 		return ERR_MOVED;
 	xml_unescape(r.request.timezone, &zone);
 	r.busy = vobject_query_new(buf_slice(&zone));
-	resource_walk_span(run->txn, r.request.mailbox, r.request.range.start,
-			   r.request.range.end, take_record, &r);
+	near = vobject_range_widen(r.request.range, VOBJECT_SPAN_SLACK);
+	resource_walk_span(run->txn, r.request.mailbox, near.start, near.end,
+			   take_record, &r);
 	if (!r.err && r.undecided.len > 0)
 		after = take_bodies(&r);
 	pack_bytes(run->answer, after);

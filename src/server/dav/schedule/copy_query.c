@@ -144,6 +144,7 @@ static void find_bookings(struct search *s)
 		range.start = old->start_s;
 	if (s->copy.mailbox != 0 && old->end_s > range.end)
 		range.end = old->end_s;
+	range = vobject_range_widen(range, VOBJECT_SPAN_SLACK);
 	for (uint64_t mailbox; (mailbox = next_calendar(s, &in)) != 0;)
 		if (!s->copy.lacks_bookings)
 			resource_walk_span(s->run->txn, mailbox, range.start,
