@@ -159,9 +159,10 @@ def use_as_ldap_user(page, node):
 @test
 def a_user_manages_the_account():
     settings = SETTINGS + Relay().setting + f'account.password_url = "{URL}";'
+    settings += "account.ldap = true;"
     with Directory() as ldap, listening(node_for(ldap, settings)) as node, \
             browser.Browser() as page:
-        ldap.person("ann")
+        ldap.entries[ldap.person("ann")]["pwdlastset"] = ["1"]
         node.ctl("user", "add", JANE, "--full-name", "Jane <i>Doe", "--quota",
                  "1M", stdin=PASSWORD % JANE)
         imap = delete_mail(node, JANE, "<b>Plans",
