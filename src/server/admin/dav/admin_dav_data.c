@@ -3,9 +3,11 @@
  */
 #include "server/admin/dav/admin_dav.h"
 
+#include <inttypes.h>
+
 #include "base/base64.h"
-#include "base/digest.h"
 #include "base/pack.h"
+#include "base/random.h"
 #include "server/admin/dav/batch.h"
 
 #define PUTS_AT_ONCE 64
@@ -122,19 +124,13 @@ static void start_put(struct put *put, struct slice name, bool overwrite)
 		     put);
 }
 
-/* A name from the content cannot belong to an object with another UID. */
+/* Sharees see names. A hash would confirm their guess at a private event. */
 static struct slice name_of(struct put *put, enum dav_kind kind)
 {
-	struct buf name = { 0 };
-	struct sha256 hash;
-	struct slice kept;
-
-	sha256(put->ask.data, &hash);
-	hex_encode(slice_first(sha256_slice(&hash), 16), &name);
-	buf_add_str(&name, kind == DAV_CALENDAR ? ".ics" : ".vcf");
-	kept = arena_slice(&put->arena, buf_slice(&name));
-	buf_fini(&name);
-	return kept;
+	return slice_str(arena_printf(
+		&put->arena, "%016" PRIx64 "%016" PRIx64 ".%s",
+		random_u64(random_secure()), random_u64(random_secure()),
+		kind == DAV_CALENDAR ? "ics" : "vcf"));
 }
 
 static void run_batch(struct admin_call *call)
