@@ -5,6 +5,7 @@
  * SEQUENCE and DTSTAMP (RFC 5546 2.1.5).
  */
 #include "vobject/itip_object.h"
+#include "vobject/personal.h"
 
 #define ANSWERS                                                         \
 	"NEEDS-ACTION ACCEPTED DECLINED TENTATIVE DELEGATED COMPLETED " \
@@ -279,6 +280,27 @@ static void keep_own(struct arrival *a, struct itip_part *part)
 	}
 }
 
+/* An update may drop the mark, or the master, that hides a part from sharees.
+ */
+static void keep_private(struct arrival *a)
+{
+	bool loses_master = !a->message->master && a->copy->master &&
+			    vobject_is_private(a->copy->master->comp);
+
+	ITIP_EACH_PART (a->message, part) {
+		const struct itip_part *was = itip_part(a->copy, part->key);
+		bool was_private =
+			was && !was->omitted && vobject_is_private(was->comp);
+
+		if (!(loses_master || was_private) ||
+		    vobject_is_private(part->comp))
+			continue;
+		itip_remove(part->comp, "CLASS");
+		itip_add_line(&a->call, part->comp, SLICE_LIT("CLASS:PRIVATE"));
+		part->omitted &= !was_private;
+	}
+}
+
 static void keep_zones(struct arrival *a)
 {
 	struct vcomp *root = a->message->root;
@@ -338,6 +360,7 @@ static void apply_request(struct arrival *a)
 	itip_set_organizer(message, "SCHEDULE-FORCE-SEND", SLICE_NONE);
 	if (a->copy->root == NULL)
 		return;
+	keep_private(a);
 	itip_copy(&a->call, message->root, a->copy->root, "X-*");
 	itip_set_organizer(
 		message, "SCHEDULE-AGENT",

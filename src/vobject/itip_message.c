@@ -6,6 +6,7 @@
 
 #include "vobject/imip.h"
 #include "vobject/itip_object.h"
+#include "vobject/personal.h"
 
 /* A reply does not reveal what the attendee has noted in the event. */
 #define IN_REPLY                                                      \
@@ -49,8 +50,21 @@ static bool is_copied(const struct itip_draft *draft, struct slice name)
 	       !(draft->method == ITIP_CANCEL && VNAME_IS(name, "STATUS"));
 }
 
+/* Whether its parts are private by a mark that the message does not carry. */
+static bool needs_class(const struct itip_draft *draft)
+{
+	const struct itip_part *master = draft->object->master;
+
+	if (draft->method == ITIP_REPLY)
+		return false;
+	return vobject_is_private(draft->object->root) ||
+	       (master != NULL && vobject_is_private(master->comp) &&
+		draft->choices[master->index] != ITIP_INCLUDE);
+}
+
 static void write_part(const struct itip_draft *draft,
-		       const struct itip_part *part, struct buf *out)
+		       const struct itip_part *part, bool makes_private,
+		       struct buf *out)
 {
 	const struct itip_object *object = draft->object;
 	const struct vcomp *comp = part->comp;
@@ -61,10 +75,13 @@ static void write_part(const struct itip_draft *draft,
 	buf_printf(out, "\r\nSEQUENCE:%" PRIu64 "\r\n",
 		   part->sequence + draft->raise);
 	write_person(object->organizer_prop, out);
+	if (makes_private)
+		buf_add_str(out, "CLASS:PRIVATE\r\n");
 	for (const struct vprop *p = comp->props; p != NULL; p = p->next) {
 		if (!draft->alone && VNAME_IS(p->name, "ATTENDEE"))
 			write_person(p, out);
-		else if (is_copied(draft, p->name))
+		else if (is_copied(draft, p->name) &&
+			 !(makes_private && VNAME_IS(p->name, "CLASS")))
 			vline_write(p->text, out);
 		itip_spend(object->call, 4);
 	}
@@ -88,6 +105,7 @@ static void write_part(const struct itip_draft *draft,
 static struct slice write_text(const struct itip_draft *draft)
 {
 	const struct itip_object *object = draft->object;
+	bool makes_private = needs_class(draft);
 	struct buf out = { 0 };
 	struct slice text;
 
@@ -104,7 +122,7 @@ static struct slice write_text(const struct itip_draft *draft)
 
 		if (draft->choices[part->index] == ITIP_INCLUDE &&
 		    out.len <= ITIP_OUTPUT_MAX)
-			write_part(draft, part, &out);
+			write_part(draft, part, makes_private, &out);
 	}
 	buf_add_str(&out, "END:VCALENDAR\r\n");
 	itip_spend(object->call, out.len);

@@ -184,7 +184,7 @@ static struct personal personal_at(const struct object *object, uint64_t key)
 /* ---- private items ---- */
 
 /* RFC 5545 3.8.1.3: an unknown class counts as PRIVATE. */
-static bool is_private(const struct vcomp *comp)
+bool vobject_is_private(const struct vcomp *comp)
 {
 	for (const struct vprop *p = comp->props; p; p = p->next) {
 		struct slice value = slice_trim(p->value);
@@ -207,13 +207,13 @@ static enum privacy privacy_of(const struct object *object)
 	enum privacy privacy = HIDE_NOTHING;
 
 	for (size_t i = 0; i < object->count; i++) {
-		if (!is_private(object->items[i].comp))
+		if (!vobject_is_private(object->items[i].comp))
 			continue;
 		if (object->items[i].key == MASTER_KEY)
 			return HIDE_ALL;
 		privacy = HIDE_SOME;
 	}
-	return is_private(object->root) ? HIDE_ALL : privacy;
+	return vobject_is_private(object->root) ? HIDE_ALL : privacy;
 }
 
 /* Writes the property only if it describes the time. */
@@ -337,8 +337,8 @@ static void write_object(const struct object *object,
 		if (out->len - start <= VOBJECT_VIEW_MAX)
 			personal = personal_at(source, item->key);
 		write_item(item++, &personal,
-			   privacy == HIDE_ALL ||
-				   (privacy == HIDE_SOME && is_private(c)),
+			   privacy == HIDE_ALL || (privacy == HIDE_SOME &&
+						   vobject_is_private(c)),
 			   out);
 	}
 	vcomp_write_end(root, out);

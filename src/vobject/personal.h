@@ -60,4 +60,9 @@ must_use enum err vobject_edit(const struct vobject_shared *shared,
 			       struct slice sent, struct vobject_edit *edit);
 void vobject_edit_fini(struct vobject_edit *edit);
 
+struct vcomp;
+
+/* By the component's own properties, not by those of its series or object. */
+bool vobject_is_private(const struct vcomp *comp);
+
 #endif
