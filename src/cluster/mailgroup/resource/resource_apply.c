@@ -267,6 +267,9 @@ void mailgroup_apply_resource_copy(struct mailgroup_apply *a)
 	}
 	if (!err)
 		write_target(w, w->moves ? 0 : w->source.id);
+	/* For its owner, a move to another user is a deletion. */
+	if (!err && w->moves && w->source.row.root != w->target.row.root)
+		resource_keep(a, w->source.id, w->resource.message);
 	if (!err && w->moves && !moves_within(w))
 		write_source(w);
 	answer(w, err);
