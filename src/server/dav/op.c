@@ -80,6 +80,17 @@ enum {
 	RETRY
 };
 
+/* A request of the account page may outlast its user's name. */
+static bool has_lost_name(const struct dav_caller *caller,
+			  struct store_txn *txn)
+{
+	struct directory_user user;
+
+	return !caller->link && caller->user_id != 0 &&
+	       !(directory_user_find(txn, caller->user, &user) &&
+		 user.id == caller->user_id);
+}
+
 static enum err check_caller(struct dav_op *op, struct store_txn *txn)
 {
 	const struct dav_caller *caller = op->caller;
@@ -90,6 +101,8 @@ static enum err check_caller(struct dav_op *op, struct store_txn *txn)
 			"Calendars and address books need feature level 8: a "
 			"node still runs an older release.");
 	if (caller->link && client_login_follow(caller->link, txn))
+		return ERR_AUTH;
+	if (has_lost_name(caller, txn))
 		return ERR_AUTH;
 	return dav_find_owner(op, txn, &op->ask->place, &op->found);
 }
