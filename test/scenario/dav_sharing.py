@@ -8,7 +8,9 @@ import backup_site
 import dav_client
 import murder
 from account_client import Page
+from admin_client import Admin
 from dav_client import NS, Client, card, element, event, prop
+from dav_user import User, meeting
 from polling import until
 
 test = murder.Tests()
@@ -328,6 +330,106 @@ def deleted_entries_come_back():
     assert own.call("addressbook-undelete", name="Default",
                     since_ms=0)["count"] == 1
     assert hal.get(hal.addressbook + "k").body == card("k", "Kim")
+
+
+@test
+def an_entry_that_a_sharee_moves_away_comes_back():
+    group = node.user("lea")
+    node.await_log(f"group {group}: raising the feature level completed")
+    if node.user("lou") != group:
+        node.ctl("user", "move", "lou", str(group))
+    lea, lou = Client(node, "lea"), Client(node, "lou")
+    lea.put(lea.calendar + "a", event("a", "Taken")).expect(201)
+    lou.propfind(lou.calendar).expect(207)
+    node.ctl("calendar", "share", "lea", "Default", "lou", "write")
+    lou.request(
+        "MOVE", lea.calendar + "a", Destination=lou.calendar + "a"
+    ).expect(201)
+    assert deleted("lea") == {"a": "Taken"}
+    node.ctl("calendar", "undelete", "lea", "Default", "a")
+    assert lea.get(lea.calendar + "a").body == event("a", "Taken")
+
+
+@test
+def a_private_meeting_is_private_for_its_attendees():
+    users("mia", "max")
+    mia, guest, link = User(node, "mia"), User(node, "max"), publish("max")
+    mark = b"X-CALENDARSERVER-ACCESS:PRIVATE\r\n"
+    begin, end, daily = (
+        b"BEGIN:VEVENT\r\n",
+        b"END:VCALENDAR\r\n",
+        "RRULE:FREQ=DAILY",
+    )
+
+    def with_instance(uid, series):
+        one = meeting(
+            uid,
+            "mia",
+            "max",
+            title="Secret",
+            start="20900105T100000Z",
+            more=["RECURRENCE-ID:20900105T100000Z"],
+        )
+        return series.replace(end, one[one.index(begin):])
+
+    def stays_hidden(uid, text):
+        assert mia.put(mia.path(uid), text).status in (201, 204)
+        until(lambda: "Secret" in guest.copy(uid), "the invitation", 120)
+        assert b"Secret" not in Client(node, None).get(link).expect(200).body, (
+            uid
+        )
+
+    def guest_marks(uid, line):
+        until(lambda: guest.copy(uid), "the invitation", 120)
+        guest.put(guest.path(uid), guest.copy(uid).encode().replace(
+            b"RRULE:", line + b"RRULE:")).expect(204)
+
+    stays_hidden(
+        "a",
+        meeting("a", "mia", "max", title="Secret").replace(begin, mark + begin),
+    )
+    stays_hidden(
+        "b",
+        with_instance("b", meeting("b", "mia", more=[daily, "CLASS:PRIVATE"])),
+    )
+    mia.invite("c", "max", more=[daily]).expect(201)
+    guest_marks("c", mark)
+    stays_hidden("c", meeting("c", "mia", "max", title="Secret", more=[daily]))
+    mia.put(
+        mia.path("d"),
+        with_instance("d", meeting("d", "mia", "max", more=[daily])).replace(
+            b"Secret", b"Open"
+        ),
+    ).expect(201)
+    guest_marks("d", b"CLASS:PRIVATE\r\n")
+    stays_hidden("d", with_instance("d", meeting("d", "mia", more=[daily])))
+
+
+@test
+def a_reader_with_an_old_schedule_tag_is_told_to_fetch_again():
+    _, ned, _ = users("nia", "ned", "noa")
+    nia = User(node, "nia")
+    nia.invite("a", "noa").expect(201)
+    node.ctl("calendar", "share", "nia", "Default", "ned", "read")
+    old = ned.get(nia.path("a"))
+    nia.invite("a", "noa", title="2").expect(204)
+    new = ned.get(nia.path("a"))
+    for text, tag, status in (old, old, 412), (new, old, 412), (new, new, 204):
+        ned.put(nia.path("a"), text.body,
+                If_Schedule_Tag_Match=tag.fields["Schedule-Tag"]).expect(status)
+
+
+@test
+def a_request_of_the_page_ends_when_its_name_is_reused():
+    (oda,) = users("oda")
+    oda.propfind(oda.calendar).expect(207)
+    for command in "calendar.list", "calendar.deleted":
+        admin = Admin(node)
+        assert admin.ask(command, user="oda", name="Default")["ok"]
+        assert not admin.ask(
+            command, user="oda", name="Default", as_user_id=2**40
+        )["ok"]
+        admin.close()
 
 
 @test
