@@ -7,6 +7,7 @@
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 #include "cluster/mailgroup/resource/resource_kept.h"
+#include "raft/apply/meta.h"
 
 /* One command. A PUT has no source, and a DELETE no target. */
 struct writing {
@@ -268,7 +269,8 @@ void mailgroup_apply_resource_copy(struct mailgroup_apply *a)
 	if (!err)
 		write_target(w, w->moves ? 0 : w->source.id);
 	/* For its owner, a move to another user is a deletion. */
-	if (!err && w->moves && w->source.row.root != w->target.row.root)
+	if (!err && w->moves && w->source.row.root != w->target.row.root &&
+	    meta_feature_level(a->txn) >= RESOURCE_KEPT_LEVEL)
 		resource_keep(a, w->source.id, w->resource.message);
 	if (!err && w->moves && !moves_within(w))
 		write_source(w);
