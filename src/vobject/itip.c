@@ -135,6 +135,11 @@ enum err itip_answer(const struct itip_context *context, struct slice copy,
 		itip_answer_all(object, slice_str(partstat));
 	if (object->edited)
 		itip_reply_all(object);
+	/* A booking takes the room, so free-busy must show it. */
+	ITIP_EACH_PART (object, part) {
+		object->edited |= vcomp_prop(part->comp, "TRANSP") != NULL;
+		itip_remove(part->comp, "TRANSP");
+	}
 	return finish(&call, object, copy, plan_r, problem_r);
 }
 
@@ -177,6 +182,44 @@ struct slice itip_set_status(const struct itip_context *context,
 		copy = itip_write(object);
 	itip_call_fini(&call);
 	return copy;
+}
+
+static void mark_attendees(struct itip_object *object)
+{
+	ITIP_EACH_PART (object, part) {
+		for (struct itip_attendee *a = part->attendees; a;
+		     a = a->next) {
+			if (a->by_server && a->person != object->organizer)
+				itip_set_attendee(a, "SCHEDULE-STATUS",
+						  SLICE_LIT(ITIP_NO_PRIVILEGE));
+		}
+	}
+}
+
+struct slice itip_mark_unsent(const struct itip_context *context,
+			      struct slice text, uint64_t writer,
+			      bool is_duplicate)
+{
+	struct itip_object *object;
+	struct itip_call call;
+
+	if ((writer == context->owner && !is_duplicate) ||
+	    !itip_may_schedule(text))
+		return text;
+	itip_call_init(&call, context);
+	object = itip_load(&call, text, NULL);
+	if (object->role == ITIP_ORGANIZER
+		    ? is_duplicate
+		    : object->organizer &&
+			      object->organizer->party.user == writer)
+		mark_attendees(object);
+	else if (is_duplicate && object->role == ITIP_ATTENDEE &&
+		 itip_by_server(object->organizer_prop))
+		itip_note_status(object, object->organizer, ITIP_NO_PRIVILEGE);
+	if (object->edited && !itip_failed(&call))
+		text = itip_write(object);
+	itip_call_fini(&call);
+	return text;
 }
 
 /* ---- availability ---- */

@@ -109,6 +109,15 @@ must_use enum err itip_answer(const struct itip_context *context,
 			      struct itip_plan *plan_r,
 			      struct vobject_problem *problem_r);
 
+/*
+ * `text` with SCHEDULE-STATUS 3.8 for those whom the user `writer` expects to
+ * reach; `text` itself if there are none. That applies if a sharee is the
+ * organizer, or if the owner's meeting is a duplicate of another calendar's.
+ */
+struct slice itip_mark_unsent(const struct itip_context *context,
+			      struct slice text, uint64_t writer,
+			      bool is_duplicate);
+
 /* ---- a message's arrival ---- */
 
 enum itip_outcome {

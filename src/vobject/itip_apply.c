@@ -422,6 +422,12 @@ void itip_apply(const struct itip_context *context,
 	a.by_mail = a.sender->party.user == 0;
 	a.copy = itip_load(&a.call, copy, NULL);
 	a.message = itip_load(&a.call, text, a.copy);
+	/* Outlook omits ORGANIZER from replies. */
+	if (a.method == ITIP_REPLY && a.message->parts &&
+	    !a.message->organizer) {
+		a.message->organizer = &a.call.owner;
+		a.message->role = ITIP_ORGANIZER;
+	}
 	applied_r->why = why_refused(&a, copy.len > 0);
 	if (applied_r->why == NULL)
 		apply(&a, message->refresh, copy, applied_r);

@@ -5,6 +5,7 @@
  * message alone determines the copy. Mail has only the changed ones if it can.
  */
 #include "vobject/itip_object.h"
+#include "vobject/personal.h"
 
 #define NOT_CONTENT                                                      \
 	"ATTENDEE ORGANIZER DTSTAMP CREATED LAST-MODIFIED SEQUENCE "     \
@@ -127,6 +128,15 @@ static bool is_optional(const struct itip_attendee *attendee)
 			    "OPT-PARTICIPANT NON-PARTICIPANT");
 }
 
+/* Whether a mark on the whole object or on the series covers the part. */
+static bool inherits_privacy(const struct itip_part *part)
+{
+	const struct itip_object *object = part->object;
+
+	return vobject_is_private(object->root) ||
+	       (object->master && vobject_is_private(object->master->comp));
+}
+
 static enum difference compare(const struct itip_part *was,
 			       const struct itip_part *part)
 {
@@ -135,6 +145,7 @@ static enum difference compare(const struct itip_part *was,
 	if (was == NULL || was->sequence != part->sequence ||
 	    was->time.start != part->time.start ||
 	    was->time.end != part->time.end ||
+	    inherits_privacy(was) != inherits_privacy(part) ||
 	    itip_digest(was->comp, NOT_CONTENT, true) !=
 		    itip_digest(part->comp, NOT_CONTENT, true))
 		return CONTENT;

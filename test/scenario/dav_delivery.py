@@ -96,9 +96,15 @@ def only_its_organiser_changes_an_event():
     dan.request("MKCALENDAR", other).expect(201)
     dan.put(other + "b", meeting("b", "dan", "fay")).expect(
         403, "C:unique-scheduling-object-resource")
-    dan.request("COPY", dan.path("b"), Destination=other + "b").expect(201)
+    dan.request("COPY", dan.path("b"), Destination=other + "b").expect(
+        403, "C:unique-scheduling-object-resource")
+    until(lambda: fay.copy("b"))
+    fay.share(fay.calendar, dan="read write").expect(200)
+    dan.request("MOVE", fay.path("b"), Destination=other + "b").expect(403)
+    dan.request("COPY", fay.path("b"), Destination=other + "b").expect(201)
     dan.share(other, eve="read write").expect(200)
     eve.put(other + "b", meeting("b", "dan", "fay", title="stolen")).expect(204)
+    assert b"STATUS=3.8" in dan.get(other + "b").body
     dan.delete(other + "b").expect(204)
     dan.request("MOVE", dan.path("b"), Destination=other + "b").expect(201)
     fay.accept("b")

@@ -210,6 +210,45 @@ def a_reply_by_mail_counts_only_from_its_attendee():
 
 
 @test
+def a_reply_needs_no_organizer():
+    lou, = users("lou")
+    lou.invite("a", GUEST).expect(201)
+    for author in "other@example.net", GUEST:
+        mail(author, "lou", "REPLY",
+             re.sub(b"ORGANIZER.*\n", b"", answer(GUEST, "ACCEPTED")))
+        assert ("ACCEPTED" in lou.copy("a")) == (author == GUEST)
+
+
+@test
+def a_later_privacy_mark_reaches_attendees():
+    pam, rob = users("pam", "rob")
+    pam.invite("a", "rob").expect(201)
+    pam.put(pam.path("a"), meeting("a", "pam", "rob").replace(
+        b"VERSION", b"X-CALENDARSERVER-ACCESS:CONFIDENTIAL\r\nVERSION"))
+    until(lambda: "CLASS:PRIVATE" in rob.copy("a"))
+
+
+@test
+def what_is_not_sent_is_reported():
+    mia, ned, _ = users("mia", "ned", "lab")
+    frontend().ctl("calendar", "type", "lab", "room")
+    mia.share(mia.calendar, ned="read write").expect(200)
+    for uid, more in ("a", ()), ("b", ["mia"]):
+        ned.put(mia.path(uid), meeting(uid, "ned", "lab", *more)).expect(201)
+        assert "STATUS=3.8" in mia.copy(uid)
+    mia.invite("c", "lab", more=["TRANSP:TRANSPARENT"]).expect(201)
+    mia.sees("c", "lab", "ACCEPTED")
+    assert busy(ned, "lab") == ["2.0 04"]
+    mia.delete(mia.path("c")).expect(204)
+    assert "no room" in frontend().ctl(
+        "calendar", "undelete", "mia", "Default", "c.ics")["warning"]
+    mia.request("MKCALENDAR", mia.calendars + "Old/").expect(201)
+    mia.delete(mia.calendars + "Old/").expect(204)
+    assert "no room" in frontend().ctl(
+        "mailbox", "undelete", "user.mia.#calendars/Old")["warning"]
+
+
+@test
 def invitations_stay_mail_unless_the_setting_is_on():
     joe, = users("joe")
     mail(GUEST, "joe", "REQUEST", meeting("a", GUEST, "joe"))

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 #include "server/dav/op.h"
+#include "server/dav/schedule/op_schedule.h"
 #include "server/mailbox/mail_save.h"
 #include "vobject/personal.h"
 
@@ -268,6 +269,9 @@ static enum err decide(struct flow *flow)
 	if (s->redacted)
 		return dav_op_refuse(op, ERR_DENIED, DAV_REFUSED_NONE,
 				     IS_PRIVATE);
+	if (op->ask->kind == DAV_ASK_COPY && op->schedules &&
+	    s->stored.resource.record.schedule_tag != 0)
+		return dav_refuse_meeting_copy(op);
 	s->needs_inner = true;
 	s->copies_view = op->ask->kind == DAV_ASK_COPY && must_copy_view(op);
 	return check_condition(op);

@@ -420,6 +420,11 @@ static enum err copy_look(struct dav_op *op, struct store_txn *txn)
 	if (err)
 		return err;
 	set_target(write, txn, &to);
+	/* RFC 6638 3.2.3.3 and 3.2.3.4: a meeting stays one object of its
+	 * owner. */
+	op->schedules = dav_schedules(op, txn) &&
+			to.target.mailbox != op->found.target.mailbox &&
+			ask->move != (to.owner_id == op->found.owner_id);
 	write->put.target.condition.none_match =
 		(struct resource_tags){ .given = !ask->overwrite, .any = true };
 	err = dav_check_name(op, ask->name);
@@ -433,7 +438,7 @@ static struct flow_next copy_begin(struct flow *flow)
 
 	if (op->partly_done)
 		return flow_go(flow, COPY_DELETE);
-	if (write->group == op->found.group &&
+	if (write->group == op->found.group && !op->schedules &&
 	    !DAV_ASK_OF(op, copy)->condition.schedule_tag.data)
 		return flow_go(flow, COPY_WITHIN);
 	return dav_op_read_row(op, DAV_ASK_OF(op, copy)->name, false,
@@ -487,6 +492,8 @@ static enum err take_source(struct write_op *write)
 	    !dav_schedule_tag_holds(ask->condition.schedule_tag,
 				    item.resource.record.schedule_tag))
 		return refuse_as(op, RESOURCE_CONDITION_FAILED);
+	if (op->schedules && item.resource.record.schedule_tag != 0)
+		return dav_refuse_meeting_copy(op);
 	write->put.record = item.resource.record; /* borrows from the query */
 	write->put.record.name = ask->to_name;
 	write->put.record.schedule_tag = 0; /* the owner is another one */

@@ -480,9 +480,9 @@ async function startSharing(user) {
 // ---- deleted events and contacts ----
 
 async function restoreEntries([kind, name], choice) {
-  const { count: restored, skipped } = await call(`${kind}-undelete`,
+  const { count: restored, skipped, warning } = await call(`${kind}-undelete`,
     { name, ...choice }).finally(() => loadEntries().catch(() => null));
-  const done = `Restored ${count(restored, "item")}.`;
+  const done = `Restored ${count(restored, "item")}.` + (warning ? ` ${warning}` : "");
   if (!skipped) return done;
   throw new Error(`${done} Skipped ${count(skipped, "item")} with a newer version.`);
 }

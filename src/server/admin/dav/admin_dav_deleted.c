@@ -14,6 +14,11 @@
 #define DELETED_LISTED_MAX 5000 /* entries that one answer describes */
 #define TITLE_MAX 200           /* bytes */
 
+#define NOT_INVITED                                                           \
+	"Restored meetings invite nobody and book no room, whatever answers " \
+	"they show. Remove their attendees and rooms, save, and add them "    \
+	"again."
+
 struct job {
 	struct admin_dav dav;
 	bool restores;
@@ -26,6 +31,7 @@ struct job {
 
 	uint64_t count; /* found, or brought back */
 	uint64_t skipped;
+	const char *warning;
 	json_t *entries; /* those found, or skipped */
 };
 
@@ -176,6 +182,9 @@ static struct flow_next count(struct flow *flow)
 
 	if (!flow->err) {
 		job->count++;
+		if (job->list.page.resources[job->index - 1].schedule_tag.len >
+		    0)
+			job->warning = NOT_INVITED;
 	} else if (refusal == DAV_REFUSED_CONDITION ||
 		   refusal == DAV_REFUSED_UID) {
 		job->skipped++;
@@ -222,10 +231,11 @@ static void finish(struct admin_call *call)
 	if (admin_dav_failed(call, dav->ask))
 		return;
 	if (job->restores)
-		admin_ok(call, json_pack("{s:I, s:I, s:O}", "count",
-					 (json_int_t)job->count, "skipped",
-					 (json_int_t)job->skipped,
-					 "skipped_entries", job->entries));
+		admin_ok(call,
+			 json_pack("{s:I, s:I, s:O, s:s*}", "count",
+				   (json_int_t)job->count, "skipped",
+				   (json_int_t)job->skipped, "skipped_entries",
+				   job->entries, "warning", job->warning));
 	else
 		admin_ok(call, json_pack("{s:I, s:O}", "count",
 					 (json_int_t)job->count, "entries",

@@ -541,6 +541,15 @@ static const struct flow_step steps[] = {
 
 /* ---- the answer ---- */
 
+static bool restores_calendar(const struct job *job)
+{
+	for (size_t i = 0; !job->purges && i < job->count; i++) {
+		if (names_collection_of(job->chosen[i].name) == NAMES_CALENDAR)
+			return true;
+	}
+	return false;
+}
+
 static json_t *result_of(struct job *job)
 {
 	const char *warning = job->warning;
@@ -565,6 +574,9 @@ static json_t *result_of(struct job *job)
 	if (!warning && losses > 0)
 		warning = "the mail is back, but what is listed as not "
 			  "restored must be set up again";
+	if (!warning && restores_calendar(job))
+		warning = "restored meetings invite nobody and book no room; "
+			  "invite again to those that were cancelled";
 	if (warning)
 		json_object_set_new(result, "warning", json_string(warning));
 	if (job->freed)

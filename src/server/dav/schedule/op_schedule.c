@@ -56,6 +56,13 @@ static enum err refuse(struct dav_op *op, const char *precondition,
 			     arena_printf(op->arena, "%s", why));
 }
 
+enum err dav_refuse_meeting_copy(struct dav_op *op)
+{
+	return refuse(
+		op, "unique-scheduling-object-resource",
+		"A meeting must stay in exactly one calendar of its owner.");
+}
+
 /* The refusals of the command, which itself only tests for a change. */
 static enum err check_conditions(struct request *r, const struct copy *copy)
 {
@@ -178,10 +185,16 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 	    (itip_may_schedule(r->change.before) ||
 	     itip_may_schedule(r->change.after)))
 		err = itip_plan(&edit->context, &r->change, &plan, &problem);
-	else if (is_pinned(r))
+	else if (is_pinned(r) &&
+		 !(r->op->schedules && itip_may_schedule(r->change.after)))
 		return ERR_END;
 	if (err)
 		return refuse(r->op, problem.precondition, problem.text);
+	if (r->op->schedules &&
+	    (plan.role == ITIP_NO_ROLE || r->change.before.len == 0))
+		plan.text = itip_mark_unsent(&edit->context, plan.text,
+					     r->op->caller->user_id,
+					     is_duplicate(r, &item->copy));
 	item->change.calendar = item->request.mailbox;
 	item->change.per_day = settings->scheduling.per_day;
 	return r->put ? plan_put(r, item, &plan) : plan_delete(r, item, &plan);

@@ -17,6 +17,9 @@ uint32_t schedule_delete_limit(const struct settings *settings,
 /* Whether the request is a user's, in a calendar, with scheduling on. */
 bool dav_schedules(const struct dav_op *op, struct store_txn *txn);
 
+/* For a COPY or MOVE, `op->schedules` means that a meeting is refused so. */
+enum err dav_refuse_meeting_copy(struct dav_op *op);
+
 /* On a worker: the `busy` of a resource_record in the request's place. */
 uint8_t dav_busy_of(struct dav_op *op, struct slice text);
 
