@@ -314,18 +314,21 @@ static void write_prop(const struct vprop *prop, bool to_4, struct buf *out)
 	arena_fini(&arena);
 }
 
-/* Version 3 requires N. Apple's clients show it as the name of a group. */
-static void write_name(struct arena *arena, const struct vcomp *card,
-		       struct buf *out)
+/* Version 3 requires N. A client that derives FN from it must find the name. */
+static void write_name(const struct vcomp *card, struct buf *out)
 {
 	struct slice name = vcomp_value(card, "FN");
+	struct buf plain = { 0 }, line = { 0 };
 
-	if (!VNAME_IS(vcomp_value(card, "KIND"), "group"))
-		name = SLICE_LIT("");
-	name = without(arena, name, ";\\");
-	vline_write(
-		slice_str(arena_printf(arena, "N:%.*s;;;;", SLICE_FMT(name))),
-		out);
+	if (!slice_eq(name, vcomp_value(card, "ORG")) ||
+	    VNAME_IS(vcomp_value(card, "KIND"), "group"))
+		vtext_unescape(name, &plain);
+	buf_add_str(&line, "N:");
+	vtext_escape(buf_slice(&plain), &line);
+	buf_add_str(&line, ";;;;");
+	vline_write(buf_slice(&line), out);
+	buf_fini(&plain);
+	buf_fini(&line);
 }
 
 bool vcard_convert(struct slice text, unsigned version, struct buf *out)
@@ -342,7 +345,7 @@ bool vcard_convert(struct slice text, unsigned version, struct buf *out)
 	if (converts) {
 		buf_printf(out, "BEGIN:VCARD\r\nVERSION:%u.0\r\n", version);
 		if (!to_4 && vcomp_prop(card, "N") == NULL)
-			write_name(&arena, card, out);
+			write_name(card, out);
 		for (const struct vprop *p = card->props; p != NULL;
 		     p = p->next) {
 			if (!VNAME_IS(p->name, "VERSION"))

@@ -3,6 +3,8 @@
  */
 #include "vobject/fix.h"
 
+#include "vobject/personal.h"
+
 void vfix_insert_prop(struct arena *arena, struct vcomp *comp, const char *text)
 {
 	struct vprop *prop = ARENA_NEW(arena, struct vprop);
@@ -25,6 +27,14 @@ void vfix_remove_props(struct vcomp *comp, const char *name)
 		else
 			at = &(*at)->next;
 	}
+}
+
+void vfix_make_private(struct arena *arena, struct vcomp *comp)
+{
+	if (vobject_is_private(comp))
+		return;
+	vfix_remove_props(comp, "CLASS");
+	vfix_insert_prop(arena, comp, "CLASS:PRIVATE");
 }
 
 /* Some programs write "DTEND:" for an event that has no end. */
@@ -108,7 +118,9 @@ bool vfix_same(const struct vcomp *a, const struct vcomp *b)
 {
 	struct sha256 left = vfix_fingerprint(a), right = vfix_fingerprint(b);
 
-	if (!VNAME_IS(a->name, "VCALENDAR") && !sha256_eq(&left, &right))
+	if (VNAME_IS(a->name, "VCALENDAR")
+		    ? vobject_is_private(a) != vobject_is_private(b)
+		    : !sha256_eq(&left, &right))
 		return false;
 	for (a = skip_zones(a->comps), b = skip_zones(b->comps);
 	     a != NULL && b != NULL;

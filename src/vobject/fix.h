@@ -29,4 +29,7 @@ struct sha256 vfix_fingerprint(const struct vcomp *comp);
 /* Compares fingerprints at all depths, except of VCALENDAR and VTIMEZONE. */
 bool vfix_same(const struct vcomp *a, const struct vcomp *b);
 
+/* For a component that is taken out of a private VCALENDAR. */
+void vfix_make_private(struct arena *arena, struct vcomp *comp);
+
 #endif

@@ -13,6 +13,8 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "vobject/calendar.h"
+#include "vobject/fix.h"
+#include "vobject/personal.h"
 
 struct joined_zone {
 	struct joined_zone *next;
@@ -122,14 +124,17 @@ enum err vobject_join_add(struct vobject_join *join, struct slice text)
 	struct arena arena = { 0 };
 	const struct vcomp *root =
 		vcomp_parse(&arena, text, VCAL_INVALID, &problem);
+	bool is_private = root != NULL && vobject_is_private(root);
 
 	join->object_arena = &arena;
 	join->root = root;
 	join->last_tzid = SLICE_NONE;
-	for (const struct vcomp *c = root != NULL ? root->comps : NULL;
-	     c != NULL; c = c->next) {
+	for (struct vcomp *c = root != NULL ? root->comps : NULL; c != NULL;
+	     c = c->next) {
 		if (VNAME_IS(c->name, "VTIMEZONE"))
 			continue;
+		if (is_private)
+			vfix_make_private(&arena, c);
 		vcomp_each_tzid(c, use_zone, join);
 		vcomp_write(c, &join->items);
 	}

@@ -241,7 +241,7 @@ static void add_decoded(struct vrepair *repair, struct slice charset,
 }
 
 static void add_params(struct vrepair *repair, const struct vprop *prop,
-		       bool base64)
+		       bool base64, bool is_text)
 {
 	struct slice params = prop->params, name, value;
 	struct slice charset = vprop_param(prop, "CHARSET");
@@ -254,6 +254,9 @@ static void add_params(struct vrepair *repair, const struct vprop *prop,
 		    ((bare || VNAME_IS(name, "ENCODING")) &&
 		     vname_in(bare ? name : value,
 			      "QUOTED-PRINTABLE 7BIT 8BIT INLINE")))
+			continue;
+		if (is_text && (bare || VNAME_IS(name, "ENCODING")) &&
+		    vname_in(bare ? name : value, "BASE64 B"))
 			continue;
 		if (base64 &&
 		    (bare ? vname_in(name, "BASE64 B")
@@ -340,6 +343,7 @@ static void rewrite(struct vrepair *repair, bool quoted, bool base64)
 	struct mail_decoder decoder = { 0 };
 	struct buf bytes = { 0 };
 	struct vprop prop;
+	bool is_text;
 
 	buf_clear(&repair->line);
 	buf_clear(&repair->value);
@@ -352,18 +356,22 @@ static void rewrite(struct vrepair *repair, bool quoted, bool base64)
 	add_decoded(repair, SLICE_NONE,
 		    slice_first(raw, (size_t)(prop.params.data - raw.data)),
 		    &repair->line);
-	add_params(repair, &prop, base64);
+	/* vCard 2.1 also has base64 for text, which needs its CHARSET. */
+	is_text = base64 && repair->old_card && *new_escapes(prop.name) != '\0';
+	add_params(repair, &prop, base64, is_text);
 	buf_add_octet(&repair->line, ':');
-	if (quoted) {
-		mail_decoder_init(&decoder, MAIL_ENCODING_QUOTED);
+	if (quoted || is_text) {
+		mail_decoder_init(&decoder, quoted ? MAIL_ENCODING_QUOTED
+						   : MAIL_ENCODING_BASE64);
 		mail_decoder_feed(&decoder, prop.value, &bytes);
 		mail_decoder_finish(&decoder, &bytes);
 		mail_decoder_fini(&decoder);
 	}
 	add_decoded(repair, vprop_param(&prop, "CHARSET"),
-		    quoted ? buf_slice(&bytes) : prop.value, &repair->value);
+		    quoted || is_text ? buf_slice(&bytes) : prop.value,
+		    &repair->value);
 	buf_fini(&bytes);
-	add_value(repair, &prop, base64);
+	add_value(repair, &prop, base64 && !is_text);
 }
 
 /* XML cannot carry control characters, so they become spaces. */

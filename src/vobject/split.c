@@ -13,6 +13,7 @@
 #include "vobject/calendar.h"
 #include "vobject/check.h"
 #include "vobject/fix.h"
+#include "vobject/personal.h"
 #include "vobject/repair.h"
 
 #define WARNED_ZONES_MAX 32 /* unknown TZIDs that are reported once each */
@@ -23,6 +24,7 @@ struct container {
 	struct vcomp *zones;
 	struct slice prodid;
 	bool obsolete; /* vCalendar 1.0 */
+	bool is_private;
 };
 
 struct entry {
@@ -41,6 +43,7 @@ struct split {
 	struct container *containers, *open;
 	struct buf entries; /* struct entry */
 	struct buf out;
+	struct slice zone; /* the first X-WR-TIMEZONE */
 
 	/* The component that is being read. */
 	struct vparser parser;
@@ -180,9 +183,23 @@ static void open_container(struct split *s, unsigned line)
 	s->open_line = line;
 }
 
-static void take_header(struct split *s, const struct vprop *prop,
-			unsigned line)
+static void take_zone(struct split *s, struct slice tzid, unsigned line)
 {
+	if (s->zone.len == 0)
+		s->zone = tzid;
+	else if (!slice_eq(s->zone, tzid))
+		REPORT(s, false, line,
+		       "X-WR-TIMEZONE \"%.*s\" is ignored: the file names "
+		       "another time zone first",
+		       VQUOTE(tzid));
+}
+
+static void take_header(struct split *s, struct vprop *prop, unsigned line)
+{
+	s->open->is_private |=
+		vobject_is_private(&(struct vcomp){ .props = prop });
+	if (VNAME_IS(prop->name, "X-WR-TIMEZONE"))
+		take_zone(s, slice_trim(prop->value), line);
 	if (VNAME_IS(prop->name, "END"))
 		REPORT(s, true, line, "END:%.*s has no BEGIN",
 		       VQUOTE(prop->value));
@@ -425,6 +442,11 @@ void vobject_file_split(struct slice file,
 		       "BEGIN:VCALENDAR has no END; the file may be cut short");
 	entries = (void *)s.entries.data;
 	count = s.entries.len / sizeof(*entries);
+	for (size_t i = 0; i < count; i++) {
+		if (entries[i].container != NULL &&
+		    entries[i].container->is_private)
+			vfix_make_private(&s.arena, entries[i].comp);
+	}
 	total = link_entries(&s, entries, count);
 	for (size_t i = 0; i < count; i++) {
 		if (entries[i].leads && !deliver(&s, &entries[i], total))

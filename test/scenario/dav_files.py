@@ -7,6 +7,7 @@ import json
 import os
 import zipfile
 
+import dav_client as dav
 import murder
 
 tests = murder.Tests()
@@ -170,6 +171,33 @@ def several_files_lose_nothing():
         assert list(apart.values()) == [1] * 4, apart
         os.rename(node.folder + "/apple", node.folder + "/moved")
         assert load(node, node.folder + "/moved", key="present") == apart
+
+
+@tests
+def conversions_keep_privacy_and_names():
+    private = "X-CALENDARSERVER-ACCESS:CONFIDENTIAL\n"
+    with dav.listening(murder.Node()) as node:
+        node.user("jane")
+        jane = dav.Client(node, "jane")
+        jane.put(jane.calendar + "a", calendar(private, event("a"))).expect(201)
+        path = write(node, "a.ics", calendar(
+            "COLOR:teal\nX-WR-TIMEZONE:Asia/Tokyo\n", private,
+            event("b", "x\nCLASS:PUBLIC")
+        ) + calendar("X-WR-TIMEZONE:Europe/Rome\n", event("c")))
+        refused(node, '"Europe/Rome" is ignored', "import", "--user", "jane",
+                "--calendar", "Work", path, status=0)
+        for name in "Default", "Work":
+            text = exported(node, "--calendar", name)
+            assert text.count("CLASS:") == text.count("CLASS:PRIVATE") == 1, text
+
+        load(node, write(node, "a.vcf", card(
+            "a\r\nORG;CHARSET=windows-1251;ENCODING=BASE64:yCDi\r\n")))
+        assert "ORG:И в" in exported(node, "--format", "vcf")
+        path = jane.addressbook + "b"
+        jane.put(path, "BEGIN:VCARD\nVERSION:4.0\nUID:b\nFN:A\\, B;C\n"
+                 "END:VCARD\n").expect(201)
+        assert b"\nN:A\\, B\\;C;;;;" in jane.get(
+            path, Accept="text/vcard; version=3.0").body
 
 
 @tests

@@ -101,6 +101,13 @@ static void count_present(struct import *import,
 			  const struct import_object *object,
 			  const json_t *stored)
 {
+	if (!stored && import->status == CTL_DONE) {
+		import_note(import, object->file, object->line,
+			    "not imported: the stored object with this UID "
+			    "cannot be read; use --update to replace it",
+			    true);
+		return;
+	}
 	count_in(object->row, "present");
 	if (import->status != CTL_DONE ||
 	    vobject_same(object->text, slice_str(ctl_text(stored, "text"))))
