@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """`migrate user --dav`, with another node as the old server."""
 
+import http.server
+import threading
 from pathlib import Path
 
 import dav_client as dav
@@ -17,14 +19,15 @@ def clients(name):
     return Client(OLD, name), Client(NEW, name)
 
 
-def migrate(name, *words, status=0, login=None, option="--passwords"):
+def migrate(name, *words, status=0, login=None, option="--passwords",
+            port=None):
     """Returns all output."""
     login = login or name
     logins = Path(NEW.folder, "logins.csv")
     logins.write_text(
         "user,password\n%s,%s\n" % (login, murder.PASSWORD % login))
     done = NEW.run_ctl("migrate", "user", name, option, str(logins), *words,
-                       "--dav", "http://127.0.0.1:%d" % OLD.dav_port)
+                       "--dav", "http://127.0.0.1:%d" % (port or OLD.dav_port))
     assert done.returncode == status, done
     return done.stdout + done.stderr
 
@@ -125,6 +128,71 @@ def no_user_gains_access():
     assert Client(NEW, "max").get(new.calendar + "secret").status >= 403
     migrate("eve", "--accept-wider-rights")
     assert len(contents(Client(NEW, "max"), new.calendar)) == 2
+
+
+@test
+def a_revoked_reader_gets_no_new_entries():
+    old, new = clients("kim")
+    clients("lee")
+    share = "kim", "Default", "lee"
+    OLD.ctl("calendar", "share", *share, "read")
+    migrate("kim")
+    NEW.ctl("calendar", "share", "kim", "Default", "anyone", "free-busy")
+    OLD.ctl("calendar", "unshare", *share)
+    put(old, "secret")
+    assert "changed on both" in migrate("kim", status=1)
+    assert contents(new) == {}
+    migrate("kim", "--dav-update")
+    assert contents(new) == contents(old)
+    assert Client(NEW, "lee").get(new.calendar + "secret").status >= 403
+
+
+@test
+def the_default_calendar_is_copied_once():
+    old, new = clients("pat")
+    name, inbox = "C:schedule-default-calendar-URL", old.calendars + "~inbox/"
+
+    def choose(client, path):
+        client.proppatch(
+            inbox, dav.element(name, dav.element("D:href", path))).expect(207)
+
+    OLD.ctl("calendar", "create", "pat", "Work")
+    choose(old, old.calendars + "Work/")
+    assert "default calendar" not in migrate("pat")
+    assert b"/Work/" in new.propfind(inbox, name).body
+    choose(new, new.calendar)
+    assert "is Default here, and Work on" in migrate("pat")
+    assert b"/Default/" in new.propfind(inbox, name).body
+
+
+@test
+def the_password_goes_to_no_other_server():
+    """Following either pointer to OLD would make the migration succeed."""
+    old, new = clients("sam")
+    put(old, "a")
+    other = "http://127.0.0.1:%d" % OLD.dav_port
+    body = ('<multistatus xmlns="DAV:"><response><propstat><prop>'
+            "<current-user-principal><href>%s/dav/principals/user/sam/</href>"
+            "</current-user-principal></prop><status>HTTP/1.1 200 OK</status>"
+            "</propstat></response></multistatus>" % other).encode()
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_PROPFIND(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            if self.path == "/":
+                self.send_response_only(207)
+            else:
+                self.send_response_only(307)
+                self.send_header("Location", other + self.path)
+            self.end_headers()
+            self.wfile.write(body)
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        output = migrate("sam", port=server.server_port, status=1)
+        server.shutdown()
+    assert "it redirects to " + other in output, output
+    assert contents(new) == {}
 
 
 with OLD, NEW:

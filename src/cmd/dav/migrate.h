@@ -16,6 +16,7 @@ struct dav_migration {
 	bool connected;
 	struct remote remote;
 	struct dav_href principal;
+	struct slice default_calendar; /* its old path, until it is found */
 	const char *user;
 	bool dry_run, writes;
 

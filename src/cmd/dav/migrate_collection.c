@@ -197,7 +197,7 @@ static bool store(struct dav_transfer *transfer, enum dav_part part,
 	       load_settings(transfer);
 }
 
-/* False: a failure. */
+/* False: a failure, or a conflict about who may read the later parts. */
 static bool copy_part(struct dav_transfer *transfer, enum dav_part part)
 {
 	struct dav_migration *migration = transfer->migration;
@@ -229,7 +229,7 @@ static bool copy_part(struct dav_transfer *transfer, enum dav_part part)
 			transfer->record, part,
 			json_integer(dav_migrate_digest(transfer->old[part])));
 	json_decref(wanted);
-	return stored;
+	return stored && (accepted || part != PART_SHARES);
 }
 
 /* False: it stays missing. */

@@ -72,6 +72,53 @@ static void choose_name(struct dav_migration *migration, struct dav_href href,
 	json_decref(args);
 }
 
+/* The calendar for invitations is a property of the scheduling inbox. */
+static void find_default(struct dav_migration *migration,
+			 const struct xml_node *principal)
+{
+	struct remote *remote = &migration->remote;
+	struct dav_href inbox = multistatus_href(
+		remote->arena,
+		multistatus_prop(principal, NS_CALDAV, "schedule-inbox-URL"));
+	const struct xml_node *response;
+
+	if (inbox.name.len == 0)
+		return;
+	response = remote_describe(remote, inbox.path,
+				   "<C:schedule-default-calendar-URL/>");
+	if (!response && remote->status != 404)
+		dav_migration_note(
+			migration, SEVERITY_WARNING,
+			"the choice of a default calendar is not copied: %s",
+			remote->why);
+	response = multistatus_prop(response, NS_CALDAV,
+				    "schedule-default-calendar-URL");
+	migration->default_calendar =
+		multistatus_href(remote->arena, response).plain;
+}
+
+/* A choice that was made here stays. The home set stores it for the inbox. */
+static void copy_default(struct dav_migration *migration, const char *name)
+{
+	json_t *home = dav_migration_call(migration, "dav.describe",
+					  json_object(), SLICE_NONE);
+	const char *chosen = ctl_text(json_object_get(home, "properties"),
+				      DAV_DEFAULT_CALENDAR);
+	const char *here = *chosen ? chosen : "Default";
+	bool differs = home && strcmp(here, name) != 0;
+
+	if (differs && !*chosen && migration->writes)
+		dav_migration_do(migration, "dav.set",
+				 json_pack("{s:{s:s}}", "properties",
+					   DAV_DEFAULT_CALENDAR, name));
+	else if (differs)
+		dav_migration_note(migration, SEVERITY_WARNING,
+				   "the default calendar is %s here, and %s on "
+				   "the old server",
+				   here, name);
+	json_decref(home);
+}
+
 static void migrate_one(struct dav_migration *migration, struct dav_href href,
 			json_t *records)
 {
@@ -80,6 +127,7 @@ static void migrate_one(struct dav_migration *migration, struct dav_href href,
 		json_string_nocheck(remote_url(&migration->remote, href.path));
 	const char *key = arena_printf(
 		&arena, "%llx", (unsigned long long)dav_migrate_digest(url));
+	const char *name = migration->name;
 	json_t *before = json_object_get(records, key);
 	json_t *record = json_array_size(before) == PART_COUNT
 				 ? json_deep_copy(before)
@@ -92,6 +140,11 @@ static void migrate_one(struct dav_migration *migration, struct dav_href href,
 	if (migration->writes && !json_equal(before, record)) {
 		json_object_set(records, key, record);
 		write_records(migration, records);
+	}
+	if (slice_eq(href.plain, migration->default_calendar) &&
+	    json_integer_value(json_array_get(record, PART_OBJECTS)) != 0) {
+		copy_default(migration, name);
+		migration->default_calendar = SLICE_NONE;
 	}
 	migration->remote.arena = outer;
 	json_decref(record);
@@ -223,13 +276,15 @@ void dav_migrate_homes(struct dav_migration *migration)
 	struct remote *remote = &migration->remote;
 	const struct xml_node *principal = remote_describe(
 		remote, migration->principal.path,
-		"<C:calendar-home-set/><CR:addressbook-home-set/>");
+		"<C:calendar-home-set/><CR:addressbook-home-set/>"
+		"<C:schedule-inbox-URL/>");
 	unsigned missing = 0;
 
 	if (!principal) {
 		dav_migration_unreadable(migration);
 		return;
 	}
+	find_default(migration, principal);
 	for (int kind = 0; kind < CTL_DAV_KINDS; kind++) {
 		const struct xml_node *homes = multistatus_prop(
 			principal, kinds[kind].ns, kinds[kind].home);
@@ -252,6 +307,11 @@ void dav_migrate_homes(struct dav_migration *migration)
 				&taken);
 		slice_set_fini(&taken);
 	}
+	if (migration->default_calendar.len > 0 && migration->writes)
+		dav_migration_note(migration, SEVERITY_WARNING,
+				   "the choice of %.*s as the default calendar "
+				   "is not copied",
+				   SLICE_FMT(migration->default_calendar));
 	report_delegates(migration, "read");
 	report_delegates(migration, "write");
 }
