@@ -69,7 +69,8 @@ static void done(struct admin_call *call)
 	if (!warning)
 		warning = side_effect(call);
 	if (!warning && !wants_alias(call) && !keeps_address(call))
-		warning = "mail to the old name no longer reaches the user; "
+		warning = "mail to the old name no longer reaches the user, "
+			  "and meetings that have it are no longer updated; "
 			  "see `murderctl alias add`";
 	admin_ok(call, json_pack("{s:O, s:s*}", "name",
 				 json_object_get(call->args, "to"), "warning",

@@ -12,6 +12,7 @@
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/dav/sharing/shares.h"
+#include "server/login/login_profile.h"
 
 #define READERS_BIT (1ULL << 61) /* no user's id has it */
 
@@ -124,7 +125,9 @@ static enum err find_calendar(struct flow *flow, struct store_txn *txn)
 	    names_collection_of(mailbox.name) != NAMES_CALENDAR)
 		return ERR_NOTFOUND;
 	*place = dav_place_of(&reader->arena, mailbox.name);
-	if (!directory_user_find(txn, place->owner, &owner) || !owner.enabled)
+	if (!directory_user_find(txn, place->owner, &owner) || !owner.enabled ||
+	    login_protocol_is_off(flow->node, txn, PROTOCOL_DAV, owner.name,
+				  SLICE_NONE))
 		return ERR_NOTFOUND;
 	reader->share = owner.id | READERS_BIT;
 	return ERR_NONE;
