@@ -115,6 +115,10 @@ def folders_and_archives_become_collections_and_come_back():
         assert load(node, google, node.folder + "/radicale") == expected
         assert listed(node)["work"]["color"] == "#112233ff"
         assert listed(node, "addressbook")["friends"]["title"] == "Friends"
+        write(node, "radicale/.old/work/3.ics", calendar(event("w3")))
+        done = node.run_ctl("import", "--user", "jane",
+                            node.folder + "/radicale")
+        assert done.stderr.count("hidden folder is skipped") == 1, done
 
         out = node.folder + "/out"
         node.ctl("export", "--user", "jane", "--format", "dav", out)

@@ -183,10 +183,30 @@ static void import_file(struct import *import, const struct source_file *file)
 	source_view_fini(&view);
 }
 
+/* By the names alone. Radicale's cache repeats those of its collection. */
+static bool has_objects(const struct source_file *file)
+{
+	if (file->type != SOURCE_DIRECTORY)
+		return !is_hidden(file) &&
+		       (ctl_dav_has_extension(file->name, DAV_CALENDAR) ||
+			ctl_dav_has_extension(file->name, DAV_ADDRESSBOOK));
+	if (slice_eq(file->name, SLICE_LIT(".Radicale.cache")))
+		return false;
+	SOURCE_FOREACH (file, inner)
+		if (has_objects(inner))
+			return true;
+	return false;
+}
+
 static void walk(struct import *import, const struct source_file *file)
 {
 	enum dav_kind kind;
 
+	if (is_hidden(file) && has_objects(file))
+		import_note(
+			import, file, 0,
+			"this hidden folder is skipped; to import it, name it",
+			false);
 	if (import->status != CTL_DONE || is_hidden(file))
 		return;
 	if (file->error != NULL)
