@@ -4,6 +4,8 @@
  */
 #include "dav/sharing.h"
 
+#include "base/panic.h"
+
 static bool grants_write(const struct dav_ace *ace)
 {
 	return ace->rights & DAV_RIGHT_WRITE;
@@ -143,6 +145,7 @@ static void replace_members(struct dav_request *request)
 		&request->arena, old->delegate_count + xml_count(members) + 1,
 		sizeof(*acl));
 
+	MUST(members); /* the request was refused otherwise */
 	*ask = (struct dav_ask_set_acl){ .acl = acl, .edits = true };
 	for (size_t i = 0; i < old->delegate_count; i++)
 		if (grants_write(&old->delegates[i]) == writes)

@@ -97,7 +97,7 @@ const char *io_http_url_fault(const char *url)
 {
 	if ((!uses_tls(url) && strncasecmp(url, "http://", 7) != 0) ||
 	    has_control(url) || !url_has(url, CURLUPART_HOST) ||
-	    strchr(url, ':')[3] == '/')
+	    url[strcspn(url, ":") + 3] == '/')
 		return "needs a URL like \"https://host/path\"";
 	if (url_has(url, CURLUPART_USER) || url_has(url, CURLUPART_PASSWORD))
 		return "needs a URL without a user name or password";

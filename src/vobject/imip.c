@@ -297,9 +297,12 @@ const char *imip_read(struct arena *arena, const struct mime_part *root,
 		      struct slice body, struct itip_message *message_r)
 {
 	const struct mail_address *from = root->envelope->from;
+	const struct mime_part *part = imip_find(root);
 	struct vobject_summary summary;
 	struct vobject_problem problem;
 
+	if (part == NULL)
+		return "it has no calendar part";
 	if (from == NULL || from->next != NULL || from->mailbox.len == 0 ||
 	    from->host.len == 0)
 		return "From does not have exactly one address";
@@ -308,7 +311,7 @@ const char *imip_read(struct arena *arena, const struct mime_part *root,
 			arena, slice_str(arena_printf(arena, "mailto:%.*s@%.*s",
 						      SLICE_FMT(from->mailbox),
 						      SLICE_FMT(from->host)))),
-		.text = decode(arena, imip_find(root), body),
+		.text = decode(arena, part, body),
 	};
 	if (!imip_is_address(message_r->from))
 		return "the address in From is malformed";
