@@ -192,7 +192,7 @@ def conversions_keep_privacy_and_names():
                 "--calendar", "Work", path, status=0)
         for name in "Default", "Work":
             text = exported(node, "--calendar", name)
-            assert text.count("CLASS:") == text.count("CLASS:PRIVATE") == 1, text
+            assert text.count("CLASS:") == text.count("CLASS:PRIVATE") == 1
 
         load(node, write(node, "a.vcf", card(
             "a\r\nORG;CHARSET=windows-1251;ENCODING=BASE64:yCDi\r\n")))
