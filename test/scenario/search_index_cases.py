@@ -232,7 +232,7 @@ def a_frontend_uses_the_index_of_a_backend():
     layout = layouts.Layout("apart", {"b1": "master,backend",
                                       "f1": "frontend"}, "1")
     with layouts.Site(layout, "mail_groups = 2;" + site.ON,
-                      env=site.tuned()) as cluster:
+                      env=site.tuned(tick_ms=1, soon_ms=1)) as cluster:
         cluster.user_in("john", 1)
         backend, front = cluster.named("b1"), cluster.named("f1")
         client = site.login(front)

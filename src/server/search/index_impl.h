@@ -34,6 +34,7 @@ struct search_index {
 	struct task task;
 	bool busy;
 	bool has_files;       /* perhaps */
+	unsigned group_count; /* of the node, at the last tick */
 	uint64_t pass_end_ms; /* monotonic; 0: there was no pass yet */
 	uint64_t requested;   /* tickets */
 	uint64_t served;

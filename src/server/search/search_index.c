@@ -196,6 +196,10 @@ static void schedule(struct search_index *index)
 		return;
 	}
 	index->has_files = true;
+	/* A replica goes only some time after the event that announces it. */
+	if (index->group_count != index->node->group_count)
+		index->pass_wanted = true;
+	index->group_count = index->node->group_count;
 	job.pass = job.erase || is_pass_due(index);
 	if (job.pass || index->any_changed)
 		start_job(index, job);
