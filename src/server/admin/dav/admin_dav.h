@@ -9,6 +9,8 @@
 #include "server/admin/admin_call.h"
 #include "server/dav/dav_op.h"
 
+#define DELETED_LISTED_MAX 5000 /* entries that one answer describes */
+
 /* The first member of a call's state. */
 struct admin_dav {
 	struct dav_caller caller;

@@ -11,8 +11,7 @@
 #include "server/admin/dav/admin_dav.h"
 #include "vobject/content.h"
 
-#define DELETED_LISTED_MAX 5000 /* entries that one answer describes */
-#define TITLE_MAX 200           /* bytes */
+#define TITLE_MAX 200 /* bytes */
 
 #define NOT_INVITED                                                           \
 	"Restored meetings invite nobody and book no room, whatever answers " \
