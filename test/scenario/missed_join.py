@@ -2,6 +2,7 @@
 """A node returns, and needs the vote of a member that joined meanwhile."""
 
 import os
+import re
 import shutil
 
 import cluster
@@ -20,6 +21,10 @@ def recover_spares_a_node_that_has_missed_a_join():
         group = old.user("john")
         mail = add_mail(old, [])
         old.stop()
+        # With four live backends comes a fourth group, which would need n1.
+        until(lambda: re.search(r" n1 .* ([4-9]|\d\d) s ago",
+                                second.run_ctl("status").stdout),
+              second.diagnosis, WAIT_S, interval=0.2)
         nodes.join(new := nodes.new_node())
         second.ctl("replace", "n3", "n4")
         nodes.await_end(third)
