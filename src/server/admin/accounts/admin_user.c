@@ -184,8 +184,8 @@ static bool leaves_source(struct admin_call *call)
 static void left_source(struct admin_call *call)
 {
 	const char *warning = "account sources no longer control this user, "
-			      "whose application passwords have ended; "
-			      "--external hands the account back";
+			      "whose application passwords are suspended "
+			      "until --external hands the account back";
 
 	admin_ok(call, json_pack("{s:s}", "warning", warning));
 }
