@@ -123,6 +123,17 @@ def the_witness_has_the_only_copy():
 
 
 @test
+def the_first_mail_of_an_outage_gives_a_rate():
+    with pair() as nodes:
+        a, b, w = nodes.nodes
+        leader = nodes.leader(1)
+        (b if leader is a else a).kill()
+        for number in range(2):
+            assert deliver(leader, noise(number, 30000)) == 250
+        await_status(w, "at this rate its disk lasts")
+
+
+@test
 def roles_change_in_both_directions():
     with pair("mail_groups = 1; search = { index = true; };") as nodes:
         a, b, w = nodes.nodes

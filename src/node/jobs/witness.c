@@ -60,6 +60,11 @@ struct watched_group {
 	uint64_t needed; /* the frontier that it waits for; 0: not yet */
 };
 
+struct store_sample {
+	uint64_t bytes;
+	uint64_t ms;
+};
+
 struct witness {
 	struct node *node;
 	struct timer timer;
@@ -70,9 +75,10 @@ struct witness {
 	uint64_t sweep_began_ms;
 	uint64_t sweep_ended_ms;
 
-	/* The store when it last shrank, or all groups were confirmed. */
-	uint64_t base_bytes;
-	uint64_t base_ms;
+	struct store_sample last; /* after a tick or a sweep; ms 0: none yet */
+
+	/* When the store last shrank, or had only what is now confirmed. */
+	struct store_sample base;
 };
 
 static uint64_t now_ms(const struct witness *witness)
@@ -95,6 +101,15 @@ static uint64_t stored_bytes(const struct witness *witness)
 
 	body_store_get_stats(witness->node->bodies, &stats);
 	return stats.live_octets + stats.fresh_octets;
+}
+
+static void sample_store(struct witness *witness)
+{
+	struct store_sample now = { stored_bytes(witness), now_ms(witness) };
+
+	if (witness->last.ms == 0 || now.bytes < witness->base.bytes)
+		witness->base = now;
+	witness->last = now;
 }
 
 /* ---- the frontiers of the other voters ---- */
@@ -180,8 +195,11 @@ static uint64_t lowest_frontier(const struct watched_group *group, uint64_t now)
 	return lowest;
 }
 
-/* The index is read first, so the configuration is at least as new. */
-static void update_group(struct watched_group *group,
+/*
+ * The index is read first, so the configuration is at least as new. True: the
+ * index that was awaited is confirmed.
+ */
+static bool update_group(struct watched_group *group,
 			 const struct node_group *own, uint64_t now)
 {
 	group->applied = replica_applied(own->replica);
@@ -190,14 +208,15 @@ static void update_group(struct watched_group *group,
 		group->frontier = MUTANT("witness_forgets")
 					  ? UINT64_MAX
 					  : lowest_frontier(group, now);
-	if (group->awaited_ms == 0 ||
-	    (group->frontier > 0 && group->frontier >= group->awaited)) {
-		group->awaited = group->applied;
-		group->awaited_ms = now;
-	}
+	if (group->awaited_ms > 0 &&
+	    (group->frontier == 0 || group->frontier < group->awaited))
+		return false;
+	group->awaited = group->applied;
+	group->awaited_ms = now;
+	return true;
 }
 
-static unsigned count_waiting(const struct witness *witness, uint64_t for_ms)
+static unsigned count_waiting(const struct witness *witness)
 {
 	uint64_t now = now_ms(witness);
 	unsigned count = 0;
@@ -205,7 +224,7 @@ static unsigned count_waiting(const struct witness *witness, uint64_t for_ms)
 	for (unsigned i = 1; i < witness->node->group_count; i++) {
 		uint64_t since = watched_at(witness, i)->awaited_ms;
 
-		count += since > 0 && now - since >= for_ms;
+		count += since > 0 && now - since >= WAITING_MS;
 	}
 	return count;
 }
@@ -214,17 +233,16 @@ static void tick(struct timer *timer)
 {
 	struct witness *witness = container_of(timer, struct witness, timer);
 	struct node *node = witness->node;
-	uint64_t stored = stored_bytes(witness);
 	struct buf request = { 0 };
+	bool confirmed = true;
 
 	for (unsigned i = 1; i < node->group_count; i++)
-		update_group(watched_at(witness, i), node_group(node, i),
-			     now_ms(witness));
-	if (stored < witness->base_bytes ||
-	    count_waiting(witness, TICK_MS) == 0) {
-		witness->base_bytes = stored;
-		witness->base_ms = now_ms(witness);
-	}
+		confirmed &= update_group(watched_at(witness, i),
+					  node_group(node, i), now_ms(witness));
+	/* Mail since the last sample may be the first of an outage. */
+	if (confirmed)
+		witness->base = witness->last;
+	sample_store(witness);
 	pack_u64(&request, witness->nonce);
 	node_peers_tell(node, 0, TOLD_FRONTIERS_ASKED, buf_slice(&request));
 	buf_fini(&request);
@@ -319,6 +337,7 @@ enum witness_verdict witness_release_confirm(struct witness *witness)
 void witness_release_end(struct witness *witness, bool complete)
 {
 	witness->sweep_ended_ms = now_ms(witness);
+	sample_store(witness);
 	for (unsigned i = 0; witness->groups && i <= DIRECTORY_GROUPS_MAX;
 	     i++) {
 		witness->groups[i].releasing = false;
@@ -338,16 +357,16 @@ struct witness_status witness_get_status(const struct witness *witness,
 
 	if (!witness->node->is_witness)
 		return status;
-	status.waiting_groups = count_waiting(witness, WAITING_MS);
+	status.waiting_groups = count_waiting(witness);
 	status.stored_bytes = stored_bytes(witness);
 	if (free_bytes <= reserved ||
 	    body_store_is_full(witness->node->bodies)) {
 		status.lasts_ms = 0;
 	} else if (status.waiting_groups > 0 && free_bytes != UINT64_MAX &&
-		   status.stored_bytes > witness->base_bytes) {
+		   status.stored_bytes > witness->base.bytes) {
 		lasts_ms = (double)(free_bytes - reserved) /
-			   (double)(status.stored_bytes - witness->base_bytes) *
-			   (double)(now_ms(witness) - witness->base_ms);
+			   (double)(status.stored_bytes - witness->base.bytes) *
+			   (double)(now_ms(witness) - witness->base.ms);
 		status.lasts_ms = lasts_ms < (double)LASTS_MAX_MS
 					  ? (uint64_t)lasts_ms
 					  : LASTS_MAX_MS;
@@ -373,6 +392,7 @@ static void begin(struct witness *witness)
 		witness->groups[i].frontier = 0;
 		witness->groups[i].awaited_ms = 0;
 	}
+	witness->last.ms = 0;
 	witness->nonce = random_u64(node->random);
 	timer_set(io_loop_timers(node->main), &witness->timer, 0);
 }
