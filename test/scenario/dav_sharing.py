@@ -415,6 +415,7 @@ def a_reader_with_an_old_schedule_tag_is_told_to_fetch_again():
     node.ctl("calendar", "share", "nia", "Default", "ned", "read")
     old = ned.get(nia.path("a"))
     nia.invite("a", "noa", title="2").expect(204)
+    nia.sees("a", "noa", "STATUS=1.2")  # changes the text, but not the tag
     new = ned.get(nia.path("a"))
     for text, tag, status in (old, old, 412), (new, old, 412), (new, new, 204):
         ned.put(nia.path("a"), text.body,
