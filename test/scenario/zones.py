@@ -109,8 +109,10 @@ def a_zone_is_lost_once_status_allows_it():
         site.settle()
         site.wait(lambda: site.may_fail() == "bc"
                   and site.status()["placement"]["bytes"] > 600000)
-        text = first.ctl_text("status")
-        assert "any one node may fail, but not zone a\n" in text, text
+        # While a group changes its leader, no node may fail.
+        verdict = "any one node may fail, but not zone a\n"
+        text = until(lambda: first.run_ctl("status").stdout, verdict,
+                     PATIENCE_S, accept=lambda shown: verdict in shown)
         assert "zone a must not fail: it has at least half of" in text, text
         assert "0 under way; paused" in text, text
         scrape.await_sample(first, 'murder_zone_may_fail{zone="a"}', 0)
