@@ -8,6 +8,7 @@ import functools
 import http.client
 import re
 import sys
+import time
 
 import backup_site
 import dav_client
@@ -21,6 +22,7 @@ from sieve_site import Relay
 
 test = murder.Tests()
 CRASHED = 86
+DAY_S = 86400
 stack = contextlib.ExitStack()
 relay = Relay()
 
@@ -141,6 +143,8 @@ def quotas_aliases_domains_imports_and_limits():
                  str(path / "a.ics"))
     crowd = ["p%d@example.net" % n for n in range(41)]
     gus.invite("d", *crowd).expect(403, "C:max-attendees-per-instance")
+    # The count starts again at midnight UTC, so both need the same day.
+    until(lambda: time.time() % DAY_S < DAY_S - 30, "the next day")
     gus.invite("d", *crowd[1:]).expect(201)
     assert b"dav.invitations_per_day" in gus.invite("e", *crowd[1:]).body
     assert not gus.copy("e")
