@@ -137,6 +137,20 @@ def a_recreated_name_waits_for_the_administrator():
 
 
 @test
+def a_locked_hash_stops_application_passwords():
+    configure(node, with_ids())
+    user = db.add("locked")
+    db.set(user, "login = 'lock'")
+    assert login(node, user) == "OK"
+    secret = node.ctl("app-password", "add", user, "a")["password"]
+    for value, result in (("!$6$a$b", WRONG), ("{SHA512-CRYPT}!$6$a$b", WRONG),
+                          ("*LK*", WRONG), ("*LOCKED*$6$a$b", WRONG),
+                          ("*", "OK"), ("{PLAIN}!valid", "OK")):
+        db.set(user, f"password = '{value}'")
+        assert login(node, user, secret) == result, value
+
+
+@test
 def each_source_can_give_the_id():
     def check(user, settings, set_id):
         set_id(1)
