@@ -137,6 +137,40 @@ def a_recreated_name_waits_for_the_administrator():
 
 
 @test
+def a_proxy_cannot_pass_a_lock_in_the_source():
+    def by(actor, user):
+        return login(node, f"{user}*{actor}", PASSWORD % actor)
+
+    configure(node, db.settings())
+    add_administrator(node, "desk")
+    node.user("webmail")
+    node.ctl("user", "set", "webmail", "--proxy")
+    user = db.add("proxied")
+    db.set(user, "nologin = 'y'")
+    assert by("webmail", user) != "OK" and user not in accounts(node)
+    for change in ("active = 0", "nologin = 'y'", "imapsecured = 0",
+                   "password = '!' || password"):
+        db.set(user, "active = 1, nologin = NULL, imapsecured = 1")
+        client = session(node, user + "*webmail", PASSWORD % "webmail")
+        db.set(user, change)
+        assert by("webmail", user) == HELD, change
+        assert client.response().startswith("* BYE")
+        assert by("desk", user) == "OK"
+    node.user("unlisted")
+    assert by("webmail", "unlisted") == "OK"
+
+    # Both the proxy and its user are in the source.
+    front, user = db.add("sso"), db.add("behind")
+    assert login(node, front) == "OK"
+    node.ctl("user", "set", front, "--proxy")
+    for locked in (user, front):
+        client = session(node, f"{user}*{front}", PASSWORD % front)
+        db.set(locked, "active = 0")
+        assert client.response().startswith("* BYE")
+        db.set(locked, "active = 1")
+
+
+@test
 def a_locked_hash_stops_application_passwords():
     configure(node, with_ids())
     user = db.add("locked")

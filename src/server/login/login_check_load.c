@@ -5,6 +5,7 @@
 #include "auth/app_password.h"
 #include "cluster/access/access.h"
 #include "node/core/new_defaults.h"
+#include "node/core/source_settings.h"
 #include "node/core/user_names.h"
 #include "server/login/login_actor.h"
 #include "server/login/login_check_impl.h"
@@ -270,6 +271,32 @@ static void check_target_identity(struct check *check, struct store_txn *txn)
 }
 
 /*
+ * So a lock in SQL, the passwd-file or HTTP also stops a proxy. LDAP and PAM
+ * are only asked whether they know the user.
+ */
+static void check_target_lock(struct check *check, struct store_txn *txn)
+{
+	const struct node *node = node_of(check);
+	const struct access access = {
+		txn, check->user.name, user_names_default_domain(node->settings)
+	};
+	struct login_external *target = &check->external_target;
+	struct slice name = buf_slice(&check->target_name);
+	struct directory_backend backend;
+	struct directory_user row;
+
+	target->by_proxy = source_settings_find_users(node->settings) &&
+			   !access_manages_user(&access, name);
+	check->target_is_judged = target->by_proxy && check->target.id != 0 &&
+				  directory_user_find(txn, name, &row) &&
+				  !login_has_password(node, txn, &row) &&
+				  directory_user_home(txn, name, &backend) ==
+					  DIRECTORY_HOME_LOCAL;
+	if (check->target_is_judged && target->asked && !target->vouches)
+		forbid(check, ERR_DISABLED, "disabled");
+}
+
+/*
  * The page needs the user's main password, and a way to notice its change. LDAP
  * and PAM do not say which of a user's passwords they have accepted.
  */
@@ -288,10 +315,13 @@ static void check_page_source(struct check *check)
 static void load_source_rules(struct check *check, struct store_txn *txn)
 {
 	check->lacks_identity = check->target_is_bound = false;
+	check->target_is_judged = false;
 	if (!check->known)
 		return;
 	if (check->target.id != 0)
 		check_target_identity(check, txn);
+	if (check->target_name.len > 0)
+		check_target_lock(check, txn);
 	if (check->has_password || !check->external.asked)
 		return;
 	if (login_protocol(check->request.login) == PROTOCOL_ACCOUNT)

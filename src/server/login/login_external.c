@@ -238,6 +238,7 @@ struct flow_next login_external_ask(struct login_external *external,
 		.origin = source_origin_of(request->login),
 		.skips = has_token ? EXTERNAL_PAM : 0,
 		.wants_identity = external->wants_identity,
+		.by_proxy = external->by_proxy,
 		.has_new_defaults =
 			new_defaults_apply_to(node, NEW_DEFAULTS_LEVEL),
 		.enabled_at_s = external->now_s,

@@ -28,6 +28,7 @@ struct login_external {
 	bool is_optional; /* set by the caller: a token needs no LDAP entry */
 
 	bool wants_identity; /* set by the caller, for the question */
+	bool by_proxy;       /* likewise */
 
 	struct kerberos_identity ticket; /* after login_external_ticket */
 

@@ -31,7 +31,8 @@
 
 /* What is needed to repeat a login's question. */
 struct source_ticket {
-	struct sha256 key; /* of all that the answer depends on */
+	struct source_ticket *next; /* a proxy and its user have one each */
+	struct sha256 key;          /* of all that the answer depends on */
 	struct external_origin origin;
 	unsigned source; /* those of enum external_source that have the user */
 	struct buf name; /* that was found */
@@ -168,6 +169,7 @@ static struct source_ticket *add_ticket(const struct login *login,
 	buf_add_slice(&ticket->name, name);
 	buf_add_slice(&ticket->account, account);
 	set_source(ticket, source);
+	ticket->next = login->link->client.tickets;
 	login->link->client.tickets = ticket;
 	return ticket;
 }
@@ -193,6 +195,14 @@ void source_watch_add(const struct login *login, const struct external_ask *ask)
 			answer, login->serves == PROTOCOL_ACCOUNT);
 }
 
+void source_watch_add_target(const struct login *login,
+			     const struct external_ask *ask)
+{
+	if ((ask->answer.source | ask->answer.lister) &
+	    ~(unsigned)(EXTERNAL_LDAP | EXTERNAL_PAM))
+		source_watch_add(login, ask);
+}
+
 uint64_t source_watch_state(const struct client *client)
 {
 	return client->tickets ? client->tickets->state : 0;
@@ -206,12 +216,12 @@ void source_watch_add_foreign(const struct login *login, struct slice user)
 
 void source_watch_remove(struct client *client)
 {
-	if (!client->tickets)
-		return;
-	buf_fini(&client->tickets->name);
-	buf_fini(&client->tickets->account);
-	mem_free(client->tickets);
-	client->tickets = NULL;
+	for (struct source_ticket *ticket; (ticket = client->tickets);) {
+		client->tickets = ticket->next;
+		buf_fini(&ticket->name);
+		buf_fini(&ticket->account);
+		mem_free(ticket);
+	}
 }
 
 /* ---- settle ---- */
@@ -232,21 +242,22 @@ static int order_rechecks(const struct tree_node *a, const struct tree_node *b)
 	return seek_recheck(&((const struct recheck *)a)->key, b);
 }
 
-/* A login since the sweep began may be newer than the answer. */
-static void settle_link(const struct source_watch *watch,
-			struct server_link *link)
+/*
+ * Returns why the session must end, or NULL. A login since the sweep began may
+ * be newer than the answer.
+ */
+static const char *settle_ticket(const struct source_watch *watch,
+				 struct source_ticket *ticket, bool is_page)
 {
-	struct source_ticket *ticket = link->client.tickets;
-	bool is_page = link->client.login_protocol == PROTOCOL_ACCOUNT;
 	const struct recheck *recheck;
 	const struct tree_node *node;
 	const char *why;
 
-	if (!ticket || ticket->checked_ms >= watch->began_ms)
-		return;
+	if (ticket->checked_ms >= watch->began_ms)
+		return NULL;
 	node = tree_find(&watch->rechecks, &ticket->key, seek_recheck);
 	if (!node)
-		return;
+		return NULL;
 	recheck = (const struct recheck *)node;
 	ticket->checked_ms = watch->began_ms;
 	if (ticket->source != recheck->source)
@@ -262,6 +273,18 @@ static void settle_link(const struct source_watch *watch,
 	    ticket->identity != recheck->identity &&
 	    watch->node->settings->check_identity != SETTINGS_OFF)
 		why = "the user was replaced";
+	return why;
+}
+
+static void settle_link(const struct source_watch *watch,
+			struct server_link *link)
+{
+	bool is_page = link->client.login_protocol == PROTOCOL_ACCOUNT;
+	const char *why = NULL;
+
+	for (struct source_ticket *ticket = link->client.tickets;
+	     ticket && !why; ticket = ticket->next)
+		why = settle_ticket(watch, ticket, is_page);
 	if (why)
 		dialog_end(container_of(link, struct dialog, head), why);
 }
@@ -375,8 +398,7 @@ static void add_if_due(struct source_watch *watch,
 {
 	struct recheck *recheck;
 
-	if (!ticket ||
-	    ticket->checked_ms + watch->interval_ms > watch->began_ms ||
+	if (ticket->checked_ms + watch->interval_ms > watch->began_ms ||
 	    (is_optional(ticket) && !watch->includes_all) ||
 	    tree_find(&watch->rechecks, &ticket->key, seek_recheck))
 		return;
@@ -397,9 +419,14 @@ static void collect(struct task *task)
 		container_of(task, struct source_watch, task);
 
 	tree_init(&watch->rechecks, order_rechecks);
-	LIST_FOREACH (&loop_of(watch)->links, it)
-		add_if_due(watch, LIST_ENTRY(it, struct server_link, link)
-					  ->client.tickets);
+	LIST_FOREACH (&loop_of(watch)->links, it) {
+		const struct source_ticket *ticket =
+			LIST_ENTRY(it, struct server_link, link)
+				->client.tickets;
+
+		for (; ticket; ticket = ticket->next)
+			add_if_due(watch, ticket);
+	}
 	watch->next = tree_first(&watch->rechecks);
 	watch->asking = LANES;
 	for (unsigned i = 0; i < LANES; i++) {

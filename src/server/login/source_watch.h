@@ -18,6 +18,10 @@ struct external_origin source_origin_of(const struct login *login);
 void source_watch_add(const struct login *login,
 		      const struct external_ask *ask);
 
+/* After that, also for a proxy's user, unless only LDAP or PAM has that. */
+void source_watch_add_target(const struct login *login,
+			     const struct external_ask *ask);
+
 /*
  * The same for a user whom a foreign backend has let in. The sources have a say
  * once one of them has found the user.
