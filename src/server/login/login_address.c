@@ -42,6 +42,11 @@ static bool has_domain(struct slice name)
 	return slice_find(name, '@') < name.len;
 }
 
+static struct slice name_of(const struct recipient *found)
+{
+	return found->alias.len > 0 ? found->alias : found->user.name;
+}
+
 /* Can an entry be found by anything but the name of its account? */
 static bool has_addresses(const struct settings_ldap *ldap)
 {
@@ -58,17 +63,31 @@ static bool name_wins(const struct settings *settings, struct slice domain)
 
 /*
  * SQL, the passwd-file and HTTP are asked about their users at each delivery.
- * They may also have admin@example.org where the cluster has its own "admin".
+ * They may also have a closer name than the cluster's own user or alias:
+ * admin@example.org for "admin", or a name that includes the detail.
  */
 static bool needs_records(const struct settings *settings,
 			  struct store_txn *txn, struct slice domain,
 			  const struct recipient *found)
 {
-	if (found->alias.len > 0 || !source_settings_find_users(settings))
+	if (!source_settings_find_users(settings))
 		return false;
-	return !login_has_own_password(txn, &found->user) ||
-	       (domain.len > 0 && !has_domain(found->user.name) &&
+	return (found->alias.len == 0 &&
+		!login_has_own_password(txn, &found->user)) ||
+	       found->detail.len > 0 ||
+	       (domain.len > 0 && !has_domain(name_of(found)) &&
 		!letter_case_eq(domain, user_names_default_domain(settings)));
+}
+
+bool login_address_needs_records(const struct settings *settings,
+				 struct store_txn *txn, struct slice address,
+				 const struct recipient *found)
+{
+	struct slice local;
+	struct slice domain;
+
+	split(address, &local, &domain);
+	return needs_records(settings, txn, domain, found);
 }
 
 /*
@@ -218,13 +237,16 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 	if (!found)
 		return;
 	made_r->longer_names = made_r->question.count;
-	made_r->account = arena_slice(arena, found->user.name);
-	made_r->question.skips = EXTERNAL_PAM;
+	made_r->account = arena_slice(arena, name_of(found));
+	made_r->is_alias = found->alias.len > 0;
+	made_r->question.skips =
+		made_r->is_alias ? EXTERNAL_LDAP | EXTERNAL_PAM : EXTERNAL_PAM;
 	add_names(&m, len, true);
 	if (!source_settings_find_users(settings))
 		return;
 	add_account_forms(&m);
-	made_r->must_be_found = must_be_found(settings, txn, &found->user);
+	made_r->must_be_found =
+		!made_r->is_alias && must_be_found(settings, txn, &found->user);
 }
 
 void login_address_make_literal(const struct settings *settings,

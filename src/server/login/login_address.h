@@ -15,6 +15,7 @@ struct login_address {
 	struct slice details[EXTERNAL_NAMES_MAX]; /* that each name leaves */
 	struct slice account; /* that the address looks like; or empty */
 	size_t longer_names;  /* the first ones are longer than the account's */
+	bool is_alias;        /* `account` is an alias in the cluster */
 	bool must_be_found;   /* or else the account gets no mail */
 };
 
@@ -23,11 +24,16 @@ bool login_address_needs_ldap(const struct settings *settings,
 			      struct store_txn *txn, struct slice address,
 			      const struct recipient *found);
 
+/* The same for SQL, the passwd-file and HTTP, which may also refuse it. */
+bool login_address_needs_records(const struct settings *settings,
+				 struct store_txn *txn, struct slice address,
+				 const struct recipient *found);
+
 /* May a login name that leads to `account` be the address of another user? */
 bool login_address_may_be_others(const struct settings *settings,
 				 struct slice address, struct slice account);
 
-/* `found` is such a user, or NULL. It borrows `address`, and uses `arena`. */
+/* `found` is as above, or NULL. It borrows `address`, and uses `arena`. */
 void login_address_make(const struct settings *settings, struct store_txn *txn,
 			struct slice address, const struct recipient *found,
 			struct arena *arena, struct login_address *made_r);

@@ -1,6 +1,6 @@
 /*
  * Recipients (login_recipient.h). The first of these that applies wins: an
- * alias here, a user here unless LDAP gives the address to others, a shared
+ * alias or a user here unless a source gives the address to others, a shared
  * folder, a backend of a murder, an account source, the default backend, the
  * domain's catch-all alias. An alias domain is followed only if no account
  * source has the literal address.
@@ -159,9 +159,10 @@ static enum err find_here(struct flow *flow, struct store_txn *txn)
 			   found ? &recipient : NULL, &lookup->arena,
 			   &lookup->names);
 	lookup->ask.question = lookup->names.question;
-	lookup->ask.question.is_optional = lookup->needs_no_users && found &&
-					   recipient.user.enabled &&
-					   recipient.user.mailboxes > 0;
+	lookup->ask.question.is_optional =
+		lookup->needs_no_users && found &&
+		(lookup->names.is_alias ||
+		 (recipient.user.enabled && recipient.user.mailboxes > 0));
 	if (found || lookup->provided)
 		return ERR_NOTFOUND;
 	if (recipient_find_shared(settings, txn, lookup->address,
@@ -245,10 +246,12 @@ static enum err take_answer(struct flow *flow, struct store_txn *txn)
 	if (is_for_new_owner(lookup, txn))
 		return ERR_UNAVAILABLE;
 	if (lookup->is_accounts) {
-		if (lookup->provided)
-			return ERR_NOTFOUND;
-		add_user(lookup, txn, lookup->names.account);
-		return lookup->users.len > 0 ? ERR_NONE : ERR_DISABLED;
+		struct recipient own = { .user.name = lookup->names.account };
+
+		if (lookup->names.is_alias)
+			own.alias = lookup->names.account;
+		return lookup->provided ? ERR_NOTFOUND
+					: take_recipient(lookup, txn, &own);
 	}
 	err = check_accounts(lookup, txn);
 	if (!err) {

@@ -4,6 +4,7 @@
 #include "server/mta/maps.h"
 
 #include "node/core/user_names.h"
+#include "server/login/login_address.h"
 #include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"
 
@@ -97,7 +98,7 @@ void maps_add_route(const struct settings *settings, struct store_txn *txn,
 		buf_add_str(value, NO_OWNER);
 }
 
-/* Adds `name` or `name@domain`, if mail to that reaches the user. */
+/* Adds `name` or `name@domain`, if mail to that always reaches the user. */
 static bool add_address(const struct settings *settings, struct store_txn *txn,
 			struct slice name, struct slice domain,
 			struct buf *value)
@@ -112,11 +113,26 @@ static bool add_address(const struct settings *settings, struct store_txn *txn,
 	ok = is_plain(buf_slice(&address)) &&
 	     maps_is_own_address(settings, txn, buf_slice(&address)) &&
 	     recipient_find(settings, txn, buf_slice(&address), &found) &&
-	     found.alias.len == 0 && slice_eq(found.user.name, name);
+	     found.alias.len == 0 && slice_eq(found.user.name, name) &&
+	     !login_address_needs_records(settings, txn, buf_slice(&address),
+					  &found);
 	if (ok && found.user.enabled && takes_mail(txn, name))
 		add_item(buf_slice(&address), value);
 	buf_fini(&address);
 	return ok;
+}
+
+/* May an account source have a user who gets the mail in place of the alias? */
+static bool may_be_user(const struct settings *settings, struct store_txn *txn,
+			struct slice address, const struct recipient *alias)
+{
+	struct arena arena = { 0 };
+	bool is_rewritten = !slice_eq(
+		recipient_rewrite(settings, txn, address, &arena), address);
+
+	arena_fini(&arena);
+	return (is_rewritten && login_settings_are_external(settings)) ||
+	       login_address_needs_records(settings, txn, address, alias);
 }
 
 bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
@@ -132,7 +148,8 @@ bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
 	/* Postfix asks again without the detail, and passes that on. */
 	if (!maps_is_own_address(settings, txn, address) ||
 	    !recipient_find(settings, txn, address, &alias) ||
-	    alias.alias.len == 0 || alias.detail.len > 0)
+	    alias.alias.len == 0 || alias.detail.len > 0 ||
+	    may_be_user(settings, txn, address, &alias))
 		return false;
 	names_split_user(address, &local, &domain);
 	ok = !alias_expand(settings, txn, alias.alias, &members);
