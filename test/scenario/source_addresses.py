@@ -79,4 +79,16 @@ def the_map_of_aliases_agrees_with_lmtp():
             assert node.ctl("user", "show", user)["messages"] == 1, user
 
 
+@test
+def both_forms_of_a_domain_find_a_new_user():
+    with source_site.new_node() as node:
+        node.user("jo")
+        list_users(node, "jo@xn--bcher-kva.test", "al@bücher.test")
+        for address, user in (("jo@bücher.test", "jo@xn--bcher-kva.test"),
+                              ("al+x@xn--bcher-kva.test", "al@bücher.test")):
+            assert ask(node, "recipients", address) == "OK " + user
+        assert deliver(node, "al+x@xn--bcher-kva.test") == 250
+        assert node.ctl("user", "show", "al@bücher.test")["messages"] == 1
+
+
 test.run()

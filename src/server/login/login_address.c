@@ -9,6 +9,7 @@
 #include "base/panic.h"
 #include "cluster/directory/backends.h"
 #include "cluster/directory/user_lookup.h"
+#include "lmtp/idn.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/source_settings.h"
@@ -159,6 +160,19 @@ static void add_name(struct making *m, struct slice text,
 	buf_fini(&prepared);
 }
 
+/* As in the directory, both forms of an internationalized domain count. */
+static void add_other_domain(struct making *m, struct slice local)
+{
+	struct buf name = { 0 };
+
+	buf_printf(&name, "%.*s@", SLICE_FMT(local));
+	if (source_settings_find_users(m->settings) &&
+	    idn_add_other_form(m->domain, &name))
+		add_name(m, arena_slice(m->arena, buf_slice(&name)),
+			 EXTERNAL_LOGIN_ADDRESS);
+	buf_fini(&name);
+}
+
 /* For the first `len` bytes of the local part. */
 static void add_names(struct making *m, size_t len, bool is_account)
 {
@@ -176,6 +190,7 @@ static void add_names(struct making *m, size_t len, bool is_account)
 	qualified = slice_str(arena_printf(
 		m->arena, "%.*s@%.*s", SLICE_FMT(local), SLICE_FMT(m->domain)));
 	add_name(m, qualified, EXTERNAL_LOGIN_ADDRESS);
+	add_other_domain(m, local);
 	if (is_account) {
 		add_name(m, m->made->account, EXTERNAL_ACCOUNT);
 	} else {
