@@ -3,8 +3,10 @@
 
 from pathlib import Path
 
+import mupdate_client
 import murder
 import source_site
+from forwarding import Backend
 from mta_client import Socketmap
 from source_site import configure, deliver, section, session
 
@@ -89,6 +91,25 @@ def both_forms_of_a_domain_find_a_new_user():
             assert ask(node, "recipients", address) == "OK " + user
         assert deliver(node, "al+x@xn--bcher-kva.test") == 250
         assert node.ctl("user", "show", "al@bücher.test")["messages"] == 1
+
+
+@test
+def a_backends_user_keeps_the_mail_in_an_alias_domain():
+    with source_site.new_node() as node:
+        for name in ("sam@a.test", "tom@a.test", "uma@a.test", "be"):
+            node.user(name)
+        node.ctl("alias", "add", "@old.test", "@a.test")
+        node.ctl("mupdate", "allow", "be", "*")
+        backend = Backend(node, "a", "--default")
+        with mupdate_client.Client(node.mupdate_port) as master:
+            master.plain("be", murder.PASSWORD % "be")
+            master.activate("old.test!user.tom", "a!default", "")
+        assert deliver(node, "Tom@old.test") == 250
+        list_users(node, "sam@old.test")
+        for name in ("sam", "uma"):
+            assert deliver(node, name + "@old.test") == 250
+        assert backend.ended == ["Tom@old.test", "sam@old.test"], backend.ended
+        assert session(node, "uma@a.test").count() == 1
 
 
 test.run()

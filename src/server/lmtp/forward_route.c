@@ -66,7 +66,11 @@ static bool find_recorded(struct lookup *lookup, struct slice address)
 	struct directory_user user;
 	struct slice detail;
 
-	if (!recipient_find_user(lookup->settings, lookup->txn, address, &user,
+	/* The caller has followed an alias domain, if that applies. */
+	if (!slice_eq(recipient_rewrite(lookup->settings, lookup->txn, address,
+					lookup->arena),
+		      address) ||
+	    !recipient_find_user(lookup->settings, lookup->txn, address, &user,
 				 &detail))
 		return false;
 	if (user.enabled)

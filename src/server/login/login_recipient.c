@@ -196,7 +196,7 @@ static enum err check_accounts(const struct lookup *lookup,
 		if (home == DIRECTORY_HOME_NONE && lookup->provided)
 			err = ERR_UNAVAILABLE;
 		else if (home != DIRECTORY_HOME_DEFAULT || answer->is_group ||
-			 lookup->names.account.len > 0)
+			 lookup->names.account.len > 0 || lookup->asks_literal)
 			err = ERR_NONE;
 		buf_fini(&user);
 	}

@@ -8,6 +8,7 @@
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/alias/alias_link.h"
+#include "cluster/directory/backends.h"
 #include "cluster/directory/user_lookup.h"
 #include "lmtp/idn.h"
 #include "node/core/user_names.h"
@@ -238,6 +239,25 @@ static struct slice follow_domain(struct store_txn *txn, struct slice domain)
 	return target.len > 0 ? target : domain;
 }
 
+/* A user of a murder may have only an INBOX, named in lower case. */
+static bool is_located(const struct lookup *lookup, struct slice local,
+		       struct slice domain)
+{
+	enum directory_home home = DIRECTORY_HOME_NONE;
+	struct directory_backend backend;
+	struct buf name = { 0 };
+
+	letter_case_fold(local, &name);
+	buf_add_octet(&name, '@');
+	letter_case_fold(domain, &name);
+	if (!names_check_user(buf_slice(&name)))
+		home = directory_user_home(lookup->txn, buf_slice(&name),
+					   &backend);
+	buf_fini(&name);
+	return home == DIRECTORY_HOME_LOCATED ||
+	       home == DIRECTORY_HOME_UNREACHABLE;
+}
+
 /* The same, unless the name exists in the alias domain itself. */
 static struct slice domain_for(const struct settings *settings,
 			       struct store_txn *txn, struct slice local,
@@ -248,7 +268,9 @@ static struct slice domain_for(const struct settings *settings,
 	const struct lookup lookup = { settings, txn, true, &found };
 
 	if (slice_eq(target, domain) ||
-	    find_longest(&lookup, local, domain, find_with_domain))
+	    find_longest(&lookup, local, domain, find_with_domain) ||
+	    (directory_has_backends(txn) &&
+	     find_longest(&lookup, local, domain, is_located)))
 		return domain;
 	return target;
 }
