@@ -185,6 +185,52 @@ def a_guest_writes_the_entry_while_it_is_off_and_expires_nothing():
                 one.verify()
 
 
+@test
+def a_deleted_folder_leaves_its_subfolders_protected():
+    if not murder.has_faults():
+        return
+    with murder.Node(settings=RULES % "0s", env=NO_MARGIN) as node:
+        john = annotate(node, "john")
+        node.user("mary")
+        for folder in "Keep/A/B", "Keep/Own", "Long/A", "Plain/A":
+            ok(john.create(folder))
+            fill(john, folder, [1])
+        for folder, age in ("Keep", "0"), ("Keep/Own", "1s"), ("Long", "99"):
+            talk(john, f'SETMETADATA {folder} ({ENTRY} "{age}")')
+        talk(john, "SETACL Keep mary lx")
+        talk(node.imap("mary"), 'DELETE "Other Users/john/Keep"')
+        for command in "DELETE Keep/A", "DELETE Long", "DELETE Plain":
+            talk(john, command)
+        talk(john, "CREATE Keep")
+        await_due(node, "john")
+        assert due(node) == ["INBOX", "INBOX", "Keep/Own", "Plain/A"], due(node)
+        talk(john, f"SETMETADATA Long/A ({ENTRY} NIL)")
+        assert "Long/A" in due(node)
+        node.verify()
+
+
+@test
+def a_special_use_that_comes_by_name_starts_the_time():
+    rules = RULES % "0s" + 'special_use.trash = [ "Trash", "Old" ];'
+    changes = {"ann": "DELETE Bin", "ben": "RENAME Bin Trash",
+               "cyd": "SETMETADATA Bin (/private/specialuse NIL)"}
+    with murder.Node(settings=rules, sick=True) as node:
+        until(lambda: os.path.exists(node.data + "/clock"), "the clock", 120)
+        for user in changes:
+            node.user(user)
+            imap = node.imap(user)
+            talk(imap, r"CREATE Bin (USE (\Trash))")
+            ok(imap.create("Old"))
+            fill(imap, "Old", [1])
+        pass_days(node, 31)
+        for user, command in changes.items():
+            talk(node.imap(user), command)
+            assert due(node) == [], command
+        pass_days(node, 62)
+        assert due(node) == ["Old"] * 3
+        node.verify()
+
+
 def await_pass(node):
     def passes():
         return node.log_text().count("caller=expiry command=expire result=ok")

@@ -4,6 +4,7 @@
  * Each looks at the record, its tree and its user, refuses or writes. Failures
  * are refusals; damage sticks to the transaction.
  */
+#include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/xref/xref.h"
@@ -115,6 +116,22 @@ static enum err delete_look(struct directory_apply *a,
 	return mailbox_r->state == DIRECTORY_MOVING ? ERR_INUSE : ERR_NONE;
 }
 
+/*
+ * A use that is no longer stored may pass to other folders by their names,
+ * which only the nodes' settings know. Expiry takes the time from the INBOX.
+ */
+static void note_lost_use(struct directory_apply *a, struct slice name)
+{
+	struct directory_mailbox inbox;
+
+	if (directory_named_now(a) == 0 ||
+	    !directory_take_mailbox(a, names_root(name), &inbox) ||
+	    inbox.group == 0)
+		return;
+	inbox.named_ms = directory_named_now(a);
+	directory_mailbox_put(a->txn, a->scratch, &inbox);
+}
+
 /* The owner's count and special uses, or the home of a shared tree. */
 static void delete_from_tree(struct directory_apply *a,
 			     const struct directory_mailbox *mailbox)
@@ -130,6 +147,8 @@ static void delete_from_tree(struct directory_apply *a,
 	user.mailboxes--;
 	directory_uses_clear(&user, mailbox->id);
 	directory_user_put(a->txn, a->scratch, &user);
+	if (mailbox->special_use != 0)
+		note_lost_use(a, mailbox->name);
 }
 
 void directory_apply_delete(struct directory_apply *a)
@@ -149,6 +168,7 @@ void directory_apply_delete(struct directory_apply *a)
 	}
 	directory_mailbox_remove(a, &mailbox);
 	delete_from_tree(a, &mailbox);
+	annotations_protect_children(a, &mailbox);
 	pack_var(&ids, mailbox.id);
 	intent = (struct directory_intent){
 		.kind = DIRECTORY_INTENT_PURGE,
@@ -259,9 +279,11 @@ enum err directory_use_replace(struct directory_apply *a,
 	struct directory_mailbox mailbox;
 	struct directory_place place;
 	enum err err = set_use_look(a, command, &mailbox, &place);
+	bool loses_use;
 
 	if (err != ERR_NONE)
 		return err;
+	loses_use = (mailbox.special_use & ~command->special_use) != 0;
 	if (mailbox.special_use != command->special_use)
 		mailbox.named_ms = directory_named_now(a);
 	mailbox.special_use = command->special_use;
@@ -269,6 +291,8 @@ enum err directory_use_replace(struct directory_apply *a,
 	directory_mailbox_put(a->txn, a->scratch, &mailbox);
 	directory_uses_set(&place.user, command->special_use, mailbox.id);
 	directory_user_put(a->txn, a->scratch, &place.user);
+	if (loses_use)
+		note_lost_use(a, mailbox.name);
 	directory_mailbox_changed(a, mailbox.name, mailbox.id);
 	return ERR_NONE;
 }

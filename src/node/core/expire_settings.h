@@ -5,9 +5,8 @@
 #define NODE_EXPIRE_SETTINGS_H
 
 #include "base/slice.h"
+#include "cluster/directory/annotation/expire_approval.h"
 #include "node/core/settings.h"
-
-#define EXPIRE_ENTRY "/shared/vendor/cmu/cyrus-imapd/expire"
 
 /* Whether the settings let any mail expire. */
 bool expire_is_on(const struct settings *settings);

@@ -70,8 +70,39 @@ static const struct expire_rule *find_rule(const struct expire_rules *rules,
 	return found;
 }
 
+/*
+ * A use by name depends on the folder that has it stored. If none has, the
+ * INBOX shows when the last one has lost it.
+ */
+static uint64_t used_since_ms(const struct expire_rules *rules,
+			      const struct directory_mailbox *mailbox,
+			      uint8_t uses)
+{
+	struct directory_mailbox other;
+	struct directory_user user;
+	struct buf owner = { 0 };
+	uint64_t since_ms = 0;
+
+	uses &= (uint8_t)~mailbox->special_use;
+	if (uses == 0 || !names_add_owner(mailbox->name, &owner) ||
+	    !directory_user_find(rules->txn, buf_slice(&owner), &user))
+		uses = 0;
+	for (unsigned i = 0; i < DIRECTORY_USES; i++)
+		if ((uses >> i & 1) &&
+		    (directory_mailbox_find_id(rules->txn, user.special_use[i],
+					       &other) ||
+		     directory_mailbox_find(
+			     rules->txn, names_root(mailbox->name), &other)) &&
+		    other.named_ms > since_ms)
+			since_ms = other.named_ms;
+	buf_fini(&owner);
+	return since_ms;
+}
+
+/* `since_ms_r` is set if the age has begun to apply through another folder. */
 static uint64_t age_by_settings(const struct expire_rules *rules,
-				const struct directory_mailbox *mailbox)
+				const struct directory_mailbox *mailbox,
+				uint64_t *since_ms_r)
 {
 	static const uint8_t order[SETTINGS_FOLDERS] = {
 		DIRECTORY_USE_SENT, DIRECTORY_USE_DRAFTS,  DIRECTORY_USE_TRASH,
@@ -95,6 +126,7 @@ static uint64_t age_by_settings(const struct expire_rules *rules,
 		if (ages_ms[i] > longest_ms)
 			longest_ms = ages_ms[i];
 	}
+	*since_ms_r = used_since_ms(rules, mailbox, uses);
 	return longest_ms;
 }
 
@@ -157,19 +189,21 @@ int64_t expire_rules_cutoff_s(const struct expire_rules *rules,
 			      const struct directory_mailbox *mailbox,
 			      uint64_t now_ms)
 {
+	uint64_t since_ms = 0;
 	uint64_t own_ms = 0;
 	uint64_t age_ms;
 
 	if (!directory_is_served(mailbox))
 		return 0;
-	age_ms = age_by_settings(rules, mailbox);
+	age_ms = age_by_settings(rules, mailbox, &since_ms);
 	if (rules->settings->expire.annotations)
 		own_ms = age_by_annotation(rules->txn, mailbox->name);
 	if (own_ms != 0 && (age_ms == 0 || own_ms < age_ms))
 		age_ms = own_ms;
 	now_ms = now_ms > MARGIN_MS ? now_ms - MARGIN_MS : 0;
-	if (age_ms == 0 || age_ms > now_ms ||
-	    mailbox->named_ms > now_ms - age_ms)
+	if (since_ms < mailbox->named_ms)
+		since_ms = mailbox->named_ms;
+	if (age_ms == 0 || age_ms > now_ms || since_ms > now_ms - age_ms)
 		return 0;
 	return (int64_t)((now_ms - age_ms) / 1000);
 }

@@ -257,6 +257,57 @@ void annotations_drop_mailbox(struct directory_apply *a, uint64_t mailbox)
 		visit_mailbox(a, mailbox, drop_entry, NULL);
 }
 
+static bool decides_expiry(struct store_txn *txn, uint64_t mailbox)
+{
+	struct slice value;
+
+	return annotation_find(txn, mailbox, ANNOTATION_SHARED,
+			       SLICE_LIT(EXPIRE_ENTRY), &value) ||
+	       annotation_find(txn, mailbox, ANNOTATION_SHARED,
+			       SLICE_LIT(EXPIRE_APPROVAL), &value);
+}
+
+static bool has_parent_below(struct store_txn *txn, struct slice name,
+			     struct slice top)
+{
+	struct directory_mailbox parent;
+
+	while (names_parent(name, &name) && name.len > top.len)
+		if (directory_mailbox_find(txn, name, &parent))
+			return true;
+	return false;
+}
+
+void annotations_protect_children(struct directory_apply *a,
+				  const struct directory_mailbox *deleted)
+{
+	struct annotation never = { .user = ANNOTATION_SHARED,
+				    .name = SLICE_LIT(EXPIRE_APPROVAL),
+				    .value = SLICE_LIT(EXPIRE_NEVER) };
+	struct directory_mailbox child;
+	struct directory_walk walk;
+	struct buf prefix = { 0 };
+	struct buf ids = { 0 };
+
+	if (a->counters.feature_level < EXPIRE_APPROVAL_LEVEL ||
+	    !decides_expiry(a->txn, deleted->id))
+		return;
+	buf_printf(&prefix, "%.*s.", SLICE_FMT(deleted->name));
+	directory_mailbox_walk(&walk, a->txn, buf_slice(&prefix), SLICE_NONE);
+	while (directory_mailbox_next(&walk, &child))
+		if (child.group != 0 && !child.is_collection &&
+		    !decides_expiry(a->txn, child.id) &&
+		    !has_parent_below(a->txn, child.name, deleted->name))
+			buf_add(&ids, &child.id, sizeof(child.id));
+	directory_walk_end(&walk);
+	for (size_t at = 0; at < ids.len; at += sizeof(never.mailbox)) {
+		memcpy(&never.mailbox, ids.data + at, sizeof(never.mailbox));
+		annotation_row_put(a, &never);
+	}
+	buf_fini(&prefix);
+	buf_fini(&ids);
+}
+
 static void move_entry(struct directory_apply *a, struct annotation *entry,
 		       const uint64_t *to)
 {

@@ -30,6 +30,13 @@ void annotation_row_del(struct directory_apply *a,
 /* The mailbox was purged. */
 void annotations_drop_mailbox(struct directory_apply *a, uint64_t mailbox);
 
+/*
+ * The mailbox was deleted. If it had an expire entry, the folders that took
+ * their age from it get EXPIRE_NEVER, and not the age of a folder above.
+ */
+void annotations_protect_children(struct directory_apply *a,
+				  const struct directory_mailbox *deleted);
+
 /* The user was removed. Shared entries that the user wrote stay. */
 void annotations_drop_user(struct directory_apply *a, uint64_t user);
 

@@ -7,6 +7,7 @@
 #ifndef CLUSTER_EXPIRE_APPROVAL_H
 #define CLUSTER_EXPIRE_APPROVAL_H
 
+#define EXPIRE_ENTRY "/shared/vendor/cmu/cyrus-imapd/expire"
 #define EXPIRE_APPROVAL "expire"
 #define EXPIRE_APPROVAL_LEVEL 16
 
