@@ -857,6 +857,7 @@ the outcome of a change is unknown. The JSON has *count*, *folders*,
 *expunge* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*] _search_...
 	Count the messages, ask, and remove them. They are kept for
 	*store.keep_expunged*, which is off by default, except with *--no-keep*.
+	Like *move*, it refuses a search with sequence numbers or "\*".
 
 *expire* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--dry-run*] [*--yes*]
 	The same for the messages that have expired by this node's settings. See

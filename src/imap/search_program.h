@@ -1,6 +1,6 @@
 /*
  * The form of a search program; known to grammar_search.c, which makes it, and
- * to search.c and search_match.c, which bind and run it.
+ * to search.c and search_match.c, which bind and run it. Others only read it.
  */
 #ifndef IMAP_SEARCH_PROGRAM_H
 #define IMAP_SEARCH_PROGRAM_H

@@ -128,6 +128,22 @@ def a_phishing_mail_is_pulled_from_every_inbox():
 
 
 @test
+def a_repeated_command_takes_no_other_messages():
+    with murder.Node() as node:
+        node.user("john")
+        imap = node.imap("john")
+        ok(imap.create("Old"))
+        fill(imap, "INBOX", [1, 2, 3])
+        for command in ["expunge"], ["move", "--to", "Old"]:
+            for search in "1", "UID 4:*", "UID *", "OR SEEN (NOT 2:3)":
+                done = node.run_ctl(*command, "--user", "john", "-y", search)
+                assert "other messages" in done.stderr, (search, done)
+        assert len(found(node, "--user", "john", "1:*")) == 3
+        assert [node.ctl("expunge", "--user", "john", "-y", "UID 2:9")["count"]
+                for _ in range(2)] == [2, 0]
+
+
+@test
 def the_log_says_who_changed_what():
     with murder.Node() as node:
         node.user("john")

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "imap/grammar.h"
+#include "imap/search_program.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/expire_settings.h"
 #include "server/admin/admin_list.h"
@@ -298,8 +299,31 @@ static bool has(const struct admin_call *call, const char *name)
 	return json_object_get(call->args, name) != NULL;
 }
 
+/* Sequence numbers and "*" change with each removal. Depth: SEARCH_DEPTH_MAX */
+static bool goes_by_position(const struct search_node *node)
+{
+	for (; node; node = node->next)
+		if (node->key == SEARCH_SEQS || search_names_last_uid(node) ||
+		    goes_by_position(node->child))
+			return true;
+	return false;
+}
+
+static bool is_repeatable(struct slice query)
+{
+	const struct imap_search_text text = { .keys = query };
+	struct imap_search *program;
+	struct arena arena = { 0 };
+	bool repeatable = imap_search_parse(&text, &arena, &program) ||
+			  !goes_by_position(program->root);
+
+	arena_fini(&arena);
+	return repeatable;
+}
+
 /* False: the call has failed. */
-static bool check_query(struct admin_call *call, struct slice query)
+static bool check_query(struct admin_call *call, enum lane_action action,
+			struct slice query)
 {
 	struct imap_search_args args = { 0 };
 	struct arena arena = { 0 };
@@ -326,7 +350,13 @@ static bool check_query(struct admin_call *call, struct slice query)
 			   (int)(scan.pos - query.data),
 			   (const char *)query.data,
 			   scan.error ? scan.error : "Syntax error");
-	return valid;
+	if (!valid || (action != LANE_MOVE && action != LANE_EXPUNGE) ||
+	    is_repeatable(query))
+		return valid;
+	admin_fail(call, ERR_INVALID,
+		   "sequence numbers and \"*\" name other messages after each "
+		   "change; use ALL, or UIDs as in `UID 5:9`");
+	return false;
 }
 
 /* Returns what is wrong, or NULL. An empty value never selects more. */
@@ -407,7 +437,7 @@ static void start(struct admin_call *call, enum lane_action action,
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
 	else if (admin_has_level(call, MAIL_LEVEL_OPERATOR) &&
-		 check_query(call, command->query))
+		 check_query(call, action, command->query))
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
