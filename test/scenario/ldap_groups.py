@@ -7,6 +7,7 @@ import murder
 from ldap_cases import DENIED, LATER, can_read, login, node_for, share
 from ldap_server import BASE, Directory
 from login_client import await_events
+from mta_client import Policy
 from murder import PASSWORD
 from polling import until
 from sieve_site import SENDER, Relay, drain, letter, queue, send
@@ -203,6 +204,22 @@ def contacts_get_the_mail_of_their_group_once() -> None:
         assert [to for sender, to, _ in relay.received
                 if not sender] == [SENDER]
         node.verify()
+
+
+@test
+def a_full_member_does_not_refuse_the_mail_of_contacts() -> None:
+    relay, port = Relay(), murder.free_port()
+    more = f"""listen.policy = "127.0.0.1:{port}";
+        lmtp.bounce_over_quota = true;"""
+    with Directory() as ldap, node_for(ldap, relay.setting + more) as node:
+        add_sales(ldap)
+        assert send(node, letter(1), "sales@example.org") == ["250"]
+        node.ctl("user", "set", "ann", "--quota-messages", "1")
+        assert Policy(port).ask("ann@example.org").startswith("552")
+        assert Policy(port).ask("sales@example.org") == "DUNNO"
+        assert send(node, letter(2), "sales@example.org") == ["250"]
+        drain(node)
+        assert len(relay.to("lee@partner.test")) == 2
 
 
 @test

@@ -29,6 +29,7 @@ struct lookup {
 	bool needs_no_users;
 	bool needs_read_index;
 	bool only_catch_all;
+	bool refuses_contacts;
 	bool asks_literal; /* for the address in its alias domain */
 
 	struct arena arena;
@@ -397,6 +398,9 @@ static void finish(struct flow *flow)
 			lookup->owner, flow->err, users,
 			lookup->ask.answer.contacts,
 			lookup->names.details[lookup->ask.answer.name]);
+	else if (!flow->err && lookup->refuses_contacts &&
+		 !lookup->is_accounts && lookup->ask.answer.contacts.len > 0)
+		lookup->done(lookup->owner, ERR_LIMIT, SLICE_NONE);
 	else
 		lookup->done(lookup->owner, flow->err, users);
 	arena_fini(&lookup->ask.answer.arena);
@@ -428,6 +432,17 @@ void login_recipient_exists(struct server_loop *loop, struct slice address,
 
 	lookup->done = done;
 	lookup->needs_no_users = needs_no_users;
+	lookup->needs_read_index = true;
+	flow_start(&lookup->flow, &table, finish);
+}
+
+void login_recipient_all(struct server_loop *loop, struct slice address,
+			 login_recipient_done *done, void *owner)
+{
+	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
+
+	lookup->done = done;
+	lookup->refuses_contacts = true;
 	lookup->needs_read_index = true;
 	flow_start(&lookup->flow, &table, finish);
 }

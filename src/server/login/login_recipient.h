@@ -38,6 +38,10 @@ void login_recipient_exists(struct server_loop *loop, struct slice address,
 			    bool needs_no_users, login_recipient_done *done,
 			    void *owner);
 
+/* The same, but `users` are all who get the mail: ERR_LIMIT with contacts. */
+void login_recipient_all(struct server_loop *loop, struct slice address,
+			 login_recipient_done *done, void *owner);
+
 /* Its last step, for an address that the default backend does not know. */
 void login_recipient_catch_all(struct server_loop *loop, struct slice address,
 			       login_recipient_done *done, void *owner);

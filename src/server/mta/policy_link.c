@@ -74,9 +74,8 @@ static struct flow_next find_users(struct flow *flow)
 {
 	struct check *check = flow->owner;
 
-	login_recipient_exists(check->dialog->head.loop,
-			       check->request->recipient, false, users_found,
-			       check);
+	login_recipient_all(check->dialog->head.loop, check->request->recipient,
+			    users_found, check);
 	return flow_wait(READ_USAGE);
 }
 
