@@ -866,7 +866,8 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 *sieve.user_before*
 	A file for each user that runs directly before the user's script, as
 	in "/var/vmail/%d/%n/before.sieve". %u is the user's name, %n its local part
-	and %d its domain. The file is read at each delivery and need not exist; if it
+	and %d its domain. If that file is missing, the name is tried in lower case,
+	with and without *default_domain*. The file is read at each delivery and need not exist; if it
 	cannot be read, the mail is deferred. A script from *murderctl sieve attach*
 	takes its place. Default: none.
 

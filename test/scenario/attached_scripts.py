@@ -130,6 +130,27 @@ def the_files_of_a_panel_are_read_at_each_delivery():
 
 
 @test
+def a_file_is_found_whichever_form_the_name_has():
+    with murder.Node(settings='default_domain = "a.test";') as node:
+        vmail = Path(node.folder, "vmail")
+        for name in ("a.test/ann", "a.test/ben", "b.test/cyd", "a.test/Dan",
+                     "ann", "ben", "cyd", "Dan"):
+            (vmail / name).mkdir(parents=True)
+            (vmail / name / "x.sieve").write_text(
+                marks("long" if "/" in name else "short"))
+        configure(node, f"""sieve.user_before = "{vmail}/%d/%n/x.sieve";
+                            sieve.user_after = "{vmail}/%u/x.sieve";""")
+        node.ctl("reload")
+        (vmail / "ann/x.sieve").unlink()
+        for user, scripts in (("ann", ["long"]),
+                              ("Ben@A.test", ["long", "short"]),
+                              ("Cyd@B.test", ["long"]),
+                              ("Dan@a.test", ["long"]), ("ann@b.test", [])):
+            node.user(user)
+            assert ran(user, node) == scripts, user
+
+
+@test
 def they_wait_for_the_feature_level():
     with murder.Node(env={"MURDER_TUNE": "feature_level=15"}) as node:
         node.user("jane")

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/letter_case.h"
 #include "base/log.h"
 #include "io/disk.h"
 #include "node/core/small_file.h"
@@ -33,12 +34,13 @@ static enum err defer(struct buf *path, const char *reason)
 	return ERR_UNAVAILABLE;
 }
 
-enum err sieve_user_file_read(const char *pattern, struct slice user,
-			      struct buf *path, struct buf *text)
+static enum err read_as(const char *pattern, struct slice user,
+			struct buf *path, struct buf *text)
 {
 	struct stat file;
 	enum err err;
 
+	buf_clear(path);
 	if (!user_path(pattern, user, path))
 		return ERR_NOTFOUND;
 	if (stat(buf_cstr(path), &file) != 0 ||
@@ -59,4 +61,30 @@ enum err sieve_user_file_read(const char *pattern, struct slice user,
 	if (err == ERR_CORRUPT)
 		return ERR_TOO_BIG;
 	return err ? defer(path, err_text(err)) : ERR_NONE;
+}
+
+/* Panels write names in lower case, and know nothing of the default domain. */
+enum err sieve_user_file_read(const char *pattern, struct slice user,
+			      struct slice default_domain, struct buf *path,
+			      struct buf *text)
+{
+	enum err err = read_as(pattern, user, path, text);
+	struct buf address = { 0 };
+	struct slice domain;
+	struct slice local;
+
+	letter_case_fold(user, &address);
+	if (slice_find(user, '@') == user.len && default_domain.len > 0) {
+		buf_add_octet(&address, '@');
+		letter_case_fold(default_domain, &address);
+	}
+	domain = buf_slice(&address);
+	local = slice_cut(&domain, '@');
+	if (err == ERR_NOTFOUND && !slice_eq(buf_slice(&address), user))
+		err = read_as(pattern, buf_slice(&address), path, text);
+	if (err == ERR_NOTFOUND && domain.len > 0 && !slice_eq(local, user) &&
+	    letter_case_eq(domain, default_domain))
+		err = read_as(pattern, local, path, text);
+	buf_fini(&address);
+	return err;
 }

@@ -339,7 +339,9 @@ static enum err file_script(struct user_run *run, const char *pattern,
 {
 	struct buf path = { 0 };
 	struct buf text = { 0 };
-	enum err err = sieve_user_file_read(pattern, run->user, &path, &text);
+	enum err err = sieve_user_file_read(
+		pattern, run->user,
+		user_names_default_domain(run->node->settings), &path, &text);
 	struct script file = { .name = buf_slice(&path),
 			       .text = buf_slice(&text) };
 
