@@ -257,8 +257,16 @@ static void check_features(struct dovecot *old, struct conf_entry *list,
 {
 	struct slice rest = slice_str(list->value), word;
 	struct buf missing = { 0 };
+	/* That list is for the users' own scripts, which do not train. */
+	bool may_train = strcmp(list->key, "sieve_extensions") != 0 &&
+			 draft_find(old->draft, "rspamd.url");
 
 	list->mapped = true;
+	if (list->value[0] == '<') {
+		list->reason = "its list is in a file; put that file's words "
+			       "here, and convert again";
+		return;
+	}
 	while ((word = conf_next_word(&rest)).len > 0) {
 		word = slice_from(word, word.data[0] == '+');
 		if (slice_has_prefix(word, SLICE_LIT("fts"))) {
@@ -266,8 +274,7 @@ static void check_features(struct dovecot *old, struct conf_entry *list,
 		} else if (slice_has_prefix(word, SLICE_LIT("-"))) {
 			list->reason = "extensions cannot be turned off";
 		} else if (!conf_is_one_of(word, known) &&
-			   !(conf_is_one_of(word, FOR_TRAINING) &&
-			     draft_find(old->draft, "rspamd.url"))) {
+			   !(may_train && conf_is_one_of(word, FOR_TRAINING))) {
 			buf_add_str(&missing, missing.len ? ", " : "");
 			printable_add(word, &missing);
 		}

@@ -13,6 +13,11 @@ struct folders {
 
 /* ---- mailboxes ---- */
 
+static bool is_automatic(const struct conf_entry *mailbox)
+{
+	return strcmp(conf_take(mailbox, "auto", "no"), "no") != 0;
+}
+
 static void convert_mailbox(struct draft *draft, struct conf_entry *mailbox)
 {
 	struct conf_entry *uses = conf_find(mailbox, "special_use");
@@ -21,7 +26,7 @@ static void convert_mailbox(struct draft *draft, struct conf_entry *mailbox)
 		slice_str(conf_take(mailbox, "name", mailbox->value));
 	struct slice rest = slice_str(conf_take(mailbox, "special_use", "")),
 		     use;
-	bool to_create = strcmp(conf_take(mailbox, "auto", "no"), "no") != 0;
+	bool to_create = is_automatic(mailbox);
 
 	mailbox->mapped = true;
 	while (uses && (use = conf_next_word(&rest)).len > 0) {
@@ -113,9 +118,12 @@ static void convert_personal(struct folders *old, struct conf_entry *space)
 		draft_set_bool(old->draft, "namespace.altnamespace", false);
 	else if (prefix.len > 0)
 		report_prefix(space);
-	CONF_FOREACH (entry, space)
-		if (conf_is_section(entry, "mailbox"))
-			convert_mailbox(old->draft, entry);
+	/* A long list is cut, and is of no use without the default folder. */
+	for (int others = 0; others < 2; others++)
+		CONF_FOREACH (entry, space)
+			if (conf_is_section(entry, "mailbox") &&
+			    is_automatic(entry) != others)
+				convert_mailbox(old->draft, entry);
 	convert_dovecot_expiry(space, old->draft);
 }
 

@@ -12,6 +12,9 @@
 #define WHY_RESTRICTION                                                    \
 	"this condition is not checked, so Murder may accept logins that " \
 	"Dovecot refuses"
+#define WHY_LDAP_RESTRICTION                                             \
+	WHY_FIELD ", so Murder may accept logins that Dovecot refuses; " \
+		  "docs/account-sources.md shows a remedy for iRedMail"
 #define WHY_DICT                                                \
 	"Murder reads no dict; set sql.* or http_lookup.*, as " \
 	"docs/account-sources.md shows for Mailu"
@@ -162,6 +165,17 @@ static struct slice attribute_in(const char *text)
 	return slice_of(at, strspn(at, ATTRIBUTE_CHARACTERS));
 }
 
+static bool restricts_logins(const char *text)
+{
+	return strstr(text, "allow_nets") || strstr(text, "allow_real_nets") ||
+	       strstr(text, "nologin");
+}
+
+static const char *why_not_field(const char *text)
+{
+	return restricts_logins(text) ? WHY_LDAP_RESTRICTION : WHY_FIELD;
+}
+
 /* One field that Dovecot fills from LDAP. False: it is lost. */
 static bool convert_field(struct slice field, struct slice attribute,
 			  const char *template, struct draft *draft)
@@ -212,7 +226,7 @@ static void convert_attributes(struct conf_entry *entry, struct draft *draft)
 			    field, attribute,
 			    arena_dup(&draft->arena, item.data, item.len),
 			    draft))
-			entry->reason = WHY_FIELD;
+			entry->reason = why_not_field(entry->value);
 	}
 }
 
@@ -227,7 +241,7 @@ static void convert_fields(const struct conf_entry *db, struct draft *draft)
 			entry->mapped = true;
 			if (!convert_field(slice_str(entry->key), SLICE_NONE,
 					   entry->value, draft))
-				entry->reason = WHY_FIELD;
+				entry->reason = why_not_field(entry->key);
 		}
 	}
 }
@@ -406,12 +420,6 @@ static void convert_file(struct conf_entry *passdb, const char *arguments,
 			 : "Import the users",
 		   draft_shell_word(draft, file), named ? " --scheme " : "",
 		   named ? draft_shell_word(draft, scheme) : "");
-}
-
-static bool restricts_logins(const char *text)
-{
-	return strstr(text, "allow_nets") || strstr(text, "allow_real_nets") ||
-	       strstr(text, "nologin");
 }
 
 static void note_restrictions(const struct conf_entry *passdb)

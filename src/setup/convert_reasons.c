@@ -32,11 +32,19 @@ const struct convert_reason convert_dovecot_reasons[] = {
 	  "imapsieve* sieve_plugins sieve_pipe* sieve_filter* sieve_execute*",
 	  "scripts run only at delivery, and start no programs; see "
 	  "docs/events.md" },
+	{ CONVERT_LOSS, "sieve_duplicate_*_period",
+	  "`duplicate` remembers a message for 7 days, so scripts may discard "
+	  "more; add :seconds to each such test" },
+	{ CONVERT_LOSS, "sieve_vacation_default_period",
+	  "`vacation` answers a sender once in 7 days; add :days or :seconds" },
+	{ CONVERT_LOSS, "sieve_vacation_dont_check_recipient",
+	  "`vacation` answers only mail that names the user or an alias in "
+	  "the cluster; list other addresses in :addresses" },
 	{ CONVERT_UNKNOWN, "sieve* managesieve* rejection_*", WHY_SIEVE },
 	{ CONVERT_UNKNOWN, "sendmail_path", WHY_SENDMAIL },
 	{ CONVERT_LOSS, "submission*",
 	  "Murder has no submission service; use the MTA with listen.auth" },
-	{ CONVERT_UNKNOWN, "lda*", "Murder gets mail only over LMTP" },
+	{ CONVERT_UNKNOWN, "lda lda_*", "Murder gets mail only over LMTP" },
 	{ CONVERT_LOSS, "fts_tika fts_decoder*",
 	  "SEARCH does not read PDF or office attachments" },
 	{ CONVERT_NONE, "fts* language* textcat*", WHY_INDEX },

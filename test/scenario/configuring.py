@@ -316,6 +316,58 @@ def both_versions_of_dovecot_give_the_same_behaviour() -> None:
         assert "10143 proxy_protocol\" is left out" in result["steps"][0]
 
 
+def reasons(text: str) -> dict[str, str]:
+    """Of the settings that are reported as a loss."""
+    return {entry["setting"].split(" > ")[-1]: entry["reason"]
+            for entry in convert(text.encode())["not_mapped"]
+            if entry["effect"] == "loss"}
+
+
+@test
+def what_changes_filters_and_logins_is_a_loss_with_a_remedy() -> None:
+    lost = reasons("""protocols = imap lmtp
+        mail_plugins = </etc/dovecot/plugins
+        ldap_scope = onelevel
+        plugin {
+          imapsieve_mailbox1_name = Junk
+          imapsieve_mailbox1_before = file:/etc/sieve/spam.sieve
+          sieve_extensions = +vnd.dovecot.pipe
+          sieve_global_extensions = +vnd.dovecot.pipe
+          sieve_duplicate_default_period = 2m
+          sieve_vacation_default_period = 1h
+          sieve_vacation_dont_check_recipient = yes
+        }
+        passdb {
+          driver = ldap
+        }
+        uris = ldaps://ldap.example.org
+        base = dc=example,dc=org
+        pass_attrs = nets=allow_nets,shell=shell""")
+    wanted = {"mail_plugins": "in a file", "ldap_scope": "subtree",
+              "sieve_extensions": "vnd.dovecot.pipe",
+              "sieve_duplicate_default_period": ":seconds",
+              "sieve_vacation_default_period": ":seconds",
+              "sieve_vacation_dont_check_recipient": ":addresses",
+              "pass_attrs": "may accept logins"}
+    assert lost.keys() == wanted.keys(), lost
+    assert all(wanted[name] in lost[name] for name in lost), lost
+
+
+@test
+def a_long_list_of_special_folders_keeps_the_default_one() -> None:
+    others = "".join(f"mailbox Bin{n} {{\nspecial_use = \\Trash\n}}\n"
+                     for n in range(9))
+    result = convert(f"""namespace inbox {{
+        inbox = yes
+        {others} mailbox Trash {{
+          auto = subscribe
+          special_use = \\Trash
+        }}
+        }}""".encode())
+    assert settings_in(result["config"])["special_use.trash"].startswith(
+        '[ "Trash", "Bin0", ')
+
+
 @test
 def autoexpunge_never_covers_more_mail() -> None:
     ages = {"Old/*": "2 weeks", "Old/Keep": "0", "Junk Mail": "12H", "*": "1d",
