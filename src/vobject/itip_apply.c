@@ -250,12 +250,30 @@ static void keep_personal(struct itip_part *part, const struct itip_part *was)
 	part->omitted = false;
 }
 
+/*
+ * Only the owner gives the owner's answer, but COPY and import can put any into
+ * the organizer's event. An owner who has no copy may have declined by DELETE.
+ */
+static void reset_answer(struct arrival *a, struct itip_attendee *own,
+			 bool has_copy)
+{
+	struct slice answer = itip_answer_of(own);
+
+	if (slice_eq_nocase(answer, ITIP_UNANSWERED) ||
+	    (!has_copy && VNAME_IS(answer, "DECLINED")))
+		return;
+	itip_set_attendee(own, "PARTSTAT", ITIP_UNANSWERED);
+	itip_set_attendee(own, "RSVP", SLICE_LIT("TRUE"));
+	a->answer_differs = true;
+}
+
 /* Takes over what belongs to the owner. */
 static void keep_own(struct arrival *a, struct itip_part *part)
 {
 	const struct itip_part *was = itip_instance(a->copy, part->key);
 	const struct itip_attendee *old = itip_attendee(was, &a->call.owner);
 	struct itip_attendee *own = itip_attendee(part, &a->call.owner);
+	bool is_derived = part->omitted;
 
 	if (was != NULL && was->comp == part->comp)
 		return;
@@ -277,6 +295,8 @@ static void keep_own(struct arrival *a, struct itip_part *part)
 		part->omitted = true;
 	} else if (a->by_mail && !part->omitted) {
 		itip_set_attendee(own, "PARTSTAT", ITIP_UNANSWERED);
+	} else if (!is_derived) {
+		reset_answer(a, own, old != NULL);
 	}
 }
 
@@ -358,18 +378,18 @@ static void apply_request(struct arrival *a)
 			keep_own(a, part);
 	}
 	itip_set_organizer(message, "SCHEDULE-FORCE-SEND", SLICE_NONE);
-	if (a->copy->root == NULL)
-		return;
-	keep_private(a);
-	itip_copy(&a->call, message->root, a->copy->root, "X-*");
-	itip_set_organizer(
-		message, "SCHEDULE-AGENT",
-		vprop_param(a->copy->organizer_prop, "SCHEDULE-AGENT"));
-	if (a->by_mail)
-		keep_zones(a);
-	/* The owner's reply has crossed this update, and may be outdated. */
+	if (a->copy->root != NULL) {
+		keep_private(a);
+		itip_copy(&a->call, message->root, a->copy->root, "X-*");
+		itip_set_organizer(
+			message, "SCHEDULE-AGENT",
+			vprop_param(a->copy->organizer_prop, "SCHEDULE-AGENT"));
+		if (a->by_mail)
+			keep_zones(a);
+	}
+	/* The organizer has another answer: a reply may have crossed this. */
 	if (!a->by_mail && a->answer_differs &&
-	    itip_by_server(a->copy->organizer_prop))
+	    (a->copy->root == NULL || itip_by_server(a->copy->organizer_prop)))
 		itip_reply_all(message);
 }
 

@@ -220,6 +220,28 @@ def a_reply_needs_no_organizer():
 
 
 @test
+def an_organizer_cannot_accept_for_a_colleague():
+    sam, tom, uma = users("sam", "tom", "uma")
+    uma.share(uma.calendar, sam="read write").expect(200)
+    sam.sync(sam.calendar)
+    # First tom has no copy, and then one at another time.
+    for start, status in (day(4), 201), (day(5), 204):
+        # COPY stores the answer unchecked, and the next change sends it.
+        forged = meeting("a", "sam", "tom", start=start).replace(
+            b"NEEDS-ACTION", b"ACCEPTED")
+        sam.put(uma.path("a"), forged).expect(status)
+        sam.request("COPY", uma.path("a"),
+                    Destination=sam.path("a")).expect(status)
+        sam.put(sam.path("a"),
+                forged.replace(b"SUMMARY:1", b"SUMMARY:2")).expect(204)
+        until(lambda start=start: start in tom.copy("a"))
+        assert "ACCEPTED" not in tom.copy("a")
+        sam.sees("a", "tom", "NEEDS-ACTION")
+        tom.accept("a")
+        sam.sees("a", "tom", "ACCEPTED")
+
+
+@test
 def a_later_privacy_mark_reaches_attendees():
     pam, rob = users("pam", "rob")
     pam.invite("a", "rob").expect(201)
