@@ -129,6 +129,21 @@ def alarms_and_their_dismissal_are_personal():
     assert alarms(home + "b", jane, john) == [[], [7]]
 
 
+@test
+def a_calendars_default_alarms_are_personal():
+    home, jane, john, rita = office()
+    name = "C:default-alarm-vevent-datetime"
+    for minutes, client in enumerate((jane, john), 1):
+        client.proppatch(home, "<%s>%s</%s><A:calendar-color>#%d"
+                         "</A:calendar-color>" % (
+                             name, "\n".join(alarm(minutes)), name, minutes))
+    for client, wanted in (jane, [b"1"]), (john, [b"2"]), (rita, []):
+        for reply in (client.propfind(home, name),
+                      client.request("PROPFIND", home, Depth="0")):
+            assert re.findall(rb"-PT(\d+)M", reply.expect(207).body) == wanted
+    assert b"#1" in rita.propfind(home, "A:calendar-color").body
+
+
 def series(master, override=None, instance=":20270111T100000Z"):
     lines = ("BEGIN:VEVENT", "UID:s", "DURATION:PT1H")
     return calendar(

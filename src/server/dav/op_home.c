@@ -21,9 +21,12 @@ struct home_op {
 
 /* ---- one collection ---- */
 
+/* Apple's clients add these alarms to the calendar's events. */
+#define DEFAULT_ALARM "{urn:ietf:params:xml:ns:caldav}default-alarm-"
+
 static const struct dav_property *
 read_properties(struct home_op *home, struct store_txn *txn, uint64_t mailbox,
-		uint64_t user, size_t *count_r)
+		uint64_t user, bool with_alarms, size_t *count_r)
 {
 	struct arena *arena = home->op.arena;
 	struct directory_walk walk;
@@ -38,7 +41,9 @@ read_properties(struct home_op *home, struct store_txn *txn, uint64_t mailbox,
 			.value = arena_slice(arena, entry.value),
 		};
 
-		buf_add(&all, &property, sizeof(property));
+		if (with_alarms ||
+		    !slice_has_prefix(entry.name, SLICE_LIT(DEFAULT_ALARM)))
+			buf_add(&all, &property, sizeof(property));
 		home->bytes += entry.name.len + entry.value.len;
 	}
 	directory_walk_end(&walk);
@@ -100,12 +105,12 @@ static bool add_collection(struct home_op *home, struct store_txn *txn,
 	*collection =
 		(struct dav_collection){ .place = dav_place_of(op->arena, name),
 					 .rights = found->rights };
-	collection->properties =
-		read_properties(home, txn, mailbox.id, ANNOTATION_SHARED,
-				&collection->property_count);
+	collection->properties = read_properties(
+		home, txn, mailbox.id, ANNOTATION_SHARED, !found->view.applies,
+		&collection->property_count);
 	if (!op->caller->admin)
 		collection->personal = read_properties(
-			home, txn, mailbox.id, op->caller->user_id,
+			home, txn, mailbox.id, op->caller->user_id, true,
 			&collection->personal_count);
 	if (found->rights & RIGHT_ADMIN) {
 		collection->acl = dav_aces_of(op->arena, mailbox.acl,
@@ -135,7 +140,7 @@ static bool add_users_book(struct home_op *home, struct store_txn *txn)
 				SLICE_NONE);
 	if (directory_mailbox_find(txn, name, &record))
 		book->personal = read_properties(home, txn, record.id,
-						 op->found.owner_id,
+						 op->found.owner_id, true,
 						 &book->personal_count);
 	home->found[home->count++].group = 0;
 	return true;
