@@ -238,6 +238,22 @@ def a_restore_invites_nobody_and_keeps_rooms():
             other.verify()
 
 
+@test
+def a_restore_warns_that_a_meeting_has_lost_its_room():
+    with new_node() as node, backup_site.directory() as path:
+        ann, _ = users("ann", "hall", node=node)
+        node.ctl("calendar", "type", "hall", "room")
+        ann.put(ann.path("plain"), event("plain")).expect(201)
+        ann.invite("a", "hall").expect(201)
+        ann.sees("a", "hall", "ACCEPTED")
+        backup_site.run(node, "backup", path)
+        for uid in "plain", "a":
+            ann.delete(ann.path(uid)).expect(204)
+            done = node.run_ctl("restore", str(path), "--user", "ann")
+            assert done.returncode == 0 and ann.copy(uid), done
+            assert ("book no room" in done.stderr) == (uid == "a"), done
+
+
 def a_crash_loses_and_repeats_nothing():
     with new_node() as node:
         ann, bob = users("ann", "bob", node=node)

@@ -47,6 +47,7 @@ struct job {
 	struct buf out;
 	enum err err;
 	uint64_t sent;
+	bool has_meetings;   /* among those */
 	json_t *readers;     /* of the current page */
 	struct uidset *seen; /* by each of them, and not sent yet */
 
@@ -313,6 +314,7 @@ static bool send_message(struct job *job, const struct page *page,
 			    buf_cstr(&blob.pack->path));
 	note_seen(job, page, row->uid, uid);
 	job->sent++;
+	job->has_meetings |= backup_is_meeting(row->record);
 	CRASH_POINT("restore_message_sent");
 	return true;
 }
@@ -673,6 +675,12 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 		err = quarantine(&job);
 	if (!err && field_number(job.mail, "lost") > 0)
 		note_lost(&job);
+	if (job.has_meetings && !restore->whole)
+		(void)tell("warning: the restored meetings in %s invite nobody "
+			   "and book no room, whatever answers they show; "
+			   "their organizers must remove the attendees and "
+			   "rooms, save, and add them again",
+			   job.name);
 	if (err == ERR_GONE)
 		(void)tell("%s was deleted during the restore", job.name);
 	uidset_fini(&job.missing);

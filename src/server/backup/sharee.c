@@ -23,3 +23,11 @@ struct slice backup_sharee_record(struct slice name, uint64_t user,
 	MUST(resource_record_decode(buf_slice(record), &fields));
 	return fields.name;
 }
+
+bool backup_is_meeting(struct slice record)
+{
+	struct resource_record fields;
+
+	return resource_record_decode(record, &fields) &&
+	       fields.schedule_tag != 0;
+}

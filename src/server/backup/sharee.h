@@ -14,4 +14,7 @@ uint64_t backup_sharee_of(struct slice name);
 struct slice backup_sharee_record(struct slice name, uint64_t user,
 				  struct buf *record);
 
+/* Whether a row's record is that of a meeting. The record may be empty. */
+bool backup_is_meeting(struct slice record);
+
 #endif
