@@ -154,6 +154,52 @@ def quotas_aliases_domains_imports_and_limits():
 
 
 @test
+def a_user_who_may_not_use_dav_is_invited_by_mail():
+    node = shared()
+    val, wes, zoe, _ = users("val", "wes", "zoe", "attic")
+    node.ctl("calendar", "type", "attic", "resource")
+    wes.share(wes.calendar, val="read write").expect(200)
+    for name in "wes", "attic":
+        node.ctl("user", "set", name, "--protocols=-dav")
+    val.invite("v", "wes", "attic").expect(201)
+    until(lambda: "STATUS=1.0" not in val.copy("v"))
+    assert re.search("STATUS=1.1.*mailto:wes@", val.copy("v")), val.copy("v")
+    until(lambda: relay.to("wes@example.org"))
+    val.sees("v", "attic", "ACCEPTED")
+    reply = meeting("v", "val", "wes").replace(b"NEEDS-ACTION", b"TENTATIVE")
+    with node.lmtp() as lmtp:
+        lmtp.deliver("wes@example.org", ["val@example.org"], (
+            b"From: wes@example.org\r\n"
+            b"Content-Type: text/calendar; method=REPLY\r\n\r\n"
+            + reply.replace(b"VERSION", b"METHOD:REPLY\r\nVERSION")))
+    val.sees("v", "wes", "TENTATIVE")
+    val.put(wes.path("w"), meeting("w", "wes", "zoe")).expect(201)
+    until(lambda: zoe.copy("w"))
+
+
+@test
+def an_invitation_goes_to_no_namesake_of_a_sources_user():
+    with backup_site.directory() as path:
+        path.mkdir(exist_ok=True)
+        others = "admin@new.test", "sam@old.test", "sam+lab@new.test"
+        (path / "users").write_text("".join(
+            "%s:{PLAIN}%s\n" % (name, murder.PASSWORD % name)
+            for name in (*others, "sam@new.test")))
+        with new_node(relay.setting + 'passwd_file.path = "%s/users";'
+                      % path) as node:
+            ann, admin, _ = users("ann", "admin", "own@new.test", node=node)
+            sam = User(node, "sam@new.test")
+            sam.sync(sam.calendar)  # the others have never logged in
+            node.ctl("alias", "add", "@old.test", "@new.test")
+            ann.invite("n", *others).expect(201)
+            until(lambda: "STATUS=1.0" not in ann.copy("n"))
+            assert not admin.copy("n") and not sam.copy("n")
+            until(lambda: all(map(relay.to, others)))
+            ann.invite("o", "admin", sam.name).expect(201)
+            until(lambda: admin.copy("o") and sam.copy("o"))
+
+
+@test
 def an_invitation_that_the_relay_refuses_bounces():
     max_, = users("max")
     relay.replies["RCPT", "typo@example.net"] = "550 5.1.1 no such user"

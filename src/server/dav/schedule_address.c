@@ -6,9 +6,12 @@
 #include "base/letter_case.h"
 #include "cluster/access/domains.h"
 #include "cluster/directory/backends.h"
+#include "cluster/directory/owned/profile.h"
 #include "cluster/directory/people.h"
 #include "dav/url.h"
 #include "node/core/user_names.h"
+#include "server/dav/schedule/schedule.h"
+#include "server/login/login_address.h"
 #include "server/recipient/alias_expand.h"
 #include "vobject/imip.h"
 
@@ -57,6 +60,33 @@ static bool find_only_member(const struct schedule_scope *scope,
 }
 
 /*
+ * An account source may have a user of exactly this address who has no record
+ * here yet. Only LMTP asks the sources, so such an address gets mail.
+ */
+static bool may_be_anothers(const struct schedule_scope *scope,
+			    struct slice address, const struct recipient *found)
+{
+	const struct settings *settings = scope->settings;
+	struct arena arena = { 0 };
+	bool is_rewritten;
+
+	if (!login_settings_are_external(settings))
+		return false;
+	is_rewritten = !slice_eq(
+		recipient_rewrite(settings, scope->txn, address, &arena),
+		address);
+	arena_fini(&arena);
+	if (is_rewritten)
+		return true;
+	if (!login_address_needs_ldap(settings, scope->txn, address, found))
+		return false;
+	return found->detail.len > 0 ||
+	       (domain_of(found->user.name, SLICE_NONE).len == 0 &&
+		!recipient_is_main_domain(settings,
+					  domain_of(address, SLICE_NONE)));
+}
+
+/*
  * LMTP may take "john" in any domain, because the MTA has already chosen this
  * server. Here john@elsewhere.example is another person.
  */
@@ -68,7 +98,8 @@ static bool find_by_mail(const struct schedule_scope *scope,
 
 	if (domain.len == 0 ||
 	    !recipient_find(scope->settings, scope->txn, address, &recipient) ||
-	    !recipient_domain_exists(scope->settings, scope->txn, domain))
+	    !recipient_domain_exists(scope->settings, scope->txn, domain) ||
+	    may_be_anothers(scope, address, &recipient))
 		return false;
 	*user_r = recipient.user;
 	return recipient.alias.len == 0 ||
@@ -101,12 +132,25 @@ bool schedule_find_user(const struct schedule_scope *scope,
 		       DIRECTORY_HOME_LOCAL;
 }
 
+/* A room needs no client. A sharee may manage the scope's own calendars. */
+static bool reads_calendars(const struct schedule_scope *scope,
+			    const struct directory_user *user)
+{
+	struct profile profile;
+
+	return !profile_find(scope->txn, user->id, &profile) ||
+	       !(profile.disabled & PROTOCOL_DAV) ||
+	       slice_eq(user->name, scope->user) ||
+	       schedule_user_type(scope->txn, user->name).len > 0;
+}
+
 struct itip_party schedule_look_up(void *arg, struct slice address)
 {
 	const struct schedule_scope *scope = arg;
 	struct directory_user user;
 
-	if (schedule_find_user(scope, address, &user))
+	if (schedule_find_user(scope, address, &user) &&
+	    reads_calendars(scope, &user))
 		return (struct itip_party){ user.id, ITIP_PENDING };
 	if (!imip_is_address(address))
 		return (struct itip_party){ 0, ITIP_NO_SUCH_USER };

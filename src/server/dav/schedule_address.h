@@ -28,8 +28,9 @@ bool schedule_find_user(const struct schedule_scope *scope,
 
 /*
  * The `look_up` of an itip_context; `arg` is a scope. Such a user gets
- * ITIP_PENDING. Other mail addresses, also of lists, foreign backends and
- * separate domains, get ITIP_SENT, or ITIP_NO_ROUTE if mail cannot be sent.
+ * ITIP_PENDING. Other mail addresses, also of lists, foreign backends, separate
+ * domains and users who may not use DAV, get ITIP_SENT, or ITIP_NO_ROUTE if
+ * mail cannot be sent.
  */
 struct itip_party schedule_look_up(void *arg, struct slice address);
 

@@ -138,10 +138,10 @@ static enum err store(struct edit *edit, struct edit_item *item,
  */
 static bool takes_mail(const struct edit *edit, const struct edit_item *item)
 {
-	struct directory_user sender;
+	struct schedule_scope scope = edit->scope;
 
 	return !(item->user.is_room && asks_for_room(item->message)) &&
-	       !schedule_find_user(&edit->scope, item->message->from, &sender);
+	       schedule_look_up(&scope, item->message->from).user == 0;
 }
 
 /* A refusal gets a receipt too, or a slow attempt could succeed out of turn. */

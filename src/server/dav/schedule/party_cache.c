@@ -9,7 +9,10 @@
 #define SLOTS 1024
 #define PROBES_MAX 8
 
-/* Of the scope's user, only the domain affects the result. */
+/*
+ * Of the scope's user, only the domain affects the result. The exception is the
+ * user's own address, which a delivery takes from its message.
+ */
 struct entry {
 	struct slice domain;
 	struct slice address;
