@@ -3,6 +3,8 @@
 
 import email.policy
 import socket
+import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -112,6 +114,38 @@ def training_survives_an_expunge_and_a_bad_message():
             ("/learnspam", "jane", message(2, 50000))}
         assert queues(node)["rspamd"]["dropped"] == 2
         node.verify()
+
+
+@test
+def the_trainer_of_the_manual_feeds_another_filter():
+    page = Path(murder.ROOT, "docs/events.md").read_text()
+    script = page.split("```python")[1].split("```")[0]
+    port = murder.free_port()
+    with murder.Node() as node:
+        folder = Path(node.folder)
+        (folder / "password").write_text("a password\n")
+        (folder / "sa-learn").write_text(f'#!/bin/sh\ncat >"{folder}/got$1"\n')
+        (folder / "sa-learn").chmod(0o755)
+        perimeter.configure(node, f"""rspamd.url = "http://127.0.0.1:{port}";
+            rspamd.password_file = "{folder}/password";""")
+        node.ctl("reload")
+        await_queues(node, rspamd=4)
+        with subprocess.Popen(
+                [sys.executable, "-c", script, "127.0.0.1", str(port),
+                 folder / "password"],
+                env={"PATH": f"{folder}:/usr/bin:/bin"}) as trainer:
+            try:
+                node.user("jane")
+                imap = node.imap("jane")
+                fill(imap, "INBOX", [1])
+                for command in ("CREATE Spam", "SELECT INBOX", "MOVE 1 Spam",
+                                "SELECT Spam", "MOVE 1 INBOX"):
+                    talk(imap, command)
+                await_sent(node)
+            finally:
+                trainer.kill()
+        for name in "got--spam", "got--ham":
+            assert (folder / name).read_bytes() == murder.message(1)
 
 
 @test
