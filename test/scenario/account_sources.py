@@ -171,6 +171,36 @@ def a_proxy_cannot_pass_a_lock_in_the_source():
 
 
 @test
+def a_calendar_link_follows_its_owner_in_the_source():
+    configure(node, with_ids())
+    user, anyone = db.add("publisher"), dav_client.Client(node, None)
+    db.set(user, "login = 'first'")
+    owner = dav_client.Client(node, user)
+    owner.get(owner.calendar).expect(200)
+    link = node.ctl("calendar", "publish", user, "Default")["path"]
+    db.set(user, "allow_nets = '192.0.2.0/24'")
+    for change in ("active = 0", "nologin = 'y'", "imaptls = 0",
+                   "login = 'second'"):
+        db.set(user, "active = 1, nologin = NULL, imaptls = 1")
+        anyone.get(link).expect(200)
+        db.set(user, change)
+        anyone.get(link).expect(404)
+    configure(node, db.settings(password_query="SELECT '%u' FROM nowhere"))
+    anyone.get(link).expect(503)
+
+    with Directory() as ldap:
+        configure(node, ldap.preset())
+        entry = ldap.entries[ldap.person("pia")]
+        owner = dav_client.Client(node, "pia")
+        owner.get(owner.calendar).expect(200)
+        link = node.ctl("calendar", "publish", "pia", "Default")["path"]
+        anyone.get(link).expect(200)
+        entry["useraccountcontrol"] = ["514"]
+        anyone.get(link).expect(404)
+        configure(node, "")
+
+
+@test
 def a_locked_hash_stops_application_passwords():
     configure(node, with_ids())
     user = db.add("locked")

@@ -6,6 +6,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/login/group_watch.c src/server/login/group_watch.h \
 	src/server/login/last_logins.c src/server/login/last_logins.h \
 	src/server/login/login.h \
+	src/server/login/login_owner.c src/server/login/login_owner.h \
 	src/server/login/login_account.c src/server/login/login_account.h \
 	src/server/login/login_external.c src/server/login/login_external.h \
 	src/server/login/login_groups.c src/server/login/login_groups.h \

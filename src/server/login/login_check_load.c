@@ -10,6 +10,7 @@
 #include "server/login/login_actor.h"
 #include "server/login/login_check_impl.h"
 #include "server/login/login_identity.h"
+#include "server/login/login_owner.h"
 #include "server/login/login_profile.h"
 
 static void forbid(struct check *check, enum err err, const char *why)
@@ -282,16 +283,13 @@ static void check_target_lock(struct check *check, struct store_txn *txn)
 	};
 	struct login_external *target = &check->external_target;
 	struct slice name = buf_slice(&check->target_name);
-	struct directory_backend backend;
 	struct directory_user row;
 
 	target->by_proxy = source_settings_find_users(node->settings) &&
 			   !access_manages_user(&access, name);
 	check->target_is_judged = target->by_proxy && check->target.id != 0 &&
 				  directory_user_find(txn, name, &row) &&
-				  !login_has_password(node, txn, &row) &&
-				  directory_user_home(txn, name, &backend) ==
-					  DIRECTORY_HOME_LOCAL;
+				  login_is_judged_by_source(node, txn, &row);
 	if (check->target_is_judged && target->asked && !target->vouches)
 		forbid(check, ERR_DISABLED, "disabled");
 }

@@ -113,6 +113,11 @@ const struct dav_op_kind dav_op_publish = {
 
 /* ---- readers ---- */
 
+enum {
+	CHECK_LINK,
+	CHECK_OWNER
+};
+
 static enum err find_calendar(struct flow *flow, struct store_txn *txn)
 {
 	struct published_reader *reader = flow->owner;
@@ -130,6 +135,7 @@ static enum err find_calendar(struct flow *flow, struct store_txn *txn)
 				  SLICE_NONE))
 		return ERR_NOTFOUND;
 	reader->share = owner.id | READERS_BIT;
+	login_owner_set(&reader->owner, flow->node, txn, &owner);
 	return ERR_NONE;
 }
 
@@ -141,11 +147,20 @@ static struct flow_next check_link(struct flow *flow)
 	sha256(reader->login->link.secret, &reader->hash);
 	if (reader->mailbox == 0 || !flow->node->settings->calendar_links)
 		return flow_end(flow, ERR_NOTFOUND);
-	return flow_read_directory(flow, find_calendar, FLOW_DONE);
+	return flow_read_directory(flow, find_calendar, CHECK_OWNER);
+}
+
+static struct flow_next check_owner(struct flow *flow)
+{
+	struct published_reader *reader = flow->owner;
+
+	return login_owner_ask(&reader->owner, flow,
+			       reader->dialog->head.loop->executor, FLOW_DONE);
 }
 
 static const struct flow_step check_steps[] = {
-	{ "check the link", check_link, THEN_END },
+	[CHECK_LINK] = { "check the link", check_link, THEN(CHECK_OWNER) },
+	[CHECK_OWNER] = { "ask the owner's source", check_owner, THEN_END },
 };
 
 static const struct flow_table check_table =
@@ -176,7 +191,9 @@ struct published_reader *published_reader_new(struct dialog *dialog,
 
 void published_reader_free(struct published_reader *reader)
 {
-	if (reader)
-		arena_fini(&reader->arena);
+	if (!reader)
+		return;
+	login_owner_fini(&reader->owner);
+	arena_fini(&reader->arena);
 	mem_free(reader);
 }

@@ -7,6 +7,7 @@
 #include "base/digest.h"
 #include "dav/session.h"
 #include "node/flow/flow.h"
+#include "server/login/login_owner.h"
 
 #define PUBLISHED_SECRET_SIZE 20 /* bytes */
 
@@ -24,6 +25,7 @@ struct published_reader {
 	struct flow flow;
 	struct dialog *dialog;
 	struct dav_login *login;
+	struct login_owner owner;
 	struct arena arena;
 };
 
