@@ -271,6 +271,18 @@ static void add_hidden_folders_step(const struct folders *old)
 			   "owners; see docs/migration-checks.md.");
 }
 
+static void add_anyone_step(const struct folders *old)
+{
+	const struct conf_entry *anyone = convert_delivery_find(
+		old->top, "acl_anyone imap_acl_allow_anyone");
+
+	if (convert_delivery_find(old->top, "acl acl_driver") &&
+	    !(anyone && conf_is_one_of(slice_str(anyone->value), "allow yes")))
+		draft_step(old->draft,
+			   "Tell users not to share folders with \"anyone\". "
+			   "This Dovecot forbids that, but Murder allows it.");
+}
+
 void convert_dovecot_folders(struct conf *conf, struct draft *draft)
 {
 	struct conf_entry *personal = find_personal(&conf->top);
@@ -285,4 +297,5 @@ void convert_dovecot_folders(struct conf *conf, struct draft *draft)
 			convert_other(&old, entry);
 	convert_inheritance(&old);
 	add_hidden_folders_step(&old);
+	add_anyone_step(&old);
 }

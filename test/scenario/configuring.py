@@ -354,6 +354,16 @@ def what_changes_filters_and_logins_is_a_loss_with_a_remedy() -> None:
 
 
 @test
+def a_ban_on_sharing_with_anyone_is_not_dropped_in_silence() -> None:
+    for setting, is_banned in (("", True), ("acl_anyone = disallow", True),
+                               ("acl_anyone = allow", False),
+                               ("imap_acl_allow_anyone = yes", False)):
+        text = f"protocols = imap\nplugin {{\nacl = vfile\n{setting}\n}}\n"
+        steps = " ".join(convert(text.encode())["steps"])
+        assert ('"anyone"' in steps) == is_banned, (setting, steps)
+
+
+@test
 def a_long_list_of_special_folders_keeps_the_default_one() -> None:
     others = "".join(f"mailbox Bin{n} {{\nspecial_use = \\Trash\n}}\n"
                      for n in range(9))
