@@ -67,16 +67,10 @@ static bool may_be_anothers(const struct schedule_scope *scope,
 			    struct slice address, const struct recipient *found)
 {
 	const struct settings *settings = scope->settings;
-	struct arena arena = { 0 };
-	bool is_rewritten;
 
 	if (!login_settings_are_external(settings))
 		return false;
-	is_rewritten = !slice_eq(
-		recipient_rewrite(settings, scope->txn, address, &arena),
-		address);
-	arena_fini(&arena);
-	if (is_rewritten)
+	if (recipient_is_rewritten(settings, scope->txn, address))
 		return true;
 	if (!login_address_needs_ldap(settings, scope->txn, address, found))
 		return false;

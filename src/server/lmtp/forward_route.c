@@ -67,9 +67,7 @@ static bool find_recorded(struct lookup *lookup, struct slice address)
 	struct slice detail;
 
 	/* The caller has followed an alias domain, if that applies. */
-	if (!slice_eq(recipient_rewrite(lookup->settings, lookup->txn, address,
-					lookup->arena),
-		      address) ||
+	if (recipient_is_rewritten(lookup->settings, lookup->txn, address) ||
 	    !recipient_find_user(lookup->settings, lookup->txn, address, &user,
 				 &detail))
 		return false;

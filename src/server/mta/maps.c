@@ -126,12 +126,8 @@ static bool add_address(const struct settings *settings, struct store_txn *txn,
 static bool may_be_user(const struct settings *settings, struct store_txn *txn,
 			struct slice address, const struct recipient *alias)
 {
-	struct arena arena = { 0 };
-	bool is_rewritten = !slice_eq(
-		recipient_rewrite(settings, txn, address, &arena), address);
-
-	arena_fini(&arena);
-	return (is_rewritten && login_settings_are_external(settings)) ||
+	return (login_settings_are_external(settings) &&
+		recipient_is_rewritten(settings, txn, address)) ||
 	       login_address_needs_records(settings, txn, address, alias);
 }
 

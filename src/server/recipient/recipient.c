@@ -301,6 +301,17 @@ struct slice recipient_rewrite(const struct settings *settings,
 				      SLICE_FMT(target)));
 }
 
+bool recipient_is_rewritten(const struct settings *settings,
+			    struct store_txn *txn, struct slice address)
+{
+	struct arena arena = { 0 };
+	bool differs = !slice_eq(
+		recipient_rewrite(settings, txn, address, &arena), address);
+
+	arena_fini(&arena);
+	return differs;
+}
+
 bool recipient_find(const struct settings *settings, struct store_txn *txn,
 		    struct slice address, struct recipient *recipient_r)
 {

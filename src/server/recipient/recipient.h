@@ -41,6 +41,10 @@ struct slice recipient_rewrite(const struct settings *settings,
 			       struct store_txn *txn, struct slice address,
 			       struct arena *arena);
 
+/* Whether recipient_rewrite changes the address. */
+bool recipient_is_rewritten(const struct settings *settings,
+			    struct store_txn *txn, struct slice address);
+
 /* The alias "@domain" of the address. Ask only when nothing else matches. */
 bool recipient_find_catch_all(struct store_txn *txn, struct slice address,
 			      struct recipient *recipient_r);
