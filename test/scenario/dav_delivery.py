@@ -17,6 +17,7 @@ import murder
 import scrape
 from dav_client import event
 from dav_user import DOMAIN, User, meeting
+from ldap_server import Directory
 from polling import until
 from sieve_site import Relay
 
@@ -197,6 +198,35 @@ def an_invitation_goes_to_no_namesake_of_a_sources_user():
             until(lambda: all(map(relay.to, others)))
             ann.invite("o", "admin", sam.name).expect(201)
             until(lambda: admin.copy("o") and sam.copy("o"))
+
+
+@test
+def an_invitation_goes_to_no_namesake_of_an_address_in_ldap():
+    with Directory() as ldap, new_node(relay.setting + ldap.preset()) as node:
+        ldap.person("john", "john.smith@example.org")
+        ldap.person("jdoe", "john@example.org")
+        ldap.person("ann", "ann@example.org")
+        everyone = [User(node, name) for name in ("ann", "john", "jdoe")]
+        for user in everyone:
+            user.sync(user.calendar)
+        ann, john, jdoe = everyone
+        own, = users("own", node=node)
+        ann.invite("n", "john", "jdoe", "own").expect(201)
+        until(lambda: "STATUS=1.0" not in ann.copy("n"))
+        assert not john.copy("n") and jdoe.copy("n") and own.copy("n")
+        assert "STATUS=3.7" in ann.copy("n")
+
+        john.invite("r", "ann").expect(201)
+        until(lambda: "STATUS=1.0" not in john.copy("r"))
+        ann.accept("r")
+        until(lambda: "STATUS=2.0" in john.copy("r"))
+
+        ldap.search_code = 52  # unavailable
+        own.invite("d", "john", "jdoe").expect(201)
+        assert own.copy("d").count("STATUS=1.0") == 2
+        ldap.search_code = 0
+        until(lambda: "STATUS=1.0" not in own.copy("d"))
+        assert until(lambda: jdoe.copy("d")) and not john.copy("d")
 
 
 @test

@@ -39,6 +39,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/schedule/job.c \
 	src/server/dav/schedule/job.h \
 	src/server/dav/schedule/job_cancel.c \
+	src/server/dav/schedule/job_check.c \
 	src/server/dav/schedule/job_send.c \
 	src/server/dav/schedule/op_schedule.c \
 	src/server/dav/schedule/op_schedule.h \

@@ -48,7 +48,7 @@ void login_recipient_catch_all(struct server_loop *loop, struct slice address,
 
 /*
  * login_recipient_exists on the main loop, after a read index. It appends what
- * it does to the list `steps`.
+ * it does to the list `steps`, unless that is NULL.
  */
 void login_recipient_explain(struct node *node, struct slice address,
 			     struct buf *steps, login_recipient_done *done,

@@ -40,10 +40,12 @@ struct job {
 	/* The present duty */
 	struct arena arena;
 	struct duty_work work;
-	struct parcel parcel; /* without messages if it is lost */
-	uint8_t *states;      /* with what this job has achieved */
-	uint32_t *groups;     /* of each message's recipient */
-	bool *singles;        /* it needs a batch of its own */
+	struct parcel parcel;    /* without messages if it is lost */
+	uint8_t *states;         /* with what this job has achieved */
+	uint32_t *groups;        /* of each message's recipient */
+	bool *singles;           /* it needs a batch of its own */
+	size_t checked;          /* the messages before this one may be sent */
+	struct slice mail_users; /* who get mail for the address of that one */
 	struct job_batch batches[JOB_BATCHES_MAX];
 	size_t batch_count;
 	size_t running;
@@ -70,6 +72,14 @@ void job_settle(struct job *job, size_t index, enum duty_state state,
 
 /* Delivers the messages that are ready, to all groups at once. */
 extern const struct flow_table job_send_table;
+
+/* ---- job_check.c ---- */
+
+/*
+ * Settles the messages whose address LDAP gives to another user. It stops short
+ * of the last message while LDAP is down.
+ */
+extern const struct flow_table job_check_table;
 
 /* ---- job_cancel.c ---- */
 

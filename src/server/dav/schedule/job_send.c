@@ -169,6 +169,7 @@ static void add_message(struct job *job, size_t index)
 
 enum {
 	SORT,
+	CHECK,
 	SEND
 };
 
@@ -212,7 +213,13 @@ static struct flow_next sort(struct flow *flow)
 {
 	const struct job *job = flow->owner;
 
-	return flow_on_worker(flow, job->at.user, open_parcel, SEND);
+	return flow_on_worker(flow, job->at.user, open_parcel, CHECK);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	((struct job *)flow->owner)->checked = 0;
+	return flow_call(flow, &job_check_table, SEND);
 }
 
 static struct flow_next send_batches(struct flow *flow)
@@ -223,11 +230,11 @@ static struct flow_next send_batches(struct flow *flow)
 	for (size_t i = 0; i < job->work.ready.len; i++) {
 		if (!job->work.ready.data[i])
 			continue;
-		if (job->parcel.count > 0)
-			add_message(job, i);
-		else
+		if (job->parcel.count == 0)
 			job_settle(job, i, DUTY_FAILED,
 				   "no replica has the message");
+		else if (i < job->checked && job->states[i] == DUTY_PENDING)
+			add_message(job, i);
 	}
 	job->running = job->batch_count;
 	for (size_t i = 0; i < job->batch_count; i++)
@@ -237,7 +244,8 @@ static struct flow_next send_batches(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[SORT] = { "find the recipients", sort, THEN(SEND) },
+	[SORT] = { "find the recipients", sort, THEN(CHECK) },
+	[CHECK] = { "confirm their addresses", check, THEN(SEND) },
 	[SEND] = { "deliver", send_batches, THEN_END, WAITS_LONG },
 };
 
