@@ -1117,7 +1117,8 @@ Set these alike on all nodes.
 *dav.users_addressbook*
 	Give each user a read-only address book of the users in the same domain. It
 	needs feature level 17. Set it alike on all frontends. The default is _true_
-	in a cluster that was created at level 17 or later, and otherwise _false_.
+	in a cluster that was created at level 17 or later, unless LDAP finds users by
+	other addresses than their names. Otherwise it is _false_.
 
 *dav.hide_private_events*
 	With _true_, everyone but a calendar's owner sees only the time of its private

@@ -156,8 +156,8 @@ static unsigned addressbook_home_set(const struct dav_value *value)
 		value, dav_url_home(DAV_ADDRESSBOOK, value->subject->url.user));
 }
 
-static void add_addresses(const struct dav_value *value, const char *start,
-			  const char *end)
+static unsigned add_addresses(const struct dav_value *value, const char *start,
+			      const char *end)
 {
 	const struct dav_principal *principal = value->subject->principal;
 	const struct slice *name = &value->subject->url.user;
@@ -166,25 +166,29 @@ static void add_addresses(const struct dav_value *value, const char *start,
 	size_t count = known ? principal->address_count
 			     : slice_find(*name, '@') < name->len;
 
+	if (principal && principal->lacks_addresses)
+		return 503;
 	for (size_t i = 0; i < count; i++) {
 		add_literal(value, start);
 		xml_add_text(all[i], value->out);
 		add_literal(value, end);
 	}
+	return 200;
 }
 
 /* Apple's Calendar needs it also without scheduling. */
 static unsigned calendar_user_address_set(const struct dav_value *value)
 {
-	add_addresses(value, "<D:href>mailto:", "</D:href>");
+	unsigned status = add_addresses(value, "<D:href>mailto:", "</D:href>");
+
 	dav_add_href(&value->subject->url, value->out);
-	return 200;
+	return status;
 }
 
 static unsigned email_address_set(const struct dav_value *value)
 {
-	add_addresses(value, "<CS:email-address>", "</CS:email-address>");
-	return 200;
+	return add_addresses(value, "<CS:email-address>",
+			     "</CS:email-address>");
 }
 
 /* ---- scheduling ---- */

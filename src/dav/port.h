@@ -178,6 +178,7 @@ struct dav_principal {
 	/* Of a user: the main mail address, and for the caller the aliases. */
 	const struct slice *addresses;
 	size_t address_count;
+	bool lacks_addresses;   /* an account source is down */
 	struct slice full_name; /* only with scheduling; may be empty */
 	struct slice user_type; /* "ROOM", "RESOURCE" or empty */
 	/* Only with `exact`: a group's users, or the user's own groups. */
@@ -195,6 +196,7 @@ struct dav_ask_principals {
 	struct slice text;
 	bool exact;
 	bool group; /* with `exact`: a group is meant */
+	bool skips_addresses;
 	/* answer */
 	struct dav_principal *principals;
 	size_t count;

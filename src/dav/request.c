@@ -102,6 +102,7 @@ static void ask_principal(struct dav_request *request)
 		.text = request->url.user,
 		.exact = true,
 		.group = request->url.type == DAV_GROUP,
+		.skips_addresses = request->url.type != DAV_USER,
 	};
 	dav_ask(request, DAV_ASK_PRINCIPALS, &request->url.place,
 		got_principal);

@@ -17,7 +17,6 @@ import murder
 import scrape
 from dav_client import event
 from dav_user import DOMAIN, User, meeting
-from ldap_server import Directory
 from polling import until
 from sieve_site import Relay
 
@@ -176,57 +175,6 @@ def a_user_who_may_not_use_dav_is_invited_by_mail():
     val.sees("v", "wes", "TENTATIVE")
     val.put(wes.path("w"), meeting("w", "wes", "zoe")).expect(201)
     until(lambda: zoe.copy("w"))
-
-
-@test
-def an_invitation_goes_to_no_namesake_of_a_sources_user():
-    with backup_site.directory() as path:
-        path.mkdir(exist_ok=True)
-        others = "admin@new.test", "sam@old.test", "sam+lab@new.test"
-        (path / "users").write_text("".join(
-            "%s:{PLAIN}%s\n" % (name, murder.PASSWORD % name)
-            for name in (*others, "sam@new.test")))
-        with new_node(relay.setting + 'passwd_file.path = "%s/users";'
-                      % path) as node:
-            ann, admin, _ = users("ann", "admin", "own@new.test", node=node)
-            sam = User(node, "sam@new.test")
-            sam.sync(sam.calendar)  # the others have never logged in
-            node.ctl("alias", "add", "@old.test", "@new.test")
-            ann.invite("n", *others).expect(201)
-            until(lambda: "STATUS=1.0" not in ann.copy("n"))
-            assert not admin.copy("n") and not sam.copy("n")
-            until(lambda: all(map(relay.to, others)))
-            ann.invite("o", "admin", sam.name).expect(201)
-            until(lambda: admin.copy("o") and sam.copy("o"))
-
-
-@test
-def an_invitation_goes_to_no_namesake_of_an_address_in_ldap():
-    with Directory() as ldap, new_node(relay.setting + ldap.preset()) as node:
-        ldap.person("john", "john.smith@example.org")
-        ldap.person("jdoe", "john@example.org")
-        ldap.person("ann", "ann@example.org")
-        everyone = [User(node, name) for name in ("ann", "john", "jdoe")]
-        for user in everyone:
-            user.sync(user.calendar)
-        ann, john, jdoe = everyone
-        own, = users("own", node=node)
-        ann.invite("n", "john", "jdoe", "own").expect(201)
-        until(lambda: "STATUS=1.0" not in ann.copy("n"))
-        assert not john.copy("n") and jdoe.copy("n") and own.copy("n")
-        assert "STATUS=3.7" in ann.copy("n")
-
-        john.invite("r", "ann").expect(201)
-        until(lambda: "STATUS=1.0" not in john.copy("r"))
-        ann.accept("r")
-        until(lambda: "STATUS=2.0" in john.copy("r"))
-
-        ldap.search_code = 52  # unavailable
-        own.invite("d", "john", "jdoe").expect(201)
-        assert own.copy("d").count("STATUS=1.0") == 2
-        ldap.search_code = 0
-        until(lambda: "STATUS=1.0" not in own.copy("d"))
-        assert until(lambda: jdoe.copy("d")) and not john.copy("d")
 
 
 @test

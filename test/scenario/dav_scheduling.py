@@ -13,7 +13,7 @@ import dav_client as dav
 import layouts
 import murder
 import sieve_site
-from dav_user import DOMAIN, User, address, meeting
+from dav_user import DOMAIN, User, address, busy, day, hrefs, meeting, post
 from login_client import events
 from polling import until
 
@@ -37,32 +37,6 @@ def users(*names):
     for name in names:
         frontend().user(name)
     return [User(frontend(), name) for name in names]
-
-
-def hrefs(user, path, name):
-    return [one.text for one in user.propfind(path, name).find(".//" + name)]
-
-
-def post(user, *attendees, organizer=None, home=None):
-    return user.request(
-        "POST", (home or user.calendars) + "~outbox/", dav.calendar(
-            "METHOD:REQUEST", "BEGIN:VFREEBUSY", "UID:f",
-            "DTSTART:20900101T000000Z", "DTEND:20900201T000000Z",
-            "ORGANIZER:mailto:" + address(organizer or user.name),
-            *("ATTENDEE:mailto:" + address(name) for name in attendees),
-            "END:VFREEBUSY"), Content_Type="text/calendar")
-
-
-def busy(user, *attendees):
-    """For each, the status and the busy days; ? marks a tentative one."""
-    return [" ".join([one[1].text[:3]] + [
-        day + "?" * bool(tentative) for tentative, day in re.findall(
-            r"BUSY(-TENTATIVE)?:209001(\d\d)", "".join(one.itertext()))])
-        for one in post(user, *attendees).expect(200).find(".")]
-
-
-def day(number):
-    return "209001%02dT100000Z" % number
 
 
 @test

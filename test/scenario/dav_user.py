@@ -21,6 +21,32 @@ def meeting(uid, organizer, *attendees, title="1", start="20900104T100000Z",
           for name in attendees)])
 
 
+def hrefs(user, path, name):
+    return [one.text for one in user.propfind(path, name).find(".//" + name)]
+
+
+def post(user, *attendees, organizer=None, home=None):
+    return user.request(
+        "POST", (home or user.calendars) + "~outbox/", dav_client.calendar(
+            "METHOD:REQUEST", "BEGIN:VFREEBUSY", "UID:f",
+            "DTSTART:20900101T000000Z", "DTEND:20900201T000000Z",
+            "ORGANIZER:mailto:" + address(organizer or user.name),
+            *("ATTENDEE:mailto:" + address(name) for name in attendees),
+            "END:VFREEBUSY"), Content_Type="text/calendar")
+
+
+def busy(user, *attendees):
+    """For each, the status and the busy days; ? marks a tentative one."""
+    return [" ".join([one[1].text[:3]] + [
+        day + "?" * bool(tentative) for tentative, day in re.findall(
+            r"BUSY(-TENTATIVE)?:209001(\d\d)", "".join(one.itertext()))])
+        for one in post(user, *attendees).expect(200).find(".")]
+
+
+def day(number):
+    return "209001%02dT100000Z" % number
+
+
 class User(dav_client.Client):
     def __init__(self, node, name, password=None):
         super().__init__(node, name, password)

@@ -5,12 +5,14 @@
 
 #include <stdlib.h>
 
+#include "cluster/directory/people.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
 #include "dav/port.h"
 #include "dav/xml_write.h"
 #include "io/clock.h"
 #include "node/core/node_read.h"
+#include "server/dav/address_owners.h"
 #include "server/dav/schedule_address.h"
 #include "vobject/availability.h"
 
@@ -28,6 +30,8 @@ static void request_fields(struct codec *codec, struct busy_request *request)
 	codec_signed(codec, &request->range.end);
 	codec_bytes(codec, &request->timezone, DAV_PROPERTIES_MAX);
 	codec_bytes(codec, &request->after, RESOURCE_NAME_MAX);
+	if (codec->out ? request->addresses.len > 0 : codec->in.rest.len > 0)
+		codec_bytes(codec, &request->addresses, BUSY_ADDRESSES_MAX);
 }
 
 enum err busy_request_encode(const struct busy_request *request,
@@ -91,9 +95,25 @@ static void take_body(struct reading *r, const struct resource *resource)
 	buf_fini(&text);
 }
 
+/* The list is complete, so no source is asked about the addresses it lacks. */
+static void tell_addresses(const struct busy_request *request,
+			   struct address_owners *owners,
+			   struct schedule_scope *scope)
+{
+	const struct address_owner owner = { request->owner,
+					     request->owner_id };
+	struct slice rest = request->addresses, address;
+
+	while (people_list_next(&rest, &address)) {
+		address_owners_put(owners, address, owner);
+		scope->owners = owners;
+	}
+}
+
 /* Returns the last name that was read, if others remain. */
 static struct slice take_bodies(struct reading *r)
 {
+	struct address_owners owners = { .open = NULL };
 	struct schedule_scope scope = { .settings = r->run->node->settings,
 					.user = r->request.owner };
 	const struct itip_context owner = { .owner = r->request.owner_id,
@@ -107,6 +127,7 @@ static struct slice take_bodies(struct reading *r)
 		r->err = ERR_UNAVAILABLE;
 		return SLICE_NONE;
 	}
+	tell_addresses(&r->request, &owners, &scope);
 	qsort(all, count, sizeof(*all), by_name);
 	vobject_freebusy_set_owner(r->busy, &owner);
 	do
@@ -117,6 +138,7 @@ static struct slice take_bodies(struct reading *r)
 	if (store_txn_error(scope.txn))
 		r->err = ERR_UNAVAILABLE;
 	store_end(&scope.txn);
+	address_owners_fini(&owners);
 	return done < count ? all[done - 1].record.name : SLICE_NONE;
 }
 

@@ -14,6 +14,9 @@
  */
 extern const struct query_handler dav_busy_query;
 
+#define BUSY_ADDRESSES_LEVEL 18
+#define BUSY_ADDRESSES_MAX 32768 /* bytes */
+
 struct busy_request {
 	uint64_t mailbox;
 	uint64_t owner_id;
@@ -22,6 +25,8 @@ struct busy_request {
 	struct slice
 		timezone;   /* of floating times, as the property is stored */
 	struct slice after; /* the name of a resource; empty at first */
+	/* Of an owner with an account source: a folded list (people.h). */
+	struct slice addresses;
 };
 
 must_use enum err busy_request_encode(const struct busy_request *request,

@@ -8,16 +8,17 @@
 #include "base/mem.h"
 #include "cluster/directory/owned/profile.h"
 #include "cluster/directory/roster.h"
-#include "io/pool.h"
-#include "node/core/node_read.h"
+#include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "server/dav/address_owners.h"
 #include "server/dav/schedule/schedule.h"
 #include "server/dav/schedule_address.h"
+#include "server/login/ldap_addresses.h"
 
 #define STEP_ROWS 5000
 
 struct search {
-	struct task task;
+	struct flow flow;
 	const struct dav_caller *caller;
 	struct dav_ask_principals *ask;
 	dav_op_done *done;
@@ -28,12 +29,19 @@ struct search {
 	bool in_groups;    /* the users are done */
 	struct buf after;  /* the last user or group that was seen */
 	struct buf member; /* of that group */
+	bool is_complete;
+	bool has_caller;
+	struct ldap_addresses claimed; /* by the caller's entry */
+	struct address_owners owners;
 };
 
 static struct schedule_scope scope_of(const struct search *search)
 {
-	return (struct schedule_scope){ search->caller->node->settings,
-					search->txn, search->caller->user };
+	return (struct schedule_scope){
+		.settings = search->caller->node->settings,
+		.txn = search->txn,
+		.user = search->caller->user,
+	};
 }
 
 static bool is_visible(const struct search *search, struct slice name)
@@ -80,14 +88,10 @@ static void add_user(struct search *search, const struct directory_user *user)
 	struct dav_principal *one =
 		&search->ask->principals[search->ask->count];
 	struct arena *arena = search->ask->ask.arena;
-	struct schedule_scope scope = scope_of(search);
-	size_t max = user->id == search->caller->user_id
-			     ? SCHEDULE_ADDRESSES_MAX
-			     : 1;
 
 	add(search, user->name, false);
-	one->address_count =
-		schedule_addresses(&scope, user, max, arena, &one->addresses);
+	search->has_caller |= user->id == search->caller->user_id &&
+			      schedule_is_on(search->caller->node, search->txn);
 	one->full_name = arena_slice(arena, full_name(search, user));
 	one->user_type =
 		arena_slice(arena, schedule_user_type(search->txn, user->name));
@@ -166,7 +170,8 @@ static bool user_matches(struct search *search,
 	struct arena arena = { 0 };
 	bool found = matches(search, user->name) ||
 		     matches(search, full_name(search, user)) ||
-		     (schedule_addresses(&scope, user, 1, &arena, &address) &&
+		     (schedule_addresses(&scope, user, SLICE_NONE, 1, &arena,
+					 &address) &&
 		      matches(search, *address));
 
 	arena_fini(&arena);
@@ -227,50 +232,140 @@ static bool step_groups(struct search *search)
 	return rows == STEP_ROWS;
 }
 
-/* ---- the job ---- */
-
-static void finish(struct task *task)
+static enum err find_some(struct flow *flow, struct store_txn *txn)
 {
-	struct search *search = container_of(task, struct search, task);
+	struct search *search = flow->owner;
 
+	search->txn = txn;
+	if (search->ask->exact)
+		find_exact(search);
+	search->is_complete =
+		search->ask->exact ||
+		!(search->in_groups ? step_groups(search) : step_users(search));
+	return search->ask->ask.err;
+}
+
+/* ---- addresses ---- */
+
+static enum err list_addresses(struct flow *flow, struct store_txn *txn)
+{
+	struct search *search = flow->owner;
+	const struct dav_ask_principals *ask = search->ask;
+	struct schedule_scope scope;
+	struct directory_user user;
+
+	search->txn = txn;
+	scope = scope_of(search);
+	if (schedule_is_on(flow->node, txn))
+		scope.owners = &search->owners;
+	for (size_t i = 0; i < ask->count; i++) {
+		struct dav_principal *one = &ask->principals[i];
+		bool is_caller;
+
+		if (one->is_group ||
+		    !directory_user_find(txn, one->name, &user))
+			continue;
+		is_caller = user.id == search->caller->user_id;
+		one->address_count = schedule_addresses(
+			&scope, &user,
+			is_caller ? search->claimed.list : SLICE_NONE,
+			is_caller ? SCHEDULE_ADDRESSES_MAX : 1, ask->ask.arena,
+			&one->addresses);
+	}
+	return ERR_NONE;
+}
+
+/* The other properties do not depend on an account source. */
+static struct flow_next lack_addresses(struct search *search)
+{
+	for (size_t i = 0; i < search->ask->count; i++)
+		search->ask->principals[i].lacks_addresses = true;
+	return flow_end(&search->flow, ERR_NONE);
+}
+
+/* ---- the flow ---- */
+
+enum {
+	FIND,
+	FOUND,
+	LIST,
+	LISTED
+};
+
+static enum err find_on_worker(struct flow *flow)
+{
+	return flow_read(flow, 0, find_some);
+}
+
+static struct flow_next find(struct flow *flow)
+{
+	const struct search *search = flow->owner;
+
+	return flow_on_worker(flow, search->caller->user_id, find_on_worker,
+			      FOUND);
+}
+
+static struct flow_next found(struct flow *flow)
+{
+	struct search *search = flow->owner;
+
+	if (!search->is_complete)
+		return flow_go(flow, FIND);
+	if (search->ask->skips_addresses)
+		return flow_end(flow, ERR_NONE);
+	if (!search->has_caller)
+		return flow_go(flow, LIST);
+	return ldap_addresses_ask(&search->claimed, flow, search->caller->user,
+				  LIST);
+}
+
+static enum err list_on_worker(struct flow *flow)
+{
+	return flow_read(flow, 0, list_addresses);
+}
+
+static struct flow_next list(struct flow *flow)
+{
+	struct search *search = flow->owner;
+
+	if (flow->err)
+		return lack_addresses(search);
+	return flow_on_worker(flow, search->caller->user_id, list_on_worker,
+			      LISTED);
+}
+
+static struct flow_next listed(struct flow *flow)
+{
+	struct search *search = flow->owner;
+
+	if (!address_owners_are_open(&search->owners))
+		return flow_end(flow, ERR_NONE);
+	return address_owners_ask(&search->owners, flow, LIST);
+}
+
+static const struct flow_step steps[] = {
+	[FIND] = { "find principals", find, THEN(FOUND) },
+	[FOUND] = { "ask LDAP for the caller's addresses", found,
+		    THEN(FIND, LIST) },
+	[LIST] = { "list their addresses", list, THEN(LISTED), TAKES_ERRORS },
+	[LISTED] = { "ask the account sources", listed, THEN(LIST) },
+};
+
+static const struct flow_table table = FLOW_TABLE("DAV principals", steps);
+
+static void finish(struct flow *flow)
+{
+	struct search *search = flow->owner;
+
+	search->ask->ask.err = flow->err;
 	search->done(search->owner);
+	ldap_addresses_fini(&search->claimed);
+	address_owners_fini(&search->owners);
 	buf_fini(&search->text);
 	buf_fini(&search->folded);
 	buf_fini(&search->after);
 	buf_fini(&search->member);
 	mem_free(search);
-}
-
-static void post_step(struct task *task);
-
-static void step(struct task *task)
-{
-	struct search *search = container_of(task, struct search, task);
-	struct dav_ask *head = &search->ask->ask;
-	bool more = false;
-
-	if (!node_read_begin(search->caller->node, 0, &search->txn)) {
-		head->err = ERR_UNAVAILABLE;
-	} else {
-		if (search->ask->exact)
-			find_exact(search);
-		else
-			more = search->in_groups ? step_groups(search)
-						 : step_users(search);
-		if (store_txn_error(search->txn))
-			head->err = ERR_UNAVAILABLE;
-		store_end(&search->txn);
-	}
-	task_post(io_loop_executor(search->caller->loop), task,
-		  more && !head->err ? post_step : finish);
-}
-
-static void post_step(struct task *task)
-{
-	const struct dav_caller *caller =
-		container_of(task, struct search, task)->caller;
-
-	io_pool_post_bulk(caller->node->pool, caller->user_id, task, step);
 }
 
 void dav_principals_find(const struct dav_caller *caller,
@@ -287,5 +382,6 @@ void dav_principals_find(const struct dav_caller *caller,
 	ask->principals =
 		arena_zalloc(ask->ask.arena, ask->exact ? 1 : DAV_PAGE_COUNT,
 			     sizeof(*ask->principals));
-	post_step(&search->task);
+	flow_init(&search->flow, caller->node, caller->loop, search);
+	flow_start(&search->flow, &table, finish);
 }

@@ -1,6 +1,8 @@
 # The driver of CalDAV and CardDAV.
 
 src_server_libserver_a_SOURCES += \
+	src/server/dav/address_owners.c \
+	src/server/dav/address_owners.h \
 	src/server/dav/busy_query.c \
 	src/server/dav/busy_query.h \
 	src/server/dav/dav_link.c \
@@ -39,7 +41,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/schedule/job.c \
 	src/server/dav/schedule/job.h \
 	src/server/dav/schedule/job_cancel.c \
-	src/server/dav/schedule/job_check.c \
 	src/server/dav/schedule/job_send.c \
 	src/server/dav/schedule/op_schedule.c \
 	src/server/dav/schedule/op_schedule.h \

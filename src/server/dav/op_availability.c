@@ -4,14 +4,18 @@
  * Several lookups run at once, each for one attendee. One that fails gives that
  * attendee an error status, and never a partial answer.
  */
+#include "base/letter_case.h"
 #include "base/mem.h"
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/people.h"
 #include "dav/properties.h"
 #include "io/clock.h"
 #include "node/core/cluster_clock.h"
+#include "server/dav/address_owners.h"
 #include "server/dav/busy_query.h"
 #include "server/dav/op.h"
 #include "server/dav/schedule_address.h"
+#include "server/login/ldap_addresses.h"
 #include "vobject/availability.h"
 
 #define LOOKUPS 8                  /* at once, for one request */
@@ -25,6 +29,10 @@ struct lookup {
 	struct availability_op *parent;
 	size_t attendee;
 	struct arena arena;
+	struct address_owners owners;
+	struct slice user; /* if its addresses are needed */
+	struct ldap_addresses claimed;
+	bool has_claims;
 	struct buf calendars; /* struct busy_request; the last one is next */
 	struct query query;
 	struct vobject_query *busy;
@@ -34,6 +42,7 @@ struct lookup {
 struct availability_op {
 	struct dav_op op;
 	struct availability_request request;
+	struct address_owners owners; /* of the organizer */
 	int64_t now_s;
 	uint64_t deadline_ms;
 	size_t started, ended;
@@ -79,13 +88,15 @@ static bool is_denied(const struct access *access,
 }
 
 static enum err list_calendars(struct lookup *lookup, struct store_txn *txn,
-			       const struct directory_user *user)
+			       const struct directory_user *user,
+			       struct slice addresses)
 {
 	struct access access = dav_op_access(&lookup->parent->op, txn);
 	struct busy_request request = {
 		.owner_id = user->id,
 		.owner = arena_slice(&lookup->arena, user->name),
 		.range = lookup->parent->request.range,
+		.addresses = addresses,
 	};
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
@@ -116,27 +127,75 @@ static enum err list_calendars(struct lookup *lookup, struct store_txn *txn,
 	return denied && lookup->calendars.len == 0 ? ERR_DENIED : ERR_NONE;
 }
 
+/* A replica needs them to tell the user's answers from those of others. */
+static struct slice list_addresses(struct lookup *lookup,
+				   const struct schedule_scope *scope,
+				   const struct directory_user *user,
+				   struct slice asked)
+{
+	const struct slice *all;
+	struct buf list = { 0 };
+	struct slice result;
+	size_t count;
+
+	if (!login_settings_are_external(scope->settings) ||
+	    node_feature_level(lookup->flow.node) < BUSY_ADDRESSES_LEVEL)
+		return SLICE_NONE;
+	lookup->user = arena_slice(&lookup->arena, user->name);
+	count = schedule_addresses(scope, user, lookup->claimed.list,
+				   SCHEDULE_ADDRESSES_MAX, &lookup->arena,
+				   &all);
+	people_list_add(&list, asked);
+	for (size_t i = 0; i < count; i++) {
+		letter_case_fold(all[i], &list);
+		buf_add_octet(&list, 0);
+	}
+	result = arena_slice(&lookup->arena, buf_slice(&list));
+	buf_fini(&list);
+	return result;
+}
+
 static enum err find_calendars(struct flow *flow, struct store_txn *txn)
 {
 	struct lookup *lookup = flow->owner;
 	const struct availability_op *parent = lookup->parent;
 	const struct schedule_scope scope = { flow->node->settings, txn,
-					      parent->op.caller->user };
-	struct slice uri = parent->request.attendees[lookup->attendee];
+					      parent->op.caller->user,
+					      &lookup->owners };
+	struct slice address;
 	struct directory_user user;
 
 	arena_clear(&lookup->arena);
 	buf_clear(&lookup->calendars);
-	if (!schedule_find_user(&scope, itip_address(&lookup->arena, uri),
-				&user))
+	address = itip_address(&lookup->arena,
+			       parent->request.attendees[lookup->attendee]);
+	if (!schedule_find_user(&scope, address, &user))
 		return ERR_NOTFOUND;
-	return list_calendars(lookup, txn, &user);
+	return list_calendars(lookup, txn, &user,
+			      list_addresses(lookup, &scope, &user, address));
+}
+
+static bool is_late(const struct availability_op *parent)
+{
+	return clock_mono_ms(io_clock()) > parent->deadline_ms;
 }
 
 /* The operation has already waited for a read index of the directory. */
 static struct flow_next find(struct flow *flow)
 {
-	return flow_check(flow, flow_read(flow, 0, find_calendars), QUERY);
+	struct lookup *lookup = flow->owner;
+	enum err err = flow_read(flow, 0, find_calendars);
+
+	if (is_late(lookup->parent))
+		return flow_end(flow, ERR_LIMIT);
+	if (!err && lookup->user.len > 0 && !lookup->has_claims) {
+		lookup->has_claims = true;
+		return ldap_addresses_ask(&lookup->claimed, flow, lookup->user,
+					  FIND);
+	}
+	if (address_owners_are_open(&lookup->owners))
+		return address_owners_ask(&lookup->owners, flow, FIND);
+	return flow_check(flow, err, QUERY);
 }
 
 static struct busy_request *next_calendar(const struct lookup *lookup)
@@ -153,8 +212,7 @@ static bool is_hopeless(const struct availability_op *parent, uint32_t group)
 	for (size_t i = 0; i < parent->failed_groups.len / sizeof(group); i++)
 		if (failed[i] == group)
 			return true;
-	return parent->bytes > ANSWERS_MAX ||
-	       clock_mono_ms(io_clock()) > parent->deadline_ms;
+	return parent->bytes > ANSWERS_MAX || is_late(parent);
 }
 
 static struct flow_next query(struct flow *flow)
@@ -211,7 +269,7 @@ static struct flow_next taken(struct flow *flow)
 }
 
 static const struct flow_step lookup_steps[] = {
-	[FIND] = { "find the calendars", find, THEN(QUERY) },
+	[FIND] = { "find the calendars", find, THEN(FIND, QUERY) },
 	[QUERY] = { "read busy time", query, THEN(TAKE), IF_MOVED(FIND) },
 	[TAKE] = { "merge it", take, THEN(TAKEN) },
 	[TAKEN] = { "go on", taken, THEN(QUERY) },
@@ -251,6 +309,8 @@ static void lookup_ended(struct flow *flow)
 			sizeof(uint32_t));
 	parent->bytes += answer->data.len;
 	vobject_query_free(&lookup->busy);
+	address_owners_fini(&lookup->owners);
+	ldap_addresses_fini(&lookup->claimed);
 	arena_fini(&lookup->arena);
 	buf_fini(&lookup->calendars);
 	buf_fini(&lookup->query.answer);
@@ -282,6 +342,7 @@ static void start_lookups(struct availability_op *parent)
 
 enum {
 	READ,
+	CHECK,
 	LOOK_UP
 };
 
@@ -297,11 +358,12 @@ static enum err check_organizer(struct flow *flow, struct store_txn *txn)
 	struct availability_op *parent = flow->owner;
 	struct dav_op *op = &parent->op;
 	struct schedule_scope scope = { op->node->settings, txn,
-					op->found.owner };
+					op->found.owner, &parent->owners };
 	struct slice address =
 		itip_address(op->arena, parent->request.organizer);
 
-	if (schedule_look_up(&scope, address).user == op->found.owner_id)
+	if (schedule_look_up(&scope, address).user == op->found.owner_id ||
+	    address_owners_are_open(&parent->owners))
 		return ERR_NONE;
 	return refuse(op, "valid-organizer",
 		      "ORGANIZER is not an address of this outbox's owner.");
@@ -318,12 +380,22 @@ static enum err parse(struct flow *flow)
 		return refuse(op, problem.precondition,
 			      arena_printf(op->arena, "Line %u: %s",
 					   problem.line, problem.text));
-	return flow_read(flow, 0, check_organizer);
+	return ERR_NONE;
 }
 
 static struct flow_next read_request(struct flow *flow)
 {
-	return dav_op_on_worker(flow->owner, parse, LOOK_UP);
+	return dav_op_on_worker(flow->owner, parse, CHECK);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct availability_op *parent = flow->owner;
+	enum err err = flow_read(flow, 0, check_organizer);
+
+	if (!err && address_owners_are_open(&parent->owners))
+		return address_owners_ask(&parent->owners, flow, CHECK);
+	return flow_check(flow, err, LOOK_UP);
 }
 
 static struct flow_next look_up(struct flow *flow)
@@ -342,7 +414,8 @@ static struct flow_next look_up(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[READ] = { "read the request", read_request, THEN(LOOK_UP) },
+	[READ] = { "read the request", read_request, THEN(CHECK) },
+	[CHECK] = { "check the organizer", check, THEN(CHECK, LOOK_UP) },
 	[LOOK_UP] = { "look up the attendees", look_up, THEN_END, WAITS_LONG },
 };
 
@@ -363,6 +436,7 @@ static enum err check_outbox(struct dav_op *op, struct store_txn *txn)
 
 static void fini(struct dav_op *op)
 {
+	address_owners_fini(&((struct availability_op *)op)->owners);
 	buf_fini(&((struct availability_op *)op)->failed_groups);
 }
 

@@ -10,6 +10,7 @@
 #include "cluster/directory/people.h"
 #include "dav/url.h"
 #include "node/core/user_names.h"
+#include "server/dav/address_owners.h"
 #include "server/dav/schedule/schedule.h"
 #include "server/login/login_address.h"
 #include "server/recipient/alias_expand.h"
@@ -60,40 +61,51 @@ static bool find_only_member(const struct schedule_scope *scope,
 }
 
 /*
- * An account source may have a user of exactly this address who has no record
- * here yet. Only LMTP asks the sources, so such an address gets mail.
- */
-static bool may_be_anothers(const struct schedule_scope *scope,
-			    struct slice address, const struct recipient *found)
-{
-	const struct settings *settings = scope->settings;
-
-	if (!login_settings_are_external(settings))
-		return false;
-	if (recipient_is_rewritten(settings, scope->txn, address))
-		return true;
-	if (!login_address_needs_ldap(settings, scope->txn, address, found))
-		return false;
-	return found->detail.len > 0 ||
-	       (domain_of(found->user.name, SLICE_NONE).len == 0 &&
-		!recipient_is_main_domain(settings,
-					  domain_of(address, SLICE_NONE)));
-}
-
-/*
  * LMTP may take "john" in any domain, because the MTA has already chosen this
  * server. Here john@elsewhere.example is another person.
  */
+static bool is_hosted(const struct schedule_scope *scope, struct slice address)
+{
+	struct slice domain = domain_of(address, SLICE_NONE);
+
+	return domain.len > 0 &&
+	       recipient_domain_exists(scope->settings, scope->txn, domain);
+}
+
+bool schedule_needs_source(const struct schedule_scope *scope,
+			   struct slice address)
+{
+	const struct settings *settings = scope->settings;
+	struct recipient found;
+
+	if (!scope->owners || !login_settings_are_external(settings) ||
+	    !imip_is_address(address) || !is_hosted(scope, address))
+		return false;
+	return recipient_is_rewritten(settings, scope->txn, address) ||
+	       !recipient_find(settings, scope->txn, address, &found) ||
+	       login_address_needs_ldap(settings, scope->txn, address, &found);
+}
+
+static bool find_by_source(const struct schedule_scope *scope,
+			   struct slice address, struct directory_user *user_r)
+{
+	struct address_owner owner = address_owners_get(scope->owners, address);
+
+	return owner.name.len > 0 &&
+	       user_names_resolve(scope->settings, scope->txn, owner.name,
+				  user_r) &&
+	       (owner.id == 0 || owner.id == user_r->id);
+}
+
 static bool find_by_mail(const struct schedule_scope *scope,
 			 struct slice address, struct directory_user *user_r)
 {
-	struct slice domain = domain_of(address, SLICE_NONE);
 	struct recipient recipient;
 
-	if (domain.len == 0 ||
-	    !recipient_find(scope->settings, scope->txn, address, &recipient) ||
-	    !recipient_domain_exists(scope->settings, scope->txn, domain) ||
-	    may_be_anothers(scope, address, &recipient))
+	if (schedule_needs_source(scope, address))
+		return find_by_source(scope, address, user_r);
+	if (!recipient_find(scope->settings, scope->txn, address, &recipient) ||
+	    !is_hosted(scope, address))
 		return false;
 	*user_r = recipient.user;
 	return recipient.alias.len == 0 ||
@@ -164,31 +176,55 @@ static struct slice qualify(struct arena *arena, struct slice name,
 				      SLICE_FMT(domain)));
 }
 
+struct listing {
+	const struct schedule_scope *scope;
+	uint64_t user;
+	size_t count, max;
+	struct slice found[SCHEDULE_ADDRESSES_MAX];
+};
+
+static void add_address(struct listing *list, struct slice address,
+			bool is_certain)
+{
+	struct directory_user reached;
+
+	if (list->count == list->max || list->count == ARRAY_LEN(list->found))
+		return;
+	for (size_t i = 0; i < list->count; i++)
+		if (letter_case_eq(list->found[i], address))
+			return;
+	if (is_certain || (schedule_find_user(list->scope, address, &reached) &&
+			   reached.id == list->user))
+		list->found[list->count++] = address;
+}
+
 size_t schedule_addresses(const struct schedule_scope *scope,
-			  const struct directory_user *user, size_t max,
-			  struct arena *arena, const struct slice **addresses_r)
+			  const struct directory_user *user,
+			  struct slice claimed, size_t max, struct arena *arena,
+			  const struct slice **addresses_r)
 {
 	struct slice domain =
 		domain_of(user->name, main_domain(scope->settings));
-	struct slice found[SCHEDULE_ADDRESSES_MAX];
-	struct directory_user reached;
+	struct listing list = { .scope = scope, .user = user->id, .max = max };
 	struct directory_walk walk;
 	struct roster_entry entry;
-	size_t count = 0;
+	struct slice address;
 
-	if (domain.len > 0)
-		found[count++] = qualify(arena, user->name, domain);
-	roster_walk_user(&walk, scope->txn, ROSTER_ALIAS, user->name);
-	while (count < max && count < ARRAY_LEN(found) &&
-	       roster_next(&walk, &entry)) {
-		found[count] = qualify(arena, entry.name, domain);
-		if ((count == 0 || !letter_case_eq(found[count], found[0])) &&
-		    schedule_find_user(scope, found[count], &reached) &&
-		    reached.id == user->id)
-			count++;
+	for (size_t i = 0; i < list.max && people_list_next(&claimed, &address);
+	     i++)
+		add_address(&list, arena_slice(arena, address), false);
+	if (domain.len > 0) {
+		address = qualify(arena, user->name, domain);
+		add_address(&list, address,
+			    slice_eq(address, user->name) ||
+				    !schedule_needs_source(scope, address));
 	}
+	roster_walk_user(&walk, scope->txn, ROSTER_ALIAS, user->name);
+	while (list.count < list.max && roster_next(&walk, &entry))
+		add_address(&list, qualify(arena, entry.name, domain), false);
 	directory_walk_end(&walk);
-	*addresses_r = memcpy(arena_alloc(arena, count * sizeof(*found) + 1),
-			      found, count * sizeof(*found));
-	return count;
+	*addresses_r =
+		memcpy(arena_alloc(arena, list.count * sizeof(*list.found) + 1),
+		       list.found, list.count * sizeof(*list.found));
+	return list.count;
 }

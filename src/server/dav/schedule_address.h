@@ -10,6 +10,7 @@
 
 #define SCHEDULE_ADDRESSES_MAX 100 /* listed for one user */
 
+struct address_owners;
 struct settings;
 
 /* The directory as one user sees it. Check store_txn_error afterwards. */
@@ -17,10 +18,17 @@ struct schedule_scope {
 	const struct settings *settings;
 	struct store_txn *txn;
 	struct slice user; /* the stored spelling */
+	/* Of addresses in which a source has a say. NULL: no source is heard.
+	 */
+	struct address_owners *owners;
 };
 
 /* False if a separate domain lies between the user and this user or group. */
 bool schedule_sees(const struct schedule_scope *scope, struct slice name);
+
+/* May an account source say otherwise than the directory about an address? */
+bool schedule_needs_source(const struct schedule_scope *scope,
+			   struct slice address);
 
 /* The visible user of this cluster with this mail address or principal URL. */
 bool schedule_find_user(const struct schedule_scope *scope,
@@ -34,10 +42,13 @@ bool schedule_find_user(const struct schedule_scope *scope,
  */
 struct itip_party schedule_look_up(void *arg, struct slice address);
 
-/* Up to `max` mail addresses of `user`, the main one first, in the arena. */
+/*
+ * Up to `max` mail addresses of `user`, the main one first, in the arena.
+ * `claimed` is the list (people.h) of those in the user's LDAP entry.
+ */
 size_t schedule_addresses(const struct schedule_scope *scope,
-			  const struct directory_user *user, size_t max,
-			  struct arena *arena,
+			  const struct directory_user *user,
+			  struct slice claimed, size_t max, struct arena *arena,
 			  const struct slice **addresses_r);
 
 #endif

@@ -56,6 +56,12 @@ static bool has_addresses(const struct settings_ldap *ldap)
 					  slice_str(ldap->name_attribute));
 }
 
+bool login_addresses_are_in_ldap(const struct settings *settings)
+{
+	return settings->ldap.servers.count > 0 &&
+	       has_addresses(&settings->ldap);
+}
+
 static bool name_wins(const struct settings *settings, struct slice domain)
 {
 	return domain.len == 0 || (!settings->ldap.addresses_first &&

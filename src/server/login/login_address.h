@@ -19,6 +19,9 @@ struct login_address {
 	bool must_be_found;   /* or else the account gets no mail */
 };
 
+/* Can LDAP find an entry by an address that is not its account's name? */
+bool login_addresses_are_in_ldap(const struct settings *settings);
+
 /* May LDAP give the address to others than recipient_find has found? */
 bool login_address_needs_ldap(const struct settings *settings,
 			      struct store_txn *txn, struct slice address,

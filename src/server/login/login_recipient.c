@@ -22,7 +22,7 @@
 
 struct lookup {
 	struct flow flow;
-	struct server_loop *loop;           /* NULL: the main loop */
+	struct server_loop *loop;           /* NULL: no client waits */
 	login_recipient_done *done;         /* one of the two is set */
 	login_recipient_provided *provided; /* it creates accounts */
 	void *owner;
@@ -30,6 +30,8 @@ struct lookup {
 	bool needs_read_index;
 	bool only_catch_all;
 	bool refuses_contacts;
+	bool wants_owners;
+	bool is_stuck;     /* ERR_UNAVAILABLE until an administrator acts */
 	bool asks_literal; /* for the address in its alias domain */
 
 	struct arena arena;
@@ -63,7 +65,7 @@ static void add_user(struct lookup *lookup, struct store_txn *txn,
 
 	if (!login_find_user(node_of(lookup), txn, name, &row))
 		people_list_add(&lookup->users, name);
-	else if (row.enabled)
+	else if (row.enabled || lookup->wants_owners)
 		people_list_add(&lookup->users, row.name);
 	else
 		note(lookup, "cluster: this account is disabled: ", row.name);
@@ -88,6 +90,7 @@ static enum err take_recipient(struct lookup *lookup, struct store_txn *txn,
 	if (err) {
 		note(lookup, "cluster: too many users or aliases in ",
 		     recipient->alias);
+		lookup->is_stuck = true;
 		return ERR_UNAVAILABLE;
 	}
 	return lookup->users.len > 0 ? ERR_NONE : ERR_DISABLED;
@@ -209,7 +212,8 @@ static enum err find_catch_all(struct flow *flow, struct store_txn *txn)
 	struct lookup *lookup = flow->owner;
 	struct recipient recipient;
 
-	if (!recipient_find_catch_all(txn, lookup->address, &recipient))
+	if (lookup->wants_owners ||
+	    !recipient_find_catch_all(txn, lookup->address, &recipient))
 		return ERR_NOTFOUND;
 	note(lookup, "cluster: the catch-all alias ", recipient.alias);
 	return take_recipient(lookup, txn, &recipient);
@@ -228,6 +232,7 @@ static bool is_for_new_owner(struct lookup *lookup, struct store_txn *txn)
 	    !login_identity_differs(node_of(lookup), txn, answer->users))
 		return false;
 	note(lookup, LOGIN_IDENTITY_CHANGED, SLICE_NONE);
+	lookup->is_stuck = true;
 	if (lookup->loop) {
 		log_event_begin(&event, "refused");
 		log_event_str(&event, "reason", "identity_changed");
@@ -353,6 +358,7 @@ static struct flow_next provide(struct flow *flow)
 	if (!lookup->is_accounts && answer->err &&
 	    answer->err != ERR_NOTFOUND) {
 		log_refusal(lookup);
+		lookup->is_stuck = !external_is_outage(answer);
 		return flow_end(flow, answer->err);
 	}
 	if (answer->err == ERR_NOTFOUND && answer->source != 0 &&
@@ -401,6 +407,8 @@ static void finish(struct flow *flow)
 	else if (!flow->err && lookup->refuses_contacts &&
 		 !lookup->is_accounts && lookup->ask.answer.contacts.len > 0)
 		lookup->done(lookup->owner, ERR_LIMIT, SLICE_NONE);
+	else if (lookup->wants_owners && lookup->is_stuck)
+		lookup->done(lookup->owner, ERR_NOTFOUND, SLICE_NONE);
 	else
 		lookup->done(lookup->owner, flow->err, users);
 	arena_fini(&lookup->ask.answer.arena);
@@ -409,13 +417,12 @@ static void finish(struct flow *flow)
 	mem_free(lookup);
 }
 
-static struct lookup *lookup_new(struct node *node, struct server_loop *loop,
-				 struct slice address, void *owner)
+static struct lookup *lookup_on(struct node *node, struct io_loop *loop,
+				struct slice address, void *owner)
 {
 	struct lookup *lookup = mem_zalloc(1, sizeof(*lookup));
 
-	flow_init(&lookup->flow, node, loop ? loop->io : node->main, lookup);
-	lookup->loop = loop;
+	flow_init(&lookup->flow, node, loop, lookup);
 	lookup->owner = owner;
 	lookup->address = arena_slice(&lookup->arena, address);
 	lookup->ask.home = lookup->flow.home;
@@ -424,11 +431,20 @@ static struct lookup *lookup_new(struct node *node, struct server_loop *loop,
 	return lookup;
 }
 
+static struct lookup *lookup_new(struct server_loop *loop, struct slice address,
+				 void *owner)
+{
+	struct lookup *lookup = lookup_on(loop->node, loop->io, address, owner);
+
+	lookup->loop = loop;
+	return lookup;
+}
+
 void login_recipient_exists(struct server_loop *loop, struct slice address,
 			    bool needs_no_users, login_recipient_done *done,
 			    void *owner)
 {
-	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
+	struct lookup *lookup = lookup_new(loop, address, owner);
 
 	lookup->done = done;
 	lookup->needs_no_users = needs_no_users;
@@ -439,7 +455,7 @@ void login_recipient_exists(struct server_loop *loop, struct slice address,
 void login_recipient_all(struct server_loop *loop, struct slice address,
 			 login_recipient_done *done, void *owner)
 {
-	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
+	struct lookup *lookup = lookup_new(loop, address, owner);
 
 	lookup->done = done;
 	lookup->refuses_contacts = true;
@@ -450,7 +466,7 @@ void login_recipient_all(struct server_loop *loop, struct slice address,
 void login_recipient_catch_all(struct server_loop *loop, struct slice address,
 			       login_recipient_done *done, void *owner)
 {
-	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
+	struct lookup *lookup = lookup_new(loop, address, owner);
 
 	lookup->done = done;
 	lookup->only_catch_all = true;
@@ -461,17 +477,29 @@ void login_recipient_explain(struct node *node, struct slice address,
 			     struct buf *steps, login_recipient_done *done,
 			     void *owner)
 {
-	struct lookup *lookup = lookup_new(node, NULL, address, owner);
+	struct lookup *lookup = lookup_on(node, node->main, address, owner);
 
 	lookup->done = done;
 	lookup->ask.steps = steps;
 	flow_start(&lookup->flow, &table, finish);
 }
 
+void login_recipient_owners(struct node *node, struct io_loop *loop,
+			    struct slice address, login_recipient_done *done,
+			    void *owner)
+{
+	struct lookup *lookup = lookup_on(node, loop, address, owner);
+
+	lookup->done = done;
+	lookup->wants_owners = true;
+	lookup->refuses_contacts = true;
+	flow_start(&lookup->flow, &table, finish);
+}
+
 void login_recipient_provide(struct server_loop *loop, struct slice address,
 			     login_recipient_provided *done, void *owner)
 {
-	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
+	struct lookup *lookup = lookup_new(loop, address, owner);
 
 	lookup->provided = done;
 	flow_start(&lookup->flow, &table, finish);

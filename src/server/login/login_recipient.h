@@ -12,6 +12,7 @@
 #include "base/slice.h"
 
 struct buf;
+struct io_loop;
 struct node;
 struct server_loop;
 
@@ -48,11 +49,20 @@ void login_recipient_catch_all(struct server_loop *loop, struct slice address,
 
 /*
  * login_recipient_exists on the main loop, after a read index. It appends what
- * it does to the list `steps`, unless that is NULL.
+ * it does to the list `steps`.
  */
 void login_recipient_explain(struct node *node, struct slice address,
 			     struct buf *steps, login_recipient_done *done,
 			     void *owner);
+
+/*
+ * Whose address it is, on any loop, after a read index. Disabled users count,
+ * and a catch-all alias does not. ERR_UNAVAILABLE is only for an outage; after
+ * any other error the address is no user's.
+ */
+void login_recipient_owners(struct node *node, struct io_loop *loop,
+			    struct slice address, login_recipient_done *done,
+			    void *owner);
 
 /*
  * `contacts` lists a group's outside addresses. `detail` is what followed the

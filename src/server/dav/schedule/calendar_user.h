@@ -13,6 +13,7 @@ struct settings;
 struct calendar_user {
 	struct outbox_owner who; /* with the present name */
 	uint32_t group;
+	bool is_disabled;
 	bool is_room;                  /* or another bookable resource */
 	struct mailgroup_target inbox; /* mailbox 0: it does not exist yet */
 	struct slice calendars;        /* a pack_var for each mailbox */

@@ -125,6 +125,9 @@ static enum err store(struct edit *edit, struct edit_item *item,
 {
 	enum err err = ERR_NONE;
 
+	/* Existing copies stay current, for the day that the user returns. */
+	if (item->user.is_disabled && item->copy.mailbox == 0)
+		return ERR_DISABLED;
 	if (item->user.is_room && asks_for_room(item->message))
 		err = answer_for_room(edit, item, applied);
 	if (!err)

@@ -18,6 +18,7 @@
 
 enum {
 	FIND,
+	ASKED,
 	READ,
 	CREATED,
 	PLAN,
@@ -91,9 +92,23 @@ static struct flow_next find(struct flow *flow)
 	buf_clear(&edit->bodies);
 	if (!next_item(edit, NULL, EDIT_OPEN))
 		return flow_end(flow, ERR_NONE);
+	if (address_owners_are_open(&edit->owners))
+		return address_owners_ask(&edit->owners, flow, ASKED);
 	if (edit->is_current)
 		return flow_check(flow, flow_read(flow, 0, find_users), READ);
 	return flow_read_directory(flow, find_users, READ);
+}
+
+/* The flow itself fails only if the group does. */
+static struct flow_next asked(struct flow *flow)
+{
+	struct edit *edit = flow->owner;
+
+	edit->source_is_down = flow->err != ERR_NONE;
+	for (struct edit_item *item = NULL;
+	     flow->err && (item = next_item(edit, item, EDIT_OPEN));)
+		finish_item(item, flow->err);
+	return flow_go(flow, FIND);
 }
 
 static struct flow_next read_copies(struct flow *flow)
@@ -170,7 +185,7 @@ static enum err plan_item(struct edit *edit, struct edit_item *item)
 	item->change = (struct schedule_change){ 0 };
 	if (!err)
 		err = edit->plan(edit, item);
-	if (err)
+	if (err || address_owners_are_open(&edit->owners))
 		edit->bodies.len = bodies;
 	return store_txn_error(edit->scope.txn) ? ERR_UNAVAILABLE : err;
 }
@@ -203,6 +218,8 @@ static enum err plan_items(struct flow *flow, struct store_txn *txn)
 			return ERR_UNAVAILABLE;
 		err = was_renamed(txn, &item->user) ? ERR_STALE
 						    : plan_item(edit, item);
+		if (address_owners_are_open(&edit->owners))
+			break;
 		if (err)
 			finish_item(item, err);
 		else
@@ -224,6 +241,7 @@ static struct flow_next plan(struct flow *flow)
 	struct edit *edit = flow->owner;
 
 	edit->scope.settings = flow->node->settings;
+	edit->scope.owners = &edit->owners;
 	edit->context = (struct itip_context){
 		.arena = &edit->arena,
 		.now_s = (int64_t)(node_time_ms(flow->node) / 1000),
@@ -340,7 +358,9 @@ static struct flow_next take(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[FIND] = { "find the calendars", find, THEN(READ) },
+	[FIND] = { "find the calendars", find, THEN(ASKED, READ) },
+	[ASKED] = { "ask the account sources", asked, THEN(FIND),
+		    TAKES_ERRORS },
 	[READ] = { "read the copies", read_copies, THEN(CREATED, PLAN) },
 	[CREATED] = { "create a collection", created, THEN(FIND),
 		      TAKES_ERRORS },
@@ -379,6 +399,7 @@ void edit_free(struct edit **editp)
 	*editp = NULL;
 	if (!edit)
 		return;
+	address_owners_fini(&edit->owners);
 	arena_fini(&edit->arena);
 	buf_fini(&edit->query.answer);
 	buf_fini(&edit->request);

@@ -2,11 +2,13 @@
  * An edit changes the copies that some users of one mail group have of an
  * event. It reads them in one query, plans a change of each on a worker, and
  * commits all in one SCHEDULE. It starts again for a copy that has changed
- * meanwhile. All writes of scheduling are edits.
+ * meanwhile, and after it has asked the account sources about addresses. All
+ * writes of scheduling are edits.
  */
 #ifndef SERVER_DAV_SCHEDULE_EDIT_H
 #define SERVER_DAV_SCHEDULE_EDIT_H
 
+#include "server/dav/address_owners.h"
 #include "server/dav/schedule/calendar_user.h"
 #include "server/dav/schedule/copy_query.h"
 #include "server/dav/schedule/parcel.h"
@@ -42,7 +44,10 @@ struct edit_item {
 	} stage;
 };
 
-/* On a worker. After an error the item is done; ERR_END: it needs no change. */
+/*
+ * On a worker; it may run again for an item. After an error the item is done;
+ * ERR_END: it needs no change.
+ */
 typedef enum err edit_planner(struct edit *edit, struct edit_item *item);
 
 /* It may free the edit. */
@@ -63,6 +68,9 @@ struct edit {
 	struct arena arena;
 	struct schedule_scope scope;
 	struct itip_context context;
+
+	struct address_owners owners;
+	bool source_is_down; /* why items have ERR_UNAVAILABLE */
 
 	struct flow flow;
 	uint32_t group;

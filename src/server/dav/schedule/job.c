@@ -24,6 +24,20 @@ struct edit *job_edit_new(const struct job *job, size_t max, edit_planner *plan,
 	return edit;
 }
 
+void job_tell_owners(const struct job *job, struct edit *edit)
+{
+	if (!login_settings_are_external(job->flow.node->settings))
+		return;
+	for (size_t i = 0; i < job->parcel.count; i++) {
+		const struct parcel_message *message = &job->parcel.messages[i];
+
+		address_owners_put(
+			&edit->owners, message->itip.to,
+			(struct address_owner){ message->recipient.name,
+						message->recipient.id });
+	}
+}
+
 struct schedule_progress job_progress(const struct job *job,
 				      enum schedule_step step)
 {
@@ -180,6 +194,7 @@ static struct flow_next finish(struct flow *flow)
 	if (!job->edit->skips_copies) {
 		item->message = &job->parcel.messages->itip;
 		item->sender = item->who;
+		job_tell_owners(job, job->edit);
 	}
 	return edit_await(flow, job->edit, FINISHED);
 }

@@ -40,12 +40,10 @@ struct job {
 	/* The present duty */
 	struct arena arena;
 	struct duty_work work;
-	struct parcel parcel;    /* without messages if it is lost */
-	uint8_t *states;         /* with what this job has achieved */
-	uint32_t *groups;        /* of each message's recipient */
-	bool *singles;           /* it needs a batch of its own */
-	size_t checked;          /* the messages before this one may be sent */
-	struct slice mail_users; /* who get mail for the address of that one */
+	struct parcel parcel; /* without messages if it is lost */
+	uint8_t *states;      /* with what this job has achieved */
+	uint32_t *groups;     /* of each message's recipient */
+	bool *singles;        /* it needs a batch of its own */
 	struct job_batch batches[JOB_BATCHES_MAX];
 	size_t batch_count;
 	size_t running;
@@ -60,6 +58,10 @@ void job_fini(struct job *job);
 /* An edit in the duty's group, whose items are the sender's. */
 struct edit *job_edit_new(const struct job *job, size_t max, edit_planner *plan,
 			  void *owner);
+
+/* Spares the edit the questions that the sender's node has asked already. */
+void job_tell_owners(const struct job *job, struct edit *edit);
+
 struct schedule_progress job_progress(const struct job *job,
 				      enum schedule_step step);
 bool job_is_older(const struct job *job, uint64_t ms);
@@ -72,14 +74,6 @@ void job_settle(struct job *job, size_t index, enum duty_state state,
 
 /* Delivers the messages that are ready, to all groups at once. */
 extern const struct flow_table job_send_table;
-
-/* ---- job_check.c ---- */
-
-/*
- * Settles the messages whose address LDAP gives to another user. It stops short
- * of the last message while LDAP is down.
- */
-extern const struct flow_table job_check_table;
 
 /* ---- job_cancel.c ---- */
 

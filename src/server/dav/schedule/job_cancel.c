@@ -37,6 +37,8 @@ static enum err plan_cancel(struct edit *edit, struct edit_item *item)
 	if (copy->mailbox == 0 || copy->has_twin)
 		return ERR_NONE;
 	err = itip_plan(&edit->context, &change, &plan, &problem);
+	if (address_owners_are_open(&edit->owners))
+		return ERR_STALE;
 	item->change.per_day =
 		schedule_delete_limit(edit->scope.settings, plan.count);
 	if (err || edit_send(edit, item, &copy->resource.record, plan.messages))

@@ -70,6 +70,8 @@ static const char *reason_of(const struct edit_item *item)
 		return "no user with calendars has this address";
 	if (deliver_state(item) == DUTY_REFUSED)
 		return "the sender may not change the event with this UID";
+	if (item->user.is_disabled)
+		return "the recipient is disabled";
 	if (item->outcome.err == ERR_OVERQUOTA)
 		return "the recipient is over quota";
 	return "the recipient's calendars cannot take the event";
@@ -141,6 +143,8 @@ static struct job_batch *batch_for(struct job *job, size_t index, bool by_mail)
 			      : deliver_new(max, &job->parcel.event, batch);
 	batch->edit->skips_copies = by_mail;
 	batch->edit->share = job->at.user;
+	if (!by_mail)
+		job_tell_owners(job, batch->edit);
 	return batch;
 }
 
@@ -169,7 +173,6 @@ static void add_message(struct job *job, size_t index)
 
 enum {
 	SORT,
-	CHECK,
 	SEND
 };
 
@@ -213,13 +216,7 @@ static struct flow_next sort(struct flow *flow)
 {
 	const struct job *job = flow->owner;
 
-	return flow_on_worker(flow, job->at.user, open_parcel, CHECK);
-}
-
-static struct flow_next check(struct flow *flow)
-{
-	((struct job *)flow->owner)->checked = 0;
-	return flow_call(flow, &job_check_table, SEND);
+	return flow_on_worker(flow, job->at.user, open_parcel, SEND);
 }
 
 static struct flow_next send_batches(struct flow *flow)
@@ -233,7 +230,7 @@ static struct flow_next send_batches(struct flow *flow)
 		if (job->parcel.count == 0)
 			job_settle(job, i, DUTY_FAILED,
 				   "no replica has the message");
-		else if (i < job->checked && job->states[i] == DUTY_PENDING)
+		else if (job->states[i] == DUTY_PENDING)
 			add_message(job, i);
 	}
 	job->running = job->batch_count;
@@ -244,8 +241,7 @@ static struct flow_next send_batches(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[SORT] = { "find the recipients", sort, THEN(CHECK) },
-	[CHECK] = { "confirm their addresses", check, THEN(SEND) },
+	[SORT] = { "find the recipients", sort, THEN(SEND) },
 	[SEND] = { "deliver", send_batches, THEN_END, WAITS_LONG },
 };
 

@@ -10,6 +10,7 @@
 #include "server/dav/schedule/edit.h"
 #include "server/dav/schedule/schedule.h"
 #include "server/dav/schedule/scheduler.h"
+#include "server/login/login_address.h"
 
 struct request {
 	struct flow flow;
@@ -30,10 +31,17 @@ bool dav_schedules(const struct dav_op *op, struct store_txn *txn)
 	       collection_may_exist(txn, op->found.owner);
 }
 
+/* If LDAP may have another address of the owner, each reader decides. */
 uint8_t dav_busy_of(struct dav_op *op, struct slice text)
 {
-	struct schedule_scope scope = { op->node->settings, NULL,
-					op->found.owner };
+	const struct settings *settings = op->node->settings;
+	struct address_owners owners = { .open = NULL };
+	struct schedule_scope scope = {
+		.settings = settings,
+		.user = op->found.owner,
+		.owners =
+			login_addresses_are_in_ldap(settings) ? &owners : NULL,
+	};
 	struct itip_context context = { op->arena, 0, op->found.owner_id,
 					schedule_look_up, &scope };
 	enum itip_busy busy;
@@ -43,7 +51,10 @@ uint8_t dav_busy_of(struct dav_op *op, struct slice text)
 	    !node_read_begin(op->node, 0, &scope.txn))
 		return ITIP_BUSY_UNKNOWN;
 	busy = itip_busy_of(&context, text);
-	return node_read_end(&scope.txn) ? (uint8_t)busy : ITIP_BUSY_UNKNOWN;
+	if (!node_read_end(&scope.txn) || address_owners_are_open(&owners))
+		busy = ITIP_BUSY_UNKNOWN;
+	address_owners_fini(&owners);
+	return (uint8_t)busy;
 }
 
 /* ---- planning, on a worker ---- */
@@ -188,6 +199,8 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 	else if (is_pinned(r) &&
 		 !(r->op->schedules && itip_may_schedule(r->change.after)))
 		return ERR_END;
+	if (address_owners_are_open(&edit->owners))
+		return ERR_STALE;
 	if (err)
 		return refuse(r->op, problem.precondition, problem.text);
 	if (r->op->schedules &&
@@ -270,6 +283,8 @@ static void ended(struct flow *flow)
 	struct dav_op *op = r->op;
 	enum err err = explain(op, r->edit->items, flow->err);
 
+	if (r->edit->source_is_down)
+		op->ask->why = ADDRESS_SOURCE_DOWN;
 	op->written = arena_slice(op->arena, r->edit->items->outcome.written);
 	edit_free(&r->edit);
 	mem_free(r);

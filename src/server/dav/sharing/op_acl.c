@@ -6,6 +6,7 @@
  */
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/user_lookup.h"
+#include "server/dav/address_owners.h"
 #include "server/dav/schedule_address.h"
 #include "server/dav/sharing/shares.h"
 #include "server/mailbox/log/mail_log.h"
@@ -20,12 +21,14 @@ struct acl_op {
 	struct buf edits;  /* struct directory_set_acl */
 	size_t done;       /* of those */
 	bool keeps_rights; /* LEAVE: through a group, or as anyone */
+	struct address_owners owners;
 };
 
 static void fini(struct dav_op *op)
 {
 	buf_fini(&((struct acl_op *)op)->acl);
 	buf_fini(&((struct acl_op *)op)->edits);
+	address_owners_fini(&((struct acl_op *)op)->owners);
 }
 
 static enum err explain(struct dav_op *op, enum err err, const char *why)
@@ -99,14 +102,35 @@ static enum err resolve(struct dav_op *op, struct store_txn *txn,
 	return refuse_identifier(op);
 }
 
-/* The same for what a user has typed, who cannot see into separate domains. */
-static enum err resolve_typed(struct dav_op *op, struct store_txn *txn,
-			      struct slice acl, struct slice *identifier)
+/*
+ * A user's name with a domain may be another user's address in an account
+ * source. The address wins, but a share ends by the name under which it exists.
+ */
+static bool is_meant_as_name(const struct schedule_scope *scope,
+			     const struct access *access, struct slice acl,
+			     struct slice identifier, bool grants)
 {
+	struct directory_user user;
+
+	if (acl_word(identifier).len > 0)
+		return true;
+	if (!directory_user_resolve(scope->txn, identifier,
+				    access->default_domain, &user))
+		return false;
+	return slice_eq(identifier, user.name) ||
+	       (!grants && is_listed(acl, user.name)) ||
+	       !schedule_needs_source(scope, identifier);
+}
+
+/* `resolve` for what a user has typed, who cannot see into separate domains. */
+static enum err resolve_typed(struct acl_op *change, struct store_txn *txn,
+			      bool grants, struct slice *identifier)
+{
+	struct dav_op *op = &change->op;
 	struct access access = dav_op_access(op, txn);
-	const struct schedule_scope scope = { .settings = op->node->settings,
-					      .txn = txn,
-					      .user = access.user };
+	const struct schedule_scope scope = { op->node->settings, txn,
+					      access.user, &change->owners };
+	struct slice acl = change->mailbox.acl;
 	struct directory_user user;
 	enum err err;
 
@@ -115,12 +139,16 @@ static enum err resolve_typed(struct dav_op *op, struct store_txn *txn,
 	*identifier = access_qualify(&access, acl, *identifier, op->arena);
 	if (is_listed(acl, *identifier))
 		return resolve(op, txn, acl, identifier);
-	if (acl_word(*identifier).len == 0 &&
-	    !directory_user_resolve(txn, *identifier, access.default_domain,
-				    &user) &&
-	    schedule_find_user(&scope, *identifier, &user) &&
-	    acl_word(user.name).len == 0)
-		*identifier = user.name;
+	if (!is_meant_as_name(&scope, &access, acl, *identifier, grants)) {
+		bool found = schedule_find_user(&scope, *identifier, &user);
+
+		if (address_owners_are_open(&change->owners))
+			return ERR_NONE;
+		if (found && acl_word(user.name).len == 0)
+			*identifier = user.name;
+		else if (schedule_needs_source(&scope, *identifier))
+			return refuse_identifier(op);
+	}
 	err = resolve(op, txn, acl, identifier);
 	if (err || acl_is_word(*identifier) ||
 	    schedule_sees(&scope, *identifier))
@@ -212,11 +240,14 @@ static enum err resolve_edits(struct acl_op *change, struct store_txn *txn,
 		enum err err;
 
 		names[i] = ask->acl[i].identifier;
-		err = op->caller->admin
-			      ? resolve(op, txn, acl, &names[i])
-			      : resolve_typed(op, txn, acl, &names[i]);
+		err = op->caller->admin ? resolve(op, txn, acl, &names[i])
+					: resolve_typed(change, txn,
+							ask->acl[i].rights != 0,
+							&names[i]);
 		if (err)
 			return err;
+		if (address_owners_are_open(&change->owners))
+			continue;
 		if (slice_eq(names[i], op->found.owner))
 			return explain(op, ERR_INVALID,
 				       "the owner always has all rights");
@@ -240,6 +271,8 @@ static enum err plan_edits(struct flow *flow, struct store_txn *txn)
 	enum err err = resolve_edits(change, txn, names);
 	struct old_entries old;
 
+	if (address_owners_are_open(&change->owners))
+		return err;
 	old.aces = dav_aces_of(op->arena, change->mailbox.acl, &old.count);
 	old.meant = arena_zalloc(op->arena, old.count + 1, sizeof(*old.meant));
 	for (size_t i = 0; i < old.count; i++)
@@ -320,6 +353,7 @@ static struct flow_next commit_edits(struct flow *flow)
 enum {
 	START,
 	COMMIT_EDITS,
+	PLANNED,
 	REPLACED
 };
 
@@ -351,12 +385,20 @@ static struct flow_next start(struct flow *flow)
 						   buf_slice(&change->acl) };
 
 	if (DAV_ASK_OF(&change->op, set_acl)->edits)
-		return dav_op_on_worker(&change->op, plan_on_worker,
-					COMMIT_EDITS);
+		return dav_op_on_worker(&change->op, plan_on_worker, PLANNED);
 	return flow_propose(
 		flow, 0, DIRECTORY_ACL_PUT,
 		directory_acl_put_encode(&command, flow_command(flow)),
 		REPLACED);
+}
+
+static struct flow_next planned(struct flow *flow)
+{
+	struct acl_op *change = flow->owner;
+
+	if (address_owners_are_open(&change->owners))
+		return address_owners_ask(&change->owners, flow, START);
+	return flow_go(flow, COMMIT_EDITS);
 }
 
 static struct flow_next replaced(struct flow *flow)
@@ -371,7 +413,9 @@ static struct flow_next replaced(struct flow *flow)
 
 static const struct flow_step set_steps[] = {
 	[START] = { "replace the ACL, or plan edits", start,
-		    THEN(COMMIT_EDITS, REPLACED) },
+		    THEN(PLANNED, REPLACED) },
+	[PLANNED] = { "ask the account sources", planned,
+		      THEN(START, COMMIT_EDITS) },
 	[COMMIT_EDITS] = { "edit the ACL", commit_edits, THEN_END },
 	[REPLACED] = { "read the result", replaced, THEN_END, TAKES_ERRORS },
 };

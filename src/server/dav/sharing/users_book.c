@@ -14,6 +14,7 @@
 #include "node/core/new_defaults.h"
 #include "node/core/user_names.h"
 #include "server/conn/loop.h"
+#include "server/login/login_address.h"
 #include "vobject/user_card.h"
 
 #define EXTENSION ".vcf"
@@ -31,6 +32,13 @@ static struct slice domain_of(const struct dav_op *op, struct slice user)
 			      : user_names_default_domain(op->node->settings);
 }
 
+/* A card has the account's name as its address, so that must be the user's. */
+static bool is_default(const struct settings *settings, struct store_txn *txn)
+{
+	return new_defaults_apply(txn, SHARING_LEVEL) &&
+	       !login_addresses_are_in_ldap(settings);
+}
+
 /* Guests have only their provider's domain in common. */
 bool users_book_exists(const struct dav_op *op, struct store_txn *txn)
 {
@@ -38,7 +46,7 @@ bool users_book_exists(const struct dav_op *op, struct store_txn *txn)
 	       op->caller->link &&
 	       node_feature_level(op->node) >= SHARING_LEVEL &&
 	       settings_switch_is_on(op->node->settings->users_addressbook,
-				     new_defaults_apply(txn, SHARING_LEVEL)) &&
+				     is_default(op->node->settings, txn)) &&
 	       !guest_is_user(txn, op->found.owner);
 }
 

@@ -1,0 +1,207 @@
+#!/usr/bin/env python3
+"""For calendars, an address means the user who gets its mail, whatever account
+source says so: in invitations, replies, availability, shares and principals."""
+
+import contextlib
+import re
+
+import backup_site
+import dav_client
+import layouts
+import murder
+from dav_client import element
+from dav_user import DOMAIN, User, busy, day, hrefs, meeting, post
+from ldap_server import Directory
+from polling import until
+from sieve_site import Relay
+
+test = murder.Tests()
+relay = Relay()
+ADDRESSES = "C:calendar-user-address-set"
+
+
+def new_node(settings=""):
+    return dav_client.listening(murder.Node(
+        settings="mail_groups = 2;" + DOMAIN + relay.setting + settings))
+
+
+def logged_in(node, *names):
+    everyone = [User(node, name) for name in names]
+    for user in everyone:
+        user.sync(user.calendar)
+    return everyone
+
+
+def with_people(ldap):
+    """john@example.org is the name of one and an address of another."""
+    ldap.person("ann", "ann.lee@example.org", "boss@example.org")
+    ldap.person("john", "john.smith@example.org")
+    ldap.person("jdoe", "john@example.org")
+    return ldap.preset()
+
+
+@contextlib.contextmanager
+def office():
+    with Directory() as ldap, new_node(with_people(ldap)) as node:
+        yield ldap, node, *logged_in(node, "ann", "john", "jdoe")
+
+
+def share(user, address, verb="set"):
+    return user.request("POST", user.calendar, element(
+        "CS:share", f"<CS:{verb}><D:href>mailto:{address}</D:href>"
+        + "<CS:read/>" * (verb == "set") + f"</CS:{verb}>"))
+
+
+def answer(user, uid, address, word, count=0):
+    user.put(user.path(uid), re.sub(
+        "NEEDS-ACTION(?=.*:mailto:%s@)" % address, word, user.copy(uid),
+        count=count).encode()).expect(204)
+
+
+@test
+def ldap_addresses_invite_and_answer():
+    with office() as (ldap, node, ann, john, jdoe):
+        ldap.person("new", "new.hire@example.org")
+        ldap.group("all", *ldap.entries, mail="all@example.org")
+        node.ctl("alias", "add", "@example.org", "john")
+        by_mail = "new.hire@example.org", "all@example.org", "typo@example.org"
+        ann.put(ann.path("a"),
+                meeting("a", "ann.lee", "john", *by_mail)).expect(201)
+        ann.sees("a", "john", "STATUS=1.2")
+        assert jdoe.copy("a") and not john.copy("a")
+        until(lambda: all(map(relay.to, by_mail)))
+        answer(jdoe, "a", "john", "ACCEPTED")
+        ann.sees("a", "john", "PARTSTAT=ACCEPTED")
+
+        ann.put(ann.path("a"), meeting("a", "boss", "john", "john.smith",
+                                       title="2")).expect(204)
+        ann.sees("a", "john.smith", "STATUS=1.2")
+        answer(john, "a", "john.smith", "DECLINED")
+        jdoe.sees("a", "john.smith", "PARTSTAT=DECLINED")
+        ann.delete(ann.path("a")).expect(204)
+        for user in john, jdoe:
+            until(lambda user=user: "STATUS:CANCELLED" in user.copy("a"))
+
+        john.invite("b", "ann").expect(201)  # in jdoe's name
+        assert not ann.notices("b")
+
+
+@test
+def principals_and_shares_follow_ldap():
+    with office() as (ldap, _, ann, john, jdoe):
+        assert hrefs(ann, ann.principal, ADDRESSES) == [
+            "mailto:ann.lee@example.org", "mailto:boss@example.org",
+            "mailto:ann@example.org", ann.principal]
+        assert hrefs(john, john.principal, ADDRESSES) == [
+            "mailto:john.smith@example.org", john.principal]
+        assert hrefs(ann, john.principal, ADDRESSES) == [john.principal]
+        ann.propfind(ann.addressbooks + "~users/", "D:getetag").expect(404)
+
+        def readers():
+            return [user.name for user in (john, jdoe) if user.propfind(
+                ann.calendar, "D:resourcetype").status == 207]
+
+        share(ann, "john@example.org").expect(200)
+        assert readers() == ["jdoe"]
+        share(ann, "john@example.org", "remove").expect(200)
+        share(ann, "john.smith@example.org").expect(200)
+        assert readers() == ["john"]
+        ldap.person("twin", "john@example.org")
+        share(ann, "john@example.org").expect(403)
+        share(ann, "john.smith@example.org", "remove").expect(200)
+        assert readers() == []
+
+
+@test
+def availability_follows_ldap_at_a_frontend():
+    with Directory() as ldap:
+        site = layouts.Site(layouts.Layout(
+            "two", {"b1": "master,backend", "f1": "frontend"}, "1"),
+            DOMAIN + with_people(ldap))
+        node = dav_client.listening(site.named("f1"))
+        with site:
+            ann, john, jdoe = logged_in(node, "ann", "john", "jdoe")
+            guests = "john", "john.smith"
+            series = meeting("s", "boss", *guests, start=day(4),
+                             more=["RRULE:FREQ=DAILY;COUNT=2"])
+            moved = meeting("s", "boss", *guests, start=day(6),
+                            more=["RECURRENCE-ID:" + day(5)])
+            end = b"END:VCALENDAR"
+            ann.put(ann.path("s"), series[:series.index(end)]
+                    + moved[moved.index(b"BEGIN:VEVENT"):]).expect(201)
+            until(lambda: john.copy("s") and jdoe.copy("s"))
+            answer(jdoe, "s", "john", "DECLINED", count=1)
+            john.sees("s", "john", "PARTSTAT=DECLINED")
+            answer(john, "s", "john.smith", "ACCEPTED")
+            assert busy(ann, "john", "jdoe", "john.smith", "nobody") == [
+                "2.0 06?", "2.0 06?", "2.0 04 06", "3.7"]
+            post(ann, "john", organizer="boss").expect(200)
+            post(john, "ann").expect(403, "C:valid-organizer")
+
+
+@test
+def nothing_is_guessed_while_ldap_is_down():
+    with office() as (ldap, node, _, john, jdoe):
+        node.user("own")
+        own = User(node, "own")
+        ldap.kill()
+        assert b"account source" in own.invite("d", "john").expect(503).body
+        share(own, "john@example.org").expect(503)
+        post(own, "john").expect(503)
+        found = own.propfind(john.principal, ADDRESSES, "D:displayname")
+        assert b" 503 " in found.expect(207).body and b" 200 " in found.body
+        own.put(own.path("e"), dav_client.event("e")).expect(201)
+        ldap.search_code = 0
+        assert not own.copy("d")
+        own.invite("d", "john").expect(201)
+        assert until(lambda: jdoe.copy("d")) and not john.copy("d")
+
+        # One faulty entry does not hold up the others.
+        nameless = ldap.person("bad", "bad@example.org")
+        ldap.entries[nameless]["samaccountname"] = []
+        own.invite("f", "bad", "jdoe").expect(201)
+        own.sees("f", "jdoe", "STATUS=1.2")
+        until(lambda: relay.to("bad@example.org"))
+
+
+@test
+def an_invitation_goes_to_no_namesake_of_a_sources_user():
+    with backup_site.directory() as path:
+        path.mkdir(exist_ok=True)
+        others = "admin@new.test", "sam@old.test", "sam+lab@new.test"
+        (path / "users").write_text("".join(
+            "%s:{PLAIN}%s\n" % (name, murder.PASSWORD % name)
+            for name in (*others, "sam@new.test")))
+        with new_node('passwd_file.path = "%s/users";' % path) as node:
+            for name in "ann", "admin", "own@new.test":
+                node.user(name)
+            ann, admin, sam = logged_in(node, "ann", "admin", "sam@new.test")
+            node.ctl("alias", "add", "@old.test", "@new.test")
+            ann.invite("n", *others).expect(201)  # they have never logged in
+            until(lambda: "STATUS=1.0" not in ann.copy("n"))
+            assert not admin.copy("n") and not sam.copy("n")
+            until(lambda: all(map(relay.to, others)))
+            ann.invite("o", "admin", "sam+home@new.test").expect(201)
+            until(lambda: admin.copy("o") and sam.copy("o"))
+
+
+@test
+def a_disabled_user_gets_changes_but_no_new_meeting():
+    with new_node() as node:
+        for name in "ann", "bob":
+            node.user(name)
+        ann, bob = logged_in(node, "ann", "bob")
+        ann.invite("old", "bob").expect(201)
+        ann.sees("old", "bob", "STATUS=1.2")
+        node.ctl("user", "set", "bob", "--disable")
+        ann.invite("new", "bob").expect(201)
+        ann.sees("new", "bob", "STATUS=5.1")
+        ann.delete(ann.path("old")).expect(204)
+        node.ctl("user", "set", "bob", "--enable")
+        bob = User(node, "bob")
+        until(lambda: "STATUS:CANCELLED" in bob.copy("old"))
+        assert not bob.copy("new")
+
+
+if __name__ == "__main__":
+    test.run()
