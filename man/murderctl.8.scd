@@ -763,7 +763,8 @@ shared mailbox of that name exists.
 	Messages, flags and dates are restored. The
 	UIDVALIDITY is new. If the mailbox returns to its original tree,
 	it also gets back its special use and its ACL, except the entries of users and
-	groups that have been removed since.
+	groups that have been removed since. A meeting that is in another of the
+	user's calendars by now becomes a deleted entry, and is listed.
 
 	Undeleting the INBOX of a removed user, such as _user.jane_, also restores the
 	folders that were removed with it, and the whole account, with its password
@@ -1009,7 +1010,8 @@ named _Default_. The _calendars_ page of the manual has examples.
 *addressbook undelete* _user_ _name_ [_entry_] [*--since* _time_] [*--all*]
 	Bring back one entry, those deleted since _time_, or all, within the user's
 	quota. An entry whose name or UID is in use again is skipped, and the exit
-	status is then 1. No invitations are sent.
+	status is then 1. So is a meeting that is in another of the user's calendars.
+	No invitations are sent.
 
 *import* *--user* _user_ [*--calendar* _name_] [*--addressbook* _name_] [*--update*] [*--dry-run*] _path_...
 	Import _.ics_ and _.vcf_ files, and folders and archives of them. If the

@@ -245,6 +245,22 @@ bool vobject_lacks_master(struct slice text)
 	return lacks;
 }
 
+bool vobject_has_organizer(struct slice text)
+{
+	struct vreader reader = vreader_of(text);
+	struct arena arena = { 0 };
+	struct vprop prop;
+	bool found = false;
+	unsigned line;
+
+	while (!found && vreader_next(&reader, &text, &line))
+		found = slice_has_prefix_nocase(text, SLICE_LIT("O")) &&
+			vprop_parse(vline_unfold(&arena, text), &prop) &&
+			VNAME_IS(prop.name, "ORGANIZER");
+	arena_fini(&arena);
+	return found;
+}
+
 bool vobject_has_managed_attachment(struct slice text)
 {
 	struct vreader reader = vreader_of(text);

@@ -24,6 +24,9 @@ bool vobject_same(struct slice a, struct slice b);
 /* Whether a calendar object has instances of a series, but not the series. */
 bool vobject_lacks_master(struct slice text);
 
+/* Whether it is a meeting: an event or task with an ORGANIZER. */
+bool vobject_has_organizer(struct slice text);
+
 /* Whether it links to a file that its server stores for it (RFC 8607). */
 bool vobject_has_managed_attachment(struct slice text);
 

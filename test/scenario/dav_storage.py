@@ -10,6 +10,7 @@ import backup_site
 import dav_client
 import murder
 from dav_client import Client, card, element, event, prop
+from dav_user import DOMAIN, meeting
 from murder import message, ok
 from polling import until
 
@@ -313,6 +314,125 @@ def a_backup_brings_collections_back():
             jane.put(home + "twin", event("a")).expect(409, "C:no-uid-conflict")
             for token in tokens:
                 expect_invalid(jane, home, token)
+
+
+def move(client, source, target):
+    client.request("MOVE", source, Destination=target).expect(201)
+
+
+def names(client, collection):
+    return sorted(href[len(collection):] for href in client.sync(collection)[0])
+
+
+def with_work(node):
+    """Jane with a second calendar, and the paths of both."""
+    jane = Client(node, "jane")
+    work = jane.calendars + "Work/"
+    jane.request("MKCALENDAR", work).expect(201)
+    return jane, jane.calendar, work
+
+
+def import_meeting(node, calendar, uid):
+    with backup_site.directory() as path:
+        path.mkdir(exist_ok=True)
+        (path / "a.ics").write_bytes(meeting(uid, "jane"))
+        node.ctl("import", "--user", "jane", "--calendar", calendar,
+                 str(path / "a.ics"))
+
+
+@test
+def a_restore_skips_what_has_moved():
+    for scheduling in "true", "false":
+        with backup_site.directory() as path, started("jane", "john", settings=(
+                DOMAIN + "dav.scheduling = %s;" % scheduling)) as node:
+            jane, home, work = with_work(node)
+            for uid in "moved", "lost":
+                jane.put(work + uid, meeting(uid, "jane")).expect(201)
+            jane.share(work, john="read write").expect(200)
+            john = Client(node, "john")
+            for uid in "moved", "lost":  # a sharee's alarm is a row of its own
+                john.put(work + uid, john.get(work + uid).body.replace(
+                    b"END:VEVENT", b"BEGIN:VALARM\r\nACTION:AUDIO\r\n"
+                    b"TRIGGER:-PT5M\r\nEND:VALARM\r\nEND:VEVENT")).expect(204)
+            jane.put(work + "plain", event("plain", "Organizer")).expect(201)
+            jane.put(jane.addressbook + "c", card("c")).expect(201)
+            backup_site.run(node, "backup", path)
+            move(jane, work + "moved", home + "other")
+            move(jane, work + "plain", home + "plain")
+            move(jane, jane.addressbook + "c", jane.addressbook + "d")
+            jane.delete(work + "lost").expect(204)
+
+            restore = "restore", path, "--user", "jane"
+            for words, count in (["--dry-run"], 3), ([], 3), ([], 0):
+                done = backup_site.run(node, *restore, *words)
+                assert sorted(done["not_restored"]) == [
+                    "user.jane.#addressbooks/Default: c, because d in "
+                    "user.jane.#addressbooks/Default has its UID",
+                    "user.jane.#calendars/Work: moved, because other in "
+                    "user.jane.#calendars/Default has its UID"], done
+                assert done["messages"] == count, done
+            assert names(jane, work) == ["lost", "plain"]
+            assert names(jane, jane.addressbook) == ["d"]
+
+            jane.delete(work).expect(204)
+            done = backup_site.run(node, *restore, "--mailbox",
+                                   "user.jane.#calendars/Work")
+            assert len(done["not_restored"]) == 1, done
+            assert names(jane, work) == ["lost", "plain"]
+            assert names(jane, home) == ["other", "plain"]
+
+
+@test
+def a_restore_keeps_the_imported_copies_of_the_snapshot():
+    with backup_site.directory() as path, started(
+            "jane", settings=DOMAIN) as node:
+        jane, home, work = with_work(node)
+        jane.put(work + "m", meeting("m", "jane")).expect(201)
+        import_meeting(node, "Default", "m")
+        backup_site.run(node, "backup", path)
+        jane.delete(work + "m").expect(204)
+        done = backup_site.run(node, "restore", path, "--user", "jane")
+        assert (done["messages"], done["not_restored"]) == (1, []), done
+        assert len(names(jane, home)) == 1
+
+
+@test
+def an_undelete_makes_no_second_meeting():
+    for scheduling in "true", "false":
+        with started("jane", settings=(
+                DOMAIN + "dav.scheduling = %s;" % scheduling)) as node:
+            jane, home, work = with_work(node)
+            texts = {"a": meeting("a", "jane"), "plain": event("plain")}
+            for name, text in texts.items():
+                jane.put(work + name, text).expect(201)
+                jane.delete(work + name).expect(204)
+                jane.put(home + name, text).expect(201)
+            undelete = "calendar", "undelete", "jane", "Work"
+            status, done = node.try_ctl(*undelete, "--all")
+            assert (status, done["count"], done["skipped"]) == (1, 1, 1), done
+            assert names(jane, work) == ["plain"]
+            jane.delete(home + "a").expect(204)
+            assert node.ctl(*undelete, "a")["count"] == 1
+
+
+@test
+def an_undeleted_calendar_makes_no_second_meeting():
+    with started("jane", settings=DOMAIN) as node:
+        jane, home, work = with_work(node)
+        uids = ["m%02d" % n for n in range(40)]  # more than one query
+        for uid in uids:
+            jane.put(work + uid, meeting(uid, "jane")).expect(201)
+        import_meeting(node, "Default", "m05")
+        jane.delete(work).expect(204)
+        again = "m00", "m31", "m39"
+        for uid in again:
+            jane.put(home + uid, meeting(uid, "jane")).expect(201)
+        done = node.ctl("mailbox", "undelete", "user.jane.#calendars/Work")
+        assert len(done["not_restored"]) == len(again), done
+        assert names(jane, work) == sorted(set(uids) - set(again))
+        assert node.ctl("calendar", "deleted", "jane", "Work")["count"] == 3
+        jane.delete(home + "m31").expect(204)
+        node.ctl("calendar", "undelete", "jane", "Work", "m31")
 
 
 def crashes(node, point, request):

@@ -47,6 +47,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore_renamed.c \
 	src/cmd/backup/restore_rosters.c \
 	src/cmd/backup/restore_target.c \
+	src/cmd/backup/restore_twins.c \
 	src/cmd/backup/spill.c \
 	src/cmd/backup/spill.h \
 	src/cmd/backup/stored.c \

@@ -396,6 +396,7 @@ static enum err restore_trees(struct restore *restore,
 		else if (!err && json_object_get(tree, "user"))
 			err = restore_account(restore, tree,
 					      choice->mailbox || restore->to);
+		restore_twins_forget(restore);
 		json_decref(tree);
 		if (is_partial(choice) ? err
 				       : restore_pass_refusal(restore, err))

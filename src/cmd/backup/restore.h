@@ -26,8 +26,9 @@ struct restore {
 	json_t *people;    /* answers of restore.person, by id */
 	json_t *shares;    /* by id, for trees that do not list them */
 	json_t *rosters;   /* results of restore_check_roster */
+	json_t *twins;     /* the objects of the current user, or NULL */
 	json_t *losses;    /* sentences */
-	size_t harmless;   /* of those: ACL entries of removed users */
+	size_t harmless;   /* of those: ACL entries of removed users, twins */
 	bool whole; /* into a new cluster: the snapshot has the last word */
 	bool skips_damaged;
 	bool with_credentials;
@@ -87,6 +88,19 @@ must_use enum err restore_to_target(struct restore *restore, const json_t *tree,
 /* Creates a folder in which only the user has rights, and subscribes to it. */
 must_use enum err restore_create_target(struct restore *restore,
 					const json_t *tree, const char *name);
+
+/* ---- restore_twins.c ---- */
+
+/*
+ * Reports the events and contacts of a mailbox's record whose UID is in use
+ * elsewhere, and adds their IMAP UIDs in the snapshot to `skipped`.
+ */
+must_use enum err restore_twins_find(struct restore *restore,
+				     const json_t *tree, const json_t *record,
+				     struct uidset *skipped);
+
+/* Call it after the last mailbox of a tree. */
+void restore_twins_forget(struct restore *restore);
 
 /* ---- restore_people.c ---- */
 

@@ -36,6 +36,7 @@ struct job {
 	const json_t *record;
 	const json_t *mail;
 	const char *name;
+	struct uidset skipped; /* by restore_twins_find */
 
 	/* of the mailbox in the cluster */
 	uint64_t id; /* 0: there is none */
@@ -77,13 +78,23 @@ static enum err find_sharees(struct job *job)
 	return err;
 }
 
-/* stored_next with today's user ids, and without the rows of removed users. */
+static const struct row *next_wanted(struct job *job, struct stored *stored)
+{
+	const struct row *row = stored_next(stored);
+
+	while (row && uidset_has(&job->skipped, row->uid))
+		row = stored_next(stored);
+	return row;
+}
+
+/* next_wanted with today's user ids, and without the rows of removed users. */
 static const struct row *next_row(struct job *job, struct stored *stored)
 {
 	const struct row *row;
 	uint64_t today;
 
-	while ((row = stored_next(stored)) && backup_sharee_of(row->name)) {
+	while ((row = next_wanted(job, stored)) &&
+	       backup_sharee_of(row->name)) {
 		/* find_sharees has asked, so this sends no request. */
 		if (restore_id_of(job->restore, backup_sharee_of(row->name),
 				  &today) ||
@@ -663,6 +674,8 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 	enum err err = find_sharees(&job);
 
 	if (!err)
+		err = restore_twins_find(restore, tree, record, &job.skipped);
+	if (!err)
 		err = restore->dry ? preview(&job) : transfer(&job);
 	/* Last, because an added message may share a damaged body. */
 	if (!err && !restore->whole && !restore->dry)
@@ -684,6 +697,7 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 	if (err == ERR_GONE)
 		(void)tell("%s was deleted during the restore", job.name);
 	uidset_fini(&job.missing);
+	uidset_fini(&job.skipped);
 	buf_fini(&job.out);
 	buf_fini(&job.personal_record);
 	json_decref(job.readers);

@@ -4,6 +4,7 @@
 #include "server/backup/sharee.h"
 
 #include "base/panic.h"
+#include "cluster/directory/names.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 
 uint64_t backup_sharee_of(struct slice name)
@@ -30,4 +31,31 @@ bool backup_is_meeting(struct slice record)
 
 	return resource_record_decode(record, &fields) &&
 	       fields.schedule_tag != 0;
+}
+
+struct sha256 backup_uid_hash(struct slice record)
+{
+	struct resource_record fields;
+	struct sha256 hash = { 0 };
+
+	if (!resource_record_decode(record, &fields))
+		return hash;
+	if (resource_personal_user(fields.name) != 0)
+		memcpy(hash.octets, fields.name.data + 1, SHA256_SIZE);
+	else
+		sha256(fields.uid, &hash);
+	return hash;
+}
+
+/* The name of a home set ends with the slash. */
+bool backup_has_objects(const char *mailbox)
+{
+	return names_is_collection(slice_str(mailbox)) &&
+	       !slice_has_suffix(slice_str(mailbox), SLICE_LIT("/"));
+}
+
+bool backup_is_calendar(const char *mailbox)
+{
+	return backup_has_objects(mailbox) &&
+	       names_collection_of(slice_str(mailbox)) == NAMES_CALENDAR;
 }

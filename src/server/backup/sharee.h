@@ -6,6 +6,7 @@
 #define SERVER_BACKUP_SHAREE_H
 
 #include "base/buf.h"
+#include "base/digest.h"
 
 /* The user in the name of a row; 0 if it is no personal row. */
 uint64_t backup_sharee_of(struct slice name);
@@ -16,5 +17,12 @@ struct slice backup_sharee_record(struct slice name, uint64_t user,
 
 /* Whether a row's record is that of a meeting. The record may be empty. */
 bool backup_is_meeting(struct slice record);
+
+/* The hash of the UID in a record; for a personal row, of its event's UID. */
+struct sha256 backup_uid_hash(struct slice record);
+
+/* By internal name: a calendar or address book, or only a calendar. */
+bool backup_has_objects(const char *mailbox);
+bool backup_is_calendar(const char *mailbox);
 
 #endif

@@ -484,7 +484,7 @@ async function restoreEntries([kind, name], choice) {
     { name, ...choice }).finally(() => loadEntries().catch(() => null));
   const done = `Restored ${count(restored, "item")}.` + (warning ? ` ${warning}` : "");
   if (!skipped) return done;
-  throw new Error(`${done} Skipped ${count(skipped, "item")} with a newer version.`);
+  throw new Error(`${done} Skipped ${count(skipped, "item")} with a newer version in this or another collection.`);
 }
 
 function entryItem(chosen, { entry, title, start, deleted_ms }) {

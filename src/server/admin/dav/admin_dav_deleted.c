@@ -9,6 +9,7 @@
 #include "base/printable.h"
 #include "cluster/mailgroup/resource/resource_kept.h"
 #include "server/admin/dav/admin_dav.h"
+#include "server/admin/dav/twins.h"
 #include "vobject/content.h"
 
 #define TITLE_MAX 200 /* bytes */
@@ -119,6 +120,7 @@ static enum err describe_page(struct flow *flow)
 enum {
 	READ,
 	TAKE,
+	CHECK,
 	RESTORE,
 	COUNT,
 	ADVANCE
@@ -152,18 +154,44 @@ static struct flow_next take(struct flow *flow)
 	job->list = *container_of(job->dav.ask, struct dav_ask_list, ask);
 	job->index = 0;
 	if (job->restores)
-		return flow_go(flow, RESTORE);
+		return flow_go(flow, CHECK);
 	return flow_on_pool(flow, describe_page, ADVANCE);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	const struct dav_place *place = &job->dav.place;
+	const struct dav_resource *resource = next_wanted(job);
+
+	if (!resource)
+		return flow_go(flow, ADVANCE);
+	if (place->kind != DAV_CALENDAR)
+		return flow_go(flow, RESTORE);
+	return twins_check_deleted(flow, place->owner, place->name,
+				   resource->name, RESTORE);
+}
+
+static struct flow_next skip(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	job->skipped++;
+	add_entry(job, &job->list.page.resources[job->index - 1]);
+	return flow_go(flow, CHECK);
 }
 
 static struct flow_next restore(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
-	const struct dav_resource *resource = next_wanted(job);
+	const struct dav_resource *resource =
+		&job->list.page.resources[job->index - 1];
 	struct dav_ask_copy *ask;
 
-	if (!resource)
-		return flow_go(flow, ADVANCE);
+	if (flow->err == ERR_EXISTS)
+		return skip(flow);
+	if (flow->err)
+		return flow_end(flow, flow->err);
 	ask = admin_dav_ask(flow->owner, DAV_ASK_COPY, sizeof(*ask));
 	ask->ask.deleted = true;
 	ask->name = ask->to_name = resource->name;
@@ -186,12 +214,11 @@ static struct flow_next count(struct flow *flow)
 			job->warning = NOT_INVITED;
 	} else if (refusal == DAV_REFUSED_CONDITION ||
 		   refusal == DAV_REFUSED_UID) {
-		job->skipped++;
-		add_entry(job, &job->list.page.resources[job->index - 1]);
+		return skip(flow);
 	} else if (refusal != DAV_REFUSED_NO_RESOURCE) {
 		return flow_end(flow, flow->err);
 	}
-	return flow_go(flow, RESTORE);
+	return flow_go(flow, CHECK);
 }
 
 static struct flow_next advance(struct flow *flow)
@@ -205,9 +232,11 @@ static struct flow_next advance(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[READ] = { "read deleted entries", read_page, THEN(TAKE) },
-	[TAKE] = { "take them", take, THEN(RESTORE, ADVANCE) },
-	[RESTORE] = { "bring one back", restore, THEN(COUNT, ADVANCE) },
-	[COUNT] = { "count it", count, THEN(RESTORE), TAKES_ERRORS },
+	[TAKE] = { "take them", take, THEN(CHECK, ADVANCE) },
+	[CHECK] = { "look for a twin", check, THEN(RESTORE, ADVANCE) },
+	[RESTORE] = { "bring one back", restore, THEN(COUNT, CHECK),
+		      TAKES_ERRORS },
+	[COUNT] = { "count it", count, THEN(CHECK), TAKES_ERRORS },
 	[ADVANCE] = { "go to the next page", advance, THEN(READ) },
 };
 

@@ -13,12 +13,15 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
+#include "base/printable.h"
 #include "base/unicode.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/mailgroup/resource/resource_kept.h"
 #include "dav/port.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
 #include "node/jobs/upkeep.h"
+#include "server/admin/dav/twins.h"
 #include "server/admin/deleted/deleted_owner.h"
 
 #define WAIT_LOOK_MS 100
@@ -35,6 +38,8 @@ enum {
 	NOTE,
 	COUNT,
 	AWAIT,
+	TWINS,
+	TWINS_DONE,
 	SWEEP
 };
 
@@ -69,6 +74,8 @@ struct job {
 	json_t *account;      /* how the owner can log in again */
 	uint64_t first_index; /* log indexes of our commands */
 	uint64_t last_index;
+
+	size_t twins; /* of the losses: meetings of other calendars */
 
 	const char *warning;
 	json_t *freed;    /* bytes, if the sweep has run */
@@ -454,6 +461,15 @@ static struct flow_next count(struct flow *flow)
 	return flow_on_pool(flow, walk_intents, AWAIT);
 }
 
+static bool restores_calendar(const struct job *job)
+{
+	for (size_t i = 0; !job->purges && i < job->count; i++) {
+		if (names_collection_of(job->chosen[i].name) == NAMES_CALENDAR)
+			return true;
+	}
+	return false;
+}
+
 static struct flow_next await_groups(struct flow *flow)
 {
 	struct admin_call *call = flow->owner;
@@ -463,7 +479,7 @@ static struct flow_next await_groups(struct flow *flow)
 	job->err = flow->err;
 	if (!job->err && job->pending == 0) {
 		job->at = 0;
-		return flow_go(flow, SWEEP);
+		return flow_go(flow, TWINS);
 	}
 	if (job->pending != job->pending_before) {
 		job->pending_before = job->pending;
@@ -476,9 +492,59 @@ static struct flow_next await_groups(struct flow *flow)
 	if (job->idle_ms < WAIT_IDLE_MS && !call->node->stopping &&
 	    !admin_is_gone(call))
 		return flow_delay(flow, WAIT_LOOK_MS, COUNT);
-	job->warning =
-		"not finished yet; the cluster continues in the background";
+	job->warning = restores_calendar(job)
+			       ? "not finished yet; the cluster continues in "
+				 "the background, and the calendar may then "
+				 "repeat meetings of the user's other calendars"
+			       : "not finished yet; the cluster continues in "
+				 "the background";
 	return flow_end(flow, ERR_NONE);
+}
+
+static void note_twin(struct flow *flow, struct slice name, bool kept)
+{
+	struct job *job = admin_state(flow);
+	struct buf text = { 0 };
+
+	buf_printf(&text, "%s: ", buf_cstr(&job->target));
+	printable_add(name, &text);
+	buf_add_str(&text,
+		    kept ? ", because another calendar has this meeting; "
+			   "`murderctl calendar deleted` lists it"
+			 : " is also in another calendar; delete one "
+			   "of the two");
+	json_array_append_new(job->losses, admin_string(buf_slice(&text)));
+	job->twins += kept;
+	buf_fini(&text);
+}
+
+/*
+ * The command brings back a whole calendar, so its second meetings are removed
+ * afterwards. A removed user's calendars return together, as they were.
+ */
+static struct flow_next remove_twins(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	struct slice name = buf_slice(&job->target);
+
+	if (job->purges || job->count != 1 ||
+	    names_collection_of(name) != NAMES_CALENDAR ||
+	    slice_has_suffix(name, SLICE_LIT("/")) ||
+	    node_feature_level(flow->node) < RESOURCE_KEPT_LEVEL)
+		return flow_go(flow, SWEEP);
+	return twins_remove(flow, name, note_twin, TWINS_DONE);
+}
+
+static struct flow_next twins_done(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	job->err = flow->err;
+	if (job->err)
+		job->warning = "the calendar is back, but its mail group did "
+			       "not answer; it may repeat meetings of the "
+			       "user's other calendars";
+	return flow_go(flow, SWEEP);
 }
 
 static void swept(void *flow, const struct upkeep_result *result)
@@ -533,29 +599,24 @@ static const struct flow_step steps[] = {
 	[NOTE] = { "note the result", note, THEN(PROPOSE, COUNT),
 		   TAKES_ERRORS },
 	[COUNT] = { "count unfinished work", count, THEN(AWAIT) },
-	[AWAIT] = { "wait for the groups", await_groups, THEN(COUNT, SWEEP),
+	[AWAIT] = { "wait for the groups", await_groups, THEN(COUNT, TWINS),
 		    TAKES_ERRORS },
+	[TWINS] = { "remove second meetings", remove_twins,
+		    THEN(TWINS_DONE, SWEEP), WAITS_LONG },
+	[TWINS_DONE] = { "note the result", twins_done, THEN(SWEEP),
+			 TAKES_ERRORS },
 	[SWEEP] = { "free the disk space", sweep, THEN(SWEEP), WAITS_LONG,
 		    TAKES_ERRORS },
 };
 
 /* ---- the answer ---- */
 
-static bool restores_calendar(const struct job *job)
-{
-	for (size_t i = 0; !job->purges && i < job->count; i++) {
-		if (names_collection_of(job->chosen[i].name) == NAMES_CALENDAR)
-			return true;
-	}
-	return false;
-}
-
 static json_t *result_of(struct job *job)
 {
 	const char *warning = job->warning;
 	json_t *result = json_pack(
 		"{s:O}", job->purges ? "purged" : "undeleted", job->done);
-	size_t losses = json_array_size(job->losses);
+	size_t losses = json_array_size(job->losses) - job->twins;
 	bool incomplete = losses > 0 || job->leaves_collections ||
 			  job->pending > 0 || job->err;
 
