@@ -1,6 +1,7 @@
 package check
 
 import (
+	"math"
 	"strings"
 
 	"murder/jepsen/internal/history"
@@ -11,6 +12,7 @@ const (
 	FInvite  = "invite"  // the organiser appends a word to a meeting's title, and moves it
 	FAnswer  = "answer"  // an attendee accepts
 	FInbox   = "inbox"   // an attendee reads the scheduling inbox, and empties it
+	FBooking = "booking" // reads the room's copy of a meeting
 	FMeeting = "meeting" // reads all copies of a meeting
 )
 
@@ -54,10 +56,12 @@ func Schedule(h *history.History, _ *Witness) Result {
 	byKey := h.ByKey()
 	words := map[string]bool{} // the changes that took effect
 	booked := map[string]string{}
+	var holds []hold
 	for _, key := range sortedKeys(byKey) {
 		if byKey[key][0].F == FInbox {
 			continue
 		}
+		holds = append(holds, holdsOf(byKey[key])...)
 		final := checkMeeting(&r, key, byKey[key], words)
 		if !strings.Contains(final.Answers, Room+"=ACCEPTED") {
 			continue
@@ -68,6 +72,8 @@ func Schedule(h *history.History, _ *Witness) Result {
 		booked[final.Start] = key
 	}
 	r.Count["changes"], r.Count["bookings"] = len(words), len(booked)
+	r.Count["holds"] = len(holds)
+	checkHolds(&r, holds)
 	if len(booked) == 0 {
 		r.Undecided("the room has accepted no meeting")
 	}
@@ -77,6 +83,62 @@ func Schedule(h *history.History, _ *Witness) Result {
 		}
 	}
 	return r
+}
+
+// hold is a part of the history in which a meeting certainly had the room. It begins when
+// a read that shows the acceptance has ended, so that read may be stale. It ends when a
+// change begins that the copy lacks, unless that change has failed.
+type hold struct {
+	read  *history.Call
+	start string // meetings last an hour and start on the hour
+	until int    // an index in the history
+}
+
+// holdsOf takes the calls of one meeting.
+func holdsOf(calls []*history.Call) []hold {
+	var holds []hold
+	for _, read := range calls {
+		if read.F != FBooking || read.Type != history.OK {
+			continue
+		}
+		var seen Copy
+		decode(read.Out, &seen)
+		until := nextChange(calls, seen.Title)
+		if strings.Contains(seen.Answers, Room+"=ACCEPTED") && read.End.I < until {
+			holds = append(holds, hold{read, seen.Start, until})
+		}
+	}
+	return holds
+}
+
+// nextChange is the beginning of the first change that may follow the one with this title.
+func nextChange(calls []*history.Call, title string) int {
+	first := math.MaxInt
+	for _, call := range calls {
+		if call.F != FInvite || call.Type == history.Fail || call.Begin.I > first {
+			continue
+		}
+		var word string
+		decode(call.In, &word)
+		if !strings.Contains(" "+title+" ", " "+word+" ") {
+			first = call.Begin.I
+		}
+	}
+	return first
+}
+
+// checkHolds finds double bookings that a later change may have removed.
+func checkHolds(r *Result, holds []hold) {
+	byStart := map[string][]hold{}
+	for _, b := range holds {
+		for _, a := range byStart[b.start] {
+			if a.read.K != b.read.K && a.read.End.I < b.until && b.read.End.I < a.until {
+				r.Failed([]*history.Call{a.read, b.read},
+					"%s and %s both had the room at %s", a.read.K, b.read.K, b.start)
+			}
+		}
+		byStart[b.start] = append(byStart[b.start], b)
+	}
 }
 
 // checkMeeting adds to `words`, and returns the organiser's final copy.

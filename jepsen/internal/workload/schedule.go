@@ -72,10 +72,11 @@ func (scheduleLoad) Final(key string) gen.Op {
 type scheduleGen struct {
 	draws []*gen.Stream
 	count []int
+	moved []string // the meeting that a worker has just changed, or ""
 }
 
 func (scheduleLoad) Generator(s *gen.Seed, workers int) gen.Gen {
-	g := &scheduleGen{count: make([]int, workers)}
+	g := &scheduleGen{count: make([]int, workers), moved: make([]string, workers)}
 	for i := 0; i < workers; i++ {
 		g.draws = append(g.draws, s.Stream(fmt.Sprintf("schedule client %d", i)))
 	}
@@ -83,12 +84,17 @@ func (scheduleLoad) Generator(s *gen.Seed, workers int) gen.Gen {
 }
 
 func (g *scheduleGen) Next(worker int) gen.Op {
+	if key := g.moved[worker]; key != "" {
+		g.moved[worker] = ""
+		return gen.Op{F: check.FBooking, K: key}
+	}
 	count := g.count[worker]
 	g.count[worker]++
 	key := fmt.Sprintf("u%d/m%d-%d", worker%UsersMax, worker, count/meetingOps)
 	guest := check.Guests[g.draws[worker].Pick(1, 1)]
 	switch kind := g.draws[worker].Pick(50, 30, 20); {
 	case kind == 0 || count%meetingOps == 0:
+		g.moved[worker] = key
 		return gen.Op{F: check.FInvite, K: key, V: fmt.Sprintf("w%d.%d", worker, count)}
 	case kind == 1:
 		return gen.Op{F: check.FAnswer, K: key, V: guest}
@@ -120,6 +126,8 @@ func (c *scheduleClient) Invoke(ctx context.Context, op gen.Op) Result {
 		})
 	case check.FInbox:
 		return c.inbox(user)
+	case check.FBooking:
+		return c.booking(name)
 	}
 	return c.converge(ctx, user, name)
 }
@@ -210,6 +218,14 @@ func (c *scheduleClient) change(user, name string, edit func(string) string) Res
 		return c.notDone(fmt.Errorf("status %d", response.Status))
 	}
 	return c.done(history.OK, nil, "")
+}
+
+func (c *scheduleClient) booking(name string) Result {
+	response, err := c.fetch(check.Room, http.MethodGet, meetingPath(check.Room, name), "")
+	if err != nil {
+		return c.notDone(err)
+	}
+	return c.done(history.OK, copyOf(unfolded(response.Body)), "")
 }
 
 const inboxReport = `<sync-collection xmlns="DAV:"><sync-token/><sync-level>1</sync-level>
