@@ -6,58 +6,10 @@
 #include "vobject/calendar.h"
 #include "vobject/check.h"
 #include "vobject/fix.h"
-#include "vobject/repair.h"
+#include "vobject/lenient.h"
+#include "vobject/vcalendar.h"
 
-/* Blanks in a name become hyphens, and an END closes what is open. */
-static struct slice repair_line(const struct vparser *parser, struct slice text)
-{
-	struct vprop prop;
-	char *copy;
-
-	if (parser->depth > 1 && !VNAME_IS(slice_trim(text), "END:VCALENDAR") &&
-	    slice_has_prefix_nocase(text, SLICE_LIT("END:")))
-		return slice_str(arena_printf(
-			parser->arena, "END:%.*s",
-			SLICE_FMT(parser->open[parser->depth - 1].comp->name)));
-	if (!slice_has_prefix_nocase(text, SLICE_LIT("X-")) ||
-	    vprop_parse(text, &prop))
-		return text;
-	copy = arena_dup(parser->arena, text.data, text.len);
-	for (size_t i = strcspn(copy, ":;"); i-- > 0;) {
-		if (copy[i] == ' ')
-			copy[i] = '-';
-	}
-	return slice_of(copy, text.len);
-}
-
-/* NULL: the lines do not make one component. Only END:VCALENDAR may be missing.
- */
-static struct vcomp *parse_leniently(struct arena *arena, struct slice text)
-{
-	struct vobject_problem problem = { 0 };
-	struct vparser parser = { .arena = arena,
-				  .invalid = VCAL_INVALID,
-				  .problem = &problem };
-	struct vrepair repair;
-	unsigned line, count = 0;
-	bool good = true;
-
-	vrepair_init(&repair, arena, text);
-	while (good && vrepair_next(&repair, &text, &line)) {
-		bool outside = parser.depth == 0;
-
-		repair.old_card |= VNAME_IS(slice_trim(text), "VERSION:2.1");
-		good = ++count <= VOBJECT_LINES_MAX;
-		if (outside && slice_find(text, ':') == text.len)
-			continue;
-		text = outside ? slice_trim(text) : repair_line(&parser, text);
-		good = good && vparser_line(&parser, text, line);
-	}
-	vrepair_fini(&repair);
-	if (parser.depth == 1 && VNAME_IS(parser.root->name, "VCALENDAR"))
-		parser.depth = 0;
-	return good && parser.depth == 0 ? parser.root : NULL;
-}
+#define NO_START "DTSTART;X-MURDER-UNDATED=TRUE:19700101T000000Z"
 
 /*
  * Appends a time in its standard form, and any other word as it is. Separators
@@ -121,43 +73,141 @@ static void repair_times(struct arena *arena, struct vprop *prop)
 	buf_fini(&text);
 }
 
+/*
+ * A stored event needs a start. Without any date it gets one that is marked,
+ * and that lies before all that users look at. Its rule is put aside, because
+ * the instances would be invented.
+ */
+static void add_start(struct arena *arena, struct vcomp *item)
+{
+	const struct vprop *from = vcomp_prop(item, "DTEND");
+	struct slice value, tzid;
+
+	if (from != NULL) {
+		vfix_insert_prop(arena, item,
+				 arena_printf(arena, "DTSTART%.*s:%.*s",
+					      SLICE_FMT(from->params),
+					      SLICE_FMT(from->value)));
+		return;
+	}
+	if (vobject_kind_of(item->name) != VOBJECT_EVENT)
+		return;
+	for (struct vprop *p = item->props; p != NULL; p = p->next) {
+		if (VNAME_IS(p->name, "RRULE"))
+			vfix_set_prop(arena, p, SLICE_LIT("X-RRULE"), p->params,
+				      p->value);
+	}
+	from = vcomp_prop(item, "RDATE");
+	if (from == NULL) {
+		vfix_insert_prop(arena, item, NO_START);
+		return;
+	}
+	value = slice_first(from->value, slice_find(from->value, ','));
+	value = slice_trim(slice_first(value, slice_find(value, '/')));
+	tzid = vprop_param(from, "TZID");
+	vfix_insert_prop(
+		arena, item,
+		tzid.len > 0 ? arena_printf(arena, "DTSTART;TZID=\"%.*s\":%.*s",
+					    SLICE_FMT(tzid), SLICE_FMT(value))
+			     : arena_printf(arena, "DTSTART%s:%.*s",
+					    value.len == 8 ? ";VALUE=DATE" : "",
+					    SLICE_FMT(value)));
+}
+
 static void repair_item(struct arena *arena, struct vcomp *item)
 {
-	const struct vprop *end;
-
 	vfix_remove_empty_times(item);
 	for (struct vprop *p = item->props; p != NULL; p = p->next) {
 		if (vname_in(p->name, "DTSTART DTEND DUE RECURRENCE-ID RDATE "
 				      "EXDATE RRULE EXRULE"))
 			repair_times(arena, p);
 	}
-	end = vcomp_prop(item, "DTEND");
-	if (end != NULL && vcomp_prop(item, "DTSTART") == NULL &&
+	if (vcomp_prop(item, "DTSTART") == NULL &&
 	    vcomp_prop(item, "RECURRENCE-ID") == NULL)
-		vfix_insert_prop(arena, item,
-				 arena_printf(arena, "DTSTART%.*s:%.*s",
-					      SLICE_FMT(end->params),
-					      SLICE_FMT(end->value)));
+		add_start(arena, item);
 }
 
-/* A malformed definition of a zone that the system knows gets its rules. */
+static void mark_foreign(struct arena *arena, struct vcomp *comp)
+{
+	comp->name =
+		slice_str(arena_printf(arena, "X-%.*s", SLICE_FMT(comp->name)));
+}
+
+static bool is_malformed(struct arena *arena, const struct vcomp *zone)
+{
+	struct vobject_problem problem = { 0 };
+	struct vwork work = { VOBJECT_STEPS_MAX };
+
+	return vzone_parse(arena, zone, &work, &problem) == NULL &&
+	       problem.precondition != NULL;
+}
+
+/* The only offset of a zone holds at all times, so it needs no start. */
+static void repair_observance(struct arena *arena, struct vcomp *comp,
+			      bool alone)
+{
+	struct buf text = { 0 };
+	int64_t offset;
+
+	vfix_remove_empty_times(comp);
+	for (struct vprop *p = comp->props; p != NULL; p = p->next) {
+		if (vname_in(p->name, "DTSTART RDATE RRULE"))
+			repair_times(arena, p);
+		if (!vname_in(p->name, "TZOFFSETFROM TZOFFSETTO") ||
+		    !vfix_read_offset(p->value, &offset))
+			continue;
+		buf_clear(&text);
+		vfix_write_offset(offset, &text);
+		vfix_set_prop(arena, p, p->name, p->params, buf_slice(&text));
+	}
+	if (alone && vcomp_prop(comp, "DTSTART") == NULL)
+		vfix_insert_prop(arena, comp, "DTSTART:16010101T000000");
+	buf_fini(&text);
+}
+
+/*
+ * A malformed definition of a zone that the system knows gets its rules. One
+ * that cannot be read at all is put aside, which leaves its times as they are.
+ */
 static void repair_zone(struct arena *arena, struct vcomp *zone)
 {
 	struct vobject_problem problem = { 0 };
 	struct vwork work = { VOBJECT_STEPS_MAX };
 	const struct vcomp *system;
+	unsigned count = 0;
 
 	if (vzone_parse(arena, zone, &work, &problem) != NULL)
 		return;
 	system = vzone_system(vcomp_value(zone, "TZID"));
-	if (system != NULL)
+	if (system == NULL)
+		system = vzone_system(vcomp_value(zone, "X-LIC-LOCATION"));
+	if (system != NULL) {
 		zone->comps = system->comps;
+		return;
+	}
+	for (struct vcomp *c = zone->comps; c != NULL; c = c->next, count++)
+		repair_observance(arena, c, zone->comps->next == NULL);
+	if (count <= VOBJECT_OBSERVANCES_MAX && is_malformed(arena, zone))
+		mark_foreign(arena, zone);
 }
 
-static void repair_calendar(struct arena *arena, struct vcomp *root)
+static bool has_item(const struct vcomp *root)
 {
+	const struct vcomp *c = root->comps;
+
+	while (c != NULL && vobject_kind_of(c->name) == VOBJECT_NONE)
+		c = c->next;
+	return c != NULL;
+}
+
+static bool repair_calendar(struct arena *arena, struct vcomp *root)
+{
+	bool is_object = has_item(root);
 	unsigned zones = 0;
 
+	if (VNAME_IS(vcomp_value(root, "VERSION"), "1.0") &&
+	    !vcalendar_upgrade(arena, root))
+		return false;
 	vfix_remove_props(root, "METHOD");
 	for (struct vcomp *c = root->comps; c != NULL; c = c->next) {
 		if (VNAME_IS(c->name, "VTIMEZONE")) {
@@ -165,13 +215,23 @@ static void repair_calendar(struct arena *arena, struct vcomp *root)
 				repair_zone(arena, c);
 			continue;
 		}
-		if (vname_in(c->name, "VVENUE VLOCATION VALARM"))
-			c->name = slice_str(arena_printf(arena, "X-%.*s",
-							 SLICE_FMT(c->name)));
+		if (is_object && vobject_kind_of(c->name) == VOBJECT_NONE &&
+		    !slice_has_prefix_nocase(c->name, SLICE_LIT("X-")))
+			mark_foreign(arena, c);
 		if (c->next != NULL && vfix_same(c, c->next))
 			c->next = c->next->next;
 		repair_item(arena, c);
 	}
+	return true;
+}
+
+static bool repair(struct arena *arena, bool card, struct vcomp *root)
+{
+	if (!card)
+		return repair_calendar(arena, root);
+	vfix_flatten_card(arena, root);
+	vfix_complete_card(arena, root);
+	return true;
 }
 
 static enum err check(bool card, struct slice text,
@@ -189,13 +249,10 @@ enum err vobject_accept(struct arena *arena, bool card, struct slice *text,
 	enum err err = check(card, *text, summary_r, problem_r);
 	struct arena scratch = { 0 };
 	struct buf repaired = { 0 };
-	struct vcomp *root = err ? parse_leniently(&scratch, *text) : NULL;
+	struct vcomp *root =
+		err ? vcomp_parse_leniently(&scratch, *text) : NULL;
 
-	if (root != NULL) {
-		if (card)
-			vfix_complete_card(&scratch, root);
-		else
-			repair_calendar(&scratch, root);
+	if (root != NULL && repair(&scratch, card, root)) {
 		/* The tree has the line numbers of the client's text. */
 		*problem_r = (struct vobject_problem){ 0 };
 		if ((card ? vcheck_card : vcheck_calendar)(root, summary_r,
@@ -220,8 +277,8 @@ bool vobject_same(struct slice a, struct slice b)
 
 	if (slice_eq(a, b))
 		return true;
-	left = parse_leniently(&arena, a);
-	right = parse_leniently(&arena, b);
+	left = vcomp_parse_leniently(&arena, a);
+	right = vcomp_parse_leniently(&arena, b);
 	same = left != NULL && right != NULL && vfix_same(left, right);
 	arena_fini(&arena);
 	return same;

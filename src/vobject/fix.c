@@ -19,6 +19,61 @@ void vfix_insert_prop(struct arena *arena, struct vcomp *comp, const char *text)
 	*at = prop;
 }
 
+void vfix_set_prop(struct arena *arena, struct vprop *prop, struct slice name,
+		   struct slice params, struct slice value)
+{
+	struct slice text =
+		slice_str(arena_printf(arena, "%.*s%.*s:%.*s", SLICE_FMT(name),
+				       SLICE_FMT(params), SLICE_FMT(value)));
+
+	prop->text = text;
+	prop->group = slice_first(text, 0);
+	prop->name = slice_first(text, name.len);
+	prop->params = slice_first(slice_from(text, name.len), params.len);
+	prop->value = slice_from(text, name.len + params.len + 1);
+}
+
+bool vfix_read_offset(struct slice text, int64_t *offset_r)
+{
+	int64_t sign = 1, seconds = 0;
+	size_t width;
+
+	text = slice_trim(text);
+	if (text.len > 0 && (text.data[0] == '+' || text.data[0] == '-')) {
+		sign = text.data[0] == '-' ? -1 : 1;
+		text = slice_from(text, 1);
+	}
+	/* The hour may have one digit. */
+	width = 2 - slice_find(text, ':') % 2;
+	for (int64_t unit = 3600; unit > 0; unit /= 60, width = 2) {
+		uint64_t number;
+
+		if (text.len < width ||
+		    !slice_to_u64(slice_first(text, width),
+				  unit == 3600 ? 23 : 59, &number))
+			return false;
+		seconds += (int64_t)number * unit;
+		text = slice_from(text, width);
+		if (text.len == 0) {
+			*offset_r = sign * seconds;
+			return true;
+		}
+		if (text.data[0] == ':')
+			text = slice_from(text, 1);
+	}
+	return false;
+}
+
+void vfix_write_offset(int64_t offset, struct buf *out)
+{
+	int seconds = (int)(offset < 0 ? -offset : offset);
+
+	buf_printf(out, "%c%02d%02d", offset < 0 ? '-' : '+', seconds / 3600,
+		   seconds / 60 % 60);
+	if (seconds % 60 != 0)
+		buf_printf(out, "%02d", seconds % 60);
+}
+
 void vfix_remove_props(struct vcomp *comp, const char *name)
 {
 	for (struct vprop **at = &comp->props; *at != NULL;) {
@@ -86,6 +141,53 @@ void vfix_complete_card(struct arena *arena, struct vcomp *card)
 	}
 	if (vcomp_prop(card, "FN") == NULL)
 		add_formatted_name(arena, card);
+}
+
+static void add_as_text(const struct vcomp *comp, struct buf *out)
+{
+	buf_add_str(out, "BEGIN:");
+	vtext_escape(comp->name, out);
+	for (const struct vprop *p = comp->props; p != NULL; p = p->next) {
+		buf_add_str(out, "\\n");
+		vtext_escape(p->text, out);
+	}
+	buf_add_str(out, "\\n");
+	for (const struct vcomp *c = comp->comps; c != NULL; c = c->next)
+		add_as_text(c, out);
+	buf_add_str(out, "END:");
+	vtext_escape(comp->name, out);
+	buf_add_str(out, "\\n");
+}
+
+/* Only a card that follows an empty AGENT is the person's agent. */
+void vfix_flatten_card(struct arena *arena, struct vcomp *card)
+{
+	struct vprop **at = &card->props, *last = NULL;
+	struct buf text = { 0 };
+
+	for (struct vcomp *c = card->comps; c != NULL; c = c->next) {
+		for (; *at != NULL && (*at)->line <= c->line; at = &last->next)
+			last = *at;
+		if (last == NULL || !VNAME_IS(last->name, "AGENT") ||
+		    slice_trim(last->value).len > 0) {
+			last = ARENA_NEW(arena, struct vprop);
+			*last = (struct vprop){ .next = *at,
+						.name = SLICE_LIT(
+							"X-MURDER-NESTED"),
+						.params = SLICE_LIT(""),
+						.line = c->line };
+			*at = last;
+			at = &last->next;
+		}
+		if (VNAME_IS(vcomp_value(c, "VERSION"), "2.1"))
+			vfix_complete_card(arena, c);
+		buf_clear(&text);
+		add_as_text(c, &text);
+		vfix_set_prop(arena, last, last->name, last->params,
+			      buf_slice(&text));
+	}
+	card->comps = NULL;
+	buf_fini(&text);
 }
 
 struct sha256 vfix_fingerprint(const struct vcomp *comp)

@@ -11,6 +11,14 @@
 void vfix_insert_prop(struct arena *arena, struct vcomp *comp,
 		      const char *text);
 
+/* Gives a property another text. `params` is empty or starts with ';'. */
+void vfix_set_prop(struct arena *arena, struct vprop *prop, struct slice name,
+		   struct slice params, struct slice value);
+
+/* A UTC offset in seconds, also from "+01:00", "-5" or "0530". */
+bool vfix_read_offset(struct slice text, int64_t *offset_r);
+void vfix_write_offset(int64_t offset, struct buf *out);
+
 /* Removes all properties of that name. */
 void vfix_remove_props(struct vcomp *comp, const char *name);
 
@@ -19,6 +27,9 @@ void vfix_remove_empty_times(struct vcomp *comp);
 
 /* Labels a vCard 2.1 as 3.0, and adds the properties that are then required. */
 void vfix_complete_card(struct arena *arena, struct vcomp *card);
+
+/* Turns the components inside a card into text values, as vCard 3.0 has. */
+void vfix_flatten_card(struct arena *arena, struct vcomp *card);
 
 /*
  * A hash of the component's own properties, without those that change with each

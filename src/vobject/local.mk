@@ -34,6 +34,8 @@ src_vobject_libvobject_a_SOURCES = \
 	src/vobject/itip_organizer.c \
 	src/vobject/itip_series.c \
 	src/vobject/join.c \
+	src/vobject/lenient.c \
+	src/vobject/lenient.h \
 	src/vobject/match.c \
 	src/vobject/personal.c \
 	src/vobject/personal.h \
@@ -47,6 +49,8 @@ src_vobject_libvobject_a_SOURCES = \
 	src/vobject/rule.h \
 	src/vobject/rule_parse.c \
 	src/vobject/split.c \
+	src/vobject/vcalendar.c \
+	src/vobject/vcalendar.h \
 	src/vobject/vobject.h \
 	src/vobject/user_card.c src/vobject/user_card.h \
 	src/vobject/vtime.c \

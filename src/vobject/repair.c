@@ -78,6 +78,16 @@ static struct slice peek_line(struct slice rest)
 	return line;
 }
 
+/*
+ * The old formats fold before a blank of the value. Programs that label
+ * iCalendar as version 1.0 add one after a full line.
+ */
+static bool keeps_blank(const struct vrepair *repair)
+{
+	return repair->old_card ||
+	       (repair->old_calendar && !vrepair_was_full(repair));
+}
+
 /* Joins the physical lines of one property into repair->raw. */
 static void gather(struct vrepair *repair, bool quoted, bool base64)
 {
@@ -88,6 +98,7 @@ static void gather(struct vrepair *repair, bool quoted, bool base64)
 	buf_clear(raw);
 	for (bool first = true; reader->rest.len > 0; first = false) {
 		struct slice line = peek_line(reader->rest);
+		size_t width = line.len;
 
 		if (first) {
 			/* It is taken as it is. */
@@ -98,12 +109,12 @@ static void gather(struct vrepair *repair, bool quoted, bool base64)
 				return;
 		} else if (line.len > 0 &&
 			   (line.data[0] == ' ' || line.data[0] == '\t')) {
-			/* In vCard 2.1 the blank belongs to the value. */
-			line = slice_from(line, repair->old_card ? 0 : 1);
+			line = slice_from(line, keeps_blank(repair) ? 0 : 1);
 		} else if (!base64 || slice_find(line, ':') < line.len) {
 			return;
 		}
 		buf_add_slice(raw, line);
+		repair->width = width;
 		in_value |= slice_find(line, ':') < line.len;
 		slice_cut(&reader->rest, '\n');
 		reader->lines++;
