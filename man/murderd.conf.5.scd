@@ -604,6 +604,8 @@ fields, which are those of Dovecot.
 	How often the users of open sessions are looked up again, in any source. A session
 	ends if its user is disabled or gone, or has another hash. "0s" is never. Default:
 	"1m"; for LDAP and PAM, never in a cluster that was created below feature level 16.
+	In such a cluster, a value other than "0s" also makes locks in LDAP and PAM stop
+	proxies.
 
 # PAM
 

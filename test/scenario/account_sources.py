@@ -8,6 +8,7 @@ import re
 import shutil
 import threading
 import urllib.parse
+from base64 import b64encode
 from pathlib import Path
 
 import dav_client
@@ -16,6 +17,7 @@ import source_site
 from account_client import Page
 from api_client import Api, new_token, with_api
 from ldap_server import Directory
+from login_client import Client
 from mta_client import Auth, Policy, Socketmap
 from murder import PASSWORD
 from pam import LATER, WRONG, login
@@ -170,6 +172,73 @@ def a_proxy_cannot_pass_a_lock_in_the_source():
         db.set(locked, "active = 1")
 
 
+def add_proxy(node, name):
+    """Returns a function that logs in for a user."""
+    node.user(name)
+    node.ctl("user", "set", name, "--proxy")
+    return lambda user: login(node, f"{user}*{name}", PASSWORD % name)
+
+
+@test
+def a_proxy_cannot_pass_a_lock_in_ldap():
+    by_proxy = add_proxy(node, "portal")
+    add_administrator(node, "chief")
+    with Directory() as ldap:
+        # This filter does not find an entry by the name of its account.
+        configure(node, ldap.preset(filter="(mail=%u)"))
+        entry = ldap.entries[ldap.person("lee", "l.reed@ldap.test")]
+        entry["useraccountcontrol"] = ["514"]
+        assert by_proxy("l.reed@ldap.test") != "OK"
+        assert "lee" not in accounts(node)
+        del entry["useraccountcontrol"]
+        assert by_proxy("l.reed@ldap.test") == "OK"
+        for key, value in (("useraccountcontrol", "514"),
+                           ("accountexpires", "130000000000000000")):
+            client = session(node, "lee*portal", PASSWORD % "portal")
+            entry[key] = [value]
+            assert by_proxy("lee") == by_proxy("l.reed@ldap.test") == HELD
+            assert Client(node).command("AUTHENTICATE PLAIN " + b64encode(
+                f"lee\0portal\0{PASSWORD % 'portal'}".encode()).decode()
+                ).startswith(HELD)
+            assert client.response().startswith("* BYE")
+            assert login(node, "lee*chief", PASSWORD % "chief") == "OK"
+            del entry[key]
+        ldap.remove("lee")
+        assert by_proxy("lee") == HELD
+        assert login(node, "lee*chief", PASSWORD % "chief") == "OK"
+
+        # A source that needs the password cannot say which users it has.
+        with panel({}) as server:
+            configure(node, ldap.preset() + server.settings
+                      + section("http_lookup", password_url=server.url))
+            assert by_proxy("lee") == "OK"
+        node.ctl("user", "passwd", "lee", stdin="its own\n")
+        ldap.kill()
+        configure(node, ldap.preset())
+        assert by_proxy("lee") == "OK"
+        configure(node, "")
+
+
+@test
+def an_upgraded_ldap_site_chooses_whether_locks_stop_proxies():
+    if not murder.has_faults():
+        return
+    with Directory() as ldap, murder.Node(
+            settings=ldap.preset(),
+            env={"MURDER_TUNE": "feature_level=15"}) as old:
+        by_proxy = add_proxy(old, "portal")
+        ldap.entries[ldap.person("eve")]["useraccountcontrol"] = ["514"]
+        old.stop()
+        old.start(env={"MURDER_TUNE": ""})
+        until(lambda: old.status().get("feature_level", 0) >= 16)
+        config = Path(old.config)
+        text = config.read_text()
+        for recheck, result in ((None, "OK"), ("0s", "OK"), ("1m", HELD)):
+            config.write_text(text + section("sources", recheck=recheck))
+            old.ctl("reload")
+            assert by_proxy("eve") == result, recheck
+
+
 @test
 def a_calendar_link_follows_its_owner_in_the_source():
     configure(node, with_ids())
@@ -194,6 +263,9 @@ def a_calendar_link_follows_its_owner_in_the_source():
         owner = dav_client.Client(node, "pia")
         owner.get(owner.calendar).expect(200)
         link = node.ctl("calendar", "publish", "pia", "Default")["path"]
+        anyone.get(link).expect(200)
+        entry["mail"] = ["p.berg@ldap.test"]
+        configure(node, ldap.preset(filter="(mail=%u)"))
         anyone.get(link).expect(200)
         entry["useraccountcontrol"] = ["514"]
         anyone.get(link).expect(404)

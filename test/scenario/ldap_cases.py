@@ -85,6 +85,8 @@ def every_kind_of_login_follows_the_groups(ldap: Any) -> None:
         assert not can_read(node, "ann")
         assert can_read(node, "b@example.org*web")
         ldap.remove("ben")
+        assert login(node, "ben*web", PASSWORD % "web") == "NO [CONTACTADMIN]"
+        node.ctl("user", "set", "web", "--admin")
         assert not can_read(node, "ben*web")
         ldap.kill()
         assert login(node, "ben*web", PASSWORD % "web") == LATER

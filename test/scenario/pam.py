@@ -5,7 +5,7 @@ import contextlib
 import os
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import dav_client
@@ -18,6 +18,8 @@ test = murder.Tests()
 
 WRONG = "NO [AUTHENTICATIONFAILED]"
 LATER = "NO [UNAVAILABLE]"
+HELD = "NO [CONTACTADMIN]"
+UNIX = "auth required pam_unix.so\naccount required pam_unix.so\n"
 # In a mount namespace, where the system's users are those of the test.
 ENTER = ('mount --bind "$0/passwd" /etc/passwd && '
          'mount --bind "$0/shadow" /etc/shadow && exec "$@"')
@@ -85,14 +87,37 @@ def check_account_page(folder: Path, node: murder.Node) -> None:
     (folder / "mail").write_text(stack)
 
 
-@test
-def system_users_log_in_and_get_mail() -> None:
+def has_namespaces() -> bool:
     if os.getuid() != 0 or subprocess.run(
             ["unshare", "--mount", "true"], check=False).returncode:
         print("ok system_users # SKIP only root makes namespaces")
+        return False
+    return True
+
+
+def publish(node: murder.Node, user: str) -> Callable[[], int]:
+    """Returns a function that fetches the link of the user's calendar."""
+    owner = dav_client.Client(node, user)
+    owner.get(owner.calendar).expect(200)
+    link = node.ctl("calendar", "publish", user, "Default")["path"]
+    return lambda: dav_client.Client(node, None).get(link).status
+
+
+def add_actors(node: murder.Node) -> None:
+    for name, right in ("web", "--proxy"), ("desk", "--admin"):
+        node.user(name)
+        node.ctl("user", "set", name, right)
+
+
+def login_by(node: murder.Node, actor: str, user: str) -> str:
+    return login(node, f"{user}*{actor}", PASSWORD % actor)
+
+
+@test
+def system_users_log_in_and_get_mail() -> None:
+    if not has_namespaces():
         return
-    with site("auth required pam_unix.so\n"
-              "account required pam_unix.so\n") as (folder, node):
+    with site(UNIX) as (folder, node):
         write_users(folder, root=(0, ""), daemon=(1, ""), jane=(1000, ""),
                     john=(1001, ""), left=(1002, "1"), nobody=(65534, ""))
         node.program = ["unshare", "--mount", "sh", "-c", ENTER, str(folder),
@@ -126,6 +151,63 @@ def system_users_log_in_and_get_mail() -> None:
             assert login(node, "jane", phone) == WRONG
             write_users(folder, root=(0, ""))
             assert login(node, "jane") == WRONG
+
+
+@test
+def a_locked_system_user_has_no_link_or_proxy() -> None:
+    if not has_namespaces():
+        return
+    with site(UNIX) as (folder, node):
+        write_users(folder, root=(0, ""), jane=(1000, ""), left=(1001, "1"),
+                    kim=(1002, ""))
+        node.program = ["unshare", "--mount", "sh", "-c", ENTER, str(folder),
+                        *node.program]
+        with dav_client.listening(node):
+            add_actors(node)
+            fetch = publish(node, "jane")
+            shadow = (folder / "shadow").read_text()
+            for old, new in (("jane:", "jane:!"), (":7:::", ":7::1:")):
+                client = Client(node)
+                assert client.login("jane*web", PASSWORD % "web")[:2] == "OK"
+                (folder / "shadow").write_text(shadow.replace(old, new))
+                assert (fetch(), login_by(node, "web", "jane")) == (404, HELD)
+                assert client.response().startswith("* BYE")
+                assert login_by(node, "desk", "jane") == "OK"
+                (folder / "shadow").write_text(shadow)
+                assert fetch() == 200
+            (folder / "shadow").write_text(shadow.replace("kim:", "kim:!"))
+            for name in "left", "kim":  # have no account yet
+                assert login_by(node, "web", name) != "OK"
+            write_users(folder, root=(0, ""))
+            assert (fetch(), login_by(node, "web", "jane")) == (404, HELD)
+
+
+@test
+def the_account_stack_decides_on_links_and_proxies_of_its_own_users() -> None:
+    with site("auth required pam_permit.so\naccount required pam_listfile.so "
+              "item=user sense=deny onerr=succeed file={0}/left\n") as (
+                  folder, node), dav_client.listening(node):
+        def results() -> tuple[int, str]:
+            return fetch(), login_by(node, "web", "a@b.test")
+
+        add_actors(node)
+        fetch = publish(node, "a@b.test")
+        assert results() == (200, "OK")
+        assert login_by(node, "web", "typo@b.test") != "OK"
+        (folder / "left").write_text("a@b.test\n")
+        assert results() == (404, HELD)
+        (folder / "left").unlink()
+        stack = (folder / "mail").read_text()
+        (folder / "mail").write_text("account required pam_missing.so\n")
+        assert results() == (503, LATER)
+
+        # This stack would also accept a user whom a passwd-file has dropped.
+        (folder / "mail").write_text(stack)
+        (folder / "users").write_text("other:one\n")
+        with open(node.config, "a") as config:
+            config.write(f'passwd_file.path = "{folder}/users";\n')
+        node.ctl("reload")
+        assert results() == (404, HELD)
 
 
 @test

@@ -410,7 +410,7 @@ static bool must_ask_for_target(const struct check *check)
 {
 	return check->right && check->enabled &&
 	       (check->target_is_new || check->target_is_bound ||
-		check->target_is_judged ||
+		check->external_target.is_judged ||
 		(check->target_is_unknown && check->forbidden)) &&
 	       !check->external_target.asked &&
 	       login_settings_are_external(node_of(check)->settings);
@@ -457,9 +457,8 @@ static struct flow_next take_target(struct flow *flow)
 		return unavailable(check, target->why);
 	if (target->vouches && check->target_is_new)
 		return login_external_provide(target, RELOAD);
-	return flow_go(flow, target->vouches || check->target_is_judged
-				     ? RELOAD
-				     : UPDATE);
+	return flow_go(flow,
+		       target->vouches || target->is_judged ? RELOAD : UPDATE);
 }
 
 /* ---- the verdict ---- */
@@ -671,7 +670,7 @@ static struct flow_next bind_user(struct flow *flow)
 		source_watch_add(login, &check->external.ask);
 	else if (!err && check->user.by_backend)
 		source_watch_add_foreign(login, check->user.name);
-	if (!err && check->target_is_judged)
+	if (!err && check->external_target.is_judged)
 		source_watch_add_target(login, &check->external_target.ask);
 	return flow_end(flow, err);
 }

@@ -49,8 +49,7 @@ struct check {
 	/* A second lookup, if the password's source shows no id. */
 	struct login_external external_identity;
 	bool lacks_identity;
-	bool target_is_bound;  /* so its id is looked up too */
-	bool target_is_judged; /* a source may refuse it to the proxy */
+	bool target_is_bound; /* so its id is looked up too */
 
 	/* what the user may do here */
 	enum err forbidden;       /* ERR_NONE: the login is allowed */

@@ -4,6 +4,7 @@
  */
 #include "auth/app_password.h"
 #include "cluster/access/access.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/new_defaults.h"
 #include "node/core/source_settings.h"
 #include "node/core/user_names.h"
@@ -12,6 +13,7 @@
 #include "server/login/login_identity.h"
 #include "server/login/login_owner.h"
 #include "server/login/login_profile.h"
+#include "server/login/source_watch.h"
 
 static void forbid(struct check *check, enum err err, const char *why)
 {
@@ -272,8 +274,8 @@ static void check_target_identity(struct check *check, struct store_txn *txn)
 }
 
 /*
- * So a lock in SQL, the passwd-file or HTTP also stops a proxy. LDAP and PAM
- * are only asked whether they know the user.
+ * A lock in a source also stops a proxy. Until an older cluster chooses that,
+ * LDAP and PAM are only asked whether they know the user.
  */
 static void check_target_lock(struct check *check, struct store_txn *txn)
 {
@@ -284,13 +286,23 @@ static void check_target_lock(struct check *check, struct store_txn *txn)
 	struct login_external *target = &check->external_target;
 	struct slice name = buf_slice(&check->target_name);
 	struct directory_user row;
+	bool all_count = source_watch_stops_proxies(node->settings, txn);
 
-	target->by_proxy = source_settings_find_users(node->settings) &&
-			   !access_manages_user(&access, name);
-	check->target_is_judged = target->by_proxy && check->target.id != 0 &&
-				  directory_user_find(txn, name, &row) &&
-				  login_is_judged_by_source(node, txn, &row);
-	if (check->target_is_judged && target->asked && !target->vouches)
+	target->by_proxy =
+		(all_count || source_settings_find_users(node->settings)) &&
+		!access_manages_user(&access, name);
+	target->now_s =
+		target->by_proxy && all_count ? node_time_ms(node) / 1000 : 0;
+	target->wants_identity = target->now_s != 0; /* for `passwd -l` */
+	target->is_judged = target->by_proxy && check->target.id != 0 &&
+			    directory_user_find(txn, name, &row) &&
+			    login_is_judged_by_source(node, txn, &row);
+	if (!target->is_judged)
+		return;
+	target->identity = login_identity_bound(node, txn, name);
+	if (target->asked &&
+	    login_owner_is_refused(node, name, target->identity,
+				   &target->ask.answer))
 		forbid(check, ERR_DISABLED, "disabled");
 }
 
@@ -313,7 +325,7 @@ static void check_page_source(struct check *check)
 static void load_source_rules(struct check *check, struct store_txn *txn)
 {
 	check->lacks_identity = check->target_is_bound = false;
-	check->target_is_judged = false;
+	check->external_target.is_judged = false;
 	if (!check->known)
 		return;
 	if (check->target.id != 0)

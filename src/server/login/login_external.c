@@ -21,6 +21,7 @@
 #include "server/login/login_actor.h"
 #include "server/login/login_address.h"
 #include "server/login/login_hash.h"
+#include "server/login/login_owner.h"
 #include "server/login/login_route.h"
 #include "server/sso/oauth_check.h"
 #include "server/login/source_watch.h"
@@ -243,8 +244,12 @@ struct flow_next login_external_ask(struct login_external *external,
 			new_defaults_apply_to(node, NEW_DEFAULTS_LEVEL),
 		.enabled_at_s = external->now_s,
 	};
-	login_external_names(node->settings, name, EXTERNAL_NAME,
-			     &external->text, &ask->question);
+	if (external->is_judged && external->claim.len == 0)
+		login_owner_question(node, name, external->identity,
+				     &external->text, &ask->question);
+	else
+		login_external_names(node->settings, name, EXTERNAL_NAME,
+				     &external->text, &ask->question);
 	if (has_token && !external->gssapi &&
 	    strcmp(node->settings->oauth.user_claim, "email") == 0)
 		ask->question.names[ask->question.count++] =

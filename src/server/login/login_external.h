@@ -29,6 +29,11 @@ struct login_external {
 
 	bool wants_identity; /* set by the caller, for the question */
 	bool by_proxy;       /* likewise */
+	uint64_t now_s;      /* likewise; not 0: locks in LDAP and PAM count */
+
+	/* Set by the caller: a source may refuse this account to the proxy. */
+	bool is_judged;
+	uint64_t identity; /* to which that account is bound; or 0 */
 
 	struct kerberos_identity ticket; /* after login_external_ticket */
 
@@ -42,7 +47,6 @@ struct login_external {
 	struct buf owners;  /* a list of the users who have it as an address */
 	struct buf text;
 	struct slice token;
-	uint64_t now_s;
 	char client[IO_ADDR_TEXT_MAX];
 };
 

@@ -1,6 +1,6 @@
 /*
  * Asks the account sources whether a user could log in, for access that the
- * user has granted and that needs no login.
+ * user has granted and that needs no login, and for a proxy.
  */
 #ifndef SERVER_LOGIN_OWNER_H
 #define SERVER_LOGIN_OWNER_H
@@ -18,9 +18,22 @@ struct login_owner {
 	uint64_t identity;
 };
 
-/* Does a source other than PAM decide whether this user may log in? */
+/* Does an account source decide whether this user may log in? */
 bool login_is_judged_by_source(const struct node *node, struct store_txn *txn,
 			       const struct directory_user *user);
+
+/*
+ * Makes a question without a password one about this existing account, whose
+ * login_identity_bound is `identity`. A name may be kept in `other`.
+ */
+void login_owner_question(const struct node *node, struct slice account,
+			  uint64_t identity, struct buf *other,
+			  struct external_question *question);
+
+/* Does the answer lock the user out? It is not ERR_UNAVAILABLE. */
+bool login_owner_is_refused(const struct node *node, struct slice account,
+			    uint64_t identity,
+			    const struct external_answer *answer);
 
 /* Copies what login_owner_ask needs. `txn` reads the directory. */
 void login_owner_set(struct login_owner *owner, const struct node *node,

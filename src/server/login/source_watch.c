@@ -87,6 +87,15 @@ struct source_watch {
 	unsigned asking;
 };
 
+bool source_watch_stops_proxies(const struct settings *settings,
+				struct store_txn *txn)
+{
+	uint64_t recheck_ms = settings->sources.recheck_ms;
+
+	return (recheck_ms != UINT64_MAX && recheck_ms != 0) ||
+	       new_defaults_apply(txn, RECHECK_ALL_LEVEL);
+}
+
 /* ---- tickets ---- */
 
 /* Panels have a switch for each of Dovecot's services. DAV counts as IMAP. */
@@ -174,9 +183,9 @@ static struct source_ticket *add_ticket(const struct login *login,
 	return ticket;
 }
 
-void source_watch_add(const struct login *login, const struct external_ask *ask)
+static void add_answer(const struct login *login,
+		       const struct external_answer *answer, bool keeps_state)
 {
-	const struct external_answer *answer = &ask->answer;
 	struct source_ticket *ticket;
 
 	/* A password may open an account that this source cannot look up. */
@@ -190,17 +199,21 @@ void source_watch_add(const struct login *login, const struct external_ask *ask)
 	ticket->has_stamp = answer->needs_hashing;
 	if (ticket->has_stamp)
 		sha256(answer->hash, &ticket->stamp);
-	if (ask->question.wants_identity)
+	if (keeps_state)
 		ticket->state = login_source_state(
 			answer, login->serves == PROTOCOL_ACCOUNT);
 }
 
+void source_watch_add(const struct login *login, const struct external_ask *ask)
+{
+	add_answer(login, &ask->answer, ask->question.wants_identity);
+}
+
+/* The proxy has not used the user's password, so that may change. */
 void source_watch_add_target(const struct login *login,
 			     const struct external_ask *ask)
 {
-	if ((ask->answer.source | ask->answer.lister) &
-	    ~(unsigned)(EXTERNAL_LDAP | EXTERNAL_PAM))
-		source_watch_add(login, ask);
+	add_answer(login, &ask->answer, false);
 }
 
 uint64_t source_watch_state(const struct client *client)

@@ -10,6 +10,15 @@
 
 struct client;
 struct login;
+struct settings;
+struct store_txn;
+
+/*
+ * Do the locks of LDAP and PAM stop a proxy? They do in a new cluster, and in
+ * an older one whose sources.recheck lets them end sessions.
+ */
+bool source_watch_stops_proxies(const struct settings *settings,
+				struct store_txn *txn);
 
 /* What the sources may know about a login's client. */
 struct external_origin source_origin_of(const struct login *login);
@@ -18,7 +27,7 @@ struct external_origin source_origin_of(const struct login *login);
 void source_watch_add(const struct login *login,
 		      const struct external_ask *ask);
 
-/* After that, also for a proxy's user, unless only LDAP or PAM has that. */
+/* After that, also for a proxy's user. */
 void source_watch_add_target(const struct login *login,
 			     const struct external_ask *ask);
 
