@@ -666,10 +666,14 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 These commands need feature level 7. Names are stored in lower case. An alias or a
 group exists while it has users.
 
-*alias add* _alias_ _user_...
+*alias add* [*--force*] _alias_ _user_...
 	Deliver the mail for _alias_ to these users, too. _alias_ is an address; a name
 	without a domain, which is valid in all domains; or _@DOMAIN_, which gets the
 	domain's mail for unknown addresses.
+
+	_alias_ cannot be the name of a user. For a new alias the account sources are
+	asked too, and the command fails while one is down. *--force* skips that: a user
+	of that name who has no account yet then loses the mail and cannot log in.
 
 	From feature level 16, a _user_ may be another alias, and *alias add* _@OLD_
 	_@NEW_ makes an alias domain: _NAME@OLD_ is delivered as _NAME@NEW_.

@@ -215,6 +215,8 @@ enum ctl_status ctl_run_with_users(struct ctl *ctl,
 			json_array_insert(users, 0,
 					  json_object_get(args, "name"));
 	}
+	if (has(line, OPT_ALIAS_FORCE))
+		json_object_set_new(args, "force", json_string("yes"));
 	return send_request(ctl, line->command, args);
 }
 

@@ -240,6 +240,61 @@ def an_upgraded_ldap_site_chooses_whether_locks_stop_proxies():
 
 
 @test
+def an_alias_does_not_take_the_name_of_a_user_in_a_source():
+    def check(user):
+        refused(node, "is a user of an account source", "alias", "add", user,
+                member)
+        assert user not in accounts(node)
+
+    def add(api, name, **more):
+        return api.send("POST", "/aliases",
+                        {"name": name, "users": [member], **more})[0]
+
+    member, path = "member@alias.test", Path(node.folder, "aliased")
+    node.user(member)
+    path.write_text("filed@alias.test:one\nlocked@alias.test:one::::::nologin\n")
+    with Directory() as ldap, panel({"web@alias.test": {}}) as server:
+        configure(node, ldap.preset() + db.settings() + server.settings
+                  + section("passwd_file", path=str(path))
+                  + section("http_lookup", user_url=server.url + "%u"))
+        ldap.person("una", "u.smith@alias.test")
+        ldap.entries[ldap.person("off")]["useraccountcontrol"] = ["514"]
+        reader, receiver = db.add("reader"), db.add("receiver")
+        db.set(reader, "lmtp = 0")
+        db.set(receiver, "imap = 0, imaptls = 0")
+        for user in ("Una", "off", reader, receiver, "filed@alias.test",
+                     "locked@alias.test", "web@alias.test"):
+            check(user)
+        for name in ("u.smith@alias.test", "una@alias.test", "filed"):
+            node.ctl("alias", "add", name, member)
+            node.ctl("alias", "remove", name)
+        assert login(node, "una") == "OK"
+        node.ctl("user", "rename", "una", "una.new", "--keep-address")
+        node.ctl("alias", "add", "una", member)
+        node.ctl("alias", "add", "--force", "off", member)
+
+        node.ctl("domain", "add", "alias.test")
+        root = Api(node, new_token(node, "aliases"))
+        own = Api(node, new_token(node, "alias", "--domain", "alias.test"))
+        user = "filed@alias.test"
+        assert add(root, user) == add(own, user, force=False) == 409
+        assert add(own, user, force=True) == 403
+        assert add(root, user, force=True) == 201
+        assert add(own, "free@alias.test") == 201
+
+        ldap.kill()
+        refused(node, "try again", "alias", "add", "new@alias.test", member)
+        assert add(own, "new@alias.test") == 503
+        node.ctl("alias", "add", "--force", "new@alias.test", member)
+        node.ctl("alias", "add", "free@alias.test", "new@alias.test")
+        node.ctl("alias", "add", "@alias.test", member)
+        node.ctl("backup", node.folder + "/aliases")
+        node.ctl("user", "remove", member)
+        node.ctl("restore", node.folder + "/aliases", "--user", member)
+        assert user in node.ctl("user", "show", member)["aliases"]
+
+
+@test
 def a_calendar_link_follows_its_owner_in_the_source():
     configure(node, with_ids())
     user, anyone = db.add("publisher"), dav_client.Client(node, None)

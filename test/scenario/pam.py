@@ -154,7 +154,7 @@ def system_users_log_in_and_get_mail() -> None:
 
 
 @test
-def a_locked_system_user_has_no_link_or_proxy() -> None:
+def a_locked_system_user_has_no_link_proxy_or_alias() -> None:
     if not has_namespaces():
         return
     with site(UNIX) as (folder, node):
@@ -178,6 +178,9 @@ def a_locked_system_user_has_no_link_or_proxy() -> None:
             (folder / "shadow").write_text(shadow.replace("kim:", "kim:!"))
             for name in "left", "kim":  # have no account yet
                 assert login_by(node, "web", name) != "OK"
+            assert "is a user" in node.run_ctl(
+                "alias", "add", "left", "jane").stderr
+            node.ctl("alias", "add", "root", "jane")
             write_users(folder, root=(0, ""))
             assert (fetch(), login_by(node, "web", "jane")) == (404, HELD)
 

@@ -381,7 +381,9 @@ ROUTE("addAlias", POST, "/aliases", "alias.add",
 		FIELD("name", NAME, API_REQUIRED, "An address, a name for all "
 			"domains, or @DOMAIN for its unknown addresses."),
 		FIELD("users", NAME, API_REQUIRED | API_ARRAY, "Users or other "
-			"aliases. For an alias domain, one @DOMAIN.")),
+			"aliases. For an alias domain, one @DOMAIN."),
+		FIELD("force", FLAG, API_CLUSTER, "Do not check whether an "
+			"account source has a user of this name.")),
 	.out = warning),
 
 ROUTE("getAlias", GET, "/aliases/{alias}", "alias.list",

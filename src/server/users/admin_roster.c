@@ -14,6 +14,7 @@
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
+#include "server/login/login_name.h"
 #include "server/recipient/alias_expand.h"
 #include "server/users/user_report.h"
 
@@ -286,21 +287,67 @@ static void propose_next(struct admin_call *call)
 		      roster_kind_name(edit->kind), propose_next);
 }
 
+/* An alias that exists has its name already, so more members change nothing. */
+static bool may_hide_user(const struct admin_call *call, struct store_txn *txn)
+{
+	const struct edit *edit = call->state;
+	struct slice name = buf_slice(&edit->name);
+
+	return edit->kind == ROSTER_ALIAS && edit->add && name.data[0] != '@' &&
+	       login_settings_are_external(call->node->settings) &&
+	       admin_text_or_none(call, "force").len == 0 &&
+	       !roster_exists(txn, ROSTER_ALIAS, name);
+}
+
+/* The reason for an outage names servers, which a domain's token must not see.
+ */
+static void sources_answered(void *owner, enum err err)
+{
+	struct admin_call *call = owner;
+	const struct edit *edit = call->state;
+	struct slice name = buf_slice(&edit->name);
+
+	if (err == ERR_NOTFOUND)
+		propose_next(call);
+	else if (err)
+		admin_fail(
+			call, err,
+			"cannot check whether \"%.*s\" is a user: an account "
+			"source gave no answer (see `murderctl user test`); "
+			"try again, or skip the check with --force",
+			SLICE_FMT(name));
+	else
+		admin_fail(call, ERR_EXISTS,
+			   "\"%.*s\" is a user of an account source, so it "
+			   "cannot be an alias; remove the user there, or use "
+			   "--force to take its mail and block its login",
+			   SLICE_FMT(name));
+}
+
 static void edit_members(struct admin_call *call)
 {
 	struct edit *edit = call->state;
 	struct store_txn *txn;
+	bool asks_sources;
 	enum err err;
 
 	if (!admin_read(call, 0, &txn))
 		return;
 	err = collect(call, txn);
+	asks_sources = may_hide_user(call, txn);
 	if (!admin_read_end(call, &txn))
 		return;
-	if (err)
+	if (err) {
 		admin_fail(call, err, "%s", buf_cstr(&edit->why));
-	else if (!edit->has_links ||
-		 admin_has_level(call, DIRECTORY_LEVEL_ALIAS_LINKS))
+		return;
+	}
+	if (edit->has_links &&
+	    !admin_has_level(call, DIRECTORY_LEVEL_ALIAS_LINKS))
+		return;
+	if (asks_sources)
+		login_name_find(call->node, buf_slice(&edit->name),
+				sources_answered, call);
+	else
 		propose_next(call);
 }
 

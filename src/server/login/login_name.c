@@ -1,0 +1,97 @@
+/*
+ * The questions of login_name.h. None is marked as one for mail, as those are
+ * answered from a cache and also find the addresses of groups.
+ */
+#include "server/login/login_name.h"
+
+#include "base/mem.h"
+#include "cluster/directory/user_lookup.h"
+#include "node/core/node.h"
+#include "node/core/user_names.h"
+#include "server/external/external_job.h"
+#include "server/login/login_external.h"
+
+/* They are asked in this order, until one finds the user. */
+static const struct external_question questions[] = {
+	{ .names[0].match = EXTERNAL_ACCOUNT,
+	  .origin.service = "lmtp",
+	  .skips = EXTERNAL_PAM },
+	/* A query may find a user for logins, and not for mail. */
+	{ .names[0].match = EXTERNAL_ACCOUNT,
+	  .origin = { .service = "imap", .secured = "TLS" },
+	  .skips = EXTERNAL_LDAP | EXTERNAL_PAM,
+	  .by_proxy = true },
+	{ .names[0].match = EXTERNAL_NAME, .skips = ~(unsigned)EXTERNAL_PAM },
+};
+
+struct search {
+	const struct node *node;
+	struct slice name;
+	struct buf other_name;
+	login_name_done *done;
+	void *owner;
+	size_t asked; /* questions */
+	struct external_ask ask;
+};
+
+static void ask_next(struct search *search)
+{
+	struct external_question *question = &search->ask.question;
+
+	*question = questions[search->asked++];
+	question->skips_groups = true;
+	question->from_anywhere = true;
+	login_external_names(search->node->settings, search->name,
+			     question->names[0].match, &search->other_name,
+			     question);
+	external_ask(search->node, &search->ask);
+}
+
+/* An answer with an error may have the user too, as for a lock. */
+static enum err read_answer(const struct search *search)
+{
+	const struct external_answer *answer = &search->ask.answer;
+	struct slice domain = user_names_default_domain(search->node->settings);
+
+	if (answer->is_ambiguous ||
+	    (answer->count > 0 &&
+	     user_names_are_alike(answer->users->name, search->name, domain)))
+		return ERR_NONE;
+	return answer->err == ERR_UNAVAILABLE ? ERR_UNAVAILABLE : ERR_NOTFOUND;
+}
+
+static void answered(struct task *task)
+{
+	struct search *search = container_of(task, struct search, ask.task);
+	enum err err = read_answer(search);
+
+	if (err == ERR_NOTFOUND && search->asked < ARRAY_LEN(questions)) {
+		ask_next(search);
+		return;
+	}
+	search->done(search->owner, err);
+	arena_fini(&search->ask.answer.arena);
+	buf_fini(&search->other_name);
+	mem_free(search);
+}
+
+void login_name_find(const struct node *node, struct slice name,
+		     login_name_done *done, void *owner)
+{
+	struct search *search = mem_zalloc(1, sizeof(*search));
+	struct buf account = { 0 };
+
+	search->node = node;
+	search->name = name;
+	search->done = done;
+	search->owner = owner;
+	search->ask.home = io_loop_executor(node->main);
+	search->ask.done = answered;
+	if (external_account_name(name, &account)) {
+		ask_next(search);
+	} else {
+		search->asked = ARRAY_LEN(questions);
+		task_post(search->ask.home, &search->ask.task, answered);
+	}
+	buf_fini(&account);
+}
