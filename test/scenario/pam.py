@@ -11,6 +11,7 @@ from pathlib import Path
 import dav_client
 import murder
 from account_client import Page
+from ldap_server import Directory
 from login_client import Client, events
 from murder import PASSWORD, message
 
@@ -204,13 +205,15 @@ def the_account_stack_decides_on_links_and_proxies_of_its_own_users() -> None:
         (folder / "mail").write_text("account required pam_missing.so\n")
         assert results() == (503, LATER)
 
-        # This stack would also accept a user whom a passwd-file has dropped.
+        # This stack would also accept a user whom another source has dropped.
         (folder / "mail").write_text(stack)
         (folder / "users").write_text("other:one\n")
-        with open(node.config, "a") as config:
-            config.write(f'passwd_file.path = "{folder}/users";\n')
-        node.ctl("reload")
-        assert results() == (404, HELD)
+        settings = Path(node.config).read_text()
+        with Directory() as ldap:
+            for other in f'passwd_file.path = "{folder}/users";', ldap.preset():
+                Path(node.config).write_text(settings + other + "\n")
+                node.ctl("reload")
+                assert results() == (404, HELD)
 
 
 @test

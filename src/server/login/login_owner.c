@@ -60,10 +60,10 @@ void login_owner_question(const struct node *node, struct slice account,
 	question->wants_identity = true; /* so that `passwd -l` counts */
 	/*
 	 * An account stack may accept any name, so it must not revive a user
-	 * whom another source has dropped. LDAP's users have an id.
+	 * whom another source has dropped.
 	 */
 	question->is_unlisted = identity == 0 &&
-				!source_settings_find_users(settings) &&
+				!login_external_finds_users(settings) &&
 				!may_be_elsewhere(node, identity);
 }
 
