@@ -106,6 +106,9 @@ def principals_and_shares_follow_ldap():
         share(ann, "john@example.org", "remove").expect(200)
         share(ann, "john.smith@example.org").expect(200)
         assert readers() == ["john"]
+        share(ann, "john@example.org").expect(200)
+        share(ann, "john@example.org", "remove").expect(200)
+        assert readers() == ["john"]
         ldap.person("twin", "john@example.org")
         share(ann, "john@example.org").expect(403)
         share(ann, "john.smith@example.org", "remove").expect(200)

@@ -104,22 +104,26 @@ static enum err resolve(struct dav_op *op, struct store_txn *txn,
 
 /*
  * A user's name with a domain may be another user's address in an account
- * source. The address wins, but a share ends by the name under which it exists.
+ * source. The address wins. To end a share, the name counts if only its user
+ * has one.
  */
 static bool is_meant_as_name(const struct schedule_scope *scope,
 			     const struct access *access, struct slice acl,
 			     struct slice identifier, bool grants)
 {
-	struct directory_user user;
+	struct directory_user user, owner;
 
 	if (acl_word(identifier).len > 0)
 		return true;
 	if (!directory_user_resolve(scope->txn, identifier,
 				    access->default_domain, &user))
 		return false;
-	return slice_eq(identifier, user.name) ||
-	       (!grants && is_listed(acl, user.name)) ||
-	       !schedule_needs_source(scope, identifier);
+	if (slice_eq(identifier, user.name) ||
+	    !schedule_needs_source(scope, identifier))
+		return true;
+	return !grants && is_listed(acl, user.name) &&
+	       !(schedule_find_user(scope, identifier, &owner) &&
+		 is_listed(acl, owner.name));
 }
 
 /* `resolve` for what a user has typed, who cannot see into separate domains. */
