@@ -92,6 +92,35 @@ void itip_answer_all(struct itip_object *object, struct slice answer)
 	}
 }
 
+/* A further line without an answer may have been added since. */
+static struct slice latest_answer(const struct itip_attendee *first,
+				  const struct itip_attendee *old)
+{
+	struct slice was = old ? itip_answer_of(old) : ITIP_UNANSWERED;
+
+	for (const struct itip_attendee *a = first; a != NULL; a = a->twin) {
+		struct slice answer = itip_answer_of(a);
+
+		if (!slice_eq_nocase(answer, was) &&
+		    (a == first || !slice_eq_nocase(answer, ITIP_UNANSWERED)))
+			return answer;
+	}
+	return itip_answer_of(first);
+}
+
+/* A client may answer under any of the owner's addresses that a part lists. */
+static void unify_answers(struct itip_object *before, struct itip_object *after)
+{
+	ITIP_EACH_PART (after, part) {
+		struct itip_attendee *first = own(part), *old;
+
+		if (first == NULL || first->twin == NULL)
+			continue;
+		old = own(itip_instance(before, part->key));
+		itip_set_attendee(first, "PARTSTAT", latest_answer(first, old));
+	}
+}
+
 static bool has_new_answer(struct itip_object *before,
 			   const struct itip_part *part)
 {
@@ -155,6 +184,7 @@ void itip_attendee_change(struct itip_object *before, struct itip_object *after,
 	after->organizer->forced = VNAME_IS(
 		vprop_param(organizer, "SCHEDULE-FORCE-SEND"), "REPLY");
 	itip_set_organizer(after, "SCHEDULE-FORCE-SEND", SLICE_NONE);
+	unify_answers(before, after);
 	if (merge || (after->organizer->party.user != 0 && before->parts))
 		itip_copy_answers(after, before);
 	itip_align(after, before);

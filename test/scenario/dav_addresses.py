@@ -87,6 +87,18 @@ def ldap_addresses_invite_and_answer():
 
 
 @test
+def any_listed_address_of_an_attendee_can_answer():
+    with office() as (_, _, ann, _, jdoe):
+        ann.invite("a", "john", "jdoe").expect(201)
+        ann.sees("a", "jdoe", "STATUS=1.2")
+        answer(jdoe, "a", "jdoe", "ACCEPTED")
+        ann.sees("a", "john", "PARTSTAT=ACCEPTED")
+        jdoe.put(jdoe.path("a"), jdoe.copy("a").replace(
+            "ACCEPTED", "DECLINED", 1).encode()).expect(204)
+        ann.sees("a", "jdoe", "PARTSTAT=DECLINED")
+
+
+@test
 def principals_and_shares_follow_ldap():
     with office() as (ldap, _, ann, john, jdoe):
         assert hrefs(ann, ann.principal, ADDRESSES) == [
