@@ -99,6 +99,18 @@ def any_listed_address_of_an_attendee_can_answer():
 
 
 @test
+def a_declined_meeting_stays_free_time_after_an_edit():
+    with office() as (_, _, ann, john, _):
+        ann.invite("a", "john.smith+lab").expect(201)
+        until(lambda: john.copy("a"))
+        answer(john, "a", r"john.smith\+lab", "DECLINED")
+        until(lambda: "STATUS=1.2" in john.copy("a"))
+        john.put(john.path("a"), john.copy("a").replace(
+            "END:VEVENT", "CATEGORIES:Lab\r\nEND:VEVENT").encode()).expect(204)
+        assert busy(ann, "john.smith") == ["2.0"]
+
+
+@test
 def principals_and_shares_follow_ldap():
     with office() as (ldap, _, ann, john, jdoe):
         assert hrefs(ann, ann.principal, ADDRESSES) == [

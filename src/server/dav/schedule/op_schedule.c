@@ -131,6 +131,9 @@ static enum err plan_put(struct request *r, struct edit_item *item,
 			      "Another calendar has an event with this UID.");
 	if (plan->text.data != r->change.after.data)
 		err = edit_summarize(edit, plan->text, &put.record);
+	else if (plan->role != ITIP_NO_ROLE) /* dav_busy_of asks no source */
+		put.record.busy =
+			(uint8_t)itip_busy_of(&edit->context, plan->text);
 	put.record.schedule_tag =
 		plan->role != ITIP_NO_ROLE ? edit_new_tag() : 0;
 	put.target.condition = edit_unchanged(item);
