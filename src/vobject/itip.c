@@ -222,6 +222,36 @@ struct slice itip_mark_unsent(const struct itip_context *context,
 	return text;
 }
 
+bool itip_has_role(const struct itip_context *context, struct slice text)
+{
+	struct itip_call call;
+	bool has_role;
+
+	itip_call_init(&call, context);
+	has_role = itip_load(&call, text, NULL)->role != ITIP_NO_ROLE;
+	itip_call_fini(&call);
+	return has_role;
+}
+
+/* If another user is the organizer, the owner was an attendee. */
+struct slice itip_mark_orphan(const struct itip_context *context,
+			      struct slice text)
+{
+	struct itip_object *object;
+	struct itip_call call;
+
+	itip_call_init(&call, context);
+	object = itip_load(&call, text, NULL);
+	if (object->organizer && object->organizer->party.user != 0)
+		itip_note_status(object, object->organizer, ITIP_NO_PRIVILEGE);
+	else if (object->organizer)
+		mark_attendees(object);
+	if (object->edited && !itip_failed(&call))
+		text = itip_write(object);
+	itip_call_fini(&call);
+	return text;
+}
+
 /* ---- availability ---- */
 
 static bool is_owner(const struct itip_context *context, struct slice uri)

@@ -118,6 +118,13 @@ struct slice itip_mark_unsent(const struct itip_context *context,
 			      struct slice text, uint64_t writer,
 			      bool is_duplicate);
 
+/* Whether the owner is the organizer of `text`, or one of its attendees. */
+bool itip_has_role(const struct itip_context *context, struct slice text);
+
+/* The same marks for a meeting that names its owner by a former address. */
+struct slice itip_mark_orphan(const struct itip_context *context,
+			      struct slice text);
+
 /* ---- a message's arrival ---- */
 
 enum itip_outcome {

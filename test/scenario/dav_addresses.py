@@ -12,6 +12,7 @@ import murder
 from dav_client import element
 from dav_user import DOMAIN, User, busy, day, hrefs, meeting, post
 from ldap_server import Directory
+from login_client import events
 from polling import until
 from sieve_site import Relay
 
@@ -56,6 +57,16 @@ def answer(user, uid, address, word, count=0):
     user.put(user.path(uid), re.sub(
         "NEEDS-ACTION(?=.*:mailto:%s@)" % address, word, user.copy(uid),
         count=count).encode()).expect(204)
+
+
+def moved_series(*people):
+    """On the days 4 and 6."""
+    series = meeting("s", *people, start=day(4),
+                     more=["RRULE:FREQ=DAILY;COUNT=2"])
+    moved = meeting("s", *people, start=day(6),
+                    more=["RECURRENCE-ID:" + day(5)])
+    return (series[:series.index(b"END:VCALENDAR")]
+            + moved[moved.index(b"BEGIN:VEVENT"):])
 
 
 @test
@@ -148,14 +159,8 @@ def availability_follows_ldap_at_a_frontend():
         node = dav_client.listening(site.named("f1"))
         with site:
             ann, john, jdoe = logged_in(node, "ann", "john", "jdoe")
-            guests = "john", "john.smith"
-            series = meeting("s", "boss", *guests, start=day(4),
-                             more=["RRULE:FREQ=DAILY;COUNT=2"])
-            moved = meeting("s", "boss", *guests, start=day(6),
-                            more=["RECURRENCE-ID:" + day(5)])
-            end = b"END:VCALENDAR"
-            ann.put(ann.path("s"), series[:series.index(end)]
-                    + moved[moved.index(b"BEGIN:VEVENT"):]).expect(201)
+            ann.put(ann.path("s"),
+                    moved_series("boss", "john", "john.smith")).expect(201)
             until(lambda: john.copy("s") and jdoe.copy("s"))
             answer(jdoe, "s", "john", "DECLINED", count=1)
             john.sees("s", "john", "PARTSTAT=DECLINED")
@@ -210,6 +215,51 @@ def an_invitation_goes_to_no_namesake_of_a_sources_user():
             until(lambda: all(map(relay.to, others)))
             ann.invite("o", "admin", "sam+home@new.test").expect(201)
             until(lambda: admin.copy("o") and sam.copy("o"))
+
+
+@test
+def a_lost_address_is_reported():
+    with office() as (ldap, node, ann, _, jdoe):
+        ann.put(ann.path("a"), meeting("a", "boss", "john")).expect(201)
+        ann.sees("a", "john", "STATUS=1.2")
+        ldap.person("jdoe", "jane@example.org")
+        answer(jdoe, "a", "john", "ACCEPTED")
+        jdoe.sees("a", "boss", "STATUS=3.8")
+        ldap.person("ann", "ann.lee@example.org")
+        ann.put(ann.path("a"),
+                meeting("a", "boss", "john", title="2")).expect(204)
+        ann.sees("a", "john", "STATUS=3.8")
+        assert len(events(node, event="invitation_failed")) == 2
+
+
+@test
+def a_user_who_is_absent_from_a_source_misses_no_cancellation():
+    def write_users(*names):
+        (path / "new").write_text("".join(
+            "%s:{PLAIN}%s\n" % (name, murder.PASSWORD % name)
+            for name in names))
+        (path / "new").rename(path / "users")
+
+    with backup_site.directory() as path:
+        path.mkdir(exist_ok=True)
+        everyone = "ann", "bob", "eve@unhosted.test"
+        write_users(*everyone)
+        with new_node('passwd_file.path = "%s/users"; sources.cache = "0s";'
+                      % path) as node:
+            ann, bob, eve = logged_in(node, *everyone)
+            eve.invite("e", "ann").expect(201)
+            eve.sees("e", "ann", "STATUS=1.2")
+            ann.invite("a", "bob+x").expect(201)
+            until(lambda: bob.copy("a"))
+            ann.put(ann.path("s"), moved_series("ann", "bob+x")).expect(201)
+            until(lambda: bob.copy("s"))
+            answer(bob, "s", r"bob\+x", "DECLINED")
+            assert busy(ann, "bob") == ["2.0 04?"]
+
+            write_users("ann")
+            ann.delete(ann.path("a")).expect(204)
+            write_users(*everyone)
+            until(lambda: "STATUS:CANCELLED" in User(node, "bob").copy("a"))
 
 
 @test

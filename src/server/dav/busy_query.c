@@ -14,6 +14,7 @@
 #include "node/core/node_read.h"
 #include "server/dav/address_owners.h"
 #include "server/dav/schedule_address.h"
+#include "server/recipient/recipient.h"
 #include "vobject/availability.h"
 
 #define ANSWER_MAX (24ul * VOBJECT_PERIODS_MAX) /* bytes */
@@ -110,6 +111,28 @@ static void tell_addresses(const struct busy_request *request,
 	}
 }
 
+/* The list lacks the forms with a +detail, and those in an alias domain. */
+static struct itip_party look_up(void *arg, struct slice address)
+{
+	struct schedule_scope *scope = arg;
+	struct itip_party party = schedule_look_up(scope, address);
+	struct arena arena = { 0 };
+	struct slice local, domain;
+
+	if (party.user != 0 || !schedule_needs_source(scope, address))
+		return party;
+	names_split_user(
+		recipient_rewrite(scope->settings, scope->txn, address, &arena),
+		&local, &domain);
+	local = slice_cut(&local, (uint8_t)scope->settings->detail_separator);
+	party = schedule_look_up(
+		scope,
+		slice_str(arena_printf(&arena, "%.*s@%.*s", SLICE_FMT(local),
+				       SLICE_FMT(domain))));
+	arena_fini(&arena);
+	return party;
+}
+
 /* Returns the last name that was read, if others remain. */
 static struct slice take_bodies(struct reading *r)
 {
@@ -117,7 +140,7 @@ static struct slice take_bodies(struct reading *r)
 	struct schedule_scope scope = { .settings = r->run->node->settings,
 					.user = r->request.owner };
 	const struct itip_context owner = { .owner = r->request.owner_id,
-					    .look_up = schedule_look_up,
+					    .look_up = look_up,
 					    .arg = &scope };
 	uint64_t end_ms = clock_mono_ms(io_clock()) + PAGE_MS;
 	struct resource *all = (void *)r->undecided.data;

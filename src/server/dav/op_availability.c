@@ -436,8 +436,12 @@ static enum err check_outbox(struct dav_op *op, struct store_txn *txn)
 
 static void fini(struct dav_op *op)
 {
-	address_owners_fini(&((struct availability_op *)op)->owners);
-	buf_fini(&((struct availability_op *)op)->failed_groups);
+	struct availability_op *parent = (struct availability_op *)op;
+
+	if (address_owners_are_open(&parent->owners))
+		op->ask->why = ADDRESS_SOURCE_DOWN;
+	address_owners_fini(&parent->owners);
+	buf_fini(&parent->failed_groups);
 }
 
 const struct dav_op_kind dav_op_availability = {

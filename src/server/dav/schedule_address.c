@@ -102,6 +102,9 @@ static bool find_by_mail(const struct schedule_scope *scope,
 {
 	struct recipient recipient;
 
+	/* Also in a domain that is not hosted: the principal lists it. */
+	if (letter_case_eq(address, scope->user))
+		return directory_user_find(scope->txn, scope->user, user_r);
 	if (schedule_needs_source(scope, address))
 		return find_by_source(scope, address, user_r);
 	if (!recipient_find(scope->settings, scope->txn, address, &recipient) ||

@@ -362,7 +362,7 @@ static struct flow_next provide(struct flow *flow)
 		return flow_end(flow, answer->err);
 	}
 	if (answer->err == ERR_NOTFOUND && answer->source != 0 &&
-	    lookup->names.must_be_found) {
+	    lookup->names.must_be_found && !lookup->wants_owners) {
 		note(lookup, "no account source has the account ",
 		     lookup->names.account);
 		return flow_end(flow, ERR_DISABLED);

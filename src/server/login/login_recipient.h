@@ -56,9 +56,9 @@ void login_recipient_explain(struct node *node, struct slice address,
 			     void *owner);
 
 /*
- * Whose address it is, on any loop, after a read index. Disabled users count,
- * and a catch-all alias does not. ERR_UNAVAILABLE is only for an outage; after
- * any other error the address is no user's.
+ * Whose address it is, on any loop, after a read index. An account counts even
+ * if it gets no mail, and a catch-all alias does not. ERR_UNAVAILABLE is only
+ * for an outage; after any other error the address is no user's.
  */
 void login_recipient_owners(struct node *node, struct io_loop *loop,
 			    struct slice address, login_recipient_done *done,

@@ -134,6 +134,10 @@ must_use enum err edit_send(struct edit *edit, struct edit_item *item,
 			    const struct resource_record *event,
 			    const struct itip_message *messages);
 
+/* Logs that the change of the item's copy reaches nobody. */
+void edit_log_unsent(const struct edit_item *item, const char *status,
+		     const char *reason);
+
 /* The duty that the item's change has added. */
 bool edit_added_duty(const struct edit_item *item, struct duty_id *id_r);
 

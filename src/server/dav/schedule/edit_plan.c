@@ -1,6 +1,7 @@
 /*
  * What the planners of edits share (edit.h).
  */
+#include "base/log_event.h"
 #include "base/panic.h"
 #include "base/random.h"
 #include "server/dav/op.h"
@@ -129,6 +130,19 @@ enum err edit_send(struct edit *edit, struct edit_item *item,
 	duty->hash = edit_add_body(edit, arena_take(&edit->arena, &bytes));
 	item->change.adds_duty = true;
 	return ERR_NONE;
+}
+
+void edit_log_unsent(const struct edit_item *item, const char *status,
+		     const char *reason)
+{
+	struct log_event event;
+
+	log_event_begin(&event, "invitation_failed");
+	log_event_text(&event, "user", item->user.who.name);
+	log_event_str(&event, "status", status);
+	log_event_text(&event, "reason", slice_str(reason));
+	log_event_text(&event, "uid", item->copy.resource.record.uid);
+	log_event_write(&event, LOG_LEVEL_WARN);
 }
 
 bool edit_added_duty(const struct edit_item *item, struct duty_id *id_r)

@@ -4,24 +4,11 @@
  * is not over then gets the duty that its own DELETE would have added.
  */
 #include "base/fault.h"
-#include "base/log_event.h"
 #include "server/dav/schedule/job.h"
 #include "server/dav/schedule/op_schedule.h"
 
 /* By then the request that recorded the duty has ended. */
 #define ABANDONED_MS (5ULL * 60 * 1000)
-
-static void log_skipped(const struct edit_item *item, const char *reason)
-{
-	struct log_event event;
-
-	log_event_begin(&event, "invitation_failed");
-	log_event_text(&event, "user", item->user.who.name);
-	log_event_str(&event, "status", ITIP_FAILED);
-	log_event_text(&event, "reason", slice_str(reason));
-	log_event_text(&event, "uid", item->copy.resource.record.uid);
-	log_event_write(&event, LOG_LEVEL_WARN);
-}
 
 static enum err plan_cancel(struct edit *edit, struct edit_item *item)
 {
@@ -42,8 +29,9 @@ static enum err plan_cancel(struct edit *edit, struct edit_item *item)
 	item->change.per_day =
 		schedule_delete_limit(edit->scope.settings, plan.count);
 	if (err || edit_send(edit, item, &copy->resource.record, plan.messages))
-		log_skipped(item, err ? problem.text
-				      : "its cancellations exceed 32 MiB");
+		edit_log_unsent(item, ITIP_FAILED,
+				err ? problem.text
+				    : "its cancellations exceed 32 MiB");
 	return ERR_NONE;
 }
 

@@ -118,6 +118,18 @@ static bool is_duplicate(const struct request *r, const struct copy *copy)
 	return !r->put || copy->twin_has_tag || !r->op->found.is_own;
 }
 
+/* The meeting has been scheduled under an address that its owner has lost. */
+static bool is_orphan(struct edit *edit, const struct edit_item *item,
+		      const struct itip_plan *plan)
+{
+	const struct request *r = edit->owner;
+
+	return r->op->schedules && plan->role == ITIP_NO_ROLE &&
+	       plan->count == 0 && r->change.before.len > 0 &&
+	       item->copy.resource.record.schedule_tag != 0 &&
+	       !itip_has_role(&edit->context, r->change.before);
+}
+
 static enum err plan_put(struct request *r, struct edit_item *item,
 			 const struct itip_plan *plan)
 {
@@ -211,6 +223,12 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 		plan.text = itip_mark_unsent(&edit->context, plan.text,
 					     r->op->caller->user_id,
 					     is_duplicate(r, &item->copy));
+	if (is_orphan(edit, item, &plan) &&
+	    !address_owners_are_open(&edit->owners)) {
+		edit_log_unsent(item, ITIP_NO_PRIVILEGE,
+				"none of its addresses is this user's now");
+		plan.text = itip_mark_orphan(&edit->context, plan.text);
+	}
 	item->change.calendar = item->request.mailbox;
 	item->change.per_day = settings->scheduling.per_day;
 	return r->put ? plan_put(r, item, &plan) : plan_delete(r, item, &plan);

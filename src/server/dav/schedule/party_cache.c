@@ -5,6 +5,7 @@
 #include "server/dav/schedule/party_cache.h"
 
 #include "base/digest.h"
+#include "base/letter_case.h"
 
 #define SLOTS 1024
 #define PROBES_MAX 8
@@ -40,6 +41,8 @@ struct itip_party party_cache_look_up(struct party_cache *cache,
 	struct slice domain;
 	struct slice local;
 
+	if (letter_case_eq(address, scope->user))
+		return schedule_look_up(scope, address);
 	names_split_user(scope->user, &local, &domain);
 	for (unsigned probe = 0; probe < PROBES_MAX; probe++) {
 		struct entry **slot = &cache->slots[(hash + probe) % SLOTS];

@@ -26,9 +26,14 @@ struct acl_op {
 
 static void fini(struct dav_op *op)
 {
-	buf_fini(&((struct acl_op *)op)->acl);
-	buf_fini(&((struct acl_op *)op)->edits);
-	address_owners_fini(&((struct acl_op *)op)->owners);
+	struct acl_op *change = (struct acl_op *)op;
+
+	if (op->ask->err == ERR_UNAVAILABLE &&
+	    address_owners_are_open(&change->owners))
+		op->ask->why = ADDRESS_SOURCE_DOWN;
+	buf_fini(&change->acl);
+	buf_fini(&change->edits);
+	address_owners_fini(&change->owners);
 }
 
 static enum err explain(struct dav_op *op, enum err err, const char *why)
