@@ -425,21 +425,38 @@ Test(repair, a_bulk_fetch_passes_over_a_source_that_hangs)
 	bench_free(b);
 }
 
-Test(repair, a_bulk_fetch_stops_or_loses_its_source_at_any_moment)
-{
-	for (unsigned steps = 0; steps < 80; steps++) {
-		struct bench *b = bulk_bench_new(260, UINT32_MAX);
+#define BULK_STEPS 40
 
-		town_run(b->town);
-		clock_manual_advance(&b->town->clock, REPAIR_FIRST_MS);
-		timers_run(&b->town->nodes[0].timers);
-		for (unsigned i = 0; i < steps / 2; i++)
-			town_step(b->town);
-		if (steps % 2) {
-			town_isolate(b->town, 2);
-			await_round(b);
-			cr_assert(has_all(b));
-		}
+static struct bench *bulk_fetch_after(unsigned steps)
+{
+	struct bench *b = bulk_bench_new(260, UINT32_MAX);
+
+	town_run(b->town);
+	clock_manual_advance(&b->town->clock, REPAIR_FIRST_MS);
+	timers_run(&b->town->nodes[0].timers);
+	for (unsigned i = 0; i < steps; i++)
+		town_step(b->town);
+	return b;
+}
+
+Test(repair, a_bulk_fetch_stops_at_any_moment)
+{
+	for (unsigned steps = 0; steps < BULK_STEPS; steps++) {
+		struct bench *b = bulk_fetch_after(steps);
+
+		cr_assert_eq(status_of(b).missing.failed, 0);
+		bench_free(b);
+	}
+}
+
+Test(repair, a_bulk_fetch_loses_its_source_at_any_moment)
+{
+	for (unsigned steps = 0; steps < BULK_STEPS; steps++) {
+		struct bench *b = bulk_fetch_after(steps);
+
+		town_isolate(b->town, 2);
+		await_round(b);
+		cr_assert(has_all(b));
 		bench_free(b);
 	}
 }
