@@ -14,6 +14,7 @@
 #include "server/dav/address_owners.h"
 #include "server/dav/busy_query.h"
 #include "server/dav/op.h"
+#include "server/dav/schedule/arena_buf.h"
 #include "server/dav/schedule_address.h"
 #include "server/login/ldap_addresses.h"
 #include "vobject/availability.h"
@@ -135,7 +136,6 @@ static struct slice list_addresses(struct lookup *lookup,
 {
 	const struct slice *all;
 	struct buf list = { 0 };
-	struct slice result;
 	size_t count;
 
 	if (!login_settings_are_external(scope->settings) ||
@@ -150,9 +150,7 @@ static struct slice list_addresses(struct lookup *lookup,
 		letter_case_fold(all[i], &list);
 		buf_add_octet(&list, 0);
 	}
-	result = arena_slice(&lookup->arena, buf_slice(&list));
-	buf_fini(&list);
-	return result;
+	return arena_take(&lookup->arena, &list);
 }
 
 static enum err find_calendars(struct flow *flow, struct store_txn *txn)

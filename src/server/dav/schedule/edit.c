@@ -104,7 +104,6 @@ static struct flow_next asked(struct flow *flow)
 {
 	struct edit *edit = flow->owner;
 
-	edit->source_is_down = flow->err != ERR_NONE;
 	for (struct edit_item *item = NULL;
 	     flow->err && (item = next_item(edit, item, EDIT_OPEN));)
 		finish_item(item, flow->err);

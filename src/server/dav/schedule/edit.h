@@ -69,8 +69,7 @@ struct edit {
 	struct schedule_scope scope;
 	struct itip_context context;
 
-	struct address_owners owners;
-	bool source_is_down; /* why items have ERR_UNAVAILABLE */
+	struct address_owners owners; /* open at the end: a source is down */
 
 	struct flow flow;
 	uint32_t group;

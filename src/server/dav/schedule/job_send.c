@@ -230,7 +230,7 @@ static struct flow_next send_batches(struct flow *flow)
 		if (job->parcel.count == 0)
 			job_settle(job, i, DUTY_FAILED,
 				   "no replica has the message");
-		else if (job->states[i] == DUTY_PENDING)
+		else
 			add_message(job, i);
 	}
 	job->running = job->batch_count;

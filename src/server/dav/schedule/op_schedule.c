@@ -304,7 +304,7 @@ static void ended(struct flow *flow)
 	struct dav_op *op = r->op;
 	enum err err = explain(op, r->edit->items, flow->err);
 
-	if (r->edit->source_is_down)
+	if (address_owners_are_open(&r->edit->owners))
 		op->ask->why = ADDRESS_SOURCE_DOWN;
 	op->written = arena_slice(op->arena, r->edit->items->outcome.written);
 	edit_free(&r->edit);

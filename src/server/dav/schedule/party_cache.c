@@ -12,7 +12,7 @@
 
 /*
  * Of the scope's user, only the domain affects the result. The exception is the
- * user's own address, which a delivery takes from its message.
+ * user's own address, which is not cached.
  */
 struct entry {
 	struct slice domain;
