@@ -93,6 +93,7 @@ PEER_STACK = $(LIB_PEER) $(BASE_STACK)
 HTTP_STACK = $(LIB_HTTP) $(HTTP_LIBS) $(BASE_STACK)
 MUPDATE_STACK = $(LIB_MUPDATE) $(AUTH_STACK)
 IMAP_STACK = $(LIB_IMAP) $(LIB_AUTH) $(AUTH_LIBS) $(MAIL_STACK)
+JMAP_MESSAGE_STACK = $(LIB_JMAP_MESSAGE) $(JANSSON_LIBS) $(MAIL_STACK)
 FORMATS_STACK = $(LIB_FORMATS) $(FORMATS_LIBS) $(IMAP_STACK)
 PROXY_STACK = $(LIB_PROXY) $(IMAP_STACK)
 VOBJECT_STACK = $(LIB_VOBJECT) $(ICAL_LIBS) $(MAIL_STACK)
@@ -137,6 +138,7 @@ include $(srcdir)/src/sieve/local.mk
 include $(srcdir)/src/managesieve/local.mk
 include $(srcdir)/src/pop3/local.mk
 include $(srcdir)/src/imap/local.mk
+include $(srcdir)/src/jmap/message/local.mk
 include $(srcdir)/src/mupdate/local.mk
 include $(srcdir)/src/proxy/local.mk
 include $(srcdir)/src/formats/local.mk
