@@ -66,14 +66,15 @@ struct mail_range mail_preview_range(const struct mime_part *root)
 
 struct line {
 	struct buf *out;
-	unsigned characters;
+	size_t characters;
+	size_t max;
 	bool space;  /* is due before the next character */
 	bool quotes; /* quoted text is wanted too */
 };
 
 static bool is_full(const struct line *line)
 {
-	return line->characters + line->space >= MAIL_PREVIEW_CHARACTERS;
+	return line->characters + line->space >= line->max;
 }
 
 /* Newsletters pad their first lines with these. */
@@ -286,7 +287,7 @@ static void decode(const struct mime_part *part, struct slice bytes,
 void mail_preview(const struct mime_part *part, struct slice bytes,
 		  struct buf *out)
 {
-	struct line line = { .out = out };
+	struct line line = { .out = out, .max = MAIL_PREVIEW_CHARACTERS };
 	struct buf text = { 0 };
 
 	decode(part, bytes, &text);
@@ -297,5 +298,19 @@ void mail_preview(const struct mime_part *part, struct slice bytes,
 		else
 			add_plain(&line, buf_slice(&text));
 	}
+	buf_fini(&text);
+}
+
+void mail_preview_all(const struct mime_part *part, struct slice bytes,
+		      struct buf *out)
+{
+	struct line line = { .out = out, .max = SIZE_MAX, .quotes = true };
+	struct buf text = { 0 };
+
+	decode(part, bytes, &text);
+	if (is_html(part))
+		add_html(&line, buf_slice(&text));
+	else
+		add_plain(&line, buf_slice(&text));
 	buf_fini(&text);
 }

@@ -23,4 +23,8 @@ struct mail_range mail_preview_range(const struct mime_part *root);
 void mail_preview(const struct mime_part *part, struct slice bytes,
 		  struct buf *out);
 
+/* The same for all of `bytes`, including quoted text. */
+void mail_preview_all(const struct mime_part *part, struct slice bytes,
+		      struct buf *out);
+
 #endif
