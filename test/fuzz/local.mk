@@ -197,6 +197,20 @@ test_fuzz_fuzz_text_search_SOURCES = test/fuzz/fuzz_text_search.c
 test_fuzz_fuzz_text_search_LDADD = $(MAIL_STACK)
 test_fuzz_fuzz_text_search_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+# JMAP messages
+
+fuzz_programs += test/fuzz/fuzz_jmap_draft
+test_fuzz_fuzz_jmap_draft_SOURCES = test/fuzz/fuzz_jmap_draft.c \
+	test/unit/jmap/message/convert.c test/unit/jmap/message/convert.h
+test_fuzz_fuzz_jmap_draft_LDADD = $(JMAP_MESSAGE_STACK)
+test_fuzz_fuzz_jmap_draft_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_jmap_reading
+test_fuzz_fuzz_jmap_reading_SOURCES = test/fuzz/fuzz_jmap_reading.c \
+	test/unit/jmap/message/convert.c test/unit/jmap/message/convert.h
+test_fuzz_fuzz_jmap_reading_LDADD = $(JMAP_MESSAGE_STACK)
+test_fuzz_fuzz_jmap_reading_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # auth
 
 fuzz_programs += test/fuzz/fuzz_password_hash

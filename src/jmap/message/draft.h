@@ -10,6 +10,17 @@
 #include "base/buf.h"
 #include "base/random.h"
 
+/* Above these limits, the property that exceeds them is invalid. */
+#define JMAP_DRAFT_PARTS_MAX 1000
+#define JMAP_DRAFT_DEPTH_MAX 20
+#define JMAP_DRAFT_HEADERS_MAX (512 * 1024)    /* bytes, of all parts */
+#define JMAP_DRAFT_TEXT_MAX (64 * 1024 * 1024) /* body values, for each use */
+#define JMAP_DRAFT_PARAMS_MAX 10               /* of a type or a disposition */
+#define JMAP_DRAFT_NAME_MAX 900 /* bytes of a file name, a cid and the like */
+
+/* Paths that are reported. */
+#define JMAP_DRAFT_INVALID_MAX 100
+
 struct jmap_draft;
 
 /*

@@ -7,7 +7,7 @@
 #include "mail/mime.h"
 
 /*
- * Appends the text of a text part as UTF-8, without the tags of HTML. `bytes`
+ * Appends the text of a text part as one line of UTF-8, without tags. `bytes`
  * is the start of its body as stored.
  */
 void jmap_snippet_text(const struct mime_part *part, struct slice bytes,

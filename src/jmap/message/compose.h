@@ -1,0 +1,34 @@
+/*
+ * Writes header fields from a client's values. No value can end its field.
+ */
+#ifndef JMAP_MESSAGE_COMPOSE_H
+#define JMAP_MESSAGE_COMPOSE_H
+
+#include "jmap/message/forms.h"
+
+/* Bytes of a line without its CRLF (RFC 5322 section 2.1.1). */
+#define JMAP_LINE_MAX 998
+
+/*
+ * Appends one field with its CRLF, or nothing for an empty list. False: the
+ * value has the wrong type or cannot be written, and nothing was appended.
+ */
+bool jmap_compose_field(struct slice name, enum jmap_form form,
+			const json_t *value, struct buf *out);
+
+/* Appends ";" and a parameter on a new line, by RFC 2231 if necessary. */
+void jmap_compose_param(struct slice name, struct slice value, struct buf *out);
+
+/* Appends a URI, with blanks, brackets and non-ASCII bytes percent-encoded. */
+void jmap_compose_uri(struct slice uri, struct buf *out);
+
+/* Printable ASCII without spaces or any of `except`, and not empty. */
+bool jmap_is_word(struct slice text, const char *except);
+
+/* A MIME token in ASCII. */
+bool jmap_is_token(struct slice text);
+
+/* No line is longer than JMAP_LINE_MAX. */
+bool jmap_lines_fit(struct slice text);
+
+#endif

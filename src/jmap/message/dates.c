@@ -1,0 +1,97 @@
+/*
+ * JMAP's dates. They have the same fields as IMAP's date-time, so mail/date.h
+ * does the calendar arithmetic.
+ */
+#include "jmap/message/dates.h"
+
+static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
+
+static bool is_digit(uint8_t byte)
+{
+	return byte >= '0' && byte <= '9';
+}
+
+/* A "0" in the pattern matches any digit. */
+static bool matches(struct slice text, const char *pattern)
+{
+	if (text.len != strlen(pattern))
+		return false;
+	for (size_t i = 0; i < text.len; i++)
+		if (pattern[i] == '0' ? !is_digit(text.data[i])
+				      : text.data[i] != (uint8_t)pattern[i])
+			return false;
+	return true;
+}
+
+static struct slice skip_fraction(struct slice text)
+{
+	if (!matches(slice_first(text, 2), ".0"))
+		return text;
+	do
+		text = slice_from(text, 1);
+	while (text.len > 0 && is_digit(text.data[0]));
+	return text;
+}
+
+bool jmap_date_parse(struct slice text, struct mail_date *date_r)
+{
+	static const char pattern[] = "0000-00-00T00:00:00";
+	struct slice zone = skip_fraction(slice_from(text, strlen(pattern)));
+	const char *date = (const char *)text.data;
+	struct buf imap = { 0 };
+	uint64_t month;
+	bool valid;
+
+	if (slice_eq(zone, SLICE_LIT("Z")))
+		zone = SLICE_LIT("+00:00");
+	if (!matches(slice_first(text, strlen(pattern)), pattern) ||
+	    !(matches(zone, "+00:00") || matches(zone, "-00:00")) ||
+	    !slice_to_u64(slice_of(date + 5, 2), 12, &month) || month == 0)
+		return false;
+	buf_printf(&imap, "%.2s-%.3s-%.4s %.8s %.3s%.2s", date + 8,
+		   months + (month - 1) * 3, date, date + 11,
+		   (const char *)zone.data, (const char *)zone.data + 4);
+	valid = mail_date_parse_internal(buf_slice(&imap), date_r) == ERR_NONE;
+	buf_fini(&imap);
+	return valid;
+}
+
+bool jmap_utc_date_parse(struct slice text, int64_t *unix_s_r)
+{
+	struct mail_date date;
+
+	if (!slice_has_suffix(text, SLICE_LIT("Z")) ||
+	    !jmap_date_parse(text, &date))
+		return false;
+	*unix_s_r = date.unix_s;
+	return true;
+}
+
+json_t *jmap_date_json(struct mail_date date)
+{
+	struct buf imap = { 0 };
+	struct buf text = { 0 };
+	const char *from; /* "17-Jul-1996 02:44:25 -0700" */
+	size_t month = 0;
+	json_t *json;
+
+	mail_date_format_internal(date, &imap);
+	from = buf_cstr(&imap);
+	while (month < 11 && memcmp(months + month * 3, from + 3, 3) != 0)
+		month++;
+	buf_printf(&text, "%.4s-%02zu-%c%cT%.8s", from + 7, month + 1,
+		   from[0] == ' ' ? '0' : from[0], from[1], from + 12);
+	if (strcmp(from + 22, "0000") == 0)
+		buf_add_octet(&text, 'Z');
+	else
+		buf_printf(&text, "%.3s:%.2s", from + 21, from + 24);
+	json = json_string_nocheck(buf_cstr(&text));
+	buf_fini(&imap);
+	buf_fini(&text);
+	return json;
+}
+
+json_t *jmap_utc_date_json(int64_t unix_s)
+{
+	return jmap_date_json((struct mail_date){ .unix_s = unix_s });
+}
