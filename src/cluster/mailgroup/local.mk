@@ -77,3 +77,22 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/resource/resource_personal.c \
 	src/cluster/mailgroup/resource/resource_personal.h \
 	src/cluster/mailgroup/resource/resource_read.c
+
+src_cluster_libcluster_a_SOURCES += \
+	src/cluster/mailgroup/emails/emails.h \
+	src/cluster/mailgroup/emails/emails_command.c \
+	src/cluster/mailgroup/emails/emails_command.h \
+	src/cluster/mailgroup/emails/emails_edit.c \
+	src/cluster/mailgroup/emails/emails_edit.h \
+	src/cluster/mailgroup/emails/emails_edit_write.c \
+	src/cluster/mailgroup/emails/emails_index.c \
+	src/cluster/mailgroup/emails/emails_keywords.c \
+	src/cluster/mailgroup/emails/emails_keywords.h \
+	src/cluster/mailgroup/emails/emails_plan.c \
+	src/cluster/mailgroup/emails/emails_plan.h \
+	src/cluster/mailgroup/emails/emails_row.c \
+	src/cluster/mailgroup/emails/emails_step.c \
+	src/cluster/mailgroup/emails/emails_upload.c \
+	src/cluster/mailgroup/emails/emails_verify.c \
+	src/cluster/mailgroup/emails/emails_write.c \
+	src/cluster/mailgroup/emails/emails_write.h

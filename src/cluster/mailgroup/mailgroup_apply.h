@@ -82,6 +82,12 @@ void mailgroup_apply_filter(struct mailgroup_apply *a);
 void mailgroup_apply_outbox(struct mailgroup_apply *a);
 void mailgroup_apply_events(struct mailgroup_apply *a);
 void mailgroup_apply_records(struct mailgroup_apply *a);
+void mailgroup_apply_index_emails(struct mailgroup_apply *a);
+void mailgroup_apply_edit_emails(struct mailgroup_apply *a);
+void mailgroup_apply_add_emails(struct mailgroup_apply *a);
+void mailgroup_apply_upload(struct mailgroup_apply *a);
+void mailgroup_apply_submit(struct mailgroup_apply *a);
+void mailgroup_apply_emails_step(struct mailgroup_apply *a);
 
 /* Deletes up to *rows rows of a mailbox, its record last; true: that's all. */
 bool mailgroup_purge_rows(struct mailgroup_apply *a, uint64_t mailbox,
@@ -106,9 +112,10 @@ bool mailgroup_is_retry(struct mailgroup_apply *a, const struct sha256 *key,
 #define MAILGROUP_RECOVER_MODSEQS (1ull << 32)
 #define MAILGROUP_RECOVER_TURNS (1ull << 20) /* of each slot for claims */
 
-/* All of it; and the part that concerns claims. */
+/* All of it; and the parts that concern claims and email indexes. */
 void mailgroup_recover(struct mailgroup_apply *a);
 void mailgroup_recover_claims(struct mailgroup_apply *a);
+void mailgroup_recover_emails(struct mailgroup_apply *a);
 
 static inline void mailgroup_refuse(struct mailgroup_apply *a, enum err err)
 {

@@ -15,6 +15,7 @@
 #include "cluster/mailgroup/resource/resource.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
 #include "raft/apply/codec.h"
+#include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/mailgroup_filter.h"
@@ -641,6 +642,12 @@ CHECK_DEFINE(resource_delete)
 CHECK_DEFINE(resource_copy)
 CHECK_DEFINE(outbox)
 CHECK_DEFINE(records)
+CHECK_DEFINE(index_emails)
+CHECK_DEFINE_BODIES(upload)
+CHECK_DEFINE_BODIES(submit)
+CHECK_DEFINE(emails_step)
+#define add_emails_check emails_add_check
+#define edit_emails_check emails_edit_check
 #define filter_check mailgroup_filter_check
 #define move_rows_check mailgroup_move_rows_check
 #define replace_check mailgroup_replace_check

@@ -99,7 +99,14 @@ enum mailgroup_space {
 	X(SCHEDULE, 166, 17, GROWS,                                          \
 	  schedule, describe_schedule, mailgroup_schedule_bodies)            \
 	X(SCHEDULE_NOTE, 167, 17, FREES,                                     \
-	  schedule, describe_schedule, mailgroup_schedule_bodies)
+	  schedule, describe_schedule, mailgroup_schedule_bodies)            \
+	X(INDEX_EMAILS, 168, 19, KEEPS, index_emails, no_fields, no_bodies)  \
+	X(EDIT_EMAILS, 169, 19, KEEPS, edit_emails, no_fields, no_bodies)    \
+	X(ADD_EMAILS, 170, 19, GROWS,                                        \
+	  add_emails, no_fields, emails_add_bodies)                          \
+	X(UPLOAD, 171, 19, GROWS, upload, no_fields, emails_upload_bodies)   \
+	X(SUBMIT, 172, 19, GROWS, submit, no_fields, emails_submit_bodies)   \
+	X(EMAILS_STEP, 173, 19, FREES, emails_step, no_fields, no_bodies)
 /* clang-format on */
 
 /* From this level a command may carry its one body inline (command.h). */

@@ -22,8 +22,8 @@
 const char *outbox_kind_name(enum outbox_kind kind)
 {
 	static const char *const names[OUTBOX_KINDS] = {
-		"redirect", "vacation", "reject",
-		"notify",   "bounce",   "invitation"
+		"redirect", "vacation",   "reject",    "notify",
+		"bounce",   "invitation", "submission"
 	};
 
 	return names[kind];
@@ -31,7 +31,7 @@ const char *outbox_kind_name(enum outbox_kind kind)
 
 /* ---- layouts ---- */
 
-static void address_field(struct codec *codec, struct slice *address)
+void outbox_address_field(struct codec *codec, struct slice *address)
 {
 	codec_bytes(codec, address, OUTBOX_ADDRESS_MAX);
 	for (size_t i = 0; i < address->len && !codec->err; i++)
@@ -45,8 +45,8 @@ void outbox_mail_fields(struct codec *codec, struct outbox_mail *mail)
 
 	codec_choice(codec, &kind, 0, OUTBOX_KINDS - 1);
 	mail->kind = (enum outbox_kind)kind;
-	address_field(codec, &mail->sender);
-	address_field(codec, &mail->recipient);
+	outbox_address_field(codec, &mail->sender);
+	outbox_address_field(codec, &mail->recipient);
 	codec_bytes(codec, &mail->text, OUTBOX_TEXT_MAX);
 }
 
@@ -295,7 +295,8 @@ uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
 	};
 
 	if (added.mail.kind == OUTBOX_REDIRECT ||
-	    added.mail.kind == OUTBOX_INVITATION) {
+	    added.mail.kind == OUTBOX_INVITATION ||
+	    added.mail.kind == OUTBOX_SUBMISSION) {
 		added.uid = outbox_body_add(a, message);
 		added.size += message->size;
 	}

@@ -36,12 +36,13 @@ enum outbox_kind {
 	OUTBOX_NOTIFY = 3,     /* from OUTBOX_NOTIFY_LEVEL on */
 	OUTBOX_BOUNCE = 4,     /* made by OUTBOX_FAIL */
 	OUTBOX_INVITATION = 5, /* made by SCHEDULE; it has a body */
+	OUTBOX_SUBMISSION = 6, /* made by SUBMIT; it has a body */
 };
 
-#define OUTBOX_KINDS 6
+#define OUTBOX_KINDS 7
 #define OUTBOX_NOTIFY_LEVEL 12
 
-/* "redirect", "vacation", "reject", "notify", "bounce" or "invitation". */
+/* Its name in logs and lists, such as "redirect". */
 const char *outbox_kind_name(enum outbox_kind kind);
 
 /* Addresses have no <> and no control characters. */
@@ -126,6 +127,7 @@ MAILGROUP_CODEC(outbox);
 
 /* ---- for the mail group's own files ---- */
 
+void outbox_address_field(struct codec *codec, struct slice *address);
 void outbox_mail_fields(struct codec *codec, struct outbox_mail *mail);
 void outbox_owner_fields(struct codec *codec, struct outbox_owner *owner);
 

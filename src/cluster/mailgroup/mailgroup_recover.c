@@ -93,6 +93,7 @@ void mailgroup_recover(struct mailgroup_apply *a)
 
 	mailgroup_recover_claims(a);
 	recover_mailboxes(a);
+	mailgroup_recover_emails(a);
 	first.uidnext = next_uid(first.uidnext);
 	first.highestmodseq = next_modseq(first.highestmodseq);
 	mailgroup_first_put(a->txn, a->scratch, &first);

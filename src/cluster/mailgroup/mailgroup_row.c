@@ -17,7 +17,7 @@ const char *const mailgroup_table_names[MAILGROUP_TABLES] = {
 	"vanished",   "uids",      "seen",           "unseen",   "keyword",
 	"quota",      "delivered", "delivered_time", "time",     "claim",
 	"annotation", "record",    "outbox",         "resource", "by_body",
-	"body_sum",   "event",
+	"body_sum",   "event",     "emails",
 };
 
 /* ---- keys ---- */

@@ -32,6 +32,7 @@ enum mailgroup_table {
 	MAILGROUP_TABLE_BY_BODY,    /* hash, mailbox, uid: mailgroup_refs.h */
 	MAILGROUP_TABLE_BODY_SUM,   /* checksums of BY_BODY */
 	MAILGROUP_TABLE_EVENT,      /* cluster/events/event_queue.c */
+	MAILGROUP_TABLE_EMAILS,     /* emails/emails.h */
 	MAILGROUP_TABLE_END,
 };
 

@@ -26,7 +26,8 @@ void bounce_compose(const struct node *node, const struct outbox_entry *entry,
 	struct buf header = { 0 };
 	struct buf unique = { 0 };
 
-	if (entry->mail.kind == OUTBOX_INVITATION)
+	if (entry->mail.kind == OUTBOX_INVITATION ||
+	    entry->mail.kind == OUTBOX_SUBMISSION)
 		message.recipient = entry->mail.recipient;
 	/* A bounce without the header is better than none. */
 	if (!body_read(node->bodies, body, 0, buf_reserve(&header, HEADER_MAX),

@@ -274,6 +274,7 @@ static struct flow_next take(struct flow *flow)
 	flow->node->server->hiding++;
 	if (job->entry.mail.kind == OUTBOX_REDIRECT ||
 	    job->entry.mail.kind == OUTBOX_INVITATION ||
+	    job->entry.mail.kind == OUTBOX_SUBMISSION ||
 	    job->entry.mail.kind == OUTBOX_BOUNCE)
 		return flow_go(flow, FINAL_DOT);
 	job->taking = true;
@@ -324,14 +325,15 @@ static void on_returned(struct redirect_return *back)
 	flow_resume(&((struct job *)back->owner)->flow, back->err);
 }
 
-/* A redirect that was not sent goes to INBOX; an invitation bounces. */
+/* A redirect that was not sent goes to INBOX; a user's own mail bounces. */
 static struct flow_next settle(struct flow *flow)
 {
 	struct job *job = flow->owner;
 
 	if (job->result != SENDER_SENT &&
 	    (job->entry.owner.id == 0 ||
-	     job->entry.mail.kind == OUTBOX_INVITATION))
+	     job->entry.mail.kind == OUTBOX_INVITATION ||
+	     job->entry.mail.kind == OUTBOX_SUBMISSION))
 		return flow_go(flow, GROUP_MAIL);
 	if (job->result == SENDER_SENT || job->entry.uid == 0 ||
 	    job->entry.has_copy)

@@ -1,0 +1,107 @@
+/*
+ * INDEX_EMAILS: writes the notes of a plan into an index. It reads no mailbox,
+ * so the index shows the moment at which the plan was made.
+ */
+#include "base/panic.h"
+#include "cluster/mailgroup/emails/emails_write.h"
+#include "cluster/mailgroup/mailgroup_move.h"
+
+static void note_folder(struct emails_writer *w, struct emails_folder *folder,
+			const struct emails_note *note)
+{
+	struct emails_change change = { .event = EMAILS_UPDATED,
+					.number = folder->mailbox };
+	bool was_listed = folder->traits & EMAILS_LISTED;
+	bool is_listed = note->traits & EMAILS_LISTED;
+
+	if (was_listed)
+		w->header.folders -= folder->digest;
+	if (is_listed)
+		w->header.folders += note->digest;
+	if (was_listed != is_listed)
+		change.event = is_listed ? EMAILS_CREATED : EMAILS_DESTROYED;
+	if (was_listed || is_listed)
+		(void)emails_log(w, EMAILS_OF_MAILBOX, change);
+	if (was_listed && is_listed)
+		mailgroup_touched(w->a,
+				  folder->mailbox); /* wakes event streams */
+	folder->digest = note->digest;
+	folder->traits = is_listed ? note->traits : 0;
+	if (!(folder->traits & EMAILS_READ))
+		folder->progress = (struct emails_progress){ 0 };
+	emails_folder_put(w, folder);
+}
+
+static void apply_note(struct emails_writer *w, const struct emails_note *note)
+{
+	struct emails_folder folder;
+	bool is_readable = emails_folder_get(w->a->txn, w->key,
+					     note->copy.mailbox, &folder) &&
+			   (folder.traits & EMAILS_READ);
+
+	switch (note->kind) {
+	case EMAILS_NOTE_FOLDER:
+		note_folder(w, &folder, note);
+		break;
+	case EMAILS_NOTE_COPY:
+		if (is_readable)
+			emails_copy_put(w, note->copy, &note->body);
+		break;
+	case EMAILS_NOTE_GONE:
+		emails_copy_remove(w, note->copy.mailbox, note->copy.uid);
+		break;
+	case EMAILS_NOTE_PROGRESS:
+		folder.progress = note->progress;
+		if (is_readable)
+			emails_folder_put(w, &folder);
+		break;
+	}
+}
+
+static enum err open_index(struct emails_writer *w, struct mailgroup_apply *a,
+			   const struct mailgroup_index_emails *command)
+{
+	if (mailgroup_is_blocked(a->txn, command->anchor))
+		return ERR_MOVED;
+	if (!emails_writer_open(w, a, command->key) &&
+	    emails_incoming(a->txn, command->key.root))
+		return ERR_MOVED;
+	if (w->header.version != command->version ||
+	    (command->version != 0 && w->header.epoch != command->epoch))
+		return ERR_STALE;
+	return ERR_NONE;
+}
+
+void mailgroup_apply_index_emails(struct mailgroup_apply *a)
+{
+	struct mailgroup_index_emails command;
+	struct emails_writer w;
+	struct emails_note note;
+	struct codec result;
+	enum err err = mailgroup_index_emails_decode(a->command->body, a->arena,
+						     &command);
+
+	if (!err)
+		err = open_index(&w, a, &command);
+	if (err) {
+		mailgroup_refuse(a, err);
+		return;
+	}
+	if (command.version == 0) {
+		/* The proposer finds no index afterwards, and repeats this. */
+		if (emails_drop(a, command.key))
+			return;
+		w.header.epoch = command.epoch;
+		w.header.building = true;
+	}
+	while (emails_note_next(&command.notes, &note))
+		apply_note(&w, &note);
+	if (command.complete && w.header.building) {
+		w.header.building = false;
+		buf_clear(&w.recounted);
+	}
+	emails_writer_close(&w);
+	result = codec_encoder(&a->result->payload, COMMAND_RESULT_MAX);
+	emails_header_fields(&result, &w.header);
+	MUST(codec_end(&result) == ERR_NONE);
+}

@@ -1,0 +1,57 @@
+/*
+ * Changes an email index within one command. For this folder only.
+ */
+#ifndef CLUSTER_EMAILS_WRITE_H
+#define CLUSTER_EMAILS_WRITE_H
+
+#include "cluster/mailgroup/emails/emails_command.h"
+#include "cluster/mailgroup/mailgroup_apply.h"
+
+struct emails_writer {
+	struct mailgroup_apply *a;
+	struct emails_key key;
+	struct emails_header header;
+	struct buf recounted; /* the ids of folders, for the log */
+	struct arena arena;   /* of one copy */
+};
+
+/* False: the index has no header. Only a writer that was closed owns nothing.
+ */
+must_use bool emails_writer_open(struct emails_writer *w,
+				 struct mailgroup_apply *a,
+				 struct emails_key key);
+void emails_writer_close(struct emails_writer *w);
+
+/* Returns the number of the change. */
+uint64_t emails_log(struct emails_writer *w, enum emails_type type,
+		    struct emails_change change);
+
+/* Deletes a folder that is neither listed nor has copies. */
+void emails_folder_put(struct emails_writer *w, struct emails_folder *folder);
+
+/*
+ * Adds or changes a copy of a known folder. `body` is read only if the email is
+ * new; the copy's id is taken from it.
+ */
+void emails_copy_put(struct emails_writer *w, struct emails_copy copy,
+		     const struct emails_body *body);
+void emails_copy_remove(struct emails_writer *w, uint64_t mailbox,
+			uint32_t uid);
+
+/* Rows of any layout. */
+struct codec emails_row_begin(struct mailgroup_apply *a);
+void emails_row_put(struct mailgroup_apply *a, struct store_key key,
+		    struct codec *codec);
+bool emails_row_del(struct mailgroup_apply *a, struct store_key key);
+
+/* Writes the header, and lists the index while it is `building`. */
+void emails_header_put(struct mailgroup_apply *a, struct emails_key key,
+		       struct emails_header *header);
+
+/* Deletes the header and a batch of other rows. True: some are left. */
+bool emails_drop(struct mailgroup_apply *a, struct emails_key key);
+
+/* Deletes a batch of uploads that have expired. True: some are left. */
+bool emails_expire_uploads(struct mailgroup_apply *a, uint64_t now_ms);
+
+#endif
