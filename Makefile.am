@@ -94,6 +94,8 @@ HTTP_STACK = $(LIB_HTTP) $(HTTP_LIBS) $(BASE_STACK)
 MUPDATE_STACK = $(LIB_MUPDATE) $(AUTH_STACK)
 IMAP_STACK = $(LIB_IMAP) $(LIB_AUTH) $(AUTH_LIBS) $(MAIL_STACK)
 JMAP_MESSAGE_STACK = $(LIB_JMAP_MESSAGE) $(JANSSON_LIBS) $(MAIL_STACK)
+JMAP_STACK = $(LIB_JMAP) $(LIB_JMAP_MESSAGE) $(JANSSON_LIBS) $(LIB_HTTP) \
+	$(HTTP_LIBS) $(IMAP_STACK)
 FORMATS_STACK = $(LIB_FORMATS) $(FORMATS_LIBS) $(IMAP_STACK)
 PROXY_STACK = $(LIB_PROXY) $(IMAP_STACK)
 VOBJECT_STACK = $(LIB_VOBJECT) $(ICAL_LIBS) $(MAIL_STACK)
@@ -107,6 +109,7 @@ CLUSTER_STACK = $(LIB_CLUSTER) $(RAFT_STACK)
 NODE_STACK = $(LIB_NODE) $(NODE_LIBS) $(LIB_PEER) $(LIB_MAIL) $(MAIL_LIBS) \
 	$(CLUSTER_STACK)
 SERVER_STACK = $(LIB_SERVER) $(SERVER_LIBS) $(LIB_LMTP) $(IDN_LIBS) \
+	$(LIB_JMAP) $(LIB_JMAP_MESSAGE) \
 	$(LIB_MUPDATE) $(LIB_DAV) $(LIB_VOBJECT) $(ICAL_LIBS) \
 	$(LIB_MANAGESIEVE) $(LIB_SIEVE) $(PCRE_LIBS) $(XML_LIBS) $(LIB_POP3) \
 	$(LIB_MTA) $(LIB_HTTP) $(HTTP_LIBS) $(PROXY_STACK) $(NODE_STACK)
@@ -114,7 +117,7 @@ CMD_STACK = $(LIB_CMD) $(LIB_SETUP) $(LIB_FORMATS) $(CMD_LIBS) $(SERVER_STACK)
 
 # All of it: for the daemon, scenarios and fuzz targets.
 MURDER_LIBS = $(LIB_CMD) $(LIB_SETUP) $(LIB_FORMATS) $(LIB_SERVER) $(LIB_NODE) \
-	$(LIB_DAV) $(LIB_VOBJECT) $(ICAL_LIBS) \
+	$(LIB_JMAP) $(LIB_JMAP_MESSAGE) $(LIB_DAV) $(LIB_VOBJECT) $(ICAL_LIBS) \
 	$(LIB_MANAGESIEVE) $(LIB_SIEVE) $(PCRE_LIBS) $(XML_LIBS) $(LIB_POP3) \
 	$(LIB_CLUSTER) $(LIB_RAFT) $(LIB_MTA) $(LIB_HTTP) $(HTTP_LIBS) \
 	$(LIB_STORE) $(LIB_IO) $(LIB_LMTP) $(IDN_LIBS) \
@@ -138,6 +141,7 @@ include $(srcdir)/src/sieve/local.mk
 include $(srcdir)/src/managesieve/local.mk
 include $(srcdir)/src/pop3/local.mk
 include $(srcdir)/src/imap/local.mk
+include $(srcdir)/src/jmap/local.mk
 include $(srcdir)/src/jmap/message/local.mk
 include $(srcdir)/src/mupdate/local.mk
 include $(srcdir)/src/proxy/local.mk

@@ -13,6 +13,7 @@
 #include "cmd/admin_client.h"
 #include "cmd/privileges.h"
 #include "io/listener.h"
+#include "node/core/jmap/jmap_settings.h"
 #include "io/root_files.h"
 #include "io/tls.h"
 #include "server/monitor/nginx_auth.h"
@@ -248,7 +249,8 @@ static void probe_service(struct probe *probe, const char *key,
 			  const struct settings_listen *listen)
 {
 	for (unsigned i = 0; i < listen->count; i++)
-		probe_address(probe, key, listen->addresses[i]);
+		if (!jmap_settings_borrow(probe->settings, listen, i))
+			probe_address(probe, key, listen->addresses[i]);
 }
 
 static void probe_listeners(struct probe *probe)
@@ -269,6 +271,8 @@ static void probe_listeners(struct probe *probe)
 	probe_service(probe, "listen.sieve", &settings->managesieve);
 	probe_service(probe, "listen.dav", &settings->dav);
 	probe_service(probe, "listen.davs", &settings->davs);
+	probe_service(probe, "listen.jmap", &settings->jmap);
+	probe_service(probe, "listen.jmaps", &settings->jmaps);
 	probe_service(probe, "listen.lmtp", &settings->lmtp);
 	probe_service(probe, "listen.mupdate", &settings->mupdate);
 	probe_service(probe, "listen.cluster", &settings->cluster);

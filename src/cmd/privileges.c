@@ -29,7 +29,7 @@ static enum err reserve_addresses(const struct settings *settings,
 		const void *value = (const char *)settings + row->offset;
 
 		if (row->type == CONFIG_LISTEN)
-			err = listen_reserve(value, user, why);
+			err = listen_reserve(settings, value, user, why);
 	}
 	return err;
 }

@@ -23,7 +23,9 @@
 struct dav_session {
 	struct dav_port *port;
 	struct http_exchange *exchange;
-	struct dav_request *request; /* NULL: none is under way */
+	struct dav_request *request;              /* NULL: none is under way */
+	const struct http_exchange_ops *diverted; /* the last request */
+	void *diverted_to;
 };
 
 const char *dav_method_name(enum dav_method method)
@@ -268,15 +270,62 @@ static void on_head(void *owner, const struct http_request *http)
 	}
 }
 
+/* ---- requests that the port takes for itself ---- */
+
+static void pass_head(void *owner, const struct http_request *http)
+{
+	struct dav_session *session = owner;
+	struct dav_port *port = session->port;
+
+	session->diverted = port->divert
+				    ? port->divert(port, session->exchange,
+						   http, &session->diverted_to)
+				    : NULL;
+	if (session->diverted)
+		session->diverted->head(session->diverted_to, http);
+	else
+		on_head(session, http);
+}
+
+static void pass_data(void *owner, struct slice data)
+{
+	struct dav_session *session = owner;
+
+	if (session->diverted)
+		session->diverted->data(session->diverted_to, data);
+	else
+		on_data(session, data);
+}
+
+static void pass_end(void *owner)
+{
+	struct dav_session *session = owner;
+
+	if (session->diverted)
+		session->diverted->end(session->diverted_to);
+	else
+		on_end(session);
+}
+
+static void pass_failed(void *owner, unsigned status)
+{
+	struct dav_session *session = owner;
+
+	if (session->diverted)
+		session->diverted->failed(session->diverted_to, status);
+	else
+		on_failed(session, status);
+}
+
 /* ---- for the driver ---- */
 
 struct dav_session *dav_session_new(struct dav_port *port, struct clock *clock)
 {
 	static const struct http_exchange_ops ops = {
-		.head = on_head,
-		.data = on_data,
-		.end = on_end,
-		.failed = on_failed,
+		.head = pass_head,
+		.data = pass_data,
+		.end = pass_end,
+		.failed = pass_failed,
 	};
 	struct dav_session *session = mem_zalloc(1, sizeof(*session));
 

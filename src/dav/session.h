@@ -29,6 +29,9 @@ enum dav_method {
 /* "PROPFIND" and so on. */
 const char *dav_method_name(enum dav_method method);
 
+struct http_exchange;
+struct http_exchange_ops;
+
 /* Who has sent a request. */
 struct dav_login {
 	const struct http_request *request;
@@ -72,6 +75,13 @@ struct dav_port {
 	bool (*claims)(struct dav_port *port, struct slice path);
 	void (*serve)(struct dav_port *port, const struct http_request *request,
 		      struct slice body);
+	/*
+	 * May be NULL. It sees each head first. With a result, it has taken the
+	 * request, whose body goes there with `*owner_r`.
+	 */
+	const struct http_exchange_ops *(*divert)(
+		struct dav_port *port, struct http_exchange *exchange,
+		const struct http_request *request, void **owner_r);
 };
 
 /* Whether the request may change stored data. */

@@ -49,4 +49,6 @@ include $(srcdir)/src/server/account/local.mk
 include $(srcdir)/src/server/monitor/local.mk
 include $(srcdir)/src/server/api/local.mk
 include $(srcdir)/src/server/autoconfig/local.mk
+include $(srcdir)/src/server/emails/local.mk
+include $(srcdir)/src/server/jmap/local.mk
 include $(srcdir)/src/server/daemon/local.mk

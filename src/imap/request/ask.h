@@ -124,7 +124,8 @@ struct imap_ask {
 	bool promised;
 	/*
 	 * OPEN, STATUS, SEARCH_IN, APPEND, COPY: if not 0, the id of the
-	 * mailbox, which is used instead of its name.
+	 * mailbox, which is used instead of its name. DELETE, RENAME: the id
+	 * that the mailbox of the name must have.
 	 */
 	uint64_t by_id;
 };

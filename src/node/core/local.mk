@@ -5,6 +5,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/cluster_clock.c \
 	src/node/core/cluster_clock.h \
 	src/node/core/event_settings.c src/node/core/event_settings.h \
+	src/node/core/jmap/jmap_settings.c src/node/core/jmap/jmap_settings.h \
 	src/node/core/events.c src/node/core/events.h \
 	src/node/core/health/disk_health.c src/node/core/health/disk_health.h \
 	src/node/core/health/file_watch.c src/node/core/health/file_watch.h \

@@ -20,6 +20,7 @@
 #include "io/network.h"
 #include "io/tls.h"
 #include "node/core/autoconfig/autoconfig_settings.h"
+#include "node/core/jmap/jmap_settings.h"
 #include "node/core/expire_settings.h"
 #include "node/core/new_folders.h"
 #include "node/core/special_use.h"
@@ -108,6 +109,7 @@ void settings_init(struct settings *settings)
 	login_settings_init(settings);
 	sieve_settings_init(settings);
 	event_settings_init(settings);
+	jmap_settings_init(settings);
 	settings->hostname = own_hostname();
 	settings->others_prefix = text_dup("Other Users");
 	settings->shared_prefix = text_dup("Shared Folders");
@@ -129,6 +131,8 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->managesieve);
 	listen_fini(&settings->dav);
 	listen_fini(&settings->davs);
+	listen_fini(&settings->jmap);
+	listen_fini(&settings->jmaps);
 	listen_fini(&settings->lmtp);
 	listen_fini(&settings->mupdate);
 	listen_fini(&settings->cluster);
@@ -159,6 +163,7 @@ void settings_fini(struct settings *settings)
 	sieve_settings_fini(settings);
 	autoconfig_settings_fini(settings);
 	event_settings_fini(settings);
+	jmap_settings_fini(settings);
 	mem_free(settings->default_domain);
 	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++) {
 		mem_free(settings->default_folders[i]);
@@ -432,6 +437,8 @@ static void check_proxies(const struct settings *settings,
 		      arg);
 	check_proxied(settings, "listen.dav", &settings->dav, fault, arg);
 	check_proxied(settings, "listen.davs", &settings->davs, fault, arg);
+	check_proxied(settings, "listen.jmap", &settings->jmap, fault, arg);
+	check_proxied(settings, "listen.jmaps", &settings->jmaps, fault, arg);
 	check_proxied(settings, "listen.api", &settings->api, fault, arg);
 	check_proxied(settings, "listen.apis", &settings->apis, fault, arg);
 	check_proxied(settings, "listen.lmtp", &settings->lmtp, fault, arg);
@@ -507,6 +514,7 @@ void settings_check(const struct settings *settings,
 	login_settings_check(settings, fault, arg);
 	sieve_settings_check(settings, fault, arg);
 	event_settings_check(settings, fault, arg);
+	jmap_settings_check(settings, fault, arg);
 	new_folders_check(settings, fault, arg);
 	special_use_check(settings, fault, arg);
 	expire_settings_check(settings, fault, arg);

@@ -146,6 +146,8 @@ struct settings {
 	struct settings_listen managesieve; /* STARTTLS offered */
 	struct settings_listen dav;         /* HTTP, behind a proxy */
 	struct settings_listen davs;        /* HTTPS */
+	struct settings_listen jmap;        /* HTTP, behind a proxy */
+	struct settings_listen jmaps;       /* HTTPS */
 	struct settings_listen lmtp;        /* STARTTLS offered on TCP */
 	struct settings_listen mupdate;     /* STARTTLS offered */
 	struct settings_listen cluster;     /* other nodes (peers.h) */
@@ -166,6 +168,12 @@ struct settings {
 	struct settings_networks metrics_networks; /* /metrics without login */
 	bool monitor_always_login;                 /* also on the loopback */
 	uint64_t probe_interval_ms; /* of outside services; 0: never */
+
+	char *jmap_url; /* as clients reach it; NULL: by each request's Host */
+	struct settings_texts jmap_origins;    /* for CORS */
+	struct settings_texts jmap_push_hosts; /* that subscriptions may name */
+	char *jmap_push_ca;
+	uint64_t jmap_upload_quota; /* bytes of one user's uploads */
 
 	/* What mail clients are told (docs/autoconfig.md). */
 	struct settings_texts autoconfig_servers; /* URLs; none: it is off */

@@ -130,8 +130,7 @@ static void close_stream(struct dialog *dialog)
 /* DAV queues megabytes at once, and a closing stream sends for 5 s only. */
 static bool has_much_to_send(const struct dialog *dialog)
 {
-	return (dialog->above || dialog->full) &&
-	       strcmp(dialog->core->protocol, "dav") == 0;
+	return (dialog->above || dialog->full) && dialog->core->is_http;
 }
 
 void dialog_settle(struct dialog *dialog)
@@ -265,6 +264,11 @@ void dialog_expects(struct dialog *dialog)
 		  TUNED(patience_ms, DIALOG_PATIENCE_MS));
 }
 
+void dialog_is_answered(struct dialog *dialog)
+{
+	timer_stop(timers_of(dialog), &dialog->patience);
+}
+
 /* ---- the stream's events ---- */
 
 /* `change` is 1 when it is accepted, and -1 when it closes. */
@@ -272,7 +276,7 @@ static void count_connection(const struct dialog *dialog, int change)
 {
 	struct meters *meters = dialog->head.loop->meters;
 	enum meters_protocol protocol =
-		meters_protocol_of(dialog->head.client.protocol);
+		meters_protocol_of(dialog->core->protocol);
 
 	meter_add(&meters->accepted[protocol], change > 0);
 	meter_add(&meters->open[protocol], change);

@@ -31,6 +31,7 @@ struct dialog_core {
 	const char *protocol; /* for the log: "imap" */
 	/* An MTA's questions: it counts as LMTP does, and has no last line. */
 	bool is_lookup;
+	bool is_http;
 	/*
 	 * Connected: makes dialog->session. Or TLS is up after STARTTLS: tells
 	 * it.
@@ -150,6 +151,9 @@ void dialog_answer(struct dialog *dialog, void *ask);
  * it may not be known before the group has a majority again.
  */
 void dialog_expects(struct dialog *dialog);
+
+/* Its outcome is known, although the client gets its answer only later. */
+void dialog_is_answered(struct dialog *dialog);
 
 /*
  * The login is no longer valid: says BYE and closes, also within a command. The

@@ -135,7 +135,7 @@ static void add_last_line(const struct dialog *dialog, const char *why,
 		buf_printf(out, "-ERR [SYS/TEMP] %s\r\n", why);
 	else if (strcmp(dialog->core->protocol, "sieve") == 0)
 		buf_printf(out, "BYE (TRYLATER) \"%s\"\r\n", why);
-	else if (strcmp(dialog->core->protocol, "dav") == 0)
+	else if (dialog->core->is_http)
 		buf_printf(out,
 			   "HTTP/1.1 503 Service Unavailable\r\n"
 			   "Content-Type: text/plain\r\n"

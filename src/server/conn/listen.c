@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "io/user.h"
+#include "node/core/jmap/jmap_settings.h"
 #include "node/core/node.h"
 
 /* Fills in the place, and the owner and mode of a Unix socket. */
@@ -27,7 +28,8 @@ static enum err locate(const struct settings_listen *listen, unsigned index,
 	return err;
 }
 
-enum err listen_reserve(const struct settings_listen *listen,
+enum err listen_reserve(const struct settings *settings,
+			const struct settings_listen *listen,
 			const struct io_user *user, struct buf *why)
 {
 	for (unsigned i = 0; i < listen->count; i++) {
@@ -39,7 +41,7 @@ enum err listen_reserve(const struct settings_listen *listen,
 		if (!config.has_group)
 			config.group = user->gid;
 		config.has_owner = config.has_group = true;
-		if (!err)
+		if (!err && !jmap_settings_borrow(settings, listen, i))
 			err = io_listener_reserve(&config, why);
 		if (err)
 			return err;
@@ -74,6 +76,8 @@ enum err listen_open(const struct node *node,
 
 	if (err)
 		return err;
+	if (jmap_settings_share(node->settings, service->listen, index))
+		config.accept = service->accept_shared;
 	err = io_listener_open(node->main, service->loops, service->loop_count,
 			       &config, why, listener_r);
 	if (err)

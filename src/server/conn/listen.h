@@ -7,6 +7,7 @@
 #include "io/listener.h"
 
 struct node;
+struct settings;
 struct settings_listen;
 
 /* What is offered at some addresses. */
@@ -14,7 +15,8 @@ struct listen_service {
 	const char *name; /* static */
 	const struct settings_listen *listen;
 	io_listener_accept *accept;
-	io_listener_accept *accept_tls; /* for the option tls; or NULL */
+	io_listener_accept *accept_tls;    /* for the option tls; or NULL */
+	io_listener_accept *accept_shared; /* for DAV and JMAP; or NULL */
 	void *arg;
 	struct io_gate *gate; /* NULL: it bounds its connections itself */
 	struct io_loop *const *loops;
@@ -28,7 +30,8 @@ struct io_user;
  * As root, before any thread: binds all addresses for a later listen_open. Unix
  * sockets belong to `user` unless their options say otherwise.
  */
-must_use enum err listen_reserve(const struct settings_listen *listen,
+must_use enum err listen_reserve(const struct settings *settings,
+				 const struct settings_listen *listen,
 				 const struct io_user *user, struct buf *why);
 
 /* On the main loop; logs the address. Errors as io_listener_open. */

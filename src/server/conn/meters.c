@@ -12,7 +12,7 @@ static const char *const protocol_names[METERS_PROTOCOLS] = {
 	[METERS_IMAP] = "imap",       [METERS_LMTP] = "lmtp",
 	[METERS_MUPDATE] = "mupdate", [METERS_POP3] = "pop3",
 	[METERS_SIEVE] = "sieve",     [METERS_DAV] = "dav",
-	[METERS_OTHER] = "other",
+	[METERS_JMAP] = "jmap",       [METERS_OTHER] = "other",
 };
 
 enum meters_protocol meters_protocol_of(const char *name)

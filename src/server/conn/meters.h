@@ -23,6 +23,7 @@ enum meters_protocol {
 	METERS_POP3,
 	METERS_SIEVE,
 	METERS_DAV,
+	METERS_JMAP,
 	METERS_OTHER,
 	METERS_PROTOCOLS
 };
@@ -59,6 +60,8 @@ enum meters_dav {
 
 #define METERS_DAV_METHODS 15 /* the values of enum dav_method */
 
+#define METERS_JMAP_METHODS 40 /* room for enum jmap_method */
+
 /* An enum imap_kind is an index too. */
 enum {
 #define X(name, ...) METERS_COMMAND_##name,
@@ -82,6 +85,9 @@ struct meters_histogram {
 	histogram command_time[METERS_COMMANDS];                       \
 	number dav_requests[METERS_DAV_METHODS][METERS_DAV_RESULTS];   \
 	histogram dav_time[METERS_DAV_METHODS];                        \
+	number jmap_requests[METERS_DAV_RESULTS];                      \
+	number jmap_calls[METERS_JMAP_METHODS][2]; /* ok, error */     \
+	histogram jmap_time[METERS_JMAP_METHODS];                      \
 	histogram delivery_time;
 
 struct meters {

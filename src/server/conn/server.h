@@ -72,7 +72,9 @@ struct server {
 	struct sessions *sessions;
 	struct sender *sender; /* of the outgoing queues */
 	struct event_sender *event_sender;
-	struct scheduler *scheduler;       /* delivers invitations */
+	struct scheduler *scheduler; /* delivers invitations */
+	struct emails_upkeep *emails_upkeep;
+	struct jmap_pusher *jmap_pusher;   /* serves push subscriptions */
 	struct domain_watch *domain_watch; /* of the quotas of domains */
 	struct frontends *frontends;
 	struct ticket_keys *ticket_keys;

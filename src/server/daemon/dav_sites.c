@@ -7,6 +7,8 @@
 #include "server/autoconfig/autoconfig.h"
 #include "server/conn/server.h"
 #include "server/dav/dav_link.h"
+#include "server/dav/dav_site.h"
+#include "server/jmap/jmap_link.h"
 
 static const struct dav_site sites[] = {
 	{ account_site_has, account_site_serve },
@@ -14,15 +16,25 @@ static const struct dav_site sites[] = {
 	{ NULL, NULL },
 };
 
-void dav_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted)
-{
-	dav_link_accept(arg, loop, accepted, NULL, sites);
-}
+static const struct dav_offer dav = { sites, NULL };
+static const struct dav_offer jmap = { NULL, &jmap_guest };
+static const struct dav_offer both = { sites, &jmap_guest };
 
-void dav_accept_tls(void *arg, struct io_loop *loop,
-		    struct io_accepted *accepted)
-{
-	struct server *server = arg;
+#define ACCEPT(name, offer)                                           \
+	void name##_accept(void *arg, struct io_loop *loop,           \
+			   struct io_accepted *accepted)              \
+	{                                                             \
+		dav_link_accept(arg, loop, accepted, NULL, &(offer)); \
+	}                                                             \
+	void name##_accept_tls(void *arg, struct io_loop *loop,       \
+			       struct io_accepted *accepted)          \
+	{                                                             \
+		struct server *server = arg;                          \
+                                                                      \
+		dav_link_accept(server, loop, accepted, server->tls,  \
+				&(offer));                            \
+	}
 
-	dav_link_accept(server, loop, accepted, server->tls, sites);
-}
+ACCEPT(dav, dav)
+ACCEPT(jmap, jmap)
+ACCEPT(dav_jmap, both)

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "node/core/jmap/jmap_settings.h"
 #include "node/core/node_peers.h"
 #include "server/conn/capacity.h"
 #include "server/conn/listen.h"
@@ -28,6 +29,7 @@ struct protocol {
 	size_t setting;             /* offset of its struct settings_listen */
 	io_listener_accept *accept; /* `arg` is the server */
 	io_listener_accept *accept_tls; /* for addresses with the option tls */
+	io_listener_accept *accept_shared; /* for those that JMAP has too */
 
 	/* Its state, which exists even if it has no address. */
 	void (*open)(struct server *server);
@@ -75,12 +77,24 @@ static const struct protocol protocols[] = {
 		.name = "dav",
 		.setting = offsetof(struct settings, dav),
 		.accept = dav_accept,
+		.accept_shared = dav_jmap_accept,
 		.open = dav_service_open,
 	},
 	{
 		.name = "davs",
 		.setting = offsetof(struct settings, davs),
 		.accept = dav_accept_tls,
+		.accept_shared = dav_jmap_accept_tls,
+	},
+	{
+		.name = "jmap",
+		.setting = offsetof(struct settings, jmap),
+		.accept = jmap_accept,
+	},
+	{
+		.name = "jmaps",
+		.setting = offsetof(struct settings, jmaps),
+		.accept = jmap_accept_tls,
 	},
 	{
 		.name = "lmtp",
@@ -182,6 +196,11 @@ static enum err listen_all(struct node *node,
 	for (unsigned i = 0; i < service->listen->count; i++) {
 		enum err err;
 
+		if (jmap_settings_borrow(node->settings, service->listen, i)) {
+			LOG_INFO("%s shares %s with DAV", service->name,
+				 service->listen->addresses[i]);
+			continue;
+		}
 		MUST(server->listener_count < server->address_count);
 		err = listen_open(node, service, i, why,
 				  &server->listeners[server->listener_count]);
@@ -220,6 +239,7 @@ static enum err listen_protocol(struct node *node,
 		.listen = addresses_of(protocol, node->settings),
 		.accept = protocol->accept,
 		.accept_tls = protocol->accept_tls,
+		.accept_shared = protocol->accept_shared,
 		.arg = server,
 		.gate = &server->capacity->gate,
 		.loops = server->io_loops,

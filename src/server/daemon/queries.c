@@ -14,6 +14,8 @@
 #include "server/mailbox/op_locate.h"
 #include "server/mailbox/mail_service.h"
 #include "server/imap/notify/counts.h"
+#include "server/emails/plan_query.h"
+#include "server/jmap/index_query.h"
 #include "server/mailbox/feeds.h"
 #include "server/migrate/compare/message_query.h"
 #include "server/migrate/compare/seen_query.h"
@@ -22,10 +24,12 @@
 #include "server/query/query_usage.h"
 
 static const struct query_handler *const handlers[] = {
-	&backup_query, &bodies_query,    &queue_query,    &notify_counts_query,
-	&locate_query, &dav_store_query, &dav_busy_query, &message_query,
-	&seen_query,   &admin_query,     &deleted_query,  &usage_query,
-	&events_query, &copy_query,      &duty_query,
+	&backup_query,        &bodies_query,     &queue_query,
+	&notify_counts_query, &locate_query,     &dav_store_query,
+	&dav_busy_query,      &message_query,    &seen_query,
+	&admin_query,         &deleted_query,    &usage_query,
+	&events_query,        &copy_query,       &duty_query,
+	&emails_plan_query,   &jmap_index_query,
 };
 
 static bool is_closed(const struct node *node)

@@ -13,6 +13,7 @@
 #include "server/conn/capacity.h"
 #include "server/conn/dialog_limits.h"
 #include "server/conn/meters.h"
+#include "server/dav/dav_guest.h"
 #include "server/dav/dav_login.h"
 #include "server/dav/dav_op.h"
 #include "server/dav/dav_principals.h"
@@ -22,6 +23,7 @@
 
 struct dav_link {
 	struct dialog dialog;
+	struct dialog_core core;
 	struct dav_port port;
 	struct dav_gate gate;
 	struct dav_caller caller;
@@ -31,7 +33,9 @@ struct dav_link {
 	struct task task;
 	uint64_t began_us; /* the current request; 0: it needs no login */
 
-	const struct dav_site *sites;
+	const struct dav_offer *offer;
+	void *visit;    /* of its guest; NULL: that has had no request */
+	bool is_guests; /* the last request */
 	const struct dav_site *site; /* that has claimed the current request */
 	struct dav_site_request site_request;
 };
@@ -41,6 +45,14 @@ _Static_assert(DAV_METHODS == METERS_DAV_METHODS, "one meter for each method");
 static struct dav_link *link_of(struct dav_port *port)
 {
 	return container_of(port, struct dav_link, port);
+}
+
+static struct dav_guest_state guest_state(const void *session)
+{
+	const struct dav_link *link = link_of(dav_session_port(session));
+
+	return link->visit ? link->offer->guest->state(link->visit)
+			   : (struct dav_guest_state){ .is_busy = false };
 }
 
 /* ---- the session, for the driver ---- */
@@ -57,18 +69,26 @@ static void core_up(struct dialog *dialog, uint64_t now_ms unused_arg)
 static size_t core_feed(void *session, uint64_t now_ms unused_arg,
 			struct slice in)
 {
-	return dav_session_feed(session, in);
+	return guest_state(session).discards ? in.len
+					     : dav_session_feed(session, in);
 }
 
 static bool core_wants_input(const void *session)
 {
-	return dav_session_wants_input(session);
+	struct dav_guest_state guest = guest_state(session);
+
+	return guest.discards ||
+	       (!guest.pauses && dav_session_wants_input(session));
 }
 
 /* `ask` is a site's response, a request of the port, or NULL for a login. */
 static void core_answer(void *session, uint64_t now_ms unused_arg, void *ask)
 {
-	if (link_of(dav_session_port(session))->site)
+	const struct dav_link *link = link_of(dav_session_port(session));
+
+	if (link->is_guests)
+		return;
+	if (link->site)
 		dav_session_respond(session, ask);
 	else if (ask)
 		dav_session_answer(session);
@@ -78,6 +98,10 @@ static void core_answer(void *session, uint64_t now_ms unused_arg, void *ask)
 
 static void core_sent(void *session, uint64_t now_ms unused_arg)
 {
+	const struct dav_link *link = link_of(dav_session_port(session));
+
+	if (link->is_guests)
+		link->offer->guest->sent(link->visit);
 	dav_session_sent(session);
 }
 
@@ -98,21 +122,35 @@ static bool core_closing(const void *session)
 
 static bool core_busy(const void *session)
 {
-	return dav_session_busy(session);
+	return dav_session_busy(session) || guest_state(session).is_busy;
 }
 
-static void core_end(void *session, uint64_t now_ms unused_arg, const char *why)
+static void end_session(void *session, const char *why, bool at_once)
 {
 	struct dav_link *link = link_of(dav_session_port(session));
 
 	if (link->dialog.head.stream)
 		client_set_bye(&link->dialog.head.client, why);
 	dav_session_end(session);
+	if (link->visit)
+		link->offer->guest->stop(link->visit,
+					 at_once || !link->dialog.head.stream);
+}
+
+static void core_shutdown(void *session, uint64_t now_ms unused_arg,
+			  const char *why)
+{
+	end_session(session, why, false);
+}
+
+static void core_end(void *session, uint64_t now_ms unused_arg, const char *why)
+{
+	end_session(session, why, true);
 }
 
 static size_t core_memory(const void *session)
 {
-	return dav_session_memory(session);
+	return dav_session_memory(session) + guest_state(session).memory;
 }
 
 static void core_free(void *session)
@@ -122,18 +160,29 @@ static void core_free(void *session)
 	dav_session_free(&freed);
 }
 
+static void free_link(void *arg)
+{
+	struct dav_link *link = arg;
+
+	server_link_leave(&link->dialog.head);
+	mem_free(link);
+}
+
 static void core_ended(struct dialog *dialog)
 {
 	struct dav_link *link = container_of(dialog, struct dav_link, dialog);
 
 	dav_gate_fini(&link->gate);
 	published_reader_free(link->reader);
-	server_link_leave(&dialog->head);
-	mem_free(link);
+	if (link->visit)
+		link->offer->guest->leave(link->visit, free_link, link);
+	else
+		free_link(link);
 }
 
 static const struct dialog_core core = {
 	.protocol = "dav",
+	.is_http = true,
 	.up = core_up,
 	.feed = core_feed,
 	.wants_input = core_wants_input,
@@ -143,7 +192,7 @@ static const struct dialog_core core = {
 	.output = core_output,
 	.closing = core_closing,
 	.busy = core_busy,
-	.shutdown = core_end,
+	.shutdown = core_shutdown,
 	.end = core_end,
 	.memory = core_memory,
 	.free = core_free,
@@ -337,7 +386,7 @@ static bool port_claims(struct dav_port *port, struct slice path)
 	struct dav_link *link = link_of(port);
 	const struct settings *settings =
 		link->dialog.head.loop->node->settings;
-	const struct dav_site *site = link->sites;
+	const struct dav_site *site = link->offer->sites;
 
 	while (site->has && !site->has(settings, path))
 		site++;
@@ -375,6 +424,26 @@ void dav_site_respond(struct dav_site_request *request,
 	dialog_answer(request->gate->dialog, &copy);
 }
 
+/* ---- the guest ---- */
+
+static const struct http_exchange_ops *
+port_divert(struct dav_port *port, struct http_exchange *exchange,
+	    const struct http_request *http, void **owner_r)
+{
+	struct dav_link *link = link_of(port);
+	const struct dav_guest *guest = link->offer->guest;
+
+	link->is_guests = !link->offer->sites || guest->has(http->path);
+	link->dialog.head.client.protocol =
+		link->is_guests ? guest->protocol : link->core.protocol;
+	if (!link->is_guests)
+		return NULL;
+	if (!link->visit)
+		link->visit = guest->arrive(&link->gate, exchange);
+	*owner_r = link->visit;
+	return &guest->http;
+}
+
 /* ---- listeners ---- */
 
 void dav_service_open(struct server *server unused_arg)
@@ -384,7 +453,7 @@ void dav_service_open(struct server *server unused_arg)
 
 void dav_link_accept(struct server *server, struct io_loop *io,
 		     struct io_accepted *accepted, struct io_tls *tls,
-		     const struct dav_site *sites)
+		     const struct dav_offer *offer)
 {
 	struct server_loop *loop = server_loop_of(server, io);
 	struct dav_link *link;
@@ -401,9 +470,13 @@ void dav_link_accept(struct server *server, struct io_loop *io,
 		.schedules = port_schedules,
 		.claims = port_claims,
 		.serve = port_serve,
+		.divert = offer->guest ? port_divert : NULL,
 	};
-	link->sites = sites;
+	link->offer = offer;
+	link->core = core;
+	if (!offer->sites)
+		link->core.protocol = offer->guest->protocol;
 	link->turn.granted = turn_granted;
 	dav_gate_init(&link->gate, &link->dialog);
-	dialog_accept(&link->dialog, &core, loop, accepted, tls);
+	dialog_accept(&link->dialog, &link->core, loop, accepted, tls);
 }

@@ -212,7 +212,8 @@ static struct flow_next check(struct flow *flow)
 	if (!flow->err && !gate->page.waiter)
 		gate->refreshed_until_ms =
 			dialog_now_ms(gate->dialog) + REFRESH_LASTS_MS;
-	if (!secret_eq(authorization_of(gate), buf_slice(&gate->accepted)))
+	if (gate->serves != gate->accepted_for ||
+	    !secret_eq(authorization_of(gate), buf_slice(&gate->accepted)))
 		log_out(gate);
 	else if (dialog_now_ms(gate->dialog) < gate->accepted_until_ms &&
 		 !login_guard_is_stale(flow->node->server->login_guard) &&
@@ -220,8 +221,7 @@ static struct flow_next check(struct flow *flow)
 		return flow_end(flow, ERR_NONE);
 	if (!read_credentials(gate, &credentials))
 		return flow_end(flow, ERR_AUTH);
-	gate->login.serves =
-		gate->page.waiter ? PROTOCOL_ACCOUNT : PROTOCOL_DAV;
+	gate->login.serves = gate->serves;
 	gate->login.resumes = gate->page.resumes;
 	login_check(&gate->login, &credentials, checked, flow);
 	return flow_wait(CONCLUDE);
@@ -240,6 +240,7 @@ static struct flow_next conclude(struct flow *flow)
 	} else {
 		secret_fini(&gate->accepted);
 		buf_add_slice(&gate->accepted, authorization_of(gate));
+		gate->accepted_for = gate->serves;
 		gate->accepted_until_ms =
 			dialog_now_ms(gate->dialog) + DAV_LOGIN_MS;
 	}
@@ -265,7 +266,8 @@ static const struct flow_table table = FLOW_TABLE("a DAV login", steps);
 static void answer(struct flow *flow)
 {
 	struct dav_gate *gate = flow->owner;
-	struct flow *waiter = gate->page.waiter;
+	struct flow *waiter =
+		gate->page.waiter ? gate->page.waiter : gate->waiter;
 
 	gate->request->err = flow->err;
 	gate->request->user = buf_slice(&gate->dialog->head.client.user);
@@ -274,6 +276,7 @@ static void answer(struct flow *flow)
 	secret_fini(&gate->secret);
 	secret_fini(&gate->page_key);
 	gate->page = (struct dav_page_login){ .waiter = NULL };
+	gate->waiter = NULL;
 	if (waiter)
 		flow_resume(waiter, gate->request->err);
 	else
@@ -297,6 +300,7 @@ void dav_gate_check_page(struct dav_gate *gate, struct dav_login *request,
 	*request = (struct dav_login){ .err = ERR_NONE };
 	gate->request = request;
 	gate->page = *page;
+	gate->serves = PROTOCOL_ACCOUNT;
 	/* No field has a line feed, so DAV cannot reuse this login. */
 	buf_add_str(&gate->page_key,
 		    page->resumes ? "session\n" : "password\n");
@@ -307,7 +311,8 @@ void dav_gate_check_page(struct dav_gate *gate, struct dav_login *request,
 	start(gate);
 }
 
-bool dav_gate_check(struct dav_gate *gate, struct dav_login *request)
+/* True: it has answered. */
+static bool begin_check(struct dav_gate *gate, struct dav_login *request)
 {
 	struct server_loop *loop = gate->dialog->head.loop;
 
@@ -326,4 +331,21 @@ bool dav_gate_check(struct dav_gate *gate, struct dav_login *request)
 		return false;
 	}
 	return true;
+}
+
+bool dav_gate_check(struct dav_gate *gate, struct dav_login *request)
+{
+	gate->serves = PROTOCOL_DAV;
+	return begin_check(gate, request);
+}
+
+struct flow_next dav_gate_await(struct dav_gate *gate,
+				struct dav_login *request, uint8_t serves,
+				struct flow *flow, unsigned next)
+{
+	gate->serves = serves;
+	if (begin_check(gate, request))
+		return flow_check(flow, request->err, next);
+	gate->waiter = flow;
+	return flow_wait(next);
 }

@@ -9,6 +9,7 @@
 #define SERVER_DAV_LOGIN_H
 
 #include "dav/session.h"
+#include "node/flow/flow.h"
 #include "server/conn/dialog.h"
 #include "server/login/login.h"
 
@@ -19,8 +20,6 @@
 	"Logins need HTTPS. A proxy that terminates TLS must be in "        \
 	"proxy.trusted_networks and send X-Forwarded-Proto: https, or use " \
 	"the PROXY protocol with tls_offloaded."
-
-struct flow;
 
 /* A login to the account page. The slices are borrowed until it ends. */
 struct dav_page_login {
@@ -35,6 +34,8 @@ struct dav_gate {
 	struct login login;
 	struct dav_login *request;  /* that is being decided */
 	struct dav_page_login page; /* without a waiter: a DAV request */
+	struct flow *waiter;        /* of dav_gate_await; or NULL */
+	uint8_t serves;             /* enum protocol: of the request */
 	struct buf page_key;        /* in place of its Authorization field */
 
 	/* the connection itself, without what a proxy's fields say */
@@ -42,7 +43,8 @@ struct dav_gate {
 	struct io_proxied proxied;
 	bool has_tls;
 
-	struct buf accepted; /* the Authorization field of the login */
+	struct buf accepted;  /* the Authorization field of the login */
+	uint8_t accepted_for; /* the protocol of that login */
 	uint64_t accepted_until_ms;
 	uint64_t refreshed_until_ms; /* see dav_gate_take_refresh */
 	unsigned failures;
@@ -71,6 +73,12 @@ void dav_gate_fini(struct dav_gate *gate);
  * majority.
  */
 must_use bool dav_gate_check(struct dav_gate *gate, struct dav_login *request);
+
+/* The same as a step's wait, for a guest that logs in as `serves`. */
+must_use struct flow_next dav_gate_await(struct dav_gate *gate,
+					 struct dav_login *request,
+					 uint8_t serves, struct flow *flow,
+					 unsigned next);
 
 /*
  * Takes the client's address from the request. Returns whether a password may

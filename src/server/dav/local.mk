@@ -5,6 +5,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/address_owners.h \
 	src/server/dav/busy_query.c \
 	src/server/dav/busy_query.h \
+	src/server/dav/dav_guest.h \
 	src/server/dav/dav_link.c \
 	src/server/dav/dav_link.h \
 	src/server/dav/dav_login.c \

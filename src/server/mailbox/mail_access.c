@@ -21,8 +21,8 @@ void mail_access_init(struct mail_access *access, struct server_loop *loop,
 	list_init(&access->handles);
 }
 
-void mail_access_set_user(struct mail_access *access,
-			  const struct login_user *from)
+void mail_access_set_plain_user(struct mail_access *access,
+				const struct login_user *from)
 {
 	struct mail_user *user = &access->user;
 
@@ -33,6 +33,12 @@ void mail_access_set_user(struct mail_access *access,
 	user->identity = (struct identity){ .user = buf_slice(&user->name) };
 	user_names_view(access->loop->node->settings, buf_slice(&user->name),
 			&user->ns);
+}
+
+void mail_access_set_user(struct mail_access *access,
+			  const struct login_user *from)
+{
+	mail_access_set_plain_user(access, from);
 	administration_begin(access);
 }
 

@@ -158,6 +158,10 @@ void mail_access_init(struct mail_access *access, struct server_loop *loop,
 void mail_access_set_user(struct mail_access *access,
 			  const struct login_user *from);
 
+/* The same without the view and the rights of an administrator. */
+void mail_access_set_plain_user(struct mail_access *access,
+				const struct login_user *from);
+
 /* An operator sees the \Seen flags of the mailbox's owner, if it has one. */
 void mail_access_read_as_owner(struct mail_access *access,
 			       const struct directory_mailbox *mailbox);

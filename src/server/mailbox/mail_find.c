@@ -45,6 +45,18 @@ enum err mail_needs(uint32_t rights, uint32_t any)
 	return rights & RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
 }
 
+bool mail_is_junk(struct slice name, uint8_t uses)
+{
+	struct slice folder =
+		names_is_personal(name)
+			? slice_from(name, names_root(name).len + 1)
+			: names_leaf(name);
+
+	return (uses & DIRECTORY_USE_JUNK) != 0 ||
+	       slice_eq_nocase(folder, SLICE_LIT("Junk")) ||
+	       slice_eq_nocase(folder, SLICE_LIT("Spam"));
+}
+
 uint8_t mail_flags_allowed(uint32_t rights)
 {
 	uint8_t flags = 0;

@@ -42,6 +42,9 @@ must_use bool mail_find_parent(const struct settings *settings,
  */
 must_use enum err mail_needs(uint32_t rights, uint32_t any);
 
+/* A folder for spam, by its special uses or its usual name. */
+bool mail_is_junk(struct slice name, uint8_t uses);
+
 /* What a new message may have of MAILGROUP_FLAGS_ALL (RFC 4314 section 4). */
 uint8_t mail_flags_allowed(uint32_t rights);
 

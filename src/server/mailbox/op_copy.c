@@ -126,18 +126,6 @@ static void exempt_trash(struct copy_op *op, bool deletes)
 					 : 0;
 }
 
-static bool is_junk(struct slice name, uint8_t uses)
-{
-	struct slice folder =
-		names_is_personal(name)
-			? slice_from(name, names_root(name).len + 1)
-			: names_leaf(name);
-
-	return (uses & DIRECTORY_USE_JUNK) != 0 ||
-	       slice_eq_nocase(folder, SLICE_LIT("Junk")) ||
-	       slice_eq_nocase(folder, SLICE_LIT("Spam"));
-}
-
 /* For events. A user who deletes spam does not say that it is wanted. */
 static enum mailgroup_purpose purpose_of(const struct settings *settings,
 					 struct store_txn *txn,
@@ -146,9 +134,10 @@ static enum mailgroup_purpose purpose_of(const struct settings *settings,
 {
 	uint8_t uses = target->special_use |
 		       special_use_by_name(settings, txn, target->name);
-	bool to_junk = is_junk(target->name, uses);
+	bool to_junk = mail_is_junk(target->name, uses);
 
-	if (to_junk == is_junk(source->name,
+	if (to_junk == mail_is_junk(
+			       source->name,
 			       special_use_for_owner(settings, txn, source)) ||
 	    directory_is_trash(target->name, uses))
 		return MAILGROUP_ORDINARY;

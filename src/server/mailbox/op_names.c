@@ -207,6 +207,12 @@ static enum err absent(struct mail_access *access, struct store_txn *txn,
 	return above ? ERR_HASCHILDREN : ERR_NOTFOUND;
 }
 
+/* Has another mailbox taken the name of the one that the caller means? */
+static bool is_another(const struct names_op *op)
+{
+	return op->op.ask->by_id != 0 && op->op.ask->by_id != op->found.id;
+}
+
 static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 {
 	struct names_op *op = flow->owner;
@@ -226,6 +232,8 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 		return plan_user_change(flow, txn);
 	if (is_inbox(op->found.name))
 		return ERR_CANNOT; /* RFC 9051 section 6.3.5 */
+	if (is_another(op))
+		return ERR_INUSE;
 	err = mail_needs(op->found.rights, RIGHT_DELETE_MAILBOX);
 	if (err)
 		return err;
@@ -285,6 +293,8 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 			      : ERR_DENIED;
 	else if (!err)
 		err = mail_needs(op->found.rights, RIGHT_DELETE_MAILBOX);
+	if (!err && is_another(op))
+		err = ERR_INUSE;
 	if (!err)
 		err = find_new_name(op, txn, ask->to, &op->target);
 	return err ? err : may_take_subfolders(op, txn);

@@ -14,6 +14,7 @@
 #include "io/process.h"
 #include "io/usage.h"
 #include "dav/session.h"
+#include "jmap/methods.h"
 #include "node/core/node.h"
 #include "server/admin/health/restores.h"
 #include "server/admin/health/trouble_checks.h"
@@ -124,6 +125,40 @@ static void add_dav(struct exposition *text, const struct meters_totals *meters)
 			continue;
 		exposition_label(text, "method", dav_method_name(i));
 		exposition_histogram(text, &meters->dav_time[i]);
+	}
+}
+
+/* A method that was never called has no series. */
+static void add_jmap(struct exposition *text,
+		     const struct meters_totals *meters)
+{
+	static const char *const results[METERS_DAV_RESULTS] = {
+		"ok", "refused", "failed", "unknown"
+	};
+
+	exposition_family(text, "murder_jmap_requests_total", "counter",
+			  "HTTP requests of JMAP.");
+	for (unsigned result = 0; result < METERS_DAV_RESULTS; result++) {
+		exposition_label(text, "result", results[result]);
+		exposition_number(text, meters->jmap_requests[result]);
+	}
+	exposition_family(text, "murder_jmap_calls_total", "counter",
+			  "JMAP method calls.");
+	for (unsigned i = 0; i < 2 * JMAP_METHODS; i++) {
+		if (histogram_count(&meters->jmap_time[i / 2]) == 0)
+			continue;
+		exposition_label(text, "method",
+				 jmap_method_name((enum jmap_method)(i / 2)));
+		exposition_label(text, "result", i % 2 ? "error" : "ok");
+		exposition_number(text, meters->jmap_calls[i / 2][i % 2]);
+	}
+	exposition_family(text, "murder_jmap_call_duration_seconds",
+			  "histogram", "Time of a JMAP method call.");
+	for (enum jmap_method i = 0; i < JMAP_METHODS; i++) {
+		if (histogram_count(&meters->jmap_time[i]) == 0)
+			continue;
+		exposition_label(text, "method", jmap_method_name(i));
+		exposition_histogram(text, &meters->jmap_time[i]);
 	}
 }
 
@@ -542,6 +577,7 @@ static void respond(struct monitor_link *link)
 	add_connections(&text, &meters);
 	add_commands(&text, &meters);
 	add_dav(&text, &meters);
+	add_jmap(&text, &meters);
 	add_deliveries(&text, &meters);
 	if (json_object_get(status, "health")) { /* it is in a cluster */
 		add_health(&text, status);

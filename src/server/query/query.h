@@ -39,6 +39,9 @@ enum query_kind {
 	QUERY_DUTY = 25,
 	QUERY_COPIES = 26,
 	QUERY_BUSY = 27,
+	QUERY_EMAILS_PLAN = 28,
+	QUERY_JMAP = 29,
+	QUERY_THREAD_IDS = 30,
 };
 
 /* What a handler works with. */

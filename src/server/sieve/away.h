@@ -15,6 +15,7 @@
 #define AWAY_ANNOTATION "vacation"
 #define AWAY_SUBJECT_MAX 256 /* bytes */
 #define AWAY_TEXT_MAX 8192
+#define AWAY_HTML_MAX 16384
 
 struct away {
 	bool enabled;
@@ -22,10 +23,26 @@ struct away {
 	struct slice text;
 	struct slice first_day; /* YYYY-MM-DD in the node's zone; or empty */
 	struct slice last_day;
+	/* Only JMAP sets these. The times then count instead of the days. */
+	int64_t begin_s; /* 0: none */
+	int64_t end_s;
+	struct slice html;
+	bool is_text_made_up;
 };
 
 /* Zeroes if there is none. The slices are borrowed from the transaction. */
 struct away away_of(struct store_txn *txn, uint64_t user_id);
+
+/* Sets the times, and the days on which they fall, in `arena`. */
+void away_set_times(struct away *away, int64_t begin_s, int64_t end_s,
+		    struct arena *arena);
+
+/* The times, or else the bounds of the days; 0: none. */
+int64_t away_begin_s(const struct away *away);
+int64_t away_end_s(const struct away *away);
+
+/* For a reply without a text of its own. `from_html` may be empty. */
+void away_make_up_text(struct away *away, struct slice from_html);
 
 /* Why it cannot be stored; or NULL. */
 const char *away_fault(const struct away *away);

@@ -57,7 +57,7 @@ static void add_name(const struct node *node, struct slice name, bool is_target,
 	buf_fini(&owner);
 }
 
-static void add_name_by_id(const struct node *node, uint64_t id,
+static void add_name_by_id(const struct node *node, uint64_t id, bool is_target,
 			   struct log_event *event)
 {
 	struct directory_mailbox mailbox;
@@ -71,7 +71,7 @@ static void add_name_by_id(const struct node *node, uint64_t id,
 	}
 	if (name.len == 0)
 		buf_printf(&name, "M%" PRIx64, id);
-	add_name(node, buf_slice(&name), false, event);
+	add_name(node, buf_slice(&name), is_target, event);
 	buf_fini(&name);
 }
 
@@ -116,7 +116,7 @@ static bool begin_messages(struct mail_access *access, const char *name,
 		access->hooks->log_begin(access, name, event);
 	else
 		log_event_begin(event, name);
-	add_name_by_id(node, mailbox, event);
+	add_name_by_id(node, mailbox, false, event);
 	return true;
 }
 
@@ -141,6 +141,17 @@ void mail_log_move(struct mail_access *access, uint64_t mailbox,
 		return;
 	add_name(access->loop->node, to, true, &event);
 	write_lines(&event, uids, first_uid, err);
+}
+
+void mail_log_move_by_id(struct mail_access *access, uint64_t mailbox,
+			 const struct uidset *uids, uint64_t to)
+{
+	struct log_event event;
+
+	if (!begin_messages(access, "move", mailbox, ERR_NONE, &event))
+		return;
+	add_name_by_id(access->loop->node, to, true, &event);
+	write_lines(&event, uids, 0, ERR_NONE);
 }
 
 void mail_log_folder(const struct node *node, const struct client *client,

@@ -19,6 +19,10 @@ void mail_log_move(struct mail_access *access, uint64_t mailbox,
 		   const struct uidset *uids, struct slice to,
 		   uint32_t first_uid, enum err err);
 
+/* The same after a success, with the id of the target. */
+void mail_log_move_by_id(struct mail_access *access, uint64_t mailbox,
+			 const struct uidset *uids, uint64_t to);
+
 /* A rename, or a deletion if `to` is empty. */
 void mail_log_folder(const struct node *node, const struct client *client,
 		     struct slice name, struct slice to, enum err err);

@@ -1,0 +1,397 @@
+/*
+ * Runs the method calls of an API request, in order (RFC 8620 section 3).
+ *
+ * Each response is written out when its call ends. Its tree is kept only if a
+ * later call refers to it.
+ */
+#include "base/mem.h"
+#include "jmap/request.h"
+#include "jmap/steps.h"
+
+#define VALUE_BYTES 100 /* of a parsed value, besides its text */
+#define TREE_FACTOR 3   /* bytes of a response's tree for each of its text */
+
+struct jmap_api {
+	json_t *request;
+	json_t *calls;
+	size_t begun; /* calls of the request */
+	unsigned capabilities;
+	json_t *created;
+	json_t *responses; /* that later calls refer to */
+	json_t *implied;   /* the arguments of an Email/set that is due */
+	json_t *call_id;
+	enum jmap_method method;
+	size_t held_bytes;
+};
+
+enum account_need {
+	NONE,
+	ANY,
+	OPEN
+};
+
+static const struct {
+	const char *name;
+	jmap_step *run;
+	enum jmap_capability capability;
+	enum account_need account;
+	const char *arguments;
+} methods[] = {
+#define X(function, name, capability, account, arguments) \
+	{ name, jmap_##function, JMAP_USES_##capability, account, arguments },
+	JMAP_METHOD_TABLE(X)
+#undef X
+};
+
+const char *jmap_method_name(enum jmap_method method)
+{
+	return method < JMAP_METHOD_UNKNOWN ? methods[method].name : "unknown";
+}
+
+/* ---- for the methods ---- */
+
+json_t *jmap_member(const json_t *object, const char *name)
+{
+	json_t *value = json_object_get(object, name);
+
+	return json_is_null(value) ? NULL : value;
+}
+
+void jmap_put(struct jmap_job *job, const char *name, json_t *value)
+{
+	json_object_set_new(job->result, name, value);
+}
+
+void jmap_put_or_null(struct jmap_job *job, const char *name, json_t *value)
+{
+	bool is_empty = json_object_size(value) + json_array_size(value) == 0;
+
+	json_object_set(job->result, name, is_empty ? json_null() : value);
+}
+
+bool jmap_uses(const struct jmap_job *job, enum jmap_capability capability)
+{
+	return job->api && (job->api->capabilities & 1u << capability);
+}
+
+struct slice jmap_resolve(const struct jmap_job *job, struct slice id)
+{
+	const json_t *known =
+		job->api && id.len > 0 && id.data[0] == '#'
+			? json_object_getn(job->api->created,
+					   (const char *)id.data + 1,
+					   id.len - 1)
+			: NULL;
+
+	return known ? jmap_slice(known) : id;
+}
+
+void jmap_note_created(struct jmap_job *job, const char *creation, json_t *id)
+{
+	/* A slice from jmap_resolve may still point at the one it replaces. */
+	(void)jmap_hold(
+		job, json_incref(json_object_get(job->api->created, creation)));
+	json_object_set(job->api->created, creation, id);
+}
+
+void jmap_imply_email_set(struct jmap_job *job, json_t *args)
+{
+	job->api->implied = args;
+}
+
+size_t jmap_bytes_left(const struct jmap_job *job)
+{
+	size_t used = job->out.len + job->result_bytes;
+
+	return used < JMAP_RESPONSE_MAX ? JMAP_RESPONSE_MAX - used : 0;
+}
+
+void jmap_fail_too_large(struct jmap_job *job)
+{
+	jmap_fail(job, "requestTooLarge",
+		  arena_printf(&job->arena,
+			       "the response would be larger than %u MiB",
+			       JMAP_RESPONSE_MAX >> 20));
+}
+
+static int count_bytes(const char *bytes unused_arg, size_t len, void *arg)
+{
+	struct jmap_job *job = arg;
+
+	job->result_bytes += len;
+	return jmap_bytes_left(job) > 0 ? 0 : -1;
+}
+
+bool jmap_spend(struct jmap_job *job, const json_t *value)
+{
+	if (json_dump_callback(value, count_bytes, job,
+			       JSON_COMPACT | JSON_ENCODE_ANY) == 0)
+		return true;
+	jmap_fail_too_large(job);
+	return false;
+}
+
+/* ---- the end of a call ---- */
+
+static void next_call(struct jmap_job *job);
+
+/* The caller may still use the call's memory, so a later step frees it. */
+static void end_call(struct jmap_job *job, const char *error, json_t *result)
+{
+	struct jmap_api *api = job->api;
+	const struct jmap_outcome outcome = { api->method, error };
+	json_t *response = json_pack(
+		"[sOO]", error ? "error" : jmap_method_name(api->method),
+		result, api->call_id);
+	size_t before = job->out.len;
+
+	if (job->outcomes.len > 0)
+		buf_add_octet(&job->out, ',');
+	buf_add(&job->outcomes, &outcome, sizeof(outcome));
+	jmap_add_json(response, &job->out);
+	if (jmap_request_refers_to(api->calls, api->begun, api->call_id)) {
+		json_array_append(api->responses, response);
+		api->held_bytes += TREE_FACTOR * (job->out.len - before);
+	}
+	json_decref(response);
+	jmap_go(job, next_call);
+}
+
+void jmap_done(struct jmap_job *job)
+{
+	end_call(job, NULL, job->result);
+}
+
+void jmap_fail(struct jmap_job *job, const char *type, const char *description)
+{
+	json_t *error = jmap_hold(job, json_pack("{ss}", "type", type));
+
+	if (description)
+		json_object_set_new(error, "description",
+				    jmap_text(slice_str(description)));
+	end_call(job, type, error);
+}
+
+void jmap_fail_ask(struct jmap_job *job)
+{
+	const char *type = "serverUnavailable";
+
+	if (job->ask.err == ERR_NOTFOUND)
+		type = "accountNotFound";
+	else if (job->ask.err == ERR_LIMIT || job->ask.err == ERR_TOO_BIG)
+		type = "requestTooLarge";
+	else if (job->ask.err == ERR_MISSING_BODY ||
+		 job->ask.err == ERR_CORRUPT || job->ask.err == ERR_CANNOT)
+		type = "serverFail";
+	jmap_fail(job, type, jmap_ask_text(job));
+}
+
+/* ---- the start of a call ---- */
+
+void jmap_echo(struct jmap_job *job)
+{
+	job->result = job->args;
+	if (jmap_spend(job, job->result))
+		jmap_done(job);
+}
+
+/* False: the call has ended. */
+static bool resolve_arguments(struct jmap_job *job, json_t *given)
+{
+	const char *key;
+	json_t *value;
+
+	job->args = jmap_hold(job, json_object());
+	JMAP_EACH_MEMBER (given, key, value) {
+		if (key[0] != '#') {
+			json_object_set(job->args, key, value);
+		} else if (json_object_get(given, key + 1)) {
+			jmap_fail(job, "invalidArguments",
+				  "an argument is also given as a reference");
+			return false;
+		} else if (json_object_set_new(
+				   job->args, key + 1,
+				   jmap_reference_find(job->api->responses,
+						       value))) {
+			jmap_fail(job, "invalidResultReference", key);
+			return false;
+		} else if (!jmap_spend(job,
+				       json_object_get(job->args, key + 1))) {
+			return false; /* references can double a value each time
+				       */
+		}
+	}
+	job->result_bytes = 0;
+	return true;
+}
+
+static void run_method(struct jmap_job *job)
+{
+	if (methods[job->api->method].account == OPEN)
+		job->open = job->opening;
+	jmap_go(job, methods[job->api->method].run);
+}
+
+static void find_account(struct jmap_job *job)
+{
+	json_t *id = jmap_arg(job, "accountId");
+
+	job->account = jmap_account_of(job, jmap_slice(id));
+	json_object_set(job->result, "accountId", id);
+	if (!json_is_string(id))
+		jmap_fail(job, "invalidArguments",
+			  "accountId must be a string");
+	else if (!job->account)
+		jmap_fail(job, "accountNotFound", NULL);
+	else if (methods[job->api->method].capability > JMAP_USES_MAIL &&
+		 !job->account->is_own)
+		jmap_fail(job, "accountNotSupportedByMethod", NULL);
+	else if (methods[job->api->method].account == OPEN)
+		jmap_open(job, job->account, run_method);
+	else
+		jmap_go(job, run_method);
+}
+
+static void begin_call(struct jmap_job *job, json_t *given)
+{
+	enum jmap_method method = job->api->method;
+	const char *fault = NULL;
+
+	job->result = jmap_hold(job, json_object());
+	if (!resolve_arguments(job, given))
+		return;
+	if (methods[method].arguments)
+		fault = jmap_arguments_fault(
+			job->args, methods[method].arguments, &job->arena);
+	if (fault)
+		jmap_fail(job, "invalidArguments", fault);
+	else if (jmap_bytes_left(job) == 0)
+		jmap_fail_too_large(job);
+	else
+		jmap_go(job, methods[method].account == NONE ? run_method
+							     : find_account);
+}
+
+static void finish(struct jmap_job *job)
+{
+	json_t *state = jmap_hold(job, jmap_session_state(job));
+
+	buf_add_str(&job->out, "],\"sessionState\":");
+	jmap_add_json(state, &job->out);
+	if (jmap_member(job->api->request, "createdIds")) {
+		buf_add_str(&job->out, ",\"createdIds\":");
+		jmap_add_json(job->api->created, &job->out);
+	}
+	buf_add_octet(&job->out, '}');
+	jmap_respond(job, 200, NULL);
+}
+
+static void next_call(struct jmap_job *job)
+{
+	struct jmap_api *api = job->api;
+	json_t *call = json_array_get(api->calls, api->begun);
+	const char *name = json_string_value(json_array_get(call, 0));
+	json_t *implied = api->implied;
+
+	jmap_release(job);
+	job->failed = jmap_fail_ask;
+	api->implied = NULL;
+	if (implied) {
+		api->method = JMAP_METHOD_email_set;
+		begin_call(job, jmap_hold(job, implied));
+		return;
+	}
+	if (!call) {
+		finish(job);
+		return;
+	}
+	api->begun++;
+	api->call_id = json_array_get(call, 2);
+	for (api->method = 0; api->method < JMAP_METHOD_UNKNOWN; api->method++)
+		if (strcmp(name, methods[api->method].name) == 0)
+			break;
+	if (api->method == JMAP_METHOD_UNKNOWN)
+		jmap_fail(job, "unknownMethod", NULL);
+	else if (!jmap_uses(job, methods[api->method].capability))
+		jmap_fail(job, "unknownMethod",
+			  "its capability is not in using");
+	else
+		begin_call(job, json_array_get(call, 1));
+}
+
+/* ---- the request ---- */
+
+/* False: the job has ended. */
+static bool read_capabilities(struct jmap_job *job)
+{
+	json_t *name;
+
+	JMAP_EACH (json_object_get(job->api->request, "using"), i, name) {
+		unsigned k = 0;
+
+		while (k < JMAP_CAPABILITIES &&
+		       strcmp(json_string_value(name),
+			      jmap_capability_names[k]) != 0)
+			k++;
+		if (k == JMAP_CAPABILITIES) {
+			jmap_refuse(
+				job, 400, "unknownCapability",
+				arena_printf(&job->arena,
+					     "The server does not have %.200s.",
+					     json_string_value(name)));
+			return false;
+		}
+		job->api->capabilities |= 1u << k;
+	}
+	return true;
+}
+
+static void begin_calls(struct jmap_job *job)
+{
+	buf_add_str(&job->out, "{\"methodResponses\":[");
+	jmap_go(job, next_call);
+}
+
+void jmap_serve_api(struct jmap_job *job)
+{
+	struct jmap_api *api = job->api = mem_zalloc(1, sizeof(*api));
+	struct jmap_request_fault fault;
+	size_t values;
+
+	api->request = jmap_request_parse(job->route.type, job->body,
+					  &job->arena, &values, &fault);
+	if (!api->request) {
+		jmap_add_problem(400, fault.type, fault.limit, fault.detail,
+				 &job->out);
+		job->refusal = fault.type;
+		jmap_respond(job, 400, NULL);
+		return;
+	}
+	api->held_bytes = job->body.len + values * VALUE_BYTES;
+	api->calls = json_object_get(api->request, "methodCalls");
+	api->responses = json_array();
+	api->created = json_object();
+	json_object_update(api->created,
+			   json_object_get(api->request, "createdIds"));
+	if (read_capabilities(job))
+		jmap_list_accounts(job, begin_calls);
+}
+
+size_t jmap_api_memory(const struct jmap_job *job)
+{
+	return job->api ? job->api->held_bytes + TREE_FACTOR * job->result_bytes
+			: 0;
+}
+
+void jmap_api_free(struct jmap_job *job)
+{
+	struct jmap_api *api = job->api;
+
+	if (!api)
+		return;
+	json_decref(api->request);
+	json_decref(api->created);
+	json_decref(api->responses);
+	json_decref(api->implied);
+	mem_free(api);
+}

@@ -1,0 +1,412 @@
+/*
+ * Finds and reads blobs (blob.h); uploads, downloads and Blob/copy.
+ */
+#include "jmap/blob.h"
+
+#include "base/unicode.h"
+#include "jmap/message/parts.h"
+#include "jmap/standard/set.h"
+#include "mail/header.h"
+
+#define DEFAULT_TYPE "application/octet-stream"
+#define ENCODED_FACTOR                                         \
+	4 /* quoted-printable takes up to about this much more \
+	   */
+
+/* ---- finding ---- */
+
+static void blob_fini(void *arg)
+{
+	struct jmap_blob *blob = arg;
+
+	mail_decoder_fini(&blob->decoder);
+	buf_fini(&blob->answer);
+	buf_fini(&blob->bytes);
+	arena_fini(&blob->arena);
+}
+
+/* Narrows the blob to its next part. */
+static bool enter(struct jmap_blob *blob, const struct mime_part *root)
+{
+	const struct mime_part *part =
+		jmap_part_find(root, blob->name.parts[blob->resolved++]);
+
+	if (!part)
+		return false;
+	blob->rest =
+		(struct mail_range){ part->body_begin, mime_part_size(part) };
+	mail_decoder_init(&blob->decoder, mail_encoding_of(part->encoding));
+	return true;
+}
+
+static void found(struct jmap_job *job)
+{
+	struct jmap_blob *blob = job->blob;
+	struct unpack in = jmap_answer(&blob->answer, NULL);
+	const struct mime_part *root;
+	struct jmap_email email;
+
+	blob->exists = jmap_email_take(&in, &email) && email.exists;
+	blob->hash = email.hash;
+	blob->date_s = email.date_s;
+	blob->rest = (struct mail_range){ 0, email.size };
+	if (blob->exists && blob->name.depth > 0 && email.structure.len > 0)
+		blob->exists = !mail_structure_decode(email.structure,
+						      &blob->arena, &root) &&
+			       enter(blob, root);
+	jmap_go(job, blob->next);
+}
+
+static void find(struct jmap_job *job, struct jmap_open *open, struct slice id,
+		 jmap_step *next)
+{
+	struct jmap_blob *blob = job->blob;
+	struct jmap_read read = { .kind = JMAP_READ_EMAILS,
+				  .details = JMAP_DETAIL_ROW };
+
+	if (!blob) {
+		blob = job->blob = JMAP_NEW(job, struct jmap_blob);
+		blob->raw = jmap_buf(job);
+		jmap_defer(job, blob_fini, blob);
+	}
+	blob_fini(blob);
+	*blob = (struct jmap_blob){ .raw = blob->raw, .next = next };
+	if (!jmap_blob_of(jmap_resolve(job, id), &blob->name)) {
+		jmap_go(job, next);
+		return;
+	}
+	blob->group = blob->name.group ? blob->name.group : open->group;
+	read.list = slice_of(blob->name.id, sizeof(blob->name.id));
+	if (blob->name.group)
+		read.kind = JMAP_READ_UPLOAD;
+	else if (blob->name.depth > 0)
+		read.details |= JMAP_DETAIL_STRUCTURE;
+	jmap_read(job, blob->name.group ? NULL : open, read, &blob->answer,
+		  found);
+	job->ask.read.group = blob->name.group;
+}
+
+/* ---- reading ---- */
+
+static void read_piece(struct jmap_job *job, jmap_step *next)
+{
+	struct jmap_blob *blob = job->blob;
+	struct jmap_piece *piece = ARENA_NEW(&blob->arena, struct jmap_piece);
+
+	*piece = (struct jmap_piece){ blob->hash, blob->rest.offset,
+				      blob->rest.len < JMAP_PIECES_BYTES_MAX
+					      ? (size_t)blob->rest.len
+					      : JMAP_PIECES_BYTES_MAX };
+	blob->rest.offset += piece->len;
+	blob->rest.len -= piece->len;
+	buf_clear(blob->raw);
+	job->ask.bodies =
+		(struct jmap_ask_bodies){ blob->group, piece, 1, blob->raw };
+	if (piece->len > 0)
+		jmap_ask(job, JMAP_ASK_BODIES, next);
+	else
+		jmap_go(job, next);
+}
+
+static void decode_piece(struct jmap_blob *blob)
+{
+	mail_decoder_feed(&blob->decoder, buf_slice(blob->raw), &blob->bytes);
+	if (blob->rest.len == 0)
+		mail_decoder_finish(&blob->decoder, &blob->bytes);
+}
+
+/* The parts that no stored structure describes are found in memory. */
+static void enter_the_rest(struct jmap_blob *blob)
+{
+	while (blob->exists && blob->resolved < blob->name.depth) {
+		struct buf outer = blob->bytes;
+
+		arena_clear(&blob->arena);
+		blob->bytes = (struct buf){ 0 };
+		blob->exists = enter(
+			blob, mime_parse(buf_slice(&outer), &blob->arena));
+		if (blob->exists) {
+			mail_decoder_feed(
+				&blob->decoder,
+				slice_of(outer.data + blob->rest.offset,
+					 (size_t)blob->rest.len),
+				&blob->bytes);
+			mail_decoder_finish(&blob->decoder, &blob->bytes);
+		}
+		blob->rest.len = 0;
+		buf_fini(&outer);
+	}
+}
+
+static void loaded_piece(struct jmap_job *job)
+{
+	struct jmap_blob *blob = job->blob;
+
+	decode_piece(blob);
+	if (blob->rest.len > 0) {
+		read_piece(job, loaded_piece);
+		return;
+	}
+	enter_the_rest(blob);
+	blob->is_too_large = blob->bytes.len > blob->max;
+	jmap_go(job, blob->after_load);
+}
+
+static void load(struct jmap_job *job)
+{
+	struct jmap_blob *blob = job->blob;
+	uint64_t max = blob->resolved < blob->name.depth
+			       ? job->context->message_max
+			       : blob->max;
+
+	if (blob->decoder.encoding != MAIL_ENCODING_IDENTITY)
+		max *= ENCODED_FACTOR;
+	blob->is_too_large = blob->exists && blob->rest.len > max;
+	if (blob->exists && !blob->is_too_large)
+		read_piece(job, loaded_piece);
+	else
+		jmap_go(job, blob->after_load);
+}
+
+void jmap_blob_load(struct jmap_job *job, struct jmap_open *open,
+		    struct slice id, uint64_t max, jmap_step *next)
+{
+	find(job, open, id, load);
+	job->blob->max = max;
+	job->blob->after_load = next;
+}
+
+bool jmap_is_message(struct slice bytes)
+{
+	struct slice line = slice_cut(&bytes, '\n');
+	struct mail_header_field field;
+
+	if (slice_has_prefix(line, SLICE_LIT("From ")))
+		line = slice_cut(&bytes, '\n');
+	if (slice_has_prefix(line, SLICE_LIT("\xef\xbb\xbf")))
+		line = slice_from(line, 3);
+	return mail_header_split(line, &field) && ascii_only(field.name);
+}
+
+/* ---- downloads ---- */
+
+/* The type is the client's, so it must not be able to break the field. */
+static const char *safe_type(struct jmap_job *job, struct slice type)
+{
+	for (size_t i = 0; i < type.len; i++)
+		if (type.data[i] < ' ' || type.data[i] > '~')
+			return DEFAULT_TYPE;
+	return slice_find(type, '/') < type.len
+		       ? arena_dup(&job->arena, type.data, type.len)
+		       : DEFAULT_TYPE;
+}
+
+static struct slice disposition(struct jmap_job *job)
+{
+	struct slice name = job->route.name;
+	struct buf *text = jmap_buf(job);
+
+	buf_add_str(text, name.len > 0 ? "attachment; filename*=UTF-8''"
+				       : "attachment");
+	for (size_t i = 0; i < name.len; i++)
+		if (name.data[i] == '.' ||
+		    jmap_is_id(slice_of(name.data + i, 1)))
+			buf_add_octet(text, name.data[i]);
+		else
+			buf_printf(text, "%%%02X", name.data[i]);
+	return buf_slice(text);
+}
+
+/* A browser must not run a stranger's HTML at the origin of the account page.
+ */
+static void make_head(struct jmap_job *job)
+{
+	job->response.status = 200;
+	job->response.type = safe_type(job, job->route.type);
+	jmap_add_field(job, "Content-Disposition", disposition(job));
+	jmap_add_field(job, "X-Content-Type-Options", SLICE_LIT("nosniff"));
+	jmap_add_field(job, "Content-Security-Policy",
+		       SLICE_LIT("default-src 'none'; sandbox"));
+	jmap_add_field(job, "Cache-Control",
+		       SLICE_LIT("private, immutable, max-age=31536000"));
+}
+
+static void send_piece(struct jmap_job *job);
+
+static void sent_piece(struct jmap_job *job)
+{
+	buf_clear(&job->blob->bytes);
+	if (job->blob->rest.len > 0 && !job->route.head_only)
+		read_piece(job, send_piece);
+}
+
+static void send_whole(struct jmap_job *job)
+{
+	if (job->blob->is_too_large) {
+		jmap_give_up(job, ERR_TOO_BIG);
+	} else if (!job->blob->exists) {
+		jmap_refuse(job, 404, NULL, "There is no such blob.");
+	} else {
+		make_head(job);
+		job->response.body = buf_slice(&job->blob->bytes);
+		job->response.is_empty = true;
+	}
+}
+
+static void send_piece(struct jmap_job *job)
+{
+	bool is_first = job->response.status == 0;
+
+	decode_piece(job->blob);
+	if (is_first && job->blob->rest.len == 0) {
+		send_whole(job);
+		return;
+	}
+	if (is_first)
+		make_head(job);
+	job->ask.send =
+		(struct jmap_ask_send){ is_first ? &job->response : NULL,
+					buf_slice(&job->blob->bytes) };
+	jmap_ask(job, JMAP_ASK_SEND, sent_piece);
+}
+
+static void begin_download(struct jmap_job *job)
+{
+	struct jmap_blob *blob = job->blob;
+
+	blob->max = job->context->message_max;
+	blob->after_load = send_whole;
+	if (blob->exists && blob->resolved == blob->name.depth)
+		read_piece(job, send_piece);
+	else
+		load(job);
+}
+
+static void find_download(struct jmap_job *job)
+{
+	find(job, job->opening, job->route.blob, begin_download);
+}
+
+/* False: the job has ended. */
+static bool find_account(struct jmap_job *job)
+{
+	job->account = jmap_account_of(job, job->route.account);
+	if (!job->account)
+		jmap_refuse(job, 404, NULL, "There is no such account.");
+	return job->account != NULL;
+}
+
+static void open_for_download(struct jmap_job *job)
+{
+	if (find_account(job))
+		jmap_open(job, job->account, find_download);
+}
+
+void jmap_serve_download(struct jmap_job *job)
+{
+	jmap_list_accounts(job, open_for_download);
+}
+
+/* ---- uploads; they belong to their user, whatever the account is ---- */
+
+static struct jmap_id uploaded_id(const struct jmap_job *job)
+{
+	return jmap_blob_id(job->ask.upload.group,
+			    sha256_slice(&job->ask.upload.hash));
+}
+
+/* Not 201, which some clients take for an error. */
+static void uploaded(struct jmap_job *job)
+{
+	jmap_respond(job, 200,
+		     json_pack("{so ss ss sI}", "accountId",
+			       jmap_text(job->route.account), "blobId",
+			       uploaded_id(job).text, "type",
+			       safe_type(job, job->route.type), "size",
+			       (json_int_t)job->ask.upload.size));
+}
+
+static void keep_upload(struct jmap_job *job)
+{
+	if (find_account(job))
+		jmap_ask(job, JMAP_ASK_UPLOAD, uploaded);
+}
+
+void jmap_serve_upload(struct jmap_job *job)
+{
+	jmap_list_accounts(job, keep_upload);
+}
+
+/* ---- Blob/copy ---- */
+
+struct copying {
+	size_t next;
+	const json_t *id;
+	json_t *copied;
+	json_t *refused;
+};
+
+static void copy_next(struct jmap_job *job);
+
+static void not_copied(struct jmap_job *job)
+{
+	struct copying *c = job->state;
+
+	json_object_set_new(c->refused, json_string_value(c->id),
+			    jmap_ask_error(job));
+	copy_next(job);
+}
+
+static void copied(struct jmap_job *job)
+{
+	struct copying *c = job->state;
+
+	json_object_set_new(c->copied, json_string_value(c->id),
+			    jmap_id_json(uploaded_id(job)));
+	copy_next(job);
+}
+
+static void keep_copy(struct jmap_job *job)
+{
+	jmap_ask(job, JMAP_ASK_UPLOAD, copied);
+}
+
+static void stage_copy(struct jmap_job *job)
+{
+	job->ask.stage =
+		(struct jmap_ask_stage){ .bytes = buf_slice(&job->blob->bytes),
+					 .is_first = true };
+	if (job->blob->exists && !job->blob->is_too_large)
+		jmap_ask(job, JMAP_ASK_STAGE, keep_copy);
+	else
+		jmap_give_up(job,
+			     job->blob->exists ? ERR_TOO_BIG : ERR_NOTFOUND);
+}
+
+static void copy_next(struct jmap_job *job)
+{
+	struct copying *c = job->state;
+
+	c->id = json_array_get(jmap_arg(job, "blobIds"), c->next++);
+	job->failed = not_copied;
+	if (c->id) {
+		jmap_blob_load(job, job->opening, jmap_slice(c->id),
+			       job->context->message_max, stage_copy);
+		return;
+	}
+	jmap_put_or_null(job, "copied", c->copied);
+	jmap_put_or_null(job, "notCopied", c->refused);
+	jmap_done(job);
+}
+
+void jmap_blob_copy(struct jmap_job *job)
+{
+	struct copying *c = job->state = JMAP_NEW(job, struct copying);
+
+	c->copied = jmap_hold(job, json_object());
+	c->refused = jmap_hold(job, json_object());
+	if (json_array_size(jmap_arg(job, "blobIds")) > JMAP_SET_MAX)
+		jmap_fail(job, "requestTooLarge", "more than maxObjectsInSet");
+	else
+		jmap_open_source(job, copy_next);
+}

@@ -1,0 +1,151 @@
+/*
+ * The sort keys of emails (sort.h).
+ */
+#include "jmap/email/sort.h"
+
+#include "imap/sort/fields.h"
+#include "jmap/email/edit.h"
+#include "mail/date.h"
+#include "mail/word.h"
+
+#define PROPERTIES                                           \
+	"receivedAt size from to subject sentAt hasKeyword " \
+	"allInThreadHaveKeyword someInThreadHaveKeyword"
+
+enum property {
+	RECEIVED_AT,
+	SIZE,
+	FROM,
+	TO,
+	SUBJECT,
+	SENT_AT,
+	HAS_KEYWORD,
+	ALL_IN_THREAD,
+	SOME_IN_THREAD,
+};
+
+json_t *jmap_email_sort_options(void)
+{
+	json_t *options = json_array();
+
+	for (struct slice rest = SLICE_LIT(PROPERTIES); rest.len > 0;)
+		json_array_append_new(options,
+				      jmap_text(slice_cut(&rest, ' ')));
+	return options;
+}
+
+static struct slice keyword_of(const struct jmap_comparator *by)
+{
+	return jmap_slice(json_object_get(by->given, "keyword"));
+}
+
+static void free_charsets(void *charsets)
+{
+	mail_charsets_fini(charsets);
+}
+
+bool jmap_email_sort_parse(struct jmap_job *job,
+			   struct jmap_thread_keywords *threads,
+			   struct jmap_email_sort *sort_r)
+{
+	*sort_r = (struct jmap_email_sort){ .threads = threads,
+					    .descending = true };
+	if (!jmap_sort_parse(job, PROPERTIES, &sort_r->by))
+		return false;
+	jmap_defer(job, free_charsets, &sort_r->charsets);
+	for (size_t i = 0; i < sort_r->by.count; i++) {
+		const struct jmap_comparator *by = &sort_r->by.at[i];
+
+		if (by->property >= HAS_KEYWORD &&
+		    !jmap_is_keyword(keyword_of(by))) {
+			jmap_fail(job, "invalidArguments",
+				  "the sort needs a keyword");
+			return false;
+		}
+		if (by->property > HAS_KEYWORD &&
+		    !jmap_thread_keyword_bit(threads, keyword_of(by),
+					     &sort_r->bits[i])) {
+			jmap_fail(job, "unsupportedSort", "too many keywords");
+			return false;
+		}
+		if (by->property >= SIZE && by->property <= HAS_KEYWORD)
+			sort_r->details |= JMAP_DETAIL_ROW;
+		if (by->property >= FROM && by->property <= SENT_AT)
+			sort_r->details |= JMAP_DETAIL_STRUCTURE;
+	}
+	sort_r->is_by_date = sort_r->by.count == 0 ||
+			     (sort_r->by.count == 1 &&
+			      sort_r->by.at[0].property == RECEIVED_AT);
+	if (sort_r->is_by_date && sort_r->by.count == 1)
+		sort_r->descending = sort_r->by.at[0].descending;
+	return true;
+}
+
+/* The name of the first address, or else the address. Groups do not count. */
+static void add_address(struct jmap_email_sort *sort,
+			const struct mail_address *address, struct buf *text)
+{
+	while (address && !address->host.data)
+		address = address->next;
+	if (address)
+		mail_word_decode(address->name, &sort->charsets, text);
+	if (address && text->len == 0)
+		buf_printf(text, "%.*s@%.*s", SLICE_FMT(address->mailbox),
+			   SLICE_FMT(address->host));
+}
+
+static void add_text(struct jmap_email_sort *sort,
+		     const struct jmap_comparator *by,
+		     const struct mail_envelope *envelope, struct buf *key)
+{
+	struct buf text = { 0 };
+	bool is_reply;
+
+	if (by->property == SUBJECT) {
+		mail_word_decode(envelope->subject, &sort->charsets, &text);
+		jmap_key_add_text(by, sort_base_subject(&text, &is_reply), key);
+	} else {
+		add_address(sort,
+			    by->property == FROM ? envelope->from
+						 : envelope->to,
+			    &text);
+		jmap_key_add_text(by, buf_slice(&text), key);
+	}
+	buf_fini(&text);
+}
+
+static int64_t number_of(const struct jmap_email_sort *sort, size_t index,
+			 const struct jmap_email *email,
+			 const struct mime_part *root)
+{
+	const struct jmap_comparator *by = &sort->by.at[index];
+	struct mail_date date;
+
+	if (by->property == SIZE)
+		return (int64_t)email->size;
+	if (by->property == HAS_KEYWORD)
+		return jmap_has_keyword(email->keywords, keyword_of(by));
+	if (by->property > HAS_KEYWORD)
+		return jmap_thread_has_keyword(sort->threads, email->thread,
+					       sort->bits[index],
+					       by->property == ALL_IN_THREAD);
+	if (by->property == SENT_AT &&
+	    !mail_date_parse(root->envelope->date, &date))
+		return date.unix_s;
+	return email->date_s;
+}
+
+void jmap_email_sort_add_key(struct jmap_email_sort *sort,
+			     const struct jmap_email *email,
+			     const struct mime_part *root, struct buf *key)
+{
+	for (size_t i = 0; i < sort->by.count; i++) {
+		const struct jmap_comparator *by = &sort->by.at[i];
+
+		if (by->property >= FROM && by->property <= SUBJECT)
+			add_text(sort, by, root->envelope, key);
+		else
+			jmap_key_add_number(by, number_of(sort, i, email, root),
+					    key);
+	}
+}

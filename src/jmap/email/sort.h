@@ -1,0 +1,33 @@
+/*
+ * The sort of Email/query (RFC 8621 section 4.4.2).
+ */
+#ifndef JMAP_EMAIL_SORT_H
+#define JMAP_EMAIL_SORT_H
+
+#include "jmap/email/filter.h"
+#include "mail/charset.h"
+
+struct jmap_email_sort {
+	struct jmap_sort by;
+	uint32_t bits[JMAP_COMPARATORS_MAX]; /* of keywords in threads */
+	const struct jmap_thread_keywords *threads;
+	uint8_t details; /* enum jmap_detail: what the keys need */
+	bool is_by_date; /* the index has this order */
+	bool descending; /* if so; else the order of equal emails */
+	struct mail_charsets charsets;
+};
+
+/* The value of emailQuerySortOptions. */
+json_t *jmap_email_sort_options(void);
+
+/* It may add to `threads`. False: the call has ended. */
+must_use bool jmap_email_sort_parse(struct jmap_job *job,
+				    struct jmap_thread_keywords *threads,
+				    struct jmap_email_sort *sort_r);
+
+/* `root` is set if the sort needs structures. */
+void jmap_email_sort_add_key(struct jmap_email_sort *sort,
+			     const struct jmap_email *email,
+			     const struct mime_part *root, struct buf *key);
+
+#endif

@@ -1,0 +1,173 @@
+/*
+ * Writes and reads the ids of ids.h.
+ */
+#include "jmap/ids.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/unicode.h"
+
+#define ID_MAX 255 /* bytes */
+#define REPLACEMENT 0xfffd
+
+static const char digits[] = "0123456789abcdef";
+
+static int digit_of(uint8_t c)
+{
+	const char *at = c ? strchr(digits, c) : NULL;
+
+	return at ? (int)(at - digits) : -1;
+}
+
+/* Without leading zeroes. */
+static bool hex_number(struct slice text, uint64_t *number_r)
+{
+	*number_r = 0;
+	if (text.len == 0 || text.len > 2 * sizeof(*number_r) ||
+	    (text.len > 1 && text.data[0] == '0'))
+		return false;
+	for (size_t i = 0; i < text.len; i++) {
+		if (digit_of(text.data[i]) < 0)
+			return false;
+		*number_r = *number_r << 4 | (uint64_t)digit_of(text.data[i]);
+	}
+	return true;
+}
+
+static bool take_letter(struct slice *text, char letter)
+{
+	if (text->len == 0 || text->data[0] != (uint8_t)letter)
+		return false;
+	*text = slice_from(*text, 1);
+	return true;
+}
+
+struct jmap_id jmap_number_id(char letter, uint64_t number)
+{
+	struct jmap_id id;
+
+	(void)snprintf(id.text, sizeof(id.text), "%c%" PRIx64, letter, number);
+	return id;
+}
+
+bool jmap_number_of(char letter, struct slice id, uint64_t *number_r)
+{
+	*number_r = 0;
+	return take_letter(&id, letter) && hex_number(id, number_r);
+}
+
+static void put_bytes(char *to, struct slice bytes)
+{
+	for (size_t i = 0; i < bytes.len && i < JMAP_EMAIL_ID_SIZE; i++) {
+		*to++ = digits[bytes.data[i] >> 4];
+		*to++ = digits[bytes.data[i] & 0xf];
+	}
+	*to = 0;
+}
+
+static bool bytes_of(struct slice text, uint8_t id_r[JMAP_EMAIL_ID_SIZE])
+{
+	if (text.len != 2 * (size_t)JMAP_EMAIL_ID_SIZE)
+		return false;
+	for (size_t i = 0; i < JMAP_EMAIL_ID_SIZE; i++) {
+		int high = digit_of(text.data[2 * i]);
+		int low = digit_of(text.data[2 * i + 1]);
+
+		if (high < 0 || low < 0)
+			return false;
+		id_r[i] = (uint8_t)(high << 4 | low);
+	}
+	return true;
+}
+
+struct jmap_id jmap_email_id(struct slice id)
+{
+	struct jmap_id made = { "M" };
+
+	put_bytes(made.text + 1, id);
+	return made;
+}
+
+bool jmap_email_of(struct slice text, uint8_t id_r[JMAP_EMAIL_ID_SIZE])
+{
+	return take_letter(&text, 'M') && bytes_of(text, id_r);
+}
+
+struct jmap_id jmap_blob_id(uint32_t group, struct slice id)
+{
+	struct jmap_id made = { "G" };
+
+	if (group != 0)
+		(void)snprintf(made.text, sizeof(made.text), "U%" PRIx32 "_",
+			       group);
+	put_bytes(made.text + strlen(made.text), id);
+	return made;
+}
+
+bool jmap_blob_of(struct slice text, struct jmap_blob_name *name_r)
+{
+	uint64_t number;
+
+	*name_r = (struct jmap_blob_name){ .group = 0 };
+	if (slice_has_suffix(text, SLICE_LIT("-")))
+		return false;
+	if (take_letter(&text, 'U')) {
+		if (!hex_number(slice_cut(&text, '_'), &number) ||
+		    number == 0 || number > UINT32_MAX)
+			return false;
+		name_r->group = (uint32_t)number;
+	} else if (!take_letter(&text, 'G')) {
+		return false;
+	}
+	if (!bytes_of(slice_cut(&text, '-'), name_r->id))
+		return false;
+	while (text.len > 0) {
+		if (name_r->depth == JMAP_BLOB_DEPTH_MAX ||
+		    text.data[0] == '0' ||
+		    !slice_to_u64(slice_cut(&text, '-'), UINT32_MAX, &number))
+			return false;
+		name_r->parts[name_r->depth++] = (uint32_t)number;
+	}
+	return true;
+}
+
+bool jmap_is_id(struct slice text)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t c = text.data[i], lower = c | 0x20;
+
+		if (!(lower >= 'a' && lower <= 'z') &&
+		    !(c >= '0' && c <= '9') && c != '-' && c != '_')
+			return false;
+	}
+	return text.len > 0 && text.len <= ID_MAX;
+}
+
+json_t *jmap_state_json(uint64_t epoch, uint64_t number)
+{
+	return json_sprintf("%" PRIx64 "-%" PRIx64, epoch, number);
+}
+
+bool jmap_state_of(struct slice text, uint64_t epoch, uint64_t *number_r)
+{
+	return hex_number(slice_cut(&text, '-'), number_r) &&
+	       *number_r == epoch && hex_number(text, number_r);
+}
+
+json_t *jmap_text(struct slice text)
+{
+	struct buf clean = { 0 };
+	json_t *string;
+
+	while (text.len > 0) {
+		uint32_t c = 0;
+		size_t len = utf8_decode(text, &c);
+
+		utf8_add(len > 0 && c != 0 ? c : REPLACEMENT, &clean);
+		text = slice_from(text, len > 0 ? len : 1);
+	}
+	string = json_string_nocheck(buf_cstr(&clean));
+	buf_fini(&clean);
+	return string;
+}

@@ -1,0 +1,106 @@
+/*
+ * Reads and edits the header of an outgoing message (outgoing.h).
+ */
+#include "jmap/outgoing.h"
+
+#include "jmap/ids.h"
+#include "mail/address.h"
+#include "mail/header.h"
+#include "mail/lex.h"
+
+#define ADDRESS_MAX 254 /* bytes (RFC 5321 section 4.5.3.1.3) */
+
+static bool is_among(const char *names, struct slice name)
+{
+	for (struct slice rest = slice_str(names); rest.len > 0;)
+		if (slice_eq_nocase(slice_cut(&rest, ' '), name))
+			return true;
+	return false;
+}
+
+static json_t *address_json(const struct mail_address *address)
+{
+	struct buf text = { 0 };
+	json_t *string;
+
+	buf_add_slice(&text, address->mailbox);
+	if (!slice_eq(address->host, SLICE_LIT(MAIL_MISSING_HOST)))
+		buf_printf(&text, "@%.*s", SLICE_FMT(address->host));
+	string = jmap_text(buf_slice(&text));
+	buf_fini(&text);
+	return string;
+}
+
+json_t *jmap_header_addresses(struct slice message, const char *names)
+{
+	json_t *addresses = json_array();
+	struct mail_header_field field;
+	struct arena arena = { 0 };
+
+	while (mail_header_next(&message, &field) &&
+	       json_array_size(addresses) < MAIL_ADDRESSES_MAX) {
+		struct mail_address *list = NULL;
+
+		if (is_among(names, field.name))
+			(void)mail_address_parse(field.value, &arena, &list);
+		for (; list; list = list->next)
+			if (list->host.data)
+				json_array_append_new(addresses,
+						      address_json(list));
+		arena_clear(&arena);
+	}
+	arena_fini(&arena);
+	return addresses;
+}
+
+static bool is_dot_atom(struct slice text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (text.data[i] != '.' && !mail_lex_is_atext(text.data[i]))
+			return false;
+	return text.len > 0;
+}
+
+bool jmap_is_mail_address(struct slice address)
+{
+	struct slice domain = address;
+	struct slice local = slice_cut(&domain, '@');
+
+	return address.len <= ADDRESS_MAX && is_dot_atom(local) &&
+	       is_dot_atom(domain);
+}
+
+void jmap_add_without_bcc(struct slice message, struct buf *out)
+{
+	const uint8_t *from = message.data, *end = message.data + message.len;
+	struct mail_header_field field;
+
+	while (mail_header_next(&message, &field)) {
+		if (!is_among("Bcc Resent-Bcc", field.name))
+			continue;
+		buf_add(out, from, (size_t)(field.whole.data - from));
+		from = field.whole.data + field.whole.len;
+	}
+	buf_add(out, from, (size_t)(end - from));
+}
+
+bool jmap_header_is_plain(struct slice message)
+{
+	struct mail_header_field field;
+
+	for (bool is_first = true; message.len > 0; is_first = false) {
+		struct slice line = slice_cut(&message, '\n');
+
+		(void)slice_cut_end(&line, '\r');
+		if (line.len == 0)
+			return !is_first;
+		if (slice_find(line, '\r') < line.len ||
+		    slice_find(line, 0) < line.len)
+			return false;
+		if (line.data[0] == ' ' || line.data[0] == '\t'
+			    ? is_first
+			    : !mail_header_split(line, &field))
+			return false;
+	}
+	return true;
+}

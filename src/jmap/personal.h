@@ -1,0 +1,33 @@
+/*
+ * The objects of a user's own account that its index does not have. Each
+ * function reads all of a type into `job->personal`, and `next` follows.
+ */
+#ifndef JMAP_PERSONAL_H
+#define JMAP_PERSONAL_H
+
+#include "jmap/steps.h"
+
+struct jmap_personal {
+	json_t *objects;                     /* by id; held by the job */
+	struct jmap_ask_addresses addresses; /* with the identities */
+	size_t stored;                       /* of those */
+	jmap_step *next;
+};
+
+#define JMAP_IDENTITY_NOTES "identity/"
+
+void jmap_identities_read(struct jmap_job *job, jmap_step *next);
+void jmap_vacation_read(struct jmap_job *job, jmap_step *next);
+void jmap_quotas_read(struct jmap_job *job, jmap_step *next);
+
+/* After jmap_identities_read. */
+bool jmap_is_own_address(const struct jmap_job *job, struct slice address);
+
+static inline void jmap_personal_begin(struct jmap_job *job, jmap_step *next)
+{
+	job->personal = JMAP_NEW(job, struct jmap_personal);
+	job->personal->objects = jmap_hold(job, json_object());
+	job->personal->next = next;
+}
+
+#endif
