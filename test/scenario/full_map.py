@@ -3,6 +3,7 @@
 
 import os
 
+import jmap_client
 import murder
 from murder import message, ok
 from polling import until
@@ -59,6 +60,37 @@ def above_the_limit_mail_can_be_read_and_removed():
         assert ok(imap.select("INBOX")) == [b"%d" % (count + 1)]
         imap.logout()
         node.verify()
+
+
+@test
+def a_full_group_builds_no_jmap_index():
+    with jmap_client.enable(murder.Node(settings=SETTINGS)) as node:
+        node.user("john")
+        node.user("mary")
+        folder = os.path.join(node.folder, "mail")
+        os.mkdir(folder)
+        for i in range(200):
+            with open(os.path.join(folder, "%04d" % i), "wb") as out:
+                out.write(message(i))
+        node.ctl("import", "user.john", folder)
+        imap = node.imap("john")
+        ok(imap.setacl("INBOX", "mary", "lrs"))
+        john, mary = (jmap_client.Client(node.jmap_port, user,
+                                         murder.PASSWORD % user)
+                      for user in ("john", "mary"))
+        ids = john.call("Email/query")["ids"]
+        ok(imap.create("Copies"))
+        ok(imap.select("INBOX"))
+        fill(imap, 200)
+        try:
+            mary.call("Email/query", accountId=john.account)
+            raise AssertionError("an index was built")
+        except jmap_client.JmapError as error:
+            assert "no space left" in str(error), error
+        # The index that exists goes on, so its user can make room.
+        assert john.call("Email/set", destroy=ids)["destroyed"] == ids
+        imap.logout()
+        assert mary.call("Email/query", accountId=john.account)["ids"] == []
 
 
 def fill_until_reported(node, user, through=None):

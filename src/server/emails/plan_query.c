@@ -8,8 +8,12 @@
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "jmap/links.h"
 #include "mail/structure.h"
+#include "node/core/node.h"
+#include "node/jobs/fill_watch.h"
+#include "raft/replica/replica.h"
 
 #define ANSWER_MAX ((size_t)16 * 1024 * 1024) /* a million folders */
+#define MANY_NEW_EMAILS 100                   /* of one plan: they need room */
 
 _Static_assert(JMAP_LINKS_MAX == EMAIL_LINKS_MAX, "the index takes all links");
 
@@ -17,6 +21,7 @@ struct planning {
 	struct query_run *run;
 	struct buf header;
 	struct arena arena;
+	unsigned new_emails;
 	enum err err;
 };
 
@@ -50,6 +55,7 @@ static void add_links(struct emails_plan *plan, const struct mailgroup_row *row,
 	uint64_t len = row->size;
 	enum err err;
 
+	p->new_emails++;
 	arena_clear(&p->arena);
 	if (!mail_structure_decode(row->structure, &p->arena, &root) &&
 	    root->body_begin < len)
@@ -80,6 +86,24 @@ static void add_folders(struct store_txn *txn, struct emails_key key,
 	emails_walk_end(&walk);
 }
 
+/*
+ * An index counts towards no quota, and any reader may start one. So a new one
+ * leaves the last of the space to mail. A full group still takes small changes,
+ * which lets its users make room.
+ */
+static bool has_room(const struct planning *p,
+		     const struct emails_header *header)
+{
+	struct replica *replica = node_replica(p->run->node, p->run->group);
+	struct replica_status status;
+
+	if (!replica || p->new_emails < MANY_NEW_EMAILS)
+		return true;
+	replica_get_status(replica, &status);
+	return !status.full &&
+	       !(header->building && fill_watch_is_near(p->run->node, replica));
+}
+
 static enum err judge(struct emails_plan *plan,
 		      const struct emails_plan_request *request,
 		      struct emails_plan_answer *answer)
@@ -104,7 +128,7 @@ static enum err judge(struct emails_plan *plan,
 				  : EMAILS_CURRENT;
 	answer->anchor = plan->anchor;
 	answer->complete = plan->complete;
-	return err;
+	return !err && !has_room(plan->owner, &answer->header) ? ERR_FULL : err;
 }
 
 static enum err run_plan(struct query_run *run)
