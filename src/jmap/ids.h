@@ -20,6 +20,7 @@ struct jmap_id {
 	char text[sizeof("M") + 2 * (size_t)JMAP_EMAIL_ID_SIZE + 16];
 };
 
+/* An id that is one of those letters and a number. False: it is not one. */
 struct jmap_id jmap_number_id(char letter, uint64_t number);
 must_use bool jmap_number_of(char letter, struct slice id, uint64_t *number_r);
 

@@ -111,19 +111,14 @@ struct jmap_change {
 };
 
 /* Each `take` returns false at the end of its input, or if that is damaged. */
-
 void jmap_read_add(const struct jmap_read *read, struct buf *out);
 must_use bool jmap_read_take(struct unpack *in, struct jmap_read *read_r);
-
 void jmap_states_add(const struct jmap_states *states, struct buf *out);
 must_use bool jmap_states_take(struct unpack *in, struct jmap_states *states_r);
-
 void jmap_counts_add(const struct jmap_counts *counts, struct buf *out);
 must_use bool jmap_counts_take(struct unpack *in, struct jmap_counts *counts_r);
-
 void jmap_email_add(const struct jmap_email *email, struct buf *out);
 must_use bool jmap_email_take(struct unpack *in, struct jmap_email *email_r);
-
 void jmap_change_add(const struct jmap_change *change, struct buf *out);
 must_use bool jmap_change_take(struct unpack *in, struct jmap_change *change_r);
 

@@ -1,6 +1,8 @@
 /*
  * The life of a job (job.h), and the helpers of its steps (steps.h).
  */
+#include "jmap/job.h"
+
 #include "base/mem.h"
 #include "base/panic.h"
 #include "jmap/blob.h"

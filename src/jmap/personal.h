@@ -16,6 +16,7 @@ struct jmap_personal {
 
 #define JMAP_IDENTITY_NOTES "identity/"
 
+/* Each fills `job->personal` with the objects of its type. */
 void jmap_identities_read(struct jmap_job *job, jmap_step *next);
 void jmap_vacation_read(struct jmap_job *job, jmap_step *next);
 void jmap_quotas_read(struct jmap_job *job, jmap_step *next);

@@ -12,6 +12,18 @@
 
 #define UNSIGNED_INT_MAX ((1ull << 53) - 1)
 
+static json_t *quota_json(const char *id, const char *unit, uint64_t used,
+			  uint64_t limit)
+{
+	if (limit > UNSIGNED_INT_MAX)
+		limit = UNSIGNED_INT_MAX;
+	return json_pack("{ss ss sI sI ss ss s[s] sn sn sn}", "id", id,
+			 "resourceType", unit, "used", (json_int_t)used,
+			 "hardLimit", (json_int_t)limit, "scope", "account",
+			 "name", id, "types", "Email", "warnLimit", "softLimit",
+			 "description");
+}
+
 static void got_quota(struct jmap_job *job)
 {
 	static const char *const ids[] = { "storage", "messages" };
@@ -22,20 +34,10 @@ static void got_quota(struct jmap_job *job)
 	for (size_t i = 0; i < ARRAY_LEN(ids); i++)
 		if (quota->limits[i] != JMAP_UNLIMITED &&
 		    (!job->api || jmap_uses(job, JMAP_USES_MAIL)))
-			json_object_set_new(
-				job->personal->objects, ids[i],
-				json_pack(
-					"{ss ss sI sI ss ss s[s] sn sn sn}",
-					"id", ids[i], "resourceType", units[i],
-					"used", (json_int_t)quota->used[i],
-					"hardLimit",
-					(json_int_t)(quota->limits[i] <
-								     UNSIGNED_INT_MAX
-							     ? quota->limits[i]
-							     : UNSIGNED_INT_MAX),
-					"scope", "account", "name", ids[i],
-					"types", "Email", "warnLimit",
-					"softLimit", "description"));
+			json_object_set_new(job->personal->objects, ids[i],
+					    quota_json(ids[i], units[i],
+						       quota->used[i],
+						       quota->limits[i]));
 	jmap_go(job, job->personal->next);
 }
 

@@ -90,6 +90,7 @@ const char *jmap_ask_text(struct jmap_job *job);
 
 #define JMAP_NEW(job, type) ARENA_NEW(&(job)->arena, type)
 
+/* jmap_release calls `fini`, and frees what the others return. */
 void jmap_defer(struct jmap_job *job, void (*fini)(void *arg), void *arg);
 json_t *jmap_hold(struct jmap_job *job, json_t *value); /* takes a reference */
 struct buf *jmap_buf(struct jmap_job *job);
@@ -103,6 +104,7 @@ void jmap_add_json(const json_t *value, struct buf *out);
 
 /* ---- the end of the job ---- */
 
+/* Adds a header field to the response. */
 void jmap_add_field(struct jmap_job *job, const char *name, struct slice value);
 
 /* Takes the reference. */
@@ -114,6 +116,7 @@ void jmap_refuse(struct jmap_job *job, unsigned status, const char *type,
 
 /* ---- accounts (account.c) ---- */
 
+/* Reads the accounts that the user may see, for jmap_account_of. */
 void jmap_list_accounts(struct jmap_job *job, jmap_step *next);
 
 /* NULL: the user has no such account. */
@@ -186,8 +189,10 @@ void jmap_fail_too_large(struct jmap_job *job);
 struct slice jmap_resolve(const struct jmap_job *job, struct slice id);
 void jmap_note_created(struct jmap_job *job, const char *creation, json_t *id);
 
+/* Whether the request has the capability in `using`. */
 bool jmap_uses(const struct jmap_job *job, enum jmap_capability capability);
 
+/* For job.c: the state of an API request, and the bytes that it holds. */
 void jmap_api_free(struct jmap_job *job);
 size_t jmap_api_memory(const struct jmap_job *job);
 

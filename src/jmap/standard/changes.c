@@ -205,7 +205,7 @@ static uint32_t digest_of(const json_t *object)
 	char *text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
 	uint32_t digest = (uint32_t)xxh3(slice_str(text ? text : ""));
 
-	free(text);
+	free(text); /* tidy: allow free: jansson's memory */
 	return digest;
 }
 

@@ -35,6 +35,7 @@ must_use bool jmap_filter_parse(struct jmap_job *job, const char *conditions,
 
 typedef bool jmap_test(const struct jmap_filter *test, void *arg);
 
+/* Evaluates the operators, and calls `test` for the conditions. */
 bool jmap_filter_matches(const struct jmap_filter *filter, jmap_test *test,
 			 void *arg);
 
@@ -73,6 +74,7 @@ struct jmap_sort {
 must_use bool jmap_sort_parse(struct jmap_job *job, const char *properties,
 			      struct jmap_sort *sort_r);
 
+/* These append to `key` what sorts as the comparator asks. */
 void jmap_key_add_number(const struct jmap_comparator *by, int64_t number,
 			 struct buf *key);
 void jmap_key_add_text(const struct jmap_comparator *by, struct slice text,

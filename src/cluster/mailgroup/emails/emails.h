@@ -144,6 +144,7 @@ struct emails_change {
 
 /* ---- keys ---- */
 
+/* Each starts with the prefix, so the rows of one index are adjacent. */
 struct store_key emails_prefix(struct emails_key key);
 struct store_key emails_row_key(struct emails_key key, enum emails_row row);
 struct store_key emails_number_key(struct emails_key key, enum emails_row row,
@@ -167,8 +168,9 @@ static inline struct slice emails_id_of(const struct sha256 *hash)
 	return slice_of(hash->octets, EMAIL_ID_SIZE);
 }
 
-/* ---- single rows; false: there is none, and the result is zeroed ---- */
+/* ---- single rows ---- */
 
+/* False: there is none, and the result is zeroed. */
 bool emails_header_get(struct store_txn *txn, struct emails_key key,
 		       struct emails_header *header_r);
 bool emails_folder_get(struct store_txn *txn, struct emails_key key,
@@ -221,6 +223,7 @@ void emails_walk_begin_backwards(struct emails_walk *walk,
 bool emails_walk_next(struct emails_walk *walk);
 void emails_walk_end(struct emails_walk *walk);
 
+/* Whether any key starts with `prefix`. */
 bool emails_has_rows(struct store_txn *txn, struct store_key prefix);
 
 /* The folders of an index by id, without EMAILS_ALL. */

@@ -42,6 +42,7 @@ struct emails_note {
 /* The bytes of `notes` after which a command takes one more copy at most. */
 #define EMAILS_NOTES_FULL (COMMAND_MAX - 32 * 1024)
 
+/* Appends a valid note to the `notes` of a command. */
 void emails_note_add(const struct emails_note *note, struct buf *notes);
 
 /* STALE: the index has another version. The result is its header. */
@@ -220,6 +221,7 @@ struct emails_export {
 bool emails_export_next(struct store_txn *txn, struct emails_key key,
 			struct emails_export *export, struct buf *rows);
 
+/* The encoders and decoders of these commands, and of their results. */
 MAILGROUP_CODEC(index_emails);
 MAILGROUP_CODEC(edit_emails);
 MAILGROUP_CODEC(upload);
@@ -242,6 +244,7 @@ struct emails_piece {
 
 void emails_piece_fields(struct codec *codec, struct emails_piece *piece);
 
+/* For apply: these append the result to `payload`. */
 void mailgroup_edit_emails_result_encode(
 	const struct mailgroup_edit_emails_result *result, struct buf *payload);
 void mailgroup_submit_result_encode(
