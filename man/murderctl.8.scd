@@ -549,7 +549,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	*--protocols* lists what the user may log in to, separated by commas: _imap_,
 	_pop3_, _smtp_, _sieve_, _dav_, _account_, _all_ or _none_. If every item starts
 	with + or -, the others stay as they are. Connections of a protocol that is
-	turned off are closed. Both need feature level 16.
+	turned off are closed. JMAP counts as _imap_, and sends as _smtp_. Both need feature level 16.
 
 	*--backend* says that the mail is on a foreign backend. An unknown user is
 	created, without a password or mailboxes. If the user has mail in this

@@ -195,6 +195,17 @@ logged as *event=refused*, with *command*, *status*, *reason* and *path*. All ot
 are *event=request*, at level "debug". If the outcome of a write is unknown, the
 connection is closed without a response, and the status in the log is 0.
 
+# JMAP
+
+*listen.jmap* and *listen.jmaps* serve the session at */.well-known/jmap*, and the
+rest under */jmap/*. Logins, limits and unknown outcomes are as for DAV, but an
+application password is also a Bearer token. A login needs the protocol _imap_, and
+sending needs _smtp_ too.
+
+Log lines have *proto=jmap*. A method error is *event=refused* with the method as
+*command* and the error's type as *reason*. A message that is queued is
+*event=submission*, with *user*, *from*, *recipients* and *size*.
+
 # LOG
 
 Log lines about clients consist of _key=value_ fields. They start with *event*,
@@ -409,7 +420,8 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	_expired_, or _unknown_ for a reply that may not have been sent. With
 	*stored=INBOX*, a redirect has gone back to its user. The kind _bounce_ tells
 	a sender that an outside member of an LDAP group was not reached. The kind
-	_invitation_ is a calendar message for an outside address.
+	_invitation_ is a calendar message for an outside address, and _submission_
+	is mail that a user has sent by JMAP.
 
 *event=refused*
 	The *command* (MAIL, RCPT or DATA) was refused. *reason* is the reply.
@@ -608,6 +620,11 @@ CalDAV (RFC 4791), CardDAV (RFC 6352), WebDAV without locks (RFC 4918), access c
 (RFC 3744), quotas (RFC 4331), current-user-principal (RFC 5397), extended MKCOL
 (RFC 5689), sync-collection (RFC 6578), well-known URLs (RFC 6764) and getctag. With
 *dav.scheduling* they include scheduling (RFC 6638, RFC 6047).
+
+## JMAP
+
+The core (RFC 8620), mail, submission and the vacation response (RFC 8621), and
+quotas (RFC 9425).
 
 ## MUPDATE
 

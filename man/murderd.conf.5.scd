@@ -142,6 +142,14 @@ MUPDATE on "\*:3905".
 	*login.plain_without_tls*. Only such a proxy's *X-Forwarded-For* is taken as
 	the client's address. Default: none.
 
+*listen.jmaps*
+	JMAP over TLS. An address that is written the same in *listen.davs* serves
+	both, and needs the same options in each. Default: none.
+
+*listen.jmap*
+	JMAP over plain HTTP, with the rules of *listen.dav*, whose address it may
+	share in the same way. Default: none.
+
 *listen.pop3*
 	POP3 with STLS. The standard port is 110. Default: none.
 
@@ -1087,6 +1095,30 @@ level 16.
 *expire.interval*
 	The pause between two passes. The first is at most 10 minutes after the start.
 	With "0s", only *murderctl expire* applies the rules. Default: "1h".
+
+# JMAP
+
+*jmap.url*
+	The start of the URLs in the session object, such as
+	"https://mail.example.org". Default: the scheme and the Host field of each
+	request.
+
+*jmap.origins*
+	Up to 8 web sites whose pages may send requests (CORS), such as
+	"https://webmail.example.org", or "\*" for all. A page must send the user's
+	credentials itself. Default: none.
+
+*jmap.push_hosts*
+	Up to 8 hosts that push subscriptions may name, as "host" for port 443 or as
+	"host:port". Set it on all nodes. Default: none, which refuses subscriptions.
+
+*jmap.push_ca_file*
+	A PEM file with the CAs that are trusted for those hosts. Default: those of
+	the system.
+
+*jmap.upload_quota*
+	The bytes of one user's uploads. They do not count to the mail quota. A new
+	upload removes the oldest ones if it needs room. Range: 1M to 1T. Default: 1G.
 
 # INVITATIONS
 

@@ -106,6 +106,8 @@ def a_clone_becomes_a_cluster_in_one_command():
             assert re.search(r"\b%s\b" % name, tree.shell(status).decode())
         events = told(text, "list its events")
         assert tree.shell(events).count(b".ics<") == 4
+        assert b'"apiUrl"' in tree.shell(told(text, "JMAP session"))
+        assert b'"subject":"' in tree.shell(told(text, "JMAP request"))
         page = told(text, "status page").split()[0]
         assert b"<title>Murder" in tree.shell("curl --noproxy '*' -f " + page)
         page = told(text, "account page").split()[0]
