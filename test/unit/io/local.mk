@@ -10,6 +10,7 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_listener.c \
 	test/unit/io/test_loop.c \
 	test/unit/io/test_network.c \
+	test/unit/io/test_web_push.c \
 	test/unit/io/test_outq.c \
 	test/unit/io/test_process.c \
 	test/unit/io/test_proxy_header.c \
