@@ -183,6 +183,7 @@ include $(srcdir)/test/unit/managesieve/local.mk
 include $(srcdir)/test/unit/pop3/local.mk
 include $(srcdir)/test/unit/imap/local.mk
 include $(srcdir)/test/unit/jmap/message/local.mk
+include $(srcdir)/test/unit/jmap/push/local.mk
 include $(srcdir)/test/unit/mupdate/local.mk
 include $(srcdir)/test/unit/proxy/local.mk
 include $(srcdir)/test/unit/formats/local.mk

@@ -139,6 +139,10 @@ static void end_round(struct jmap_job *job)
 	struct jmap_id id = event_id(job);
 
 	buf_clear(&job->out);
+	if (job->route.only_states) {
+		jmap_respond(job, 200, json_incref(events->states));
+		return;
+	}
 	if (!events->has_begun) {
 		has_news &= last.len > 0 && !slice_eq(last, slice_str(id.text));
 		job->response.status = 200;

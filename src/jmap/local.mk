@@ -50,6 +50,11 @@ src_jmap_libjmap_a_SOURCES = \
 	src/jmap/email/snippet.c \
 	src/jmap/email/sort.c \
 	src/jmap/email/sort.h \
+	src/jmap/push/record.c \
+	src/jmap/push/record.h \
+	src/jmap/push/subscription.c \
+	src/jmap/push/url.c \
+	src/jmap/push/url.h \
 	src/jmap/standard/changes.c \
 	src/jmap/standard/changes.h \
 	src/jmap/standard/filter.c \

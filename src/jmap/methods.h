@@ -31,6 +31,9 @@
 #define JMAP_METHOD_TABLE(X)                                                   \
 	X(echo, "Core/echo", CORE, NONE, NULL)                                 \
 	X(blob_copy, "Blob/copy", CORE, ANY, "fromAccountId:S blobIds:L")      \
+	X(push_get, "PushSubscription/get", CORE, NONE, JMAP_GET)              \
+	X(push_set, "PushSubscription/set", CORE, NONE,                        \
+	  "create:o update:o destroy:l")                                       \
 	X(mailbox_get, "Mailbox/get", MAIL, OPEN, JMAP_GET)                    \
 	X(mailbox_changes, "Mailbox/changes", MAIL, OPEN, JMAP_CHANGES)        \
 	X(mailbox_query, "Mailbox/query", MAIL, OPEN, JMAP_QUERY JMAP_TREE)    \

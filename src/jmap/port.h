@@ -24,6 +24,7 @@
 	X(ADDRESSES,    addresses,    false)    \
 	X(NOTES,        notes,        false)    \
 	X(VACATION,     vacation,     false)    \
+	X(PUSH,         push,         false)    \
 	X(STAGE,        stage,        false)    \
 	X(EDIT,         edit,         true)     \
 	X(UPLOAD,       upload,       true)     \
@@ -196,6 +197,17 @@ struct jmap_ask_notes {
 /* An empty value removes it. ERR_TOO_BIG; ERR_LIMIT and ERR_OVERQUOTA. */
 struct jmap_ask_set_note {
 	struct jmap_note note;
+};
+
+/* What push subscriptions depend on. */
+struct jmap_ask_push {
+	struct arena *arena;
+	/* answer */
+	struct slice
+		login; /* names the credentials; empty: they may have none */
+	char **hosts;  /* as in push/url.h */
+	size_t host_count;
+	bool (*is_key)(struct slice p256dh);
 };
 
 struct jmap_vacation {

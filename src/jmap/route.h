@@ -35,6 +35,7 @@ struct jmap_route {
 	struct slice close_after;
 	struct slice ping;
 	struct slice last_event;
+	bool only_states; /* no stream: the response has them by account */
 };
 
 /* Whether the path is JMAP's on a listener that also serves DAV. */

@@ -205,6 +205,11 @@ test_fuzz_fuzz_jmap_draft_SOURCES = test/fuzz/fuzz_jmap_draft.c \
 test_fuzz_fuzz_jmap_draft_LDADD = $(JMAP_MESSAGE_STACK)
 test_fuzz_fuzz_jmap_draft_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_jmap_push_url
+test_fuzz_fuzz_jmap_push_url_SOURCES = test/fuzz/fuzz_jmap_push_url.c
+test_fuzz_fuzz_jmap_push_url_LDADD = $(JMAP_STACK)
+test_fuzz_fuzz_jmap_push_url_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_jmap_reading
 test_fuzz_fuzz_jmap_reading_SOURCES = test/fuzz/fuzz_jmap_reading.c \
 	test/unit/jmap/message/convert.c test/unit/jmap/message/convert.h

@@ -71,7 +71,8 @@ void jmap_get_from(struct jmap_job *job, json_t *objects, const char *known,
 	json_t *list = json_array(), *missing = json_array(), *ids, *value;
 	const char *id;
 
-	jmap_put(job, "state", state);
+	if (state)
+		jmap_put(job, "state", state);
 	jmap_put(job, "list", list);
 	jmap_put(job, "notFound", missing);
 	if (!jmap_get_check(job, known))

@@ -23,7 +23,7 @@ json_t *jmap_get_select(const struct jmap_job *job, json_t *object);
 
 /*
  * The whole method for a type with few objects. `objects` maps ids to all of
- * them. Takes the reference to `state`.
+ * them. Takes the reference to `state`, which is NULL if the type has none.
  */
 void jmap_get_from(struct jmap_job *job, json_t *objects, const char *known,
 		   json_t *state);

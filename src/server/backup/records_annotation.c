@@ -38,8 +38,12 @@ void records_of_server_annotations(struct store_txn *txn,
 	annotation_walk(&walk, txn, ANNOTATION_SERVER,
 			user ? user->id : ANNOTATION_SHARED, SLICE_NONE);
 	while (annotation_next(&walk, &entry)) {
-		json_t *record = add_annotation(&entry, records);
+		json_t *record;
 
+		/* A restore must not bring back a push subscription. */
+		if (slice_has_prefix(entry.name, SLICE_LIT("jmap/push/")))
+			continue;
+		record = add_annotation(&entry, records);
 		if (user)
 			field_set_text(record, "user", user->name);
 	}

@@ -46,6 +46,7 @@
 #include "server/imap/foreign_capabilities.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/reparse.h"
+#include "server/jmap/push/pusher.h"
 #include "server/mailbox/sort_file.h"
 #include "server/sso/oauth.h"
 #include "server/login/client_login.h"
@@ -151,6 +152,8 @@
 	  scheduler_is_busy, scheduler_free) \
 	X(server, domain_watch, domain_watch_new, domain_watch_stop, \
 	  domain_watch_is_busy, domain_watch_free) \
+	X(server, jmap_pusher, jmap_pusher_new, jmap_pusher_stop, \
+	  jmap_pusher_is_busy, jmap_pusher_free) \
 	X(server, outside, outside_new, outside_stop, \
 	  outside_is_busy, outside_free) \
 	X(server, stalls, watch_stalls, stalls_stop, \

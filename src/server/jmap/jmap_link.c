@@ -254,6 +254,7 @@ static void set_context(struct jmap_request *request)
 	struct arena *arena = &request->arena;
 
 	request->credential = client->credential;
+	request->key_version = client->key_version;
 	request->has_actor = client->actor != NULL;
 	request->context = (struct jmap_context){
 		.user = arena_slice(arena, buf_slice(&client->user)),

@@ -59,6 +59,7 @@ struct jmap_request {
 	struct jmap_context context;
 	uint64_t credential; /* of the login, as in struct client */
 	bool has_actor;      /* another user has logged in for this one */
+	uint32_t key_version;
 	struct jmap_job *job;
 	size_t memory;  /* of the job, after its last step */
 	size_t counted; /* its calls that the meters have */
@@ -131,6 +132,7 @@ extern const struct flow_table jmap_port_open, jmap_port_read, jmap_port_search,
 	jmap_port_folder, jmap_port_annotate, jmap_port_send, jmap_port_wait;
 
 flow_reader jmap_port_accounts, jmap_port_notes, jmap_port_vacation;
+flow_reader jmap_port_push;
 
 /* ---- for those steps ---- */
 

@@ -28,6 +28,7 @@ static const struct {
 	[JMAP_ASK_ADDRESSES] = { &jmap_port_addresses, NULL },
 	[JMAP_ASK_NOTES] = { .reader = jmap_port_notes },
 	[JMAP_ASK_VACATION] = { .reader = jmap_port_vacation },
+	[JMAP_ASK_PUSH] = { .reader = jmap_port_push },
 	[JMAP_ASK_STAGE] = { &jmap_port_stage, NULL },
 	[JMAP_ASK_EDIT] = { &jmap_port_edit, NULL },
 	[JMAP_ASK_UPLOAD] = { &jmap_port_upload, NULL },
