@@ -20,6 +20,7 @@ struct web_push_sender {
 	uint8_t salt[16];
 };
 
+/* Whether it is such a point. */
 bool web_push_is_key(struct slice key);
 
 /*

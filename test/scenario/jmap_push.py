@@ -210,7 +210,8 @@ def changes_are_pushed_after_the_verification():
         receiver.await_state("sealed", john)
         assert list(receiver.states("sealed", john.account)) == ["Email"]
 
-        john.call("VacationResponse/set", update={"singleton": {"subject": "x"}})
+        john.call("VacationResponse/set",
+                  update={"singleton": {"subject": "x"}})
         receiver.await_state("quiet", john, "VacationResponse")
         assert len(receiver.got("quiet")) == 2, receiver.requests
 
@@ -361,6 +362,39 @@ def pushes_follow_a_move_and_a_failover():
             append(node)
             receiver.await_state("a", login(node))
             assert len(receiver.got("unverified")) == 1, receiver.requests
+
+
+@test
+def a_shared_account_on_another_node_is_followed():
+    with receiving() as receiver:
+        nodes = cluster.Cluster(1, receiver.settings + "mail_groups = 1;",
+                                env=TUNED)
+        first = jmap_client.enable(nodes[0])
+        with nodes:
+            first.user("john")
+            first.ctl("group", "set", "all", "--replicas", "1")
+            nodes.join(nodes.new_node(), "--zone", "b")
+
+            def placed():
+                return {group["group"]: [r["node"] for r in group["replicas"]]
+                        for group in first.status()["cluster_groups"]}
+
+            until(lambda: 2 in placed(), "a second group")
+            first.ctl("node", "set", first.name, "--zone", "a")
+            first.ctl("group", "set", "1", "--zones", "a")
+            first.ctl("group", "set", "2", "--zones", "b")
+            until(lambda: (placed()[1], placed()[2]) == ([1], [2]), placed)
+            nodes.settle()
+            if first.user("jane") != 2:
+                first.ctl("user", "move", "jane", "2")
+            ok(first.imap("jane").setacl("INBOX", "john", "lr"))
+            john = login(first)
+            [shared] = set(john.session["accounts"]) - {john.account}
+            john.call("Mailbox/get", accountId=shared)
+            subscribe(receiver, john, "a")
+            for _ in range(3):
+                append(nodes[1], "jane")
+                receiver.await_state("a", john, account=shared)
 
 
 if __name__ == "__main__":

@@ -34,8 +34,13 @@
 /* The subscription in a note, even if it has expired; or NULL. */
 json_t *jmap_push_record(struct slice name, struct slice value);
 
+/* 0 if the record has no date. */
 int64_t jmap_push_expiry_s(const json_t *record);
+
+/* Whether its client has returned the code. */
 bool jmap_push_is_verified(const json_t *record);
+
+/* Whether `types` has this one, or is null. */
 bool jmap_push_wants(const json_t *record, const char *type);
 
 /* Appends a member of `keys`, decoded. False: it is not URL-safe base64. */
