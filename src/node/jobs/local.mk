@@ -26,6 +26,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/quarantine_bodies.c \
 	src/node/jobs/quarantine_bodies.h \
 	src/node/jobs/upkeep.c src/node/jobs/upkeep.h \
+	src/node/jobs/user_move_emails.c \
+	src/node/jobs/user_move_emails.h \
 	src/node/jobs/user_move_run.c \
 	src/node/jobs/user_move_run.h \
 	src/node/jobs/user_moves.c \

@@ -11,6 +11,9 @@
  *   switched:     LEAVE  -> ARRIVE -> CLEAN both -> the intent ends
  *   rolled back:  CANCEL -> CANCEL -> CLEAN both -> the intent ends
  *
+ * Email indexes are announced before ARRIVE and copied after it
+ * (user_move_emails.h).
+ *
  * A step that fails is repeated after a delay, and the source is thawed first.
  * A pass is never abandoned, because the next one relies on where it began.
  */
@@ -23,6 +26,7 @@
 #include "cluster/mailgroup/mailgroup_export.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/jobs/save.h"
+#include "node/jobs/user_move_emails.h"
 #include "node/core/node.h"
 
 /* A freeze is given up after this time. It doubles with each such failure. */
@@ -91,6 +95,7 @@ struct user_move_run {
 	struct proposal thaw;
 
 	size_t ending; /* rows of `endings` that are done */
+	struct user_move_emails emails;
 };
 
 static void list(struct user_move_run *run);
@@ -343,6 +348,15 @@ static void end_intent(struct user_move_run *run)
 		intent_ended);
 }
 
+/* After a failure, the next runner begins again with LEAVE. */
+static void emails_done(void *run, enum err err)
+{
+	if (err)
+		finish(run);
+	else
+		end_next(run);
+}
+
 static void ending_done(struct user_move_run *run)
 {
 	if (run->move.step == DIRECTORY_MOVE_ABORTED) {
@@ -366,7 +380,12 @@ static void ending_done(struct user_move_run *run)
 		LOG_INFO("%s %s moved from group %u to group %u",
 			 directory_move_noun(&run->move), run->move.user,
 			 run->move.source, run->move.target);
-	end_next(run);
+	if (run->ending == 1)
+		user_move_emails_announce(&run->emails, run->proposal.index);
+	else if (run->ending == 2)
+		user_move_emails_copy(&run->emails);
+	else
+		end_next(run);
 }
 
 static void ending_answered(struct user_move_run *run)
@@ -931,6 +950,7 @@ struct user_move_run *user_move_run_start(struct node *node,
 	timer_init(&run->watchdog, watchdog_fired);
 	proposal_init(&run->proposal, run->home, run);
 	proposal_init(&run->thaw, run->home, run);
+	user_move_emails_init(&run->emails, node, &run->move, emails_done, run);
 	if (move->step == DIRECTORY_MOVE_ABORTED)
 		LOG_WARN("rolling back the move of %s %s to group %u: %s",
 			 directory_move_noun(move), move->user, move->target,
@@ -945,6 +965,7 @@ struct user_move_run *user_move_run_start(struct node *node,
 void user_move_run_stop(struct user_move_run *run)
 {
 	run->stopped = true;
+	run->emails.stopped = true;
 	if (timer_is_set(&run->timer))
 		timer_set(timers_of(run), &run->timer, 0);
 	/* The watchdog is not set while FREEZE or SWITCH is under way. */

@@ -45,7 +45,7 @@ enum emails_row {
 	EMAILS_ROW_UPLOAD = 'U',     /* root 0: the start of the hash */
 	EMAILS_ROW_BUILDING = 'W',   /* root and reader 0: root, reader */
 	EMAILS_ROW_EXPIRY = 'X',     /* root and reader 0: time, user, hash */
-	EMAILS_ROW_INCOMING = 'Y',   /* reader 0 -> the id of a user move */
+	EMAILS_ROW_INCOMING = 'Y',   /* root and reader 0: root -> move */
 	EMAILS_ROW_HEADER = 'Z',     /* last, so that a copy ends with it */
 };
 
@@ -186,6 +186,9 @@ bool emails_change_get(struct store_txn *txn, struct emails_key key,
 
 /* The move that is bringing the root's indexes to this group; 0: none. */
 uint64_t emails_incoming(struct store_txn *txn, uint64_t root);
+
+/* Raises `*root` to the next one that has such a move. False: there is none. */
+bool emails_incoming_next(struct store_txn *txn, uint64_t *root);
 
 /* Their layouts. */
 void emails_key_fields(struct codec *codec, struct emails_key *key);

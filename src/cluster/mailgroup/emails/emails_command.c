@@ -313,6 +313,7 @@ static void emails_step_fields(struct codec *codec,
 		emails_key_fields(codec, &command->key);
 	codec_var64(codec, &command->anchor);
 	codec_var64(codec, &command->number);
+	codec_var64(codec, &command->token);
 	codec_bytes(codec, &command->rows, COMMAND_MAX);
 	check_rows(codec, command->rows);
 }

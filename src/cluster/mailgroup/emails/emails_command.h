@@ -189,12 +189,15 @@ enum emails_action {
 	EMAILS_EXPIRE = 2,
 	/* Deletes the submission `number`. NOTFOUND. */
 	EMAILS_FORGET = 3,
-	/* The move `number` will bring the indexes of `key.root`. */
+	/*
+	 * The move `number` will bring the indexes of `key.root`. From now on
+	 * only RECEIVE with this `token` is accepted.
+	 */
 	EMAILS_EXPECT = 4,
 	/*
 	 * Adds `rows` to the index `key`; without rows it deletes those of an
 	 * earlier attempt. EXISTS: it is here already. STALE: the move `number`
-	 * is not expected.
+	 * is not expected with this `token`. MOVED: `anchor` is not here.
 	 */
 	EMAILS_RECEIVE = 5,
 	/* The move `number` has brought them all. */
@@ -204,8 +207,9 @@ enum emails_action {
 struct mailgroup_emails_step {
 	enum emails_action action;
 	struct emails_key key;
-	uint64_t anchor; /* FORGET */
+	uint64_t anchor; /* FORGET, RECEIVE */
 	uint64_t number;
+	uint64_t token; /* EXPECT, RECEIVE: random */
 	struct slice rows;
 };
 

@@ -265,14 +265,6 @@ bool emails_change_get(struct store_txn *txn, struct emails_key key,
 	return row_end(txn, &codec);
 }
 
-uint64_t emails_incoming(struct store_txn *txn, uint64_t root)
-{
-	struct store_key key = emails_row_key((struct emails_key){ root, 0 },
-					      EMAILS_ROW_INCOMING);
-
-	return row_number(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key));
-}
-
 /* ---- walks ---- */
 
 void emails_walk_begin(struct emails_walk *walk, struct store_txn *txn,

@@ -102,6 +102,69 @@ void mailgroup_apply_submit(struct mailgroup_apply *a)
 
 /* ---- moving an index to another group ---- */
 
+struct incoming {
+	uint64_t move;
+	uint64_t token;
+};
+
+static void incoming_fields(struct codec *codec, struct incoming *incoming)
+{
+	codec_var64(codec, &incoming->move);
+	codec_var64(codec, &incoming->token);
+}
+
+static struct store_key incoming_key(uint64_t root)
+{
+	return emails_number_key((struct emails_key){ 0, 0 },
+				 EMAILS_ROW_INCOMING, root);
+}
+
+static struct incoming incoming_get(struct store_txn *txn, uint64_t root)
+{
+	struct store_key key = incoming_key(root);
+	struct incoming incoming = { 0, 0 };
+	struct codec codec;
+
+	if (row_find(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
+		     &codec)) {
+		incoming_fields(&codec, &incoming);
+		(void)row_end(txn, &codec);
+	}
+	return incoming;
+}
+
+uint64_t emails_incoming(struct store_txn *txn, uint64_t root)
+{
+	return incoming_get(txn, root).move;
+}
+
+bool emails_incoming_next(struct store_txn *txn, uint64_t *root)
+{
+	struct store_key after = { .len = 0 };
+	struct emails_walk walk;
+	bool found;
+
+	store_key_u64(&after, *root);
+	emails_walk_begin(&walk, txn,
+			  emails_row_key((struct emails_key){ 0, 0 },
+					 EMAILS_ROW_INCOMING),
+			  store_key_slice(&after));
+	found = emails_walk_next(&walk) &&
+		row_want(txn, store_key_take_u64(&walk.rest, root));
+	emails_walk_end(&walk);
+	return found;
+}
+
+static void expect(struct mailgroup_apply *a,
+		   const struct mailgroup_emails_step *command)
+{
+	struct incoming incoming = { command->number, command->token };
+	struct codec codec = emails_row_begin(a);
+
+	incoming_fields(&codec, &incoming);
+	emails_row_put(a, incoming_key(command->key.root), &codec);
+}
+
 bool emails_export_next(struct store_txn *txn, struct emails_key key,
 			struct emails_export *export, struct buf *rows)
 {
@@ -156,13 +219,16 @@ static enum err receive(struct mailgroup_apply *a,
 {
 	struct codec in = codec_decoder(command->rows, NULL);
 	struct emails_piece piece = { .continues = false };
+	struct incoming incoming = incoming_get(a->txn, command->key.root);
 	struct emails_header header;
 
 	if (emails_header_get(a->txn, command->key, &header))
 		return ERR_EXISTS;
-	if (emails_incoming(a->txn, command->key.root) != command->number ||
-	    command->number == 0)
+	if (incoming.move == 0 || incoming.move != command->number ||
+	    incoming.token != command->token)
 		return ERR_STALE;
+	if (mailgroup_is_absent(a->txn, command->anchor))
+		return ERR_MOVED;
 	if (command->rows.len == 0)
 		*more_r = emails_drop(a, command->key);
 	while (in.in.rest.len > 0) {
@@ -179,9 +245,6 @@ static enum err receive(struct mailgroup_apply *a,
 static enum err step(struct mailgroup_apply *a,
 		     const struct mailgroup_emails_step *command, bool *more_r)
 {
-	struct store_key incoming =
-		emails_row_key((struct emails_key){ command->key.root, 0 },
-			       EMAILS_ROW_INCOMING);
 	struct emails_writer w;
 	enum err err = ERR_NONE;
 
@@ -204,15 +267,15 @@ static enum err step(struct mailgroup_apply *a,
 			emails_writer_close(&w);
 		break;
 	case EMAILS_EXPECT:
-		row_put_number(a->txn, a->scratch, MAILGROUP_TABLE_EMAILS,
-			       store_key_slice(&incoming), command->number);
+		expect(a, command);
 		break;
 	case EMAILS_RECEIVE:
 		return receive(a, command, more_r);
 	case EMAILS_RECEIVED:
 		if (emails_incoming(a->txn, command->key.root) ==
 		    command->number)
-			(void)emails_row_del(a, incoming);
+			(void)emails_row_del(a,
+					     incoming_key(command->key.root));
 		break;
 	}
 	return err;
