@@ -38,6 +38,7 @@
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/dav/schedule/scheduler.h"
+#include "server/emails/upkeep.h"
 #include "server/events/event_sender.h"
 #include "server/external/external.h"
 #include "server/federation/reconciler.h"
@@ -150,6 +151,8 @@
 	  event_sender_is_busy, event_sender_free) \
 	X(server, scheduler, scheduler_new, scheduler_stop, \
 	  scheduler_is_busy, scheduler_free) \
+	X(server, emails_upkeep, emails_upkeep_new, emails_upkeep_stop, \
+	  emails_upkeep_is_busy, emails_upkeep_free) \
 	X(server, domain_watch, domain_watch_new, domain_watch_stop, \
 	  domain_watch_is_busy, domain_watch_free) \
 	X(server, jmap_pusher, jmap_pusher_new, jmap_pusher_stop, \
