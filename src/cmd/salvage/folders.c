@@ -168,7 +168,9 @@ static void choose_target(struct writer *writer,
 		else if (writer->id != OUTBOX_MAILBOX)
 			open_other(writer, "its name is unknown");
 		else if (user == NULL)
-			open_other(writer, "it is the queue of outgoing mail");
+			open_other(
+				writer,
+				"it is the queue of outgoing mail and uploads");
 		return;
 	}
 	buf_add_slice(&writer->label, mailbox->name);

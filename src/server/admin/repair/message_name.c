@@ -97,7 +97,7 @@ void message_name(const struct node *node, uint64_t mailbox, uint32_t uid,
 	uint64_t id = mailbox & ~MAILGROUP_KEPT_BIT;
 
 	if (mailbox == OUTBOX_MAILBOX)
-		buf_add_str(text, "the queue of outgoing mail");
+		buf_add_str(text, "the queue of outgoing mail and uploads");
 	else if (!name_mailbox(node, id, item, text))
 		buf_printf(text,
 			   "mailbox %" PRIu64 " (deleted or being imported)",
