@@ -257,7 +257,7 @@ class Account:
         assert holds is None or holds(), change.__name__
         # The last follower stays behind until the end.
         self.check([follower for follower, chance
-                    in zip(self.followers, (0.25, 0.08))
+                    in zip(self.followers, (0.25, 0.08, 0), strict=True)
                     if self.random.random() < chance])
 
     # choices
@@ -360,8 +360,11 @@ class Account:
         if self.random.random() < 0.5:
             patch = {f"{key}/{name}": wanted.get(name)
                      for name in {**before[key], **wanted}}
-        self.set("Email/set", update={id: patch})
-        return lambda: self.emails[id] == {**before, key: wanted}
+        answer = self.set("Email/set", update={id: patch})
+        # Keywords may change with a copy that leaves; the server reports that.
+        after = {**before, key: wanted, **(answer["updated"][id] or {})}
+        assert after[key] == wanted, (patch, answer)
+        return lambda: self.emails[id] == after
 
     def set_keywords(self):
         return self.update("keywords", self.keywords())
