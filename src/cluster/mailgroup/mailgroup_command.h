@@ -106,7 +106,8 @@ enum mailgroup_space {
 	  add_emails, no_fields, emails_add_bodies)                          \
 	X(UPLOAD, 171, 19, GROWS, upload, no_fields, emails_upload_bodies)   \
 	X(SUBMIT, 172, 19, GROWS, submit, no_fields, emails_submit_bodies)   \
-	X(EMAILS_STEP, 173, 19, FREES, emails_step, no_fields, no_bodies)
+	X(EMAILS_STEP, 173, 19, FREES, emails_step, no_fields, no_bodies)    \
+	X(MOVE_EMAILS, 174, 19, GROWS, emails_step, no_fields, no_bodies)
 /* clang-format on */
 
 /* From this level a command may carry its one body inline (command.h). */

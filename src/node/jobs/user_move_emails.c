@@ -21,7 +21,6 @@ enum {
 	CLEAR,
 	CLEARED,
 	READ,
-	CHECK_SPACE,
 	SEND,
 	SENT,
 	RELEASE,
@@ -47,7 +46,9 @@ static struct flow_next propose(struct flow *flow, uint32_t group,
 	if (emails->stopped)
 		return flow_end(flow, ERR_CANCELLED);
 	return flow_propose(
-		flow, group, MAILGROUP_EMAILS_STEP,
+		flow, group,
+		command.rows.len > 0 ? MAILGROUP_MOVE_EMAILS
+				     : MAILGROUP_EMAILS_STEP,
 		mailgroup_emails_step_encode(&command, flow_command(flow)),
 		next);
 }
@@ -206,34 +207,15 @@ static struct flow_next cleared(struct flow *flow)
 
 static struct flow_next read_batch(struct flow *flow)
 {
-	return flow_on_pool(flow, rows_work, CHECK_SPACE);
-}
-
-/*
- * A full group accepts EMAILS_STEP, because most of its actions free space. It
- * refuses a MOVE_ROWS, which has no effect without items.
- */
-static struct flow_next check_space(struct flow *flow)
-{
-	const struct user_move_emails *emails = flow->owner;
-	const struct mailgroup_move_rows command = {
-		.move = emails->move->id,
-		.attempt = emails->move->attempt,
-	};
-
-	if (emails->rows.len == 0)
-		return flow_go(flow, FIND);
-	return flow_propose(
-		flow, emails->move->target, MAILGROUP_MOVE_ROWS,
-		mailgroup_move_rows_encode(&command, flow_command(flow)), SEND);
+	return flow_on_pool(flow, rows_work, SEND);
 }
 
 static struct flow_next send_batch(struct flow *flow)
 {
 	const struct user_move_emails *emails = flow->owner;
 
-	if (flow->err && flow->err != ERR_DENIED)
-		return refused(flow);
+	if (emails->rows.len == 0)
+		return flow_go(flow, FIND);
 	return propose(flow, emails->move->target, EMAILS_RECEIVE, SENT);
 }
 
@@ -285,9 +267,8 @@ static const struct flow_step steps[] = {
 	[CLEAR] = { "clear the target", clear, THEN(FIND, CLEARED, RELEASE) },
 	[CLEARED] = { "read the result", cleared, THEN(FIND, CLEAR, READ),
 		      TAKES_ERRORS },
-	[READ] = { "read rows", read_batch, THEN(CHECK_SPACE) },
-	[CHECK_SPACE] = { "check for space", check_space, THEN(FIND, SEND) },
-	[SEND] = { "send rows", send_batch, THEN(FIND, SENT), TAKES_ERRORS },
+	[READ] = { "read rows", read_batch, THEN(SEND) },
+	[SEND] = { "send rows", send_batch, THEN(FIND, SENT) },
 	[SENT] = { "read the result", sent, THEN(FIND, READ), TAKES_ERRORS },
 	[RELEASE] = { "release the root", release, THEN(FIND_OLD) },
 	[FIND_OLD] = { "find an old index", find_old, THEN(DROP) },

@@ -181,7 +181,10 @@ struct mailgroup_submit_result {
 
 /* ---- EMAILS_STEP: upkeep. Repeat while there is more. ---- */
 
-/* Stored in logs. */
+/*
+ * A step that has rows is proposed as MOVE_EMAILS, which a full group refuses.
+ * The actions are stored in logs.
+ */
 enum emails_action {
 	/* Deletes the index `key`. STALE: its version is not `number`. */
 	EMAILS_DROP = 1,
