@@ -83,13 +83,19 @@ static void add_field(const struct http_field *field, struct buf *out)
 static void add_start(const struct http_response *response,
 		      const struct http_framing *framing, struct buf *out)
 {
+	bool has_policy = false;
+
 	buf_printf(out, "HTTP/1.1 %u %s\r\nDate: ", response->status,
 		   http_phrase(response->status));
 	http_add_date(framing->now_s, out);
 	buf_add_str(out, "\r\n");
-	for (size_t i = 0; i < response->field_count; i++)
+	for (size_t i = 0; i < response->field_count; i++) {
 		add_field(&response->fields[i], out);
-	buf_add_str(out, "Cache-Control: no-store\r\n");
+		has_policy |= slice_eq(response->fields[i].name,
+				       SLICE_LIT("Cache-Control"));
+	}
+	if (!has_policy)
+		buf_add_str(out, "Cache-Control: no-store\r\n");
 }
 
 static void add_type(const struct http_response *response, struct buf *out)
