@@ -53,6 +53,55 @@ json_t *jmap_header_addresses(struct slice message, const char *names)
 	return addresses;
 }
 
+/* The "@" outside quotes and comments. SIZE_MAX: one of those is not closed. */
+static size_t count_at_signs(struct slice value)
+{
+	size_t count = 0, comments = 0;
+	bool is_quoted = false;
+
+	for (size_t i = 0; i < value.len; i++) {
+		uint8_t c = value.data[i];
+
+		if (c == '\\' && (is_quoted || comments > 0))
+			i++;
+		else if (c == '"' && comments == 0)
+			is_quoted = !is_quoted;
+		else if (c == '(' && !is_quoted)
+			comments++;
+		else if (c == ')' && comments > 0)
+			comments--;
+		else if (c == '@' && !is_quoted && comments == 0)
+			count++;
+	}
+	return is_quoted || comments > 0 ? SIZE_MAX : count;
+}
+
+static bool is_read_whole(struct slice value)
+{
+	struct mail_address *list = NULL;
+	struct arena arena = { 0 };
+	size_t count = 0;
+
+	(void)mail_address_parse(value, &arena, &list);
+	for (; list; list = list->next)
+		count += list->host.data &&
+			 !slice_eq(list->host, SLICE_LIT(MAIL_MISSING_HOST));
+	arena_fini(&arena);
+	return count == count_at_signs(value);
+}
+
+bool jmap_field_is_unambiguous(struct slice message, const char *name)
+{
+	struct mail_header_field field;
+	size_t count = 0;
+
+	while (mail_header_next(&message, &field))
+		if (is_among(name, field.name) &&
+		    (++count > 1 || !is_read_whole(field.value)))
+			return false;
+	return true;
+}
+
 static bool is_dot_atom(struct slice text)
 {
 	for (size_t i = 0; i < text.len; i++)

@@ -15,6 +15,12 @@
  */
 json_t *jmap_header_addresses(struct slice message, const char *names);
 
+/*
+ * Whether the field is not repeated, and has nothing besides its addresses that
+ * another program could take for one.
+ */
+bool jmap_field_is_unambiguous(struct slice message, const char *name);
+
 /* Whether it can stand in an SMTP command. */
 bool jmap_is_mail_address(struct slice address);
 

@@ -8,6 +8,7 @@
 #include "jmap/personal.h"
 #include "jmap/standard/set.h"
 #include "jmap/submission.h"
+#include "mail/address.h"
 
 struct submitting {
 	json_t *submissions; /* by id, with those of this call */
@@ -77,7 +78,9 @@ static json_t *check_recipients(struct jmap_job *job, struct submitting *s)
 	if (json_array_size(invalid) > 0)
 		return json_pack("{ss sO}", "type", "invalidRecipients",
 				 "invalidRecipients", invalid);
-	if (json_array_size(s->recipients) > JMAP_RECIPIENTS_MAX)
+	/* The parser ignores the addresses above its limit. */
+	if (json_array_size(s->recipients) > JMAP_RECIPIENTS_MAX ||
+	    json_array_size(given) >= MAIL_ADDRESSES_MAX)
 		return json_pack("{ss si}", "type", "tooManyRecipients",
 				 "maxRecipients", JMAP_RECIPIENTS_MAX);
 	return json_array_size(s->recipients) == 0
@@ -96,7 +99,11 @@ static json_t *check_senders(struct jmap_job *job, struct submitting *s,
 	if (!jmap_header_is_plain(message))
 		return jmap_set_error("invalidEmail",
 				      "its header is malformed");
-	if (json_array_size(from) == 0)
+	if (!jmap_field_is_unambiguous(message, "Sender"))
+		return json_pack("{ss s[s]}", "type", "invalidEmail",
+				 "properties", "sender");
+	if (json_array_size(from) == 0 ||
+	    !jmap_field_is_unambiguous(message, "From"))
 		return json_pack("{ss s[s]}", "type", "invalidEmail",
 				 "properties", "from");
 	json_array_extend(all, from);
