@@ -13,6 +13,7 @@
 #include "node/core/special_use.h"
 
 #define BASE64_LINE 76
+#define TIME_MAX_S 253402300799ll /* the end of the year 9999 */
 #define DAY_LENGTH (sizeof("YYYY-MM-DD") - 1)
 
 /* ---- the stored form ---- */
@@ -82,10 +83,14 @@ void away_set_times(struct away *away, int64_t begin_s, int64_t end_s,
 		      : SLICE_NONE;
 }
 
-/* The start of the day that is `later` days after `day`; 0 without a day. */
+/*
+ * The start of the day that is `later` days after `day`, within the times that
+ * can be stored and shown; 0 without a day.
+ */
 static int64_t start_of(struct slice day, int later)
 {
 	uint64_t parts[3];
+	int64_t time_s;
 	struct tm tm;
 
 	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
@@ -95,7 +100,10 @@ static int64_t start_of(struct slice day, int later)
 			  .tm_mon = (int)parts[1] - 1,
 			  .tm_mday = (int)parts[2] + later,
 			  .tm_isdst = -1 };
-	return mktime(&tm);
+	time_s = mktime(&tm);
+	if (time_s < 1)
+		return 1;
+	return time_s < TIME_MAX_S ? time_s : TIME_MAX_S;
 }
 
 int64_t away_begin_s(const struct away *away)
