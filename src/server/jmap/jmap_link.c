@@ -129,10 +129,11 @@ static void refuse(struct jmap_request *request, unsigned status,
 	refuse_for(request, status, NULL, why);
 }
 
-static void abandon(struct jmap_request *request, const char *why)
+static void abandon(struct jmap_request *request, unsigned status,
+		    const char *why)
 {
 	http_exchange_abort(request->link->exchange);
-	account_for(request, 0, why);
+	account_for(request, status, why);
 	free_request(request);
 }
 
@@ -141,7 +142,8 @@ static void answer(struct jmap_request *request)
 	const struct http_response *response = jmap_job_response(request->job);
 
 	if (request->is_streaming && response->status != 200) {
-		abandon(request, jmap_job_refusal(request->job));
+		abandon(request, response->status,
+			jmap_job_refusal(request->job));
 		return;
 	}
 	if (request->is_streaming)
@@ -165,9 +167,12 @@ static void job_ended(struct flow *flow)
 
 	if (!flow->err)
 		answer(request);
+	else if (flow->err == ERR_CLOSED && request->is_streaming)
+		abandon(request, 200,
+			NULL); /* the usual end of an EventSource */
 	else if (request->has_written || request->is_streaming ||
 		 request->is_cut_off)
-		abandon(request, why);
+		abandon(request, 0, why);
 	else
 		refuse(request, 503, why);
 	dialog_answer(dialog, NULL);
@@ -341,7 +346,7 @@ static void logged_in(struct flow *flow)
 	const char *why = request->login.why;
 
 	if (request->is_cut_off)
-		abandon(request, "The connection is being closed.");
+		abandon(request, 0, "The connection is being closed.");
 	else if (flow->err == ERR_AUTH)
 		refuse(request, 401, NULL);
 	else if (flow->err == ERR_LOCKED)
