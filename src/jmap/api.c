@@ -22,6 +22,9 @@ struct jmap_api {
 	json_t *call_id;
 	enum jmap_method method;
 	size_t held_bytes;
+	size_t references; /* that were resolved, and the size of their values
+			    */
+	size_t referenced_bytes;
 };
 
 enum account_need {
@@ -178,7 +181,8 @@ void jmap_fail_ask(struct jmap_job *job)
 
 	if (job->ask.err == ERR_NOTFOUND)
 		type = "accountNotFound";
-	else if (job->ask.err == ERR_LIMIT || job->ask.err == ERR_TOO_BIG)
+	else if (job->ask.err == ERR_LIMIT || job->ask.err == ERR_TOO_BIG ||
+		 job->ask.err == ERR_LOCKED)
 		type = "requestTooLarge";
 	else if (job->ask.err == ERR_MISSING_BODY ||
 		 job->ask.err == ERR_CORRUPT || job->ask.err == ERR_CANNOT)
@@ -195,6 +199,30 @@ void jmap_echo(struct jmap_job *job)
 		jmap_done(job);
 }
 
+/* References can multiply a value, so all of a request share two limits. */
+static bool resolve_reference(struct jmap_job *job, const char *key,
+			      const json_t *reference)
+{
+	struct jmap_api *api = job->api;
+	json_t *value;
+	bool fits;
+
+	if (++api->references > JMAP_REFERENCES_MAX) {
+		jmap_fail(job, "requestTooLarge", "too many result references");
+		return false;
+	}
+	value = jmap_reference_find(api->responses, reference);
+	if (json_object_set_new(job->args, key + 1, value)) {
+		jmap_fail(job, "invalidResultReference", key);
+		return false;
+	}
+	job->result_bytes = api->referenced_bytes;
+	fits = jmap_spend(job, value);
+	api->referenced_bytes = job->result_bytes;
+	job->result_bytes = 0;
+	return fits;
+}
+
 /* False: the call has ended. */
 static bool resolve_arguments(struct jmap_job *job, json_t *given)
 {
@@ -209,19 +237,10 @@ static bool resolve_arguments(struct jmap_job *job, json_t *given)
 			jmap_fail(job, "invalidArguments",
 				  "an argument is also given as a reference");
 			return false;
-		} else if (json_object_set_new(
-				   job->args, key + 1,
-				   jmap_reference_find(job->api->responses,
-						       value))) {
-			jmap_fail(job, "invalidResultReference", key);
+		} else if (!resolve_reference(job, key, value)) {
 			return false;
-		} else if (!jmap_spend(job,
-				       json_object_get(job->args, key + 1))) {
-			return false; /* references can double a value each time
-				       */
 		}
 	}
-	job->result_bytes = 0;
 	return true;
 }
 

@@ -3,15 +3,17 @@
  */
 #include "jmap/blob.h"
 
+#include <inttypes.h>
+
+#include "base/fault.h"
 #include "base/unicode.h"
 #include "jmap/message/parts.h"
 #include "jmap/standard/set.h"
 #include "mail/header.h"
 
 #define DEFAULT_TYPE "application/octet-stream"
-#define ENCODED_FACTOR                                         \
-	4 /* quoted-printable takes up to about this much more \
-	   */
+/* Quoted-printable takes up to about this much more. */
+#define ENCODED_FACTOR 4
 
 /* ---- finding ---- */
 
@@ -152,6 +154,20 @@ static void loaded_piece(struct jmap_job *job)
 	jmap_go(job, blob->after_load);
 }
 
+bool jmap_may_load(struct jmap_job *job, uint64_t bytes)
+{
+	if (job->loaded_bytes < TUNED(jmap_loaded_max, JMAP_LOADED_MAX)) {
+		job->loaded_bytes += bytes;
+		return true;
+	}
+	jmap_give_up(job, ERR_LOCKED);
+	job->ask.why = arena_printf(&job->arena,
+				    "one request handles up to %" PRIu64
+				    " MiB of mail; send the rest in another",
+				    JMAP_LOADED_MAX >> 20);
+	return false;
+}
+
 static void load(struct jmap_job *job)
 {
 	struct jmap_blob *blob = job->blob;
@@ -162,10 +178,10 @@ static void load(struct jmap_job *job)
 	if (blob->decoder.encoding != MAIL_ENCODING_IDENTITY)
 		max *= ENCODED_FACTOR;
 	blob->is_too_large = blob->exists && blob->rest.len > max;
-	if (blob->exists && !blob->is_too_large)
-		read_piece(job, loaded_piece);
-	else
+	if (!blob->exists || blob->is_too_large)
 		jmap_go(job, blob->after_load);
+	else if (jmap_may_load(job, blob->rest.len))
+		read_piece(job, loaded_piece);
 }
 
 void jmap_blob_load(struct jmap_job *job, struct jmap_open *open,

@@ -36,6 +36,9 @@ struct jmap_blob {
 void jmap_blob_load(struct jmap_job *job, struct jmap_open *open,
 		    struct slice id, uint64_t max, jmap_step *next);
 
+/* Counts bytes against JMAP_LOADED_MAX. False: the job has given up. */
+must_use bool jmap_may_load(struct jmap_job *job, uint64_t bytes);
+
 /* Whether it starts with a header field, perhaps after the From line of mbox.
  */
 bool jmap_is_message(struct slice bytes);

@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "base/unicode.h"
+#include "jmap/limits.h"
 
-#define ID_MAX 255 /* bytes */
 #define REPLACEMENT 0xfffd
 
 static const char digits[] = "0123456789abcdef";
@@ -141,7 +141,7 @@ bool jmap_is_id(struct slice text)
 		    !(c >= '0' && c <= '9') && c != '-' && c != '_')
 			return false;
 	}
-	return text.len > 0 && text.len <= ID_MAX;
+	return text.len > 0 && text.len <= JMAP_ID_MAX;
 }
 
 json_t *jmap_state_json(uint64_t epoch, uint64_t number)

@@ -9,12 +9,17 @@
 #define JMAP_CONCURRENT_MAX 4 /* more requests of one user wait */
 #define JMAP_GET_MAX 4096     /* objects of one call */
 #define JMAP_SET_MAX 500
+#define JMAP_POSTPONED_MAX 8 /* times that an item waits for the others */
 #define JMAP_MAILBOXES_PER_EMAIL_MAX 1000
 #define JMAP_MAILBOX_NAME_MAX 200 /* bytes */
 
 /* A parsed value takes about 100 bytes, however short its text is. */
 #define JMAP_VALUES_MAX 200000
 #define JMAP_DEPTH_MAX 128
+#define JMAP_ID_MAX 255         /* bytes */
+#define JMAP_REFERENCES_MAX 256 /* to results, in one request */
+/* Bytes of blobs and drafts that one request reads and writes. */
+#define JMAP_LOADED_MAX ((uint64_t)1 << 30)
 
 #define JMAP_RESPONSE_MAX (32u * 1024 * 1024) /* bytes */
 #define JMAP_CHANGES_MAX 2000 /* ids in the response of one /changes */

@@ -40,7 +40,8 @@ static bool role_is_taken(const struct jmap_open *open, enum jmap_role role)
 {
 	for (size_t i = 0; i < open->folder_count; i++)
 		if (open->folders[i].role == role)
-			return role != JMAP_ROLE_NONE;
+			return role != JMAP_ROLE_NONE &&
+			       !open->folders[i].is_role_by_name;
 	return role == JMAP_ROLE_INBOX;
 }
 
@@ -173,11 +174,14 @@ static void plan_rename(struct jmap_job *job, struct change *c)
 
 static void plan_all(struct jmap_job *job, struct change *c)
 {
+	bool renames = c->old.id != 0 && !slice_eq(c->old.path, c->wanted.path);
+
 	if (c->old.id == 0)
 		plan(c, JMAP_FOLDER_CREATE, c->wanted.path);
-	else if (!slice_eq(c->old.path, c->wanted.path))
+	if (renames)
 		plan_rename(job, c);
-	if (c->old.id != 0 && c->wanted.role != c->old.role)
+	if (c->old.id != 0 && (c->wanted.role != c->old.role ||
+			       (renames && c->old.is_role_by_name)))
 		plan(c, JMAP_FOLDER_SET_ROLE, c->wanted.path);
 	if (c->wanted.sort_order != c->old.sort_order)
 		plan(c, JMAP_FOLDER_SET_ORDER, c->wanted.path);
@@ -250,6 +254,15 @@ static void run_command(struct jmap_job *job)
 
 /* ---- the items ---- */
 
+/* A later item may free the name or the role, or move a child away. */
+static void refuse_for_now(struct jmap_job *job, json_t *error)
+{
+	if (jmap_set_postpone(job))
+		json_decref(error);
+	else
+		jmap_set_refuse(job, error);
+}
+
 static void edit(struct jmap_job *job, json_t *base)
 {
 	struct change *c = job->state;
@@ -266,9 +279,13 @@ static void edit(struct jmap_job *job, json_t *base)
 		error = jmap_set_error("forbidden",
 				       "only the owner sets roles");
 	if (error) {
-		jmap_set_refuse(job, error);
+		refuse_for_now(job, error);
 		return;
 	}
+	/* A role by name is lost only when another mailbox is given it. */
+	if (c->old.is_role_by_name && c->wanted.role != c->old.role &&
+	    jmap_set_postpone(job))
+		return;
 	plan_all(job, c);
 	run_command(job);
 }
@@ -290,7 +307,7 @@ static void destroy(struct jmap_job *job)
 	     !jmap_flag(job, "onDestroyRemoveEmails")))
 		error = "forbidden";
 	if (error) {
-		jmap_set_refuse(job, jmap_set_error(error, NULL));
+		refuse_for_now(job, jmap_set_error(error, NULL));
 		return;
 	}
 	plan(c, JMAP_FOLDER_DELETE, c->old.path);
@@ -345,6 +362,10 @@ static void find_old(struct jmap_job *job)
 
 static void begin_item(struct jmap_job *job)
 {
+	/* Mail may have arrived since the request opened the account. */
+	if (job->set->item->verb == JMAP_DESTROY &&
+	    !jmap_flag(job, "onDestroyRemoveEmails"))
+		job->open->is_stale = true;
 	jmap_open(job, job->account, find_old);
 }
 
@@ -359,13 +380,15 @@ static int64_t rank(struct jmap_job *job, const struct jmap_item *item)
 	if (item->verb == JMAP_DESTROY)
 		return folder ? -(int64_t)folder->path.len : INT32_MIN;
 	while (item->verb == JMAP_CREATE && object && depth < JMAP_SET_MAX) {
-		const char *parent =
-			json_string_value(json_object_get(object, "parentId"));
+		struct slice parent =
+			jmap_slice(json_object_get(object, "parentId"));
 
-		object = parent && parent[0] == '#'
-				 ? json_object_get(jmap_arg(job, "create"),
-						   parent + 1)
-				 : NULL;
+		object =
+			slice_has_prefix(parent, SLICE_LIT("#")) &&
+					parent.len - 1 <= JMAP_ID_MAX
+				? json_object_get(jmap_arg(job, "create"),
+						  (const char *)parent.data + 1)
+				: NULL;
 		depth++;
 	}
 	return depth;

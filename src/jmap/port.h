@@ -100,6 +100,7 @@ struct jmap_folder {
 	uint32_t sort_order;
 	uint32_t rights; /* enum jmap_right */
 	bool is_subscribed;
+	bool is_role_by_name; /* it is not stored, so another one can take it */
 };
 
 /* An account whose index has all that was acknowledged before it was opened. */

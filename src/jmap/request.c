@@ -185,19 +185,27 @@ static bool select_all(const json_t *values, const char *token, json_t *out,
 		if (maps ? json_array_extend(out, value)
 			 : json_array_append(out, child_of(value, token)))
 			return false;
+		if (json_array_size(out) > JMAP_VALUES_MAX)
+			return false;
 	}
-	return json_array_size(out) <= JMAP_VALUES_MAX;
+	return true;
 }
 
+/* NULL: it would be too long. */
 static json_t *flattened(json_t *values)
 {
 	json_t *flat = json_array(), *value;
 
-	JMAP_EACH (values, i, value)
+	JMAP_EACH (values, i, value) {
 		if (json_is_array(value))
 			json_array_extend(flat, value);
 		else
 			json_array_append(flat, value);
+		if (json_array_size(flat) > JMAP_VALUES_MAX) {
+			json_decref(flat);
+			return NULL;
+		}
+	}
 	return flat;
 }
 
@@ -205,6 +213,7 @@ static json_t *evaluate(json_t *root, struct slice path)
 {
 	json_t *values = json_pack("[O]", root), *found = NULL;
 	bool good = path.len == 0 || path.data[0] == '/';
+	size_t visited = 0;
 	bool is_list = false;
 	struct arena arena = { 0 };
 	const char *token;
@@ -214,7 +223,8 @@ static json_t *evaluate(json_t *root, struct slice path)
 		json_t *next = json_array();
 
 		path = slice_from(rest, slice_find(rest, '/'));
-		good = depth < JMAP_DEPTH_MAX &&
+		visited += json_array_size(values);
+		good = depth < JMAP_DEPTH_MAX && visited <= JMAP_VALUES_MAX &&
 		       jmap_pointer_next(&rest, &arena, &token) &&
 		       select_all(values, token, next, &is_list);
 		json_decref(values);

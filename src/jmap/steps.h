@@ -43,6 +43,7 @@ struct jmap_job {
 	struct jmap_open *opening;
 	jmap_step *after_open;
 
+	uint64_t loaded_bytes;      /* blob.c */
 	struct jmap_api *api;       /* api.c */
 	struct jmap_events *events; /* events.c */
 

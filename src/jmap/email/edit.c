@@ -13,7 +13,6 @@
 #include "jmap/request.h"
 #include "jmap/standard/get.h"
 
-/* The dates that IMAP can show. */
 #define DATE_MIN_S (-62135596800ll)
 #define DATE_MAX_S 253402300799ll
 
@@ -31,6 +30,7 @@ bool jmap_is_keyword(struct slice word)
 /* The four lists of an edit, while they are collected. */
 struct lists {
 	struct jmap_job *job;
+	const json_t *fixed; /* properties that a patch may repeat; or NULL */
 	struct buf keywords[2]; /* to clear, to set */
 	struct buf mailboxes[2];
 	size_t keyword_count;
@@ -131,6 +131,11 @@ static void add_edit(struct jmap_job *job)
 	jmap_set_defer(job);
 }
 
+bool jmap_is_imap_date(int64_t date_s)
+{
+	return date_s >= DATE_MIN_S && date_s <= DATE_MAX_S;
+}
+
 void jmap_editing_read_new(struct jmap_job *job, json_t *object,
 			   json_t *invalid)
 {
@@ -148,9 +153,8 @@ void jmap_editing_read_new(struct jmap_job *job, json_t *object,
 		json_array_append_new(invalid, json_string("mailboxIds"));
 	if (!add_members(&l, jmap_member(object, "keywords"), add_keyword))
 		json_array_append_new(invalid, json_string("keywords"));
-	if (date &&
-	    (!jmap_utc_date_parse(jmap_slice(date), &e->edit.date_s) ||
-	     e->edit.date_s < DATE_MIN_S || e->edit.date_s > DATE_MAX_S))
+	if (date && (!jmap_utc_date_parse(jmap_slice(date), &e->edit.date_s) ||
+		     !jmap_is_imap_date(e->edit.date_s)))
 		json_array_append_new(invalid, json_string("receivedAt"));
 	take_lists(&l);
 }
@@ -224,6 +228,8 @@ static bool add_patch(struct lists *l, const char *key, json_t *value)
 	if (strcmp(key, "id") == 0)
 		return slice_eq(jmap_slice(value),
 				slice_str(l->job->set->item->id));
+	if (json_object_get(l->fixed, key))
+		return json_equal(json_object_get(l->fixed, key), value);
 	if (!is_keywords && !slice_eq(property, SLICE_LIT("mailboxIds")))
 		return false;
 	if (key[property.len] == 0) {
@@ -238,15 +244,13 @@ static bool add_patch(struct lists *l, const char *key, json_t *value)
 	       add(l, name, json_is_true(value));
 }
 
-void jmap_editing_update(struct jmap_job *job)
+static void read_patch(struct jmap_job *job, const json_t *fixed)
 {
 	json_t *patch = job->set->item->value, *value;
 	json_t *invalid = jmap_hold(job, json_array());
-	struct lists l = { .job = job };
+	struct lists l = { .job = job, .fixed = fixed };
 	const char *key;
 
-	if (!find_email(job, JMAP_EDIT_UPDATE))
-		return;
 	if (!jmap_patch_is_disjoint(patch)) {
 		jmap_set_refuse(job, jmap_set_error("invalidPatch", NULL));
 		return;
@@ -261,19 +265,78 @@ void jmap_editing_update(struct jmap_job *job)
 		add_edit(job);
 }
 
+static json_t *server_set_json(struct slice id, uint64_t thread, uint64_t size,
+			       int64_t date_s)
+{
+	return json_pack("{ss ss ss sI so}", "id", jmap_email_id(id).text,
+			 "blobId", jmap_blob_id(0, id).text, "threadId",
+			 jmap_number_id(JMAP_THREAD_LETTER, thread).text,
+			 "size", (json_int_t)size, "receivedAt",
+			 jmap_utc_date_json(date_s));
+}
+
+static void compare_patch(struct jmap_job *job)
+{
+	struct jmap_editing *e = job->state;
+	struct jmap_email email;
+
+	if (!jmap_pages_next(&e->pages, &email) || !email.exists)
+		jmap_give_up(job, ERR_NOTFOUND);
+	else
+		read_patch(job, jmap_hold(job, server_set_json(email.id,
+							       email.thread,
+							       email.size,
+							       email.date_s)));
+}
+
+/* A patch may repeat what the server has set (RFC 8620 section 5.3). */
+void jmap_editing_update(struct jmap_job *job)
+{
+	static const char *const fixed[] = { "blobId", "threadId", "size",
+					     "receivedAt" };
+	struct jmap_editing *e = job->state;
+
+	if (!find_email(job, JMAP_EDIT_UPDATE))
+		return;
+	jmap_pages_of_ids(job, &e->pages,
+			  slice_of(e->edit.id, sizeof(e->edit.id)),
+			  JMAP_DETAIL_ROW);
+	for (size_t i = 0; i < ARRAY_LEN(fixed); i++)
+		if (json_object_get(job->set->item->value, fixed[i]) &&
+		    jmap_pages_turn(job, &e->pages, compare_patch))
+			return;
+	read_patch(job, NULL);
+}
+
+/* Whether the call already has such an edit of the current email. */
+static bool has_edit(const struct jmap_editing *e, enum jmap_edit_kind kind)
+{
+	for (size_t i = 0; i < e->count; i++)
+		if (e->edits[i].kind == kind &&
+		    memcmp(e->edits[i].id, e->edit.id, sizeof(e->edit.id)) == 0)
+			return true;
+	return false;
+}
+
 void jmap_editing_destroy(struct jmap_job *job)
 {
 	const struct jmap_editing *e = job->state;
 
 	if (!find_email(job, JMAP_EDIT_DESTROY))
 		return;
-	for (size_t i = 0; i < e->count; i++)
-		if (e->edits[i].kind == JMAP_EDIT_DESTROY &&
-		    memcmp(e->edits[i].id, e->edit.id, sizeof(e->edit.id)) ==
-			    0) {
-			jmap_set_defer(job);
-			return;
-		}
+	if (has_edit(e, JMAP_EDIT_DESTROY)) {
+		jmap_set_defer(job);
+		return;
+	}
+	/* A client that replaces a draft by an identical one would lose both.
+	 */
+	if (job->set->item->key[0] != '#' && has_edit(e, JMAP_EDIT_CREATE)) {
+		jmap_set_refuse(
+			job,
+			jmap_set_error("forbidden",
+				       "the call also creates this email"));
+		return;
+	}
 	add_edit(job);
 }
 
@@ -311,11 +374,7 @@ static json_t *result_of(const struct jmap_edit *edit)
 
 	if (edit->kind != JMAP_EDIT_CREATE)
 		return edit->altered ? json_object() : NULL;
-	return json_pack("{ss ss ss sI so}", "id", jmap_email_id(id).text,
-			 "blobId", jmap_blob_id(0, id).text, "threadId",
-			 jmap_number_id(JMAP_THREAD_LETTER, edit->thread).text,
-			 "size", (json_int_t)edit->size, "receivedAt",
-			 jmap_utc_date_json(edit->date_s));
+	return server_set_json(id, edit->thread, edit->size, edit->date_s);
 }
 
 static void report(struct jmap_job *job)

@@ -40,6 +40,9 @@ void jmap_editing_create(struct jmap_job *job);
 /* For struct jmap_set_type. */
 jmap_step jmap_editing_update, jmap_editing_destroy, jmap_editing_commit;
 
+/* Whether IMAP can show it: it is in the years 1 to 9999. */
+bool jmap_is_imap_date(int64_t date_s);
+
 /* A valid keyword, in any case (RFC 8621 section 4.1.1). */
 bool jmap_is_keyword(struct slice word);
 

@@ -71,8 +71,11 @@ static void write_draft(struct jmap_job *job)
 					  "notFound", d->missing));
 		return;
 	}
+	if (!jmap_may_load(job, 0))
+		return;
 	buf_clear(e->message);
 	jmap_draft_write(d->draft, &context, e->message);
+	job->loaded_bytes += e->message->len;
 	arena_fini(d->arena);
 	jmap_editing_create(job);
 }
@@ -156,7 +159,7 @@ static void take_received_date(struct slice message, int64_t *date_s)
 		return;
 	for (rest = field.value; slice_find(rest, ';') < rest.len;)
 		(void)slice_cut(&rest, ';');
-	if (!mail_date_parse(rest, &date))
+	if (!mail_date_parse(rest, &date) && jmap_is_imap_date(date.unix_s))
 		*date_s = date.unix_s;
 }
 

@@ -91,6 +91,25 @@ void jmap_set_defer(struct jmap_job *job)
 	jmap_go(job, next_item);
 }
 
+bool jmap_set_postpone(struct jmap_job *job)
+{
+	struct jmap_set *set = job->set;
+	struct jmap_item item = *set->item;
+
+	/* At the same position, no item has ended since the last time. */
+	if (set->next == set->count || item.position == set->next ||
+	    item.postponed == JMAP_POSTPONED_MAX)
+		return false;
+	item.position = set->next;
+	item.postponed++;
+	memmove(set->item, set->item + 1,
+		(set->count - set->next) * sizeof(item));
+	set->items[set->count - 1] = item;
+	set->next--;
+	jmap_go(job, next_item);
+	return true;
+}
+
 void jmap_set_accept(struct jmap_job *job, json_t *result)
 {
 	jmap_item_accept(job, job->set->item, result);
@@ -111,6 +130,8 @@ static const char *type_of(enum err err)
 		return "forbidden";
 	if (err == ERR_OVERQUOTA || err == ERR_LIMIT)
 		return "overQuota";
+	if (err == ERR_LOCKED)
+		return "rateLimit";
 	if (err == ERR_TOO_BIG)
 		return "tooLarge";
 	if (err == ERR_MISSING_BODY || err == ERR_CORRUPT)

@@ -16,10 +16,12 @@ enum jmap_verb {
 
 struct jmap_item {
 	enum jmap_verb verb;
-	const char *key; /* the creation id, or the id as it was given */
-	const char *id;  /* resolved, when its turn has come */
-	json_t *value;   /* the object, or the patch */
-	int64_t rank;    /* items of one verb go by ascending rank */
+	const char *key;    /* the creation id, or the id as it was given */
+	const char *id;     /* resolved, when its turn has come */
+	json_t *value;      /* the object, or the patch */
+	int64_t rank;       /* items of one verb go by ascending rank */
+	unsigned postponed; /* times */
+	size_t position;    /* `next` of the set, the last time */
 };
 
 struct jmap_set_type {
@@ -59,6 +61,11 @@ void jmap_set_accept(struct jmap_job *job, json_t *result);
 void jmap_set_refuse(struct jmap_job *job, json_t *error);
 void jmap_set_refuse_ask(struct jmap_job *job);
 
+/*
+ * Tries it again after the other items, which may remove an obstacle. False:
+ * that cannot help, and it stays the current one. It moves the items in memory.
+ */
+must_use bool jmap_set_postpone(struct jmap_job *job);
 /* Leaves it for `finish`, which records its outcome by one of the next two. */
 void jmap_set_defer(struct jmap_job *job);
 void jmap_item_accept(struct jmap_job *job, const struct jmap_item *item,

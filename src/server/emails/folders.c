@@ -17,6 +17,7 @@ struct entry {
 	struct slice name; /* internal */
 	struct jmap_folder shown;
 	uint8_t uses;
+	uint8_t stored_uses;
 	uint8_t traits;
 };
 
@@ -125,6 +126,7 @@ static void add_entry(struct lister *l, const struct directory_mailbox *mailbox)
 	}
 	entry.name = arena_slice(l->arena, mailbox->name);
 	entry.uses = special_use_for_owner(l->settings, l->txn, mailbox);
+	entry.stored_uses = mailbox->special_use;
 	shown->id = mailbox->id;
 	shown->rights = shown_rights(rights, entry.name);
 	shown->sort_order = sort_order_of(l, mailbox->id);
@@ -181,6 +183,8 @@ static void give_role(struct entry *entry, uint8_t *taken)
 		if (entry->uses & ~*taken & 1u << bit) {
 			entry->shown.role =
 				(enum jmap_role)(JMAP_ROLE_ALL + bit);
+			entry->shown.is_role_by_name =
+				!(entry->stored_uses & 1u << bit);
 			*taken |= (uint8_t)(1u << bit);
 		}
 }
