@@ -5,6 +5,7 @@
  * member by a token is in directory_join.c.
  */
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/owned/password_index.h"
 
 /* ---- what others have ---- */
 
@@ -266,6 +267,7 @@ void directory_apply_feature_raise(struct directory_apply *a)
 	struct directory_feature_raise command;
 	enum err err =
 		directory_feature_raise_decode(a->command->body, &command);
+	uint32_t before = a->counters.feature_level;
 
 	if (err == ERR_NONE && command.level <= a->counters.feature_level)
 		err = ERR_STALE;
@@ -276,5 +278,8 @@ void directory_apply_feature_raise(struct directory_apply *a)
 		return;
 	}
 	a->counters.feature_level = command.level;
+	if (before < DIRECTORY_LEVEL_PASSWORD_INDEX &&
+	    command.level >= DIRECTORY_LEVEL_PASSWORD_INDEX)
+		password_index_add_all(a);
 	directory_event(a, DIRECTORY_EVENT_SETTING, 0, SLICE_NONE);
 }

@@ -92,6 +92,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/rights.c src/cluster/directory/rights.h \
 	src/cluster/directory/roles.c src/cluster/directory/roles.h \
 	src/cluster/directory/roster.h \
+	src/cluster/directory/owned/password_index.c \
+	src/cluster/directory/owned/password_index.h \
 	src/cluster/directory/owned/profile.c \
 	src/cluster/directory/owned/profile.h \
 	src/cluster/directory/owned/scripts.c \

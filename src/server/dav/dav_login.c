@@ -4,8 +4,10 @@
  */
 #include "server/dav/dav_login.h"
 
+#include "auth/app_password.h"
 #include "base/mem.h"
 #include "base/pack.h"
+#include "cluster/directory/owned/password_index.h"
 #include "http/sender.h"
 #include "io/network.h"
 #include "node/core/node.h"
@@ -128,6 +130,7 @@ bool dav_gate_take_origin(struct dav_gate *gate,
 enum {
 	REFRESH,
 	CHECK,
+	CHECK_AGAIN,
 	CONCLUDE
 };
 
@@ -142,25 +145,88 @@ static struct slice authorization_of(const struct dav_gate *gate)
 	return value;
 }
 
-/* False: the request has no credentials that could be checked. */
-static bool read_credentials(struct dav_gate *gate,
-			     struct auth_login *credentials)
+static bool read_bearer(const struct dav_gate *gate, struct slice *token_r)
 {
 	struct slice value = authorization_of(gate);
-	struct buf typed = { 0 };
+	bool is_bearer =
+		slice_eq_nocase(slice_cut(&value, ' '), SLICE_LIT("Bearer"));
 
-	if (gate->request->offers_bearer &&
-	    slice_eq_nocase(slice_cut(&value, ' '), SLICE_LIT("Bearer"))) {
+	*token_r = slice_trim(value);
+	return is_bearer;
+}
+
+/* Only JMAP takes an application password as a Bearer token. */
+static bool has_password_token(const struct dav_gate *gate,
+			       struct slice *token_r)
+{
+	return gate->serves == PROTOCOL_IMAP && read_bearer(gate, token_r) &&
+	       app_password_has_form(*token_r);
+}
+
+/*
+ * Sets `gate->user`. An unknown token gets a name of its own, so the throttle
+ * treats it like an unknown user, and it holds back no other token.
+ */
+static enum err find_token_user(struct flow *flow, struct store_txn *txn)
+{
+	struct dav_gate *gate = flow->owner;
+	struct directory_user user;
+	struct sha256 hash;
+
+	sha256(buf_slice(&gate->secret), &hash);
+	if (password_index_find(txn, &hash, &user)) {
+		buf_add_slice(&gate->user, user.name);
+		return ERR_NONE;
+	}
+	buf_printf(&gate->user, "token-%08x",
+		   (unsigned)(credential_id(&hash) >> 32));
+	return ERR_NOTFOUND;
+}
+
+static enum err read_password_token(struct flow *flow, struct slice token,
+				    struct auth_login *credentials)
+{
+	struct dav_gate *gate = flow->owner;
+	enum err err;
+
+	if (node_feature_level(flow->node) < DIRECTORY_LEVEL_PASSWORD_INDEX) {
+		gate->request->why = DAV_JMAP_NEEDS_LEVEL;
+		return ERR_UNAVAILABLE;
+	}
+	buf_add_slice(&gate->secret, token);
+	err = flow_read(flow, 0, find_token_user);
+	*credentials = (struct auth_login){
+		.mechanism = AUTH_PLAIN,
+		.authcid = buf_slice(&gate->user),
+		.password = buf_slice(&gate->secret),
+		.wrong = err == ERR_NOTFOUND,
+	};
+	return credentials->wrong ? ERR_NONE : err;
+}
+
+/* ERR_AUTH: the request has no credentials that could be checked. */
+static enum err read_credentials(struct flow *flow,
+				 struct auth_login *credentials)
+{
+	struct dav_gate *gate = flow->owner;
+	struct buf typed = { 0 };
+	struct slice token;
+
+	buf_clear(&gate->user);
+	secret_fini(&gate->secret);
+	if (has_password_token(gate, &token))
+		return read_password_token(flow, token, credentials);
+	if (gate->request->offers_bearer && read_bearer(gate, &token)) {
 		credentials->mechanism = AUTH_OAUTHBEARER;
-		credentials->password = slice_trim(value);
-		return true;
+		credentials->password = token;
+		return ERR_NONE;
 	}
 	if (gate->page.waiter) {
 		buf_add_slice(&typed, gate->page.user);
 		buf_add_slice(&gate->secret, gate->page.secret);
 	} else if (!http_sender_basic(gate->request->request, &typed,
 				      &gate->secret)) {
-		return false;
+		return ERR_AUTH;
 	}
 	credentials->wrong =
 		auth_user_prepare(buf_slice(&typed), &gate->user) != ERR_NONE;
@@ -171,7 +237,7 @@ static bool read_credentials(struct dav_gate *gate,
 	credentials->authcid = buf_slice(&gate->user);
 	credentials->password = buf_slice(&gate->secret);
 	buf_fini(&typed);
-	return true;
+	return ERR_NONE;
 }
 
 /* A password that was changed at any node must no longer work here. */
@@ -203,13 +269,33 @@ static void checked(void *flow, enum err err,
 	flow_resume(flow, err);
 }
 
+static struct flow_next ask_service(struct flow *flow, bool may_wait)
+{
+	struct dav_gate *gate = flow->owner;
+	struct auth_login credentials = { 0 };
+	enum err err = read_credentials(flow, &credentials);
+	struct slice token;
+
+	if (err)
+		return flow_end(flow, err);
+	/* The token may be newer than the local directory. */
+	if (may_wait && credentials.wrong && has_password_token(gate, &token)) {
+		flow->read_deadline_ms = 0;
+		return flow_read_index(flow, 0, CHECK_AGAIN);
+	}
+	gate->login.serves = gate->serves;
+	gate->login.resumes = gate->page.resumes;
+	login_check(&gate->login, &credentials, checked, flow);
+	return flow_wait(CONCLUDE);
+}
+
 /* Asks the login service, unless the connection still has this login. */
 static struct flow_next check(struct flow *flow)
 {
 	struct dav_gate *gate = flow->owner;
-	struct auth_login credentials = { 0 };
+	bool is_refreshed = !flow->err;
 
-	if (!flow->err && !gate->page.waiter)
+	if (is_refreshed && !gate->page.waiter)
 		gate->refreshed_until_ms =
 			dialog_now_ms(gate->dialog) + REFRESH_LASTS_MS;
 	if (gate->serves != gate->accepted_for ||
@@ -219,12 +305,12 @@ static struct flow_next check(struct flow *flow)
 		 !login_guard_is_stale(flow->node->server->login_guard) &&
 		 flow_read(flow, 0, follow_login) == ERR_NONE)
 		return flow_end(flow, ERR_NONE);
-	if (!read_credentials(gate, &credentials))
-		return flow_end(flow, ERR_AUTH);
-	gate->login.serves = gate->serves;
-	gate->login.resumes = gate->page.resumes;
-	login_check(&gate->login, &credentials, checked, flow);
-	return flow_wait(CONCLUDE);
+	return ask_service(flow, !is_refreshed);
+}
+
+static struct flow_next check_again(struct flow *flow)
+{
+	return ask_service(flow, false);
 }
 
 static struct flow_next conclude(struct flow *flow)
@@ -256,8 +342,10 @@ static struct flow_next conclude(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the directory", refresh, THEN(CHECK) },
-	[CHECK] = { "check the credentials", check, THEN(CONCLUDE),
+	[CHECK] = { "check the credentials", check, THEN(CHECK_AGAIN, CONCLUDE),
 		    TAKES_ERRORS, WAITS_LONG },
+	[CHECK_AGAIN] = { "check a new token", check_again, THEN(CONCLUDE),
+			  TAKES_ERRORS, WAITS_LONG },
 	[CONCLUDE] = { "keep the login", conclude, THEN_END, TAKES_ERRORS },
 };
 

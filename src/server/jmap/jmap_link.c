@@ -323,8 +323,7 @@ static struct flow_next find(struct flow *flow)
 	struct jmap_request *request = flow->owner;
 
 	if (node_feature_level(flow->node) < EMAILS_LEVEL) {
-		request->login.why =
-			"JMAP needs feature level 19 on all nodes.";
+		request->login.why = DAV_JMAP_NEEDS_LEVEL;
 		return flow_end(flow, ERR_UNAVAILABLE);
 	}
 	set_context(request);

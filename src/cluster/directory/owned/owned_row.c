@@ -3,6 +3,8 @@
  */
 #include "cluster/directory/owned/owned_row.h"
 
+#include "cluster/directory/owned/password_index.h"
+
 void owner_fields(struct codec *codec, struct script_owner *owner)
 {
 	codec_bytes(codec, &owner->name, NAMES_USER_MAX);
@@ -44,6 +46,7 @@ void directory_owned_drop(struct store_txn *txn, uint64_t user_id)
 
 	owned_rows_drop(txn, DIRECTORY_TABLE_SCRIPT, user_id,
 			store_key_slice(&key));
+	password_index_drop_user(txn, user_id);
 	owned_rows_drop(txn, DIRECTORY_TABLE_PROFILE, user_id,
 			store_key_slice(&key));
 	owned_rows_drop(txn, DIRECTORY_TABLE_UIDLS, user_id,
@@ -62,7 +65,8 @@ void directory_verify_owned(struct store_txn *txn, struct findings *findings)
 	while (directory_user_next(&walk, &user)) {
 		scripts += scripts_verify(txn, &user, findings);
 		parts += uidls_count(txn, user.id);
-		profiles += profile_count(txn, user.id);
+		profiles += profile_count(txn, user.id) +
+			    password_index_verify(txn, &user, findings);
 	}
 	directory_walk_end(&walk);
 	FINDINGS_WANT(findings,

@@ -1,6 +1,6 @@
 /*
  * The table PROFILE and its command. A key is a user id and a credential's id;
- * the profile itself has the id 0.
+ * the profile itself has the id 0. The user id 0 has password_index.h.
  */
 #include "cluster/directory/owned/profile.h"
 
@@ -8,6 +8,7 @@
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/events/user_events.h"
 #include "cluster/directory/owned/owned_row.h"
+#include "cluster/directory/owned/password_index.h"
 
 #define TABLE DIRECTORY_TABLE_PROFILE
 
@@ -147,6 +148,7 @@ static void credential_drop(struct store_txn *txn, uint64_t user_id,
 {
 	struct store_key key = key_of(user_id, id);
 
+	password_index_drop(txn, user_id, id);
 	store_del(txn, TABLE, store_key_slice(&key));
 }
 
@@ -154,6 +156,7 @@ void credentials_drop(struct store_txn *txn, uint64_t user_id)
 {
 	struct store_key from = key_of(user_id, 1);
 
+	password_index_drop_user(txn, user_id);
 	owned_rows_drop(txn, TABLE, user_id, store_key_slice(&from));
 }
 
@@ -267,10 +270,12 @@ static enum err set_profile(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-static enum err add_credential(struct directory_apply *a, uint64_t user_id,
+static enum err add_credential(struct directory_apply *a,
+			       const struct directory_user *user,
 			       const struct credential *added)
 {
 	bool is_session = credential_is_session(added);
+	uint64_t user_id = user->id;
 	struct credential oldest = { .created_s = UINT64_MAX };
 	struct directory_walk walk;
 	struct credential row;
@@ -294,6 +299,8 @@ static enum err add_credential(struct directory_apply *a, uint64_t user_id,
 	if (is_session && count >= PAGE_SESSIONS_MAX)
 		credential_drop(a->txn, user_id, credential_id(&oldest.hash));
 	credential_put(a, user_id, *added);
+	if (!is_session)
+		password_index_add_user(a, user);
 	return ERR_NONE;
 }
 
@@ -317,7 +324,7 @@ static enum err edit_profile(struct directory_apply *a,
 	case PROFILE_BIND:
 		return set_profile(a, edit);
 	case PROFILE_ADD:
-		return add_credential(a, user.id, &edit->credential);
+		return add_credential(a, &user, &edit->credential);
 	case PROFILE_REVOKE:
 		if (!credential_find(a->txn, user.id, edit->id, &row))
 			return ERR_NOTFOUND;

@@ -11,6 +11,7 @@
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/events/user_events.h"
 #include "cluster/directory/owned/owned_row.h"
+#include "cluster/directory/owned/password_index.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/user_lookup.h"
@@ -253,6 +254,7 @@ static void undelete_write(struct directory_apply *a,
 	memset(user.special_use, 0, sizeof(user.special_use));
 	directory_homes_add(a, user.group, 1);
 	welcome_back(a, &user);
+	password_index_add_user(a, &user);
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
 	user_event(a, EVENT_USER_ADDED, &user);
 }

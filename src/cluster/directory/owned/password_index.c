@@ -1,0 +1,137 @@
+/*
+ * The index is in the table PROFILE, under the user id 0. The rest of a key is
+ * a credential's id and its user's id. The rows have no value.
+ */
+#include "cluster/directory/owned/password_index.h"
+
+#include "cluster/directory/owned/owned_row.h"
+#include "cluster/directory/undo/undo_apply.h"
+
+#define TABLE DIRECTORY_TABLE_PROFILE
+
+struct password_ids {
+	uint64_t at[APP_PASSWORDS_MAX];
+	size_t count;
+};
+
+static struct store_key prefix_of(uint64_t id)
+{
+	struct store_key key = directory_number_key(0);
+
+	store_key_u64(&key, id);
+	return key;
+}
+
+static struct store_key key_of(uint64_t id, uint64_t user_id)
+{
+	struct store_key key = prefix_of(id);
+
+	store_key_u64(&key, user_id);
+	return key;
+}
+
+static struct password_ids ids_of(struct store_txn *txn, uint64_t user_id)
+{
+	struct password_ids ids = { .count = 0 };
+	struct directory_walk walk;
+	struct credential row;
+
+	credential_walk(&walk, txn, user_id);
+	while (ids.count < APP_PASSWORDS_MAX && credential_next(&walk, &row))
+		if (!credential_is_session(&row))
+			ids.at[ids.count++] = credential_id(&row.hash);
+	directory_walk_end(&walk);
+	return ids;
+}
+
+bool password_index_find(struct store_txn *txn, const struct sha256 *hash,
+			 struct directory_user *user_r)
+{
+	struct store_key prefix = prefix_of(credential_id(hash));
+	struct directory_walk walk;
+	uint64_t user_id = 0;
+	bool found;
+
+	directory_walk_begin(&walk, txn, TABLE, store_key_slice(&prefix),
+			     store_key_slice(&prefix));
+	found = directory_walk_step(&walk);
+	if (found) {
+		struct slice rest = slice_from(walk.cursor.key, prefix.len);
+
+		found = store_key_take_u64(&rest, &user_id) &&
+			!directory_walk_step(&walk);
+	}
+	directory_walk_end(&walk);
+	return found && undo_user_find(txn, user_id, user_r);
+}
+
+void password_index_add_user(struct directory_apply *a,
+			     const struct directory_user *user)
+{
+	struct password_ids ids;
+
+	if (a->counters.feature_level < DIRECTORY_LEVEL_PASSWORD_INDEX)
+		return;
+	ids = ids_of(a->txn, user->id);
+	if (ids.count > 0)
+		undo_note_name(a, user->id, arena_slice(a->arena, user->name));
+	for (size_t i = 0; i < ids.count; i++) {
+		struct store_key key = key_of(ids.at[i], user->id);
+
+		store_put(a->txn, TABLE, store_key_slice(&key), ROW_VERSION,
+			  SLICE_NONE);
+	}
+}
+
+void password_index_add_all(struct directory_apply *a)
+{
+	struct directory_user user;
+	struct directory_walk walk;
+
+	directory_user_walk(&walk, a->txn, SLICE_NONE);
+	while (directory_user_next(&walk, &user))
+		password_index_add_user(a, &user);
+	directory_walk_end(&walk);
+}
+
+void password_index_drop(struct store_txn *txn, uint64_t user_id, uint64_t id)
+{
+	struct store_key key = key_of(id, user_id);
+
+	store_del(txn, TABLE, store_key_slice(&key));
+}
+
+void password_index_drop_user(struct store_txn *txn, uint64_t user_id)
+{
+	struct password_ids ids = ids_of(txn, user_id);
+
+	for (size_t i = 0; i < ids.count; i++)
+		password_index_drop(txn, user_id, ids.at[i]);
+}
+
+uint64_t password_index_verify(struct store_txn *txn,
+			       const struct directory_user *user,
+			       struct findings *findings)
+{
+	struct password_ids ids = ids_of(txn, user->id);
+	struct directory_counters counters;
+	struct directory_user named;
+	struct store_value value;
+	uint64_t count = 0;
+
+	if (ids.count == 0)
+		return 0;
+	directory_counters_get(txn, &counters);
+	if (counters.feature_level < DIRECTORY_LEVEL_PASSWORD_INDEX)
+		return 0;
+	for (size_t i = 0; i < ids.count; i++) {
+		struct store_key key = key_of(ids.at[i], user->id);
+
+		count += store_get(txn, TABLE, store_key_slice(&key), &value);
+	}
+	FINDINGS_WANT(findings,
+		      count == ids.count &&
+			      undo_user_find(txn, user->id, &named),
+		      "an application password is missing from its index");
+	return count;
+}
