@@ -171,6 +171,7 @@ struct jmap_ask_quota {
 /* The addresses that the user may send from, the main one first. */
 struct jmap_ask_addresses {
 	struct arena *arena;
+	bool sends; /* then the account sources judge the login too */
 	/* answer */
 	const struct slice *list;
 	size_t count;

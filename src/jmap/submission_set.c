@@ -382,10 +382,12 @@ static void read_identities(struct jmap_job *job)
 	s->submissions = job->personal->objects;
 	s->emails = jmap_hold(job, json_object());
 	s->text = jmap_buf(job);
-	if (jmap_arg(job, "create"))
+	if (jmap_arg(job, "create")) {
 		jmap_identities_read(job, begin);
-	else
+		job->ask.addresses.sends = true;
+	} else {
 		begin(job);
+	}
 }
 
 void jmap_submission_set(struct jmap_job *job)

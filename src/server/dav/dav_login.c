@@ -10,6 +10,7 @@
 #include "cluster/directory/owned/password_index.h"
 #include "http/sender.h"
 #include "io/network.h"
+#include "node/core/login_settings.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "server/conn/dialog_limits.h"
@@ -435,5 +436,84 @@ struct flow_next dav_gate_await(struct dav_gate *gate,
 	if (begin_check(gate, request))
 		return flow_check(flow, request->err, next);
 	gate->waiter = flow;
+	return flow_wait(next);
+}
+
+/* ---- sending mail ---- */
+
+struct sender {
+	struct flow flow; /* its owner is the gate */
+	struct login login;
+	struct flow *waiter;
+};
+
+static void sender_checked(void *owner, enum err err,
+			   const struct login_user *user)
+{
+	struct sender *sender = owner;
+
+	if (user && user->id != sender->login.link->client.user_id)
+		err = ERR_DENIED;
+	flow_resume(&sender->flow, err);
+}
+
+/* Those with which an MTA's client could present these credentials. */
+static unsigned mechanisms_for(const struct auth_login *credentials)
+{
+	return credentials->mechanism == AUTH_OAUTHBEARER
+		       ? AUTH_OAUTHBEARER | AUTH_XOAUTH2
+		       : AUTH_PLAIN | AUTH_LOGIN | AUTH_SCRAM_SHA_256;
+}
+
+static struct flow_next check_sender(struct flow *flow)
+{
+	struct sender *sender = container_of(flow, struct sender, flow);
+	const struct settings *settings = flow->node->settings;
+	struct auth_login credentials = { 0 };
+	enum err err = read_credentials(flow, &credentials);
+
+	if (!err &&
+	    !(mechanisms_for(&credentials) &
+	      ~settings_disabled_mechanisms(settings, SETTINGS_SASL_AUTH)))
+		err = ERR_DENIED;
+	if (err || !login_settings_are_external(settings))
+		return flow_end(flow, err);
+	login_check(&sender->login, &credentials, sender_checked, sender);
+	return flow_wait(FLOW_DONE);
+}
+
+static const struct flow_step sender_steps[] = {
+	{ "check the credentials", check_sender, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table sender_table =
+	FLOW_TABLE("a login for sending", sender_steps);
+
+static void sender_ended(struct flow *flow)
+{
+	struct sender *sender = container_of(flow, struct sender, flow);
+	struct dav_gate *gate = flow->owner;
+	struct flow *waiter = sender->waiter;
+	enum err err = flow->err;
+
+	mem_free(sender);
+	buf_fini(&gate->user);
+	secret_fini(&gate->secret);
+	if (err == ERR_AUTH || err == ERR_DISABLED || err == ERR_DENIED)
+		flow_resume(waiter, ERR_DENIED);
+	else
+		flow_resume(waiter, err ? ERR_UNAVAILABLE : ERR_NONE);
+}
+
+struct flow_next dav_gate_await_sender(struct dav_gate *gate, struct flow *flow,
+				       unsigned next)
+{
+	struct sender *sender = mem_zalloc(1, sizeof(*sender));
+
+	login_init(&sender->login, &gate->dialog->head, LOGIN_ROLE_SUBMISSION);
+	sender->login.serves = PROTOCOL_SMTP;
+	sender->waiter = flow;
+	flow_init(&sender->flow, flow->node, flow->loop, gate);
+	flow_start(&sender->flow, &sender_table, sender_ended);
 	return flow_wait(next);
 }

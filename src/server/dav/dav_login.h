@@ -83,6 +83,14 @@ must_use struct flow_next dav_gate_await(struct dav_gate *gate,
 					 unsigned next);
 
 /*
+ * A step's wait, after that login and within its request: do the account
+ * sources accept its credentials for SMTP? The caller checks the profile.
+ * ERR_DENIED: they do not. ERR_UNAVAILABLE: that cannot be told now.
+ */
+must_use struct flow_next
+dav_gate_await_sender(struct dav_gate *gate, struct flow *flow, unsigned next);
+
+/*
  * Takes the client's address from the request. Returns whether a password may
  * be sent this way.
  */

@@ -21,18 +21,36 @@ static bool find_user(const struct jmap_request *request, struct store_txn *txn,
 	       user_r->id == request->context.user_id;
 }
 
-/* Whether the login would also be good for another protocol. */
-static bool may_use(const struct jmap_request *request, struct store_txn *txn,
-		    enum protocol protocol)
+#define MAY_NOT_SEND "this login may not send mail"
+
+/* What the directory says. An MTA lets no user log in for another. */
+static enum err check_profile(struct flow *flow, struct store_txn *txn)
 {
+	const struct jmap_request *request = flow->owner;
 	struct credential credential;
 
-	return !login_protocol_is_off(request->flow.node, txn, protocol,
-				      request->context.user, SLICE_NONE) &&
-	       (request->credential == 0 ||
-		(credential_find(txn, request->context.user_id,
-				 request->credential, &credential) &&
-		 (credential.protocols & protocol)));
+	if (request->has_actor ||
+	    login_protocol_is_off(flow->node, txn, PROTOCOL_SMTP,
+				  request->context.user, SLICE_NONE))
+		return ERR_DENIED;
+	if (request->credential != 0 &&
+	    (!credential_find(txn, request->context.user_id,
+			      request->credential, &credential) ||
+	     !(credential.protocols & PROTOCOL_SMTP)))
+		return ERR_DENIED;
+	return ERR_NONE;
+}
+
+/* ERR_DENIED: an MTA would refuse this login. */
+static struct flow_next await_may_send(struct flow *flow, bool asks_sources,
+				       unsigned next)
+{
+	struct jmap_request *request = flow->owner;
+	enum err err = flow_read(flow, 0, check_profile);
+
+	if (err || !asks_sources)
+		return flow_check(flow, err, next);
+	return dav_gate_await_sender(request->link->gate, flow, next);
 }
 
 /* ---- QUOTA ---- */
@@ -95,15 +113,27 @@ const struct flow_table jmap_port_quota =
 /* ---- ADDRESSES: those under which the user also sends invitations ---- */
 
 enum {
+	PERMIT,
 	CLAIM,
 	LIST,
 	LISTED
 };
 
+static struct flow_next permit_addresses(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+
+	return await_may_send(flow, request->ask->addresses.sends, CLAIM);
+}
+
 static struct flow_next ask_ldap(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 
+	if (flow->err == ERR_DENIED)
+		request->ask->addresses.login_refusal = MAY_NOT_SEND;
+	else if (flow->err)
+		return flow_end(flow, flow->err);
 	return ldap_addresses_ask(&request->claimed, flow,
 				  request->context.user, LIST);
 }
@@ -125,8 +155,6 @@ static enum err read_addresses(struct flow *flow, struct store_txn *txn)
 					&ask->list);
 	(void)profile_find(txn, user.id, &profile);
 	ask->full_name = arena_slice(ask->arena, profile.full_name);
-	if (request->has_actor || !may_use(request, txn, PROTOCOL_SMTP))
-		ask->login_refusal = "this login may not send mail";
 	if (!scope.settings->smtp.relay)
 		ask->server_refusal = "the server has no smtp.relay";
 	return ERR_NONE;
@@ -155,7 +183,9 @@ static struct flow_next listed(struct flow *flow)
 }
 
 static const struct flow_step address_steps[] = {
-	[CLAIM] = { "ask LDAP", ask_ldap, THEN(LIST) },
+	[PERMIT] = { "check the login", permit_addresses, THEN(CLAIM),
+		     WAITS_LONG },
+	[CLAIM] = { "ask LDAP", ask_ldap, THEN(LIST), TAKES_ERRORS },
 	[LIST] = { "list the addresses", list_addresses, THEN(LISTED) },
 	[LISTED] = { "ask the account sources", listed, THEN(LIST) },
 };
@@ -236,7 +266,7 @@ enum err jmap_encode_annotation(struct flow *flow, uint64_t mailbox,
 	return err;
 }
 
-static enum err encode_vacation(struct flow *flow, struct store_txn *txn)
+static enum err encode_vacation(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 	const struct jmap_ask_set_vacation *ask = &request->ask->set_vacation;
@@ -245,10 +275,6 @@ static enum err encode_vacation(struct flow *flow, struct store_txn *txn)
 			     .text = ask->value.text,
 			     .html = ask->value.html };
 
-	if (!may_use(request, txn, PROTOCOL_SMTP)) {
-		request->ask->why = "this login may not send mail";
-		return ERR_DENIED;
-	}
 	if (slice_trim(away.text).len == 0)
 		away_make_up_text(&away, ask->html_as_text);
 	away_set_times(&away, ask->value.from_s, ask->value.to_s,
@@ -262,15 +288,33 @@ static enum err encode_vacation(struct flow *flow, struct store_txn *txn)
 				      buf_slice(&request->bytes));
 }
 
+enum {
+	PERMIT_REPLY,
+	ANNOTATE
+};
+
+static struct flow_next permit_reply(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+
+	return request->ask->kind == JMAP_ASK_SET_VACATION
+		       ? await_may_send(flow, true, ANNOTATE)
+		       : flow_go(flow, ANNOTATE);
+}
+
 static struct flow_next annotate(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 	const struct jmap_note *note = &request->ask->set_note.note;
 
+	if (flow->err == ERR_DENIED)
+		request->ask->why = MAY_NOT_SEND;
+	if (flow->err)
+		return flow_end(flow, flow->err);
 	return flow_propose(
 		flow, 0, DIRECTORY_ANNOTATE,
 		request->ask->kind == JMAP_ASK_SET_VACATION
-			? flow_read(flow, 0, encode_vacation)
+			? encode_vacation(flow)
 			: jmap_encode_annotation(
 				  flow, ANNOTATION_SERVER,
 				  note_name(&request->scratch, note->name),
@@ -279,7 +323,9 @@ static struct flow_next annotate(struct flow *flow)
 }
 
 static const struct flow_step annotate_steps[] = {
-	{ "store it", annotate, THEN_END },
+	[PERMIT_REPLY] = { "check the login", permit_reply, THEN(ANNOTATE),
+			   WAITS_LONG },
+	[ANNOTATE] = { "store it", annotate, THEN_END, TAKES_ERRORS },
 };
 
 const struct flow_table jmap_port_annotate =

@@ -107,6 +107,8 @@ static const char *service_of(const struct login *login)
 	for (size_t i = 0; i < ARRAY_LEN(services); i++)
 		if (strcmp(login->link->client.protocol, services[i]) == 0)
 			return services[i];
+	if (login->serves == PROTOCOL_SMTP)
+		return "smtp";
 	return login->serves == PROTOCOL_POP3 ? "pop3" : "imap";
 }
 
@@ -132,7 +134,7 @@ struct external_origin source_origin_of(const struct login *login)
 	};
 	struct io_tls_info tls;
 
-	if (login->role == LOGIN_ROLE_SUBMISSION) {
+	if (login->role == LOGIN_ROLE_SUBMISSION && !login->serves) {
 		origin.secured = client->proxied.tls ? "secured" : "";
 		return origin;
 	}
@@ -144,6 +146,9 @@ struct external_origin source_origin_of(const struct login *login)
 	    (link->stream && io_stream_tls(link->stream, &tls)))
 		origin.secured = "TLS";
 	else if (io_addr_is_local(&client->addr))
+		origin.secured = "secured";
+	/* An MTA does not say how its client is secured. */
+	if (login->role == LOGIN_ROLE_SUBMISSION && origin.secured[0])
 		origin.secured = "secured";
 	return origin;
 }
