@@ -66,6 +66,11 @@ static void sum_loop(struct meters_totals *totals, const struct meters *meters)
 		    METERS_DAV_RESULTS);
 		sum_histogram(&totals->dav_time[i], &meters->dav_time[i]);
 	}
+	sum(totals->jmap_requests, meters->jmap_requests, METERS_DAV_RESULTS);
+	for (unsigned i = 0; i < METERS_JMAP_METHODS; i++) {
+		sum(totals->jmap_calls[i], meters->jmap_calls[i], 2);
+		sum_histogram(&totals->jmap_time[i], &meters->jmap_time[i]);
+	}
 	for (unsigned i = 0; i < METERS_COMMANDS; i++) {
 		sum(totals->commands[i], meters->commands[i], METERS_RESULTS);
 		sum_histogram(&totals->command_time[i],
