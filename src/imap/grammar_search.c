@@ -11,6 +11,7 @@
 #include "base/attr.h"
 #include "base/panic.h"
 #include "base/unicode.h"
+#include "imap/object_id.h"
 #include "imap/search_program.h"
 #include "mail/charset.h"
 #include "mail/text.h"
@@ -43,7 +44,7 @@ struct key_rule {
 
 /*
  * Sorted by name. No message is \Recent here (RFC 9051 appendix E, point 17),
- * so NEW and RECENT match nothing; all messages have THREADID NIL.
+ * so NEW and RECENT match nothing. THREADID: see struct search_thread.
  */
 static const struct key_rule key_rules[] = {
 	{ "ALL", SEARCH_TRUE, FORM_PLAIN, 0 },
@@ -95,6 +96,7 @@ static const struct key_rule key_rules[] = {
 struct search_parse {
 	struct imap_scan *scan;
 	struct imap_search *search;
+	struct search_thread *last_thread;
 	struct mail_charsets charsets;
 	struct slice charset; /* empty: UTF-8 */
 	bool bad_charset;
@@ -387,8 +389,28 @@ static bool begins_set(uint8_t octet)
 	       imap_octet_is(octet, IMAP_OCTET_DIGIT);
 }
 
+/* The key has been read from `start` on. */
+static void note_thread(struct search_parse *parse, const uint8_t *start,
+			struct slice id)
+{
+	struct search_thread *key;
+	uint64_t thread;
+
+	if (!imap_thread_id_parse(id, &thread))
+		return;
+	key = ARENA_NEW(parse->scan->arena, struct search_thread);
+	key->text = slice_of(start, (size_t)(parse->scan->pos - start));
+	key->thread = thread;
+	if (parse->last_thread)
+		parse->last_thread->next = key;
+	else
+		parse->search->first_thread = key;
+	parse->last_thread = key;
+}
+
 static struct search_node *parse_named(struct search_parse *parse)
 {
+	const uint8_t *start = parse->scan->pos;
 	const struct key_rule *rule = find_rule(imap_scan_word(parse->scan));
 	struct search_node *node;
 
@@ -399,6 +421,8 @@ static struct search_node *parse_named(struct search_parse *parse)
 	node = new_node(parse, rule->key);
 	if (node == NULL || !parse_argument(parse, rule, node))
 		return NULL;
+	if (rule->form == FORM_ID && rule->key == SEARCH_FALSE)
+		note_thread(parse, start, node->id);
 	return node;
 }
 

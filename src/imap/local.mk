@@ -55,6 +55,7 @@ imap_syntax = \
 	src/imap/writer_data.c
 
 imap_session = \
+	src/imap/request/thread_ids.h \
 	src/imap/request/ask.h src/imap/request/port.c src/imap/port.h \
 	src/imap/session.c src/imap/session.h src/imap/session_internal.h \
 	src/imap/append/session_append.h \
@@ -100,4 +101,5 @@ imap_sort = \
 	src/imap/sort/grammar_sort.c \
 	src/imap/sort/session_context.c \
 	src/imap/sort/session_fetch_preview.c \
-	src/imap/sort/session_multisearch.c
+	src/imap/sort/session_multisearch.c \
+	src/imap/sort/session_thread_ids.c

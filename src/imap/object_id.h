@@ -22,4 +22,10 @@ void imap_email_id_format(const struct sha256 *body, struct buf *out);
 /* Whether `id`, as a client wrote it, is the id of that body. */
 bool imap_email_id_is(struct slice id, const struct sha256 *body);
 
+/* THREADID: "T" and a number, spelled as in jmap/ids.h. */
+void imap_thread_id_format(uint64_t thread, struct buf *out);
+
+/* False: no thread has this id. */
+bool imap_thread_id_parse(struct slice id, uint64_t *thread_r);
+
 #endif

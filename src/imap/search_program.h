@@ -94,8 +94,16 @@ struct search_node {
 	};
 };
 
+/* A THREADID key. Its node is SEARCH_FALSE: see session_thread_ids.c. */
+struct search_thread {
+	struct slice text; /* the whole key, within the program's text */
+	uint64_t thread;
+	struct search_thread *next; /* in the order of the text */
+};
+
 struct imap_search {
 	struct search_node *root;
+	struct search_thread *first_thread; /* not sent to other nodes */
 	size_t keys;
 	size_t needles;  /* texts, numbered from 0 */
 	size_t keywords; /* likewise */

@@ -165,7 +165,7 @@ static bool write_item(struct imap_session *session,
 		write_email_id(out, row);
 		return true;
 	case IMAP_FETCH_THREADID:
-		buf_add_str(out, "THREADID NIL");
+		fetch_write_thread_id(session);
 		return true;
 	case IMAP_FETCH_ENVELOPE:
 	case IMAP_FETCH_BODY:
@@ -322,20 +322,35 @@ static void end_unasked(struct imap_session *session)
 	then(session);
 }
 
+/* True: the request has failed, and the FETCH has ended. */
+static bool has_failed(struct imap_session *session)
+{
+	enum err err = session->ask.head.err;
+
+	if (err && session->fetch->then) {
+		end_unasked(session);
+	} else if (err) {
+		session->own.count = 0; /* \Seen was set and not shown: news */
+		session_err(session, err, false);
+	}
+	return err != ERR_NONE;
+}
+
+static void threads_answered(struct imap_session *session)
+{
+	if (has_failed(session))
+		return;
+	fetch_take_thread_ids(session);
+	fetch_run(session);
+}
+
 static void rows_answered(struct imap_session *session)
 {
 	const struct imap_ask_rows *answer = &session->ask.rows;
 	struct session_fetch *fetch = session->fetch;
 
-	if (answer->ask.err && fetch->then) {
-		end_unasked(session);
+	if (has_failed(session))
 		return;
-	}
-	if (answer->ask.err) {
-		session->own.count = 0; /* \Seen was set and not shown: news */
-		session_err(session, answer->ask.err, false);
-		return;
-	}
 	fetch->rows = answer->rows;
 	fetch->row_count = answer->count;
 	fetch->next = answer->next;
@@ -350,7 +365,10 @@ static void rows_answered(struct imap_session *session)
 	fetch->marked = false;
 	session_name_keywords(session, answer);
 	fetch->found += answer->count;
-	fetch_run(session);
+	if (fetch->wants_threads && fetch->row_count > 0)
+		fetch_ask_thread_ids(session, threads_answered);
+	else
+		fetch_run(session);
 }
 
 static void ask_rows(struct imap_session *session, uint32_t from)
@@ -460,6 +478,7 @@ static void fill_wants(struct imap_session *session)
 		if (kind != IMAP_FETCH_FLAGS && kind != IMAP_FETCH_UID &&
 		    kind != IMAP_FETCH_MODSEQ)
 			fetch->want |= IMAP_ROWS_FIXED;
+		fetch->wants_threads |= kind == IMAP_FETCH_THREADID;
 		if (kind == IMAP_FETCH_SAVEDATE)
 			fetch->want |= IMAP_ROWS_SAVED;
 		if (imap_fetch_item_needs_structure(item))

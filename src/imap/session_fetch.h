@@ -70,7 +70,7 @@ struct session_fetch {
 	session_resume *then; /* of session_fetch_unasked; else NULL */
 
 	struct uidset uids;   /* of the command, in the view */
-	struct uidset asked;  /* VANISHED: numbers as the client wrote them */
+	struct uidset asked;  /* of a request for VANISHED or THREADID */
 	struct uidset unseen; /* of the slice: \Seen is set on them */
 	uint64_t found;       /* rows that came */
 	uint32_t next;        /* UID where the next slice begins; 0: none */
@@ -80,9 +80,11 @@ struct session_fetch {
 	struct arena rows_arena; /* of one slice */
 	struct imap_row *rows;
 	size_t row_count;
-	size_t row;  /* being told */
-	size_t item; /* of it */
-	bool in_row; /* "* n FETCH (" was written */
+	bool wants_threads; /* THREADID is asked for, and may not be NIL */
+	const struct imap_thread_id *threads; /* if so: one for each row */
+	size_t row;                           /* being told */
+	size_t item;                          /* of it */
+	bool in_row;                          /* "* n FETCH (" was written */
 	bool spaced; /* so was what separates the item from the one before */
 
 	struct arena root_arena;      /* of the row being told */
@@ -133,6 +135,13 @@ struct fetch_memory *fetch_memory(struct imap_session *session);
 
 /* Goes on after an answer, or when output was sent. */
 void fetch_run(struct imap_session *session);
+
+/* ---- session_thread_ids.c ---- */
+
+/* For the slice. Taking the answer drops the rows that were expunged since. */
+void fetch_ask_thread_ids(struct imap_session *session, session_resume *resume);
+void fetch_take_thread_ids(struct imap_session *session);
+void fetch_write_thread_id(struct imap_session *session);
 
 /* ---- session_fetch_read.c ---- */
 

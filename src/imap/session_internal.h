@@ -17,6 +17,7 @@
 #include "imap/notify/session_notify.h"
 #include "imap/parser.h"
 #include "imap/pass.h"
+#include "imap/request/thread_ids.h"
 #include "imap/search.h"
 #include "imap/session.h"
 #include "imap/writer.h"
@@ -107,6 +108,13 @@ struct session_results {
 	struct uidset window; /* of `numbers`, for PARTIAL */
 	uint64_t modseq;
 	struct imap_results_cursor cursor;
+
+	/* With THREADID keys: the search as it runs in this mailbox. */
+	struct arena arena;
+	struct imap_search_text text;
+	struct imap_search *program; /* NULL: the command's */
+	uint64_t mailbox_id;
+	struct uidset known; /* the UIDs for which it is right */
 };
 
 struct imap_session {
@@ -226,6 +234,7 @@ struct imap_session {
 		struct imap_ask_set_metadata set_metadata;
 		struct imap_ask_locate locate;
 		struct imap_ask_stretch stretch;
+		struct imap_ask_thread_ids thread_ids;
 	} ask;
 	struct imap_ask_sync sync; /* beside another ask's answer */
 	struct imap_ask_turn turn; /* likewise */
@@ -536,6 +545,14 @@ void session_search_found(struct imap_session *session);
 must_use enum err session_search_bind(struct imap_session *session,
 				      struct imap_search *program,
 				      struct arena *arena);
+
+/* ---- session_thread_ids.c ---- */
+bool session_search_has_threads(const struct imap_session *session);
+
+/* Asks about the mailbox of session->results. `resume` calls the second. */
+void session_search_ask_threads(struct imap_session *session,
+				session_resume *resume);
+must_use enum err session_search_take_threads(struct imap_session *session);
 
 /* ---- session_multisearch.c ---- */
 void session_run_esearch(struct imap_session *session);

@@ -15,6 +15,12 @@ static const struct imap_search_args *args_of(const struct imap_session *s)
 	return &s->command->search;
 }
 
+static struct imap_search *program_of(const struct imap_session *session)
+{
+	return session->results.program ? session->results.program
+					: args_of(session)->program;
+}
+
 static bool is_sorted(const struct imap_session *session)
 {
 	return args_of(session)->order.method != SORT_UNSORTED;
@@ -31,6 +37,8 @@ void session_search_free(struct imap_session *session)
 	uidset_fini(&session->results.matches);
 	uidset_fini(&session->results.numbers);
 	uidset_fini(&session->results.window);
+	uidset_fini(&session->results.known);
+	arena_fini(&session->results.arena);
 	session->results = (struct session_results){ 0 };
 }
 
@@ -198,7 +206,7 @@ static void ask_search(struct imap_session *session, session_resume *resume)
 		return;
 	}
 	session_ask_new(session, IMAP_ASK_SEARCH);
-	session->ask.search.program = args_of(session)->program;
+	session->ask.search.program = program_of(session);
 	session->ask.search.view = session->mailbox.view;
 	session->ask.search.uids = &session->search_uids;
 	session_ask(session, resume);
@@ -320,9 +328,9 @@ enum err session_search_bind(struct imap_session *session,
 	return imap_search_bind(program, arena, &binding);
 }
 
-void session_search_selected(struct imap_session *session)
+static void search_view(struct imap_session *session)
 {
-	struct imap_search *program = args_of(session)->program;
+	struct imap_search *program = program_of(session);
 	const struct uidset *view = &session->mailbox.view->uids;
 
 	if (session_search_bind(session, program, &session->arena)) {
@@ -336,6 +344,24 @@ void session_search_selected(struct imap_session *session)
 		imap_search_narrow(program, &session->search_uids);
 		ask_search(session, session_search_found);
 	}
+}
+
+static void threads_found(struct imap_session *session)
+{
+	enum err err = session_search_take_threads(session);
+
+	if (err)
+		fail(session, err);
+	else
+		search_view(session);
+}
+
+void session_search_selected(struct imap_session *session)
+{
+	if (session_search_has_threads(session))
+		session_search_ask_threads(session, threads_found);
+	else
+		search_view(session);
 }
 
 bool session_search_check(struct imap_session *session)

@@ -91,7 +91,8 @@ enum imap_ask_subject {
 	X(GET_METADATA, DIRECTORY, NAME,     NO_RETRY,    &op_get_metadata) \
 	X(SET_METADATA, LOG,       NAME,     NO_RETRY,    &op_set_metadata) \
 	X(LOCATE,       DIRECTORY, NAME,     NO_RETRY,    &op_locate)       \
-	X(STRETCH,      DIRECTORY, BODY,     NO_RETRY,    &op_stretch)
+	X(STRETCH,      DIRECTORY, BODY,     NO_RETRY,    &op_stretch)      \
+	X(THREAD_IDS,   DIRECTORY, NAME,     NO_RETRY,    NULL)
 /* clang-format on */
 
 enum imap_ask_kind {

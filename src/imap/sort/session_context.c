@@ -450,8 +450,14 @@ void session_context_add(struct imap_session *session,
 {
 	const struct session_results *results = &session->results;
 	struct session_contexts *all = session->mailbox.contexts;
-	struct context *context = mem_zalloc(1, sizeof(*context));
+	struct context *context;
 
+	if (session_search_has_threads(session)) {
+		write_no_update(session, head->tag,
+				"a search for THREADID is not updated");
+		return;
+	}
+	context = mem_zalloc(1, sizeof(*context));
 	if (!all)
 		all = session->mailbox.contexts = mem_zalloc(1, sizeof(*all));
 	if (all->count == CONTEXTS_MAX || !copy_program(session, context) ||

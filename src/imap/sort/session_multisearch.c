@@ -47,11 +47,24 @@ void session_multisearch_ask(struct imap_session *session,
 	ask->text = args_of(session)->text;
 	ask->now_s = session->port->now_s(session->port);
 	ask->within = within;
+	if (session->results.program) {
+		ask->text = session->results.text;
+		ask->ask.by_id = session->results.mailbox_id;
+		ask->within = within ? within : &session->results.known;
+	}
 	ask->except_id = session->mailbox.open ? session->mailbox.id : 0;
 	session_ask(session, resume);
 }
 
 /* RFC 7377 section 2.2: what is missing or not readable is passed over. */
+static void pass_over(struct imap_session *session, enum err err)
+{
+	if (err && err != ERR_NOTFOUND && err != ERR_DENIED && err != ERR_GONE)
+		session_err(session, err, false);
+	else
+		session_multisearch_next(session);
+}
+
 static void searched(struct imap_session *session)
 {
 	struct imap_ask_search *answer = &session->ask.search;
@@ -65,12 +78,17 @@ static void searched(struct imap_session *session)
 	uidset_fini(&answer->matches);
 	if (answer->excepted)
 		session->multisearch->selected = session->results.mailbox;
-	if (err && err != ERR_NOTFOUND && err != ERR_DENIED &&
-	    err != ERR_GONE) {
-		session_err(session, err, false);
-		return;
-	}
-	session_multisearch_next(session);
+	pass_over(session, err);
+}
+
+static void threads_found(struct imap_session *session)
+{
+	enum err err = session_search_take_threads(session);
+
+	if (err)
+		pass_over(session, err);
+	else
+		session_multisearch_ask(session, NULL, searched);
 }
 
 void session_multisearch_next(struct imap_session *session)
@@ -84,7 +102,10 @@ void session_multisearch_next(struct imap_session *session)
 	if (multi->next < multi->count) {
 		results->mailbox = multi->names[multi->next++];
 		results->elsewhere = true;
-		session_multisearch_ask(session, NULL, searched);
+		if (session_search_has_threads(session))
+			session_search_ask_threads(session, threads_found);
+		else
+			session_multisearch_ask(session, NULL, searched);
 	} else if (multi->selected.len > 0) {
 		results->mailbox = multi->selected;
 		results->uidvalidity = session->mailbox.uidvalidity;

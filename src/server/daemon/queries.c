@@ -14,6 +14,7 @@
 #include "server/mailbox/op_locate.h"
 #include "server/mailbox/mail_service.h"
 #include "server/imap/notify/counts.h"
+#include "server/imap/op_thread_ids.h"
 #include "server/emails/plan_query.h"
 #include "server/jmap/index_query.h"
 #include "server/mailbox/feeds.h"
@@ -29,7 +30,7 @@ static const struct query_handler *const handlers[] = {
 	&dav_busy_query,      &message_query,    &seen_query,
 	&admin_query,         &deleted_query,    &usage_query,
 	&events_query,        &copy_query,       &duty_query,
-	&emails_plan_query,   &jmap_index_query,
+	&emails_plan_query,   &jmap_index_query, &thread_ids_query,
 };
 
 static bool is_closed(const struct node *node)

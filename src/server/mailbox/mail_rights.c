@@ -4,6 +4,7 @@
 #include "server/mailbox/mail_rights.h"
 
 #include "imap/append/url.h"
+#include "imap/request/thread_ids.h"
 #include "node/core/node.h"
 #include "server/mailbox/imap_op.h"
 
@@ -53,6 +54,10 @@ static struct need need_of(struct imap_ask *head, uint64_t open)
 	case IMAP_ASK_LOCATE:
 		return (struct need){ open,
 				      ASK(locate)->name.len ? 0 : RIGHT_READ };
+	case IMAP_ASK_THREAD_IDS:
+		return (struct need){ open, ASK(thread_ids)->name.len
+						    ? 0
+						    : RIGHT_READ };
 	case IMAP_ASK_STORE:
 		return store_need(ASK(store));
 	case IMAP_ASK_EXPUNGE:

@@ -333,7 +333,8 @@ static enum err answer(struct fake_port *port, struct imap_ask *ask)
 		return upload_wait(ASK(imap_ask_upload));
 	case IMAP_ASK_APPEND:
 		return fake_append(port, ASK(imap_ask_append));
-	case IMAP_ASK_NOTIFY: /* watches nothing but the selected mailbox */
+	case IMAP_ASK_THREAD_IDS: /* there is no email index */
+	case IMAP_ASK_NOTIFY:     /* watches nothing but the selected mailbox */
 	case IMAP_ASK_TURN:
 	case IMAP_ASK_BACKEND:
 		return ERR_NONE;
