@@ -23,6 +23,7 @@ struct slot {
 struct getting {
 	const struct jmap_wants *wants;
 	struct jmap_pages pages;
+	bool takes_state; /* from the next page */
 	json_t *list;
 	json_t *missing;
 	struct arena *structures;
@@ -182,6 +183,19 @@ static void got_bodies(struct jmap_job *job)
 		jmap_go(job, get_more);
 }
 
+/* The index may have changed since the account was opened. */
+static void take_state(struct jmap_job *job)
+{
+	struct getting *g = job->state;
+	struct jmap_states states = job->open->states;
+
+	g->takes_state = false;
+	(void)jmap_answer(g->pages.answer, &states);
+	jmap_put(job, "state", jmap_state(&states, JMAP_TYPE_EMAIL));
+	job->open->is_stale |= states.numbers[JMAP_TYPE_EMAIL] !=
+			       job->open->states.numbers[JMAP_TYPE_EMAIL];
+}
+
 /* The page is turned only when no slot borrows from it. */
 static void get_more(struct jmap_job *job)
 {
@@ -189,6 +203,8 @@ static void get_more(struct jmap_job *job)
 	bool has_room = g->count == 0 || add_pieces(g, &g->slots[0]);
 	struct jmap_email email;
 
+	if (g->takes_state && g->pages.is_unread)
+		take_state(job);
 	while (has_room && g->count < JMAP_PIECES_MAX &&
 	       jmap_pages_next(&g->pages, &email)) {
 		if (!email.exists)
@@ -250,6 +266,8 @@ void jmap_email_get(struct jmap_job *job)
 {
 	struct getting *g = job->state = JMAP_NEW(job, struct getting);
 
+	/* A list of all ids is read earlier, and may lack newer emails. */
+	g->takes_state = jmap_arg(job, "ids") != NULL;
 	g->wants = parse_wants(job, false);
 	if (g->wants)
 		jmap_default_ids(job, JMAP_TYPE_EMAIL, begin_get);
