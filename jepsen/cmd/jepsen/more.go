@@ -42,6 +42,7 @@ var gate = []plan{
 	{"feed", []string{"power"}}, // with all that dir has
 	{"dav", []string{"kill", "partition"}},
 	{"schedule", []string{"kill", "partition"}},
+	{"jmap", []string{"kill", "partition"}},
 	{"compat", []string{"kill"}},
 }
 
@@ -257,7 +258,7 @@ func ran(o *run.Options, v *run.Verdict) report.Run {
 // pairsOf gives each workload with each nemesis, and with all of them at once.
 func pairsOf(o *run.Options) []plan {
 	workloads := []string{"append", "flags", "expunge", "conns", "move", "tree", "dir",
-		"feed", "backend", "usermove", "usermove-expunge", "sieve", "dav", "schedule"}
+		"feed", "backend", "usermove", "usermove-expunge", "sieve", "dav", "schedule", "jmap"}
 	if workload.Missing("compat") == "" {
 		workloads = append(workloads, "compat")
 	}

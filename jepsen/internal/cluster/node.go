@@ -89,6 +89,7 @@ listen = {
 	lmtp = [ "%[3]s:%[5]d" ];
 	mupdate = [ "%[3]s:%[7]d" ];
 	dav = [ "%[3]s:%[9]d" ];
+	jmap = [ "%[3]s:%[9]d" ];
 	cluster = [ "%[3]s:%[6]d" ];
 };
 login = { plain_without_tls = true; delay = "10ms"; };

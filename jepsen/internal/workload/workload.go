@@ -55,6 +55,8 @@ type Env struct {
 	notes   map[string]uint32
 	cyrus   *cyrus // of compat
 	relay   *relay // of sieve
+
+	registers sync.Map // of jmap, by key
 }
 
 // once is something that must be there before the first operation of a key.

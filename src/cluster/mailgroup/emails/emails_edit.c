@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/compare.h"
+#include "base/fault.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
 #include "cluster/mailgroup/mailgroup_move.h"
@@ -391,7 +392,8 @@ void mailgroup_apply_edit_emails(struct mailgroup_apply *a)
 	if (!err) {
 		result->old_state = w.header.states[EMAILS_OF_EMAIL];
 		result->mismatch = command.conditional &&
-				   command.state != result->old_state;
+				   command.state != result->old_state &&
+				   !MUTANT("state_unchecked");
 		err = result->mismatch ? ERR_NONE : check_command(&w, &command);
 	}
 	if (err) {
