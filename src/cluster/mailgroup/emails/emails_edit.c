@@ -30,6 +30,14 @@ bool editing_leaves(const struct editing *e, uint64_t mailbox)
 		(edit->replaces_mailboxes || has_id(&edit->remove, mailbox)));
 }
 
+const struct emails_copy *editing_source(const struct editing *e)
+{
+	for (size_t i = e->count; i > 0; i--)
+		if (editing_leaves(e, e->copies[i - 1].mailbox))
+			return &e->copies[i - 1];
+	return e->count > 0 ? &e->copies[0] : NULL;
+}
+
 uint8_t editing_traits(const struct editing *e, uint64_t mailbox)
 {
 	struct emails_folder folder;
@@ -176,7 +184,29 @@ static enum err load(struct editing *e, size_t *room)
 
 /* ---- the checks of one edit ---- */
 
-/* Can the mailbox take `count` messages and these keywords? */
+/* Appends the keywords that JMAP does not show, but COPY takes along. */
+static void add_hidden(struct editing *e, const struct emails_copy *copy,
+		       struct mailgroup_keyword_list *list)
+{
+	struct slice *all = arena_zalloc(
+		&e->arena, list->count + MAILGROUP_KEYWORDS_MAX, sizeof(*all));
+	struct store_txn *txn = e->w->a->txn;
+	struct mailgroup_keywords names;
+	struct mailgroup_row row;
+
+	if (!mailgroup_row_find(txn, copy->mailbox, e->w->key.reader, copy->uid,
+				MAILGROUP_STATE, &row))
+		return;
+	memcpy(all, list->names, list->count * sizeof(*all));
+	list->names = all;
+	mailgroup_keywords_get(txn, copy->mailbox, &names);
+	for (unsigned n = 0; n < names.count; n++)
+		if (mailgroup_keyword_has(&row.keywords, n) &&
+		    !emails_keyword_is_shown(names.names[n]))
+			all[list->count++] = names.names[n];
+}
+
+/* Can the mailbox take `count` new copies and these keywords? */
 static enum err check_mailbox(struct editing *e, uint64_t mailbox,
 			      uint64_t count, struct slice keywords)
 {
@@ -188,6 +218,9 @@ static enum err check_mailbox(struct editing *e, uint64_t mailbox,
 
 	a.arena = &e->arena;
 	(void)emails_keywords_split(keywords, a.arena, &list);
+	if (count > 0 && e->count > 0 &&
+	    (editing_traits(e, mailbox) & EMAILS_SET_KEYWORDS))
+		add_hidden(e, editing_source(e), &list);
 	err = mailgroup_box_open(&box, &a, mailbox, e->w->key.root);
 	if (!err && mailgroup_box_has_room(&box, count))
 		err = ERR_INUSE;

@@ -27,6 +27,9 @@ struct editing {
 /* Whether the edit takes the email out of this mailbox. */
 bool editing_leaves(const struct editing *e, uint64_t mailbox);
 
+/* The copy from which new ones are made; NULL: the email is new. */
+const struct emails_copy *editing_source(const struct editing *e);
+
 /* enum emails_trait; 0: the reader has no such folder. */
 uint8_t editing_traits(const struct editing *e, uint64_t mailbox);
 

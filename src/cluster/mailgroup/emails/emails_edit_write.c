@@ -201,6 +201,8 @@ static void copy_to(struct editing *e, const struct emails_copy *source,
 
 	command.target.purpose =
 		purpose_of(editing_traits(e, source->mailbox), traits);
+	if (!(traits & EMAILS_SET_KEYWORDS))
+		command.left_out.keywords = true;
 	if (!emails_keywords_have(keywords, EMAILS_SEEN))
 		command.left_out.flags |= MAILGROUP_SEEN;
 	if (run(e, &inner, mailgroup_copy_encode(&command, &inner.body)) &&
@@ -243,16 +245,12 @@ static void expunge(struct editing *e, const struct emails_copy *copy)
 /* Returns the copy that was moved, or NULL. */
 static const struct emails_copy *add_copies(struct editing *e)
 {
-	const struct emails_copy *source = &e->copies[0];
-	bool move;
+	const struct emails_copy *source = editing_source(e);
+	bool move = source && e->entered_count > 0 &&
+		    editing_leaves(e, source->mailbox);
 
-	for (size_t i = 0; i < e->count; i++)
-		if (editing_leaves(e, e->copies[i].mailbox))
-			source = &e->copies[i];
-	move = e->count > 0 && e->entered_count > 0 &&
-	       editing_leaves(e, source->mailbox);
 	for (size_t i = 0; i < e->entered_count && !e->outcome->err; i++)
-		if (e->edit->kind == EMAILS_CREATE)
+		if (!source)
 			append(e, e->entered[i]);
 		else
 			copy_to(e, source, e->entered[i],

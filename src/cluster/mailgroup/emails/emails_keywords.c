@@ -84,8 +84,7 @@ bool emails_keywords_eq(struct slice a, struct slice b)
 	return true;
 }
 
-/* RFC 8621 hides the keywords that it cannot spell. */
-static bool is_shown(struct slice name)
+bool emails_keyword_is_shown(struct slice name)
 {
 	for (size_t i = 0; i < name.len; i++)
 		if (name.data[i] <= ' ' || name.data[i] > '~')
@@ -102,7 +101,7 @@ void emails_keywords_of_row(const struct mailgroup_row *row,
 			add_word(slice_str(system_flags[i].word), out);
 	for (unsigned n = 0; n < names->count; n++)
 		if (mailgroup_keyword_has(&row->keywords, n) &&
-		    is_shown(names->names[n]))
+		    emails_keyword_is_shown(names->names[n]))
 			add_word(names->names[n], out);
 }
 

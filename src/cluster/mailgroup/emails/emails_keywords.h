@@ -21,6 +21,9 @@ void emails_keywords_add_except(struct slice list, struct slice without,
 				struct buf *out);
 bool emails_keywords_eq(struct slice a, struct slice b);
 
+/* JMAP cannot spell some IMAP keywords, or takes them for system flags. */
+bool emails_keyword_is_shown(struct slice name);
+
 /* Appends those of a message. */
 void emails_keywords_of_row(const struct mailgroup_row *row,
 			    const struct mailgroup_keywords *names,
