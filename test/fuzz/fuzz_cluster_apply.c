@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/directory_fsm.h"
+#include "cluster/mailgroup/emails/emails_plan.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/mailgroup/mailgroup_fsm.h"
 #include "store/env.h"
@@ -177,6 +178,36 @@ static void fill_claim(struct subject *s, struct store_txn *txn,
 	uidset_fini(&claim.uids);
 }
 
+static void no_links(struct emails_plan *plan unused_arg,
+		     const struct mailgroup_row *row unused_arg,
+		     struct buf *out unused_arg)
+{
+}
+
+/* For reader 1, with epoch 0 and all rights in mailboxes 1 to 3. */
+static void fill_index(struct subject *s, struct store_txn *txn,
+		       struct buf *body)
+{
+	struct emails_plan plan = { .txn = txn,
+				    .key = { 1, 1 },
+				    .add_links = no_links };
+	struct mailgroup_index_emails index = { .key = plan.key, .anchor = 1 };
+	struct emails_note note = { .kind = EMAILS_NOTE_FOLDER,
+				    .traits = EMAILS_JUNK - 1 };
+
+	while (++note.copy.mailbox <= 3)
+		emails_note_add(&note, &plan.notes);
+	for (; index.version < 2; index.version++) {
+		index.notes = buf_slice(&plan.notes);
+		index.complete = plan.complete;
+		apply_buf(s, txn, MAILGROUP_INDEX_EMAILS,
+			  mailgroup_index_emails_encode(&index, body), body);
+		buf_clear(&plan.notes);
+		MUST(emails_plan_make(&plan) == ERR_NONE);
+	}
+	buf_fini(&plan.notes);
+}
+
 static void fill_mailgroup(struct subject *s, struct store_txn *txn)
 {
 	static const struct slice names[] = { { (const uint8_t *)"k", 1 } };
@@ -189,6 +220,7 @@ static void fill_mailgroup(struct subject *s, struct store_txn *txn)
 	struct buf body = { 0 };
 
 	messages[0].keywords = (struct mailgroup_keyword_list){ names, 1 };
+	messages[8].hash.octets[0] = 1;
 	messages[1].flags = MAILGROUP_SEEN | MAILGROUP_DELETED;
 	for (uint64_t i = 1; i <= 2; i++) {
 		append.target =
@@ -197,6 +229,7 @@ static void fill_mailgroup(struct subject *s, struct store_txn *txn)
 			  mailgroup_append_encode(&append, &body), &body);
 	}
 	fill_claim(s, txn, &body);
+	fill_index(s, txn, &body);
 	buf_fini(&body);
 }
 
@@ -230,15 +263,22 @@ static void finding(void *arg, const char *text)
 	PANIC("%s", text);
 }
 
-/* MOVE_ROWS trusts the source group's rows, so a made-up copy must stay out. */
+/*
+ * MOVE_ROWS and EMAILS_RECEIVE trust the source group's rows, so a made-up copy
+ * must stay out.
+ */
 static bool is_arrival(unsigned kind, struct slice body)
 {
 	struct mailgroup_move_step command;
+	struct mailgroup_emails_step step;
 	struct arena arena = { 0 };
 	bool is = kind == MAILGROUP_MOVE_STEP &&
 		  !mailgroup_move_step_decode(body, &arena, &command) &&
 		  command.action == MAILGROUP_MOVE_ARRIVE;
 
+	is |= kind == MAILGROUP_EMAILS_STEP &&
+	      !mailgroup_emails_step_decode(body, &arena, &step) &&
+	      step.action == EMAILS_RECEIVE && step.rows.len > 0;
 	arena_fini(&arena);
 	return is;
 }

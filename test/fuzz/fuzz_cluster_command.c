@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/mailgroup/mailgroup_replace.h"
 #include "cluster/mailgroup/mailgroup_filter.h"
@@ -101,6 +102,11 @@ MAILGROUP(claim_end, (void)0)
 MAILGROUP(append_stage, (void)0)
 MAILGROUP(replace, (void)0)
 MAILGROUP(stores, (void)0)
+MAILGROUP(index_emails, (void)0)
+MAILGROUP(edit_emails, (void)0)
+MAILGROUP(upload, (void)0)
+MAILGROUP(submit, (void)0)
+MAILGROUP(emails_step, (void)0)
 
 static void fuzz_store_result(struct slice body)
 {
@@ -181,6 +187,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_directory_annotate,
 		fuzz_mailgroup_replace,
 		fuzz_mailgroup_stores,
+		fuzz_mailgroup_index_emails,
+		fuzz_mailgroup_edit_emails,
+		fuzz_mailgroup_upload,
+		fuzz_mailgroup_submit,
+		fuzz_mailgroup_emails_step,
 	};
 
 	if (size > 0)

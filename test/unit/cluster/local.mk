@@ -33,6 +33,10 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/machine.c test/unit/cluster/machine.h \
 	test/unit/cluster/mailgroup/test_adopt.c \
 	test/unit/cluster/mailgroup/test_deliver_window.c \
+	test/unit/cluster/mailgroup/emails_rig.c \
+	test/unit/cluster/mailgroup/emails_rig.h \
+	test/unit/cluster/mailgroup/test_emails.c \
+	test/unit/cluster/mailgroup/test_emails_model.c \
 	test/unit/cluster/mailgroup/test_filter.c \
 	test/unit/cluster/mailgroup/test_inline_level.c \
 	test/unit/cluster/mailgroup/test_kept.c \
