@@ -182,6 +182,7 @@ include $(srcdir)/test/unit/sieve/local.mk
 include $(srcdir)/test/unit/managesieve/local.mk
 include $(srcdir)/test/unit/pop3/local.mk
 include $(srcdir)/test/unit/imap/local.mk
+include $(srcdir)/test/unit/jmap/local.mk
 include $(srcdir)/test/unit/jmap/message/local.mk
 include $(srcdir)/test/unit/jmap/push/local.mk
 include $(srcdir)/test/unit/mupdate/local.mk

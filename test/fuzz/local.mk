@@ -197,6 +197,19 @@ test_fuzz_fuzz_text_search_SOURCES = test/fuzz/fuzz_text_search.c
 test_fuzz_fuzz_text_search_LDADD = $(MAIL_STACK)
 test_fuzz_fuzz_text_search_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+# JMAP
+
+fuzz_programs += test/fuzz/fuzz_jmap_job
+test_fuzz_fuzz_jmap_job_SOURCES = test/fuzz/fuzz_jmap_job.c \
+	test/unit/jmap/fake_port.c test/unit/jmap/fake_port.h
+test_fuzz_fuzz_jmap_job_LDADD = $(JMAP_STACK)
+test_fuzz_fuzz_jmap_job_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_jmap_parts
+test_fuzz_fuzz_jmap_parts_SOURCES = test/fuzz/fuzz_jmap_parts.c
+test_fuzz_fuzz_jmap_parts_LDADD = $(JMAP_STACK)
+test_fuzz_fuzz_jmap_parts_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # JMAP messages
 
 fuzz_programs += test/fuzz/fuzz_jmap_draft
