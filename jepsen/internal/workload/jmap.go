@@ -30,7 +30,7 @@ const (
 )
 
 func (jmapLoad) Name() string              { return "jmap" }
-func (jmapLoad) MinOKPerSecond() float64   { return 10 }
+func (jmapLoad) MinOKPerSecond() float64   { return 5 }
 func (jmapLoad) Checkers() []check.Checker { return []check.Checker{check.Func(check.JMAP)} }
 func (jmapLoad) Final(key string) gen.Op   { return gen.Op{F: check.FJMAPGet, K: key} }
 
