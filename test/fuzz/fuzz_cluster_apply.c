@@ -220,7 +220,7 @@ static void fill_mailgroup(struct subject *s, struct store_txn *txn)
 	struct buf body = { 0 };
 
 	messages[0].keywords = (struct mailgroup_keyword_list){ names, 1 };
-	messages[8].hash.octets[0] = 1;
+	messages[7].hash.octets[0] = 1; /* an email that no claim holds */
 	messages[1].flags = MAILGROUP_SEEN | MAILGROUP_DELETED;
 	for (uint64_t i = 1; i <= 2; i++) {
 		append.target =
