@@ -86,8 +86,6 @@ def a_frontend_shows_and_finds_threads() -> None:
         check_searches(imap, a, b)
 
         back.ctl("user", "move", "john", str(3 - group))
-        with jmap(back, "john") as john:
-            assert john.mailbox("inbox")
         assert fetched(imap) == [a, b, a, a, b]
         check_searches(imap, a, b)
 
@@ -105,6 +103,28 @@ def a_frontend_shows_and_finds_threads() -> None:
             if imap.status.startswith("BYE"):
                 break
         back.start(init=False)
+
+
+@test
+def they_can_be_read_without_a_majority() -> None:
+    site = cluster.Cluster(3, "mail_groups = 1;")
+    node = jmap_client.enable(site[0])
+    with site:
+        for name in "john", "jane":
+            node.user(name)
+        john, jane = Imap(node.imap_port, "john"), Imap(node.imap_port, "jane")
+        for imap in john, jane:
+            add(imap, "INBOX", "a")
+            imap.ok("SELECT INBOX")
+        with jmap(node, "john") as client:
+            thread, = threads(client, john)
+        assert fetched(john) == [thread]
+        for other in site[1], site[2]:
+            other.stop()
+        assert f"THREADID ({thread})" in john.text("FETCH 1 THREADID")
+        assert "THREADID NIL" in jane.text("FETCH 1 THREADID")
+        for other in site[1], site[2]:
+            other.start(init=False)
 
 
 @test

@@ -2,8 +2,10 @@
  * Reads thread ids from the user's email index, a page at a time. An id never
  * changes, so a FETCH syncs the index only if that lacks one of its messages.
  *
- *   request  root var, reader var, mailbox var, first UID var, UIDs,
- *            threads (u64 each, ascending; none: all)
+ * Without a majority it reads a replica as it is, and cannot sync.
+ *
+ *   request  is_stale u8, root var, reader var, mailbox var, first UID var,
+ *            UIDs, threads (u64 each, ascending; none: all)
  *   answer   enum coverage u8, next UID var (0: none), last UID var,
  *            (UID u32, thread u64)...
  */
@@ -50,6 +52,7 @@ static bool decode_request(struct slice bytes, struct page *page)
 {
 	struct unpack in = unpack_of(bytes);
 
+	(void)unpack_u8(&in); /* for skips_index */
 	page->key.root = unpack_var(&in, UINT64_MAX);
 	page->key.reader = unpack_var(&in, UINT64_MAX);
 	page->mailbox = unpack_var(&in, UINT64_MAX);
@@ -152,11 +155,17 @@ static enum err run_query(struct query_run *run)
 	return err;
 }
 
+static bool skips_index(struct slice request)
+{
+	return request.len > 0 && request.data[0] != 0;
+}
+
 const struct query_handler thread_ids_query = {
 	.kind = QUERY_THREAD_IDS,
 	.level = EMAILS_LEVEL,
 	.answer_max = ANSWER_MAX,
 	.run = run_query,
+	.skips_index = skips_index,
 };
 
 /* ---- the operation ---- */
@@ -166,6 +175,7 @@ struct thread_ids_op {
 	struct emails_sync sync;
 	struct arena folders; /* of the sync */
 	bool is_synced;
+	bool is_stale; /* the group has given no read index */
 	uint32_t from; /* the first UID of the next page */
 	struct query query;
 	struct buf request;
@@ -250,6 +260,7 @@ static struct flow_next read_index(struct flow *flow)
 
 	buf_clear(&op->request);
 	buf_clear(&op->query.answer);
+	pack_u8(&op->request, op->is_stale);
 	pack_var(&op->request, op->sync.reader.key.root);
 	pack_var(&op->request, op->sync.reader.key.reader);
 	pack_var(&op->request, ask->mailbox_id);
@@ -289,6 +300,12 @@ static struct flow_next take(struct flow *flow)
 	struct imap_thread_id id = { 0 };
 	uint32_t last;
 
+	if (flow->err == ERR_UNAVAILABLE && !op->is_stale && !op->is_synced) {
+		op->is_stale = true;
+		return flow_go(flow, READ);
+	}
+	if (flow->err)
+		return flow_end(flow, flow->err);
 	op->from = (uint32_t)unpack_var(&in, UINT32_MAX);
 	last = (uint32_t)unpack_var(&in, UINT32_MAX);
 	if (last > ask->last_uid)
@@ -308,6 +325,8 @@ static struct flow_next take(struct flow *flow)
 	if (op->is_synced ||
 	    (ask->uids && op->found.len / sizeof(id) == uidset_size(ask->uids)))
 		return report(flow);
+	if (op->is_stale)
+		return flow_end(flow, ERR_UNAVAILABLE);
 	op->sync.arena = &op->folders;
 	op->sync.only_if_any = true;
 	return emails_sync_await(flow, &op->sync, SYNCED);
@@ -330,7 +349,7 @@ static const struct flow_step steps[] = {
 	[READ] = { "read the email index", read_index, THEN(TAKE),
 		   IF_MOVED(FIND) },
 	[TAKE] = { "sync the email index", take, THEN(READ, SYNCED),
-		   WAITS_LONG },
+		   TAKES_ERRORS, WAITS_LONG },
 	[SYNCED] = { "check the sync", synced, THEN(FIND), TAKES_ERRORS },
 };
 
