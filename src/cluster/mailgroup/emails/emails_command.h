@@ -58,8 +58,9 @@ struct mailgroup_index_emails {
 /* ---- EDIT_EMAILS; ADD_EMAILS if it creates any ---- */
 
 #define EMAILS_EDITS_MAX 500
-#define EMAILS_EDIT_MAILBOXES_MAX 1000 /* of one list */
-#define EMAILS_EDIT_COPIES_MAX 10000   /* that one command changes or makes */
+#define EMAILS_EDIT_MAILBOXES_MAX 1000  /* of one list */
+#define EMAILS_EDIT_COPIES_MAX 10000    /* that one command changes or makes */
+#define EMAILS_EDIT_KEYWORDS_PER_COPY 4 /* so many count as a further copy */
 
 /* Stored in logs. */
 enum emails_edit_kind {

@@ -112,16 +112,31 @@ bool editing_read(struct editing *e, uint64_t mailbox, uint32_t uid,
 	return true;
 }
 
-/* TOO_BIG: it has more than `*room` copies, which is lowered by them. */
-static enum err load_copies(struct editing *e, const struct emails_email *email,
-			    size_t *room)
+static size_t count_words(struct slice list)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < list.len; i++)
+		count += list.data[i] == ' ';
+	return count;
+}
+
+/* Comparing keywords takes quadratic time, so many make a copy cost more. */
+static size_t cost_of(const struct emails_edit *edit,
+		      const struct emails_email *email, struct slice keywords)
+{
+	size_t words = count_words(keywords) + count_words(edit->set) +
+		       count_words(edit->clear);
+
+	return (email->copies + edit->add.count) *
+	       (1 + words / EMAILS_EDIT_KEYWORDS_PER_COPY);
+}
+
+static void load_copies(struct editing *e, const struct emails_email *email)
 {
 	struct emails_walk walk;
 	struct emails_copy copy;
 
-	if (email->copies + e->edit->add.count > *room)
-		return ERR_TOO_BIG;
-	*room -= email->copies + e->edit->add.count;
 	e->copies = arena_zalloc(&e->arena, email->live + 1, sizeof(copy));
 	emails_copy_walk(&walk, e->w->a->txn, e->w->key,
 			 emails_id_of(&e->body.hash));
@@ -132,7 +147,6 @@ static enum err load_copies(struct editing *e, const struct emails_email *email,
 			e->copies[e->count++] = copy;
 	}
 	emails_walk_end(&walk);
-	return ERR_NONE;
 }
 
 static void find_entered(struct editing *e)
@@ -149,6 +163,7 @@ static void find_entered(struct editing *e)
 	}
 }
 
+/* TOO_BIG: it costs more than `*room`, which is lowered otherwise. */
 static enum err load(struct editing *e, size_t *room)
 {
 	const struct emails_edit *edit = e->edit;
@@ -157,6 +172,7 @@ static enum err load(struct editing *e, size_t *room)
 	struct emails_email email;
 	struct buf out = { 0 };
 	struct slice before;
+	size_t cost;
 
 	(void)emails_email_get(
 		e->w->a->txn, e->w->key,
@@ -169,6 +185,10 @@ static enum err load(struct editing *e, size_t *room)
 						  email.date_s, SLICE_NONE };
 	emails_keywords_of_email(&email, &out);
 	before = keep(e, &out);
+	cost = cost_of(edit, &email, before);
+	if (cost > *room)
+		return ERR_TOO_BIG;
+	*room -= cost;
 	e->set = edit->set;
 	e->clear = edit->clear;
 	if (edit->replaces_keywords) {
@@ -176,16 +196,19 @@ static enum err load(struct editing *e, size_t *room)
 		e->clear = editing_except(e, before, edit->set);
 	}
 	e->keywords = changed(e, before);
-	if (load_copies(e, &email, room))
-		return ERR_TOO_BIG;
+	load_copies(e, &email);
 	find_entered(e);
 	return ERR_NONE;
 }
 
 /* ---- the checks of one edit ---- */
 
-/* Appends the keywords that JMAP does not show, but COPY takes along. */
-static void add_hidden(struct editing *e, const struct emails_copy *copy,
+/*
+ * Appends what COPY takes along besides `keywords`: those that the edit then
+ * removes, and those that JMAP does not show.
+ */
+static void add_copied(struct editing *e, const struct emails_copy *copy,
+		       struct slice keywords,
 		       struct mailgroup_keyword_list *list)
 {
 	struct slice *all = arena_zalloc(
@@ -202,7 +225,8 @@ static void add_hidden(struct editing *e, const struct emails_copy *copy,
 	mailgroup_keywords_get(txn, copy->mailbox, &names);
 	for (unsigned n = 0; n < names.count; n++)
 		if (mailgroup_keyword_has(&row.keywords, n) &&
-		    !emails_keyword_is_shown(names.names[n]))
+		    (!emails_keyword_is_shown(names.names[n]) ||
+		     !emails_keywords_have(keywords, names.names[n])))
 			all[list->count++] = names.names[n];
 }
 
@@ -220,7 +244,7 @@ static enum err check_mailbox(struct editing *e, uint64_t mailbox,
 	(void)emails_keywords_split(keywords, a.arena, &list);
 	if (count > 0 && e->count > 0 &&
 	    (editing_traits(e, mailbox) & EMAILS_SET_KEYWORDS))
-		add_hidden(e, editing_source(e), &list);
+		add_copied(e, editing_source(e), keywords, &list);
 	err = mailgroup_box_open(&box, &a, mailbox, e->w->key.root);
 	if (!err && mailgroup_box_has_room(&box, count))
 		err = ERR_INUSE;

@@ -190,8 +190,9 @@ static void copy_to(struct editing *e, const struct emails_copy *source,
 		.target = target_of(e, mailbox),
 		.move = move,
 		.uids = { .ranges = &range, .count = 1 },
-		.left_out = { differs ? KEYWORD_FLAGS : 0, differs,
-			      e->w->key.reader, true },
+		.left_out = { differs ? KEYWORD_FLAGS : 0,
+			      !(traits & EMAILS_SET_KEYWORDS), e->w->key.reader,
+			      true },
 	};
 	struct inner inner = { .kind = MAILGROUP_COPY,
 			       .apply = mailgroup_apply_copy,
@@ -201,8 +202,6 @@ static void copy_to(struct editing *e, const struct emails_copy *source,
 
 	command.target.purpose =
 		purpose_of(editing_traits(e, source->mailbox), traits);
-	if (!(traits & EMAILS_SET_KEYWORDS))
-		command.left_out.keywords = true;
 	if (!emails_keywords_have(keywords, EMAILS_SEEN))
 		command.left_out.flags |= MAILGROUP_SEEN;
 	if (run(e, &inner, mailgroup_copy_encode(&command, &inner.body)) &&

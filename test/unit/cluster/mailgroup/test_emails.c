@@ -150,6 +150,37 @@ Test(emails, a_hidden_keyword_needs_the_right_to_set_keywords)
 	cr_expect_eq(group_row(&rig.g, 4, 1, 1).keywords.words[0], 0);
 }
 
+Test(emails, a_hidden_keyword_stays_when_a_move_changes_others)
+{
+	struct emails_edit edit = wide_edit();
+	struct mailgroup_keywords names;
+	struct mailgroup_row row;
+	bool has_it = false;
+
+	give_hidden_keyword(2);
+	cr_assert_not(rig_edit(&rig, (struct mailgroup_edit_emails){
+					     .edits = &edit, .count = 1 }));
+	row = group_row(&rig.g, 4, 1, 1);
+	mailgroup_keywords_get(machine_ask(&rig.g.m), 4, &names);
+	for (unsigned n = 0; n < names.count; n++)
+		has_it |= slice_eq(names.names[n], SLICE_LIT("$Flagged")) &&
+			  mailgroup_keyword_has(&row.keywords, n);
+	cr_expect(has_it);
+}
+
+Test(emails, many_keywords_make_copies_cost_more)
+{
+	uint64_t ids[400];
+	struct emails_edit edit = wide_edit();
+
+	for (size_t i = 0; i < ARRAY_LEN(ids); i++)
+		ids[i] = 3 + i;
+	edit.add = (struct emails_ids){ ids, ARRAY_LEN(ids) };
+	expect_refusal(edit, 0, ERR_NONEXISTENT_PARENT);
+	edit.set = slice_str(many_keywords(0, MAILGROUP_KEYWORDS_MAX));
+	expect_refusal(edit, 0, ERR_TOO_BIG);
+}
+
 Test(emails, a_claimed_copy_changes_nothing)
 {
 	struct mailgroup_claim claim = { .source = 2,
