@@ -17,11 +17,21 @@ struct jmap_context {
 	uint64_t user_id;
 	struct slice base_url;
 	struct slice hostname;
-	uint64_t message_max; /* bytes of a message, and of an upload */
+	uint64_t message_max;  /* bytes */
+	uint64_t upload_quota; /* of the user's uploads; 0: no limit */
 	struct random *random;
 	int64_t now_s;
 	uint64_t mono_ms;
 };
+
+/* The bytes of one upload: maxSizeUpload. */
+static inline uint64_t jmap_upload_max(const struct jmap_context *context)
+{
+	return context->upload_quota > 0 &&
+			       context->upload_quota < context->message_max
+		       ? context->upload_quota
+		       : context->message_max;
+}
 
 /* A method call that has ended, for logs and metrics. */
 struct jmap_outcome {

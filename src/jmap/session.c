@@ -23,6 +23,7 @@ json_t *jmap_session_state(const struct jmap_job *job)
 
 	pack_bytes(&text, job->context->user);
 	pack_var(&text, job->context->message_max);
+	pack_var(&text, job->context->upload_quota);
 	for (size_t i = 0; i < job->account_count; i++) {
 		pack_var(&text, job->accounts[i].root);
 		pack_bytes(&text, job->accounts[i].name);
@@ -40,7 +41,7 @@ static json_t *capabilities(const struct jmap_job *job)
 	json_object_set_new(
 		all, jmap_capability_names[JMAP_USES_CORE],
 		json_pack("{sI si si si si si si s[sss]}", "maxSizeUpload",
-			  (json_int_t)job->context->message_max,
+			  (json_int_t)jmap_upload_max(job->context),
 			  "maxConcurrentUpload", JMAP_CONCURRENT_MAX,
 			  "maxSizeRequest", JMAP_REQUEST_MAX,
 			  "maxConcurrentRequests", JMAP_CONCURRENT_MAX,

@@ -233,7 +233,7 @@ static void on_failed(void *owner, unsigned status)
 static void read_upload(struct jmap_request *request)
 {
 	struct jmap_link *link = request->link;
-	uint64_t max = request->context.message_max, size = 0;
+	uint64_t max = jmap_upload_max(&request->context), size = 0;
 	struct slice length;
 
 	if (http_request_field(request->http, "Content-Length", &length) &&
@@ -274,6 +274,7 @@ static void set_context(struct jmap_request *request)
 						arena),
 		.hostname = arena_slice(arena, slice_str(settings->hostname)),
 		.message_max = settings->message_max,
+		.upload_quota = settings->jmap_upload_quota,
 		.random = loop_of(request)->node->random,
 	};
 }
