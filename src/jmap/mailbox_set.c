@@ -15,6 +15,7 @@ struct change {
 	struct jmap_counts counts;
 	struct jmap_folder old; /* zeroed for a creation */
 	struct jmap_folder wanted;
+	bool keeps_mail; /* of a mailbox that is destroyed */
 	json_t *expected;
 	struct buf *commands; /* struct jmap_ask_folder */
 	size_t done;
@@ -146,6 +147,7 @@ static void plan(struct change *c, enum jmap_folder_action action,
 		.to = c->wanted.path,
 		.role = c->wanted.role,
 		.sort_order = c->wanted.sort_order,
+		.keeps_mail = c->keeps_mail,
 	};
 
 	buf_add(c->commands, &command, sizeof(command));
@@ -234,6 +236,9 @@ static void ran_command(struct jmap_job *job)
 	if (job->ask.folder.action == JMAP_FOLDER_CREATE)
 		c->wanted.id = job->ask.folder.id;
 	c->done++;
+	/* The folder that has taken its place keeps the subscription. */
+	if (job->ask.folder.is_back)
+		c->done = c->commands->len / sizeof(job->ask.folder);
 	run_command(job);
 }
 
@@ -310,6 +315,7 @@ static void destroy(struct jmap_job *job)
 		refuse_for_now(job, jmap_set_error(error, NULL));
 		return;
 	}
+	c->keeps_mail = !jmap_flag(job, "onDestroyRemoveEmails");
 	plan(c, JMAP_FOLDER_DELETE, c->old.path);
 	if (c->old.is_subscribed)
 		plan(c, JMAP_FOLDER_UNSUBSCRIBE, c->old.path);

@@ -319,7 +319,7 @@ struct jmap_ask_forget {
 enum jmap_folder_action {
 	JMAP_FOLDER_CREATE,      /* path, role; it answers `id` */
 	JMAP_FOLDER_RENAME,      /* id, path, to */
-	JMAP_FOLDER_DELETE,      /* id, path */
+	JMAP_FOLDER_DELETE,      /* id, path, keeps_mail; `is_back` */
 	JMAP_FOLDER_SUBSCRIBE,   /* path */
 	JMAP_FOLDER_UNSUBSCRIBE, /* path */
 	JMAP_FOLDER_SET_ROLE,    /* id, role */
@@ -334,6 +334,9 @@ struct jmap_ask_folder {
 	struct slice to;
 	enum jmap_role role;
 	uint32_t sort_order;
+	bool keeps_mail; /* it was empty; mail that has arrived since must stay
+			  */
+	bool is_back; /* answer: that is in a new folder with the same path */
 };
 
 /* ---- streamed responses ---- */

@@ -2,11 +2,14 @@
 """JMAP on a user's own mail: mailboxes, copies, drafts, quotas and queries."""
 
 import random
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import jmap_client
 import murder
 from jmap_site import User, letter, refused, run_all, same
 from murder import ok
+from polling import until
 
 test = murder.Tests()
 INVALID = "invalidProperties"
@@ -47,6 +50,25 @@ def odd_names_are_kept_or_refused():
     classic = 'namespace = { altnamespace = false; separator = "."; };'
     with jmap_client.enable(murder.Node(settings=classic)) as node:
         names_survive(User(node, "names"))
+
+
+@test
+def mail_that_arrives_during_a_destroy_stays():
+    node = murder.Node(env={"MURDER_TUNE": "jmap_delete_delay_ms=3000"})
+    with jmap_client.enable(node), ThreadPoolExecutor() as pool:
+        ann = User(node, "late")
+        old = ann.create("Mailbox", name="Work")
+        with ann.imap() as imap:
+            destroying = pool.submit(ann.destroy, "Mailbox", old)
+            time.sleep(1.5)
+            ok(imap.append("Work", None, None, letter("late")))
+        same(destroying.result(), "ok")
+        new = ann.tree()["Work"]
+        assert new["id"] != old and new["isSubscribed"], new
+        until(lambda: len(ann.query({"inMailbox": new["id"]})) == 1)
+        same(ann.destroy("Mailbox", ann.create("Mailbox", name="Empty")), "ok")
+        assert "Empty" not in ann.tree()
+        node.verify()
 
 
 @test

@@ -225,7 +225,12 @@ struct imap_ask_delete {
 	struct imap_ask ask;
 	struct slice name;
 	/* answer */
-	uint64_t mailbox_id; /* as of imap_ask_open */
+	uint64_t mailbox_id;       /* as of imap_ask_open */
+	struct {                   /* for a caller that may undelete it */
+		struct slice name; /* internal */
+		uint64_t intent;
+		uint32_t group;
+	} kept;
 };
 
 struct imap_ask_rename {

@@ -5,9 +5,12 @@
 #include <stdlib.h>
 
 #include "base/compare.h"
+#include "base/fault.h"
+#include "base/log.h"
 #include "cluster/access/access.h"
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/mailgroup/mailgroup_result.h"
 #include "jmap/ids.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
@@ -137,7 +140,11 @@ enum err jmap_port_accounts(struct flow *flow, struct store_txn *txn)
 
 enum {
 	CHANGE,
-	REPORT
+	REPORT,
+	DELETE,
+	SEAL,
+	UNDELETE,
+	UNDELETED
 };
 
 static uint8_t use_of(enum jmap_role role)
@@ -189,9 +196,11 @@ static struct flow_next change(struct flow *flow)
 		request->imap.rename.to = ask->to;
 		return jmap_await_imap(flow, IMAP_ASK_RENAME, REPORT);
 	case JMAP_FOLDER_DELETE:
-		request->imap.head.by_id = ask->id;
-		request->imap.remove.name = ask->path;
-		return jmap_await_imap(flow, IMAP_ASK_DELETE, REPORT);
+		return TUNED(jmap_delete_delay_ms, 0)
+			       ? flow_delay(flow,
+					    TUNED(jmap_delete_delay_ms, 0),
+					    DELETE)
+			       : flow_go(flow, DELETE);
 	case JMAP_FOLDER_SUBSCRIBE:
 	case JMAP_FOLDER_UNSUBSCRIBE:
 		request->imap.subscribe.name = ask->path;
@@ -224,8 +233,83 @@ static struct flow_next report(struct flow *flow)
 			: ERR_IO);
 }
 
+static struct flow_next delete_folder(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	const struct jmap_ask_folder *ask = &request->ask->folder;
+
+	request->imap.head.by_id = ask->id;
+	request->imap.remove.name = ask->path;
+	return jmap_await_imap(flow, IMAP_ASK_DELETE,
+			       ask->keeps_mail ? SEAL : REPORT);
+}
+
+/*
+ * The directory cannot see whether a folder is still empty. So its group is
+ * asked afterwards, in the step from which the folder takes no more mail.
+ */
+static struct flow_next seal(struct flow *flow)
+{
+	const struct jmap_request *request = flow->owner;
+	const struct imap_ask_delete *deleted = &request->imap.remove;
+	const struct mailgroup_emails_step command = {
+		.action = EMAILS_SEAL,
+		.anchor = deleted->mailbox_id,
+	};
+
+	if (deleted->kept.intent == 0)
+		return flow_end(flow, ERR_NONE);
+	return flow_propose(
+		flow, deleted->kept.group, MAILGROUP_EMAILS_STEP,
+		mailgroup_emails_step_encode(&command, flow_command(flow)),
+		UNDELETE);
+}
+
+/* Unless it is known to have been empty. */
+static struct flow_next undelete(struct flow *flow)
+{
+	const struct jmap_request *request = flow->owner;
+	const struct directory_undelete command = {
+		.intent = request->imap.remove.kept.intent,
+		.name = request->imap.remove.kept.name,
+	};
+	struct mailgroup_more_result result;
+
+	if (!flow->err && !mailgroup_more_result(flow_result(flow), &result) &&
+	    !result.more)
+		return flow_end(flow, ERR_NONE);
+	return flow_propose(
+		flow, 0, DIRECTORY_UNDELETE,
+		directory_undelete_encode(&command, flow_command(flow)),
+		UNDELETED);
+}
+
+/* The folder that the client has named is gone in any case. */
+static struct flow_next undeleted(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	struct slice name = request->imap.remove.kept.name;
+
+	request->ask->folder.is_back = !flow->err;
+	if (flow->err)
+		LOG_ERROR(
+			"mail may have arrived in %.*s while JMAP deleted it, "
+			"and the mailbox cannot be undeleted: %s; use "
+			"murderctl mailbox undelete",
+			SLICE_FMT(name), err_text(flow->err));
+	else
+		node_run_intents(flow->node);
+	flow->unknown = ERR_NONE;
+	return flow_end(flow, ERR_NONE);
+}
+
 static const struct flow_step steps[] = {
-	[CHANGE] = { "change the folder", change, THEN(REPORT) },
+	[CHANGE] = { "change the folder", change, THEN(REPORT, DELETE) },
+	[DELETE] = { "delete it", delete_folder, THEN(REPORT, SEAL) },
+	[SEAL] = { "seal it", seal, THEN(UNDELETE) },
+	[UNDELETE] = { "keep late mail", undelete, THEN(UNDELETED),
+		       TAKES_ERRORS },
+	[UNDELETED] = { "read the result", undeleted, THEN_END, TAKES_ERRORS },
 	[REPORT] = { "report it", report, THEN_END },
 };
 

@@ -423,6 +423,21 @@ static struct flow_next check(struct flow *flow)
 	return flow_check(flow, err == ERR_STALE ? ERR_INUSE : err, REPORT);
 }
 
+static void report_deleted(struct names_op *op, struct slice payload)
+{
+	struct imap_ask_delete *ask =
+		container_of(op->op.ask, struct imap_ask_delete, ask);
+	struct directory_delete_result result;
+
+	ask->mailbox_id = op->found.id;
+	if (op->kind != DIRECTORY_DELETE ||
+	    directory_delete_result(payload, &result))
+		return;
+	ask->kept.name = op->found.name;
+	ask->kept.intent = result.intent;
+	ask->kept.group = result.group;
+}
+
 static struct flow_next report(struct flow *flow)
 {
 	struct names_op *op = flow->owner;
@@ -438,8 +453,7 @@ static struct flow_next report(struct flow *flow)
 	if (ask->kind == IMAP_ASK_CREATE)
 		return flow_end(flow, report_created(op, flow_result(flow)));
 	if (ask->kind == IMAP_ASK_DELETE)
-		container_of(ask, struct imap_ask_delete, ask)->mailbox_id =
-			op->found.id;
+		report_deleted(op, flow_result(flow));
 	return flow_end(flow, ERR_NONE);
 }
 

@@ -305,15 +305,17 @@ static void emails_step_fields(struct codec *codec,
 {
 	unsigned action = command->action;
 
-	codec_choice(codec, &action, EMAILS_DROP, EMAILS_RECEIVED);
+	codec_choice(codec, &action, EMAILS_DROP, EMAILS_SEAL);
 	command->action = (enum emails_action)action;
 	if (action == EMAILS_EXPECT || action == EMAILS_RECEIVED)
 		mailgroup_mailbox_field(codec, &command->key.root);
-	else if (action != EMAILS_EXPIRE)
+	else if (action != EMAILS_EXPIRE && action != EMAILS_SEAL)
 		emails_key_fields(codec, &command->key);
 	codec_var64(codec, &command->anchor);
 	codec_var64(codec, &command->number);
 	codec_var64(codec, &command->token);
+	if (action == EMAILS_SEAL && command->anchor == 0)
+		codec_fail(codec, ERR_INVALID);
 	codec_bytes(codec, &command->rows, COMMAND_MAX);
 	check_rows(codec, command->rows);
 }

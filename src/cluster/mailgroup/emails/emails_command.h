@@ -206,12 +206,14 @@ enum emails_action {
 	EMAILS_RECEIVE = 5,
 	/* The move `number` has brought them all. */
 	EMAILS_RECEIVED = 6,
+	/* SEAL of `anchor`. There is more if it has mail without \Deleted. */
+	EMAILS_SEAL = 7,
 };
 
 struct mailgroup_emails_step {
 	enum emails_action action;
 	struct emails_key key;
-	uint64_t anchor; /* FORGET, RECEIVE */
+	uint64_t anchor; /* FORGET, RECEIVE, SEAL */
 	uint64_t number;
 	uint64_t token; /* EXPECT, RECEIVE: random */
 	struct slice rows;

@@ -242,6 +242,26 @@ static enum err receive(struct mailgroup_apply *a,
 
 /* ---- EMAILS_STEP ---- */
 
+static enum err seal(struct mailgroup_apply *a, uint64_t mailbox,
+		     bool *has_mail_r)
+{
+	const struct mailgroup_seal command = { .mailbox = mailbox };
+	struct command inner = *a->command;
+	struct mailgroup_apply sealing = *a;
+	struct mailgroup_mailbox row;
+	struct buf body = { 0 };
+	enum err err = mailgroup_seal_encode(&command, &body);
+
+	inner.body = buf_slice(&body);
+	sealing.command = &inner;
+	if (!err)
+		mailgroup_apply_seal(&sealing);
+	buf_fini(&body);
+	(void)mailgroup_mailbox_get(a->txn, mailbox, &row);
+	*has_mail_r = row.exists > row.deleted;
+	return err ? err : a->result->refusal;
+}
+
 static enum err step(struct mailgroup_apply *a,
 		     const struct mailgroup_emails_step *command, bool *more_r)
 {
@@ -271,6 +291,8 @@ static enum err step(struct mailgroup_apply *a,
 		break;
 	case EMAILS_RECEIVE:
 		return receive(a, command, more_r);
+	case EMAILS_SEAL:
+		return seal(a, command->anchor, more_r);
 	case EMAILS_RECEIVED:
 		if (emails_incoming(a->txn, command->key.root) ==
 		    command->number)
