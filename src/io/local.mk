@@ -36,7 +36,7 @@ src_io_libio_a_SOURCES = \
 	src/io/sys.c src/io/sys.h \
 	src/io/thread.c src/io/thread.h \
 	src/io/usage.c src/io/usage.h \
-	src/io/web_push.c src/io/web_push.h \
+	src/io/push/web_push.c src/io/push/web_push.h \
 	src/io/tls.c src/io/tls.h src/io/tls_ssl.h \
 	src/io/tls_ca.c src/io/tls_ca.h \
 	src/io/tls_file.c src/io/tls_file.h \

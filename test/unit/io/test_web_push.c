@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "base/base64.h"
-#include "io/web_push.h"
+#include "io/push/web_push.h"
 
 /* The example of RFC 8291, section 5 and appendix A, in standard base64. */
 #define PLAIN SLICE_LIT("When I grow up, I want to be a watermelon")

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "base/base64.h"
-#include "io/web_push.h"
+#include "io/push/web_push.h"
 #include "node/core/node.h"
 #include "server/jmap/push/push.h"
 #include "server/login/login_profile.h"

@@ -1,7 +1,7 @@
 /*
  * Message encryption for Web Push (web_push.h).
  */
-#include "io/web_push.h"
+#include "io/push/web_push.h"
 
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
