@@ -71,9 +71,11 @@ void fake_port_init(struct fake_port *port)
 	*port = (struct fake_port){
 		.states = { EPOCH, { 1, 1, 0, 0 }, 3 },
 		.emails = {
-			[1] = { slice_str(plain), 1 << 1, SLICE_LIT("$seen "), 1 },
+			[1] = { slice_str(plain), 1 << 1,
+				SLICE_LIT("$seen "), 1 },
 			[2] = { slice_str(nested), 1 << 1, SLICE_NONE, 1 },
-			[3] = { slice_str(draft), 1 << 2, SLICE_LIT("$draft "), 3 },
+			[3] = { slice_str(draft), 1 << 2,
+				SLICE_LIT("$draft "), 3 },
 			[UPLOAD] = { .body = slice_str(nested) },
 		},
 	};
