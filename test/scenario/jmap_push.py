@@ -340,6 +340,33 @@ def a_subscription_ends_with_its_credentials():
 
 
 @test
+def a_subscription_follows_a_rename_and_ends_with_its_user():
+    with one_node() as (receiver, node):
+        password = murder.PASSWORD % "john"
+        made = subscribe(receiver, login(node), "a")
+        node.ctl("user", "rename", "john", "jack")
+        jack = login(node, "jack", password)
+        assert [row["id"] for row in listed(jack)] == [made]
+        for _ in range(2):
+            with node.lmtp() as lmtp:
+                lmtp.deliver("a@example.org", ["jack"],
+                             murder.message(time.time_ns()))
+            receiver.await_state("a", jack)
+            node.stop()
+            node.start()
+            jack = login(node, "jack", password)
+
+        node.ctl("user", "remove", "jack")
+        node.user("jack")
+        jack = login(node, "jack")
+        assert listed(jack) == []
+        subscribe(receiver, jack, "b")
+        append(node, "jack")
+        receiver.await_state("b", jack)
+        assert not receiver.states("a", jack.account)
+
+
+@test
 def pushes_follow_a_move_and_a_failover():
     with receiving() as receiver:
         nodes = cluster.Cluster(3, receiver.settings + "mail_groups = 2;",

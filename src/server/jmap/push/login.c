@@ -2,7 +2,7 @@
  * The credentials that a subscription belongs to, and the port's request PUSH.
  *
  * They are written as the id of the application password or 0, a space, and a
- * digest of the cluster, the user and the version of the user's password.
+ * digest of the cluster, the user's id and the version of the password.
  */
 #include <inttypes.h>
 
@@ -18,9 +18,8 @@ static void add_login(const struct node *node,
 {
 	struct sha256 hash;
 
-	buf_printf(out, "%s %" PRIu64 " %" PRIu32 " %.*s",
-		   node->identity.cluster, user->id, user->keys.version,
-		   SLICE_FMT(user->name));
+	buf_printf(out, "%s %" PRIu64 " %" PRIu32, node->identity.cluster,
+		   user->id, user->keys.version);
 	sha256(buf_slice(out), &hash);
 	buf_clear(out);
 	buf_printf(out, "%" PRIu64 " ", credential);
@@ -54,8 +53,7 @@ enum err jmap_port_push(struct flow *flow, struct store_txn *txn unused_arg)
 	const struct jmap_request *request = flow->owner;
 	const struct settings_texts *allowed =
 		&flow->node->settings->jmap_push_hosts;
-	const struct directory_user user = { .name = request->context.user,
-					     .id = request->context.user_id,
+	const struct directory_user user = { .id = request->context.user_id,
 					     .keys.version =
 						     request->key_version };
 	struct jmap_ask_push *ask = &request->ask->push;
