@@ -382,6 +382,10 @@ static void take_item(struct jmap_pusher *pusher, const struct news_item *item,
 	if (!is_on(pusher)) {
 		forget_all(pusher);
 	} else if (user) {
+		/* The scan may have read the name before this rename. */
+		if (flow_is_active(&pusher->scan) && name.len > 0 &&
+		    !slice_eq(name, buf_slice(&user->name)))
+			want_scan(pusher);
 		touch(user, name);
 	} else if (item->kind == NEWS_NOTES || name.len > 0) {
 		find_subscriber(pusher, item->id);
@@ -461,6 +465,17 @@ static void add_event(const struct directory_event *event, struct buf *items)
 			 user, SLICE_NONE, items);
 }
 
+/* It counts as pending first, so a stop cannot end the loop before the post. */
+static void post_if_on(struct jmap_pusher *pusher, struct buf items)
+{
+	atomic_fetch_add(&pusher->pending, 1);
+	if (items.len > 0 && is_on(pusher))
+		post_news(pusher, items);
+	else
+		buf_fini(&items);
+	atomic_fetch_sub(&pusher->pending, 1);
+}
+
 static void on_applied(void *arg, const struct node_event *event)
 {
 	struct buf items = { 0 };
@@ -469,14 +484,15 @@ static void on_applied(void *arg, const struct node_event *event)
 		return;
 	for (size_t i = 0; i < event->directory.count; i++)
 		add_event(&event->directory.events[i], &items);
-	if (items.len > 0)
-		post_news(arg, items);
+	post_if_on(arg, items);
 }
 
 static void on_leading(void *arg, const struct node_event *event unused_arg)
 {
-	if (is_on(arg))
-		post_kind(arg, NEWS_LEADING);
+	struct buf items = { 0 };
+
+	add_item(NEWS_LEADING, 0, SLICE_NONE, &items);
+	post_if_on(arg, items);
 }
 
 static void on_reloaded(void *arg, const struct node_event *event unused_arg)
