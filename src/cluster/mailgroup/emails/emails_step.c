@@ -235,8 +235,11 @@ static enum err receive(struct mailgroup_apply *a,
 		emails_piece_fields(&in, &piece);
 		receive_piece(a, command->key, &piece);
 	}
-	if (emails_header_get(a->txn, command->key, &header))
+	if (emails_header_get(a->txn, command->key, &header)) {
+		/* If it has been here before, a late DROP must not match. */
+		header.version++;
 		emails_header_put(a, command->key, &header);
+	}
 	return ERR_NONE;
 }
 

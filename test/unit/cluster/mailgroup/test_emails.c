@@ -445,12 +445,12 @@ static size_t export_all(struct slice *chunks_r, size_t max)
 	return count;
 }
 
-Test(emails, an_index_with_a_large_row_arrives_unchanged)
+Test(emails, an_index_with_a_large_row_arrives_with_only_a_new_version)
 {
 	struct mailgroup_emails_step command = { .action = EMAILS_DROP,
 						 .key = rig_key(1) };
 	struct slice sent[8], arrived[8];
-	size_t count;
+	size_t count, differences = 0;
 
 	for (unsigned i = 1; i <= RIG_MAILBOXES; i++)
 		append(i, 0, many_keywords(1000 * i, MAILGROUP_KEYWORDS_MAX));
@@ -473,6 +473,11 @@ Test(emails, an_index_with_a_large_row_arrives_unchanged)
 	}
 	cr_expect_eq(step(command), ERR_EXISTS);
 	cr_assert_eq(export_all(arrived, ARRAY_LEN(arrived)), count);
-	for (size_t i = 0; i < count; i++)
-		cr_expect(slice_eq(sent[i], arrived[i]));
+	for (size_t i = 0; i < count; i++) {
+		cr_assert_eq(sent[i].len, arrived[i].len);
+		for (size_t at = 0; at < sent[i].len; at++)
+			differences += sent[i].data[at] != arrived[i].data[at];
+	}
+	cr_expect_eq(differences, 1);
+	cr_expect_eq(rig_header(&rig, 1).version, command.number + 1);
 }
