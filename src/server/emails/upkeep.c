@@ -47,6 +47,12 @@ struct emails_upkeep {
 	uint64_t number; /* as in struct mailgroup_emails_step */
 	uint32_t indexed;
 	struct emails_sync sync;
+	/* A group without JMAP's rows is not read until its log has grown. */
+	struct visit {
+		uint32_t group;
+		uint64_t applied;
+	} visit, empty[NODE_GROUPS_MAX]; /* by place */
+	bool is_empty;
 };
 
 enum {
@@ -154,10 +160,23 @@ static bool search(struct emails_upkeep *upkeep, struct store_txn *txn)
 	return upkeep->found;
 }
 
+static bool has_no_rows(struct store_txn *txn)
+{
+	struct emails_key key = { 0, 0 };
+	uint64_t root = 0;
+
+	return !emails_key_next(txn, &key) &&
+	       !emails_incoming_next(txn, &root) &&
+	       emails_next_expiry_ms(txn) == UINT64_MAX;
+}
+
 static enum err read_task(struct flow *flow, struct store_txn *txn)
 {
 	struct emails_upkeep *upkeep = flow->owner;
 
+	upkeep->is_empty = has_no_rows(txn);
+	if (upkeep->is_empty)
+		upkeep->kind = TASK_NONE;
 	while (!search(upkeep, txn)) {
 		upkeep->kind++;
 		upkeep->key = (struct emails_key){ 0, 0 };
@@ -176,14 +195,18 @@ static enum err find_work(struct flow *flow)
 
 static struct flow_next find(struct flow *flow)
 {
-	const struct emails_upkeep *upkeep = flow->owner;
+	struct emails_upkeep *upkeep = flow->owner;
+	const struct visit *empty = &upkeep->empty[upkeep->place];
 	struct replica *replica = node_replica(flow->node, upkeep->group);
 	struct replica_status status = { .leader = false };
 
 	if (replica)
 		replica_get_status(replica, &status);
-	if (!status.leader || upkeep->stopped)
+	if (!status.leader || upkeep->stopped ||
+	    (empty->group == upkeep->group &&
+	     empty->applied == status.applied_index))
 		return flow_end(flow, ERR_NONE);
+	upkeep->visit = (struct visit){ upkeep->group, status.applied_index };
 	return flow_on_pool(flow, find_work, BEGIN);
 }
 
@@ -206,6 +229,8 @@ static struct flow_next begin(struct flow *flow)
 {
 	struct emails_upkeep *upkeep = flow->owner;
 
+	if (upkeep->is_empty)
+		upkeep->empty[upkeep->place] = upkeep->visit;
 	if (upkeep->kind == TASK_NONE || upkeep->stopped)
 		return flow_end(flow, ERR_NONE);
 	if (!upkeep->found)
