@@ -143,7 +143,7 @@ def a_late_runner_deletes_no_index_that_has_come_back():
 
 
 @test
-def a_late_announcement_leaves_nobody_waiting():
+def a_late_runner_that_is_stopped_leaves_nobody_waiting():
     if not murder.has_faults():
         return
     with three_nodes() as nodes:
@@ -153,7 +153,7 @@ def a_late_announcement_leaves_nobody_waiting():
         john.append("INBOX", letter("one"))
         state = john.state("Email")
         with late_runner(nodes, "left") as (late, node):
-            late.process.terminate()  # it announces, but copies nothing
+            late.process.terminate()
         nodes.await_end(late)
         jane = User(node, "jane", is_new=False)
         [jane.at] = jane.accounts().values()
