@@ -100,14 +100,14 @@ enum mailgroup_space {
 	  schedule, describe_schedule, mailgroup_schedule_bodies)            \
 	X(SCHEDULE_NOTE, 167, 17, FREES,                                     \
 	  schedule, describe_schedule, mailgroup_schedule_bodies)            \
-	X(INDEX_EMAILS, 168, 19, KEEPS, index_emails, no_fields, no_bodies)  \
-	X(EDIT_EMAILS, 169, 19, KEEPS, edit_emails, no_fields, no_bodies)    \
+	X(INDEX_EMAILS, 168, 19, KEEPS, index_emails, index_emails, no_bodies) \
+	X(EDIT_EMAILS, 169, 19, KEEPS, edit_emails, edit_emails, no_bodies)  \
 	X(ADD_EMAILS, 170, 19, GROWS,                                        \
-	  add_emails, no_fields, emails_add_bodies)                          \
-	X(UPLOAD, 171, 19, GROWS, upload, no_fields, emails_upload_bodies)   \
-	X(SUBMIT, 172, 19, GROWS, submit, no_fields, emails_submit_bodies)   \
-	X(EMAILS_STEP, 173, 19, FREES, emails_step, no_fields, no_bodies)    \
-	X(MOVE_EMAILS, 174, 19, GROWS, emails_step, no_fields, no_bodies)
+	  add_emails, edit_emails, emails_add_bodies)                        \
+	X(UPLOAD, 171, 19, GROWS, upload, upload, emails_upload_bodies)      \
+	X(SUBMIT, 172, 19, GROWS, submit, submit, emails_submit_bodies)      \
+	X(EMAILS_STEP, 173, 19, FREES, emails_step, emails_step, no_bodies)  \
+	X(MOVE_EMAILS, 174, 19, GROWS, emails_step, emails_step, no_bodies)
 /* clang-format on */
 
 /* From this level a command may carry its one body inline (command.h). */

@@ -3,6 +3,7 @@
  */
 #include "base/base64.h"
 #include "base/json.h"
+#include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
@@ -407,6 +408,96 @@ static enum err move_rows(struct slice body, struct arena *arena,
 		return err;
 	json_number(out, "intent", command.move);
 	json_number(out, "attempt", command.attempt);
+	return ERR_NONE;
+}
+
+/* ---- email indexes ---- */
+
+static void put_index(struct buf *out, struct emails_key key)
+{
+	json_number(out, "root", key.root);
+	json_number(out, "reader", key.reader);
+}
+
+static enum err index_emails(struct slice body, struct arena *arena,
+			     struct buf *out)
+{
+	struct mailgroup_index_emails command;
+	enum err err = mailgroup_index_emails_decode(body, arena, &command);
+	struct emails_note note;
+	uint64_t notes = 0;
+
+	if (err)
+		return err;
+	while (emails_note_next(&command.notes, &note))
+		notes++;
+	put_index(out, command.key);
+	json_number(out, "index_version", command.version);
+	json_number(out, "changes", notes);
+	json_flag(out, "complete", command.complete);
+	return ERR_NONE;
+}
+
+static enum err edit_emails(struct slice body, struct arena *arena,
+			    struct buf *out)
+{
+	struct mailgroup_edit_emails command;
+	enum err err = mailgroup_edit_emails_decode(body, arena, &command);
+	uint64_t counts[EMAILS_DESTROY + 1] = { 0 };
+
+	if (err)
+		return err;
+	for (size_t i = 0; i < command.count; i++)
+		counts[command.edits[i].kind]++;
+	put_index(out, command.key);
+	json_number(out, "create", counts[EMAILS_CREATE]);
+	json_number(out, "update", counts[EMAILS_UPDATE]);
+	json_number(out, "destroy", counts[EMAILS_DESTROY]);
+	return ERR_NONE;
+}
+
+static enum err upload(struct slice body, struct arena *arena, struct buf *out)
+{
+	struct mailgroup_upload command;
+	enum err err = mailgroup_upload_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	json_number(out, "user", command.user);
+	put_hash(out, "hash", &command.hash);
+	json_number(out, "size", command.size);
+	return ERR_NONE;
+}
+
+static enum err submit(struct slice body, struct arena *arena, struct buf *out)
+{
+	struct mailgroup_submit command;
+	enum err err = mailgroup_submit_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	put_index(out, command.key);
+	put_hash(out, "hash", &command.hash);
+	json_number(out, "size", command.size);
+	json_number(out, "recipients", command.count);
+	return ERR_NONE;
+}
+
+static enum err emails_step(struct slice body, struct arena *arena,
+			    struct buf *out)
+{
+	static const char *const actions[] = { "drop",   "expire",  "forget",
+					       "expect", "receive", "received",
+					       "seal" };
+	struct mailgroup_emails_step command;
+	enum err err = mailgroup_emails_step_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	json_text(out, "action", slice_str(actions[command.action - 1]));
+	put_index(out, command.key);
+	json_number(out, "mailbox", command.anchor);
+	json_number(out, "number", command.number);
 	return ERR_NONE;
 }
 

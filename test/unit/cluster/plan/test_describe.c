@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/plan/describe.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 
 /* The text of a command; the body is freed. */
@@ -83,6 +84,34 @@ Test(describe, a_move_names_source_and_target)
 	expect_text(MAILGROUP_COPY, &body,
 		    "\"kind\":\"COPY\",\"mailbox\":5,\"target\":6,"
 		    "\"uids\":\"9\",\"move\":true");
+}
+
+Test(describe, an_edit_of_emails_is_counted)
+{
+	const uint8_t id[EMAIL_ID_SIZE] = { 1 };
+	const struct emails_edit edit = { .kind = EMAILS_DESTROY,
+					  .id = slice_of(id, sizeof(id)) };
+	const struct mailgroup_edit_emails command = {
+		.key = { 3, 4 }, .epoch = 1, .edits = &edit, .count = 1
+	};
+	struct buf body = { 0 };
+
+	cr_assert_eq(mailgroup_edit_emails_encode(&command, &body), ERR_NONE);
+	expect_text(MAILGROUP_EDIT_EMAILS, &body,
+		    "\"kind\":\"EDIT_EMAILS\",\"root\":3,\"reader\":4,"
+		    "\"create\":0,\"update\":0,\"destroy\":1");
+}
+
+Test(describe, the_last_step_of_emails_has_a_name)
+{
+	const struct mailgroup_emails_step step = { .action = EMAILS_SEAL,
+						    .anchor = 7 };
+	struct buf body = { 0 };
+
+	cr_assert_eq(mailgroup_emails_step_encode(&step, &body), ERR_NONE);
+	expect_text(MAILGROUP_EMAILS_STEP, &body,
+		    "\"kind\":\"EMAILS_STEP\",\"action\":\"seal\",\"root\":0,"
+		    "\"reader\":0,\"mailbox\":7,\"number\":0");
 }
 
 Test(describe, keys_of_a_user_are_not_shown)
