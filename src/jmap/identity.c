@@ -274,4 +274,5 @@ static void begin_set(struct jmap_job *job)
 void jmap_identity_set(struct jmap_job *job)
 {
 	jmap_identities_read(job, begin_set);
+	job->ask.addresses.sends = true;
 }

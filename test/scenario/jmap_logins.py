@@ -251,7 +251,7 @@ def a_user_of_a_foreign_backend_is_told_why() -> None:
 
 
 def sending(client: Client) -> list[str]:
-    """What becomes of a submission, and of a change of the vacation reply."""
+    """What becomes of a submission, the vacation reply and an identity."""
     draft = client.call("Email/set", create={"d": {
         "mailboxIds": {client.mailbox("inbox"): True},
         "from": [{"email": JANE}], "to": [{"email": "kim@example.net"}]}})
@@ -262,7 +262,9 @@ def sending(client: Client) -> list[str]:
     calls: list[tuple[str, Any]] = [
         ("EmailSubmission/set", {"create": {"s": submission}}),
         ("VacationResponse/set", {"update": {"singleton": {
-            "isEnabled": True, "textBody": "Away"}}})]
+            "isEnabled": True, "textBody": "Away"}}}),
+        ("Identity/set", {"update": {submission["identityId"]: {
+            "bcc": [{"email": "kim@example.net"}]}}})]
     for name, arguments in calls:
         try:
             answer = client.call(name, **arguments)
@@ -276,7 +278,7 @@ def sending(client: Client) -> list[str]:
 
 @test
 def only_a_login_that_an_mta_accepts_may_send() -> None:
-    sent, refused = ["ok", "ok"], ["forbiddenToSend", "forbidden"]
+    sent, refused = ["ok"] * 3, ["forbiddenToSend", "forbidden", "forbidden"]
     with (tempfile.TemporaryDirectory() as path,
           Provider(Path(path, "jwks.json")) as provider):
         db = source_site.Sqlite(Path(path, "db"))
@@ -303,7 +305,7 @@ def only_a_login_that_an_mta_accepts_may_send() -> None:
             assert sending(client(None, new_token(
                 node, JANE, "reader", "--protocols", "imap"))) == refused
             db.run("ALTER TABLE account DROP COLUMN smtpsecured;")
-            assert sending(jane) == ["serverUnavailable"] * 2
+            assert sending(jane) == ["serverUnavailable"] * 3
             node.ctl("user", "set", JANE, "--protocols=-smtp")
             assert sending(jane) == refused
             db.set(JANE, "active = 0")
