@@ -269,7 +269,12 @@ void directory_apply_feature_raise(struct directory_apply *a)
 		directory_feature_raise_decode(a->command->body, &command);
 	uint32_t before = a->counters.feature_level;
 
-	if (err == ERR_NONE && command.level <= a->counters.feature_level)
+	if (err == ERR_NONE && command.level == before &&
+	    password_index_is_filling(a->txn)) {
+		password_index_fill(a);
+		return;
+	}
+	if (err == ERR_NONE && command.level <= before)
 		err = ERR_STALE;
 	if (err == ERR_NONE && !all_can(a, command.level))
 		err = ERR_CANNOT;
@@ -280,6 +285,6 @@ void directory_apply_feature_raise(struct directory_apply *a)
 	a->counters.feature_level = command.level;
 	if (before < DIRECTORY_LEVEL_PASSWORD_INDEX &&
 	    command.level >= DIRECTORY_LEVEL_PASSWORD_INDEX)
-		password_index_add_all(a);
+		password_index_fill(a);
 	directory_event(a, DIRECTORY_EVENT_SETTING, 0, SLICE_NONE);
 }

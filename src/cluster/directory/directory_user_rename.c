@@ -8,6 +8,7 @@
 #include "cluster/directory/events/user_events.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/owned_row.h"
+#include "cluster/directory/owned/password_index.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/renames/tree_renames.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -440,12 +441,17 @@ static void move_row(struct directory_apply *a, const struct user_renaming *r,
 
 static void write_user(struct directory_apply *a, const struct user_renaming *r)
 {
+	const struct directory_user renamed = { .id = r->user.id,
+						.name = r->command.to };
 	struct directory_history history;
 
 	move_row(a, r, DIRECTORY_TABLE_USER);
 	move_row(a, r, DIRECTORY_TABLE_ACCOUNT);
 	move_row(a, r, DIRECTORY_TABLE_GRANT);
 	undo_note_name(a, r->user.id, r->command.to);
+	/* The fill may have passed the new name, and not the old one. */
+	if (password_index_is_filling(a->txn))
+		password_index_add_user(a, &renamed);
 	directory_rosters_follow(a, r->command.from, r->command.to);
 	directory_history_get(a->txn, r->user.id, &history);
 	history.former_name = r->command.from;

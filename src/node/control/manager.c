@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/owned/password_index.h"
 #include "cluster/plan/order.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/report.h"
@@ -77,6 +78,7 @@ struct manager {
 	struct plan plan;
 	enum err err;
 	unsigned next; /* step */
+	bool fills;    /* the index of application passwords is unfinished */
 	struct proposal proposal;
 
 	struct pending_order *pending;
@@ -334,6 +336,38 @@ static void raise_level(struct manager *manager, const struct plan_step *step)
 	       directory_feature_raise_encode(&command, body_of(manager)));
 }
 
+static void filled(struct proposal *proposal)
+{
+	struct manager *manager = proposal->owner;
+
+	if (!proposal->err)
+		manager_notify(manager, true);
+	round_end(manager);
+}
+
+/*
+ * Ends the round. A full directory accepts FEATURE_RAISE, so it is here that
+ * the fill waits for space.
+ */
+static void fill_password_index(struct manager *manager)
+{
+	const struct directory_feature_raise command = {
+		.level = manager->cluster.feature_level
+	};
+	struct replica *directory = node_directory(manager->node);
+	struct replica_status status;
+
+	replica_get_status(directory, &status);
+	if (status.full ||
+	    directory_feature_raise_encode(&command, body_of(manager))) {
+		round_end(manager);
+		return;
+	}
+	manager->proposal.kind = DIRECTORY_FEATURE_RAISE;
+	manager->proposal.version = DIRECTORY_COMMAND_VERSION;
+	replica_propose(directory, &manager->proposal, filled);
+}
+
 /* ---- orders ---- */
 
 /*
@@ -437,7 +471,10 @@ static void step_next(struct manager *manager)
 			give_order(manager, step);
 		manager->next++;
 	}
-	round_end(manager);
+	if (manager->fills && !manager->stopped)
+		fill_password_index(manager);
+	else
+		round_end(manager);
 }
 
 /* ---- LOOK ---- */
@@ -486,6 +523,7 @@ static void load(struct task *task)
 	if (env && store_read_begin(env, &txn) == ERR_NONE) {
 		manager->err =
 			plan_load(&manager->cluster, txn, &manager->arena);
+		manager->fills = password_index_is_filling(txn);
 		store_end(&txn);
 	}
 	task_post(manager->home, task, loaded);

@@ -179,6 +179,11 @@ static enum err find_token_user(struct flow *flow, struct store_txn *txn)
 		buf_add_slice(&gate->user, user.name);
 		return ERR_NONE;
 	}
+	if (password_index_is_filling(txn)) {
+		gate->request->why = "Tokens are still being indexed after an "
+				     "upgrade. Try again later.";
+		return ERR_UNAVAILABLE;
+	}
 	buf_printf(&gate->user, "token-%08x",
 		   (unsigned)(credential_id(&hash) >> 32));
 	return ERR_NOTFOUND;

@@ -1,13 +1,18 @@
 /*
  * The index is in the table PROFILE, under the user id 0. The rest of a key is
  * a credential's id and its user's id. The rows have no value.
+ *
+ * While it is being filled, a row in COUNTER has the name of the last user who
+ * was reached. Changes update the index on either side of that name.
  */
 #include "cluster/directory/owned/password_index.h"
 
+#include "base/fault.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 #define TABLE DIRECTORY_TABLE_PROFILE
+#define FILL_KEY SLICE_LIT("P")
 
 struct password_ids {
 	uint64_t at[APP_PASSWORDS_MAX];
@@ -65,13 +70,13 @@ bool password_index_find(struct store_txn *txn, const struct sha256 *hash,
 	return found && undo_user_find(txn, user_id, user_r);
 }
 
-void password_index_add_user(struct directory_apply *a,
-			     const struct directory_user *user)
+size_t password_index_add_user(struct directory_apply *a,
+			       const struct directory_user *user)
 {
 	struct password_ids ids;
 
 	if (a->counters.feature_level < DIRECTORY_LEVEL_PASSWORD_INDEX)
-		return;
+		return 0;
 	ids = ids_of(a->txn, user->id);
 	if (ids.count > 0)
 		undo_note_name(a, user->id, arena_slice(a->arena, user->name));
@@ -81,17 +86,51 @@ void password_index_add_user(struct directory_apply *a,
 		store_put(a->txn, TABLE, store_key_slice(&key), ROW_VERSION,
 			  SLICE_NONE);
 	}
+	return ids.count;
 }
 
-void password_index_add_all(struct directory_apply *a)
+static bool find_position(struct store_txn *txn, struct slice *last_r)
 {
+	struct codec codec;
+
+	*last_r = SLICE_NONE;
+	if (!row_find(txn, DIRECTORY_TABLE_COUNTER, FILL_KEY, &codec))
+		return false;
+	codec_bytes(&codec, last_r, NAMES_USER_MAX);
+	return row_end(txn, &codec);
+}
+
+bool password_index_is_filling(struct store_txn *txn)
+{
+	struct slice last;
+
+	return find_position(txn, &last);
+}
+
+void password_index_fill(struct directory_apply *a)
+{
+	uint64_t budget = TUNED(password_index_step, PASSWORD_INDEX_STEP);
 	struct directory_user user;
 	struct directory_walk walk;
+	struct codec codec;
+	struct slice last;
+	uint64_t cost = 0;
 
-	directory_user_walk(&walk, a->txn, SLICE_NONE);
-	while (directory_user_next(&walk, &user))
-		password_index_add_user(a, &user);
+	(void)find_position(a->txn, &last);
+	directory_user_walk(&walk, a->txn, last);
+	while (cost < budget && directory_user_next(&walk, &user)) {
+		last = arena_slice(a->arena, user.name);
+		cost += 1 + PASSWORD_INDEX_PASSWORD_COST *
+				    password_index_add_user(a, &user);
+	}
 	directory_walk_end(&walk);
+	if (cost < budget) {
+		store_del(a->txn, DIRECTORY_TABLE_COUNTER, FILL_KEY);
+		return;
+	}
+	codec = row_begin(a->scratch);
+	codec_bytes(&codec, &last, NAMES_USER_MAX);
+	row_put(a->txn, DIRECTORY_TABLE_COUNTER, FILL_KEY, &codec);
 }
 
 void password_index_drop(struct store_txn *txn, uint64_t user_id, uint64_t id)
@@ -129,6 +168,8 @@ uint64_t password_index_verify(struct store_txn *txn,
 
 		count += store_get(txn, TABLE, store_key_slice(&key), &value);
 	}
+	if (count == 0 && password_index_is_filling(txn))
+		return 0;
 	FINDINGS_WANT(findings,
 		      count == ids.count &&
 			      undo_user_find(txn, user->id, &named),

@@ -2,8 +2,10 @@
  * PROFILE_EDIT: what a session of the account page may still do.
  */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
-#include "cluster/directory/owned/profile.h"
+#include "cluster/directory/owned/password_index.h"
+#include "cluster/directory/people.h"
 #include "../dir.h"
 
 static struct dir d;
@@ -85,4 +87,71 @@ Test(profile, no_application_password_is_for_the_page)
 
 	cr_assert_eq(directory_profile_edit_encode(&edit, &d.m.body),
 		     ERR_INVALID);
+}
+
+/* ---- the index of passwords ---- */
+
+/* So many with all their passwords need three steps. */
+#define USERS                                                         \
+	(2 * PASSWORD_INDEX_STEP /                                    \
+		 (APP_PASSWORDS_MAX * PASSWORD_INDEX_PASSWORD_COST) + \
+	 5)
+
+static void add_user_with_passwords(uint8_t number)
+{
+	char name[8], label[8];
+
+	snprintf(name, sizeof(name), "u%03u", number);
+	cr_assert_eq(dir_user(&d, name, 0), ERR_NONE);
+	for (uint8_t i = 0; i < APP_PASSWORDS_MAX; i++) {
+		snprintf(label, sizeof(label), "%u", i);
+		cr_assert_eq(
+			DIR_APPLY(&d, PROFILE_EDIT, profile_edit,
+				  .owner = { .name = slice_str(name),
+					     .id = dir_user_of(&d, name).id },
+				  .action = PROFILE_ADD,
+				  .credential = { .hash = { { number, i } },
+						  .name = slice_str(label),
+						  .protocols = PROTOCOL_IMAP }),
+			ERR_NONE);
+	}
+}
+
+static unsigned count_indexed(void)
+{
+	struct directory_user user;
+	unsigned count = 0;
+
+	for (uint8_t i = 0; i < USERS; i++)
+		count += password_index_find(machine_ask(&d.m),
+					     &(struct sha256){ { i } }, &user);
+	return count;
+}
+
+static enum err raise_again(void)
+{
+	return DIR_APPLY(&d, FEATURE_RAISE, feature_raise,
+			 DIRECTORY_LEVEL_PASSWORD_INDEX);
+}
+
+Test(profile, the_index_is_filled_in_steps_and_misses_no_renamed_user)
+{
+	char last[8];
+
+	for (uint8_t i = 0; i < USERS; i++)
+		add_user_with_passwords(i);
+	dir_raise_level(&d, DIRECTORY_LEVEL_PASSWORD_INDEX);
+	cr_assert_gt(count_indexed(), 0);
+	cr_assert_lt(count_indexed(), USERS / 2);
+	dir_verify(&d);
+	snprintf(last, sizeof(last), "u%03u", USERS - 1);
+	cr_assert_eq(DIR_APPLY(&d, USER_RENAME, user_rename,
+			       .from = slice_str(last), .to = SLICE_LIT("ann"),
+			       .id = dir_user_of(&d, last).id),
+		     ERR_NONE);
+	cr_assert_eq(raise_again(), ERR_NONE);
+	dir_verify(&d);
+	cr_assert_eq(raise_again(), ERR_NONE);
+	cr_assert_eq(count_indexed(), USERS);
+	cr_assert_eq(raise_again(), ERR_STALE);
 }
