@@ -54,7 +54,8 @@ def odd_names_are_kept_or_refused():
 
 @test
 def mail_that_arrives_during_a_destroy_stays():
-    node = murder.Node(env={"MURDER_TUNE": "jmap_delete_delay_ms=3000"})
+    node = murder.Node(settings='store = { keep_deleted = "0s"; };',
+                       env={"MURDER_TUNE": "jmap_delete_delay_ms=3000"})
     with jmap_client.enable(node), ThreadPoolExecutor() as pool:
         ann = User(node, "late")
         old = ann.create("Mailbox", name="Work")

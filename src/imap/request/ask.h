@@ -224,6 +224,7 @@ struct imap_ask_create {
 struct imap_ask_delete {
 	struct imap_ask ask;
 	struct slice name;
+	uint64_t keep_min_ms; /* even if store.keep_deleted is less */
 	/* answer */
 	uint64_t mailbox_id;       /* as of imap_ask_open */
 	struct {                   /* for a caller that may undelete it */

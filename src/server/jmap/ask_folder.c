@@ -138,6 +138,8 @@ enum err jmap_port_accounts(struct flow *flow, struct store_txn *txn)
 
 /* ---- FOLDER ---- */
 
+#define LATE_MAIL_KEEP_MS (24 * 3600000ull) /* at least, to undelete it */
+
 enum {
 	CHANGE,
 	REPORT,
@@ -240,6 +242,8 @@ static struct flow_next delete_folder(struct flow *flow)
 
 	request->imap.head.by_id = ask->id;
 	request->imap.remove.name = ask->path;
+	request->imap.remove.keep_min_ms =
+		ask->keeps_mail ? LATE_MAIL_KEEP_MS : 0;
 	return jmap_await_imap(flow, IMAP_ASK_DELETE,
 			       ask->keeps_mail ? SEAL : REPORT);
 }

@@ -239,6 +239,8 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 		return err;
 	command.name = op->found.name;
 	command.id = op->found.id;
+	if (command.keep_ms < ask->keep_min_ms)
+		command.keep_ms = ask->keep_min_ms;
 	op->kind = DIRECTORY_DELETE;
 	return directory_delete_encode(&command, flow_command(flow));
 }
