@@ -330,6 +330,22 @@ static void list_notes(struct fake_port *port, struct jmap_ask_notes *ask)
 	}
 }
 
+static bool is_key(struct slice p256dh)
+{
+	return p256dh.len > 0;
+}
+
+static void describe_push(struct jmap_ask_push *ask)
+{
+	static char host[] = "push.example.org";
+	static char *hosts[] = { host };
+
+	ask->login = SLICE_LIT("password");
+	ask->hosts = hosts;
+	ask->host_count = ARRAY_LEN(hosts);
+	ask->is_key = is_key;
+}
+
 static enum err set_note(struct fake_port *port, struct jmap_note note)
 {
 	for (size_t i = 0; i < FAKE_NOTES_MAX; i++)
@@ -531,6 +547,9 @@ static enum err answer_read(struct fake_port *port, struct jmap_ask *ask)
 		break;
 	case JMAP_ASK_NOTES:
 		list_notes(port, &ask->notes);
+		break;
+	case JMAP_ASK_PUSH:
+		describe_push(&ask->push);
 		break;
 	case JMAP_ASK_VACATION:
 		ask->vacation.value = port->vacation;
