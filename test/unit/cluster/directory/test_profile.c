@@ -122,9 +122,10 @@ static unsigned count_indexed(void)
 	struct directory_user user;
 	unsigned count = 0;
 
-	for (uint8_t i = 0; i < USERS; i++)
+	for (unsigned i = 0; i < USERS; i++)
 		count += password_index_find(machine_ask(&d.m),
-					     &(struct sha256){ { i } }, &user);
+					     &(struct sha256){ { (uint8_t)i } },
+					     &user);
 	return count;
 }
 
@@ -138,8 +139,8 @@ Test(profile, the_index_is_filled_in_steps_and_misses_no_renamed_user)
 {
 	char last[8];
 
-	for (uint8_t i = 0; i < USERS; i++)
-		add_user_with_passwords(i);
+	for (unsigned i = 0; i < USERS; i++)
+		add_user_with_passwords((uint8_t)i);
 	dir_raise_level(&d, DIRECTORY_LEVEL_PASSWORD_INDEX);
 	cr_assert_gt(count_indexed(), 0);
 	cr_assert_lt(count_indexed(), USERS / 2);
