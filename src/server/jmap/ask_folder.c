@@ -198,11 +198,7 @@ static struct flow_next change(struct flow *flow)
 		request->imap.rename.to = ask->to;
 		return jmap_await_imap(flow, IMAP_ASK_RENAME, REPORT);
 	case JMAP_FOLDER_DELETE:
-		return TUNED(jmap_delete_delay_ms, 0)
-			       ? flow_delay(flow,
-					    TUNED(jmap_delete_delay_ms, 0),
-					    DELETE)
-			       : flow_go(flow, DELETE);
+		return flow_delay(flow, TUNED(jmap_delete_delay_ms, 0), DELETE);
 	case JMAP_FOLDER_SUBSCRIBE:
 	case JMAP_FOLDER_UNSUBSCRIBE:
 		request->imap.subscribe.name = ask->path;
