@@ -60,7 +60,7 @@ void fake_init(struct fake *fake)
 {
 	*fake = (struct fake){
 		.port = { on_login, on_ask, on_ended, on_schedules, on_claims,
-			  on_serve },
+			  on_serve, NULL },
 		.count = 3,
 		.bytes = SLICE_LIT("text"),
 	};
