@@ -61,6 +61,19 @@ func davOperation(call *history.Call) (porcupine.Operation, bool) {
 		Call: int64(call.Begin.I), Return: returnOf(call)}, counts
 }
 
+// judgeRegister adds the verdict on one key. If it fails, winners picks the calls to show.
+func judgeRegister(r *Result, key string, model porcupine.Model, ops []porcupine.Operation,
+	calls []*history.Call, winners func([]*history.Call) []*history.Call) {
+	switch porcupine.CheckOperationsTimeout(model, ops, davPatience) {
+	case porcupine.Ok:
+		r.Count["keys"]++
+	case porcupine.Illegal:
+		r.Failed(winners(calls), "%s: the history is not linearizable", key)
+	case porcupine.Unknown:
+		r.Undecided("%s: the search did not end", key)
+	}
+}
+
 // DAV checks that each resource is a linearizable compare-and-set register.
 func DAV(h *history.History, _ *Witness) Result {
 	r := NewResult("dav")
@@ -74,14 +87,7 @@ func DAV(h *history.History, _ *Witness) Result {
 				r.Count[call.F+" "+string(call.Type)]++
 			}
 		}
-		switch porcupine.CheckOperationsTimeout(davModel, ops, davPatience) {
-		case porcupine.Ok:
-			r.Count["keys"]++
-		case porcupine.Illegal:
-			r.Failed(davWinners(byKey[key]), "%s: the history is not linearizable", key)
-		case porcupine.Unknown:
-			r.Undecided("%s: the search did not end", key)
-		}
+		judgeRegister(&r, key, davModel, ops, byKey[key], davWinners)
 	}
 	return r
 }

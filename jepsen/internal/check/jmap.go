@@ -115,14 +115,7 @@ func JMAP(h *history.History, _ *Witness) Result {
 			r.Failed(nil, "%s: the states have %d epochs", key, len(epochs))
 			continue
 		}
-		switch porcupine.CheckOperationsTimeout(jmapModel, ops, davPatience) {
-		case porcupine.Ok:
-			r.Count["keys"]++
-		case porcupine.Illegal:
-			r.Failed(jmapWinners(byKey[key]), "%s: the history is not linearizable", key)
-		case porcupine.Unknown:
-			r.Undecided("%s: the search did not end", key)
-		}
+		judgeRegister(&r, key, jmapModel, ops, byKey[key], jmapWinners)
 	}
 	return r
 }
