@@ -284,6 +284,15 @@ static void decode(const struct mime_part *part, struct slice bytes,
 	buf_fini(&decoded);
 }
 
+static void add_part(struct line *line, const struct mime_part *part,
+		     struct slice text)
+{
+	if (is_html(part))
+		add_html(line, text);
+	else
+		add_plain(line, text);
+}
+
 void mail_preview(const struct mime_part *part, struct slice bytes,
 		  struct buf *out)
 {
@@ -293,10 +302,7 @@ void mail_preview(const struct mime_part *part, struct slice bytes,
 	decode(part, bytes, &text);
 	for (int pass = 0; pass < 2 && line.characters == 0; pass++) {
 		line.quotes = pass > 0;
-		if (is_html(part))
-			add_html(&line, buf_slice(&text));
-		else
-			add_plain(&line, buf_slice(&text));
+		add_part(&line, part, buf_slice(&text));
 	}
 	buf_fini(&text);
 }
@@ -308,9 +314,6 @@ void mail_preview_all(const struct mime_part *part, struct slice bytes,
 	struct buf text = { 0 };
 
 	decode(part, bytes, &text);
-	if (is_html(part))
-		add_html(&line, buf_slice(&text));
-	else
-		add_plain(&line, buf_slice(&text));
+	add_part(&line, part, buf_slice(&text));
 	buf_fini(&text);
 }
