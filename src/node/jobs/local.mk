@@ -28,8 +28,10 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/upkeep.c src/node/jobs/upkeep.h \
 	src/node/jobs/user_move_emails.c \
 	src/node/jobs/user_move_emails.h \
+	src/node/jobs/user_move_end.c \
 	src/node/jobs/user_move_run.c \
 	src/node/jobs/user_move_run.h \
+	src/node/jobs/user_move_runner.h \
 	src/node/jobs/user_moves.c \
 	src/node/jobs/user_moves.h \
 	src/node/jobs/witness.c src/node/jobs/witness.h

@@ -8,11 +8,7 @@
  *                                |                 v
  *                                '---- thaw <--- FREEZE -> last pass -> SWITCH
  *
- *   switched:     LEAVE  -> ARRIVE -> CLEAN both -> the intent ends
- *   rolled back:  CANCEL -> CANCEL -> CLEAN both -> the intent ends
- *
- * Email indexes are announced before ARRIVE and copied after it
- * (user_move_emails.h).
+ * user_move_end.c has the steps after the switch or the rollback.
  *
  * A step that fails is repeated after a delay, and the source is thawed first.
  * A pass is never abandoned, because the next one relies on where it began.
@@ -23,10 +19,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/mailgroup/mailgroup_export.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/jobs/save.h"
-#include "node/jobs/user_move_emails.h"
+#include "node/jobs/user_move_runner.h"
 #include "node/core/node.h"
 
 /* A freeze is given up after this time. It doubles with each such failure. */
@@ -43,71 +38,21 @@
 #define USER_MOVE_WITH_KEPT_MAX 14000
 
 #define BATCH_ITEMS 500
-#define QUIET_BATCHES 2   /* a pass this short is followed by the freeze */
-#define PASSES_MAX 8      /* then the freeze is tried anyway */
-#define CLOSING_MS 10     /* between two tries while a claim is open */
-#define RETRY_FIRST_MS 50 /* doubles */
+#define QUIET_BATCHES 2 /* a pass this short is followed by the freeze */
+#define PASSES_MAX 8    /* then the freeze is tried anyway */
+#define CLOSING_MS 10   /* between two tries while a claim is open */
 #define RETRY_MAX_MS 3000
 #define PROGRESS_MS 1000
-#define ROLLBACK_SHOWN_MS 1000 /* a waiting murderctl reads the reason */
-
-typedef void run_step(struct user_move_run *run);
-
-struct user_move_run {
-	struct node *node;
-	struct executor *home;
-	struct replica *source;
-	struct directory_move move;
-	user_move_run_ended *ended;
-	void *arg;
-	bool stopped;
-
-	/* The one request of the main flow. */
-	run_step *next;
-	run_step *work;
-	enum err err;
-	bool more; /* of a mail group's result */
-	struct proposal proposal;
-	struct read_index read;
-	struct save *save;
-	struct task task;
-	struct timer timer;
-	uint64_t retry_ms;
-	uint64_t stuck_since_ms; /* 0: nothing has failed lately */
-	uint64_t reported_ms;
-	run_step *after_report;
-
-	/* Copying. */
-	struct directory_move_set set; /* the kept mailboxes are appended */
-	size_t named;   /* of the set: those that the directory knows */
-	bool last_pass; /* `frozen` when the batch was asked for */
-	struct mailgroup_export *export;
-	struct mailgroup_batch batch;
-	unsigned batches; /* of this pass */
-	unsigned passes;  /* since the last freeze */
-
-	/* The freeze. A thaw runs beside the main flow, which may be stuck. */
-	bool frozen;
-	bool thawing;
-	uint64_t freeze_ms;
-	uint64_t frozen_since_ms;
-	struct timer watchdog;
-	struct proposal thaw;
-
-	size_t ending; /* rows of `endings` that are done */
-	struct user_move_emails emails;
-};
 
 static void list(struct user_move_run *run);
 static void read_batch(struct user_move_run *run);
-static void finish(struct user_move_run *run);
 
 static struct timers *timers_of(const struct user_move_run *run)
 {
 	return io_loop_timers(run->node->main);
 }
 
-static uint64_t now_ms(const struct user_move_run *run)
+uint64_t move_run_now_ms(const struct user_move_run *run)
 {
 	return clock_mono_ms(io_loop_clock(run->node->main));
 }
@@ -128,12 +73,12 @@ static void waited(struct timer *timer)
 		container_of(timer, struct user_move_run, timer);
 
 	if (run->stopped)
-		finish(run);
+		move_run_finish(run);
 	else
 		run->next(run);
 }
 
-static void wait_for(struct user_move_run *run, uint64_t ms, run_step *next)
+void move_run_wait(struct user_move_run *run, uint64_t ms, run_step *next)
 {
 	run->next = next;
 	timer_set(timers_of(run), &run->timer,
@@ -156,8 +101,8 @@ static void on_pool(struct user_move_run *run, run_step *work, run_step *next)
 	task_post(io_pool_executor(run->node->pool), &run->task, worked);
 }
 
-static struct buf *new_body(struct user_move_run *run,
-			    struct proposal *proposal)
+struct buf *move_run_new_body(struct user_move_run *run,
+			      struct proposal *proposal)
 {
 	proposal_fini(proposal);
 	proposal_init(proposal, run->home, run);
@@ -184,9 +129,8 @@ static void answered(struct proposal *proposal)
 	run->next(run);
 }
 
-/* `err` is that of the encoder. */
-static void propose(struct user_move_run *run, uint32_t group, uint16_t kind,
-		    enum err err, run_step *next)
+void move_run_propose(struct user_move_run *run, uint32_t group, uint16_t kind,
+		      enum err err, run_step *next)
 {
 	struct proposer *proposer = node_proposer(run->node, group);
 
@@ -206,14 +150,15 @@ static enum err encode_step(struct user_move_run *run,
 {
 	command.move = run->move.id;
 	command.attempt = run->move.attempt;
-	return mailgroup_move_step_encode(&command, new_body(run, proposal));
+	return mailgroup_move_step_encode(&command,
+					  move_run_new_body(run, proposal));
 }
 
-static void tell_group(struct user_move_run *run, uint32_t group,
-		       struct mailgroup_move_step command, run_step *next)
+void move_run_tell_group(struct user_move_run *run, uint32_t group,
+			 struct mailgroup_move_step command, run_step *next)
 {
-	propose(run, group, MAILGROUP_MOVE_STEP,
-		encode_step(run, &run->proposal, command), next);
+	move_run_propose(run, group, MAILGROUP_MOVE_STEP,
+			 encode_step(run, &run->proposal, command), next);
 }
 
 static void tell_directory(struct user_move_run *run,
@@ -229,9 +174,10 @@ static void tell_directory(struct user_move_run *run,
 		.digest = run->set.digest,
 	};
 
-	propose(run, 0, DIRECTORY_MOVE_USER,
-		directory_move_user_encode(&command,
-					   new_body(run, &run->proposal)),
+	move_run_propose(
+		run, 0, DIRECTORY_MOVE_USER,
+		directory_move_user_encode(
+			&command, move_run_new_body(run, &run->proposal)),
 		next);
 }
 
@@ -281,7 +227,7 @@ static void watchdog_fired(struct timer *timer)
 
 /* ---- the end of the runner ---- */
 
-static void finish(struct user_move_run *run)
+void move_run_finish(struct user_move_run *run)
 {
 	user_move_run_ended *ended = run->ended;
 	uint64_t move = run->move.id;
@@ -290,7 +236,7 @@ static void finish(struct user_move_run *run)
 	if (run->frozen)
 		thaw(run);
 	if (run->thawing) {
-		wait_for(run, CLOSING_MS, finish);
+		move_run_wait(run, CLOSING_MS, move_run_finish);
 		return;
 	}
 	proposal_fini(&run->proposal);
@@ -302,128 +248,12 @@ static void finish(struct user_move_run *run)
 	ended(arg, move);
 }
 
-static void back_off(struct user_move_run *run, run_step *step)
+void move_run_back_off(struct user_move_run *run, run_step *step)
 {
 	uint64_t ms = run->retry_ms;
 
 	run->retry_ms = 2 * ms < RETRY_MAX_MS ? 2 * ms : RETRY_MAX_MS;
-	wait_for(run, ms, step);
-}
-
-/* ---- after the decision: model steps U6 to U9 ---- */
-
-static const struct {
-	enum mailgroup_move_action switched;
-	enum mailgroup_move_action aborted;
-	bool at_target;
-} endings[] = {
-	{ MAILGROUP_MOVE_LEAVE, MAILGROUP_MOVE_CANCEL, false },
-	{ MAILGROUP_MOVE_ARRIVE, MAILGROUP_MOVE_CANCEL, true },
-	{ MAILGROUP_MOVE_CLEAN, MAILGROUP_MOVE_CLEAN, false },
-	{ MAILGROUP_MOVE_CLEAN, MAILGROUP_MOVE_CLEAN, true },
-};
-
-static void end_next(struct user_move_run *run);
-
-static void intent_ended(struct user_move_run *run)
-{
-	if (run->err && run->err != ERR_NOTFOUND)
-		back_off(run, end_next);
-	else
-		finish(run);
-}
-
-static void end_intent(struct user_move_run *run)
-{
-	const struct directory_intent_step command = {
-		.id = run->move.id,
-		.from = (uint8_t)run->move.step,
-		.end = true,
-	};
-
-	CRASH_POINT("user_move_cleaned");
-	propose(run, 0, DIRECTORY_INTENT_STEP,
-		directory_intent_step_encode(&command,
-					     new_body(run, &run->proposal)),
-		intent_ended);
-}
-
-/* After a failure, the next runner begins again with LEAVE. */
-static void emails_done(void *run, enum err err)
-{
-	if (err)
-		finish(run);
-	else
-		end_next(run);
-}
-
-static void ending_done(struct user_move_run *run)
-{
-	if (run->move.step == DIRECTORY_MOVE_ABORTED) {
-		CRASH_POINT("user_move_cancelled");
-		wait_for(run, run->ending == 1 ? ROLLBACK_SHOWN_MS : 0,
-			 end_next);
-		return;
-	}
-	if (run->ending == 1)
-		CRASH_POINT("user_move_left");
-	if (run->ending == 2)
-		CRASH_POINT("user_move_arrived");
-	if (run->ending == 2 && run->frozen_since_ms)
-		LOG_INFO("%s %s moved from group %u to group %u; writes "
-			 "paused for %llu ms",
-			 directory_move_noun(&run->move), run->move.user,
-			 run->move.source, run->move.target,
-			 (unsigned long long)(now_ms(run) -
-					      run->frozen_since_ms));
-	else if (run->ending == 2)
-		LOG_INFO("%s %s moved from group %u to group %u",
-			 directory_move_noun(&run->move), run->move.user,
-			 run->move.source, run->move.target);
-	if (run->ending == 1)
-		user_move_emails_announce(&run->emails, run->proposal.index);
-	else if (run->ending == 2)
-		user_move_emails_copy(&run->emails);
-	else
-		end_next(run);
-}
-
-static void ending_answered(struct user_move_run *run)
-{
-	if (run->err == ERR_STALE && run->retry_ms == RETRY_FIRST_MS)
-		LOG_ERROR("cannot finish moving %s %s: group %u has lost the "
-			  "copy; the mail is kept in group %u",
-			  directory_move_noun(&run->move), run->move.user,
-			  run->move.target, run->move.source);
-	if (run->err) {
-		back_off(run, end_next);
-	} else if (run->more) {
-		CRASH_POINT("user_move_cleaning");
-		wait_for(run, 0, end_next);
-	} else {
-		run->retry_ms = RETRY_FIRST_MS;
-		run->ending++;
-		ending_done(run);
-	}
-}
-
-static void end_next(struct user_move_run *run)
-{
-	struct mailgroup_move_step command = {
-		.expected = run->move.mailboxes,
-	};
-
-	if (run->ending == ARRAY_LEN(endings)) {
-		end_intent(run);
-		return;
-	}
-	command.action = run->move.step == DIRECTORY_MOVE_SWITCHED
-				 ? endings[run->ending].switched
-				 : endings[run->ending].aborted;
-	tell_group(run,
-		   endings[run->ending].at_target ? run->move.target
-						  : run->move.source,
-		   command, ending_answered);
+	move_run_wait(run, ms, step);
 }
 
 /* ---- failures before the decision ---- */
@@ -433,7 +263,7 @@ static void aborted(struct user_move_run *run)
 {
 	if (!run->err)
 		CRASH_POINT("user_move_aborted");
-	finish(run);
+	move_run_finish(run);
 }
 
 static void roll_back(struct user_move_run *run,
@@ -446,7 +276,7 @@ static void roll_back(struct user_move_run *run,
 static void reported(struct user_move_run *run)
 {
 	if (run->err == ERR_STALE)
-		finish(run);
+		move_run_finish(run);
 	else
 		run->after_report(run);
 }
@@ -454,11 +284,12 @@ static void reported(struct user_move_run *run)
 /* Tells operators how far it is, now and then, and continues at `next`. */
 static void report(struct user_move_run *run, run_step *next)
 {
-	if (run->frozen || now_ms(run) < run->reported_ms + PROGRESS_MS) {
+	if (run->frozen ||
+	    move_run_now_ms(run) < run->reported_ms + PROGRESS_MS) {
 		next(run);
 		return;
 	}
-	run->reported_ms = now_ms(run);
+	run->reported_ms = move_run_now_ms(run);
 	run->after_report = next;
 	tell_directory(run, DIRECTORY_MOVE_PROGRESS, reported);
 }
@@ -471,7 +302,7 @@ static void retry_now(struct user_move_run *run)
 static void retry(struct user_move_run *run, enum directory_move_reason reason,
 		  run_step *step)
 {
-	uint64_t now = now_ms(run);
+	uint64_t now = move_run_now_ms(run);
 
 	if (run->frozen)
 		thaw(run);
@@ -484,7 +315,7 @@ static void retry(struct user_move_run *run, enum directory_move_reason reason,
 		return;
 	}
 	run->after_report = step;
-	back_off(run, retry_now);
+	move_run_back_off(run, retry_now);
 }
 
 /* True: the request has failed, and `step` is repeated or the runner ends. */
@@ -497,7 +328,7 @@ static bool has_failed(struct user_move_run *run, run_step *step)
 	if (run->stopped || err == ERR_STALE || err == ERR_DENIED ||
 	    err_outcome(err) == OUTCOME_UNKNOWN ||
 	    node_replica(run->node, run->move.source) != run->source) {
-		finish(run);
+		move_run_finish(run);
 		return true;
 	}
 	if (run->frozen)
@@ -532,7 +363,7 @@ static void switched(struct user_move_run *run)
 	run->move.step = DIRECTORY_MOVE_SWITCHED;
 	run->move.mailboxes = (uint32_t)run->named;
 	run->retry_ms = RETRY_FIRST_MS;
-	end_next(run);
+	move_run_end_next(run);
 }
 
 static void switch_user(struct user_move_run *run)
@@ -554,11 +385,11 @@ static void freeze_again(struct user_move_run *run);
 
 static void freeze_answered(struct user_move_run *run)
 {
-	uint64_t spent_ms = now_ms(run) - run->frozen_since_ms;
+	uint64_t spent_ms = move_run_now_ms(run) - run->frozen_since_ms;
 
 	if (!run->err && run->more && spent_ms < run->freeze_ms) {
 		PROBE("user move: the freeze waits for a claim");
-		wait_for(run, CLOSING_MS, freeze_again);
+		move_run_wait(run, CLOSING_MS, freeze_again);
 		return;
 	}
 	if (!run->err && run->more)
@@ -585,18 +416,18 @@ static void freeze_again(struct user_move_run *run)
 		.count = run->set.count,
 	};
 
-	tell_group(run, run->move.source, command, freeze_answered);
+	move_run_tell_group(run, run->move.source, command, freeze_answered);
 }
 
 static void freeze(struct user_move_run *run)
 {
 	if (run->thawing) {
-		wait_for(run, CLOSING_MS, list);
+		move_run_wait(run, CLOSING_MS, list);
 		return;
 	}
 	run->passes = 0;
 	run->frozen = true;
-	run->frozen_since_ms = now_ms(run);
+	run->frozen_since_ms = move_run_now_ms(run);
 	freeze_again(run);
 }
 
@@ -693,15 +524,15 @@ static void send_with_bodies(struct user_move_run *run)
 static void send_batch(struct user_move_run *run)
 {
 	static const struct mailgroup_holders none = { .count = 0 };
-	struct buf *body = new_body(run, &run->proposal);
+	struct buf *body = move_run_new_body(run, &run->proposal);
 
 	if (has_failed(run, read_batch))
 		return;
 	if (run->batch.count == 0)
 		batch_done(run);
 	else if (run->batch.hashes.len == 0)
-		propose(run, run->move.target, MAILGROUP_MOVE_ROWS,
-			encode_rows(run, none, body), batch_sent);
+		move_run_propose(run, run->move.target, MAILGROUP_MOVE_ROWS,
+				 encode_rows(run, none, body), batch_sent);
 	else
 		send_with_bodies(run);
 }
@@ -780,7 +611,8 @@ static void reset(struct user_move_run *run)
 	};
 
 	if (command.count > 0)
-		tell_group(run, run->move.target, command, reset_answered);
+		move_run_tell_group(run, run->move.target, command,
+				    reset_answered);
 	else
 		report(run, begin_pass);
 }
@@ -884,7 +716,7 @@ static void target_opened(struct user_move_run *run)
 
 static void open_target(struct user_move_run *run)
 {
-	tell_group(
+	move_run_tell_group(
 		run, run->move.target,
 		(struct mailgroup_move_step){ .action = MAILGROUP_MOVE_OPEN },
 		target_opened);
@@ -900,7 +732,7 @@ static void source_opened(struct user_move_run *run)
 
 static void open_source(struct user_move_run *run)
 {
-	tell_group(
+	move_run_tell_group(
 		run, run->move.source,
 		(struct mailgroup_move_step){ .action = MAILGROUP_MOVE_OPEN },
 		source_opened);
@@ -912,7 +744,7 @@ static void taken(struct user_move_run *run)
 
 	if (run->err || directory_move_user_result(
 				buf_slice(&run->proposal.result), &result)) {
-		finish(run);
+		move_run_finish(run);
 		return;
 	}
 	CRASH_POINT("user_move_taken");
@@ -950,7 +782,8 @@ struct user_move_run *user_move_run_start(struct node *node,
 	timer_init(&run->watchdog, watchdog_fired);
 	proposal_init(&run->proposal, run->home, run);
 	proposal_init(&run->thaw, run->home, run);
-	user_move_emails_init(&run->emails, node, &run->move, emails_done, run);
+	user_move_emails_init(&run->emails, node, &run->move,
+			      move_run_emails_done, run);
 	if (move->step == DIRECTORY_MOVE_ABORTED)
 		LOG_WARN("rolling back the move of %s %s to group %u: %s",
 			 directory_move_noun(move), move->user, move->target,
@@ -958,7 +791,7 @@ struct user_move_run *user_move_run_start(struct node *node,
 	if (move->step == DIRECTORY_MOVE_COPYING)
 		tell_directory(run, DIRECTORY_MOVE_TAKE, taken);
 	else
-		end_next(run);
+		move_run_end_next(run);
 	return run;
 }
 
