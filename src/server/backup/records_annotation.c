@@ -6,6 +6,7 @@
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/annotation/expire_approval.h"
 #include "cluster/directory/collection/calendar_link.h"
+#include "jmap/push/record.h"
 #include "node/core/expire_settings.h"
 #include "server/backup/records.h"
 
@@ -41,7 +42,9 @@ void records_of_server_annotations(struct store_txn *txn,
 		json_t *record;
 
 		/* A restore must not bring back a push subscription. */
-		if (slice_has_prefix(entry.name, SLICE_LIT("jmap/push/")))
+		if (slice_has_prefix(
+			    entry.name,
+			    SLICE_LIT(ANNOTATION_JMAP JMAP_PUSH_NOTES)))
 			continue;
 		record = add_annotation(&entry, records);
 		if (user)

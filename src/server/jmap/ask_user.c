@@ -12,8 +12,6 @@
 #include "server/login/login_profile.h"
 #include "server/sieve/away.h"
 
-#define NOTE_PREFIX "jmap/" /* of a private annotation of the server */
-
 static bool find_user(const struct jmap_request *request, struct store_txn *txn,
 		      struct directory_user *user_r)
 {
@@ -198,7 +196,7 @@ const struct flow_table jmap_port_addresses =
 static struct slice note_name(struct arena *arena, struct slice name)
 {
 	return slice_str(
-		arena_printf(arena, NOTE_PREFIX "%.*s", SLICE_FMT(name)));
+		arena_printf(arena, ANNOTATION_JMAP "%.*s", SLICE_FMT(name)));
 }
 
 enum err jmap_port_notes(struct flow *flow, struct store_txn *txn)

@@ -15,6 +15,8 @@
 #define ANNOTATION_SERVER 0 /* in place of a mailbox id */
 #define ANNOTATION_SHARED 0 /* in place of a user id */
 
+#define ANNOTATION_JMAP "jmap/" /* of private annotations of the server */
+
 #define ANNOTATION_NAME_MAX 400          /* bytes; not empty, no NUL */
 #define ANNOTATION_VALUE_MAX (32 * 1024) /* bytes of any kind */
 

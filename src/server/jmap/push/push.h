@@ -10,11 +10,12 @@
 #ifndef SERVER_JMAP_PUSH_PUSH_H
 #define SERVER_JMAP_PUSH_PUSH_H
 
+#include "cluster/directory/annotation/annotation.h"
 #include "io/http_client.h"
 #include "jmap/push/record.h"
 #include "server/jmap/request.h"
 
-#define PUSH_ANNOTATIONS "jmap/" JMAP_PUSH_NOTES
+#define PUSH_ANNOTATIONS ANNOTATION_JMAP JMAP_PUSH_NOTES
 
 #define PUSH_COALESCE_MS 100 /* from a change to the round that reads it */
 
