@@ -7,6 +7,7 @@ $JMAP_SEED repeats a run, and $JMAP_STEPS makes it longer.
 import os
 import random
 import re
+import time
 from pathlib import Path
 
 import backup_site
@@ -56,6 +57,15 @@ def fill(node, numbers, folder="INBOX"):
     with Imap(node.imap_port, "john") as imap:
         for number in numbers:
             imap.append(folder, message(number, number % 3))
+
+
+def fill_group(node):
+    """Fills more than a tenth of a map of 16 MiB with jane's mail."""
+    with Imap(node.imap_port, "jane") as jane:
+        jane.append("INBOX", message(0))
+        for _ in range(14):
+            jane.ok("SELECT INBOX")
+            jane.ok("COPY 1:* INBOX")
 
 
 def await_moves(node):
@@ -552,11 +562,7 @@ def a_full_target_gets_the_mail_without_its_index():
         fill(node, range(3))
         with connect(node) as john:
             Follower(john)
-        with Imap(node.imap_port, "jane") as jane:
-            jane.append("INBOX", message(0))
-            for _ in range(14):
-                jane.ok("SELECT INBOX")
-                jane.ok("COPY 1:* INBOX")
+        fill_group(node)
         node.stop()
         node.start({"MURDER_CRASH_AT": "user_move_arrived:1"})
         node.try_ctl("user", "move", "john", "2", "--no-wait")
@@ -645,13 +651,65 @@ def an_index_is_finished_in_the_background():
         before = applied()
         until(has_begun, node.diagnosis, PATIENCE_S)
         node.stop()
+        node.start({"MURDER_TUNE": FAST_UPKEEP
+                    + "email_notes=1,emails_sync_ms=50"})
+        until(lambda: node.log_text().count("building the email index") > 1,
+              node.diagnosis, PATIENCE_S)
+        assert "cannot build" not in node.log_text()
+        node.stop()
         node.start({"MURDER_TUNE": FAST_UPKEEP})
-        node.await_log("building the email index")
         node.await_log("for user %s is complete" % re.search(
             r"index of root \d+ for user (\d+)", node.log_text())[1])
         with connect(node) as john, Imap(node.imap_port, "john") as imap:
             folders, copies = read_imap(imap)
             compare(Follower(john).objects, folders, as_emails(folders, copies))
+        node.verify()
+
+
+@test
+def a_build_without_room_says_why_and_backs_off():
+    if not murder.has_faults():
+        return
+    settings = ('mail_groups = 1; store = { map_size = "16M"; '
+                'fill_limit = 80; wal_segment = "1M"; };')
+    with jmap_client.enable(murder.Node(settings=settings)) as node:
+        node.user("john")
+        node.user("jane")
+        fill(node, range(400))
+        fill_group(node)
+        node.stop()
+        node.start({"MURDER_TUNE": "email_notes=1,emails_sync_ms=50,"
+                    "emails_upkeep_ms=3600000"})
+
+        def applied():
+            return node.status()["groups"][1]["applied_index"]
+
+        def has_begun():
+            with connect(node) as john:
+                john.request([["Email/query", {"accountId": john.account},
+                               "0"]])
+            return applied() >= before + 3
+
+        with Imap(node.imap_port, "john") as imap:
+            assert imap.count() == 400
+        before = applied()
+        until(has_begun, node.diagnosis, PATIENCE_S)
+        node.stop()
+        config = Path(node.config)
+        roomy = config.read_text()
+        config.write_text(roomy.replace("fill_limit = 80", "fill_limit = 10"))
+        node.start({"MURDER_TUNE": FAST_UPKEEP})
+        refusal = "cannot build the email index .*: no space left"
+        until(lambda: re.search(refusal, node.log_text()), node.diagnosis,
+              PATIENCE_S)
+        start = time.monotonic()
+        until(lambda: len(re.findall(refusal, node.log_text())) >= 7,
+              node.diagnosis, PATIENCE_S)
+        assert time.monotonic() - start > 3  # 0.1 s, doubled five times
+        node.stop()
+        config.write_text(roomy)
+        node.start({"MURDER_TUNE": FAST_UPKEEP})
+        node.await_log("is complete")
         node.verify()
 
 

@@ -20,6 +20,9 @@
 #define SWEEP_MS (3600 * 1000) /* between rounds that read every index */
 #define SWEEP_INDEXES 256      /* that one transaction reads */
 #define BUILD_IDLE_MS 3000     /* until then a request may be building it */
+#define PAUSE_MAX_MS                                            \
+	(10 * 60 * 1000) /* of a group's builds, after failures \
+			  */
 #define SHARED_UNUSED_MS (90ull * 24 * 3600 * 1000)
 
 /* In the order of a round. */
@@ -53,6 +56,13 @@ struct emails_upkeep {
 		uint64_t applied;
 	} visit, empty[NODE_GROUPS_MAX]; /* by place */
 	bool is_empty;
+	/* By place. Each round in which a build fails doubles the pause. */
+	struct build_pause {
+		uint64_t ms;
+		uint64_t until_ms;
+	} pauses[NODE_GROUPS_MAX];
+	bool builds; /* in this visit */
+	bool build_has_failed;
 };
 
 enum {
@@ -144,7 +154,7 @@ static bool search(struct emails_upkeep *upkeep, struct store_txn *txn)
 		upkeep->found = find_waiting(upkeep, txn);
 		break;
 	case TASK_BUILD:
-		upkeep->found = find_unfinished(upkeep, txn);
+		upkeep->found = upkeep->builds && find_unfinished(upkeep, txn);
 		break;
 	case TASK_DROP:
 		for (unsigned i = 0; i < SWEEP_INDEXES && !upkeep->found; i++) {
@@ -287,8 +297,17 @@ static struct flow_next proposed(struct flow *flow)
 
 static struct flow_next built(struct flow *flow)
 {
-	const struct emails_upkeep *upkeep = flow->owner;
+	struct emails_upkeep *upkeep = flow->owner;
+	/* BUSY: its time is up, and the next round continues it. */
+	bool has_failed =
+		flow->err && flow->err != ERR_BUSY && !upkeep->stopped;
 
+	upkeep->build_has_failed |= has_failed;
+	if (has_failed)
+		LOG_WARN("group %u: cannot build the email index of root "
+			 "%" PRIu64 " for user %" PRIu64 ": %s",
+			 upkeep->group, upkeep->key.root, upkeep->key.reader,
+			 err_text(flow->err));
 	if (!flow->err)
 		LOG_INFO("group %u: the email index of root %" PRIu64
 			 " for user %" PRIu64 " is complete",
@@ -319,6 +338,18 @@ static void await_round(struct emails_upkeep *upkeep)
 		  TUNED(emails_upkeep_ms, ROUND_MS));
 }
 
+static void pause_builds(struct emails_upkeep *upkeep)
+{
+	struct build_pause *pause = &upkeep->pauses[upkeep->place];
+	uint64_t ms =
+		2 * (pause->ms ? pause->ms : TUNED(emails_upkeep_ms, ROUND_MS));
+
+	pause->ms = 0;
+	if (upkeep->build_has_failed)
+		pause->ms = ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS;
+	pause->until_ms = now_ms(upkeep) + pause->ms;
+}
+
 static void visit_next(struct flow *flow)
 {
 	struct emails_upkeep *upkeep = flow->owner;
@@ -326,6 +357,9 @@ static void visit_next(struct flow *flow)
 
 	if (upkeep->stopped)
 		return;
+	if (upkeep->builds)
+		pause_builds(upkeep);
+	upkeep->builds = upkeep->build_has_failed = false;
 	if (++upkeep->place >= node->group_count ||
 	    node_feature_level(node) < EMAILS_LEVEL) {
 		await_round(upkeep);
@@ -333,6 +367,8 @@ static void visit_next(struct flow *flow)
 	}
 	upkeep->group = node_group(node, upkeep->place)->number;
 	upkeep->kind = TASK_EXPIRE;
+	upkeep->builds =
+		now_ms(upkeep) >= upkeep->pauses[upkeep->place].until_ms;
 	flow_start(flow, &table, visit_next);
 }
 
