@@ -317,8 +317,8 @@ struct jmap_ask_forget {
 };
 
 enum jmap_folder_action {
-	JMAP_FOLDER_CREATE,      /* path, role; it answers `id` */
-	JMAP_FOLDER_RENAME,      /* id, path, to */
+	JMAP_FOLDER_CREATE,      /* path, parent, role; it answers `id` */
+	JMAP_FOLDER_RENAME,      /* id, path, to, parent */
 	JMAP_FOLDER_DELETE,      /* id, path, keeps_mail; `is_back` */
 	JMAP_FOLDER_SUBSCRIBE,   /* path */
 	JMAP_FOLDER_UNSUBSCRIBE, /* path */
@@ -332,10 +332,10 @@ struct jmap_ask_folder {
 	uint64_t id;
 	struct slice path;
 	struct slice to;
+	uint64_t parent; /* 0 at the top */
 	enum jmap_role role;
 	uint32_t sort_order;
-	bool keeps_mail; /* it was empty; mail that has arrived since must stay
-			  */
+	bool keeps_mail; /* it was empty; later mail must stay */
 	bool is_back; /* answer: that is in a new folder with the same path */
 };
 

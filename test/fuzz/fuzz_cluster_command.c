@@ -40,6 +40,7 @@ static void must_be_same(struct buf *again, struct slice body)
 
 DIRECTORY(create)
 DIRECTORY(delete)
+DIRECTORY(undelete)
 DIRECTORY(rename)
 DIRECTORY(set_acl)
 DIRECTORY(set_use)
@@ -192,6 +193,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_mailgroup_upload,
 		fuzz_mailgroup_submit,
 		fuzz_mailgroup_emails_step,
+		fuzz_directory_undelete,
 	};
 
 	if (size > 0)

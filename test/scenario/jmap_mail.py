@@ -52,24 +52,83 @@ def odd_names_are_kept_or_refused():
         names_survive(User(node, "names"))
 
 
+def slow_node(tune="", **env):
+    return jmap_client.enable(murder.Node(
+        settings='store = { keep_deleted = "0s"; };',
+        env={"MURDER_TUNE": tune + "jmap_folder_delay_ms=3000", **env}))
+
+
+def by_imap(user, name):
+    """The id of a new mailbox."""
+    with user.imap() as imap:
+        ok(imap.create(name))
+        ok(imap.subscribe(name))
+    return user.tree()[name]["id"]
+
+
+def destroy_and_append(ann, mailbox):
+    """Mail arrives in Work after the check. Returns the destroy's future."""
+    with ThreadPoolExecutor() as pool, ann.imap() as imap:
+        destroying = pool.submit(ann.destroy, "Mailbox", mailbox)
+        time.sleep(1.5)
+        ok(imap.append("Work", None, None, letter("late")))
+    return destroying
+
+
+def expect_late_mail(ann, old):
+    new = until(lambda: ann.tree().get("Work"), "Work stays deleted")
+    assert new["id"] != old and new["isSubscribed"], new
+    until(lambda: len(ann.query({"inMailbox": new["id"]})) == 1)
+
+
 @test
 def mail_that_arrives_during_a_destroy_stays():
-    node = murder.Node(settings='store = { keep_deleted = "0s"; };',
-                       env={"MURDER_TUNE": "jmap_delete_delay_ms=3000"})
-    with jmap_client.enable(node), ThreadPoolExecutor() as pool:
-        ann = User(node, "late")
-        old = ann.create("Mailbox", name="Work")
-        with ann.imap() as imap:
-            destroying = pool.submit(ann.destroy, "Mailbox", old)
-            time.sleep(1.5)
-            ok(imap.append("Work", None, None, letter("late")))
-        same(destroying.result(), "ok")
-        new = ann.tree()["Work"]
-        assert new["id"] != old and new["isSubscribed"], new
-        until(lambda: len(ann.query({"inMailbox": new["id"]})) == 1)
-        same(ann.destroy("Mailbox", ann.create("Mailbox", name="Empty")), "ok")
-        assert "Empty" not in ann.tree()
+    if not murder.has_faults():
+        return
+    for tune in "", "feature_level=19,":
+        with slow_node(tune) as node:
+            ann = User(node, "late")
+            old = by_imap(ann, "Work")
+            same(destroy_and_append(ann, old).result(), "ok")
+            expect_late_mail(ann, old)
+            same(ann.destroy("Mailbox", by_imap(ann, "Empty")), "ok")
+            assert "Empty" not in ann.tree().keys() | listed(ann, "lsub")
+            node.verify()
+
+
+@test
+def it_stays_if_the_frontend_dies_after_the_delete():
+    if not murder.has_faults():
+        return
+    with slow_node(MURDER_CRASH_AT="jmap_folder_deleted:1") as node:
+        ann = User(node, "late@example.org")
+        old = by_imap(ann, "Work")
+        assert destroy_and_append(ann, old).exception()
+        assert node.process.wait(60) != 0
+        del node.env["MURDER_CRASH_AT"]
+        node.start().await_port(node.jmap_port)
+        expect_late_mail(User(node, ann.name, is_new=False), old)
         node.verify()
+
+
+@test
+def a_parent_that_imap_replaces_meanwhile_gets_no_child():
+    if not murder.has_faults():
+        return
+    with slow_node() as node, ThreadPoolExecutor() as pool:
+        ann = User(node, "parent")
+        parent, other = by_imap(ann, "Private"), by_imap(ann, "Other")
+        calls = [pool.submit(ann.create, "Mailbox", name="new",
+                             parentId=parent),
+                 pool.submit(User(node, ann.name, is_new=False).update,
+                             "Mailbox", other, {"parentId": parent})]
+        time.sleep(1.5)
+        with ann.imap() as imap:
+            ok(imap.rename("Private", "Elsewhere"))
+            ok(imap.create("Private"))
+        same([call.result() for call in calls], ["serverUnavailable"] * 2)
+        same({name for name in listed(ann) if name.startswith("Private")},
+             {"Private"})
 
 
 @test

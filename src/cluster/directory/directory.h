@@ -205,7 +205,7 @@ bool directory_is_subscribed(struct store_txn *txn, uint64_t user_id,
  * scrubbed, and the change table says what was deleted. Each later format has a
  * DIRECTORY_LEVEL_ constant of its own.
  */
-#define DIRECTORY_FEATURE_LEVEL 19
+#define DIRECTORY_FEATURE_LEVEL 20
 #define DIRECTORY_LEVEL_SCRUB 4
 #define DIRECTORY_LEVEL_GONE 4
 
@@ -412,7 +412,11 @@ enum directory_purge_step {
 	DIRECTORY_PURGE_SEAL = 0,
 	DIRECTORY_PURGE_WAIT = 1,  /* sealed; kept until not_before_ms */
 	DIRECTORY_PURGE_BEGUN = 2, /* it can no longer be undeleted */
+	DIRECTORY_PURGE_CHECK = 3, /* as SEAL, but mail in it must come back */
 };
+
+/* From this level a PURGE intent may begin with CHECK. */
+#define DIRECTORY_LEVEL_LATE_MAIL 20
 
 /*
  * From this level each deleted mailbox has an intent of its own, with its ACL,
@@ -448,7 +452,8 @@ static inline bool directory_intent_keeps(const struct directory_intent *intent,
 {
 	return intent->kind == DIRECTORY_INTENT_PURGE &&
 	       intent->step != DIRECTORY_PURGE_BEGUN &&
-	       now_ms < intent->not_before_ms;
+	       (now_ms < intent->not_before_ms ||
+		intent->step == DIRECTORY_PURGE_CHECK);
 }
 
 /* False: it is done, or never was. */

@@ -149,6 +149,10 @@ bool directory_is_being_restored(struct directory_apply *a, uint64_t mailbox);
 
 /* ---- directory_mailbox.c ---- */
 
+/* Checks the field `parent` of a command that makes `name`. */
+bool directory_parent_is_elsewhere(struct directory_apply *a, uint64_t parent,
+				   struct slice name);
+
 /* Does what SET_USE does, or returns its refusal and writes nothing. */
 must_use enum err
 directory_use_replace(struct directory_apply *a,

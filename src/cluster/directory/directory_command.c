@@ -79,15 +79,23 @@ static void rights_field(struct codec *codec, uint32_t *rights)
 	 DIRECTORY_MEMBER_ADDRESSES | DIRECTORY_MEMBER_FEATURE_LEVEL | \
 	 DIRECTORY_MEMBER_KEYS)
 
-/* The last field of a command. It takes no bytes if it is 0. */
-static void privacy_field(struct codec *codec, uint8_t *privacy)
+/* The last fields of a command. They take no bytes if both are 0. */
+static void placement_fields(struct codec *codec, uint8_t *privacy,
+			     uint64_t *parent)
 {
-	if (codec_decodes(codec) ? codec->in.rest.len == 0 : *privacy == 0)
+	const uint8_t has_parent = 1 << 4;
+	uint8_t bits = *privacy | (*parent != 0 ? has_parent : 0);
+
+	if (codec_decodes(codec) ? codec->in.rest.len == 0 : bits == 0)
 		return;
-	codec_bits(codec, privacy,
+	codec_bits(codec, &bits,
 		   DIRECTORY_PRIVATE_TOP | DIRECTORY_PRIVATE_SUPERIORS |
-			   DIRECTORY_PRIVATE_ALL | DIRECTORY_NO_SUPERIORS);
-	if (*privacy == 0)
+			   DIRECTORY_PRIVATE_ALL | DIRECTORY_NO_SUPERIORS |
+			   has_parent);
+	*privacy = bits & (uint8_t)~has_parent;
+	if (bits & has_parent)
+		codec_var64(codec, parent);
+	if (bits == 0 || ((bits & has_parent) && *parent == 0))
 		codec_fail(codec, ERR_SYNTAX);
 }
 
@@ -98,7 +106,7 @@ static void create_fields(struct codec *codec, struct directory_create *command)
 	access_list(codec, &command->acl);
 	codec_var32(codec, &command->group);
 	codec_var32(codec, &command->mailboxes_max);
-	privacy_field(codec, &command->privacy);
+	placement_fields(codec, &command->privacy, &command->parent);
 }
 
 static void delete_fields(struct codec *codec, struct directory_delete *command)
@@ -106,13 +114,21 @@ static void delete_fields(struct codec *codec, struct directory_delete *command)
 	any_name(codec, &command->name);
 	codec_var64(codec, &command->id);
 	codec_var64(codec, &command->keep_ms);
+	if (codec_decodes(codec) ? codec->in.rest.len == 0
+				 : !command->was_empty)
+		return;
+	codec_bool(codec, &command->was_empty);
+	if (!command->was_empty || command->keep_ms == 0)
+		codec_fail(codec, ERR_SYNTAX);
 }
 
 static void undelete_fields(struct codec *codec,
 			    struct directory_undelete *command)
 {
 	codec_var64(codec, &command->intent);
-	mailbox_name(codec, &command->name);
+	if (codec_decodes(codec) ? codec->in.rest.len > 0
+				 : command->name.len > 0)
+		mailbox_name(codec, &command->name);
 }
 
 static void purge_fields(struct codec *codec, struct directory_purge *command)
@@ -125,7 +141,7 @@ static void rename_fields(struct codec *codec, struct directory_rename *command)
 	any_name(codec, &command->from);
 	mailbox_name(codec, &command->to);
 	codec_var64(codec, &command->id);
-	privacy_field(codec, &command->privacy);
+	placement_fields(codec, &command->privacy, &command->parent);
 }
 
 static void set_acl_fields(struct codec *codec,

@@ -174,6 +174,12 @@ const char *directory_command_name(uint16_t kind);
 
 #define DIRECTORY_LEVEL_PRIVATE 12 /* of the field `privacy` */
 
+/*
+ * Of the field `parent`. Unless it is 0, the new name must be below the mailbox
+ * with this id; else INUSE.
+ */
+#define DIRECTORY_LEVEL_PARENT 20
+
 /* A bit of `privacy`: below an existing mailbox, no superiors are created. */
 #define DIRECTORY_NO_SUPERIORS (1 << 3)
 
@@ -203,6 +209,7 @@ struct directory_create {
 	uint32_t group;         /* of a new shared root; 0: apply chooses */
 	uint32_t mailboxes_max; /* in a user's tree; 0: no limit */
 	uint8_t privacy;        /* enum directory_private */
+	uint64_t parent;        /* see DIRECTORY_LEVEL_PARENT */
 };
 
 struct directory_create_result {
@@ -226,6 +233,11 @@ struct directory_delete {
 	struct slice name;
 	uint64_t id;
 	uint64_t keep_ms; /* the data is kept so long for undelete */
+	/*
+	 * From DIRECTORY_LEVEL_LATE_MAIL on: the intent begins with CHECK.
+	 * INUSE: mail is being restored into it.
+	 */
+	bool was_empty;
 };
 
 struct directory_delete_result {
@@ -244,6 +256,10 @@ struct directory_delete_result {
  *
  * An intent from below DIRECTORY_LEVEL_UNDELETE may keep several mailboxes but
  * only the first name; the others become `name`.recovered-ID.
+ *
+ * An empty `name` is for an intent at the step CHECK; otherwise it gets STALE.
+ * The mailbox takes its old name or, if that is in use, NAME.recovered-ID.
+ * NONEXISTENT_PARENT then also means that another user has the owner's name.
  *
  * NOTFOUND: no such intent; EXPIRED: its mail is no longer kept; EXISTS;
  * NONEXISTENT_PARENT: no such user; CANNOT: `name` belongs to another group or
@@ -278,6 +294,7 @@ struct directory_rename {
 	struct slice to;
 	uint64_t id;     /* of `from`; 0 also where only inferiors exist */
 	uint8_t privacy; /* enum directory_private */
+	uint64_t parent; /* as in CREATE */
 };
 
 struct directory_rename_result {

@@ -74,6 +74,29 @@ bool directory_is_being_restored(struct directory_apply *a, uint64_t mailbox)
 	return found;
 }
 
+/* For mail that has arrived in a mailbox which was deleted as empty. */
+static enum err choose_own_name(struct directory_apply *a, struct undeletion *u)
+{
+	struct directory_intent rest = u->intent;
+	struct directory_mailbox other;
+	struct directory_user owner;
+	struct slice name = u->intent.name;
+	uint64_t id;
+
+	if (rest.step != DIRECTORY_PURGE_CHECK ||
+	    !directory_intent_next_id(&rest, &id))
+		return ERR_STALE;
+	if (names_is_personal(name) &&
+	    (!directory_take_owner(a, name, &owner) || owner.id != rest.root))
+		return ERR_NONEXISTENT_PARENT;
+	if (directory_mailbox_find(a->txn, name, &other))
+		name = slice_str(arena_printf(a->arena,
+					      "%.*s.recovered-%" PRIu64,
+					      SLICE_FMT(name), id));
+	u->command.name = name;
+	return ERR_NONE;
+}
+
 static enum err choose_names(struct directory_apply *a, struct undeletion *u)
 {
 	struct directory_intent rest = u->intent;
@@ -132,6 +155,8 @@ static enum err undelete_look(struct directory_apply *a, struct undeletion *u)
 {
 	enum err err = take_intent(a, u->command.intent, &u->intent);
 
+	if (err == ERR_NONE && u->command.name.len == 0)
+		err = choose_own_name(a, u);
 	if (err != ERR_NONE)
 		return err;
 	if (!directory_intent_keeps(&u->intent, undelete_time_ms(a)))

@@ -30,6 +30,16 @@ static enum err create_in_tree_of_user(const struct creation *c)
 	return mailboxes > DIRECTORY_TREE_MAX ? ERR_LIMIT : ERR_NONE;
 }
 
+bool directory_parent_is_elsewhere(struct directory_apply *a, uint64_t parent,
+				   struct slice name)
+{
+	struct directory_mailbox mailbox;
+
+	return parent != 0 &&
+	       (!directory_mailbox_find_id(a->txn, parent, &mailbox) ||
+		!names_is_below(name, mailbox.name));
+}
+
 static enum err create_look(struct directory_apply *a, struct creation *c)
 {
 	struct directory_mailbox other;
@@ -39,6 +49,9 @@ static enum err create_look(struct directory_apply *a, struct creation *c)
 		return ERR_INVALID;
 	if (directory_mailbox_find(a->txn, c->command.name, &other))
 		return ERR_EXISTS;
+	if (directory_parent_is_elsewhere(a, c->command.parent,
+					  c->command.name))
+		return ERR_INUSE;
 	err = directory_place_find(a, c->command.name, &c->place);
 	if (err == ERR_NONE)
 		err = directory_place_choose(a, &c->place, c->command.group);
@@ -113,6 +126,8 @@ static enum err delete_look(struct directory_apply *a,
 		return ERR_STALE;
 	if (mailbox_r->group == 0)
 		return ERR_CANNOT;
+	if (command->was_empty && directory_is_being_restored(a, mailbox_r->id))
+		return ERR_INUSE;
 	return mailbox_r->state == DIRECTORY_MOVING ? ERR_INUSE : ERR_NONE;
 }
 
@@ -188,6 +203,10 @@ void directory_apply_delete(struct directory_apply *a)
 		.group = mailbox.group,
 		.intent = directory_new_intent(a, &intent),
 	};
+	if (command.was_empty) {
+		intent.step = DIRECTORY_PURGE_CHECK;
+		directory_intent_put(a->txn, a->scratch, &intent);
+	}
 	buf_fini(&ids);
 	directory_delete_result_encode(&result, &a->result->payload);
 }

@@ -367,6 +367,9 @@ void directory_apply_rename(struct directory_apply *a)
 	if (err == ERR_NONE && names_collection_of(r.command.from) !=
 				       names_collection_of(r.command.to))
 		err = ERR_CANNOT;
+	if (err == ERR_NONE &&
+	    directory_parent_is_elsewhere(a, r.command.parent, r.command.to))
+		err = ERR_INUSE;
 	if (err == ERR_NONE)
 		err = inbox ? inbox_look(a, &r) : tree_look(a, &r);
 	if (err != ERR_NONE)

@@ -89,6 +89,9 @@ void mailgroup_apply_upload(struct mailgroup_apply *a);
 void mailgroup_apply_submit(struct mailgroup_apply *a);
 void mailgroup_apply_emails_step(struct mailgroup_apply *a);
 
+/* What SEAL does. MOVED: nothing was written. */
+enum err mailgroup_seal_mailbox(struct mailgroup_apply *a, uint64_t mailbox);
+
 /* Deletes up to *rows rows of a mailbox, its record last; true: that's all. */
 bool mailgroup_purge_rows(struct mailgroup_apply *a, uint64_t mailbox,
 			  unsigned *rows);

@@ -35,19 +35,24 @@ static void seal(struct mailgroup_apply *a, uint64_t mailbox)
 	mailgroup_touched(a, mailbox);
 }
 
+enum err mailgroup_seal_mailbox(struct mailgroup_apply *a, uint64_t mailbox)
+{
+	if (mailgroup_is_blocked(a->txn, mailbox))
+		return ERR_MOVED;
+	seal(a, mailbox);
+	return ERR_NONE;
+}
+
 void mailgroup_apply_seal(struct mailgroup_apply *a)
 {
 	struct mailgroup_seal command;
 	enum err err =
 		mailgroup_seal_decode(a->command->body, a->arena, &command);
 
-	if (err == ERR_NONE && mailgroup_is_blocked(a->txn, command.mailbox))
-		err = ERR_MOVED;
-	if (err != ERR_NONE) {
+	if (err == ERR_NONE)
+		err = mailgroup_seal_mailbox(a, command.mailbox);
+	if (err != ERR_NONE)
 		mailgroup_refuse(a, err);
-		return;
-	}
-	seal(a, command.mailbox);
 }
 
 /* ---- PURGE ---- */

@@ -216,6 +216,8 @@ struct imap_ask_create {
 	struct imap_ask ask;
 	struct slice name; /* without a trailing separator */
 	uint32_t special_use;
+	uint64_t
+		parent; /* the id of a mailbox above it, else ERR_INUSE; or 0 */
 	/* answer */
 	struct slice mailbox_id; /* OBJECTID text */
 };
@@ -224,13 +226,14 @@ struct imap_ask_create {
 struct imap_ask_delete {
 	struct imap_ask ask;
 	struct slice name;
-	uint64_t keep_min_ms; /* even if store.keep_deleted is less */
+	bool was_empty; /* mail that has arrived since must come back */
 	/* answer */
 	uint64_t mailbox_id;       /* as of imap_ask_open */
 	struct {                   /* for a caller that may undelete it */
 		struct slice name; /* internal */
 		uint64_t intent;
 		uint32_t group;
+		bool is_checked; /* the intent brings late mail back */
 	} kept;
 };
 
@@ -238,6 +241,7 @@ struct imap_ask_rename {
 	struct imap_ask ask;
 	struct slice from;
 	struct slice to;
+	uint64_t parent; /* of `to`, as for CREATE */
 };
 
 /* ERR_NOTFOUND: there is nothing to subscribe. */

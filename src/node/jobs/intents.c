@@ -17,6 +17,7 @@
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/undo.h"
+#include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/share_seen.h"
@@ -43,9 +44,11 @@ struct intents {
 	bool proposing;
 	struct intents_failure failing;
 	bool failed_again; /* in this round */
+	uint64_t warned;   /* the last intent whose late mail was logged */
 
 	/* the step under way */
 	struct directory_intent intent; /* without its slices */
+	struct buf name;
 	struct buf ids;
 	struct buf identifiers; /* FORGET: those left, each ended by a 0 */
 	size_t next;            /* octet in `ids` */
@@ -248,12 +251,74 @@ static void purge_next(struct intents *intents)
 	}
 }
 
+static void brought_back(struct proposal *proposal)
+{
+	struct intents *intents = proposal->owner;
+	struct slice name = buf_slice(&intents->name);
+	enum err err = proposal->err;
+
+	if (!err) {
+		LOG_INFO("undeleting %.*s: mail arrived in it while it was "
+			 "deleted as empty",
+			 SLICE_FMT(name));
+	} else if (err != ERR_STALE && err != ERR_NOTFOUND &&
+		   intents->warned < intents->intent.id) {
+		LOG_WARN("mail arrived in %.*s while it was deleted as empty, "
+			 "and it cannot be undeleted now: %s; if this lasts, "
+			 "use murderctl mailbox undelete",
+			 SLICE_FMT(name), err_text(err));
+		intents->warned = intents->intent.id;
+	}
+	/* Its owner has been removed, and may be undeleted too. */
+	if (err != ERR_NONEXISTENT_PARENT)
+		ended(proposal);
+	else if (node_expiry_time_ms(intents->node) <
+		 intents->intent.not_before_ms)
+		look(intents);
+	else
+		step_done(intents, DIRECTORY_PURGE_WAIT, false);
+}
+
+static void checked(struct proposal *proposal)
+{
+	struct intents *intents = proposal->owner;
+	const struct directory_undelete command = {
+		.intent = intents->intent.id,
+	};
+	struct mailgroup_more_result has_mail;
+
+	if (proposal->err ||
+	    mailgroup_more_result(buf_slice(&proposal->result), &has_mail))
+		stand_back(intents);
+	else if (has_mail.more)
+		propose(intents, 0, DIRECTORY_UNDELETE,
+			directory_undelete_encode(&command, body_of(intents)),
+			brought_back);
+	else
+		step_done(intents, DIRECTORY_PURGE_WAIT, false);
+}
+
+/* Seals the mailbox, and asks whether it is still empty. */
+static void check(struct intents *intents)
+{
+	struct mailgroup_emails_step command = { .action = EMAILS_SEAL };
+	enum err err = next_id(intents, &command.anchor)
+			       ? mailgroup_emails_step_encode(&command,
+							      body_of(intents))
+			       : ERR_CORRUPT;
+
+	propose(intents, intents->intent.group, MAILGROUP_EMAILS_STEP, err,
+		checked);
+}
+
 /* The directory decides between the end of the retention and an UNDELETE. */
 static void purge_begin(struct intents *intents)
 {
-	if (intents->intent.step == DIRECTORY_PURGE_WAIT &&
-	    intents->intent.not_before_ms != 0 &&
-	    node_feature_level(intents->node) >= DIRECTORY_LEVEL_UNDELETE)
+	if (intents->intent.step == DIRECTORY_PURGE_CHECK)
+		check(intents);
+	else if (intents->intent.step == DIRECTORY_PURGE_WAIT &&
+		 intents->intent.not_before_ms != 0 &&
+		 node_feature_level(intents->node) >= DIRECTORY_LEVEL_UNDELETE)
 		step_done(intents, DIRECTORY_PURGE_BEGUN, false);
 	else
 		purge_next(intents);
@@ -522,6 +587,8 @@ static bool find_due(struct intents *intents, struct store_txn *txn)
 	}
 	if (found) {
 		intents->intent = intent;
+		buf_clear(&intents->name);
+		buf_add_slice(&intents->name, intent.name);
 		buf_clear(&intents->ids);
 		buf_add_slice(&intents->ids, intent.ids);
 		intents->next = 0;
@@ -647,6 +714,7 @@ void intents_free(struct intents **intentsp)
 	*intentsp = NULL;
 	intents_stop(intents);
 	proposal_fini(&intents->proposal);
+	buf_fini(&intents->name);
 	buf_fini(&intents->ids);
 	buf_fini(&intents->identifiers);
 	mem_free(intents);

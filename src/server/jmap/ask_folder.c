@@ -138,15 +138,14 @@ enum err jmap_port_accounts(struct flow *flow, struct store_txn *txn)
 
 /* ---- FOLDER ---- */
 
-#define LATE_MAIL_KEEP_MS (24 * 3600000ull) /* at least, to undelete it */
-
 enum {
+	BEGIN,
 	CHANGE,
 	REPORT,
-	DELETE,
 	SEAL,
 	UNDELETE,
-	UNDELETED
+	UNDELETED,
+	DELETED
 };
 
 static uint8_t use_of(enum jmap_role role)
@@ -182,6 +181,14 @@ static enum err encode_role(struct flow *flow,
 	return directory_annotate_encode(&command, flow_command(flow));
 }
 
+/* Tests let another client change the folders meanwhile. */
+static struct flow_next begin(struct flow *flow)
+{
+	uint64_t ms = TUNED(jmap_folder_delay_ms, 0);
+
+	return ms ? flow_delay(flow, ms, CHANGE) : flow_go(flow, CHANGE);
+}
+
 static struct flow_next change(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
@@ -191,14 +198,20 @@ static struct flow_next change(struct flow *flow)
 	case JMAP_FOLDER_CREATE:
 		request->imap.create.name = ask->path;
 		request->imap.create.special_use = use_of(ask->role);
+		request->imap.create.parent = ask->parent;
 		return jmap_await_imap(flow, IMAP_ASK_CREATE, REPORT);
 	case JMAP_FOLDER_RENAME:
 		request->imap.head.by_id = ask->id;
 		request->imap.rename.from = ask->path;
 		request->imap.rename.to = ask->to;
+		request->imap.rename.parent = ask->parent;
 		return jmap_await_imap(flow, IMAP_ASK_RENAME, REPORT);
 	case JMAP_FOLDER_DELETE:
-		return flow_delay(flow, TUNED(jmap_delete_delay_ms, 0), DELETE);
+		request->imap.head.by_id = ask->id;
+		request->imap.remove.name = ask->path;
+		request->imap.remove.was_empty = ask->keeps_mail;
+		return jmap_await_imap(flow, IMAP_ASK_DELETE,
+				       ask->keeps_mail ? SEAL : REPORT);
 	case JMAP_FOLDER_SUBSCRIBE:
 	case JMAP_FOLDER_UNSUBSCRIBE:
 		request->imap.subscribe.name = ask->path;
@@ -231,19 +244,6 @@ static struct flow_next report(struct flow *flow)
 			: ERR_IO);
 }
 
-static struct flow_next delete_folder(struct flow *flow)
-{
-	struct jmap_request *request = flow->owner;
-	const struct jmap_ask_folder *ask = &request->ask->folder;
-
-	request->imap.head.by_id = ask->id;
-	request->imap.remove.name = ask->path;
-	request->imap.remove.keep_min_ms =
-		ask->keeps_mail ? LATE_MAIL_KEEP_MS : 0;
-	return jmap_await_imap(flow, IMAP_ASK_DELETE,
-			       ask->keeps_mail ? SEAL : REPORT);
-}
-
 /*
  * The directory cannot see whether a folder is still empty. So its group is
  * asked afterwards, in the step from which the folder takes no more mail.
@@ -257,6 +257,7 @@ static struct flow_next seal(struct flow *flow)
 		.anchor = deleted->mailbox_id,
 	};
 
+	CRASH_POINT("jmap_folder_deleted");
 	if (deleted->kept.intent == 0)
 		return flow_end(flow, ERR_NONE);
 	return flow_propose(
@@ -265,10 +266,21 @@ static struct flow_next seal(struct flow *flow)
 		UNDELETE);
 }
 
-/* Unless it is known to have been empty. */
+/* The intent may have undeleted it, and moved its mail, before the seal. */
+static enum err find_successor(struct flow *flow, struct store_txn *txn)
+{
+	struct jmap_request *request = flow->owner;
+	struct directory_mailbox mailbox;
+
+	request->ask->folder.is_back = directory_mailbox_find(
+		txn, request->imap.remove.kept.name, &mailbox);
+	return ERR_NONE;
+}
+
+/* Unless it is known to have been empty, or its intent does this. */
 static struct flow_next undelete(struct flow *flow)
 {
-	const struct jmap_request *request = flow->owner;
+	struct jmap_request *request = flow->owner;
 	const struct directory_undelete command = {
 		.intent = request->imap.remove.kept.intent,
 		.name = request->imap.remove.kept.name,
@@ -277,14 +289,17 @@ static struct flow_next undelete(struct flow *flow)
 
 	if (!flow->err && !mailgroup_more_result(flow_result(flow), &result) &&
 	    !result.more)
-		return flow_end(flow, ERR_NONE);
+		return flow_read_directory(flow, find_successor, DELETED);
+	if (request->imap.remove.kept.is_checked) {
+		request->ask->folder.is_back = true;
+		return flow_go(flow, DELETED);
+	}
 	return flow_propose(
 		flow, 0, DIRECTORY_UNDELETE,
 		directory_undelete_encode(&command, flow_command(flow)),
 		UNDELETED);
 }
 
-/* The folder that the client has named is gone in any case. */
 static struct flow_next undeleted(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
@@ -299,17 +314,26 @@ static struct flow_next undeleted(struct flow *flow)
 			SLICE_FMT(name), err_text(flow->err));
 	else
 		node_run_intents(flow->node);
+	return flow_go(flow, DELETED);
+}
+
+/* The folder that the client has named is gone in any case. */
+static struct flow_next report_deleted(struct flow *flow)
+{
 	flow->unknown = ERR_NONE;
 	return flow_end(flow, ERR_NONE);
 }
 
 static const struct flow_step steps[] = {
-	[CHANGE] = { "change the folder", change, THEN(REPORT, DELETE) },
-	[DELETE] = { "delete it", delete_folder, THEN(REPORT, SEAL) },
+	[BEGIN] = { "begin", begin, THEN(CHANGE) },
+	[CHANGE] = { "change the folder", change, THEN(REPORT, SEAL) },
 	[SEAL] = { "seal it", seal, THEN(UNDELETE) },
-	[UNDELETE] = { "keep late mail", undelete, THEN(UNDELETED),
+	[UNDELETE] = { "keep late mail", undelete, THEN(UNDELETED, DELETED),
 		       TAKES_ERRORS },
-	[UNDELETED] = { "read the result", undeleted, THEN_END, TAKES_ERRORS },
+	[UNDELETED] = { "read the result", undeleted, THEN(DELETED),
+			TAKES_ERRORS },
+	[DELETED] = { "report the deletion", report_deleted, THEN_END,
+		      TAKES_ERRORS },
 	[REPORT] = { "report it", report, THEN_END },
 };
 

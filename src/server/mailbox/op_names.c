@@ -115,6 +115,12 @@ static uint8_t privacy_of(const struct mail_access *access,
 					   : INHERITANCE_REQUEST);
 }
 
+static uint64_t parent_field(const struct flow *flow, uint64_t parent)
+{
+	return node_feature_level(flow->node) >= DIRECTORY_LEVEL_PARENT ? parent
+									: 0;
+}
+
 /* ---- an administrator's commands on the INBOX of a user ---- */
 
 static enum err user_rename_work(struct flow *flow)
@@ -171,6 +177,7 @@ static enum err plan_create(struct flow *flow, struct store_txn *txn)
 	command.name = op->found.name;
 	command.special_use = (uint8_t)ask->special_use;
 	command.privacy = privacy_of(op->op.access, txn, op->found.name);
+	command.parent = parent_field(flow, ask->parent);
 	op->kind = DIRECTORY_CREATE;
 	return directory_create_encode(&command, flow_command(flow));
 }
@@ -191,6 +198,8 @@ static enum err report_created(struct names_op *op, struct slice payload)
 }
 
 /* ---- DELETE ---- */
+
+#define LATE_MAIL_KEEP_MS (24 * 3600000ull) /* at least, to undelete it */
 
 /*
  * Does anything stand below a name that has no record of its own? Only who may
@@ -216,7 +225,7 @@ static bool is_another(const struct names_op *op)
 static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 {
 	struct names_op *op = flow->owner;
-	const struct imap_ask_delete *ask =
+	struct imap_ask_delete *ask =
 		container_of(op->op.ask, struct imap_ask_delete, ask);
 	struct directory_delete command = {
 		.keep_ms = flow->node->settings->keep_deleted_ms,
@@ -239,8 +248,11 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 		return err;
 	command.name = op->found.name;
 	command.id = op->found.id;
-	if (command.keep_ms < ask->keep_min_ms)
-		command.keep_ms = ask->keep_min_ms;
+	if (ask->was_empty && command.keep_ms < LATE_MAIL_KEEP_MS)
+		command.keep_ms = LATE_MAIL_KEEP_MS;
+	command.was_empty = ask->was_empty && node_feature_level(flow->node) >=
+						      DIRECTORY_LEVEL_LATE_MAIL;
+	ask->kept.is_checked = command.was_empty;
 	op->kind = DIRECTORY_DELETE;
 	return directory_delete_encode(&command, flow_command(flow));
 }
@@ -305,6 +317,8 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 static enum err plan_rename(struct flow *flow, struct store_txn *txn)
 {
 	struct names_op *op = flow->owner;
+	const struct imap_ask_rename *ask =
+		container_of(op->op.ask, struct imap_ask_rename, ask);
 	struct directory_rename command = { 0 };
 	enum err err = rename_check(op, txn);
 
@@ -316,6 +330,7 @@ static enum err plan_rename(struct flow *flow, struct store_txn *txn)
 	command.to = op->target.name;
 	command.id = op->found.id;
 	command.privacy = privacy_of(op->op.access, txn, op->target.name);
+	command.parent = parent_field(flow, ask->parent);
 	op->kind = DIRECTORY_RENAME;
 	return directory_rename_encode(&command, flow_command(flow));
 }

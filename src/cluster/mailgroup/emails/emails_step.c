@@ -4,9 +4,13 @@
 #include "cluster/mailgroup/emails/emails_write.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_result.h"
+#include "raft/apply/meta.h"
 #include "raft/apply/row.h"
 
 #define PIECE_MAX (32 * 1024) /* bytes of a value in one piece */
+
+/* From this level, a late EXPECT does not replace that of a newer move. */
+#define LEVEL_NEWER_MOVE_STAYS 20
 
 /* ---- submissions ---- */
 
@@ -159,8 +163,12 @@ static void expect(struct mailgroup_apply *a,
 		   const struct mailgroup_emails_step *command)
 {
 	struct incoming incoming = { command->number, command->token };
-	struct codec codec = emails_row_begin(a);
+	struct codec codec;
 
+	if (meta_feature_level(a->txn) >= LEVEL_NEWER_MOVE_STAYS &&
+	    emails_incoming(a->txn, command->key.root) > incoming.move)
+		return;
+	codec = emails_row_begin(a);
 	incoming_fields(&codec, &incoming);
 	emails_row_put(a, incoming_key(command->key.root), &codec);
 }
@@ -248,21 +256,12 @@ static enum err receive(struct mailgroup_apply *a,
 static enum err seal(struct mailgroup_apply *a, uint64_t mailbox,
 		     bool *has_mail_r)
 {
-	const struct mailgroup_seal command = { .mailbox = mailbox };
-	struct command inner = *a->command;
-	struct mailgroup_apply sealing = *a;
+	enum err err = mailgroup_seal_mailbox(a, mailbox);
 	struct mailgroup_mailbox row;
-	struct buf body = { 0 };
-	enum err err = mailgroup_seal_encode(&command, &body);
 
-	inner.body = buf_slice(&body);
-	sealing.command = &inner;
-	if (!err)
-		mailgroup_apply_seal(&sealing);
-	buf_fini(&body);
 	(void)mailgroup_mailbox_get(a->txn, mailbox, &row);
 	*has_mail_r = row.exists > row.deleted;
-	return err ? err : a->result->refusal;
+	return err;
 }
 
 static enum err step(struct mailgroup_apply *a,

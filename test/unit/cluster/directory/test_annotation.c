@@ -90,7 +90,8 @@ static void add_many(bool is_private, unsigned from, unsigned count,
 /* Deletes the mailbox, and returns the intent that keeps it. */
 static uint64_t delete_kept(const char *name)
 {
-	const struct directory_delete command = { slice_str(name), 0, 60000 };
+	const struct directory_delete command = { .name = slice_str(name),
+						  .keep_ms = 60000 };
 	struct directory_delete_result result;
 
 	cr_assert_eq(directory_delete_encode(&command, &d.m.body), ERR_NONE);

@@ -3,6 +3,7 @@
  * denied a right that everyone else has in bob's folder.
  */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "cluster/access/user_rename.h"
 #include "cluster/directory/acl_lookup.h"
@@ -115,8 +116,8 @@ static void rename_user(const char *from, const char *to)
 
 static void delete_folder(void)
 {
-	OK(APPLY(DELETE, delete, slice_str(FOLDER), dir_id(&d, FOLDER),
-		 KEEP_MS));
+	OK(APPLY(DELETE, delete, slice_str(FOLDER), dir_id(&d, FOLDER), KEEP_MS,
+		 false));
 }
 
 static void undelete(const char *name)
@@ -292,6 +293,89 @@ Test(undo, a_denial_in_another_case_follows_a_restore_under_another_name)
 	undelete(FOLDER);
 	cr_assert_not(reads("eve"));
 	cr_assert(reads("kim"));
+}
+
+static uint64_t delete_as_empty(void)
+{
+	dir_raise_level(&d, DIRECTORY_LEVEL_LATE_MAIL);
+	OK(APPLY(DELETE, delete, slice_str(FOLDER), dir_id(&d, FOLDER), KEEP_MS,
+		 true));
+	return intent_of(FOLDER);
+}
+
+Test(undo, late_mail_returns_once_with_its_rights)
+{
+	uint64_t intent = delete_as_empty();
+
+	OK(APPLY(UNDELETE, undelete, .intent = intent));
+	GIVES(ERR_NOTFOUND, APPLY(UNDELETE, undelete, .intent = intent));
+	cr_assert(reads("eve"));
+	cr_assert_not(reads("ann"));
+}
+
+Test(undo, a_mailbox_whose_mail_is_on_its_way_is_not_empty)
+{
+	uint64_t intent = delete_as_empty();
+
+	OK(APPLY(UNDELETE, undelete, .intent = intent));
+	GIVES(ERR_INUSE,
+	      APPLY(DELETE, delete, slice_str(FOLDER), 0, KEEP_MS, true));
+	end_intent(FOLDER);
+	OK(APPLY(DELETE, delete, slice_str(FOLDER), 0, KEEP_MS, true));
+}
+
+Test(undo, late_mail_returns_with_its_undeleted_owner)
+{
+	uint64_t intent = delete_as_empty();
+
+	remove_user("bob", "bob");
+	OK(undelete_user("user.bob"));
+	OK(APPLY(UNDELETE, undelete, .intent = intent));
+	cr_assert(reads("bob"));
+}
+
+Test(undo, late_mail_returns_below_a_namesake)
+{
+	uint64_t id = dir_id(&d, FOLDER), intent = delete_as_empty();
+	char name[64];
+
+	OK(dir_create(&d, FOLDER));
+	OK(APPLY(UNDELETE, undelete, .intent = intent));
+	snprintf(name, sizeof(name), FOLDER ".recovered-%llu",
+		 (unsigned long long)id);
+	cr_assert_gt(dir_id(&d, name), id);
+}
+
+Test(undo, late_mail_does_not_go_to_another_user_of_that_name)
+{
+	uint64_t intent = delete_as_empty();
+
+	remove_user("bob", "bob");
+	GIVES(ERR_NONEXISTENT_PARENT,
+	      APPLY(UNDELETE, undelete, .intent = intent));
+	add_user("bob");
+	GIVES(ERR_NONEXISTENT_PARENT,
+	      APPLY(UNDELETE, undelete, .intent = intent));
+}
+
+Test(undo, late_mail_follows_its_renamed_owner)
+{
+	uint64_t intent = delete_as_empty();
+
+	rename_user("bob", "kim");
+	add_user("bob");
+	OK(APPLY(UNDELETE, undelete, .intent = intent));
+	cr_assert_eq(dir_mailbox(&d, "user.kim.Open").root,
+		     dir_user_of(&d, "kim").id);
+}
+
+Test(undo, only_an_unchecked_mailbox_returns_by_itself)
+{
+	uint64_t intent = delete_as_empty();
+
+	OK(APPLY(INTENT_STEP, intent_step, .id = intent,
+		 .from = DIRECTORY_PURGE_CHECK, .to = DIRECTORY_PURGE_WAIT));
+	GIVES(ERR_STALE, APPLY(UNDELETE, undelete, .intent = intent));
 }
 
 Test(undo, verify_notices_a_lost_row)

@@ -22,7 +22,8 @@ static struct dir d;
 
 static void delete_folder(const char *name)
 {
-	APPLY(DELETE, delete, slice_str(name), dir_id(&d, name), KEEP_MS);
+	APPLY(DELETE, delete, slice_str(name), dir_id(&d, name), KEEP_MS,
+	      false);
 }
 
 static void begin(void)

@@ -8,6 +8,7 @@
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "emails_rig.h"
+#include "raft/apply/meta.h"
 #include "raft/apply/slots.h"
 
 static struct rig rig;
@@ -443,6 +444,22 @@ static size_t export_all(struct slice *chunks_r, size_t max)
 	}
 	buf_fini(&rows);
 	return count;
+}
+
+Test(emails, a_late_runner_does_not_replace_a_newer_move)
+{
+	struct mailgroup_emails_step command = { .action = EMAILS_EXPECT,
+						 .key = rig_key(1) };
+
+	for (uint32_t level = 19; level <= 20; level++) {
+		machine_begin(&rig.g.m);
+		meta_set_feature_level(rig.g.m.write, level);
+		for (command.number = 8; command.number >= 7; command.number--)
+			cr_assert_not(step(command));
+		cr_expect_eq(emails_incoming(machine_ask(&rig.g.m),
+					     command.key.root),
+			     level == 19 ? 7 : 8);
+	}
 }
 
 Test(emails, an_index_with_a_large_row_arrives_with_only_a_new_version)
