@@ -125,10 +125,12 @@ static json_t *place(struct jmap_job *job, struct change *c)
 				 "existingId",
 				 jmap_id_json(jmap_number_id(
 					 JMAP_MAILBOX_LETTER, twin->id)));
-	if ((c->old.id != 0 && !(c->old.rights & JMAP_MAY_RENAME)) ||
-	    (parent ? !(parent->rights & JMAP_MAY_CREATE_CHILD)
-		    : open->top.len == 0))
-		return jmap_set_error("forbidden", NULL);
+	if (c->old.id != 0 && !(c->old.rights & JMAP_MAY_RENAME))
+		return jmap_set_error("forbidden", "it may not be renamed");
+	if (parent ? !(parent->rights & JMAP_MAY_CREATE_CHILD)
+		   : open->top.len == 0)
+		return jmap_set_error("forbidden", "a new name needs the right "
+						   "to create in its parent");
 	c->wanted.path = joined(
 		c, parent ? parent->path : open->top,
 		parent && parent->role == JMAP_ROLE_INBOX ? "/INBOX/" : "/",
@@ -300,23 +302,24 @@ static void destroy(struct jmap_job *job)
 {
 	const struct jmap_open *open = job->open;
 	struct change *c = job->state;
-	const char *error = NULL;
+	const char *error = NULL, *why = NULL;
 
-	if (c->counts.emails > 0 && !jmap_flag(job, "onDestroyRemoveEmails"))
+	c->keeps_mail = !jmap_flag(job, "onDestroyRemoveEmails");
+	if (c->counts.emails > 0 && c->keeps_mail)
 		error = "mailboxHasEmail";
 	for (size_t i = 0; i < open->folder_count; i++)
 		if (open->folders[i].parent == c->old.id)
 			error = "mailboxHasChild";
-	/* Without the right to read it, the user cannot know it is empty. */
-	if (!(c->old.rights & JMAP_MAY_DELETE) ||
-	    (!(c->old.rights & JMAP_MAY_READ) &&
-	     !jmap_flag(job, "onDestroyRemoveEmails")))
-		error = "forbidden";
-	if (error) {
-		refuse_for_now(job, jmap_set_error(error, NULL));
+	/* The user cannot know whether it is empty. */
+	if (c->keeps_mail && !(c->old.rights & JMAP_MAY_READ))
+		why = "without the right to read it, set onDestroyRemoveEmails";
+	if (!(c->old.rights & JMAP_MAY_DELETE))
+		why = "it may not be deleted";
+	if (why || error) {
+		refuse_for_now(job,
+			       jmap_set_error(why ? "forbidden" : error, why));
 		return;
 	}
-	c->keeps_mail = !jmap_flag(job, "onDestroyRemoveEmails");
 	plan(c, JMAP_FOLDER_DELETE, c->old.path);
 	if (c->old.is_subscribed)
 		plan(c, JMAP_FOLDER_UNSUBSCRIBE, c->old.path);
