@@ -46,6 +46,7 @@ struct lane {
 	uint64_t sent;
 	bool finished; /* all was written */
 	uint64_t moved_at_ms;
+	size_t room; /* of the stream, at the last tick */
 	uint8_t answer[COURIER_ANSWER_SIZE];
 	size_t answered;
 
@@ -445,9 +446,13 @@ static void lane_tick(struct lane *lane, uint64_t now_ms)
 			lane_write(lane);
 		return;
 	}
-	if (!waits)
+	if (!lane->stream)
+		return;
+	/* On a busy link, what the stream has taken leaves slowly. */
+	if (!waits || peer_stream_room(lane->stream) != lane->room)
 		lane->moved_at_ms = now_ms;
-	if (lane->stream && now_ms - lane->moved_at_ms >= COURIER_STALL_MS)
+	lane->room = peer_stream_room(lane->stream);
+	if (now_ms - lane->moved_at_ms >= COURIER_STALL_MS)
 		lane_fail(lane, ERR_UNAVAILABLE);
 }
 

@@ -434,6 +434,26 @@ Test(spread, gives_replicas_up_that_do_not_move)
 	buf_fini(&octets);
 }
 
+Test(spread, waits_for_a_busy_link_that_still_moves)
+{
+	struct buf octets = body_octets(1, 12 * PEER_DATA_MAX);
+	struct town *town = town_new(4);
+	struct upload_result result;
+	struct send *send;
+
+	town->voters = 7;
+	town->frame_ms = COURIER_STALL_MS / 4;
+	send = send_new(town, 3);
+	send_all(send, buf_slice(&octets));
+	town_pass(town, 6 * COURIER_STALL_MS);
+	cr_assert(is_done(send, &result));
+	cr_assert_eq(result.err, ERR_NONE);
+	town->frame_ms = 0;
+	town_pass(town, COURIER_STALL_MS);
+	send_free(&send);
+	buf_fini(&octets);
+}
+
 Test(spread, says_that_the_disks_are_full)
 {
 	struct buf octets = body_octets(1, SMALL);

@@ -201,13 +201,20 @@ static bool end_read(struct town_end *end)
 	return any;
 }
 
-static bool end_write(struct town_end *end, struct town_end *other)
+static bool end_write(struct town *town, struct town_end *end,
+		      struct town_end *other)
 {
+	uint64_t now_ms = clock_mono_ms(&town->clock.clock);
 	size_t before = other->wire.len;
 
-	if (before < WIRE_MAX)
-		(void)peer_mux_turn(&end->mux, &other->wire, WIRE_MAX);
-	return other->wire.len > before;
+	if (before >= WIRE_MAX || now_ms < end->free_at_ms)
+		return false;
+	(void)peer_mux_turn(&end->mux, &other->wire,
+			    town->frame_ms ? before + 1 : WIRE_MAX);
+	if (other->wire.len == before)
+		return false;
+	end->free_at_ms = now_ms + town->frame_ms;
+	return true;
 }
 
 static bool link_step(struct town *town, unsigned low, unsigned high)
@@ -219,11 +226,11 @@ static bool link_step(struct town *town, unsigned low, unsigned high)
 		return false;
 	if (!town->nodes[low].frozen) {
 		any |= end_read(&link->ends[0]);
-		any |= end_write(&link->ends[0], &link->ends[1]);
+		any |= end_write(town, &link->ends[0], &link->ends[1]);
 	}
 	if (!town->nodes[high].frozen) {
 		any |= end_read(&link->ends[1]);
-		any |= end_write(&link->ends[1], &link->ends[0]);
+		any |= end_write(town, &link->ends[1], &link->ends[0]);
 	}
 	return any;
 }

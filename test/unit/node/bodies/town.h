@@ -43,6 +43,7 @@ struct town_end {
 	struct peer_mux mux;
 	struct peer_reader reader; /* of what comes */
 	struct buf wire;           /* on the way here */
+	uint64_t free_at_ms;       /* then it may send again */
 };
 
 struct town_link {
@@ -60,6 +61,7 @@ struct town {
 	uint64_t removed;   /* bits: members no more */
 	uint64_t witnesses; /* bits; they are nearer than the others */
 	enum err targets_err;
+	uint64_t frame_ms; /* the time that a link takes for each frame */
 };
 
 /* All nodes vote, all links are up. */
