@@ -474,7 +474,7 @@ void dav_link_accept(struct server *server, struct io_loop *io,
 	};
 	link->offer = offer;
 	link->core = core;
-	if (!offer->sites)
+	if (offer->guest && !offer->sites)
 		link->core.protocol = offer->guest->protocol;
 	link->turn.granted = turn_granted;
 	dav_gate_init(&link->gate, &link->dialog);
