@@ -90,6 +90,8 @@ def mail_that_arrives_during_a_destroy_stays():
             ann = User(node, "late")
             old = by_imap(ann, "Work")
             same(destroy_and_append(ann, old).result(), "ok")
+            if tune:  # the frontend undeletes it before it replies
+                assert "Work" in ann.tree()
             expect_late_mail(ann, old)
             same(ann.destroy("Mailbox", by_imap(ann, "Empty")), "ok")
             assert "Empty" not in ann.tree().keys() | listed(ann, "lsub")

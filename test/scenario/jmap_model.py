@@ -621,6 +621,29 @@ def uploads_and_unused_indexes_expire():
         assert not can_follow(shared, jane)
 
 
+def begin_index(node, messages):
+    """Leaves the node stopped, and john's index unfinished."""
+    node.stop()
+    node.start({"MURDER_TUNE": "email_notes=1,emails_sync_ms=50,"
+                "emails_upkeep_ms=3600000"})
+
+    def applied():
+        return node.status()["groups"][1]["applied_index"]
+
+    def has_begun():
+        with connect(node) as john:
+            answer = john.request([["Email/query", {
+                "accountId": john.account}, "0"]])["methodResponses"][0]
+        assert answer[1]["type"] == "serverUnavailable", answer
+        return applied() >= before + 3
+
+    with Imap(node.imap_port, "john") as imap:
+        assert imap.count() == messages
+    before = applied()
+    until(has_begun, node.diagnosis, PATIENCE_S)
+    node.stop()
+
+
 @test
 def an_index_is_finished_in_the_background():
     if not murder.has_faults():
@@ -632,25 +655,7 @@ def an_index_is_finished_in_the_background():
             for _ in range(10):
                 imap.ok("UID COPY 1:* INBOX")
                 imap.ok("NOOP")
-        node.stop()
-        node.start({"MURDER_TUNE": "email_notes=1,emails_sync_ms=50,"
-                    "emails_upkeep_ms=3600000"})
-
-        def applied():
-            return node.status()["groups"][1]["applied_index"]
-
-        def has_begun():
-            with connect(node) as john:
-                answer = john.request([["Email/query", {
-                    "accountId": john.account}, "0"]])["methodResponses"][0]
-            assert answer[1]["type"] == "serverUnavailable", answer
-            return applied() >= before + 3
-
-        with Imap(node.imap_port, "john") as imap:
-            assert imap.count() == 4096
-        before = applied()
-        until(has_begun, node.diagnosis, PATIENCE_S)
-        node.stop()
+        begin_index(node, 4096)
         node.start({"MURDER_TUNE": FAST_UPKEEP
                     + "email_notes=1,emails_sync_ms=50"})
         until(lambda: node.log_text().count("building the email index") > 1,
@@ -677,24 +682,7 @@ def a_build_without_room_says_why_and_backs_off():
         node.user("jane")
         fill(node, range(400))
         fill_group(node)
-        node.stop()
-        node.start({"MURDER_TUNE": "email_notes=1,emails_sync_ms=50,"
-                    "emails_upkeep_ms=3600000"})
-
-        def applied():
-            return node.status()["groups"][1]["applied_index"]
-
-        def has_begun():
-            with connect(node) as john:
-                john.request([["Email/query", {"accountId": john.account},
-                               "0"]])
-            return applied() >= before + 3
-
-        with Imap(node.imap_port, "john") as imap:
-            assert imap.count() == 400
-        before = applied()
-        until(has_begun, node.diagnosis, PATIENCE_S)
-        node.stop()
+        begin_index(node, 400)
         config = Path(node.config)
         roomy = config.read_text()
         config.write_text(roomy.replace("fill_limit = 80", "fill_limit = 10"))
