@@ -216,8 +216,8 @@ struct imap_ask_create {
 	struct imap_ask ask;
 	struct slice name; /* without a trailing separator */
 	uint32_t special_use;
-	uint64_t
-		parent; /* the id of a mailbox above it, else ERR_INUSE; or 0 */
+	/* The id of a mailbox that must be above it, else ERR_INUSE; or 0. */
+	uint64_t parent;
 	/* answer */
 	struct slice mailbox_id; /* OBJECTID text */
 };

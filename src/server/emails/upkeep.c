@@ -20,9 +20,10 @@
 #define SWEEP_MS (3600 * 1000) /* between rounds that read every index */
 #define SWEEP_INDEXES 256      /* that one transaction reads */
 #define BUILD_IDLE_MS 3000     /* until then a request may be building it */
-#define PAUSE_MAX_MS                                            \
-	(10 * 60 * 1000) /* of a group's builds, after failures \
-			  */
+
+/* Of a group's builds, after failures. */
+#define PAUSE_MAX_MS (10 * 60 * 1000)
+
 #define SHARED_UNUSED_MS (90ull * 24 * 3600 * 1000)
 
 /* In the order of a round. */
