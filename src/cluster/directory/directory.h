@@ -205,7 +205,7 @@ bool directory_is_subscribed(struct store_txn *txn, uint64_t user_id,
  * scrubbed, and the change table says what was deleted. Each later format has a
  * DIRECTORY_LEVEL_ constant of its own.
  */
-#define DIRECTORY_FEATURE_LEVEL 20
+#define DIRECTORY_FEATURE_LEVEL 21
 #define DIRECTORY_LEVEL_SCRUB 4
 #define DIRECTORY_LEVEL_GONE 4
 
