@@ -25,6 +25,8 @@ src_base_libbase_a_SOURCES = \
 	src/base/disk.h \
 	src/base/err.c src/base/err.h \
 	src/base/fault.c src/base/fault.h \
+	src/base/feature/feature.c src/base/feature/feature.h \
+	src/base/feature/features.def \
 	src/base/hash_digest.c src/base/hash_digest.h \
 	src/base/json_split.c \
 	src/base/json_split.h \

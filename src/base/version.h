@@ -8,10 +8,9 @@
 #define VERSION_TEXT_MAX 31
 
 /*
- * Every release below this level has the same version. The search index and the
- * sort cache keep that text in their fingerprints, so their files stay valid.
+ * The version of every release below FEATURE_VERSIONS. The search index and the
+ * sort cache keep this text in their fingerprints, so their files stay valid.
  */
-#define VERSION_NUMBERED_LEVEL 11
 #define VERSION_UNNUMBERED "0.1.0"
 
 #endif

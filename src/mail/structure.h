@@ -31,9 +31,6 @@
 must_use enum err mail_structure_encode(const struct mime_part *root,
 					size_t max, struct buf *out);
 
-/* The feature level from which stored structures may have an id form. */
-#define MAIL_STRUCTURE_LEVEL_ID_FORM 14
-
 /*
  * Records the form of the root's Message-ID in an encoded structure, which
  * keeps its length. Without this it decodes as MAIL_ID_UNKNOWN.

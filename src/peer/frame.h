@@ -27,9 +27,6 @@
 #define PEER_VERSION_MIN 1
 #define PEER_VERSION_MAX 1
 
-/* The feature level of PING, PONG and credit above PEER_WINDOW. */
-#define PEER_LEVEL_WINDOWS 15
-
 /* Limits of bodies, in octets. */
 #define PEER_HELLO_MAX 1024 /* strangers may send that much, no more */
 #define PEER_TEXT_MAX 512   /* why a link or a stream ends; longer is cut */
@@ -69,7 +66,7 @@ enum peer_type {
 	PEER_ANSWER = 11,
 	PEER_REMOVED = 12,  /* REFUSE, for ever: the node was removed */
 	PEER_STRANGER = 13, /* REFUSE, for now: the node has no row here */
-	PEER_PING = 14,     /* on bulk links, from PEER_LEVEL_WINDOWS */
+	PEER_PING = 14,     /* on bulk links, from FEATURE_WINDOWS */
 	PEER_PONG = 15,
 };
 

@@ -39,7 +39,7 @@
  */
 #define PEER_WINDOW (256 * 1024)
 
-/* From PEER_LEVEL_WINDOWS, a receiver may widen a window up to this. */
+/* From FEATURE_WINDOWS, a receiver may widen a window up to this. */
 #define PEER_WINDOW_MAX (8 * 1024 * 1024)
 
 /* Octets that a stream holds for its owner before they are sent. */

@@ -11,8 +11,6 @@
 
 #include "pop3/maildrop.h"
 
-#define POP3_TWINS_LEVEL 11
-
 /* Sets `saved`, before pop3_maildrop_reserve. ERR_CORRUPT: it is damaged. */
 must_use enum err pop3_twins_read(struct pop3_maildrop *maildrop,
 				  struct slice part);

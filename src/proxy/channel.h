@@ -64,12 +64,6 @@
 /* Bytes that a reader allocates before they have come: a READ's answer. */
 #define CHANNEL_RESERVE_MAX (IMAP_READ_OCTETS_MAX + 4096)
 
-/* The feature level of STATUSES, and of the directory's index in OPEN. */
-#define CHANNEL_LEVEL_BATCHES 9
-
-/* The feature level of the directory's index in STATUS. */
-#define CHANNEL_LEVEL_EARLY_STATUS 15
-
 #define CHANNEL_HEAD 5 /* octets before a frame's own */
 
 /* ---- opening ---- */

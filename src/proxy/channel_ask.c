@@ -21,7 +21,7 @@
 
 /* The last byte of a STATUS, which is left out if it is 0. */
 #define STATUS_DELETED_SIZE 1
-#define STATUS_DIRECTORY_INDEX 2 /* CHANNEL_LEVEL_EARLY_STATUS */
+#define STATUS_DIRECTORY_INDEX 2 /* FEATURE_EARLY_STATUS */
 
 /* ---- encoding ---- */
 

@@ -25,8 +25,7 @@
 	"index mailbox regex reject relational special-use subaddress "   \
 	"vacation vacation-seconds variables"
 
-/* More of them, which releases before feature level 12 do not know. */
-#define SIEVE_RECENT_LEVEL 12
+/* More of them, which need FEATURE_MORE_SIEVE. */
 #define SIEVE_RECENT_EXTENSIONS                                          \
 	"editheader enotify environment extracttext foreverypart ihave " \
 	"mboxmetadata mime servermetadata spamtest spamtestplus virustest"
@@ -90,7 +89,7 @@ must_use enum err sieve_compile_tolerant(struct slice name, struct slice source,
 					 struct sieve_script **script_r,
 					 struct sieve_error *error_r);
 
-/* The first line that needs SIEVE_RECENT_LEVEL; 0 if none does. */
+/* The first line that needs FEATURE_MORE_SIEVE; 0 if none does. */
 uint32_t sieve_script_recent_line(const struct sieve_script *script);
 
 /* A script starts with one reference. Any thread may take or drop one. */

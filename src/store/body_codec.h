@@ -35,15 +35,13 @@ must_use bool body_frame_decode(struct body_codec *codec, struct slice stored,
 				uint8_t *out, size_t length);
 
 /*
- * The same for a large body from BODY_SPLIT_LEVEL on. A frame with long runs of
- * base64 is split into parts, and the runs are stored decoded. Each part is a
- * frame as above. The decoder takes frames of both forms.
+ * The same for a large body from FEATURE_SPLIT_BODIES on. A frame with long
+ * runs of base64 is split into parts, and the runs are stored decoded. Each
+ * part is a frame as above. The decoder takes frames of both forms.
  */
 struct slice body_split_encode(struct body_codec *codec, struct slice raw);
 must_use bool body_split_decode(struct body_codec *codec, struct slice stored,
 				uint8_t *out, size_t length);
-
-#define BODY_SPLIT_LEVEL 14 /* feature level */
 
 struct body_store;
 

@@ -11,10 +11,6 @@
 #include "base/arena.h"
 #include "cluster/directory/directory.h"
 
-#define DIRECTORY_LEVEL_BACKENDS 6
-#define DIRECTORY_LEVEL_BACKEND_PORTS 8
-#define DIRECTORY_LEVEL_OLD_LOGIN 12
-
 #define DIRECTORY_BACKEND_NONE "none" /* it has no such service */
 
 #define DIRECTORY_BACKENDS_MAX 256
@@ -43,7 +39,7 @@ struct directory_backend {
 	bool is_default;       /* unknown users live here */
 	uint64_t epoch;        /* log index of the last change */
 	/*
-	 * From DIRECTORY_LEVEL_BACKEND_PORTS: "host:port" of POP3 and of
+	 * From FEATURE_BACKEND_PORTS: "host:port" of POP3 and of
 	 * ManageSieve, or DIRECTORY_BACKEND_NONE. Empty: it is not known.
 	 */
 	struct slice pop3;

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/xref/xref.h"
 
@@ -61,7 +62,7 @@ void default_folders_field(struct codec *codec, struct default_folders *folders)
 enum err default_folders_check(const struct directory_apply *a,
 			       const struct default_folders *folders)
 {
-	if (a->counters.feature_level < DIRECTORY_LEVEL_DEFAULT_FOLDERS &&
+	if (!level_has(a->counters.feature_level, FEATURE_DEFAULT_FOLDERS) &&
 	    !default_folders_none(folders))
 		return ERR_SYNTAX;
 	return ERR_NONE;
@@ -73,7 +74,7 @@ void default_folders_yield(struct directory_apply *a,
 {
 	struct directory_mailbox folder;
 
-	if (a->counters.feature_level < DIRECTORY_LEVEL_DEFAULT_FOLDERS)
+	if (!level_has(a->counters.feature_level, FEATURE_DEFAULT_FOLDERS))
 		return;
 	for (unsigned i = 0; i < DIRECTORY_USES; i++) {
 		if (!(uses >> i & 1) || user->special_use[i] == 0 ||

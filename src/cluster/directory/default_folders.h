@@ -10,9 +10,6 @@
 #include "base/err.h"
 #include "cluster/directory/directory.h"
 
-/* Commands may have default folders from this feature level. */
-#define DIRECTORY_LEVEL_DEFAULT_FOLDERS 7
-
 #define DEFAULT_FOLDER_NAME_MAX 200 /* bytes */
 
 struct codec;
@@ -37,7 +34,7 @@ void default_folders_field(struct codec *codec,
 			   struct default_folders *folders);
 
 /*
- * For apply, before it writes. ERR_SYNTAX below DIRECTORY_LEVEL_DEFAULT_FOLDERS
+ * For apply, before it writes. ERR_SYNTAX below FEATURE_DEFAULT_FOLDERS
  * if there are folders, because that is how an older release refuses them.
  */
 must_use enum err default_folders_check(const struct directory_apply *a,

@@ -82,8 +82,6 @@ bool directory_is_trash(struct slice name, uint8_t special_use);
 
 #define DIRECTORY_USES 8
 
-#define DIRECTORY_LEVEL_NAMED_TIME 16 /* directory_mailbox.named_ms */
-
 struct directory_mailbox {
 	struct slice name;
 	uint64_t id; /* never used again; MAILBOXID is its text form */
@@ -158,15 +156,10 @@ struct directory_keys {
 	struct slice hash; /* in place of keys: an imported one (auth/hash.h) */
 };
 
-/* From this feature level an account may have a hash. */
-#define DIRECTORY_LEVEL_HASHES 7
 #define DIRECTORY_HASH_MAX 512 /* bytes */
 
 /* This setting of the directory exists once any account has had a hash. */
 #define DIRECTORY_SETTING_HASHES "login.hashes"
-
-#define DIRECTORY_LEVEL_NO_LOGIN 12
-#define DIRECTORY_LEVEL_PBKDF2 12 /* and bcrypt-sha256 */
 
 struct directory_user {
 	struct slice name;
@@ -203,11 +196,9 @@ bool directory_is_subscribed(struct store_txn *txn, uint64_t user_id,
  * level 2 names of foreign servers and grants may be written, at level 4
  * mailboxes may go into quarantine, users may be without any, states are
  * scrubbed, and the change table says what was deleted. Each later format has a
- * DIRECTORY_LEVEL_ constant of its own.
+ * row in base/feature/features.def.
  */
 #define DIRECTORY_FEATURE_LEVEL 21
-#define DIRECTORY_LEVEL_SCRUB 4
-#define DIRECTORY_LEVEL_GONE 4
 
 enum directory_role {
 	DIRECTORY_ROLE_MASTER = 1 << 0,
@@ -415,15 +406,6 @@ enum directory_purge_step {
 	DIRECTORY_PURGE_CHECK = 3, /* as SEAL, but mail in it must come back */
 };
 
-/* From this level a PURGE intent may begin with CHECK. */
-#define DIRECTORY_LEVEL_LATE_MAIL 20
-
-/*
- * From this level each deleted mailbox has an intent of its own, with its ACL,
- * and can be undeleted or purged early.
- */
-#define DIRECTORY_LEVEL_UNDELETE 5
-
 /* Mailboxes of one intent. */
 #define DIRECTORY_INTENT_IDS_MAX 500
 
@@ -440,7 +422,7 @@ struct directory_intent {
 	struct slice ids;  /* of mailboxes, or the node; packed */
 	uint64_t id_count;
 
-	/* PURGE, from DIRECTORY_LEVEL_UNDELETE on: of the deleted mailbox */
+	/* PURGE, from FEATURE_UNDELETE on: of the deleted mailbox */
 	bool has_record;
 	struct slice acl;
 	uint8_t special_use;

@@ -8,6 +8,7 @@
 #ifndef CLUSTER_DIRECTORY_APPLY_H
 #define CLUSTER_DIRECTORY_APPLY_H
 
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/directory_fsm.h"
 #include "cluster/directory/directory_result.h"
@@ -30,7 +31,7 @@ struct directory_apply {
 /* For directory_mailbox.named_ms. */
 static inline uint64_t directory_named_now(const struct directory_apply *a)
 {
-	return a->counters.feature_level >= DIRECTORY_LEVEL_NAMED_TIME
+	return level_has(a->counters.feature_level, FEATURE_NAMED_TIME)
 		       ? a->command->proposed_at_ms
 		       : 0;
 }

@@ -2,6 +2,7 @@
  * Applies BACKEND_PUT, BACKEND_DROP and ACCOUNT_SET. Each refuses before it
  * writes anything.
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/events/user_events.h"
@@ -251,7 +252,7 @@ void directory_apply_account_set(struct directory_apply *a)
 	enum err err = directory_account_set_decode(a->command->body, &command);
 
 	if (!err && has(&command, DIRECTORY_ACCOUNT_OLD_LOGIN) &&
-	    a->counters.feature_level < DIRECTORY_LEVEL_OLD_LOGIN)
+	    !level_has(a->counters.feature_level, FEATURE_OLD_LOGIN))
 		err = ERR_SYNTAX;
 	if (!err)
 		err = default_folders_check(a, &command.folders);

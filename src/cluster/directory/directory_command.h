@@ -172,14 +172,6 @@ const char *directory_command_name(uint16_t kind);
 
 /* ---- CREATE ---- */
 
-#define DIRECTORY_LEVEL_PRIVATE 12 /* of the field `privacy` */
-
-/*
- * Of the field `parent`. Unless it is 0, the new name must be below the mailbox
- * with this id; else INUSE.
- */
-#define DIRECTORY_LEVEL_PARENT 20
-
 /* A bit of `privacy`: below an existing mailbox, no superiors are created. */
 #define DIRECTORY_NO_SUPERIORS (1 << 3)
 
@@ -209,7 +201,11 @@ struct directory_create {
 	uint32_t group;         /* of a new shared root; 0: apply chooses */
 	uint32_t mailboxes_max; /* in a user's tree; 0: no limit */
 	uint8_t privacy;        /* enum directory_private */
-	uint64_t parent;        /* see DIRECTORY_LEVEL_PARENT */
+	/*
+	 * From FEATURE_PARENT. Unless it is 0, the new name must be below the
+	 * mailbox with this id; else INUSE.
+	 */
+	uint64_t parent;
 };
 
 struct directory_create_result {
@@ -234,7 +230,7 @@ struct directory_delete {
 	uint64_t id;
 	uint64_t keep_ms; /* the data is kept so long for undelete */
 	/*
-	 * From DIRECTORY_LEVEL_LATE_MAIL on: the intent begins with CHECK.
+	 * From FEATURE_LATE_MAIL on: the intent begins with CHECK.
 	 * INUSE: mail is being restored into it.
 	 */
 	bool was_empty;
@@ -254,7 +250,7 @@ struct directory_delete_result {
  * are not made: they may be undeleted later. In the same tree the mailbox gets
  * its special use and its ACL back, without users who were removed since.
  *
- * An intent from below DIRECTORY_LEVEL_UNDELETE may keep several mailboxes but
+ * An intent from below FEATURE_UNDELETE may keep several mailboxes but
  * only the first name; the others become `name`.recovered-ID.
  *
  * An empty `name` is for an intent at the step CHECK; otherwise it gets STALE.
@@ -467,7 +463,7 @@ struct directory_user_add {
 	struct slice name;
 	struct directory_keys keys; /* their version is not looked at */
 	bool enabled;
-	bool no_login;         /* from DIRECTORY_LEVEL_NO_LOGIN */
+	bool no_login;         /* from FEATURE_NO_LOGIN */
 	uint32_t group;        /* 0: the one with the least weight */
 	uint64_t quota_octets; /* quota.h */
 	uint64_t quota_messages;
@@ -486,7 +482,7 @@ enum directory_user_field {
 	DIRECTORY_USER_ENABLED = 1 << 1,
 	DIRECTORY_USER_QUOTA = 1 << 2,
 	/*
-	 * From DIRECTORY_LEVEL_HASHES: `keys` replace the hash of their
+	 * From FEATURE_HASHES: `keys` replace the hash of their
 	 * version, which stays, as the password is the same. Else STALE.
 	 */
 	DIRECTORY_USER_UPGRADE = 1 << 3,
@@ -499,7 +495,7 @@ struct directory_user_set {
 	uint8_t fields;             /* enum directory_user_field */
 	struct directory_keys keys; /* without iterations: taken away */
 	bool enabled;
-	bool no_login; /* from DIRECTORY_LEVEL_NO_LOGIN */
+	bool no_login; /* from FEATURE_NO_LOGIN */
 	uint64_t quota_octets;
 	uint64_t quota_messages;
 };
@@ -558,7 +554,7 @@ enum directory_account_field {
 	DIRECTORY_ACCOUNT_ADMIN = 1 << 2,
 	DIRECTORY_ACCOUNT_HIDE = 1 << 3, /* the user may have local mailboxes */
 	DIRECTORY_ACCOUNT_LEARN = 1 << 4,     /* `keys` are given */
-	DIRECTORY_ACCOUNT_OLD_LOGIN = 1 << 5, /* DIRECTORY_LEVEL_OLD_LOGIN */
+	DIRECTORY_ACCOUNT_OLD_LOGIN = 1 << 5, /* FEATURE_OLD_LOGIN */
 };
 
 /*

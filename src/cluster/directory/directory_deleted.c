@@ -7,6 +7,7 @@
  */
 #include <inttypes.h>
 
+#include "base/feature/feature.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -141,12 +142,10 @@ static enum err choose_place(struct directory_apply *a, struct undeletion *u)
 	return err;
 }
 
-/* From this level on, only the purge ends the retention, and no clock. */
-#define LEVEL_UNDELETE_UNTIL_PURGE 11
-
 static uint64_t undelete_time_ms(const struct directory_apply *a)
 {
-	return a->counters.feature_level < LEVEL_UNDELETE_UNTIL_PURGE
+	return !level_has(a->counters.feature_level,
+			  FEATURE_UNDELETE_UNTIL_PURGE)
 		       ? a->command->proposed_at_ms
 		       : 0;
 }

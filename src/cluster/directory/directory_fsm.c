@@ -10,6 +10,7 @@
 #include "cluster/directory/directory_fsm.h"
 
 #include "base/fault.h"
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
@@ -183,7 +184,7 @@ static void add_change(struct directory_apply *a, struct slice name,
 	struct codec codec = row_begin(a->scratch);
 
 	codec_bytes(&codec, &name, FOREIGN_NAME_MAX);
-	if (a->counters.feature_level >= DIRECTORY_LEVEL_GONE)
+	if (level_has(a->counters.feature_level, FEATURE_GONE_NAMES))
 		codec_bool(&codec, &gone);
 	row_put(a->txn, DIRECTORY_TABLE_CHANGE, store_key_slice(&key), &codec);
 	a->counters.changes++;
@@ -412,10 +413,10 @@ static enum err check(struct replica_fsm *replica,
 	(void)none;
 	if (directory_command_level(command->kind) > atomic_load(&fsm->level))
 		return ERR_VERSION;
-	if (atomic_load(&fsm->level) < DIRECTORY_LEVEL_WIDE_FOREIGN &&
+	if (!level_has(atomic_load(&fsm->level), FEATURE_WIDE_FOREIGN) &&
 	    foreign_command_is_wide(command->kind, command->body))
 		return ERR_LIMIT;
-	if (atomic_load(&fsm->level) < DIRECTORY_LEVEL_ATTACHED &&
+	if (!level_has(atomic_load(&fsm->level), FEATURE_ATTACHED_SCRIPTS) &&
 	    script_command_is_attached(command->kind, command->body))
 		return ERR_VERSION;
 	return directory_command_check(command->kind, command->version,

@@ -4,6 +4,7 @@
  * Each looks at the record, its tree and its user, refuses or writes. Failures
  * are refusals; damage sticks to the transaction.
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -193,7 +194,7 @@ void directory_apply_delete(struct directory_apply *a)
 		.ids = buf_slice(&ids),
 		.id_count = 1,
 		.has_record =
-			a->counters.feature_level >= DIRECTORY_LEVEL_UNDELETE,
+			level_has(a->counters.feature_level, FEATURE_UNDELETE),
 		.acl = mailbox.acl,
 		.special_use = mailbox.special_use,
 	};

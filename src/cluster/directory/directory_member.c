@@ -4,6 +4,7 @@
  * Failures are refusals, before anything is written. How a node becomes a
  * member by a token is in directory_join.c.
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/owned/password_index.h"
 
@@ -283,8 +284,8 @@ void directory_apply_feature_raise(struct directory_apply *a)
 		return;
 	}
 	a->counters.feature_level = command.level;
-	if (before < DIRECTORY_LEVEL_PASSWORD_INDEX &&
-	    command.level >= DIRECTORY_LEVEL_PASSWORD_INDEX)
+	if (!level_has(before, FEATURE_PASSWORD_INDEX) &&
+	    level_has(command.level, FEATURE_PASSWORD_INDEX))
 		password_index_fill(a);
 	directory_event(a, DIRECTORY_EVENT_SETTING, 0, SLICE_NONE);
 }

@@ -6,6 +6,7 @@
  */
 #include "cluster/directory/directory.h"
 
+#include "base/feature/feature.h"
 #include "base/panic.h"
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/closed/closed_group.h"
@@ -75,7 +76,7 @@ static bool trees_end_at_domains(struct store_txn *txn)
 	struct directory_counters counters;
 
 	directory_counters_get(txn, &counters);
-	return counters.feature_level >= DIRECTORY_LEVEL_TREES_END_AT_DOMAINS;
+	return level_has(counters.feature_level, FEATURE_TREES_END_AT_DOMAINS);
 }
 
 bool directory_is_below(struct store_txn *txn, struct slice name,
@@ -436,7 +437,7 @@ bool directory_change_next(struct directory_walk *walk,
 		return false;
 	codec_bytes(&codec, &change_r->name, FOREIGN_NAME_MAX);
 	change_r->gone = true;
-	if (codec.in.rest.len > 0) /* not before DIRECTORY_LEVEL_GONE */
+	if (codec.in.rest.len > 0) /* not before FEATURE_GONE_NAMES */
 		codec_bool(&codec, &change_r->gone);
 	key = walk->cursor.key;
 	if (!store_key_take_u64(&key, &change_r->index))

@@ -2,6 +2,7 @@
  * Applies ROSTER_EDIT, ROSTER_SYNC, GROUPS_CHANGE, DOMAIN_SET and LOGINS_NOTE.
  * Each refuses before it writes anything.
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/api_token/api_token.h"
 #include "cluster/directory/directory_apply.h"
@@ -45,8 +46,8 @@ size_t rosters_of_user_max(struct store_txn *txn, enum roster_kind kind)
 	struct directory_counters counters;
 
 	directory_counters_get(txn, &counters);
-	return kind == ROSTER_GROUP && counters.feature_level >=
-					       DIRECTORY_LEVEL_MANY_GROUPS
+	return kind == ROSTER_GROUP && level_has(counters.feature_level,
+						 FEATURE_MANY_GROUPS)
 		       ? GROUPS_OF_USER_MAX
 		       : ROSTERS_OF_USER_MAX;
 }

@@ -1,6 +1,7 @@
 /*
  * MIGRATION_SWITCH: staged mailboxes get their names, all in one entry.
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/annotation/shared_seen.h"
 #include "cluster/directory/backend_row.h"
@@ -233,7 +234,7 @@ static void name_mailbox(struct switching *s,
 		s->first = mailbox.id;
 	take_uses(s, &mailbox);
 	if (mailbox.uidvalidity == staged->uidvalidity ||
-	    a->counters.feature_level >= DIRECTORY_LEVEL_ADOPTS_RENEWED)
+	    level_has(a->counters.feature_level, FEATURE_ADOPTS_RENEWED))
 		directory_uidvalidity_adopt(a, &mailbox);
 	if (mailbox.uidvalidity != staged->uidvalidity)
 		s->result.renewed++;

@@ -6,6 +6,7 @@
  * bounded by DIRECTORY_TREE_MAX mailboxes and DIRECTORY_SUBSCRIPTIONS_MAX
  * subscriptions.
  */
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation_row.h"
@@ -117,7 +118,7 @@ enum err directory_forget_before(struct directory_apply *a, struct slice name)
 
 static bool knows_hashes(const struct directory_apply *a)
 {
-	return a->counters.feature_level >= DIRECTORY_LEVEL_HASHES;
+	return level_has(a->counters.feature_level, FEATURE_HASHES);
 }
 
 static void note_hash(struct directory_apply *a,
@@ -161,7 +162,7 @@ static enum err user_add_look(struct directory_apply *a,
 	     (directory_mailbox_find(a->txn, inbox, &mailbox) ||
 	      directory_has_children(a->txn, inbox))))
 		return ERR_EXISTS;
-	if (a->counters.feature_level >= DIRECTORY_LEVEL_USER_CASE &&
+	if (level_has(a->counters.feature_level, FEATURE_USER_CASE) &&
 	    directory_user_has_twin(a->txn, command->name))
 		return ERR_EXISTS;
 	if (!directory_uidvalidity_left(a, 1))
@@ -363,7 +364,7 @@ static enum err removal_collect(struct directory_apply *a, struct removal *r)
 }
 
 /*
- * A PURGE intent for each mailbox; below DIRECTORY_LEVEL_UNDELETE one for up to
+ * A PURGE intent for each mailbox; below FEATURE_UNDELETE one for up to
  * DIRECTORY_INTENT_IDS_MAX of them.
  */
 static void removal_purge(struct directory_apply *a, const struct removal *r)
@@ -373,7 +374,7 @@ static void removal_purge(struct directory_apply *a, const struct removal *r)
 		.group = r->user.group,
 		.not_before_ms = directory_keep_until(a, r->command.keep_ms),
 		.has_record =
-			a->counters.feature_level >= DIRECTORY_LEVEL_UNDELETE,
+			level_has(a->counters.feature_level, FEATURE_UNDELETE),
 	};
 	uint64_t most = intent.has_record ? 1 : DIRECTORY_INTENT_IDS_MAX;
 	struct buf ids = { 0 };

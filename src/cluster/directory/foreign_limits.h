@@ -4,7 +4,7 @@
  *
  * The commands and rows have the same layout at every feature level. Older
  * programs only have lower limits, so a command above those is not proposed,
- * and not taken by a leader, below DIRECTORY_LEVEL_WIDE_FOREIGN.
+ * and not taken by a leader, below FEATURE_WIDE_FOREIGN.
  */
 #ifndef CLUSTER_FOREIGN_LIMITS_H
 #define CLUSTER_FOREIGN_LIMITS_H
@@ -14,8 +14,6 @@
 
 #include "base/err.h"
 #include "base/slice.h"
-
-#define DIRECTORY_LEVEL_WIDE_FOREIGN 5
 
 /* Bytes: Cyrus's own limit, and the longest string that is an LMDB key. */
 #define FOREIGN_NAME_MAX 510
@@ -36,7 +34,7 @@ must_use enum err foreign_name_check(struct slice name);
 /* As acl_check, with FOREIGN_ACL_MAX. */
 must_use enum err foreign_acl_check(struct slice acl);
 
-/* Does a record with this name and list need DIRECTORY_LEVEL_WIDE_FOREIGN? */
+/* Does a record with this name and list need FEATURE_WIDE_FOREIGN? */
 bool foreign_is_wide(struct slice name, struct slice acl);
 
 /* The same of a directory command; false for other kinds and damaged bodies. */

@@ -17,11 +17,6 @@
 
 #include "cluster/directory/directory_command.h"
 
-#define DIRECTORY_LEVEL_MIGRATION 6
-
-/* From it, a UIDVALIDITY that a SWITCH has renewed counts as adopted too. */
-#define DIRECTORY_LEVEL_ADOPTS_RENEWED 12
-
 /* The longest hold that one command can ask for. */
 #define DIRECTORY_HOLD_MAX_MS (10u * 60 * 1000)
 

@@ -7,6 +7,7 @@
  */
 #include "cluster/directory/names.h"
 
+#include "base/feature/feature.h"
 #include "base/printable.h"
 #include "base/unicode.h"
 
@@ -338,8 +339,8 @@ enum err names_check(struct slice name)
 uint32_t names_level(struct slice name)
 {
 	if (names_is_collection(name))
-		return NAMES_LEVEL_COLLECTIONS;
-	return has_none(name, "%*") ? 0 : NAMES_LEVEL_PUNCTUATION;
+		return feature_level(FEATURE_COLLECTIONS);
+	return has_none(name, "%*") ? 0 : feature_level(FEATURE_PUNCTUATION);
 }
 
 enum err names_check_foreign(struct slice name)

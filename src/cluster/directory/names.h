@@ -48,9 +48,6 @@ must_use enum err names_check(struct slice name);
  */
 must_use enum err names_explain(struct slice name, struct buf *why);
 
-/* The feature level from which names may contain '%' and '*'. */
-#define NAMES_LEVEL_PUNCTUATION 5
-
 /* The lowest feature level at which a mailbox may be given this name. */
 uint32_t names_level(struct slice name);
 
@@ -118,8 +115,6 @@ enum names_collection {
 	NAMES_CALENDAR,
 	NAMES_ADDRESSBOOK,
 };
-
-#define NAMES_LEVEL_COLLECTIONS 8
 
 enum names_collection names_collection_of(struct slice name);
 

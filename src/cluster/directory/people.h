@@ -10,9 +10,6 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/roster.h"
 
-#define DIRECTORY_LEVEL_PEOPLE 7
-#define DIRECTORY_LEVEL_MANY_GROUPS 12
-
 #define PEOPLE_LIST_MAX 500 /* names in a list */
 
 static inline void people_list_add(struct buf *list, struct slice name)

@@ -12,9 +12,6 @@
 #include "base/err.h"
 #include "cluster/directory/directory.h"
 
-/* Quotas can be set from this feature level. */
-#define DIRECTORY_LEVEL_QUOTA 7
-
 /* Stored in rows. */
 #define QUOTA_DEFAULT 0             /* the cluster's default applies */
 #define QUOTA_UNLIMITED UINT64_MAX  /* no limit, whatever the default is */

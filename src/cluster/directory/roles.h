@@ -3,7 +3,7 @@
  * to (docs/topologies.md).
  *
  * Both apply only while the roles are enforced. A cluster that was created
- * below DIRECTORY_LEVEL_ROLES may have clients on any node and firewalls that
+ * below FEATURE_ROLES may have clients on any node and firewalls that
  * expect any link, so its administrator turns enforcement on.
  */
 #ifndef CLUSTER_ROLES_H
@@ -15,14 +15,9 @@
 #include "cluster/directory/directory.h"
 #include "store/env.h"
 
-/* From this level nodes enforce roles and forward for each other. */
-#define DIRECTORY_LEVEL_ROLES 6
-
 /* A setting of the directory. The roles are enforced while it is set. */
 #define ROLES_SETTING "enforce_roles"
 #define ROLES_SETTING_ON "on"
-
-#define DIRECTORY_LEVEL_WITNESS 15
 
 /* A witness has exactly these roles. It is shown as "witness" alone. */
 #define ROLES_WITNESS                                     \

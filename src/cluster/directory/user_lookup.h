@@ -13,9 +13,6 @@
 
 #include "cluster/directory/directory.h"
 
-/* From this feature level on USER_ADD refuses a twin of an existing user. */
-#define DIRECTORY_LEVEL_USER_CASE 5
-
 /*
  * The user that `typed` means; `user_r->name` is the stored spelling and lives
  * as long as the (read) transaction. The first of these that exists wins:

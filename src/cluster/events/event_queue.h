@@ -13,8 +13,6 @@
 
 struct findings;
 
-#define EVENTS_LEVEL 16
-
 #define EVENT_QUEUES_MAX 16    /* in one group */
 #define EVENT_NAME_MAX 32      /* bytes of a queue's name */
 #define EVENT_THRESHOLDS_MAX 8 /* percentages of quota warnings */

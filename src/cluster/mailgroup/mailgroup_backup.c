@@ -3,13 +3,11 @@
  */
 #include "cluster/mailgroup/mailgroup_backup.h"
 
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/meta.h"
 #include "raft/apply/row.h"
-
-#define LEVEL_MOVED_BELOW 11
-#define LEVEL_DEPARTURES 11
 
 /*
  * The table TIME has the number of the group's last departure, and that of each
@@ -54,7 +52,7 @@ bool mailgroup_moved_below(struct store_txn *txn, uint64_t mailbox,
 	*uid_r = 1;
 	if (!row_find(txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key),
 		      &codec))
-		return meta_feature_level(txn) >= LEVEL_MOVED_BELOW;
+		return level_has(meta_feature_level(txn), FEATURE_BACKUP_CUTS);
 	codec_var32(&codec, uid_r);
 	return row_end(txn, &codec);
 }
@@ -65,7 +63,7 @@ void mailgroup_note_moved(struct store_txn *txn, struct buf *scratch,
 	struct store_key key = moved_key(mailbox);
 	struct codec codec;
 
-	if (meta_feature_level(txn) < LEVEL_MOVED_BELOW)
+	if (!level_has(meta_feature_level(txn), FEATURE_BACKUP_CUTS))
 		return;
 	codec = row_begin(scratch);
 	codec_var32(&codec, &uidnext);
@@ -91,7 +89,7 @@ static struct store_key bucket_key(uint64_t root)
 
 uint64_t mailgroup_departures(struct store_txn *txn)
 {
-	if (meta_feature_level(txn) < LEVEL_DEPARTURES)
+	if (!level_has(meta_feature_level(txn), FEATURE_BACKUP_CUTS))
 		return 0;
 	return row_number(txn, MAILGROUP_TABLE_TIME, DEPARTURES_KEY) + 1;
 }
@@ -150,7 +148,7 @@ static void departure_add(struct store_txn *txn, struct buf *scratch,
 
 	row_put_number(txn, scratch, MAILGROUP_TABLE_TIME, DEPARTURES_KEY,
 		       number);
-	if (meta_feature_level(txn) < MAILGROUP_LEVEL_SOURCES)
+	if (!level_has(meta_feature_level(txn), FEATURE_DEPARTURE_SOURCES))
 		return;
 	codec = row_begin(scratch);
 	departure_fields(&codec, &departure);
@@ -177,7 +175,8 @@ void mailgroup_note_copied(struct store_txn *txn, struct buf *scratch,
 {
 	struct mailgroup_mailbox row;
 
-	if (source == 0 || meta_feature_level(txn) < MAILGROUP_LEVEL_SOURCES ||
+	if (source == 0 ||
+	    !level_has(meta_feature_level(txn), FEATURE_DEPARTURE_SOURCES) ||
 	    !mailgroup_mailbox_get(txn, target, &row))
 		return;
 	mailgroup_note_moved(txn, scratch, target, row.uidnext);

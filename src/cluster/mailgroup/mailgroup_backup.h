@@ -6,9 +6,6 @@
 
 #include "cluster/mailgroup/mailgroup.h"
 
-/* From this level on, groups know from which mailboxes mail has departed. */
-#define MAILGROUP_LEVEL_SOURCES 12
-
 /* So many of the latest departures are known one by one. */
 #define MAILGROUP_DEPARTURES_KEPT 65536
 

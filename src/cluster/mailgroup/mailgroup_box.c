@@ -6,6 +6,7 @@
  * while looking; afterwards rows that do not fit together are damage and stick
  * to the transaction.
  */
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_events.h"
@@ -14,12 +15,6 @@
 #include "cluster/mailgroup/mailgroup_usage.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/meta.h"
-
-/*
- * A user move gives an empty mailbox a record without a root. From this level
- * of the group, it gets that of the next command that names one.
- */
-#define LEVEL_LATE_ROOT 7
 
 /* RFC 7162 section 7: 63 bit. */
 #define MODSEQ_MAX ((uint64_t)INT64_MAX)
@@ -38,7 +33,7 @@ void mailgroup_box_open_sealed(struct mailgroup_box *box,
 	if (!mailgroup_mailbox_get(a->txn, mailbox, &box->row)) {
 		box->row.root = root;
 	} else if (box->row.root == 0 && root != 0 &&
-		   meta_feature_level(a->txn) >= LEVEL_LATE_ROOT) {
+		   level_has(meta_feature_level(a->txn), FEATURE_LATE_ROOT)) {
 		box->row.root = root;
 		box->rootless = (struct mailgroup_usage){ box->row.size,
 							  box->row.exists };

@@ -110,10 +110,6 @@ enum mailgroup_space {
 	X(MOVE_EMAILS, 174, 19, GROWS, emails_step, emails_step, no_bodies)
 /* clang-format on */
 
-/* From this level a command may carry its one body inline (command.h). */
-#define MAILGROUP_LEVEL_INLINE 9
-#define MAILGROUP_LEVEL_COMPRESSED 10 /* inline bodies */
-
 enum mailgroup_command_kind {
 #define X(kind, number, ...) MAILGROUP_##kind = (number),
 	MAILGROUP_COMMAND_LIST(X)
@@ -208,7 +204,7 @@ struct mailgroup_append {
 	struct mailgroup_holders holders;
 	const struct mailgroup_message *messages;
 	size_t count;
-	uint64_t source; /* of a COPY, from MAILGROUP_LEVEL_SOURCES; else 0 */
+	uint64_t source; /* of a COPY, from FEATURE_DEPARTURE_SOURCES; else 0 */
 };
 
 /*

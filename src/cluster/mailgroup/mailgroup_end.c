@@ -6,6 +6,7 @@
  * forgotten, so a late command can never make the id live again. Failures are
  * refusals before anything is written.
  */
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
@@ -186,7 +187,7 @@ static void reroot_one(struct mailgroup_apply *a, uint64_t mailbox,
 	if (row.exists > 0)
 		mailgroup_note_departure(a->txn, a->scratch, row.root, mailbox);
 	/* Departures since the RENAME were recorded for the old root. */
-	if (meta_feature_level(a->txn) >= MAILGROUP_LEVEL_SOURCES)
+	if (level_has(meta_feature_level(a->txn), FEATURE_DEPARTURE_SOURCES))
 		mailgroup_note_departure(a->txn, a->scratch, root, 0);
 	row.root = root;
 	mailgroup_mailbox_put(a->txn, a->scratch, mailbox, &row);

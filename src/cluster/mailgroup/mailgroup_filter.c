@@ -3,12 +3,11 @@
  */
 #include "cluster/mailgroup/mailgroup_filter.h"
 
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "raft/apply/slots.h"
 
-/* From this level on, a vacation record from the future does not count. */
-#define LEVEL_FUTURE_RECORDS 11
 #define RECORD_SLACK_MS (24ull * 3600 * 1000)
 
 /* ---- the layout ---- */
@@ -248,7 +247,7 @@ static bool has_replied(const struct filtering *f,
 	if (!mailgroup_record_exists(txn, inbox, MAILGROUP_RECORD_VACATION,
 				     &send->key, f->now_ms))
 		return false;
-	return slots_feature_level(txn) < LEVEL_FUTURE_RECORDS ||
+	return !level_has(slots_feature_level(txn), FEATURE_FUTURE_RECORDS) ||
 	       !mailgroup_record_exists(txn, inbox, MAILGROUP_RECORD_VACATION,
 					&send->key, beyond_ms);
 }

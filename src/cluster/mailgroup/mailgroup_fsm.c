@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/compare.h"
+#include "base/feature/feature.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "store/body_watch.h"
@@ -208,9 +209,11 @@ static enum err check(struct replica_fsm *replica,
 	/* A replica of an older release would be parked by it. */
 	if (mailgroup_command_level(command->kind) > level)
 		return ERR_VERSION;
-	if (command->inline_body.len > 0 && level < MAILGROUP_LEVEL_INLINE)
+	if (command->inline_body.len > 0 &&
+	    !level_has(level, FEATURE_INLINE_BODIES))
 		return ERR_STALE;
-	if (command->inline_length > 0 && level < MAILGROUP_LEVEL_COMPRESSED)
+	if (command->inline_length > 0 &&
+	    !level_has(level, FEATURE_PACKED_INLINE))
 		return ERR_STALE;
 	/* A claim's turn is of nothing but its append (and CANCEL). */
 	if (command_op_is_claim(&command->op) !=

@@ -33,14 +33,13 @@ enum outbox_kind {
 	OUTBOX_REDIRECT = 0,
 	OUTBOX_VACATION = 1,
 	OUTBOX_NOTICE = 2,
-	OUTBOX_NOTIFY = 3,     /* from OUTBOX_NOTIFY_LEVEL on */
+	OUTBOX_NOTIFY = 3,     /* from FEATURE_NOTIFICATIONS on */
 	OUTBOX_BOUNCE = 4,     /* made by OUTBOX_FAIL */
 	OUTBOX_INVITATION = 5, /* made by SCHEDULE; it has a body */
 	OUTBOX_SUBMISSION = 6, /* made by SUBMIT; it has a body */
 };
 
 #define OUTBOX_KINDS 7
-#define OUTBOX_NOTIFY_LEVEL 12
 
 /* Its name in logs and lists, such as "redirect". */
 const char *outbox_kind_name(enum outbox_kind kind);

@@ -2,6 +2,7 @@
  * The lines of `murderctl status` that say what an administrator should do
  * about unreachable nodes and about roles (overview.h).
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/roles.h"
 #include "cluster/plan/overview.h"
 #include "cluster/plan/plan_rules.h"
@@ -59,7 +60,7 @@ static void advise_roles(const struct plan_cluster *cluster, struct buf *out)
 		else if (!(member->roles & DIRECTORY_ROLE_WITNESS))
 			others++;
 	}
-	if (others == 0 || cluster->feature_level < DIRECTORY_LEVEL_ROLES)
+	if (others == 0 || !level_has(cluster->feature_level, FEATURE_ROLES))
 		return;
 	if (!cluster->roles_enforced)
 		buf_add_str(out,

@@ -12,12 +12,6 @@
 #include "base/err.h"
 #include "base/slice.h"
 
-/* The feature level from which nodes report their troubles. */
-#define DIRECTORY_LEVEL_TROUBLES 5
-
-/* Below this level, some nodes reject a report that is not ASCII. */
-#define TROUBLE_LEVEL_UTF8 11
-
 #define TROUBLES_MAX 16      /* of one node: it has at most one of each kind */
 #define TROUBLE_KIND_MAX 32  /* bytes */
 #define TROUBLE_TEXT_MAX 768 /* bytes of a problem or a remedy */

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "cmd/backup/archive.h"
 #include "cmd/backup/dates.h"
@@ -733,8 +734,7 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 			    field_string(info, "restoring"));
 	if (good && line->options[OPT_KEY_FILE] &&
 	    !field_flag(info, "can_encrypt"))
-		good = tell("encrypted backups need feature level 16; finish "
-			    "the upgrade of all nodes first");
+		good = tell("%s", feature_refusal(FEATURE_ENCRYPTED_BACKUPS));
 	if (good) {
 		backup.before = json_array();
 		backup.after = json_array();

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/feature/feature.h"
 #include "base/version.h"
 #include "cmd/ctl_command.h"
 #include "server/admin/upgrade/old_daemon.h"
@@ -14,7 +15,7 @@
 /* Why an old daemon with this status cannot do it; NULL if it can. */
 static const char *find_refusal(const json_t *node, bool held)
 {
-	uint64_t level = ctl_number(node, "feature_level");
+	uint32_t level = (uint32_t)ctl_number(node, "feature_level");
 
 	if (!held)
 		return "this node runs an older release; upgrade it first; "
@@ -22,7 +23,7 @@ static const char *find_refusal(const json_t *node, bool held)
 	if (level == 0)
 		return "this node cannot read its cluster's feature level; see "
 		       "`murderctl status`";
-	if (level < BACKUP_LEVEL)
+	if (!level_has(level, FEATURE_RESTORE))
 		return "this node's release cannot store a hold; upgrade one "
 		       "node of several, and run the command there";
 	return NULL;
@@ -32,7 +33,7 @@ static enum ctl_status call_old_daemon(struct ctl *ctl, const json_t *node,
 				       bool held, json_t **result_r)
 {
 	const char *refusal = find_refusal(node, held);
-	uint64_t level = ctl_number(node, "feature_level");
+	uint32_t level = (uint32_t)ctl_number(node, "feature_level");
 	enum ctl_status status;
 
 	if (refusal) {

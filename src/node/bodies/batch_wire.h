@@ -17,7 +17,6 @@
 #include "base/pack.h"
 #include "store/pages/body_bulk.h"
 
-#define BATCH_LEVEL 14
 #define BATCH_VERSION 1
 #define BATCH_HASHES_MAX 1024
 #define BATCH_REPLY_MAX (512u * 1024)

@@ -14,6 +14,7 @@
 #include "node/bodies/upload.h"
 
 #include "base/arena.h"
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "mail/mime.h"
@@ -342,7 +343,7 @@ static void parser_finish(struct upload *upload)
 	if (mail_structure_encode(root, MAIL_STRUCTURE_CACHED_MAX,
 				  &upload->structure) != ERR_NONE)
 		buf_fini(&upload->structure);
-	else if (upload->level >= MAIL_STRUCTURE_LEVEL_ID_FORM)
+	else if (level_has(upload->level, FEATURE_ID_FORM))
 		mail_structure_set_id_form(&upload->structure,
 					   root->envelope->id_form);
 	parser_end(upload);

@@ -12,7 +12,6 @@
 #include "node/core/node_peers.h"
 #include "node/jobs/body_audit.h"
 
-#define LAST_COPY_LEVEL 11 /* of the programs that answer */
 #define MESSAGE_SIZE 12
 
 /* The node that the step leaves with the only copy; 0: it does no such thing.
@@ -58,7 +57,7 @@ bool last_copy_allows(struct node *node,
 	struct buf request = { 0 };
 	bool replied = false;
 
-	if (!holder || holder->supported_level < LAST_COPY_LEVEL)
+	if (!holder || !level_has(holder->supported_level, FEATURE_LAST_COPY))
 		return true;
 	if (holder->node == node->identity.node)
 		return body_audit_has_read(node->audit, step->group,

@@ -173,10 +173,10 @@ bool purge_is_allowed(const struct node *node)
 	struct store_txn *txn;
 	bool allowed;
 
-	if (node_feature_level(node) < PLACEMENT_LEVEL ||
+	if (!node_has(node, FEATURE_PLACEMENT) ||
 	    !node_read_begin(node, 0, &txn))
 		return false;
-	allowed = new_defaults_apply(txn, PLACEMENT_LEVEL) ||
+	allowed = new_defaults_apply(txn, feature_level(FEATURE_PLACEMENT)) ||
 		  placement_switches_get(txn, false).automatic;
 	return node_read_end(&txn) && allowed;
 }

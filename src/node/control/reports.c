@@ -493,7 +493,7 @@ static void fill_release(const struct reports *reports,
 	member->supported_level = kept->feature_level;
 	if (kept->version[0])
 		member->version = arena_slice(arena, slice_str(kept->version));
-	else if (kept->feature_level < VERSION_NUMBERED_LEVEL)
+	else if (!level_has(kept->feature_level, FEATURE_VERSIONS))
 		member->version = SLICE_LIT(VERSION_UNNUMBERED);
 }
 

@@ -294,7 +294,7 @@ static void send_links(struct topology *topology)
 	struct wiring_links links = { .count = 0 };
 	struct buf payload = { 0 };
 
-	if (node_feature_level(topology->node) < DIRECTORY_LEVEL_ROLES)
+	if (!node_has(topology->node, FEATURE_ROLES))
 		return;
 	for (unsigned i = 0; i < topology->count; i++)
 		if (topology->neighbours[i].linked)

@@ -274,7 +274,7 @@ static void save(struct task *task)
 /* Updates the time, and the file if that is due. */
 static void refresh(struct cluster_clock *clock)
 {
-	bool old = node_feature_level(clock->node) < DIRECTORY_LEVEL_CLOCK;
+	bool old = !node_has(clock->node, FEATURE_CLOCK);
 	struct cluster_time time;
 
 	lock(clock);

@@ -9,9 +9,6 @@
 #include "base/clock.h"
 #include "cluster/plan/cluster_time.h"
 
-/* The feature level from which all members reply. */
-#define DIRECTORY_LEVEL_CLOCK 11
-
 struct cluster_clock;
 struct node;
 

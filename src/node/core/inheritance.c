@@ -3,12 +3,13 @@
  */
 #include "node/core/inheritance.h"
 
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_command.h"
 #include "node/core/new_defaults.h"
 
 static bool is_new_cluster(struct store_txn *txn)
 {
-	return new_defaults_apply(txn, DIRECTORY_LEVEL_PRIVATE);
+	return new_defaults_apply(txn, feature_level(FEATURE_PRIVATE_FOLDERS));
 }
 
 static bool inherits_from_inbox(const struct settings *settings,
@@ -27,7 +28,7 @@ uint8_t inheritance_privacy(const struct settings *settings,
 	struct directory_counters counters;
 
 	directory_counters_get(txn, &counters);
-	if (counters.feature_level < DIRECTORY_LEVEL_PRIVATE ||
+	if (!level_has(counters.feature_level, FEATURE_PRIVATE_FOLDERS) ||
 	    (top == 0 && !is_new_cluster(txn)))
 		return 0;
 	if (cause == INHERITANCE_SIDE_EFFECT)

@@ -34,5 +34,6 @@ bool new_defaults_require_search(const struct node *node)
 {
 	return settings_switch_is_on(
 		node->settings->require_search,
-		new_defaults_apply_to(node, NEW_DEFAULTS_LEVEL));
+		new_defaults_apply_to(node,
+				      feature_level(FEATURE_CREATED_LEVEL)));
 }

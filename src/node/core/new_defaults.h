@@ -1,15 +1,14 @@
 /*
  * Defaults that only new clusters get, so that an upgrade changes no behaviour.
  *
- * From NEW_DEFAULTS_LEVEL on, a cluster records the feature level at which it
- * is created. Restoring a whole site also restores that site's level.
+ * From FEATURE_CREATED_LEVEL on, a cluster records the feature level at which
+ * it is created. Restoring a whole site also restores that site's level.
  */
 #ifndef NODE_NEW_DEFAULTS_H
 #define NODE_NEW_DEFAULTS_H
 
 #include "node/core/settings.h"
 
-#define NEW_DEFAULTS_LEVEL 12
 #define NEW_DEFAULTS_SETTING "created_level" /* in the directory */
 
 struct node;

@@ -24,7 +24,7 @@ struct default_folders new_folders(const struct node *node)
 	char *const *names = node->settings->default_folders;
 	struct default_folders folders = { 0 };
 
-	if (node_feature_level(node) < DIRECTORY_LEVEL_DEFAULT_FOLDERS)
+	if (!node_has(node, FEATURE_DEFAULT_FOLDERS))
 		return folders;
 	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++)
 		if (names[i])

@@ -11,7 +11,7 @@ struct node;
 
 /*
  * The folders for a command that creates an account; none below
- * DIRECTORY_LEVEL_DEFAULT_FOLDERS. The names borrow from the node's settings.
+ * FEATURE_DEFAULT_FOLDERS. The names borrow from the node's settings.
  * Any thread.
  */
 struct default_folders new_folders(const struct node *node);

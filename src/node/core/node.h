@@ -14,6 +14,7 @@
 
 #include "base/bucket.h"
 #include "base/digest.h"
+#include "base/feature/feature.h"
 #include "base/random.h"
 #include "cluster/directory/directory_fsm.h"
 #include "cluster/mailgroup/mailgroup_fsm.h"
@@ -242,6 +243,12 @@ static inline struct replica *node_directory(const struct node *node)
 static inline uint32_t node_feature_level(const struct node *node)
 {
 	return atomic_load(&node_group(node, 0)->fsm.directory.level);
+}
+
+/* May the cluster use the feature, as far as this node knows? Any thread. */
+static inline bool node_has(const struct node *node, enum feature feature)
+{
+	return level_has(node_feature_level(node), feature);
 }
 
 /* What this program can. Tests claim that it were a later one. */

@@ -157,7 +157,7 @@ bool node_reaches_majority(const struct node *node,
 size_t node_inline_max(const struct node *node,
 		       const struct courier_targets *targets)
 {
-	if (node_feature_level(node) < MAILGROUP_LEVEL_INLINE ||
+	if (!node_has(node, FEATURE_INLINE_BODIES) ||
 	    !node_reaches_majority(node, targets) ||
 	    body_store_is_full(node->bodies))
 		return 0;
@@ -167,7 +167,7 @@ size_t node_inline_max(const struct node *node,
 bool node_compresses_inline(const struct node *node,
 			    const struct courier_targets *targets)
 {
-	return node_feature_level(node) >= MAILGROUP_LEVEL_COMPRESSED &&
+	return node_has(node, FEATURE_PACKED_INLINE) &&
 	       !courier_is_alone(targets);
 }
 
@@ -363,7 +363,7 @@ static bool is_missing(void *arg, uint32_t group, const struct sha256 *hash)
 
 static bool has_batch_level(void *arg)
 {
-	return node_feature_level(arg) >= BATCH_LEVEL;
+	return node_has(arg, FEATURE_BULK_FETCH);
 }
 
 static bool is_witness(void *arg)

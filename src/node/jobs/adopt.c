@@ -44,7 +44,7 @@ static void propose(struct adopt_op *op, uint16_t kind, enum err err,
 {
 	struct proposer *proposer = node_proposer(op->node, op->group);
 
-	if (!err && node_feature_level(op->node) < DIRECTORY_LEVEL_MIGRATION)
+	if (!err && !node_has(op->node, FEATURE_MIGRATION))
 		err = ERR_VERSION;
 	if (!err && !proposer)
 		err = ERR_UNAVAILABLE;
@@ -250,7 +250,6 @@ const char *adopt_err_text(enum err err)
 		enum err err;
 		const char *text;
 	} texts[] = {
-		{ ERR_VERSION, "it needs feature level 6; upgrade all nodes" },
 		{ ERR_DENIED, "another run has taken over" },
 		{ ERR_NOTFOUND, "it was aborted, or its source is not known" },
 		{ ERR_GONE, "the mailbox was deleted or renamed meanwhile" },
@@ -261,6 +260,8 @@ const char *adopt_err_text(enum err err)
 		{ ERR_LIMIT, "too many mailboxes, subscriptions or keywords" },
 	};
 
+	if (err == ERR_VERSION)
+		return feature_refusal(FEATURE_MIGRATION);
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
 		if (texts[i].err == err)
 			return texts[i].text;

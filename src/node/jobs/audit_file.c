@@ -65,7 +65,7 @@ void audit_file_write(const struct node *node, const struct audit_file *file)
 {
 	struct buf bytes = { 0 };
 
-	if (node_feature_level(node) < AUDIT_FILE_LEVEL)
+	if (!node_has(node, FEATURE_AUDIT_FILE))
 		return;
 	encode(file, &bytes);
 	(void)!small_file_replace(io_disk(), node->settings->data, FILE_NAME,

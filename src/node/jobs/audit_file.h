@@ -8,8 +8,6 @@
 
 #include "node/bodies/repair.h"
 
-#define AUDIT_FILE_LEVEL 11 /* feature level */
-
 struct node;
 
 struct audit_file {

@@ -350,8 +350,7 @@ static void pass_run(struct task *task)
 		compactor->read_at_ms = now_ms(compactor) + COMPACTOR_READ_MS;
 	compactor->next_file = 0;
 	compactor->result = (struct compactor_result){
-		.level_too_low =
-			node_feature_level(compactor->node) < COMPACTOR_LEVEL,
+		.level_too_low = !node_has(compactor->node, FEATURE_COMPACTION),
 	};
 	if (compactor->result.level_too_low)
 		compactor->next_file = BODY_INDEX + 1;

@@ -10,9 +10,6 @@
 
 #include "base/err.h"
 
-/* Earlier programs cannot complete a swap that a crash has interrupted. */
-#define COMPACTOR_LEVEL 9
-
 /* How often the files are checked for free pages. */
 #define COMPACTOR_LOOK_MS (60u * 1000)
 

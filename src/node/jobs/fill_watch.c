@@ -90,7 +90,7 @@ static enum err check_groups(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next find(struct flow *flow)
 {
-	if (node_feature_level(flow->node) < CLOSED_GROUP_LEVEL)
+	if (!node_has(flow->node, FEATURE_CLOSED_GROUPS))
 		return flow_end(flow, ERR_NONE);
 	return flow_check(flow, flow_read(flow, 0, check_groups), PROPOSE);
 }

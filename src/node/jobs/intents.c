@@ -318,7 +318,7 @@ static void purge_begin(struct intents *intents)
 		check(intents);
 	else if (intents->intent.step == DIRECTORY_PURGE_WAIT &&
 		 intents->intent.not_before_ms != 0 &&
-		 node_feature_level(intents->node) >= DIRECTORY_LEVEL_UNDELETE)
+		 node_has(intents->node, FEATURE_UNDELETE))
 		step_done(intents, DIRECTORY_PURGE_BEGUN, false);
 	else
 		purge_next(intents);
@@ -497,7 +497,7 @@ static void forget(struct intents *intents)
 		return;
 	}
 	command.identifier = slice_cut(&rest, 0);
-	/* The intent has the user's id from DIRECTORY_LEVEL_UNDO on. */
+	/* The intent has the user's id from FEATURE_UNDO on. */
 	if (intents->intent.root != 0) {
 		const struct directory_rights_park park = {
 			command.identifier, intents->intent.root

@@ -24,8 +24,6 @@
 #include "store/body_codec.h"
 #include "store/segments/fan_out.h"
 
-#define PACKED_BODIES_LEVEL 9 /* feature level */
-
 #define UPKEEP_MS 5000
 #define UPKEEP_SWEEP_FIRST_MS (3600ull * 1000) /* after the start */
 #define UPKEEP_SWEEP_MS (24ull * 3600 * 1000)
@@ -176,7 +174,7 @@ static void allow_fan_out(void *arg, const struct node_event *event unused_arg)
 	struct node *node = upkeep->node;
 
 	if (!upkeep->stopped && !node->identity.fans_out &&
-	    node_feature_level(node) >= FAN_OUT_LEVEL) {
+	    node_has(node, FEATURE_FAN_OUT)) {
 		node->identity.fans_out = true;
 		upkeep->fence.owner = node;
 		keeper_write(node->keeper, &upkeep->fence, fence_written);
@@ -189,9 +187,9 @@ static void allow_packing(void *arg, const struct node_event *event unused_arg)
 {
 	const struct upkeep *upkeep = arg;
 
-	if (node_feature_level(upkeep->node) >= PACKED_BODIES_LEVEL)
+	if (node_has(upkeep->node, FEATURE_PACKED_BODIES))
 		body_store_allow_packing(upkeep->node->bodies);
-	if (node_feature_level(upkeep->node) >= BODY_SPLIT_LEVEL)
+	if (node_has(upkeep->node, FEATURE_SPLIT_BODIES))
 		body_store_allow_splitting(upkeep->node->bodies);
 }
 

@@ -7,6 +7,7 @@
  * Failures: a peer that breaks the rules loses its link; the end of a link ends
  * its streams.
  */
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "node/mesh/peers_internal.h"
 
@@ -96,8 +97,8 @@ void peers_bulk_up(struct peers_conn *conn)
 		.arg = conn,
 	};
 
-	if (conn->core.own_feature_level >= PEER_LEVEL_WINDOWS &&
-	    conn->core.peer_feature_level >= PEER_LEVEL_WINDOWS)
+	if (level_has(conn->core.own_feature_level, FEATURE_WINDOWS) &&
+	    level_has(conn->core.peer_feature_level, FEATURE_WINDOWS))
 		config.budget = &conn->side->peers->budget;
 	io_stream_limit_unsent(conn->stream, UNSENT_MAX);
 	io_stream_set_reads(conn->stream, READS_PER_TURN);

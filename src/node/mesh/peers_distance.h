@@ -13,7 +13,7 @@ struct peers;
 
 /*
  * Starts measuring, and lets windows grow by `bytes` in all. Only when the
- * cluster has reached PEER_LEVEL_WINDOWS; again when the budget changes.
+ * cluster has reached FEATURE_WINDOWS; again when the budget changes.
  */
 void peers_set_window_budget(struct peers *peers, size_t bytes);
 

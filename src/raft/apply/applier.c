@@ -15,6 +15,7 @@
 #include "raft/apply/applier.h"
 
 #include "base/fault.h"
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "raft/apply/entry.h"
@@ -240,7 +241,8 @@ static void note_history(struct applier *applier, struct store_txn *txn,
 		history_newest(applier->changed.count > 0 ? &applier->changed
 							  : &applier->history);
 
-	if (record.term == 0 && meta_feature_level(txn) < HISTORY_LEVEL)
+	if (record.term == 0 &&
+	    !level_has(meta_feature_level(txn), FEATURE_HISTORY))
 		return;
 	if (record.term != item->term) {
 		record.term = item->term;

@@ -16,7 +16,6 @@
 #include "base/pack.h"
 #include "store/env.h"
 
-#define HISTORY_LEVEL 11       /* the feature level from which it is kept */
 #define HISTORY_TERMS_MAX 4096 /* in memory: the newest */
 
 /* Zeroed: there is none. */

@@ -136,7 +136,6 @@ bool missing_next_spilled(struct store_txn *txn, struct missing_body *after,
 /* As the index: the reverse. The body was restored, and all replicas want it.
  */
 #define MISSING_FOUND UINT64_MAX
-#define MISSING_LEVEL_FOUND 11
 
 struct missing_lost_command {
 	struct sha256 hash;

@@ -14,6 +14,7 @@
 #include "raft/apply/slots.h"
 
 #include "base/fault.h"
+#include "base/feature/feature.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "raft/apply/history.h"
@@ -325,7 +326,7 @@ static void apply_in_slot(struct store_txn *txn, struct replica_fsm *fsm,
 		return; /* dropped: its proposer went on */
 	if (op->turn != row.turn + 1 && !may_skip_turns(txn, op, &row) &&
 	    !MUTANT("M17") && !MUTANT("M35")) {
-		if (meta_feature_level(txn) < HISTORY_LEVEL) {
+		if (!level_has(meta_feature_level(txn), FEATURE_HISTORY)) {
 			store_txn_fail(txn, ERR_INVALID);
 			return;
 		}

@@ -36,7 +36,7 @@ enum frame_kind {
 	FRAME_READ_VOTER = 11, /* of a voter: complete a majority with me */
 	FRAME_LOG_END = 12,    /* of a follower, to that: my last index */
 
-	/* From HISTORY_LEVEL on: */
+	/* From FEATURE_HISTORY on: */
 	FRAME_HISTORY_ASK = 13, /* to a leader: do you have this record? */
 	FRAME_HISTORY_REPLY = 14,
 	FRAME_START_ASK = 15, /* a note: which start of my node do you know? */

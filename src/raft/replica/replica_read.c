@@ -30,6 +30,7 @@
 #include "raft/replica/replica_impl.h"
 
 #include "base/fault.h"
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "raft/net/read_peers.h"
@@ -42,9 +43,6 @@
 
 /* Questions of other nodes that wait; they ask again by themselves. */
 #define READ_ASKS_MAX 1024
-
-/* The feature level of READ_VOTER and LOG_END. */
-#define READ_LEVEL_VOTERS 9
 
 /* If the preferred voter has not replied by then, both are asked. */
 #define READ_HEDGE_MS 8
@@ -317,7 +315,7 @@ static bool may_ask_voters(struct replica *replica)
 	const struct replica_hooks *hooks = &replica->options.hooks;
 
 	return hooks->level != NULL &&
-	       hooks->level(hooks->arg) >= READ_LEVEL_VOTERS &&
+	       level_has(hooks->level(hooks->arg), FEATURE_READ_VOTERS) &&
 	       has_whole_log(replica);
 }
 

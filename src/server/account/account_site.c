@@ -204,7 +204,7 @@ static void start(struct dav_site_request *request,
 		refuse(request, 403, "Only the account page may send this.");
 	} else if (!json_is_object(input)) {
 		refuse(request, 400, "The request is not a valid JSON object.");
-	} else if (node_feature_level(loop->node) < DIRECTORY_LEVEL_PROFILES) {
+	} else if (!node_has(loop->node, FEATURE_PROFILES)) {
 		refuse(request, 503,
 		       "This page is available when all servers are upgraded.");
 	} else {

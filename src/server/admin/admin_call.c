@@ -32,16 +32,22 @@ bool admin_text(struct admin_call *call, const char *name, struct slice *text_r)
 
 bool admin_all_know(struct admin_call *call, uint16_t kind)
 {
-	return admin_has_level(call, directory_command_level(kind));
-}
+	uint32_t level = directory_command_level(kind);
 
-bool admin_has_level(struct admin_call *call, uint32_t level)
-{
 	if (node_feature_level(call->node) >= level)
 		return true;
-	admin_fail(call, ERR_UNAVAILABLE,
-		   "some nodes run an older release, or the level is held: "
-		   "upgrade them first, then run `murderctl upgrade finish`");
+	admin_fail(
+		call, ERR_UNAVAILABLE,
+		"feature level %u is needed for this command: " FEATURE_ADVICE,
+		(unsigned)level);
+	return false;
+}
+
+bool admin_has(struct admin_call *call, enum feature feature)
+{
+	if (node_has(call->node, feature))
+		return true;
+	admin_fail(call, ERR_UNAVAILABLE, "%s", feature_refusal(feature));
 	return false;
 }
 

@@ -208,8 +208,8 @@ void admin_try_propose(struct admin_call *call, uint32_t group, uint16_t kind,
  */
 must_use bool admin_all_know(struct admin_call *call, uint16_t kind);
 
-/* The same for a feature level. */
-must_use bool admin_has_level(struct admin_call *call, uint32_t level);
+/* The same for a feature. */
+must_use bool admin_has(struct admin_call *call, enum feature feature);
 
 /* A read transaction of a group; fails the call on an error (false). */
 must_use bool admin_read(struct admin_call *call, uint32_t group,

@@ -76,7 +76,7 @@ void admin_api_token_create(struct admin_call *call)
 	call->state = creation;
 	call->fini = creation_fini;
 	call->explain = explain_refusal;
-	if (!admin_has_level(call, DIRECTORY_LEVEL_API_TOKENS) ||
+	if (!admin_has(call, FEATURE_API_TOKENS) ||
 	    !admin_text(call, "name", &token.name) ||
 	    !prepare_domain(call, creation))
 		return;
@@ -98,7 +98,7 @@ void admin_api_token_revoke(struct admin_call *call)
 	struct slice name;
 
 	call->explain = explain_refusal;
-	if (admin_has_level(call, DIRECTORY_LEVEL_API_TOKENS) &&
+	if (admin_has(call, FEATURE_API_TOKENS) &&
 	    admin_text(call, "name", &name))
 		admin_propose(call, 0, DIRECTORY_SETTING_PUT,
 			      api_token_remove_encode(name, admin_body(call)),

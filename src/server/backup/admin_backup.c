@@ -19,12 +19,6 @@
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
 
-/* From this level, a backup has stamps and the file `lookup`. */
-#define LEVEL_HINTS 14
-
-/* From this level, every node can read an encrypted backup. */
-#define LEVEL_ENCRYPTION 16
-
 /* ---- backup.info ---- */
 
 static void add_setting(json_t *result, const char *key, struct store_txn *txn,
@@ -64,26 +58,25 @@ static void info_read(struct admin_call *call)
 	if (!admin_read(call, 0, &txn))
 		return;
 	directory_user_walk(&walk, txn, SLICE_NONE);
-	result = json_pack("{s:s, s:b, s:b, s:o}", "cluster",
-			   call->node->identity.cluster, "has_users",
-			   directory_user_next(&walk, &user), "can_restore",
-			   node_feature_level(call->node) >= BACKUP_LEVEL,
-			   "kinds", record_kinds());
+	result = json_pack(
+		"{s:s, s:b, s:b, s:o}", "cluster", call->node->identity.cluster,
+		"has_users", directory_user_next(&walk, &user), "can_restore",
+		node_has(call->node, FEATURE_RESTORE), "kinds", record_kinds());
 	directory_walk_end(&walk);
-	if (node_feature_level(call->node) >= MAILGROUP_LEVEL_SOURCES)
+	if (node_has(call->node, FEATURE_DEPARTURE_SOURCES))
 		json_object_set_new(result, "groups",
 				    mail_groups(call->node, txn));
-	if (node_feature_level(call->node) >= LEVEL_HINTS)
+	if (node_has(call->node, FEATURE_BACKUP_HINTS))
 		json_object_set_new(result, "hints", json_true());
-	if (node_feature_level(call->node) >= LEVEL_ENCRYPTION)
+	if (node_has(call->node, FEATURE_ENCRYPTED_BACKUPS))
 		json_object_set_new(result, "can_encrypt", json_true());
 	field_set_number(result, "renames", directory_tree_renames(txn));
 	field_set_number(result, "time_ms", node_time_ms(call->node));
-	if (node_feature_level(call->node) >= DIRECTORY_LEVEL_CLOCK)
+	if (node_has(call->node, FEATURE_CLOCK))
 		field_set_number(result, "reached_ms",
 				 node_expiry_time_ms(call->node));
 	meta_get(txn, &meta);
-	if (node_feature_level(call->node) >= DIRECTORY_LEVEL_UNDO)
+	if (node_has(call->node, FEATURE_UNDO))
 		field_set_number(result, "index", meta.applied_index);
 	field_set_text(result, "default_domain",
 		       user_names_default_domain(call->node->settings));

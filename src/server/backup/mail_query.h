@@ -6,9 +6,6 @@
 
 #include "server/query/query.h"
 
-/* The feature level of restores, and of reading from other nodes. */
-#define BACKUP_LEVEL 7
-
 extern const struct query_handler backup_query;
 
 #endif

@@ -3,6 +3,7 @@
  */
 #include "server/backup/records.h"
 
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "cluster/directory/api_token/api_token.h"
 #include "cluster/directory/closed/closed_group.h"
@@ -162,7 +163,7 @@ static enum err plan_backend(struct record_step *step)
 	if (directory_backend_find(step->txn, put.backend.name, &other))
 		return ERR_END;
 	directory_counters_get(step->txn, &counters);
-	if (counters.feature_level >= DIRECTORY_LEVEL_BACKEND_PORTS) {
+	if (level_has(counters.feature_level, FEATURE_BACKEND_PORTS)) {
 		put.backend.pop3 = record_text(step, "pop3");
 		put.backend.sieve = record_text(step, "sieve");
 	}

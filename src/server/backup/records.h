@@ -32,7 +32,7 @@ struct record_step {
 	size_t at;
 	const json_t *record; /* records[at] */
 	struct record_source source;
-	bool undo_is_on; /* the cluster has DIRECTORY_LEVEL_UNDO */
+	bool undo_is_on; /* the cluster has FEATURE_UNDO */
 	json_t *losses;  /* sentences, as keys */
 	struct arena *arena;
 	unsigned done; /* commands so far */

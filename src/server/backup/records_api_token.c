@@ -1,6 +1,7 @@
 /*
  * The records of API tokens. They follow those of the domains.
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/api_token/api_token.h"
 #include "server/backup/records.h"
 
@@ -40,7 +41,7 @@ enum err record_plan_api_token(struct record_step *step)
 	    !record_restores_credential(step, token.name, "the API token"))
 		return ERR_END;
 	directory_counters_get(step->txn, &counters);
-	if (counters.feature_level < DIRECTORY_LEVEL_API_TOKENS)
+	if (!level_has(counters.feature_level, FEATURE_API_TOKENS))
 		return ERR_VERSION;
 	if (hash.len != SHA256_SIZE)
 		return ERR_INVALID;

@@ -1,6 +1,7 @@
 /*
  * The records of mailboxes: names, ACLs and special uses, but not the mail.
  */
+#include "base/feature/feature.h"
 #include "server/backup/records.h"
 
 json_t *record_of_mailbox(const struct directory_mailbox *mailbox,
@@ -123,7 +124,7 @@ enum err record_plan_mailbox(struct record_step *step)
 		struct directory_counters counters;
 
 		directory_counters_get(step->txn, &counters);
-		if (counters.feature_level >= DIRECTORY_LEVEL_PRIVATE)
+		if (level_has(counters.feature_level, FEATURE_PRIVATE_FOLDERS))
 			create.privacy = DIRECTORY_PRIVATE_ALL;
 		/* A parent with an empty ACL would hide later siblings. */
 		if (create.privacy && !names_is_personal(create.name))
@@ -181,8 +182,9 @@ enum err record_plan_collections(struct record_step *step)
 	struct directory_counters counters;
 
 	directory_counters_get(step->txn, &counters);
-	return counters.feature_level < NAMES_LEVEL_COLLECTIONS ? ERR_VERSION
-								: ERR_END;
+	return !level_has(counters.feature_level, FEATURE_COLLECTIONS)
+		       ? ERR_VERSION
+		       : ERR_END;
 }
 
 /* ---- foreign mailboxes ---- */

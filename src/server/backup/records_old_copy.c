@@ -1,6 +1,7 @@
 /*
  * The records of an old copy (old_copy.h): one for each part of its marks.
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/old_copy/old_copy.h"
 #include "server/backup/records.h"
 
@@ -71,7 +72,7 @@ enum err record_plan_old_copy(struct record_step *step)
 
 	directory_counters_get(step->txn, &counters);
 	if (step->done > 0 || put.part != (exists ? now.parts : 0) ||
-	    counters.feature_level < DIRECTORY_LEVEL_OLD_COPY ||
+	    !level_has(counters.feature_level, FEATURE_OLD_COPY) ||
 	    !directory_backend_find(step->txn, put.copy.backend, &backend))
 		return ERR_END;
 	if (put.user.len > 0 &&

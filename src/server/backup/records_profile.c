@@ -2,6 +2,7 @@
  * The records of a user's profile and application passwords. Sessions of the
  * account page are left out.
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/owned/profile.h"
 #include "server/backup/records.h"
 
@@ -40,7 +41,7 @@ static enum err propose(struct record_step *step,
 	struct directory_counters counters;
 
 	directory_counters_get(step->txn, &counters);
-	if (counters.feature_level < DIRECTORY_LEVEL_PROFILES)
+	if (!level_has(counters.feature_level, FEATURE_PROFILES))
 		return ERR_VERSION;
 	return RECORD_PROPOSE(step, PROFILE_EDIT, profile_edit, edit);
 }

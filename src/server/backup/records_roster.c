@@ -2,6 +2,7 @@
  * The records of domains, and of a user's aliases, ACL groups and domains to
  * administer (cluster/directory/roster.h).
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/people.h"
 #include "server/backup/records.h"
@@ -57,7 +58,7 @@ enum err record_plan_alias_link(struct record_step *step)
 	enum undo_loss loss;
 
 	directory_counters_get(step->txn, &counters);
-	if (counters.feature_level < DIRECTORY_LEVEL_ALIAS_LINKS)
+	if (!level_has(counters.feature_level, FEATURE_ALIAS_LINKS))
 		return ERR_VERSION;
 	if ((step->source.is_own && !step->overwrite) ||
 	    roster_sources(step->txn, ROSTER_ALIAS, entry->name, entry->user))

@@ -1,6 +1,7 @@
 /*
  * The records of a user: the account, its MUPDATE grant and its subscriptions.
  */
+#include "base/feature/feature.h"
 #include "cluster/directory/guest/guest.h"
 #include "server/backup/records.h"
 
@@ -129,7 +130,8 @@ static enum err plan_user_add(struct record_step *step)
 	struct directory_counters counters;
 
 	directory_counters_get(step->txn, &counters);
-	if (add.no_login && counters.feature_level < DIRECTORY_LEVEL_NO_LOGIN)
+	if (add.no_login &&
+	    !level_has(counters.feature_level, FEATURE_NO_LOGIN))
 		return ERR_VERSION;
 	if (!keys_were_learned(step))
 		add.keys = keys_of(step);
@@ -181,7 +183,7 @@ enum err record_plan_user(struct record_step *step)
 	set.account.old_login.refused = field_flag(step->record, "old_refused");
 	directory_counters_get(step->txn, &counters);
 	if (set.account.old_login.backend.len > 0 &&
-	    counters.feature_level >= DIRECTORY_LEVEL_OLD_LOGIN)
+	    level_has(counters.feature_level, FEATURE_OLD_LOGIN))
 		set.fields |= DIRECTORY_ACCOUNT_OLD_LOGIN;
 	else if (set.account.old_login.refused)
 		return ERR_END;

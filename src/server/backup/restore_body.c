@@ -94,7 +94,7 @@ static struct flow_next commit(struct flow *flow)
 	hash = save_message(restore->body).hash;
 	if (!sha256_eq(&hash, &restore->hash))
 		return flow_end(flow, ERR_INVALID);
-	if (node_feature_level(flow->node) < MISSING_LEVEL_FOUND) {
+	if (!node_has(flow->node, FEATURE_FOUND_BODIES)) {
 		node_run_repair(flow->node);
 		return flow_end(flow, ERR_NONE);
 	}

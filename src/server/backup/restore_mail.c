@@ -235,7 +235,9 @@ static bool take_resource(struct mail_restore *r, uint32_t level)
 		resource_record_decode(buf_slice(&bytes), &record) &&
 		resource_personal_user(record.name) ==
 			field_number(r->line, "sharee");
-	if (level < SCHEDULE_LEVEL) { /* older nodes cannot read these */
+	if (!level_has(
+		    level,
+		    FEATURE_SCHEDULING)) { /* older nodes cannot read these */
 		record.schedule_tag = 0;
 		record.busy = 0;
 	}
@@ -252,7 +254,7 @@ static struct flow_next take_line(struct flow *flow)
 	json_decref(r->line);
 	r->line = field_parse(call->input);
 	if (field_number(r->line, "sharee") != 0 &&
-	    node_feature_level(flow->node) < RESOURCE_PERSONAL_LEVEL)
+	    !node_has(flow->node, FEATURE_PERSONAL))
 		return flow_end(flow, ERR_VERSION);
 	if (field_number(r->line, "uid") != 0 &&
 	    take_resource(r, node_feature_level(flow->node))) {

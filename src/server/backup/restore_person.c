@@ -56,7 +56,7 @@ uint64_t record_source_user(const struct record_source *source,
 	return here == 0 && source->is_own ? id : here;
 }
 
-/* Only a rename from below DIRECTORY_LEVEL_UNDO needs the scan. */
+/* Only a rename from below FEATURE_UNDO needs the scan. */
 static bool find_renamed(struct store_txn *txn, uint64_t id,
 			 struct directory_user *user_r)
 {
@@ -77,7 +77,7 @@ static bool find_renamed(struct store_txn *txn, uint64_t id,
 }
 
 /*
- * Below DIRECTORY_LEVEL_UNDO a restore gives a user a new id and keeps no
+ * Below FEATURE_UNDO a restore gives a user a new id and keeps no
  * record of it. It does keep the password's salt and the UIDVALIDITY of INBOX.
  */
 static bool was_restored(struct lookup *lookup,

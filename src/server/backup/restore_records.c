@@ -43,8 +43,7 @@ static void go_to(struct admin_call *call, size_t at)
 		.records = records,
 		.losses = restoring->step.losses ? restoring->step.losses
 						 : json_object(),
-		.undo_is_on =
-			node_feature_level(call->node) >= DIRECTORY_LEVEL_UNDO,
+		.undo_is_on = node_has(call->node, FEATURE_UNDO),
 		.at = at,
 		.record = json_array_get(records, at),
 		.arena = &restoring->arena,
@@ -113,10 +112,9 @@ static void advance(struct admin_call *call)
 
 void admin_restore_records(struct admin_call *call)
 {
-	if (node_feature_level(call->node) < BACKUP_LEVEL) {
-		admin_fail(
-			call, ERR_VERSION,
-			"some nodes run an older release: upgrade them first");
+	if (!node_has(call->node, FEATURE_RESTORE)) {
+		admin_fail(call, ERR_VERSION, "%s",
+			   feature_refusal(FEATURE_RESTORE));
 		return;
 	}
 	call->state = mem_zalloc(1, sizeof(struct restoring));

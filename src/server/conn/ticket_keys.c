@@ -13,7 +13,6 @@
 #include "server/conn/server.h"
 
 #define SEND_MS 2000
-#define LEVEL_TICKET_KEYS 6
 
 struct ticket_keys {
 	struct node *node;
@@ -28,7 +27,7 @@ static void send_keys(struct timer *timer)
 
 	io_tls_export_tickets(node->server->tls, &keys);
 	if (keys.len > 0 && node->server->listening &&
-	    node_feature_level(node) >= LEVEL_TICKET_KEYS)
+	    node_has(node, FEATURE_TICKET_KEYS))
 		node_peers_tell(node, 0, TOLD_TICKET_KEYS, buf_slice(&keys));
 	secret_fini(&keys);
 	timer_set(io_loop_timers(node->main), timer, SEND_MS);

@@ -137,15 +137,15 @@ static enum err find_missing(struct flow *flow, struct store_txn *txn)
 				    &value))
 		return put_number(op, PLAN_SETTING_GROUPS,
 				  op->node->settings->mail_groups);
-	if (member.feature_level >= DIRECTORY_LEVEL_ROLES &&
+	if (level_has(member.feature_level, FEATURE_ROLES) &&
 	    !roles_are_enforced(txn))
 		return turn_on(op, ROLES_SETTING);
-	if (member.feature_level >= MEMORY_DEFAULT_LEVEL &&
+	if (level_has(member.feature_level, FEATURE_MEMORY_LIMIT) &&
 	    !directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
 				    &value))
 		return turn_on(op, MEMORY_DEFAULT_SETTING);
-	if (member.feature_level >= NEW_DEFAULTS_LEVEL &&
-	    !new_defaults_apply(txn, NEW_DEFAULTS_LEVEL))
+	if (level_has(member.feature_level, FEATURE_CREATED_LEVEL) &&
+	    !new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL)))
 		return put_number(op, NEW_DEFAULTS_SETTING,
 				  member.feature_level);
 	for (uint32_t number = 0; number < count; number++)

@@ -14,7 +14,6 @@
  */
 extern const struct query_handler dav_busy_query;
 
-#define BUSY_ADDRESSES_LEVEL 18
 #define BUSY_ADDRESSES_MAX 32768 /* bytes */
 
 struct busy_request {

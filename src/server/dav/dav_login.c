@@ -195,8 +195,8 @@ static enum err read_password_token(struct flow *flow, struct slice token,
 	struct dav_gate *gate = flow->owner;
 	enum err err;
 
-	if (node_feature_level(flow->node) < DIRECTORY_LEVEL_PASSWORD_INDEX) {
-		gate->request->why = DAV_JMAP_NEEDS_LEVEL;
+	if (!node_has(flow->node, FEATURE_PASSWORD_INDEX)) {
+		gate->request->why = feature_refusal(FEATURE_JMAP);
 		return ERR_UNAVAILABLE;
 	}
 	buf_add_slice(&gate->secret, token);

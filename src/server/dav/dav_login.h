@@ -21,8 +21,6 @@
 	"proxy.trusted_networks and send X-Forwarded-Proto: https, or use " \
 	"the PROXY protocol with tls_offloaded."
 
-#define DAV_JMAP_NEEDS_LEVEL "JMAP needs feature level 19 on all nodes."
-
 /* A login to the account page. The slices are borrowed until it ends. */
 struct dav_page_login {
 	struct slice user;

@@ -10,9 +10,6 @@
 /* Bytes of events that one free-busy report may parse. */
 #define FREE_BUSY_BYTES_MAX (256 * 1024 * 1024)
 
-/* Of delegates, leaving a share, links and the users' address book. */
-#define SHARING_LEVEL 17
-
 struct io_loop;
 struct node;
 struct published_reader;

@@ -95,11 +95,9 @@ static enum err check_caller(struct dav_op *op, struct store_txn *txn)
 {
 	const struct dav_caller *caller = op->caller;
 
-	if (node_feature_level(op->node) < RESOURCE_LEVEL)
-		return dav_op_refuse(
-			op, ERR_UNAVAILABLE, DAV_REFUSED_NONE,
-			"Calendars and address books need feature level 8: a "
-			"node still runs an older release.");
+	if (!node_has(op->node, FEATURE_COLLECTIONS))
+		return dav_op_refuse(op, ERR_UNAVAILABLE, DAV_REFUSED_NONE,
+				     feature_refusal(FEATURE_COLLECTIONS));
 	if (caller->link && client_login_follow(caller->link, txn))
 		return ERR_AUTH;
 	if (has_lost_name(caller, txn))

@@ -139,7 +139,7 @@ static struct slice list_addresses(struct lookup *lookup,
 	size_t count;
 
 	if (!login_settings_are_external(scope->settings) ||
-	    node_feature_level(lookup->flow.node) < BUSY_ADDRESSES_LEVEL)
+	    !node_has(lookup->flow.node, FEATURE_BUSY_ADDRESSES))
 		return SLICE_NONE;
 	lookup->user = arena_slice(&lookup->arena, user->name);
 	count = schedule_addresses(scope, user, lookup->claimed.list,

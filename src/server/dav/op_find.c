@@ -160,7 +160,7 @@ enum err dav_find(struct dav_op *op, struct store_txn *txn,
 
 bool dav_keeps_deleted(const struct dav_op *op)
 {
-	return node_feature_level(op->node) >= RESOURCE_KEPT_LEVEL &&
+	return node_has(op->node, FEATURE_KEPT_RESOURCES) &&
 	       op->node->settings->keep_deleted_ms > 0 &&
 	       !dav_is_inbox(&op->ask->place);
 }

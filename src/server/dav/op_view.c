@@ -21,10 +21,9 @@ struct dav_view dav_view_of(const struct dav_op *op, struct store_txn *txn,
 		return (struct dav_view){ .applies = true,
 					  .hides_private = true };
 	if (caller->sight == DAV_AS_STORED || caller->admin ||
-	    caller->user_id == owner ||
-	    node_feature_level(op->node) < RESOURCE_PERSONAL_LEVEL)
+	    caller->user_id == owner || !node_has(op->node, FEATURE_PERSONAL))
 		return (struct dav_view){ 0 };
-	is_new = new_defaults_apply(txn, RESOURCE_PERSONAL_LEVEL);
+	is_new = new_defaults_apply(txn, feature_level(FEATURE_PERSONAL));
 	hides = settings_switch_is_on(op->node->settings->hide_private_events,
 				      is_new);
 	return (struct dav_view){

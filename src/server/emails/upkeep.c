@@ -362,7 +362,7 @@ static void visit_next(struct flow *flow)
 		pause_builds(upkeep);
 	upkeep->builds = upkeep->build_has_failed = false;
 	if (++upkeep->place >= node->group_count ||
-	    node_feature_level(node) < EMAILS_LEVEL) {
+	    !node_has(node, FEATURE_JMAP)) {
 		await_round(upkeep);
 		return;
 	}

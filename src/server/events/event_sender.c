@@ -407,7 +407,7 @@ static void scan(struct timer *timer)
 		sender->receiver_count > 0 || !list_empty(&sender->lanes)
 			? TUNED(event_scan_ms, SCAN_MS)
 			: UNUSED_SCAN_MS);
-	if (node->is_witness || node_feature_level(node) < EVENTS_LEVEL)
+	if (node->is_witness || !node_has(node, FEATURE_EVENTS))
 		count = 0;
 	sender->scans++;
 	sender->starved = false;
@@ -470,7 +470,7 @@ bool event_queues_are_missing(const struct node_group *group)
 	bool missing = false;
 
 	if (!sender || sender->receiver_count == 0 ||
-	    node_feature_level(group->node) < EVENTS_LEVEL)
+	    !node_has(group->node, FEATURE_EVENTS))
 		return false;
 	if (!begin_read(group->replica, &txn))
 		return true;
@@ -572,7 +572,7 @@ void event_sender_describe_trouble(const struct event_sender *sender,
 	struct buf text = { 0 };
 
 	if (sender->receiver_count > 0 &&
-	    node_feature_level(sender->node) < EVENTS_LEVEL)
+	    !node_has(sender->node, FEATURE_EVENTS))
 		buf_add_str(out,
 			    "events, spam training and quota warnings are off "
 			    "until the upgrade of all nodes is finished");

@@ -290,8 +290,7 @@ void intake_flush(struct intake *intake)
 static bool is_allowed(const struct intake *intake,
 		       const struct directory_foreign_row *row)
 {
-	return node_feature_level(intake->node) >=
-		       DIRECTORY_LEVEL_WIDE_FOREIGN ||
+	return node_has(intake->node, FEATURE_WIDE_FOREIGN) ||
 	       !foreign_is_wide(row->name, row->gone || row->reserved
 						   ? SLICE_NONE
 						   : row->acl);

@@ -436,7 +436,7 @@ static void start(struct admin_call *call, enum lane_action action,
 	list_init(&job->waiting);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
-	else if (admin_has_level(call, MAIL_LEVEL_OPERATOR) &&
+	else if (admin_has(call, FEATURE_HELP_DESK) &&
 		 check_query(call, action, command->query))
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

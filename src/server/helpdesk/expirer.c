@@ -74,7 +74,7 @@ static void tick(struct timer *timer)
 		wait_ms = FIRST_PASS_MS;
 	expirer->idle_ms += TICK_MS;
 	if (expirer->idle_ms < wait_ms || !has_mail(node) ||
-	    node_feature_level(node) < MAIL_LEVEL_OPERATOR)
+	    !node_has(node, FEATURE_HELP_DESK))
 		return;
 	expirer->idle_ms = 0;
 	expirer->has_run = true;

@@ -387,8 +387,7 @@ static bool waits_for_upgrade(const struct node *node, const char *capability)
 
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		if (strcmp(names[i], capability) == 0)
-			return node_feature_level(node) <
-			       DIRECTORY_LEVEL_ANNOTATIONS;
+			return !node_has(node, FEATURE_ANNOTATIONS);
 	return false;
 }
 
@@ -400,10 +399,9 @@ bool foreign_withholds(struct imap_port *port, const char *capability)
 	bool in_use;
 
 	if (slice_has_prefix(slice_str(capability), SLICE_LIT("QUOTA")))
-		return node_feature_level(link->loop->node) <
-		       DIRECTORY_LEVEL_QUOTA;
+		return !node_has(link->loop->node, FEATURE_QUOTA);
 	if (needs_sort_level(capability) &&
-	    node_feature_level(link->loop->node) < IMAP_LEVEL_SORT)
+	    !node_has(link->loop->node, FEATURE_REMOTE_SORT))
 		return true;
 	if (waits_for_upgrade(link->loop->node, capability))
 		return true;

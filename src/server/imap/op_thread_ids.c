@@ -162,7 +162,7 @@ static bool skips_index(struct slice request)
 
 const struct query_handler thread_ids_query = {
 	.kind = QUERY_THREAD_IDS,
-	.level = EMAILS_LEVEL,
+	.feature = FEATURE_JMAP,
 	.answer_max = ANSWER_MAX,
 	.run = run_query,
 	.skips_index = skips_index,
@@ -207,7 +207,7 @@ static void fini(struct imap_op *base)
 
 static struct flow_next refresh(struct flow *flow)
 {
-	if (node_feature_level(flow->node) < EMAILS_LEVEL)
+	if (!node_has(flow->node, FEATURE_JMAP))
 		return flow_end(flow, ERR_NONE);
 	return ask_of(flow->owner)->name.len > 0 ? imap_op_refresh(flow, FIND)
 						 : flow_go(flow, FIND);

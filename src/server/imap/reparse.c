@@ -382,8 +382,7 @@ static void fired(struct timer *timer)
 
 	if (!reparse->pass.group && is_upgraded(reparse->node))
 		reparse->pass.group = next_group(reparse);
-	if (!reparse->pass.group &&
-	    node_feature_level(reparse->node) >= MAIL_STRUCTURE_LEVEL_ID_FORM)
+	if (!reparse->pass.group && node_has(reparse->node, FEATURE_ID_FORM))
 		begin_next_mailbox(reparse);
 	reparse->busy = reparse->pass.group != NULL;
 	if (reparse->busy)

@@ -358,7 +358,7 @@ static bool skips_index(struct slice request)
 
 const struct query_handler jmap_index_query = {
 	.kind = QUERY_JMAP,
-	.level = EMAILS_LEVEL,
+	.feature = FEATURE_JMAP,
 	.answer_max = ANSWER_MAX,
 	.run = run_read,
 	.skips_index = skips_index,

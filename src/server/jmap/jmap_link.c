@@ -323,8 +323,8 @@ static struct flow_next find(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 
-	if (node_feature_level(flow->node) < EMAILS_LEVEL) {
-		request->login.why = DAV_JMAP_NEEDS_LEVEL;
+	if (!node_has(flow->node, FEATURE_JMAP)) {
+		request->login.why = feature_refusal(FEATURE_JMAP);
 		return flow_end(flow, ERR_UNAVAILABLE);
 	}
 	set_context(request);

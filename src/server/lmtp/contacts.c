@@ -6,7 +6,6 @@
 #include "cluster/directory/people.h"
 #include "node/core/node.h"
 
-#define CONTACTS_LEVEL 12
 #define DEFERRAL "451 4.3.5 cannot forward to the group's outside members: "
 
 /*
@@ -55,7 +54,7 @@ void contacts_add(const struct node *node, struct store_txn *txn,
 		return;
 	if (!node->settings->smtp.relay)
 		ask->deferral = DEFERRAL "smtp.relay is not set";
-	else if (node_feature_level(node) < CONTACTS_LEVEL)
+	else if (!node_has(node, FEATURE_CONTACTS))
 		ask->deferral = DEFERRAL "some nodes run an older release";
 	else if (!find_anchor(txn, users, &common))
 		ask->deferral = DEFERRAL "no member has an INBOX here";

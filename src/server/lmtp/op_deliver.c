@@ -203,8 +203,7 @@ uint64_t deliver_guarded_ms(const struct deliver *deliver)
 {
 	const struct node *node = node_of(deliver);
 
-	if (node_feature_level(node) < DIRECTORY_LEVEL_CLOCK ||
-	    !node_time_has_jumped(node))
+	if (!node_has(node, FEATURE_CLOCK) || !node_time_has_jumped(node))
 		return 0;
 	return node_guarded_time_ms(node);
 }

@@ -193,7 +193,7 @@ static uint64_t stale_max_ms(const struct node *node)
 
 	if (configured != UINT64_MAX)
 		return configured;
-	return new_defaults_apply_to(node, NEW_DEFAULTS_LEVEL)
+	return new_defaults_apply_to(node, feature_level(FEATURE_CREATED_LEVEL))
 		       ? TUNED(group_stale_ms, STALE_MAX_MS)
 		       : 0;
 }

@@ -52,7 +52,7 @@ void last_logins_note(struct last_logins *logins, struct store_txn *txn,
 	struct directory_history history;
 	struct directory_user row;
 
-	if (node_feature_level(logins->node) < DIRECTORY_LEVEL_PEOPLE ||
+	if (!node_has(logins->node, FEATURE_PEOPLE) ||
 	    !directory_user_find(txn, user, &row))
 		return;
 	directory_history_get(txn, row.id, &history);

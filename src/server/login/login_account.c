@@ -96,8 +96,7 @@ static bool is_guest(const struct update *update, struct store_txn *txn,
 	struct slice domain;
 
 	names_split_user(name, &local, &domain);
-	return domain.len > 0 &&
-	       node_feature_level(node_of(update)) >= DIRECTORY_LEVEL_GUESTS &&
+	return domain.len > 0 && node_has(node_of(update), FEATURE_GUESTS) &&
 	       !recipient_domain_exists(node_of(update)->settings, txn, domain);
 }
 
@@ -145,8 +144,7 @@ static bool plan_quota(struct update *update, struct store_txn *txn,
 					  .quota_octets = user->quota };
 	struct directory_user row;
 
-	if (!user->has_quota ||
-	    node_feature_level(node_of(update)) < DIRECTORY_LEVEL_QUOTA ||
+	if (!user->has_quota || !node_has(node_of(update), FEATURE_QUOTA) ||
 	    !find_external(update, txn, user->name, &row))
 		return false;
 	set.name = row.name;
@@ -176,7 +174,7 @@ static bool plan_groups(struct update *update, struct store_txn *txn,
 
 	if (!user->has_groups || !update->stale_r)
 		return false;
-	if (node_feature_level(node_of(update)) >= DIRECTORY_LEVEL_PEOPLE &&
+	if (node_has(node_of(update), FEATURE_PEOPLE) &&
 	    login_find_user(node_of(update), txn, user->name, &row) &&
 	    login_account_has_ldap_groups(txn, &row)) {
 		access.user = row.name;

@@ -249,7 +249,7 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 	split(address, &m.local, &m.domain);
 	*made_r = (struct login_address){ .question.is_mail = true };
 	made_r->question.has_new_defaults =
-		new_defaults_apply(txn, NEW_DEFAULTS_LEVEL);
+		new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL));
 	made_r->question.name_wins = name_wins(settings, m.domain);
 	if (found)
 		len = m.local.len - found->detail.len -

@@ -168,7 +168,7 @@ static bool confirms_until_removed(const struct settings *settings,
 		       SETTINGS_CONFIRM_UNTIL_REMOVED;
 	return !settings->login_scram_with_backends &&
 	       !settings->login_always_scram &&
-	       new_defaults_apply(txn, NEW_DEFAULTS_LEVEL);
+	       new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL));
 }
 
 /* Whether the password was learned, and a recorded backend still judges it. */

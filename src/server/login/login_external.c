@@ -240,8 +240,8 @@ struct flow_next login_external_ask(struct login_external *external,
 		.skips = has_token ? EXTERNAL_PAM : 0,
 		.wants_identity = external->wants_identity,
 		.by_proxy = external->by_proxy,
-		.has_new_defaults =
-			new_defaults_apply_to(node, NEW_DEFAULTS_LEVEL),
+		.has_new_defaults = new_defaults_apply_to(
+			node, feature_level(FEATURE_CREATED_LEVEL)),
 		.enabled_at_s = external->now_s,
 	};
 	if (external->is_judged && external->claim.len == 0)
@@ -440,7 +440,8 @@ static bool plan_owners(struct login_external *target, struct store_txn *txn,
 			   { names->target, EXTERNAL_ADDRESS } },
 		.count = node->settings->ldap.addresses_first ? 2 : 1,
 		.skips = EXTERNAL_ALL_BUT_LDAP,
-		.has_new_defaults = new_defaults_apply(txn, NEW_DEFAULTS_LEVEL),
+		.has_new_defaults = new_defaults_apply(
+			txn, feature_level(FEATURE_CREATED_LEVEL)),
 	};
 	return true;
 }

@@ -57,8 +57,7 @@ bool login_identity_plan(const struct node *node, struct store_txn *txn,
 					       .identity = user->identity };
 	struct directory_user row;
 
-	if (user->identity == 0 ||
-	    node_feature_level(node) < DIRECTORY_LEVEL_PROFILES ||
+	if (user->identity == 0 || !node_has(node, FEATURE_PROFILES) ||
 	    !find_account(node, txn, user->name, &row) ||
 	    identity_of(txn, row.id) != 0)
 		return false;
@@ -66,7 +65,7 @@ bool login_identity_plan(const struct node *node, struct store_txn *txn,
 	if (user->is_in_ldap &&
 	    !settings_switch_is_on(
 		    node->settings->check_identity,
-		    new_defaults_apply(txn, DIRECTORY_LEVEL_PROFILES)))
+		    new_defaults_apply(txn, feature_level(FEATURE_PROFILES))))
 		return false;
 	edit.owner = (struct script_owner){ row.name, row.id };
 	return !directory_profile_edit_encode(&edit, command);

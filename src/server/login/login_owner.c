@@ -118,8 +118,8 @@ struct flow_next login_owner_ask(struct login_owner *owner, struct flow *flow,
 	ask->done = answered;
 	ask->question = (struct external_question){
 		.origin = { .service = "imap", .secured = "TLS" },
-		.has_new_defaults =
-			new_defaults_apply_to(flow->node, NEW_DEFAULTS_LEVEL),
+		.has_new_defaults = new_defaults_apply_to(
+			flow->node, feature_level(FEATURE_CREATED_LEVEL)),
 		.enabled_at_s = node_time_ms(flow->node) / 1000,
 		.from_anywhere = true,
 	};

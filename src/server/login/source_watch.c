@@ -23,8 +23,7 @@
 #include "server/login/login_identity.h"
 #include "server/login/login_profile.h"
 
-#define RECHECK_MS 60000     /* the default of sources.recheck */
-#define RECHECK_ALL_LEVEL 16 /* older clusters must set it for LDAP and PAM */
+#define RECHECK_MS 60000 /* the default of sources.recheck */
 #define TICK_MS 500
 #define SWEEPS_PER_RECHECK 20 /* at most */
 #define LANES 2               /* logins need the other connections */
@@ -93,7 +92,7 @@ bool source_watch_stops_proxies(const struct settings *settings,
 	uint64_t recheck_ms = settings->sources.recheck_ms;
 
 	return (recheck_ms != UINT64_MAX && recheck_ms != 0) ||
-	       new_defaults_apply(txn, RECHECK_ALL_LEVEL);
+	       new_defaults_apply(txn, feature_level(FEATURE_PROFILES));
 }
 
 /* ---- tickets ---- */
@@ -474,7 +473,8 @@ static void tick(struct timer *timer)
 	watch->began_ms = now_ms;
 	watch->interval_ms = interval_ms;
 	watch->includes_all =
-		is_set || new_defaults_apply_to(watch->node, RECHECK_ALL_LEVEL);
+		is_set || new_defaults_apply_to(
+				  watch->node, feature_level(FEATURE_PROFILES));
 	watch->loop = 0;
 	task_post(loop_of(watch)->executor, &watch->task, collect);
 }

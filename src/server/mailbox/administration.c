@@ -214,10 +214,8 @@ enum err administration_rename_user(struct administration_command *out,
 	enum err err;
 
 	out->kind = DIRECTORY_USER_RENAME;
-	if (node_feature_level(out->access->loop->node) <
-	    DIRECTORY_LEVEL_PEOPLE) {
-		out->ask->why = "users cannot be renamed while a node runs an "
-				"older release";
+	if (!node_has(out->access->loop->node, FEATURE_PEOPLE)) {
+		out->ask->why = feature_refusal(FEATURE_PEOPLE);
 		return ERR_CANNOT;
 	}
 	if (!directory_user_find(out->txn, owner_of(out, from), &user))

@@ -37,7 +37,7 @@ extern const struct imap_op_type op_far;
 
 /*
  * The bytes that fill the link to the open mailbox's replica; 0: it is local.
- * Above PEER_WINDOW only from PEER_LEVEL_WINDOWS.
+ * Above PEER_WINDOW only from FEATURE_WINDOWS.
  */
 size_t channels_window(const struct mail_handle *handle);
 

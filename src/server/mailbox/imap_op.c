@@ -121,7 +121,7 @@ static struct flow_next attempt(struct flow *flow)
 		return flow_end(flow, err);
 	if (selected) {
 		if (kind == IMAP_ASK_SORT &&
-		    node_feature_level(flow->node) < IMAP_LEVEL_SORT)
+		    !node_has(flow->node, FEATURE_REMOTE_SORT))
 			return flow_end(flow, ERR_VERSION);
 		if (handle->moved) {
 			attempt_new(request, sizeof(struct imap_op), NULL);

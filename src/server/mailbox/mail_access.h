@@ -22,12 +22,6 @@
 #include "server/login/client_login.h"
 #include "server/mailbox/pipeline/index_reuse.h"
 
-/* The feature level of the requests SORT and SEARCH_IN. */
-#define IMAP_LEVEL_SORT 8
-
-/* The feature level from which channels serve mail_user.is_operator. */
-#define MAIL_LEVEL_OPERATOR 16
-
 struct directory_mailbox;
 struct log_event;
 struct mail_access;

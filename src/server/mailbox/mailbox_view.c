@@ -6,9 +6,6 @@
 #include "server/mailbox/imap_op.h"
 #include "node/core/node.h"
 
-/* An older frontend would write an empty name into FLAGS. */
-#define LEVEL_FREE_KEYWORDS 5
-
 struct imap_view *mailbox_view_get(struct server_loop *loop,
 				   struct store_txn *txn, uint64_t mailbox,
 				   const struct mailgroup_status *status)
@@ -49,7 +46,7 @@ void mailbox_keywords_copy(const struct node *node, struct store_txn *txn,
 
 	mailgroup_keywords_get(txn, mailbox, &keywords);
 	shows_free = keywords.count == MAILGROUP_KEYWORDS_MAX &&
-		     node_feature_level(node) >= LEVEL_FREE_KEYWORDS;
+		     node_has(node, FEATURE_FREE_KEYWORDS);
 	*count_r = keywords.count;
 	*names_r = arena_zalloc(arena, keywords.count + 1, sizeof(**names_r));
 	for (unsigned i = 0; i < keywords.count; i++) {

@@ -70,8 +70,7 @@ void copy_add_pairs(struct copy_op *op, const struct uidset *source,
 
 uint64_t copy_source(struct copy_op *op)
 {
-	return node_feature_level(op->op.access->loop->node) >=
-			       MAILGROUP_LEVEL_SOURCES
+	return node_has(op->op.access->loop->node, FEATURE_DEPARTURE_SOURCES)
 		       ? copy_ask(op)->mailbox_id
 		       : 0;
 }
@@ -165,7 +164,7 @@ static enum err find_target(struct flow *flow, struct store_txn *txn)
 	if (ask->source.count > 0 && ask->uidvalidity != 0 &&
 	    ask->uidvalidity != op->found.uidvalidity)
 		return ERR_NOTFOUND;
-	if (has_source && node_feature_level(flow->node) >= EVENTS_LEVEL)
+	if (has_source && node_has(flow->node, FEATURE_EVENTS))
 		op->found.target.purpose = purpose_of(flow->node->settings, txn,
 						      &source, &op->found);
 	exempt_trash(op, has_source && may_be_deleting(op, txn, &source));

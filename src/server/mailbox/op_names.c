@@ -117,8 +117,7 @@ static uint8_t privacy_of(const struct mail_access *access,
 
 static uint64_t parent_field(const struct flow *flow, uint64_t parent)
 {
-	return node_feature_level(flow->node) >= DIRECTORY_LEVEL_PARENT ? parent
-									: 0;
+	return node_has(flow->node, FEATURE_PARENT) ? parent : 0;
 }
 
 /* ---- an administrator's commands on the INBOX of a user ---- */
@@ -250,8 +249,8 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 	command.id = op->found.id;
 	if (ask->was_empty && command.keep_ms < LATE_MAIL_KEEP_MS)
 		command.keep_ms = LATE_MAIL_KEEP_MS;
-	command.was_empty = ask->was_empty && node_feature_level(flow->node) >=
-						      DIRECTORY_LEVEL_LATE_MAIL;
+	command.was_empty =
+		ask->was_empty && node_has(flow->node, FEATURE_LATE_MAIL);
 	ask->kept.is_checked = command.was_empty;
 	op->kind = DIRECTORY_DELETE;
 	return directory_delete_encode(&command, flow_command(flow));

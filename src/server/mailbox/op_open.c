@@ -99,7 +99,7 @@ static struct flow_next send_early(struct flow *flow)
 	if (op->access->serves_channel)
 		return flow_go(flow, SERVE);
 	open->lookup.name = open_ask(op)->name;
-	if (node_feature_level(flow->node) < CHANNEL_LEVEL_BATCHES ||
+	if (!node_has(flow->node, FEATURE_CHANNEL_BATCHES) ||
 	    !imap_lookup_remote(flow))
 		return flow_go(flow, FIND);
 	watch(op);

@@ -137,7 +137,7 @@ static struct flow_next refresh(struct flow *flow)
 	return imap_op_refresh(flow, FIND);
 }
 
-/* Only clusters at DIRECTORY_LEVEL_QUOTA have limits, and CHANNEL_QUOTA. */
+/* Only clusters at FEATURE_QUOTA have limits, and CHANNEL_QUOTA. */
 static struct flow_next find(struct flow *flow)
 {
 	struct imap_op *op = flow->owner;
@@ -212,9 +212,8 @@ static enum err encode_limits(struct flow *flow, struct store_txn *txn)
 			      "no such quota root: only the INBOX of a user in "
 			      "this cluster and a top-level shared folder can "
 			      "have a quota");
-	if (node_feature_level(op->access->loop->node) <
-	    (root.is_shared ? DIRECTORY_LEVEL_QUOTA_ROOTS
-			    : DIRECTORY_LEVEL_QUOTA))
+	if (!node_has(op->access->loop->node,
+		      root.is_shared ? FEATURE_QUOTA_ROOTS : FEATURE_QUOTA))
 		return refuse(op, ERR_UNAVAILABLE,
 			      "some nodes run a release without such quotas");
 	if (!limit_to_store(ask->limits.bytes, &command.quota_octets) ||

@@ -61,7 +61,7 @@ static struct flow_next send_early(struct flow *flow)
 						   CHOOSE)
 			       : flow_go(flow, CHOOSE);
 	lookup->name = ask->name;
-	if (node_feature_level(flow->node) < CHANNEL_LEVEL_EARLY_STATUS ||
+	if (!node_has(flow->node, FEATURE_EARLY_STATUS) ||
 	    !imap_lookup_remote(flow))
 		return flow_go(flow, FIND);
 	ask->wants_directory_index = true;
@@ -84,7 +84,7 @@ static struct flow_next confirm(struct flow *flow)
 static struct flow_next find(struct flow *flow)
 {
 	/* An older node would close the channel on this item. */
-	if (node_feature_level(flow->node) < DIRECTORY_LEVEL_QUOTA)
+	if (!node_has(flow->node, FEATURE_QUOTA))
 		status_ask(flow->owner)->items &=
 			~(uint32_t)IMAP_STATUS_DELETED_STORAGE;
 	return flow_call(flow, &imap_look_up, CHOOSE);

@@ -99,7 +99,7 @@ static struct flow_next refresh(struct flow *flow)
 	if (op->access->serves_channel)
 		return flow_go(flow, CHOOSE);
 	/* Even a node with a replica may have to send it to another. */
-	if (node_feature_level(flow->node) < CHANNEL_LEVEL_BATCHES)
+	if (!node_has(flow->node, FEATURE_CHANNEL_BATCHES))
 		return flow_end(flow, ERR_VERSION);
 	if (statuses_ask(op)->without_list)
 		return imap_op_refresh(flow, FIND);

@@ -13,9 +13,6 @@
 /* Changed rows that are read on the loop: some 100 us of work. */
 #define SYNC_ON_LOOP 128
 
-/* From this level on a channel may carry imap_ask_sync.changed_uids. */
-#define LEVEL_SYNC_UIDS 5
-
 struct sync_op {
 	struct imap_op op;
 	struct uidset changed; /* UIDs whose rows are wanted */
@@ -76,7 +73,7 @@ static void sync_leave_rows(struct sync_op *op)
 
 	if (uidset_size(&op->changed) <= IMAP_ROWS_CHUNK ||
 	    (access->serves_channel &&
-	     node_feature_level(access->loop->node) < LEVEL_SYNC_UIDS))
+	     !node_has(access->loop->node, FEATURE_SYNC_UIDS)))
 		return;
 	ask->changed_uids = imap_uids_in_arena(ask->ask.arena, &op->changed);
 	uidset_clear(&op->changed);

@@ -162,7 +162,7 @@ static struct flow_next execute(struct flow *flow)
 
 	if (err == ERR_END)
 		return flow_end(flow, flow_read(flow, 0, read_scripts));
-	if (!err && node_feature_level(flow->node) < DIRECTORY_LEVEL_SCRIPTS)
+	if (!err && !node_has(flow->node, FEATURE_SCRIPTS))
 		err = ERR_VERSION;
 	if (!err)
 		dialog_expects(&link->dialog);
@@ -246,7 +246,6 @@ void managesieve_accept(void *arg, struct io_loop *io,
 	link->driver.port.ask = port_ask;
 	link->facts.owner = &link->dialog.head.client.user;
 	link->facts.redirects_max = loop->node->settings->sieve.max_redirects;
-	link->facts.recent =
-		node_feature_level(loop->node) >= SIEVE_RECENT_LEVEL;
+	link->facts.recent = node_has(loop->node, FEATURE_MORE_SIEVE);
 	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
 }

@@ -30,7 +30,7 @@ const char *script_fault(const struct node *node, struct slice text,
 		return error_text(&error, arena);
 	line = sieve_script_recent_line(script);
 	sieve_script_unref(&script);
-	if (line == 0 || node_feature_level(node) >= SIEVE_RECENT_LEVEL)
+	if (line == 0 || node_has(node, FEATURE_MORE_SIEVE))
 		return NULL;
 	return arena_printf(arena,
 			    "line %u: this works once all nodes of the cluster "
@@ -49,7 +49,7 @@ enum script_verdict script_forecast(const struct node *node, struct slice text,
 		*why_r = error_text(&error, arena);
 		return SCRIPT_BROKEN;
 	}
-	*why_r = node_feature_level(node) < SIEVE_RECENT_LEVEL
+	*why_r = !node_has(node, FEATURE_MORE_SIEVE)
 			 ? script_fault(node, text, arena)
 			 : NULL;
 	if (*why_r)

@@ -96,7 +96,7 @@ void migrator_find_source(struct migrator *migrator)
 {
 	struct node *node = migrator->node;
 
-	if (node_feature_level(node) < DIRECTORY_LEVEL_MIGRATION) {
+	if (!node_has(node, FEATURE_MIGRATION)) {
 		migrator_fail(migrator, ERR_VERSION, "%s",
 			      adopt_err_text(ERR_VERSION));
 		return;

@@ -50,7 +50,7 @@ static void account_stored(struct adopt_op *op)
 
 static bool has_old_logins(const struct migrator *migrator)
 {
-	return node_feature_level(migrator->node) >= DIRECTORY_LEVEL_OLD_LOGIN;
+	return node_has(migrator->node, FEATURE_OLD_LOGIN);
 }
 
 static void store_keys(struct task *task)

@@ -133,7 +133,7 @@ enum err migrator_annotate(struct pull_port *port, uint64_t mailbox,
 	difference.only_adds =
 		mailbox == ANNOTATION_SERVER && migrator->request.merge;
 	difference.approves_expiry =
-		node_feature_level(migrator->node) >= EXPIRE_APPROVAL_LEVEL;
+		node_has(migrator->node, FEATURE_EXPIRE_APPROVAL);
 	find_difference(&difference);
 	store_end(&difference.txn);
 	command.changes = buf_slice(&difference.changes);

@@ -116,7 +116,7 @@ static void write_part(struct migrator *migrator)
 
 void migrator_record_old_copy(struct migrator *migrator, migrator_step *then)
 {
-	if (node_feature_level(migrator->node) < DIRECTORY_LEVEL_OLD_COPY ||
+	if (!node_has(migrator->node, FEATURE_OLD_COPY) ||
 	    (migrator->hold == 0 && migrator->old_copy.inbox_id == 0)) {
 		then(migrator);
 		return;

@@ -194,11 +194,9 @@ void migrator_open_store(struct migrator *migrator)
 		.exclude = migrator->request.exclude,
 		.dry_run = migrator->request.dry_run,
 		.accept_loss = migrator->request.accept_loss,
-		.copies_metadata =
-			node_feature_level(node) >= DIRECTORY_LEVEL_ANNOTATIONS,
+		.copies_metadata = node_has(node, FEATURE_ANNOTATIONS),
 		.message_max = node->settings->message_max,
-		.copies_shared_seen =
-			node_feature_level(node) >= DIRECTORY_LEVEL_SHARED_SEEN,
+		.copies_shared_seen = node_has(node, FEATURE_SHARED_SEEN),
 		.shared_seen = migrator->request.shared_seen,
 		.respell = view_respell,
 		.respell_arg = node,

@@ -1,7 +1,7 @@
 /*
  * Reports of ready frontends (frontends.h). A report is the address as text,
- * "192.0.2.1:10143", or empty if the node is no longer ready. From LEVEL_POP3
- * on, a space and the address for POP3 may follow.
+ * "192.0.2.1:10143", or empty if the node is no longer ready. From
+ * FEATURE_FRONTEND_PORTS on, a space and the address for POP3 may follow.
  */
 #include "server/monitor/frontends.h"
 
@@ -15,8 +15,6 @@
 
 #define REPORT_MS 500
 #define REPORT_VALID_MS 2000
-#define LEVEL_FRONTENDS 6
-#define LEVEL_POP3 8
 
 struct frontend {
 	uint32_t node;
@@ -42,13 +40,14 @@ static void report(struct frontends *frontends)
 {
 	struct node *node = frontends->node;
 	bool ready = !readiness_check(node, DIRECTORY_ROLE_FRONTEND);
-	unsigned count =
-		node_feature_level(node) < LEVEL_POP3 ? 1 : FRONTEND_PROTOCOLS;
+	unsigned count = !node_has(node, FEATURE_FRONTEND_PORTS)
+				 ? 1
+				 : FRONTEND_PROTOCOLS;
 	char text[IO_ADDR_TEXT_MAX];
 	struct buf all = { 0 };
 
 	if ((!ready && !frontends->reported) ||
-	    node_feature_level(node) < LEVEL_FRONTENDS)
+	    !node_has(node, FEATURE_FRONTENDS))
 		return;
 	for (unsigned i = 0; ready && i < count; i++) {
 		if (frontends->addresses[i].kind == IO_ADDR_NONE)

@@ -99,7 +99,7 @@ static struct flow_next propose(struct flow *flow)
 
 	if (!err && level < directory_command_level(op->kind))
 		err = ERR_UNAVAILABLE; /* some member is of an older release */
-	if (!err && level < DIRECTORY_LEVEL_WIDE_FOREIGN &&
+	if (!err && !level_has(level, FEATURE_WIDE_FOREIGN) &&
 	    foreign_command_is_wide(op->kind, buf_slice(&flow->proposal.body)))
 		err = ERR_LIMIT;
 	return flow_propose(flow, 0, op->kind, err, FLOW_DONE);

@@ -167,7 +167,7 @@ static bool can_go_remote(const struct query *query)
 	const struct node *node = query->node;
 
 	return node->bulk && !node->stopping &&
-	       node_feature_level(node) >= query->handler->level;
+	       node_has(node, query->handler->feature);
 }
 
 static void tried_here(struct query *query)
@@ -179,7 +179,7 @@ static void tried_here(struct query *query)
 		query->done(query);
 	else if (can_go_remote(query))
 		go_remote(query);
-	else if (node_feature_level(node) < query->handler->level &&
+	else if (!node_has(node, query->handler->feature) &&
 		 !node_replica(node, query->group))
 		remote_end(query, ERR_VERSION);
 	else

@@ -15,7 +15,6 @@
 #include "node/flow/flow.h"
 #include "peer/mux.h"
 
-#define QUERY_LEVEL 8               /* the feature level of PEER_STREAM_QUERY */
 #define QUERY_REQUEST_MAX PEER_ROOM /* bytes */
 #define QUERY_NODES_MAX 16          /* replicas that are tried */
 #define QUERY_FETCHES_MAX 1024      /* missing bodies fetched for one query */
@@ -57,8 +56,8 @@ struct query_run {
 
 struct query_handler {
 	enum query_kind kind;
-	uint32_t level;    /* from which other nodes know this kind */
-	size_t answer_max; /* bytes; a longer answer becomes ERR_LIMIT */
+	enum feature feature; /* with which other nodes know this kind */
+	size_t answer_max;    /* bytes; a longer answer becomes ERR_LIMIT */
 
 	/*
 	 * On a worker; it should take milliseconds. An error goes to the caller

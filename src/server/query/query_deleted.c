@@ -11,7 +11,6 @@
 #include "cluster/mailgroup/mailgroup_changes.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 
-#define DELETED_LEVEL 14
 #define ANSWER_MAX ((size_t)MAILGROUP_SCAN_MAX * 16)
 
 void deleted_query_request(uint64_t mailbox, uint32_t from, struct buf *out)
@@ -77,7 +76,7 @@ static enum err answer_page(struct query_run *run)
 
 const struct query_handler deleted_query = {
 	.kind = QUERY_DELETED,
-	.level = DELETED_LEVEL,
+	.feature = FEATURE_DELETED_QUERY,
 	.answer_max = ANSWER_MAX,
 	.run = answer_page,
 };

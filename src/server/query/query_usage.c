@@ -5,7 +5,6 @@
 
 #include "base/pack.h"
 
-#define USAGE_QUERY_LEVEL 16
 #define ANSWER_MAX 32 /* bytes */
 
 static enum err add_up(struct query_run *run)
@@ -31,7 +30,7 @@ static enum err add_up(struct query_run *run)
 
 const struct query_handler usage_query = {
 	.kind = QUERY_USAGE,
-	.level = USAGE_QUERY_LEVEL,
+	.feature = FEATURE_USAGE_QUERY,
 	.answer_max = ANSWER_MAX,
 	.run = add_up,
 };

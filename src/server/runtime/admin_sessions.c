@@ -218,7 +218,8 @@ static void list_members(struct survey *survey, struct store_txn *txn)
 			.name = admin_string(row.name),
 			.waiting = true,
 		};
-		if (row.node != self && row.feature_level < SESSIONS_LEVEL)
+		if (row.node != self &&
+		    !level_has(row.feature_level, FEATURE_SESSIONS))
 			give_up(survey, member, "older");
 	}
 	directory_walk_end(&walk);

@@ -20,8 +20,6 @@
 #include "base/list.h"
 #include "base/slice.h"
 
-#define SESSIONS_LEVEL 7 /* the feature level of members that answer */
-
 /* In one result. A list stops there; a kick goes on and counts. */
 #define SESSIONS_LISTED_MAX 50000
 

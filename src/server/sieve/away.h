@@ -11,7 +11,6 @@
 #include "server/sieve/folders.h"
 #include "sieve/sieve.h"
 
-#define AWAY_LEVEL 16 /* feature level */
 #define AWAY_ANNOTATION "vacation"
 #define AWAY_SUBJECT_MAX 256 /* bytes */
 #define AWAY_TEXT_MAX 8192

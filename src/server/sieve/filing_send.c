@@ -199,8 +199,7 @@ static bool prepare_notify(struct filing *filing, size_t action,
 			   struct outbox_mail *mail_r)
 {
 	const struct sieve_action *notify = &filing->run.result.actions[action];
-	bool known =
-		node_feature_level(filing->run.node) >= OUTBOX_NOTIFY_LEVEL;
+	bool known = node_has(filing->run.node, FEATURE_NOTIFICATIONS);
 
 	*mail_r = (struct outbox_mail){
 		.kind = known ? OUTBOX_NOTIFY : OUTBOX_NOTICE,

@@ -341,8 +341,7 @@ static void edit_members(struct admin_call *call)
 		admin_fail(call, err, "%s", buf_cstr(&edit->why));
 		return;
 	}
-	if (edit->has_links &&
-	    !admin_has_level(call, DIRECTORY_LEVEL_ALIAS_LINKS))
+	if (edit->has_links && !admin_has(call, FEATURE_ALIAS_LINKS))
 		return;
 	if (asks_sources)
 		login_name_find(call->node, buf_slice(&edit->name),

@@ -112,7 +112,7 @@ static void begin_attached(struct admin_call *call, admin_step *next)
 			call, ERR_INVALID,
 			"the place \"%.*s\" is not valid; give before or after",
 			SLICE_FMT(place));
-	else if (admin_has_level(call, DIRECTORY_LEVEL_ATTACHED))
+	else if (admin_has(call, FEATURE_ATTACHED_SCRIPTS))
 		start(call, true, next);
 }
 

@@ -97,7 +97,7 @@ static void set(struct admin_call *call)
 
 void admin_vacation_set(struct admin_call *call)
 {
-	if (admin_has_level(call, AWAY_LEVEL))
+	if (admin_has(call, FEATURE_AWAY))
 		admin_user_name_find(call, set);
 }
 
@@ -116,6 +116,6 @@ static void turn_off(struct admin_call *call)
 
 void admin_vacation_off(struct admin_call *call)
 {
-	if (admin_has_level(call, AWAY_LEVEL))
+	if (admin_has(call, FEATURE_AWAY))
 		admin_user_name_find(call, turn_off);
 }

@@ -13,8 +13,6 @@
 #include "store/body.h"
 #include "store/segments/segment_tree.h"
 
-#define FAN_OUT_LEVEL 14 /* feature level */
-
 /* With this flag file, a start lists all directories. */
 #define FAN_OUT_RELIST_NAME "relist"
 
@@ -42,8 +40,8 @@ struct fan_out {
 };
 
 /*
- * No release below FAN_OUT_LEVEL can open the store any more. It would miss the
- * moved files, and give their numbers to new ones. Any thread.
+ * No release below FEATURE_FAN_OUT can open the store any more. It would miss
+ * the moved files, and give their numbers to new ones. Any thread.
  */
 void body_store_allow_fan_out(struct body_store *store);
 

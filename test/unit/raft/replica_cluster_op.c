@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
@@ -290,7 +291,7 @@ static void op_encode(struct rc_op *op, uint16_t kind)
 	op->proposal.kind = kind;
 	op->proposal.deadline_ms = rc->deadline_ms;
 	if (kind == COMMAND_FEATURE_LEVEL) {
-		slots_feature_level_body(HISTORY_LEVEL, body);
+		slots_feature_level_body(feature_level(FEATURE_HISTORY), body);
 		return;
 	}
 	pack_u8(body, (uint8_t)op->key);

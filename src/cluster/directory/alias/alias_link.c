@@ -3,6 +3,7 @@
  */
 #include "cluster/directory/alias/alias_link.h"
 
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_row.h"
 
 static bool is_domain(struct slice name)
@@ -88,7 +89,7 @@ enum err roster_member_check(struct store_txn *txn,
 
 	directory_counters_get(txn, &counters);
 	may_link = entry->kind == ROSTER_ALIAS &&
-		   counters.feature_level >= DIRECTORY_LEVEL_ALIAS_LINKS;
+		   level_has(counters.feature_level, FEATURE_ALIAS_LINKS);
 	if ((!may_link || target.len == 0) &&
 	    !directory_user_find(txn, entry->user, &user))
 		return ERR_NOTFOUND;

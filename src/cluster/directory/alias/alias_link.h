@@ -12,8 +12,6 @@
 
 #include "cluster/directory/roster.h"
 
-#define DIRECTORY_LEVEL_ALIAS_LINKS 16
-
 #define ALIAS_LINK_MARK '!'
 
 /* The name that a member links to; empty for a user. */

@@ -10,8 +10,6 @@
 
 #include "cluster/directory/directory_command.h"
 
-#define DIRECTORY_LEVEL_ANNOTATIONS 8
-
 #define ANNOTATION_SERVER 0 /* in place of a mailbox id */
 #define ANNOTATION_SHARED 0 /* in place of a user id */
 

@@ -6,10 +6,12 @@
  *                writer, mailbox, user, name -> nothing
  */
 #include "cluster/directory/annotation/annotation_row.h"
-#include "cluster/directory/annotation/expire_approval.h"
-#include "cluster/directory/annotation/shared_seen.h"
 
 #include <inttypes.h>
+
+#include "base/feature/feature.h"
+#include "cluster/directory/annotation/expire_approval.h"
+#include "cluster/directory/annotation/shared_seen.h"
 
 /* Three ids, the name and its terminator. */
 _Static_assert(3 * sizeof(uint64_t) + ANNOTATION_NAME_MAX + 1 <= STORE_KEY_MAX,
@@ -289,7 +291,7 @@ void annotations_protect_children(struct directory_apply *a,
 	struct buf prefix = { 0 };
 	struct buf ids = { 0 };
 
-	if (a->counters.feature_level < EXPIRE_APPROVAL_LEVEL ||
+	if (!level_has(a->counters.feature_level, FEATURE_EXPIRE_APPROVAL) ||
 	    !decides_expiry(a->txn, deleted->id))
 		return;
 	buf_printf(&prefix, "%.*s.", SLICE_FMT(deleted->name));
@@ -386,7 +388,8 @@ static bool outlives_writer(const struct directory_apply *a,
 			    const struct annotation *entry)
 {
 	return entry->user == ANNOTATION_SHARED &&
-	       (a->counters.feature_level < EXPIRE_APPROVAL_LEVEL ||
+	       (!level_has(a->counters.feature_level,
+			   FEATURE_EXPIRE_APPROVAL) ||
 		!slice_eq(entry->name, SLICE_LIT(EXPIRE_APPROVAL)) ||
 		slice_eq(entry->value, SLICE_LIT(EXPIRE_NEVER)));
 }

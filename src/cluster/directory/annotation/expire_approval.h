@@ -9,7 +9,6 @@
 
 #define EXPIRE_ENTRY "/shared/vendor/cmu/cyrus-imapd/expire"
 #define EXPIRE_APPROVAL "expire"
-#define EXPIRE_APPROVAL_LEVEL 16
 
 /*
  * The approval after a guest's change. It ends the inheritance even without an

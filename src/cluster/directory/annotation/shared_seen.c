@@ -3,6 +3,7 @@
  */
 #include "cluster/directory/annotation/shared_seen.h"
 
+#include "base/feature/feature.h"
 #include "cluster/directory/annotation/annotation_row.h"
 
 bool shared_seen_is_on(struct store_txn *txn, uint64_t mailbox)
@@ -23,7 +24,7 @@ uint64_t shared_seen_schedule(struct directory_apply *a, uint64_t mailbox)
 	};
 	struct buf ids = { 0 };
 
-	if (a->counters.feature_level < DIRECTORY_LEVEL_SHARED_SEEN)
+	if (!level_has(a->counters.feature_level, FEATURE_SHARED_SEEN))
 		return 0;
 	pack_var(&ids, mailbox);
 	intent.ids = buf_slice(&ids);

@@ -11,7 +11,6 @@
 
 #include "cluster/directory/directory.h"
 
-#define DIRECTORY_LEVEL_SHARED_SEEN 12
 #define SHARED_SEEN_ENTRY "/shared/vendor/cmu/cyrus-imapd/sharedseen"
 
 struct directory_apply;

@@ -3,6 +3,7 @@
  */
 #include "cluster/directory/api_token/api_token.h"
 
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/roster.h"
 
@@ -140,7 +141,7 @@ enum err api_token_check_put(const struct directory_apply *a,
 	struct slice name = slice_from(put->name, PREFIX.len);
 	struct api_token token;
 
-	if (a->counters.feature_level < DIRECTORY_LEVEL_API_TOKENS ||
+	if (!level_has(a->counters.feature_level, FEATURE_API_TOKENS) ||
 	    !slice_has_prefix(put->name, PREFIX))
 		return ERR_NONE;
 	if (api_token_find(a->txn, name, &token))
@@ -161,7 +162,7 @@ void api_tokens_drop_domain(struct directory_apply *a, struct slice domain)
 	struct api_token token;
 	struct buf settings = { 0 };
 
-	if (a->counters.feature_level < DIRECTORY_LEVEL_API_TOKENS)
+	if (!level_has(a->counters.feature_level, FEATURE_API_TOKENS))
 		return;
 	api_token_walk(&walk, a->txn);
 	while (api_token_next(&walk, &token))

@@ -7,8 +7,6 @@
 
 #include "cluster/directory/directory_command.h"
 
-#define DIRECTORY_LEVEL_API_TOKENS 16
-
 #define API_TOKEN_SETTING "api-token." /* followed by the name */
 #define API_TOKEN_NAME_MAX 48          /* bytes */
 #define API_TOKENS_MAX 10000

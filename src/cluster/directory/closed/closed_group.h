@@ -7,9 +7,6 @@
 
 #include "cluster/directory/directory.h"
 
-/* Older releases ignore the setting, so it is not written below this level. */
-#define CLOSED_GROUP_LEVEL 14
-
 /* Followed by the group's number. The value is a raft id; both are decimal. */
 #define CLOSED_GROUP_SETTING "closed."
 

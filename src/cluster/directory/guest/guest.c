@@ -4,6 +4,7 @@
 #include "cluster/directory/guest/guest.h"
 
 #include "base/digest.h"
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/directory_row.h"
 
@@ -64,7 +65,7 @@ void guest_note_new_user(struct directory_apply *a, struct slice user)
 	struct buf name = { 0 };
 	struct store_key key;
 
-	if (a->counters.feature_level < DIRECTORY_LEVEL_GUESTS ||
+	if (!level_has(a->counters.feature_level, FEATURE_GUESTS) ||
 	    domain.len == 0)
 		return;
 	add_mark_name(domain, &name);

@@ -10,8 +10,6 @@
 
 #include "cluster/directory/directory.h"
 
-#define DIRECTORY_LEVEL_GUESTS 12
-
 struct directory_apply;
 
 /* Is the domain marked? It is spelled as stored, but for the case of ASCII. */

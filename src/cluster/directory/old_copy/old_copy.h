@@ -11,8 +11,6 @@
 #include "cluster/directory/migration.h"
 #include "raft/apply/findings.h"
 
-#define DIRECTORY_LEVEL_OLD_COPY 12
-
 /* A mark is one folder's state. Only server/migrate/pull_late.c reads it. */
 #define OLD_COPY_MARK_BYTES 16
 #define OLD_COPY_PART_BYTES ((size_t)1024 * OLD_COPY_MARK_BYTES)

@@ -8,6 +8,7 @@
 #include "cluster/directory/owned/password_index.h"
 
 #include "base/fault.h"
+#include "base/feature/feature.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 
@@ -75,7 +76,7 @@ size_t password_index_add_user(struct directory_apply *a,
 {
 	struct password_ids ids;
 
-	if (a->counters.feature_level < DIRECTORY_LEVEL_PASSWORD_INDEX)
+	if (!level_has(a->counters.feature_level, FEATURE_PASSWORD_INDEX))
 		return 0;
 	ids = ids_of(a->txn, user->id);
 	if (ids.count > 0)
@@ -161,7 +162,7 @@ uint64_t password_index_verify(struct store_txn *txn,
 	if (ids.count == 0)
 		return 0;
 	directory_counters_get(txn, &counters);
-	if (counters.feature_level < DIRECTORY_LEVEL_PASSWORD_INDEX)
+	if (!level_has(counters.feature_level, FEATURE_PASSWORD_INDEX))
 		return 0;
 	for (size_t i = 0; i < ids.count; i++) {
 		struct store_key key = key_of(ids.at[i], user->id);

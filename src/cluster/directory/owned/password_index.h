@@ -8,8 +8,6 @@
 
 #include "cluster/directory/owned/profile.h"
 
-#define DIRECTORY_LEVEL_PASSWORD_INDEX 19
-
 /* The work of one command. A user counts 1. */
 #define PASSWORD_INDEX_STEP 4096
 #define PASSWORD_INDEX_PASSWORD_COST 4

@@ -8,8 +8,6 @@
 
 #include "cluster/directory/owned/scripts.h"
 
-#define DIRECTORY_LEVEL_PROFILES 16
-
 #define PROFILE_FULL_NAME_MAX 256 /* bytes */
 #define CREDENTIAL_NAME_MAX 64    /* bytes */
 #define APP_PASSWORDS_MAX 50      /* of a user */

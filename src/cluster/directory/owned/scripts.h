@@ -14,9 +14,6 @@
 #include "base/digest.h"
 #include "cluster/directory/directory_command.h"
 
-#define DIRECTORY_LEVEL_SCRIPTS 8
-#define DIRECTORY_LEVEL_ATTACHED 16
-
 #define SCRIPT_NAME_MAX 384            /* bytes: 128 characters of the BMP */
 #define SCRIPT_SIZE_MAX (120 * 1024)   /* bytes; it must fit one command */
 #define SCRIPTS_COUNT_MAX 64           /* of a user */
@@ -92,7 +89,7 @@ struct directory_script_put {
 	struct slice name;
 	struct slice text;
 	bool activate;
-	bool attached; /* `name` is a place; from DIRECTORY_LEVEL_ATTACHED */
+	bool attached; /* `name` is a place; from FEATURE_ATTACHED_SCRIPTS */
 };
 
 /* NOTFOUND; INUSE: it is active. */

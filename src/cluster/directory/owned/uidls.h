@@ -8,8 +8,6 @@
 
 #include "cluster/directory/owned/scripts.h"
 
-#define DIRECTORY_LEVEL_UIDLS 8
-
 #define UIDLS_PART_MAX (48 * 1024) /* bytes */
 #define UIDLS_PARTS_MAX 512        /* of a user */
 

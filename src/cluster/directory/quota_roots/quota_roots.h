@@ -11,8 +11,6 @@
 #include "base/arena.h"
 #include "cluster/directory/quota.h"
 
-#define DIRECTORY_LEVEL_QUOTA_ROOTS 16
-
 static inline bool quota_is_limited(struct quota_limits limits)
 {
 	return limits.bytes != QUOTA_UNLIMITED ||

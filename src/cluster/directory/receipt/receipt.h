@@ -11,8 +11,6 @@
 #include "cluster/directory/people.h"
 #include "raft/apply/findings.h"
 
-#define DIRECTORY_LEVEL_RECEIPTS 11
-
 #define RECEIPTS_MAX 500000 /* in all; those that expire first give way */
 
 struct receipt_key {

@@ -3,6 +3,7 @@
  */
 #include "cluster/directory/renames/domain_overlap.h"
 
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/directory_move.h"
 #include "cluster/directory/people.h"
@@ -55,7 +56,7 @@ bool domain_overlap_refuses(struct store_txn *txn, uint16_t kind,
 	bool refuses = false;
 
 	directory_counters_get(txn, &counters);
-	if (counters.feature_level >= DIRECTORY_LEVEL_TREES_END_AT_DOMAINS)
+	if (level_has(counters.feature_level, FEATURE_TREES_END_AT_DOMAINS))
 		return false;
 	add_top(kind, body, &prefix);
 	if (prefix.len > 0 && names_domain(buf_slice(&prefix)).len == 0) {
@@ -64,11 +65,11 @@ bool domain_overlap_refuses(struct store_txn *txn, uint16_t kind,
 	}
 	if (refuses)
 		buf_printf(why,
-			   "below feature level %d, this would include the "
+			   "below feature level %u, this would include the "
 			   "mailboxes of a domain that begins with \"%s\"; "
 			   "upgrade all nodes and run `murderctl upgrade "
 			   "finish` first",
-			   DIRECTORY_LEVEL_TREES_END_AT_DOMAINS,
+			   feature_level(FEATURE_TREES_END_AT_DOMAINS),
 			   buf_cstr(&prefix));
 	buf_fini(&prefix);
 	return refuses;

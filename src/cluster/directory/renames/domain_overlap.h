@@ -8,8 +8,6 @@
 
 #include "cluster/directory/directory.h"
 
-#define DIRECTORY_LEVEL_TREES_END_AT_DOMAINS 14
-
 /*
  * directory_mailbox_next for the prefix "NAME.", without other domains at any
  * feature level. Not for apply.

@@ -8,8 +8,6 @@
 
 #include "cluster/directory/people.h"
 
-#define DIRECTORY_LEVEL_UNDO 11
-
 #define UNDO_CLUSTER_ID_MAX 64 /* bytes */
 
 /* The root of an older PURGE intent whose owner is known to be removed. */
@@ -27,7 +25,7 @@
 bool undo_user_find(struct store_txn *txn, uint64_t id,
 		    struct directory_user *user_r);
 
-/* Was the user removed at DIRECTORY_LEVEL_UNDO or later, and is still? */
+/* Was the user removed at FEATURE_UNDO or later, and is still? */
 bool undo_user_is_removed(struct store_txn *txn, uint64_t id);
 
 /* The id here of the user `id` in backups of `cluster`; 0: none is recorded. */
@@ -48,7 +46,7 @@ enum undo_ownership {
 
 /*
  * Did the mailbox of a PURGE intent belong to this user? It is uncertain if the
- * user was ever renamed and the deletion is from below DIRECTORY_LEVEL_UNDO.
+ * user was ever renamed and the deletion is from below FEATURE_UNDO.
  */
 enum undo_ownership undo_ownership_of(struct store_txn *txn,
 				      const struct directory_intent *intent,

@@ -1,17 +1,18 @@
 /*
  * The table UNDO, and what the directory's commands do to it. For the
- * directory's own files. Below DIRECTORY_LEVEL_UNDO nothing is written.
+ * directory's own files. Below FEATURE_UNDO nothing is written.
  */
 #ifndef CLUSTER_DIRECTORY_UNDO_UNDO_APPLY_H
 #define CLUSTER_DIRECTORY_UNDO_UNDO_APPLY_H
 
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo.h"
 #include "raft/apply/findings.h"
 
 static inline bool undo_is_on(const struct directory_apply *a)
 {
-	return a->counters.feature_level >= DIRECTORY_LEVEL_UNDO;
+	return level_has(a->counters.feature_level, FEATURE_UNDO);
 }
 
 /* ---- undo_row.c ---- */

@@ -9,6 +9,7 @@
 
 #include <inttypes.h>
 
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_apply.h"
 #include "raft/apply/row.h"
 
@@ -345,7 +346,7 @@ void xref_build_step(struct directory_apply *a)
 	struct build build;
 	struct codec codec;
 
-	if (a->counters.feature_level < DIRECTORY_LEVEL_XREF ||
+	if (!level_has(a->counters.feature_level, FEATURE_XREF) ||
 	    a->at->position != 0)
 		return;
 	build = build_get(a->txn);

@@ -12,7 +12,6 @@
 #include "raft/apply/codec.h"
 #include "raft/apply/findings.h"
 
-#define DIRECTORY_LEVEL_XREF 14
 #define XREF_STEP_ROWS 256
 
 struct directory_apply;

@@ -14,8 +14,6 @@
 
 struct findings;
 
-#define EMAILS_LEVEL 19 /* the feature level of all that is in this folder */
-
 #define EMAIL_ID_SIZE 20 /* bytes: the start of the body's hash */
 #define EMAIL_LINKS_MAX                                      \
 	16 /* message IDs by which an email finds its thread \

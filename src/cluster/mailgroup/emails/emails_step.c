@@ -1,6 +1,7 @@
 /*
  * SUBMIT, EMAILS_STEP, and what a recovery does to the indexes.
  */
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/emails/emails_write.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_result.h"
@@ -8,9 +9,6 @@
 #include "raft/apply/row.h"
 
 #define PIECE_MAX (32 * 1024) /* bytes of a value in one piece */
-
-/* From this level, a late EXPECT does not replace that of a newer move. */
-#define LEVEL_NEWER_MOVE_STAYS 20
 
 /* ---- submissions ---- */
 
@@ -165,7 +163,7 @@ static void expect(struct mailgroup_apply *a,
 	struct incoming incoming = { command->number, command->token };
 	struct codec codec;
 
-	if (meta_feature_level(a->txn) >= LEVEL_NEWER_MOVE_STAYS &&
+	if (level_has(meta_feature_level(a->txn), FEATURE_NEWER_MOVE_STAYS) &&
 	    emails_incoming(a->txn, command->key.root) > incoming.move)
 		return;
 	codec = emails_row_begin(a);

@@ -14,7 +14,6 @@
 
 struct codec;
 
-#define RESOURCE_LEVEL 8
 #define RESOURCE_NAME_MAX 255 /* bytes */
 #define RESOURCE_UID_MAX 1024 /* bytes of an iCalendar or vCard UID */
 #define RESOURCE_RECORD_MAX (RESOURCE_NAME_MAX + RESOURCE_UID_MAX + 48)

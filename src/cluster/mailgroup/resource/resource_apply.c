@@ -2,6 +2,7 @@
  * RESOURCE_PUT, RESOURCE_DELETE and RESOURCE_COPY (resource.h). Each checks
  * first, and then either refuses or writes.
  */
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/resource/resource_index.h"
@@ -270,7 +271,7 @@ void mailgroup_apply_resource_copy(struct mailgroup_apply *a)
 		write_target(w, w->moves ? 0 : w->source.id);
 	/* For its owner, a move to another user is a deletion. */
 	if (!err && w->moves && w->source.row.root != w->target.row.root &&
-	    meta_feature_level(a->txn) >= RESOURCE_KEPT_LEVEL)
+	    level_has(meta_feature_level(a->txn), FEATURE_KEPT_RESOURCES))
 		resource_keep(a, w->source.id, w->resource.message);
 	if (!err && w->moves && !moves_within(w))
 		write_source(w);

@@ -8,8 +8,6 @@
 
 #include "cluster/mailgroup/mailgroup_kept.h"
 
-#define RESOURCE_KEPT_LEVEL 17
-
 /* For apply, before the message is expunged. */
 void resource_keep(struct mailgroup_apply *a, uint64_t mailbox,
 		   uint32_t message);

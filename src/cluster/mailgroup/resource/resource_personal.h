@@ -7,7 +7,6 @@
 
 #include "cluster/mailgroup/resource/resource.h"
 
-#define RESOURCE_PERSONAL_LEVEL 17
 #define RESOURCE_PERSONAL_KIND 6
 
 /* Starts the name. UTF-8 has no such byte, so it follows all other names. */

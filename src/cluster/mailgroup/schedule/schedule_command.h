@@ -12,7 +12,6 @@
 #include "cluster/mailgroup/resource/resource.h"
 #include "cluster/mailgroup/schedule/duty.h"
 
-#define SCHEDULE_LEVEL 17
 #define SCHEDULE_CHANGES_MAX 32 /* of one command */
 
 /* A scheduling inbox drops its oldest messages above these. */

@@ -1,13 +1,12 @@
 /*
  * The settings of the directory that steer placement. None is written below
- * PLACEMENT_LEVEL, and none is backed up.
+ * FEATURE_PLACEMENT, and none is backed up.
  */
 #ifndef CLUSTER_PLACEMENT_SETTINGS_H
 #define CLUSTER_PLACEMENT_SETTINGS_H
 
 #include "cluster/plan/plan.h"
 
-#define PLACEMENT_LEVEL 15
 #define PLACEMENT_PREFIX "placement."
 
 /* "yes" or "no". Unset: yes in a cluster that was created at the level. */
@@ -34,7 +33,7 @@ struct placement_switches {
 	bool cancelled;
 };
 
-/* `is_new`: the cluster was created at PLACEMENT_LEVEL or later. */
+/* `is_new`: the cluster was created at FEATURE_PLACEMENT or later. */
 struct placement_switches placement_switches_get(struct store_txn *txn,
 						 bool is_new);
 

@@ -2,7 +2,7 @@
  * Finds out whether a leader lacks entries that are committed here.
  *
  * Two tests apply. Terms only rise along a log, so the positions in a leader's
- * messages can contradict our newest committed entry. And from HISTORY_LEVEL
+ * messages can contradict our newest committed entry. And from FEATURE_HISTORY
  * on, each new leader is asked whether its history contains ours.
  *
  * A leader that fails is ignored and gets no vote. If it is the odd one out, it

@@ -51,7 +51,7 @@ static struct job *job_begin(struct admin_call *call)
 	call->state = job;
 	call->fini = job_fini;
 	call->what = "quota";
-	if (!admin_has_level(call, DIRECTORY_LEVEL_QUOTA_ROOTS) ||
+	if (!admin_has(call, FEATURE_QUOTA_ROOTS) ||
 	    !admin_quota_options(call, &job->given.bytes, &job->given.messages))
 		return NULL;
 	return job;

@@ -260,7 +260,8 @@ static void check_doubts(struct row *row, struct store_txn *txn,
 
 	if (doubt.len == 0)
 		doubt = text_in(user, "quota_doubt");
-	if (doubt.len > 0 && new_defaults_apply(txn, NEW_DEFAULTS_LEVEL))
+	if (doubt.len > 0 &&
+	    new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL)))
 		buf_add_slice(&row->error, doubt);
 }
 
@@ -269,9 +270,8 @@ static void read_state(struct row *row, const json_t *user)
 	bool locked = json_is_true(json_object_get(user, "disabled"));
 
 	/* A daemon or a cluster without `no_login` disables the account. */
-	row->no_login =
-		json_is_true(json_object_get(user, "no_login")) &&
-		node_feature_level(row->call->node) >= DIRECTORY_LEVEL_NO_LOGIN;
+	row->no_login = json_is_true(json_object_get(user, "no_login")) &&
+			node_has(row->call->node, FEATURE_NO_LOGIN);
 	row->enabled = !locked || row->no_login;
 	row->no_password = json_is_true(json_object_get(user, "no_password"));
 }
@@ -288,9 +288,8 @@ static void read_quota(struct row *row, struct slice size, struct slice count)
 		buf_printf(&row->error,
 			   "the quota \"%.*s\" is not a number of messages",
 			   SLICE_FMT(count));
-	else if (row->sets_quota &&
-		 node_feature_level(row->call->node) < DIRECTORY_LEVEL_QUOTA)
-		buf_add_str(&row->error, "a quota needs all nodes upgraded");
+	else if (row->sets_quota && !node_has(row->call->node, FEATURE_QUOTA))
+		buf_add_str(&row->error, feature_refusal(FEATURE_QUOTA));
 }
 
 /* `seen` has the batch's names so far: jane and jane@domain are one user. */

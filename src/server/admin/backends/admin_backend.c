@@ -149,9 +149,8 @@ static bool take_options(struct admin_call *call,
 		return false;
 	fault = fault_of(backend);
 	if (!fault && backend->pop3.len + backend->sieve.len > 0 &&
-	    node_feature_level(call->node) < DIRECTORY_LEVEL_BACKEND_PORTS)
-		fault = "--pop3 and --sieve can be set once all nodes are "
-			"upgraded";
+	    !node_has(call->node, FEATURE_BACKEND_PORTS))
+		fault = feature_refusal(FEATURE_BACKEND_PORTS);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
 	return !fault;

@@ -530,7 +530,7 @@ static struct flow_next remove_twins(struct flow *flow)
 	if (job->purges || job->count != 1 ||
 	    names_collection_of(name) != NAMES_CALENDAR ||
 	    slice_has_suffix(name, SLICE_LIT("/")) ||
-	    node_feature_level(flow->node) < RESOURCE_KEPT_LEVEL)
+	    !node_has(flow->node, FEATURE_KEPT_RESOURCES))
 		return flow_go(flow, SWEEP);
 	return twins_remove(flow, name, note_twin, TWINS_DONE);
 }

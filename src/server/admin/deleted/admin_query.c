@@ -178,7 +178,7 @@ static enum err run_request(struct query_run *run)
 
 const struct query_handler admin_query = {
 	.kind = QUERY_ADMIN,
-	.level = ADMIN_QUERY_LEVEL,
+	.feature = FEATURE_ADMIN_QUERY,
 	.answer_max = ANSWER_MAX,
 	.run = run_request,
 	.skips_index = skips_index,

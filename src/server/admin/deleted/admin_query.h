@@ -17,7 +17,6 @@
 
 #include "server/query/query.h"
 
-#define ADMIN_QUERY_LEVEL 13
 #define ADMIN_QUERY_SIZES_MAX 1000 /* mailboxes of one request */
 
 extern const struct query_handler admin_query;

@@ -412,9 +412,8 @@ static void finish(struct admin_call *call)
 {
 	const struct job *job = call->state;
 	struct replica *replica = node_replica(call->node, job->group);
-	bool is_out_of_reach =
-		node_feature_level(call->node) < ADMIN_QUERY_LEVEL &&
-		(!replica || !replica_is_whole(replica));
+	bool is_out_of_reach = !node_has(call->node, FEATURE_ADMIN_QUERY) &&
+			       (!replica || !replica_is_whole(replica));
 	enum err err = call->flow.err;
 	const char *why = err_text(err);
 

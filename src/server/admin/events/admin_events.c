@@ -54,7 +54,7 @@ static enum err list_group(struct query_run *run)
 
 const struct query_handler events_query = {
 	.kind = QUERY_EVENTS,
-	.level = EVENTS_LEVEL,
+	.feature = FEATURE_EVENTS,
 	.answer_max = ANSWER_MAX,
 	.run = list_group,
 };
@@ -237,7 +237,7 @@ static void visit_groups(struct admin_call *call, struct slice to_drop)
 {
 	struct visit *visit;
 
-	if (!admin_has_level(call, EVENTS_LEVEL))
+	if (!admin_has(call, FEATURE_EVENTS))
 		return;
 	visit = mem_zalloc(1, sizeof(*visit));
 	visit->drop.action = EVENTS_DELETE;

@@ -33,7 +33,7 @@ static bool add_reported(json_t *items, struct troubles *troubles,
 	return list.count > 0;
 }
 
-/* Below DIRECTORY_LEVEL_TROUBLES the flags of its replicas are all we have. */
+/* Below FEATURE_TROUBLES the flags of its replicas are all we have. */
 static void add_flagged(json_t *items, const struct plan_cluster *cluster,
 			const struct plan_member *member)
 {
@@ -97,7 +97,7 @@ json_t *admin_troubles_json(struct node *node,
 			continue;
 		if (!add_reported(items, node->server->troubles, member->node,
 				  member->name) &&
-		    cluster->feature_level < DIRECTORY_LEVEL_TROUBLES)
+		    !level_has(cluster->feature_level, FEATURE_TROUBLES))
 			add_flagged(items, cluster, member);
 	}
 	return items;

@@ -24,9 +24,6 @@
 #define CHECKS_MAX 64             /* rows of trouble_checks */
 #define TROUBLES_OVERDUE_MS 15000 /* for a measurement */
 
-/* From this feature level on, every running node reports. */
-#define LEVEL_ALWAYS_REPORTS 11
-
 struct reported {
 	uint32_t node;
 	uint64_t at_ms;
@@ -75,7 +72,7 @@ static void run_checks(struct troubles *troubles, struct trouble_list *list_r)
 		if (problem->len == 0)
 			continue;
 		trouble_text_clean(problem);
-		if (node_feature_level(troubles->node) < TROUBLE_LEVEL_UTF8)
+		if (!node_has(troubles->node, FEATURE_UTF8_TROUBLES))
 			trouble_text_to_ascii(problem);
 		if (list_r->count == TROUBLES_MAX) {
 			list_r->items[TROUBLES_MAX - 1] = (struct trouble){
@@ -114,7 +111,7 @@ static void report(struct troubles *troubles, const struct trouble_list *list)
 {
 	struct buf out = { 0 };
 
-	if (node_feature_level(troubles->node) < DIRECTORY_LEVEL_TROUBLES)
+	if (!node_has(troubles->node, FEATURE_TROUBLES))
 		return;
 	MUST(trouble_list_encode(list, &out) == ERR_NONE);
 	node_peers_tell(troubles->node, 0, TOLD_TROUBLES, buf_slice(&out));
@@ -228,7 +225,7 @@ void troubles_note_running(struct troubles *troubles, uint32_t node)
 	struct reported *entry = entry_for(troubles, node);
 	uint64_t now = now_ms(troubles);
 
-	if (node_feature_level(troubles->node) < LEVEL_ALWAYS_REPORTS)
+	if (!node_has(troubles->node, FEATURE_ALWAYS_REPORTS))
 		return;
 	if (entry->node != node) {
 		buf_fini(&entry->list);

@@ -36,11 +36,10 @@ static struct flow_next begin(struct flow *flow)
 	struct replica *replica =
 		node_replica(flow->node, target->mailbox.group);
 
-	inventory->uses_channel =
-		node_feature_level(flow->node) < BACKUP_LEVEL &&
-		(!replica || !replica_is_whole(replica));
+	inventory->uses_channel = !node_has(flow->node, FEATURE_RESTORE) &&
+				  (!replica || !replica_is_whole(replica));
 	inventory->handler = backup_query;
-	inventory->handler.level = 0;
+	inventory->handler.feature = FEATURE_SCRUB; /* every cluster has it */
 	inventory->mail.query.handler = &inventory->handler;
 	return flow_go(flow, READ);
 }

@@ -122,10 +122,6 @@ void admin_mailbox_seen(struct admin_call *call)
 		 !has_mode(call, "private"))
 		admin_fail(call, ERR_INVALID,
 			   "the mode must be shared or private");
-	else if (node_feature_level(call->node) < DIRECTORY_LEVEL_SHARED_SEEN)
-		admin_fail(
-			call, ERR_UNAVAILABLE,
-			"some nodes run an older release: upgrade them first");
-	else
+	else if (admin_has(call, FEATURE_SHARED_SEEN))
 		admin_read_index(call, 0, find);
 }

@@ -17,12 +17,8 @@ static void store(struct admin_call *call)
 	};
 	enum err err;
 
-	if (node_feature_level(call->node) < DIRECTORY_LEVEL_ROLES) {
-		admin_fail(call, ERR_UNAVAILABLE,
-			   "some nodes run an older release: upgrade them "
-			   "first");
+	if (!admin_has(call, FEATURE_ROLES))
 		return;
-	}
 	if (slice_eq(admin_text_or_none(call, "state"), SLICE_LIT("on")))
 		command.value = SLICE_LIT(ROLES_SETTING_ON);
 	err = directory_setting_put_encode(&command, admin_body(call));

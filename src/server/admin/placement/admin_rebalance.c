@@ -166,7 +166,7 @@ static enum err project_work(struct flow *flow)
 		set_size(&r->before, one->group, one->bytes_before);
 		set_size(&r->after, one->group, one->bytes_after);
 	}
-	if (r->is_dry && r->after.feature_level >= PLACEMENT_LEVEL)
+	if (r->is_dry && level_has(r->after.feature_level, FEATURE_PLACEMENT))
 		balance_plan(&r->after, &r->plan.arena, &r->replicas);
 	return ERR_NONE;
 }

@@ -60,7 +60,9 @@ static uint64_t now_ms(const struct placement *placement)
 struct placement_switches placement_read_switches(struct store_txn *directory)
 {
 	return placement_switches_get(
-		directory, new_defaults_apply(directory, PLACEMENT_LEVEL));
+		directory,
+		new_defaults_apply(directory,
+				   feature_level(FEATURE_PLACEMENT)));
 }
 
 /* ---- what is known ---- */
@@ -214,7 +216,7 @@ static struct flow_next measure(struct flow *flow)
 	struct placement *placement = flow->owner;
 	const struct node *node = flow->node;
 
-	if (node_feature_level(node) < PLACEMENT_LEVEL)
+	if (!node_has(node, FEATURE_PLACEMENT))
 		return flow_end(flow, ERR_NONE);
 	placement->measures = now_ms(placement) >= placement->measure_at_ms;
 	placement->led_count = 0;

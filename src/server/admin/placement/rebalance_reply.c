@@ -174,7 +174,7 @@ static void listed(struct admin_call *call)
 		"{s:b, s:O, s:I, s:o, s:o, s:b}", "dry", r->is_dry, "moves",
 		r->page, "bytes", (json_int_t)r->listed_bytes, "groups",
 		groups_json(&r->plan), "nodes", nodes_json(r), "users_only",
-		r->before.feature_level < PLACEMENT_LEVEL);
+		!level_has(r->before.feature_level, FEATURE_PLACEMENT));
 	if (r->is_dry)
 		json_object_update_new(
 			result, json_pack("{s:o, s:I}", "replica_moves",

@@ -184,7 +184,7 @@ static struct flow_next request(struct flow *flow)
 	const struct rebalancing *r = admin_state(flow);
 
 	if (r->before.member_count == 1 ||
-	    r->before.feature_level < PLACEMENT_LEVEL)
+	    !level_has(r->before.feature_level, FEATURE_PLACEMENT))
 		return conclude(flow);
 	if (r->moved > 0) {
 		node_peers_tell(flow->node, 0, TOLD_SWEEP, SLICE_NONE);

@@ -75,7 +75,7 @@ static enum err list_group(struct query_run *run)
 
 const struct query_handler queue_query = {
 	.kind = QUERY_DELIVERY,
-	.level = QUERY_LEVEL,
+	.feature = FEATURE_QUERIES,
 	.answer_max = ANSWER_MAX,
 	.run = list_group,
 };
@@ -136,7 +136,7 @@ static struct flow_next list_next(struct flow *flow)
 		return admin_refuse(
 			flow, err,
 			"cannot read the directory; see `murderctl status`");
-	if (visit->group == 0 || node_feature_level(flow->node) < QUERY_LEVEL)
+	if (visit->group == 0 || !node_has(flow->node, FEATURE_QUERIES))
 		return flow_end(flow, ERR_NONE);
 	if (id_set_has(&visit->probe.unavailable, visit->group))
 		return flow_check(flow, ERR_UNAVAILABLE, NOTE);
@@ -276,7 +276,7 @@ void admin_queue_remove(struct admin_call *call)
 		return;
 	if (!slice_to_u64(slice_cut(&id, '-'), UINT32_MAX, &group) ||
 	    group == 0 || !slice_to_u64(id, UINT64_MAX, &command.id) ||
-	    node_feature_level(call->node) < QUERY_LEVEL ||
+	    !node_has(call->node, FEATURE_QUERIES) ||
 	    !node_proposer(call->node, (uint32_t)group))
 		fail_unknown_id(call);
 	else

@@ -73,12 +73,8 @@ void admin_scrub(struct admin_call *call)
 	struct scrub_state *state;
 	uint64_t number = 0;
 
-	if (node_feature_level(call->node) < DIRECTORY_LEVEL_SCRUB) {
-		admin_fail(
-			call, ERR_UNAVAILABLE,
-			"some nodes run an older release: upgrade them first");
+	if (!admin_has(call, FEATURE_SCRUB))
 		return;
-	}
 	if (group.len && !slice_eq(group, SLICE_LIT("directory")) &&
 	    !slice_to_u64(group, UINT32_MAX, &number)) {
 		admin_fail(call, ERR_INVALID,

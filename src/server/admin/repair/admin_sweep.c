@@ -26,10 +26,7 @@ static void add_warning(json_t *answer, const struct compactor_result *result)
 	struct buf text = { 0 };
 
 	if (result->level_too_low)
-		buf_printf(&text,
-			   "database files are not compacted until the cluster "
-			   "has feature level %u; upgrade all nodes",
-			   COMPACTOR_LEVEL);
+		buf_add_str(&text, feature_refusal(FEATURE_COMPACTION));
 	if (result->failure)
 		buf_add_str(&text, result->failure);
 	if (result->failures > 1)

@@ -133,7 +133,7 @@ static enum err find_work(struct query_run *run)
 
 const struct query_handler duty_query = {
 	.kind = QUERY_DUTY,
-	.level = SCHEDULE_LEVEL,
+	.feature = FEATURE_SCHEDULING,
 	.answer_max = ANSWER_MAX,
 	.run = find_work,
 };

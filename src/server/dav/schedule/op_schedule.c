@@ -47,7 +47,7 @@ uint8_t dav_busy_of(struct dav_op *op, struct slice text)
 	enum itip_busy busy;
 
 	if (op->ask->place.kind != DAV_CALENDAR ||
-	    node_feature_level(op->node) < SCHEDULE_LEVEL ||
+	    !node_has(op->node, FEATURE_SCHEDULING) ||
 	    !node_read_begin(op->node, 0, &scope.txn))
 		return ITIP_BUSY_UNKNOWN;
 	busy = itip_busy_of(&context, text);
@@ -358,7 +358,7 @@ struct flow_next dav_schedule_write(struct dav_op *op,
 	r.schedule_tag = condition->schedule_tag;
 	r.change.merge = r.schedule_tag.data != NULL;
 	/* Events keep their tags when scheduling is turned off. */
-	if (r.change.merge && node_feature_level(op->node) >= SCHEDULE_LEVEL)
+	if (r.change.merge && node_has(op->node, FEATURE_SCHEDULING))
 		return start(&r, plan_write, name, next);
 	if (!op->schedules || (condition->none_match.any && is_pinned(&r) &&
 			       !itip_may_schedule(r.change.after)))

@@ -29,7 +29,7 @@ static enum err check_message(struct flow *flow)
 	struct vobject_problem problem = { 0 };
 	struct vobject_summary summary;
 
-	if (node_feature_level(flow->node) < SCHEDULE_LEVEL ||
+	if (!node_has(flow->node, FEATURE_SCHEDULING) ||
 	    itip_check_message(message->text, &message->method, &summary,
 			       &problem))
 		return ERR_DENIED;

@@ -11,9 +11,11 @@
 
 bool schedule_is_on(const struct node *node, struct store_txn *txn)
 {
-	return node_feature_level(node) >= SCHEDULE_LEVEL &&
-	       settings_switch_is_on(node->settings->scheduling.enabled,
-				     new_defaults_apply(txn, SCHEDULE_LEVEL));
+	return node_has(node, FEATURE_SCHEDULING) &&
+	       settings_switch_is_on(
+		       node->settings->scheduling.enabled,
+		       new_defaults_apply(txn,
+					  feature_level(FEATURE_SCHEDULING)));
 }
 
 struct slice schedule_user_type(struct store_txn *txn, struct slice user)

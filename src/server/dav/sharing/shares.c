@@ -8,11 +8,10 @@
 
 enum err shares_check_level(struct dav_op *op)
 {
-	if (node_feature_level(op->node) >= SHARING_LEVEL)
+	if (node_has(op->node, FEATURE_SHARING))
 		return ERR_NONE;
 	return dav_op_refuse(op, ERR_CANNOT, DAV_REFUSED_NONE,
-			     "This needs feature level 17: a node still runs "
-			     "an older release.");
+			     feature_refusal(FEATURE_SHARING));
 }
 
 /* ---- rights ---- */
@@ -53,7 +52,7 @@ uint32_t shares_rights(const struct dav_op *op, struct store_txn *txn,
 	if (slice_has_suffix(mailbox->name, SLICE_LIT("/")))
 		return 0;
 	if (names_collection_of(mailbox->name) == NAMES_CALENDAR &&
-	    node_feature_level(op->node) >= SHARING_LEVEL)
+	    node_has(op->node, FEATURE_SHARING))
 		rights |= rights_as_delegate(&access, mailbox);
 	return rights;
 }

@@ -35,7 +35,7 @@ static struct slice domain_of(const struct dav_op *op, struct slice user)
 /* A card has the account's name as its address, so that must be the user's. */
 static bool is_default(const struct settings *settings, struct store_txn *txn)
 {
-	return new_defaults_apply(txn, SHARING_LEVEL) &&
+	return new_defaults_apply(txn, feature_level(FEATURE_SHARING)) &&
 	       !login_addresses_are_in_ldap(settings);
 }
 
@@ -43,8 +43,7 @@ static bool is_default(const struct settings *settings, struct store_txn *txn)
 bool users_book_exists(const struct dav_op *op, struct store_txn *txn)
 {
 	return op->ask->place.kind == DAV_ADDRESSBOOK && op->found.is_own &&
-	       op->caller->link &&
-	       node_feature_level(op->node) >= SHARING_LEVEL &&
+	       op->caller->link && node_has(op->node, FEATURE_SHARING) &&
 	       settings_switch_is_on(op->node->settings->users_addressbook,
 				     is_default(op->node->settings, txn)) &&
 	       !guest_is_user(txn, op->found.owner);

@@ -284,7 +284,7 @@ static void check_quota(struct comparison *comparison, struct differences *diff)
 		carry_limit(user.quota_messages, here.messages, old.messages);
 	if ((set.quota_octets != user.quota_octets ||
 	     set.quota_messages != user.quota_messages) &&
-	    node_feature_level(migrator->node) >= DIRECTORY_LEVEL_QUOTA) {
+	    node_has(migrator->node, FEATURE_QUOTA)) {
 		comparison->quota = set;
 		user.quota_octets = set.quota_octets;
 		user.quota_messages = set.quota_messages;

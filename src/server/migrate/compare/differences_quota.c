@@ -1,6 +1,7 @@
 /*
  * The old server's quota roots against the quotas here.
  */
+#include "base/feature/feature.h"
 #include "base/letter_case.h"
 #include "base/units.h"
 #include "cluster/directory/quota_roots/quota_roots.h"
@@ -49,7 +50,7 @@ static bool is_shared_root(const struct differences *diff,
 	struct directory_counters counters;
 
 	directory_counters_get(diff->txn, &counters);
-	return counters.feature_level >= DIRECTORY_LEVEL_QUOTA_ROOTS &&
+	return level_has(counters.feature_level, FEATURE_QUOTA_ROOTS) &&
 	       !diff->view->dovecot && names_is_root(folder) &&
 	       !names_is_personal(folder) &&
 	       slice_eq(quota->root, quota->folder->raw.text);

@@ -50,7 +50,7 @@ static enum err compare_messages(struct query_run *run)
 
 const struct query_handler message_query = {
 	.kind = QUERY_COMPARE,
-	.level = MESSAGE_QUERY_LEVEL,
+	.feature = FEATURE_COMPARISON,
 	.answer_max = MESSAGE_QUERY_MAX,
 	.run = compare_messages,
 };

@@ -9,7 +9,6 @@
 
 #include "server/query/query.h"
 
-#define MESSAGE_QUERY_LEVEL 12
 #define MESSAGE_QUERY_MAX 1000 /* messages in a request */
 
 /* On the wire. */

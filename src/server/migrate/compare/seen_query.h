@@ -10,7 +10,6 @@
 #include "base/uidset.h"
 #include "server/query/query.h"
 
-#define SEEN_QUERY_LEVEL 12
 #define SEEN_QUERY_MAX 200 /* mailboxes in a request */
 
 extern const struct query_handler seen_query;

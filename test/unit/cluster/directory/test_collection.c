@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "../dir.h"
+#include "base/feature/feature.h"
 #include "cluster/directory/collection/collection.h"
 #include "cluster/directory/name_rules.h"
 #include "cluster/directory/namespace.h"
@@ -16,7 +17,7 @@ static struct dir d;
 static void begin(void)
 {
 	dir_open(&d);
-	dir_raise_level(&d, NAMES_LEVEL_COLLECTIONS);
+	dir_raise_level(&d, feature_level(FEATURE_COLLECTIONS));
 	cr_assert_eq(dir_user(&d, "jane", 1), ERR_NONE);
 }
 

@@ -1,5 +1,6 @@
 #include <criterion/criterion.h>
 
+#include "base/feature/feature.h"
 #include "base/pack.h"
 #include "cluster/directory/foreign_limits.h"
 #include "base/mem.h"
@@ -55,10 +56,10 @@ Test(rename, its_time_is_recorded_from_its_feature_level)
 	struct dir d;
 
 	given(&d, names, ARRAY_LEN(names));
-	dir_raise_level(&d, DIRECTORY_LEVEL_NAMED_TIME - 1);
+	dir_raise_level(&d, feature_level(FEATURE_NAMED_TIME) - 1);
 	cr_assert_eq(dir_rename(&d, "user.john.a", "user.john.b", 0), ERR_NONE);
 	cr_assert_eq(dir_mailbox(&d, "user.john.b.x").named_ms, 0);
-	dir_raise_level(&d, DIRECTORY_LEVEL_NAMED_TIME);
+	dir_raise_level(&d, feature_level(FEATURE_NAMED_TIME));
 	cr_assert_eq(dir_rename(&d, "user.john.b", "user.john.c", 0), ERR_NONE);
 	cr_assert_eq(dir_mailbox(&d, "user.john.c.x").named_ms, d.m.now_ms);
 	dir_close(&d);

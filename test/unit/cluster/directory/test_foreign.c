@@ -8,6 +8,7 @@
 
 #include <criterion/criterion.h>
 
+#include "base/feature/feature.h"
 #include "cluster/directory/foreign_limits.h"
 #include "../dir.h"
 
@@ -526,7 +527,7 @@ Test(foreign, changes_say_what_was_deleted)
 		cr_assert_eq(activate(&d, "be1", "user.x", BE1), ERR_NONE);
 		cr_assert_eq(drop(&d, "be1", "user.x"), ERR_NONE);
 		if (i == 0)
-			raise_to(&d, DIRECTORY_LEVEL_GONE);
+			raise_to(&d, feature_level(FEATURE_GONE_NAMES));
 	}
 	directory_change_walk(&walk, machine_ask(&d.m), start);
 	while (directory_change_next(&walk, &change))
@@ -566,11 +567,11 @@ Test(foreign, a_leader_takes_a_long_name_only_from_level_5_on)
 	memset(name, 'n', sizeof(name));
 	dir_open(&d);
 	cr_assert_eq(directory_foreign_drop_encode(&drop, &d.m.body), ERR_NONE);
-	atomic_store(&d.fsm.level, DIRECTORY_LEVEL_WIDE_FOREIGN - 1);
+	atomic_store(&d.fsm.level, feature_level(FEATURE_WIDE_FOREIGN) - 1);
 	cr_assert_eq(machine_check(&d.m, DIRECTORY_FOREIGN_DROP,
 				   DIRECTORY_COMMAND_VERSION),
 		     ERR_LIMIT);
-	atomic_store(&d.fsm.level, DIRECTORY_LEVEL_WIDE_FOREIGN);
+	atomic_store(&d.fsm.level, feature_level(FEATURE_WIDE_FOREIGN));
 	cr_assert_eq(machine_check(&d.m, DIRECTORY_FOREIGN_DROP,
 				   DIRECTORY_COMMAND_VERSION),
 		     ERR_NONE);

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "base/feature/feature.h"
 #include "cluster/directory/owned/password_index.h"
 #include "cluster/directory/people.h"
 #include "../dir.h"
@@ -132,7 +133,7 @@ static unsigned count_indexed(void)
 static enum err raise_again(void)
 {
 	return DIR_APPLY(&d, FEATURE_RAISE, feature_raise,
-			 DIRECTORY_LEVEL_PASSWORD_INDEX);
+			 feature_level(FEATURE_PASSWORD_INDEX));
 }
 
 Test(profile, the_index_is_filled_in_steps_and_misses_no_renamed_user)
@@ -141,7 +142,7 @@ Test(profile, the_index_is_filled_in_steps_and_misses_no_renamed_user)
 
 	for (unsigned i = 0; i < USERS; i++)
 		add_user_with_passwords((uint8_t)i);
-	dir_raise_level(&d, DIRECTORY_LEVEL_PASSWORD_INDEX);
+	dir_raise_level(&d, feature_level(FEATURE_PASSWORD_INDEX));
 	cr_assert_gt(count_indexed(), 0);
 	cr_assert_lt(count_indexed(), USERS / 2);
 	dir_verify(&d);

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "../dir.h"
+#include "base/feature/feature.h"
 #include "cluster/directory/quota.h"
 
 Test(quota, sizes)
@@ -60,7 +61,7 @@ Test(quota, default_folders_wait_for_their_level)
 
 	dir_open(&d);
 	cr_assert_eq(add_with_trash(&d, "Bin"), ERR_SYNTAX);
-	dir_raise_level(&d, DIRECTORY_LEVEL_DEFAULT_FOLDERS);
+	dir_raise_level(&d, feature_level(FEATURE_DEFAULT_FOLDERS));
 	cr_assert_eq(add_with_trash(&d, "a.b"), ERR_INVALID);
 	cr_assert_eq(add_with_trash(&d, "inbox"), ERR_INVALID);
 	cr_assert_eq(add_with_trash(&d, "Bin"), ERR_NONE);

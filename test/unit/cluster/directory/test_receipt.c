@@ -3,6 +3,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "base/feature/feature.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/receipt/receipt.h"
 #include "../dir.h"
@@ -14,7 +15,7 @@ static struct dir d;
 static void begin(void)
 {
 	dir_open(&d);
-	dir_raise_level(&d, DIRECTORY_LEVEL_RECEIPTS);
+	dir_raise_level(&d, feature_level(FEATURE_RECEIPTS));
 }
 
 static void end(void)

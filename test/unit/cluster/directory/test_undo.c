@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "base/feature/feature.h"
 #include "cluster/access/user_rename.h"
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/directory_row.h"
@@ -38,7 +39,7 @@ static uint64_t add_user(const char *name)
 static void begin(void)
 {
 	dir_open(&d);
-	dir_raise_level(&d, DIRECTORY_LEVEL_UNDO);
+	dir_raise_level(&d, feature_level(FEATURE_UNDO));
 	ann = add_user("ann");
 	add_user("bob");
 	OK(dir_create(&d, FOLDER));
@@ -297,7 +298,7 @@ Test(undo, a_denial_in_another_case_follows_a_restore_under_another_name)
 
 static uint64_t delete_as_empty(void)
 {
-	dir_raise_level(&d, DIRECTORY_LEVEL_LATE_MAIL);
+	dir_raise_level(&d, feature_level(FEATURE_LATE_MAIL));
 	OK(APPLY(DELETE, delete, slice_str(FOLDER), dir_id(&d, FOLDER), KEEP_MS,
 		 true));
 	return intent_of(FOLDER);

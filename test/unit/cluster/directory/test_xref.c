@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_move.h"
 #include "cluster/directory/directory_row.h"
@@ -31,7 +32,7 @@ static void begin(void)
 	char name[32];
 
 	dir_open(&d);
-	dir_raise_level(&d, DIRECTORY_LEVEL_XREF - 1);
+	dir_raise_level(&d, feature_level(FEATURE_XREF) - 1);
 	OK(dir_user(&d, "a.n@x.org", 1));
 	OK(dir_user(&d, "bob", 1));
 	OK(dir_user(&d, "cat", 1));
@@ -58,7 +59,7 @@ TestSuite(xref, .init = begin, .fini = end);
 
 static void build(void)
 {
-	dir_raise_level(&d, DIRECTORY_LEVEL_XREF);
+	dir_raise_level(&d, feature_level(FEATURE_XREF));
 	while (!xref_is_complete(machine_ask(&d.m)))
 		APPLY(SETTING_PUT, setting_put, SLICE_LIT("x"), SLICE_NONE);
 }
@@ -105,7 +106,7 @@ Test(xref, renames_work_before_during_and_after_the_build)
 {
 	rename_and_back();
 	cr_assert_eq(store_count(machine_ask(&d.m), DIRECTORY_TABLE_XREF), 0);
-	dir_raise_level(&d, DIRECTORY_LEVEL_XREF);
+	dir_raise_level(&d, feature_level(FEATURE_XREF));
 	cr_assert(!xref_is_complete(machine_ask(&d.m)));
 	while (!xref_is_complete(machine_ask(&d.m)))
 		rename_and_back();

@@ -5,6 +5,7 @@
 
 #include <criterion/criterion.h>
 
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
 
@@ -12,7 +13,7 @@
 
 static uint32_t emails_level(void *arg unused_arg)
 {
-	return EMAILS_LEVEL;
+	return feature_level(FEATURE_JMAP);
 }
 
 void rig_open(struct rig *rig)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "../group.h"
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/resource/resource.h"
@@ -19,7 +20,7 @@ static uint64_t state = 1;
 
 static uint32_t level_8(void *arg unused_arg)
 {
-	return RESOURCE_LEVEL;
+	return feature_level(FEATURE_COLLECTIONS);
 }
 
 static void setup(void)

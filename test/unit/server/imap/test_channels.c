@@ -379,7 +379,7 @@ static struct peer_stream *open_late(struct peer_bulk *bulk, uint32_t node,
 
 static bool has_batches(struct rig *rig)
 {
-	return node_feature_level(rig->node) >= CHANNEL_LEVEL_BATCHES;
+	return node_has(rig->node, FEATURE_CHANNEL_BATCHES);
 }
 
 Test(channels, an_early_open_is_dropped_if_the_directory_has_changed)

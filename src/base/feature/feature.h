@@ -1,0 +1,39 @@
+/*
+ * The features that wait for a feature level (docs/design/versions.md). Code
+ * with a node asks node_has. A state machine, or a core that is given a level,
+ * asks level_has.
+ */
+#ifndef BASE_FEATURE_FEATURE_H
+#define BASE_FEATURE_FEATURE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The values are no levels, and are never stored or sent. */
+enum feature {
+#define FEATURE(name, level, what) FEATURE_##name,
+#include "base/feature/features.def"
+#undef FEATURE
+};
+
+/* The first level that has the feature. */
+uint32_t feature_level(enum feature feature);
+
+/* May a cluster, group or program at `level` use the feature? */
+static inline bool level_has(uint32_t level, enum feature feature)
+{
+	return level >= feature_level(feature);
+}
+
+/*
+ * Why the feature cannot be used yet, and what to do: "feature level 19 is
+ * needed for JMAP: some nodes run an older release, ...". A static text.
+ */
+const char *feature_refusal(enum feature feature);
+
+/* How each refusal ends; also for a command that has a level of its own. */
+#define FEATURE_ADVICE                                                    \
+	"some nodes run an older release, or the level is held; upgrade " \
+	"them, then run `murderctl upgrade finish`"
+
+#endif
