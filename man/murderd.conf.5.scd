@@ -103,7 +103,7 @@ Option *proxy_protocol*
 	PROXY protocol header, version 1 or 2. On a Unix socket the file's mode
 	decides who may connect. The client counts as encrypted if the header says
 	that it uses TLS, and never as local. With a header that names no client
-	(LOCAL or UNKNOWN), the proxy's own IP address counts. If a version 2
+	(LOCAL or UNKNOWN), the client is unknown; see *PROXIES*. If a version 2
 	header names a client and has a CRC32C checksum, that must be right.
 
 Option *tls_offloaded*
@@ -139,8 +139,8 @@ MUPDATE on "\*:3905".
 	are accepted if a proxy in *proxy.trusted_networks* or on a Unix socket
 	sends *X-Forwarded-Proto: https*, if the address has the option
 	*tls_offloaded*, from a client on this machine that is no proxy, or with
-	*login.plain_without_tls*. Only such a proxy's *X-Forwarded-For* is taken as
-	the client's address. Default: none.
+	*login.plain_without_tls*. For the client's address, see *PROXIES*.
+	Default: none.
 
 *listen.jmaps*
 	JMAP over TLS. An address that is written the same in *listen.davs* serves
@@ -248,12 +248,17 @@ MUPDATE on "\*:3905".
 
 # PROXIES
 
+If a proxy names no valid address, its client is _unknown_. Such a client is in
+no network, and all of them share the limits and the throttle of one address.
+Only *mta.trusted_networks* then goes by the proxy's address, for health checks.
+
 *proxy.trusted_networks*
 	The addresses or networks that may connect to listeners with
-	*proxy_protocol*: ["10.0.0.1", "2001:db8::/64"]. From a loopback address in
-	this list, *listen.monitor* also believes the fields X-Forwarded-For and
-	X-Forwarded-Proto; *listen.dav* believes them from any address in it.
-	Default: none.
+	*proxy_protocol*: ["10.0.0.1", "2001:db8::/64"]. List every proxy of a
+	chain, and no clients. The client of an HTTP request is the last address
+	in X-Forwarded-For that is not in this list. X-Forwarded-Proto is believed
+	from the same proxies, but by *listen.monitor* and *listen.api* only from a
+	loopback address. Forwarded and X-Real-IP are not read. Default: none.
 
 *proxy.timeout*
 	How long a proxy may take to send its header. Range: "1s" to "1m". Default:

@@ -62,15 +62,23 @@ bool http_sender_is_proxy(const struct http_request *request)
 	return request->minor == 0;
 }
 
-struct slice http_sender_last_item(const struct http_request *request,
-				   const char *name)
+size_t http_sender_last_items(const struct http_request *request,
+			      const char *name, struct slice *items_r,
+			      size_t max)
 {
-	struct slice list = SLICE_NONE;
+	size_t count = 0;
 
-	for (size_t i = 0; i < request->field_count; i++)
-		if (slice_eq_nocase(request->fields[i].name, slice_str(name)))
-			list = request->fields[i].value;
-	while (slice_find(list, ',') < list.len)
-		(void)slice_cut(&list, ',');
-	return slice_trim(list);
+	for (size_t i = request->field_count; i-- > 0;) {
+		struct slice list = request->fields[i].value;
+
+		if (!slice_eq_nocase(request->fields[i].name, slice_str(name)))
+			continue;
+		for (size_t at = list.len + 1; at-- > 0 && count < max;) {
+			if (at > 0 && list.data[at - 1] != ',')
+				continue;
+			items_r[count++] = slice_trim(slice_from(list, at));
+			list = slice_first(list, at > 0 ? at - 1 : 0);
+		}
+	}
+	return count;
 }

@@ -27,10 +27,12 @@ struct slice http_sender_host(const struct http_request *request);
 bool http_sender_is_proxy(const struct http_request *request);
 
 /*
- * The last item of a list such as X-Forwarded-For, which the nearest proxy has
- * added. The field may be repeated. Empty if it is missing.
+ * The last `max` items of a list such as X-Forwarded-For, from the end: the
+ * nearest proxy has added items_r[0]. The field may be repeated, and an item
+ * may be empty. Returns how many there are.
  */
-struct slice http_sender_last_item(const struct http_request *request,
-				   const char *name);
+size_t http_sender_last_items(const struct http_request *request,
+			      const char *name, struct slice *items_r,
+			      size_t max);
 
 #endif

@@ -85,8 +85,8 @@ static void log_refusal(struct lane *lane, const struct io_addr *peer,
 /* ---- reading ---- */
 
 /*
- * A connection without a client's address is the proxy's own. It must not get
- * the privileges of a Unix socket: a proxy may also relay clients that way.
+ * A header without a client's address may be a health check, but a proxy also
+ * relays clients that way. They must not get the privileges of its address.
  */
 static void use_header(const struct io_proxy_config *config,
 		       const struct proxy_header *header,
@@ -94,9 +94,7 @@ static void use_header(const struct io_proxy_config *config,
 {
 	accepted->proxied.via = accepted->peer;
 	accepted->proxied.tls = header->tls || config->tls_offloaded;
-	if (header->client.kind != IO_ADDR_NONE ||
-	    accepted->peer.kind == IO_ADDR_UNIX)
-		accepted->peer = header->client;
+	accepted->peer = header->client;
 }
 
 static enum read_result read_header(struct reader *reader)

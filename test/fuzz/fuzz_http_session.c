@@ -13,12 +13,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void read_sender(const struct http_request *request)
 {
-	struct slice item = http_sender_last_item(request, "X-Forwarded-For");
+	struct slice items[4];
+	size_t count = http_sender_last_items(request, "X-Forwarded-For", items,
+					      ARRAY_LEN(items));
 	struct buf password = { 0 };
 	struct buf user = { 0 };
 
-	MUST(slice_find(item, ',') == item.len);
-	MUST(item.len == 0 || http_sender_is_proxy(request));
+	for (size_t i = 0; i < count; i++)
+		MUST(slice_find(items[i], ',') == items[i].len);
+	MUST(count == 0 || http_sender_is_proxy(request));
 	MUST(http_sender_host(request).len < HTTP_HEAD_MAX);
 	if (http_sender_basic(request, &user, &password))
 		MUST(slice_find(buf_slice(&user), ':') == user.len);

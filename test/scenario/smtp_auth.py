@@ -83,7 +83,7 @@ def the_smtp_client_is_logged_and_throttled() -> None:
         await_events(node, 1, event="login", proto="smtp", ip="fe80::1",
                      user="jane", tls="yes")
         assert Auth(port).plain("jane", address="unknown").startswith("OK")
-        await_events(node, 1, event="login", proto="smtp", ip="127.0.0.1")
+        await_events(node, 1, event="login", proto="smtp", ip="unknown")
 
 
 @test

@@ -11,6 +11,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/conn/memory_shares.c src/server/conn/memory_shares.h \
 	src/server/conn/meters.c src/server/conn/meters.h \
 	src/server/conn/pacer.c src/server/conn/pacer.h \
+	src/server/conn/proxies.c src/server/conn/proxies.h \
 	src/server/conn/server.c src/server/conn/server.h \
 	src/server/conn/shared_reads.c src/server/conn/shared_reads.h \
 	src/server/conn/ticket_keys.c src/server/conn/ticket_keys.h \

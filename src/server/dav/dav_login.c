@@ -9,11 +9,12 @@
 #include "base/pack.h"
 #include "cluster/directory/owned/password_index.h"
 #include "http/sender.h"
-#include "io/network.h"
 #include "node/core/login_settings.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "server/conn/dialog_limits.h"
+#include "server/conn/proxies.h"
+#include "server/dav/http_origin.h"
 #include "server/login/client_login.h"
 #include "server/login/login_backend.h"
 #include "server/login/login_guard.h"
@@ -71,27 +72,14 @@ static void log_out(struct dav_gate *gate)
 
 /* ---- the origin ---- */
 
-/* Only who may open a Unix socket can connect to it. */
-static bool is_trusted_proxy(const struct dav_gate *gate)
-{
-	const struct settings_networks *trusted =
-		&node_of(gate)->settings->proxy.trusted;
-
-	return gate->proxied.via.kind == IO_ADDR_NONE &&
-	       (gate->peer.kind == IO_ADDR_UNIX ||
-		io_networks_contain(trusted->at, trusted->count, &gate->peer));
-}
-
 static void set_address(struct dav_gate *gate, const struct io_addr *addr)
 {
 	struct client *client = &gate->dialog->head.client;
-	char before[IO_ADDR_TEXT_MAX];
-	char now[IO_ADDR_TEXT_MAX];
 
-	io_addr_host(&client->addr, before);
-	io_addr_host(addr, now);
-	if (strcmp(before, now) == 0)
+	if (proxies_same_host(&client->addr, addr)) {
+		client->addr.port = addr->port;
 		return;
+	}
 	log_out(gate);
 	client->addr = *addr;
 	dialog_limits_readmit(gate->dialog);
@@ -100,30 +88,23 @@ static void set_address(struct dav_gate *gate, const struct io_addr *addr)
 bool dav_gate_take_origin(struct dav_gate *gate,
 			  const struct http_request *http)
 {
-	struct slice scheme = http_sender_last_item(http, "X-Forwarded-Proto");
-	struct slice sender = http_sender_last_item(http, "X-Forwarded-For");
-	struct io_proxied proxied = gate->proxied;
-	struct io_addr addr = gate->peer;
+	const struct settings *settings = node_of(gate)->settings;
+	struct http_origin origin =
+		http_origin_of(settings, &gate->peer, &gate->proxied, http);
+	struct io_proxied proxied = { origin.via, gate->proxied.tls };
 	bool is_private = gate->has_tls || proxied.tls;
-	struct io_addr named;
 
-	if (is_trusted_proxy(gate) && io_addr_parse(sender, &named)) {
-		proxied.via = gate->peer;
-		addr = named;
-	}
-	if (is_trusted_proxy(gate) && scheme.len > 0)
+	if (origin.scheme.len > 0)
 		is_private = proxied.tls =
-			slice_eq_nocase(scheme, SLICE_LIT("https"));
-	else if (proxied.via.kind == IO_ADDR_NONE &&
-		 !http_sender_is_proxy(http))
-		is_private |= io_addr_is_local(&addr);
-	set_address(gate, &addr);
+			slice_eq_nocase(origin.scheme, SLICE_LIT("https"));
+	else if (origin.via.kind == IO_ADDR_NONE)
+		is_private |= io_addr_is_local(&origin.client);
+	set_address(gate, &origin.client);
 	gate->dialog->head.client.proxied = proxied;
 	/* An unknown proxy hides the network of its client. */
-	if (proxied.via.kind != IO_ADDR_NONE || !http_sender_is_proxy(http))
-		is_private |=
-			settings_allow_plain(node_of(gate)->settings, &addr);
-	return is_private || node_of(gate)->settings->plain_without_tls;
+	if (origin.via.kind != IO_ADDR_NONE || !origin.is_proxy)
+		is_private |= settings_allow_plain(settings, &origin.client);
+	return is_private || settings->plain_without_tls;
 }
 
 /* ---- the credentials ---- */

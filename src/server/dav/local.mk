@@ -14,6 +14,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/dav_principals.h \
 	src/server/dav/dav_op.h \
 	src/server/dav/dav_site.h \
+	src/server/dav/http_origin.c \
+	src/server/dav/http_origin.h \
 	src/server/dav/op.c \
 	src/server/dav/op.h \
 	src/server/dav/op_availability.c \

@@ -156,13 +156,12 @@ static void dial(struct foreign_socket *socket,
 		 const struct directory_backend *backend)
 {
 	struct imap_link *link = socket->all->link;
-	const struct io_stream *client = link->dialog.head.stream;
 	struct imap_dial_options options = {
 		.backend = backend,
 		.login = IMAP_DIAL_PROXY_USER,
 		.proofs = link->loop->node->server->proofs,
 		.user = buf_slice(&link->access.user.name),
-		.client = client ? io_stream_peer(client) : NULL,
+		.client = &link->dialog.head.client.addr,
 		.cluster = link->loop->node->identity.cluster,
 		.timeout_ms = FOREIGN_CONNECT_MS,
 		.done = dialled,

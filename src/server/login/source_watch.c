@@ -19,6 +19,7 @@
 #include "node/core/node.h"
 #include "node/core/source_settings.h"
 #include "server/conn/dialog.h"
+#include "server/conn/proxies.h"
 #include "server/login/login.h"
 #include "server/login/login_identity.h"
 #include "server/login/login_profile.h"
@@ -133,6 +134,9 @@ struct external_origin source_origin_of(const struct login *login)
 	};
 	struct io_tls_info tls;
 
+	if (proxies_hide_client(link->loop->node->settings, &client->addr,
+				&client->proxied.via))
+		origin.addr = (struct io_addr){ .kind = IO_ADDR_NONE };
 	if (login->role == LOGIN_ROLE_SUBMISSION && !login->serves) {
 		origin.secured = client->proxied.tls ? "secured" : "";
 		return origin;

@@ -12,6 +12,7 @@
 #include "http/sender.h"
 #include "io/network.h"
 #include "node/core/node.h"
+#include "server/dav/http_origin.h"
 #include "server/monitor/monitor_login.h"
 
 #define CHALLENGE "Basic realm=\"Murder\", charset=\"UTF-8\""
@@ -19,7 +20,7 @@
 struct origin {
 	struct io_addr client;
 	struct io_proxied proxied; /* `tls` also for the listener's own TLS */
-	bool is_known;             /* `client` is no proxy, as far as we see */
+	bool is_known; /* the network of `client` gives privileges */
 	bool is_local;
 };
 
@@ -38,7 +39,7 @@ static bool names_loopback(const struct http_request *request)
 }
 
 /* Only from this machine: on a network, the password would be in clear. */
-static bool is_trusted_proxy(const struct monitor_link *link)
+static bool is_near_proxy(const struct monitor_link *link)
 {
 	const struct settings_networks *trusted =
 		&settings_of(link)->proxy.trusted;
@@ -50,37 +51,27 @@ static bool is_trusted_proxy(const struct monitor_link *link)
 	       io_networks_contain(trusted->at, trusted->count, peer);
 }
 
-static void believe_proxy(const struct http_request *request,
-			  struct origin *origin)
-{
-	struct slice client = http_sender_last_item(request, "X-Forwarded-For");
-	struct slice scheme =
-		http_sender_last_item(request, "X-Forwarded-Proto");
-	struct io_addr addr;
-
-	origin->proxied.tls = slice_eq_nocase(scheme, SLICE_LIT("https"));
-	if (!io_addr_parse(client, &addr))
-		return;
-	origin->proxied.via = origin->client;
-	origin->client = addr;
-	origin->is_known = true;
-}
-
 static struct origin origin_of(const struct monitor_link *link,
 			       const struct http_request *request)
 {
+	struct http_origin found =
+		http_origin_of(settings_of(link), io_stream_peer(link->stream),
+			       &link->proxied, request);
 	struct origin origin = {
-		.client = *io_stream_peer(link->stream),
-		.proxied = link->proxied,
-		.is_known = !http_sender_is_proxy(request),
+		.client = found.client,
+		.proxied = { found.via, link->proxied.tls },
+		.is_known = !found.is_forwarded && !found.is_proxy,
 	};
 
 	origin.proxied.tls |= (link->options & SETTINGS_TLS) != 0;
 	origin.is_local =
 		origin.is_known && !(link->options & SETTINGS_PROXY_PROTOCOL) &&
 		io_addr_is_local(&origin.client) && names_loopback(request);
-	if (!origin.is_known && is_trusted_proxy(link))
-		believe_proxy(request, &origin);
+	if (found.is_forwarded && is_near_proxy(link)) {
+		origin.proxied.tls =
+			slice_eq_nocase(found.scheme, SLICE_LIT("https"));
+		origin.is_known = true;
+	}
 	return origin;
 }
 

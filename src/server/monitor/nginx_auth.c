@@ -17,6 +17,7 @@
 #include "cluster/directory/directory.h"
 #include "io/network.h"
 #include "node/core/node.h"
+#include "server/conn/proxies.h"
 #include "server/federation/reconciler.h"
 #include "server/monitor/frontends.h"
 #include "server/monitor/monitor_login.h"
@@ -164,6 +165,18 @@ static const char *read_attempt(const struct http_request *request,
 	return NULL;
 }
 
+/* Behind a load balancer, Client-IP is the balancer's address. */
+static void follow_balancer(const struct settings *settings,
+			    const struct http_request *request,
+			    struct io_addr *client)
+{
+	struct slice named;
+
+	if (proxies_trust(settings, client) &&
+	    http_request_field(request, "Proxy-Protocol-Addr", &named))
+		*client = proxies_parse_client(named);
+}
+
 void nginx_auth(void *owner, const struct http_request *request)
 {
 	struct monitor_link *link = owner;
@@ -179,6 +192,7 @@ void nginx_auth(void *owner, const struct http_request *request)
 	attempt->protocol = "nginx";
 	attempt->proxied.via = *io_stream_peer(link->stream);
 	fault = read_attempt(request, attempt);
+	follow_balancer(node->settings, request, &attempt->client);
 	if (fault) {
 		refuse_setup(link, 400, "request", fault);
 	} else if (!attempt->proxied.tls &&

@@ -4,9 +4,9 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "io/network.h"
 #include "mta/dovecot_auth.h"
 #include "node/core/node.h"
+#include "server/conn/proxies.h"
 #include "server/login/login.h"
 #include "server/login/login_route.h"
 #include "server/mta/mta_service.h"
@@ -24,20 +24,15 @@ struct auth_link {
 
 /* ---- requests ---- */
 
-/* Without an address from the MTA, the MTA's own counts. */
 static void describe_client(struct auth_link *link,
 			    const struct dovecot_auth_client *given)
 {
 	const struct io_addr *mta = &link->dialog.head.client.addr;
+	struct io_addr addr = proxies_parse_client(slice_str(given->address));
 	struct client *client = &link->smtp.client;
-	struct slice rest = slice_str(given->address);
-	struct slice address = slice_cut(&rest, '%'); /* an IPv6 zone */
 
-	client_init(client, link->smtp.loop, "smtp", mta);
-	if (io_addr_parse(address, &client->addr))
-		client->addr.port = given->port;
-	else
-		client->addr = *mta;
+	addr.port = given->port;
+	client_init(client, link->smtp.loop, "smtp", &addr);
 	client->proxied.via = *mta;
 	client->proxied.tls = given->secured;
 }

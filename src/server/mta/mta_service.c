@@ -14,6 +14,9 @@ static bool is_trusted(const struct settings *settings,
 	struct io_addr via = io_accepted_proxied(accepted).via;
 	const struct settings_networks *trusted = &settings->mta_networks;
 
+	/* A health check, or an MTA on a Unix socket of the proxy's machine. */
+	if (addr->kind == IO_ADDR_NONE && via.kind != IO_ADDR_UNIX)
+		addr = &via;
 	if (addr->kind == IO_ADDR_UNIX || trusted->count == 0)
 		return io_addr_is_local(addr) &&
 		       (via.kind == IO_ADDR_NONE || io_addr_is_local(&via));

@@ -164,7 +164,12 @@ static void make_id(const struct imap_dial_options *options,
 	if (client &&
 	    (client->kind == IO_ADDR_IPV4 || client->kind == IO_ADDR_IPV6)) {
 		io_addr_host(client, id->host);
-		(void)snprintf(id->port, sizeof(id->port), "%u", client->port);
+		if (client->port != 0)
+			(void)snprintf(id->port, sizeof(id->port), "%u",
+				       client->port);
+	} else if (client && client->kind == IO_ADDR_NONE) {
+		/* Without an address, the backend would count this node's. */
+		(void)snprintf(id->host, sizeof(id->host), "0.0.0.0");
 	}
 	if (options->ttl > 0)
 		(void)snprintf(id->ttl, sizeof(id->ttl), "%u", options->ttl);

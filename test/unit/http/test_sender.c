@@ -64,16 +64,22 @@ Test(sender, the_host_has_no_port_and_no_brackets)
 	}
 }
 
-Test(sender, the_last_item_is_in_the_last_field)
+Test(sender, the_last_items_are_read_backwards_through_all_fields)
 {
+	static const char *const expected[] = { "e", "", "d", "c", "b", "a" };
 	struct http_request request = with("X-Forwarded-For", "a, b");
+	struct slice items[8];
 
-	cr_assert(slice_eq(http_sender_last_item(&request, "X-Forwarded-For"),
-			   SLICE_LIT("b")));
 	request.fields[request.field_count++] =
 		(struct http_field){ SLICE_LIT("x-forwarded-for"),
-				     SLICE_LIT("c,d ,  e") };
-	cr_assert(slice_eq(http_sender_last_item(&request, "X-Forwarded-For"),
-			   SLICE_LIT("e")));
-	cr_assert_eq(http_sender_last_item(&request, "Via").len, 0);
+				     SLICE_LIT("c,d ,,  e") };
+	for (size_t max = 0; max <= ARRAY_LEN(items); max++) {
+		size_t count = http_sender_last_items(
+			&request, "X-Forwarded-For", items, max);
+
+		cr_assert_eq(count, max < 6 ? max : 6);
+		for (size_t i = 0; i < count; i++)
+			cr_assert(slice_eq(items[i], slice_str(expected[i])));
+	}
+	cr_assert_eq(http_sender_last_items(&request, "Via", items, 8), 0);
 }
