@@ -78,6 +78,49 @@ A command that does not have *--address*, *--all*, *--dry-run*, *--folder*, *--i
 other option that it does not have gets a warning; *mailbox purge* refuses those
 too.
 
+# CONFIRMATION
+
+A command that cannot be undone has two options:
+
+*-n*, *--dry-run*
+	Show what would go, and change nothing. If the daemon is too old to show it,
+	the exit status is 1.
+
+*-y*, *--yes*
+	Do not ask. For *backend remove*, *user import* and *user set* it also allows
+	what is described there.
+
+If standard input and standard error are a terminal, the command shows the same and asks.
+It does not ask if nothing would be lost. Any answer but *y* or *yes* changes nothing, and
+gives the exit status 1. Without a terminal it runs at once, unless noted here.
+
+Mail
+	*mailbox purge*, *unexpunge* with *--purge*, *queue remove*, *migrate abort*,
+	*clock accept* and *user remove*. *mailbox delete*, *calendar delete* and
+	*addressbook delete* ask only if *store.keep_deleted* is off. *move*, *expunge*
+	and *expire* also ask without a terminal.
+
+Users' data
+	*sieve put*, *sieve attach*, *sieve import*, *sieve delete*, *sieve detach*,
+	*vacation set*, *import* with *--update*, *migrate user* with *--dav-update*.
+
+Accounts and access
+	*user import* with *--update*, *user set* with *--reset-identity*,
+	*app-password remove*, *api-token revoke*, *calendar publish*,
+	*calendar unpublish*, *domain remove*, and *alias remove* and *acl-group remove*
+	without users.
+
+The cluster
+	*leave*, *replace*, *remove*, *key rotate*, *upgrade finish*, *events drop*,
+	*backend remove*, *backup prune*, *forget-restores*, and *migrate from-mupdate*
+	and *migrate to-mupdate* with *--drop*. *recover*, *recover bodies* and *remove*
+	with *--lose-bodies* give up no mail without an answer or *--yes*. The dry runs
+	of the last two fetch the bodies that this node lacks, to learn which are lost.
+
+With *--json*, a command whose entry below describes no dry run prints *dry_run*,
+*final* (whether it could not be undone), *actions*, up to 1,000 *objects* and the
+number of *unlisted* ones.
+
 # COMMANDS
 
 ## Help
@@ -610,8 +653,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 *user remove* _name_ [*--yes*]
 	Remove a user with all mailboxes and close the user's connections. The mail
-	stays on disk for *store.keep_deleted*; see *mailbox deleted*. At a terminal
-	the command asks first, unless *--yes* is given.
+	stays on disk for *store.keep_deleted*; see *mailbox deleted*.
 
 *app-password add* _user_ _label_ [*--protocols* _list_]
 	Create an application password and print it. It cannot be shown again. It works

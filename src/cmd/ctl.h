@@ -17,11 +17,34 @@ enum ctl_status {
 	CTL_UNKNOWN = 3, /* the connection was lost midway */
 };
 
+/* The dry run of a command that cannot be undone (cmd/confirm/). */
+struct ctl_dry_run {
+	enum {
+		CTL_FINDS_NOTHING, /* it has not run, or has failed */
+		CTL_FINDS_NO_WORK, /* the command ends, with `result` */
+		CTL_FINDS_NO_LOSS,
+		CTL_FINDS_LOSS,
+	} finding;
+	json_t *result;
+	json_t *limits; /* arguments that are added to the real request */
+
+	/* Requests become previews, and a runner prints no result. */
+	bool sends_previews;
+	bool precedes_question; /* it runs although --dry-run was not given */
+	bool is_confirmed;      /* it was shown, and the answer was yes */
+
+	/* private */
+	struct buf action;
+	json_t *preview;
+	bool is_unavailable;
+};
+
 struct ctl {
 	struct admin_client client;
 	const char *socket; /* its path */
 	bool json;          /* print objects, not text */
 	bool terminal;      /* standard output is one: progress is drawn */
+	struct ctl_dry_run dry;
 };
 
 /* ---- ctl_call.c ---- */
@@ -113,6 +136,7 @@ ctl_printer ctl_print_undeleted_entries;
 struct ctl_remove_options {
 	bool lose_bodies; /* though messages lose their text */
 	bool list;        /* names their mailboxes; alone: and does no more */
+	bool dry_run;
 };
 
 /*
@@ -123,10 +147,10 @@ enum ctl_status ctl_remove(struct ctl *ctl, const char *name,
 			   const struct ctl_remove_options *options, bool yes);
 
 /* Goes on without what is lost; `yes`: without asking. */
-enum ctl_status ctl_recover(struct ctl *ctl, bool yes);
+enum ctl_status ctl_recover(struct ctl *ctl, bool yes, bool dry_run);
 
 /* Looks for missing bodies; `yes`: those that nobody has are given up. */
-enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes);
+enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes, bool dry_run);
 
 /* The page of `status`; `watches`: a new one each second, until killed. */
 enum ctl_status ctl_status(struct ctl *ctl, bool watches);

@@ -8,8 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl.h"
 #include "cmd/ctl_printable.h"
+#include "server/admin/admin_command.h"
 
 #define ANSWER_MAX 16
 #define SILENCE_MS 3000 /* until a terminal shows that the command waits */
@@ -195,11 +197,26 @@ static enum err read_answer(struct ctl *ctl, json_t *told, json_t **answer_r)
 	return err;
 }
 
+/* A daemon without previews refuses their names, where it ignores arguments. */
+static enum err send_request(struct ctl *ctl, const char *command, json_t *args)
+{
+	struct buf name = { 0 };
+	enum err err;
+
+	buf_printf(&name, "%s%s", command,
+		   ctl->dry.sends_previews ? ADMIN_PREVIEW_SUFFIX : "");
+	if (args && ctl->dry.limits)
+		json_object_update(args, ctl->dry.limits);
+	err = admin_client_request(&ctl->client, buf_cstr(&name), args);
+	buf_fini(&name);
+	return err;
+}
+
 enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 			 json_t **result_r)
 {
 	json_t *told = ctl->json ? json_array() : NULL;
-	enum err err = admin_client_request(&ctl->client, command, args);
+	enum err err = send_request(ctl, command, args);
 	enum ctl_status failure;
 	json_t *answer = NULL;
 	json_t *result;
@@ -220,8 +237,10 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 	if (json_is_true(json_object_get(answer, "ok")))
 		*result_r = ctl->json ? json_incref(result)
 				      : ctl_printable_copy(result);
-	else
+	else if (!ctl->dry.sends_previews || !ctl_lacks_preview(ctl, answer))
 		ctl_print_failure(ctl, answer);
+	if (*result_r && ctl->dry.sends_previews)
+		ctl_take_preview(ctl, *result_r);
 	failure = ctl_failure_status(answer);
 	json_decref(answer);
 	json_decref(told);

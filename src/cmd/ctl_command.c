@@ -17,11 +17,22 @@ const struct ctl_option ctl_options[OPT_COUNT] = {
 #include "server/admin/admin_commands.def"
 };
 
+/* A row without one of these in its column `undo` does not compile. */
+#define UNDO_REVERSIBLE CTL_REVERSIBLE
+#define UNDO_FINAL CTL_FINAL
+#define UNDO_FINAL_WITH(option) CTL_FINAL, option
+#define UNDO_ALWAYS_ASKS CTL_ALWAYS_ASKS
+#define UNDO_NEEDS_YES CTL_NEEDS_YES
+#define UNDO_ASKS_ITSELF CTL_ASKS_ITSELF
+
 const struct ctl_command ctl_commands[] = {
-#define CLIENT(words, runner, ...) \
-	{ .name = (words), .run = (runner), __VA_ARGS__ },
-#define COMMAND(words, handler, admin_flags, printer, ...)     \
-	CLIENT(words, ctl_run_request, .flags = (admin_flags), \
+#define CLIENT(words, runner, rule, ...) \
+	{ .name = (words),               \
+	  .run = (runner),               \
+	  .undo = { UNDO_##rule },       \
+	  __VA_ARGS__ },
+#define COMMAND(words, handler, admin_flags, printer, rule, ...)     \
+	CLIENT(words, ctl_run_request, rule, .flags = (admin_flags), \
 	       .print = (printer), __VA_ARGS__)
 #include "server/admin/admin_commands.def"
 	{ .name = NULL },
@@ -72,11 +83,46 @@ const struct ctl_command *ctl_command_next_form(const struct ctl_command *form)
 	return next->name && strcmp(next->name, form->name) == 0 ? next : NULL;
 }
 
+bool ctl_command_lists_option(const struct ctl_command *command,
+			      enum ctl_option_id id)
+{
+	while (command > ctl_commands &&
+	       ctl_command_next_form(command - 1) == command)
+		command--;
+	for (const struct ctl_option_use *use = command->options; use->id;
+	     use++)
+		if (use->id == id)
+			return true;
+	return false;
+}
+
+const struct ctl_option_use *
+ctl_command_option_at(const struct ctl_command *command, unsigned index)
+{
+	static const struct ctl_option_use implied[] = {
+		{ OPT_DRY_RUN, "Show what it would do, and change nothing." },
+		{ OPT_YES, "Do not ask for confirmation." },
+	};
+
+	for (const struct ctl_option_use *use = command->options; use->id;
+	     use++)
+		if (index-- == 0)
+			return use;
+	if (command->undo.kind == CTL_REVERSIBLE || !command->summary)
+		return NULL;
+	for (size_t i = 0; i < ARRAY_LEN(implied); i++)
+		if (!ctl_command_lists_option(command, implied[i].id) &&
+		    index-- == 0)
+			return &implied[i];
+	return NULL;
+}
+
 bool ctl_command_has_option(const struct ctl_command *command,
 			    enum ctl_option_id id)
 {
-	for (const struct ctl_option_use *use = command->options; use->id;
-	     use++)
+	const struct ctl_option_use *use;
+
+	for (unsigned i = 0; (use = ctl_command_option_at(command, i)); i++)
 		if (use->id == id)
 			return true;
 	return ctl_options[id].general != NULL;
@@ -109,9 +155,10 @@ void ctl_command_synopsis(const struct ctl_command *command, struct buf *out)
 
 void ctl_command_usage(const struct ctl_command *command, struct buf *out)
 {
+	const struct ctl_option_use *use;
+
 	ctl_command_synopsis(command, out);
-	for (const struct ctl_option_use *use = command->options; use->id;
-	     use++) {
+	for (unsigned i = 0; (use = ctl_command_option_at(command, i)); i++) {
 		const struct ctl_option *option = &ctl_options[use->id];
 
 		if (use->in_usage)

@@ -56,6 +56,18 @@ struct ctl_option_use {
 	bool in_usage; /* the command's `usage` already shows it */
 };
 
+/* The column `undo` of the table, which explains these. */
+struct ctl_undo_rule {
+	enum ctl_undo {
+		CTL_REVERSIBLE,
+		CTL_FINAL,
+		CTL_ALWAYS_ASKS,
+		CTL_NEEDS_YES,
+		CTL_ASKS_ITSELF,
+	} kind;
+	enum ctl_option_id only_with; /* OPT_NONE: with any options */
+};
+
 struct ctl_command;
 
 /* A parsed command line. */
@@ -68,6 +80,7 @@ struct ctl_invocation {
 	const char *repeated; /* an option that has lost a value, or NULL */
 	char *const *args;    /* after the command's name */
 	int count;
+	struct buf *password; /* keeps it for a second run; may be NULL */
 };
 
 typedef enum ctl_status ctl_runner(struct ctl *ctl,
@@ -76,6 +89,7 @@ typedef enum ctl_status ctl_runner(struct ctl *ctl,
 struct ctl_command {
 	const char *name; /* "user.add" */
 	ctl_runner *run;
+	struct ctl_undo_rule undo;
 	ctl_printer *print;
 	const struct ctl_listing *listing; /* in place of `print`, or NULL */
 	unsigned flags;                    /* enum admin_flag */
@@ -85,14 +99,15 @@ struct ctl_command {
 	const char *keys[CTL_KEYS_MAX];    /* their names in the request */
 	const char *choices[CTL_KEYS_MAX]; /* words to complete for each */
 	bool files;                        /* its arguments are paths */
-	bool password;                     /* the request needs one */
-	bool needs_user;                   /* this form is the one for --user */
-	bool strict;                       /* every other option is refused */
-	bool local;                        /* it needs no daemon */
-	bool awaits_start;    /* scripts run it right after starting murderd */
-	const char *fails_if; /* a count in the result; not 0: exit status 1 */
-	const char *summary;  /* a line for the list of commands */
-	const char *help;     /* a paragraph */
+	bool names_from_stdin; /* the argument "-" stands for a list of names */
+	bool password;         /* the request needs one */
+	bool needs_user;       /* this form is the one for --user */
+	bool strict;           /* every other option is refused */
+	bool local;            /* it needs no daemon */
+	bool awaits_start;     /* scripts run it right after starting murderd */
+	const char *fails_if;  /* a count in the result; not 0: exit status 1 */
+	const char *summary;   /* a line for the list of commands */
+	const char *help;      /* a paragraph */
 	struct ctl_option_use options[CTL_USES_MAX + 1];
 };
 
@@ -132,6 +147,17 @@ const struct ctl_command *ctl_command_find(int count, char *const *words);
 
 /* The next form of the same command; NULL after the last. */
 const struct ctl_command *ctl_command_next_form(const struct ctl_command *form);
+
+/*
+ * The options of `command`, a first form: those of its row, and then those that
+ * its column `undo` adds. NULL after the last.
+ */
+const struct ctl_option_use *
+ctl_command_option_at(const struct ctl_command *command, unsigned index);
+
+/* Whether a row of this command lists the option. */
+bool ctl_command_lists_option(const struct ctl_command *command,
+			      enum ctl_option_id id);
 
 /* Whether the option is general or belongs to `command`, a first form. */
 bool ctl_command_has_option(const struct ctl_command *command,

@@ -120,6 +120,7 @@ void ctl_help_overview(FILE *to)
 
 static void print_command(const struct ctl_command *command)
 {
+	const struct ctl_option_use *use;
 	struct buf usage = { 0 };
 
 	for (const struct ctl_command *form = command; form;
@@ -132,10 +133,9 @@ static void print_command(const struct ctl_command *command)
 	buf_fini(&usage);
 	printf("\n%s.\n\n", command->summary);
 	print_wrapped(stdout, 0, command->help);
-	if (command->options[0].id)
+	if (ctl_command_option_at(command, 0))
 		printf("\nOptions:\n");
-	for (const struct ctl_option_use *use = command->options; use->id;
-	     use++)
+	for (unsigned i = 0; (use = ctl_command_option_at(command, i)); i++)
 		print_option(stdout, use->id, use->help);
 }
 

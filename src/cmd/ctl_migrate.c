@@ -12,6 +12,7 @@
 #include "base/slice_set.h"
 #include "base/unicode.h"
 #include "base/units.h"
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
 #include "cmd/listing/ctl_listing.h"
@@ -663,6 +664,8 @@ static enum ctl_status migrate(struct ctl *ctl,
 		else if (run.failed > 0 || lacks_users(&run))
 			status = CTL_NOT_DONE;
 		print_end(&run);
+		ctl_would(ctl, "migrate, and replace for good the events, "
+			       "contacts and shares that have changed here");
 	}
 	slice_set_fini(&run.warnings);
 	json_decref(run.passwords);

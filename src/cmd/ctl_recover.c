@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "base/buf.h"
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl.h"
 #include "io/clock.h"
 
@@ -248,7 +249,7 @@ static enum ctl_status refuse(const char *why)
 	return CTL_NOT_DONE;
 }
 
-enum ctl_status ctl_recover(struct ctl *ctl, bool yes)
+enum ctl_status ctl_recover(struct ctl *ctl, bool yes, bool dry_run)
 {
 	json_t *look;
 	enum ctl_status status = take_look(ctl, &look);
@@ -261,6 +262,8 @@ enum ctl_status ctl_recover(struct ctl *ctl, bool yes)
 		print_look(look);
 	if (!json_is_true(json_object_get(look, "possible")))
 		status = refuse(ctl_text(look, "why"));
+	else if (dry_run)
+		status = CTL_DONE;
 	else if (!yes && (ctl->json || !is_meant(look)))
 		status = refuse("nothing was done");
 	else
@@ -306,12 +309,25 @@ static void print_bodies(const json_t *result)
 		       "lost: run this command again with --yes\n");
 }
 
-enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes)
+static enum ctl_status hunt(struct ctl *ctl, bool declares, json_t **result_r)
 {
-	json_t *args = json_pack("{s:b}", "declare", (int)yes);
-	json_t *result;
-	enum ctl_status status = ctl_call(ctl, "recover.bodies", args, &result);
+	return ctl_call(ctl, "recover.bodies",
+			json_pack("{s:b}", "declare", (int)declares), result_r);
+}
 
+enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes, bool dry_run)
+{
+	json_t *result;
+	enum ctl_status status = hunt(ctl, yes && !dry_run, &result);
+	uint64_t lost = ctl_number(result, "lost");
+
+	if (lost > 0 && !yes && !dry_run && ctl_is_interactive() &&
+	    ctl_confirm(ctl,
+			"give up %" PRIu64 " message bod%s that no node has",
+			lost, lost == 1 ? "y" : "ies")) {
+		json_decref(result);
+		status = hunt(ctl, true, &result);
+	}
 	if (status != CTL_DONE)
 		return status;
 	if (ctl->json)

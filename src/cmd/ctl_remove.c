@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl.h"
 
 #define NAME_MAX_TYPED 256
@@ -133,13 +134,25 @@ static enum ctl_status go_on(struct ctl *ctl, const char *name,
 {
 	bool lossy = is_lossy(look);
 
-	if (!lossy && options->list && !options->lose_bodies) {
+	if (!lossy &&
+	    (options->dry_run || (options->list && !options->lose_bodies))) {
 		if (ctl->json)
 			ctl_print_json(look);
 		else
 			printf("Removing %s would lose nothing.\n", name);
 		return CTL_DONE;
 	}
+	if (options->dry_run) {
+		if (ctl->json)
+			ctl_print_json(look);
+		else if (!options->lose_bodies)
+			print_refusal(name, false);
+		return options->lose_bodies ? CTL_DONE : CTL_NOT_DONE;
+	}
+	if (!lossy && !yes && ctl_is_interactive() &&
+	    !ctl_confirm(ctl, "remove %s permanently, which loses no mail",
+			 name))
+		return CTL_NOT_DONE;
 	if (!lossy ||
 	    (options->lose_bodies && (yes || (!ctl->json && is_meant(name)))))
 		return remove_node(ctl, name, look);
@@ -165,7 +178,7 @@ enum ctl_status ctl_remove(struct ctl *ctl, const char *name,
 	if (status != CTL_DONE)
 		return status;
 	if (!ctl->json)
-		print_loss(look, name, options->list);
+		print_loss(look, name, options->list || options->dry_run);
 	status = go_on(ctl, name, options, yes, look);
 	json_decref(look);
 	return status;

@@ -18,14 +18,23 @@ static bool has(const struct ctl_invocation *line, enum ctl_option_id id)
 
 /* ---- the arguments of a request ---- */
 
-static bool add_password(json_t *args)
+/* A command that runs twice reads it only once. */
+static bool add_password(json_t *args, const struct ctl_invocation *line)
 {
 	char password[CTL_PASSWORD_SIZE];
 	/* Only a new password is typed twice, not the one for a master. */
 	bool is_new = !json_object_get(args, "address") &&
 		      !json_object_get(args, "user");
-	bool ok = ctl_read_password(password, is_new);
+	bool ok;
 
+	if (line->password && line->password->len > 0) {
+		json_object_set_new(args, "password",
+				    json_string(buf_cstr(line->password)));
+		return true;
+	}
+	ok = ctl_read_password(password, is_new);
+	if (ok && line->password)
+		buf_add_str(line->password, password);
 	if (ok && is_new &&
 	    (password[0] == ' ' || password[strlen(password) - 1] == ' '))
 		fputs("murderctl: warning: the password begins or ends with a "
@@ -107,7 +116,7 @@ static enum ctl_status make_args(const struct ctl_invocation *line,
 	if (!add_args(*args_r, line))
 		status = CTL_USAGE;
 	else if (password && !has(line, OPT_EXTERNAL) &&
-		 !(is_hash ? add_hash(*args_r) : add_password(*args_r)))
+		 !(is_hash ? add_hash(*args_r) : add_password(*args_r, line)))
 		status = CTL_NOT_DONE;
 	if (status != CTL_DONE)
 		json_decref(*args_r);
@@ -137,7 +146,7 @@ static enum ctl_status call_and_print(struct ctl *ctl,
 		return ctl_list(ctl, command->name, args, command->listing,
 				result_r);
 	status = ctl_call(ctl, command->name, args, result_r);
-	if (status != CTL_DONE)
+	if (status != CTL_DONE || ctl->dry.sends_previews)
 		return status;
 	if (ctl->json) {
 		ctl_print_json(*result_r);
@@ -192,7 +201,7 @@ enum ctl_status ctl_run_with_options(struct ctl *ctl,
 		json_object_set_new(args, "yes", json_string("yes"));
 	if ((has(line, OPT_CA) && !ctl_add_ca(args, line->options[OPT_CA])) ||
 	    (user && !add_arg(args, "user", user)) ||
-	    (user && *user && !add_password(args))) {
+	    (user && *user && !add_password(args, line))) {
 		json_decref(args);
 		return CTL_NOT_DONE;
 	}
@@ -284,6 +293,7 @@ enum ctl_status ctl_run_remove(struct ctl *ctl,
 	const struct ctl_remove_options options = {
 		.lose_bodies = has(line, OPT_LOSE_BODIES),
 		.list = has(line, OPT_LIST),
+		.dry_run = has(line, OPT_DRY_RUN),
 	};
 
 	return ctl_remove(ctl, line->args[0], &options, has(line, OPT_YES));
@@ -292,13 +302,14 @@ enum ctl_status ctl_run_remove(struct ctl *ctl,
 enum ctl_status ctl_run_recover(struct ctl *ctl,
 				const struct ctl_invocation *line)
 {
-	return ctl_recover(ctl, has(line, OPT_YES));
+	return ctl_recover(ctl, has(line, OPT_YES), has(line, OPT_DRY_RUN));
 }
 
 enum ctl_status ctl_run_recover_bodies(struct ctl *ctl,
 				       const struct ctl_invocation *line)
 {
-	return ctl_recover_bodies(ctl, has(line, OPT_YES));
+	return ctl_recover_bodies(ctl, has(line, OPT_YES),
+				  has(line, OPT_DRY_RUN));
 }
 
 enum ctl_status ctl_import_mail(struct ctl *ctl,

@@ -12,6 +12,7 @@
 #include "auth/password_doubt.h"
 #include "base/digest.h"
 #include "base/letter_case.h"
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
 #include "formats/user_file.h"
@@ -90,6 +91,18 @@ static void warn_of_doubts(struct import *import, const json_t *line,
 	fputc('\n', stderr);
 }
 
+static void name_if_replaced(const struct import *import, const json_t *line,
+			     const json_t *result)
+{
+	if (!import->line->options[OPT_DRY_RUN] || import->ctl->json ||
+	    strcmp(ctl_text(result, "done"), "updated") != 0)
+		return;
+	ctl_end_progress(import->ctl);
+	fputs("would update ", stdout);
+	ctl_printable_put(slice_str(ctl_text(line, "user")), stdout);
+	putchar('\n');
+}
+
 static void take_results(struct import *import, const json_t *results)
 {
 	size_t sent = 0;
@@ -103,6 +116,7 @@ static void take_results(struct import *import, const json_t *results)
 			result = json_array_get(results, sent++);
 		if (json_object_get(result, "done")) {
 			count(import, ctl_text(result, "done"));
+			name_if_replaced(import, line, result);
 			warn_of_doubts(import, line,
 				       json_array_get(import->users, sent - 1));
 			if (json_is_true(json_object_get(result, "disabled")))
@@ -354,6 +368,7 @@ static void print_guesses(const struct import *import)
 static enum ctl_status run(struct import *import)
 {
 	enum ctl_status status;
+	uint64_t updated;
 
 	if (import->file.dropped > 0)
 		fprintf(stderr, "%s: ignoring %u line%s above the header\n",
@@ -371,6 +386,14 @@ static enum ctl_status run(struct import *import)
 	print_guesses(import);
 	if (status == CTL_DONE)
 		print_result(import);
+	updated = ctl_number(import->result, "updated");
+	if (status == CTL_DONE && updated > 0)
+		ctl_would(import->ctl,
+			  "replace the passwords and quotas of %" PRIu64
+			  " user%s",
+			  updated, updated == 1 ? "" : "s");
+	else if (status == CTL_DONE)
+		ctl_would_keep_all(import->ctl);
 	if (status == CTL_DONE && ctl_number(import->result, "bad") > 0)
 		status = CTL_NOT_DONE;
 	json_decref(import->seen);

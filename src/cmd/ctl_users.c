@@ -1,12 +1,11 @@
 /*
- * murderctl's commands on users, aliases, ACL groups and domains: the question
- * of `user remove`, and results as text.
+ * murderctl's commands on users, aliases, ACL groups and domains: results as
+ * text.
  */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/units.h"
 #include "cmd/ctl_command.h"
@@ -49,53 +48,6 @@ static void print_time(const json_t *object, const char *key, int width,
 	if (at > 0 && localtime_r(&at, &local))
 		(void)strftime(text, sizeof(text), "%Y-%m-%d %H:%M %Z", &local);
 	printf("%-*s", width, *text ? text : if_none);
-}
-
-/* ---- user remove ---- */
-
-static void add_question(const json_t *user, struct buf *out)
-{
-	uint64_t messages = ctl_number(user, "messages");
-
-	buf_printf(out, "Remove user %s with ", ctl_text(user, "name"));
-	if (!is_number(user, "messages")) {
-		buf_add_str(out, "all mail");
-		return;
-	}
-	buf_printf(out, "%" PRIu64 " message%s (", messages,
-		   messages == 1 ? "" : "s");
-	units_format_size(ctl_number(user, "bytes"), out);
-	buf_add_str(out, ")");
-}
-
-static enum ctl_status confirm_removal(struct ctl *ctl, json_t *args)
-{
-	struct buf question = { 0 };
-	json_t *user;
-	enum ctl_status status = ctl_call(ctl, "user.show", args, &user);
-
-	if (status != CTL_DONE)
-		return CTL_NOT_DONE;
-	add_question(user, &question);
-	if (!ctl_ask(ctl, buf_cstr(&question))) {
-		fputs("murderctl: nothing was removed\n", stderr);
-		status = CTL_NOT_DONE;
-	}
-	json_decref(user);
-	buf_fini(&question);
-	return status;
-}
-
-enum ctl_status ctl_run_user_remove(struct ctl *ctl,
-				    const struct ctl_invocation *line)
-{
-	json_t *args = NULL;
-
-	if (!line->options[OPT_YES] && ctl->terminal && isatty(STDIN_FILENO))
-		args = json_pack("{s:s}", "name", line->args[0]);
-	if (args && confirm_removal(ctl, args) != CTL_DONE)
-		return CTL_NOT_DONE;
-	return ctl_run_request(ctl, line);
 }
 
 /* ---- lists ---- */

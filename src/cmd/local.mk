@@ -80,6 +80,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/setup/ctl_setup_ask.c
 
 src_cmd_libcmd_a_SOURCES += \
+	src/cmd/confirm/ctl_confirm.c src/cmd/confirm/ctl_confirm.h \
+	src/cmd/confirm/replay.c src/cmd/confirm/replay.h \
 	src/cmd/helpdesk/ctl_fetch.c \
 	src/cmd/helpdesk/ctl_helpdesk.c src/cmd/helpdesk/ctl_helpdesk.h \
 	src/cmd/listing/ctl_listing.c \

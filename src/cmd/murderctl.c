@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "cmd/config.h"
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_check.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_help.h"
@@ -246,7 +247,7 @@ static enum ctl_status connect_and_run(struct ctl *ctl,
 		fprintf(stderr, "murderctl: cannot connect to %s: %s\n",
 			ctl->socket, err_text(err));
 	else
-		status = line->command->run(ctl, line);
+		status = ctl_run_confirmed(ctl, line);
 	admin_client_close(&ctl->client);
 	return status;
 }
@@ -260,7 +261,7 @@ static enum ctl_status run(const struct ctl_invocation *line)
 	struct settings settings;
 
 	if (line->command->local)
-		return line->command->run(&ctl, line);
+		return ctl_run_confirmed(&ctl, line);
 	if (ctl.socket)
 		return connect_and_run(&ctl, line);
 	settings_init(&settings);

@@ -79,6 +79,9 @@ CLUSTER_ONLY = {"getStatus", "updateDefaultQuota", "getDefaultQuota",
                 "updateDomainQuota", "updateSharedQuota", "getSharedQuota",
                 "addDomain", "deleteDomain", "addDomainAdministrator",
                 "deleteDomainAdministrator"}
+WITH_DRY_RUN = {"deleteUser", "deleteAppPassword", "setVacation", "putScript",
+                "deleteScript", "attachScript", "detachScript", "deleteAlias",
+                "deleteGroup", "deleteDomain"}
 
 
 def requests():
@@ -121,6 +124,16 @@ def every_route_checks_its_token():
                 assert status == 200 and "a.test" not in str(result), result
             else:
                 assert status == 403, (name, result)
+            if name in WITH_DRY_RUN:
+                before = NODE.log_text().count("event=admin")
+                preview = ROOT.ok(method, path + "?dry_run=true", request[2])
+                assert preview["dry_run"] and preview["actions"], preview
+                assert NODE.log_text().count("event=admin") == before
+                assert ROOT.send(method, path + "?dry_run=1",
+                                 request[2])[0] == 400
+            elif method != "GET":
+                assert ROOT.send(method, path + "?dry_run=true",
+                                 request[2])[0] == 400, name
             ROOT.ok(*request)
     await_event(NODE, r"event=admin .*proto=api ip=127\.0\.0\.1 .*"
                 "caller=api:root command=user.remove result=ok name=kim@a.test")

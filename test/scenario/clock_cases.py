@@ -10,6 +10,7 @@ from clocks import DAY_S, SETTINGS, boot, discard, is_today, jump, populate
 from polling import until
 from sieve_site import (SENDER, Relay, drain, letter, new_node, numbers, put,
                         send)
+from terminal import is_guarded
 from troubles import await_trouble, await_well
 from undelete import deleted
 from unexpunge import expunge, kept
@@ -60,6 +61,7 @@ def two_nodes_hold_a_jump_of_both():
             boot(node, 365)
         await_trouble(nodes[0], "clock_jump")
         nodes.settle()
+        is_guarded(nodes[1], deleted(nodes[0])[0]["name"], "clock", "accept")
         assert (len(deleted(nodes[0])), kept(nodes[0])) == (1, 1)
         nodes[1].ctl("clock", "accept")
         until(lambda: not deleted(nodes[0]) and not kept(nodes[0]), "expiry",

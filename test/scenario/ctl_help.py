@@ -65,6 +65,8 @@ def every_command_has_help_and_is_in_the_man_page():
     assert overview == output("help")
     entries = man_entries()
     shown = options_in(overview)
+    manual = read("man/murderctl.8.scd")
+    asking = manual[manual.index("\n# CONFIRMATION"):manual.index("\n# COMM")]
     for command in COMMANDS:
         page = output("help", *command.split())
         assert re.search(r"^  %s\b" % command, overview, re.M), command
@@ -78,6 +80,8 @@ def every_command_has_help_and_is_in_the_man_page():
             assert option in usage, (command, option)
             # The man page has one paragraph for all `mailbox` commands.
             if command.startswith("mailbox ") and option == "--user":
+                continue
+            if option in ("--dry-run", "--yes") and "*%s*" % command in asking:
                 continue
             assert "*%s*" % option in entries[command], (command, option)
         shown |= options_in(page)

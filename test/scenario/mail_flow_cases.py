@@ -17,6 +17,7 @@ from murder import message, ok
 from oauth_server import make_certificate
 from polling import until
 from quota_words import FOLDERS, deliver, fill, talk, usage
+from terminal import is_guarded
 
 test = murder.Tests()
 
@@ -47,6 +48,7 @@ def a_full_queue_drops_reports_and_holds_up_nothing():
         node.ctl("reload")
         await_problem(node, "not in this node's settings")
         node.verify()
+        is_guarded(node, "with 3 events", "events", "drop", "a")
         assert "3 events" in node.ctl_text("events", "drop", "a")
         assert deliver(node, ["john"], 2) == [250]
         assert queues(node) == {}

@@ -12,6 +12,7 @@ import threading
 
 import murder
 from polling import until
+from terminal import at_terminal
 
 test = murder.Tests()
 
@@ -170,6 +171,15 @@ def a_master_is_taken_over():
         master.set("user.u0008", ("be9!x", "a\tl\t"))
         status, answer = migrate(node, master)
         assert (answer["changed"], answer["others"]) == (1, 1), answer
+
+        def decline(await_text, send):
+            await_text("Password: ")
+            send("pass\n")
+            await_text("user.u0007: is removed")
+            return "n\n"
+
+        assert at_terminal(node, decline, "migrate", "from-mupdate", "--drop",
+                           "127.0.0.1:%d" % master.port, "murder")[0] == 1
         assert "user.u0007" in known(node)
         status, answer = migrate(node, master, "--drop")
         assert (answer["changed"], answer["others"]) == (1, 1), answer

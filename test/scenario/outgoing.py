@@ -10,6 +10,7 @@ from login_client import await_events, events
 from polling import until
 from sieve_site import (SENDER, Relay, create, deliver, drain, letter,
                         new_node, numbers, put, queue, send, with_managesieve)
+from terminal import confirm
 from users_site import refused
 
 test = murder.Tests()
@@ -79,7 +80,7 @@ def a_redirect_that_cannot_be_sent_comes_back() -> None:
         until(lambda: [one["attempts"] for one in queue(node)] == [1, 1])
         assert "attempt 1: 451 4.3.0 later" in node.ctl_text("queue", "list")
         doomed = queue(node)[1]["id"]
-        node.ctl("queue", "remove", doomed)
+        confirm(node, "redirect of jane", "queue", "remove", doomed)
         for bad in (doomed, "x", "0-1", "999-1", "1-"):
             refused(node, "the queue has no message", "queue", "remove", bad)
         node.ctl("user", "move", "jane", "2")

@@ -11,6 +11,7 @@ import account
 import murder
 import odd_server
 from murder import message, ok
+from terminal import confirm
 
 test = murder.Tests()
 TUNE = {"MURDER_TUNE": "migrate_pause_ms=10"}
@@ -301,7 +302,7 @@ def can_be_interrupted_stopped_and_aborted():
             assert "murderd is stopping" in process.stderr.read()
         node.start()
         with stuck_in_hold(old, node) as (process, free):
-            node.ctl("migrate", "abort", "JANE")
+            confirm(node, "partial copy", "migrate", "abort", "JANE")
             free.set()
             assert process.wait() == 1 and "aborted" in process.stderr.read()
         assert states(node) == []

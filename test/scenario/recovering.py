@@ -9,6 +9,7 @@ import murder
 import new_replica
 from murder import message, ok
 from polling import until
+from terminal import at_terminal
 
 test = murder.Tests()
 
@@ -75,6 +76,7 @@ def one_of_three_goes_on_and_new_nodes_join():
         assert [lost["name"] for lost in found["lost"]] == ["n1", "n2"], found
         text = left.run_ctl("recover", stdin="no\n")
         assert text.returncode == 1 and "n1, n2" in text.stdout, text
+        assert "n1, n2" in left.ctl_text("recover", "--dry-run", "--yes")
         assert look(left)["possible"]
         recover(left)
 
@@ -207,6 +209,9 @@ def a_text_that_nobody_has_is_given_up():
         status, found = left.try_ctl("recover", "bodies")
         assert status == 1
         assert found["lost"] == 1 and found["declared"] == 0, found
+        assert left.try_ctl("recover", "bodies", "-ny")[1]["declared"] == 0
+        assert "1 message bod" in at_terminal(left, "n\n", "recover",
+                                              "bodies")[1]
         found = left.ctl("recover", "bodies", "--yes")
         assert found["declared"] == 1, found
         assert left.ctl("recover", "bodies")["missing"] == 0

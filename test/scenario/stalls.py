@@ -13,6 +13,7 @@ import pulling
 from line_clients import write_maildir
 from murder import message, ok
 from polling import until
+from terminal import is_guarded
 from troubles import (ROOMY, await_trouble, await_well, make_full,
                       restart_with)
 from undelete import fill
@@ -53,6 +54,7 @@ def an_interrupted_restore_is_trouble():
         for remedy in (("restore", *john), ("forget-restores",)):
             ok(imap.delete("A"))
             assert "--user john" in interrupt_restore(old, *john)
+            is_guarded(old, "--user john", "forget-restores")
             old.ctl(*remedy)
             assert "restore_unfinished" not in str(old.status()["troubles"])
 

@@ -11,6 +11,7 @@ import backup_site
 import cluster
 import murder
 from polling import until
+from terminal import is_guarded
 
 test = murder.Tests()
 OLD_LEVEL = 10
@@ -89,6 +90,9 @@ def a_single_node_goes_back_and_its_backup_holds_nothing():
             node.user(name)
             assert state(node.status()) == (OLD_LEVEL, True)
         node.ctl("backup", backup)
+        is_guarded(node, "from %d to %d" % (OLD_LEVEL, level), "upgrade",
+                   "finish")
+        assert state(node.status()) == (OLD_LEVEL, True)
         assert state(node.ctl("upgrade", "finish")) == (level, False)
         with murder.Node() as other:
             other.ctl("restore", backup)

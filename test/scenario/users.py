@@ -2,16 +2,14 @@
 """Users are shown, disabled, renamed and removed; domains are separate;
 administrators manage both over IMAP."""
 
-import os
-import pty
 import re
-import subprocess
 
 import cluster
 import murder
 from login_client import Client, await_events
 from murder import PASSWORD
 from polling import until
+from terminal import at_terminal
 from users_site import (Session, add_administrator, add_users, counts, deliver,
                         refused)
 
@@ -173,20 +171,6 @@ def a_new_name_does_not_take_the_mail_of_others_unnoticed():
             root.no(command, "foreign backend")
         assert "default backend" in node.ctl("user", "rename", "lee",
                                              "max")["warning"]
-
-
-def at_terminal(node, typed, *words):
-    """The exit status of murderctl, and what it has asked."""
-    ours, its = pty.openpty()
-    os.write(ours, typed.encode())
-    status = subprocess.run(
-        [os.path.join(murder.BUILD, "murderctl"), "--data", node.data, *words],
-        stdin=its, stderr=its, timeout=120, check=False).returncode
-    os.write(its, b"\n")
-    shown = os.read(ours, 4096).decode()
-    os.close(ours)
-    os.close(its)
-    return status, shown
 
 
 @test

@@ -16,6 +16,7 @@
 #include "cmd/backup/check.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/heal.h"
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_command.h"
 
 /* A pack is written anew if more than this share of it is unused. */
@@ -358,6 +359,11 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 	       (prune.dry || prune_packs(&prune));
 	if (good)
 		report(&prune);
+	if (good && prune.dropped > 0)
+		ctl_would(ctl, "delete %zu snapshot%s", prune.dropped,
+			  prune.dropped == 1 ? "" : "s");
+	else if (good)
+		ctl_would_keep_all(ctl);
 	json_decref(prune.packs);
 	mem_free(prune.wasteful);
 	archive_close(&prune.archive);

@@ -12,6 +12,7 @@
 
 #include "base/mem.h"
 #include "cmd/backup/tell.h"
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/import_plan.h"
 #include "cmd/import_unpack.h"
 #include "vobject/file.h"
@@ -307,6 +308,9 @@ static enum ctl_status run(struct ctl *ctl, const struct ctl_invocation *line,
 	import_join_finish(&import);
 	import_send_batch(&import);
 	report(&import);
+	if (import.status == CTL_DONE)
+		ctl_would(ctl, "import them, and replace for good each stored "
+			       "entry that has the UID of one");
 	if (import.status != CTL_DONE)
 		tell("the import is incomplete; run it again to add what is "
 		     "missing");

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/units.h"
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_time.h"
 
 /* ---- the request ---- */
@@ -271,46 +272,22 @@ static const struct ctl_listing counts = { .key = "mailboxes",
 					   .item = print_count };
 static const struct ctl_listing silent = { .key = "mailboxes" };
 
-/*
- * Makes a dry run and asks. After a yes, `args` leave out any later mail.
- * Otherwise the command ends with *status_r.
- */
-static bool confirm(struct ctl *ctl, const char *command, json_t *args,
-		    enum ctl_status *status_r)
+/* The real request then leaves out any later mail. */
+static void prepare_question(struct ctl *ctl, const char *command,
+			     json_t *result)
 {
-	json_t *dry = json_copy(args);
-	struct buf question = { 0 };
-	bool json = ctl->json;
-	bool agreed = false;
-	json_t *result;
-	uint64_t count;
+	uint64_t count = ctl_number(result, "count");
 
-	json_object_set_new(dry, "dry", json_string("yes"));
-	ctl->json = false;
-	*status_r = call(ctl, command, dry, json ? &silent : &counts, &result);
-	ctl->json = json;
-	if (!result)
-		return false;
-	count = ctl_number(result, "count");
-	buf_printf(&question, "%s %" PRIu64 " message%s", command, count,
-		   count == 1 ? "" : "s");
-	if (count == 0 && json) {
-		ctl_print_json(result);
-	} else if (count == 0) {
-		printf("no messages to %s\n", command);
-	} else if (ctl_ask(ctl, buf_cstr(&question))) {
-		json_object_set(args, "confirmed_ms",
-				json_object_get(result, "time_ms"));
-		agreed = true;
-	} else {
-		fputs("murderctl: nothing was changed; answer yes, or use "
-		      "--yes\n",
-		      stderr);
-		*status_r = CTL_NOT_DONE;
+	ctl->dry.limits = json_pack("{s:I}", "confirmed_ms",
+				    (json_int_t)ctl_number(result, "time_ms"));
+	if (count > 0) {
+		ctl_would(ctl, "%s %" PRIu64 " message%s", command, count,
+			  count == 1 ? "" : "s");
+		return;
 	}
-	buf_fini(&question);
-	json_decref(result);
-	return agreed;
+	ctl->dry.finding = CTL_FINDS_NO_WORK;
+	ctl->dry.result = json_incref(result);
+	printf("no messages to %s\n", command);
 }
 
 enum ctl_status ctl_run_mail_change(struct ctl *ctl,
@@ -318,19 +295,17 @@ enum ctl_status ctl_run_mail_change(struct ctl *ctl,
 {
 	const char *command = line->command->name;
 	bool is_dry = line->options[OPT_DRY_RUN] != NULL;
-	bool asks = !is_dry && !line->options[OPT_YES];
 	json_t *args = args_of(line);
 	enum ctl_status status;
 	json_t *result;
 
 	if (!args)
 		return CTL_USAGE;
-	if (asks && !confirm(ctl, command, args, &status)) {
-		json_decref(args);
-		return status;
-	}
-	status = call(ctl, command, args, asks ? &silent : &counts, &result);
-	if (result && !ctl->json) {
+	status = call(ctl, command, args,
+		      ctl->dry.is_confirmed ? &silent : &counts, &result);
+	if (result && ctl->dry.precedes_question) {
+		prepare_question(ctl, command, result);
+	} else if (result && !ctl->json) {
 		printf(is_dry ? "would %s " : "%sd ", command);
 		print_total(result, 0);
 	}

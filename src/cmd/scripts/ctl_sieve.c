@@ -162,7 +162,7 @@ enum ctl_status ctl_run_sieve_put(struct ctl *ctl,
 	json_t *stored = json_array();
 	enum ctl_status status = ctl_sieve_put(ctl, &put, stored);
 
-	if (status == CTL_DONE && ctl->json)
+	if (status == CTL_DONE && ctl->json && !ctl->dry.sends_previews)
 		ctl_print_json(json_array_get(stored, 0));
 	json_decref(stored);
 	return status;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
 #include "cmd/scripts/ctl_sieve.h"
@@ -36,7 +37,8 @@ static void store(struct import *import, struct script_upload put,
 	put.activate = active ? "yes" : NULL;
 	put.force = "yes";
 	status = ctl_sieve_put(import->ctl, &put, import->stored);
-	if (status == CTL_DONE && !import->ctl->json) {
+	if (status == CTL_DONE && !import->ctl->json &&
+	    !import->ctl->dry.sends_previews) {
 		ctl_printable_put(name, stdout);
 		puts(active ? " (active)" : "");
 	}
@@ -151,12 +153,18 @@ enum ctl_status ctl_run_sieve_import(struct ctl *ctl,
 				 .directory = line->args[1],
 				 .stored = json_array() };
 	json_t *result = json_pack("{s:o}", "scripts", import.stored);
+	bool is_empty;
 
 	if (!import_mailbox(&import))
 		import_files(&import);
-	if (import.status == CTL_DONE && ctl->json)
+	is_empty = json_array_size(import.stored) == 0;
+	if (import.status == CTL_DONE && is_empty)
+		ctl_would_keep_all(ctl);
+	if (import.status == CTL_DONE && ctl->json &&
+	    (is_empty || !ctl->dry.sends_previews))
 		ctl_print_json(result);
-	else if (import.status == CTL_DONE && !json_array_size(import.stored))
+	else if (import.status == CTL_DONE && is_empty &&
+		 !ctl->dry.precedes_question)
 		puts("no scripts found");
 	json_decref(result);
 	return import.status;

@@ -74,8 +74,11 @@ enum ctl_status ctl_run_upgrade(struct ctl *ctl,
 	const char *name = line->command->name;
 	json_t *result = NULL;
 	json_t *node;
-	enum ctl_status status = ctl_call(ctl, "status", json_object(), &node);
+	enum ctl_status status;
 
+	if (ctl->dry.sends_previews)
+		return ctl_run_request(ctl, line);
+	status = ctl_call(ctl, "status", json_object(), &node);
 	if (status != CTL_DONE)
 		return CTL_NOT_DONE;
 	if (strcmp(ctl_text(node, "version"), VERSION_UNNUMBERED) == 0)

@@ -11,6 +11,7 @@
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_command.h"
+#include "server/admin/admin_preview.h"
 #include "server/admin/admin_socket.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "server/conn/server.h"
@@ -36,6 +37,20 @@ const struct admin_command *admin_command_find(const char *name)
 	return NULL;
 }
 
+static const struct admin_command *find_previewed(const char *name)
+{
+	struct slice text = slice_str(name);
+
+	if (!slice_has_suffix(text, SLICE_LIT(ADMIN_PREVIEW_SUFFIX)))
+		return NULL;
+	text.len -= strlen(ADMIN_PREVIEW_SUFFIX);
+	for (size_t i = 0; i < ARRAY_LEN(commands); i++)
+		if ((commands[i].flags & ADMIN_PREVIEWS) &&
+		    slice_eq(text, slice_str(commands[i].name)))
+			return &commands[i];
+	return NULL;
+}
+
 static void refuse(struct admin_sink *sink, enum err err, const char *text)
 {
 	struct admin_reply reply = { .err = err, .text = slice_str(text) };
@@ -45,7 +60,7 @@ static void refuse(struct admin_sink *sink, enum err err, const char *text)
 
 static void start(const struct admin_caller *caller,
 		  const struct admin_command *command, json_t *args,
-		  struct admin_sink *sink)
+		  bool is_preview, struct admin_sink *sink)
 {
 	struct admin_call *call = mem_zalloc(1, sizeof(*call));
 	struct node *node = caller->node;
@@ -55,6 +70,11 @@ static void start(const struct admin_caller *caller,
 	call->command = command;
 	call->what = command->name;
 	call->args = args ? json_incref(args) : json_object();
+	if ((command->flags & ADMIN_PREVIEWS) &&
+	    (is_preview || json_object_get(args, "dry"))) {
+		call->preview = admin_preview_new();
+		json_object_set_new(call->args, "dry", json_string("yes"));
+	}
 	call->sink = sink;
 	sink->call = call;
 	flow_init(&call->flow, node, node->main, call);
@@ -68,7 +88,9 @@ static void start(const struct admin_caller *caller,
 void admin_run(const struct admin_caller *caller, const char *name,
 	       json_t *args, struct admin_sink *sink)
 {
-	const struct admin_command *command = admin_command_find(name);
+	const struct admin_command *previewed = find_previewed(name);
+	const struct admin_command *command =
+		previewed ? previewed : admin_command_find(name);
 	const struct node *node = caller->node;
 
 	MUST(!sink->call);
@@ -86,7 +108,7 @@ void admin_run(const struct admin_caller *caller, const char *name,
 		       "this node has not finished joining; if `murderctl "
 		       "join` has failed, restart murderd");
 	else
-		start(caller, command, args, sink);
+		start(caller, command, args, previewed != NULL, sink);
 }
 
 struct admin_call *admin_find_call(const struct admin_call *call,
@@ -130,6 +152,8 @@ static void end(struct admin_call *call, struct admin_reply *reply)
 	list_remove(&call->link);
 	if (call->fini)
 		call->fini(call);
+	if (call->preview)
+		admin_preview_free(&call->preview);
 	buf_fini(&call->proposal.body);
 	buf_fini(&call->proposal.result);
 	buf_fini(&call->why);

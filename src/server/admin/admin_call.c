@@ -7,6 +7,7 @@
 #include "cluster/directory/renames/domain_overlap.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_command.h"
+#include "server/admin/admin_preview.h"
 #include "server/admin/health/troubles.h"
 #include "server/conn/server.h"
 
@@ -236,6 +237,11 @@ static struct flow_next propose(struct flow *flow)
 		proposal->encoded = flow_read(flow, 0, check_overlap);
 	if (proposal->encoded && call->why.len > 0)
 		return flow_end(flow, proposal->encoded);
+	if (call->preview) {
+		flow->err = proposal->encoded;
+		return flow->err ? admin_refuse_command(flow)
+				 : flow_end(flow, ERR_NONE);
+	}
 	*flow_command(flow) = proposal->body;
 	proposal->body = (struct buf){ 0 };
 	flow->proposal.time_ms = proposal->time_ms;
@@ -266,7 +272,8 @@ static void start_proposal(struct admin_call *call, uint32_t group,
 	call->group = group;
 	call->proposal.kind = kind;
 	call->proposal.encoded = err;
-	admin_start(call, steps, ARRAY_LEN(steps), next);
+	admin_start(call, steps, ARRAY_LEN(steps),
+		    call->preview ? admin_preview_end : next);
 }
 
 void admin_try_propose(struct admin_call *call, uint32_t group, uint16_t kind,

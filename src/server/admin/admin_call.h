@@ -29,6 +29,7 @@
 
 struct admin_call;
 struct admin_hunt;
+struct admin_preview;
 struct admin_view;
 
 typedef void admin_step(struct admin_call *call);
@@ -99,6 +100,7 @@ struct admin_call {
 	/* private */
 	struct list link;
 	const struct admin_command *command;
+	struct admin_preview *preview; /* NULL: it is no preview */
 	struct admin_sink *sink;
 	bool gone;
 	bool unknown;

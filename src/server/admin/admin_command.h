@@ -9,6 +9,9 @@ struct admin_call;
 /* In one request of `user import`: each takes one of 1024 proposal slots. */
 #define ADMIN_IMPORT_USERS_MAX 500
 
+/* After the name of a request, it asks for a preview. So does "dry". */
+#define ADMIN_PREVIEW_SUFFIX ".preview"
+
 /* By default a request is written to the audit log, and needs `init`. */
 enum admin_flag {
 	ADMIN_WRITES = 0,
@@ -24,6 +27,8 @@ enum admin_flag {
 	ADMIN_HIDE_FAILED_ARGS = 1 << 4,
 	/* Only reads, unless it has "quota" or "quota-messages". */
 	ADMIN_READS_WITHOUT_QUOTA = 1 << 5,
+	/* Its handler can show what it would do: see admin_preview.h. */
+	ADMIN_PREVIEWS = 1 << 6,
 };
 
 struct admin_command {

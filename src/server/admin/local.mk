@@ -14,6 +14,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_list.h \
 	src/server/admin/admin_mail.c \
 	src/server/admin/admin_mail.h \
+	src/server/admin/admin_preview.c \
+	src/server/admin/admin_preview.h \
 	src/server/admin/admin_socket.c \
 	src/server/admin/admin_socket.h \
 	src/server/admin/admin_tell.c \

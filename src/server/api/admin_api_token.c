@@ -5,6 +5,7 @@
 #include "cluster/access/roster_name.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/admin_list.h"
+#include "server/admin/admin_preview.h"
 #include "server/api/api_scope.h"
 #include "server/api/api_secret.h"
 
@@ -93,13 +94,39 @@ static void revoked(struct admin_call *call)
 	admin_ok(call, NULL);
 }
 
+static void preview_revocation(struct admin_call *call)
+{
+	struct slice name = admin_text_or_none(call, "name");
+	struct api_token token;
+	struct store_txn *txn;
+	bool found;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	found = api_token_find(txn, name, &token);
+	if (!admin_read_end(call, &txn))
+		return;
+	admin_would(call, ADMIN_FINAL, "revoke the API token \"%.*s\"",
+		    SLICE_FMT(name));
+	if (found)
+		admin_preview_end(call);
+	else
+		admin_fail(call, ERR_NOTFOUND,
+			   "no API token has this name; see `murderctl "
+			   "api-token list`");
+}
+
 void admin_api_token_revoke(struct admin_call *call)
 {
 	struct slice name;
 
 	call->explain = explain_refusal;
-	if (admin_has(call, FEATURE_API_TOKENS) &&
-	    admin_text(call, "name", &name))
+	if (!admin_has(call, FEATURE_API_TOKENS) ||
+	    !admin_text(call, "name", &name))
+		return;
+	if (admin_is_preview(call))
+		admin_read_index(call, 0, preview_revocation);
+	else
 		admin_propose(call, 0, DIRECTORY_SETTING_PUT,
 			      api_token_remove_encode(name, admin_body(call)),
 			      "api-token revoke", revoked);

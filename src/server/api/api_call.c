@@ -9,6 +9,7 @@
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "server/admin/admin_audit.h"
+#include "server/admin/admin_command.h"
 #include "server/api/api.h"
 #include "server/api/api_openapi.h"
 #include "server/api/api_parse.h"
@@ -351,6 +352,7 @@ static void on_reply(struct admin_sink *sink, struct admin_reply *reply)
 static struct flow_next run_command(struct flow *flow)
 {
 	struct api_call *call = flow->owner;
+	struct buf name = { 0 };
 
 	call->caller = (struct admin_caller){
 		.node = flow->node,
@@ -360,7 +362,11 @@ static struct flow_next run_command(struct flow *flow)
 	call->sink = (struct admin_sink){ .items = on_items, .end = on_reply };
 	api_result_init(&call->result, call->route, buf_slice(&call->domain),
 			call->args);
-	admin_run(&call->caller, call->route->command, call->args, &call->sink);
+	buf_printf(&name, "%s%s", call->route->command,
+		   json_object_get(call->args, "dry") ? ADMIN_PREVIEW_SUFFIX
+						      : "");
+	admin_run(&call->caller, buf_cstr(&name), call->args, &call->sink);
+	buf_fini(&name);
 	return flow_wait(FLOW_DONE);
 }
 

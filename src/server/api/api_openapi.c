@@ -164,6 +164,9 @@ static json_t *result_schema(const struct api_route *route)
 			     array_of(object_schema(route->item)));
 		add_property(object, &next_field, output_schema(&next_field));
 	}
+	if (route->flags & API_DRY_RUN)
+		return json_pack("{s:[o, o]}", "anyOf", object,
+				 object_schema(api_preview_fields));
 	return object;
 }
 

@@ -29,6 +29,14 @@ static printf_like(3, 4) void refuse(struct parser *p, enum err err,
 	va_end(args);
 }
 
+static bool is_choice(const char *choices, struct slice text)
+{
+	for (struct slice rest = slice_str(choices); rest.len > 0;)
+		if (slice_eq(slice_cut(&rest, ' '), text))
+			return true;
+	return false;
+}
+
 /* ---- the three sources ---- */
 
 static json_t *unescape(struct parser *p, struct slice text)
@@ -104,6 +112,11 @@ static void read_query(struct parser *p, struct slice query)
 			 slice_to_u64(value, INT64_MAX, &number))
 			json_object_set_new(given, field->name,
 					    json_integer((json_int_t)number));
+		else if (field->type == API_FLAG &&
+			 is_choice("true false", value))
+			json_object_set_new(given, field->name,
+					    json_boolean(slice_eq(
+						    value, SLICE_LIT("true"))));
 		else
 			json_object_set_new(given, field->name,
 					    unescape_query(p, value));
@@ -134,14 +147,6 @@ static void read_body(struct parser *p, struct slice body)
 }
 
 /* ---- values: each returns a new argument, or NULL ---- */
-
-static bool is_choice(const char *choices, struct slice text)
-{
-	for (struct slice rest = slice_str(choices); rest.len > 0;)
-		if (slice_eq(slice_cut(&rest, ' '), text))
-			return true;
-	return false;
-}
 
 static json_t *take_text(struct parser *p, const struct api_field *field,
 			 json_t *value)

@@ -146,6 +146,8 @@ json_t *api_result_finish(struct api_result *result, const json_t *from)
 	json_t *next = json_null();
 	json_t *body;
 
+	if (json_object_get(from, "dry_run"))
+		return copy_object(result->domain, api_preview_fields, from);
 	if (route->list)
 		api_result_add(result, json_object_get(from, route->list));
 	if (route->flags & API_SINGLE)

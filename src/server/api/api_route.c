@@ -29,6 +29,14 @@ static const struct api_field domain_field = {
 	.help = "List only names with this domain.",
 };
 
+static const struct api_field dry_run_field = {
+	"dry_run",
+	API_FLAG,
+	0,
+	.key = "dry",
+	.help = "Change nothing, and return what the request would do.",
+};
+
 uint64_t api_field_max(const struct api_field *field)
 {
 	if (field->max > 0)
@@ -74,6 +82,9 @@ struct api_inputs api_route_inputs(const struct api_route *route)
 	if (route->flags & API_BY_DOMAIN)
 		add_input(&inputs,
 			  (struct api_input){ &domain_field, API_IN_QUERY });
+	if (route->flags & API_DRY_RUN)
+		add_input(&inputs,
+			  (struct api_input){ &dry_run_field, API_IN_QUERY });
 	if (api_route_is_paged(route)) {
 		add_input(&inputs,
 			  (struct api_input){ &limit_field, API_IN_QUERY });

@@ -67,6 +67,7 @@ enum api_route_flag {
 	API_SINGLE = 1 << 4,    /* the result is the list's only item */
 	/* It can give a name a password, which overrides account sources. */
 	API_CLAIMS_NAME = 1 << 5,
+	API_DRY_RUN = 1 << 6, /* it has "dry_run"; needs ADMIN_PREVIEWS */
 };
 
 struct api_route {
@@ -86,6 +87,9 @@ struct api_route {
 
 /* The last row has no id. */
 extern const struct api_route api_routes[];
+
+/* The result with the parameter "dry_run". */
+extern const struct api_field api_preview_fields[];
 
 /* The variables of all paths. */
 extern const struct api_field api_path_fields[];

@@ -94,6 +94,17 @@ const struct api_field api_path_fields[] = {
 	FIELD("bytes", NUMBER, API_REQUIRED, "Its size."), \
 	FIELD("active", BOOL, API_REQUIRED, "It runs at delivery.")
 
+const struct api_field api_preview_fields[] = {
+	FIELD("dry_run", BOOL, API_REQUIRED, "True: nothing was changed."),
+	FIELD("final", BOOL, API_REQUIRED, "The change could not be undone."),
+	FIELD("actions", TEXT, API_REQUIRED | API_ARRAY,
+		"What the request would do, in English."),
+	FIELD("objects", ANY, API_CLUSTER, "What would go, by name."),
+	FIELD("unlisted", NUMBER, API_CLUSTER, "The number of other objects."),
+	FIELD("note", TEXT, API_CLUSTER, "A consequence, in English."),
+	{ 0 },
+};
+
 static const struct api_field warning[] = { WARNING, { 0 } };
 
 static const struct api_field user[] = {
@@ -205,7 +216,7 @@ ROUTE("updateUser", PATCH, "/users/{user}", "user.set",
 	.out = warning),
 
 ROUTE("deleteUser", DELETE, "/users/{user}", "user.remove",
-	API_FOR_DOMAINS, "Remove a user with all mailboxes",
+	API_FOR_DOMAINS | API_DRY_RUN, "Remove a user with all mailboxes",
 	.out = FIELDS(FIELD("mailboxes", NUMBER, API_REQUIRED,
 		"The number of deleted mailboxes."))),
 
@@ -250,7 +261,7 @@ ROUTE("createAppPassword", POST, "/users/{user}/app-passwords",
 		FIELD("password", TEXT, API_REQUIRED, "Shown only once."))),
 
 ROUTE("deleteAppPassword", DELETE, "/users/{user}/app-passwords/{label}",
-	"app-password.remove", API_FOR_DOMAINS,
+	"app-password.remove", API_FOR_DOMAINS | API_DRY_RUN,
 	"Revoke an application password and close its connections"),
 
 /* ---- vacation replies ---- */
@@ -260,7 +271,7 @@ ROUTE("getVacation", GET, "/users/{user}/vacation", "vacation.show",
 	.out = vacation),
 
 ROUTE("setVacation", PUT, "/users/{user}/vacation", "vacation.set",
-	API_FOR_DOMAINS, "Turn on the vacation reply",
+	API_FOR_DOMAINS | API_DRY_RUN, "Turn on the vacation reply",
 	.in = FIELDS(
 		FIELD("text", TEXT, API_REQUIRED, "The reply.",
 			.max = AWAY_TEXT_MAX),
@@ -301,12 +312,12 @@ ROUTE("getScript", GET, "/users/{user}/scripts/{script}", "sieve.get",
 	API_FOR_DOMAINS, "Get a script", .out = script),
 
 ROUTE("putScript", PUT, "/users/{user}/scripts/{script}", "sieve.put",
-	API_FOR_DOMAINS, "Add or replace a script",
+	API_FOR_DOMAINS | API_DRY_RUN, "Add or replace a script",
 	.in = FIELDS(SCRIPT_INPUT,
 		FIELD("activate", FLAG, 0, "Also make it the active script."))),
 
 ROUTE("deleteScript", DELETE, "/users/{user}/scripts/{script}", "sieve.delete",
-	API_FOR_DOMAINS, "Delete a script that is not active"),
+	API_FOR_DOMAINS | API_DRY_RUN, "Delete a script that is not active"),
 
 ROUTE("getActiveScript", GET, "/users/{user}/active-script", "sieve.get",
 	API_FOR_DOMAINS, "Get the active script", .out = script),
@@ -324,12 +335,13 @@ ROUTE("getAttachedScript", GET, "/users/{user}/attached-scripts/{place}",
 	.out = script),
 
 ROUTE("attachScript", PUT, "/users/{user}/attached-scripts/{place}",
-	"sieve.attach", API_FOR_DOMAINS,
+	"sieve.attach", API_FOR_DOMAINS | API_DRY_RUN,
 	"Run a script that the user can neither see nor change",
 	.in = FIELDS(SCRIPT_INPUT)),
 
 ROUTE("detachScript", DELETE, "/users/{user}/attached-scripts/{place}",
-	"sieve.detach", API_FOR_DOMAINS, "Delete an attached script"),
+	"sieve.detach", API_FOR_DOMAINS | API_DRY_RUN,
+	"Delete an attached script"),
 
 /* ---- quotas ---- */
 
@@ -391,7 +403,7 @@ ROUTE("getAlias", GET, "/aliases/{alias}", "alias.list",
 	.list = "aliases", .item = alias),
 
 ROUTE("deleteAlias", DELETE, "/aliases/{alias}", "alias.remove",
-	API_FOR_DOMAINS, "Remove an alias", .out = warning),
+	API_FOR_DOMAINS | API_DRY_RUN, "Remove an alias", .out = warning),
 
 ROUTE("deleteAliasMember", DELETE, "/aliases/{alias}/users/{member}",
 	"alias.remove", API_FOR_DOMAINS, "Remove a member of an alias",
@@ -414,7 +426,7 @@ ROUTE("getGroup", GET, "/groups/{group}", "acl-group.list",
 	.list = "groups", .item = group),
 
 ROUTE("deleteGroup", DELETE, "/groups/{group}", "acl-group.remove",
-	API_FOR_DOMAINS, "Remove a group"),
+	API_FOR_DOMAINS | API_DRY_RUN, "Remove a group"),
 
 ROUTE("deleteGroupMember", DELETE, "/groups/{group}/users/{member}",
 	"acl-group.remove", API_FOR_DOMAINS, "Remove a user from a group"),
@@ -433,7 +445,8 @@ ROUTE("addDomain", POST, "/domains", "domain.add",
 	API_CREATES, "Separate a domain from the others",
 	.in = FIELDS(FIELD("name", DOMAIN, API_REQUIRED, "The domain."))),
 
-ROUTE("deleteDomain", DELETE, "/domains/{domain}", "domain.remove", 0,
+ROUTE("deleteDomain", DELETE, "/domains/{domain}", "domain.remove",
+	API_DRY_RUN,
 	"Remove a domain and its tokens; its users and aliases stay",
 	.out = warning),
 

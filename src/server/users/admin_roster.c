@@ -9,11 +9,13 @@
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/alias/alias_link.h"
+#include "cluster/directory/api_token/api_token.h"
 #include "cluster/directory/people.h"
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
+#include "server/admin/admin_preview.h"
 #include "server/login/login_name.h"
 #include "server/recipient/alias_expand.h"
 #include "server/users/user_report.h"
@@ -324,6 +326,28 @@ static void sources_answered(void *owner, enum err err)
 			   SLICE_FMT(name));
 }
 
+/* Members that were named can be added again; a whole list is forgotten. */
+static void describe_removal(struct admin_call *call)
+{
+	const struct edit *edit = call->state;
+	bool is_whole =
+		json_array_size(json_object_get(call->args, "users")) == 0;
+	struct slice users = buf_slice(&edit->users);
+	struct slice user;
+
+	admin_would(call, is_whole ? ADMIN_FINAL : ADMIN_REVERSIBLE,
+		    "remove %sthe %s \"%.*s\"", is_whole ? "" : "members from ",
+		    roster_kind_name(edit->kind),
+		    SLICE_FMT(buf_slice(&edit->name)));
+	while (people_list_next(&users, &user))
+		(void)admin_preview_object(call,
+					   alias_link_target(user).len > 0
+						   ? alias_link_target(user)
+						   : user,
+					   "a member");
+	admin_preview_end(call);
+}
+
 static void edit_members(struct admin_call *call)
 {
 	struct edit *edit = call->state;
@@ -343,7 +367,9 @@ static void edit_members(struct admin_call *call)
 	}
 	if (edit->has_links && !admin_has(call, FEATURE_ALIAS_LINKS))
 		return;
-	if (asks_sources)
+	if (admin_is_preview(call))
+		describe_removal(call);
+	else if (asks_sources)
 		login_name_find(call->node, buf_slice(&edit->name),
 				sources_answered, call);
 	else
@@ -389,23 +415,58 @@ static void domain_was_set(struct admin_call *call)
 	admin_ok(call, json_pack("{s:s*}", "warning", edit->warning));
 }
 
+static void describe_domain(struct admin_call *call, struct store_txn *txn,
+			    struct slice domain)
+{
+	enum admin_finality finality = ADMIN_REVERSIBLE;
+	struct directory_walk walk;
+	struct roster_entry entry;
+	struct api_token token;
+
+	roster_walk_members(&walk, txn, ROSTER_DOMAIN, domain);
+	while (roster_next(&walk, &entry)) {
+		(void)admin_preview_object(call, entry.user,
+					   "no longer its administrator");
+		finality = ADMIN_FINAL;
+	}
+	directory_walk_end(&walk);
+	api_token_walk(&walk, txn);
+	while (api_token_next(&walk, &token)) {
+		if (!slice_eq(token.domain, domain))
+			continue;
+		(void)admin_preview_object(call, token.name,
+					   "an API token that is revoked");
+		finality = ADMIN_FINAL;
+	}
+	directory_walk_end(&walk);
+	admin_would(call, finality, "remove the domain \"%.*s\"",
+		    SLICE_FMT(domain));
+}
+
 static void set_domain(struct admin_call *call)
 {
 	struct edit *edit = call->state;
 	const struct directory_domain_set command = { buf_slice(&edit->name),
 						      edit->add };
+	enum err err = ERR_NONE;
 	struct store_txn *txn;
 
 	if (!admin_read(call, 0, &txn))
 		return;
+	if (admin_is_preview(call)) {
+		describe_domain(call, txn, command.name);
+		if (!directory_domain_is_added(txn, command.name))
+			err = ERR_NOTFOUND;
+	}
 	if (!edit->add && domain_is_in_use(txn, command.name))
 		edit->warning = "the domain still has users or aliases; they "
 				"stay, and are no longer separate from other "
 				"domains";
 	store_end(&txn);
-	admin_propose(call, 0, DIRECTORY_DOMAIN_SET,
-		      directory_domain_set_encode(&command, admin_body(call)),
-		      "domain", domain_was_set);
+	if (!err)
+		err = directory_domain_set_encode(&command, admin_body(call));
+	admin_propose(call, 0, DIRECTORY_DOMAIN_SET, err, "domain",
+		      domain_was_set);
 }
 
 void admin_domain_add(struct admin_call *call)

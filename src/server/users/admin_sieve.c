@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/directory/owned/scripts.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/admin_preview.h"
 #include "server/managesieve/script_check.h"
 #include "server/sieve/user_run.h"
 
@@ -222,10 +223,44 @@ static void changed(struct admin_call *call)
 	admin_ok(call, json_pack("{s:s*}", "warning", warning));
 }
 
+/* False: the call has failed. */
+static bool describe_change(struct admin_call *call, bool deletes)
+{
+	const struct state *state = call->state;
+	const char *verb = deletes ? "delete" : "replace";
+	struct script old = { 0 };
+	struct store_txn *txn;
+	bool exists;
+	bool loses;
+
+	if (!admin_read(call, 0, &txn))
+		return false;
+	exists = find(state, txn, &old);
+	loses = exists &&
+		(deletes || !slice_eq(old.text, buf_slice(&state->text)));
+	if (!admin_read_end(call, &txn))
+		return false;
+	if (deletes && (!exists || (old.active && !state->attached))) {
+		enum err err = exists ? ERR_INUSE : ERR_NOTFOUND;
+
+		fail(call, err, script_refusal(err));
+		return false;
+	}
+	admin_would(call, loses ? ADMIN_FINAL : ADMIN_REVERSIBLE,
+		    "%s the %sscript \"%.*s\" of %.*s (%zu bytes)",
+		    loses ? verb : "store", state->attached ? "attached " : "",
+		    SLICE_FMT(state->script), SLICE_FMT(state->owner.name),
+		    loses ? old.text.len : state->text.len);
+	return true;
+}
+
 static void propose(struct admin_call *call, uint16_t kind, enum err err,
 		    const char *what)
 {
 	call->explain = script_refusal;
+	if (admin_is_preview(call) &&
+	    !describe_change(call, kind == DIRECTORY_SCRIPT_DELETE))
+		return;
 	if (admin_all_know(call, kind))
 		admin_propose(call, 0, kind, err, what, changed);
 }

@@ -1,10 +1,12 @@
 /*
  * user show: the user's record, then the usage from the mail group. If the
- * group does not answer, the usage is null.
+ * group does not answer, the usage is null. The previews of `user remove` and
+ * `user set --reset-identity` show the same usage.
  */
 #include "base/mem.h"
 #include "node/core/usage_read.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/admin_preview.h"
 #include "server/users/user_report.h"
 
 struct show {
@@ -32,6 +34,16 @@ static void usage_known(struct usage_read *read)
 	struct admin_call *call = read->owner;
 	const struct show *show = call->state;
 
+	if (admin_is_preview(call)) {
+		if (!read->err)
+			admin_would_lose(call, show->usage.messages,
+					 show->usage.octets);
+		else
+			admin_preview_note(call, "the user's mail group cannot "
+						 "be read to count the mail");
+		admin_preview_end(call);
+		return;
+	}
 	json_object_set_new(show->report, "messages",
 			    count_json(show, show->usage.messages));
 	json_object_set_new(show->report, "bytes",

@@ -3,6 +3,7 @@
  */
 #include "cluster/directory/annotation/annotation.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/admin_preview.h"
 #include "server/sieve/away.h"
 
 static uint64_t user_id_of(const struct admin_call *call, struct store_txn *txn)
@@ -68,6 +69,19 @@ static void store(struct admin_call *call, struct store_txn *txn,
 			      "the vacation reply of", show);
 }
 
+static void describe_change(struct admin_call *call, struct store_txn *txn,
+			    const struct away *next)
+{
+	struct away old = away_of(txn, user_id_of(call, txn));
+	bool loses = old.html.len > 0 ||
+		     (old.text.len > 0 && !slice_eq(old.text, next->text));
+
+	admin_would(call, loses ? ADMIN_FINAL : ADMIN_REVERSIBLE,
+		    "%s the vacation reply of %.*s",
+		    loses ? "replace the text of" : "turn on",
+		    SLICE_FMT(admin_text_or_none(call, "name")));
+}
+
 static void set(struct admin_call *call)
 {
 	const struct away away = {
@@ -89,6 +103,7 @@ static void set(struct admin_call *call)
 				&backend) != DIRECTORY_HOME_LOCAL)
 		fault = "the user's mail is on a foreign backend; set the "
 			"reply there";
+	describe_change(call, txn, &away);
 	if (!fault)
 		store(call, txn, &away);
 	else if (admin_read_end(call, &txn))

@@ -13,6 +13,7 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/admin_preview.h"
 
 /* What the directory says before the change. */
 struct before {
@@ -250,6 +251,21 @@ static void set_all_but_quota(struct admin_call *call)
 		set_account(call);
 }
 
+static void preview(struct admin_call *call)
+{
+	if (!is_yes(call, "reset_identity")) {
+		admin_fail(call, ERR_INVALID,
+			   "--dry-run is for --reset-identity; the other "
+			   "settings can be changed back");
+		return;
+	}
+	admin_would(call, ADMIN_FINAL,
+		    "give whoever has the name in the account source the "
+		    "account %.*s",
+		    SLICE_FMT(admin_text_or_none(call, "name")));
+	admin_user_show(call);
+}
+
 void admin_user_set(struct admin_call *call)
 {
 	struct slice name;
@@ -257,7 +273,9 @@ void admin_user_set(struct admin_call *call)
 	if (!admin_all_know(call, DIRECTORY_ACCOUNT_SET) ||
 	    !admin_text(call, "name", &name) || !admin_profile_check(call))
 		return;
-	if (is_given(call, "backend") && is_given(call, "local"))
+	if (admin_is_preview(call))
+		preview(call);
+	else if (is_given(call, "backend") && is_given(call, "local"))
 		admin_fail(call, ERR_INVALID,
 			   "give either --backend or --local, not both");
 	else if (is_given(call, "disable") && is_given(call, "enable"))

@@ -7,6 +7,7 @@
 #include "node/core/new_defaults.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/admin/admin_preview.h"
 #include "server/login/login_external.h"
 #include "server/login/login_profile.h"
 
@@ -198,6 +199,29 @@ void admin_app_password_add(struct admin_call *call)
 		admin_user_name_find(call, add);
 }
 
+static void describe_removal(struct admin_call *call, bool all)
+{
+	const struct job *job = call->state;
+	size_t count = json_array_size(job->list);
+
+	if (!all) {
+		admin_would(call, ADMIN_FINAL,
+			    "revoke the application password \"%.*s\" of %.*s",
+			    SLICE_FMT(job->edit.credential.name),
+			    SLICE_FMT(job->edit.owner.name));
+		return;
+	}
+	admin_would(call, count > 0 ? ADMIN_FINAL : ADMIN_REVERSIBLE,
+		    "revoke %zu application password%s of %.*s", count,
+		    count == 1 ? "" : "s", SLICE_FMT(job->edit.owner.name));
+	for (size_t i = 0; i < count; i++)
+		(void)admin_preview_object(
+			call,
+			slice_str(json_string_value(json_object_get(
+				json_array_get(job->list, i), "label"))),
+			NULL);
+}
+
 static void remove_named(struct admin_call *call)
 {
 	struct slice label = admin_text_or_none(call, "label");
@@ -206,6 +230,7 @@ static void remove_named(struct admin_call *call)
 
 	if (!job)
 		return;
+	describe_removal(call, all);
 	if (all == (label.data != NULL))
 		admin_fail(call, ERR_INVALID, "give either a label or --all");
 	else if (!all && job->edit.id == 0)

@@ -16,6 +16,7 @@
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_list.h"
+#include "server/admin/admin_preview.h"
 #include "server/login/login_request.h"
 
 static void user_fini(struct admin_call *call)
@@ -240,6 +241,12 @@ static void remove_named(struct admin_call *call)
 
 	if (!admin_text(call, "name", &command.name))
 		return;
+	if (admin_is_preview(call)) {
+		admin_would_delete(call, "remove user %.*s",
+				   SLICE_FMT(command.name));
+		admin_user_show(call);
+		return;
+	}
 	err = directory_user_remove_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_USER_REMOVE, err, "user remove",
 		      removed);

@@ -16,6 +16,7 @@
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
+#include "server/admin/admin_preview.h"
 #include "server/migrate/left_behind.h"
 #include "server/migrate/source_names.h"
 
@@ -513,6 +514,16 @@ static void removal_drop(struct admin_call *call)
 	const struct removal *removal = call->state;
 	const struct directory_backend_drop command = { removal->name };
 
+	admin_would(
+		call, ADMIN_FINAL,
+		"remove the backend \"%.*s\" with its settings and password",
+		SLICE_FMT(removal->name));
+	if (removal->usage.mailboxes > 0)
+		admin_preview_note(call,
+				   "%" PRIu64 " mailboxes become unreachable",
+				   removal->usage.mailboxes);
+	if (removal->was_default)
+		admin_preview_note(call, "unknown users are then refused");
 	admin_propose(call, 0, DIRECTORY_BACKEND_DROP,
 		      directory_backend_drop_encode(&command, admin_body(call)),
 		      "backend remove", removed);

@@ -14,6 +14,7 @@
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
+#include "server/admin/admin_preview.h"
 #include "server/admin/health/stalls.h"
 #include "server/conn/server.h"
 #include "server/migrate/compare/verifier.h"
@@ -467,6 +468,10 @@ static void propose_abort(struct admin_call *call)
 		/* With the token it cannot hit a migration that has just ended.
 		 */
 		command.token = migration.token;
+		admin_would(call, ADMIN_FINAL,
+			    "delete the partial copy of \"%s\" (%u folders)",
+			    buf_cstr(&top),
+			    is_live(&migration) ? migration.staged : 1);
 		admin_propose(call, 0, DIRECTORY_MIGRATION_ABORT,
 			      directory_migration_abort_encode(
 				      &command, admin_body(call)),

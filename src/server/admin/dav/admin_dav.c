@@ -5,7 +5,10 @@
 #include "server/admin/dav/admin_dav.h"
 
 #include "base/mem.h"
+#include "cluster/directory/collection/collection.h"
 #include "dav/xml_write.h"
+#include "node/core/user_names.h"
+#include "server/admin/admin_preview.h"
 
 #define CALENDAR_COLOR "{http://apple.com/ns/ical/}calendar-color"
 
@@ -167,6 +170,47 @@ void admin_dav_finish(struct admin_call *call)
 
 	if (!admin_dav_failed(call, dav->ask))
 		admin_ok(call, NULL);
+}
+
+static void find_for_preview(struct admin_call *call)
+{
+	const struct admin_dav *dav = call->state;
+	const struct dav_ask missing = { .place = dav->place,
+					 .err = ERR_NOTFOUND };
+	struct directory_mailbox mailbox;
+	struct directory_user owner;
+	struct buf name = { 0 };
+	struct store_txn *txn;
+	bool found;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (user_names_resolve(call->node->settings, txn, dav->place.owner,
+			       &owner))
+		collection_add_mailbox(owner.name,
+				       dav->place.kind == DAV_CALENDAR
+					       ? NAMES_CALENDAR
+					       : NAMES_ADDRESSBOOK,
+				       dav->place.name, &name);
+	found = name.len > 0 &&
+		directory_mailbox_find(txn, buf_slice(&name), &mailbox) &&
+		directory_is_live(&mailbox);
+	if (found)
+		dav->describe(call, txn, &mailbox);
+	buf_fini(&name);
+	if (!admin_read_end(call, &txn))
+		return;
+	if (found)
+		admin_preview_end(call);
+	else
+		(void)admin_dav_failed(call, &missing);
+}
+
+void admin_dav_preview(struct admin_call *call,
+		       admin_dav_describe_change *describe)
+{
+	((struct admin_dav *)call->state)->describe = describe;
+	admin_read_index(call, 0, find_for_preview);
 }
 
 /* ---- stored properties are XML content ---- */
@@ -360,11 +404,27 @@ void admin_dav_prepare(struct admin_call *call)
 	admin_dav_run(call, create_if_missing);
 }
 
+static void describe_deletion(struct admin_call *call,
+			      struct store_txn *txn unused_arg,
+			      const struct directory_mailbox *mailbox)
+{
+	const struct admin_dav *dav = call->state;
+
+	admin_would_delete(call, "delete the %s \"%.*s\" of %.*s",
+			   noun_of(dav->place.kind), SLICE_FMT(dav->place.name),
+			   SLICE_FMT(dav->place.owner));
+	admin_preview_collection(call, mailbox->group, mailbox->id);
+}
+
 static void destroy(struct admin_call *call, enum dav_kind kind)
 {
 	if (admin_dav_begin(call, sizeof(struct admin_dav), kind, "delete",
 			    true) == NULL)
 		return;
+	if (admin_is_preview(call)) {
+		admin_dav_preview(call, describe_deletion);
+		return;
+	}
 	admin_dav_ask(call, DAV_ASK_DESTROY, sizeof(struct dav_ask));
 	admin_dav_run(call, admin_dav_finish);
 }

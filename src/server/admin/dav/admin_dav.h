@@ -19,6 +19,8 @@ struct admin_dav {
 	const char *verb; /* for errors: "create" */
 	struct dav_ask *ask;
 	admin_step *next;
+	void (*describe)(struct admin_call *call, struct store_txn *txn,
+			 const struct directory_mailbox *mailbox);
 };
 
 /* Allocates `size` zeroed bytes of state. NULL: the call has failed. */
@@ -40,6 +42,15 @@ void admin_dav_run(struct admin_call *call, admin_step *next);
 
 /* If the request has failed, so has the call, and the result is true. */
 bool admin_dav_failed(struct admin_call *call, const struct dav_ask *ask);
+
+/* Describes the change of a collection. The transaction is the directory's. */
+typedef void admin_dav_describe_change(struct admin_call *call,
+				       struct store_txn *txn,
+				       const struct directory_mailbox *mailbox);
+
+/* Ends a preview. It runs no request, as those create default collections. */
+void admin_dav_preview(struct admin_call *call,
+		       admin_dav_describe_change *describe);
 
 /* Ends the call with the error of the newest request, or an empty result. */
 admin_step admin_dav_finish;

@@ -2,7 +2,9 @@
  * `murderctl calendar delegates`, `publish` and `unpublish`, and the request
  * with which the account page leaves a share.
  */
+#include "server/admin/admin_preview.h"
 #include "server/admin/dav/admin_dav.h"
+#include "server/dav/sharing/published.h"
 
 /* ---- delegates ---- */
 
@@ -56,6 +58,19 @@ static void report_link(struct admin_call *call)
 			 json_pack("{s:o}", "path", admin_string(ask->path)));
 }
 
+static void describe_link(struct admin_call *call, struct store_txn *txn,
+			  const struct directory_mailbox *mailbox)
+{
+	const struct admin_dav *dav = call->state;
+	bool has_link = published_has_link(txn, mailbox->id);
+
+	admin_would(call, has_link ? ADMIN_FINAL : ADMIN_REVERSIBLE,
+		    "%s the calendar \"%.*s\" of %.*s", dav->verb,
+		    SLICE_FMT(dav->place.name), SLICE_FMT(dav->place.owner));
+	if (has_link)
+		admin_preview_note(call, "its present link stops working");
+}
+
 static void publish(struct admin_call *call, bool revokes)
 {
 	struct dav_ask_publish *ask;
@@ -63,6 +78,10 @@ static void publish(struct admin_call *call, bool revokes)
 	if (!admin_dav_begin(call, sizeof(struct admin_dav), DAV_CALENDAR,
 			     revokes ? "unpublish" : "publish", true))
 		return;
+	if (admin_is_preview(call)) {
+		admin_dav_preview(call, describe_link);
+		return;
+	}
 	ask = admin_dav_ask(call, DAV_ASK_PUBLISH, sizeof(*ask));
 	ask->revokes = revokes;
 	admin_dav_run(call, revokes ? admin_dav_finish : report_link);

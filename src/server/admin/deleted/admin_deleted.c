@@ -11,6 +11,7 @@
 #include "server/admin/admin_call.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/mem.h"
 #include "base/printable.h"
@@ -21,6 +22,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
 #include "node/jobs/upkeep.h"
+#include "server/admin/admin_preview.h"
 #include "server/admin/dav/twins.h"
 #include "server/admin/deleted/deleted_owner.h"
 
@@ -57,6 +59,7 @@ struct job {
 	struct buf name; /* the arguments */
 	struct buf to;
 	uint64_t id;
+	uint64_t last_shown; /* the log index of a deletion; 0: no limit */
 
 	struct arena arena;
 	struct chosen *chosen; /* in the order of deletion */
@@ -110,6 +113,8 @@ static bool is_named(const struct job *job,
 
 	if (job->id && intent->id != job->id)
 		return false;
+	if (job->last_shown && intent->since_index > job->last_shown)
+		return false;
 	if (job->name.len)
 		return slice_eq(intent->name, buf_slice(&job->name));
 	return !user.len || names_is_owner(intent->name, user);
@@ -148,6 +153,18 @@ static bool has_right_owner(struct job *job, struct store_txn *txn,
 	return ownership >= UNDO_PROBABLY_OWNED;
 }
 
+static void describe(const struct job *job, struct directory_intent intent)
+{
+	char text[sizeof("id 18446744073709551615")];
+	uint64_t mailbox;
+	json_t *object;
+
+	(void)snprintf(text, sizeof(text), "id %" PRIu64, intent.id);
+	object = admin_preview_object(job->call, intent.name, text);
+	while (directory_intent_next_id(&intent, &mailbox))
+		admin_preview_mailbox(job->call, object, intent.group, mailbox);
+}
+
 static void choose_one(struct job *job, struct store_txn *txn,
 		       const struct directory_intent *intent)
 {
@@ -162,6 +179,8 @@ static void choose_one(struct job *job, struct store_txn *txn,
 		job->leaves_collections = true;
 		return;
 	}
+	if (admin_is_preview(job->call))
+		describe(job, *intent);
 	if (job->count % 256 == 0)
 		job->chosen = mem_realloc(
 			job->chosen, (job->count + 256) * sizeof(*job->chosen));
@@ -263,7 +282,7 @@ static struct flow_next check(struct flow *flow)
 			"no deleted mailbox \"%s\" is kept; see `murderctl "
 			"mailbox deleted`",
 			buf_cstr(&job->name));
-	if (job->count == 0)
+	if (job->count == 0 || admin_is_preview(job->call))
 		return flow_end(flow, ERR_NONE);
 	if (!job->purges && !keeps_its_kind(job))
 		return admin_refuse(
@@ -645,12 +664,29 @@ static json_t *result_of(struct job *job)
 	return result;
 }
 
+static void end_preview(struct admin_call *call)
+{
+	const struct job *job = call->state;
+	uint64_t last = 1;
+
+	for (size_t i = 0; i < job->count; i++)
+		if (job->chosen[i].since_index > last)
+			last = job->chosen[i].since_index;
+	admin_would(call, job->count > 0 ? ADMIN_FINAL : ADMIN_REVERSIBLE,
+		    "destroy %zu deleted mailbox%s", job->count,
+		    job->count == 1 ? "" : "es");
+	admin_preview_limit(call, "last_shown", last);
+	admin_preview_end(call);
+}
+
 static void finish(struct admin_call *call)
 {
 	if (call->flow.err)
 		admin_fail(call, call->flow.err,
 			   "cannot read the directory or a mail group; see "
 			   "`murderctl status`");
+	else if (admin_is_preview(call))
+		end_preview(call);
 	else
 		admin_ok(call, result_of(call->state));
 }
@@ -691,6 +727,8 @@ static void begin(struct admin_call *call, bool purges)
 	job = mem_zalloc(1, sizeof(*job));
 	job->call = call;
 	job->purges = purges;
+	job->last_shown = (uint64_t)json_integer_value(
+		json_object_get(call->args, "last_shown"));
 	job->done = json_array();
 	job->losses = json_array();
 	call->state = job;

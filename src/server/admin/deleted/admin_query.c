@@ -119,6 +119,17 @@ static enum err read_kept(struct query_run *run, const json_t *request)
 
 /* ---- sizes ---- */
 
+void admin_query_add_size(json_t *item, const char *key, const json_t *term)
+{
+	json_t *sum = json_object_get(item, key);
+
+	if (sum && term)
+		json_integer_set(sum, json_integer_value(sum) +
+					      json_integer_value(term));
+	else
+		json_object_del(item, key);
+}
+
 static json_t *size_of(struct store_txn *txn, uint64_t mailbox)
 {
 	struct mailgroup_status status;

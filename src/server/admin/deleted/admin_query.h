@@ -21,6 +21,9 @@
 
 extern const struct query_handler admin_query;
 
+/* Adds a size to the sum `key`. A sum with an unknown term is removed. */
+void admin_query_add_size(json_t *item, const char *key, const json_t *term);
+
 struct mail_charsets;
 
 /*

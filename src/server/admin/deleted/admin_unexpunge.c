@@ -9,7 +9,9 @@
 #include "base/mem.h"
 #include "cluster/directory/renames/domain_overlap.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
+#include "node/core/cluster_clock.h"
 #include "server/admin/admin_mail.h"
+#include "server/admin/admin_preview.h"
 #include "server/admin/deleted/admin_query.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "server/mailbox/mail_find.h"
@@ -28,11 +30,13 @@ struct box {
 	struct mailgroup_target target;
 	uint32_t last;     /* later expunges are left alone; 0: not yet known */
 	uint64_t messages; /* done */
+	uint64_t bytes;    /* of a preview */
 };
 
 struct job {
 	enum action action;
 	uint64_t since_ms;
+	uint64_t until_ms;
 	struct uidset ids; /* empty: all */
 	/* Who asks on the account page; empty for an administrator. */
 	struct slice owner;
@@ -197,9 +201,14 @@ static struct flow_next read_page(struct flow *flow)
 	return admin_mail_read(flow, &job->mail, job->group, request, CHOOSE);
 }
 
+static uint64_t number_in(const json_t *object, const char *key)
+{
+	return (uint64_t)json_integer_value(json_object_get(object, key));
+}
+
 static uint32_t uid_in(const json_t *object, const char *key)
 {
-	return (uint32_t)json_integer_value(json_object_get(object, key));
+	return (uint32_t)number_in(object, key);
 }
 
 static void list_message(struct admin_call *call, struct box *box,
@@ -233,10 +242,16 @@ static struct flow_next choose(struct flow *flow)
 			return flow_end(flow, ERR_SYNTAX);
 		if (job->ids.count > 0 && !uidset_has(&job->ids, uid))
 			continue;
-		if (job->action == ACTION_LIST)
+		if (number_in(message, "expunged_ms") > job->until_ms)
+			continue;
+		if (admin_is_preview(flow->owner)) {
+			box->messages++;
+			box->bytes += number_in(message, "bytes");
+		} else if (job->action == ACTION_LIST) {
 			list_message(flow->owner, box, message);
-		else
+		} else {
 			uidset_add(&job->batch, uid, uid);
+		}
 	}
 	return flow_go(flow, job->batch.count > 0 ? PROPOSE : ADVANCE);
 }
@@ -384,6 +399,32 @@ static void report(struct admin_call *call)
 				 warning_of(call)));
 }
 
+static void end_preview(struct admin_call *call)
+{
+	const struct job *job = call->state;
+	bool purges = job->action == ACTION_PURGE;
+	uint64_t messages = 0;
+
+	for (size_t i = 0; i < box_count(job); i++) {
+		const struct box *box = box_at(job, i);
+
+		if (box->messages == 0)
+			continue;
+		messages += box->messages;
+		json_object_update_new(
+			admin_preview_object(call, box->name, NULL),
+			json_pack("{s:I, s:I}", "messages",
+				  (json_int_t)box->messages, "bytes",
+				  (json_int_t)box->bytes));
+	}
+	admin_would(call, purges && messages ? ADMIN_FINAL : ADMIN_REVERSIBLE,
+		    "%s %" PRIu64 " expunged message%s",
+		    purges ? "destroy" : "bring back", messages,
+		    messages == 1 ? "" : "s");
+	admin_preview_limit(call, "until_ms", job->until_ms);
+	admin_preview_end(call);
+}
+
 static void name_other_nodes(struct admin_call *call, uint32_t number)
 {
 	struct directory_member member;
@@ -421,7 +462,9 @@ static void finish(struct admin_call *call)
 		why = "the mailbox has just been deleted";
 	else if (err == ERR_VERSION && is_out_of_reach)
 		why = "the mail is no longer on this node";
-	if (!err)
+	if (!err && admin_is_preview(call))
+		end_preview(call);
+	else if (!err)
 		report(call);
 	else if (is_out_of_reach && job->messages == 0)
 		name_other_nodes(call, job->group);
@@ -458,6 +501,10 @@ static const char *take_arguments(const struct admin_call *call,
 	if (json_is_true(json_object_get(call->args, "as_owner")))
 		job->owner = admin_text_or_none(call, "user");
 	job->since_ms = (uint64_t)json_integer_value(since);
+	job->until_ms =
+		admin_is_preview(call) ? node_time_ms(call->node) : UINT64_MAX;
+	if (json_object_get(call->args, "until_ms"))
+		job->until_ms = number_in(call->args, "until_ms");
 	job->action = lists    ? ACTION_LIST
 		      : purges ? ACTION_PURGE
 			       : ACTION_RESTORE;

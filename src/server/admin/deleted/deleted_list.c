@@ -207,18 +207,6 @@ static struct flow_next read_sizes(struct flow *flow)
 			       ADD);
 }
 
-/* A sum with an unknown term is left out. */
-static void add_to(json_t *item, const char *key, const json_t *term)
-{
-	json_t *sum = json_object_get(item, key);
-
-	if (sum && term)
-		json_integer_set(sum, json_integer_value(sum) +
-					      json_integer_value(term));
-	else
-		json_object_del(item, key);
-}
-
 static struct flow_next add_sizes(struct flow *flow)
 {
 	struct listing *listing = admin_state(flow);
@@ -237,8 +225,10 @@ static struct flow_next add_sizes(struct flow *flow)
 
 		if (json_is_null(size) && !listing->skips_moving)
 			return flow_await_move(flow, AGAIN);
-		add_to(parts[i].item, "messages", json_array_get(size, 0));
-		add_to(parts[i].item, "octets", json_array_get(size, 1));
+		admin_query_add_size(parts[i].item, "messages",
+				     json_array_get(size, 0));
+		admin_query_add_size(parts[i].item, "octets",
+				     json_array_get(size, 1));
 		if (!json_is_array(size) && flow->err != ERR_VERSION)
 			listing->page_lacks_sizes = true;
 	}

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
+#include "server/admin/admin_preview.h"
 #include "server/admin/group_probe.h"
 #include "server/events/event_sender.h"
 
@@ -161,7 +162,9 @@ static struct flow_next note(struct flow *flow)
 	 */
 	queue = json_object_get(visit->mail.answer, wanted);
 	visit->drops_left =
-		queue ? number(queue, "queued") / EVENT_BATCH_MAX + 2 : 0;
+		queue && !admin_is_preview(flow->owner)
+			? number(queue, "queued") / EVENT_BATCH_MAX + 2
+			: 0;
 	json_object_foreach(visit->mail.answer, name, queue)
 	{
 		json_t *sum = json_object_get(visit->receivers, name);
@@ -190,6 +193,21 @@ static const struct flow_step steps[] = {
 	[DROP] = { "delete the queue", drop, THEN(READ, DROP), TAKES_ERRORS },
 };
 
+static void end_preview(struct admin_call *call)
+{
+	const struct visit *visit = call->state;
+	const char *name = visit->drop.queue.name;
+	json_int_t queued =
+		number(json_object_get(visit->receivers, name), "queued");
+
+	admin_would(call, ADMIN_FINAL,
+		    "delete the queue \"%s\" with %lld event%s", name,
+		    (long long)queued, queued == 1 ? "" : "s");
+	if (json_array_size(visit->unavailable) > 0)
+		admin_preview_note(call, "unavailable groups are not counted");
+	admin_preview_end(call);
+}
+
 static void finish(struct admin_call *call)
 {
 	struct visit *visit = call->state;
@@ -208,6 +226,8 @@ static void finish(struct admin_call *call)
 			call, ERR_NOTFOUND,
 			"there is no queue \"%s\"; see `murderctl events list`",
 			visit->drop.queue.name);
+	else if (admin_is_preview(call))
+		end_preview(call);
 	else
 		admin_ok(call,
 			 json_pack("{s:O, s:I, s:O, s:s*}", "receivers",

@@ -6,8 +6,11 @@
 #include <inttypes.h>
 
 #include "base/units.h"
+#include "cluster/directory/xref/xref.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_preview.h"
 
 json_t *admin_clock_json(const struct node *node)
 {
@@ -54,9 +57,43 @@ void check_clock_jump(const struct node *node,
 					    "mail expires that much later)");
 }
 
+/* On a worker. */
+static void describe_jump(struct admin_call *call)
+{
+	struct intent_search search = { .all = true };
+	struct directory_intent intent;
+	struct cluster_time time;
+	struct buf jump = { 0 };
+
+	(void)cluster_clock_get(call->node->clock, &time);
+	units_format_duration((uint64_t)imaxabs(time.jump_ms), &jump);
+	if (time.jump_ms <= TIME_TOLERANCE_MS) {
+		admin_would(call, ADMIN_REVERSIBLE,
+			    "accept the time, which has not jumped ahead");
+	} else {
+		admin_would(call, ADMIN_FINAL,
+			    "accept that the clock has jumped %s ahead",
+			    buf_cstr(&jump));
+		admin_preview_note(call,
+				   "the deleted mailboxes listed here are "
+				   "then destroyed; expunged, queued and "
+				   "expiring mail ages by that time too");
+	}
+	buf_fini(&jump);
+	if (!node_read_begin(call->node, 0, &search.txn))
+		return;
+	while (intent_search_next(&search, &intent))
+		if (directory_intent_keeps(&intent, time.expiry_ms) &&
+		    !directory_intent_keeps(&intent, time.now_ms))
+			(void)admin_preview_object(call, intent.name, NULL);
+	store_end(&search.txn);
+}
+
 void admin_clock_accept(struct admin_call *call)
 {
-	if (cluster_clock_accept(call->node->clock))
+	if (admin_is_preview(call))
+		admin_on_pool(call, describe_jump, admin_preview_end);
+	else if (cluster_clock_accept(call->node->clock))
 		admin_ok(call, admin_clock_json(call->node));
 	else
 		admin_fail(

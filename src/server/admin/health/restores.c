@@ -7,6 +7,7 @@
 #include "cluster/directory/directory_command.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_preview.h"
 
 /* Returns their number, with the name and the value of the first. */
 static unsigned find_marks(struct store_txn *txn, struct buf *first_name,
@@ -73,7 +74,31 @@ static void forget_next(struct admin_call *call)
 			      "forget the restore", admin_forget_restores);
 }
 
+static void preview(struct admin_call *call)
+{
+	struct directory_walk walk;
+	struct store_txn *txn;
+	struct slice value;
+	struct slice name;
+	unsigned count;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	count = find_marks(txn, NULL, NULL);
+	directory_setting_walk(&walk, txn);
+	while (directory_setting_next(&walk, &name, &value))
+		if (slice_has_prefix(name, SLICE_LIT(RESTORES_SETTING)))
+			(void)admin_preview_object(call, value, "a snapshot");
+	directory_walk_end(&walk);
+	admin_would(call, count > 0 ? ADMIN_FINAL : ADMIN_REVERSIBLE,
+		    "give up %u unfinished restore%s", count,
+		    count == 1 ? "" : "s");
+	if (admin_read_end(call, &txn))
+		admin_preview_end(call);
+}
+
 void admin_forget_restores(struct admin_call *call)
 {
-	admin_read_index(call, 0, forget_next);
+	admin_read_index(call, 0,
+			 admin_is_preview(call) ? preview : forget_next);
 }

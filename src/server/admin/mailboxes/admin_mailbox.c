@@ -15,6 +15,7 @@
 #include "server/admin/admin_list.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "node/core/user_names.h"
+#include "server/admin/admin_preview.h"
 
 static void done(struct admin_call *call)
 {
@@ -206,6 +207,29 @@ void admin_mailbox_create(struct admin_call *call)
 		      created);
 }
 
+static void preview_deletion(struct admin_call *call, struct buf *name)
+{
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+	bool found;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	found = directory_mailbox_find(txn, buf_slice(name), &mailbox);
+	if (!admin_read_end(call, &txn))
+		return;
+	if (!found) {
+		fail_absent(call);
+	} else if (mailbox.group == 0) {
+		fail_foreign(call);
+	} else {
+		admin_would_delete(call, "delete the mailbox \"%s\"",
+				   buf_cstr(name));
+		admin_preview_mailbox(call, NULL, mailbox.group, mailbox.id);
+		admin_preview_end(call);
+	}
+}
+
 void admin_mailbox_delete(struct admin_call *call)
 {
 	struct directory_delete command = {
@@ -216,6 +240,10 @@ void admin_mailbox_delete(struct admin_call *call)
 
 	if (!take_name(call, "name", name))
 		return;
+	if (admin_is_preview(call)) {
+		preview_deletion(call, name);
+		return;
+	}
 	command.name = buf_slice(name);
 	err = directory_delete_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_DELETE, err, "mailbox delete", done);

@@ -20,6 +20,7 @@
 #include "server/admin/admin_call.h"
 #include "node/core/node_peers.h"
 #include "node/core/roster.h"
+#include "server/admin/admin_preview.h"
 
 #define KEY_LOOK_MS 100
 #define KEY_WAIT_MS 10000 /* for members that live and are a little behind */
@@ -243,7 +244,13 @@ static void begin(struct admin_call *call)
 	taken = is_taken(call, txn);
 	if (!admin_read_end(call, &txn))
 		return;
-	if (taken) {
+	if (admin_is_preview(call)) {
+		admin_would(call, ADMIN_FINAL, "replace the cluster key of %s",
+			    call->node->identity.name);
+		admin_preview_note(call, "the join tokens that it has created "
+					 "become invalid");
+		admin_preview_end(call);
+	} else if (taken) {
 		state->next = call->node->key_hash;
 		drop(call);
 	} else {

@@ -20,6 +20,7 @@
 #include "server/admin/admin_list.h"
 #include "server/admin/members/admin_address.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_preview.h"
 #include "server/admin/members/token_target.h"
 
 /* A token's life, unless told otherwise. */
@@ -435,11 +436,21 @@ static bool leaves_places(struct admin_call *call, struct store_txn *txn,
 	return good;
 }
 
+static void describe_leaving(struct admin_call *call,
+			     const struct directory_member *member)
+{
+	admin_would(call, ADMIN_FINAL, "take %.*s out of the cluster",
+		    SLICE_FMT(member->name));
+	admin_preview_note(call, "its mail moves to other nodes first; it can "
+				 "return only with an empty data directory");
+}
+
 static bool to_leaving(struct admin_call *call, struct store_txn *txn,
 		       struct directory_member_set *command)
 {
 	command->fields = DIRECTORY_MEMBER_STATE;
 	command->member.state = DIRECTORY_MEMBER_LEAVING;
+	describe_leaving(call, &command->member);
 	return can_lose(call, txn, &command->member, command->member.roles) &&
 	       leaves_places(call, txn, &command->member);
 }
@@ -473,6 +484,7 @@ static bool to_replaced(struct admin_call *call, struct store_txn *txn,
 	command->fields = DIRECTORY_MEMBER_STATE;
 	command->member.state = DIRECTORY_MEMBER_LEAVING;
 	command->member.successor = next.node;
+	describe_leaving(call, &command->member);
 	return leaves_places(call, txn, &command->member);
 }
 

@@ -11,6 +11,7 @@
 #include "cluster/mailgroup/mailgroup_outbox.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
+#include "server/admin/admin_preview.h"
 #include "server/admin/group_probe.h"
 
 #define ANSWER_MAX                                                 \
@@ -19,6 +20,7 @@
 
 struct visit {
 	uint32_t group;
+	uint64_t id; /* of the message in a preview */
 	struct admin_mail mail;
 	struct group_probe probe;
 	enum err probe_err; /* of reading the groups to ask */
@@ -57,12 +59,17 @@ static json_t *entry_json(uint32_t group, const struct outbox_entry *entry)
 		"error", admin_string(entry->error));
 }
 
+/* The request is empty, or [ID] to list only the messages after it. */
 static enum err list_group(struct query_run *run)
 {
+	json_t *request = json_loadb((const char *)run->request.data,
+				     run->request.len, 0, NULL);
 	struct outbox_entry entry = { .id = 0 };
 	json_t *messages = json_array();
 	json_t *answer;
 
+	entry.id = (uint64_t)json_integer_value(json_array_get(request, 0));
+	json_decref(request);
 	while (json_array_size(messages) < QUEUE_LIST_MAX &&
 	       outbox_next(run->txn, entry.id, &entry))
 		json_array_append_new(messages, entry_json(run->group, &entry));
@@ -222,15 +229,20 @@ static void visit_fini(struct admin_call *call)
 	mem_free(visit);
 }
 
-static void visit_groups(struct admin_call *call, json_t *messages)
+static struct visit *visit_new(struct admin_call *call)
 {
 	struct visit *visit = mem_zalloc(1, sizeof(*visit));
 
 	visit->mail.query.handler = &queue_query;
-	visit->messages = messages;
 	visit->unavailable = json_array();
 	call->state = visit;
 	call->fini = visit_fini;
+	return visit;
+}
+
+static void visit_groups(struct admin_call *call, json_t *messages)
+{
+	visit_new(call)->messages = messages;
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
@@ -266,6 +278,60 @@ static void removed(struct admin_call *call)
 		admin_ok(call, NULL);
 }
 
+static struct flow_next read_entry(struct flow *flow)
+{
+	struct visit *visit = admin_state(flow);
+
+	return admin_mail_read(flow, &visit->mail, visit->group,
+			       json_pack("[I]", (json_int_t)(visit->id - 1)),
+			       FLOW_DONE);
+}
+
+static const char *text_of(const json_t *message, const char *key)
+{
+	const char *text = json_string_value(json_object_get(message, key));
+
+	return text ? text : "";
+}
+
+static void describe_entry(struct admin_call *call)
+{
+	const struct visit *visit = call->state;
+	const json_t *all = json_object_get(visit->mail.answer, "messages");
+	struct slice id = admin_text_or_none(call, "id");
+
+	for (size_t i = 0; i < json_array_size(all); i++) {
+		const json_t *message = json_array_get(all, i);
+
+		if (!slice_eq(id, slice_str(text_of(message, "id"))))
+			continue;
+		admin_would(call, ADMIN_FINAL,
+			    "delete the unsent message %.*s (%s of %s to %s)",
+			    SLICE_FMT(id), text_of(message, "kind"),
+			    text_of(message, "user"), text_of(message, "to"));
+		admin_preview_end(call);
+		return;
+	}
+	if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "cannot read the queue: %s; see `murderctl status`",
+			   err_text(call->flow.err));
+	else
+		fail_unknown_id(call);
+}
+
+static void preview_removal(struct admin_call *call, uint32_t group,
+			    uint64_t id)
+{
+	static const struct flow_step step = { "find the message", read_entry,
+					       THEN_END };
+	struct visit *visit = visit_new(call);
+
+	visit->group = group;
+	visit->id = id;
+	admin_start(call, &step, 1, describe_entry);
+}
+
 void admin_queue_remove(struct admin_call *call)
 {
 	struct mailgroup_outbox command = { .action = OUTBOX_REMOVE };
@@ -279,6 +345,8 @@ void admin_queue_remove(struct admin_call *call)
 	    !node_has(call->node, FEATURE_QUERIES) ||
 	    !node_proposer(call->node, (uint32_t)group))
 		fail_unknown_id(call);
+	else if (admin_is_preview(call))
+		preview_removal(call, (uint32_t)group, command.id);
 	else
 		admin_try_propose(
 			call, (uint32_t)group, MAILGROUP_OUTBOX,

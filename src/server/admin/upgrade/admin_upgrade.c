@@ -11,6 +11,7 @@
 #include "cluster/plan/plan_rules.h"
 #include "cluster/plan/upgrade.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_preview.h"
 
 #define POLL_MS 100
 /* A member that has just restarted gets this long to report its release. */
@@ -125,6 +126,17 @@ static void finish_check_members(struct admin_call *call)
 			   err_text(finish->view.err));
 	} else if (!member) {
 		finish->target = target;
+		if (target > cluster->feature_level) {
+			admin_would(call, ADMIN_FINAL,
+				    "raise the feature level from %u to %u",
+				    cluster->feature_level, target);
+			admin_preview_note(call, "no node can then go back to "
+						 "an older release");
+		} else {
+			admin_would(call, ADMIN_REVERSIBLE,
+				    "end any hold; the feature level stays %u",
+				    cluster->feature_level);
+		}
 		put_setting(call, SLICE_NONE, "cannot finish the upgrade",
 			    finish_look);
 	} else if (!finish_sleep(finish, REPORT_POLLS_MAX)) {
