@@ -7,7 +7,7 @@
  * by. Each of the steps can come at any time:
  *
  *   B1  a body is written, or "have it" is answered: the body and a hold
- *       {op id} are durable before the answer
+ *       {op id} are durable before the answer. A damaged copy is replaced
  *   B2  a proposal lists its holders by raft id; the leader refuses it unless
  *       they are a majority of the voters of its newest configuration
  *   B3  an op is resolved by its append, by CANCEL, or by FENCE of a proposer
@@ -61,6 +61,13 @@
  *   B25 a replica becomes a witness, and its last report still counts at the
  *       leader; or a witness becomes a full replica, and lists what it lacks
  *
+ * With the option `rots`, copies are damaged without a sign, while no change is
+ * under way and at least one stays intact:
+ *
+ *   B26 a replica reads its copy, and fetches it again if it is damaged. A
+ *       removal, or the release by a former full replica, waits until one of
+ *       the other voters has done so
+ *
  * The adversary rolls uncommitted entries back, kills a replica, which comes
  * back with an older state, gives proposers up, and burns replicas: of the
  * committed configuration's n voters at most (n - 1) / 2.
@@ -69,6 +76,7 @@
  *   SAFE      a body that committed rows name is on a live member
  *   HOLDER    no listed holder drops a body that a committed row names
  *   FRONTIER  who reported frontier I has what is named up to I
+ *   INTACT    a member has an undamaged copy of a body that rows name
  *   RECOVER   from here, with no more faults, a fair schedule ends with no
  *             hold, no burnt voter and three voters
  *
@@ -118,6 +126,8 @@ static const char *const twin_names[TWINS] = {
 	"release_stale",
 	"witness_counts",
 	"witness_unchecked",
+	"release_unread",
+	"remove_unread",
 };
 
 /* What must be reached, or the model shows nothing. */
@@ -280,7 +290,9 @@ static void steps_of_change(struct explore *explore, const struct state *state,
 	}
 	next = *state;
 	if (run.twin != TWIN_CHANGE_TWO_STEPS && run.removals &&
-	    may_remove(state, newest, r) && size_of(newest->voters) > 1) {
+	    may_remove(state, newest, r) && size_of(newest->voters) > 1 &&
+	    has_been_read(state, newest->voters & ~(unsigned)bit(r),
+			  TWIN_REMOVE_UNREAD)) {
 		append(&next, LOG_REMOVE, r);
 		STEP("B10  the removal of %c is appended at %u", NAME(r),
 		     next.len);
@@ -349,6 +361,7 @@ static void steps_of_sweep(struct explore *explore, const struct state *state,
 	reached("a_body_is_dropped", true);
 	next.body &= (uint8_t)~bit(r);
 	next.loose &= (uint8_t)~bit(r);
+	next.rotten &= (uint8_t)~bit(r);
 	next.candidate &= (uint8_t)~bit(r);
 	fallen = check_drop(state, r);
 	STEP("B8   %c, at index %u, drops the body", NAME(r),
@@ -372,6 +385,7 @@ static void steps_of_body(struct explore *explore, const struct state *state,
 		next = *state;
 		next.body |= bit(r);
 		next.loose &= (uint8_t)~bit(r);
+		next.rotten &= (uint8_t)~bit(r);
 		next.hold[op] |= bit(r);
 		next.answered[op] |= bit(r);
 		STEP("B1   %c %s the body, with a hold of op %u", NAME(r),
@@ -447,10 +461,13 @@ static void steps_of_witness(struct explore *explore, const struct state *state,
 	struct state next = *state;
 	bool is_witness = state->witnesses & bit(r);
 
-	if (is_witness && (state->body & bit(r)) && may_release(state, r)) {
+	if (is_witness && (state->body & bit(r)) && may_release(state, r) &&
+	    has_been_read(state, view_of(state, state->commit).voters,
+			  TWIN_RELEASE_UNREAD)) {
 		reached("a_witness_releases", true);
 		next.body &= (uint8_t)~bit(r);
 		next.loose &= (uint8_t)~bit(r);
+		next.rotten &= (uint8_t)~bit(r);
 		STEP("B23  %c, at index %u, releases the body", NAME(r),
 		     state->applied[r]);
 	}
@@ -462,6 +479,34 @@ static void steps_of_witness(struct explore *explore, const struct state *state,
 		settle(&next);
 		STEP("B25  %c becomes a %s", NAME(r),
 		     is_witness ? "full replica" : "witness");
+	}
+}
+
+static void steps_of_rot(struct explore *explore, const struct state *state,
+			 const struct view *committed, unsigned r)
+{
+	const char *fallen = NULL;
+	struct state next = *state;
+	unsigned intact = (committed->voters | committed->standbys) &
+			  state->body & ~(unsigned)state->rotten;
+	bool has_copy = state->body & bit(r);
+
+	if (run.rots == 0 || (state->witnesses & bit(r)))
+		return;
+	if (state->rots > 0 && committed->named && state->witnesses == 0 &&
+	    state->len == state->commit && (intact & bit(r)) &&
+	    size_of(intact) > 1) {
+		next.rots--;
+		next.rotten |= bit(r);
+		next.read = 0;
+		STEP("A    the copy of %c is damaged", NAME(r));
+	}
+	next = *state;
+	if (!(state->read & bit(r)) && (has_copy || !committed->named)) {
+		reached("a_read_finds_damage", state->rotten & bit(r));
+		next.rotten &= (uint8_t)~bit(r);
+		next.read |= bit(r);
+		STEP("B26  %c reads its bodies", NAME(r));
 	}
 }
 
@@ -503,6 +548,7 @@ static void steps_of_replica(struct explore *explore, const struct state *state,
 	steps_of_body(explore, state, committed, r);
 	steps_of_inline(explore, state, r);
 	steps_of_witness(explore, state, r);
+	steps_of_rot(explore, state, committed, r);
 }
 
 static void steps_of_disaster(struct explore *explore,
@@ -595,6 +641,7 @@ static void option(const char *name, const char *value)
 		{ "give-ups", &run.give_ups },
 		{ "witnesses", &run.witnesses },
 		{ "conversions", &run.conversions },
+		{ "rots", &run.rots },
 		{ "states", &run.states },
 		{ "promotions", &run.promotions },
 		{ "removals", &run.removals },
@@ -652,6 +699,7 @@ int main(int argc, char **argv)
 	first.disasters = (uint8_t)run.disasters;
 	first.witnesses = (uint8_t)run.witnesses;
 	first.conversions = (uint8_t)run.conversions;
+	first.rots = (uint8_t)run.rots;
 	settle(&first);
 	model.max = run.states;
 	for (uint8_t r = 0; r < REPLICAS; r++)

@@ -54,6 +54,9 @@ struct state {
 	uint8_t disasters;
 	uint8_t conversions;
 	uint8_t witnesses;
+	uint8_t rots;
+	uint8_t rotten; /* their copy is damaged, and they do not know it */
+	uint8_t read;   /* have read their copy since the last such damage */
 	uint8_t heard[REPLICAS]; /* of a witness: replied as full replicas */
 	uint8_t applied[REPLICAS];
 	uint8_t reported[REPLICAS];  /* the highest frontier */
@@ -104,6 +107,8 @@ enum twin {
 	TWIN_RELEASE_STALE,
 	TWIN_WITNESS_COUNTS,
 	TWIN_WITNESS_UNCHECKED,
+	TWIN_RELEASE_UNREAD,
+	TWIN_REMOVE_UNREAD,
 	TWINS,
 };
 
@@ -121,6 +126,7 @@ struct run {
 	unsigned give_ups;
 	unsigned witnesses; /* at the start, as a set: 4 votes, 8 stands by */
 	unsigned conversions;
+	unsigned rots;
 	unsigned promotions; /* 0: none */
 	unsigned removals;   /* 0: none */
 	unsigned cover;      /* 1: say what was reached */
@@ -180,6 +186,9 @@ bool may_sweep(const struct state *state, unsigned r);
 
 /* B23: the witness may drop the body although rows refer to it. */
 bool may_release(const struct state *state, unsigned r);
+
+/* B26: enough of `others` have read their copies for one more to go. */
+bool has_been_read(const struct state *state, unsigned others, enum twin twin);
 
 /* B25: a full replica becomes a witness, or the reverse. */
 void convert(struct state *state, unsigned r);

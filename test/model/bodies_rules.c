@@ -185,6 +185,7 @@ void convert(struct state *state, unsigned r)
 {
 	state->witnesses ^= bit(r);
 	state->heard[r] = 0;
+	state->read &= (uint8_t)~bit(r);
 	if (!(state->witnesses & bit(r)))
 		state->reported[r] = 0;
 }
@@ -333,6 +334,12 @@ bool may_release(const struct state *state, unsigned r)
 	return false;
 }
 
+bool has_been_read(const struct state *state, unsigned others, enum twin twin)
+{
+	return run.rots == 0 || run.twin == twin ||
+	       (others & state->read & ~(unsigned)state->witnesses);
+}
+
 bool is_lost(const struct state *state, const struct view *view)
 {
 	unsigned live =
@@ -378,6 +385,8 @@ const char *check_bodies(const struct state *state)
 		return "SAFE";
 	if (survivors(state, &view) == 0)
 		return "SAFE";
+	if (!(members & durable(state) & ~(unsigned)state->rotten))
+		return "INTACT";
 	for (unsigned r = 0; r < run.replicas; r++)
 		if (!((state->burnt | state->witnesses | durable(state)) &
 		      bit(r)) &&

@@ -20,7 +20,7 @@ static uint64_t replica_key(const struct state *state, unsigned r)
 		state->hold[1], state->answered[0], state->answered[1],
 		state->decided, state->candidate,   state->logged,
 		state->loose,   state->cut,         state->unmarked,
-		state->ahead,
+		state->ahead,   state->rotten,      state->read,
 	};
 	uint64_t key = 0;
 
@@ -55,7 +55,7 @@ static void swap_replicas(struct state *state, unsigned a, unsigned b)
 		&state->hold[1], &state->answered[0], &state->answered[1],
 		&state->decided, &state->candidate,   &state->logged,
 		&state->loose,   &state->cut,         &state->unmarked,
-		&state->ahead,
+		&state->ahead,   &state->rotten,      &state->read,
 	};
 
 	for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)
