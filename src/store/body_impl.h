@@ -349,6 +349,9 @@ struct slice body_upload_octets(const struct body_upload *upload);
  */
 const struct body_record *body_upload_record(const struct body_upload *upload);
 
+/* The store has the body, but cannot read it. A large one was read earlier. */
+bool body_upload_replaces(const struct body_upload *upload);
+
 /* Size of that segment. */
 uint64_t body_upload_size(const struct body_upload *upload);
 
@@ -428,6 +431,9 @@ void body_indexer_wake(struct body_store *store);
 must_use enum err body_index_flush(struct body_store *store);
 
 /* ---- body_reader.c ---- */
+
+/* The index has the body, and reading it fails: a new copy is no duplicate. */
+bool body_is_unreadable(struct body_store *store, const struct sha256 *hash);
 
 /* Tells the writer that the body at this place is not what its name says. */
 void body_report_damage(struct body_store *store, const struct sha256 *hash,

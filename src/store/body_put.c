@@ -261,7 +261,8 @@ static bool batch_decide(struct body_store *store, struct flush_item *items,
 
 		item->placed = !item->put->known ||
 			       body_locate(store, &item->put->hash,
-					   &item->place) != ERR_NONE;
+					   &item->place) != ERR_NONE ||
+			       body_is_unreadable(store, &item->put->hash);
 		any |= item->placed;
 	}
 	return any;

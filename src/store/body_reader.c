@@ -550,6 +550,14 @@ enum err body_check(struct body_store *store, const struct sha256 *hash)
 	return err;
 }
 
+bool body_is_unreadable(struct body_store *store, const struct sha256 *hash)
+{
+	struct body_place place;
+
+	return body_locate(store, hash, &place) == ERR_NONE &&
+	       body_check(store, hash) != ERR_NONE;
+}
+
 bool body_find_location(struct body_store *store, const struct sha256 *hash,
 			struct body_location *location_r)
 {

@@ -42,9 +42,17 @@ struct body_upload {
 	bool has_fd;
 	bool keeps_fd; /* counted in store->upload_files */
 	bool reopened;
+	bool replaces;
 	int fd;
 	struct task task;
 };
+
+bool body_upload_replaces(const struct body_upload *upload)
+{
+	return upload->open ? upload->replaces
+			    : body_is_unreadable(upload->store,
+						 &upload->write->hash);
+}
 
 struct slice body_upload_octets(const struct body_upload *upload)
 {
@@ -282,6 +290,8 @@ static void last_run(struct task *task)
 		upload->err = stream_complete(upload);
 	stream_close_fd(upload);
 	if (upload->err == ERR_NONE) {
+		upload->replaces =
+			body_is_unreadable(upload->store, &upload->write->hash);
 		upload_queue(upload);
 		return;
 	}

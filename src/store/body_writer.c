@@ -3,7 +3,8 @@
  *
  * The happy path: take what is queued, encode it behind each other, one write,
  * one fdatasync; then it is pending, may be read, and is answered. Meanwhile
- * the next requests queue up. What is here already only gets a hold.
+ * the next requests queue up. What is here already, and can be read, only gets
+ * a hold.
  *
  * Failures: a write that finds the disk full ends this segment where it was
  * durable, and nothing of the batch is stored. A failed fsync is the last (R5).
@@ -357,6 +358,8 @@ static bool write_prepare(struct body_store *store, struct body_item *item)
 		.hold = write->hold,
 	};
 	item->err = body_locate(store, &write->hash, &place);
+	if (item->err == ERR_NONE && body_upload_replaces(write->upload))
+		item->err = ERR_MISSING_BODY;
 	if (item->err == ERR_NONE) {
 		item->redundant = stream != NULL;
 		return batch_add_hold(store, item);
