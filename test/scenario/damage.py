@@ -60,6 +60,15 @@ def await_repair(nodes):
         await_well(node)
 
 
+def with_mail(murders):
+    """The nodes of the cluster, once each has ann's MAIL."""
+    murders.user("ann")
+    fill(murders[0], MAIL)
+    murders.settle()
+    await_repair(murders.nodes)
+    return murders.nodes
+
+
 def segments(node):
     return list(pathlib.Path(node.data).glob("bodies/**/*.seg"))
 

@@ -8,7 +8,7 @@ import backup_site as site
 import cluster
 import murder
 from damage import (MAIL, ONE_GROUP, await_repair, corrupt, delete, fill,
-                    health, mail_of, segments, truncate)
+                    health, mail_of, segments, truncate, with_mail)
 from murder import noise, ok
 from polling import until
 
@@ -24,14 +24,6 @@ def missing(node):
 def repairs(node):
     """Rounds that found bodies missing. `status` shows only the last round."""
     return pathlib.Path(node.log).read_bytes().count(b"repair of bodies: ")
-
-
-def filled(murders):
-    murders.user("ann")
-    fill(murders[0], MAIL)
-    murders.settle()
-    await_repair(murders.nodes)
-    return murders.nodes
 
 
 def bodies(node):
@@ -62,7 +54,7 @@ def a_single_node_is_not_well_until_it_has_checked_its_bodies():
 @test
 def a_start_finds_lost_files_and_fetches_them():
     with cluster.Cluster(3, ONE_GROUP) as murders:
-        node = filled(murders)[2]
+        node = with_mail(murders)[2]
         for harm in (delete, truncate, delete_directory):
             node.stop()
             harm(node)
@@ -76,7 +68,7 @@ def a_start_finds_lost_files_and_fetches_them():
 @test
 def a_running_node_repairs_what_verify_finds():
     with cluster.Cluster(3, ONE_GROUP) as murders:
-        first, _, node = filled(murders)
+        first, _, node = with_mail(murders)
         for n, harm in enumerate((delete, truncate, corrupt,
                                   delete_directory)):
             fill(first, [noise(100 + n, 30000)])  # opens a segment
@@ -148,7 +140,7 @@ def the_file_of_another_message_is_not_served():
 @test
 def a_new_copy_that_cannot_be_read_is_no_repair():
     with cluster.Cluster(3, ONE_GROUP, sick=True) as murders:
-        first, _, node = filled(murders)
+        first, _, node = with_mail(murders)
         node.sick.disk(read_ms=murder.FAILS, below="bodies/0")
         assert node.try_ctl("verify")[0] == 1
         assert health(first)["may_fail"] == 0
@@ -189,7 +181,7 @@ def damage_that_a_read_finds_stays_on_record():
 @test
 def no_node_may_fail_or_leave_until_the_repair_has_ended():
     with cluster.Cluster(3, ONE_GROUP) as murders:
-        first, second, third = filled(murders)
+        first, second, third = with_mail(murders)
         saved = {path: path.read_bytes() for path in segments(second)}
         for node in murders.nodes:
             node.stop()
@@ -212,7 +204,7 @@ def no_node_may_fail_or_leave_until_the_repair_has_ended():
 @test
 def the_last_node_reads_its_bodies_before_the_others_leave():
     with cluster.Cluster(3, ONE_GROUP) as murders:
-        first, second, third = filled(murders)
+        first, second, third = with_mail(murders)
         corrupt(third)
         murders.leave(second)
         murders.leave(first)
@@ -222,7 +214,7 @@ def the_last_node_reads_its_bodies_before_the_others_leave():
 @test
 def a_sole_voter_reads_its_bodies_before_its_standby_leaves():
     with cluster.Cluster(2, ONE_GROUP) as murders:
-        voter, standby = filled(murders)
+        voter, standby = with_mail(murders)
         assert murders.leader(1) is voter
         corrupt(voter)
         murders.leave(standby)
@@ -232,7 +224,7 @@ def a_sole_voter_reads_its_bodies_before_its_standby_leaves():
 @test
 def a_sole_voter_reads_its_bodies_when_another_node_plans():
     with cluster.Cluster(2, ONE_GROUP) as murders:
-        voter, other = filled(murders)
+        voter, other = with_mail(murders)
         voter.ctl("node", "set-roles", voter.name, "frontend,backend")
         until(lambda: murders.leader(0) is other, voter.diagnosis)
         assert murders.leader(1) is voter
@@ -260,7 +252,7 @@ def a_user_does_not_move_onto_a_damaged_only_copy():
 @test
 def a_replacement_does_not_wait_for_expunged_mail():
     with cluster.Cluster(3, ONE_GROUP) as murders:
-        first, second, _ = filled(murders)
+        first, second, _ = with_mail(murders)
         site.expunge(first.imap("ann"), "INBOX", "1:5")
         murders.settle()
         for node in murders.nodes:
@@ -275,7 +267,7 @@ def a_replacement_does_not_wait_for_expunged_mail():
 @test
 def mail_in_flight_does_not_change_the_verdict():
     with cluster.Cluster(3, ONE_GROUP) as murders:
-        first, _, third = filled(murders)
+        first, _, third = with_mail(murders)
         for n in range(20):
             fill(first, [noise(200 + n, 2000000)])
             third.try_ctl("verify")

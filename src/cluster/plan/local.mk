@@ -40,6 +40,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/progress_watch.c \
 	src/cluster/plan/progress_watch.h \
 	src/cluster/plan/upgrade.c src/cluster/plan/upgrade.h \
+	src/cluster/plan/plan_readers.c \
+	src/cluster/plan/plan_readers.h \
 	src/cluster/plan/plan_roles.c \
 	src/cluster/plan/plan_rules.c src/cluster/plan/plan_rules.h \
 	src/cluster/plan/plan_spread.c \

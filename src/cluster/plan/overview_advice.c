@@ -5,6 +5,7 @@
 #include "base/feature/feature.h"
 #include "cluster/directory/roles.h"
 #include "cluster/plan/overview.h"
+#include "cluster/plan/plan_readers.h"
 #include "cluster/plan/plan_rules.h"
 #include "cluster/plan/upgrade.h"
 
@@ -77,5 +78,6 @@ void overview_advice(const struct plan_cluster *cluster,
 {
 	advise_unreachable(cluster, health->stopped == 0, out);
 	advise_roles(cluster, out);
+	plan_describe_readers(cluster, out);
 	upgrade_describe(cluster, out);
 }

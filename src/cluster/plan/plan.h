@@ -92,6 +92,8 @@ struct plan_replica {
 	bool full;   /* its disk, or its map: it should not lead */
 	bool stalls; /* nor if its disk does not answer */
 	unsigned import_permille;
+	bool checking; /* it reads its bodies; a witness waits for that */
+	unsigned check_permille;
 	uint64_t applied_index;  /* configurations count like commands */
 	uint64_t frontier;       /* F4; of the directory: applied_index */
 	uint64_t missing_bodies; /* how many are not */
@@ -224,7 +226,8 @@ enum plan_kind {
 	PLAN_GROUP_LEVEL, /* COMMAND_FEATURE_LEVEL to `level` */
 };
 
-#define PLAN_WHY_MAX 200 /* octets of a sentence, its end included */
+#define PLAN_READERS_MAX 3 /* a majority of five voters */
+#define PLAN_WHY_MAX 200   /* octets of a sentence, its end included */
 
 struct plan_step {
 	enum plan_kind kind;
@@ -239,6 +242,10 @@ struct plan_step {
 	uint64_t config_index;  /* likewise */
 	bool wanting;           /* NOTHING: the group is not as it shall be */
 	char why[PLAN_WHY_MAX]; /* for people: "n3 is draining: .." */
+
+	/* Nodes that must read their bodies before a DROP (plan_readers.h). */
+	uint32_t readers[PLAN_READERS_MAX];
+	unsigned reader_count;
 };
 
 struct plan {

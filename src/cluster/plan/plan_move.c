@@ -8,6 +8,8 @@
  */
 #include "cluster/plan/plan_move.h"
 
+#include "cluster/plan/plan_readers.h"
+
 struct move {
 	const struct plan_replica *source;
 	const struct plan_member *node;    /* NULL: the vote is given up */
@@ -204,12 +206,15 @@ static bool demote_source(struct plan_work *work, const struct move *move)
 
 static bool drop_source(struct plan_work *work, const struct move *move)
 {
-	return move->source->vote != PLAN_VOTE_VOTER &&
-	       rest_is_complete(work, move) &&
-	       plan_do(work, PLAN_RECORD_DROP, move->source,
-		       "removing the replica on %.*s: it has moved to %.*s",
-		       SLICE_FMT(plan_name(work, move->source->node)),
-		       SLICE_FMT(move->node->name));
+	if (move->source->vote == PLAN_VOTE_VOTER ||
+	    !rest_is_complete(work, move))
+		return false;
+	plan_do(work, PLAN_RECORD_DROP, move->source,
+		"removing the replica on %.*s: it has moved to %.*s",
+		SLICE_FMT(plan_name(work, move->source->node)),
+		SLICE_FMT(move->node->name));
+	plan_add_readers(work, move->source, true);
+	return true;
 }
 
 static bool advance(struct plan_work *work, const struct move *move)

@@ -13,6 +13,7 @@
 
 #include "base/panic.h"
 #include "cluster/plan/plan_move.h"
+#include "cluster/plan/plan_readers.h"
 
 struct place {
 	unsigned wanted;  /* replicas, if there were nodes without end */
@@ -445,10 +446,15 @@ static bool drop_replica(struct plan_work *work, const struct place *place)
 	if (!first || is_needed_for_repair(work, first) ||
 	    covers_failed_voter(work, first))
 		return false;
-	return plan_do(work, PLAN_RECORD_DROP, first,
-		       "removing the replica on %.*s: %s",
-		       SLICE_FMT(plan_name(work, first->node)),
-		       reason_of(work, first));
+	plan_do(work, PLAN_RECORD_DROP, first,
+		"removing the replica on %.*s: %s",
+		SLICE_FMT(plan_name(work, first->node)),
+		reason_of(work, first));
+	plan_add_readers(work, first,
+			 plan_fitness(work, first) != PLAN_FINE &&
+				 group->wanted != DIRECTORY_WANTED_ALL &&
+				 place->serving >= place->wanted);
+	return true;
 }
 
 /* ---- a group that nobody serves yet ---- */

@@ -102,6 +102,7 @@ static void add_transfers(const struct plan_cluster *cluster,
 
 		all->mark = progress_mix(all->mark, replica->state);
 		all->mark = progress_mix(all->mark, replica->import_permille);
+		all->mark = progress_mix(all->mark, replica->check_permille);
 		if (replica->applied_index + cluster->limits.lag_max <
 		    group->last_index)
 			all->mark =

@@ -55,10 +55,10 @@ struct report_group {
 	uint64_t applied_index;
 	uint64_t frontier;       /* F4: all bodies are here up to this index */
 	uint64_t missing_bodies; /* how many are not */
-	uint32_t permille;       /* of the import */
-	uint64_t term;           /* that it is in */
-	uint64_t last_index;     /* of its log */
-	uint64_t last_term;      /* of that entry */
+	uint32_t permille;   /* of the import; else of a read check, plus 1 */
+	uint64_t term;       /* that it is in */
+	uint64_t last_index; /* of its log */
+	uint64_t last_term;  /* of that entry */
 
 	/* of the last round of the scrub (raft/apply/scrub.h) */
 	uint64_t scrub_index;

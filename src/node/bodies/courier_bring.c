@@ -87,9 +87,23 @@ static void start_items(struct task *task)
 			item_have(&bring->items[i]);
 }
 
+static bool has_all_nodes(const struct courier_targets *to,
+			  const struct courier_targets *from)
+{
+	for (unsigned i = 0; i < from->count; i++) {
+		bool found = from->at[i].witness;
+
+		for (unsigned n = 0; n < to->count; n++)
+			found |= to->at[n].node == from->at[i].node;
+		if (!found)
+			return false;
+	}
+	return true;
+}
+
 /*
- * Mail that moves to a group with one voter may leave this node with the only
- * copy, so that copy is read first. The next try fetches one that is damaged.
+ * If a node of the source is not in the target, it may give up the only good
+ * copy, so this one is read first. The next try fetches one that is damaged.
  */
 static void check_only_copies(struct task *task)
 {
@@ -99,7 +113,8 @@ static void check_only_copies(struct task *task)
 	struct courier_targets to;
 	bool reads = courier_find_targets(courier, bring->source, &from) ||
 		     courier_find_targets(courier, bring->hold.group, &to) ||
-		     (courier_majority(&to) == 1 && !courier_is_alone(&from));
+		     (courier_majority(&to) == 1 && !courier_is_alone(&from)) ||
+		     !has_all_nodes(&to, &from);
 
 	for (size_t i = 0; reads && i < bring->count; i++) {
 		struct bring_item *item = &bring->items[i];

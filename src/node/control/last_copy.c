@@ -1,6 +1,7 @@
 /*
- * The check before a replica becomes the only one (last_copy.h). A request is
- * the group (u32) and the epoch (u64). The reply repeats it.
+ * Requests for read checks (last_copy.h). A request is the group (u32) and the
+ * token (u64). The reply repeats it. The planner's token is the epoch of the
+ * group's record.
  */
 #include "node/control/last_copy.h"
 
@@ -8,43 +9,45 @@
 
 #include "base/pack.h"
 #include "cluster/plan/plan_rules.h"
+#include "node/control/reports.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
 #include "node/jobs/body_audit.h"
 
 #define MESSAGE_SIZE 12
+#define REPLY_SIZE (sizeof(uint32_t) + MESSAGE_SIZE) /* with its sender */
+#define REPLIES_MAX (PLAN_READERS_MAX * DIRECTORY_GROUPS_MAX)
 
-/* The node that the step leaves with the only copy; 0: it does no such thing.
- */
-static uint32_t sole_holder(const struct plan_cluster *cluster,
-			    const struct plan_step *step)
+/* A body that the replica still waits for has not been read. */
+static bool has_read(struct node *node, uint32_t number, uint64_t token)
 {
-	uint32_t holder = 0;
-	uint32_t absent = 0;
+	const struct node_group *group = node_group_find(node, number);
+	uint64_t index = body_audit_read_index(node->audit, number, token);
+	struct report_group own;
 
-	if (step->kind != PLAN_RECORD_DROP || step->group == 0)
-		return 0;
+	return index > 0 &&
+	       reports_find(node->reports, number, group->raft_id, &own) &&
+	       own.frontier >= index;
+}
 
-	const struct plan_group *group = plan_group_find(cluster, step->group);
+static bool has_replied(struct node *node,
+			const struct last_copy_replies *replies,
+			uint32_t reader, const struct plan_step *step)
+{
+	struct buf reply = { 0 };
+	bool replied = false;
 
-	for (unsigned i = 0; i < group->replica_count; i++) {
-		const struct plan_replica *replica = &group->replicas[i];
-		bool serves = replica->recorded &&
-			      replica->state == DIRECTORY_REPLICA_SERVING &&
-			      !plan_on_witness(cluster, replica);
-
-		if (replica->raft_id == step->raft_id) {
-			if (!serves || !plan_is_healthy(cluster, replica))
-				return 0; /* it could repair nothing */
-		} else if (serves && !plan_is_healthy(cluster, replica)) {
-			absent = replica->node;
-		} else if (serves) {
-			if (holder)
-				return 0;
-			holder = replica->node;
-		}
-	}
-	return holder ? holder : absent;
+	pack_u32(&reply, reader);
+	pack_u32(&reply, step->group);
+	pack_u64(&reply, step->epoch);
+	for (size_t at = 0; at < replies->list.len; at += REPLY_SIZE)
+		replied |= memcmp(replies->list.data + at, reply.data,
+				  REPLY_SIZE) == 0;
+	/* Another reader may take longer, and a reply lasts for one round. */
+	node_peers_tell(node, reader, TOLD_LAST_COPY_ASKED,
+			slice_from(buf_slice(&reply), sizeof(reader)));
+	buf_fini(&reply);
+	return replied;
 }
 
 bool last_copy_allows(struct node *node,
@@ -52,34 +55,30 @@ bool last_copy_allows(struct node *node,
 		      const struct plan_cluster *cluster,
 		      const struct plan_step *step)
 {
-	const struct plan_member *holder =
-		plan_member_find(cluster, sole_holder(cluster, step));
-	struct buf request = { 0 };
-	bool replied = false;
+	bool allowed = true;
 
-	if (!holder || !level_has(holder->supported_level, FEATURE_LAST_COPY))
-		return true;
-	if (holder->node == node->identity.node)
-		return body_audit_has_read(node->audit, step->group,
-					   step->epoch);
-	pack_u32(&request, step->group);
-	pack_u64(&request, step->epoch);
-	for (size_t at = 0; at < replies->list.len; at += MESSAGE_SIZE)
-		replied |= memcmp(replies->list.data + at, request.data,
-				  MESSAGE_SIZE) == 0;
-	if (!replied)
-		node_peers_tell(node, holder->node, TOLD_LAST_COPY_ASKED,
-				buf_slice(&request));
-	buf_fini(&request);
-	return replied;
+	for (unsigned i = 0; i < step->reader_count; i++) {
+		const struct plan_member *reader =
+			plan_member_find(cluster, step->readers[i]);
+
+		if (reader->node == node->identity.node)
+			allowed &= has_read(node, step->group, step->epoch);
+		else if (reader->supported_level == 0 ||
+			 level_has(reader->supported_level, FEATURE_LAST_COPY))
+			allowed &=
+				has_replied(node, replies, reader->node, step);
+	}
+	return allowed;
 }
 
-void last_copy_take_reply(struct last_copy_replies *replies,
+void last_copy_take_reply(struct last_copy_replies *replies, uint32_t from,
 			  struct slice payload)
 {
-	if (payload.len == MESSAGE_SIZE &&
-	    replies->list.len / MESSAGE_SIZE < DIRECTORY_GROUPS_MAX)
-		buf_add_slice(&replies->list, payload);
+	if (payload.len != MESSAGE_SIZE ||
+	    replies->list.len / REPLY_SIZE >= REPLIES_MAX)
+		return;
+	pack_u32(&replies->list, from);
+	buf_add_slice(&replies->list, payload);
 }
 
 void last_copy_forget(struct last_copy_replies *replies)
@@ -92,8 +91,8 @@ void last_copy_on_request(struct node *node, uint32_t from,
 {
 	struct unpack in = unpack_of(payload);
 	uint32_t group = unpack_u32(&in);
-	uint64_t epoch = unpack_u64(&in);
+	uint64_t token = unpack_u64(&in);
 
-	if (unpack_end(&in) && body_audit_has_read(node->audit, group, epoch))
+	if (unpack_end(&in) && has_read(node, group, token))
 		node_peers_tell(node, from, TOLD_LAST_COPY_READ, payload);
 }

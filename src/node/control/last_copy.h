@@ -1,10 +1,11 @@
 /*
- * A group's last standby goes only after the sole voter has read all its
- * bodies. Damage that nothing has found yet would otherwise become a loss.
+ * Asks other replicas to read their bodies before a copy is given up
+ * (plan_readers.h, read_check.h). The planner asks before it drops a replica,
+ * and a new witness before it releases anything.
  *
- * The planner asks the voter in each round, naming the group and the epoch of
- * its record. The voter replies once its check has ended without damage. All
- * calls are made on the main loop.
+ * A request names a group and a token, and is repeated until the reply comes.
+ * A replica replies once it has read all bodies and none is missing or damaged.
+ * All calls are made on the main loop.
  */
 #ifndef NODE_CONTROL_LAST_COPY_H
 #define NODE_CONTROL_LAST_COPY_H
@@ -19,13 +20,13 @@ struct last_copy_replies {
 	struct buf list;
 };
 
-/* False: the step has to wait, and the voter has been asked. */
+/* False: the step has to wait, and its readers have been asked. */
 bool last_copy_allows(struct node *node,
 		      const struct last_copy_replies *replies,
 		      const struct plan_cluster *cluster,
 		      const struct plan_step *step);
 
-void last_copy_take_reply(struct last_copy_replies *replies,
+void last_copy_take_reply(struct last_copy_replies *replies, uint32_t from,
 			  struct slice payload);
 void last_copy_forget(struct last_copy_replies *replies);
 

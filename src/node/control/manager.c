@@ -489,11 +489,10 @@ static void hold_last_copies(struct manager *manager)
 	last_copy_forget(&manager->last_copies);
 }
 
-void manager_on_last_copy(struct node *node, uint32_t from unused_arg,
+void manager_on_last_copy(struct node *node, uint32_t from,
 			  struct slice payload)
 {
-	last_copy_take_reply(&node->manager->last_copies, payload);
-	manager_notify(node->manager, true);
+	last_copy_take_reply(&node->manager->last_copies, from, payload);
 }
 
 static void loaded(struct task *task)

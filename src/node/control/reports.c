@@ -29,6 +29,7 @@
 #include "raft/replica/divergence/divergence.h"
 #include "node/core/node_peers.h"
 #include "node/control/manager.h"
+#include "node/jobs/body_audit.h"
 
 /* A leader that said nothing for so long is not known to lead. */
 #define LEADER_BELIEVED_MS REPORTS_BELIEVED_MS
@@ -224,7 +225,7 @@ static void add_health(struct replica *replica, uint64_t raft_id,
 			out->flags |= REPORT_FULL;
 		if (report->stalls)
 			out->flags |= REPORT_STALLS;
-		if (report->import_total)
+		if (report->importing && report->import_total)
 			out->permille = (uint32_t)(report->import_done * 1000 /
 						   report->import_total);
 	}
@@ -300,6 +301,9 @@ static void add_group(const struct reports *reports,
 	out->last_term = status.last_term;
 	add_health(replica, group->raft_id, out, arena);
 	add_state(replica, out);
+	if (!(out->flags & REPORT_IMPORTING) &&
+	    body_audit_is_checking(group->node->audit, group, &out->permille))
+		out->permille++;
 	if (damage_watch_suspects(group) || has_lost_files(group->node))
 		out->frontier = 0; /* it is no complete copy */
 	if (!status.leader || (reports->holds && reports->holds(group)))
@@ -393,7 +397,9 @@ static void fill_replica(const struct kept_group *kept,
 	replica->importing = (report->flags & REPORT_IMPORTING) != 0;
 	replica->full = (report->flags & REPORT_FULL) != 0;
 	replica->stalls = (report->flags & REPORT_STALLS) != 0;
-	replica->import_permille = report->permille;
+	replica->import_permille = replica->importing ? report->permille : 0;
+	replica->checking = !replica->importing && report->permille > 0;
+	replica->check_permille = replica->checking ? report->permille - 1 : 0;
 	replica->applied_index = report->applied_index;
 	replica->frontier = report->frontier;
 	replica->missing_bodies = report->missing_bodies;

@@ -14,7 +14,7 @@ struct audit_file {
 	uint32_t clean_start; /* of a process that stopped without damage */
 	uint64_t fingerprint; /* of the store at that stop */
 	struct repair_progress scrub;
-	bool was_witness; /* it is one, or has not had all bodies since */
+	bool was_witness; /* it may have released bodies that it still lacks */
 };
 
 /* Zeroed if the file is missing or damaged. */

@@ -23,6 +23,7 @@
 #include "node/core/node.h"
 #include "node/jobs/audit_file.h"
 #include "node/jobs/group_audit.h"
+#include "node/jobs/read_check.h"
 #include "raft/replica/replica_report.h"
 #include "raft/replica/witness/replica_witness.h"
 #include "store/body_damage.h"
@@ -31,11 +32,15 @@
 #define TICK_MS 200
 #define PROBE_MS 5000
 
+/* Sets the tokens of this file apart from those of the planner. */
+#define OWN_TOKEN (1ull << 63)
+
 struct body_audit {
 	struct node *node;
 	struct timer timer;
 	struct list groups; /* struct group_audit, of retired replicas too */
 	struct audit_turn turn;
+	struct read_check *reads;
 	bool stopped;
 	bool busy; /* one of the steps is under way */
 	bool loaded;
@@ -95,6 +100,18 @@ static bool store_is_suspect(const struct body_audit *audit)
 	       body_damage_is_pending(audit->node->bodies);
 }
 
+/* One of two voters reads its bodies (replica_report.h). */
+static void check_for_replica(struct body_audit *audit,
+			      struct group_audit *group)
+{
+	uint64_t due = replica_read_check_due(group->replica);
+
+	if (due &&
+	    read_check_ask(audit->reads, group->group, due | OWN_TOKEN) &&
+	    !store_is_suspect(audit) && !group_audit_suspects(group))
+		replica_read_check_done(group->replica, due);
+}
+
 static void advance_groups(struct body_audit *audit)
 {
 	bool suspect = body_census_is_pending(audit->node->bodies) ||
@@ -107,12 +124,20 @@ static void advance_groups(struct body_audit *audit)
 			group_audit_advance(group);
 		replica_set_unverified(group->replica,
 				       suspect || group_audit_suspects(group));
+		check_for_replica(audit, group);
 	}
 }
 
 static void turn_ended(struct audit_turn *turn)
 {
 	advance(container_of(turn, struct body_audit, turn));
+}
+
+static void reads_ended(void *arg, struct node_group *group, bool lacks)
+{
+	if (lacks)
+		group_audit_add_all(audit_of(arg, group));
+	advance(arg);
 }
 
 static void fetch_failed(void *arg, const struct courier_fetch *fetch,
@@ -257,12 +282,17 @@ static void probe_run(struct task *task)
 	task_post(home_of(audit), task, probe_done);
 }
 
+/* Until the file says so, each start as a witness counts as the first. */
 static bool was_witness(struct body_audit *audit)
 {
-	for (unsigned i = 1; i < audit->node->group_count; i++)
-		if (audit_at(audit, i)->was_witness)
-			return true;
-	return false;
+	bool any = false;
+
+	for (unsigned i = 1; i < audit->node->group_count; i++) {
+		if (audit_at(audit, i)->unread)
+			return false;
+		any |= audit_at(audit, i)->was_witness;
+	}
+	return any;
 }
 
 static void probe_if_due(struct body_audit *audit)
@@ -309,6 +339,7 @@ static void load_done(struct task *task)
 		struct group_audit *group = audit_at(audit, i);
 
 		group->was_witness |= file->was_witness;
+		group->unread &= !file->was_witness;
 		if (audit->suspicious && group->group->reopened)
 			group_audit_add_all(group);
 	}
@@ -358,19 +389,32 @@ void body_audit_request(struct body_audit *audit, uint32_t group)
 	advance(audit);
 }
 
-bool body_audit_has_read(struct body_audit *audit, uint32_t group,
-			 uint64_t epoch)
+uint64_t body_audit_read_index(struct body_audit *audit, uint32_t group,
+			       uint64_t token)
 {
 	struct node_group *found = node_group_find(audit->node, group);
 	struct group_audit *own;
+	uint64_t index;
 
 	if (!found || group == 0)
-		return false;
+		return 0;
 	own = audit_of(audit, found);
-	group_audit_read_all(own, epoch);
-	advance(audit);
-	return !own->was_witness && !store_is_suspect(audit) &&
-	       !group_audit_suspects(own) && !replica_has_damage(own->replica);
+	if (own->was_witness || audit->node->is_witness)
+		return 0;
+	index = read_check_ask(audit->reads, found, token);
+	if (store_is_suspect(audit) || group_audit_suspects(own) ||
+	    replica_has_damage(own->replica))
+		return 0;
+	return index;
+}
+
+bool body_audit_is_checking(const struct body_audit *audit,
+			    const struct node_group *group,
+			    unsigned *permille_r)
+{
+	if (group->number != 0 && audit->node->is_witness)
+		return group->audit ? group->audit->unread : group->reopened;
+	return read_check_progress(audit->reads, group, permille_r);
 }
 
 bool body_audit_is_settled(struct body_audit *audit)
@@ -442,6 +486,7 @@ struct body_audit *body_audit_new(struct node *node)
 	audit->suspicious = true;
 	audit->survey_due = true;
 	audit->turn.ended = turn_ended;
+	audit->reads = read_check_new(node, reads_ended, audit);
 	list_init(&audit->groups);
 	repair_on_failure(node->repair, fetch_failed, audit);
 	timer_init(&audit->timer, tick);
@@ -454,12 +499,14 @@ void body_audit_stop(struct body_audit *audit)
 	audit->stopped = true;
 	audit->turn.stopped = true;
 	audit->survey.stop = true;
+	read_check_stop(audit->reads);
 	timer_stop(io_loop_timers(audit->node->main), &audit->timer);
 }
 
 bool body_audit_is_busy(const struct body_audit *audit)
 {
-	return audit->busy || audit->turn.active > 0;
+	return audit->busy || audit->turn.active > 0 ||
+	       read_check_is_busy(audit->reads);
 }
 
 /* The node may be a full one at its next start, and must then be audited. */
@@ -494,5 +541,6 @@ void body_audit_free(struct body_audit **auditp)
 		save(audit);
 	while ((link = list_take(&audit->groups)))
 		group_audit_free(LIST_ENTRY(link, struct group_audit, link));
+	read_check_free(&audit->reads);
 	mem_free(audit);
 }

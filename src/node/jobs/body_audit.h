@@ -18,6 +18,7 @@
 
 struct body_audit;
 struct node;
+struct node_group;
 
 /* Needs node->repair. */
 struct body_audit *body_audit_new(struct node *node);
@@ -31,11 +32,16 @@ void body_audit_free(struct body_audit **auditp);
 void body_audit_request(struct body_audit *audit, uint32_t group);
 
 /*
- * Have all bodies of the mail group been read since the first call with this
- * `epoch`, and are they intact now? That first call starts the reading.
+ * read_check_ask for a mail group. It also returns 0 while any damage is
+ * suspected or not yet repaired.
  */
-bool body_audit_has_read(struct body_audit *audit, uint32_t group,
-			 uint64_t epoch);
+uint64_t body_audit_read_index(struct body_audit *audit, uint32_t group,
+			       uint64_t token);
+
+/* The replica reads its bodies, or is a witness that waits for others to. */
+bool body_audit_is_checking(const struct body_audit *audit,
+			    const struct node_group *group,
+			    unsigned *permille_r);
 
 /* Is any damage suspected, or recorded and not yet repaired? */
 bool body_audit_has_damage(struct body_audit *audit);

@@ -23,7 +23,6 @@
 
 #define CANDIDATES_MAX 65536 /* of one walk; repair reports the rest again */
 #define STEP_ROWS 4096
-#define STEP_ROWS_READ 32 /* if the bodies are read */
 #define CATCH_UP_MS 1000
 #define RETRY_MS 100
 #define COMMIT_POLL_MS 5
@@ -40,7 +39,6 @@ struct audit_walk {
 	struct group_audit *audit;
 	struct node *node;
 	struct audit_work work;
-	uint64_t read_check; /* replica_read_check_due; 0: only look up */
 	bool queued;
 	bool more;
 	bool found_damage;
@@ -120,15 +118,6 @@ void group_audit_add_all(struct group_audit *audit)
 	audit->next.suspects = true;
 }
 
-void group_audit_read_all(struct group_audit *audit, uint64_t epoch)
-{
-	if (audit->read_epoch == epoch + 1)
-		return;
-	audit->read_epoch = epoch + 1;
-	audit->next.reads = true;
-	group_audit_add_all(audit);
-}
-
 /* ---- the end ---- */
 
 static void walk_free(struct group_audit *audit)
@@ -151,25 +140,16 @@ static void walk_end(struct audit_walk *walk)
 
 	if (walk->err) {
 		audit->retry_at_ms = now + RETRY_MS;
-		audit->next.reads |= walk->work.reads;
 		if (walk->work.suspects)
 			group_audit_add_all(audit);
 	} else {
 		audit->rested_at_ms =
 			now + REST_FACTOR * (now - walk->began_ms);
-		if (walk->read_check)
-			replica_read_check_done(audit->replica,
-						walk->read_check);
 	}
 	walk_free(audit);
 }
 
 /* ---- CHECK ---- */
-
-static bool reads_bodies(const struct audit_walk *walk)
-{
-	return walk->read_check || walk->work.reads;
-}
 
 static void collect(void *arg, const struct sha256 *hash,
 		    uint64_t mailbox unused_arg, uint32_t uid unused_arg)
@@ -179,8 +159,7 @@ static void collect(void *arg, const struct sha256 *hash,
 
 	if (candidate)
 		candidate->referenced = true;
-	if (walk->work.all || walk->read_check ||
-	    (candidate && candidate->is_damage))
+	if (walk->work.all || (candidate && candidate->is_damage))
 		buf_add(&walk->hashes, hash, sizeof(*hash));
 }
 
@@ -208,15 +187,10 @@ static enum err note_absent(struct audit_walk *walk, const struct sha256 *hash)
 
 static enum err check_body(struct audit_walk *walk, const struct sha256 *hash)
 {
-	struct body_store *store = walk->node->bodies;
 	uint64_t length;
-	enum err err = reads_bodies(walk) ? body_check(store, hash)
-					  : body_length(store, hash, &length);
+	enum err err = body_length(walk->node->bodies, hash, &length);
 
-	if (err == ERR_MISSING_BODY)
-		return note_absent(walk, hash);
-	/* That is news from the store, and brings another walk. */
-	return reads_bodies(walk) && err == ERR_CORRUPT ? ERR_NONE : err;
+	return err == ERR_MISSING_BODY ? note_absent(walk, hash) : err;
 }
 
 static void record_run(struct task *task);
@@ -233,9 +207,8 @@ static void check_run(struct task *task)
 	}
 	buf_clear(&walk->hashes);
 	buf_clear(&walk->damaged);
-	walk->err = row_walk_step(
-		walk->rows, reads_bodies(walk) ? STEP_ROWS_READ : STEP_ROWS,
-		collect, walk, &walk->more);
+	walk->err = row_walk_step(walk->rows, STEP_ROWS, collect, walk,
+				  &walk->more);
 	hashes = (const void *)walk->hashes.data;
 	for (size_t i = 0; !walk->err && i < walk->hashes.len / SHA256_SIZE;
 	     i++)
@@ -263,17 +236,12 @@ static void step_end(struct audit_walk *walk)
 	if (walk->damaged.len > 0 ||
 	    (walk->found_damage && walk->work.suspects && !walk->more))
 		repair_wake(walk->node->repair);
-	if (walk->read_check != replica_read_check_due(audit->replica))
-		walk->read_check = 0;
 	walk->polls = 0;
 	if (!walk->err && walk->more) {
 		task_post(io_pool_executor(walk->node->pool), &walk->task,
 			  check_run);
 		return;
 	}
-	/* What the reads have found is not recorded yet. */
-	if (walk->read_check)
-		replica_set_unverified(audit->replica, true);
 	walk_end(walk);
 	turn->taken = false;
 	turn->active--;
@@ -347,7 +315,6 @@ static void take_turn(struct group_audit *audit)
 	walk->queued = false;
 	walk->work = audit->next;
 	audit->next = (struct audit_work){ 0 };
-	walk->read_check = replica_read_check_due(audit->replica);
 	walk->began_ms = now_ms(audit);
 	task_post(io_pool_executor(walk->node->pool), &walk->task, check_run);
 }
@@ -358,7 +325,7 @@ static bool is_due(const struct group_audit *audit)
 
 	if (now < audit->retry_at_ms || !replica_env(audit->replica))
 		return false;
-	return audit->next.suspects || replica_read_check_due(audit->replica) ||
+	return audit->next.suspects ||
 	       (audit->next.candidates.len > 0 && now >= audit->rested_at_ms);
 }
 
@@ -380,7 +347,6 @@ static void doubt_instead_of_walking(struct group_audit *audit)
 		audit->doubted = last;
 	buf_fini(&audit->next.candidates);
 	audit->next = (struct audit_work){ 0 };
-	audit->read_epoch = 0;
 	if (witness_frontier(group->node->witness, group->number) >=
 	    audit->doubted)
 		audit->doubted = 0;
@@ -394,6 +360,7 @@ static void follow_role(struct group_audit *audit)
 	enum replica_witness state = replica_get_witness(replica);
 
 	if (node->is_witness) {
+		audit->unread |= state != WITNESS_ON;
 		replica_set_witness(replica, WITNESS_ON);
 	} else if (state == WITNESS_ON &&
 		   !witness_releases(node->witness, audit->group->number)) {
@@ -449,6 +416,7 @@ struct group_audit *group_audit_new(struct node_group *group,
 	audit->group = group;
 	audit->replica = atomic_load(&group->replica);
 	audit->turn = turn;
+	audit->unread = group->reopened;
 	return audit;
 }
 

@@ -24,7 +24,6 @@ struct audit_turn {
 
 struct audit_work {
 	bool all;      /* every message's body is looked up */
-	bool reads;    /* and read */
 	bool suspects; /* the table may lack damaged bodies */
 	struct buf candidates;
 };
@@ -36,12 +35,17 @@ struct group_audit {
 	bool found_damage; /* as opposed to bodies that a new replica awaits */
 	bool was_witness;  /* it is one, or has not had all bodies since */
 
+	/*
+	 * On a witness: it may have bodies from its time as a full replica, and
+	 * the other voters have not read theirs since. witness.c clears it.
+	 */
+	bool unread;
+
 	/* private */
 	struct audit_turn *turn;
 	struct audit_work next;
 	struct audit_walk *walk; /* NULL: idle */
 	bool was_damaged;
-	uint64_t read_epoch; /* of group_audit_read_all, plus 1 */
 	uint64_t doubted; /* a witness may have lost bodies up to this index */
 	uint64_t retry_at_ms;
 	uint64_t rested_at_ms; /* work that is not urgent waits until then */
@@ -57,9 +61,6 @@ void group_audit_free(struct group_audit *audit);
 void group_audit_add(struct group_audit *audit, const struct sha256 *hash,
 		     enum audit_reason reason);
 void group_audit_add_all(struct group_audit *audit);
-
-/* Also has every body read, once for each `epoch`. */
-void group_audit_read_all(struct group_audit *audit, uint64_t epoch);
 
 /* Starts what is due. */
 void group_audit_advance(struct group_audit *audit);

@@ -17,6 +17,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/body_audit.c src/node/jobs/body_audit.h \
 	src/node/jobs/group_audit.c src/node/jobs/group_audit.h \
 	src/node/jobs/marks.c src/node/jobs/marks.h \
+	src/node/jobs/read_check.c src/node/jobs/read_check.h \
 	src/node/jobs/ref_indexer.c src/node/jobs/ref_indexer.h \
 	src/node/jobs/row_walk.c src/node/jobs/row_walk.h \
 	src/node/jobs/save.c src/node/jobs/save.h \

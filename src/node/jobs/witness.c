@@ -13,6 +13,7 @@
 #include "cluster/plan/report.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/jobs/group_audit.h"
 #include "raft/replica/replica_member.h"
 #include "raft/replica/witness/replica_witness.h"
 
@@ -40,6 +41,7 @@ struct voter {
 	uint64_t raft_id;
 	uint64_t frontier;
 	uint64_t replied_ms;
+	bool has_read; /* its bodies, since this node became a witness */
 };
 
 struct watched_group {
@@ -216,6 +218,48 @@ static bool update_group(struct watched_group *group,
 	return true;
 }
 
+void witness_on_bodies_read(struct node *node, uint32_t from,
+			    struct slice payload)
+{
+	struct witness *witness = node->witness;
+	struct unpack in = unpack_of(payload);
+	uint32_t number = unpack_u32(&in);
+	uint64_t token = unpack_u64(&in);
+
+	if (!unpack_end(&in) || !witness->groups || token != witness->nonce ||
+	    number > DIRECTORY_GROUPS_MAX)
+		return;
+	for (unsigned i = 0; i < witness->groups[number].voter_count; i++) {
+		struct voter *voter = &witness->groups[number].voters[i];
+
+		voter->has_read |= voter->raft_id >> 32 == from;
+	}
+}
+
+/* Model step B26, with the messages of node/control/last_copy.h. */
+static void ask_to_read(struct witness *witness,
+			const struct watched_group *group,
+			const struct node_group *own)
+{
+	struct buf request = { 0 };
+	bool unread = false;
+
+	if (!own->audit || !own->audit->unread || group->frontier == 0)
+		return;
+	pack_u32(&request, own->number);
+	pack_u64(&request, witness->nonce);
+	for (unsigned i = 0; i < group->voter_count; i++) {
+		if (group->voters[i].has_read)
+			continue;
+		unread = true;
+		node_peers_tell(witness->node,
+				(uint32_t)(group->voters[i].raft_id >> 32),
+				TOLD_LAST_COPY_ASKED, buf_slice(&request));
+	}
+	own->audit->unread = unread;
+	buf_fini(&request);
+}
+
 static unsigned count_waiting(const struct witness *witness)
 {
 	uint64_t now = now_ms(witness);
@@ -236,9 +280,12 @@ static void tick(struct timer *timer)
 	struct buf request = { 0 };
 	bool confirmed = true;
 
-	for (unsigned i = 1; i < node->group_count; i++)
+	for (unsigned i = 1; i < node->group_count; i++) {
 		confirmed &= update_group(watched_at(witness, i),
 					  node_group(node, i), now_ms(witness));
+		ask_to_read(witness, watched_at(witness, i),
+			    node_group(node, i));
+	}
 	/* Mail since the last sample may be the first of an outage. */
 	if (confirmed)
 		witness->base = witness->last;
@@ -259,8 +306,9 @@ uint64_t witness_frontier(const struct witness *witness, uint32_t group)
 static bool can_release(const struct witness *witness, unsigned place)
 {
 	const struct node *node = witness->node;
+	const struct group_audit *audit = node_group(node, place)->audit;
 
-	return node->is_witness &&
+	return node->is_witness && audit && !audit->unread &&
 	       replica_get_witness(node_group(node, place)->replica) ==
 		       WITNESS_ON &&
 	       watched_at(witness, place)->frontier > 0 &&

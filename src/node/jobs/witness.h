@@ -24,6 +24,10 @@ void witness_free(struct witness **witnessp);
 void witness_take_frontiers(struct node *node, uint32_t from,
 			    struct slice payload);
 
+/* Takes TOLD_LAST_COPY_READ (node/control/last_copy.h). */
+void witness_on_bodies_read(struct node *node, uint32_t from,
+			    struct slice payload);
+
 /* All other voters, a majority, have the bodies up to this index. Or 0. */
 uint64_t witness_frontier(const struct witness *witness, uint32_t group);
 

@@ -65,12 +65,19 @@ static void on_links(struct node *node, uint32_t from, struct slice payload)
 	topology_take_links(node->topology, from, payload);
 }
 
+static void on_bodies_read(struct node *node, uint32_t from,
+			   struct slice payload)
+{
+	manager_on_last_copy(node, from, payload);
+	witness_on_bodies_read(node, from, payload);
+}
+
 static node_message_handler *const messages[] = {
 	[TOLD_TICKET_KEYS] = ticket_keys_take,
 	[TOLD_FRONTEND] = frontends_take,
 	[TOLD_DISK] = disk_health_take,
 	[TOLD_LAST_COPY_ASKED] = last_copy_on_request,
-	[TOLD_LAST_COPY_READ] = manager_on_last_copy,
+	[TOLD_LAST_COPY_READ] = on_bodies_read,
 	[TOLD_FRONTIERS_ASKED] = peer_frontiers_on_request,
 	[TOLD_FRONTIERS] = witness_take_frontiers,
 	[TOLD_REPORT] = on_report,

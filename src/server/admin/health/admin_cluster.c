@@ -191,6 +191,9 @@ static json_t *replica_json(const struct plan_group *group,
 	if (replica->importing)
 		json_object_set_new(item, "import_permille",
 				    json_integer(replica->import_permille));
+	if (replica->checking)
+		json_object_set_new(item, "check_permille",
+				    json_integer(replica->check_permille));
 	return item;
 }
 
