@@ -312,6 +312,16 @@ These commands need no running daemon.
 	settings that were applied and those that need a restart; see RELOADING in
 	*murderd.conf*(5). The exit status is 1 if a file could not be used.
 
+*config show* [_name_]
+	Print this node's settings in force, or one setting or section. Secrets in
+	URLs and queries are written as _\*\*\*_. With *--json*, each item of _settings_
+	has _name_, _value_, _scope_ (_local_ or _cluster_), _source_ and _weaker_. The
+	source is _file_, _option_, _default_, or _created_level_ for the default of an
+	older release; _weaker_ says that this is less safe than a new cluster's. If the
+	file has changed since, _pending_ has its _value_, and _needs_ is _reload_ or
+	_restart_. _problems_ lists the file's errors. _created_level_ is 0 for a cluster
+	that was created at level 10 or below.
+
 *stop*
 	Stop the daemon cleanly.
 
@@ -1766,6 +1776,10 @@ _placement_
 	_bytes_ are what is left to move, including the moves _under_way_. _text_ is
 	the line of the text output. _state_ is _balanced_, _moving_, _held_ (off or
 	paused), _waiting_ (for other changes), _blocked_ or _unknown_.
+
+_weaker_defaults_
+	The settings whose default in this upgraded cluster is less safe than in a new
+	one. They do not affect _health_.
 
 _troubles_
 	The reasons why nodes refuse normal work; the text output lists them after the

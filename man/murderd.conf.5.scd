@@ -12,7 +12,8 @@ text of at most 1 MiB.
 
 Unknown settings, wrong types, bad units and values out of range are errors.
 *murderd* reports each with its line number and does not start.
-*murderd --check* tests the file without starting the daemon.
+*murderd --check* tests the file without starting the daemon, and
+*murderctl config show* prints the values in force.
 
 # SYNTAX
 
@@ -470,6 +471,17 @@ same settings on all nodes.
 *ldap.name_attribute*
 	The attribute whose first value names the account. Default: "uid".
 
+*ldap.unique_names*
+	Refuse a login or defer mail if two entries have the same _uid_ or
+	_sAMAccountName_ as *ldap.name_attribute*. With false they share the account.
+	Default: true, but false in a cluster that was created below feature level 12,
+	unless *ldap.preset* is set.
+
+*ldap.check_identity*
+	Bind accounts to their LDAP entries for *sources.check_identity*. Default: the
+	value of that setting if the file has it. Otherwise true, but false in a cluster
+	that was created below feature level 16.
+
 *ldap.alias_attributes*
 	Up to 8 attributes with full addresses at which a user gets mail, such as
 	"mail". The entry must also match *ldap.filter*, with any name, or
@@ -610,15 +622,18 @@ fields, which are those of Dovecot.
 
 *sources.check_identity*
 	Refuse logins to an account if its source shows another id than at first; see
-	*user set --reset-identity* in *murderctl*(8). Default: true, except for LDAP in a
-	cluster that was created below feature level 16.
+	*user set --reset-identity* in *murderctl*(8). See also
+	*ldap.check_identity*. Default: true.
 
 *sources.recheck*
 	How often the users of open sessions are looked up again, in any source. A session
 	ends if its user is disabled or gone, or has another hash. "0s" is never. Default:
-	"1m"; for LDAP and PAM, never in a cluster that was created below feature level 16.
-	In such a cluster, a value other than "0s" also makes locks in LDAP and PAM stop
-	proxies.
+	"1m".
+
+*sources.recheck_all*
+	*sources.recheck* also covers LDAP and PAM, and their locks stop proxies.
+	Default: true, but false in a cluster that was created below feature level 16,
+	unless the file sets *sources.recheck* to more than "0s".
 
 # PAM
 
@@ -1174,7 +1189,17 @@ Set these alike on all nodes.
 	in either case. _false_ needs feature level 12. The default is _false_, but
 	_true_ in a cluster that was created below that level.
 
+*acl.private_implicit_folders*
+	A folder that is made as a side effect, such as a missing parent or the target
+	of a Sieve rule, is private. Default: true, but false in a cluster that was
+	created below feature level 12, unless *acl.inherit_from_inbox* is false.
+
 # MIGRATION
+
+*user_import.strict*
+	*murderctl user import* refuses a line that it may have misread, such as one
+	with an unknown column that looks like a lock. With false it only warns.
+	Default: true, but false in a cluster that was created below feature level 12.
 
 *migrate.require_search*
 	If true, *murderctl backend remove* and *murderctl migrate user* fail when a

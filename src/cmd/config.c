@@ -28,14 +28,6 @@
 #define CONFIG_FILE_MAX (1u << 20) /* bytes */
 #define CONFIG_TYPO_MAX 2u /* edits from an unknown key to a suggested one */
 
-static const struct config_row *row_find(const char *key)
-{
-	for (size_t i = 0; i < config_schema_count; i++)
-		if (strcmp(config_schema[i].key, key) == 0)
-			return &config_schema[i];
-	return NULL;
-}
-
 /* Some row stands below the group `key`. */
 static bool group_known(const char *key)
 {
@@ -106,7 +98,7 @@ static void walk(struct config_reader *reader, const config_setting_t *group,
 		for (size_t k = 0; k < key.len; k++)
 			if (key.data[k] == CONFIG_TEXT_DOT)
 				key.data[k] = '.';
-		row = row_find(buf_cstr(&key));
+		row = config_row_find(buf_cstr(&key));
 		if (row)
 			config_read_row(reader, row, at);
 		else if (config_setting_is_group(at) &&
@@ -130,7 +122,7 @@ static bool is_master(const char *address)
 static void on_fault(void *arg, const char *key, const char *text)
 {
 	const struct config_reader *reader = arg;
-	const struct config_row *row = row_find(key);
+	const struct config_row *row = config_row_find(key);
 
 	if (row && reader->found[row - config_schema])
 		config_problem(reader, reader->found[row - config_schema],
@@ -157,7 +149,7 @@ static void check_schemes(struct config_reader *reader)
 static bool is_set(void *arg, const char *key)
 {
 	const struct config_reader *reader = arg;
-	const struct config_row *row = row_find(key);
+	const struct config_row *row = config_row_find(key);
 
 	return row && reader->found[row - config_schema];
 }
@@ -244,7 +236,7 @@ static void read_settings(struct config_reader *reader, struct slice text)
 enum err config_string_read(const char *name, struct slice text,
 			    struct settings *settings, struct buf *problems)
 {
-	const config_setting_t *found[CONFIG_ROWS_MAX] = { 0 };
+	const config_setting_t *found[SETTINGS_ROWS_MAX] = { 0 };
 	struct config_reader reader = { name, settings, problems, found, NULL };
 
 	read_settings(&reader, text);

@@ -1,8 +1,11 @@
 /*
- * The result of `murderctl reload` as text.
+ * The results of `murderctl reload` and `murderctl config show` as text.
  */
+#include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "base/mem.h"
 #include "cmd/ctl.h"
 
 static size_t print_names(const json_t *result, const char *key,
@@ -18,18 +21,78 @@ static size_t print_names(const json_t *result, const char *key,
 	return count;
 }
 
-void ctl_print_reload(const json_t *result)
+static void print_problems(const json_t *result)
 {
 	const json_t *problems = json_object_get(result, "problems");
-	size_t changes;
 
 	for (size_t i = 0; i < json_array_size(problems); i++)
 		fprintf(stderr, "murderctl: %s\n",
 			json_string_value(json_array_get(problems, i)));
+}
+
+/* ---- reload ---- */
+
+void ctl_print_reload(const json_t *result)
+{
+	size_t changes;
+
+	print_problems(result);
 	changes = print_names(result, "applied", "applied: ");
 	changes += print_names(result, "needs_restart", "needs a restart: ");
 	if (json_is_true(json_object_get(result, "refused")))
 		fprintf(stderr, "murderctl: no setting was changed\n");
 	else if (changes == 0)
 		printf("the settings are unchanged\n");
+}
+
+/* ---- config show ---- */
+
+static void print_value(const json_t *value)
+{
+	char *text = json_dumps(value, JSON_ENCODE_ANY);
+
+	fputs(json_is_null(value) || !text ? "(none)" : text, stdout);
+	mem_free(text);
+}
+
+static void print_source(const json_t *setting, uint64_t created)
+{
+	const char *source = ctl_text(setting, "source");
+
+	if (strcmp(source, "created_level") != 0)
+		fputs(source, stdout);
+	else if (created > 0)
+		printf("created at level %" PRIu64, created);
+	else
+		printf("created at level 10 or below");
+	if (json_is_true(json_object_get(setting, "weaker")))
+		printf(", weaker than a new cluster's");
+}
+
+static void print_setting(const json_t *setting, uint64_t created)
+{
+	const json_t *pending = json_object_get(setting, "pending");
+
+	printf("%s = ", ctl_text(setting, "name"));
+	print_value(json_object_get(setting, "value"));
+	printf("  # ");
+	print_source(setting, created);
+	printf("; %s", strcmp(ctl_text(setting, "scope"), "local") == 0
+			       ? "local"
+			       : "cluster-wide");
+	if (pending) {
+		printf("; after a %s: ", ctl_text(pending, "needs"));
+		print_value(json_object_get(pending, "value"));
+	}
+	putchar('\n');
+}
+
+void ctl_print_config(const json_t *result)
+{
+	const json_t *settings = json_object_get(result, "settings");
+
+	for (size_t i = 0; i < json_array_size(settings); i++)
+		print_setting(json_array_get(settings, i),
+			      ctl_number(result, "created_level"));
+	print_problems(result);
 }

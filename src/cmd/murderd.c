@@ -23,6 +23,7 @@
 #include "node/core/node.h"
 #include "server/conn/server.h"
 #include "server/daemon/daemon.h"
+#include "server/settings/config_schema.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
@@ -129,9 +130,14 @@ static enum err read_settings(const void *arg, struct settings *settings,
 	if (options->data) {
 		mem_free(settings->data);
 		settings->data = mem_dup(options->data, strlen(options->data));
+		config_set_origin(settings, config_row_find("data"),
+				  SETTINGS_FROM_OPTION);
 	}
-	if (options->user && !settings->user)
+	if (options->user && !settings->user) {
 		settings->user = mem_dup(options->user, strlen(options->user));
+		config_set_origin(settings, config_row_find("user"),
+				  SETTINGS_FROM_OPTION);
+	}
 	settings_complete(settings);
 	default_listeners(settings);
 	return err;
@@ -217,7 +223,7 @@ static int serve(const struct options *options, const struct settings *settings)
 			  why.len ? buf_cstr(&why) : err_text(err));
 	} else {
 		reloader_set_source(node->server->reloader, config_reload_read,
-				    &reload);
+				    config_reload_peek, &reload);
 		io_disk_wait_for_descriptors();
 		/* Also without a cluster: init and join come after the start.
 		 */

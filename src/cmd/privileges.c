@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/settings/config_schema.h"
+#include "server/settings/config_schema.h"
 #include "io/root_files.h"
 #include "io/tls.h"
 #include "io/user.h"

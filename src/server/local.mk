@@ -18,6 +18,7 @@ embed_files = $(MKDIR_P) $(@D) && { \
 
 include $(srcdir)/src/server/outbound/local.mk
 include $(srcdir)/src/server/conn/local.mk
+include $(srcdir)/src/server/settings/local.mk
 include $(srcdir)/src/server/query/local.mk
 include $(srcdir)/src/server/quota/local.mk
 include $(srcdir)/src/server/recipient/local.mk

@@ -21,8 +21,9 @@ struct config_reload {
 	struct config_version *newest;
 };
 
-/* A reload_source; `arg` is a struct config_reload. */
+/* For the reloader; `arg` is a struct config_reload. */
 reload_source config_reload_read;
+reload_peek config_reload_peek;
 
 /* After the node has ended. */
 void config_reload_fini(struct config_reload *reload);

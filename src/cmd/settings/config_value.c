@@ -527,15 +527,6 @@ static void read_bool(const struct config_reader *reader,
 	needs(reader, at, "true or false");
 }
 
-static void read_switch(const struct config_reader *reader,
-			const config_setting_t *at, enum settings_switch *value)
-{
-	bool on = false;
-
-	read_bool(reader, at, &on);
-	*value = on ? SETTINGS_ON : SETTINGS_OFF;
-}
-
 void config_read_row(struct config_reader *reader, const struct config_row *row,
 		     const config_setting_t *at)
 {
@@ -549,6 +540,7 @@ void config_read_row(struct config_reader *reader, const struct config_row *row,
 		return;
 	}
 	*found = at;
+	config_set_origin(reader->settings, row, SETTINGS_FROM_FILE);
 	reader->key = row->key;
 	switch (row->type) {
 	case CONFIG_TEXT:
@@ -557,9 +549,6 @@ void config_read_row(struct config_reader *reader, const struct config_row *row,
 		break;
 	case CONFIG_BOOL:
 		read_bool(reader, at, to);
-		break;
-	case CONFIG_SWITCH:
-		read_switch(reader, at, to);
 		break;
 	case CONFIG_COUNT:
 		read_count(reader, row, at, to);

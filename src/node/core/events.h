@@ -53,6 +53,9 @@ enum node_event_kind {
 	 * update what was copied from the settings.
 	 */
 	NODE_EVENT_RELOADED,
+	/* Main loop: node->settings is new, because the directory has changed.
+	 */
+	NODE_EVENT_SETTINGS_CHANGED,
 	NODE_EVENT_KINDS
 };
 

@@ -5,32 +5,19 @@
 
 #include "base/feature/feature.h"
 #include "cluster/directory/directory_command.h"
-#include "node/core/new_defaults.h"
-
-static bool is_new_cluster(struct store_txn *txn)
-{
-	return new_defaults_apply(txn, feature_level(FEATURE_PRIVATE_FOLDERS));
-}
-
-static bool inherits_from_inbox(const struct settings *settings,
-				struct store_txn *txn)
-{
-	return settings_switch_is_on(settings->inherit_from_inbox,
-				     !is_new_cluster(txn));
-}
 
 uint8_t inheritance_privacy(const struct settings *settings,
 			    struct store_txn *txn, struct slice name,
 			    enum inheritance_cause cause)
 {
-	uint8_t top =
-		inherits_from_inbox(settings, txn) ? 0 : DIRECTORY_PRIVATE_TOP;
+	uint8_t top = settings->inherit_from_inbox ? 0 : DIRECTORY_PRIVATE_TOP;
 	struct directory_counters counters;
 
 	directory_counters_get(txn, &counters);
-	if (!level_has(counters.feature_level, FEATURE_PRIVATE_FOLDERS) ||
-	    (top == 0 && !is_new_cluster(txn)))
+	if (!level_has(counters.feature_level, FEATURE_PRIVATE_FOLDERS))
 		return 0;
+	if (!settings->private_implicit_folders)
+		return top;
 	if (cause == INHERITANCE_SIDE_EFFECT)
 		return DIRECTORY_PRIVATE_ALL;
 	/*
@@ -46,7 +33,6 @@ uint8_t inheritance_privacy(const struct settings *settings,
 bool inheritance_reaches(const struct settings *settings, struct store_txn *txn,
 			 struct slice name, struct slice user)
 {
-	return names_is_owner(name, user) ||
-	       inherits_from_inbox(settings, txn) ||
+	return names_is_owner(name, user) || settings->inherit_from_inbox ||
 	       !directory_is_beside_inbox(txn, name);
 }

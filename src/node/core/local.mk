@@ -4,6 +4,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/admin_string.c src/node/core/admin_string.h \
 	src/node/core/cluster_clock.c \
 	src/node/core/cluster_clock.h \
+	src/node/core/defaults.def \
 	src/node/core/event_settings.c src/node/core/event_settings.h \
 	src/node/core/jmap/jmap_settings.c src/node/core/jmap/jmap_settings.h \
 	src/node/core/events.c src/node/core/events.h \

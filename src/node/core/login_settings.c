@@ -25,7 +25,6 @@ void login_settings_init(struct settings *settings)
 		.filter = copy("(uid=%u)"),
 		.name_attribute = copy("uid"),
 		.group_refresh_ms = UINT64_C(5) * 60 * 1000,
-		.group_stale_max_ms = UINT64_MAX, /* group_watch.c chooses */
 		.timeout_ms = 5000,
 	};
 	/* Not every PAM module is safe in threads. */
@@ -85,6 +84,13 @@ bool login_settings_are_external(const struct settings *settings)
 {
 	return settings->ldap.servers.count > 0 || settings->pam.service ||
 	       source_settings_are_on(settings);
+}
+
+bool ldap_settings_have_addresses(const struct settings_ldap *ldap)
+{
+	return ldap->alias_attributes.count > 0 ||
+	       !ldap_filter_only_compares(slice_str(ldap->filter),
+					  slice_str(ldap->name_attribute));
 }
 
 bool login_settings_have_groups(const struct settings *settings)

@@ -25,6 +25,8 @@ struct settings_ldap {
 	char *base;
 	char *filter; /* base/ldap_filter.h */
 	char *name_attribute;
+	bool unique_names;   /* two entries with one uid are an error */
+	bool check_identity; /* accounts are bound to their entries */
 	struct settings_texts alias_attributes;
 	bool addresses_first; /* they win over names in every domain */
 	char *quota_attribute;
@@ -73,7 +75,8 @@ struct settings_sources {
 	struct settings_passwd_file passwd_file;
 	struct settings_http_lookup http;
 	uint64_t cache_ms;   /* of a recipient that was found */
-	uint64_t recheck_ms; /* of open sessions; UINT64_MAX: not set */
+	uint64_t recheck_ms; /* of open sessions; 0: never */
+	bool recheck_all;    /* also in LDAP and PAM */
 };
 
 struct settings_pam {
@@ -117,6 +120,9 @@ void login_settings_check(const struct settings *settings,
 			  void (*fault)(void *arg, const char *key,
 					const char *text),
 			  void *arg);
+
+/* Can an entry be found by anything but the name of its account? */
+bool ldap_settings_have_addresses(const struct settings_ldap *ldap);
 
 /* Do users get ACL groups from LDAP? */
 bool login_settings_have_groups(const struct settings *settings);

@@ -113,7 +113,10 @@ struct remotes;
 struct server;
 
 struct node {
-	/* A reload replaces it. Earlier ones stay valid until the node ends. */
+	/*
+	 * The values in force (settings_watch.h). Earlier versions stay valid
+	 * until the node ends.
+	 */
 	const struct settings *_Atomic settings;
 	const struct node_hooks *hooks;
 	struct server *server;

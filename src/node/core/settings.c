@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/printable.h"
@@ -46,6 +47,14 @@ static char *own_hostname(void)
 	return text_dup(name);
 }
 
+/* config_defaults.c replaces them in an older cluster. */
+static void set_new_defaults(struct settings *settings)
+{
+#define DEFAULT(key, member, level, old, new, weaker) settings->member = (new);
+#include "node/core/defaults.def"
+#undef DEFAULT
+}
+
 void settings_init(struct settings *settings)
 {
 	*settings = (struct settings){
@@ -57,7 +66,7 @@ void settings_init(struct settings *settings)
 		.idle_timeout_ms = 30 * MINUTE_MS,
 		/* some NAT devices forget a connection after four minutes */
 		.idle_notify_ms = 2 * MINUTE_MS,
-		.login_confirm = SETTINGS_CONFIRM_AUTO,
+		.check_identity = true,
 		.login_delay_ms = 2000,
 		.calendar_links = true,
 		.account_password_min = 10,
@@ -110,6 +119,7 @@ void settings_init(struct settings *settings)
 	sieve_settings_init(settings);
 	event_settings_init(settings);
 	jmap_settings_init(settings);
+	set_new_defaults(settings);
 	settings->hostname = own_hostname();
 	settings->others_prefix = text_dup("Other Users");
 	settings->shared_prefix = text_dup("Shared Folders");
@@ -172,6 +182,8 @@ void settings_fini(struct settings *settings)
 	}
 	for (unsigned i = 0; i < settings->expire.folders.count; i++)
 		mem_free(settings->expire.folders.at[i]);
+	for (unsigned i = 0; i < settings->may_differ.count; i++)
+		mem_free(settings->may_differ.at[i]);
 	mem_free(settings->data);
 	mem_free(settings->bodies);
 	mem_free(settings->admin_socket);

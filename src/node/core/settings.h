@@ -19,11 +19,16 @@
 #define SETTINGS_IMAP_PORT 143 /* default for the backends of a murder */
 #define SETTINGS_FOLDERS 5     /* default folders */
 
-/* True or false, with a default that depends on the cluster's age. */
-enum settings_switch {
-	SETTINGS_UNSET, /* see new_defaults.h */
-	SETTINGS_OFF,
-	SETTINGS_ON,
+#define SETTINGS_ROWS_MAX 320 /* of config_schema */
+#define SETTINGS_NO_LIMIT UINT64_MAX
+
+/* Why a setting has its value. */
+enum settings_origin {
+	SETTINGS_FROM_DEFAULT,
+	SETTINGS_FROM_FILE,
+	SETTINGS_FROM_OPTION,   /* of the command line */
+	SETTINGS_FROM_LEVEL,    /* an old default: see defaults.def */
+	SETTINGS_FROM_MAJORITY, /* it does not support the file's value */
 };
 
 /* Where mail for user+detail goes: the values of lmtp.detail. */
@@ -39,7 +44,7 @@ enum settings_confirm {
 	SETTINGS_CONFIRM_ALWAYS,
 	SETTINGS_CONFIRM_NEVER,         /* once the user is migrated */
 	SETTINGS_CONFIRM_UNTIL_REMOVED, /* ALWAYS while the backend exists */
-	SETTINGS_CONFIRM_AUTO, /* that in a new cluster, otherwise TRY */
+	SETTINGS_CONFIRM_AUTO,          /* only in the file: the default */
 };
 
 /* The lists of SASL mechanisms. */
@@ -213,8 +218,8 @@ struct settings {
 	struct settings_kerberos kerberos;
 
 	bool calendar_links; /* calendars may be published */
-	enum settings_switch users_addressbook;
-	enum settings_switch hide_private_events;
+	bool users_addressbook;
+	bool hide_private_events;
 
 	bool account_page;             /* /account on the DAV listeners */
 	unsigned account_password_min; /* characters */
@@ -223,10 +228,10 @@ struct settings {
 	bool account_ldap;          /* LDAP has no application passwords */
 	char *account_pam_service;  /* one that refuses them; or NULL */
 
-	enum settings_switch check_identity; /* sources.check_identity */
+	bool check_identity; /* sources.check_identity */
 
 	struct {
-		enum settings_switch enabled;
+		bool enabled;
 		bool mail_invitations; /* from outside enter the calendar */
 		unsigned max_attendees;
 		unsigned per_day; /* messages of one user */
@@ -266,8 +271,10 @@ struct settings {
 	/* Names of folders that have those five special uses. */
 	struct settings_texts special_use[SETTINGS_FOLDERS];
 	/* A new top-level folder gets a copy of INBOX's ACL. */
-	enum settings_switch inherit_from_inbox;
-	enum settings_switch require_search; /* server/migrate/left_behind.h */
+	bool inherit_from_inbox;
+	bool private_implicit_folders; /* those made as a side effect */
+	bool strict_user_import;       /* refuses lines that may be misread */
+	bool require_search;           /* server/migrate/left_behind.h */
 
 	/*
 	 * The master of the murder in which this cluster is a backend, "host"
@@ -306,6 +313,11 @@ struct settings {
 	int log_level; /* enum log_level */
 
 	bool log_mail_changes; /* clients' expunges and moves are logged */
+
+	/* Cluster-wide settings or sections that may differ between nodes. */
+	struct settings_texts may_differ;
+
+	uint8_t origins[SETTINGS_ROWS_MAX]; /* enum settings_origin, by row */
 };
 
 /* Defaults; no listener. */

@@ -16,7 +16,7 @@ void source_settings_init(struct settings_sources *sources)
 		.sql = { .tls = true, .timeout_ms = TIMEOUT_MS },
 		.http.timeout_ms = TIMEOUT_MS,
 		.cache_ms = CACHE_MS,
-		.recheck_ms = UINT64_MAX,
+		.recheck_ms = 60 * 1000,
 	};
 }
 

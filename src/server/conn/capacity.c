@@ -13,7 +13,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/backends.h"
-#include "cluster/plan/memory_default.h"
 #include "io/process.h"
 #include "io/usage.h"
 #include "node/bodies/courier_spread.h"
@@ -117,27 +116,13 @@ static struct admission_limits budget(const struct capacity *capacity,
 	};
 }
 
-/* The rest is left to copies under way, storage and the cache. 0: no limit. */
-static uint64_t default_memory(const struct node *node)
-{
-	struct store_txn *txn;
-	struct slice value;
-	bool limited;
-
-	if (!node_read_begin(node, 0, &txn))
-		return 0;
-	limited = directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
-					 &value);
-	store_end(&txn);
-	return limited ? io_usage_memory_limit() / 3 : 0;
-}
-
+/* The rest of the memory is left to copies under way, storage and the cache. */
 static void update_memory(struct capacity *capacity)
 {
 	uint64_t bytes = capacity->node->settings->limits.memory;
 
 	if (capacity->default_memory == 0)
-		capacity->default_memory = default_memory(capacity->node);
+		capacity->default_memory = io_usage_memory_limit() / 3;
 	if (bytes == 0)
 		bytes = capacity->default_memory;
 	memory_shares_set_budget(capacity->memory, bytes ? bytes : UINT64_MAX);

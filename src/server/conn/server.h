@@ -46,6 +46,7 @@ struct server {
 	struct monitor *monitor;
 	struct api *api;
 	struct reloader *reloader;
+	struct settings_watch *settings_watch;
 
 	/*
 	 * The main loop's. A reload gives each protocol a new configuration,

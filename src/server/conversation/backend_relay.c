@@ -11,7 +11,6 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/migration.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node_read.h"
 #include "server/conn/server.h"
 #include "server/foreign/fence.h"
@@ -210,7 +209,7 @@ static bool may_skip_check(const struct backend_relay *relay,
 			   const struct imap_dial_result *result)
 {
 	return (imap_dial_was_refused(result) && result->err != ERR_AUTH) ||
-	       !new_defaults_require_search(relay->dialog->head.loop->node);
+	       !relay->dialog->head.loop->node->settings->require_search;
 }
 
 static const char *failure_text(const struct imap_dial_result *result)

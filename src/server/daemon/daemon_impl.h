@@ -33,7 +33,8 @@ struct daemon {
 	struct damage_watch *damage_watch;
 	struct scrubber *scrubber; /* finds replicas that differ */
 
-	struct cluster_clock *clock; /* node->clock, once it runs */
+	struct cluster_clock *clock;  /* node->clock, once it runs */
+	struct settings_watch *watch; /* the server's, likewise */
 };
 
 static inline struct daemon *daemon_of(const struct node *node)

@@ -27,6 +27,7 @@
 #include "server/mailbox/channel_seat.h"
 #include "server/monitor/monitor.h"
 #include "server/runtime/reloader.h"
+#include "server/settings/settings_watch.h"
 #include "server/sieve/sieve_service.h"
 #include "store/segments/segment_tree.h"
 
@@ -255,6 +256,7 @@ enum err node_start(struct node *node, const struct settings *settings,
 	daemon = mem_zalloc(1, sizeof(*daemon));
 	daemon->lock = lock;
 	make_threads(node, &daemon->server);
+	daemon->server.settings_watch = settings_watch_new(node);
 	node->clock = cluster_clock_new(node);
 	node_protocols_open(node);
 	daemon->server.reloader = reloader_new(node);
@@ -336,6 +338,7 @@ void node_fini(struct node *node)
 	io_loop_free(&node->log);
 	io_tls_unref(&server->tls);
 	io_tls_unref(&server->mupdate_tls);
+	settings_watch_free(&server->settings_watch);
 	identity_fini(&node->identity);
 	io_lock_release(daemon->lock);
 	mem_free(daemon->stop);

@@ -22,6 +22,7 @@
 #include "server/mta/mta_service.h"
 #include "server/mupdate/mupdate_service.h"
 #include "server/pop3/pop3_link.h"
+#include "server/settings/settings_watch.h"
 
 /* A protocol on the addresses of one setting. Only `accept` is required. */
 struct protocol {
@@ -163,7 +164,8 @@ static void on_reloaded(void *arg, const struct node_event *event)
 {
 	struct node *node = arg;
 
-	if (node->settings != event->reload.before)
+	if (event->kind == NODE_EVENT_SETTINGS_CHANGED ||
+	    node->settings != event->reload.before)
 		configure_protocols(node);
 }
 
@@ -175,6 +177,8 @@ void node_protocols_open(struct node *node)
 			protocols[i].open(node->server);
 	configure_protocols(node);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, node);
+	node_subscribe(&node->events, NODE_EVENT_SETTINGS_CHANGED, on_reloaded,
+		       node);
 }
 
 void node_protocols_close(struct node *node)
@@ -263,6 +267,7 @@ enum err node_listen_clients(struct node *node, struct buf *why)
 {
 	enum err err = ERR_NONE;
 
+	settings_watch_refresh(node->server->settings_watch);
 	capacity_start(capacity_of(node));
 	for (size_t i = 0; i < ARRAY_LEN(protocols) && !err; i++)
 		err = listen_protocol(node, &protocols[i], why);

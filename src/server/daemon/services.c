@@ -49,6 +49,7 @@
 #include "server/imap/reparse.h"
 #include "server/jmap/push/pusher.h"
 #include "server/mailbox/sort_file.h"
+#include "server/settings/settings_watch.h"
 #include "server/sso/oauth.h"
 #include "server/login/client_login.h"
 #include "server/login/group_watch.h"
@@ -78,6 +79,8 @@
 	X(node, keeper, keeper_new, no_stop, keeper_is_busy, keeper_free) \
 	X(daemon, clock, run_clock, cluster_clock_stop, \
 	  cluster_clock_is_busy, no_free) \
+	X(daemon, watch, settings_watch_start, settings_watch_stop, \
+	  settings_watch_is_busy, no_free) \
 	X(node, quarantine, quarantine_new, quarantine_stop, \
 	  quarantine_is_busy, quarantine_free) \
 	X(node, courier, node_courier_new, no_stop, \

@@ -220,15 +220,7 @@ static bool port_login(struct dav_port *port, struct dav_login *login)
 
 static bool port_schedules(struct dav_port *port)
 {
-	struct node *node = link_of(port)->dialog.head.loop->node;
-	struct store_txn *txn;
-	bool is_on;
-
-	if (!node_read_begin(node, 0, &txn))
-		return false;
-	is_on = schedule_is_on(node, txn);
-	store_end(&txn);
-	return is_on;
+	return schedule_is_on(link_of(port)->dialog.head.loop->node);
 }
 
 static struct memory_shares *shares_of(const struct dav_link *link)

@@ -77,7 +77,7 @@ static struct slice full_name(const struct search *search,
 {
 	struct profile profile;
 
-	return schedule_is_on(search->caller->node, search->txn) &&
+	return schedule_is_on(search->caller->node) &&
 			       profile_find(search->txn, user->id, &profile)
 		       ? profile.full_name
 		       : SLICE_NONE;
@@ -91,7 +91,7 @@ static void add_user(struct search *search, const struct directory_user *user)
 
 	add(search, user->name, false);
 	search->has_caller |= user->id == search->caller->user_id &&
-			      schedule_is_on(search->caller->node, search->txn);
+			      schedule_is_on(search->caller->node);
 	one->full_name = arena_slice(arena, full_name(search, user));
 	one->user_type =
 		arena_slice(arena, schedule_user_type(search->txn, user->name));
@@ -256,7 +256,7 @@ static enum err list_addresses(struct flow *flow, struct store_txn *txn)
 
 	search->txn = txn;
 	scope = scope_of(search);
-	if (schedule_is_on(flow->node, txn))
+	if (schedule_is_on(flow->node))
 		scope.owners = &search->owners;
 	for (size_t i = 0; i < ask->count; i++) {
 		struct dav_principal *one = &ask->principals[i];

@@ -24,8 +24,7 @@ struct dav_view dav_view_of(const struct dav_op *op, struct store_txn *txn,
 	    caller->user_id == owner || !node_has(op->node, FEATURE_PERSONAL))
 		return (struct dav_view){ 0 };
 	is_new = new_defaults_apply(txn, feature_level(FEATURE_PERSONAL));
-	hides = settings_switch_is_on(op->node->settings->hide_private_events,
-				      is_new);
+	hides = op->node->settings->hide_private_events;
 	return (struct dav_view){
 		.applies = true,
 		.hides_private = hides,

@@ -20,6 +20,7 @@
 #include "mail/structure.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/mailbox/mail_service.h"
 #include "server/mailbox/op_read.h"
 
@@ -312,9 +313,13 @@ static void worked(struct task *task)
 static bool is_upgraded(const struct node *node)
 {
 	uint32_t level = mailgroup_command_level(MAILGROUP_STRUCTURES);
+	struct store_txn *txn;
+	bool is_new;
 
-	return node_feature_level(node) >= level &&
-	       !new_defaults_apply_to(node, level);
+	if (node_feature_level(node) < level || !node_read_begin(node, 0, &txn))
+		return false;
+	is_new = new_defaults_apply(txn, level);
+	return node_read_end(&txn) && !is_new;
 }
 
 /* NULL: this round has no further group. */

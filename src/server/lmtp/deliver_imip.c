@@ -26,11 +26,6 @@ struct deliver_imip {
 	uint64_t deadline_ms;
 };
 
-static enum err check_switch(struct flow *flow, struct store_txn *txn)
-{
-	return schedule_is_on(flow->node, txn) ? ERR_NONE : ERR_CANNOT;
-}
-
 void deliver_imip_prepare(struct deliver *deliver)
 {
 	struct arena *arena = deliver->ask->ask.arena;
@@ -41,7 +36,7 @@ void deliver_imip_prepare(struct deliver *deliver)
 				  arena, &root))
 		return;
 	part = imip_find(root);
-	if (!part || flow_read(&deliver->flow, 0, check_switch))
+	if (!part || !schedule_is_on(deliver->flow.node))
 		return;
 	deliver->imip = ARENA_NEW(arena, struct deliver_imip);
 	deliver->imip->root = root;

@@ -11,13 +11,11 @@
 #include "base/mem.h"
 #include "base/slice_set.h"
 #include "cluster/directory/people.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "server/conn/dialog.h"
 #include "server/login/login_groups.h"
 
 #define TICK_MS 1000
-#define STALE_MAX_MS 3600000  /* ldap.group_stale_max of a new cluster */
 #define ROUNDS_PER_REFRESH 20 /* at most, in one ldap.group_refresh */
 #define LANES (EXTERNAL_LDAP_CONNECTIONS / 2) /* logins need the others */
 
@@ -187,17 +185,6 @@ static void collect(struct task *task)
 
 /* ---- the service ---- */
 
-static uint64_t stale_max_ms(const struct node *node)
-{
-	uint64_t configured = node->settings->ldap.group_stale_max_ms;
-
-	if (configured != UINT64_MAX)
-		return configured;
-	return new_defaults_apply_to(node, feature_level(FEATURE_CREATED_LEVEL))
-		       ? TUNED(group_stale_ms, STALE_MAX_MS)
-		       : 0;
-}
-
 static void tick(struct timer *timer)
 {
 	struct group_watch *watch =
@@ -215,7 +202,7 @@ static void tick(struct timer *timer)
 	watch->began_ms = now_ms;
 	round = mem_zalloc(1, sizeof(*round));
 	round->watch = watch;
-	round->stale_max_ms = stale_max_ms(watch->node);
+	round->stale_max_ms = settings->ldap.group_stale_max_ms;
 	task_post(loop_of(round)->executor, &round->task, collect);
 }
 

@@ -10,7 +10,6 @@
 #include "cluster/directory/backends.h"
 #include "cluster/directory/user_lookup.h"
 #include "lmtp/idn.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/source_settings.h"
 #include "node/core/user_names.h"
@@ -48,18 +47,10 @@ static struct slice name_of(const struct recipient *found)
 	return found->alias.len > 0 ? found->alias : found->user.name;
 }
 
-/* Can an entry be found by anything but the name of its account? */
-static bool has_addresses(const struct settings_ldap *ldap)
-{
-	return ldap->alias_attributes.count > 0 ||
-	       !ldap_filter_only_compares(slice_str(ldap->filter),
-					  slice_str(ldap->name_attribute));
-}
-
 bool login_addresses_are_in_ldap(const struct settings *settings)
 {
 	return settings->ldap.servers.count > 0 &&
-	       has_addresses(&settings->ldap);
+	       ldap_settings_have_addresses(&settings->ldap);
 }
 
 static bool name_wins(const struct settings *settings, struct slice domain)
@@ -129,10 +120,10 @@ bool login_address_needs_ldap(const struct settings *settings,
 	    (domain.len == 0 && found->detail.len == 0))
 		return false;
 	if (login_has_own_password(txn, &found->user))
-		return has_addresses(&settings->ldap) &&
+		return ldap_settings_have_addresses(&settings->ldap) &&
 		       !has_domain(found->user.name) &&
 		       !name_wins(settings, domain);
-	return has_addresses(&settings->ldap) ||
+	return ldap_settings_have_addresses(&settings->ldap) ||
 	       !user_names_are_alike(found->user.name, address,
 				     user_names_default_domain(settings));
 }
@@ -248,8 +239,6 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 
 	split(address, &m.local, &m.domain);
 	*made_r = (struct login_address){ .question.is_mail = true };
-	made_r->question.has_new_defaults =
-		new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL));
 	made_r->question.name_wins = name_wins(settings, m.domain);
 	if (found)
 		len = m.local.len - found->detail.len -

@@ -5,7 +5,6 @@
 #include "auth/app_password.h"
 #include "cluster/access/access.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/new_defaults.h"
 #include "node/core/source_settings.h"
 #include "node/core/user_names.h"
 #include "server/login/login_actor.h"
@@ -159,18 +158,6 @@ static bool load_password(struct check *check, struct store_txn *txn,
 	return check->hash.len > 0 || login_copy_keys(row, &check->keys);
 }
 
-/* Clients that are offered SCRAM try nothing else, so could never confirm. */
-static bool confirms_until_removed(const struct settings *settings,
-				   struct store_txn *txn)
-{
-	if (settings->login_confirm != SETTINGS_CONFIRM_AUTO)
-		return settings->login_confirm ==
-		       SETTINGS_CONFIRM_UNTIL_REMOVED;
-	return !settings->login_scram_with_backends &&
-	       !settings->login_always_scram &&
-	       new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL));
-}
-
 /* Whether the password was learned, and a recorded backend still judges it. */
 static bool is_judged_by_backend(const struct node *node, struct store_txn *txn,
 				 struct slice user)
@@ -191,7 +178,8 @@ static bool needs_backend(const struct node *node, struct store_txn *txn,
 	struct directory_backend backend;
 
 	if (node->settings->login_confirm != SETTINGS_CONFIRM_ALWAYS)
-		return confirms_until_removed(node->settings, txn) &&
+		return node->settings->login_confirm ==
+			       SETTINGS_CONFIRM_UNTIL_REMOVED &&
 		       is_judged_by_backend(node, txn, row->name);
 	directory_account_get(txn, row->name, &account);
 	return account.learned != 0 && account.learned == row->keys.version &&
@@ -286,7 +274,7 @@ static void check_target_lock(struct check *check, struct store_txn *txn)
 	struct login_external *target = &check->external_target;
 	struct slice name = buf_slice(&check->target_name);
 	struct directory_user row;
-	bool all_count = source_watch_stops_proxies(node->settings, txn);
+	bool all_count = node->settings->sources.recheck_all;
 
 	target->by_proxy =
 		(all_count || source_settings_find_users(node->settings)) &&

@@ -11,7 +11,6 @@
 #include "cluster/directory/user_lookup.h"
 #include "io/pool.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "node/core/source_settings.h"
@@ -240,8 +239,6 @@ struct flow_next login_external_ask(struct login_external *external,
 		.skips = has_token ? EXTERNAL_PAM : 0,
 		.wants_identity = external->wants_identity,
 		.by_proxy = external->by_proxy,
-		.has_new_defaults = new_defaults_apply_to(
-			node, feature_level(FEATURE_CREATED_LEVEL)),
 		.enabled_at_s = external->now_s,
 	};
 	if (external->is_judged && external->claim.len == 0)
@@ -440,8 +437,6 @@ static bool plan_owners(struct login_external *target, struct store_txn *txn,
 			   { names->target, EXTERNAL_ADDRESS } },
 		.count = node->settings->ldap.addresses_first ? 2 : 1,
 		.skips = EXTERNAL_ALL_BUT_LDAP,
-		.has_new_defaults = new_defaults_apply(
-			txn, feature_level(FEATURE_CREATED_LEVEL)),
 	};
 	return true;
 }

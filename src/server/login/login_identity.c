@@ -4,7 +4,6 @@
 #include "server/login/login_identity.h"
 
 #include "cluster/directory/owned/profile.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "server/login/login_request.h"
 
@@ -12,7 +11,7 @@
 static bool find_account(const struct node *node, struct store_txn *txn,
 			 struct slice name, struct directory_user *row_r)
 {
-	return node->settings->check_identity != SETTINGS_OFF &&
+	return node->settings->check_identity &&
 	       login_settings_are_external(node->settings) &&
 	       login_find_user(node, txn, name, row_r) &&
 	       !login_has_own_password(txn, row_r);
@@ -62,10 +61,7 @@ bool login_identity_plan(const struct node *node, struct store_txn *txn,
 	    identity_of(txn, row.id) != 0)
 		return false;
 	/* LDAP shows ids unasked, so an older cluster must opt in. */
-	if (user->is_in_ldap &&
-	    !settings_switch_is_on(
-		    node->settings->check_identity,
-		    new_defaults_apply(txn, feature_level(FEATURE_PROFILES))))
+	if (user->is_in_ldap && !node->settings->ldap.check_identity)
 		return false;
 	edit.owner = (struct script_owner){ row.name, row.id };
 	return !directory_profile_edit_encode(&edit, command);

@@ -7,7 +7,6 @@
 #include "cluster/directory/backends.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/source_settings.h"
 #include "node/core/user_names.h"
@@ -118,8 +117,6 @@ struct flow_next login_owner_ask(struct login_owner *owner, struct flow *flow,
 	ask->done = answered;
 	ask->question = (struct external_question){
 		.origin = { .service = "imap", .secured = "TLS" },
-		.has_new_defaults = new_defaults_apply_to(
-			flow->node, feature_level(FEATURE_CREATED_LEVEL)),
 		.enabled_at_s = node_time_ms(flow->node) / 1000,
 		.from_anywhere = true,
 	};

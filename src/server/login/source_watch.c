@@ -15,7 +15,6 @@
 #include "base/tree.h"
 #include "cluster/directory/owned/profile.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/source_settings.h"
 #include "server/conn/dialog.h"
@@ -24,7 +23,6 @@
 #include "server/login/login_identity.h"
 #include "server/login/login_profile.h"
 
-#define RECHECK_MS 60000 /* the default of sources.recheck */
 #define TICK_MS 500
 #define SWEEPS_PER_RECHECK 20 /* at most */
 #define LANES 2               /* logins need the other connections */
@@ -86,15 +84,6 @@ struct source_watch {
 	struct lane lanes[LANES];
 	unsigned asking;
 };
-
-bool source_watch_stops_proxies(const struct settings *settings,
-				struct store_txn *txn)
-{
-	uint64_t recheck_ms = settings->sources.recheck_ms;
-
-	return (recheck_ms != UINT64_MAX && recheck_ms != 0) ||
-	       new_defaults_apply(txn, feature_level(FEATURE_PROFILES));
-}
 
 /* ---- tickets ---- */
 
@@ -292,7 +281,7 @@ static const char *settle_ticket(const struct source_watch *watch,
 		why = "the password was changed, or the user was replaced";
 	if (!why && ticket->identity != 0 && recheck->identity != 0 &&
 	    ticket->identity != recheck->identity &&
-	    watch->node->settings->check_identity != SETTINGS_OFF)
+	    watch->node->settings->check_identity)
 		why = "the user was replaced";
 	return why;
 }
@@ -463,9 +452,7 @@ static void tick(struct timer *timer)
 	struct source_watch *watch =
 		container_of(timer, struct source_watch, timer);
 	const struct settings *settings = watch->node->settings;
-	bool is_set = settings->sources.recheck_ms != UINT64_MAX;
-	uint64_t interval_ms =
-		is_set ? settings->sources.recheck_ms : RECHECK_MS;
+	uint64_t interval_ms = settings->sources.recheck_ms;
 	uint64_t now_ms = clock_mono_ms(io_loop_clock(watch->node->main));
 
 	timer_set(io_loop_timers(watch->node->main), timer, TICK_MS);
@@ -476,9 +463,7 @@ static void tick(struct timer *timer)
 	watch->busy = true;
 	watch->began_ms = now_ms;
 	watch->interval_ms = interval_ms;
-	watch->includes_all =
-		is_set || new_defaults_apply_to(
-				  watch->node, feature_level(FEATURE_PROFILES));
+	watch->includes_all = settings->sources.recheck_all;
 	watch->loop = 0;
 	task_post(loop_of(watch)->executor, &watch->task, collect);
 }

@@ -13,13 +13,6 @@ struct login;
 struct settings;
 struct store_txn;
 
-/*
- * Do the locks of LDAP and PAM stop a proxy? They do in a new cluster, and in
- * an older one whose sources.recheck lets them end sessions.
- */
-bool source_watch_stops_proxies(const struct settings *settings,
-				struct store_txn *txn);
-
 /* What the sources may know about a login's client. */
 struct external_origin source_origin_of(const struct login *login);
 

@@ -6,7 +6,6 @@
  *
  * Before that, the old copy of a migrated tree is searched for late mail.
  */
-#include "node/core/new_defaults.h"
 #include "server/foreign/route.h"
 #include "server/migrate/left_behind.h"
 #include "server/migrate/migrator_impl.h"
@@ -68,7 +67,7 @@ static void stay_local(struct migrator *migrator)
 {
 	const struct migrator_request *request = &migrator->request;
 	bool strict = !request->accept_unchecked && !request->accept_loss &&
-		      new_defaults_require_search(migrator->node);
+		      migrator->node->settings->require_search;
 
 	if (migrator->claim.refuser.len > 0 &&
 	    migrator->claim.searched.len == 0)

@@ -5,7 +5,7 @@
 #include "server/runtime/reloader.h"
 #include "server/conn/server.h"
 
-static json_t *lines_json(const struct buf *lines)
+json_t *reload_lines_json(const struct buf *lines)
 {
 	struct slice rest = buf_slice(lines);
 	json_t *array = json_array();
@@ -18,13 +18,13 @@ static json_t *lines_json(const struct buf *lines)
 
 static void reloaded(void *owner, const struct reload_report *report)
 {
-	json_t *problems = lines_json(&report->problems);
+	json_t *problems = reload_lines_json(&report->problems);
 	json_int_t count = (json_int_t)json_array_size(problems);
 
 	admin_ok(owner,
 		 json_pack("{s:b,s:o,s:o,s:o,s:I}", "refused", report->refused,
-			   "applied", lines_json(&report->applied),
-			   "needs_restart", lines_json(&report->restart),
+			   "applied", reload_lines_json(&report->applied),
+			   "needs_restart", reload_lines_json(&report->restart),
 			   "problems", problems, "problem_count", count));
 }
 

@@ -11,10 +11,12 @@
 #include "base/panic.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
+#include "server/settings/settings_watch.h"
 
 struct reloader {
 	struct node *node;
 	reload_source *source;
+	reload_peek *peek;
 	void *source_arg;
 	struct list reloads; /* the first one runs */
 };
@@ -25,6 +27,7 @@ struct reload {
 	struct reloader *reloader;
 	reload_done *done;
 	void *owner;
+	const struct settings *current;  /* as the file had them */
 	const struct settings *settings; /* NULL: they stay */
 	struct reload_report report;
 };
@@ -37,6 +40,8 @@ static void start_first(struct reloader *reloader)
 	struct reload *first =
 		LIST_ENTRY(reloader->reloads.next, struct reload, link);
 
+	first->current =
+		settings_watch_file(reloader->node->server->settings_watch);
 	task_post(io_pool_executor(reloader->node->pool), &first->task,
 		  read_run);
 }
@@ -110,7 +115,7 @@ static void read_run(struct task *task)
 	struct reload *reload = container_of(task, struct reload, task);
 	const struct reloader *reloader = reload->reloader;
 	const struct node *node = reloader->node;
-	const struct settings *current = node->settings;
+	const struct settings *current = reload->current;
 	struct reload_report *report = &reload->report;
 	const struct settings *wanted = NULL;
 
@@ -170,7 +175,8 @@ static void apply_run(struct task *task)
 		buf_add_str(&report->problems, "the node is stopping\n");
 	} else {
 		if (reload->settings)
-			node->settings = reload->settings;
+			settings_watch_set_file(node->server->settings_watch,
+						reload->settings);
 		node_publish(&node->events, &event);
 	}
 	log_report(report);
@@ -199,10 +205,18 @@ struct reloader *reloader_new(struct node *node)
 }
 
 void reloader_set_source(struct reloader *reloader, reload_source *source,
-			 void *arg)
+			 reload_peek *peek, void *arg)
 {
 	reloader->source = source;
+	reloader->peek = peek;
 	reloader->source_arg = arg;
+}
+
+bool reloader_peek(const struct reloader *reloader, struct settings *settings,
+		   struct buf *problems)
+{
+	return reloader->peek &&
+	       !reloader->peek(reloader->source_arg, settings, problems);
 }
 
 bool reloader_is_busy(const struct reloader *reloader)

@@ -12,9 +12,11 @@
 #ifndef SERVER_RELOADER_H
 #define SERVER_RELOADER_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 #include "base/buf.h"
+#include "base/err.h"
 
 struct node;
 struct reloader;
@@ -37,6 +39,10 @@ typedef const struct settings *reload_source(void *arg,
 					     const struct settings *current,
 					     struct reload_report *report);
 
+/* On a worker: reads the file into initialised settings. */
+typedef enum err reload_peek(void *arg, struct settings *settings,
+			     struct buf *problems);
+
 typedef void reload_done(void *owner, const struct reload_report *report);
 
 struct reloader *reloader_new(struct node *node);
@@ -45,7 +51,14 @@ void reloader_free(struct reloader **reloaderp);
 
 /* Without a source, a reload only reads the files that the settings name. */
 void reloader_set_source(struct reloader *reloader, reload_source *source,
-			 void *arg);
+			 reload_peek *peek, void *arg);
+
+/* On a worker: the settings that the file has now. False: they are unknown. */
+bool reloader_peek(const struct reloader *reloader, struct settings *settings,
+		   struct buf *problems);
+
+/* A new array of the lines in a buffer of a report. */
+json_t *reload_lines_json(const struct buf *lines);
 
 /* Logs the result. `done` runs later, and may be NULL. */
 void reloader_start(struct reloader *reloader, reload_done *done, void *owner);

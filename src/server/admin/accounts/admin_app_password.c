@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/network.h"
-#include "node/core/new_defaults.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_preview.h"
@@ -149,8 +148,6 @@ static void ask_source(struct admin_call *call)
 		.origin.secured = "secured",
 		.skips_groups = true,
 		.wants_identity = true,
-		.has_new_defaults = new_defaults_apply_to(
-			call->node, feature_level(FEATURE_CREATED_LEVEL)),
 		.enabled_at_s = job->edit.credential.created_s,
 	};
 	MUST(io_addr_parse(SLICE_LIT("127.0.0.1"), &question->origin.addr));

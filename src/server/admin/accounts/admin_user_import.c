@@ -13,7 +13,6 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/quota.h"
 #include "io/pool.h"
-#include "node/core/new_defaults.h"
 #include "node/core/new_folders.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
@@ -253,15 +252,13 @@ static void check_plain_text(struct row *row)
 }
 
 /* Older clusters go on importing such lines, and murderctl warns. */
-static void check_doubts(struct row *row, struct store_txn *txn,
-			 const json_t *user)
+static void check_doubts(struct row *row, const json_t *user)
 {
 	struct slice doubt = text_in(user, "doubt");
 
 	if (doubt.len == 0)
 		doubt = text_in(user, "quota_doubt");
-	if (doubt.len > 0 &&
-	    new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL)))
+	if (doubt.len > 0 && row->call->node->settings->strict_user_import)
 		buf_add_slice(&row->error, doubt);
 }
 
@@ -342,7 +339,7 @@ static bool read_rows(struct admin_call *call, struct store_txn *txn)
 		if (row->error.len == 0)
 			check_plain_text(row);
 		if (row->error.len == 0)
-			check_doubts(row, txn, user);
+			check_doubts(row, user);
 		if (row->error.len == 0)
 			read_quota(row, text_in(user, "quota"),
 				   text_in(user, "quota_messages"));

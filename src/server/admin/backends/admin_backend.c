@@ -12,7 +12,6 @@
 #include "cluster/directory/directory_command.h"
 #include "io/addr.h"
 #include "io/tls_ca.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
@@ -558,7 +557,7 @@ static void removal_drop_if_checked(struct admin_call *call)
 	add_changed(&removal->search, &text);
 	add_unconfirmed(&removal->search, &text);
 	if (text.len == 0 || is_given(call, "accept-unchecked") ||
-	    !new_defaults_require_search(call->node))
+	    !call->node->settings->require_search)
 		removal_drop(call);
 	else
 		admin_fail(call, ERR_INUSE,

@@ -17,6 +17,7 @@
 #include "server/admin/health/admin_troubles.h"
 #include "server/admin/placement/placement_status.h"
 #include "node/control/reports.h"
+#include "server/settings/config_defaults.h"
 
 struct cluster_state {
 	json_t *result; /* of the whole command */
@@ -293,10 +294,34 @@ static void add_placement_notes(const struct admin_view *view,
 		buf_printf(out, "placement: %s\n", text);
 }
 
+static json_t *weaker_defaults_json(const struct settings *settings)
+{
+	json_t *names = json_array();
+
+	for (size_t i = 0; i < config_schema_count; i++)
+		if (config_default_is_weaker(settings, &config_schema[i]))
+			json_array_append_new(
+				names, json_string(config_schema[i].key));
+	return names;
+}
+
+static void add_defaults_note(const json_t *names, struct buf *out)
+{
+	if (json_array_size(names) == 0)
+		return;
+	buf_add_str(out, "this upgraded cluster has weaker defaults than a new "
+			 "one:");
+	for (size_t i = 0; i < json_array_size(names); i++)
+		buf_printf(out, "%s %s", i > 0 ? "," : "",
+			   json_string_value(json_array_get(names, i)));
+	buf_add_str(out, "; see `murderctl config show`\n");
+}
+
 /* For people: overview.h. */
 static json_t *page_json(const struct admin_view *view,
 			 const struct overview_health *health,
-			 const json_t *troubles, const json_t *placement)
+			 const json_t *troubles, const json_t *placement,
+			 const json_t *weaker)
 {
 	struct buf page = { 0 };
 	struct buf notes = { 0 };
@@ -312,6 +337,7 @@ static json_t *page_json(const struct admin_view *view,
 	overview_groups(&view->cluster, &view->plan, &page);
 	add_placement_notes(view, &health->zones, placement, &notes);
 	overview_advice(&view->cluster, health, &notes);
+	add_defaults_note(weaker, &notes);
 	overview_states(&view->cluster, &notes);
 	overview_work(&view->cluster, &view->plan, &notes);
 	if (notes.len > 0)
@@ -389,8 +415,10 @@ static void add_health(const struct admin_call *call,
 	json_t *placement =
 		placement_json(call->node, &view->cluster, view->switches);
 	struct placement_progress progress = placement_progress(call->node);
+	json_t *weaker = weaker_defaults_json(call->node->settings);
 	struct buf summary = { 0 };
 
+	json_object_set_new(state->result, "weaker_defaults", weaker);
 	json_object_set_new(state->result, "placement", placement);
 	health.zones = zone_safety_of(&view->cluster, &state->view.arena);
 	if (health.state == OVERVIEW_WELL &&
@@ -410,7 +438,7 @@ static void add_health(const struct admin_call *call,
 	if (json_is_true(json_object_get(call->args, "page")))
 		json_object_set_new(
 			state->result, "page",
-			page_json(view, &health, troubles, placement));
+			page_json(view, &health, troubles, placement, weaker));
 	buf_fini(&summary);
 }
 

@@ -26,8 +26,7 @@ bool dav_schedules(const struct dav_op *op, struct store_txn *txn)
 {
 	return !op->caller->admin && !op->caller->copies &&
 	       op->ask->place.kind == DAV_CALENDAR &&
-	       !dav_is_inbox(&op->ask->place) &&
-	       schedule_is_on(op->node, txn) &&
+	       !dav_is_inbox(&op->ask->place) && schedule_is_on(op->node) &&
 	       collection_may_exist(txn, op->found.owner);
 }
 

@@ -6,16 +6,12 @@
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/collection/collection.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 
-bool schedule_is_on(const struct node *node, struct store_txn *txn)
+bool schedule_is_on(const struct node *node)
 {
 	return node_has(node, FEATURE_SCHEDULING) &&
-	       settings_switch_is_on(
-		       node->settings->scheduling.enabled,
-		       new_defaults_apply(txn,
-					  feature_level(FEATURE_SCHEDULING)));
+	       node->settings->scheduling.enabled;
 }
 
 struct slice schedule_user_type(struct store_txn *txn, struct slice user)

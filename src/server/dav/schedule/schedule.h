@@ -14,8 +14,8 @@ struct node;
 /* A property of a calendar home set that only the administrator can set. */
 #define SCHEDULE_USER_TYPE "/vendor/murder/calendar-user-type"
 
-/* dav.scheduling or its default. `txn` is of the directory. Any thread. */
-bool schedule_is_on(const struct node *node, struct store_txn *txn);
+/* dav.scheduling, once the cluster has the feature. Any thread. */
+bool schedule_is_on(const struct node *node);
 
 /* "ROOM" or "RESOURCE"; empty for a person. `user` is the stored spelling. */
 struct slice schedule_user_type(struct store_txn *txn, struct slice user);

@@ -11,7 +11,6 @@
 #include "cluster/directory/owned/profile.h"
 #include "dav/xml_write.h"
 #include "io/clock.h"
-#include "node/core/new_defaults.h"
 #include "node/core/user_names.h"
 #include "server/conn/loop.h"
 #include "server/login/login_address.h"
@@ -32,20 +31,12 @@ static struct slice domain_of(const struct dav_op *op, struct slice user)
 			      : user_names_default_domain(op->node->settings);
 }
 
-/* A card has the account's name as its address, so that must be the user's. */
-static bool is_default(const struct settings *settings, struct store_txn *txn)
-{
-	return new_defaults_apply(txn, feature_level(FEATURE_SHARING)) &&
-	       !login_addresses_are_in_ldap(settings);
-}
-
 /* Guests have only their provider's domain in common. */
 bool users_book_exists(const struct dav_op *op, struct store_txn *txn)
 {
 	return op->ask->place.kind == DAV_ADDRESSBOOK && op->found.is_own &&
 	       op->caller->link && node_has(op->node, FEATURE_SHARING) &&
-	       settings_switch_is_on(op->node->settings->users_addressbook,
-				     is_default(op->node->settings, txn)) &&
+	       op->node->settings->users_addressbook &&
 	       !guest_is_user(txn, op->found.owner);
 }
 

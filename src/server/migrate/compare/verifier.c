@@ -9,7 +9,6 @@
 
 #include "base/mem.h"
 #include "base/pack.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node_read.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
@@ -278,7 +277,7 @@ static void view_read(struct view_link *link, enum err err, const char *why)
 	if (err == ERR_AUTH && !link->credentials_refused &&
 	    !verifier->adopted && verifier->password.len == 0) {
 		if (!verifier->accept_unchecked &&
-		    new_defaults_require_search(verifier->node))
+		    verifier->node->settings->require_search)
 			fail(verifier, ERR_CANNOT, NEVER_MIGRATED,
 			     SLICE_LIT(""));
 		else if (!verifier->accept_unchecked)
@@ -496,7 +495,7 @@ static void report_unwatched(struct verifier *verifier, const char *text)
 		return;
 	finding.text = slice_str(text);
 	if (verifier->accept_unchecked ||
-	    !new_defaults_require_search(verifier->node)) {
+	    !verifier->node->settings->require_search) {
 		verifier->events->finding(verifier->owner, &finding);
 	} else {
 		finding.severity = PULL_LOSS;

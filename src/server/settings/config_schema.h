@@ -1,0 +1,115 @@
+/*
+ * The table of settings: name, type, bounds, whether a reload applies it, and
+ * whether it must be the same on all nodes (docs/design/settings.md).
+ */
+#ifndef SERVER_SETTINGS_CONFIG_SCHEMA_H
+#define SERVER_SETTINGS_CONFIG_SCHEMA_H
+
+#include <stddef.h>
+
+#include "base/slice.h"
+#include "node/core/settings.h"
+
+enum config_type {
+	CONFIG_TEXT,
+	CONFIG_PATH, /* absolute */
+	CONFIG_BOOL,
+	CONFIG_COUNT,     /* unsigned number */
+	CONFIG_SIZE,      /* "64M" -> uint64_t octets */
+	CONFIG_DURATION,  /* "30s" -> uint64_t ms */
+	CONFIG_LISTEN,    /* "host:port" or a list of them */
+	CONFIG_OCTET,     /* one character of `from` */
+	CONFIG_NETWORKS,  /* "192.0.2.0/24" or a list of them */
+	CONFIG_DOMAINS,   /* "example.org" or a list of them */
+	CONFIG_TEXTS,     /* a string, or a list of a few */
+	CONFIG_PAIRS,     /* a list of { certificate = ...; key = ...; } */
+	CONFIG_ENDPOINTS, /* a list of { name = ...; url = ...; ... } */
+	CONFIG_PERCENTS,  /* a number from 1 to 100, or a list of a few */
+	CONFIG_LEVEL,
+	CONFIG_CHOICE, /* one of the words in `from` -> its unsigned index */
+	CONFIG_MECHANISMS, /* SASL names -> a set of enum auth_mechanism */
+};
+
+/* When a change of the setting takes effect. */
+enum config_change {
+	CONFIG_RESTART,
+	CONFIG_LIVE, /* at a reload */
+};
+
+/* A row's scope is CONFIG_LOCAL, or at least one CONFIG_FOR_ bit. */
+enum config_scope {
+	CONFIG_LOCAL = 1 << 0,
+
+	/* The nodes that use it, and on which it must be the same. */
+	CONFIG_FOR_LOGINS = 1 << 1,  /* frontends */
+	CONFIG_FOR_WEB = 1 << 2,     /* those that listen for DAV or JMAP */
+	CONFIG_FOR_LMTP = 1 << 3,    /* nodes that listen for LMTP */
+	CONFIG_FOR_LOOKUPS = 1 << 4, /* for socketmap or policy requests */
+	CONFIG_FOR_STORAGE = 1 << 5, /* backends */
+
+	/* What is compared, if not the value. */
+	CONFIG_AS_SET = 1 << 6,      /* its items, in any order */
+	CONFIG_ANY_CASE = 1 << 7,    /* its text, in any case */
+	CONFIG_AS_PRESENCE = 1 << 8, /* only whether it is set */
+	CONFIG_AS_CONTENT = 1 << 9,  /* the files that it names */
+
+	/* It may hold a secret, which is neither shown nor compared. */
+	CONFIG_URL = 1 << 10,
+	CONFIG_QUERY = 1 << 11,
+
+	/* How it can destroy or bounce mail (majority.h). */
+	CONFIG_MORE_IS_SAFER = 1 << 12,
+	CONFIG_LESS_IS_SAFER = 1 << 13,
+	CONFIG_EXPIRES = 1 << 14, /* decides which mail expires */
+	CONFIG_BOUNCES = 1 << 15, /* decides which addresses exist */
+	CONFIG_FILTERS = 1 << 16, /* gives scripts to all users */
+	CONFIG_INFORMS = 1 << 17, /* changes what a user's own script does */
+	CONFIG_REPLIES = 1 << 18, /* is the text of a refusal */
+};
+
+struct config_row {
+	const char *key; /* dotted path */
+	enum config_type type;
+	size_t offset; /* in struct settings */
+	enum config_change change;
+	unsigned scope;   /* of enum config_scope */
+	const char *from; /* the least number, size or duration */
+	const char *to;   /* the greatest */
+};
+
+extern const struct config_row config_schema[];
+extern const size_t config_schema_count;
+
+/* NULL: there is no such setting. */
+const struct config_row *config_row_find(const char *key);
+
+/* Does `name` stand for the row, as its key or its section? */
+bool config_row_is_named(const struct config_row *row, struct slice name);
+
+/* 0 if the row has the same value in both; else the size of its member. */
+size_t config_differs(const struct config_row *row, const struct settings *a,
+		      const struct settings *b);
+
+/* The row's member of `settings`. */
+static inline const void *config_member(const struct settings *settings,
+					const struct config_row *row)
+{
+	return (const char *)settings + row->offset;
+}
+
+/* Why the row has its value in `settings`. */
+static inline enum settings_origin
+config_origin(const struct settings *settings, const struct config_row *row)
+{
+	return (enum settings_origin)settings->origins[row - config_schema];
+}
+
+/* Records that. */
+static inline void config_set_origin(struct settings *settings,
+				     const struct config_row *row,
+				     enum settings_origin origin)
+{
+	settings->origins[row - config_schema] = (uint8_t)origin;
+}
+
+#endif
