@@ -4,7 +4,8 @@
     ./check                  a sample of every kind of test: 20 minutes at most
     ./check --quick          the tests of the changed files: 3 minutes at most
     ./check --lint           the linters and type checks
-    ./check --full           all tests, and the linters
+    ./check --ci             both, the shipped build, fuzz seeds and an upgrade
+    ./check --full           all tests and the linters; resumes on a commit
     ./check --rest           the tests that the default run leaves out
     ./check unit sim/new     these stages and jobs, whole
     ./check --list           the stages
@@ -14,7 +15,8 @@ and test/plan says which of them are slow.
 
 Each kind of build has its folder build-check/KIND, and each job its log in
 build-check/log. The last line is "N passed, N failed, N skipped" over the tests
-that ran; the exit status is 1 if something failed or nothing ran.
+that ran; the exit status is 1 if something failed or nothing ran. With --full
+it includes the jobs that have passed on this commit before (runner/history.py).
 
 What counts as a test: each criterion test, each rule of test/tidy, each fuzz
 target, each scenario. Builds and linted files count only if they fail or are
@@ -28,21 +30,23 @@ killed, and is a failure.
 """
 
 import argparse
+import contextlib
 import fcntl
 import os
 import signal
 import sys
-import tempfile
 import time
 
 from runner import BUILDS, LOGS, ROOT, read
 from runner.catalog import STAGES, all_jobs
+from runner.history import History
 from runner.plan import Plan, changed_files, missing_packages
-from runner.processes import FULL_S, TOTAL_S, Runner
-from runner.results import Results, counts, read_skips, summary
-from runner.schedule import run_jobs, with_needs
+from runner.processes import Runner, fresh_temp
+from runner.results import counts, read_skips, summary
+from runner.schedule import Job, run_jobs, with_needs
 
 SLOWEST_SHOWN = 15
+CI_S = 85 * 60  # CI is killed after 90 minutes; this says why before it is
 
 
 def parse_options():
@@ -52,22 +56,30 @@ def parse_options():
     levels = parser.add_mutually_exclusive_group()
     for level, text in (("quick", "run the tests of the changed files"),
                         ("lint", "run the linters and type checks"),
-                        ("full", "run all tests, and the linters"),
+                        ("ci", "run what CI runs"),
+                        ("full", "run all tests and the linters, except the "
+                         "jobs that have passed on this commit"),
                         ("rest", "run the tests that the default run omits")):
         levels.add_argument("--" + level, dest="level", action="store_const",
                             const=level, help=text)
     parser.add_argument("--list", action="store_true", help="list the stages")
     parser.add_argument("--jobs", action="store_true",
                         help="list the jobs that would run, and run none")
+    parser.add_argument("--remaining", action="store_true",
+                        help="with --full: list the jobs that have not passed "
+                        "on this commit, and run none")
+    parser.add_argument("--afresh", action="store_true",
+                        help="with --full: forget which jobs have passed")
     parser.add_argument("names", nargs="*", metavar="STAGE",
                         help="run only this stage or job, with its slow tests")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if (options.remaining or options.afresh) and options.level != "full":
+        parser.error("--remaining and --afresh need --full")
+    return options
 
 
-def choose_jobs(options, results):
-    """The jobs to run, in order; `results` gets those that are skipped."""
-    jobs = all_jobs()
-    plan = Plan(read(os.path.join(ROOT, "test/plan")), jobs)
+def choose_tests(options, plan, results):
+    """The jobs of this level; `results` gets those that are skipped."""
     level = options.level
     if options.names and level not in ("rest", "lint"):
         level = "full"
@@ -79,7 +91,7 @@ def choose_jobs(options, results):
                            + ", which only root can install")
         else:
             wanted.append(job)
-    return plan.order(with_needs(wanted, jobs))
+    return wanted
 
 
 def catch_signals(runner):
@@ -91,25 +103,43 @@ def catch_signals(runner):
         signal.signal(number, end)
 
 
-def run(jobs, results, limit_s):
-    with tempfile.TemporaryDirectory(prefix="murder-check-",
-                                     ignore_cleanup_errors=True) as temp:
-        os.chmod(temp, 0o711)  # Dovecot runs as another user
-        runner = Runner(temp, limit_s)
-        catch_signals(runner)
+@contextlib.contextmanager
+def tree_lock():
+    os.makedirs(LOGS, exist_ok=True)
+    with open(os.path.join(BUILDS, "lock"), "w", encoding="utf-8") as lock:
         try:
-            not_run = run_jobs(jobs, runner)
-        finally:
-            runner.stop()
-            strays = runner.strays()
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except OSError:
+            sys.exit("another ./check runs in this tree")
+        yield
+
+
+def run(jobs, own, history, runner):
+    """`own` is the job that gets the failures of the run as a whole."""
+    catch_signals(runner)
+    try:
+        not_run = run_jobs(jobs, runner, history)
+    finally:
+        runner.stop()
+        strays = runner.strays()
+    for stray in strays:
+        own.results.fail(own.name, "a job left a process behind: " + stray)
+    history.end(own)
     if not_run:
-        results.fail("check", "a failed build kept %d jobs from running"
-                     % len(not_run))
-    for pid, (job, program) in strays.items():
-        results.fail(job, "left a process behind: %s (%d)" % (program, pid))
+        own.results.fail(own.name, "a failed build kept %d jobs from running"
+                         % len(not_run))
 
 
-def show_times(jobs, wall_s):
+def show_remaining(wanted, history):
+    remaining = history.remaining(wanted)
+    for job in remaining:
+        print(job.name + (" (failed last time)" if history.has_failed(job)
+                          else ""))
+    print("%d of %d jobs remain; %s" % (len(remaining), len(wanted),
+                                        history.describe()))
+
+
+def show_times(jobs, wall_s, cpu_s):
     row = "%6.0f %6.0f  %s"
     print("\n  time    CPU  in seconds, of the slowest jobs")
     for job in sorted(jobs, key=lambda job: -job.wall_s)[:SLOWEST_SHOWN]:
@@ -120,7 +150,7 @@ def show_times(jobs, wall_s):
             print(row % (sum(job.wall_s for job in own),
                          sum(job.cpu_s for job in own),
                          stage + ": " + summary([j.results for j in own])))
-    print(row % (wall_s, sum(job.cpu_s for job in jobs), "the whole run\n"))
+    print(row % (wall_s, cpu_s, "this run\n"))
 
 
 def main():
@@ -130,27 +160,57 @@ def main():
             print("%-10s %s" % (name, text))
         return 0
     read_skips()  # a malformed line ends the run before it starts
-    results = Results()
+    catalog, own = all_jobs(), Job("check")
     try:
-        jobs = choose_jobs(options, results)
+        plan = Plan(read(os.path.join(ROOT, "test/plan")), catalog)
+        wanted = choose_tests(options, plan, own.results)
     except ValueError as error:
         print("./check: %s" % error, file=sys.stderr)
         return 2
     if options.jobs:
-        print(*(job.name for job in jobs), sep="\n")
+        print(*(job.name for job in plan.order(with_needs(wanted, catalog))),
+              sep="\n")
         return 0
-    os.makedirs(LOGS, exist_ok=True)
-    with open(os.path.join(BUILDS, "lock"), "w", encoding="utf-8") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except OSError:
-            sys.exit("another ./check runs in this tree")
-        results.show("%d jobs; their logs are in build-check/log" % len(jobs))
-        start = time.monotonic()
-        run(jobs, results,
-            FULL_S if options.level in ("full", "rest") else TOTAL_S)
-    show_times(jobs, time.monotonic() - start)
-    everything = [*(job.results for job in jobs), results]
+    if options.remaining:
+        show_remaining(wanted, History())
+        return 0
+    with tree_lock(), fresh_temp() as temp:
+        return check(options, plan, with_needs(wanted, catalog), own, temp)
+
+
+def check(options, plan, jobs, own, temp):
+    history, is_full = History(), options.level == "full"
+    history.recover(jobs)
+    if options.afresh:
+        history.forget(jobs)
+    to_run = jobs
+    if is_full:
+        to_run = with_needs(history.remaining(
+            [job for job in jobs if job.stage != "build"]), jobs)
+        print(history.describe())
+    earlier = [job for job in jobs if job not in to_run]
+    for job in earlier:
+        history.restore(job)
+    own.results.show("%d jobs to run%s; their logs are in build-check/log" % (
+        len(to_run), ", %d are done" % len(earlier) if earlier else ""))
+    start = time.monotonic()
+    run(plan.order(to_run, list(filter(history.has_failed, to_run))), own,
+        history, Runner(temp, CI_S if options.level == "ci" else None))
+    if is_full and history.change:
+        own.results.fail(own.name, "the tree changed during the run (%s), so "
+                         "later results do not count" % history.change)
+    show_times(jobs, time.monotonic() - start,
+               sum(job.cpu_s for job in to_run))
+    return show_verdict([*jobs, own], history)
+
+
+def show_verdict(jobs, history):
+    """Returns the exit status."""
+    everything = [job.results for job in jobs]
+    for job in jobs:
+        for line in history.flakes(job):
+            print("FLAKY %s: failed and then passed on this commit: %s"
+                  % (job.name, line))
     failures = [failure for each in everything for failure in each.failures]
     for name, why in failures:
         print("FAILED %s: %s" % (name, why))

@@ -2,12 +2,18 @@
 
 import os
 import re
+import subprocess
+import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(
     os.path.abspath(__file__))))
 BUILDS = os.path.join(ROOT, "build-check")
 LOGS = os.path.join(BUILDS, "log")
 CORES = len(os.sched_getaffinity(0))
+GIT = ("git", "-c", "safe.directory=*", "-c", "core.quotePath=false",
+       "--no-optional-locks")
+
+sys.path.append(os.path.join(ROOT, "test/scenario"))  # polling, starvation
 
 
 def log_path(name, suffix=".log"):
@@ -21,3 +27,13 @@ def read(path):
             return file.read()
     except FileNotFoundError:
         return ""
+
+
+def output(*words):
+    """The lines that a command prints; none if it is not installed."""
+    try:
+        return subprocess.run(words, cwd=ROOT, check=False, text=True,
+                              errors="surrogateescape", stdout=subprocess.PIPE,
+                              stderr=subprocess.DEVNULL).stdout.splitlines()
+    except FileNotFoundError:
+        return []

@@ -1,13 +1,20 @@
 """The jobs that configure and compile. Each kind has its own folder."""
 
+import contextlib
 import os
+import pathlib
+import re
 import shutil
 import subprocess
 
 from . import BUILDS, CORES, ROOT, read
+from .processes import STOPPED
 from .schedule import Job
 
-BUILD_S = 60 * 60  # it includes the time that a build yields to tests
+BUILD_S = 10 * 60  # without a new line of output, as in a link with LTO
+CONFIGURED = re.compile(r"Makefile|config\.(h|log|status)|configured-as"
+                        r"|stamp-h1|.*\.Po")
+CONFIGURING = os.path.join(BUILDS, "configuring")
 
 # -g1 gives sanitizers their line numbers, and compiles faster than -g.
 KINDS = {
@@ -19,6 +26,9 @@ KINDS = {
              "--enable-faults"],
     "fuzz": ["CC=clang", "CFLAGS=-g1 -O1", "--enable-werror", "--enable-fuzz"],
     "dist": ["CC=gcc", "CFLAGS=-O0"],
+    # As ./quickstart builds it, but for -g, which does not change the code.
+    "shipped": ["CC=gcc", "CFLAGS=-O2", "LDFLAGS=-Wl,--fatal-warnings",
+                "--enable-werror", "--enable-lto"],
 }
 # For test programs, which take longer to compile than to run. The libraries
 # must be built first, or they get these flags too.
@@ -35,6 +45,8 @@ def folder(kind):
 class Build(Job):
     """A command that other jobs need."""
 
+    PROGRESS = "^"
+
     def __init__(self, name, command, needs=(), cwd=ROOT):
         super().__init__(name, needs, slots=0, lock="build")
         self.command = command
@@ -45,10 +57,19 @@ class Build(Job):
         status, log = runner.run(self, self.command, BUILD_S, cwd=self.cwd)
         if status == 0:
             self.results.ok()
-        elif status != 77:  # the tests that need it report the skip
+        elif status not in (77, STOPPED):  # 77: its tests report the skip
             self.results.fail(self.name, "the build failed")
             self.results.tail(
                 log, 40, r"(error|warning|undefined reference|\*\*\*)[: ]")
+        return status
+
+    def run_marked(self, runner, marker):
+        """The marker stays if a kill may have left half of a file."""
+        pathlib.Path(marker).touch()
+        status = Build.run(self, runner)
+        if status >= 0:
+            os.unlink(marker)
+        return status
 
 
 class Autogen(Build):
@@ -57,10 +78,14 @@ class Autogen(Build):
 
     def run(self, runner):
         # Makefile.in is the last that autogen.sh makes.
-        if os.path.exists(os.path.join(ROOT, "Makefile.in")):
+        if (os.path.exists(os.path.join(ROOT, "Makefile.in"))
+                and not os.path.exists(CONFIGURING)):
             self.results.ok()
-        else:
-            super().run(runner)
+            return
+        shutil.rmtree(os.path.join(ROOT, "autom4te.cache"), ignore_errors=True)
+        for name in ("Makefile.in", "configure", "aclocal.m4"):
+            pathlib.Path(ROOT, name).unlink(missing_ok=True)
+        self.run_marked(runner, CONFIGURING)
 
 
 class Configure(Build):
@@ -74,19 +99,45 @@ class Configure(Build):
 
     def run(self, runner):
         options = configure_options(self.kind)
-        seal = os.path.join(self.cwd, "configured-as")
+        seal = pathlib.Path(self.cwd, "configured-as")
         if read(seal) == "\n".join(options):
             # Or several jobs would regenerate the makefile at the same time.
             self.command = ["make", "-s", "Makefile", "config.h"]
-            super().run(runner)
-            return
-        shutil.rmtree(self.cwd, ignore_errors=True)
-        os.makedirs(self.cwd)
-        self.command += options
-        super().run(runner)
-        if not self.results.failures:
-            with open(seal, "w", encoding="utf-8") as file:
-                file.write("\n".join(options))
+            seal.unlink()
+            is_sound = self.run_marked(runner, CONFIGURING) >= 0
+        else:
+            shutil.rmtree(self.cwd, ignore_errors=True)
+            os.makedirs(self.cwd)
+            self.command += options
+            is_sound = super().run(runner) == 0
+        if is_sound:
+            seal.write_text("\n".join(options), encoding="utf-8")
+
+
+class Make(Build):
+    """
+    Pass "all" alone: it is a make of its own, and would build the same
+    libraries as the other targets at the same time.
+    """
+
+    def __init__(self, name, kind, words, after=None):
+        super().__init__(name, ["make", "-k", "-j%d" % CORES, *words],
+                         [after or "build/configure-" + kind], folder(kind))
+
+    def run(self, runner):
+        marker = pathlib.Path(self.cwd, "making")
+        if marker.exists():
+            discard_outputs(marker.parent, marker.stat().st_mtime_ns)
+        self.run_marked(runner, marker)
+
+
+def discard_outputs(top, since_ns):
+    """Those of a make that was killed: it takes half a file for a new one."""
+    for path in top.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            if (path.is_file() and path.stat().st_mtime_ns > since_ns
+                    and not CONFIGURED.fullmatch(path.name)):
+                path.unlink()
 
 
 def configure_options(kind):
@@ -102,12 +153,3 @@ def gcc_version():
     return subprocess.run(["gcc", "-dumpversion"], check=False,
                           stdout=subprocess.PIPE,
                           text=True).stdout.strip().split(".")[0]
-
-
-def make(name, kind, words, after=None):
-    """
-    Pass "all" alone: it is a make of its own, and would build the same
-    libraries as the other targets at the same time.
-    """
-    return Build(name, ["make", "-k", "-j%d" % CORES, *words],
-                 [after or "build/configure-" + kind], folder(kind))

@@ -5,7 +5,7 @@ import os
 import re
 
 from . import CORES, ROOT, read
-from .builds import UNOPTIMIZED, Autogen, Build, Configure, folder, make
+from .builds import UNOPTIMIZED, Autogen, Build, Configure, Make, folder
 from .programs import Fuzz, Lint, Script, Unit
 from .schedule import SLOTS
 
@@ -68,8 +68,8 @@ def first_builds():
     yield Configure("asan")
     yield Build("build/linters", ["test/lint", "--install"])
     yield Build("build/jepsen", ["jepsen/run", "--build"])
-    yield make("build/asan", "asan", ["all"])
-    yield make("build/shim", "asan", [UNOPTIMIZED, "test/shim/faultshim.so"],
+    yield Make("build/asan", "asan", ["all"])
+    yield Make("build/shim", "asan", [UNOPTIMIZED, "test/shim/faultshim.so"],
                "build/asan")
 
 
@@ -78,20 +78,20 @@ def later_builds():
     units = unit_programs()
     # The scenes need the first of these, and the second runs longest.
     for name in sorted(units, key=lambda name: name not in ("imap", "server")):
-        yield make("build/unit-" + name, "asan", [UNOPTIMIZED, units[name]],
+        yield Make("build/unit-" + name, "asan", [UNOPTIMIZED, units[name]],
                    "build/asan")
-    yield make("build/sim", "asan", ["test/sim/murdersim"], "build/asan")
+    yield Make("build/sim", "asan", ["test/sim/murdersim"], "build/asan")
     yield Configure("dist")
     yield Build("build/old-release", ["test/upgrade", "--build"])
     yield Configure("tsan")
-    yield make("build/tsan", "tsan", [units[name] for name in THREADED])
+    yield Make("build/tsan", "tsan", [units[name] for name in THREADED])
     yield Configure("fuzz")
-    yield make("build/fuzz", "fuzz", ["fuzz-programs"])
+    yield Make("build/fuzz", "fuzz", ["fuzz-programs"])
     yield Configure("gcc")
-    yield make("gcc", "gcc", ["all"])
+    yield Make("gcc", "gcc", ["all"])
     yield Configure("clang")
-    yield make("clang/product", "clang", ["all"])
-    yield make("clang/tests", "clang", ["unit-programs"], "clang/product")
+    yield Make("clang/product", "clang", ["all"])
+    yield Make("clang/tests", "clang", ["unit-programs"], "clang/product")
 
 
 def source_tests():

@@ -3,12 +3,11 @@
 import fnmatch
 import os
 import re
-import subprocess
 
-from . import ROOT, read
-from .schedule import SLOTS
+from . import GIT, ROOT, output, read
+from .schedule import SLOTS, with_needs
 
-SECTIONS = ("slow", "sample", "quick", "long", "packages")
+SECTIONS = ("slow", "sample", "ci", "quick", "long", "packages")
 
 
 class Plan:
@@ -48,28 +47,35 @@ class Plan:
                 raise ValueError("there is no stage or job %s; see --list"
                                  % name)
         touched = set(map(job_of_file, changed))
+
+        def is_sampled(job):
+            return self.has("sample", job) or not self.has("slow", job)
+
         wanted = {
             "full": lambda job: True,
             "lint": lambda job: job.stage == "lint",
-            "default": lambda job: job.stage != "lint" and (
-                self.has("sample", job) or not self.has("slow", job)),
+            "default": lambda job: job.stage != "lint" and is_sampled(job),
+            "ci": lambda job: is_sampled(job) or self.has("ci", job),
             "rest": lambda job: self.has("slow", job),
             "quick": lambda job: self.has("quick", job) or job.name in touched,
         }[level]
         for job in self.tests:
             sample = sorted(self.words("sample", job))
             if sample and self.has("slow", job):
-                job.selection = {"default": sample,
+                job.selection = {"default": sample, "ci": sample,
                                  "rest": ["--except", *sample]}.get(level, [])
         return [job for job in self.tests if wanted(job) and (
             not names or any(matches(job, name) for name in names))]
 
-    def order(self, jobs):
+    def order(self, jobs, failed=()):
         """
-        Builds keep their order. Tests that run alone go first, while builds can
-        use the idle CPU; then long ones, so that none runs alone at the end.
+        Jobs that failed last time go first, with their builds. Other builds
+        keep their order. Tests that run alone follow, while builds can use the
+        idle CPU; then long ones, so that none runs alone at the end.
         """
-        return sorted(jobs, key=lambda job: (job.slots not in (0, SLOTS),
+        urgent = with_needs(failed, jobs)
+        return sorted(jobs, key=lambda job: (job not in urgent,
+                                             job.slots not in (0, SLOTS),
                                              not self.has("long", job)))
 
     def words(self, section, job):
@@ -107,21 +113,11 @@ def job_of_file(path):
     return None
 
 
-def output(*words):
-    return subprocess.run(words, cwd=ROOT, check=False, text=True,
-                          stdout=subprocess.PIPE,
-                          stderr=subprocess.DEVNULL).stdout.splitlines()
-
-
 def changed_files():
     """The files that are not committed, or else those of the last commit."""
-    git = ("git", "-c", "safe.directory=*")
-    try:
-        return (output(*git, "diff", "--name-only", "HEAD")
-                + output(*git, "ls-files", "--others", "--exclude-standard")
-                or output(*git, "diff", "--name-only", "HEAD~", "HEAD"))
-    except FileNotFoundError:
-        return []
+    return (output(*GIT, "diff", "--name-only", "HEAD")
+            + output(*GIT, "ls-files", "--others", "--exclude-standard")
+            or output(*GIT, "diff", "--name-only", "HEAD~", "HEAD"))
 
 
 def missing_packages():

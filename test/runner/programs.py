@@ -8,13 +8,17 @@ import tempfile
 
 from . import CORES, ROOT, log_path, read
 from .builds import folder
-from .processes import TOO_LONG
+from .processes import STOPPED
 from .results import holds, reason
 from .schedule import Job
 
+# Limits for one test, as Runner.run counts them.
 PROGRAM_S = 5 * 60
-TSAN_S = 15 * 60  # minutes of CPU, shared with a build and three other jobs
+UNIT_S = {"asan": 3 * 60, "tsan": 5 * 60}
+FUZZ_INPUT_S = 10
+
 FUZZ_S = 10
+FUZZ_TIMED_OUT = 70  # libFuzzer's exit status
 UNIT_JOBS = 2 * CORES  # many unit tests wait for disks and timers
 
 
@@ -45,21 +49,22 @@ def sanitizers(job):
 class Script(Job):
     """A program that reports in TAP, or else is one test."""
 
-    def __init__(self, name, command, needs=(), timeout=PROGRAM_S, **options):
+    def __init__(self, name, command, needs=(), timeout=PROGRAM_S, kind="asan",
+                 **options):
         super().__init__(name, needs, **options)
         self.command = command
         self.timeout = timeout
-        self.selection = []  # arguments that choose among its tests
+        self.kind = kind
 
     def run(self, runner):
         with sanitizers(self) as env:
             status, log = runner.run(self, self.command + self.selection,
                                      self.timeout,
-                                     dict(env, MURDER_BUILD=folder("asan")))
+                                     dict(env, MURDER_BUILD=folder(self.kind)))
         text, results = read(log), self.results
         lines = re.findall(r"^(not ok|ok) ([^\n#]*?)\s*(?:# *SKIP *(.*))?$",
                            text, re.M)
-        failed = False
+        failed = status == STOPPED
         for verdict, test, skipped in lines:
             name = (test if test.startswith(self.stage + "/")
                     else self.name + "/" + test)
@@ -74,9 +79,8 @@ class Script(Job):
             results.skip(self.name, (text.strip() or "?").splitlines()[-1])
         elif status != 0 and not failed:
             failed = True
-            results.fail(self.name, "ran too long" if status == TOO_LONG
-                         else "exit status %d" % status)
-        elif not lines:
+            results.fail(self.name, "exit status %d" % status)
+        elif status == 0 and not lines:
             results.ok()
         if failed:
             results.tail(log, 60, r"^(?!ok )")
@@ -93,6 +97,8 @@ class Lint(Script):
 class Unit(Job):
     """A criterion program of the build "asan" or "tsan"."""
 
+    PROGRESS = r"^\[(?:PASS|FAIL|SKIP)\] "
+
     def __init__(self, name, kind, program, needs):
         # Under TSan the tests of a program run one at a time.
         super().__init__(name, needs, slots=CORES if kind == "asan" else 1)
@@ -101,8 +107,8 @@ class Unit(Job):
 
     def command(self):
         if self.kind == "asan":
-            return [self.program, "--verbose", "--color=never", "--timeout",
-                    "60", "--jobs", str(UNIT_JOBS)]
+            return [self.program, "--verbose", "--color=never", "--jobs",
+                    str(UNIT_JOBS)]
         # TSan needs an address space without randomization.
         plain = ["setarch", "-R"] if holds("setarch -R true") else []
         return [*plain, self.program]
@@ -112,16 +118,18 @@ class Unit(Job):
             # Criterion's libraries parse all CA certificates at each start,
             # which the checked strstr makes quadratic.
             env["ASAN_OPTIONS"] += ":intercept_strstr=0"
-            limit = TSAN_S if self.kind == "tsan" else PROGRAM_S
-            status, log = runner.run(self, self.command(), limit, env,
-                                     folder(self.kind))
+            status, log = runner.run(self, self.command(), UNIT_S[self.kind],
+                                     env, folder(self.kind))
         text, name, results = read(log), self.name, self.results
         found = re.findall(r"Synthesis: Tested: \d+ \| Passing: (\d+) "
                            r"\| Failing: (\d+) \| Crashing: (\d+)", text)
         for test, why in re.findall(r"^\[SKIP\] (\S+): (.*)$", text, re.M):
             results.skip(name + "/" + test, why)
-        if not found or status == TOO_LONG:
-            results.fail(name, "did not reach its end")
+        if not found or status == STOPPED:
+            for test, why in unfinished_tests(text):
+                results.fail(name + "/" + test, why)
+            if status != STOPPED:
+                results.fail(name, "did not reach its end")
             results.tail(log)
             return
         passing, failing, crashing = map(int, found[-1])
@@ -138,6 +146,15 @@ class Unit(Job):
             results.tail(log, 60, r"^(?!\[(RUN|PASS)\s*\])")
 
 
+def unfinished_tests(text):
+    """(name, reason) of the tests that failed or still ran in a cut log."""
+    last = {test: verdict for verdict, test in re.findall(
+        r"^\[(RUN |PASS|FAIL|SKIP)\] (\w+::\w+)", text, re.M)}
+    reasons = {"RUN ": "did not end", "FAIL": "see the log"}
+    return [(test, reasons[verdict]) for test, verdict in last.items()
+            if verdict in reasons]
+
+
 class Fuzz(Job):
     """A fuzz target, run for FUZZ_S from its corpus."""
 
@@ -146,19 +163,34 @@ class Fuzz(Job):
         self.target = target
 
     def run(self, runner):
-        words = os.path.join(ROOT, "test/fuzz", self.target + ".dict")
-        with tempfile.TemporaryDirectory(dir=runner.temp) as found:
-            command = ["test/fuzz/fuzz_" + self.target, found,
-                       os.path.join(ROOT, "test/fuzz/corpus", self.target),
-                       "-max_total_time=%d" % FUZZ_S, "-timeout=10",
-                       "-rss_limit_mb=2048", "-print_final_stats=1",
-                       "-artifact_prefix=" + log_path(self.name, "-")]
-            if os.path.exists(words):
-                command.append("-dict=" + words)
-            status, log = runner.run(self, command, PROGRAM_S,
-                                     cwd=folder("fuzz"))
+        status, log = self.fuzz(runner, FUZZ_INPUT_S)
+        slow = re.search(r"Test unit written to (.*)", read(log))
+        if status == FUZZ_TIMED_OUT and slow:
+            # libFuzzer counts wall time. Is the input slow by itself?
+            status, log = self.start(runner, [slow[1], "-timeout=0"],
+                                     FUZZ_INPUT_S)
+            if status == 0:
+                status, log = self.fuzz(runner, 0)
         if status == 0:
             self.results.ok()
-        else:
+            return
+        if status != STOPPED:
             self.results.fail(self.name, "exit status %d" % status)
-            self.results.tail(log, 40)
+        self.results.tail(log, 40)
+
+    def fuzz(self, runner, timeout_s):
+        words = os.path.join(ROOT, "test/fuzz", self.target + ".dict")
+        with tempfile.TemporaryDirectory(dir=runner.temp) as found:
+            return self.start(runner, [
+                found, os.path.join(ROOT, "test/fuzz/corpus", self.target),
+                "-max_total_time=%d" % FUZZ_S, "-timeout=%d" % timeout_s,
+                "-print_final_stats=1",
+                *(["-dict=" + words] if os.path.exists(words) else [])],
+                PROGRAM_S)
+
+    def start(self, runner, options, limit_s):
+        return runner.run(
+            self, ["test/fuzz/fuzz_" + self.target, *options,
+                   "-rss_limit_mb=2048",
+                   "-artifact_prefix=" + log_path(self.name, "-")],
+            limit_s, cwd=folder("fuzz"))

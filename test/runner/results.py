@@ -10,6 +10,7 @@ import threading
 from . import ROOT, read
 
 REASON_MAX = 300  # characters of a reason in the list of failures
+STOP_NOTE = "\ncheck: "  # in a log, before what the runner adds to it
 
 
 class Results:
@@ -45,7 +46,7 @@ class Results:
 
     def tail(self, log, count=25, interesting=None):
         """Shows the end of a log, or the lines that say what is wrong."""
-        lines = read(log).splitlines()
+        lines = read(log).split(STOP_NOTE + "stopped")[0].splitlines()
         if interesting:
             chosen = [line for line in lines if re.search(interesting, line)]
             lines = chosen or lines

@@ -18,6 +18,8 @@ SLOTS = 2 * CORES
 class Job:
     """A build or a test program; subclasses have run(runner)."""
 
+    PROGRESS = r"^(?:not )?ok "  # a new line like this restarts its limits
+
     def __init__(self, name, needs=(), slots=1, lock=None):
         self.name = name
         self.stage = name.split("/")[0]
@@ -25,6 +27,7 @@ class Job:
         self.slots = slots  # 0 for a build, SLOTS for a test that runs alone
         self.lock = lock  # jobs with the same lock never run together
         self.yields = False  # whether it runs at low priority
+        self.selection = []  # arguments that choose among its tests
         self.results = Results()
         self.wall_s = 0.0
         self.cpu_s = 0.0
@@ -55,20 +58,23 @@ def next_job(waiting, running, done):
     return None
 
 
-def run_job(job, runner):
+def run_job(job, runner, history):
     start = time.monotonic()
-    if start > runner.deadline:
+    if runner.is_late():
         job.results.fail(job.name, "not run, because no time is left")
-    else:
-        try:
-            job.run(runner)
-        except Exception as error:  # such as a program that is not installed
-            job.results.fail(job.name, repr(error))
-            job.results.lines += traceback.format_exc().splitlines()
+        return
+    history.begin(job)
+    try:
+        job.run(runner)
+    except Exception as error:  # such as a program that is not installed
+        job.results.fail(job.name, repr(error))
+        job.results.lines += traceback.format_exc().splitlines()
     job.wall_s = time.monotonic() - start
+    if not runner.stopping:
+        history.end(job)
 
 
-def run_jobs(jobs, runner):
+def run_jobs(jobs, runner, history):
     """Returns the jobs that did not run, because a build failed."""
     start = time.monotonic()
     waiting, running, done = list(jobs), {}, set()
@@ -76,13 +82,14 @@ def run_jobs(jobs, runner):
         while True:
             while job := next_job(waiting, running.values(), done):
                 waiting.remove(job)
-                running[pool.submit(run_job, job, runner)] = job
+                running[pool.submit(run_job, job, runner, history)] = job
             if not running:
                 return waiting
             ended, _ = concurrent.futures.wait(
                 running, return_when=concurrent.futures.FIRST_COMPLETED)
             for future in ended:
                 job = running.pop(future)
+                future.result()  # such as a full disk under the history
                 if not job.results.failures:
                     done.add(job.name)
                 job.results.show("%2d:%02d %s: %s (%.0f s, %.0f s of CPU)" % (

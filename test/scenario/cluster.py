@@ -12,7 +12,7 @@ semicolons between them: the nodes take them in turn (test/slow/mixed).
 import os
 
 import murder
-from polling import until
+from polling import exit_status, until
 
 SETTLE_S = 60
 PROGRAMS = [words.split() for words
@@ -85,7 +85,7 @@ class Cluster:
 
     def await_end(self, node):
         """murderd ends by itself, and in good order."""
-        status = node.process.wait(SETTLE_S)
+        status = exit_status(node.process, SETTLE_S)
         node.process = None
         if status != 0:
             node.fail("murderd ended with status %d" % status)

@@ -24,7 +24,6 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(
     os.path.abspath(__file__))))
@@ -39,7 +38,7 @@ sys.dont_write_bytecode = True
 import mupdate_client  # noqa: E402
 from powercut import PowerCut  # noqa: E402
 from sick import FAILS, HUNG, Sick  # noqa: E402, F401
-from polling import until  # noqa: E402
+from polling import exit_status, until  # noqa: E402
 from admin_client import Admin  # noqa: E402
 
 
@@ -257,7 +256,7 @@ login = { %s };
     def stop(self):
         """A clean stop; the exit status must be 0."""
         self.process.send_signal(signal.SIGTERM)
-        status = self.process.wait(30)
+        status = exit_status(self.process, 30)
         self.process = None
         if status != 0:
             self.fail("murderd ended with status %d" % status)
@@ -404,9 +403,8 @@ login = { %s };
             return self.try_ctl("mupdate", "allow", name, "*",
                                 "--authoritative")[0] == 0
 
-        end = time.monotonic() + START_S
         until(added, self.diagnosis, START_S)
-        until(allowed, self.diagnosis, end - time.monotonic())
+        until(allowed, self.diagnosis, START_S)
 
     def try_mupdate(self):
         """None while the node refuses MUPDATE: it has no leader, or has not

@@ -1,5 +1,5 @@
 # What tests of several folders share: a disk in memory that can lose power,
-# a manual clock, seeded randomness and a task queue.
+# a manual clock, seeded randomness, a task queue and time limits.
 
 LIB_SUPPORT = test/support/libsupport.a
 EXTRA_LIBRARIES = $(LIB_SUPPORT)
@@ -7,6 +7,7 @@ CLEANFILES += $(LIB_SUPPORT)
 test_support_libsupport_a_SOURCES = \
 	test/support/clock.c test/support/random.c test/support/task.c \
 	test/support/drivers.h \
+	test/support/patience.c test/support/patience.h \
 	test/support/disk_sim.c test/support/disk_sim.h \
 	test/support/disk_sim_data.c test/support/disk_sim_data.h \
 	test/support/disk_sim_names.c test/support/disk_sim_names.h

@@ -21,7 +21,6 @@
 #include <criterion/criterion.h>
 #include <criterion/event.h>
 
-#define TIMEOUT_S 120 /* ThreadSanitizer is some ten times slower */
 #define STATUS_SKIP 77
 #define AT_ONCE 3 /* they wait for timers and disks, half of the time */
 
@@ -115,7 +114,7 @@ static _Noreturn void child_run(const struct criterion_test *test)
 	if (test->data->kind_ != CR_TEST_NORMAL)
 		criterion_test_die("a parameterized test");
 	running = test;
-	alarm(TIMEOUT_S);
+	fprintf(stderr, "[RUN ] %s::%s\n", test->category, test->name);
 	if (suite != NULL)
 		call(suite->data->init);
 	call(test->data->init);
@@ -157,6 +156,7 @@ static void count_test(struct count *count, const struct criterion_test *test,
 	if (WIFEXITED(status) && WEXITSTATUS(status) == STATUS_SKIP)
 		return;
 	if (as_expected(test->data, status)) {
+		fprintf(stderr, "[PASS] %s::%s\n", test->category, test->name);
 		count->passing++;
 		return;
 	}

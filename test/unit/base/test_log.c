@@ -90,7 +90,7 @@ static void log_again(void *arg, enum log_level level, const char *line)
 	LOG_INFO("a line from the sink goes to stderr");
 }
 
-Test(log, a_sink_may_log, .timeout = 5)
+Test(log, a_sink_may_log)
 {
 	struct seen seen = { 0 };
 

@@ -43,7 +43,7 @@ static void panic_inside(void *arg unused_arg, enum log_level level unused_arg,
 }
 
 Test(panic, a_panic_inside_a_log_sink_does_not_wait_for_itself,
-     .signal = SIGABRT, .timeout = 5)
+     .signal = SIGABRT)
 {
 	log_set_sink(panic_inside, NULL);
 	LOG_ERROR("first");

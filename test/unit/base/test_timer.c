@@ -126,7 +126,7 @@ Test(timer, a_stopped_timer_does_not_fire)
 	timers_fini(&room.timers);
 }
 
-Test(timer, a_timer_that_sets_itself_waits_for_the_next_run, .timeout = 5)
+Test(timer, a_timer_that_sets_itself_waits_for_the_next_run)
 {
 	struct room room;
 	struct alarm a;

@@ -10,6 +10,7 @@
 #include "base/pack.h"
 #include "base/random.h"
 #include "../../support/drivers.h"
+#include "../../support/patience.h"
 
 #define TOP 200 /* highest number of the table */
 
@@ -269,7 +270,7 @@ Test(uidset, too_many_ranges_are_refused)
 	uidset_fini(&set);
 }
 
-Test(uidset, a_long_list_in_falling_order_is_quick, .timeout = 5)
+Test(uidset, a_long_list_in_falling_order_is_quick, .init = patience_limit_cpu)
 {
 	struct uidset set = { 0 };
 	struct buf text = { 0 };

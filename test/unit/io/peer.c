@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "../../support/patience.h"
 #include "base/attr.h"
 #include "io/clock.h"
 #include "io/process.h"
@@ -227,8 +228,8 @@ uint64_t peer_now_ms(void)
 
 void peer_check_time(uint64_t start_ms, const char *what, int line)
 {
-	cr_assert(peer_now_ms() - start_ms < 20000, "line %d: never: %s", line,
-		  what);
+	cr_assert(!patience_is_over(peer_now_ms() - start_ms, 20000),
+		  "line %d: never: %s", line, what);
 }
 
 void peer_say(struct peer *peer, const char *text)

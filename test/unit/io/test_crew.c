@@ -80,7 +80,7 @@ static void job_run(struct task *task)
 	job->seen = (*job->count)++;
 }
 
-Test(crew, each_strand_keeps_its_order, .timeout = 60)
+Test(crew, each_strand_keeps_its_order)
 {
 	static struct job jobs[1000][STRANDS];
 	unsigned counts[STRANDS] = { 0 };
@@ -121,7 +121,7 @@ static void gate_post(struct gate *gate, struct bench *b, unsigned i)
 	task_post(strand(b, i), &gate->task, gate_run);
 }
 
-Test(crew, all_strands_may_be_stuck_at_once, .timeout = 60)
+Test(crew, all_strands_may_be_stuck_at_once)
 {
 	struct gate gates[STRANDS];
 	struct bench b;
@@ -156,7 +156,7 @@ static void result_run(struct task *task)
 	task_post(io_loop_executor(result->bench->loop), task, result_arrives);
 }
 
-Test(crew, a_result_does_not_wait_for_the_next_task, .timeout = 60)
+Test(crew, a_result_does_not_wait_for_the_next_task)
 {
 	for (unsigned i = 0; i < 10; i++) {
 		struct bench b;
@@ -203,7 +203,7 @@ static void trip_run(struct task *task)
 }
 
 /* No timer runs, so a lost wake-up hangs. */
-Test(crew, no_wakeup_is_lost_and_a_loop_has_one_runner, .timeout = 120)
+Test(crew, no_wakeup_is_lost_and_a_loop_has_one_runner)
 {
 	for (unsigned count = 1; count <= 8; count *= 2) {
 		struct trip trips[8];
@@ -258,7 +258,7 @@ static void alarm_begin(struct task *task)
 	task_post(io_loop_executor(alarm->bench->loop), task, alarm_set);
 }
 
-Test(crew, a_timer_that_a_guest_sets_fires_on_the_loop, .timeout = 60)
+Test(crew, a_timer_that_a_guest_sets_fires_on_the_loop)
 {
 	struct bench b;
 	struct alarm alarm = { .bench = &b };
@@ -301,7 +301,7 @@ static void errand_send(struct task *task)
 }
 
 /* Else the work of the bulk loop could delay the log loop's heartbeats. */
-Test(crew, the_thread_of_a_host_visits_no_other_loop, .timeout = 60)
+Test(crew, the_thread_of_a_host_visits_no_other_loop)
 {
 	struct bench b;
 	struct errand errand = { .bench = &b, .other = io_loop_new("other") };
@@ -348,7 +348,7 @@ static void parcel_send(struct task *task)
 	(void)sem_post(&parcel->bench->done);
 }
 
-Test(crew, work_that_is_handed_over_starts_within_the_turn, .timeout = 60)
+Test(crew, work_that_is_handed_over_starts_within_the_turn)
 {
 	struct bench b;
 	struct parcel parcel = { .bench = &b };

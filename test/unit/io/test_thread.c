@@ -227,17 +227,17 @@ static void expect_a_thread_is_left(bool bulk_floods)
 	io_pool_free(&pool);
 }
 
-Test(pool, bulk_work_leaves_a_thread_for_logins, .timeout = 60)
+Test(pool, bulk_work_leaves_a_thread_for_logins)
 {
 	expect_a_thread_is_left(true);
 }
 
-Test(pool, logins_leave_a_thread_for_bulk_work, .timeout = 60)
+Test(pool, logins_leave_a_thread_for_bulk_work)
 {
 	expect_a_thread_is_left(false);
 }
 
-Test(pool, relief_serves_clients_while_all_workers_wait, .timeout = 60)
+Test(pool, relief_serves_clients_while_all_workers_wait)
 {
 	struct io_pool *pool = io_pool_new("worker", 1);
 	struct gate gates[3];

@@ -17,4 +17,4 @@ test_unit_mail_unit_mail_SOURCES = \
 	test/unit/mail/test_structure.c \
 	test/unit/mail/test_text.c \
 	test/unit/mail/test_word.c
-test_unit_mail_unit_mail_LDADD = $(MAIL_STACK) $(CRITERION_LIBS)
+test_unit_mail_unit_mail_LDADD = $(LIB_SUPPORT) $(MAIL_STACK) $(CRITERION_LIBS)

@@ -7,6 +7,7 @@
 #include <criterion/criterion.h>
 
 #include "base/attr.h"
+#include "../../support/patience.h"
 #include "show.h"
 
 static void expect(struct slice field, const char *shown)
@@ -174,7 +175,7 @@ Test(address, a_comma_may_be_missing)
 }
 
 /* Quadratic time would take minutes on these. */
-Test(address, hostile_fields_take_linear_time, .timeout = 5)
+Test(address, hostile_fields_take_linear_time, .init = patience_limit_cpu)
 {
 	static const char *const patterns[] = {
 		"(",  "\"\\\"", "<",  "[",   "@", "@[", ":",   "<@",   "\"",

@@ -6,6 +6,7 @@
 #include <criterion/criterion.h>
 
 #include "base/attr.h"
+#include "../../support/patience.h"
 
 static bool match_in_steps(const char *needle_text, struct slice text,
 			   size_t step)
@@ -153,7 +154,7 @@ Test(match, long_needles_are_found)
 	buf_fini(&text);
 }
 
-Test(match, the_worst_needles_take_bearable_time, .timeout = 5)
+Test(match, the_worst_needles_take_bearable_time, .init = patience_limit_cpu)
 {
 	struct buf text = { 0 };
 	struct buf needle = { 0 };

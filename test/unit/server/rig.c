@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "../../support/patience.h"
 #include "../cluster/scratch.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -27,7 +28,7 @@
 #include "server/conn/server.h"
 #include "server/daemon/daemon.h"
 
-/* For a loaded machine. ThreadSanitizer needs four times the CPU of ASan. */
+/* ThreadSanitizer needs four times the CPU of ASan. */
 #ifdef __SANITIZE_THREAD__
 #define PATIENCE_S 60
 #else
@@ -250,12 +251,18 @@ void rig_free(struct rig **rigp)
 
 /* ---- waiting ---- */
 
+static bool may_wait(time_t start)
+{
+	return !patience_is_over((uint64_t)(time(NULL) - start) * 1000,
+				 PATIENCE_S * 1000);
+}
+
 void rig_await(struct rig *rig, bool (*is)(struct rig *rig))
 {
-	time_t end = time(NULL) + PATIENCE_S;
+	time_t start = time(NULL);
 
 	while (!is(rig)) {
-		cr_assert_lt(time(NULL), end, "it never comes to that");
+		cr_assert(may_wait(start), "it never comes to that");
 		sched_yield();
 	}
 }
@@ -522,14 +529,14 @@ static bool connect_to(int fd, const char *path)
 static struct talk talk_to(const char *path)
 {
 	struct timeval patience = { .tv_sec = PATIENCE_S };
-	time_t end = time(NULL) + PATIENCE_S;
+	time_t start = time(NULL);
 	struct talk talk = { .fd = socket(AF_UNIX, SOCK_STREAM, 0) };
 
 	MUST(talk.fd >= 0);
 	MUST(setsockopt(talk.fd, SOL_SOCKET, SO_RCVTIMEO, &patience,
 			sizeof(patience)) == 0);
 	while (!connect_to(talk.fd, path)) {
-		cr_assert_lt(time(NULL), end, "nobody listens on %s", path);
+		cr_assert(may_wait(start), "nobody listens on %s", path);
 		sched_yield();
 	}
 	return talk;
@@ -607,12 +614,14 @@ void talk_say(struct talk *talk, const char *text)
 /* False: the other end has closed. */
 static bool receive(struct talk *talk)
 {
+	time_t start = time(NULL);
 	ssize_t got;
 
 	/* libuv's io_uring wakes the thread that has made the loop. */
 	do
 		got = recv(talk->fd, buf_reserve(&talk->in, 4096), 4096, 0);
-	while (got < 0 && errno == EINTR);
+	while (got < 0 &&
+	       (errno == EINTR || (errno == EAGAIN && may_wait(start))));
 	/* It had not read all that it was sent. */
 	if (got < 0 && errno == ECONNRESET)
 		return false;
