@@ -22,7 +22,8 @@ EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format .clang-tidy \
 	src/LAYERS autogen.sh quickstart packages tools/install bench etc \
 	test/check.py test/check_selftest test/plan test/runner \
 	test/lint test/lint_exempt test/lint_requirements.txt \
-	test/lint_selftest ruff.toml test/dist test/skips test/tidy \
+	test/lint_selftest ruff.toml biome.jsonc test/dist test/shipped \
+	test/skips test/tidy \
 	test/tidy_selftest test/tsan.supp test/upgrade test/MUTANTS.md \
 	test/corpus test/fuzz test/interop test/model test/mutants \
 	test/scenario share/sample share/calendar CONTRIBUTING.md test/tables \
@@ -221,7 +222,5 @@ if HAVE_GMIME
 include $(srcdir)/test/corpus/local.mk
 endif
 
-if ENABLE_FUZZ
 include $(srcdir)/test/fuzz/local.mk
 EXTRA_PROGRAMS += $(fuzz_programs)
-endif

@@ -164,7 +164,8 @@ AS_IF([test "$enable_fuzz" = yes],
 	[AS_IF([test "$murder_compiler" != clang],
 		[AC_MSG_ERROR([--enable-fuzz needs clang: configure CC=clang])])
 	SANITIZE_FLAGS="$murder_address -fsanitize=fuzzer-no-link"
-	FUZZ_LDFLAGS=-fsanitize=fuzzer])
+	FUZZ_LDFLAGS=-fsanitize=fuzzer],
+	[FUZZ_LDFLAGS="-Wl,-u,main test/fuzz/libreplay.a"])
 SANITIZE_FLAGS=`echo $SANITIZE_FLAGS`
 AS_IF([test "x$SANITIZE_FLAGS" != x], [
 	AC_MSG_CHECKING([whether $CC links $SANITIZE_FLAGS])

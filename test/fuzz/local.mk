@@ -7,6 +7,14 @@
 #
 # test/fuzz/corpus/x/ holds the seeds.
 
+# Without libFuzzer, FUZZ_LDFLAGS names this, and a target only replays files.
+if !ENABLE_FUZZ
+EXTRA_LIBRARIES += test/fuzz/libreplay.a
+CLEANFILES += test/fuzz/libreplay.a
+test_fuzz_libreplay_a_SOURCES = test/fuzz/replay.c
+$(fuzz_programs): test/fuzz/libreplay.a
+endif
+
 # base
 
 fuzz_programs += test/fuzz/fuzz_json_split

@@ -18,6 +18,8 @@ STAGES = {
     "unit": "unit tests under ASan and UBSan, with fault injection",
     "tsan": "unit tests of the folders with threads, under TSan",
     "fuzz": "each fuzz target for some seconds, from its corpus",
+    "replay": "each fuzz target on its seeds, without clang and libFuzzer",
+    "shipped": "the optimised build has no warning, and serves mail",
     "scenario": "real daemons, through their protocols and murderctl",
     "shim": "the simulated power cut gives each allowed state and no other",
     "corpus": "the MIME parser against GMime, over a corpus",
@@ -83,6 +85,10 @@ def later_builds():
     yield Make("build/sim", "asan", ["test/sim/murdersim"], "build/asan")
     yield Configure("dist")
     yield Build("build/old-release", ["test/upgrade", "--build"])
+    yield Make("build/replay", "asan", [UNOPTIMIZED, "fuzz-programs"],
+               "build/asan")
+    yield Configure("shipped")
+    yield Make("build/shipped", "shipped", ["murderd", "murderctl"])
     yield Configure("tsan")
     yield Make("build/tsan", "tsan", [units[name] for name in THREADED])
     yield Configure("fuzz")
@@ -146,6 +152,8 @@ def computing_tests():
     for part in ("regress", "known", "twice", "new"):
         yield Script("sim/" + part, ["test/sim/run", "--only", part],
                      ["build/sim"], slots=CORES)
+    yield Script("replay", ["test/fuzz/replay"], ["build/replay"])
+    yield Script("shipped", ["test/shipped"], ["build/shipped"], kind="shipped")
     yield Script("shim", ["test/shim/run"], DAEMON)
     yield Script("corpus", ["test/corpus/run"], DAEMON)
     for test in re.findall(r"^@test\ndef (\w+)",
