@@ -24,7 +24,8 @@ EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format .clang-tidy \
 	test/lint test/lint_exempt test/lint_requirements.txt \
 	test/lint_selftest ruff.toml biome.jsonc test/dist test/shipped \
 	test/skips test/tidy \
-	test/tidy_selftest test/tsan.supp test/upgrade test/MUTANTS.md \
+	test/tidy_selftest test/tsan.supp test/upgrade test/upgrades \
+	test/MUTANTS.md \
 	test/corpus test/fuzz test/interop test/model test/mutants \
 	test/scenario share/sample share/calendar CONTRIBUTING.md test/tables \
 	test/version

@@ -14,7 +14,8 @@ from polling import until
 
 # As in docs/postfix.md
 ADDRESSES = {"mx": "10.0.0.1", "n1": "10.0.0.11", "n2": "10.0.0.12",
-             "n3": "10.0.0.13", "solo": "10.0.0.20", "old": "10.0.0.21"}
+             "n3": "10.0.0.13", "solo": "10.0.0.20",
+             "old10": "10.0.0.21", "old20": "10.0.0.22"}
 COMMAND_S = 300
 UNSHARE = ("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
            "--mount-proc")

@@ -1,11 +1,11 @@
-"""From the previous release's package to this one, back, and forward again."""
+"""From an earlier release's package to this one, back, and forward again."""
 
 import json
 import shutil
 
 import lifecycle
 from machines import Machine, Network
-from releases import PREVIOUS
+from releases import Release
 
 
 def state(node: Machine) -> tuple[str, int]:
@@ -25,12 +25,13 @@ def switch(node: Machine, package: str) -> tuple[str, int]:
     return state(node)
 
 
-def run(network: Network, old_package: str, package: str) -> None:
-    node = Machine(network, "old")
+def run(network: Network, release: Release, old_package: str,
+        package: str) -> None:
+    node = Machine(network, f"old{release.level}")
     lifecycle.install(node, old_package)
     lifecycle.set_up(node)
     old = state(node)
-    assert old[1] == PREVIOUS.level, old
+    assert old[1] == release.level, old
 
     shutil.copy(package, node.path("/srv/"))
     node.run("""cd /srv
@@ -38,10 +39,10 @@ def run(network: Network, old_package: str, package: str) -> None:
         new/usr/sbin/murderctl upgrade hold""")
     version = node.run("dpkg-deb --field /srv/murder_*.deb Version").strip()
     node.run(f"dpkg --compare-versions {version} gt {old[0]}")
-    assert switch(node, package) == (version, PREVIOUS.level)
+    assert switch(node, package) == (version, release.level)
     lifecycle.check_service(node)
     assert switch(node, old_package) == old
-    assert switch(node, package) == (version, PREVIOUS.level)
+    assert switch(node, package) == (version, release.level)
     node.run("murderctl upgrade finish; systemctl restart murderd")
     lifecycle.await_mail(node)
     assert state(node) == (version, int(version.split(".")[1]))

@@ -35,8 +35,7 @@ STAGES = {
 THREADED = ("io", "node", "server")  # their code runs in several threads
 JEPSEN_SAMPLE = "append"  # the workload of the default run
 LONG_S = 10 * 60
-UPGRADE_S = 3 * LONG_S  # most cases run for three old releases
-PACKAGE_S = 50 * 60  # two packages, debootstrap and six machines
+PACKAGE_S = 50 * 60  # three packages, debootstrap and six machines
 COMPILES = {"timeout": LONG_S, "slots": CORES}  # a test that builds the product
 
 DAEMON = ["build/shim"]  # it needs build/asan: murderd and murderctl
@@ -84,7 +83,8 @@ def later_builds():
                    "build/asan")
     yield Make("build/sim", "asan", ["test/sim/murdersim"], "build/asan")
     yield Configure("dist")
-    yield Build("build/old-release", ["test/upgrade", "--build"])
+    yield Build("build/last-release", ["test/upgrade", "--build", "short"])
+    yield Build("build/old-releases", ["test/upgrade", "--build"])
     yield Make("build/replay", "asan", [UNOPTIMIZED, "fuzz-programs"],
                "build/asan")
     yield Configure("shipped")
@@ -128,8 +128,11 @@ def jepsen_tests():
 
 
 def daemon_tests():
-    yield Script("upgrade", ["test/upgrade"], ["build/old-release", *DAEMON],
-                 UPGRADE_S)
+    for path in find("test/upgrades/part_*.py"):
+        part = stem(path).removeprefix("part_")
+        old = "build/last-release" if part == "short" else "build/old-releases"
+        yield Script("upgrade/" + part, ["test/upgrade", part], [old, *DAEMON],
+                     LONG_S)
     yield Script("docs/rules", ["test/docs", "rules"], DAEMON)
     yield Script("docs/guides", ["test/docs", "guides"], DAEMON, LONG_S,
                  slots=CORES)

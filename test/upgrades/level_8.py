@@ -1,4 +1,4 @@
-"""For test/upgrade: what an account has besides mail, from level 8 on."""
+"""What an account has besides mail, from level 8 on."""
 
 import contextlib
 import pathlib
@@ -18,7 +18,7 @@ KEPT = message(7001, 40000)
 def configure(node):
     """Before the node starts."""
     dav_client.configure(node, "store = {", 'store = { keep_expunged = "7d";')
-    return dav_client.listening(line_clients.listening(node))
+    dav_client.listening(line_clients.listening(node))
 
 
 def fill(node):
@@ -80,8 +80,9 @@ def assert_kept_mail_returns(node):
             assert ok(imap.fetch("*", "BODY.PEEK[]"))[0][1] == text, folder
 
 
-def remove_and_return_a_user(node, name):
+def work(node, number):
     """The commands of undo, which every release must apply alike."""
+    name = "guest%d" % number
     node.user(name)
     node.ctl("alias", "add", "to-" + name, name)
     node.ctl("sieve", "put", name, "a", "-", "--activate", stdin=SCRIPT)
