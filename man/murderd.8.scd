@@ -471,6 +471,10 @@ logpath = /var/log/murderd.log
 *2*
 	Usage error.
 
+*78*
+	Another process is running as this node: the data directory is a copy, or a
+	copy has replaced it. Do not restart the daemon; the systemd unit does not.
+
 If memory runs out, a disk fails or an internal invariant is violated, the daemon
 logs the reason and aborts with *SIGABRT*. It is safe to restart it, and the
 systemd unit does so. A full disk does not end the daemon.

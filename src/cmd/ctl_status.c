@@ -171,6 +171,19 @@ static void print_user_moves(const json_t *moves)
 		ctl_text(move, "text"));
 }
 
+static void print_refused_copies(const json_t *copies)
+{
+	const json_t *copy;
+
+	for (size_t i = 0; (copy = json_array_get(copies, i)); i++) {
+		printf("a copy of %s was started at %s ",
+		       ctl_text(copy, "name"), ctl_text(copy, "host"));
+		ctl_print_count(ctl_number(copy, "age_ms") / 60000, "minute",
+				"minutes");
+		printf(" ago, and was refused\n");
+	}
+}
+
 static void print_status(const json_t *result)
 {
 	if (!json_is_true(json_object_get(result, "initialised"))) {
@@ -180,6 +193,7 @@ static void print_status(const json_t *result)
 		return;
 	}
 	printf("%s\n", ctl_text(result, "page"));
+	print_refused_copies(json_object_get(result, "refused_copies"));
 	print_user_moves(json_object_get(result, "user_moves"));
 	print_node(result);
 	print_reconcile(json_object_get(result, "reconcile"));

@@ -27,6 +27,9 @@
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
+/* Another process runs as this node. The service manager must not restart. */
+#define EXIT_DUPLICATE 78
+
 struct options {
 	const char *config; /* NULL: the default, which may be absent */
 	const char *data;
@@ -212,6 +215,7 @@ static int serve(const struct options *options, const struct settings *settings)
 	struct io_loop *loop = io_loop_new("main");
 	struct node *node = mem_zalloc(1, sizeof(*node));
 	struct buf why = { 0 };
+	bool displaced = false;
 	enum err err;
 
 	io_loop_on_signal(loop, SIGTERM, on_signal, node);
@@ -233,13 +237,31 @@ static int serve(const struct options *options, const struct settings *settings)
 		if (node->serving &&
 		    node_feature_level(node) > own_feature_level())
 			err = ERR_VERSION;
+		displaced = node->displaced && !node->identity.removed;
 		node_fini(node);
 	}
 	io_loop_free(&loop);
 	mem_free(node);
 	config_reload_fini(&reload);
 	buf_fini(&why);
+	if (displaced)
+		return EXIT_DUPLICATE;
 	return err ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+/* Signals have no handlers yet, so they end the search at once. */
+static int serve_unless_copy(const struct options *options,
+			     const struct settings *settings)
+{
+	struct buf why = { 0 };
+	enum err err = node_check_original(settings, &why);
+
+	if (err)
+		LOG_ERROR("cannot start: %s", buf_cstr(&why));
+	buf_fini(&why);
+	if (err)
+		return err == ERR_EXISTS ? EXIT_DUPLICATE : EXIT_FAILURE;
+	return serve(options, settings);
 }
 
 static bool change_user(const struct settings *settings)
@@ -272,8 +294,9 @@ int main(int argc, char **argv)
 	else if (options.check)
 		status = run_check(&options, &settings);
 	else
-		status = change_user(&settings) ? serve(&options, &settings)
-						: EXIT_FAILURE;
+		status = change_user(&settings)
+				 ? serve_unless_copy(&options, &settings)
+				 : EXIT_FAILURE;
 	settings_fini(&settings);
 	return status;
 }

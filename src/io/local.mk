@@ -15,6 +15,7 @@ src_io_libio_a_SOURCES = \
 	src/io/listener_proxy.c src/io/listener_uv.h \
 	src/io/lock.c src/io/lock.h \
 	src/io/loop.c src/io/loop.h src/io/loop_uv.h \
+	src/io/machine/machine.c src/io/machine/machine.h \
 	src/io/notify.c src/io/notify.h \
 	src/io/outq.c src/io/outq.h \
 	src/io/pool.c src/io/pool.h \

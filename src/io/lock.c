@@ -66,6 +66,19 @@ enum err io_lock_take(const char *path, int *fd_r)
 	return ERR_NONE;
 }
 
+bool io_lock_is_held(const char *path)
+{
+	struct flock whole = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	bool held;
+
+	if (fd < 0)
+		return false;
+	held = fcntl(fd, F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK;
+	(void)close(fd);
+	return held;
+}
+
 void io_lock_release(int fd)
 {
 	(void)close(fd);

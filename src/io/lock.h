@@ -5,6 +5,8 @@
 #ifndef IO_LOCK_H
 #define IO_LOCK_H
 
+#include <stdbool.h>
+
 #include "base/err.h"
 
 /*
@@ -15,6 +17,9 @@
  * directory), ERR_IO.
  */
 must_use enum err io_lock_take(const char *path, int *fd_r);
+
+/* Some process holds the lock. The file is neither made nor changed. */
+bool io_lock_is_held(const char *path);
 
 /* The file stays; removing it would let two processes lock two files. */
 void io_lock_release(int fd);

@@ -10,3 +10,4 @@ include $(srcdir)/src/node/core/local.mk
 include $(srcdir)/src/node/flow/local.mk
 include $(srcdir)/src/node/jobs/local.mk
 include $(srcdir)/src/node/control/local.mk
+include $(srcdir)/src/node/clones/local.mk

@@ -36,6 +36,8 @@ static void put_hello(const struct peer_hello *hello, struct buf *out)
 	pack_u32(out, hello->feature_level);
 	pack_bytes(out, hello->cluster);
 	pack_bytes(out, hello->software);
+	pack_u64(out, hello->where.location);
+	pack_u64(out, hello->where.home);
 }
 
 static void put_group(const struct peer_frame *frame, struct buf *out)
@@ -81,6 +83,9 @@ static void put_body(const struct peer_frame *frame, struct buf *out)
 	case PEER_BEAT:
 	case PEER_PING:
 	case PEER_PONG:
+		return;
+	case PEER_COPY:
+		pack_u64(out, frame->home);
 		return;
 	case PEER_GROUP:
 		put_group(frame, out);
@@ -131,6 +136,7 @@ static size_t frame_max(enum peer_type type)
 	case PEER_DATA:
 		return 4 + PEER_DATA_MAX;
 	case PEER_CREDIT:
+	case PEER_COPY:
 		return 8;
 	case PEER_CLOSE:
 		return 6 + PEER_TEXT_MAX;
@@ -187,6 +193,10 @@ static bool get_hello(struct unpack in, struct peer_hello *hello)
 	hello->feature_level = unpack_u32(&in);
 	hello->cluster = unpack_bytes(&in, PEER_CLUSTER_MAX);
 	hello->software = unpack_bytes(&in, PEER_SOFTWARE_MAX);
+	if (in.rest.len > 0) { /* since feature level 21 */
+		hello->where.location = unpack_u64(&in);
+		hello->where.home = unpack_u64(&in);
+	}
 	/* What a later release has appended is not looked at. */
 	return unpack_ok(&in) && hello->version_min > 0 &&
 	       hello->version_min <= hello->version_max;
@@ -247,6 +257,9 @@ static bool get_body(struct slice body, struct peer_frame *frame)
 	case PEER_PING:
 	case PEER_PONG:
 		return true;
+	case PEER_COPY:
+		frame->home = unpack_u64(&in);
+		return unpack_end(&in);
 	case PEER_GROUP:
 		return get_group(in, frame);
 	case PEER_NODE:
@@ -307,7 +320,7 @@ static bool reader_gather(struct peer_reader *reader, struct slice *in,
 
 static bool reader_knows(unsigned type, unsigned version)
 {
-	return type >= PEER_HELLO && type <= PEER_PONG &&
+	return type >= PEER_HELLO && type <= PEER_COPY &&
 	       version == FRAME_VERSION;
 }
 

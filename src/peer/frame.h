@@ -68,12 +68,22 @@ enum peer_type {
 	PEER_STRANGER = 13, /* REFUSE, for now: the node has no row here */
 	PEER_PING = 14,     /* on bulk links, from FEATURE_WINDOWS */
 	PEER_PONG = 15,
+	PEER_COPY = 16, /* REFUSE: the member is another, living process */
 };
 
 #define PEER_BIT(type) (1u << (type))
 
 /* Of `flags`: who does not know the frame may go on without it. */
 #define PEER_MAY_SKIP 1
+
+/* The home of a data directory that has never been moved or copied. */
+#define PEER_HOME_FIRST 1
+
+/* Where a process runs (docs/design/copies.md). Zeroes: it does not say. */
+struct peer_whereabouts {
+	uint64_t location; /* its data directory, in this boot of its machine */
+	uint64_t home;     /* rises when the directory is moved or copied */
+};
 
 struct peer_hello {
 	uint16_t version_min; /* of the protocol; in an answer: the choice */
@@ -85,6 +95,7 @@ struct peer_hello {
 	uint32_t feature_level;
 	struct slice cluster; /* empty: no member yet */
 	struct slice software;
+	struct peer_whereabouts where;
 };
 
 /* A frame; slices are borrowed from where it was read. */
@@ -94,6 +105,7 @@ struct peer_frame {
 		struct peer_hello hello;
 		struct slice text;    /* REFUSE, REMOVED */
 		struct slice payload; /* NODE, ASK, ANSWER */
+		uint64_t home;        /* COPY: of the living process */
 		struct {
 			uint32_t group;
 			uint64_t from;

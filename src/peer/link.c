@@ -19,7 +19,7 @@
 
 #define LAST_WORDS                                        \
 	(PEER_BIT(PEER_REFUSE) | PEER_BIT(PEER_REMOVED) | \
-	 PEER_BIT(PEER_STRANGER))
+	 PEER_BIT(PEER_STRANGER) | PEER_BIT(PEER_COPY))
 #define ALWAYS (PEER_BIT(PEER_BEAT) | LAST_WORDS)
 
 /* ---- small things ---- */
@@ -126,6 +126,7 @@ static void say_hello(struct peer_link *link, uint64_t now_ms, uint16_t min,
 		.feature_level = link->own_feature_level,
 		.cluster = slice_str(link->own_cluster),
 		.software = slice_str(link->own_software),
+		.where = link->own_where,
 	};
 	link_put(link, now_ms, &frame);
 }
@@ -133,6 +134,7 @@ static void say_hello(struct peer_link *link, uint64_t now_ms, uint16_t min,
 static void note_hello(struct peer_link *link, const struct peer_hello *hello)
 {
 	link->peer_start = hello->start;
+	link->peer_where = hello->where;
 	link->peer_feature_level = hello->feature_level;
 	copy_text(link->peer_cluster, PEER_CLUSTER_MAX, hello->cluster);
 	copy_text(link->peer_software, PEER_SOFTWARE_MAX, hello->software);
@@ -246,6 +248,7 @@ void peer_link_init(struct peer_link *link,
 		.kind = config->kind,
 		.own_node = config->node,
 		.own_start = config->start,
+		.own_where = config->where,
 		.own_feature_level = config->feature_level,
 		.peer = config->dials ? config->peer : 0,
 		.begun_ms = now_ms,
@@ -287,6 +290,15 @@ void peer_link_refuse_as(struct peer_link *link, enum peer_type how,
 		(void)link_refuse_as(link, how, text);
 }
 
+void peer_link_refuse_copy(struct peer_link *link, uint64_t original_home)
+{
+	const struct peer_frame frame = { .type = PEER_COPY,
+					  .home = original_home };
+
+	peer_frame_encode(&frame, &link->out);
+	(void)link_over(link, "the peer is a copy of a running node");
+}
+
 /* ---- octets ---- */
 
 static enum peer_link_event take_refusal(struct peer_link *link,
@@ -296,6 +308,15 @@ static enum peer_link_event take_refusal(struct peer_link *link,
 
 	copy_text(copy, PEER_TEXT_MAX, text);
 	return link_over(link, "refused by the peer: %s", copy);
+}
+
+/* Only a peer that has proved its key is believed. */
+static enum peer_link_event take_copy(struct peer_link *link, uint64_t home)
+{
+	if (link->dials || link->state == PEER_LINK_OPEN)
+		link->original_home = home;
+	return take_refusal(
+		link, SLICE_LIT("another process is running as this node"));
 }
 
 static enum peer_link_event take_frame(struct peer_link *link, uint64_t now_ms,
@@ -322,6 +343,8 @@ static enum peer_link_event link_frame(struct peer_link *link, uint64_t now_ms,
 	link->removed = frame->type == PEER_REMOVED &&
 			(link->dials || link->state == PEER_LINK_OPEN);
 	link->stranger = frame->type == PEER_STRANGER && link->dials;
+	if (frame->type == PEER_COPY)
+		return take_copy(link, frame->home);
 	if (PEER_BIT(frame->type) & LAST_WORDS)
 		return take_refusal(link, frame->text);
 	switch (link->state) {

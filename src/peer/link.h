@@ -37,6 +37,7 @@ struct peer_link_config {
 	uint32_t feature_level;
 	struct slice cluster;
 	struct slice software;
+	struct peer_whereabouts where;
 };
 
 enum peer_link_state {
@@ -59,6 +60,7 @@ struct peer_link {
 	uint32_t own_feature_level;
 	char own_cluster[PEER_CLUSTER_MAX + 1];
 	char own_software[PEER_SOFTWARE_MAX + 1];
+	struct peer_whereabouts own_where;
 
 	/* the other side; of an acceptor: from PEER_LINK_HELLO on */
 	uint32_t peer;
@@ -66,6 +68,7 @@ struct peer_link {
 	uint32_t peer_feature_level;
 	char peer_cluster[PEER_CLUSTER_MAX + 1];
 	char peer_software[PEER_SOFTWARE_MAX + 1];
+	struct peer_whereabouts peer_where;
 	uint16_t version; /* that both speak */
 
 	struct peer_rtt rtt;
@@ -76,6 +79,7 @@ struct peer_link {
 	char why[PEER_TEXT_MAX + 1]; /* it ended; printable */
 	bool removed;  /* as a member that has proved its key says, we were */
 	bool stranger; /* as it says, we are one to it: its rows may be old */
+	uint64_t original_home; /* not 0: as it says, we are a copy of that */
 };
 
 enum peer_link_event {
@@ -109,6 +113,9 @@ void peer_link_refuse(struct peer_link *link, const char *text);
  */
 void peer_link_refuse_as(struct peer_link *link, enum peer_type how,
 			 const char *text);
+
+/* The same with PEER_COPY, for a peer whose HELLO has its whereabouts. */
+void peer_link_refuse_copy(struct peer_link *link, uint64_t original_home);
 
 /* Appends a frame to `out`; open links only, others drop it. */
 void peer_link_send(struct peer_link *link, uint64_t now_ms,

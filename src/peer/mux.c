@@ -575,6 +575,7 @@ static enum err mux_feed(struct peer_mux *mux, const struct peer_frame *frame)
 	case PEER_ANSWER:
 	case PEER_REMOVED:
 	case PEER_STRANGER:
+	case PEER_COPY:
 		break;
 	}
 	PANIC("frame of type %d for a mux", (int)frame->type);

@@ -13,6 +13,7 @@
 #include "io/clock.h"
 #include "io/file_time.h"
 #include "io/lock.h"
+#include "io/machine/machine.h"
 #include "io/notify.h"
 #include "disk.h"
 #include "fail.h"
@@ -72,9 +73,22 @@ enum err io_lock_take(const char *path, int *fd_r)
 	return ERR_NONE;
 }
 
+bool io_lock_is_held(const char *path unused_arg)
+{
+	return false;
+}
+
 void io_lock_release(int fd)
 {
 	locks[fd].process = NULL;
+}
+
+/* ---- io/machine/machine.h: no data directory is ever copied ---- */
+
+bool io_machine_locate(const char *path unused_arg, struct io_spot *spot_r)
+{
+	*spot_r = (struct io_spot){ .boot = 1, .inode = sim_here()->host };
+	return true;
 }
 
 /* ---- io/notify.h ---- */

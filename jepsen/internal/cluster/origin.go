@@ -66,6 +66,10 @@ func (c *Cluster) inherit() error {
 		if err != nil {
 			return fmt.Errorf("copy the data of %s: %w: %s", n.Name, err, out)
 		}
+		// Otherwise each node would first wait for its original.
+		if err := os.RemoveAll(filepath.Join(n.Data(), "home")); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -16,6 +16,7 @@
 struct buf;
 struct directory_event;
 struct directory_member;
+struct peers_claim;
 struct replica;
 struct replica_want;
 struct settings;
@@ -46,6 +47,12 @@ enum node_event_kind {
 	NODE_EVENT_REPORT_WANTED,
 	/* Any thread: a link to another node has come up or gone down. */
 	NODE_EVENT_LINKS_CHANGED,
+	/* A link's loop, `claim`: a process with a member's key was refused. */
+	NODE_EVENT_CLAIMED,
+	/* A link's loop, `copy`: a member reports that this node is a copy. */
+	NODE_EVENT_CALLED_COPY,
+	/* Main loop: node->outbound_off has changed. */
+	NODE_EVENT_OUTBOUND_CHANGED,
 	/* Main loop: disk_health_avoids has changed for some node. */
 	NODE_EVENT_AVOIDED_CHANGED,
 	/*
@@ -79,6 +86,11 @@ struct node_event {
 			struct replica *replica;
 			const struct replica_want *want;
 		} catch_up;
+		const struct peers_claim *claim;
+		struct {
+			uint32_t reporter;
+			uint64_t original_home;
+		} copy;
 		struct {
 			const struct settings *before;
 			/* Add a line for a file that keeps its old content. */

@@ -5,8 +5,10 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "cluster/directory/directory.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
+#include "node/core/node_read.h"
 #include "raft/replica/divergence/divergence.h"
 
 /* ---- what the replicas tell ---- */
@@ -31,10 +33,28 @@ static void hook_raise(void *arg, struct replica *replica unused_arg,
 	keeper_raise(group->node, &group->raise, at_least, raised);
 }
 
+/* The groups may fence a member that leaves before it hears of its removal. */
+static bool is_leaving(const struct node *node)
+{
+	struct directory_member row;
+	struct store_txn *txn;
+	bool leaving;
+
+	if (node->identity.removed)
+		return true;
+	if (!node_read_begin(node, 0, &txn))
+		return false;
+	leaving = directory_member_find(txn, node->identity.node, &row) &&
+		  (row.state == DIRECTORY_MEMBER_LEAVING ||
+		   row.state == DIRECTORY_MEMBER_REMOVED);
+	return node_read_end(&txn) && leaving;
+}
+
 static void stop_main(struct task *task)
 {
 	struct node *node = container_of(task, struct node, fenced_task);
 
+	node->displaced |= !is_leaving(node);
 	node_stop(node);
 }
 

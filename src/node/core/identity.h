@@ -44,6 +44,9 @@ struct identity_file {
 
 	/* Segments may be below bodies/seg. The file then has version 2. */
 	bool fans_out;
+
+	/* Of a detached copy: the id of the original cluster. Else empty. */
+	char copy_of[33];
 };
 
 /* Letters, digits and inner hyphens: a DNS label. */

@@ -175,6 +175,7 @@ struct node {
 	struct quarantine *quarantine; /* replicas that were set aside */
 
 	struct topology *topology; /* which links this node has */
+	struct clones *clones;     /* keeps copies of members out */
 
 	struct disk_health *_Atomic disk_health;
 
@@ -184,7 +185,8 @@ struct node {
 	struct task repair_task; /* wakes the repair */
 	atomic_bool repair_woken;
 	struct task fenced_task;
-	bool fenced; /* another process has this node's id */
+	bool fenced;    /* by a group: it was removed, or is displaced */
+	bool displaced; /* it stops, as another process runs as this node */
 
 	_Atomic uint64_t slow_log_until_ms; /* no slow flow is logged before */
 
@@ -197,7 +199,8 @@ struct node {
 	atomic_bool is_witness;  /* it has that role, as far as it knows */
 	bool serving;            /* initialised, groups are open */
 	atomic_bool stopping;
-	bool stopped; /* regularly: what is kept may be whole */
+	atomic_bool outbound_off; /* nothing is sent to other servers */
+	bool stopped;             /* regularly: what is kept may be whole */
 };
 
 /* Group in place `i` of this node's. Any thread. */

@@ -178,6 +178,24 @@ static void hook_ask(void *arg, struct peers_asked *asked)
 	node->hooks->admit(node, asked);
 }
 
+static void hook_claim(void *arg, const struct peers_claim *claim)
+{
+	const struct node *node = arg;
+	const struct node_event event = { .kind = NODE_EVENT_CLAIMED,
+					  .claim = claim };
+
+	node_publish(&node->events, &event);
+}
+
+static void hook_copy(void *arg, uint32_t from, uint64_t original_home)
+{
+	const struct node *node = arg;
+	const struct node_event event = { .kind = NODE_EVENT_CALLED_COPY,
+					  .copy = { from, original_home } };
+
+	node_publish(&node->events, &event);
+}
+
 /* Who has what is missing here may be on the other side. */
 static void hook_link(void *arg, uint32_t peer, enum peer_kind kind, bool up)
 {
@@ -464,6 +482,8 @@ enum err node_peers_open(struct node *node, struct buf *why)
 			.gone = hook_gone,
 			.stranger = hook_stranger,
 			.ask = hook_ask,
+			.claim = hook_claim,
+			.copy = hook_copy,
 		},
 	};
 

@@ -58,6 +58,7 @@ enum told_kind {
 	TOLD_FRONTIERS = 52,       /* likewise */
 	TOLD_CLOCK = 56,     /* cluster_clock.h; handled on the log loop */
 	TOLD_PLACEMENT = 60, /* placement_report.h */
+	TOLD_ROLL_CALL = 72, /* clones.h */
 };
 
 /*

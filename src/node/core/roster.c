@@ -59,10 +59,15 @@ struct roster {
 
 /* ---- the file ---- */
 
+enum err roster_read_from(const char *data, struct buf *out)
+{
+	return small_file_read(io_disk(), data, ROSTER_FILE, ROSTER_FILE_MAX,
+			       out);
+}
+
 enum err roster_read(const struct node *node, struct buf *out)
 {
-	return small_file_read(io_disk(), node->settings->data, ROSTER_FILE,
-			       ROSTER_FILE_MAX, out);
+	return roster_read_from(node->settings->data, out);
 }
 
 enum err roster_write(const struct node *node, struct slice octets)

@@ -73,6 +73,7 @@ bool roster_has_others(const struct node *node);
 
 /* The file's octets, as in small_file.h. They block. */
 must_use enum err roster_read(const struct node *node, struct buf *out);
+must_use enum err roster_read_from(const char *data, struct buf *out);
 must_use enum err roster_write(const struct node *node, struct slice octets);
 
 #endif

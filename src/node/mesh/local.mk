@@ -4,6 +4,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/mesh/loopback.c src/node/mesh/loopback.h \
 	src/node/mesh/peers.c src/node/mesh/peers.h \
 	src/node/mesh/peers_bulk.c \
+	src/node/mesh/peers_claims.c src/node/mesh/peers_claims.h \
 	src/node/mesh/peers_conn.c \
 	src/node/mesh/peers_distance.c \
 	src/node/mesh/peers_distance.h \

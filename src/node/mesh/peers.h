@@ -70,6 +70,7 @@
 #define PEERS_JOIN_MS 60000 /* for the answer */
 
 struct peers;
+struct peers_claim;
 
 /* ---- joining ---- */
 
@@ -121,6 +122,10 @@ struct peers_hooks {
 	void (*removed)(void *arg, uint32_t node);
 	/* On the log loop: `node` has no row of this one, or none yet. */
 	void (*stranger)(void *arg, uint32_t node);
+	/* On the link's loop: a process was refused (peers_claims.h). */
+	void (*claim)(void *arg, const struct peers_claim *claim);
+	/* On the link's loop: as `node` says, this process is a copy. */
+	void (*copy)(void *arg, uint32_t node, uint64_t original_home);
 	/* On the bulk loop; ends in peers_answer, from any thread. */
 	void (*ask)(void *arg, struct peers_asked *asked);
 };

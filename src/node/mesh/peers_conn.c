@@ -277,6 +277,8 @@ static void conn_judge(struct peers_conn *conn)
 			conn, PEER_REFUSE,
 			"the key does not match the member record of node %u",
 			node);
+	} else if (!peers_claims_admit(conn, peer)) {
+		return;
 	} else if (peer->conn &&
 		   peer->conn->core.peer_start > conn->core.peer_start) {
 		conn_refuse(conn, PEER_REFUSE,
@@ -366,7 +368,8 @@ static void conn_event(struct peers_conn *conn, enum peer_link_event event,
 		conn_hello(conn);
 		return;
 	case PEER_LINK_UP:
-		conn_up(conn);
+		if (!conn->peer || peers_claims_admit(conn, conn->peer))
+			conn_up(conn);
 		return;
 	case PEER_LINK_FRAME:
 		conn_frame(conn, frame);
@@ -377,6 +380,9 @@ static void conn_event(struct peers_conn *conn, enum peer_link_event event,
 		if (conn->core.stranger && conn->peer && hooks->stranger &&
 		    conn->side->kind == PEER_LOG)
 			hooks->stranger(hooks->arg, conn->peer->row.node);
+		if (conn->core.original_home && conn->peer && hooks->copy)
+			hooks->copy(hooks->arg, conn->peer->row.node,
+				    conn->core.original_home);
 		peers_conn_end(conn, "%s", conn->core.why);
 		return;
 	}
@@ -428,6 +434,7 @@ static void conn_begin(struct peers_conn *conn)
 		.feature_level = peers->options.feature_level,
 		.cluster = slice_str(side->self.cluster),
 		.software = slice_str(peers->software),
+		.where = side->rulings.self,
 	};
 
 	if (!conn->dials)

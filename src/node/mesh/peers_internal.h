@@ -4,6 +4,7 @@
  *   peers.c       life, members, status
  *   peers_side.c  the nodes of one loop: who is dialled and when
  *   peers_conn.c  one connection: TLS, HELLO, who is let in
+ *   peers_claims.c  which of two processes of a member is let in
  *   peers_log.c   frames of groups
  *   peers_bulk.c  streams
  *   peers_distance.c  round-trip times and windows
@@ -29,6 +30,7 @@
 #include "io/tls.h"
 #include "peer/link.h"
 #include "node/mesh/peers.h"
+#include "node/mesh/peers_claims.h"
 
 struct peers_side;
 struct peers_peer;
@@ -97,6 +99,7 @@ struct peers_side {
 	unsigned removed_count;
 	struct peers_routes routes;
 	bool has_routes;
+	struct peers_rulings rulings;
 	struct list conns;
 	unsigned joins; /* accepted ones */
 	struct timer tick;
@@ -230,6 +233,11 @@ void peers_conn_flush(struct peers_conn *conn);
 
 /* Monotonic ms of its loop. */
 uint64_t peers_conn_now(const struct peers_conn *conn);
+
+/* ---- peers_claims.c ---- */
+
+/* Its HELLO has come, with a key of `peer`. False: it was refused and ended. */
+bool peers_claims_admit(struct peers_conn *conn, const struct peers_peer *peer);
 
 /* ---- peers_strangers.c ---- */
 

@@ -8,6 +8,13 @@
 #include "node/core/node.h"
 
 /*
+ * Before node_start, and blocking: if the data directory has been moved or
+ * copied, looks for its original. ERR_EXISTS: that runs; `why` says what to do.
+ */
+must_use enum err node_check_original(const struct settings *settings,
+				      struct buf *why);
+
+/*
  * Locks the data directory, opens what is there and starts to serve; a node
  * that was never initialised only answers murderctl. ERR_LOCKED, ERR_CORRUPT
  * and the like: `why` says what to do; nothing runs any more.

@@ -2,6 +2,7 @@
  * The callbacks that the daemon gives to the node, with the table of handlers
  * for messages from other nodes.
  */
+#include "node/clones/clones.h"
 #include "node/control/admit.h"
 #include "node/control/last_copy.h"
 #include "node/control/manager.h"
@@ -72,6 +73,12 @@ static void on_bodies_read(struct node *node, uint32_t from,
 	witness_on_bodies_read(node, from, payload);
 }
 
+static void on_ask(struct node *node, struct peers_asked *asked)
+{
+	if (!clones_take_inquiry(node, asked))
+		admit_ask(node, asked);
+}
+
 static node_message_handler *const messages[] = {
 	[TOLD_TICKET_KEYS] = ticket_keys_take,
 	[TOLD_FRONTEND] = frontends_take,
@@ -94,13 +101,14 @@ static node_message_handler *const messages[] = {
 	[TOLD_SESSIONS_ANSWER] = sessions_on_answer,
 	[TOLD_GATE_ASKED] = gate_on_question,
 	[TOLD_GATE_ANSWER] = gate_on_answer,
+	[TOLD_ROLL_CALL] = clones_take_roll_call,
 };
 
 const struct node_hooks daemon_hooks = {
 	.stop = daemon_stop,
 	.init = daemon_init,
 	.join = daemon_join,
-	.admit = admit_ask,
+	.admit = on_ask,
 	.messages = messages,
 	.message_kinds = ARRAY_LEN(messages),
 };

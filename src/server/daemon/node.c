@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "io/disk.h"
 #include "io/lock.h"
+#include "node/clones/search.h"
 #include "node/core/body_volume.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_groups.h"
@@ -59,6 +60,18 @@ static enum err take_lock(const char *data, int *lock_r, struct buf *why)
 	else if (err)
 		buf_printf(why, "%s: %s", buf_cstr(&path), err_text(err));
 	buf_fini(&path);
+	return err;
+}
+
+enum err node_check_original(const struct settings *settings, struct buf *why)
+{
+	int lock = -1;
+	enum err err = take_lock(settings->data, &lock, why);
+
+	if (err)
+		return err;
+	err = search_original(settings, why);
+	io_lock_release(lock);
 	return err;
 }
 

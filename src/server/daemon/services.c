@@ -2,6 +2,7 @@
  * The table of a node's background services. A new service is one row.
  */
 #include "node/bodies/repair.h"
+#include "node/clones/clones.h"
 #include "node/control/damage_watch.h"
 #include "node/control/export.h"
 #include "node/control/import.h"
@@ -132,6 +133,7 @@
 	  never_busy, authzid_proofs_free) \
 	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
 	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \
+	X(node, clones, clones_new, clones_stop, clones_is_busy, clones_free) \
 	X(node, disk_health, disk_health_new, disk_health_stop, \
 	  disk_health_is_busy, disk_health_free) \
 	X(node, topology, topology_new, topology_stop, \

@@ -35,6 +35,7 @@ static struct peer_frame sample(enum peer_type type)
 			.feature_level = 9,
 			.cluster = SLICE_LIT("0123456789abcdef"),
 			.software = SLICE_LIT("Murder 1.0"),
+			.where = { UINT64_MAX, 5 },
 		};
 		break;
 	case PEER_REFUSE:
@@ -45,6 +46,9 @@ static struct peer_frame sample(enum peer_type type)
 	case PEER_BEAT:
 	case PEER_PING:
 	case PEER_PONG:
+		break;
+	case PEER_COPY:
+		frame.home = 1ull << 62;
 		break;
 	case PEER_GROUP:
 		frame.group.group = 5;
@@ -83,7 +87,7 @@ static struct peer_frame sample(enum peer_type type)
 
 static void add_samples(struct buf *out)
 {
-	for (int type = PEER_HELLO; type <= PEER_PONG; type++) {
+	for (int type = PEER_HELLO; type <= PEER_COPY; type++) {
 		struct peer_frame frame = sample((enum peer_type)type);
 
 		peer_frame_encode(&frame, out);
@@ -312,6 +316,25 @@ Test(peer_frame, a_hello_may_grow_at_its_end)
 	peer_reader_init(&reader, ALL);
 	cr_assert(peer_reader_feed(&reader, &in, &frame) == PEER_FEED_FRAME);
 	cr_assert(frame.hello.start == 77 && in.len == 0);
+	peer_reader_fini(&reader);
+	buf_fini(&octets);
+}
+
+Test(peer_frame, an_older_hello_has_no_whereabouts)
+{
+	struct peer_frame frame = sample(PEER_HELLO);
+	struct peer_reader reader;
+	struct buf octets = { 0 };
+	struct slice in;
+
+	peer_frame_encode(&frame, &octets);
+	octets.len -= sizeof(frame.hello.where);
+	octets.data[0] = (uint8_t)(octets.len - PEER_HEAD_SIZE);
+	in = buf_slice(&octets);
+	peer_reader_init(&reader, ALL);
+	cr_assert(peer_reader_feed(&reader, &in, &frame) == PEER_FEED_FRAME);
+	cr_assert(frame.hello.start == 77);
+	cr_assert(!frame.hello.where.location && !frame.hello.where.home);
 	peer_reader_fini(&reader);
 	buf_fini(&octets);
 }

@@ -8,6 +8,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/directory/migration.h"
 #include "cluster/mailgroup/mailgroup.h"
+#include "node/clones/clones.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
@@ -364,6 +365,8 @@ void admin_status(struct admin_call *call)
 	json_object_set_new(result, "clock", admin_clock_json(node));
 	json_object_set_new(result, "search_index", admin_index_json(node));
 	add_last_backup(result, node);
+	json_object_set_new(result, "refused_copies",
+			    clones_json(node->clones));
 	reconciled = reconciler_last(node->server->reconciler);
 	if (reconciled)
 		json_object_set_new(result, "reconcile", reconciled);

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "io/clock.h"
+#include "node/mesh/peers_claims.h"
 
 #define GROUP 7
 
@@ -222,11 +223,15 @@ static void box_open(struct box *box)
 			.ask = hear_ask,
 		},
 	};
+	const struct peers_rulings rulings = {
+		.self = { box->node, PEER_HOME_FIRST },
+	};
 	struct buf why = { 0 };
 
 	options.log = box->log = io_loop_new("log");
 	cr_assert(!peers_new(&options, &why, &box->peers), "%s",
 		  buf_cstr(&why));
+	peers_set_rulings(box->peers, &rulings);
 	box_listen(box);
 	io_loop_start(box->log);
 	peers_start(box->peers);
