@@ -53,6 +53,7 @@ struct session_mailbox {
 	struct uidset saved;               /* "$" (RFC 5182) */
 	bool dirty;          /* the local copy has changed since `view` */
 	bool rights_changed; /* and PERMANENTFLAGS with them */
+	bool renamed_here;   /* it has gone by this session's RENAME */
 	/*
 	 * All that happened up to this MODSEQ was told; below that of `view`
 	 * while expunges are held back.

@@ -232,11 +232,26 @@ static void tell_flags(struct imap_session *session)
 		session_write_flags(session);
 }
 
-/* The mailbox was deleted under the session (RFC 5530, RFC 2180 3.1). */
+/* The mailbox was deleted or renamed (RFC 5530, RFC 2180 section 3). */
 static void gone(struct imap_session *session)
 {
+	const char *why = session->sync.ask.why;
+
 	session_bye(session, IMAP_CODE_NONEXISTENT,
-		    "the selected mailbox was deleted");
+		    why ? why : "the selected mailbox was deleted");
+}
+
+/*
+ * A client that has renamed its selected INBOX expects to stay connected. It
+ * may go on with all commands that do not use the selected mailbox.
+ */
+static bool outlives_mailbox(struct imap_session *session)
+{
+	enum imap_kind kind = session->command->kind;
+
+	session->mailbox.renamed_here |= kind == IMAP_RENAME;
+	return session->mailbox.renamed_here && kind != IMAP_NOOP &&
+	       (imap_kind_states(kind) & IMAP_STATE_AUTH);
 }
 
 static void tell_rest(struct imap_session *session);
@@ -403,6 +418,8 @@ static bool may_expunge(const struct imap_command *command)
  */
 static void end_untold(struct imap_session *session, enum err err)
 {
+	bool ends = err == ERR_GONE && !outlives_mailbox(session);
+
 	if (session->promises && err != ERR_GONE) {
 		session_bye(session, IMAP_CODE_UNAVAILABLE,
 			    "the result cannot be reported");
@@ -412,7 +429,7 @@ static void end_untold(struct imap_session *session, enum err err)
 	if (session->qresync)
 		tell_modseq(session);
 	session_finish(session);
-	if (err == ERR_GONE)
+	if (ends)
 		gone(session);
 }
 

@@ -174,6 +174,8 @@ static void answer(struct flow *flow)
 	struct imap_ask *ask = request->ask;
 
 	ask->err = flow->err;
+	if (ask->err == ERR_GONE && handle->name.is_lost)
+		ask->why = "the selected mailbox was renamed";
 	attempt_free(request);
 	mem_free(request);
 	handle->rerouted = false;

@@ -71,6 +71,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mailbox/op_statuses.c \
 	src/server/mailbox/op_store.c \
 	src/server/mailbox/op_sync.c \
+	src/server/mailbox/open/open_name.c \
+	src/server/mailbox/open/open_name.h \
 	src/server/mailbox/pipeline/index_reuse.c \
 	src/server/mailbox/pipeline/index_reuse.h \
 	src/server/mailbox/sort_cache.c \

@@ -90,6 +90,7 @@ void mail_handle_unwatch(struct mail_handle *handle)
 {
 	channels_leave(handle);
 	server_loop_unwatch(handle->access->loop, &handle->watcher);
+	open_name_forget(handle);
 	handle->gone = false;
 	handle->moved = false;
 }
@@ -113,11 +114,13 @@ bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r)
 	if (found)
 		*rights_r = imap_rights_of(
 			mail_access_rights(handle->access, txn, &mailbox));
-	if (found)
+	if (found) {
 		mail_access_saw_mailbox(handle->access, &mailbox);
+		open_name_compare(handle, txn, &mailbox);
+	}
 	ok = store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
-	handle->gone = ok && !found;
+	handle->gone = (ok && !found) || handle->name.is_lost;
 	if (ok && found) {
 		handle->rights = imap_rights_to(*rights_r);
 		handle->rights_index = applied;

@@ -20,6 +20,7 @@
 #include "imap/request/ask.h"
 #include "server/conn/loop.h"
 #include "server/login/client_login.h"
+#include "server/mailbox/open/open_name.h"
 #include "server/mailbox/pipeline/index_reuse.h"
 
 struct directory_mailbox;
@@ -123,7 +124,7 @@ struct mail_handle {
 	bool read_only;         /* as OPEN has requested */
 	uint32_t rights;        /* enum right: the last that were found */
 	uint64_t rights_index;  /* the directory's log index at that time */
-	bool gone;              /* the directory no longer has it */
+	bool gone;              /* it was deleted, or its name is lost */
 	bool moved;             /* to another group (imap_reroute.h) */
 	bool far;               /* it is read over a channel (channel_near.h) */
 	/*
@@ -132,6 +133,7 @@ struct mail_handle {
 	 */
 	uint64_t floor;
 	struct list channels; /* struct channel_near */
+	struct open_name name;
 	bool closing;
 	bool has_deleted; /* it has stored \Deleted since its last EXPUNGE */
 

@@ -229,7 +229,12 @@ static enum err find_target(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next find(struct flow *flow)
 {
-	return flow_check(flow, imap_op_read_names(flow, find_target), COMMIT);
+	struct append_op *op = flow->owner;
+	enum err err = imap_op_read_names(flow, find_target);
+
+	if (!err && append_ask(op)->replaced)
+		err = open_name_confirm(op->op.handle);
+	return flow_check(flow, err, COMMIT);
 }
 
 /* Flags that the user may not set are left out (RFC 4314 section 4). */

@@ -201,6 +201,8 @@ static struct flow_next find(struct flow *flow)
 	enum err err = op->op.stale ? ERR_UNAVAILABLE
 				    : imap_op_read_names(flow, find_target);
 
+	if (!err && ask->move)
+		err = open_name_confirm(op->op.handle);
 	if (err)
 		return flow_end(flow, err);
 	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */

@@ -470,6 +470,9 @@ static struct flow_next report(struct flow *flow)
 		return flow_end(flow, report_created(op, flow_result(flow)));
 	if (ask->kind == IMAP_ASK_DELETE)
 		report_deleted(op, flow_result(flow));
+	if (op->kind == DIRECTORY_RENAME)
+		open_name_follow(op->op.handle, op->found.name,
+				 op->target.name);
 	return flow_end(flow, ERR_NONE);
 }
 

@@ -31,6 +31,11 @@ struct open_op {
 
 static void watch(struct imap_op *op)
 {
+	const struct imap_lookup *lookup =
+		container_of(op, struct imap_lookup, op);
+
+	if (!op->ask->by_id)
+		open_name_set(op->handle, lookup->found.name);
 	open_ask(op)->mailbox_id = op->mailbox;
 	op->handle->group = op->group;
 	op->handle->read_only = open_ask(op)->read_only;
@@ -169,6 +174,8 @@ static struct flow_next read_mailbox(struct flow *flow)
 
 	if (!err)
 		err = rights_now(op->handle, &ask->rights);
+	/* INBOX exists at all times, also while it is renamed. */
+	op->again |= op->handle->name.is_lost;
 	if (!err && !op->elsewhere)
 		err = imap_op_read_timed(flow, take_snapshot);
 	if (err) {

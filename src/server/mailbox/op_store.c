@@ -8,6 +8,9 @@
  * EXPUNGE first reads which messages have \Deleted, after a read index. Apply
  * checks the flag again. If the read fails, all UIDs are proposed, so only the
  * log ever refuses an EXPUNGE.
+ *
+ * EXPUNGE, and a STORE of \Deleted, need a read index of the directory before
+ * their first command: the mailbox may have been renamed at another node.
  */
 #include "cluster/mailgroup/mailgroup_kept.h"
 
@@ -33,7 +36,9 @@ struct store_op {
 	uint64_t patient_until_ms; /* 0: nothing was in use yet */
 	struct uidset rest;        /* UIDs not proposed yet */
 	struct uidset chunk;
-	bool several; /* the command is a STORES */
+	bool several;   /* the command is a STORES */
+	bool deletes;   /* it expunges, or sets \Deleted */
+	bool refreshed; /* the directory's read index was requested */
 
 	/* EXPUNGE */
 	struct query query;
@@ -266,7 +271,7 @@ static struct flow_next begin_store(struct flow *flow, struct store_op *op)
 	for (; ask; ask = ask->next)
 		if (ask->op != IMAP_STORE_REMOVE &&
 		    (ask->flags & IMAP_FLAG_DELETED))
-			op->op.handle->has_deleted = true;
+			op->deletes = op->op.handle->has_deleted = true;
 	return flow_go(flow, NEXT);
 }
 
@@ -278,6 +283,7 @@ static struct flow_next begin_expunge(struct flow *flow, struct store_op *op)
 	bool has_deleted = op->op.handle->has_deleted;
 
 	uidset_copy(&op->rest, ask->uids);
+	op->deletes = true;
 	op->op.handle->has_deleted = false;
 	if (ask->unflagged || op->rest.count == 0 ||
 	    (has_deleted && fits_one_command(op)))
@@ -343,17 +349,24 @@ static struct flow_next next_chunk(struct flow *flow)
 
 	if (!imap_op_next_chunk(&op->rest, &op->chunk))
 		return flow_end(flow, ERR_NONE);
-	return flow_go(flow, PROPOSE);
+	if (!op->deletes || op->refreshed || !open_name_is_set(op->op.handle))
+		return flow_go(flow, PROPOSE);
+	op->refreshed = true;
+	return imap_op_refresh(flow, PROPOSE);
 }
 
 static struct flow_next propose(struct flow *flow)
 {
 	struct store_op *op = flow->owner;
 	uint16_t kind;
-	enum err err = is_store(op)
-			       ? encode_store(op, flow_command(flow), &kind)
-			       : encode_expunge(op, flow_command(flow), &kind);
+	enum err err = op->op.stale ? ERR_UNAVAILABLE : ERR_NONE;
 
+	if (!err && op->deletes)
+		err = open_name_confirm(op->op.handle);
+	if (err)
+		return flow_end(flow, err);
+	err = is_store(op) ? encode_store(op, flow_command(flow), &kind)
+			   : encode_expunge(op, flow_command(flow), &kind);
 	return imap_op_propose(flow, op->op.handle->group, kind, err, RESULT);
 }
 
