@@ -596,7 +596,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	log in for the user. *--login* undoes it. Needs feature level 12.
 
 	*--reset-identity* gives the account and its mail to the user who now has its
-	name in the account source, after the id there has changed.
+	name in the account source, after the id there has changed or the account was
+	reserved.
 
 	*--full-name* sets the user's full name; an empty text removes it.
 	*--protocols* lists what the user may log in to, separated by commas: _imap_,
@@ -627,6 +628,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	JSON keys: *name*, *full_name*, *protocols*, *disabled_protocols*, *app_passwords*,
 	*former_name*, *enabled*, *no_login*, *proxy*, *admin*, *admin_of*,
 	*password* (_keys_, _learned_, _hash_ or _none_),
+	*binding* to an id in an account source (_bound_, _reserved_ or _none_),
 	*aliases*, *acl_groups*, *local*, *backend*, *migrating*, *group*, *nodes*,
 	*mailboxes*, *messages*, *bytes*, *limit_messages*, *limit_bytes* and
 	*last_login* (seconds since 1970). What is unknown or not set is null.
@@ -644,7 +646,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *user rename* _name_ _new-name_ [*--keep-address*]
 	Rename a user and close the user's connections. The password, mailboxes, UIDs,
 	subscriptions, rights, aliases and ACL groups stay with the user.
-	*--keep-address* makes the old name an alias. A user who has mail on a foreign
+	*--keep-address* makes the old name an alias, until an account source gives
+	that name to another person. A user who has mail on a foreign
 	backend, or is being moved, cannot be renamed. Needs feature level 7.
 
 *user list*

@@ -250,8 +250,9 @@ tokens are never logged.
 	*reason=unauthenticate* the connection stays open, and the counts go on.
 
 *event=account*, *event=account_failed*
-	A login or delivery has changed the account of *user*, or could not, for a
-	*reason*. *change* is _created_, _quota_, _groups_ or _hash_upgraded_.
+	The node has changed the account of *user*, or could not, for a *reason*.
+	*change* is _created_, _identity_, _reserved_, _quota_, _groups_,
+	_hash_upgraded_, or _address_released_ for the kept *alias*.
 	*domain=not_hosted* marks a new account in an outside domain.
 
 *event=forward_queued*, *event=forward_failed*

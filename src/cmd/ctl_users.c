@@ -162,6 +162,11 @@ static void print_identity(const json_t *user)
 		printf("; %zu application password%s", apps,
 		       apps == 1 ? "" : "s");
 	printf("\n");
+	if (strcmp(ctl_text(user, "binding"), "bound") == 0)
+		printf(LABEL "bound to the user's id\n", "source:");
+	else if (strcmp(ctl_text(user, "binding"), "reserved") == 0)
+		printf(LABEL "the user was gone; a later one is held\n",
+		       "source:");
 	printf(LABEL, "stored in:");
 	if (is_true(user, "local"))
 		print_group(user);

@@ -551,6 +551,37 @@ static void convert_userdb(struct conf_entry *userdb, struct draft *draft)
 	note_default_fields(userdb);
 }
 
+static bool names_account_id(const struct draft *draft, const char *key)
+{
+	struct draft_setting *query = draft_find(draft, key);
+
+	return query && strcasestr(buf_cstr(&query->value), "account_id");
+}
+
+/* Dovecot finds mail by the user's home, which a panel deletes or renews. */
+static void advise_account_id(struct draft *draft)
+{
+	static const char risk[] = "Otherwise a new user of an old name gets "
+				   "the former user's mail.";
+	const char *query = draft_find(draft, "sql.user_query")
+				    ? "sql.user_query"
+				    : "sql.password_query";
+
+	if (draft_find(draft, query) &&
+	    !names_account_id(draft, "sql.user_query") &&
+	    !names_account_id(draft, "sql.password_query"))
+		draft_step(draft,
+			   "Before the first migration, add a column such as "
+			   "`created AS account_id` to %s. %s",
+			   query, risk);
+	if (draft_find(draft, "passwd_file.path"))
+		draft_step(draft,
+			   "Give each line of passwd_file.path a field "
+			   "account_id that is never used again, or remove "
+			   "each deleted user from the cluster too. %s",
+			   risk);
+}
+
 void convert_dovecot_logins(struct conf *conf, struct draft *draft)
 {
 	struct conf_entry *separator =
@@ -580,6 +611,7 @@ void convert_dovecot_logins(struct conf *conf, struct draft *draft)
 			   "Check users who are in two sources: only the "
 			   "first of LDAP, SQL, the passwd-file and PAM that "
 			   "knows a name checks its password.");
+	advise_account_id(draft);
 }
 
 /* ---- Cyrus ---- */

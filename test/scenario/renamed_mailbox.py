@@ -37,7 +37,7 @@ def expect_whole(owner, mailbox):
 def expect_refused(session, command):
     session.begin(command)
     responses = session.last_responses()
-    assert responses[-1] == RENAMED, (command, responses)
+    assert responses[-1].startswith("* BYE [NONEXISTENT]"), (command, responses)
     assert responses[-2].startswith("a NO "), (command, responses)
 
 

@@ -7,5 +7,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/access/domain_inboxes.h \
 	src/cluster/access/domains.c src/cluster/access/domains.h \
 	src/cluster/access/group_sync.c src/cluster/access/group_sync.h \
+	src/cluster/access/kept_address.c \
+	src/cluster/access/kept_address.h \
 	src/cluster/access/roster_name.c src/cluster/access/roster_name.h \
 	src/cluster/access/user_rename.c src/cluster/access/user_rename.h

@@ -233,3 +233,13 @@ enum err acl_edit_plan(struct store_txn *txn, struct slice acl,
 	merge_aliases(txn, acl, default_domain, arena, edit_r);
 	return ERR_NONE;
 }
+
+struct slice acl_edit_grantee(const struct acl_edit *edit)
+{
+	const struct directory_set_acl *set = &edit->commands[0];
+
+	return set->change != ACL_REMOVE && set->entry.rights != 0 &&
+			       !set->entry.negative
+		       ? set->entry.identifier
+		       : SLICE_NONE;
+}

@@ -64,4 +64,7 @@ must_use enum err acl_edit_plan(struct store_txn *txn, struct slice acl,
 				struct arena *arena, struct acl_edit *edit_r,
 				struct buf *why);
 
+/* The identifier that gets rights by the change; or empty. */
+struct slice acl_edit_grantee(const struct acl_edit *edit);
+
 #endif

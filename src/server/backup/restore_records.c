@@ -11,6 +11,7 @@
 #include "server/admin/admin_call.h"
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
+#include "server/login/login_bind.h"
 
 /* Commands for one record; the groups of a user need the most. */
 #define STEPS_MAX (2 * GROUPS_OF_USER_MAX + 1)
@@ -21,6 +22,7 @@ struct restoring {
 	struct record_step step;
 	struct arena arena;
 	char what[WHAT_MAX]; /* for the text of a failure */
+	size_t bound;        /* records that bind_next has passed */
 };
 
 static void fini(struct admin_call *call)
@@ -83,6 +85,32 @@ static void note_losses(struct record_step *step, struct slice payload)
 	buf_fini(&text);
 }
 
+/*
+ * A backup may have accounts that were never bound. A source that is down must
+ * not stop a restore: they are then bound when it is back.
+ */
+static void bind_next(void *owner, enum err err,
+		      enum binding binding unused_arg)
+{
+	struct admin_call *call = owner;
+	struct restoring *restoring = call->state;
+	const struct record_step *step = &restoring->step;
+
+	while (!err && restoring->bound < json_array_size(step->records)) {
+		const json_t *record =
+			json_array_get(step->records, restoring->bound++);
+
+		if (strcmp(field_string(record, "kind"), "user") == 0) {
+			login_bind(
+				call->node,
+				field_text(record, "name", &restoring->arena),
+				true, bind_next, call);
+			return;
+		}
+	}
+	admin_ok(call, json_pack("{s:O}", "not_restored", step->losses));
+}
+
 static void advance(struct admin_call *call)
 {
 	struct restoring *restoring = call->state;
@@ -98,8 +126,7 @@ static void advance(struct admin_call *call)
 		err = store_txn_error(step->txn);
 	store_end(&step->txn);
 	if (err == ERR_END) {
-		admin_ok(call,
-			 json_pack("{s:O}", "not_restored", step->losses));
+		bind_next(call, ERR_NONE, BINDING_NEEDLESS);
 		return;
 	}
 	step->done++;

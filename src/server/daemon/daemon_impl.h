@@ -21,6 +21,7 @@ struct daemon {
 	struct holds *holds;     /* frees the users of dead migrators */
 	struct copies *copies;   /* drops abandoned mailbox copies */
 	struct reparse *reparse;
+	struct binder *binder; /* binds accounts to their users */
 	struct ref_indexer *ref_indexer;
 	struct expiry *expiry;     /* destroys kept expunged messages */
 	struct expirer *expirer;   /* expunges old mail */

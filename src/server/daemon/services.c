@@ -65,6 +65,7 @@
 #include "server/search/search_index.h"
 #include "server/sieve/sender.h"
 #include "server/mailbox/mail_service.h"
+#include "server/users/binder.h"
 
 /*
  * Services start and stop from top to bottom and are freed from bottom to top,
@@ -128,6 +129,8 @@
 	X(server, oauth, oauth_new, oauth_stop, oauth_is_busy, oauth_free) \
 	X(server, rechecks, source_watch_new, source_watch_stop, \
 	  source_watch_is_busy, source_watch_free) \
+	X(daemon, binder, binder_new, binder_stop, binder_is_busy, \
+	  binder_free) \
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(server, proofs, authzid_proofs_new, no_stop, \
 	  never_busy, authzid_proofs_free) \

@@ -6,6 +6,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/login/group_watch.c src/server/login/group_watch.h \
 	src/server/login/last_logins.c src/server/login/last_logins.h \
 	src/server/login/login.h \
+	src/server/login/login_bind.c \
+	src/server/login/login_bind.h \
+	src/server/login/login_kept.c \
+	src/server/login/login_kept.h \
 	src/server/login/login_name.c src/server/login/login_name.h \
 	src/server/login/login_owner.c src/server/login/login_owner.h \
 	src/server/login/ldap_addresses.c src/server/login/ldap_addresses.h \

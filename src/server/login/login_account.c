@@ -10,6 +10,7 @@
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "cluster/access/group_sync.h"
+#include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/guest/guest.h"
 #include "cluster/directory/people.h"
@@ -20,6 +21,7 @@
 #include "server/conn/client.h"
 #include "server/foreign/route.h"
 #include "server/login/login_identity.h"
+#include "server/login/login_kept.h"
 #include "server/login/login_request.h"
 #include "server/recipient/recipient.h"
 
@@ -36,13 +38,14 @@ enum change {
 };
 
 struct update {
-	struct server_loop *loop;
+	struct server_loop *loop; /* NULL: refusals are not logged */
 	login_account_done *done;
 	void *owner;
 	const struct external_user *users;
 	size_t count;
 	size_t position; /* user * CHANGE_COUNT + change */
 	bool refreshed;
+	size_t released; /* users whose names were tried as kept addresses */
 	const char **stale_r;
 	unsigned group_commands;
 
@@ -64,7 +67,7 @@ typedef bool change_plan(struct update *update, struct store_txn *txn,
 
 static const struct node *node_of(const struct update *update)
 {
-	return update->loop->node;
+	return update->flow.node;
 }
 
 static struct slice default_domain(const struct update *update)
@@ -81,6 +84,8 @@ static bool is_alias(const struct update *update, struct store_txn *txn,
 	if (!roster_name_hides_alias(txn, name, default_domain(update),
 				     SLICE_NONE))
 		return false;
+	if (!update->loop)
+		return true;
 	log_event_begin(&event, "refused");
 	log_event_str(&event, "reason", "name_is_alias");
 	log_event_text(&event, "user", name);
@@ -235,17 +240,39 @@ static void log_change(const struct update *update, enum err err)
 
 enum {
 	PLAN,
+	RELEASED,
 	CONFIRM,
 	REPORT
 };
 
-/* Moves to the next change that needs a command. ERR_END: there is none. */
+/* True once for a new user whose name another user has kept. */
+static bool meets_kept_address(struct update *update, struct store_txn *txn)
+{
+	size_t user = update->position / CHANGE_COUNT;
+	struct slice name = update->users[user].name;
+	struct roster_entry entry;
+	struct directory_user row;
+
+	if (update->position % CHANGE_COUNT != CHANGE_CREATE ||
+	    update->released > user)
+		return false;
+	update->released = user + 1;
+	return !login_find_user(node_of(update), txn, name, &row) &&
+	       kept_address_find(txn, name, default_domain(update), &entry);
+}
+
+/*
+ * Moves to the next change that needs a command. ERR_END: there is none.
+ * ERR_INUSE: the user's name is a kept address.
+ */
 static enum err find_change(struct flow *flow, struct store_txn *txn)
 {
 	struct update *update = flow->owner;
 
 	for (; update->position < update->count * CHANGE_COUNT;
 	     update->position++) {
+		if (meets_kept_address(update, txn))
+			return ERR_INUSE;
 		update->command = flow_command(flow);
 		if (changes[update->position % CHANGE_COUNT].plan(
 			    update, txn,
@@ -260,11 +287,21 @@ static struct flow_next plan(struct flow *flow)
 	struct update *update = flow->owner;
 	enum err err = flow_read(flow, 0, find_change);
 
+	if (err == ERR_INUSE)
+		return login_kept_release(
+			flow, update->users[update->released - 1].name, false,
+			RELEASED);
 	if (err)
 		return flow_end(flow, err);
 	if (!update->refreshed)
 		return flow_read_index(flow, 0, CONFIRM);
 	return flow_propose(flow, 0, update->kind, ERR_NONE, REPORT);
+}
+
+/* If the alias has stayed, plan_create refuses. */
+static struct flow_next released(struct flow *flow)
+{
+	return flow_go(flow, PLAN);
 }
 
 static struct flow_next confirm(struct flow *flow)
@@ -290,7 +327,10 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[PLAN] = { "make the next change", plan, THEN(CONFIRM, REPORT) },
+	[PLAN] = { "make the next change", plan,
+		   THEN(RELEASED, CONFIRM, REPORT) },
+	[RELEASED] = { "go on after a kept address", released, THEN(PLAN),
+		       TAKES_ERRORS },
 	[CONFIRM] = { "check the majority", confirm, THEN(PLAN), TAKES_ERRORS },
 	[REPORT] = { "log the change", report, THEN(PLAN), TAKES_ERRORS },
 };
@@ -307,15 +347,23 @@ static void finish(struct flow *flow)
 	mem_free(update);
 }
 
-static struct update *update_new(struct server_loop *loop,
-				 login_account_done *done, void *owner)
+static struct update *update_on(struct node *node, struct io_loop *loop,
+				login_account_done *done, void *owner)
 {
 	struct update *update = mem_zalloc(1, sizeof(*update));
 
-	update->loop = loop;
 	update->done = done;
 	update->owner = owner;
-	flow_init(&update->flow, loop->node, loop->io, update);
+	flow_init(&update->flow, node, loop, update);
+	return update;
+}
+
+static struct update *update_new(struct server_loop *loop,
+				 login_account_done *done, void *owner)
+{
+	struct update *update = update_on(loop->node, loop->io, done, owner);
+
+	update->loop = loop;
 	return update;
 }
 
@@ -338,6 +386,13 @@ void login_accounts_provide(struct server_loop *loop,
 			    void *owner)
 {
 	start(update_new(loop, done, owner), users, count, stale_r);
+}
+
+void login_account_create(struct node *node, struct io_loop *loop,
+			  const struct external_user *user,
+			  login_account_done *done, void *owner)
+{
+	start(update_on(node, loop, done, owner), user, 1, NULL);
 }
 
 void login_account_update(struct server_loop *loop,

@@ -32,6 +32,11 @@ void login_accounts_provide(struct server_loop *loop,
 			    const char **stale_r, login_account_done *done,
 			    void *owner);
 
+/* The same for one user without groups, on any loop. */
+void login_account_create(struct node *node, struct io_loop *loop,
+			  const struct external_user *user,
+			  login_account_done *done, void *owner);
+
 /* The same for one user, but it creates no account. */
 void login_account_update(struct server_loop *loop,
 			  const struct external_user *user,

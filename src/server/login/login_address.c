@@ -7,7 +7,9 @@
 #include "base/ldap_filter.h"
 #include "base/letter_case.h"
 #include "base/panic.h"
+#include "cluster/access/kept_address.h"
 #include "cluster/directory/backends.h"
+#include "cluster/directory/owned/profile.h"
 #include "cluster/directory/user_lookup.h"
 #include "lmtp/idn.h"
 #include "node/core/node.h"
@@ -106,9 +108,18 @@ static bool must_be_found(const struct settings *settings,
 		       DIRECTORY_HOME_LOCAL;
 }
 
-bool login_address_needs_ldap(const struct settings *settings,
-			      struct store_txn *txn, struct slice address,
-			      const struct recipient *found)
+bool login_address_is_kept(const struct settings *settings,
+			   struct store_txn *txn, const struct recipient *found)
+{
+	struct roster_entry entry;
+
+	return found->alias.len > 0 && login_settings_are_external(settings) &&
+	       kept_address_find(txn, found->alias, SLICE_NONE, &entry);
+}
+
+static bool may_mean_others(const struct settings *settings,
+			    struct store_txn *txn, struct slice address,
+			    const struct recipient *found)
 {
 	struct slice local;
 	struct slice domain;
@@ -126,6 +137,28 @@ bool login_address_needs_ldap(const struct settings *settings,
 	return ldap_settings_have_addresses(&settings->ldap) ||
 	       !user_names_are_alike(found->user.name, address,
 				     user_names_default_domain(settings));
+}
+
+static bool is_bound_in_ldap(const struct settings *settings,
+			     struct store_txn *txn,
+			     const struct recipient *found)
+{
+	struct profile profile;
+
+	return settings->ldap.servers.count > 0 && found->alias.len == 0 &&
+	       settings->check_identity &&
+	       profile_find(txn, found->user.id, &profile) &&
+	       profile.identity != 0 &&
+	       !login_has_own_password(txn, &found->user);
+}
+
+bool login_address_needs_ldap(const struct settings *settings,
+			      struct store_txn *txn, struct slice address,
+			      const struct recipient *found)
+{
+	return may_mean_others(settings, txn, address, found) ||
+	       login_address_is_kept(settings, txn, found) ||
+	       is_bound_in_ldap(settings, txn, found);
 }
 
 bool login_address_may_be_others(const struct settings *settings,
@@ -252,8 +285,14 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 	made_r->question.skips =
 		made_r->is_alias ? EXTERNAL_LDAP | EXTERNAL_PAM : EXTERNAL_PAM;
 	add_names(&m, len, true);
-	if (!source_settings_find_users(settings))
+	made_r->only_checks_id =
+		!may_mean_others(settings, txn, address, found);
+	if (made_r->only_checks_id) {
+		made_r->longer_names = made_r->question.count = 0;
+		m.domain = SLICE_NONE;
+	} else if (!source_settings_find_users(settings)) {
 		return;
+	}
 	add_account_forms(&m);
 	made_r->must_be_found =
 		!made_r->is_alias && must_be_found(settings, txn, &found->user);
@@ -286,8 +325,8 @@ bool login_address_is_accounts(const struct settings *settings,
 	const struct external_name *name =
 		&address->question.names[answer->name];
 
-	if (address->account.len == 0)
-		return false;
+	if (address->account.len == 0 || address->only_checks_id)
+		return address->only_checks_id;
 	if (answer->err)
 		return answer->err == ERR_NOTFOUND;
 	if (answer->is_group || answer->name < address->longer_names)

@@ -16,13 +16,17 @@ struct login_address {
 	struct slice account; /* that the address looks like; or empty */
 	size_t longer_names;  /* the first ones are longer than the account's */
 	bool is_alias;        /* `account` is an alias in the cluster */
+	bool only_checks_id;  /* the answer cannot change who gets the mail */
 	bool must_be_found;   /* or else the account gets no mail */
 };
 
 /* Can LDAP find an entry by an address that is not its account's name? */
 bool login_addresses_are_in_ldap(const struct settings *settings);
 
-/* May LDAP give the address to others than recipient_find has found? */
+/*
+ * May LDAP give the address to others than recipient_find has found, or to a
+ * later user of the account's name?
+ */
 bool login_address_needs_ldap(const struct settings *settings,
 			      struct store_txn *txn, struct slice address,
 			      const struct recipient *found);
@@ -31,6 +35,11 @@ bool login_address_needs_ldap(const struct settings *settings,
 bool login_address_needs_records(const struct settings *settings,
 				 struct store_txn *txn, struct slice address,
 				 const struct recipient *found);
+
+/* Is it a renamed user's old name, which a source may have given away? */
+bool login_address_is_kept(const struct settings *settings,
+			   struct store_txn *txn,
+			   const struct recipient *found);
 
 /* May a login name that leads to `account` be the address of another user? */
 bool login_address_may_be_others(const struct settings *settings,

@@ -233,6 +233,10 @@ static void check_identity(struct check *check, struct store_txn *txn)
 		login_identity_bound(node_of(check), txn, check->user.name);
 	uint64_t shown = login_identity_shown(&check->external.ask.answer);
 
+	/* A login that needs no source is not that of a later user. */
+	if (bound == LOGIN_IDENTITY_NOBODY &&
+	    check->external.ask.answer.err == ERR_NOTFOUND)
+		return;
 	check->lacks_identity = bound != 0 && shown == 0;
 	if (check->lacks_identity)
 		shown = login_identity_shown(

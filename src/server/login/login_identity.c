@@ -5,6 +5,7 @@
 
 #include "cluster/directory/owned/profile.h"
 #include "node/core/node.h"
+#include "node/core/source_settings.h"
 #include "server/login/login_request.h"
 
 /* False also if the account is not subject to the check. */
@@ -22,6 +23,42 @@ static uint64_t identity_of(struct store_txn *txn, uint64_t user_id)
 	struct profile profile;
 
 	return profile_find(txn, user_id, &profile) ? profile.identity : 0;
+}
+
+static bool binds_ldap(const struct node *node)
+{
+	return node->settings->ldap.servers.count > 0 &&
+	       node->settings->ldap.check_identity;
+}
+
+bool login_identity_is_possible(const struct node *node)
+{
+	return node->settings->check_identity &&
+	       node_has(node, FEATURE_PROFILES) &&
+	       (source_settings_find_users(node->settings) || binds_ldap(node));
+}
+
+static bool selects_id(const char *query)
+{
+	return query && strcasestr(query, "account_id");
+}
+
+bool login_identity_is_promised(const struct node *node)
+{
+	const struct settings_sql *sql = &node->settings->sources.sql;
+
+	return selects_id(sql->user_query) || selects_id(sql->password_query) ||
+	       binds_ldap(node);
+}
+
+bool login_identity_is_missing(const struct node *node, struct store_txn *txn,
+			       struct slice account)
+{
+	struct directory_user row;
+
+	return login_identity_is_possible(node) &&
+	       find_account(node, txn, account, &row) &&
+	       identity_of(txn, row.id) == 0;
 }
 
 uint64_t login_identity_bound(const struct node *node, struct store_txn *txn,

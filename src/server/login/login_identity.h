@@ -13,6 +13,19 @@
 	"the source has another id for this name; run `murderctl user " \
 	"rename`, or `user set --reset-identity`"
 
+/* Of a reserved account, whose user was gone. external_identity is odd. */
+#define LOGIN_IDENTITY_NOBODY 2
+
+/* Might a source show an id that binds an account? */
+bool login_identity_is_possible(const struct node *node);
+
+/* Do the settings themselves say that one does? */
+bool login_identity_is_promised(const struct node *node);
+
+/* Is there such an account, which is not bound and perhaps could be? */
+bool login_identity_is_missing(const struct node *node, struct store_txn *txn,
+			       struct slice account);
+
 /* What the source must show for this account. 0: nothing is checked. */
 uint64_t login_identity_bound(const struct node *node, struct store_txn *txn,
 			      struct slice account);

@@ -5,6 +5,7 @@
 #include "server/login/login_name.h"
 
 #include "base/mem.h"
+#include "base/panic.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
@@ -30,7 +31,8 @@ struct search {
 	struct buf other_name;
 	login_name_done *done;
 	void *owner;
-	size_t asked; /* questions */
+	struct login_name_found *found_r; /* may be NULL */
+	size_t asked;                     /* questions */
 	struct external_ask ask;
 };
 
@@ -60,23 +62,37 @@ static enum err read_answer(const struct search *search)
 	return answer->err == ERR_UNAVAILABLE ? ERR_UNAVAILABLE : ERR_NOTFOUND;
 }
 
+static void copy_user(const struct external_user *user,
+		      struct login_name_found *found_r)
+{
+	MUST(user->name.len <= sizeof(found_r->name));
+	memcpy(found_r->name, user->name.data, user->name.len);
+	found_r->user.name = slice_of(found_r->name, user->name.len);
+	found_r->user.identity = user->identity;
+	found_r->user.is_in_ldap = user->is_in_ldap;
+}
+
 static void answered(struct task *task)
 {
 	struct search *search = container_of(task, struct search, ask.task);
+	const struct external_answer *answer = &search->ask.answer;
 	enum err err = read_answer(search);
 
 	if (err == ERR_NOTFOUND && search->asked < ARRAY_LEN(questions)) {
 		ask_next(search);
 		return;
 	}
+	if (!err && search->found_r && answer->count == 1)
+		copy_user(answer->users, search->found_r);
 	search->done(search->owner, err);
 	arena_fini(&search->ask.answer.arena);
 	buf_fini(&search->other_name);
 	mem_free(search);
 }
 
-void login_name_find(const struct node *node, struct slice name,
-		     login_name_done *done, void *owner)
+static void start(const struct node *node, struct executor *home,
+		  struct slice name, struct login_name_found *found_r,
+		  login_name_done *done, void *owner)
 {
 	struct search *search = mem_zalloc(1, sizeof(*search));
 	struct buf account = { 0 };
@@ -85,7 +101,8 @@ void login_name_find(const struct node *node, struct slice name,
 	search->name = name;
 	search->done = done;
 	search->owner = owner;
-	search->ask.home = io_loop_executor(node->main);
+	search->found_r = found_r;
+	search->ask.home = home;
 	search->ask.done = answered;
 	if (external_account_name(name, &account)) {
 		ask_next(search);
@@ -94,4 +111,24 @@ void login_name_find(const struct node *node, struct slice name,
 		task_post(search->ask.home, &search->ask.task, answered);
 	}
 	buf_fini(&account);
+}
+
+void login_name_find(const struct node *node, struct slice name,
+		     login_name_done *done, void *owner)
+{
+	start(node, io_loop_executor(node->main), name, NULL, done, owner);
+}
+
+static void resume(void *flow, enum err err)
+{
+	flow_resume(flow, err);
+}
+
+struct flow_next login_name_await(struct flow *flow, struct slice name,
+				  struct login_name_found *found_r,
+				  unsigned next)
+{
+	found_r->user = (struct external_user){ .identity = 0 };
+	start(flow->node, flow->home, name, found_r, resume, flow);
+	return flow_wait(next);
 }

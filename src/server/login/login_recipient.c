@@ -16,6 +16,7 @@
 #include "server/login/login_account.h"
 #include "server/login/login_address.h"
 #include "server/login/login_identity.h"
+#include "server/login/login_kept.h"
 #include "server/login/login_request.h"
 #include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"
@@ -36,6 +37,8 @@ struct lookup {
 
 	struct arena arena;
 	struct slice address;
+	struct slice kept; /* a kept address that it has led to, once checked */
+	bool is_released;  /* that one is another person's now */
 	struct login_address names;
 	bool is_accounts; /* the address stays with names.account */
 	struct buf users;
@@ -125,7 +128,22 @@ static bool is_on_backend(struct lookup *lookup, struct store_txn *txn)
 	return found;
 }
 
-/* ERR_NOTFOUND: LDAP and PAM are next; the question is made. */
+static bool needs_sources(const struct lookup *lookup, struct store_txn *txn,
+			  const struct recipient *found)
+{
+	const struct settings *settings = node_of(lookup)->settings;
+
+	return found->alias.len > 0
+		       ? login_address_needs_records(settings, txn,
+						     lookup->address, found)
+		       : login_address_needs_ldap(settings, txn,
+						  lookup->address, found);
+}
+
+/*
+ * ERR_NOTFOUND: LDAP and PAM are next; the question is made. ERR_INUSE: it must
+ * first be known whose `kept` is.
+ */
 static enum err find_here(struct flow *flow, struct store_txn *txn)
 {
 	struct lookup *lookup = flow->owner;
@@ -148,14 +166,21 @@ static enum err find_here(struct flow *flow, struct store_txn *txn)
 	if (!slice_eq(address, lookup->address))
 		note(lookup, "cluster: the alias domain leads to ", address);
 	lookup->address = address;
+	if (found && login_address_is_kept(settings, txn, &recipient)) {
+		if (lookup->kept.len == 0) {
+			lookup->kept =
+				arena_slice(&lookup->arena, recipient.alias);
+			return ERR_INUSE;
+		}
+		found = !lookup->is_released;
+	}
 	if (!found)
 		note(lookup, "cluster: no such account or alias", SLICE_NONE);
 	else if (recipient.alias.len > 0)
 		note(lookup, "cluster: the alias ", recipient.alias);
 	else
 		note(lookup, "cluster: the account ", recipient.user.name);
-	if (found && !login_address_needs_ldap(settings, txn, lookup->address,
-					       &recipient))
+	if (found && !needs_sources(lookup, txn, &recipient))
 		return lookup->provided
 			       ? ERR_NOTFOUND
 			       : take_recipient(lookup, txn, &recipient);
@@ -164,9 +189,10 @@ static enum err find_here(struct flow *flow, struct store_txn *txn)
 			   &lookup->names);
 	lookup->ask.question = lookup->names.question;
 	lookup->ask.question.is_optional =
-		lookup->needs_no_users && found &&
-		(lookup->names.is_alias ||
-		 (recipient.user.enabled && recipient.user.mailboxes > 0));
+		lookup->names.only_checks_id ||
+		(lookup->needs_no_users && found &&
+		 (lookup->names.is_alias ||
+		  (recipient.user.enabled && recipient.user.mailboxes > 0)));
 	if (found || lookup->provided)
 		return ERR_NOTFOUND;
 	if (recipient_find_shared(settings, txn, lookup->address,
@@ -297,6 +323,7 @@ static void log_refusal(const struct lookup *lookup)
 enum {
 	BEGIN,
 	ASK,
+	RELEASED,
 	PROVIDE,
 	CONCLUDE
 };
@@ -323,6 +350,9 @@ static struct flow_next ask(struct flow *flow)
 	struct lookup *lookup = flow->owner;
 	enum err err = flow_read(flow, 0, find_here);
 
+	if (err == ERR_INUSE)
+		return login_kept_release(flow, lookup->kept,
+					  lookup->ask.steps != NULL, RELEASED);
 	if (err != ERR_NOTFOUND)
 		return flow_end(flow, err);
 	if (lookup->ask.question.count == 0 ||
@@ -330,6 +360,20 @@ static struct flow_next ask(struct flow *flow)
 		return flow_go(flow, PROVIDE);
 	external_ask(flow->node, &lookup->ask);
 	return flow_wait(PROVIDE);
+}
+
+/* While a source is down the address exists, whoever has it. */
+static struct flow_next released(struct flow *flow)
+{
+	struct lookup *lookup = flow->owner;
+
+	lookup->is_released = !flow->err;
+	if (lookup->is_released)
+		note(lookup, "a source has a new user of the kept address ",
+		     lookup->kept);
+	if (flow->err == ERR_UNAVAILABLE && !lookup->needs_no_users)
+		return flow_end(flow, flow->err);
+	return flow_go(flow, ASK);
 }
 
 static void provided(void *flow)
@@ -347,7 +391,7 @@ static struct flow_next provide(struct flow *flow)
 		return lookup->provided ? flow_end(flow, ERR_NOTFOUND)
 					: flow_go(flow, ASK);
 	}
-	if (answer->err == ERR_UNAVAILABLE)
+	if (answer->err == ERR_UNAVAILABLE && !lookup->names.only_checks_id)
 		lookup->is_accounts = lookup->ask.question.is_optional &&
 				      !answer->has_entries;
 	else
@@ -386,7 +430,9 @@ static struct flow_next conclude(struct flow *flow)
 
 static const struct flow_step lookup_steps[] = {
 	[BEGIN] = { "refresh the directory", begin, THEN(ASK) },
-	[ASK] = { "ask the account sources", ask, THEN(PROVIDE) },
+	[ASK] = { "ask the account sources", ask, THEN(RELEASED, PROVIDE) },
+	[RELEASED] = { "note whose a kept address is", released, THEN(ASK),
+		       TAKES_ERRORS },
 	[PROVIDE] = { "create the accounts", provide, THEN(ASK, CONCLUDE) },
 	[CONCLUDE] = { "list the users", conclude, THEN_END },
 };

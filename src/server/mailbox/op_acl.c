@@ -5,6 +5,7 @@
  * also lacks "l" is told that the mailbox does not exist (RFC 4314 section 6).
  */
 #include "cluster/directory/acl_lookup.h"
+#include "server/login/login_bind.h"
 #include "server/mailbox/administration.h"
 #include "server/mailbox/imap_op.h"
 #include "node/core/node.h"
@@ -173,6 +174,7 @@ static enum err find_and_plan(struct flow *flow, struct store_txn *txn)
 enum {
 	REFRESH,
 	PLAN,
+	BIND,
 	PROPOSE,
 	CHECK,
 };
@@ -184,8 +186,14 @@ static struct flow_next refresh(struct flow *flow)
 
 static struct flow_next plan(struct flow *flow)
 {
-	return flow_check(flow, imap_op_read_names(flow, find_and_plan),
-			  PROPOSE);
+	return flow_check(flow, imap_op_read_names(flow, find_and_plan), BIND);
+}
+
+static struct flow_next bind_grantee(struct flow *flow)
+{
+	const struct acl_op *op = flow->owner;
+
+	return login_bind_grantee(flow, acl_edit_grantee(&op->edit), PROPOSE);
 }
 
 static struct flow_next propose(struct flow *flow)
@@ -219,7 +227,9 @@ static struct flow_next check(struct flow *flow)
 
 static const struct flow_step set_steps[] = {
 	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
-	[PLAN] = { "plan the change", plan, THEN(PROPOSE) },
+	[PLAN] = { "plan the change", plan, THEN(BIND) },
+	[BIND] = { "bind the user who gets rights", bind_grantee, THEN(PROPOSE),
+		   WAITS_LONG },
 	[PROPOSE] = { "commit an entry", propose, THEN(CHECK) },
 	[CHECK] = { "check the result", check, THEN(PROPOSE), TAKES_ERRORS },
 };

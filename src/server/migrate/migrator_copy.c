@@ -6,6 +6,7 @@
  *
  * A lost connection starts the pass again.
  */
+#include "server/login/login_bind.h"
 #include "server/migrate/compare/read_back.h"
 #include "server/migrate/migrator_impl.h"
 
@@ -254,6 +255,21 @@ static void resume_staged(struct migrator *migrator)
 		migrator_connect_source(migrator);
 }
 
+static void bound(void *owner, enum err err, enum binding binding)
+{
+	struct migrator *migrator = owner;
+
+	if (!migrator_resumes(migrator))
+		return;
+	if (err) {
+		migrator_fail(migrator, err, LOGIN_BIND_FAILED);
+		return;
+	}
+	if (binding == BINDING_RESERVED)
+		migrator_note(migrator, SLICE_NONE, LOGIN_BIND_RESERVED);
+	migrator_record_old_copy(migrator, resume_staged);
+}
+
 static void begun(struct adopt_op *op)
 {
 	struct migrator *migrator = op->owner;
@@ -277,7 +293,12 @@ static void begun(struct adopt_op *op)
 		migrator_store_failed(migrator, op->err, "cannot begin");
 		return;
 	}
-	migrator_record_old_copy(migrator, resume_staged);
+	migrator->busy = true;
+	if (migrator->request.shared || migrator->request.dry_run)
+		bound(migrator, ERR_NONE, BINDING_NEEDLESS);
+	else
+		login_bind(migrator->node, migrator->user, true, bound,
+			   migrator);
 }
 
 void migrator_begin(struct migrator *migrator)

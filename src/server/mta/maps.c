@@ -128,7 +128,8 @@ static bool may_be_user(const struct settings *settings, struct store_txn *txn,
 {
 	return (login_settings_are_external(settings) &&
 		recipient_is_rewritten(settings, txn, address)) ||
-	       login_address_needs_records(settings, txn, address, alias);
+	       login_address_needs_records(settings, txn, address, alias) ||
+	       login_address_is_kept(settings, txn, alias);
 }
 
 bool maps_find_alias(const struct settings *settings, struct store_txn *txn,

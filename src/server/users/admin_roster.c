@@ -7,6 +7,7 @@
 #include "base/letter_case.h"
 #include "base/mem.h"
 #include "cluster/access/domains.h"
+#include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/alias/alias_link.h"
 #include "cluster/directory/api_token/api_token.h"
@@ -127,6 +128,24 @@ static bool add_link(struct admin_call *call, struct store_txn *txn,
 	return found;
 }
 
+/* A link to a kept address would lead to the next user of that name. */
+static struct slice keeper_of(const struct admin_call *call,
+			      struct store_txn *txn, struct slice typed)
+{
+	const struct edit *edit = call->state;
+	struct directory_user user;
+	struct roster_entry entry;
+
+	return edit->kind == ROSTER_ALIAS && edit->add &&
+			       login_settings_are_external(
+				       call->node->settings) &&
+			       !user_names_resolve(call->node->settings, txn,
+						   typed, &user) &&
+			       kept_address_find(txn, typed, SLICE_NONE, &entry)
+		       ? entry.user
+		       : typed;
+}
+
 static enum err add_user(struct admin_call *call, struct store_txn *txn,
 			 struct slice typed)
 {
@@ -206,7 +225,9 @@ static enum err collect(struct admin_call *call, struct store_txn *txn)
 	for (size_t i = 0; !err && i < json_array_size(users); i++) {
 		const char *typed = json_string_value(json_array_get(users, i));
 
-		err = add_user(call, txn, slice_str(typed ? typed : ""));
+		err = add_user(
+			call, txn,
+			keeper_of(call, txn, slice_str(typed ? typed : "")));
 	}
 	if (!err && !edit->add && json_array_size(users) == 0)
 		add_all_members(edit, txn);

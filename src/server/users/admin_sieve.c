@@ -6,6 +6,7 @@
 #include "base/base64.h"
 #include "base/mem.h"
 #include "cluster/directory/owned/scripts.h"
+#include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_preview.h"
 #include "server/managesieve/script_check.h"
@@ -297,6 +298,11 @@ static void put_compiled(struct admin_call *call)
 			state->attached ? "sieve attach" : "sieve put");
 }
 
+static void put_bound(struct admin_call *call)
+{
+	admin_on_pool(call, compile, put_compiled);
+}
+
 static void put(struct admin_call *call)
 {
 	const struct state *state = call->state;
@@ -304,7 +310,7 @@ static void put(struct admin_call *call)
 	if (state->text.len > SCRIPT_SIZE_MAX)
 		fail(call, ERR_TOO_BIG, script_refusal(ERR_TOO_BIG));
 	else
-		admin_on_pool(call, compile, put_compiled);
+		admin_bind_before_data(call, state->owner.name, put_bound);
 }
 
 void admin_sieve_put(struct admin_call *call)

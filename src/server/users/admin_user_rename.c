@@ -1,7 +1,9 @@
 /*
- * user rename. With "alias", a second command makes the old name an alias.
+ * user rename. With "alias", a second command makes the old name an alias,
+ * and a third marks it as a kept address (kept_address.h).
  */
 #include "base/mem.h"
+#include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/access/user_rename.h"
 #include "cluster/directory/backends.h"
@@ -10,10 +12,12 @@
 #include "node/core/user_names.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/foreign/route.h"
+#include "server/login/login_bind.h"
 
 struct job {
 	struct directory_user_rename command;
 	struct buf *body;
+	struct buf kept; /* the user's kept addresses: a list of people.h */
 	enum err err;
 };
 
@@ -77,6 +81,39 @@ static void done(struct admin_call *call)
 				 warning));
 }
 
+static void bound(void *owner, enum err err unused_arg,
+		  enum binding binding unused_arg)
+{
+	done(owner);
+}
+
+/* After a failure, the account is bound when its source is back. */
+static void bind_renamed(struct admin_call *call)
+{
+	login_bind(call->node, admin_text_or_none(call, "to"), false, bound,
+		   call);
+}
+
+static void mark_kept(struct admin_call *call)
+{
+	const struct job *job = call->state;
+	const struct directory_roster_sync command = {
+		.kind = ROSTER_ALIAS,
+		.user = admin_text_or_none(call, "to"),
+		.names = buf_slice(&job->kept),
+	};
+
+	call->explain = NULL;
+	if (command.names.len == 0)
+		bind_renamed(call);
+	else
+		admin_propose(call, 0, DIRECTORY_ROSTER_SYNC,
+			      directory_roster_sync_encode(&command,
+							   admin_body(call)),
+			      "the user was renamed, but the alias failed:",
+			      bind_renamed);
+}
+
 static void renamed(struct admin_call *call)
 {
 	struct directory_roster_edit command = {
@@ -84,20 +121,22 @@ static void renamed(struct admin_call *call)
 		.name = admin_text_or_none(call, "alias"),
 		.add = true,
 	};
+	struct job *job = call->state;
 	struct buf users = { 0 };
 	enum err err;
 
 	if (!wants_alias(call) || keeps_address(call)) {
-		done(call);
+		mark_kept(call);
 		return;
 	}
+	people_list_add(&job->kept, command.name);
 	people_list_add(&users, admin_text_or_none(call, "to"));
 	command.users = buf_slice(&users);
 	err = directory_roster_edit_encode(&command, admin_body(call));
 	buf_fini(&users);
 	call->explain = NULL;
 	admin_propose(call, 0, DIRECTORY_ROSTER_EDIT, err,
-		      "the user was renamed, but the alias failed:", done);
+		      "the user was renamed, but the alias failed:", mark_kept);
 }
 
 /* Gives the arguments "to" and "alias" their stored forms, or appends why not.
@@ -148,7 +187,10 @@ static void encode(struct admin_call *call)
 
 static void job_free(struct admin_call *call)
 {
-	mem_free(call->state);
+	struct job *job = call->state;
+
+	buf_fini(&job->kept);
+	mem_free(job);
 }
 
 static void find_user(struct admin_call *call)
@@ -168,6 +210,9 @@ static void find_user(struct admin_call *call)
 		job->command.id = user.id;
 	else
 		job->err = ERR_NOTFOUND;
+	kept_addresses_of(txn, job->command.from,
+			  user_names_default_domain(call->node->settings),
+			  &job->kept);
 	if (!admin_read_end(call, &txn))
 		return;
 	if (job->err)

@@ -9,6 +9,7 @@
 #include "cluster/directory/roles.h"
 #include "node/core/admin_string.h"
 #include "server/admin/accounts/admin_profile.h"
+#include "server/login/login_identity.h"
 
 json_t *user_report_members(struct store_txn *txn, enum roster_kind kind,
 			    struct slice name)
@@ -94,6 +95,13 @@ static void add_history(json_t *report, struct store_txn *txn, uint64_t id)
 				    : json_null());
 }
 
+static const char *binding_of(uint64_t identity)
+{
+	if (identity == 0)
+		return "none";
+	return identity == LOGIN_IDENTITY_NOBODY ? "reserved" : "bound";
+}
+
 static void add_profile(json_t *report, struct store_txn *txn, uint64_t id)
 {
 	struct profile profile;
@@ -103,6 +111,8 @@ static void add_profile(json_t *report, struct store_txn *txn, uint64_t id)
 			    profile.full_name.len > 0
 				    ? admin_string(profile.full_name)
 				    : json_null());
+	json_object_set_new(report, "binding",
+			    json_string(binding_of(profile.identity)));
 	json_object_set_new(report, "protocols",
 			    admin_protocols_json(~(unsigned)profile.disabled));
 	json_object_set_new(report, "disabled_protocols",

@@ -9,6 +9,7 @@
 #include "node/core/node_read.h"
 #include "node/core/source_settings.h"
 #include "node/core/user_names.h"
+#include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_quota.h"
@@ -109,13 +110,23 @@ static bool may_hide(struct admin_call *call, const struct directory_user *user)
 
 static void report(struct admin_call *call)
 {
+	if (admin_bind_warning(call) && !is_given(call, "warning"))
+		warn(call, admin_bind_warning(call));
 	admin_ok(call, json_pack("{s:O*}", "warning",
 				 json_object_get(call->args, "warning")));
 }
 
+static void bind_changed(struct admin_call *call)
+{
+	if (is_given(call, "reset_identity") || is_given(call, "local"))
+		admin_bind_changed(call, report);
+	else
+		report(call);
+}
+
 static void done(struct admin_call *call)
 {
-	admin_profile_set(call, "user set", report);
+	admin_profile_set(call, "user set", bind_changed);
 }
 
 static void propose(struct admin_call *call)

@@ -10,6 +10,7 @@
 #include "cluster/directory/rights.h"
 #include "node/core/new_folders.h"
 #include "node/core/node_read.h"
+#include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_password.h"
@@ -74,7 +75,17 @@ static bool has_default_backend(const struct node *node)
 
 static void report_added(struct admin_call *call)
 {
-	admin_ok(call, json_incref(json_object_get(call->args, "added")));
+	json_t *result = json_object_get(call->args, "added");
+
+	if (admin_bind_warning(call) && !json_object_get(result, "warning"))
+		json_object_set_new(result, "warning",
+				    json_string(admin_bind_warning(call)));
+	admin_ok(call, json_incref(result));
+}
+
+static void bind_added(struct admin_call *call)
+{
+	admin_bind_changed(call, report_added);
 }
 
 /* The result travels in the request while the profile is stored. */
@@ -104,7 +115,7 @@ static void added(struct admin_call *call)
 	admin_profile_set(call,
 			  "the user was added, but the full name and protocols "
 			  "are not set for",
-			  report_added);
+			  bind_added);
 }
 
 static uint16_t kind_of_add(const struct admin_call *call)
@@ -147,7 +158,7 @@ void admin_user_add(struct admin_call *call)
 
 static void done(struct admin_call *call)
 {
-	const char *warning = NULL;
+	const char *warning = admin_bind_warning(call);
 	struct directory_user user;
 	struct store_txn *txn;
 	json_t *others = NULL;
@@ -163,6 +174,11 @@ static void done(struct admin_call *call)
 			  "`murderctl app-password list`";
 	json_decref(others);
 	admin_ok(call, json_pack("{s:s*}", "warning", warning));
+}
+
+static void bind_changed(struct admin_call *call)
+{
+	admin_bind_changed(call, done);
 }
 
 static bool leaves_source(struct admin_call *call)
@@ -203,7 +219,7 @@ static void set(struct admin_call *call)
 		return;
 	err = directory_user_set_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_USER_SET, err, "user passwd",
-		      leaves_source(call) ? left_source : done);
+		      leaves_source(call) ? left_source : bind_changed);
 }
 
 static void set_named(struct admin_call *call)

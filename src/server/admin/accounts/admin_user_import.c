@@ -19,6 +19,7 @@
 #include "server/admin/admin_command.h"
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_user_name.h"
+#include "server/login/login_bind.h"
 
 struct row {
 	struct admin_call *call;
@@ -149,7 +150,8 @@ static enum err encode_update(struct row *row)
 enum {
 	HASH,
 	PROPOSE,
-	NOTE
+	NOTE,
+	BOUND
 };
 
 static enum err make_password(struct flow *flow)
@@ -194,13 +196,24 @@ static struct flow_next note(struct flow *flow)
 			   err_text(flow->err));
 	else if (flow->err && (!batch->unknown || flow->unknown))
 		batch->unknown = flow->err;
+	if (flow->err)
+		return flow_end(flow, ERR_NONE);
+	return login_bind_await(flow, buf_slice(&row->name), false, NULL,
+				BOUND);
+}
+
+/* After a failure, the account is bound when its source is back. */
+static struct flow_next bound(struct flow *flow)
+{
 	return flow_end(flow, ERR_NONE);
 }
 
 static const struct flow_step steps[] = {
 	[HASH] = { "hash the password", hash, THEN(PROPOSE), WAITS_LONG },
 	[PROPOSE] = { "store the user", propose, THEN(NOTE) },
-	[NOTE] = { "note the result", note, TAKES_ERRORS },
+	[NOTE] = { "note the result", note, THEN(BOUND), TAKES_ERRORS,
+		   WAITS_LONG },
+	[BOUND] = { "end after the binding", bound, THEN_END, TAKES_ERRORS },
 };
 
 static const struct flow_table table = FLOW_TABLE("user.import", steps);

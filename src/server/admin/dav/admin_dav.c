@@ -9,6 +9,7 @@
 #include "dav/xml_write.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/accounts/admin_bind.h"
 
 #define CALENDAR_COLOR "{http://apple.com/ns/ical/}calendar-color"
 
@@ -393,15 +394,26 @@ static void create_if_missing(struct admin_call *call)
 		admin_dav_finish(call);
 }
 
+static void find_collection(struct admin_call *call)
+{
+	admin_dav_ask(call, DAV_ASK_COLLECTION,
+		      sizeof(struct dav_ask_collection));
+	admin_dav_run(call, create_if_missing);
+}
+
+static void bind_owner(struct admin_call *call)
+{
+	admin_bind_before_data(call, admin_text_or_none(call, "user"),
+			       find_collection);
+}
+
 /* For imports. A title or color from a file that is not valid is ignored. */
 void admin_dav_prepare(struct admin_call *call)
 {
 	if (admin_dav_begin(call, sizeof(struct admin_dav),
 			    admin_dav_kind(call), "import into", true) == NULL)
 		return;
-	admin_dav_ask(call, DAV_ASK_COLLECTION,
-		      sizeof(struct dav_ask_collection));
-	admin_dav_run(call, create_if_missing);
+	admin_read_index(call, 0, bind_owner);
 }
 
 static void describe_deletion(struct admin_call *call,

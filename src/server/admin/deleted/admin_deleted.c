@@ -25,6 +25,7 @@
 #include "server/admin/admin_preview.h"
 #include "server/admin/dav/twins.h"
 #include "server/admin/deleted/deleted_owner.h"
+#include "server/login/login_bind.h"
 
 #define WAIT_LOOK_MS 100
 #define WAIT_IDLE_MS 60000 /* without progress: the caller gets a warning */
@@ -36,6 +37,8 @@ enum {
 	OWNER_ADDED,
 	ACCOUNT,
 	ACCOUNT_BACK,
+	BIND,
+	OWNER_BOUND,
 	PROPOSE,
 	NOTE,
 	COUNT,
@@ -392,7 +395,7 @@ static struct flow_next owner_added(struct flow *flow)
 	struct admin_call *call = flow->owner;
 
 	call->what = "cannot add the mailbox's user again";
-	return flow->err ? admin_refuse_command(flow) : flow_go(flow, PROPOSE);
+	return flow->err ? admin_refuse_command(flow) : flow_go(flow, BIND);
 }
 
 static struct flow_next undelete_account(struct flow *flow)
@@ -436,7 +439,21 @@ static struct flow_next account_back(struct flow *flow)
 	if (flow->err)
 		return refuse(flow, flow->err);
 	note_losses(job, flow_result(flow));
-	return flow_check(flow, flow_read(flow, 0, describe_account), PROPOSE);
+	return flow_check(flow, flow_read(flow, 0, describe_account), BIND);
+}
+
+static struct flow_next bind_owner(struct flow *flow)
+{
+	const struct job *job = admin_state(flow);
+
+	return login_bind_await(flow, buf_slice(&job->owner), true, NULL,
+				OWNER_BOUND);
+}
+
+/* After a failure, the account is bound when its source is back. */
+static struct flow_next owner_bound(struct flow *flow)
+{
+	return flow_go(flow, PROPOSE);
 }
 
 static struct flow_next propose(struct flow *flow)
@@ -608,12 +625,16 @@ static const struct flow_step steps[] = {
 	[CHECK] = { "check the choice", check, THEN(OWNER, PROPOSE) },
 	[OWNER] = { "add a removed owner", add_owner,
 		    THEN(OWNER_ADDED, ACCOUNT, PROPOSE) },
-	[OWNER_ADDED] = { "check the owner", owner_added, THEN(PROPOSE),
+	[OWNER_ADDED] = { "check the owner", owner_added, THEN(BIND),
 			  TAKES_ERRORS },
 	[ACCOUNT] = { "undelete the account", undelete_account,
 		      THEN(ACCOUNT_BACK) },
 	[ACCOUNT_BACK] = { "check the account", account_back,
-			   THEN(ACCOUNT, PROPOSE), TAKES_ERRORS },
+			   THEN(ACCOUNT, BIND), TAKES_ERRORS },
+	[BIND] = { "bind the account", bind_owner, THEN(OWNER_BOUND),
+		   WAITS_LONG },
+	[OWNER_BOUND] = { "go on after the binding", owner_bound, THEN(PROPOSE),
+			  TAKES_ERRORS },
 	[PROPOSE] = { "undelete or purge a mailbox", propose, THEN(NOTE) },
 	[NOTE] = { "note the result", note, THEN(PROPOSE, COUNT),
 		   TAKES_ERRORS },

@@ -14,11 +14,14 @@
 #include "server/admin/import/import_uids.h"
 #include "server/admin/import/inventory.h"
 #include "server/admin/import/maildir_name.h"
+#include "server/login/login_bind.h"
 
 #define WAIT_MS 50 /* between looks at another import into the mailbox */
 
 enum {
 	NAME,
+	BIND,
+	BOUND,
 	FIND,
 	SUBSCRIBE,
 	CREATE,
@@ -90,9 +93,32 @@ static struct flow_next take_name(struct flow *flow)
 		next = refuse_name(flow, ERR_INVALID,
 				   text.len ? buf_slice(&text) : top);
 	else /* admin_folder_resolve has read the index */
-		next = flow_go(flow, FIND);
+		next = flow_go(flow, BIND);
 	buf_fini(&text);
 	return next;
+}
+
+static struct flow_next bind_owner(struct flow *flow)
+{
+	const struct import_target *target = admin_state(flow);
+	struct buf owner = { 0 };
+	struct flow_next next;
+
+	if (import_target_is_dry(flow->owner) ||
+	    !names_add_owner(buf_slice(&target->name), &owner))
+		next = flow_go(flow, FIND);
+	else
+		next = login_bind_await(flow, buf_slice(&owner), true, NULL,
+					BOUND);
+	buf_fini(&owner);
+	return next;
+}
+
+static struct flow_next bound(struct flow *flow)
+{
+	if (flow->err)
+		return import_target_refuse(flow, flow->err, LOGIN_BIND_FAILED);
+	return flow_go(flow, FIND);
 }
 
 static enum err look_up(struct flow *flow, struct store_txn *txn)
@@ -278,7 +304,10 @@ static struct flow_next tell_ready(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[NAME] = { "check the name", take_name, THEN(FIND) },
+	[NAME] = { "check the name", take_name, THEN(BIND) },
+	[BIND] = { "bind the account", bind_owner, THEN(BOUND, FIND),
+		   WAITS_LONG },
+	[BOUND] = { "check the binding", bound, THEN(FIND), TAKES_ERRORS },
 	[FIND] = { "find the mailbox", find,
 		   THEN(SUBSCRIBE, CREATE, TURN, UIDS) },
 	[SUBSCRIBE] = { "subscribe the mailbox", subscribe, THEN(FIND_AGAIN) },

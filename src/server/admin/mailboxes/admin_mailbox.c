@@ -16,6 +16,7 @@
 #include "server/admin/mailboxes/admin_folder.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_preview.h"
+#include "server/login/login_bind.h"
 
 static void done(struct admin_call *call)
 {
@@ -383,6 +384,30 @@ static void acl_propose(struct admin_call *call)
 							  : acl_done);
 }
 
+static struct flow_next bind_grantee(struct flow *flow)
+{
+	const struct acl_state *state = admin_state(flow);
+
+	return login_bind_grantee(flow, acl_edit_grantee(&state->edit),
+				  FLOW_DONE);
+}
+
+static const struct flow_step grantee_steps[] = {
+	{ "bind the user who gets rights", bind_grantee, THEN_END, WAITS_LONG },
+};
+
+static void grantee_bound(struct admin_call *call)
+{
+	struct acl_state *state = call->state;
+	struct store_txn *txn;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	state->stranger = is_stranger(call, txn, &state->typed.entry);
+	if (admin_read_end(call, &txn))
+		acl_propose(call);
+}
+
 static void acl_found(struct admin_call *call)
 {
 	struct acl_state *state = call->state;
@@ -402,7 +427,6 @@ static void acl_found(struct admin_call *call)
 		acl = acl_json(mailbox.acl);
 	} else if (found) {
 		state->typed.id = mailbox.id;
-		state->stranger = is_stranger(call, txn, &state->typed.entry);
 		err = acl_edit_plan(
 			txn, mailbox.acl, &state->typed,
 			user_names_default_domain(call->node->settings),
@@ -422,7 +446,8 @@ static void acl_found(struct admin_call *call)
 	else if (err)
 		admin_fail(call, ERR_INVALID, "%s", buf_cstr(&why));
 	else
-		acl_propose(call);
+		admin_start(call, grantee_steps, ARRAY_LEN(grantee_steps),
+			    grantee_bound);
 	buf_fini(&why);
 }
 
