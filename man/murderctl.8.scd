@@ -95,8 +95,8 @@ It does not ask if nothing would be lost. Any answer but *y* or *yes* changes no
 gives the exit status 1. Without a terminal it runs at once, unless noted here.
 
 Mail
-	*mailbox purge*, *unexpunge* with *--purge*, *queue remove*, *migrate abort*,
-	*clock accept* and *user remove*. *mailbox delete*, *calendar delete* and
+	*mailbox purge*, *unexpunge* with *--purge* or *--all*, *queue remove*,
+	*migrate abort*, *clock accept* and *user remove*. *mailbox delete*, *calendar delete* and
 	*addressbook delete* ask only if *store.keep_deleted* is off. *move*, *expunge*
 	and *expire* also ask without a terminal.
 
@@ -849,8 +849,8 @@ shared mailbox of that name exists.
 	never selects the mailboxes of an earlier user of that name. To give those to
 	the present user, leave out *--user* and give a _new-name_.
 
-*unexpunge* [*--user* _name_] [*--mailbox* _name_] [*--since* _time_] [*--id* _ids_] [*--list* | *--purge*]
-	Bring back messages that were expunged within *store.keep_expunged*. They
+*unexpunge* [*--user* _name_ | *--all*] [*--mailbox* _name_] [*--since* _time_] [*--until* _time_] [*--cause* _cause_,...] [*--id* _ids_] [*--list* | *--purge*]
+	Bring back messages that are kept by *store.keep_removed* or *store.keep_expunged*. They
 	return to their mailboxes with their dates and flags, without \\Deleted, and
 	with new UIDs. The quota does not stop them. It is safe to repeat. Below
 	feature level 13, run it on a node with a replica of the mailbox's group.
@@ -860,6 +860,13 @@ shared mailbox of that name exists.
 	of the expunge: an age such as _2h_, or _YYYY-MM-DD_ with an optional
 	_HH:MM_[_:SS_], in local time unless it ends with _Z_. *--id* selects messages
 	of *--mailbox* by the ids that *--list* shows, such as _3,10:20_.
+
+	*--until* ends the time range. *--cause* selects by who expunged the messages:
+	*expiry*, *admin* or *client*. Without *store.keep_removed* it is always *client*.
+
+	*--all* selects all users and shared folders, and needs feature level 21.
+	*--mailbox* is then as for *search*. A folder or group that cannot be done is
+	named, the others are still done, and the exit status is 1.
 
 	*--list* describes up to 10,000 messages and changes nothing. *--purge*
 	destroys the messages instead.
@@ -915,11 +922,11 @@ the outcome of a change is unknown. The JSON has *count*, *folders*,
 	internal name.
 
 *expunge* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*] _search_...
-	Count the messages, ask, and remove them. They are kept for
-	*store.keep_expunged*, which is off by default, except with *--no-keep*.
+	Count the messages, ask, and remove them. Except with *--no-keep*, they are kept
+	for the longer of *store.keep_removed* and *store.keep_expunged*.
 	Like *move*, it refuses a search with sequence numbers or "\*".
 
-*expire* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--dry-run*] [*--yes*]
+*expire* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*]
 	The same for the messages that have expired by this node's settings. See
 	EXPIRY in *murderd.conf*(5).
 

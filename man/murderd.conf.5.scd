@@ -56,7 +56,8 @@ These settings need a restart, and a reload names those that differ: *data*,
 *pam.threads*, *proxy.trusted_networks*,
 *proxy.timeout*, *tls.client_ca*, the sections *listen*, *namespace* and
 *threads*, the section *master* except *tls* and *imap_port*, and the section
-*store* except *keep_deleted*, *keep_expunged*, *import_rate* and *inline_max*.
+*store* except *keep_deleted*, *keep_expunged*, *keep_removed*, *import_rate* and
+*inline_max*.
 
 If the file has an error, or a changed setting names a file that cannot be used,
 no setting changes. Certificates and other files that the running settings name
@@ -1402,6 +1403,13 @@ Limits apply to each node separately. A client over a limit gets
 	few replicas have space for new mail.
 	Use the same value on all nodes. Range: "0s" (keep
 	nothing) to "365d". Default: "0s".
+
+*store.keep_removed*
+	The same for messages that expiry or *murderctl expunge* removes; the longer of
+	the two periods counts. A later change does not affect messages that are kept
+	already. Users cannot bring back what an administrator has removed. Needs
+	feature level 21. Range: "0s" (as for clients) to "365d". Default: "7d", or "0s"
+	in a cluster that was created below level 21.
 
 *store.import_rate*
 	Maximum bytes per second that this node fetches from other nodes for

@@ -6,6 +6,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <stdio.h>
 
 #include "cmd/admin_client.h"
 
@@ -127,6 +128,12 @@ typedef void ctl_printer(const json_t *result);
 #define COMMAND(name, handler, flags, printer, ...) ctl_printer printer;
 #include "server/admin/admin_commands.def"
 #pragma GCC diagnostic pop
+
+/* Its user and folder, or else its internal name. */
+void ctl_put_mailbox(const json_t *item, FILE *to);
+
+/* The "failures" of a result, on standard error. */
+ctl_printer ctl_print_failed_folders;
 
 /* The printers of commands that have a runner of their own. */
 ctl_printer ctl_print_unexpunged;

@@ -20,7 +20,7 @@ const struct ctl_option ctl_options[OPT_COUNT] = {
 /* A row without one of these in its column `undo` does not compile. */
 #define UNDO_REVERSIBLE CTL_REVERSIBLE
 #define UNDO_FINAL CTL_FINAL
-#define UNDO_FINAL_WITH(option) CTL_FINAL, option
+#define UNDO_FINAL_WITH(...) CTL_FINAL, .only_with = { __VA_ARGS__ }
 #define UNDO_ALWAYS_ASKS CTL_ALWAYS_ASKS
 #define UNDO_NEEDS_YES CTL_NEEDS_YES
 #define UNDO_ASKS_ITSELF CTL_ASKS_ITSELF

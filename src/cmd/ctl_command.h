@@ -65,7 +65,7 @@ struct ctl_undo_rule {
 		CTL_NEEDS_YES,
 		CTL_ASKS_ITSELF,
 	} kind;
-	enum ctl_option_id only_with; /* OPT_NONE: with any options */
+	enum ctl_option_id only_with[2]; /* one of these; none: always */
 };
 
 struct ctl_command;

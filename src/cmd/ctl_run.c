@@ -237,48 +237,65 @@ enum ctl_status ctl_run_status(struct ctl *ctl,
 	return ctl_status(ctl, has(line, OPT_WATCH));
 }
 
-/* `since` is the value of --since, or NULL. */
-static enum ctl_status send_since(struct ctl *ctl,
-				  const struct ctl_invocation *line,
-				  const char *since)
+/* `text` is the value of the option, or NULL. False: why was printed. */
+static bool add_time(json_t *args, const char *option, const char *text)
 {
-	enum ctl_status status;
-	uint64_t since_ms = 0;
-	json_t *args;
+	struct buf key = { 0 };
+	uint64_t ms;
 
-	if (since && !ctl_time_parse(since, &since_ms)) {
-		fputs("murderctl: --since takes " CTL_TIME_FORMS "\n", stderr);
-		return CTL_USAGE;
+	if (!text)
+		return true;
+	if (!ctl_time_parse(text, &ms)) {
+		fprintf(stderr, "murderctl: --%s takes " CTL_TIME_FORMS "\n",
+			option);
+		return false;
 	}
-	status = make_args(line, false, &args);
-	if (status != CTL_DONE)
-		return status;
-	if (since)
-		json_object_set_new(args, "since_ms",
-				    json_integer((json_int_t)since_ms));
-	return send_request(ctl, line->command, args);
+	buf_printf(&key, "%s_ms", option);
+	json_object_set_new(args, buf_cstr(&key), json_integer((json_int_t)ms));
+	buf_fini(&key);
+	return true;
 }
 
 enum ctl_status ctl_run_unexpunge(struct ctl *ctl,
 				  const struct ctl_invocation *line)
 {
 	const char *mailbox = line->options[OPT_KEPT_MAILBOX];
+	struct ctl_command command = *line->command;
+	json_t *args;
 
 	/* An unset variable in a script must not select all mailboxes. */
 	if (mailbox && !*mailbox) {
 		fputs("murderctl: --mailbox needs a name\n", stderr);
 		return CTL_USAGE;
 	}
-	return send_since(ctl, line, line->options[OPT_KEPT_SINCE]);
+	args = ctl_request_args(line);
+	if (!args || !add_time(args, "since", line->options[OPT_KEPT_SINCE]) ||
+	    !add_time(args, "until", line->options[OPT_KEPT_UNTIL])) {
+		json_decref(args);
+		return CTL_USAGE;
+	}
+	if (has(line, OPT_ALL) && json_object_get(args, "name")) {
+		json_object_set(args, "mailbox", json_object_get(args, "name"));
+		json_object_del(args, "name");
+	}
+	if (has(line, OPT_ALL) || has(line, OPT_KEPT_UNTIL) ||
+	    has(line, OPT_KEPT_CAUSE))
+		command.name = "unexpunge.select";
+	return send_request(ctl, &command, args);
 }
 
 enum ctl_status ctl_run_deleted_entries(struct ctl *ctl,
 					const struct ctl_invocation *line)
 {
 	const char *since = line->options[OPT_CALENDAR_SINCE];
+	json_t *args = ctl_request_args(line);
 
-	return send_since(ctl, line,
-			  since ? since : line->options[OPT_ADDRESSBOOK_SINCE]);
+	if (args &&
+	    add_time(args, "since",
+		     since ? since : line->options[OPT_ADDRESSBOOK_SINCE]))
+		return send_request(ctl, line->command, args);
+	json_decref(args);
+	return CTL_USAGE;
 }
 
 enum ctl_status ctl_run_log_dump(struct ctl *ctl,

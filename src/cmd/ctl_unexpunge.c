@@ -1,5 +1,6 @@
 /*
  * The results of `unexpunge`, and of its kin for events and cards, as text.
+ * The help desk names folders in the same way.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -9,10 +10,50 @@
 #include "cmd/ctl.h"
 #include "cmd/ctl_time.h"
 
-static const char *mailbox_of(const json_t *item)
+void ctl_put_mailbox(const json_t *item, FILE *to)
 {
-	return ctl_text(item,
-			json_object_get(item, "folder") ? "folder" : "name");
+	if (json_object_get(item, "user"))
+		fprintf(to, "%s %s", ctl_text(item, "user"),
+			ctl_text(item, "folder"));
+	else
+		fputs(ctl_text(item, "name"), to);
+}
+
+void ctl_print_failed_folders(const json_t *result)
+{
+	const json_t *failures = json_object_get(result, "failures");
+	uint64_t more =
+		ctl_number(result, "incomplete") - json_array_size(failures);
+
+	for (size_t i = 0; i < json_array_size(failures); i++) {
+		const json_t *item = json_array_get(failures, i);
+
+		fputs("murderctl: incomplete: ", stderr);
+		ctl_put_mailbox(item, stderr);
+		fprintf(stderr, ": %s\n", ctl_text(item, "error"));
+	}
+	if (more > 0)
+		fprintf(stderr,
+			"murderctl: incomplete: %" PRIu64 " more folders\n",
+			more);
+}
+
+static void print_mailbox(const json_t *item)
+{
+	if (json_object_get(item, "user"))
+		printf("%s ", ctl_text(item, "user"));
+	fputs(ctl_text(item,
+		       json_object_get(item, "folder") ? "folder" : "name"),
+	      stdout);
+}
+
+static const char *cause_of(const json_t *message)
+{
+	const char *cause = ctl_text(message, "cause");
+
+	if (strcmp(cause, "expiry") == 0)
+		return "  (expired)";
+	return strcmp(cause, "admin") == 0 ? "  (by an administrator)" : "";
 }
 
 static void print_list(const json_t *messages)
@@ -23,17 +64,20 @@ static void print_list(const json_t *messages)
 	for (size_t i = 0; i < json_array_size(messages); i++) {
 		const json_t *message = json_array_get(messages, i);
 
-		if (!mailbox || strcmp(mailbox, mailbox_of(message)) != 0) {
-			mailbox = mailbox_of(message);
-			printf("%s:\n%8s  %-19s  %10s  %-28s  %s\n", mailbox,
-			       "id", "expunged", "size", "from", "subject");
+		if (!mailbox ||
+		    strcmp(mailbox, ctl_text(message, "name")) != 0) {
+			mailbox = ctl_text(message, "name");
+			print_mailbox(message);
+			printf(":\n%8s  %-19s  %10s  %-28s  %s\n", "id",
+			       "expunged", "size", "from", "subject");
 		}
 		buf_clear(&size);
 		units_format_size(ctl_number(message, "bytes"), &size);
 		printf("%8" PRIu64 "  ", ctl_number(message, "id"));
 		ctl_time_print(ctl_number(message, "expunged_ms"));
-		printf("  %10s  %-28s  %s\n", buf_cstr(&size),
-		       ctl_text(message, "from"), ctl_text(message, "subject"));
+		printf("  %10s  %-28s  %s%s\n", buf_cstr(&size),
+		       ctl_text(message, "from"), ctl_text(message, "subject"),
+		       cause_of(message));
 	}
 	buf_fini(&size);
 }
@@ -43,8 +87,10 @@ void ctl_print_unexpunged(const json_t *result)
 	const json_t *mailboxes = json_object_get(result, "mailboxes");
 	const char *action = ctl_text(result, "action");
 
+	ctl_print_failed_folders(result);
 	if (ctl_number(result, "count") == 0) {
-		printf("no such expunged messages are kept\n");
+		if (ctl_number(result, "incomplete") == 0)
+			printf("no such expunged messages are kept\n");
 		return;
 	}
 	if (strcmp(action, "list") == 0) {
@@ -57,7 +103,8 @@ void ctl_print_unexpunged(const json_t *result)
 	for (size_t i = 0; i < json_array_size(mailboxes); i++) {
 		const json_t *mailbox = json_array_get(mailboxes, i);
 
-		printf("%s: ", mailbox_of(mailbox));
+		print_mailbox(mailbox);
+		fputs(": ", stdout);
 		ctl_print_count(ctl_number(mailbox, "messages"), "message",
 				"messages");
 		printf(" %s\n", strcmp(action, "purge") == 0 ? "destroyed"

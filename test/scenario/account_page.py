@@ -16,6 +16,7 @@ from ldap_server import INVALID_CREDENTIALS, Directory
 from login_client import events
 from murder import PASSWORD
 from polling import until
+from quota_words import fill
 from sieve_site import Relay, drain, letter, send
 from users_site import Session, add_administrator, add_users
 
@@ -233,6 +234,23 @@ def a_user_restores_only_own_mail_within_the_quota():
         node.user(BOB)
         Page(node).call("deleted", 401, **bob.login)
         assert not Page(node, BOB).call("deleted")["folders"]
+
+
+@test
+def a_user_restores_expired_mail_but_not_what_an_administrator_has_pulled():
+    with new_node('expire = { folders = [ "* 1s" ]; interval = "0s"; };',
+                  env={"MURDER_TUNE": "expiry_margin_ms=0"}) as node:
+        node.user(JANE)
+        fill(node.imap(JANE), "INBOX", [1, 2])
+        node.ctl("expunge", "--all", "--yes", "UID", "1")
+        until(lambda: node.ctl("expire", "--all", "--yes")["count"], "its age")
+        page = Page(node, JANE)
+        (inbox,) = page.call("deleted")["mailboxes"]
+        assert [one["id"] for one in inbox["listed"]] == [2]
+        page.call("restore-messages", 404, mailbox=inbox["name"], id=1)
+        done = page.call("restore-messages", mailbox=inbox["name"])
+        assert done["count"] == 1 and "rule of expiry" in done["warning"]
+        assert node.ctl("unexpunge", "--user", JANE)["count"] == 1
 
 
 @test

@@ -227,13 +227,16 @@ def an_old_daemon_never_gets_a_dry_run_that_it_would_ignore():
         thread.start()
         script = write(old, "old/a.sieve", "keep;")
         for words in ("mailbox purge --all", "user remove a", "upgrade finish",
-                      "unexpunge --user a --purge", "sieve put a b " + script,
+                      "unexpunge --all", "unexpunge --user a --purge",
+                      "sieve put a b " + script,
                       "sieve import a " + folder + "/old", "alias remove a",
                       "backend remove a --yes", "queue remove 1-1", "leave"):
             status, shown = at_terminal(old, "", *words.split(), "--dry-run")
             assert status == 1 and "too old" in shown, (words, shown)
         assert at_terminal(old, "n\n", "mailbox", "purge", "--all")[0] == 1
         assert done == []
+        at_terminal(old, "", "unexpunge", "--user", "a", "--until", "1h")
+        assert done.pop() == "unexpunge.select"
         assert at_terminal(old, "y\n", "mailbox", "purge", "--all")[0] == 0
         assert done == ["mailbox.purge"]
         server.shutdown(socket.SHUT_RDWR)

@@ -224,5 +224,20 @@ def kept_expunged_mail_gives_way_to_new_mail():
         node.verify()
 
 
+@test
+def an_administrator_frees_a_full_disk_although_removed_mail_is_kept():
+    size = 500000
+    with SmallDisk(SETTINGS) as node:
+        node.user("john")
+        imap = node.imap("john")
+        for number in range(20):
+            ok(imap.append("INBOX", None, None, message(number, size)))
+        node.disk.fill(leave=3 << 20)
+        assert node.ctl("expunge", "--all", "--yes", "ALL")["count"] == 20
+        node.await_log("destroyed 20 expunged messages")
+        expect_mail(node, [append_until_taken(imap, 100, size)], size)
+        node.verify()
+
+
 need_root()
 test.run()

@@ -168,9 +168,9 @@ def a_command_without_a_dry_run_is_not_run_instead():
         node.ctl("mailbox", "create", "user.jane.Old")
         node.ctl("mailbox", "delete", "user.jane.Old")
         deleted = node.ctl("mailbox", "deleted")
-        for words in ("mailbox purge --all --dry-run", "mailbox purge --all -i",
-                      "mailbox purge --all --list", "user remove -n jane",
-                      "mupdate import -w -", "recover --yes --dry-run",
+        for words in ("user rename -n jane ann", "mailbox purge --all -i",
+                      "mailbox purge --all --list", "kick -n jane",
+                      "mupdate import -w -", "drain --dry-run",
                       "mailbox purge --all --owner john",
                       "mailbox purge --all --server n2",
                       "user remove --folder Work jane"):

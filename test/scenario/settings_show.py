@@ -90,6 +90,9 @@ def an_upgraded_cluster_keeps_its_defaults_and_says_so():
         perimeter.configure(node, """
             limits.memory = "1G"; acl.inherit_from_inbox = false;
             user_import.strict = true; migrate.require_search = false;""")
+        config = Path(node.config)
+        config.write_text(config.read_text().replace(
+            "store = {", 'store = { keep_removed = "0s";'))
         assert "user_import.strict" in node.ctl("reload")["applied"]
         assert in_force(node, "user_import.strict") == (True, "file")
         assert in_force(node, "acl.private_implicit_folders")[0] is True

@@ -1,4 +1,4 @@
-"""murderctl at a terminal, and the checks of a command that cannot be undone."""
+"""murderctl at a terminal, and checks of commands that cannot be undone."""
 
 import contextlib
 import os

@@ -98,7 +98,7 @@ def messages_are_selected_by_mailbox_time_and_id():
                 kept(node, "--since", "2999-01-01")] == [5, 1, 4, 5, 0]
         for words in (["--since", "2025-02-31"], ["--since", "yesterday"],
                       ["--mailbox", ""], ["--mailbox", "None"], ["--id", "1"],
-                      ["--mailbox", "Old", "--id", "x"], ["--dry-run"],
+                      ["--mailbox", "Old", "--id", "x"], ["--until", "x"],
                       ["--list", "--purge"]):
             assert node.run_ctl("unexpunge", "--user", "john",
                                 *words).returncode in (1, 2), words

@@ -113,6 +113,21 @@ mailgroup_keyword_has(const struct mailgroup_keyword_bits *bits, unsigned n)
 	return (bits->words[n / 64] >> (n % 64) & 1) != 0;
 }
 
+/* Who has expunged a kept message (mailgroup_kept.h). The values are stored. */
+enum mailgroup_cause {
+	MAILGROUP_BY_CLIENT = 0, /* or it was not recorded */
+	MAILGROUP_BY_EXPIRY = 1,
+	MAILGROUP_BY_ADMIN = 2,
+};
+
+#define MAILGROUP_CAUSES (MAILGROUP_BY_ADMIN + 1)
+
+/* Zero in every message but those that EXPUNGE_BY has kept. */
+struct mailgroup_removal {
+	enum mailgroup_cause cause;
+	uint64_t keep_ms;
+};
+
 struct mailgroup_row {
 	uint32_t uid;
 
@@ -128,6 +143,7 @@ struct mailgroup_row {
 	uint64_t size;          /* RFC822.SIZE */
 	struct sha256 hash;     /* names the body; EMAILID comes from it */
 	struct slice structure; /* mail/'s own form; empty: not cached */
+	struct mailgroup_removal removal;
 };
 
 enum mailgroup_part {

@@ -47,6 +47,7 @@ void mailgroup_apply_store(struct mailgroup_apply *a);
 void mailgroup_apply_stores(struct mailgroup_apply *a);
 void mailgroup_apply_expunge(struct mailgroup_apply *a);
 void mailgroup_apply_expunge_keep(struct mailgroup_apply *a);
+void mailgroup_apply_expunge_by(struct mailgroup_apply *a);
 void mailgroup_apply_copy(struct mailgroup_apply *a);
 void mailgroup_apply_copy_stage(struct mailgroup_apply *a);
 void mailgroup_apply_copy_reveal(struct mailgroup_apply *a);

@@ -69,7 +69,7 @@ static bool gained_old_mail(const struct mailgroup_box *box)
 
 	return box->gained.messages > 0 && kind != MAILGROUP_APPEND &&
 	       kind != MAILGROUP_DELIVER_WINDOW && kind != MAILGROUP_FILTER &&
-	       kind != MAILGROUP_EXPUNGE_KEEP;
+	       kind != MAILGROUP_EXPUNGE_KEEP && kind != MAILGROUP_EXPUNGE_BY;
 }
 
 void mailgroup_box_close(struct mailgroup_box *box)

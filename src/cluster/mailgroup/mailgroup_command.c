@@ -290,6 +290,16 @@ static void expunge_keep_fields(struct codec *codec,
 		codec_fail(codec, ERR_INVALID);
 }
 
+static void expunge_by_fields(struct codec *codec,
+			      struct mailgroup_expunge_by *command)
+{
+	unsigned cause = command->cause;
+
+	codec_choice(codec, &cause, MAILGROUP_BY_EXPIRY, MAILGROUP_BY_ADMIN);
+	command->cause = (enum mailgroup_cause)cause;
+	expunge_keep_fields(codec, &command->keep);
+}
+
 /* Nothing stands for nothing, at the end of a command. */
 static void left_out_field(struct codec *codec, struct mailgroup_left_out *left)
 {
@@ -544,6 +554,7 @@ MAILGROUP_CODEC_DEFINE(deliver_window)
 MAILGROUP_CODEC_DEFINE(store)
 MAILGROUP_CODEC_DEFINE(expunge)
 MAILGROUP_CODEC_DEFINE(expunge_keep)
+MAILGROUP_CODEC_DEFINE(expunge_by)
 MAILGROUP_CODEC_DEFINE(copy)
 MAILGROUP_CODEC_DEFINE(copy_stage)
 MAILGROUP_CODEC_DEFINE(copy_reveal)
@@ -671,6 +682,16 @@ static enum err expunge_keep_check(struct slice body, struct arena *arena,
 	enum err err = mailgroup_expunge_keep_decode(body, arena, &command);
 
 	uidset_fini(&command.expunge.uids);
+	return err;
+}
+
+static enum err expunge_by_check(struct slice body, struct arena *arena,
+				 struct command_holders *none unused_arg)
+{
+	struct mailgroup_expunge_by command;
+	enum err err = mailgroup_expunge_by_decode(body, arena, &command);
+
+	uidset_fini(&command.keep.expunge.uids);
 	return err;
 }
 

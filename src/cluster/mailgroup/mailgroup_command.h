@@ -107,7 +107,8 @@ enum mailgroup_space {
 	X(UPLOAD, 171, 19, GROWS, upload, upload, emails_upload_bodies)      \
 	X(SUBMIT, 172, 19, GROWS, submit, submit, emails_submit_bodies)      \
 	X(EMAILS_STEP, 173, 19, FREES, emails_step, emails_step, no_bodies)  \
-	X(MOVE_EMAILS, 174, 19, GROWS, emails_step, emails_step, no_bodies)
+	X(MOVE_EMAILS, 174, 19, GROWS, emails_step, emails_step, no_bodies)  \
+	X(EXPUNGE_BY, 175, 21, FREES, expunge_by, expunge_by, no_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

@@ -31,8 +31,9 @@ struct copying {
 	uint32_t count;
 	uint64_t octets;
 	struct mailgroup_left_out left_out;
+	struct mailgroup_removal removal; /* of the copies */
 	bool move;
-	bool same_time;    /* the copies keep their saved_ms */
+	bool same_time;    /* the copies keep their saved_ms and removal */
 	bool same_uids;    /* and their UIDs */
 	bool left_claimed; /* MOVE has left some that others have claimed */
 	uint64_t heir; /* RESTORE: gets the \Seen of the source's owner; 0: none
@@ -153,8 +154,10 @@ static uint32_t write_messages(struct mailgroup_apply *a, struct copying *c,
 
 		row_want(a->txn, mailgroup_fixed_get(a->txn, c->source.id,
 						     message->uid, &fixed));
-		if (!c->same_time)
+		if (!c->same_time) {
 			fixed.saved_ms = a->command->proposed_at_ms;
+			fixed.removal = c->removal;
+		}
 		if (c->same_uids)
 			c->target.row.uidnext = message->uid;
 		uid = staged ? mailgroup_box_stage(&c->target, &message->state,
@@ -333,8 +336,9 @@ static enum err keep_look(struct mailgroup_apply *a, struct copying *c)
 	return err;
 }
 
-void mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
-			   const struct uidset *uids)
+enum err mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
+			       const struct uidset *uids,
+			       struct mailgroup_removal removal)
 {
 	const struct mailgroup_target kept = {
 		.mailbox = mailgroup_kept_id(mailbox),
@@ -342,13 +346,17 @@ void mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
 	};
 	struct copying *c = ARENA_NEW(a->arena, struct copying);
 	struct mailgroup_copy_result result = { 0 };
+	enum err err = open_both(a, c, mailbox, &kept);
 
-	if (open_both(a, c, mailbox, &kept) != ERR_NONE)
-		return;
+	if (err)
+		return err;
+	c->removal = removal;
 	choose(a, c, uids);
-	if (c->count > 0 && keep_look(a, c) == ERR_NONE)
+	err = keep_look(a, c);
+	if (!err && c->count > 0)
 		copy_write(a, false, c, &result);
 	uidset_fini(&result.copied);
+	return err;
 }
 
 /* ---- RESTORE ---- */

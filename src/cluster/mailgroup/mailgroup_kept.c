@@ -18,6 +18,17 @@ bool mailgroup_kept_exists(struct store_txn *txn, uint64_t mailbox)
 	       !mailgroup_is_absent(txn, kept);
 }
 
+const char *mailgroup_cause_name(enum mailgroup_cause cause)
+{
+	static const char *const names[MAILGROUP_CAUSES] = {
+		[MAILGROUP_BY_CLIENT] = "client",
+		[MAILGROUP_BY_EXPIRY] = "expiry",
+		[MAILGROUP_BY_ADMIN] = "admin",
+	};
+
+	return names[cause];
+}
+
 uint64_t mailgroup_kept_period(struct store_txn *txn)
 {
 	return row_number(txn, MAILGROUP_TABLE_TIME, PERIOD_KEY);

@@ -51,11 +51,29 @@ struct mailgroup_expunge_keep {
 
 MAILGROUP_CODEC(expunge_keep);
 
+/*
+ * EXPUNGE_BY: the same for expiry and administrators. Each message carries the
+ * cause and the period. It is refused if the messages cannot be kept.
+ */
+struct mailgroup_expunge_by {
+	enum mailgroup_cause cause;
+	struct mailgroup_expunge_keep keep;
+};
+
+MAILGROUP_CODEC(expunge_by);
+
+/* "client", "expiry" or "admin". */
+const char *mailgroup_cause_name(enum mailgroup_cause cause);
+
 /* For apply. */
 void mailgroup_kept_period_put(struct mailgroup_apply *a, uint64_t keep_ms);
 
-/* For apply, before they are expunged: copies messages (mailgroup_copy.c). */
-void mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
-			   const struct uidset *uids);
+/*
+ * For apply, before they are expunged: copies messages (mailgroup_copy.c).
+ * After an error nothing was written.
+ */
+enum err mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
+			       const struct uidset *uids,
+			       struct mailgroup_removal removal);
 
 #endif

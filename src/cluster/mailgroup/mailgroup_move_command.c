@@ -101,7 +101,7 @@ static void fixed_fields(struct codec *codec, struct mailgroup_fixed *fixed)
 	codec_signed(codec, &zone_min);
 	want(codec, zone_min >= INT16_MIN && zone_min <= INT16_MAX);
 	fixed->zone_min = (int16_t)zone_min;
-	codec_var64(codec, &fixed->saved_ms);
+	mailgroup_saved_fields(codec, fixed);
 	codec_var(codec, &fixed->size, MAILGROUP_SIZE_MAX);
 	codec_hash(codec, &fixed->hash);
 	codec_bytes(codec, &fixed->structure, MAILGROUP_STRUCTURE_MAX);

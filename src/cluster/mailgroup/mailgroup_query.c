@@ -126,6 +126,7 @@ static void fill_fixed(struct mailgroup_row *row,
 	row->date_s = fixed->date_s;
 	row->zone_min = fixed->zone_min;
 	row->saved_ms = fixed->saved_ms;
+	row->removal = fixed->removal;
 	row->size = fixed->size;
 	row->hash = fixed->hash;
 	row->structure = fixed->structure;

@@ -123,7 +123,8 @@ static void replace_write(struct mailgroup_apply *a, struct replacing *r)
 
 	uidset_add(&uids, r->command.uid, r->command.uid);
 	if (r->command.keep_ms > 0) {
-		mailgroup_keep_copies(a, r->source->id, &uids);
+		(void)mailgroup_keep_copies(a, r->source->id, &uids,
+					    (struct mailgroup_removal){ 0 });
 		mailgroup_kept_period_put(a, r->command.keep_ms);
 	}
 	mailgroup_box_expunge(r->source, &uids);

@@ -337,13 +337,34 @@ void mailgroup_state_put(struct store_txn *txn, struct buf *scratch,
 
 /* ---- messages: what is written once ---- */
 
+/* In place of the time: a removal follows, and then the time. */
+#define HAS_REMOVAL UINT64_MAX
+
+void mailgroup_saved_fields(struct codec *codec, struct mailgroup_fixed *fixed)
+{
+	unsigned cause = fixed->removal.cause;
+	uint64_t first =
+		cause == MAILGROUP_BY_CLIENT ? fixed->saved_ms : HAS_REMOVAL;
+
+	codec_var64(codec, &first);
+	if (first != HAS_REMOVAL) {
+		fixed->saved_ms = first;
+		fixed->removal = (struct mailgroup_removal){ 0 };
+		return;
+	}
+	codec_choice(codec, &cause, MAILGROUP_BY_EXPIRY, MAILGROUP_BY_ADMIN);
+	fixed->removal.cause = (enum mailgroup_cause)cause;
+	codec_var64(codec, &fixed->removal.keep_ms);
+	codec_var64(codec, &fixed->saved_ms);
+}
+
 static void fixed_fields(struct codec *codec, struct mailgroup_fixed *fixed)
 {
 	int64_t zone_min = fixed->zone_min;
 
 	codec_signed(codec, &fixed->date_s);
 	codec_signed(codec, &zone_min);
-	codec_var64(codec, &fixed->saved_ms);
+	mailgroup_saved_fields(codec, fixed);
 	codec_var64(codec, &fixed->size);
 	codec_hash(codec, &fixed->hash);
 	codec_bytes(codec, &fixed->structure, MAILGROUP_STRUCTURE_MAX);

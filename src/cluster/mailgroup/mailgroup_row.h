@@ -104,7 +104,11 @@ struct mailgroup_fixed {
 	uint64_t size;
 	struct sha256 hash;
 	struct slice structure;
+	struct mailgroup_removal removal;
 };
+
+/* The layout of `saved_ms` and `removal`, which rows and commands share. */
+void mailgroup_saved_fields(struct codec *codec, struct mailgroup_fixed *fixed);
 
 struct mailgroup_sealed {
 	uint64_t since_ms;

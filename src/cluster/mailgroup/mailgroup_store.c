@@ -218,31 +218,48 @@ static void expunge_choose(const struct mailgroup_box *box,
 					   (uint32_t)uid);
 }
 
-static void expunge_write(struct mailgroup_apply *a,
-			  struct mailgroup_expunge *command, uint64_t keep_ms,
-			  struct mailgroup_box *box)
+/* A client's expunge does not fail because its messages cannot be kept. */
+static enum err keep(struct mailgroup_apply *a, uint64_t mailbox,
+		     const struct uidset *uids,
+		     struct mailgroup_removal removal)
+{
+	if (uids->count == 0 || removal.keep_ms == 0)
+		return ERR_NONE;
+	if (removal.cause != MAILGROUP_BY_CLIENT)
+		return mailgroup_keep_copies(a, mailbox, uids, removal);
+	(void)mailgroup_keep_copies(a, mailbox, uids,
+				    (struct mailgroup_removal){ 0 });
+	mailgroup_kept_period_put(a, removal.keep_ms);
+	return ERR_NONE;
+}
+
+static enum err expunge_write(struct mailgroup_apply *a,
+			      struct mailgroup_expunge *command,
+			      struct mailgroup_removal removal,
+			      struct mailgroup_box *box)
 {
 	struct mailgroup_expunge_result result = { 0 };
+	enum err err;
 
 	expunge_narrow(a->txn, command);
 	expunge_choose(box, command, &result.expunged);
-	if (result.expunged.count > 0 && keep_ms > 0) {
-		mailgroup_keep_copies(a, box->id, &result.expunged);
-		mailgroup_kept_period_put(a, keep_ms);
-	}
-	if (result.expunged.count > 0) {
+	err = keep(a, box->id, &result.expunged, removal);
+	if (!err && result.expunged.count > 0) {
 		mailgroup_box_expunge(box, &result.expunged);
 		mailgroup_box_close(box);
 		mailgroup_event_expunged(box, &result.expunged);
 		result.modseq = box->modseq;
 	}
-	mailgroup_expunge_result_encode(&result, &a->result->payload);
+	if (!err)
+		mailgroup_expunge_result_encode(&result, &a->result->payload);
 	uidset_fini(&result.expunged);
+	return err;
 }
 
 /* `err` is the decoder's. Frees the command's UIDs. */
 static void expunge(struct mailgroup_apply *a, enum err err,
-		    struct mailgroup_expunge *command, uint64_t keep_ms)
+		    struct mailgroup_expunge *command,
+		    struct mailgroup_removal removal)
 {
 	struct mailgroup_box box;
 
@@ -250,10 +267,10 @@ static void expunge(struct mailgroup_apply *a, enum err err,
 		err = mailgroup_box_open(&box, a, command->mailbox, 0);
 	if (err == ERR_NONE)
 		err = mailgroup_box_may_change(&box);
+	if (err == ERR_NONE)
+		err = expunge_write(a, command, removal, &box);
 	if (err != ERR_NONE)
 		mailgroup_refuse(a, err);
-	else
-		expunge_write(a, command, keep_ms, &box);
 	uidset_fini(&command->uids);
 }
 
@@ -263,7 +280,7 @@ void mailgroup_apply_expunge(struct mailgroup_apply *a)
 	enum err err =
 		mailgroup_expunge_decode(a->command->body, a->arena, &command);
 
-	expunge(a, err, &command, 0);
+	expunge(a, err, &command, (struct mailgroup_removal){ 0 });
 }
 
 void mailgroup_apply_expunge_keep(struct mailgroup_apply *a)
@@ -272,5 +289,17 @@ void mailgroup_apply_expunge_keep(struct mailgroup_apply *a)
 	enum err err = mailgroup_expunge_keep_decode(a->command->body, a->arena,
 						     &command);
 
-	expunge(a, err, &command.expunge, command.keep_ms);
+	expunge(a, err, &command.expunge,
+		(struct mailgroup_removal){ .keep_ms = command.keep_ms });
+}
+
+void mailgroup_apply_expunge_by(struct mailgroup_apply *a)
+{
+	struct mailgroup_expunge_by command;
+	enum err err = mailgroup_expunge_by_decode(a->command->body, a->arena,
+						   &command);
+
+	expunge(a, err, &command.keep.expunge,
+		(struct mailgroup_removal){ command.cause,
+					    command.keep.keep_ms });
 }

@@ -218,6 +218,21 @@ static enum err expunge_keep(struct slice body, struct arena *arena,
 	return err;
 }
 
+static enum err expunge_by(struct slice body, struct arena *arena,
+			   struct buf *out)
+{
+	struct mailgroup_expunge_by command;
+	enum err err = mailgroup_expunge_by_decode(body, arena, &command);
+
+	if (!err) {
+		put_expunge(out, &command.keep.expunge);
+		json_number(out, "cause", command.cause);
+		json_number(out, "keep_ms", command.keep.keep_ms);
+	}
+	uidset_fini(&command.keep.expunge.uids);
+	return err;
+}
+
 static enum err replace(struct slice body, struct arena *arena, struct buf *out)
 {
 	struct mailgroup_replace command;

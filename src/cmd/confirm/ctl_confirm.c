@@ -226,7 +226,8 @@ static bool asks(const struct ctl_invocation *line)
 	const struct ctl_undo_rule *undo = &line->command->undo;
 
 	if (line->options[OPT_YES] ||
-	    (undo->only_with && !line->options[undo->only_with]))
+	    (undo->only_with[0] && !line->options[undo->only_with[0]] &&
+	     !line->options[undo->only_with[1]]))
 		return false;
 	switch (undo->kind) {
 	case CTL_REVERSIBLE:

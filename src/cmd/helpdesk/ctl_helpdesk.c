@@ -101,15 +101,6 @@ static json_t *args_of(const struct ctl_invocation *line)
 
 /* ---- the output ---- */
 
-void ctl_helpdesk_put_mailbox(const json_t *item, FILE *to)
-{
-	if (json_object_get(item, "user"))
-		fprintf(to, "%s %s", ctl_text(item, "user"),
-			ctl_text(item, "folder"));
-	else
-		fputs(ctl_text(item, "name"), to);
-}
-
 static void print_place(const json_t *item)
 {
 	bool is_shared = !json_object_get(item, "user");
@@ -147,7 +138,7 @@ static void print_message(const json_t *item)
 
 static void print_count(const json_t *item)
 {
-	ctl_helpdesk_put_mailbox(item, stdout);
+	ctl_put_mailbox(item, stdout);
 	fputs(": ", stdout);
 	ctl_print_count(ctl_number(item, "messages"), "message", "messages");
 	putchar('\n');
@@ -183,25 +174,6 @@ static void print_total(const json_t *result, uint64_t count unused_arg)
 	putchar('\n');
 }
 
-static void print_failures(const json_t *result)
-{
-	const json_t *failures = json_object_get(result, "failures");
-	uint64_t more =
-		ctl_number(result, "incomplete") - json_array_size(failures);
-
-	for (size_t i = 0; i < json_array_size(failures); i++) {
-		const json_t *item = json_array_get(failures, i);
-
-		fputs("murderctl: incomplete: ", stderr);
-		ctl_helpdesk_put_mailbox(item, stderr);
-		fprintf(stderr, ": %s\n", ctl_text(item, "error"));
-	}
-	if (more > 0)
-		fprintf(stderr,
-			"murderctl: incomplete: %" PRIu64 " more folders\n",
-			more);
-}
-
 /* Takes `args`. *result_r is also set if only some folders have failed. */
 static enum ctl_status call(struct ctl *ctl, const char *command, json_t *args,
 			    const struct ctl_listing *listing,
@@ -213,7 +185,7 @@ static enum ctl_status call(struct ctl *ctl, const char *command, json_t *args,
 	if (status != CTL_DONE)
 		return status;
 	if (!ctl->json)
-		print_failures(*result_r);
+		ctl_print_failed_folders(*result_r);
 	if (ctl_number(*result_r, "unknown") > 0)
 		return CTL_UNKNOWN;
 	return ctl_number(*result_r, "incomplete") > 0 ? CTL_NOT_DONE
@@ -273,16 +245,20 @@ static const struct ctl_listing counts = { .key = "mailboxes",
 static const struct ctl_listing silent = { .key = "mailboxes" };
 
 /* The real request then leaves out any later mail. */
-static void prepare_question(struct ctl *ctl, const char *command,
+static void prepare_question(struct ctl *ctl, const struct ctl_invocation *line,
 			     json_t *result)
 {
+	const char *command = line->command->name;
+	bool keeps_nothing = line->options[OPT_EXPUNGE_NO_KEEP] ||
+			     line->options[OPT_EXPIRE_NO_KEEP];
 	uint64_t count = ctl_number(result, "count");
 
 	ctl->dry.limits = json_pack("{s:I}", "confirmed_ms",
 				    (json_int_t)ctl_number(result, "time_ms"));
 	if (count > 0) {
-		ctl_would(ctl, "%s %" PRIu64 " message%s", command, count,
-			  count == 1 ? "" : "s");
+		ctl_would(ctl, "%s %" PRIu64 " message%s%s", command, count,
+			  count == 1 ? "" : "s",
+			  keeps_nothing ? " for good" : "");
 		return;
 	}
 	ctl->dry.finding = CTL_FINDS_NO_WORK;
@@ -304,7 +280,7 @@ enum ctl_status ctl_run_mail_change(struct ctl *ctl,
 	status = call(ctl, command, args,
 		      ctl->dry.is_confirmed ? &silent : &counts, &result);
 	if (result && ctl->dry.precedes_question) {
-		prepare_question(ctl, command, result);
+		prepare_question(ctl, line, result);
 	} else if (result && !ctl->json) {
 		printf(is_dry ? "would %s " : "%sd ", command);
 		print_total(result, 0);

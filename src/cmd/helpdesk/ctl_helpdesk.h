@@ -4,16 +4,11 @@
 #ifndef CMD_HELPDESK_CTL_HELPDESK_H
 #define CMD_HELPDESK_CTL_HELPDESK_H
 
-#include <stdio.h>
-
 #include "cmd/ctl_command.h"
 
 /* Runs a command that only reads, and prints its listing and its failures. */
 enum ctl_status ctl_helpdesk_read(struct ctl *ctl,
 				  const struct ctl_invocation *line,
 				  const struct ctl_listing *listing);
-
-/* Writes "jane INBOX", or the internal name of a shared folder. */
-void ctl_helpdesk_put_mailbox(const json_t *item, FILE *to);
 
 #endif

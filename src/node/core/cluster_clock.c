@@ -73,6 +73,7 @@ static uint64_t longest_retention_ms(const struct settings *settings)
 {
 	const uint64_t periods[] = { settings->keep_deleted_ms,
 				     settings->keep_expunged_ms,
+				     settings->keep_removed_ms,
 				     settings->smtp.lifetime_ms };
 	uint64_t longest_ms = HOLD_MIN_MS;
 

@@ -306,6 +306,7 @@ struct settings {
 
 	uint64_t keep_deleted_ms;  /* the mail of a deleted mailbox */
 	uint64_t keep_expunged_ms; /* expunged messages; 0: not kept */
+	uint64_t keep_removed_ms;  /* those of expiry and administrators */
 	struct settings_expire expire;
 
 	bool search_index; /* keep a full-text index on this node */

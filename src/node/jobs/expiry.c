@@ -23,10 +23,13 @@
 
 #define EXPIRY_SPACE_MS 2000        /* between checks for a lack of space */
 #define EXPIRY_ROUND_MS (60 * 1000) /* between searches for expired mail */
-#define EXPIRY_VISITS_MAX 5000      /* mailboxes of one transaction */
+#define EXPIRY_VISITS_MAX 5000      /* mailboxes or rows of one transaction */
 
 /* Rounds begin further apart on a node that keeps mail of many mailboxes. */
 #define EXPIRY_MAILBOX_MS 1
+#define EXPIRY_PASSED_PER_MS                             \
+	10 /* the same for messages that are passed over \
+	    */
 
 /* A later time comes from a wrong clock, and must not hold up other messages.
  */
@@ -76,33 +79,58 @@ static uint64_t period_ms(const struct expiry *expiry, struct store_txn *txn)
 	return own > latest ? own : latest;
 }
 
-/* Messages are in the order of their expunges. */
-static void find_in_mailbox(struct expiry *expiry, struct store_txn *txn)
+/* No message that follows a younger one than this is expected to be over. */
+static uint64_t shortest_period_ms(const struct expiry *expiry,
+				   uint64_t clients_ms)
 {
-	uint64_t keep_ms = period_ms(expiry, txn);
+	uint64_t own_ms = expiry->node->settings->keep_removed_ms;
+
+	if (clients_ms == 0)
+		return own_ms > 0 ? own_ms : UINT64_MAX;
+	return own_ms > 0 && own_ms < clients_ms ? own_ms : clients_ms;
+}
+
+/*
+ * Messages are in the order of their expunges. Returns how many it has passed
+ * over, because they are kept for longer than those after them may be.
+ */
+static unsigned find_in_mailbox(struct expiry *expiry, struct store_txn *txn)
+{
+	uint64_t clients_ms = period_ms(expiry, txn);
+	uint64_t shortest_ms = shortest_period_ms(expiry, clients_ms);
 	uint64_t now_ms = expiry->now_ms;
 	struct resource_record record;
 	struct mailgroup_walk walk;
 	struct mailgroup_row row;
+	unsigned passed = 0;
 	unsigned rows = 0;
 
 	mailgroup_walk_begin(&walk, txn, expiry->mailbox, 0, expiry->uid,
 			     UINT32_MAX, MAILGROUP_FIXED);
 	expiry->uid = 0;
 	while (mailgroup_walk_next(&walk, &row)) {
+		bool has_own = row.removal.cause != MAILGROUP_BY_CLIENT;
+		uint64_t keep_ms = has_own ? row.removal.keep_ms : clients_ms;
+		uint64_t age_ms = now_ms - row.saved_ms;
+
 		if (rows++ == MAILGROUP_ROWS_MAX) {
 			expiry->uid = row.uid;
 			break;
 		}
 		if (resource_record_decode(row.structure, &record))
 			keep_ms = expiry->node->settings->keep_deleted_ms;
-		if (expiry->full || (row.saved_ms <= now_ms &&
-				     now_ms - row.saved_ms >= keep_ms))
+		if (expiry->full ||
+		    (row.saved_ms <= now_ms && age_ms >= keep_ms))
 			uidset_add(&expiry->batch, row.uid, row.uid);
+		else if (has_own && row.saved_ms <= now_ms &&
+			 age_ms >= shortest_ms)
+			passed++;
 		else if (row.saved_ms < now_ms + EXPIRY_SKEW_MS)
 			break;
 	}
 	mailgroup_walk_end(&walk);
+	expiry->paced_ms += passed / EXPIRY_PASSED_PER_MS;
+	return passed;
 }
 
 static void find_in_group(struct expiry *expiry, struct store_txn *txn)
@@ -123,7 +151,7 @@ static void find_in_group(struct expiry *expiry, struct store_txn *txn)
 		if (expiry->ended || mailgroup_is_blocked(txn, expiry->mailbox))
 			expiry->uid = 0;
 		else
-			find_in_mailbox(expiry, txn);
+			i += find_in_mailbox(expiry, txn);
 		if (expiry->batch.count > 0)
 			break;
 	}
@@ -159,7 +187,7 @@ static void end_group(struct expiry *expiry)
 {
 	if (expiry->full && expiry->destroyed > 0)
 		LOG_WARN("group %u: destroyed %llu expunged messages before "
-			 "store.keep_expunged was over, because the group has "
+			 "their time was over, because the group has "
 			 "no space left",
 			 expiry->group->number,
 			 (unsigned long long)expiry->destroyed);

@@ -2,6 +2,7 @@
  * Actions that are one admin request. Results that describe the cluster too are
  * cut down to the listed keys.
  */
+#include "node/core/expire_settings.h"
 #include "server/account/account_call.h"
 #include "server/backup/fields.h"
 #include "server/login/login_request.h"
@@ -42,6 +43,12 @@ static enum err add_abilities(struct flow *flow, struct store_txn *txn)
 			    json_boolean(settings->calendar_links));
 	field_set_number(call->result, "keep_messages_ms",
 			 settings->keep_expunged_ms);
+	field_set_number(
+		call->result, "keep_expired_ms",
+		expire_is_on(settings) &&
+				node_has(flow->node, FEATURE_KEPT_BY_CAUSE)
+			? settings->keep_removed_ms
+			: 0);
 	field_set_number(call->result, "keep_folders_ms",
 			 settings->keep_deleted_ms);
 	return ERR_NONE;

@@ -23,7 +23,7 @@ static const char *const public_args[] = {
 	"users",     "pop3",           "sieve",   "script",     "label",
 	"protocols", "place",          "domain",  "read-only",  "login",
 	"quota",     "quota-messages", "target",  "query",      "no-keep",
-	"force",
+	"force",     "purge",          "cause",   "since_ms",   "until_ms",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

@@ -56,7 +56,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/deleted/admin_deleted.c \
 	src/server/admin/deleted/admin_query.c \
 	src/server/admin/deleted/admin_query.h \
-	src/server/admin/deleted/admin_unexpunge.c \
 	src/server/admin/deleted/deleted_list.c \
 	src/server/admin/deleted/deleted_owner.c \
 	src/server/admin/deleted/deleted_owner.h \

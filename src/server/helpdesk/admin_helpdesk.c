@@ -229,6 +229,13 @@ static const struct flow_step steps[] = {
 		      WAITS_LONG },
 };
 
+static bool earlier_may_be_kept(const struct admin_call *call)
+{
+	const struct settings *settings = call->node->settings;
+
+	return settings->keep_expunged_ms > 0 || settings->keep_removed_ms > 0;
+}
+
 static void report(struct admin_call *call, const struct job *job)
 {
 	const struct selection *selection = &job->selection;
@@ -249,13 +256,11 @@ static void report(struct admin_call *call, const struct job *job)
 			    "mail on foreign backends is not included");
 	else if (!selection->found)
 		buf_add_str(&warning, "no user has such a folder");
-	if (job->command.keeps_nothing &&
-	    call->node->settings->keep_expunged_ms > 0)
-		buf_printf(
-			&warning,
-			"%susers can still bring back copies that were "
-			"expunged earlier; see `murderctl unexpunge --purge`",
-			warning.len > 0 ? ", and " : "");
+	if (job->command.keeps_nothing && earlier_may_be_kept(call))
+		buf_printf(&warning,
+			   "%scopies that were expunged earlier may still be "
+			   "kept; see `murderctl unexpunge --purge`",
+			   warning.len > 0 ? ", and " : "");
 	if (warning.len > 0)
 		json_object_set_new(result, "warning",
 				    json_string(buf_cstr(&warning)));

@@ -571,6 +571,9 @@ struct lane *lane_new(struct server_loop *loop, struct lane_command *command)
 	mail_access_init(&lane->access, loop, &hooks);
 	lane->access.user.is_operator = true;
 	lane->access.keeps_nothing = command->keeps_nothing;
+	lane->access.cause = command->action == LANE_EXPIRE
+				     ? MAILGROUP_BY_EXPIRY
+				     : MAILGROUP_BY_ADMIN;
 	mail_handle_init(&lane->handle, &lane->access);
 	flow_init(&lane->flow, loop->node, loop->io, lane);
 	task_post(loop->executor, &lane->enter, enter_loop);

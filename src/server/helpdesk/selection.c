@@ -201,6 +201,33 @@ void selection_read(struct selection *selection,
 	buf_fini(&page.folder);
 }
 
+struct selected *selection_take(struct selection *selection,
+				const struct settings *settings,
+				struct store_txn *txn,
+				const struct directory_mailbox *mailbox)
+{
+	struct selected *selected = NULL;
+	struct list one;
+	struct page page = { .selection = selection,
+			     .settings = settings,
+			     .txn = txn,
+			     .out = &one };
+
+	list_init(&one);
+	if (selection->mailbox.len > 0 && !selection->pattern)
+		begin(&page);
+	if (!selection->ended)
+		consider(&page, mailbox);
+	if (!list_empty(&one)) {
+		selected = LIST_ENTRY(one.next, struct selected, link);
+		list_remove(&selected->link);
+	}
+	arena_fini(&page.arena);
+	buf_fini(&page.user);
+	buf_fini(&page.folder);
+	return selected;
+}
+
 void selection_fini(struct selection *selection)
 {
 	buf_fini(&selection->after);

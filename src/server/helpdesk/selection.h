@@ -49,6 +49,16 @@ struct selection {
 void selection_read(struct selection *selection,
 		    const struct settings *settings, struct store_txn *txn,
 		    struct list *out);
+
+/*
+ * Instead of that, with `all` and without expiry: whether it selects a mailbox
+ * that the caller has found. NULL: it does not.
+ */
+struct selected *selection_take(struct selection *selection,
+				const struct settings *settings,
+				struct store_txn *txn,
+				const struct directory_mailbox *mailbox);
+
 void selection_fini(struct selection *selection);
 
 /* It must not be in a list. */

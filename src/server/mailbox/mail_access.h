@@ -17,6 +17,7 @@
 
 #include "cluster/directory/namespace.h"
 #include "cluster/directory/rights.h"
+#include "cluster/mailgroup/mailgroup.h"
 #include "imap/request/ask.h"
 #include "server/conn/loop.h"
 #include "server/login/client_login.h"
@@ -106,7 +107,8 @@ struct mail_access {
 	struct list handles;
 	bool serves_channel; /* for another node: only local replicas count */
 	bool takes_old;      /* if so: that node accepts a stale replica */
-	bool keeps_nothing;  /* its expunges ignore store.keep_expunged */
+	bool keeps_nothing;  /* its expunges ignore store.keep_* */
+	enum mailgroup_cause cause; /* of its expunges */
 	bool listed_fresh; /* the last LIST had a read index of the directory */
 	/* Found without a majority. The owner clears it after each command. */
 	struct {

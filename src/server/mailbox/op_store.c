@@ -212,10 +212,19 @@ static enum err encode_expunge(struct store_op *op, struct buf *out,
 			     .only_deleted = !ask->unflagged,
 			     .uids = op->chunk },
 	};
+	struct mailgroup_expunge_by by = { op->op.access->cause, command };
 	bool keeps = command.keep_ms > 0 && !op->op.access->keeps_nothing &&
 		     node_feature_level(node) >=
 			     mailgroup_command_level(MAILGROUP_EXPUNGE_KEEP);
 
+	if (by.cause != MAILGROUP_BY_CLIENT && !op->op.access->keeps_nothing &&
+	    node->settings->keep_removed_ms > 0 &&
+	    node_has(node, FEATURE_KEPT_BY_CAUSE)) {
+		if (by.keep.keep_ms < node->settings->keep_removed_ms)
+			by.keep.keep_ms = node->settings->keep_removed_ms;
+		*kind_r = MAILGROUP_EXPUNGE_BY;
+		return mailgroup_expunge_by_encode(&by, out);
+	}
 	*kind_r = keeps ? MAILGROUP_EXPUNGE_KEEP : MAILGROUP_EXPUNGE;
 	return keeps ? mailgroup_expunge_keep_encode(&command, out)
 		     : mailgroup_expunge_encode(&command.expunge, out);

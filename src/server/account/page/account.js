@@ -171,6 +171,8 @@ function showAbilities(user) {
   $("#no-relay").hidden = user.can_reply;
   $("#retention").textContent = "Look in your Trash folder first. Messages " +
     `that are no longer there ${kept(user.keep_messages_ms)}. ` +
+    (user.keep_expired_ms > user.keep_messages_ms ?
+      `Messages that expire ${kept(user.keep_expired_ms)}. ` : "") +
     `Deleted folders ${kept(user.keep_folders_ms)}.`;
   for (const [value, text] of Object.entries(PERMISSIONS)) {
     if (!user.protocols.includes(value)) continue;

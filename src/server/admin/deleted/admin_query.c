@@ -10,8 +10,9 @@
 #include "mail/word.h"
 #include "server/admin/admin_mail.h"
 
-#define ANSWER_MAX (16u << 20) /* bytes */
-#define UNEXPUNGE_TEXT_MAX 500 /* bytes of a listed subject or address */
+#define ANSWER_MAX (16u << 20)  /* bytes */
+#define KEEPING_VISITS_MAX 2000 /* mailboxes of one request */
+#define UNEXPUNGE_TEXT_MAX 500  /* bytes of a listed subject or address */
 
 static uint64_t number_of(const json_t *request, const char *key)
 {
@@ -78,6 +79,14 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 		item = json_pack("{s:I, s:I, s:I}", "id", (json_int_t)row.uid,
 				 "expunged_ms", (json_int_t)row.saved_ms,
 				 "bytes", (json_int_t)row.size);
+		json_object_set_new(
+			item, "cause",
+			json_string(mailgroup_cause_name(row.removal.cause)));
+		if (row.removal.keep_ms > 0)
+			json_object_set_new(
+				item, "kept_until_ms",
+				json_integer((json_int_t)row.saved_ms +
+					     (json_int_t)row.removal.keep_ms));
 		if (envelopes)
 			admin_add_envelope(&charsets, row.structure, item);
 		json_array_append_new(messages, item);
@@ -113,6 +122,30 @@ static enum err read_kept(struct query_run *run, const json_t *request)
 	admin_mail_encode(json_pack("{s:I, s:I, s:o}", "last", (json_int_t)last,
 				    "reached", (json_int_t)reached, "messages",
 				    messages),
+			  run->answer);
+	return ERR_NONE;
+}
+
+static enum err read_keeping(struct query_run *run, uint64_t after)
+{
+	uint64_t kept = mailgroup_kept_id(after);
+	json_t *ids = json_array();
+
+	for (unsigned i = 0; i < KEEPING_VISITS_MAX; i++) {
+		struct mailgroup_status status;
+
+		kept = mailgroup_mailbox_next(run->txn, kept);
+		after = mailgroup_is_kept_id(kept) ? kept & ~MAILGROUP_KEPT_BIT
+						   : 0;
+		if (after == 0)
+			break;
+		mailgroup_status_get(run->txn, kept, 0, &status);
+		if (status.exists > 0)
+			json_array_append_new(ids,
+					      json_integer((json_int_t)after));
+	}
+	admin_mail_encode(json_pack("{s:o, s:I}", "mailboxes", ids, "next",
+				    (json_int_t)after),
 			  run->answer);
 	return ERR_NONE;
 }
@@ -181,6 +214,8 @@ static enum err run_request(struct query_run *run)
 
 	if (ids)
 		err = read_sizes(run, ids);
+	else if (json_object_get(request, "keeping_after"))
+		err = read_keeping(run, number_of(request, "keeping_after"));
 	else if (number_of(request, "kept") != 0)
 		err = read_kept(run, request);
 	json_decref(request);

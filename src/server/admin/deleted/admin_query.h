@@ -6,6 +6,11 @@
  *     answer is {"last":UID,"reached":UID,"messages":[...]}, with the messages
  *     as in `unexpunge --list`. ERR_MOVED: it is in another group.
  *
+ * {"keeping_after":MAILBOX}
+ *     The next mailboxes that have kept messages:
+ * {"mailboxes":[...],"next":ID}, where a "next" of 0 is the end. It needs
+ * FEATURE_KEPT_BY_CAUSE.
+ *
  * {"sizes":[MAILBOX...],"stale":BOOL}
  *     An array with [messages, bytes] for each, or null if it is in another
  *     group. "stale" does without a read index.

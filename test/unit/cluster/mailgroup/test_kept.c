@@ -1,5 +1,6 @@
 /*
- * EXPUNGE_KEEP, USAGE, and the root of a mailbox that moved while empty.
+ * EXPUNGE_KEEP, EXPUNGE_BY, USAGE, and the root of a
+ * mailbox that moved while empty.
  */
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -68,6 +69,38 @@ Test(kept, only_expunged_messages_are_kept_and_count_to_no_user)
 	cr_assert_eq(usages[0].messages, 1);
 	cr_assert_eq(usages[1].messages, 2);
 	cr_assert_eq(usages[2].messages, 0);
+}
+
+static uint32_t level_21(void *arg unused_arg)
+{
+	return 21;
+}
+
+Test(kept, a_removal_is_stored_with_the_message_and_not_with_the_group)
+{
+	struct mailgroup_expunge_by command = {
+		.cause = MAILGROUP_BY_ADMIN,
+		.keep = { 9000, { BOX, false, group_uids("1") } },
+	};
+	struct mailgroup_row row;
+	enum err err;
+
+	g.fsm.cluster_level = level_21;
+	group_append(&g, BOX, 2, MAILGROUP_DELETED);
+	g.m.now_ms = 123456;
+	err = mailgroup_expunge_by_encode(&command, &g.m.body);
+	cr_assert_eq(group_apply(&g, err, MAILGROUP_EXPUNGE_BY), ERR_NONE);
+	uidset_fini(&command.keep.expunge.uids);
+	row = group_row(&g, KEPT, 1, 1);
+	cr_assert_eq(row.saved_ms, 123456);
+	cr_assert_eq(row.removal.cause, MAILGROUP_BY_ADMIN);
+	cr_assert_eq(row.removal.keep_ms, 9000);
+	cr_assert_eq(mailgroup_kept_period(machine_ask(&g.m)), 0);
+
+	expunge_keep("2");
+	row = group_row(&g, KEPT, 1, 2);
+	cr_assert_eq(row.removal.cause, MAILGROUP_BY_CLIENT);
+	cr_assert_eq(row.removal.keep_ms, 0);
 }
 
 Test(kept, a_message_is_kept_even_if_its_keyword_does_not_fit)
