@@ -26,6 +26,7 @@ src_io_libio_a_SOURCES = \
 	src/io/read_guard.c src/io/read_guard.h \
 	src/io/root_files.c src/io/root_files.h \
 	src/io/sockaddr.h \
+	src/io/tcp/segments.c src/io/tcp/segments.h \
 	src/io/stream_peer.c \
 	src/io/spin.c src/io/spin.h \
 	src/io/stream.c src/io/stream.h src/io/stream_uv.h \

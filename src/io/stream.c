@@ -292,6 +292,11 @@ void io_stream_limit_unsent(struct io_stream *stream, int bytes)
 			 sizeof(bytes));
 }
 
+struct io_segments io_stream_segments(const struct io_stream *stream)
+{
+	return io_segments_of(stream->fd);
+}
+
 /* ---- input ---- */
 
 void stream_read_later(struct io_stream *stream)

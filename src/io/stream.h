@@ -26,6 +26,7 @@
 #include "io/addr.h"
 #include "io/listener.h"
 #include "io/loop.h"
+#include "io/tcp/segments.h"
 #include "io/tls.h"
 
 #define IO_STREAM_READ_MAX (64 * 1024)     /* octets of one `input` */
@@ -122,6 +123,9 @@ void io_stream_set_dead(struct io_stream *stream, uint32_t ms);
 /* The kernel holds at most about `bytes` that it cannot send yet. After `up`.
  */
 void io_stream_limit_unsent(struct io_stream *stream, int bytes);
+
+/* What TCP has sent and resent so far. After `up`. */
+struct io_segments io_stream_segments(const struct io_stream *stream);
 
 /*
  * Hands the stream over to another loop, with its TLS and with input that was

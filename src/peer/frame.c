@@ -18,6 +18,8 @@
 
 #define FRAME_VERSION 1 /* of all types so far */
 
+#define TYPE_PAD 255 /* no reader will ever know it */
+
 /* Memory that a reader keeps between frames; a large one is given back. */
 #define READER_KEEP (64 * 1024) /* octets */
 
@@ -178,6 +180,18 @@ void peer_frame_group_head(uint32_t group, uint64_t from, uint64_t to,
 	pack_u32(out, group);
 	pack_u64(out, from);
 	pack_u64(out, to);
+}
+
+void peer_frame_pad(size_t len, struct buf *out)
+{
+	pack_u32(out, (uint32_t)len);
+	pack_u8(out, TYPE_PAD);
+	pack_u8(out, FRAME_VERSION);
+	pack_u8(out, PEER_MAY_SKIP);
+	pack_u8(out, 0);
+	(void)buf_reserve(out, len);
+	memset(out->data + out->len, 0, len);
+	out->len += len;
 }
 
 /* ---- decoding a body ---- */

@@ -66,7 +66,7 @@ enum peer_type {
 	PEER_ANSWER = 11,
 	PEER_REMOVED = 12,  /* REFUSE, for ever: the node was removed */
 	PEER_STRANGER = 13, /* REFUSE, for now: the node has no row here */
-	PEER_PING = 14,     /* on bulk links, from FEATURE_WINDOWS */
+	PEER_PING = 14, /* from FEATURE_WINDOWS; on log links, FEATURE_LINKS */
 	PEER_PONG = 15,
 	PEER_COPY = 16, /* REFUSE: the member is another, living process */
 };
@@ -145,6 +145,9 @@ void peer_frame_encode(const struct peer_frame *frame, struct buf *out);
  */
 void peer_frame_group_head(uint32_t group, uint64_t from, uint64_t to,
 			   size_t len, struct buf *out);
+
+/* Appends a frame with `len` bytes of padding, which every release skips. */
+void peer_frame_pad(size_t len, struct buf *out);
 
 enum peer_reader_state {
 	PEER_READER_HEAD, /* gathers PEER_HEAD_SIZE octets */

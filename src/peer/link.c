@@ -15,12 +15,15 @@
 #include <string.h>
 
 #include "base/attr.h"
+#include "base/fault.h"
+#include "base/feature/feature.h"
 #include "base/panic.h"
 
 #define LAST_WORDS                                        \
 	(PEER_BIT(PEER_REFUSE) | PEER_BIT(PEER_REMOVED) | \
 	 PEER_BIT(PEER_STRANGER) | PEER_BIT(PEER_COPY))
 #define ALWAYS (PEER_BIT(PEER_BEAT) | LAST_WORDS)
+#define PINGS (PEER_BIT(PEER_PING) | PEER_BIT(PEER_PONG))
 
 /* ---- small things ---- */
 
@@ -59,11 +62,11 @@ static unsigned kind_allows(const struct peer_link *link)
 {
 	switch (link->kind) {
 	case PEER_LOG:
-		return ALWAYS | PEER_BIT(PEER_GROUP) | PEER_BIT(PEER_NODE);
+		return ALWAYS | PEER_BIT(PEER_GROUP) | PEER_BIT(PEER_NODE) |
+		       (peer_link_probes(link) ? PINGS : 0);
 	case PEER_BULK:
 		return ALWAYS | PEER_BIT(PEER_OPEN) | PEER_BIT(PEER_DATA) |
-		       PEER_BIT(PEER_CREDIT) | PEER_BIT(PEER_CLOSE) |
-		       PEER_BIT(PEER_PING) | PEER_BIT(PEER_PONG);
+		       PEER_BIT(PEER_CREDIT) | PEER_BIT(PEER_CLOSE) | PINGS;
 	case PEER_JOIN:
 		return ALWAYS | PEER_BIT(link->dials ? PEER_ANSWER : PEER_ASK);
 	}
@@ -128,6 +131,9 @@ static void say_hello(struct peer_link *link, uint64_t now_ms, uint16_t min,
 		.software = slice_str(link->own_software),
 		.where = link->own_where,
 	};
+	if (level_has(link->own_feature_level, FEATURE_LINKS) &&
+	    !MUTANT("small_probes"))
+		peer_frame_pad(PEER_PROBE_SIZE, &link->out);
 	link_put(link, now_ms, &frame);
 }
 
@@ -233,6 +239,10 @@ static enum peer_link_event take_answer(struct peer_link *link,
 	link->peer = hello->node;
 	link->reader.allow = kind_allows(link);
 	link->state = PEER_LINK_OPEN;
+	link->confirmed = true;
+	if (peer_link_probes(link)) /* confirms the acceptor's HELLO */
+		peer_frame_encode(&(struct peer_frame){ .type = PEER_BEAT },
+				  &link->out);
 	return PEER_LINK_UP;
 }
 
@@ -324,12 +334,15 @@ static enum peer_link_event take_frame(struct peer_link *link, uint64_t now_ms,
 {
 	const struct peer_frame pong = { .type = PEER_PONG };
 
-	if (type == PEER_PING)
+	link->confirmed = true;
+	if (type == PEER_PING) {
 		link_put(link, now_ms, &pong);
-	else if (type == PEER_PONG)
+	} else if (type == PEER_PONG) {
 		peer_rtt_end(&link->rtt, now_ms);
-	else if (type != PEER_BEAT)
+		link->probe.stalled = false;
+	} else if (type != PEER_BEAT) {
 		return PEER_LINK_FRAME;
+	}
 	return PEER_LINK_MORE;
 }
 
@@ -398,12 +411,38 @@ void peer_link_ping(struct peer_link *link, uint64_t now_ms)
 		link_put(link, now_ms, &ping);
 }
 
+bool peer_link_probes(const struct peer_link *link)
+{
+	return link->kind != PEER_JOIN &&
+	       level_has(link->own_feature_level, FEATURE_LINKS) &&
+	       level_has(link->peer_feature_level, FEATURE_LINKS);
+}
+
+bool peer_link_carries(const struct peer_link *link)
+{
+	return link->state == PEER_LINK_OPEN &&
+	       (!peer_link_probes(link) ||
+		(link->confirmed && !link->probe.stalled));
+}
+
 void peer_link_said(struct peer_link *link, uint64_t now_ms)
 {
 	link->said_ms = now_ms;
 }
 
 /* ---- time ---- */
+
+static void tick_probe(struct peer_link *link, uint64_t now_ms)
+{
+	const struct peer_frame ping = { .type = PEER_PING };
+	size_t padding;
+
+	if (!peer_probe_tick(&link->probe, &link->rtt, now_ms, &padding))
+		return;
+	if (padding > 0)
+		peer_frame_pad(padding, &link->out);
+	link_put(link, now_ms, &ping);
+}
 
 static bool tick_open(struct peer_link *link, uint64_t now_ms)
 {
@@ -423,6 +462,8 @@ static bool tick_open(struct peer_link *link, uint64_t now_ms)
 				(unsigned long long)(now_ms - link->heard_ms));
 		return false;
 	}
+	if (peer_link_probes(link))
+		tick_probe(link, now_ms);
 	/* A tick comes late rather than early. */
 	if (now_ms - link->said_ms >= PEER_BEAT_MS - PEER_BEAT_MS / 4)
 		link_put(link, now_ms, &beat);

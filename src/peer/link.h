@@ -21,6 +21,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "peer/frame.h"
+#include "peer/probe.h"
 #include "peer/rtt.h"
 
 #define PEER_BEAT_MS 1000  /* nothing was sent for so long: BEAT */
@@ -72,6 +73,8 @@ struct peer_link {
 	uint16_t version; /* that both speak */
 
 	struct peer_rtt rtt;
+	struct peer_probe probe;
+	bool confirmed; /* the other side has received this side's HELLO */
 	uint64_t begun_ms;
 	uint64_t heard_ms;
 	uint64_t said_ms;
@@ -127,12 +130,18 @@ void peer_link_send(struct peer_link *link, uint64_t now_ms,
  */
 void peer_link_ping(struct peer_link *link, uint64_t now_ms);
 
+/* Both programs probe their links. Known once the link is open. */
+bool peer_link_probes(const struct peer_link *link);
+
+/* It is open, and as far as is known, full packets pass in both directions. */
+bool peer_link_carries(const struct peer_link *link);
+
 /* The owner has sent something past `out` (a large frame). */
 void peer_link_said(struct peer_link *link, uint64_t now_ms);
 
 /*
- * Time passes: a BEAT may stand in `out` afterwards. False: the link is over.
- * To be called at least each PEER_BEAT_MS.
+ * Time passes: a BEAT or a probe may stand in `out` afterwards. False: the
+ * link is over. To be called each PEER_BEAT_MS.
  */
 bool peer_link_tick(struct peer_link *link, uint64_t now_ms);
 

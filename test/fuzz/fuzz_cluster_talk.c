@@ -14,6 +14,7 @@
 #include "cluster/plan/report.h"
 #include "cluster/plan/trouble.h"
 #include "cluster/plan/welcome.h"
+#include "cluster/plan/links/link_report.h"
 #include "cluster/plan/wiring.h"
 #include "node/core/health/disk_score.h"
 
@@ -111,6 +112,18 @@ static void links(struct slice in)
 	buf_fini(&out);
 }
 
+static void link_report(struct slice in)
+{
+	struct link_report report;
+	struct buf out = { 0 };
+
+	if (link_report_decode(in, &report) != ERR_NONE)
+		return;
+	link_report_encode(&report, &out);
+	MUST(slice_eq(buf_slice(&out), in));
+	buf_fini(&out);
+}
+
 static void disk(struct slice in)
 {
 	struct disk_report first;
@@ -174,6 +187,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		troubles(rest);
 		clocks(rest);
 		links(rest);
+		link_report(rest);
 		disk(rest);
 		placement(rest);
 		order(rest);

@@ -257,9 +257,14 @@ void world_settle(struct world *world, uint64_t ms)
 	buf_fini(&why);
 }
 
+json_t *world_status(struct world *world, unsigned number)
+{
+	return must_ask(world, number, "status", "");
+}
+
 bool world_zone_may_fail(struct world *world, unsigned number)
 {
-	json_t *status = world->zones ? must_ask(world, 1, "status", "") : NULL;
+	json_t *status = world->zones ? world_status(world, 1) : NULL;
 	const json_t *zones =
 		json_object_get(json_object_get(status, "health"), "zones");
 	bool may_fail = false;

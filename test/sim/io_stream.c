@@ -500,6 +500,12 @@ void io_stream_limit_unsent(struct io_stream *stream unused_arg,
 {
 }
 
+/* The simulated network loses no single packets. */
+struct io_segments io_stream_segments(const struct io_stream *stream unused_arg)
+{
+	return (struct io_segments){ 0, 0 };
+}
+
 void io_stream_set_dead(struct io_stream *stream, uint32_t ms)
 {
 	stream->dead_ms = ms;

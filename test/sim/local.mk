@@ -56,6 +56,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/judge_member.c \
 	test/sim/judge_reads.c \
 	test/sim/ledger.c test/sim/ledger.h \
+	test/sim/links.c test/sim/links.h \
 	test/sim/main.c \
 	test/sim/mover.c test/sim/mover.h \
 	test/sim/nemesis.c test/sim/nemesis.h \

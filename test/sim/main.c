@@ -8,6 +8,7 @@
  *     murdersim --shrink 7      the fewest faults with which it finds something
  *     murdersim --script FILE 7 the faults of a file instead of the seed's
  *     murdersim --shape pair 7  in this cluster: pair, sites or zones
+ *     murdersim --links 1-256   patterns of broken links (links.h)
  *     murdersim --here 7        in this process, for a debugger
  *     murdersim --probes 1-1000 where they have been, and how many of them
  *
@@ -339,6 +340,7 @@ static bool read_options(int argc, char **argv)
 		{ "commit", required_argument, NULL, 'c' },
 		{ "here", no_argument, NULL, 'h' },
 		{ "jobs", required_argument, NULL, 'j' },
+		{ "links", no_argument, NULL, 'L' },
 		{ "log", no_argument, NULL, 'l' },
 		{ "probes", no_argument, NULL, 'p' },
 		{ "results", required_argument, NULL, 'r' },
@@ -364,6 +366,8 @@ static bool read_options(int argc, char **argv)
 			options.commit = optarg;
 		else if (option == 'H' && run_force_shape(optarg))
 			continue;
+		else if (option == 'L')
+			run_force_links();
 		else if (option == 'h')
 			options.here = true;
 		else if (option == 'l')
@@ -435,7 +439,7 @@ int main(int argc, char **argv)
 	fix_addresses(argv);
 	if (!read_options(argc, argv)) {
 		fprintf(stderr, "usage: murdersim [--jobs N] [--log] [--stop] "
-				"[--twice] "
+				"[--twice] [--links] "
 				"[--probes] [--here] [--shape NAME] "
 				"[--seconds N] [--shrink] [--script FILE] "
 				"SEED[-SEED]\n");

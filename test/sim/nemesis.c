@@ -46,19 +46,25 @@ static const char *const names[FAULT_KINDS] = {
 	[FAULT_LOST] = "lost",     [FAULT_BANISH] = "banish",
 	[FAULT_ROT] = "rot",       [FAULT_OUTAGE] = "outage",
 	[FAULT_ISLAND] = "island", [FAULT_ROLE] = "role",
+	[FAULT_NARROW] = "narrow",
 };
 
 /* ---- what they do ---- */
 
 static void cut(const struct fault *fault, const struct world *world, bool on)
 {
+	bool is_narrow = fault->kind == FAULT_NARROW;
+	void (*spoil)(unsigned, unsigned, bool) =
+		is_narrow ? net_narrow : net_cut;
+
 	for (unsigned other = 1; other <= world->count; other++) {
-		if (fault->kind == FAULT_CUT && !(fault->detail >> other & 1))
+		if ((fault->kind == FAULT_CUT || is_narrow) &&
+		    !(fault->detail >> other & 1))
 			continue;
 		if (fault->kind != FAULT_DEAF)
-			net_cut(fault->node, other, on);
+			spoil(fault->node, other, on);
 		if (fault->kind != FAULT_MUTE)
-			net_cut(other, fault->node, on);
+			spoil(other, fault->node, on);
 	}
 }
 
@@ -172,6 +178,7 @@ static void apply(const struct fault *fault, struct world *world)
 	case FAULT_CUT:
 	case FAULT_MUTE:
 	case FAULT_DEAF:
+	case FAULT_NARROW:
 		cut(fault, world, true);
 		return;
 	case FAULT_RESET:
@@ -200,9 +207,8 @@ static void apply(const struct fault *fault, struct world *world)
 		steward_begin(world, fault->node, way_of(fault));
 		return;
 	case FAULT_KINDS:
-		break;
+		PANIC("fault %d", (int)fault->kind);
 	}
-	PANIC("fault %d", (int)fault->kind);
 }
 
 static void revoke(const struct fault *fault, struct world *world)
@@ -231,6 +237,7 @@ static void revoke(const struct fault *fault, struct world *world)
 	case FAULT_CUT:
 	case FAULT_MUTE:
 	case FAULT_DEAF:
+	case FAULT_NARROW:
 		cut(fault, world, false);
 		return;
 	case FAULT_SLOW:
@@ -525,6 +532,16 @@ static void draw_zone_faults(struct nemesis *nemesis, uint32_t ms)
 	}
 }
 
+static void narrow_some_cuts(struct nemesis *nemesis)
+{
+	for (unsigned i = 0; i < nemesis->count; i++) {
+		struct fault *fault = &nemesis->planned[i].fault;
+
+		if (fault->kind == FAULT_CUT && fault->for_ms % 3 == 0)
+			fault->kind = FAULT_NARROW;
+	}
+}
+
 struct nemesis *nemesis_new(struct world *world, uint32_t ms)
 {
 	struct nemesis *nemesis = mem_zalloc(1, sizeof(*nemesis));
@@ -549,6 +566,7 @@ struct nemesis *nemesis_new(struct world *world, uint32_t ms)
 	}
 	if (world->zones)
 		draw_zone_faults(nemesis, ms);
+	narrow_some_cuts(nemesis);
 	return nemesis;
 }
 

@@ -47,6 +47,7 @@ enum fault_kind {
 	FAULT_ISLAND, /* its zone is cut off from the others */
 	FAULT_ROLE, /* the witness becomes a full node; with detail 0, and back
 		     */
+	FAULT_NARROW, /* as FAULT_CUT, for large packets only */
 	FAULT_KINDS,
 };
 

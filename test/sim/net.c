@@ -15,8 +15,9 @@
 
 static struct {
 	struct list wires;
-	unsigned cut[NET_HOSTS_MAX][NET_HOSTS_MAX]; /* how often */
-	bool dark[NET_HOSTS_MAX];                   /* without power */
+	unsigned cut[NET_HOSTS_MAX][NET_HOSTS_MAX];    /* how often */
+	unsigned narrow[NET_HOSTS_MAX][NET_HOSTS_MAX]; /* likewise */
+	bool dark[NET_HOSTS_MAX];                      /* without power */
 	uint64_t delay_us[NET_HOSTS_MAX][NET_HOSTS_MAX];
 } net;
 
@@ -42,6 +43,14 @@ bool net_is_cut(unsigned from, unsigned to)
 	return net.cut[from][to] > 0;
 }
 
+void net_narrow(unsigned from, unsigned to, bool narrow)
+{
+	if (from == to)
+		return;
+	MUST(narrow || net.narrow[from][to] > 0);
+	net.narrow[from][to] += narrow ? 1 : -1u;
+}
+
 void net_set_delay(unsigned from, unsigned to, uint64_t delay_us)
 {
 	net.delay_us[from][to] = delay_us;
@@ -54,17 +63,21 @@ static unsigned host_of(const struct wire_end *end)
 	return end->process->host;
 }
 
-static bool is_cut_to(struct wire_end *end)
-{
-	return !end->wire->local &&
-	       net_is_cut(host_of(wire_other(end)), host_of(end));
-}
-
 static struct packet *first(const struct wire_end *end)
 {
 	return list_empty(&end->packets)
 		       ? NULL
 		       : LIST_ENTRY(end->packets.next, struct packet, link);
+}
+
+static bool is_cut_to(struct wire_end *end)
+{
+	const struct packet *packet = first(end);
+	unsigned from = host_of(wire_other(end));
+
+	return !end->wire->local && (net_is_cut(from, host_of(end)) ||
+				     (net.narrow[from][host_of(end)] > 0 &&
+				      packet && packet->len > NET_NARROW_MAX));
 }
 
 static void wire_free(struct wire *wire)

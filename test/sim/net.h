@@ -32,6 +32,11 @@ void net_begin(uint64_t delay_us);
 /* A way that was cut twice is to be joined twice. */
 void net_cut(unsigned from, unsigned to, bool cut);
 bool net_is_cut(unsigned from, unsigned to);
+
+/* Like net_cut, but packets of up to NET_NARROW_MAX bytes still pass. */
+#define NET_NARROW_MAX 1400
+void net_narrow(unsigned from, unsigned to, bool narrow);
+
 void net_set_delay(unsigned from, unsigned to, uint64_t delay_us);
 
 /* A connection in use waits for its kernel's next try: its cut lasts on. */

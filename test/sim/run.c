@@ -19,6 +19,7 @@
 #include "disk.h"
 #include "fail.h"
 #include "judge.h"
+#include "links.h"
 #include "mover.h"
 #include "nemesis.h"
 #include "odd.h"
@@ -63,6 +64,7 @@ static const struct world_shape shapes[RUN_SHAPES] = {
 #define PAIR 7 /* the first of those with zones */
 
 static unsigned forced_shape; /* 0: none */
+static bool tries_links;
 
 bool run_force_shape(const char *name)
 {
@@ -74,10 +76,23 @@ bool run_force_shape(const char *name)
 	return forced_shape != 0;
 }
 
+void run_force_links(void)
+{
+	tries_links = true;
+}
+
 unsigned run_shape(uint64_t seed)
 {
+	static const unsigned of_links[] = {
+		[LINKS_THREE] = 1,
+		[LINKS_PAIR] = PAIR,
+		[LINKS_FIVE] = LARGE,
+		[LINKS_SITES] = PAIR + 1,
+	};
 	unsigned digit = (unsigned)(seed % 10);
 
+	if (tries_links)
+		return of_links[links_shape_of(seed)];
 	if (forced_shape)
 		return forced_shape;
 	if (seed % LARGE_IN == 9 || seed % LARGE_IN == 17)
@@ -338,8 +353,47 @@ static void tell_script(const struct nemesis *nemesis,
 	buf_fini(&script);
 }
 
-void run_seed(uint64_t seed, const char *dir, struct slice script,
-	      struct run_result *result_r)
+static void note_result(const struct crowd *crowd, struct run_result *result_r)
+{
+	result_r->hash = sim_hash();
+	result_r->events = sim_events();
+	result_r->time_us = sim_now_us();
+	result_r->done = crowd_outcomes(crowd, OUTCOME_DONE);
+	result_r->refused = crowd_outcomes(crowd, OUTCOME_NOT_DONE);
+	result_r->unknown = crowd_outcomes(crowd, OUTCOME_UNKNOWN);
+}
+
+/* The storm is a pattern of broken links, with the clients at work. */
+static void run_links(uint64_t seed, const char *dir,
+		      struct run_result *result_r)
+{
+	struct world *world = mem_zalloc(1, sizeof(*world));
+	struct ledger *ledger = mem_zalloc(1, sizeof(*ledger));
+	struct crowd *crowd;
+
+	sim_begin(seed);
+	world_begin(world, dir, &shapes[run_shape(seed)], draw_delay());
+	links_configure(world);
+	for (unsigned i = 1; i <= world->count; i++) {
+		disk_set_safe(i);
+		world_start(world, i);
+	}
+	world_settle(world, CALM_MS);
+	links_prepare(world);
+	crowd = crowd_begin(world, ledger, 2 * LINKS_MS);
+	links_try(world, seed);
+	crowd_go_on(crowd, 0);
+	if (!world_await(world, CALM_MS, is_done, crowd))
+		crowd_blame(crowd);
+	world_settle(world, CALM_MS);
+	prove_life(world, crowd);
+	judge(world, ledger, crowd);
+	note_result(crowd, result_r);
+	result_r->faults = 1;
+}
+
+static void run_storm(uint64_t seed, const char *dir, struct slice script,
+		      struct run_result *result_r)
 {
 	struct world *world = mem_zalloc(1, sizeof(*world));
 	struct ledger *ledger = mem_zalloc(1, sizeof(*ledger));
@@ -389,11 +443,15 @@ void run_seed(uint64_t seed, const char *dir, struct slice script,
 	mover_pause();
 	mover_settle(CALM_MS);
 	judge(world, ledger, crowd);
-	result_r->hash = sim_hash();
-	result_r->events = sim_events();
-	result_r->time_us = sim_now_us();
-	result_r->done = crowd_outcomes(crowd, OUTCOME_DONE);
-	result_r->refused = crowd_outcomes(crowd, OUTCOME_NOT_DONE);
-	result_r->unknown = crowd_outcomes(crowd, OUTCOME_UNKNOWN);
+	note_result(crowd, result_r);
 	result_r->faults = nemesis_count(nemesis);
+}
+
+void run_seed(uint64_t seed, const char *dir, struct slice script,
+	      struct run_result *result_r)
+{
+	if (tries_links)
+		run_links(seed, dir, result_r);
+	else
+		run_storm(seed, dir, script, result_r);
 }

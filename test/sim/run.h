@@ -32,6 +32,9 @@ struct run_result {
 /* All seeds get this shape: pair, sites or zones. False: no such name. */
 bool run_force_shape(const char *name);
 
+/* All seeds are patterns of broken links (links.h). */
+void run_force_links(void);
+
 /* Which of them. */
 unsigned run_shape(uint64_t seed);
 

@@ -13,6 +13,8 @@
 
 #define WORLD_NODES_MAX 7
 
+struct json_t;
+
 enum world_end {
 	WORLD_KILLED, /* kill -9: the kernel has all that was written */
 	WORLD_DARK,   /* without power: what was not synced is lost */
@@ -129,6 +131,9 @@ void world_found(struct world *world);
  * what is missing is appended to `why`.
  */
 bool world_is_settled(struct world *world, struct buf *why);
+
+/* The result of `murderctl status`; the caller's. */
+struct json_t *world_status(struct world *world, unsigned number);
 
 /* Does status say that the zone of this node may fail? */
 bool world_zone_may_fail(struct world *world, unsigned number);

@@ -53,6 +53,12 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/sameness.c src/cluster/plan/sameness.h \
 	src/cluster/plan/trouble.c src/cluster/plan/trouble.h \
 	src/cluster/plan/welcome.c src/cluster/plan/welcome.h \
+	src/cluster/plan/links/link_judge.c \
+	src/cluster/plan/links/link_judge.h \
+	src/cluster/plan/links/link_report.c \
+	src/cluster/plan/links/link_report.h \
+	src/cluster/plan/links/link_safety.c \
+	src/cluster/plan/links/link_safety.h \
 	src/cluster/plan/wiring.c src/cluster/plan/wiring.h \
 	src/cluster/plan/zone_safety.c \
 	src/cluster/plan/zone_safety.h

@@ -9,6 +9,7 @@
 
 #include "base/panic.h"
 #include "cluster/directory/roles.h"
+#include "cluster/plan/links/link_safety.h"
 #include "cluster/plan/plan_move.h"
 
 /* ---- the verdict ---- */
@@ -128,7 +129,10 @@ static bool is_checking(const struct plan_cluster *cluster)
 struct overview_health overview_health_of(const struct plan_cluster *cluster,
 					  const struct plan *plan)
 {
-	struct overview_health health = { .may_fail = UINT32_MAX };
+	struct overview_health health = {
+		.may_fail = link_safety_may_fail(cluster),
+	};
+	bool links_work = health.may_fail == UINT32_MAX;
 
 	for (unsigned i = 0; i < cluster->group_count; i++) {
 		const struct plan_group *group = &cluster->groups[i];
@@ -150,7 +154,7 @@ struct overview_health overview_health_of(const struct plan_cluster *cluster,
 		health.state = OVERVIEW_STOPPED;
 	else if (has_trouble(cluster))
 		health.state = OVERVIEW_TROUBLE;
-	else if (overview_is_changing(cluster, plan))
+	else if (!links_work || overview_is_changing(cluster, plan))
 		health.state = OVERVIEW_CHANGING;
 	else
 		health.checking = is_checking(cluster);
@@ -165,9 +169,11 @@ void overview_add_unreconciled(struct overview_health *health)
 		health->state = OVERVIEW_TROUBLE;
 }
 
-void overview_add_trouble(struct overview_health *health, const char *summary)
+void overview_add_trouble(struct overview_health *health, const char *summary,
+			  bool is_consequence)
 {
 	health->trouble = summary;
+	health->is_consequence = is_consequence;
 	if (health->state < OVERVIEW_TROUBLE)
 		health->state = OVERVIEW_TROUBLE;
 }
@@ -187,7 +193,9 @@ const char *overview_state_name(enum overview_state state)
 	return "stopped";
 }
 
-static void say_trouble(const struct plan_cluster *cluster, struct buf *out)
+/* Appends `prefix` and the names, if any node is unreachable. */
+static bool say_missed(const struct plan_cluster *cluster, const char *prefix,
+		       struct buf *out)
 {
 	unsigned missed = 0;
 
@@ -195,12 +203,31 @@ static void say_trouble(const struct plan_cluster *cluster, struct buf *out)
 		const struct plan_member *member = &cluster->members[i];
 
 		if (is_missed(cluster, member))
-			buf_printf(out, "%s%.*s", missed++ ? ", " : "",
+			buf_printf(out, "%s%.*s", missed++ ? ", " : prefix,
 				   SLICE_FMT(member->name));
 	}
 	if (missed)
 		buf_printf(out, " %s unreachable", missed == 1 ? "is" : "are");
-	else if (overview_states_differ(cluster))
+	return missed > 0;
+}
+
+/* An unreachable node comes first, and what follows from it is left out. */
+static void say_cause(const struct plan_cluster *cluster,
+		      const struct overview_health *health, const char *prefix,
+		      struct buf *out)
+{
+	bool missed = say_missed(cluster, prefix, out);
+
+	if (health->trouble && !(missed && health->is_consequence))
+		buf_printf(out, "%s%s", missed ? ", and " : prefix,
+			   health->trouble);
+}
+
+static void say_trouble(const struct plan_cluster *cluster, struct buf *out)
+{
+	if (say_missed(cluster, "", out))
+		return;
+	if (overview_states_differ(cluster))
 		buf_add_str(out, "replicas of a group differ");
 	else if (has_trouble(cluster))
 		buf_add_str(out, "a replica is parked");
@@ -237,7 +264,7 @@ static void say_state(const struct plan_cluster *cluster,
 		return;
 	case OVERVIEW_TROUBLE:
 		if (health->trouble) {
-			buf_printf(out, "trouble: %s", health->trouble);
+			say_cause(cluster, health, "trouble: ", out);
 			return;
 		}
 		buf_add_str(out, "all is served, but ");
@@ -249,6 +276,7 @@ static void say_state(const struct plan_cluster *cluster,
 			   health->stopped, health->stopped == 1 ? "" : "s");
 		if (has_only_witnesses(cluster))
 			buf_add_str(out, ", or with only a witness");
+		say_cause(cluster, health, ": ", out);
 		return;
 	}
 }

@@ -46,6 +46,7 @@ struct overview_health {
 	unsigned stopped;         /* groups */
 	bool checking;            /* the only change is a check of bodies */
 	const char *trouble;      /* of overview_add_trouble; NULL: none */
+	bool is_consequence;      /* likewise */
 	struct zone_safety zones; /* the caller's to set, for the verdict */
 };
 
@@ -58,8 +59,12 @@ struct overview_health overview_health_of(const struct plan_cluster *cluster,
  */
 void overview_add_unreconciled(struct overview_health *health);
 
-/* A node refuses ordinary work. `summary` is borrowed for the verdict. */
-void overview_add_trouble(struct overview_health *health, const char *summary);
+/*
+ * A node refuses ordinary work. `summary` is borrowed for the verdict, which
+ * names an unreachable node instead if it `is_consequence` of other faults.
+ */
+void overview_add_trouble(struct overview_health *health, const char *summary,
+			  bool is_consequence);
 
 /* "well", for JSON. */
 const char *overview_state_name(enum overview_state state);

@@ -37,6 +37,8 @@
 /* Never heard since anybody leads the directory. */
 #define PLAN_NEVER UINT64_MAX
 
+struct link_report;
+
 struct plan_member {
 	uint32_t node;
 	uint64_t epoch; /* of its record */
@@ -58,6 +60,8 @@ struct plan_member {
 	/* Of the program that it last reported; empty and 0 if unknown. */
 	struct slice version;
 	uint32_t supported_level;
+
+	const struct link_report *links; /* NULL: all work, or it is silent */
 
 	/* Of the disk of its bodies; filled in only for balancing. */
 	bool has_disk;

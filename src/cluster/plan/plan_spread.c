@@ -6,11 +6,13 @@
  * weight to the one that has least, and only if the difference is smaller
  * afterwards in the same order: so it comes to an end, and stays there.
  *
- * A preferred zone comes before that, and applies to the directory too.
+ * A preferred zone comes before that, and working links before the zone. Both
+ * apply to the directory too.
  */
 #include "cluster/plan/plan_rules.h"
 
 #include "base/panic.h"
+#include "cluster/plan/links/link_safety.h"
 
 struct move {
 	struct plan_step *step;
@@ -20,7 +22,8 @@ struct move {
 
 struct spread {
 	const struct plan_cluster *cluster;
-	unsigned *leads; /* of each member, by its place */
+	unsigned *leads;            /* of each member, by its place */
+	struct link_faults *faults; /* likewise */
 	struct move best;
 };
 
@@ -28,7 +31,10 @@ struct spread {
 #define SHARE (1u << 20)
 
 /* More than any gain in evenness. */
-#define ZONE_GAIN (1ull << 62)
+#define ZONE_GAIN (1ull << 60)
+
+/* More than that. */
+#define LINK_GAIN (1ull << 62)
 
 static const struct plan_replica *leader_of(const struct plan_group *group)
 {
@@ -93,6 +99,31 @@ static uint64_t gain_with_zone(const struct spread *spread,
 	return ZONE_GAIN - spread->leads[to];
 }
 
+/* Only certain faults move a leader, but possible ones keep it away. */
+static uint64_t gain_with_links(const struct spread *spread,
+				const struct plan_group *group, unsigned from,
+				unsigned to)
+{
+	const struct plan_cluster *cluster = spread->cluster;
+	unsigned before = spread->faults[from].certain;
+	unsigned after = spread->faults[to].possible;
+
+	if (after == before)
+		return gain_with_zone(spread, group, from, to);
+	if (after > before ||
+	    (group->group == 0 && !all_follow(cluster, group)))
+		return 0;
+	return LINK_GAIN - (uint64_t)after * SHARE - spread->leads[to];
+}
+
+static const char *reason_of(uint64_t gain)
+{
+	if (gain > LINK_GAIN / 2)
+		return "more of its links work";
+	return gain > ZONE_GAIN / 2 ? "it is in the preferred zone"
+				    : "it leads fewer groups than other nodes";
+}
+
 static void look_at_group(struct spread *spread, struct plan_step *step)
 {
 	const struct plan_group *group =
@@ -112,7 +143,7 @@ static void look_at_group(struct spread *spread, struct plan_step *step)
 		if (replica->raft_id == group->leader ||
 		    !plan_can_lead(&work, replica))
 			continue;
-		gain = gain_with_zone(
+		gain = gain_with_links(
 			spread, group, from,
 			plan_place_of(spread->cluster, replica->node));
 		if (gain > spread->best.gain)
@@ -150,6 +181,11 @@ void plan_spread(const struct plan_cluster *cluster, struct plan *plan,
 		return;
 	spread.leads = arena_zalloc(arena, cluster->member_count + 1,
 				    sizeof(*spread.leads));
+	spread.faults = arena_zalloc(arena, cluster->member_count + 1,
+				     sizeof(*spread.faults));
+	for (unsigned i = 0; i < cluster->member_count; i++)
+		spread.faults[i] =
+			link_safety_faults(cluster, &cluster->members[i]);
 	count_leads(&spread);
 	for (unsigned i = 0; i < plan->count; i++) {
 		struct plan_step *step = &plan->steps[i];
@@ -164,7 +200,5 @@ void plan_spread(const struct plan_cluster *cluster, struct plan *plan,
 	plan_do(&work, PLAN_TRANSFER, spread.best.to,
 		"moving leadership to %.*s: %s",
 		SLICE_FMT(plan_name(&work, spread.best.to->node)),
-		spread.best.gain > ZONE_GAIN / 2
-			? "it is in the preferred zone"
-			: "it leads fewer groups than other nodes");
+		reason_of(spread.best.gain));
 }

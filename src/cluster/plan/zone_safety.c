@@ -4,6 +4,7 @@
  */
 #include "cluster/plan/zone_safety.h"
 
+#include "cluster/plan/links/link_safety.h"
 #include "cluster/plan/overview.h"
 #include "cluster/plan/plan_rules.h"
 
@@ -114,6 +115,10 @@ static void judge(const struct plan_cluster *cluster,
 		   "it has at least half of the voters of", &why);
 	add_groups(cluster, verdict->zone, OBSTACLE_HEALTH,
 		   "too few voters elsewhere are healthy in", &why);
+	if (link_safety_needs_zone(cluster, verdict->zone))
+		buf_printf(&why,
+			   "%sother nodes reach each other only through it",
+			   why.len > 0 ? "; " : "");
 	verdict->may_fail = why.len == 0;
 	verdict->why = arena_printf(arena, "%s", buf_cstr(&why));
 	buf_fini(&why);

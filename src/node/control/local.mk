@@ -22,4 +22,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/control/retire.c src/node/control/retire.h \
 	src/node/control/scrubber.c src/node/control/scrubber.h \
 	src/node/control/survey.c src/node/control/survey.h \
-	src/node/control/topology.c src/node/control/topology.h
+	src/node/control/topology.c src/node/control/topology.h \
+	src/node/control/topology_impl.h \
+	src/node/control/topology_links.c \
+	src/node/control/topology_reach.c

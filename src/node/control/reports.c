@@ -30,6 +30,7 @@
 #include "node/core/node_peers.h"
 #include "node/control/manager.h"
 #include "node/jobs/body_audit.h"
+#include "node/control/topology.h"
 
 /* A leader that said nothing for so long is not known to lead. */
 #define LEADER_BELIEVED_MS REPORTS_BELIEVED_MS
@@ -514,6 +515,8 @@ void reports_fill(const struct reports *reports, struct plan_cluster *cluster,
 
 		member->silent_ms = age < watched ? age : watched;
 		fill_release(reports, member, arena);
+		member->links = topology_copy_report(reports->node->topology,
+						     member->node, arena);
 	}
 	for (unsigned i = 0; i < cluster->group_count; i++)
 		fill_group(reports, &cluster->groups[i], arena);

@@ -3,12 +3,13 @@
  * change of the members, the groups or the links:
  *
  *   the state of the links -> the wiring, if the directory has changed ->
- *   routes for the mesh -> the list of links for the neighbours
+ *   verdicts on the links -> routes for the mesh -> the groups within reach ->
+ *   the list of links for the neighbours, and a report for all members
  *
  * The local directory may be outdated, and only a link can update it. So a node
  * dials against the wiring, without warnings, whenever it has waited in vain.
  */
-#include "node/control/topology.h"
+#include "node/control/topology_impl.h"
 
 #include <string.h>
 
@@ -19,87 +20,16 @@
 #include "cluster/plan/wiring.h"
 #include "node/control/reports.h"
 #include "node/core/node.h"
+#include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
 #include "node/core/roster.h"
 #include "node/jobs/upkeep.h"
 
-#define ROUND_MS 1000
-#define LINKS_BELIEVED_MS 5000 /* age at which a list of links is dropped */
-
-/* How long a node waits for a link, a leader or a current directory. */
-#define PATIENCE_MS 10000
-
 _Static_assert(WIRING_LINKS_MAX == PEERS_MAX, "each peer has a route");
-
-/* What is known about another member. */
-struct neighbour {
-	struct wiring_peer wiring;
-	bool linked;         /* by both links */
-	bool joining;        /* a new member that has had no link yet */
-	uint64_t linked_ms;  /* when it last was, or became a member */
-	uint64_t missing_ms; /* since when only others reach it; 0: not so */
-	uint64_t refused_ms; /* since when it refuses this node; 0: not so */
-	struct wiring_links links; /* its own, as last received */
-	uint64_t links_ms;
-	char error[PEERS_TEXT_MAX + 1]; /* of the link that is down */
-};
-
-struct topology {
-	struct node *node;
-	struct timer timer;
-	atomic_bool woken;
-	atomic_bool outdated; /* `cluster` is older than the directory */
-	struct task wake;
-	bool polling; /* `status` is with the mesh */
-	bool again;   /* woken meanwhile */
-	bool stopped;
-	struct peers_status status;
-
-	struct arena arena;
-	struct plan_cluster cluster;
-	struct neighbour *neighbours;
-	unsigned count;
-
-	uint64_t started_ms;
-	uint64_t led_ms; /* when the directory's leader last had a link */
-	struct wiring_links sent;
-	uint64_t sent_ms;
-	uint64_t sweep_at_ms; /* see drop_mail */
-	uint64_t sweep_gap_ms;
-
-	struct task transfer;
-	bool transferring;
-	uint64_t transferred_ms;
-};
-
-static uint64_t now_ms(const struct topology *topology)
-{
-	return clock_mono_ms(io_loop_clock(topology->node->main));
-}
-
-static bool is_long_ago(const struct topology *topology, uint64_t then_ms)
-{
-	return now_ms(topology) - then_ms >=
-	       (uint64_t)TUNED(link_patience_ms, PATIENCE_MS);
-}
 
 static bool directory_is_current(const struct topology *topology)
 {
 	return replica_is_fresh(node_directory(topology->node), UINT32_MAX);
-}
-
-static struct neighbour *neighbour_find(const struct topology *topology,
-					uint32_t node)
-{
-	for (unsigned i = 0; i < topology->count; i++)
-		if (topology->neighbours[i].wiring.node == node)
-			return &topology->neighbours[i];
-	return NULL;
-}
-
-static bool is_direct(const struct neighbour *neighbour)
-{
-	return neighbour->wiring.outbound || neighbour->wiring.inbound;
 }
 
 /* Is there a path from this node over `via` to `node`? */
@@ -128,8 +58,12 @@ static void rewire(struct topology *topology)
 			all[i] = *known;
 		else
 			all[i].joining = directory_is_current(topology);
-		if (!known || !is_direct(known))
+		if (!known || !is_direct(known)) {
 			all[i].linked_ms = now_ms(topology);
+			all[i].judge = (struct link_judge){
+				.changed_ms = now_ms(topology),
+			};
+		}
 		all[i].wiring = peers[i];
 	}
 	mem_free(topology->neighbours);
@@ -163,21 +97,42 @@ static void load_directory(struct topology *topology)
 
 /* ---- the state of the links ---- */
 
-static void note_links(struct topology *topology, struct neighbour *neighbour)
+/* Returns how many of its two links are up. */
+static unsigned gather_facts(const struct topology *topology,
+			     struct neighbour *neighbour)
 {
+	struct link_facts facts = { .up = false };
 	unsigned up = 0;
+	unsigned carrying = 0;
 
+	neighbour->narrow = false;
 	for (unsigned i = 0; i < topology->status.count; i++) {
 		const struct peers_link_status *link =
 			&topology->status.links[i];
 
-		if (link->node == neighbour->wiring.node && link->up)
-			up++;
-		else if (link->node == neighbour->wiring.node)
+		if (link->node != neighbour->wiring.node)
+			continue;
+		up += link->up;
+		carrying += link->carries;
+		facts.mishaps += link->redials + link->losses;
+		if (link->start > facts.start)
+			facts.start = link->start;
+		if (!link->up && (link->narrow || !neighbour->narrow))
 			memcpy(neighbour->error, link->error,
 			       sizeof(neighbour->error));
+		neighbour->narrow |= link->narrow;
 	}
-	neighbour->linked = up == 2;
+	facts.up = up == 2;
+	facts.carries = carrying == 2;
+	neighbour->facts = facts;
+	return up;
+}
+
+static void note_links(struct topology *topology, struct neighbour *neighbour)
+{
+	unsigned up = gather_facts(topology, neighbour);
+
+	neighbour->linked = neighbour->facts.carries;
 	if (neighbour->linked || is_long_ago(topology, neighbour->linked_ms))
 		neighbour->joining = false;
 	if (neighbour->linked)
@@ -202,13 +157,6 @@ static void note_missing(struct topology *topology, struct neighbour *neighbour)
 		neighbour->missing_ms = now_ms(topology);
 }
 
-static bool is_missed(const struct topology *topology,
-		      const struct neighbour *neighbour)
-{
-	return neighbour->missing_ms != 0 &&
-	       is_long_ago(topology, neighbour->missing_ms);
-}
-
 static void note_leader(struct topology *topology)
 {
 	const struct node *node = topology->node;
@@ -221,32 +169,95 @@ static void note_leader(struct topology *topology)
 
 /* ---- routes ---- */
 
+static bool has_faulty_leg(const struct topology *topology,
+			   const struct neighbour *via, uint32_t node)
+{
+	const struct link_entry *far =
+		link_report_find(topology_report_of(topology, via), node);
+
+	return link_is_faulty(via->judge.state) ||
+	       (far && link_is_faulty(far->state));
+}
+
+enum via_rank {
+	VIA_NONE,
+	VIA_UNRELIABLE,
+	VIA_WITNESS, /* it may be small and far away */
+	VIA_ANY,
+	VIA_PREFERRED,
+};
+
 /*
  * Frontends carry the mail that moves between backends, so that none passes
  * through a master while a frontend runs. The rest is small and goes through
- * masters. Pairs are spread over the nodes of equal rank.
+ * masters.
  */
-static uint32_t choose_via(const struct topology *topology,
-			   const struct wiring_peer *target)
+static enum via_rank rank_of(const struct topology *topology,
+			     const struct neighbour *via,
+			     const struct wiring_peer *target)
 {
 	uint8_t preferred = (target->roles & DIRECTORY_ROLE_BACKEND) != 0
 				    ? DIRECTORY_ROLE_FRONTEND
 				    : DIRECTORY_ROLE_MASTER;
-	unsigned first = topology->node->identity.node + target->node;
-	uint32_t fallback = 0;
 
+	if (!leads_to(topology, via, target->node))
+		return VIA_NONE;
+	if (has_faulty_leg(topology, via, target->node))
+		return VIA_UNRELIABLE;
+	if (via->wiring.roles & DIRECTORY_ROLE_WITNESS)
+		return VIA_WITNESS;
+	return via->wiring.roles & preferred ? VIA_PREFERRED : VIA_ANY;
+}
+
+/* Older releases drop what is forwarded from a node that should have a link. */
+static bool wants_via(const struct topology *topology,
+		      const struct neighbour *target)
+{
+	return !is_direct(target) || (target->judge.state != LINK_WORKS &&
+				      node_has(topology->node, FEATURE_LINKS) &&
+				      !MUTANT("no_detours"));
+}
+
+/* Pairs are spread over the nodes of equal rank, and then keep their choice. */
+static uint32_t choose_via(const struct topology *topology,
+			   const struct neighbour *target)
+{
+	unsigned first = topology->node->identity.node + target->wiring.node;
+	/* An unreliable link of its own is no worse than two. */
+	enum via_rank best = target->judge.state == LINK_RECOVERING
+				     ? VIA_UNRELIABLE
+				     : VIA_NONE;
+	uint32_t chosen = 0;
+
+	if (!wants_via(topology, target))
+		return 0;
 	for (unsigned i = 0; i < topology->count; i++) {
 		const struct neighbour *via =
 			&topology->neighbours[(first + i) % topology->count];
+		enum via_rank rank = rank_of(topology, via, &target->wiring);
 
-		if (!leads_to(topology, via, target->node))
-			continue;
-		if (via->wiring.roles & preferred)
-			return via->wiring.node;
-		if (!fallback)
-			fallback = via->wiring.node;
+		if (rank > best || (rank == best && chosen &&
+				    via->wiring.node == target->via)) {
+			best = rank;
+			chosen = via->wiring.node;
+		}
 	}
-	return fallback;
+	return chosen;
+}
+
+/* Returns whether some link has got a detour. */
+static bool choose_vias(struct topology *topology)
+{
+	bool is_new = false;
+
+	for (unsigned i = 0; i < topology->count; i++) {
+		struct neighbour *neighbour = &topology->neighbours[i];
+		uint32_t via = choose_via(topology, neighbour);
+
+		is_new |= via && !neighbour->via && is_direct(neighbour);
+		neighbour->via = via;
+	}
+	return is_new;
 }
 
 static struct peers_route route_of(const struct topology *topology,
@@ -264,7 +275,8 @@ static struct peers_route route_of(const struct topology *topology,
 		.quiet = !wiring->outbound || doubts || neighbour->joining,
 		.runs = !wiring->inbound && neighbour->missing_ms != 0,
 		.indirect = !is_direct(neighbour),
-		.via = is_direct(neighbour) ? 0 : choose_via(topology, wiring),
+		.suspect = link_is_faulty(neighbour->judge.state),
+		.via = neighbour->via,
 	};
 }
 
@@ -409,6 +421,7 @@ static void drop_mail(struct topology *topology)
 static void polled(struct peers_status *status)
 {
 	struct topology *topology = status->owner;
+	bool has_new_detour;
 
 	topology->polling = false;
 	if (topology->stopped)
@@ -417,11 +430,20 @@ static void polled(struct peers_status *status)
 		load_directory(topology);
 	for (unsigned i = 0; i < topology->count; i++)
 		note_links(topology, &topology->neighbours[i]);
-	for (unsigned i = 0; i < topology->count; i++)
+	for (unsigned i = 0; i < topology->count; i++) {
 		note_missing(topology, &topology->neighbours[i]);
+		topology_judge(topology, &topology->neighbours[i]);
+	}
 	note_leader(topology);
+	has_new_detour = choose_vias(topology);
 	set_routes(topology);
+	if (has_new_detour) { /* as when a link comes up */
+		PROBE("a link gets a detour");
+		node_run_repair(topology->node);
+		reports_hurry(topology->node->reports);
+	}
 	send_links(topology);
+	topology_send_report(topology, topology_note_reach(topology));
 	yield_if_unknown(topology);
 	drop_mail(topology);
 	timer_set(io_loop_timers(topology->node->main), &topology->timer,
@@ -437,7 +459,7 @@ static void round_begin(struct timer *timer)
 	peers_get_status(topology->node->peers, &topology->status, polled);
 }
 
-static void round_soon(struct topology *topology)
+void topology_round_soon(struct topology *topology)
 {
 	topology->again = true;
 	if (!topology->polling && !topology->stopped)
@@ -450,7 +472,7 @@ static void woken(struct task *task)
 	struct topology *topology = container_of(task, struct topology, wake);
 
 	atomic_store(&topology->woken, false);
-	round_soon(topology);
+	topology_round_soon(topology);
 }
 
 static void on_links(void *arg, const struct node_event *event unused_arg)
@@ -484,56 +506,9 @@ void topology_take_links(struct topology *topology, uint32_t from,
 		return;
 	if (memcmp(&links, &neighbour->links, sizeof(links)) != 0 ||
 	    now_ms(topology) - neighbour->links_ms >= LINKS_BELIEVED_MS)
-		round_soon(topology);
+		topology_round_soon(topology);
 	neighbour->links = links;
 	neighbour->links_ms = now_ms(topology);
-}
-
-static bool describe_refusal(const struct topology *topology, struct buf *out)
-{
-	const struct roster *roster = topology->node->roster;
-
-	for (unsigned i = 0; i < topology->count; i++) {
-		const struct neighbour *neighbour = &topology->neighbours[i];
-		uint32_t peer = neighbour->wiring.node;
-
-		if (neighbour->refused_ms == 0 ||
-		    !is_long_ago(topology, neighbour->refused_ms))
-			continue;
-		roster_describe_refusal(
-			roster,
-			plan_member_find(&topology->cluster, peer)->name, out);
-		return true;
-	}
-	return false;
-}
-
-void topology_describe_missing(const struct topology *topology, struct buf *out)
-{
-	const struct neighbour *first = NULL;
-	const struct plan_member *member;
-	unsigned count = 0;
-
-	if (describe_refusal(topology, out))
-		return;
-	for (unsigned i = 0; i < topology->count; i++)
-		if (is_missed(topology, &topology->neighbours[i]) &&
-		    count++ == 0)
-			first = &topology->neighbours[i];
-	if (!first)
-		return;
-	member = plan_member_find(&topology->cluster, first->wiring.node);
-	buf_printf(out, "no link to %.*s", SLICE_FMT(member->name));
-	if (count > 1)
-		buf_printf(out, " and %u more", count - 1);
-	buf_add_str(out, ", which other nodes reach");
-	if (first->wiring.outbound)
-		buf_printf(out, " (%.*s: %s)", SLICE_FMT(member->address),
-			   first->error[0] ? first->error : "no answer");
-	else
-		buf_printf(out, " (%.*s does not connect to this node at %s)",
-			   SLICE_FMT(member->name),
-			   topology->node->settings->cluster_address);
 }
 
 /* ---- life ---- */
@@ -556,7 +531,7 @@ struct topology *topology_new(struct node *node)
 		       topology);
 	load_directory(topology);
 	set_routes(topology);
-	round_soon(topology);
+	topology_round_soon(topology);
 	return topology;
 }
 

@@ -210,6 +210,13 @@ static void hook_link(void *arg, uint32_t peer, enum peer_kind kind, bool up)
 		node_announce(&node->events, NODE_EVENT_REPORT_WANTED);
 }
 
+static void hook_probed(void *arg)
+{
+	struct node *node = arg;
+
+	node_announce(&node->events, NODE_EVENT_LINKS_CHANGED);
+}
+
 /* Groups that it led need not wait until they miss its heartbeats. */
 static void hook_gone(void *arg, uint32_t peer)
 {
@@ -479,6 +486,7 @@ enum err node_peers_open(struct node *node, struct buf *why)
 			.told = hook_told,
 			.removed = hook_removed,
 			.link = hook_link,
+			.probed = hook_probed,
 			.gone = hook_gone,
 			.stranger = hook_stranger,
 			.ask = hook_ask,

@@ -44,6 +44,7 @@ enum told_kind {
 	TOLD_TROUBLES = 16,        /* trouble.h */
 	TOLD_SWEEP = 17,           /* mail has left the node; nothing follows */
 	TOLD_LINKS = 20,           /* wiring.h */
+	TOLD_LINK_REPORT = 21,     /* link_report.h */
 	TOLD_GATE_ASKED = 24,      /* gate_drain.c */
 	TOLD_GATE_ANSWER = 25,     /* likewise */
 	TOLD_SESSIONS_ASKED = 32,  /* sessions.h */

@@ -116,6 +116,8 @@ struct peers_hooks {
 	void (*told)(void *arg, uint32_t node, struct slice payload);
 	/* On the link's loop: it is up, or no more. */
 	void (*link)(void *arg, uint32_t node, enum peer_kind kind, bool up);
+	/* On a link's loop: `carries` of a link that is up has changed. */
+	void (*probed)(void *arg);
 	/* On the log loop: nobody listens any more where `node` did. */
 	void (*gone)(void *arg, uint32_t node);
 	/* On the link's loop: as `node` says, this one was removed. */
@@ -226,13 +228,14 @@ void peers_try_address(struct peers *peers, uint32_t node,
 
 /* ---- routes ---- */
 
-/* How this node reaches a member. A link that is up is used in any case. */
+/* How this node reaches a member. */
 struct peers_route {
 	uint32_t node;
 	bool dials;    /* this node dials it */
 	bool quiet;    /* a failed dial is no reason for a warning */
 	bool runs;     /* other nodes reach it: dial without the usual delay */
-	bool indirect; /* no link is expected; others may forward from it */
+	bool indirect; /* no link is expected, but one that is up is used */
+	bool suspect;  /* its link has failed: probe it harder */
 	uint32_t via;  /* the node that forwards to it; 0: none */
 };
 
@@ -295,7 +298,12 @@ struct peers_link_status {
 	uint32_t node;
 	enum peer_kind kind;
 	bool up;
-	bool dials; /* this side dialled the link, or last attempt */
+	bool carries;     /* it is up, and passes its probes (peer/probe.h) */
+	bool narrow;      /* only small packets have reached the peer lately */
+	bool dials;       /* this side dialled the link, or last attempt */
+	uint32_t start;   /* start count of the peer's process; 0: never up */
+	uint32_t redials; /* links to that process after the first */
+	uint32_t losses;  /* samples in which many packets were lost */
 	uint32_t feature_level; /* that it said last; 0: never up */
 	uint64_t since_ms;      /* wall clock; 0: never up */
 	uint64_t octets_in;     /* of the present or the last link */

@@ -116,8 +116,12 @@ static void conn_timeout(struct timer *timer)
 	struct peers_conn *conn =
 		container_of(timer, struct peers_conn, deadline);
 
+	conn->narrow = conn->dials && conn->begun && !conn->up;
 	peers_conn_end(conn, conn->up ? "timed out waiting for a reply"
-				      : "timed out establishing the link");
+			     : conn->narrow
+				     ? "TLS was established, but full-size "
+				       "packets get no reply"
+				     : "timed out establishing the link");
 	io_stream_abort(conn->stream, ERR_TIMEOUT);
 }
 
@@ -129,6 +133,12 @@ static void conn_status_up(struct peers_conn *conn)
 	struct clock *clock = io_loop_clock(conn->side->loop);
 
 	status->up = true;
+	status->carries = peer_link_carries(&conn->core);
+	status->narrow &= !status->carries;
+	status->redials = status->start == conn->core.peer_start
+				  ? status->redials + 1
+				  : 0;
+	status->start = conn->core.peer_start;
 	status->dials = conn->dials;
 	status->since_ms = clock_wall_ms(clock);
 	status->feature_level = conn->core.peer_feature_level;
@@ -146,6 +156,7 @@ static void conn_up(struct peers_conn *conn)
 
 	conn->up = true;
 	conn->up_ms = peers_conn_now(conn);
+	conn->number = ++conn->side->conns_up;
 	timer_stop(conn_timers(conn), &conn->deadline);
 	io_stream_set_dead(conn->stream, PEER_DEAD_MS);
 	io_stream_set_stall(conn->stream, 2 * PEER_DEAD_MS);
@@ -157,9 +168,61 @@ static void conn_up(struct peers_conn *conn)
 	conn_status_up(conn);
 	if (conn->core.kind == PEER_BULK)
 		peers_bulk_up(conn);
+	else
+		peers_path_linked(conn);
 	if (hooks->link)
 		hooks->link(hooks->arg, conn->core.peer, conn->side->kind,
 			    true);
+}
+
+/* ---- probes ---- */
+
+static void conn_note_probe(struct peers_conn *conn)
+{
+	const struct peers_hooks *hooks = &conn->side->peers->options.hooks;
+	bool carries = peer_link_carries(&conn->core);
+
+	if (!conn->up || !conn->peer || conn->peer->status.carries == carries)
+		return;
+	conn->peer->status.carries = carries;
+	conn->peer->status.narrow &= !carries;
+	if (hooks->probed)
+		hooks->probed(hooks->arg);
+}
+
+static void conn_note_loss(struct peers_conn *conn)
+{
+	struct io_segments segments;
+
+	if (!conn->up || !conn->peer || !peer_link_probes(&conn->core))
+		return;
+	segments = io_stream_segments(conn->stream);
+	conn->peer->status.losses += peer_probe_is_lossy(
+		&conn->core.probe, segments.sent, segments.resent);
+}
+
+void peers_conn_tick(struct peers_conn *conn)
+{
+	struct peers_route route = peers_route_to(conn->side, conn->core.peer);
+	struct peer_probe *probe = &conn->core.probe;
+	uint64_t moved = conn->octets_in + conn->octets_out;
+	uint64_t queued = io_stream_queued(conn->stream);
+
+	probe->moved_bytes = moved > queued ? moved - queued : 0;
+	probe->suspect = route.suspect;
+	if (!peer_link_tick(&conn->core, peers_conn_now(conn))) {
+		peers_conn_end(conn, "%s", conn->core.why);
+	} else if (probe->stalled && route.suspect && route.via) {
+		/* Its streams end, and are opened again on the detour. */
+		peers_conn_end(conn, "probes get no reply in time");
+		io_stream_abort(conn->stream, ERR_TIMEOUT);
+	} else {
+		if (conn->has_mux)
+			peers_distance_measure(conn);
+		peers_conn_flush(conn);
+		conn_note_loss(conn);
+		conn_note_probe(conn);
+	}
 }
 
 /* ---- who is let in ---- */
@@ -403,12 +466,16 @@ static size_t conn_input(struct io_stream *stream, struct slice in)
 					  &in, &frame),
 			   &frame);
 	}
-	if (!conn->moving && conn->has_mux)
+	if (conn->moving) {
+		conn->octets_in -= in.len;
+		return len - in.len;
+	}
+	if (!conn->over && conn->core.out.len > 0)
+		peers_conn_flush(conn); /* a PONG */
+	if (conn->has_mux)
 		peers_distance_update(conn);
-	if (!conn->moving)
-		return len;
-	conn->octets_in -= in.len;
-	return len - in.len;
+	conn_note_probe(conn);
+	return len;
 }
 
 static void conn_below(struct io_stream *stream)

@@ -23,6 +23,8 @@ void peers_distance_measure(struct peers_conn *conn)
 {
 	if (is_measured(conn))
 		peer_link_ping(&conn->core, peers_conn_now(conn));
+	if (!conn->over && conn->core.out.len > 0)
+		peers_conn_flush(conn);
 	peers_distance_update(conn);
 }
 
@@ -31,8 +33,6 @@ void peers_distance_update(struct peers_conn *conn)
 	struct peers *peers = conn->side->peers;
 	struct peers_distance *distance = distance_of(peers, conn->core.peer);
 
-	if (!conn->over && conn->core.out.len > 0)
-		peers_conn_flush(conn);
 	if (!is_measured(conn))
 		return;
 	peers->budget.max = atomic_load(&peers->budget_max);
@@ -65,8 +65,16 @@ uint32_t peers_window(struct peers *peers, uint32_t node)
 	return window > 0 ? window : PEER_WINDOW;
 }
 
+static bool is_forwarded(struct peers *peers, uint32_t node)
+{
+	return atomic_load(
+		&peers->forwarded[node % ARRAY_LEN(peers->forwarded)]);
+}
+
 bool peers_is_farther(struct peers *peers, uint32_t a, uint32_t b)
 {
+	if (is_forwarded(peers, a) != is_forwarded(peers, b))
+		return is_forwarded(peers, a);
 	return peer_rtt_is_farther(atomic_load(&distance_of(peers, a)->rtt_ms),
 				   atomic_load(&distance_of(peers, b)->rtt_ms));
 }

@@ -1,5 +1,5 @@
 /*
- * Streams between two nodes that have no link, through a third one.
+ * Streams between two nodes that have no working link, through a third one.
  *
  *   opener --FORWARD {to, kind, head}--> third --FORWARDED {from, ...}-->
  * acceptor
@@ -166,9 +166,9 @@ static void accept_forwarded(void *arg, struct peer_stream *stream,
 
 	if (!envelope_read(head, &envelope)) {
 		peer_stream_close(stream, ERR_SYNTAX, "malformed stream head");
-	} else if (!peers_takes_forwarded(&peers->bulk, envelope.node)) {
+	} else if (!peers_side_find(&peers->bulk, envelope.node)) {
 		peer_stream_close(stream, ERR_UNAVAILABLE,
-				  "a direct link is expected");
+				  "the opener is not a known member");
 	} else if (!peers->acceptors.by_kind[envelope.kind].accept) {
 		peer_stream_close(stream, ERR_CANNOT, "unknown stream kind");
 	} else {

@@ -9,6 +9,7 @@
  *   peers_bulk.c  streams
  *   peers_distance.c  round-trip times and windows
  *   peers_route.c  who is dialled, and who is reached through whom
+ *   peers_path.c  the order of frames when a route changes
  *   peers_forward.c  streams through a third node
  *   peers_join.c  questions of nodes that are no members yet
  *   peers_strangers.c  the bound on connections that are not links
@@ -52,6 +53,8 @@ struct peers_conn {
 	bool dials;
 	bool up;
 	uint64_t up_ms;    /* since when */
+	uint64_t number;   /* unique on its side, from when it is up */
+	bool narrow;       /* it has timed out on its padded HELLO */
 	bool over;         /* closing: nothing is read any more */
 	bool cut;          /* by peers_strangers_trim */
 	bool moving;       /* to the log side */
@@ -72,6 +75,19 @@ struct peers_conn {
 	struct timer pump_next;   /* in the next one */
 };
 
+/* The path of the frames to another node, and of those from it. */
+struct peers_path {
+	uint64_t out_conn; /* number of the connection last used */
+	uint32_t out_epoch;
+	uint64_t marked_ms;
+
+	uint32_t in_hop; /* the node that passes them on; 0: they come directly
+			  */
+	uint64_t in_process;
+	uint32_t in_epoch;
+	uint64_t heard_ms;
+};
+
 /* Another node on one side. */
 struct peers_peer {
 	struct peers_side *side;
@@ -86,6 +102,7 @@ struct peers_peer {
 	unsigned hint_tries;              /* left; 0: there is no hint */
 	bool warned;                      /* of status.error */
 	struct peers_link_status status;
+	struct peers_path path; /* log side */
 };
 
 struct peers_side {
@@ -100,8 +117,10 @@ struct peers_side {
 	struct peers_routes routes;
 	bool has_routes;
 	struct peers_rulings rulings;
+	bool has_detours; /* some route avoids a link that should work */
 	struct list conns;
-	unsigned joins; /* accepted ones */
+	uint64_t conns_up; /* so far */
+	unsigned joins;    /* accepted ones */
 	struct timer tick;
 	bool stopping;
 	bool ended; /* and nothing is left */
@@ -130,6 +149,8 @@ struct peers {
 
 	/* the log side's */
 	struct replica_net net;
+	uint64_t process; /* random: tells this process from others of the node
+			   */
 	struct list sent; /* frames whose senders are to be told */
 	bool telling;
 	unsigned sending; /* frames in streams */
@@ -193,12 +214,31 @@ struct peers_route peers_route_to(const struct peers_side *side, uint32_t node);
 /* The link to `node`; NULL: it is not up. */
 struct peers_conn *peers_conn_to(const struct peers_side *side, uint32_t node);
 
-/* That link, or else the one to the node that forwards to it; or NULL. */
+/* The link that its route prefers, or else the other one; or NULL. */
 struct peers_conn *peers_conn_towards(const struct peers_side *side,
 				      uint32_t node);
 
-/* May a third node pass on frames and streams of `from`? */
-bool peers_takes_forwarded(const struct peers_side *side, uint32_t from);
+/* ---- peers_path.c; on the log side ---- */
+
+/* Numbers of groups in GROUP frames that are not for a replica. */
+#define PEERS_GROUP_TOLD UINT32_MAX       /* a forwarded peers_tell */
+#define PEERS_GROUP_PATH (UINT32_MAX - 1) /* a marker */
+
+/* The link for a frame to `node`, or NULL. It may send a marker first. */
+struct peers_conn *peers_path_out(struct peers_side *side, uint32_t node);
+
+/* A marker of node `from` has arrived on `conn`. */
+void peers_path_take_marker(struct peers_conn *conn, uint32_t from,
+			    struct slice marker);
+
+/* Does a frame of node `from` count, which has arrived on `conn`? */
+bool peers_path_accepts(struct peers_conn *conn, uint32_t from);
+
+/* The peer's own link is up. */
+void peers_path_linked(struct peers_conn *conn);
+
+/* Its frames arrive through a third node, so its process runs. */
+bool peers_path_is_forwarded(const struct peers_peer *peer);
 
 /* ---- peers_forward.c ---- */
 
@@ -230,6 +270,9 @@ void peers_conn_dismiss(struct peers_conn *conn);
 
 /* Sends what stands in core.out. */
 void peers_conn_flush(struct peers_conn *conn);
+
+/* Each PEER_BEAT_MS: keeps it alive and probes it. May end it. */
+void peers_conn_tick(struct peers_conn *conn);
 
 /* Monotonic ms of its loop. */
 uint64_t peers_conn_now(const struct peers_conn *conn);
@@ -273,7 +316,7 @@ void peers_bulk_pump(struct peers_conn *conn);
 /* Sends a PING if one is due. */
 void peers_distance_measure(struct peers_conn *conn);
 
-/* After input: sends a waiting PONG, and applies a new sample. */
+/* After input: applies a new sample. */
 void peers_distance_update(struct peers_conn *conn);
 
 /* The link has ended. */

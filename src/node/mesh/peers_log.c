@@ -17,9 +17,6 @@
 _Static_assert(PEER_GROUP_MAX >= PEER_GROUP_HEAD + NET_FRAME_MAX,
 	       "a frame of a group fits into one of a link");
 
-/* In a GROUP frame: it carries a forwarded message of peers_tell. */
-#define GROUP_TOLD UINT32_MAX
-
 struct log_send {
 	struct list link;
 	struct peers *peers;
@@ -98,7 +95,7 @@ static struct peers_conn *with_room(struct peers_conn *conn, size_t length)
 static struct peers_conn *log_conn(struct peers *peers, uint32_t node,
 				   size_t length)
 {
-	return with_room(peers_conn_towards(&peers->log, node), length);
+	return with_room(peers_path_out(&peers->log, node), length);
 }
 
 static void send_copy(struct peers_conn *conn, const struct peer_frame *frame)
@@ -155,7 +152,7 @@ void peers_tell(struct peers *peers, uint32_t node, struct slice payload)
 	struct peer_frame forwarded = { .type = PEER_GROUP };
 
 	frame.payload = payload;
-	forwarded.group.group = GROUP_TOLD;
+	forwarded.group.group = PEERS_GROUP_TOLD;
 	forwarded.group.from = (uint64_t)peers->log.self.node << 32;
 	forwarded.group.payload = payload;
 	for (unsigned i = 0; i < peers->log.count; i++) {
@@ -205,11 +202,13 @@ static void receive_group(struct peers_conn *conn,
 			       from, to, conn->core.peer);
 		return;
 	}
-	if (!from_peer && !peers_takes_forwarded(side, from))
-		return;
 	if (!for_self)
 		forward(side, to, frame);
-	else if (frame->group.group == GROUP_TOLD && hooks->told)
+	else if (frame->group.group == PEERS_GROUP_PATH)
+		peers_path_take_marker(conn, from, frame->group.payload);
+	else if (!peers_path_accepts(conn, from))
+		return;
+	else if (frame->group.group == PEERS_GROUP_TOLD && hooks->told)
 		hooks->told(hooks->arg, from, frame->group.payload);
 	else if (hooks->receive)
 		hooks->receive(hooks->arg, frame->group.group,
@@ -223,12 +222,13 @@ void peers_log_frame(struct peers_conn *conn, const struct peer_frame *frame)
 
 	if (frame->type == PEER_GROUP)
 		receive_group(conn, frame);
-	else if (hooks->told)
+	else if (peers_path_accepts(conn, conn->core.peer) && hooks->told)
 		hooks->told(hooks->arg, conn->core.peer, frame->payload);
 }
 
 void peers_log_init(struct peers *peers)
 {
 	peers->net.send = log_send;
+	peers->process = random_u64(peers->options.random);
 	list_init(&peers->sent);
 }

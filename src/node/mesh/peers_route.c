@@ -1,6 +1,6 @@
 /*
  * The routes of one loop (struct peers_route): which members are dialled, and
- * which link carries the traffic for a member that has no link of its own.
+ * which link carries the traffic for a member without a working link.
  */
 #include <string.h>
 
@@ -34,20 +34,23 @@ struct peers_conn *peers_conn_to(const struct peers_side *side, uint32_t node)
 struct peers_conn *peers_conn_towards(const struct peers_side *side,
 				      uint32_t node)
 {
-	struct peers_conn *conn = peers_conn_to(side, node);
+	struct peers_conn *direct = peers_conn_to(side, node);
+	struct peers_route route;
+	struct peers_conn *via;
 
-	return conn ? conn
-		    : peers_conn_to(side, peers_route_to(side, node).via);
+	if (direct && !side->has_detours)
+		return direct;
+	route = peers_route_to(side, node);
+	via = peers_conn_to(side, route.via);
+	return direct && (!via || route.indirect) ? direct : via;
 }
 
-/*
- * Replicas of one mail group and the voters of the directory are never
- * indirect, so no third node can speak for one of them to another.
- */
-bool peers_takes_forwarded(const struct peers_side *side, uint32_t from)
+static bool has_detours(const struct peers_routes *routes)
 {
-	return peers_side_find(side, from) &&
-	       peers_route_to(side, from).indirect;
+	for (unsigned i = 0; i < routes->count; i++)
+		if (routes->at[i].via && !routes->at[i].indirect)
+			return true;
+	return false;
 }
 
 /* For peers_may_reach, which any thread may call. */
@@ -75,6 +78,7 @@ static void take_routes(struct task *task)
 		before[i] = peers_route_to(side, side->peer[i]->row.node);
 	side->routes = news->routes;
 	side->has_routes = true;
+	side->has_detours = has_detours(&side->routes);
 	for (unsigned i = 0; i < count; i++)
 		peers_side_rerouted(side->peer[i], &before[i]);
 	if (side->kind == PEER_BULK)

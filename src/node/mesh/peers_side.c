@@ -183,7 +183,9 @@ static void tell_gone(const struct peers_peer *peer)
 {
 	const struct peers_hooks *hooks = &peer->side->peers->options.hooks;
 
-	if (peer->side->kind == PEER_LOG && hooks->gone)
+	/* A firewall refuses connections too. */
+	if (peer->side->kind == PEER_LOG && hooks->gone &&
+	    !peers_path_is_forwarded(peer))
 		hooks->gone(hooks->arg, peer->row.node);
 }
 
@@ -197,6 +199,8 @@ void peers_side_lost(struct peers_peer *peer, struct peers_conn *conn)
 
 	peer->conn = NULL;
 	status->up = false;
+	status->carries = false;
+	status->narrow = conn->narrow || (status->narrow && conn->begun);
 	status->octets_in = conn->octets_in;
 	status->octets_out = conn->octets_out;
 	memcpy(status->error, conn->why, sizeof(status->error));
@@ -324,20 +328,13 @@ void peers_side_set_members(struct peers_side *side,
 static void side_tick(struct timer *timer)
 {
 	struct peers_side *side = container_of(timer, struct peers_side, tick);
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(side->loop));
 
 	LIST_FOREACH_SAFE (&side->conns, it) {
 		struct peers_conn *conn =
 			LIST_ENTRY(it, struct peers_conn, link);
 
-		if (!conn->begun || conn->over)
-			continue;
-		if (conn->has_mux)
-			peers_distance_measure(conn);
-		if (peer_link_tick(&conn->core, now_ms))
-			peers_conn_flush(conn);
-		else
-			peers_conn_end(conn, "%s", conn->core.why);
+		if (conn->begun && !conn->over)
+			peers_conn_tick(conn);
 	}
 	timer_set(io_loop_timers(side->loop), timer, PEER_BEAT_MS);
 }

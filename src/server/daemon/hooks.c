@@ -97,6 +97,7 @@ static node_message_handler *const messages[] = {
 	[TOLD_TROUBLES] = on_troubles,
 	[TOLD_SWEEP] = on_sweep,
 	[TOLD_LINKS] = on_links,
+	[TOLD_LINK_REPORT] = topology_take_report,
 	[TOLD_SESSIONS_ASKED] = sessions_on_question,
 	[TOLD_SESSIONS_ANSWER] = sessions_on_answer,
 	[TOLD_GATE_ASKED] = gate_on_question,

@@ -8,12 +8,15 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
+#include "node/control/topology.h"
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"
 #include "server/admin/health/troubles.h"
 #include "server/conn/server.h"
 
 #define PROBE_MS 500
+
+#define MAIL_ROLES (DIRECTORY_ROLE_FRONTEND | DIRECTORY_ROLE_BACKEND)
 
 struct readiness {
 	struct node *node;
@@ -46,6 +49,12 @@ static const struct unready draining = {
 	.last_resort = true,
 };
 
+static const struct unready cut_off = {
+	.reason = "cut_off",
+	.text = "the node cannot reach some mail that other nodes reach",
+	.last_resort = true,
+};
+
 /* Kinds of troubles (trouble_checks.c) that other nodes may not have. */
 static const struct unready troubles[] = {
 	{ "disk_full", "the disk is full", true },
@@ -73,6 +82,9 @@ static const struct unready *check_member(const struct node *node,
 		unready = &wrong_role;
 	else if (member.state != DIRECTORY_MEMBER_ACTIVE)
 		unready = &draining;
+	else if ((member.roles & roles & MAIL_ROLES) && !node->is_witness &&
+		 topology_get_reach(node->topology) == TOPOLOGY_CUT_OFF)
+		unready = &cut_off;
 	store_end(&txn);
 	return unready;
 }
@@ -92,6 +104,12 @@ const struct unready *readiness_check(const struct node *node, unsigned roles)
 		return &no_majority;
 	unready = check_member(node, roles);
 	return unready ? unready : readiness->trouble;
+}
+
+bool readiness_is_partial(const struct node *node, unsigned roles)
+{
+	return (roles & MAIL_ROLES) &&
+	       topology_get_reach(node->topology) != TOPOLOGY_REACHES_ALL;
 }
 
 /* ---- the service ---- */

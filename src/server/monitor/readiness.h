@@ -23,6 +23,12 @@ struct unready {
  */
 const struct unready *readiness_check(const struct node *node, unsigned roles);
 
+/*
+ * Of a ready node: it cannot serve every user, and no other node serves more.
+ * It keeps its clients, or one stopped group would lock all users out.
+ */
+bool readiness_is_partial(const struct node *node, unsigned roles);
+
 /* The service that looks for a majority, if a load balancer may ask. */
 struct readiness *readiness_new(struct node *node);
 void readiness_stop(struct readiness *readiness);

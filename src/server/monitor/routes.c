@@ -50,8 +50,12 @@ static void health_ready(void *owner, const struct http_request *request)
 	unready = readiness_check(link->monitor->node, role);
 	if (unready)
 		buf_printf(&text, "%s: %s\n", unready->reason, unready->text);
-	monitor_link_respond_text(link, unready ? 503 : 200,
-				  unready ? buf_cstr(&text) : "ready\n");
+	else if (readiness_is_partial(link->monitor->node, role))
+		buf_add_str(&text, "degraded: some users cannot be served, and "
+				   "no reachable node serves more\n");
+	else
+		buf_add_str(&text, "ready\n");
+	monitor_link_respond_text(link, unready ? 503 : 200, buf_cstr(&text));
 	buf_fini(&text);
 }
 

@@ -1,6 +1,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "base/fault.h"
+#include "base/feature/feature.h"
 #include "peer/link.h"
 
 /* Both ends of a connection, and a clock. */
@@ -435,4 +437,124 @@ Test(peer_rtt, only_a_clear_difference_is_farther)
 	cr_assert(!peer_rtt_is_farther(90, 80));
 	cr_assert(!peer_rtt_is_farther(80, 0));
 	cr_assert(!peer_rtt_is_farther(0, 80));
+}
+
+/* ---- probes ---- */
+
+static void probing_pair_up(struct pair *pair)
+{
+	pair_init(pair);
+	pair->a_config.feature_level = feature_level(FEATURE_LINKS);
+	pair->b_config.feature_level = feature_level(FEATURE_LINKS);
+	pair_up(pair, SIZE_MAX);
+}
+
+/* A second passes for the dialer. Returns the bytes that it has sent. */
+static size_t tick_a(struct pair *pair, bool is_answered)
+{
+	struct peer_frame frame;
+	size_t len;
+
+	pair->now += PEER_BEAT_MS;
+	pair->a.heard_ms = pair->now; /* the other direction works */
+	cr_assert(peer_link_tick(&pair->a, pair->now));
+	len = pair->a.out.len;
+	if (is_answered) {
+		(void)tell(pair, &pair->a, &pair->b, SIZE_MAX, &frame);
+		(void)tell(pair, &pair->b, &pair->a, SIZE_MAX, &frame);
+	}
+	return len;
+}
+
+Test(link, a_link_carries_once_full_packets_have_gone_both_ways)
+{
+	struct pair pair;
+	struct peer_frame frame;
+
+	probing_pair_up(&pair);
+	cr_assert(peer_link_carries(&pair.a) && !peer_link_carries(&pair.b));
+	(void)tell(&pair, &pair.a, &pair.b, SIZE_MAX, &frame);
+	cr_assert(peer_link_carries(&pair.b));
+	pair_fini(&pair);
+}
+
+Test(link, an_older_release_skips_the_padding_and_gets_no_probe)
+{
+	struct pair pair;
+
+	pair_init(&pair);
+	pair.a_config.feature_level = feature_level(FEATURE_LINKS);
+	pair_up(&pair, 1000);
+	cr_assert(peer_link_carries(&pair.a));
+	for (unsigned i = 0; i < 2 * PEER_PROBE_EVERY; i++)
+		cr_assert_eq(tick_a(&pair, true), PEER_HEAD_SIZE);
+	cr_assert(pair.b.state == PEER_LINK_OPEN && pair.b.out.len == 0);
+	pair_fini(&pair);
+}
+
+static bool pads_an_idle_link(void)
+{
+	struct pair pair;
+	size_t largest = 0;
+
+	probing_pair_up(&pair);
+	for (unsigned i = 0; i < PEER_PROBE_EVERY; i++) {
+		size_t len = tick_a(&pair, true);
+
+		largest = len > largest ? len : largest;
+	}
+	pair_fini(&pair);
+	return largest > 9000;
+}
+
+Test(link, small_probes__an_idle_link_is_tried_with_full_packets)
+{
+	cr_assert(pads_an_idle_link());
+#ifdef ENABLE_FAULTS
+	fault_set_mutant("small_probes");
+	cr_assert_not(pads_an_idle_link());
+#endif
+}
+
+Test(link, a_late_pong_stalls_a_link_unless_it_is_busy)
+{
+	struct pair pair;
+
+	probing_pair_up(&pair);
+	for (unsigned i = 0; i < 10; i++) {
+		pair.a.probe.moved_bytes += PEER_PROBE_BUSY_BYTES;
+		(void)tick_a(&pair, false);
+	}
+	(void)tick_a(&pair, false);
+	cr_assert(peer_link_carries(&pair.a));
+	(void)tick_a(&pair, false);
+	cr_assert_not(peer_link_carries(&pair.a));
+	(void)tick_a(&pair, true);
+	cr_assert(peer_link_carries(&pair.a));
+	pair.a.probe.suspect = true;
+	cr_assert_gt(tick_a(&pair, true), PEER_PROBE_SUSPECT_SIZE);
+	pair_fini(&pair);
+}
+
+Test(link, a_process_that_stood_still_does_not_blame_its_link)
+{
+	struct pair pair;
+
+	probing_pair_up(&pair);
+	(void)tick_a(&pair, false);
+	pair.now += 60000;
+	(void)tick_a(&pair, false);
+	cr_assert(peer_link_carries(&pair.a));
+	pair_fini(&pair);
+}
+
+Test(link, resent_segments_make_a_link_lossy_unless_it_is_busy)
+{
+	struct peer_probe probe = { .sample_sent = UINT32_MAX - 9 };
+
+	cr_assert_not(peer_probe_is_lossy(&probe, 20, 4)); /* too few */
+	cr_assert_not(peer_probe_is_lossy(&probe, 30, 4));
+	cr_assert(peer_probe_is_lossy(&probe, 70, 9));
+	probe.moved_bytes += PEER_PROBE_BUSY_BYTES;
+	cr_assert_not(peer_probe_is_lossy(&probe, 1070, 309));
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cluster/plan/balance/layout.h"
+#include "cluster/plan/links/link_safety.h"
 #include "cluster/plan/plan_move.h"
 
 struct choice {
@@ -284,6 +285,16 @@ static void reserve_nodes(struct layout *layout, const struct plan_group *group)
 	}
 }
 
+/* Nor while its links fail: the mail would be copied over a detour. */
+static void reserve_unlinked(struct layout *layout)
+{
+	const struct plan_cluster *cluster = layout->cluster;
+
+	for (unsigned i = 0; i < cluster->member_count; i++)
+		if (link_safety_faults(cluster, &cluster->members[i]).possible)
+			layout->nodes[i].moves = BALANCE_NODE_MOVES_MAX;
+}
+
 /* A move may overtake others, so it is judged again without those. */
 unsigned balance_choose(const struct plan_cluster *cluster,
 			struct balance *plan, enum balance_reason least,
@@ -293,6 +304,7 @@ unsigned balance_choose(const struct plan_cluster *cluster,
 	unsigned open = 0;
 
 	layout_init(&layout, cluster, arena);
+	reserve_unlinked(&layout);
 	for (unsigned i = 0; i < cluster->group_count; i++)
 		reserve_nodes(&layout, &cluster->groups[i]);
 	for (unsigned i = 0; i < plan->count; i++) {

@@ -18,6 +18,7 @@
 #include "server/admin/placement/placement_status.h"
 #include "node/control/reports.h"
 #include "server/settings/config_defaults.h"
+#include "node/control/topology.h"
 
 struct cluster_state {
 	json_t *result; /* of the whole command */
@@ -243,14 +244,31 @@ static json_t *link_json(const struct peers_link_status *link)
 		admin_string(slice_str(link->up ? "" : link->error)));
 }
 
+static void add_verdict(json_t *item, const struct node *node,
+			const struct peers_link_status *link)
+{
+	uint32_t via;
+	enum link_state state =
+		topology_link_state(node->topology, link->node, &via);
+
+	json_object_set_new(item, "state", json_string(link_state_name(state)));
+	json_object_set_new(item, "redials", json_integer(link->redials));
+	if (via)
+		json_object_set_new(item, "via", json_integer(via));
+}
+
 static void linked(struct peers_status *status)
 {
 	struct admin_call *call = status->owner;
 	struct cluster_state *state = call->state;
 	json_t *items = json_array();
 
-	for (unsigned i = 0; i < status->count; i++)
-		json_array_append_new(items, link_json(&status->links[i]));
+	for (unsigned i = 0; i < status->count; i++) {
+		json_t *item = link_json(&status->links[i]);
+
+		add_verdict(item, call->node, &status->links[i]);
+		json_array_append_new(items, item);
+	}
 	json_object_set_new(state->result, "links", items);
 	admin_ok(call, json_incref(state->result));
 }
@@ -427,8 +445,9 @@ static void add_health(const struct admin_call *call,
 		health.state = OVERVIEW_CHANGING;
 	json_object_set_new(state->result, "troubles", troubles);
 	if (json_array_size(troubles) > 0) {
-		admin_troubles_summary(troubles, &summary);
-		overview_add_trouble(&health, buf_cstr(&summary));
+		bool follows = admin_troubles_summary(troubles, &summary);
+
+		overview_add_trouble(&health, buf_cstr(&summary), follows);
 	}
 	if (is_unreconciled(call->node,
 			    json_object_get(state->result, "reconcile")))

@@ -108,9 +108,32 @@ static const char *text_of(const json_t *trouble, const char *key)
 	return json_string_value(json_object_get(trouble, key));
 }
 
-void admin_troubles_summary(const json_t *troubles, struct buf *out)
+/* These mostly follow from another trouble, or from an unreachable node. */
+static bool is_consequence(const json_t *trouble)
 {
-	const json_t *first = json_array_get(troubles, 0);
+	static const char *const kinds[] = {
+		"witness_filling", "writes_held",       "slots",
+		"scheduling",      "change_stalled",    "catch_up_stalled",
+		"cleanup_stalled", "user_move_stalled", "migration_stalled",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		if (strcmp(text_of(trouble, "kind"), kinds[i]) == 0)
+			return true;
+	return false;
+}
+
+static const json_t *first_cause(const json_t *troubles)
+{
+	for (size_t i = 0; i < json_array_size(troubles); i++)
+		if (!is_consequence(json_array_get(troubles, i)))
+			return json_array_get(troubles, i);
+	return json_array_get(troubles, 0);
+}
+
+bool admin_troubles_summary(const json_t *troubles, struct buf *out)
+{
+	const json_t *first = first_cause(troubles);
 	const char *problem = text_of(first, "problem");
 	const char *details = strstr(problem, " (");
 	size_t len = details ? (size_t)(details - problem) : strlen(problem);
@@ -119,6 +142,7 @@ void admin_troubles_summary(const json_t *troubles, struct buf *out)
 	if (json_array_size(troubles) > 1)
 		buf_printf(out, " (and %zu more)",
 			   json_array_size(troubles) - 1);
+	return is_consequence(first);
 }
 
 void admin_troubles_print(const json_t *troubles, struct buf *out)

@@ -18,9 +18,11 @@ struct node;
 json_t *admin_troubles_json(struct node *node,
 			    const struct plan_cluster *cluster);
 
-/* For the verdict: "n2: the disk is full (and 1 more)". Not for an empty array.
+/*
+ * For the verdict: "n2: the disk is full (and 1 more)". It names a cause if the
+ * array has one; true: it has only consequences. Not for an empty array.
  */
-void admin_troubles_summary(const json_t *troubles, struct buf *out);
+bool admin_troubles_summary(const json_t *troubles, struct buf *out);
 
 /* Two lines for each: the problem and its remedy. */
 void admin_troubles_print(const json_t *troubles, struct buf *out);

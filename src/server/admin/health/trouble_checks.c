@@ -615,8 +615,10 @@ const struct trouble_check trouble_checks[] = {
 	  "raise limits.connections and reload, or send clients to other "
 	  "nodes" },
 	{ "links", check_links,
-	  "check the firewall, and cluster_address and listen.cluster on both "
-	  "nodes; restart a node after you correct its settings" },
+	  "check the network, its MTU and the firewall between the nodes, and "
+	  "cluster_address and listen.cluster on both; restart a node after "
+	  "you "
+	  "correct its settings" },
 	{ "witness_filling", check_witness,
 	  "start or replace the missing full node, or let it catch up; new "
 	  "mail is deferred while it is away and the witness is full" },

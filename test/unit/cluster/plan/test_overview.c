@@ -247,8 +247,34 @@ Test(overview, the_first_line_says_how_many_may_fail)
 		       "all is served, but n2 is unreachable; no node may "
 		       "fail (no failover)\n");
 	three.members[2].silent_ms = 20000;
-	expect_verdict(&three, "NOT ALL IS SERVED: 1 group without a leader; "
-			       "no node may fail (no failover)\n");
+	expect_verdict(&three, "NOT ALL IS SERVED: 1 group without a leader: "
+			       "n2, n3 are unreachable; no node may fail (no "
+			       "failover)\n");
+}
+
+static void expect_cause(const struct three *three, bool is_consequence,
+			 const char *want)
+{
+	struct overview_health health = { .may_fail = 1 };
+	struct buf out = { 0 };
+
+	overview_add_trouble(&health, "n3: full", is_consequence);
+	overview_verdict(&three->cluster, &health, &out);
+	cr_assert(slice_has_prefix(buf_slice(&out), slice_str(want)), "%s",
+		  buf_cstr(&out));
+	buf_fini(&out);
+}
+
+Test(overview, the_first_line_names_the_cause)
+{
+	struct three three;
+
+	three_init(&three);
+	expect_cause(&three, true, "trouble: n3: full;");
+	three.members[1].silent_ms = 20000;
+	expect_cause(&three, true, "trouble: n2 is unreachable;");
+	expect_cause(&three, false,
+		     "trouble: n2 is unreachable, and n3: full;");
 }
 
 static void expect_states(const struct three *three, const char *want)

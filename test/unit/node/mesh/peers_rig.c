@@ -151,7 +151,8 @@ static void hear_ask(void *arg, struct peers_asked *asked)
 
 void peers_rig_init(struct peers_rig *rig)
 {
-	*rig = (struct peers_rig){ .random = random_secure() };
+	*rig = (struct peers_rig){ .random = random_secure(),
+				   .feature_level = 1 };
 	rig->home = io_loop_new("home");
 }
 
@@ -210,7 +211,7 @@ static void box_open(struct box *box)
 		.cluster = box->cluster,
 		.node = box->node,
 		.start_count = box->start,
-		.feature_level = 1,
+		.feature_level = box->rig->feature_level,
 		.software = "Murder test",
 		.random = box->rig->random,
 		.hooks = {

@@ -1,10 +1,12 @@
 #include <criterion/criterion.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/fault.h"
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "io/sockaddr.h"
 #include "io/tls.h"
@@ -692,9 +694,8 @@ Test(peers, a_forwarded_stream_ends_with_any_of_its_nodes)
 	}
 }
 
-Test(peers, nothing_is_forwarded_from_a_node_that_should_have_a_link)
+Test(peers, a_frame_is_dropped_unless_its_path_was_announced)
 {
-	struct flow flow = { 0 };
 	struct peers_rig rig;
 	struct box *a = &rig.box[1], *b = &rig.box[2], *third = &rig.box[3];
 
@@ -705,9 +706,63 @@ Test(peers, nothing_is_forwarded_from_a_node_that_should_have_a_link)
 	box_send(third, 2, 20); /* after the forwarded one */
 	AWAIT(&rig, SEEN(b->frames) > 0);
 	cr_assert(SEEN(b->octets) == 20);
-	flow_begin(&flow, a, b, 1000);
-	AWAIT(&rig, SEEN(flow.out_closed));
-	cr_assert(flow.out_err == ERR_UNAVAILABLE && !flow.in);
+	peers_rig_fini(&rig);
+}
+
+static void set_detour(struct box *box, uint32_t to, uint32_t via)
+{
+	struct peers_routes routes = {
+		.at = { { .node = to, .dials = true, .via = via } },
+		.count = 1,
+		.others = { .dials = true },
+	};
+
+	peers_set_routes(box->peers, &routes);
+}
+
+struct blockade {
+	struct task task;
+	unsigned begun;
+	unsigned lifted;
+};
+
+static void block(struct task *task)
+{
+	struct blockade *blockade = container_of(task, struct blockade, task);
+
+	__atomic_store_n(&blockade->begun, 1, __ATOMIC_SEQ_CST);
+	while (!SEEN(blockade->lifted))
+		sched_yield();
+}
+
+Test(peers, a_frame_on_a_detour_does_not_arrive_after_later_ones)
+{
+	struct peers_rig rig;
+	struct box *a = &rig.box[1], *b = &rig.box[2], *third = &rig.box[3];
+	struct blockade blockade = { .begun = 0 };
+
+	peers_rig_init(&rig);
+	rig.feature_level = feature_level(FEATURE_LINKS);
+	for (uint32_t node = 1; node <= 3; node++)
+		set_detour(box_start(&rig, node), 0, 0);
+	peers_rig_introduce(&rig);
+	AWAIT(&rig, linked(a, b) && linked(a, third) && linked(b, third));
+	set_detour(a, 2, 3);
+	box_send(a, 2, 1);
+	AWAIT(&rig, SEEN(b->octets) == 1);
+
+	task_post(io_loop_executor(third->log), &blockade.task, block);
+	AWAIT(&rig, SEEN(blockade.begun));
+	box_send(a, 2, 10); /* waits at the third node */
+	box_send(a, 3, 10);
+	set_detour(a, 2, 0);
+	box_send(a, 2, 100);
+	AWAIT(&rig, SEEN(b->octets) == 101);
+	__atomic_store_n(&blockade.lifted, 1, __ATOMIC_SEQ_CST);
+	AWAIT(&rig, SEEN(third->frames) == 1);
+	box_send(third, 2, 1000); /* after the forwarded one */
+	AWAIT(&rig, SEEN(b->octets) > 1000);
+	cr_assert_eq(SEEN(b->octets), 1101);
 	peers_rig_fini(&rig);
 }
 
