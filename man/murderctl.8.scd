@@ -316,8 +316,9 @@ These commands need no running daemon.
 	Print this node's settings in force, or one setting or section. Secrets in
 	URLs and queries are written as _\*\*\*_. With *--json*, each item of _settings_
 	has _name_, _value_, _scope_ (_local_ or _cluster_), _source_ and _weaker_. The
-	source is _file_, _option_, _default_, or _created_level_ for the default of an
-	older release; _weaker_ says that this is less safe than a new cluster's. If the
+	source is _file_, _option_, _default_, _created_level_ for the default of an older
+	release, or _majority_ where too few nodes support this node's stricter value.
+	_weaker_ marks an old default that is less safe than a new cluster's. If the
 	file has changed since, _pending_ has its _value_, and _needs_ is _reload_ or
 	_restart_. _problems_ lists the file's errors. _created_level_ is 0 for a cluster
 	that was created at level 10 or below.
@@ -1821,6 +1822,7 @@ _troubles_
 	- _checks_stalled_: the worker threads or the disk do not respond
 	- _clock_skew_: the clock is more than 10 seconds from the cluster's time
 	- _clock_jump_: the time has jumped; see *clock accept*
+	- _settings_differ_: a cluster-wide setting of the node is not that of a majority
 	- _smtp_relay_: the relay for outgoing mail cannot be used
 	- _events_: events cannot be sent, or were dropped
 	- _ldap_: an LDAP server cannot be used

@@ -67,6 +67,37 @@ certificates then stay as they are.
 With the setting *user*, that user must be able to read the configuration file,
 and every file whose path is new.
 
+# LOCAL AND CLUSTER-WIDE SETTINGS
+
+These settings are local, and may differ between nodes:
+
+- the sections *listen*, *tls*, *proxy*, *nginx*, *mta*, *monitor*, *limits*,
+  *threads* and *search*
+- *data*, *admin_socket*, *user*, *hostname*, *cluster_address*, *log_level*,
+  *log_mail_changes*, *local_settings*, *election_timeout*, *mail_groups*,
+  *idle_timeout*, *idle_notify* and *jmap.url*
+- *store.map_size*, *store.wal_segment*, *store.wal_keep*, *store.inline_max*,
+  *store.fill_limit*, *store.space_min*, *store.bodies*, *store.scrub* and
+  *store.import_rate*
+- *login.plain_without_tls*, *login.plain_networks*, *login.mechanisms*,
+  *login.imap_mechanisms*, *login.pop3_mechanisms*, *login.sieve_mechanisms*,
+  *login.auth_mechanisms*, *login.timeout*, *login.delay*, *login.remember*,
+  *login.failures_per_connection*, *login.failures_per_user* and
+  *login.failures_per_address*
+- files with secrets: *ldap.bind_password_file*, *sql.password_file*,
+  *http_lookup.token_file*, *oauth.client_secret_file*, *rspamd.password_file*,
+  *smtp.password_file* and *master.password_file*
+- connections to other servers: *ldap.tls*, *ldap.ca*, *ldap.timeout*, *sql.tls*,
+  *sql.ca*, *sql.timeout*, *http_lookup.ca*, *http_lookup.timeout*,
+  *sources.cache*, *pam.config_dir*, *pam.threads*, *oauth.ca*, *oauth.timeout*,
+  *oauth.keys_refresh*, *oauth.allow_http*, *events.ca*, *events.timeout*,
+  *jmap.push_ca_file*, *smtp.tls* and *smtp.ca*
+
+Every other setting is cluster-wide: it must be the same on all nodes that use it.
+From feature level 21, *murderctl status* reports a difference that lasts 30 seconds,
+and a setting destroys or bounces mail only as far as a majority of those nodes
+supports it. See _docs/configuration.md_.
+
 # GENERAL
 
 *data*
@@ -84,6 +115,12 @@ and every file whose path is new.
 *hostname*
 	The name used in greetings and Received fields. Default: the host name
 	of the machine.
+
+*local_settings*
+	Up to 8 cluster-wide settings or sections that differ between nodes on purpose,
+	such as "ldap.servers". Nodes that list a setting count as agreeing on it, so
+	use the same list on all nodes. Mail still expires only by a majority's rules.
+	Default: none.
 
 *log_level*
 	The least severe level that is logged: "error", "warn", "info" or

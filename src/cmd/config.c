@@ -146,6 +146,17 @@ static void check_schemes(struct config_reader *reader)
 	check_scheme(reader, "http_lookup.scheme", sources->http.scheme);
 }
 
+static void check_local_settings(struct config_reader *reader)
+{
+	const struct settings_texts *names = &reader->settings->may_differ;
+
+	for (unsigned i = 0; i < names->count; i++)
+		if (!config_row_find(names->at[i]) &&
+		    !group_known(names->at[i]))
+			on_fault(reader, "local_settings",
+				 "needs the names of settings or sections");
+}
+
 static bool is_set(void *arg, const char *key)
 {
 	const struct config_reader *reader = arg;
@@ -226,6 +237,7 @@ static void read_settings(struct config_reader *reader, struct slice text)
 		ldap_preset_apply(&reader->settings->ldap, is_set, reader);
 		settings_check(reader->settings, is_master, on_fault, reader);
 		check_schemes(reader);
+		check_local_settings(reader);
 	} else {
 		syntax_problem(reader, &file, text, &hint);
 	}

@@ -97,6 +97,11 @@ test_fuzz_fuzz_vobject_file_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # the configuration file
 
+fuzz_programs += test/fuzz/fuzz_config_report
+test_fuzz_fuzz_config_report_SOURCES = test/fuzz/fuzz_config_report.c
+test_fuzz_fuzz_config_report_LDADD = $(SERVER_STACK)
+test_fuzz_fuzz_config_report_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_config_text
 test_fuzz_fuzz_config_text_SOURCES = test/fuzz/fuzz_config_text.c
 test_fuzz_fuzz_config_text_LDADD = $(LIB_CMD) $(LIB_NODE) $(BASE_STACK)

@@ -13,6 +13,7 @@
 #include "cluster/plan/plan.h"
 #include "cluster/plan/upgrade.h"
 #include "node/core/new_defaults.h"
+#include "server/settings/config_report.h"
 
 json_t *record_add(json_t *records, const char *kind, struct slice name)
 {
@@ -67,6 +68,7 @@ static void add_settings(struct store_txn *txn, json_t *records)
 		if (!slice_has_prefix(name, SLICE_LIT("backup.")) &&
 		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
+		    !slice_has_prefix(name, SLICE_LIT(CONFIG_REPORT_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CLOSED_GROUP_SETTING)))
 			field_set_text(record_add(records, "setting", name),
 				       "value", value);

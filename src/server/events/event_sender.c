@@ -514,6 +514,8 @@ struct event_sender *event_sender_new(struct node *node)
 	configure(sender, NULL);
 	reports_set_hold(node->reports, holds_new_group);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, sender);
+	node_subscribe(&node->events, NODE_EVENT_SETTINGS_CHANGED, configure,
+		       sender);
 	node_subscribe(&node->events, NODE_EVENT_LEADING, wake, sender);
 	node_subscribe(&node->events, NODE_EVENT_GROUPS_CHANGED, wake, sender);
 	return sender;

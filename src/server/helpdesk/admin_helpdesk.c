@@ -12,8 +12,8 @@
 #include "imap/grammar.h"
 #include "imap/search_program.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/expire_settings.h"
 #include "server/admin/admin_list.h"
+#include "server/helpdesk/expire_rules.h"
 #include "server/helpdesk/items.h"
 #include "server/helpdesk/lane.h"
 #include "server/mailbox/mail_access.h"
@@ -163,8 +163,7 @@ static enum err read_selection(struct flow *flow, struct store_txn *txn)
 {
 	struct job *job = admin_state(flow);
 
-	selection_read(&job->selection, flow->node->settings, txn,
-		       &job->waiting);
+	selection_read(&job->selection, flow->node, txn, &job->waiting);
 	return ERR_NONE;
 }
 
@@ -256,6 +255,11 @@ static void report(struct admin_call *call, const struct job *job)
 			    "mail on foreign backends is not included");
 	else if (!selection->found)
 		buf_add_str(&warning, "no user has such a folder");
+	if (selection->is_outvoted)
+		buf_printf(&warning,
+			   "%sthis node's rules were applied only as far as a "
+			   "majority of the backends has them too",
+			   warning.len > 0 ? ", and " : "");
 	if (job->command.keeps_nothing && earlier_may_be_kept(call))
 		buf_printf(&warning,
 			   "%scopies that were expunged earlier may still be "
@@ -386,7 +390,8 @@ static const char *take_selection(const struct admin_call *call,
 			return "give the target folder with --to";
 	}
 	if (action == LANE_EXPIRE) {
-		if (!expire_is_on(call->node->settings))
+		selection->is_background = has(call, "background");
+		if (!expire_rules_exist(call->node))
 			return "this node has no rules of expiry; see expire "
 			       "in murderd.conf(5)";
 		selection->expiry_ms = node_expiry_time_ms(call->node);

@@ -10,20 +10,33 @@
 #include "cluster/plan/cluster_time.h"
 #include "imap/list_match.h"
 #include "node/core/expire_settings.h"
+#include "node/core/node_read.h"
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
 
 /* A restart accepts a clock that is ahead by this much. */
 #define MARGIN_MS TUNED(expiry_margin_ms, TIME_RESTART_MS)
 
-void expire_rules_init(struct expire_rules *rules,
-		       const struct settings *settings, struct store_txn *txn,
-		       struct arena *arena)
+/* The rules of one file. */
+struct rule_set {
+	const struct settings *settings;
+	struct store_txn *txn;
+	struct expire_rule {
+		struct imap_pattern *pattern;
+		bool is_shared; /* it begins with namespace.shared */
+		uint64_t age_ms;
+	} folders[SETTINGS_TEXTS_MAX];
+	unsigned count;
+};
+
+static void rule_set_init(struct rule_set *rules,
+			  const struct settings *settings,
+			  struct store_txn *txn, struct arena *arena)
 {
 	const struct settings_texts *texts = &settings->expire.folders;
 	struct buf composed = { 0 };
 
-	*rules = (struct expire_rules){ .settings = settings, .txn = txn };
+	*rules = (struct rule_set){ .settings = settings, .txn = txn };
 	for (unsigned i = 0; i < texts->count; i++) {
 		struct expire_rule *rule = &rules->folders[rules->count];
 		struct slice pattern;
@@ -45,7 +58,7 @@ void expire_rules_init(struct expire_rules *rules,
 }
 
 /* Rules are the same for all domains, and have no "INBOX/" before a folder. */
-static const struct expire_rule *find_rule(const struct expire_rules *rules,
+static const struct expire_rule *find_rule(const struct rule_set *rules,
 					   struct slice name)
 {
 	const struct expire_rule *found = NULL;
@@ -74,7 +87,7 @@ static const struct expire_rule *find_rule(const struct expire_rules *rules,
  * A use by name depends on the folder that has it stored. If none has, the
  * INBOX shows when the last one has lost it.
  */
-static uint64_t used_since_ms(const struct expire_rules *rules,
+static uint64_t used_since_ms(const struct rule_set *rules,
 			      const struct directory_mailbox *mailbox,
 			      uint8_t uses)
 {
@@ -100,7 +113,7 @@ static uint64_t used_since_ms(const struct expire_rules *rules,
 }
 
 /* `since_ms_r` is set if the age has begun to apply through another folder. */
-static uint64_t age_by_settings(const struct expire_rules *rules,
+static uint64_t age_by_settings(const struct rule_set *rules,
 				const struct directory_mailbox *mailbox,
 				uint64_t *since_ms_r)
 {
@@ -185,9 +198,9 @@ static uint64_t age_by_annotation(struct store_txn *txn, struct slice name)
 	return age_ms;
 }
 
-int64_t expire_rules_cutoff_s(const struct expire_rules *rules,
-			      const struct directory_mailbox *mailbox,
-			      uint64_t now_ms)
+static int64_t cutoff_of(const struct rule_set *rules,
+			 const struct directory_mailbox *mailbox,
+			 uint64_t now_ms)
 {
 	uint64_t since_ms = 0;
 	uint64_t own_ms = 0;
@@ -206,4 +219,92 @@ int64_t expire_rules_cutoff_s(const struct expire_rules *rules,
 	if (age_ms == 0 || age_ms > now_ms || since_ms > now_ms - age_ms)
 		return 0;
 	return (int64_t)((now_ms - age_ms) / 1000);
+}
+
+/* ---- the majority ---- */
+
+void expire_rules_init(struct expire_rules *rules, const struct node *node,
+		       bool is_background, struct store_txn *txn,
+		       struct arena *arena)
+{
+	*rules = (struct expire_rules){ .is_background = is_background };
+	majority_expiry(node, node->settings, txn, arena, &rules->votes);
+	rules->sets =
+		arena_zalloc(arena, rules->votes.count, sizeof(*rules->sets));
+	for (unsigned i = 0; i < rules->votes.count; i++)
+		rule_set_init(&rules->sets[i], rules->votes.at[i].settings, txn,
+			      arena);
+}
+
+int64_t expire_rules_cutoff_s(struct expire_rules *rules,
+			      const struct directory_mailbox *mailbox,
+			      uint64_t now_ms)
+{
+	const struct expiry_votes *votes = &rules->votes;
+	int64_t cutoffs_s[ARRAY_LEN(votes->at)] = { 0 };
+	int64_t supported_s = 0;
+
+	for (unsigned i = 0; i < votes->count; i++)
+		if (!rules->is_background ||
+		    votes->at[i].settings->expire.interval_ms != 0)
+			cutoffs_s[i] =
+				cutoff_of(&rules->sets[i], mailbox, now_ms);
+	for (unsigned i = 0; i < votes->count; i++) {
+		unsigned nodes = 0;
+
+		for (unsigned k = 0; k < votes->count; k++)
+			if (cutoffs_s[k] >= cutoffs_s[i])
+				nodes += votes->at[k].nodes;
+		if (nodes >= votes->needed && cutoffs_s[i] > supported_s)
+			supported_s = cutoffs_s[i];
+	}
+	if (votes->own_is_needed && cutoffs_s[0] < supported_s)
+		supported_s = cutoffs_s[0];
+	rules->is_outvoted |= supported_s < cutoffs_s[0];
+	return supported_s;
+}
+
+/*
+ * The shortest interval of the nodes with rules; UINT64_MAX if they make no
+ * passes, and 0 if they are no majority.
+ */
+static uint64_t others_interval_ms(const struct node *node)
+{
+	uint64_t shortest_ms = UINT64_MAX;
+	struct expiry_votes votes;
+	struct arena arena = { 0 };
+	struct store_txn *txn;
+	unsigned nodes = 0;
+
+	if (!node_read_begin(node, 0, &txn))
+		return 0;
+	majority_expiry(node, node->settings, txn, &arena, &votes);
+	store_end(&txn);
+	for (unsigned i = 0; i < votes.count; i++) {
+		const struct settings *settings = votes.at[i].settings;
+		uint64_t interval_ms = settings->expire.interval_ms;
+
+		if (!expire_is_on(settings))
+			continue;
+		nodes += votes.at[i].nodes;
+		if (interval_ms != 0 && interval_ms < shortest_ms)
+			shortest_ms = interval_ms;
+	}
+	arena_fini(&arena);
+	return nodes >= votes.needed ? shortest_ms : 0;
+}
+
+bool expire_rules_exist(const struct node *node)
+{
+	return expire_is_on(node->settings) || others_interval_ms(node) != 0;
+}
+
+uint64_t expire_rules_interval_ms(const struct node *node)
+{
+	const struct settings *settings = node->settings;
+	uint64_t interval_ms = settings->expire.interval_ms;
+
+	if (interval_ms != 0 && !expire_is_on(settings))
+		interval_ms = others_interval_ms(node);
+	return interval_ms == UINT64_MAX ? 0 : interval_ms;
 }

@@ -6,9 +6,9 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
-#include "node/core/expire_settings.h"
 #include "node/core/node.h"
 #include "server/admin/admin.h"
+#include "server/helpdesk/expire_rules.h"
 #include "server/mailbox/mail_access.h"
 
 #define TICK_MS 1000
@@ -64,11 +64,11 @@ static void tick(struct timer *timer)
 	struct expirer *expirer = container_of(timer, struct expirer, timer);
 	struct node *node = expirer->node;
 	const struct admin_caller caller = { .node = node, .name = "expiry" };
-	uint64_t wait_ms = node->settings->expire.interval_ms;
+	uint64_t wait_ms = expire_rules_interval_ms(node);
 	json_t *args;
 
 	timer_set(io_loop_timers(node->main), timer, TICK_MS);
-	if (expirer->sink.call || wait_ms == 0 || !expire_is_on(node->settings))
+	if (expirer->sink.call || wait_ms == 0)
 		return;
 	if (!expirer->has_run && wait_ms > FIRST_PASS_MS)
 		wait_ms = FIRST_PASS_MS;

@@ -23,7 +23,7 @@ struct reading {
 	struct selection selection;
 };
 
-static uint64_t expires_in_ms(const struct reading *r,
+static uint64_t expires_in_ms(struct reading *r,
 			      const struct directory_mailbox *mailbox)
 {
 	int64_t cutoff_s =
@@ -160,7 +160,8 @@ void kept_boxes_read(struct kept_boxes *boxes, struct store_txn *directory)
 			       .mailbox = admin_text_or_none(call, "mailbox") },
 	};
 
-	expire_rules_init(&r.rules, r.settings, directory, &boxes->arena);
+	expire_rules_init(&r.rules, call->node, false, directory,
+			  &boxes->arena);
 	if (boxes->found)
 		add_found(&r);
 	else if (name.len > 0)

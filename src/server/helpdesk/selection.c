@@ -182,20 +182,22 @@ static void walk_page(struct page *page)
 	buf_fini(&prefix);
 }
 
-void selection_read(struct selection *selection,
-		    const struct settings *settings, struct store_txn *txn,
-		    struct list *out)
+void selection_read(struct selection *selection, const struct node *node,
+		    struct store_txn *txn, struct list *out)
 {
 	struct page page = { .selection = selection,
-			     .settings = settings,
+			     .settings = node->settings,
 			     .txn = txn,
 			     .out = out };
 
-	expire_rules_init(&page.rules, settings, txn, &page.arena);
+	if (selection->expiry_ms != 0)
+		expire_rules_init(&page.rules, node, selection->is_background,
+				  txn, &page.arena);
 	if (selection->after.len == 0)
 		begin(&page);
 	if (!selection->ended)
 		walk_page(&page);
+	selection->is_outvoted |= page.rules.is_outvoted;
 	arena_fini(&page.arena);
 	buf_fini(&page.user);
 	buf_fini(&page.folder);

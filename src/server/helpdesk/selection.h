@@ -12,6 +12,8 @@
 
 #define SELECTION_PAGE_ROWS 256
 
+struct node;
+
 /* One mailbox. It owns its slices. */
 struct selected {
 	struct list link;
@@ -34,8 +36,10 @@ struct selection {
 	struct slice target; /* likewise, but no pattern */
 	uint64_t expiry_ms; /* not 0: only those with mail that may have expired
 			     */
+	bool is_background; /* the expiry is a node's own pass */
 
 	bool ended;
+	bool is_outvoted;  /* a rule of this node lacks a majority */
 	bool found;        /* some mailbox has matched */
 	bool has_backends; /* they have mail that the directory does not list */
 
@@ -46,9 +50,8 @@ struct selection {
 };
 
 /* Appends the next page to `out`, a list of struct selected. Any thread. */
-void selection_read(struct selection *selection,
-		    const struct settings *settings, struct store_txn *txn,
-		    struct list *out);
+void selection_read(struct selection *selection, const struct node *node,
+		    struct store_txn *txn, struct list *out);
 
 /*
  * Instead of that, with `all` and without expiry: whether it selects a mailbox

@@ -11,6 +11,7 @@
 #include "server/lmtp/alias_retry.h"
 #include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
+#include "server/settings/majority.h"
 
 void lmtp_link_answer(struct lmtp_link *link, struct lmtp_ask *ask)
 {
@@ -61,15 +62,41 @@ static void count_deliveries(const struct lmtp_link *link,
 	}
 }
 
+static bool is_permanent(const struct lmtp_ask_recipient *recipient)
+{
+	enum err err = recipient->ask.err;
+
+	if (recipient->reply)
+		return err && recipient->reply[0] == '5';
+	return err == ERR_NOTFOUND || err == ERR_GONE || err == ERR_DISABLED ||
+	       err == ERR_DENIED;
+}
+
+/* With the majority's settings the address may exist. */
+static void defer_if_outvoted(const struct lmtp_link *link,
+			      struct lmtp_ask_recipient *recipient)
+{
+	if (!is_permanent(recipient) ||
+	    majority_agrees_now(link->loop->node, link->asked_with,
+				CONFIG_BOUNCES))
+		return;
+	recipient->ask.err = ERR_UNAVAILABLE;
+	recipient->reply = "451 4.3.5 " MAJORITY_DIFFERS;
+}
+
 static void count_and_answer(void *session, uint64_t now_ms, void *arg)
 {
+	const struct lmtp_link *link = container_of(lmtp_session_port(session),
+						    struct lmtp_link, port);
 	struct lmtp_ask *ask = arg;
 
+	if (ask->kind == LMTP_ASK_RECIPIENT)
+		defer_if_outvoted(
+			link,
+			container_of(ask, struct lmtp_ask_recipient, ask));
 	if (ask->kind == LMTP_ASK_DELIVER)
 		count_deliveries(
-			container_of(lmtp_session_port(session),
-				     struct lmtp_link, port),
-			container_of(ask, struct lmtp_ask_deliver, ask));
+			link, container_of(ask, struct lmtp_ask_deliver, ask));
 	core_answer(session, now_ms, ask);
 }
 
@@ -124,6 +151,7 @@ static void port_ask(struct lmtp_port *port, struct lmtp_ask *ask)
 {
 	struct lmtp_link *link = container_of(port, struct lmtp_link, port);
 
+	link->asked_with = link->loop->node->settings;
 	if (ask->kind == LMTP_ASK_DELIVER) {
 		link->began_us = io_clock_us();
 		alias_retry_skip(

@@ -15,8 +15,9 @@ struct lmtp_link {
 	struct login login;
 	struct deliver *deliver; /* op_deliver.c: the message under way */
 	struct forward *forward; /* forward.c: its foreign recipients */
-	struct alias_retry *alias_retry; /* NULL: it is for no alias */
-	uint64_t began_us;               /* when the message was complete */
+	struct alias_retry *alias_retry;   /* NULL: it is for no alias */
+	const struct settings *asked_with; /* when the last request began */
+	uint64_t began_us;                 /* when the message was complete */
 };
 
 void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted);

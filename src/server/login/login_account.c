@@ -24,6 +24,7 @@
 #include "server/login/login_kept.h"
 #include "server/login/login_request.h"
 #include "server/recipient/recipient.h"
+#include "server/settings/majority.h"
 
 /* Enough to replace all groups, unless other logins undo it. */
 #define GROUP_COMMANDS_MAX 50
@@ -157,6 +158,10 @@ static bool plan_quota(struct update *update, struct store_txn *txn,
 						      : row.quota_messages;
 	if (set.quota_octets == row.quota_octets &&
 	    set.quota_messages == row.quota_messages)
+		return false;
+	/* A quota from the wrong attribute would refuse mail at every node. */
+	if (!majority_agrees(node_of(update), node_of(update)->settings, NULL,
+			     CONFIG_BOUNCES, txn))
 		return false;
 	update->kind = DIRECTORY_USER_SET;
 	return !directory_user_set_encode(&set, update->command);

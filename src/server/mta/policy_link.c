@@ -15,6 +15,7 @@
 #include "server/mta/mta_service.h"
 #include "server/query/query_usage.h"
 #include "server/recipient/recipient.h"
+#include "server/settings/majority.h"
 
 /* Bytes. The fields Return-Path and Received alone are longer. */
 #define MESSAGE_MIN 100
@@ -178,8 +179,12 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("a policy request", steps);
 
-static const char *refusal_of(const struct settings *settings)
+static const char *refusal_of(const struct node *node)
 {
+	const struct settings *settings = node->settings;
+
+	if (!majority_agrees_now(node, settings, CONFIG_REPLIES))
+		return "452 4.2.2 Mailbox is full";
 	if (settings->quota.policy_reply)
 		return settings->quota.policy_reply;
 	return settings->lmtp_bounce_over_quota ? "552 5.2.2 Mailbox is full"
@@ -204,7 +209,7 @@ static void answer(struct flow *flow)
 	struct check *check = flow->owner;
 
 	if (flow->err == ERR_OVERQUOTA)
-		check->request->refusal = refusal_of(flow->node->settings);
+		check->request->refusal = refusal_of(flow->node);
 	if (flow->err && flow->err != ERR_NOTFOUND)
 		log_answer(check);
 	dialog_answer(check->dialog, check->request);

@@ -13,6 +13,7 @@
 #include "server/mta/maps.h"
 #include "server/mta/mta_service.h"
 #include "server/recipient/recipient.h"
+#include "server/settings/majority.h"
 
 #define WHY_UNREADABLE "the directory cannot be read on this node"
 
@@ -23,6 +24,7 @@ struct socketmap_link {
 	/* the lookup under way */
 	struct socketmap_request *request;
 	struct flow *flow;
+	const struct settings *asked_with;
 	struct slice users; /* borrowed during TAKE_USERS */
 	bool probing;
 };
@@ -210,11 +212,28 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("a socketmap lookup", steps);
 
+/* The settings by which NOTFOUND bounces mail. For other keys it is normal. */
+static unsigned effects_of(const struct socketmap_request *request)
+{
+	if (request->map == SOCKETMAP_DOMAINS)
+		return CONFIG_HOSTS;
+	return request->map == SOCKETMAP_RECIPIENTS &&
+			       maps_is_address(request->key)
+		       ? CONFIG_BOUNCES
+		       : 0;
+}
+
 static void answer(struct flow *flow)
 {
 	struct socketmap_link *link = flow->owner;
+	unsigned effects = effects_of(link->request);
 
 	link->request->err = flow->err;
+	if (flow->err == ERR_NOTFOUND && effects != 0 &&
+	    !majority_agrees_now(flow->node, link->asked_with, effects)) {
+		link->request->err = ERR_UNAVAILABLE;
+		explain(link, ERR_UNAVAILABLE, MAJORITY_DIFFERS);
+	}
 	link->flow = NULL;
 	mem_free(flow);
 	dialog_answer(&link->dialog, link->request);
@@ -225,6 +244,7 @@ static void ask(void *owner, struct socketmap_request *request)
 	struct socketmap_link *link = owner;
 
 	link->request = request;
+	link->asked_with = node_of(link)->settings;
 	link->flow = mem_zalloc(1, sizeof(*link->flow));
 	flow_init(link->flow, node_of(link), link->dialog.head.loop->io, link);
 	flow_start(link->flow, &table, answer);

@@ -13,6 +13,9 @@
 #include "server/conn/server.h"
 #include "server/settings/settings_watch.h"
 
+#define REPORT_POLL_MS 10
+#define REPORT_WAIT_MS 2000
+
 struct reloader {
 	struct node *node;
 	reload_source *source;
@@ -24,6 +27,8 @@ struct reloader {
 struct reload {
 	struct list link;
 	struct task task;
+	struct timer timer;
+	uint64_t waited_ms; /* for the report to the other nodes */
 	struct reloader *reloader;
 	reload_done *done;
 	void *owner;
@@ -158,26 +163,19 @@ static void log_report(const struct reload_report *report)
 		LOG_INFO("configuration reloaded");
 }
 
-static void apply_run(struct task *task)
+/* The next node's reload then finds this one's change in the directory. */
+static void finish(struct timer *timer)
 {
-	struct reload *reload = container_of(task, struct reload, task);
+	struct reload *reload = container_of(timer, struct reload, timer);
 	struct reloader *reloader = reload->reloader;
 	struct reload_report *report = &reload->report;
 	struct node *node = reloader->node;
-	const struct node_event event = {
-		.kind = NODE_EVENT_RELOADED,
-		.reload = { node->settings, &report->problems },
-	};
 
-	if (node->stopping) {
-		report->refused = true;
-		buf_clear(&report->applied);
-		buf_add_str(&report->problems, "the node is stopping\n");
-	} else {
-		if (reload->settings)
-			settings_watch_set_file(node->server->settings_watch,
-						reload->settings);
-		node_publish(&node->events, &event);
+	if (settings_watch_is_reporting(node->server->settings_watch) &&
+	    !node->stopping && reload->waited_ms < REPORT_WAIT_MS) {
+		reload->waited_ms += REPORT_POLL_MS;
+		timer_set(io_loop_timers(node->main), timer, REPORT_POLL_MS);
+		return;
 	}
 	log_report(report);
 	if (reload->settings && !report->refused)
@@ -191,6 +189,31 @@ static void apply_run(struct task *task)
 	buf_fini(&report->restart);
 	buf_fini(&report->problems);
 	mem_free(reload);
+}
+
+static void apply_run(struct task *task)
+{
+	struct reload *reload = container_of(task, struct reload, task);
+	struct reload_report *report = &reload->report;
+	struct node *node = reload->reloader->node;
+	struct settings_watch *watch = node->server->settings_watch;
+	const struct node_event event = {
+		.kind = NODE_EVENT_RELOADED,
+		.reload = { node->settings, &report->problems },
+	};
+
+	if (node->stopping) {
+		report->refused = true;
+		buf_clear(&report->applied);
+		buf_add_str(&report->problems, "the node is stopping\n");
+	} else {
+		if (reload->settings)
+			settings_watch_set_file(watch, reload->settings);
+		node_publish(&node->events, &event);
+		settings_watch_refresh(watch);
+	}
+	timer_init(&reload->timer, finish);
+	finish(&reload->timer);
 }
 
 /* ---- life ---- */

@@ -4,6 +4,7 @@
  *   READ   a worker reads the configuration file and the certificates
  *   APPLY  the main loop replaces node->settings, and publishes
  *          NODE_EVENT_RELOADED
+ *   FINISH the change is reported to the other nodes, or two seconds pass
  *
  * A bad configuration changes no setting. The files that the old settings name
  * are read again all the same, so that a renewed certificate is not held up.

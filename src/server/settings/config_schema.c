@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/attr.h"
+#include "base/panic.h"
 
 #define LIVE(member, scope) \
 	offsetof(struct settings, member), CONFIG_LIVE, scope
@@ -28,6 +29,7 @@ enum {
 	LMTP = CONFIG_FOR_LMTP,
 	LOOKUPS = CONFIG_FOR_LOOKUPS,
 	STORAGE = CONFIG_FOR_STORAGE,
+	MASTERS = CONFIG_FOR_MASTERS,
 	AS_SET = CONFIG_AS_SET,
 	ANY_CASE = CONFIG_ANY_CASE,
 	AS_PRESENCE = CONFIG_AS_PRESENCE,
@@ -40,6 +42,8 @@ enum {
 	FILTERS = CONFIG_FILTERS,
 	INFORMS = CONFIG_INFORMS,
 	REPLIES = CONFIG_REPLIES,
+	HOSTS = CONFIG_HOSTS,
+	RELAYS = CONFIG_RELAYS,
 	RECIPIENTS = LMTP | LOOKUPS | CONFIG_BOUNCES,
 	ACCOUNTS = LOGINS | RECIPIENTS,
 };
@@ -94,8 +98,8 @@ const struct config_row config_schema[] = {
 	  NULL, NULL },
 	{ "jmap.push_ca_file", CONFIG_PATH, LIVE(jmap_push_ca, LOCAL), NULL,
 	  NULL },
-	{ "jmap.upload_quota", CONFIG_SIZE, LIVE(jmap_upload_quota, WEB), "1M",
-	  "1T" },
+	{ "jmap.upload_quota", CONFIG_SIZE,
+	  LIVE(jmap_upload_quota, WEB | MORE_IS_SAFER), "1M", "1T" },
 	{ "autoconfig.servers", CONFIG_TEXTS, LIVE(autoconfig_servers, WEB),
 	  NULL, NULL },
 	{ "autoconfig.name", CONFIG_TEXT, LIVE(autoconfig_name, WEB), NULL,
@@ -320,7 +324,7 @@ const struct config_row config_schema[] = {
 	{ "namespace.always_prefixes", CONFIG_BOOL,
 	  RESTART(always_prefixes, LOGINS | LMTP), NULL, NULL },
 	{ "default_domain", CONFIG_TEXT,
-	  RESTART(default_domain, ACCOUNTS | ANY_CASE), NULL, NULL },
+	  RESTART(default_domain, ACCOUNTS | HOSTS | ANY_CASE), NULL, NULL },
 	{ "default_folders.sent", CONFIG_TEXT,
 	  LIVE(default_folders[0], LOGINS | LMTP), NULL, NULL },
 	{ "default_folders.drafts", CONFIG_TEXT,
@@ -382,7 +386,8 @@ const struct config_row config_schema[] = {
 	{ "lmtp.detail", CONFIG_CHOICE, LIVE(detail, LMTP), "folder inbox acl",
 	  NULL },
 	{ "lmtp.domains", CONFIG_DOMAINS,
-	  LIVE(lmtp_domains, RECIPIENTS | AS_SET | ANY_CASE), NULL, NULL },
+	  LIVE(lmtp_domains, RECIPIENTS | HOSTS | AS_SET | ANY_CASE), NULL,
+	  NULL },
 	{ "lmtp.bounce_over_quota", CONFIG_BOOL,
 	  LIVE(lmtp_bounce_over_quota, LMTP | LOOKUPS | LESS_IS_SAFER), NULL,
 	  NULL },
@@ -451,24 +456,26 @@ const struct config_row config_schema[] = {
 	{ "sieve.postmaster", CONFIG_TEXT, LIVE(sieve.postmaster, LMTP), NULL,
 	  NULL },
 	{ "smtp.relay", CONFIG_TEXT,
-	  LIVE(smtp.relay, LMTP | STORAGE | AS_PRESENCE), NULL, NULL },
+	  LIVE(smtp.relay, LMTP | STORAGE | ANY_CASE | RELAYS), NULL, NULL },
 	{ "smtp.tls", CONFIG_TEXT, LIVE(smtp.tls, LOCAL), NULL, NULL },
 	{ "smtp.ca", CONFIG_PATH, LIVE(smtp.ca, LOCAL), NULL, NULL },
-	{ "smtp.user", CONFIG_TEXT, LIVE(smtp.user, LOCAL), NULL, NULL },
+	{ "smtp.user", CONFIG_TEXT,
+	  LIVE(smtp.user, STORAGE | AS_PRESENCE | RELAYS), NULL, NULL },
 	{ "smtp.password_file", CONFIG_PATH, LIVE(smtp.password_file, LOCAL),
 	  NULL, NULL },
 	{ "smtp.queue_lifetime", CONFIG_DURATION,
 	  LIVE(smtp.lifetime_ms, STORAGE | MORE_IS_SAFER), "1s", "30d" },
-	{ "master.address", CONFIG_TEXT, RESTART(master_address, LOCAL), NULL,
+	{ "master.address", CONFIG_TEXT,
+	  RESTART(master_address, MASTERS | ANY_CASE), NULL, NULL },
+	{ "master.user", CONFIG_TEXT, RESTART(master_user, MASTERS), NULL,
 	  NULL },
-	{ "master.user", CONFIG_TEXT, RESTART(master_user, LOCAL), NULL, NULL },
 	{ "master.password_file", CONFIG_PATH,
 	  RESTART(master_password_file, LOCAL), NULL, NULL },
-	{ "master.tls", CONFIG_BOOL, LIVE(master_tls, LOCAL), NULL, NULL },
+	{ "master.tls", CONFIG_BOOL, LIVE(master_tls, MASTERS), NULL, NULL },
 	{ "master.interval", CONFIG_DURATION,
-	  RESTART(master_interval_ms, LOCAL), "0s", "365d" },
-	{ "master.imap_port", CONFIG_COUNT, LIVE(master_imap_port, LOCAL), "1",
-	  "65535" },
+	  RESTART(master_interval_ms, MASTERS), "0s", "365d" },
+	{ "master.imap_port", CONFIG_COUNT, LIVE(master_imap_port, MASTERS),
+	  "1", "65535" },
 	{ "limits.connections", CONFIG_COUNT, LIVE(limits.connections, LOCAL),
 	  "1", "10000000" },
 	{ "limits.connections_per_address", CONFIG_COUNT,
@@ -521,6 +528,7 @@ const struct config_row config_schema[] = {
 	  RESTART(election_timeout_ms, LOCAL), "300ms", "10s" },
 	{ "mail_groups", CONFIG_COUNT, RESTART(mail_groups, LOCAL), "1",
 	  "1023" },
+	{ "local_settings", CONFIG_TEXTS, LIVE(may_differ, LOCAL), NULL, NULL },
 	{ "log_level", CONFIG_LEVEL, LIVE(log_level, LOCAL), NULL, NULL },
 	{ "log_mail_changes", CONFIG_BOOL, LIVE(log_mail_changes, LOCAL), NULL,
 	  NULL },
@@ -544,4 +552,36 @@ bool config_row_is_named(const struct config_row *row, struct slice name)
 	struct slice key = slice_str(row->key);
 
 	return slice_eq(key, name) || slice_eq(slice_cut(&key, '.'), name);
+}
+
+uint64_t config_number(const struct settings *settings,
+		       const struct config_row *row)
+{
+	const void *member = config_member(settings, row);
+
+	if (row->type == CONFIG_BOOL)
+		return *(const bool *)member;
+	if (row->type == CONFIG_OCTET)
+		return *(const uint8_t *)member;
+	if (row->type == CONFIG_COUNT)
+		return *(const unsigned *)member;
+	MUST(row->type == CONFIG_SIZE || row->type == CONFIG_DURATION);
+	return *(const uint64_t *)member;
+}
+
+void config_set_number(struct settings *settings, const struct config_row *row,
+		       uint64_t number)
+{
+	void *member = (char *)settings + row->offset;
+
+	if (row->type == CONFIG_BOOL) {
+		*(bool *)member = number != 0;
+	} else if (row->type == CONFIG_OCTET) {
+		*(uint8_t *)member = (uint8_t)number;
+	} else if (row->type == CONFIG_COUNT) {
+		*(unsigned *)member = (unsigned)number;
+	} else {
+		MUST(row->type == CONFIG_SIZE || row->type == CONFIG_DURATION);
+		*(uint64_t *)member = number;
+	}
 }

@@ -46,25 +46,28 @@ enum config_scope {
 	CONFIG_FOR_LMTP = 1 << 3,    /* nodes that listen for LMTP */
 	CONFIG_FOR_LOOKUPS = 1 << 4, /* for socketmap or policy requests */
 	CONFIG_FOR_STORAGE = 1 << 5, /* backends */
+	CONFIG_FOR_MASTERS = 1 << 6,
 
 	/* What is compared, if not the value. */
-	CONFIG_AS_SET = 1 << 6,      /* its items, in any order */
-	CONFIG_ANY_CASE = 1 << 7,    /* its text, in any case */
-	CONFIG_AS_PRESENCE = 1 << 8, /* only whether it is set */
-	CONFIG_AS_CONTENT = 1 << 9,  /* the files that it names */
+	CONFIG_AS_SET = 1 << 7,      /* its items, in any order */
+	CONFIG_ANY_CASE = 1 << 8,    /* its text, in any case */
+	CONFIG_AS_PRESENCE = 1 << 9, /* only whether it is set */
+	CONFIG_AS_CONTENT = 1 << 10, /* the files that it names */
 
 	/* It may hold a secret, which is neither shown nor compared. */
-	CONFIG_URL = 1 << 10,
-	CONFIG_QUERY = 1 << 11,
+	CONFIG_URL = 1 << 11,
+	CONFIG_QUERY = 1 << 12,
 
 	/* How it can destroy or bounce mail (majority.h). */
-	CONFIG_MORE_IS_SAFER = 1 << 12,
-	CONFIG_LESS_IS_SAFER = 1 << 13,
-	CONFIG_EXPIRES = 1 << 14, /* decides which mail expires */
-	CONFIG_BOUNCES = 1 << 15, /* decides which addresses exist */
-	CONFIG_FILTERS = 1 << 16, /* gives scripts to all users */
-	CONFIG_INFORMS = 1 << 17, /* changes what a user's own script does */
-	CONFIG_REPLIES = 1 << 18, /* is the text of a refusal */
+	CONFIG_MORE_IS_SAFER = 1 << 13,
+	CONFIG_LESS_IS_SAFER = 1 << 14,
+	CONFIG_EXPIRES = 1 << 15, /* decides which mail expires */
+	CONFIG_BOUNCES = 1 << 16, /* decides which addresses exist */
+	CONFIG_FILTERS = 1 << 17, /* gives scripts to all users */
+	CONFIG_INFORMS = 1 << 18, /* changes what a user's own script does */
+	CONFIG_REPLIES = 1 << 19, /* is the text of a refusal */
+	CONFIG_HOSTS = 1 << 20,   /* decides which domains are hosted */
+	CONFIG_RELAYS = 1 << 21,  /* decides where outgoing mail goes */
 };
 
 struct config_row {
@@ -96,6 +99,12 @@ static inline const void *config_member(const struct settings *settings,
 {
 	return (const char *)settings + row->offset;
 }
+
+/* The value of a row that is a size, a duration, a count, a bool or a byte. */
+uint64_t config_number(const struct settings *settings,
+		       const struct config_row *row);
+void config_set_number(struct settings *settings, const struct config_row *row,
+		       uint64_t number);
 
 /* Why the row has its value in `settings`. */
 static inline enum settings_origin

@@ -15,6 +15,8 @@
 #include "node/core/node_read.h"
 #include "server/conn/server.h"
 #include "server/settings/config_defaults.h"
+#include "server/settings/differences.h"
+#include "server/settings/settings_report.h"
 
 #define TICK_MS 1000
 
@@ -28,12 +30,18 @@ struct settings_watch {
 	const struct settings *file;
 	struct version *versions;
 	uint32_t created;
+	bool has_read; /* the directory, at the last attempt */
+
+	struct settings own; /* the file's, with the cluster's defaults */
+	_Atomic uint64_t files[CONFIG_FILES];
+	struct settings_report report;
+	struct settings_differences differences;
 
 	bool running;
 	struct timer timer;
 	struct task wake;
-	atomic_bool waking;
-	bool awaits_wake; /* although it has stopped */
+	atomic_bool waking; /* also while it does not run */
+	bool awaits_wake;   /* although it has stopped */
 };
 
 /* ---- the values in force ---- */
@@ -64,30 +72,71 @@ static const struct settings *keep(struct settings_watch *watch,
 	return &version->settings;
 }
 
-/* A directory without this node's row has only begun to arrive. */
-static void read_directory(struct settings_watch *watch)
+static uint64_t now_ms(const struct settings_watch *watch)
 {
+	return clock_mono_ms(io_loop_clock(watch->node->main));
+}
+
+static void take_own(struct settings_watch *watch, struct settings *settings_r)
+{
+	memcpy(&watch->own, watch->file, sizeof(watch->own));
+	config_defaults_apply(&watch->own, watch->created);
+	memcpy(settings_r, &watch->own, sizeof(*settings_r));
+}
+
+/* A directory without this node's row has only begun to arrive. */
+static bool read_directory(struct settings_watch *watch,
+			   struct settings *settings_r)
+{
+	const struct config_files files = settings_watch_files(watch);
 	const struct node *node = watch->node;
+	struct electorate electorate;
 	struct directory_member self;
 	struct store_txn *txn;
 	uint32_t created;
 	bool is_member;
 
-	if (!node->serving || !node_read_begin(node, 0, &txn))
-		return;
-	is_member = directory_member_find(txn, node->identity.node, &self);
+	if (!node_read_begin(node, 0, &txn))
+		return false;
 	created = new_defaults_level(txn);
-	if (node_read_end(&txn) && is_member)
+	is_member = directory_member_find(txn, node->identity.node, &self);
+	if (is_member && !store_txn_error(txn)) {
 		watch->created = created;
+		take_own(watch, settings_r);
+		electorate_read(&electorate, node, &watch->own, txn);
+		electorate_moderate(&electorate, settings_r);
+		differences_update(&watch->differences, &electorate,
+				   &watch->own, &files, now_ms(watch));
+	}
+	return node_read_end(&txn) && is_member;
+}
+
+/* Without the directory, no limit gets stricter than it was or is by default.
+ */
+static void stay_lenient(struct settings_watch *watch,
+			 struct settings *settings)
+{
+	struct settings defaults;
+
+	if (watch->created != UINT32_MAX) {
+		majority_keep_safer(settings, watch->node->settings);
+		return;
+	}
+	settings_init(&defaults);
+	majority_keep_safer(settings, &defaults);
+	settings_fini(&defaults);
 }
 
 static void resolve(struct settings_watch *watch)
 {
 	struct version *version = mem_alloc(sizeof(*version));
 
-	read_directory(watch);
-	memcpy(&version->settings, watch->file, sizeof(version->settings));
-	config_defaults_apply(&version->settings, watch->created);
+	watch->has_read =
+		watch->running && read_directory(watch, &version->settings);
+	if (!watch->has_read)
+		take_own(watch, &version->settings);
+	if (!watch->has_read && watch->running)
+		stay_lenient(watch, &version->settings);
 	watch->node->settings = keep(watch, version);
 }
 
@@ -95,7 +144,10 @@ void settings_watch_refresh(struct settings_watch *watch)
 {
 	const struct settings *before = watch->node->settings;
 
+	if (!watch->running)
+		return;
 	resolve(watch);
+	settings_report_start(&watch->report);
 	if (watch->node->settings != before)
 		node_announce(&watch->node->events,
 			      NODE_EVENT_SETTINGS_CHANGED);
@@ -110,12 +162,44 @@ void settings_watch_set_file(struct settings_watch *watch,
 			     const struct settings *file)
 {
 	watch->file = file;
+	watch->report.is_current = false;
 	resolve(watch);
 }
 
 uint32_t settings_watch_created(const struct settings_watch *watch)
 {
 	return watch->created;
+}
+
+/* ---- the other nodes ---- */
+
+bool settings_watch_is_reporting(const struct settings_watch *watch)
+{
+	return settings_report_is_busy(&watch->report);
+}
+
+bool settings_watch_has_reported(const struct settings_watch *watch)
+{
+	return watch->report.is_current;
+}
+
+void settings_watch_describe(const struct settings_watch *watch,
+			     struct buf *out)
+{
+	differences_describe(&watch->differences, now_ms(watch), out);
+	if (out->len == 0 && watch->report.is_cut)
+		buf_add_str(out, "expire.folders and special_use are too long "
+				 "to be compared, so other nodes do not count "
+				 "this node's rules of expiry");
+}
+
+struct config_files settings_watch_files(const struct settings_watch *watch)
+{
+	struct config_files files;
+
+	for (size_t i = 0; i < CONFIG_FILES; i++)
+		files.digests[i] = watch->files[i];
+	return files;
 }
 
 /* ---- when to look ---- */
@@ -126,7 +210,10 @@ static void tick(struct timer *timer)
 		container_of(timer, struct settings_watch, timer);
 
 	timer_set(io_loop_timers(watch->node->main), timer, TICK_MS);
-	settings_watch_refresh(watch);
+	if (!watch->has_read || !watch->report.is_current)
+		settings_watch_refresh(watch);
+	else if (settings_report_polls(&watch->report))
+		settings_report_start(&watch->report);
 }
 
 static void woken(struct task *task)
@@ -141,12 +228,28 @@ static void woken(struct task *task)
 	settings_watch_refresh(watch);
 }
 
+/* Any thread. */
+static void wake(struct settings_watch *watch)
+{
+	if (!atomic_exchange(&watch->waking, true))
+		task_post(io_loop_executor(watch->node->main), &watch->wake,
+			  woken);
+}
+
+void settings_watch_note_file(struct settings_watch *watch,
+			      enum config_file file, uint64_t digest)
+{
+	if (atomic_exchange(&watch->files[file], digest) != digest)
+		wake(watch);
+}
+
 static bool matters(const struct directory_event *event)
 {
 	if (event->kind != DIRECTORY_EVENT_SETTING)
 		return event->kind == DIRECTORY_EVENT_MEMBER ||
 		       event->kind == DIRECTORY_EVENT_MANY;
-	return slice_eq(event->name, SLICE_LIT(NEW_DEFAULTS_SETTING)) ||
+	return slice_has_prefix(event->name, SLICE_LIT(CONFIG_REPORT_PREFIX)) ||
+	       slice_eq(event->name, SLICE_LIT(NEW_DEFAULTS_SETTING)) ||
 	       slice_eq(event->name, SLICE_LIT(MEMORY_DEFAULT_SETTING));
 }
 
@@ -156,10 +259,8 @@ static void on_applied(void *arg, const struct node_event *event)
 	struct settings_watch *watch = arg;
 
 	for (size_t i = 0; i < event->directory.count; i++)
-		if (matters(&event->directory.events[i]) &&
-		    !atomic_exchange(&watch->waking, true))
-			task_post(io_loop_executor(watch->node->main),
-				  &watch->wake, woken);
+		if (matters(&event->directory.events[i]))
+			wake(watch);
 }
 
 /* ---- life ---- */
@@ -170,6 +271,8 @@ struct settings_watch *settings_watch_new(struct node *node)
 
 	watch->node = node;
 	watch->created = UINT32_MAX;
+	watch->waking = true;
+	settings_report_init(&watch->report, node, &watch->own);
 	timer_init(&watch->timer, tick);
 	settings_watch_set_file(watch, node->settings);
 	return watch;
@@ -180,6 +283,7 @@ struct settings_watch *settings_watch_start(struct node *node)
 	struct settings_watch *watch = node->server->settings_watch;
 
 	watch->running = true;
+	watch->waking = false;
 	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED, on_applied,
 		       watch);
 	tick(&watch->timer);
@@ -196,7 +300,7 @@ void settings_watch_stop(struct settings_watch *watch)
 
 bool settings_watch_is_busy(const struct settings_watch *watch)
 {
-	return watch->awaits_wake;
+	return watch->awaits_wake || settings_watch_is_reporting(watch);
 }
 
 void settings_watch_free(struct settings_watch **watchp)
@@ -211,5 +315,6 @@ void settings_watch_free(struct settings_watch **watchp)
 		watch->versions = version->older;
 		mem_free(version);
 	}
+	differences_fini(&watch->differences);
 	mem_free(watch);
 }

@@ -1,15 +1,14 @@
 /*
- * Makes node->settings from the file's settings and the directory
- * (docs/design/settings.md). Call everything on the main loop.
+ * Makes node->settings from the file's settings and the directory, and compares
+ * them with the other nodes' (docs/design/settings.md). Call it on the main
+ * loop, unless a function says otherwise.
  */
 #ifndef SERVER_SETTINGS_SETTINGS_WATCH_H
 #define SERVER_SETTINGS_SETTINGS_WATCH_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "server/settings/config_report.h"
 
 struct node;
-struct settings;
 struct settings_watch;
 
 /* Before anything else reads node->settings, which are the file's. */
@@ -35,5 +34,22 @@ void settings_watch_set_file(struct settings_watch *watch,
 
 /* As new_defaults_level; UINT32_MAX while the directory has not shown it. */
 uint32_t settings_watch_created(const struct settings_watch *watch);
+
+/* Is the report of a change on its way to the directory? */
+bool settings_watch_is_reporting(const struct settings_watch *watch);
+
+/* Appends the trouble settings_differ, if this node has it. */
+void settings_watch_describe(const struct settings_watch *watch,
+			     struct buf *out);
+
+/* ---- any thread ---- */
+
+/* Does the directory have the report of this node's present settings? */
+bool settings_watch_has_reported(const struct settings_watch *watch);
+
+/* A file's content is now in use. */
+void settings_watch_note_file(struct settings_watch *watch,
+			      enum config_file file, uint64_t digest);
+struct config_files settings_watch_files(const struct settings_watch *watch);
 
 #endif

@@ -5,6 +5,8 @@
 
 #include "base/pack.h"
 #include "node/core/node_read.h"
+#include "server/settings/majority.h"
+#include "server/sieve/site.h"
 
 static void add_problem(struct filing *filing, struct slice script,
 			uint32_t line, const char *reason)
@@ -121,6 +123,56 @@ static void add_actions_to_key(struct filing *filing)
 	buf_fini(&text);
 }
 
+static bool has_action(const struct sieve_result *result,
+		       enum sieve_action_kind kind)
+{
+	for (size_t i = 0; i < result->action_count; i++)
+		if (result->actions[i].kind == kind)
+			return true;
+	return false;
+}
+
+static bool is_supported(const struct user_run *run, unsigned effects)
+{
+	struct config_files files = { 0 };
+
+	sieve_site_digests(run->site, &files);
+	return majority_agrees(run->node, run->settings, &files, effects,
+			       run->txn);
+}
+
+/*
+ * After a run that stores the message nowhere. Scripts and settings that a
+ * majority lacks must not be the cause: their reject is deferred, and their
+ * discard or redirect does not count.
+ */
+static enum err overrule(struct filing *filing)
+{
+	struct user_run *run = &filing->run;
+	bool rejects = has_action(&run->result, SIEVE_REJECT);
+	enum err err;
+
+	if (!is_supported(run, CONFIG_FILTERS)) {
+		user_run_fini(run);
+		run->only_stored = true;
+		err = user_run(run);
+		run->only_stored = false;
+		if (err)
+			return err;
+	} else if (is_supported(run, CONFIG_INFORMS)) {
+		return ERR_NONE;
+	}
+	if (!has_action(&run->result, SIEVE_STORE)) {
+		if (is_supported(run, CONFIG_INFORMS))
+			return ERR_NONE; /* the user's own wish */
+		rejects |= has_action(&run->result, SIEVE_REJECT);
+		filing->falls_back = true;
+	}
+	add_problem(filing, SLICE_NONE, 0,
+		    "the message is not dropped, because " MAJORITY_DIFFERS);
+	return rejects ? ERR_UNAVAILABLE : ERR_NONE;
+}
+
 void filing_run(struct filing *filing, bool brief)
 {
 	struct user_run *run = &filing->run;
@@ -135,6 +187,8 @@ void filing_run(struct filing *filing, bool brief)
 	filing->failed = filing->stored = filing->sent = filing->created = 0;
 	if (node_read_begin(run->node, 0, &run->txn)) {
 		err = user_run(run);
+		if (!err && !has_action(result, SIEVE_STORE))
+			err = overrule(filing);
 		store_end(&run->txn);
 	}
 	if (err == ERR_BUSY && brief)

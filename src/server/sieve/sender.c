@@ -15,6 +15,7 @@
 #include "node/core/cluster_clock.h"
 #include "server/conn/server.h"
 #include "server/outbound/lmtp_dial.h"
+#include "server/settings/majority.h"
 #include "server/sieve/bounce.h"
 #include "server/sieve/redirect_return.h"
 #include "server/sieve/relay_send.h"
@@ -78,11 +79,19 @@ static uint64_t mono_ms(const struct sender *sender)
 	return clock_mono_ms(io_loop_clock(sender->node->main));
 }
 
+/* The majority's relay may take what this node's does not. */
+static bool may_give_up(const struct node *node)
+{
+	return majority_agrees_now(node, node->settings, CONFIG_RELAYS);
+}
+
 static bool is_expired(const struct sender *sender,
 		       const struct outbox_entry *entry)
 {
 	return node_expiry_time_ms(sender->node) >=
-	       entry->queued_ms + sender->node->settings->smtp.lifetime_ms;
+		       entry->queued_ms +
+			       sender->node->settings->smtp.lifetime_ms &&
+	       may_give_up(sender->node);
 }
 
 /* A time beyond the longest delay comes from a clock that was ahead. */
@@ -313,7 +322,7 @@ static struct flow_next judge(struct flow *flow)
 		CRASH_POINT("outgoing_sent");
 		return settle_as(job, SENDER_SENT);
 	}
-	if (job->relayed == RELAY_REFUSED)
+	if (job->relayed == RELAY_REFUSED && may_give_up(flow->node))
 		return settle_as(job, SENDER_REFUSED);
 	if (job->relayed == RELAY_UNKNOWN && job->entry.taken)
 		return settle_as(job, SENDER_UNKNOWN);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "server/settings/settings_watch.h"
 #include "server/sieve/away.h"
 #include "server/sieve/script_cache.h"
 
@@ -72,6 +73,16 @@ static void add_line(void *arg, const char *key, const char *text)
 	buf_printf(arg, "%s: %s\n", key, text);
 }
 
+static void report_site(const struct node *node, const struct sieve_site *site)
+{
+	struct config_files files;
+
+	sieve_site_digests(site, &files);
+	for (unsigned i = 0; i <= CONFIG_SIEVE_DEFAULT; i++)
+		settings_watch_note_file(node->server->settings_watch,
+					 (enum config_file)i, files.digests[i]);
+}
+
 /* False: `problems` has a line for each fault, and nothing has changed. */
 static bool load_site(struct node *node, struct buf *problems)
 {
@@ -95,6 +106,7 @@ static bool load_site(struct node *node, struct buf *problems)
 			site->global.count, site->digest);
 	buf_add(&service->sites, &site, sizeof(struct sieve_site *));
 	service->site = site;
+	report_site(node, site);
 	return true;
 }
 

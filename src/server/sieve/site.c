@@ -12,6 +12,7 @@
 #include "base/pack.h"
 #include "io/disk.h"
 #include "node/core/small_file.h"
+#include "server/settings/config_report.h"
 #include "server/sieve/user_file.h"
 
 #define SUFFIX ".sieve"
@@ -47,6 +48,7 @@ static void compile(struct loading *l, const char *path, struct slice name,
 		    struct slice text)
 {
 	struct site_script *added = &l->list->at[l->list->count];
+	size_t start = l->digested.len;
 	struct sieve_error error;
 
 	if (sieve_compile(name, text, &added->script, &error)) {
@@ -59,6 +61,9 @@ static void compile(struct loading *l, const char *path, struct slice name,
 	pack_bytes(&l->digested,
 		   l->list == &l->site->global ? name : SLICE_NONE);
 	pack_bytes(&l->digested, text);
+	/* An odd factor makes the order count. */
+	l->list->digest = l->list->digest * 31 +
+			  xxh3(slice_from(buf_slice(&l->digested), start));
 }
 
 static void load_file(struct loading *l, const char *path, struct slice name)
@@ -206,6 +211,15 @@ void sieve_site_free(struct sieve_site **sitep)
 	scripts_fini(&site->fallback);
 	arena_fini(&site->arena);
 	mem_free(site);
+}
+
+void sieve_site_digests(const struct sieve_site *site,
+			struct config_files *files)
+{
+	files->digests[CONFIG_SIEVE_BEFORE] = site->before.digest;
+	files->digests[CONFIG_SIEVE_AFTER] = site->after.digest;
+	files->digests[CONFIG_SIEVE_GLOBAL] = site->global.digest;
+	files->digests[CONFIG_SIEVE_DEFAULT] = site->fallback.digest;
 }
 
 struct sieve_script *sieve_site_global(const struct sieve_site *site,

@@ -20,6 +20,7 @@ struct site_script {
 struct site_scripts {
 	struct site_script *at;
 	size_t count;
+	uint64_t digest; /* for comparing nodes; 0 without a script */
 };
 
 /* Immutable once loaded. */
@@ -49,6 +50,12 @@ sieve_site_scanner(const struct settings_scanner *settings)
 				       settings->values.at,
 				       settings->values.count };
 }
+
+struct config_files;
+
+/* Sets the digests of the site's scripts. */
+void sieve_site_digests(const struct sieve_site *site,
+			struct config_files *files);
 
 /* Borrowed from the site. NULL: there is none. */
 struct sieve_script *sieve_site_global(const struct sieve_site *site,

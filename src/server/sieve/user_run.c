@@ -329,7 +329,7 @@ static enum err own_script(struct user_run *run, const struct sieve_site *site,
 		*script_r = sieve_script_ref(run->script);
 	else if (script_find_active(run->txn, run->user_id, &stored))
 		return compile(run, &stored, script_r);
-	else if (site->fallback.count > 0)
+	else if (site->fallback.count > 0 && !run->only_stored)
 		*script_r = sieve_script_ref(site->fallback.at->script);
 	return ERR_NONE;
 }
@@ -376,7 +376,7 @@ static enum err attached_script(struct user_run *run, enum script_place place,
 		stored.name = slice_str(is_before ? "(before)" : "(after)");
 		return compile(run, &stored, script_r);
 	}
-	if (!pattern)
+	if (!pattern || run->only_stored)
 		return ERR_NONE;
 	return run->brief ? ERR_BUSY : file_script(run, pattern, script_r);
 }
@@ -461,14 +461,16 @@ enum err user_run(struct user_run *run)
 	size_t count = 0;
 	enum err err = user_scripts(run, r.site, own);
 
+	run->settings = settings;
+	run->site = r.site;
 	env.default_mailbox = default_name(run);
 	env.work_trial = run->brief ? SIEVE_WORK_BRIEF : 0;
-	for (size_t i = 0; i < r.site->before.count; i++)
+	for (size_t i = 0; !run->only_stored && i < r.site->before.count; i++)
 		chain[count++] = r.site->before.at[i].script;
 	for (size_t i = 0; i < USER_SCRIPTS; i++)
 		if (own[i])
 			chain[count++] = own[i];
-	for (size_t i = 0; i < r.site->after.count; i++)
+	for (size_t i = 0; !run->only_stored && i < r.site->after.count; i++)
 		chain[count++] = r.site->after.at[i].script;
 	for (size_t i = 0; i < count; i++)
 		needs |= sieve_script_needs(chain[i]);

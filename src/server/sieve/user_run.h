@@ -29,9 +29,12 @@ struct user_run {
 	size_t known_count;
 	bool brief; /* give up with ERR_BUSY rather than take a millisecond */
 	bool reports_junk; /* set `is_junk` */
+	bool only_stored; /* leave out the scripts that are files of the node */
 
 	/* the results; free them with user_run_fini, also after an error */
 	struct sieve_result result;
+	const struct settings *settings; /* those that it has used */
+	const struct sieve_site *site;
 	struct mailgroup_assumed *assumed; /* what "duplicate" was told */
 	size_t assumed_count;
 	bool is_junk;     /* rejected, discarded, or filed as junk or trash */

@@ -28,6 +28,7 @@
 #include "server/conn/server.h"
 #include "server/dav/schedule/scheduler.h"
 #include "server/events/event_sender.h"
+#include "server/settings/settings_watch.h"
 #include "server/sieve/sender.h"
 #include "server/sieve/sieve_service.h"
 #include "store/pages/index_rebuild.h"
@@ -491,6 +492,13 @@ static void check_links(const struct node *node,
 	topology_describe_missing(node->topology, out);
 }
 
+static void check_settings(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	settings_watch_describe(node->server->settings_watch, out);
+}
+
 static void check_witness(const struct node *node,
 			  const struct trouble_facts *facts, struct buf *out)
 {
@@ -630,6 +638,12 @@ const struct trouble_check trouble_checks[] = {
 	{ "clock_jump", check_clock_jump,
 	  "if the clock is wrong, set it; if it is right, run `murderctl clock "
 	  "accept` on that node" },
+	{ "settings_differ", check_settings,
+	  "compare `murderctl config show` on the nodes, correct the files and "
+	  "reload; until then a setting destroys or bounces mail only as far "
+	  "as a majority supports it, and a node that is down counts with its "
+	  "last settings; list an intended difference in local_settings on all "
+	  "nodes" },
 	{ "smtp_relay", check_relay,
 	  "start the relay, or correct the smtp settings and reload; "
 	  "`murderctl queue list` shows the messages" },

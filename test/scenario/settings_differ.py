@@ -1,0 +1,329 @@
+#!/usr/bin/env python3
+"""One node's file destroys and bounces nothing, and `status` names it."""
+
+import contextlib
+import signal
+import time
+from pathlib import Path
+
+import cluster
+import murder
+import perimeter
+from mta_client import Policy, Socketmap
+from murder import ok
+from polling import until
+from sieve_site import (Relay, deliver, letter, numbers, put, queue, send,
+                        with_managesieve)
+
+test = murder.Tests()
+
+TUNE = "settings_differ_ms=500,expiry_margin_ms=0,"
+MARK = "# of the test\n"
+EXPIRE = 'expire = { folders = [ "* %s" ]; interval = "%s"; };'
+DOMAIN = 'lmtp.domains = "%s";'
+
+
+def write(node, text):
+    path = Path(node.config)
+    path.write_text(path.read_text().split(MARK)[0] + MARK + text + "\n")
+
+
+def change(text, *nodes):
+    for node in nodes:
+        write(node, text)
+        node.ctl("reload")
+
+
+def script(node, text, name="site"):
+    """Gives the setting for it. Each node has another path."""
+    path = Path(node.folder, name + ".sieve")
+    path.write_text('require [ "reject" ];' + text)
+    return f'sieve.before = "{path}";'
+
+
+@contextlib.contextmanager
+def running(count=3, tune=TUNE, prepare=lambda node: None):
+    nodes = cluster.Cluster(count, "mail_groups = 1;",
+                            env={"MURDER_TUNE": tune})
+    for node in nodes:
+        prepare(node)
+    with nodes:
+        nodes.user("jane")
+        yield nodes
+
+
+def differences(node):
+    return {one["name"]: one["problem"] for one in node.status()["troubles"]
+            if one["kind"] == "settings_differ"}
+
+
+def await_differences(nodes, **wanted):
+    wanted = {name: "settings differ: " + text for name, text in wanted.items()}
+    for node in nodes:
+        until(lambda node=node: differences(node) == wanted,
+              lambda node=node: differences(node))
+
+
+def code(node, recipient):
+    return send(node, letter(0), recipient)[0][:3]
+
+
+def in_force(node, name):
+    [setting] = node.ctl("config", "show", name)["settings"]
+    return setting["value"], setting["source"]
+
+
+def await_due(node):
+    until(lambda: node.ctl("expire", "--all", "--dry-run").get("warning"),
+          "the node's own rule to reach the mail")
+
+
+def assert_nothing_expires(node):
+    await_due(node)
+    answer = node.ctl("expire", "--all", "--yes")
+    assert answer["count"] == 0 and "majority" in answer["warning"], answer
+
+
+@test
+def a_rule_acts_as_far_as_a_majority_has_it():
+    if not murder.has_faults():
+        return
+    with running() as nodes:
+        leader = nodes.leader(1)
+        a, b = (node for node in nodes if node is not leader)
+        deliver(a, 1)
+        change(EXPIRE % ("1s", "1s"), leader)
+        names = ", ".join(sorted([a.name, b.name]))
+        await_differences(nodes, **{
+            leader.name: "expire.folders, expire.interval from " + names})
+        assert_nothing_expires(leader)
+        change(EXPIRE % ("30d", "1s"), a)
+        assert_nothing_expires(leader)
+        assert numbers(b) == [1]
+
+        # The leader follows the majority without a rule of its own.
+        change("", leader)
+        change(EXPIRE % ("1s", "1s"), a)
+        change(EXPIRE % ("2000ms", "1s"), b)
+        until(lambda: numbers(b) == [], "the expiry")
+        change(EXPIRE % ("2s", "1s"), a, leader)
+        await_differences(nodes)
+
+
+@test
+def a_minority_bounces_and_discards_nothing():
+    if not murder.has_faults():
+        return
+    with running(prepare=with_managesieve) as nodes:
+        a, b, odd = nodes
+        nodes.user("mary")
+        put(a, "mary", "discard;")
+        change(DOMAIN % "example.com" + 'message_max = "1K";' +
+               script(odd, 'if header :contains "subject" "" { discard; }'), odd)
+        assert code(odd, "jane@example.org") == "451"
+        assert code(a, "nobody@example.org") == "550"
+        assert send(odd, letter(1, size=5000), "jane@example.com",
+                    "mary@example.com") == ["250", "250"]
+        assert numbers(a) == [1] and numbers(a, user="mary") == []
+        assert in_force(odd, "message_max") == ("64M", "majority")
+        change(script(odd, 'reject "no";'), odd)
+        assert code(odd, "jane@example.org") == "451"
+        await_differences(nodes, n3="sieve.before from n1, n2")
+
+        change(script(b, 'reject "no";', "other"), b)
+        assert code(b, "jane@example.org") == "550"
+        assert code(odd, "jane@example.org") == "550"
+        await_differences(nodes, n1="sieve.before from n2, n3")
+
+
+@test
+def retentions_and_quota_replies_need_a_majority():
+    ports = {}
+
+    def listen(node):
+        ports[node.name] = [perimeter.listen(node, service)
+                            for service in ("socketmap", "policy")]
+
+    with running(prepare=listen) as nodes:
+        a, b, odd = nodes
+        socketmap, policy = Socketmap(ports["n3"][0]), Policy(ports["n3"][1])
+        keep = 'store.keep_expunged = "%s"; store.keep_deleted = "%s";'
+        change(keep % ("3d", "3d"), a, b)
+        strict = keep % ("0s", "0s") + "lmtp.bounce_over_quota = true;"
+        change(strict + DOMAIN % "example.com" +
+               'quota.policy_reply = "552 5.2.2 full";', odd)
+        assert socketmap.ask("recipients", "jane@example.org")[:4] == "TEMP"
+        assert socketmap.ask("domains", "example.org")[:4] == "TEMP"
+        assert socketmap.ask("aliases", "jane@example.com")[:3] == "NOT"
+
+        deliver(a, 1)
+        with odd.imap("jane") as imap:
+            ok(imap.create("Old"))
+            ok(imap.select())
+            ok(imap.copy("1", "Old"))
+            ok(imap.store("1", "+FLAGS", "\\Deleted"))
+            ok(imap.expunge())
+            ok(imap.delete("Old"))
+        a.ctl("unexpunge", "--user", "jane")
+        a.ctl("mailbox", "undelete", "user.jane.Old")
+        assert numbers(a) == [1] and numbers(a, "Old") == [1]
+
+        a.ctl("user", "set", "jane", "--quota", "1K")
+        big = letter(2, size=5000)
+        assert send(odd, big, "jane@example.com")[0][:3] == "452"
+        assert policy.ask("jane@example.com", 5000)[:3] == "452"
+        change(strict, b)
+        until(lambda: in_force(odd, "store.keep_deleted") == ("0s", "file"),
+              "the majority's retention")
+        assert send(odd, big, "jane@example.com")[0][:3] == "552"
+        assert in_force(a, "store.keep_deleted") == ("3d", "file")
+
+
+@test
+def the_last_server_of_a_pair_works_on():
+    if not murder.has_faults():
+        return
+    same = DOMAIN % "example.org"
+    with running(2, prepare=lambda node: write(node, same)) as nodes:
+        a, b = nodes
+        witness = nodes.new_node()
+        nodes.join(witness, "--roles", "witness")
+        until(lambda: nodes.status()["health"]["may_fail"] == 1, nodes.status)
+        deliver(a, 1)
+        change(EXPIRE % ("1s", "0s") + same, a, witness)
+        assert_nothing_expires(a)
+        await_differences(nodes, n1="expire.folders, expire.interval from n2",
+                          n2="expire.folders, expire.interval from n1")
+        change(EXPIRE % ("1s", "0s") + same, b)
+        await_differences(nodes)
+
+        b.kill()
+        a.kill()
+        a.start()
+        until(lambda: code(a, "nobody@example.org") == "550", "a refusal")
+        until(lambda: a.try_ctl("expire", "--all", "--yes")[1].get("count"),
+              "the expiry")
+        change(DOMAIN % "example.com", a)
+        assert code(a, "jane@example.org") == "451"
+
+
+@test
+def a_typo_does_not_act_just_after_a_start():
+    with running() as nodes:
+        odd = nodes[2]
+        write(odd, DOMAIN % "example.com" + script(odd, "discard;"))
+        for node in nodes:
+            node.stop()
+        for node in reversed(nodes.nodes):
+            node.start()
+
+        def delivered():
+            replies = send(odd, letter(1), "jane@example.org",
+                           "jane@example.com")
+            assert replies[0][0] == "4", replies
+            return replies[1] == "250"
+
+        until(delivered, "a delivery", interval=0.01)
+        assert numbers(odd) == [1]
+
+
+@test
+def only_real_differences_count():
+    if not murder.has_faults():
+        return
+    with running(2) as nodes:
+        a, b = nodes
+        master, backend = nodes.new_node(), nodes.new_node()
+        lines = Path(backend.config).read_text().splitlines(keepends=True)
+        Path(backend.config).write_text("".join(
+            line for line in lines if "lmtp = " not in line))
+        nodes.join(master, "--roles", "master")
+        nodes.join(backend, "--roles", "backend")
+        common = """message_max = "%s"; lmtp.domains = [ %s ];
+            local_settings = "autoconfig"; idle_timeout = "%s";"""
+        change(common % ("1M", '"a.org", "b.org"', "1h") +
+               script(a, "keep;") + "dav.scheduling = true;", a)
+        second = common % ("1024 KiB", '"B.org", "a.org"', "2h") + script(
+            b, "keep;", "other")
+        change(second + "pop3.mark_seen = true;", b)
+        await_differences(nodes, n1="pop3.mark_seen from n2",
+                          n2="pop3.mark_seen from n1")
+        for node, value in (a, "false"), (b, "true"):
+            change(f'local_settings = "pop3"; pop3.mark_seen = {value};', node)
+        await_differences(nodes)
+        write(a, 'local_settings = "pop";')
+        assert "names of settings" in a.run_ctl("reload").stderr
+
+
+@test
+def a_passwd_file_that_lacks_a_user_bounces_nothing():
+    if not murder.has_faults():
+        return
+
+    def set_users(node, *names):
+        path = Path(node.folder, "passwd")
+        path.write_text("".join(f"{name}:{{PLAIN}}{node.name}-secret\n"
+                                for name in names))
+        write(node, f'passwd_file.path = "{path}";')
+
+    with running(prepare=lambda node: set_users(node, "ann", "bob")) as nodes:
+        odd = nodes[2]
+        until(lambda: code(odd, "nobody@example.org") == "550", "a refusal")
+        set_users(odd, "ann")
+        assert code(odd, "bob@example.org") == "451"
+        await_differences(nodes, n3="passwd_file.path from n1, n2")
+        set_users(odd, "bob", "ann")
+        await_differences(nodes)
+        assert code(odd, "bob@example.org") == "250"
+        assert code(odd, "nobody@example.org") == "550"
+
+
+@test
+def a_wrong_relay_gives_up_nothing():
+    if not murder.has_faults():
+        return
+    right, wrong = Relay(), Relay()
+    wrong.replies["RCPT", "far@example.net"] = "554 5.7.1 relay access denied"
+    with running(prepare=with_managesieve) as nodes:
+        change(right.setting, *nodes)
+        leader = nodes.leader(1)
+        change(wrong.setting + 'smtp.queue_lifetime = "1s";', leader)
+        put(leader, "jane", 'redirect "far@example.net";')
+        deliver(leader, 1)
+        until(lambda: "access denied" in str(queue(leader)), "an attempt")
+        assert in_force(leader, "smtp.queue_lifetime") == ("5d", "majority")
+        assert numbers(leader) == []
+
+
+@test
+def a_removed_node_has_no_vote_and_a_backup_has_no_report():
+    with running(2) as nodes:
+        a, b = nodes
+        change(DOMAIN % "example.com", a)
+        assert code(a, "jane@example.org") == "451"
+        backup = Path(a.folder, "backup")
+        a.ctl("backup", str(backup))
+        nodes.leave(b)
+        until(lambda: code(a, "jane@example.org") == "550", "a refusal")
+        with cluster.Cluster(2) as other:
+            change(DOMAIN % "example.com", *other)
+            other[0].ctl("restore", str(backup))
+            assert code(other[0], "jane@example.org") == "550"
+
+
+@test
+def below_the_level_each_node_follows_its_file():
+    if not murder.has_faults():
+        return
+    with running(2, TUNE + "feature_level=20") as nodes:
+        a, b = nodes
+        write(b, DOMAIN % "example.com" + 'message_max = "1K";')
+        b.process.send_signal(signal.SIGHUP)
+        b.await_log("configuration reloaded")
+        assert code(b, "jane@example.org") == "550"
+        assert in_force(b, "message_max") == ("1K", "file")
+        time.sleep(2)  # several times what a difference must last
+        assert differences(a) == {}
+
+
+test.run()
