@@ -18,6 +18,7 @@
 #include "node/core/quarantine.h"
 #include "store/pages/flag_file.h"
 #include "node/core/room.h"
+#include "node/core/shown.h"
 #include "node/jobs/upkeep.h"
 
 struct retire {
@@ -163,6 +164,7 @@ void retire_begin(struct retire *retire, struct node_group *group,
 	} else if (purge_is_allowed(retire->node)) {
 		retire->flag = PURGE_FLAG_FILE;
 	}
+	shown_note(retire->node, group->number, status.applied_index);
 	node_group_retire(retire->node, group);
 	retire->group = group;
 	retire->done = done;

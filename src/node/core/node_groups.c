@@ -35,6 +35,8 @@
 #include "node/core/remotes.h"
 #include "node/core/roster.h"
 #include "node/core/room.h"
+#include "node/core/shown.h"
+#include "node/core/small_file.h"
 #include "raft/net/read_peers.h"
 #include "raft/replica/replica_checkpoint.h"
 #include "raft/replica/replica_report.h"
@@ -44,6 +46,8 @@
 struct node_storage {
 	bool clean;    /* the last stop was a clean one */
 	bool stranded; /* no log and no peer: the tables never change */
+	struct buf shown; /* what that stop has recorded (shown.h) */
+	bool knows_shown;
 	struct sizes_budget log_budget; /* entries in memory */
 	struct replica_turns turns;     /* one checkpoint at a time */
 	struct replica_pace group_pace; /* elections and heartbeats */
@@ -69,7 +73,10 @@ static enum err take_clean_mark(struct node *node)
 	struct buf path = { 0 };
 	enum err err;
 
-	path_of(node, "clean", &path);
+	node->storage->knows_shown =
+		!small_file_read(disk, node->settings->data, SHOWN_FILE,
+				 SHOWN_FILE_MAX, &node->storage->shown);
+	path_of(node, SHOWN_FILE, &path);
 	err = disk->unlink(disk, buf_cstr(&path));
 	node->storage->clean = err == ERR_NONE;
 	if (!err)
@@ -78,25 +85,23 @@ static enum err take_clean_mark(struct node *node)
 	return err == ERR_NOTFOUND ? ERR_NONE : err;
 }
 
-static void leave_clean_mark(struct node *node)
+static void leave_clean_mark(struct node *node, struct slice shown)
 {
-	struct disk *disk = io_disk();
-	struct buf path = { 0 };
-	enum err err;
-	int fd;
-
-	path_of(node, "clean", &path);
-	err = disk->open(disk, buf_cstr(&path), DISK_CREATE, &fd);
-	if (!err) {
-		err = disk->sync(disk, fd);
-		disk->close(disk, fd);
-	}
-	if (!err)
-		err = disk->sync_dir(disk, node->settings->data);
-	if (err)
+	if (small_file_replace(io_disk(), node->settings->data, SHOWN_FILE,
+			       shown))
 		LOG_WARN("cannot record a clean shutdown: the next start will "
 			 "replay the log");
-	buf_fini(&path);
+}
+
+void node_groups_inherit(const struct node *node, struct proposer *proposer)
+{
+	const struct node_storage *storage = node->storage;
+
+	atomic_store(&proposer->shown_before,
+		     storage->knows_shown
+			     ? shown_find(buf_slice(&storage->shown),
+					  proposer->options.group)
+			     : PROPOSER_SHOWN_UNKNOWN);
 }
 
 /* ---- opening ---- */
@@ -162,6 +167,8 @@ static void group_set_replica(struct node_group *group, struct replica *replica)
 	struct store_env *env = replica_env(replica);
 	struct store_txn *txn;
 
+	if (group->number == 0)
+		node_groups_inherit(node, replica_proposer(replica));
 	if (group->number != 0) {
 		replica_enable_audit(replica);
 	} else if (env && !store_read_begin(env, &txn)) {
@@ -599,9 +606,12 @@ void node_groups_close(struct node *node)
 {
 	/* A start that failed has synced nothing: the next one replays. */
 	bool clean = node->serving && node->stopped;
+	struct buf shown = { 0 };
 
 	if (!node->storage)
 		return;
+	if (clean)
+		shown_encode(node, &shown);
 	for (unsigned i = 0; i < node->group_count; i++) {
 		struct node_group *group = node_group(node, i);
 
@@ -627,8 +637,10 @@ void node_groups_close(struct node *node)
 		wal_close(&node->wal);
 	thrift_fini(&node->storage->thrift);
 	log_end_free(&node->log_end);
+	buf_fini(&node->storage->shown);
 	mem_free(node->storage);
 	node->storage = NULL;
 	if (clean)
-		leave_clean_mark(node);
+		leave_clean_mark(node, buf_slice(&shown));
+	buf_fini(&shown);
 }

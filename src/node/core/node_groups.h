@@ -63,6 +63,9 @@ void node_groups_stop(struct node *node, node_groups_wait *wait,
  */
 void node_groups_abandon(struct node *node);
 
+/* Tells a new proposer what earlier processes have shown (shown.h). */
+void node_groups_inherit(const struct node *node, struct proposer *proposer);
+
 /* Blocks; no thread works on them any more. Writes the clean mark. */
 void node_groups_close(struct node *node);
 

@@ -137,6 +137,7 @@ static struct remote_group *group_get(struct remotes *remotes, uint32_t number)
 	group->remotes = remotes;
 	group->number = number;
 	group->remote = open_remote(group);
+	node_groups_inherit(remotes->node, remote_proposer(group->remote));
 	atomic_store(&remotes->groups[count], group);
 	atomic_store(&remotes->count, count + 1);
 	return group;

@@ -406,6 +406,15 @@ void proposer_ask_again(struct proposer *proposer, struct proposal *proposal,
 	task_post(proposer->options.loop, &proposal->task, ask_again_run);
 }
 
+void proposer_note_shown(struct proposer *proposer, uint64_t index)
+{
+	uint64_t shown = atomic_load(&proposer->shown);
+
+	while (shown < index &&
+	       !atomic_compare_exchange_weak(&proposer->shown, &shown, index))
+		;
+}
+
 /* ---- life ---- */
 
 void proposer_init(struct proposer *proposer,

@@ -243,7 +243,19 @@ struct proposer {
 	/* others read them */
 	_Atomic uint32_t slots_taken;
 	_Atomic uint32_t incarnation;
+
+	/* The highest index of which this process may have told a client. */
+	_Atomic uint64_t shown;
+
+	/* The same for earlier processes; 0 once REGISTER has been answered. */
+	_Atomic uint64_t shown_before;
 };
+
+/* As `shown_before`: it may be any index. */
+#define PROPOSER_SHOWN_UNKNOWN UINT64_MAX
+
+/* Raises `shown`. Any thread. */
+void proposer_note_shown(struct proposer *proposer, uint64_t index);
 
 /* Before anything else it wants a carrier. */
 void proposer_init(struct proposer *proposer,

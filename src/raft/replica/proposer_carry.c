@@ -214,7 +214,7 @@ void proposer_raised(struct proposer *proposer, uint32_t start_count)
 
 /* Model step P4. It may be said again after a repetition. */
 static void answer_register(struct proposer *proposer,
-			    const struct slots_answer *answer)
+			    const struct slots_answer *answer, uint64_t index)
 {
 	if ((proposer->registered != REGISTER_SENT &&
 	     proposer->registered != REGISTER_WANTED) ||
@@ -227,6 +227,8 @@ static void answer_register(struct proposer *proposer,
 	}
 	MUST(answer->verdict == SLOTS_REGISTERED);
 	proposer->registered = REGISTER_DONE;
+	proposer_note_shown(proposer, index);
+	atomic_store(&proposer->shown_before, 0);
 	proposer_slots_reset(proposer);
 	proposer_reserving_serve(proposer);
 }
@@ -259,6 +261,7 @@ static void answer_resolved(struct proposer *proposer,
 	proposal->result = answer->result.payload;
 	answer->result.payload = payload;
 	proposal->index = index;
+	proposer_note_shown(proposer, index);
 	proposal->recorded = true;
 	CRASH_POINT("answer_before_it_leaves");
 	if (proposal->keep) {
@@ -289,7 +292,7 @@ void proposer_answer(struct proposer *proposer, struct slots_answer *answer,
 	if (incarnation != incarnation_of(proposer))
 		return;
 	if (answer->kind == COMMAND_REGISTER)
-		answer_register(proposer, answer);
+		answer_register(proposer, answer, index);
 	else if (answer->verdict == SLOTS_FENCED)
 		fenced(proposer);
 	else if (answer->verdict == SLOTS_RESOLVED)

@@ -296,13 +296,49 @@ void replica_raft_begin(struct replica *replica)
 		rules_after(&replica->io.rules);
 }
 
+/* A replica applies only what it has stored, so the log bounds what it showed.
+ */
+static uint64_t shown_by_log(struct replica *replica,
+			     const struct wal_state *state)
+{
+	struct wal_entry entry;
+
+	if (replica->options.env.clean || replica->importing ||
+	    replica->options.log_end == REPLICA_LOG_DAMAGED ||
+	    replica->hint.record.last > state->last)
+		return PROPOSER_SHOWN_UNKNOWN;
+	for (uint64_t index = state->last; index >= state->first && index > 0;
+	     index--) {
+		wal_group_get_entry(replica->io.log, index, &entry);
+		if (entry.type == RAFT_COMMAND)
+			return index;
+	}
+	return state->marker.index;
+}
+
+/* A log that lacks the replica's own addition may be behind an earlier one. */
+static void begin_with_tables(struct replica *replica, uint64_t shown)
+{
+	uint64_t unknown = PROPOSER_SHOWN_UNKNOWN;
+
+	if (!replica->importing)
+		commit_hint_replay(replica);
+	replica_raft_begin(replica);
+	if (replica->park_why == NULL &&
+	    compat_server(&replica->raft, replica->options.raft_id) != NULL)
+		atomic_compare_exchange_strong(&replica->proposer->shown_before,
+					       &unknown, shown);
+}
+
 bool replica_raft_start(struct replica *replica)
 {
 	struct wal_state state;
+	uint64_t shown;
 	const char *why;
 
 	io_open(replica);
 	wal_group_get_state(replica->io.log, &state);
+	shown = shown_by_log(replica, &state);
 	divergence_begin(replica, &state);
 	replica_loss_begin(replica, &state);
 	revert_begin(replica);
@@ -321,7 +357,7 @@ bool replica_raft_start(struct replica *replica)
 	else if (is_behind(replica, &state))
 		replica_import_at_start(replica, &state);
 	else
-		replica_raft_begin(replica);
+		begin_with_tables(replica, shown);
 	return replica->park_why == NULL;
 }
 

@@ -15,6 +15,7 @@
 #include "server/conn/server.h"
 #include "server/login/client_login.h"
 #include "node/core/node.h"
+#include "node/core/shown.h"
 #include "node/flow/flow.h"
 
 #define CHECKS_PER_LIMIT 10
@@ -108,6 +109,8 @@ bool login_guard_is_stale(const struct login_guard *guard)
 {
 	uint64_t limit_ms = guard->node->settings->login_stale_max_ms;
 
+	if (!shown_allows_local(guard->node, 0))
+		return true;
 	return limit_ms > 0 && !replica_is_fresh(node_directory(guard->node),
 						 (uint32_t)limit_ms);
 }

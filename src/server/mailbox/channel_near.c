@@ -24,6 +24,7 @@
 #include "server/mailbox/imap_copy.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/core/shown.h"
 #include "node/mesh/peers_distance.h"
 
 /* How often it is tried whether there are links. */
@@ -185,6 +186,7 @@ static void answer_came(struct channel_near *near, struct buf *body)
 		handle->access->outage.group = far->group;
 	take_view(near, ask);
 	far->op->applied = with.applied;
+	shown_note(handle->access->loop->node, far->group, with.applied);
 	mail_handle_saw(handle, far->group, with.applied);
 	if (with.changed && is_selected(handle, far->mailbox))
 		mail_handle_is_behind(handle);
@@ -433,13 +435,23 @@ void channels_follow_health(struct server *server)
 
 /* ---- asking ---- */
 
+static uint64_t floor_of(const struct far *far, const struct mail_handle *handle)
+{
+	uint64_t floor = far->group == handle->group ? handle->floor : 0;
+	uint64_t shown = far->takes_old
+				 ? shown_index(handle->access->loop->node,
+					       far->group)
+				 : 0;
+
+	return shown > floor ? shown : floor;
+}
+
 static void far_send(struct far *far, struct channel_near *near)
 {
 	struct imap_ask *ask = far->ask;
 	struct channel_ask with = {
 		.mailbox = far->mailbox,
-		.floor = far->group == near->owner->group ? near->owner->floor
-							  : 0,
+		.floor = floor_of(far, near->owner),
 		.base = near->base,
 		.takes_old = far->takes_old,
 	};
@@ -459,11 +471,12 @@ static void far_send(struct far *far, struct channel_near *near)
 	channel_wire_send(near->wire, &out);
 }
 
-/* If this node has a copy, it is as good as another old one. */
+/* If this node may read its own copy, that is as good as another old one. */
 static bool may_take_old(const struct far *far)
 {
 	return !far->takes_old && imap_ask_retries_stale(far->ask->kind) &&
-	       channel_is_far(far->op->access, far->group);
+	       (channel_is_far(far->op->access, far->group) ||
+		!shown_allows_local(far->op->access->loop->node, far->group));
 }
 
 static void far_again(struct timer *timer)

@@ -5,6 +5,7 @@
 
 #include "server/mailbox/channel_near.h"
 #include "node/core/node.h"
+#include "node/core/shown.h"
 
 static struct replica *replica_of(const struct mail_handle *handle,
 				  uint32_t group)
@@ -94,6 +95,8 @@ static bool is_about_selected(const struct imap_op *op)
 
 static struct flow_next read_here(struct flow *flow, struct imap_op *op)
 {
+	if (op->stale && !shown_allows_local(flow->node, op->group))
+		return flow_end(flow, ERR_UNAVAILABLE);
 	op->elsewhere = false;
 	op->replica = node_replica(flow->node, op->group);
 	return flow_end(flow, ERR_NONE);
@@ -113,7 +116,8 @@ static struct flow_next refresh(struct flow *flow)
 		return flow_check(flow, op->index_err, TRY_OTHERS);
 	if (channel_is_far(op->access, op->group))
 		return imap_op_far(flow, op->ask, FLOW_DONE);
-	if (is_one_of_many(op) && outage_is_known(op->access, op->group)) {
+	if (is_one_of_many(op) && outage_is_known(op->access, op->group) &&
+	    shown_allows_local(flow->node, op->group)) {
 		op->stale = true;
 		return read_here(flow, op);
 	}

@@ -19,7 +19,8 @@
  *
  *   1. the local replica, after a read index
  *   2. another node's, after a read index
- *   3. the local replica as it is, with op->stale
+ *   3. the local replica as it is, with op->stale, unless it is behind what
+ *      this node has shown (shown.h)
  *   4. another node's as it is
  *
  * With op->elsewhere, the other node has answered the request. Otherwise the

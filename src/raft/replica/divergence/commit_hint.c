@@ -3,8 +3,9 @@
  *
  * After a crash the tables go back to their checkpoint, and Raft does not store
  * its commit index. Without this file, the entries of the last minute would
- * pass for uncommitted, and a leader could replace them unnoticed. No client
- * waits for its sync. One that is old, torn or missing only claims less.
+ * pass for uncommitted, and a leader could replace them unnoticed. Nor could
+ * they be shown without a majority. No client waits for its sync. One that is
+ * old, torn or missing only claims less.
  */
 #include "raft/replica/replica_impl.h"
 
@@ -44,6 +45,23 @@ void commit_hint_read(struct replica *replica)
 			replica->hint.record = record;
 	}
 	disk->close(disk, fd);
+}
+
+void commit_hint_replay(struct replica *replica)
+{
+	for (uint64_t index = replica->applier.handed + 1;
+	     index <= replica->hint.record.last; index++) {
+		struct wal_entry stored;
+		struct entry entry;
+
+		wal_group_get_entry(replica->io.log, index, &stored);
+		if (stored.type != RAFT_COMMAND)
+			continue;
+		if (entry_decode(stored.data, &entry) != ERR_NONE ||
+		    entry.index != index || entry.group != replica->options.group)
+			return; /* the replica is parked when raft gets there */
+		applier_push(&replica->applier, index, entry.term, stored.data);
+	}
 }
 
 /* ---- syncing, in turn with the node's other groups and checkpoints ---- */

@@ -163,6 +163,9 @@ void vouch_heard(struct replica *replica, uint64_t from);
 /* Reads the file. Blocks. */
 void commit_hint_read(struct replica *replica);
 
+/* Before raft starts: applies the entries that it proves to be committed. */
+void commit_hint_replay(struct replica *replica);
+
 /* Writes and syncs it if the history has moved on. */
 void commit_hint_update(struct replica *replica);
 
