@@ -130,6 +130,23 @@ static inline uint64_t directory_new_id(struct directory_apply *a)
 	return a->counters.next_id++;
 }
 
+/*
+ * Clients keep the ids of mailboxes and accounts, also when another cluster or
+ * history takes over their mail. So each one begins at the time of its command,
+ * counted faster than ids are issued. The ids stay below 2^53.
+ */
+static inline void directory_begin_id_range(struct directory_apply *a)
+{
+	const uint64_t ids_per_ms = 256;
+	const uint64_t time_max_ms = (1ull << 44) - 1;
+	uint64_t first =
+		(a->command->proposed_at_ms & time_max_ms) * ids_per_ms;
+
+	if (level_has(a->counters.feature_level, FEATURE_ID_RANGES) &&
+	    first > a->counters.next_id)
+		a->counters.next_id = first;
+}
+
 /* Are `count` UIDVALIDITY values left? */
 bool directory_uidvalidity_left(const struct directory_apply *a,
 				uint32_t count);

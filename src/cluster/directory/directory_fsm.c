@@ -338,6 +338,7 @@ static void recover(struct replica_fsm *replica, struct store_txn *txn,
 
 	directory_counters_get(txn, counters);
 	counters->next_id += RECOVER_IDS;
+	directory_begin_id_range(&a);
 	counters->next_intent += RECOVER_IDS;
 	counters->uidvalidity = pass_by(counters->uidvalidity,
 					RECOVER_UIDVALIDITIES, UINT32_MAX);

@@ -85,8 +85,10 @@ void directory_apply_member_add(struct directory_apply *a)
 		return;
 	}
 	/* A new cluster can what its first node can. */
-	if (a->counters.next_node == 1)
+	if (a->counters.next_node == 1) {
 		a->counters.feature_level = command.member.feature_level;
+		directory_begin_id_range(a);
+	}
 	directory_member_insert(a, &command.member);
 	result = (struct directory_member_add_result){ command.member.node };
 	directory_member_add_result_encode(&result, &a->result->payload);
@@ -284,6 +286,7 @@ void directory_apply_feature_raise(struct directory_apply *a)
 		return;
 	}
 	a->counters.feature_level = command.level;
+	directory_begin_id_range(a);
 	if (!level_has(before, FEATURE_PASSWORD_INDEX) &&
 	    level_has(command.level, FEATURE_PASSWORD_INDEX))
 		password_index_fill(a);

@@ -3,8 +3,10 @@
  * so the index shows the moment at which the plan was made.
  */
 #include "base/panic.h"
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/emails/emails_write.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "raft/apply/meta.h"
 
 static void note_folder(struct emails_writer *w, struct emails_folder *folder,
 			const struct emails_note *note)
@@ -93,6 +95,12 @@ void mailgroup_apply_index_emails(struct mailgroup_apply *a)
 			return;
 		w.header.epoch = command.epoch;
 		w.header.building = true;
+		/* A submission's id is its number, which a lost index had too.
+		 */
+		if (level_has(meta_feature_level(a->txn), FEATURE_ID_RANGES))
+			w.header.floors[EMAILS_OF_SUBMISSION] =
+				w.header.states[EMAILS_OF_SUBMISSION] =
+					a->command->proposed_at_ms;
 	}
 	while (emails_note_next(&command.notes, &note))
 		apply_note(&w, &note);

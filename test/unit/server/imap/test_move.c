@@ -443,7 +443,7 @@ static bool is_sealed(struct rig *rig, const char *name)
 	bool sealed = false;
 
 	/* Ids are few, and not all of them have a record. */
-	for (uint64_t id = 1; !sealed && id < 100; id++) {
+	for (uint64_t id = mailbox.id; !sealed && id < mailbox.id + 100; id++) {
 		mailgroup_status_get(txn, id, 0, &status);
 		sealed = status.sealed;
 	}
