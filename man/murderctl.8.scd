@@ -1286,7 +1286,8 @@ details.
 	Export mail from _data_, the data directory of a stopped node. It needs no
 	log and changes nothing there. _dir_ must be new or empty. It gets Maildirs
 	in _users/_ and _shared/_, and calendars and address books in _dav/_, all for
-	*import*. Mail without a known mailbox goes to _other/_. Deleted mailboxes
+	*import-salvaged* or *import*. _accounts.json_ has the users and their password
+	hashes. Mail without a known mailbox goes to _other/_. Deleted mailboxes
 	and expunged messages are counted and left out.
 
 	*--quarantine* reads the replicas that are in _quarantine/_ or have diverged,
@@ -1295,6 +1296,17 @@ details.
 	Whatever cannot be read is reported, and the exit status is then 1. The keys
 	of *--json* are _mailboxes_, _messages_, _deleted_, _unreferenced_ and
 	_problems_.
+
+*import-salvaged* [*--dry-run*] _dir_
+	Add what _dir_, an export of *salvage* without *--quarantine*, has and the
+	cluster lacks: users with their passwords, folders, messages, events, contacts
+	and lost message bodies. A message that its user has in any folder is left out,
+	so the command can be repeated, also with the export of another node. Renamed
+	users and folders are followed. What cannot be added is named, and the exit
+	status is then 1.
+
+*forget-returned* _name_
+	End the report _node_returned_ for this node. Its data directory is not changed.
 
 ## Foreign backends
 
@@ -1683,8 +1695,12 @@ permanently, an administrator has to declare that.
 	that node next. The exit status is 1 if any other group is still down.
 
 	The cluster then serves clients again and grows as new nodes join
-	(*token create*). A removed node that comes back is refused, logs that and
-	stops. With an empty data directory it can join as a new node.
+	(*token create*). A removed node that comes back stops, and *status* reports
+	_node_returned_. Keep its data directory: *salvage* and *import-salvaged* bring
+	back the mail that only it has.
+
+	If no running replica has current tables (_tables_missing_), the group goes back
+	to the newest tables that are left.
 
 	Client caches stay valid, because new UIDs and MODSEQs start far above any that
 	may have been assigned. A MOVE that was in progress may have left its messages
@@ -1762,8 +1778,8 @@ Besides damage, a group is also parked after it has crashed the daemon three tim
 To retry it, delete the files _opening_, _draining_ and _applying_ from the group's
 directory.
 
-A node whose directory (group 0) is parked serves no clients. *remove* it and let it
-join again with an empty data directory.
+A node whose directory (group 0) is parked serves no clients. *remove* it, move its
+data directory aside, and let it join again.
 
 ## JSON
 
@@ -1803,6 +1819,7 @@ _troubles_
 	- _disk_slow_: the disk is much slower than those of the node's peers
 	- _disk_errors_: a test block could not be written and read back
 	- _writes_held_: writes to a group wait until a damaged replica is rebuilt
+	- _tables_missing_: no running node has a group's current tables
 	- _disk_stalled_: a read or write has not returned
 	- _body_index_: the index of message bodies is damaged
 	- _bodies_damaged_: message bodies are missing or damaged
@@ -1844,6 +1861,7 @@ _troubles_
 	- _cleanup_stalled_: the work after a delete, undelete, rename or MOVE
 	  keeps failing
 	- _restore_unfinished_: a restore is running or was interrupted
+	- _node_returned_: a node that was given up as lost is back
 	- _not_reporting_: the node runs, but does not report its troubles
 	- _sieve_waits_: the site's Sieve scripts wait for feature level 8
 	- _full_: the disk or a map of another node is full; used only below feature

@@ -229,9 +229,18 @@ typedef bool ctl_import_divert(struct ctl *ctl,
 			       struct source_file **roots,
 			       enum ctl_status *status_r);
 
+/* What the account has, for an import that adds no message to a second folder.
+ */
+struct ctl_import_known {
+	struct buf hashes; /* of its messages, sorted */
+	json_t *folders; /* their paths by UIDVALIDITY; null if several have it
+			  */
+};
+
 struct ctl_import_options {
-	ctl_import_divert *divert;         /* may be NULL */
-	const struct ctl_invocation *line; /* for `divert` */
+	const struct ctl_import_known *known; /* may be NULL */
+	ctl_import_divert *divert;            /* may be NULL */
+	const struct ctl_invocation *line;    /* for `divert` */
 	enum ctl_format format;
 	bool no_folders; /* no mailbox but the top one is filled */
 	bool dry_run;

@@ -64,7 +64,10 @@ static void print_state(FILE *out, const json_t *group)
 {
 	const char *state = ctl_text(group, "state");
 
-	if (strcmp(state, "lost") == 0)
+	if (json_object_get(group, "goes_back"))
+		fprintf(out, "can be recovered from this node, but GOES BACK "
+			     "to its older state\n");
+	else if (strcmp(state, "lost") == 0)
 		fprintf(out, "can be recovered from this node\n");
 	else if (strcmp(state, "elsewhere") == 0)
 		fprintf(out, "%s has a newer replica: run this command there\n",
@@ -125,9 +128,9 @@ static void print_lost(const json_t *lost)
 		printf("%s %s", index ? "," : "", ctl_text(node, "name"));
 	printf("\nWrites acknowledged after the entries above will be lost; "
 	       "repair one of these\n"
-	       "nodes instead if you can. A removed node is refused if it "
-	       "returns: empty its\n"
-	       "data directory and join it again.\n");
+	       "nodes instead if you can. If a removed node returns, keep "
+	       "its data directory:\n"
+	       "`murderctl status` then says how to bring its mail back.\n");
 }
 
 static void print_look(const json_t *look)

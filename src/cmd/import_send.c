@@ -206,6 +206,26 @@ static bool take_held(struct sender *sender, struct slice text)
 	return true;
 }
 
+static bool has_hash(const struct buf *sorted, const struct sha256 *hash)
+{
+	return sorted->len > 0 &&
+	       bsearch(hash, sorted->data, sorted->len / SHA256_SIZE,
+		       SHA256_SIZE, by_hash);
+}
+
+/* After take_held: only other folders of the account have the message. */
+static bool was_moved(struct sender *sender, struct slice text)
+{
+	const struct ctl_import_known *known = sender->plan->options->known;
+
+	if (!known)
+		return false;
+	if (sender->held.len == 0)
+		hash_message(sender, text, &sender->hash);
+	return has_hash(&known->hashes, &sender->hash) &&
+	       !has_hash(&sender->held, &sender->hash);
+}
+
 bool sender_take_former(struct sender *sender, struct slice former,
 			struct slice text)
 {
@@ -337,6 +357,8 @@ void sender_offer(struct sender *sender, const struct source_file *file,
 		skip_large(sender, file, number);
 	else if (take_held(sender, text))
 		count_present(sender);
+	else if (was_moved(sender, text))
+		folder->present++;
 	else if (!postpone(sender))
 		send_message(sender, text, date_s);
 }
@@ -352,6 +374,20 @@ json_t *import_target_args(const char *mailbox,
 			 options->folder ? options->folder : "INBOX");
 }
 
+/* A folder that was renamed still has its UIDVALIDITY. */
+static struct slice path_of(const struct plan *plan,
+			    const struct plan_folder *folder)
+{
+	const struct ctl_import_known *known = plan->options->known;
+	const char *path = NULL;
+	char key[16];
+
+	(void)snprintf(key, sizeof(key), "%" PRIu32, folder->uidvalidity);
+	if (known && folder->path.len > 0)
+		path = json_string_value(json_object_get(known->folders, key));
+	return path ? slice_str(path) : folder->path;
+}
+
 static json_t *request_args(const struct plan *plan,
 			    const struct plan_folder *folder)
 {
@@ -360,7 +396,7 @@ static json_t *request_args(const struct plan *plan,
 	json_t *path = json_array();
 	json_t *args = import_target_args(plan->mailbox, options);
 
-	for (struct slice rest = folder->path; rest.len > 0;) {
+	for (struct slice rest = path_of(plan, folder); rest.len > 0;) {
 		struct slice name = slice_cut(&rest, '/');
 
 		json_array_append_new(

@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/api_token/api_token.h"
+#include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
@@ -383,7 +384,7 @@ static bool revokes_rights(struct slice body)
 static bool keeps_size(uint16_t kind, struct slice body)
 {
 	if (kind == DIRECTORY_SETTING_PUT)
-		return api_token_is_removal(body);
+		return api_token_is_removal(body) || lost_node_is_put(body);
 	switch (space_of(kind)) {
 	case DIRECTORY_SPACE_KEEPS:
 		return true;

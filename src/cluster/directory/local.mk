@@ -103,6 +103,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/owned/uidls.h \
 	src/cluster/directory/uidvalidity.c \
 	src/cluster/directory/undo/accounts.c \
+	src/cluster/directory/undo/lost_nodes.c \
+	src/cluster/directory/undo/lost_nodes.h \
 	src/cluster/directory/undo/losses.c \
 	src/cluster/directory/undo/mailboxes.c \
 	src/cluster/directory/undo/parked_rights.c \

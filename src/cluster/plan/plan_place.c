@@ -373,6 +373,9 @@ static bool is_needed_for_repair(struct plan_work *work,
 
 		if (voter->vote != PLAN_VOTE_VOTER || !plan_lacks_bodies(voter))
 			continue;
+		/* A witness waits for a full voter, which needs the rebuild. */
+		if (standby->parked && plan_on_witness(work->cluster, voter))
+			continue;
 		(void)plan_wait(work,
 				"%.*s keeps its replica until %.*s has all "
 				"message bodies",

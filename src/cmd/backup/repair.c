@@ -44,9 +44,9 @@ static enum ctl_status verify_and_fetch(struct repair_job *job)
 	return status;
 }
 
-static enum err repair_message(struct repair_job *job, json_int_t group,
-			       json_t *message)
+static enum err repair_message(void *arg, json_int_t group, json_t *message)
 {
+	struct repair_job *job = arg;
 	enum err err = ERR_MISSING_BODY;
 	struct sha256 hash;
 
@@ -63,31 +63,6 @@ static enum err repair_message(struct repair_job *job, json_int_t group,
 	ctl_end_progress(job->ctl);
 	(void)tell("%s: not repaired", field_string(message, "text"));
 	return ERR_NONE;
-}
-
-static enum err repair_group(struct repair_job *job, json_int_t group)
-{
-	json_t *from = json_object();
-	enum err err = ERR_NONE;
-
-	while (from && !err) {
-		json_t *message;
-		json_t *page;
-
-		err = request_document(job->ctl, "backup.read",
-				       json_pack("{s:s, s:I, s:b, s:o}", "what",
-						 "absent", "group", group,
-						 "awaited", job->fetches_failed,
-						 "from", from),
-				       &page);
-		FIELD_EACH (json_object_get(page, "messages"), message)
-			if (!err)
-				err = repair_message(job, group, message);
-		from = json_incref(json_object_get(page, "next"));
-		json_decref(page);
-	}
-	json_decref(from);
-	return err;
 }
 
 /* A group that cannot be read does not keep the others from being repaired. */
@@ -112,7 +87,9 @@ static void repair_groups(struct repair_job *job)
 
 		ctl_draw_progress(job->ctl, i, count, "repairing groups");
 		if (group != 0)
-			err = repair_group(job, (json_int_t)group);
+			err = absent_bodies_each(job->ctl, (json_int_t)group,
+						 job->fetches_failed,
+						 repair_message, job);
 		if (err)
 			job->err = err;
 		if (err == ERR_CORRUPT || err == ERR_CLOSED)

@@ -52,6 +52,34 @@ enum err restore_body(struct ctl *ctl, struct blobs *blobs,
 	return err;
 }
 
+/* ---- a group ---- */
+
+enum err absent_bodies_each(struct ctl *ctl, json_int_t group, bool awaited,
+			    absent_visit *visit, void *arg)
+{
+	json_t *from = json_object();
+	enum err err = ERR_NONE;
+
+	while (from && !err) {
+		json_t *message;
+		json_t *page;
+
+		err = request_document(ctl, "backup.read",
+				       json_pack("{s:s, s:I, s:b, s:o}", "what",
+						 "absent", "group", group,
+						 "awaited", awaited, "from",
+						 from),
+				       &page);
+		FIELD_EACH (json_object_get(page, "messages"), message)
+			if (!err)
+				err = visit(arg, group, message);
+		from = json_incref(json_object_get(page, "next"));
+		json_decref(page);
+	}
+	json_decref(from);
+	return err;
+}
+
 /* ---- a mailbox ---- */
 
 struct scan {

@@ -51,14 +51,17 @@ struct writer {
 
 /* ---- where a mailbox goes ---- */
 
+void salvage_path_add(struct buf *path, struct slice name)
+{
+	buf_add_str(path, slice_has_prefix(name, SLICE_LIT(".")) ? "/_" : "/");
+	for (size_t i = 0; i < name.len; i++)
+		buf_add_octet(path, name.data[i] == '/' ? '_' : name.data[i]);
+}
+
 /* Adds one component to `top`, and creates that directory. */
 static bool descend(struct writer *writer, struct slice name)
 {
-	buf_add_str(&writer->top,
-		    slice_has_prefix(name, SLICE_LIT(".")) ? "/_" : "/");
-	for (size_t i = 0; i < name.len; i++)
-		buf_add_octet(&writer->top,
-			      name.data[i] == '/' ? '_' : name.data[i]);
+	salvage_path_add(&writer->top, name);
 	return directory_make(buf_cstr(&writer->top));
 }
 
@@ -311,11 +314,15 @@ static void write_message(struct writer *writer, const struct sha256 *hash,
 	struct salvage *salvage = writer->salvage;
 	const char *label = buf_cstr(&writer->label);
 	struct row row = { .uid = uid };
+	bool has_body;
 
 	if (read_part(writer, MAILGROUP_FIXED, &row, flags) == ERR_NOTFOUND)
 		return;
 	(void)read_part(writer, MAILGROUP_STATE, &row, flags);
-	if (!segments_read(salvage->segments, hash, &writer->body))
+	has_body = segments_read(salvage->segments, hash, &writer->body);
+	if (!has_body && salvage->is_witness)
+		salvage->released++;
+	else if (!has_body)
 		SALVAGE_PROBLEM(salvage,
 				"%s, UID %" PRIu32
 				": its body is damaged or not on this node",

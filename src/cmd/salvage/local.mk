@@ -1,6 +1,9 @@
 # murderctl salvage: mail from the files of a stopped node.
 
 src_cmd_libcmd_a_SOURCES += \
+	src/cmd/salvage/accounts.c \
 	src/cmd/salvage/folders.c \
+	src/cmd/salvage/import_salvaged.c \
+	src/cmd/salvage/lost_bodies.c \
 	src/cmd/salvage/salvage.c src/cmd/salvage/salvage.h \
 	src/cmd/salvage/segments.c src/cmd/salvage/segments.h

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/names.h"
+#include "cluster/directory/roles.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/mailgroup_salvage.h"
 #include "cmd/backup/export.h"
@@ -23,6 +24,7 @@
 #include "io/disk.h"
 #include "node/core/identity.h"
 #include "node/core/quarantine.h"
+#include "node/core/restart/shown.h"
 #include "raft/apply/meta.h"
 #include "raft/apply/tables.h"
 #include "raft/replica/divergence/divergence.h"
@@ -43,8 +45,11 @@ struct run {
 	const char *data;
 	const char *out;
 	bool quarantine; /* --quarantine */
+	bool partial;    /* a replica that is written has PARTIAL_FILE */
 	struct replica_files *replicas;
 	size_t count;
+	struct identity_file identity;
+	struct buf shown; /* shown.h */
 };
 
 /* ---- finding the replicas ---- */
@@ -178,6 +183,12 @@ static void check_whole(struct run *run, const struct salvage_source *source)
 		SALVAGE_PROBLEM(&run->salvage,
 				"%s/data.mdb is empty; messages may be missing",
 				source->path);
+	else if (!run->quarantine &&
+		 shown_find(buf_slice(&run->shown), source->group) >
+			 meta.applied_index)
+		SALVAGE_PROBLEM(&run->salvage,
+				"%s may lack the last changes before a crash",
+				source->path);
 }
 
 static void write_replica(struct run *run, const struct replica_files *files)
@@ -191,6 +202,8 @@ static void write_replica(struct run *run, const struct replica_files *files)
 				       : run->out,
 	};
 
+	run->partial |=
+		access(path_in(run, files->path, PARTIAL_FILE), F_OK) == 0;
 	if (source.mail == NULL)
 		return;
 	source.directory = open_replica(run, directory_of(run, files), 0);
@@ -217,7 +230,8 @@ static void write_unreferenced(struct run *run)
 		const struct replica_files *files = &run->replicas[i];
 		struct store_env *env;
 
-		if (!is_wanted(run, files) ||
+		if (files->group == 0 ||
+		    (files->quarantined && !run->quarantine) ||
 		    tables_open_read_only(files->path, mailgroup_table_names,
 					  MAILGROUP_TABLES, &env))
 			continue;
@@ -232,32 +246,77 @@ static void write_unreferenced(struct run *run)
 static void check_node(struct run *run)
 {
 	struct salvage *salvage = &run->salvage;
-	struct identity_file identity = { 0 };
+	struct identity_file *identity = &run->identity;
 	struct buf why = { 0 };
+	bool saved = true; /* each has applied its whole log */
 
-	salvage->is_current =
-		access(path_in(run, run->data, "clean"), F_OK) == 0;
-	if (!salvage->is_current)
+	for (size_t i = 0; i < run->count; i++)
+		saved &= run->replicas[i].quarantined ||
+			 run->replicas[i].diverged;
+	salvage->is_current = file_read(path_in(run, run->data, SHOWN_FILE),
+					SHOWN_FILE_MAX, &run->shown);
+	if (!salvage->is_current && !saved)
 		SALVAGE_PROBLEM(
 			salvage,
 			"the node was not stopped cleanly, so the changes of "
 			"about its last minute may be missing; if it still has "
 			"its log, start and stop it first");
-	if (identity_read(io_disk(), run->data, &identity, &why) != ERR_NONE)
+	if (identity_read(io_disk(), run->data, identity, &why) != ERR_NONE)
 		SALVAGE_PROBLEM(
 			salvage,
 			"cannot read %s/node; whole groups may be missing",
 			run->data);
-	for (unsigned i = 1; i < identity.replica_count; i++) {
+	for (unsigned i = 1; i < identity->replica_count; i++) {
 		const char *path =
 			arena_printf(&run->arena, "%s/g%" PRIu32, run->data,
-				     identity.replicas[i].group);
+				     identity->replicas[i].group);
 
 		if (access(path, F_OK) != 0)
 			SALVAGE_PROBLEM(salvage, "%s is missing", path);
 	}
-	identity_fini(&identity);
 	buf_fini(&why);
+}
+
+/* That of the first mail group. NULL: write_replica reports why. */
+static struct store_env *open_directory(struct run *run)
+{
+	struct store_env *env = NULL;
+
+	for (size_t i = 0; i < run->count; i++)
+		if (is_wanted(run, &run->replicas[i]))
+			return tables_open_read_only(
+				       directory_of(run, &run->replicas[i]),
+				       directory_table_names, DIRECTORY_TABLES,
+				       &env)
+				       ? NULL
+				       : env;
+	return NULL;
+}
+
+static void check_role(struct run *run)
+{
+	struct store_env *directory = open_directory(run);
+	struct store_txn *txn;
+
+	if (directory == NULL)
+		return;
+	if (store_read_begin(directory, &txn) == ERR_NONE) {
+		run->salvage.is_witness =
+			roles_is_witness(txn, run->identity.node);
+		store_end(&txn);
+	}
+	store_env_close(&directory);
+}
+
+static void write_accounts(struct run *run)
+{
+	struct store_env *directory = open_directory(run);
+
+	if (!salvage_accounts(&run->salvage, directory, run->identity.cluster,
+			      run->out))
+		run->salvage.cannot_write = true;
+	if (directory != NULL)
+		store_env_close(&directory);
 }
 
 /* ---- the command ---- */
@@ -277,6 +336,10 @@ static void report(const struct run *run)
 		(void)tell("left out, because they were deleted: %" PRIu64
 			   " messages",
 			   salvage->deleted);
+	if (salvage->released > 0)
+		(void)tell("left out, because this witness gave them to the "
+			   "full nodes: %" PRIu64 " messages",
+			   salvage->released);
 	if (salvage->unreferenced > 0)
 		(void)tell("%s/other/unreferenced has %" PRIu64
 			   " messages of no known mailbox; some may have been "
@@ -291,13 +354,18 @@ static bool write_all(struct run *run)
 	if (!export_make_top(run->out))
 		return false;
 	salvage->segments = segments_open(salvage->progress.ctl, run->data);
-	if (!run->quarantine)
+	if (!run->quarantine) {
 		check_node(run);
+		check_role(run);
+	}
 	for (size_t i = 0; i < run->count && !salvage->cannot_write; i++)
 		if (is_wanted(run, &run->replicas[i]))
 			write_replica(run, &run->replicas[i]);
-	if (salvage->problems > 0 && !run->quarantine && !salvage->user)
+	if ((run->partial || (salvage->problems > 0 && !run->quarantine)) &&
+	    !salvage->user)
 		write_unreferenced(run);
+	if (!run->quarantine && !salvage->cannot_write)
+		write_accounts(run);
 	segments_close(&salvage->segments);
 	if (salvage->cannot_write || !export_sync(run->out))
 		return tell("cannot write all files; delete %s and try again",
@@ -344,6 +412,8 @@ enum ctl_status ctl_run_salvage(struct ctl *ctl,
 	if (lock >= 0)
 		close(lock);
 	mem_free(run.replicas);
+	identity_fini(&run.identity);
+	buf_fini(&run.shown);
 	arena_fini(&run.arena);
 	return good ? CTL_DONE : CTL_NOT_DONE;
 }

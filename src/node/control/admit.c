@@ -13,8 +13,10 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/plan/welcome.h"
+#include "node/control/returned.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/core/restart/removed.h"
 #include "node/core/roster.h"
 
 /* Others change the record meanwhile: so often it is looked at again. */
@@ -58,8 +60,8 @@ static const char *refusal_text(enum err err)
 	case ERR_EXISTS:
 		return "another node has this name";
 	case ERR_INUSE:
-		return "this node's key belongs to another member: start with "
-		       "an empty data directory";
+		return "this node's key belongs to another member: move its "
+		       "data directory aside, and start it again";
 	case ERR_CANNOT:
 		return "this release is too old for the cluster: upgrade "
 		       "murderd";
@@ -230,6 +232,12 @@ static void join(struct admit *admit)
 		directory_join_encode(&command, body_of(admit)), joined);
 }
 
+static void pass_on(struct admit *admit)
+{
+	returned_answer(admit->node, admit->asked);
+	admit_free(admit);
+}
+
 static void begin(struct task *task)
 {
 	struct admit *admit = container_of(task, struct admit, task);
@@ -237,6 +245,8 @@ static void begin(struct task *task)
 
 	if (!node->serving || !node->identity.ready || node->stopping)
 		refuse(admit, "the contacted node is not a serving member");
+	else if (slice_eq(admit->asked->ask, SLICE_LIT(REMOVED_CALL)))
+		pass_on(admit);
 	else if (welcome_ask_decode(admit->asked->ask, &admit->ask))
 		refuse(admit,
 		       "the join request is from an incompatible release");

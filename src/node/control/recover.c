@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/undo/lost_nodes.h"
 #include "raft/replica/replica_recover.h"
 #include "node/core/node.h"
 #include "node/core/roster.h"
@@ -84,7 +85,12 @@ static void plan_group(struct recover_plan *plan, const struct survey *survey)
 /* Nothing can be recorded without the directory: false if it must wait. */
 static bool directory_allows(const struct survey *survey, struct buf *why)
 {
-	if (survey->verdict == SURVEY_ELSEWHERE)
+	if (survey->verdict == SURVEY_ELSEWHERE && !survey->best->votes)
+		buf_printf(why,
+			   "%s has the newest tables of the directory: run "
+			   "`murderctl recover` there",
+			   survey->best->name);
+	else if (survey->verdict == SURVEY_ELSEWHERE)
 		buf_printf(why,
 			   "%s has a newer replica of the directory (entry "
 			   "%llu of term %llu; this node has entry %llu of "
@@ -98,7 +104,8 @@ static bool directory_allows(const struct survey *survey, struct buf *why)
 		buf_add_str(why, "the directory has lost its majority, and the "
 				 "local replica is parked, has no tables, or "
 				 "is catching up from a node that is still "
-				 "reachable: see `murderctl status`");
+				 "reachable: try again in half a minute, and "
+				 "see `murderctl status`");
 	else if (survey->verdict == SURVEY_WAITS)
 		buf_add_str(
 			why,
@@ -293,15 +300,17 @@ static void group_lead(struct recover *recover)
 
 	recover->ends_catch_up = false;
 	recover->until_ms = now_ms(recover) + RECOVER_WAIT_MS;
-	*recovery = (struct replica_recovery){ .left = recover->left };
+	*recovery = (struct replica_recovery){
+		.left = recover->left,
+		.deposes = survey_goes_back(survey),
+	};
 	for (unsigned i = 0; i < survey->count; i++) {
 		const struct survey_server *server = &survey->servers[i];
 
-		if (!server->votes)
-			continue;
 		if (server->term > recovery->term)
 			recovery->term = server->term;
-		if (survey_node(server) != recover->node->identity.node)
+		if (server->votes &&
+		    survey_node(server) != recover->node->identity.node)
 			recover->left[recovery->left_count++] = server->raft_id;
 	}
 	task_post(io_loop_executor(recover->node->log), &recover->task, lead);
@@ -341,14 +350,21 @@ static void member_set(struct proposal *proposal)
 	}
 }
 
-static void member_change(struct recover *recover,
-			  struct directory_member_set *command)
+static struct buf *command_of(struct recover *recover, uint16_t kind)
 {
 	proposal_fini(&recover->proposal);
 	proposal_init(&recover->proposal, io_loop_executor(recover->node->main),
 		      recover);
-	recover->err =
-		directory_member_set_encode(command, &recover->proposal.body);
+	recover->proposal.kind = kind;
+	recover->proposal.version = DIRECTORY_COMMAND_VERSION;
+	return &recover->proposal.body;
+}
+
+static void member_change(struct recover *recover,
+			  struct directory_member_set *command)
+{
+	recover->err = directory_member_set_encode(
+		command, command_of(recover, DIRECTORY_MEMBER_SET));
 }
 
 /* Somebody must be left who votes in the directory. */
@@ -379,6 +395,12 @@ static bool change_lost(struct recover *recover, struct store_txn *txn)
 		if (!directory_member_find(txn, node, &command.member) ||
 		    command.member.state == DIRECTORY_MEMBER_REMOVED)
 			continue;
+		if (lost_node_get(txn, node) == LOST_NODE_NONE) {
+			recover->err = lost_node_encode(
+				node, LOST_NODE_LOST,
+				command_of(recover, DIRECTORY_SETTING_PUT));
+			return true;
+		}
 		command.member.state = DIRECTORY_MEMBER_REMOVED;
 		command.member.successor = 0;
 		member_change(recover, &command);
@@ -410,8 +432,6 @@ static void member_next(struct recover *recover)
 		group_next(recover);
 		return;
 	}
-	recover->proposal.kind = DIRECTORY_MEMBER_SET;
-	recover->proposal.version = DIRECTORY_COMMAND_VERSION;
 	replica_propose(directory, &recover->proposal, member_set);
 }
 

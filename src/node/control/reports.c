@@ -27,6 +27,7 @@
 #include "node/core/health/file_watch.h"
 #include "node/core/node.h"
 #include "raft/replica/divergence/divergence.h"
+#include "raft/replica/replica_import.h"
 #include "node/core/node_peers.h"
 #include "node/control/manager.h"
 #include "node/jobs/body_audit.h"
@@ -298,8 +299,11 @@ static void add_group(const struct reports *reports,
 		return;
 	}
 	out->term = status.term;
-	out->last_index = status.last_index;
-	out->last_term = status.last_term;
+	/* Without tables, nothing can go on from its log (survey.h). */
+	if (!replica_is_rebuilding(replica)) {
+		out->last_index = status.last_index;
+		out->last_term = status.last_term;
+	}
 	add_health(replica, group->raft_id, out, arena);
 	add_state(replica, out);
 	if (!(out->flags & REPORT_IMPORTING) &&

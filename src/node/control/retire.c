@@ -18,7 +18,7 @@
 #include "node/core/quarantine.h"
 #include "store/pages/flag_file.h"
 #include "node/core/room.h"
-#include "node/core/shown.h"
+#include "node/core/restart/shown.h"
 #include "node/jobs/upkeep.h"
 
 struct retire {

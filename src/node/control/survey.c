@@ -40,14 +40,14 @@ static void look_at_server(const struct node *node, uint32_t group,
 	take_name(to->name, from->address);
 	to->silent_ms = reports_age_ms(node->reports, survey_node(to));
 	to->alive = to->silent_ms < SURVEY_ALIVE_MS;
-	to->votes =
-		reports_find(node->reports, group, from->raft_id, &report) &&
-		(report.flags & (REPORT_PARKED | REPORT_IMPORTING)) == 0;
-	if (!to->votes)
+	if (!reports_find(node->reports, group, from->raft_id, &report))
 		return;
+	to->votes = (report.flags & (REPORT_PARKED | REPORT_IMPORTING)) == 0;
+	to->is_behind = !to->votes && report.last_index > 0;
 	to->term = report.term;
 	to->last_term = report.last_term;
 	to->last_index = report.last_index;
+	to->applied_index = report.applied_index;
 }
 
 static void look_at_servers(const struct node *node, struct replica *replica,
@@ -76,22 +76,43 @@ static bool has_majority(const struct survey *survey)
 	return there > voters / 2;
 }
 
-/* The local replica, if it has tables and nobody is left to catch up from. */
+/*
+ * No replica is up to date, so the newest tables count. The local ones do only
+ * if nobody is left to catch up from, or that has stood still.
+ */
 static const struct survey_server *last_resort(const struct node *node,
 					       const struct survey *survey)
 {
 	struct replica *replica = node_replica(node, survey->group);
+	const struct survey_server *other = NULL;
 	const struct survey_server *own = NULL;
+	bool alone = true;
 
 	for (unsigned i = 0; i < survey->count; i++) {
 		const struct survey_server *server = &survey->servers[i];
 
-		if (server->raft_id == node_raft_id(node, survey->group))
-			own = server;
-		else if (server->alive)
-			return NULL;
+		if (server->raft_id == node_raft_id(node, survey->group)) {
+			own = replica_env(replica) ? server : NULL;
+			continue;
+		}
+		alone &= !server->alive;
+		if (server->is_behind &&
+		    (!other || server->applied_index > other->applied_index))
+			other = server;
 	}
-	return replica && replica_env(replica) ? own : NULL;
+	if (other && (!own || other->applied_index > own->applied_index))
+		return other;
+	return alone || survey->stuck ? own : NULL;
+}
+
+bool survey_goes_back(const struct survey *survey)
+{
+	const struct survey_server *best = survey->best;
+
+	for (unsigned i = 0; best && !best->votes && i < survey->count; i++)
+		if (&survey->servers[i] != best && survey->servers[i].alive)
+			return true;
+	return false;
 }
 
 static enum survey_verdict judge(const struct node *node, struct survey *survey)
@@ -131,6 +152,7 @@ bool survey_group(const struct node *node, uint32_t group,
 	if (!replica)
 		return false;
 	replica_get_status(replica, &status);
+	survey_r->stuck = status.stuck && !status.parked;
 	survey_r->last_term = status.last_term;
 	survey_r->last_index = status.last_index;
 	look_at_servers(node, replica, survey_r);

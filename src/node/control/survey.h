@@ -34,17 +34,20 @@ struct survey_server {
 	uint64_t silent_ms; /* since its node's last report */
 	bool alive;         /* its node was heard lately */
 	bool votes;         /* and this replica could do it: it is not parked */
+	bool is_behind;     /* it does not, but has tables: it catches up */
 
-	/* if it votes */
+	/* if it has reported */
 	uint64_t term;
 	uint64_t last_term;
 	uint64_t last_index;
+	uint64_t applied_index;
 };
 
 struct survey {
 	uint32_t group;
 	enum survey_verdict verdict;
 	bool steps_down;    /* this node leads it without a majority */
+	bool stuck;         /* the copy here waits in vain for newer tables */
 	uint64_t last_term; /* of the copy here */
 	uint64_t last_index;
 	unsigned count;
@@ -55,6 +58,9 @@ struct survey {
 /* Of a group that has a replica here; false: it has none. */
 bool survey_group(const struct node *node, uint32_t group,
 		  struct survey *survey_r);
+
+/* A running replica has committed entries that `best` lacks, but no tables. */
+bool survey_goes_back(const struct survey *survey);
 
 static inline uint32_t survey_node(const struct survey_server *server)
 {

@@ -9,6 +9,7 @@
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
+#include "node/core/restart/removed.h"
 #include "raft/replica/divergence/divergence.h"
 
 /* ---- what the replicas tell ---- */
@@ -95,6 +96,11 @@ static void hook_parked(void *arg, struct replica *replica, const char *why)
 {
 	struct node_group *group = arg;
 
+	if (removed_has_begun(group->node->removed)) {
+		if (group->number != 0)
+			presence_end(group);
+		return;
+	}
 	if (group->number == 0 &&
 	    replica_divergence(replica) != DIVERGENCE_NONE) {
 		LOG_ERROR("the directory has diverged; this node serves no "
@@ -106,8 +112,8 @@ static void hook_parked(void *arg, struct replica *replica, const char *why)
 		LOG_ERROR("the directory is parked: %s; this node cannot serve "
 			  "clients without it. If other nodes are running, "
 			  "remove this node with `murderctl remove` on one of "
-			  "them, then join it again with an empty data "
-			  "directory; on a single node, `murderctl salvage` "
+			  "them, move its data directory aside, and join it "
+			  "again; on a single node, `murderctl salvage` "
 			  "exports the mail",
 			  why);
 		return;

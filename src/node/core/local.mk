@@ -43,8 +43,9 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/autoconfig/autoconfig_settings.h \
 	src/node/core/sieve_settings.c src/node/core/sieve_settings.h \
 	src/node/core/body_volume.c src/node/core/body_volume.h \
+	src/node/core/restart/removed.c src/node/core/restart/removed.h \
 	src/node/core/room.c src/node/core/room.h \
-	src/node/core/shown.c src/node/core/shown.h \
+	src/node/core/restart/shown.c src/node/core/restart/shown.h \
 	src/node/core/small_file.c src/node/core/small_file.h \
 	src/node/core/usage_read.c \
 	src/node/core/usage_read.h \

@@ -109,6 +109,7 @@ struct join_op;
 struct peer_bulk;
 struct proposer;
 struct recover;
+struct removed;
 struct remotes;
 struct server;
 
@@ -173,6 +174,7 @@ struct node {
 	struct compactor *compactor; /* shrinks the LMDB files */
 
 	struct quarantine *quarantine; /* replicas that were set aside */
+	struct removed *removed;       /* the end of a node that was removed */
 
 	struct topology *topology; /* which links this node has */
 	struct clones *clones;     /* keeps copies of members out */

@@ -35,7 +35,7 @@
 #include "node/core/remotes.h"
 #include "node/core/roster.h"
 #include "node/core/room.h"
-#include "node/core/shown.h"
+#include "node/core/restart/shown.h"
 #include "node/core/small_file.h"
 #include "raft/net/read_peers.h"
 #include "raft/replica/replica_checkpoint.h"
@@ -44,8 +44,8 @@
 #include "store/reserve.h"
 
 struct node_storage {
-	bool clean;    /* the last stop was a clean one */
-	bool stranded; /* no log and no peer: the tables never change */
+	bool clean;       /* the last stop was a clean one */
+	bool stranded;    /* no log and no peer: the tables never change */
 	struct buf shown; /* what that stop has recorded (shown.h) */
 	bool knows_shown;
 	struct sizes_budget log_budget; /* entries in memory */

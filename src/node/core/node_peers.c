@@ -21,6 +21,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node_courier.h"
 #include "node/core/remotes.h"
+#include "node/core/restart/removed.h"
 #include "node/core/roster.h"
 
 #define SOFTWARE "Murder " PACKAGE_VERSION
@@ -33,7 +34,6 @@ _Static_assert(PEERS_ADDRESSES_MAX >= DIRECTORY_ADDRESSES_MAX,
 struct node_links {
 	_Atomic uint64_t linking_ms; /* monotonic time of their start; or 0 */
 	bool has_roster;             /* the start has found the roster file */
-	struct keeper_write removed_write; /* records this node's removal */
 	node_peers_stopped *peers_stopped;
 };
 
@@ -122,28 +122,10 @@ static void hook_told(void *arg, uint32_t from, struct slice payload)
 	task_post(io_loop_executor(node->main), &told->task, told_on_main);
 }
 
-static void removal_noted(struct keeper_write *write)
+static void is_removed(struct node *node, uint32_t peer)
 {
-	const struct node *node = write->owner;
-
-	if (write->err)
-		LOG_WARN("cannot write %s/node: the next start will learn of "
-			 "the removal from the other nodes",
-			 node->settings->data);
-}
-
-/* What is here belongs to nobody any more, and is never served again. */
-static void is_removed(struct node *node)
-{
-	if (node->identity.removed || !node->keeper)
-		return;
-	LOG_ERROR("this node was removed from its cluster: stopping; the "
-		  "cluster no longer uses its data; to join again, start with "
-		  "an empty data directory");
-	node->identity.removed = true;
-	node->links->removed_write.owner = node;
-	keeper_write(node->keeper, &node->links->removed_write, removal_noted);
-	node_stop(node);
+	if (node->removed)
+		removed_begin(node->removed, peer);
 }
 
 /* Its own copy of the directory seldom gets so far. */
@@ -151,8 +133,7 @@ static void removed_on_main(struct task *task)
 {
 	struct told *told = container_of(task, struct told, task);
 
-	LOG_INFO("node %u reports that this node was removed", told->peer);
-	is_removed(told->node);
+	is_removed(told->node, told->peer);
 	mem_free(told);
 }
 
@@ -312,7 +293,7 @@ static void set_members(struct node *node, const struct peers_member *members,
 		return;
 	publish_members(node, members, count);
 	if (self->state == DIRECTORY_MEMBER_REMOVED) {
-		is_removed(node);
+		is_removed(node, 0);
 		return;
 	}
 	node_publish(&node->events, &event);

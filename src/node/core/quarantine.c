@@ -11,6 +11,7 @@
 #include "node/core/log_end.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
+#include "node/core/restart/removed.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/replica_discard.h"
 #include "store/pages/flag_file.h"
@@ -60,6 +61,7 @@ static void list_name(void *arg, const char *name)
 	entry.group = (uint32_t)group;
 	entry.parked = has_flag(listing, entry.path, QUARANTINE_PARKED_FILE);
 	entry.diverged = has_flag(listing, entry.path, DIVERGED_FILE);
+	entry.partial = has_flag(listing, entry.path, PARTIAL_FILE);
 	if (!listing->err)
 		listing->err = listing->visit(listing->arg, &entry);
 	buf_fini(&path);
@@ -289,7 +291,7 @@ void quarantine_describe(const struct quarantine *quarantine, struct buf *out)
 	for (unsigned i = 0; i < node->group_count; i++)
 		add_if_diverged(node_group(node, i), &names);
 	buf_add_slice(&names, buf_slice(&quarantine->diverged));
-	if (names.len > 0)
+	if (names.len > 0 && !removed_has_begun(node->removed))
 		buf_printf(out,
 			   "the cluster has lost acknowledged changes that "
 			   "this node still has; another node was probably "

@@ -31,6 +31,7 @@ struct quarantine_entry {
 	uint32_t group;
 	bool parked;
 	bool diverged;
+	bool partial;
 };
 
 typedef enum err quarantine_visit(void *arg,

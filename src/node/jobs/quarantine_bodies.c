@@ -39,6 +39,13 @@ static enum err scan_replica(void *arg, const struct quarantine_entry *entry)
 
 	if (entry->group == 0 || !(entry->parked || scan->any_diverged))
 		return ERR_NONE;
+	if (entry->partial) {
+		LOG_WARN("sweep: deleting nothing while %s exists; save its "
+			 "mail with `murderctl salvage --quarantine`, then "
+			 "delete it",
+			 entry->path);
+		return ERR_UNAVAILABLE;
+	}
 	LOG_INFO("sweep: keeping the messages of %s until it is deleted",
 		 entry->path);
 	err = tables_open_read_only(entry->path, mailgroup_table_names,

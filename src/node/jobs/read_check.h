@@ -20,6 +20,7 @@ struct read_check;
 /* `lacks`: the store has no entry for some body that the group refers to. */
 typedef void read_check_ended(void *arg, struct node_group *group, bool lacks);
 
+/* Stop it, and free it when it is not busy. */
 struct read_check *read_check_new(struct node *node, read_check_ended *ended,
 				  void *arg);
 void read_check_stop(struct read_check *check);

@@ -702,6 +702,7 @@ void replica_get_status(struct replica *replica,
 		.missing = atomic_load(&replica->applier.missing_count),
 		.abstains = atomic_load(&published->abstains),
 		.lost_alone = atomic_load(&published->lost_alone),
+		.stuck = atomic_load(&replica->import.stuck),
 		.slots_taken = atomic_load(&replica->proposer->slots_taken),
 	};
 	status_r->parked = status_r->parked_why != NULL;

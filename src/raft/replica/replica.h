@@ -334,6 +334,8 @@ void replica_body_unnamed(struct replica *replica, const struct sha256 *hash,
 
 /* ---- state for people ---- */
 
+#define REPLICA_STUCK_MS 10000
+
 struct replica_status {
 	uint32_t group;
 	bool leader;
@@ -355,6 +357,7 @@ struct replica_status {
 
 	/* its state is being brought up: octets of a copy, else entries */
 	bool importing;
+	bool stuck; /* ... but it has not advanced for REPLICA_STUCK_MS */
 	uint64_t import_done;
 	uint64_t import_total; /* 0: not known */
 	uint32_t slots_taken;

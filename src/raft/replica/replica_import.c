@@ -352,10 +352,26 @@ static bool waits_in_vain(struct replica *replica)
 	       replica_now(replica) - import->began_ms >= REPLICA_IMPORT_ASK_MS;
 }
 
+static void watch_progress(struct replica *replica)
+{
+	struct replica_import *import = &replica->import;
+	uint64_t now = replica_now(replica);
+	uint64_t progress =
+		replica->applier.done + atomic_load(&import->written);
+
+	if (!replica->importing || import->out || import->progress_ms == 0 ||
+	    progress != import->progress)
+		import->progress_ms = now;
+	import->progress = progress;
+	atomic_store(&import->stuck,
+		     now - import->progress_ms >= REPLICA_STUCK_MS);
+}
+
 void replica_import_tick(struct replica *replica)
 {
 	struct replica_import *import = &replica->import;
 
+	watch_progress(replica);
 	if (replica->importing && replica_is_raft_leader(replica))
 		hand_over(replica);
 	if (import->state != IMPORT_ASKED && import->state != IMPORT_ENTRIES)

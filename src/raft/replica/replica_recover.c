@@ -42,13 +42,14 @@ static bool has_leader(struct replica *replica)
 		silent < HEARTBEATS_SILENT * (uint64_t)rules->heartbeat_ms);
 }
 
-static enum err check(struct replica *replica)
+static enum err check(struct replica *replica,
+		      const struct replica_recovery *recovery)
 {
 	if (replica->state != REPLICA_RUNNING || replica->park_why != NULL ||
 	    !replica->raft_open || replica->import.at_start ||
 	    replica->import.renews)
 		return ERR_UNAVAILABLE;
-	if (has_leader(replica))
+	if (has_leader(replica) && !recovery->deposes)
 		return ERR_INUSE;
 	if (compat_server(&replica->raft, replica->options.raft_id) == NULL)
 		return ERR_INVALID;
@@ -182,16 +183,16 @@ enum err replica_recover(struct replica *replica,
 	struct raft_entry entries[2];
 	struct compat_view view;
 	uint64_t term;
-	enum err err = check(replica);
+	enum err err = check(replica, recovery);
 
 	if (err != ERR_NONE)
 		return err;
 	if (replica->io.rules.snapshotting)
 		return ERR_BUSY;
-	if (replica->importing) {
+	if (replica->importing)
 		end_catch_up(replica);
+	if (replica->importing || replica->io.rules.snapshotting)
 		return ERR_BUSY;
-	}
 	replica_view(replica, &view);
 	term = 1 + (recovery->term > view.term ? recovery->term : view.term);
 	LOG_WARN("group %u: majority lost: this replica continues as the only "

@@ -13,6 +13,7 @@
 #ifndef RAFT_REPLICA_RECOVER_H
 #define RAFT_REPLICA_RECOVER_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -22,7 +23,8 @@ struct replica;
 struct replica_recovery {
 	const uint64_t *left; /* raft ids of the others that are left */
 	unsigned left_count;
-	uint64_t term; /* the highest that one of them is in */
+	uint64_t term; /* the highest that a running replica is in */
+	bool deposes;  /* a leader that has no tables, and so never serves */
 };
 
 /*

@@ -25,7 +25,8 @@
 static const char what_to_do[] =
 	"Nothing was changed. Do not delete WAL files: they may hold the only "
 	"copy of acknowledged mail. If other nodes have replicas, remove this "
-	"node, empty its data directory and join it again. Otherwise restore "
+	"node, move its data directory aside and join it again. Otherwise "
+	"restore "
 	"the whole data directory from a backup.";
 
 /* Where the reading stands. */

@@ -72,6 +72,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/probe_logins.c \
 	src/server/admin/health/probe_master.c \
 	src/server/admin/health/probe_relay.c \
+	src/server/admin/health/returned_nodes.c \
+	src/server/admin/health/returned_nodes.h \
 	src/server/admin/health/restores.c \
 	src/server/admin/health/restores.h \
 	src/server/admin/health/probe_sso.c \

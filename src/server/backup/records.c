@@ -8,6 +8,7 @@
 #include "cluster/directory/api_token/api_token.h"
 #include "cluster/directory/closed/closed_group.h"
 #include "cluster/directory/roles.h"
+#include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
@@ -88,7 +89,7 @@ static bool describes_layout(struct slice name)
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		if (slice_eq(name, slice_str(names[i])))
 			return true;
-	return false;
+	return slice_has_prefix(name, SLICE_LIT(LOST_NODE_PREFIX));
 }
 
 static enum err plan_setting(struct record_step *step)

@@ -5,7 +5,8 @@
  *
  * The answer has "name" and "inbox", and one of "exists", "taken" (by another
  * person) and "missing". With "into", it is about the user of that name.
- * A user who exists has a "user_id".
+ * A user who exists has a "user_id". One whom this cluster has removed has
+ * "removed".
  * "unfinished" says that the setting "mark" names the user.
  */
 #include "base/mem.h"
@@ -145,6 +146,9 @@ static void work(struct admin_call *call)
 	lookup->source = record_source_of(call->node, lookup->txn, call->args);
 	json_object_set_new(lookup->result, identify(lookup, &name),
 			    json_true());
+	if (lookup->source.is_own &&
+	    undo_user_is_removed(lookup->txn, field_number(call->args, "id")))
+		json_object_set_new(lookup->result, "removed", json_true());
 	if (field_flag(lookup->result, "exists") &&
 	    directory_user_find(lookup->txn, name, &user))
 		field_set_number(lookup->result, "user_id", user.id);

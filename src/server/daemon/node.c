@@ -5,6 +5,7 @@
  *     was ever initialised) -> certificates -> admin socket -> listeners ->
  *     services
  */
+#include "node/core/restart/removed.h"
 #include "server/daemon/daemon.h"
 
 #include <string.h>
@@ -142,11 +143,9 @@ static enum err open_groups(struct node *node, struct buf *why)
 	enum err err;
 
 	if (node->identity.removed) {
-		buf_printf(why,
-			   "%s: this node was removed from its cluster, which "
-			   "keeps its mail; to join again, start with an empty "
-			   "data directory",
+		buf_printf(why, "%s: this node was removed from its cluster; ",
 			   node->settings->data);
+		removed_advise(node, why);
 		return ERR_CANNOT;
 	}
 	err = body_volume_check(node, why);

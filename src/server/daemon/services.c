@@ -17,6 +17,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node_courier.h"
 #include "node/core/quarantine.h"
+#include "node/core/restart/removed.h"
 #include "node/core/roster.h"
 #include "node/jobs/body_audit.h"
 #include "node/jobs/claims.h"
@@ -85,6 +86,8 @@
 	  settings_watch_is_busy, no_free) \
 	X(node, quarantine, quarantine_new, quarantine_stop, \
 	  quarantine_is_busy, quarantine_free) \
+	X(node, removed, removed_new, no_stop, \
+	  removed_is_busy, removed_free) \
 	X(node, courier, node_courier_new, no_stop, \
 	  courier_is_busy, courier_free) \
 	X(node, repair, node_repair_new, repair_stop, \

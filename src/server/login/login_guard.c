@@ -15,7 +15,7 @@
 #include "server/conn/server.h"
 #include "server/login/client_login.h"
 #include "node/core/node.h"
-#include "node/core/shown.h"
+#include "node/core/restart/shown.h"
 #include "node/flow/flow.h"
 
 #define CHECKS_PER_LIMIT 10

@@ -24,7 +24,7 @@
 #include "server/mailbox/imap_copy.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
-#include "node/core/shown.h"
+#include "node/core/restart/shown.h"
 #include "node/mesh/peers_distance.h"
 
 /* How often it is tried whether there are links. */
@@ -435,13 +435,14 @@ void channels_follow_health(struct server *server)
 
 /* ---- asking ---- */
 
-static uint64_t floor_of(const struct far *far, const struct mail_handle *handle)
+static uint64_t floor_of(const struct far *far,
+			 const struct mail_handle *handle)
 {
 	uint64_t floor = far->group == handle->group ? handle->floor : 0;
-	uint64_t shown = far->takes_old
-				 ? shown_index(handle->access->loop->node,
-					       far->group)
-				 : 0;
+	uint64_t shown =
+		far->takes_old
+			? shown_index(handle->access->loop->node, far->group)
+			: 0;
 
 	return shown > floor ? shown : floor;
 }

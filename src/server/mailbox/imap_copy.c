@@ -5,7 +5,7 @@
 
 #include "server/mailbox/channel_near.h"
 #include "node/core/node.h"
-#include "node/core/shown.h"
+#include "node/core/restart/shown.h"
 
 static struct replica *replica_of(const struct mail_handle *handle,
 				  uint32_t group)

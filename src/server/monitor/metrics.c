@@ -17,6 +17,7 @@
 #include "jmap/methods.h"
 #include "node/core/node.h"
 #include "server/admin/health/restores.h"
+#include "server/admin/health/returned_nodes.h"
 #include "server/admin/health/trouble_checks.h"
 #include "server/conn/capacity.h"
 #include "server/conn/meters.h"
@@ -311,6 +312,8 @@ static void add_troubles(struct exposition *text, const json_t *status)
 	}
 	exposition_label(text, "kind", RESTORES_TROUBLE);
 	exposition_number(text, has_trouble(status, RESTORES_TROUBLE));
+	exposition_label(text, "kind", RETURNED_TROUBLE);
+	exposition_number(text, has_trouble(status, RETURNED_TROUBLE));
 }
 
 /* ---- replicas ---- */

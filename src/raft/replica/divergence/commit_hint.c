@@ -58,7 +58,8 @@ void commit_hint_replay(struct replica *replica)
 		if (stored.type != RAFT_COMMAND)
 			continue;
 		if (entry_decode(stored.data, &entry) != ERR_NONE ||
-		    entry.index != index || entry.group != replica->options.group)
+		    entry.index != index ||
+		    entry.group != replica->options.group)
 			return; /* the replica is parked when raft gets there */
 		applier_push(&replica->applier, index, entry.term, stored.data);
 	}

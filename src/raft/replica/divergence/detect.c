@@ -48,6 +48,7 @@ void divergence_begin(struct replica *replica, const struct wal_state *log)
 		*hint = (struct history_term){ 0 };
 	divergence_note(replica, meta->applied_index, meta->applied_term);
 	divergence_note(replica, hint->last, hint->term);
+	divergence_note(replica, log->marker.index, log->marker.term);
 }
 
 static bool is_same(const struct divergence_leader *a,

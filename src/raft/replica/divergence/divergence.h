@@ -14,6 +14,9 @@ struct replica;
 /* The flag file in the directory of such a replica. */
 #define DIVERGED_FILE "diverged"
 
+/* Beside it: the tables lack entries, so they do not name all its bodies. */
+#define PARTIAL_FILE "partial"
+
 enum divergence {
 	DIVERGENCE_NONE,
 	DIVERGENCE_SAVING, /* parked; its log is still needed */
@@ -22,6 +25,12 @@ enum divergence {
 
 /* From any executor. */
 enum divergence replica_divergence(struct replica *replica);
+
+/*
+ * The node was removed: the replica is parked and saved like one that has
+ * diverged. On the log loop; it does nothing to one that is already parked.
+ */
+void replica_set_aside(struct replica *replica);
 
 /* A peer has shown that this node was reverted. From any executor. */
 bool replica_was_reverted(struct replica *replica);

@@ -83,6 +83,7 @@ struct commit_hint {
 struct divergence_save {
 	_Atomic enum divergence state;
 	bool has_log; /* the applier has got all its entries */
+	bool partial; /* PARTIAL_FILE */
 	uint64_t due_ms;
 	bool busy;
 

@@ -41,6 +41,14 @@ void divergence_park(struct replica *replica)
 	replica_park(replica, reason);
 }
 
+void replica_set_aside(struct replica *replica)
+{
+	if (!replica_is_live(replica))
+		return;
+	atomic_store(&replica->save.state, DIVERGENCE_SAVING);
+	replica_park(replica, "the node was removed");
+}
+
 static struct replica *replica_of(struct task *task)
 {
 	return container_of(task, struct replica, save.task);
@@ -111,6 +119,7 @@ static void read_begin(struct replica *replica)
 	struct wal_state log;
 
 	wal_group_get_state(replica->io.log, &log);
+	replica->save.partial = first < log.first || replica->import.renews;
 	if (first < log.first || first > log.last) {
 		replica->save.has_log = true;
 		return;
@@ -133,9 +142,13 @@ static void flag_done(struct task *task)
 static void flag_run(struct task *task)
 {
 	struct replica *replica = replica_of(task);
+	struct disk *disk = replica->options.env.disk;
+	enum err err = ERR_NONE;
 
-	replica->save.err = flag_file_set(replica->options.env.disk,
-					  replica->path, DIVERGED_FILE);
+	if (replica->save.partial)
+		err = flag_file_set(disk, replica->path, PARTIAL_FILE);
+	replica->save.err =
+		err ? err : flag_file_set(disk, replica->path, DIVERGED_FILE);
 	task_post(replica->options.log_loop, task, flag_done);
 }
 

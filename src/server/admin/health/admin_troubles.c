@@ -7,6 +7,7 @@
 
 #include "server/admin/admin_call.h"
 #include "server/admin/health/restores.h"
+#include "server/admin/health/returned_nodes.h"
 #include "server/admin/health/troubles.h"
 #include "server/conn/server.h"
 
@@ -66,19 +67,31 @@ static void add_flagged(json_t *items, const struct plan_cluster *cluster,
 	}
 }
 
-/* Every node has the directory, so this is not reported to the others. */
-static void add_restores(json_t *items, const struct node *node)
+/* Every node has the directory, so these are not reported to the others. */
+static void add_recorded(json_t *items, const struct node *node)
 {
-	struct buf problem = { 0 };
+	static const struct {
+		const char *kind;
+		void (*describe)(const struct node *node, struct buf *out);
+		const char *remedy;
+	} kinds[] = {
+		{ RESTORES_TROUBLE, restores_describe, RESTORES_REMEDY },
+		{ RETURNED_TROUBLE, returned_nodes_describe, RETURNED_REMEDY },
+	};
 
-	restores_describe(node, &problem);
-	trouble_text_clean(&problem);
-	if (problem.len > 0)
-		add(items, node->identity.node, slice_str(node->identity.name),
-		    &(struct trouble){ SLICE_LIT(RESTORES_TROUBLE),
-				       buf_slice(&problem),
-				       SLICE_LIT(RESTORES_REMEDY) });
-	buf_fini(&problem);
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		struct buf problem = { 0 };
+
+		kinds[i].describe(node, &problem);
+		trouble_text_clean(&problem);
+		if (problem.len > 0)
+			add(items, node->identity.node,
+			    slice_str(node->identity.name),
+			    &(struct trouble){ slice_str(kinds[i].kind),
+					       buf_slice(&problem),
+					       slice_str(kinds[i].remedy) });
+		buf_fini(&problem);
+	}
 }
 
 json_t *admin_troubles_json(struct node *node,
@@ -88,7 +101,7 @@ json_t *admin_troubles_json(struct node *node,
 
 	add_reported(items, node->server->troubles, node->identity.node,
 		     slice_str(node->identity.name));
-	add_restores(items, node);
+	add_recorded(items, node);
 	for (unsigned i = 0; i < cluster->member_count; i++) {
 		const struct plan_member *member = &cluster->members[i];
 

@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 
+#include "base/mem.h"
 #include "base/units.h"
 #include "io/process.h"
 #include "node/core/health/disk_health.h"
@@ -17,6 +18,8 @@
 #include "server/admin/health/stalls.h"
 #include "server/conn/capacity.h"
 #include "node/control/damage_watch.h"
+#include "node/control/reports.h"
+#include "node/control/survey.h"
 #include "node/control/topology.h"
 #include "node/core/log_end.h"
 #include "node/core/node.h"
@@ -328,6 +331,33 @@ static void check_writes_held(const struct node *node,
 	buf_add_str(out, " wait until a damaged replica is rebuilt");
 }
 
+static bool is_stranded(const struct node *node,
+			struct replica *replica unused_arg,
+			const struct replica_status *status)
+{
+	return status->stuck && !status->parked &&
+	       reports_leader(node->reports, status->group) == 0;
+}
+
+static void check_stranded(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	struct group_list list = groups_where(node, is_stranded);
+	struct survey *survey;
+
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "no leader in ");
+	group_list_print(&list, out);
+	buf_add_str(out, ", and no node has sent the current tables");
+	survey = mem_zalloc(1, sizeof(*survey));
+	if (survey_group(node, list.named[0], survey) && survey->best)
+		buf_printf(out, "; %s has the newest that are left",
+			   survey->best->name);
+	mem_free(survey);
+}
+
 static void check_diverged(const struct node *node,
 			   const struct trouble_facts *facts unused_arg,
 			   struct buf *out)
@@ -593,9 +623,9 @@ const struct trouble_check trouble_checks[] = {
 	  "before this start; restarting murderd clears this report" },
 	{ "parked", check_parked,
 	  "a mail group is rebuilt from its other replicas; for the directory, "
-	  "`murderctl remove` the node and join it again with an empty data "
-	  "directory; without other replicas, restore a backup, and get newer "
-	  "mail with `murderctl salvage`" },
+	  "`murderctl remove` the node, move its data directory aside and "
+	  "join it again; without other replicas, restore a backup, and get "
+	  "newer mail with `murderctl salvage`" },
 	{ "diverged", check_diverged,
 	  "on that node, stop murderd, run `murderctl salvage --quarantine "
 	  "DATA DIR`, start murderd, and `murderctl import` the mail; deleting "
@@ -609,6 +639,10 @@ const struct trouble_check trouble_checks[] = {
 	  "check the disk; the file is rebuilt as soon as another replica is "
 	  "reachable; without other replicas, restore a backup, and get newer "
 	  "mail with `murderctl salvage`" },
+	{ "tables_missing", check_stranded,
+	  "start the nodes that are down; if they are lost for good, run "
+	  "`murderctl recover` on the node with the newest tables; see \"No "
+	  "node has current tables\" in the operations guide" },
 	{ "writes_held", check_writes_held,
 	  "start any node that is down, or wait for the copy, whose speed "
 	  "store.import_rate limits" },

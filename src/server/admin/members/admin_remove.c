@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/removal.h"
 #include "server/admin/repair/admin_loss.h"
 #include "node/control/reports.h"
@@ -122,6 +123,25 @@ static void removed(struct admin_call *call)
 		answer);
 }
 
+static void change(struct admin_call *call)
+{
+	admin_change_member(call, "remove", to_removed, removed);
+}
+
+static void mark_and_change(struct admin_call *call)
+{
+	const struct remove_state *state = call->state;
+
+	if (state->loss.messages == 0 && state->hunt.unasked == 0 &&
+	    json_array_size(state->elsewhere) == 0)
+		change(call);
+	else
+		admin_propose(call, 0, DIRECTORY_SETTING_PUT,
+			      lost_node_encode(state->node, LOST_NODE_LOST,
+					       admin_body(call)),
+			      "remove", change);
+}
+
 /* `agreed` is what the caller was shown, by the names of the answer. */
 static bool is_agreed(const struct admin_call *call, const char *what,
 		      uint64_t found)
@@ -143,7 +163,7 @@ static void judged(struct admin_call *call)
 		   is_agreed(call, "elsewhere",
 			     json_array_size(state->elsewhere))) {
 		call->stop = NULL;
-		admin_change_member(call, "remove", to_removed, removed);
+		mark_and_change(call);
 	} else {
 		admin_fail(call, ERR_MISSING_BODY,
 			   "remove: more messages may lose their bodies than "

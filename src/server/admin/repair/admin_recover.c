@@ -40,7 +40,7 @@ static json_t *server_json(const struct survey_server *server)
 		json_object_set_new(
 			item, "silent_ms",
 			json_integer((json_int_t)server->silent_ms));
-	if (server->votes) {
+	if (server->votes || server->is_behind) {
 		json_object_set_new(
 			item, "last_term",
 			json_integer((json_int_t)server->last_term));
@@ -64,6 +64,8 @@ static json_t *survey_json(const struct survey *survey)
 			 verdict_text(survey->verdict), "last_term",
 			 (json_int_t)survey->last_term, "last_index",
 			 (json_int_t)survey->last_index, "replicas", servers);
+	if (survey->verdict == SURVEY_LOST && survey_goes_back(survey))
+		json_object_set_new(item, "goes_back", json_true());
 	if (survey->verdict == SURVEY_ELSEWHERE)
 		json_object_set_new(
 			item, "newest",

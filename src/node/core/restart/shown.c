@@ -2,7 +2,7 @@
  * The indexes that were shown (shown.h). The file lists the group (u32) and the
  * index (u64) of each. Older releases leave it empty, and do not read it.
  */
-#include "node/core/shown.h"
+#include "node/core/restart/shown.h"
 
 #include "base/pack.h"
 #include "node/core/node.h"

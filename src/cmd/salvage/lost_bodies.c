@@ -1,0 +1,156 @@
+/*
+ * Restores lost bodies from an export (salvage.h). Their messages still exist,
+ * so an import would leave them out.
+ *
+ *   list the hashes that each group lacks -> if there are any, hash each file
+ */
+#include <inttypes.h>
+#include <sys/stat.h>
+
+#include "cmd/backup/files.h"
+#include "cmd/backup/restore_bodies.h"
+#include "cmd/salvage/salvage.h"
+#include "mail/strip.h"
+
+struct search {
+	struct ctl *ctl;
+	bool dry;
+	json_t *lost; /* by hash: an array of groups */
+	uint64_t restored;
+	bool failed;
+};
+
+static enum err note_lost(void *arg, json_int_t group, json_t *message)
+{
+	struct search *search = arg;
+	const char *hash = field_string(message, "hash");
+	json_t *groups = json_object_get(search->lost, hash);
+	size_t count = json_array_size(groups);
+
+	if (!groups)
+		json_object_set_new(search->lost, hash, groups = json_array());
+	if (count == 0 ||
+	    json_integer_value(json_array_get(groups, count - 1)) != group)
+		json_array_append_new(groups, json_integer(group));
+	return ERR_NONE;
+}
+
+static enum err list_lost(struct search *search)
+{
+	const json_t *group;
+	json_t *status;
+	enum err err = request(search->ctl, "status", json_object(), &status);
+
+	FIELD_EACH (json_object_get(status, "cluster_groups"), group) {
+		json_int_t number = (json_int_t)field_number(group, "group");
+
+		if (!err && number != 0)
+			err = absent_bodies_each(search->ctl, number, true,
+						 note_lost, search);
+	}
+	json_decref(status);
+	return err;
+}
+
+static enum err send_body(struct ctl *ctl, json_t *group, json_t *hash,
+			  struct slice body)
+{
+	uint64_t since_ms = 0;
+	enum err err;
+	bool again;
+
+	do {
+		json_t *answer;
+
+		/* If these fail, the answer has the reason. */
+		if (!admin_client_request(&ctl->client, "restore.body",
+					  json_pack("{s:O, s:O, s:I}", "group",
+						    group, "hash", hash, "size",
+						    (json_int_t)body.len)))
+			(void)!admin_client_send(&ctl->client, body);
+		err = request_answer(ctl, &answer);
+		again = err && request_may_repeat(ctl, err, answer, &since_ms);
+		json_decref(answer);
+	} while (again);
+	return err;
+}
+
+static void offer(struct search *search, struct slice body)
+{
+	struct sha256 digest;
+	json_t *group;
+	json_t *hash;
+
+	sha256(body, &digest);
+	hash = field_of_hash(&digest);
+	FIELD_EACH (json_object_get(search->lost, json_string_value(hash)),
+		    group) {
+		if (!search->dry && send_body(search->ctl, group, hash, body))
+			search->failed = true;
+		else
+			search->restored++;
+	}
+	json_object_del(search->lost, json_string_value(hash));
+	json_decref(hash);
+}
+
+/* A Maildir has LF where the cluster has CRLF. */
+static void offer_file(struct search *search, const char *path, size_t size)
+{
+	struct mail_strip strip = { 0 };
+	struct buf stored = { 0 };
+	struct buf file = { 0 };
+
+	if (file_read(path, size, &file)) {
+		offer(search, buf_slice(&file));
+		mail_strip_feed(&strip, buf_slice(&file), &stored);
+		if (strip.added > 0)
+			offer(search, buf_slice(&stored));
+	} else {
+		search->failed = !tell_errno("read", path);
+	}
+	buf_fini(&stored);
+	buf_fini(&file);
+}
+
+static void search_folder(struct search *search, const char *folder)
+{
+	json_t *names = directory_list(folder, "");
+	struct buf path = { 0 };
+	const json_t *name;
+	struct stat file;
+
+	search->failed |= !names;
+	FIELD_EACH (names, name) {
+		if (search->failed || json_object_size(search->lost) == 0)
+			break;
+		buf_clear(&path);
+		buf_printf(&path, "%s/%s", folder, json_string_value(name));
+		ctl_draw_progress(search->ctl, 0, 0, "looking for lost bodies");
+		if (lstat(buf_cstr(&path), &file) != 0)
+			search->failed = !tell_errno("read", buf_cstr(&path));
+		else if (S_ISDIR(file.st_mode))
+			search_folder(search, buf_cstr(&path));
+		else if (S_ISREG(file.st_mode))
+			offer_file(search, buf_cstr(&path),
+				   (size_t)file.st_size);
+	}
+	buf_fini(&path);
+	json_decref(names);
+}
+
+bool salvage_restore_bodies(struct ctl *ctl, const char *top, bool dry)
+{
+	struct search search = { .ctl = ctl,
+				 .dry = dry,
+				 .lost = json_object() };
+
+	search.failed = list_lost(&search) != ERR_NONE;
+	search_folder(&search, top);
+	ctl_end_progress(ctl);
+	if (search.restored > 0)
+		(void)tell("%s %" PRIu64 " lost message bodies",
+			   dry ? "would restore" : "restored", search.restored);
+	json_decref(search.lost);
+	return !search.failed;
+}
