@@ -3,8 +3,11 @@
 may reach the other, however the account was made."""
 
 import contextlib
+import http.server
 import itertools
+import json
 import tempfile
+import threading
 from pathlib import Path
 
 import dav_client
@@ -249,6 +252,9 @@ def a_kept_address_yields_to_a_new_person():
                     for name in (names[0], names[4])] == [1, 7]
             assert node.ctl("user", "show", names[4])["aliases"] == [
                 "all@" + panel.domain, names[3]]
+            node.user(names[3])
+            node.ctl("user", "remove", names[3])
+            assert deliver(node, names[3]) == 550
 
 
 @test
@@ -289,6 +295,35 @@ def ldap_and_a_passwd_file_bind_too():
         node.ctl("user", "add", "kim", "--external")
         path.write_text(line % 22)
         assert login(node, "kim") == HELD
+
+
+class Lookup(http.server.BaseHTTPRequestHandler):
+    """Finds every user, with the id that the server has."""
+
+    def do_GET(self):
+        body = json.dumps({"account_id": self.server.account_id}).encode()
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+@test
+def a_web_service_binds_too():
+    with site() as (node, _), http.server.ThreadingHTTPServer(
+            ("127.0.0.1", 0), Lookup) as server:
+        server.account_id = "1"
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        configure(node, section(
+            "http_lookup",
+            user_url=f"http://127.0.0.1:{server.server_port}/%u"))
+        node.ctl("user", "add", "kim@web.test", "--external")
+        server.account_id = "2"
+        assert deliver(node, "kim@web.test") == 451
+        server.shutdown()
 
 
 @test

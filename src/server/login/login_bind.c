@@ -9,13 +9,16 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
+#include "cluster/access/kept_address.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/owned/profile.h"
 #include "cluster/directory/people.h"
 #include "node/core/node.h"
 #include "node/core/source_settings.h"
+#include "node/core/user_names.h"
 #include "server/login/login_account.h"
 #include "server/login/login_identity.h"
+#include "server/login/login_kept.h"
 #include "server/login/login_name.h"
 #include "server/login/login_request.h"
 
@@ -98,6 +101,7 @@ static enum err plan_reservation(struct flow *flow, struct store_txn *txn)
 /* ---- an existing account ---- */
 
 enum {
+	RELEASE,
 	ASK,
 	JUDGE,
 	PROBE_NEXT,
@@ -105,6 +109,36 @@ enum {
 	STORE,
 	REPORT
 };
+
+/* ERR_END: the account's name is no address that another user has kept. */
+static enum err find_kept(struct flow *flow, struct store_txn *txn)
+{
+	const struct settings *settings = flow->node->settings;
+	struct bind *bind = flow->owner;
+	struct directory_user user;
+	struct roster_entry entry;
+
+	return login_settings_are_external(settings) &&
+			       login_find_user(flow->node, txn,
+					       buf_slice(&bind->name), &user) &&
+			       kept_address_find(
+				       txn, user.name,
+				       user_names_default_domain(settings),
+				       &entry) &&
+			       !slice_eq(entry.user, user.name)
+		       ? ERR_NONE
+		       : ERR_END;
+}
+
+/* The alias would get this account's mail again once the account is removed. */
+static struct flow_next release(struct flow *flow)
+{
+	struct bind *bind = flow->owner;
+
+	if (flow_read(flow, 0, find_kept))
+		return flow_go(flow, ASK);
+	return login_kept_release(flow, buf_slice(&bind->name), false, ASK);
+}
 
 /* ERR_END: the sources need not be asked. */
 static enum err find_unbound(struct flow *flow, struct store_txn *txn)
@@ -218,6 +252,7 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
+	[RELEASE] = { "remove a kept address of the name", release, THEN(ASK) },
 	[ASK] = { "ask the account sources", ask, THEN(JUDGE), WAITS_LONG },
 	[JUDGE] = { "judge their answer", judge, THEN(PROBE_NEXT, STORE),
 		    TAKES_ERRORS },

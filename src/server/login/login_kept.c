@@ -25,6 +25,7 @@ struct release {
 	struct buf alias;
 	struct buf keeper; /* the renamed user */
 	uint64_t keeper_identity;
+	bool has_account;   /* of the old name, and not the keeper's */
 	bool keeper_is_own; /* it has a password in the cluster */
 	struct login_name_found found;
 	uint64_t shown; /* for the old name */
@@ -62,6 +63,9 @@ static enum err read_keeper(struct flow *flow, struct store_txn *txn)
 	release->keeper_is_own = login_has_own_password(txn, &user);
 	release->keeper_identity =
 		login_identity_bound(flow->node, txn, user.name);
+	release->has_account =
+		login_find_user(flow->node, txn, entry.name, &user) &&
+		!slice_eq(user.name, entry.user);
 	return ERR_NONE;
 }
 
@@ -72,6 +76,8 @@ static struct flow_next ask_old(struct flow *flow)
 
 	if (err)
 		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
+	if (release->has_account)
+		return flow_go(flow, REMOVE);
 	return login_name_await(flow, buf_slice(&release->alias),
 				&release->found, COMPARE);
 }
@@ -157,7 +163,7 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[ASK_OLD] = { "ask for the old name", ask_old, THEN(COMPARE),
+	[ASK_OLD] = { "ask for the old name", ask_old, THEN(COMPARE, REMOVE),
 		      WAITS_LONG },
 	[COMPARE] = { "compare the ids", compare, THEN(COMPARE_NEW, REMOVE),
 		      TAKES_ERRORS, WAITS_LONG },

@@ -1,6 +1,6 @@
 /*
  * A renamed user keeps the old address only until an account source gives that
- * name to another person. The alias is then removed.
+ * name to another person, or another account has it. The alias is then removed.
  */
 #ifndef SERVER_LOGIN_KEPT_H
 #define SERVER_LOGIN_KEPT_H
