@@ -174,7 +174,7 @@ static void answer(struct flow *flow)
 	struct imap_ask *ask = request->ask;
 
 	ask->err = flow->err;
-	if (ask->err == ERR_GONE && handle->name.is_lost)
+	if (ask->err == ERR_GONE && handle->name.differs)
 		ask->why = "the selected mailbox was renamed";
 	attempt_free(request);
 	mem_free(request);

@@ -117,6 +117,8 @@ bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r)
 	if (found) {
 		mail_access_saw_mailbox(handle->access, &mailbox);
 		open_name_compare(handle, txn, &mailbox);
+	} else {
+		handle->name.differs = false;
 	}
 	ok = store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
