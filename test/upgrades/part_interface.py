@@ -11,7 +11,7 @@ import level_8
 import level_20
 import murder
 import scrape
-from contents import DUMP, configure, fill, work
+from contents import DUMP, configure, fill, view, work
 from murder import message
 from polling import until
 from rig import (NEW, from_each_release, from_releases, switch, text_file,
@@ -167,7 +167,7 @@ def sample_settings(top):
     return found
 
 
-@from_each_release
+@from_releases(lambda level: level >= 8)  # level 4 checks no files
 def every_old_setting_takes_its_sample_value(old):
     """Alone, unless the old release refuses it without others too."""
     def refusal(build, path):
@@ -202,8 +202,10 @@ def series(node):
 
 
 def routes(node):
-    """Those of the REST API, with their fields."""
-    return keys(api_client.Api(node, None).ok("GET", "/openapi.json"))
+    """Those of the REST API, with their fields. A reply may gain forms."""
+    document = api_client.Api(node, None).ok("GET", "/openapi.json")
+    return {(path.replace(".anyOf[]", ""), kind)
+            for path, kind in keys(document)}
 
 
 @from_releases(lambda level: level >= 8)
@@ -215,7 +217,7 @@ def the_old_metrics_and_routes_are_there(old):
 
     nodes = three_nodes(old.build)
     for node in nodes:
-        configure(scrape.monitored(node), old)
+        scrape.monitored(configure(node, old))
     with nodes:
         fill(nodes[0], old)
         nodes.settle()
@@ -223,7 +225,9 @@ def the_old_metrics_and_routes_are_there(old):
         assert len(series(nodes[0])) > 100
         for node in nodes:
             switch(nodes, node, NEW)
-        work(nodes[0], old, 100)  # some series begin with their first event
+        # Some series begin with their first event.
+        work(nodes[0], old, 100)
+        view(nodes[0], old)
         until(lambda: wanted - offered(), "these are gone", interval=1,
               accept=lambda gone: not gone)
 
