@@ -112,6 +112,7 @@ Accounts and access
 
 The cluster
 	*leave*, *replace*, *remove*, *key rotate*, *upgrade finish*, *events drop*,
+	*copy detach*, *outbound enable*,
 	*backend remove*, *backup prune*, *forget-restores*, and *migrate from-mupdate*
 	and *migrate to-mupdate* with *--drop*. *recover*, *recover bodies* and *remove*
 	with *--lose-bodies* give up no mail without an answer or *--yes*. The dry runs
@@ -1211,7 +1212,7 @@ until *smtp.relay* takes them. These commands work on any node.
 murderctl itself reads and writes _dir_. The _backup_ page of the manual has the
 details.
 
-*backup* [*--key-file* _file_] _dir_
+*backup* [*--key-file* _file_] [*--take-over*] _dir_
 	Add a snapshot of the running cluster to _dir_, which is created if
 	necessary. It works on any node, and writes only what _dir_ lacks. The
 	backup is compressed. If a message cannot be read, the
@@ -1225,6 +1226,11 @@ details.
 	With *--key-file*, a new _dir_ is encrypted. The file has 64 hexadecimal digits,
 	as *openssl rand -hex 32* prints them. All *backup* commands, *restore* and
 	*repair --from* then need this option.
+
+	The directory of another cluster is refused, unless this one was restored or
+	copied from it, is no test copy, and the other has taken no backup since. For 8
+	days the other can then take it back. *--take-over* makes this cluster the owner
+	in any case, and ends its being a test copy.
 
 *backup list* [*--key-file* _file_] _dir_
 	List the snapshots. This and the next two commands need no daemon.
@@ -1243,11 +1249,15 @@ details.
 	If the newest snapshot is more than an hour old, ages count from it, so that a
 	wrong clock deletes nothing.
 
+	Only the snapshots of the directory's owner count. Those of a cluster that can
+	still take it back stay. The command is refused if the murderd on this machine
+	was restored or copied from the owner.
+
 *forget-restores*
 	Give up all unfinished restores. What was restored stays, and the rest stays
 	missing. *status* no longer reports them, and backups can be taken again.
 
-*restore* [*--at* _time_] [*--merge*] [*--with-credentials*] [*--skip-damaged*] [*--dry-run*] [*--key-file* _file_] _dir_
+*restore* [*--at* _time_] [*--merge*|*--drill*] [*--with-credentials*] [*--skip-damaged*] [*--dry-run*] [*--key-file* _file_] _dir_
 	Restore the newest snapshot into a new cluster that has no users. With
 	*--merge*, add what is missing to a cluster that has some. Nothing is
 	changed if the snapshot is damaged, unless *--skip-damaged* is given. A
@@ -1256,6 +1266,9 @@ details.
 
 	*--at* selects the newest snapshot up to _time_: an age such as _2d_, a
 	date with an optional time of day and zone, or a snapshot's name.
+
+	*--drill* makes the new cluster a test copy: outbound connections are off, and it
+	does not write to _dir_.
 
 	API tokens and application passwords may have been revoked since the snapshot.
 	They are left out, with exit status 1, unless *--with-credentials* is given.
@@ -1307,6 +1320,26 @@ details.
 
 *forget-returned* _name_
 	End the report _node_returned_ for this node. Its data directory is not changed.
+
+## Test copies
+
+The _staging_ page of the manual has the details.
+
+*copy detach* [*--dry-run*] _data_ [_name_=_host_:_port_...]
+	Make _data_, a copied data directory that no murderd uses, a cluster of its
+	own: with a new id and key, and with outbound connections off. For copies of
+	several nodes, run it on each with the same list of their names and new cluster
+	addresses. All other members are removed. murderd finishes the change at its next
+	start. Repeating the command changes nothing.
+
+*outbound disable*
+	Make no new connection to the SMTP relay, receivers of events and push, foreign
+	backends and MUPDATE masters, on any node. Outgoing mail and events stay queued.
+	It needs feature level 21.
+
+*outbound enable*
+	Allow those connections again. All that is queued is sent, in a copy also what
+	was queued in its original.
 
 ## Foreign backends
 
@@ -1807,6 +1840,14 @@ _placement_
 _weaker_defaults_
 	The settings whose default in this upgraded cluster is less safe than in a new
 	one. They do not affect _health_.
+
+_refused_copies_
+	The copies of members that were started in the last day, each with _node_,
+	_name_, _host_ and _age_ms_. They do not affect _health_.
+
+_copy_of_, _detaching_, _outbound_
+	In a test copy, the id of the original cluster; what an unfinished *copy detach*
+	waits for; and whether outbound connections are on.
 
 _troubles_
 	The reasons why nodes refuse normal work; the text output lists them after the

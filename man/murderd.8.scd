@@ -504,6 +504,8 @@ _/var/lib/murder_
 	- _cert.pem_, _key.pem_: its certificate and key for connections to other nodes
 	- _clock_: the last accepted time, by which a jump is noticed
 	- _welcome_: the other members of the cluster
+	- _home_: where the directory was last used, by which a copy is noticed
+	- _detach_: the members that were given to *murderctl copy detach*
 	- _lock_: locked by the running daemon
 	- _bodies.audit_: progress of the checks of _bodies/_; may be deleted
 	- _clean_: present only after a clean stop

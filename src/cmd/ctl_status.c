@@ -184,6 +184,19 @@ static void print_refused_copies(const json_t *copies)
 	}
 }
 
+static void print_copy(const json_t *result)
+{
+	if (json_object_get(result, "copy_of"))
+		printf("THIS IS A TEST COPY of the cluster %s\n",
+		       ctl_text(result, "copy_of"));
+	if (json_object_get(result, "detaching"))
+		printf("it is still being detached: %s\n",
+		       ctl_text(result, "detaching"));
+	if (json_is_false(json_object_get(result, "outbound")))
+		printf("outbound connections are off: no mail or event is "
+		       "sent; see `murderctl outbound enable`\n");
+}
+
 static void print_status(const json_t *result)
 {
 	if (!json_is_true(json_object_get(result, "initialised"))) {
@@ -193,6 +206,7 @@ static void print_status(const json_t *result)
 		return;
 	}
 	printf("%s\n", ctl_text(result, "page"));
+	print_copy(result);
 	print_refused_copies(json_object_get(result, "refused_copies"));
 	print_user_moves(json_object_get(result, "user_moves"));
 	print_node(result);

@@ -95,6 +95,7 @@ src_cmd_libcmd_a_SOURCES += \
 include $(srcdir)/src/cmd/backup/local.mk
 include $(srcdir)/src/cmd/dav/local.mk
 include $(srcdir)/src/cmd/migrate/local.mk
+include $(srcdir)/src/cmd/copy/local.mk
 include $(srcdir)/src/cmd/salvage/local.mk
 include $(srcdir)/src/cmd/settings/local.mk
 

@@ -218,7 +218,7 @@ static bool load(const struct ctl_invocation *line, struct settings *settings)
 
 	if (err == ERR_NOTFOUND && !config)
 		err = ERR_NONE;
-	if (err)
+	if (err && !line->command->local)
 		fputs(buf_cstr(&problems), stderr);
 	buf_fini(&problems);
 	if (data) {
@@ -252,6 +252,20 @@ static enum ctl_status connect_and_run(struct ctl *ctl,
 	return status;
 }
 
+static enum ctl_status run_locally(struct ctl *ctl,
+				   const struct ctl_invocation *line)
+{
+	struct settings settings;
+	enum ctl_status status;
+
+	settings_init(&settings);
+	if (line->command->may_connect && !ctl->socket && load(line, &settings))
+		ctl->socket = settings.admin_socket;
+	status = ctl_run_confirmed(ctl, line);
+	settings_fini(&settings);
+	return status;
+}
+
 static enum ctl_status run(const struct ctl_invocation *line)
 {
 	struct ctl ctl = { .socket = line->options[OPT_SOCKET],
@@ -261,7 +275,7 @@ static enum ctl_status run(const struct ctl_invocation *line)
 	struct settings settings;
 
 	if (line->command->local)
-		return ctl_run_confirmed(&ctl, line);
+		return run_locally(&ctl, line);
 	if (ctl.socket)
 		return connect_and_run(&ctl, line);
 	settings_init(&settings);

@@ -16,6 +16,7 @@
 #include "cluster/plan/welcome.h"
 #include "cluster/plan/links/link_report.h"
 #include "cluster/plan/wiring.h"
+#include "node/clones/wire.h"
 #include "node/core/health/disk_score.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -165,6 +166,31 @@ static void placement(struct slice in)
 	arena_fini(&arena);
 }
 
+/* Their decoders ignore what follows. */
+static void clones(struct slice in)
+{
+	struct inquiry_question question;
+	struct inquiry_answer reply;
+	struct roll_call call;
+	struct buf out = { 0 };
+
+	if (inquiry_question_decode(in, &question)) {
+		inquiry_question_encode(&question, &out);
+		MUST(slice_has_prefix(in, buf_slice(&out)));
+	}
+	buf_clear(&out);
+	if (inquiry_answer_decode(in, &reply)) {
+		inquiry_answer_encode(&reply, &out);
+		MUST(out.len <= in.len);
+	}
+	buf_clear(&out);
+	if (roll_call_decode(in, &call)) {
+		roll_call_encode(&call, &out);
+		MUST(roll_call_decode(buf_slice(&out), &call));
+	}
+	buf_fini(&out);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice rest = slice_of(data, size);
@@ -191,6 +217,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		disk(rest);
 		placement(rest);
 		order(rest);
+		clones(rest);
 		break;
 	}
 	return 0;

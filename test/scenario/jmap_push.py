@@ -234,6 +234,27 @@ def changes_are_pushed_after_the_verification():
 
 
 @test
+def nothing_is_pushed_while_outbound_connections_are_off():
+    with one_node() as (receiver, node):
+        john = login(node)
+        subscribe(receiver, john, "phone")
+        node.ctl("outbound", "disable")
+        until(lambda: not node.status()["outbound"])
+        create(john, receiver.url("new"))
+        append(node)
+        node.stop()
+        node.start()
+        john = login(node)
+        state = john.call("Email/get", ids=[])["state"]
+        assert receiver.states("phone", john.account).get("Email") != state
+        assert not receiver.got("new")
+        node.ctl("outbound", "enable")
+        until(lambda: node.status()["outbound"])
+        append(node)
+        receiver.await_state("phone", john)
+
+
+@test
 def other_hosts_and_too_many_subscriptions_are_refused():
     with one_node() as (receiver, node), receiving() as other:
         john = login(node)

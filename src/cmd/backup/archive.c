@@ -436,7 +436,8 @@ const char *archive_name(const struct archive *archive, size_t n)
 	return json_string_value(json_array_get(archive->snapshots, n));
 }
 
-const char *archive_choose(const struct archive *archive, const char *at)
+const char *archive_choose(const struct archive *archive, const char *at,
+			   const json_t *skipped)
 {
 	size_t n = json_array_size(archive->snapshots);
 	uint64_t limit_ms = UINT64_MAX;
@@ -449,7 +450,8 @@ const char *archive_choose(const struct archive *archive, const char *at)
 		n = 0;
 	while (n-- > 0)
 		if (moment_of_name(archive_name(archive, n), &time_ms) &&
-		    time_ms <= limit_ms)
+		    time_ms <= limit_ms &&
+		    !json_object_get(skipped, archive_name(archive, n)))
 			return archive_name(archive, n);
 	if (at)
 		(void)tell("%s has no snapshot from \"%s\" or earlier; see "

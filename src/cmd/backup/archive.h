@@ -47,8 +47,12 @@ must_use bool archive_lock_alone(struct archive *archive);
 /* The name of snapshot `n`. */
 const char *archive_name(const struct archive *archive, size_t n);
 
-/* The newest snapshot at the time `at`, or now if it is NULL; NULL: none. */
-const char *archive_choose(const struct archive *archive, const char *at);
+/*
+ * The newest snapshot at the time `at`, or now if it is NULL; NULL: none. Those
+ * that are keys of `skipped`, which may be NULL, are chosen only by name.
+ */
+const char *archive_choose(const struct archive *archive, const char *at,
+			   const json_t *skipped);
 
 /* The snapshot's file; NULL: it is missing or damaged. */
 json_t *archive_summary(struct archive *archive, const char *name);

@@ -45,6 +45,11 @@ static uint64_t noted_ms(struct archive *archive, size_t n, const char *key)
 	return time_ms ? time_ms : named_ms(archive, n);
 }
 
+uint64_t dates_order_ms(struct archive *archive, size_t n)
+{
+	return noted_ms(archive, n, "order_ms");
+}
+
 /* An insertion sort, as nearly all are in place. */
 void dates_sort(struct archive *archive)
 {
@@ -53,7 +58,7 @@ void dates_sort(struct archive *archive)
 	json_t *sorted = json_array();
 
 	for (size_t n = 0; n < count; n++) {
-		uint64_t order_ms = noted_ms(archive, n, "order_ms");
+		uint64_t order_ms = dates_order_ms(archive, n);
 		size_t at = n;
 
 		for (; at > 0 && orders[at - 1] > order_ms; at--)
@@ -79,7 +84,7 @@ uint64_t dates_of_new(struct archive *archive, const json_t *info,
 		      uint64_t began_ms, json_t *summary)
 {
 	size_t count = json_array_size(archive->snapshots);
-	uint64_t last_ms = count ? noted_ms(archive, count - 1, "order_ms") : 0;
+	uint64_t last_ms = count ? dates_order_ms(archive, count - 1) : 0;
 	/* Absent while an older murderctl, which sorts by name, may be used. */
 	uint64_t reached_ms = field_number(info, "reached_ms");
 

@@ -13,6 +13,9 @@ uint64_t dates_now_ms(const json_t *info);
 /* Puts archive->snapshots, sorted by name, in the order they were taken. */
 void dates_sort(struct archive *archive);
 
+/* The time by which snapshot `n` is sorted. */
+uint64_t dates_order_ms(struct archive *archive, size_t n);
+
 /* The time that names a new snapshot. Adds what else dates it to `summary`. */
 uint64_t dates_of_new(struct archive *archive, const json_t *info,
 		      uint64_t began_ms, json_t *summary);

@@ -3,6 +3,7 @@
  */
 #include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
+#include "cmd/backup/owner.h"
 #include "cmd/ctl_command.h"
 
 /* ---- list ---- */
@@ -42,6 +43,8 @@ static void print_item(const json_t *item)
 	}
 	if (!field_flag(item, "settled"))
 		fputs(" (may be incomplete)", stdout);
+	if (field_flag(item, "of_copy"))
+		fputs(" (made by a test copy)", stdout);
 	ctl_print_size("; wrote ", field_number(item, "written"), "\n");
 }
 
@@ -51,13 +54,20 @@ enum ctl_status ctl_run_backup_list(struct ctl *ctl,
 	struct archive archive;
 	bool good = archive_open(&archive, line->args[0],
 				 line->options[OPT_KEY_FILE], ARCHIVE_LIST);
+	json_t *ousted = owner_ousted(&archive, NULL);
 	json_t *items = json_array();
 	json_t *result = json_pack("{s:o}", "snapshots", items);
 	const json_t *item;
 
-	FIELD_EACH (archive.snapshots, item)
-		json_array_append_new(
-			items, describe(&archive, json_string_value(item)));
+	FIELD_EACH (archive.snapshots, item) {
+		const char *name = json_string_value(item);
+		json_t *described = describe(&archive, name);
+
+		json_object_set(described, "of_copy",
+				json_object_get(ousted, name));
+		json_array_append_new(items, described);
+	}
+	json_decref(ousted);
 	if (good && ctl->json)
 		ctl_print_json(result);
 	FIELD_EACH (items, item)
@@ -163,7 +173,7 @@ static bool verify(const struct ctl *ctl, struct archive *archive)
 	json_t *result = json_object();
 	bool packs = verify_packs(ctl, archive, result);
 	bool good = verify_snapshots(&check, result) && packs &&
-		    archive->complete && archive_choose(archive, NULL);
+		    archive->complete && archive_choose(archive, NULL, NULL);
 
 	json_object_set_new(result, "ok", json_boolean(good));
 	ctl_end_progress(ctl);

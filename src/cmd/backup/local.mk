@@ -27,6 +27,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/lookup.h \
 	src/cmd/backup/moment.c \
 	src/cmd/backup/moment.h \
+	src/cmd/backup/owner.c \
+	src/cmd/backup/owner.h \
 	src/cmd/backup/pack_index.c \
 	src/cmd/backup/pack_index.h \
 	src/cmd/backup/pages.c \

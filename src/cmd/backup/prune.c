@@ -1,6 +1,6 @@
 /*
  * `murderctl backup prune`: drops old snapshots and the blobs that only they
- * need. It does not need a daemon.
+ * need. It does not need a daemon, but asks one that runs who it is.
  *
  *   mark and check what stays -> delete snapshots and unused packs ->
  *       copy what stays out of some wasteful packs -> delete these -> ...
@@ -16,11 +16,14 @@
 #include "cmd/backup/check.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/heal.h"
+#include "cmd/backup/owner.h"
 #include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_command.h"
 
 /* A pack is written anew if more than this share of it is unused. */
 #define WASTE_PERCENT 20
+
+#define DAEMON_MS 10000 /* for its answer */
 
 struct wasteful {
 	struct pack *pack;
@@ -138,6 +141,92 @@ static bool keep_best(struct prune *prune)
 			  json_array_get(archive->snapshots, n - 1));
 	json_array_remove(archive->snapshots, n - 1);
 	return true;
+}
+
+/* ---- snapshots of other clusters ---- */
+
+/* The result of "backup.info"; NULL: no daemon here gives it. */
+static json_t *ask_local_daemon(const char *socket)
+{
+	struct admin_client client;
+	json_t *answer = NULL;
+	json_t *info;
+
+	if (!socket || admin_client_open(&client, socket))
+		return NULL;
+	if (admin_client_request(&client, "backup.info", NULL) ||
+	    !admin_client_is_readable(&client, DAEMON_MS) ||
+	    admin_client_read(&client, true, &answer))
+		answer = NULL;
+	admin_client_close(&client);
+	info = json_incref(json_object_get(answer, "result"));
+	json_decref(answer);
+	return info;
+}
+
+static bool may_prune(struct prune *prune)
+{
+	json_t *info = ask_local_daemon(prune->ctl->socket);
+	bool good = !info || owner_lets_prune(&prune->archive, info);
+
+	json_decref(info);
+	return good;
+}
+
+/* Takes the snapshots that are keys of `set` out of the archive's list. */
+static json_t *set_aside(struct archive *archive, json_t *set)
+{
+	json_t *aside = json_array();
+
+	for (size_t n = json_array_size(archive->snapshots); n-- > 0;) {
+		if (!json_object_get(set, archive_name(archive, n)))
+			continue;
+		json_array_insert(aside, 0,
+				  json_array_get(archive->snapshots, n));
+		json_array_remove(archive->snapshots, n);
+	}
+	json_decref(set);
+	return aside;
+}
+
+/* A test copy's snapshot goes once a later one of the owner goes. */
+static void put_back_ousted(struct prune *prune, const json_t *ousted)
+{
+	json_t *snapshots = prune->archive.snapshots;
+	const char *last = prune->dropped ? archive_name(&prune->archive,
+							 prune->dropped - 1)
+					  : "";
+	json_t *name;
+
+	FIELD_EACH (ousted, name)
+		if (strcmp(json_string_value(name), last) < 0)
+			json_array_insert(snapshots, prune->dropped++, name);
+		else
+			json_array_append(snapshots, name);
+}
+
+/* Only the owner's snapshots count for --keep. */
+static bool choose_dropped(struct prune *prune)
+{
+	struct archive *archive = &prune->archive;
+	json_t *ousted_set = owner_ousted(archive, NULL);
+	json_t *reserved = set_aside(archive, owner_reserved(archive));
+	json_t *ousted = set_aside(archive, ousted_set);
+	bool good;
+
+	prune->dropped = count_dropped(prune);
+	good = prune->dropped == 0 || keep_best(prune);
+	put_back_ousted(prune, ousted);
+	if (json_array_size(reserved) > 0)
+		(void)tell(
+			"warning: %zu snapshot(s) stay for the cluster from "
+			"which the present one was restored or copied; if it "
+			"is gone, run `murderctl backup` with --take-over",
+			json_array_size(reserved));
+	json_array_extend(archive->snapshots, reserved);
+	json_decref(reserved);
+	json_decref(ousted);
+	return good;
 }
 
 /* A snapshot that cannot be walked would leave blobs that it needs unmarked. */
@@ -351,10 +440,8 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 	good = archive_open(&prune.archive, line->args[0],
 			    line->options[OPT_KEY_FILE],
 			    prune.dry ? ARCHIVE_READ : ARCHIVE_PRUNE) &&
-	       archive_choose(&prune.archive, NULL);
-	prune.dropped = count_dropped(&prune);
-	if (good && prune.dropped > 0)
-		good = keep_best(&prune);
+	       archive_choose(&prune.archive, NULL, NULL) &&
+	       may_prune(&prune) && choose_dropped(&prune);
 	good = good && mark(&prune) && plan_packs(&prune) &&
 	       (prune.dry || prune_packs(&prune));
 	if (good)

@@ -11,11 +11,14 @@
 #include <inttypes.h>
 
 #include "base/digest.h"
+#include "base/feature/feature.h"
 #include "base/printable.h"
 #include "base/unicode.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/moment.h"
+#include "cmd/backup/owner.h"
 #include "cmd/ctl_command.h"
+#include "node/clones/copy_settings.h"
 #include "node/core/expire_settings.h"
 
 /* Of the records in one request; far below ADMIN_LINE_MAX. */
@@ -175,28 +178,27 @@ static bool knows_kinds(const struct restore *restore, const json_t *info)
 
 static bool cluster_is_ready(struct restore *restore)
 {
-	json_t *info;
-	bool good = !request(restore->ctl, "backup.info", json_object(), &info);
+	const json_t *info = restore->info;
+	bool good = true;
 	const char *restoring = field_string(info, "restoring");
 
-	if (good && !field_flag(info, "can_restore"))
+	if (!field_flag(info, "can_restore"))
 		good = tell("some nodes run an older release: upgrade them "
 			    "first");
-	else if (good && restore->whole && *restoring &&
+	else if (restore->drill && !field_flag(info, "can_drill"))
+		good = tell("%s", feature_refusal(FEATURE_COPIES));
+	else if (restore->whole && *restoring &&
 		 strcmp(restoring, restore->snapshot) != 0)
 		good = tell("the restore of snapshot %s has not finished; "
 			    "continue it with --at %s, or add this one with "
 			    "--merge",
 			    restoring, restoring);
-	else if (good && restore->whole && !*restoring &&
-		 field_flag(info, "has_users"))
+	else if (restore->whole && !*restoring && field_flag(info, "has_users"))
 		good = tell("the cluster has users; nothing was changed. "
 			    "Restore one with --user, or add all that is "
 			    "missing with --merge");
 	restore->began_ms = dates_now_ms(info);
-	good = good && knows_kinds(restore, info);
-	restore->info = info;
-	return good;
+	return good && knows_kinds(restore, info);
 }
 
 /* ---- records ---- */
@@ -407,13 +409,40 @@ static enum err restore_trees(struct restore *restore,
 
 /* ---- the command ---- */
 
+/* Before anything that could be sent has arrived. */
+static enum err begin_drill(struct restore *restore)
+{
+	enum err err = restore_setting(restore, COPY_SETTING_OUTBOUND,
+				       COPY_OUTBOUND_OFF);
+
+	return err ? err
+		   : restore_setting(restore, COPY_SETTING_OF,
+				     field_string(restore->root, "cluster"));
+}
+
+static enum err note_origin(struct restore *restore)
+{
+	struct buf time = { 0 };
+	enum err err;
+
+	buf_add_u64(&time, owner_restore_ms(&restore->archive, restore->info));
+	err = restore_setting(restore, BACKUP_SETTING_RESTORED,
+			      buf_cstr(&time));
+	buf_fini(&time);
+	return err ? err
+		   : restore_setting(restore, BACKUP_SETTING_ORIGIN,
+				     field_string(restore->root, "cluster"));
+}
+
 static enum err restore_chosen(struct restore *restore,
 			       const struct choice *choice)
 {
 	bool all = !is_partial(choice);
 	enum err err = ERR_NONE;
 
-	if (restore->whole)
+	if (restore->drill)
+		err = begin_drill(restore);
+	if (!err && restore->whole)
 		err = restore_setting(restore, BACKUP_SETTING_RESTORING,
 				      restore->snapshot);
 	/* The site keeps its defaults, also if it recorded no level. */
@@ -429,8 +458,7 @@ static enum err restore_chosen(struct restore *restore,
 		return err;
 	err = restore_part(restore, "after");
 	if (!err)
-		err = restore_setting(restore, BACKUP_SETTING_ORIGIN,
-				      field_string(restore->root, "cluster"));
+		err = note_origin(restore);
 	return err ? err
 		   : restore_setting(restore, BACKUP_SETTING_RESTORING, "");
 }
@@ -540,12 +568,32 @@ static bool end_dry_run(const struct restore *restore,
 	return true;
 }
 
-static bool run(struct restore *restore, struct choice *choice, const char *at)
+/* What a test copy has added to the directory is passed over. */
+static bool choose_snapshot(struct restore *restore, const char *at)
 {
-	restore->snapshot = archive_choose(&restore->archive, at);
+	json_t *ousted;
+
+	if (request(restore->ctl, "backup.info", json_object(), &restore->info))
+		return false;
+	ousted = owner_ousted(&restore->archive, restore->info);
+	restore->snapshot = archive_choose(&restore->archive, at, ousted);
+	json_decref(ousted);
 	if (!restore->snapshot)
 		return false;
 	restore->summary = archive_peek(&restore->archive, restore->snapshot);
+	if (restore->whole && json_object_get(restore->summary, "follows"))
+		(void)tell(
+			"warning: snapshot %s is of a cluster that was itself "
+			"restored or copied lately; if that was a test, "
+			"choose an earlier one with --at",
+			restore->snapshot);
+	return true;
+}
+
+static bool run(struct restore *restore, struct choice *choice, const char *at)
+{
+	if (!choose_snapshot(restore, at))
+		return false;
 	restore->root = archive_root(&restore->archive, restore->snapshot,
 				     &restore->trees);
 	if (!restore->root)
@@ -612,6 +660,7 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 		.into = line->options[OPT_RESTORE_INTO],
 		.to = line->options[OPT_RESTORE_TO],
 		.dry = line->options[OPT_DRY_RUN] != NULL,
+		.drill = line->options[OPT_DRILL] != NULL,
 		.everybody = !is_partial(&choice),
 		.whole = !is_partial(&choice) && !choice.merge,
 		.progress.ctl = ctl,
@@ -628,6 +677,11 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	}
 	if ((restore.into || restore.to) && !choice.user) {
 		(void)tell("%s needs --user", restore.into ? "--into" : "--to");
+		return CTL_USAGE;
+	}
+	if (restore.drill && !restore.whole) {
+		(void)tell(
+			"--drill is for the restore of a whole, new cluster");
 		return CTL_USAGE;
 	}
 	restore.losses = json_array();

@@ -31,6 +31,7 @@ struct restore {
 	size_t harmless;   /* of those: ACL entries of removed users, twins */
 	bool whole; /* into a new cluster: the snapshot has the last word */
 	bool skips_damaged;
+	bool drill;
 	bool with_credentials;
 	bool shares_partial; /* `shares` lacks a damaged tree */
 	bool rights_damaged; /* of the user who is being added */

@@ -17,17 +17,21 @@
 #include "cmd/backup/dates.h"
 #include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
+#include "cmd/backup/owner.h"
 #include "cmd/backup/take_ahead.h"
 #include "cmd/backup/take_cut.h"
 #include "cmd/backup/take_departures.h"
 #include "cmd/backup/take_listing.h"
 #include "cmd/ctl_command.h"
+#include "node/clones/copy_settings.h"
 
 #define PASSES_MAX 10
 
 struct backup {
 	struct taker taker;
 	struct archive archive;
+	bool takes_over;
+	json_t *owner;       /* the keys of owner_admit */
 	unsigned passes;     /* that have ended */
 	bool counts_renames; /* the directory does: from feature level 12 */
 
@@ -561,46 +565,33 @@ static enum err take_pass(struct backup *backup)
 
 /* ---- the snapshot ---- */
 
-/* A new cluster must not bury the backups that it is to be restored from. */
-static bool may_continue(const struct backup *backup, const json_t *info,
-			 const json_t *root)
-{
-	const char *last = field_string(root, "cluster");
-
-	if (!root || strcmp(last, field_string(info, "cluster")) == 0 ||
-	    strcmp(last, field_string(info, "origin")) == 0)
-		return true;
-	return tell("%s has the backups of another cluster; restore them "
-		    "first, or choose another directory",
-		    backup->archive.path);
-}
-
 /*
  * Finds what the new snapshot can build on. A copy
  * that was made during a backup can have the last snapshot without all its
  * packs; its inventory then has neither.
  */
-static bool read_last(struct backup *backup, const json_t *info)
+static void read_last(struct backup *backup, const json_t *info)
 {
 	struct archive *archive = &backup->archive;
 	size_t count = json_array_size(archive->snapshots);
+	json_t *summary;
 	json_t *root;
-	bool good;
 
 	if (count == 0)
-		return true;
+		return;
+	summary = archive_peek(archive, archive_name(archive, count - 1));
 	root = archive_root(archive, archive_name(archive, count - 1),
 			    &backup->last_trees);
-	good = may_continue(backup, info, root);
 	if (!archive->complete)
 		(void)tell("warning: the backup is incomplete; this run stores "
 			   "again what the cluster still has");
 	if (!archive->complete || !archive->last_listed ||
 	    !json_equal(json_object_get(root, "cluster"),
-			json_object_get(info, "cluster")))
+			json_object_get(info, "cluster")) ||
+	    field_number(summary, "era") != field_number(info, "era"))
 		tree_list_fini(&backup->last_trees);
+	json_decref(summary);
 	json_decref(root);
-	return good;
 }
 
 static json_t *summary_of(struct backup *backup, const json_t *info)
@@ -625,6 +616,7 @@ static json_t *summary_of(struct backup *backup, const json_t *info)
 	buf_fini(&text);
 	json_decref(root);
 	json_object_set(summary, "index", json_object_get(info, "index"));
+	json_object_update(summary, backup->owner);
 	field_set_number(summary, "users", backup->users);
 	field_set_number(summary, "mailboxes", backup->mailboxes);
 	field_set_number(summary, "messages", backup->messages);
@@ -651,6 +643,17 @@ static void report(const struct ctl *ctl, const char *name, json_t *summary)
 	ctl_print_size("; wrote ", field_number(summary, "written"), "\n");
 }
 
+/* A drill that takes the backups over has become the real cluster. */
+static bool end_drill(const struct backup *backup, const json_t *info)
+{
+	return !backup->takes_over || !json_object_get(info, "copy_of") ||
+	       !request(backup->taker.ctl, "restore.records",
+			json_pack("{s:[{s:s, s:s, s:s}], s:b}", "records",
+				  "kind", "setting", "name", COPY_SETTING_OF,
+				  "value", "", "overwrite", 1),
+			NULL);
+}
+
 static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
 {
 	json_t *summary = summary_of(backup, info);
@@ -667,6 +670,7 @@ static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
 	}
 	json_decref(summary);
 	buf_fini(&name);
+	good = good && end_drill(backup, info);
 	if (good && backup->lost > 0)
 		return tell("the snapshot lacks %" PRIu64 " unreadable "
 			    "message(s); see `murderctl status`",
@@ -702,9 +706,11 @@ static bool run(struct backup *backup, const json_t *info)
 	backup->counts_renames = json_object_get(info, "groups") != NULL;
 	backup->follows_users = true;
 	backup->archive.lists_documents = field_flag(info, "hints");
-	heal_begin(backup->taker.ctl, &backup->archive);
-	if (!read_last(backup, info))
+	if (!owner_admit(&backup->archive, info, backup->takes_over,
+			 &backup->owner))
 		return false;
+	heal_begin(backup->taker.ctl, &backup->archive);
+	read_last(backup, info);
 	do
 		err = take_pass(backup);
 	while (!err && backup->missed &&
@@ -724,6 +730,7 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 		.taker = { .ctl = ctl,
 			   .blobs = &backup.archive.blobs,
 			   .progress.ctl = ctl },
+		.takes_over = line->options[OPT_TAKE_OVER] != NULL,
 	};
 	json_t *info;
 	bool good = !request(ctl, "backup.info", json_object(), &info);
@@ -751,6 +758,7 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 			heal_finish(ctl, &backup.archive);
 		archive_close(&backup.archive);
 	}
+	json_decref(backup.owner);
 	json_decref(backup.before);
 	json_decref(backup.after);
 	json_decref(backup.kinds);

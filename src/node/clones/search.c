@@ -15,8 +15,10 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/lock.h"
+#include "node/clones/detach.h"
 #include "node/clones/home.h"
 #include "node/clones/inquiry.h"
+#include "node/core/body_volume.h"
 #include "node/core/identity.h"
 #include "node/core/roster.h"
 
@@ -345,6 +347,51 @@ static enum err run(struct search *search, struct buf *why)
 	return ERR_EXISTS;
 }
 
+/* ---- a copy that is being detached has no original ---- */
+
+/* Both would write to the same segments. */
+static bool shares_bodies(struct search *search)
+{
+	const char *bodies = search->settings->bodies;
+	struct buf path = { 0 };
+	struct io_spot theirs;
+	struct io_spot ours;
+	bool shares;
+
+	(void)find_change(search);
+	shares = bodies && search->old_lock &&
+		 io_machine_locate(bodies, &ours) &&
+		 io_machine_locate(
+			 body_volume_last_path(search->was.path, &path),
+			 &theirs) &&
+		 home_is_same_directory(&ours, &theirs);
+	buf_fini(&path);
+	return shares;
+}
+
+static enum err check_detached(struct search *search, struct buf *why)
+{
+	const struct settings *settings = search->settings;
+	struct detach_plan *plan =
+		arena_zalloc(&search->arena, 1, sizeof(*plan));
+
+	if (detach_plan_read(settings->data, plan) ||
+	    strcmp(plan->cluster, search->identity.cluster) != 0)
+		buf_printf(why,
+			   "%s/detach is missing or unfinished; run `murderctl "
+			   "copy detach` again",
+			   settings->data);
+	else if (shares_bodies(search))
+		buf_printf(
+			why,
+			"store.bodies: %s is used by the original in %s; copy "
+			"it too, and set store.bodies to the copy",
+			settings->bodies, search->was.path);
+	else
+		return ERR_NONE;
+	return ERR_CANNOT;
+}
+
 enum err search_original(const struct settings *settings, struct buf *why)
 {
 	struct search *search = mem_zalloc(1, sizeof(*search));
@@ -353,6 +400,8 @@ enum err search_original(const struct settings *settings, struct buf *why)
 	search->settings = settings;
 	if (identity_read(io_disk(), settings->data, &search->identity, why))
 		buf_clear(why);
+	else if (search->identity.copy_of[0])
+		err = check_detached(search, why);
 	else if (!search->identity.removed)
 		err = run(search, why);
 	io_tls_unref(&search->inquirer.tls);

@@ -145,11 +145,25 @@ static enum err check_unowned(const struct node *node, const char *path,
 	return ERR_CANNOT;
 }
 
+/* A copy that is being detached takes the copied volume into its cluster. */
+static bool is_own(const struct node *node, const char *owner)
+{
+	struct buf own = { 0 };
+	const char *text = owner_text(node, &own);
+	size_t len = own.len;
+	bool same;
+
+	if (node->identity.copy_of[0])
+		len -= strlen(node->identity.cluster) + 1;
+	same = strncmp(owner, text, len) == 0 && strlen(owner) == own.len;
+	buf_fini(&own);
+	return same;
+}
+
 static enum err check_owner(const struct node *node, const char *path,
 			    struct buf *why)
 {
 	struct buf found = { 0 };
-	struct buf own = { 0 };
 	enum err err = read_file(path, OWNER_NAME, &found);
 	const char *owner = buf_cstr(&found);
 
@@ -160,8 +174,7 @@ static enum err check_owner(const struct node *node, const char *path,
 			   "cannot read %s/" OWNER_NAME
 			   ": %s; check the volume and its permissions",
 			   path, err_text(err));
-	} else if (found.len > 0 &&
-		   strcmp(owner, owner_text(node, &own)) != 0) {
+	} else if (found.len > 0 && !is_own(node, owner)) {
 		buf_printf(why,
 			   "store.bodies: %s belongs to another node (%.*s); "
 			   "mount this node's volume, or give a new node an "
@@ -170,7 +183,6 @@ static enum err check_owner(const struct node *node, const char *path,
 		err = ERR_CANNOT;
 	}
 	buf_fini(&found);
-	buf_fini(&own);
 	return err;
 }
 

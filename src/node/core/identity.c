@@ -14,6 +14,7 @@
 
 #define IDENTITY_VERSION 1
 #define FAN_OUT_VERSION 2 /* the same fields; older releases must not start */
+#define COPY_VERSION 3    /* with "fans_out", "copy_of" and "outbound_off" */
 
 #define IDENTITY_OCTETS_MAX (256 * 1024) /* 1,024 replicas take some 60 KiB */
 
@@ -138,6 +139,15 @@ static bool take_all(const json_t *root, struct identity_file *identity)
 	       take_replicas(root, identity);
 }
 
+static bool take_copy_fields(const json_t *root, struct identity_file *identity)
+{
+	identity->fans_out = json_is_true(json_object_get(root, "fans_out"));
+	identity->outbound_off =
+		json_is_true(json_object_get(root, "outbound_off"));
+	return take_text(root, "copy_of", identity->copy_of,
+			 sizeof(identity->copy_of));
+}
+
 enum err identity_read(struct disk *disk, const char *data,
 		       struct identity_file *identity_r, struct buf *why)
 {
@@ -153,12 +163,13 @@ enum err identity_read(struct disk *disk, const char *data,
 				  JSON_REJECT_DUPLICATES, NULL);
 		if (!take_u32(root, "version", &version))
 			err = ERR_CORRUPT;
-		else if (version != IDENTITY_VERSION &&
-			 version != FAN_OUT_VERSION)
+		else if (version < IDENTITY_VERSION || version > COPY_VERSION)
 			err = ERR_VERSION;
-		else if (!take_all(root, identity_r))
+		else if (!take_all(root, identity_r) ||
+			 (version == COPY_VERSION &&
+			  !take_copy_fields(root, identity_r)))
 			err = ERR_CORRUPT;
-		identity_r->fans_out = version == FAN_OUT_VERSION;
+		identity_r->fans_out |= version == FAN_OUT_VERSION;
 	}
 	if (err && err != ERR_NOTFOUND)
 		buf_printf(why, "%s/node: %s", data, err_text(err));
@@ -196,6 +207,13 @@ static json_t *json_of(const struct identity_file *identity)
 			 "ready", (int)identity->ready, "removed",
 			 (int)identity->removed);
 	MUST(root);
+	if (identity->copy_of[0] || identity->outbound_off)
+		json_object_update_new(
+			root, json_pack("{s:i, s:b, s:s, s:b}", "version",
+					COPY_VERSION, "fans_out",
+					(int)identity->fans_out, "copy_of",
+					identity->copy_of, "outbound_off",
+					(int)identity->outbound_off));
 	return root;
 }
 

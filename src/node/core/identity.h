@@ -45,8 +45,10 @@ struct identity_file {
 	/* Segments may be below bodies/seg. The file then has version 2. */
 	bool fans_out;
 
-	/* Of a detached copy: the id of the original cluster. Else empty. */
-	char copy_of[33];
+	/* With either of these it has version 3, which older releases refuse.
+	 */
+	char copy_of[33];  /* while it is being detached: from that cluster */
+	bool outbound_off; /* as the directory has said last */
 };
 
 /* Letters, digits and inner hyphens: a DNS label. */

@@ -263,15 +263,21 @@ static void copy_member(struct peers_member *to,
 	copy_key(to, row->next_key_hash);
 }
 
-/* This node counts, whether or not it is listed. */
-static void publish_members(struct node *node,
-			    const struct peers_member *members, unsigned count)
+/*
+ * This node counts, whether or not it is listed. A copy that is being detached
+ * still has the addresses of its original, and must not dial them.
+ */
+static void publish_members(struct node *node, struct peers_member *members,
+			    unsigned count)
 {
 	unsigned active = 1;
 
-	for (unsigned i = 0; i < count; i++)
+	for (unsigned i = 0; i < count; i++) {
 		active += members[i].active &&
 			  members[i].node != node->identity.node;
+		if (node->identity.copy_of[0])
+			members[i].address_count = 0;
+	}
 	cluster_clock_set_members(node->clock, active);
 	peers_set_members(node->peers, members, count);
 }
@@ -280,7 +286,7 @@ static void publish_members(struct node *node,
  * A directory without a row of this node is one that has only begun to arrive:
  * it is not believed, and the links stay with the members of the file.
  */
-static void set_members(struct node *node, const struct peers_member *members,
+static void set_members(struct node *node, struct peers_member *members,
 			unsigned count, const struct directory_member *self,
 			uint32_t cluster_level)
 {

@@ -126,6 +126,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/mupdate/admin_migrate.h \
 	src/server/admin/mupdate/admin_mupdate.c \
 	src/server/admin/mupdate/admin_reconcile.c \
+	src/server/admin/copies/detacher.c \
+	src/server/admin/copies/detacher.h \
+	src/server/admin/copies/outbound.c \
+	src/server/admin/copies/outbound.h \
 	src/server/admin/events/admin_events.c \
 	src/server/admin/events/admin_events.h \
 	src/server/admin/queue/admin_queue.c \

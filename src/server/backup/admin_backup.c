@@ -15,6 +15,7 @@
 #include "node/core/user_names.h"
 #include "raft/apply/meta.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/copies/detacher.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
@@ -28,6 +29,17 @@ static void add_setting(json_t *result, const char *key, struct store_txn *txn,
 
 	if (directory_setting_find(txn, slice_str(name), &value))
 		field_set_text(result, key, value);
+}
+
+static void add_restored(json_t *result, struct store_txn *txn)
+{
+	struct slice value;
+	uint64_t time_ms;
+
+	if (directory_setting_find(txn, SLICE_LIT(BACKUP_SETTING_RESTORED),
+				   &value) &&
+	    slice_to_u64(value, INT64_MAX, &time_ms))
+		field_set_number(result, "restored_ms", time_ms);
 }
 
 /* Those with a leader: an empty group that is down must not stop a backup. */
@@ -81,6 +93,10 @@ static void info_read(struct admin_call *call)
 	field_set_text(result, "default_domain",
 		       user_names_default_domain(call->node->settings));
 	add_setting(result, "origin", txn, BACKUP_SETTING_ORIGIN);
+	add_restored(result, txn);
+	detacher_add_origin(call->node, txn, result);
+	if (node_has(call->node, FEATURE_COPIES))
+		json_object_set_new(result, "can_drill", json_true());
 	add_setting(result, "restoring", txn, BACKUP_SETTING_RESTORING);
 	if (!admin_read_end(call, &txn)) {
 		json_decref(result);

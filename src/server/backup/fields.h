@@ -29,6 +29,7 @@
 #define BACKUP_SETTING_LAST "backup.last" /* Unix seconds */
 #define BACKUP_SETTING_CREATED NEW_DEFAULTS_SETTING
 #define BACKUP_SETTING_ORIGIN "backup.origin" /* the cluster restored from */
+#define BACKUP_SETTING_RESTORED "backup.restored"   /* when, in Unix ms */
 #define BACKUP_SETTING_RESTORING "backup.restoring" /* a snapshot's name */
 
 /* The message's system flags; bit n of enum mailgroup_flag is name n. */

@@ -13,6 +13,7 @@
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/upgrade.h"
+#include "node/clones/copy_settings.h"
 #include "node/core/new_defaults.h"
 #include "server/settings/config_report.h"
 
@@ -67,6 +68,7 @@ static void add_settings(struct store_txn *txn, json_t *records)
 	directory_setting_walk(&walk, txn);
 	while (directory_setting_next(&walk, &name, &value))
 		if (!slice_has_prefix(name, SLICE_LIT("backup.")) &&
+		    !slice_has_prefix(name, SLICE_LIT(COPY_SETTING_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CONFIG_REPORT_PREFIX)) &&

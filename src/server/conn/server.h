@@ -69,6 +69,7 @@ struct server {
 	struct stalls *stalls;         /* changes that make no progress */
 	struct placement *placement;
 	struct balancer *balancer;
+	struct detacher *detacher; /* finishes `copy detach` */
 	struct readiness *readiness;
 	struct sessions *sessions;
 	struct sender *sender; /* of the outgoing queues */

@@ -33,6 +33,7 @@ struct daemon {
 	struct exports *exports;   /* catch-up of other nodes' replicas */
 	struct damage_watch *damage_watch;
 	struct scrubber *scrubber; /* finds replicas that differ */
+	struct outbound *outbound; /* sets node->outbound_off */
 
 	struct cluster_clock *clock;  /* node->clock, once it runs */
 	struct settings_watch *watch; /* the server's, likewise */

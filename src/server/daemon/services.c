@@ -32,6 +32,8 @@
 #include "node/jobs/user_moves.h"
 #include "node/jobs/witness.h"
 #include "node/mesh/loopback.h"
+#include "server/admin/copies/detacher.h"
+#include "server/admin/copies/outbound.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
 #include "server/admin/health/troubles.h"
@@ -80,6 +82,8 @@
 /* clang-format off */
 #define SERVICES(X) \
 	X(node, keeper, keeper_new, no_stop, keeper_is_busy, keeper_free) \
+	X(daemon, outbound, outbound_new, outbound_stop, \
+	  outbound_is_busy, outbound_free) \
 	X(daemon, clock, run_clock, cluster_clock_stop, \
 	  cluster_clock_is_busy, no_free) \
 	X(daemon, watch, settings_watch_start, settings_watch_stop, \
@@ -174,6 +178,8 @@
 	  stalls_is_busy, stalls_free) \
 	X(server, troubles, troubles_new, troubles_stop, \
 	  troubles_is_busy, troubles_free) \
+	X(server, detacher, detacher_new, detacher_stop, \
+	  detacher_is_busy, detacher_free) \
 	X(server, placement, placement_new, placement_stop, \
 	  placement_is_busy, placement_free) \
 	X(server, balancer, balancer_new, balancer_stop, \

@@ -359,7 +359,8 @@ static void scan_queue(struct event_sender *sender, uint32_t group, bool leads,
 		return;
 	if (!exists || !event_subscription_eq(&queue.wants, &receiver.wants))
 		start_job(lane, &receiver, true);
-	else if (event_next(table, queue.wants.name, 0, &first) &&
+	else if (!sender->node->outbound_off &&
+		 event_next(table, queue.wants.name, 0, &first) &&
 		 (receiver.table || event_has_expired(sender->node, &first)))
 		start_job(lane, &receiver, false);
 }

@@ -259,10 +259,10 @@ static bool is_due(struct reconciler *reconciler)
 	bool led = reconciler->leads;
 
 	replica_get_status(node_directory(reconciler->node), &status);
-	reconciler->leads = status.leader;
+	reconciler->leads = status.leader && !reconciler->node->outbound_off;
 	if (!led)
 		reconciler->next_ms = 0;
-	return status.leader && now_ms(reconciler) >= reconciler->next_ms;
+	return reconciler->leads && now_ms(reconciler) >= reconciler->next_ms;
 }
 
 static void look(struct timer *timer)

@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "io/tls_ca.h"
+#include "server/outbound/cutoff.h"
 
 struct slice backend_address(const struct directory_backend *backend,
 			     enum backend_protocol protocol)
@@ -56,10 +57,10 @@ void backend_stream_open(struct backend_stream *link, struct io_loop *loop,
 		link->place = (struct io_place){ .local = true, .host = "/" };
 	if (link->mode != DIRECTORY_BACKEND_TLS_NONE)
 		link->tls = io_tls_client_trusting(backend->ca);
-	link->stream = io_stream_connect(
+	link->stream = cutoff_connect(
 		loop, &link->place,
 		link->mode == DIRECTORY_BACKEND_TLS_IMPLICIT ? link->tls : NULL,
-		&peer, ops, owner);
+		&peer, ops, owner, &link->barred);
 }
 
 void backend_stream_fini(struct backend_stream *link)
@@ -136,6 +137,10 @@ void backend_stream_explain(const struct backend_stream *link, enum err err,
 	struct slice address = buf_slice(&link->address);
 	const char *why = io_stream_why(link->stream);
 
+	if (link->barred) {
+		buf_add_str(out, CUTOFF_TEXT);
+		return;
+	}
 	if (err == ERR_UNAVAILABLE && is_resolver_text(why))
 		buf_printf(out, "cannot resolve the host name \"%s\": %s",
 			   link->place.host, why);

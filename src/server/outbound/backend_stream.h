@@ -34,6 +34,7 @@ struct backend_stream {
 	struct io_place place;
 	struct io_tls *tls;
 	struct buf address;
+	bool barred;
 };
 
 /* Copies what it needs. A failure is reported by `closed`. */

@@ -8,6 +8,7 @@
 
 #include "base/digest.h"
 #include "base/panic.h"
+#include "server/outbound/cutoff.h"
 
 uint64_t caller_link_now_ms(const struct caller_link *link)
 {
@@ -105,7 +106,8 @@ static void stream_below(struct io_stream *stream)
 static void stream_closed(struct io_stream *stream, enum err err)
 {
 	struct caller_link *link = io_stream_owner(stream);
-	struct slice text = slice_str(io_stream_why(stream));
+	struct slice text =
+		slice_str(link->barred ? CUTOFF_TEXT : io_stream_why(stream));
 
 	timer_stop(timers_of(link), &link->tick);
 	link->stream = NULL;
@@ -155,8 +157,8 @@ void caller_link_open(struct caller_link *link, const struct caller_core *core,
 	buf_add_slice(&link->user, user);
 	buf_add_slice(&link->password, password);
 	timer_init(&link->tick, tick_fired);
-	link->stream =
-		io_stream_connect(loop, place, NULL, NULL, &stream_ops, link);
+	link->stream = cutoff_connect(loop, place, NULL, NULL, &stream_ops,
+				      link, &link->barred);
 }
 
 void caller_link_pause(struct caller_link *link)

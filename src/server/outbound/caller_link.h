@@ -114,6 +114,7 @@ struct caller_link {
 	struct timer tick;
 	bool paused;
 	bool closing;
+	bool barred;
 };
 
 /*

@@ -496,7 +496,7 @@ static void scan_group(struct sender *sender, struct node_group *group)
 	bool ready;
 
 	if (group->number == 0 || !replica || !replica_is_whole(replica) ||
-	    group->node->is_witness)
+	    group->node->is_witness || group->node->outbound_off)
 		return;
 	replica_get_status(replica, &status);
 	env = replica_env(replica);

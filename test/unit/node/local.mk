@@ -11,6 +11,7 @@ test_unit_node_unit_node_SOURCES = \
 	test/unit/node/bodies/test_spread.c \
 	test/unit/node/bodies/test_upload.c \
 	test/unit/node/bodies/town.c test/unit/node/bodies/town.h \
+	test/unit/node/clones/test_home.c \
 	test/unit/node/control/test_export_copy.c \
 	test/unit/node/control/test_orders.c \
 	test/unit/node/core/test_disk_score.c \

@@ -15,6 +15,7 @@
 #include "node/jobs/witness.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/copies/detacher.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/admin/index/admin_index.h"
 #include "server/admin/queue/admin_queue.h"
@@ -367,6 +368,7 @@ void admin_status(struct admin_call *call)
 	add_last_backup(result, node);
 	json_object_set_new(result, "refused_copies",
 			    clones_json(node->clones));
+	detacher_add_status(node->server->detacher, result);
 	reconciled = reconciler_last(node->server->reconciler);
 	if (reconciled)
 		json_object_set_new(result, "reconcile", reconciled);

@@ -117,7 +117,9 @@ static void start_if_due(struct outside_probe *probe, struct store_txn *txn)
 		return;
 	if (probe->login_refused)
 		wait_ms *= REFUSED_INTERVALS;
-	if (wait_ms == 0 || !probe->service->is_wanted(node, txn)) {
+	if (wait_ms == 0 ||
+	    (probe->service->is_outbound && node->outbound_off) ||
+	    !probe->service->is_wanted(node, txn)) {
 		buf_clear(&probe->failures);
 		probe->is_due = true;
 	} else if (probe->is_due || now_ms - probe->ended_ms >= wait_ms) {

@@ -13,6 +13,7 @@ struct outside_probe;
 struct outside_service {
 	const char *problem; /* the start of the trouble's text */
 	bool (*is_wanted)(const struct node *node, struct store_txn *directory);
+	bool is_outbound; /* not probed while outbound connections are off */
 	/* Each of these may be NULL. */
 	void (*work)(struct outside_probe *probe);    /* may block */
 	void (*connect)(struct outside_probe *probe); /* leads to the end */

@@ -219,6 +219,7 @@ static void start(struct outside_probe *probe)
 const struct outside_service outside_backends = {
 	.problem = "a foreign backend cannot be used",
 	.is_wanted = is_wanted,
+	.is_outbound = true,
 	.work = load,
 	.connect = start,
 	.cancel = finish,

@@ -99,6 +99,7 @@ static void cancel(struct outside_probe *probe)
 const struct outside_service outside_master = {
 	.problem = "the MUPDATE master cannot be used",
 	.is_wanted = is_wanted,
+	.is_outbound = true,
 	.work = prepare,
 	.connect = start,
 	.cancel = cancel,

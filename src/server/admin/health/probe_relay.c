@@ -43,6 +43,7 @@ static void cancel(struct outside_probe *probe)
 const struct outside_service outside_relay = {
 	.problem = "the SMTP relay cannot be used",
 	.is_wanted = is_wanted,
+	.is_outbound = true,
 	.connect = start,
 	.cancel = cancel,
 };

@@ -499,7 +499,7 @@ static void on_reloaded(void *arg, const struct node_event *event unused_arg)
 {
 	struct jmap_pusher *pusher = arg;
 	bool wanted = pusher->node->settings->jmap_push_hosts.count > 0 &&
-		      !pusher->node->stopping;
+		      !pusher->node->stopping && !pusher->node->outbound_off;
 
 	if (atomic_exchange(&pusher->is_on, wanted) != wanted)
 		post_kind(pusher, NEWS_SWITCHED);
@@ -523,6 +523,8 @@ struct jmap_pusher *jmap_pusher_new(struct node *node)
 		       pusher);
 	node_subscribe(&node->events, NODE_EVENT_LEADING, on_leading, pusher);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, pusher);
+	node_subscribe(&node->events, NODE_EVENT_OUTBOUND_CHANGED, on_reloaded,
+		       pusher);
 	on_reloaded(pusher, NULL);
 	return pusher;
 }

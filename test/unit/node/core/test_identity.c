@@ -153,7 +153,7 @@ Test(identity, that_is_damaged_is_named)
 		cr_assert_eq(read_text(&b, bad[i]), ERR_CORRUPT, "%s", bad[i]);
 		cr_assert(strstr(buf_cstr(&b.why), DATA "/node: "));
 	}
-	cr_assert_eq(read_text(&b, "{\"version\":3}"), ERR_VERSION);
+	cr_assert_eq(read_text(&b, "{\"version\":4}"), ERR_VERSION);
 	bench_fini(&b);
 }
 
