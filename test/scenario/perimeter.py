@@ -103,7 +103,8 @@ def await_readiness(port, word, host="127.0.0.1"):
     """Until /health/ready says "ready", or gives this reason."""
     def says():
         status, _, text = get(port, "/health/ready", host=host)
-        assert status == (200 if text == "ready\n" else 503), (status, text)
+        serves = text == "ready\n" or text.startswith("degraded: ")
+        assert status == (200 if serves else 503), (status, text)
         return text.startswith(word)
     until(says, "/health/ready to say " + word)
 

@@ -48,6 +48,7 @@ enum topology_reach {
 	TOPOLOGY_REACHES_SOME, /* no node that could take its clients does
 				  better */
 	TOPOLOGY_CUT_OFF,      /* some such node does */
+	TOPOLOGY_REACHES_NONE, /* not even the directory */
 };
 
 /* It changes only after a few seconds, so an election does not count. */

@@ -133,10 +133,11 @@ static bool lasts(const struct topology *topology, uint64_t since_ms)
 
 enum topology_reach topology_get_reach(const struct topology *topology)
 {
-	if (MUTANT("ready_when_cut_off"))
+	if (!lasts(topology, topology->unserved_ms) ||
+	    MUTANT("ready_when_cut_off"))
 		return TOPOLOGY_REACHES_ALL;
-	if (lasts(topology, topology->outdone_ms))
-		return TOPOLOGY_CUT_OFF;
-	return lasts(topology, topology->unserved_ms) ? TOPOLOGY_REACHES_SOME
-						      : TOPOLOGY_REACHES_ALL;
+	if (topology->report.unserved == LINK_UNSERVED_ALL)
+		return TOPOLOGY_REACHES_NONE;
+	return lasts(topology, topology->outdone_ms) ? TOPOLOGY_CUT_OFF
+						     : TOPOLOGY_REACHES_SOME;
 }

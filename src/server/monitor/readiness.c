@@ -99,6 +99,7 @@ const struct unready *readiness_check(const struct node *node, unsigned roles)
 	if (!readiness || !readiness->probed)
 		return &starting;
 	if (!readiness->has_majority ||
+	    topology_get_reach(node->topology) == TOPOLOGY_REACHES_NONE ||
 	    replica_is_leaderless(node_directory(node)) ||
 	    !replica_is_whole(node_directory(node)))
 		return &no_majority;

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "io/clock.h"
 #include "node/mesh/peers_claims.h"
+#include "../../../support/patience.h"
 
 #define GROUP 7
 
@@ -42,8 +43,8 @@ void rig_look_again(struct peers_rig *rig, uint64_t start_ms, const char *what,
 	timer_set(io_loop_timers(rig->home), &timer, 1);
 	while (timer_is_set(&timer))
 		io_loop_turn(rig->home);
-	cr_assert(rig_now_ms(rig) - start_ms < 30000, "line %d: never: %s",
-		  line, what);
+	cr_assert(!patience_is_over(rig_now_ms(rig) - start_ms, 30000),
+		  "line %d: never: %s", line, what);
 }
 
 static void call_run(struct task *task)
