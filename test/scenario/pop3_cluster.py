@@ -267,7 +267,7 @@ def scripts_wait_for_older_nodes():
         append(node, "jane", message(1))
         assert "upgraded" in Sieve(node.sieve_port, "jane").status(
             'PUTSCRIPT "a"', "keep;")
-        assert "upgraded" in node.run_ctl(
+        assert "feature level 8" in node.run_ctl(
             "backend", "add", "old", "--imap", "old.invalid:143", "--pop3",
             "none").stderr
         pop = Pop3(node.pop3_port, "jane")
