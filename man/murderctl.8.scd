@@ -929,7 +929,8 @@ the outcome of a change is unknown. The JSON has *count*, *folders*,
 	Like *move*, it refuses a search with sequence numbers or "\*".
 
 *expire* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*]
-	The same for the messages that have expired by this node's settings. See
+	The same for the messages that have expired by the rules of a majority of the
+	backends. A warning says if this node's rules reach further. See
 	EXPIRY in *murderd.conf*(5).
 
 ## Importing mail

@@ -1123,8 +1123,8 @@ the owner of a folder sees its special use.
 # EXPIRY
 
 Mail is expunged when it has been in a folder for the given time. "0s", the
-default, means never. Use the same values on all nodes. Expiry needs feature
-level 16.
+default, means never. Use the same values on all nodes: mail expires only as far as
+the rules of a majority of the backends reach. Expiry needs feature level 16.
 
 *expire.sent*
 	The time for folders with the special use \\Sent.
@@ -1427,8 +1427,8 @@ Limits apply to each node separately. A client over a limit gets
 
 *store.keep_deleted*
 	How long the mail of a deleted mailbox or a removed user stays on disk, so
-	that *murderctl mailbox undelete* can restore it. The value on the node that
-	performs the deletion applies. Range: "0s" (keep nothing) to "365d".
+	that *murderctl mailbox undelete* can restore it. The value in force on the node
+	that performs the deletion applies. Range: "0s" (keep nothing) to "365d".
 	Default: "7d".
 
 	Deleted events and contacts are kept as long, by the value on the leader of

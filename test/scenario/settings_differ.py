@@ -119,7 +119,7 @@ def a_minority_bounces_and_discards_nothing():
         nodes.user("mary")
         put(a, "mary", "discard;")
         change(DOMAIN % "example.com" + 'message_max = "1K";' +
-               script(odd, 'if header :contains "subject" "" { discard; }'), odd)
+               script(odd, "discard;"), odd)
         assert code(odd, "jane@example.org") == "451"
         assert code(a, "nobody@example.org") == "550"
         assert send(odd, letter(1, size=5000), "jane@example.com",
