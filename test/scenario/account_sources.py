@@ -373,12 +373,14 @@ def an_upgraded_ldap_site_chooses_whether_ids_count():
     with (Directory() as ldap,
           murder.Node(env={"MURDER_TUNE": "feature_level=15"}) as old):
         def logins(settings):
+            entry["objectguid"] = ["1"]  # a reload may bind the account
             configure(old, ldap.preset() + settings)
             for entry["objectguid"] in (["1"], ["2"]):
                 yield login(old, "eve")
 
         entry = ldap.entries[ldap.person("eve")]
         assert list(logins("sources.check_identity = true;")) == ["OK", "OK"]
+        configure(old, ldap.preset())
         old.stop()
         old.start(env={"MURDER_TUNE": ""})
         until(lambda: old.status().get("feature_level", 0) >= 16)
