@@ -76,7 +76,9 @@ static void print_state(FILE *out, const json_t *group)
 		fprintf(out,
 			"a majority is reachable and will elect a leader\n");
 	else if (strcmp(state, "gone") == 0)
-		fprintf(out, "no reachable node has a replica of it\n");
+		fprintf(out,
+			"no reachable node has a replica of it; see \"A group "
+			"has no replica left\" in the operations guide\n");
 	else
 		fprintf(out,
 			"the replica on this node is parked, has no tables, or "

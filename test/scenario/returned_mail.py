@@ -46,7 +46,8 @@ def restart(*nodes):
 
 def await_leaders(*nodes):
     def is_led():
-        groups = zip(*(node.status().get("groups", ()) for node in nodes))
+        groups = zip(*(node.status().get("groups", ()) for node in nodes),
+                     strict=False)
         led = [any(replica["leader"] for replica in group) for group in groups]
         return led and all(led)
 
@@ -215,6 +216,33 @@ def an_export_fills_a_new_cluster():
         new.ctl_text("import-salvaged", out)
         assert numbers(new, "ann", "Old") == [0, 1]
         witness.refused(new, "accounts.json", "import-salvaged", old.data)
+
+
+@test
+def a_cluster_that_has_lost_a_whole_group_is_rebuilt():
+    with cluster.Cluster(3, ONE_GROUP) as nodes, murder.Node() as new:
+        nodes[0].ctl("group", "set", "all", "--replicas", "1")
+        until(lambda: all(len(group["replicas"]) == 1
+                          for group in nodes.status()["cluster_groups"][1:]))
+        nodes.settle()
+        lost = nodes.leader(nodes[0].user("ann"))
+        assert nodes.leader(nodes[0].user("bob")) is not lost
+        backup = os.path.join(new.folder, "backup")
+        append(lost, "ann", "INBOX", 0)
+        lost.ctl("backup", backup)
+        append(lost, "bob", "INBOX", 1)
+        lost.kill()
+        left = nodes.living()[0]
+        until(lambda: "has no replica left" in left.run_ctl("recover").stdout,
+              left.diagnosis)
+        new.ctl("restore", backup)
+        for node in nodes.living():
+            node.stop()
+            out = os.path.join(node.folder, "salvaged")
+            node.ctl_text("salvage", node.data, out)
+            new.ctl_text("import-salvaged", out)
+        assert numbers(new, "ann", "INBOX") == [0]
+        assert numbers(new, "bob", "INBOX") == [1]
 
 
 if __name__ == "__main__":

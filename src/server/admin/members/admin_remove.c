@@ -319,7 +319,9 @@ static void refuse(struct admin_call *call, const struct verdict *verdict)
 			"remove: only %.*s has the mail of %u group%s, with "
 			"%" PRIu64
 			" users and shared folders: start it again, if "
-			"necessary with its data directory on another machine",
+			"necessary with its data directory on another machine; "
+			"or see \"A group has no replica left\" in the "
+			"operations guide",
 			SLICE_FMT(name), verdict->alone,
 			verdict->alone == 1 ? "" : "s", verdict->homes);
 	else
