@@ -205,7 +205,7 @@ struct replica_import {
 	uint64_t began_ms;
 	uint64_t asked_ms;
 	atomic_bool holds_writes; /* replica_holds_writes */
-	uint64_t progress;        /* changes whenever the import advances */
+	uint64_t progress;        /* the furthest that this import has come */
 	uint64_t progress_ms;
 	atomic_bool stuck;
 

@@ -352,6 +352,7 @@ static bool waits_in_vain(struct replica *replica)
 	       replica_now(replica) - import->began_ms >= REPLICA_IMPORT_ASK_MS;
 }
 
+/* A copy that is too old may arrive again and again; that is no progress. */
 static void watch_progress(struct replica *replica)
 {
 	struct replica_import *import = &replica->import;
@@ -359,10 +360,11 @@ static void watch_progress(struct replica *replica)
 	uint64_t progress =
 		replica->applier.done + atomic_load(&import->written);
 
-	if (!replica->importing || import->out || import->progress_ms == 0 ||
-	    progress != import->progress)
+	if (!replica->importing || import->progress_ms == 0 ||
+	    progress > import->progress) {
+		import->progress = replica->importing ? progress : 0;
 		import->progress_ms = now;
-	import->progress = progress;
+	}
 	atomic_store(&import->stuck,
 		     now - import->progress_ms >= REPLICA_STUCK_MS);
 }
