@@ -202,8 +202,11 @@ static void write_replica(struct run *run, const struct replica_files *files)
 				       : run->out,
 	};
 
-	run->partial |=
-		access(path_in(run, files->path, PARTIAL_FILE), F_OK) == 0;
+	if (access(path_in(run, files->path, PARTIAL_FILE), F_OK) == 0) {
+		run->partial = true;
+		SALVAGE_PROBLEM(&run->salvage, "%s lacks its latest changes",
+				files->path);
+	}
 	if (source.mail == NULL)
 		return;
 	source.directory = open_replica(run, directory_of(run, files), 0);

@@ -89,6 +89,10 @@ static void read_done(struct task *task)
 	}
 	buf_fini(&save->entries);
 	wal_reader_close(&save->log);
+	if (save->err == ERR_NOTFOUND) { /* their file was reused */
+		save->partial = true;
+		save->err = ERR_NONE;
+	}
 	save->has_log = save->err == ERR_NONE;
 	job_end(replica);
 }
@@ -120,7 +124,7 @@ static void read_begin(struct replica *replica)
 
 	wal_group_get_state(replica->io.log, &log);
 	replica->save.partial = first < log.first || replica->import.renews;
-	if (first < log.first || first > log.last) {
+	if (replica->save.partial || first > log.last) {
 		replica->save.has_log = true;
 		return;
 	}
