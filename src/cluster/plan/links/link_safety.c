@@ -100,18 +100,32 @@ static bool runs(const struct plan_cluster *cluster, uint32_t node)
 	return false;
 }
 
+/* Only one end may have blamed the link: an isolated node blames none. */
+static enum link_state state_towards(const struct plan_member *member,
+				     const struct plan_member *other)
+{
+	const struct link_entry *own =
+		link_report_find(member->links, other->node);
+	const struct link_entry *back =
+		link_report_find(other->links, member->node);
+
+	if (own && own->state != LINK_WORKS)
+		return own->state;
+	return back && link_is_faulty(back->state) ? back->state : LINK_WORKS;
+}
+
 struct link_faults link_safety_faults(const struct plan_cluster *cluster,
 				      const struct plan_member *member)
 {
-	const struct link_report *report = member->links;
 	struct link_faults faults = { 0 };
 
-	for (size_t i = 0; report && i < report->count; i++) {
-		const struct link_entry *link = &report->links[i];
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *other = &cluster->members[i];
+		enum link_state state = state_towards(member, other);
 
-		if (link->state == LINK_WORKS || !runs(cluster, link->node))
+		if (state == LINK_WORKS || !runs(cluster, other->node))
 			continue;
-		faults.certain += link_is_faulty(link->state);
+		faults.certain += link_is_faulty(state);
 		faults.possible++;
 	}
 	return faults;

@@ -213,6 +213,23 @@ Test(links, the_links_of_a_dead_node_do_not_count)
 	cr_assert(faults.certain == 0 && faults.possible == 1);
 }
 
+Test(links, a_link_that_one_end_blames_counts_for_both)
+{
+	struct mesh mesh;
+
+	mesh_init(&mesh, "aaa");
+	set_link(&mesh, 1, 2, LINK_RECOVERING);
+	set_link(&mesh, 1, 3, LINK_RECOVERING);
+	mesh.members[0].links = NULL; /* it was isolated, and blames none */
+	for (unsigned i = 0; i < 3; i++) {
+		struct link_faults faults =
+			link_safety_faults(&mesh.cluster, &mesh.members[i]);
+
+		cr_assert_eq(faults.certain, i == 0 ? 2 : 1);
+		cr_assert_eq(faults.possible, faults.certain);
+	}
+}
+
 Test(links, a_zone_that_joins_two_others_must_not_fail)
 {
 	struct mesh mesh;
