@@ -6,9 +6,11 @@
 #     make jepsen TIME=4h          all pairs of workloads and nemeses, as long as
 #                                  that; recorded in docs/testing.md
 #     make jepsen TIME=1h SEED=7 W=append,move N=power,partition NODES=5
-#     make jepsen-sick             every fault of a sick node, and the check of
-#                                  status; recorded too. Takes N and SEED.
+#     make jepsen-sick             every fault of a sick node, a link, a copy or a
+#                                  setting, and the checks of status; recorded
+#                                  too. Takes N and SEED.
 #     make jepsen-mutants          builds that are broken must be found out
+#     make jepsen-self             the tester's own tests
 
 EXTRA_DIST += jepsen/README.md jepsen/cmd jepsen/cyrus.py \
 	jepsen/go.mod jepsen/go.sum jepsen/internal jepsen/mutants.txt jepsen/run
@@ -20,9 +22,12 @@ TIME =
 W =
 N =
 
-.PHONY: jepsen jepsen-mutants jepsen-sick jepsen-tester
+.PHONY: jepsen jepsen-mutants jepsen-self jepsen-sick jepsen-tester
 jepsen-tester:
 	cd $(srcdir)/jepsen && go build -buildvcs=false -o $(JEPSEN) ./cmd/jepsen
+
+jepsen-self:
+	$(srcdir)/jepsen/run --self >&2
 
 # Whatever is not said is the tester's to choose.
 jepsen: jepsen-tester $(slow_programs)

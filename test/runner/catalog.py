@@ -123,8 +123,9 @@ def jepsen_tests():
                      ["build/jepsen", *DAEMON], LONG_S, slots=SLOTS)
     yield Script("jepsen/layouts", ["jepsen/run", "--layouts"],
                  ["build/jepsen", *DAEMON], LONG_S, slots=SLOTS)
-    yield Script("jepsen/sick", ["jepsen/run", "--sick"],
-                 ["build/jepsen", *DAEMON], 2 * LONG_S, slots=SLOTS)
+    for name in ("sick", "watched"):
+        yield Script("jepsen/" + name, ["jepsen/run", "--" + name],
+                     ["build/jepsen", *DAEMON], 2 * LONG_S, slots=SLOTS)
 
 
 def daemon_tests():

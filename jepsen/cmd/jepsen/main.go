@@ -5,7 +5,7 @@
 //	jepsen replay -times 20 store/RUN
 //	jepsen short                    the runs of the merge gate
 //	jepsen long -time 4h            all pairs, recorded in docs/testing.md
-//	jepsen sick                     a sick node, and the promise of status
+//	jepsen sick                     sick nodes, links, copies, settings; status
 //	jepsen mutants [-only M06]      whether broken builds are found out
 //	jepsen report                   store/ as a table, a row a commit
 //
@@ -100,6 +100,7 @@ func newSettings(name string) *settings {
 	s.StringVar(&o.Tune, "tune", run.Quick, "MURDER_TUNE of a build with faults")
 	s.DurationVar(&o.Recovery, "recovery", 3*time.Second, "after healing")
 	s.IntVar(&o.Rounds, "rounds", 0, "faults of a sick run; 0: each variant once")
+	s.IntVar(&o.Variant, "variant", 0, "the first fault of a sick run, from 1; 0: by the seed")
 	s.DurationVar(&o.Bound, "bound", check.SickBound, "of latency beside a sick node; 0: none")
 	return s
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"murder/jepsen/internal/check"
+	"murder/jepsen/internal/nemesis"
 	"murder/jepsen/internal/report"
 	"murder/jepsen/internal/run"
 	"murder/jepsen/internal/workload"
@@ -250,13 +251,39 @@ func least(pairs []plan, had map[string]int) plan {
 }
 
 func ran(o *run.Options, v *run.Verdict) report.Run {
-	return report.Run{Pair: plan{o.Workload, o.Nemeses}.String(),
+	return report.Run{Pair: o.Pair(),
 		Verdict: string(v.Verdict), Time: o.Time, OK: v.OK, Fail: v.Fail, Info: v.Info,
 		Faults: v.Faults, Outage: v.Outage}
 }
 
-// pairsOf gives each workload with each nemesis, and with all of them at once.
-func pairsOf(o *run.Options) []plan {
+// pairsOf gives the runs of the long mode. Those of the workload sick come first: they
+// are few, and would not get their turn within hours.
+func pairsOf(o *run.Options) (pairs []plan) {
+	rest := *o
+	rest.Nemeses = nil
+	var ofSick []string
+	for _, name := range o.Nemeses {
+		if isOfSick(name) {
+			ofSick = append(ofSick, name)
+		} else {
+			rest.Nemeses = append(rest.Nemeses, name)
+		}
+	}
+	if len(o.Nemeses) == 0 && o.Layout == "" &&
+		(o.Workload == workload.Sick || o.Workload == "" && o.Nodes == 3) {
+		ofSick = watchedRuns()
+	}
+	for _, name := range ofSick {
+		pairs = append(pairs, plan{workload.Sick, []string{name}})
+	}
+	if len(pairs) > 0 && len(rest.Nemeses) == 0 && (len(o.Nemeses) > 0 || o.Workload != "") {
+		return pairs
+	}
+	return append(pairs, crossed(&rest)...)
+}
+
+// crossed gives each workload with each nemesis, and with all of them at once.
+func crossed(o *run.Options) []plan {
 	workloads := []string{"append", "flags", "expunge", "conns", "move", "tree", "dir",
 		"feed", "backend", "usermove", "usermove-expunge", "sieve", "dav", "schedule", "jmap"}
 	if workload.Missing("compat") == "" {
@@ -393,6 +420,9 @@ func hunt(ctx context.Context, o *run.Options, m mutant, limit time.Duration) (b
 		one := *o
 		one.Workload, one.Nemeses, one.Mutant = m.workload, m.nemeses, m.name
 		one.Seed, one.Tune = o.Seed+uint64(i), o.Tune+m.tune
+		if name, _, _ := strings.Cut(m.nemeses[0], "@"); nemesis.IsWatched(name) {
+			one.Rounds, one.Variant = 1, 1+i%nemesis.Variants(name) // a verdict after each
+		}
 		v, err := run.Run(ctx, &one)
 		if err != nil {
 			return false, err

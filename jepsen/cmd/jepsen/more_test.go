@@ -2,8 +2,11 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
+
+	"murder/jepsen/internal/run"
 )
 
 func TestTheGateHasItsTime(t *testing.T) {
@@ -43,6 +46,23 @@ func TestWhatIsChosenIsRun(t *testing.T) {
 			if len(test.nemeses) > 0 && fmt.Sprint(p.nemeses) != fmt.Sprint(test.nemeses) {
 				t.Errorf("%s: %v", name, p)
 			}
+		}
+	}
+}
+
+func TestTheLongModeHasTheWatchedFaults(t *testing.T) {
+	const watched = "[sick+cut-link sick+black-hole sick+copy sick+setting " +
+		"sick+cut-link@pair sick+black-hole@pair"
+	for want, o := range map[string]run.Options{
+		watched + " append+kill ": {Nodes: 3},
+		watched + "]":             {Nodes: 3, Workload: "sick"},
+		"[append+kill flags+kill": {Nodes: 5},
+		"[move+kill move+stop":    {Nodes: 3, Workload: "move"},
+		"[sick+copy@pair]":        {Nodes: 3, Nemeses: []string{"copy@pair"}},
+		"[sick+copy move+kill]":   {Nodes: 3, Workload: "move", Nemeses: []string{"kill", "copy"}},
+	} {
+		if got := fmt.Sprint(pairsOf(&o)); !strings.HasPrefix(got, want) {
+			t.Errorf("%.150s, not %s", got, want)
 		}
 	}
 }

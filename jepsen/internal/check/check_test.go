@@ -270,6 +270,16 @@ func TestWitnessAppend(t *testing.T) {
 	p.expect(WitnessAppend, NewWitness(nil), Unknown, "no log")
 }
 
+func TestAFilterStandsForOneDelivery(t *testing.T) {
+	p := &past{t: t}
+	p.do(1, history.OK, FDeliver, message("a"), AppendOut{})
+	p.do(1, history.OK, FDeliver, message("b"), AppendOut{})
+	p.do(3, history.OK, FFinal, nil, box(row(1, "a"), row(2, "b")))
+	filter := command(4, 4, "FILTER", `"size":300`)
+	p.expect(WitnessAppend, logOf(t, begin, appended(3, "a"), filter), Pass, "")
+	p.expect(WitnessAppend, logOf(t, begin, filter), Fail, "not in the log")
+}
+
 func TestLogs(t *testing.T) {
 	p := &past{t: t}
 	one := dump(t, "n1", begin, appended(3, "a"))

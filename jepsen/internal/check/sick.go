@@ -38,6 +38,8 @@ const (
 	largeDelivery = "large delivery"
 )
 
+var everyKind = []string{FRead, smallDelivery, largeDelivery}
+
 // Service judges the healthy nodes, from SickGrace after a node falls sick until
 // it is healed. Every user must complete a read and deliveries of both sizes. With
 // a bound above 0 that must hold at each healthy node, and every operation there
@@ -82,7 +84,7 @@ func (w *window) judge(r *Result, h *history.History) {
 				nodesServing[kind]++
 			}
 		}
-		for _, kind := range []string{FRead, smallDelivery, largeDelivery} {
+		for _, kind := range everyKind {
 			if count := nodesServing[kind]; count == 0 || w.bound > 0 && count < len(w.Healthy) {
 				r.Undecided("%s: %s completed a %s at %d of the nodes %v", w.What, key, kind,
 					count, w.Healthy)
@@ -105,11 +107,7 @@ func (w *window) judgeCall(r *Result, call *history.Call) bool {
 	if end < begin {
 		return false
 	}
-	ms := int(end-begin) / 1000
-	r.Count[CountJudged]++
-	if ms > r.Count[CountSlowest] {
-		r.Count[CountSlowest] = ms
-	}
+	ms := r.countWait(end - begin)
 	switch one := []*history.Call{call}; {
 	case w.bound == 0:
 	case inside && call.Type != history.OK:
@@ -118,6 +116,16 @@ func (w *window) judgeCall(r *Result, call *history.Call) bool {
 		r.Failed(one, "%s: %s waited %d ms", w.What, call.K, ms)
 	}
 	return inside && call.Type == history.OK
+}
+
+// countWait counts a judged operation, and returns its wait in milliseconds.
+func (r *Result) countWait(microseconds int64) int {
+	ms := int(microseconds / 1000)
+	r.Count[CountJudged]++
+	if ms > r.Count[CountSlowest] {
+		r.Count[CountSlowest] = ms
+	}
+	return ms
 }
 
 func kindOf(call *history.Call) string {

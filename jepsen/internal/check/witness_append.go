@@ -20,7 +20,7 @@ func witnessMessages(name string, h *history.History, w *Witness, going bool) Re
 		r.Undecided("there is no log")
 		return r
 	}
-	log, seen := w.bodies(), finalHashes(h)
+	log, seen, filtered := w.bodies(), finalHashes(h), w.filtered()
 	for _, call := range h.Calls {
 		if call.F != FAppend && call.F != FDeliver {
 			continue
@@ -34,10 +34,26 @@ func witnessMessages(name string, h *history.History, w *Witness, going bool) Re
 		if !known {
 			continue // delivered, and never seen: its octets are not known
 		}
+		if call.F == FDeliver && call.Type != history.Fail && log[hash] == nil && filtered > 0 {
+			filtered--
+			continue
+		}
 		_, visible := seen[in.ID]
 		judgeStored(&r, call, in.ID, log[hash], visible, going)
 	}
 	return r
+}
+
+// filtered counts the deliveries through Sieve. A dump does not show their hashes.
+func (w *Witness) filtered() (count int) {
+	for _, log := range w.Log {
+		for _, c := range log {
+			if c.Effective && c.Kind == "FILTER" {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // finalHashes: message id -> digest as the final reads saw it.

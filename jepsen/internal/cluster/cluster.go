@@ -37,6 +37,8 @@ type Options struct {
 	Shim       string   // faultshim.so; "": disks lose nothing
 	SickShim   string   // sickshim.so; "": disks and clocks are healthy
 	OwnDisks   bool     // each data directory is a tmpfs
+	Watched    bool     // nodes answer /health/ready, and clients are patient
+	Tune       string   // MURDER_TUNE
 	Tools      string   // the folder of powercut.py
 	Settings   string   // more of murderd.conf
 	Env        []string // more of the environment
@@ -46,6 +48,7 @@ type Options struct {
 // Cluster is the nodes, their network and their clients'.
 type Cluster struct {
 	Nodes   []*Node
+	Copies  []*Node // of nodes; they are no members
 	Switch  *wire.Switch
 	Clients *wire.Namespace
 
@@ -110,10 +113,18 @@ func (c *Cluster) add(id int) error {
 		options: &c.options, spare: id > c.options.Nodes,
 	}
 	n.Dir = filepath.Join(c.options.Dir, n.Name)
+	if err := c.install(n); err != nil {
+		return err
+	}
+	c.Nodes = append(c.Nodes, n)
+	return nil
+}
+
+func (c *Cluster) install(n *Node) error {
 	if err := os.MkdirAll(n.Dir, 0o700); err != nil {
 		return err
 	}
-	if err := n.writeConfig(); err != nil {
+	if err := n.WriteConfig(""); err != nil {
 		return err
 	}
 	if err := n.newDisk(); err != nil {
@@ -125,7 +136,6 @@ func (c *Cluster) add(id int) error {
 	}
 	n.network = network
 	c.Switch.Attach(network)
-	c.Nodes = append(c.Nodes, n)
 	return nil
 }
 
@@ -186,6 +196,11 @@ func (c *Cluster) Node(name string) *Node {
 	panic("cluster: no node " + name)
 }
 
+// Machines are all nodes and their copies.
+func (c *Cluster) Machines() []*Node {
+	return append(append([]*Node(nil), c.Nodes...), c.Copies...)
+}
+
 // Names of all nodes.
 func (c *Cluster) Names() []string {
 	names := make([]string, len(c.Nodes))
@@ -209,7 +224,13 @@ func (c *Cluster) AddUser(ctx context.Context, name string) error {
 
 // Dial connects a client to a node's port.
 func (c *Cluster) Dial(n *Node, port int, timeout time.Duration) (conn Conn, err error) {
-	return c.Clients.Dial(n.Addr, port, timeout)
+	if !c.options.Watched {
+		return c.Clients.Dial(n.Addr, port, timeout)
+	}
+	if conn, err = c.Clients.Dial(n.Addr, port, clientPatience); err != nil {
+		return nil, err
+	}
+	return patientConn{conn}, nil
 }
 
 // PowerCut takes back what a killed node had not synced; says what it did.
@@ -229,7 +250,7 @@ func (c *Cluster) PowerCut(n *Node, mode string, seed int64) (string, error) {
 func (c *Cluster) Close() { c.closed.Do(c.close) }
 
 func (c *Cluster) close() {
-	for _, n := range c.Nodes {
+	for _, n := range c.Machines() {
 		n.Kill()
 		n.network.Close()
 	}

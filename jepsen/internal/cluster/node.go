@@ -31,6 +31,7 @@ const (
 	MUPDATEPort = 3905
 	LinkPort    = 2005
 	DAVPort     = 8008
+	MonitorPort = 8080
 )
 
 // StartTimeout is how long a node may take to answer after its start.
@@ -75,7 +76,7 @@ func (n *Node) LogPath() string { return filepath.Join(n.Dir, "log") }
 // beginning, and on the way (archive.go).
 func (n *Node) OldLogs() []string {
 	paths, _ := filepath.Glob(filepath.Join(n.Dir, "log-*.jsonl"))
-	before, _ := filepath.Glob(filepath.Join(n.options.Origin, n.Name, "log-*.jsonl"))
+	before, _ := filepath.Glob(filepath.Join(n.options.Origin, filepath.Base(n.Dir), "log-*.jsonl"))
 	return append(paths, before...)
 }
 
@@ -91,20 +92,28 @@ listen = {
 	dav = [ "%[3]s:%[9]d" ];
 	jmap = [ "%[3]s:%[9]d" ];
 	cluster = [ "%[3]s:%[6]d" ];
+	monitor = [ %[10]s ];
 };
 login = { plain_without_tls = true; delay = "10ms"; };
 store = { wal_segment = "1M"; wal_keep = "1T"; };
 threads = { sessions = 2; };
 %[8]s`
 
-func (n *Node) writeConfig() error {
+// WriteConfig writes murderd.conf, with `more` at its end.
+func (n *Node) WriteConfig(more string) error {
+	// A node with this listener keeps asking for read indexes, which could hide a stale read.
+	monitor := ""
+	if n.options.Watched {
+		monitor = fmt.Sprintf(`"%s:%d"`, n.Addr, MonitorPort)
+	}
 	text := fmt.Sprintf(configuration, n.Data(), n.Name, n.Addr, IMAPPort, LMTPPort,
-		LinkPort, MUPDATEPort, n.options.Settings, DAVPort)
+		LinkPort, MUPDATEPort, n.options.Settings+more, DAVPort, monitor)
 	return os.WriteFile(filepath.Join(n.Dir, "murderd.conf"), []byte(text), 0o600)
 }
 
 func (n *Node) environment() []string {
 	env := append(os.Environ(), n.options.Env...)
+	env = append(env, "MURDER_TUNE="+n.options.Tune)
 	preload := append([]string(nil), n.options.Sanitizers...)
 	if n.options.SickShim != "" {
 		preload = append(preload, n.options.SickShim)

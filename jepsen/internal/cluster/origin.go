@@ -19,7 +19,7 @@ func Origin(ctx context.Context, options Options, dir string) error {
 		return nil
 	}
 	options.Dir, options.Shim, options.Env = dir+".new", "", nil
-	options.Origin, options.Spares = "", 0
+	options.Origin, options.Spares, options.Tune = "", 0, ""
 	options.SickShim, options.OwnDisks = "", false
 	c, err := New(options, gen.NewSeed(0))
 	if err != nil {

@@ -21,9 +21,10 @@ type Group struct {
 
 // Member is another node, or the one that is asked.
 type Member struct {
-	Node  int    `json:"node"`
-	Name  string `json:"name"`
-	Heard *int   `json:"heard_ms"` // nil: never
+	Node    int    `json:"node"`
+	Name    string `json:"name"`
+	Address string `json:"address"`
+	Heard   *int   `json:"heard_ms"` // nil: never
 }
 
 // Replica is one of a group, as it shall be and as it is said to be.
@@ -58,6 +59,9 @@ type Status struct {
 		Text string `json:"text"`
 	} `json:"user_moves"`
 	Plans []Plan `json:"managers"` // of who leads the directory
+
+	Troubles      []struct{ Name, Kind, Problem string } `json:"troubles"`
+	RefusedCopies []struct{ Name, Host string }          `json:"refused_copies"`
 }
 
 // Plan is what the managers want to change, or would if they could.

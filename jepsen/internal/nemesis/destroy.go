@@ -67,7 +67,7 @@ func (d *destroy) Acted(*Fault) error { return nil }
 
 // Next lists the node to destroy, those to damage, and the rest of its zone.
 func (d *destroy) Next(draws *gen.Stream, v View) Fault {
-	i := d.next(draws, len(preludes))
+	i := d.next(draws, v, len(preludes))
 	f := Fault{Nemesis: Destroy, What: preludes[i].what, Variant: i}
 	for _, at := range draws.Perm(len(v.Nodes)) {
 		name := v.Nodes[at]

@@ -67,9 +67,14 @@ func (l *links) Inject(ctx context.Context, f *Fault) error {
 		f.Down = f.Nodes
 		f.Rules = between(f.Nodes, others(l.c.Names(), f.Nodes[0]), cutRule)
 	}
+	l.impose(f.Rules)
+	return nil
+}
+
+func (l *links) impose(all []LinkRule) {
 	rules := map[wire.Key]wire.Rule{}
 	l.keys = nil
-	for _, rule := range f.Rules {
+	for _, rule := range all {
 		key := wire.Key{From: l.addr(rule.From), To: l.addr(rule.To)}
 		rules[key] = rule.Rule
 		l.keys = append(l.keys, key)
@@ -77,7 +82,6 @@ func (l *links) Inject(ctx context.Context, f *Fault) error {
 	l.fault = l.keys
 	l.felt = l.c.Switch.Felt(l.keys)
 	l.c.Switch.Set(rules)
-	return nil
 }
 
 func (l *links) Acted(*Fault) error {

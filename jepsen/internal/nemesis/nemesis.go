@@ -46,6 +46,7 @@ type View struct {
 	Nodes    []string
 	Zones    map[string]string // of the nodes
 	Points   []string          // steps at which a node may end: see crash
+	First    int               // the variant to begin with, from 1; 0: it is drawn
 	HoldLow  time.Duration
 	HoldHigh time.Duration
 }

@@ -23,8 +23,8 @@ func SickNames() (names []string) {
 	return append(names, Destroy)
 }
 
-// Variants is the number of faults after which one of SickNames has taken every
-// form. It is 0 for other nemeses.
+// Variants is the number of faults after which one of SickNames or WatchedNames has
+// taken every form. It is 0 for other nemeses.
 func Variants(name string) int {
 	if name == Destroy {
 		return len(preludes)
@@ -34,7 +34,7 @@ func Variants(name string) int {
 			return len(kind.variants)
 		}
 	}
-	return 0
+	return len(findWatched(name).whats)
 }
 
 // NeedsOwnDisks is whether the nemesis fills a disk.
@@ -43,8 +43,10 @@ func NeedsOwnDisks(name string) bool { return name == "full-disk" || name == Des
 // rotation goes through the variants in order, from one that is drawn.
 type rotation struct{ turn int }
 
-func (r *rotation) next(draws *gen.Stream, count int) int {
-	if r.turn == 0 {
+func (r *rotation) next(draws *gen.Stream, v View, count int) int {
+	if r.turn == 0 && v.First > 0 {
+		r.turn = count + v.First - 2
+	} else if r.turn == 0 {
 		r.turn = draws.Intn(count)
 	}
 	r.turn++
@@ -83,7 +85,7 @@ func (s *sick) Name() string                   { return s.name }
 func (s *sick) Needs(caps cluster.Caps) string { return needsThreeNodes(caps) }
 
 func (s *sick) Next(draws *gen.Stream, v View) Fault {
-	i := s.next(draws, len(s.variants))
+	i := s.next(draws, v, len(s.variants))
 	return Fault{Nemesis: s.name, What: s.variants[i].what, Variant: i, Hold: v.hold(draws),
 		Seed: draws.Int63()}
 }

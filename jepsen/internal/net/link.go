@@ -17,6 +17,7 @@ type Rule struct {
 	Duplicate float64       `json:"duplicate,omitempty"` // likewise
 	Reorder   float64       `json:"reorder,omitempty"`   // comes ReorderBy later
 	Rate      int           `json:"rate,omitempty"`      // octets a second; 0: any
+	MTU       int           `json:"mtu,omitempty"`       // larger packets vanish; 0: none
 }
 
 // ReorderBy is how much later a reordered packet comes: some packets follow
@@ -64,7 +65,7 @@ func newLink(seed *gen.Seed, from, to Addr) *Link {
 // None: it is lost. Draws are made in a fixed order and number for each packet
 // that is not cut.
 func (l *Link) pass(now time.Duration, size int) []time.Duration {
-	if l.rule.Cut {
+	if l.rule.Cut || l.rule.MTU > 0 && size > l.rule.MTU {
 		l.count.Cut++
 		return nil
 	}

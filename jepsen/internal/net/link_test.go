@@ -49,6 +49,13 @@ func TestACutLinkPassesNothing(t *testing.T) {
 	}
 }
 
+func TestABlackHoleDropsOnlyLargerPackets(t *testing.T) {
+	l := link(Rule{MTU: 1400})
+	if len(l.pass(0, 1400)) != 1 || len(l.pass(0, 1401)) != 0 || l.count.Felt() != 1 {
+		t.Errorf("%+v", l.count)
+	}
+}
+
 func TestLossAndDuplicatesAreAsOftenAsTheRuleSays(t *testing.T) {
 	l := link(Rule{Loss: 0.2, Duplicate: 0.5})
 	passAll(l, 10000)

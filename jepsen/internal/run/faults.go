@@ -46,7 +46,7 @@ func newFaults(ctx context.Context, o *Options, c *cluster.Cluster, seed *gen.Se
 	f := &faults{
 		whole: ctx, mode: mode, seed: seed, out: out, skipped: map[string]string{},
 		view: nemesis.View{Nodes: c.Names()[:o.Nodes], Points: workload.CrashPoints(o.Workload),
-			HoldLow: mode.HoldLow, HoldHigh: mode.HoldTop, Zones: map[string]string{}},
+			First: o.Variant, HoldLow: mode.HoldLow, HoldHigh: mode.HoldTop, Zones: map[string]string{}},
 	}
 	for _, n := range c.Nodes {
 		f.view.Zones[n.Name] = n.Zone()

@@ -142,7 +142,10 @@ func (j *judged) readDumps() error {
 
 func (j *judged) checks(v *Verdict) {
 	checkers := append(j.work.Checkers(), check.Func(check.Logs))
-	if j.o.isSick() {
+	if j.o.isWatched() {
+		checkers = append(checkers, check.Func(check.Readiness), check.Reports(j.o.Bound > 0),
+			check.Func(check.BootedCopies))
+	} else if j.o.isSick() {
 		checkers = append(checkers, check.Service(j.o.Bound))
 	}
 	for _, checker := range checkers {

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"sort"
-	"strings"
 
 	"murder/jepsen/internal/check"
 	"murder/jepsen/internal/report"
@@ -66,7 +65,7 @@ func Pieces(store string) ([]*report.Piece, error) {
 			pieces = append(pieces, piece)
 		}
 		piece.Runs = append(piece.Runs, report.Run{
-			Pair: o.Workload + "+" + strings.Join(o.Nemeses, "+"), Verdict: string(v.Verdict),
+			Pair: o.Pair(), Verdict: string(v.Verdict),
 			Time: o.Time, OK: v.OK, Fail: v.Fail, Info: v.Info, Faults: v.Faults, Outage: v.Outage,
 		})
 	}

@@ -31,6 +31,7 @@ type Options struct {
 	Tune     string        `json:"tune"`     // MURDER_TUNE of builds with faults
 	Recovery time.Duration `json:"recovery"` // after healing
 	Rounds   int           `json:"rounds"`   // faults of a sick run; 0: each variant once
+	Variant  int           `json:"variant"`  // the first of these, from 1; 0: it is drawn
 	Bound    time.Duration `json:"bound"`    // of check.Service
 	Build    string        `json:"build"`
 	Commit   string        `json:"commit"`
@@ -60,6 +61,7 @@ func (o *Options) Check() error {
 	if _, ok := nemesis.Modes[o.Mode]; !ok {
 		return fmt.Errorf("no mode %q", o.Mode)
 	}
+	o.takeLayout()
 	if layout, ok := cluster.Layouts[o.Layout]; ok {
 		o.Nodes = len(layout.Zones)
 	} else if o.Layout != "" {
@@ -73,6 +75,19 @@ func (o *Options) Check() error {
 	return nil
 }
 
+// takeLayout understands "cut-link@pair" as a nemesis and a layout.
+func (o *Options) takeLayout() {
+	var names []string // the old list may be shared
+	for _, text := range o.Nemeses {
+		name, layout, found := strings.Cut(text, "@")
+		if found {
+			o.Layout = layout
+		}
+		names = append(names, name)
+	}
+	o.Nemeses = names
+}
+
 // needs is whether that nemesis takes part.
 func (o *Options) needs(name string) bool {
 	for _, nemesis := range o.Nemeses {
@@ -81,6 +96,15 @@ func (o *Options) needs(name string) bool {
 		}
 	}
 	return false
+}
+
+// Pair names the workload, the nemeses and the layout: "append+kill", "sick+cut-link@pair".
+func (o *Options) Pair() string {
+	name := o.Workload + "+" + strings.Join(o.Nemeses, "+")
+	if o.Layout != "" {
+		name += "@" + o.Layout
+	}
+	return name
 }
 
 // Name of the run's directory.
@@ -103,9 +127,10 @@ func (o *Options) writeRepro(path string) error {
 	text := fmt.Sprintf("#!/bin/sh\n# At commit %s, from the root of the repository.\n"+
 		"cd jepsen && go run ./cmd/jepsen run -build %q -w %s -n %q -seed %d -time %s "+
 		"-rate %g -workers %d -nodes %d -groups %d -mode %s -recovery %s -go-imap=%t -mutant %q -tune %q "+
-		"-rounds %d -bound %s -layout %q\n",
+		"-rounds %d -variant %d -bound %s -layout %q\n",
 		o.Commit, o.Build, o.Workload, strings.Join(o.Nemeses, ","), o.Seed, o.Time, o.Rate,
-		o.Workers, o.Nodes, o.Groups, o.Mode, o.Recovery, o.GoIMAP, o.Mutant, o.Tune, o.Rounds, o.Bound, o.Layout)
+		o.Workers, o.Nodes, o.Groups, o.Mode, o.Recovery, o.GoIMAP, o.Mutant, o.Tune, o.Rounds, o.Variant,
+		o.Bound, o.Layout)
 	return os.WriteFile(path, []byte(text), 0o755)
 }
 

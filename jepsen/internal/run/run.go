@@ -135,7 +135,10 @@ func (s *state) open(ctx context.Context) error {
 			return fmt.Errorf("sick nodes need the shim: %w", err)
 		}
 	}
-	options.Env = []string{"MURDER_TUNE=" + s.o.Tune}
+	options.Tune = s.o.Tune
+	if s.o.isWatched() {
+		options.Watched, options.Tune = true, nemesis.Tune(s.o.Nemeses[0])+s.o.Tune
+	}
 	if s.o.Mutant != "" {
 		options.Env = append(options.Env, "MURDER_MUTANT="+s.o.Mutant)
 	}
@@ -267,7 +270,7 @@ func (s *state) end(ctx context.Context) {
 
 // nodeFile is a file about a node in the run's directory.
 func (s *state) nodeFile(n *cluster.Node, name string) string {
-	dir := filepath.Join(s.dir, "nodes", n.Name)
+	dir := filepath.Join(s.dir, "nodes", filepath.Base(n.Dir))
 	os.MkdirAll(dir, 0o755)
 	return filepath.Join(dir, name)
 }
@@ -275,7 +278,7 @@ func (s *state) nodeFile(n *cluster.Node, name string) string {
 // keepNodes brings logs, cores and, of failed runs, data into the run's
 // directory. The nodes are gone.
 func (s *state) keepNodes() {
-	for _, n := range s.cluster.Nodes {
+	for _, n := range s.cluster.Machines() {
 		for _, path := range n.OldLogs() {
 			if octets, err := os.ReadFile(path); err == nil {
 				os.WriteFile(s.nodeFile(n, filepath.Base(path)), octets, 0o644)

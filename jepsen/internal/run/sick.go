@@ -40,7 +40,11 @@ func (o *Options) fitSick() error {
 		return nil
 	}
 	if len(o.Nemeses) != 1 || nemesis.Variants(o.Nemeses[0]) == 0 {
-		return fmt.Errorf("the workload %s needs one nemesis of %v", o.Workload, nemesis.SickNames())
+		return fmt.Errorf("the workload %s needs one nemesis of %v", o.Workload,
+			append(nemesis.SickNames(), nemesis.WatchedNames()...))
+	}
+	if count := nemesis.Variants(o.Nemeses[0]); o.Variant < 0 || o.Variant > count {
+		return fmt.Errorf("the nemesis %s has the variants 1 to %d", o.Nemeses[0], count)
 	}
 	o.Workers = workload.SickWorkers
 	if o.Rate > sickRate {
@@ -60,16 +64,30 @@ func (o *Options) fitSick() error {
 func (s *state) sickRounds(ctx context.Context) {
 	view := s.faults.view
 	view.HoldLow, view.HoldHigh = check.SickGrace+sickWindow, 0
+	if s.o.isWatched() {
+		view.HoldLow = watchedHold
+	}
 	sleep(ctx, sickCalm)
 	for _, n := range s.faults.nemeses {
 		draws := s.seed.Stream("nemesis " + n.Name())
 		for i := 0; i < s.o.Rounds && s.faults.err == nil && ctx.Err() == nil; i++ {
 			fault := n.Next(draws, view)
 			s.step(fault.Nemesis + ": " + fault.What)
-			s.faults.strike(ctx, &observed{Nemesis: n, s: s}, &fault)
+			s.faults.strike(ctx, s.observe(n), &fault)
 		}
 	}
 	s.o.Time = s.out.Now()
+}
+
+func (s *state) observe(n nemesis.Nemesis) nemesis.Nemesis {
+	if watched, ok := n.(nemesis.Watched); ok {
+		return &watcher{Watched: watched, s: s}
+	}
+	return &observed{Nemesis: n, s: s}
+}
+
+func (s *state) writeNemesis(kind history.Type, f string, v interface{}) {
+	s.out.Write(history.Event{P: history.Nemesis, Type: kind, F: f, V: gen.JSON(v)})
 }
 
 // observed is a nemesis that writes the events for check.Service and check.Status.
@@ -78,10 +96,6 @@ type observed struct {
 	s      *state
 	period *check.SickPeriod
 	lost   bool // mail is unreadable, so healing would wait in vain
-}
-
-func (o *observed) write(kind history.Type, f string, v interface{}) {
-	o.s.out.Write(history.Event{P: history.Nemesis, Type: kind, F: f, V: gen.JSON(v)})
 }
 
 func (o *observed) Inject(ctx context.Context, f *nemesis.Fault) error {
@@ -96,10 +110,10 @@ func (o *observed) Inject(ctx context.Context, f *nemesis.Fault) error {
 	}
 	if f.Sick != "" {
 		o.period = &check.SickPeriod{What: f.What, Healthy: others}
-		o.write(history.Invoke, check.FSick, o.period)
+		o.s.writeNemesis(history.Invoke, check.FSick, o.period)
 		return nil
 	}
-	o.write(history.OK, check.FDestroyed,
+	o.s.writeNemesis(history.OK, check.FDestroyed,
 		check.Destruction{What: f.What, Promise: f.Promise, Survivors: others})
 	err := o.s.cluster.Each(func(n *cluster.Node) error { return o.s.load.audit(ctx, n) })
 	o.lost = err != nil
@@ -108,7 +122,7 @@ func (o *observed) Inject(ctx context.Context, f *nemesis.Fault) error {
 
 func (o *observed) Heal(ctx context.Context) error {
 	if o.period != nil {
-		o.write(history.OK, check.FSick, o.period)
+		o.s.writeNemesis(history.OK, check.FSick, o.period)
 	}
 	if o.lost {
 		return o.s.cluster.Each((*cluster.Node).Cure)

@@ -97,6 +97,9 @@ func (sickLoad) NewClient(e *Env, draws *gen.Stream, node *cluster.Node) Client 
 func (c *sickClient) Invoke(ctx context.Context, op gen.Op) Result {
 	if nodes := c.env.Cluster.Nodes; c.fixed == nil {
 		c.fixed = nodes[op.Node%len(nodes)]
+		if c.fixed.IsWitness() {
+			c.fixed = nodes[0]
+		}
 	}
 	if op.F != check.FRead && op.F != check.FAudit {
 		return c.appendClient.Invoke(ctx, op)

@@ -326,7 +326,7 @@ static enum err run(struct search *search, struct buf *why)
 	const char *data = search->settings->data;
 	enum home_change change = find_change(search);
 
-	if (change == HOME_SAME)
+	if (change == HOME_SAME || MUTANT("copies_admitted"))
 		return ERR_NONE;
 	search->waits = change == HOME_OTHER;
 	search->outdated = access(path_in(search, data, "clean"), F_OK) != 0;

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "node/mesh/peers_internal.h"
 
@@ -60,6 +61,8 @@ bool peers_claims_admit(struct peers_conn *conn, const struct peers_peer *peer)
 		       ruling.copy_start == conn->core.peer_start;
 	char text[PEERS_TEXT_MAX + 1];
 
+	if (MUTANT("copies_admitted") || MUTANT("claims_unjudged"))
+		return true;
 	if (!is_copy && !has_other_home(conn) &&
 	    !would_displace(conn, peer->conn))
 		return true;

@@ -48,7 +48,7 @@ void differences_update(struct settings_differences *differences,
 		if (difference->nodes.len == 0)
 			difference->since_ms = now_ms;
 		buf_clear(&difference->nodes);
-		if (!(row->scope & uses))
+		if (!(row->scope & uses) || MUTANT("settings_uncompared"))
 			continue;
 		digest = config_digest(settings, files, row);
 		if (!electorate_supports(electorate, row, digest))

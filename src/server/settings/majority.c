@@ -3,6 +3,7 @@
  */
 #include "server/settings/majority.h"
 
+#include "base/fault.h"
 #include "cluster/directory/directory.h"
 #include "node/core/node_read.h"
 #include "server/conn/server.h"
@@ -107,7 +108,8 @@ bool majority_agrees(const struct node *node, const struct settings *settings,
 	struct electorate electorate;
 
 	electorate_read(&electorate, node, settings, txn);
-	if (electorate.count == 1 && electorate.voters[0].is_self)
+	if ((electorate.count == 1 && electorate.voters[0].is_self) ||
+	    MUTANT("minority_bounces"))
 		electorate.count = 0;
 	for (size_t i = 0; electorate.count > 0 && i < config_schema_count;
 	     i++) {
@@ -202,7 +204,7 @@ void electorate_moderate(const struct electorate *electorate,
 	for (size_t i = 0; i < config_schema_count; i++) {
 		const struct config_row *row = &config_schema[i];
 
-		if (!is_limit(row) ||
+		if (!is_limit(row) || MUTANT("minority_bounces") ||
 		    (config_is_exempt(settings, row) &&
 		     electorate_supports(electorate, row,
 					 config_digest(settings, &none, row))))
@@ -263,7 +265,7 @@ void majority_expiry(const struct node *node, const struct settings *settings,
 		votes_r->own_is_needed = !settings_watch_has_reported(
 			node->server->settings_watch);
 	}
-	votes_r->needed = backends / 2 + 1;
+	votes_r->needed = MUTANT("minority_expires") ? 1 : backends / 2 + 1;
 	if (backends == 0)
 		votes_r->at[0].nodes = 1;
 	buf_fini(&own);
