@@ -46,13 +46,22 @@ def recover(nodes):
     assert done.returncode == 1 and behind.name in done.stdout, done
     until(lambda: "GOES BACK" in behind.run_ctl("recover", "--dry-run").stdout,
           behind.diagnosis)
-    behind.ctl("recover", "--yes")
+    behind.ctl_text("recover", "--yes")
     await_status(first, "the cluster has lost acknowledged changes")
 
 
 def await_quarantine(node):
     until(lambda: list(pathlib.Path(node.data).glob("quarantine/g[1-9]*")),
           node.diagnosis)
+
+
+def serves_all(node):
+    """A witness leads before that, but serves no reads."""
+    status = node.status()
+    return status["health"]["state"] != "stopped" and all(
+        any(replica["node"] == 1 and replica["serving"]
+            for replica in group["replicas"])
+        for group in status["cluster_groups"])
 
 
 def salvaged(node):
@@ -76,8 +85,7 @@ def goes_on(nodes, *patterns):
         first.stop()
         first.start(init=False)
     await_quarantine(first)
-    until(lambda: first.status()["health"]["state"] != "stopped",
-          first.diagnosis, witness.WAIT_S)
+    until(lambda: serves_all(first), first.diagnosis, witness.WAIT_S)
     check_mail(first, add_mail(first, old.copy()))
     found = salvaged(first)
     for text in mail[len(old):]:
