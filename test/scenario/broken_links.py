@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Links between running nodes that the kernel drops, refuses, narrows or slows."""
+"""Links between nodes that the kernel drops, refuses, narrows or slows."""
 
 import contextlib
 import sys
 import time
 
 import cluster
+import imap_client
 import layouts
 import murder
 import perimeter
@@ -178,6 +179,44 @@ def leaders_move_to_the_node_that_both_reach_and_return():
         nodes.unspoil()
         nodes.await_well()
         assert set(nodes.leaders()[1:]) == {1, 2, 3}
+
+
+@test
+def open_sessions_go_on_through_the_detour():
+    with Network(["", "--roles witness"]) as nodes:
+        sessions = [(imap_client.Imap(node, user, mailbox="INBOX"), user, other)
+                    for node, other in (nodes[:2], nodes[1::-1])
+                    for user in nodes.users]
+        for imap, _, _ in sessions:
+            imap.idle()
+        nodes.spoil(1, 2)
+        nodes.await_verdict(nodes[2], "no link to")
+        for imap, user, other in sessions:
+            until(lambda n=other, u=user: nodes.accepts(n, u), other.diagnosis,
+                  WAIT_S)
+            imap.until(r"\* \d+ EXISTS")
+            imap.send(b"DONE\r\n")
+            assert imap.finish().startswith("OK "), imap.status
+            imap.ok("NOOP")
+            imap.ok("STORE 1:* +FLAGS (\\Seen)")
+            imap.ok("FETCH 1:* BODY[]")
+
+
+@test
+def commands_do_not_cut_off_either_end_of_a_broken_link():
+    with Network(["", ""]) as nodes:
+        nodes.spoil(1, 2)
+        nodes.await_verdict(nodes[2], "no link to")
+        for words, why in ((("recover", "--yes"), "no group needs recovery"),
+                           (("remove", "--yes", "n2"), "is still running"),
+                           (("leave", "--yes", "n3"), "only through n3")):
+            done = nodes[0].run_ctl(*words)
+            assert done.returncode == 1 and why in done.stderr, done
+        nodes.await_service(nodes[0], nodes[1])
+        nodes.unspoil()
+        until(lambda: nodes[2].process.poll() == 0, nodes[0].diagnosis, WAIT_S)
+        nodes[2].process = None
+        nodes.await_service(nodes[0], nodes[1])
 
 
 @test

@@ -5,6 +5,7 @@
 #include "cluster/plan/plan_rules.h"
 
 #include "base/panic.h"
+#include "cluster/plan/links/link_safety.h"
 
 static struct plan_step *new_step(struct plan *plan)
 {
@@ -114,6 +115,24 @@ static bool is_last_master(const struct plan_cluster *cluster, uint32_t node)
 	return true;
 }
 
+/* Two others may need it as their detour. */
+static void let_go(struct plan_work *work, const struct plan_member *member)
+{
+	uint32_t ends[2];
+
+	if (link_safety_needs_node(work->cluster, member->node, ends))
+		(void)plan_wait(work,
+				"%.*s and %.*s reach each other only through "
+				"%.*s: repair their link",
+				SLICE_FMT(plan_name(work, ends[0])),
+				SLICE_FMT(plan_name(work, ends[1])),
+				SLICE_FMT(member->name));
+	else
+		plan_do(work, PLAN_MEMBER_REMOVED, NULL,
+			"%.*s is leaving and has no replicas left",
+			SLICE_FMT(member->name));
+}
+
 static void grow_less(struct plan_work *work, struct plan *plan)
 {
 	const struct plan_cluster *cluster = work->cluster;
@@ -128,9 +147,7 @@ static void grow_less(struct plan_work *work, struct plan *plan)
 		work->step = new_step(plan);
 		work->step->node = member->node;
 		work->step->epoch = member->epoch;
-		plan_do(work, PLAN_MEMBER_REMOVED, NULL,
-			"%.*s is leaving and has no replicas left",
-			SLICE_FMT(member->name));
+		let_go(work, member);
 		return;
 	}
 }

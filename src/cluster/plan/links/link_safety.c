@@ -85,6 +85,41 @@ bool link_safety_needs_zone(const struct plan_cluster *cluster,
 	return fewest_detours(cluster, &zone) == 0;
 }
 
+static bool is_only_detour(const struct plan_cluster *cluster,
+			   const struct plan_member *from,
+			   const struct link_entry *link, uint32_t via)
+{
+	const struct plan_member *to = survivor(cluster, link->node, NULL);
+
+	return link->state != LINK_WORKS && to && to->node != via &&
+	       has_working_link(from, via) && has_working_link(to, via) &&
+	       count_detours(cluster, from, to, NULL) == 1;
+}
+
+bool link_safety_needs_node(const struct plan_cluster *cluster, uint32_t node,
+			    uint32_t ends_r[2])
+{
+	if (!survivor(cluster, node, NULL))
+		return false;
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *from = &cluster->members[i];
+
+		if (!from->links || from->node == node ||
+		    !survivor(cluster, from->node, NULL))
+			continue;
+		for (size_t j = 0; j < from->links->count; j++) {
+			const struct link_entry *link = &from->links->links[j];
+
+			if (!is_only_detour(cluster, from, link, node))
+				continue;
+			ends_r[0] = from->node;
+			ends_r[1] = link->node;
+			return true;
+		}
+	}
+	return false;
+}
+
 /* It may be too far from this node to be heard. */
 static bool runs(const struct plan_cluster *cluster, uint32_t node)
 {

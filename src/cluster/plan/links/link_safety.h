@@ -17,6 +17,10 @@ unsigned link_safety_may_fail(const struct plan_cluster *cluster);
 bool link_safety_needs_zone(const struct plan_cluster *cluster,
 			    struct slice zone);
 
+/* Do two nodes reach each other only through this one? `ends_r`: which. */
+bool link_safety_needs_node(const struct plan_cluster *cluster, uint32_t node,
+			    uint32_t ends_r[2]);
+
 /* Of a member's links to running nodes. */
 struct link_faults {
 	unsigned certain;  /* broken or recovering */

@@ -67,9 +67,15 @@ static unsigned count_held(const struct plan_cluster *cluster, uint32_t node)
 	return count;
 }
 
-/* Of the first group that is not as it shall be. */
-static const char *reason_of(const struct plan *plan)
+/* About the member itself, or else the first group that is not as planned. */
+static const char *reason_of(const struct wait_state *state)
 {
+	const struct plan *plan = &state->view.plan;
+
+	for (unsigned i = state->view.cluster.group_count; i < plan->count; i++)
+		if (plan->steps[i].wanting &&
+		    plan->steps[i].node == state->node)
+			return plan->steps[i].why;
 	for (unsigned i = 0; i < plan->count; i++)
 		if (plan->steps[i].wanting)
 			return plan->steps[i].why;
@@ -82,7 +88,7 @@ static const char *reason_of(const struct plan *plan)
 static bool check_end(struct wait_state *state, unsigned left)
 {
 	struct admin_call *call = state->call;
-	const char *why = reason_of(&state->view.plan);
+	const char *why = reason_of(state);
 	const struct plan_member *member =
 		plan_member_find(&state->view.cluster, state->node);
 
@@ -122,7 +128,7 @@ static void tell_progress(struct wait_state *state, unsigned left)
 	struct buf text = { 0 };
 
 	buf_printf(&text, "%s has %u replica%s left; %s", state->name, left,
-		   left == 1 ? "" : "s", reason_of(&state->view.plan));
+		   left == 1 ? "" : "s", reason_of(state));
 	admin_progress_step(state->call, buf_slice(&text), state->most - left,
 			    state->most);
 	buf_fini(&text);

@@ -230,6 +230,23 @@ Test(links, a_link_that_one_end_blames_counts_for_both)
 	}
 }
 
+Test(links, only_the_last_detour_of_a_link_is_needed)
+{
+	struct mesh mesh;
+	uint32_t ends[2];
+
+	mesh_init(&mesh, "aaaa");
+	set_link(&mesh, 1, 2, LINK_BROKEN);
+	for (uint32_t node = 1; node <= 4; node++)
+		cr_assert_not(
+			link_safety_needs_node(&mesh.cluster, node, ends));
+	set_link(&mesh, 2, 4, LINK_BROKEN);
+	for (uint32_t node = 1; node <= 4; node++)
+		cr_assert_eq(link_safety_needs_node(&mesh.cluster, node, ends),
+			     node == 3);
+	cr_assert(ends[0] == 1 && ends[1] == 2);
+}
+
 Test(links, a_zone_that_joins_two_others_must_not_fail)
 {
 	struct mesh mesh;
