@@ -274,7 +274,7 @@ void mailgroup_mailbox_put(struct store_txn *txn, struct buf *scratch,
 static void keyword_bits_fields(struct codec *codec,
 				struct mailgroup_keyword_bits *bits)
 {
-	uint8_t octets[KEYWORD_OCTETS];
+	uint8_t octets[KEYWORD_OCTETS] = { 0 };
 	struct slice trimmed = slice_of(octets, 0);
 
 	for (unsigned i = 0; i < KEYWORD_OCTETS; i++) {

@@ -45,7 +45,7 @@ static uint64_t checksum_of(const uint8_t *fields)
 
 static uint64_t record_read(const struct log_end *end, uint64_t at)
 {
-	uint8_t record[RECORD_SIZE];
+	uint8_t record[RECORD_SIZE] = { 0 };
 	struct unpack in = unpack_of(slice_of(record, sizeof(record)));
 	uint64_t position;
 
