@@ -10,6 +10,7 @@ import tempfile
 import threading
 from pathlib import Path
 
+import cluster
 import dav_client
 import line_clients
 import murder
@@ -17,11 +18,12 @@ import odd_server
 import source_site
 from imap_client import literal
 from ldap_server import Directory
-from mta_client import Socketmap
+from mta_client import Auth, Socketmap
 from murder import PASSWORD
 from pam import login
 from polling import until
 from source_site import configure, deliver, section, session
+from troubles import await_trouble
 from users_site import add_administrator, refused
 
 test = murder.Tests()
@@ -131,6 +133,26 @@ def rights_stay_with_the_person():
 
 
 @test
+def the_new_person_has_none_of_the_leavers_rights():
+    with site() as (node, panel):
+        owner = session(node, panel.add("owner"))
+        node.ctl("mailbox", "create", "news")
+        node.ctl("mailbox", "acl", "news", "anyone", "")
+        for local, remedy in ("a", ["remove"]), ("b", ["rename"]):
+            user = panel.add(local)
+            owner.ok(f"SETACL INBOX {user.upper()} lr")
+            node.ctl("acl-group", "add", "staff", user)
+            node.ctl("mailbox", "acl", "news", "group:staff", "lr")
+            node.ctl("user", "set", user, "--admin")
+            expect_held(node, panel, user)
+            node.ctl("user", *remedy, user,
+                     *(["old." + user] if remedy == ["rename"] else []))
+            listed = session(node, user).text('LIST "" *')
+            assert "owner" not in listed and "news" not in listed, listed
+            assert not node.ctl("user", "show", user)["admin"]
+
+
+@test
 def a_migration_binds_or_reserves_the_account():
     for is_gone in False, True:
         with site() as (node, panel), odd_server.Server() as old:
@@ -199,6 +221,64 @@ def older_accounts_are_bound_when_the_source_gets_ids():
         node.ctl("user", "remove", users[2])
         node.ctl("restore", node.folder + "/backup", "--user", users[2])
         expect_held(node, panel, users[2])
+
+
+@test
+def reserving_takes_nothing_from_those_who_are_still_there():
+    with site(has_ids=False) as (node, panel):
+        printer, team, gone = map(panel.add, ("printer", "team", "zgone"))
+        for user in printer, team, gone:
+            assert deliver(node, user) == 250
+        node.ctl("user", "set", team, "--no-login")
+        panel.delete(team)
+        panel.delete(gone)
+        panel.set(printer, "lmtp = 0, imaptls = 0")
+        assert Auth(node.auth_port).plain(printer).startswith("OK")
+        configure(node, panel.with_ids)
+        await_binding(node, gone, "reserved")
+        assert Auth(node.auth_port).plain(printer).startswith("OK")
+        assert deliver(node, team) == 250
+        panel.run("ALTER TABLE account DROP smtpsecured;")
+        assert "no account source" in node.ctl(
+            "user", "set", gone, "--reset-identity")["warning"]
+        await_binding(node, gone, "reserved")
+        assert node.status()["health"]["state"] == "well"
+
+
+@test
+def ldap_users_are_not_reserved_where_ldap_binds_none():
+    with Directory() as ldap, site(has_ids=False) as (node, panel):
+        settings = ldap.preset() + "ldap.check_identity = false;\n"
+        configure(node, panel.settings() + settings)
+        name = ldap.person("eve")
+        ldap.entries[name]["objectguid"] = ["1"]
+        assert login(node, "eve") == "OK"
+        entry = ldap.entries.pop(name)
+        configure(node, panel.with_ids + settings)
+        node.ctl(*imports(node, "eve")[0])
+        ldap.entries[name] = entry
+        assert login(node, "eve") == "OK"
+
+
+@test
+def the_queries_change_node_by_node():
+    with cluster.Cluster(3, "mail_groups = 1;", env={
+            "MURDER_TUNE": "settings_differ_ms=2000"}) as nodes:
+        panel = Panel(nodes[0])
+        user = panel.add("jane")
+        for node in nodes.nodes:
+            configure(node, panel.settings())
+        node.ctl("user", "add", user, "--external")
+        configure(node, panel.with_ids.replace("active = 1", "active = 2"))
+        await_trouble(node, "settings_differ")
+        node.ctl(*imports(node, user)[0])
+        assert binding(node, user) == "none"
+        for node in nodes[1:]:
+            configure(node, panel.with_ids)
+        await_trouble(nodes[0], "settings_differ")
+        assert login(nodes[0], user) == "OK"
+        configure(nodes[0], panel.with_ids)
+        await_binding(node, user)
 
 
 @test

@@ -3,7 +3,8 @@
  *
  * A source that is empty or wrongly set up also finds no user. An account is
  * therefore reserved only if the source shows the id of some bound account, or
- * if the cluster is so small that a mistake is soon undone.
+ * if the cluster is so small that a mistake is soon undone. A majority of the
+ * nodes must have the same settings for the sources.
  */
 #include "server/login/login_bind.h"
 
@@ -21,6 +22,7 @@
 #include "server/login/login_kept.h"
 #include "server/login/login_name.h"
 #include "server/login/login_request.h"
+#include "server/settings/majority.h"
 
 #define PROBES_MAX 10   /* bound accounts that the source is asked for */
 #define VISITS_MAX 1000 /* accounts that are read to find those */
@@ -52,6 +54,13 @@ static bool finds_all_users(const struct settings *settings)
 	       (!sql->driver || source_settings_sql_finds_users(sql)) &&
 	       (!source_settings_are_on(settings) ||
 		source_settings_find_users(settings));
+}
+
+/* The user may be an inactive one of LDAP, whose ids the site ignores. */
+static bool ignores_ldap_ids(const struct settings *settings)
+{
+	return settings->ldap.servers.count > 0 &&
+	       !settings->ldap.check_identity;
 }
 
 static bool has_few_accounts(struct store_txn *txn)
@@ -91,6 +100,9 @@ static enum err plan_reservation(struct flow *flow, struct store_txn *txn)
 {
 	struct bind *bind = flow->owner;
 
+	if (!majority_agrees(flow->node, flow->node->settings, NULL,
+			     CONFIG_BOUNCES, txn))
+		return ERR_NONE;
 	if (has_few_accounts(txn) && login_identity_is_promised(flow->node))
 		bind->binding = BINDING_RESERVED;
 	else
@@ -160,6 +172,9 @@ static struct flow_next ask(struct flow *flow)
 
 	if (err)
 		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
+	if (bind->has_data)
+		return login_name_await_any(flow, buf_slice(&bind->name),
+					    &bind->found, JUDGE);
 	return login_name_await(flow, buf_slice(&bind->name), &bind->found,
 				JUDGE);
 }
@@ -176,6 +191,7 @@ static struct flow_next judge(struct flow *flow)
 		return flow_end(flow, flow->err);
 	bind->binding = BINDING_ABSENT;
 	if (!bind->has_data || !finds_all_users(flow->node->settings) ||
+	    ignores_ldap_ids(flow->node->settings) ||
 	    !node_has(flow->node, FEATURE_RESERVED_ACCOUNTS))
 		return flow_end(flow, ERR_NONE);
 	return flow_check(flow, flow_read(flow, 0, plan_reservation),

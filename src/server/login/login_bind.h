@@ -23,7 +23,7 @@ enum binding {
 #define LOGIN_BIND_RESERVED                                                   \
 	"no account source has this user, so the account is held for any "    \
 	"later user of the name; `murderctl user set --reset-identity` ends " \
-	"that"
+	"that, once a source has the user again"
 
 /* ERR_UNAVAILABLE: a source or the directory gave no answer. */
 typedef void login_bind_done(void *owner, enum err err, enum binding binding);

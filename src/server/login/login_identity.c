@@ -6,7 +6,10 @@
 #include "cluster/directory/owned/profile.h"
 #include "node/core/node.h"
 #include "node/core/source_settings.h"
+#include "server/conn/server.h"
 #include "server/login/login_request.h"
+#include "server/settings/majority.h"
+#include "server/settings/settings_watch.h"
 
 /* False also if the account is not subject to the check. */
 static bool find_account(const struct node *node, struct store_txn *txn,
@@ -49,6 +52,30 @@ bool login_identity_is_promised(const struct node *node)
 
 	return selects_id(sql->user_query) || selects_id(sql->password_query) ||
 	       binds_ldap(node);
+}
+
+bool login_identity_is_shown_alike(const struct node *node,
+				   struct store_txn *txn)
+{
+	const struct settings *settings = node->settings;
+	const struct config_files files =
+		settings_watch_files(node->server->settings_watch);
+	struct electorate electorate;
+
+	electorate_read(&electorate, node, settings, txn);
+	for (size_t i = 0; i < config_schema_count; i++) {
+		const struct config_row *row = &config_schema[i];
+		uint64_t digest;
+
+		if (!(row->scope & CONFIG_BOUNCES) ||
+		    !(row->scope & (CONFIG_QUERY | CONFIG_AS_CONTENT)))
+			continue;
+		digest = config_digest(settings, &files, row);
+		for (unsigned n = 0; n < electorate.count; n++)
+			if (voter_differs(&electorate.voters[n], row, digest))
+				return false;
+	}
+	return true;
 }
 
 bool login_identity_is_missing(const struct node *node, struct store_txn *txn,

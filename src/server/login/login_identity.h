@@ -22,6 +22,13 @@ bool login_identity_is_possible(const struct node *node);
 /* Do the settings themselves say that one does? */
 bool login_identity_is_promised(const struct node *node);
 
+/*
+ * Do all nodes have the same queries and passwd-file? A node whose source shows
+ * no id yet refuses the logins of a bound account.
+ */
+bool login_identity_is_shown_alike(const struct node *node,
+				   struct store_txn *txn);
+
 /* Is there such an account, which is not bound and perhaps could be? */
 bool login_identity_is_missing(const struct node *node, struct store_txn *txn,
 			       struct slice account);

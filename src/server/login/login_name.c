@@ -23,7 +23,14 @@ static const struct external_question questions[] = {
 	  .skips = EXTERNAL_LDAP | EXTERNAL_PAM,
 	  .by_proxy = true },
 	{ .names[0].match = EXTERNAL_NAME, .skips = ~(unsigned)EXTERNAL_PAM },
+	{ .names[0].match = EXTERNAL_ACCOUNT,
+	  .origin = { .service = "smtp", .secured = "secured" },
+	  .skips = EXTERNAL_LDAP | EXTERNAL_PAM,
+	  .by_proxy = true },
 };
+
+/* The last one finds a user who only sends. A site's query need not suit it. */
+#define USUAL_QUESTIONS (ARRAY_LEN(questions) - 1)
 
 struct search {
 	const struct node *node;
@@ -33,6 +40,7 @@ struct search {
 	void *owner;
 	struct login_name_found *found_r; /* may be NULL */
 	size_t asked;                     /* questions */
+	size_t asked_max;
 	struct external_ask ask;
 };
 
@@ -59,7 +67,10 @@ static enum err read_answer(const struct search *search)
 	    (answer->count > 0 &&
 	     user_names_are_alike(answer->users->name, search->name, domain)))
 		return ERR_NONE;
-	return answer->err == ERR_UNAVAILABLE ? ERR_UNAVAILABLE : ERR_NOTFOUND;
+	return answer->err == ERR_UNAVAILABLE &&
+			       search->asked <= USUAL_QUESTIONS
+		       ? ERR_UNAVAILABLE
+		       : ERR_NOTFOUND;
 }
 
 static void copy_user(const struct external_user *user,
@@ -78,7 +89,7 @@ static void answered(struct task *task)
 	const struct external_answer *answer = &search->ask.answer;
 	enum err err = read_answer(search);
 
-	if (err == ERR_NOTFOUND && search->asked < ARRAY_LEN(questions)) {
+	if (err == ERR_NOTFOUND && search->asked < search->asked_max) {
 		ask_next(search);
 		return;
 	}
@@ -91,14 +102,16 @@ static void answered(struct task *task)
 }
 
 static void start(const struct node *node, struct executor *home,
-		  struct slice name, struct login_name_found *found_r,
-		  login_name_done *done, void *owner)
+		  struct slice name, size_t asked_max,
+		  struct login_name_found *found_r, login_name_done *done,
+		  void *owner)
 {
 	struct search *search = mem_zalloc(1, sizeof(*search));
 	struct buf account = { 0 };
 
 	search->node = node;
 	search->name = name;
+	search->asked_max = asked_max;
 	search->done = done;
 	search->owner = owner;
 	search->found_r = found_r;
@@ -107,7 +120,7 @@ static void start(const struct node *node, struct executor *home,
 	if (external_account_name(name, &account)) {
 		ask_next(search);
 	} else {
-		search->asked = ARRAY_LEN(questions);
+		search->asked = asked_max;
 		task_post(search->ask.home, &search->ask.task, answered);
 	}
 	buf_fini(&account);
@@ -116,7 +129,8 @@ static void start(const struct node *node, struct executor *home,
 void login_name_find(const struct node *node, struct slice name,
 		     login_name_done *done, void *owner)
 {
-	start(node, io_loop_executor(node->main), name, NULL, done, owner);
+	start(node, io_loop_executor(node->main), name, USUAL_QUESTIONS, NULL,
+	      done, owner);
 }
 
 static void resume(void *flow, enum err err)
@@ -124,11 +138,25 @@ static void resume(void *flow, enum err err)
 	flow_resume(flow, err);
 }
 
+static struct flow_next await(struct flow *flow, struct slice name,
+			      size_t asked_max,
+			      struct login_name_found *found_r, unsigned next)
+{
+	found_r->user = (struct external_user){ .identity = 0 };
+	start(flow->node, flow->home, name, asked_max, found_r, resume, flow);
+	return flow_wait(next);
+}
+
 struct flow_next login_name_await(struct flow *flow, struct slice name,
 				  struct login_name_found *found_r,
 				  unsigned next)
 {
-	found_r->user = (struct external_user){ .identity = 0 };
-	start(flow->node, flow->home, name, found_r, resume, flow);
-	return flow_wait(next);
+	return await(flow, name, USUAL_QUESTIONS, found_r, next);
+}
+
+struct flow_next login_name_await_any(struct flow *flow, struct slice name,
+				      struct login_name_found *found_r,
+				      unsigned next)
+{
+	return await(flow, name, ARRAY_LEN(questions), found_r, next);
 }

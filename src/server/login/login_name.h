@@ -30,4 +30,10 @@ must_use struct flow_next login_name_await(struct flow *flow, struct slice name,
 					   struct login_name_found *found_r,
 					   unsigned next);
 
+/* Also finds a user who may only send mail, with one more question. */
+must_use struct flow_next login_name_await_any(struct flow *flow,
+					       struct slice name,
+					       struct login_name_found *found_r,
+					       unsigned next);
+
 #endif

@@ -124,6 +124,9 @@ static enum err find_unbound(struct flow *flow, struct store_txn *txn)
 	} else {
 		return ERR_END;
 	}
+	if (binder->name.len > 0 &&
+	    !login_identity_is_shown_alike(flow->node, txn))
+		return ERR_UNAVAILABLE;
 	return ERR_NONE;
 }
 
