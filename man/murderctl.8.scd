@@ -1241,7 +1241,7 @@ details.
 	if anything is. The next backup stores that data again. Snapshots whose
 	backup was incomplete are named too, but do not change the exit status.
 
-*backup prune* [*--key-file* _file_] [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--dry-run*] _dir_
+*backup prune* [*--key-file* _file_] [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--take-over*] [*--dry-run*] _dir_
 	Delete the snapshots that are neither among the newest _n_ nor younger than
 	_time_, such as _30d_. The newest one always stays, and so does the newest
 	complete one in which *backup verify* has found no damage. If it has found
@@ -1252,7 +1252,8 @@ details.
 
 	Only the snapshots of the directory's owner count. Those of a cluster that can
 	still take it back stay. The command is refused if the murderd on this machine
-	was restored or copied from the owner.
+	was restored or copied from the owner, and may not continue its backups. With
+	*--take-over*, it is not refused, and no snapshot stays for a former owner.
 
 *forget-restores*
 	Give up all unfinished restores. What was restored stays, and the rest stays
@@ -1844,7 +1845,8 @@ _weaker_defaults_
 
 _refused_copies_
 	The copies of members that were started in the last day, each with _node_,
-	_name_, _host_ and _age_ms_. They do not affect _health_.
+	_name_, _host_, _age_ms_ and _former_. That is true for a directory whose place
+	a moved or copied one has taken. They do not affect _health_.
 
 _copy_of_, _detaching_, _outbound_
 	In a test copy, the id of the original cluster; what an unfinished *copy detach*

@@ -176,11 +176,18 @@ static void print_refused_copies(const json_t *copies)
 	const json_t *copy;
 
 	for (size_t i = 0; (copy = json_array_get(copies, i)); i++) {
-		printf("a copy of %s was started at %s ",
+		bool is_former = json_is_true(json_object_get(copy, "former"));
+
+		printf("%s of %s was started at %s ",
+		       is_former ? "the former data directory" : "a copy",
 		       ctl_text(copy, "name"), ctl_text(copy, "host"));
 		ctl_print_count(ctl_number(copy, "age_ms") / 60000, "minute",
 				"minutes");
 		printf(" ago, and was refused\n");
+		if (is_former)
+			printf("  a moved or copied one has taken its place; "
+			       "if that is a test copy, stop it and start the "
+			       "former one again\n");
 	}
 }
 

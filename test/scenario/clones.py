@@ -103,10 +103,11 @@ def copies_of_a_frontend_and_a_witness_stop():
 @test
 def a_copy_of_a_single_node_stops():
     for listens, tune in ((True, ELSEWHERE), (False, "")):
-        with (murder.Node(cluster=listens, settings=FEW) as node,
-              Copies(node, tune=tune) as (copy,)):
-            launch(copy)
-            await_refusal(copy)
+        with murder.Node(cluster=listens, settings=FEW) as node:
+            await_well(node)  # a new node is still creating its group
+            with Copies(node, tune=tune) as (copy,):
+                launch(copy)
+                await_refusal(copy)
             assert node.ctl("status")["health"]["state"] == "well"
 
 
@@ -208,8 +209,8 @@ def a_node_moves_to_another_machine_and_the_old_one_stays_out():
                 node.stop()
                 await_well(node.start())
             launch(old)
-            await_refusal(old)
-            expect_unharmed(nodes, old)
+            await_refusal(old, "has taken the place of n3")
+            expect_unharmed(nodes)
             assert nodes[0].log_text().count("has moved; admitting") == 1
             nodes.nodes[2] = old
 
@@ -265,6 +266,37 @@ def a_displaced_node_does_not_exit_with_0():
             resume(old)
             assert old.process.wait(60) == DUPLICATE
             old.process = None
+
+
+@test
+def an_original_that_was_replaced_is_told_so_and_can_return():
+    with production() as nodes:
+        nodes.user("john")
+        append(nodes[0], 1)
+        for node in nodes.nodes:
+            node.stop()
+            node.env["MURDER_TUNE"] = "search_long_ms=3000"
+            node.start()
+        old = nodes[2]
+        old.stop()
+        with Copies(old, settings=FEW, tune=ELSEWHERE + IMPATIENT) as (new,):
+            new.start(init=False)
+            until(lambda: members(nodes[0])["n3"] == address(new),
+                  nodes[0].diagnosis)
+            append(new, 2)
+            launch(old)
+            await_refusal(old, "has taken the place of n3")
+            until(lambda: "the former data directory of n3 was started"
+                  in nodes[0].ctl_text("status"), nodes[0].diagnosis)
+            new.stop()
+            old.start()
+            until(lambda: members(nodes[0])["n3"] == address(old),
+                  nodes[0].diagnosis)
+            expect_unharmed(nodes)
+            assert count(old) == 5
+            launch(new)
+            await_refusal(new, "murderctl copy detach")
+            expect_unharmed(nodes)
 
 
 test.run()

@@ -61,9 +61,10 @@ def launch(node, tune=""):
             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
 
-def await_refusal(copy):
+def await_refusal(copy, why=None):
     until(lambda: copy.process.poll() is not None, copy.log_text)
     status = copy.process.returncode
     copy.process = None
     assert status == DUPLICATE, (status, copy.log_text())
-    assert f"is a copy of the node {copy.name}" in copy.log_text()
+    why = why or f"is a copy of the node {copy.name}"
+    assert why in copy.log_text(), copy.log_text()

@@ -112,6 +112,9 @@ def the_successor_of_a_lost_cluster_continues_its_backups():
     with production() as (node, backup), murder.Node() as successor:
         node.stop()
         run(successor, "restore", *backup)
+        assert prune(successor, backup) == []  # as in `prune && backup`
+        assert len(run(successor, "backup", "prune", *backup, "--keep", "1",
+                       "--take-over", "--dry-run")["dropped"]) == 1
         run(successor, "backup", *backup)
         run(successor, "backup", *backup)
         assert len(prune(successor, backup)) == 1

@@ -254,16 +254,16 @@ bool owner_admit(struct archive *archive, const json_t *info, bool takes_over,
 	return good;
 }
 
-bool owner_lets_prune(struct archive *archive, const json_t *info)
+bool owner_lets_prune(struct archive *archive, const json_t *info,
+		      bool *keeps_all_r)
 {
-	size_t n;
+	size_t n = 0;
 	json_t *last = read_newest(archive, &n);
-	bool good = !last || is_same(last, info) || !descends_from(info, last);
+	bool good;
 
+	*keeps_all_r =
+		last && !is_same(last, info) && descends_from(info, last);
+	good = !*keeps_all_r || may_follow(archive, n, last, info);
 	json_decref(last);
-	return good ||
-	       tell("%s has the backups of the cluster from which the one on "
-		    "this machine was restored or copied; nothing was deleted. "
-		    "If that cluster is gone, take a backup first",
-		    archive->path);
+	return good || tell("nothing was deleted");
 }

@@ -18,8 +18,13 @@
 must_use bool owner_admit(struct archive *archive, const json_t *info,
 			  bool takes_over, json_t **keys_r);
 
-/* False, with a message: this cluster is a copy or a drill of the owner. */
-must_use bool owner_lets_prune(struct archive *archive, const json_t *info);
+/*
+ * False, with a message: this cluster is a copy of the owner that may not
+ * continue its backups. *keeps_all_r: it may follow the owner, but has not
+ * yet.
+ */
+must_use bool owner_lets_prune(struct archive *archive, const json_t *info,
+			       bool *keeps_all_r);
 
 /*
  * As keys, the snapshots of clusters whose predecessor has turned out to live:

@@ -37,6 +37,8 @@ struct prune {
 	uint64_t keep_ms; /* and all that are younger */
 	bool compact;
 	bool dry;
+	bool takes_over;
+	bool keeps_all; /* for the cluster that this one may follow */
 	size_t dropped;
 	json_t *packs;             /* to be deleted, as keys */
 	uint64_t freed;            /* bytes, estimated */
@@ -52,6 +54,7 @@ static bool read_options(struct prune *prune, const struct ctl_invocation *line)
 
 	prune->compact = line->options[OPT_COMPACT] != NULL;
 	prune->dry = line->options[OPT_DRY_RUN] != NULL;
+	prune->takes_over = line->options[OPT_TAKE_OVER] != NULL;
 	prune->keep = 1;
 	if (!count && !age)
 		return tell("say what to keep, such as --keep 7 or "
@@ -166,8 +169,10 @@ static json_t *ask_local_daemon(const char *socket)
 
 static bool may_prune(struct prune *prune)
 {
-	json_t *info = ask_local_daemon(prune->ctl->socket);
-	bool good = !info || owner_lets_prune(&prune->archive, info);
+	json_t *info =
+		prune->takes_over ? NULL : ask_local_daemon(prune->ctl->socket);
+	bool good = !info ||
+		    owner_lets_prune(&prune->archive, info, &prune->keeps_all);
 
 	json_decref(info);
 	return good;
@@ -205,12 +210,28 @@ static void put_back_ousted(struct prune *prune, const json_t *ousted)
 			json_array_append(snapshots, name);
 }
 
+/* As keys, the snapshots that stay whatever --keep says. */
+static json_t *find_reserved(struct prune *prune)
+{
+	struct archive *archive = &prune->archive;
+	json_t *reserved;
+
+	if (!prune->takes_over && !prune->keeps_all)
+		return owner_reserved(archive);
+	reserved = json_object();
+	for (size_t n = 0;
+	     prune->keeps_all && n < json_array_size(archive->snapshots); n++)
+		json_object_set_new(reserved, archive_name(archive, n),
+				    json_true());
+	return reserved;
+}
+
 /* Only the owner's snapshots count for --keep. */
 static bool choose_dropped(struct prune *prune)
 {
 	struct archive *archive = &prune->archive;
 	json_t *ousted_set = owner_ousted(archive, NULL);
-	json_t *reserved = set_aside(archive, owner_reserved(archive));
+	json_t *reserved = set_aside(archive, find_reserved(prune));
 	json_t *ousted = set_aside(archive, ousted_set);
 	bool good;
 
@@ -221,7 +242,7 @@ static bool choose_dropped(struct prune *prune)
 		(void)tell(
 			"warning: %zu snapshot(s) stay for the cluster from "
 			"which the present one was restored or copied; if it "
-			"is gone, run `murderctl backup` with --take-over",
+			"is gone for good, add --take-over",
 			json_array_size(reserved));
 	json_array_extend(archive->snapshots, reserved);
 	json_decref(reserved);

@@ -45,6 +45,7 @@ struct sighting {
 	uint32_t node; /* 0: unused */
 	char host[IO_ADDR_TEXT_MAX];
 	uint64_t at_ms;
+	bool is_former; /* the node has since taken a newer home */
 };
 
 struct clones {
@@ -173,24 +174,25 @@ static void send_call(struct clones *clones, uint32_t to,
 	buf_fini(&payload);
 }
 
-static void note_sighting(struct clones *clones, uint32_t node,
-			  const char *host)
+static void note_sighting(struct clones *clones, const struct roll_call *call)
 {
 	struct sighting *entry = clones->sightings;
 
 	for (unsigned i = 0; i < SIGHTINGS_MAX; i++) {
 		struct sighting *other = &clones->sightings[i];
 
-		if (other->node == node && strcmp(other->host, host) == 0) {
+		if (other->node == call->node &&
+		    strcmp(other->host, call->host) == 0) {
 			entry = other;
 			break;
 		}
 		if (other->at_ms < entry->at_ms)
 			entry = other;
 	}
-	entry->node = node;
+	entry->node = call->node;
+	entry->is_former = call->where.home != 0;
 	entry->at_ms = now_ms(clones);
-	(void)snprintf(entry->host, sizeof(entry->host), "%s", host);
+	(void)snprintf(entry->host, sizeof(entry->host), "%s", call->host);
 }
 
 static void report_copy(struct clones *clones, struct claim *claim)
@@ -202,11 +204,20 @@ static void report_copy(struct clones *clones, struct claim *claim)
 	};
 
 	claim->is_copy = true;
-	LOG_WARN("node %u: a copy of it was started at %s and is refused, "
-		 "because the original is running",
-		 claim->by.node, claim->by.host);
+	if (claim->by.where.home != 0 &&
+	    claim->by.where.home < claim->rival_home) {
+		call.where = claim->by.where;
+		LOG_WARN("node %u: its former data directory was started at %s "
+			 "and is refused, because a moved or copied one has "
+			 "taken its place",
+			 claim->by.node, claim->by.host);
+	} else {
+		LOG_WARN("node %u: a copy of it was started at %s and is "
+			 "refused, because the original is running",
+			 claim->by.node, claim->by.host);
+	}
 	memcpy(call.host, claim->by.host, sizeof(call.host));
-	note_sighting(clones, call.node, call.host);
+	note_sighting(clones, &call);
 	send_call(clones, 0, &call);
 }
 
@@ -236,10 +247,11 @@ json_t *clones_json(const struct clones *clones)
 			continue;
 		json_array_append_new(
 			list,
-			json_pack("{s:I, s:o, s:s, s:I}", "node",
+			json_pack("{s:I, s:o, s:s, s:I, s:b}", "node",
 				  (json_int_t)seen->node, "name",
 				  name_json(clones->node, seen->node), "host",
-				  seen->host, "age_ms", (json_int_t)age_ms));
+				  seen->host, "age_ms", (json_int_t)age_ms,
+				  "former", seen->is_former));
 	}
 	return list;
 }
@@ -384,7 +396,7 @@ void clones_take_roll_call(struct node *node, uint32_t from,
 			send_call(clones, call.caller, &call);
 		return;
 	case ROLL_CALL_REFUSED:
-		note_sighting(clones, call.node, call.host);
+		note_sighting(clones, &call);
 		return;
 	}
 }
@@ -544,6 +556,26 @@ static bool hears_members(const struct node *node)
 	return hears;
 }
 
+static void log_displaced(const struct notice *notice)
+{
+	const struct node *node = notice->node;
+
+	if (notice->original_home <= node->clones->home.id)
+		LOG_ERROR("%s is a copy of the node %s, which is running "
+			  "according to node %u: stopping. %s",
+			  node->settings->data, node->identity.name,
+			  notice->reporter, SEARCH_ADVICE);
+	else
+		LOG_ERROR("a moved or copied data directory has taken the "
+			  "place of %s while this one was away, according to "
+			  "node %u: stopping. Keep %s until `murderctl status` "
+			  "on another node shows the right address for %s. If "
+			  "that is a test copy, stop it and start this node "
+			  "again",
+			  node->identity.name, notice->reporter,
+			  node->settings->data, node->identity.name);
+}
+
 /* A copied cluster would say the same of the original, whose home is older. */
 static void called_copy(struct task *task)
 {
@@ -553,10 +585,7 @@ static void called_copy(struct task *task)
 	if (!node->stopping && !node->displaced &&
 	    (notice->original_home <= node->clones->home.id ||
 	     !hears_members(node))) {
-		LOG_ERROR("%s is a copy of the node %s, which is running "
-			  "according to node %u: stopping. %s",
-			  node->settings->data, node->identity.name,
-			  notice->reporter, SEARCH_ADVICE);
+		log_displaced(notice);
 		node->displaced = true;
 		node_stop(node);
 	}

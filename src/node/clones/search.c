@@ -311,11 +311,18 @@ static void take_new_home(struct search *search)
 	const char *data = search->settings->data;
 	enum err err;
 
-	if (!search->answered)
+	if (search->answered) {
+		LOG_INFO("%s has been moved or copied, and no other process "
+			 "runs as %s: continuing as that node",
+			 data, search->identity.name);
+	} else {
 		search->now.era = search->now.id;
-	LOG_INFO("%s has been moved or copied, and no other process runs as "
-		 "%s: continuing as that node",
-		 data, search->identity.name);
+		LOG_WARN("%s has been moved or copied, and no node can be "
+			 "asked whether %s still runs: continuing as that "
+			 "node, and sending its queued mail. If this is a test "
+			 "copy, stop it and run `murderctl copy detach`",
+			 data, search->identity.name);
+	}
 	err = home_write(data, &search->now);
 	if (err)
 		LOG_WARN("cannot write %s/home: %s", data, err_text(err));

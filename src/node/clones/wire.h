@@ -50,7 +50,7 @@ struct roll_call {
 	uint32_t caller;
 	uint32_t node;
 	uint64_t nonce;
-	struct peer_whereabouts where;
+	struct peer_whereabouts where; /* REFUSED: zero, or a former home */
 	char host[IO_ADDR_TEXT_MAX];
 };
 
