@@ -184,7 +184,8 @@ def leaders_move_to_the_node_that_both_reach_and_return():
 @test
 def open_sessions_go_on_through_the_detour():
     with Network(["", "--roles witness"]) as nodes:
-        sessions = [(imap_client.Imap(node, user, mailbox="INBOX"), user, other)
+        sessions = [(imap_client.Imap(node.imap_port, user, mailbox="INBOX"),
+                     user, other)
                     for node, other in (nodes[:2], nodes[1::-1])
                     for user in nodes.users]
         for imap, _, _ in sessions:
