@@ -128,7 +128,12 @@ bool replica_import_may_install(struct replica *replica,
 {
 	const struct replica_want want = want_of(message);
 	struct replica_import *import = &replica->import;
+	struct compat_view view;
 
+	/* Raft rejects it. After a recovery, nobody may have that state. */
+	replica_view(replica, &view);
+	if (message->install_snapshot.term < view.term)
+		return true;
 	if (!replica_marker_may_come(replica, &message->install_snapshot)) {
 		message_fini(message);
 		return false;

@@ -5,6 +5,7 @@
 
 #include "base/fault.h"
 #include "../member_cluster.h"
+#include "raft/replica/message.h"
 #include "raft/replica/replica_impl.h"
 #include "raft/replica/replica_recover.h"
 #include "../replica_cluster.h"
@@ -125,6 +126,41 @@ Test(recover, it_can_be_done_again_after_a_death_on_the_way)
 	cr_assert_eq(rc_leader(rc, 0, 3000), -1);
 	cr_assert_eq(recover(rc, 2, NULL, 0), ERR_NONE);
 	cr_assert_eq(write_at(rc, 2, &number), ERR_NONE);
+	rc_free(rc);
+}
+
+static void want_no_import(void *arg unused_arg,
+			   struct replica *replica unused_arg,
+			   const struct replica_want *want)
+{
+	cr_assert_fail("a catch-up to index %llu",
+		       (unsigned long long)want->index);
+}
+
+/* A catch-up to that marker would silence the only voter for ever. */
+Test(recover, a_late_marker_of_the_old_leader_begins_no_catch_up)
+{
+	struct rc *rc = cluster_of(8, 3, 3);
+	struct replica *replica = replica_at(rc, 2);
+	const struct replica_recovery recovery = { .left_count = 0 };
+	struct raft_message message;
+	struct raft_install_snapshot *install = &message.install_snapshot;
+	struct buf frame = { 0 };
+	uint64_t number = 0;
+
+	burn(rc, 2);
+	replica->options.hooks.want_import = want_no_import;
+	compat_message_init(&message, RAFT_IO_INSTALL_SNAPSHOT);
+	install->term = install->last_term = status_at(rc, 2).last_term;
+	install->last_index = install->conf_index = 1000;
+	install->conf = *compat_conf(&replica->raft);
+	install->data = (struct raft_buffer){ &number, sizeof(number) };
+	message_encode(&message, &frame);
+	cr_assert_eq(replica_recover(replica, &recovery), ERR_NONE);
+	replica_io_receive(&replica->io, rc_raft_id(0), buf_slice(&frame));
+	cr_assert_eq(rc_leader(rc, 0, 3000), 2);
+	cr_assert_eq(write_at(rc, 2, &number), ERR_NONE);
+	buf_fini(&frame);
 	rc_free(rc);
 }
 
