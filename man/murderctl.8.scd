@@ -316,7 +316,8 @@ These commands need no running daemon.
 *config show* [_name_]
 	Print this node's settings in force, or one setting or section. Secrets in
 	URLs and queries are written as _\*\*\*_. With *--json*, each item of _settings_
-	has _name_, _value_, _scope_ (_local_ or _cluster_), _source_ and _weaker_. The
+	has _name_, _value_, _scope_, _source_ and _weaker_. The scope is _local_, _cluster_,
+	or _all_or_none_ if the value may differ but must be set on all nodes or none. The
 	source is _file_, _option_, _default_, _created_level_ for the default of an older
 	release, or _majority_ where too few nodes support this node's stricter value.
 	_weaker_ marks an old default that is less safe than a new cluster's. If the

@@ -75,7 +75,7 @@ These settings are local, and may differ between nodes:
   *threads* and *search*
 - *data*, *admin_socket*, *user*, *hostname*, *cluster_address*, *log_level*,
   *log_mail_changes*, *local_settings*, *election_timeout*, *mail_groups*,
-  *idle_timeout*, *idle_notify* and *jmap.url*
+  *idle_timeout*, *idle_notify*, *jmap.url* and *autoconfig.servers*
 - *store.map_size*, *store.wal_segment*, *store.wal_keep*, *store.inline_max*,
   *store.fill_limit*, *store.space_min*, *store.bodies*, *store.scrub* and
   *store.import_rate*
@@ -87,11 +87,21 @@ These settings are local, and may differ between nodes:
 - files with secrets: *ldap.bind_password_file*, *sql.password_file*,
   *http_lookup.token_file*, *oauth.client_secret_file*, *rspamd.password_file*,
   *smtp.password_file* and *master.password_file*
-- connections to other servers: *ldap.tls*, *ldap.ca*, *ldap.timeout*, *sql.tls*,
+- connections to other servers: *ldap.tls*, *ldap.ca*, *ldap.timeout*,
+  *sql.servers*, *sql.user*, *sql.tls*,
   *sql.ca*, *sql.timeout*, *http_lookup.ca*, *http_lookup.timeout*,
   *sources.cache*, *pam.config_dir*, *pam.threads*, *oauth.ca*, *oauth.timeout*,
   *oauth.keys_refresh*, *oauth.allow_http*, *events.ca*, *events.timeout*,
-  *jmap.push_ca_file*, *smtp.tls* and *smtp.ca*
+  *jmap.push_ca_file*, *smtp.user*, *smtp.tls*, *smtp.ca*, *master.user* and
+  *master.tls*
+
+These may differ too, but must be set on all nodes that use them or on none:
+_ldap.servers_, _ldap.referral_servers_, _ldap.bind_dn_, _pam.service_,
+_oauth.keys_file_, _oauth.keys_url_, _oauth.introspection_url_, _oauth.userinfo_url_,
+_oauth.client_id_, _kerberos.keytab_, _account.password_url_, _rspamd.url_,
+_smtp.relay_, _master.address_, _sieve.user_before_ and _sieve.user_after_.
+So may the hosts in the URLs of _http_lookup_, the URLs and secrets of
+_events.endpoints_, and the path of an SQLite database.
 
 Every other setting is cluster-wide: it must be the same on all nodes that use it.
 From feature level 21, *murderctl status* reports a difference that lasts 30 seconds,
@@ -118,8 +128,9 @@ supports it. See _docs/configuration.md_.
 
 *local_settings*
 	Up to 8 cluster-wide settings or sections that differ between nodes on purpose,
-	such as "ldap.servers". Nodes that list a setting count as agreeing on it, so
-	use the same list on all nodes. Mail still expires only by a majority's rules.
+	such as "message_max". Nodes that list a setting count as agreeing on it, and
+	as differing from those that do not, so use the same list on all nodes. A
+	majority still decides when mail expires, and how long it is kept or queued.
 	Default: none.
 
 *log_level*

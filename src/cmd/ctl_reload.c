@@ -69,6 +69,13 @@ static void print_source(const json_t *setting, uint64_t created)
 		printf(", weaker than a new cluster's");
 }
 
+static const char *scope_text(const char *scope)
+{
+	if (strcmp(scope, "all_or_none") == 0)
+		return "local, but set on all nodes or none";
+	return strcmp(scope, "local") == 0 ? "local" : "cluster-wide";
+}
+
 static void print_setting(const json_t *setting, uint64_t created)
 {
 	const json_t *pending = json_object_get(setting, "pending");
@@ -77,9 +84,7 @@ static void print_setting(const json_t *setting, uint64_t created)
 	print_value(json_object_get(setting, "value"));
 	printf("  # ");
 	print_source(setting, created);
-	printf("; %s", strcmp(ctl_text(setting, "scope"), "local") == 0
-			       ? "local"
-			       : "cluster-wide");
+	printf("; %s", scope_text(ctl_text(setting, "scope")));
 	if (pending) {
 		printf("; after a %s: ", ctl_text(pending, "needs"));
 		print_value(json_object_get(pending, "value"));

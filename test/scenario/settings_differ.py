@@ -3,6 +3,7 @@
 
 import contextlib
 import signal
+import sqlite3
 import time
 from pathlib import Path
 
@@ -12,7 +13,7 @@ import perimeter
 from mta_client import Policy, Socketmap
 from murder import ok
 from polling import until
-from sieve_site import (Relay, deliver, letter, numbers, put, queue, send,
+from sieve_site import (Relay, deliver, letter, numbers, put, send,
                         with_managesieve)
 
 test = murder.Tests()
@@ -21,6 +22,8 @@ TUNE = "settings_differ_ms=500,expiry_margin_ms=0,"
 MARK = "# of the test\n"
 EXPIRE = 'expire = { folders = [ "* %s" ]; interval = "%s"; };'
 DOMAIN = 'lmtp.domains = "%s";'
+SQL = """sql = { driver = "sqlite"; database = "%s";
+    user_query = "SELECT %s AS user FROM users WHERE name = '%%n'"; };"""
 
 
 def write(node, text):
@@ -279,20 +282,53 @@ def a_passwd_file_that_lacks_a_user_bounces_nothing():
 
 
 @test
-def a_wrong_relay_gives_up_nothing():
+def each_node_may_have_its_own_relay_and_directory():
     if not murder.has_faults():
         return
-    right, wrong = Relay(), Relay()
-    wrong.replies["RCPT", "far@example.net"] = "554 5.7.1 relay access denied"
-    with running(prepare=with_managesieve) as nodes:
-        change(right.setting, *nodes)
-        leader = nodes.leader(1)
-        change(wrong.setting + 'smtp.queue_lifetime = "1s";', leader)
-        put(leader, "jane", 'redirect "far@example.net";')
-        deliver(leader, 1)
-        until(lambda: "access denied" in str(queue(leader)), "an attempt")
-        assert in_force(leader, "smtp.queue_lifetime") == ("5d", "majority")
-        assert numbers(leader) == []
+    relays = {}
+
+    def own_services(node):
+        with_managesieve(node)
+        relay = relays[node.name] = Relay()
+        relay.replies["RCPT", "far@example.net"] = "550 5.1.1 unknown"
+        path = Path(node.folder, node.name + ".db")
+        with contextlib.closing(sqlite3.connect(path)) as db:
+            db.execute("CREATE TABLE users (name)")
+        write(node, relay.setting + SQL % (path, "name"))
+
+    with running(prepare=own_services) as nodes:
+        for node in nodes:
+            until(lambda node=node: code(node, "nobody@example.org") == "550",
+                  "a refusal")
+        put(nodes[0], "jane", 'redirect "far@example.net";')
+        deliver(nodes[0], 1)
+        until(lambda: numbers(nodes[0]) == [1], "the redirect to come back")
+        assert nodes[0].ctl_text("config", "show", "smtp.relay").endswith(
+            "local, but set on all nodes or none\n")
+
+        # Only the node that lacks them differs.
+        change("", nodes[2])
+        await_differences(nodes, n3="sql.driver, sql.database, "
+                          "sql.user_query, smtp.relay from n1, n2")
+
+
+@test
+def local_settings_need_a_majority_and_spare_no_retention():
+    strict = ('local_settings = [ "lmtp", "message_max", "store" ];'
+              'message_max = "%s"; store.keep_removed = "%s";')
+    with running() as nodes:
+        a, b, odd = nodes
+        change(strict % ("1K", "0s") + DOMAIN % "example.com", odd)
+        assert code(odd, "jane@example.org") == "451"
+        assert in_force(odd, "message_max") == ("64M", "majority")
+        assert in_force(odd, "store.keep_removed") == ("7d", "majority")
+
+        change(strict % ("1M", "3d"), a, b)
+        until(lambda: in_force(odd, "store.keep_removed") == ("3d", "majority"),
+              lambda: in_force(odd, "store.keep_removed"))
+        until(lambda: in_force(odd, "message_max") == ("1K", "file"),
+              "the exemption")
+        assert code(odd, "jane@example.org") == "550"
 
 
 @test

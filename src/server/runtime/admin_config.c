@@ -39,6 +39,13 @@ static void add_pending(const struct settings *loaded,
 			  row->change == CONFIG_LIVE ? "reload" : "restart"));
 }
 
+static const char *scope_of(const struct config_row *row)
+{
+	if (row->scope & CONFIG_LOCAL)
+		return "local";
+	return row->scope & CONFIG_AS_PRESENCE ? "all_or_none" : "cluster";
+}
+
 static json_t *row_json(const struct admin_call *call,
 			const struct config_row *row)
 {
@@ -50,7 +57,7 @@ static json_t *row_json(const struct admin_call *call,
 		json_pack("{s:s, s:o, s:s, s:s, s:b}", "name", row->key,
 			  "value", config_json(settings, row), "source",
 			  origins[config_origin(settings, row)], "scope",
-			  row->scope & CONFIG_LOCAL ? "local" : "cluster",
+			  scope_of(row),
 			  "weaker", config_default_is_weaker(settings, row));
 
 	if (show->is_read)

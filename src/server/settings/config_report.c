@@ -23,6 +23,7 @@
 #define DIGESTS_HEAD 2 /* bytes */
 #define ENTRY_SIZE 12
 #define EXEMPT_DIGEST 1
+#define PRESENT_DIGEST UINT64_MAX
 
 _Static_assert(DIGESTS_HEAD + ENTRY_SIZE * SETTINGS_ROWS_MAX <=
 		       DIRECTORY_SETTING_VALUE_MAX,
@@ -105,6 +106,7 @@ static uint64_t item_digest(const struct config_row *row, json_t *item)
 	uint64_t digest;
 
 	(void)json_object_del(item, "secret_file"); /* of an endpoint */
+	(void)json_object_del(item, "url");
 	text = json_dumps(item, JSON_ENCODE_ANY | JSON_COMPACT);
 	digest = row->scope & CONFIG_ANY_CASE ? folded_digest(slice_str(text))
 					      : xxh3(slice_str(text));
@@ -129,6 +131,24 @@ static uint64_t set_digest(const struct config_row *row, json_t *items)
 	return sum;
 }
 
+static void remove_hosts(json_t *urls)
+{
+	for (size_t i = 0; i < json_array_size(urls); i++) {
+		const char *url = json_string_value(json_array_get(urls, i));
+		const char *host = strstr(url, "://");
+
+		host = host ? host + 3 : url;
+		json_array_set_new(urls, i,
+				   json_string(host + strcspn(host, "/?")));
+	}
+}
+
+static bool is_present(const json_t *value)
+{
+	return json_is_array(value) ? json_array_size(value) > 0
+				    : !json_is_null(value);
+}
+
 uint64_t config_digest(const struct settings *settings,
 		       const struct config_files *files,
 		       const struct config_row *row)
@@ -143,13 +163,15 @@ uint64_t config_digest(const struct settings *settings,
 	     i++)
 		if (strcmp(file_keys[i], row->key) == 0)
 			return files->digests[i];
-	/* Each node may keep its copy of an SQLite file in another folder. */
+	/* Each node may keep its copy of an SQLite file at another path. */
 	if (config_member(settings, row) == &settings->sources.sql.database &&
 	    database && database[0] == '/')
-		return xxh3(slice_str(strrchr(database, '/')));
+		return PRESENT_DIGEST;
 	value = config_json(settings, row);
+	if (row->scope & CONFIG_ANY_HOST)
+		remove_hosts(value);
 	if (row->scope & CONFIG_AS_PRESENCE)
-		digest = json_is_null(value) ? 0 : UINT64_MAX;
+		digest = is_present(value) ? PRESENT_DIGEST : 0;
 	else if (row->scope & CONFIG_AS_SET)
 		digest = set_digest(row, value);
 	else

@@ -53,21 +53,22 @@ enum config_scope {
 	CONFIG_ANY_CASE = 1 << 8,    /* its text, in any case */
 	CONFIG_AS_PRESENCE = 1 << 9, /* only whether it is set */
 	CONFIG_AS_CONTENT = 1 << 10, /* the files that it names */
+	CONFIG_ANY_HOST = 1 << 11, /* of its URLs, the path and the query */
 
 	/* It may hold a secret, which is neither shown nor compared. */
-	CONFIG_URL = 1 << 11,
-	CONFIG_QUERY = 1 << 12,
+	CONFIG_URL = 1 << 12,
+	CONFIG_QUERY = 1 << 13,
 
 	/* How it can destroy or bounce mail (majority.h). */
-	CONFIG_MORE_IS_SAFER = 1 << 13,
-	CONFIG_LESS_IS_SAFER = 1 << 14,
-	CONFIG_EXPIRES = 1 << 15, /* decides which mail expires */
-	CONFIG_BOUNCES = 1 << 16, /* decides which addresses exist */
-	CONFIG_FILTERS = 1 << 17, /* gives scripts to all users */
-	CONFIG_INFORMS = 1 << 18, /* changes what a user's own script does */
-	CONFIG_REPLIES = 1 << 19, /* is the text of a refusal */
-	CONFIG_HOSTS = 1 << 20,   /* decides which domains are hosted */
-	CONFIG_RELAYS = 1 << 21,  /* decides where outgoing mail goes */
+	CONFIG_MORE_IS_SAFER = 1 << 14,
+	CONFIG_LESS_IS_SAFER = 1 << 15,
+	CONFIG_EXPIRES = 1 << 16, /* decides which mail expires */
+	CONFIG_BOUNCES = 1 << 17, /* decides which addresses exist */
+	CONFIG_FILTERS = 1 << 18, /* gives scripts to all users */
+	CONFIG_INFORMS = 1 << 19, /* changes what a user's own script does */
+	CONFIG_REPLIES = 1 << 20, /* is the text of a refusal */
+	CONFIG_HOSTS = 1 << 21,   /* decides which domains are hosted */
+	CONFIG_RELAYS = 1 << 22,  /* decides where outgoing mail goes */
 };
 
 struct config_row {

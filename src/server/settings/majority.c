@@ -196,18 +196,27 @@ void majority_keep_safer(struct settings *settings,
 				      config_number(other, &config_schema[i]));
 }
 
-void electorate_moderate(const struct electorate *electorate,
-			 struct settings *settings)
+/* What backends store is replicated, so its retention is never one node's. */
+static bool is_left_to_node(const struct electorate *electorate,
+			    const struct settings *settings,
+			    const struct config_row *row)
 {
 	const struct config_files none = { 0 };
 
+	return !(row->scope & CONFIG_FOR_STORAGE) &&
+	       config_is_exempt(settings, row) &&
+	       electorate_supports(electorate, row,
+				   config_digest(settings, &none, row));
+}
+
+void electorate_moderate(const struct electorate *electorate,
+			 struct settings *settings)
+{
 	for (size_t i = 0; i < config_schema_count; i++) {
 		const struct config_row *row = &config_schema[i];
 
 		if (!is_limit(row) || MUTANT("minority_bounces") ||
-		    (config_is_exempt(settings, row) &&
-		     electorate_supports(electorate, row,
-					 config_digest(settings, &none, row))))
+		    is_left_to_node(electorate, settings, row))
 			continue;
 		take_if_safer(settings, row,
 			      supported_value(electorate, row,

@@ -80,6 +80,31 @@ Test(config_report, spellings_and_secrets_do_not_count)
 				   "expire.folders = [ \"* 1d\", \"a 0s\" ]"));
 }
 
+Test(config_report, addresses_of_outside_services_do_not_count)
+{
+	static const char *const pairs[][2] = {
+		{ "smtp.relay = \"a:25\"", "smtp.relay = \"b:587\"" },
+		{ "rspamd.url = \"http://a\"", "rspamd.url = \"http://b\"" },
+		{ "ldap = { servers = \"ldaps://a\"; base = \"o=x\" }",
+		  "ldap = { servers = [ \"ldaps://b\", \"ldaps://c\" ];"
+		  "base = \"o=x\" }" },
+		{ "http_lookup.user_url = \"https://a/u?n=%u\"",
+		  "http_lookup.user_url = [ \"https://b:8/u?n=%u\","
+		  "\"https://c/u?n=%u\" ]" },
+		{ "sql = { driver = sqlite; database = \"/a/1\";"
+		  "user_query = \"SELECT '%u'\" }",
+		  "sql = { driver = sqlite; database = \"/b/2\";"
+		  "user_query = \"SELECT '%u'\" }" },
+		{ "events.endpoints = [ { name = e; url = \"https://a\" } ]",
+		  "events.endpoints = [ { name = e; url = \"https://b\" } ]" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
+		cr_assert(report_alike(pairs[i][0], pairs[i][1]), "%zu", i);
+		cr_assert_not(report_alike(pairs[i][0], ""), "%zu", i);
+	}
+}
+
 /* Other releases compare their reports with these. */
 Test(config_report, the_digests_of_a_release_never_change)
 {
