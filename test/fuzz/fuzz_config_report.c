@@ -18,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct buf again = { 0 };
 	uint8_t listeners;
 	uint64_t number;
+	bool has;
 
 	if (config_report_listeners(part, &listeners))
 		MUST(size >= 2);
@@ -25,6 +26,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (config_report_digest(part, &config_schema[i], &number) ||
 		    config_report_number(part, &config_schema[i], &number))
 			MUST(size > sizeof(uint32_t));
+	if (config_report_has_text(part, config_row_find("special_use.trash"),
+				   SLICE_LIT("Bin"), &has))
+		MUST(size > sizeof(uint32_t));
 	if (config_report_expiry(part, &arena, &settings) &&
 	    config_report_values(&settings, &again))
 		MUST(config_report_expiry(buf_slice(&again), &arena,

@@ -13,7 +13,7 @@ import perimeter
 from mta_client import Policy, Socketmap
 from murder import ok
 from polling import until
-from sieve_site import (Relay, deliver, letter, numbers, put, send,
+from sieve_site import (Relay, create, deliver, letter, numbers, put, send,
                         with_managesieve)
 
 test = murder.Tests()
@@ -40,7 +40,7 @@ def change(text, *nodes):
 def script(node, text, name="site"):
     """Gives the setting for it. Each node has another path."""
     path = Path(node.folder, name + ".sieve")
-    path.write_text('require [ "reject" ];' + text)
+    path.write_text('require [ "reject", "fileinto" ];' + text)
     return f'sieve.before = "{path}";'
 
 
@@ -329,6 +329,107 @@ def local_settings_need_a_majority_and_spare_no_retention():
         until(lambda: in_force(odd, "message_max") == ("1K", "file"),
               "the exemption")
         assert code(odd, "jane@example.org") == "550"
+
+
+@test
+def a_minority_gives_mail_to_no_other_person():
+    def source(node, column="name"):
+        path = Path(node.folder, "users.db")
+        with contextlib.closing(sqlite3.connect(path)) as db, db:
+            db.execute("CREATE TABLE IF NOT EXISTS users (name, boss)")
+            db.execute("DELETE FROM users")
+            db.execute("INSERT INTO users VALUES ('bob', 'mary')")
+        return SQL % (path, column)
+
+    with running(prepare=lambda node: write(node, source(node))) as nodes:
+        a, b, odd = nodes
+        nodes.user("mary")
+        nodes.user("ann@other.org")
+        a.ctl("alias", "add", "@example.org", "mary")
+        until(lambda: code(odd, "nobody@example.org") == "250", "the catch-all")
+        for text, address in (
+                ("", "bob@example.org"),
+                (source(odd, "boss"), "bob@example.org"),
+                (source(odd) + 'lmtp.detail_separator = "-";',
+                 "jane+x@example.org"),
+                (source(odd) + 'lmtp.detail_separator = "-";',
+                 "mary-lou@example.net"),
+                (source(odd) + DOMAIN % "other.org", "mary@other.org")):
+            change(text, odd)
+            [reply] = send(odd, letter(1), address)
+            assert reply[:3] == "451" and "majority" in reply, (text, reply)
+            assert code(odd, "ann@other.org") == "250"
+        assert numbers(a, user="mary") == [0]
+        change(source(odd), odd)
+        assert code(odd, "bob@example.org") == "250"
+        assert code(odd, "jane+x@example.org") == "250"
+
+
+@test
+def a_minority_makes_no_trash_of_mail():
+    def uses(node, user):
+        with node.imap(user) as imap:
+            return sorted(line.split()[-1].strip(b'"').decode()
+                          for line in ok(imap.list()) if b"\\Trash" in line)
+
+    right = 'special_use.trash = "Bin";'
+    with running(prepare=lambda node: write(node, right)) as nodes:
+        a, b, odd = nodes
+        create(a, "jane", "Bin", "Work")
+        wrong = """special_use.trash = [ "Work", "Bin" ];
+            default_folders.trash = "Archive";"""
+        change(wrong + script(odd, 'fileinto "Bin";'), odd)
+        deliver(odd, 1)
+        assert numbers(a) == [1] and numbers(a, "Bin") == []
+        assert uses(odd, "jane") == ["Bin"]
+        assert in_force(odd, "special_use.trash") == (["Bin"], "majority")
+        odd.user("mary")
+        assert uses(a, "mary") == []
+
+        change(wrong + script(b, 'fileinto "Bin";'), b)
+        until(lambda: uses(odd, "jane") == ["Bin", "Work"], "the new name")
+        deliver(odd, 2)
+        assert numbers(a, "Bin") == [2]
+        odd.user("ann")
+        assert uses(a, "ann") == ["Archive"]
+
+
+@test
+def a_node_that_is_full_by_a_typo_destroys_no_kept_mail():
+    def kept():
+        return a.try_ctl("unexpunge", "--all", "--list")[1].get("count")
+
+    def make_full(node):
+        node.stop()
+        write(node, 'store.space_min = "16T";')
+        node.start()
+
+    with running(2) as nodes:
+        a, b = nodes
+        deliver(a, 1)
+        a.ctl("expunge", "--user", "jane", "--yes", "ALL")
+        make_full(a)  # the only voter
+        until(lambda: kept() == 1, kept)
+        time.sleep(8)  # four checks for a lack of space
+        assert kept() == 1
+        make_full(b)
+        until(lambda: kept() == 0, kept)
+
+
+@test
+def a_full_cluster_takes_a_rule_that_frees_space():
+    if not murder.has_faults():
+        return
+    full = 'store.space_min = "16T";'
+    with running() as nodes:
+        deliver(nodes[0], 1)
+        for node in nodes:
+            node.stop()
+            write(node, full)
+        for node in nodes:
+            node.start()
+        change(full + EXPIRE % ("1s", "1s"), *nodes)
+        until(lambda: numbers(nodes[0]) == [], "the expiry")
 
 
 @test

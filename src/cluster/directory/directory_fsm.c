@@ -377,6 +377,16 @@ static bool revokes_rights(struct slice body)
 	       (command.change == ACL_REMOVE || command.entry.rights == 0);
 }
 
+/* A rule of expiry that is to free space needs a majority's reports. */
+static bool puts_report(struct slice body)
+{
+	struct directory_setting_put command;
+
+	return directory_setting_put_decode(body, &command) == ERR_NONE &&
+	       slice_has_prefix(command.name,
+				SLICE_LIT(DIRECTORY_REPORT_PREFIX));
+}
+
 /*
  * What users need to delete mail (a Trash, and moving a folder into it), and
  * what operators need to lock a user out, to add a node and to upgrade.
@@ -384,7 +394,8 @@ static bool revokes_rights(struct slice body)
 static bool keeps_size(uint16_t kind, struct slice body)
 {
 	if (kind == DIRECTORY_SETTING_PUT)
-		return api_token_is_removal(body) || lost_node_is_put(body);
+		return api_token_is_removal(body) || lost_node_is_put(body) ||
+		       puts_report(body);
 	switch (space_of(kind)) {
 	case DIRECTORY_SPACE_KEEPS:
 		return true;

@@ -10,6 +10,9 @@
 #include "base/buf.h"
 #include "raft/apply/fsm.h"
 
+/* Of the settings in which nodes report their files, even when full. */
+#define DIRECTORY_REPORT_PREFIX "reported."
+
 enum directory_event_kind {
 	DIRECTORY_EVENT_MAILBOX,      /* name: it or its list; id where known */
 	DIRECTORY_EVENT_USER,         /* name, id: keys, enabled, quota, gone */

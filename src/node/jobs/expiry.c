@@ -19,7 +19,6 @@
 #include "cluster/mailgroup/resource/resource.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
-#include "node/jobs/shortage.h"
 
 #define EXPIRY_SPACE_MS 2000        /* between checks for a lack of space */
 #define EXPIRY_ROUND_MS (60 * 1000) /* between searches for expired mail */
@@ -37,6 +36,7 @@
 
 struct expiry {
 	struct node *node;
+	shortage_counts *counts;
 	struct executor *home;
 	struct timer timer;
 	struct task task;
@@ -247,7 +247,8 @@ static bool begin_group(struct expiry *expiry, struct node_group *group)
 		return false;
 	replica_get_status(group->replica, &status);
 	/* The retained log and the sweep get the time of one pass first. */
-	blocked = shortage_blocks_group(expiry->node, group->replica);
+	blocked = shortage_blocks_group(expiry->node, group->replica,
+					expiry->counts);
 	expiry->blocked |= blocked;
 	expiry->full = blocked && expiry->was_blocked;
 	expiry->group = group;
@@ -296,11 +297,12 @@ static void fired(struct timer *timer)
 
 /* ---- life ---- */
 
-struct expiry *expiry_new(struct node *node)
+struct expiry *expiry_new(struct node *node, shortage_counts *counts)
 {
 	struct expiry *expiry = mem_zalloc(1, sizeof(*expiry));
 
 	expiry->node = node;
+	expiry->counts = counts;
 	expiry->home = io_loop_executor(node->main);
 	proposal_init(&expiry->proposal, expiry->home, expiry);
 	timer_init(&expiry->timer, fired);

@@ -5,13 +5,13 @@
 #ifndef NODE_EXPIRY_H
 #define NODE_EXPIRY_H
 
-#include <stdbool.h>
+#include "node/jobs/shortage.h"
 
 struct expiry;
 struct node;
 
 /* On the main loop. The work begins by itself. */
-struct expiry *expiry_new(struct node *node);
+struct expiry *expiry_new(struct node *node, shortage_counts *counts);
 
 /* On the main loop. No new step begins. */
 void expiry_stop(struct expiry *expiry);

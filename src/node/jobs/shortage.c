@@ -17,7 +17,8 @@ static bool is_voter(const struct replica_conf *conf, uint64_t raft_id)
 	return false;
 }
 
-bool shortage_blocks_group(const struct node *node, struct replica *replica)
+bool shortage_blocks_group(const struct node *node, struct replica *replica,
+			   shortage_counts *counts)
 {
 	struct replica_health health[COMPAT_SERVERS_MAX];
 	unsigned count = replica_get_health(replica, health, ARRAY_LEN(health));
@@ -36,10 +37,12 @@ bool shortage_blocks_group(const struct node *node, struct replica *replica)
 		if (!is_voter(&conf, health[i].raft_id))
 			continue;
 		voters++;
-		if (health[i].age_ms > REPORT_AGE_MAX_MS)
+		if (health[i].age_ms > REPORT_AGE_MAX_MS ||
+		    !(report->full || report->refuses_bodies) ||
+		    !counts(node, (uint32_t)(health[i].raft_id >> 32)))
 			continue;
 		any_full |= report->full;
-		refusing += report->full || report->refuses_bodies;
+		refusing++;
 	}
 	return any_full && refusing > 0 && voters - refusing <= voters / 2;
 }

@@ -53,6 +53,7 @@
 #include "server/imap/reparse.h"
 #include "server/jmap/push/pusher.h"
 #include "server/mailbox/sort_file.h"
+#include "server/settings/majority.h"
 #include "server/settings/settings_watch.h"
 #include "server/sso/oauth.h"
 #include "server/login/client_login.h"
@@ -107,7 +108,7 @@
 	  compactor_is_busy, compactor_free) \
 	X(daemon, copies, copies_new, copies_stop, \
 	  copies_is_busy, copies_free) \
-	X(daemon, expiry, expiry_new, expiry_stop, \
+	X(daemon, expiry, new_expiry, expiry_stop, \
 	  expiry_is_busy, expiry_free) \
 	X(daemon, expirer, expirer_new, expirer_stop, \
 	  never_busy, expirer_free) \
@@ -202,6 +203,11 @@
 	X(server, loopback, loop_back, no_stop, \
 	  never_busy, loopback_free)
 /* clang-format on */
+
+static struct expiry *new_expiry(struct node *node)
+{
+	return expiry_new(node, majority_calls_full);
+}
 
 static void no_stop(const void *service unused_arg)
 {

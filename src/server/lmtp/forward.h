@@ -26,7 +26,7 @@
  * Takes over a RECIPIENT request and answers it later. `route` has a backend
  * and comes from `txn`, begun in this turn. If the request has members, those
  * of a catch-all alias, they are the answer if the backend does not know the
- * user. So is its `deferral`, for an alias that is too large.
+ * user. So is its `deferral`, if that alias cannot be used now.
  */
 void forward_recipient(struct lmtp_link *link, struct lmtp_ask_recipient *ask,
 		       struct store_txn *txn,

@@ -77,7 +77,6 @@ static struct recipient *recipient_new(struct filter_op *op, size_t n)
 		.user_id = target->user_id,
 		.default_mailbox = target->to.mailbox,
 		.body = &deliver->body.hash,
-		.reports_junk = deliver->imip != NULL,
 		.message = { .header = buf_slice(&deliver->text),
 			     .size = deliver->body.size,
 			     .sender = deliver->ask->mail_from,
@@ -104,7 +103,7 @@ static void recipient_end(struct filter_op *op, struct recipient *recipient)
 	if (filing->refusal)
 		delivery->reply =
 			arena_printf(ask->ask.arena, "%s", filing->refusal);
-	if (filing->run.is_junk)
+	if (filing->run.is_junk && op->deliver->imip)
 		deliver_imip_skip(op->deliver, recipient->n);
 	filing_fini(filing);
 	mem_free(recipient);

@@ -27,10 +27,12 @@
 #include "server/mailbox/mail_find.h"
 #include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"
+#include "server/settings/majority.h"
 #include "server/sieve/sieve_service.h"
 #include "node/core/user_names.h"
 
 #define TOO_MANY_MEMBERS "451 4.5.3 the alias has too many members"
+#define OUTVOTED "451 4.3.5 " MAJORITY_DIFFERS
 
 struct recipient_op {
 	struct lmtp_link *link;
@@ -46,6 +48,20 @@ struct recipient_op {
 	struct slice contacts;
 	struct slice detail;
 };
+
+/* With the majority's settings, another than `name` may get the mail. */
+static bool is_outvoted(const struct recipient_op *op, struct store_txn *txn,
+			struct slice name)
+{
+	const struct node *node = op->flow.node;
+	unsigned effects =
+		op->ask->is_member
+			? 0
+			: login_address_depends_on(txn, op->ask->address, name);
+
+	return effects != 0 &&
+	       !majority_agrees(node, node->settings, NULL, effects, txn);
+}
 
 /* ---- the folder ---- */
 
@@ -193,13 +209,16 @@ static void set_members(struct recipient_op *op, struct store_txn *txn,
 _Static_assert(ALIAS_USERS_MAX <= LMTP_RECIPIENTS_MAX,
 	       "one message can reach them all");
 
+/* ERR_STALE: see is_outvoted. */
 static enum err expand(struct recipient_op *op, struct store_txn *txn,
 		       const struct recipient *alias)
 {
 	struct buf users = { 0 };
-	enum err err = alias_expand(op->flow.node->settings, txn, alias->alias,
-				    &users);
+	enum err err;
 
+	if (is_outvoted(op, txn, alias->alias))
+		return ERR_STALE;
+	err = alias_expand(op->flow.node->settings, txn, alias->alias, &users);
 	if (!err && users.len == 0)
 		err = ERR_NOTFOUND;
 	if (!err)
@@ -284,6 +303,8 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 		return find_other_target(op, txn);
 	if (!user.enabled)
 		return ERR_DISABLED;
+	if (is_outvoted(op, txn, user.name))
+		return ERR_STALE;
 	if (!find_mailbox(settings, txn, user.name, detail, ask->ask.arena,
 			  &mailbox))
 		return ERR_NOTFOUND;
@@ -366,6 +387,13 @@ static struct flow_next begin(struct flow *flow)
 	return flow_read_index(flow, 0, LOOK_UP);
 }
 
+static const char *deferral_of(enum err err)
+{
+	if (err == ERR_STALE)
+		return OUTVOTED;
+	return err == ERR_LIMIT ? TOO_MANY_MEMBERS : NULL;
+}
+
 static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 {
 	const struct settings *settings = flow->node->settings;
@@ -384,9 +412,8 @@ static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 		return expand(op, txn, &found);
 	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
 	if (route.home == DIRECTORY_HOME_DEFAULT && !ask->is_member &&
-	    recipient_find_catch_all(txn, ask->address, &found) &&
-	    expand(op, txn, &found) == ERR_LIMIT)
-		ask->deferral = TOO_MANY_MEMBERS;
+	    recipient_find_catch_all(txn, ask->address, &found))
+		ask->deferral = deferral_of(expand(op, txn, &found));
 	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {
 		op->forwarded = true;
 		forward_recipient(op->link, ask, txn, &route);
@@ -401,8 +428,8 @@ static struct flow_next look_up(struct flow *flow)
 	struct recipient_op *op = flow->owner;
 	enum err err = flow_read(flow, 0, find_recipient);
 
-	if (err == ERR_LIMIT)
-		op->ask->reply = TOO_MANY_MEMBERS;
+	if (deferral_of(err))
+		op->ask->reply = deferral_of(err);
 	if (err || !op->needs_outside)
 		return flow_end(flow, err);
 	login_recipient_provide(op->link->loop, op->ask->address,
@@ -419,6 +446,8 @@ static struct flow_next take_outside(struct flow *flow)
 		return flow_go(flow, LOOK_UP);
 	if (err == ERR_LIMIT)
 		op->ask->reply = "550 5.5.3 the address has too many members";
+	if (err == ERR_STALE)
+		op->ask->reply = OUTVOTED;
 	return flow_end(flow, err ? err : flow_read(flow, 0, take_members));
 }
 

@@ -8,6 +8,7 @@
 #include "base/letter_case.h"
 #include "base/panic.h"
 #include "cluster/access/kept_address.h"
+#include "cluster/access/domains.h"
 #include "cluster/directory/backends.h"
 #include "cluster/directory/owned/profile.h"
 #include "cluster/directory/user_lookup.h"
@@ -17,6 +18,7 @@
 #include "node/core/user_names.h"
 #include "server/external/external_job.h"
 #include "server/login/login_request.h"
+#include "server/settings/config_schema.h"
 
 /* Separators at which a name may end, from the left. */
 #define CUTS_MAX 2
@@ -339,4 +341,25 @@ bool login_address_is_accounts(const struct settings *settings,
 	/* An account without an entry has the same claim as one with it. */
 	return letter_case_eq(address->account, name->text) ||
 	       (name->match == EXTERNAL_ADDRESS && address->question.name_wins);
+}
+
+unsigned login_address_depends_on(struct store_txn *txn, struct slice address,
+				  struct slice name)
+{
+	struct slice local[2];
+	struct slice domain[2];
+
+	names_split_user(address, &local[0], &domain[0]);
+	names_split_user(name, &local[1], &domain[1]);
+	if (!letter_case_eq(local[0], local[1]))
+		return CONFIG_BOUNCES;
+	if (letter_case_eq(domain[0], domain[1]))
+		return 0;
+	if (domain[1].len > 0)
+		return CONFIG_BOUNCES;
+	/* A name without a domain takes nothing from a domain without names. */
+	return domain_is_separate(txn, domain[0]) ||
+			       domain_is_in_use(txn, domain[0])
+		       ? CONFIG_HOSTS
+		       : 0;
 }

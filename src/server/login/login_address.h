@@ -45,6 +45,13 @@ bool login_address_is_kept(const struct settings *settings,
 bool login_address_may_be_others(const struct settings *settings,
 				 struct slice address, struct slice account);
 
+/*
+ * `address` has led to the user or alias `name`. Returns the bits of enum
+ * config_scope whose settings could give it to another; 0 if there are none.
+ */
+unsigned login_address_depends_on(struct store_txn *txn, struct slice address,
+				  struct slice name);
+
 /* `found` is as above, or NULL. It borrows `address`, and uses `arena`. */
 void login_address_make(const struct settings *settings, struct store_txn *txn,
 			struct slice address, const struct recipient *found,

@@ -20,6 +20,7 @@
 #include "server/login/login_request.h"
 #include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"
+#include "server/settings/majority.h"
 
 struct lookup {
 	struct flow flow;
@@ -381,6 +382,22 @@ static void provided(void *flow)
 	flow_resume(flow, ERR_NONE);
 }
 
+/* A wrong filter or attribute gives the address to another person. */
+static enum err check_majority(struct flow *flow, struct store_txn *txn)
+{
+	const struct lookup *lookup = flow->owner;
+	const struct external_answer *answer = &lookup->ask.answer;
+
+	if (answer->count == 1 && !answer->is_group &&
+	    !login_address_depends_on(txn, lookup->address,
+				      answer->users->name))
+		return ERR_NONE;
+	return majority_agrees(flow->node, flow->node->settings, NULL,
+			       CONFIG_BOUNCES, txn)
+		       ? ERR_NONE
+		       : ERR_STALE;
+}
+
 static struct flow_next provide(struct flow *flow)
 {
 	struct lookup *lookup = flow->owner;
@@ -410,6 +427,12 @@ static struct flow_next provide(struct flow *flow)
 		note(lookup, "no account source has the account ",
 		     lookup->names.account);
 		return flow_end(flow, ERR_DISABLED);
+	}
+	if (lookup->provided && !lookup->is_accounts && !answer->err) {
+		enum err err = flow_read(flow, 0, check_majority);
+
+		if (err)
+			return flow_end(flow, err);
 	}
 	if (lookup->provided && !lookup->is_accounts)
 		login_accounts_provide(lookup->loop, answer->users,

@@ -53,12 +53,11 @@ static json_t *row_json(const struct admin_call *call,
 	const struct settings *settings = call->node->settings;
 	const struct settings *loaded =
 		settings_watch_file(call->node->server->settings_watch);
-	json_t *item =
-		json_pack("{s:s, s:o, s:s, s:s, s:b}", "name", row->key,
-			  "value", config_json(settings, row), "source",
-			  origins[config_origin(settings, row)], "scope",
-			  scope_of(row),
-			  "weaker", config_default_is_weaker(settings, row));
+	json_t *item = json_pack("{s:s, s:o, s:s, s:s, s:b}", "name", row->key,
+				 "value", config_json(settings, row), "source",
+				 origins[config_origin(settings, row)], "scope",
+				 scope_of(row), "weaker",
+				 config_default_is_weaker(settings, row));
 
 	if (show->is_read)
 		add_pending(loaded, &show->on_disk, row, item);

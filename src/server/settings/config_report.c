@@ -379,6 +379,21 @@ bool config_report_number(struct slice values, const struct config_row *row,
 	return unpack_end(&in);
 }
 
+bool config_report_has_text(struct slice values, const struct config_row *row,
+			    struct slice text, bool *has_r)
+{
+	struct slice value;
+	struct unpack in;
+
+	*has_r = false;
+	if (!find_value(values, row, &value))
+		return false;
+	in = unpack_of(value);
+	while (!*has_r && unpack_ok(&in) && !unpack_end(&in))
+		*has_r = slice_eq(unpack_bytes(&in, value.len), text);
+	return unpack_ok(&in);
+}
+
 static bool take_texts(struct slice value, struct arena *arena,
 		       struct settings_texts *texts)
 {

@@ -7,9 +7,10 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "cluster/directory/directory_fsm.h"
 #include "server/settings/config_schema.h"
 
-#define CONFIG_REPORT_PREFIX "reported." /* of those; none is backed up */
+#define CONFIG_REPORT_PREFIX DIRECTORY_REPORT_PREFIX /* none is backed up */
 
 enum config_part {
 	CONFIG_VALUES,  /* of the settings whose majority value is computed */
@@ -79,6 +80,9 @@ must_use bool config_report_digest(struct slice digests,
 must_use bool config_report_number(struct slice values,
 				   const struct config_row *row,
 				   uint64_t *number_r);
+must_use bool config_report_has_text(struct slice values,
+				     const struct config_row *row,
+				     struct slice text, bool *has_r);
 
 /*
  * Replaces all that decides expiry in a copy of some settings. The texts go

@@ -53,7 +53,7 @@ enum config_scope {
 	CONFIG_ANY_CASE = 1 << 8,    /* its text, in any case */
 	CONFIG_AS_PRESENCE = 1 << 9, /* only whether it is set */
 	CONFIG_AS_CONTENT = 1 << 10, /* the files that it names */
-	CONFIG_ANY_HOST = 1 << 11, /* of its URLs, the path and the query */
+	CONFIG_ANY_HOST = 1 << 11,   /* of its URLs, the path and the query */
 
 	/* It may hold a secret, which is neither shown nor compared. */
 	CONFIG_URL = 1 << 12,
@@ -69,6 +69,8 @@ enum config_scope {
 	CONFIG_REPLIES = 1 << 20, /* is the text of a refusal */
 	CONFIG_HOSTS = 1 << 21,   /* decides which domains are hosted */
 	CONFIG_RELAYS = 1 << 22,  /* decides where outgoing mail goes */
+	CONFIG_MARKS = 1 << 23,   /* names folders as Trash and the like */
+	CONFIG_FILLS = 1 << 24,   /* local, but decides when a node is full */
 };
 
 struct config_row {

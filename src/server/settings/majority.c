@@ -47,6 +47,7 @@ void electorate_read(struct electorate *electorate, const struct node *node,
 		if (member.state == DIRECTORY_MEMBER_REMOVED)
 			continue;
 		has_reported = read_parts(txn, member.node, voter->parts);
+		voter->node = member.node;
 		voter->name = member.name;
 		voter->is_self = member.node == node->identity.node;
 		if (voter->is_self)
@@ -175,7 +176,8 @@ static uint64_t supported_value(const struct electorate *electorate,
 
 static bool is_limit(const struct config_row *row)
 {
-	return row->scope & (CONFIG_MORE_IS_SAFER | CONFIG_LESS_IS_SAFER);
+	return (row->scope & (CONFIG_MORE_IS_SAFER | CONFIG_LESS_IS_SAFER)) &&
+	       !(row->scope & CONFIG_LOCAL);
 }
 
 static void take_if_safer(struct settings *settings,
@@ -194,6 +196,65 @@ void majority_keep_safer(struct settings *settings,
 		if (is_limit(&config_schema[i]))
 			take_if_safer(settings, &config_schema[i],
 				      config_number(other, &config_schema[i]));
+}
+
+static bool supports_text(const struct electorate *electorate,
+			  const struct config_row *row, const char *text)
+{
+	unsigned votes = 0;
+	unsigned same = 0;
+
+	for (unsigned i = 0; i < electorate->count; i++) {
+		const struct voter *voter = &electorate->voters[i];
+		bool has = true;
+
+		if (!(voter->uses & row->scope) ||
+		    (!voter->is_self &&
+		     !config_report_has_text(voter->parts[CONFIG_VALUES], row,
+					     slice_str(text), &has)))
+			continue;
+		votes++;
+		same += has;
+	}
+	return same > votes / 2;
+}
+
+static bool is_used_here(const struct electorate *electorate,
+			 const struct config_row *row)
+{
+	for (unsigned i = 0; i < electorate->count; i++)
+		if (electorate->voters[i].is_self)
+			return electorate->voters[i].uses & row->scope;
+	return false;
+}
+
+/* Clients and expiry would empty a folder that is wrongly marked as Trash. */
+static void remove_marks(const struct electorate *electorate,
+			 struct settings *settings,
+			 const struct config_row *row)
+{
+	const struct config_files none = { 0 };
+	void *member = (char *)settings + row->offset;
+	struct settings_texts *texts = member;
+	unsigned kept = 0;
+
+	if (!is_used_here(electorate, row) ||
+	    electorate_supports(electorate, row,
+				config_digest(settings, &none, row)))
+		return;
+	if (row->type == CONFIG_TEXT) {
+		if (*(char **)member)
+			config_set_origin(settings, row,
+					  SETTINGS_FROM_MAJORITY);
+		*(char **)member = NULL;
+		return;
+	}
+	for (unsigned i = 0; i < texts->count; i++)
+		if (supports_text(electorate, row, texts->at[i]))
+			texts->at[kept++] = texts->at[i];
+	if (kept < texts->count)
+		config_set_origin(settings, row, SETTINGS_FROM_MAJORITY);
+	texts->count = kept;
 }
 
 /* What backends store is replicated, so its retention is never one node's. */
@@ -215,6 +276,8 @@ void electorate_moderate(const struct electorate *electorate,
 	for (size_t i = 0; i < config_schema_count; i++) {
 		const struct config_row *row = &config_schema[i];
 
+		if (row->scope & CONFIG_MARKS)
+			remove_marks(electorate, settings, row);
 		if (!is_limit(row) || MUTANT("minority_bounces") ||
 		    is_left_to_node(electorate, settings, row))
 			continue;
@@ -222,6 +285,46 @@ void electorate_moderate(const struct electorate *electorate,
 			      supported_value(electorate, row,
 					      config_number(settings, row)));
 	}
+}
+
+/* ---- a lack of space ---- */
+
+static bool fills_sooner(const struct electorate *electorate,
+			 const struct voter *voter,
+			 const struct settings *settings)
+{
+	for (size_t i = 0; i < config_schema_count; i++) {
+		const struct config_row *row = &config_schema[i];
+		uint64_t own;
+		uint64_t vote;
+
+		if (!(row->scope & CONFIG_FILLS))
+			continue;
+		own = vote = config_number(settings, row);
+		if ((voter->is_self ||
+		     config_report_number(voter->parts[CONFIG_VALUES], row,
+					  &vote)) &&
+		    is_safer(row, supported_value(electorate, row, own), vote))
+			return true;
+	}
+	return false;
+}
+
+bool majority_calls_full(const struct node *node, uint32_t member)
+{
+	const struct settings *settings = node->settings;
+	struct electorate electorate;
+	struct store_txn *txn;
+	bool is_outvoted = false;
+
+	if (!node_read_begin(node, 0, &txn))
+		return false;
+	electorate_read(&electorate, node, settings, txn);
+	for (unsigned i = 0; i < electorate.count; i++)
+		if (electorate.voters[i].node == member)
+			is_outvoted = fills_sooner(
+				&electorate, &electorate.voters[i], settings);
+	return node_read_end(&txn) && !is_outvoted;
 }
 
 /* ---- expiry ---- */

@@ -18,6 +18,7 @@
 /* The members that have reported. It borrows from the transaction. */
 struct electorate {
 	struct voter {
+		uint32_t node;
 		struct slice name;
 		bool is_self;
 		unsigned uses;                    /* CONFIG_FOR_ bits; not 0 */
@@ -38,7 +39,10 @@ bool voter_differs(const struct voter *voter, const struct config_row *row,
 bool electorate_supports(const struct electorate *electorate,
 			 const struct config_row *row, uint64_t digest);
 
-/* Makes each limit and retention as lenient as a majority requires. */
+/*
+ * Makes each limit and retention as lenient as a majority requires, and removes
+ * the names of special folders that a majority lacks.
+ */
 void electorate_moderate(const struct electorate *electorate,
 			 struct settings *settings);
 
@@ -60,6 +64,12 @@ bool majority_agrees(const struct node *node, const struct settings *settings,
  */
 bool majority_agrees_now(const struct node *node, const struct settings *before,
 			 unsigned effects);
+
+/*
+ * False if the member's own settings make it full sooner than a majority's
+ * would, or if the directory cannot be read.
+ */
+bool majority_calls_full(const struct node *node, uint32_t member);
 
 /* The different rules of expiry that the backends have. */
 struct expiry_votes {

@@ -141,10 +141,16 @@ static bool is_supported(const struct user_run *run, unsigned effects)
 			       run->txn);
 }
 
+/* Junk and Trash are emptied unread, by expiry or by the user. */
+static bool drops(const struct user_run *run)
+{
+	return run->is_junk || !has_action(&run->result, SIEVE_STORE);
+}
+
 /*
- * After a run that stores the message nowhere. Scripts and settings that a
- * majority lacks must not be the cause: their reject is deferred, and their
- * discard or redirect does not count.
+ * After a run that drops the message. Scripts and settings that a majority
+ * lacks must not be the cause: their reject is deferred, and their other
+ * actions do not count.
  */
 static enum err overrule(struct filing *filing)
 {
@@ -162,7 +168,7 @@ static enum err overrule(struct filing *filing)
 	} else if (is_supported(run, CONFIG_INFORMS)) {
 		return ERR_NONE;
 	}
-	if (!has_action(&run->result, SIEVE_STORE)) {
+	if (drops(run)) {
 		if (is_supported(run, CONFIG_INFORMS))
 			return ERR_NONE; /* the user's own wish */
 		rejects |= has_action(&run->result, SIEVE_REJECT);
@@ -187,7 +193,7 @@ void filing_run(struct filing *filing, bool brief)
 	filing->failed = filing->stored = filing->sent = filing->created = 0;
 	if (node_read_begin(run->node, 0, &run->txn)) {
 		err = user_run(run);
-		if (!err && !has_action(result, SIEVE_STORE))
+		if (!err && drops(run))
 			err = overrule(filing);
 		store_end(&run->txn);
 	}

@@ -432,10 +432,8 @@ static enum err run_chain(const struct running *r,
 		err = ERR_BUSY;
 	if (!err)
 		err = sieve_run(chain, count, &run->message, env, &run->result);
-	run->is_junk = !err && run->reports_junk &&
-		       !away_is_wanted(&r->folders, &run->result);
-	if (!err && run->result.epilogue_replies &&
-	    !away_is_wanted(&r->folders, &run->result)) {
+	run->is_junk = !err && !away_is_wanted(&r->folders, &run->result);
+	if (run->is_junk && run->result.epilogue_replies) {
 		run->result.action_count--;
 		run->result.epilogue_replies = false;
 		run->result.no_reply =

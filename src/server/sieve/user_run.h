@@ -28,7 +28,6 @@ struct user_run {
 	const struct mailgroup_assumed *known;
 	size_t known_count;
 	bool brief; /* give up with ERR_BUSY rather than take a millisecond */
-	bool reports_junk; /* set `is_junk` */
 	bool only_stored; /* leave out the scripts that are files of the node */
 
 	/* the results; free them with user_run_fini, also after an error */

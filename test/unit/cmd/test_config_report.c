@@ -50,6 +50,7 @@ Test(config_report, each_setting_has_a_scope_and_an_id_of_its_own)
 		const struct config_row *row = &config_schema[i];
 
 		cr_assert(row->scope == CONFIG_LOCAL ||
+				  (row->scope & CONFIG_FILLS) ||
 				  (!(row->scope & CONFIG_LOCAL) &&
 				   (row->scope & users)),
 			  "%s", row->key);
@@ -95,8 +96,10 @@ Test(config_report, addresses_of_outside_services_do_not_count)
 		  "user_query = \"SELECT '%u'\" }",
 		  "sql = { driver = sqlite; database = \"/b/2\";"
 		  "user_query = \"SELECT '%u'\" }" },
-		{ "events.endpoints = [ { name = e; url = \"https://a\" } ]",
-		  "events.endpoints = [ { name = e; url = \"https://b\" } ]" },
+		{ "events.endpoints = ({ name = e; url = \"https://a\";"
+		  "secret_file = \"/a\"; })",
+		  "events.endpoints = ({ name = e; url = \"https://b\";"
+		  "secret_file = \"/b\"; })" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
