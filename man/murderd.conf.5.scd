@@ -88,7 +88,7 @@ These settings are local, and may differ between nodes:
   *http_lookup.token_file*, *oauth.client_secret_file*, *rspamd.password_file*,
   *smtp.password_file* and *master.password_file*
 - connections to other servers: *ldap.tls*, *ldap.ca*, *ldap.timeout*,
-  *sql.servers*, *sql.user*, *sql.tls*,
+  *sql.user*, *sql.tls*,
   *sql.ca*, *sql.timeout*, *http_lookup.ca*, *http_lookup.timeout*,
   *sources.cache*, *pam.config_dir*, *pam.threads*, *oauth.ca*, *oauth.timeout*,
   *oauth.keys_refresh*, *oauth.allow_http*, *events.ca*, *events.timeout*,
@@ -96,12 +96,12 @@ These settings are local, and may differ between nodes:
   *master.tls*
 
 These may differ too, but must be set on all nodes that use them or on none:
-_ldap.servers_, _ldap.referral_servers_, _ldap.bind_dn_, _pam.service_,
+_ldap.referral_servers_, _ldap.bind_dn_, _pam.service_,
 _oauth.keys_file_, _oauth.keys_url_, _oauth.introspection_url_, _oauth.userinfo_url_,
 _oauth.client_id_, _kerberos.keytab_, _account.password_url_, _rspamd.url_,
-_smtp.relay_, _master.address_, _sieve.user_before_ and _sieve.user_after_.
-So may the hosts in the URLs of _http_lookup_, the URLs and secrets of
-_events.endpoints_, and the path of an SQLite database.
+_master.address_, _sieve.user_before_ and _sieve.user_after_.
+So may the URLs and secrets of _events.endpoints_, and the path of an SQLite
+database. See also _local_addresses_.
 
 Every other setting is cluster-wide: it must be the same on all nodes that use it.
 From feature level 21, *murderctl status* reports a difference that lasts 30 seconds,
@@ -125,6 +125,12 @@ supports it. See _docs/configuration.md_.
 *hostname*
 	The name used in greetings and Received fields. Default: the host name
 	of the machine.
+
+*local_addresses*
+	Whether *ldap.servers*, *sql.servers*, *smtp.relay* and the hosts in the URLs of
+	*http_lookup* may differ between nodes. If they may, one node's wrong server can
+	bounce mail. Default: false; true in a cluster that was created below feature
+	level 21.
 
 *local_settings*
 	Up to 8 cluster-wide settings or sections that differ between nodes on purpose,

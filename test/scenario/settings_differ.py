@@ -13,7 +13,7 @@ import perimeter
 from mta_client import Policy, Socketmap
 from murder import ok
 from polling import until
-from sieve_site import (Relay, create, deliver, letter, numbers, put, send,
+from sieve_site import (Relay, create, deliver, letter, numbers, put, queue, send,
                         with_managesieve)
 
 test = murder.Tests()
@@ -21,6 +21,7 @@ test = murder.Tests()
 TUNE = "settings_differ_ms=500,expiry_margin_ms=0,"
 MARK = "# of the test\n"
 EXPIRE = 'expire = { folders = [ "* %s" ]; interval = "%s"; };'
+LOCAL = "local_addresses = true;"
 DOMAIN = 'lmtp.domains = "%s";'
 SQL = """sql = { driver = "sqlite"; database = "%s";
     user_query = "SELECT %s AS user FROM users WHERE name = '%%n'"; };"""
@@ -282,6 +283,23 @@ def a_passwd_file_that_lacks_a_user_bounces_nothing():
 
 
 @test
+def a_wrong_relay_gives_up_nothing():
+    if not murder.has_faults():
+        return
+    right, wrong = Relay(), Relay()
+    wrong.replies["RCPT", "far@example.net"] = "554 5.7.1 relay access denied"
+    with running(prepare=with_managesieve) as nodes:
+        change(right.setting, *nodes)
+        leader = nodes.leader(1)
+        change(wrong.setting + 'smtp.queue_lifetime = "1s";', leader)
+        put(leader, "jane", 'redirect "far@example.net";')
+        deliver(leader, 1)
+        until(lambda: "access denied" in str(queue(leader)), "an attempt")
+        assert in_force(leader, "smtp.queue_lifetime") == ("5d", "majority")
+        assert numbers(leader) == []
+
+
+@test
 def each_node_may_have_its_own_relay_and_directory():
     if not murder.has_faults():
         return
@@ -294,7 +312,7 @@ def each_node_may_have_its_own_relay_and_directory():
         path = Path(node.folder, node.name + ".db")
         with contextlib.closing(sqlite3.connect(path)) as db:
             db.execute("CREATE TABLE users (name)")
-        write(node, relay.setting + SQL % (path, "name"))
+        write(node, LOCAL + relay.setting + SQL % (path, "name"))
 
     with running(prepare=own_services) as nodes:
         for node in nodes:
@@ -307,7 +325,7 @@ def each_node_may_have_its_own_relay_and_directory():
             "local, but set on all nodes or none\n")
 
         # Only the node that lacks them differs.
-        change("", nodes[2])
+        change(LOCAL, nodes[2])
         await_differences(nodes, n3="sql.driver, sql.database, "
                           "sql.user_query, smtp.relay from n1, n2")
 

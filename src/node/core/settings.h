@@ -317,6 +317,7 @@ struct settings {
 
 	/* Cluster-wide settings or sections that may differ between nodes. */
 	struct settings_texts may_differ;
+	bool local_addresses;
 
 	uint8_t origins[SETTINGS_ROWS_MAX]; /* enum settings_origin, by row */
 };

@@ -7,6 +7,7 @@
 #include "server/conn/server.h"
 #include "server/runtime/reloader.h"
 #include "server/settings/config_defaults.h"
+#include "server/settings/config_report.h"
 #include "server/settings/config_json.h"
 #include "server/settings/settings_watch.h"
 
@@ -39,11 +40,11 @@ static void add_pending(const struct settings *loaded,
 			  row->change == CONFIG_LIVE ? "reload" : "restart"));
 }
 
-static const char *scope_of(const struct config_row *row)
+static const char *scope_name(unsigned scope)
 {
-	if (row->scope & CONFIG_LOCAL)
+	if (scope & CONFIG_LOCAL)
 		return "local";
-	return row->scope & CONFIG_AS_PRESENCE ? "all_or_none" : "cluster";
+	return scope & CONFIG_AS_PRESENCE ? "all_or_none" : "cluster";
 }
 
 static json_t *row_json(const struct admin_call *call,
@@ -53,11 +54,12 @@ static json_t *row_json(const struct admin_call *call,
 	const struct settings *settings = call->node->settings;
 	const struct settings *loaded =
 		settings_watch_file(call->node->server->settings_watch);
-	json_t *item = json_pack("{s:s, s:o, s:s, s:s, s:b}", "name", row->key,
-				 "value", config_json(settings, row), "source",
-				 origins[config_origin(settings, row)], "scope",
-				 scope_of(row), "weaker",
-				 config_default_is_weaker(settings, row));
+	json_t *item =
+		json_pack("{s:s, s:o, s:s, s:s, s:b}", "name", row->key,
+			  "value", config_json(settings, row), "source",
+			  origins[config_origin(settings, row)], "scope",
+			  scope_name(config_scope_of(settings, row)), "weaker",
+			  config_default_is_weaker(settings, row));
 
 	if (show->is_read)
 		add_pending(loaded, &show->on_disk, row, item);

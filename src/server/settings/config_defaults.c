@@ -121,6 +121,13 @@ static bool with_ldap_or_pam(const struct settings *settings)
 	return with_ldap(settings) || settings->pam.service;
 }
 
+static bool with_addresses(const struct settings *settings)
+{
+	return with_ldap(settings) || settings->smtp.relay ||
+	       settings->sources.sql.servers.count > 0 ||
+	       settings->sources.http.user_urls.count > 0;
+}
+
 static bool with_dav(const struct settings *settings)
 {
 	return settings->dav.count + settings->davs.count > 0;

@@ -149,11 +149,21 @@ static bool is_present(const json_t *value)
 				    : !json_is_null(value);
 }
 
+unsigned config_scope_of(const struct settings *settings,
+			 const struct config_row *row)
+{
+	if ((row->scope & CONFIG_ADDRESS) && !settings->local_addresses)
+		return row->scope &
+		       ~(unsigned)(CONFIG_ANY_HOST | CONFIG_AS_PRESENCE);
+	return row->scope;
+}
+
 uint64_t config_digest(const struct settings *settings,
 		       const struct config_files *files,
 		       const struct config_row *row)
 {
 	const char *database = settings->sources.sql.database;
+	unsigned scope = config_scope_of(settings, row);
 	uint64_t digest;
 	json_t *value;
 
@@ -168,9 +178,9 @@ uint64_t config_digest(const struct settings *settings,
 	    database && database[0] == '/')
 		return PRESENT_DIGEST;
 	value = config_json(settings, row);
-	if (row->scope & CONFIG_ANY_HOST)
+	if (scope & CONFIG_ANY_HOST)
 		remove_hosts(value);
-	if (row->scope & CONFIG_AS_PRESENCE)
+	if (scope & CONFIG_AS_PRESENCE)
 		digest = is_present(value) ? PRESENT_DIGEST : 0;
 	else if (row->scope & CONFIG_AS_SET)
 		digest = set_digest(row, value);

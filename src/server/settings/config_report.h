@@ -44,6 +44,10 @@ uint64_t config_file_digest(enum config_file file, struct slice text);
 bool config_is_exempt(const struct settings *settings,
 		      const struct config_row *row);
 
+/* The row's scope, as local_addresses leaves it. */
+unsigned config_scope_of(const struct settings *settings,
+			 const struct config_row *row);
+
 /* Equal for values that mean the same, and for all exempt ones. */
 uint64_t config_digest(const struct settings *settings,
 		       const struct config_files *files,

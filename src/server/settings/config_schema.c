@@ -10,7 +10,8 @@
  * It also has the scope (enum config_scope): LOCAL, or the nodes on which the
  * setting must be the same. murderd.conf(5) lists the local ones. Where and how
  * an outside service is reached may differ; whether it is used, and what is
- * asked of it, may not.
+ * asked of it, may not. An ADDRESS, whose server can bounce mail, may differ
+ * only with local_addresses.
  */
 #include "server/settings/config_schema.h"
 
@@ -37,6 +38,7 @@ enum {
 	AS_PRESENCE = CONFIG_AS_PRESENCE,
 	AS_CONTENT = CONFIG_AS_CONTENT,
 	ANY_HOST = CONFIG_ANY_HOST,
+	ADDRESS = CONFIG_ADDRESS,
 	URL = CONFIG_URL,
 	QUERY = CONFIG_QUERY,
 	MORE_IS_SAFER = CONFIG_MORE_IS_SAFER,
@@ -163,7 +165,9 @@ const struct config_row config_schema[] = {
 	{ "login.always_scram", CONFIG_BOOL, LIVE(login_always_scram, LOGINS),
 	  NULL, NULL },
 	{ "ldap.servers", CONFIG_TEXTS,
-	  LIVE(ldap.servers, ACCOUNTS | AS_PRESENCE | URL), NULL, NULL },
+	  LIVE(ldap.servers,
+	       ACCOUNTS | ADDRESS | AS_PRESENCE | AS_SET | ANY_CASE | URL),
+	  NULL, NULL },
 	{ "ldap.preset", CONFIG_TEXT, LIVE(ldap.preset, ACCOUNTS | ANY_CASE),
 	  NULL, NULL },
 	{ "ldap.tls", CONFIG_BOOL, LIVE(ldap.tls, LOCAL), NULL, NULL },
@@ -209,8 +213,10 @@ const struct config_row config_schema[] = {
 	  "100ms", "1m" },
 	{ "sql.driver", CONFIG_TEXT, LIVE(sources.sql.driver, ACCOUNTS), NULL,
 	  NULL },
-	{ "sql.servers", CONFIG_TEXTS, LIVE(sources.sql.servers, LOCAL), NULL,
-	  NULL },
+	{ "sql.servers", CONFIG_TEXTS,
+	  LIVE(sources.sql.servers,
+	       ACCOUNTS | ADDRESS | AS_PRESENCE | AS_SET | ANY_CASE),
+	  NULL, NULL },
 	{ "sql.database", CONFIG_TEXT, LIVE(sources.sql.database, ACCOUNTS),
 	  NULL, NULL },
 	{ "sql.user", CONFIG_TEXT, LIVE(sources.sql.user, LOCAL), NULL, NULL },
@@ -231,10 +237,12 @@ const struct config_row config_schema[] = {
 	{ "passwd_file.scheme", CONFIG_TEXT,
 	  LIVE(sources.passwd_file.scheme, LOGINS | ANY_CASE), NULL, NULL },
 	{ "http_lookup.password_url", CONFIG_TEXTS,
-	  LIVE(sources.http.password_urls, ACCOUNTS | AS_SET | ANY_HOST | URL),
+	  LIVE(sources.http.password_urls,
+	       ACCOUNTS | ADDRESS | AS_SET | ANY_HOST | URL),
 	  NULL, NULL },
 	{ "http_lookup.user_url", CONFIG_TEXTS,
-	  LIVE(sources.http.user_urls, ACCOUNTS | AS_SET | ANY_HOST | URL),
+	  LIVE(sources.http.user_urls,
+	       ACCOUNTS | ADDRESS | AS_SET | ANY_HOST | URL),
 	  NULL, NULL },
 	{ "http_lookup.token_file", CONFIG_PATH,
 	  LIVE(sources.http.token_file, LOCAL), NULL, NULL },
@@ -463,7 +471,9 @@ const struct config_row config_schema[] = {
 	{ "sieve.postmaster", CONFIG_TEXT, LIVE(sieve.postmaster, LMTP), NULL,
 	  NULL },
 	{ "smtp.relay", CONFIG_TEXT,
-	  LIVE(smtp.relay, LMTP | STORAGE | AS_PRESENCE | RELAYS), NULL, NULL },
+	  LIVE(smtp.relay,
+	       LMTP | STORAGE | ADDRESS | AS_PRESENCE | ANY_CASE | RELAYS),
+	  NULL, NULL },
 	{ "smtp.tls", CONFIG_TEXT, LIVE(smtp.tls, LOCAL), NULL, NULL },
 	{ "smtp.ca", CONFIG_PATH, LIVE(smtp.ca, LOCAL), NULL, NULL },
 	{ "smtp.user", CONFIG_TEXT, LIVE(smtp.user, LOCAL), NULL, NULL },
@@ -533,6 +543,9 @@ const struct config_row config_schema[] = {
 	  RESTART(election_timeout_ms, LOCAL), "300ms", "10s" },
 	{ "mail_groups", CONFIG_COUNT, RESTART(mail_groups, LOCAL), "1",
 	  "1023" },
+	{ "local_addresses", CONFIG_BOOL,
+	  LIVE(local_addresses, LOGINS | LMTP | LOOKUPS | STORAGE), NULL,
+	  NULL },
 	{ "local_settings", CONFIG_TEXTS, LIVE(may_differ, LOCAL), NULL, NULL },
 	{ "log_level", CONFIG_LEVEL, LIVE(log_level, LOCAL), NULL, NULL },
 	{ "log_mail_changes", CONFIG_BOOL, LIVE(log_mail_changes, LOCAL), NULL,

@@ -71,6 +71,9 @@ enum config_scope {
 	CONFIG_RELAYS = 1 << 22,  /* decides where outgoing mail goes */
 	CONFIG_MARKS = 1 << 23,   /* names folders as Trash and the like */
 	CONFIG_FILLS = 1 << 24,   /* local, but decides when a node is full */
+
+	/* Without local_addresses, ANY_HOST and AS_PRESENCE do not hold. */
+	CONFIG_ADDRESS = 1 << 25,
 };
 
 struct config_row {

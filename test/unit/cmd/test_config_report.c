@@ -84,14 +84,7 @@ Test(config_report, spellings_and_secrets_do_not_count)
 Test(config_report, addresses_of_outside_services_do_not_count)
 {
 	static const char *const pairs[][2] = {
-		{ "smtp.relay = \"a:25\"", "smtp.relay = \"b:587\"" },
 		{ "rspamd.url = \"http://a\"", "rspamd.url = \"http://b\"" },
-		{ "ldap = { servers = \"ldaps://a\"; base = \"o=x\" }",
-		  "ldap = { servers = [ \"ldaps://b\", \"ldaps://c\" ];"
-		  "base = \"o=x\" }" },
-		{ "http_lookup.user_url = \"https://a/u?n=%u\"",
-		  "http_lookup.user_url = [ \"https://b:8/u?n=%u\","
-		  "\"https://c/u?n=%u\" ]" },
 		{ "sql = { driver = sqlite; database = \"/a/1\";"
 		  "user_query = \"SELECT '%u'\" }",
 		  "sql = { driver = sqlite; database = \"/b/2\";"
@@ -105,6 +98,40 @@ Test(config_report, addresses_of_outside_services_do_not_count)
 	for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
 		cr_assert(report_alike(pairs[i][0], pairs[i][1]), "%zu", i);
 		cr_assert_not(report_alike(pairs[i][0], ""), "%zu", i);
+	}
+}
+
+Test(config_report, servers_that_can_bounce_mail_count_unless_they_are_local)
+{
+	static const char *const pairs[][2] = {
+		{ "smtp.relay = \"a:25\"", "smtp.relay = \"b:587\"" },
+		{ "ldap = { servers = \"ldaps://a\"; base = \"o=x\" }",
+		  "ldap = { servers = [ \"ldaps://b\", \"ldaps://c\" ];"
+		  "base = \"o=x\" }" },
+		{ "http_lookup.user_url = \"https://a/u?n=%u\"",
+		  "http_lookup.user_url = [ \"https://b:8/u?n=%u\","
+		  "\"https://c/u?n=%u\" ]" },
+		{ "sql = { driver = postgresql; servers = a; database = d;"
+		  "user_query = \"SELECT '%u'\" }",
+		  "sql = { driver = postgresql; servers = b; database = d;"
+		  "user_query = \"SELECT '%u'\" }" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
+		struct buf local[2] = { 0 };
+
+		cr_assert_not(report_alike(pairs[i][0], pairs[i][1]), "%zu", i);
+		for (size_t k = 0; k < 2; k++)
+			buf_printf(&local[k], "local_addresses = true; %s",
+				   pairs[i][k]);
+		cr_assert(
+			report_alike(buf_cstr(&local[0]), buf_cstr(&local[1])),
+			"%zu", i);
+		cr_assert_not(report_alike(buf_cstr(&local[0]),
+					   "local_addresses = true"),
+			      "%zu", i);
+		buf_fini(&local[0]);
+		buf_fini(&local[1]);
 	}
 }
 
