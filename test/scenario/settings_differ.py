@@ -13,8 +13,8 @@ import perimeter
 from mta_client import Policy, Socketmap
 from murder import ok
 from polling import until
-from sieve_site import (Relay, create, deliver, letter, numbers, put, queue, send,
-                        with_managesieve)
+from sieve_site import (Relay, create, deliver, letter, numbers, put, queue,
+                        send, with_managesieve)
 
 test = murder.Tests()
 
