@@ -144,6 +144,30 @@ def the_leaders_log_is_longer_and_the_good_node_crashed():
 
 
 @test
+def a_discarded_directory_is_no_lost_log_of_other_groups():
+    with three() as nodes:
+        first = nodes[0]
+        first.ctl("placement", "off")
+        first.ctl("group", "set", "3", "--replicas", "1")
+        until(lambda: len(first.status()["cluster_groups"][3]["replicas"]) == 1,
+              first.diagnosis)
+        nodes.settle()
+        if nodes.leader(3) is not first:
+            first.ctl("group", "move", "3", nodes.leader(3).name, first.name)
+        until(lambda: [replica["node"] for replica in first.status()[
+            "cluster_groups"][3]["replicas"]] == [1], first.diagnosis)
+        fork(nodes, 3, 20)
+        first.start()
+        until(lambda: os.path.exists(first.data + "/directory/diverged"),
+              first.diagnosis)
+        first.stop()
+        first.start()
+        first.await_log("group 3: the replica votes again")
+        nodes.settle()
+        assert "log_lost" not in troubles(first)
+
+
+@test
 def the_leaders_log_is_shorter():
     with three() as nodes:
         recover(nodes, fork(nodes, 20, 1))

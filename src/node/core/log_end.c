@@ -3,7 +3,8 @@
  * that a torn write of one leaves the other.
  *
  *      0  the position up to which the log was durable
- *   4096  the position at which it was found damaged; 0: it was not
+ *   4096  the position at which it was found damaged; 0: it was not;
+ *         DISCARDED: only the directory's entries are gone
  *
  * A record is {log id, position, checksum}. One that is absent, damaged or of
  * another log reads as 0, and so claims nothing.
@@ -19,6 +20,7 @@
 
 #define DURABLE_AT 0
 #define DAMAGED_AT 4096
+#define DISCARDED UINT64_MAX
 #define FILE_SIZE 8192
 #define FIELDS_SIZE 16
 #define RECORD_SIZE (FIELDS_SIZE + 8)
@@ -32,6 +34,7 @@ struct log_end {
 	bool failed;        /* the writer's: the position is no longer kept */
 
 	enum replica_log_end found;
+	bool only_directory;
 	struct buf place;
 	const char *place_text;
 };
@@ -112,6 +115,7 @@ static enum err judge(struct log_end *end, const struct wal_tail *tail)
 		err = record_store(end, DAMAGED_AT, tail->end);
 	} else if (record_read(end, DAMAGED_AT) != 0) {
 		end->found = REPLICA_LOG_DAMAGED;
+		end->only_directory = record_read(end, DAMAGED_AT) == DISCARDED;
 		buf_printf(&end->place, "%s/wal, found at an earlier start",
 			   end->data);
 	} else if (tail->remains) {
@@ -165,8 +169,10 @@ static void durable(void *arg, uint64_t position)
 		 end->data);
 }
 
-enum err log_end_set_lost(struct log_end *end, const char *why)
+enum err log_end_set_lost(struct log_end *end, const char *why,
+			  bool only_directory)
 {
+	end->only_directory = only_directory && !log_end_may_lack_mail(end);
 	end->found = REPLICA_LOG_DAMAGED;
 	buf_clear(&end->place);
 	buf_printf(&end->place, "%s/wal: %s", end->data, why);
@@ -174,7 +180,9 @@ enum err log_end_set_lost(struct log_end *end, const char *why)
 	LOG_ERROR("%s; this node's replicas do not vote until they have caught "
 		  "up from other nodes",
 		  end->place_text);
-	return record_store(end, DAMAGED_AT, end->opened_at + 1);
+	return record_store(end, DAMAGED_AT,
+			    end->only_directory ? DISCARDED
+						: end->opened_at + 1);
 }
 
 void log_end_settle(struct log_end *end)
@@ -189,6 +197,11 @@ void log_end_settle(struct log_end *end)
 enum replica_log_end log_end_found(const struct log_end *end)
 {
 	return end->found;
+}
+
+bool log_end_may_lack_mail(const struct log_end *end)
+{
+	return end->found == REPLICA_LOG_DAMAGED && !end->only_directory;
 }
 
 const char *log_end_place(const struct log_end *end)

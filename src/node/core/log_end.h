@@ -31,11 +31,15 @@ void log_end_free(struct log_end **endp);
 enum replica_log_end log_end_found(const struct log_end *end);
 const char *log_end_place(const struct log_end *end);
 
+/* It is damaged, and not only by discarding the directory's entries. */
+bool log_end_may_lack_mail(const struct log_end *end);
+
 /*
  * Before the replicas are opened: the log lacks entries that were acknowledged,
  * wherever it ends. Blocking.
  */
-must_use enum err log_end_set_lost(struct log_end *end, const char *why);
+must_use enum err log_end_set_lost(struct log_end *end, const char *why,
+				   bool only_directory);
 
 /* No replica abstains any more: the next start is an ordinary one. Blocking. */
 void log_end_settle(struct log_end *end);

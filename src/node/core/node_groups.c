@@ -287,7 +287,10 @@ static enum err wal_check_present(struct node *node, struct buf *why)
 	    state.last > 0)
 		return ERR_NONE;
 	node->storage->stranded = !roster_has_others(node);
-	err = log_end_set_lost(node->log_end, "the log is missing");
+	/* A discarded directory looks the same, and is recorded already. */
+	err = log_end_set_lost(node->log_end, "the log is missing",
+			       log_end_found(node->log_end) ==
+				       REPLICA_LOG_DAMAGED);
 	if (err)
 		buf_printf(why, "%s/log_end: %s", node->settings->data,
 			   err_text(err));

@@ -143,7 +143,8 @@ static enum err discard_directory(struct node *node, const char *path)
 	if (!err)
 		err = log_end_set_lost(
 			node->log_end,
-			"the log of the diverged directory was discarded");
+			"the log of the diverged directory was discarded",
+			true);
 	if (!err) {
 		op.discard = (struct replica_discard){
 			.path = path,

@@ -424,8 +424,7 @@ static void check_log_lost(const struct node *node,
 {
 	struct group_list list = groups_where(node, lost_alone);
 
-	if (list.count == 0 ||
-	    log_end_found(node->log_end) != REPLICA_LOG_DAMAGED)
+	if (list.count == 0 || !log_end_may_lack_mail(node->log_end))
 		return;
 	buf_printf(out,
 		   "the end of the log is damaged (%s); the last "
