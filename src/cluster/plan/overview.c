@@ -271,9 +271,13 @@ static void say_state(const struct plan_cluster *cluster,
 		say_trouble(cluster, out);
 		return;
 	case OVERVIEW_STOPPED:
-		buf_printf(out,
-			   "NOT ALL IS SERVED: %u group%s without a leader",
-			   health->stopped, health->stopped == 1 ? "" : "s");
+		buf_add_str(out, "NOT ALL IS SERVED: ");
+		if (cluster->group_count == 0)
+			buf_add_str(out, "this node cannot read the directory");
+		else
+			buf_printf(out, "%u group%s without a leader",
+				   health->stopped,
+				   health->stopped == 1 ? "" : "s");
 		if (has_only_witnesses(cluster))
 			buf_add_str(out, ", or with only a witness");
 		say_cause(cluster, health, ": ", out);
@@ -516,6 +520,8 @@ static void add_marks(struct buf *text, const struct plan_cluster *cluster,
 		      const struct plan_group *group,
 		      const struct plan_replica *replica)
 {
+	size_t unmarked = text->len;
+
 	if (!is_reported(cluster, replica))
 		buf_add_octet(text, '?');
 	else if (replica->parked)
@@ -528,8 +534,10 @@ static void add_marks(struct buf *text, const struct plan_cluster *cluster,
 		 plan_is_recorded_voter(replica) !=
 			 (replica->vote == PLAN_VOTE_VOTER))
 		buf_add_octet(text, '*');
+	/* Without a mark, the number would run into a name such as n1. */
 	if (replica->importing)
-		buf_printf(text, "%u.%u%%", replica->import_permille / 10,
+		buf_printf(text, "%s%u.%u%%", text->len == unmarked ? ":" : "",
+			   replica->import_permille / 10,
 			   replica->import_permille % 10);
 }
 

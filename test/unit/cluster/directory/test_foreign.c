@@ -557,7 +557,7 @@ Test(foreign, a_new_cluster_can_what_its_first_node_can)
 
 Test(foreign, a_leader_takes_a_long_name_only_from_level_5_on)
 {
-	char name[FOREIGN_NAME_MAX];
+	char name[FOREIGN_NAME_MAX] = { 0 };
 	struct directory_foreign_drop drop = {
 		.user = SLICE_LIT("any"),
 		.name = slice_of(name, sizeof(name)),

@@ -252,6 +252,20 @@ Test(overview, the_first_line_says_how_many_may_fail)
 			       "failover)\n");
 }
 
+Test(overview, an_unreadable_directory_is_no_group_without_a_leader)
+{
+	const struct plan_cluster cluster = { 0 };
+	const struct plan plan = { 0 };
+	struct overview_health health = overview_health_of(&cluster, &plan);
+	struct buf out = { 0 };
+
+	overview_verdict(&cluster, &health, &out);
+	cr_assert_str_eq(buf_cstr(&out),
+			 "NOT ALL IS SERVED: this node cannot read the "
+			 "directory; no node may fail (no failover)\n");
+	buf_fini(&out);
+}
+
 static void expect_cause(const struct three *three, bool is_consequence,
 			 const char *want)
 {
