@@ -6,6 +6,9 @@ import pathlib
 import shutil
 
 import cluster
+import dav_client
+import jmap_client
+import line_clients
 import murder
 from damage import ONE_GROUP
 from murder import message, ok
@@ -170,6 +173,98 @@ def older_tables_are_not_shown():
             shutil.rmtree(path)
         first.start(init=False)
         assert shown(first) is None
+
+
+def pop3_count(node):
+    pop = line_clients.Pop3(node.pop3_port)
+    pop.ok("USER ann")
+    reply = pop.command("PASS " + murder.PASSWORD % "ann")
+    if reply.startswith("+OK"):
+        reply = pop.command("STAT")
+    pop.close()
+    if reply.startswith("+OK"):
+        return int(reply.split()[1])
+    assert "SYS/TEMP" in reply, reply
+    return None
+
+
+def jmap_count(node):
+    with jmap_client.Client(node.jmap_port, "ann",
+                            murder.PASSWORD % "ann") as client:
+        try:
+            return len(client.call("Email/query")["ids"])
+        except jmap_client.JmapError as error:
+            assert error.status == 503 or "serverUnavailable" in str(error)
+            return None
+
+
+def dav_count(node):
+    client = dav_client.Client(node, "ann")
+    reply = client.propfind(client.calendar, "D:getetag", depth=1)
+    return None if reply.status == 503 else len(reply.responses()) - 1
+
+
+def sieve_count(node):
+    sieve = line_clients.Sieve(node.sieve_port)
+    status = sieve.status('AUTHENTICATE "PLAIN" "%s"'
+                          % line_clients.plain("ann"))
+    if status.startswith("OK"):
+        lines, status = sieve.command("LISTSCRIPTS")
+        if status.startswith("OK"):
+            return len(lines)
+    assert "TRYLATER" in status, status
+    return None
+
+
+def mupdate_count(node):
+    if not (client := node.try_mupdate()):
+        return None
+    with client:
+        client.plain("cyrus", murder.PASSWORD % "cyrus")
+        return sum(record.name.startswith("box") for record in client.list())
+
+
+def counts(node):
+    return [count(node) for count in (shown, pop3_count, jmap_count, dav_count,
+                                      sieve_count, mupdate_count)]
+
+
+def add_one_of_each(node, number):
+    with node.imap("ann") as imap:
+        ok(imap.append("INBOX", None, None, message(number)))
+    client = dav_client.Client(node, "ann")
+    client.put(f"{client.calendar}{number}.ics",
+               dav_client.event(str(number))).expect(201)
+    line_clients.Sieve(node.sieve_port, "ann").ok(f'PUTSCRIPT "{number}"',
+                                                  "keep;")
+    node.ctl("mailbox", "create", f"box{number}")
+
+
+@test
+def no_protocol_goes_back_after_a_power_cut():
+    nodes = cluster.Cluster(3, ONE_GROUP, shim=True)
+    for node in line_clients.all_listening(nodes):
+        jmap_client.enable(dav_client.listening(node))
+    with nodes:
+        first = nodes[0]
+        nodes.user("ann")
+        first.cyrus_user("cyrus")
+        for number, mode in enumerate(("lose", "tear", None), 1):
+            add_one_of_each(first, number)
+            assert set(counts(first)) == {number}, counts(first)
+            if not mode:  # a crash of an idle node
+                nodes.settle()
+                await_hints(first)
+            kill_all(nodes)
+            if mode:
+                first.power_cut(mode, number)
+            first.start(init=False)
+            found = counts(first)
+            assert set(found) <= {number, None}, (mode, found)
+            for node in nodes.nodes[1:]:
+                node.start(init=False)
+            nodes.settle()
+            assert "log_lost" not in str(first.status()["troubles"])
 
 
 if __name__ == "__main__":
