@@ -160,6 +160,16 @@ uint64_t directory_keep_until(const struct directory_apply *a,
 uint64_t directory_new_intent(struct directory_apply *a,
 			      struct directory_intent *intent);
 
+/* ---- directory_setting.c ---- */
+
+/* An empty value deletes the setting. The name outlives the command. */
+void directory_setting_write(struct directory_apply *a, struct slice name,
+			     struct slice value);
+
+/* Deletes an intent, and what was kept for it. */
+void directory_intent_end(struct directory_apply *a,
+			  struct directory_intent *intent);
+
 /* ---- directory_deleted.c ---- */
 
 /* Is mail still moving into this mailbox, by a RESTORE intent? */

@@ -9,6 +9,7 @@
 
 #include "base/feature/feature.h"
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/closed/vacant_group.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/xref/xref.h"
@@ -48,6 +49,7 @@ void directory_apply_purge(struct directory_apply *a)
 	drop_intent(a, intent.id);
 	intent.not_before_ms = 0;
 	(void)directory_new_intent(a, &intent);
+	group_dissolve_if_lost(a, intent.group);
 }
 
 /* ---- UNDELETE ---- */

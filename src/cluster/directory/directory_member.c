@@ -5,6 +5,7 @@
  * member by a token is in directory_join.c.
  */
 #include "base/feature/feature.h"
+#include "cluster/directory/closed/vacant_group.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/owned/password_index.h"
 
@@ -215,8 +216,10 @@ static void change_write(struct directory_apply *a,
 	member->epoch = a->at->index;
 	directory_member_row_put(a->txn, a->scratch, member);
 	directory_event(a, DIRECTORY_EVENT_MEMBER, member->node, name);
-	if (removed)
+	if (removed) {
+		groups_dissolve_lost(a);
 		fence(a, member->node);
+	}
 	directory_member_set_result_encode(&result, &a->result->payload);
 }
 

@@ -352,6 +352,46 @@ static bool is_lighter(const struct directory_group *a,
 	return (wide)a->homes * b->weight < (wide)b->homes * a->weight;
 }
 
+/* 2: it outlives a node; 1: `recover` could continue it; 0: neither. */
+static unsigned redundancy_of(const struct directory_group *group)
+{
+	unsigned serving = 0;
+	unsigned voters = 0;
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		if (group->replicas[i].state != DIRECTORY_REPLICA_SERVING)
+			continue;
+		serving++;
+		voters += group->replicas[i].role == DIRECTORY_REPLICA_VOTER;
+	}
+	return voters > 1 ? 2 : serving > 1;
+}
+
+/* An empty group that lacks the replicas that others of its zones have. */
+static bool is_forming(struct store_txn *txn,
+		       const struct directory_group *group)
+{
+	unsigned redundancy = redundancy_of(group);
+	struct directory_counters counters;
+	struct directory_group other;
+	struct directory_walk walk;
+	bool found = false;
+
+	if (group->homes > 0 || group->wanted == 1 || redundancy == 2)
+		return false;
+	directory_counters_get(txn, &counters);
+	if (!level_has(counters.feature_level, FEATURE_VACANT_GROUPS))
+		return false;
+	directory_group_walk(&walk, txn);
+	while (!found && directory_group_next(&walk, &other))
+		found = takes_homes(&other) &&
+			slice_eq(other.zone, group->zone) &&
+			redundancy_of(&other) > redundancy &&
+			!closed_group_by(txn, &other);
+	directory_walk_end(&walk);
+	return found;
+}
+
 static uint32_t lightest_group(struct store_txn *txn, bool only_open)
 {
 	struct directory_group group;
@@ -362,7 +402,8 @@ static uint32_t lightest_group(struct store_txn *txn, bool only_open)
 	while (directory_group_next(&walk, &group))
 		if (takes_homes(&group) &&
 		    (best.group == 0 || is_lighter(&group, &best)) &&
-		    !(only_open && closed_group_by(txn, &group)))
+		    !(only_open && closed_group_by(txn, &group)) &&
+		    !is_forming(txn, &group))
 			best = group;
 	directory_walk_end(&walk);
 	return best.group;

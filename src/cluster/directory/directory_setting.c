@@ -11,31 +11,35 @@
 
 /* ---- SETTING_PUT ---- */
 
-void directory_apply_setting_put(struct directory_apply *a)
+void directory_setting_write(struct directory_apply *a, struct slice name,
+			     struct slice value)
 {
-	struct directory_setting_put command;
-	struct store_key key;
+	struct store_key key = directory_name_key(name);
 	struct codec codec;
-	enum err err = directory_setting_put_decode(a->command->body, &command);
 
-	if (err == ERR_NONE)
-		err = api_token_check_put(a, &command);
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
-	key = directory_name_key(command.name);
-	if (command.value.len == 0) {
+	if (value.len == 0) {
 		store_del(a->txn, DIRECTORY_TABLE_SETTING,
 			  store_key_slice(&key));
 	} else {
 		codec = row_begin(a->scratch);
-		codec_bytes(&codec, &command.value,
-			    DIRECTORY_SETTING_VALUE_MAX);
+		codec_bytes(&codec, &value, DIRECTORY_SETTING_VALUE_MAX);
 		row_put(a->txn, DIRECTORY_TABLE_SETTING, store_key_slice(&key),
 			&codec);
 	}
-	directory_event(a, DIRECTORY_EVENT_SETTING, 0, command.name);
+	directory_event(a, DIRECTORY_EVENT_SETTING, 0, name);
+}
+
+void directory_apply_setting_put(struct directory_apply *a)
+{
+	struct directory_setting_put command;
+	enum err err = directory_setting_put_decode(a->command->body, &command);
+
+	if (err == ERR_NONE)
+		err = api_token_check_put(a, &command);
+	if (err != ERR_NONE)
+		directory_refuse(a, err);
+	else
+		directory_setting_write(a, command.name, command.value);
 }
 
 /* ---- INTENT_STEP ---- */
@@ -50,22 +54,26 @@ static void drop_annotations(struct directory_apply *a,
 		annotations_drop_mailbox(a, id);
 }
 
-static void intent_write(struct directory_apply *a,
-			 const struct directory_intent_step *command,
-			 struct directory_intent *intent)
+void directory_intent_end(struct directory_apply *a,
+			  struct directory_intent *intent)
 {
 	intent->name = arena_slice(a->arena, intent->name);
 	intent->ids = arena_slice(a->arena, intent->ids);
-	if (command->end) {
-		undo_intent_ended(a, *intent);
-		if (intent->kind == DIRECTORY_INTENT_PURGE)
-			drop_annotations(a, intent);
-		xref_write_intent(a->txn, intent->id, NULL);
-	} else {
-		intent->step = command->to;
-		intent->acl = arena_slice(a->arena, intent->acl);
-		directory_intent_put(a->txn, a->scratch, intent);
-	}
+	undo_intent_ended(a, *intent);
+	if (intent->kind == DIRECTORY_INTENT_PURGE)
+		drop_annotations(a, intent);
+	xref_write_intent(a->txn, intent->id, NULL);
+	directory_event(a, DIRECTORY_EVENT_INTENT, intent->id, SLICE_NONE);
+}
+
+static void intent_set_step(struct directory_apply *a,
+			    struct directory_intent *intent, uint8_t step)
+{
+	intent->name = arena_slice(a->arena, intent->name);
+	intent->ids = arena_slice(a->arena, intent->ids);
+	intent->acl = arena_slice(a->arena, intent->acl);
+	intent->step = step;
+	directory_intent_put(a->txn, a->scratch, intent);
 	directory_event(a, DIRECTORY_EVENT_INTENT, intent->id, SLICE_NONE);
 }
 
@@ -82,6 +90,8 @@ void directory_apply_intent_step(struct directory_apply *a)
 		err = ERR_STALE;
 	if (err != ERR_NONE)
 		directory_refuse(a, err);
+	else if (command.end)
+		directory_intent_end(a, &intent);
 	else
-		intent_write(a, &command, &intent);
+		intent_set_step(a, &intent, command.to);
 }

@@ -74,6 +74,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/api_token/api_token.h \
 	src/cluster/directory/closed/closed_group.c \
 	src/cluster/directory/closed/closed_group.h \
+	src/cluster/directory/closed/vacant_group.c \
+	src/cluster/directory/closed/vacant_group.h \
 	src/cluster/directory/xref/xref.c \
 	src/cluster/directory/xref/xref.h \
 	src/cluster/directory/events/user_events.c \

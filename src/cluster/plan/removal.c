@@ -8,6 +8,7 @@
 
 struct left {
 	bool has;         /* the node has a replica that may serve */
+	bool has_served;  /* else the planner creates the group elsewhere */
 	unsigned copies;  /* that others have, alive or not */
 	unsigned voters;  /* the node included */
 	unsigned healthy; /* voters on other nodes */
@@ -71,13 +72,14 @@ enum removal_risk removal_risk_of(const struct plan_cluster *cluster,
 		const struct plan_replica *replica = &group->replicas[i];
 
 		left.voters += votes(group, replica);
+		left.has_served |= plan_is_serving(replica);
 		if (replica->node != node)
 			count_other(&left, cluster, group, replica, end);
 		else
 			left.has |= votes(group, replica) ||
 				    plan_is_serving(replica);
 	}
-	if (!left.has)
+	if (!left.has || (group->group != 0 && !left.has_served))
 		return REMOVAL_NONE;
 	if (left.copies == 0)
 		return REMOVAL_ALL;

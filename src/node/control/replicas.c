@@ -21,6 +21,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/closed/vacant_group.h"
 #include "cluster/directory/directory.h"
 #include "node/core/body_volume.h"
 #include "node/core/keeper.h"
@@ -111,13 +112,25 @@ static bool differs(struct replicas *replicas,
 	return true;
 }
 
+/* A record can also be missing after a recovery: that replica is kept. */
+static struct node_group *find_dissolved(const struct node *node,
+					 struct store_txn *txn)
+{
+	for (unsigned i = 1; i < atomic_load(&node->group_count); i++)
+		if (group_was_dissolved(txn, node_group(node, i)->number))
+			return node_group(node, i);
+	return NULL;
+}
+
 static void find_difference(struct replicas *replicas, struct store_txn *txn)
 {
 	struct directory_group *row = mem_zalloc(1, sizeof(*row));
 	struct directory_walk walk;
 
+	replicas->unwanted = find_dissolved(replicas->node, txn);
 	directory_group_walk(&walk, txn);
-	while (directory_group_next(&walk, row) && !differs(replicas, row))
+	while (!replicas->unwanted && directory_group_next(&walk, row) &&
+	       !differs(replicas, row))
 		;
 	directory_walk_end(&walk);
 	mem_free(row);

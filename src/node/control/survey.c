@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "cluster/directory/closed/vacant_group.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/control/reports.h"
 
 /* Who lives says so twice a second. */
@@ -142,6 +144,19 @@ static enum survey_verdict judge(const struct node *node, struct survey *survey)
 	return best->raft_id == own ? SURVEY_LOST : SURVEY_ELSEWHERE;
 }
 
+/* Its replica here is about to be deleted. */
+static bool is_dissolved(const struct node *node, uint32_t group)
+{
+	struct store_txn *txn;
+	bool dissolved;
+
+	if (group == 0 || !node_read_begin(node, 0, &txn))
+		return false;
+	dissolved = group_was_dissolved(txn, group);
+	store_end(&txn);
+	return dissolved;
+}
+
 bool survey_group(const struct node *node, uint32_t group,
 		  struct survey *survey_r)
 {
@@ -149,7 +164,7 @@ bool survey_group(const struct node *node, uint32_t group,
 	struct replica_status status;
 
 	*survey_r = (struct survey){ .group = group };
-	if (!replica)
+	if (!replica || is_dissolved(node, group))
 		return false;
 	replica_get_status(replica, &status);
 	survey_r->stuck = status.stuck && !status.parked;

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/directory/api_token/api_token.h"
 #include "cluster/directory/closed/closed_group.h"
+#include "cluster/directory/closed/vacant_group.h"
 #include "cluster/directory/roles.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/balance/placement_settings.h"
@@ -72,6 +73,8 @@ static void add_settings(struct store_txn *txn, json_t *records)
 		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CONFIG_REPORT_PREFIX)) &&
+		    !slice_has_prefix(name,
+				      SLICE_LIT(DISSOLVED_GROUP_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CLOSED_GROUP_SETTING)))
 			field_set_text(record_add(records, "setting", name),
 				       "value", value);

@@ -4,6 +4,7 @@
  *
  * LOOK, until the node is silent and the others can tell what they lack ->
  * JUDGE each group (cluster/plan/removal.h). If nothing speaks against it:
+ * - VACANCY, once, if only the node has some group: has that any mail? -> LOOK
  * - READ, once: the directory's rows here are the newest -> LOOK
  * - HUNT, once, if bodies may be lost (admin_hunt.h) -> COUNT their messages
  *   -> LOOK
@@ -20,11 +21,14 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/closed/vacant_group.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/removal.h"
 #include "server/admin/repair/admin_loss.h"
 #include "node/control/reports.h"
+#include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
 
 #define REMOVE_LOOK_MS 100
 
@@ -53,6 +57,8 @@ struct remove_state {
 	bool stopped;
 	bool has_read;
 	bool has_hunted;
+	bool knows_vacancy;
+	bool vacant[DIRECTORY_GROUPS_MAX + 1]; /* by group */
 
 	/* by group: removal_risk_of's `end`; 0: not known yet */
 	uint64_t ends[DIRECTORY_GROUPS_MAX + 1];
@@ -223,6 +229,31 @@ static void hunted(struct admin_call *call)
 	admin_on_pool(call, count, counted);
 }
 
+/* ---- VACANCY ---- */
+
+static void find_vacant(struct admin_call *call)
+{
+	struct remove_state *state = call->state;
+	const struct plan_cluster *cluster = &state->view.cluster;
+	struct directory_group record;
+	struct store_txn *txn;
+
+	if (!node_has(call->node, FEATURE_VACANT_GROUPS) ||
+	    !node_read_begin(call->node, 0, &txn))
+		return;
+	for (unsigned i = 0; i < cluster->group_count; i++) {
+		const struct plan_group *group = &cluster->groups[i];
+
+		state->vacant[group->group] =
+			removal_risk_of(cluster, group, state->node, 0) ==
+				REMOVAL_ALL &&
+			directory_group_find(txn, group->group, &record) &&
+			group_is_vacant(txn, &record,
+					node_expiry_time_ms(call->node));
+	}
+	store_end(&txn);
+}
+
 /* ---- JUDGE ---- */
 
 struct verdict {
@@ -287,6 +318,8 @@ static void judge_group(struct remove_state *state,
 			verdict->stops = group;
 		break;
 	case REMOVAL_ALL:
+		if (state->vacant[group->group] && group->homes == 0)
+			break;
 		verdict->alone++;
 		verdict->homes += group->homes;
 		break;
@@ -313,6 +346,16 @@ static void refuse(struct admin_call *call, const struct verdict *verdict)
 			   "the other unreachable nodes; if they are lost for "
 			   "good, run `murderctl recover`",
 			   SLICE_FMT(name), group_text(verdict->stops, text));
+	else if (verdict->alone && verdict->homes == 0 &&
+		 node_has(call->node, FEATURE_VACANT_GROUPS))
+		admin_fail(
+			call, ERR_CANNOT,
+			"remove: only %.*s has %u group%s with deleted "
+			"mailboxes that are still kept, or with a move or "
+			"migration under way: start it again, or see \"A "
+			"group has no replica left\" in the operations guide",
+			SLICE_FMT(name), verdict->alone,
+			verdict->alone == 1 ? "" : "s");
 	else if (verdict->alone)
 		admin_fail(
 			call, ERR_CANNOT,
@@ -351,7 +394,11 @@ static void judge(struct admin_call *call)
 	json_array_clear(state->elsewhere);
 	for (unsigned i = 0; i < cluster->group_count; i++)
 		judge_group(state, &cluster->groups[i], &verdict);
-	if (verdict.stops || verdict.alone) {
+	if (verdict.alone && !state->knows_vacancy) {
+		state->knows_vacancy = true;
+		state->busy = true;
+		admin_on_pool(call, find_vacant, look);
+	} else if (verdict.stops || verdict.alone) {
 		refuse(call, &verdict);
 	} else if ((verdict.unclear || json_array_size(state->elsewhere)) &&
 		   is_patient(state)) {
