@@ -1315,11 +1315,13 @@ details.
 
 *import-salvaged* [*--dry-run*] _dir_
 	Add what _dir_, an export of *salvage* without *--quarantine*, has and the
-	cluster lacks: users with their passwords, folders, messages, events, contacts
-	and lost message bodies. A message that its user has in any folder is left out,
-	so the command can be repeated, also with the export of another node. Renamed
-	users and folders are followed. What cannot be added is named, and the exit
-	status is then 1.
+	cluster lacks: users with their passwords, folders, messages, events, contacts,
+	Sieve scripts and lost message bodies. A message that its user has in any folder
+	is left out, so the command can be repeated, also with the export of another node.
+	Renamed users and folders are followed. No rights are granted, and ACLs, aliases
+	and passwords that differ are named. Mail is left out if another user has its
+	owner's name, or if more users can read its folder here than in the export. It
+	is named, and the exit status is then 1.
 
 *forget-returned* _name_
 	End the report _node_returned_ for this node. Its data directory is not changed.
@@ -1799,6 +1801,7 @@ In the table of groups, a mark after a node's name describes its replica:
 - _?_ the node is unreachable or does not report the replica
 - _!_ the replica is parked
 - _+_ the replica is joining; its progress follows
+- _:_ the replica is catching up from a snapshot; its progress follows
 - _-_ the replica is being removed
 - _\*_ the replica is about to gain or lose its vote
 

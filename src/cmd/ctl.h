@@ -233,8 +233,7 @@ typedef bool ctl_import_divert(struct ctl *ctl,
  */
 struct ctl_import_known {
 	struct buf hashes; /* of its messages, sorted */
-	json_t *folders; /* their paths by UIDVALIDITY; null if several have it
-			  */
+	json_t *folders;   /* by UIDVALIDITY: another path; false: left out */
 };
 
 struct ctl_import_options {

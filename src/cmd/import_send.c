@@ -375,17 +375,22 @@ json_t *import_target_args(const char *mailbox,
 }
 
 /* A folder that was renamed still has its UIDVALIDITY. */
-static struct slice path_of(const struct plan *plan,
-			    const struct plan_folder *folder)
+static const json_t *known_target(const struct plan *plan,
+				  const struct plan_folder *folder)
 {
 	const struct ctl_import_known *known = plan->options->known;
-	const char *path = NULL;
 	char key[16];
 
 	(void)snprintf(key, sizeof(key), "%" PRIu32, folder->uidvalidity);
-	if (known && folder->path.len > 0)
-		path = json_string_value(json_object_get(known->folders, key));
-	return path ? slice_str(path) : folder->path;
+	return known ? json_object_get(known->folders, key) : NULL;
+}
+
+static struct slice path_of(const struct plan *plan,
+			    const struct plan_folder *folder)
+{
+	const char *path = json_string_value(known_target(plan, folder));
+
+	return path && folder->path.len > 0 ? slice_str(path) : folder->path;
 }
 
 static json_t *request_args(const struct plan *plan,
@@ -535,7 +540,12 @@ static enum ctl_status try_folder(struct plan *plan, struct plan_folder *folder,
 	};
 	enum ctl_status status;
 
-	if (!folder->serial)
+	if (json_is_false(known_target(plan, folder)))
+		folder->refusal =
+			"more users can read the folder here than in "
+			"the export; rename it or change its ACL, and "
+			"repeat the command";
+	else if (!folder->serial)
 		open_folder(&sender);
 	status = send_request(&sender);
 	if (status == CTL_DONE && has_unnumbered(&sender))

@@ -5,6 +5,8 @@ import os
 import shutil
 
 import cluster
+import dav_client
+import line_clients
 import murder
 import witness
 from damage import ONE_GROUP
@@ -145,6 +147,150 @@ def the_other_side_went_on_as_a_majority():
             bring_back(left, node)
         assert_all_is_back(left)
         assert numbers(left, "ann", "INBOX") == [0, 1, 3, 4, 7, 8, 9]
+
+
+def recover_both(nodes):
+    """The first and the last node each go on alone. The first is stopped."""
+    first, second, left = nodes.nodes
+    nodes.settle()
+    for node in nodes:
+        node.stop()
+    for node in first, left:
+        restart(node)
+        recover(node)
+        node.stop()
+    restart(first)
+    await_leaders(first)
+    return first, left
+
+
+def export_to(left, first, *options):
+    out = os.path.join(first.folder, "salvaged")
+    if first.process:
+        first.stop()
+        first.ctl_text("salvage", first.data, out)
+    return left.run_ctl("import-salvaged", *options, out)
+
+
+def switch(first, left):
+    first.stop()
+    restart(left)
+    await_leaders(left)
+    restart(first)
+
+
+def share(node, name, user, rights="lrswi"):
+    node.run_ctl("mailbox", "create", name)
+    node.ctl("mailbox", "acl", name, "anyone", "")
+    node.ctl("mailbox", "acl", name, user, rights)
+
+
+@test
+def two_recovered_sides_report_each_other_and_keep_namesakes_apart():
+    with cluster.Cluster(3, ONE_GROUP) as nodes:
+        nodes.user("ann")
+        first, left = recover_both(nodes)
+        first.user("bob")
+        append(first, "bob", "INBOX", 0)
+        append(first, "ann", "There", 1)
+        switch(first, left)
+        left.user("bob")
+        append(left, "ann", "Here", 2)
+        for node, other in (first, left), (left, first):
+            witness.await_status(node, other.name + " is back after")
+        done = export_to(left, first)
+        assert numbers(left, "bob", "INBOX") == []
+        assert done.returncode == 1, done
+        assert "another user has this name" in done.stderr, done
+        assert numbers(left, "ann", "There") == [1]
+        assert numbers(left, "ann", "Here") == [2]
+
+
+@test
+def returned_mail_gets_no_new_readers():
+    with cluster.Cluster(3, ONE_GROUP) as nodes:
+        for name in "ann", "eve":
+            nodes.user(name)
+        share(nodes[0], "team", "ann", "lrswik")
+        share(nodes[0], "team", "eve")
+        first, left = recover_both(nodes)
+        share(first, "hr", "ann")
+        share(first, "team.pay", "ann")
+        first.ctl("mailbox", "acl", "team.pay", "eve", "")
+        for number, folder in enumerate(("hr", "team", "team/pay")):
+            append(first, "ann", f'"Shared Folders/{folder}"', number)
+        append(first, "ann", "Plans", 3)
+        first.user("bob")
+        share(first, "sales", "bob")
+        append(first, "bob", '"Shared Folders/sales"', 4)
+        switch(first, left)
+        left.user("bob")
+        share(left, "sales", "bob")
+        share(left, "hr", "eve")
+        share(left, "user.ann.Plans", "eve")
+        done = export_to(left, first)
+        assert numbers(left, "eve", '"Shared Folders/hr"') == []
+        assert numbers(left, "eve", '"Shared Folders/team"') == [1]
+        assert numbers(left, "bob", '"Shared Folders/sales"') == []
+        assert numbers(left, "ann", "Plans") == []
+        with left.imap("eve") as imap:
+            assert imap.select('"Shared Folders/team/pay"')[0] == "NO"
+        assert done.returncode == 1, done
+        assert "more users can read" in done.stdout + done.stderr, done
+        assert "team.pay: the ACL (ann lrswi)" in done.stderr, done
+
+        for name in "hr", "user.ann.Plans":
+            left.ctl("mailbox", "acl", name, "eve", "")
+        export_to(left, first)
+        for name in "hr", "team.pay":
+            share(left, name, "ann")
+        assert numbers(left, "ann", '"Shared Folders/hr"') == [0]
+        assert numbers(left, "ann", '"Shared Folders/team/pay"') == [2]
+        assert numbers(left, "ann", "Plans") == [3]
+
+
+@test
+def calendars_scripts_and_users_of_domains_return():
+    ann, bob = "ann.lee@example.org", "bob@example.net"
+    nodes = cluster.Cluster(3, ONE_GROUP + 'namespace = { separator = "."; };')
+    for node in line_clients.all_listening(nodes):
+        dav_client.listening(node)
+    with nodes:
+        nodes.user(ann)
+        append(nodes[0], ann, "Old.2026", 0)
+        first, left = recover_both(nodes)
+        first.user(bob)
+        first.ctl("alias", "add", "info@example.net", bob)
+        append(first, ann, "Old.2026", 1)
+        append(first, bob, "INBOX", 2)
+        for user in ann, bob:
+            client = dav_client.Client(first, user)
+            client.put(client.calendar + "a.ics",
+                       dav_client.event("a")).expect(201)
+            client.put(client.addressbook + "b.vcf",
+                       dav_client.card("b")).expect(201)
+            sieve = line_clients.Sieve(first.sieve_port, user)
+            sieve.ok('PUTSCRIPT "rules"', "keep;")
+            sieve.ok('SETACTIVE "rules"')
+        switch(first, left)
+        with left.imap(ann) as imap:
+            ok(imap.rename("Old", "New"))
+        for options in ["--dry-run"], [], []:
+            done = export_to(left, first, *options)
+            assert done.returncode == 0, done
+        assert numbers(left, ann, "New.2026") == [0, 1]
+        assert numbers(left, bob, "INBOX") == [2]
+        for user, listed in (ann, '"rules"'), (bob, '"rules" ACTIVE'):
+            client = dav_client.Client(left, user)
+            for path in client.calendar, client.addressbook:
+                found = client.propfind(path, "D:getetag", depth=1)
+                assert len(found.responses()) == 2, found.responses()
+            sieve = line_clients.Sieve(left.sieve_port, user)
+            assert sieve.ok("LISTSCRIPTS") == [listed]
+        assert [line.partition("not carried over: ")[2]
+                for line in done.stderr.splitlines()] == [
+            ann + ": the Sieve script rules",
+            bob + ": aliases, groups or administered domains"], done.stderr
 
 
 @test

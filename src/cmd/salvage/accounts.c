@@ -1,116 +1,132 @@
 /*
- * The list of accounts in an export (salvage.h):
+ * The directory's part of an export (salvage.h):
  *
- *   {"cluster": ID, "users": [{"user", "id", "uidvalidity", "account"}...]}
+ *   {"cluster": ID, "users": [TREE...], "shared": [TREE...], "ids": {USER: ID}}
  *
- * "uidvalidity" is that of the INBOX. "account" is an item of the request
- * user.import, with the hash of the password.
+ * A tree is as in a backup: "name" and "mailboxes", and for a user also "user",
+ * "id" and "records", which include the password's keys. "ids" has all users,
+ * since an ACL may name any.
  */
-#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "cluster/directory/directory.h"
 #include "cluster/directory/names.h"
-#include "cmd/backup/export.h"
 #include "cmd/backup/files.h"
 #include "cmd/salvage/salvage.h"
+#include "server/backup/records.h"
 
-static void add_hash(const struct directory_keys *keys, json_t *account)
-{
-	const struct slice parts[] = { keys->salt, keys->stored_key,
-				       keys->server_key };
-	struct buf text = { 0 };
-
-	buf_add_slice(&text, keys->hash);
-	if (keys->iterations > 0 && text.len == 0) {
-		buf_printf(&text, "{SCRAM-SHA-256}%" PRIu32, keys->iterations);
-		for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
-			buf_add_octet(&text, ',');
-			base64_encode(parts[i], &text);
-		}
-	}
-	if (text.len > 0)
-		field_set_text(account, "hash", buf_slice(&text));
-	buf_fini(&text);
-}
-
-static json_t *account_json(const struct directory_user *user)
-{
-	json_t *account = json_pack(
-		"{s:b, s:b}", "disabled", !directory_user_may_log_in(user),
-		"no_login", user->enabled && user->no_login);
-
-	field_set_text(account, "name", user->name);
-	add_hash(&user->keys, account);
-	if (user->quota_octets > 0)
-		json_object_set_new(
-			account, "quota",
-			json_sprintf("%" PRIu64, user->quota_octets));
-	if (user->quota_messages > 0)
-		json_object_set_new(
-			account, "quota_messages",
-			json_sprintf("%" PRIu64, user->quota_messages));
-	return account;
-}
-
-static json_t *user_json(struct store_txn *txn,
-			 const struct directory_user *user)
-{
-	json_t *item = json_pack("{s:o}", "account", account_json(user));
-	struct directory_mailbox inbox;
-	struct buf name = { 0 };
-
-	field_set_text(item, "user", user->name);
-	field_set_number(item, "id", user->id);
-	names_add_inbox(user->name, &name);
-	if (directory_mailbox_find(txn, buf_slice(&name), &inbox))
-		field_set_number(item, "uidvalidity", inbox.uidvalidity);
-	buf_fini(&name);
-	return item;
-}
-
-static bool was_written(const char *out, struct slice user)
+static bool was_written(const char *out, const char *kind, struct slice name)
 {
 	struct buf path = { 0 };
 	bool found;
 
-	buf_printf(&path, "%s/users", out);
-	salvage_path_add(&path, user);
+	buf_printf(&path, "%s/%s", out, kind);
+	salvage_path_add(&path, name);
 	found = access(buf_cstr(&path), F_OK) == 0;
 	buf_fini(&path);
 	return found;
 }
 
-static json_t *users_json(struct salvage *salvage, struct store_env *directory,
-			  const char *out)
+/* `trees` has the listed ones by name. Lends the tree. */
+static json_t *add_tree(json_t *trees, struct slice root, json_t *list)
 {
-	json_t *users = json_array();
+	json_t *tree = json_pack("{s:o, s:[]}", "name", field_of_text(root),
+				 "mailboxes");
+
+	json_object_setn_nocheck(trees, (const char *)root.data, root.len,
+				 tree);
+	json_array_append_new(list, tree);
+	return tree;
+}
+
+static void add_users(struct store_txn *txn, const char *out, json_t *trees,
+		      json_t *list)
+{
 	struct directory_walk walk;
 	struct directory_user user;
+	struct buf inbox = { 0 };
+
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	while (directory_user_next(&walk, &user)) {
+		json_t *tree;
+
+		json_object_setn_new(json_object_get(list, "ids"),
+				     (const char *)user.name.data,
+				     user.name.len,
+				     json_integer((json_int_t)user.id));
+		if (!was_written(out, "users", user.name))
+			continue;
+		buf_clear(&inbox);
+		names_add_inbox(user.name, &inbox);
+		tree = add_tree(trees, buf_slice(&inbox),
+				json_object_get(list, "users"));
+		field_set_text(tree, "user", user.name);
+		field_set_number(tree, "id", user.id);
+		json_object_set_new(tree, "records", json_array());
+		records_of_user(txn, &user, json_object_get(tree, "records"));
+	}
+	directory_walk_end(&walk);
+	buf_fini(&inbox);
+}
+
+static void add_mailboxes(struct store_txn *txn, const char *out, json_t *trees,
+			  json_t *list)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+
+	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
+	while (directory_mailbox_next(&walk, &mailbox)) {
+		struct slice root = names_root(mailbox.name);
+		json_t *tree = json_object_getn(trees, (const char *)root.data,
+						root.len);
+
+		if (mailbox.group == 0)
+			continue;
+		if (!tree && !names_is_personal(root) &&
+		    was_written(out, "shared", root))
+			tree = add_tree(trees, root,
+					json_object_get(list, "shared"));
+		if (tree)
+			(void)record_add_annotations(
+				txn, mailbox.id,
+				record_of_mailbox(
+					&mailbox,
+					json_object_get(tree, "mailboxes")));
+	}
+	directory_walk_end(&walk);
+}
+
+static json_t *list_json(struct salvage *salvage, struct store_env *directory,
+			 const char *cluster, const char *out)
+{
+	json_t *list = json_pack("{s:s, s:[], s:[], s:{}}", "cluster", cluster,
+				 "users", "shared", "ids");
 	struct store_txn *txn;
+	json_t *trees;
 
 	if (directory == NULL || store_read_begin(directory, &txn))
-		return users;
-	directory_user_walk(&walk, txn, SLICE_NONE);
-	while (directory_user_next(&walk, &user))
-		if (was_written(out, user.name))
-			json_array_append_new(users, user_json(txn, &user));
-	directory_walk_end(&walk);
-	if (store_txn_error(txn))
+		return list;
+	trees = json_object();
+	add_users(txn, out, trees, list);
+	add_mailboxes(txn, out, trees, list);
+	json_decref(trees);
+	if (store_txn_error(txn)) {
+		/* Without its ACL, a folder might get new readers. */
+		json_array_clear(json_object_get(list, "users"));
+		json_array_clear(json_object_get(list, "shared"));
 		SALVAGE_PROBLEM(salvage,
-				"the directory is damaged: "
-				"users may be missing in " SALVAGE_ACCOUNTS);
+				"the directory is damaged, so " SALVAGE_ACCOUNTS
+				" lists no users; use `murderctl import`");
+	}
 	store_end(&txn);
-	return users;
+	return list;
 }
 
 bool salvage_accounts(struct salvage *salvage, struct store_env *directory,
 		      const char *cluster, const char *out)
 {
-	json_t *list = json_pack("{s:s, s:o}", "cluster", cluster, "users",
-				 users_json(salvage, directory, out));
+	json_t *list = list_json(salvage, directory, cluster, out);
 	char *text = json_dumps(list, JSON_INDENT(1));
 	struct buf path = { 0 };
 	bool good;

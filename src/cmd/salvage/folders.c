@@ -72,8 +72,7 @@ static bool set_top(struct writer *writer, const char *kind, struct slice name)
 	return descend(writer, slice_str(kind)) && descend(writer, name);
 }
 
-/* The name below its root, as the owner of that root would see it. */
-static bool set_name(struct writer *writer, struct slice name)
+bool salvage_folder_path(struct slice name, struct buf *path)
 {
 	struct namespace_view view;
 	struct buf own = { 0 };
@@ -82,8 +81,8 @@ static bool set_name(struct writer *writer, struct slice name)
 	namespace_init(&view, SLICE_LIT("owner"));
 	names_add_inbox(view.user, &own);
 	buf_add_slice(&own, slice_from(name, names_root(name).len));
-	buf_clear(&writer->name);
-	good = namespace_to_client(&view, buf_slice(&own), &writer->name);
+	buf_clear(path);
+	good = namespace_to_client(&view, buf_slice(&own), path);
 	buf_fini(&own);
 	return good;
 }
@@ -131,7 +130,7 @@ static bool open_named(struct writer *writer,
 		good = open_collection(writer, mailbox->name,
 				       buf_slice(&owner));
 	else
-		good = set_name(writer, mailbox->name) &&
+		good = salvage_folder_path(mailbox->name, &writer->name) &&
 		       (personal ? set_top(writer, "users", buf_slice(&owner))
 				 : set_top(writer, "shared",
 					   names_root(mailbox->name))) &&

@@ -3,11 +3,11 @@
  * has and the cluster lacks.
  *
  * For each user: who is that today? -> add the account if it is missing -> list
- * the messages that it has -> import the others, and the calendars. Then the
- * same for each shared mailbox, and lost bodies. What is left out is named, and
- * the exit status is then 1.
+ * the messages that it has -> place the folders (merge.h) -> import the other
+ * messages, the calendars and missing scripts -> name what still differs. Then
+ * the same for each shared mailbox, and lost bodies. Mail that is left out is
+ * named, and the exit status is then 1.
  */
-#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -15,15 +15,15 @@
 #include "cmd/backup/requests.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
+#include "cmd/salvage/merge.h"
 #include "cmd/salvage/salvage.h"
 
 struct run {
 	struct ctl *ctl;
 	const struct ctl_invocation *line;
 	const char *top;
-	const char *cluster;
-	bool dry;
-	json_t *handled; /* the paths below users/, as keys */
+	struct merge merge;
+	json_t *handled; /* the paths of trees, as keys */
 	struct buf path;
 	enum ctl_status status;
 };
@@ -80,56 +80,45 @@ static enum err add_hashes(struct ctl *ctl, uint64_t mailbox,
 	return err == ERR_GONE ? ERR_NONE : err;
 }
 
-static void add_folder(json_t *folders, const json_t *mailbox)
-{
-	const char *folder = field_string(mailbox, "folder");
-	char key[24];
-
-	if (!*folder || strcmp(folder, "INBOX") == 0)
-		return;
-	(void)snprintf(key, sizeof(key), "%" PRIu64,
-		       field_number(mailbox, "uidvalidity"));
-	json_object_set_new(folders, key,
-			    json_object_get(folders, key)
-				    ? json_null()
-				    : json_string(folder));
-}
-
 static int by_hash(const void *a, const void *b)
 {
 	return memcmp(a, b, SHA256_SIZE);
 }
 
+static enum err load_tree(struct merge *merge)
+{
+	json_t *page;
+	enum err err = request_document(merge->ctl, "backup.directory",
+					json_pack("{s:s, s:s, s:s*}", "part",
+						  "tree", "name", merge->root,
+						  "user", merge->user),
+					&page);
+
+	json_decref(merge->ours);
+	merge->ours =
+		json_incref(json_array_get(json_object_get(page, "trees"), 0));
+	json_decref(page);
+	return err;
+}
+
 /* Kept messages count too: they were expunged here. */
-static enum err load_known(struct ctl *ctl, const char *root, const char *user,
-			   struct ctl_import_known *known, uint64_t *inbox_r)
+static enum err load_hashes(const struct merge *merge, struct buf *hashes)
 {
 	const json_t *mailbox;
-	const json_t *tree;
-	json_t *page;
-	enum err err =
-		request_document(ctl, "backup.directory",
-				 json_pack("{s:s, s:s, s:s*}", "part", "tree",
-					   "name", root, "user", user),
-				 &page);
+	enum err err = ERR_NONE;
 
-	tree = json_array_get(json_object_get(page, "trees"), 0);
-	FIELD_EACH (json_object_get(tree, "mailboxes"), mailbox) {
+	FIELD_EACH (json_object_get(merge->ours, "mailboxes"), mailbox) {
 		uint64_t id = field_number(mailbox, "id");
 
-		if (strcmp(field_string(mailbox, "name"), root) == 0)
-			*inbox_r = field_number(mailbox, "uidvalidity");
-		add_folder(known->folders, mailbox);
 		if (!err)
-			err = add_hashes(ctl, id, &known->hashes);
+			err = add_hashes(merge->ctl, id, hashes);
 		if (!err)
-			err = add_hashes(ctl, id | BACKUP_KEPT_BIT,
-					 &known->hashes);
+			err = add_hashes(merge->ctl, id | BACKUP_KEPT_BIT,
+					 hashes);
 	}
-	if (known->hashes.len > 0)
-		qsort(known->hashes.data, known->hashes.len / SHA256_SIZE,
-		      SHA256_SIZE, by_hash);
-	json_decref(page);
+	if (hashes->len > 0)
+		qsort(hashes->data, hashes->len / SHA256_SIZE, SHA256_SIZE,
+		      by_hash);
 	return err;
 }
 
@@ -143,128 +132,164 @@ static void announce(const struct run *run, const char *name)
 	fputs(":\n", stdout);
 }
 
-/*
- * `item` is a user of the export and `user` the name today, or both are NULL.
- * A node that was reverted can give an id to another user, so the INBOX has to
- * confirm a rename.
- */
-static enum ctl_status import_tree(struct run *run, const char *root,
-				   const json_t *item, const char *user)
-{
-	const char *old = item ? field_string(item, "user") : root;
-	struct ctl_import_known known = { .folders = json_object() };
-	const struct ctl_import_options options = { .known = &known,
-						    .dry_run = run->dry,
-						    .user = user };
-	char *path = path_of(run, item ? "users" : "shared", old);
-	enum ctl_status status = CTL_NOT_DONE;
-	uint64_t inbox = 0;
-	bool good = !load_known(run->ctl, root, user, &known, &inbox);
-
-	if (good && user && strcmp(old, user) != 0 &&
-	    inbox != field_number(item, "uidvalidity"))
-		good = tell("left out %s: it is not certain that this user is "
-			    "now %s; if so, use `murderctl import`",
-			    path, user);
-	if (good) {
-		announce(run, user ? user : root);
-		status = ctl_import(run->ctl, user ? NULL : root, &options,
-				    &path, 1);
-	}
-	json_decref(known.folders);
-	buf_fini(&known.hashes);
-	return status;
-}
-
-static enum ctl_status import_dav(struct run *run, const char *old,
-				  const char *user)
+static enum ctl_status import_dav(struct run *run)
 {
 	struct ctl_invocation line = *run->line;
-	char *path = path_of(run, "dav", old);
+	char *path =
+		path_of(run, "dav", field_string(run->merge.theirs, "user"));
 
 	if (access(path, F_OK) != 0)
 		return CTL_DONE;
 	line.args = &path;
-	line.options[OPT_USER] = user;
+	line.options[OPT_USER] = run->merge.user;
 	line.options[OPT_FORMAT] = "dav";
 	return ctl_run_import_any(run->ctl, &line);
 }
 
-static bool add_account(struct run *run, const json_t *item)
+/* Copies of the user's records of a kind, under the user's present name. */
+static json_t *records_of(const struct merge *merge, const char *kind)
 {
-	const char *user = field_string(item, "user");
-	const json_t *outcome;
-	json_t *result;
-	bool good = !request(run->ctl, "user.import",
-			     json_pack("{s:[O?]}", "users",
-				       json_object_get(item, "account")),
-			     &result);
+	json_t *records = json_array();
+	const json_t *record;
 
-	outcome = json_array_get(json_object_get(result, "users"), 0);
-	if (good && strcmp(field_string(outcome, "done"), "added") != 0)
-		good = tell("cannot add the user %s: %s", user,
-			    json_object_get(outcome, "error")
-				    ? field_string(outcome, "error")
-				    : "another user has the name");
-	if (good)
-		(void)tell("added the user %s", user);
-	json_decref(result);
-	return good;
+	FIELD_EACH (json_object_get(merge->theirs, "records"), record) {
+		json_t *copy;
+
+		if (strcmp(field_string(record, "kind"), kind) != 0)
+			continue;
+		copy = json_deep_copy(record);
+		field_set_text(copy,
+			       json_object_get(copy, "user") ? "user" : "name",
+			       slice_str(merge->user));
+		json_array_append_new(records, copy);
+	}
+	return records;
 }
 
-static enum ctl_status import_person(struct run *run, const json_t *item,
-				     const json_t *person)
+static uint64_t inbox_validity(const json_t *tree)
 {
-	const char *old = field_string(item, "user");
-	const char *user = field_string(person, "name");
-	bool missing = field_flag(person, "missing");
-	enum ctl_status status;
+	return field_number(
+		json_array_get(json_object_get(tree, "mailboxes"), 0),
+		"uidvalidity");
+}
 
+/*
+ * A node that was reverted can give an id to another user, so the INBOX has to
+ * confirm a rename.
+ */
+static bool is_certain(const struct merge *merge, const char *path)
+{
+	return !merge->user ||
+	       strcmp(field_string(merge->theirs, "user"), merge->user) == 0 ||
+	       inbox_validity(merge->theirs) == inbox_validity(merge->ours) ||
+	       tell("left out %s: it is not certain that this user is now %s; "
+		    "if so, use `murderctl import`",
+		    path, merge->user);
+}
+
+static void import_tree(struct run *run, char *path)
+{
+	struct merge *merge = &run->merge;
+	struct ctl_import_known known = { .folders = json_object() };
+	const struct ctl_import_options options = { .known = &known,
+						    .dry_run = merge->dry,
+						    .user = merge->user };
+	bool dav = false;
+
+	if (load_tree(merge) || !is_certain(merge, path) ||
+	    load_hashes(merge, &known.hashes) ||
+	    merge_place(merge, known.folders, &dav)) {
+		note(run, CTL_NOT_DONE);
+	} else {
+		announce(run, merge->user ? merge->user : merge->root);
+		note(run, ctl_import(run->ctl, merge->user ? NULL : merge->root,
+				     &options, &path, 1));
+		if (merge->user)
+			note(run, dav ? import_dav(run) : CTL_NOT_DONE);
+		if (merge_send(merge, records_of(merge, "script"), false))
+			note(run, CTL_NOT_DONE);
+		if (load_tree(merge))
+			note(run, CTL_NOT_DONE);
+		else
+			merge_report(merge);
+	}
+	json_decref(known.folders);
+	buf_fini(&known.hashes);
+}
+
+/*
+ * With what gives no rights over others. The cluster records the user's id in
+ * the export, and so knows the user when the command is repeated.
+ */
+static bool add_account(const struct merge *merge)
+{
+	static const char *const kinds[] = { "profile", "subscription",
+					     "script", "attached_script" };
+	json_t *records = records_of(merge, "user");
+	json_t *account = json_array_get(records, 0);
+
+	field_set_number(account, "id", field_number(merge->theirs, "id"));
+	json_object_del(account, "admin");
+	json_object_del(account, "proxy");
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		json_t *more = records_of(merge, kinds[i]);
+
+		json_array_extend(records, more);
+		json_decref(more);
+	}
+	if (merge_send(merge, records, true))
+		return false;
+	(void)tell("added the user %s", merge->user);
+	return true;
+}
+
+static void import_person(struct run *run, const json_t *person, char *path)
+{
+	struct merge *merge = &run->merge;
+	bool missing = field_flag(person, "missing");
+
+	merge->user = field_string(person, "name");
+	merge->root = field_string(person, "inbox");
 	if (field_flag(person, "taken") ||
 	    (missing && field_flag(person, "removed"))) {
 		(void)tell("left out %s: %s; `murderctl import --user NAME` "
 			   "can add the mail to any account",
-			   path_of(run, "users", old),
+			   path,
 			   missing ? "the user was removed from the cluster"
 				   : "another user has this name now");
-		return CTL_NOT_DONE;
+		note(run, CTL_NOT_DONE);
+	} else if (missing && merge->dry) {
+		(void)tell("would add the user %s with all mail", merge->user);
+	} else if (missing && !add_account(merge)) {
+		note(run, CTL_NOT_DONE);
+	} else {
+		import_tree(run, path);
 	}
-	if (missing && run->dry) {
-		(void)tell("would add the user %s with all mail", old);
-		return CTL_DONE;
-	}
-	if (missing && !add_account(run, item))
-		return CTL_NOT_DONE;
-	status = import_tree(run, field_string(person, "inbox"), item, user);
-	return status == CTL_DONE ? import_dav(run, old, user) : status;
 }
 
-static void import_user(struct run *run, const json_t *item)
+static void import_user(struct run *run, const json_t *tree)
 {
-	json_t *args = json_deep_copy(item);
+	char *path = path_of(run, "users", field_string(tree, "user"));
 	json_t *person;
 
-	json_object_del(args, "account");
-	json_object_set_new(args, "cluster", json_string(run->cluster));
-	json_object_set_new(run->handled,
-			    path_of(run, "users", field_string(item, "user")),
-			    json_true());
-	if (request(run->ctl, "restore.person", args, &person))
+	json_object_set_new(run->handled, path, json_true());
+	run->merge.theirs = tree;
+	if (merge_identify(&run->merge, tree, &person))
 		note(run, CTL_NOT_DONE);
 	else
-		note(run, import_person(run, item, person));
+		import_person(run, person, path);
 	json_decref(person);
 }
 
-static void import_shared(struct run *run)
+static void import_shared(struct run *run, const json_t *tree)
 {
-	json_t *names = list(run, "shared");
-	const json_t *name;
+	char *path = path_of(run, "shared", field_string(tree, "name"));
 
-	FIELD_EACH (names, name)
-		note(run,
-		     import_tree(run, json_string_value(name), NULL, NULL));
-	json_decref(names);
+	json_object_set_new(run->handled, path, json_true());
+	run->merge.theirs = tree;
+	run->merge.root = field_string(tree, "name");
+	run->merge.user = NULL;
+	import_tree(run, path);
 }
 
 static void name_the_rest(struct run *run, const char *kind)
@@ -285,28 +310,47 @@ static void name_the_rest(struct run *run, const char *kind)
 	json_decref(names);
 }
 
+static void import_all(struct run *run, const json_t *accounts)
+{
+	const json_t *tree;
+	json_t *info;
+
+	if (request(run->ctl, "backup.info", json_object(), &info)) {
+		run->status = CTL_NOT_DONE;
+		return;
+	}
+	run->merge.accounts = accounts;
+	run->merge.is_own = json_equal(json_object_get(info, "cluster"),
+				       json_object_get(accounts, "cluster"));
+	json_decref(info);
+	FIELD_EACH (json_object_get(accounts, "users"), tree)
+		import_user(run, tree);
+	FIELD_EACH (json_object_get(accounts, "shared"), tree)
+		import_shared(run, tree);
+	if (!salvage_restore_bodies(run->ctl, run->top, run->merge.dry))
+		note(run, CTL_NOT_DONE);
+	name_the_rest(run, "users");
+	name_the_rest(run, "shared");
+	name_the_rest(run, "other");
+}
+
 enum ctl_status ctl_run_import_salvaged(struct ctl *ctl,
 					const struct ctl_invocation *line)
 {
-	struct run run = { .ctl = ctl,
-			   .line = line,
-			   .top = line->args[0],
-			   .dry = line->options[OPT_DRY_RUN] != NULL,
-			   .handled = json_object() };
+	struct run run = {
+		.ctl = ctl,
+		.line = line,
+		.top = line->args[0],
+		.merge = { .ctl = ctl,
+			   .dry = line->options[OPT_DRY_RUN] != NULL },
+		.handled = json_object(),
+	};
 	json_error_t error;
 	json_t *accounts = json_load_file(path_of(&run, SALVAGE_ACCOUNTS, NULL),
 					  0, &error);
-	const json_t *item;
 
 	if (json_is_array(json_object_get(accounts, "users"))) {
-		run.cluster = field_string(accounts, "cluster");
-		FIELD_EACH (json_object_get(accounts, "users"), item)
-			import_user(&run, item);
-		import_shared(&run);
-		if (!salvage_restore_bodies(ctl, run.top, run.dry))
-			note(&run, CTL_NOT_DONE);
-		name_the_rest(&run, "users");
-		name_the_rest(&run, "other");
+		import_all(&run, accounts);
 	} else {
 		(void)tell("cannot read %s: %s; give the directory that "
 			   "`salvage` has written without --quarantine",
@@ -315,6 +359,7 @@ enum ctl_status ctl_run_import_salvaged(struct ctl *ctl,
 		run.status = CTL_NOT_DONE;
 	}
 	json_decref(accounts);
+	json_decref(run.merge.ours);
 	json_decref(run.handled);
 	buf_fini(&run.path);
 	return run.status;

@@ -41,7 +41,10 @@ struct salvage_source {
 /* Appends a slash, and the name as one component of a path. */
 void salvage_path_add(struct buf *path, struct slice name);
 
-/* Writes SALVAGE_ACCOUNTS for the users who have a folder below `out`. */
+/* Sets `path` to the name below its root, as that root's owner would see it. */
+must_use bool salvage_folder_path(struct slice name, struct buf *path);
+
+/* Writes SALVAGE_ACCOUNTS for the users and shared folders below `out`. */
 must_use bool salvage_accounts(struct salvage *salvage,
 			       struct store_env *directory, const char *cluster,
 			       const char *out);

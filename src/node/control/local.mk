@@ -20,6 +20,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/control/replicas.c src/node/control/replicas.h \
 	src/node/control/reports.c src/node/control/reports.h \
 	src/node/control/retire.c src/node/control/retire.h \
+	src/node/control/lost_calls.c src/node/control/lost_calls.h \
 	src/node/control/returned.c src/node/control/returned.h \
 	src/node/control/scrubber.c src/node/control/scrubber.h \
 	src/node/control/survey.c src/node/control/survey.h \

@@ -146,8 +146,10 @@ static void work(struct admin_call *call)
 	lookup->source = record_source_of(call->node, lookup->txn, call->args);
 	json_object_set_new(lookup->result, identify(lookup, &name),
 			    json_true());
-	if (lookup->source.is_own &&
-	    undo_user_is_removed(lookup->txn, field_number(call->args, "id")))
+	if (undo_user_is_removed(
+		    lookup->txn,
+		    record_source_user(&lookup->source, lookup->txn,
+				       field_number(call->args, "id"))))
 		json_object_set_new(lookup->result, "removed", json_true());
 	if (field_flag(lookup->result, "exists") &&
 	    directory_user_find(lookup->txn, name, &user))

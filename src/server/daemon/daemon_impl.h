@@ -20,6 +20,7 @@ struct daemon {
 	struct intents *intents; /* work that follows a directory change */
 	struct holds *holds;     /* frees the users of dead migrators */
 	struct copies *copies;   /* drops abandoned mailbox copies */
+	struct lost_calls *lost_calls;
 	struct reparse *reparse;
 	struct binder *binder; /* binds accounts to their users */
 	struct ref_indexer *ref_indexer;

@@ -6,6 +6,7 @@
 #include "node/control/damage_watch.h"
 #include "node/control/export.h"
 #include "node/control/import.h"
+#include "node/control/lost_calls.h"
 #include "node/control/manager.h"
 #include "node/control/own_row.h"
 #include "node/control/replicas.h"
@@ -151,6 +152,8 @@
 	  topology_is_busy, topology_free) \
 	X(node, manager, manager_new, manager_stop, \
 	  manager_is_busy, manager_free) \
+	X(daemon, lost_calls, lost_calls_new, lost_calls_stop, \
+	  never_busy, lost_calls_free) \
 	X(daemon, imports, imports_new, no_stop, \
 	  imports_are_busy, imports_free) \
 	X(daemon, exports, exports_new, exports_stop, \
