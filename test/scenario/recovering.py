@@ -124,6 +124,9 @@ def a_group_without_a_survivor_is_named_and_stops_no_backup():
         until(one_replica_each, nodes[0].diagnosis)
         nodes.settle()
         left = nodes.leader(nodes[0].user("ann"))
+        # Kept mail: an empty group would be dissolved.
+        assert nodes.leader(left.user("bob")) is not left
+        left.ctl("user", "remove", "bob", "--yes")
         for node in nodes:
             if node is not left:
                 node.kill()
