@@ -398,12 +398,11 @@ static void judge(struct admin_call *call)
 		state->knows_vacancy = true;
 		state->busy = true;
 		admin_on_pool(call, find_vacant, look);
-	} else if (verdict.stops || verdict.alone) {
-		refuse(call, &verdict);
-	} else if ((verdict.unclear || json_array_size(state->elsewhere)) &&
+	} else if (!verdict.stops && !verdict.alone &&
+		   (verdict.unclear || json_array_size(state->elsewhere)) &&
 		   is_patient(state)) {
 		look_soon(state);
-	} else if (verdict.unclear) {
+	} else if (verdict.stops || verdict.alone || verdict.unclear) {
 		refuse(call, &verdict);
 	} else if (!state->has_read) {
 		state->has_read = true;
