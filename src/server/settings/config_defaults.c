@@ -153,8 +153,10 @@ static const struct varying *find_varying(const struct config_row *row)
 bool config_default_is_weaker(const struct settings *settings,
 			      const struct config_row *row)
 {
-	return config_origin(settings, row) == SETTINGS_FROM_LEVEL &&
-	       find_varying(row)->is_weaker(settings);
+	const struct varying *found = find_varying(row);
+
+	return found && config_origin(settings, row) == SETTINGS_FROM_LEVEL &&
+	       found->is_weaker(settings);
 }
 
 bool config_default_varies(const struct config_row *row)

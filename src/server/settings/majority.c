@@ -360,7 +360,8 @@ void majority_expiry(const struct node *node, const struct settings *settings,
 	bool fits = config_report_values(settings, &own);
 
 	electorate_read(&electorate, node, settings, txn);
-	*votes_r = (struct expiry_votes){ .at = { { settings } }, .count = 1 };
+	*votes_r = (struct expiry_votes){ .count = 1 };
+	votes_r->at[0].settings = settings;
 	reports[0] = fits ? buf_slice(&own) : SLICE_NONE;
 	for (unsigned i = 0; i < electorate.count; i++) {
 		const struct voter *voter = &electorate.voters[i];
