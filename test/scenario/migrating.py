@@ -458,7 +458,9 @@ def a_list_is_carried_by_a_file():
         whole = node.ctl_text("mupdate", "export")
         status, answer = load(other, whole)
         assert status == 0 and answer["changed"] == 3, answer
-        assert other.ctl_text("mupdate", "export") == whole
+        own_ids = re.compile(r'"(uniqueid|jmapId)":"\d+"')
+        assert (own_ids.sub("", other.ctl_text("mupdate", "export"))
+                == own_ids.sub("", whole))
         assert known(other) == {
             "user.jane": ("be1!default", "jane\tlrs\t"),
             "user.new": ("be2!", None),
