@@ -133,7 +133,7 @@ def mistakes_are_explained():
                      env={"MURDER_TUNE": "feature_level=5"}) as node:
         two_users(node)
         for words in (("user", "move", "john", "2"), ("rebalance",)):
-            assert "upgrade them first" in node.try_ctl(*words)[1]["text"]
+            assert "feature level 6" in node.try_ctl(*words)[1]["text"]
 
 
 CRASH_POINTS = ("taken", "opened", "reset", "rows:1", "rows:6", "frozen",
