@@ -52,6 +52,14 @@ struct binder {
 	struct usage_sum usage;
 };
 
+/* Changed users, on their way from the applier to the main loop. */
+struct changes {
+	struct task task;
+	struct binder *binder;
+	struct buf names; /* a list of people.h */
+	bool is_incomplete;
+};
+
 static uint64_t now_ms(const struct binder *binder)
 {
 	return clock_mono_ms(io_loop_clock(binder->node->main));
@@ -265,24 +273,48 @@ static void begin_round(struct timer *timer)
 	flow_start(&binder->flow, &table, round_ended);
 }
 
+static void take_changes(struct task *task)
+{
+	struct changes *changes = container_of(task, struct changes, task);
+	struct binder *binder = changes->binder;
+	bool was_empty = binder->changed.len == 0;
+
+	if (login_settings_are_external(binder->node->settings)) {
+		if (changes->is_incomplete ||
+		    binder->changed.len >= CHANGED_MAX)
+			scan_within(binder, CHANGED_MS);
+		else
+			buf_add_slice(&binder->changed,
+				      buf_slice(&changes->names));
+		if (was_empty)
+			schedule(binder);
+	}
+	buf_fini(&changes->names);
+	mem_free(changes);
+}
+
+/* On the applier's thread, which must not touch the binder. */
 static void directory_applied(void *arg, const struct node_event *event)
 {
 	struct binder *binder = arg;
-	bool was_empty = binder->changed.len == 0;
+	struct changes found = { .binder = binder };
+	struct changes *changes;
 
-	if (!login_settings_are_external(binder->node->settings))
-		return;
 	for (size_t i = 0; i < event->directory.count; i++) {
 		const struct directory_event *one = &event->directory.events[i];
 		bool is_user = one->kind == DIRECTORY_EVENT_USER;
 
-		if (is_user && binder->changed.len < CHANGED_MAX)
-			people_list_add(&binder->changed, one->name);
+		if (is_user && found.names.len < CHANGED_MAX)
+			people_list_add(&found.names, one->name);
 		else if (is_user || one->kind == DIRECTORY_EVENT_MANY)
-			scan_within(binder, CHANGED_MS);
+			found.is_incomplete = true;
 	}
-	if (was_empty)
-		schedule(binder);
+	if (found.names.len == 0 && !found.is_incomplete)
+		return;
+	changes = mem_zalloc(1, sizeof(*changes));
+	*changes = found;
+	task_post(io_loop_executor(binder->node->main), &changes->task,
+		  take_changes);
 }
 
 /* `event` is NULL at the start. */
