@@ -129,6 +129,7 @@ def only_a_new_cluster_has_a_budget_by_default():
         with new_node(budget, {"MURDER_TUNE": "feature_level=10"}) as node:
             node.stop()
             node.start({"MURDER_TUNE": "feature_level=11"})
+            assert scrape.samples(node)[LIMIT] == limit
             node.ctl("upgrade", "finish")
             ann = with_event(node, "ann")
             assert ann.get(ann.calendar + "a.ics").expect(200).body == EVENT

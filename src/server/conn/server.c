@@ -69,6 +69,8 @@ void server_init(struct server *server, struct node *node, unsigned loop_count)
 		server->io_loops[i] = server->loops[i]->io;
 	}
 	node_subscribe(events, NODE_EVENT_RELOADED, on_reloaded, server);
+	node_subscribe(events, NODE_EVENT_SETTINGS_CHANGED, on_reloaded,
+		       server);
 	node_subscribe(events, NODE_EVENT_MAIL_APPLIED, on_mail_applied,
 		       server);
 	node_subscribe(events, NODE_EVENT_REPLICA_LOST, on_replica_lost,
