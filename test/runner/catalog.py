@@ -16,7 +16,7 @@ STAGES = {
     "lint": "the linters, over all files that are not exempt",
     "dist": "the tarball is complete, builds, installs and serves mail",
     "unit": "unit tests under ASan and UBSan, with fault injection",
-    "tsan": "unit tests of the folders with threads, under TSan",
+    "tsan": "the folders with threads, and some scenarios, under TSan",
     "fuzz": "each fuzz target for some seconds, from its corpus",
     "replay": "each fuzz target on its seeds, without clang and libFuzzer",
     "shipped": "the optimised build has no warning, and serves mail",
@@ -33,6 +33,7 @@ STAGES = {
 }
 
 THREADED = ("io", "node", "server")  # their code runs in several threads
+RACING = ("reused_names", "ldap_groups")  # scenarios that also run under TSan
 JEPSEN_SAMPLE = "append"  # the workload of the default run
 LONG_S = 10 * 60
 PACKAGE_S = 50 * 60  # three packages, debootstrap and six machines
@@ -90,7 +91,8 @@ def later_builds():
     yield Configure("shipped")
     yield Make("build/shipped", "shipped", ["murderd", "murderctl"])
     yield Configure("tsan")
-    yield Make("build/tsan", "tsan", [units[name] for name in THREADED])
+    yield Make("build/tsan", "tsan",
+               ["murderd", "murderctl", *(units[name] for name in THREADED)])
     yield Configure("fuzz")
     yield Make("build/fuzz", "fuzz", ["fuzz-programs"])
     yield Configure("gcc")
@@ -168,6 +170,9 @@ def computing_tests():
                  ["build/configure-dist"], PACKAGE_S, lock="dist", slots=CORES)
     for name in THREADED:
         yield Unit("tsan/" + name, "tsan", units[name], ["build/tsan"])
+    for name in RACING:
+        yield Script("tsan/" + name, ["test/scenario/%s.py" % name],
+                     ["build/tsan"], kind="tsan")
     for path in find("test/fuzz/fuzz_*.c"):
         yield Fuzz(stem(path).removeprefix("fuzz_"))
 

@@ -46,6 +46,12 @@ def sanitizers(job):
         job.results.tail(path, 40)
 
 
+def launcher(kind):
+    """TSan needs an address space without randomization."""
+    is_plain = kind == "tsan" and holds("setarch -R true")
+    return ["setarch", "-R"] if is_plain else []
+
+
 class Script(Job):
     """A program that reports in TAP, or else is one test."""
 
@@ -57,9 +63,9 @@ class Script(Job):
         self.kind = kind
 
     def run(self, runner):
+        command = launcher(self.kind) + self.command + self.selection
         with sanitizers(self) as env:
-            status, log = runner.run(self, self.command + self.selection,
-                                     self.timeout,
+            status, log = runner.run(self, command, self.timeout,
                                      dict(env, MURDER_BUILD=folder(self.kind)))
         text, results = read(log), self.results
         lines = re.findall(r"^(not ok|ok) ([^\n#]*?)\s*(?:# *SKIP *(.*))?$",
@@ -109,9 +115,7 @@ class Unit(Job):
         if self.kind == "asan":
             return [self.program, "--verbose", "--color=never", "--jobs",
                     str(UNIT_JOBS)]
-        # TSan needs an address space without randomization.
-        plain = ["setarch", "-R"] if holds("setarch -R true") else []
-        return [*plain, self.program]
+        return [*launcher(self.kind), self.program]
 
     def run(self, runner):
         with sanitizers(self) as env:
