@@ -70,6 +70,12 @@ static void print_loss(const json_t *look, const char *name, bool list)
 		       " may also lose their bodies: run `murderctl remove "
 		       "--list` on %s to check.\n",
 		       ctl_number(group, "group"), ctl_text(group, "node"));
+	json_array_foreach(json_object_get(look, "dissolved"), index, group)
+		printf("Only %s has group %" JSON_INTEGER_FORMAT
+		       ", which has no mailboxes. Outgoing mail that its "
+		       "former "
+		       "users have left in its queue is lost with the node.\n",
+		       name, json_integer_value(group));
 }
 
 /* ---- asking ---- */
@@ -133,13 +139,16 @@ static enum ctl_status go_on(struct ctl *ctl, const char *name,
 			     const json_t *look)
 {
 	bool lossy = is_lossy(look);
+	bool dissolves =
+		json_array_size(json_object_get(look, "dissolved")) > 0;
 
 	if (!lossy &&
 	    (options->dry_run || (options->list && !options->lose_bodies))) {
 		if (ctl->json)
 			ctl_print_json(look);
 		else
-			printf("Removing %s would lose nothing.\n", name);
+			printf("Removing %s would lose nothing%s.\n", name,
+			       dissolves ? " else" : "");
 		return CTL_DONE;
 	}
 	if (options->dry_run) {
@@ -150,8 +159,8 @@ static enum ctl_status go_on(struct ctl *ctl, const char *name,
 		return options->lose_bodies ? CTL_DONE : CTL_NOT_DONE;
 	}
 	if (!lossy && !yes && ctl_is_interactive() &&
-	    !ctl_confirm(ctl, "remove %s permanently, which loses no mail",
-			 name))
+	    !ctl_confirm(ctl, "remove %s permanently, which loses no %smail",
+			 name, dissolves ? "other " : ""))
 		return CTL_NOT_DONE;
 	if (!lossy ||
 	    (options->lose_bodies && (yes || (!ctl->json && is_meant(name)))))

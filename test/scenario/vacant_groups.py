@@ -58,6 +58,7 @@ def it_takes_no_users_and_does_not_block_a_removal():
         assert {left.user(f"u{n}") for n in range(4)} == {1, 2}
         done = remove(left, lost)
         assert done.returncode == 0, done.stderr
+        assert "has group 3" in done.stdout and "its queue" in done.stdout
         assert_serves(nodes, 3)
 
 

@@ -87,14 +87,19 @@ static void answer(struct admin_call *call)
 {
 	const struct remove_state *state = call->state;
 	const struct admin_loss *loss = &state->loss;
+	json_t *dissolved = json_array();
 
-	admin_ok(call,
-		 json_pack("{s:I, s:I, s:I, s:O, s:I, s:O}", "messages",
-			   (json_int_t)loss->messages, "octets",
-			   (json_int_t)loss->octets, "mailboxes",
-			   (json_int_t)loss->mailboxes, "named", loss->named,
-			   "unasked", (json_int_t)state->hunt.unasked,
-			   "elsewhere", state->elsewhere));
+	for (size_t group = 0; group < ARRAY_LEN(state->vacant); group++)
+		if (state->vacant[group])
+			json_array_append_new(dissolved,
+					      json_integer((json_int_t)group));
+	admin_ok(call, json_pack("{s:I, s:I, s:I, s:O, s:I, s:O, s:o}",
+				 "messages", (json_int_t)loss->messages,
+				 "octets", (json_int_t)loss->octets,
+				 "mailboxes", (json_int_t)loss->mailboxes,
+				 "named", loss->named, "unasked",
+				 (json_int_t)state->hunt.unasked, "elsewhere",
+				 state->elsewhere, "dissolved", dissolved));
 }
 
 /* ---- CHANGE ---- */
