@@ -4,6 +4,7 @@
 import itertools
 
 import cluster
+import jmap_client
 import line_clients
 import murder
 from imap_client import Imap, literal
@@ -132,6 +133,20 @@ def an_undeleted_folder_is_not_the_open_one():
 
 
 @test
+def jmap_reports_a_renamed_mailbox_and_a_new_inbox():
+    user, owner = prepare(node)
+    with jmap_client.Client(node.jmap_port, user,
+                            murder.PASSWORD % user) as client:
+        old = client.mailbox("inbox")
+        state = client.call("Mailbox/get")["state"]
+        owner.ok("RENAME INBOX Archive")
+        changes = client.call("Mailbox/changes", sinceState=state)
+        assert changes["created"] == [client.mailbox("inbox")] != [old]
+        assert changes["updated"] == [client.mailbox("Archive")] == [old]
+        assert changes["updatedProperties"] is None
+
+
+@test
 def a_rename_counts_at_once_at_every_node():
     with cluster.Cluster(3, "mail_groups = 1;") as nodes:
         far = nodes.add_frontend()
@@ -143,5 +158,6 @@ def a_rename_counts_at_once_at_every_node():
             expect_whole(owner, "Archive")
 
 
-with line_clients.listening(murder.Node(settings="mail_groups = 1;")) as node:
+with jmap_client.enable(line_clients.listening(
+        murder.Node(settings="mail_groups = 1;"))) as node:
     test.run()
