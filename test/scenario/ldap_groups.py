@@ -3,6 +3,7 @@
 
 from typing import Any
 
+import cluster
 import murder
 from ldap_cases import DENIED, LATER, can_read, login, node_for, share
 from ldap_server import BASE, Directory
@@ -11,6 +12,7 @@ from mta_client import Policy
 from murder import PASSWORD
 from polling import until
 from sieve_site import SENDER, Relay, drain, letter, queue, send
+from source_site import configure
 from users_site import WAIT_S, Session, counts, deliver
 
 test = murder.Tests()
@@ -35,6 +37,24 @@ def an_open_session_follows_the_groups() -> None:
         assert "no longer in LDAP" in sessions.pop().rest(WAIT_S)
         for session in sessions:
             assert "was revoked" in session.rest(WAIT_S)
+
+
+@test
+def a_minority_changes_no_groups() -> None:
+    with (Directory() as ldap,
+          cluster.Cluster(3, "mail_groups = 1;") as nodes):
+        a, b, odd = nodes
+        ldap.group("temps", ldap.group("interns", ldap.person("ann")))
+        ldap.person("ben")
+        for node in nodes:
+            configure(node, ldap.preset(nested_groups=node is not odd))
+        share(a, "anyone", "-group:temps")
+        ann = Session(a, "ann")
+        assert login(odd, "ann") == LATER
+        assert ann.command("EXAMINE " + BOSS).startswith("NO")
+        assert can_read(odd, "ben")
+        configure(b, ldap.preset(nested_groups=False))
+        assert can_read(odd, "ann")
 
 
 @test

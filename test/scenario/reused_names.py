@@ -282,6 +282,26 @@ def the_queries_change_node_by_node():
 
 
 @test
+def a_minority_binds_no_account_and_releases_no_address():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        a, b, odd = nodes
+        panel = Panel(a)
+        jane, ann = panel.add("jane"), panel.add("ann")
+        for node in nodes:
+            configure(node, panel.with_ids)
+        assert login(a, ann) == "OK"
+        a.ctl("user", "rename", ann, "new" + ann, "--keep-address")
+        aliases = a.ctl("alias", "list")
+        configure(odd, panel.with_ids.replace("login AS", "email AS"))
+        assert login(odd, jane) == "OK"
+        assert login(b, jane) == "OK"
+        assert binding(b, jane) == "bound"
+        assert login(odd, ann) != "OK"
+        assert deliver(odd, ann) == 451
+        assert a.ctl("alias", "list") == aliases
+
+
+@test
 def an_empty_source_reserves_no_account():
     with site(has_ids=False) as (node, panel):
         users = [panel.add(f"u{number:02}") for number in range(12)]

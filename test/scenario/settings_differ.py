@@ -41,7 +41,7 @@ def change(text, *nodes):
 def script(node, text, name="site"):
     """Gives the setting for it. Each node has another path."""
     path = Path(node.folder, name + ".sieve")
-    path.write_text('require [ "reject", "fileinto" ];' + text)
+    path.write_text('require [ "reject", "fileinto", "copy" ];' + text)
     return f'sieve.before = "{path}";'
 
 
@@ -357,7 +357,7 @@ def a_minority_gives_mail_to_no_other_person():
             db.execute("CREATE TABLE IF NOT EXISTS users (name, boss)")
             db.execute("DELETE FROM users")
             db.execute("INSERT INTO users VALUES ('bob', 'mary')")
-        return SQL % (path, column)
+        return LOCAL + SQL % (path, column)
 
     with running(prepare=lambda node: write(node, source(node))) as nodes:
         a, b, odd = nodes
@@ -366,7 +366,7 @@ def a_minority_gives_mail_to_no_other_person():
         a.ctl("alias", "add", "@example.org", "mary")
         until(lambda: code(odd, "nobody@example.org") == "250", "the catch-all")
         for text, address in (
-                ("", "bob@example.org"),
+                (LOCAL, "bob@example.org"),
                 (source(odd, "boss"), "bob@example.org"),
                 (source(odd) + 'lmtp.detail_separator = "-";',
                  "jane+x@example.org"),
@@ -381,6 +381,47 @@ def a_minority_gives_mail_to_no_other_person():
         change(source(odd), odd)
         assert code(odd, "bob@example.org") == "250"
         assert code(odd, "jane+x@example.org") == "250"
+
+
+@test
+def a_minority_passes_no_copy_on():
+    relay = Relay()
+
+    def prepare(node):
+        with_managesieve(node)
+        write(node, relay.setting)
+
+    with running(prepare=prepare) as nodes:
+        a, b, odd = nodes
+        nodes.user("mary")
+        with a.imap("mary") as imap:
+            ok(imap.setacl("INBOX", "jane", "lrip"))
+        put(a, "mary", 'keep; redirect "home@example.net";')
+        change(relay.setting + script(odd, "if false { stop; }"), odd)
+        assert code(odd, "mary@example.org") == "250"
+        for text in ('redirect :copy "typo@example.net";',
+                     'fileinto :copy "Other Users/mary";'):
+            change(relay.setting + script(odd, text), odd)
+            assert code(odd, "jane@example.org") == "451", text
+        assert numbers(a) == [] and numbers(a, user="mary") == [0]
+
+        change(relay.setting + script(b, text), b)
+        deliver(odd, 1)
+        assert numbers(a, user="mary") == [0, 1]
+
+
+@test
+def a_wrong_sqlite_file_bounces_nothing():
+    with running() as nodes:
+        a, b, odd = nodes
+        right, old = (Path(a.folder, name) for name in ("users.db", "old.db"))
+        for path, name in (right, "bob"), (old, "ben"):
+            with contextlib.closing(sqlite3.connect(path)) as db, db:
+                db.execute(f"CREATE TABLE users AS SELECT '{name}' AS name")
+        change(SQL % (right, "name"), a, b)
+        change(SQL % (old, "name"), odd)
+        assert code(odd, "bob@example.org") == "451"
+        await_differences(nodes, n3="sql.database from n1, n2")
 
 
 @test

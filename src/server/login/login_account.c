@@ -132,7 +132,9 @@ static bool plan_identity(struct update *update, struct store_txn *txn,
 			  const struct external_user *user)
 {
 	update->kind = DIRECTORY_PROFILE_EDIT;
-	return login_identity_plan(node_of(update), txn, user, update->command);
+	return login_identity_plan(node_of(update), txn, user,
+				   update->command) &&
+	       !login_identity_is_outvoted(node_of(update), txn);
 }
 
 /* LDAP has no say in an account with a password of its own. */
@@ -192,6 +194,13 @@ static bool plan_groups(struct update *update, struct store_txn *txn,
 		err = group_sync_plan(txn, row.name, buf_slice(&groups),
 				      &update->kind, update->command);
 		buf_fini(&groups);
+	}
+	/* Wrong groups would give rights at every node. */
+	if (!err && !majority_agrees(node_of(update), node_of(update)->settings,
+				     NULL, CONFIG_GROUPS, txn)) {
+		*update->stale_r = "the user's groups are not stored, "
+				   "because " MAJORITY_DIFFERS;
+		return false;
 	}
 	if (err == ERR_END && !store_txn_error(txn))
 		*update->stale_r = NULL;

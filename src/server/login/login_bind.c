@@ -231,7 +231,9 @@ static enum err encode(struct flow *flow, struct store_txn *txn)
 		bind->found.user.identity = LOGIN_IDENTITY_NOBODY;
 	if (login_identity_plan(flow->node, txn, &bind->found.user,
 				flow_command(flow)))
-		return ERR_NONE;
+		return login_identity_is_outvoted(flow->node, txn)
+			       ? ERR_UNAVAILABLE
+			       : ERR_NONE;
 	bind->binding =
 		login_identity_bound(flow->node, txn, bind->found.user.name)
 			? BINDING_DONE

@@ -18,7 +18,8 @@ enum binding {
 /* What a failure of login_bind means, and its remedy. */
 #define LOGIN_BIND_FAILED                                                     \
 	"the account cannot be bound to its user, as an account source gave " \
-	"no answer (see `murderctl user test`); try again later"
+	"no answer (see `murderctl user test`) or differs from the "          \
+	"majority's (see `murderctl status`); try again later"
 
 #define LOGIN_BIND_RESERVED                                                   \
 	"no account source has this user, so the account is held for any "    \

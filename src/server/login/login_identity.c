@@ -78,6 +78,12 @@ bool login_identity_is_shown_alike(const struct node *node,
 	return true;
 }
 
+bool login_identity_is_outvoted(const struct node *node, struct store_txn *txn)
+{
+	return majority_opposes(node, node->settings, NULL, CONFIG_IDENTIFIES,
+				txn);
+}
+
 bool login_identity_is_missing(const struct node *node, struct store_txn *txn,
 			       struct slice account)
 {

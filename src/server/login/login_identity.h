@@ -29,6 +29,12 @@ bool login_identity_is_promised(const struct node *node);
 bool login_identity_is_shown_alike(const struct node *node,
 				   struct store_txn *txn);
 
+/*
+ * Does a majority have other account sources? This node must then bind no
+ * account: a wrong id would lock its user out at every node.
+ */
+bool login_identity_is_outvoted(const struct node *node, struct store_txn *txn);
+
 /* Is there such an account, which is not bound and perhaps could be? */
 bool login_identity_is_missing(const struct node *node, struct store_txn *txn,
 			       struct slice account);

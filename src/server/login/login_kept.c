@@ -16,6 +16,7 @@
 #include "server/login/login_identity.h"
 #include "server/login/login_name.h"
 #include "server/login/login_request.h"
+#include "server/settings/majority.h"
 
 struct release {
 	struct flow flow;
@@ -116,6 +117,7 @@ static struct flow_next compare_new(struct flow *flow)
 /* Members that were added later would get the new person's mail too. */
 static enum err encode(struct flow *flow, struct store_txn *txn)
 {
+	const struct release *release = flow->owner;
 	struct directory_roster_edit edit = { .kind = ROSTER_ALIAS };
 	struct directory_walk walk;
 	struct roster_entry entry;
@@ -124,6 +126,10 @@ static enum err encode(struct flow *flow, struct store_txn *txn)
 
 	if (!find_entry(flow, txn, &entry))
 		return ERR_END;
+	if (!release->has_account &&
+	    !majority_agrees(flow->node, flow->node->settings, NULL,
+			     CONFIG_IDENTIFIES, txn))
+		return ERR_UNAVAILABLE;
 	edit.name = entry.name;
 	roster_walk_members(&walk, txn, ROSTER_ALIAS, edit.name);
 	while (roster_next(&walk, &entry))

@@ -173,9 +173,9 @@ uint64_t config_digest(const struct settings *settings,
 	     i++)
 		if (strcmp(file_keys[i], row->key) == 0)
 			return files->digests[i];
-	/* Each node may keep its copy of an SQLite file at another path. */
+	/* The path of an SQLite file is its address. */
 	if (config_member(settings, row) == &settings->sources.sql.database &&
-	    database && database[0] == '/')
+	    settings->local_addresses && database && database[0] == '/')
 		return PRESENT_DIGEST;
 	value = config_json(settings, row);
 	if (scope & CONFIG_ANY_HOST)

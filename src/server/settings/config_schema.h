@@ -74,6 +74,10 @@ enum config_scope {
 
 	/* Without local_addresses, ANY_HOST and AS_PRESENCE do not hold. */
 	CONFIG_ADDRESS = 1 << 25,
+
+	/* What an account source writes into the directory, for all nodes. */
+	CONFIG_IDENTIFIES = 1 << 26, /* decides which person has a name */
+	CONFIG_GROUPS = 1 << 27,     /* decides who is in which group */
 };
 
 struct config_row {

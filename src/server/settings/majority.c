@@ -83,8 +83,9 @@ bool voter_differs(const struct voter *voter, const struct config_row *row,
 	return vote_of(voter, row, digest, &vote) && vote != digest;
 }
 
-bool electorate_supports(const struct electorate *electorate,
-			 const struct config_row *row, uint64_t digest)
+/* This node votes for `own`. True if none votes. */
+static bool wins(const struct electorate *electorate,
+		 const struct config_row *row, uint64_t own, uint64_t digest)
 {
 	unsigned votes = 0;
 	unsigned same = 0;
@@ -92,7 +93,7 @@ bool electorate_supports(const struct electorate *electorate,
 	for (unsigned i = 0; i < electorate->count; i++) {
 		uint64_t vote;
 
-		if (!vote_of(&electorate->voters[i], row, digest, &vote))
+		if (!vote_of(&electorate->voters[i], row, own, &vote))
 			continue;
 		votes++;
 		same += vote == digest;
@@ -100,7 +101,30 @@ bool electorate_supports(const struct electorate *electorate,
 	return votes == 0 || same > votes / 2;
 }
 
-bool majority_agrees(const struct node *node, const struct settings *settings,
+bool electorate_supports(const struct electorate *electorate,
+			 const struct config_row *row, uint64_t digest)
+{
+	return wins(electorate, row, digest, digest);
+}
+
+static bool is_unopposed(const struct electorate *electorate,
+			 const struct config_row *row, uint64_t own)
+{
+	for (unsigned i = 0; i < electorate->count; i++) {
+		uint64_t vote;
+
+		if (vote_of(&electorate->voters[i], row, own, &vote) &&
+		    vote != own && wins(electorate, row, own, vote))
+			return false;
+	}
+	return true;
+}
+
+typedef bool row_test(const struct electorate *electorate,
+		      const struct config_row *row, uint64_t own);
+
+static bool all_rows(row_test *passes, const struct node *node,
+		     const struct settings *settings,
 		     const struct config_files *files, unsigned effects,
 		     struct store_txn *txn)
 {
@@ -117,13 +141,27 @@ bool majority_agrees(const struct node *node, const struct settings *settings,
 		const struct config_row *row = &config_schema[i];
 
 		if ((row->scope & effects) &&
-		    !electorate_supports(&electorate, row,
-					 config_digest(settings,
-						       files ? files : &present,
-						       row)))
+		    !passes(&electorate, row,
+			    config_digest(settings, files ? files : &present,
+					  row)))
 			return false;
 	}
 	return !store_txn_error(txn);
+}
+
+bool majority_agrees(const struct node *node, const struct settings *settings,
+		     const struct config_files *files, unsigned effects,
+		     struct store_txn *txn)
+{
+	return all_rows(electorate_supports, node, settings, files, effects,
+			txn);
+}
+
+bool majority_opposes(const struct node *node, const struct settings *settings,
+		      const struct config_files *files, unsigned effects,
+		      struct store_txn *txn)
+{
+	return !all_rows(is_unopposed, node, settings, files, effects, txn);
 }
 
 bool majority_agrees_now(const struct node *node, const struct settings *before,

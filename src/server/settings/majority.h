@@ -66,6 +66,14 @@ bool majority_agrees_now(const struct node *node, const struct settings *before,
 			 unsigned effects);
 
 /*
+ * Do more than half of the users of such a setting share another value? Unlike
+ * the lack of a majority, this never holds at all nodes for one setting.
+ */
+bool majority_opposes(const struct node *node, const struct settings *settings,
+		      const struct config_files *files, unsigned effects,
+		      struct store_txn *txn);
+
+/*
  * False if the member's own settings make it full sooner than a majority's
  * would, or if the directory cannot be read.
  */

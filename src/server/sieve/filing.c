@@ -6,6 +6,7 @@
 #include "base/pack.h"
 #include "node/core/node_read.h"
 #include "server/settings/majority.h"
+#include "server/sieve/folders.h"
 #include "server/sieve/site.h"
 
 static void add_problem(struct filing *filing, struct slice script,
@@ -105,6 +106,12 @@ static void pack_action(const struct sieve_action *action, struct buf *out)
 	}
 }
 
+static void pack_actions(const struct sieve_result *result, struct buf *out)
+{
+	for (size_t i = 0; i < scripts_action_count(result); i++)
+		pack_action(&result->actions[i], out);
+}
+
 /*
  * A message to two addresses of one user has one delivery key. If the scripts
  * treat them differently, the second must not pass for a retry of the first,
@@ -112,13 +119,11 @@ static void pack_action(const struct sieve_action *action, struct buf *out)
  */
 static void add_actions_to_key(struct filing *filing)
 {
-	const struct sieve_result *result = &filing->run.result;
 	struct buf text = { 0 };
 
 	buf_add_slice(&text, sha256_slice(&filing->key));
 	pack_bytes(&text, SLICE_LIT("actions"));
-	for (size_t i = 0; i < scripts_action_count(result); i++)
-		pack_action(&result->actions[i], &text);
+	pack_actions(&filing->run.result, &text);
 	sha256(buf_slice(&text), &filing->home_key);
 	buf_fini(&text);
 }
@@ -147,6 +152,17 @@ static bool drops(const struct user_run *run)
 	return run->is_junk || !has_action(&run->result, SIEVE_STORE);
 }
 
+static enum err run_only_stored(struct user_run *run)
+{
+	enum err err;
+
+	user_run_fini(run);
+	run->only_stored = true;
+	err = user_run(run);
+	run->only_stored = false;
+	return err;
+}
+
 /*
  * After a run that drops the message. Scripts and settings that a majority
  * lacks must not be the cause: their reject is deferred, and their other
@@ -159,10 +175,7 @@ static enum err overrule(struct filing *filing)
 	enum err err;
 
 	if (!is_supported(run, CONFIG_FILTERS)) {
-		user_run_fini(run);
-		run->only_stored = true;
-		err = user_run(run);
-		run->only_stored = false;
+		err = run_only_stored(run);
 		if (err)
 			return err;
 	} else if (is_supported(run, CONFIG_INFORMS)) {
@@ -177,6 +190,65 @@ static enum err overrule(struct filing *filing)
 	add_problem(filing, SLICE_NONE, 0,
 		    "the message is not dropped, because " MAJORITY_DIFFERS);
 	return rejects ? ERR_UNAVAILABLE : ERR_NONE;
+}
+
+static bool is_of_others(struct user_run *run, struct slice name)
+{
+	struct arena arena = { 0 };
+	const struct folders folders = { run->settings, run->txn, run->user,
+					 &arena, &run->uses_groups };
+	struct folder folder;
+	enum err err = folders_find(&folders, name, &folder);
+	bool is_other = (!err || err == ERR_NOTFOUND) && folder.name.len > 0 &&
+			!names_is_owner(folder.name, run->user);
+
+	arena_fini(&arena);
+	return is_other;
+}
+
+/* Might someone other than the user get the message, or a part of it? */
+static bool discloses(struct user_run *run)
+{
+	for (size_t i = 0; i < run->result.action_count; i++) {
+		const struct sieve_action *action = &run->result.actions[i];
+
+		if (action->kind == SIEVE_STORE && !action->store.keep &&
+		    is_of_others(run, action->store.mailbox))
+			return true;
+	}
+	return has_action(&run->result, SIEVE_REDIRECT) ||
+	       has_action(&run->result, SIEVE_NOTIFY);
+}
+
+/*
+ * After a run that discloses the message. If outvoted scripts had a part in it,
+ * it is left to another node: the majority's may want a copy for an archive.
+ */
+static enum err defer_if_outvoted(struct filing *filing)
+{
+	struct user_run *run = &filing->run;
+	struct config_files files = { 0 };
+	struct buf all = { 0 };
+	struct buf own = { 0 };
+	enum err err;
+
+	sieve_site_digests(run->site, &files);
+	if (!majority_opposes(run->node, run->settings, &files, CONFIG_FILTERS,
+			      run->txn))
+		return ERR_NONE;
+	pack_actions(&run->result, &all);
+	err = run_only_stored(run);
+	if (!err)
+		pack_actions(&run->result, &own);
+	if (!err && !slice_eq(buf_slice(&all), buf_slice(&own))) {
+		add_problem(
+			filing, SLICE_NONE, 0,
+			"the message is deferred, because " MAJORITY_DIFFERS);
+		err = ERR_UNAVAILABLE;
+	}
+	buf_fini(&all);
+	buf_fini(&own);
+	return err;
 }
 
 void filing_run(struct filing *filing, bool brief)
@@ -195,6 +267,8 @@ void filing_run(struct filing *filing, bool brief)
 		err = user_run(run);
 		if (!err && drops(run))
 			err = overrule(filing);
+		else if (!err && discloses(run))
+			err = defer_if_outvoted(filing);
 		store_end(&run->txn);
 	}
 	if (err == ERR_BUSY && brief)

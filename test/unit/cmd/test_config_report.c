@@ -85,10 +85,6 @@ Test(config_report, addresses_of_outside_services_do_not_count)
 {
 	static const char *const pairs[][2] = {
 		{ "rspamd.url = \"http://a\"", "rspamd.url = \"http://b\"" },
-		{ "sql = { driver = sqlite; database = \"/a/1\";"
-		  "user_query = \"SELECT '%u'\" }",
-		  "sql = { driver = sqlite; database = \"/b/2\";"
-		  "user_query = \"SELECT '%u'\" }" },
 		{ "events.endpoints = ({ name = e; url = \"https://a\";"
 		  "secret_file = \"/a\"; })",
 		  "events.endpoints = ({ name = e; url = \"https://b\";"
@@ -111,6 +107,10 @@ Test(config_report, servers_that_can_bounce_mail_count_unless_they_are_local)
 		{ "http_lookup.user_url = \"https://a/u?n=%u\"",
 		  "http_lookup.user_url = [ \"https://b:8/u?n=%u\","
 		  "\"https://c/u?n=%u\" ]" },
+		{ "sql = { driver = sqlite; database = \"/a/1\";"
+		  "user_query = \"SELECT '%u'\" }",
+		  "sql = { driver = sqlite; database = \"/b/2\";"
+		  "user_query = \"SELECT '%u'\" }" },
 		{ "sql = { driver = postgresql; servers = a; database = d;"
 		  "user_query = \"SELECT '%u'\" }",
 		  "sql = { driver = postgresql; servers = b; database = d;"

@@ -35,8 +35,9 @@ const char *admin_bind_warning(const struct admin_call *call)
 		       "reserved; repeat the command when a source has the "
 		       "user";
 	return json_is_true(json_object_get(call->args, UNBOUND_KEY))
-		       ? "an account source gave no answer; the account is "
-			 "bound to its user when the source is back"
+		       ? "an account source gave no answer or differs from the "
+			 "majority's; the account is bound to its user when "
+			 "the source is back"
 		       : NULL;
 }
 
