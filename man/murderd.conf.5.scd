@@ -98,8 +98,8 @@ These settings are local, and may differ between nodes:
 These may differ too, but must be set on all nodes that use them or on none:
 _ldap.referral_servers_, _ldap.bind_dn_, _pam.service_,
 _oauth.keys_file_, _oauth.keys_url_, _oauth.introspection_url_, _oauth.userinfo_url_,
-_oauth.client_id_, _kerberos.keytab_, _account.password_url_, _rspamd.url_,
-_master.address_, _sieve.user_before_ and _sieve.user_after_.
+_oauth.client_id_, _kerberos.keytab_, _account.password_url_, _rspamd.url_
+and _master.address_.
 So may the URLs and secrets of _events.endpoints_. See also _local_addresses_.
 
 Every other setting is cluster-wide: it must be the same on all nodes that use it.
@@ -126,7 +126,8 @@ supports it. See _docs/configuration.md_.
 	of the machine.
 
 *local_addresses*
-	Whether *ldap.servers*, *sql.servers*, *smtp.relay*, the path of an SQLite
+	Whether *ldap.servers*, *sql.servers*, *smtp.relay*, *sieve.user_before*,
+	*sieve.user_after*, the path of an SQLite
 	database and the hosts in the URLs of *http_lookup* may differ between nodes. If
 	they may, one node's wrong server can bounce mail. Default: false; true in a
 	cluster that was created below feature level 21.

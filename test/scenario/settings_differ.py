@@ -41,7 +41,8 @@ def change(text, *nodes):
 def script(node, text, name="site"):
     """Gives the setting for it. Each node has another path."""
     path = Path(node.folder, name + ".sieve")
-    path.write_text('require [ "reject", "fileinto", "copy" ];' + text)
+    path.write_text('require [ "reject", "fileinto", "copy", "imap4flags", '
+                    '"editheader" ];' + text)
     return f'sieve.before = "{path}";'
 
 
@@ -283,20 +284,24 @@ def a_passwd_file_that_lacks_a_user_bounces_nothing():
 
 
 @test
-def a_wrong_relay_gives_up_nothing():
+def a_wrong_relay_gets_nothing_and_gives_up_nothing():
     if not murder.has_faults():
         return
     right, wrong = Relay(), Relay()
-    wrong.replies["RCPT", "far@example.net"] = "554 5.7.1 relay access denied"
     with running(prepare=with_managesieve) as nodes:
         change(right.setting, *nodes)
         leader = nodes.leader(1)
         change(wrong.setting + 'smtp.queue_lifetime = "1s";', leader)
         put(leader, "jane", 'redirect "far@example.net";')
         deliver(leader, 1)
-        until(lambda: "access denied" in str(queue(leader)), "an attempt")
+        until(lambda: "majority" in str(leader.status()["troubles"]),
+              leader.status)
+        assert "far@example.net" in str(queue(leader))
         assert in_force(leader, "smtp.queue_lifetime") == ("5d", "majority")
         assert numbers(leader) == []
+        right.replies["RCPT", "far@example.net"] = "550 5.1.1 unknown"
+        change(right.setting, leader)
+        until(lambda: numbers(leader) == [1], "the redirect to come back")
 
 
 @test
@@ -400,6 +405,7 @@ def a_minority_passes_no_copy_on():
         change(relay.setting + script(odd, "if false { stop; }"), odd)
         assert code(odd, "mary@example.org") == "250"
         for text in ('redirect :copy "typo@example.net";',
+                     r'addflag "\\Deleted";', 'deleteheader "Subject";',
                      'fileinto :copy "Other Users/mary";'):
             change(relay.setting + script(odd, text), odd)
             assert code(odd, "jane@example.org") == "451", text
@@ -408,6 +414,53 @@ def a_minority_passes_no_copy_on():
         change(relay.setting + script(b, text), b)
         deliver(odd, 1)
         assert numbers(a, user="mary") == [0, 1]
+
+
+@test
+def other_files_of_a_minority_lose_and_share_nothing():
+    relay = Relay()
+    with running(prepare=with_managesieve) as nodes:
+        a, b, odd = nodes
+        files = relay.setting + f'sieve.user_before = "{a.folder}/%s-%%n";'
+        Path(a.folder, "old-jane").write_text("discard;")
+        change(files % "new", a, b)
+        change(files % "old" + "acl.inherit_from_inbox = true;", odd)
+        deliver(odd, 1)
+        assert numbers(a) == [1]
+        assert in_force(odd, "acl.inherit_from_inbox") == (False, "majority")
+
+        put(a, "jane", 'require "include"; include :global :optional "site";')
+        for copy in ":copy", "":
+            script(odd, f'redirect {copy} "typo@example.net";')
+            change(files % "new" + f'sieve.global_directory = "{odd.folder}";',
+                   odd)
+            assert code(odd, "jane@example.org") == "451"
+
+
+@test
+def in_a_pair_the_server_that_has_changed_yields():
+    relay = Relay()
+
+    def archive(node, name):
+        return relay.setting + script(node, f'redirect :copy "{name}@x.net";')
+
+    with running(2) as nodes:
+        a, b = nodes
+        nodes.join(nodes.new_node(), "--roles", "witness")
+        until(lambda: nodes.status()["health"]["may_fail"] == 1, nodes.status)
+        for node in a, b:
+            change(archive(node, "old"), node)
+        b.stop()
+        write(b, archive(b, "new"))
+        b.start()
+        await_differences(nodes, n1="sieve.before from n2",
+                          n2="sieve.before from n1")
+        assert code(b, "jane@example.org") == "451"
+        assert code(a, "jane@example.org") == "250"
+        until(lambda: nodes.status()["health"]["may_fail"] == 1, nodes.status)
+        a.kill()
+        until(lambda: send(b, letter(1), "jane@example.org") == ["250"],
+              "the last server to take mail")
 
 
 @test

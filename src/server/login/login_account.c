@@ -196,7 +196,7 @@ static bool plan_groups(struct update *update, struct store_txn *txn,
 		buf_fini(&groups);
 	}
 	/* Wrong groups would give rights at every node. */
-	if (!err && !majority_agrees(node_of(update), node_of(update)->settings,
+	if (!err && majority_opposes(node_of(update), node_of(update)->settings,
 				     NULL, CONFIG_GROUPS, txn)) {
 		*update->stale_r = "the user's groups are not stored, "
 				   "because " MAJORITY_DIFFERS;

@@ -30,7 +30,7 @@ bool login_identity_is_shown_alike(const struct node *node,
 				   struct store_txn *txn);
 
 /*
- * Does a majority have other account sources? This node must then bind no
+ * Is this node outvoted on its account sources? It must then bind no
  * account: a wrong id would lock its user out at every node.
  */
 bool login_identity_is_outvoted(const struct node *node, struct store_txn *txn);

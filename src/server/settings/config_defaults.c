@@ -124,6 +124,7 @@ static bool with_ldap_or_pam(const struct settings *settings)
 static bool with_addresses(const struct settings *settings)
 {
 	return with_ldap(settings) || settings->smtp.relay ||
+	       settings->sieve.user_before || settings->sieve.user_after ||
 	       settings->sources.sql.database ||
 	       settings->sources.http.user_urls.count > 0;
 }

@@ -34,6 +34,7 @@ void electorate_read(struct electorate *electorate, const struct node *node,
 	struct directory_member member;
 	struct directory_walk walk;
 
+	electorate->node = node;
 	electorate->count = 0;
 	if (!node_has(node, FEATURE_SETTINGS_REPORTS))
 		return;
@@ -107,14 +108,45 @@ bool electorate_supports(const struct electorate *electorate,
 	return wins(electorate, row, digest, digest);
 }
 
+bool electorate_is_unanimous(const struct electorate *electorate,
+			     const struct config_row *row, uint64_t *digest_r)
+{
+	bool has_any = false;
+
+	for (unsigned i = 0; i < electorate->count; i++) {
+		const struct voter *voter = &electorate->voters[i];
+		uint64_t vote;
+
+		if (!(voter->uses & row->scope) ||
+		    !config_report_digest(voter->parts[CONFIG_DIGESTS], row,
+					  &vote))
+			continue;
+		if (has_any && vote != *digest_r)
+			return false;
+		has_any = true;
+		*digest_r = vote;
+	}
+	return has_any;
+}
+
 static bool is_unopposed(const struct electorate *electorate,
 			 const struct config_row *row, uint64_t own)
 {
+	const struct node *node = electorate->node;
+	uint64_t agreed =
+		settings_watch_agreed(node->server->settings_watch, row);
+
+	if (electorate_supports(electorate, row, own))
+		return true;
 	for (unsigned i = 0; i < electorate->count; i++) {
+		const struct voter *voter = &electorate->voters[i];
 		uint64_t vote;
 
-		if (vote_of(&electorate->voters[i], row, own, &vote) &&
-		    vote != own && wins(electorate, row, own, vote))
+		if (!vote_of(voter, row, own, &vote) || vote == own)
+			continue;
+		if (wins(electorate, row, own, vote) ||
+		    (vote == agreed &&
+		     peers_may_reach(node->peers, voter->node)))
 			return false;
 	}
 	return true;

@@ -17,6 +17,7 @@
 
 /* The members that have reported. It borrows from the transaction. */
 struct electorate {
+	const struct node *node;
 	struct voter {
 		uint32_t node;
 		struct slice name;
@@ -38,6 +39,10 @@ bool voter_differs(const struct voter *voter, const struct config_row *row,
 /* Does a majority of the row's users have this digest? True if none votes. */
 bool electorate_supports(const struct electorate *electorate,
 			 const struct config_row *row, uint64_t digest);
+
+/* False: the reports of the row's users differ, or there is none. */
+bool electorate_is_unanimous(const struct electorate *electorate,
+			     const struct config_row *row, uint64_t *digest_r);
 
 /*
  * Makes each limit and retention as lenient as a majority requires, and removes
@@ -66,8 +71,9 @@ bool majority_agrees_now(const struct node *node, const struct settings *before,
 			 unsigned effects);
 
 /*
- * Do more than half of the users of such a setting share another value? Unlike
- * the lack of a majority, this never holds at all nodes for one setting.
+ * Is this node outvoted on such a setting, so that it can leave work to
+ * another? Without a majority, as in a pair, a living node wins that still has
+ * the value on which all agreed last.
  */
 bool majority_opposes(const struct node *node, const struct settings *settings,
 		      const struct config_files *files, unsigned effects,

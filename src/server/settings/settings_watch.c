@@ -34,6 +34,7 @@ struct settings_watch {
 
 	struct settings own; /* the file's, with the cluster's defaults */
 	_Atomic uint64_t files[CONFIG_FILES];
+	_Atomic uint64_t agreed[SETTINGS_ROWS_MAX];
 	struct settings_report report;
 	struct settings_differences differences;
 
@@ -84,6 +85,17 @@ static void take_own(struct settings_watch *watch, struct settings *settings_r)
 	memcpy(settings_r, &watch->own, sizeof(*settings_r));
 }
 
+static void note_agreement(struct settings_watch *watch,
+			   const struct electorate *electorate)
+{
+	uint64_t digest = 0;
+
+	for (size_t i = 0; i < config_schema_count; i++)
+		if (electorate_is_unanimous(electorate, &config_schema[i],
+					    &digest))
+			watch->agreed[i] = digest;
+}
+
 /* A directory without this node's row has only begun to arrive. */
 static bool read_directory(struct settings_watch *watch,
 			   struct settings *settings_r)
@@ -105,6 +117,7 @@ static bool read_directory(struct settings_watch *watch,
 		take_own(watch, settings_r);
 		electorate_read(&electorate, node, &watch->own, txn);
 		electorate_moderate(&electorate, settings_r);
+		note_agreement(watch, &electorate);
 		differences_update(&watch->differences, &electorate,
 				   &watch->own, &files, now_ms(watch));
 	}
@@ -181,6 +194,12 @@ bool settings_watch_is_reporting(const struct settings_watch *watch)
 bool settings_watch_has_reported(const struct settings_watch *watch)
 {
 	return watch->report.is_current;
+}
+
+uint64_t settings_watch_agreed(const struct settings_watch *watch,
+			       const struct config_row *row)
+{
+	return watch->agreed[row - config_schema];
 }
 
 void settings_watch_describe(const struct settings_watch *watch,
@@ -272,6 +291,8 @@ struct settings_watch *settings_watch_new(struct node *node)
 	watch->node = node;
 	watch->created = UINT32_MAX;
 	watch->waking = true;
+	for (size_t i = 0; i < config_schema_count; i++)
+		watch->agreed[i] = UINT64_MAX;
 	settings_report_init(&watch->report, node, &watch->own);
 	timer_init(&watch->timer, tick);
 	settings_watch_set_file(watch, node->settings);

@@ -47,6 +47,10 @@ void settings_watch_describe(const struct settings_watch *watch,
 /* Does the directory have the report of this node's present settings? */
 bool settings_watch_has_reported(const struct settings_watch *watch);
 
+/* The last digest that all users of the row had reported; or UINT64_MAX. */
+uint64_t settings_watch_agreed(const struct settings_watch *watch,
+			       const struct config_row *row);
+
 /* A file's content is now in use. */
 void settings_watch_note_file(struct settings_watch *watch,
 			      enum config_file file, uint64_t digest);

@@ -206,49 +206,75 @@ static bool is_of_others(struct user_run *run, struct slice name)
 	return is_other;
 }
 
-/* Might someone other than the user get the message, or a part of it? */
-static bool discloses(struct user_run *run)
+/* Does it pass the message on to others, edit it, or mark it for deletion? */
+static bool is_final(struct user_run *run, const struct sieve_action *action)
 {
-	for (size_t i = 0; i < run->result.action_count; i++) {
-		const struct sieve_action *action = &run->result.actions[i];
+	const struct sieve_store *store = &action->store;
 
-		if (action->kind == SIEVE_STORE && !action->store.keep &&
-		    is_of_others(run, action->store.mailbox))
+	if (action->kind != SIEVE_STORE)
+		return action->kind == SIEVE_REDIRECT ||
+		       action->kind == SIEVE_NOTIFY;
+	for (size_t i = 0; i < store->flag_count; i++)
+		if (slice_eq(store->flags[i], SLICE_LIT("\\Deleted")))
 			return true;
-	}
-	return has_action(&run->result, SIEVE_REDIRECT) ||
-	       has_action(&run->result, SIEVE_NOTIFY);
+	return action->header.len > 0 ||
+	       (!store->keep && is_of_others(run, store->mailbox));
+}
+
+static bool has_final_action(struct user_run *run)
+{
+	for (size_t i = 0; i < run->result.action_count; i++)
+		if (is_final(run, &run->result.actions[i]))
+			return true;
+	return false;
+}
+
+static struct sha256 digest_of(const struct sieve_result *result)
+{
+	struct buf text = { 0 };
+	struct sha256 digest;
+
+	pack_actions(result, &text);
+	for (size_t i = 0; i < scripts_action_count(result); i++)
+		pack_bytes(&text, result->actions[i].header);
+	sha256(buf_slice(&text), &digest);
+	buf_fini(&text);
+	return digest;
+}
+
+static bool is_outvoted(const struct user_run *run, unsigned effects)
+{
+	struct config_files files = { 0 };
+
+	sieve_site_digests(run->site, &files);
+	return majority_opposes(run->node, run->settings, &files, effects,
+				run->txn);
 }
 
 /*
- * After a run that discloses the message. If outvoted scripts had a part in it,
+ * After a run with a final action. If outvoted scripts may have a part in it,
  * it is left to another node: the majority's may want a copy for an archive.
  */
 static enum err defer_if_outvoted(struct filing *filing)
 {
 	struct user_run *run = &filing->run;
-	struct config_files files = { 0 };
-	struct buf all = { 0 };
-	struct buf own = { 0 };
-	enum err err;
 
-	sieve_site_digests(run->site, &files);
-	if (!majority_opposes(run->node, run->settings, &files, CONFIG_FILTERS,
-			      run->txn))
+	if (!is_outvoted(run, CONFIG_FILTERS | CONFIG_INFORMS))
 		return ERR_NONE;
-	pack_actions(&run->result, &all);
-	err = run_only_stored(run);
-	if (!err)
-		pack_actions(&run->result, &own);
-	if (!err && !slice_eq(buf_slice(&all), buf_slice(&own))) {
-		add_problem(
-			filing, SLICE_NONE, 0,
-			"the message is deferred, because " MAJORITY_DIFFERS);
-		err = ERR_UNAVAILABLE;
+	if (!is_outvoted(run, CONFIG_INFORMS)) {
+		const struct sha256 all = digest_of(&run->result);
+		enum err err = run_only_stored(run);
+		struct sha256 own;
+
+		if (err)
+			return err;
+		own = digest_of(&run->result);
+		if (slice_eq(sha256_slice(&all), sha256_slice(&own)))
+			return ERR_NONE;
 	}
-	buf_fini(&all);
-	buf_fini(&own);
-	return err;
+	add_problem(filing, SLICE_NONE, 0,
+		    "the message is deferred, because " MAJORITY_DIFFERS);
+	return ERR_UNAVAILABLE;
 }
 
 void filing_run(struct filing *filing, bool brief)
@@ -267,7 +293,7 @@ void filing_run(struct filing *filing, bool brief)
 		err = user_run(run);
 		if (!err && drops(run))
 			err = overrule(filing);
-		else if (!err && discloses(run))
+		if (!err && has_final_action(run))
 			err = defer_if_outvoted(filing);
 		store_end(&run->txn);
 	}

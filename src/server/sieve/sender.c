@@ -250,6 +250,19 @@ static void on_relay(void *owner, enum relay_result result, const char *text)
 	flow_resume(&job->flow, ERR_NONE);
 }
 
+/* A wrong relay that accepts a redirect may get the only copy. */
+static enum err check_relay(struct flow *flow, struct store_txn *txn)
+{
+	const struct settings *settings = flow->node->settings;
+	struct job *job = flow->owner;
+
+	if (settings->local_addresses ||
+	    !majority_opposes(flow->node, settings, NULL, CONFIG_RELAYS, txn))
+		return ERR_NONE;
+	note_relay(job->sender, MAJORITY_DIFFERS);
+	return ERR_UNAVAILABLE;
+}
+
 static struct flow_next send_entry(struct flow *flow)
 {
 	struct job *job = flow->owner;
@@ -265,6 +278,9 @@ static struct flow_next send_entry(struct flow *flow)
 		job->reason = "it was not sent within smtp.queue_lifetime";
 		return settle_as(job, SENDER_EXPIRED);
 	}
+	err = flow_read(flow, 0, check_relay);
+	if (err)
+		return flow_end(flow, err);
 	job->send = relay_send_start(&(struct relay_order){
 		flow->node, job->group->number, &job->entry, job->body,
 		on_relay, job, false });
