@@ -164,17 +164,36 @@ static uint32_t widen(const struct trial *trial, uint32_t nodes, uint32_t dead)
 	return wider & ~dead;
 }
 
+static uint32_t reached_by(const struct trial *trial, unsigned node,
+			   uint32_t dead)
+{
+	return widen(trial, widen(trial, 1u << node, dead), dead);
+}
+
+/* Does one of the `voters` that are `near` reach a majority of them? */
+static bool can_elect(const struct trial *trial, uint32_t voters, uint32_t near,
+		      uint32_t dead)
+{
+	for (unsigned i = 1; i <= trial->world->count; i++) {
+		uint32_t votes = voters & reached_by(trial, i, dead);
+
+		if ((voters & near) >> i & 1 &&
+		    2 * __builtin_popcount(votes) > __builtin_popcount(voters))
+			return true;
+	}
+	return false;
+}
+
 static bool must_be_ready(const struct trial *trial, unsigned node,
 			  uint32_t dead)
 {
-	uint32_t near = widen(trial, widen(trial, 1u << node, dead), dead);
+	uint32_t near = reached_by(trial, node, dead);
 
 	if (dead >> node & 1 || node == trial->world->witness ||
 	    widen(trial, near, dead) != near)
 		return false;
 	for (unsigned i = 0; i < trial->groups; i++)
-		if (2 * __builtin_popcount(trial->voters[i] & near) <=
-		    __builtin_popcount(trial->voters[i]))
+		if (!can_elect(trial, trial->voters[i], near, dead))
 			return false;
 	return true;
 }

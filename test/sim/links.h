@@ -8,9 +8,10 @@
  *            in a row or with a dead node
  *
  * The rules: a node that says "ready" takes mail for every user within 15 s. A
- * node says so if it reaches a majority of each group, and all nodes that it is
- * connected with, over at most one other. Then nothing changes any more, and
- * `status` tells the truth.
+ * node says so if it reaches all nodes that it is connected with, and in each
+ * group one of them is a voter that reaches a majority. A node reaches another
+ * directly or by a detour. Then nothing changes any more, and `status` tells
+ * the truth.
  */
 #ifndef TEST_SIM_LINKS_H
 #define TEST_SIM_LINKS_H
