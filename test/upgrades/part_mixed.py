@@ -6,6 +6,7 @@ import murder
 import new_replica
 from admin_anywhere import import_mbox
 from murder import message, ok
+from polling import until
 from rig import (NEW, assert_no_damage, assert_replicas_agree,
                  from_each_release, from_releases, switch, three_nodes, use)
 from samples import PACKED_LEVEL, Samples, assert_old_formats
@@ -43,6 +44,16 @@ def a_node_can_go_back_until_the_level_rises(old):
         assert_replicas_agree(nodes)
 
 
+def await_redial(front):
+    """The outage of its only mail node lasts until it has both links again,
+    and has heard from the leaders."""
+    until(lambda: all(front.log_text().count(kind + " link is up") >= 2
+                      for kind in ("log", "bulk")), front.log_text)
+    with front.imap("probe") as imap:
+        until(lambda: imap.append("INBOX", None, None, message(0))[0] == "OK",
+              front.log_text)
+
+
 @from_each_release
 def a_frontend_and_a_mail_node_may_differ(old):
     for backend, frontend in ((old.build, NEW), (NEW, old.build)):
@@ -50,6 +61,7 @@ def a_frontend_and_a_mail_node_may_differ(old):
         use(nodes[0], old.build)
         with nodes:
             samples = Samples(nodes[0])
+            nodes[0].user("probe")
             front = nodes.new_node()
             use(front, frontend)
             token = nodes[0].ctl("token", "create", front.name, "--roles",
@@ -60,6 +72,7 @@ def a_frontend_and_a_mail_node_may_differ(old):
             nodes[0].stop()
             use(nodes[0], backend)
             nodes[0].start()
+            await_redial(front)
             for node in nodes:
                 samples.write(node)
             samples.expunge_most(front)
