@@ -305,6 +305,21 @@ def a_wrong_relay_gets_nothing_and_gives_up_nothing():
 
 
 @test
+def the_refusal_of_a_relay_without_a_majority_is_not_final():
+    """All three differ, so the leader is not outvoted, and tries its own."""
+    relays = [Relay() for _ in range(3)]
+    with running(prepare=with_managesieve) as nodes:
+        for node, relay in zip(nodes, relays, strict=True):
+            relay.replies["RCPT", "far@example.net"] = "554 5.7.1 access denied"
+            change(relay.setting, node)
+        leader = nodes.leader(1)
+        put(leader, "jane", 'redirect "far@example.net";')
+        deliver(leader, 1)
+        until(lambda: "access denied" in str(queue(leader)), "an attempt")
+        assert numbers(leader) == []
+
+
+@test
 def each_node_may_have_its_own_relay_and_directory():
     if not murder.has_faults():
         return
