@@ -398,6 +398,9 @@ the local node.
 	- The node has the only replica of a group. Start a node on its data
 	  directory, on the same machine or another one.
 
+	From feature level 21, such a group is dissolved instead if it has no users,
+	shared folders or kept mail. The command names it. Its outgoing queue is lost.
+
 *node set* _name_ [*--roles* _roles_] [*--zone* _zone_] [*--weight* _n_]++
 *node set-roles* _name_ _roles_
 	Change the roles, zone or weight of a node; see *token create*.
