@@ -285,7 +285,8 @@ tokens are never logged.
 
 	*source_unavailable* means that an account source, OAuth or Kerberos gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
-	of their users gets no account, because an alias has the name. *ldap_members*
+	of their users gets no account, because an alias has the name, and
+	*settings_differ* that this node is outvoted on its sources. *ldap_members*
 	means that an LDAP address has no users, or too many.
 
 	A login on a foreign *backend* is refused with one of these reasons, and

@@ -20,7 +20,7 @@ from imap_client import literal
 from ldap_server import Directory
 from mta_client import Auth, Socketmap
 from murder import PASSWORD
-from pam import login
+from pam import LATER, login
 from polling import until
 from source_site import configure, deliver, section, session
 from troubles import await_trouble
@@ -293,12 +293,47 @@ def a_minority_binds_no_account_and_releases_no_address():
         a.ctl("user", "rename", ann, "new" + ann, "--keep-address")
         aliases = a.ctl("alias", "list")
         configure(odd, panel.with_ids.replace("login AS", "email AS"))
-        assert login(odd, jane) == "OK"
+        assert login(odd, jane) == LATER
+        assert deliver(odd, jane) == 451
         assert login(b, jane) == "OK"
         assert binding(b, jane) == "bound"
         assert login(odd, ann) != "OK"
         assert deliver(odd, ann) == 451
         assert a.ctl("alias", "list") == aliases
+
+
+@test
+def the_majority_binds_the_accounts_that_a_minority_serves():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        a, b, odd = nodes
+        panel = Panel(a)
+
+        def expect_bound(local):
+            user = panel.add(local)
+            assert deliver(odd, user) == 250
+            await_binding(a, user)
+            expect_held(a, panel, user)
+
+        for node in nodes:
+            configure(node, panel.with_ids)
+        a.ctl("user", "add", "early@" + panel.domain, "--external")
+        configure(odd, panel.with_ids.replace("login AS", "email AS"))
+        for node in a, b:
+            node.ctl("reload")
+        expect_bound("early")
+        odd.user("owner")
+        grantee = panel.add("grantee")
+        session(odd, "owner").ok(f"SETACL INBOX {grantee} lr")
+        await_binding(odd, grantee)
+        configure(odd, panel.settings().replace("active = 1", "active < 2"))
+        unknown = panel.add("unknown")  # to the majority
+        panel.set(unknown, "active = 0")
+        assert deliver(odd, unknown) == 250
+        expect_bound("no-id")
+        assert binding(a, unknown) == "none"
+        for node in a, b:
+            configure(node, panel.with_ids.replace("active = 1", "active > 0"))
+        expect_bound("all-changed")
 
 
 @test

@@ -44,7 +44,8 @@ struct update {
 	void *owner;
 	const struct external_user *users;
 	size_t count;
-	size_t position; /* user * CHANGE_COUNT + change */
+	size_t position;    /* user * CHANGE_COUNT + change */
+	bool is_for_rights; /* without an account they would go by name */
 	bool refreshed;
 	size_t released; /* users whose names were tried as kept addresses */
 	const char **stale_r;
@@ -76,22 +77,36 @@ static struct slice default_domain(const struct update *update)
 	return user_names_default_domain(node_of(update)->settings);
 }
 
-/* The account would take the alias's mail, so only an administrator adds it. */
-static bool is_alias(const struct update *update, struct store_txn *txn,
-		     struct slice name)
+/* Why the account must not be created; or NULL. */
+static const char *find_obstacle(const struct update *update,
+				 struct store_txn *txn,
+				 const struct external_user *user)
 {
+	/* It would take the alias's mail, so only an administrator adds it. */
+	if (roster_name_hides_alias(txn, user->name, default_domain(update),
+				    SLICE_NONE))
+		return "name_is_alias";
+	/* It would stay unbound if the other nodes lack the user. */
+	if (!update->is_for_rights &&
+	    login_identity_binds(node_of(update), user) &&
+	    login_identity_is_outvoted(node_of(update), txn))
+		return "settings_differ";
+	return NULL;
+}
+
+static bool may_create(const struct update *update, struct store_txn *txn,
+		       const struct external_user *user)
+{
+	const char *obstacle = find_obstacle(update, txn, user);
 	struct log_event event;
 
-	if (!roster_name_hides_alias(txn, name, default_domain(update),
-				     SLICE_NONE))
-		return false;
-	if (!update->loop)
-		return true;
-	log_event_begin(&event, "refused");
-	log_event_str(&event, "reason", "name_is_alias");
-	log_event_text(&event, "user", name);
-	client_log_refusal(update->loop, &event);
-	return true;
+	if (obstacle && update->loop) {
+		log_event_begin(&event, "refused");
+		log_event_str(&event, "reason", obstacle);
+		log_event_text(&event, "user", user->name);
+		client_log_refusal(update->loop, &event);
+	}
+	return !obstacle;
 }
 
 /* A login never adds a hosted domain. */
@@ -123,8 +138,7 @@ static bool plan_create(struct update *update, struct store_txn *txn,
 	buf_fini(&stored);
 	update->kind = is_guest(update, txn, user->name) ? DIRECTORY_GUEST_ADD
 							 : DIRECTORY_USER_ADD;
-	return home == DIRECTORY_HOME_NONE &&
-	       !is_alias(update, txn, user->name) &&
+	return home == DIRECTORY_HOME_NONE && may_create(update, txn, user) &&
 	       !directory_user_add_encode(&add, update->command);
 }
 
@@ -406,7 +420,10 @@ void login_account_create(struct node *node, struct io_loop *loop,
 			  const struct external_user *user,
 			  login_account_done *done, void *owner)
 {
-	start(update_on(node, loop, done, owner), user, 1, NULL);
+	struct update *update = update_on(node, loop, done, owner);
+
+	update->is_for_rights = true;
+	start(update, user, 1, NULL);
 }
 
 void login_account_update(struct server_loop *loop,

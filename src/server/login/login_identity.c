@@ -54,12 +54,13 @@ bool login_identity_is_promised(const struct node *node)
 	       binds_ldap(node);
 }
 
-bool login_identity_is_shown_alike(const struct node *node,
-				   struct store_txn *txn)
+enum identity_accord login_identity_accord(const struct node *node,
+					   struct store_txn *txn)
 {
 	const struct settings *settings = node->settings;
-	const struct config_files files =
-		settings_watch_files(node->server->settings_watch);
+	const struct settings_watch *watch = node->server->settings_watch;
+	const struct config_files files = settings_watch_files(watch);
+	enum identity_accord accord = IDENTITY_ALIKE;
 	struct electorate electorate;
 
 	electorate_read(&electorate, node, settings, txn);
@@ -71,11 +72,15 @@ bool login_identity_is_shown_alike(const struct node *node,
 		    !(row->scope & (CONFIG_QUERY | CONFIG_AS_CONTENT)))
 			continue;
 		digest = config_digest(settings, &files, row);
-		for (unsigned n = 0; n < electorate.count; n++)
-			if (voter_differs(&electorate.voters[n], row, digest))
-				return false;
+		for (unsigned n = 0; n < electorate.count; n++) {
+			if (!voter_differs(&electorate.voters[n], row, digest))
+				continue;
+			if (digest != settings_watch_agreed(watch, row))
+				return IDENTITY_CHANGED_HERE;
+			accord = IDENTITY_CHANGED_ELSEWHERE;
+		}
 	}
-	return true;
+	return accord;
 }
 
 bool login_identity_is_outvoted(const struct node *node, struct store_txn *txn)
@@ -119,6 +124,15 @@ bool login_identity_differs(const struct node *node, struct store_txn *txn,
 	return bound != 0 && bound != user->identity;
 }
 
+/* LDAP shows ids unasked, so an older cluster must opt in. */
+bool login_identity_binds(const struct node *node,
+			  const struct external_user *user)
+{
+	return user->identity != 0 && node->settings->check_identity &&
+	       node_has(node, FEATURE_PROFILES) &&
+	       (!user->is_in_ldap || node->settings->ldap.check_identity);
+}
+
 bool login_identity_plan(const struct node *node, struct store_txn *txn,
 			 const struct external_user *user, struct buf *command)
 {
@@ -126,12 +140,9 @@ bool login_identity_plan(const struct node *node, struct store_txn *txn,
 					       .identity = user->identity };
 	struct directory_user row;
 
-	if (user->identity == 0 || !node_has(node, FEATURE_PROFILES) ||
+	if (!login_identity_binds(node, user) ||
 	    !find_account(node, txn, user->name, &row) ||
 	    identity_of(txn, row.id) != 0)
-		return false;
-	/* LDAP shows ids unasked, so an older cluster must opt in. */
-	if (user->is_in_ldap && !node->settings->ldap.check_identity)
 		return false;
 	edit.owner = (struct script_owner){ row.name, row.id };
 	return !directory_profile_edit_encode(&edit, command);

@@ -22,12 +22,15 @@ bool login_identity_is_possible(const struct node *node);
 /* Do the settings themselves say that one does? */
 bool login_identity_is_promised(const struct node *node);
 
-/*
- * Do all nodes have the same queries and passwd-file? A node whose source shows
- * no id yet refuses the logins of a bound account.
- */
-bool login_identity_is_shown_alike(const struct node *node,
-				   struct store_txn *txn);
+enum identity_accord {
+	IDENTITY_ALIKE,
+	IDENTITY_CHANGED_ELSEWHERE, /* this node has what all had last */
+	IDENTITY_CHANGED_HERE,
+};
+
+/* Compares the nodes' queries and passwd-files. */
+enum identity_accord login_identity_accord(const struct node *node,
+					   struct store_txn *txn);
 
 /*
  * Is this node outvoted on its account sources? It must then bind no
@@ -49,6 +52,10 @@ uint64_t login_identity_shown(const struct external_answer *answer);
 /* Does the user have an id, and the account of that name another one? */
 bool login_identity_differs(const struct node *node, struct store_txn *txn,
 			    const struct external_user *user);
+
+/* Has the user an id to which an account is to be bound? */
+bool login_identity_binds(const struct node *node,
+			  const struct external_user *user);
 
 /* Appends a PROFILE_EDIT that binds the account. False: none is needed. */
 bool login_identity_plan(const struct node *node, struct store_txn *txn,

@@ -269,7 +269,7 @@ static enum err defer_if_outvoted(struct filing *filing)
 		if (err)
 			return err;
 		own = digest_of(&run->result);
-		if (slice_eq(sha256_slice(&all), sha256_slice(&own)))
+		if (sha256_eq(&all, &own))
 			return ERR_NONE;
 	}
 	add_problem(filing, SLICE_NONE, 0,

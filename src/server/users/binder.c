@@ -2,6 +2,9 @@
  * A round takes one account at a time: first the users who have changed, and
  * then, in a scan, all others. A scan follows the start and each reload, and is
  * repeated with a growing pause while an account is left unbound.
+ *
+ * While this node's sources are new and others lack them, only new accounts are
+ * taken: a node whose source shows no id refuses the logins of a bound account.
  */
 #include "server/users/binder.h"
 
@@ -10,7 +13,7 @@
 #include "cluster/directory/owned/scripts.h"
 #include "cluster/directory/people.h"
 #include "node/core/login_settings.h"
-#include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "server/login/login_bind.h"
 #include "server/login/login_identity.h"
 #include "server/login/login_owner.h"
@@ -34,6 +37,7 @@ struct binder {
 	uint64_t scan_at_ms; /* UINT64_MAX: none is needed */
 	uint64_t retry_ms;
 	unsigned no_ids;
+	uint64_t first_new_id; /* of accounts since the reload; or 0 */
 
 	/* of the round */
 	struct buf names;
@@ -42,6 +46,7 @@ struct binder {
 	struct buf after; /* the scan's last account */
 	unsigned failures;
 	bool is_incomplete;
+	enum identity_accord accord;
 
 	/* of the account */
 	struct buf name;
@@ -74,6 +79,12 @@ enum {
 	COUNTED
 };
 
+static bool is_new(const struct binder *binder,
+		   const struct directory_user *user)
+{
+	return binder->first_new_id != 0 && user->id >= binder->first_new_id;
+}
+
 static bool take_if_unbound(struct binder *binder, struct store_txn *txn,
 			    const struct directory_user *user)
 {
@@ -83,6 +94,10 @@ static bool take_if_unbound(struct binder *binder, struct store_txn *txn,
 	if (!login_identity_is_missing(binder->node, txn, user->name) ||
 	    !login_is_judged_by_source(binder->node, txn, user))
 		return false;
+	if (binder->accord == IDENTITY_CHANGED_HERE && !is_new(binder, user)) {
+		binder->is_incomplete = true;
+		return false;
+	}
 	directory_history_get(txn, user->id, &history);
 	buf_add_slice(&binder->name, user->name);
 	binder->id = user->id;
@@ -124,6 +139,7 @@ static enum err find_unbound(struct flow *flow, struct store_txn *txn)
 	if (!login_identity_is_possible(flow->node))
 		return node_has(flow->node, FEATURE_PROFILES) ? ERR_END
 							      : ERR_VERSION;
+	binder->accord = login_identity_accord(flow->node, txn);
 	if (people_list_next(&binder->rest, &name)) {
 		if (directory_user_find(txn, name, &user))
 			(void)take_if_unbound(binder, txn, &user);
@@ -132,8 +148,7 @@ static enum err find_unbound(struct flow *flow, struct store_txn *txn)
 	} else {
 		return ERR_END;
 	}
-	if (binder->name.len > 0 &&
-	    !login_identity_is_shown_alike(flow->node, txn))
+	if (binder->name.len > 0 && login_identity_is_outvoted(flow->node, txn))
 		return ERR_UNAVAILABLE;
 	return ERR_NONE;
 }
@@ -143,12 +158,19 @@ static struct flow_next refresh(struct flow *flow)
 	return flow_read_index(flow, 0, NEXT);
 }
 
+/* A user whom this node's source lacks may be in another node's. */
+static bool may_reserve(const struct binder *binder)
+{
+	return binder->accord == IDENTITY_ALIKE;
+}
+
 static struct flow_next bind_account(struct flow *flow)
 {
 	struct binder *binder = flow->owner;
 
 	return login_bind_await(flow, buf_slice(&binder->name),
-				binder->has_data, &binder->binding, BOUND);
+				binder->has_data && may_reserve(binder),
+				&binder->binding, BOUND);
 }
 
 static struct flow_next next(struct flow *flow)
@@ -172,7 +194,8 @@ static struct flow_next bound(struct flow *flow)
 	const struct mailgroup_read_usage root = { &binder->id, 1 };
 	bool is_absent = !flow->err && binder->binding == BINDING_ABSENT;
 
-	if (is_absent && !binder->has_data && !binder->stopped)
+	if (is_absent && may_reserve(binder) && !binder->has_data &&
+	    !binder->stopped)
 		return usage_sum_await(flow, &binder->usage, binder->group,
 				       &root, COUNTED);
 	binder->failures = flow->err ? binder->failures + 1 : 0;
@@ -250,14 +273,28 @@ static void round_ended(struct flow *flow)
 	schedule(binder);
 }
 
+static uint64_t next_account_id(const struct node *node)
+{
+	struct directory_counters counters;
+	struct store_txn *txn;
+
+	if (!node_read_begin(node, 0, &txn))
+		return 0;
+	directory_counters_get(txn, &counters);
+	return node_read_end(&txn) ? counters.next_id : 0;
+}
+
 static void begin_round(struct timer *timer)
 {
 	struct binder *binder = container_of(timer, struct binder, timer);
 	const struct node *node = binder->node;
+	bool is_ready = node->serving && node->identity.ready;
 
 	if (!login_settings_are_external(node->settings))
 		return;
-	if (!node->serving || !node->identity.ready) {
+	if (is_ready && binder->first_new_id == 0)
+		binder->first_new_id = next_account_id(node);
+	if (!is_ready || binder->first_new_id == 0) {
 		timer_set(io_loop_timers(node->main), timer, START_MS);
 		return;
 	}
@@ -323,6 +360,7 @@ static void configure(void *arg, const struct node_event *event unused_arg)
 	struct binder *binder = arg;
 
 	binder->no_ids = 0;
+	binder->first_new_id = 0;
 	binder->retry_ms = RETRY_MIN_MS;
 	if (!login_settings_are_external(binder->node->settings))
 		return;
