@@ -311,6 +311,16 @@ void directory_mailbox_insert(struct directory_apply *a,
 void directory_mailbox_remove(struct directory_apply *a,
 			      const struct directory_mailbox *mailbox);
 
+/*
+ * The same for a rename: in between, the index of ACLs keeps the rows of
+ * `old_acl`, which must not point into a table.
+ */
+void directory_mailbox_unlink(struct directory_apply *a,
+			      const struct directory_mailbox *mailbox);
+void directory_mailbox_relink(struct directory_apply *a,
+			      const struct directory_mailbox *mailbox,
+			      struct slice old_acl);
+
 /* Replaces the ACL of a local mailbox, and its index rows. */
 void directory_mailbox_set_acl(struct directory_apply *a,
 			       struct directory_mailbox *mailbox,

@@ -278,7 +278,7 @@ static void put_renamed(struct directory_apply *a, const struct renaming *r,
 		mailbox.special_use = 0;
 	mailbox.root = r->place.root;
 	directory_uidvalidity_arrive(a, &mailbox);
-	directory_mailbox_insert(a, &mailbox);
+	directory_mailbox_relink(a, &mailbox, old->acl);
 }
 
 static void tree_write(struct directory_apply *a, struct renaming *r)
@@ -293,7 +293,7 @@ static void tree_write(struct directory_apply *a, struct renaming *r)
 	directory_place_begin(a, &r->place, kept_root(r));
 	moves_root = r->mailboxes[0].root != r->place.root;
 	for (uint32_t i = 0; i < r->count; i++)
-		directory_mailbox_remove(a, &r->mailboxes[i]);
+		directory_mailbox_unlink(a, &r->mailboxes[i]);
 	if (!same_root(r)) {
 		leave_root(a, r);
 		directory_tree_renamed(a);
@@ -338,7 +338,7 @@ static void inbox_write(struct directory_apply *a, struct renaming *r)
 	};
 	struct directory_user *user = &r->place.user;
 
-	directory_mailbox_remove(a, &inbox);
+	directory_mailbox_unlink(a, &inbox);
 	result.inbox_id =
 		directory_mailbox_make(a, &r->place, inbox.name, inbox.acl).id;
 	directory_superiors_make(a, &r->place, &r->superiors);
@@ -346,7 +346,7 @@ static void inbox_write(struct directory_apply *a, struct renaming *r)
 	inbox.changed_index = a->at->index;
 	inbox.named_ms = directory_named_now(a);
 	directory_uidvalidity_arrive(a, &inbox);
-	directory_mailbox_insert(a, &inbox);
+	directory_mailbox_relink(a, &inbox, inbox.acl);
 	annotations_keep_on_inbox(a, inbox.id, result.inbox_id, user->id);
 	undo_rights_copy(a, inbox.id, result.inbox_id);
 	user->mailboxes += r->superiors.count + 1;

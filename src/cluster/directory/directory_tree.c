@@ -6,6 +6,7 @@
  * one is known by any of its mailboxes, and by none it does not exist.
  * Failures: refusals, before anything is written.
  */
+#include "base/slice_set.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/migration_row.h"
@@ -257,34 +258,61 @@ void directory_superiors_make(struct directory_apply *a,
 
 /* ---- rows with their indexes ---- */
 
-static void by_acl_put(struct directory_apply *a,
-		       const struct directory_mailbox *mailbox)
+static void by_acl_put(struct directory_apply *a, uint64_t id, struct slice acl)
 {
-	struct slice acl = mailbox->acl;
 	struct acl_entry entry;
 
 	while (acl_next(&acl, &entry)) {
 		struct store_key key =
-			directory_by_acl_key(entry.identifier, mailbox->id);
+			directory_by_acl_key(entry.identifier, id);
 
 		store_put(a->txn, DIRECTORY_TABLE_BY_ACL, store_key_slice(&key),
 			  ROW_VERSION, SLICE_NONE);
 	}
 }
 
-static void by_acl_del(struct directory_apply *a,
-		       const struct directory_mailbox *mailbox)
+static void by_acl_del(struct directory_apply *a, uint64_t id, struct slice acl)
 {
-	struct slice acl = mailbox->acl;
 	struct acl_entry entry;
 
 	while (acl_next(&acl, &entry)) {
 		struct store_key key =
-			directory_by_acl_key(entry.identifier, mailbox->id);
+			directory_by_acl_key(entry.identifier, id);
 
 		store_del(a->txn, DIRECTORY_TABLE_BY_ACL,
 			  store_key_slice(&key));
 	}
+}
+
+/* Appends the entries of `acl` whose identifiers `other` lacks. */
+static void add_difference(struct slice acl, struct slice other,
+			   struct buf *out)
+{
+	struct slice_set identifiers = { 0 };
+	struct acl_entry entry;
+
+	while (acl_next(&other, &entry))
+		slice_set_add(&identifiers, entry.identifier);
+	while (acl_next(&acl, &entry))
+		if (!slice_set_has(&identifiers, entry.identifier))
+			acl_add_entry(&entry, out);
+	slice_set_fini(&identifiers);
+}
+
+/* Each identifier's row is on another page, so only changes are written. */
+static void by_acl_change(struct directory_apply *a, uint64_t id,
+			  struct slice before, struct slice after)
+{
+	struct buf entries = { 0 };
+
+	if (slice_eq(before, after))
+		return;
+	add_difference(before, after, &entries);
+	by_acl_del(a, id, buf_slice(&entries));
+	buf_clear(&entries);
+	add_difference(after, before, &entries);
+	by_acl_put(a, id, buf_slice(&entries));
+	buf_fini(&entries);
 }
 
 static void by_id_put(struct directory_apply *a,
@@ -306,18 +334,19 @@ static void by_id_del(struct directory_apply *a,
 	store_del(a->txn, DIRECTORY_TABLE_BY_ID, store_key_slice(&key));
 }
 
-void directory_mailbox_insert(struct directory_apply *a,
-			      const struct directory_mailbox *mailbox)
+void directory_mailbox_relink(struct directory_apply *a,
+			      const struct directory_mailbox *mailbox,
+			      struct slice old_acl)
 {
 	directory_mailbox_put(a->txn, a->scratch, mailbox);
 	if (directory_mailbox_is_indexed(mailbox)) {
 		by_id_put(a, mailbox);
-		by_acl_put(a, mailbox);
+		by_acl_change(a, mailbox->id, old_acl, mailbox->acl);
 	}
 	directory_mailbox_changed(a, mailbox->name, mailbox->id);
 }
 
-void directory_mailbox_remove(struct directory_apply *a,
+void directory_mailbox_unlink(struct directory_apply *a,
 			      const struct directory_mailbox *mailbox)
 {
 	struct store_key name = directory_name_key(mailbox->name);
@@ -325,20 +354,34 @@ void directory_mailbox_remove(struct directory_apply *a,
 	store_del(a->txn, DIRECTORY_TABLE_MAILBOX, store_key_slice(&name));
 	if (directory_mailbox_is_indexed(mailbox)) {
 		by_id_del(a, mailbox);
-		by_acl_del(a, mailbox);
 		directory_uidvalidity_leave(a, mailbox);
 	}
 	directory_mailbox_gone(a, mailbox->name, mailbox->id);
+}
+
+void directory_mailbox_insert(struct directory_apply *a,
+			      const struct directory_mailbox *mailbox)
+{
+	directory_mailbox_relink(a, mailbox, SLICE_NONE);
+}
+
+void directory_mailbox_remove(struct directory_apply *a,
+			      const struct directory_mailbox *mailbox)
+{
+	if (directory_mailbox_is_indexed(mailbox))
+		by_acl_del(a, mailbox->id, mailbox->acl);
+	directory_mailbox_unlink(a, mailbox);
 }
 
 void directory_mailbox_set_acl(struct directory_apply *a,
 			       struct directory_mailbox *mailbox,
 			       struct slice acl)
 {
-	by_acl_del(a, mailbox);
+	struct slice old_acl = mailbox->acl;
+
 	mailbox->acl = acl;
 	mailbox->changed_index = a->at->index;
-	directory_mailbox_insert(a, mailbox);
+	directory_mailbox_relink(a, mailbox, old_acl);
 }
 
 struct directory_mailbox

@@ -332,6 +332,7 @@ static void write_mailbox(struct directory_apply *a, struct user_renaming *r,
 			  uint64_t id)
 {
 	struct directory_mailbox mailbox;
+	struct slice old_acl;
 	uint32_t uidvalidity;
 	bool own;
 
@@ -344,7 +345,8 @@ static void write_mailbox(struct directory_apply *a, struct user_renaming *r,
 		directory_mailbox_set_acl(a, &mailbox, buf_slice(&r->acl));
 		return;
 	}
-	directory_mailbox_remove(a, &mailbox);
+	directory_mailbox_unlink(a, &mailbox);
+	old_acl = mailbox.acl;
 	mailbox.name = new_name(a, r, mailbox.name);
 	mailbox.acl = buf_slice(&r->acl);
 	mailbox.changed_index = a->at->index;
@@ -352,7 +354,7 @@ static void write_mailbox(struct directory_apply *a, struct user_renaming *r,
 	directory_uidvalidity_arrive(a, &mailbox);
 	if (mailbox.uidvalidity != uidvalidity)
 		uidls_follow(a, &mailbox, uidvalidity);
-	directory_mailbox_insert(a, &mailbox);
+	directory_mailbox_relink(a, &mailbox, old_acl);
 }
 
 /* A subscriber who had both names has one subscription less. */

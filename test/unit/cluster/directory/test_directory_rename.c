@@ -5,6 +5,8 @@
 #include "cluster/directory/foreign_limits.h"
 #include "base/mem.h"
 #include "cluster/directory/people.h"
+#include "cluster/directory/directory_row.h"
+#include "store/env_impl.h"
 #include "../dir.h"
 
 static struct directory_rename_result renamed(struct dir *d)
@@ -47,6 +49,34 @@ Test(rename, a_tree_goes_as_one_and_keeps_ids_and_values)
 	cr_assert_eq(after.id, before.id);
 	cr_assert_eq(after.uidvalidity, before.uidvalidity);
 	cr_assert_eq(dir_user_of(&d, "john").mailboxes, 6);
+	dir_close(&d);
+}
+
+Test(rename, only_changed_identifiers_are_indexed_again)
+{
+	static const char *const names[] = { "user.john.a" };
+	const uint64_t *writes;
+	uint64_t before;
+	uint64_t john;
+	struct dir d;
+
+	given(&d, names, ARRAY_LEN(names));
+	dir_raise_level(&d, feature_level(FEATURE_PEOPLE));
+	for (char name[] = "a"; name[0] <= 'z'; name[0]++)
+		cr_assert_eq(dir_set_acl(&d, names[0], name, "l", ACL_ADD),
+			     ERR_NONE);
+	john = dir_user_of(&d, "john").id;
+	cr_assert_eq(dir_create(&d, "user.john.a.b"), ERR_NONE);
+	writes = &d.m.write->writes[DIRECTORY_TABLE_BY_ACL];
+	before = *writes;
+	cr_assert_eq(dir_rename(&d, names[0], "user.john.x", 0), ERR_NONE);
+	cr_expect_eq(*writes, before);
+	cr_assert_eq(DIR_APPLY(&d, USER_RENAME, user_rename, .id = john,
+			       .from = SLICE_LIT("john"),
+			       .to = SLICE_LIT("joe")),
+		     ERR_NONE);
+	cr_expect_eq(*writes,
+		     before + 6); /* one out, one in, for 3 mailboxes */
 	dir_close(&d);
 }
 
