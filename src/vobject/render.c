@@ -8,12 +8,26 @@
 
 #include "vobject/card_version.h"
 
+/* What the instances of one item have in common is worked out once. */
+struct series {
+	const struct vobject_part *part;
+	const struct vprop *duration;
+	size_t rest_at,
+		rest_len; /* in the output: all that follows the times */
+};
+
+struct occurrence {
+	struct vinstance instance; /* first, for compare_instances */
+	struct series *series;     /* NULL: the component is not selected */
+};
+
 struct render {
 	struct vobject_query *query;
 	const struct vobject_select *select;
 	struct vcal cal;
 	struct buf *out;
-	struct buf instances; /* struct vinstance */
+	struct buf instances;  /* struct occurrence */
+	struct series *series; /* whose instances are being collected */
 };
 
 /* NULL stands for everything, as does a comp element without children. */
@@ -66,7 +80,8 @@ static void write_built(struct render *r, const struct vobject_part *part)
 {
 	struct vprop prop;
 
-	if (vprop_parse(buf_slice(&r->query->text), &prop))
+	if (vwork_spend(&r->query->work, (int64_t)r->query->text.len / 8) &&
+	    vprop_parse(buf_slice(&r->query->text), &prop))
 		write_prop(r, part, &prop);
 }
 
@@ -86,9 +101,10 @@ static void write_time(struct render *r, const struct vobject_part *part,
 	write_built(r, part);
 }
 
-static void write_end(struct render *r, const struct vobject_part *part,
+static void write_end(struct render *r, const struct series *series,
 		      const struct vinstance *instance)
 {
+	const struct vobject_part *part = series->part;
 	const struct vitem *item = instance->item;
 	struct vtime end = instance->start;
 	int64_t seconds = instance->time.end - instance->time.start;
@@ -98,8 +114,7 @@ static void write_end(struct render *r, const struct vobject_part *part,
 	if (item->has_duration) {
 		buf_clear(&r->query->text);
 		if (seconds == vduration_seconds(item->length))
-			buf_add_slice(&r->query->text,
-				      vcomp_prop(item->comp, "DURATION")->text);
+			buf_add_slice(&r->query->text, series->duration->text);
 		else
 			buf_printf(&r->query->text, "DURATION:PT%" PRId64 "S",
 				   seconds);
@@ -174,38 +189,76 @@ static void write_props(struct render *r, const struct vobject_part *part,
 	}
 }
 
-/* With an instance, its times replace those of the component. */
+/* All after the line BEGIN. With `dated`, the times are left out. */
+static void write_rest(struct render *r, const struct vobject_part *part,
+		       const struct vcomp *comp, bool dated);
+
 static void write_comp(struct render *r, const struct vobject_part *parent,
-		       const struct vcomp *comp,
-		       const struct vinstance *instance)
+		       const struct vcomp *comp)
 {
-	bool dated = instance != NULL && instance->start.form != VTIME_NONE;
 	const struct vobject_part *part;
 
 	if (!wants_comp(r, parent, comp->name, &part))
 		return;
 	vcomp_write_begin(comp, r->out);
+	write_rest(r, part, comp, false);
+}
+
+static void write_rest(struct render *r, const struct vobject_part *part,
+		       const struct vcomp *comp, bool dated)
+{
+	write_props(r, part, comp, dated);
+	for (const struct vcomp *c = comp->comps; c != NULL; c = c->next)
+		write_comp(r, part, c);
+	vcomp_write_end(comp, r->out);
+}
+
+static void write_instance(struct render *r, struct series *series,
+			   const struct vinstance *instance)
+{
+	const struct vobject_part *part = series->part;
+	bool dated = instance->start.form != VTIME_NONE;
+	struct buf *out = r->out;
+
+	vcomp_write_begin(instance->item->comp, out);
 	if (dated) {
 		if (!instance->item->due_only)
 			write_time(r, part, SLICE_LIT("DTSTART"),
 				   instance->start);
-		write_end(r, part, instance);
+		write_end(r, series, instance);
 		if (instance->id.form != VTIME_NONE)
 			write_time(r, part, SLICE_LIT("RECURRENCE-ID"),
 				   instance->id);
 	}
-	write_props(r, part, comp, dated);
-	for (const struct vcomp *c = comp->comps; c != NULL; c = c->next)
-		write_comp(r, part, c, NULL);
-	vcomp_write_end(comp, r->out);
+	if (series->rest_len > 0) {
+		uint8_t *to = buf_reserve(out, series->rest_len);
+
+		memcpy(to, out->data + series->rest_at, series->rest_len);
+		out->len += series->rest_len;
+		return;
+	}
+	series->rest_at = out->len;
+	write_rest(r, part, instance->item->comp, dated);
+	series->rest_len = out->len - series->rest_at;
 }
 
 static bool collect(void *arg, const struct vinstance *instance)
 {
-	struct buf *list = arg;
+	struct render *r = arg;
+	const struct occurrence found = { *instance, r->series };
 
-	buf_add(list, instance, sizeof(*instance));
-	return list->len / sizeof(*instance) <= VOBJECT_INSTANCES_MAX;
+	buf_add(&r->instances, &found, sizeof(found));
+	return r->instances.len / sizeof(found) <= VOBJECT_INSTANCES_MAX;
+}
+
+static bool collect_series(struct render *r, const struct vobject_part *parent,
+			   const struct vitem *item)
+{
+	r->series = ARENA_NEW(&r->cal.arena, struct series);
+	r->series->duration = vcomp_prop(item->comp, "DURATION");
+	if (!wants_comp(r, parent, item->comp->name, &r->series->part))
+		r->series = NULL;
+	return vcal_walk(&r->cal, item, r->select->range, collect, r);
 }
 
 static int compare_instances(const void *a, const void *b)
@@ -218,16 +271,15 @@ static int compare_instances(const void *a, const void *b)
 }
 
 static enum err write_expanded(struct render *r,
-			       const struct vobject_part *part, size_t text_len)
+			       const struct vobject_part *part)
 {
-	const struct vinstance *list;
+	const struct occurrence *list;
 	size_t count, start = r->out->len;
 
 	for (const struct vitem *i = r->cal.items; i != NULL; i = i->next) {
 		if (i->kind == VOBJECT_FREEBUSY)
-			write_comp(r, part, i->comp, NULL);
-		else if (!vcal_walk(&r->cal, i, r->select->range, collect,
-				    &r->instances))
+			write_comp(r, part, i->comp);
+		else if (!collect_series(r, part, i))
 			return ERR_LIMIT;
 	}
 	count = r->instances.len / sizeof(*list);
@@ -238,10 +290,8 @@ static enum err write_expanded(struct render *r,
 	for (size_t i = 0; i < count; i++) {
 		size_t before = r->out->len;
 
-		write_comp(r, part, list[i].item->comp, &list[i]);
-		/* The master is read again for each of its instances. */
-		if (list[i].item == r->cal.master || list[i].item->and_future)
-			r->query->work.left -= (int64_t)(text_len / 64);
+		if (list[i].series != NULL)
+			write_instance(r, list[i].series, &list[i].instance);
 		r->query->work.left -= (int64_t)(r->out->len - before) / 8;
 		if (r->out->len - start > VOBJECT_OUTPUT_MAX ||
 		    r->query->work.left < 0)
@@ -280,7 +330,7 @@ static void write_stored(struct render *r, const struct vobject_part *part)
 			item = item->next;
 		}
 		if (wanted)
-			write_comp(r, part, c, NULL);
+			write_comp(r, part, c);
 	}
 }
 
@@ -304,7 +354,7 @@ static enum err render(struct vobject_query *query,
 		write_props(&r, part, r.cal.root, false);
 		/* A rule of another calendar scale is left to the client. */
 		if (select->expand && !r.cal.other_scale)
-			err = write_expanded(&r, part, text.len);
+			err = write_expanded(&r, part);
 		else
 			write_stored(&r, part);
 		vcomp_write_end(r.cal.root, out);

@@ -2,6 +2,7 @@
  * Filters, partial retrieval and free-busy time, mostly after RFC 4791 7.8.
  */
 #include "samples.h"
+#include "vobject/query_state.h"
 
 #define FILTER(n, ...) \
 	(&(struct vobject_filter){ .name = SLICE_LIT(n), __VA_ARGS__ })
@@ -176,6 +177,35 @@ Test(query, the_scope_says_when_no_body_is_needed)
 
 #define PART(n, ...) \
 	(&(struct vobject_part){ .name = SLICE_LIT(n), __VA_ARGS__ })
+
+Test(query, a_series_is_read_once_for_all_its_instances)
+{
+	const struct vobject_select select = {
+		.expand = true,
+		.range = VOBJECT_ALWAYS,
+		.part = PART("VCALENDAR",
+			     .comps = PART("VEVENT", .props = PART("UID"))),
+	};
+	struct vobject_query *query = vobject_query_new(SLICE_NONE);
+	struct buf text = { 0 };
+	struct buf out = { 0 };
+
+	buf_add_str(&text, "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:u\n"
+			   "DTSTART:20060102T120000Z\n"
+			   "RRULE:FREQ=DAILY;COUNT=1000\n");
+	for (unsigned i = 0; i < 1000; i++)
+		buf_add_str(&text, "X-A:b\nEXDATE:20050102T120000Z\n");
+	buf_add_str(&text, "END:VEVENT\nEND:VCALENDAR\n");
+	cr_assert_eq(vobject_render(query, &select, buf_slice(&text), &out),
+		     ERR_NONE);
+	cr_expect_eq(out.len /
+			     strlen("BEGIN:VEVENT\r\nUID:u\r\nEND:VEVENT\r\n"),
+		     1000);
+	cr_expect_lt(VOBJECT_QUERY_STEPS_MAX - query->work.left, 100000);
+	vobject_query_free(&query);
+	buf_fini(&text);
+	buf_fini(&out);
+}
 
 Test(query, expands_the_selected_properties)
 {
