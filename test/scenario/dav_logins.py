@@ -171,6 +171,49 @@ def a_separate_domain_hides_its_principals():
 
 
 @test
+def no_method_shows_whether_another_domain_has_a_user():
+    with node_with() as node:
+        node.ctl("domain", "add", "a.example")
+        for name in "ann@a.example", "bob@b.example":
+            node.user(name)
+        ann, bob = Client(node, "ann@a.example"), Client(node, "bob@b.example")
+        for who in ann, bob:
+            who.put(who.calendar + "a.ics", dav.event("a")).expect(201)
+            who.put(who.addressbook + "a.vcf", dav.card("a")).expect(201)
+
+        def answers(path):
+            replies = {
+                "PUT": bob.put(path, dav.event("b")), "ACL": bob.share(path),
+                "PROPPATCH": bob.proppatch(path, "<D:displayname/>"),
+                "POST": bob.request("POST", path, dav.element("CS:share"))}
+            for method in ("OPTIONS", "GET", "PROPFIND", "MKCOL", "MKCALENDAR",
+                           "DELETE"):
+                replies[method] = bob.request(method, path, Depth="0")
+            for name, content in (
+                    ("D:sync-collection", "<D:sync-token/>" + dav.prop()),
+                    ("C:free-busy-query", '<C:time-range start="20270101T000000Z"'
+                     ' end="20280101T000000Z"/>'), ("D:expand-property", "")):
+                replies[name] = bob.report(path, name, content)
+            for own in bob.calendar, bob.calendar + "a.ics":
+                for method in "COPY", "MOVE":
+                    replies[method, "to", own] = bob.request(
+                        method, path, Destination=own)
+                    replies[method, "from", own] = bob.request(
+                        method, own, Destination=path)
+            return {(key, reply.status, reply.body.replace(b"zoe", b"ann"))
+                    for key, reply in replies.items()}
+
+        paths = [ann.principal, ann.principal + "calendar-proxy-read/",
+                 bob.calendars + "ann@a.example~Default/"] + [
+            home + rest for home in (ann.calendars, ann.addressbooks)
+            for rest in ("", "Default/", "New/", "Inbox/", "Outbox/",
+                         "Default/a.ics", "Default/a.vcf")]
+        differences = {path: answers(path) ^ answers(path.replace("ann", "zoe"))
+                       for path in paths}
+        assert not any(differences.values()), differences
+
+
+@test
 def a_bearer_token_logs_in():
     with (tempfile.TemporaryDirectory() as folder,
           Provider(Path(folder, "jwks.json")) as provider,

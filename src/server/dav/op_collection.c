@@ -2,6 +2,7 @@
  * CREATE, DESTROY, RENAME and SET_PROPERTIES. Each is one command of the
  * directory, which its first step encodes.
  */
+#include "base/panic.h"
 #include "base/printable.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "server/dav/op.h"
@@ -229,9 +230,10 @@ static enum err create_look(struct dav_op *op, struct store_txn *txn)
 {
 	struct directory_collection_create command = { .name = op->found.name };
 	struct buf changes = { 0 };
-	enum err err = op->found.is_own ? ERR_NONE : ERR_DENIED;
+	enum err err = ERR_NONE;
 
-	if (!err && !collection_may_exist(txn, op->found.owner))
+	MUST(op->found.is_own); /* dav_find_owner refuses the others */
+	if (!collection_may_exist(txn, op->found.owner))
 		err = explain(op, ERR_CANNOT,
 			      "An account that has no INBOX in this cluster "
 			      "cannot have calendars or address books.");

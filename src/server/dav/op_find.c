@@ -80,6 +80,9 @@ enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
 		known ? caller->admin || owner.id == caller->user_id
 		      : !caller->admin && slice_eq(place->owner, caller->user);
 
+	/* The answer must not show whether the owner exists. */
+	if (!is_own && !caller->admin && op->ask->kind == DAV_ASK_CREATE)
+		return ERR_DENIED;
 	if (!known || directory_user_home(txn, owner.name, &backend) !=
 			      DIRECTORY_HOME_LOCAL)
 		return is_own ? dav_op_refuse(op, ERR_CANNOT, DAV_REFUSED_NONE,
