@@ -1367,6 +1367,9 @@ Limits apply to each node separately. A client over a limit gets
 
 # THREADS
 
+The cores are those that the CPU affinity and the control group's CPU quota allow at
+the start.
+
 *threads.sessions*
 	Event loops for client connections. Range: 0 (one fewer than there are
 	cores, at least one) to 256. Default: 0.

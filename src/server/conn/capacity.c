@@ -122,7 +122,8 @@ static void update_memory(struct capacity *capacity)
 	uint64_t bytes = capacity->node->settings->limits.memory;
 
 	if (capacity->default_memory == 0)
-		capacity->default_memory = io_usage_memory_limit() / 3;
+		capacity->default_memory =
+			io_usage_allowance().memory_bytes / 3;
 	if (bytes == 0)
 		bytes = capacity->default_memory;
 	memory_shares_set_budget(capacity->memory, bytes ? bytes : UINT64_MAX);

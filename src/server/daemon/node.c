@@ -5,11 +5,11 @@
  *     was ever initialised) -> certificates -> admin socket -> listeners ->
  *     services
  */
+#include "io/usage.h"
 #include "node/core/restart/removed.h"
 #include "server/daemon/daemon.h"
 
 #include <string.h>
-#include <unistd.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -76,25 +76,19 @@ enum err node_check_original(const struct settings *settings, struct buf *why)
 	return err;
 }
 
-static unsigned cores(void)
-{
-	long count = sysconf(_SC_NPROCESSORS_ONLN);
-
-	return count < 1 ? 1 : (unsigned)count;
-}
-
 /* One core is left to the log loop and the storage threads. */
-static unsigned default_loops(void)
+static unsigned default_loops(unsigned cores)
 {
-	return cores() > 1 ? cores() - 1 : 1;
+	return cores > 1 ? cores - 1 : 1;
 }
 
 static void make_threads(struct node *node, struct server *server)
 {
 	const struct settings *settings = node->settings;
-	unsigned workers = settings->workers ? settings->workers : cores();
+	unsigned cores = (unsigned)io_usage_allowance().cpus;
+	unsigned workers = settings->workers ? settings->workers : cores;
 	unsigned loops = settings->session_loops ? settings->session_loops
-						 : default_loops();
+						 : default_loops(cores);
 
 	if (workers < 2)
 		workers = 2;

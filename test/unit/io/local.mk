@@ -13,6 +13,7 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_web_push.c \
 	test/unit/io/test_outq.c \
 	test/unit/io/test_process.c \
+	test/unit/io/test_usage.c \
 	test/unit/io/test_proxy_header.c \
 	test/unit/io/test_spin.c \
 	test/unit/io/test_stream.c \
