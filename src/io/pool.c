@@ -26,7 +26,7 @@ struct io_pool {
 	pthread_mutex_t lock;
 	pthread_cond_t more;
 	struct list queue; /* and all below: under `lock` */
-	struct list logins;
+	struct fair_queue logins;
 	struct fair_queue bulk;
 	unsigned waiting;      /* tasks in all three */
 	unsigned running;      /* tasks */
@@ -60,11 +60,12 @@ static void pool_post(struct executor *executor, struct task *task)
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
 }
 
-void io_pool_post_login(struct io_pool *pool, struct task *task, task_run *run)
+void io_pool_post_login(struct io_pool *pool, uint64_t client,
+			struct task *task, task_run *run)
 {
 	task->run = run;
 	MUST(pthread_mutex_lock(&pool->lock) == 0);
-	list_append(&pool->logins, &task->link);
+	fair_queue_add(&pool->logins, client, task);
 	pool_added(pool);
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
 }
@@ -82,11 +83,14 @@ void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
 /* The node's work and logins, in turn; NULL if neither waits. */
 static struct task *pool_pick_urgent(struct io_pool *pool)
 {
-	bool login = !list_empty(&pool->logins) &&
+	bool login = !fair_queue_empty(&pool->logins) &&
 		     (pool->logins_next || list_empty(&pool->queue));
-	struct list *link = list_take(login ? &pool->logins : &pool->queue);
+	struct list *link;
 
 	pool->logins_next = !login;
+	if (login)
+		return fair_queue_take(&pool->logins);
+	link = list_take(&pool->queue);
 	return link ? LIST_ENTRY(link, struct task, link) : NULL;
 }
 
@@ -143,8 +147,8 @@ static struct task *relief_pick(struct io_pool *pool, bool login_first)
 {
 	bool has_bulk = !fair_queue_empty(&pool->bulk);
 
-	if (!list_empty(&pool->logins) && (login_first || !has_bulk))
-		return LIST_ENTRY(list_take(&pool->logins), struct task, link);
+	if (!fair_queue_empty(&pool->logins) && (login_first || !has_bulk))
+		return fair_queue_take(&pool->logins);
 	return has_bulk ? fair_queue_take(&pool->bulk) : NULL;
 }
 
@@ -208,7 +212,7 @@ struct io_pool *io_pool_new(const char *name, unsigned threads)
 	MUST(pthread_cond_init(&pool->more, NULL) == 0);
 	MUST(pthread_cond_init(&pool->more_relief, NULL) == 0);
 	list_init(&pool->queue);
-	list_init(&pool->logins);
+	fair_queue_init(&pool->logins);
 	fair_queue_init(&pool->bulk);
 	for (unsigned i = 0; i < threads; i++) {
 		(void)snprintf(thread_name, sizeof(thread_name),

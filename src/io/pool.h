@@ -42,8 +42,12 @@ void io_pool_free(struct io_pool **poolp);
 /* Valid as long as the pool. */
 struct executor *io_pool_executor(struct io_pool *pool);
 
-/* A password check. From any thread; never refused. */
-void io_pool_post_login(struct io_pool *pool, struct task *task, task_run *run);
+/*
+ * A password check. Clients take turns; 0 stands for all that are not told
+ * apart. From any thread; never refused.
+ */
+void io_pool_post_login(struct io_pool *pool, uint64_t client,
+			struct task *task, task_run *run);
 
 /*
  * One step of a user's command, a few milliseconds long: a running task is not

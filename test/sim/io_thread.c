@@ -182,7 +182,8 @@ void io_pool_free(struct io_pool **poolp)
 }
 
 /* Tasks take no time that would make their order matter: one queue will do. */
-void io_pool_post_login(struct io_pool *pool, struct task *task, task_run *run)
+void io_pool_post_login(struct io_pool *pool, unused_arg uint64_t client,
+			struct task *task, task_run *run)
 {
 	task_post(&pool->crew->executor, task, run);
 }

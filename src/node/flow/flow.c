@@ -245,10 +245,10 @@ struct flow_next flow_on_pool(struct flow *flow, flow_work *work, unsigned next)
 	return flow_wait(next);
 }
 
-struct flow_next flow_on_login_worker(struct flow *flow, flow_work *work,
-				      unsigned next)
+struct flow_next flow_on_login_worker(struct flow *flow, uint64_t client,
+				      flow_work *work, unsigned next)
 {
 	flow->work = work;
-	io_pool_post_login(flow->node->pool, &flow->task, work_run);
+	io_pool_post_login(flow->node->pool, client, &flow->task, work_run);
 	return flow_wait(next);
 }

@@ -197,7 +197,8 @@ must_use struct flow_next flow_on_worker(struct flow *flow, uint64_t user,
 must_use struct flow_next flow_on_pool(struct flow *flow, flow_work *work,
 				       unsigned next);
 must_use struct flow_next flow_on_login_worker(struct flow *flow,
-					       flow_work *work, unsigned next);
+					       uint64_t client, flow_work *work,
+					       unsigned next);
 
 /* ---- Raft groups; the directory is group 0 ---- */
 

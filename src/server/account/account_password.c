@@ -73,11 +73,13 @@ static enum err make_keys(struct flow *flow)
 
 static struct flow_next hash(struct flow *flow)
 {
+	const struct account_call *call = flow->owner;
+
 	if (flow->err == ERR_AUTH)
 		return account_refuse(flow, 403, ACCOUNT_WRONG_PASSWORD);
 	if (flow->err)
 		return flow_end(flow, flow->err);
-	return flow_on_login_worker(flow, make_keys, STORE);
+	return flow_on_login_worker(flow, call->user_id, make_keys, STORE);
 }
 
 /* Any other change of the password ends the session, and so refuses this. */

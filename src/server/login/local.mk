@@ -10,6 +10,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/login/login_bind.h \
 	src/server/login/login_kept.c \
 	src/server/login/login_kept.h \
+	src/server/login/login_lanes.c \
+	src/server/login/login_lanes.h \
 	src/server/login/login_name.c src/server/login/login_name.h \
 	src/server/login/login_owner.c src/server/login/login_owner.h \
 	src/server/login/ldap_addresses.c src/server/login/ldap_addresses.h \

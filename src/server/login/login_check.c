@@ -37,6 +37,7 @@ enum {
 	LOOK,
 	RELOAD,
 	VERIFY,
+	TAKE_PLACE,
 	REMEMBER,
 	JUDGE,
 	UPDATE,
@@ -76,11 +77,65 @@ static bool has_token(const struct check *check)
 	       check->credentials.gssapi;
 }
 
+static bool is_abandoned(const struct check *check)
+{
+	struct server_link *link = link_of(check);
+
+	return check->request.loop->stop ||
+	       (!link->stream && !atomic_load(&link->awaited));
+}
+
+static struct flow_next overloaded(struct check *check)
+{
+	client_login_refused(link_of(check), check->credentials.authcid,
+			     check->credentials.mechanism, "overloaded");
+	return flow_end(&check->request.flow, ERR_UNAVAILABLE);
+}
+
+/* ---- places for costly checks (login_lanes.h) ---- */
+
+static void woken(struct task *task)
+{
+	struct check *check =
+		container_of(task, struct check, attempt.place.task);
+
+	flow_resume(&check->request.flow, ERR_NONE);
+}
+
+/* False: the step must return `*next_r`. */
+static bool has_place(struct check *check, bool for_source,
+		      struct flow_next *next_r)
+{
+	enum err err = ERR_NONE;
+
+	if (!check->judged)
+		err = login_guard_enter(guard_of(check), &check->attempt,
+					for_source);
+	*next_r = err == ERR_LIMIT ? overloaded(check) : flow_wait(TAKE_PLACE);
+	return !err;
+}
+
+static void leave_place(struct check *check)
+{
+	login_guard_leave(
+		guard_of(check), &check->attempt,
+		external_is_outage(&check->external.ask.answer) ||
+			external_is_outage(&check->external_target.ask.answer));
+}
+
+/* A backend has its own limit, and must not delay the users of others. */
+static struct flow_next ask_backend(struct check *check)
+{
+	leave_place(check);
+	return flow_call(&check->request.flow, &login_check_backend, JUDGE);
+}
+
 /* ---- delays and refusals ---- */
 
 static struct flow_next wait_for(struct check *check, uint64_t ms,
 				 enum err refusal)
 {
+	leave_place(check);
 	check->wait_until_ms = now_ms(check) + ms;
 	check->refusal = refusal;
 	return flow_go(&check->request.flow, DELAY);
@@ -115,6 +170,19 @@ static struct flow_next unavailable(struct check *check, const char *why)
 	return flow_end(&check->request.flow, ERR_UNAVAILABLE);
 }
 
+/* Those before it may have failed, so the throttle is asked again. */
+static struct flow_next take_place(struct flow *flow)
+{
+	struct check *check = flow->owner;
+
+	if (is_abandoned(check))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (check->attempt.place.met_outage)
+		return unavailable(check, "an account source has not answered "
+					  "the logins before this one");
+	return flow_go(flow, check->is_resolved ? BEGIN : RESOLVE);
+}
+
 /* ---- the user ---- */
 
 static struct flow_next token(struct flow *flow)
@@ -122,12 +190,8 @@ static struct flow_next token(struct flow *flow)
 	struct check *check = flow->owner;
 	uint64_t wait_ms = 0;
 
-	if (io_pool_waiting(flow->node->pool) >= LOGIN_BACKLOG_MAX) {
-		client_login_refused(link_of(check), check->credentials.authcid,
-				     check->credentials.mechanism,
-				     "overloaded");
-		return flow_end(flow, ERR_UNAVAILABLE);
-	}
+	if (io_pool_waiting(flow->node->pool) >= LOGIN_BACKLOG_MAX)
+		return overloaded(check);
 	if (!has_token(check) || check->credentials.wrong)
 		return flow_go(flow, RESOLVE);
 	if (check->credentials.gssapi)
@@ -170,9 +234,15 @@ static struct flow_next take_token(struct flow *flow)
 static struct flow_next resolve(struct flow *flow)
 {
 	struct check *check = flow->owner;
+	struct login_external *unclear = login_external_plan_resolve(
+		&check->external, &check->external_target, &check->credentials);
+	struct flow_next wait;
 
-	return login_external_resolve(&check->external, &check->external_target,
-				      &check->credentials, BEGIN);
+	if (unclear && !has_place(check, true, &wait))
+		return wait;
+	check->is_resolved = true;
+	return unclear ? login_external_resolve(unclear, BEGIN)
+		       : flow_go(flow, BEGIN);
 }
 
 static struct flow_next begin(struct flow *flow)
@@ -310,9 +380,12 @@ static struct flow_next verify_credential(struct flow *flow)
 	bool is_valid = check->user.credential != 0;
 	bool needs_source = !check->has_password &&
 			    login_settings_are_external(flow->node->settings);
+	struct flow_next wait;
 
 	if (needs_source && !external->asked &&
 	    (is_valid || !check->has_account)) {
+		if (!has_place(check, true, &wait))
+			return wait;
 		external->now_s = node_time_ms(flow->node) / 1000;
 		return login_external_ask(external, buf_slice(&check->actor),
 					  SLICE_NONE, RELOAD);
@@ -328,6 +401,7 @@ static struct flow_next verify_credential(struct flow *flow)
 	if (!needs_source && check->stamp != 0)
 		check->right = false;
 	check->by_backend = false;
+	leave_place(check);
 	return flow_go(flow, JUDGE);
 }
 
@@ -346,11 +420,14 @@ static struct flow_next verify(struct flow *flow)
 	const struct auth_login *credentials = &check->credentials;
 	bool has_password = !credentials->proved && !credentials->wrong &&
 			    !has_token(check);
+	struct flow_next wait;
 
 	check->upgrades = false;
 	if (check->by_credential)
 		return verify_credential(flow);
 	if (must_ask(check)) {
+		if (!has_place(check, true, &wait))
+			return wait;
 		check->external.is_optional = needs_no_source(check);
 		return login_external_ask(&check->external,
 					  buf_slice(&check->actor),
@@ -367,10 +444,13 @@ static struct flow_next verify(struct flow *flow)
 	else
 		check->right = is_proved(check);
 	if (check->right || !has_password)
-		return flow_call(flow, &login_check_backend, JUDGE);
+		return ask_backend(check);
+	if (!has_place(check, false, &wait))
+		return wait;
 	if (!check->has_password)
 		login_fake_keys(flow->node, credentials->authcid, &check->keys);
-	return flow_on_login_worker(flow, hash_password, REMEMBER);
+	return flow_on_login_worker(flow, check->request.client, hash_password,
+				    REMEMBER);
 }
 
 static struct flow_next remember(struct flow *flow)
@@ -384,7 +464,7 @@ static struct flow_next remember(struct flow *flow)
 		remember_add(check->request.loop->remember, now_ms(check),
 			     remember_key(check), check->user.key_version,
 			     check->credentials.password);
-	return flow_call(flow, &login_check_backend, JUDGE);
+	return ask_backend(check);
 }
 
 /* The throttle counts the result, or drops it and makes the attempt wait. */
@@ -678,7 +758,6 @@ static struct flow_next bind_user(struct flow *flow)
 static struct flow_next delay(struct flow *flow)
 {
 	struct check *check = flow->owner;
-	struct server_link *link = link_of(check);
 	uint64_t now = now_ms(check);
 	uint64_t left_ms =
 		check->wait_until_ms > now ? check->wait_until_ms - now : 0;
@@ -687,8 +766,7 @@ static struct flow_next delay(struct flow *flow)
 		return flow_end(flow, check->refusal);
 	if (left_ms == 0)
 		return flow_go(flow, check->token_waits ? TOKEN : LOOK);
-	if (check->request.loop->stop ||
-	    (!link->stream && !atomic_load(&link->awaited)))
+	if (is_abandoned(check))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	return flow_delay(flow, left_ms < WAIT_STEP_MS ? left_ms : WAIT_STEP_MS,
 			  DELAY);
@@ -700,12 +778,15 @@ static const struct flow_step steps[] = {
 	[TOKEN] = { "check the token", token,
 		    THEN(TAKE_TOKEN, RESOLVE, DELAY) },
 	[TAKE_TOKEN] = { "take its user", take_token, THEN(RESOLVE) },
-	[RESOLVE] = { "resolve the name in LDAP", resolve, THEN(BEGIN) },
+	[RESOLVE] = { "resolve the name in LDAP", resolve,
+		      THEN(BEGIN, TAKE_PLACE) },
 	[BEGIN] = { "refresh a stale directory", begin, THEN(LOOK) },
 	[LOOK] = { "read the user", look, THEN(VERIFY, DELAY), TAKES_ERRORS },
 	[RELOAD] = { "read the user again", reload, THEN(VERIFY) },
 	[VERIFY] = { "check the password", verify,
-		     THEN(RELOAD, REMEMBER, JUDGE) },
+		     THEN(RELOAD, TAKE_PLACE, REMEMBER, JUDGE) },
+	[TAKE_PLACE] = { "go on after other logins", take_place,
+			 THEN(RESOLVE, BEGIN) },
 	[REMEMBER] = { "cache the result", remember, THEN(JUDGE),
 		       TAKES_ERRORS },
 	[JUDGE] = { "count the attempt", judge, THEN(RELOAD, UPDATE, DELAY) },
@@ -740,6 +821,7 @@ static void finish(struct flow *flow)
 	struct check *check = flow->owner;
 	bool bound = !flow->err && !check->credentials.early;
 
+	leave_place(check);
 	if (!bound)
 		login_backend_drop(&check->request.login->backend);
 	check->done(check->owner, flow->err, bound ? &check->user : NULL);
@@ -770,6 +852,8 @@ void login_check(struct login *login, const struct auth_login *credentials,
 	check->done = done;
 	check->owner = owner;
 	check->attempt.from = &login->link->client.addr;
+	check->attempt.place.home = check->request.flow.home;
+	check->attempt.place.woken = woken;
 	/* The end of a SCRAM exchange has had its turn with the proof. */
 	check->attempt.has_turn = is_scram(credentials) &&
 				  credentials->proved && !credentials->early;

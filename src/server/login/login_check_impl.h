@@ -18,6 +18,7 @@ struct check {
 	void *owner;
 
 	struct login_attempt attempt; /* `user` is the stored name, if any */
+	bool is_resolved;             /* its names, by the sources */
 	bool refreshed;               /* it has waited for a read index */
 	bool judged;                  /* the throttle has counted it */
 	bool right;                   /* the password or the proof */

@@ -89,7 +89,8 @@ struct flow_next login_external_ticket(struct login_external *external,
 	external->gssapi = gssapi;
 	external->token = buf_slice(&gssapi->response);
 	external->now_s = node_time_ms(node) / 1000;
-	io_pool_post_login(node->pool, &external->ask.task, ticket_run);
+	io_pool_post_login(node->pool, external->request->client,
+			   &external->ask.task, ticket_run);
 	return flow_wait(next);
 }
 
@@ -173,7 +174,9 @@ static void answered(struct task *task)
 				  clock_mono_ms(io_loop_clock(loop->io)),
 				  answer->hash, 0,
 				  external->ask.question.password)) {
-			io_pool_post_login(loop->node->pool, task, hash_run);
+			io_pool_post_login(loop->node->pool,
+					   external->request->client, task,
+					   hash_run);
 			return;
 		}
 		answer->err = ERR_NONE;
@@ -456,10 +459,10 @@ bool login_external_is_others(const struct login_external *target,
 	       !letter_case_eq(target->typed, account);
 }
 
-struct flow_next login_external_resolve(struct login_external *actor,
-					struct login_external *target,
-					const struct auth_login *credentials,
-					unsigned next)
+struct login_external *
+login_external_plan_resolve(struct login_external *actor,
+			    struct login_external *target,
+			    const struct auth_login *credentials)
 {
 	struct login_request *request = actor->request;
 	const struct node *node = request->loop->node;
@@ -470,7 +473,7 @@ struct flow_next login_external_resolve(struct login_external *actor,
 
 	if (!login_external_finds_users(node->settings) || credentials->wrong ||
 	    !begin_read(actor, &txn))
-		return flow_go(&request->flow, next);
+		return NULL;
 	names = login_names_split(node, txn, credentials->authcid);
 	if (names.target.len == 0 &&
 	    !slice_eq(credentials->authzid, credentials->authcid))
@@ -483,8 +486,12 @@ struct flow_next login_external_resolve(struct login_external *actor,
 	else
 		asks = actor->token.len == 0 && plan_account(actor, txn);
 	end_read(external, &txn);
-	if (!asks || external->unavailable)
-		return flow_go(&request->flow, next);
+	return asks && !external->unavailable ? external : NULL;
+}
+
+struct flow_next login_external_resolve(struct login_external *external,
+					unsigned next)
+{
 	ask_for_name(external);
 	return flow_wait(next);
 }

@@ -55,14 +55,18 @@ void login_external_fini(struct login_external *external);
 
 /*
  * The first step, or the next after a token. A name that would go to the
- * default backend may be another LDAP name of a user who has left it. Then
- * `user` is set, in `target` if the login is for another user. It may also set
+ * default backend may be another LDAP name of a user who has left it.
+ * Returns whose name the sources must explain, or NULL. It may set
  * `unavailable`.
  */
+struct login_external *
+login_external_plan_resolve(struct login_external *actor,
+			    struct login_external *target,
+			    const struct auth_login *credentials);
+
+/* Asks them. It may set `user` or `unavailable`. */
 must_use struct flow_next
-login_external_resolve(struct login_external *actor,
-		       struct login_external *target,
-		       const struct auth_login *credentials, unsigned next);
+login_external_resolve(struct login_external *external, unsigned next);
 
 /* After that: is the target's name the address of others than this account? */
 bool login_external_is_others(const struct login_external *target,

@@ -216,7 +216,8 @@ static struct flow_next derive(struct flow *flow)
 		return flow_check(flow, flow->err, REPORT);
 	if (foreign_of(flow)->password.len == 0)
 		return flow_go(flow, PROPOSE);
-	return flow_on_login_worker(flow, make_keys, PROPOSE);
+	return flow_on_login_worker(flow, foreign_of(flow)->request->client,
+				    make_keys, PROPOSE);
 }
 
 /* A user of the default backend stays there, now that it has a record. */

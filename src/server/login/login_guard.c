@@ -27,8 +27,9 @@
 
 struct login_guard {
 	struct node *node;
-	pthread_mutex_t lock; /* of the throttle */
+	pthread_mutex_t lock; /* of the next two */
 	struct throttle *throttle;
+	struct login_lanes lanes;
 
 	/* the main loop's */
 	struct timer timer;
@@ -54,21 +55,61 @@ static void unlock(struct login_guard *guard)
 	MUST(pthread_mutex_unlock(&guard->lock) == 0);
 }
 
+static struct slice address_of(const struct io_addr *from)
+{
+	if (from->kind == IO_ADDR_IPV4)
+		return slice_of(from->ip, IPV4_SIZE);
+	if (from->kind == IO_ADDR_IPV6)
+		return slice_of(from->ip, IPV6_NETWORK_SIZE);
+	if (from->kind == IO_ADDR_NONE) /* a proxy did not say */
+		return SLICE_LIT("unknown");
+	return SLICE_NONE;
+}
+
 static struct throttle_attempt attempt_of(const struct login_guard *guard,
 					  const struct login_attempt *attempt)
 {
-	const struct io_addr *from = attempt->from;
 	struct throttle_attempt made = { .user = attempt->user };
 
-	if (settings_trusts(guard->node->settings, from))
-		return made;
-	if (from->kind == IO_ADDR_IPV4)
-		made.address = slice_of(from->ip, IPV4_SIZE);
-	else if (from->kind == IO_ADDR_IPV6)
-		made.address = slice_of(from->ip, IPV6_NETWORK_SIZE);
-	else if (from->kind == IO_ADDR_NONE) /* a proxy did not say */
-		made.address = SLICE_LIT("unknown");
+	if (!settings_trusts(guard->node->settings, attempt->from))
+		made.address = address_of(attempt->from);
 	return made;
+}
+
+/* No routed IPv6 network begins with 32 zero bits. */
+uint64_t login_guard_client(const struct io_addr *from)
+{
+	struct slice address = address_of(from);
+	uint64_t number = 0;
+
+	for (size_t i = 0; i < address.len; i++)
+		number = number << 8 | address.data[i];
+	return number;
+}
+
+enum err login_guard_enter(struct login_guard *guard,
+			   struct login_attempt *attempt, bool for_source)
+{
+	enum err err;
+
+	if (attempt->place.lane || attempt_of(guard, attempt).address.len == 0)
+		return ERR_NONE;
+	lock(guard);
+	err = login_lanes_enter(&guard->lanes,
+				login_guard_client(attempt->from), for_source,
+				&attempt->place);
+	unlock(guard);
+	return err;
+}
+
+void login_guard_leave(struct login_guard *guard, struct login_attempt *attempt,
+		       bool is_outage)
+{
+	if (!attempt->place.lane)
+		return;
+	lock(guard);
+	login_lanes_leave(&guard->lanes, &attempt->place, is_outage);
+	unlock(guard);
 }
 
 uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
@@ -179,6 +220,7 @@ struct login_guard *login_guard_new(struct node *node)
 	struct login_guard *guard = mem_zalloc(1, sizeof(*guard));
 
 	guard->node = node;
+	login_lanes_init(&guard->lanes);
 	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
 	guard->throttle = throttle_new(
 		&config, slice_of(node->server->fake_secret,

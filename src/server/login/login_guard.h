@@ -11,6 +11,7 @@
 
 #include "auth/throttle.h"
 #include "io/addr.h"
+#include "server/login/login_lanes.h"
 
 /*
  * Tasks that may wait for a worker before logins are refused. The limits on
@@ -37,7 +38,20 @@ struct login_attempt {
 	struct slice user;
 	bool has_turn;     /* it has waited; it is not held back again */
 	uint64_t delay_ms; /* set by a failure: extra delay of the reply */
+	struct login_place place;
 };
+
+/* A number for the address, as the throttle tells addresses apart. */
+uint64_t login_guard_client(const struct io_addr *from);
+
+/* login_lanes_enter. A trusted address needs no place. */
+must_use enum err login_guard_enter(struct login_guard *guard,
+				    struct login_attempt *attempt,
+				    bool for_source);
+
+/* login_lanes_leave, if the attempt has a place. */
+void login_guard_leave(struct login_guard *guard, struct login_attempt *attempt,
+		       bool is_outage);
 
 /* Before the password is checked: throttle_wait_ms. */
 uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,

@@ -9,6 +9,7 @@
 #include "cluster/directory/backends.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "server/login/login_guard.h"
 
 /* ---- requests ---- */
 
@@ -17,6 +18,7 @@ void login_request_init(struct login_request *request, struct login *login,
 {
 	request->login = login;
 	request->loop = login->link->loop;
+	request->client = login_guard_client(&login->link->client.addr);
 	flow_init(&request->flow, request->loop->node, request->loop->io,
 		  owner);
 }

@@ -18,6 +18,7 @@
 struct login_request {
 	struct login *login;
 	struct server_loop *loop;
+	uint64_t client; /* login_guard_client */
 	struct flow flow;
 };
 

@@ -132,8 +132,8 @@ void migrator_prepare_logins(struct migrator *migrator, migrator_step *then)
 	    (learned ||
 	     (user.keys.iterations == 0 && user.keys.hash.len == 0))) {
 		migrator->busy = true;
-		io_pool_post_login(migrator->node->pool, &migrator->login.task,
-				   make_keys);
+		io_pool_post_login(migrator->node->pool, 0,
+				   &migrator->login.task, make_keys);
 	} else if (needed && learned && has_old_logins(migrator)) {
 		store_old_login(migrator, account.old_login.refused);
 	} else {

@@ -144,7 +144,7 @@ static enum err check_signature(struct flow *flow)
 
 static struct flow_next verify(struct flow *flow)
 {
-	return flow_on_login_worker(flow, check_signature, RECONSIDER);
+	return flow_on_login_worker(flow, 0, check_signature, RECONSIDER);
 }
 
 /* A token is refused for its key only after a look at the newest keys. */
@@ -209,7 +209,7 @@ static struct flow_next prepare(struct flow *flow)
 	}
 	if (!settings->client_secret_file)
 		return flow_go(flow, ASK);
-	return flow_on_login_worker(flow, read_secret, ASK);
+	return flow_on_login_worker(flow, 0, read_secret, ASK);
 }
 
 static void answered(struct task *task)
@@ -280,7 +280,7 @@ static enum err read_answer(struct flow *flow)
 
 static struct flow_next judge(struct flow *flow)
 {
-	return flow_on_login_worker(flow, read_answer, FLOW_DONE);
+	return flow_on_login_worker(flow, 0, read_answer, FLOW_DONE);
 }
 
 /* ---- the request ---- */

@@ -196,12 +196,32 @@ Test(pool, users_take_turns_after_logins_and_the_work_of_the_node)
 	gate_await(&gate);
 	for (unsigned i = 0; i < 5; i++)
 		io_pool_post_bulk(pool, i < 3 ? 7 : 8, &jobs[i].task, job_run);
-	io_pool_post_login(pool, &jobs[5].task, job_run);
-	io_pool_post_login(pool, &jobs[6].task, job_run);
+	io_pool_post_login(pool, 0, &jobs[5].task, job_run);
+	io_pool_post_login(pool, 0, &jobs[6].task, job_run);
 	task_post(io_pool_executor(pool), &jobs[7].task, job_run);
 	gate_open(&gate);
 	io_pool_free(&pool);
 	for (unsigned i = 0; i < 8; i++)
+		cr_expect_eq(jobs[i].seen, order[i], "job %u", i);
+}
+
+Test(pool, the_logins_of_clients_take_turns)
+{
+	static const unsigned order[] = { 0, 2, 3, 1 };
+	struct io_pool *pool = io_pool_new("work", 1);
+	struct gate gate;
+	struct job jobs[4];
+	atomic_uint count = 0;
+
+	gate_init(&gate);
+	jobs_init(jobs, 4, &count);
+	task_post(io_pool_executor(pool), &gate.task, gate_run);
+	gate_await(&gate);
+	for (unsigned i = 0; i < 4; i++)
+		io_pool_post_login(pool, i < 3 ? 7 : 8, &jobs[i].task, job_run);
+	gate_open(&gate);
+	io_pool_free(&pool);
+	for (unsigned i = 0; i < 4; i++)
 		cr_expect_eq(jobs[i].seen, order[i], "job %u", i);
 }
 
@@ -217,7 +237,7 @@ static void expect_a_thread_is_left(bool bulk_floods)
 		if ((i < 3) == bulk_floods)
 			io_pool_post_bulk(pool, i, &gates[i].task, gate_run);
 		else
-			io_pool_post_login(pool, &gates[i].task, gate_run);
+			io_pool_post_login(pool, 0, &gates[i].task, gate_run);
 	gate_await(&gates[0]);
 	if (!bulk_floods) /* logins may have had both while nothing waited */
 		gate_open(&gates[1]);
@@ -250,7 +270,7 @@ Test(pool, relief_serves_clients_while_all_workers_wait)
 	task_post(io_pool_executor(pool), &gates[0].task, gate_run);
 	gate_await(&gates[0]);
 	task_post(io_pool_executor(pool), &own.task, job_run);
-	io_pool_post_login(pool, &gates[1].task, gate_run);
+	io_pool_post_login(pool, 0, &gates[1].task, gate_run);
 	io_pool_relieve(pool, true);
 	gate_await(&gates[1]);
 	io_pool_post_bulk(pool, 7, &gates[2].task, gate_run);

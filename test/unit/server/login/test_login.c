@@ -191,7 +191,7 @@ Test(login, is_refused_while_the_workers_have_a_full_backlog)
 	cr_assert_eq(run(driver, check_run), ERR_NONE); /* now remembered */
 	rig_stall_pool(rig, &stall);
 	for (size_t i = 0; i < LOGIN_BACKLOG_MAX; i++)
-		io_pool_post_login(rig->node->pool, &tasks[i], do_nothing);
+		io_pool_post_login(rig->node->pool, 0, &tasks[i], do_nothing);
 	cr_expect_eq(run(driver, check_run), ERR_UNAVAILABLE);
 	stall_end(&stall);
 	rig_await(rig, has_no_backlog);

@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+"""Many logins that one address sends at once."""
+
+import contextlib
+import select
+import threading
+
+import ldap_server
+import murder
+from login_client import Client, await_events
+from murder import PASSWORD
+from polling import until
+
+test = murder.Tests()
+ACTIVE_MAX = 16  # LOGIN_LANE_ACTIVE_MAX
+BURST = 120
+STRANGER = "127.0.0.66"
+
+
+class HeldSession(ldap_server.Session):
+    """Notes each user's bind, and answers it once the server is open."""
+
+    def bind(self, fields):
+        if fields[1][1]:
+            self.server.binds.append(fields[1][1].decode())
+            self.server.is_open.wait(60)
+            if next(self.server.failures, False):
+                return ldap_server.UNAVAILABLE
+        return super().bind(fields)
+
+
+@contextlib.contextmanager
+def site():
+    with ldap_server.Directory() as ldap, murder.Node(
+            settings=ldap.preset(),
+            login='plain_without_tls = true; delay = "0s"; '
+                  "failures_per_user = 3;") as node:
+        ldap.RequestHandlerClass = HeldSession
+        ldap.binds, ldap.is_open = [], threading.Event()
+        ldap.failures = iter(())
+        ldap.person("jane")
+        node.user("local")
+        yield node, ldap
+
+
+def burst(node, user, password):
+    clients = [Client(node, source=STRANGER) for _ in range(BURST)]
+    for client in clients:
+        client.offer(user, password)
+    return clients
+
+
+def expect_local_login(node):
+    assert Client(node, source=STRANGER).login(
+        "local", PASSWORD % "local").startswith("OK")
+
+
+@test
+def few_guesses_reach_the_source_and_others_log_in():
+    with site() as (node, ldap):
+        name = ldap.person("bob")
+        guessers = burst(node, "jane", "wrong")
+        until(lambda: len(ldap.binds) == 8)  # EXTERNAL_LDAP_CONNECTIONS
+        bob = Client(node)
+        bob.offer("bob", PASSWORD % "bob")
+        expect_local_login(node)
+        assert not select.select([one.sock for one in guessers], [], [], 0)[0]
+        ldap.failures = iter([True])  # one is no outage
+        ldap.is_open.set()
+        assert bob.verdict().startswith("OK")
+        await_events(node, BURST - 2 * ACTIVE_MAX, reason="throttled")
+        assert name in ldap.binds
+        assert len(ldap.binds) <= 2 * ACTIVE_MAX, len(ldap.binds)
+
+
+@test
+def right_passwords_all_log_in_also_after_an_outage():
+    with site() as (node, ldap):
+        ldap.bind_code = ldap_server.UNAVAILABLE
+        clients = burst(node, "jane", PASSWORD % "jane")
+        ldap.is_open.set()
+        assert all("UNAVAILABLE" in one.verdict() for one in clients)
+        ldap.bind_code = 0
+        for user in "jane", "local":
+            clients = burst(node, user, PASSWORD % user)
+            for one in clients[::2]:
+                one.sock.close()
+            assert all(one.verdict().startswith("OK") for one in clients[1::2])
+
+
+@test
+def a_node_stops_while_logins_wait():
+    with site() as (node, ldap):
+        clients = burst(node, "jane", PASSWORD % "jane")
+        expect_local_login(node)
+        node.process.terminate()
+        assert not clients[-1].verdict().startswith("OK")
+        ldap.is_open.set()
+        assert murder.exit_status(node.process) == 0
+        node.process = None
+
+
+test.run()
