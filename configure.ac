@@ -129,6 +129,9 @@ AS_IF([test "$enable_werror" = yes],
 AS_CASE([$enable_asan$enable_tsan$enable_fuzz],
 	[nonono], [
 		MURDER_FLAGS([HARDEN_CFLAGS], [-fstack-protector-strong -fPIE])
+		MURDER_FLAGS([HARDEN_CFLAGS], [-fstack-clash-protection])
+		MURDER_FLAGS([HARDEN_CFLAGS],
+			[-fcf-protection=full -mbranch-protection=standard])
 		MURDER_FLAGS([HARDEN_LDFLAGS],
 			[-pie -Wl,-z,relro -Wl,-z,now])
 		AS_CASE([" $CFLAGS"], [*\ -O0*], [],
