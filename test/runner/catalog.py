@@ -6,7 +6,8 @@ import re
 
 from . import CORES, ROOT, read
 from .builds import UNOPTIMIZED, Autogen, Build, Configure, Make, folder
-from .programs import Fuzz, Lint, Script, Unit
+from .fuzzing import Fuzz
+from .programs import Lint, Script, Unit
 from .schedule import SLOTS
 
 STAGES = {

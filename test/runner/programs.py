@@ -4,7 +4,6 @@ import contextlib
 import glob
 import os
 import re
-import tempfile
 
 from . import CORES, ROOT, log_path, read
 from .builds import folder
@@ -15,10 +14,7 @@ from .schedule import Job
 # Limits for one test, as Runner.run counts them.
 PROGRAM_S = 5 * 60
 UNIT_S = {"asan": 3 * 60, "tsan": 5 * 60}
-FUZZ_INPUT_S = 10
 
-FUZZ_S = 10
-FUZZ_TIMED_OUT = 70  # libFuzzer's exit status
 UNIT_JOBS = 2 * CORES  # many unit tests wait for disks and timers
 
 
@@ -157,44 +153,3 @@ def unfinished_tests(text):
     reasons = {"RUN ": "did not end", "FAIL": "see the log"}
     return [(test, reasons[verdict]) for test, verdict in last.items()
             if verdict in reasons]
-
-
-class Fuzz(Job):
-    """A fuzz target, run for FUZZ_S from its corpus."""
-
-    def __init__(self, target):
-        super().__init__("fuzz/" + target, ["build/fuzz"])
-        self.target = target
-
-    def run(self, runner):
-        status, log = self.fuzz(runner, FUZZ_INPUT_S)
-        slow = re.search(r"Test unit written to (.*)", read(log))
-        if status == FUZZ_TIMED_OUT and slow:
-            # libFuzzer counts wall time. Is the input slow by itself?
-            status, log = self.start(runner, [slow[1], "-timeout=0"],
-                                     FUZZ_INPUT_S)
-            if status == 0:
-                status, log = self.fuzz(runner, 0)
-        if status == 0:
-            self.results.ok()
-            return
-        if status != STOPPED:
-            self.results.fail(self.name, "exit status %d" % status)
-        self.results.tail(log, 40)
-
-    def fuzz(self, runner, timeout_s):
-        words = os.path.join(ROOT, "test/fuzz", self.target + ".dict")
-        with tempfile.TemporaryDirectory(dir=runner.temp) as found:
-            return self.start(runner, [
-                found, os.path.join(ROOT, "test/fuzz/corpus", self.target),
-                "-max_total_time=%d" % FUZZ_S, "-timeout=%d" % timeout_s,
-                "-print_final_stats=1",
-                *(["-dict=" + words] if os.path.exists(words) else [])],
-                PROGRAM_S)
-
-    def start(self, runner, options, limit_s):
-        return runner.run(
-            self, ["test/fuzz/fuzz_" + self.target, *options,
-                   "-rss_limit_mb=2048",
-                   "-artifact_prefix=" + log_path(self.name, "-")],
-            limit_s, cwd=folder("fuzz"))
