@@ -254,6 +254,16 @@ tokens are never logged.
 	*duration_ms*, *commands*, *bytes_in*, *bytes_out*. With
 	*reason=unauthenticate* the connection stays open, and the counts go on.
 
+*event=crashed*
+	At a start, at level "error": the process before it crashed. Fields: *time*
+	(Unix time), *release*, *signal*, *thread*, and as far as known *task*,
+	*step*, *mailbox_id*, *uid*, and the *group* and *index* of a log entry. A
+	backtrace follows.
+
+*event=set_aside*
+	A *task* leaves out a message that has crashed the node three times. Fields:
+	*mailbox_id*, *uid*.
+
 *event=account*, *event=account_failed*
 	The node has changed the account of *user*, or could not, for a *reason*.
 	*change* is _created_, _identity_, _reserved_, _quota_, _groups_,
@@ -513,6 +523,7 @@ _/var/lib/murder_
 	- _detach_: the members that were given to *murderctl copy detach*
 	- _lock_: locked by the running daemon
 	- _bodies.audit_: progress of the checks of _bodies/_; may be deleted
+	- _crashes_: a record of each crash, with its backtrace; may be deleted
 	- _clean_: present only after a clean stop
 	- _wal/_: the write-ahead log
 	- _log_end_: how far the log is known to be durable

@@ -99,8 +99,16 @@ groups:
           summary: "A database of {{ $labels.instance }} is over 80 % full."
           description: Raise store.map_size and restart murderd.
 
+      # Over a range, because a node that keeps crashing misses most scrapes.
+      - alert: MurderNodeCrashed
+        expr: max_over_time(murder_recent_crashes[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "murderd has crashed on {{ $labels.instance }}."
+          description: Its log has the backtrace. Run `murderctl status`.
+
       - alert: MurderNodeTrouble
-        expr: murder_trouble{kind!="disk_full"} == 1
+        expr: murder_trouble{kind!~"disk_full|crashed"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:

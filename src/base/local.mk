@@ -5,6 +5,10 @@ noinst_LIBRARIES += $(LIB_BASE)
 src_base_libbase_a_SOURCES = \
 	src/base/arena.c src/base/arena.h \
 	src/base/attr.h \
+	src/base/crash/in_hand.c \
+	src/base/crash/in_hand.h \
+	src/base/crash/record.c \
+	src/base/crash/record.h \
 	src/base/exhaustive.h \
 	src/base/histogram.c src/base/histogram.h \
 	src/base/letter_case.c \

@@ -13,6 +13,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/crash/in_hand.h"
 #include "base/log.h"
 
 #define PANIC_TEXT_MAX                                         \
@@ -41,6 +42,7 @@ void fail_stop(const char *fmt, ...)
 	vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
 	log_write(LOG_LEVEL_ERROR, "%s; exiting", text);
+	(void)in_hand_set((struct in_hand){ .is_fail_stop = true });
 	(void)setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 });
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGABRT);

@@ -16,6 +16,7 @@
 #include "cmd/config_probe.h"
 #include "cmd/settings/config_reload.h"
 #include "cmd/privileges.h"
+#include "io/crash/crashes.h"
 #include "io/disk.h"
 #include "io/loop.h"
 #include "io/notify.h"
@@ -254,8 +255,10 @@ static int serve_unless_copy(const struct options *options,
 			     const struct settings *settings)
 {
 	struct buf why = { 0 };
-	enum err err = node_check_original(settings, &why);
+	enum err err;
 
+	crashes_watch(settings->data);
+	err = node_check_original(settings, &why);
 	if (err)
 		LOG_ERROR("cannot start: %s", buf_cstr(&why));
 	buf_fini(&why);

@@ -5,6 +5,10 @@ noinst_LIBRARIES += $(LIB_IO)
 src_io_libio_a_SOURCES = \
 	src/io/addr.c src/io/addr.h \
 	src/io/clock.c src/io/clock.h \
+	src/io/crash/crashes.c \
+	src/io/crash/crashes.h \
+	src/io/crash/handler.c \
+	src/io/crash/handler.h \
 	src/io/crew.c src/io/crew.h \
 	src/io/disk.c src/io/disk.h \
 	src/io/file_time.c src/io/file_time.h \

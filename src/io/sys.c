@@ -8,11 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/panic.h"
 
-#define THREAD_NAME_SIZE                                    \
-	16 /* octets with the 0: the kernel's TASK_COMM_LEN \
-	    */
+#define SIGNAL_STACK_SIZE (64 * 1024)
 
 enum err sys_err(int errnum)
 {
@@ -41,21 +40,55 @@ const char *sys_text(int errnum)
 	return text ? text : "unknown system error";
 }
 
+void *sys_signal_stack_begin(void)
+{
+	stack_t stack;
+
+	MUST(sigaltstack(NULL, &stack) == 0);
+	if (!(stack.ss_flags & SS_DISABLE))
+		return NULL;
+	stack = (stack_t){ .ss_sp = mem_alloc(SIGNAL_STACK_SIZE),
+			   .ss_size = SIGNAL_STACK_SIZE };
+	MUST(sigaltstack(&stack, NULL) == 0);
+	return stack.ss_sp;
+}
+
+struct thread_start {
+	sys_thread_main *run;
+	void *arg;
+};
+
+static void *thread_main(void *arg)
+{
+	struct thread_start *start = arg;
+	void *signal_stack = sys_signal_stack_begin();
+	void *result = start->run(start->arg);
+
+	if (signal_stack)
+		MUST(sigaltstack(&(stack_t){ .ss_flags = SS_DISABLE }, NULL) ==
+		     0);
+	mem_free(signal_stack);
+	mem_free(start);
+	return result;
+}
+
 /* A fault of the thread itself, if blocked, kills without a last word. */
-static const int faults[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL };
+static const int faults[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGSYS };
 
 void sys_thread_start(pthread_t *thread, const char *name,
 		      sys_thread_main *main, void *arg)
 {
-	char short_name[THREAD_NAME_SIZE];
+	struct thread_start *start = mem_alloc(sizeof(*start));
+	char short_name[SYS_THREAD_NAME_SIZE];
 	sigset_t all, before;
 	int rc;
 
+	*start = (struct thread_start){ main, arg };
 	sigfillset(&all);
 	for (size_t i = 0; i < ARRAY_LEN(faults); i++)
 		sigdelset(&all, faults[i]);
 	MUST(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-	rc = pthread_create(thread, NULL, main, arg);
+	rc = pthread_create(thread, NULL, thread_main, start);
 	MUST(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
 	if (rc != 0)
 		PANIC("thread %s: %s", name, sys_text(rc));

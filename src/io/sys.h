@@ -27,4 +27,12 @@ void sys_thread_start(pthread_t *thread, const char *name,
 /* Waits for its end. */
 void sys_thread_join(pthread_t thread);
 
+#define SYS_THREAD_NAME_SIZE 16 /* with the 0: the kernel's TASK_COMM_LEN */
+
+/*
+ * Lets this thread handle the overflow of its stack, as those of
+ * sys_thread_start can. Returns the memory; NULL: a sanitizer has done it.
+ */
+void *sys_signal_stack_begin(void);
+
 #endif

@@ -471,6 +471,11 @@ test_fuzz_fuzz_pull_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # io
 
+fuzz_programs += test/fuzz/fuzz_crash_record
+test_fuzz_fuzz_crash_record_SOURCES = test/fuzz/fuzz_crash_record.c
+test_fuzz_fuzz_crash_record_LDADD = $(IO_STACK)
+test_fuzz_fuzz_crash_record_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_proxy_header
 test_fuzz_fuzz_proxy_header_SOURCES = test/fuzz/fuzz_proxy_header.c
 test_fuzz_fuzz_proxy_header_LDADD = $(IO_STACK)

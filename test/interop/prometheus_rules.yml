@@ -89,6 +89,7 @@ tests:
       - {series: 'murder_cluster_state{job="murder",instance="a",state="stopped"}', values: 1x70}
       - {series: 'murder_cluster_state{job="murder2",instance="b",state="trouble"}', values: 1x70}
       - {series: 'murder_trouble{job="murder",instance="a",kind="parked"}', values: 1x70}
+      - {series: 'murder_recent_crashes{job="murder",instance="a"}', values: 0x62 3 stale}
       - {series: 'murder_raft_elections_total{job="murder",instance="a",group="1"}', values: 0+1x70}
       - {series: 'murder_raft_lag_entries{job="murder",instance="a",group="1"}', values: 5000x70}
       - {series: 'murder_replica_map_used_bytes{job="murder",instance="a",group="1"}', values: 81x70}
@@ -108,6 +109,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="MurderMailNotServed"}', value: 1}
           - {labels: '{alertname="MurderNeedsAttention"}', value: 1}
+          - {labels: '{alertname="MurderNodeCrashed"}', value: 1}
           - {labels: '{alertname="MurderNodeTrouble"}', value: 1}
           - {labels: '{alertname="MurderFrequentElections"}', value: 1}
           - {labels: '{alertname="MurderReplicaBehind"}', value: 1}

@@ -3,6 +3,7 @@
  */
 #include "node/flow/flow.h"
 
+#include "base/crash/in_hand.h"
 #include "base/log.h"
 #include "base/panic.h"
 #include "node/core/node.h"
@@ -22,6 +23,14 @@ static const struct flow_step *current_step(struct flow *flow)
 	return &top(flow)->table->steps[top(flow)->step];
 }
 
+/* Returns what was in hand before. */
+static struct in_hand take_in_hand(struct flow *flow)
+{
+	return in_hand_set(
+		(struct in_hand){ .task = top(flow)->table->name,
+				  .step = current_step(flow)->name });
+}
+
 /* ---- the runner ---- */
 
 static struct flow_next run_step(struct flow *flow, unsigned number)
@@ -29,9 +38,12 @@ static struct flow_next run_step(struct flow *flow, unsigned number)
 	const struct flow_table *table = top(flow)->table;
 	const struct flow_step *step = &table->steps[number];
 	struct flow_next next;
+	struct in_hand outer;
 
 	top(flow)->step = number;
+	outer = take_in_hand(flow);
 	next = step->run(flow);
+	(void)in_hand_set(outer);
 	if (next.step != FLOW_DONE &&
 	    (next.step >= table->count || !(step->then & 1u << next.step)))
 		PANIC("%s: step %u may not follow \"%s\"", table->name,
@@ -225,8 +237,10 @@ static void work_ended(struct task *task)
 static void work_run(struct task *task)
 {
 	struct flow *flow = container_of(task, struct flow, task);
+	struct in_hand outer = take_in_hand(flow);
 
 	flow->err = flow->work(flow);
+	(void)in_hand_set(outer);
 	task_post(flow->home, task, work_ended);
 }
 

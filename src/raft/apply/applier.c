@@ -14,6 +14,7 @@
  */
 #include "raft/apply/applier.h"
 
+#include "base/crash/in_hand.h"
 #include "base/fault.h"
 #include "base/feature/feature.h"
 #include "base/mem.h"
@@ -259,10 +260,15 @@ static bool apply_entry(struct applier *applier, struct store_txn *txn,
 {
 	struct command_at at = { item->index, item->term, 0 };
 	struct command command;
+	struct in_hand outer;
 	struct entry entry;
 	enum err err;
 
 	MUST(entry_decode(buf_slice(&item->octets), &entry) == ERR_NONE);
+	outer = in_hand_set((struct in_hand){
+		.task = "applying the log",
+		.subject = { .group = entry.group, .index = item->index },
+	});
 	while ((err = entry_next(&entry, &command)) == ERR_NONE) {
 		struct applier_answer *answer = mem_zalloc(1, sizeof(*answer));
 
@@ -274,6 +280,7 @@ static bool apply_entry(struct applier *applier, struct store_txn *txn,
 		list_append(&applier->answers, &answer->link);
 		at.position++;
 	}
+	(void)in_hand_set(outer);
 	if (err != ERR_END)
 		store_txn_fail(txn, err);
 	note_history(applier, txn, item);

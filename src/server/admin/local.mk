@@ -65,6 +65,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/admin_status.c \
 	src/server/admin/health/admin_troubles.c \
 	src/server/admin/health/admin_troubles.h \
+	src/server/admin/health/crash_checks.c \
+	src/server/admin/health/crash_checks.h \
 	src/server/admin/health/outside.c \
 	src/server/admin/health/outside.h \
 	src/server/admin/health/outside_probe.h \

@@ -5,6 +5,7 @@
  * server/sieve/filing.h decides on each recipient's steps. As in op_deliver.c,
  * an unknown outcome ends the request, and the MTA's retry finds what was done.
  */
+#include "base/crash/in_hand.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
@@ -88,6 +89,7 @@ static struct recipient *recipient_new(struct filter_op *op, size_t n)
 	filing->return_path = target->return_path;
 	filing->target = target->to;
 	filing->step = target->has_scripts ? FILING_RUN : FILING_HOME;
+	filing->message_key = in_hand_key(&deliver->received_hash);
 	deliver_key(deliver, target, &filing->key);
 	return recipient;
 }

@@ -16,6 +16,7 @@
 #include "cluster/mailgroup/mailgroup_changes.h"
 #include "imap/search.h"
 #include "io/clock.h"
+#include "io/crash/crashes.h"
 #include "mail/structure.h"
 #include "server/conn/capacity.h"
 #include "server/mailbox/imap_copy.h"
@@ -43,8 +44,10 @@ struct search_op {
 	struct imap_search_reader reader;
 	struct arena arena;  /* of one row */
 	struct imap_row row; /* being judged */
-	bool paused;         /* inside it */
-	uint64_t end_ms;     /* of the slice */
+	struct in_hand work;
+	bool is_set_aside;
+	bool paused;     /* inside it */
+	uint64_t end_ms; /* of the slice */
 	struct structure_maker maker;
 	struct buf structure;       /* made from a body */
 	struct memory_ticket share; /* for that */
@@ -71,6 +74,8 @@ static enum err read_body(struct imap_search_reader *reader,
 	size_t got;
 	enum err err;
 
+	if (op->is_set_aside)
+		return ERR_CANNOT;
 	err = body_read(op->op.access->loop->node->bodies, &row->body, offset,
 			to, len, &got);
 	if (!err && got != len)
@@ -108,6 +113,8 @@ static enum err make_structure(struct imap_search_reader *reader,
 
 	buf_fini(&op->structure);
 	*structure_r = SLICE_NONE;
+	if (op->is_set_aside)
+		return ERR_CANNOT;
 	if (!take_share(op))
 		return ERR_NONE;
 	err = structure_maker_run(&op->maker, op->op.access->loop->node->bodies,
@@ -144,17 +151,37 @@ static bool is_slice_over(void *arg)
 	return clock_mono_ms(io_clock()) >= op->end_ms;
 }
 
+/* Of a message that is set aside, only flags, dates and size can be tested. */
+static void begin_row(struct search_op *op)
+{
+	const struct imap_ask_search *ask = search_ask(&op->op);
+
+	op->work = (struct in_hand){ .task = "searching" };
+	if (imap_search_wants(ask->program) & IMAP_ROWS_STRUCTURE)
+		op->work.subject = (struct work_subject){
+			.key = in_hand_key(&op->row.body),
+			.mailbox = ask->view->mailbox_id,
+			.uid = op->row.uid,
+		};
+	op->is_set_aside = crashes_set_aside(&op->work);
+	if (op->is_set_aside)
+		op->row.structure = SLICE_NONE;
+	imap_search_begin(op->run, &op->row);
+}
+
 /*
  * Goes on with op->row; false: the slice ends here. A body that cannot be read
- * fails the search, because it might match.
+ * or is set aside fails the search, because it might match.
  */
 static bool judge(struct search_op *op)
 {
 	const struct imap_row *row = &op->row;
 	enum imap_search_result result;
+	struct in_hand outer = in_hand_set(op->work);
 	enum err err =
 		imap_search_continue(op->run, is_slice_over, op, &result);
 
+	(void)in_hand_set(outer);
 	op->paused = result == IMAP_SEARCH_PAUSED;
 	if (op->paused)
 		return false;
@@ -186,7 +213,7 @@ static bool search_range(struct search_op *op, struct store_txn *txn,
 			     op->op.access->user.id, first, last, parts);
 	while (more && mailgroup_walk_next(&walk, &row)) {
 		mailbox_row_copy(&row, &op->arena, &op->row);
-		imap_search_begin(op->run, &op->row);
+		begin_row(op);
 		buf_fini(&op->structure); /* of the row before */
 		release_share(op);
 		more = judge(op) && --*left > 0;
@@ -451,6 +478,8 @@ static struct flow_next continue_search(struct flow *flow)
 	if (mail_access_is_deserted(op->op.access) ||
 	    (op->needs_share && op->op.access->loop->stop))
 		return flow_end(flow, ERR_UNAVAILABLE);
+	if (flow->err == ERR_CANNOT) /* it would crash another replica too */
+		return flow_end(flow, flow->err);
 	if (flow->err)
 		return flow_end(flow, imap_op_unread(&op->op, flow->err));
 	if (op->needs_share)

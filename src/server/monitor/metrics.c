@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "cluster/directory/directory.h"
+#include "io/crash/crashes.h"
 #include "io/process.h"
 #include "io/usage.h"
 #include "dav/session.h"
@@ -565,6 +566,9 @@ static void add_node(struct exposition *text, const struct observer *observer)
 			 "Unix time.",
 			 status_number(status, "certificate_expires_ms") /
 				 1000);
+	exposition_gauge(text, "murder_recent_crashes",
+			 "Crashes of this node in the last hour.",
+			 crashes_count_recent());
 	add_process(text, observer);
 }
 

@@ -2,10 +2,12 @@
  * Builds one segment: copies a batch of rows in a short transaction, collects
  * the trigrams of each message, and repeats until the segment is full.
  *
- * A message whose body cannot be read is not covered, so searches scan it.
+ * A message whose body cannot be read, or that is set aside, is not covered, so
+ * searches scan it.
  */
 #include "base/mem.h"
 #include "io/clock.h"
+#include "io/crash/crashes.h"
 #include "mail/structure.h"
 #include "server/search/index_impl.h"
 #include "server/search/trigram_table.h"
@@ -118,15 +120,23 @@ static enum err collect(struct build *build)
 	return err;
 }
 
-static enum err add_message(struct build *build,
+static enum err add_message(struct build *build, uint64_t mailbox,
 			    const struct mailgroup_row *row)
 {
 	struct segment_info *info = build->info;
 	uint64_t fingerprint = segment_fingerprint(row);
+	const struct in_hand work = {
+		.task = "indexing",
+		.subject = { .key = in_hand_key(&row->hash),
+			     .mailbox = mailbox,
+			     .uid = row->uid },
+	};
+	struct in_hand outer = in_hand_set(work);
 	enum err err;
 
 	build->row = row;
-	err = collect(build);
+	err = crashes_set_aside(&work) ? ERR_CANNOT : collect(build);
+	(void)in_hand_set(outer);
 	if (err == ERR_CANCELLED)
 		return err;
 	info->range.last = row->uid;
@@ -186,7 +196,7 @@ static enum err add_messages(struct build *build, uint32_t group,
 			info->range.last = last;
 		for (size_t i = 0; i < build->row_count && !err && !info->full;
 		     i++)
-			err = add_message(build, &build->rows[i]);
+			err = add_message(build, mailbox, &build->rows[i]);
 	}
 	return err;
 }

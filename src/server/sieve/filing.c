@@ -4,6 +4,7 @@
 #include "server/sieve/filing.h"
 
 #include "base/pack.h"
+#include "io/crash/crashes.h"
 #include "node/core/node_read.h"
 #include "server/settings/majority.h"
 #include "server/sieve/folders.h"
@@ -42,19 +43,24 @@ void filing_end(struct filing *filing, enum err err)
 		filing->refusal = NULL;
 }
 
+static void only_keep(struct filing *filing, const char *reason)
+{
+	add_problem(filing, SLICE_NONE, 0, reason);
+	filing->run.assumed_count = 0;
+	filing->run.result.duplicate_count = 0;
+	filing->failed = UINT64_MAX;
+	filing->falls_back = true;
+}
+
 void filing_simplify(struct filing *filing)
 {
 	if (filing->failed == UINT64_MAX) {
 		filing_end(filing, ERR_LIMIT);
 		return;
 	}
-	add_problem(filing, SLICE_NONE, 0,
-		    "the scripts have too many actions, flags or tests for one "
-		    "delivery");
-	filing->run.assumed_count = 0;
-	filing->run.result.duplicate_count = 0;
-	filing->failed = UINT64_MAX;
-	filing->falls_back = true;
+	only_keep(filing,
+		  "the scripts have too many actions, flags or tests for one "
+		  "delivery");
 }
 
 void filing_fini(struct filing *filing)
@@ -277,11 +283,35 @@ static enum err defer_if_outvoted(struct filing *filing)
 	return ERR_UNAVAILABLE;
 }
 
-void filing_run(struct filing *filing, bool brief)
+static enum err run_scripts(struct filing *filing, const struct in_hand *work)
 {
 	struct user_run *run = &filing->run;
+	struct in_hand outer;
+	enum err err;
+
+	if (!node_read_begin(run->node, 0, &run->txn))
+		return ERR_UNAVAILABLE;
+	outer = in_hand_set(*work);
+	err = user_run(run);
+	if (!err && drops(run))
+		err = overrule(filing);
+	if (!err && has_final_action(run))
+		err = defer_if_outvoted(filing);
+	(void)in_hand_set(outer);
+	store_end(&run->txn);
+	return err;
+}
+
+void filing_run(struct filing *filing, bool brief)
+{
+	const struct in_hand work = {
+		.task = "filtering",
+		.subject = { .key = filing->message_key,
+			     .mailbox = filing->target.mailbox },
+	};
+	struct user_run *run = &filing->run;
 	const struct sieve_result *result = &run->result;
-	enum err err = ERR_UNAVAILABLE;
+	enum err err;
 
 	user_run_fini(run);
 	run->brief = brief;
@@ -289,14 +319,14 @@ void filing_run(struct filing *filing, bool brief)
 	filing->problem_count = 0;
 	filing->checked = filing->falls_back = false;
 	filing->failed = filing->stored = filing->sent = filing->created = 0;
-	if (node_read_begin(run->node, 0, &run->txn)) {
-		err = user_run(run);
-		if (!err && drops(run))
-			err = overrule(filing);
-		if (!err && has_final_action(run))
-			err = defer_if_outvoted(filing);
-		store_end(&run->txn);
+	if (crashes_set_aside(&work)) {
+		filing->step = FILING_CHECK;
+		run->is_junk = true; /* it may be: calendars ignore it */
+		only_keep(filing, "the message is not filtered, because that "
+				  "has crashed this node");
+		return;
 	}
+	err = run_scripts(filing, &work);
 	if (err == ERR_BUSY && brief)
 		return;
 	if (err == ERR_MISSING_BODY) {

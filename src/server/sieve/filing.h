@@ -48,6 +48,7 @@ struct filing {
 	bool is_member;                 /* of an alias */
 	struct mailgroup_target target; /* the default mailbox */
 	struct sha256 key;              /* of the delivery */
+	uint64_t message_key;           /* in_hand_key; the same in a retry */
 	struct slice return_path;       /* MAIL FROM as it was written */
 
 	/*

@@ -121,13 +121,17 @@ static const char *text_of(const json_t *trouble, const char *key)
 	return json_string_value(json_object_get(trouble, key));
 }
 
-/* These mostly follow from another trouble, or from an unreachable node. */
+/*
+ * These mostly follow from another trouble, from an unreachable node, or from
+ * a fault that is over.
+ */
 static bool is_consequence(const json_t *trouble)
 {
 	static const char *const kinds[] = {
 		"witness_filling", "writes_held",       "slots",
 		"scheduling",      "change_stalled",    "catch_up_stalled",
 		"cleanup_stalled", "user_move_stalled", "migration_stalled",
+		"crashed",         "set_aside",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)

@@ -14,6 +14,7 @@
 #include "node/jobs/fill_watch.h"
 #include "node/jobs/witness.h"
 #include "server/admin/health/admin_clock.h"
+#include "server/admin/health/crash_checks.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
 #include "server/conn/capacity.h"
@@ -728,6 +729,14 @@ const struct trouble_check trouble_checks[] = {
 	  "`murderctl user move`; until then such a mail group takes no new "
 	  "users, unless no other group can" },
 	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
+	{ "set_aside", check_set_aside,
+	  "report the bug; download and expunge a stored message to make "
+	  "its folder searchable; another release tries again, as does a "
+	  "restart "
+	  "without the file `crashes`" },
+	{ "crashed", check_crashed,
+	  "report the bug, with the file `crashes` of that node's data "
+	  "directory; this report ends an hour after the last crash" },
 };
 
 const size_t trouble_check_count = ARRAY_LEN(trouble_checks);
