@@ -115,8 +115,8 @@ def a_stored_message_is_neither_indexed_nor_passed_over_in_a_search():
         config.write_text(config.read_text().replace(off, search_site.ON))
         with crashing(node, signal.SIGABRT):
             node.process.send_signal(signal.SIGHUP)
-        assert [(one["task"], one["uid"]) for one in events(
-            node, event="crashed")[1:]] == [("searching", "1"), ("indexing", "1")]
+        assert [one["task"] for one in events(node, event="crashed", uid="1")
+                ] == ["searching", "searching", "indexing"]
         until(lambda: search_site.status(node)["messages"] == 5)
         await_events(node, 1, event="set_aside", uid="1")
         assert "UID 1 in user.john" in await_trouble(

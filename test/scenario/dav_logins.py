@@ -191,7 +191,8 @@ def no_method_shows_whether_another_domain_has_a_user():
                 replies[method] = bob.request(method, path, Depth="0")
             for name, content in (
                     ("D:sync-collection", "<D:sync-token/>" + dav.prop()),
-                    ("C:free-busy-query", '<C:time-range start="20270101T000000Z"'
+                    ("C:free-busy-query",
+                     '<C:time-range start="20270101T000000Z"'
                      ' end="20280101T000000Z"/>'), ("D:expand-property", "")):
                 replies[name] = bob.report(path, name, content)
             for own in bob.calendar, bob.calendar + "a.ics":
