@@ -14,7 +14,10 @@ test = murder.Tests()
 
 
 def text(number):
-    words = " ".join(f"offer{number}x{i}" for i in range(40))
+    """rspamd knows a repeated message by its stemmed words. Without stop words
+    it guesses their language from a random sample."""
+    words = " ".join(f"this would have been their offer{number}x{i}"
+                     for i in range(24))
     return murder.message(number) + words.encode() + b"\r\n"
 
 
