@@ -95,7 +95,8 @@ def use(node):
 @test
 def the_rules_pass_their_tests():
     interop.run("promtool", "check", "rules", "--lint-fatal", RULES)
-    interop.run("promtool", "test", "rules", RULE_TESTS)
+    # It only computes, so the runner's limit of CPU time applies.
+    interop.run("promtool", "test", "rules", RULE_TESTS, timeout=None)
     alerts = set(re.findall(r"alert: (\w+)", read(RULES)))
     for path in RULE_TESTS, MANUAL:
         assert set(re.findall(r"\bMurder[A-Z]\w+", read(path))) == alerts, path

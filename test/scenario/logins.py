@@ -3,6 +3,7 @@
 their connections, a node without a majority, and what the log says."""
 
 import os
+import re
 import select
 import subprocess
 import tempfile
@@ -239,7 +240,7 @@ def all_end(clients, why, seconds):
     end = time.monotonic() + seconds
     for client in clients:
         rest = client.rest(end - time.monotonic())
-        assert "BYE" in rest and why in rest, rest
+        assert "BYE" in rest and re.search(why, rest), rest
 
 
 @test
@@ -253,7 +254,8 @@ def passwd_and_remove_end_connections_on_every_node():
         all_end(clients, "the password was changed", 2)
         clients = connections(nodes, "jane", "new")
         nodes[2].ctl("user", "remove", "jane")
-        all_end(clients, "the user was removed", 2)
+        # A session in IDLE may hear of its INBOX first.
+        all_end(clients, r"the user was removed|idling\s.*NONEXISTENT", 2)
         assert john.command("SELECT INBOX").startswith("OK")
 
 

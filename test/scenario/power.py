@@ -60,9 +60,16 @@ def one_round(node, load, mode, number):
 
 def cut_while_segments_move(node, load):
     """Between two renames. The last start completes the reference index."""
+    node.user("large")
     for mode in ("lose", "tear"):
         node.stop()
         node.start(env={"MURDER_TUNE": "body_top_files=1000000"})
+        # A start deletes the segments of the uploads that the kill cuts off.
+        with node.imap("large") as imap:
+            for _ in range(3):
+                murder.ok(imap.append("INBOX", None, None, murder.message(
+                    random.getrandbits(31), max(ledger.SIZES))))
+        assert len(segments(node)) >= len(moved_segments(node)) + 3
         load.start(node)
         until(lambda: len(segments(node)) > len(moved_segments(node)) + 10,
               node.diagnosis)
