@@ -291,6 +291,8 @@ static void add_difference(struct slice acl, struct slice other,
 	struct slice_set identifiers = { 0 };
 	struct acl_entry entry;
 
+	if (acl.len == 0)
+		return;
 	while (acl_next(&other, &entry))
 		slice_set_add(&identifiers, entry.identifier);
 	while (acl_next(&acl, &entry))
