@@ -93,8 +93,8 @@ A throttled attempt waits up to 15 seconds for its turn. After that it gets BYE,
 even if its password is correct. Failures from one address never delay a correct
 password from another.
 
-An address has at most 16 checks of stored passwords under way, and 16 at account
-sources. Further ones wait, and are throttled unchecked if those fail. Addresses take
+An untrusted address has at most 16 checks of stored passwords under way, and 16 at
+account sources. Further ones wait, and are throttled unchecked if those fail. Addresses take
 turns at the threads that hash passwords.
 
 Logins from *limits.trusted_networks* and over Unix sockets never wait for a turn;
