@@ -1,5 +1,5 @@
 AC_PREREQ([2.71])
-AC_INIT([murder], [0.21.0])
+AC_INIT([murder], [0.22.0])
 AC_CONFIG_SRCDIR([src/LAYERS])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
@@ -67,6 +67,7 @@ MURDER_PKG([MARIADB], [libmariadb], [libmariadb-dev])
 MURDER_PKG([CURL], [libcurl >= 7.85], [libcurl4-openssl-dev])
 MURDER_PKG([GSSAPI], [krb5-gssapi], [libkrb5-dev])
 MURDER_PKG([SODIUM], [libsodium], [libsodium-dev])
+MURDER_PKG([SECCOMP], [libseccomp >= 2.5], [libseccomp-dev])
 MURDER_PKG([CJOSE], [cjose >= 0.6], [libcjose-dev])
 MURDER_PKG([ICAL], [libical >= 3.0], [libical-dev])
 MURDER_PKG([XML], [libxml-2.0 >= 2.9], [libxml2-dev])
@@ -135,7 +136,7 @@ AS_CASE([$enable_asan$enable_tsan$enable_fuzz],
 		MURDER_FLAGS([HARDEN_LDFLAGS],
 			[-pie -Wl,-z,relro -Wl,-z,now])
 		AS_CASE([" $CFLAGS"], [*\ -O0*], [],
-			[HARDEN_CPPFLAGS="-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2"])],
+			[HARDEN_CPPFLAGS="-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3"])],
 	[
 		MURDER_FLAGS([HARDEN_CFLAGS], [-fno-omit-frame-pointer])
 		# What is not set holds nonsense, the same in each run. (gcc 12
