@@ -46,6 +46,9 @@ src_base_libbase_a_SOURCES = \
 	src/base/pack.c src/base/pack.h \
 	src/base/panic.c src/base/panic.h \
 	src/base/random.c src/base/random.h \
+	src/base/sandbox/job.h \
+	src/base/sandbox/planted.c \
+	src/base/sandbox/planted.h \
 	src/base/slice.c src/base/slice.h \
 	src/base/slice_set.c src/base/slice_set.h \
 	src/base/task.h \

@@ -21,9 +21,12 @@
 #include "io/loop.h"
 #include "io/notify.h"
 #include "io/process.h"
+#include "io/sandbox/sandbox.h"
+#include "io/sandbox/serve.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
 #include "server/daemon/daemon.h"
+#include "server/daemon/sandbox_jobs.h"
 #include "server/settings/config_schema.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
@@ -222,6 +225,7 @@ static int serve(const struct options *options, const struct settings *settings)
 	io_loop_on_signal(loop, SIGTERM, on_signal, node);
 	io_loop_on_signal(loop, SIGINT, on_signal, node);
 	io_loop_on_signal(loop, SIGHUP, on_hangup, node);
+	sandbox_start();
 	err = node_start(node, settings, loop, &why);
 	if (err) {
 		LOG_ERROR("cannot start: %s",
@@ -241,6 +245,7 @@ static int serve(const struct options *options, const struct settings *settings)
 		displaced = node->displaced && !node->identity.removed;
 		node_fini(node);
 	}
+	sandbox_stop();
 	io_loop_free(&loop);
 	mem_free(node);
 	config_reload_fini(&reload);
@@ -286,6 +291,8 @@ int main(int argc, char **argv)
 	struct settings settings;
 	int status = read_options(argc, argv, &options);
 
+	if (argc == 1 && strcmp(argv[0], SANDBOX_PROGRAM) == 0)
+		return sandbox_jobs_serve();
 	if (status >= 0)
 		return status;
 	mem_tune();

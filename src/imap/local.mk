@@ -7,6 +7,10 @@ src_imap_libimap_a_SOURCES = $(imap_sort) $(imap_syntax) \
 
 imap_index = \
 	src/imap/index/expression.c src/imap/index/expression.h \
+	src/imap/jobs/index_job.c \
+	src/imap/jobs/index_job.h \
+	src/imap/jobs/search_job.c \
+	src/imap/jobs/search_job.h \
 	src/imap/index/trigrams.c src/imap/index/trigrams.h
 
 imap_notify = \
@@ -86,6 +90,8 @@ imap_session = \
 	src/imap/view.c src/imap/view.h
 
 imap_sort = \
+	src/imap/sort/extract.c \
+	src/imap/sort/extract.h \
 	src/imap/sort/fields.c src/imap/sort/fields.h \
 	src/imap/sort/forest.c src/imap/sort/forest.h \
 	src/imap/sort/job.c src/imap/sort/job.h \

@@ -111,8 +111,7 @@ struct imap_search_reader {
 				  size_t len, struct buf *out);
 	/*
 	 * The structure of a row that has none cached; borrowed until the next
-	 * call. Empty: the reader has paused, and is called again when the
-	 * match continues.
+	 * call.
 	 */
 	must_use enum err (*structure)(struct imap_search_reader *reader,
 				       const struct imap_row *row,
@@ -140,30 +139,11 @@ size_t imap_search_run_size_max(const struct imap_search *search);
 void imap_search_run_keywords(struct imap_search_run *run,
 			      const struct slice *names, size_t count);
 
-/*
- * Begins to match the row's message and abandons the one before. The row is
- * borrowed until the result, and the run's keywords must not change.
- */
-void imap_search_begin(struct imap_search_run *run, const struct imap_row *row);
+/* False: that takes more than the row. It calls no reader. */
+bool imap_search_match_row(struct imap_search_run *run,
+			   const struct imap_row *row, bool *match_r);
 
-enum imap_search_result {
-	IMAP_SEARCH_MISS,
-	IMAP_SEARCH_HIT,
-	IMAP_SEARCH_PAUSED, /* call imap_search_continue again */
-};
-
-/* Asked between the short steps of a match; true pauses it. */
-typedef bool imap_search_pause(void *arg);
-
-/*
- * Goes on until the message is decided or `pause` says so; each call makes
- * progress. `pause` may be NULL. Errors are the reader's, and end the match.
- */
-must_use enum err imap_search_continue(struct imap_search_run *run,
-				       imap_search_pause *pause, void *arg,
-				       enum imap_search_result *result_r);
-
-/* Begins and continues until the result: does the row's message match? */
+/* Does the row's message match? Errors are the reader's. */
 must_use enum err imap_search_match(struct imap_search_run *run,
 				    const struct imap_row *row, bool *match_r);
 

@@ -6,10 +6,6 @@
  * reads no body of a seen message, wherever the keys stand. Headers and
  * structures are kept for the message at hand.
  *
- * A match can pause inside a text key. The verdicts of finished text keys are
- * kept, so evaluating the tree again leads straight back to that key, whose
- * search goes on where it stood.
- *
  * An error of the reader ends the match of this message; the run is good for
  * the next one.
  */
@@ -27,8 +23,7 @@
 #define NO_DAY INT32_MIN  /* the message has no usable Date field */
 
 enum verdict {
-	VERDICT_UNKNOWN, /* a dearer grade must be looked at, or it has paused
-			  */
+	VERDICT_UNKNOWN, /* a dearer grade must be looked at */
 	VERDICT_NO,
 	VERDICT_YES,
 };
@@ -36,7 +31,7 @@ enum verdict {
 struct imap_search_run {
 	const struct imap_search *search;
 	struct imap_search_reader *reader;
-	struct mail_needle **needles; /* by index */
+	struct mail_needle **needles; /* by index; made at their first use */
 	uint32_t *keywords;           /* by index: bit of a row, or NO_BIT */
 	struct mail_text text;
 	bool lacked_ids;
@@ -51,30 +46,12 @@ struct imap_search_run {
 	bool has_sent_day;
 	int32_t sent_day;  /* or NO_DAY */
 	uint8_t *verdicts; /* by index of a needle: enum verdict */
-	const struct search_node *searching; /* the key that `text` is at */
-	unsigned grade;                      /* being evaluated */
 	enum err err;
-
-	/* of the call of imap_search_continue */
-	imap_search_pause *pause;
-	void *pause_arg;
-	bool stepped;
-	bool paused;
 };
 
 static bool has_needle(const struct search_node *node)
 {
 	return node->key >= SEARCH_SUBJECT;
-}
-
-/* Depth: SEARCH_DEPTH_MAX. */
-static void compile(struct imap_search_run *run, const struct search_node *node)
-{
-	if (has_needle(node))
-		run->needles[node->text.index] =
-			mail_needle_new(node->text.needle);
-	for (node = node->child; node != NULL; node = node->next)
-		compile(run, node);
 }
 
 /* Depth: SEARCH_DEPTH_MAX. */
@@ -108,7 +85,6 @@ struct imap_search_run *imap_search_run_new(const struct imap_search *search,
 	run->keywords = (uint32_t *)mem_zalloc(search->keywords,
 					       sizeof(*run->keywords));
 	run->verdicts = (uint8_t *)mem_zalloc(search->needles, 1);
-	compile(run, search->root);
 	imap_search_run_keywords(run, NULL, 0);
 	return run;
 }
@@ -184,13 +160,10 @@ static enum err load_structure(struct imap_search_run *run)
 	err = run->reader->structure(run->reader, run->row, &octets);
 	if (err != ERR_NONE)
 		return err;
-	run->paused = octets.len == 0;
-	if (run->paused)
-		return ERR_NONE;
 	return mail_structure_decode(octets, &run->arena, &run->root);
 }
 
-/* NULL: the match has failed or paused. */
+/* NULL: the match has failed. */
 static const struct mime_part *structure(struct imap_search_run *run)
 {
 	if (run->root == NULL && run->err == ERR_NONE)
@@ -397,7 +370,6 @@ static void begin_text(struct imap_search_run *run,
 	const struct mail_envelope *env = run->root->envelope;
 	struct mail_text *text = &run->text;
 
-	run->searching = node;
 	if (node->key == SEARCH_BODY)
 		mail_text_begin_body(text, run->root, needle);
 	else if (node->key == SEARCH_TEXT)
@@ -420,21 +392,18 @@ static enum verdict match_text(struct imap_search_run *run,
 	if (node->key == SEARCH_SUBJECT && !run->root->envelope->subject.data)
 		return VERDICT_NO;
 	if ((node->key == SEARCH_BODY || node->key == SEARCH_TEXT) &&
-	    run->searching != node && all_parts(run) == NULL)
+	    all_parts(run) == NULL)
 		return VERDICT_UNKNOWN;
-	if (node->key == SEARCH_HEADER && run->searching != node)
+	if (!run->needles[node->text.index])
+		run->needles[node->text.index] =
+			mail_needle_new(node->text.needle);
+	if (node->key == SEARCH_HEADER)
 		run->err = load_fields(run, node->text.field);
-	if (run->err == ERR_NONE && run->searching != node)
+	if (run->err == ERR_NONE)
 		begin_text(run, node);
-	while (run->err == ERR_NONE && result == MAIL_TEXT_MORE) {
-		run->paused = run->stepped && run->pause &&
-			      run->pause(run->pause_arg);
-		if (run->paused)
-			return VERDICT_UNKNOWN;
-		run->stepped = true;
+	while (run->err == ERR_NONE && result == MAIL_TEXT_MORE)
 		run->err =
 			mail_text_step(&run->text, read_octets, run, &result);
-	}
 	return run->err ? VERDICT_UNKNOWN : verdict_of(result == MAIL_TEXT_HIT);
 }
 
@@ -501,13 +470,29 @@ static enum verdict eval(struct imap_search_run *run,
 		return eval_operands(run, node, grade, VERDICT_YES);
 	if (node->key == SEARCH_NOT)
 		return eval_not(run, node, grade);
-	if (node->grade > grade || run->err != ERR_NONE || run->paused)
+	if (node->grade > grade || run->err != ERR_NONE)
 		return VERDICT_UNKNOWN;
 	return match_leaf(run, node);
 }
 
-void imap_search_begin(struct imap_search_run *run, const struct imap_row *row)
+bool imap_search_match_row(struct imap_search_run *run,
+			   const struct imap_row *row, bool *match_r)
 {
+	enum verdict verdict;
+
+	run->row = row;
+	run->err = ERR_NONE;
+	verdict = eval(run, run->search->root, SEARCH_GRADE_ROW);
+	*match_r = verdict == VERDICT_YES;
+	return verdict != VERDICT_UNKNOWN;
+}
+
+enum err imap_search_match(struct imap_search_run *run,
+			   const struct imap_row *row, bool *match_r)
+{
+	const struct search_node *root = run->search->root;
+	enum verdict verdict = VERDICT_UNKNOWN;
+
 	arena_clear(&run->arena);
 	memset(run->verdicts, VERDICT_UNKNOWN, run->search->needles);
 	run->row = row;
@@ -515,44 +500,12 @@ void imap_search_begin(struct imap_search_run *run, const struct imap_row *row)
 	run->cache_rejected = false;
 	run->has_header = false;
 	run->has_sent_day = false;
-	run->searching = NULL;
-	run->grade = 0;
 	run->err = ERR_NONE;
-}
-
-enum err imap_search_continue(struct imap_search_run *run,
-			      imap_search_pause *pause, void *arg,
-			      enum imap_search_result *result_r)
-{
-	const struct search_node *root = run->search->root;
-	enum verdict verdict;
-
-	run->pause = pause;
-	run->pause_arg = arg;
-	run->stepped = false;
-	run->paused = false;
-	for (;; run->grade++) {
-		MUST(run->grade <= root->grade);
-		verdict = eval(run, root, (enum search_grade)run->grade);
-		if (verdict != VERDICT_UNKNOWN || run->err || run->paused)
-			break;
+	for (unsigned grade = 0; verdict == VERDICT_UNKNOWN && !run->err;
+	     grade++) {
+		MUST(grade <= root->grade);
+		verdict = eval(run, root, (enum search_grade)grade);
 	}
-	*result_r = verdict == VERDICT_YES ? IMAP_SEARCH_HIT : IMAP_SEARCH_MISS;
-	if (run->paused)
-		*result_r = IMAP_SEARCH_PAUSED;
+	*match_r = verdict == VERDICT_YES;
 	return run->err;
-}
-
-enum err imap_search_match(struct imap_search_run *run,
-			   const struct imap_row *row, bool *match_r)
-{
-	enum imap_search_result result;
-	enum err err;
-
-	imap_search_begin(run, row);
-	do
-		err = imap_search_continue(run, NULL, NULL, &result);
-	while (result == IMAP_SEARCH_PAUSED);
-	*match_r = result == IMAP_SEARCH_HIT;
-	return err;
 }

@@ -29,6 +29,18 @@ src_io_libio_a_SOURCES = \
 	src/io/network.h \
 	src/io/read_guard.c src/io/read_guard.h \
 	src/io/root_files.c src/io/root_files.h \
+	src/io/sandbox/failures.c \
+	src/io/sandbox/failures.h \
+	src/io/sandbox/jail.c \
+	src/io/sandbox/jail.h \
+	src/io/sandbox/sandbox.c \
+	src/io/sandbox/sandbox.h \
+	src/io/sandbox/serve.c \
+	src/io/sandbox/serve.h \
+	src/io/sandbox/wire.c \
+	src/io/sandbox/wire.h \
+	src/io/sandbox/workers.c \
+	src/io/sandbox/workers.h \
 	src/io/sockaddr.h \
 	src/io/tcp/segments.c src/io/tcp/segments.h \
 	src/io/stream_peer.c \

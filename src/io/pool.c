@@ -33,13 +33,28 @@ struct io_pool {
 	unsigned running_bulk; /* of them */
 	bool logins_next;      /* if both `queue` and `logins` have tasks */
 	bool stopping;
-	pthread_t thread[IO_POOL_THREADS_MAX];
+	struct list aside; /* of struct turn; they do not count as running */
+	unsigned aside_count;
+	unsigned started; /* threads, with the spare ones */
+	pthread_t thread[IO_POOL_THREADS_MAX + IO_POOL_ASIDE_MAX];
 	bool relieved;
 	bool relief_ends;
 	pthread_cond_t more_relief;
 	unsigned relief_count; /* started; only the owner's thread uses it */
 	pthread_t relief[IO_POOL_RELIEF_THREADS];
 };
+
+/* A task that is being run. */
+struct turn {
+	struct list link;
+	struct io_pool *pool;
+	uint64_t user; /* of bulk work */
+	bool is_bulk;
+	bool is_aside;
+};
+
+/* tidy: allow globals: code that waits does not know whose thread it has */
+static _Thread_local struct turn *own_turn;
 
 static void pool_added(struct io_pool *pool)
 {
@@ -94,17 +109,43 @@ static struct task *pool_pick_urgent(struct io_pool *pool)
 	return link ? LIST_ENTRY(link, struct task, link) : NULL;
 }
 
+static bool is_held(const void *arg, uint64_t user)
+{
+	const struct io_pool *pool = arg;
+	unsigned count = 0;
+
+	for (struct list *at = pool->aside.next; at != &pool->aside;
+	     at = at->next) {
+		const struct turn *turn = LIST_ENTRY(at, struct turn, link);
+
+		count += turn->is_bulk && turn->user == user;
+	}
+	return count >= IO_POOL_USER_ASIDE_MAX;
+}
+
 /* The task for a free thread; NULL if there is none that it may run. */
-static struct task *pool_pick(struct io_pool *pool, bool *bulk_r)
+static struct task *pool_pick(struct io_pool *pool, struct turn *turn)
 {
 	bool last = pool->threads > 1 && pool->running == pool->threads - 1;
-	bool no_bulk = fair_queue_empty(&pool->bulk) ||
-		       (last && pool->running_bulk == pool->running);
+	bool no_bulk =
+		!fair_queue_skip(&pool->bulk, is_held, pool, &turn->user) ||
+		(last && pool->running_bulk == pool->running);
 	bool bulk_first = !no_bulk && last && pool->running_bulk == 0;
 	struct task *task = bulk_first ? NULL : pool_pick_urgent(pool);
 
-	*bulk_r = !task && !no_bulk;
-	return *bulk_r ? fair_queue_take(&pool->bulk) : task;
+	turn->is_bulk = !task && !no_bulk;
+	return turn->is_bulk ? fair_queue_take(&pool->bulk) : task;
+}
+
+static void turn_leave(struct io_pool *pool, struct turn *turn)
+{
+	if (turn->is_aside) {
+		list_remove(&turn->link);
+		pool->aside_count--;
+	} else {
+		pool->running--;
+		pool->running_bulk -= turn->is_bulk;
+	}
 }
 
 /*
@@ -117,8 +158,10 @@ static void *pool_main(void *arg)
 
 	MUST(pthread_mutex_lock(&pool->lock) == 0);
 	for (;;) {
-		bool bulk;
-		struct task *task = pool_pick(pool, &bulk);
+		struct turn turn = { .pool = pool };
+		struct task *task = pool->running < pool->threads
+					    ? pool_pick(pool, &turn)
+					    : NULL;
 
 		if (!task && pool->stopping)
 			break;
@@ -128,18 +171,40 @@ static void *pool_main(void *arg)
 		}
 		pool->waiting--;
 		pool->running++;
-		pool->running_bulk += bulk;
+		pool->running_bulk += turn.is_bulk;
 		/* What was held back may have become another thread's turn. */
 		if (pool->waiting > 0)
 			MUST(pthread_cond_signal(&pool->more) == 0);
 		MUST(pthread_mutex_unlock(&pool->lock) == 0);
+		own_turn = &turn;
 		task->run(task);
+		own_turn = NULL;
 		MUST(pthread_mutex_lock(&pool->lock) == 0);
-		pool->running--;
-		pool->running_bulk -= bulk;
+		turn_leave(pool, &turn);
 	}
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
 	return NULL;
+}
+
+void io_pool_step_aside(void)
+{
+	struct turn *turn = own_turn;
+	struct io_pool *pool = turn ? turn->pool : NULL;
+
+	if (!pool || turn->is_aside || pool->threads == 1)
+		return;
+	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	if (!pool->stopping && pool->aside_count < IO_POOL_ASIDE_MAX &&
+	    !(turn->is_bulk && is_held(pool, turn->user))) {
+		turn_leave(pool, turn);
+		turn->is_aside = true;
+		list_append(&pool->aside, &turn->link);
+		if (pool->started < pool->threads + ++pool->aside_count)
+			sys_thread_start(&pool->thread[pool->started++],
+					 "spare", pool_main, pool);
+		MUST(pthread_cond_signal(&pool->more) == 0);
+	}
+	MUST(pthread_mutex_unlock(&pool->lock) == 0);
 }
 
 /* Logins and bulk work take turns. */
@@ -207,7 +272,8 @@ struct io_pool *io_pool_new(const char *name, unsigned threads)
 
 	MUST(threads >= 1 && threads <= IO_POOL_THREADS_MAX);
 	pool->executor.post = pool_post;
-	pool->threads = threads;
+	pool->threads = pool->started = threads;
+	list_init(&pool->aside);
 	MUST(pthread_mutex_init(&pool->lock, NULL) == 0);
 	MUST(pthread_cond_init(&pool->more, NULL) == 0);
 	MUST(pthread_cond_init(&pool->more_relief, NULL) == 0);
@@ -233,7 +299,7 @@ void io_pool_free(struct io_pool **poolp)
 	pool->stopping = true;
 	MUST(pthread_cond_broadcast(&pool->more) == 0);
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
-	for (unsigned i = 0; i < pool->threads; i++)
+	for (unsigned i = 0; i < pool->started; i++)
 		sys_thread_join(pool->thread[i]);
 	MUST(pool->waiting == 0);
 	MUST(pthread_cond_destroy(&pool->more) == 0);

@@ -22,6 +22,10 @@
 #define IO_POOL_THREADS_MAX 64
 #define IO_POOL_RELIEF_THREADS 2
 
+/* Tasks that have stepped aside: in all, and of one user. */
+#define IO_POOL_ASIDE_MAX 8
+#define IO_POOL_USER_ASIDE_MAX 2
+
 /*
  * Tasks waiting in a pool, whoever posted them: above the most sessions a node
  * takes, each of which has one step under way. More is a leak and panics.
@@ -55,6 +59,14 @@ void io_pool_post_login(struct io_pool *pool, uint64_t client,
  */
 void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
 		       task_run *run);
+
+/*
+ * For a task that waits for another process: a spare thread takes its place
+ * until it ends. While a user has IO_POOL_USER_ASIDE_MAX such tasks, no other
+ * of theirs begins. Does nothing at a limit, or outside a pool of several
+ * threads.
+ */
+void io_pool_step_aside(void);
 
 /*
  * While `on`, IO_POOL_RELIEF_THREADS more threads run logins and bulk work, and

@@ -14,6 +14,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/sandbox/planted.h"
 #include "base/unicode.h"
 #include "mail/charset_labels.h"
 #include "mail/jis.h"
@@ -436,6 +437,7 @@ void mail_converter_feed(struct mail_converter *conv, struct slice in,
 	bool joined = conv->wait.len > 0;
 	struct slice rest = in;
 
+	PLANTED_BUG("charset", in);
 	if (joined) {
 		buf_add_slice(&conv->wait, in);
 		rest = buf_slice(&conv->wait);

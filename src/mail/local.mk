@@ -13,6 +13,8 @@ src_mail_libmail_a_SOURCES = \
 	src/mail/fold.c src/mail/fold.h \
 	src/mail/header.c src/mail/header.h \
 	src/mail/html.c src/mail/html.h \
+	src/mail/inspect.c \
+	src/mail/inspect.h \
 	src/mail/jis.c src/mail/jis.h \
 	src/mail/lex.c src/mail/lex.h \
 	src/mail/match.c src/mail/match.h \

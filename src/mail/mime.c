@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/sandbox/planted.h"
 #include "mail/content.h"
 #include "mail/envelope.h"
 #include "mail/header.h"
@@ -424,6 +425,7 @@ static void mime_feed_rest(struct mime_parser *p, struct slice in)
 
 void mime_parser_feed(struct mime_parser *parser, struct slice octets)
 {
+	PLANTED_BUG("mime", octets);
 	while (octets.len > 0) {
 		if (parser->pieces > 0) {
 			octets = mime_feed_piece(parser, octets);

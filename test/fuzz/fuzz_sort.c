@@ -6,7 +6,7 @@
  */
 #include "base/panic.h"
 #include "base/unicode.h"
-#include "imap/sort/job.h"
+#include "../support/sort_give.h"
 #include "mail/preview.h"
 
 #define MESSAGES_MAX 64
@@ -59,7 +59,7 @@ static void check_order(struct sort_keys *keys, const struct sort_order *order,
 			continue;
 		row.arg = &messages[sort_job_wanted(job) - 1];
 		row.size = messages[sort_job_wanted(job) - 1].len;
-		MUST(!sort_job_give(job, &row));
+		sort_give_wanted(job, &row);
 	}
 	result = sort_job_result(job, arena);
 	sort_result_pack(&result, &packed);

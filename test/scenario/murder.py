@@ -260,6 +260,11 @@ login = { %s };
         self.process = None
         if status != 0:
             self.fail("murderd ended with status %d" % status)
+        if ("planted_bugs" not in self.env.get("MURDER_TUNE", "")
+                and os.path.isfile(self.log)):
+            lines = re.findall("event=(?:job_failed|sandbox_output).*",
+                               self.log_text())
+            assert not lines, "\n".join(lines[:60])
 
     def kill(self):
         self.process.kill()

@@ -207,3 +207,7 @@ unsigned io_pool_waiting(struct io_pool *pool)
 void io_pool_relieve(struct io_pool *pool unused_arg, bool on unused_arg)
 {
 }
+
+void io_pool_step_aside(void)
+{
+}

@@ -25,7 +25,6 @@ struct sort_job {
 	const struct uidset *uids;
 	size_t range; /* the next message to load */
 	uint32_t offset;
-	struct sort_scratch scratch;
 
 	uint32_t *entries; /* their numbers, by rising UID */
 	uint32_t count;
@@ -241,6 +240,18 @@ uint32_t sort_job_wanted(const struct sort_job *job)
 	return job->uids->ranges[job->range].first + job->offset;
 }
 
+size_t sort_job_upcoming(const struct sort_job *job, uint32_t *uids_r,
+			 size_t max)
+{
+	struct sort_job ahead = *job;
+	size_t count = 0;
+
+	for (; count < max && ahead.range < job->uids->count;
+	     sort_job_skip(&ahead))
+		uids_r[count++] = sort_job_wanted(&ahead);
+	return count;
+}
+
 void sort_job_skip(struct sort_job *job)
 {
 	if (sort_job_wanted(job) < job->uids->ranges[job->range].last) {
@@ -258,15 +269,24 @@ static void take(struct sort_job *job)
 	sort_job_skip(job);
 }
 
-enum err sort_job_give(struct sort_job *job, const struct sort_row *row)
+static struct sort_entry *entry_of(struct sort_job *job, uint32_t uid)
 {
-	enum err err = sort_keys_fill(
-		job->keys, sort_keys_entry(job->keys, job->entries[job->count]),
-		job->fields, row, &job->scratch);
+	return sort_keys_entry(job->keys, sort_keys_find(job->keys, uid));
+}
 
-	if (!err)
-		take(job);
-	return err;
+unsigned sort_job_lacks(struct sort_job *job, uint32_t uid)
+{
+	return job->fields & ~(unsigned)entry_of(job, uid)->fields;
+}
+
+bool sort_job_give(struct sort_job *job, uint32_t uid,
+		   const struct sort_row *row, struct slice extract)
+{
+	struct sort_entry *entry = entry_of(job, uid);
+
+	return sort_keys_fill(job->keys, entry,
+			      job->fields & ~(unsigned)entry->fields, row,
+			      extract);
 }
 
 /* Entries are mostly in UID order, which saves a cache miss in the hash. */
@@ -342,7 +362,6 @@ void sort_job_free(struct sort_job **jobp)
 	if (!job)
 		return;
 	*jobp = NULL;
-	sort_scratch_fini(&job->scratch);
 	mem_free(job->entries);
 	merge_fini(&job->messages);
 	merge_fini(&job->texts);

@@ -30,9 +30,16 @@ enum sort_state sort_job_step(struct sort_job *job);
 /* After SORT_NEEDS_ROW: the UID of the message. */
 uint32_t sort_job_wanted(const struct sort_job *job);
 
-/* After an error, which is of row->read, the message is still wanted. */
-must_use enum err sort_job_give(struct sort_job *job,
-				const struct sort_row *row);
+/* That UID and those after it, `max` at most. Returns their number. */
+size_t sort_job_upcoming(const struct sort_job *job, uint32_t *uids_r,
+			 size_t max);
+
+/* The fields that are missing for this message: the wanted or a later one. */
+unsigned sort_job_lacks(struct sort_job *job, uint32_t uid);
+
+/* Gives their extract (extract.h). False: it is malformed. */
+must_use bool sort_job_give(struct sort_job *job, uint32_t uid,
+			    const struct sort_row *row, struct slice extract);
 
 /* The message has been expunged, and is left out of the result. */
 void sort_job_skip(struct sort_job *job);

@@ -13,7 +13,6 @@
 #include "base/err.h"
 #include "imap/sort/numbering.h"
 #include "imap/sort/order.h"
-#include "mail/charset.h"
 
 /* Bytes of a base subject, name or address that are compared. */
 #define SORT_TEXT_MAX 1024
@@ -26,6 +25,9 @@
 
 /* A set of fields has the bit 1 << key for each enum sort_key, and this. */
 #define SORT_FIELD_REFERENCES (1u << SORT_KEYS)
+
+/* Those that need no look into the message. */
+#define SORT_ROW_FIELDS (1U << SORT_ARRIVAL | 1U << SORT_SIZE)
 
 struct sort_entry {
 	uint32_t uid;
@@ -78,18 +80,6 @@ struct sort_row {
 	void *arg;
 };
 
-/* Memory for making keys. Zeroed: ready. */
-struct sort_scratch {
-	struct arena arena;
-	struct mail_charsets charsets;
-	struct buf header;
-	struct buf text;
-	bool undecoded; /* `text` has an encoded word in an unknown charset */
-	struct buf folded;
-};
-
-void sort_scratch_fini(struct sort_scratch *scratch);
-
 struct sort_keys *sort_keys_new(const struct sort_secret *secret);
 void sort_keys_free(struct sort_keys **keysp);
 size_t sort_keys_bytes(struct sort_keys *keys);
@@ -112,11 +102,10 @@ static inline struct sort_entry *sort_keys_entry(const struct sort_keys *keys,
 	return (struct sort_entry *)(void *)keys->entries.data + (number - 1);
 }
 
-/* Makes those of `fields` that the entry lacks. Errors are of row->read. */
-must_use enum err sort_keys_fill(struct sort_keys *keys,
-				 struct sort_entry *entry, unsigned fields,
-				 const struct sort_row *row,
-				 struct sort_scratch *scratch);
+/* Sets `fields`. False: their extract is malformed; the entry is unchanged. */
+must_use bool sort_keys_fill(struct sort_keys *keys, struct sort_entry *entry,
+			     unsigned fields, const struct sort_row *row,
+			     struct slice extract);
 
 /* The string of a number above 0, in a form that compares byte by byte. */
 struct slice sort_texts_get(const struct sort_texts *texts, uint32_t number);

@@ -42,8 +42,8 @@ static bool is_recent(uint64_t then_s)
 	       CRASHES_RECENT_S;
 }
 
-static void add_subject(struct log_event *event,
-			const struct work_subject *subject)
+void crashes_log_subject(struct log_event *event,
+			 const struct work_subject *subject)
 {
 	if (subject->mailbox != 0)
 		log_event_number(event, "mailbox_id", subject->mailbox);
@@ -124,7 +124,7 @@ static void log_record(const struct crash_record *record)
 		log_event_text(&event, "task", record->task);
 	if (record->step.len > 0)
 		log_event_text(&event, "step", record->step);
-	add_subject(&event, &record->subject);
+	crashes_log_subject(&event, &record->subject);
 	log_event_write(&event, LOG_LEVEL_ERROR);
 	while (lines.len > 0) {
 		struct slice frame = slice_cut(&lines, '\n');
@@ -195,7 +195,7 @@ static void note_met(struct culprit *culprit, const struct in_hand *work)
 		return;
 	log_event_begin(&event, "set_aside");
 	log_event_str(&event, "task", work->task);
-	add_subject(&event, &work->subject);
+	crashes_log_subject(&event, &work->subject);
 	log_event_write(&event, LOG_LEVEL_ERROR);
 }
 

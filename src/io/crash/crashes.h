@@ -5,6 +5,7 @@
 #define IO_CRASH_CRASHES_H
 
 #include "base/crash/record.h"
+#include "base/log_event.h"
 
 #define CRASHES_TO_SET_ASIDE 3
 #define CRASHES_RECENT_S 3600
@@ -33,5 +34,9 @@ bool crashes_set_aside(const struct in_hand *work);
  * the last work that was.
  */
 unsigned crashes_count_set_aside(struct in_hand *last_r);
+
+/* Adds the fields that name the subject. */
+void crashes_log_subject(struct log_event *event,
+			 const struct work_subject *subject);
 
 #endif

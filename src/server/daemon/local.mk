@@ -6,6 +6,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/daemon/dav_sites.c \
 	src/server/daemon/dav_sites.h \
 	src/server/daemon/hooks.c \
+	src/server/daemon/sandbox_jobs.c \
+	src/server/daemon/sandbox_jobs.h \
 	src/server/daemon/node.c \
 	src/server/daemon/node_init.c \
 	src/server/daemon/node_join.c \

@@ -105,7 +105,7 @@ static void make_threads(struct node *node, struct server *server)
 	server->address_count = node_address_count(settings);
 	server_init(server, node, loops);
 	node->budget = (struct node_budget){
-		.readers = loops + IO_POOL_THREADS_MAX +
+		.readers = loops + IO_POOL_THREADS_MAX + IO_POOL_ASIDE_MAX +
 			   IO_POOL_RELIEF_THREADS + OTHER_READERS,
 		.read_files = server->capacity->read_files,
 		.upload_files = server->capacity->upload_files,

@@ -48,7 +48,6 @@ struct pass {
 	bool failed; /* a row or a body could not be read */
 	uint64_t parsed;
 	uint64_t worked_ms; /* in the last slice */
-	struct structure_maker maker;
 
 	struct mailgroup_structure batch[MAILGROUP_STRUCTURES_MAX];
 	size_t count;
@@ -158,18 +157,16 @@ static void add_to_batch(struct pass *pass, struct slice structure)
 			 pass->group->number, pass->parsed);
 }
 
-static void parse(struct pass *pass, struct body_store *bodies, uint64_t end_ms)
+static void parse(struct pass *pass, struct body_store *bodies)
 {
 	struct buf made = { 0 };
 
-	if (structure_maker_run(&pass->maker, bodies, &pass->at.hash, end_ms,
-				&made)) {
+	if (structure_make(bodies, &pass->at.hash, pass->at.mailbox,
+			   pass->at.uid, &made))
 		pass->failed = true;
-		pass->repair = REPAIR_NONE;
-	} else if (made.len > 0) {
+	else
 		add_to_batch(pass, buf_slice(&made));
-		pass->repair = REPAIR_NONE;
-	}
+	pass->repair = REPAIR_NONE;
 	buf_fini(&made);
 }
 
@@ -225,7 +222,7 @@ static void work(struct task *task)
 
 	do {
 		if (pass->repair == REPAIR_PARTS)
-			parse(pass, reparse->node->bodies, end_ms);
+			parse(pass, reparse->node->bodies);
 		else if (pass->repair == REPAIR_ID_FORM)
 			add_id_form(pass, reparse->node->bodies);
 		else
@@ -249,7 +246,6 @@ static void rest(struct reparse *reparse)
 
 static void pass_end(struct pass *pass)
 {
-	structure_maker_reset(&pass->maker);
 	arena_fini(&pass->arena);
 	buf_fini(&pass->old);
 	*pass = (struct pass){ .group = NULL };

@@ -12,11 +12,11 @@
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "imap/append/url.h"
+#include "node/bodies/inspection.h"
 #include "proxy/channel_fields.h"
 #include "server/mailbox/imap_op.h"
 #include "server/query/query_bodies.h"
 
-#define PARSE_CHUNK 65536 /* bytes that are read and parsed at a time */
 #define ANSWER_MAX 64
 
 /* ---- at the replica ---- */
@@ -43,29 +43,29 @@ static bool decode_request(struct slice bytes, struct request *request_r)
 	return unpack_ok(&in) && in.rest.len == 0;
 }
 
+static enum err read_body(void *arg, const struct inspected *message,
+			  uint64_t offset, size_t len, struct buf *out)
+{
+	return query_read_body(arg, &message->hash, offset, len, out);
+}
+
 /* For a message whose structure was too large to be kept in its row. */
-static enum err parse_body(struct query_run *run,
+static enum err parse_body(struct query_run *run, uint64_t mailbox,
 			   const struct mailgroup_row *row, struct arena *arena,
 			   const struct mime_part **root_r)
 {
-	struct mime_parser *parser = mime_parser_new(arena);
-	struct buf chunk = { 0 };
-	enum err err = ERR_NONE;
+	const struct inspection how = { .read = read_body, .arg = run };
+	const struct inspected message = { .hash = row->hash,
+					   .size = row->size,
+					   .mailbox = mailbox,
+					   .uid = row->uid };
+	struct buf made = { 0 };
+	enum err err = inspection_parse(&how, &message, &made);
 
-	for (uint64_t at = 0; !err && at < row->size; at += PARSE_CHUNK) {
-		buf_clear(&chunk);
-		err = query_read_body(run, &row->hash, at,
-				      row->size - at < PARSE_CHUNK
-					      ? (size_t)(row->size - at)
-					      : PARSE_CHUNK,
-				      &chunk);
-		if (!err)
-			mime_parser_feed(parser, buf_slice(&chunk));
-	}
-	*root_r = mime_parser_finish(parser);
-	mime_parser_free(&parser);
-	buf_fini(&chunk);
-	return err;
+	if (err)
+		return err;
+	arena_adopt(arena, made.data, made.len);
+	return mail_structure_decode(buf_slice(&made), arena, root_r);
 }
 
 static enum err find_section(struct query_run *run,
@@ -83,7 +83,7 @@ static enum err find_section(struct query_run *run,
 	if (row->structure.len == 0 ||
 	    mail_structure_decode(row->structure, &arena, &root) ||
 	    (request->depth > 0 && mail_structure_may_lack_parts(root)))
-		err = parse_body(run, row, &arena, &root);
+		err = parse_body(run, request->mailbox, row, &arena, &root);
 	if (!err && mail_section_find(root, request->part, request->depth,
 				      request->section, range_r, NULL))
 		err = ERR_INVALID;

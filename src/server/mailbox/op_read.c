@@ -8,10 +8,7 @@
  */
 #include "server/mailbox/op_read.h"
 
-#include "base/mem.h"
-#include "io/clock.h"
-#include "mail/mime.h"
-#include "mail/structure.h"
+#include "node/bodies/inspection.h"
 #include "server/mailbox/imap_copy.h"
 #include "node/core/node.h"
 
@@ -187,56 +184,22 @@ const struct imap_op_type op_read =
 
 /* ---- STRUCTURE ---- */
 
-#define STRUCTURE_CHUNK 65536 /* octets read and parsed at a time */
-
 struct structure_op {
 	struct imap_op op;
 	struct courier_fetch fetch;
 	bool fetched; /* or tried */
-	struct structure_maker maker;
-	bool made;
 };
 
-void structure_maker_reset(struct structure_maker *maker)
+enum err structure_make(struct body_store *bodies, const struct sha256 *hash,
+			uint64_t mailbox, uint32_t uid, struct buf *out)
 {
-	if (maker->parser)
-		mime_parser_free(&maker->parser);
-	arena_fini(&maker->arena);
-	maker->offset = 0;
-}
+	const struct inspection how = { .bodies = bodies };
+	struct inspected message = { .hash = *hash,
+				     .mailbox = mailbox,
+				     .uid = uid };
+	enum err err = body_length(bodies, hash, &message.size);
 
-enum err structure_maker_run(struct structure_maker *maker,
-			     struct body_store *bodies,
-			     const struct sha256 *hash, uint64_t end_ms,
-			     struct buf *out)
-{
-	uint8_t *chunk = mem_alloc(STRUCTURE_CHUNK);
-	size_t got = 0;
-	enum err err;
-
-	if (!maker->parser)
-		maker->parser = mime_parser_new(&maker->arena);
-	do {
-		err = body_read(bodies, hash, maker->offset, chunk,
-				STRUCTURE_CHUNK, &got);
-		if (err)
-			break;
-		mime_parser_feed(maker->parser, slice_of(chunk, got));
-		maker->offset += got;
-	} while (got == STRUCTURE_CHUNK && clock_mono_ms(io_clock()) < end_ms);
-	mem_free(chunk);
-	if (!err && got == STRUCTURE_CHUNK)
-		return ERR_NONE;
-	if (!err) {
-		const struct mime_part *root =
-			mime_parser_finish(maker->parser);
-
-		/* Growing in steps would leave as much again in this heap. */
-		buf_reserve(out, arena_used(&maker->arena));
-		err = mail_structure_encode(root, MAIL_STRUCTURE_MAX, out);
-	}
-	structure_maker_reset(maker);
-	return err;
+	return err ? err : inspection_parse(&how, &message, out);
 }
 
 static enum err structure_work(struct flow *flow)
@@ -244,24 +207,17 @@ static enum err structure_work(struct flow *flow)
 	struct structure_op *op = flow->owner;
 	struct imap_ask_structure *ask =
 		container_of(op->op.ask, struct imap_ask_structure, ask);
-	uint64_t end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
 	struct buf octets = { 0 };
-	enum err err = structure_maker_run(&op->maker, flow->node->bodies,
-					   &ask->body, end_ms, &octets);
+	enum err err = structure_make(flow->node->bodies, &ask->body,
+				      op->op.mailbox, 0, &octets);
 
-	op->made = octets.len > 0;
-	if (op->made) {
+	if (!err) {
 		ask->structure = buf_slice(&octets);
 		arena_adopt(ask->ask.arena, octets.data, octets.len);
 	} else {
 		buf_fini(&octets);
 	}
 	return err;
-}
-
-static void structure_fini(struct imap_op *base)
-{
-	structure_maker_reset(&((struct structure_op *)base)->maker);
 }
 
 enum {
@@ -285,12 +241,9 @@ static struct flow_next continue_parsing(struct flow *flow)
 		container_of(op->op.ask, struct imap_ask_structure, ask);
 	enum err err = flow->err;
 
-	if (!err && !op->made)
-		return mail_access_is_deserted(op->op.access)
-			       ? flow_end(flow, ERR_UNAVAILABLE)
-			       : flow_go(flow, PARSE);
 	if (op->fetched || !courier_can_fetch(err)) {
-		op->op.unreadable = err == ERR_IO || err == ERR_BUSY;
+		op->op.unreadable = err == ERR_IO || err == ERR_BUSY ||
+				    err == ERR_UNAVAILABLE;
 		return flow_end(flow, err);
 	}
 	op->fetched = true;
@@ -305,4 +258,4 @@ static const struct flow_step structure_steps[] = {
 };
 
 const struct imap_op_type op_structure =
-	IMAP_OP("FETCH", structure_steps, struct structure_op, structure_fini);
+	IMAP_OP("FETCH", structure_steps, struct structure_op, NULL);

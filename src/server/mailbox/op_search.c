@@ -1,23 +1,25 @@
 /*
  * SEARCH over candidates, in slices on workers.
  *
- * Each slice is one task with a transaction of its own of at most SLICE_ROWS
- * rows or WORKER_SLICE_MS; between two slices other work has its turn, and the
- * search ends if its client has left. A slice can end inside a message: the
- * next one finishes that from a copy of its row. A body that is not here ends a
- * slice, is fetched, and its row is judged again. A structure that must be made
- * from its body waits for one of the user's shares (memory_shares.h), and so
- * does a search with a great many text keys.
+ * Each slice is one task of about WORKER_SLICE_MS; between two slices other
+ * work has its turn. A slice reads rows in a transaction. Messages that their
+ * rows do not decide make a batch, which the sandbox matches after the
+ * transaction. A body that is not here ends the slice and is fetched; then the
+ * batch goes on.
+ *
+ * The search ends if its client has left, also inside a message. One with a
+ * great many text keys waits for one of the user's shares (memory_shares.h).
  *
  * The first slices rule out candidates: by the MODSEQ index and the \Seen
  * bitmap, and then by the search index (narrowing.h).
  */
+#include <stdatomic.h>
+
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
-#include "imap/search.h"
+#include "imap/jobs/search_job.h"
 #include "io/clock.h"
-#include "io/crash/crashes.h"
-#include "mail/structure.h"
+#include "node/bodies/inspection.h"
 #include "server/conn/capacity.h"
 #include "server/mailbox/imap_copy.h"
 #include "server/mailbox/mailbox_view.h"
@@ -30,6 +32,11 @@
 
 #define SLICE_ROWS 2048
 
+#define BATCH_WORK ((uint64_t)2 << 20) /* bytes to match, for all keys */
+#define BATCH_MEMORY ((size_t)128 * 1024)
+#define READ_AHEAD ((size_t)32 * 1024) /* all text of most messages */
+#define WATCH_MS 100
+
 /* A seek costs about as much as reading so many rows in order. */
 #define ROWS_PER_SEEK 8
 
@@ -41,20 +48,21 @@ struct search_op {
 	struct narrowing *narrowing;
 	const struct uidset *candidates; /* NULL: still being narrowed */
 	struct imap_search_run *run;
-	struct imap_search_reader reader;
-	struct arena arena;  /* of one row */
-	struct imap_row row; /* being judged */
-	struct in_hand work;
-	bool is_set_aside;
-	bool paused;     /* inside it */
 	uint64_t end_ms; /* of the slice */
-	struct structure_maker maker;
-	struct buf structure;       /* made from a body */
-	struct memory_ticket share; /* for that */
-	bool many_keys;             /* it keeps the share to its end */
-	bool needs_share;           /* none was free */
-	uint32_t from;              /* UID to go on from; 0: the end */
-	enum err err;
+	struct inspection batch;
+	struct buf common;   /* of the batch, as are the next five */
+	struct buf messages; /* struct inspected */
+	struct buf modseqs;
+	struct buf detail;
+	struct arena arena;
+	uint64_t work;
+	bool lacked_ids;
+	struct timer watch; /* during a slice */
+	atomic_bool is_deserted;
+	struct memory_ticket share;
+	bool many_keys;   /* it keeps a share to its end */
+	bool needs_share; /* none was free */
+	uint32_t from;    /* UID to go on from; 0: the end */
 	struct courier_fetch fetch;
 	bool missing; /* fetch.hash has to be fetched */
 	bool tried;   /* it was */
@@ -63,26 +71,6 @@ struct search_op {
 static struct imap_ask_search *search_ask(struct imap_op *op)
 {
 	return container_of(op->ask, struct imap_ask_search, ask);
-}
-
-static enum err read_body(struct imap_search_reader *reader,
-			  const struct imap_row *row, uint64_t offset,
-			  size_t len, struct buf *out)
-{
-	struct search_op *op = container_of(reader, struct search_op, reader);
-	uint8_t *to = buf_reserve(out, len);
-	size_t got;
-	enum err err;
-
-	if (op->is_set_aside)
-		return ERR_CANNOT;
-	err = body_read(op->op.access->loop->node->bodies, &row->body, offset,
-			to, len, &got);
-	if (!err && got != len)
-		err = ERR_CORRUPT;
-	if (!err)
-		out->len += len;
-	return err;
 }
 
 static struct memory_shares *shares_of(const struct search_op *op)
@@ -98,103 +86,116 @@ static bool take_share(struct search_op *op)
 	return !op->needs_share;
 }
 
-static void release_share(struct search_op *op)
+static void add_match(struct imap_ask_search *ask, uint32_t uid,
+		      uint64_t modseq)
 {
-	if (!op->many_keys)
-		memory_shares_drop_structure(shares_of(op), &op->share);
+	struct uidset *matches = &ask->matches;
+
+	uidset_add(matches, uid, uid);
+	if (uid == matches->ranges[0].first)
+		ask->first_modseq = modseq;
+	if (uid == matches->ranges[matches->count - 1].last)
+		ask->last_modseq = modseq;
+	if (modseq > ask->max_modseq)
+		ask->max_modseq = modseq;
 }
 
-static enum err make_structure(struct imap_search_reader *reader,
-			       const struct imap_row *row,
-			       struct slice *structure_r)
+static bool is_slice_over(const struct search_op *op)
 {
-	struct search_op *op = container_of(reader, struct search_op, reader);
-	enum err err;
-
-	buf_fini(&op->structure);
-	*structure_r = SLICE_NONE;
-	if (op->is_set_aside)
-		return ERR_CANNOT;
-	if (!take_share(op))
-		return ERR_NONE;
-	err = structure_maker_run(&op->maker, op->op.access->loop->node->bodies,
-				  &row->body, op->end_ms, &op->structure);
-	*structure_r = buf_slice(&op->structure);
-	if (op->structure.len > 0 &&
-	    op->structure.len <= MAIL_STRUCTURE_CACHED_MAX)
-		release_share(op);
-	return err;
-}
-
-static void add_match(struct imap_ask_search *ask, const struct imap_row *row)
-{
-	if (!ask->matches.count)
-		ask->first_modseq = row->modseq;
-	ask->last_modseq = row->modseq;
-	if (row->modseq > ask->max_modseq)
-		ask->max_modseq = row->modseq;
-	uidset_add(&ask->matches, row->uid, row->uid);
-}
-
-/* The body of a row is wanted from elsewhere, if that was not tried yet. */
-static bool is_worth_fetching(const struct search_op *op,
-			      const struct imap_row *row, enum err err)
-{
-	return courier_can_fetch(err) &&
-	       !(op->tried && sha256_eq(&op->fetch.hash, &row->body));
-}
-
-static bool is_slice_over(void *arg)
-{
-	const struct search_op *op = arg;
-
 	return clock_mono_ms(io_clock()) >= op->end_ms;
 }
 
-/* Of a message that is set aside, only flags, dates and size can be tested. */
-static void begin_row(struct search_op *op)
-{
-	const struct imap_ask_search *ask = search_ask(&op->op);
+/* ---- the batch ---- */
 
-	op->work = (struct in_hand){ .task = "searching" };
-	if (imap_search_wants(ask->program) & IMAP_ROWS_STRUCTURE)
-		op->work.subject = (struct work_subject){
-			.key = in_hand_key(&op->row.body),
-			.mailbox = ask->view->mailbox_id,
-			.uid = op->row.uid,
-		};
-	op->is_set_aside = crashes_set_aside(&op->work);
-	if (op->is_set_aside)
-		op->row.structure = SLICE_NONE;
-	imap_search_begin(op->run, &op->row);
+static bool take_verdict(void *arg, size_t index, struct slice result)
+{
+	struct search_op *op = arg;
+	const uint64_t *modseqs = (const void *)op->modseqs.data;
+
+	if (result.len != 1)
+		return false;
+	if (result.data[0] & SEARCH_JOB_HIT)
+		add_match(search_ask(&op->op), op->batch.messages[index].uid,
+			  modseqs[index]);
+	op->lacked_ids |= (result.data[0] & SEARCH_JOB_LACKED_IDS) != 0;
+	return true;
 }
 
-/*
- * Goes on with op->row; false: the slice ends here. A body that cannot be read
- * or is set aside fails the search, because it might match.
- */
-static bool judge(struct search_op *op)
+static bool is_unwanted(void *arg)
 {
-	const struct imap_row *row = &op->row;
-	enum imap_search_result result;
-	struct in_hand outer = in_hand_set(op->work);
-	enum err err =
-		imap_search_continue(op->run, is_slice_over, op, &result);
+	return atomic_load(&((struct search_op *)arg)->is_deserted);
+}
 
-	(void)in_hand_set(outer);
-	op->paused = result == IMAP_SEARCH_PAUSED;
-	if (op->paused)
-		return false;
-	op->missing = is_worth_fetching(op, row, err);
-	if (op->missing)
-		op->fetch.hash = row->body;
-	else
-		op->err = err;
-	if (!err && result == IMAP_SEARCH_HIT)
-		add_match(search_ask(&op->op), row);
-	op->from = op->missing ? row->uid : row->uid + 1;
+static void clear_batch(struct search_op *op)
+{
+	op->batch.done = op->batch.count = 0;
+	op->work = 0;
+	buf_clear(&op->common);
+	buf_clear(&op->messages);
+	buf_clear(&op->modseqs);
 	arena_clear(&op->arena);
-	return !op->err && !op->missing && !is_slice_over(op);
+}
+
+/* A message that cannot be read fails the search, because it might match. */
+static enum err run_batch(struct search_op *op)
+{
+	const struct inspected *failed;
+	enum err err;
+
+	op->batch.common = buf_slice(&op->common);
+	op->batch.messages = (const void *)op->messages.data;
+	err = inspection_run(&op->batch);
+	if (!err) {
+		clear_batch(op);
+		return ERR_NONE;
+	}
+	failed = &op->batch.messages[op->batch.done];
+	op->missing = courier_can_fetch(err) &&
+		      !(op->tried && sha256_eq(&op->fetch.hash, &failed->hash));
+	op->fetch.hash = failed->hash;
+	return op->missing ? ERR_NONE : err;
+}
+
+/* False: the batch is full. */
+static bool add_to_batch(struct search_op *op, const struct imap_row *row,
+			 struct slice structure)
+{
+	struct inspected message = {
+		.hash = row->body,
+		.size = row->size,
+		.structure = arena_slice(&op->arena, structure),
+		.mailbox = search_ask(&op->op)->view->mailbox_id,
+		.uid = row->uid,
+	};
+	bool reads_all = op->batch.ahead > 0 || structure.len == 0;
+
+	buf_clear(&op->detail);
+	search_job_detail(row, &op->detail);
+	message.detail = arena_slice(&op->arena, buf_slice(&op->detail));
+	buf_add(&op->messages, &message, sizeof(message));
+	buf_add(&op->modseqs, &row->modseq, sizeof(row->modseq));
+	op->work += op->batch.passes * (reads_all ? row->size : structure.len);
+	return ++op->batch.count < INSPECT_MESSAGES_MAX &&
+	       op->work < BATCH_WORK && arena_used(&op->arena) < BATCH_MEMORY;
+}
+
+/* ---- rows ---- */
+
+/* False: the transaction ends here. */
+static bool judge(struct search_op *op, struct mailgroup_row *stored)
+{
+	struct slice structure = stored->structure;
+	struct imap_row row;
+	bool is_hit;
+
+	stored->structure = SLICE_NONE;
+	mailbox_row_copy(stored, &op->arena, &row);
+	op->from = row.uid + 1;
+	if (!imap_search_match_row(op->run, &row, &is_hit))
+		return add_to_batch(op, &row, structure);
+	if (is_hit)
+		add_match(search_ask(&op->op), row.uid, row.modseq);
+	return true;
 }
 
 /* Rows first..last, until the slice is used up: false. */
@@ -211,24 +212,10 @@ static bool search_range(struct search_op *op, struct store_txn *txn,
 
 	mailgroup_walk_begin(&walk, txn, ask->view->mailbox_id,
 			     op->op.access->user.id, first, last, parts);
-	while (more && mailgroup_walk_next(&walk, &row)) {
-		mailbox_row_copy(&row, &op->arena, &op->row);
-		begin_row(op);
-		buf_fini(&op->structure); /* of the row before */
-		release_share(op);
-		more = judge(op) && --*left > 0;
-	}
+	while (more && mailgroup_walk_next(&walk, &row))
+		more = judge(op, &row) && --*left > 0 && !is_slice_over(op);
 	mailgroup_walk_end(&walk);
 	return more;
-}
-
-static void name_keywords(struct search_op *op, struct store_txn *txn)
-{
-	struct mailgroup_keywords keywords;
-
-	mailgroup_keywords_get(txn, search_ask(&op->op)->view->mailbox_id,
-			       &keywords);
-	imap_search_run_keywords(op->run, keywords.names, keywords.count);
 }
 
 static uint64_t scan_cost(const struct uidset *uids)
@@ -306,26 +293,34 @@ static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 static enum err read_slice(struct flow *flow, struct store_txn *txn)
 {
 	struct search_op *op = flow->owner;
+	const struct imap_ask_search *ask = search_ask(&op->op);
+	struct mailgroup_keywords keywords;
 
-	name_keywords(op, txn);
+	mailgroup_keywords_get(txn, ask->view->mailbox_id, &keywords);
+	imap_search_run_keywords(op->run, keywords.names, keywords.count);
 	if (op->candidates || narrow(op, txn))
 		search_slice_rows(op, txn);
-	return op->err;
+	if (op->batch.count > 0)
+		search_job_common(ask->program, keywords.names, keywords.count,
+				  &op->common);
+	return ERR_NONE;
 }
 
 static enum err slice_work(struct flow *flow)
 {
 	struct search_op *op = flow->owner;
+	enum err err = ERR_NONE;
 
 	if (op->many_keys && !take_share(op))
 		return ERR_NONE;
-	if (!op->run)
-		op->run = imap_search_run_new(search_ask(&op->op)->program,
-					      &op->reader);
 	op->end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
-	if (op->paused && (!judge(op) || op->from == 0))
-		return op->err;
-	return imap_op_read_mailbox(flow, read_slice);
+	do {
+		if (op->batch.count == 0)
+			err = imap_op_read_mailbox(flow, read_slice);
+		if (!err)
+			err = run_batch(op);
+	} while (!err && !op->missing && op->from != 0 && !is_slice_over(op));
+	return err;
 }
 
 static void note_lacking_ids(const struct imap_op *op)
@@ -339,7 +334,7 @@ static void search_fini(struct imap_op *base)
 {
 	struct search_op *op = (struct search_op *)base;
 
-	if (op->run && imap_search_run_lacked_ids(op->run))
+	if (op->lacked_ids)
 		note_lacking_ids(base);
 	imap_search_run_free(&op->run);
 	narrowing_free(&op->narrowing);
@@ -349,8 +344,10 @@ static void search_fini(struct imap_op *base)
 	uidset_fini(&op->uids);
 	uidset_fini(&op->possible);
 	arena_fini(&op->arena);
-	structure_maker_reset(&op->maker);
-	buf_fini(&op->structure);
+	buf_fini(&op->common);
+	buf_fini(&op->messages);
+	buf_fini(&op->modseqs);
+	buf_fini(&op->detail);
 	memory_shares_drop_structure(shares_of(op), &op->share);
 }
 
@@ -459,15 +456,37 @@ static struct flow_next prepare(struct flow *flow)
 			return flow_end(flow, err);
 	}
 	op->from = 1;
-	op->reader.read = read_body;
-	op->reader.structure = make_structure;
+	op->run = imap_search_run_new(ask->program, NULL);
+	op->batch = (struct inspection){
+		.kind = &imap_search_job,
+		.ahead = search_job_reads_all(ask->program) ? READ_AHEAD : 0,
+		.result_max = INSPECT_MESSAGES_MAX,
+		.passes = search_job_passes(ask->program),
+		.user = op->op.access->user.id,
+		.bodies = flow->node->bodies,
+		.take = take_verdict,
+		.is_unwanted = is_unwanted,
+		.arg = op,
+	};
 	op->many_keys =
 		imap_search_run_size_max(ask->program) > MEMORY_ALLOWANCE;
 	return flow_go(flow, SLICE);
 }
 
+static void watch_client(struct timer *timer)
+{
+	struct search_op *op = container_of(timer, struct search_op, watch);
+
+	atomic_store(&op->is_deserted, mail_access_is_deserted(op->op.access));
+	timer_set(io_loop_timers(op->op.access->loop->io), timer, WATCH_MS);
+}
+
 static struct flow_next run_slice(struct flow *flow)
 {
+	struct search_op *op = flow->owner;
+
+	timer_init(&op->watch, watch_client);
+	watch_client(&op->watch);
 	return imap_op_on_worker(flow, slice_work, CONTINUE);
 }
 
@@ -475,10 +494,11 @@ static struct flow_next continue_search(struct flow *flow)
 {
 	struct search_op *op = flow->owner;
 
+	timer_stop(io_loop_timers(flow->loop), &op->watch);
 	if (mail_access_is_deserted(op->op.access) ||
 	    (op->needs_share && op->op.access->loop->stop))
 		return flow_end(flow, ERR_UNAVAILABLE);
-	if (flow->err == ERR_CANNOT) /* it would crash another replica too */
+	if (flow->err == ERR_CANNOT) /* it would fail on another replica too */
 		return flow_end(flow, flow->err);
 	if (flow->err)
 		return flow_end(flow, imap_op_unread(&op->op, flow->err));

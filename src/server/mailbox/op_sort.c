@@ -3,13 +3,17 @@
  *
  * COPY (imap_copy.h) -> NAME of the table -> PREPARE: one of the user's shares,
  * the table (sort_cache.h) -> (LOAD it, sort_file.h) -> the steps of the job,
- * with rows for it -> (SAVE the table) -> done
+ * with extracts from the sandbox -> (SAVE the table) -> done
  *
  * A body that is not here is fetched. If that fails, so does the request:
  * the order would be a guess.
  */
+#include "base/pack.h"
+#include "base/panic.h"
+#include "imap/sort/extract.h"
 #include "imap/sort/job.h"
 #include "io/clock.h"
+#include "node/bodies/inspection.h"
 #include "node/core/node.h"
 #include "server/conn/capacity.h"
 #include "server/mailbox/imap_copy.h"
@@ -19,6 +23,7 @@
 #include "server/conn/memory_shares.h"
 
 #define RETRY_MS 5
+#define BATCH_MEMORY ((size_t)128 * 1024)
 
 /* After so many tries it makes a table of its own, rather than starve. */
 #define TAKE_TRIES_MAX 400
@@ -114,18 +119,6 @@ static void begin(struct sort_op *op, struct store_txn *txn)
 					  2 * exists + EXPUNGED_SLACK);
 }
 
-static enum err read_header(void *arg, size_t len, struct buf *out)
-{
-	struct sort_op *op = arg;
-	size_t got;
-	enum err err = body_read(node_of(op)->bodies, &op->row.hash, 0,
-				 buf_reserve(out, len), len, &got);
-
-	if (!err)
-		out->len += got;
-	return err;
-}
-
 static void end_walk(struct sort_op *op)
 {
 	if (op->walking)
@@ -147,26 +140,92 @@ static bool find_row(struct sort_op *op, struct store_txn *txn, uint32_t uid)
 	return mailgroup_walk_next(&op->walk, &op->row) && op->row.uid == uid;
 }
 
-static void give_row(struct sort_op *op, struct store_txn *txn)
-{
-	struct sort_row row = { .read = read_header, .arg = op };
-	enum err err;
+struct batch {
+	struct sort_job *job;
+	struct inspected messages[INSPECT_MESSAGES_MAX];
+	int64_t arrivals_s[INSPECT_MESSAGES_MAX];
+	size_t count;
+	struct arena arena;
+	struct buf detail;
+};
 
-	if (!find_row(op, txn, sort_job_wanted(op->job))) {
-		sort_job_skip(op->job);
+static bool give(void *arg, size_t index, struct slice extract)
+{
+	struct batch *batch = arg;
+	const struct sort_row row = { .arrival_s = batch->arrivals_s[index],
+				      .size = batch->messages[index].size };
+
+	return sort_job_give(batch->job, batch->messages[index].uid, &row,
+			     extract);
+}
+
+static void add_row(struct batch *batch, const struct sort_op *op,
+		    unsigned fields)
+{
+	struct inspected *message = &batch->messages[batch->count];
+
+	*message = (struct inspected){ .hash = op->row.hash,
+				       .size = op->row.size,
+				       .mailbox = op->name.mailbox,
+				       .uid = op->row.uid };
+	batch->arrivals_s[batch->count] = op->row.date_s;
+	if (!(fields & ~SORT_ROW_FIELDS)) {
+		MUST(give(batch, batch->count, SLICE_NONE));
 		return;
 	}
-	row.arrival_s = op->row.date_s;
-	row.size = op->row.size;
-	row.structure = op->row.structure;
-	err = sort_job_give(op->job, &row);
+	buf_clear(&batch->detail);
+	pack_u16(&batch->detail, (uint16_t)fields);
+	message->detail = arena_slice(&batch->arena, buf_slice(&batch->detail));
+	message->structure = arena_slice(&batch->arena, op->row.structure);
+	batch->count++;
+}
+
+/* The wanted message, and those soon after it that lack keys too. */
+static void gather(struct sort_op *op, struct store_txn *txn,
+		   struct batch *batch)
+{
+	uint32_t uids[INSPECT_MESSAGES_MAX];
+	size_t count = sort_job_upcoming(op->job, uids, ARRAY_LEN(uids));
+
+	for (size_t i = 0;
+	     i < count && arena_used(&batch->arena) < BATCH_MEMORY; i++) {
+		unsigned fields = sort_job_lacks(op->job, uids[i]);
+
+		if (fields && find_row(op, txn, uids[i])) {
+			add_row(batch, op, fields);
+		} else if (i == 0) {
+			sort_job_skip(op->job);
+			return;
+		}
+	}
+}
+
+static void give_rows(struct sort_op *op, struct store_txn *txn)
+{
+	struct batch batch = { .job = op->job };
+	struct inspection run = {
+		.kind = &sort_extract_job,
+		.messages = batch.messages,
+		.result_max = SORT_EXTRACT_MAX,
+		.bodies = node_of(op)->bodies,
+		.take = give,
+		.arg = &batch,
+	};
+	enum err err;
+
+	gather(op, txn, &batch);
+	run.count = batch.count;
+	err = inspection_run(&run);
 	if (!courier_can_fetch(err) ||
-	    (op->tried && sha256_eq(&op->fetch.hash, &op->row.hash))) {
+	    (op->tried &&
+	     sha256_eq(&op->fetch.hash, &batch.messages[run.done].hash))) {
 		op->err = err;
 	} else {
 		op->missing = true;
-		op->fetch.hash = op->row.hash;
+		op->fetch.hash = batch.messages[run.done].hash;
 	}
+	arena_fini(&batch.arena);
+	buf_fini(&batch.detail);
 }
 
 static void step_job(struct sort_op *op, struct store_txn *txn)
@@ -175,7 +234,7 @@ static void step_job(struct sort_op *op, struct store_txn *txn)
 	case SORT_WORKING:
 		break;
 	case SORT_NEEDS_ROW:
-		give_row(op, txn);
+		give_rows(op, txn);
 		break;
 	case SORT_DONE:
 		sort_ask(op)->result =
@@ -294,7 +353,8 @@ static struct flow_next continue_sort(struct flow *flow)
 {
 	struct sort_op *op = flow->owner;
 
-	if (flow->err == ERR_LIMIT || (is_finished(op) && !flow->err))
+	if (flow->err == ERR_LIMIT || flow->err == ERR_CANNOT ||
+	    (is_finished(op) && !flow->err))
 		return flow_end(flow, flow->err);
 	if (flow->err)
 		return flow_end(flow, imap_op_unread(&op->op, flow->err));

@@ -4,7 +4,7 @@
 #include "base/panic.h"
 #include "fake_port.h"
 #include "imap/search.h"
-#include "imap/sort/job.h"
+#include "../../support/sort_give.h"
 
 enum err fake_selected(struct fake_port *port, uint64_t id,
 		       struct fake_mailbox **mailbox_r)
@@ -371,7 +371,7 @@ static void give_row(struct sort_job *job, const struct fake_mailbox *mailbox,
 	};
 	if (!mailbox->store->no_structures)
 		row.structure = buf_slice(&message->body->structure);
-	MUST(!sort_job_give(job, &row));
+	sort_give_wanted(job, &row);
 }
 
 enum err fake_sort(struct fake_port *port, struct imap_ask_sort *ask)

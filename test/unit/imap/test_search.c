@@ -209,27 +209,6 @@ static enum err bind(struct box *box, struct imap_search *search)
 	return imap_search_bind(search, &box->arena, &values);
 }
 
-static bool pause_always(void *arg)
-{
-	++*(unsigned *)arg;
-	return true;
-}
-
-/* Matches with a pause at every chance, and counts them. */
-static bool match_pausing(struct imap_search_run *worker,
-			  const struct imap_row *row, unsigned *pauses)
-{
-	enum imap_search_result result;
-
-	imap_search_begin(worker, row);
-	do
-		cr_assert_eq(imap_search_continue(worker, pause_always, pauses,
-						  &result),
-			     ERR_NONE);
-	while (result == IMAP_SEARCH_PAUSED);
-	return result == IMAP_SEARCH_HIT;
-}
-
 /* Matches all rows; the UIDs that match, as text. */
 static void run(struct box *box, const struct imap_search *search,
 		struct buf *out)
@@ -241,7 +220,7 @@ static void run(struct box *box, const struct imap_search *search,
 	struct imap_search_run *worker =
 		imap_search_run_new(search, &box->reader);
 	struct uidset found = { 0 };
-	unsigned pauses = 0;
+	bool by_row;
 
 	imap_search_run_keywords(worker, keywords, ARRAY_LEN(keywords));
 	for (size_t i = 0; i < COUNT; i++) {
@@ -251,7 +230,8 @@ static void run(struct box *box, const struct imap_search *search,
 		if (box->uncached)
 			row.structure = SLICE_NONE;
 		cr_assert_eq(imap_search_match(worker, &row, &match), ERR_NONE);
-		cr_assert_eq(match_pausing(worker, &row, &pauses), match);
+		if (imap_search_match_row(worker, &row, &by_row))
+			cr_assert_eq(by_row, match);
 		if (match)
 			uidset_add(&found, row.uid, row.uid);
 	}
@@ -582,28 +562,6 @@ Test(search, numbers_beyond_the_view_match_nothing)
 }
 
 /* ---- bounds ---- */
-
-Test(search, pauses_inside_a_message_and_repeats_nothing)
-{
-	struct box *box = box_new();
-	struct imap_search *search =
-		parse(box, "NOT BODY q1 NOT TEXT q2 NOT HEADER X-Spam q3");
-	struct imap_search_run *worker;
-	unsigned pauses = 0;
-	size_t reads;
-	bool match;
-
-	cr_assert_eq(bind(box, search), ERR_NONE);
-	worker = imap_search_run_new(search, &box->reader);
-	cr_assert_eq(imap_search_match(worker, &box->rows[0], &match),
-		     ERR_NONE);
-	reads = box->reads;
-	cr_assert(match_pausing(worker, &box->rows[0], &pauses));
-	cr_assert_gt(pauses, 10);
-	cr_assert_eq(box->reads, 2 * reads);
-	imap_search_run_free(&worker);
-	box_free(&box);
-}
 
 /* Binds `key` 1,000 times to a view of 20,000 ranges, which is "$", too. */
 static enum err bind_many(struct box *box, const char *key)

@@ -7,7 +7,7 @@
 #include "base/random.h"
 #include "imap/sort/fields.h"
 #include "imap/sort/forest.h"
-#include "imap/sort/job.h"
+#include "../../support/sort_give.h"
 #include "imap/sort/merge.h"
 #include "mail/preview.h"
 #include "../../support/drivers.h"
@@ -164,7 +164,7 @@ static struct sort_result run(struct sort_keys *keys, struct sort_order order,
 			continue;
 		mail->uid = sort_job_wanted(job);
 		mail->rows++;
-		MUST(!sort_job_give(job, &row));
+		sort_give_wanted(job, &row);
 	}
 	result = sort_job_result(job, arena);
 	sort_job_free(&job);

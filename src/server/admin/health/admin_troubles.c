@@ -131,7 +131,8 @@ static bool is_consequence(const json_t *trouble)
 		"witness_filling", "writes_held",       "slots",
 		"scheduling",      "change_stalled",    "catch_up_stalled",
 		"cleanup_stalled", "user_move_stalled", "migration_stalled",
-		"crashed",         "set_aside",
+		"crashed",         "set_aside",         "job_failed",
+		"sandbox",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)

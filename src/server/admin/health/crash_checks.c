@@ -7,6 +7,7 @@
 
 #include "cluster/directory/directory.h"
 #include "io/crash/crashes.h"
+#include "io/sandbox/failures.h"
 #include "node/core/node_read.h"
 
 static bool add_mailbox_name(const struct node *node, uint64_t id,
@@ -77,4 +78,28 @@ void check_set_aside(const struct node *node,
 		   last.task);
 	add_subject(node, &last.subject, out);
 	buf_add_str(out, ")");
+}
+
+void check_jobs(const struct node *node,
+		const struct trouble_facts *facts unused_arg, struct buf *out)
+{
+	const struct job_failures failures = job_failures_get();
+
+	if (!failures.are_recent)
+		return;
+	buf_printf(out, "a job in the sandbox %s (last: %s", failures.reason,
+		   failures.last.task);
+	add_subject(node, &failures.last.subject, out);
+	buf_add_str(out, ")");
+}
+
+void check_sandbox(const struct node *node unused_arg,
+		   const struct trouble_facts *facts unused_arg,
+		   struct buf *out)
+{
+	const struct job_failures failures = job_failures_get();
+
+	if (failures.fault[0])
+		buf_printf(out, "the sandbox is out of order: %s",
+			   failures.fault);
 }

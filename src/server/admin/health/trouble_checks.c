@@ -729,10 +729,15 @@ const struct trouble_check trouble_checks[] = {
 	  "`murderctl user move`; until then such a mail group takes no new "
 	  "users, unless no other group can" },
 	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
+	{ "sandbox", check_sandbox,
+	  "let murderd start itself again and use seccomp; check its limits on "
+	  "processes, descriptors and memory" },
+	{ "job_failed", check_jobs,
+	  "report the bug, with the events job_failed and sandbox_output of "
+	  "that node's log; download and expunge a stored message to make its "
+	  "folder searchable" },
 	{ "set_aside", check_set_aside,
-	  "report the bug; download and expunge a stored message to make "
-	  "its folder searchable; another release tries again, as does a "
-	  "restart "
+	  "report the bug; another release tries again, as does a restart "
 	  "without the file `crashes`" },
 	{ "crashed", check_crashed,
 	  "report the bug, with the file `crashes` of that node's data "

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/sandbox/sandbox.h"
 #include "node/core/log_end.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
@@ -138,6 +139,7 @@ static void measure(struct task *task)
 
 	if (troubles->settles)
 		log_end_settle(troubles->node->log_end);
+	sandbox_trim();
 	troubles->measured = volumes_measure(troubles->node);
 	task_post(io_loop_executor(troubles->node->main), task, measured);
 }

@@ -1,0 +1,138 @@
+/*
+ * The worker evaluates the whole program, so it gets the row too.
+ */
+#include "imap/jobs/search_job.h"
+
+#include "base/pack.h"
+#include "imap/search_codec.h"
+#include "imap/search_program.h"
+#include "mail/inspect.h"
+
+struct searching {
+	struct imap_search_reader reader;
+	struct imap_search_run *run;
+	struct inspect_item *item;
+	struct buf structure;
+};
+
+void search_job_common(const struct imap_search *search,
+		       const struct slice *keywords, size_t count,
+		       struct buf *out)
+{
+	pack_var(out, count);
+	for (size_t i = 0; i < count; i++)
+		pack_bytes(out, keywords[i]);
+	imap_search_encode(search, out);
+}
+
+void search_job_detail(const struct imap_row *row, struct buf *out)
+{
+	pack_u32(out, row->uid);
+	pack_u32(out, row->flags);
+	for (size_t i = 0; i < ARRAY_LEN(row->keywords); i++)
+		pack_u64(out, row->keywords[i]);
+	pack_u64(out, row->modseq);
+	pack_u64(out, (uint64_t)row->internal_date_s);
+	pack_u32(out, (uint32_t)row->internal_zone_min);
+	pack_u64(out, (uint64_t)row->save_date_s);
+	buf_add_slice(out, sha256_slice(&row->body));
+}
+
+static bool row_of(const struct inspect_item *item, struct imap_row *row_r)
+{
+	struct unpack in = unpack_of(item->detail);
+
+	row_r->uid = unpack_u32(&in);
+	row_r->flags = unpack_u32(&in);
+	for (size_t i = 0; i < ARRAY_LEN(row_r->keywords); i++)
+		row_r->keywords[i] = unpack_u64(&in);
+	row_r->modseq = unpack_u64(&in);
+	row_r->internal_date_s = (int64_t)unpack_u64(&in);
+	row_r->internal_zone_min = (int32_t)unpack_u32(&in);
+	row_r->save_date_s = (int64_t)unpack_u64(&in);
+	row_r->size = item->size;
+	row_r->structure = item->structure;
+	if (in.rest.len != SHA256_SIZE)
+		return false;
+	memcpy(row_r->body.octets, in.rest.data, SHA256_SIZE);
+	return true;
+}
+
+size_t search_job_passes(const struct imap_search *search)
+{
+	return search->needles > 0 ? search->needles : 1;
+}
+
+bool search_job_reads_all(const struct imap_search *search)
+{
+	return search->root->grade == SEARCH_GRADE_BODY;
+}
+
+static enum err read_body(struct imap_search_reader *reader,
+			  const struct imap_row *row unused_arg,
+			  uint64_t offset, size_t len, struct buf *out)
+{
+	struct searching *s = container_of(reader, struct searching, reader);
+
+	return inspect_read(s->item, offset, len, out);
+}
+
+static enum err make_structure(struct imap_search_reader *reader,
+			       const struct imap_row *row unused_arg,
+			       struct slice *structure_r)
+{
+	struct searching *s = container_of(reader, struct searching, reader);
+	enum err err;
+
+	buf_clear(&s->structure);
+	err = inspect_parse(s->item, &s->structure);
+	*structure_r = buf_slice(&s->structure);
+	return err;
+}
+
+static enum err search_one(void *arg, struct inspect_item *item,
+			   struct buf *result)
+{
+	struct searching *s = arg;
+	struct imap_row row;
+	bool is_hit;
+	enum err err;
+
+	if (!row_of(item, &row))
+		return ERR_SYNTAX;
+	s->item = item;
+	err = imap_search_match(s->run, &row, &is_hit);
+	pack_u8(result, (uint8_t)((is_hit ? SEARCH_JOB_HIT : 0) |
+				  (imap_search_run_lacked_ids(s->run)
+					   ? SEARCH_JOB_LACKED_IDS
+					   : 0)));
+	return err;
+}
+
+static bool search_all(struct job *job, struct buf *result)
+{
+	struct searching s = { .reader = { read_body, make_structure } };
+	struct unpack in = unpack_of(inspect_common(job));
+	size_t count = (size_t)unpack_var(&in, IMAP_KEYWORDS_MAX);
+	struct slice keywords[IMAP_KEYWORDS_MAX] = { 0 };
+	struct imap_search *search;
+	struct arena arena = { 0 };
+	bool succeeded;
+
+	for (size_t i = 0; i < count; i++)
+		keywords[i] = unpack_bytes(&in, SIZE_MAX);
+	succeeded =
+		unpack_ok(&in) && !imap_search_decode(in.rest, &arena, &search);
+	if (succeeded) {
+		s.run = imap_search_run_new(search, &s.reader);
+		imap_search_run_keywords(s.run, keywords, count);
+		succeeded = inspect_all(job, search_one, &s, result);
+	}
+	imap_search_run_free(&s.run);
+	buf_fini(&s.structure);
+	arena_fini(&arena);
+	return succeeded;
+}
+
+const struct job_kind imap_search_job = { .name = "searching",
+					  .run = search_all };

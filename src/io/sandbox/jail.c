@@ -1,0 +1,117 @@
+/*
+ * A system call that is not listed fails with EPERM. Killing for it would turn
+ * a harmless new call of a library into lost filtering.
+ */
+#include "io/sandbox/jail.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/futex.h>
+#include <seccomp.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/panic.h"
+#include "io/sandbox/sandbox.h"
+#include "io/sys.h"
+
+static const int harmless[] = {
+	SCMP_SYS(alarm),         SCMP_SYS(brk),
+	SCMP_SYS(clock_gettime), SCMP_SYS(exit_group),
+	SCMP_SYS(getpid),        SCMP_SYS(getrandom),
+	SCMP_SYS(gettid),        SCMP_SYS(mremap),
+	SCMP_SYS(munmap),        SCMP_SYS(restart_syscall),
+	SCMP_SYS(rt_sigaction),  SCMP_SYS(rt_sigprocmask),
+	SCMP_SYS(rt_sigreturn),  SCMP_SYS(sched_yield),
+	SCMP_SYS(sigaltstack),
+};
+
+/* Returns 0 or a negative errno. */
+static int filter_calls(void)
+{
+	const struct scmp_arg_cmp no_code =
+		SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0);
+	const struct {
+		int call;
+		struct scmp_arg_cmp test;
+	} limited[] = {
+		{ SCMP_SYS(readv), SCMP_A0(SCMP_CMP_EQ, STDIN_FILENO, 0) },
+		{ SCMP_SYS(write), SCMP_A0(SCMP_CMP_LE, STDERR_FILENO, 0) },
+		{ SCMP_SYS(writev), SCMP_A0(SCMP_CMP_LE, STDERR_FILENO, 0) },
+		{ SCMP_SYS(mmap), no_code },
+		{ SCMP_SYS(mmap2), no_code },
+		{ SCMP_SYS(mprotect), no_code },
+		{ SCMP_SYS(madvise), SCMP_A2(SCMP_CMP_EQ, MADV_DONTNEED, 0) },
+		{ SCMP_SYS(futex),
+		  SCMP_A1(SCMP_CMP_EQ, FUTEX_WAKE_PRIVATE, 0) },
+		{ SCMP_SYS(tgkill),
+		  SCMP_A0(SCMP_CMP_EQ, (scmp_datum_t)getpid(), 0) },
+	};
+	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(EPERM));
+	int status = filter ? 0 : -ENOSYS;
+
+	for (size_t i = 0; status == 0 && i < ARRAY_LEN(harmless); i++)
+		status = seccomp_rule_add(filter, SCMP_ACT_ALLOW, harmless[i],
+					  0);
+	for (size_t i = 0; status == 0 && i < ARRAY_LEN(limited); i++)
+		status = seccomp_rule_add(filter, SCMP_ACT_ALLOW,
+					  limited[i].call, 1, limited[i].test);
+	if (status == 0)
+		status = seccomp_load(filter);
+	seccomp_release(filter);
+	return status;
+}
+
+static void lower_limit(__rlimit_resource_t resource, uint64_t value)
+{
+	struct rlimit limit;
+
+	MUST(getrlimit(resource, &limit) == 0);
+	if (limit.rlim_cur > value)
+		limit.rlim_cur = value;
+	limit.rlim_max = limit.rlim_cur;
+	MUST(setrlimit(resource, &limit) == 0);
+}
+
+/* The libraries, and the terabytes that a sanitizer reserves. 0: unknown. */
+static uint64_t mapped_bytes(void)
+{
+	int fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+	char text[32] = "";
+
+	if (fd >= 0) {
+		(void)!read(fd, text, sizeof(text) - 1);
+		(void)close(fd);
+	}
+	return (uint64_t)strtoul(text, NULL, 10) * (unsigned)getpagesize();
+}
+
+static void go_before_the_node(void)
+{
+	int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+
+	if (fd >= 0) {
+		(void)!write(fd, "1000", 4);
+		(void)close(fd);
+	}
+	MUST(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
+}
+
+void jail_enter(struct buf *warning)
+{
+	int status;
+
+	go_before_the_node();
+	lower_limit(RLIMIT_AS, mapped_bytes() + SANDBOX_MEMORY_MAX);
+	lower_limit(RLIMIT_CORE, 0);
+	lower_limit(RLIMIT_NOFILE, 0);
+	MUST(prctl(PR_SET_DUMPABLE, 0) == 0);
+	status = filter_calls();
+	if (status != 0)
+		buf_printf(warning, "cannot load a seccomp filter: %s",
+			   sys_text(-status));
+}

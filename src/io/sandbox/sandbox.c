@@ -1,0 +1,290 @@
+/*
+ * One call (sandbox.h). The calling thread talks to the worker, and watches its
+ * CPU time: a slow or stopped machine makes no job fail.
+ */
+#include "io/sandbox/sandbox.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/wait.h>
+
+#include "base/fault.h"
+#include "base/log_event.h"
+#include "base/panic.h"
+#include "io/clock.h"
+#include "io/pool.h"
+#include "io/sandbox/failures.h"
+#include "io/sandbox/wire.h"
+#include "io/sandbox/workers.h"
+#include "io/sys.h"
+
+/* Builds for tests are that much slower. */
+#ifdef ENABLE_FAULTS
+#define CPU_PERCENT TUNED(sandbox_cpu_percent, 2000)
+#else
+#define CPU_PERCENT 100
+#endif
+
+#define NS_PER_MS 1000000
+#define DEMOTE_CPU_MS 500
+#define STALLED_MS TUNED(sandbox_stalled_ms, 60000) /* without any CPU time */
+
+enum ending {
+	ENDED_WELL,
+	ENDED_CRASHED,
+	ENDED_KILLED,
+	ENDED_OVERRUN,
+	ENDED_STALLED,
+	ENDED_MALFORMED,
+	ENDED_REFUSED,
+	ENDED_UNWANTED,
+	ENDED_UNSTARTED,
+};
+
+static const struct {
+	enum err err;
+	const char *reason; /* NULL: the job is not to blame */
+} endings[] = {
+	[ENDED_WELL] = { ERR_NONE, NULL },
+	[ENDED_CRASHED] = { ERR_CANNOT, "crashed or ran out of memory" },
+	[ENDED_KILLED] = { ERR_UNAVAILABLE, "was killed" },
+	[ENDED_OVERRUN] = { ERR_CANNOT, "took too much CPU time" },
+	[ENDED_STALLED] = { ERR_UNAVAILABLE, "stood still" },
+	[ENDED_MALFORMED] = { ERR_CANNOT, "gave an invalid result" },
+	[ENDED_REFUSED] = { ERR_CANNOT, "refused its input" },
+	[ENDED_UNWANTED] = { ERR_CANCELLED, NULL },
+	[ENDED_UNSTARTED] = { ERR_UNAVAILABLE, NULL },
+};
+
+struct attempt {
+	const struct sandbox_call *call;
+	enum err host_err; /* of call->answer */
+	struct job job;    /* without a worker */
+
+	struct worker *worker;
+	struct wire wire;
+	enum ending broken; /* what it means if the wire fails */
+	uint64_t watched_ms;
+	uint64_t first_cpu_ns; /* at the first look; 0: none yet */
+	uint64_t last_cpu_ns;
+	uint64_t stalled_ms;
+	bool is_demoted;
+};
+
+static bool ask_host(struct job *job, struct slice question, struct buf *answer)
+{
+	struct attempt *a = container_of(job, struct attempt, job);
+	const struct sandbox_call *call = a->call;
+
+	buf_clear(answer);
+	if (!a->host_err)
+		a->host_err =
+			call->answer && question.len <= SANDBOX_QUESTION_MAX
+				? call->answer(call->arg, question, answer)
+				: ERR_SYNTAX;
+	return !a->host_err;
+}
+
+static enum ending take(struct attempt *a, bool succeeded, struct slice result)
+{
+	const struct sandbox_call *call = a->call;
+
+	if (a->host_err)
+		return a->host_err == ERR_SYNTAX ? ENDED_MALFORMED : ENDED_WELL;
+	if (!succeeded)
+		return ENDED_REFUSED;
+	return result.len <= call->result_max && call->take(call->arg, result)
+		       ? ENDED_WELL
+		       : ENDED_MALFORMED;
+}
+
+static enum ending run_here(struct attempt *a)
+{
+	const struct job_kind *kind = a->call->kind;
+	struct buf result = { 0 };
+	enum ending ending;
+	bool succeeded;
+
+	a->job = (struct job){ .input = a->call->input, .ask = ask_host };
+	succeeded = kind->run(&a->job, &result);
+	if (a->job.kept)
+		kind->forget(a->job.kept);
+	ending = take(a, succeeded, buf_slice(&result));
+	buf_fini(&result);
+	return ending;
+}
+
+/* ---- in a worker ---- */
+
+static void judge_progress(struct attempt *a)
+{
+	uint64_t cpu_ns = worker_cpu_ns(a->worker);
+	uint64_t used_ms;
+
+	if (cpu_ns > a->last_cpu_ns) {
+		a->last_cpu_ns = cpu_ns;
+		a->stalled_ms = 0;
+	}
+	if (a->first_cpu_ns == 0)
+		a->first_cpu_ns = cpu_ns;
+	a->stalled_ms += WORKER_WATCH_MS;
+	used_ms = (a->last_cpu_ns - a->first_cpu_ns) / NS_PER_MS * 100 /
+		  CPU_PERCENT;
+	if (used_ms > DEMOTE_CPU_MS && !a->is_demoted) {
+		a->is_demoted = true;
+		worker_demote(a->worker);
+	}
+	if (used_ms > SANDBOX_CPU_MS + a->call->more_cpu_ms)
+		a->broken = ENDED_OVERRUN;
+	else if (a->stalled_ms > STALLED_MS)
+		a->broken = ENDED_STALLED;
+	/* Waiting for a CPU is no reason for more workers. */
+	if (a->last_cpu_ns - a->first_cpu_ns >
+		    (uint64_t)WORKER_WATCH_MS / 2 * NS_PER_MS ||
+	    a->stalled_ms > DEMOTE_CPU_MS)
+		io_pool_step_aside();
+}
+
+static bool goes_on(struct wire *wire)
+{
+	struct attempt *a = container_of(wire, struct attempt, wire);
+	uint64_t now_ms = clock_mono_ms(io_clock());
+
+	if (now_ms < a->watched_ms + WORKER_WATCH_MS / 2)
+		return true;
+	a->watched_ms = now_ms;
+	judge_progress(a);
+	if (a->call->is_unwanted && a->call->is_unwanted(a->call->arg))
+		a->broken = ENDED_UNWANTED;
+	return a->broken == ENDED_CRASHED;
+}
+
+static enum ending converse(struct attempt *a)
+{
+	const struct sandbox_call *call = a->call;
+	struct wire_head head = { .type = WIRE_JOB };
+	struct buf *heard = &a->worker->heard;
+	struct buf *answer = &a->worker->answer;
+	struct slice bytes = call->input;
+
+	MUST(strlen(call->kind->name) < sizeof(head.kind));
+	memcpy(head.kind, call->kind->name, strlen(call->kind->name));
+	while (sandbox_send(&a->wire, head, bytes) &&
+	       sandbox_receive(&a->wire,
+			       call->result_max + SANDBOX_QUESTION_MAX, &head,
+			       heard)) {
+		if (head.type != WIRE_QUESTION)
+			return take(a, head.type == WIRE_RESULT,
+				    buf_slice(heard));
+		head.type = ask_host(&a->job, buf_slice(heard), answer)
+				    ? WIRE_ANSWER
+				    : WIRE_GIVE_UP;
+		bytes = a->host_err ? SLICE_NONE : buf_slice(answer);
+	}
+	return a->wire.is_garbled ? ENDED_MALFORMED : a->broken;
+}
+
+/* Logs its last words. True: SIGKILL has ended it. */
+static bool bury(struct worker *worker)
+{
+	struct buf words = { 0 };
+	int status = worker_end(worker, &words);
+
+	for (struct slice rest = buf_slice(&words); rest.len > 0;) {
+		struct slice line = slice_cut(&rest, '\n');
+		struct log_event event;
+
+		log_event_begin(&event, "sandbox_output");
+		log_event_text(&event, "line", line);
+		if (line.len > 0)
+			log_event_write(&event, LOG_LEVEL_ERROR);
+	}
+	buf_fini(&words);
+	return WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+}
+
+static enum ending run_in(struct worker *worker, struct attempt *a)
+{
+	enum ending ending;
+
+	*a = (struct attempt){
+		.call = a->call,
+		.worker = worker,
+		.wire = { .fd = worker->socket, .goes_on = goes_on },
+		.broken = ENDED_CRASHED,
+		.watched_ms = clock_mono_ms(io_clock()),
+	};
+	ending = converse(a);
+	if (ending == ENDED_WELL && !a->is_demoted)
+		worker_put(worker);
+	else if (bury(worker) && ending == ENDED_CRASHED)
+		ending = ENDED_KILLED;
+	return ending;
+}
+
+static bool awaits_start(struct wire *wire)
+{
+	struct attempt *a = container_of(wire, struct attempt, wire);
+
+	a->stalled_ms += WORKER_WATCH_MS;
+	return a->stalled_ms <= STALLED_MS;
+}
+
+/* NULL: the fault has been reported. */
+static struct worker *start(void)
+{
+	struct worker *worker = worker_start();
+	struct attempt a = { .wire.goes_on = awaits_start };
+	char fault[JOB_FAULT_SIZE];
+	struct wire_head head;
+
+	if (!worker) {
+		(void)snprintf(fault, sizeof(fault),
+			       "cannot start a worker: %s", sys_text(errno));
+		job_failures_set_fault(slice_str(fault));
+		return NULL;
+	}
+	a.wire.fd = worker->socket;
+	if (sandbox_receive(&a.wire, JOB_FAULT_SIZE, &head, &worker->heard)) {
+		job_failures_set_fault(buf_slice(&worker->heard));
+		return worker;
+	}
+	(void)bury(worker);
+	job_failures_set_fault(SLICE_LIT("a worker has died at its start"));
+	return NULL;
+}
+
+/* An earlier job may have damaged a worker, so only a new one proves a crash.
+ */
+static enum ending run_outside(struct attempt *a)
+{
+	struct worker *worker = worker_take();
+	enum ending ending = worker ? run_in(worker, a) : ENDED_KILLED;
+
+	if (ending != ENDED_KILLED && ending != ENDED_STALLED &&
+	    (ending != ENDED_CRASHED || a->call->is_trial))
+		return ending;
+	worker = start();
+	return worker ? run_in(worker, a) : ENDED_UNSTARTED;
+}
+
+enum err sandbox_run(const struct sandbox_call *call)
+{
+	const struct in_hand work = { .task = call->kind->name,
+				      .subject = call->subject };
+	struct attempt attempt = { .call = call };
+	struct in_hand outer;
+	enum ending ending;
+
+	if (job_failures_forbid(&work))
+		return ERR_CANNOT;
+	outer = in_hand_set(work);
+	ending = workers_exist() ? run_outside(&attempt) : run_here(&attempt);
+	(void)in_hand_set(outer);
+	if (endings[ending].reason && call->is_trial)
+		return ERR_CANNOT;
+	if (endings[ending].reason)
+		job_failures_add(&work, endings[ending].reason);
+	return ending == ENDED_WELL ? attempt.host_err : endings[ending].err;
+}

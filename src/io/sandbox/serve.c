@@ -1,0 +1,106 @@
+/*
+ * Standard error is a pipe, which the node logs once the worker has died.
+ */
+#include "io/sandbox/serve.h"
+
+#include <dlfcn.h>
+#include <glob.h>
+#include <link.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "base/digest.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "io/crash/handler.h"
+#include "io/sandbox/jail.h"
+#include "io/sandbox/wire.h"
+
+static int find_modules(struct dl_phdr_info *module, size_t size unused_arg,
+			void *arg)
+{
+	const char *path = module->dlpi_name;
+
+	if (!strstr(path, "/gconv/"))
+		return 0;
+	buf_printf(arg, "%.*s/*.so", (int)(strrchr(path, '/') - path), path);
+	return 1;
+}
+
+void sandbox_load_charsets(void)
+{
+	struct buf pattern = { 0 };
+	glob_t found = { 0 };
+
+	if (dl_iterate_phdr(find_modules, &pattern))
+		MUST(glob(buf_cstr(&pattern), GLOB_NOSORT, NULL, &found) == 0);
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		(void)dlopen(found.gl_pathv[i], RTLD_LAZY);
+	globfree(&found);
+	buf_fini(&pattern);
+}
+
+static bool say(enum wire_type type, struct slice bytes)
+{
+	return sandbox_send(&(struct wire){ .fd = STDIN_FILENO },
+			    (struct wire_head){ .type = type }, bytes);
+}
+
+static bool hear(struct wire_head *head_r, struct buf *bytes)
+{
+	return sandbox_receive(&(struct wire){ .fd = STDIN_FILENO }, SIZE_MAX,
+			       head_r, bytes);
+}
+
+static bool ask(struct job *job unused_arg, struct slice question,
+		struct buf *answer)
+{
+	struct wire_head head;
+
+	return say(WIRE_QUESTION, question) && hear(&head, answer) &&
+	       head.type == WIRE_ANSWER;
+}
+
+static bool begin(void)
+{
+	struct buf warning = { 0 };
+	struct sha256 digest;
+	bool is_ready;
+
+	(void)prctl(PR_SET_NAME, SANDBOX_PROGRAM);
+	sha256(SLICE_NONE, &digest); /* OpenSSL loads its provider */
+	crash_handler_install("");
+	jail_enter(&warning);
+	is_ready = say(WIRE_READY, buf_slice(&warning));
+	buf_fini(&warning);
+	return is_ready;
+}
+
+int sandbox_serve(const struct job_kind *const *kinds, size_t count)
+{
+	struct job *jobs = mem_zalloc(count, sizeof(*jobs));
+	struct buf input = { 0 };
+	struct buf result = { 0 };
+	struct wire_head head;
+	bool is_open = begin();
+
+	while (is_open && hear(&head, &input)) {
+		size_t i = 0;
+
+		while (i < count && strcmp(kinds[i]->name, head.kind) != 0)
+			i++;
+		MUST(i < count);
+		jobs[i].input = buf_slice(&input);
+		jobs[i].ask = ask;
+		is_open = kinds[i]->run(&jobs[i], &result)
+				  ? say(WIRE_RESULT, buf_slice(&result))
+				  : say(WIRE_FAILED, SLICE_NONE);
+		sandbox_recycle(&input);
+		sandbox_recycle(&result);
+	}
+	mem_free(jobs);
+	buf_fini(&input);
+	buf_fini(&result);
+	return EXIT_SUCCESS;
+}

@@ -1,0 +1,24 @@
+/*
+ * The worker's side of the sandbox.
+ */
+#ifndef IO_SANDBOX_SERVE_H
+#define IO_SANDBOX_SERVE_H
+
+#include "base/sandbox/job.h"
+
+/* argv[0] of a worker, and its name in ps. */
+#define SANDBOX_PROGRAM "murder-sandbox"
+
+/*
+ * Loads all of the C library's charset modules. A converter that needs one must
+ * be open, as that shows where they are.
+ */
+void sandbox_load_charsets(void);
+
+/*
+ * Confines the process, and runs the jobs that arrive on standard input.
+ * Returns the exit status.
+ */
+int sandbox_serve(const struct job_kind *const *kinds, size_t count);
+
+#endif

@@ -1,0 +1,30 @@
+/*
+ * The list of all kinds of jobs (docs/design/sandbox.md).
+ */
+#include "server/daemon/sandbox_jobs.h"
+
+#include "imap/jobs/index_job.h"
+#include "imap/jobs/search_job.h"
+#include "imap/sort/extract.h"
+#include "io/sandbox/serve.h"
+#include "mail/charset.h"
+#include "mail/inspect.h"
+
+static const struct job_kind *const kinds[] = {
+	/* clang-format off */
+	&mail_structure_job,
+	&imap_index_job,
+	&imap_search_job,
+	&sort_extract_job,
+	/* clang-format on */
+};
+
+int sandbox_jobs_serve(void)
+{
+	struct mail_charsets charsets = { 0 };
+
+	if (mail_charsets_known(&charsets, SLICE_LIT("windows-1252")))
+		sandbox_load_charsets();
+	mail_charsets_fini(&charsets);
+	return sandbox_serve(kinds, ARRAY_LEN(kinds));
+}
