@@ -246,20 +246,30 @@ static void add_reply_fields(struct slice to,
 }
 
 /* The subject of the message after `prefix`, or else `fallback`. */
-static void add_derived_subject(const struct sieve_message *message,
-				const char *prefix, const char *fallback,
-				struct buf *out)
+void sieve_reply_subject(struct slice header, struct buf *out)
 {
-	struct slice raw = slice_trim(field_value(message, "Subject"));
+	const struct sieve_message message = { .header = header };
+	struct slice raw = slice_trim(field_value(&message, "Subject"));
 	struct mail_charsets charsets = { 0 };
 	struct buf subject = { 0 };
 
-	buf_add_str(&subject, raw.len > 0 ? prefix : fallback);
 	sieve_decode_value(slice_first(raw, (size_t)8 * PHRASE_MAX), &charsets,
 			   &subject);
-	add_unstructured("Subject", buf_slice(&subject), out);
+	buf_add_slice(out, sieve_cut(buf_slice(&subject), SIEVE_SUBJECT_MAX));
 	buf_fini(&subject);
 	mail_charsets_fini(&charsets);
+}
+
+static void add_derived_subject(const struct sieve_reply_env *env,
+				const char *prefix, const char *fallback,
+				struct buf *out)
+{
+	struct buf subject = { 0 };
+
+	buf_add_str(&subject, env->subject.len > 0 ? prefix : fallback);
+	buf_add_slice(&subject, env->subject);
+	add_unstructured("Subject", buf_slice(&subject), out);
+	buf_fini(&subject);
 }
 
 static void add_postmaster(const struct sieve_reply_env *env, struct buf *out)
@@ -484,7 +494,7 @@ void sieve_compose_vacation(const struct sieve_vacation *vacation,
 	if (vacation->subject.len > 0)
 		add_unstructured("Subject", vacation->subject, out);
 	else
-		add_derived_subject(message, "Auto: ", "Automated reply", out);
+		add_derived_subject(env, "Auto: ", "Automated reply", out);
 	add_reply_fields(vacation->to, message, env, out);
 	if (vacation->mime)
 		add_entity(vacation->reason, out);
@@ -525,7 +535,6 @@ static void add_recipients(const struct sieve_mailto *mailto, bool copy,
 }
 
 void sieve_compose_notify(const struct sieve_notify *notify, struct slice owner,
-			  const struct sieve_message *message,
 			  const struct sieve_reply_env *env, struct buf *out)
 {
 	static const char *const importances[] = { "High", "Normal", "Low" };
@@ -545,7 +554,7 @@ void sieve_compose_notify(const struct sieve_notify *notify, struct slice owner,
 	if (mailto.subject.data != NULL)
 		add_unstructured("Subject", mailto.subject, out);
 	else
-		add_derived_subject(message, "Notification: ",
+		add_derived_subject(env, "Notification: ",
 				    "Notification: (no subject)", out);
 	add_date_and_id(env, out);
 	buf_add_str(out, "Auto-Submitted: auto-notified");
@@ -626,7 +635,7 @@ bool sieve_compose_reject(const struct sieve_reject *reject,
 	if (!sieve_address_valid(message->sender))
 		return false;
 	add_postmaster(env, out);
-	add_derived_subject(message, "Rejected: ", "Your message was rejected",
+	add_derived_subject(env, "Rejected: ", "Your message was rejected",
 			    out);
 	add_reply_fields(message->sender, message, env, out);
 	buf_add_str(
@@ -711,7 +720,7 @@ void sieve_compose_bounce(struct slice member, struct slice reason,
 	member = sieve_cut(member, SIEVE_ADDRESS_MAX);
 	reason = sieve_cut(reason, REPLY_TEXT_MAX);
 	add_postmaster(env, out);
-	add_derived_subject(message, "Undelivered: ", "Undelivered mail", out);
+	add_derived_subject(env, "Undelivered: ", "Undelivered mail", out);
 	add_reply_fields(message->sender, message, env, out);
 	buf_add_str(out, "Content-Type: multipart/report;\r\n"
 			 " report-type=delivery-status; boundary=\"" BOUNDARY

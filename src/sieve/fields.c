@@ -10,6 +10,7 @@
 #include "sieve/text.h"
 
 #define FIELD_WORK 50
+#define ASK_WORK 5000
 #define NAME_WORK 500  /* for each byte, which may cost a look-up */
 #define DECODE_WORK 40 /* for each byte */
 
@@ -28,25 +29,35 @@ void sieve_header_fini(struct sieve_header *header)
 	arena_fini(&header->arena);
 }
 
+bool sieve_header_of(struct slice message, struct slice *header_r)
+{
+	struct slice start = slice_first(message, MIME_HEADER_MAX);
+	struct slice rest = start;
+	bool has_body = false;
+
+	while (rest.len > 0 && !has_body) {
+		has_body = slice_has_prefix(rest, SLICE_LIT("\n")) ||
+			   slice_has_prefix(rest, SLICE_LIT("\r\n"));
+		slice_cut(&rest, '\n');
+	}
+	*header_r = slice_first(start, start.len - rest.len);
+	return has_body;
+}
+
 bool sieve_header_measure(struct sieve_run *run)
 {
-	struct slice start = slice_first(run->message->header, MIME_HEADER_MAX);
-	struct slice rest = start;
+	struct slice start;
 
 	if (run->measured)
 		return sieve_running(run);
-	while (rest.len > 0 && !run->has_body) {
-		run->has_body = slice_has_prefix(rest, SLICE_LIT("\n")) ||
-				slice_has_prefix(rest, SLICE_LIT("\r\n"));
-		slice_cut(&rest, '\n');
-	}
+	run->has_body = sieve_header_of(run->message->header, &start);
 	if (!run->has_body && run->message->size > start.len)
 		sieve_fail(run,
 			   "the header of the message is larger than %zu bytes",
 			   start.len);
 	run->measured = true;
-	run->result->header_size = start.len - rest.len;
-	sieve_header_set(&run->top, slice_first(start, start.len - rest.len));
+	run->result->header_size = start.len;
+	sieve_header_set(&run->top, start);
 	return sieve_spend(run, run->top.text.len);
 }
 
@@ -206,7 +217,7 @@ size_t sieve_name_length(struct sieve_run *run, struct slice local,
 			 struct slice domain)
 {
 	if (run->host->name_length == NULL ||
-	    !sieve_spend(run, NAME_WORK * local.len))
+	    !sieve_spend(run, ASK_WORK + NAME_WORK * local.len))
 		return 0;
 	return run->host->name_length(run->env->arg, local, domain);
 }

@@ -18,8 +18,7 @@ static bool next_word(struct slice *rest, struct slice *word_r)
 	return false;
 }
 
-/* Gives a system flag its usual spelling. False: it cannot be stored. */
-static bool normalize(struct slice *flag)
+bool sieve_flag_normalize(struct slice *flag)
 {
 	static const char *const system[] = { "\\Seen", "\\Answered",
 					      "\\Flagged", "\\Deleted",
@@ -54,7 +53,7 @@ static void add_flags(struct sieve_run *run, struct buf *set,
 
 	sieve_spend(run, 20 * words.len);
 	while (sieve_running(run) && next_word(&words, &flag)) {
-		if (!normalize(&flag) ||
+		if (!sieve_flag_normalize(&flag) ||
 
 		    has_word(run, buf_slice(set), flag) ||
 		    has_word(run, except, flag))

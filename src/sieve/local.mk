@@ -18,6 +18,12 @@ src_sieve_libsieve_a_SOURCES = \
 	src/sieve/flags.c \
 	src/sieve/forecast.c \
 	src/sieve/html.c src/sieve/html.h \
+	src/sieve/job/codec.c \
+	src/sieve/job/codec.h \
+	src/sieve/job/host.c \
+	src/sieve/job/job.h \
+	src/sieve/job/vet.c \
+	src/sieve/job/worker.c \
 	src/sieve/lexer.c \
 	src/sieve/mailto.c src/sieve/mailto.h \
 	src/sieve/matcher.c \
@@ -27,6 +33,7 @@ src_sieve_libsieve_a_SOURCES = \
 	src/sieve/parser.c \
 	src/sieve/parts.c src/sieve/parts.h \
 	src/sieve/plain_message.h \
+	src/sieve/powers.c \
 	src/sieve/recover.c \
 	src/sieve/regex.c src/sieve/regex.h \
 	src/sieve/run.c src/sieve/run.h \

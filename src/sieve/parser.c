@@ -393,7 +393,9 @@ static enum err compile(struct slice name, struct slice source, bool tolerant,
 	*error_r = (struct sieve_error){ .line = 0 };
 	atomic_init(&c.script->refs, 1);
 	c.script->name = arena_slice(&c.script->arena, name);
-	if (!parse_script(&c))
+	if (parse_script(&c))
+		sieve_script_seal(c.script, source);
+	else
 		sieve_script_unref(&c.script);
 	buf_fini(&c.string);
 	buf_fini(&c.decoded);

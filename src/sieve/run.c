@@ -369,11 +369,31 @@ static void run_epilogue(struct sieve_run *run)
 	run->result->epilogue_replies = sieve_action_count(run) > count;
 }
 
+/* A notice of rejection is about the message as it came. */
+static void add_subjects(struct sieve_run *run)
+{
+	for (size_t i = 0; i < sieve_action_count(run); i++) {
+		struct sieve_action *action = sieve_action_at(run, i);
+		bool is_edited =
+			action->header.len > 0 && action->kind != SIEVE_REJECT;
+
+		if (sieve_delivers(action))
+			continue;
+		buf_clear(&run->text);
+		sieve_reply_subject(is_edited ? action->header
+					      : run->message->header,
+				    &run->text);
+		action->subject =
+			arena_slice(&run->result->arena, buf_slice(&run->text));
+	}
+}
+
 static void finish(struct sieve_run *run)
 {
 	struct sieve_result *result = run->result;
 
 	if (run->state != SIEVE_ABORTED) {
+		add_subjects(run);
 		result->action_count = sieve_action_count(run);
 		result->actions = (void *)arena_dup(
 			&result->arena, run->actions.data, run->actions.len);

@@ -78,6 +78,18 @@ struct sieve_variable {
 	bool prefixed; /* written as global.name */
 };
 
+/* What a script has a command for. */
+enum sieve_power {
+	SIEVE_MAY_FILE = 1 << 0,
+	SIEVE_MAY_FLAG = 1 << 1,
+	SIEVE_MAY_DISCARD = 1 << 2,
+	SIEVE_MAY_REJECT = 1 << 3,
+	SIEVE_MAY_REPLY = 1 << 4,
+	SIEVE_MAY_NOTIFY = 1 << 5,
+	SIEVE_MAY_EDIT = 1 << 6,
+	SIEVE_MAY_REDIRECT_ANYWHERE = 1 << 7, /* to an address with variables */
+};
+
 struct sieve_script {
 	atomic_uint refs;
 	struct arena arena;
@@ -92,7 +104,16 @@ struct sieve_script {
 		warning;    /* the first tolerated fault; line 0: none */
 	struct buf regexes; /* pointers, to free them */
 	size_t regex_memory;
+
+	/* For the sandbox */
+	struct slice source;
+	struct sha256 digest; /* of the name and the source */
+	unsigned powers;
+	struct buf redirects; /* the constant addresses, by pack_bytes */
 };
+
+/* Sets the members for the sandbox, once the script is compiled. */
+void sieve_script_seal(struct sieve_script *script, struct slice source);
 
 static inline bool sieve_has(const struct sieve_node *node, enum sieve_tag tag)
 {

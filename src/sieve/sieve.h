@@ -158,7 +158,7 @@ struct sieve_host {
 			      bool *seen_r);
 
 	/*
-	 * An annotation that the user may read, valid until sieve_run returns.
+	 * An annotation that the user may read, valid until the next call.
 	 * An empty `mailbox` is the server. `name` is in lower case.
 	 * ERR_NOTFOUND.
 	 */
@@ -215,13 +215,10 @@ struct sieve_env {
 	/*
 	 * 0: each script may use SIEVE_WORK_MAX, which takes up to a second or
 	 * so. Otherwise sieve_run returns ERR_BUSY once all scripts together
-	 * have used this much. An event loop can try with SIEVE_WORK_BRIEF and
-	 * leave the rare long run to a worker.
+	 * have used this much. For fuzzing.
 	 */
 	uint64_t work_trial;
 };
-
-#define SIEVE_WORK_BRIEF 500000 /* under a millisecond */
 
 enum sieve_action_kind {
 	SIEVE_STORE, /* keep or fileinto */
@@ -282,6 +279,7 @@ struct sieve_action {
 	 * message, after editheader. Empty: the message is unchanged.
 	 */
 	struct slice header;
+	struct slice subject; /* of one that sends a reply: for its reply_env */
 	union {
 		struct sieve_store store;
 		struct sieve_redirect redirect;
@@ -320,7 +318,7 @@ struct sieve_result {
 
 	bool epilogue_replies; /* the last action is from the epilogue */
 
-	/* Why "vacation" gave no action, as a static string; or NULL. */
+	/* Why "vacation" gave no action, in a few words; or NULL. */
 	const char *no_reply;
 
 	/* A script failed: its actions are left out, and there is a keep. */
@@ -372,8 +370,14 @@ struct sieve_reply_env {
 	struct slice host;   /* this server's name */
 	struct slice unique; /* the Message-ID is <unique@host> */
 	struct slice
-		postmaster; /* sends reject notices; empty: postmaster@host */
+		postmaster;   /* sends reject notices; empty: postmaster@host */
+	struct slice subject; /* by sieve_reply_subject */
 };
+
+#define SIEVE_SUBJECT_MAX 1024
+
+/* Appends the decoded subject of a message, as far as a reply repeats it. */
+void sieve_reply_subject(struct slice header, struct buf *out);
 
 /* Appends the whole reply (RFC 5230 section 5). */
 void sieve_compose_vacation(const struct sieve_vacation *vacation,
@@ -382,7 +386,6 @@ void sieve_compose_vacation(const struct sieve_vacation *vacation,
 
 /* Appends the whole notification. `owner` is the user's address. */
 void sieve_compose_notify(const struct sieve_notify *notify, struct slice owner,
-			  const struct sieve_message *message,
 			  const struct sieve_reply_env *env, struct buf *out);
 
 /*

@@ -88,4 +88,10 @@ bool sieve_mailbox_name_valid(struct slice name);
 bool sieve_atom_valid(struct slice atom);
 bool sieve_special_use_valid(struct slice use);
 
+/* Gives a system flag its usual spelling. False: it cannot be stored. */
+bool sieve_flag_normalize(struct slice *flag);
+
+/* The header, up to MIME_HEADER_MAX bytes. False: no empty line ends it. */
+bool sieve_header_of(struct slice message, struct slice *header_r);
+
 #endif

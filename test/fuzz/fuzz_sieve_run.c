@@ -4,6 +4,7 @@
  * message, and a reply has only well-formed lines and the expected fields.
  * Its downgraded form has an ASCII header and the same body.
  */
+#include "../support/sieve_job.h"
 #include "base/panic.h"
 #include "base/printable.h"
 #include "base/unicode.h"
@@ -98,7 +99,7 @@ static void check_downgraded_address(struct slice address)
 static void check_result(const struct sieve_result *result,
 			 const struct sieve_message *message)
 {
-	const struct sieve_reply_env env = { .host = SLICE_LIT("mx") };
+	struct sieve_reply_env env = { .host = SLICE_LIT("mx") };
 	struct buf out = { 0 };
 	bool stored = false;
 
@@ -107,6 +108,7 @@ static void check_result(const struct sieve_result *result,
 		const struct sieve_action *action = &result->actions[i];
 
 		buf_clear(&out);
+		env.subject = action->subject;
 		stored |= action->kind == SIEVE_STORE;
 		if (action->kind == SIEVE_REDIRECT)
 			MUST(sieve_address_valid(action->redirect.address));
@@ -129,7 +131,7 @@ static void check_result(const struct sieve_result *result,
 			sieve_compose_notify(&action->notify,
 					     i % 2 ? message->recipient
 						   : message->sender,
-					     message, &env, &out);
+					     &env, &out);
 			check_lines(buf_slice(&out));
 		}
 		if (out.len > 0)
@@ -168,8 +170,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 				       .spam.header = "X-Spam: =(.*)",
 				       .redirects_max = SIEVE_REDIRECTS_DEFAULT,
 				       .work_trial = WORK };
-	enum err err =
-		sieve_run(scripts, ARRAY_LEN(scripts), &message, &env, &result);
+	enum err err = sieve_run_as_job(scripts, ARRAY_LEN(scripts), &message,
+					&env, &result);
 
 	sieve_script_unref(&script);
 	check_downgraded_address(sender);

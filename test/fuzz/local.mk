@@ -506,6 +506,11 @@ test_fuzz_fuzz_sieve_compile_SOURCES = test/fuzz/fuzz_sieve_compile.c
 test_fuzz_fuzz_sieve_compile_LDADD = $(SIEVE_STACK)
 test_fuzz_fuzz_sieve_compile_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_worker_results
+test_fuzz_fuzz_worker_results_SOURCES = test/fuzz/fuzz_worker_results.c
+test_fuzz_fuzz_worker_results_LDADD = $(SERVER_STACK)
+test_fuzz_fuzz_worker_results_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_sieve_run
 test_fuzz_fuzz_sieve_run_SOURCES = test/fuzz/fuzz_sieve_run.c
 test_fuzz_fuzz_sieve_run_LDADD = $(SERVER_STACK)

@@ -31,13 +31,3 @@ test_shim_sickshim_so_CPPFLAGS = $(test_shim_faultshim_so_CPPFLAGS)
 test_shim_sickshim_so_CFLAGS = $(test_shim_faultshim_so_CFLAGS)
 test_shim_sickshim_so_LDFLAGS = $(test_shim_faultshim_so_LDFLAGS)
 test_shim_sickshim_so_LDADD = -ldl
-
-# A bug that a message reaches. It is built likewise.
-EXTRA_PROGRAMS += test/shim/bugshim.so
-CLEANFILES += test/shim/bugshim.so
-EXTRA_test_shim_faultshim_so_DEPENDENCIES += test/shim/bugshim.so
-test_shim_bugshim_so_SOURCES = test/shim/bugshim.c
-test_shim_bugshim_so_CPPFLAGS = $(test_shim_faultshim_so_CPPFLAGS)
-test_shim_bugshim_so_CFLAGS = $(test_shim_faultshim_so_CFLAGS)
-test_shim_bugshim_so_LDFLAGS = $(test_shim_faultshim_so_LDFLAGS)
-test_shim_bugshim_so_LDADD = -ldl

@@ -7,6 +7,7 @@ CLEANFILES += $(LIB_SUPPORT)
 test_support_libsupport_a_SOURCES = \
 	test/support/clock.c test/support/random.c test/support/task.c \
 	test/support/drivers.h test/support/sort_give.h \
+	test/support/sieve_job.h \
 	test/support/patience.c test/support/patience.h \
 	test/support/disk_sim.c test/support/disk_sim.h \
 	test/support/disk_sim_data.c test/support/disk_sim_data.h \

@@ -28,6 +28,7 @@ static struct {
 	size_t count;
 	struct culprit *culprits;
 	size_t culprit_count;
+	uint64_t all_aside_until_s;
 
 	pthread_mutex_t lock;
 	struct in_hand last_met;
@@ -103,6 +104,9 @@ static void find_culprits(void)
 
 		for (size_t k = 0; culprit.key != 0 && k <= i; k++)
 			times += key_of(&crashes.records[k]) == culprit.key;
+		if (culprit.key == CRASHES_KEY_OF_ALL)
+			crashes.all_aside_until_s =
+				crashes.records[i].time_s + CRASHES_ALL_ASIDE_S;
 		if (times == CRASHES_TO_SET_ASIDE)
 			buf_add(&found, &culprit, sizeof(culprit));
 	}
@@ -201,6 +205,10 @@ static void note_met(struct culprit *culprit, const struct in_hand *work)
 
 bool crashes_set_aside(const struct in_hand *work)
 {
+	if (crashes.culprit_count > 0 &&
+	    work->subject.key == CRASHES_KEY_OF_ALL &&
+	    (uint64_t)time(NULL) > crashes.all_aside_until_s)
+		return false;
 	for (size_t i = 0; i < crashes.culprit_count; i++) {
 		if (crashes.culprits[i].key == work->subject.key) {
 			note_met(&crashes.culprits[i], work);

@@ -11,6 +11,10 @@
 #define CRASHES_RECENT_S 3600
 #define CRASHES_FILE_MAX (1024 * 1024) /* a start drops the older half */
 
+/* Work on any message is set aside only for so long after its last crash. */
+#define CRASHES_KEY_OF_ALL 2
+#define CRASHES_ALL_ASIDE_S 86400
+
 /*
  * Reads the file in the data directory, logs the last crash once, and records a
  * crash from now on. Blocks; call it before any other thread runs. Without this

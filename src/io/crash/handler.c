@@ -85,7 +85,9 @@ static void on_crash(int number, siginfo_t *info, void *context unused_arg)
 	struct in_hand work = in_hand_get();
 	sigset_t own;
 
-	if (!is_fault && info->si_pid != getpid())
+	/* The store's guard raises these two again, as if they were ours. */
+	if (!is_fault &&
+	    (info->si_pid != getpid() || number == SIGSEGV || number == SIGBUS))
 		work = (struct in_hand){ .task = "a signal from outside" };
 	if (!work.is_fail_stop)
 		record_once(number, &work);

@@ -17,6 +17,7 @@
 #include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/crash/crashes.h"
 #include "mail/mime.h"
 #include "mail/structure.h"
 #include "node/bodies/courier_spread.h"
@@ -29,6 +30,12 @@
 
 /* Bytes parsed between two checks of that: 5 bytes make a part of 250. */
 #define UPLOAD_PARSER_STEP 4096
+
+/* A message has no hash yet, so all share one key. */
+static const struct in_hand splitting = {
+	.task = "splitting new mail into parts",
+	.subject.key = CRASHES_KEY_OF_ALL
+};
 
 struct upload {
 	struct body_store *bodies;
@@ -75,7 +82,8 @@ struct upload *upload_new(struct body_store *bodies, unsigned *live,
 	upload->home = home;
 	upload->event = event;
 	upload->arg = arg;
-	upload->mime = mime_parser_new(&upload->arena);
+	if (!crashes_set_aside(&splitting))
+		upload->mime = mime_parser_new(&upload->arena);
 	return upload;
 }
 
@@ -319,12 +327,15 @@ void upload_set_hold(struct upload *upload, const struct body_hold *hold)
 
 static void parser_end(struct upload *upload)
 {
-	mime_parser_free(&upload->mime);
+	if (upload->mime)
+		mime_parser_free(&upload->mime);
 	arena_fini(&upload->arena);
 }
 
 static void parser_feed(struct upload *upload, struct slice octets)
 {
+	struct in_hand outer = in_hand_set(splitting);
+
 	while (upload->mime && octets.len > 0) {
 		struct slice step = slice_first(octets, UPLOAD_PARSER_STEP);
 
@@ -333,10 +344,12 @@ static void parser_feed(struct upload *upload, struct slice octets)
 			parser_end(upload);
 		octets = slice_from(octets, step.len);
 	}
+	(void)in_hand_set(outer);
 }
 
 static void parser_finish(struct upload *upload)
 {
+	struct in_hand outer = in_hand_set(splitting);
 	const struct mime_part *root = mime_parser_finish(upload->mime);
 
 	/* A larger one is made from the body whenever it is asked for. */
@@ -347,6 +360,7 @@ static void parser_finish(struct upload *upload)
 		mail_structure_set_id_form(&upload->structure,
 					   root->envelope->id_form);
 	parser_end(upload);
+	(void)in_hand_set(outer);
 }
 
 bool upload_add(struct upload *upload, struct slice octets)

@@ -9,10 +9,13 @@
 #include "io/sandbox/serve.h"
 #include "mail/charset.h"
 #include "mail/inspect.h"
+#include "sieve/job/job.h"
 
 static const struct job_kind *const kinds[] = {
 	/* clang-format off */
 	&mail_structure_job,
+	&sieve_job,
+	&sieve_subject_job,
 	&imap_index_job,
 	&imap_search_job,
 	&sort_extract_job,

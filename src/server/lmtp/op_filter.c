@@ -32,8 +32,7 @@ struct filter_op {
 	size_t active_count;
 	struct recipient *batch[MAILGROUP_OUTCOMES_MAX]; /* of this step */
 	size_t batch_count;
-	bool too_large;   /* the batch's only outcome fits no command */
-	bool ran_briefly; /* only one run may skip the worker */
+	bool too_large; /* the batch's only outcome fits no command */
 
 	struct body_spool *spool; /* or NULL */
 	struct edited_body edit;  /* of this step, if its header is edited */
@@ -89,7 +88,7 @@ static struct recipient *recipient_new(struct filter_op *op, size_t n)
 	filing->return_path = target->return_path;
 	filing->target = target->to;
 	filing->step = target->has_scripts ? FILING_RUN : FILING_HOME;
-	filing->message_key = in_hand_key(&deliver->received_hash);
+	filing->run.message_key = in_hand_key(&deliver->received_hash);
 	deliver_key(deliver, target, &filing->key);
 	return recipient;
 }
@@ -247,7 +246,7 @@ static struct flow_next fetch(struct flow *flow)
 
 static enum err run_on_worker(struct flow *flow)
 {
-	filing_run(&op_of(flow)->batch[0]->filing, false);
+	filing_run(&op_of(flow)->batch[0]->filing);
 	return ERR_NONE;
 }
 
@@ -258,12 +257,7 @@ static struct flow_next run(struct flow *flow)
 
 	if (op->deliver->link->loop->stop)
 		return flow_check(flow, ERR_UNAVAILABLE, CHOOSE);
-	if (op->ran_briefly)
-		return flow_on_worker(flow, filing->run.user_id, run_on_worker,
-				      CHOOSE);
-	op->ran_briefly = true;
-	filing_run(filing, true);
-	return flow_go(flow, CHOOSE);
+	return flow_on_worker(flow, filing->run.user_id, run_on_worker, CHOOSE);
 }
 
 static enum err plan_all(struct flow *flow, struct store_txn *txn)

@@ -13,6 +13,7 @@
 #include "cluster/directory/directory.h"
 #include "io/crash/crashes.h"
 #include "io/process.h"
+#include "io/sandbox/failures.h"
 #include "io/usage.h"
 #include "dav/session.h"
 #include "jmap/methods.h"
@@ -569,6 +570,9 @@ static void add_node(struct exposition *text, const struct observer *observer)
 	exposition_gauge(text, "murder_recent_crashes",
 			 "Crashes of this node in the last hour.",
 			 crashes_count_recent());
+	exposition_family(text, "murder_sandbox_failures_total", "counter",
+			  "Jobs that failed in the sandbox.");
+	exposition_number(text, job_failures_get().total);
 	add_process(text, observer);
 }
 

@@ -4,7 +4,6 @@
 #include "server/sieve/filing.h"
 
 #include "base/pack.h"
-#include "io/crash/crashes.h"
 #include "node/core/node_read.h"
 #include "server/settings/majority.h"
 #include "server/sieve/folders.h"
@@ -283,52 +282,34 @@ static enum err defer_if_outvoted(struct filing *filing)
 	return ERR_UNAVAILABLE;
 }
 
-static enum err run_scripts(struct filing *filing, const struct in_hand *work)
+static enum err run_scripts(struct filing *filing)
 {
 	struct user_run *run = &filing->run;
-	struct in_hand outer;
 	enum err err;
 
 	if (!node_read_begin(run->node, 0, &run->txn))
 		return ERR_UNAVAILABLE;
-	outer = in_hand_set(*work);
 	err = user_run(run);
 	if (!err && drops(run))
 		err = overrule(filing);
 	if (!err && has_final_action(run))
 		err = defer_if_outvoted(filing);
-	(void)in_hand_set(outer);
 	store_end(&run->txn);
 	return err;
 }
 
-void filing_run(struct filing *filing, bool brief)
+void filing_run(struct filing *filing)
 {
-	const struct in_hand work = {
-		.task = "filtering",
-		.subject = { .key = filing->message_key,
-			     .mailbox = filing->target.mailbox },
-	};
 	struct user_run *run = &filing->run;
 	const struct sieve_result *result = &run->result;
 	enum err err;
 
 	user_run_fini(run);
-	run->brief = brief;
 	filing->home_key = filing->key;
 	filing->problem_count = 0;
 	filing->checked = filing->falls_back = false;
 	filing->failed = filing->stored = filing->sent = filing->created = 0;
-	if (crashes_set_aside(&work)) {
-		filing->step = FILING_CHECK;
-		run->is_junk = true; /* it may be: calendars ignore it */
-		only_keep(filing, "the message is not filtered, because that "
-				  "has crashed this node");
-		return;
-	}
-	err = run_scripts(filing, &work);
-	if (err == ERR_BUSY && brief)
-		return;
+	err = run_scripts(filing);
 	if (err == ERR_MISSING_BODY) {
 		filing->step = FILING_FETCH;
 		return;
@@ -336,6 +317,12 @@ void filing_run(struct filing *filing, bool brief)
 	filing->step = FILING_CHECK;
 	if (err == ERR_UNAVAILABLE) {
 		filing_end(filing, err);
+		return;
+	}
+	if (err == ERR_CANNOT || run->only_site)
+		run->is_junk = true; /* it may be: calendars ignore it */
+	if (err == ERR_CANNOT) {
+		only_keep(filing, USER_RUN_FAILED);
 		return;
 	}
 	if (run->broken.len > 0)

@@ -48,7 +48,6 @@ struct filing {
 	bool is_member;                 /* of an alias */
 	struct mailgroup_target target; /* the default mailbox */
 	struct sha256 key;              /* of the delivery */
-	uint64_t message_key;           /* in_hand_key; the same in a retry */
 	struct slice return_path;       /* MAIL FROM as it was written */
 
 	/*
@@ -91,8 +90,8 @@ struct filing {
 
 void filing_fini(struct filing *filing);
 
-/* RUN, on a worker. A `brief` one may run on a loop, and may stay at RUN. */
-void filing_run(struct filing *filing, bool brief);
+/* RUN, on a worker. */
+void filing_run(struct filing *filing);
 
 /* Finds the next step, by the directory's transaction `txn`. */
 void filing_plan(struct filing *filing, struct store_txn *txn);

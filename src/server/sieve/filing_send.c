@@ -135,6 +135,7 @@ static bool compose(struct filing *filing, const struct sieve_action *action,
 	struct sieve_reply_env env = {
 		.now = user_run_now(filing->run.node),
 		.host = slice_str(settings->hostname),
+		.subject = action->subject,
 	};
 	struct sieve_message edited = filing->run.message;
 	struct buf unique = { 0 };
@@ -156,7 +157,7 @@ static bool compose(struct filing *filing, const struct sieve_action *action,
 		sieve_compose_notify(
 			&action->notify,
 			user_run_address(&filing->run, &filing->step_arena),
-			&edited, &env, &text);
+			&env, &text);
 	else
 		(void)sieve_compose_reject(&action->reject,
 					   &filing->run.message, &env, &text);

@@ -55,8 +55,8 @@ static size_t slot_of(const struct script *stored)
 	       SCRIPT_CACHE_SLOTS;
 }
 
-struct sieve_script *script_cache_find(struct script_cache *cache,
-				       const struct script *stored)
+static struct sieve_script *script_cache_find(struct script_cache *cache,
+					      const struct script *stored)
 {
 	size_t slot = slot_of(stored);
 	struct entry *entry = atomic_exchange(&cache->slots[slot], NULL);

@@ -16,12 +16,8 @@ struct script_cache;
 struct script_cache *script_cache_new(void);
 void script_cache_free(struct script_cache **cachep);
 
-/* A reference to the compiled script; NULL if it is not cached. */
-struct sieve_script *script_cache_find(struct script_cache *cache,
-				       const struct script *stored);
-
 /*
- * The same, but a script that is not cached is compiled, which takes
+ * A reference to the compiled script. One that is not cached takes
  * milliseconds. Errors are those of sieve_compile_tolerant.
  */
 must_use enum err script_cache_get(struct script_cache *cache,

@@ -9,6 +9,7 @@
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/roster.h"
 #include "io/disk.h"
+#include "io/sandbox/sandbox.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
@@ -18,12 +19,8 @@
 #include "server/sieve/script_cache.h"
 #include "server/sieve/sieve_service.h"
 #include "server/sieve/user_file.h"
+#include "sieve/job/job.h"
 #include "store/body.h"
-
-/* A brief run has a small message, and scripts that look nothing up. */
-#define BRIEF_TEXT_MAX (128 * 1024)
-#define BRIEF_ADDRESSES_MAX 256
-#define BRIEF_NEEDS (SIEVE_NEEDS_DUPLICATE | SIEVE_NEEDS_ADDRESSES)
 
 #define USER_SCRIPTS                                            \
 	(SCRIPT_PLACES + 1) /* the attached ones and the active \
@@ -221,11 +218,6 @@ struct slice user_run_address(const struct user_run *run, struct arena *arena)
 	return with_domain(run, run->user, arena);
 }
 
-static bool is_too_many(const struct user_run *run, size_t addresses)
-{
-	return run->brief && addresses > BRIEF_ADDRESSES_MAX;
-}
-
 /* The user's name and aliases. A catch-all is not an address. */
 static void add_addresses(struct user_run *run, struct sieve_env *env)
 {
@@ -236,8 +228,7 @@ static void add_addresses(struct user_run *run, struct sieve_env *env)
 
 	buf_add(&all, &address, sizeof(address));
 	roster_walk_user(&walk, run->txn, ROSTER_ALIAS, run->user);
-	while (roster_next(&walk, &entry) &&
-	       !is_too_many(run, all.len / sizeof(address))) {
+	while (roster_next(&walk, &entry)) {
 		if (slice_has_prefix(entry.name, SLICE_LIT("@")))
 			continue;
 		address = with_domain(run, arena_slice(&run->arena, entry.name),
@@ -302,36 +293,30 @@ bool user_run_forecast(const struct node *node,
 /* These set a reference, or NULL if the script is absent or does not compile.
  */
 
-static enum err compile(struct user_run *run, const struct script *stored,
-			struct sieve_script **script_r)
+static void compile(struct user_run *run, const struct script *stored,
+		    struct sieve_script **script_r)
 {
 	struct script_cache *cache = sieve_service_of(run->node)->cache;
 	struct sieve_error error;
 
-	if (run->brief) {
-		*script_r = script_cache_find(cache, stored);
-		return *script_r ? ERR_NONE : ERR_BUSY;
-	}
 	if (script_cache_get(cache, stored, script_r, &error)) {
 		run->broken = arena_slice(&run->arena, stored->name);
 		run->broken_error = error;
 		*script_r = NULL;
 	}
-	return ERR_NONE;
 }
 
-static enum err own_script(struct user_run *run, const struct sieve_site *site,
-			   struct sieve_script **script_r)
+static void own_script(struct user_run *run, const struct sieve_site *site,
+		       struct sieve_script **script_r)
 {
 	struct script stored;
 
 	if (run->script)
 		*script_r = sieve_script_ref(run->script);
 	else if (script_find_active(run->txn, run->user_id, &stored))
-		return compile(run, &stored, script_r);
+		compile(run, &stored, script_r);
 	else if (site->fallback.count > 0 && !run->only_stored)
 		*script_r = sieve_script_ref(site->fallback.at->script);
-	return ERR_NONE;
 }
 
 static enum err file_script(struct user_run *run, const char *pattern,
@@ -353,7 +338,7 @@ static enum err file_script(struct user_run *run, const char *pattern,
 			       "it is larger than %d bytes", SIEVE_SCRIPT_MAX);
 	} else if (!err) {
 		sha256(file.text, &file.hash);
-		err = compile(run, &file, script_r);
+		compile(run, &file, script_r);
 	}
 	buf_fini(&path);
 	buf_fini(&text);
@@ -374,11 +359,12 @@ static enum err attached_script(struct user_run *run, enum script_place place,
 				 script_place_name(place), &stored)) {
 		/* The user may have a script called "before", too. */
 		stored.name = slice_str(is_before ? "(before)" : "(after)");
-		return compile(run, &stored, script_r);
+		compile(run, &stored, script_r);
+		return ERR_NONE;
 	}
 	if (!pattern || run->only_stored)
 		return ERR_NONE;
-	return run->brief ? ERR_BUSY : file_script(run, pattern, script_r);
+	return file_script(run, pattern, script_r);
 }
 
 static enum err user_scripts(struct user_run *run,
@@ -388,13 +374,13 @@ static enum err user_scripts(struct user_run *run,
 	enum err err = attached_script(run, SCRIPT_BEFORE, &scripts_r[0]);
 
 	if (!err)
-		err = own_script(run, site, &scripts_r[1]);
+		own_script(run, site, &scripts_r[1]);
 	return err ? err : attached_script(run, SCRIPT_AFTER, &scripts_r[2]);
 }
 
 /* A reference; NULL if the user has no vacation reply (away.h). */
-static enum err away_script(const struct user_run *run,
-			    struct sieve_script **script_r)
+static void away_script(const struct user_run *run,
+			struct sieve_script **script_r)
 {
 	struct script_cache *cache = sieve_service_of(run->node)->cache;
 	const struct away away = away_of(run->txn, run->user_id);
@@ -404,16 +390,44 @@ static enum err away_script(const struct user_run *run,
 
 	*script_r = NULL;
 	if (!away.enabled)
-		return ERR_NONE;
+		return;
 	away_add_script(&away, &text);
 	made.text = buf_slice(&text);
 	sha256(made.text, &made.hash);
-	if (run->brief)
-		*script_r = script_cache_find(cache, &made);
-	else if (script_cache_get(cache, &made, script_r, &error))
+	if (script_cache_get(cache, &made, script_r, &error))
 		*script_r = NULL;
 	buf_fini(&text);
-	return run->brief && !*script_r ? ERR_BUSY : ERR_NONE;
+}
+
+static enum err run_job(struct user_run *run, struct sieve_script *const *chain,
+			size_t count, const struct sieve_env *env)
+{
+	struct sieve_call sieve = { .scripts = chain,
+				    .count = count,
+				    .message = &run->message,
+				    .env = env,
+				    .result = &run->result };
+	struct sandbox_call call = {
+		.kind = &sieve_job,
+		.result_max = SIEVE_JOB_RESULT_MAX,
+		.more_cpu_ms = count * SANDBOX_CPU_MS,
+		.subject.mailbox = run->default_mailbox,
+		.answer = sieve_call_answer,
+		.take = sieve_call_take,
+		.arg = &sieve,
+	};
+	struct buf input = { 0 };
+	enum err err;
+
+	if (run->message_key != 0)
+		call.subject.key =
+			run->message_key + (run->only_site ? 0 : run->user_id);
+	sieve_call_begin(&sieve, &input);
+	call.input = buf_slice(&input);
+	err = sandbox_run(&call);
+	sieve_call_fini(&sieve);
+	buf_fini(&input);
+	return err;
 }
 
 /* Runs the scripts, and then the vacation reply. */
@@ -422,16 +436,15 @@ static enum err run_chain(const struct running *r,
 			  struct sieve_env *env)
 {
 	struct user_run *run = r->run;
-	struct sieve_script *away;
-	enum err err = away_script(run, &away);
+	struct sieve_script *away = NULL;
+	enum err err;
 
+	if (!run->only_site)
+		away_script(run, &away);
 	env->epilogue = away;
 	if (away && !env->addresses)
 		add_addresses(run, env);
-	if (is_too_many(run, env->address_count))
-		err = ERR_BUSY;
-	if (!err)
-		err = sieve_run(chain, count, &run->message, env, &run->result);
+	err = run_job(run, chain, count, env);
 	run->is_junk = !err && !away_is_wanted(&r->folders, &run->result);
 	if (run->is_junk && run->result.epilogue_replies) {
 		run->result.action_count--;
@@ -443,7 +456,7 @@ static enum err run_chain(const struct running *r,
 	return err;
 }
 
-enum err user_run(struct user_run *run)
+static enum err run_once(struct user_run *run)
 {
 	const struct settings *settings = run->node->settings;
 	struct sieve_script *chain[2 * SITE_CHAIN_MAX + USER_SCRIPTS];
@@ -457,24 +470,23 @@ enum err user_run(struct user_run *run)
 	struct sieve_env env = site_env(run->node, &r);
 	unsigned needs = 0;
 	size_t count = 0;
-	enum err err = user_scripts(run, r.site, own);
+	enum err err =
+		run->only_site ? ERR_NONE : user_scripts(run, r.site, own);
 
 	run->settings = settings;
 	run->site = r.site;
 	env.default_mailbox = default_name(run);
-	env.work_trial = run->brief ? SIEVE_WORK_BRIEF : 0;
 	for (size_t i = 0; !run->only_stored && i < r.site->before.count; i++)
 		chain[count++] = r.site->before.at[i].script;
 	for (size_t i = 0; i < USER_SCRIPTS; i++)
 		if (own[i])
 			chain[count++] = own[i];
-	for (size_t i = 0; !run->only_stored && i < r.site->after.count; i++)
+	for (size_t i = 0;
+	     !run->only_stored && !run->only_site && i < r.site->after.count;
+	     i++)
 		chain[count++] = r.site->after.at[i].script;
 	for (size_t i = 0; i < count; i++)
 		needs |= sieve_script_needs(chain[i]);
-	if (run->brief && ((needs & ~(unsigned)BRIEF_NEEDS) != 0 ||
-			   run->message.header.len > BRIEF_TEXT_MAX))
-		err = ERR_BUSY;
 	if (!err && (needs & (SIEVE_NEEDS_ADDRESSES | SIEVE_NEEDS_INCLUDE)))
 		add_addresses(run, &env);
 	if (!err)
@@ -484,11 +496,30 @@ enum err user_run(struct user_run *run)
 	return store_txn_error(run->txn) ? ERR_UNAVAILABLE : err;
 }
 
+/* As after any failing script, what the earlier ones have done stands. */
+enum err user_run(struct user_run *run)
+{
+	enum err err = run_once(run);
+
+	if (err != ERR_CANNOT || run->only_stored ||
+	    run->site->before.count == 0)
+		return err;
+	user_run_fini(run);
+	run->only_site = true;
+	err = run_once(run);
+	if (!err && !run->result.failed) {
+		run->result.failed = true;
+		run->result.error = (struct sieve_error){ 0, USER_RUN_FAILED };
+	}
+	return err;
+}
+
 void user_run_fini(struct user_run *run)
 {
 	sieve_result_fini(&run->result);
 	arena_fini(&run->arena);
 	run->result = (struct sieve_result){ 0 };
+	run->only_site = false;
 	run->assumed = NULL;
 	run->assumed_count = 0;
 	run->broken = SLICE_NONE;

@@ -1,7 +1,6 @@
 /*
  * Runs the site's scripts and one user's script on a message. A run changes
- * nothing. It may take a second or more: call it on a worker, or
- * set `brief`.
+ * nothing. It waits for the sandbox, so it is not for a loop.
  */
 #ifndef SERVER_SIEVE_USER_RUN_H
 #define SERVER_SIEVE_USER_RUN_H
@@ -12,6 +11,8 @@
 
 /* Bytes from the start of a message that a delivery keeps in memory. */
 #define USER_RUN_TEXT_MAX (1024 * 1024)
+
+#define USER_RUN_FAILED "a bug in the server has stopped the filter"
 
 struct user_run {
 	/* set by the caller */
@@ -27,7 +28,7 @@ struct user_run {
 	/* Answers for "duplicate". Other ids count as not seen. */
 	const struct mailgroup_assumed *known;
 	size_t known_count;
-	bool brief; /* give up with ERR_BUSY rather than take a millisecond */
+	uint64_t message_key; /* in_hand_key, the same in a retry; or 0 */
 	bool only_stored; /* leave out the scripts that are files of the node */
 
 	/* the results; free them with user_run_fini, also after an error */
@@ -37,6 +38,7 @@ struct user_run {
 	struct mailgroup_assumed *assumed; /* what "duplicate" was told */
 	size_t assumed_count;
 	bool is_junk;     /* rejected, discarded, or filed as junk or trash */
+	bool only_site;   /* the job has failed with the user's scripts */
 	bool uses_groups; /* as in struct folders */
 	/* A script of the user does not compile, and was left out. Or empty. */
 	struct slice broken;
@@ -47,9 +49,10 @@ struct user_run {
 
 /*
  * A failing script is no error: see result.failed. ERR_UNAVAILABLE: the
- * directory or a user's file cannot be read. ERR_LIMIT: too many "duplicate"
- * tests. ERR_MISSING_BODY: this node cannot read `body`; set `file` and run
- * again.
+ * directory or a user's file cannot be read, or there is no worker. ERR_LIMIT:
+ * too many "duplicate" tests. ERR_MISSING_BODY: this node cannot read `body`;
+ * set `file` and run again. ERR_CANNOT: the job has failed
+ * (io/sandbox/sandbox.h).
  */
 must_use enum err user_run(struct user_run *run);
 

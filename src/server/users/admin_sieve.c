@@ -428,6 +428,8 @@ static void tested(struct admin_call *call)
 	if (state->fault)
 		admin_fail(call, ERR_SYNTAX, "the script does not compile: %s",
 			   state->fault);
+	else if (state->err == ERR_CANNOT)
+		admin_fail(call, ERR_CANNOT, USER_RUN_FAILED "; see the log");
 	else if (state->err)
 		fail(call, state->err, err_text(state->err));
 	else

@@ -11,14 +11,14 @@ TestSuite(replies, .init = trial_init, .fini = trial_fini);
 
 static const char *composed(const char *source)
 {
-	const struct sieve_reply_env env = { trial.env.now,
-					     SLICE_LIT("mx.example"),
-					     SLICE_LIT("1"), SLICE_NONE };
-
 	RUN(source);
 	buf_clear(&trial.out);
 
 	const struct sieve_action *action = trial.result.actions;
+	const struct sieve_reply_env env = { trial.env.now,
+					     SLICE_LIT("mx.example"),
+					     SLICE_LIT("1"), SLICE_NONE,
+					     action->subject };
 
 	if (action->kind == SIEVE_VACATION) {
 		sieve_compose_vacation(&action->vacation, &trial.message, &env,

@@ -364,7 +364,7 @@ Test(tests, long_values_and_the_budget)
 	GIVES("error: the script exceeds its limit of 500000000 steps for one "
 	      "message|keep",
 	      "fileinto 'a'; if not body :regex '(a+)+b' { discard; }");
-	trial.env.work_trial = SIEVE_WORK_BRIEF;
+	trial.env.work_trial = 500000;
 	GIVES("BUSY", "if body :regex 'a*[bc]' { discard; }");
 	GIVES("BUSY",
 	      "if body :matches '*aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab*' "

@@ -1,6 +1,7 @@
 /*
  * The fixture of trial.h.
  */
+#include "../../support/sieve_job.h"
 #include "trial.h"
 
 struct trial trial;
@@ -155,8 +156,8 @@ const char *trial_run(const char *const *sources, size_t count)
 	trial.message.size = trial.message.header.len;
 	if (gap != NULL) /* the host gives the body */
 		trial.message.header.len = (size_t)(gap - trial.text) + 4;
-	trial.err = sieve_run(scripts, count, &trial.message, &trial.env,
-			      &trial.result);
+	trial.err = sieve_run_as_job(scripts, count, &trial.message, &trial.env,
+				     &trial.result);
 	for (size_t i = 0; i < count; i++)
 		sieve_script_unref(&scripts[i]);
 	if (trial.err != ERR_NONE)

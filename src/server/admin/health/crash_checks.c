@@ -72,8 +72,8 @@ void check_set_aside(const struct node *node,
 	if (count == 0)
 		return;
 	buf_printf(out,
-		   "%u message%s not filtered, indexed or searched, after "
-		   "crashing murderd %d times (last: %s",
+		   "%u task%s set aside, after crashing murderd %d times "
+		   "(last: %s",
 		   count, count == 1 ? " is" : "s are", CRASHES_TO_SET_ASIDE,
 		   last.task);
 	add_subject(node, &last.subject, out);
