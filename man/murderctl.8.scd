@@ -1914,7 +1914,9 @@ _troubles_
 	- _restore_unfinished_: a restore is running or was interrupted
 	- _node_returned_: a node that was given up as lost is back
 	- _crashed_: murderd has crashed in the last hour
-	- _set_aside_: a message that has crashed it three times is left out
+	- _set_aside_: work that has crashed it three times is left out
+	- _job_failed_: a job has failed in its sandbox
+	- _sandbox_: its sandbox cannot start, or lacks seccomp
 	- _not_reporting_: the node runs, but does not report its troubles
 	- _sieve_waits_: the site's Sieve scripts wait for feature level 8
 	- _full_: the disk or a map of another node is full; used only below feature

@@ -264,6 +264,10 @@ tokens are never logged.
 	A *task* leaves out a message that has crashed the node three times. Fields:
 	*mailbox_id*, *uid*.
 
+*event=job_failed*, *event=sandbox_output*
+	A *task* has failed in the sandbox, for a *reason*. Fields: *mailbox_id*,
+	*uid*. Each *line* of the worker's backtrace comes before it.
+
 *event=account*, *event=account_failed*
 	The node has changed the account of *user*, or could not, for a *reason*.
 	*change* is _created_, _identity_, _reserved_, _quota_, _groups_,

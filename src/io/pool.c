@@ -35,6 +35,7 @@ struct io_pool {
 	bool stopping;
 	struct list aside; /* of struct turn; they do not count as running */
 	unsigned aside_count;
+	unsigned stuck;
 	unsigned started; /* threads, with the spare ones */
 	pthread_t thread[IO_POOL_THREADS_MAX + IO_POOL_ASIDE_MAX];
 	bool relieved;
@@ -51,6 +52,7 @@ struct turn {
 	uint64_t user; /* of bulk work */
 	bool is_bulk;
 	bool is_aside;
+	bool is_stuck; /* it waits without a spare thread */
 };
 
 /* tidy: allow globals: code that waits does not know whose thread it has */
@@ -145,6 +147,7 @@ static void turn_leave(struct io_pool *pool, struct turn *turn)
 	} else {
 		pool->running--;
 		pool->running_bulk -= turn->is_bulk;
+		pool->stuck -= turn->is_stuck;
 	}
 }
 
@@ -186,13 +189,14 @@ static void *pool_main(void *arg)
 	return NULL;
 }
 
-void io_pool_step_aside(void)
+bool io_pool_step_aside(void)
 {
 	struct turn *turn = own_turn;
 	struct io_pool *pool = turn ? turn->pool : NULL;
+	bool may_stay;
 
 	if (!pool || turn->is_aside || pool->threads == 1)
-		return;
+		return true;
 	MUST(pthread_mutex_lock(&pool->lock) == 0);
 	if (!pool->stopping && pool->aside_count < IO_POOL_ASIDE_MAX &&
 	    !(turn->is_bulk && is_held(pool, turn->user))) {
@@ -203,8 +207,13 @@ void io_pool_step_aside(void)
 			sys_thread_start(&pool->thread[pool->started++],
 					 "spare", pool_main, pool);
 		MUST(pthread_cond_signal(&pool->more) == 0);
+	} else if (!turn->is_stuck && pool->stuck + 2 < pool->threads) {
+		turn->is_stuck = true;
+		pool->stuck++;
 	}
+	may_stay = turn->is_aside || turn->is_stuck;
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	return may_stay;
 }
 
 /* Logins and bulk work take turns. */

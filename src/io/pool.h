@@ -65,8 +65,11 @@ void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
  * until it ends. While a user has IO_POOL_USER_ASIDE_MAX such tasks, no other
  * of theirs begins. Does nothing at a limit, or outside a pool of several
  * threads.
+ *
+ * False: such tasks have all threads that bulk work may use, so it should give
+ * up.
  */
-void io_pool_step_aside(void);
+bool io_pool_step_aside(void);
 
 /*
  * While `on`, IO_POOL_RELIEF_THREADS more threads run logins and bulk work, and

@@ -131,15 +131,15 @@ def the_index_leaves_out_only_what_breaks_it():
 
 
 @test
-def endless_jobs_of_one_user_hold_up_nobody_and_end_with_their_clients():
+def endless_jobs_hold_up_nobody_and_end_with_their_clients():
     endless = {"MURDER_TUNE": "planted_bugs=1,sandbox_cpu_percent=100000"}
-    with murder.Node(env=endless) as node:
+    with murder.Node(env=endless, settings="threads.workers = 2;") as node:
         def busy():
             return [pid for pid in planted.workers(node.process.pid)
                     if state(pid) == "R"]
 
-        def start(count):
-            clients = [node.imap("john") for _ in range(count)]
+        def start(names):
+            clients = [node.imap(name) for name in names]
             for imap in clients:
                 imap.select()
             for imap in clients:
@@ -147,16 +147,22 @@ def endless_jobs_of_one_user_hold_up_nobody_and_end_with_their_clients():
             until(lambda: len(busy()) >= 2)
             return clients
 
-        node.user("john")
+        users = [f"user{i}" for i in range(5)]
+        for user in users:
+            node.user(user)
+            assert deliver(node, harmful("loops"), user) == 250
         add_user(node, "jane", "keep;")
-        assert deliver(node, harmful("loops")) == 250
-        clients = start(12)
-        assert deliver(node, murder.message(1), "jane") == 250
-        assert search(node, "jane", "NOT BODY absent") == ("OK", [b"1"])
-        for imap in clients:
-            imap.shutdown()
-        until(lambda: not busy())
-        clients = start(2)
+        for names in users[:1] * 10, users * 2:
+            assert "too many long jobs" not in node.log_text()
+            clients = start(names)
+            if len(set(names)) > 1:
+                node.await_log("too many long jobs")
+            assert deliver(node, murder.message(1), "jane") == 250
+            assert search(node, "jane", "1 NOT BODY absent") == ("OK", [b"1"])
+            for imap in clients:
+                imap.shutdown()
+            until(lambda: not busy())
+        clients = start(users[:2])
         orphans = busy()
         node.kill()
         until(lambda: all(state(pid) == "Z" for pid in orphans))

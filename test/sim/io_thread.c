@@ -208,6 +208,7 @@ void io_pool_relieve(struct io_pool *pool unused_arg, bool on unused_arg)
 {
 }
 
-void io_pool_step_aside(void)
+bool io_pool_step_aside(void)
 {
+	return true;
 }

@@ -27,7 +27,10 @@
 #endif
 
 #define NS_PER_MS 1000000
+#define ASIDE_CPU_MS 10
+#define CROWDED_CPU_MS 200 /* on the last thread for users' work */
 #define DEMOTE_CPU_MS 500
+#define ASIDE_STALLED_MS 500
 #define STALLED_MS TUNED(sandbox_stalled_ms, 60000) /* without any CPU time */
 
 enum ending {
@@ -39,6 +42,7 @@ enum ending {
 	ENDED_MALFORMED,
 	ENDED_REFUSED,
 	ENDED_UNWANTED,
+	ENDED_CROWDED,
 	ENDED_UNSTARTED,
 };
 
@@ -54,6 +58,7 @@ static const struct {
 	[ENDED_MALFORMED] = { ERR_CANNOT, "gave an invalid result" },
 	[ENDED_REFUSED] = { ERR_CANNOT, "refused its input" },
 	[ENDED_UNWANTED] = { ERR_CANCELLED, NULL },
+	[ENDED_CROWDED] = { ERR_UNAVAILABLE, NULL },
 	[ENDED_UNSTARTED] = { ERR_UNAVAILABLE, NULL },
 };
 
@@ -129,21 +134,19 @@ static void judge_progress(struct attempt *a)
 	if (a->first_cpu_ns == 0)
 		a->first_cpu_ns = cpu_ns;
 	a->stalled_ms += WORKER_WATCH_MS;
-	used_ms = (a->last_cpu_ns - a->first_cpu_ns) / NS_PER_MS * 100 /
-		  CPU_PERCENT;
+	used_ms = (a->last_cpu_ns - a->first_cpu_ns) / NS_PER_MS;
+	/* Waiting for a CPU is no reason for more workers. */
+	if ((used_ms >= ASIDE_CPU_MS || a->stalled_ms > ASIDE_STALLED_MS) &&
+	    !io_pool_step_aside() && used_ms > CROWDED_CPU_MS)
+		a->broken = ENDED_CROWDED;
 	if (used_ms > DEMOTE_CPU_MS && !a->is_demoted) {
 		a->is_demoted = true;
 		worker_demote(a->worker);
 	}
-	if (used_ms > SANDBOX_CPU_MS + a->call->more_cpu_ms)
+	if (used_ms * 100 / CPU_PERCENT > SANDBOX_CPU_MS + a->call->more_cpu_ms)
 		a->broken = ENDED_OVERRUN;
 	else if (a->stalled_ms > STALLED_MS)
 		a->broken = ENDED_STALLED;
-	/* Waiting for a CPU is no reason for more workers. */
-	if (a->last_cpu_ns - a->first_cpu_ns >
-		    (uint64_t)WORKER_WATCH_MS / 2 * NS_PER_MS ||
-	    a->stalled_ms > DEMOTE_CPU_MS)
-		io_pool_step_aside();
 }
 
 static bool goes_on(struct wire *wire)
@@ -282,6 +285,9 @@ enum err sandbox_run(const struct sandbox_call *call)
 	outer = in_hand_set(work);
 	ending = workers_exist() ? run_outside(&attempt) : run_here(&attempt);
 	(void)in_hand_set(outer);
+	if (ending == ENDED_CROWDED)
+		LOG_WARN("sandbox: too many long jobs; one for %s is refused",
+			 work.task);
 	if (endings[ending].reason && call->is_trial)
 		return ERR_CANNOT;
 	if (endings[ending].reason)
