@@ -96,8 +96,8 @@ must_use enum err store_env_remove(struct disk *disk, const char *path);
 void store_env_fill(struct store_env *env, uint64_t *used_r, uint64_t *size_r);
 
 /*
- * After ERR_FULL: the map has no room, and time does not help. False: the disk
- * had none, and may have some later.
+ * After ERR_FULL: the map has no room, unless a checkpoint frees some. False:
+ * the disk had none, and may have some later.
  */
 bool store_env_map_is_full(const struct store_env *env);
 

@@ -42,6 +42,7 @@ enum err store_map_begin(struct store_env *env, MDB_txn **txn_r)
 	if (err != ERR_NONE)
 		return err;
 	must_be_pinned(env);
+	atomic_store(&env->map_full, false);
 	store_snapshots_reset(env);
 	return store_env_error(env, mdb_txn_begin(env->mdb, NULL, 0, txn_r),
 			       "cannot begin a write transaction");

@@ -32,6 +32,9 @@ enum apply_kind {
 	APPLY_DAMAGE, /* `octets` are hashes of bodies that the node has lost */
 };
 
+/* Checkpoints after which an entry that does not fit the map never will. */
+#define MAP_CHECKPOINTS_MAX 4
+
 #define REST_TICKS 20 /* between two tries to find room */
 
 struct apply_item {
@@ -403,10 +406,23 @@ static enum err drain_watched(struct applier *applier)
 	return err != ERR_NONE ? err : left;
 }
 
-/* The disk may have room later; a full map never has. */
+/* The disk may have room later, and the map once a checkpoint unpins pages. */
 static bool lacks_room(const struct applier *applier)
 {
-	return applier->err == ERR_FULL && !store_env_map_is_full(applier->env);
+	return applier->err == ERR_FULL &&
+	       (!applier->map_was_full || !applier->is_last_try);
+}
+
+/* LMDB reuses the pages that a commit frees only after a later one. */
+static void commit_nothing(struct applier *applier)
+{
+	struct store_txn *txn;
+
+	if (store_write_begin(applier->env, &txn) != ERR_NONE)
+		return;
+	meta_put(txn, &applier->meta);
+	if (store_commit(&txn) == ERR_IO)
+		applier->err = ERR_IO;
 }
 
 static void drain_done(struct task *task);
@@ -421,10 +437,15 @@ static void drain_run(struct task *task)
 	inline_bodies_end(&applier->bodies, applier->err == ERR_NONE);
 	if (applier->err != ERR_NONE)
 		answers_free(&applier->answers); /* nothing of it happened */
+	applier->map_was_full =
+		applier->err == ERR_FULL && store_env_map_is_full(applier->env);
 	if (lacks_room(applier)) {
 		if (applier->fsm->forget != NULL)
 			applier->fsm->forget(applier->fsm);
-		atomic_store(&applier->is_full, true);
+		if (applier->map_was_full)
+			commit_nothing(applier);
+		else
+			atomic_store(&applier->is_full, true);
 	}
 	task_post(applier->loop, task, drain_done);
 }
@@ -462,6 +483,30 @@ static void put_back(struct applier *applier)
 	applier->err = ERR_NONE;
 }
 
+void applier_checkpointed(struct applier *applier)
+{
+	if (!applier->awaits_checkpoint)
+		return;
+	applier->awaits_checkpoint = false;
+	applier->map_checkpoints++;
+	applier->rests = 0;
+	kick(applier);
+}
+
+/* After a drain: whether the map makes the next one wait, and be small. */
+static void note_map(struct applier *applier)
+{
+	applier->awaits_checkpoint =
+		applier->map_was_full && lacks_room(applier);
+	if (applier->awaits_checkpoint) {
+		applier->drains_singly = true;
+		return;
+	}
+	applier->map_checkpoints = 0;
+	if (list_empty(&applier->queue))
+		applier->drains_singly = false;
+}
+
 void applier_tick(struct applier *applier)
 {
 	if (atomic_load(&applier->bodies.spilled) &&
@@ -480,6 +525,7 @@ static void drain_done(struct task *task)
 	for (size_t i = 0; !applier->err && i < applier->changed.count; i++)
 		history_add(&applier->history, &applier->changed.terms[i]);
 	applier->changed.count = 0;
+	note_map(applier);
 	if (lacks_room(applier))
 		put_back(applier);
 	LIST_FOREACH (&applier->items, it) {
@@ -513,12 +559,13 @@ static void kick_run(struct task *task)
 		octets += LIST_ENTRY(link, struct apply_item, link)->octets.len;
 		list_remove(link);
 		list_append(&applier->items, link);
-		if (BUGGIFY(apply_few))
+		if (applier->drains_singly || BUGGIFY(apply_few))
 			break;
 	}
 	if (list_empty(&applier->items))
 		return;
 	applier->busy = true;
+	applier->is_last_try = applier->map_checkpoints >= MAP_CHECKPOINTS_MAX;
 	applier->import_pending = applier->import;
 	applier->watched =
 		clock_mono_ms(applier->timers->clock) < applier->watch_until_ms;

@@ -119,6 +119,14 @@ struct applier {
 	_Atomic uint64_t missing_count;  /* bodies that are not here */
 	_Atomic uint64_t missing_lowest; /* index; MISSING_NONE */
 	atomic_uint damage_queued;       /* lists that are not committed */
+
+	/* A map without free pages. The loop owns these three, */
+	bool awaits_checkpoint;   /* the owner must begin one */
+	bool drains_singly;       /* one entry in a transaction */
+	unsigned map_checkpoints; /* since an entry last fitted */
+	/* and the drain these. */
+	bool map_was_full;
+	bool is_last_try;
 };
 
 /* `meta` is what the environment says. */
@@ -164,6 +172,9 @@ void applier_push_damaged(struct applier *applier, struct slice hashes);
 
 /* Each REPLICA_TICK_MS. */
 void applier_tick(struct applier *applier);
+
+/* A checkpoint has ended, or failed: see `awaits_checkpoint`. */
+void applier_checkpointed(struct applier *applier);
 
 /* Everything that was pushed is committed, or finds no room on the disk. */
 bool applier_is_idle(const struct applier *applier);

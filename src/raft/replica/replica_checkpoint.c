@@ -42,6 +42,8 @@ static void checkpoint_done(struct task *task)
 	struct store_position position;
 
 	replica->checkpointing = false;
+	if (replica_is_live(replica))
+		applier_checkpointed(&replica->applier);
 	if (replica->checkpoint_is_requested)
 		request_answer(replica, replica->checkpoint_err);
 	replica_turns_leave(replica->options.turns, &replica->turn);
@@ -167,7 +169,8 @@ void replica_checkpoint_kick(struct replica *replica)
 	    replica_now(replica) - replica->checkpoint_begun_ms <
 		    REPLICA_CHECKPOINT_TICK_MS / 2)
 		return;
-	if (store_checkpoint_presses(replica->env))
+	if (store_checkpoint_presses(replica->env) ||
+	    (replica->applier.awaits_checkpoint && replica_is_live(replica)))
 		checkpoint_ask(replica);
 	if (replica->checkpoint_wanted == 0)
 		return;
