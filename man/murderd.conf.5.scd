@@ -886,6 +886,18 @@ See _single-sign-on.md_.
 
 Limits are set with *murderctl*(8).
 
+*quota.account_bounds*
+	Bounds what an account stores beside its quota: folders and their ACLs,
+	deleted folders, copies to Trash and JMAP uploads. limits.md has the values.
+	Default: true, but false in a cluster that was created before feature level
+	22.
+
+*quota.domain_users*
+	With *quota.account_bounds*, the token or administrator of a domain can add
+	users and top-level shared folders until the domain has this many. Deleted
+	ones count while they are kept. The token can add ten times as many members
+	to aliases and groups. Range: 1 to 10000000. Default: 10000.
+
 *quota.policy_reply*
 	The SMTP reply of *listen.policy* for a full mailbox. Default: "452 4.2.2
 	Mailbox is full", or with *lmtp.bounce_over_quota* "552 5.2.2 Mailbox is

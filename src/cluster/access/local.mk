@@ -3,6 +3,10 @@
 
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/access/access.c src/cluster/access/access.h \
+	src/cluster/access/domain_bounds.c \
+	src/cluster/access/domain_bounds.h \
+	src/cluster/access/domain_roots.c \
+	src/cluster/access/domain_roots.h \
 	src/cluster/access/domain_inboxes.c \
 	src/cluster/access/domain_inboxes.h \
 	src/cluster/access/domains.c src/cluster/access/domains.h \

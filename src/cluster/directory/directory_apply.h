@@ -294,6 +294,10 @@ void directory_superiors_restrict(struct directory_apply *a, struct slice name,
 				  uint8_t privacy,
 				  struct directory_superiors *sup);
 
+/* The sum of their mailbox_weight, once they are made. */
+uint64_t directory_superiors_weight(struct directory_apply *a,
+				    const struct directory_superiors *sup);
+
 /* Makes them, with UIDVALIDITY values that must be left. */
 void directory_superiors_make(struct directory_apply *a,
 			      const struct directory_place *place,

@@ -91,7 +91,7 @@ static void placement_fields(struct codec *codec, uint8_t *privacy,
 	codec_bits(codec, &bits,
 		   DIRECTORY_PRIVATE_TOP | DIRECTORY_PRIVATE_SUPERIORS |
 			   DIRECTORY_PRIVATE_ALL | DIRECTORY_NO_SUPERIORS |
-			   has_parent);
+			   DIRECTORY_BOUNDED | has_parent);
 	*privacy = bits & (uint8_t)~has_parent;
 	if (bits & has_parent)
 		codec_var64(codec, parent);
@@ -155,6 +155,7 @@ static void set_acl_fields(struct codec *codec,
 	rights_field(codec, &command->entry.rights);
 	codec_choice(codec, &change, ACL_REPLACE, ACL_REMOVE);
 	command->change = (enum acl_change)change;
+	codec_added_flag(codec, &command->bounded);
 }
 
 static void set_use_fields(struct codec *codec,
@@ -205,6 +206,9 @@ static void user_remove_fields(struct codec *codec,
 {
 	user_name(codec, &command->name);
 	codec_var64(codec, &command->keep_ms);
+	codec_added_flag(codec, &command->in_steps);
+	if (command->in_steps)
+		codec_var64(codec, &command->id);
 }
 
 static void user_forget_fields(struct codec *codec,
@@ -679,6 +683,7 @@ user_remove_result_fields(struct codec *codec,
 	codec_var64(codec, &result->id);
 	codec_var32(codec, &result->group);
 	codec_var32(codec, &result->mailboxes);
+	codec_added_flag(codec, &result->more);
 }
 
 static void

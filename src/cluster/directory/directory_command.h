@@ -175,6 +175,9 @@ const char *directory_command_name(uint16_t kind);
 /* A bit of `privacy`: below an existing mailbox, no superiors are created. */
 #define DIRECTORY_NO_SUPERIORS (1 << 3)
 
+/* Another, from FEATURE_ACCOUNT_BOUNDS: tree_bounds.h may refuse it. */
+#define DIRECTORY_BOUNDED (1 << 5)
+
 /* Which new mailboxes inherit no ACL, so that only their owner has rights. */
 enum directory_private {
 	DIRECTORY_PRIVATE_TOP =
@@ -308,6 +311,7 @@ struct directory_set_acl {
 	uint64_t id;
 	struct acl_entry entry;
 	enum acl_change change;
+	bool bounded; /* as DIRECTORY_BOUNDED */
 };
 
 /* Replaces the special uses. NOTFOUND, as above; CANNOT: taken, or shared. */
@@ -509,12 +513,20 @@ struct directory_user_set {
 struct directory_user_remove {
 	struct slice name;
 	uint64_t keep_ms;
+	/*
+	 * From FEATURE_ACCOUNT_BOUNDS: of a large tree it deletes only some
+	 * folders, and the result has `more`. Repeat it then with the `id` of
+	 * the result; NOTFOUND if the name has another.
+	 */
+	bool in_steps;
+	uint64_t id;
 };
 
 struct directory_user_remove_result {
 	uint64_t id;
 	uint32_t group;
-	uint32_t mailboxes;
+	uint32_t mailboxes; /* of all steps so far */
+	bool more;
 };
 
 /*

@@ -6,6 +6,7 @@
  */
 #include "base/feature/feature.h"
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/xref/xref.h"
@@ -70,6 +71,20 @@ static enum err create_look(struct directory_apply *a, struct creation *c)
 	return c->command.special_use != 0 ? ERR_CANNOT : ERR_NONE;
 }
 
+static enum err create_admit(struct directory_apply *a,
+			     const struct creation *c)
+{
+	const struct tree_growth growth = {
+		.name = c->command.name,
+		.root = c->place.root,
+		.created =
+			directory_superiors_weight(a, &c->superiors) +
+			mailbox_weight(c->command.name.len, c->superiors.acl),
+	};
+
+	return tree_bounds_admit(a, growth);
+}
+
 static void create_write(struct directory_apply *a, struct creation *c)
 {
 	struct directory_create_result result = {
@@ -107,6 +122,8 @@ void directory_apply_create(struct directory_apply *a)
 
 	if (err == ERR_NONE)
 		err = create_look(a, &c);
+	if (err == ERR_NONE && (c.command.privacy & DIRECTORY_BOUNDED))
+		err = create_admit(a, &c);
 	if (err != ERR_NONE)
 		directory_refuse(a, err);
 	else
@@ -214,16 +231,6 @@ void directory_apply_delete(struct directory_apply *a)
 
 /* ---- SET_ACL ---- */
 
-static bool has_identifier(struct slice acl, struct slice identifier)
-{
-	struct acl_entry entry;
-
-	while (acl_next(&acl, &entry))
-		if (slice_eq(entry.identifier, identifier))
-			return true;
-	return false;
-}
-
 /* by_acl has one row for the positive and the negative entry of a name. */
 static void index_identifier(struct directory_apply *a,
 			     const struct directory_mailbox *mailbox,
@@ -231,7 +238,7 @@ static void index_identifier(struct directory_apply *a,
 {
 	struct store_key key = directory_by_acl_key(identifier, mailbox->id);
 
-	if (has_identifier(mailbox->acl, identifier))
+	if (acl_has_identifier(mailbox->acl, identifier))
 		store_put(a->txn, DIRECTORY_TABLE_BY_ACL, store_key_slice(&key),
 			  ROW_VERSION, SLICE_NONE);
 	else
@@ -261,6 +268,8 @@ void directory_apply_set_acl(struct directory_apply *a)
 	if (err == ERR_NONE)
 		err = acl_set(mailbox.acl, &command.entry, command.change,
 			      &list);
+	if (err == ERR_NONE && command.bounded)
+		err = tree_bounds_admit_acl(a, &mailbox, buf_slice(&list));
 	if (err != ERR_NONE) {
 		directory_refuse(a, err);
 	} else if (!slice_eq(mailbox.acl, buf_slice(&list))) {

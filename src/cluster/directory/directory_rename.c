@@ -9,6 +9,7 @@
  * mailboxes is bounded by DIRECTORY_TREE_MAX.
  */
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/renames/tree_renames.h"
@@ -278,6 +279,10 @@ static void put_renamed(struct directory_apply *a, const struct renaming *r,
 		mailbox.special_use = 0;
 	mailbox.root = r->place.root;
 	directory_uidvalidity_arrive(a, &mailbox);
+	if ((r->command.privacy & DIRECTORY_BOUNDED) &&
+	    directory_uidvalidity_is_adopted(a->txn, mailbox.uidvalidity) &&
+	    !tree_bounds_admit_former_name(a, mailbox.root))
+		mailbox.uidvalidity = directory_new_uidvalidity(a);
 	directory_mailbox_relink(a, &mailbox, old->acl);
 }
 
@@ -354,6 +359,32 @@ static void inbox_write(struct directory_apply *a, struct renaming *r)
 	directory_rename_result_encode(&result, &a->result->payload);
 }
 
+static enum err admit(struct directory_apply *a, const struct renaming *r,
+		      bool inbox)
+{
+	size_t from = r->command.from.len;
+	size_t to = r->command.to.len;
+	struct tree_growth growth = {
+		.name = r->command.to,
+		.root = r->place.root,
+		.created = directory_superiors_weight(a, &r->superiors),
+		.renamed = r->count,
+	};
+
+	if (inbox) {
+		growth.created += mailbox_weight(to, r->mailboxes[0].acl);
+	} else if (same_root(r)) {
+		growth.added = to > from ? (to - from) * r->count : 0;
+	} else {
+		growth.arrives = true;
+		for (uint32_t i = 0; i < r->count; i++)
+			growth.added += mailbox_weight(
+				r->mailboxes[i].name.len - from + to,
+				r->mailboxes[i].acl);
+	}
+	return tree_bounds_admit(a, growth);
+}
+
 void directory_apply_rename(struct directory_apply *a)
 {
 	struct renaming r = { 0 };
@@ -372,6 +403,8 @@ void directory_apply_rename(struct directory_apply *a)
 		err = ERR_INUSE;
 	if (err == ERR_NONE)
 		err = inbox ? inbox_look(a, &r) : tree_look(a, &r);
+	if (err == ERR_NONE && (r.command.privacy & DIRECTORY_BOUNDED))
+		err = admit(a, &r, inbox);
 	if (err != ERR_NONE)
 		directory_refuse(a, err);
 	else if (inbox)

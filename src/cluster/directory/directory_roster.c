@@ -32,8 +32,8 @@ static bool roster_has_room(struct store_txn *txn, enum roster_kind kind,
 	return count_entries(&walk) + more <= ROSTER_MEMBERS_MAX;
 }
 
-static size_t count_rosters(struct store_txn *txn, enum roster_kind kind,
-			    struct slice user)
+size_t rosters_of_user(struct store_txn *txn, enum roster_kind kind,
+		       struct slice user)
 {
 	struct directory_walk walk;
 
@@ -52,10 +52,10 @@ size_t rosters_of_user_max(struct store_txn *txn, enum roster_kind kind)
 		       : ROSTERS_OF_USER_MAX;
 }
 
-bool roster_entry_fits(struct store_txn *txn, const struct roster_entry *entry)
+bool roster_entry_fits(struct store_txn *txn, const struct roster_entry *entry,
+		       size_t held)
 {
-	return count_rosters(txn, entry->kind, entry->user) <
-		       rosters_of_user_max(txn, entry->kind) &&
+	return held < rosters_of_user_max(txn, entry->kind) &&
 	       roster_has_room(txn, entry->kind, entry->name, 1);
 }
 
@@ -153,6 +153,9 @@ static enum err add_check(struct store_txn *txn,
 	while (people_list_next(&users, &name)) {
 		struct roster_entry entry =
 			entry_get(txn, command->kind, command->name, name);
+		struct slice earlier =
+			slice_first(command->users,
+				    (size_t)(name.data - command->users.data));
 		enum err err = roster_member_check(
 			txn, &entry, name.len + 1 == command->users.len);
 
@@ -160,8 +163,9 @@ static enum err add_check(struct store_txn *txn,
 			return err;
 		if (entry.sources != 0)
 			continue;
-		if (count_rosters(txn, command->kind, name) >=
-		    rosters_of_user_max(txn, command->kind))
+		if (!people_list_has(earlier, name) &&
+		    rosters_of_user(txn, command->kind, name) >=
+			    rosters_of_user_max(txn, command->kind))
 			return ERR_LIMIT;
 		more++;
 	}
@@ -241,7 +245,7 @@ static void sync_write(struct directory_apply *a,
 		if (sync_drops(&entry, names))
 			set_sources(a, &entry, entry.sources & ROSTER_BY_HAND);
 	directory_walk_end(&walk);
-	held = count_rosters(a->txn, command->kind, command->user);
+	held = rosters_of_user(a->txn, command->kind, command->user);
 	while (people_list_next(&names, &name)) {
 		entry = entry_get(a->txn, command->kind, name, command->user);
 		if (!sync_adds(a->txn, &entry, held))
@@ -270,7 +274,7 @@ void directory_apply_roster_sync(struct directory_apply *a)
 static enum err change_check(struct store_txn *txn,
 			     struct directory_groups_change command)
 {
-	size_t held = count_rosters(txn, ROSTER_GROUP, command.user);
+	size_t held = rosters_of_user(txn, ROSTER_GROUP, command.user);
 	size_t most = GROUPS_OF_USER_MAX;
 	struct directory_user user;
 	struct slice name;

@@ -7,6 +7,7 @@
  * Failures: refusals, before anything is written.
  */
 #include "base/slice_set.h"
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/migration_row.h"
@@ -239,6 +240,20 @@ void directory_superiors_restrict(struct directory_apply *a, struct slice name,
 		sup->acl = first_acl(a, name, SLICE_NONE);
 }
 
+uint64_t directory_superiors_weight(struct directory_apply *a,
+				    const struct directory_superiors *sup)
+{
+	struct slice acl = sup->acl;
+	uint64_t weight;
+
+	if (sup->count > 0 && sup->are_private)
+		acl = first_acl(a, sup->names[0], SLICE_NONE);
+	weight = sup->count * mailbox_weight(0, acl);
+	for (uint32_t i = 0; i < sup->count; i++)
+		weight += sup->names[i].len;
+	return weight;
+}
+
 void directory_superiors_make(struct directory_apply *a,
 			      const struct directory_place *place,
 			      const struct directory_superiors *sup)
@@ -257,6 +272,9 @@ void directory_superiors_make(struct directory_apply *a,
 }
 
 /* ---- rows with their indexes ---- */
+
+/* For more searches of one ACL, a set is cheaper. */
+#define ACL_SEARCHES_MAX 4
 
 static void by_acl_put(struct directory_apply *a, uint64_t id, struct slice acl)
 {
@@ -284,20 +302,33 @@ static void by_acl_del(struct directory_apply *a, uint64_t id, struct slice acl)
 	}
 }
 
-/* Appends the entries of `acl` whose identifiers `other` lacks. */
+/*
+ * Appends the entries of `acl` whose identifiers `other` lacks. Most have the
+ * same position in both, and need no set.
+ */
 static void add_difference(struct slice acl, struct slice other,
 			   struct buf *out)
 {
 	struct slice_set identifiers = { 0 };
+	struct slice beside = other;
 	struct acl_entry entry;
+	struct acl_entry twin;
+	unsigned searches = 0;
 
-	if (acl.len == 0)
-		return;
-	while (acl_next(&other, &entry))
-		slice_set_add(&identifiers, entry.identifier);
-	while (acl_next(&acl, &entry))
-		if (!slice_set_has(&identifiers, entry.identifier))
+	while (acl_next(&acl, &entry)) {
+		bool found = acl_next(&beside, &twin) &&
+			     slice_eq(entry.identifier, twin.identifier);
+
+		if (!found && ++searches <= ACL_SEARCHES_MAX) {
+			found = acl_has_identifier(other, entry.identifier);
+		} else if (!found) {
+			while (acl_next(&other, &twin))
+				slice_set_add(&identifiers, twin.identifier);
+			found = slice_set_has(&identifiers, entry.identifier);
+		}
+		if (!found)
 			acl_add_entry(&entry, out);
+	}
 	slice_set_fini(&identifiers);
 }
 

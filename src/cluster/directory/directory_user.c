@@ -2,14 +2,14 @@
  * Users: added with their INBOX, changed, removed with all they have, taken
  * out of the lists of others.
  *
- * Failures are refusals, before anything is written. Removing a user is
- * bounded by DIRECTORY_TREE_MAX mailboxes and DIRECTORY_SUBSCRIPTIONS_MAX
- * subscriptions.
+ * Failures are refusals, before anything is written. Removing a user with a
+ * large tree takes several commands (docs/design/bounds.md).
  */
 #include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/events/user_events.h"
 #include "cluster/directory/guest/guest.h"
@@ -321,13 +321,57 @@ void directory_apply_user_set(struct directory_apply *a)
 
 /* ---- USER_REMOVE ---- */
 
+/*
+ * A row of COUNTER between the steps of a removal. Undelete takes the intents
+ * that follow the INBOX's and have its log index, but the INBOX goes last.
+ */
+struct removal_progress {
+	uint64_t inbox_intent; /* reserved by the first step */
+	uint64_t index;        /* of the first step; 0: there was none */
+	uint32_t deleted;      /* mailboxes */
+};
+
 struct removal {
+	struct removal_progress progress;
 	struct directory_user_remove command;
 	struct directory_user user;
 	struct directory_mailbox *mailboxes; /* in the arena */
 	uint32_t count;
 };
 
+static struct store_key progress_key(const struct removal *r)
+{
+	struct store_key key;
+
+	store_key_init(&key);
+	store_key_u8(&key, 's');
+	store_key_u64(&key, r->user.id);
+	return key;
+}
+
+static void progress_fields(struct codec *codec,
+			    struct removal_progress *progress)
+{
+	codec_var64(codec, &progress->inbox_intent);
+	codec_var64(codec, &progress->index);
+	codec_var32(codec, &progress->deleted);
+}
+
+/* Reads the row, and deletes it. */
+static void progress_take(struct directory_apply *a, struct removal *r)
+{
+	struct store_key key = progress_key(r);
+	struct codec codec;
+
+	if (!row_find(a->txn, DIRECTORY_TABLE_COUNTER, store_key_slice(&key),
+		      &codec))
+		return;
+	progress_fields(&codec, &r->progress);
+	(void)row_end(a->txn, &codec);
+	store_del(a->txn, DIRECTORY_TABLE_COUNTER, store_key_slice(&key));
+}
+
+/* The ACL stays in the table until removal_choose. */
 static enum err removal_add(struct directory_apply *a, struct removal *r,
 			    struct directory_mailbox *mailbox)
 {
@@ -337,7 +381,7 @@ static enum err removal_add(struct directory_apply *a, struct removal *r,
 		return ERR_INUSE;
 	if (r->count == DIRECTORY_TREE_MAX)
 		return ERR_LIMIT;
-	directory_keep_mailbox(a, mailbox);
+	mailbox->name = arena_slice(a->arena, mailbox->name);
 	r->mailboxes[r->count++] = *mailbox;
 	return ERR_NONE;
 }
@@ -361,6 +405,45 @@ static enum err removal_collect(struct directory_apply *a, struct removal *r)
 	directory_walk_end(&walk);
 	buf_fini(&name);
 	return err;
+}
+
+/*
+ * Narrows r->mailboxes to those of this command: the last ones, so that no
+ * folder outlives its parent. True: others are left. A user who keeps creating
+ * folders cannot delay the end for ever.
+ */
+static bool removal_choose(struct directory_apply *a, struct removal *r)
+{
+	bool takes_all = !r->command.in_steps ||
+			 r->progress.deleted > 2 * DIRECTORY_TREE_MAX;
+	uint32_t left = r->count;
+	uint64_t weight = 0;
+
+	while (left > 0 && (takes_all || weight < COMMAND_WEIGHT_MAX)) {
+		struct directory_mailbox *mailbox = &r->mailboxes[--left];
+
+		row_want(a->txn,
+			 directory_take_mailbox(a, mailbox->name, mailbox));
+		weight += mailbox_weight(mailbox->name.len, mailbox->acl);
+	}
+	r->mailboxes += left;
+	r->count -= left;
+	return left > 0;
+}
+
+static void removal_intent(struct directory_apply *a, const struct removal *r,
+			   struct directory_intent *intent)
+{
+	if (r->progress.index == 0) {
+		(void)directory_new_intent(a, intent);
+		return;
+	}
+	intent->id = names_is_root(intent->name) ? r->progress.inbox_intent
+						 : a->counters.next_intent++;
+	intent->since_ms = a->command->proposed_at_ms;
+	intent->since_index = r->progress.index;
+	directory_intent_put(a->txn, a->scratch, intent);
+	directory_event(a, DIRECTORY_EVENT_INTENT, intent->id, SLICE_NONE);
 }
 
 /*
@@ -389,24 +472,40 @@ static void removal_purge(struct directory_apply *a, const struct removal *r)
 		intent.name = r->mailboxes[i + 1 - intent.id_count].name;
 		intent.ids = buf_slice(&ids);
 		undo_mailbox_deleted(a, &r->mailboxes[i], &intent);
-		(void)directory_new_intent(a, &intent);
+		removal_intent(a, r, &intent);
 		intent.id_count = 0;
 		buf_clear(&ids);
 	}
 	buf_fini(&ids);
 }
 
-static void removal_subscriptions(struct directory_apply *a,
-				  const struct removal *r)
+static void removal_step(struct directory_apply *a, struct removal *r)
 {
-	struct directory_walk walk;
-	struct slice name;
+	const struct directory_user_remove_result result = {
+		.id = r->user.id,
+		.group = r->user.group,
+		.mailboxes = r->progress.deleted + r->count,
+		.more = true,
+	};
+	struct store_key key = progress_key(r);
+	struct codec codec;
 
-	directory_subscription_walk(&walk, a->txn, r->user.id, SLICE_NONE);
-	while (directory_subscription_next(&walk, &name))
-		xref_unsubscribe(a->txn, r->user.id,
-				 arena_slice(a->arena, name));
-	directory_walk_end(&walk);
+	if (r->progress.index == 0) {
+		r->progress.index = a->at->index;
+		r->progress.inbox_intent = a->counters.next_intent++;
+	}
+	for (uint32_t i = 0; i < r->count; i++) {
+		directory_mailbox_remove(a, &r->mailboxes[i]);
+		directory_uses_clear(&r->user, r->mailboxes[i].id);
+	}
+	removal_purge(a, r);
+	r->user.mailboxes -= r->count;
+	directory_user_put(a->txn, a->scratch, &r->user);
+	r->progress.deleted = result.mailboxes;
+	codec = row_begin(a->scratch);
+	progress_fields(&codec, &r->progress);
+	row_put(a->txn, DIRECTORY_TABLE_COUNTER, store_key_slice(&key), &codec);
+	directory_user_remove_result_encode(&result, &a->result->payload);
 }
 
 static void removal_write(struct directory_apply *a, const struct removal *r)
@@ -414,7 +513,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	struct directory_user_remove_result result = {
 		.id = r->user.id,
 		.group = r->user.group,
-		.mailboxes = r->count,
+		.mailboxes = r->progress.deleted + r->count,
 	};
 	struct directory_intent forget = {
 		.kind = DIRECTORY_INTENT_FORGET,
@@ -432,7 +531,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 				       ? r->mailboxes[0].id
 				       : 0))
 		annotations_drop_user(a, r->user.id);
-	removal_subscriptions(a, r);
+	xref_unsubscribe_all(a->txn, r->user.id);
 	directory_owned_drop(a->txn, r->user.id);
 	directory_migrations_drop(a, r->user.name);
 	store_del(a->txn, DIRECTORY_TABLE_USER, store_key_slice(&key));
@@ -456,15 +555,24 @@ void directory_apply_user_remove(struct directory_apply *a)
 
 	if (err == ERR_NONE && !directory_take_user(a, r.command.name, &r.user))
 		err = ERR_NOTFOUND;
+	if (err == ERR_NONE && r.command.id != 0 && r.command.id != r.user.id)
+		err = ERR_NOTFOUND;
 	if (err == ERR_NONE)
 		err = removal_collect(a, &r);
+	directory_refuse(a, err);
 	if (err != ERR_NONE)
-		directory_refuse(a, err);
+		return;
+	progress_take(a, &r);
+	if (removal_choose(a, &r))
+		removal_step(a, &r);
 	else
 		removal_write(a, &r);
 }
 
 /* ---- USER_FORGET, RIGHTS_PARK ---- */
+
+/* ACLs that one command rewrites. Each may have ACL_MAX bytes. */
+#define FORGET_LISTS_MAX 200
 
 static void forget(struct directory_apply *a, struct slice identifier,
 		   uint64_t meant)
@@ -476,6 +584,11 @@ static void forget(struct directory_apply *a, struct slice identifier,
 	/* Added again: the one before was forgotten then. */
 	if (!directory_user_find(a->txn, identifier, &user))
 		result.changed = find_lists(a, identifier, ids, &result.more);
+	if (level_has(a->counters.feature_level, FEATURE_ACCOUNT_BOUNDS) &&
+	    result.changed > FORGET_LISTS_MAX) {
+		result.changed = FORGET_LISTS_MAX;
+		result.more = true;
+	}
 	for (uint32_t i = 0; i < result.changed; i++)
 		forget_in(a, ids[i], identifier, meant);
 	directory_user_forget_result_encode(&result, &a->result->payload);

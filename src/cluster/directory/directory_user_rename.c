@@ -30,6 +30,9 @@ struct user_renaming {
 	struct buf mailboxes;     /* uint64_t ids; may repeat */
 	struct buf subscriptions; /* struct subscription */
 	struct buf acl;           /* scratch */
+
+	/* The last user who was looked up by id, with the user's name. */
+	struct subscription subscriber;
 };
 
 static struct slice inbox_of(struct directory_apply *a, struct slice user)
@@ -358,11 +361,14 @@ static void write_mailbox(struct directory_apply *a, struct user_renaming *r,
 }
 
 /* A subscriber who had both names has one subscription less. */
-static void drop_subscription(struct directory_apply *a, uint64_t user_id)
+static void drop_subscription(struct directory_apply *a,
+			      struct user_renaming *r, uint64_t user_id)
 {
 	struct directory_walk walk;
 	struct directory_user user;
-	struct slice name = SLICE_NONE;
+	struct slice name = r->subscriber.user_id == user_id
+				    ? r->subscriber.name
+				    : SLICE_NONE;
 
 	directory_user_walk(&walk, a->txn, SLICE_NONE);
 	while (name.len == 0 && directory_user_next(&walk, &user))
@@ -371,19 +377,20 @@ static void drop_subscription(struct directory_apply *a, uint64_t user_id)
 	directory_walk_end(&walk);
 	if (!directory_take_user(a, name, &user))
 		return;
+	r->subscriber = (struct subscription){ user_id, name };
 	user.subscriptions--;
 	directory_user_put(a->txn, a->scratch, &user);
 }
 
 static void write_subscription(struct directory_apply *a,
-			       const struct user_renaming *r,
+			       struct user_renaming *r,
 			       const struct subscription *old)
 {
 	struct slice name = new_name(a, r, old->name);
 
 	xref_unsubscribe(a->txn, old->user_id, old->name);
 	if (directory_is_subscribed(a->txn, old->user_id, name))
-		drop_subscription(a, old->user_id);
+		drop_subscription(a, r, old->user_id);
 	xref_subscribe(a->txn, old->user_id, name);
 	directory_event(a, DIRECTORY_EVENT_SUBSCRIPTION, old->user_id, name);
 }

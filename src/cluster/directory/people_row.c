@@ -172,6 +172,16 @@ static struct slice or_empty(struct slice name)
 	return fits_key(name) ? name : SLICE_NONE;
 }
 
+void roster_walk_domain(struct directory_walk *walk, struct store_txn *txn,
+			enum roster_kind kind, struct slice domain)
+{
+	struct store_key key = kind_key(kind);
+
+	store_key_str(&key, domain);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_ROSTER,
+			     store_key_slice(&key), store_key_slice(&key));
+}
+
 void roster_walk_members(struct directory_walk *walk, struct store_txn *txn,
 			 enum roster_kind kind, struct slice name)
 {

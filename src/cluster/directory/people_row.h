@@ -15,7 +15,12 @@ struct directory_apply;
 void roster_entry_fields(struct codec *codec, struct roster_entry *entry);
 
 /* Do the limits of the roster and the user allow this new entry? */
-bool roster_entry_fits(struct store_txn *txn, const struct roster_entry *entry);
+bool roster_entry_fits(struct store_txn *txn, const struct roster_entry *entry,
+		       size_t held);
+
+/* Counts the user's rosters of a kind: the `held` above. */
+size_t rosters_of_user(struct store_txn *txn, enum roster_kind kind,
+		       struct slice user);
 
 /* What the tables need: not empty, within the limit, no control character. */
 bool roster_name_ok(struct slice name);

@@ -79,6 +79,16 @@ bool acl_next(struct slice *acl, struct acl_entry *entry_r)
 	return true;
 }
 
+bool acl_has_identifier(struct slice acl, struct slice identifier)
+{
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry))
+		if (slice_eq(entry.identifier, identifier))
+			return true;
+	return false;
+}
+
 enum err acl_check_identifier(struct slice identifier)
 {
 	if (identifier.len > NAMES_IDENTIFIER_MAX)

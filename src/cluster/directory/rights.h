@@ -64,6 +64,9 @@ struct acl_entry {
 /* Takes the next entry off the front of `*acl`; false: none, or damaged. */
 bool acl_next(struct slice *acl, struct acl_entry *entry_r);
 
+/* Has it an entry of either sign with exactly this identifier? */
+bool acl_has_identifier(struct slice acl, struct slice identifier);
+
 /* Not empty, within NAMES_IDENTIFIER_MAX, no control character, no '-' first.
  */
 must_use enum err acl_check_identifier(struct slice identifier);

@@ -66,6 +66,10 @@ bool roster_domain_has_alias(struct store_txn *txn, struct slice domain);
 void roster_walk(struct directory_walk *walk, struct store_txn *txn,
 		 enum roster_kind kind, const struct roster_entry *after);
 
+/* Those whose name has this domain, of at most ROSTER_NAME_MAX bytes. */
+void roster_walk_domain(struct directory_walk *walk, struct store_txn *txn,
+			enum roster_kind kind, struct slice domain);
+
 /* The members of one roster. */
 void roster_walk_members(struct directory_walk *walk, struct store_txn *txn,
 			 enum roster_kind kind, struct slice name);

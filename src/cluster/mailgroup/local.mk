@@ -19,6 +19,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_command.c \
 	src/cluster/mailgroup/mailgroup_command.h \
 	src/cluster/mailgroup/mailgroup_copy.c \
+	src/cluster/mailgroup/mailgroup_deleted.c \
+	src/cluster/mailgroup/mailgroup_deleted.h \
 	src/cluster/mailgroup/mailgroup_end.c \
 	src/cluster/mailgroup/mailgroup_events.c \
 	src/cluster/mailgroup/mailgroup_events.h \

@@ -9,6 +9,7 @@
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_deleted.h"
 #include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
@@ -134,11 +135,15 @@ enum err mailgroup_box_quota(struct mailgroup_box *box,
 {
 	struct mailgroup_usage usage;
 
-	box->limits = (struct mailgroup_usage){ target->quota_octets,
-						target->quota_messages };
+	if (target->purpose != MAILGROUP_TRASHED)
+		box->limits =
+			(struct mailgroup_usage){ target->quota_octets,
+						  target->quota_messages };
 	if ((target->quota_octets == 0 && target->quota_messages == 0) ||
 	    target->purpose == MAILGROUP_WARNING)
 		return ERR_NONE;
+	if (deleted_mail_check(box->apply, box->row.root, target))
+		return ERR_OVERQUOTA;
 	mailgroup_usage_get(box->apply->txn, box->row.root, &usage);
 	usage.octets += octets;
 	usage.messages += messages;

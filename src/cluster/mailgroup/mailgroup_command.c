@@ -45,7 +45,7 @@ void mailgroup_target_fields(struct codec *codec,
 	codec_var64(codec, &first);
 	if (first == 0) {
 		codec_choice(codec, &purpose, MAILGROUP_JUNK,
-			     MAILGROUP_WARNING);
+			     MAILGROUP_TRASHED);
 		target->purpose = (enum mailgroup_purpose)purpose;
 		mailgroup_mailbox_field(codec, &target->mailbox);
 	} else {
@@ -355,6 +355,11 @@ static void copy_drop_fields(struct codec *codec,
 static void seal_fields(struct codec *codec, struct mailgroup_seal *command)
 {
 	mailgroup_mailbox_field(codec, &command->mailbox);
+	codec_added_flag(codec, &command->counts);
+	if (!command->counts)
+		return;
+	codec_var64(codec, &command->limits.octets);
+	codec_var64(codec, &command->limits.messages);
 }
 
 static void purge_fields(struct codec *codec, struct mailgroup_purge *command)

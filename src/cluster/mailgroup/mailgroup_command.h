@@ -148,6 +148,8 @@ enum mailgroup_purpose {
 	MAILGROUP_JUNK = 1,     /* the user reports them as spam */
 	MAILGROUP_NOT_JUNK = 2, /* the user takes them out of Junk */
 	MAILGROUP_WARNING = 3,  /* a quota warning, which no quota refuses */
+	/* From level 22: they go to a Trash, with limits above the quota. */
+	MAILGROUP_TRASHED = 4,
 };
 
 /*
@@ -484,6 +486,12 @@ struct mailgroup_claim_end {
 /* All later commands for `mailbox` get GONE; its usage is given back. */
 struct mailgroup_seal {
 	uint64_t mailbox;
+	/*
+	 * From FEATURE_ACCOUNT_BOUNDS: the mail counts as deleted mail of its
+	 * root. The result then has `more` as deleted_mail_add returns it.
+	 */
+	bool counts;
+	struct mailgroup_usage limits; /* of the root; 0: none */
 };
 
 /*

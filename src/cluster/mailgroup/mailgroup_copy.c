@@ -9,6 +9,7 @@
  *
  * Failures are refusals before anything is written.
  */
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
@@ -16,8 +17,16 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
+#include "raft/apply/meta.h"
 
 #define MODSEQ_MAX ((uint64_t)INT64_MAX)
+
+/*
+ * Bytes of large MIME structures that one command copies. Further ones are left
+ * out, and parsed from their bodies when they are needed.
+ */
+#define LARGE_STRUCTURE 4096
+#define COPIED_STRUCTURES_MAX ((size_t)2 * 1024 * 1024)
 
 struct copied {
 	uint32_t uid;                 /* at the source */
@@ -146,6 +155,7 @@ static uint32_t write_messages(struct mailgroup_apply *a, struct copying *c,
 			       bool staged)
 {
 	uint32_t first_uid = 0;
+	size_t large = 0;
 
 	for (uint32_t i = 0; i < c->count; i++) {
 		const struct copied *message = &c->messages[i];
@@ -154,6 +164,13 @@ static uint32_t write_messages(struct mailgroup_apply *a, struct copying *c,
 
 		row_want(a->txn, mailgroup_fixed_get(a->txn, c->source.id,
 						     message->uid, &fixed));
+		if (fixed.structure.len > LARGE_STRUCTURE) {
+			large += fixed.structure.len;
+			if (large > COPIED_STRUCTURES_MAX &&
+			    level_has(meta_feature_level(a->txn),
+				      FEATURE_ACCOUNT_BOUNDS))
+				fixed.structure = SLICE_NONE;
+		}
 		if (!c->same_time) {
 			fixed.saved_ms = a->command->proposed_at_ms;
 			fixed.removal = c->removal;

@@ -9,6 +9,7 @@
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_deleted.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
@@ -50,6 +51,14 @@ void mailgroup_apply_seal(struct mailgroup_apply *a)
 	enum err err =
 		mailgroup_seal_decode(a->command->body, a->arena, &command);
 
+	if (err == ERR_NONE && command.counts &&
+	    !mailgroup_is_blocked(a->txn, command.mailbox)) {
+		struct mailgroup_more_result result = {
+			.more = deleted_mail_add(a, &command)
+		};
+
+		mailgroup_more_result_encode(&result, &a->result->payload);
+	}
 	if (err == ERR_NONE)
 		err = mailgroup_seal_mailbox(a, command.mailbox);
 	if (err != ERR_NONE)
@@ -103,6 +112,7 @@ static bool purge_table(struct mailgroup_apply *a, unsigned table,
 bool mailgroup_purge_rows(struct mailgroup_apply *a, uint64_t mailbox,
 			  unsigned *rows)
 {
+	deleted_mail_remove(a, mailbox);
 	for (size_t i = 0; i < ARRAY_LEN(purged); i++)
 		if (!purge_table(a, purged[i], mailbox, rows))
 			return false;

@@ -163,11 +163,17 @@ static bool keeps_size(uint16_t kind, struct slice body)
 	       (space == MAILGROUP_SPACE_AS_COPY && is_move(body));
 }
 
+static bool is_trash(const struct mailgroup_target *target)
+{
+	return target->quota_messages == MAILGROUP_QUOTA_TRASH ||
+	       target->purpose == MAILGROUP_TRASHED;
+}
+
 static bool stages_for_trash(struct slice body, struct arena *arena)
 {
 	struct mailgroup_copy_stage command;
 	bool trash = !mailgroup_copy_stage_decode(body, arena, &command) &&
-		     command.target.quota_messages == MAILGROUP_QUOTA_TRASH;
+		     is_trash(&command.target);
 
 	uidset_fini(&command.uids);
 	return trash;
@@ -177,7 +183,7 @@ static bool copies_to_trash(struct slice body, struct arena *arena)
 {
 	struct mailgroup_copy command;
 	bool trash = !mailgroup_copy_decode(body, arena, &command) &&
-		     command.target.quota_messages == MAILGROUP_QUOTA_TRASH;
+		     is_trash(&command.target);
 
 	uidset_fini(&command.uids);
 	return trash;

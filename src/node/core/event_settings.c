@@ -15,6 +15,7 @@ _Static_assert(SETTINGS_PERCENTS_MAX == EVENT_THRESHOLDS_MAX,
 
 void event_settings_init(struct settings *settings)
 {
+	settings->domain_users = 10000;
 	settings->events = (struct settings_events){
 		.queue_max = 100000,
 		.lifetime_ms = 3ULL * 24 * 3600 * 1000,

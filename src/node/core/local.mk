@@ -2,6 +2,8 @@
 
 src_node_libnode_a_SOURCES += \
 	src/node/core/admin_string.c src/node/core/admin_string.h \
+	src/node/core/bounds/account_bounds.c \
+	src/node/core/bounds/account_bounds.h \
 	src/node/core/cluster_clock.c \
 	src/node/core/cluster_clock.h \
 	src/node/core/defaults.def \

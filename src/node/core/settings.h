@@ -288,6 +288,8 @@ struct settings {
 	unsigned master_imap_port;   /* of the murder's other backends */
 
 	struct settings_limits limits;
+	bool account_bounds;   /* account_bounds.h */
+	unsigned domain_users; /* domain_bounds.h */
 
 	unsigned session_loops; /* 0: one per core */
 	unsigned workers;       /* 0: one per core, at least 2 */

@@ -19,6 +19,7 @@
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/share_seen.h"
 #include "raft/apply/slots.h"
@@ -53,6 +54,7 @@ struct intents {
 	struct buf identifiers; /* FORGET: those left, each ended by a 0 */
 	size_t next;            /* octet in `ids` */
 	struct mailgroup_share_seen share_seen;
+	struct mailgroup_seal seal;
 	struct proposal proposal;
 	struct read_index read;
 };
@@ -194,10 +196,33 @@ static bool next_id(struct intents *intents, uint64_t *id_r)
 	return true;
 }
 
+static void plan_seal(struct intents *intents, struct store_txn *txn)
+{
+	struct mailgroup_seal *seal = &intents->seal;
+
+	*seal = (struct mailgroup_seal){ .counts = false };
+	if (intents->intent.not_before_ms == 0 ||
+	    !account_bounds_apply(intents->node))
+		return;
+	quota_for_command(account_limits(intents->node->settings, txn,
+					 buf_slice(&intents->name)),
+			  &seal->limits.octets, &seal->limits.messages);
+	seal->counts = seal->limits.octets > 0 || seal->limits.messages > 0;
+}
+
 static void sealed(struct proposal *proposal)
 {
 	struct intents *intents = proposal->owner;
+	struct mailgroup_more_result exceeds;
 
+	if (!proposal->err && intents->seal.counts &&
+	    !mailgroup_more_result(buf_slice(&proposal->result), &exceeds) &&
+	    exceeds.more)
+		LOG_WARN("clients cannot add mail to %.*s: its deleted folders "
+			 "hold several times its quota (quota.account_bounds); "
+			 "wait until they expire, or use murderctl mailbox "
+			 "purge",
+			 SLICE_FMT(names_root(buf_slice(&intents->name))));
 	if (proposal->err && proposal->err != ERR_GONE)
 		stand_back(intents);
 	else
@@ -237,9 +262,8 @@ static void purge_next(struct intents *intents)
 		return;
 	}
 	if (intents->intent.step == DIRECTORY_PURGE_SEAL) {
-		struct mailgroup_seal seal = { .mailbox = id };
-
-		err = mailgroup_seal_encode(&seal, body_of(intents));
+		intents->seal.mailbox = id;
+		err = mailgroup_seal_encode(&intents->seal, body_of(intents));
 		propose(intents, intents->intent.group, MAILGROUP_SEAL, err,
 			sealed);
 	} else {
@@ -350,7 +374,8 @@ static void restore_propose(struct intents *intents, uint16_t kind)
 		err = ERR_CORRUPT;
 	else if (kind == MAILGROUP_SEAL)
 		err = mailgroup_seal_encode(
-			&(struct mailgroup_seal){ command.source }, body);
+			&(struct mailgroup_seal){ .mailbox = command.source },
+			body);
 	else if (kind == MAILGROUP_PURGE)
 		err = mailgroup_purge_encode(
 			&(struct mailgroup_purge){ command.source }, body);
@@ -594,6 +619,8 @@ static bool find_due(struct intents *intents, struct store_txn *txn)
 		intents->next = 0;
 		buf_clear(&intents->identifiers);
 	}
+	if (found && intent.kind == DIRECTORY_INTENT_PURGE)
+		plan_seal(intents, txn);
 	if (found && intent.kind == DIRECTORY_INTENT_FORGET)
 		acl_add_forgotten(
 			txn, intent.name,
@@ -619,6 +646,8 @@ static void begin(struct intents *intents)
 		share_seen(intents);
 		break;
 	case DIRECTORY_INTENT_FORGET:
+		/* This round may have passed the id reserved for the INBOX. */
+		intents->refused = true;
 		forget(intents);
 		break;
 	case DIRECTORY_INTENT_FENCE:

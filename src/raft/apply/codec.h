@@ -97,4 +97,16 @@ void codec_uids_any(struct codec *codec, struct uidset *uids, uint64_t max);
 size_t codec_array(struct codec *codec, size_t *count, size_t max, size_t size,
 		   void **array_r);
 
+/* A flag that was added after the last field. False takes no bytes. */
+static inline void codec_added_flag(struct codec *codec, bool *flag)
+{
+	if (codec_decodes(codec))
+		*flag = codec->in.rest.len > 0;
+	if (!*flag)
+		return;
+	codec_bool(codec, flag);
+	if (!*flag)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 #endif

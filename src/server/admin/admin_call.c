@@ -6,6 +6,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/renames/domain_overlap.h"
 #include "node/core/node_read.h"
+#include "node/flow/user_removal.h"
 #include "server/admin/admin_command.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/health/troubles.h"
@@ -253,6 +254,8 @@ static struct flow_next keep_result(struct flow *flow)
 {
 	struct admin_call *call = flow->owner;
 
+	if (user_removal_has_more(flow))
+		return user_removal_continue(flow, KEEP_RESULT);
 	buf_clear(&call->proposal.result);
 	buf_add_slice(&call->proposal.result, flow_result(flow));
 	if (flow->err && call->proposal.must_succeed)
@@ -266,7 +269,7 @@ static void start_proposal(struct admin_call *call, uint32_t group,
 	static const struct flow_step steps[] = {
 		[PROPOSE] = { "commit a command", propose, THEN(KEEP_RESULT) },
 		[KEEP_RESULT] = { "keep the result", keep_result,
-				  TAKES_ERRORS },
+				  THEN(KEEP_RESULT), TAKES_ERRORS },
 	};
 
 	call->group = group;

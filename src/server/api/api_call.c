@@ -5,8 +5,11 @@
 #include "server/api/api_call.h"
 
 #include "base/mem.h"
+#include "cluster/access/domain_bounds.h"
 #include "node/core/admin_string.h"
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/node.h"
+#include "node/core/user_names.h"
 #include "node/flow/flow.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_command.h"
@@ -47,6 +50,7 @@ enum {
 	ROUTE,
 	READ_BODY,
 	AUTHORIZE,
+	BOUND,
 	RUN
 };
 
@@ -330,8 +334,47 @@ static struct flow_next authorize(struct flow *flow)
 	if (err)
 		return fail(call, err == ERR_SYNTAX ? 400 : 422, err, "");
 	if (call->request->has_body)
-		return flow_read_directory(flow, check_args, RUN);
-	return flow_check(flow, flow_read(flow, 0, check_args), RUN);
+		return flow_read_directory(flow, check_args, BOUND);
+	return flow_check(flow, flow_read(flow, 0, check_args), BOUND);
+}
+
+static enum err check_bounds(struct flow *flow, struct store_txn *txn)
+{
+	struct api_call *call = flow->owner;
+	const struct settings *settings = flow->node->settings;
+	unsigned flags = call->route->flags;
+	struct domain_request request = {
+		.domain = buf_slice(&call->domain),
+		.users_max = settings->domain_users,
+		.adds_tree = (flags & API_ADDS_USER) != 0,
+		.members =
+			json_array_size(json_object_get(call->args, "users")),
+	};
+	struct directory_user user;
+
+	if ((flags & API_RENAMES_USER) &&
+	    user_names_resolve(settings, txn,
+			       api_string(json_object_get(call->args, "name")),
+			       &user))
+		request.renamed = user.name;
+	return domain_bounds_allow(txn, &request, &call->why) ? ERR_NONE
+							      : ERR_DENIED;
+}
+
+static enum err bounds_work(struct flow *flow)
+{
+	return flow_read(flow, 0, check_bounds);
+}
+
+static struct flow_next bound(struct flow *flow)
+{
+	const struct api_call *call = flow->owner;
+
+	if (call->domain.len > 0 && account_bounds_apply(flow->node) &&
+	    (call->route->flags &
+	     (API_ADDS_USER | API_ADDS_MEMBERS | API_RENAMES_USER)))
+		return flow_on_pool(flow, bounds_work, RUN);
+	return flow_go(flow, RUN);
 }
 
 static bool on_items(struct admin_sink *sink, const char *key unused_arg,
@@ -354,6 +397,8 @@ static struct flow_next run_command(struct flow *flow)
 	struct api_call *call = flow->owner;
 	struct buf name = { 0 };
 
+	if (!call->link)
+		return flow_end(flow, ERR_CLOSED);
 	call->caller = (struct admin_caller){
 		.node = flow->node,
 		.name = buf_cstr(&call->name),
@@ -375,7 +420,8 @@ static const struct flow_step steps[] = {
 		    THEN(READ_BODY) },
 	[READ_BODY] = { "read the body", read_body, THEN(AUTHORIZE),
 			WAITS_LONG },
-	[AUTHORIZE] = { "check the arguments", authorize, THEN(RUN) },
+	[AUTHORIZE] = { "check the arguments", authorize, THEN(BOUND) },
+	[BOUND] = { "check the domain's bounds", bound, THEN(RUN) },
 	[RUN] = { "run the command", run_command, THEN_END, WAITS_LONG },
 };
 

@@ -68,6 +68,10 @@ enum api_route_flag {
 	/* It can give a name a password, which overrides account sources. */
 	API_CLAIMS_NAME = 1 << 5,
 	API_DRY_RUN = 1 << 6, /* it has "dry_run"; needs ADMIN_PREVIEWS */
+	/* What domain_bounds.h checks for a domain's token. */
+	API_ADDS_USER = 1 << 7,
+	API_ADDS_MEMBERS = 1 << 8,
+	API_RENAMES_USER = 1 << 9,
 };
 
 struct api_route {

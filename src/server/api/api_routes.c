@@ -195,7 +195,7 @@ ROUTE("listUsers", GET, "/users", "user.list",
 	.list = "users", .item = FIELDS(USER_SUMMARY)),
 
 ROUTE("createUser", POST, "/users", "user.add",
-	API_FOR_DOMAINS | API_CREATES | API_CLAIMS_NAME,
+	API_FOR_DOMAINS | API_CREATES | API_CLAIMS_NAME | API_ADDS_USER,
 	"Create a user with an INBOX",
 	.in = FIELDS(
 		FIELD("name", ACCOUNT, API_REQUIRED, "The login name."),
@@ -226,7 +226,7 @@ ROUTE("setPassword", PUT, "/users/{user}/password", "user.passwd",
 	.in = FIELDS(PASSWORD_INPUTS), .out = warning),
 
 ROUTE("renameUser", POST, "/users/{user}/rename", "user.rename",
-	API_FOR_DOMAINS | API_CLAIMS_NAME, "Rename a user",
+	API_FOR_DOMAINS | API_CLAIMS_NAME | API_RENAMES_USER, "Rename a user",
 	.in = FIELDS(
 		FIELD("to", ACCOUNT, API_REQUIRED, "The new name."),
 		FIELD("keep_address", FLAG, 0, "Make the old name an alias.",
@@ -388,7 +388,8 @@ ROUTE("listAliases", GET, "/aliases", "alias.list",
 	.list = "aliases", .item = alias),
 
 ROUTE("addAlias", POST, "/aliases", "alias.add",
-	API_FOR_DOMAINS | API_CREATES, "Create an alias, or add users to it",
+	API_FOR_DOMAINS | API_CREATES | API_ADDS_MEMBERS,
+	"Create an alias, or add users to it",
 	.in = FIELDS(
 		FIELD("name", NAME, API_REQUIRED, "An address, a name for all "
 			"domains, or @DOMAIN for its unknown addresses."),
@@ -416,7 +417,8 @@ ROUTE("listGroups", GET, "/groups", "acl-group.list",
 	.list = "groups", .item = group),
 
 ROUTE("addGroup", POST, "/groups", "acl-group.add",
-	API_FOR_DOMAINS | API_CREATES, "Create a group, or add users to it",
+	API_FOR_DOMAINS | API_CREATES | API_ADDS_MEMBERS,
+	"Create a group, or add users to it",
 	.in = FIELDS(
 		FIELD("name", NAME, API_REQUIRED, "Such as staff@example.org."),
 		FIELD("users", NAME, API_REQUIRED | API_ARRAY, "The users."))),

@@ -5,6 +5,8 @@
 #include "base/panic.h"
 #include "base/printable.h"
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/bounds/tree_bounds.h"
+#include "node/core/bounds/account_bounds.h"
 #include "server/dav/op.h"
 #include "server/dav/schedule/op_schedule.h"
 #include "server/mailbox/log/mail_log.h"
@@ -83,6 +85,9 @@ static struct flow_next report(struct flow *flow)
 			"The limits are %d collections in a home set, and %d "
 			"properties of each.",
 			COLLECTIONS_MAX, ANNOTATION_SCOPE_COUNT_MAX);
+	if (err == ERR_LIMIT)
+		op->ask->why =
+			tree_bounds_refusal(flow_result(flow), op->ask->why);
 	if (err == ERR_OVERQUOTA)
 		op->ask->why = "The user's properties and annotations have "
 			       "reached their total limit.";
@@ -243,6 +248,7 @@ static enum err create_look(struct dav_op *op, struct store_txn *txn)
 		err = add_changes(op, &changes);
 	if (!err)
 		err = check_total(op, txn, 0, ANNOTATION_SHARED);
+	command.bounded = account_bounds_apply(op->node);
 	command.properties = buf_slice(&changes);
 	if (!err)
 		err = directory_collection_create_encode(

@@ -383,7 +383,7 @@ static enum err encode_upload(void *owner, struct save_command *out)
 	struct jmap_request *request = owner;
 	const struct mailgroup_upload command = {
 		.user = request->context.user_id,
-		.quota = request->flow.node->settings->jmap_upload_quota,
+		.quota = request->context.upload_quota,
 		.holders = out->holders,
 		.hash = request->ask->upload.hash,
 		.size = request->ask->upload.size,

@@ -12,6 +12,7 @@
 #include "cluster/directory/owned/profile.h"
 #include "io/clock.h"
 #include "jmap/limits.h"
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "server/conn/capacity.h"
@@ -279,6 +280,23 @@ static void set_context(struct jmap_request *request)
 	};
 }
 
+static void bound_uploads(struct jmap_request *request, struct store_txn *txn)
+{
+	struct jmap_context *context = &request->context;
+	struct buf inbox = { 0 };
+	uint64_t most;
+
+	names_add_inbox(context->user, &inbox);
+	most = account_limits(request->flow.node->settings, txn,
+			      buf_slice(&inbox))
+		       .bytes;
+	buf_fini(&inbox);
+	if (most < UPLOAD_QUOTA_MIN)
+		most = UPLOAD_QUOTA_MIN;
+	if (most < context->upload_quota)
+		context->upload_quota = most;
+}
+
 /* JMAP shows a user's own view, also to an administrator. */
 static enum err find_user(struct flow *flow, struct store_txn *txn)
 {
@@ -296,6 +314,8 @@ static enum err find_user(struct flow *flow, struct store_txn *txn)
 			"which JMAP does not reach. Use IMAP.";
 		return ERR_CANNOT;
 	}
+	if (account_bounds_apply(flow->node))
+		bound_uploads(request, txn);
 	mail_access_set_plain_user(access,
 				   &(struct login_user){ .name = name,
 							 .id = user.id,

@@ -9,6 +9,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "node/core/bounds/account_bounds.h"
 #include "server/lmtp/body_spool.h"
 #include "server/lmtp/deliver_imip.h"
 #include "server/lmtp/edited_body.h"
@@ -330,7 +331,9 @@ static struct flow_next create(struct flow *flow)
 	const struct directory_create command = {
 		.name = filing->create_name,
 		.special_use = filing->create_use,
-		.privacy = filing->create_privacy,
+		.privacy = filing->create_privacy |
+			   (account_bounds_apply(flow->node) ? DIRECTORY_BOUNDED
+							     : 0),
 	};
 	enum err err = directory_create_encode(&command, flow_command(flow));
 

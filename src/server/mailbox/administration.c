@@ -199,6 +199,8 @@ enum err administration_remove_user(struct administration_command *out,
 	const struct directory_user_remove command = {
 		.name = owner_of(out, inbox),
 		.keep_ms = out->access->loop->node->settings->keep_deleted_ms,
+		.in_steps = node_has(out->access->loop->node,
+				     FEATURE_ACCOUNT_BOUNDS),
 	};
 
 	out->kind = DIRECTORY_USER_REMOVE;

@@ -4,6 +4,7 @@
 #include "server/mailbox/mail_find.h"
 
 #include "cluster/directory/quota_roots/quota_roots.h"
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/inheritance.h"
 #include "node/core/user_names.h"
 
@@ -78,24 +79,14 @@ struct mailgroup_target mail_target(const struct settings *settings,
 	struct mailgroup_target target = { .mailbox = mailbox->id,
 					   .root = mailbox->root };
 	struct quota_limits limits = { QUOTA_UNLIMITED, QUOTA_UNLIMITED };
-	struct directory_mailbox top;
-	struct directory_user owner;
-	struct buf name = { 0 };
-	bool is_personal = names_add_owner(mailbox->name, &name);
 	struct slice domain = names_domain(mailbox->name);
 
 	if (domain.len == 0)
 		domain = user_names_default_domain(settings);
 	if (domain_quota_refuses(txn, domain))
 		limits.bytes = 0;
-	else if (is_personal &&
-		 directory_user_find(txn, buf_slice(&name), &owner))
-		limits = quota_of_user(txn, &owner);
-	else if (!is_personal &&
-		 directory_mailbox_find(txn, names_root(mailbox->name), &top) &&
-		 top.group != 0)
-		limits = quota_of_shared(txn, top.id);
+	else
+		limits = account_limits(settings, txn, mailbox->name);
 	quota_for_command(limits, &target.quota_octets, &target.quota_messages);
-	buf_fini(&name);
 	return target;
 }

@@ -5,6 +5,8 @@
  * also lacks "l" is told that the mailbox does not exist (RFC 4314 section 6).
  */
 #include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/bounds/tree_bounds.h"
+#include "node/core/bounds/account_bounds.h"
 #include "server/login/login_bind.h"
 #include "server/mailbox/administration.h"
 #include "server/mailbox/imap_op.h"
@@ -199,9 +201,11 @@ static struct flow_next bind_grantee(struct flow *flow)
 static struct flow_next propose(struct flow *flow)
 {
 	struct acl_op *op = flow->owner;
-	enum err err = directory_set_acl_encode(
-		&op->edit.commands[op->proposed++], flow_command(flow));
+	struct directory_set_acl command = op->edit.commands[op->proposed++];
+	enum err err;
 
+	command.bounded = account_bounds_apply(flow->node);
+	err = directory_set_acl_encode(&command, flow_command(flow));
 	if (err && op->proposed == 1)
 		return flow_end(flow, err);
 	return imap_op_propose(flow, 0, DIRECTORY_SET_ACL, err, CHECK);
@@ -215,10 +219,12 @@ static struct flow_next check(struct flow *flow)
 	mail_log_acl(flow->node, op->op.access->client, op->found.name,
 		     &op->edit.commands[op->proposed - 1], SLICE_NONE, err);
 	if (err == ERR_LIMIT)
-		op->op.ask->why = arena_printf(
-			op->op.ask->arena,
-			"the access list would be longer than %d bytes",
-			ACL_MAX);
+		op->op.ask->why = tree_bounds_refusal(
+			flow_result(flow),
+			arena_printf(
+				op->op.ask->arena,
+				"the access list would be longer than %d bytes",
+				ACL_MAX));
 	if (!err && op->proposed < op->edit.count)
 		return flow_go(flow, PROPOSE);
 	/* If it is partly done, NO would be untrue. */

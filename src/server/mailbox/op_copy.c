@@ -16,6 +16,7 @@
 
 #include "base/mem.h"
 #include "cluster/events/event_queue.h"
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/special_use.h"
 #include "server/mailbox/imap_op.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
@@ -109,9 +110,11 @@ static bool may_be_deleting(const struct copy_op *op, struct store_txn *txn,
 		(access_rights(&access, source) & RIGHT_DELETE_MESSAGE) != 0);
 }
 
-/* A copy to the Trash is how clients delete, so no quota may refuse it. */
-static void exempt_trash(struct copy_op *op, bool deletes)
+/* A copy to the Trash is how clients delete, so it may exceed the quota. */
+static void exempt_trash(struct copy_op *op, struct store_txn *txn,
+			 bool deletes)
 {
+	const struct node *node = op->op.access->loop->node;
 	const struct imap_ask_copy *ask = copy_ask(op);
 	struct mailgroup_target *target = &op->found.target;
 	bool has_quota = target->quota_octets > 0 || target->quota_messages > 0;
@@ -119,6 +122,14 @@ static void exempt_trash(struct copy_op *op, bool deletes)
 	if ((has_quota && !deletes) || op->found.id == ask->mailbox_id ||
 	    !directory_is_trash(op->found.name, op->found.special_use))
 		return;
+	if (has_quota && account_bounds_apply(node)) {
+		quota_for_command(trash_limits(account_limits(
+					  node->settings, txn, op->found.name)),
+				  &target->quota_octets,
+				  &target->quota_messages);
+		target->purpose = MAILGROUP_TRASHED;
+		return;
+	}
 	target->quota_octets = 0;
 	target->quota_messages = !ask->move && op->found.group == op->op.group
 					 ? MAILGROUP_QUOTA_TRASH
@@ -167,7 +178,7 @@ static enum err find_target(struct flow *flow, struct store_txn *txn)
 	if (has_source && node_has(flow->node, FEATURE_EVENTS))
 		op->found.target.purpose = purpose_of(flow->node->settings, txn,
 						      &source, &op->found);
-	exempt_trash(op, has_source && may_be_deleting(op, txn, &source));
+	exempt_trash(op, txn, has_source && may_be_deleting(op, txn, &source));
 	return ERR_NONE;
 }
 

@@ -5,10 +5,14 @@
  * A command names the id whose rights were checked; if another mailbox has
  * the name by the time it is applied (ERR_STALE), the op starts again.
  */
+#include "cluster/access/domain_bounds.h"
 #include "cluster/access/user_rename.h"
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/name_rules.h"
 #include "cluster/directory/renames/domain_overlap.h"
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/inheritance.h"
+#include "node/flow/user_removal.h"
 #include "server/mailbox/administration.h"
 #include "server/mailbox/foreign_names.h"
 #include "server/mailbox/imap_op.h"
@@ -109,7 +113,12 @@ static bool is_guest(const struct mail_access *access, struct store_txn *txn,
 static uint8_t privacy_of(const struct mail_access *access,
 			  struct store_txn *txn, struct slice name)
 {
-	return inheritance_privacy(access->loop->node->settings, txn, name,
+	uint8_t bounded = account_bounds_apply(access->loop->node)
+				  ? DIRECTORY_BOUNDED
+				  : 0;
+
+	return bounded |
+	       inheritance_privacy(access->loop->node->settings, txn, name,
 				   is_guest(access, txn, name)
 					   ? INHERITANCE_GUEST
 					   : INHERITANCE_REQUEST);
@@ -376,6 +385,7 @@ static flow_reader *const planners[] = {
 enum {
 	REFRESH,
 	PLAN,
+	BOUND,
 	PROPOSE,
 	CHECK,
 	REPORT,
@@ -393,8 +403,54 @@ static struct flow_next plan(struct flow *flow)
 	enum err err = imap_op_read_names(flow, planners[ask->kind]);
 
 	if (!err && op->kind == DIRECTORY_USER_RENAME)
-		return imap_op_on_worker(flow, user_rename_work, PROPOSE);
-	return flow_check(flow, err, PROPOSE);
+		return imap_op_on_worker(flow, user_rename_work, BOUND);
+	return flow_check(flow, err, BOUND);
+}
+
+static enum err check_domain(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+	struct slice name =
+		ask->kind == IMAP_ASK_RENAME ? op->target.name : op->found.name;
+	struct domain_request request = {
+		.domain = names_domain(name),
+		.users_max = flow->node->settings->domain_users,
+	};
+	struct directory_account account;
+	struct directory_mailbox top;
+	struct buf why = { 0 };
+
+	directory_account_get(txn, op->op.access->user.identity.user, &account);
+	if (request.domain.len == 0 || account.admin ||
+	    directory_mailbox_find(txn, names_root(name), &top))
+		return ERR_NONE;
+	if (op->kind == DIRECTORY_USER_RENAME)
+		request.renamed = op->user_rename.from;
+	else
+		request.adds_tree = true;
+	if (domain_bounds_allow(txn, &request, &why))
+		return ERR_NONE;
+	ask->why = arena_printf(ask->arena, "%s", buf_cstr(&why));
+	buf_fini(&why);
+	return ERR_LIMIT;
+}
+
+static enum err domain_work(struct flow *flow)
+{
+	return flow_read(flow, 0, check_domain);
+}
+
+static struct flow_next bound(struct flow *flow)
+{
+	const struct names_op *op = flow->owner;
+	const struct imap_ask *ask = op->op.ask;
+
+	if (op->op.access->user.administers &&
+	    account_bounds_apply(flow->node) &&
+	    (ask->kind == IMAP_ASK_CREATE || ask->kind == IMAP_ASK_RENAME))
+		return imap_op_on_worker(flow, domain_work, PROPOSE);
+	return flow_go(flow, PROPOSE);
 }
 
 static enum err check_overlap(struct flow *flow, struct store_txn *txn)
@@ -427,11 +483,14 @@ static struct flow_next check(struct flow *flow)
 	struct imap_ask *ask = op->op.ask;
 	enum err err = flow->err;
 
+	if (user_removal_has_more(flow))
+		return user_removal_continue(flow, CHECK);
 	if (op->kind == DIRECTORY_DELETE || op->kind == DIRECTORY_RENAME)
 		mail_log_folder(flow->node, op->op.access->client,
 				op->found.name, op->target.name, err);
 	if (err == ERR_LIMIT)
-		ask->why = limit_text(op);
+		ask->why =
+			tree_bounds_refusal(flow_result(flow), limit_text(op));
 	if (op->kind == DIRECTORY_USER_RENAME)
 		ask->why = user_rename_refusal(err);
 	if (err == ERR_STALE && ++op->tries < STALE_TRIES)
@@ -478,9 +537,10 @@ static struct flow_next report(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
-	[PLAN] = { "plan the change", plan, THEN(PROPOSE) },
+	[PLAN] = { "plan the change", plan, THEN(BOUND) },
+	[BOUND] = { "check the domain's bounds", bound, THEN(PROPOSE) },
 	[PROPOSE] = { "commit it", propose, THEN(CHECK) },
-	[CHECK] = { "check the result", check, THEN(REFRESH, REPORT),
+	[CHECK] = { "check the result", check, THEN(REFRESH, CHECK, REPORT),
 		    TAKES_ERRORS },
 	[REPORT] = { "report it", report, THEN_END },
 };

@@ -4,110 +4,28 @@
  */
 #include "server/quota/domain_count.h"
 
-#include <stdlib.h>
-
 #include "base/letter_case.h"
-#include "cluster/directory/directory_row.h"
-#include "cluster/directory/spelling.h"
+#include "cluster/access/domain_roots.h"
 #include "node/core/user_names.h"
-
-struct root {
-	uint64_t id;
-	uint32_t group;
-};
-
-struct search {
-	struct store_txn *txn;
-	struct buf *roots;
-};
-
-static bool find_after(struct store_txn *txn, struct slice prefix,
-		       struct slice after, struct directory_mailbox *mailbox_r)
-{
-	struct directory_walk walk;
-	bool found;
-
-	directory_mailbox_walk(&walk, txn, prefix, after);
-	found = directory_mailbox_next(&walk, mailbox_r);
-	directory_walk_end(&walk);
-	return found;
-}
-
-/*
- * It reads the top of each tree and its first folder, as a shared tree may lack
- * the top. Other names can sort between the two.
- */
-static void add_roots(void *arg, struct slice domain)
-{
-	const struct search *search = arg;
-	struct directory_mailbox mailbox;
-	struct buf prefix = { 0 };
-	struct buf after = { 0 };
-
-	if (domain.len > 0)
-		buf_printf(&prefix, "%.*s!", SLICE_FMT(domain));
-	while (find_after(search->txn, buf_slice(&prefix), buf_slice(&after),
-			  &mailbox)) {
-		const struct root root = { mailbox.root, mailbox.group };
-		struct slice its_domain = names_domain(mailbox.name);
-
-		buf_clear(&after);
-		if (mailbox.group == 0) {
-			buf_add_slice(&after, mailbox.name);
-		} else if (its_domain.len != domain.len) {
-			buf_printf(&after, "%.*s!\xff", SLICE_FMT(its_domain));
-		} else {
-			buf_add(search->roots, &root, sizeof(root));
-			buf_add_slice(&after, names_root(mailbox.name));
-			if (!names_is_root(mailbox.name))
-				buf_add_str(&after, ".\xff");
-		}
-	}
-	buf_fini(&prefix);
-	buf_fini(&after);
-}
-
-static int by_group(const void *a, const void *b)
-{
-	const struct root *left = a;
-	const struct root *right = b;
-
-	if (left->group != right->group)
-		return left->group < right->group ? -1 : 1;
-	return (left->id > right->id) - (left->id < right->id);
-}
 
 static enum err read_roots(struct flow *flow, struct store_txn *txn)
 {
 	struct domain_count *count = flow->owner;
-	struct search search = { txn, &count->roots };
-	const struct spelling_search spellings = {
-		.table = DIRECTORY_TABLE_MAILBOX,
-		.name = count->quota.name,
-		.end = '!',
-		.found = add_roots,
-		.arg = &search,
-	};
 	struct buf default_domain = { 0 };
 
-	(void)spelling_search(txn, &spellings);
 	letter_case_fold(user_names_default_domain(flow->node->settings),
 			 &default_domain);
-	if (slice_eq(count->quota.name, buf_slice(&default_domain)))
-		add_roots(&search, SLICE_NONE);
+	domain_roots_list(
+		txn, count->quota.name,
+		slice_eq(count->quota.name, buf_slice(&default_domain)),
+		&count->roots);
 	buf_fini(&default_domain);
 	return ERR_NONE;
 }
 
 static enum err collect_roots(struct flow *flow)
 {
-	struct domain_count *count = flow->owner;
-	enum err err = flow_read(flow, 0, read_roots);
-
-	if (count->roots.len > 0)
-		qsort(count->roots.data, count->roots.len / sizeof(struct root),
-		      sizeof(struct root), by_group);
-	return err;
+	return flow_read(flow, 0, read_roots);
 }
 
 enum {
@@ -124,7 +42,7 @@ static struct flow_next collect(struct flow *flow)
 static struct flow_next ask(struct flow *flow)
 {
 	struct domain_count *count = flow->owner;
-	const struct root *roots = (const void *)count->roots.data;
+	const struct domain_root *roots = (const void *)count->roots.data;
 	size_t end = count->roots.len / sizeof(*roots);
 	uint64_t ids[MAILGROUP_USAGE_ROOTS_MAX];
 	struct mailgroup_read_usage request = { ids, 0 };
@@ -136,8 +54,7 @@ static struct flow_next ask(struct flow *flow)
 	for (group = roots[at].group; at < end && roots[at].group == group &&
 				      request.count < ARRAY_LEN(ids);
 	     at++)
-		if (at == 0 || by_group(&roots[at], &roots[at - 1]) != 0)
-			ids[request.count++] = roots[at].id;
+		ids[request.count++] = roots[at].id;
 	count->next = at;
 	if (!id_set_has(&count->unavailable, group))
 		return usage_sum_await(flow, &count->sum, group, &request, ADD);

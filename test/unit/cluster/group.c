@@ -229,7 +229,7 @@ enum err group_copy(struct group *g, uint64_t source, uint64_t target,
 
 enum err group_seal(struct group *g, uint64_t mailbox)
 {
-	struct mailgroup_seal command = { mailbox };
+	struct mailgroup_seal command = { .mailbox = mailbox };
 
 	return group_apply(g, mailgroup_seal_encode(&command, &g->m.body),
 			   MAILGROUP_SEAL);

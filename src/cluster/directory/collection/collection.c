@@ -6,6 +6,7 @@
 #include "base/base64.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/backends.h"
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/directory_codec.h"
 
 /* ---- names ---- */
@@ -62,6 +63,7 @@ collection_create_fields(struct codec *codec,
 {
 	codec_bytes(codec, &command->name, NAMES_MAILBOX_MAX);
 	codec_bytes(codec, &command->properties, COMMAND_MAX);
+	codec_added_flag(codec, &command->bounded);
 	if (!codec->err)
 		codec_fail(codec, names_check(command->name));
 	if (!names_is_collection(command->name) ||
@@ -74,6 +76,7 @@ static void acl_put_fields(struct codec *codec,
 {
 	codec_var64(codec, &command->id);
 	codec_bytes(codec, &command->acl, ACL_MAX);
+	codec_added_flag(codec, &command->bounded);
 	if (!codec->err)
 		codec_fail(codec, acl_check(command->acl));
 }
@@ -187,6 +190,13 @@ void directory_apply_collection_create(struct directory_apply *a)
 
 	if (!err)
 		err = create_look(a, &command, &place);
+	if (!err && command.bounded)
+		err = tree_bounds_admit(
+			a, (struct tree_growth){
+				   .name = command.name,
+				   .root = place.root,
+				   .created = mailbox_weight(command.name.len,
+							     SLICE_NONE) });
 	if (err)
 		directory_refuse(a, err);
 	else
@@ -208,5 +218,9 @@ void directory_apply_acl_put(struct directory_apply *a)
 		return;
 	}
 	directory_keep_mailbox(a, &mailbox);
-	directory_mailbox_set_acl(a, &mailbox, command.acl);
+	if (command.bounded)
+		err = tree_bounds_admit_acl(a, &mailbox, command.acl);
+	directory_refuse(a, err);
+	if (!err)
+		directory_mailbox_set_acl(a, &mailbox, command.acl);
 }

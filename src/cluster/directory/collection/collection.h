@@ -37,12 +37,14 @@ bool collection_may_exist(struct store_txn *txn, struct slice owner);
 struct directory_collection_create {
 	struct slice name;
 	struct slice properties; /* shared ones, of annotation_change_add */
+	bool bounded;            /* as DIRECTORY_BOUNDED */
 };
 
 /* ACL_PUT replaces the whole ACL of a mailbox. NOTFOUND. */
 struct directory_acl_put {
 	uint64_t id;
 	struct slice acl;
+	bool bounded; /* as DIRECTORY_BOUNDED */
 };
 
 DIRECTORY_CODEC(collection_create);

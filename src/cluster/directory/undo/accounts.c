@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/backend_row.h"
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/events/user_events.h"
 #include "cluster/directory/owned/owned_row.h"
@@ -93,6 +94,7 @@ bool undo_user_removed(struct directory_apply *a,
 	undo_row_del(a, undo_key(UNDO_NAME, user->id));
 	undo_row_put(a, undo_key(UNDO_REMOVED, user->id),
 		     (struct undo_row){ user->keys.version, 0, user->name });
+	domain_remains_add_name(a, user->name);
 	undo_forgetting_set(a, user->id, user->name, true);
 	if (inbox == 0)
 		return false;
@@ -180,8 +182,10 @@ static enum err undelete_check(struct directory_apply *a, struct undeletion *u)
 	return directory_forget_before(a, u->name);
 }
 
+/* `held` counts the user's rosters of each kind. */
 static void return_membership(struct directory_apply *a,
-			      const struct undeletion *u, struct slice value)
+			      const struct undeletion *u, struct slice value,
+			      size_t *held)
 {
 	struct codec codec = codec_decoder(arena_slice(a->arena, value), NULL);
 	struct roster_entry entry = { .kind = ROSTER_ALIAS };
@@ -191,9 +195,13 @@ static void return_membership(struct directory_apply *a,
 	if (!row_end(a->txn, &codec) ||
 	    (entry.kind == ROSTER_DOMAIN && u->command.no_password))
 		return;
-	loss = undo_membership_check(
+	loss = undo_membership_check_counted(
 		a->txn, &entry,
-		(struct undo_since){ .index = u->intent.since_index });
+		(struct undo_since){ .index = u->intent.since_index },
+		held[entry.kind]);
+	if (!loss &&
+	    !roster_sources(a->txn, entry.kind, entry.name, entry.user))
+		held[entry.kind]++;
 	if (loss)
 		undo_report(a, loss, entry.name);
 	else
@@ -204,7 +212,11 @@ static void return_rows(struct directory_apply *a, const struct undeletion *u)
 {
 	struct undo_row row;
 	uint64_t number = 0;
+	size_t held[ROSTER_DOMAIN + 1] = { 0 };
 
+	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_DOMAIN; kind++)
+		held[kind] = rosters_of_user(a->txn, (enum roster_kind)kind,
+					     u->name);
 	while (undo_row_next(a->txn, undo_key(UNDO_SAVED, u->intent.root),
 			     &number, &row) &&
 	       row_want(a->txn, row.first < DIRECTORY_TABLE_END &&
@@ -214,7 +226,7 @@ static void return_rows(struct directory_apply *a, const struct undeletion *u)
 		struct slice value = slice_from(row.bytes, row.second);
 
 		if (row.first == DIRECTORY_TABLE_BY_USER)
-			return_membership(a, u, value);
+			return_membership(a, u, value, held);
 		else if (row.first != DIRECTORY_TABLE_GRANT ||
 			 !u->command.no_password)
 			store_put(a->txn, (unsigned)row.first, key, ROW_VERSION,

@@ -1,6 +1,7 @@
 /*
  * The owner, the rights and the POP3 UIDLs of a deleted mailbox.
  */
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 
@@ -50,6 +51,7 @@ void undo_mailbox_deleted(struct directory_apply *a,
 {
 	if (!undo_is_on(a))
 		return;
+	tree_bounds_keep(a, mailbox);
 	intent->root = mailbox->root;
 	intent->acl = undo_rights_park_all(a, mailbox);
 	if (is_inbox(mailbox->name))
@@ -60,6 +62,7 @@ void undo_mailbox_deleted(struct directory_apply *a,
 
 static void drop_rows(struct directory_apply *a, uint64_t mailbox)
 {
+	tree_bounds_release(a, mailbox);
 	undo_rights_drop(a, mailbox);
 	undo_row_del(a, undo_key(UNDO_UIDLS, mailbox));
 }

@@ -4,6 +4,7 @@
  * not applied to a namesake. Also ROSTER_REJOIN.
  */
 #include "cluster/directory/alias/alias_link.h"
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -44,7 +45,10 @@ void undo_roster_replaced(struct directory_apply *a, enum roster_kind kind,
 	const struct undo_row now = { .first = a->at->index,
 				      .second = a->command->proposed_at_ms };
 	struct store_key outline;
+	struct undo_row old;
 
+	if (!undo_row_find(a->txn, key_of(kind, name), &old))
+		domain_remains_add_name(a, name);
 	undo_row_put(a, key_of(kind, name), now);
 	if (kind == ROSTER_GROUP && outline_key(name, &outline))
 		undo_row_put(a, outline, now);
@@ -98,6 +102,16 @@ enum undo_loss undo_membership_check(struct store_txn *txn,
 				     const struct roster_entry *entry,
 				     struct undo_since since)
 {
+	return undo_membership_check_counted(
+		txn, entry, since,
+		rosters_of_user(txn, entry->kind, entry->user));
+}
+
+enum undo_loss undo_membership_check_counted(struct store_txn *txn,
+					     const struct roster_entry *entry,
+					     struct undo_since since,
+					     size_t held)
+{
 	bool replaced = changed(txn, key_of(entry->kind, entry->name), since);
 
 	if (roster_sources(txn, entry->kind, entry->name, entry->user) != 0)
@@ -120,7 +134,8 @@ enum undo_loss undo_membership_check(struct store_txn *txn,
 			return UNDO_DOMAIN_REMOVED;
 		break;
 	}
-	return roster_entry_fits(txn, entry) ? UNDO_NO_LOSS : UNDO_ROSTER_FULL;
+	return roster_entry_fits(txn, entry, held) ? UNDO_NO_LOSS
+						   : UNDO_ROSTER_FULL;
 }
 
 void undo_membership_add(struct directory_apply *a, struct roster_entry entry)

@@ -126,6 +126,12 @@ void undo_rights_drop(struct directory_apply *a, uint64_t mailbox);
 void undo_roster_replaced(struct directory_apply *a, enum roster_kind kind,
 			  struct slice name);
 
+/* undo_membership_check for a user who is in `held` rosters of that kind. */
+enum undo_loss undo_membership_check_counted(struct store_txn *txn,
+					     const struct roster_entry *entry,
+					     struct undo_since since,
+					     size_t held);
+
 /* Adds the sources of a membership that undo_membership_check has passed. */
 void undo_membership_add(struct directory_apply *a, struct roster_entry entry);
 

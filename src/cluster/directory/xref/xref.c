@@ -306,6 +306,26 @@ void xref_unsubscribe(struct store_txn *txn, uint64_t user, struct slice name)
 			    store_key_slice(&key));
 }
 
+void xref_unsubscribe_all(struct store_txn *txn, uint64_t user)
+{
+	struct directory_walk walk;
+	struct buf keys = { 0 };
+	struct slice name;
+
+	/* Each write would make the walk seek again. */
+	directory_subscription_walk(&walk, txn, user, SLICE_NONE);
+	while (directory_subscription_next(&walk, &name))
+		pack_bytes(&keys, walk.cursor.key);
+	directory_walk_end(&walk);
+	for (struct unpack in = unpack_of(buf_slice(&keys)); in.rest.len > 0;) {
+		struct slice key = unpack_bytes(&in, STORE_KEY_MAX);
+
+		store_del(txn, DIRECTORY_TABLE_SUBSCRIPTION, key);
+		unindex_row(txn, DIRECTORY_TABLE_SUBSCRIPTION, key);
+	}
+	buf_fini(&keys);
+}
+
 void xref_write_intent(struct store_txn *txn, uint64_t id, struct codec *row)
 {
 	struct store_key number = directory_number_key(id);

@@ -46,6 +46,7 @@ uint64_t xref_next_subscriber(struct store_txn *txn, struct slice owner,
 /* The caller updates the user's count. `name` must not point into a table. */
 void xref_subscribe(struct store_txn *txn, uint64_t user, struct slice name);
 void xref_unsubscribe(struct store_txn *txn, uint64_t user, struct slice name);
+void xref_unsubscribe_all(struct store_txn *txn, uint64_t user);
 
 /* After a row with this key was put into SUBSCRIPTION directly. */
 void xref_add_subscription(struct store_txn *txn, struct slice key);

@@ -10,6 +10,7 @@
 #include "base/fault.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
+#include "cluster/mailgroup/mailgroup_deleted.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
 
@@ -305,6 +306,8 @@ static enum err check_quota(struct editing *e, size_t left)
 
 	if (e->entered_count <= left)
 		return ERR_NONE;
+	if (deleted_mail_check(e->w->a, e->w->key.root, &limits))
+		return ERR_OVERQUOTA;
 	mailgroup_usage_get(e->w->a->txn, e->w->key.root, &usage);
 	usage.messages += e->entered_count - left;
 	usage.octets += (e->entered_count - left) * e->body.size;

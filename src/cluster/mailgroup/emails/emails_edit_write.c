@@ -8,6 +8,7 @@
 #include "cluster/mailgroup/emails/emails_edit.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
+#include "cluster/mailgroup/mailgroup_deleted.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
 
@@ -128,7 +129,9 @@ static struct mailgroup_target target_of(const struct editing *e,
 			    &usage);
 	usage.messages++;
 	usage.octets += e->body.size;
-	if (mailgroup_usage_check(&target, usage))
+	if (mailgroup_usage_check(&target, usage) ||
+	    deleted_mail_check(e->w->a, row.root ? row.root : target.root,
+			       &target))
 		target.quota_octets = target.quota_messages = 0;
 	return target;
 }

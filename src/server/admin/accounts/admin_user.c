@@ -252,6 +252,7 @@ static void remove_named(struct admin_call *call)
 {
 	struct directory_user_remove command = {
 		.keep_ms = call->node->settings->keep_deleted_ms,
+		.in_steps = node_has(call->node, FEATURE_ACCOUNT_BOUNDS),
 	};
 	enum err err;
 

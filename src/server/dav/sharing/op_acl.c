@@ -5,7 +5,9 @@
  * entry, so that edits for different users cannot undo each other.
  */
 #include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/user_lookup.h"
+#include "node/core/bounds/account_bounds.h"
 #include "server/dav/address_owners.h"
 #include "server/dav/schedule_address.h"
 #include "server/dav/sharing/shares.h"
@@ -322,13 +324,16 @@ static const struct directory_set_acl *next_edit(const struct acl_op *change)
 
 static struct flow_next edit(struct flow *flow)
 {
-	const struct directory_set_acl *command = next_edit(flow->owner);
+	const struct directory_set_acl *next = next_edit(flow->owner);
+	struct directory_set_acl command;
 
-	if (!command)
+	if (!next)
 		return flow_end(flow, ERR_NONE);
+	command = *next;
+	command.bounded = account_bounds_apply(flow->node);
 	return flow_propose(
 		flow, 0, DIRECTORY_SET_ACL,
-		directory_set_acl_encode(command, flow_command(flow)), EDITED);
+		directory_set_acl_encode(&command, flow_command(flow)), EDITED);
 }
 
 static struct flow_next edited(struct flow *flow)
@@ -340,7 +345,7 @@ static struct flow_next edited(struct flow *flow)
 		     next_edit(change), SLICE_NONE, flow->err);
 	change->done++;
 	if (flow->err == ERR_LIMIT)
-		op->ask->why = TOO_MANY;
+		op->ask->why = tree_bounds_refusal(flow_result(flow), TOO_MANY);
 	op->partly_done |= !flow->err;
 	return flow_check(flow, flow->err, EDIT);
 }
@@ -390,8 +395,10 @@ static enum err plan_on_worker(struct flow *flow)
 static struct flow_next start(struct flow *flow)
 {
 	struct acl_op *change = flow->owner;
-	const struct directory_acl_put command = { change->mailbox.id,
-						   buf_slice(&change->acl) };
+	const struct directory_acl_put command = {
+		change->mailbox.id, buf_slice(&change->acl),
+		account_bounds_apply(flow->node)
+	};
 
 	if (DAV_ASK_OF(&change->op, set_acl)->edits)
 		return dav_op_on_worker(&change->op, plan_on_worker, PLANNED);

@@ -79,7 +79,8 @@ static void remove_user(const char *name, const char *spelling)
 {
 	uint64_t id = dir_user_of(&d, name).id;
 
-	OK(APPLY(USER_REMOVE, user_remove, slice_str(name), KEEP_MS));
+	OK(APPLY(USER_REMOVE, user_remove, .name = slice_str(name),
+		 .keep_ms = KEEP_MS));
 	OK(APPLY(RIGHTS_PARK, rights_park, slice_str(spelling), id));
 	end_intent(name);
 }
@@ -178,7 +179,8 @@ Test(undo, an_account_returns_with_its_id_and_rows)
 
 Test(undo, an_undelete_waits_for_the_removal_and_a_free_name)
 {
-	OK(APPLY(USER_REMOVE, user_remove, SLICE_LIT("ann"), KEEP_MS));
+	OK(APPLY(USER_REMOVE, user_remove, .name = SLICE_LIT("ann"),
+		 .keep_ms = KEEP_MS));
 	GIVES(ERR_INUSE, undelete_user("user.ann"));
 	add_user("ann");
 	end_intent("ann");
@@ -384,7 +386,8 @@ Test(undo, verify_notices_a_lost_row)
 	static const char *const kinds[] = { "A", "F", "P", "Q", "R", "S" };
 
 	delete_folder();
-	OK(APPLY(USER_REMOVE, user_remove, SLICE_LIT("ann"), KEEP_MS));
+	OK(APPLY(USER_REMOVE, user_remove, .name = SLICE_LIT("ann"),
+		 .keep_ms = KEEP_MS));
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++)
 		dir_expect_rows_verified(&d, DIRECTORY_TABLE_UNDO, kinds[i]);
 	dir_expect_rows_verified(&d, DIRECTORY_TABLE_INTENT, "");

@@ -120,7 +120,8 @@ Test(xref, subscriptions_return_with_an_undeleted_user)
 	const struct intent_search forgetting = { .other_work = true };
 
 	build();
-	APPLY(USER_REMOVE, user_remove, SLICE_LIT("cat"), KEEP_MS);
+	APPLY(USER_REMOVE, user_remove, .name = SLICE_LIT("cat"),
+	      .keep_ms = KEEP_MS);
 	APPLY(INTENT_STEP, intent_step, .id = first(forgetting), .end = true);
 	dir_verify(&d);
 	APPLY(USER_UNDELETE, user_undelete, .intent = first_of("cat"));

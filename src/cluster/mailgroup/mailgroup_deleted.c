@@ -1,0 +1,156 @@
+/*
+ * The sums of mailgroup_deleted.h, as rows of the table TIME: one for each
+ * counted mailbox, and one for its root.
+ */
+#include "cluster/mailgroup/mailgroup_deleted.h"
+
+#include "raft/apply/row.h"
+
+#define TABLE MAILGROUP_TABLE_TIME
+
+/* The first byte of a key. An id follows. */
+enum row_kind {
+	ROW_MAILBOX = 'x',
+	ROW_ROOT = 'y',
+};
+
+struct deleted {
+	uint64_t root;
+	struct mailgroup_usage usage;
+	/* A root's highest at any SEAL: lowering a quota must stop no mail. */
+	struct mailgroup_usage limits;
+};
+
+static struct store_key key_of(enum row_kind kind, uint64_t id)
+{
+	struct store_key key;
+
+	store_key_init(&key);
+	store_key_u8(&key, (uint8_t)kind);
+	store_key_u64(&key, id);
+	return key;
+}
+
+static void deleted_fields(struct codec *codec, struct deleted *row)
+{
+	codec_var64(codec, &row->root);
+	codec_var64(codec, &row->usage.octets);
+	codec_var64(codec, &row->usage.messages);
+	codec_var64(codec, &row->limits.octets);
+	codec_var64(codec, &row->limits.messages);
+}
+
+static struct deleted get(struct store_txn *txn, struct store_key key)
+{
+	struct deleted row = { 0 };
+	struct codec codec;
+
+	if (row_find(txn, TABLE, store_key_slice(&key), &codec)) {
+		deleted_fields(&codec, &row);
+		(void)row_end(txn, &codec);
+	}
+	return row;
+}
+
+static void put(struct mailgroup_apply *a, struct store_key key,
+		struct deleted row)
+{
+	struct codec codec = row_begin(a->scratch);
+
+	deleted_fields(&codec, &row);
+	if (row.usage.octets == 0 && row.usage.messages == 0)
+		store_del(a->txn, TABLE, store_key_slice(&key));
+	else
+		row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+}
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
+static bool exceeds(const struct deleted *total, struct mailgroup_usage limits,
+		    unsigned quotas)
+{
+	return (limits.octets > 0 &&
+		total->usage.octets / quotas >
+			larger(limits.octets, total->limits.octets)) ||
+	       (limits.messages > 0 &&
+		total->usage.messages / quotas >
+			larger(limits.messages, total->limits.messages));
+}
+
+/*
+ * Usage above twice the limit comes from an import or a lowered quota. A user
+ * who deletes that does what the quota asks for, so it is not counted.
+ */
+static uint64_t counted(uint64_t deleted, uint64_t usage, uint64_t limit)
+{
+	uint64_t excess = usage / 2 > limit ? usage - 2 * limit : 0;
+
+	return limit > 0 && deleted > excess ? deleted - excess : 0;
+}
+
+bool deleted_mail_add(struct mailgroup_apply *a,
+		      const struct mailgroup_seal *command)
+{
+	const struct mailgroup_usage limits = command->limits;
+	struct mailgroup_sealed sealed;
+	struct mailgroup_mailbox box;
+	struct mailgroup_usage usage;
+	struct deleted total;
+	bool exceeded;
+
+	if (mailgroup_sealed_get(a->txn, command->mailbox, &sealed) ||
+	    !mailgroup_mailbox_get(a->txn, command->mailbox, &box) ||
+	    box.root == 0)
+		return false;
+	mailgroup_usage_get(a->txn, box.root, &usage);
+	usage.octets = counted(box.size, usage.octets, limits.octets);
+	usage.messages = counted(box.exists, usage.messages, limits.messages);
+	put(a, key_of(ROW_MAILBOX, command->mailbox),
+	    (struct deleted){ .root = box.root, .usage = usage });
+	total = get(a->txn, key_of(ROW_ROOT, box.root));
+	exceeded = exceeds(&total, limits, DELETED_QUOTAS_MAX);
+	total.usage.octets += usage.octets;
+	total.usage.messages += usage.messages;
+	total.limits.octets = larger(total.limits.octets, limits.octets);
+	total.limits.messages = larger(total.limits.messages, limits.messages);
+	put(a, key_of(ROW_ROOT, box.root), total);
+	return !exceeded && exceeds(&total, limits, DELETED_QUOTAS_MAX);
+}
+
+void deleted_mail_remove(struct mailgroup_apply *a, uint64_t mailbox)
+{
+	const struct deleted own = get(a->txn, key_of(ROW_MAILBOX, mailbox));
+	struct deleted total;
+
+	if (own.root == 0)
+		return;
+	total = get(a->txn, key_of(ROW_ROOT, own.root));
+	if (!row_want(a->txn,
+		      total.usage.octets >= own.usage.octets &&
+			      total.usage.messages >= own.usage.messages))
+		return;
+	total.usage.octets -= own.usage.octets;
+	total.usage.messages -= own.usage.messages;
+	put(a, key_of(ROW_ROOT, own.root), total);
+	put(a, key_of(ROW_MAILBOX, mailbox), (struct deleted){ 0 });
+}
+
+enum err deleted_mail_check(const struct mailgroup_apply *a, uint64_t root,
+			    const struct mailgroup_target *target)
+{
+	const struct deleted total = get(a->txn, key_of(ROW_ROOT, root));
+	const struct mailgroup_usage limits = { target->quota_octets,
+						target->quota_messages };
+	uint16_t kind = a->command->kind;
+	bool delivers = kind == MAILGROUP_DELIVER || kind == MAILGROUP_FILTER ||
+			kind == MAILGROUP_DELIVER_WINDOW;
+
+	return exceeds(&total, limits,
+		       delivers ? DELETED_QUOTAS_DELIVERY_MAX
+				: DELETED_QUOTAS_MAX)
+		       ? ERR_OVERQUOTA
+		       : ERR_NONE;
+}

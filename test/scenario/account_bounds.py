@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+"""What one account or one domain can store, and a map full of pinned pages."""
+
+import jmap_client
+import murder
+from api_client import Api, new_token, with_api
+from murder import message, ok
+from polling import until
+
+test = murder.Tests()
+
+UNBOUNDED = "quota.account_bounds = false;"
+LARGE = murder.noise(1, 90000)
+TRASH_COPIES = (1 << 20) // len(LARGE) - 1
+
+
+def refused(reply, text):
+    assert reply[0] == "NO" and text in reply[1][-1].decode(), reply
+
+
+def deliver(node, user):
+    with node.lmtp() as lmtp:
+        return lmtp.deliver("x@example.org", [user], message(2))[user][0]
+
+
+def churn(imap, rounds):
+    """Fills and deletes a folder. Its mail counts as usage until the SEAL."""
+    for _ in range(rounds):
+        ok(imap.create("box"))
+        ok(imap.append("box", None, None, LARGE))
+        ok(imap.delete("box"))
+        until(lambda: "STORAGE 0 " in str(imap.getquotaroot("INBOX")))
+
+
+def share_widely(imap, folder, count, length):
+    ok(imap.create(folder))
+    for number in range(count):
+        ok(imap.setacl(folder, f"group:{number:0{length}}", "l"))
+
+
+@test
+def deleted_folders_trash_and_uploads_follow_the_quota():
+    with jmap_client.enable(murder.Node()) as node:
+        node.user("john")
+        node.ctl("user", "set", "john", "--quota", "100K")
+        imap = node.imap("john")
+        ok(imap.create("Trash"))
+        churn(imap, 4)
+        node.await_log("clients cannot add mail to user.john")
+        refused(imap.append("INBOX", None, None, message(1)), "OVERQUOTA")
+        assert deliver(node, "john") == 250
+        kept = node.ctl("mailbox", "deleted")["mailboxes"]
+        assert [one["messages"] for one in kept] == [1] * 4, kept
+
+        john = jmap_client.Client(node.jmap_port, "john",
+                                  murder.PASSWORD % "john")
+        [email] = john.call("Email/query")["ids"]
+        trash = john.mailbox("Trash")
+        reply = john.call("Email/set",
+                          update={email: {f"mailboxIds/{trash}": True}})
+        assert reply["notUpdated"][email]["type"] == "overQuota", reply
+        assert john.call("Email/set", update={
+            email: {"mailboxIds": {trash: True}}})["updated"]
+        core = john.session["capabilities"]["urn:ietf:params:jmap:core"]
+        assert core["maxSizeUpload"] == 1 << 20, core
+
+        node.ctl("mailbox", "purge", "--user", "john", "--all", "--yes")
+        ok(imap.append("INBOX", None, None, LARGE))
+        ok(imap.select("INBOX"))
+        for _ in range(TRASH_COPIES):
+            ok(imap.copy("1", "Trash"))
+        refused(imap.copy("1", "Trash"), "OVERQUOTA")
+        ok(imap.xatom("MOVE", "1", "Trash"))
+        node.verify()
+
+
+@test
+def the_bounds_can_be_turned_off():
+    with murder.Node(settings=UNBOUNDED) as node:
+        node.user("john")
+        node.ctl("user", "set", "john", "--quota", "100K")
+        imap = node.imap("john")
+        churn(imap, 5)
+        ok(imap.create("Trash"))
+        ok(imap.append("INBOX", None, None, LARGE))
+        ok(imap.select("INBOX"))
+        for _ in range(TRASH_COPIES + 1):
+            ok(imap.copy("1", "Trash"))
+
+
+@test
+def a_user_who_was_removed_in_steps_comes_back_whole():
+    with murder.Node() as node:
+        node.user("john")
+        node.user("root")
+        node.ctl("user", "set", "root", "--admin")
+        for through_imap in (False, True):
+            imap = node.imap("john")
+            top = f"top{through_imap}"
+            share_widely(imap, top, 40, 185)
+            for number in range(35):
+                ok(imap.create(f"{top}/{number}"))
+            ok(imap.append(f"{top}/9", None, None, message(1)))
+            before = ok(imap.list())
+            if through_imap:
+                ok(node.imap("root").delete("user/john"))
+            else:
+                removed = node.ctl("user", "remove", "john")
+                assert removed["mailboxes"] == len(before), removed
+            node.ctl("mailbox", "undelete", "user.john")
+            imap = node.imap("john")
+            assert ok(imap.list()) == before
+            assert ok(imap.select(f"{top}/9")) == [b"1"]
+        node.verify()
+
+
+@test
+def a_domain_has_a_number_of_users_and_members():
+    with with_api(murder.Node(settings="quota.domain_users = 2;")) as node:
+        node.ctl("domain", "add", "a.test")
+        node.user("boss@a.test")
+        node.user("other@b.test")
+        root = Api(node, new_token(node, "root"))
+        api = Api(node, new_token(node, "a", "--domain", "a.test"))
+        root.ok("PUT", "/domains/a.test/administrators/boss@a.test")
+
+        def add(name, caller=api):
+            return caller.send("POST", "/users",
+                               {"name": name, "password": "a-secret"})[0]
+
+        assert (add("kim@a.test"), add("lee@a.test")) == (201, 403)
+        boss = node.imap("boss@a.test")
+        refused(boss.create("user/lee@a.test"), "quota.domain_users")
+        api.ok("DELETE", "/users/kim@a.test")
+        assert add("lee@a.test") == 403
+        node.ctl("mailbox", "purge", "a.test!user.kim", "--yes")
+        assert (add("lee@a.test"), add("max@a.test", root)) == (201, 201)
+
+        statuses = [api.send("POST", "/aliases" if n % 2 else "/groups",
+                             {"name": f"n{n}@a.test",
+                              "users": ["lee@a.test", "max@a.test"]})[0]
+                    for n in range(12)]
+        assert statuses == [201] * 10 + [403] * 2, statuses
+
+
+@test
+def pinned_pages_do_not_park_the_directory():
+    settings = UNBOUNDED + 'store = { map_size = "16M"; wal_segment = "1M"; };'
+    with murder.Node(settings=settings) as node:
+        node.user("john")
+        node.user("mary")
+        imap = node.imap("john")
+        share_widely(imap, "top", 150, 40)  # each CREATE changes 150 pages
+        number = 0
+        while (reply := imap.create(f"top/{number}"))[0] == "OK":
+            number += 1
+        refused(reply, "UNAVAILABLE")
+        kinds = [one["kind"] for one in node.status()["troubles"]]
+        assert "map_full" in kinds, kinds
+        assert deliver(node, "mary") == 250
+        ok(imap.delete("top/0"))
+
+
+if __name__ == "__main__":
+    test.run()
