@@ -7,6 +7,7 @@ murderd - IMAP, LMTP and MUPDATE server of a Murder cluster
 # SYNOPSIS
 
 *murderd* [*--config* _file_] [*--data* _dir_] [*--user* _name_] [*--check*]
+\[*--core-dumps*] [*--unconfined*]
 
 *murderd* *--help* | *--version*
 
@@ -48,6 +49,12 @@ log before it accepts connections.
 	use is a warning too, and is not reported while a *murderd* is running on the
 	data directory.
 
+*--core-dumps*
+	Allow core dumps. They contain keys, passwords and mail.
+
+*--unconfined*
+	Use neither Landlock nor seccomp for the daemon itself. See CONFINEMENT.
+
 *-h*, *--help*
 	Print a usage summary.
 
@@ -69,6 +76,19 @@ to read all other files, including the configuration file.
 
 With _NOTIFY_SOCKET_ set, *murderd* reports that it is ready once *murderctl*(8)
 can reach it and, if it is a member of a cluster, its listeners are open.
+
+# CONFINEMENT
+
+With Landlock, *murderd* gives up writing outside *data*, *store.bodies*, _/var/tmp_,
+_/dev/shm_, *TMPDIR*, *KRB5RCACHEDIR* and the directory of an SQLite account source. The environment
+variable *MURDER_WRITABLE* lists further paths, separated by colons. All must exist and be
+mounted at the start. With seccomp, it gives up system calls that no mail server needs.
+The log says if either is not available. A service manager must allow the calls
+*seccomp*(2) and those of *landlock*(7).
+
+A node that starts with PAM uses no Landlock, and uses seccomp only under *NoNewPrivileges*.
+If a reload turns PAM on, its modules stay confined until a restart. A reload is refused if
+it names an SQLite database in WAL mode in a new directory.
 
 # LOGINS
 

@@ -32,7 +32,7 @@ pgo-rebuild:
 	mv $(sbin_PROGRAMS) '$(PGO_DIR)'
 	$(MAKE) mostlyclean >/dev/null
 	$(MAKE) -C $(srcdir)/bench/load OUT='$(PGO_DIR)' '$(PGO_DIR)/imap_load'
-	$(srcdir)/tools/train '$(PGO_DIR)'
+	MURDER_WRITABLE='$(PGO_DIR)' $(srcdir)/tools/train '$(PGO_DIR)'
 	$(MAKE) CFLAGS="$(CFLAGS) $(PGO_USE)" $(sbin_PROGRAMS)
 	touch '$(PGO_DIR)/finished'
 

@@ -16,6 +16,7 @@
 #include "cmd/config_probe.h"
 #include "cmd/settings/config_reload.h"
 #include "cmd/privileges.h"
+#include "io/confine/confine.h"
 #include "io/crash/crashes.h"
 #include "io/disk.h"
 #include "io/loop.h"
@@ -37,12 +38,16 @@ struct options {
 	const char *user;
 	bool has_file; /* a reload must find it too */
 	bool check;    /* only check the configuration */
+	bool core_dumps;
+	bool unconfined;
+	struct confinement confinement;
 };
 
 static void usage(FILE *to)
 {
 	fputs("usage: murderd [--config FILE] [--data DIR] [--user NAME] "
 	      "[--check]\n"
+	      "               [--core-dumps] [--unconfined]\n"
 	      "       murderd --version | --help\n",
 	      to);
 }
@@ -55,6 +60,8 @@ static int read_options(int argc, char **argv, struct options *options)
 		{ "data", required_argument, NULL, 'd' },
 		{ "user", required_argument, NULL, 'u' },
 		{ "check", no_argument, NULL, 'k' },
+		{ "core-dumps", no_argument, NULL, 'D' },
+		{ "unconfined", no_argument, NULL, 'U' },
 		{ "version", no_argument, NULL, 'V' },
 		{ "help", no_argument, NULL, 'h' },
 		{ NULL, 0, NULL, 0 },
@@ -79,6 +86,12 @@ static int read_options(int argc, char **argv, struct options *options)
 			break;
 		case 'k':
 			options->check = true;
+			break;
+		case 'D':
+			options->core_dumps = true;
+			break;
+		case 'U':
+			options->unconfined = true;
 			break;
 		case 'V':
 			printf("murderd %s\n", PACKAGE_VERSION);
@@ -212,6 +225,7 @@ static int serve(const struct options *options, const struct settings *settings)
 		.load = read_settings,
 		.arg = options,
 		.path = config_path(options),
+		.confinement = options->confinement,
 	};
 	struct io_loop *loop = io_loop_new("main");
 	struct node *node = mem_zalloc(1, sizeof(*node));
@@ -280,6 +294,19 @@ static bool change_user(const struct settings *settings)
 	return !err;
 }
 
+static int run_daemon(struct options *options, const struct settings *settings)
+{
+	if (!options->core_dumps)
+		confine_forbid_core_dumps();
+	if (!change_user(settings))
+		return EXIT_FAILURE;
+	if (options->core_dumps)
+		confine_permit_core_dumps();
+	if (!options->unconfined)
+		options->confinement = confinement_begin(settings);
+	return serve_unless_copy(options, settings);
+}
+
 int main(int argc, char **argv)
 {
 	struct options options = { 0 };
@@ -297,9 +324,7 @@ int main(int argc, char **argv)
 	else if (options.check)
 		status = run_check(&options, &settings);
 	else
-		status = change_user(&settings)
-				 ? serve_unless_copy(&options, &settings)
-				 : EXIT_FAILURE;
+		status = run_daemon(&options, &settings);
 	settings_fini(&settings);
 	return status;
 }

@@ -5,6 +5,10 @@ noinst_LIBRARIES += $(LIB_IO)
 src_io_libio_a_SOURCES = \
 	src/io/addr.c src/io/addr.h \
 	src/io/clock.c src/io/clock.h \
+	src/io/confine/confine.h \
+	src/io/confine/core_dumps.c \
+	src/io/confine/paths.c \
+	src/io/confine/system_calls.c \
 	src/io/crash/crashes.c \
 	src/io/crash/crashes.h \
 	src/io/crash/handler.c \

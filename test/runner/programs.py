@@ -29,7 +29,8 @@ def sanitizers(job):
     # Ten callers of an allocation tell enough: all are noted each time.
     env = {"ASAN_OPTIONS": log + ":detect_leaks=1:malloc_context_size=10",
            "UBSAN_OPTIONS": log + ":print_stacktrace=1",
-           "TSAN_OPTIONS": log + ":second_deadlock_stack=1"}
+           "TSAN_OPTIONS": log + ":second_deadlock_stack=1",
+           "MURDER_WRITABLE": os.path.dirname(prefix)}
     for tool, variable in (("lsan", "LSAN_OPTIONS"), ("tsan", "TSAN_OPTIONS")):
         suppressions = os.path.join(ROOT, "test/%s.supp" % tool)
         if os.path.exists(suppressions):

@@ -124,6 +124,20 @@ bool shim_is_on(void)
 	return is_on;
 }
 
+/* A confined murderd must be able to write the journal. */
+__attribute__((constructor)) static void allow_journal(void)
+{
+	const char *others = getenv("MURDER_WRITABLE");
+	char list[2 * PATH_MAX];
+
+	if (!shim_is_on())
+		return;
+	(void)syscall(SYS_mkdirat, AT_FDCWD, undo_dir, 0700);
+	(void)snprintf(list, sizeof(list), "%s:%s", undo_dir,
+		       others ? others : "");
+	(void)setenv("MURDER_WRITABLE", list, 1);
+}
+
 void shim_undo_path(const char *folder, const char *name, char *out_r)
 {
 	(void)snprintf(out_r, PATH_MAX, "%s/%s/%s", undo_dir, folder, name);

@@ -41,3 +41,11 @@ test_shim_bugshim_so_CPPFLAGS = $(test_shim_faultshim_so_CPPFLAGS)
 test_shim_bugshim_so_CFLAGS = $(test_shim_faultshim_so_CFLAGS)
 test_shim_bugshim_so_LDFLAGS = $(test_shim_faultshim_so_LDFLAGS)
 test_shim_bugshim_so_LDADD = -ldl
+
+EXTRA_PROGRAMS += test/shim/confineshim.so
+CLEANFILES += test/shim/confineshim.so
+EXTRA_test_shim_faultshim_so_DEPENDENCIES += test/shim/confineshim.so
+test_shim_confineshim_so_SOURCES = test/shim/confineshim.c
+test_shim_confineshim_so_CPPFLAGS = $(test_shim_faultshim_so_CPPFLAGS)
+test_shim_confineshim_so_CFLAGS = $(test_shim_faultshim_so_CFLAGS)
+test_shim_confineshim_so_LDFLAGS = $(test_shim_faultshim_so_LDFLAGS)

@@ -289,7 +289,7 @@ class PowerCut:
         return Chance("%s %s" % (self.seed, name))
 
     def run(self):
-        if os.path.isdir(self.undo):
+        if os.path.isdir(os.path.join(self.undo, "names")):
             self.undo_files()
             self.undo_names()
             for name in ("data", "names"):

@@ -132,6 +132,8 @@ const struct settings *config_reload_read(void *arg,
 				merge_row(&config_schema[i], version, report);
 		settings_check(&version->merged, any_master, on_conflict,
 			       &report->problems);
+		confinement_check(&reload->confinement, current,
+				  &version->merged, &report->problems);
 	}
 	report->refused = report->problems.len > 0;
 	if (report->refused) {

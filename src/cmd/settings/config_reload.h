@@ -6,6 +6,7 @@
 #define CMD_CONFIG_RELOAD_H
 
 #include "base/err.h"
+#include "cmd/settings/confinement.h"
 #include "node/core/settings.h"
 #include "server/runtime/reloader.h"
 
@@ -13,11 +14,12 @@
 typedef enum err config_load(const void *arg, struct settings *settings,
 			     struct buf *problems);
 
-/* Zeroed but for the first three. */
+/* Zeroed but for the first four. */
 struct config_reload {
 	config_load *load;
 	const void *arg;
 	const char *path; /* of the file that it reads */
+	struct confinement confinement;
 	struct config_version *newest;
 };
 

@@ -1,0 +1,195 @@
+/*
+ * The places where murderd and its libraries write (confinement.h).
+ */
+#include "cmd/settings/confinement.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "io/addr.h"
+#include "io/confine/confine.h"
+#include "server/settings/config_schema.h"
+
+/* In the header of an SQLite file. */
+#define SQLITE_MODE_AT 18
+#define SQLITE_MODE_WAL 2
+
+static bool uses_pam(const struct settings *settings)
+{
+	return settings->pam.service || settings->account_pam_service;
+}
+
+/* NULL: no account source is such a file. */
+static const char *sqlite_file(const struct settings *settings)
+{
+	const char *driver = settings->sources.sql.driver;
+
+	return driver && strcmp(driver, "sqlite") == 0
+		       ? settings->sources.sql.database
+		       : NULL;
+}
+
+/* The directory that has the file, or will have it; "" if `file` is NULL. */
+static const char *parent_of(const char *file, char space[PATH_MAX])
+{
+	char *slash;
+
+	if (!file || strlen(file) >= PATH_MAX)
+		return "";
+	if (!realpath(file, space))
+		memcpy(space, file, strlen(file) + 1);
+	slash = strrchr(space, '/');
+	if (!slash)
+		return ".";
+	slash[1] = '\0';
+	return space;
+}
+
+static void allow_beside(struct confine_paths *paths, const char *file,
+			 enum confine_access access)
+{
+	char space[PATH_MAX];
+
+	confine_paths_allow(paths, parent_of(file, space), access);
+}
+
+static void allow_data(struct confine_paths *paths,
+		       const struct settings *settings)
+{
+	struct buf bodies = { 0 };
+
+	(void)mkdir(settings->data, 0700); /* the node reports a failure */
+	buf_printf(&bodies, "%s/bodies", settings->data);
+	confine_paths_allow_linked(paths, settings->data);
+	confine_paths_allow_linked(paths, settings->bodies ? settings->bodies
+							   : buf_cstr(&bodies));
+	buf_fini(&bodies);
+}
+
+static void allow_sockets(struct confine_paths *paths,
+			  const struct settings_listen *listen)
+{
+	struct io_place place;
+
+	for (unsigned i = 0; i < listen->count; i++)
+		if (!settings_place(listen->addresses[i], &place) &&
+		    place.local)
+			allow_beside(paths, place.host, CONFINE_REMOVE);
+}
+
+/* Kerberos has a replay cache, and SQLite sorts in files. */
+static void allow_libraries(struct confine_paths *paths)
+{
+	static const char *const variables[] = { "TMPDIR", "SQLITE_TMPDIR",
+						 "KRB5RCACHEDIR" };
+	const char *cache = getenv("KRB5RCACHENAME");
+
+	confine_paths_allow(paths, "/dev/null", CONFINE_FILES);
+	confine_paths_allow(paths, "/dev/shm", CONFINE_FILES);
+	confine_paths_allow(paths, "/var/tmp", CONFINE_FILES);
+	for (size_t i = 0; i < ARRAY_LEN(variables); i++)
+		confine_paths_allow(paths, getenv(variables[i]), CONFINE_FILES);
+	if (cache)
+		allow_beside(paths, strchr(cache, '/'), CONFINE_FILES);
+}
+
+static void allow_listed(struct confine_paths *paths, const char *list)
+{
+	struct slice rest = slice_str(list ? list : "");
+	struct buf path = { 0 };
+
+	while (rest.len > 0) {
+		buf_clear(&path);
+		buf_add_slice(&path, slice_cut(&rest, ':'));
+		confine_paths_allow(paths, buf_cstr(&path), CONFINE_ALL);
+	}
+	buf_fini(&path);
+}
+
+static bool limit_writes(const struct settings *settings)
+{
+	struct confine_paths paths;
+
+	confine_paths_init(&paths);
+	allow_data(&paths, settings);
+	allow_beside(&paths, settings->admin_socket, CONFINE_REMOVE);
+	for (size_t i = 0; i < config_schema_count; i++) {
+		const struct config_row *row = &config_schema[i];
+		const void *value = (const char *)settings + row->offset;
+
+		if (row->type == CONFIG_LISTEN)
+			allow_sockets(&paths, value);
+	}
+	allow_beside(&paths, sqlite_file(settings), CONFINE_FILES);
+	allow_libraries(&paths);
+	allow_listed(&paths, getenv("MURDER_WRITABLE"));
+	return confine_paths_enforce(&paths);
+}
+
+struct confinement confinement_begin(const struct settings *settings)
+{
+	struct confinement confinement = { .settings = settings };
+
+	if (!uses_pam(settings)) {
+		confinement.limits_writes = limit_writes(settings);
+		confine_system_calls();
+	} else if (confine_setuid_works()) {
+		LOG_INFO("writes to files and system calls are not confined: "
+			 "PAM modules may run privileged programs");
+	} else {
+		LOG_INFO("writes to files are not confined: PAM modules may "
+			 "write anywhere");
+		confine_system_calls();
+	}
+	return confinement;
+}
+
+/* ---- reloads ---- */
+
+static bool in_same_directory(const char *a, const char *b)
+{
+	char space[2][PATH_MAX];
+
+	return strcmp(parent_of(a, space[0]), parent_of(b, space[1])) == 0;
+}
+
+/* Even a reader of such a database writes files beside it. */
+static bool is_in_wal_mode(const char *file)
+{
+	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	char mode = 0;
+
+	if (fd < 0)
+		return false;
+	(void)!pread(fd, &mode, 1, SQLITE_MODE_AT);
+	(void)close(fd);
+	return mode == SQLITE_MODE_WAL;
+}
+
+void confinement_check(const struct confinement *confinement,
+		       const struct settings *old, const struct settings *new,
+		       struct buf *problems)
+{
+	const struct settings *first = confinement->settings;
+	const char *file = sqlite_file(new);
+
+	if (!first)
+		return;
+	if (uses_pam(new) && !uses_pam(first))
+		LOG_WARN("murderd was confined before PAM was turned on; "
+			 "restart it if a PAM module writes files or runs a "
+			 "privileged program");
+	/* Closing the file that is in use would release SQLite's locks. */
+	if (confinement->limits_writes && file && file != sqlite_file(old) &&
+	    !in_same_directory(file, sqlite_file(first)) &&
+	    is_in_wal_mode(file))
+		buf_printf(problems,
+			   "sql.database: %s is in WAL mode and needs write "
+			   "access to its directory, which takes a restart\n",
+			   file);
+}

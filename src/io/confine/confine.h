@@ -1,0 +1,45 @@
+/*
+ * Limits what this process and its children may do, for good
+ * (docs/design/confinement.md). Call these before any thread starts.
+ */
+#ifndef IO_CONFINE_H
+#define IO_CONFINE_H
+
+#include <stdbool.h>
+
+enum confine_access {
+	CONFINE_REMOVE, /* files */
+	CONFINE_FILES,  /* create, write and remove files */
+	CONFINE_ALL,    /* also directories, and moves between them */
+};
+
+/* The places where the process may write. */
+struct confine_paths {
+	int ruleset; /* negative: the kernel cannot enforce them */
+	long abi;
+	int errnum; /* of the first failure */
+};
+
+void confine_paths_init(struct confine_paths *paths);
+
+/* A file, or all below a directory. A NULL or absent path is ignored. */
+void confine_paths_allow(struct confine_paths *paths, const char *path,
+			 enum confine_access access);
+
+/* CONFINE_ALL for a directory, and for the targets of the links in it. */
+void confine_paths_allow_linked(struct confine_paths *paths, const char *path);
+
+/* Ends `paths`. False: nothing is enforced, and the log says why. */
+bool confine_paths_enforce(struct confine_paths *paths);
+
+/* Refuses system calls that no mail server needs. A failure is logged. */
+void confine_system_calls(void);
+
+/* Would a set-user-ID program gain privileges? Both calls above end that. */
+bool confine_setuid_works(void);
+
+/* Call the first before a change of user, and the second after it. */
+void confine_forbid_core_dumps(void);
+void confine_permit_core_dumps(void);
+
+#endif

@@ -1,0 +1,107 @@
+#!/usr/bin/env python3
+"""murderd confines itself, and what its settings name keeps working."""
+
+import contextlib
+import errno
+import re
+import resource
+import sqlite3
+from pathlib import Path
+
+import murder
+from murder import message, ok
+from perimeter import configure
+
+test = murder.Tests()
+NO_LANDLOCK = "Landlock of Linux 5.19"
+
+
+def new_node(**options):
+    node = murder.Node(**options)
+    node.env.pop("TMPDIR", None)  # it would make the node's folder writable
+    return node
+
+
+def refused_by_landlock(node):
+    if NO_LANDLOCK in node.log_text():
+        return ()
+    if node.folder.startswith(("/var/tmp/", "/dev/shm/")):
+        return ("link",)
+    return ("write", "create", "link")
+
+
+def refusals(node):
+    """Restarts the node with the shim, and returns what it could not do."""
+    node.stop()
+    node.start({"MURDER_CONFINE_DIR": node.folder, "LD_PRELOAD": murder.preload(
+        [murder.BUILD + "/test/shim/confineshim.so"])}, init=False)
+    node.stop()
+    tried = dict(re.findall(r"tried (\w+): (\d+)", node.log_text()))
+    assert "spawn" in tried
+    return {what: int(code) for what, code in tried.items() if code != "0"}
+
+
+def proc(node, name):
+    return Path(f"/proc/{node.process.pid}/{name}").read_text()
+
+
+@test
+def it_writes_only_its_data_and_dumps_no_core():
+    with new_node(init=False) as node:
+        assert resource.prlimit(node.process.pid, resource.RLIMIT_CORE)[1] <= 1
+        assert int(proc(node, "coredump_filter"), 16) == 0
+        files = refused_by_landlock(node)
+        assert refusals(node) == dict(dict.fromkeys(files, errno.EACCES),
+                                      unshare=errno.EPERM)
+
+
+@test
+def options_turn_that_off():
+    node = new_node(init=False)
+    node.program += ["--unconfined", "--core-dumps"]
+    with node:
+        assert proc(node, "coredump_filter") == Path(
+            "/proc/self/coredump_filter").read_text()
+        assert set(refusals(node)) <= {"unshare"}  # a container may refuse it
+
+
+@test
+def pam_modules_keep_what_they_could_do():
+    own = re.search(r"NoNewPrivs:.*", Path("/proc/self/status").read_text())
+    with new_node(init=False, settings='pam.service = "mail";') as node:
+        assert own[0] in proc(node, "status")
+        node.program = ["setpriv", "--no-new-privs", *node.program]
+        assert refusals(node) == {"unshare": errno.EPERM}
+
+
+@test
+def linked_directories_sockets_and_sqlite_work():
+    node = new_node()
+    folder = Path(node.folder)
+    for name in "data", "fast", "run", "accounts":
+        (folder / name).mkdir()
+    (folder / "data/wal").symlink_to(folder / "fast")
+    config = Path(node.config)
+    config.write_text(config.read_text().replace(
+        "lmtp = [", f'lmtp = [ "unix:{folder}/run/lmtp",'))
+    with contextlib.closing(sqlite3.connect(folder / "accounts/db")) as db:
+        db.executescript(f"""PRAGMA journal_mode = WAL; CREATE TABLE users AS
+            SELECT 'john' AS name,
+            '{{PLAIN}}{murder.PASSWORD % "john"}' AS password""")
+    with node:
+        configure(node, f"""sql = {{ driver = "sqlite";
+            database = "{folder}/accounts/db"; password_query =
+            "SELECT password FROM users WHERE name = '%u'"; }};""")
+        done = node.run_ctl("reload")
+        assert ("takes a restart" in done.stdout + done.stderr
+                or NO_LANDLOCK in node.log_text()), done
+        node.kill()  # the socket's file stays
+        node.start()
+        with node.imap("john") as imap:
+            ok(imap.append("INBOX", None, None, message(1)))
+        node.stop()
+        assert not (folder / "run/lmtp").exists()
+
+
+if __name__ == "__main__":
+    test.run()
