@@ -403,7 +403,7 @@ static uint32_t lightest_group(struct store_txn *txn, bool only_open)
 		if (takes_homes(&group) &&
 		    (best.group == 0 || is_lighter(&group, &best)) &&
 		    !(only_open && closed_group_by(txn, &group)) &&
-		    !is_forming(txn, &group))
+		    !group_is_halted(txn, &group) && !is_forming(txn, &group))
 			best = group;
 	directory_walk_end(&walk);
 	return best.group;

@@ -177,3 +177,26 @@ bool survey_group(const struct node *node, uint32_t group,
 			       !has_majority(survey_r);
 	return true;
 }
+
+bool survey_is_halted(const struct node *node,
+		      const struct directory_group *group)
+{
+	unsigned parked = 0;
+	unsigned silent = 0;
+
+	if (reports_leader(node->reports, group->group) != 0)
+		return false;
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		struct report_group report;
+
+		if (!reports_find(node->reports, group->group,
+				  group->replicas[i].raft_id, &report))
+			silent++;
+		else if (report.flags & REPORT_PARKED)
+			parked++;
+	}
+	/* One parked replica beside a majority only delays an election. */
+	if (reports_listened_ms(node->reports) < SURVEY_ALIVE_MS)
+		silent = 0;
+	return parked > 0 && (parked + silent > 1 || group->replica_count < 3);
+}

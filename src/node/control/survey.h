@@ -13,6 +13,7 @@
 
 #include "raft/replica/replica_member.h"
 
+struct directory_group;
 struct node;
 
 /* Who lives has reported within this time after a start of this node. */
@@ -58,6 +59,10 @@ struct survey {
 /* Of a group that has a replica here; false: it has none. */
 bool survey_group(const struct node *node, uint32_t group,
 		  struct survey *survey_r);
+
+/* So many replicas of this mail group are parked that it has no leader. */
+bool survey_is_halted(const struct node *node,
+		      const struct directory_group *group);
 
 /* A running replica has committed entries that `best` lacks, but no tables. */
 bool survey_goes_back(const struct survey *survey);

@@ -18,11 +18,13 @@
 struct fill_watch {
 	struct flow flow;
 	struct timer timer;
+	fill_watch_test *is_halted;
 	bool stopped;
 
 	/* the change of this round */
 	uint32_t group;     /* 0: none */
 	uint64_t closed_by; /* 0: it is opened */
+	bool for_halt;      /* and not for its size */
 };
 
 enum {
@@ -49,6 +51,21 @@ bool fill_watch_is_near(const struct node *node, struct replica *replica)
 	return is_above(node, replica, FILL_CLOSE_PERCENT);
 }
 
+/* A parked replica sets the mark, and the next leader removes it. */
+static bool halt_has_changed(const struct fill_watch *watch,
+			     const struct directory_group *group,
+			     struct replica *replica, bool is_marked)
+{
+	const struct node *node = watch->flow.node;
+	struct replica_status status;
+
+	replica_get_status(replica, &status);
+	if (is_marked)
+		return status.leader;
+	return status.parked && node_has(node, FEATURE_SKIPPED_ENTRIES) &&
+	       watch->is_halted(node, group);
+}
+
 static void check_group(struct fill_watch *watch, struct store_txn *txn,
 			const struct directory_group *group)
 {
@@ -56,12 +73,20 @@ static void check_group(struct fill_watch *watch, struct store_txn *txn,
 	struct replica *replica = node_replica(node, group->group);
 	uint64_t closed_by;
 	uint64_t own = 0;
+	bool is_marked;
 
 	for (unsigned i = 0; i < group->replica_count; i++)
 		if (group->replicas[i].node == node->identity.node)
 			own = group->replicas[i].raft_id;
-	if (group->group == 0 || own == 0 || !replica ||
-	    !replica_is_whole(replica))
+	if (group->group == 0 || own == 0 || !replica)
+		return;
+	is_marked = group_is_halted(txn, group);
+	watch->for_halt = halt_has_changed(watch, group, replica, is_marked);
+	if (watch->for_halt) {
+		watch->group = group->group;
+		watch->closed_by = is_marked ? 0 : own;
+	}
+	if (watch->for_halt || is_marked || !replica_is_whole(replica))
 		return;
 	closed_by = closed_group_by(txn, group);
 	if (closed_by == 0 && fill_watch_is_near(node, replica)) {
@@ -105,7 +130,10 @@ static struct flow_next propose(struct flow *flow)
 
 	if (watch->group == 0)
 		return flow_end(flow, ERR_NONE);
-	closed_group_add_setting(watch->group, &name);
+	if (watch->for_halt)
+		halted_group_add_setting(watch->group, &name);
+	else
+		closed_group_add_setting(watch->group, &name);
 	if (watch->closed_by)
 		buf_add_u64(&value, watch->closed_by);
 	command.name = buf_slice(&name);
@@ -120,10 +148,12 @@ static struct flow_next report(struct flow *flow)
 {
 	const struct fill_watch *watch = flow->owner;
 
-	LOG_INFO("group %u is %s", watch->group,
-		 watch->closed_by
-			 ? "closed to new users: it nears its size limit"
-			 : "open to new users again");
+	if (watch->closed_by)
+		LOG_INFO("group %u is closed to new users: %s", watch->group,
+			 watch->for_halt ? "its replicas are parked"
+					 : "it nears its size limit");
+	else
+		LOG_INFO("group %u is open to new users again", watch->group);
 	return flow_end(flow, ERR_NONE);
 }
 
@@ -151,10 +181,11 @@ static void begin_round(struct timer *timer)
 	flow_start(&watch->flow, &table, schedule);
 }
 
-struct fill_watch *fill_watch_new(struct node *node)
+struct fill_watch *fill_watch_new(struct node *node, fill_watch_test *is_halted)
 {
 	struct fill_watch *watch = mem_zalloc(1, sizeof(*watch));
 
+	watch->is_halted = is_halted;
 	flow_init(&watch->flow, node, node->main, watch);
 	timer_init(&watch->timer, begin_round);
 	schedule(&watch->flow);

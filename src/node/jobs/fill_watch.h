@@ -1,7 +1,8 @@
 /*
  * Closes a mail group to new users while this node's replica of it nears its
  * size limit, and opens it again (closed_group.h). Each node judges its own
- * replicas, because store.map_size may differ between nodes.
+ * replicas, because store.map_size may differ between nodes. It also marks the
+ * groups that are halted.
  */
 #ifndef NODE_JOBS_FILL_WATCH_H
 #define NODE_JOBS_FILL_WATCH_H
@@ -12,6 +13,7 @@
 #define FILL_CLOSE_PERCENT 75
 #define FILL_REOPEN_PERCENT 70
 
+struct directory_group;
 struct fill_watch;
 struct node;
 struct replica;
@@ -19,8 +21,12 @@ struct replica;
 /* Whether the replica nears its limit or is above it. It reads no table. */
 bool fill_watch_is_near(const struct node *node, struct replica *replica);
 
+typedef bool fill_watch_test(const struct node *node,
+			     const struct directory_group *group);
+
 /* On the main loop. */
-struct fill_watch *fill_watch_new(struct node *node);
+struct fill_watch *fill_watch_new(struct node *node,
+				  fill_watch_test *is_halted);
 void fill_watch_stop(struct fill_watch *watch);
 bool fill_watch_is_busy(const struct fill_watch *watch);
 void fill_watch_free(struct fill_watch **watchp);

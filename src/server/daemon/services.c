@@ -13,6 +13,7 @@
 #include "node/control/reports.h"
 #include "node/control/retire.h"
 #include "node/control/scrubber.h"
+#include "node/control/survey.h"
 #include "node/control/topology.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/cluster_clock.h"
@@ -115,7 +116,7 @@
 	  never_busy, expirer_free) \
 	X(daemon, ref_indexer, ref_indexer_new, ref_indexer_stop, \
 	  ref_indexer_is_busy, ref_indexer_free) \
-	X(daemon, fill, fill_watch_new, fill_watch_stop, \
+	X(daemon, fill, new_fill_watch, fill_watch_stop, \
 	  fill_watch_is_busy, fill_watch_free) \
 	X(daemon, reparse, reparse_new, reparse_stop, \
 	  reparse_is_busy, reparse_free) \
@@ -210,6 +211,11 @@
 static struct expiry *new_expiry(struct node *node)
 {
 	return expiry_new(node, majority_calls_full);
+}
+
+static struct fill_watch *new_fill_watch(struct node *node)
+{
+	return fill_watch_new(node, survey_is_halted);
 }
 
 static void no_stop(const void *service unused_arg)

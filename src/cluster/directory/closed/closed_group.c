@@ -9,15 +9,22 @@ void closed_group_add_setting(uint32_t group, struct buf *out)
 	buf_add_u64(out, group);
 }
 
-uint64_t closed_group_by(struct store_txn *txn,
-			 const struct directory_group *group)
+void halted_group_add_setting(uint32_t group, struct buf *out)
+{
+	closed_group_add_setting(group, out);
+	buf_add_str(out, ".halted");
+}
+
+static uint64_t named_replica(struct store_txn *txn,
+			      const struct directory_group *group,
+			      void (*add_setting)(uint32_t, struct buf *))
 {
 	struct buf name = { 0 };
 	struct slice value;
 	uint64_t raft_id = 0;
 	bool found;
 
-	closed_group_add_setting(group->group, &name);
+	add_setting(group->group, &name);
 	found = directory_setting_find(txn, buf_slice(&name), &value) &&
 		slice_to_u64(value, UINT64_MAX, &raft_id);
 	buf_fini(&name);
@@ -25,6 +32,20 @@ uint64_t closed_group_by(struct store_txn *txn,
 		if (group->replicas[i].raft_id == raft_id)
 			return raft_id;
 	return 0;
+}
+
+uint64_t closed_group_by(struct store_txn *txn,
+			 const struct directory_group *group)
+{
+	uint64_t raft_id = named_replica(txn, group, closed_group_add_setting);
+
+	return raft_id ? raft_id
+		       : named_replica(txn, group, halted_group_add_setting);
+}
+
+bool group_is_halted(struct store_txn *txn, const struct directory_group *group)
+{
+	return named_replica(txn, group, halted_group_add_setting) != 0;
 }
 
 bool group_is_serving(const struct directory_group *group)

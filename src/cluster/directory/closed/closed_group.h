@@ -19,6 +19,14 @@ void closed_group_add_setting(uint32_t group, struct buf *out);
 uint64_t closed_group_by(struct store_txn *txn,
 			 const struct directory_group *group);
 
+/*
+ * A halted group has parked replicas and no leader. It counts as closed, and
+ * takes no users even if no other group does. Its setting has the same form.
+ */
+void halted_group_add_setting(uint32_t group, struct buf *out);
+bool group_is_halted(struct store_txn *txn,
+		     const struct directory_group *group);
+
 /* A new group takes no users either, until one of its replicas serves. */
 bool group_is_serving(const struct directory_group *group);
 
