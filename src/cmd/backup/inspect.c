@@ -41,7 +41,9 @@ static void print_item(const json_t *item)
 		ctl_print_count(field_number(item, "lost"), "message)",
 				"messages)");
 	}
-	if (!field_flag(item, "settled"))
+	if (field_number(item, "unread") > 0)
+		fputs(" (incomplete: a group was down)", stdout);
+	else if (!field_flag(item, "settled"))
 		fputs(" (may be incomplete)", stdout);
 	if (field_flag(item, "of_copy"))
 		fputs(" (made by a test copy)", stdout);

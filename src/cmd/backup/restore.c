@@ -639,6 +639,9 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 	if (json_array_size(restore->losses) > restore->harmless)
 		return tell("the restore has ended without what is listed as "
 			    "\"not restored\"; set that up again if needed");
+	if (field_number(restore->summary, "unread") > 0)
+		return tell("the snapshot is restored, but it lacks the newer "
+			    "mail of a group that was down during the backup");
 	if (json_is_false(json_object_get(restore->summary, "settled")))
 		return tell("the snapshot is restored, but it may lack "
 			    "messages that were being moved during the backup");

@@ -57,6 +57,7 @@ struct backup {
 	uint64_t found_again; /* mailboxes of the pass before */
 	uint64_t messages;
 	uint64_t lost;
+	uint64_t unread;    /* mailboxes in halted groups */
 	bool missed;        /* a message came and went */
 	bool tree_missed;   /* the same, in the current tree */
 	bool follows_users; /* trees are matched by the user's id, not by name
@@ -134,6 +135,8 @@ static json_t *stored_mail(const struct backup *backup,
 static void plan_mailbox(struct backup *backup, const json_t *record,
 			 json_t *status, const json_t *mail)
 {
+	if (field_flag(status, "halted"))
+		return;
 	if (backup->passes == 0 || !mail)
 		take_plan_mail(&backup->taker, record, mail, status);
 	else if (field_number(status, "uidnext") !=
@@ -170,6 +173,22 @@ static enum err take_mailbox(struct backup *backup, json_t *record,
 	json_object_set_new(record, "mail", mail);
 	CRASH_POINT("backup_mailbox_read");
 	return err;
+}
+
+/* A mailbox in a halted group stays as the last snapshot has it. */
+static void keep_mailbox(struct backup *backup, const struct visit *visit,
+			 json_t *record)
+{
+	struct id_key id = key_of(record, "id");
+	const json_t *stored = json_object_get(visit->stored, id.text);
+	json_t *mail = stored_mail(backup, visit, record);
+
+	backup->unread++;
+	backup->found_again += backup->passes > 0 && mail;
+	json_object_del(record, "group");
+	json_object_set(record, "vacation",
+			json_object_get(stored, "vacation"));
+	json_object_set_new(record, "mail", take_unread_mail(mail));
 }
 
 /* ---- trees ---- */
@@ -232,9 +251,14 @@ static enum err take_mailboxes(struct backup *backup, const struct visit *visit)
 
 	backup->tree_missed = false;
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
-		err = take_mailbox(backup, record,
-				   json_array_get(visit->statuses, record_at),
-				   stored_mail(backup, visit, record));
+		const json_t *status =
+			json_array_get(visit->statuses, record_at);
+
+		if (field_flag(status, "halted"))
+			keep_mailbox(backup, visit, record);
+		else
+			err = take_mailbox(backup, record, status,
+					   stored_mail(backup, visit, record));
 		if (!err)
 			json_array_append(kept, record);
 		else if (err == ERR_GONE)
@@ -267,6 +291,7 @@ static enum err read_tree(struct backup *backup, const struct visit *visit,
 			  json_t **whole_r)
 {
 	uint64_t found_before = backup->found_again;
+	uint64_t unread_before = backup->unread;
 	enum err err;
 
 	*whole_r = json_incref(visit->early);
@@ -276,7 +301,7 @@ static enum err read_tree(struct backup *backup, const struct visit *visit,
 	if (err || !backup->tree_missed)
 		return err;
 	/* A tree without any of the old mailboxes may just have their name. */
-	if (may_cut(backup) &&
+	if (may_cut(backup) && backup->unread == unread_before &&
 	    (!visit->last || backup->found_again > found_before)) {
 		err = cut_tree(&backup->taker, backup->departures, visit->tree,
 			       whole_r);
@@ -535,7 +560,7 @@ static enum err take_pass(struct backup *backup)
 	json_array_clear(backup->before);
 	json_array_clear(backup->after);
 	backup->users = backup->mailboxes = backup->found_again = 0;
-	backup->messages = backup->lost = 0;
+	backup->messages = backup->lost = backup->unread = 0;
 	backup->missed = false;
 	json_object_clear(backup->whole);
 	if (may_cut(backup))
@@ -621,7 +646,11 @@ static json_t *summary_of(struct backup *backup, const json_t *info)
 	field_set_number(summary, "mailboxes", backup->mailboxes);
 	field_set_number(summary, "messages", backup->messages);
 	field_set_number(summary, "lost", backup->lost);
-	json_object_set_new(summary, "settled", json_boolean(!backup->missed));
+	json_object_set_new(
+		summary, "settled",
+		json_boolean(!backup->missed && backup->unread == 0));
+	if (backup->unread > 0)
+		field_set_number(summary, "unread", backup->unread);
 	if (blobs_seal(backup->taker.blobs))
 		field_set_number(summary, "written",
 				 backup->taker.blobs->written);
@@ -671,6 +700,13 @@ static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
 	json_decref(summary);
 	buf_fini(&name);
 	good = good && end_drill(backup, info);
+	if (good && backup->unread > 0)
+		return tell(
+			"the snapshot is incomplete: %" PRIu64 " mailbox(es) "
+			"are in a group whose replicas are parked, and have "
+			"at most the mail of the last snapshot; see "
+			"`murderctl status`",
+			backup->unread);
 	if (good && backup->lost > 0)
 		return tell("the snapshot lacks %" PRIu64 " unreadable "
 			    "message(s); see `murderctl status`",
@@ -704,6 +740,7 @@ static bool run(struct backup *backup, const json_t *info)
 		field_set_number(backup->departures, key.text, 0);
 	}
 	backup->counts_renames = json_object_get(info, "groups") != NULL;
+	backup->taker.halted = json_object_get(info, "halted");
 	backup->follows_users = true;
 	backup->archive.lists_documents = field_flag(info, "hints");
 	if (!owner_admit(&backup->archive, info, backup->takes_over,

@@ -24,8 +24,12 @@ struct taker {
 	uint64_t moved_below; /* of the mailbox read last; 0: unknown */
 	struct lanes lanes;
 	struct ahead_queue ahead;
-	bool waited_in_vain; /* for a cut; no later one waits */
+	bool waited_in_vain;  /* for a cut; no later one waits */
+	const json_t *halted; /* numbers of the groups that cannot be read */
 };
+
+/* The "mail" of a mailbox in a halted group: `old`, or else no messages. */
+json_t *take_unread_mail(json_t *old);
 
 /* Is `mail`, which may be NULL, all that a mailbox with this status has? */
 bool take_is_current(const json_t *mail, const json_t *status);

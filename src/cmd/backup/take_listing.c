@@ -150,6 +150,16 @@ static enum err read_again(struct status_read *read, struct ctl *ctl,
 	return read->answered ? ERR_NONE : request_malformed();
 }
 
+static bool is_halted(const struct taker *taker, uint64_t group)
+{
+	const json_t *number;
+
+	FIELD_EACH (taker->halted, number)
+		if ((uint64_t)json_integer_value(number) == group)
+			return true;
+	return false;
+}
+
 static enum err read_statuses(struct listing *listing, struct taker *taker)
 {
 	size_t count = listing->mailbox_count;
@@ -159,8 +169,13 @@ static enum err read_statuses(struct listing *listing, struct taker *taker)
 	struct status_read *read = reads;
 	enum err err = ERR_NONE;
 
-	for (size_t i = 0; i < count; i++)
-		sorted[i] = &listing->mailboxes[i];
+	count = 0;
+	for (size_t i = 0; i < listing->mailbox_count; i++)
+		if (is_halted(taker, listing->mailboxes[i].group))
+			listing->mailboxes[i].status =
+				SLICE_LIT("{\"halted\":true}");
+		else
+			sorted[count++] = &listing->mailboxes[i];
 	qsort(sorted, count, sizeof(struct listed_mailbox *), by_group);
 	for (size_t at = 0; at < count; read++) {
 		uint64_t group = sorted[at]->group;

@@ -12,7 +12,8 @@
 struct listed_mailbox {
 	uint64_t id;
 	uint64_t group;
-	struct slice status; /* "null" if it is deleted or has moved */
+	/* "null" if it is deleted or has moved; it may only say "halted" */
+	struct slice status;
 };
 
 struct listed_tree {

@@ -263,6 +263,15 @@ static json_t *mail_new(void)
 	return json_pack("{s:i, s:[], s:[]}", "messages", 0, "pages", "rows");
 }
 
+json_t *take_unread_mail(json_t *old)
+{
+	json_t *mail = old ? json_incref(old) : mail_new();
+
+	if (!old)
+		field_set_number(mail, "uidnext", 1);
+	return mail;
+}
+
 static struct job *job_new(struct taker *taker, const json_t *record,
 			   json_t *mail)
 {

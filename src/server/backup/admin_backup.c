@@ -9,6 +9,7 @@
 #include "cluster/directory/name_rules.h"
 #include "cluster/directory/renames/tree_renames.h"
 #include "node/control/reports.h"
+#include "node/control/survey.h"
 #include "node/core/cluster_clock.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
@@ -59,6 +60,21 @@ static json_t *mail_groups(const struct node *node, struct store_txn *txn)
 	return numbers;
 }
 
+static json_t *halted_groups(const struct node *node, struct store_txn *txn)
+{
+	json_t *numbers = json_array();
+	struct directory_group group;
+	struct directory_walk walk;
+
+	directory_group_walk(&walk, txn);
+	while (directory_group_next(&walk, &group))
+		if (group.group != 0 && survey_is_halted(node, &group))
+			json_array_append_new(numbers,
+					      json_integer(group.group));
+	directory_walk_end(&walk);
+	return numbers;
+}
+
 static void info_read(struct admin_call *call)
 {
 	struct directory_walk walk;
@@ -78,6 +94,7 @@ static void info_read(struct admin_call *call)
 	if (node_has(call->node, FEATURE_DEPARTURE_SOURCES))
 		json_object_set_new(result, "groups",
 				    mail_groups(call->node, txn));
+	json_object_set_new(result, "halted", halted_groups(call->node, txn));
 	if (node_has(call->node, FEATURE_BACKUP_HINTS))
 		json_object_set_new(result, "hints", json_true());
 	if (node_has(call->node, FEATURE_ENCRYPTED_BACKUPS))
