@@ -97,8 +97,8 @@ gives the exit status 1. Without a terminal it runs at once, unless noted here.
 Mail
 	*mailbox purge*, *unexpunge* with *--purge* or *--all*, *queue remove*,
 	*migrate abort*, *clock accept* and *user remove*. *mailbox delete*, *calendar delete* and
-	*addressbook delete* ask only if *store.keep_deleted* is off. *move*, *expunge*
-	and *expire* also ask without a terminal.
+	*addressbook delete* ask only if *store.keep_deleted* is off. *move*, *expunge*,
+	*expire* and *log skip* also ask without a terminal.
 
 Users' data
 	*sieve put*, *sieve attach*, *sieve import*, *sieve delete*, *sieve detach*,
@@ -1758,6 +1758,14 @@ permanently, an administrator has to declare that.
 
 ## The Raft log
 
+*log skip* _group_ _index_
+	Make all replicas skip a log entry that crashes *murderd*. Run it on a node
+	for which *status* reports _fatal_entry_, then restart the nodes that do. The
+	entry's commands are cancelled, and the entry is saved in the data directory.
+	It needs feature level 22 and a majority of the group's voters, and is refused
+	if a running replica has applied the entry. It also asks without a terminal.
+	The JSON keys are _saved_ (the file) and _unreachable_ (names of nodes).
+
 *log dump*
 	Print every committed command in this node's retained log, in log order, as one
 	JSON object per line. Each object has:
@@ -1882,6 +1890,7 @@ _troubles_
 	- _state_damaged_: a database file is damaged
 	- _reverted_: the node was started from an older copy of its data
 	- _diverged_: the cluster has lost changes that this node still has
+	- _fatal_entry_: a log entry crashes the daemon; see *log skip*
 	- _parked_: a replica is parked
 	- _slots_: a group has no free proposal slots
 	- _descriptors_: the limit of open files leaves no room for new clients

@@ -161,6 +161,18 @@ void ctl_print_scrub(const json_t *result)
 	printf("; `murderctl status` reports replicas that differ\n");
 }
 
+void ctl_print_log_skip(const json_t *result)
+{
+	const json_t *names = json_object_get(result, "unreachable");
+
+	printf("the entry is saved in %s\n", ctl_text(result, "saved"));
+	for (size_t i = 0; i < json_array_size(names); i++)
+		printf("%s is unreachable, and follows when it returns\n",
+		       json_string_value(json_array_get(names, i)));
+	puts("now restart murderd on the nodes that `murderctl status` names, "
+	     "one at a time");
+}
+
 void ctl_print_sweep(const json_t *result)
 {
 	ctl_print_count(ctl_number(result, "bodies"), "body dropped",

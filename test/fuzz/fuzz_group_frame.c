@@ -5,7 +5,33 @@
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "raft/apply/skips.h"
 #include "raft/replica/frame.h"
+
+static void skip(enum frame_kind kind, struct slice in, struct slice fields)
+{
+	struct frame_skip frame;
+	struct buf out = { 0 };
+
+	if (frame_get_skip(fields, &frame) != ERR_NONE)
+		return;
+	frame_put_skip(&out, kind, &frame);
+	MUST(slice_eq(buf_slice(&out), in));
+	buf_fini(&out);
+}
+
+static void skips(struct slice fields)
+{
+	struct unpack in = unpack_of(fields);
+	struct buf out = { 0 };
+	struct skips found;
+
+	if (!skips_unpack(&in, &found))
+		return;
+	skips_pack(&found, &out);
+	MUST(out.len <= fields.len - in.rest.len);
+	buf_fini(&out);
+}
 
 static void history(enum frame_kind kind, struct slice in, struct slice fields)
 {
@@ -107,6 +133,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	case FRAME_HISTORY_ASK:
 	case FRAME_HISTORY_REPLY:
 		history(kind, in, fields);
+		break;
+	case FRAME_SKIP_ASK:
+	case FRAME_SKIP_REPLY:
+		skip(kind, in, fields);
+		break;
+	case FRAME_SKIPS_RAFT:
+		skips(fields);
 		break;
 	case FRAME_RAFT:
 	case FRAME_REPORT:

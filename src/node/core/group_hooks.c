@@ -11,6 +11,7 @@
 #include "node/core/node_read.h"
 #include "node/core/restart/removed.h"
 #include "raft/replica/divergence/divergence.h"
+#include "raft/replica/skip/skip.h"
 
 /* ---- what the replicas tell ---- */
 
@@ -106,6 +107,11 @@ static void hook_parked(void *arg, struct replica *replica, const char *why)
 		LOG_ERROR("the directory has diverged; this node serves no "
 			  "clients until it is restarted; see `murderctl "
 			  "status`");
+		return;
+	}
+	if (group->number == 0 && replica_fatal_entry(replica)) {
+		LOG_ERROR("the directory is parked: %s; see `murderctl status`",
+			  why);
 		return;
 	}
 	if (group->number == 0) {

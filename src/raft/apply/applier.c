@@ -17,9 +17,11 @@
 #include "base/crash/in_hand.h"
 #include "base/fault.h"
 #include "base/feature/feature.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "raft/apply/entry.h"
+#include "raft/apply/fatal_entry.h"
 #include "raft/apply/missing.h"
 #include "raft/apply/missing_import.h"
 #include "store/flush.h"
@@ -41,6 +43,7 @@ struct apply_item {
 	uint64_t term;
 	struct buf octets;
 	struct sha256 hash;
+	struct skip *skip; /* the entry's commands are cancelled; or NULL */
 };
 
 void applier_answer_free(struct applier_answer *answer)
@@ -99,6 +102,7 @@ enum err applier_reopen(struct applier *applier)
 	set_meta(applier, &meta);
 	note_missing(applier, txn);
 	history_load(&applier->history, txn);
+	skips_read_rows(&applier->skips, txn);
 	inline_bodies_opened(&applier->bodies, txn);
 	if (applier->fsm->opened != NULL)
 		applier->fsm->opened(applier->fsm, txn);
@@ -254,6 +258,29 @@ static void note_history(struct applier *applier, struct store_txn *txn,
 	history_add(&applier->changed, &record);
 }
 
+/* It keeps its turn, so its proposer gets a result and a repeat does nothing.
+ */
+static void cancel(struct command *command)
+{
+	if (command->kind != COMMAND_REGISTER &&
+	    command->kind != COMMAND_RECOVER)
+		*command = (struct command){
+			.op = command->op,
+			.kind = COMMAND_CANCEL,
+			.proposed_at_ms = command->proposed_at_ms,
+		};
+}
+
+/* For tests: a bug that a command reaches with a word. */
+static void planted_bug(const struct command *command)
+{
+	static const char word[] = "CrashesApply";
+
+	if (TUNED(apply_bug, 0) && command->body.len > 0 &&
+	    memmem(command->body.data, command->body.len, word, strlen(word)))
+		PANIC("a planted bug");
+}
+
 /* False: the transaction has failed. */
 static bool apply_entry(struct applier *applier, struct store_txn *txn,
 			const struct apply_item *item)
@@ -265,6 +292,11 @@ static bool apply_entry(struct applier *applier, struct store_txn *txn,
 	enum err err;
 
 	MUST(entry_decode(buf_slice(&item->octets), &entry) == ERR_NONE);
+	if (item->skip != NULL) {
+		LOG_WARN("group %u: skipping log entry %llu", entry.group,
+			 (unsigned long long)item->index);
+		skips_write_row(txn, item->skip->id);
+	}
 	outer = in_hand_set((struct in_hand){
 		.task = "applying the log",
 		.subject = { .group = entry.group, .index = item->index },
@@ -272,6 +304,9 @@ static bool apply_entry(struct applier *applier, struct store_txn *txn,
 	while ((err = entry_next(&entry, &command)) == ERR_NONE) {
 		struct applier_answer *answer = mem_zalloc(1, sizeof(*answer));
 
+		if (item->skip != NULL)
+			cancel(&command);
+		planted_bug(&command);
 		slots_apply(txn, applier->fsm, &command, &at, &answer->answer);
 		if (answer->answer.ran &&
 		    answer->answer.result.refusal == ERR_NONE)
@@ -285,6 +320,27 @@ static bool apply_entry(struct applier *applier, struct store_txn *txn,
 		store_txn_fail(txn, err);
 	note_history(applier, txn, item);
 	return store_txn_error(txn) == ERR_NONE;
+}
+
+/* Writes what the next start needs, should the process end in this entry. */
+static enum err prepare_entry(struct applier *applier, struct store_txn *txn,
+			      const struct apply_item *item)
+{
+	struct deaths *deaths = applier->applying;
+	enum err err = ERR_NONE;
+
+	if (item->skip != NULL)
+		err = skips_write_file(applier->disk, applier->path,
+				       item->skip->id);
+	if (err != ERR_NONE || !applier->watched)
+		return err;
+	/* Without that file the replica is parked all the same. */
+	if (item->kind == APPLY_ENTRY && item->skip == NULL &&
+	    item->index == deaths->place && deaths->count == DEATHS_MAX - 1)
+		(void)!fatal_entry_write(applier->disk, applier->path,
+					 meta_feature_level(txn),
+					 buf_slice(&item->octets));
+	return deaths_enter(deaths, item->index);
 }
 
 /* ERR_NONE: all of the drain is in the transaction, and in `meta_r`. */
@@ -305,9 +361,7 @@ static enum err apply_all(struct applier *applier, struct store_txn *txn,
 			continue;
 		if (item->index <= meta_r->applied_index && !MUTANT("M17"))
 			continue;
-		err = applier->watched
-			      ? deaths_enter(applier->applying, item->index)
-			      : ERR_NONE;
+		err = prepare_entry(applier, txn, item);
 		if (err != ERR_NONE)
 			return err;
 		CRASH_POINT("apply_entry");
@@ -489,6 +543,8 @@ static void drain_done(struct task *task)
 		applier->queued_octets -= item->octets.len;
 		if (item->kind == APPLY_DAMAGE)
 			atomic_fetch_sub(&applier->damage_queued, 1);
+		if (applier->err == ERR_NONE && item->skip != NULL)
+			item->skip->done = true;
 		if (applier->err == ERR_NONE && item->kind <= APPLY_INDEX &&
 		    item->index > applier->done)
 			applier->done = item->index;
@@ -496,6 +552,15 @@ static void drain_done(struct task *task)
 	items_free(&applier->items);
 	applier->drained(applier);
 	kick(applier);
+}
+
+static struct skip *skip_of(struct applier *applier,
+			    const struct apply_item *item)
+{
+	if (item->kind != APPLY_ENTRY || item->index <= applier->done)
+		return NULL;
+	return skips_find(&applier->skips,
+			  (struct entry_id){ item->index, item->term });
 }
 
 static void kick_run(struct task *task)
@@ -509,8 +574,11 @@ static void kick_run(struct task *task)
 		return;
 	while (!list_empty(&applier->queue) && octets < APPLIER_DRAIN_MAX) {
 		struct list *link = applier->queue.next;
+		struct apply_item *item =
+			LIST_ENTRY(link, struct apply_item, link);
 
-		octets += LIST_ENTRY(link, struct apply_item, link)->octets.len;
+		item->skip = skip_of(applier, item);
+		octets += item->octets.len;
 		list_remove(link);
 		list_append(&applier->items, link);
 		if (BUGGIFY(apply_few))

@@ -21,6 +21,7 @@
 #include "raft/apply/history.h"
 #include "raft/apply/inline_body.h"
 #include "raft/apply/meta.h"
+#include "raft/apply/skips.h"
 #include "raft/apply/slots.h"
 #include "store/deaths.h"
 #include "store/env.h"
@@ -76,6 +77,8 @@ struct applier {
 	struct executor *executor;
 	struct store_env *env;
 	struct replica_fsm *fsm;
+	struct disk *disk;
+	const char *path;        /* the replica's directory */
 	struct deaths *applying; /* one entry */
 	struct deaths *draining; /* one transaction */
 	applier_have *have;      /* NULL: no body is */
@@ -92,6 +95,7 @@ struct applier {
 	uint64_t done;          /* index of the last entry committed */
 	uint64_t import;        /* marker for the next transaction */
 	struct history history; /* up to `done`; constant while `busy` */
+	struct skips skips;
 	bool busy;
 	bool held;      /* nothing is to be written */
 	unsigned rests; /* ticks until it tries again to find room */

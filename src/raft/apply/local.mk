@@ -5,6 +5,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/apply/codec.c src/raft/apply/codec.h \
 	src/raft/apply/command.h \
 	src/raft/apply/entry.c src/raft/apply/entry.h \
+	src/raft/apply/fatal_entry.c src/raft/apply/fatal_entry.h \
 	src/raft/apply/findings.c src/raft/apply/findings.h \
 	src/raft/apply/fsm.h \
 	src/raft/apply/history.c \
@@ -15,6 +16,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/apply/missing_import.c src/raft/apply/missing_import.h \
 	src/raft/apply/row.c src/raft/apply/row.h \
 	src/raft/apply/scrub.c src/raft/apply/scrub.h \
+	src/raft/apply/skips.c src/raft/apply/skips.h \
 	src/raft/apply/slots.c src/raft/apply/slots.h \
 	src/raft/apply/tables.c \
 	src/raft/apply/tables.h \

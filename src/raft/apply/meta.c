@@ -15,7 +15,7 @@ enum meta_row {
 	META_LOST = 3, /* and the hash of a body: index */
 	META_EPOCH = 4,
 	META_SCRUB = 5,
-	/* 6: history.c */
+	/* 6: history.c; 7: skips.c */
 };
 
 static bool row_get(struct store_txn *txn, enum meta_row row,

@@ -22,7 +22,7 @@ enum err frame_open(struct slice octets, enum frame_kind *kind_r,
 
 	if (!unpack_ok(&in))
 		return ERR_SYNTAX;
-	if (version != FRAME_VERSION || kind > FRAME_START_REPLY)
+	if (version != FRAME_VERSION || kind > FRAME_SKIP_REPLY)
 		return ERR_VERSION;
 	if (kind < FRAME_RAFT)
 		return ERR_SYNTAX;
@@ -226,4 +226,27 @@ enum err frame_get_history(struct slice fields, struct frame_history *history_r)
 		return ERR_SYNTAX;
 	history_r->verdict = (enum history_verdict)verdict;
 	return ERR_NONE;
+}
+
+/* ---- skips ---- */
+
+void frame_put_skip(struct buf *out, enum frame_kind kind,
+		    const struct frame_skip *skip)
+{
+	frame_begin(out, kind);
+	pack_u64(out, skip->poll);
+	pack_u64(out, skip->index);
+	pack_u64(out, skip->term);
+	pack_u8(out, skip->state);
+}
+
+enum err frame_get_skip(struct slice fields, struct frame_skip *skip_r)
+{
+	struct unpack in = unpack_of(fields);
+
+	skip_r->poll = unpack_u64(&in);
+	skip_r->index = unpack_u64(&in);
+	skip_r->term = unpack_u64(&in);
+	skip_r->state = unpack_u8(&in);
+	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
 }

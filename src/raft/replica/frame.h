@@ -41,6 +41,11 @@ enum frame_kind {
 	FRAME_HISTORY_REPLY = 14,
 	FRAME_START_ASK = 15, /* a note: which start of my node do you know? */
 	FRAME_START_REPLY = 16, /* `term`: its start count; `seq`: its boot */
+
+	/* From FEATURE_SKIPPED_ENTRIES on: */
+	FRAME_SKIPS_RAFT = 17, /* a list of skips.h, then as FRAME_RAFT */
+	FRAME_SKIP_ASK = 18,
+	FRAME_SKIP_REPLY = 19,
 };
 
 /*
@@ -144,5 +149,21 @@ void frame_put_note(struct buf *out, enum frame_kind kind,
 		    const struct frame_note *note);
 must_use enum err frame_get_note(enum frame_kind kind, struct slice fields,
 				 struct frame_note *note_r);
+
+/* ---- SKIP_ASK and SKIP_REPLY ---- */
+
+struct frame_skip {
+	uint64_t poll;
+	uint64_t index; /* of the entry */
+	uint64_t term;
+	uint8_t state; /* enum skip_reply; in a request, the one it aims at */
+};
+
+void frame_put_skip(struct buf *out, enum frame_kind kind,
+		    const struct frame_skip *skip);
+
+/* ERR_SYNTAX. */
+must_use enum err frame_get_skip(struct slice fields,
+				 struct frame_skip *skip_r);
 
 #endif

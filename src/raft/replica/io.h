@@ -67,6 +67,7 @@ struct replica_io_options {
 	struct clock *clock;
 	struct random *random;
 	struct replica_pace *pace; /* of the node */
+	const struct skips *skips; /* sent with each message; may be NULL */
 	struct replica_io_hooks hooks;
 };
 

@@ -13,6 +13,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "raft/apply/skips.h"
 #include "raft/replica/frame.h"
 #include "raft/replica/message.h"
 #include "raft/net/thrift.h"
@@ -133,8 +134,12 @@ static void send_encode(struct replica_io_request *request,
 	struct net_send *net = &request->net;
 	unsigned n =
 		message->type == RAFT_IO_APPEND_ENTRIES ? append->n_entries : 0;
+	const struct skips *skips = request->io->options.skips;
+	bool has_skips = skips != NULL && skips->count > 0;
 
-	frame_begin(&request->head, FRAME_RAFT);
+	frame_begin(&request->head, has_skips ? FRAME_SKIPS_RAFT : FRAME_RAFT);
+	if (has_skips)
+		skips_pack(skips, &request->head);
 	message_encode(message, &request->head);
 	request->pieces = mem_zalloc(1 + (size_t)n, sizeof(*request->pieces));
 	request->pieces[0] = buf_slice(&request->head);

@@ -55,5 +55,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/witness/replica_witness.h \
 	src/raft/replica/replica_yield.c \
 	src/raft/replica/rules.c src/raft/replica/rules.h \
+	src/raft/replica/skip/skip.c src/raft/replica/skip/skip.h \
+	src/raft/replica/skip/skip_impl.h \
 	src/raft/replica/sizes.c src/raft/replica/sizes.h \
 	src/raft/replica/turns.h

@@ -344,6 +344,9 @@ void remote_receive(struct remote *remote, uint64_t from, struct slice frame)
 	case FRAME_START_REPLY:
 	case FRAME_HISTORY_ASK:
 	case FRAME_HISTORY_REPLY:
+	case FRAME_SKIPS_RAFT:
+	case FRAME_SKIP_ASK:
+	case FRAME_SKIP_REPLY:
 	case FRAME_REPORT:
 		return;
 	}

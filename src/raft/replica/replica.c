@@ -228,7 +228,8 @@ static void drained(struct applier *applier)
 		replica_stop_step(replica);
 		return;
 	}
-	if (replica_divergence(replica) != DIVERGENCE_NONE) {
+	if (replica_divergence(replica) != DIVERGENCE_NONE ||
+	    !skip_check(replica)) {
 		replica_stop_step(
 			replica); /* its results are not the group's */
 		return;
@@ -278,6 +279,13 @@ static void receive(struct replica *replica, uint64_t from,
 	case FRAME_HISTORY_REPLY:
 		divergence_receive(replica, from, kind, fields);
 		return;
+	case FRAME_SKIPS_RAFT:
+		skip_receive_raft(replica, from, fields);
+		return;
+	case FRAME_SKIP_ASK:
+	case FRAME_SKIP_REPLY:
+		skip_receive(replica, from, kind, fields);
+		return;
 	case FRAME_START_ASK:
 	case FRAME_START_REPLY:
 		revert_receive(replica, from, kind, fields);
@@ -309,14 +317,15 @@ void replica_receive(struct replica *replica, uint64_t from, struct slice frame)
 	enum frame_kind kind;
 	enum err err;
 
-	if (!replica_is_live(replica))
+	if (!replica_is_live(replica) && replica->state != REPLICA_PARKED)
 		return;
 	err = frame_open(frame, &kind, &fields);
-	if (err == ERR_NONE)
-		receive(replica, from, kind, fields);
-	else
+	if (err != ERR_NONE)
 		frame_tell_strange(&replica->io.strange, replica->options.group,
 				   from, err);
+	else if (replica_is_live(replica) || kind == FRAME_SKIP_ASK ||
+		 kind == FRAME_SKIP_REPLY)
+		receive(replica, from, kind, fields);
 }
 
 static void outbox_has_moved(struct outbox *outbox)
@@ -355,6 +364,8 @@ static void replica_init(struct replica *replica)
 	replica->applier.timers = replica->options.timers;
 	replica->applier.executor = replica->options.applier;
 	replica->applier.fsm = replica->options.fsm;
+	replica->applier.disk = replica->options.env.disk;
+	replica->applier.path = replica->path;
 	replica->applier.applying = &replica->applying;
 	replica->applier.draining = &replica->draining;
 	replica->applier.have = replica_witness_have;
@@ -412,10 +423,13 @@ static enum err open_env(struct replica *replica, struct meta *meta_r)
 	return ERR_NONE;
 }
 
-/* What may be made anew from a copy does not park. */
+/*
+ * What may be made anew from a copy does not park. A fatal entry parks once
+ * Raft has read the configuration, because skipping it needs the voters.
+ */
 static void state_unfit(struct replica *replica, const char *why)
 {
-	if (!replica->options.renews)
+	if (!replica->options.renews && replica->skip.fatal.id.index == 0)
 		replica_park(replica, why);
 	else if (replica->unfit == NULL)
 		replica->unfit = why;
@@ -455,6 +469,8 @@ static enum err open_state(struct replica *replica, struct meta *meta_r)
 	if (err == ERR_NONE)
 		err = deaths_open(&replica->draining, disk, replica->path,
 				  "draining");
+	if (err == ERR_NONE)
+		err = skip_open(replica);
 	if (err != ERR_NONE)
 		return err;
 	if (deaths_too_many(&replica->applying))
@@ -532,7 +548,7 @@ static bool stop_waits(const struct replica *replica)
 		return true;
 	if (divergence_is_busy(replica) || replica->checkpointing ||
 	    replica->rest.trims || replica->import.out ||
-	    !outbox_is_empty(&replica->outbox))
+	    replica->skip.storing != NULL || !outbox_is_empty(&replica->outbox))
 		return true;
 	if (replica->import.renews) /* the applier rests */
 		return false;
@@ -606,6 +622,7 @@ void replica_close(struct replica **replicap)
 	sizes_budget_count(replica->options.log_budget, &replica->log_counted,
 			   0);
 	divergence_fini(replica);
+	skip_fini(replica);
 	applier_fini(&replica->applier);
 	entry_builder_fini(&replica->builder);
 	foreign_fini(&replica->foreign);

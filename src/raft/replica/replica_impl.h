@@ -26,6 +26,7 @@
 #include "raft/replica/replica_import.h"
 #include "raft/replica/replica_member.h"
 #include "raft/replica/replica_report.h"
+#include "raft/replica/skip/skip_impl.h"
 #include "raft/replica/turns.h"
 
 /* How often deadlines are looked at. */
@@ -298,6 +299,7 @@ struct replica {
 	struct divergence_save save;
 
 	struct replica_import import;
+	struct replica_skip skip;
 
 	/* reading */
 	struct reader reader;

@@ -218,6 +218,7 @@ static void io_open(struct replica *replica)
 		.clock = options->clock,
 		.random = options->random,
 		.pace = options->pace,
+		.skips = &replica->applier.skips,
 		.hooks = {
 			.arg = replica,
 			.after = io_after,

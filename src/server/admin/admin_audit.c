@@ -23,7 +23,8 @@ static const char *const public_args[] = {
 	"users",     "pop3",           "sieve",   "script",     "label",
 	"protocols", "place",          "domain",  "read-only",  "login",
 	"quota",     "quota-messages", "target",  "query",      "no-keep",
-	"force",     "purge",          "cause",   "since_ms",   "until_ms",
+	"index",     "force",          "purge",   "cause",      "since_ms",
+	"until_ms",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

@@ -140,6 +140,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/repair/admin_hunt.c \
 	src/server/admin/repair/admin_hunt.h \
 	src/server/admin/repair/admin_log.c \
+	src/server/admin/repair/admin_skip.c \
 	src/server/admin/repair/admin_loss.c \
 	src/server/admin/repair/admin_loss.h \
 	src/server/admin/repair/admin_recover.c \

@@ -27,6 +27,7 @@
 #include "node/core/quarantine.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/replica_report.h"
+#include "raft/replica/skip/skip.h"
 #include "node/core/remotes.h"
 #include "node/jobs/body_audit.h"
 #include "server/conn/server.h"
@@ -247,11 +248,44 @@ static void check_bodies(const struct node *node,
 	body_audit_describe(node->audit, out);
 }
 
+static bool has_fatal_entry(const struct node *node unused_arg,
+			    struct replica *replica,
+			    const struct replica_status *status unused_arg)
+{
+	return replica_fatal_entry(replica) != NULL;
+}
+
+static void check_fatal_entry(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	struct group_list list = groups_where(node, has_fatal_entry);
+
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "a log entry of ");
+	group_list_print(&list, out);
+	buf_add_str(out, " crashes murderd (the replica is stopped");
+	for (unsigned i = 0; i < list.count && i < GROUPS_NAMED_MAX; i++) {
+		struct replica *replica = node_replica(node, list.named[i]);
+		const struct fatal_entry *fatal = replica_fatal_entry(replica);
+
+		if (fatal)
+			buf_printf(out, "; group %u, index %" PRIu64 "%s",
+				   list.named[i], fatal->id.index,
+				   replica_will_skip(replica)
+					   ? ": restart murderd to skip it"
+					   : "");
+	}
+	buf_add_str(out, ")");
+}
+
 static bool is_parked(const struct node *node unused_arg,
 		      struct replica *replica,
 		      const struct replica_status *status)
 {
-	return status->parked && replica_divergence(replica) == DIVERGENCE_NONE;
+	return status->parked && !replica_fatal_entry(replica) &&
+	       replica_divergence(replica) == DIVERGENCE_NONE;
 }
 
 static void check_parked(const struct node *node,
@@ -283,11 +317,10 @@ static void check_measurement(const struct node *node,
 	buf_add_str(out, ")");
 }
 
-static bool is_damaged(const struct node *node,
-		       struct replica *replica unused_arg,
+static bool is_damaged(const struct node *node, struct replica *replica,
 		       const struct replica_status *status)
 {
-	return !status->parked &&
+	return !status->parked && !replica_fatal_entry(replica) &&
 	       damage_watch_suspects(node_group_find(node, status->group));
 }
 
@@ -332,11 +365,11 @@ static void check_writes_held(const struct node *node,
 	buf_add_str(out, " wait until a damaged replica is rebuilt");
 }
 
-static bool is_stranded(const struct node *node,
-			struct replica *replica unused_arg,
+static bool is_stranded(const struct node *node, struct replica *replica,
 			const struct replica_status *status)
 {
 	return status->stuck && !status->parked &&
+	       !replica_fatal_entry(replica) &&
 	       reports_leader(node->reports, status->group) == 0;
 }
 
@@ -587,6 +620,10 @@ const struct trouble_check trouble_checks[] = {
 	{ "listeners", check_listeners,
 	  "free the address or correct the listen settings, then restart "
 	  "murderd" },
+	{ "fatal_entry", check_fatal_entry,
+	  "report the bug, with the file `crashes`; if the group stays without "
+	  "a leader, run `murderctl log skip GROUP INDEX` on that node; see "
+	  "\"A log entry crashes murderd\" in the operations guide" },
 	{ "disk_full", check_disk_full,
 	  "free disk space or enlarge the disk, expunge mail, or purge deleted "
 	  "mailboxes (`murderctl mailbox deleted`, `murderctl mailbox "
