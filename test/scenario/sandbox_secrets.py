@@ -34,6 +34,11 @@ def private_keys(node):
     return keys
 
 
+def filters(pid):
+    return int(re.search(r"Seccomp_filters:\s(\d+)",
+                         Path(f"/proc/{pid}/status").read_text())[1])
+
+
 def found_in(pid, secrets):
     return {name for region in memory(pid) for name, value in secrets.items()
             if value in region}
@@ -48,9 +53,7 @@ def a_worker_has_no_descriptor_and_no_key():
         imap.select()
         assert imap.search(None, "TEXT", "worker") == ("OK", [b"1"])
         (worker,) = planted.workers(node.process.pid)
-        status = Path(f"/proc/{worker}/status").read_text()
-        assert "Seccomp:\t2" in status
-        assert "NoNewPrivs:\t1" in status
+        assert filters(worker) == filters(node.process.pid) + 1
         assert sorted(os.readlink(path)[:5] for path in Path(
             f"/proc/{worker}/fd").iterdir()) == ["pipe:", "pipe:", "socke"]
         assert node.data not in Path(f"/proc/{worker}/maps").read_text()

@@ -90,6 +90,9 @@ static void allow_libraries(struct confine_paths *paths)
 	const char *cache = getenv("KRB5RCACHENAME");
 
 	confine_paths_allow(paths, "/dev/null", CONFINE_FILES);
+	/* For a worker's oom_score_adj. Root could write to /proc/sys. */
+	if (geteuid() != 0)
+		confine_paths_allow(paths, "/proc", CONFINE_FILES);
 	confine_paths_allow(paths, "/dev/shm", CONFINE_FILES);
 	confine_paths_allow(paths, "/var/tmp", CONFINE_FILES);
 	for (size_t i = 0; i < ARRAY_LEN(variables); i++)
