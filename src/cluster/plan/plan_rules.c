@@ -466,6 +466,20 @@ static bool settle_state(struct plan_work *work,
 			 work->group->last_index);
 }
 
+/* After `recover` on a standby, it leads and no recorded voter has a vote. */
+static bool has_taken_over(const struct plan_group *group,
+			   const struct plan_replica *replica)
+{
+	if (replica->raft_id != group->leader ||
+	    replica->vote != PLAN_VOTE_VOTER)
+		return false;
+	for (unsigned i = 0; i < group->replica_count; i++)
+		if (plan_is_recorded_voter(&group->replicas[i]) &&
+		    group->replicas[i].vote != PLAN_VOTE_NONE)
+			return false;
+	return true;
+}
+
 static bool settle_one(struct plan_work *work,
 		       const struct plan_replica *replica)
 {
@@ -478,7 +492,12 @@ static bool settle_one(struct plan_work *work,
 		return promote(work, replica);
 	if (replica->state == DIRECTORY_REPLICA_JOINING)
 		return settle_state(work, replica);
-	return false;
+	if (!has_taken_over(work->group, replica))
+		return false;
+	work->step->role = DIRECTORY_REPLICA_VOTER;
+	return plan_do(work, PLAN_RECORD_ROLE, replica,
+		       "%.*s has taken over as the only voter",
+		       SLICE_FMT(plan_name(work, replica->node)));
 }
 
 bool plan_settle_more(struct plan_work *work)
