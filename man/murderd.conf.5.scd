@@ -989,6 +989,12 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 *sieve.notify_sender*
 	The same for notifications, without "sender". Default: "user".
 
+*sieve.restrict_from*
+	Scripts send mail only in their user's name. Another From of a reply or
+	notification is replaced, and a redirect whose edited header would speak for
+	another person fails. Default: true, but false in a cluster that was created
+	below feature level 22.
+
 *sieve.spam_header*
 	Where *spamtest* finds the score: the name of a header field, or "Name:
 	regex", whose first group is the score. A score is a number, or a row of
@@ -1248,6 +1254,11 @@ Set these alike on all nodes.
 	A folder that is made as a side effect, such as a missing parent or the target
 	of a Sieve rule, is private. Default: true, but false in a cluster that was
 	created below feature level 12, unless *acl.inherit_from_inbox* is false.
+
+*acl.share_across_domains*
+	Users may begin a share across the border of a separate domain (*murderctl
+	domain add*). Existing shares stay in either case. Default: false, but true in
+	a cluster that was created below feature level 22.
 
 # MIGRATION
 

@@ -159,7 +159,8 @@ def domains_and_shared_folders_are_as_in_imap():
             same(guest.destroy("Mailbox", child), "ok")
 
 
-with jmap_client.enable(murder.Node()) as NODE:
+with jmap_client.enable(murder.Node(
+        settings="acl.share_across_domains = true;")) as NODE:
     status = run_all(test)
     NODE.verify()
 raise SystemExit(status)

@@ -89,6 +89,7 @@ def an_upgraded_cluster_keeps_its_defaults_and_says_so():
 
         perimeter.configure(node, """
             limits.memory = "1G"; acl.inherit_from_inbox = false;
+            acl.share_across_domains = false;
             user_import.strict = true; migrate.require_search = false;""")
         config = Path(node.config)
         config.write_text(config.read_text().replace(

@@ -80,7 +80,7 @@ def replies_with_utf8_addresses_pass_a_7bit_relay_or_are_logged() -> None:
     jane = f"jane@{domain}"
     relay = Relay()
     relay.offers = []
-    with new_node(relay.setting
+    with new_node(relay.setting + "sieve.restrict_from = false;"
                   + 'sieve.vacation_sender = "recipient";') as node:
         node.user(jane)
         for sender, script in (

@@ -188,7 +188,7 @@ def remove_asks_at_a_terminal():
 
 @test
 def an_added_domain_is_separate_unless_rights_are_granted():
-    with murder.Node() as node:
+    with murder.Node(settings="acl.share_across_domains = true;") as node:
         add_users(node, "ann@a.org", "bob@a.org", "eve@b.org", "bob")
         ann, bob, eve, bare = (Session(node, user) for user in (
             "ann@a.org", "bob@a.org", "eve@b.org", "bob"))

@@ -85,17 +85,9 @@ static bool is_member(const struct access *access,
 	       (entry->negative && is_in_similar_group(access, typed));
 }
 
-/* Is it an "anyone" whose mailbox is across a border from the user? */
-static bool stops_at_border(const struct access *access, struct slice mailbox,
-			    const struct acl_entry *entry)
+static bool are_apart(const struct access *access, struct slice ours,
+		      struct slice theirs)
 {
-	struct slice theirs;
-	struct slice ours;
-
-	if (entry->negative || !slice_eq(entry->identifier, ANYONE))
-		return false;
-	theirs = names_domain(mailbox);
-	ours = domain_of_user(access->user);
 	if (theirs.len == 0)
 		theirs = access->default_domain;
 	if (ours.len == 0)
@@ -103,6 +95,21 @@ static bool stops_at_border(const struct access *access, struct slice mailbox,
 	return !letter_case_eq(ours, theirs) &&
 	       (domain_is_separate(access->txn, ours) ||
 		domain_is_separate(access->txn, theirs));
+}
+
+bool access_sees(const struct access *access, struct slice name)
+{
+	return !are_apart(access, domain_of_user(access->user),
+			  domain_of_user(name));
+}
+
+/* Is it an "anyone" whose mailbox is across a border from the user? */
+static bool stops_at_border(const struct access *access, struct slice mailbox,
+			    const struct acl_entry *entry)
+{
+	return !entry->negative && slice_eq(entry->identifier, ANYONE) &&
+	       are_apart(access, domain_of_user(access->user),
+			 names_domain(mailbox));
 }
 
 static bool needs_rewriting(const struct access *access,
@@ -316,4 +323,21 @@ struct slice access_qualify(const struct access *access, struct slice acl,
 			return typed;
 	return slice_str(arena_printf(arena, "%.*s@%.*s", SLICE_FMT(typed),
 				      SLICE_FMT(domain)));
+}
+
+bool access_crosses_border(const struct access *access, struct slice acl,
+			   struct slice typed)
+{
+	struct slice stored = acl_identifier_resolve(access->txn, typed,
+						     access->default_domain);
+	struct acl_entry entry;
+
+	if (acl_is_word(stored) ||
+	    (access_sees(access, typed) && access_sees(access, stored)))
+		return false;
+	while (acl_next(&acl, &entry))
+		if (!entry.negative && slice_eq(entry.identifier, stored))
+			return false;
+	return !domain_is_administered_by(access->txn, domain_of_user(stored),
+					  access->default_domain, access->user);
 }

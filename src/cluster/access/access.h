@@ -83,6 +83,16 @@ void access_add_group_identifiers(const struct access *access, struct buf *out);
 struct slice access_qualify(const struct access *access, struct slice acl,
 			    struct slice typed, struct arena *arena);
 
+/* False: a border is between the user and this name of a user or group. */
+bool access_sees(const struct access *access, struct slice name);
+
+/*
+ * Would an entry for `typed` begin a share across a border, with a domain that
+ * the user does not administer? The name need not exist.
+ */
+bool access_crosses_border(const struct access *access, struct slice acl,
+			   struct slice typed);
+
 /* Has the ACL an entry for a group? */
 bool access_names_groups(struct slice acl);
 

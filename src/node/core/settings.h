@@ -273,6 +273,7 @@ struct settings {
 	/* A new top-level folder gets a copy of INBOX's ACL. */
 	bool inherit_from_inbox;
 	bool private_implicit_folders; /* those made as a side effect */
+	bool share_across_domains;     /* users may, with separate ones */
 	bool strict_user_import;       /* refuses lines that may be misread */
 	bool require_search;           /* server/migrate/left_behind.h */
 

@@ -4,7 +4,7 @@
 #include "server/dav/schedule_address.h"
 
 #include "base/letter_case.h"
-#include "cluster/access/domains.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/backends.h"
 #include "cluster/directory/owned/profile.h"
 #include "cluster/directory/people.h"
@@ -36,13 +36,11 @@ static struct slice main_domain(const struct settings *settings)
 
 bool schedule_sees(const struct schedule_scope *scope, struct slice name)
 {
-	struct slice usual = user_names_default_domain(scope->settings);
-	struct slice ours = domain_of(scope->user, usual);
-	struct slice theirs = domain_of(name, usual);
+	const struct access access = { scope->txn, scope->user,
+				       user_names_default_domain(
+					       scope->settings) };
 
-	return letter_case_eq(ours, theirs) ||
-	       (!domain_is_separate(scope->txn, ours) &&
-		!domain_is_separate(scope->txn, theirs));
+	return access_sees(&access, name);
 }
 
 /* ---- from an address to a user ---- */

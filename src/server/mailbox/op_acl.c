@@ -131,6 +131,18 @@ const struct imap_op_type op_rights =
 
 /* ---- SETACL, DELETEACL ---- */
 
+/* A denial counts too: any entry must follow a rename of its user. */
+static bool is_forced(const struct acl_op *op, struct store_txn *txn,
+		      const struct directory_set_acl *typed)
+{
+	const struct access access = administration_access(op->op.access, txn);
+
+	return !op->op.access->loop->node->settings->share_across_domains &&
+	       typed->change != ACL_REMOVE && typed->entry.rights != 0 &&
+	       access_crosses_border(&access, op->found.acl,
+				     typed->entry.identifier);
+}
+
 static enum err plan_edit(struct acl_op *op, struct store_txn *txn)
 {
 	const struct imap_ask_set_acl *ask =
@@ -153,6 +165,11 @@ static enum err plan_edit(struct acl_op *op, struct store_txn *txn)
 
 	if (ask->change == IMAP_ACL_DELETE)
 		typed.entry.rights = 0;
+	if (is_forced(op, txn, &typed)) {
+		op->op.ask->why = "only an administrator can share with a "
+				  "separate domain";
+		return ERR_DENIED;
+	}
 	err = acl_edit_plan(txn, op->found.acl, &typed, default_domain(op),
 			    ask->ask.arena, &op->edit, &why);
 	if (err)

@@ -129,6 +129,11 @@ static bool with_addresses(const struct settings *settings)
 	       settings->sources.http.user_urls.count > 0;
 }
 
+static bool with_relay(const struct settings *settings)
+{
+	return settings->smtp.relay != NULL;
+}
+
 static bool with_dav(const struct settings *settings)
 {
 	return settings->dav.count + settings->davs.count > 0;

@@ -123,8 +123,8 @@ printf_like(3, 4) void filing_fail(struct filing *filing, size_t action,
 				   const char *fmt, ...);
 
 /* False: the action sends nothing. It has failed, or has set `refusal`. */
-bool filing_prepare_send(struct filing *filing, size_t action,
-			 struct mailgroup_send *send_r);
+bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
+			 size_t action, struct mailgroup_send *send_r);
 
 /* The mail for `forward_to`. After a failure the filing has ended. */
 void filing_prepare_forward(struct filing *filing, struct outbox_mail *mail_r);

@@ -207,7 +207,7 @@ static void plan_send(struct planning *p, size_t action)
 	struct filing *filing = p->filing;
 	struct mailgroup_send send;
 
-	if (!filing_prepare_send(filing, action, &send))
+	if (!filing_prepare_send(filing, p->folders.txn, action, &send))
 		return;
 	if (send.mail.kind != OUTBOX_REDIRECT || fits_home(p, action)) {
 		p->sends[p->send_count] = send;

@@ -4,6 +4,7 @@
 #include "base/base64.h"
 #include "base/log_event.h"
 #include "mail/header.h"
+#include "server/sieve/authors.h"
 #include "server/sieve/filing.h"
 #include "sieve/text.h"
 
@@ -98,12 +99,20 @@ static const char *make_redirect(struct filing *filing, struct slice to,
 	return NULL;
 }
 
-static bool prepare_redirect(struct filing *filing, size_t action,
+static bool prepare_redirect(struct filing *filing,
+			     const struct authors *authors, size_t action,
 			     struct outbox_mail *mail_r)
 {
 	struct slice to = filing->run.result.actions[action].redirect.address;
+	const char *forged = authors_find_forged(
+		authors, filing->run.result.actions[action].header);
 	const char *why = make_redirect(filing, to, mail_r);
 
+	if (!why && forged)
+		why = arena_printf(&filing->step_arena,
+				   "the edited field %s would speak for "
+				   "another person (sieve.restrict_from)",
+				   forged);
 	if (why)
 		filing_fail(filing, action, "cannot redirect to %.*s: %s",
 			    SLICE_FMT(to), why);
@@ -129,7 +138,7 @@ void filing_prepare_forward(struct filing *filing, struct outbox_mail *mail_r)
 
 /* False: there is nothing to send, or it is too large. */
 static bool compose(struct filing *filing, const struct sieve_action *action,
-		    struct outbox_mail *mail)
+		    struct slice from, struct outbox_mail *mail)
 {
 	const struct settings *settings = filing->run.node->settings;
 	struct sieve_reply_env env = {
@@ -137,6 +146,7 @@ static bool compose(struct filing *filing, const struct sieve_action *action,
 		.host = slice_str(settings->hostname),
 	};
 	struct sieve_message edited = filing->run.message;
+	struct sieve_action sent = *action;
 	struct buf unique = { 0 };
 	struct buf text = { 0 };
 
@@ -150,16 +160,19 @@ static bool compose(struct filing *filing, const struct sieve_action *action,
 	env.unique = buf_slice(&unique);
 	if (settings->sieve.postmaster)
 		env.postmaster = slice_str(settings->sieve.postmaster);
-	if (action->kind == SIEVE_VACATION)
-		sieve_compose_vacation(&action->vacation, &edited, &env, &text);
-	else if (action->kind == SIEVE_NOTIFY)
+	if (action->kind == SIEVE_VACATION) {
+		sent.vacation.from = from;
+		sieve_compose_vacation(&sent.vacation, &edited, &env, &text);
+	} else if (action->kind == SIEVE_NOTIFY) {
+		sent.notify.from = from;
 		sieve_compose_notify(
-			&action->notify,
+			&sent.notify,
 			user_run_address(&filing->run, &filing->step_arena),
 			&edited, &env, &text);
-	else
+	} else {
 		(void)sieve_compose_reject(&action->reject,
 					   &filing->run.message, &env, &text);
+	}
 	if (text.len <= OUTBOX_TEXT_MAX &&
 	    mail->recipient.len <= OUTBOX_ADDRESS_MAX)
 		mail->text = arena_slice(&filing->step_arena, buf_slice(&text));
@@ -168,7 +181,8 @@ static bool compose(struct filing *filing, const struct sieve_action *action,
 	return mail->text.len > 0;
 }
 
-static bool prepare_vacation(struct filing *filing, size_t action,
+static bool prepare_vacation(struct filing *filing,
+			     const struct authors *authors, size_t action,
 			     struct mailgroup_send *send_r)
 {
 	const struct sieve_action *vacation =
@@ -186,7 +200,9 @@ static bool prepare_vacation(struct filing *filing, size_t action,
 	if (!has_relay(filing))
 		filing_fail(filing, action,
 			    "cannot send a vacation reply: " NO_RELAY);
-	else if (!compose(filing, vacation, &send_r->mail))
+	else if (!compose(filing, vacation,
+			  authors_choose(authors, vacation->vacation.from),
+			  &send_r->mail))
 		filing_fail(filing, action,
 			    "cannot send a vacation reply: it is larger than "
 			    "%d bytes",
@@ -195,8 +211,8 @@ static bool prepare_vacation(struct filing *filing, size_t action,
 }
 
 /* Older nodes know it as a notice, which they send in the same way. */
-static bool prepare_notify(struct filing *filing, size_t action,
-			   struct outbox_mail *mail_r)
+static bool prepare_notify(struct filing *filing, const struct authors *authors,
+			   size_t action, struct outbox_mail *mail_r)
 {
 	const struct sieve_action *notify = &filing->run.result.actions[action];
 	bool known = node_has(filing->run.node, FEATURE_NOTIFICATIONS);
@@ -210,7 +226,8 @@ static bool prepare_notify(struct filing *filing, size_t action,
 	if (!has_relay(filing))
 		filing_fail(filing, action,
 			    "cannot send a notification: " NO_RELAY);
-	else if (!compose(filing, notify, mail_r))
+	else if (!compose(filing, notify,
+			  authors_choose(authors, notify->notify.from), mail_r))
 		filing_fail(filing, action,
 			    "cannot send a notification: it is larger than %d "
 			    "bytes",
@@ -235,24 +252,28 @@ static bool prepare_reject(struct filing *filing, size_t action,
 					.recipient = filing->return_path };
 	if ((fits && !filing->is_member &&
 	     filing->run.result.action_count == 1) ||
-	    !has_relay(filing) || !compose(filing, reject, mail_r))
+	    !has_relay(filing) || !compose(filing, reject, SLICE_NONE, mail_r))
 		filing->refusal = arena_printf(&filing->step_arena,
 					       "550 5.7.1 %s", buf_cstr(&text));
 	buf_fini(&text);
 	return !filing->refusal;
 }
 
-bool filing_prepare_send(struct filing *filing, size_t action,
-			 struct mailgroup_send *send_r)
+bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
+			 size_t action, struct mailgroup_send *send_r)
 {
+	const struct authors authors = { &filing->run, txn,
+					 &filing->step_arena };
+
 	*send_r = (struct mailgroup_send){ .seconds = 0 };
 	switch (filing->run.result.actions[action].kind) {
 	case SIEVE_REDIRECT:
-		return prepare_redirect(filing, action, &send_r->mail);
+		return prepare_redirect(filing, &authors, action,
+					&send_r->mail);
 	case SIEVE_VACATION:
-		return prepare_vacation(filing, action, send_r);
+		return prepare_vacation(filing, &authors, action, send_r);
 	case SIEVE_NOTIFY:
-		return prepare_notify(filing, action, &send_r->mail);
+		return prepare_notify(filing, &authors, action, &send_r->mail);
 	case SIEVE_REJECT:
 		return prepare_reject(filing, action, &send_r->mail);
 	case SIEVE_STORE:

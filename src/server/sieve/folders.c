@@ -64,6 +64,22 @@ enum err folders_name(const struct namespace_view *view, struct store_txn *txn,
 	return names_explain(buf_slice(name), why);
 }
 
+/* An error must not show which users a separate domain has. */
+static bool is_hidden(const struct folders *folders,
+		      const struct directory_mailbox *mailbox)
+{
+	const struct access access = { folders->txn, folders->user,
+				       user_names_default_domain(
+					       folders->settings) };
+	struct buf owner = { 0 };
+	bool hidden = names_add_owner(mailbox->name, &owner) &&
+		      !access_sees(&access, buf_slice(&owner)) &&
+		      folders_rights(folders, mailbox) == 0;
+
+	buf_fini(&owner);
+	return hidden;
+}
+
 static enum err find_utf8(const struct folders *folders, struct slice name,
 			  struct folder *folder_r)
 {
@@ -87,7 +103,8 @@ static enum err find_utf8(const struct folders *folders, struct slice name,
 	if (err)
 		return ERR_INVALID;
 	if (!directory_mailbox_find(folders->txn, folder_r->name,
-				    &folder_r->mailbox))
+				    &folder_r->mailbox) ||
+	    is_hidden(folders, &folder_r->mailbox))
 		return ERR_NOTFOUND;
 	return check_access(folders, folder_r);
 }

@@ -11,6 +11,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/sieve/filing.h \
 	src/server/sieve/filing_plan.c \
 	src/server/sieve/filing_send.c \
+	src/server/sieve/authors.c src/server/sieve/authors.h \
 	src/server/sieve/folders.c \
 	src/server/sieve/folders.h \
 	src/server/sieve/redirect_return.c \

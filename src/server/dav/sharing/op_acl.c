@@ -94,10 +94,15 @@ static enum err refuse_identifier(struct dav_op *op)
 static enum err resolve(struct dav_op *op, struct store_txn *txn,
 			struct slice acl, struct slice *identifier)
 {
-	struct slice domain = dav_op_access(op, txn).default_domain;
-	struct slice name = acl_identifier_resolve(txn, *identifier, domain);
+	const struct access access = dav_op_access(op, txn);
+	struct slice name =
+		acl_identifier_resolve(txn, *identifier, access.default_domain);
 	struct directory_user user;
 
+	if (!op->caller->admin && !op->node->settings->share_across_domains &&
+	    !is_listed(acl, name) &&
+	    access_crosses_border(&access, acl, *identifier))
+		return refuse_identifier(op);
 	*identifier = arena_slice(op->arena, name);
 	if (!acl_check_identifier(name) &&
 	    (slice_eq(name, SLICE_LIT("anyone")) || is_listed(acl, name) ||
