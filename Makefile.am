@@ -18,7 +18,8 @@
 
 ACLOCAL_AMFLAGS = -I m4
 # The tarball has all that git tracks; test/dist compares the two.
-EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format .clang-tidy \
+EXTRA_DIST = LICENSE README.md ARCHITECTURE.md SECURITY.md \
+	.clang-format .clang-tidy \
 	src/LAYERS autogen.sh quickstart packages tools/install bench etc \
 	test/check.py test/check_selftest test/plan test/runner \
 	test/lint test/lint_exempt test/lint_requirements.txt \

@@ -330,7 +330,8 @@ These commands need no running daemon.
 
 ## Nodes
 
-These commands can be run on any node. Where _name_ is optional, the default is
+Run these commands on a master (see *enforce-roles*). Any node can drain itself,
+leave, or rotate its key. Where _name_ is optional, the default is
 the local node.
 
 *token create* _name_ [*--roles* _roles_] [*--zone* _zone_] [*--weight* _n_] [*--life* _time_]
@@ -422,12 +423,17 @@ the local node.
 	only from nodes with a lower number, and restores its *cluster_address*
 	immediately.
 
-*enforce-roles* *on*|*off*
+*enforce-roles* *strict*|*on*|*off*
 	While this is on, a node without the role frontend admits only proxies and
 	administrators over IMAP, and logs other users out. Nodes then connect only to
 	masters, frontends to backends, and backends to those with which they share a
 	mail group. It is on in a new cluster, and off in one that was created below
 	feature level 6. *status --json* shows it as *roles_enforced*.
+
+	*strict* includes *on*. Only masters then change members, mail groups, tokens,
+	administrators and proxies. A witness can neither administer the cluster nor
+	read mail, even where this page says "any node". Only *off* ends it. A cluster
+	that was created at feature level 22 or later is strict (*roles_strict*).
 
 *upgrade hold*
 	Keep the cluster's feature level even when all nodes run a newer release, so

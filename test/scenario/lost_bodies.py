@@ -229,7 +229,7 @@ def a_sole_voter_reads_its_bodies_when_another_node_plans():
         until(lambda: murders.leader(0) is other, voter.diagnosis)
         assert murders.leader(1) is voter
         corrupt(voter)
-        voter.ctl("group", "set", "1", "--replicas", "1")
+        other.ctl("group", "set", "1", "--replicas", "1")
         murders.settle()
         assert mail_of(voter) == MAIL
 

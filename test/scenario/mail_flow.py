@@ -133,7 +133,7 @@ def each_threshold_warns_once():
 def a_shared_tree_has_one_quota():
     front.user("sam")
     front.user("boss")
-    front.ctl("user", "set", "boss", "--admin")
+    site[0].ctl("user", "set", "boss", "--admin")
     for name in "news", "news.old":
         front.ctl("mailbox", "create", name)
         front.ctl("mailbox", "acl", name, "anyone", "lrswipa")

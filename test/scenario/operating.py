@@ -88,7 +88,7 @@ def nodes_are_what_they_are_told_to_be():
         first.ctl("demote", "n1")
         until(lambda: len(masters(nodes) - {"n1"}),
               accept=lambda found: found == 1)
-        first.ctl("promote", "n1")
+        nodes[1].ctl("promote", "n1")
         for words, why in ((("--roles", "cook"), "roles must be"),
                            (("--zone", "a b"), "--zone needs"),
                            (("--weight", "x"), "--weight needs"),

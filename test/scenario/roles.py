@@ -141,6 +141,9 @@ SMALL = layouts.Layout("discrete", {
 def a_token_from_a_frontend_works_behind_the_firewall():
     with layouts.Site(SMALL) as site:
         node = site.add("f2", "frontend")
+        for state in "off", "on":
+            site[0].ctl("enforce-roles", state)
+        site.settle()
         site.join(node, site.named("f1"))
         site.settle()
         linked = {link["node"] for link in node.status()["links"] if link["up"]}

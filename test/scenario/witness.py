@@ -174,12 +174,12 @@ def jobs_do_not_expect_bodies_on_a_witness():
         await_well(nodes)
         nodes.settle()
         assert w.verify()["messages"] == len(mail)
+        a.ctl("enforce-roles", "off")
         a.ctl("user", "move", "john", "2")
         backup = os.path.join(w.folder, "backup")
         w.ctl("backup", backup)
         w.ctl("backup", "verify", backup)
         refused(w, "full node", "recover", "bodies")
-        a.ctl("enforce-roles", "off")
         with contextlib.suppress(imaplib.IMAP4.error):
             w.imap("john")
             w.fail("a user has logged in at a witness")

@@ -190,6 +190,7 @@ def a_witness_needs_full_nodes():
             site[0].ctl("node", "set", node.name, "--zone", zone)
         site[0].ctl("group", "set", "1", "--zones", "a,b")
         refused("zones of group 1", "node", "set-roles", "n2", "witness")
+        site[0].ctl("enforce-roles", "off")
         site[0].ctl("demote", "n1")
         site[0].ctl("demote", "n2")
         refused("last active master", "node", "set-roles", "n3", "witness")

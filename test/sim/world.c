@@ -436,16 +436,20 @@ static bool are_obeyed(struct world *world unused_arg, void *arg unused_arg)
 	return orders == 0;
 }
 
-/* As an operator does: again, while the directory has no majority. */
+/* As an operator does: again, until a master with a majority replies. */
 static void insist(struct world *world, const char *cmd, const char *args)
 {
 	uint64_t end_us = sim_now_us() + ASK_MS * SIM_MS;
 	bool again = true;
+	unsigned asked = 1;
 
 	while (again && sim_now_us() < end_us) {
-		char *answer = world_ask(world, 1, cmd, args);
+		char *answer = world_ask(world, asked, cmd, args);
+		bool denied = answer && strstr(answer, "\"DENIED\"");
 
-		again = !answer || strstr(answer, "\"UNAVAILABLE\"");
+		if (denied || (!answer && asked != 1))
+			asked = asked % world->count + 1;
+		again = !answer || denied || strstr(answer, "\"UNAVAILABLE\"");
 		mem_free(answer);
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 )
 
@@ -128,7 +129,9 @@ func (c *Cluster) askOther(ctx context.Context, n *Node, words ...string) (out [
 		for _, member := range c.Members() {
 			if member != n && member.Running() && !member.Paused() {
 				out, err = member.Ctl(ctx, "", words...)
-				break
+				if err == nil || !strings.Contains(string(out)+err.Error(), "use a master") {
+					break
+				}
 			}
 		}
 		return err

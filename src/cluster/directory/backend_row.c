@@ -165,8 +165,8 @@ void directory_old_login_fields(struct codec *codec,
 	codec_bool(codec, &login->refused);
 }
 
-static void account_fields(struct codec *codec,
-			   struct directory_account *account)
+void directory_account_fields(struct codec *codec,
+			      struct directory_account *account)
 {
 	directory_backend_name_field(codec, &account->backend);
 	codec_bool(codec, &account->proxy);
@@ -182,7 +182,7 @@ static bool account_end(struct store_txn *txn, struct codec *codec,
 {
 	struct directory_account account = { .user = user };
 
-	account_fields(codec, &account);
+	directory_account_fields(codec, &account);
 	if (!row_end(txn, codec))
 		return false;
 	*account_r = account;
@@ -230,7 +230,7 @@ void directory_account_row_put(struct store_txn *txn, struct buf *scratch,
 		return;
 	}
 	codec = row_begin(scratch);
-	account_fields(&codec, &fields);
+	directory_account_fields(&codec, &fields);
 	row_put(txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key), &codec);
 }
 

@@ -38,4 +38,8 @@ void directory_account_row_put(struct store_txn *txn, struct buf *scratch,
 void directory_verify_backends(struct store_txn *txn,
 			       struct findings *findings);
 
+/* The value of an account's row. */
+void directory_account_fields(struct codec *codec,
+			      struct directory_account *account);
+
 #endif

@@ -29,6 +29,14 @@ bool roles_are_enforced(struct store_txn *txn)
 	return directory_setting_find(txn, SLICE_LIT(ROLES_SETTING), &value);
 }
 
+bool roles_are_strict(struct store_txn *txn)
+{
+	struct slice value;
+
+	return directory_setting_find(txn, SLICE_LIT(ROLES_SETTING), &value) &&
+	       slice_eq(value, SLICE_LIT(ROLES_SETTING_STRICT));
+}
+
 bool roles_admit_users(struct store_txn *txn, uint32_t node)
 {
 	struct directory_member member;

@@ -18,6 +18,7 @@
 /* A setting of the directory. The roles are enforced while it is set. */
 #define ROLES_SETTING "enforce_roles"
 #define ROLES_SETTING_ON "on"
+#define ROLES_SETTING_STRICT "strict" /* from FEATURE_TRUST_BY_ROLE */
 
 /* A witness has exactly these roles. It is shown as "witness" alone. */
 #define ROLES_WITNESS                                     \
@@ -37,6 +38,9 @@ uint32_t roles_group_place(struct store_txn *txn,
 			   const struct directory_group *group);
 
 bool roles_are_enforced(struct store_txn *txn);
+
+/* Do they also limit what a member may propose and read (trust.h)? */
+bool roles_are_strict(struct store_txn *txn);
 
 /* May users who are neither proxies nor administrators log in at `node`? */
 bool roles_admit_users(struct store_txn *txn, uint32_t node);

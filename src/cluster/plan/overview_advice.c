@@ -73,11 +73,29 @@ static void advise_roles(const struct plan_cluster *cluster, struct buf *out)
 				 "and administrators can log in\n");
 }
 
+static void advise_trust(const struct plan_cluster *cluster, struct buf *out)
+{
+	if (cluster->roles_strict ||
+	    !level_has(cluster->feature_level, FEATURE_TRUST_BY_ROLE))
+		return;
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *member = &cluster->members[i];
+
+		if (member->state == DIRECTORY_MEMBER_REMOVED ||
+		    (roles_shown(member->roles) & DIRECTORY_ROLE_MASTER))
+			continue;
+		buf_add_str(out, "every node can administer the cluster; see "
+				 "`murderctl help enforce-roles`\n");
+		return;
+	}
+}
+
 void overview_advice(const struct plan_cluster *cluster,
 		     const struct overview_health *health, struct buf *out)
 {
 	advise_unreachable(cluster, health->stopped == 0, out);
 	advise_roles(cluster, out);
+	advise_trust(cluster, out);
 	plan_describe_readers(cluster, out);
 	upgrade_describe(cluster, out);
 }

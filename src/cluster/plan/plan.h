@@ -164,6 +164,7 @@ struct plan_cluster {
 	unsigned group_count;
 	bool transferring;        /* a leadership is being handed over */
 	bool roles_enforced;      /* roles.h */
+	bool roles_strict;        /* likewise */
 	bool level_held;          /* upgrade.h */
 	bool three_voters;        /* PLACEMENT_THREE_VOTERS */
 	struct slice leader_zone; /* preferred; empty: none */

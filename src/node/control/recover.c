@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/lost_nodes.h"
+#include "node/core/trust/trust.h"
 #include "raft/replica/replica_recover.h"
 #include "node/core/node.h"
 #include "node/core/roster.h"
@@ -373,9 +374,13 @@ static bool change_self(struct recover *recover, struct store_txn *txn)
 	struct directory_member_set command = {
 		.fields = DIRECTORY_MEMBER_ROLES,
 	};
+	const struct node *node = recover->node;
+	struct replica_status status;
 
-	if (!directory_member_find(txn, recover->node->identity.node,
-				   &command.member) ||
+	replica_get_status(node_directory(node), &status);
+	if (!status.leader && trust_of(node, node->identity.node) != TRUST_FULL)
+		return false; /* a master is left, and would refuse it */
+	if (!directory_member_find(txn, node->identity.node, &command.member) ||
 	    (command.member.roles & DIRECTORY_ROLE_MASTER) != 0)
 		return false;
 	command.member.roles |= DIRECTORY_ROLE_MASTER;

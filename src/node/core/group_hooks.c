@@ -10,6 +10,7 @@
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "node/core/restart/removed.h"
+#include "node/core/trust/trust.h"
 #include "raft/replica/divergence/divergence.h"
 
 /* ---- what the replicas tell ---- */
@@ -129,6 +130,20 @@ static uint32_t hook_level(void *arg)
 	const struct node_group *group = arg;
 
 	return node_feature_level(group->node);
+}
+
+static enum err hook_admit(void *arg, uint32_t from,
+			   const struct command *command)
+{
+	const struct node_group *group = arg;
+	enum err err =
+		trust_check_proposal(group->node, from, group->number, command);
+
+	if (err == ERR_DENIED)
+		LOG_WARN("group %u: refused a command of kind %u from node %u: "
+			 "its roles do not allow it",
+			 group->number, command->kind, from);
+	return err;
 }
 
 static void hook_news(void *arg, struct replica *replica unused_arg)
@@ -268,5 +283,6 @@ struct replica_hooks group_hooks_of(struct node_group *group)
 		.led = hook_led,
 		.news = hook_news,
 		.level = hook_level,
+		.admit = hook_admit,
 	};
 }

@@ -35,6 +35,8 @@
 #include "node/core/settings.h"
 #include "store/body.h"
 
+#define NODE_ID_MAX 65536 /* DIRECTORY_NODES_MAX */
+
 /* Groups of which a node may have had a replica since it was started. */
 #define NODE_GROUPS_MAX IDENTITY_GROUPS_MAX_HERE
 
@@ -203,6 +205,9 @@ struct node {
 	atomic_bool stopping;
 	atomic_bool outbound_off; /* nothing is sent to other servers */
 	bool stopped;             /* regularly: what is kept may be whole */
+
+	/* enum trust of each member, by its id (trust.h) */
+	_Atomic uint8_t trust[NODE_ID_MAX + 1];
 };
 
 /* Group in place `i` of this node's. Any thread. */

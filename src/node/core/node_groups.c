@@ -24,6 +24,7 @@
 #include "io/read_guard.h"
 #include "node/core/body_volume.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/trust/trust.h"
 #include "raft/net/thrift.h"
 #include "raft/replica/witness/replica_witness.h"
 #include "raft/wal/wal_record.h"
@@ -173,6 +174,7 @@ static void group_set_replica(struct node_group *group, struct replica *replica)
 		replica_enable_audit(replica);
 	} else if (env && !store_read_begin(env, &txn)) {
 		node->is_witness = roles_is_witness(txn, node->identity.node);
+		trust_load(node, txn);
 		store_end(&txn);
 	}
 	if (node->is_witness)

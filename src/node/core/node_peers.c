@@ -23,6 +23,7 @@
 #include "node/core/remotes.h"
 #include "node/core/restart/removed.h"
 #include "node/core/roster.h"
+#include "node/core/trust/trust.h"
 
 #define SOFTWARE "Murder " PACKAGE_VERSION
 
@@ -394,6 +395,7 @@ static void look_at_members(struct task *task)
 	}
 	if (store_read_begin(env, &txn))
 		return;
+	trust_load(node, txn);
 	read_members(node, txn);
 	store_end(&txn);
 }

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/trust/trust.h"
 #include "raft/apply/slots.h"
 #include "node/jobs/claim_run.h"
 #include "node/core/id_set.h"
@@ -230,7 +231,7 @@ static bool leads(const struct node_group *group)
 	struct replica_status status;
 
 	replica_get_status(group->replica, &status);
-	return status.leader;
+	return status.leader && !trust_only_votes(group->node);
 }
 
 /* The next one that this node leads. */

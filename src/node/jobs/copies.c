@@ -18,6 +18,7 @@
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/node.h"
+#include "node/core/trust/trust.h"
 
 #define COPIES_FIRST_MS 1000         /* after the start, or a first failure */
 #define COPIES_AGAIN_MS (600 * 1000) /* between rounds */
@@ -249,7 +250,8 @@ static void caught_up(struct read_index *read)
 
 static void group_next(struct copies *copies)
 {
-	if (copies->stopped || copies->place >= copies->node->group_count) {
+	if (copies->stopped || copies->place >= copies->node->group_count ||
+	    trust_only_votes(copies->node)) {
 		round_end(copies);
 		return;
 	}

@@ -21,6 +21,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/share_seen.h"
+#include "node/core/trust/trust.h"
 #include "raft/apply/slots.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
@@ -629,6 +630,15 @@ static void begin(struct intents *intents)
 	}
 }
 
+/* A witness that leads the directory may be the only node that is left. */
+static bool may_work(const struct node *node)
+{
+	struct replica_status status;
+
+	replica_get_status(node_directory(node), &status);
+	return status.leader || !trust_only_votes(node);
+}
+
 static void looked(struct read_index *read)
 {
 	struct intents *intents = read->owner;
@@ -641,7 +651,7 @@ static void looked(struct read_index *read)
 		round_end(intents);
 		return;
 	}
-	found = find_due(intents, txn);
+	found = may_work(intents->node) && find_due(intents, txn);
 	if (store_txn_error(txn))
 		found = false;
 	store_end(&txn);

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "node/core/node.h"
+#include "node/core/trust/trust.h"
 #include "node/jobs/user_move_run.h"
 
 #define LOOK_MS 500
@@ -62,7 +63,7 @@ static bool leads(const struct node *node, uint32_t group)
 	if (!replica || !node_proposer(node, group))
 		return false;
 	replica_get_status(replica, &status);
-	return status.leader;
+	return status.leader && !trust_only_votes(node);
 }
 
 static void start_runner(struct user_moves *moves,

@@ -87,6 +87,13 @@ struct replica_hooks {
 	/* Its own health (replica_get_health) changed in a way that matters. */
 	void (*news)(void *arg, struct replica *replica);
 
+	/*
+	 * Does the leader take this command from another node? Its body has not
+	 * been checked yet. Errors are of OUTCOME_NOT_DONE. NULL: it takes all.
+	 */
+	enum err (*admit)(void *arg, uint32_t node,
+			  const struct command *command);
+
 	/* The cluster's feature level. NULL: 0. */
 	uint32_t (*level)(void *arg);
 

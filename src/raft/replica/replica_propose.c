@@ -299,8 +299,15 @@ static bool may_speak_for(uint64_t from, const struct op_id *op)
 static enum err take_command(struct replica *replica, uint64_t from,
 			     const struct command *command)
 {
-	if (!may_speak_for(from, &command->op))
-		return ERR_DENIED;
+	const struct replica_hooks *hooks = &replica->options.hooks;
+	uint32_t node = (uint32_t)(from >> 32);
+	enum err err =
+		may_speak_for(from, &command->op) ? ERR_NONE : ERR_DENIED;
+
+	if (!err && hooks->admit && node != replica->options.raft_id >> 32)
+		err = hooks->admit(hooks->arg, node, command);
+	if (err)
+		return err;
 	if (replica_is_full_for(replica, command->kind, command->body))
 		return ERR_FULL;
 	return foreign_add(&replica->foreign, from, command);

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "node/core/trust/trust.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_command.h"
@@ -191,12 +192,16 @@ void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 		.err = err,
 		.unknown = call->unknown || call->flow.unknown,
 	};
+	const char *advice =
+		err == ERR_DENIED ? trust_advice(call->node) : NULL;
 	struct buf text = { 0 };
 	va_list args;
 
 	va_start(args, fmt);
 	buf_vprintf(&text, fmt, args);
 	va_end(args);
+	if (advice)
+		buf_printf(&text, "; %s", advice);
 	reply.text = buf_slice(&text);
 	end(call, &reply);
 	buf_fini(&text);

@@ -111,11 +111,12 @@ static enum err put_number(struct init_op *op, const char *setting,
 	return err;
 }
 
-static enum err turn_on(struct init_op *op, const char *setting)
+static enum err put_text(struct init_op *op, const char *setting,
+			 const char *text)
 {
 	const struct directory_setting_put command = {
 		.name = slice_str(setting),
-		.value = SLICE_LIT(ROLES_SETTING_ON),
+		.value = slice_str(text),
 	};
 
 	return directory_setting_put_encode(&command,
@@ -139,11 +140,15 @@ static enum err find_missing(struct flow *flow, struct store_txn *txn)
 				  op->node->settings->mail_groups);
 	if (level_has(member.feature_level, FEATURE_ROLES) &&
 	    !roles_are_enforced(txn))
-		return turn_on(op, ROLES_SETTING);
+		return put_text(
+			op, ROLES_SETTING,
+			level_has(member.feature_level, FEATURE_TRUST_BY_ROLE)
+				? ROLES_SETTING_STRICT
+				: ROLES_SETTING_ON);
 	if (level_has(member.feature_level, FEATURE_MEMORY_LIMIT) &&
 	    !directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
 				    &value))
-		return turn_on(op, MEMORY_DEFAULT_SETTING);
+		return put_text(op, MEMORY_DEFAULT_SETTING, "on");
 	if (level_has(member.feature_level, FEATURE_CREATED_LEVEL) &&
 	    !new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL)))
 		return put_number(op, NEW_DEFAULTS_SETTING,

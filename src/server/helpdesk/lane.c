@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "imap/search.h"
 #include "node/core/node.h"
+#include "node/core/trust/trust.h"
 #include "server/helpdesk/items.h"
 #include "server/mailbox/imap_op.h"
 
@@ -482,7 +483,10 @@ static void mailbox_ended(struct flow *flow)
 {
 	struct lane *lane = flow->owner;
 
-	if (flow->err && flow->err != ERR_GONE && flow->err != lane->page.err)
+	if (flow->err == ERR_UNAVAILABLE && trust_only_votes(flow->node))
+		note_failure(lane, ERR_DENIED, trust_advice(flow->node));
+	else if (flow->err && flow->err != ERR_GONE &&
+		 flow->err != lane->page.err)
 		note_failure(lane, flow->err,
 			     flow->err == ERR_UNAVAILABLE
 				     ? LANE_UNAVAILABLE

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "io/clock.h"
 #include "node/core/node.h"
+#include "node/core/trust/trust.h"
 #include "server/conn/meters.h"
 #include "server/conn/server.h"
 #include "server/lmtp/alias_retry.h"
@@ -84,16 +85,29 @@ static void defer_if_outvoted(const struct lmtp_link *link,
 	recipient->reply = "451 4.3.5 " MAJORITY_DIFFERS;
 }
 
+/* The peers would refuse the delivery, and the MTA must keep the message. */
+static void defer_on_witness(const struct lmtp_link *link,
+			     struct lmtp_ask_recipient *recipient)
+{
+	if (!trust_only_votes(link->loop->node))
+		return;
+	recipient->ask.err = ERR_UNAVAILABLE;
+	recipient->reply = "451 4.3.2 This node is a witness; use another node";
+}
+
 static void count_and_answer(void *session, uint64_t now_ms, void *arg)
 {
 	const struct lmtp_link *link = container_of(lmtp_session_port(session),
 						    struct lmtp_link, port);
 	struct lmtp_ask *ask = arg;
 
-	if (ask->kind == LMTP_ASK_RECIPIENT)
-		defer_if_outvoted(
-			link,
-			container_of(ask, struct lmtp_ask_recipient, ask));
+	if (ask->kind == LMTP_ASK_RECIPIENT) {
+		struct lmtp_ask_recipient *recipient =
+			container_of(ask, struct lmtp_ask_recipient, ask);
+
+		defer_if_outvoted(link, recipient);
+		defer_on_witness(link, recipient);
+	}
 	if (ask->kind == LMTP_ASK_DELIVER)
 		count_deliveries(
 			link, container_of(ask, struct lmtp_ask_deliver, ask));

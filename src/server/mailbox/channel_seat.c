@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/access/access.h"
+#include "node/core/trust/trust.h"
 #include "proxy/channel_fields.h"
 #include "server/conn/capacity.h"
 #include "server/mailbox/mail_service.h"
@@ -430,7 +431,8 @@ static bool may_bring_users(const struct node *node, uint32_t peer)
 
 	if (peer == node->identity.node)
 		return true;
-	if (!node_read_begin(node, 0, &txn))
+	if (trust_of(node, peer) == TRUST_WITNESS ||
+	    !node_read_begin(node, 0, &txn))
 		return false;
 	may = directory_member_find(txn, peer, &member) &&
 	      member.state != DIRECTORY_MEMBER_REMOVED && !store_txn_error(txn);

@@ -1,10 +1,11 @@
 /*
  * Answering the queries of other nodes, on the bulk loop. query.c describes the
- * stream. Any member may send a query, as any member may open a channel for an
- * administrator.
+ * stream. A member that may open a channel for an administrator may send any
+ * query.
  */
 #include "base/mem.h"
 #include "base/pack.h"
+#include "node/core/trust/trust.h"
 #include "node/mesh/streams.h"
 #include "server/conn/server.h"
 #include "server/query/query_local.h"
@@ -140,6 +141,9 @@ static void guest_accept(const struct served *served,
 	query->user = is_backup ? 0 : unpack_u64(&in);
 	if (!unpack_end(&in))
 		guest_refuse(guest, ERR_SYNTAX);
+	else if (trust_of(served->node, peer_stream_node(stream)) ==
+		 TRUST_WITNESS)
+		guest_refuse(guest, ERR_DENIED);
 	else if (!query->handler)
 		guest_refuse(guest, ERR_VERSION);
 	else

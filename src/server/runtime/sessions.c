@@ -12,6 +12,7 @@
 #include "node/core/admin_string.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/core/trust/trust.h"
 #include "server/conn/dialog.h"
 #include "server/login/client_login.h"
 #include "server/login/login_route.h"
@@ -168,7 +169,8 @@ void sessions_on_question(struct node *node, uint32_t from,
 	page.loop = unpack_u32(&in);
 	page.after = unpack_u64(&in);
 	if (!unpack_ok(&in) || page.loop >= server->loop_count ||
-	    (page.kick && user.len == 0) || node->stopping ||
+	    (page.kick && user.len == 0) ||
+	    trust_of(node, from) == TRUST_WITNESS || node->stopping ||
 	    server->sessions->pages >= PAGES_MAX)
 		return;
 	if (user.len > 0)

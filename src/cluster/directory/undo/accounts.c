@@ -123,6 +123,36 @@ bool undo_keeps_account(struct store_txn *txn,
 	       undo_user_is_removed(txn, intent->root);
 }
 
+static bool gives_privileges(const struct undo_row *row)
+{
+	struct codec codec =
+		codec_decoder(slice_from(row->bytes, row->second), NULL);
+	struct roster_entry entry = { .kind = ROSTER_ALIAS };
+	struct directory_account account = { .admin = false };
+
+	if (row->first == DIRECTORY_TABLE_BY_USER)
+		roster_entry_fields(&codec, &entry);
+	if (row->first == DIRECTORY_TABLE_ACCOUNT)
+		directory_account_fields(&codec, &account);
+	return row->first == DIRECTORY_TABLE_GRANT ||
+	       entry.kind == ROSTER_DOMAIN || account.admin || account.proxy;
+}
+
+bool undo_keeps_privileges(struct store_txn *txn, uint64_t intent)
+{
+	struct directory_intent purge;
+	struct undo_row row;
+	uint64_t number = 0;
+
+	if (!directory_intent_find(txn, intent, &purge))
+		return false;
+	while (undo_row_next(txn, undo_key(UNDO_SAVED, purge.root), &number,
+			     &row))
+		if (gives_privileges(&row))
+			return true;
+	return false;
+}
+
 void undo_account_release(struct directory_apply *a,
 			  const struct directory_intent *intent)
 {

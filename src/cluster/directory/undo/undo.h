@@ -56,6 +56,9 @@ enum undo_ownership undo_ownership_of(struct store_txn *txn,
 bool undo_keeps_account(struct store_txn *txn,
 			const struct directory_intent *intent);
 
+/* Would USER_UNDELETE bring back an administrator, a proxy or a server? */
+bool undo_keeps_privileges(struct store_txn *txn, uint64_t intent);
+
 /* ---- what cannot return ---- */
 
 /* A point in the past. With neither field, nothing has changed since. */

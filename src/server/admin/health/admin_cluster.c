@@ -479,6 +479,8 @@ static void looked(struct admin_call *call)
 				    json_boolean(view->cluster.level_held));
 		json_object_set_new(state->result, "roles_enforced",
 				    json_boolean(view->cluster.roles_enforced));
+		json_object_set_new(state->result, "roles_strict",
+				    json_boolean(view->cluster.roles_strict));
 		json_object_set_new(state->result, "managers",
 				    plan_json(&view->plan));
 	}

@@ -25,6 +25,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/removal.h"
+#include "node/core/trust/trust.h"
 #include "server/admin/repair/admin_loss.h"
 #include "node/control/reports.h"
 #include "node/core/cluster_clock.h"
@@ -526,7 +527,12 @@ static void begin(struct admin_call *call, bool only_look)
 
 void admin_node_remove(struct admin_call *call)
 {
-	begin(call, false);
+	/* The leader cannot tell this from the removal that `recover` makes. */
+	if (trust_of(call->node, call->node->identity.node) != TRUST_FULL)
+		admin_fail(call, ERR_DENIED, "remove: %s",
+			   err_text(ERR_DENIED));
+	else
+		begin(call, false);
 }
 
 void admin_node_remove_look(struct admin_call *call)
