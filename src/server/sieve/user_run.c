@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "cluster/access/access.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/roster.h"
 #include "io/disk.h"
@@ -152,6 +153,17 @@ static enum err metadata(void *arg, struct slice mailbox, struct slice name,
 		       : ERR_NOTFOUND;
 }
 
+/* A script must not learn which names a separate domain has. */
+static bool may_know(const struct user_run *run, struct slice address)
+{
+	const struct access access = {
+		run->txn, run->user, user_names_default_domain(run->settings)
+	};
+
+	return slice_eq_nocase(address, run->message.recipient) ||
+	       access_sees(&access, address);
+}
+
 static size_t name_length(void *arg, struct slice local, struct slice domain)
 {
 	const struct folders *folders = &((const struct running *)arg)->folders;
@@ -166,7 +178,8 @@ static size_t name_length(void *arg, struct slice local, struct slice domain)
 	if (domain.len > 0)
 		buf_printf(&address, "@%.*s", SLICE_FMT(domain));
 	if (recipient_find(folders->settings, folders->txn, buf_slice(&address),
-			   &found))
+			   &found) &&
+	    may_know(((const struct running *)arg)->run, buf_slice(&address)))
 		len = local.len - found.detail.len -
 		      (found.detail.data != NULL);
 	buf_fini(&address);
