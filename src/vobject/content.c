@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+#include "base/sandbox/planted.h"
+
 #define FOLD_WIDTH 75 /* bytes, RFC 5545 3.1 */
 
 bool vproblem(struct vobject_problem *problem, const char *precondition,
@@ -39,6 +41,7 @@ bool vname_in(struct slice word, const char *words)
 
 struct vreader vreader_of(struct slice text)
 {
+	PLANTED_BUG("calendar", text);
 	if (slice_has_prefix(text, SLICE_LIT("\xef\xbb\xbf")))
 		text = slice_from(text, 3);
 	return (struct vreader){ .rest = text };

@@ -79,6 +79,11 @@ must_use enum err vobject_join_stream(struct vobject_join *join,
 /* Memory for the names of a streamed file's time zones: about 10,000. */
 #define VOBJECT_JOIN_ZONES_BYTES (1u << 20)
 
+/* What a stream has to remember as bytes, and a new join that goes on with it.
+ */
+void vobject_join_pack(const struct vobject_join *join, struct buf *out);
+struct vobject_join *vobject_join_unpack(struct slice bytes);
+
 /* `*joinp` may be NULL. */
 void vobject_join_free(struct vobject_join **joinp);
 

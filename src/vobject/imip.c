@@ -6,6 +6,7 @@
 #include "base/base64.h"
 #include "base/digest.h"
 #include "base/printable.h"
+#include "base/sandbox/planted.h"
 #include "base/unicode.h"
 #include "mail/date.h"
 #include "mail/decode.h"
@@ -199,6 +200,7 @@ enum err imip_write(const struct itip_message *message, int64_t now_s,
 	const struct vprop *sender = NULL;
 	struct buf text = { 0 };
 
+	PLANTED_BUG("invitation", message->text);
 	while (event != NULL && (VNAME_IS(event->name, "VTIMEZONE") ||
 				 !(sender = vcomp_prop(event, role))))
 		event = event->next;

@@ -12,6 +12,7 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
+#include "base/pack.h"
 #include "vobject/calendar.h"
 #include "vobject/fix.h"
 #include "vobject/personal.h"
@@ -157,6 +158,35 @@ enum err vobject_join_stream(struct vobject_join *join, struct slice text,
 	buf_fini(&join->items);
 	buf_fini(&join->scratch);
 	return err;
+}
+
+void vobject_join_pack(const struct vobject_join *join, struct buf *out)
+{
+	for (const struct joined_zone *z = join->zones; z != NULL;
+	     z = z->next) {
+		pack_bytes(out, z->name);
+		pack_var(out, z->tzid.len); /* the name starts with it */
+		buf_add_slice(out, sha256_slice(&z->hash));
+	}
+}
+
+struct vobject_join *vobject_join_unpack(struct slice bytes)
+{
+	struct vobject_join *join = vobject_join_new();
+	struct unpack in = unpack_of(bytes);
+
+	for (struct joined_zone **at = &join->zones;; at = &(*at)->next) {
+		struct slice name = unpack_bytes(&in, SIZE_MAX);
+		size_t len = (size_t)unpack_var(&in, name.len);
+		struct slice hash = unpack_raw(&in, SHA256_SIZE);
+
+		if (!unpack_ok(&in))
+			return join;
+		*at = ARENA_NEW(&join->arena, struct joined_zone);
+		(*at)->name = arena_slice(&join->arena, name);
+		(*at)->tzid = slice_first((*at)->name, len);
+		memcpy((*at)->hash.octets, hash.data, SHA256_SIZE);
+	}
 }
 
 void vobject_join_begin(struct vobject_join *join, struct slice title,

@@ -36,6 +36,15 @@ void vzone_offsets(const struct vzone *zone, int64_t *least_r, int64_t *most_r);
  */
 const struct vcomp *vzone_system(struct slice tzid);
 
+/* The text of the zone with exactly this name, from the files; or nothing. */
+struct slice vzone_system_text(struct slice name);
+
+/* Puts that text into `out`, which is empty. */
+typedef void vzone_source(void *arg, struct slice name, struct buf *out);
+
+/* Where vzone_system gets new zones on this thread. NULL: from the files. */
+void vzone_set_source(vzone_source *source, void *arg);
+
 /* Appends the observances of `vtimezone` as a VTIMEZONE with this TZID. */
 void vzone_write(const struct vcomp *vtimezone, struct slice tzid,
 		 struct buf *out);

@@ -21,11 +21,23 @@
 struct system_zone {
 	struct system_zone *next;
 	struct arena arena;
-	struct slice name;
+	struct slice name, text;
 	struct vcomp *comp;
 };
 
 static _Atomic(struct system_zone *) loaded;
+
+/* tidy: allow globals: any function that reads a time may need a zone */
+static _Thread_local struct {
+	vzone_source *read;
+	void *arg;
+} elsewhere;
+
+void vzone_set_source(vzone_source *source, void *arg)
+{
+	elsewhere.read = source;
+	elsewhere.arg = arg;
+}
 
 /*
  * Every part of a zone's name starts with a capital letter. That keeps the name
@@ -53,49 +65,71 @@ static bool is_zone_name(struct slice name)
 	return parts <= NAME_PARTS_MAX;
 }
 
-static struct system_zone *load(struct slice name)
+static void read_file(void *arg unused_arg, struct slice name, struct buf *out)
 {
-	struct vobject_problem problem = { 0 };
 	char *location = mem_dup(name.data, name.len), *text;
 	icalcomponent *comp = icaltzutil_fetch_timezone(location);
-	struct system_zone *zone;
 
 	mem_free(location);
 	if (comp == NULL)
-		return NULL;
+		return;
 	text = icalcomponent_as_ical_string_r(comp);
 	icalcomponent_free(comp);
 	if (text == NULL)
-		return NULL;
-	zone = mem_zalloc(1, sizeof(*zone));
-	zone->name = arena_slice(&zone->arena, name);
-	zone->comp = vcomp_parse(&zone->arena,
-				 arena_slice(&zone->arena, slice_str(text)),
-				 "valid-calendar-data", &problem);
+		return;
+	buf_add_str(out, text);
 	icalmemory_free_buffer(text);
+}
+
+static struct system_zone *add(struct slice name, struct slice text)
+{
+	struct system_zone *zone = mem_zalloc(1, sizeof(*zone));
+	struct vobject_problem problem = { 0 };
+
+	zone->name = arena_slice(&zone->arena, name);
+	zone->text = arena_slice(&zone->arena, text);
+	zone->comp = vcomp_parse(&zone->arena, zone->text,
+				 "valid-calendar-data", &problem);
 	if (zone->comp != NULL)
 		zone->comp->props = NULL;
+	zone->next = atomic_load(&loaded);
+	while (!atomic_compare_exchange_weak(&loaded, &zone->next, zone))
+		continue;
 	return zone;
 }
 
 /* Two threads may load one zone at once. Both copies then stay. */
-static const struct vcomp *find(struct slice name)
+static const struct system_zone *load(struct slice name, vzone_source *source)
 {
 	struct system_zone *zone;
+	struct buf text = { 0 };
 
 	if (!is_zone_name(name))
 		return NULL;
 	for (zone = atomic_load(&loaded); zone != NULL; zone = zone->next) {
 		if (slice_eq(zone->name, name))
-			return zone->comp;
+			return zone;
 	}
-	zone = load(name);
-	if (zone == NULL)
-		return NULL;
-	zone->next = atomic_load(&loaded);
-	while (!atomic_compare_exchange_weak(&loaded, &zone->next, zone))
-		continue;
-	return zone->comp;
+	source(elsewhere.arg, name, &text);
+	if (text.len > 0)
+		zone = add(name, buf_slice(&text));
+	buf_fini(&text);
+	return zone;
+}
+
+struct slice vzone_system_text(struct slice name)
+{
+	const struct system_zone *zone = load(name, read_file);
+
+	return zone != NULL ? zone->text : SLICE_NONE;
+}
+
+static const struct vcomp *find(struct slice name)
+{
+	const struct system_zone *zone =
+		load(name, elsewhere.read != NULL ? elsewhere.read : read_file);
+
+	return zone != NULL ? zone->comp : NULL;
 }
 
 /* Whether the zone ever has an offset such as "+01:00". Empty means zero. */
