@@ -423,6 +423,10 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	The mail with this *message_id* was delivered to _user_, but its invitation or reply was not
 	applied to the calendar. _reason_ says why.
 
+*event=entry_failed*
+	The sandbox has failed to process the event or card with the name _entry_, in the
+	calendar or address book *mailbox_id*.
+
 *event=invitation_failed*
 	An invitation, reply or cancellation from _user_ was not delivered to the address
 	_to_. _status_ is its SCHEDULE-STATUS, and _uid_ names the event.

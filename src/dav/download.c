@@ -71,11 +71,13 @@ static void ask_page(struct dav_request *request, struct slice cursor)
 static void begin_calendar(struct dav_request *request)
 {
 	struct slice title = dav_stored_text(request, DAV_DISPLAYNAME);
+	struct vobject_join *head = vobject_join_new();
 
-	request->wanted.join = vobject_join_new();
-	vobject_join_begin(request->wanted.join,
+	request->wanted.join = ARENA_NEW(&request->arena, struct buf);
+	vobject_join_begin(head,
 			   title.len > 0 ? title : request->url.place.name,
 			   &request->body);
+	vobject_join_free(&head);
 }
 
 /*

@@ -31,7 +31,7 @@
 #include "base/slice.h"
 
 struct vobject_filter; /* which resources a query matches */
-struct vobject_join;   /* makes one file of many events */
+struct buf;
 struct vobject_select; /* the parts to return, and expansion */
 
 #define DAV_RESOURCE_MAX (10ul << 20) /* bytes of an event or a card */
@@ -355,7 +355,8 @@ struct dav_resource {
 struct dav_page {
 	bool with_data;
 	const struct vobject_select *select; /* NULL: the stored bytes */
-	struct vobject_join *join; /* or: each one's part of this file */
+	/* Or: each one's part of one file. The port keeps its state here. */
+	struct buf *join;
 	/* iCalendar text with the zone of floating times; empty: UTC. */
 	struct slice timezone;
 	/* answer */

@@ -11,7 +11,6 @@
 #include "dav/request.h"
 #include "dav/scheduling.h"
 #include "dav/sharing.h"
-#include "vobject/file.h"
 
 #define COMPLIANCE                                                             \
 	"1, 3, access-control, calendar-access, addressbook, extended-mkcol, " \
@@ -345,7 +344,8 @@ static void free_request(struct dav_session *session)
 
 	session->request = NULL;
 	xml_parser_free(&request->parser);
-	vobject_join_free(&request->wanted.join);
+	if (request->wanted.join)
+		buf_fini(request->wanted.join);
 	arena_fini(&request->arena);
 	arena_fini(&request->page);
 	arena_fini(&request->names);

@@ -42,6 +42,11 @@ test_fuzz_fuzz_parcel_SOURCES = test/fuzz/fuzz_parcel.c
 test_fuzz_fuzz_parcel_LDADD = $(SERVER_STACK)
 test_fuzz_fuzz_parcel_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_calendar_result
+test_fuzz_fuzz_calendar_result_SOURCES = test/fuzz/fuzz_calendar_result.c
+test_fuzz_fuzz_calendar_result_LDADD = $(SERVER_STACK)
+test_fuzz_fuzz_calendar_result_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_base64
 test_fuzz_fuzz_base64_SOURCES = test/fuzz/fuzz_base64.c
 test_fuzz_fuzz_base64_LDADD = $(BASE_STACK)

@@ -9,9 +9,11 @@
 #include "io/sandbox/serve.h"
 #include "mail/charset.h"
 #include "mail/inspect.h"
+#include "server/dav/sandbox/calendar_job.h"
 
 static const struct job_kind *const kinds[] = {
 	/* clang-format off */
+	&calendar_job,
 	&mail_structure_job,
 	&imap_index_job,
 	&imap_search_job,

@@ -13,6 +13,8 @@
 #include "io/clock.h"
 #include "node/core/node_read.h"
 #include "server/dav/address_owners.h"
+#include "server/dav/sandbox/calendar_call.h"
+#include "server/dav/schedule/arena_buf.h"
 #include "server/dav/schedule_address.h"
 #include "server/recipient/recipient.h"
 #include "vobject/availability.h"
@@ -48,7 +50,7 @@ enum err busy_request_encode(const struct busy_request *request,
 struct reading {
 	struct query_run *run;
 	struct busy_request request;
-	struct vobject_query *busy;
+	struct calendar_call call;
 	struct buf undecided; /* struct resource */
 	size_t visits;
 	enum err err;
@@ -71,7 +73,7 @@ static bool take_record(void *arg, const struct resource *resource)
 		buf_add(&r->undecided, resource, sizeof(*resource));
 	else
 		r->err = vobject_freebusy_add_time(
-			r->busy, r->request.range, span,
+			r->call.busy, r->request.range, span,
 			record->busy == ITIP_BUSY_TENTATIVE);
 	return !r->err;
 }
@@ -82,18 +84,43 @@ static int by_name(const void *a, const void *b)
 			 ((const struct resource *)b)->record.name);
 }
 
-/* It goes on after a missing body, so that all of them are fetched at once. */
-static void take_body(struct reading *r, const struct resource *resource)
+/*
+ * Returns how many it has taken. It goes on after a missing body, so that all
+ * of them are fetched at once.
+ */
+static size_t take_batch(struct reading *r, const struct resource *all,
+			 size_t most)
 {
-	struct buf text = { 0 };
-	enum err err = query_read_body(r->run, &resource->hash, 0,
-				       (size_t)resource->size, &text);
+	struct arena *arena = r->call.arena;
+	struct calendar_item *items =
+		arena_zalloc(arena, CALENDAR_BATCH_MAX, sizeof(*items));
+	size_t count = 0, bytes = 0;
 
-	if (!r->err)
-		r->err = err ? err
-			     : vobject_freebusy_add(r->busy, r->request.range,
-						    buf_slice(&text));
-	buf_fini(&text);
+	for (; count < most && count < CALENDAR_BATCH_MAX &&
+	       bytes < CALENDAR_BATCH_BYTES;
+	     count++) {
+		struct buf text = { 0 };
+		enum err err = query_read_body(r->run, &all[count].hash, 0,
+					       (size_t)all[count].size, &text);
+
+		r->err = r->err ? r->err : err;
+		bytes += text.len;
+		items[count].text = arena_take(arena, &text);
+		items[count].mailbox = r->request.mailbox;
+		items[count].name = all[count].record.name;
+	}
+	/* The next page would not know that a batch has failed. */
+	for (size_t done = 0; !r->err && done < count;) {
+		size_t end = done + calendar_run_some(&r->call, items + done,
+						      count - done);
+
+		for (; done < end && !r->err; done++)
+			r->err = items[done].result.err;
+		if (r->call.suspects == 0)
+			count = done;
+	}
+	arena_clear(arena);
+	return count;
 }
 
 /* The list is complete, so no source is asked about the addresses it lacks. */
@@ -152,12 +179,12 @@ static struct slice take_bodies(struct reading *r)
 	}
 	tell_addresses(&r->request, &owners, &scope);
 	qsort(all, count, sizeof(*all), by_name);
-	vobject_freebusy_set_owner(r->busy, &owner);
+	r->call.context = &owner;
 	do
-		take_body(r, &all[done++]);
+		done += take_batch(r, all + done, count - done);
 	while (done < count && done < DAV_PAGE_COUNT &&
 	       clock_mono_ms(io_clock()) < end_ms);
-	vobject_freebusy_set_owner(r->busy, NULL);
+	r->call.context = NULL;
 	if (store_txn_error(scope.txn))
 		r->err = ERR_UNAVAILABLE;
 	store_end(&scope.txn);
@@ -170,6 +197,7 @@ static enum err run_request(struct query_run *run)
 	struct codec codec = codec_decoder(run->request, NULL);
 	struct reading r = { .run = run };
 	struct slice after = SLICE_NONE;
+	struct arena arena = { 0 };
 	struct buf zone = { 0 };
 	struct vobject_range near;
 
@@ -179,17 +207,24 @@ static enum err run_request(struct query_run *run)
 	if (mailgroup_is_absent(run->txn, r.request.mailbox))
 		return ERR_MOVED;
 	xml_unescape(r.request.timezone, &zone);
-	r.busy = vobject_query_new(buf_slice(&zone));
+	r.call = (struct calendar_call){
+		.request = { .op = CALENDAR_BUSY_TIME,
+			     .timezone = buf_slice(&zone),
+			     .range = r.request.range },
+		.arena = &arena,
+		.busy = vobject_query_new(SLICE_NONE),
+	};
 	near = vobject_range_widen(r.request.range, VOBJECT_SPAN_SLACK);
 	resource_walk_span(run->txn, r.request.mailbox, near.start, near.end,
 			   take_record, &r);
 	if (!r.err && r.undecided.len > 0)
 		after = take_bodies(&r);
 	pack_bytes(run->answer, after);
-	vobject_freebusy_pack(r.busy, run->answer);
-	vobject_query_free(&r.busy);
+	vobject_freebusy_pack(r.call.busy, run->answer);
+	vobject_query_free(&r.call.busy);
 	buf_fini(&r.undecided);
 	buf_fini(&zone);
+	arena_fini(&arena);
 	return r.err;
 }
 

@@ -10,7 +10,7 @@
 
 /*
  * The answer is the next `after` as pack_bytes, which is empty on the last
- * page, and then a vobject_freebusy_pack. ERR_MOVED, ERR_LIMIT.
+ * page, and then a vobject_freebusy_pack. ERR_MOVED, ERR_LIMIT, ERR_CORRUPT.
  */
 extern const struct query_handler dav_busy_query;
 

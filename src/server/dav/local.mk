@@ -28,6 +28,12 @@ src_server_libserver_a_SOURCES += \
 	src/server/dav/op_tags.h \
 	src/server/dav/op_view.c \
 	src/server/dav/op_view.h \
+	src/server/dav/sandbox/calendar_call.c \
+	src/server/dav/sandbox/calendar_call.h \
+	src/server/dav/sandbox/calendar_fields.c \
+	src/server/dav/sandbox/calendar_fields.h \
+	src/server/dav/sandbox/calendar_job.c \
+	src/server/dav/sandbox/calendar_job.h \
 	src/server/dav/op_write.c \
 	src/server/dav/schedule/arena_buf.h \
 	src/server/dav/schedule/calendar_user.c \

@@ -41,6 +41,15 @@ enum err dav_op_refuse(struct dav_op *op, enum err err,
 	return err;
 }
 
+enum err dav_op_explain_job(struct dav_op *op, enum err err)
+{
+	if (err != ERR_CORRUPT)
+		return err;
+	return dav_op_refuse(op, err, DAV_REFUSED_NONE,
+			     "The server has failed to process an event or a "
+			     "card. Its owner can still delete it.");
+}
+
 static uint64_t worker_share(const struct dav_op *op)
 {
 	if (op->caller->reader)

@@ -13,6 +13,7 @@
 #include "server/dav/dav_op.h"
 #include "server/dav/op_tags.h"
 #include "server/dav/op_view.h"
+#include "server/dav/sandbox/calendar_call.h"
 #include "server/dav/store_query.h"
 
 #define DAV_DEFAULT_NAME SLICE_LIT("Default")
@@ -86,6 +87,9 @@ extern const struct dav_op_kind dav_op_home, dav_op_collection, dav_op_quota,
 enum err dav_op_refuse(struct dav_op *op, enum err err,
 		       enum dav_refusal refusal, const char *why);
 
+/* Gives the reason if `err` is that of a failed job. Returns `err`. */
+enum err dav_op_explain_job(struct dav_op *op, enum err err);
+
 /* Waits of the op's flow, within its user's share of the workers. */
 must_use struct flow_next dav_op_on_worker(struct dav_op *op, flow_work *work,
 					   unsigned next);
@@ -107,7 +111,7 @@ must_use enum err dav_check_name(struct dav_op *op, struct slice name);
 
 /* On a worker. It may replace `*data` with a repaired text in the arena. */
 must_use enum err dav_check_data(struct dav_op *op, struct slice *data,
-				 struct vobject_summary *summary_r);
+				 struct calendar_summary *summary_r);
 
 /* ---- op_collection.c ---- */
 

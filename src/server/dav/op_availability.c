@@ -371,13 +371,22 @@ static enum err parse(struct flow *flow)
 {
 	struct availability_op *parent = flow->owner;
 	struct dav_op *op = &parent->op;
-	struct vobject_problem problem;
+	struct calendar_call call = { .request.op = CALENDAR_AVAILABILITY,
+				      .arena = op->arena };
+	struct calendar_item item = {
+		.text = DAV_ASK_OF(op, availability)->data
+	};
+	const struct vobject_problem *problem = &item.result.problem;
+	enum err err = calendar_run(&call, &item);
 
-	if (availability_read(op->arena, DAV_ASK_OF(op, availability)->data,
-			      &parent->request, &problem))
-		return refuse(op, problem.precondition,
+	if (err == ERR_INVALID)
+		return refuse(op, problem->precondition,
 			      arena_printf(op->arena, "Line %u: %s",
-					   problem.line, problem.text));
+					   problem->line, problem->text));
+	if (err)
+		return dav_op_refuse(op, err, DAV_REFUSED_NONE,
+				     CALENDAR_FAILED);
+	parent->request = *item.result.availability;
 	return ERR_NONE;
 }
 

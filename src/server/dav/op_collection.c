@@ -22,12 +22,17 @@ static enum err explain(struct dav_op *op, enum err err, const char *why)
 
 enum err dav_check_timezone(struct dav_op *op, struct slice text)
 {
-	struct vobject_problem problem;
+	struct calendar_call call = { .request.op = CALENDAR_CHECK_ZONE,
+				      .arena = op->arena };
+	struct calendar_item item = { .text = text };
+	enum err err = calendar_run(&call, &item);
 
-	if (!vobject_check_timezone(text, &problem))
+	if (!err)
 		return ERR_NONE;
-	return dav_op_refuse(op, ERR_INVALID, DAV_REFUSED_TIMEZONE,
-			     arena_printf(op->arena, "%s", problem.text));
+	return dav_op_refuse(
+		op, err,
+		err == ERR_INVALID ? DAV_REFUSED_TIMEZONE : DAV_REFUSED_NONE,
+		arena_printf(op->arena, "%s", item.result.problem.text));
 }
 
 enum {

@@ -1,20 +1,15 @@
 /*
  * GET, LIST, CHANGES and FREE_BUSY.
  *
- * Items are taken on a worker, a few milliseconds at a time, if their bodies
- * must be parsed.
+ * Items whose bodies must be parsed go to the sandbox, a batch at a time.
  */
 #include "io/clock.h"
 #include "server/dav/op.h"
-#include "vobject/file.h"
-
-#define SLICE_MS 5 /* of a worker */
 
 struct read_op {
 	struct dav_op op;
 	struct dav_page *page; /* NULL: FREE_BUSY */
-	const struct vobject_filter *filter;
-	struct vobject_query *parser;
+	struct calendar_call call;
 	void (*finish)(struct read_op *read); /* of the page; may be NULL */
 
 	struct store_request request;
@@ -22,65 +17,26 @@ struct read_op {
 	struct store_item last;   /* that was taken */
 	uint64_t bytes;           /* of data in the answer */
 	struct buf scratch;
-	struct buf view; /* of `last` */
 };
 
 static void read_fini(struct dav_op *op)
 {
 	struct read_op *read = (struct read_op *)op;
 
-	if (read->parser)
-		vobject_query_free(&read->parser);
+	vobject_query_free(&read->call.busy);
 	buf_fini(&read->scratch);
-	buf_fini(&read->view);
 }
 
 /* ---- taking items ---- */
 
-static struct vobject_query *parser_of(struct read_op *read)
+static bool rewrites(const struct read_op *read)
 {
-	if (!read->parser)
-		read->parser = vobject_query_new(
-			read->page
-				? read->page->timezone
-				: DAV_ASK_OF(&read->op, free_busy)->timezone);
-	return read->parser;
+	return read->call.request.select || read->call.request.joins;
 }
 
-/* A resource whose body is lost counts as a match, and so is reported. */
-static void apply_filter(struct read_op *read, struct store_item *item)
-{
-	bool matches = true;
-
-	if (!item->missing && item->undecided && !item->data_err)
-		item->data_err = vobject_match(parser_of(read), read->filter,
-					       item->data, &matches);
-	if (!matches && !item->data_err)
-		item->missing = true;
-}
-
-static void take_data(struct read_op *read, const struct store_item *item,
-		      struct dav_resource *to)
-{
-	struct slice data = item->data;
-
-	if (read->page->select) {
-		buf_clear(&read->scratch);
-		to->data_err =
-			vobject_render(parser_of(read), read->page->select,
-				       data, &read->scratch);
-		data = buf_slice(&read->scratch);
-	} else if (read->page->join) {
-		buf_clear(&read->scratch);
-		to->data_err = vobject_join_stream(read->page->join, data,
-						   &read->scratch);
-		data = buf_slice(&read->scratch);
-	}
-	to->data = arena_slice(read->op.arena, data);
-	read->bytes += data.len;
-}
-
-static void take_resource(struct read_op *read, struct store_item *item)
+/* A resource that cannot be read counts as a match, and so is reported. */
+static void take_resource(struct read_op *read, struct store_item *item,
+			  const struct calendar_result *result)
 {
 	const struct resource *from = &item->resource;
 	struct arena *arena = read->op.arena;
@@ -89,8 +45,10 @@ static void take_resource(struct read_op *read, struct store_item *item)
 
 	if (read->request.what == STORE_CHANGES && from->record.name.len == 0)
 		return;
-	(void)dav_view_apply(&read->op.found.view, item, &read->view);
-	apply_filter(read, item);
+	if (read->op.found.view.applies && !item->missing)
+		dav_view_take(item, result);
+	if (item->undecided && !item->data_err && !result->yes)
+		item->missing = true;
 	if (item->missing && read->request.what == STORE_LIST)
 		return;
 	to = &page->resources[page->count++];
@@ -106,19 +64,27 @@ static void take_resource(struct read_op *read, struct store_item *item)
 		dav_schedule_tag_of(arena, from->record.schedule_tag);
 	to->data_err = item->data_err;
 	if (page->with_data && !item->data_err)
-		take_data(read, item, to);
+		to->data = arena_slice(arena, rewrites(read) ? result->other
+							     : item->data);
+	read->bytes += to->data.len;
 }
 
-static enum err take_busy_time(struct read_op *read,
-			       const struct store_item *item)
+static enum err take_item(struct read_op *read, struct store_item *item,
+			  const struct calendar_result *result)
 {
+	if (result->err == ERR_UNAVAILABLE ||
+	    (read->page && read->page->count == read->request.max))
+		return ERR_UNAVAILABLE;
+	if (result->err)
+		item->data_err = result->err;
+	if (read->page) {
+		take_resource(read, item, result);
+		return ERR_NONE;
+	}
 	read->bytes += item->data.len;
-	if (read->bytes > FREE_BUSY_BYTES_MAX)
-		return ERR_LIMIT;
-	if (item->data_err)
-		return item->data_err;
-	return vobject_freebusy_add(parser_of(read), read->request.scope.range,
-				    item->data);
+	return read->bytes > FREE_BUSY_BYTES_MAX
+		       ? ERR_LIMIT
+		       : dav_op_explain_job(&read->op, item->data_err);
 }
 
 /* An expansion can fill the page before its items are used up. */
@@ -129,27 +95,79 @@ static bool has_items(const struct read_op *read)
 				read->page->count < read->request.max));
 }
 
-static bool parses(const struct read_op *read)
+static bool parses_all(const struct read_op *read)
 {
-	return !read->page || read->page->select || read->page->join ||
-	       read->filter || read->op.found.view.applies;
+	return !read->page || rewrites(read) || read->op.found.view.applies;
 }
 
+static bool parses(const struct read_op *read)
+{
+	return parses_all(read) || read->call.request.filter;
+}
+
+static bool needs_job(const struct read_op *read, const struct store_item *item)
+{
+	return !item->missing && !item->data_err &&
+	       (item->undecided ? parses(read) : parses_all(read));
+}
+
+/* Returns the number of results, for the next items that need one. */
+static size_t run_batch(struct read_op *read, struct buf *batch)
+{
+	struct slice rest = read->stored.items;
+	struct store_item stored;
+	size_t count = 0;
+	size_t bytes = 0;
+
+	while (count < CALENDAR_BATCH_MAX && bytes < CALENDAR_BATCH_BYTES &&
+	       rest.len > 0 && !store_item_next(&rest, &stored)) {
+		const struct calendar_item item = {
+			.text = stored.data,
+			.other = stored.personal,
+			.is_filtered = stored.undecided,
+			.mailbox = read->op.found.target.mailbox,
+			.name = stored.resource.record.name,
+		};
+
+		if (!needs_job(read, &stored))
+			continue;
+		buf_add(batch, &item, sizeof(item));
+		bytes += item.text.len + item.other.len;
+		count++;
+	}
+	return count ? calendar_run_some(&read->call, (void *)batch->data,
+					 count)
+		     : 0;
+}
+
+/* No result is dropped: a joined file has each time zone only once. */
 static enum err take_items(struct flow *flow)
 {
+	static const struct calendar_result none = { .yes = true };
 	struct read_op *read = flow->owner;
-	uint64_t end_ms = clock_mono_ms(io_clock()) + SLICE_MS;
+	const struct calendar_item *next;
+	struct arena results = { 0 };
+	struct buf batch = { 0 };
 	enum err err = ERR_NONE;
+	size_t left;
 
-	while (!err && has_items(read)) {
+	read->call.arena = &results;
+	left = parses(read) ? run_batch(read, &batch) : 0;
+	read->call.arena = NULL;
+	next = (const void *)batch.data;
+	while (!err && (next ? left > 0 : has_items(read))) {
+		const struct calendar_result *result = &none;
+
 		err = store_item_next(&read->stored.items, &read->last);
-		if (!err && read->page)
-			take_resource(read, &read->last);
-		else if (!err)
-			err = take_busy_time(read, &read->last);
-		if (parses(read) && clock_mono_ms(io_clock()) >= end_ms)
-			break;
+		if (next && needs_job(read, &read->last)) {
+			result = &(next++)->result;
+			left--;
+		}
+		if (!err)
+			err = take_item(read, &read->last, result);
 	}
+	arena_fini(&results);
+	buf_fini(&batch);
 	return err;
 }
 
@@ -187,6 +205,8 @@ static struct flow_next query(struct flow *flow)
 	struct dav_op *op = &read->op;
 
 	read->request.changes.mailbox = op->found.target.mailbox;
+	read->call.request.has_view = op->found.view.applies;
+	read->call.request.hides_private = op->found.view.hides_private;
 	if (read->page && op->found.view.applies) {
 		read->request.viewer = op->found.view.user;
 		read->request.with_data = true;
@@ -236,7 +256,7 @@ static enum err write_busy_time(struct flow *flow)
 	struct dav_op *op = &read->op;
 
 	buf_clear(&read->scratch);
-	vobject_freebusy_write(parser_of(read), read->request.scope.range,
+	vobject_freebusy_write(read->call.busy, read->request.scope.range,
 			       (int64_t)(clock_wall_ms(io_clock()) / 1000),
 			       &read->scratch);
 	DAV_ASK_OF(op, free_busy)->data =
@@ -276,7 +296,16 @@ static struct store_request *prepare(struct dav_op *op, enum store_what what,
 	struct read_op *read = (struct read_op *)op;
 
 	read->page = page;
-	read->filter = filter;
+	read->call.request = (struct calendar_request){
+		.op = CALENDAR_READ,
+		.filter = filter,
+		.timezone = page ? page->timezone : SLICE_NONE,
+	};
+	if (page && page->with_data) {
+		read->call.request.select = page->select;
+		read->call.request.joins = page->join != NULL;
+		read->call.joined = page->join;
+	}
 	read->request = (struct store_request){
 		.what = what,
 		.scope = { .range = VOBJECT_ALWAYS, .complete = !filter },
@@ -409,8 +438,13 @@ static enum err free_busy_look(struct dav_op *op, struct store_txn *txn)
 	request->scope.has_range = true;
 	request->scope.range =
 		(struct vobject_range){ ask->start_s, ask->end_s };
-	if (read->parser)
-		vobject_query_free(&read->parser);
+	vobject_query_free(&read->call.busy);
+	read->call = (struct calendar_call){
+		.request = { .op = CALENDAR_BUSY_TIME,
+			     .timezone = ask->timezone,
+			     .range = request->scope.range },
+		.busy = vobject_query_new(SLICE_NONE),
+	};
 	read->bytes = 0;
 	return dav_op_find(op, txn, RIGHT_LOOKUP | RIGHT_READ);
 }

@@ -44,7 +44,7 @@ struct dav_shared {
 	struct store_item stored; /* borrows from the query */
 	struct slice stored_etag; /* empty if it is missing */
 	struct store_item seen;
-	struct buf view;
+	struct arena texts; /* of this attempt */
 	bool redacted;
 
 	struct dav_caller caller; /* of the inner request */
@@ -62,7 +62,11 @@ struct dav_shared {
 	bool copies_view; /* the stored bytes have personal data */
 
 	/* PUT */
-	struct vobject_edit edit;
+	struct {
+		enum vobject_change change;
+		struct slice stored, personal;
+		bool personal_changed;
+	} edit;            /* see vobject_edit */
 	struct slice etag; /* empty: the view will differ from what was sent */
 	struct resource_personal_name row;
 	struct save *save;
@@ -126,12 +130,45 @@ void dav_shared_fini(struct dav_op *op)
 	if (!s)
 		return;
 	save_free(&s->save);
-	buf_fini(&s->view);
-	vobject_edit_fini(&s->edit);
+	arena_fini(&s->texts);
 	mem_free(s);
 }
 
 /* ---- deciding, on a worker ---- */
+
+static struct calendar_result interpret(struct dav_op *op,
+					struct calendar_request request,
+					const struct store_item *stored)
+{
+	struct calendar_call call = { .request = request,
+				      .arena = &op->shared->texts };
+	struct calendar_item item = { .text = stored->data,
+				      .other = stored->personal,
+				      .mailbox = op->found.target.mailbox,
+				      .name = op->shared->name };
+
+	(void)dav_op_explain_job(op, calendar_run(&call, &item));
+	return item.result;
+}
+
+/* Returns true if details were left out. */
+static bool apply_view(struct dav_op *op, const struct dav_view *view,
+		       struct store_item *item)
+{
+	const struct calendar_request request = {
+		.op = CALENDAR_READ,
+		.has_view = true,
+		.hides_private = view->hides_private,
+	};
+	struct calendar_result result;
+
+	if (!view->applies || item->missing || item->data_err)
+		return false;
+	result = interpret(op, request, item);
+	item->data_err = result.err;
+	dav_view_take(item, &result);
+	return result.redacted;
+}
 
 static enum err check_condition(struct dav_op *op)
 {
@@ -152,40 +189,39 @@ static void predict_etag(struct dav_op *op, struct slice sent)
 {
 	struct dav_shared *s = op->shared;
 	struct store_item after = {
-		.data = s->needs_inner ? buf_slice(&s->edit.stored)
-				       : s->stored.data,
-		.personal = buf_slice(&s->edit.personal),
+		.data = s->needs_inner ? s->edit.stored : s->stored.data,
+		.personal = s->edit.personal,
 	};
-	struct buf text = { 0 };
 	struct sha256 hash;
 
-	(void)dav_view_apply(&op->found.view, &after, &text);
+	(void)apply_view(op, &op->found.view, &after);
 	sha256(sent, &hash);
 	s->etag = slice_eq(after.data, sent) ? dav_etag_of(op->arena, &hash)
 					     : SLICE_NONE;
-	buf_fini(&text);
 }
 
 /* Takes the user's personal data out of a valid text. */
 static enum err split(struct dav_op *op, struct slice text)
 {
 	struct dav_shared *s = op->shared;
-	const struct vobject_shared shared = { s->stored.data,
-					       s->stored.personal,
-					       op->found.view.hides_private };
-	enum err err;
+	const struct calendar_request request = {
+		.op = CALENDAR_EDIT,
+		.hides_private = op->found.view.hides_private,
+		.sent = text,
+	};
+	struct calendar_result result = { .text = text,
+					  .change = VOBJECT_CHANGED };
 
-	if (!op->found.view.applies) {
-		buf_clear(&s->edit.stored);
-		buf_add_slice(&s->edit.stored, text);
-		s->edit.change = VOBJECT_CHANGED;
-		return ERR_NONE;
-	}
-	err = vobject_edit(&shared, text, &s->edit);
-	if (err != ERR_TOO_BIG)
-		return err;
+	if (op->found.view.applies)
+		result = interpret(op, request, &s->stored);
+	s->edit.change = result.change;
+	s->edit.stored = result.text;
+	s->edit.personal = result.other;
+	s->edit.personal_changed = result.yes;
+	if (result.err != ERR_TOO_BIG)
+		return result.err;
 	return dav_op_refuse(
-		op, err, DAV_REFUSED_NONE,
+		op, ERR_TOO_BIG, DAV_REFUSED_NONE,
 		arena_printf(
 			op->arena,
 			"Your alarms for a shared event may take %u bytes, "
@@ -200,7 +236,7 @@ static enum err decide_put(struct dav_op *op)
 	struct slice sent = DAV_ASK_OF(op, put)->data;
 	uint32_t right = s->stored.missing ? RIGHT_INSERT : RIGHT_WRITE;
 	bool may_write = (op->found.rights & right) && !s->redacted;
-	struct vobject_summary summary;
+	struct calendar_summary summary;
 	struct slice text = sent;
 	enum err err;
 
@@ -224,8 +260,7 @@ static enum err decide_put(struct dav_op *op)
 		return dav_op_refuse(op, ERR_INVALID, DAV_REFUSED_OBJECT,
 				     IS_REDACTED);
 	s->row = resource_personal_name(
-		s->needs_inner ? slice_of(summary.uid, summary.uid_len)
-			       : s->stored.resource.record.uid,
+		s->needs_inner ? summary.uid : s->stored.resource.record.uid,
 		op->found.view.user);
 	predict_etag(op, sent);
 	return ERR_NONE;
@@ -237,17 +272,13 @@ static bool must_copy_view(struct dav_op *op)
 	const struct dav_shared *s = op->shared;
 	const struct dav_view without_alarms = { .applies = true };
 	struct store_item bare = s->stored;
-	struct buf text = { 0 };
-	bool differs;
 
 	if (s->to.target.mailbox == op->found.target.mailbox ||
 	    (s->to.owner_id == op->found.owner_id &&
 	     DAV_ASK_OF(op, copy)->move))
 		return false;
-	(void)dav_view_apply(&without_alarms, &bare, &text);
-	differs = bare.has_personal || !slice_eq(bare.data, s->stored.data);
-	buf_fini(&text);
-	return differs;
+	(void)apply_view(op, &without_alarms, &bare);
+	return bare.has_personal || !slice_eq(bare.data, s->stored.data);
 }
 
 static enum err decide(struct flow *flow)
@@ -255,8 +286,11 @@ static enum err decide(struct flow *flow)
 	struct dav_op *op = flow->owner;
 	struct dav_shared *s = op->shared;
 
+	arena_clear(&s->texts);
 	s->seen = s->stored;
-	s->redacted = dav_view_apply(&op->found.view, &s->seen, &s->view);
+	s->redacted = apply_view(op, &op->found.view, &s->seen);
+	if (s->seen.data_err == ERR_CORRUPT)
+		return ERR_CORRUPT;
 	if (s->seen.data_err)
 		return dav_op_refuse(op, ERR_UNAVAILABLE, DAV_REFUSED_NONE,
 				     "The stored event cannot be read. Its "
@@ -388,7 +422,7 @@ static struct flow_next write_event(struct flow *flow)
 		if (!s->needs_inner)
 			return flow_go(flow, SAVE);
 		s->inner.put = *DAV_ASK_OF(op, put);
-		s->inner.put.data = buf_slice(&s->edit.stored);
+		s->inner.put.data = s->edit.stored;
 		s->inner.put.etag = SLICE_NONE;
 		require_unchanged(s, &s->inner.put.condition);
 	} else if (op->ask->kind == DAV_ASK_DELETE) {
@@ -482,7 +516,7 @@ static struct flow_next begin_save(struct flow *flow)
 
 	if (!s->edit.personal_changed)
 		return flow_end(flow, ERR_NONE);
-	s->rest = buf_slice(&s->edit.personal);
+	s->rest = s->edit.personal;
 	save_free(&s->save);
 	s->save = mail_save_new(flow->node, flow->loop);
 	save_add_group(s->save, op->found.group);

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "base/base64.h"
+#include "server/dav/sandbox/calendar_job.h"
 
 #define TOKEN_SCHEME "data:,"
 
@@ -113,12 +114,10 @@ bool dav_schedule_tag_holds(struct slice field, uint64_t tag)
 		wanted == tag);
 }
 
-void dav_record_summary(struct arena *arena,
-			const struct vobject_summary *summary,
+void dav_record_summary(const struct calendar_summary *summary,
 			struct resource_record *record)
 {
-	record->uid =
-		arena_slice(arena, slice_of(summary->uid, summary->uid_len));
+	record->uid = summary->uid;
 	record->kind = (uint8_t)summary->kind;
 	record->exact = summary->span.exact;
 	record->start_s = summary->span.range.start;

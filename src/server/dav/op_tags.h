@@ -8,6 +8,8 @@
 #include "dav/port.h"
 #include "vobject/vobject.h"
 
+struct calendar_summary;
+
 struct slice dav_etag_of(struct arena *arena, const struct sha256 *hash);
 
 /* Text that is not one of our ETags matches nothing. */
@@ -23,9 +25,8 @@ struct slice dav_schedule_tag_of(struct arena *arena, uint64_t tag);
 /* If-Schedule-Tag-Match; true if the field is absent. */
 bool dav_schedule_tag_holds(struct slice field, uint64_t tag);
 
-/* Sets the record's UID, kind and span. */
-void dav_record_summary(struct arena *arena,
-			const struct vobject_summary *summary,
+/* Sets the record's UID, which it borrows, kind and span. */
+void dav_record_summary(const struct calendar_summary *summary,
 			struct resource_record *record);
 
 /*

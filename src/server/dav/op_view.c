@@ -6,7 +6,6 @@
 #include "cluster/mailgroup/resource/resource_personal.h"
 #include "node/core/new_defaults.h"
 #include "server/dav/op.h"
-#include "vobject/personal.h"
 
 struct dav_view dav_view_of(const struct dav_op *op, struct store_txn *txn,
 			    uint64_t owner)
@@ -34,21 +33,11 @@ struct dav_view dav_view_of(const struct dav_op *op, struct store_txn *txn,
 }
 
 /* The stored hash and size would confirm a guess at what is hidden. */
-bool dav_view_apply(const struct dav_view *view, struct store_item *item,
-		    struct buf *text)
+void dav_view_take(struct store_item *item,
+		   const struct calendar_result *result)
 {
-	const struct vobject_shared shared = { item->data, item->personal,
-					       view->hides_private };
-	bool redacted = false;
-
-	if (!view->applies || item->missing)
-		return false;
-	buf_clear(text);
-	if (!item->data_err)
-		item->data_err = vobject_view(&shared, text, &redacted);
-	item->data = buf_slice(text);
-	item->resource.size = text->len;
-	if (item->data_err || !slice_eq(item->data, shared.stored))
-		sha256(item->data, &item->resource.hash);
-	return redacted;
+	if (result->text.len == 0 || !slice_eq(result->text, item->data))
+		sha256(result->text, &item->resource.hash);
+	item->data = result->text;
+	item->resource.size = result->text.len;
 }

@@ -7,6 +7,7 @@
 
 #include "server/dav/store_query.h"
 
+struct calendar_result;
 struct dav_op;
 
 /* Zeroed: the caller sees the stored bytes. */
@@ -23,11 +24,11 @@ struct dav_view dav_view_of(const struct dav_op *op, struct store_txn *txn,
 			    uint64_t owner);
 
 /*
- * On a worker. Replaces the item's data, hash and size with those of the view,
- * which is written to `text`. Returns true if details were left out.
+ * Replaces the item's data, hash and size with those of the view. `result` is
+ * that of CALENDAR_READ, or zeroed if the item has no data.
  */
-bool dav_view_apply(const struct dav_view *view, struct store_item *item,
-		    struct buf *text);
+void dav_view_take(struct store_item *item,
+		   const struct calendar_result *result);
 
 /* ---- op_shared.c: PUT, DELETE and COPY through a view ---- */
 

@@ -9,7 +9,6 @@
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "server/dav/schedule/op_schedule.h"
 #include "server/mailbox/mail_save.h"
-#include "vobject/accept.h"
 
 #define RIGHTS_TO_WRITE (RIGHT_INSERT | RIGHT_WRITE)
 
@@ -181,13 +180,26 @@ static enum err refuse_data(struct dav_op *op,
 }
 
 enum err dav_check_data(struct dav_op *op, struct slice *data,
-			struct vobject_summary *summary_r)
+			struct calendar_summary *summary_r)
 {
-	struct vobject_problem problem;
+	struct calendar_call call = {
+		.request = { .op = CALENDAR_ACCEPT,
+			     .is_card =
+				     op->ask->place.kind == DAV_ADDRESSBOOK },
+		.arena = op->arena,
+	};
+	struct calendar_item item = { .text = *data,
+				      .mailbox = op->found.target.mailbox,
+				      .name = DAV_ASK_OF(op, put)->name };
+	enum err err = calendar_run(&call, &item);
 
-	if (vobject_accept(op->arena, op->ask->place.kind == DAV_ADDRESSBOOK,
-			   data, summary_r, &problem))
-		return refuse_data(op, &problem);
+	if (err == ERR_INVALID)
+		return refuse_data(op, &item.result.problem);
+	if (err)
+		return dav_op_refuse(op, err, DAV_REFUSED_NONE,
+				     CALENDAR_FAILED);
+	*data = item.result.text;
+	*summary_r = item.result.summary;
 	return data->len > DAV_RESOURCE_MAX ? ERR_TOO_BIG : ERR_NONE;
 }
 
@@ -197,14 +209,14 @@ static enum err check_data(struct flow *flow)
 	struct dav_op *op = &write->op;
 	struct dav_ask_put *ask = DAV_ASK_OF(op, put);
 	const uint8_t *sent = ask->data.data;
-	struct vobject_summary summary;
+	struct calendar_summary summary;
 	enum err err = dav_check_data(op, &ask->data, &summary);
 
 	if (err)
 		return err;
 	write->repaired |= ask->data.data != sent;
 	MUST(ask->data.len > 0);
-	dav_record_summary(op->arena, &summary, &write->put.record);
+	dav_record_summary(&summary, &write->put.record);
 	write->put.record.name = ask->name;
 	write->put.record.busy = dav_busy_of(op, ask->data);
 	return ERR_NONE;

@@ -9,6 +9,7 @@
 #include "base/log_event.h"
 #include "io/clock.h"
 #include "mail/structure.h"
+#include "server/dav/sandbox/calendar_call.h"
 #include "server/dav/schedule/schedule.h"
 #include "vobject/imip.h"
 
@@ -16,11 +17,13 @@
 #define IMIP_DELAY_MAX_MS 10000   /* then no further recipient is begun */
 
 struct deliver_imip {
+	struct slice structure;
 	const struct mime_part *root, *part;
 	bool *skipped; /* by delivery */
 	struct deliver_piece piece;
 	struct buf bytes; /* the header, and then the part's body */
 	struct itip_message message;
+	struct calendar_summary summary;
 	const char *fault; /* why it is applied for no recipient */
 	size_t at;         /* the current delivery */
 	uint64_t deadline_ms;
@@ -30,15 +33,16 @@ void deliver_imip_prepare(struct deliver *deliver)
 {
 	struct arena *arena = deliver->ask->ask.arena;
 	const struct mime_part *root, *part;
+	struct slice structure = arena_slice(arena, deliver->body.structure);
 
-	if (deliver->body.structure.len == 0 ||
-	    mail_structure_decode(arena_slice(arena, deliver->body.structure),
-				  arena, &root))
+	if (structure.len == 0 ||
+	    mail_structure_decode(structure, arena, &root))
 		return;
 	part = imip_find(root);
 	if (!part || !schedule_is_on(deliver->flow.node))
 		return;
 	deliver->imip = ARENA_NEW(arena, struct deliver_imip);
+	deliver->imip->structure = structure;
 	deliver->imip->root = root;
 	deliver->imip->part = part;
 	deliver->imip->skipped =
@@ -108,15 +112,23 @@ static enum err parse(struct flow *flow)
 {
 	struct deliver *deliver = flow->owner;
 	struct deliver_imip *imip = deliver->imip;
-	struct slice bytes = buf_slice(&imip->bytes);
-	size_t header = imip->root->body_begin;
+	struct calendar_call call = { .request.op = CALENDAR_READ_MAIL,
+				      .arena = deliver->ask->ask.arena };
+	struct calendar_item item = { .text = buf_slice(&imip->bytes),
+				      .other = imip->structure };
+	const struct calendar_result *result = &item.result;
 
-	if (imip_is_suspect(slice_first(bytes, header)))
-		imip->fault = "it is marked as spam, or has failed DMARC";
-	else
+	if (calendar_run(&call, &item)) {
 		imip->fault =
-			imip_read(deliver->ask->ask.arena, imip->root,
-				  slice_from(bytes, header), &imip->message);
+			arena_printf(call.arena, "%s", result->problem.text);
+		return ERR_NONE;
+	}
+	imip->summary = result->summary;
+	imip->message = (struct itip_message){
+		.method = result->method,
+		.from = result->other,
+		.text = arena_slice(call.arena, result->text),
+	};
 	return ERR_NONE;
 }
 
@@ -183,7 +195,7 @@ static struct flow_next apply(struct flow *flow)
 	imip->message.to = deliver->ask->deliveries[imip->at].address;
 	imip->message.user = current(deliver)->user_id;
 	schedule_receive(flow->node, flow->loop, current(deliver)->user,
-			 &imip->message, received, flow);
+			 &imip->message, &imip->summary, received, flow);
 	return flow_wait(APPLIED);
 }
 
@@ -195,6 +207,8 @@ static struct flow_next applied(struct flow *flow)
 
 	if (flow->err == ERR_DENIED)
 		why = "its author may not make this change by mail";
+	if (flow->err == ERR_CORRUPT)
+		why = CALENDAR_FAILED;
 	if (flow->err) {
 		client_event(&deliver->link->dialog.head.client,
 			     "imip_not_applied", &event);

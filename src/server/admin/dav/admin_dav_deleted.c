@@ -10,7 +10,7 @@
 #include "cluster/mailgroup/resource/resource_kept.h"
 #include "server/admin/dav/admin_dav.h"
 #include "server/admin/dav/twins.h"
-#include "vobject/content.h"
+#include "server/dav/sandbox/calendar_call.h"
 
 #define TITLE_MAX 200 /* bytes */
 
@@ -48,33 +48,26 @@ static void job_fini(struct admin_call *call)
 
 static void add_text(json_t *item, const char *key, struct slice value)
 {
-	struct buf text = { 0 };
 	struct buf shown = { 0 };
 
-	vtext_unescape(slice_first(value, TITLE_MAX), &text);
-	printable_add(buf_slice(&text), &shown);
+	printable_add(slice_first(value, TITLE_MAX), &shown);
 	json_object_set_new(item, key,
 			    admin_string(slice_str(buf_cstr(&shown))));
-	buf_fini(&text);
 	buf_fini(&shown);
 }
 
 static void add_title(struct slice data, json_t *item)
 {
-	struct vobject_problem problem = { 0 };
 	struct arena arena = { 0 };
-	const struct vcomp *comp = vcomp_parse(&arena, data, "", &problem);
-	bool is_card = comp && VNAME_IS(comp->name, "VCARD");
+	struct calendar_call call = { .request.op = CALENDAR_DESCRIBE,
+				      .arena = &arena };
+	struct calendar_item entry = { .text = data };
+	enum err err = calendar_run(&call, &entry);
 
-	if (comp && !is_card)
-		comp = comp->comps;
-	while (comp && VNAME_IS(comp->name, "VTIMEZONE"))
-		comp = comp->next;
-	if (comp)
-		add_text(item, "title",
-			 vcomp_value(comp, is_card ? "FN" : "SUMMARY"));
-	if (comp && !is_card)
-		add_text(item, "start", vcomp_value(comp, "DTSTART"));
+	if (!err)
+		add_text(item, "title", entry.result.text);
+	if (!err && entry.result.summary.kind != VOBJECT_CARD)
+		add_text(item, "start", entry.result.other);
 	arena_fini(&arena);
 }
 
@@ -155,7 +148,8 @@ static struct flow_next take(struct flow *flow)
 	job->index = 0;
 	if (job->restores)
 		return flow_go(flow, CHECK);
-	return flow_on_pool(flow, describe_page, ADVANCE);
+	return flow_on_worker(flow, job->dav.caller.user_id, describe_page,
+			      ADVANCE);
 }
 
 static struct flow_next check(struct flow *flow)

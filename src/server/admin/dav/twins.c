@@ -9,10 +9,10 @@
 #include "dav/port.h"
 #include "node/core/user_names.h"
 #include "server/dav/op_tags.h"
+#include "server/dav/sandbox/calendar_call.h"
 #include "server/dav/schedule/calendar_user.h"
 #include "server/dav/schedule/copy_query.h"
 #include "server/dav/store_query.h"
-#include "vobject/accept.h"
 
 /* Names in one query. Each repeats the calendars: 5 KB at most. */
 #define BATCH_MAX 32
@@ -33,6 +33,7 @@ struct search {
 	struct buf after;    /* the last name that is done */
 	struct slice copies; /* what is left of the answer */
 	struct copy copy;    /* the current one */
+	bool yields;         /* to its twin */
 	struct buf last;     /* the name that the next page follows */
 	size_t left;         /* names of this page without an answer */
 	bool more;           /* names follow this page */
@@ -44,6 +45,7 @@ enum {
 	ASK,
 	TAKE,
 	JUDGE,
+	EXAMINED,
 	REMOVED
 };
 
@@ -156,12 +158,24 @@ static struct flow_next take(struct flow *flow)
 }
 
 /* A copy without a Schedule-Tag, as from an import, displaces none with one. */
-static bool yields(const struct copy *copy)
+static enum err examine(struct flow *flow)
 {
-	if (copy->mailbox == 0 || !copy->has_twin)
-		return false;
-	return copy->twin_has_tag || (copy->resource.record.schedule_tag == 0 &&
-				      vobject_has_organizer(copy->text));
+	struct search *s = flow->owner;
+	const struct copy *copy = &s->copy;
+	struct calendar_call call = { .request.op = CALENDAR_IS_MEETING,
+				      .arena = &s->arena };
+	struct calendar_item item = { .text = copy->text,
+				      .mailbox = copy->mailbox,
+				      .name = copy->resource.record.name };
+	enum err err;
+
+	s->yields = copy->twin_has_tag;
+	if (s->yields || copy->resource.record.schedule_tag != 0 ||
+	    !itip_may_schedule(copy->text))
+		return ERR_NONE;
+	err = calendar_run(&call, &item);
+	s->yields = err || item.result.yes;
+	return err == ERR_UNAVAILABLE ? err : ERR_NONE;
 }
 
 static enum err next_copy(struct search *s)
@@ -212,9 +226,9 @@ static struct flow_next judge(struct flow *flow)
 
 		if (err)
 			return flow_check(flow, err, JUDGE);
-		if (yields(&s->copy))
-			return s->found ? remove_copy(s)
-					: flow_end(flow, ERR_EXISTS);
+		if (s->copy.mailbox != 0 && s->copy.has_twin)
+			return flow_on_worker(flow, s->user.who.id, examine,
+					      EXAMINED);
 		if (s->copy.mailbox != 0)
 			note_done(s, s->copy.resource.record.name);
 	}
@@ -224,6 +238,16 @@ static struct flow_next judge(struct flow *flow)
 		note_done(s, buf_slice(&s->last));
 	flow_forget_move(flow);
 	return flow_go(flow, LIST);
+}
+
+static struct flow_next examined(struct flow *flow)
+{
+	struct search *s = flow->owner;
+
+	if (s->yields)
+		return s->found ? remove_copy(s) : flow_end(flow, ERR_EXISTS);
+	note_done(s, s->copy.resource.record.name);
+	return flow_go(flow, JUDGE);
 }
 
 /* ERR_CANNOT: a client has changed it meanwhile, or nothing is kept. */
@@ -244,8 +268,10 @@ static const struct flow_step steps[] = {
 	[LIST] = { "list entries", list, THEN(ASK), IF_MOVED(FIND) },
 	[ASK] = { "look for their UIDs", ask, THEN(TAKE), IF_MOVED(FIND) },
 	[TAKE] = { "take the answer", take, THEN(JUDGE) },
-	[JUDGE] = { "remove a second meeting", judge,
-		    THEN(JUDGE, LIST, REMOVED), IF_MOVED(FIND) },
+	[JUDGE] = { "find a second copy", judge, THEN(JUDGE, LIST, EXAMINED),
+		    IF_MOVED(FIND) },
+	[EXAMINED] = { "remove a second meeting", examined,
+		       THEN(JUDGE, REMOVED), IF_MOVED(FIND) },
 	[REMOVED] = { "report it", removed, THEN(JUDGE), TAKES_ERRORS },
 };
 

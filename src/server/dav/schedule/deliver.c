@@ -7,7 +7,6 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
-#include "vobject/booking.h"
 
 /* A copy may grow so much despite the quota, so cancellations still arrive. */
 #define QUOTA_GRACE_BYTES 1024
@@ -39,35 +38,30 @@ static bool asks_for_room(const struct itip_message *message)
 	return message->method == ITIP_REQUEST && !message->refresh;
 }
 
-static bool room_is_free(struct edit *edit, const struct edit_item *item,
-			 struct slice text)
-{
-	struct unpack others = unpack_of(item->copy.bookings);
-	struct booking *booking =
-		booking_new(&edit->context, text, item->user.timezone);
-	bool is_free = !item->copy.lacks_bookings;
-
-	while (is_free && others.rest.len > 0)
-		is_free =
-			booking_fits(booking, unpack_bytes(&others, SIZE_MAX));
-	booking_free(&booking);
-	return is_free;
-}
-
-/* The guard makes the second of two concurrent bookings read the first. */
+/*
+ * The guard makes the second of two concurrent bookings read the first. A room
+ * declines if the comparison fails.
+ */
 static enum err answer_for_room(struct edit *edit, struct edit_item *item,
-				struct itip_applied *applied)
+				struct calendar_result *applied)
 {
-	bool is_free = room_is_free(edit, item, applied->text);
-	struct vobject_problem problem = { 0 };
-	struct itip_plan plan;
-	enum err err =
-		itip_answer(&edit->context, applied->text,
-			    is_free ? "ACCEPTED" : "DECLINED", &plan, &problem);
+	const struct calendar_request compare = { .op = CALENDAR_FITS,
+						  .timezone =
+							  item->user.timezone };
+	struct calendar_request answer = { .op = CALENDAR_ANSWER };
+	struct calendar_result fits = { .yes = false };
+	struct calendar_result plan;
 
-	if (err)
-		return err;
-	if (is_free && !MUTANT("room_unguarded"))
+	if (!item->copy.lacks_bookings)
+		fits = edit_interpret(edit, &compare, applied->text,
+				      item->copy.bookings);
+	if (fits.err == ERR_UNAVAILABLE)
+		return fits.err;
+	answer.accepts = fits.yes;
+	plan = edit_interpret(edit, &answer, applied->text, SLICE_NONE);
+	if (plan.err)
+		return plan.err;
+	if (fits.yes && !MUTANT("room_unguarded"))
 		item->change.guard =
 			(struct schedule_guard){ item->user.calendars,
 						 item->copy.version };
@@ -78,14 +72,14 @@ static enum err answer_for_room(struct edit *edit, struct edit_item *item,
 }
 
 static enum err store_copy(struct edit *edit, struct edit_item *item,
-			   const struct itip_applied *applied)
+			   const struct calendar_result *applied)
 {
 	struct mailgroup_resource_put put = edit_replacement(item);
 	const struct copy *copy = &item->copy;
 	enum err err = edit_summarize(edit, applied->text, &put.record);
 
 	if (err || !slice_eq(put.record.uid, edit->event.uid))
-		return ERR_INVALID;
+		return err ? err : ERR_INVALID;
 	if (copy->mailbox == 0 ||
 	    applied->text.len > copy->text.len + QUOTA_GRACE_BYTES)
 		put.target.mailbox = item->user.inbox;
@@ -121,7 +115,7 @@ static enum err store_notice(struct edit *edit, struct edit_item *item)
 }
 
 static enum err store(struct edit *edit, struct edit_item *item,
-		      struct itip_applied *applied)
+		      struct calendar_result *applied)
 {
 	enum err err = ERR_NONE;
 
@@ -154,7 +148,10 @@ static enum err plan_delivery(struct edit *edit, struct edit_item *item)
 					    .key = item->key,
 					    .state = DUTY_DELIVERED };
 	size_t bodies = edit->bodies.len;
-	struct itip_applied applied = { .outcome = ITIP_REFUSED };
+	struct calendar_result applied = { .outcome = ITIP_REFUSED };
+	const struct calendar_request request = { .op = CALENDAR_APPLY,
+						  .message = *item->message };
+	enum err err;
 
 	if (receipt.inbox == 0)
 		return ERR_NONEXISTENT_PARENT;
@@ -165,12 +162,16 @@ static enum err plan_delivery(struct edit *edit, struct edit_item *item)
 		return ERR_NONE;
 	}
 	if (item->sender.id != 0 || takes_mail(edit, item))
-		itip_apply(&edit->context, item->message, item->copy.text,
-			   &applied);
-	if (applied.outcome == ITIP_REFUSED) {
+		applied = edit_interpret(edit, &request, item->copy.text,
+					 SLICE_NONE);
+	err = applied.err;
+	if (!err && applied.outcome == ITIP_REFUSED)
 		item->change.receipt.state = DUTY_REFUSED;
-	} else if (applied.outcome != ITIP_IGNORED &&
-		   store(edit, item, &applied)) {
+	else if (!err && applied.outcome != ITIP_IGNORED)
+		err = store(edit, item, &applied);
+	if (err == ERR_UNAVAILABLE)
+		return err;
+	if (err) {
 		receipt.state = DUTY_FAILED;
 		item->change = (struct schedule_change){ .receipt = receipt };
 		edit->bodies.len = bodies;
@@ -207,5 +208,7 @@ enum duty_state deliver_state(const struct edit_item *item)
 {
 	if (item->outcome.err == ERR_NONEXISTENT_PARENT)
 		return DUTY_NO_USER;
+	if (item->outcome.err == ERR_CORRUPT && item->job_has_failed)
+		return DUTY_FAILED;
 	return (enum duty_state)item->outcome.state;
 }

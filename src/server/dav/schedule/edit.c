@@ -179,6 +179,7 @@ static enum err plan_item(struct edit *edit, struct edit_item *item)
 	enum err err = item->copy.err;
 
 	edit->planning = item;
+	item->job_has_failed = false;
 	edit->scope.user = item->user.who.name;
 	edit->context.owner = item->user.who.id;
 	item->change = (struct schedule_change){ 0 };
@@ -205,6 +206,7 @@ static enum err plan_items(struct flow *flow, struct store_txn *txn)
 	struct codec in = codec_decoder(buf_slice(&edit->query.answer), NULL);
 
 	edit->scope.txn = txn;
+	buf_clear(&edit->asked);
 	edit->parties = party_cache_new(&edit->arena);
 	for (struct edit_item *item = NULL;
 	     (item = next_item(edit, item, EDIT_OPEN));) {
@@ -223,7 +225,9 @@ static enum err plan_items(struct flow *flow, struct store_txn *txn)
 			finish_item(item, err);
 		else
 			item->stage = EDIT_PLANNED;
-		if (arena_used(&edit->arena) > PLAN_BYTES_MAX ||
+		/* A failed job may have held the transaction for seconds. */
+		if (item->job_has_failed ||
+		    arena_used(&edit->arena) > PLAN_BYTES_MAX ||
 		    (!edit->skips_copies && in.in.rest.len == 0))
 			break;
 	}
@@ -403,6 +407,7 @@ void edit_free(struct edit **editp)
 	buf_fini(&edit->query.answer);
 	buf_fini(&edit->request);
 	buf_fini(&edit->bodies);
+	buf_fini(&edit->asked);
 	mem_free(edit);
 }
 

@@ -9,6 +9,7 @@
 #define SERVER_DAV_SCHEDULE_EDIT_H
 
 #include "server/dav/address_owners.h"
+#include "server/dav/sandbox/calendar_call.h"
 #include "server/dav/schedule/calendar_user.h"
 #include "server/dav/schedule/copy_query.h"
 #include "server/dav/schedule/parcel.h"
@@ -28,8 +29,9 @@ struct edit_item {
 	/* What the planner reads, and the change that it fills in. */
 	struct calendar_user user;
 	struct copy copy;
-	unsigned conflicts; /* so far */
-	bool name_is_taken; /* that of a new copy, in an earlier attempt */
+	unsigned conflicts;  /* so far */
+	bool name_is_taken;  /* that of a new copy, in an earlier attempt */
+	bool job_has_failed; /* in the sandbox */
 	struct schedule_change change;
 
 	/*
@@ -77,7 +79,8 @@ struct edit {
 	/* private */
 	edit_done *done;
 	struct flow *caller;
-	const struct edit_item *planning;
+	struct edit_item *planning;
+	struct buf asked; /* of calendar_call */
 	struct party_cache *parties;
 	struct query query;
 	struct buf request;
@@ -106,6 +109,11 @@ must_use struct flow_next edit_await(struct flow *flow, struct edit *edit,
 				     unsigned next);
 
 /* ---- for planners (edit_plan.c); texts must live as long as the arena ---- */
+
+/* calendar_run, for the item that is being planned. */
+must_use struct calendar_result
+edit_interpret(struct edit *edit, const struct calendar_request *request,
+	       struct slice text, struct slice other);
 
 /* Has the body stored with the command. */
 struct sha256 edit_add_body(struct edit *edit, struct slice text);

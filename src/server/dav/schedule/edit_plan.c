@@ -7,6 +7,25 @@
 #include "server/dav/op.h"
 #include "server/dav/schedule/edit.h"
 
+struct calendar_result edit_interpret(struct edit *edit,
+				      const struct calendar_request *request,
+				      struct slice text, struct slice other)
+{
+	const struct copy *copy = &edit->planning->copy;
+	struct calendar_call call = { .request = *request,
+				      .arena = &edit->arena,
+				      .context = &edit->context,
+				      .asked = &edit->asked };
+	struct calendar_item item = { .text = text,
+				      .other = other,
+				      .mailbox = copy->mailbox,
+				      .name = copy->resource.record.name };
+
+	if (calendar_run(&call, &item) == ERR_CORRUPT)
+		edit->planning->job_has_failed = true;
+	return item.result;
+}
+
 struct sha256 edit_add_body(struct edit *edit, struct slice text)
 {
 	const struct slice *texts = (const void *)edit->bodies.data;
@@ -63,14 +82,14 @@ struct mailgroup_resource_put edit_replacement(const struct edit_item *item)
 enum err edit_summarize(struct edit *edit, struct slice text,
 			struct resource_record *record)
 {
-	struct vobject_problem problem = { 0 };
-	struct vobject_summary summary;
-	enum err err = vobject_check_calendar(text, &summary, &problem);
+	const struct calendar_request request = { .op = CALENDAR_SUMMARIZE };
+	struct calendar_result result =
+		edit_interpret(edit, &request, text, SLICE_NONE);
 
-	if (err)
-		return err;
-	dav_record_summary(&edit->arena, &summary, record);
-	record->busy = (uint8_t)itip_busy_of(&edit->context, text);
+	if (result.err)
+		return result.err;
+	dav_record_summary(&result.summary, record);
+	record->busy = (uint8_t)result.busy;
 	return ERR_NONE;
 }
 

@@ -143,30 +143,32 @@ static struct flow_next send_duty(struct flow *flow)
 	return flow_call(flow, &job_send_table, FINISH);
 }
 
-/* A copy that has no room for the statuses stays as it is. */
+/* A copy that cannot take the statuses stays as it is. */
 static enum err plan_finish(struct edit *edit, struct edit_item *item)
 {
 	const struct job *job = edit->owner;
+	const struct calendar_request request = { .op = CALENDAR_SET_STATUS };
 	struct mailgroup_resource_put put = edit_replacement(item);
-	struct itip_status *list = arena_zalloc(
-		&edit->arena, job->parcel.count + 1, sizeof(*list));
-	struct slice text = item->copy.text;
-	size_t count = 0;
+	struct calendar_result result;
+	struct buf list = { 0 };
 	enum err err;
 
 	item->change.progress = job_progress(job, SCHEDULE_FINISH);
 	item->change.progress.states = states_of(job);
-	for (size_t i = 0; i < job->parcel.count; i++)
-		if (job->states[i] != DUTY_PENDING)
-			list[count++] = (struct itip_status){
-				job->parcel.messages[i].itip.to,
-				statuses[job->states[i]]
-			};
-	if (put.record.schedule_tag != 0 && text.len > 0)
-		text = itip_set_status(&edit->context, text, list, count);
-	if (slice_eq(text, item->copy.text))
+	if (put.record.schedule_tag == 0 || item->copy.text.len == 0)
 		return ERR_NONE;
-	err = edit_encode_put(edit, &put, text, &item->change.write);
+	for (size_t i = 0; i < job->parcel.count; i++) {
+		if (job->states[i] == DUTY_PENDING)
+			continue;
+		pack_bytes(&list, job->parcel.messages[i].itip.to);
+		pack_bytes(&list, slice_str(statuses[job->states[i]]));
+	}
+	result = edit_interpret(edit, &request, item->copy.text,
+				buf_slice(&list));
+	buf_fini(&list);
+	if (result.err || slice_eq(result.text, item->copy.text))
+		return result.err == ERR_UNAVAILABLE ? result.err : ERR_NONE;
+	err = edit_encode_put(edit, &put, result.text, &item->change.write);
 	return err == ERR_TOO_BIG ? ERR_NONE : err;
 }
 

@@ -12,26 +12,27 @@
 
 static enum err plan_cancel(struct edit *edit, struct edit_item *item)
 {
-	const struct itip_change change = { .before = item->copy.text };
-	struct vobject_problem problem = { 0 };
+	const struct calendar_request request = { .op = CALENDAR_PLAN };
 	const struct copy *copy = &item->copy;
-	struct itip_plan plan;
-	enum err err;
+	struct calendar_result plan;
 
 	item->change.progress = job_progress(
 		edit->owner, copy->reached ? SCHEDULE_CANCEL : SCHEDULE_FINISH);
 	item->change.progress.at = copy->reached;
 	if (copy->mailbox == 0 || copy->has_twin)
 		return ERR_NONE;
-	err = itip_plan(&edit->context, &change, &plan, &problem);
+	plan = edit_interpret(edit, &request, SLICE_NONE, copy->text);
+	if (plan.err == ERR_UNAVAILABLE)
+		return plan.err;
 	if (address_owners_are_open(&edit->owners))
 		return ERR_STALE;
 	item->change.per_day =
 		schedule_delete_limit(edit->scope.settings, plan.count);
-	if (err || edit_send(edit, item, &copy->resource.record, plan.messages))
+	if (plan.err ||
+	    edit_send(edit, item, &copy->resource.record, plan.messages))
 		edit_log_unsent(item, ITIP_FAILED,
-				err ? problem.text
-				    : "its cancellations exceed 32 MiB");
+				plan.err ? plan.problem.text
+					 : "its cancellations exceed 32 MiB");
 	return ERR_NONE;
 }
 

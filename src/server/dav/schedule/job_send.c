@@ -4,7 +4,6 @@
  */
 #include "server/dav/schedule/deliver.h"
 #include "server/dav/schedule/job.h"
-#include "vobject/imip.h"
 
 /* ---- mail ---- */
 
@@ -13,19 +12,26 @@ static enum err plan_mail(struct edit *edit, struct edit_item *item)
 	const struct job *job = ((struct job_batch *)edit->owner)->job;
 	struct schedule_progress *progress = &item->change.progress;
 	const struct itip_message *message = item->message;
-	struct buf mail = { 0 };
-	enum err err = imip_write(message, job->parcel.made_s, &mail);
-	struct slice text = arena_take(&edit->arena, &mail);
+	const struct calendar_request request = { .op = CALENDAR_WRITE_MAIL,
+						  .message = *message,
+						  .made_s =
+							  job->parcel.made_s };
+	struct calendar_result mail;
 
-	if (err)
+	if (item > edit->items && item[-1].outcome.err == ERR_UNAVAILABLE)
+		return ERR_UNAVAILABLE; /* it would overtake that mail */
+	mail = edit_interpret(edit, &request, SLICE_NONE, SLICE_NONE);
+	if (mail.err == ERR_UNAVAILABLE || mail.err == ERR_CORRUPT)
+		return mail.err;
+	if (mail.err)
 		return ERR_NONEXISTENT_PARENT;
 	*progress = job_progress(job, SCHEDULE_MAIL);
 	progress->at = item->index;
 	progress->mail = (struct outbox_mail){ .kind = OUTBOX_INVITATION,
 					       .sender = message->from,
 					       .recipient = message->to };
-	progress->body.hash = edit_add_body(edit, text);
-	progress->body.size = text.len;
+	progress->body.hash = edit_add_body(edit, mail.text);
+	progress->body.size = mail.text.len;
 	return ERR_NONE;
 }
 
@@ -70,6 +76,8 @@ static const char *reason_of(const struct edit_item *item)
 		return "no user with calendars has this address";
 	if (deliver_state(item) == DUTY_REFUSED)
 		return "the sender may not change the event with this UID";
+	if (item->job_has_failed)
+		return CALENDAR_FAILED;
 	if (item->user.is_disabled)
 		return "the recipient is disabled";
 	if (item->outcome.err == ERR_OVERQUOTA)

@@ -43,13 +43,19 @@ uint8_t dav_busy_of(struct dav_op *op, struct slice text)
 	};
 	struct itip_context context = { op->arena, 0, op->found.owner_id,
 					schedule_look_up, &scope };
+	struct calendar_call call = { .request.op = CALENDAR_BUSY_OF,
+				      .arena = op->arena,
+				      .context = &context };
+	struct calendar_item item = { .text = text,
+				      .mailbox = op->found.target.mailbox };
 	enum itip_busy busy;
 
 	if (op->ask->place.kind != DAV_CALENDAR ||
 	    !node_has(op->node, FEATURE_SCHEDULING) ||
 	    !node_read_begin(op->node, 0, &scope.txn))
 		return ITIP_BUSY_UNKNOWN;
-	busy = itip_busy_of(&context, text);
+	busy = calendar_run(&call, &item) ? ITIP_BUSY_UNKNOWN
+					  : item.result.busy;
 	if (!node_read_end(&scope.txn) || address_owners_are_open(&owners))
 		busy = ITIP_BUSY_UNKNOWN;
 	address_owners_fini(&owners);
@@ -61,7 +67,7 @@ uint8_t dav_busy_of(struct dav_op *op, struct slice text)
 static enum err refuse(struct dav_op *op, const char *precondition,
 		       const char *why)
 {
-	op->ask->precondition = precondition;
+	op->ask->precondition = arena_printf(op->arena, "%s", precondition);
 	return dav_op_refuse(op, ERR_INVALID, DAV_REFUSED_SCHEDULING,
 			     arena_printf(op->arena, "%s", why));
 }
@@ -117,21 +123,60 @@ static bool is_duplicate(const struct request *r, const struct copy *copy)
 	return !r->put || copy->twin_has_tag || !r->op->found.is_own;
 }
 
-/* The meeting has been scheduled under an address that its owner has lost. */
-static bool is_orphan(struct edit *edit, const struct edit_item *item,
-		      const struct itip_plan *plan)
+/* A meeting that cannot be read is deleted without its messages. */
+static enum err job_error(const struct request *r, const struct edit_item *item,
+			  enum err err)
 {
-	const struct request *r = edit->owner;
+	if (r->put || err != ERR_CORRUPT)
+		return err;
+	edit_log_unsent(item, ITIP_FAILED, CALENDAR_FAILED);
+	return ERR_NONE;
+}
 
-	return r->op->schedules && plan->role == ITIP_NO_ROLE &&
-	       plan->count == 0 && r->change.before.len > 0 &&
-	       item->copy.resource.record.schedule_tag != 0 &&
-	       !itip_has_role(&edit->context, r->change.before);
+static enum err mark_unsent(const struct request *r,
+			    const struct edit_item *item,
+			    struct calendar_result *plan)
+{
+	const struct calendar_request request = {
+		.op = CALENDAR_MARK_UNSENT,
+		.writer = r->op->caller->user_id,
+		.is_duplicate = is_duplicate(r, &item->copy),
+	};
+	struct calendar_result result;
+
+	if ((plan->role != ITIP_NO_ROLE && r->change.before.len > 0) ||
+	    !itip_may_schedule(plan->text))
+		return ERR_NONE;
+	result = edit_interpret(r->edit, &request, plan->text, SLICE_NONE);
+	plan->text = result.text;
+	return result.err;
+}
+
+/* The meeting has been scheduled under an address that its owner has lost. */
+static enum err mark_orphan(const struct request *r,
+			    const struct edit_item *item,
+			    struct calendar_result *plan)
+{
+	const struct calendar_request request = { .op = CALENDAR_MARK_ORPHAN };
+	struct calendar_result result;
+
+	if (plan->role != ITIP_NO_ROLE || plan->count > 0 ||
+	    r->change.before.len == 0 ||
+	    item->copy.resource.record.schedule_tag == 0)
+		return ERR_NONE;
+	result =
+		edit_interpret(r->edit, &request, plan->text, r->change.before);
+	if (result.yes && !address_owners_are_open(&r->edit->owners))
+		edit_log_unsent(item, ITIP_NO_PRIVILEGE,
+				"none of its addresses is this user's now");
+	plan->text = result.text;
+	return result.err;
 }
 
 static enum err plan_put(struct request *r, struct edit_item *item,
-			 const struct itip_plan *plan)
+			 const struct calendar_result *plan)
 {
+	const struct calendar_request busy = { .op = CALENDAR_BUSY_OF };
 	struct mailgroup_resource_put put = *r->put;
 	struct edit *edit = r->edit;
 	enum err err = ERR_NONE;
@@ -143,8 +188,9 @@ static enum err plan_put(struct request *r, struct edit_item *item,
 	if (plan->text.data != r->change.after.data)
 		err = edit_summarize(edit, plan->text, &put.record);
 	else if (plan->role != ITIP_NO_ROLE) /* dav_busy_of asks no source */
-		put.record.busy =
-			(uint8_t)itip_busy_of(&edit->context, plan->text);
+		put.record.busy = (uint8_t)edit_interpret(
+					  edit, &busy, plan->text, SLICE_NONE)
+					  .busy;
 	put.record.schedule_tag =
 		plan->role != ITIP_NO_ROLE ? edit_new_tag() : 0;
 	put.target.condition = edit_unchanged(item);
@@ -169,7 +215,7 @@ uint32_t schedule_delete_limit(const struct settings *settings, size_t messages)
 }
 
 static enum err plan_delete(struct request *r, struct edit_item *item,
-			    const struct itip_plan *plan)
+			    const struct calendar_result *plan)
 {
 	const struct mailgroup_resource_delete command = {
 		.mailbox = item->copy.mailbox,
@@ -194,8 +240,13 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 {
 	const struct settings *settings = edit->scope.settings;
 	struct request *r = edit->owner;
-	struct itip_plan plan = { .text = r->change.after };
-	struct vobject_problem problem = { 0 };
+	struct calendar_result plan = { .text = r->change.after };
+	const struct calendar_request request = {
+		.op = CALENDAR_PLAN,
+		.merge = r->change.merge,
+		.no_reply = r->change.no_reply,
+		.attendees_max = settings->scheduling.max_attendees,
+	};
 	enum err err = check_conditions(r, &item->copy);
 
 	if (err)
@@ -205,29 +256,27 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 	if (r->put &&
 	    !slice_eq(r->put->record.uid, item->copy.resource.record.uid))
 		r->change.before = SLICE_NONE;
-	r->change.attendees_max = settings->scheduling.max_attendees;
 	if (r->op->schedules && !is_duplicate(r, &item->copy) &&
 	    (itip_may_schedule(r->change.before) ||
 	     itip_may_schedule(r->change.after)))
-		err = itip_plan(&edit->context, &r->change, &plan, &problem);
+		plan = edit_interpret(edit, &request, r->change.after,
+				      r->change.before);
 	else if (is_pinned(r) &&
 		 !(r->op->schedules && itip_may_schedule(r->change.after)))
 		return ERR_END;
 	if (address_owners_are_open(&edit->owners))
 		return ERR_STALE;
+	err = plan.err;
+	if (err == ERR_INVALID)
+		return refuse(r->op, plan.problem.precondition,
+			      plan.problem.text);
+	if (!err && r->op->schedules)
+		err = mark_unsent(r, item, &plan);
+	if (!err && r->op->schedules)
+		err = mark_orphan(r, item, &plan);
+	err = job_error(r, item, err);
 	if (err)
-		return refuse(r->op, problem.precondition, problem.text);
-	if (r->op->schedules &&
-	    (plan.role == ITIP_NO_ROLE || r->change.before.len == 0))
-		plan.text = itip_mark_unsent(&edit->context, plan.text,
-					     r->op->caller->user_id,
-					     is_duplicate(r, &item->copy));
-	if (is_orphan(edit, item, &plan) &&
-	    !address_owners_are_open(&edit->owners)) {
-		edit_log_unsent(item, ITIP_NO_PRIVILEGE,
-				"none of its addresses is this user's now");
-		plan.text = itip_mark_orphan(&edit->context, plan.text);
-	}
+		return err;
 	item->change.calendar = item->request.mailbox;
 	item->change.per_day = settings->scheduling.per_day;
 	return r->put ? plan_put(r, item, &plan) : plan_delete(r, item, &plan);
@@ -294,7 +343,7 @@ static enum err explain(struct dav_op *op, const struct edit_item *item,
 	if (op->ask->kind == DAV_ASK_DESTROY &&
 	    err_outcome(err) == OUTCOME_UNKNOWN)
 		return ERR_UNAVAILABLE;
-	return err;
+	return dav_op_explain_job(op, err);
 }
 
 static void ended(struct flow *flow)

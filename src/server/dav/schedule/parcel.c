@@ -40,20 +40,26 @@ static void message_fields(struct codec *codec, struct parcel *parcel,
 		codec_bytes(codec, &itip->text, PARCEL_MAX);
 }
 
-static void parcel_fields(struct codec *codec, struct parcel *parcel)
+void parcel_messages_fields(struct codec *codec, struct parcel *parcel)
 {
-	unsigned version = PARCEL_VERSION;
 	void *array = parcel->messages;
 	size_t count;
 
-	codec_choice(codec, &version, PARCEL_VERSION, PARCEL_VERSION);
-	resource_record_fields(codec, &parcel->event);
-	codec_signed(codec, &parcel->made_s);
 	count = codec_array(codec, &parcel->count, DUTY_MESSAGES_MAX,
 			    sizeof(*parcel->messages), &array);
 	parcel->messages = array;
 	for (size_t i = 0; i < count && !codec->err; i++)
 		message_fields(codec, parcel, i);
+}
+
+static void parcel_fields(struct codec *codec, struct parcel *parcel)
+{
+	unsigned version = PARCEL_VERSION;
+
+	codec_choice(codec, &version, PARCEL_VERSION, PARCEL_VERSION);
+	resource_record_fields(codec, &parcel->event);
+	codec_signed(codec, &parcel->made_s);
+	parcel_messages_fields(codec, parcel);
 }
 
 enum err parcel_encode(const struct parcel *parcel, struct buf *out)

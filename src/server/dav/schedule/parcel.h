@@ -22,6 +22,9 @@ struct parcel {
 	size_t count;
 };
 
+/* Only `messages` and `count`. */
+void parcel_messages_fields(struct codec *codec, struct parcel *parcel);
+
 /* Stores equal texts once. ERR_LIMIT. */
 must_use enum err parcel_encode(const struct parcel *parcel, struct buf *out);
 

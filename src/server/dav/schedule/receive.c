@@ -17,30 +17,9 @@ struct receiving {
 };
 
 enum {
-	VALIDATE,
 	DELIVER,
 	REPORT
 };
-
-static enum err check_message(struct flow *flow)
-{
-	struct receiving *r = flow->owner;
-	struct itip_message *message = &r->message.itip;
-	struct vobject_problem problem = { 0 };
-	struct vobject_summary summary;
-
-	if (!node_has(flow->node, FEATURE_SCHEDULING) ||
-	    itip_check_message(message->text, &message->method, &summary,
-			       &problem))
-		return ERR_DENIED;
-	dav_record_summary(&r->arena, &summary, &r->event);
-	return ERR_NONE;
-}
-
-static struct flow_next validate(struct flow *flow)
-{
-	return flow_on_pool(flow, check_message, DELIVER);
-}
 
 /* Mail has no duty to identify it. iTIP orders it by SEQUENCE and DTSTAMP. */
 static struct flow_next deliver(struct flow *flow)
@@ -64,12 +43,13 @@ static struct flow_next report(struct flow *flow)
 	if (state == DUTY_NO_USER)
 		return flow_end(flow, ERR_NOTFOUND);
 	if (!flow->err && state != DUTY_DELIVERED)
-		return flow_end(flow, ERR_DENIED);
+		return flow_end(flow, r->edit->items->job_has_failed
+					      ? ERR_CORRUPT
+					      : ERR_DENIED);
 	return flow_end(flow, flow->err);
 }
 
 static const struct flow_step steps[] = {
-	[VALIDATE] = { "validate the message", validate, THEN(DELIVER) },
 	[DELIVER] = { "apply it", deliver, THEN(REPORT), IF_MOVED(DELIVER) },
 	[REPORT] = { "read the result", report, THEN_END, TAKES_ERRORS },
 };
@@ -88,17 +68,21 @@ static void ended(struct flow *flow)
 
 void schedule_receive(struct node *node, struct io_loop *loop,
 		      struct slice user, const struct itip_message *message,
+		      const struct calendar_summary *summary,
 		      schedule_received *done, void *owner)
 {
 	struct receiving *r = mem_zalloc(1, sizeof(*r));
 
 	r->message.recipient.name = arena_slice(&r->arena, user);
 	r->message.itip = (struct itip_message){
+		.method = message->method,
 		.from = arena_slice(&r->arena, message->from),
 		.to = arena_slice(&r->arena, message->to),
 		.user = message->user,
 		.text = arena_slice(&r->arena, message->text),
 	};
+	dav_record_summary(summary, &r->event);
+	r->event.uid = arena_slice(&r->arena, summary->uid);
 	r->done = done;
 	r->owner = owner;
 	flow_init(&r->flow, node, loop, r);

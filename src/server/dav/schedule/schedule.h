@@ -7,6 +7,7 @@
 
 #include "cluster/directory/directory.h"
 
+struct calendar_summary;
 struct io_loop;
 struct itip_message;
 struct node;
@@ -23,17 +24,19 @@ struct slice schedule_user_type(struct store_txn *txn, struct slice user);
 /*
  * ERR_NONE: the message was applied, or changes nothing. ERR_DENIED: it is
  * malformed, or its sender may not do this. ERR_NOTFOUND: the user cannot have
- * calendars. ERR_OVERQUOTA. After any other error, try again.
+ * calendars. ERR_OVERQUOTA. ERR_CORRUPT: its job has failed. After any other
+ * error, try again.
  */
 typedef void schedule_received(void *owner, enum err err);
 
 /*
- * Applies a message from outside to the calendars of `user`. It copies `from`,
- * which the caller has authenticated, `to` and `text`. `done` runs once on
- * `loop`, from a later turn, and a stopping node must wait for it.
+ * Applies a message from outside, as CALENDAR_READ_MAIL has read it, to the
+ * calendars of `user`. It copies its arguments. `done` runs once on `loop`,
+ * from a later turn, and a stopping node must wait for it.
  */
 void schedule_receive(struct node *node, struct io_loop *loop,
 		      struct slice user, const struct itip_message *message,
+		      const struct calendar_summary *summary,
 		      schedule_received *done, void *owner);
 
 #endif
