@@ -10,9 +10,11 @@
 #include "mail/charset.h"
 #include "mail/inspect.h"
 #include "sieve/job/job.h"
+#include "server/dav/sandbox/calendar_job.h"
 
 static const struct job_kind *const kinds[] = {
 	/* clang-format off */
+	&calendar_job,
 	&mail_structure_job,
 	&sieve_job,
 	&sieve_subject_job,
