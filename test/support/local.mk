@@ -10,4 +10,5 @@ test_support_libsupport_a_SOURCES = \
 	test/support/patience.c test/support/patience.h \
 	test/support/disk_sim.c test/support/disk_sim.h \
 	test/support/disk_sim_data.c test/support/disk_sim_data.h \
+	test/support/excerpts_here.h \
 	test/support/disk_sim_names.c test/support/disk_sim_names.h

@@ -19,6 +19,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/bodies/offer.c src/node/bodies/offer.h \
 	src/node/bodies/repair.c src/node/bodies/repair.h \
 	src/node/bodies/scrub_order.c src/node/bodies/scrub_order.h \
+	src/node/bodies/excerpts.c \
+	src/node/bodies/excerpts.h \
 	src/node/bodies/inspection.c \
 	src/node/bodies/inspection.h \
 	src/node/bodies/upload.c src/node/bodies/upload.h
