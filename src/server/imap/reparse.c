@@ -18,6 +18,7 @@
 #include "cluster/mailgroup/mailgroup_structures.h"
 #include "io/clock.h"
 #include "mail/structure.h"
+#include "node/bodies/inspection.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
@@ -175,24 +176,28 @@ static enum mail_id_form read_id_form(const struct pass *pass,
 				      struct body_store *bodies,
 				      struct arena *arena)
 {
-	const struct mail_envelope *parsed;
-	const struct mime_part *root;
-	uint8_t *header;
-	size_t len;
-	size_t got;
+	const struct inspection how = { .bodies = bodies };
+	struct inspected header = { .hash = pass->at.hash,
+				    .detail = INSPECT_ID_FORM,
+				    .mailbox = pass->at.mailbox,
+				    .uid = pass->at.uid };
+	const struct mime_part *root, *parsed;
+	struct buf made = { 0 };
+	enum err err;
 
 	if (mail_structure_decode(buf_slice(&pass->old), arena, &root))
 		return MAIL_ID_UNKNOWN;
 	if (root->body_begin == 0 || root->body_begin > MIME_HEADER_MAX)
 		return MAIL_ID_IRREGULAR;
-	len = (size_t)root->body_begin;
-	header = arena_alloc(arena, len);
-	if (body_read(bodies, &pass->at.hash, 0, header, len, &got) ||
-	    got != len)
-		return MAIL_ID_UNKNOWN;
-	parsed = mime_parse(slice_of(header, len), arena)->envelope;
-	return slice_eq(parsed->message_id, root->envelope->message_id)
-		       ? parsed->id_form
+	header.size = root->body_begin;
+	err = inspection_parse(&how, &header, &made);
+	if (err)
+		return err == ERR_CANNOT ? MAIL_ID_IRREGULAR : MAIL_ID_UNKNOWN;
+	arena_adopt(arena, made.data, made.len);
+	return !mail_structure_decode(buf_slice(&made), arena, &parsed) &&
+			       slice_eq(parsed->envelope->message_id,
+					root->envelope->message_id)
+		       ? parsed->envelope->id_form
 		       : MAIL_ID_IRREGULAR;
 }
 
