@@ -9,6 +9,8 @@ imap_index = \
 	src/imap/index/expression.c src/imap/index/expression.h \
 	src/imap/jobs/index_job.c \
 	src/imap/jobs/index_job.h \
+	src/imap/jobs/preview_job.c \
+	src/imap/jobs/preview_job.h \
 	src/imap/jobs/search_job.c \
 	src/imap/jobs/search_job.h \
 	src/imap/index/trigrams.c src/imap/index/trigrams.h
@@ -59,6 +61,7 @@ imap_syntax = \
 	src/imap/writer_data.c
 
 imap_session = \
+	src/imap/request/excerpts.h \
 	src/imap/request/thread_ids.h \
 	src/imap/request/ask.h src/imap/request/port.c src/imap/port.h \
 	src/imap/session.c src/imap/session.h src/imap/session_internal.h \

@@ -504,6 +504,7 @@ static void forget_answer(struct imap_session *session,
 	case IMAP_ASK_SET_METADATA:
 	case IMAP_ASK_LOCATE:
 	case IMAP_ASK_STRETCH:
+	case IMAP_ASK_EXCERPTS:
 	case IMAP_ASK_THREAD_IDS:
 	case IMAP_ASK_NOTIFY:
 	case IMAP_ASK_TURN:

@@ -29,6 +29,7 @@ void session_fetch_free(struct imap_session *session)
 	uidset_fini(&fetch->unseen);
 	arena_fini(&fetch->rows_arena);
 	arena_fini(&fetch->root_arena);
+	arena_fini(&fetch->previews_arena);
 	fetch_release_share(session);
 	fetch_read_fini(session, &fetch->read);
 	mail_header_filter_fini(&fetch->filter);
@@ -67,7 +68,8 @@ size_t session_fetch_bytes(const struct imap_session *session)
 	return (fetch->uids.count + fetch->asked.count) *
 		       sizeof(struct uid_range) +
 	       arena_used(&fetch->rows_arena) + arena_used(&fetch->read.arena) +
-	       fetch->scratch.cap + fetch->filter.held.cap;
+	       arena_used(&fetch->previews_arena) + fetch->scratch.cap +
+	       fetch->filter.held.cap;
 }
 
 bool session_fetch_in_line(const struct imap_session *session)
@@ -402,7 +404,10 @@ static void finish(struct imap_session *session)
 		      !session->command->fetch.has_changedsince &&
 		      fetch->found < uidset_size(&fetch->uids);
 
-	if (fetch->err) {
+	if (fetch->err == ERR_CANNOT) {
+		session_no(session, IMAP_CODE_CANNOT,
+			   "the server has failed to interpret a message");
+	} else if (fetch->err) {
 		session_err(session, fetch->err, false);
 	} else if (missed) {
 		imap_code(session_end_begin(session, IMAP_OK),

@@ -93,6 +93,9 @@ struct session_fetch {
 
 	struct fetch_read read;
 
+	struct arena previews_arena;
+	struct fetch_previews *previews; /* the last batch; or NULL */
+
 	enum fetch_stage stage;
 	uint64_t offset; /* in the message: next octet to read */
 	uint64_t end;    /* behind the last one */
@@ -184,6 +187,10 @@ enum fetch_supply {
 	FETCH_SUPPLY_WAIT,   /* asked for */
 	FETCH_SUPPLY_FAILED, /* the body cannot be read; fetch->err says why */
 };
+
+/* A range of a later row, if it has been read ahead; or else nothing. */
+struct slice fetch_peek(const struct session_fetch *fetch,
+			const struct imap_row *row, struct mail_range range);
 
 /* Are there octets of [offset, end)? */
 enum fetch_supply fetch_look(struct imap_session *session);

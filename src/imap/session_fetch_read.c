@@ -270,6 +270,7 @@ const struct mime_part *fetch_root(const struct session_fetch *fetch)
  * their order.
  */
 static const struct imap_read_piece *at_hand(const struct session_fetch *fetch,
+					     const struct imap_row *row,
 					     uint64_t offset)
 {
 	const struct fetch_read *read = &fetch->read;
@@ -279,7 +280,7 @@ static const struct imap_read_piece *at_hand(const struct session_fetch *fetch,
 			&read->pieces[(read->next + i) % read->count];
 
 		if (piece->offset == offset &&
-		    sha256_eq(&piece->body, &row_of(fetch)->body))
+		    sha256_eq(&piece->body, &row->body))
 			return piece;
 	}
 	return NULL;
@@ -541,7 +542,7 @@ static enum fetch_supply look(struct imap_session *session, uint64_t read_max,
 
 	if (fetch->offset >= fetch->end)
 		return FETCH_SUPPLY_END;
-	piece = at_hand(fetch, fetch->offset);
+	piece = at_hand(fetch, row_of(fetch), fetch->offset);
 	if (!piece) {
 		ask_octets(session, read_max);
 		return FETCH_SUPPLY_WAIT;
@@ -551,6 +552,16 @@ static enum fetch_supply look(struct imap_session *session, uint64_t read_max,
 		return FETCH_SUPPLY_OCTETS;
 	failed(fetch, piece->err);
 	return FETCH_SUPPLY_FAILED;
+}
+
+struct slice fetch_peek(const struct session_fetch *fetch,
+			const struct imap_row *row, struct mail_range range)
+{
+	const struct imap_read_piece *piece = at_hand(fetch, row, range.offset);
+
+	return piece && !piece->err && piece->octets.len >= range.len
+		       ? slice_first(piece->octets, (size_t)range.len)
+		       : SLICE_NONE;
 }
 
 enum fetch_supply fetch_look(struct imap_session *session)

@@ -17,6 +17,7 @@
 #include "imap/notify/session_notify.h"
 #include "imap/parser.h"
 #include "imap/pass.h"
+#include "imap/request/excerpts.h"
 #include "imap/request/thread_ids.h"
 #include "imap/search.h"
 #include "imap/session.h"
@@ -235,6 +236,7 @@ struct imap_session {
 		struct imap_ask_set_metadata set_metadata;
 		struct imap_ask_locate locate;
 		struct imap_ask_stretch stretch;
+		struct imap_ask_excerpts excerpts;
 		struct imap_ask_thread_ids thread_ids;
 	} ask;
 	struct imap_ask_sync sync; /* beside another ask's answer */

@@ -92,6 +92,7 @@ enum imap_ask_subject {
 	X(SET_METADATA, LOG,       NAME,     NO_RETRY,    &op_set_metadata) \
 	X(LOCATE,       DIRECTORY, NAME,     NO_RETRY,    &op_locate)       \
 	X(STRETCH,      DIRECTORY, BODY,     NO_RETRY,    &op_stretch)      \
+	X(EXCERPTS,     DIRECTORY, BODY,     NO_RETRY,    NULL)             \
 	X(THREAD_IDS,   DIRECTORY, NAME,     NO_RETRY,    NULL)
 /* clang-format on */
 

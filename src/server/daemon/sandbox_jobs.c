@@ -4,6 +4,7 @@
 #include "server/daemon/sandbox_jobs.h"
 
 #include "imap/jobs/index_job.h"
+#include "imap/jobs/preview_job.h"
 #include "imap/jobs/search_job.h"
 #include "imap/sort/extract.h"
 #include "io/sandbox/serve.h"
@@ -14,6 +15,7 @@ static const struct job_kind *const kinds[] = {
 	/* clang-format off */
 	&mail_structure_job,
 	&imap_index_job,
+	&imap_preview_job,
 	&imap_search_job,
 	&sort_extract_job,
 	/* clang-format on */

@@ -16,6 +16,7 @@
 #include "server/imap/imap_id.h"
 #include "node/core/node.h"
 #include "server/imap/imap_relay.h"
+#include "server/imap/op_excerpts.h"
 #include "server/imap/op_thread_ids.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/notify/watch.h"
@@ -296,6 +297,7 @@ static void port_ask(struct imap_port *port, struct imap_ask *ask)
 		[IMAP_ASK_PASSWORD] = &op_password,
 		[IMAP_ASK_BACKEND] = &op_backend,
 		[IMAP_ASK_NOTIFY] = &op_notify,
+		[IMAP_ASK_EXCERPTS] = &op_excerpts,
 		[IMAP_ASK_THREAD_IDS] = &op_thread_ids,
 	};
 	struct imap_link *link = link_of(port);

@@ -11,6 +11,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/imap_relay.c src/server/imap/imap_relay.h \
 	src/server/imap/imap_service.c src/server/imap/imap_service.h \
 	src/server/imap/op_login.c \
+	src/server/imap/op_excerpts.c \
+	src/server/imap/op_excerpts.h \
 	src/server/imap/op_thread_ids.c src/server/imap/op_thread_ids.h \
 	src/server/imap/reparse.c \
 	src/server/imap/reparse.h

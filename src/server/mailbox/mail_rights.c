@@ -96,6 +96,7 @@ static struct need need_of(struct imap_ask *head, uint64_t open)
 	case IMAP_ASK_GET_METADATA:
 	case IMAP_ASK_SET_METADATA:
 	case IMAP_ASK_STRETCH:
+	case IMAP_ASK_EXCERPTS:
 		break;
 	}
 	return (struct need){ 0 };

@@ -8,6 +8,8 @@
 #include "base/panic.h"
 #include "fake_extensions.h"
 #include "../../support/drivers.h"
+#include "../../support/excerpts_here.h"
+#include "imap/request/excerpts.h"
 
 static struct fake_port *port_of(struct imap_port *port)
 {
@@ -317,6 +319,8 @@ static enum err answer(struct fake_port *port, struct imap_ask *ask)
 		return fake_read(port, ASK(imap_ask_read));
 	case IMAP_ASK_STRUCTURE:
 		return fake_structure(port, ASK(imap_ask_structure));
+	case IMAP_ASK_EXCERPTS:
+		return excerpts_run_here(ASK(imap_ask_excerpts)->batch);
 	case IMAP_ASK_SEARCH:
 		return fake_search(port, ASK(imap_ask_search));
 	case IMAP_ASK_SEARCH_IN:
