@@ -52,7 +52,8 @@ static void found(struct jmap_job *job)
 	blob->hash = email.hash;
 	blob->date_s = email.date_s;
 	blob->rest = (struct mail_range){ 0, email.size };
-	if (blob->exists && blob->name.depth > 0 && email.structure.len > 0)
+	if (blob->exists && blob->name.depth > 0 && email.structure.len > 0 &&
+	    !slice_eq(email.structure, JMAP_UNPARSABLE))
 		blob->exists = !mail_structure_decode(email.structure,
 						      &blob->arena, &root) &&
 			       enter(blob, root);
@@ -117,41 +118,80 @@ static void decode_piece(struct jmap_blob *blob)
 		mail_decoder_finish(&blob->decoder, &blob->bytes);
 }
 
-/* The parts that no stored structure describes are found in memory. */
-static void enter_the_rest(struct jmap_blob *blob)
+static bool take_structure(void *job, size_t index unused_arg,
+			   struct slice result)
 {
-	while (blob->exists && blob->resolved < blob->name.depth) {
-		struct buf outer = blob->bytes;
+	struct jmap_blob *blob = ((struct jmap_job *)job)->blob;
 
-		arena_clear(&blob->arena);
-		blob->bytes = (struct buf){ 0 };
-		blob->exists = enter(
-			blob, mime_parse(buf_slice(&outer), &blob->arena));
-		if (blob->exists) {
-			mail_decoder_feed(
-				&blob->decoder,
-				slice_of(outer.data + blob->rest.offset,
-					 (size_t)blob->rest.len),
-				&blob->bytes);
-			mail_decoder_finish(&blob->decoder, &blob->bytes);
-		}
-		blob->rest.len = 0;
-		buf_fini(&outer);
+	arena_clear(&blob->arena);
+	blob->structure = arena_slice(&blob->arena, result);
+	return !mail_structure_decode(blob->structure, &blob->arena,
+				      &blob->root) &&
+	       blob->root->body_end == blob->bytes.len;
+}
+
+void jmap_blob_parse(struct jmap_job *job, jmap_step *next)
+{
+	struct jmap_blob *blob = job->blob;
+	const struct excerpts batch = { .kind = &mail_structure_job,
+					.list = &blob->excerpt,
+					.count = 1,
+					.result_max = MAIL_STRUCTURE_MAX,
+					.take = take_structure };
+
+	/* No mailbox: a failure in an attachment must not forbid Email/get. */
+	blob->excerpt = (struct excerpt){ .bytes = buf_slice(&blob->bytes),
+					  .hash = blob->hash };
+	jmap_interpret(job, batch, next);
+}
+
+static void enter_the_rest(struct jmap_job *job);
+
+static void enter_parsed(struct jmap_job *job)
+{
+	struct jmap_blob *blob = job->blob;
+	struct buf outer = blob->bytes;
+
+	if (blob->excerpt.has_failed) {
+		jmap_give_up_on(job, &blob->hash);
+		return;
 	}
+	blob->bytes = (struct buf){ 0 };
+	blob->exists = enter(blob, blob->root);
+	if (blob->exists) {
+		struct slice part = slice_from(buf_slice(&outer),
+					       (size_t)blob->rest.offset);
+
+		mail_decoder_feed(&blob->decoder,
+				  slice_first(part, (size_t)blob->rest.len),
+				  &blob->bytes);
+		mail_decoder_finish(&blob->decoder, &blob->bytes);
+	}
+	blob->rest.len = 0;
+	buf_fini(&outer);
+	jmap_go(job, enter_the_rest);
+}
+
+/* The parts that no stored structure describes are found in memory. */
+static void enter_the_rest(struct jmap_job *job)
+{
+	struct jmap_blob *blob = job->blob;
+
+	if (blob->exists && blob->resolved < blob->name.depth) {
+		jmap_blob_parse(job, enter_parsed);
+		return;
+	}
+	blob->is_too_large = blob->bytes.len > blob->max;
+	jmap_go(job, blob->after_load);
 }
 
 static void loaded_piece(struct jmap_job *job)
 {
-	struct jmap_blob *blob = job->blob;
-
-	decode_piece(blob);
-	if (blob->rest.len > 0) {
+	decode_piece(job->blob);
+	if (job->blob->rest.len > 0)
 		read_piece(job, loaded_piece);
-		return;
-	}
-	enter_the_rest(blob);
-	blob->is_too_large = blob->bytes.len > blob->max;
-	jmap_go(job, blob->after_load);
+	else
+		enter_the_rest(job);
 }
 
 bool jmap_may_load(struct jmap_job *job, uint64_t bytes)

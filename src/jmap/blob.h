@@ -17,6 +17,10 @@ struct jmap_blob {
 	bool is_too_large; /* for jmap_blob_load, which has not read it */
 	struct buf bytes;  /* jmap_blob_load: its content */
 	int64_t date_s;    /* of its email, if it has one */
+	/* jmap_blob_parse: the others are set unless `excerpt` has failed */
+	struct excerpt excerpt;
+	struct slice structure;
+	const struct mime_part *root;
 	/* private */
 	struct jmap_blob_name name;
 	size_t resolved; /* of the parts in its name */
@@ -35,6 +39,9 @@ struct jmap_blob {
 /* Finds it in the account, and reads it if it has at most about `max` bytes. */
 void jmap_blob_load(struct jmap_job *job, struct jmap_open *open,
 		    struct slice id, uint64_t max, jmap_step *next);
+
+/* Has the sandbox find the parts of the blob that was loaded. */
+void jmap_blob_parse(struct jmap_job *job, jmap_step *next);
 
 /* Counts bytes against JMAP_LOADED_MAX. False: the job has given up. */
 must_use bool jmap_may_load(struct jmap_job *job, uint64_t bytes);

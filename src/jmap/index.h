@@ -84,6 +84,9 @@ struct jmap_counts {
 	uint32_t unread_threads;
 };
 
+/* In place of the structure of a message that the sandbox cannot parse. */
+#define JMAP_UNPARSABLE SLICE_LIT("?")
+
 struct jmap_email {
 	struct slice id;
 	bool exists;

@@ -49,6 +49,27 @@ void jmap_give_up(struct jmap_job *job, enum err err)
 	job->next = job->failed;
 }
 
+void jmap_interpret(struct jmap_job *job, struct excerpts batch,
+		    jmap_step *next)
+{
+	batch.arg = job;
+	job->ask.excerpts.batch = batch;
+	if (batch.count > 0)
+		jmap_ask(job, JMAP_ASK_EXCERPTS, next);
+	else
+		jmap_go(job, next);
+}
+
+void jmap_give_up_on(struct jmap_job *job, const struct sha256 *hash)
+{
+	jmap_give_up(job, ERR_CORRUPT);
+	job->ask.why = arena_printf(
+		&job->arena,
+		"the server has failed to interpret the message %s; "
+		"it can still be downloaded or deleted",
+		jmap_email_id(sha256_slice(hash)).text);
+}
+
 const char *jmap_ask_text(struct jmap_job *job)
 {
 	return arena_printf(&job->arena, "%s",

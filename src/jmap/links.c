@@ -8,6 +8,7 @@
 #include "base/pack.h"
 #include "base/unicode.h"
 #include "imap/sort/fields.h"
+#include "mail/excerpt.h"
 #include "mail/header.h"
 #include "mail/word.h"
 
@@ -54,7 +55,7 @@ static void add_link(struct linking *l, struct slice id)
 	for (size_t at = l->start; at < l->out->len; at += JMAP_LINK_SIZE)
 		if (memcmp(l->out->data + at, hash.octets, JMAP_LINK_SIZE) == 0)
 			return;
-	if (l->out->len - l->start < (size_t)JMAP_LINKS_MAX * JMAP_LINK_SIZE)
+	if (l->out->len - l->start < JMAP_LINKS_BYTES_MAX)
 		buf_add(l->out, hash.octets, JMAP_LINK_SIZE);
 }
 
@@ -91,4 +92,31 @@ void jmap_links_add(struct slice header, struct buf *out)
 	buf_fini(&l.subject);
 	buf_fini(&l.text);
 	buf_fini(&id);
+}
+
+static bool link_one(void *arg unused_arg, struct slice header,
+		     struct buf *result)
+{
+	jmap_links_add(header, result);
+	return true;
+}
+
+static bool link_all(struct job *job, struct buf *result)
+{
+	return excerpts_serve(job, link_one, NULL, result);
+}
+
+const struct job_kind jmap_links_job = { .name = "JMAP threading",
+					 .run = link_all };
+
+bool jmap_links_are_valid(struct slice links)
+{
+	if (links.len > JMAP_LINKS_BYTES_MAX || links.len % JMAP_LINK_SIZE != 0)
+		return false;
+	for (size_t i = 0; i < links.len; i += JMAP_LINK_SIZE)
+		for (size_t k = 0; k < i; k += JMAP_LINK_SIZE)
+			if (memcmp(links.data + i, links.data + k,
+				   JMAP_LINK_SIZE) == 0)
+				return false;
+	return true;
 }

@@ -50,6 +50,10 @@ src_jmap_libjmap_a_SOURCES = \
 	src/jmap/email/snippet.c \
 	src/jmap/email/sort.c \
 	src/jmap/email/sort.h \
+	src/jmap/jobs/reading_job.c \
+	src/jmap/jobs/reading_job.h \
+	src/jmap/jobs/snippet_job.c \
+	src/jmap/jobs/snippet_job.h \
 	src/jmap/push/record.c \
 	src/jmap/push/record.h \
 	src/jmap/push/subscription.c \

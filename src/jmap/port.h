@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "http/response.h"
 #include "jmap/index.h"
+#include "mail/excerpt.h"
 
 /* clang-format off */
 #define JMAP_ASK_TABLE(X)                       \
@@ -20,6 +21,7 @@
 	X(READ,         read,         false)    \
 	X(SEARCH,       search,       false)    \
 	X(BODIES,       bodies,       false)    \
+	X(EXCERPTS,     excerpts,     false)    \
 	X(QUOTA,        quota,        false)    \
 	X(ADDRESSES,    addresses,    false)    \
 	X(NOTES,        notes,        false)    \
@@ -157,6 +159,11 @@ struct jmap_ask_bodies {
 	struct jmap_piece *pieces;
 	size_t count;
 	struct buf *bytes;
+};
+
+/* Runs a job of the sandbox on all of them. */
+struct jmap_ask_excerpts {
+	struct excerpts batch;
 };
 
 #define JMAP_UNLIMITED UINT64_MAX

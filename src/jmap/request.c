@@ -9,8 +9,8 @@
 
 /* ---- the request ---- */
 
-/* Counts values before any is allocated. False: there are too many. */
-static bool is_small(struct slice body, size_t *values_r)
+bool jmap_json_is_small(struct slice body, size_t depth_max, size_t values_max,
+			size_t *values_r)
 {
 	bool in_string = false;
 	size_t depth = 0;
@@ -28,7 +28,7 @@ static bool is_small(struct slice body, size_t *values_r)
 		else if ((c == ']' || c == '}') && depth > 0)
 			depth--;
 		*values_r += !in_string && (c == ',' || c == '[' || c == '{');
-		if (depth > JMAP_DEPTH_MAX || *values_r > JMAP_VALUES_MAX)
+		if (depth > depth_max || *values_r > values_max)
 			return false;
 	}
 	return true;
@@ -87,7 +87,8 @@ json_t *jmap_request_parse(struct slice content_type, struct slice body,
 	if (!slice_eq_nocase(slice_trim(slice_cut(&content_type, ';')),
 			     SLICE_LIT("application/json")))
 		return refuse(NULL, fault, fault_r);
-	if (!is_small(body, values_r))
+	if (!jmap_json_is_small(body, JMAP_DEPTH_MAX, JMAP_VALUES_MAX,
+				values_r))
 		return refuse(
 			NULL,
 			(struct jmap_request_fault){

@@ -14,6 +14,10 @@ struct jmap_request_fault {
 	const char *detail; /* static or in the arena */
 };
 
+/* Counts values before any is allocated. False: too many, or too deep. */
+bool jmap_json_is_small(struct slice body, size_t depth_max, size_t values_max,
+			size_t *values_r);
+
 /*
  * The request, whose members have the right types; or NULL. *values_r is the
  * number of its JSON values.

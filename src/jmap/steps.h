@@ -81,6 +81,13 @@ void jmap_ask(struct jmap_job *job, enum jmap_ask_kind kind, jmap_step *next);
 /* The same, but `next` finds an error in `job->ask.err`. */
 void jmap_try(struct jmap_job *job, enum jmap_ask_kind kind, jmap_step *next);
 
+/* Asks for JMAP_ASK_EXCERPTS, if there are any. `take` gets the job. */
+void jmap_interpret(struct jmap_job *job, struct excerpts batch,
+		    jmap_step *next);
+
+/* Gives up, because the sandbox has failed on this message. */
+void jmap_give_up_on(struct jmap_job *job, const struct sha256 *hash);
+
 /* Runs `job->failed` as if a request had failed. */
 void jmap_give_up(struct jmap_job *job, enum err err);
 

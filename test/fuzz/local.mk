@@ -223,6 +223,11 @@ test_fuzz_fuzz_jmap_parts_SOURCES = test/fuzz/fuzz_jmap_parts.c
 test_fuzz_fuzz_jmap_parts_LDADD = $(JMAP_STACK)
 test_fuzz_fuzz_jmap_parts_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_reading_results
+test_fuzz_fuzz_reading_results_SOURCES = test/fuzz/fuzz_reading_results.c
+test_fuzz_fuzz_reading_results_LDADD = $(JMAP_STACK)
+test_fuzz_fuzz_reading_results_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # JMAP messages
 
 fuzz_programs += test/fuzz/fuzz_jmap_draft

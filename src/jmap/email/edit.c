@@ -162,11 +162,7 @@ void jmap_editing_read_new(struct jmap_job *job, json_t *object,
 static void staged(struct jmap_job *job)
 {
 	struct jmap_editing *e = job->state;
-	struct buf links = { 0 };
 
-	jmap_links_add(buf_slice(e->message), &links);
-	e->edit.links = arena_slice(&job->arena, buf_slice(&links));
-	buf_fini(&links);
 	memcpy(e->edit.id, job->ask.stage.hash.octets, sizeof(e->edit.id));
 	e->edit.body = job->ask.stage.body;
 	e->edit.size = e->message->len;
@@ -175,7 +171,7 @@ static void staged(struct jmap_job *job)
 	add_edit(job);
 }
 
-void jmap_editing_create(struct jmap_job *job)
+static void stage(struct jmap_job *job)
 {
 	struct jmap_editing *e = job->state;
 
@@ -183,10 +179,40 @@ void jmap_editing_create(struct jmap_job *job)
 		(struct jmap_ask_stage){ .open = job->open,
 					 .bytes = buf_slice(e->message),
 					 .is_first = e->staged == 0 };
-	if (e->excess)
+	jmap_ask(job, JMAP_ASK_STAGE, staged);
+}
+
+static bool take_links(void *arg, size_t index unused_arg, struct slice links)
+{
+	struct jmap_job *job = arg;
+	struct jmap_editing *e = job->state;
+
+	if (!jmap_links_are_valid(links))
+		return false;
+	e->edit.links = arena_slice(&job->arena, links);
+	return true;
+}
+
+/* If the sandbox fails on it, the email is a thread alone. */
+void jmap_editing_create(struct jmap_job *job)
+{
+	struct jmap_editing *e = job->state;
+	struct excerpt *header = JMAP_NEW(job, struct excerpt);
+	const struct excerpts batch = { .kind = &jmap_links_job,
+					.list = header,
+					.count = 1,
+					.result_max = JMAP_LINKS_BYTES_MAX,
+					.take = take_links };
+
+	if (e->excess) {
 		add_edit(job);
-	else
-		jmap_ask(job, JMAP_ASK_STAGE, staged);
+		return;
+	}
+	header->bytes =
+		slice_first(buf_slice(e->message), JMAP_LINKS_HEADER_MAX);
+	sha256(buf_slice(e->message), &header->hash);
+	e->edit.links = SLICE_NONE;
+	jmap_interpret(job, batch, stage);
 }
 
 /* False: the item was refused. */

@@ -6,16 +6,24 @@
  */
 #include "jmap/blob.h"
 #include "jmap/email/list.h"
+#include "jmap/jobs/reading_job.h"
 #include "jmap/message/dates.h"
-#include "jmap/message/reading.h"
 #include "jmap/standard/changes.h"
 #include "jmap/standard/get.h"
+
+/* What a client is shown of a message on which the sandbox has failed. */
+#define NOTICE                                                              \
+	"Subject: [The server cannot display this message]\r\n\r\n"         \
+	"The server cannot display this message. Download the original to " \
+	"read it.\r\n"
+#define NOTICE_BLOB "none"
 
 /* An email whose ranges are being read. */
 struct slot {
 	json_t *object;
 	struct jmap_reading *reading;
-	struct sha256 hash;
+	struct slice structure;
+	struct excerpt excerpt;
 	size_t range;    /* the first that was not asked for completely */
 	uint64_t offset; /* within that */
 };
@@ -37,6 +45,13 @@ struct getting {
 	size_t piece_count;
 	size_t bytes; /* of the pieces */
 	struct buf *read;
+
+	/* The slots that have all their ranges, in the sandbox. */
+	size_t complete;
+	struct excerpt excerpts[JMAP_PIECES_MAX];
+	struct slot *owners[JMAP_PIECES_MAX];
+	struct arena *packed;
+	size_t left; /* as for jmap_reading_take */
 };
 
 static void getting_fini(void *arg)
@@ -80,6 +95,42 @@ static json_t *metadata(const struct jmap_wants *wants,
 	return object;
 }
 
+static void feed_all(struct jmap_reading *reading, struct slice message)
+{
+	for (size_t i = 0; i < jmap_reading_count(reading); i++) {
+		struct mail_range range = jmap_reading_range(reading, i);
+
+		jmap_reading_feed(reading, i,
+				  slice_of(message.data + range.offset,
+					   (size_t)range.len));
+	}
+}
+
+/* Frees the reading. */
+static struct slice pack_reading(struct jmap_reading **readingp,
+				 struct slice structure, struct slice blob_id,
+				 struct arena *arena)
+{
+	struct buf bytes = { 0 };
+
+	jmap_reading_add_excerpt(*readingp, structure, blob_id, &bytes);
+	jmap_reading_free(readingp);
+	arena_adopt(arena, bytes.data, bytes.len);
+	return buf_slice(&bytes);
+}
+
+static struct excerpts new_batch(const struct jmap_wants *wants, size_t left,
+				 struct arena *arena)
+{
+	struct buf common = { 0 };
+
+	jmap_reading_add_common(wants, left, &common);
+	arena_adopt(arena, common.data, common.len);
+	return (struct excerpts){ .kind = &jmap_reading_job,
+				  .common = buf_slice(&common),
+				  .result_max = left };
+}
+
 /* ---- Email/get ---- */
 
 /* False: the request is full before the slot has all its ranges. */
@@ -97,9 +148,10 @@ static bool add_pieces(struct getting *g, struct slot *slot)
 			return false;
 		g->targets[g->piece_count].reading = slot->reading;
 		g->targets[g->piece_count].range = slot->range;
-		g->pieces[g->piece_count++] = (struct jmap_piece){
-			slot->hash, range.offset + slot->offset, (size_t)len
-		};
+		g->pieces[g->piece_count++] =
+			(struct jmap_piece){ slot->excerpt.hash,
+					     range.offset + slot->offset,
+					     (size_t)len };
 		g->bytes += (size_t)len;
 		slot->offset += len;
 		if (slot->offset == range.len) {
@@ -116,57 +168,119 @@ static bool add_slot(struct jmap_job *job, const struct jmap_email *email)
 	struct getting *g = job->state;
 	struct slot *slot = &g->slots[g->count++];
 	const struct mime_part *root;
-	struct jmap_id blob;
 
 	*slot = (struct slot){ .object = metadata(g->wants, email),
-			       .hash = email->hash };
-	if (!jmap_wants_message(g->wants))
+			       .structure = email->structure,
+			       .excerpt =
+				       jmap_email_excerpt(email, SLICE_NONE) };
+	slot->excerpt.has_failed = slice_eq(email->structure, JMAP_UNPARSABLE);
+	if (!jmap_wants_message(g->wants) || slot->excerpt.has_failed)
 		return true;
 	root = jmap_email_root(email, g->structures);
 	if (!root) {
 		jmap_give_up(job, ERR_MISSING_BODY);
 		return false;
 	}
-	blob = jmap_blob_id(0, email->id);
-	slot->reading = jmap_reading_new(
-		g->wants, root,
-		arena_slice(g->structures, slice_str(blob.text)),
-		jmap_bytes_left(job));
+	slot->reading = jmap_reading_new(g->wants, root, SLICE_NONE,
+					 jmap_bytes_left(job));
 	return true;
 }
 
-/* Moves the complete emails to the list. False: the call has ended. */
-static bool finish_slots(struct jmap_job *job)
+/*
+ * Email/get has no error for one email, and an error of the call would hide the
+ * user's other mail. So that is only for a client that would miss the notice.
+ * False: the call has ended.
+ */
+static bool put_notice(struct jmap_job *job, const struct slot *slot)
 {
-	struct getting *g = job->state;
-	size_t count = g->count;
+	const struct getting *g = job->state;
+	struct jmap_reading *reading;
+	bool fits;
 
-	for (size_t i = 0; i < count; i++) {
-		struct slot slot = g->slots[i];
-
-		if (slot.reading &&
-		    slot.range < jmap_reading_count(slot.reading)) {
-			g->slots[0] = slot;
-			g->count = 1;
-			return true;
-		}
-		if (slot.reading &&
-		    !jmap_reading_finish(slot.reading, slot.object)) {
-			jmap_fail_too_large(job);
-			return false;
-		}
-		if (!jmap_spend(job, slot.object))
-			return false;
-		json_array_append_new(g->list, slot.object);
-		jmap_reading_free(&slot.reading);
-		g->slots[i] = (struct slot){ .object = NULL };
+	if (!jmap_wants_has(g->wants, "subject") &&
+	    !jmap_wants_has(g->wants, "preview")) {
+		jmap_give_up_on(job, &slot->excerpt.hash);
+		return false;
 	}
-	g->count = 0;
-	arena_clear(g->structures);
-	return true;
+	reading = jmap_reading_new(
+		g->wants, mime_parse(SLICE_LIT(NOTICE), g->packed),
+		SLICE_LIT(NOTICE_BLOB), jmap_bytes_left(job));
+	feed_all(reading, SLICE_LIT(NOTICE));
+	fits = jmap_reading_finish(reading, slot->object);
+	jmap_reading_free(&reading);
+	if (!fits)
+		jmap_fail_too_large(job);
+	return fits && jmap_spend(job, slot->object);
 }
 
 static void get_more(struct jmap_job *job);
+
+/* Moves the complete emails to the list. */
+static void finish_slots(struct jmap_job *job)
+{
+	struct getting *g = job->state;
+
+	if (g->left == 0) {
+		jmap_fail_too_large(job);
+		return;
+	}
+	job->result_bytes += jmap_bytes_left(job) - g->left;
+	for (size_t i = 0; i < job->ask.excerpts.batch.count; i++)
+		g->owners[i]->excerpt.has_failed = g->excerpts[i].has_failed;
+	for (size_t i = 0; i < g->complete; i++) {
+		struct slot *slot = &g->slots[i];
+
+		if (slot->excerpt.has_failed && !put_notice(job, slot))
+			return;
+		json_array_append_new(g->list, slot->object);
+		slot->object = NULL;
+	}
+	g->count -= g->complete;
+	if (g->count > 0)
+		g->slots[0] = g->slots[g->complete];
+	else
+		arena_clear(g->structures);
+	arena_clear(g->packed);
+	jmap_go(job, get_more);
+}
+
+static bool take_email(void *job, size_t index, struct slice result)
+{
+	struct getting *g = ((struct jmap_job *)job)->state;
+
+	return jmap_reading_take(g->wants, result, &g->left,
+				 g->owners[index]->object);
+}
+
+static void interpret_slots(struct jmap_job *job)
+{
+	struct getting *g = job->state;
+	struct excerpts batch =
+		new_batch(g->wants, jmap_bytes_left(job), g->packed);
+
+	for (g->complete = 0; g->complete < g->count; g->complete++) {
+		struct slot *slot = &g->slots[g->complete];
+		struct jmap_id blob;
+
+		if (slot->reading &&
+		    slot->range < jmap_reading_count(slot->reading))
+			break;
+		if (!jmap_spend(job, slot->object))
+			return;
+		if (!slot->reading)
+			continue;
+		blob = jmap_blob_id(0, sha256_slice(&slot->excerpt.hash));
+		slot->excerpt.bytes =
+			pack_reading(&slot->reading, slot->structure,
+				     slice_str(blob.text), g->packed);
+		g->owners[batch.count] = slot;
+		g->excerpts[batch.count++] = slot->excerpt;
+	}
+	g->left = jmap_bytes_left(job);
+	batch.list = g->excerpts;
+	batch.take = take_email;
+	jmap_interpret(job, batch, finish_slots);
+}
 
 static void got_bodies(struct jmap_job *job)
 {
@@ -179,8 +293,7 @@ static void got_bodies(struct jmap_job *job)
 		rest = slice_from(rest, g->pieces[i].len);
 	}
 	g->piece_count = g->bytes = 0;
-	if (finish_slots(job))
-		jmap_go(job, get_more);
+	interpret_slots(job);
 }
 
 /* The index may have changed since the account was opened. */
@@ -237,6 +350,7 @@ static void begin_get(struct jmap_job *job)
 	g->list = json_array();
 	g->missing = json_array();
 	g->structures = jmap_scratch(job);
+	g->packed = jmap_scratch(job);
 	g->read = jmap_buf(job);
 	jmap_defer(job, getting_fini, g);
 	jmap_put(job, "state", jmap_state(&job->open->states, JMAP_TYPE_EMAIL));
@@ -289,61 +403,96 @@ struct parsing {
 	json_t *not_parsable;
 	json_t *missing;
 	struct arena *arena;
+	struct excerpt excerpt;
+	size_t left; /* as for jmap_reading_take */
 };
 
-/* NULL: it is too large. */
-static json_t *parsed_email(struct jmap_job *job, struct slice message)
+static json_t *blob_metadata(const struct parsing *p, size_t size)
 {
 	static const char *const nulls[] = { "id", "threadId", "mailboxIds",
 					     "keywords", "receivedAt" };
-	struct parsing *p = job->state;
-	struct jmap_reading *reading =
-		jmap_reading_new(p->wants, mime_parse(message, p->arena),
-				 jmap_slice(p->id), jmap_bytes_left(job));
 	json_t *object = json_object();
 
 	for (size_t i = 0; i < ARRAY_LEN(nulls); i++)
 		put_if(p->wants, object, nulls[i], json_null());
 	put_if(p->wants, object, "blobId", json_incref(p->id));
-	put_if(p->wants, object, "size", json_integer((json_int_t)message.len));
-	for (size_t i = 0; i < jmap_reading_count(reading); i++) {
-		struct mail_range range = jmap_reading_range(reading, i);
-
-		jmap_reading_feed(reading, i,
-				  slice_of(message.data + range.offset,
-					   (size_t)range.len));
-	}
-	if (!jmap_reading_finish(reading, object)) {
-		json_decref(object);
-		object = NULL;
-	}
-	jmap_reading_free(&reading);
-	arena_clear(p->arena);
+	put_if(p->wants, object, "size", json_integer((json_int_t)size));
 	return object;
+}
+
+static bool take_parsed(void *arg, size_t index unused_arg, struct slice result)
+{
+	const struct jmap_job *job = arg;
+	struct parsing *p = job->state;
+	json_t *object = blob_metadata(p, job->blob->bytes.len);
+	bool is_valid = jmap_reading_take(p->wants, result, &p->left, object);
+
+	if (is_valid)
+		json_object_set(p->parsed, json_string_value(p->id), object);
+	json_decref(object);
+	return is_valid;
 }
 
 static void parse_next(struct jmap_job *job);
 
+static void skip_blob(struct jmap_job *job, json_t *list)
+{
+	const struct parsing *p = job->state;
+
+	json_array_append(list, p->id);
+	jmap_go(job, parse_next);
+}
+
+static void finish_blob(struct jmap_job *job)
+{
+	struct parsing *p = job->state;
+
+	arena_clear(p->arena);
+	if (p->excerpt.has_failed)
+		skip_blob(job, p->not_parsable);
+	else if (p->left == 0)
+		jmap_fail_too_large(job);
+	else if (jmap_spend(job, json_object_get(p->parsed,
+						 json_string_value(p->id))))
+		jmap_go(job, parse_next);
+}
+
+static void read_blob(struct jmap_job *job)
+{
+	const struct jmap_blob *blob = job->blob;
+	struct parsing *p = job->state;
+	struct jmap_reading *reading;
+	struct excerpts batch;
+
+	if (blob->excerpt.has_failed) {
+		skip_blob(job, p->not_parsable);
+		return;
+	}
+	p->left = jmap_bytes_left(job);
+	reading = jmap_reading_new(p->wants, blob->root, SLICE_NONE, p->left);
+	feed_all(reading, buf_slice(&blob->bytes));
+	p->excerpt = blob->excerpt;
+	p->excerpt.bytes = pack_reading(&reading, blob->structure,
+					jmap_slice(p->id), p->arena);
+	batch = new_batch(p->wants, p->left, p->arena);
+	batch.list = &p->excerpt;
+	batch.count = 1;
+	batch.take = take_parsed;
+	jmap_interpret(job, batch, finish_blob);
+}
+
 static void parse_blob(struct jmap_job *job)
 {
-	struct slice message = buf_slice(&job->blob->bytes);
-	struct parsing *p = job->state;
-	json_t *object;
+	const struct jmap_blob *blob = job->blob;
+	const struct parsing *p = job->state;
 
-	if (!job->blob->exists) {
-		json_array_append(p->missing, p->id);
-	} else if (job->blob->is_too_large || !jmap_is_message(message)) {
-		json_array_append(p->not_parsable, p->id);
-	} else {
-		object = parsed_email(job, message);
-		json_object_set_new(p->parsed, json_string_value(p->id),
-				    object);
-		if (!object)
-			jmap_fail_too_large(job);
-		if (!object || !jmap_spend(job, object))
-			return;
-	}
-	jmap_go(job, parse_next);
+	if (!blob->exists)
+		skip_blob(job, p->missing);
+	else if (blob->is_too_large ||
+		 !jmap_is_message(buf_slice(&blob->bytes)))
+		skip_blob(job, p->not_parsable);
+	else
+		jmap_blob_parse(job, read_blob);
 }
 
 static void parse_next(struct jmap_job *job)

@@ -148,6 +148,16 @@ const struct mime_part *jmap_email_root(const struct jmap_email *email,
 								     : root;
 }
 
+struct excerpt jmap_email_excerpt(const struct jmap_email *email,
+				  struct slice bytes)
+{
+	struct unpack mailboxes = unpack_of(email->mailboxes);
+
+	return (struct excerpt){ .bytes = bytes,
+				 .hash = email->hash,
+				 .mailbox = unpack_u64(&mailboxes) };
+}
+
 bool jmap_has_keyword(struct slice keywords, struct slice word)
 {
 	while (keywords.len > 0)

@@ -43,9 +43,13 @@ void jmap_add_email_ids(json_t *ids, struct buf *out, json_t *missing);
 void jmap_default_ids(struct jmap_job *job, enum jmap_type type,
 		      jmap_step *next);
 
-/* The email's parts in `arena`. NULL: its body is lost. */
+/* The email's parts in `arena`. NULL: its body is lost, or unparsable. */
 const struct mime_part *jmap_email_root(const struct jmap_email *email,
 					struct arena *arena);
+
+/* An excerpt of the email with these bytes. */
+struct excerpt jmap_email_excerpt(const struct jmap_email *email,
+				  struct slice bytes);
 
 bool jmap_has_keyword(struct slice keywords, struct slice word);
 bool jmap_is_in_mailbox(const struct jmap_email *email, uint64_t mailbox);

@@ -37,6 +37,9 @@ struct listing {
 	struct buf *hits;
 	struct arena *keys;
 	struct arena *structure;
+	struct buf *excerpts; /* of the last hits, which lack their keys */
+	struct arena *packed; /* their bytes */
+	bool is_enough;
 	struct slice_set threads; /* that have a hit */
 
 	/* When a scan in the wanted order may stop. */
@@ -94,8 +97,24 @@ static void sort_hits(struct listing *l)
 	l->hits->len = kept * sizeof(*hits);
 }
 
-static void add_hit(struct listing *l, const struct jmap_email *email,
-		    const struct mime_part *root)
+static size_t excerpt_count(const struct listing *l)
+{
+	return l->excerpts->len / sizeof(struct excerpt);
+}
+
+static void add_excerpt(struct listing *l, const struct jmap_email *email)
+{
+	struct buf bytes = { 0 };
+	struct excerpt excerpt;
+
+	jmap_email_sort_add_excerpt(&l->sort, email, &bytes);
+	excerpt = jmap_email_excerpt(email,
+				     arena_slice(l->packed, buf_slice(&bytes)));
+	buf_add(l->excerpts, &excerpt, sizeof(excerpt));
+	buf_fini(&bytes);
+}
+
+static void add_hit(struct listing *l, const struct jmap_email *email)
 {
 	struct hit hit = { .place = (uint32_t)hit_count(l),
 			   .thread = email->thread };
@@ -104,8 +123,10 @@ static void add_hit(struct listing *l, const struct jmap_email *email,
 	if (l->sort.is_by_date && !is_first_of_thread(l, email->thread))
 		return;
 	memcpy(hit.id, email->id.data, sizeof(hit.id));
-	if (!l->sort.is_by_date) {
-		jmap_email_sort_add_key(&l->sort, email, root, &key);
+	if (l->sort.details & JMAP_DETAIL_STRUCTURE) {
+		add_excerpt(l, email);
+	} else if (!l->sort.is_by_date) {
+		jmap_email_sort_add_key(&l->sort, email, &key);
 		hit.key = arena_slice(l->keys, buf_slice(&key));
 		buf_fini(&key);
 	}
@@ -143,16 +164,60 @@ static void end_attempt(struct jmap_job *job)
 	}
 }
 
+static bool has_too_many(const struct listing *l)
+{
+	return l->hits->len + arena_used(l->keys) > JMAP_QUERY_BYTES_MAX;
+}
+
+static bool take_key(void *job, size_t index, struct slice key)
+{
+	struct listing *l = ((struct jmap_job *)job)->state;
+	struct hit *hits = (struct hit *)(void *)l->hits->data;
+
+	if (!has_too_many(l))
+		hits[hit_count(l) - excerpt_count(l) + index].key =
+			arena_slice(l->keys, key);
+	return true;
+}
+
+static void scan(struct jmap_job *job);
+
+static void end_page(struct jmap_job *job)
+{
+	const struct excerpts *batch = &job->ask.excerpts.batch;
+	struct listing *l = job->state;
+
+	for (size_t i = 0; i < batch->count; i++)
+		if (batch->list[i].has_failed) {
+			jmap_give_up_on(job, &batch->list[i].hash);
+			return;
+		}
+	buf_clear(l->excerpts);
+	arena_clear(l->packed);
+	if (has_too_many(l))
+		jmap_fail(job, "unsupportedFilter", "too many emails match it");
+	else if (l->is_enough || !jmap_pages_turn(job, &l->pages, scan))
+		end_attempt(job);
+}
+
 static void scan(struct jmap_job *job)
 {
 	struct listing *l = job->state;
+	struct excerpts batch = { .kind = &jmap_sort_job,
+				  .common = buf_slice(l->sort.common),
+				  .result_max = JMAP_QUERY_BYTES_MAX,
+				  .take = take_key };
 	struct jmap_email email;
-	bool is_enough = false;
 
-	while (!is_enough && jmap_pages_next(&l->pages, &email)) {
+	l->is_enough = false;
+	while (!l->is_enough && jmap_pages_next(&l->pages, &email)) {
 		const struct mime_part *root = NULL;
 
 		arena_clear(l->structure);
+		if (slice_eq(email.structure, JMAP_UNPARSABLE)) {
+			jmap_give_up_on(job, &email.hash);
+			return;
+		}
 		if (l->pages.read.details & JMAP_DETAIL_STRUCTURE) {
 			root = jmap_email_root(&email, l->structure);
 			if (!root) {
@@ -160,16 +225,15 @@ static void scan(struct jmap_job *job)
 				return;
 			}
 		}
-		is_enough = has_enough(l, &email);
-		if (!is_enough &&
+		l->is_enough = has_enough(l, &email);
+		if (!l->is_enough &&
 		    jmap_email_filter_matches(&l->filter, &email, root))
-			add_hit(l, &email, root);
+			add_hit(l, &email);
 	}
 	note_states(l, &l->pages.states);
-	if (l->hits->len + arena_used(l->keys) > JMAP_QUERY_BYTES_MAX)
-		jmap_fail(job, "unsupportedFilter", "too many emails match it");
-	else if (is_enough || !jmap_pages_turn(job, &l->pages, scan))
-		end_attempt(job);
+	batch.list = (struct excerpt *)(void *)l->excerpts->data;
+	batch.count = excerpt_count(l);
+	jmap_interpret(job, batch, end_page);
 }
 
 static void begin_scan(struct jmap_job *job)
@@ -271,6 +335,8 @@ static void begin_listing(struct jmap_job *job, jmap_step *begin,
 	l->hits = jmap_buf(job);
 	l->touched = jmap_buf(job);
 	l->answer = jmap_buf(job);
+	l->excerpts = jmap_buf(job);
+	l->packed = jmap_scratch(job);
 	l->keys = jmap_scratch(job);
 	l->structure = jmap_scratch(job);
 	jmap_defer(job, free_threads, &l->threads);

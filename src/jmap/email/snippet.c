@@ -1,117 +1,93 @@
 /*
  * SearchSnippet/get (RFC 8621 section 5).
+ *
+ * If the sandbox fails on an email, its snippet has nulls, as the RFC requires.
  */
-#include "jmap/message/snippet.h"
-
 #include "jmap/email/filter.h"
+#include "jmap/jobs/snippet_job.h"
 #include "jmap/standard/get.h"
-#include "mail/word.h"
 
-#define PREVIEW_MAX 255 /* bytes */
-
-/* A match that is further in has no preview. */
-#define PARTS_MAX 4
-#define PART_BYTES_MAX (JMAP_PIECES_BYTES_MAX / PARTS_MAX)
-
-struct terms {
-	const struct slice *list;
-	size_t count;
-};
+_Static_assert(JMAP_SNIPPET_PART_BYTES_MAX <=
+		       JMAP_PIECES_BYTES_MAX / JMAP_SNIPPET_PARTS_MAX,
+	       "one request reads all parts");
 
 struct snipping {
 	struct jmap_email_filter filter;
-	struct terms in_subject;
-	struct terms in_body;
+	struct buf *terms;
+	bool has_body_terms;
 	struct jmap_pages pages;
 	json_t *list;
 	json_t *missing;
 	/* of the current email */
 	json_t *snippet;
 	struct arena *structure;
-	const struct mime_part *parts[PARTS_MAX];
-	struct jmap_piece pieces[PARTS_MAX];
-	size_t count;
+	struct jmap_piece pieces[JMAP_SNIPPET_PARTS_MAX];
 	struct buf *read;
+	struct buf *packed;
+	struct excerpt excerpt;
 };
 
-/* Frees `text`. False: no term is in it. */
-static bool put_marked(struct snipping *s, const char *name, struct buf *text,
-		       struct terms terms, size_t max)
-{
-	struct buf marked = { 0 };
-	bool found = jmap_snippet_mark(buf_slice(text), terms.list, terms.count,
-				       max, &marked);
+static void snip_more(struct jmap_job *job);
 
-	if (found)
-		json_object_set_new(s->snippet, name,
-				    jmap_text(buf_slice(&marked)));
-	buf_fini(&marked);
-	buf_fini(text);
-	return found;
+static void finish_snippet(struct jmap_job *job)
+{
+	const struct snipping *s = job->state;
+
+	if (jmap_spend(job, s->snippet))
+		jmap_go(job, snip_more);
 }
 
-static void find_parts(struct snipping *s, const struct jmap_email *email,
-		       const struct mime_part *part)
+static bool take_snippet(void *job, size_t index unused_arg,
+			 struct slice result)
 {
-	for (s->count = 0;
-	     part && s->count < PARTS_MAX && s->in_body.count > 0;) {
-		uint64_t size = mime_part_size(part);
+	const struct snipping *s = ((struct jmap_job *)job)->state;
 
-		if (mime_part_is_text(part) && size > 0) {
-			s->parts[s->count] = part;
-			s->pieces[s->count++] = (struct jmap_piece){
-				email->hash, part->body_begin,
-				size < PART_BYTES_MAX ? (size_t)size
-						      : PART_BYTES_MAX
-			};
-		}
-		if (part->child) {
-			part = part->child;
-			continue;
-		}
-		while (part && !part->next)
-			part = part->parent;
-		part = part ? part->next : NULL;
-	}
+	return jmap_snippet_take(result, s->snippet);
 }
 
-static void add_snippet(struct snipping *s, const struct jmap_email *email)
+static void got_parts(struct jmap_job *job)
 {
-	struct mail_charsets charsets = { 0 };
+	struct snipping *s = job->state;
+	const struct excerpts batch = { .kind = &jmap_snippet_job,
+					.common = buf_slice(s->terms),
+					.list = &s->excerpt,
+					.count = 1,
+					.result_max = JMAP_RESPONSE_MAX,
+					.take = take_snippet };
+
+	buf_add_slice(s->packed, buf_slice(s->read));
+	s->excerpt.bytes = buf_slice(s->packed);
+	jmap_interpret(job, batch, finish_snippet);
+}
+
+static void begin_snippet(struct jmap_job *job, const struct jmap_email *email)
+{
+	struct jmap_snippet_part parts[JMAP_SNIPPET_PARTS_MAX];
+	struct snipping *s = job->state;
 	const struct mime_part *root;
-	struct buf subject = { 0 };
+	size_t count;
 
 	s->snippet =
 		json_pack("{ss sn sn}", "emailId",
 			  jmap_email_id(email->id).text, "subject", "preview");
 	json_array_append_new(s->list, s->snippet);
 	arena_clear(s->structure);
+	buf_clear(s->read);
+	buf_clear(s->packed);
+	pack_bytes(s->packed, email->structure);
+	s->excerpt = jmap_email_excerpt(email, SLICE_NONE);
 	root = jmap_email_root(email, s->structure);
-	if (root)
-		mail_word_decode(root->envelope->subject, &charsets, &subject);
-	mail_charsets_fini(&charsets);
-	(void)put_marked(s, "subject", &subject, s->in_subject, 0);
-	find_parts(s, email, root);
-}
-
-static void snip_more(struct jmap_job *job);
-
-static void got_parts(struct jmap_job *job)
-{
-	struct snipping *s = job->state;
-	struct slice rest = buf_slice(s->read);
-	bool found = false;
-
-	for (size_t i = 0; i < s->count && !found; i++) {
-		struct buf text = { 0 };
-
-		jmap_snippet_text(s->parts[i],
-				  slice_first(rest, s->pieces[i].len), &text);
-		rest = slice_from(rest, s->pieces[i].len);
-		found = put_marked(s, "preview", &text, s->in_body,
-				   PREVIEW_MAX);
-	}
-	jmap_go(job, snip_more);
+	count = root && s->has_body_terms ? jmap_snippet_parts(root, parts) : 0;
+	for (size_t i = 0; i < count; i++)
+		s->pieces[i] = (struct jmap_piece){ email->hash,
+						    parts[i].mime->body_begin,
+						    parts[i].len };
+	job->ask.bodies = (struct jmap_ask_bodies){ job->open->group, s->pieces,
+						    count, s->read };
+	if (count > 0)
+		jmap_ask(job, JMAP_ASK_BODIES, got_parts);
+	else
+		jmap_go(job, root ? got_parts : finish_snippet);
 }
 
 static void snip_more(struct jmap_job *job)
@@ -126,15 +102,7 @@ static void snip_more(struct jmap_job *job)
 				jmap_id_json(jmap_email_id(email.id)));
 			continue;
 		}
-		add_snippet(s, &email);
-		if (!jmap_spend(job, s->snippet))
-			return;
-		if (s->count == 0)
-			continue;
-		job->ask.bodies =
-			(struct jmap_ask_bodies){ job->open->group, s->pieces,
-						  s->count, s->read };
-		jmap_ask(job, JMAP_ASK_BODIES, got_parts);
+		begin_snippet(job, &email);
 		return;
 	}
 	if (jmap_pages_turn(job, &s->pages, snip_more))
@@ -149,16 +117,21 @@ void jmap_snippet_get(struct jmap_job *job)
 	struct snipping *s = job->state = JMAP_NEW(job, struct snipping);
 	json_t *ids = jmap_distinct_ids(job, "emailIds");
 	struct buf *bytes = jmap_buf(job);
+	const struct slice *terms;
+	size_t count;
 
 	if (!ids || !jmap_email_filter_parse(job, &s->filter))
 		return;
-	s->in_subject.count = jmap_email_filter_terms(job, &s->filter, true,
-						      &s->in_subject.list);
-	s->in_body.count = jmap_email_filter_terms(job, &s->filter, false,
-						   &s->in_body.list);
+	s->terms = jmap_buf(job);
+	count = jmap_email_filter_terms(job, &s->filter, true, &terms);
+	jmap_snippet_add_terms(terms, count, s->terms);
+	count = jmap_email_filter_terms(job, &s->filter, false, &terms);
+	jmap_snippet_add_terms(terms, count, s->terms);
+	s->has_body_terms = count > 0;
 	s->list = jmap_hold(job, json_array());
 	s->missing = jmap_hold(job, json_array());
 	s->structure = jmap_scratch(job);
+	s->packed = jmap_buf(job);
 	s->read = jmap_buf(job);
 	jmap_add_email_ids(ids, bytes, s->missing);
 	jmap_pages_of_ids(job, &s->pages, buf_slice(bytes),

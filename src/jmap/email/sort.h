@@ -5,16 +5,15 @@
 #define JMAP_EMAIL_SORT_H
 
 #include "jmap/email/filter.h"
-#include "mail/charset.h"
 
 struct jmap_email_sort {
 	struct jmap_sort by;
 	uint32_t bits[JMAP_COMPARATORS_MAX]; /* of keywords in threads */
 	const struct jmap_thread_keywords *threads;
-	uint8_t details; /* enum jmap_detail: what the keys need */
-	bool is_by_date; /* the index has this order */
-	bool descending; /* if so; else the order of equal emails */
-	struct mail_charsets charsets;
+	uint8_t details;    /* enum jmap_detail: what the keys need */
+	bool is_by_date;    /* the index has this order */
+	bool descending;    /* if so; else the order of equal emails */
+	struct buf *common; /* for jmap_sort_job */
 };
 
 /* The value of emailQuerySortOptions. */
@@ -25,9 +24,14 @@ must_use bool jmap_email_sort_parse(struct jmap_job *job,
 				    struct jmap_thread_keywords *threads,
 				    struct jmap_email_sort *sort_r);
 
-/* `root` is set if the sort needs structures. */
-void jmap_email_sort_add_key(struct jmap_email_sort *sort,
-			     const struct jmap_email *email,
-			     const struct mime_part *root, struct buf *key);
+/* For a sort that needs no structures. */
+void jmap_email_sort_add_key(const struct jmap_email_sort *sort,
+			     const struct jmap_email *email, struct buf *key);
+
+/* For any other. The job's result is the key, which may be any bytes. */
+extern const struct job_kind jmap_sort_job;
+void jmap_email_sort_add_excerpt(const struct jmap_email_sort *sort,
+				 const struct jmap_email *email,
+				 struct buf *out);
 
 #endif

@@ -7,6 +7,7 @@
 #include "jmap/message/reading.h"
 
 #include "base/mem.h"
+#include "base/pack.h"
 #include "base/panic.h"
 #include "jmap/message/parts.h"
 #include "jmap/message/value.h"
@@ -303,6 +304,32 @@ void jmap_reading_feed(struct jmap_reading *reading, size_t index,
 		reading->range_at++;
 		reading->range_fed = 0;
 	}
+}
+
+void jmap_reading_save(const struct jmap_reading *reading, struct buf *out)
+{
+	MUST(reading->range_at == reading->range_count);
+	pack_u8(out, reading->output.is_full);
+	pack_bytes(out, buf_slice(&reading->preview.bytes));
+	for (size_t i = 0; i < 2 * (size_t)reading->part_count; i++) {
+		pack_bytes(out, buf_slice(&reading->spans[i].bytes));
+		pack_var(out, reading->spans[i].decoded_size);
+	}
+}
+
+bool jmap_reading_load(struct jmap_reading *reading, struct slice saved)
+{
+	struct unpack in = unpack_of(saved);
+
+	reading->output.is_full |= unpack_u8(&in) != 0;
+	buf_add_slice(&reading->preview.bytes, unpack_bytes(&in, SIZE_MAX));
+	for (size_t i = 0; i < 2 * (size_t)reading->part_count; i++) {
+		buf_add_slice(&reading->spans[i].bytes,
+			      unpack_bytes(&in, SIZE_MAX));
+		reading->spans[i].decoded_size = unpack_var(&in, UINT64_MAX);
+	}
+	reading->range_at = reading->range_count;
+	return unpack_end(&in);
 }
 
 /* ---- header fields ---- */

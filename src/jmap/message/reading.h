@@ -51,6 +51,13 @@ struct mail_range jmap_reading_range(const struct jmap_reading *reading,
 void jmap_reading_feed(struct jmap_reading *reading, size_t index,
 		       struct slice bytes);
 
+/* Appends what was fed, for a new reading with the same `wants` and `root`. */
+void jmap_reading_save(const struct jmap_reading *reading, struct buf *out);
+
+/* In place of feeding that one. False: it is malformed. */
+must_use bool jmap_reading_load(struct jmap_reading *reading,
+				struct slice saved);
+
 /* Adds the properties. False: above max_bytes, and `email` is unchanged. */
 must_use bool jmap_reading_finish(struct jmap_reading *reading, json_t *email);
 

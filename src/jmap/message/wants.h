@@ -1,5 +1,5 @@
 /*
- * The parsed arguments of Email/get and Email/parse. Private to this folder.
+ * The parsed arguments of Email/get and Email/parse.
  */
 #ifndef JMAP_MESSAGE_WANTS_H
 #define JMAP_MESSAGE_WANTS_H

@@ -8,6 +8,10 @@
 #include "imap/jobs/search_job.h"
 #include "imap/sort/extract.h"
 #include "io/sandbox/serve.h"
+#include "jmap/email/sort.h"
+#include "jmap/jobs/reading_job.h"
+#include "jmap/jobs/snippet_job.h"
+#include "jmap/links.h"
 #include "mail/charset.h"
 #include "mail/inspect.h"
 
@@ -17,6 +21,10 @@ static const struct job_kind *const kinds[] = {
 	&imap_index_job,
 	&imap_preview_job,
 	&imap_search_job,
+	&jmap_links_job,
+	&jmap_reading_job,
+	&jmap_snippet_job,
+	&jmap_sort_job,
 	&sort_extract_job,
 	/* clang-format on */
 };

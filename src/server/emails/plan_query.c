@@ -1,6 +1,9 @@
 /*
  * Answers the query of plan_query.h at a replica, which has the bodies whose
  * headers give the links.
+ *
+ * A plan with new emails is made twice: first to list them for one job of the
+ * sandbox, and then with their links.
  */
 #include "server/emails/plan_query.h"
 
@@ -8,6 +11,7 @@
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "jmap/links.h"
 #include "mail/structure.h"
+#include "node/bodies/inspection.h"
 #include "node/core/node.h"
 #include "node/jobs/fill_watch.h"
 #include "raft/replica/replica.h"
@@ -19,7 +23,11 @@ _Static_assert(JMAP_LINKS_MAX == EMAIL_LINKS_MAX, "the index takes all links");
 
 struct planning {
 	struct query_run *run;
-	struct buf header;
+	struct buf headers;  /* struct inspected */
+	struct slice *links; /* for each of those */
+	size_t linked;       /* how many are known */
+	size_t used;
+	bool is_unread; /* a read has failed */
 	struct arena arena;
 	unsigned new_emails;
 	enum err err;
@@ -46,29 +54,107 @@ void emails_plan_answer_fields(struct codec *codec,
 	codec_bytes(codec, &answer->bytes, ANSWER_MAX);
 }
 
-/* A message whose body no replica has gets no links: it is a thread alone. */
-static void add_links(struct emails_plan *plan, const struct mailgroup_row *row,
-		      struct buf *out)
+static void list_header(struct emails_plan *plan,
+			const struct mailgroup_row *row,
+			struct buf *out unused_arg)
 {
+	struct inspected header = { .hash = row->hash,
+				    .size = row->size,
+				    .mailbox = plan->mailbox,
+				    .uid = row->uid };
 	struct planning *p = plan->owner;
 	const struct mime_part *root;
-	uint64_t len = row->size;
-	enum err err;
 
 	p->new_emails++;
 	arena_clear(&p->arena);
 	if (!mail_structure_decode(row->structure, &p->arena, &root) &&
-	    root->body_begin < len)
-		len = root->body_begin;
-	buf_clear(&p->header);
-	err = query_read_body(p->run, &row->hash, 0,
-			      len < JMAP_LINKS_HEADER_MAX
-				      ? (size_t)len
-				      : JMAP_LINKS_HEADER_MAX,
-			      &p->header);
-	if (err && err != ERR_MISSING_BODY && err != ERR_CORRUPT)
+	    root->body_begin < header.size)
+		header.size = root->body_begin;
+	if (header.size > JMAP_LINKS_HEADER_MAX)
+		header.size = JMAP_LINKS_HEADER_MAX;
+	buf_add(&p->headers, &header, sizeof(header));
+}
+
+static enum err read_header(void *arg, const struct inspected *message,
+			    uint64_t offset, size_t len, struct buf *out)
+{
+	struct planning *p = arg;
+	enum err err =
+		query_read_body(p->run, &message->hash, offset, len, out);
+
+	p->is_unread |= err != ERR_NONE;
+	return err;
+}
+
+static bool take_links(void *arg, size_t index, struct slice links)
+{
+	struct planning *p = arg;
+
+	if (!jmap_links_are_valid(links))
+		return false;
+	p->links[index] = arena_slice(&p->arena, links);
+	return true;
+}
+
+/*
+ * A message gets no links, and is a thread alone, if no replica has its body or
+ * if the job fails. That may have taken long, so it ends the plan.
+ */
+static void find_links(struct planning *p)
+{
+	struct inspection all = {
+		.kind = &jmap_links_job,
+		.messages = (const struct inspected *)(void *)p->headers.data,
+		.count = p->new_emails,
+		.result_max = p->new_emails * JMAP_LINKS_BYTES_MAX,
+		.read = read_header,
+		.take = take_links,
+		.arg = p,
+	};
+	enum err err;
+
+	p->links = arena_zalloc(&p->arena, all.count, sizeof(*p->links));
+	while ((err = inspection_run(&all))) {
+		all.done++;
+		if (err == ERR_CANNOT)
+			break;
+		if (err != ERR_MISSING_BODY && err != ERR_CORRUPT)
+			p->err = ERR_UNAVAILABLE;
+		if (!p->is_unread) /* there is no worker */
+			break;
+		p->is_unread = false;
+	}
+	p->linked = all.done;
+}
+
+static void add_links(struct emails_plan *plan, const struct mailgroup_row *row,
+		      struct buf *out)
+{
+	struct planning *p = plan->owner;
+	const struct inspected *headers = (const void *)p->headers.data;
+
+	/* Only an error of the transaction makes the second plan differ. */
+	if (p->used < p->linked &&
+	    sha256_eq(&headers[p->used].hash, &row->hash))
+		buf_add_slice(out, p->links[p->used++]);
+	else
 		p->err = ERR_UNAVAILABLE;
-	jmap_links_add(buf_slice(&p->header), out);
+	plan->is_cut_short = p->used == p->linked && p->used < p->new_emails;
+}
+
+static enum err make_plan(struct emails_plan *plan)
+{
+	struct planning *p = plan->owner;
+	enum err err;
+
+	plan->add_links = list_header;
+	err = emails_plan_make(plan);
+	if (err || p->new_emails == 0)
+		return err;
+	find_links(p);
+	buf_clear(&plan->notes);
+	plan->add_links = add_links;
+	return emails_plan_make(plan);
 }
 
 static void add_folders(struct store_txn *txn, struct emails_key key,
@@ -122,7 +208,7 @@ static enum err judge(struct emails_plan *plan,
 			add_folders(plan->txn, plan->key, &plan->notes);
 		return ERR_NONE;
 	}
-	err = emails_plan_make(plan);
+	err = make_plan(plan);
 	answer->verdict = plan->notes.len > 0 || answer->header.building
 				  ? EMAILS_BEHIND
 				  : EMAILS_CURRENT;
@@ -134,9 +220,7 @@ static enum err judge(struct emails_plan *plan,
 static enum err run_plan(struct query_run *run)
 {
 	struct planning planning = { .run = run };
-	struct emails_plan plan = { .txn = run->txn,
-				    .add_links = add_links,
-				    .owner = &planning };
+	struct emails_plan plan = { .txn = run->txn, .owner = &planning };
 	struct codec codec = codec_decoder(run->request, NULL);
 	struct emails_plan_request request = { .anchor = 0 };
 	struct emails_plan_answer answer = { .anchor = 0 };
@@ -154,7 +238,7 @@ static enum err run_plan(struct query_run *run)
 		err = planning.err ? planning.err : codec_end(&codec);
 	}
 	buf_fini(&plan.notes);
-	buf_fini(&planning.header);
+	buf_fini(&planning.headers);
 	arena_fini(&planning.arena);
 	return err;
 }

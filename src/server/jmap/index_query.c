@@ -7,12 +7,12 @@
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "mail/structure.h"
+#include "node/bodies/inspection.h"
 #include "raft/apply/row.h"
 
 #define PAGE_BYTES \
 	((size_t)1024 * 1024) /* then an answer takes no more items */
 #define ANSWER_MAX (MAIL_STRUCTURE_MAX + 8 * PAGE_BYTES)
-#define PARSE_PIECE ((size_t)256 * 1024)
 #define PARSED_MAX \
 	((uint64_t)16 * 1024 * 1024) /* bytes of bodies, for a page */
 
@@ -75,32 +75,28 @@ static bool has_room(const struct answerer *r)
 
 /* ---- emails ---- */
 
+static enum err read_body(void *run, const struct inspected *message,
+			  uint64_t offset, size_t len, struct buf *out)
+{
+	return query_read_body(run, &message->hash, offset, len, out);
+}
+
 /* For a message that has no stored structure. Empty: its body is lost. */
 static struct slice parse_body(struct answerer *r,
-			       const struct emails_email *email)
+			       const struct inspected *message)
 {
-	struct mime_parser *parser = mime_parser_new(&r->arena);
-	struct buf piece = { 0 };
-	enum err err = ERR_NONE;
+	const struct inspection how = { .read = read_body, .arg = r->run };
+	enum err err;
 
-	for (uint64_t at = 0; at < email->size && !err; at += piece.len) {
-		buf_clear(&piece);
-		err = query_read_body(r->run, &email->hash, at,
-				      email->size - at < PARSE_PIECE
-					      ? (size_t)(email->size - at)
-					      : PARSE_PIECE,
-				      &piece);
-		mime_parser_feed(parser, buf_slice(&piece));
-	}
-	r->parsed += email->size;
 	buf_clear(&r->structure);
-	if (!err)
-		err = mail_structure_encode(mime_parser_finish(parser),
-					    MAIL_STRUCTURE_MAX, &r->structure);
+	err = inspection_parse(&how, message, &r->structure);
+	r->parsed += message->size;
+	if (err == ERR_CANNOT) {
+		r->parsed = PARSED_MAX; /* it may have taken long */
+		return JMAP_UNPARSABLE;
+	}
 	if (err && err != ERR_MISSING_BODY && err != ERR_CORRUPT)
 		r->err = ERR_UNAVAILABLE;
-	mime_parser_free(&parser);
-	buf_fini(&piece);
 	return buf_slice(&r->structure);
 }
 
@@ -110,15 +106,16 @@ static struct slice structure_of(struct answerer *r,
 	struct mailgroup_fixed fixed = { .size = 0 };
 	const struct mime_part *root;
 	struct emails_walk walk;
+	struct inspected copy = { .hash = email->hash, .size = email->size };
 	bool found = false;
-	uint64_t mailbox;
-	uint32_t uid;
 
 	emails_copy_walk(&walk, r->txn, r->request.key,
 			 emails_id_of(&email->hash));
 	while (!found && emails_walk_next(&walk) &&
-	       mailgroup_take_message_key(r->txn, walk.rest, &mailbox, &uid))
-		found = mailgroup_fixed_get(r->txn, mailbox, uid, &fixed) &&
+	       mailgroup_take_message_key(r->txn, walk.rest, &copy.mailbox,
+					  &copy.uid))
+		found = mailgroup_fixed_get(r->txn, copy.mailbox, copy.uid,
+					    &fixed) &&
 			sha256_eq(&fixed.hash, &email->hash);
 	emails_walk_end(&walk);
 	arena_clear(&r->arena);
@@ -127,7 +124,7 @@ static struct slice structure_of(struct answerer *r,
 						      &r->arena, &root) &&
 			       !mail_structure_may_lack_parts(root)
 		       ? fixed.structure
-		       : parse_body(r, email);
+		       : parse_body(r, &copy);
 }
 
 static void add_email(struct answerer *r, struct slice id)

@@ -1,6 +1,7 @@
 # The driver of JMAP.
 
 src_server_libserver_a_SOURCES += \
+	src/server/jmap/ask_excerpts.c \
 	src/server/jmap/ask_folder.c \
 	src/server/jmap/ask_read.c \
 	src/server/jmap/ask_stream.c \

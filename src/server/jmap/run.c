@@ -24,6 +24,7 @@ static const struct {
 	[JMAP_ASK_READ] = { &jmap_port_read, NULL },
 	[JMAP_ASK_SEARCH] = { &jmap_port_search, NULL },
 	[JMAP_ASK_BODIES] = { &jmap_port_bodies, NULL },
+	[JMAP_ASK_EXCERPTS] = { &jmap_port_excerpts, NULL },
 	[JMAP_ASK_QUOTA] = { &jmap_port_quota, NULL },
 	[JMAP_ASK_ADDRESSES] = { &jmap_port_addresses, NULL },
 	[JMAP_ASK_NOTES] = { .reader = jmap_port_notes },

@@ -3,6 +3,7 @@
  */
 #include "fake_port.h"
 
+#include "../../support/excerpts_here.h"
 #include "base/panic.h"
 #include "jmap/limits.h"
 #include "mail/mime.h"
@@ -537,6 +538,8 @@ static enum err answer_read(struct fake_port *port, struct jmap_ask *ask)
 	case JMAP_ASK_BODIES:
 		read_bodies(port, &ask->bodies);
 		break;
+	case JMAP_ASK_EXCERPTS:
+		return excerpts_run_here(&ask->excerpts.batch);
 	case JMAP_ASK_QUOTA:
 		ask->quota =
 			(struct jmap_ask_quota){ { 1000, 10 }, { 500, 3 } };

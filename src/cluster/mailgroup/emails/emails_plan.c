@@ -55,7 +55,8 @@ bool emails_is_settled(struct store_txn *txn,
 static bool is_full(const struct planner *p)
 {
 	return p->notes >= TUNED(email_notes, NOTES_MAX) ||
-	       p->reads >= READS_MAX || p->plan->notes.len >= EMAILS_NOTES_FULL;
+	       p->reads >= READS_MAX ||
+	       p->plan->notes.len >= EMAILS_NOTES_FULL || p->plan->is_cut_short;
 }
 
 static void add_note(struct planner *p, const struct emails_note *note)
@@ -100,6 +101,7 @@ static void compare(struct planner *p, struct pending *pending, uint32_t uid,
 	    emails_keywords_eq(old.keywords, note.copy.keywords))
 		return;
 	buf_clear(&p->links);
+	plan->mailbox = mailbox;
 	if (!emails_email_get(plan->txn, plan->key, note.copy.id, &email))
 		plan->add_links(plan, &row, &p->links);
 	note.body = (struct emails_body){ row.hash, row.size, row.date_s,

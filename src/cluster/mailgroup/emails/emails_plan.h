@@ -14,6 +14,8 @@ struct emails_plan {
 	void (*add_links)(struct emails_plan *plan,
 			  const struct mailgroup_row *row, struct buf *out);
 	void *owner;
+	uint64_t mailbox;  /* of that message */
+	bool is_cut_short; /* add_links may make it the last of this plan */
 	/* the result */
 	struct buf notes; /* the caller's to free; empty: there is nothing */
 	bool complete;    /* they cover all differences */
