@@ -54,6 +54,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/dav/twins.c \
 	src/server/admin/dav/twins.h \
 	src/server/admin/deleted/admin_deleted.c \
+	src/server/admin/deleted/envelopes.c \
+	src/server/admin/deleted/envelopes.h \
 	src/server/admin/deleted/admin_query.c \
 	src/server/admin/deleted/admin_query.h \
 	src/server/admin/deleted/deleted_list.c \

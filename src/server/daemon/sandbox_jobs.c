@@ -14,6 +14,7 @@
 #include "jmap/links.h"
 #include "mail/charset.h"
 #include "mail/inspect.h"
+#include "server/admin/deleted/envelopes.h"
 
 static const struct job_kind *const kinds[] = {
 	/* clang-format off */
@@ -25,6 +26,7 @@ static const struct job_kind *const kinds[] = {
 	&jmap_reading_job,
 	&jmap_snippet_job,
 	&jmap_sort_job,
+	&admin_subject_job,
 	&sort_extract_job,
 	/* clang-format on */
 };

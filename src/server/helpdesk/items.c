@@ -4,9 +4,8 @@
 #include "server/helpdesk/items.h"
 
 #include "base/base64.h"
-#include "mail/charset.h"
 #include "node/core/admin_string.h"
-#include "server/admin/deleted/admin_query.h"
+#include "server/admin/deleted/envelopes.h"
 
 static void set_number(json_t *item, const char *key, uint64_t value)
 {
@@ -79,10 +78,15 @@ static json_t *flags_of(const struct imap_ask_rows *rows,
 void helpdesk_add_messages(const struct selected *selected,
 			   const struct imap_ask_rows *rows, json_t *items)
 {
-	struct mail_charsets charsets = { 0 };
+	struct admin_envelopes subjects = { 0 };
 
 	for (size_t i = 0; i < rows->count; i++) {
 		const struct imap_row *row = &rows->rows[i];
+		const struct excerpt message = { .bytes = row->structure,
+						 .hash = row->body,
+						 .mailbox =
+							 selected->mailbox.id,
+						 .uid = row->uid };
 		json_t *item = helpdesk_mailbox_item(selected);
 
 		set_number(item, "uid", row->uid);
@@ -91,8 +95,8 @@ void helpdesk_add_messages(const struct selected *selected,
 			   (uint64_t)row->internal_date_s * 1000);
 		set_number(item, "saved_ms", (uint64_t)row->save_date_s * 1000);
 		json_object_set_new(item, "flags", flags_of(rows, row));
-		admin_add_envelope(&charsets, row->structure, item);
+		admin_envelopes_add(&subjects, message, item);
 		json_array_append_new(items, item);
 	}
-	mail_charsets_fini(&charsets);
+	admin_envelopes_finish(&subjects);
 }

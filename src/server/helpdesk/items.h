@@ -21,7 +21,7 @@ json_t *helpdesk_piece_item(const struct selected *selected,
 			    const struct imap_row *row,
 			    const struct imap_read_piece *piece);
 
-/* Appends a description of each row to `items`. It may load charsets. */
+/* Appends a description of each row to `items`. It waits for the sandbox. */
 void helpdesk_add_messages(const struct selected *selected,
 			   const struct imap_ask_rows *rows, json_t *items);
 

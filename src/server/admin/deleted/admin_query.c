@@ -3,16 +3,13 @@
  */
 #include "server/admin/deleted/admin_query.h"
 
-#include "base/printable.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
-#include "mail/structure.h"
-#include "mail/word.h"
 #include "server/admin/admin_mail.h"
+#include "server/admin/deleted/envelopes.h"
 
 #define ANSWER_MAX (16u << 20)  /* bytes */
 #define KEEPING_VISITS_MAX 2000 /* mailboxes of one request */
-#define UNEXPUNGE_TEXT_MAX 500  /* bytes of a listed subject or address */
 
 static uint64_t number_of(const json_t *request, const char *key)
 {
@@ -21,52 +18,14 @@ static uint64_t number_of(const json_t *request, const char *key)
 
 /* ---- kept messages ---- */
 
-/* Headers may have any bytes, and JSON needs UTF-8. Clears `text`. */
-static void set_text(json_t *item, const char *key, struct buf *text)
-{
-	size_t len =
-		text->len < UNEXPUNGE_TEXT_MAX ? text->len : UNEXPUNGE_TEXT_MAX;
-	struct buf shown = { 0 };
-
-	printable_add(slice_first(buf_slice(text), len), &shown);
-	json_object_set_new(item, key, admin_string(buf_slice(&shown)));
-	buf_fini(&shown);
-	buf_clear(text);
-}
-
-void admin_add_envelope(struct mail_charsets *charsets, struct slice structure,
-			json_t *item)
-{
-	const struct mail_envelope *envelope;
-	const struct mime_part *root;
-	struct arena arena = { 0 };
-	struct buf text = { 0 };
-
-	if (structure.len > 0 &&
-	    !mail_structure_decode(structure, &arena, &root)) {
-		envelope = root->envelope;
-		if (envelope->from) {
-			buf_add_slice(&text, envelope->from->mailbox);
-			buf_add_octet(&text, '@');
-			buf_add_slice(&text, envelope->from->host);
-		}
-		set_text(item, "from", &text);
-		mail_word_decode(envelope->subject, charsets, &text);
-		set_text(item, "subject", &text);
-		buf_add_slice(&text, envelope->message_id);
-		set_text(item, "message_id", &text);
-	}
-	buf_fini(&text);
-	arena_fini(&arena);
-}
-
 /* Returns the UID up to which it has looked. */
 static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 			     const json_t *request, json_t *messages)
 {
 	bool envelopes = json_is_true(json_object_get(request, "envelopes"));
+	uint64_t mailbox = number_of(request, "kept");
 	uint64_t since_ms = number_of(request, "since_ms");
-	struct mail_charsets charsets = { 0 };
+	struct admin_envelopes subjects = { 0 };
 	struct mailgroup_row row = { 0 };
 	unsigned rows = 0;
 
@@ -88,10 +47,15 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 				json_integer((json_int_t)row.saved_ms +
 					     (json_int_t)row.removal.keep_ms));
 		if (envelopes)
-			admin_add_envelope(&charsets, row.structure, item);
+			admin_envelopes_add(
+				&subjects,
+				(struct excerpt){ .bytes = row.structure,
+						  .hash = row.hash,
+						  .mailbox = mailbox },
+				item);
 		json_array_append_new(messages, item);
 	}
-	mail_charsets_fini(&charsets);
+	admin_envelopes_finish(&subjects);
 	return rows == MAILGROUP_ROWS_MAX ? row.uid : last;
 }
 

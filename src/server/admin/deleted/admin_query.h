@@ -29,13 +29,4 @@ extern const struct query_handler admin_query;
 /* Adds a size to the sum `key`. A sum with an unknown term is removed. */
 void admin_query_add_size(json_t *item, const char *key, const json_t *term);
 
-struct mail_charsets;
-
-/*
- * Sets "from", "subject" and "message_id". A message whose structure is too
- * large to be cached gets none of them.
- */
-void admin_add_envelope(struct mail_charsets *charsets, struct slice structure,
-			json_t *item);
-
 #endif
