@@ -4,22 +4,34 @@
 #include "server/daemon/sandbox_jobs.h"
 
 #include "imap/jobs/index_job.h"
+#include "imap/jobs/preview_job.h"
 #include "imap/jobs/search_job.h"
 #include "imap/sort/extract.h"
 #include "io/sandbox/serve.h"
+#include "jmap/email/sort.h"
+#include "jmap/jobs/reading_job.h"
+#include "jmap/jobs/snippet_job.h"
+#include "jmap/links.h"
 #include "mail/charset.h"
 #include "mail/inspect.h"
-#include "sieve/job/job.h"
+#include "server/admin/deleted/envelopes.h"
 #include "server/dav/sandbox/calendar_job.h"
+#include "sieve/job/job.h"
 
 static const struct job_kind *const kinds[] = {
 	/* clang-format off */
+	&admin_subject_job,
 	&calendar_job,
+	&imap_index_job,
+	&imap_preview_job,
+	&imap_search_job,
+	&jmap_links_job,
+	&jmap_reading_job,
+	&jmap_snippet_job,
+	&jmap_sort_job,
 	&mail_structure_job,
 	&sieve_job,
 	&sieve_subject_job,
-	&imap_index_job,
-	&imap_search_job,
 	&sort_extract_job,
 	/* clang-format on */
 };
