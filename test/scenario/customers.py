@@ -154,6 +154,15 @@ def no_answer_shows_who_exists():
 
 
 @test
+def a_subaddress_shows_no_name_of_another_domain():
+    script = ('require "subaddress"; if address :user "from" "a+b" {'
+              + notify(ANN) + "}")
+    for name, owner in ("a+b@one.example", AMY), ("a+b@two.example", BOB):
+        NODE.ctl("alias", "add", name, owner)
+        assert bool(authors(NODE, script, name)) == (owner == AMY)
+
+
+@test
 def an_upgraded_cluster_keeps_both_freedoms():
     if not murder.has_faults():
         return
