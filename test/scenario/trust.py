@@ -67,6 +67,10 @@ def a_frontend_manages_only_ordinary_users():
         master.ctl("enforce-roles", "on")
         assert master.status()["roles_strict"]
         check_refused(front, OF_MASTERS.format("n2"))
+        add = f"backend add old --imap 127.0.0.1:{master.imap_port} --tls none"
+        check_refused(front, add + "; upgrade hold")
+        master.ctl(*add.split())
+        check_refused(front, "user set root --backend old --yes")
         for name in "amy", "boss":
             front.user(name)
         master.ctl("user", "set", "boss", "--admin")

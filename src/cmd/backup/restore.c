@@ -18,7 +18,7 @@
 #include "cmd/backup/moment.h"
 #include "cmd/backup/owner.h"
 #include "cmd/ctl_command.h"
-#include "node/clones/copy_settings.h"
+#include "node/core/trust/copy_settings.h"
 #include "node/core/expire_settings.h"
 
 /* Of the records in one request; far below ADMIN_LINE_MAX. */

@@ -23,7 +23,7 @@
 #include "cmd/backup/take_departures.h"
 #include "cmd/backup/take_listing.h"
 #include "cmd/ctl_command.h"
-#include "node/clones/copy_settings.h"
+#include "node/core/trust/copy_settings.h"
 
 #define PASSES_MAX 10
 

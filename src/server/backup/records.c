@@ -14,7 +14,7 @@
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/upgrade.h"
-#include "node/clones/copy_settings.h"
+#include "node/core/trust/copy_settings.h"
 #include "node/core/new_defaults.h"
 #include "server/settings/config_report.h"
 

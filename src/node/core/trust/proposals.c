@@ -15,8 +15,10 @@
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/plan/plan.h"
+#include "cluster/plan/upgrade.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
+#include "node/core/trust/copy_settings.h"
 #include "node/core/trust/trust.h"
 
 struct proposed {
@@ -84,8 +86,9 @@ static bool may_report(const struct proposed *p, struct slice name)
 static bool may_put_setting(const struct proposed *p)
 {
 	static const char *const of_masters[] = {
-		API_TOKEN_SETTING,   ROLES_SETTING,      PLAN_SETTING_GROUPS,
-		PLAN_SETTING_WANTED, PLAN_SETTING_ZONES, PLAN_SETTING_WEIGHT,
+		API_TOKEN_SETTING,    ROLES_SETTING,      PLAN_SETTING_GROUPS,
+		PLAN_SETTING_WANTED,  PLAN_SETTING_ZONES, PLAN_SETTING_WEIGHT,
+		UPGRADE_HOLD_SETTING,
 	};
 	struct directory_setting_put put;
 
@@ -97,6 +100,7 @@ static bool may_put_setting(const struct proposed *p)
 		if (slice_has_prefix(put.name, slice_str(of_masters[i])))
 			return false;
 	return p->trust != TRUST_WITNESS ||
+	       slice_eq(put.name, SLICE_LIT(COPY_SETTING_ERA)) ||
 	       slice_has_prefix(put.name, SLICE_LIT(CLOSED_GROUP_SETTING)) ||
 	       slice_has_prefix(put.name, SLICE_LIT(LOST_NODE_PREFIX));
 }
@@ -111,6 +115,11 @@ static bool may_set_account(const struct proposed *p)
 	if (directory_account_set_decode(p->body, &set))
 		return false;
 	directory_account_get(p->txn, set.account.user, &now);
+	/* A foreign backend decides on its users' passwords. */
+	if ((set.fields & DIRECTORY_ACCOUNT_BACKEND) &&
+	    !slice_eq(set.account.backend, now.backend) &&
+	    access_is_privileged(p->txn, set.account.user))
+		return false;
 	return (!(set.fields & DIRECTORY_ACCOUNT_ADMIN) ||
 		set.account.admin == now.admin) &&
 	       (!(set.fields & DIRECTORY_ACCOUNT_PROXY) ||
@@ -217,6 +226,8 @@ static rule *const rules[DIRECTORY_COMMAND_END] = {
 	[DIRECTORY_SETTING_PUT] = may_put_setting,
 	[DIRECTORY_GRANT_PUT] = never,
 	[DIRECTORY_GRANT_DROP] = never,
+	[DIRECTORY_BACKEND_PUT] = never,
+	[DIRECTORY_BACKEND_DROP] = never,
 	[DIRECTORY_ACCOUNT_SET] = may_set_account,
 	[DIRECTORY_USER_SET] = may_set_user,
 	[DIRECTORY_PROFILE_EDIT] = may_edit_profile,

@@ -16,7 +16,7 @@
 #include "node/clones/detach.h"
 #include "node/control/recover.h"
 #include "node/core/admin_string.h"
-#include "node/clones/copy_settings.h"
+#include "node/core/trust/copy_settings.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "node/core/roster.h"

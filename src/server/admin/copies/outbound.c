@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
-#include "node/clones/copy_settings.h"
+#include "node/core/trust/copy_settings.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_preview.h"
 #include "server/outbound/cutoff.h"

@@ -2,8 +2,8 @@
  * The directory's settings about copies (docs/design/copies.md). Backups leave
  * them out.
  */
-#ifndef NODE_CLONES_COPY_SETTINGS_H
-#define NODE_CLONES_COPY_SETTINGS_H
+#ifndef NODE_CORE_TRUST_COPY_SETTINGS_H
+#define NODE_CORE_TRUST_COPY_SETTINGS_H
 
 #define COPY_SETTING_PREFIX "copy."
 
