@@ -147,4 +147,14 @@ bool imap_search_match_row(struct imap_search_run *run,
 must_use enum err imap_search_match(struct imap_search_run *run,
 				    const struct imap_row *row, bool *match_r);
 
+/*
+ * The same, but it tries at most `keys` text keys. ERR_BUSY: call it again,
+ * also with another run. `verdicts` is empty at first, then a byte for each
+ * text key.
+ */
+must_use enum err imap_search_match_some(struct imap_search_run *run,
+					 const struct imap_row *row,
+					 size_t keys, struct buf *verdicts,
+					 bool *match_r);
+
 #endif

@@ -46,6 +46,7 @@ struct imap_search_run {
 	bool has_sent_day;
 	int32_t sent_day;  /* or NO_DAY */
 	uint8_t *verdicts; /* by index of a needle: enum verdict */
+	size_t keys_left;
 	enum err err;
 };
 
@@ -421,7 +422,9 @@ static enum verdict match_leaf(struct imap_search_run *run,
 	if (!has_needle(node))
 		return verdict_of(match_sent(node, sent_day(run)));
 	known = &run->verdicts[node->text.index];
-	if (*known == VERDICT_UNKNOWN)
+	if (*known == VERDICT_UNKNOWN && run->keys_left-- == 0)
+		run->err = ERR_BUSY;
+	else if (*known == VERDICT_UNKNOWN)
 		*known = (uint8_t)match_text(run, node);
 	return (enum verdict)known[0];
 }
@@ -487,14 +490,18 @@ bool imap_search_match_row(struct imap_search_run *run,
 	return verdict != VERDICT_UNKNOWN;
 }
 
-enum err imap_search_match(struct imap_search_run *run,
-			   const struct imap_row *row, bool *match_r)
+enum err imap_search_match_some(struct imap_search_run *run,
+				const struct imap_row *row, size_t keys,
+				struct buf *verdicts, bool *match_r)
 {
 	const struct search_node *root = run->search->root;
 	enum verdict verdict = VERDICT_UNKNOWN;
 
 	arena_clear(&run->arena);
 	memset(run->verdicts, VERDICT_UNKNOWN, run->search->needles);
+	for (size_t i = 0; i < verdicts->len && i < run->search->needles; i++)
+		run->verdicts[i] = verdicts->data[i] % (VERDICT_YES + 1);
+	run->keys_left = keys;
 	run->row = row;
 	run->root = NULL;
 	run->cache_rejected = false;
@@ -507,5 +514,19 @@ enum err imap_search_match(struct imap_search_run *run,
 		verdict = eval(run, root, (enum search_grade)grade);
 	}
 	*match_r = verdict == VERDICT_YES;
+	buf_clear(verdicts);
+	if (run->err == ERR_BUSY)
+		buf_add(verdicts, run->verdicts, run->search->needles);
 	return run->err;
+}
+
+enum err imap_search_match(struct imap_search_run *run,
+			   const struct imap_row *row, bool *match_r)
+{
+	struct buf verdicts = { 0 };
+	enum err err =
+		imap_search_match_some(run, row, SIZE_MAX, &verdicts, match_r);
+
+	buf_fini(&verdicts);
+	return err;
 }

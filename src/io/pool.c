@@ -122,7 +122,9 @@ static bool is_held(const void *arg, uint64_t user)
 
 		count += turn->is_bulk && turn->user == user;
 	}
-	return count >= IO_POOL_USER_ASIDE_MAX;
+	return count >= (pool->aside_count < IO_POOL_ASIDE_MAX / 2
+				 ? IO_POOL_USER_ASIDE_MAX
+				 : 1);
 }
 
 /* The task for a free thread; NULL if there is none that it may run. */

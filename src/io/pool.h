@@ -22,7 +22,8 @@
 #define IO_POOL_THREADS_MAX 64
 #define IO_POOL_RELIEF_THREADS 2
 
-/* Tasks that have stepped aside: in all, and of one user. */
+/* Tasks that have stepped aside: in all, and of one user while half are free.
+ */
 #define IO_POOL_ASIDE_MAX 8
 #define IO_POOL_USER_ASIDE_MAX 2
 

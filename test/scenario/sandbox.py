@@ -147,17 +147,18 @@ def endless_jobs_hold_up_nobody_and_end_with_their_clients():
             until(lambda: len(busy()) >= 2)
             return clients
 
-        users = [f"user{i}" for i in range(5)]
+        users = [f"user{i}" for i in range(10)]
         for user in users:
-            node.user(user)
+            add_user(node, user, "keep;")
             assert deliver(node, harmful("loops"), user) == 250
         add_user(node, "jane", "keep;")
-        for names in users[:1] * 10, users * 2:
+        for names in users[:1] * 10, users:
             assert "too many long jobs" not in node.log_text()
             clients = start(names)
             if len(set(names)) > 1:
                 node.await_log("too many long jobs")
-            assert deliver(node, murder.message(1), "jane") == 250
+            for user in "jane", users[0]:
+                assert deliver(node, murder.message(1), user) == 250
             assert search(node, "jane", "1 NOT BODY absent") == ("OK", [b"1"])
             for imap in clients:
                 imap.shutdown()
@@ -167,6 +168,19 @@ def endless_jobs_hold_up_nobody_and_end_with_their_clients():
         node.kill()
         until(lambda: all(state(pid) == "Z" for pid in orphans))
         assert not events(node, event="job_failed")
+
+
+@test
+def many_keys_in_a_large_message_take_several_jobs():
+    with murder.Node() as node:
+        node.user("john")
+        for word in b"first", b"second":
+            assert deliver(node, murder.message(len(word))) == 250
+            assert deliver(node, b"Subject: x\r\n\r\n"
+                           + b"some text\r\n" * 70000 + word + b"\r\n") == 250
+        absent = [f"NOT BODY absent{i}" for i in range(10)]
+        for key, found in ("BODY first", b"2"), ("NOT BODY first", b"1 3 4"):
+            assert search(node, "john", *absent, key, *absent)[1] == [found]
 
 
 @test

@@ -13,6 +13,8 @@ struct searching {
 	struct imap_search_run *run;
 	struct inspect_item *item;
 	struct buf structure;
+	size_t keys;
+	struct buf verdicts;
 };
 
 void search_job_common(const struct imap_search *search,
@@ -25,8 +27,9 @@ void search_job_common(const struct imap_search *search,
 	imap_search_encode(search, out);
 }
 
-void search_job_detail(const struct imap_row *row, struct buf *out)
+void search_job_detail(const struct imap_row *row, size_t keys, struct buf *out)
 {
+	pack_var(out, keys);
 	pack_u32(out, row->uid);
 	pack_u32(out, row->flags);
 	for (size_t i = 0; i < ARRAY_LEN(row->keywords); i++)
@@ -38,10 +41,12 @@ void search_job_detail(const struct imap_row *row, struct buf *out)
 	buf_add_slice(out, sha256_slice(&row->body));
 }
 
-static bool row_of(const struct inspect_item *item, struct imap_row *row_r)
+static bool take_detail(struct searching *s, const struct inspect_item *item,
+			struct imap_row *row_r)
 {
 	struct unpack in = unpack_of(item->detail);
 
+	s->keys = (size_t)unpack_var(&in, SIZE_MAX);
 	row_r->uid = unpack_u32(&in);
 	row_r->flags = unpack_u32(&in);
 	for (size_t i = 0; i < ARRAY_LEN(row_r->keywords); i++)
@@ -52,15 +57,27 @@ static bool row_of(const struct inspect_item *item, struct imap_row *row_r)
 	row_r->save_date_s = (int64_t)unpack_u64(&in);
 	row_r->size = item->size;
 	row_r->structure = item->structure;
-	if (in.rest.len != SHA256_SIZE)
+	if (in.rest.len < SHA256_SIZE)
 		return false;
 	memcpy(row_r->body.octets, in.rest.data, SHA256_SIZE);
+	buf_clear(&s->verdicts);
+	buf_add_slice(&s->verdicts, slice_from(in.rest, SHA256_SIZE));
 	return true;
 }
 
 size_t search_job_passes(const struct imap_search *search)
 {
 	return search->needles > 0 ? search->needles : 1;
+}
+
+uint64_t search_job_work(const struct imap_search *search, uint64_t size,
+			 struct slice structure)
+{
+	if (structure.len == 0 || search_job_reads_all(search))
+		return size + 1;
+	if (search->root->grade == SEARCH_GRADE_HEADER)
+		return size < MIME_HEADER_MAX ? size + 1 : MIME_HEADER_MAX;
+	return structure.len;
 }
 
 bool search_job_reads_all(const struct imap_search *search)
@@ -98,15 +115,17 @@ static enum err search_one(void *arg, struct inspect_item *item,
 	bool is_hit;
 	enum err err;
 
-	if (!row_of(item, &row))
+	if (!take_detail(s, item, &row))
 		return ERR_SYNTAX;
 	s->item = item;
-	err = imap_search_match(s->run, &row, &is_hit);
+	err = imap_search_match_some(s->run, &row, s->keys, &s->verdicts,
+				     &is_hit);
 	pack_u8(result, (uint8_t)((is_hit ? SEARCH_JOB_HIT : 0) |
 				  (imap_search_run_lacked_ids(s->run)
 					   ? SEARCH_JOB_LACKED_IDS
 					   : 0)));
-	return err;
+	buf_add_slice(result, buf_slice(&s->verdicts));
+	return err == ERR_BUSY ? ERR_NONE : err;
 }
 
 static bool search_all(struct job *job, struct buf *result)
@@ -130,6 +149,7 @@ static bool search_all(struct job *job, struct buf *result)
 	}
 	imap_search_run_free(&s.run);
 	buf_fini(&s.structure);
+	buf_fini(&s.verdicts);
 	arena_fini(&arena);
 	return succeeded;
 }

@@ -8,7 +8,10 @@
 #include "base/sandbox/job.h"
 #include "imap/search.h"
 
-/* The result for a message is one byte of these. */
+/*
+ * The result for a message is one byte of these. If more follow, it is
+ * undecided: append them to its detail, and run it again.
+ */
 #define SEARCH_JOB_HIT 1U
 #define SEARCH_JOB_LACKED_IDS 2U /* imap_search_run_lacked_ids */
 
@@ -19,11 +22,16 @@ void search_job_common(const struct imap_search *search,
 		       const struct slice *keywords, size_t count,
 		       struct buf *out);
 
-/* Appends the detail of a message. */
-void search_job_detail(const struct imap_row *row, struct buf *out);
+/* Appends the detail of a message, of which a job tries so many text keys. */
+void search_job_detail(const struct imap_row *row, size_t keys,
+		       struct buf *out);
 
 /* How often a message may be read. */
 size_t search_job_passes(const struct imap_search *search);
+
+/* About the bytes that one text key is matched against; above 0. */
+uint64_t search_job_work(const struct imap_search *search, uint64_t size,
+			 struct slice structure);
 
 /* Whether more than headers is read. */
 bool search_job_reads_all(const struct imap_search *search);

@@ -17,7 +17,7 @@ struct failed_job {
 	uint64_t mailbox;
 	const char *kind;
 	const char *reason;
-	unsigned times;
+	unsigned mishaps;
 };
 
 /* tidy: allow globals: workers belong to the process */
@@ -52,20 +52,22 @@ static void show(const struct in_hand *work, const char *reason)
 		clock_mono_ms(io_clock()) + UINT64_C(1000) * CRASHES_RECENT_S;
 }
 
-void job_failures_add(const struct in_hand *work, const char *reason)
+void job_failures_add(const struct in_hand *work, const char *reason,
+		      bool is_temporary)
 {
+	unsigned mishaps = is_temporary ? 1 : JOB_MISHAPS;
 	struct log_event event;
 	struct failed_job *job;
 
 	MUST(pthread_mutex_lock(&failures.lock) == 0);
 	job = find(work);
 	if (job)
-		job->times++;
+		job->mishaps += mishaps;
 	else if (work->subject.key != 0)
 		failures.jobs[failures.added++ % JOB_FAILURES_KEPT] =
 			(struct failed_job){ work->subject.key,
 					     work->subject.mailbox, work->task,
-					     reason, 1 };
+					     reason, mishaps };
 	show(work, reason);
 	MUST(pthread_mutex_unlock(&failures.lock) == 0);
 	log_event_begin(&event, "job_failed");
@@ -86,7 +88,7 @@ bool job_failures_forbid(const struct in_hand *work)
 		return false;
 	MUST(pthread_mutex_lock(&failures.lock) == 0);
 	job = find(work);
-	forbid = job && job->times >= JOB_FAILURES_MAX;
+	forbid = job && job->mishaps >= JOB_FAILURES_MAX * JOB_MISHAPS;
 	if (forbid)
 		show(work, job->reason);
 	MUST(pthread_mutex_unlock(&failures.lock) == 0);

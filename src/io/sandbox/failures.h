@@ -7,6 +7,7 @@
 #include "base/crash/in_hand.h"
 
 #define JOB_FAILURES_MAX 3     /* then a job is not tried again */
+#define JOB_MISHAPS 8          /* temporary failures count as one */
 #define JOB_FAILURES_KEPT 4096 /* subjects; the oldest is forgotten */
 #define JOB_FAULT_SIZE 128
 
@@ -20,7 +21,8 @@ struct job_failures {
 };
 
 /* Counts and logs one. `reason` is a string literal. */
-void job_failures_add(const struct in_hand *work, const char *reason);
+void job_failures_add(const struct in_hand *work, const char *reason,
+		      bool is_temporary);
 
 /* True: it must not be tried, which counts as a failure. */
 bool job_failures_forbid(const struct in_hand *work);

@@ -291,6 +291,7 @@ enum err sandbox_run(const struct sandbox_call *call)
 	if (endings[ending].reason && call->is_trial)
 		return ERR_CANNOT;
 	if (endings[ending].reason)
-		job_failures_add(&work, endings[ending].reason);
+		job_failures_add(&work, endings[ending].reason,
+				 endings[ending].err != ERR_CANNOT);
 	return ending == ENDED_WELL ? attempt.host_err : endings[ending].err;
 }

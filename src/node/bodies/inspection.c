@@ -154,8 +154,7 @@ static enum err run_round(struct inspection *all, size_t count,
 	call.input = buf_slice(&input);
 	if (count == 1) {
 		call.subject = work_on(all, all->done).subject;
-		call.more_cpu_ms = bytes * (all->passes ? all->passes : 1) /
-				   (NS_PER_MS / INSPECTION_NS_PER_BYTE);
+		call.more_cpu_ms = bytes / (NS_PER_MS / INSPECTION_NS_PER_BYTE);
 	}
 	err = sandbox_run(&call);
 	buf_fini(&input);

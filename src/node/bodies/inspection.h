@@ -8,7 +8,7 @@
 #include "mail/inspect.h"
 #include "store/body.h"
 
-/* CPU time for each byte and pass, besides SANDBOX_CPU_MS. */
+/* CPU time for each byte, besides SANDBOX_CPU_MS. */
 #define INSPECTION_NS_PER_BYTE 500
 
 struct inspected {
@@ -27,7 +27,6 @@ struct inspection {
 	size_t count;
 	size_t ahead; /* the least bytes of a read; up to INSPECT_READ_MAX */
 	size_t result_max; /* bytes of one job, which may be split for that */
-	size_t passes;     /* over each message, if more than one */
 	/* If `common` is a user's, a failure forbids the message only to them.
 	 */
 	uint64_t user;

@@ -154,8 +154,9 @@ static struct flow_next read_part(struct flow *flow)
 	if (!find_recipient(deliver) || imip->fault)
 		return flow_go(flow, PARSED);
 	if (next_range(imip, &offset) == 0)
-		return flow_on_worker(flow, current(deliver)->user_id, parse,
-				      PARSED);
+		return flow_on_worker(
+			flow, deliver_share_of(current(deliver)->user_id),
+			parse, PARSED);
 	imip->piece.group = current(deliver)->group;
 	deliver_read(deliver, &imip->piece, offset, deliver, piece_read);
 	return flow_wait(READ);

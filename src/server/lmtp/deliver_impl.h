@@ -73,4 +73,10 @@ extern const struct flow_table filter_table;
 /* Frees `deliver->filter`, if there is one, after that table has ended. */
 void filter_free(struct deliver *deliver);
 
+/* Its turn at the pool: mail must not wait for what its recipient does. */
+static inline uint64_t deliver_share_of(uint64_t user_id)
+{
+	return ~user_id;
+}
+
 #endif

@@ -258,7 +258,8 @@ static struct flow_next run(struct flow *flow)
 
 	if (op->deliver->link->loop->stop)
 		return flow_check(flow, ERR_UNAVAILABLE, CHOOSE);
-	return flow_on_worker(flow, filing->run.user_id, run_on_worker, CHOOSE);
+	return flow_on_worker(flow, deliver_share_of(filing->run.user_id),
+			      run_on_worker, CHOOSE);
 }
 
 static enum err plan_all(struct flow *flow, struct store_txn *txn)

@@ -56,6 +56,9 @@ struct search_op {
 	struct buf detail;
 	struct arena arena;
 	uint64_t work;
+	size_t passes;
+	struct buf verdicts; /* of its last message, if that is undecided */
+	size_t jobs;         /* that have left it so */
 	bool lacked_ids;
 	struct timer watch; /* during a slice */
 	atomic_bool is_deserted;
@@ -112,9 +115,13 @@ static bool take_verdict(void *arg, size_t index, struct slice result)
 	struct search_op *op = arg;
 	const uint64_t *modseqs = (const void *)op->modseqs.data;
 
-	if (result.len != 1)
+	if (result.len != 1 &&
+	    (result.len != 1 + op->passes || index + 1 != op->batch.count ||
+	     op->jobs == op->passes))
 		return false;
-	if (result.data[0] & SEARCH_JOB_HIT)
+	if (result.len > 1)
+		buf_add_slice(&op->verdicts, slice_from(result, 1));
+	else if (result.data[0] & SEARCH_JOB_HIT)
 		add_match(search_ask(&op->op), op->batch.messages[index].uid,
 			  modseqs[index]);
 	op->lacked_ids |= (result.data[0] & SEARCH_JOB_LACKED_IDS) != 0;
@@ -129,11 +136,27 @@ static bool is_unwanted(void *arg)
 static void clear_batch(struct search_op *op)
 {
 	op->batch.done = op->batch.count = 0;
-	op->work = 0;
+	op->work = op->jobs = 0;
 	buf_clear(&op->common);
 	buf_clear(&op->messages);
 	buf_clear(&op->modseqs);
 	arena_clear(&op->arena);
+}
+
+static void repeat_last(struct search_op *op)
+{
+	struct inspected *messages = (void *)op->messages.data;
+
+	if (op->jobs++ > 0)
+		op->detail.len -= op->passes;
+	buf_add_slice(&op->detail, buf_slice(&op->verdicts));
+	buf_clear(&op->verdicts);
+	messages[--op->batch.done].detail = buf_slice(&op->detail);
+}
+
+static bool is_finished(const struct search_op *op)
+{
+	return op->from == 0 && op->batch.count == 0;
 }
 
 /* A message that cannot be read fails the search, because it might match. */
@@ -146,7 +169,10 @@ static enum err run_batch(struct search_op *op)
 	op->batch.messages = (const void *)op->messages.data;
 	err = inspection_run(&op->batch);
 	if (!err) {
-		clear_batch(op);
+		if (op->verdicts.len > 0)
+			repeat_last(op);
+		else
+			clear_batch(op);
 		return ERR_NONE;
 	}
 	failed = &op->batch.messages[op->batch.done];
@@ -167,14 +193,15 @@ static bool add_to_batch(struct search_op *op, const struct imap_row *row,
 		.mailbox = search_ask(&op->op)->view->mailbox_id,
 		.uid = row->uid,
 	};
-	bool reads_all = op->batch.ahead > 0 || structure.len == 0;
+	uint64_t work = search_job_work(search_ask(&op->op)->program, row->size,
+					structure);
 
 	buf_clear(&op->detail);
-	search_job_detail(row, &op->detail);
+	search_job_detail(row, (size_t)(BATCH_WORK / work) + 1, &op->detail);
 	message.detail = arena_slice(&op->arena, buf_slice(&op->detail));
 	buf_add(&op->messages, &message, sizeof(message));
 	buf_add(&op->modseqs, &row->modseq, sizeof(row->modseq));
-	op->work += op->batch.passes * (reads_all ? row->size : structure.len);
+	op->work += op->passes * work;
 	return ++op->batch.count < INSPECT_MESSAGES_MAX &&
 	       op->work < BATCH_WORK && arena_used(&op->arena) < BATCH_MEMORY;
 }
@@ -319,7 +346,8 @@ static enum err slice_work(struct flow *flow)
 			err = imap_op_read_mailbox(flow, read_slice);
 		if (!err)
 			err = run_batch(op);
-	} while (!err && !op->missing && op->from != 0 && !is_slice_over(op));
+	} while (!err && !op->missing && !is_finished(op) &&
+		 !is_slice_over(op));
 	return err;
 }
 
@@ -348,6 +376,7 @@ static void search_fini(struct imap_op *base)
 	buf_fini(&op->messages);
 	buf_fini(&op->modseqs);
 	buf_fini(&op->detail);
+	buf_fini(&op->verdicts);
 	memory_shares_drop_structure(shares_of(op), &op->share);
 }
 
@@ -456,12 +485,12 @@ static struct flow_next prepare(struct flow *flow)
 			return flow_end(flow, err);
 	}
 	op->from = 1;
+	op->passes = search_job_passes(ask->program);
 	op->run = imap_search_run_new(ask->program, NULL);
 	op->batch = (struct inspection){
 		.kind = &imap_search_job,
 		.ahead = search_job_reads_all(ask->program) ? READ_AHEAD : 0,
-		.result_max = INSPECT_MESSAGES_MAX,
-		.passes = search_job_passes(ask->program),
+		.result_max = INSPECT_MESSAGES_MAX + op->passes,
 		.user = op->op.access->user.id,
 		.bodies = flow->node->bodies,
 		.take = take_verdict,
@@ -509,7 +538,7 @@ static struct flow_next continue_search(struct flow *flow)
 		op->tried = true;
 		return imap_op_await_body(flow, &op->fetch, SLICE);
 	}
-	if (op->from == 0)
+	if (is_finished(op))
 		return flow_end(flow, ERR_NONE);
 	if (imap_op_leaves(&op->op))
 		return flow_end(flow, ERR_UNAVAILABLE);

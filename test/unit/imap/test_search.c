@@ -209,6 +209,18 @@ static enum err bind(struct box *box, struct imap_search *search)
 	return imap_search_bind(search, &box->arena, &values);
 }
 
+static bool match_key_by_key(struct imap_search_run *worker,
+			     const struct imap_row *row)
+{
+	struct buf verdicts = { 0 };
+	bool match = false;
+
+	while (imap_search_match_some(worker, row, 1, &verdicts, &match))
+		cr_assert_gt(verdicts.len, 1);
+	buf_fini(&verdicts);
+	return match;
+}
+
 /* Matches all rows; the UIDs that match, as text. */
 static void run(struct box *box, const struct imap_search *search,
 		struct buf *out)
@@ -230,6 +242,7 @@ static void run(struct box *box, const struct imap_search *search,
 		if (box->uncached)
 			row.structure = SLICE_NONE;
 		cr_assert_eq(imap_search_match(worker, &row, &match), ERR_NONE);
+		cr_assert_eq(match_key_by_key(worker, &row), match);
 		if (imap_search_match_row(worker, &row, &by_row))
 			cr_assert_eq(by_row, match);
 		if (match)
