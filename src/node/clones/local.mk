@@ -2,7 +2,6 @@
 
 src_node_libnode_a_SOURCES += \
 	src/node/clones/clones.c src/node/clones/clones.h \
-	src/node/core/trust/copy_settings.h \
 	src/node/clones/detach.c src/node/clones/detach.h \
 	src/node/clones/home.c src/node/clones/home.h \
 	src/node/clones/inquiry.c src/node/clones/inquiry.h \

@@ -49,6 +49,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/room.c src/node/core/room.h \
 	src/node/core/restart/shown.c src/node/core/restart/shown.h \
 	src/node/core/small_file.c src/node/core/small_file.h \
+	src/node/core/trust/copy_settings.h \
 	src/node/core/trust/proposals.c \
 	src/node/core/trust/trust.c src/node/core/trust/trust.h \
 	src/node/core/usage_read.c \
