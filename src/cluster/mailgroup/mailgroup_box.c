@@ -311,17 +311,20 @@ static uint64_t remove_message(struct mailgroup_box *box, uint32_t uid,
 	struct mailgroup_apply *a = box->apply;
 	struct store_key key = mailgroup_message_key(box->id, uid);
 	struct mailgroup_state state = { 0 };
-	uint64_t size = size_of(box, uid);
+	struct resource_record record;
+	struct mailgroup_fixed fixed;
 
+	row_want(a->txn, mailgroup_fixed_get(a->txn, box->id, uid, &fixed));
+	if (resource_record_decode(fixed.structure, &record))
+		resource_index_remove(a, box->id, uid);
 	row_want(a->txn, mailgroup_state_get(a->txn, box->id, uid, &state));
 	unindex(box, uid, state.modseq);
-	resource_index_remove(a, box->id, uid);
 	store_del(a->txn, MAILGROUP_TABLE_STATE, store_key_slice(&key));
-	mailgroup_ref_delete(a, box->id, uid);
+	mailgroup_ref_delete_known(a, box->id, uid, &fixed.hash);
 	mailgroup_names_count(a, &box->names, box->id, &state.keywords, &none);
 	row_want(a->txn, mailgroup_bits_clear(&box->uids, uid));
 	*flags_r = state.flags;
-	return size;
+	return fixed.size;
 }
 
 static void remove_counted(struct mailgroup_box *box, uint32_t uid)

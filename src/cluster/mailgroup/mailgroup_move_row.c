@@ -134,6 +134,25 @@ uint64_t mailgroup_member_next(struct store_txn *txn, uint64_t move,
 	return mailbox;
 }
 
+void mailgroup_members(struct store_txn *txn, uint64_t move, struct buf *ids)
+{
+	struct store_key prefix = move_key('N', move);
+	struct store_cursor cursor;
+
+	store_cursor_init(&cursor, txn, TABLE);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
+	for (store_cursor_seek(&cursor, store_key_slice(&prefix));
+	     store_cursor_in(&cursor, store_key_slice(&prefix));
+	     store_cursor_next(&cursor)) {
+		struct slice key = slice_from(cursor.key, prefix.len);
+		uint64_t mailbox = 0;
+
+		if (row_want(txn, store_key_take_u64(&key, &mailbox)))
+			buf_add(ids, &mailbox, sizeof(mailbox));
+	}
+	store_cursor_fini(&cursor);
+}
+
 void mailgroup_member_add(struct store_txn *txn, uint64_t move,
 			  uint64_t mailbox)
 {

@@ -33,6 +33,10 @@ void mailgroup_marker_put(struct mailgroup_apply *a, uint64_t mailbox,
 /* The next mailbox above `after` that the move has marked; 0: none. */
 uint64_t mailgroup_member_next(struct store_txn *txn, uint64_t move,
 			       uint64_t after);
+
+/* Appends all of them, as uint64_t. */
+void mailgroup_members(struct store_txn *txn, uint64_t move, struct buf *ids);
+
 void mailgroup_member_add(struct store_txn *txn, uint64_t move,
 			  uint64_t mailbox);
 void mailgroup_member_remove(struct store_txn *txn, uint64_t move,

@@ -14,7 +14,19 @@ struct stepping {
 	struct mailgroup_move_step command;
 	struct mailgroup_move_row row;
 	struct mailgroup_more_result result;
+	struct buf members;
 };
+
+/* One walk is much cheaper than a seek for each. The list ends with 0. */
+static const uint64_t *list_members(struct stepping *s)
+{
+	const uint64_t end = 0;
+
+	buf_clear(&s->members);
+	mailgroup_members(s->txn, s->command.move, &s->members);
+	buf_add(&s->members, &end, sizeof(end));
+	return (const void *)s->members.data;
+}
 
 static uint64_t next_member(const struct stepping *s, uint64_t after)
 {
@@ -54,14 +66,13 @@ static bool is_in_other_move(const struct stepping *s, uint64_t mailbox,
 
 static void thaw(struct stepping *s)
 {
-	for (uint64_t id = 0; (id = next_member(s, id)) != 0;)
-		if (!mailgroup_is_absent(s->txn, id))
-			mark(s, id, MAILGROUP_MARKER_NONE);
+	for (const uint64_t *id = list_members(s); *id; id++)
+		if (!mailgroup_is_absent(s->txn, *id))
+			mark(s, *id, MAILGROUP_MARKER_NONE);
 }
 
 static void end_move(struct stepping *s)
 {
-	thaw(s);
 	s->row.ended = true;
 	mailgroup_move_row_put(s->apply, s->command.move, s->row);
 }
@@ -178,15 +189,23 @@ static enum err step_freeze(struct stepping *s)
 /* Model step U6. */
 static enum err step_leave(struct stepping *s)
 {
+	const struct mailgroup_marker left = {
+		.state = MAILGROUP_MARKER_LEFT,
+		.move = s->command.move,
+		.attempt = s->command.attempt,
+	};
+
 	if (s->row.ended)
 		return ERR_NONE;
-	for (uint64_t id = 0; (id = next_member(s, id)) != 0;) {
-		if (mailgroup_marker_get(s->txn, id).state !=
-		    MAILGROUP_MARKER_FROZEN)
-			continue;
-		move_usage(s, id, false);
-		mark(s, id, MAILGROUP_MARKER_LEFT);
-		mailgroup_touched(s->apply, id);
+	for (const uint64_t *id = list_members(s); *id; id++) {
+		if (mailgroup_marker_get(s->txn, *id).state ==
+		    MAILGROUP_MARKER_FROZEN) {
+			move_usage(s, *id, false);
+			mailgroup_marker_put(s->apply, *id, left);
+			mailgroup_touched(s->apply, *id);
+		} else if (!mailgroup_is_absent(s->txn, *id)) {
+			mark(s, *id, MAILGROUP_MARKER_NONE);
+		}
 	}
 	end_move(s);
 	return ERR_NONE;
@@ -210,17 +229,18 @@ static enum err step_arrive(struct stepping *s)
 
 	if (s->row.ended)
 		return ERR_NONE;
-	for (uint64_t id = 0; (id = next_member(s, id)) != 0;)
-		complete += is_complete(s, id) && !mailgroup_is_kept_id(id);
+	for (const uint64_t *id = list_members(s); *id; id++)
+		complete += is_complete(s, *id) && !mailgroup_is_kept_id(*id);
 	if (complete != s->command.expected)
 		return ERR_STALE;
-	for (uint64_t id = 0; (id = next_member(s, id)) != 0;) {
-		if (!is_complete(s, id))
+	for (const uint64_t *id = list_members(s); *id; id++) {
+		if (!is_complete(s, *id))
 			continue;
-		move_usage(s, id, true);
-		mark(s, id, MAILGROUP_MARKER_NONE);
-		mailgroup_touched(s->apply, id);
+		move_usage(s, *id, true);
+		mark(s, *id, MAILGROUP_MARKER_NONE);
+		mailgroup_touched(s->apply, *id);
 	}
+	thaw(s);
 	end_move(s);
 	return ERR_NONE;
 }
@@ -228,6 +248,7 @@ static enum err step_arrive(struct stepping *s)
 /* Model step U8. */
 static enum err step_cancel(struct stepping *s)
 {
+	thaw(s);
 	end_move(s);
 	return ERR_NONE;
 }
@@ -268,6 +289,7 @@ void mailgroup_apply_move_step(struct mailgroup_apply *a)
 		s.row = mailgroup_move_row_get(a->txn, s.command.move);
 		err = steps[s.command.action](&s);
 	}
+	buf_fini(&s.members);
 	if (err)
 		mailgroup_refuse(a, err);
 	else

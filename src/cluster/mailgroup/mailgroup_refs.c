@@ -140,19 +140,25 @@ void mailgroup_ref_add(struct mailgroup_apply *a, uint64_t mailbox,
 		index_row(a, &fixed->hash, mailbox, uid);
 }
 
+void mailgroup_ref_delete_known(struct mailgroup_apply *a, uint64_t mailbox,
+				uint32_t uid, const struct sha256 *hash)
+{
+	struct store_key key = mailgroup_message_key(mailbox, uid);
+
+	body_watch_release(a->fsm->watch, hash);
+	store_del(a->txn, MAILGROUP_TABLE_FIXED, store_key_slice(&key));
+	key = ref_key(hash, mailbox, uid);
+	if (store_del(a->txn, MAILGROUP_TABLE_BY_BODY, store_key_slice(&key)))
+		update_sum(a, &key);
+}
+
 void mailgroup_ref_delete(struct mailgroup_apply *a, uint64_t mailbox,
 			  uint32_t uid)
 {
-	struct store_key key = mailgroup_message_key(mailbox, uid);
 	struct mailgroup_fixed fixed;
 
-	if (!mailgroup_fixed_get(a->txn, mailbox, uid, &fixed))
-		return;
-	body_watch_release(a->fsm->watch, &fixed.hash);
-	store_del(a->txn, MAILGROUP_TABLE_FIXED, store_key_slice(&key));
-	key = ref_key(&fixed.hash, mailbox, uid);
-	if (store_del(a->txn, MAILGROUP_TABLE_BY_BODY, store_key_slice(&key)))
-		update_sum(a, &key);
+	if (mailgroup_fixed_get(a->txn, mailbox, uid, &fixed))
+		mailgroup_ref_delete_known(a, mailbox, uid, &fixed.hash);
 }
 
 static void index_bodies_fields(struct codec *codec,

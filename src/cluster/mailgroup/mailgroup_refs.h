@@ -29,6 +29,10 @@ void mailgroup_ref_add(struct mailgroup_apply *a, uint64_t mailbox,
 void mailgroup_ref_delete(struct mailgroup_apply *a, uint64_t mailbox,
 			  uint32_t uid);
 
+/* The same for a row that was read: each read checksums its MIME structure. */
+void mailgroup_ref_delete_known(struct mailgroup_apply *a, uint64_t mailbox,
+				uint32_t uid, const struct sha256 *hash);
+
 struct mailgroup_refs_status {
 	uint64_t rows;    /* of FIXED */
 	uint64_t indexed; /* rows of the index */
