@@ -225,6 +225,36 @@ def kept_expunged_mail_gives_way_to_new_mail():
 
 
 @test
+def one_users_churn_destroys_only_that_users_kept_mail():
+    def kept(user):
+        return node.ctl("unexpunge", "--user", user, "--list")["count"]
+
+    def churn(user, folder, numbers):
+        imap = node.imap(user)
+        ok(imap.select(folder))
+        for number in numbers:
+            ok(imap.append(folder, r"(\Deleted)", None,
+                           message(number, 500000)))
+            ok(imap.expunge())
+
+    with SmallDisk(SETTINGS.replace("{", '{ keep_expunged = "7d";')) as node:
+        for user in "john", "mary":
+            node.user(user)
+            node.ctl("user", "set", user, "--quota", "600K")
+        ok(node.imap("john").create("box"))
+        churn("mary", "INBOX", range(9))
+        churn("john", "INBOX", [9])
+        churn("john", "box", range(10, 30))
+        node.disk.fill(leave=12 << 20)
+        until(lambda: kept("john") == 9)
+        node.await_log("expunged messages of user.john early")
+        assert kept("mary") == 9
+        node.ctl("unexpunge", "--user", "john")
+        expect_mail(node, [9], 500000)
+        node.verify()
+
+
+@test
 def an_administrator_frees_a_full_disk_although_removed_mail_is_kept():
     size = 500000
     with SmallDisk(SETTINGS) as node:

@@ -4,9 +4,9 @@
  * For each group that is due: FIND a batch on a worker -> EXPUNGE it -> FIND
  * ...
  *
- * The leader handles expiry, and a lack of space that blocks the group. UIDs
- * are never reused, so a batch from a stale replica does no harm. After a
- * failure the next round tries again.
+ * The leader handles expiry, the bound of each owner, and a lack of space that
+ * blocks the group. UIDs are never reused, so a batch from a stale replica does
+ * no harm. After a failure the next round tries again.
  */
 #include "node/jobs/expiry.h"
 
@@ -17,8 +17,11 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource.h"
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
+#include "node/jobs/kept_excess.h"
 
 #define EXPIRY_SPACE_MS 2000        /* between checks for a lack of space */
 #define EXPIRY_ROUND_MS (60 * 1000) /* between searches for expired mail */
@@ -46,9 +49,11 @@ struct expiry {
 	uint64_t next_round_ms; /* monotonic */
 	uint64_t paced_ms; /* the round's start, plus the time of its mailboxes
 			    */
+	uint64_t next_weighing_ms; /* paced likewise */
 
 	/* this pass over the groups */
 	bool expires;
+	bool weighs;      /* the kept mail of each owner */
 	bool blocked;     /* some group lacks space */
 	bool was_blocked; /* in the previous pass */
 	uint64_t now_ms;  /* wall clock */
@@ -57,6 +62,10 @@ struct expiry {
 	/* this group */
 	struct node_group *group;
 	bool full;
+	bool unweighed;
+	struct buf excess;   /* struct kept_excess, taken from the end */
+	uint32_t excess_uid; /* the last one taken from that mailbox */
+	uint64_t batch_mailbox;
 	bool ended;
 	uint64_t mailbox;
 	uint32_t uid; /* the first one not yet seen; 0: the mailbox is done */
@@ -157,6 +166,49 @@ static void find_in_group(struct expiry *expiry, struct store_txn *txn)
 	}
 }
 
+static void find_excess(struct expiry *expiry, struct store_txn *txn)
+{
+	struct kept_excess *all = (void *)expiry->excess.data;
+	struct kept_excess *last = &all[expiry->excess.len / sizeof(*all) - 1];
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+	unsigned rows = 0;
+
+	expiry->ended = false;
+	expiry->batch_mailbox = last->mailbox;
+	mailgroup_walk_begin(&walk, txn, last->mailbox, 0,
+			     expiry->excess_uid + 1, UINT32_MAX,
+			     MAILGROUP_FIXED);
+	for (; rows < MAILGROUP_ROWS_MAX && mailgroup_walk_next(&walk, &row) &&
+	       kept_excess_take(last, row.size);
+	     rows++) {
+		uidset_add(&expiry->batch, row.uid, row.uid);
+		expiry->excess_uid = row.uid;
+	}
+	mailgroup_walk_end(&walk);
+	if (rows == MAILGROUP_ROWS_MAX)
+		return;
+	expiry->excess.len -= sizeof(*last);
+	expiry->excess_uid = 0;
+}
+
+static void find_any(struct expiry *expiry, struct store_env *env,
+		     struct store_txn *txn)
+{
+	if (expiry->unweighed)
+		expiry->next_weighing_ms +=
+			EXPIRY_MAILBOX_MS * kept_excess_find(expiry->node, env,
+							     txn,
+							     &expiry->excess);
+	expiry->unweighed = false;
+	if (expiry->excess.len > 0) {
+		find_excess(expiry, txn);
+	} else if (expiry->full || expiry->expires) {
+		find_in_group(expiry, txn);
+		expiry->batch_mailbox = expiry->mailbox;
+	}
+}
+
 static void found(struct task *task);
 
 /* On a worker. */
@@ -169,7 +221,7 @@ static void find(struct task *task)
 	uidset_clear(&expiry->batch);
 	expiry->ended = true;
 	if (env && !store_read_begin(env, &txn)) {
-		find_in_group(expiry, txn);
+		find_any(expiry, env, txn);
 		expiry->ended |= store_txn_error(txn) != ERR_NONE;
 		store_end(&txn);
 	}
@@ -213,7 +265,7 @@ static void expunged(struct proposal *proposal)
 static void found(struct task *task)
 {
 	struct expiry *expiry = container_of(task, struct expiry, task);
-	struct mailgroup_expunge command = { .mailbox = expiry->mailbox,
+	struct mailgroup_expunge command = { .mailbox = expiry->batch_mailbox,
 					     .uids = expiry->batch };
 	enum err err;
 
@@ -236,6 +288,18 @@ static void found(struct task *task)
 
 /* ---- groups ---- */
 
+/* Spares an idle node the work for its pool. */
+static bool has_kept_mail(const struct node *node, uint32_t group)
+{
+	struct mailgroup_usage usage;
+	struct store_txn *txn;
+
+	if (!node_read_begin(node, group, &txn))
+		return false;
+	mailgroup_usage_get(txn, MAILGROUP_KEPT_ROOT, &usage);
+	return node_read_end(&txn) && usage.messages > 0;
+}
+
 static bool begin_group(struct expiry *expiry, struct node_group *group)
 {
 	struct replica_status status;
@@ -255,7 +319,12 @@ static bool begin_group(struct expiry *expiry, struct node_group *group)
 	expiry->mailbox = MAILGROUP_KEPT_BIT;
 	expiry->uid = 0;
 	expiry->destroyed = 0;
-	return expiry->full || (expiry->expires && status.leader);
+	expiry->unweighed = expiry->weighs && !expiry->full && status.leader &&
+			    has_kept_mail(expiry->node, group->number);
+	expiry->excess_uid = 0;
+	buf_clear(&expiry->excess);
+	return expiry->full || expiry->unweighed ||
+	       (expiry->expires && status.leader);
 }
 
 static void next_group(struct expiry *expiry)
@@ -290,6 +359,10 @@ static void fired(struct timer *timer)
 		expiry->next_round_ms =
 			mono_ms + TUNED(expiry_round_ms, EXPIRY_ROUND_MS);
 	}
+	expiry->weighs = account_bounds_apply(expiry->node) &&
+			 mono_ms >= expiry->next_weighing_ms;
+	if (expiry->weighs)
+		expiry->next_weighing_ms = mono_ms;
 	expiry->now_ms = node_expiry_time_ms(expiry->node);
 	expiry->place = 1; /* after the directory */
 	next_group(expiry);
@@ -329,5 +402,6 @@ void expiry_free(struct expiry **expiryp)
 	expiry_stop(expiry);
 	proposal_fini(&expiry->proposal);
 	uidset_fini(&expiry->batch);
+	buf_fini(&expiry->excess);
 	mem_free(expiry);
 }

@@ -12,6 +12,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/fill_watch.c \
 	src/node/jobs/fill_watch.h \
 	src/node/jobs/holds.c src/node/jobs/holds.h \
+	src/node/jobs/kept_excess.c \
+	src/node/jobs/kept_excess.h \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
 	src/node/jobs/audit_file.c src/node/jobs/audit_file.h \
 	src/node/jobs/body_audit.c src/node/jobs/body_audit.h \
