@@ -888,7 +888,8 @@ Limits are set with *murderctl*(8).
 
 *quota.account_bounds*
 	Bounds what an account stores beside its quota: folders and their ACLs,
-	deleted folders, copies to Trash and JMAP uploads. limits.md has the values.
+	deleted folders, kept expunged mail, copies to Trash and JMAP uploads.
+	limits.md has the values.
 	Default: true, but false in a cluster that was created before feature level
 	22.
 

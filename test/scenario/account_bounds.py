@@ -23,6 +23,10 @@ def deliver(node, user):
         return lmtp.deliver("x@example.org", [user], message(2))[user][0]
 
 
+def jmap_of(node, user):
+    return jmap_client.Client(node.jmap_port, user, murder.PASSWORD % user)
+
+
 def churn(imap, rounds):
     """Fills and deletes a folder. Its mail counts as usage until the SEAL."""
     for _ in range(rounds):
@@ -52,8 +56,7 @@ def deleted_folders_trash_and_uploads_follow_the_quota():
         kept = node.ctl("mailbox", "deleted")["mailboxes"]
         assert [one["messages"] for one in kept] == [1] * 4, kept
 
-        john = jmap_client.Client(node.jmap_port, "john",
-                                  murder.PASSWORD % "john")
+        john = jmap_of(node, "john")
         [email] = john.call("Email/query")["ids"]
         trash = john.mailbox("Trash")
         reply = john.call("Email/set",
@@ -112,6 +115,81 @@ def a_user_who_was_removed_in_steps_comes_back_whole():
             assert ok(imap.list()) == before
             assert ok(imap.select(f"{top}/9")) == [b"1"]
         node.verify()
+
+
+@test
+def an_interrupted_removal_is_finished():
+    with murder.Node(env={"MURDER_CRASH_AT": "user_removal_step:1"}) as node:
+        node.user("john")
+        imap = node.imap("john")
+        share_widely(imap, "top", 40, 185)
+        for number in range(70):
+            ok(imap.create(f"top/{number}"))
+        ok(imap.append("top/9", None, None, message(1)))
+        before = ok(imap.list())
+        assert node.run_ctl("user", "remove", "john").returncode != 0
+        assert node.process.wait() == 86
+        node.start({"MURDER_TUNE": "removal_stalled_ms=0"})
+        until(lambda: not node.ctl("user", "list")["users"])
+
+        # Also a folder's children come back, which went in earlier steps.
+        node.ctl("mailbox", "undelete", "user.john.top", "saved")
+        left = node.ctl("mailbox", "deleted")["mailboxes"]
+        assert len(left) == len(before) - 71, left
+        node.verify()
+
+
+@test
+def deleted_mail_and_uploads_are_summed_over_a_domain():
+    node = murder.Node(env={"MURDER_TUNE": "domain_quota_ms=100"})
+    with jmap_client.enable(with_api(node)):
+        node.ctl("domain", "add", "a.test")
+        node.ctl("quota", "domain", "a.test", "100K")
+        api = Api(node, new_token(node, "a", "--domain", "a.test"))
+        for name in "kim@a.test", "other@b.test":
+            node.user(name)
+            ok(node.imap(name).create("box"))
+        for name in (f"u{number}@a.test" for number in range(4)):
+            node.user(name)
+            ok(node.imap(name).append("INBOX", None, None, LARGE))
+            jmap_of(node, name).upload(LARGE, "text/plain")
+            api.ok("DELETE", "/users/" + name)
+        node.await_log("a.test: refusing deletions")
+        node.await_log("a.test: refusing uploads")
+
+        kim = node.imap("kim@a.test")
+        refused(kim.delete("box"), "3 times its quota")
+        assert api.send("DELETE", "/users/kim@a.test")[0] == 403
+        client = jmap_of(node, "kim@a.test")
+        url = jmap_client.expand(client.session["uploadUrl"],
+                                 accountId=client.account)
+        assert client.http("POST", url, b"x",
+                           {"Content-Type": "text/plain"}).status == 413
+        assert deliver(node, "kim@a.test") == 250
+        ok(node.imap("other@b.test").delete("box"))
+
+        node.ctl("mailbox", "purge", "a.test!user.u0", "--yes")
+        node.await_log("a.test: accepting deletions")
+        ok(kim.delete("box"))
+        node.verify()
+
+
+@test
+def one_jmap_call_changes_a_bounded_number_of_copies():
+    with jmap_client.enable(murder.Node()) as node:
+        node.user("john")
+        imap = node.imap("john")
+        ok(imap.append("INBOX", None, None, message(1)))
+        for _ in range(11):
+            ok(imap.select("INBOX"))
+            ok(imap.copy("1:*", "INBOX"))
+        john = jmap_of(node, "john")
+        [email] = john.call("Email/query")["ids"]
+        reply = john.call("Email/set", destroy=[email])
+        assert reply["notDestroyed"][email]["type"] == "tooLarge", reply
+        ok(imap.store("1:48", "+FLAGS.SILENT", r"(\Deleted)"))
+        ok(imap.expunge())
+        assert john.call("Email/set", destroy=[email])["destroyed"] == [email]
 
 
 @test

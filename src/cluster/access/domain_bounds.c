@@ -75,7 +75,8 @@ bool domain_bounds_allow(struct store_txn *txn,
 	else if (domain_remains_get(txn, domain).names >= names_max)
 		buf_printf(why,
 			   "the domain has used %" PRIu64 " names for aliases, "
-			   "groups and removed users (quota.domain_users)",
+			   "groups, removed users and deleted top-level "
+			   "folders (quota.domain_users)",
 			   names_max);
 	else if (is_large(txn, request->renamed))
 		buf_printf(why,

@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/spelling.h"
 
@@ -69,6 +70,21 @@ static int by_group(const void *a, const void *b)
 	return (left->id > right->id) - (left->id < right->id);
 }
 
+static void sort_unique(struct buf *roots)
+{
+	struct domain_root *all;
+	size_t count = 0;
+
+	if (roots->len == 0)
+		return;
+	all = (void *)roots->data;
+	qsort(all, roots->len / sizeof(*all), sizeof(*all), by_group);
+	for (size_t i = 0; i < roots->len / sizeof(*all); i++)
+		if (count == 0 || by_group(&all[i], &all[count - 1]) != 0)
+			all[count++] = all[i];
+	roots->len = count * sizeof(*all);
+}
+
 void domain_roots_list(struct store_txn *txn, struct slice domain,
 		       bool is_default, struct buf *roots)
 {
@@ -80,18 +96,26 @@ void domain_roots_list(struct store_txn *txn, struct slice domain,
 		.found = add_roots,
 		.arg = &search,
 	};
-	struct domain_root *all;
-	size_t count = 0;
 
 	(void)spelling_search(txn, &spellings);
 	if (is_default)
 		add_roots(&search, SLICE_NONE);
-	if (roots->len == 0)
-		return;
-	all = (void *)roots->data;
-	qsort(all, roots->len / sizeof(*all), sizeof(*all), by_group);
-	for (size_t i = 0; i < roots->len / sizeof(*all); i++)
-		if (count == 0 || by_group(&all[i], &all[count - 1]) != 0)
-			all[count++] = all[i];
-	roots->len = count * sizeof(*all);
+	sort_unique(roots);
+}
+
+static void add_root(void *roots, uint64_t id, uint32_t group)
+{
+	const struct domain_root root = { id, group };
+
+	if (group != 0)
+		buf_add(roots, &root, sizeof(root));
+}
+
+void domain_roots_add_deleted(struct store_txn *txn, struct slice domain,
+			      bool is_default, struct buf *roots)
+{
+	domain_remains_each_root(txn, domain, add_root, roots);
+	if (is_default)
+		domain_remains_each_root(txn, SLICE_NONE, add_root, roots);
+	sort_unique(roots);
 }

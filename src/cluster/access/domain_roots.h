@@ -18,4 +18,8 @@ struct domain_root {
 void domain_roots_list(struct store_txn *txn, struct slice domain,
 		       bool is_default, struct buf *roots);
 
+/* Adds to that list the roots that have only deleted mailboxes. */
+void domain_roots_add_deleted(struct store_txn *txn, struct slice domain,
+			      bool is_default, struct buf *roots);
+
 #endif

@@ -77,6 +77,15 @@ static void intent_set_step(struct directory_apply *a,
 	directory_event(a, DIRECTORY_EVENT_INTENT, intent->id, SLICE_NONE);
 }
 
+/* True: the end must be repeated, as a kept account has many annotations. */
+static bool trim_account(struct directory_apply *a,
+			 const struct directory_intent *intent)
+{
+	return level_has(a->counters.feature_level, FEATURE_ACCOUNT_BOUNDS) &&
+	       undo_keeps_account(a->txn, intent) &&
+	       annotations_trim_user(a, intent->root);
+}
+
 void directory_apply_intent_step(struct directory_apply *a)
 {
 	struct directory_intent_step command;
@@ -90,6 +99,8 @@ void directory_apply_intent_step(struct directory_apply *a)
 		err = ERR_STALE;
 	if (err != ERR_NONE)
 		directory_refuse(a, err);
+	else if (command.end && trim_account(a, &intent))
+		intent_set_step(a, &intent, DIRECTORY_PURGE_BEGUN);
 	else if (command.end)
 		directory_intent_end(a, &intent);
 	else

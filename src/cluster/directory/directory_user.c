@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/bounds/removal_progress.h"
 #include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/events/user_events.h"
@@ -321,15 +322,8 @@ void directory_apply_user_set(struct directory_apply *a)
 
 /* ---- USER_REMOVE ---- */
 
-/*
- * A row of COUNTER between the steps of a removal. Undelete takes the intents
- * that follow the INBOX's and have its log index, but the INBOX goes last.
- */
-struct removal_progress {
-	uint64_t inbox_intent; /* reserved by the first step */
-	uint64_t index;        /* of the first step; 0: there was none */
-	uint32_t deleted;      /* mailboxes */
-};
+/* A user who keeps annotating cannot delay the end for ever. */
+#define ANNOTATION_STEPS_MAX 100
 
 struct removal {
 	struct removal_progress progress;
@@ -337,39 +331,8 @@ struct removal {
 	struct directory_user user;
 	struct directory_mailbox *mailboxes; /* in the arena */
 	uint32_t count;
+	uint32_t left; /* that sort before these, for later steps */
 };
-
-static struct store_key progress_key(const struct removal *r)
-{
-	struct store_key key;
-
-	store_key_init(&key);
-	store_key_u8(&key, 's');
-	store_key_u64(&key, r->user.id);
-	return key;
-}
-
-static void progress_fields(struct codec *codec,
-			    struct removal_progress *progress)
-{
-	codec_var64(codec, &progress->inbox_intent);
-	codec_var64(codec, &progress->index);
-	codec_var32(codec, &progress->deleted);
-}
-
-/* Reads the row, and deletes it. */
-static void progress_take(struct directory_apply *a, struct removal *r)
-{
-	struct store_key key = progress_key(r);
-	struct codec codec;
-
-	if (!row_find(a->txn, DIRECTORY_TABLE_COUNTER, store_key_slice(&key),
-		      &codec))
-		return;
-	progress_fields(&codec, &r->progress);
-	(void)row_end(a->txn, &codec);
-	store_del(a->txn, DIRECTORY_TABLE_COUNTER, store_key_slice(&key));
-}
 
 /* The ACL stays in the table until removal_choose. */
 static enum err removal_add(struct directory_apply *a, struct removal *r,
@@ -409,10 +372,10 @@ static enum err removal_collect(struct directory_apply *a, struct removal *r)
 
 /*
  * Narrows r->mailboxes to those of this command: the last ones, so that no
- * folder outlives its parent. True: others are left. A user who keeps creating
+ * folder outlives its parent. A user who keeps creating
  * folders cannot delay the end for ever.
  */
-static bool removal_choose(struct directory_apply *a, struct removal *r)
+static void removal_choose(struct directory_apply *a, struct removal *r)
 {
 	bool takes_all = !r->command.in_steps ||
 			 r->progress.deleted > 2 * DIRECTORY_TREE_MAX;
@@ -428,18 +391,32 @@ static bool removal_choose(struct directory_apply *a, struct removal *r)
 	}
 	r->mailboxes += left;
 	r->count -= left;
-	return left > 0;
+	r->left = left;
+}
+
+/* Annotations that are not kept go in steps of their own. True: this is one. */
+static bool removal_trim(struct directory_apply *a, struct removal *r)
+{
+	if (!r->command.in_steps || r->command.keep_ms > 0 ||
+	    r->progress.annotation_steps == ANNOTATION_STEPS_MAX ||
+	    !annotations_trim_user(a, r->user.id))
+		return false;
+	r->progress.annotation_steps++;
+	r->left = r->count;
+	r->count = 0;
+	return true;
 }
 
 static void removal_intent(struct directory_apply *a, const struct removal *r,
-			   struct directory_intent *intent)
+			   uint32_t position, struct directory_intent *intent)
 {
 	if (r->progress.index == 0) {
 		(void)directory_new_intent(a, intent);
 		return;
 	}
-	intent->id = names_is_root(intent->name) ? r->progress.inbox_intent
-						 : a->counters.next_intent++;
+	intent->id = position < r->progress.reserved
+			     ? r->progress.first_intent + position
+			     : a->counters.next_intent++;
 	intent->since_ms = a->command->proposed_at_ms;
 	intent->since_index = r->progress.index;
 	directory_intent_put(a->txn, a->scratch, intent);
@@ -472,7 +449,7 @@ static void removal_purge(struct directory_apply *a, const struct removal *r)
 		intent.name = r->mailboxes[i + 1 - intent.id_count].name;
 		intent.ids = buf_slice(&ids);
 		undo_mailbox_deleted(a, &r->mailboxes[i], &intent);
-		removal_intent(a, r, &intent);
+		removal_intent(a, r, r->left + i, &intent);
 		intent.id_count = 0;
 		buf_clear(&ids);
 	}
@@ -487,12 +464,13 @@ static void removal_step(struct directory_apply *a, struct removal *r)
 		.mailboxes = r->progress.deleted + r->count,
 		.more = true,
 	};
-	struct store_key key = progress_key(r);
-	struct codec codec;
 
 	if (r->progress.index == 0) {
 		r->progress.index = a->at->index;
-		r->progress.inbox_intent = a->counters.next_intent++;
+		r->progress.first_intent = a->counters.next_intent;
+		r->progress.reserved = r->left + r->count;
+		a->counters.next_intent += r->progress.reserved;
+		undo_note_name(a, r->user.id, r->user.name);
 	}
 	for (uint32_t i = 0; i < r->count; i++) {
 		directory_mailbox_remove(a, &r->mailboxes[i]);
@@ -502,9 +480,11 @@ static void removal_step(struct directory_apply *a, struct removal *r)
 	r->user.mailboxes -= r->count;
 	directory_user_put(a->txn, a->scratch, &r->user);
 	r->progress.deleted = result.mailboxes;
-	codec = row_begin(a->scratch);
-	progress_fields(&codec, &r->progress);
-	row_put(a->txn, DIRECTORY_TABLE_COUNTER, store_key_slice(&key), &codec);
+	if (r->progress.reserved > r->left)
+		r->progress.reserved = r->left;
+	r->progress.keep_ms = r->command.keep_ms;
+	r->progress.last_step_ms = a->command->proposed_at_ms;
+	removal_progress_put(a, r->progress);
 	directory_user_remove_result_encode(&result, &a->result->payload);
 }
 
@@ -531,6 +511,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 				       ? r->mailboxes[0].id
 				       : 0))
 		annotations_drop_user(a, r->user.id);
+	removal_progress_del(a, r->user.id);
 	xref_unsubscribe_all(a->txn, r->user.id);
 	directory_owned_drop(a->txn, r->user.id);
 	directory_migrations_drop(a, r->user.name);
@@ -555,15 +536,23 @@ void directory_apply_user_remove(struct directory_apply *a)
 
 	if (err == ERR_NONE && !directory_take_user(a, r.command.name, &r.user))
 		err = ERR_NOTFOUND;
-	if (err == ERR_NONE && r.command.id != 0 && r.command.id != r.user.id)
+	if (err == ERR_NONE)
+		r.progress = removal_progress_get(a->txn, r.user.id);
+	/* A late step must not remove a user who was undeleted. */
+	if (err == ERR_NONE && r.command.id != 0 &&
+	    (r.command.id != r.user.id || r.progress.index == 0))
 		err = ERR_NOTFOUND;
 	if (err == ERR_NONE)
 		err = removal_collect(a, &r);
 	directory_refuse(a, err);
 	if (err != ERR_NONE)
 		return;
-	progress_take(a, &r);
-	if (removal_choose(a, &r))
+	if (removal_trim(a, &r)) {
+		removal_step(a, &r);
+		return;
+	}
+	removal_choose(a, &r);
+	if (r.left > 0)
 		removal_step(a, &r);
 	else
 		removal_write(a, &r);

@@ -14,6 +14,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/backend_row.c \
 	src/cluster/directory/backend_row.h \
 	src/cluster/directory/backends.c src/cluster/directory/backends.h \
+	src/cluster/directory/bounds/removal_progress.c \
+	src/cluster/directory/bounds/removal_progress.h \
 	src/cluster/directory/bounds/tree_bounds.c \
 	src/cluster/directory/bounds/tree_bounds.h \
 	src/cluster/directory/collection/calendar_link.h \

@@ -16,7 +16,8 @@ enum row_kind {
 
 struct deleted {
 	uint64_t root;
-	struct mailgroup_usage usage;
+	struct mailgroup_usage stored;
+	struct mailgroup_usage usage; /* the part that counts for its root */
 	/* A root's highest at any SEAL: lowering a quota must stop no mail. */
 	struct mailgroup_usage limits;
 };
@@ -34,6 +35,8 @@ static struct store_key key_of(enum row_kind kind, uint64_t id)
 static void deleted_fields(struct codec *codec, struct deleted *row)
 {
 	codec_var64(codec, &row->root);
+	codec_var64(codec, &row->stored.octets);
+	codec_var64(codec, &row->stored.messages);
 	codec_var64(codec, &row->usage.octets);
 	codec_var64(codec, &row->usage.messages);
 	codec_var64(codec, &row->limits.octets);
@@ -58,7 +61,7 @@ static void put(struct mailgroup_apply *a, struct store_key key,
 	struct codec codec = row_begin(a->scratch);
 
 	deleted_fields(&codec, &row);
-	if (row.usage.octets == 0 && row.usage.messages == 0)
+	if (row.stored.messages == 0)
 		store_del(a->txn, TABLE, store_key_slice(&key));
 	else
 		row_put(a->txn, TABLE, store_key_slice(&key), &codec);
@@ -109,9 +112,13 @@ bool deleted_mail_add(struct mailgroup_apply *a,
 	usage.octets = counted(box.size, usage.octets, limits.octets);
 	usage.messages = counted(box.exists, usage.messages, limits.messages);
 	put(a, key_of(ROW_MAILBOX, command->mailbox),
-	    (struct deleted){ .root = box.root, .usage = usage });
+	    (struct deleted){ .root = box.root,
+			      .stored = { box.size, box.exists },
+			      .usage = usage });
 	total = get(a->txn, key_of(ROW_ROOT, box.root));
 	exceeded = exceeds(&total, limits, DELETED_QUOTAS_MAX);
+	total.stored.octets += box.size;
+	total.stored.messages += box.exists;
 	total.usage.octets += usage.octets;
 	total.usage.messages += usage.messages;
 	total.limits.octets = larger(total.limits.octets, limits.octets);
@@ -132,6 +139,8 @@ void deleted_mail_remove(struct mailgroup_apply *a, uint64_t mailbox)
 		      total.usage.octets >= own.usage.octets &&
 			      total.usage.messages >= own.usage.messages))
 		return;
+	total.stored.octets -= own.stored.octets;
+	total.stored.messages -= own.stored.messages;
 	total.usage.octets -= own.usage.octets;
 	total.usage.messages -= own.usage.messages;
 	put(a, key_of(ROW_ROOT, own.root), total);
@@ -153,4 +162,9 @@ enum err deleted_mail_check(const struct mailgroup_apply *a, uint64_t root,
 				: DELETED_QUOTAS_MAX)
 		       ? ERR_OVERQUOTA
 		       : ERR_NONE;
+}
+
+struct mailgroup_usage deleted_mail_stored(struct store_txn *txn, uint64_t root)
+{
+	return get(txn, key_of(ROW_ROOT, root)).stored;
 }

@@ -27,4 +27,8 @@ must_use enum err deleted_mail_check(const struct mailgroup_apply *a,
 				     uint64_t root,
 				     const struct mailgroup_target *target);
 
+/* All of it, whatever the root's quota was. */
+struct mailgroup_usage deleted_mail_stored(struct store_txn *txn,
+					   uint64_t root);
+
 #endif

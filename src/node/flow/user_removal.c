@@ -3,6 +3,7 @@
  */
 #include "node/flow/user_removal.h"
 
+#include "base/fault.h"
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
 
@@ -22,6 +23,7 @@ struct flow_next user_removal_continue(struct flow *flow, unsigned next)
 	struct buf body = { 0 };
 	enum err err;
 
+	CRASH_POINT("user_removal_step");
 	MUST(!directory_user_remove_result(flow_result(flow), &result));
 	MUST(!directory_user_remove_decode(buf_slice(&flow->proposal.body),
 					   &command));

@@ -12,9 +12,11 @@
  */
 #include "node/jobs/intents.h"
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/bounds/removal_progress.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/emails/emails_command.h"
@@ -30,6 +32,9 @@
 #define INTENTS_LOOK_MS 60000   /* for those whose time has not come yet */
 #define INTENTS_VISITS_MAX 2000 /* in one turn of the loop */
 
+/* The removal of a user is taken over after this time without a step. */
+#define REMOVAL_STALLED_MS 30000
+
 struct intents {
 	struct node *node;
 	struct executor *home;
@@ -39,9 +44,10 @@ struct intents {
 	bool busy;       /* a step is under way */
 	bool again;      /* woken meanwhile */
 	bool stopped;
-	uint64_t after;     /* this round has looked at all up to this id */
-	bool refused;       /* a step of this round */
-	uint64_t proposals; /* so far */
+	uint64_t after;      /* this round has looked at all up to this id */
+	uint64_t after_user; /* and at the removals up to this one */
+	bool refused;        /* a step of this round */
+	uint64_t proposals;  /* so far */
 	bool proposing;
 	struct intents_failure failing;
 	bool failed_again; /* in this round */
@@ -105,6 +111,7 @@ static void fired(struct timer *timer)
 		return;
 	}
 	intents->after = 0;
+	intents->after_user = 0;
 	intents->refused = false;
 	intents->failed_again = false;
 	look(intents);
@@ -559,6 +566,55 @@ static void fence(struct intents *intents)
 	propose(intents, intents->intent.group, COMMAND_FENCE, err, fenced);
 }
 
+/* ---- removals of users whose proposer has failed ---- */
+
+/* Encodes the next step of one. */
+static bool find_removal(struct intents *intents, struct store_txn *txn)
+{
+	uint64_t stalled_ms = TUNED(removal_stalled_ms, REMOVAL_STALLED_MS);
+	uint64_t now_ms = node_time_ms(intents->node);
+	struct removal_progress progress;
+	struct directory_user user;
+
+	while (removal_progress_next(txn, intents->after_user, &progress)) {
+		intents->after_user = progress.user;
+		intents->refused = true;
+		if ((now_ms < progress.last_step_ms + stalled_ms &&
+		     progress.last_step_ms < now_ms + stalled_ms) ||
+		    !undo_user_find(txn, progress.user, &user))
+			continue;
+		return !directory_user_remove_encode(
+			&(struct directory_user_remove){
+				user.name, progress.keep_ms, true, user.id },
+			body_of(intents));
+	}
+	return false;
+}
+
+static void removed(struct proposal *proposal)
+{
+	struct intents *intents = proposal->owner;
+	struct directory_user_remove_result result;
+	struct buf body = { 0 };
+
+	if (proposal->err ||
+	    directory_user_remove_result(buf_slice(&proposal->result),
+					 &result) ||
+	    !result.more) {
+		look(intents);
+		return;
+	}
+	buf_add_slice(&body, buf_slice(&proposal->body));
+	*body_of(intents) = body;
+	propose(intents, 0, DIRECTORY_USER_REMOVE, ERR_NONE, removed);
+}
+
+static void finish_removal(struct intents *intents)
+{
+	intents->intent = (struct directory_intent){ .id = 0 };
+	propose(intents, 0, DIRECTORY_USER_REMOVE, ERR_NONE, removed);
+}
+
 /* ---- looking ---- */
 
 /*
@@ -646,7 +702,7 @@ static void begin(struct intents *intents)
 		share_seen(intents);
 		break;
 	case DIRECTORY_INTENT_FORGET:
-		/* This round may have passed the id reserved for the INBOX. */
+		/* This round may have passed ids that the removal reserved. */
 		intents->refused = true;
 		forget(intents);
 		break;
@@ -664,6 +720,7 @@ static void looked(struct read_index *read)
 	struct store_env *env = replica_env(node_directory(intents->node));
 	struct store_txn *txn;
 	bool found;
+	bool removes;
 
 	if (read->err || !env || store_read_begin(env, &txn)) {
 		intents->refused = true;
@@ -671,11 +728,14 @@ static void looked(struct read_index *read)
 		return;
 	}
 	found = find_due(intents, txn);
+	removes = !found && find_removal(intents, txn);
 	if (store_txn_error(txn))
-		found = false;
+		found = removes = false;
 	store_end(&txn);
 	if (found)
 		begin(intents);
+	else if (removes)
+		finish_removal(intents);
 	else if (intents->again)
 		look(intents);
 	else

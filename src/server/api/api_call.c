@@ -366,10 +366,23 @@ static enum err bounds_work(struct flow *flow)
 	return flow_read(flow, 0, check_bounds);
 }
 
+static enum err check_removal(struct flow *flow, struct store_txn *txn)
+{
+	struct api_call *call = flow->owner;
+
+	if (!domain_has_excess(flow->node, txn, buf_slice(&call->domain),
+			       DOMAIN_EXCESS_DELETED))
+		return ERR_NONE;
+	buf_add_str(&call->why, DOMAIN_DELETED_REFUSAL);
+	return ERR_DENIED;
+}
+
 static struct flow_next bound(struct flow *flow)
 {
 	const struct api_call *call = flow->owner;
 
+	if (call->domain.len > 0 && (call->route->flags & API_REMOVES_USER))
+		return flow_check(flow, flow_read(flow, 0, check_removal), RUN);
 	if (call->domain.len > 0 && account_bounds_apply(flow->node) &&
 	    (call->route->flags &
 	     (API_ADDS_USER | API_ADDS_MEMBERS | API_RENAMES_USER)))

@@ -72,6 +72,7 @@ enum api_route_flag {
 	API_ADDS_USER = 1 << 7,
 	API_ADDS_MEMBERS = 1 << 8,
 	API_RENAMES_USER = 1 << 9,
+	API_REMOVES_USER = 1 << 10,
 };
 
 struct api_route {

@@ -216,7 +216,8 @@ ROUTE("updateUser", PATCH, "/users/{user}", "user.set",
 	.out = warning),
 
 ROUTE("deleteUser", DELETE, "/users/{user}", "user.remove",
-	API_FOR_DOMAINS | API_DRY_RUN, "Remove a user with all mailboxes",
+	API_FOR_DOMAINS | API_DRY_RUN | API_REMOVES_USER,
+	"Remove a user with all mailboxes",
 	.out = FIELDS(FIELD("mailboxes", NUMBER, API_REQUIRED,
 		"The number of deleted mailboxes."))),
 

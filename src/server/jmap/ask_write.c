@@ -2,6 +2,7 @@
  * The port's requests that write to a mail group: STAGE, EDIT, UPLOAD, SUBMIT
  * and FORGET.
  */
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/node.h"
 #include "server/jmap/index_query.h"
 #include "server/jmap/request.h"
@@ -183,6 +184,7 @@ static enum err encode_edits(void *owner, struct save_command *out)
 		.holders = out->holders,
 		.edits = edits,
 		.count = ask->count,
+		.bounded = account_bounds_apply(request->flow.node),
 	};
 
 	for (size_t i = 0; i < ask->count; i++)
@@ -393,11 +395,26 @@ static enum err encode_upload(void *owner, struct save_command *out)
 	return mailgroup_upload_encode(&command, out->out);
 }
 
+static enum err check_domain(struct flow *flow, struct store_txn *txn)
+{
+	const struct jmap_request *request = flow->owner;
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(request->context.user, &local, &domain);
+	return domain_has_excess(flow->node, txn, domain, DOMAIN_EXCESS_UPLOADS)
+		       ? ERR_OVERQUOTA
+		       : ERR_NONE;
+}
+
 static struct flow_next commit_upload(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 	struct mailgroup_message message = save_message(request->staged);
+	enum err err = flow_read(flow, 0, check_domain);
 
+	if (err)
+		return flow_check(flow, err, CHECK);
 	request->ask->upload =
 		(struct jmap_ask_upload){ request->link->access.user.group,
 					  message.hash, message.size };

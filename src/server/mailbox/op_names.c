@@ -441,11 +441,32 @@ static enum err domain_work(struct flow *flow)
 	return flow_read(flow, 0, check_domain);
 }
 
+static enum err check_deletion(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask_delete *ask =
+		container_of(op->op.ask, struct imap_ask_delete, ask);
+	struct directory_account account;
+
+	if (ask->was_empty ||
+	    !domain_has_excess(flow->node, txn, names_domain(op->found.name),
+			       DOMAIN_EXCESS_DELETED))
+		return ERR_NONE;
+	directory_account_get(txn, op->op.access->user.identity.user, &account);
+	if (account.admin)
+		return ERR_NONE;
+	ask->ask.why = DOMAIN_DELETED_REFUSAL;
+	return ERR_LIMIT;
+}
+
 static struct flow_next bound(struct flow *flow)
 {
 	const struct names_op *op = flow->owner;
 	const struct imap_ask *ask = op->op.ask;
 
+	if (ask->kind == IMAP_ASK_DELETE)
+		return flow_check(flow, flow_read(flow, 0, check_deletion),
+				  PROPOSE);
 	if (op->op.access->user.administers &&
 	    account_bounds_apply(flow->node) &&
 	    (ask->kind == IMAP_ASK_CREATE || ask->kind == IMAP_ASK_RENAME))

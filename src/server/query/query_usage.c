@@ -4,8 +4,37 @@
 #include "server/query/query_usage.h"
 
 #include "base/pack.h"
+#include "cluster/mailgroup/emails/emails_command.h"
+#include "cluster/mailgroup/mailgroup_deleted.h"
 
 #define ANSWER_MAX 32 /* bytes */
+
+/* Before the roots of a request for extras: no other continues after a 0. */
+#define EXTRAS_PREFIX SLICE_LIT("\0\1")
+
+static enum err add_up_extras(struct query_run *run)
+{
+	struct usage_extras total = { .uploaded = 0 };
+	struct mailgroup_read_usage request;
+	struct arena arena = { 0 };
+	enum err err = mailgroup_read_usage_decode(
+		slice_from(run->request, EXTRAS_PREFIX.len), &arena, &request);
+
+	for (size_t i = 0; !err && i < request.count; i++) {
+		uint64_t root = request.roots[i];
+		struct mailgroup_usage deleted =
+			deleted_mail_stored(run->txn, root);
+
+		total.deleted.octets += deleted.octets;
+		total.deleted.messages += deleted.messages;
+		total.uploaded += emails_uploaded_bytes(run->txn, root);
+	}
+	arena_fini(&arena);
+	pack_var(run->answer, total.deleted.octets);
+	pack_var(run->answer, total.deleted.messages);
+	pack_var(run->answer, total.uploaded);
+	return err;
+}
 
 static enum err add_up(struct query_run *run)
 {
@@ -28,11 +57,18 @@ static enum err add_up(struct query_run *run)
 	return err;
 }
 
+static enum err run_query(struct query_run *run)
+{
+	return slice_has_prefix(run->request, EXTRAS_PREFIX)
+		       ? add_up_extras(run)
+		       : add_up(run);
+}
+
 const struct query_handler usage_query = {
 	.kind = QUERY_USAGE,
 	.feature = FEATURE_USAGE_QUERY,
 	.answer_max = ANSWER_MAX,
-	.run = add_up,
+	.run = run_query,
 };
 
 void usage_sum_fini(struct usage_sum *sum)
@@ -50,6 +86,8 @@ struct flow_next usage_sum_await(struct flow *flow, struct usage_sum *sum,
 
 	buf_clear(&sum->request);
 	buf_clear(&sum->query.answer);
+	if (sum->of_extras)
+		buf_add_slice(&sum->request, EXTRAS_PREFIX);
 	err = mailgroup_read_usage_encode(roots, &sum->request);
 	if (err)
 		return flow_check(flow, err, next);
@@ -64,4 +102,15 @@ enum err usage_sum_result(const struct usage_sum *sum,
 {
 	return mailgroup_read_usage_result(buf_slice(&sum->query.answer),
 					   total_r, 1);
+}
+
+enum err usage_sum_add_extras(const struct usage_sum *sum,
+			      struct usage_extras *total)
+{
+	struct unpack in = unpack_of(buf_slice(&sum->query.answer));
+
+	total->deleted.octets += unpack_var(&in, UINT64_MAX);
+	total->deleted.messages += unpack_var(&in, UINT64_MAX);
+	total->uploaded += unpack_var(&in, UINT64_MAX);
+	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
 }

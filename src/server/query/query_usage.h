@@ -10,10 +10,20 @@
 
 extern const struct query_handler usage_query;
 
+/* What roots store beside their usage. */
+struct usage_extras {
+	struct mailgroup_usage deleted; /* in deleted mailboxes */
+	uint64_t uploaded;              /* bytes */
+};
+
+/* Roots of one request for that. Their uploads are read one by one. */
+#define USAGE_EXTRAS_ROOTS_MAX 100
+
 /* Zero it. It may be used several times. */
 struct usage_sum {
 	struct query query;
 	struct buf request;
+	bool of_extras; /* needs FEATURE_ACCOUNT_BOUNDS */
 };
 
 void usage_sum_fini(struct usage_sum *sum);
@@ -25,5 +35,9 @@ usage_sum_await(struct flow *flow, struct usage_sum *sum, uint32_t group,
 /* After that wait has succeeded. */
 must_use enum err usage_sum_result(const struct usage_sum *sum,
 				   struct mailgroup_usage *total_r);
+
+/* Likewise with `of_extras`. */
+must_use enum err usage_sum_add_extras(const struct usage_sum *sum,
+				       struct usage_extras *total);
 
 #endif

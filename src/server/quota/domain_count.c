@@ -12,13 +12,16 @@ static enum err read_roots(struct flow *flow, struct store_txn *txn)
 {
 	struct domain_count *count = flow->owner;
 	struct buf default_domain = { 0 };
+	struct slice name = count->quota.name;
+	bool is_default;
 
 	letter_case_fold(user_names_default_domain(flow->node->settings),
 			 &default_domain);
-	domain_roots_list(
-		txn, count->quota.name,
-		slice_eq(count->quota.name, buf_slice(&default_domain)),
-		&count->roots);
+	is_default = slice_eq(name, buf_slice(&default_domain));
+	if (count->sum.of_extras)
+		domain_roots_add_deleted(txn, name, is_default, &count->roots);
+	else
+		domain_roots_list(txn, name, is_default, &count->roots);
 	buf_fini(&default_domain);
 	return ERR_NONE;
 }
@@ -46,14 +49,15 @@ static struct flow_next ask(struct flow *flow)
 	size_t end = count->roots.len / sizeof(*roots);
 	uint64_t ids[MAILGROUP_USAGE_ROOTS_MAX];
 	struct mailgroup_read_usage request = { ids, 0 };
+	size_t most =
+		count->sum.of_extras ? USAGE_EXTRAS_ROOTS_MAX : ARRAY_LEN(ids);
 	size_t at = count->next;
 	uint32_t group;
 
 	if (flow->node->stopping || at == end)
 		return flow_end(flow, at == end ? ERR_NONE : ERR_UNAVAILABLE);
-	for (group = roots[at].group; at < end && roots[at].group == group &&
-				      request.count < ARRAY_LEN(ids);
-	     at++)
+	for (group = roots[at].group;
+	     at < end && roots[at].group == group && request.count < most; at++)
 		ids[request.count++] = roots[at].id;
 	count->next = at;
 	if (!id_set_has(&count->unavailable, group))
@@ -65,9 +69,12 @@ static struct flow_next ask(struct flow *flow)
 static struct flow_next add(struct flow *flow)
 {
 	struct domain_count *count = flow->owner;
-	struct mailgroup_usage usage;
+	struct mailgroup_usage usage = { 0 };
 
-	if (flow->err || usage_sum_result(&count->sum, &usage)) {
+	if (flow->err ||
+	    (count->sum.of_extras
+		     ? usage_sum_add_extras(&count->sum, &count->extras)
+		     : usage_sum_result(&count->sum, &usage))) {
 		id_set_add(&count->unavailable, count->sum.query.group);
 		count->is_partial = true;
 	} else {
@@ -90,23 +97,41 @@ static void ended(struct flow *flow)
 	struct domain_count *count = flow->owner;
 	struct domain_quota *quota = &count->quota;
 
-	quota->is_full = count->usage.octets >= quota->limits.bytes ||
-			 count->usage.messages >= quota->limits.messages ||
-			 (count->is_partial && quota->is_full);
+	if (!count->sum.of_extras)
+		quota->is_full =
+			count->usage.octets >= quota->limits.bytes ||
+			count->usage.messages >= quota->limits.messages ||
+			(count->is_partial && quota->is_full);
 	flow_resume(count->caller, flow->err);
+}
+
+static struct flow_next start(struct flow *flow, struct domain_count *count,
+			      unsigned next)
+{
+	count->caller = flow;
+	count->is_partial = false;
+	count->next = 0;
+	flow_init(&count->flow, flow->node, flow->loop, count);
+	flow_start(&count->flow, &table, ended);
+	return flow_wait(next);
 }
 
 struct flow_next domain_count_await(struct flow *flow,
 				    struct domain_count *count, unsigned next)
 {
-	count->caller = flow;
+	count->sum.of_extras = false;
 	count->usage = (struct mailgroup_usage){ 0 };
-	count->is_partial = false;
-	count->next = 0;
 	buf_clear(&count->roots);
-	flow_init(&count->flow, flow->node, flow->loop, count);
-	flow_start(&count->flow, &table, ended);
-	return flow_wait(next);
+	return start(flow, count, next);
+}
+
+struct flow_next domain_count_await_extras(struct flow *flow,
+					   struct domain_count *count,
+					   unsigned next)
+{
+	count->sum.of_extras = true;
+	count->extras = (struct usage_extras){ .uploaded = 0 };
+	return start(flow, count, next);
 }
 
 void domain_count_fini(struct domain_count *count)

@@ -14,6 +14,7 @@ struct domain_count {
 	struct domain_quota quota; /* set by the caller; is_full is updated */
 
 	struct mailgroup_usage usage;
+	struct usage_extras extras;
 	bool is_partial; /* a group was unavailable */
 
 	/* private */
@@ -28,6 +29,11 @@ struct domain_count {
 must_use struct flow_next domain_count_await(struct flow *flow,
 					     struct domain_count *count,
 					     unsigned next);
+
+/* After that count: sets `extras`, and `is_partial` anew. */
+must_use struct flow_next domain_count_await_extras(struct flow *flow,
+						    struct domain_count *count,
+						    unsigned next);
 
 /* Frees and zeroes it. */
 void domain_count_fini(struct domain_count *count);

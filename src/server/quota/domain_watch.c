@@ -7,6 +7,7 @@
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "node/core/bounds/account_bounds.h"
 #include "server/quota/domain_count.h"
 
 /* The pause after a round grows with the time that it took. */
@@ -23,12 +24,17 @@ struct domain_watch {
 	struct arena arena;
 	struct domain_count count;
 	bool was_full;
+	bool marked[DOMAIN_EXCESSES];
+	enum domain_excess changed;
 };
 
 enum {
 	COUNT,
 	MARK,
-	LOG
+	LOG,
+	COUNT_EXTRAS,
+	MARK_EXCESS,
+	LOG_EXCESS
 };
 
 static enum err find_next(struct flow *flow, struct store_txn *txn)
@@ -36,10 +42,13 @@ static enum err find_next(struct flow *flow, struct store_txn *txn)
 	struct domain_watch *watch = flow->owner;
 
 	arena_clear(&watch->arena);
-	return domain_quota_next(txn, &watch->place, &watch->arena,
-				 &watch->count.quota)
-		       ? ERR_NONE
-		       : ERR_END;
+	if (!domain_quota_next(txn, &watch->place, &watch->arena,
+			       &watch->count.quota))
+		return ERR_END;
+	for (enum domain_excess e = 0; e < DOMAIN_EXCESSES; e++)
+		watch->marked[e] =
+			domain_excess_get(txn, watch->count.quota.name, e);
+	return ERR_NONE;
 }
 
 static struct flow_next count_next(struct flow *flow)
@@ -62,7 +71,7 @@ static struct flow_next mark(struct flow *flow)
 	const struct domain_quota *quota = &watch->count.quota;
 
 	if (quota->is_full == watch->was_full)
-		return flow_go(flow, COUNT);
+		return flow_go(flow, COUNT_EXTRAS);
 	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT,
 			    domain_quota_encode_full(quota, flow_command(flow)),
 			    LOG);
@@ -81,14 +90,80 @@ static struct flow_next log_change(struct flow *flow)
 	log_event_number(&event, "messages", count->usage.messages);
 	log_event_write(&event,
 			count->quota.is_full ? LOG_LEVEL_WARN : LOG_LEVEL_INFO);
+	return flow_go(flow, COUNT_EXTRAS);
+}
+
+static struct flow_next count_extras(struct flow *flow)
+{
+	struct domain_watch *watch = flow->owner;
+
+	if (!account_bounds_apply(flow->node))
+		return flow_go(flow, COUNT);
+	return domain_count_await_extras(flow, &watch->count, MARK_EXCESS);
+}
+
+static bool has_excess(const struct domain_count *count, enum domain_excess e)
+{
+	const struct quota_limits limits =
+		with_message_limit(count->quota.limits);
+	const struct usage_extras *extras = &count->extras;
+
+	if (e == DOMAIN_EXCESS_UPLOADS)
+		return extras->uploaded / DOMAIN_EXCESS_QUOTAS > limits.bytes;
+	return extras->deleted.octets / DOMAIN_EXCESS_QUOTAS > limits.bytes ||
+	       extras->deleted.messages / DOMAIN_EXCESS_QUOTAS >
+		       limits.messages;
+}
+
+static struct flow_next mark_excess(struct flow *flow)
+{
+	struct domain_watch *watch = flow->owner;
+	const struct domain_count *count = &watch->count;
+
+	for (enum domain_excess e = 0; e < DOMAIN_EXCESSES; e++) {
+		bool on = has_excess(count, e);
+
+		if (on == watch->marked[e] || (!on && count->is_partial))
+			continue;
+		watch->marked[e] = on;
+		watch->changed = e;
+		return flow_propose(flow, 0, DIRECTORY_SETTING_PUT,
+				    domain_excess_encode(&count->quota, e, on,
+							 flow_command(flow)),
+				    LOG_EXCESS);
+	}
 	return flow_go(flow, COUNT);
+}
+
+static struct flow_next log_excess(struct flow *flow)
+{
+	const struct domain_watch *watch = flow->owner;
+	struct slice name = watch->count.quota.name;
+	const char *what = watch->changed == DOMAIN_EXCESS_UPLOADS
+				   ? "uploads"
+				   : "deletions of folders and users";
+
+	if (watch->marked[watch->changed])
+		LOG_WARN("domain %.*s: refusing %s, as earlier ones take more "
+			 "than %d times its quota (quota.account_bounds); wait "
+			 "until they expire, or raise the quota",
+			 SLICE_FMT(name), what, DOMAIN_EXCESS_QUOTAS);
+	else
+		LOG_INFO("domain %.*s: accepting %s again", SLICE_FMT(name),
+			 what);
+	return flow_go(flow, MARK_EXCESS);
 }
 
 static const struct flow_step steps[] = {
 	[COUNT] = { "count the next domain", count_next, THEN(MARK),
 		    WAITS_LONG },
-	[MARK] = { "store whether it is full", mark, THEN(COUNT, LOG) },
-	[LOG] = { "log the change", log_change, THEN(COUNT) },
+	[MARK] = { "store whether it is full", mark, THEN(COUNT_EXTRAS, LOG) },
+	[LOG] = { "log the change", log_change, THEN(COUNT_EXTRAS) },
+	[COUNT_EXTRAS] = { "count its deleted mail and uploads", count_extras,
+			   THEN(COUNT, MARK_EXCESS), WAITS_LONG },
+	[MARK_EXCESS] = { "store whether they are too much", mark_excess,
+			  THEN(COUNT, LOG_EXCESS) },
+	[LOG_EXCESS] = { "log that change", log_excess, THEN(MARK_EXCESS) },
 };
 
 static const struct flow_table table = FLOW_TABLE("domain quotas", steps);

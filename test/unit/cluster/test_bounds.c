@@ -4,7 +4,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "base/fault.h"
 #include "base/feature/feature.h"
+#include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/bounds/tree_bounds.h"
 #include "cluster/directory/collection/collection.h"
 #include "dir.h"
@@ -103,7 +105,28 @@ Test(bounds, one_create_copies_few_long_acls)
 	dir_close(&d);
 }
 
-static unsigned remove_in_steps(struct dir *d, uint32_t mailboxes)
+#ifdef ENABLE_FAULTS
+Test(bounds, purged_folders_still_count_as_deletions)
+{
+	struct dir d;
+
+	fault_set_tune("tree_deletions=3");
+	given(&d, 0);
+	for (uint64_t id = 1; id <= 3; id++) {
+		cr_assert_eq(create(&d, folder(0)), ERR_NONE);
+		cr_assert_eq(dir_delete(&d, folder(0), 0), ERR_NONE);
+		cr_assert_eq(DIR_APPLY(&d, INTENT_STEP, intent_step, .id = id,
+				       .end = true),
+			     ERR_NONE);
+	}
+	refused(&d, create(&d, folder(0)), "were deleted");
+	cr_assert_eq(dir_create(&d, folder(0)), ERR_NONE);
+	dir_close(&d);
+}
+#endif
+
+static unsigned remove_in_steps(struct dir *d, uint32_t mailboxes,
+				uint64_t keep_ms)
 {
 	struct directory_user_remove_result result = { .more = true };
 	unsigned steps = 0;
@@ -113,8 +136,9 @@ static unsigned remove_in_steps(struct dir *d, uint32_t mailboxes)
 
 		dir_verify(d);
 		cr_assert_eq(DIR_APPLY(d, USER_REMOVE, user_remove,
-				       .name = SLICE_LIT("john"), .keep_ms = 1,
-				       .in_steps = true, .id = result.id),
+				       .name = SLICE_LIT("john"),
+				       .keep_ms = keep_ms, .in_steps = true,
+				       .id = result.id),
 			     ERR_NONE);
 		for (unsigned i = 0; i < STORE_TABLES_MAX; i++)
 			writes += d->m.write->writes[i];
@@ -138,11 +162,69 @@ Test(bounds, a_large_tree_is_renamed_in_parts_and_removed_in_steps)
 	refused(&d, move(&d, TOP, "user.john.b"), "at once");
 	cr_assert_eq(move(&d, folder(0), "user.john.a"), ERR_NONE);
 	cr_assert_eq(move(&d, TOP, "user.john.b"), ERR_NONE);
+	/* A late step of a removal that was undone. */
 	cr_assert_eq(DIR_APPLY(&d, USER_REMOVE, user_remove,
 			       .name = SLICE_LIT("john"), .in_steps = true,
-			       .id = 1),
+			       .id = dir_user_of(&d, "john").id),
 		     ERR_NOTFOUND);
-	cr_assert_gt(remove_in_steps(&d, RENAME_MAILBOXES_MAX + 2), 1);
+	cr_assert_gt(remove_in_steps(&d, RENAME_MAILBOXES_MAX + 2, 1), 1);
+	dir_close(&d);
+}
+
+/* More than two steps' worth. */
+static uint64_t given_annotations(struct dir *d)
+{
+	struct buf changes = { 0 };
+	char name[32];
+	uint64_t john;
+
+	given(d, 0);
+	john = dir_user_of(d, "john").id;
+	for (unsigned i = 0; i < 125; i++) {
+		struct annotation_change change = { .value = SLICE_LIT("v") };
+
+		(void)snprintf(name, sizeof(name), "/a%u", i);
+		change.name = slice_str(name);
+		cr_assert_eq(annotation_change_add(&change, &changes),
+			     ERR_NONE);
+	}
+	for (unsigned i = 0; i < 20; i++) {
+		cr_assert_eq(create(d, folder(i)), ERR_NONE);
+		cr_assert_eq(DIR_APPLY(d, ANNOTATE, annotate,
+				       .mailbox = dir_id(d, folder(i)),
+				       SLICE_LIT("john"), john,
+				       buf_slice(&changes)),
+			     ERR_NONE);
+	}
+	buf_fini(&changes);
+	return john;
+}
+
+Test(bounds, annotations_are_removed_in_steps)
+{
+	struct dir d;
+	uint64_t john = given_annotations(&d);
+
+	cr_assert_eq(remove_in_steps(&d, 22, 0), 3);
+	machine_begin(&d.m);
+	cr_assert_eq(annotation_written(d.m.write, john), 0);
+	dir_close(&d);
+}
+
+Test(bounds, kept_annotations_are_purged_in_steps)
+{
+	struct dir d;
+	uint64_t john = given_annotations(&d);
+
+	cr_assert_eq(remove_in_steps(&d, 22, 1), 1);
+	for (unsigned i = 0; i < 4; i++) {
+		dir_verify(&d);
+		cr_assert_eq(DIR_APPLY(&d, INTENT_STEP, intent_step, .id = 1,
+				       .from = i ? DIRECTORY_PURGE_BEGUN : 0,
+				       .end = true),
+			     i < 3 ? ERR_NONE : ERR_NOTFOUND);
+	}
+	cr_assert_eq(annotation_written(d.m.write, john), 0);
 	dir_close(&d);
 }
 

@@ -394,13 +394,14 @@ static bool outlives_writer(const struct directory_apply *a,
 		slice_eq(entry->value, SLICE_LIT(EXPIRE_NEVER)));
 }
 
-void annotations_drop_user(struct directory_apply *a, uint64_t user)
+static void drop_written(struct directory_apply *a, uint64_t user,
+			 uint64_t most)
 {
 	struct directory_walk walk;
 	struct annotation entry;
 	struct buf copy = { 0 };
 
-	for (;;) {
+	for (; most > 0; most--) {
 		bool found;
 
 		walk_written(&walk, a->txn, user);
@@ -418,6 +419,26 @@ void annotations_drop_user(struct directory_apply *a, uint64_t user)
 			annotation_row_del(a, &entry);
 	}
 	buf_fini(&copy);
+}
+
+void annotations_drop_user(struct directory_apply *a, uint64_t user)
+{
+	drop_written(a, user, UINT64_MAX);
+}
+
+bool annotations_trim_user(struct directory_apply *a, uint64_t user)
+{
+	struct directory_walk walk;
+	unsigned count = 0;
+
+	walk_written(&walk, a->txn, user);
+	while (count <= ANNOTATIONS_OF_STEP && directory_walk_step(&walk))
+		count++;
+	directory_walk_end(&walk);
+	if (count <= ANNOTATIONS_OF_STEP)
+		return false;
+	drop_written(a, user, ANNOTATIONS_OF_STEP);
+	return true;
 }
 
 /* ---- verify ---- */

@@ -40,6 +40,11 @@ void annotations_protect_children(struct directory_apply *a,
 /* The user was removed. Shared entries that the user wrote stay. */
 void annotations_drop_user(struct directory_apply *a, uint64_t user);
 
+#define ANNOTATIONS_OF_STEP 1000
+
+/* Drops that many of them. False: there are no more, and none was dropped. */
+bool annotations_trim_user(struct directory_apply *a, uint64_t user);
+
 /* The mailbox `to` succeeds `from`. Entries that it has already stay. */
 void annotations_move(struct directory_apply *a, uint64_t from, uint64_t to);
 

@@ -6,6 +6,7 @@
  */
 #include "cluster/directory/bounds/tree_bounds.h"
 
+#include "base/fault.h"
 #include "cluster/directory/directory_apply.h"
 
 #define TABLE DIRECTORY_TABLE_COUNTER
@@ -21,6 +22,8 @@ enum row_kind {
 	ROW_ESTIMATE = 'w',      /* root -> weight */
 	ROW_DELETED = 'd',       /* root -> weight */
 	ROW_FORMER_NAMES = 'a',  /* root -> count */
+	ROW_DELETIONS = 'e',     /* root -> count */
+	ROW_KEPT_ROOTS = 'o',    /* domain, 0, root, group -> mailboxes */
 	ROW_KEPT = 'k',          /* mailbox id -> struct kept */
 	ROW_DELETED_TREES = 't', /* domain -> count */
 	ROW_NAMES = 'n',         /* domain -> count */
@@ -32,12 +35,15 @@ enum refusal {
 	REFUSED_DELETED = 2,
 	REFUSED_COMMAND = 3,
 	REFUSED_RENAME = 4,
+	REFUSED_DELETIONS = 5,
 };
 
 struct kept {
 	uint64_t root;
 	uint64_t weight;
-	struct slice domain; /* only of the top of a tree */
+	uint32_t group;
+	bool is_top;
+	struct slice domain;
 };
 
 static struct store_key id_key(enum row_kind kind, uint64_t id)
@@ -141,6 +147,9 @@ const char *tree_bounds_refusal(struct slice payload, const char *otherwise)
 				    "long ACL; create them first",
 		[REFUSED_RENAME] = "at most 4000 folders can be renamed at "
 				   "once; move some subfolders first",
+		[REFUSED_DELETIONS] =
+			"a million folders of this owner were deleted; an "
+			"administrator can create more with murderctl",
 	};
 
 	return payload.len == 1 && payload.data[0] < ARRAY_LEN(texts)
@@ -163,6 +172,10 @@ enum err tree_bounds_admit(struct directory_apply *a, struct tree_growth growth)
 	if ((growth.created > 0 || growth.arrives) &&
 	    sum_get(a->txn, id_key(ROW_DELETED, growth.root)) > TREE_WEIGHT_MAX)
 		return refuse(a, REFUSED_DELETED);
+	if ((growth.created > 0 || growth.arrives) &&
+	    sum_get(a->txn, id_key(ROW_DELETIONS, growth.root)) >=
+		    TUNED(tree_deletions, TREE_DELETIONS_MAX))
+		return refuse(a, REFUSED_DELETIONS);
 	if (weight == 0 || weight + more > TREE_WEIGHT_MAX)
 		weight = weigh_tree(a, names_root(growth.name));
 	weight += more;
@@ -203,14 +216,30 @@ static void kept_fields(struct codec *codec, struct kept *kept)
 {
 	codec_var64(codec, &kept->root);
 	codec_var(codec, &kept->weight, TREE_WEIGHT_MAX);
+	codec_var32(codec, &kept->group);
+	codec_bool(codec, &kept->is_top);
 	codec_bytes(codec, &kept->domain, NAMES_MAILBOX_MAX);
+}
+
+static struct store_key kept_roots_key(struct slice domain)
+{
+	struct store_key key = domain_key(
+		ROW_KEPT_ROOTS, slice_first(domain, NAMES_MAILBOX_MAX));
+
+	store_key_u8(&key, 0);
+	return key;
 }
 
 static void count_kept(struct directory_apply *a, const struct kept *kept,
 		       int64_t sign)
 {
-	if (kept->domain.len > 0)
+	struct store_key root = kept_roots_key(kept->domain);
+
+	store_key_u64(&root, kept->root);
+	store_key_u32(&root, kept->group);
+	if (kept->is_top && kept->domain.len > 0)
 		sum_add(a, domain_key(ROW_DELETED_TREES, kept->domain), sign);
+	sum_add(a, root, sign);
 	sum_add(a, id_key(ROW_DELETED, kept->root),
 		sign * (int64_t)kept->weight);
 }
@@ -219,16 +248,24 @@ void tree_bounds_keep(struct directory_apply *a,
 		      const struct directory_mailbox *mailbox)
 {
 	struct store_key key = id_key(ROW_KEPT, mailbox->id);
-	struct kept kept = { .root = mailbox->root };
+	struct kept kept = {
+		.root = mailbox->root,
+		.group = mailbox->group,
+		.is_top = names_is_root(mailbox->name),
+		.domain = names_domain(mailbox->name),
+	};
 	struct codec codec;
 
 	if (!is_counting(a))
 		return;
 	kept.weight = mailbox_weight(mailbox->name.len, mailbox->acl);
-	if (names_is_root(mailbox->name)) {
-		kept.domain = names_domain(mailbox->name);
+	if (kept.is_top)
 		sum_set(a, id_key(ROW_ESTIMATE, kept.root), 0);
-	}
+	else
+		sum_add(a, id_key(ROW_DELETIONS, kept.root), 1);
+	if (kept.is_top && kept.domain.len > 0 &&
+	    !names_is_personal(mailbox->name))
+		sum_add(a, domain_key(ROW_NAMES, kept.domain), 1);
 	codec = row_begin(a->scratch);
 	kept_fields(&codec, &kept);
 	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
@@ -266,4 +303,24 @@ struct domain_remains domain_remains_get(struct store_txn *txn,
 		sum_get(txn, domain_key(ROW_DELETED_TREES, domain)),
 		sum_get(txn, domain_key(ROW_NAMES, domain)),
 	};
+}
+
+void domain_remains_each_root(struct store_txn *txn, struct slice domain,
+			      domain_root_visit *visit, void *arg)
+{
+	const struct store_key prefix = kept_roots_key(domain);
+	struct directory_walk walk;
+
+	directory_walk_begin(&walk, txn, TABLE, store_key_slice(&prefix),
+			     store_key_slice(&prefix));
+	while (directory_walk_step(&walk)) {
+		struct slice key = slice_from(walk.cursor.key, prefix.len);
+		uint64_t root = 0;
+		uint32_t group = 0;
+
+		if (row_want(txn, store_key_take_u64(&key, &root) &&
+					  store_key_take_u32(&key, &group)))
+			visit(arg, root, group);
+	}
+	directory_walk_end(&walk);
 }

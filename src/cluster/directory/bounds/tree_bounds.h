@@ -19,6 +19,9 @@
 /* Renames in one tree after which adopted UIDVALIDITY values are replaced. */
 #define ADOPTED_RENAMES_MAX 50000
 
+/* Deletions in one tree. Each leaves a row in its mail group for ever. */
+#define TREE_DELETIONS_MAX 1000000
+
 struct directory_apply;
 
 /* The bytes of the name and the ACL, and some for each row that they need. */
@@ -30,11 +33,16 @@ const char *tree_bounds_refusal(struct slice payload, const char *otherwise);
 /* What a domain's former users and names still take. */
 struct domain_remains {
 	uint64_t deleted_trees; /* that can be undeleted */
-	uint64_t names; /* of removed users, and of all aliases and groups */
+	uint64_t names; /* of deleted trees, and of all aliases and groups */
 };
 
 struct domain_remains domain_remains_get(struct store_txn *txn,
 					 struct slice domain);
+
+/* The roots that have deleted mailboxes, with the group that sealed them. */
+typedef void domain_root_visit(void *arg, uint64_t root, uint32_t group);
+void domain_remains_each_root(struct store_txn *txn, struct slice domain,
+			      domain_root_visit *visit, void *arg);
 
 /* ---- for apply ---- */
 

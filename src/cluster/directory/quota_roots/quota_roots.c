@@ -194,3 +194,24 @@ enum err domain_quota_encode_full(const struct domain_quota *quota,
 {
 	return encode_setting(FULL_PREFIX, quota, quota->is_full, out);
 }
+
+static const char *const excess_prefixes[DOMAIN_EXCESSES] = {
+	[DOMAIN_EXCESS_DELETED] = "quota.deleted.",
+	[DOMAIN_EXCESS_UPLOADS] = "quota.uploads.",
+};
+
+bool domain_excess_get(struct store_txn *txn, struct slice name,
+		       enum domain_excess excess)
+{
+	struct slice mark = get_setting(txn, excess_prefixes[excess], name);
+
+	return mark.len > 0 &&
+	       slice_eq(mark, get_setting(txn, LIMITS_PREFIX, name));
+}
+
+enum err domain_excess_encode(const struct domain_quota *quota,
+			      enum domain_excess excess, bool on,
+			      struct buf *out)
+{
+	return encode_setting(excess_prefixes[excess], quota, on, out);
+}

@@ -27,6 +27,16 @@ void quota_shared_add_change(struct quota_limits limits, struct buf *changes);
 must_use enum err quota_shared_encode(uint64_t top, struct quota_limits limits,
 				      struct buf *out);
 
+/* What a domain may have too much of, beside its usage. */
+enum domain_excess {
+	DOMAIN_EXCESS_DELETED,
+	DOMAIN_EXCESS_UPLOADS,
+	DOMAIN_EXCESSES
+};
+
+/* Of each, as a multiple of its quota. */
+#define DOMAIN_EXCESS_QUOTAS 3
+
 struct domain_quota {
 	struct slice name; /* in lower case */
 	struct quota_limits limits;
@@ -51,5 +61,12 @@ must_use enum err domain_quota_encode(const struct domain_quota *quota,
 				      struct buf *out);
 must_use enum err domain_quota_encode_full(const struct domain_quota *quota,
 					   struct buf *out);
+
+/* A mark like `is_full`. `name` is in lower case. */
+bool domain_excess_get(struct store_txn *txn, struct slice name,
+		       enum domain_excess excess);
+must_use enum err domain_excess_encode(const struct domain_quota *quota,
+				       enum domain_excess excess, bool on,
+				       struct buf *out);
 
 #endif

@@ -140,6 +140,7 @@ static void edit_emails_fields(struct codec *codec,
 			       command->count, EMAILS_EDITS_MAX, edit_fields);
 	if (!codec->err && creates(command))
 		mailgroup_holders_fields(codec, &command->holders);
+	codec_added_flag(codec, &command->bounded);
 }
 
 MAILGROUP_CODEC_DEFINE(edit_emails)

@@ -60,6 +60,7 @@ struct mailgroup_index_emails {
 #define EMAILS_EDITS_MAX 500
 #define EMAILS_EDIT_MAILBOXES_MAX 1000  /* of one list */
 #define EMAILS_EDIT_COPIES_MAX 10000    /* that one command changes or makes */
+#define EMAILS_BOUNDED_COPIES_MAX 2000  /* the same with `bounded` */
 #define EMAILS_EDIT_KEYWORDS_PER_COPY 4 /* so many count as a further copy */
 
 /* Stored in logs. */
@@ -104,6 +105,7 @@ struct mailgroup_edit_emails {
 	struct mailgroup_holders holders;
 	const struct emails_edit *edits;
 	size_t count;
+	bool bounded; /* from FEATURE_ACCOUNT_BOUNDS */
 };
 
 struct emails_outcome {
@@ -153,6 +155,8 @@ struct emails_upload {
 /* `id` is the start of the hash. */
 bool emails_upload_get(struct store_txn *txn, uint64_t user, struct slice id,
 		       struct emails_upload *upload_r);
+
+uint64_t emails_uploaded_bytes(struct store_txn *txn, uint64_t user);
 
 /* When the first upload of the group expires; UINT64_MAX: there is none. */
 uint64_t emails_next_expiry_ms(struct store_txn *txn);

@@ -123,14 +123,17 @@ static size_t count_words(struct slice list)
 }
 
 /* Comparing keywords takes quadratic time, so many make a copy cost more. */
-static size_t cost_of(const struct emails_edit *edit,
-		      const struct emails_email *email, struct slice keywords)
+static size_t cost_of(const struct editing *e, const struct emails_email *email,
+		      struct slice keywords)
 {
-	size_t words = count_words(keywords) + count_words(edit->set) +
-		       count_words(edit->clear);
+	const size_t least = EMAILS_EDIT_COPIES_MAX / EMAILS_BOUNDED_COPIES_MAX;
+	size_t words = count_words(keywords) + count_words(e->edit->set) +
+		       count_words(e->edit->clear);
+	size_t each = 1 + words / EMAILS_EDIT_KEYWORDS_PER_COPY;
 
-	return (email->copies + edit->add.count) *
-	       (1 + words / EMAILS_EDIT_KEYWORDS_PER_COPY);
+	if (e->command->bounded && each < least)
+		each = least;
+	return (email->copies + e->edit->add.count) * each;
 }
 
 static void load_copies(struct editing *e, const struct emails_email *email)
@@ -186,7 +189,7 @@ static enum err load(struct editing *e, size_t *room)
 						  email.date_s, SLICE_NONE };
 	emails_keywords_of_email(&email, &out);
 	before = keep(e, &out);
-	cost = cost_of(edit, &email, before);
+	cost = cost_of(e, &email, before);
 	if (cost > *room)
 		return ERR_TOO_BIG;
 	*room -= cost;

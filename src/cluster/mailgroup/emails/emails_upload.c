@@ -53,6 +53,20 @@ bool emails_upload_get(struct store_txn *txn, uint64_t user, struct slice id,
 	return row_end(txn, &codec);
 }
 
+uint64_t emails_uploaded_bytes(struct store_txn *txn, uint64_t user)
+{
+	struct emails_upload upload;
+	struct emails_walk walk;
+	uint64_t bytes = 0;
+
+	emails_walk_begin(&walk, txn, upload_key(user, SLICE_NONE), SLICE_NONE);
+	while (emails_walk_next(&walk) &&
+	       emails_upload_get(txn, user, walk.rest, &upload))
+		bytes += upload.size;
+	emails_walk_end(&walk);
+	return bytes;
+}
+
 static bool first_to_expire(struct store_txn *txn, uint64_t *user_r,
 			    struct emails_upload *upload_r)
 {

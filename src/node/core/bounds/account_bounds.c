@@ -80,9 +80,30 @@ struct quota_limits account_limits(const struct settings *settings,
 		limits.bytes = most.bytes;
 	if (limits.messages > most.messages)
 		limits.messages = most.messages;
+	return with_message_limit(limits);
+}
+
+struct quota_limits with_message_limit(struct quota_limits limits)
+{
 	if (limits.bytes != QUOTA_UNLIMITED &&
 	    limits.messages == QUOTA_UNLIMITED)
 		limits.messages = QUOTA_MESSAGES_MIN +
 				  limits.bytes / QUOTA_BYTES_PER_MESSAGE;
 	return limits;
+}
+
+bool domain_has_excess(const struct node *node, struct store_txn *txn,
+		       struct slice domain, enum domain_excess excess)
+{
+	struct buf folded = { 0 };
+	bool marked;
+
+	if (domain.len == 0)
+		domain = user_names_default_domain(node->settings);
+	if (domain.len == 0 || !account_bounds_apply(node))
+		return false;
+	letter_case_fold(domain, &folded);
+	marked = domain_excess_get(txn, buf_slice(&folded), excess);
+	buf_fini(&folded);
+	return marked;
 }

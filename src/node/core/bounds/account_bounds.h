@@ -5,7 +5,7 @@
 #ifndef NODE_ACCOUNT_BOUNDS_H
 #define NODE_ACCOUNT_BOUNDS_H
 
-#include "cluster/directory/quota.h"
+#include "cluster/directory/quota_roots/quota_roots.h"
 #include "node/core/node.h"
 
 /* A quota of bytes allows a message for every so many, and these besides. */
@@ -28,5 +28,16 @@ struct quota_limits account_limits(const struct settings *settings,
 
 /* The limits of a copy to Trash: twice these, and more for a tiny quota. */
 struct quota_limits trash_limits(struct quota_limits limits);
+
+/* Adds the limit on messages that follows from one on bytes. */
+struct quota_limits with_message_limit(struct quota_limits limits);
+
+/* `domain` is in any letter case; empty: the default domain. */
+bool domain_has_excess(const struct node *node, struct store_txn *txn,
+		       struct slice domain, enum domain_excess excess);
+
+#define DOMAIN_DELETED_REFUSAL                                             \
+	"the domain's deleted folders and removed users hold more than 3 " \
+	"times its quota; wait, or ask an administrator to purge them"
 
 #endif
