@@ -77,8 +77,8 @@ user passwd* and *user remove* close that user's IMAP and MUPDATE connections on
 every node that can reach a majority. A node without a majority keeps accepting
 the old password and the removed user until *login.stale_max* expires.
 
-Each node counts failed logins, for all protocols together. An IPv6 /64 counts as
-one address.
+Failed logins are counted for all protocols together, and from feature level 22
+for all nodes that reach each other. An IPv6 /64 counts as one address.
 
 - After *login.failures_per_connection*, the connection is closed.
 - Above *login.failures_per_user*, the address gets one attempt for that user
@@ -93,9 +93,10 @@ A throttled attempt waits up to 15 seconds for its turn. After that it gets BYE,
 even if its password is correct. Failures from one address never delay a correct
 password from another.
 
-An untrusted address has at most 16 checks of stored passwords under way, and 16 at
-account sources. Further ones wait, and are throttled unchecked if those fail. Addresses take
-turns at the threads that hash passwords.
+An untrusted address has at most 16 checks of stored passwords under way at a node, and
+as many each at account sources, of OAuth tokens and of Kerberos tickets.
+Further ones wait, and are throttled unchecked if those fail. Addresses take
+turns at the threads that check passwords and tokens.
 
 Logins from *limits.trusted_networks* and over Unix sockets never wait for a turn;
 only the reply to a wrong password gets slower. A trusted webmail host or proxy

@@ -17,13 +17,20 @@
 #define TABLE_WAYS 8
 #define TABLE_SETS 8192 /* allocated when first used; 1.5 MiB a full table */
 
-/* A user counts as attacked for at most this long after the last failure. */
+/* A count stays above its limit for at most this long after a failure. */
 #define ATTACK_MEMORY_MS (10 * 60 * 1000)
+
+/* A note is its kind, the address and the user's digest. On the wire. */
+enum note_kind {
+	NOTE_FAILED = 1,
+	NOTE_FAILED_AT_KNOWN = 2,
+	NOTE_KNOWN = 3,
+};
 
 struct entry {
 	uint64_t key;
 	uint64_t end_ms;  /* when the count is zero, or the address unknown */
-	uint64_t turn_ms; /* the last turn that was reserved */
+	uint64_t turn_ms; /* the last reserved turn; known: the next note */
 };
 
 struct table {
@@ -35,6 +42,7 @@ struct throttle {
 	struct sha256 secret;
 	struct table failures;
 	struct table known; /* apart, so that failures cannot push these out */
+	struct buf notes;
 };
 
 /* The keys of an attempt's three counts. */
@@ -42,6 +50,10 @@ struct keys {
 	uint64_t pair;
 	uint64_t address;
 	uint64_t user;
+
+	/* what they are made of; the same on every node */
+	struct slice from;
+	uint64_t name;
 };
 
 struct throttle *throttle_new(const struct throttle_config *config,
@@ -69,40 +81,59 @@ void throttle_free(struct throttle **throttlep)
 		mem_free(throttle->failures.sets[i]);
 		mem_free(throttle->known.sets[i]);
 	}
+	buf_fini(&throttle->notes);
 	mem_free(throttle);
 }
 
 /* ---- tables ---- */
 
-static uint64_t key_of(const struct throttle *throttle, char kind,
-		       struct slice address, struct slice user)
+/* Frees `text`. */
+static uint64_t digest_of(struct buf *text)
 {
-	struct buf text = { 0 };
 	struct sha256 hash;
 	struct unpack in;
+
+	sha256(buf_slice(text), &hash);
+	buf_fini(text);
+	in = unpack_of(sha256_slice(&hash));
+	return unpack_u64(&in);
+}
+
+static uint64_t key_of(const struct throttle *throttle, char kind,
+		       struct slice address, uint64_t name)
+{
+	struct buf text = { 0 };
 
 	buf_add_slice(&text, sha256_slice(&throttle->secret));
 	buf_add_octet(&text, (uint8_t)kind);
 	pack_bytes(&text, address);
-	for (size_t i = 0; i < user.len; i++) {
-		uint8_t c = user.data[i];
+	pack_u64(&text, name);
+	return digest_of(&text);
+}
 
-		buf_add_octet(&text, c >= 'A' && c <= 'Z' ? c | 0x20 : c);
-	}
-	sha256(buf_slice(&text), &hash);
-	buf_fini(&text);
-	in = unpack_of(sha256_slice(&hash));
-	return unpack_u64(&in);
+static struct keys make_keys(const struct throttle *throttle, struct slice from,
+			     uint64_t name)
+{
+	return (struct keys){
+		.pair = key_of(throttle, 'p', from, name),
+		.address = key_of(throttle, 'a', from, 0),
+		.user = key_of(throttle, 'u', SLICE_NONE, name),
+		.from = from,
+		.name = name,
+	};
 }
 
 static struct keys keys_of(const struct throttle *throttle,
 			   const struct throttle_attempt *attempt)
 {
-	return (struct keys){
-		.pair = key_of(throttle, 'p', attempt->address, attempt->user),
-		.address = key_of(throttle, 'a', attempt->address, SLICE_NONE),
-		.user = key_of(throttle, 'u', SLICE_NONE, attempt->user),
-	};
+	struct buf name = { 0 };
+
+	for (size_t i = 0; i < attempt->user.len; i++) {
+		uint8_t c = attempt->user.data[i];
+
+		buf_add_octet(&name, c >= 'A' && c <= 'Z' ? c | 0x20 : c);
+	}
+	return make_keys(throttle, attempt->address, digest_of(&name));
 }
 
 static struct entry *table_find(struct table *table, uint64_t key)
@@ -194,58 +225,131 @@ uint64_t throttle_wait_ms(struct throttle *throttle, uint64_t now_ms,
 
 /* ---- counting ---- */
 
-static struct entry *count(struct throttle *throttle, uint64_t now_ms,
-			   uint64_t key, uint64_t cost_ms)
+/*
+ * True: the count is above `limit_ms`. Other nodes may have wider limits, so
+ * turns alone do not bound it.
+ */
+static bool count(struct throttle *throttle, uint64_t now_ms, uint64_t key,
+		  uint64_t cost_ms, uint64_t limit_ms)
 {
 	struct entry *entry = table_get(&throttle->failures, key);
 
 	if (entry->end_ms < now_ms)
 		entry->end_ms = now_ms;
 	entry->end_ms += cost_ms;
+	if (entry->end_ms > now_ms + limit_ms + ATTACK_MEMORY_MS)
+		entry->end_ms = now_ms + limit_ms + ATTACK_MEMORY_MS;
+	return entry->end_ms > now_ms + limit_ms;
+}
+
+/* True: the user is attacked. */
+static bool count_failure(struct throttle *throttle, uint64_t now_ms,
+			  const struct keys *keys, bool known)
+{
+	uint64_t per_user = throttle->config.per_user;
+	uint64_t per_address = throttle->config.per_address;
+	bool attacked =
+		per_user &&
+		count(throttle, now_ms, keys->user, THROTTLE_ATTACK_MS,
+		      per_user * THROTTLE_ATTACK_FACTOR * THROTTLE_ATTACK_MS);
+
+	if (keys->from.len == 0)
+		return attacked;
+	if (per_user)
+		(void)count(throttle, now_ms, keys->pair,
+			    attacked && !known ? THROTTLE_ATTACK_MS
+					       : THROTTLE_USER_MS,
+			    per_user * THROTTLE_USER_MS);
+	/* A device with an old password must not slow down its whole office. */
+	if (per_address && !known)
+		(void)count(throttle, now_ms, keys->address,
+			    THROTTLE_ADDRESS_MS,
+			    per_address * THROTTLE_ADDRESS_MS);
+	return attacked;
+}
+
+static struct entry *make_known(struct throttle *throttle, uint64_t now_ms,
+				const struct keys *keys)
+{
+	struct entry *entry = table_get(&throttle->known, keys->pair);
+
+	entry->end_ms = now_ms + THROTTLE_KNOWN_MS;
 	return entry;
 }
 
-/* Counts a failure of the user at any address; true: above the limit. */
-static bool count_user(struct throttle *throttle, uint64_t now_ms, uint64_t key)
+static void note(struct throttle *throttle, enum note_kind kind,
+		 const struct keys *keys)
 {
-	uint64_t limit_ms = now_ms + (uint64_t)throttle->config.per_user *
-					     THROTTLE_ATTACK_FACTOR *
-					     THROTTLE_ATTACK_MS;
-	struct entry *entry = count(throttle, now_ms, key, THROTTLE_ATTACK_MS);
+	struct buf *notes = &throttle->notes;
+	size_t before = notes->len;
 
-	if (entry->end_ms > limit_ms + ATTACK_MEMORY_MS)
-		entry->end_ms = limit_ms + ATTACK_MEMORY_MS;
-	return entry->end_ms > limit_ms;
+	pack_u8(notes, (uint8_t)kind);
+	pack_bytes(notes, keys->from);
+	pack_u64(notes, keys->name);
+	if (notes->len > THROTTLE_NOTES_MAX)
+		notes->len = before;
 }
 
 uint64_t throttle_failed(struct throttle *throttle, uint64_t now_ms,
 			 const struct throttle_attempt *attempt)
 {
-	const struct throttle_config *config = &throttle->config;
 	struct keys keys = keys_of(throttle, attempt);
 	bool known = is_known(throttle, now_ms, &keys);
-	bool attacked =
-		config->per_user && count_user(throttle, now_ms, keys.user);
+	bool attacked = count_failure(throttle, now_ms, &keys, known);
 
-	if (attempt->address.len == 0)
-		return attacked ? THROTTLE_USER_MS : 0;
-	if (config->per_user)
-		(void)count(throttle, now_ms, keys.pair,
-			    attacked && !known ? THROTTLE_ATTACK_MS
-					       : THROTTLE_USER_MS);
-	/* A device with an old password must not slow down its whole office. */
-	if (config->per_address && !known)
-		(void)count(throttle, now_ms, keys.address,
-			    THROTTLE_ADDRESS_MS);
-	return 0;
+	note(throttle, known ? NOTE_FAILED_AT_KNOWN : NOTE_FAILED, &keys);
+	return attacked && attempt->address.len == 0 ? THROTTLE_USER_MS : 0;
 }
 
 void throttle_succeeded(struct throttle *throttle, uint64_t now_ms,
 			const struct throttle_attempt *attempt)
 {
-	uint64_t key = key_of(throttle, 'p', attempt->address, attempt->user);
+	struct entry *entry;
+	struct keys keys;
 
-	if (attempt->address.len)
-		table_get(&throttle->known, key)->end_ms =
-			now_ms + THROTTLE_KNOWN_MS;
+	if (attempt->address.len == 0)
+		return;
+	keys = keys_of(throttle, attempt);
+	entry = make_known(throttle, now_ms, &keys);
+	if (entry->turn_ms > now_ms)
+		return;
+	entry->turn_ms = now_ms + THROTTLE_RENOTE_MS;
+	note(throttle, NOTE_KNOWN, &keys);
+}
+
+/* ---- other nodes ---- */
+
+bool throttle_has_notes(const struct throttle *throttle)
+{
+	return throttle->notes.len > 0;
+}
+
+struct buf throttle_take_notes(struct throttle *throttle)
+{
+	struct buf notes = throttle->notes;
+
+	throttle->notes = (struct buf){ 0 };
+	return notes;
+}
+
+void throttle_merge(struct throttle *throttle, uint64_t now_ms,
+		    struct slice notes)
+{
+	struct unpack in = unpack_of(notes);
+
+	while (in.rest.len > 0) {
+		unsigned kind = unpack_u8(&in);
+		struct slice from = unpack_bytes(&in, THROTTLE_NOTES_MAX);
+		struct keys keys = make_keys(throttle, from, unpack_u64(&in));
+
+		if (!unpack_ok(&in))
+			return;
+		if (kind == NOTE_KNOWN)
+			(void)make_known(throttle, now_ms, &keys);
+		else if (kind == NOTE_FAILED || kind == NOTE_FAILED_AT_KNOWN)
+			(void)count_failure(
+				throttle, now_ms, &keys,
+				kind == NOTE_FAILED_AT_KNOWN ||
+					is_known(throttle, now_ms, &keys));
+	}
 }

@@ -16,6 +16,8 @@
  * cannot lock a user out at another. Memory is fixed: when a table is full, the
  * counts that are closest to zero are dropped.
  *
+ * A throttle keeps notes of what it counts, which those of other nodes merge.
+ *
  * Pure, and for one thread at a time.
  */
 #ifndef AUTH_THROTTLE_H
@@ -23,6 +25,7 @@
 
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "base/slice.h"
 
 #define THROTTLE_USER_MS 5000
@@ -36,6 +39,12 @@
 
 /* How long a successful login makes its address known for its user. */
 #define THROTTLE_KNOWN_MS (7ull * 24 * 3600 * 1000)
+
+/* How often it is noted again, for nodes that have missed it or restarted. */
+#define THROTTLE_RENOTE_MS (10ull * 60 * 1000)
+
+/* Bytes of notes that wait. Further results count only here. */
+#define THROTTLE_NOTES_MAX 60000
 
 /* Failures that cause no wait; 0: no limit. */
 struct throttle_config {
@@ -78,5 +87,14 @@ uint64_t throttle_failed(struct throttle *throttle, uint64_t now_ms,
 /* Makes the address known for the user. No count is reset. */
 void throttle_succeeded(struct throttle *throttle, uint64_t now_ms,
 			const struct throttle_attempt *attempt);
+
+bool throttle_has_notes(const struct throttle *throttle);
+
+/* Hands over the notes. They have addresses, and digests of the names. */
+must_use struct buf throttle_take_notes(struct throttle *throttle);
+
+/* Counts another throttle's notes, up to the first that is malformed. */
+void throttle_merge(struct throttle *throttle, uint64_t now_ms,
+		    struct slice notes);
 
 #endif

@@ -2,12 +2,15 @@
 """Many logins that one address sends at once."""
 
 import contextlib
+import itertools
 import select
 import threading
 
+import cluster
 import ldap_server
 import murder
-from login_client import Client, await_events
+from dav_client import configure
+from login_client import Client, await_events, events
 from murder import PASSWORD
 from polling import until
 
@@ -98,6 +101,34 @@ def a_node_stops_while_logins_wait():
         ldap.is_open.set()
         assert murder.exit_status(node.process) == 0
         node.process = None
+
+
+@test
+def failures_and_known_addresses_count_at_other_nodes():
+    nodes = cluster.Cluster(
+        2, settings="mail_groups = 1;",
+        login='plain_without_tls = true; delay = "0s"; failures_per_user = 0; '
+              "failures_per_address = 0;")
+    # The first node judges every guess; the second sees only right passwords.
+    configure(nodes[1], "per_address = 0", "per_address = 1")
+    names = map("user{}".format, itertools.count())
+
+    def is_throttled():
+        """A user who has got in is known there, so each look takes another."""
+        nodes.user(name := next(names))
+        with Client(nodes[1], source=STRANGER) as client:
+            client.offer(name, PASSWORD % name)
+            return until(lambda: events(nodes[1], user=name, ip=STRANGER)
+                         )[0].get("reason") == "throttled"
+
+    with nodes:
+        nodes.user("local")
+        expect_local_login(nodes[0])
+        for guesser in burst(nodes[0], "nobody", "wrong"):
+            assert guesser.verdict().startswith("NO")
+        until(is_throttled, nodes[1].diagnosis)
+        expect_local_login(nodes[1])
+        nodes[1].imap("user0").logout()
 
 
 test.run()

@@ -13,7 +13,7 @@ from pathlib import Path
 import murder
 import perimeter
 import source_site
-from login_client import Client, encode, events
+from login_client import Client, await_events, encode, events
 from mta_client import Auth
 from oauth_provider import Provider
 from oauth_server import SECRET, Server, make_certificate
@@ -292,6 +292,26 @@ def a_throttled_token_is_checked_once_when_its_turn_comes() -> None:
         server.tokens["good"] = {"email": JANE}
         assert [login(node, "bad"), login(node, "good")] == [WRONG, "OK"]
         assert len(server.paths) == 2
+
+
+@test
+def few_tokens_of_a_burst_reach_the_provider() -> None:
+    with online_site() as (server, node):
+        path = Path(node.config)
+        path.write_text(path.read_text().replace(
+            "failures_per_address = 0;", "failures_per_address = 1;"))
+        configure(node, server, issuer=None, audience="*",
+                  userinfo_url=server.url + "/userinfo")
+        server.tokens["good"] = {"email": JANE}
+        server.awake.clear()
+        guessers = [Client(node, source="127.0.0.66") for _ in range(120)]
+        for client in guessers:
+            client.authenticate("OAUTHBEARER", "n,,\1auth=Bearer bad\1\1")
+        until(lambda: len(server.paths) == 16, node.diagnosis)
+        server.awake.set()
+        assert login(node, "good") == "OK"
+        await_events(node, 80, reason="throttled")
+        assert len(server.paths) < 60, len(server.paths)
 
 
 @test

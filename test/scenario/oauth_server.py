@@ -61,6 +61,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 64
+
     def __init__(self, provider: Provider) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.provider = provider

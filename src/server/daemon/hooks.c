@@ -19,6 +19,7 @@
 #include "server/admin/placement/placement.h"
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/login/login_guard.h"
 #include "server/monitor/frontends.h"
 #include "server/foreign/gate.h"
 #include "server/runtime/sessions.h"
@@ -82,6 +83,7 @@ static void on_ask(struct node *node, struct peers_asked *asked)
 static node_message_handler *const messages[] = {
 	[TOLD_TICKET_KEYS] = ticket_keys_take,
 	[TOLD_FRONTEND] = frontends_take,
+	[TOLD_LOGINS] = login_guard_take_notes,
 	[TOLD_DISK] = disk_health_take,
 	[TOLD_LAST_COPY_ASKED] = last_copy_on_request,
 	[TOLD_LAST_COPY_READ] = on_bodies_read,

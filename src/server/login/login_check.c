@@ -103,14 +103,13 @@ static void woken(struct task *task)
 }
 
 /* False: the step must return `*next_r`. */
-static bool has_place(struct check *check, bool for_source,
+static bool has_place(struct check *check, enum login_lane_kind kind,
 		      struct flow_next *next_r)
 {
 	enum err err = ERR_NONE;
 
 	if (!check->judged)
-		err = login_guard_enter(guard_of(check), &check->attempt,
-					for_source);
+		err = login_guard_enter(guard_of(check), &check->attempt, kind);
 	*next_r = err == ERR_LIMIT ? overloaded(check) : flow_wait(TAKE_PLACE);
 	return !err;
 }
@@ -180,6 +179,8 @@ static struct flow_next take_place(struct flow *flow)
 	if (check->attempt.place.met_outage)
 		return unavailable(check, "an account source has not answered "
 					  "the logins before this one");
+	if (check->token_waits)
+		return flow_go(flow, TOKEN);
 	return flow_go(flow, check->is_resolved ? BEGIN : RESOLVE);
 }
 
@@ -188,24 +189,29 @@ static struct flow_next take_place(struct flow *flow)
 static struct flow_next token(struct flow *flow)
 {
 	struct check *check = flow->owner;
+	struct auth_gssapi *gssapi = check->credentials.gssapi;
+	struct flow_next wait;
 	uint64_t wait_ms = 0;
 
 	if (io_pool_waiting(flow->node->pool) >= LOGIN_BACKLOG_MAX)
 		return overloaded(check);
 	if (!has_token(check) || check->credentials.wrong)
 		return flow_go(flow, RESOLVE);
-	if (check->credentials.gssapi)
-		return login_external_ticket(&check->external,
-					     check->credentials.gssapi,
-					     TAKE_TOKEN);
 	/* A guesser must not keep the provider busy. */
 	check->attempt.user = check->credentials.authcid;
-	if (sso_asks_provider(&flow->node->settings->oauth))
+	if (!gssapi && sso_asks_provider(&flow->node->settings->oauth))
 		wait_ms = login_guard_wait_ms(guard_of(check), now_ms(check),
 					      &check->attempt);
-	check->token_waits = wait_ms > 0;
-	if (check->token_waits)
+	check->token_waits = true;
+	if (wait_ms > 0)
 		return hold_back(check, wait_ms);
+	if (!has_place(check, gssapi ? LOGIN_LANE_KERBEROS : LOGIN_LANE_OAUTH,
+		       &wait))
+		return wait;
+	check->token_waits = false;
+	if (gssapi)
+		return login_external_ticket(&check->external, gssapi,
+					     TAKE_TOKEN);
 	return login_external_token(&check->external,
 				    check->credentials.password, TAKE_TOKEN);
 }
@@ -216,6 +222,8 @@ static struct flow_next take_token(struct flow *flow)
 	struct check *check = flow->owner;
 	struct auth_login *credentials = &check->credentials;
 
+	login_guard_leave(guard_of(check), &check->attempt,
+			  check->external.unavailable);
 	if (check->external.unavailable)
 		return unavailable(check, check->external.why);
 	if (credentials->early && !check->external.why)
@@ -238,7 +246,7 @@ static struct flow_next resolve(struct flow *flow)
 		&check->external, &check->external_target, &check->credentials);
 	struct flow_next wait;
 
-	if (unclear && !has_place(check, true, &wait))
+	if (unclear && !has_place(check, LOGIN_LANE_SOURCE, &wait))
 		return wait;
 	check->is_resolved = true;
 	return unclear ? login_external_resolve(unclear, BEGIN)
@@ -384,7 +392,7 @@ static struct flow_next verify_credential(struct flow *flow)
 
 	if (needs_source && !external->asked &&
 	    (is_valid || !check->has_account)) {
-		if (!has_place(check, true, &wait))
+		if (!has_place(check, LOGIN_LANE_SOURCE, &wait))
 			return wait;
 		external->now_s = node_time_ms(flow->node) / 1000;
 		return login_external_ask(external, buf_slice(&check->actor),
@@ -426,7 +434,7 @@ static struct flow_next verify(struct flow *flow)
 	if (check->by_credential)
 		return verify_credential(flow);
 	if (must_ask(check)) {
-		if (!has_place(check, true, &wait))
+		if (!has_place(check, LOGIN_LANE_SOURCE, &wait))
 			return wait;
 		check->external.is_optional = needs_no_source(check);
 		return login_external_ask(&check->external,
@@ -445,7 +453,7 @@ static struct flow_next verify(struct flow *flow)
 		check->right = is_proved(check);
 	if (check->right || !has_password)
 		return ask_backend(check);
-	if (!has_place(check, false, &wait))
+	if (!has_place(check, LOGIN_LANE_STORED, &wait))
 		return wait;
 	if (!check->has_password)
 		login_fake_keys(flow->node, credentials->authcid, &check->keys);
@@ -776,7 +784,7 @@ static struct flow_next delay(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[TOKEN] = { "check the token", token,
-		    THEN(TAKE_TOKEN, RESOLVE, DELAY) },
+		    THEN(TAKE_TOKEN, RESOLVE, TAKE_PLACE, DELAY) },
 	[TAKE_TOKEN] = { "take its user", take_token, THEN(RESOLVE) },
 	[RESOLVE] = { "resolve the name in LDAP", resolve,
 		      THEN(BEGIN, TAKE_PLACE) },
@@ -786,7 +794,7 @@ static const struct flow_step steps[] = {
 	[VERIFY] = { "check the password", verify,
 		     THEN(RELOAD, TAKE_PLACE, REMEMBER, JUDGE) },
 	[TAKE_PLACE] = { "go on after other logins", take_place,
-			 THEN(RESOLVE, BEGIN) },
+			 THEN(TOKEN, RESOLVE, BEGIN) },
 	[REMEMBER] = { "cache the result", remember, THEN(JUDGE),
 		       TAKES_ERRORS },
 	[JUDGE] = { "count the attempt", judge, THEN(RELOAD, UPDATE, DELAY) },

@@ -110,7 +110,8 @@ struct flow_next login_external_token(struct login_external *external,
 
 	external->token = token;
 	external->now_s = node_time_ms(loop->node) / 1000;
-	oauth_check(loop->node, token, loop->executor, token_done, external);
+	oauth_check(loop->node, external->request->client, token,
+		    loop->executor, token_done, external);
 	return flow_wait(next);
 }
 

@@ -12,9 +12,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/directory.h"
 #include "server/conn/server.h"
 #include "server/login/client_login.h"
-#include "node/core/node.h"
+#include "node/core/node_peers.h"
+#include "node/core/node_read.h"
 #include "node/core/restart/shown.h"
 #include "node/flow/flow.h"
 
@@ -22,23 +24,29 @@
 #define CHECK_MIN_MS 100
 #define CHECK_MAX_MS 5000
 
+#define SHARE_MS 50 /* results are collected for this long */
+
 #define IPV4_SIZE 4
 #define IPV6_NETWORK_SIZE 8 /* one host can use all addresses of its /64 */
 
 struct login_guard {
 	struct node *node;
-	pthread_mutex_t lock; /* of the next two */
+	pthread_mutex_t lock; /* of the next three */
 	struct throttle *throttle;
 	struct login_lanes lanes;
+	bool holds_notes; /* their sending is arranged, or the node stops */
+
+	struct task share_task;
+	atomic_bool is_posted;
 
 	/* the main loop's */
+	struct timer share_timer;
+	bool is_stopped;
 	struct timer timer;
 	struct flow probe;
 	bool was_stale;
 	bool is_new_limit; /* no read has ended since a reload changed it */
 };
-
-/* ---- the throttle ---- */
 
 /*
  * A client's connections are spread over all loops. The lock is held for a few
@@ -54,6 +62,91 @@ static void unlock(struct login_guard *guard)
 {
 	MUST(pthread_mutex_unlock(&guard->lock) == 0);
 }
+
+/* ---- other nodes ---- */
+
+/* A witness must neither learn who logs in nor lock users out. */
+static bool shares_logins(const struct directory_member *member)
+{
+	return member->state != DIRECTORY_MEMBER_REMOVED &&
+	       !(member->roles & DIRECTORY_ROLE_WITNESS);
+}
+
+static void send_notes(struct node *node, struct slice notes)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	struct store_txn *txn;
+
+	if (!node_has(node, FEATURE_SHARED_THROTTLE) ||
+	    !node_read_begin(node, 0, &txn))
+		return;
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &member))
+		if (member.node != node->identity.node &&
+		    shares_logins(&member))
+			node_peers_tell(node, member.node, TOLD_LOGINS, notes);
+	directory_walk_end(&walk);
+	store_end(&txn);
+}
+
+static void share(struct timer *timer)
+{
+	struct login_guard *guard =
+		container_of(timer, struct login_guard, share_timer);
+	struct buf notes;
+
+	lock(guard);
+	notes = throttle_take_notes(guard->throttle);
+	guard->holds_notes = false;
+	unlock(guard);
+	send_notes(guard->node, buf_slice(&notes));
+	buf_fini(&notes);
+}
+
+static void set_share_timer(struct task *task)
+{
+	struct login_guard *guard =
+		container_of(task, struct login_guard, share_task);
+
+	atomic_store(&guard->is_posted, false);
+	if (!guard->is_stopped)
+		timer_set(io_loop_timers(guard->node->main),
+			  &guard->share_timer, SHARE_MS);
+}
+
+/* With the lock. */
+static void share_soon(struct login_guard *guard)
+{
+	if (guard->holds_notes || !throttle_has_notes(guard->throttle))
+		return;
+	guard->holds_notes = true;
+	atomic_store(&guard->is_posted, true);
+	task_post(io_loop_executor(guard->node->main), &guard->share_task,
+		  set_share_timer);
+}
+
+void login_guard_take_notes(struct node *node, uint32_t from,
+			    struct slice notes)
+{
+	struct login_guard *guard = node->server->login_guard;
+	struct directory_member member;
+	struct store_txn *txn;
+	bool counts;
+
+	if (!guard || !node_read_begin(node, 0, &txn))
+		return;
+	counts = directory_member_find(txn, from, &member) &&
+		 shares_logins(&member);
+	if (!node_read_end(&txn) || !counts)
+		return;
+	lock(guard);
+	throttle_merge(guard->throttle,
+		       clock_mono_ms(io_loop_clock(node->main)), notes);
+	unlock(guard);
+}
+
+/* ---- the throttle ---- */
 
 static struct slice address_of(const struct io_addr *from)
 {
@@ -88,7 +181,8 @@ uint64_t login_guard_client(const struct io_addr *from)
 }
 
 enum err login_guard_enter(struct login_guard *guard,
-			   struct login_attempt *attempt, bool for_source)
+			   struct login_attempt *attempt,
+			   enum login_lane_kind kind)
 {
 	enum err err;
 
@@ -96,7 +190,7 @@ enum err login_guard_enter(struct login_guard *guard,
 		return ERR_NONE;
 	lock(guard);
 	err = login_lanes_enter(&guard->lanes,
-				login_guard_client(attempt->from), for_source,
+				login_guard_client(attempt->from), kind,
 				&attempt->place);
 	unlock(guard);
 	return err;
@@ -140,6 +234,7 @@ uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 	else if (wait_ms == 0)
 		attempt->delay_ms =
 			throttle_failed(guard->throttle, now_ms, &counted);
+	share_soon(guard);
 	unlock(guard);
 	return wait_ms;
 }
@@ -228,6 +323,7 @@ struct login_guard *login_guard_new(struct node *node)
 	guard->was_stale = true; /* every node starts so: no warning */
 	flow_init(&guard->probe, node, node->main, guard);
 	timer_init(&guard->timer, check);
+	timer_init(&guard->share_timer, share);
 	configure(guard, NULL);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, guard);
 	return guard;
@@ -235,12 +331,17 @@ struct login_guard *login_guard_new(struct node *node)
 
 void login_guard_stop(struct login_guard *guard)
 {
+	lock(guard);
+	guard->holds_notes = true;
+	unlock(guard);
+	guard->is_stopped = true;
+	timer_stop(io_loop_timers(guard->node->main), &guard->share_timer);
 	timer_stop(io_loop_timers(guard->node->main), &guard->timer);
 }
 
 bool login_guard_is_busy(const struct login_guard *guard)
 {
-	return flow_is_active(&guard->probe);
+	return flow_is_active(&guard->probe) || atomic_load(&guard->is_posted);
 }
 
 void login_guard_free(struct login_guard **guardp)

@@ -28,6 +28,10 @@ void login_guard_stop(struct login_guard *guard);
 bool login_guard_is_busy(const struct login_guard *guard);
 void login_guard_free(struct login_guard **guardp);
 
+/* Counts the logins that another node has judged (TOLD_LOGINS). */
+void login_guard_take_notes(struct node *node, uint32_t from,
+			    struct slice notes);
+
 /* The rest is for any thread. */
 
 /* `login.stale_max` is set, and no majority was reached for that long. */
@@ -47,7 +51,7 @@ uint64_t login_guard_client(const struct io_addr *from);
 /* login_lanes_enter. A trusted address needs no place. */
 must_use enum err login_guard_enter(struct login_guard *guard,
 				    struct login_attempt *attempt,
-				    bool for_source);
+				    enum login_lane_kind kind);
 
 /* login_lanes_leave, if the attempt has a place. */
 void login_guard_leave(struct login_guard *guard, struct login_attempt *attempt,

@@ -9,7 +9,7 @@
 struct login_lane {
 	struct tree_node node; /* first, for the casts below */
 	uint64_t address;
-	bool for_source;
+	enum login_lane_kind kind;
 	unsigned active;
 	unsigned waiting;
 	unsigned outages;  /* in a row */
@@ -23,7 +23,7 @@ static int lane_seek(const void *key, const struct tree_node *node)
 
 	if (a->address != b->address)
 		return a->address < b->address ? -1 : 1;
-	return (int)a->for_source - (int)b->for_source;
+	return (int)a->kind - (int)b->kind;
 }
 
 static int lane_order(const struct tree_node *a, const struct tree_node *b)
@@ -37,10 +37,9 @@ void login_lanes_init(struct login_lanes *lanes)
 }
 
 enum err login_lanes_enter(struct login_lanes *lanes, uint64_t address,
-			   bool for_source, struct login_place *place)
+			   enum login_lane_kind kind, struct login_place *place)
 {
-	const struct login_lane key = { .address = address,
-					.for_source = for_source };
+	const struct login_lane key = { .address = address, .kind = kind };
 	struct login_lane *lane =
 		(void *)tree_find(&lanes->lanes, &key, lane_seek);
 

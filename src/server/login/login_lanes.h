@@ -2,8 +2,8 @@
  * Bounds the password checks that one address has under way. The throttle only
  * counts failures, so it would let any number of simultaneous guesses through.
  *
- * An address has one lane for stored passwords and one for account sources: a
- * slow source delays no local user. The caller does any locking.
+ * An address has a lane for each kind of check, so a slow source or provider
+ * delays no local user. The caller does any locking.
  */
 #ifndef SERVER_LOGIN_LANES_H
 #define SERVER_LOGIN_LANES_H
@@ -19,6 +19,13 @@
 
 /* After so many in a row, those who wait would only time out one by one. */
 #define LOGIN_LANE_OUTAGES_MAX 3
+
+enum login_lane_kind {
+	LOGIN_LANE_STORED, /* passwords */
+	LOGIN_LANE_SOURCE,
+	LOGIN_LANE_OAUTH,
+	LOGIN_LANE_KERBEROS,
+};
 
 /* Empty lanes hold no memory, so there is no fini. */
 struct login_lanes {
@@ -39,7 +46,8 @@ void login_lanes_init(struct login_lanes *lanes);
 
 /* ERR_BUSY: `woken` follows. ERR_LIMIT: too many wait. */
 must_use enum err login_lanes_enter(struct login_lanes *lanes, uint64_t address,
-				    bool for_source, struct login_place *place);
+				    enum login_lane_kind kind,
+				    struct login_place *place);
 
 /* Gives up a place that was granted. */
 void login_lanes_leave(struct login_lanes *lanes, struct login_place *place,

@@ -22,6 +22,7 @@ struct token_request {
 	oauth_done *done;
 	void *owner;
 
+	uint64_t client; /* as for io_pool_post_login */
 	struct slice token;
 	bool is_probe;
 	const struct settings_oauth *settings;
@@ -144,7 +145,10 @@ static enum err check_signature(struct flow *flow)
 
 static struct flow_next verify(struct flow *flow)
 {
-	return flow_on_login_worker(flow, 0, check_signature, RECONSIDER);
+	const struct token_request *request = flow->owner;
+
+	return flow_on_login_worker(flow, request->client, check_signature,
+				    RECONSIDER);
 }
 
 /* A token is refused for its key only after a look at the newest keys. */
@@ -209,7 +213,7 @@ static struct flow_next prepare(struct flow *flow)
 	}
 	if (!settings->client_secret_file)
 		return flow_go(flow, ASK);
-	return flow_on_login_worker(flow, 0, read_secret, ASK);
+	return flow_on_login_worker(flow, request->client, read_secret, ASK);
 }
 
 static void answered(struct task *task)
@@ -280,7 +284,10 @@ static enum err read_answer(struct flow *flow)
 
 static struct flow_next judge(struct flow *flow)
 {
-	return flow_on_login_worker(flow, 0, read_answer, FLOW_DONE);
+	const struct token_request *request = flow->owner;
+
+	return flow_on_login_worker(flow, request->client, read_answer,
+				    FLOW_DONE);
 }
 
 /* ---- the request ---- */
@@ -342,11 +349,12 @@ static struct token_request *request_new(struct node *node, struct slice token,
 	return request;
 }
 
-void oauth_check(struct node *node, struct slice token, struct executor *home,
-		 oauth_done *done, void *owner)
+void oauth_check(struct node *node, uint64_t client, struct slice token,
+		 struct executor *home, oauth_done *done, void *owner)
 {
 	struct token_request *request = request_new(node, token, done, owner);
 
+	request->client = client;
 	request->home = home;
 	request->need = OAUTH_NEED_USABLE;
 	task_post(request->flow.home, &request->task, begin);

@@ -17,8 +17,8 @@ struct node;
 typedef void oauth_done(void *owner, enum err err, const char *text);
 
 /* From any loop. `token` is borrowed until `done` runs, later, on `home`. */
-void oauth_check(struct node *node, struct slice token, struct executor *home,
-		 oauth_done *done, void *owner);
+void oauth_check(struct node *node, uint64_t client, struct slice token,
+		 struct executor *home, oauth_done *done, void *owner);
 
 /* Finds out whether tokens can be checked. On the main loop. */
 void oauth_probe(struct node *node, oauth_done *done, void *owner);
