@@ -61,6 +61,23 @@ void fair_queue_add(struct fair_queue *queue, uint64_t owner, struct task *task)
 	list_append(&owner_get(queue, owner)->tasks, &task->link);
 }
 
+bool fair_queue_skip(struct fair_queue *queue,
+		     bool (*is_held)(const void *arg, uint64_t owner),
+		     const void *arg, uint64_t *owner_r)
+{
+	const struct list *last = queue->turns.prev;
+
+	for (struct list *turn = &queue->turns; turn != last;) {
+		turn = queue->turns.next;
+		*owner_r = LIST_ENTRY(turn, struct fair_owner, turn)->id;
+		if (!is_held(arg, *owner_r))
+			return true;
+		list_remove(turn);
+		list_append(&queue->turns, turn);
+	}
+	return false;
+}
+
 struct task *fair_queue_take(struct fair_queue *queue)
 {
 	struct list *turn = list_take(&queue->turns);

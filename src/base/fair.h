@@ -30,6 +30,13 @@ void fair_queue_add(struct fair_queue *queue, uint64_t owner,
 /* The oldest task of the owner whose turn it is; NULL if the queue is empty. */
 struct task *fair_queue_take(struct fair_queue *queue);
 
+/*
+ * Gives the turn to the first owner that is not held. False: there is none.
+ */
+bool fair_queue_skip(struct fair_queue *queue,
+		     bool (*is_held)(const void *arg, uint64_t owner),
+		     const void *arg, uint64_t *owner_r);
+
 static inline bool fair_queue_empty(const struct fair_queue *queue)
 {
 	return list_empty(&queue->turns);

@@ -28,6 +28,8 @@ struct io_pool {
 	struct list queue; /* and all below: under `lock` */
 	struct fair_queue logins;
 	struct fair_queue bulk;
+	struct list checks;    /* struct check */
+	bool bulk_was_first;   /* in the last pick */
 	unsigned waiting;      /* tasks in all three */
 	unsigned running;      /* tasks */
 	unsigned running_bulk; /* of them */
@@ -80,16 +82,62 @@ void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
 }
 
+/* A login that is being run. */
+struct check {
+	struct task task; /* its link is in pool->checks */
+	struct io_pool *pool;
+	struct task *login;
+	uint64_t client;
+};
+
+static void check_run(struct task *task)
+{
+	struct check *check = container_of(task, struct check, task);
+
+	check->login->run(check->login);
+	MUST(pthread_mutex_lock(&check->pool->lock) == 0);
+	list_remove(&task->link);
+	MUST(pthread_mutex_unlock(&check->pool->lock) == 0);
+	mem_free(check);
+}
+
+static struct task *check_begin(struct io_pool *pool, uint64_t client)
+{
+	struct check *check = mem_zalloc(1, sizeof(*check));
+
+	check->task.run = check_run;
+	check->pool = pool;
+	check->login = fair_queue_take(&pool->logins);
+	check->client = client;
+	list_append(&pool->checks, &check->task.link);
+	return &check->task;
+}
+
+/* An imported hash can take seconds. */
+static bool has_other_threads(const void *arg, uint64_t client)
+{
+	const struct io_pool *pool = arg;
+	unsigned count = 0;
+
+	for (struct list *at = pool->checks.next; at != &pool->checks;
+	     at = at->next)
+		count += LIST_ENTRY(at, struct check, task.link)->client ==
+			 client;
+	return client != 0 && count > 0 && count >= pool->threads - 1;
+}
+
 /* The node's work and logins, in turn; NULL if neither waits. */
 static struct task *pool_pick_urgent(struct io_pool *pool)
 {
-	bool login = !fair_queue_empty(&pool->logins) &&
+	uint64_t client = 0;
+	bool login = fair_queue_skip(&pool->logins, has_other_threads, pool,
+				     &client) &&
 		     (pool->logins_next || list_empty(&pool->queue));
 	struct list *link;
 
 	pool->logins_next = !login;
 	if (login)
-		return fair_queue_take(&pool->logins);
+		return check_begin(pool, client);
 	link = list_take(&pool->queue);
 	return link ? LIST_ENTRY(link, struct task, link) : NULL;
 }
@@ -100,9 +148,11 @@ static struct task *pool_pick(struct io_pool *pool, bool *bulk_r)
 	bool last = pool->threads > 1 && pool->running == pool->threads - 1;
 	bool no_bulk = fair_queue_empty(&pool->bulk) ||
 		       (last && pool->running_bulk == pool->running);
-	bool bulk_first = !no_bulk && last && pool->running_bulk == 0;
+	bool bulk_first = !no_bulk && last && pool->running_bulk == 0 &&
+			  !pool->bulk_was_first;
 	struct task *task = bulk_first ? NULL : pool_pick_urgent(pool);
 
+	pool->bulk_was_first = bulk_first;
 	*bulk_r = !task && !no_bulk;
 	return *bulk_r ? fair_queue_take(&pool->bulk) : task;
 }
@@ -214,6 +264,7 @@ struct io_pool *io_pool_new(const char *name, unsigned threads)
 	list_init(&pool->queue);
 	fair_queue_init(&pool->logins);
 	fair_queue_init(&pool->bulk);
+	list_init(&pool->checks);
 	for (unsigned i = 0; i < threads; i++) {
 		(void)snprintf(thread_name, sizeof(thread_name),
 			       threads == 1 ? "%s" : "%s-%u", name, i);

@@ -43,8 +43,8 @@ void io_pool_free(struct io_pool **poolp);
 struct executor *io_pool_executor(struct io_pool *pool);
 
 /*
- * A password check. Clients take turns; 0 stands for all that are not told
- * apart. From any thread; never refused.
+ * A password check. Clients take turns, and none gets all threads; 0 stands for
+ * all that are not told apart. From any thread; never refused.
  */
 void io_pool_post_login(struct io_pool *pool, uint64_t client,
 			struct task *task, task_run *run);
