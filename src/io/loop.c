@@ -146,6 +146,93 @@ static void loop_run_hooks(struct list *hooks)
 	}
 }
 
+/* ---- shares of a turn ---- */
+
+struct loop_share {
+	struct io_loop *loop;
+	struct list waiting; /* hooks */
+	struct io_hook next_turn;
+	struct timer rest;
+	uint64_t turn; /* that `used_us` is of */
+	uint64_t used_us;
+};
+
+static void share_run_step(struct loop_share *share)
+{
+	struct io_hook *hook =
+		LIST_ENTRY(list_take(&share->waiting), struct io_hook, link);
+	uint64_t began_us = io_clock_us();
+	uint64_t took_us;
+
+	hook->run(hook);
+	took_us = io_clock_us() - began_us;
+	share->used_us += took_us;
+	if (took_us <= LOOP_STEP_US)
+		return;
+	uv_update_time(&share->loop->uv);
+	timer_set(&share->loop->timers, &share->rest,
+		  took_us / 1000 < LOOP_REST_MAX_MS ? took_us / 1000
+						    : LOOP_REST_MAX_MS);
+}
+
+static void share_run(struct loop_share *share)
+{
+	if (share->turn != share->loop->turns)
+		share->used_us = 0;
+	share->turn = share->loop->turns;
+	while (!list_empty(&share->waiting) && !timer_is_set(&share->rest)) {
+		if (share->used_us >= LOOP_SHARE_US) {
+			loop_at_next_turn(share->loop, &share->next_turn);
+			return;
+		}
+		share_run_step(share);
+	}
+}
+
+static void share_next_turn(struct io_hook *hook)
+{
+	share_run(container_of(hook, struct loop_share, next_turn));
+}
+
+static void share_rested(struct timer *timer)
+{
+	share_run(container_of(timer, struct loop_share, rest));
+}
+
+void loop_run_for(struct io_loop *loop, uint64_t party, struct io_hook *hook)
+{
+	struct loop_share *share = loop->shares[party % LOOP_SHARES];
+
+	if (party == 0) {
+		hook->run(hook);
+		return;
+	}
+	if (!share) {
+		share = mem_zalloc(1, sizeof(*share));
+		share->loop = loop;
+		list_init(&share->waiting);
+		io_hook_init(&share->next_turn, share_next_turn);
+		timer_init(&share->rest, share_rested);
+		loop->shares[party % LOOP_SHARES] = share;
+	}
+	loop_set_hook(&share->waiting, hook);
+	share_run(share);
+}
+
+static void loop_free_shares(struct io_loop *loop)
+{
+	for (size_t i = 0; i < LOOP_SHARES; i++) {
+		struct loop_share *share = loop->shares[i];
+
+		if (!share)
+			continue;
+		MUST(list_empty(&share->waiting));
+		io_hook_cancel(&share->next_turn);
+		timer_stop(&loop->timers, &share->rest);
+		mem_free(share);
+	}
+}
+
 /* ---- a turn ---- */
 
 /*
@@ -262,6 +349,7 @@ void io_loop_turn(struct io_loop *loop)
 	struct list again;
 
 	atomic_store(&loop->runner, (uintptr_t)pthread_self());
+	loop->turns++;
 	loop_poll(loop);
 	list_init(&again);
 	list_splice(&again, &loop->turn_next);
@@ -458,6 +546,7 @@ void io_loop_free(struct io_loop **loopp)
 
 	*loopp = NULL;
 	handoff_await(&loop->sleeper);
+	loop_free_shares(loop);
 	MUST(list_empty(&loop->posted));
 	MUST(list_empty(&loop->turn_end));
 	MUST(list_empty(&loop->turn_next));

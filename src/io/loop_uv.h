@@ -19,6 +19,18 @@
 /* One read: a turn's share of a connection, and the most of `input`. */
 #define LOOP_READ_SIZE (64 * 1024) /* octets */
 
+/* The time for the input of one party in a turn; the rest waits. */
+#define LOOP_SHARE_US 2000
+
+/* After a longer step the party rests as long: others need several turns. */
+#define LOOP_STEP_US 10000
+#define LOOP_REST_MAX_MS 200
+
+/* Parties that are equal modulo this have one share. Twice a prime. */
+#define LOOP_SHARES 502
+
+struct loop_share;
+
 struct loop_signal {
 	uv_signal_t uv;
 	io_signal *handler;
@@ -37,6 +49,8 @@ struct io_loop {
 	struct list turn_end;  /* hooks of this turn */
 	struct list turn_next; /* hooks that make the next turn not wait */
 	uint8_t *read_buf;     /* LOOP_READ_SIZE octets; of one callback */
+	uint64_t turns;
+	struct loop_share *shares[LOOP_SHARES]; /* made when first used */
 	struct task stop_task;
 	bool stopping;    /* on the loop's thread */
 	unsigned closing; /* streams that end without their owner's help */
@@ -61,5 +75,11 @@ struct io_loop {
 
 /* Runs the hook at the start of the next turn, which does not wait. */
 void loop_at_next_turn(struct io_loop *loop, struct io_hook *hook);
+
+/*
+ * Runs the hook at once, or in order in a later turn if the party has used its
+ * share. Party 0 never waits. Nothing happens if the hook is set.
+ */
+void loop_run_for(struct io_loop *loop, uint64_t party, struct io_hook *hook);
 
 #endif

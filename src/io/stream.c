@@ -29,10 +29,15 @@ _Static_assert(IO_STREAM_READ_MAX == LOOP_READ_SIZE, "input fits its buffer");
 
 /* ---- what libuv waits for ---- */
 
+static bool stream_awaits_share(const struct io_stream *stream)
+{
+	return !list_empty(&stream->input.link);
+}
+
 static bool stream_wants_input(const struct io_stream *stream)
 {
 	return stream->is_up && !stream->paused && !stream->input_ended &&
-	       !stream->upgrade;
+	       !stream->upgrade && !stream_awaits_share(stream);
 }
 
 /* What the owner has left is given first: the socket has to wait. */
@@ -49,6 +54,8 @@ static int stream_wanted(const struct io_stream *stream)
 	case STREAM_CONNECTING:
 		return UV_WRITABLE;
 	case STREAM_HANDSHAKE:
+		if (stream_awaits_share(stream))
+			return 0;
 		return stream->tls_write ? UV_WRITABLE : UV_READABLE;
 	case STREAM_OPEN:
 		if (stream_may_read(stream))
@@ -159,6 +166,7 @@ void stream_finish(struct io_stream *stream, enum err err, const char *why)
 	timer_stop(timers, &stream->work_timer);
 	io_hook_cancel(&stream->flush);
 	io_hook_cancel(&stream->more);
+	io_hook_cancel(&stream->input);
 	io_tls_unref(&stream->upgrade);
 	stream_zip_fini(stream);
 	stream_tls_fini(stream);
@@ -434,21 +442,50 @@ void io_stream_set_reads(struct io_stream *stream, uint8_t reads)
 	stream->reads = reads;
 }
 
-/* Input without an event: what was kept, what the TLS half has decoded. */
-static void stream_read_more(struct io_stream *stream)
+/* Users are even, and addresses odd. An IPv6 /64 is one address. */
+void io_stream_set_party(struct io_stream *stream, uint64_t user,
+			 const struct io_addr *addr)
 {
-	if (!stream_wants_input(stream))
-		return;
+	size_t size = addr->kind == IO_ADDR_IPV6   ? 8
+		      : addr->kind == IO_ADDR_IPV4 ? 4
+						   : 0;
+	uint64_t number = 0;
+
+	for (size_t i = 0; i < size; i++)
+		number = number << 8 | addr->ip[i];
+	stream->party = user ? 2 * user : 2 * number + 1;
+}
+
+/* What was kept comes first. */
+static void stream_read_next(struct io_stream *stream)
+{
 	if (stream->kept.len > 0)
 		stream_deliver(stream, slice_from(buf_slice(&stream->kept),
 						  stream->kept_at));
-	else if (stream->unread)
+	else
 		stream_read(stream);
 	if (stream->state == STREAM_OPEN && stream->unread &&
 	    stream_wants_input(stream))
 		stream_read_later(stream);
 }
 
+static void stream_input(struct io_hook *hook)
+{
+	struct io_stream *stream = container_of(hook, struct io_stream, input);
+
+	if (stream->state == STREAM_HANDSHAKE)
+		stream_tls_handshake(stream);
+	else if (stream->state == STREAM_OPEN && stream_wants_input(stream))
+		stream_read_next(stream);
+	stream_update_poll(stream);
+}
+
+static void stream_has_input(struct io_stream *stream)
+{
+	loop_run_for(stream->loop, stream->party, &stream->input);
+}
+
+/* Input without an event: what was kept, what the TLS half has decoded. */
 static void stream_more(struct io_hook *hook)
 {
 	struct io_stream *stream = container_of(hook, struct io_stream, more);
@@ -463,8 +500,9 @@ static void stream_more(struct io_hook *hook)
 		stream->is_up = true;
 		stream->ops->up(stream);
 	}
-	if (stream->state == STREAM_OPEN)
-		stream_read_more(stream);
+	if (stream->state == STREAM_OPEN && stream_wants_input(stream) &&
+	    (stream->kept.len > 0 || stream->unread))
+		stream_has_input(stream);
 	stream_update_poll(stream);
 }
 
@@ -492,7 +530,7 @@ static void stream_event_open(struct io_stream *stream, int events)
 	if ((events & UV_READABLE) && !stream_may_read(stream))
 		stream_wait_for(stream, stream_wanted(stream));
 	if (((events & UV_READABLE) || retry) && stream_may_read(stream))
-		stream_read(stream);
+		stream_has_input(stream);
 	if ((events & UV_WRITABLE) &&
 	    (stream->state == STREAM_OPEN || stream->state == STREAM_FLUSHING))
 		stream_flush(stream);
@@ -514,7 +552,7 @@ static void stream_event(uv_poll_t *poll, int status, int events)
 		stream_connect_event(stream);
 		break;
 	case STREAM_HANDSHAKE:
-		stream_tls_handshake(stream);
+		stream_has_input(stream);
 		break;
 	case STREAM_OPEN:
 		stream_event_open(stream, events);
@@ -548,6 +586,7 @@ struct io_stream *stream_new(struct io_loop *loop,
 	stream->state = STREAM_CONNECTING;
 	stream_out_init(stream);
 	io_hook_init(&stream->more, stream_more);
+	io_hook_init(&stream->input, stream_input);
 	timer_init(&stream->idle_timer, stream_idle_timeout);
 	timer_init(&stream->work_timer, stream_work_timeout);
 	atomic_fetch_add(&loop->load, 1);

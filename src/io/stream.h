@@ -164,6 +164,13 @@ void io_stream_set_stall(struct io_stream *stream, uint32_t ms);
  */
 void io_stream_set_reads(struct io_stream *stream, uint8_t reads);
 
+/*
+ * Says whose stream it is: the user's, or with user 0 that of the address. All
+ * streams of one party share a part of each turn for input and TLS handshakes.
+ */
+void io_stream_set_party(struct io_stream *stream, uint64_t user,
+			 const struct io_addr *addr);
+
 /* ---- TLS ---- */
 
 /*

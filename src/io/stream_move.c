@@ -64,5 +64,6 @@ void io_stream_move(struct io_stream *stream, struct io_loop *loop,
 	timer_stop(timers, &stream->work_timer);
 	io_hook_cancel(&stream->flush);
 	io_hook_cancel(&stream->more);
+	io_hook_cancel(&stream->input);
 	stream_drop_poll(stream);
 }

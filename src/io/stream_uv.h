@@ -81,6 +81,8 @@ struct io_stream {
 	struct io_hook more;  /* next turn: input without a socket event */
 	struct buf kept;      /* input that was not taken, from kept_at on */
 	size_t kept_at;
+	struct io_hook input; /* waits for the share of `party` */
+	uint64_t party;
 
 	struct timer idle_timer;
 	struct timer work_timer; /* connect, handshake, stall or linger */

@@ -519,6 +519,13 @@ void io_stream_set_reads(struct io_stream *stream unused_arg,
 {
 }
 
+/* Input takes no simulated time. */
+void io_stream_set_party(struct io_stream *stream unused_arg,
+			 uint64_t user unused_arg,
+			 const struct io_addr *addr unused_arg)
+{
+}
+
 void io_stream_keep_buffers(struct io_stream *stream unused_arg)
 {
 }

@@ -397,6 +397,15 @@ void dialog_limits_freed(struct dialog *dialog)
 
 /* ---- the connection ---- */
 
+/* The MTA speaks for all users. */
+static void set_party(const struct dialog *dialog)
+{
+	if (!is_of_mta(dialog))
+		io_stream_set_party(dialog->head.stream,
+				    dialog->limits->user_id,
+				    &dialog->head.client.addr);
+}
+
 /* Under TLS a client can be told only after a handshake: few get that far. */
 static void refuse_after_handshake(struct dialog_limits *limits)
 {
@@ -427,6 +436,7 @@ void dialog_limits_open(struct dialog *dialog, bool tls)
 	io_hook_init(&limits->cut, cut_run);
 	timer_init(&limits->stall, stall_fired);
 	timer_init(&limits->excess, excess_fired);
+	set_party(dialog);
 	limits->refusal = reason_of(admission_enter(
 		limits->capacity->connections, &limits->connection, addr,
 		dialog_now_ms(dialog)));
@@ -444,6 +454,7 @@ void dialog_limits_readmit(struct dialog *dialog)
 	admission_leave(limits->capacity->connections, &limits->connection);
 	limits->connection.trusted = settings_trusts(settings_of(dialog), addr);
 	limits->talked = false;
+	set_party(dialog);
 	limits->refusal = reason_of(admission_enter(
 		limits->capacity->connections, &limits->connection, addr,
 		dialog_now_ms(dialog)));
@@ -486,6 +497,7 @@ bool dialog_limits_login(struct dialog *dialog, uint64_t user_id)
 	if (limits->user_id && limits->user_id != user_id)
 		forget_memory(limits);
 	limits->user_id = user_id;
+	set_party(dialog);
 	limits->refusal = reason_of(admission_login(
 		limits->capacity->connections, &limits->connection, user_id));
 	return limits->refusal == REASON_NONE;

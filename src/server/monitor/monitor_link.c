@@ -173,5 +173,6 @@ void monitor_link_accept(void *arg, struct io_loop *loop,
 	link->session =
 		http_exchange_new(monitor->ops, link, io_loop_clock(loop));
 	link->stream = io_stream_accept(loop, accepted, tls, &stream_ops, link);
+	io_stream_set_party(link->stream, 0, io_stream_peer(link->stream));
 	io_stream_set_stall(link->stream, HTTP_HEAD_MS);
 }
