@@ -29,6 +29,9 @@
 /* Enough to replace all groups, unless other logins undo it. */
 #define GROUP_COMMANDS_MAX 50
 
+/* A longer list of groups is compared with the stored ones on a worker. */
+#define GROUPS_ON_LOOP_BYTES 2048
+
 enum change {
 	CHANGE_CREATE,
 	CHANGE_IDENTITY,
@@ -50,6 +53,7 @@ struct update {
 	size_t released; /* users whose names were tried as kept addresses */
 	const char **stale_r;
 	unsigned group_commands;
+	bool is_on_worker;
 
 	struct { /* keys.iterations is 0 if there is none */
 		struct external_user user;
@@ -268,6 +272,7 @@ static void log_change(const struct update *update, enum err err)
 
 enum {
 	PLAN,
+	PROPOSE,
 	RELEASED,
 	CONFIRM,
 	REPORT
@@ -289,9 +294,17 @@ static bool meets_kept_address(struct update *update, struct store_txn *txn)
 	       kept_address_find(txn, name, default_domain(update), &entry);
 }
 
+/* The later changes of a single user need no loop either. */
+static bool needs_worker(const struct update *update)
+{
+	return !update->is_on_worker && update->count == 1 &&
+	       update->position == CHANGE_GROUPS &&
+	       update->users->groups.len > GROUPS_ON_LOOP_BYTES;
+}
+
 /*
  * Moves to the next change that needs a command. ERR_END: there is none.
- * ERR_INUSE: the user's name is a kept address.
+ * ERR_INUSE: the user's name is a kept address. ERR_BUSY: needs_worker.
  */
 static enum err find_change(struct flow *flow, struct store_txn *txn)
 {
@@ -301,6 +314,8 @@ static enum err find_change(struct flow *flow, struct store_txn *txn)
 	     update->position++) {
 		if (meets_kept_address(update, txn))
 			return ERR_INUSE;
+		if (needs_worker(update))
+			return ERR_BUSY;
 		update->command = flow_command(flow);
 		if (changes[update->position % CHANGE_COUNT].plan(
 			    update, txn,
@@ -308,6 +323,11 @@ static enum err find_change(struct flow *flow, struct store_txn *txn)
 			return ERR_NONE;
 	}
 	return ERR_END;
+}
+
+static enum err find_change_work(struct flow *flow)
+{
+	return flow_read(flow, 0, find_change);
 }
 
 static struct flow_next plan(struct flow *flow)
@@ -319,8 +339,18 @@ static struct flow_next plan(struct flow *flow)
 		return login_kept_release(
 			flow, update->users[update->released - 1].name, false,
 			RELEASED);
-	if (err)
-		return flow_end(flow, err);
+	if (err != ERR_BUSY)
+		return flow_check(flow, err, PROPOSE);
+	update->is_on_worker = true;
+	return flow_on_worker(flow, update->users->identity, find_change_work,
+			      PROPOSE);
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	struct update *update = flow->owner;
+
+	update->is_on_worker = false;
 	if (!update->refreshed)
 		return flow_read_index(flow, 0, CONFIRM);
 	return flow_propose(flow, 0, update->kind, ERR_NONE, REPORT);
@@ -355,8 +385,8 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[PLAN] = { "make the next change", plan,
-		   THEN(RELEASED, CONFIRM, REPORT) },
+	[PLAN] = { "find the next change", plan, THEN(RELEASED, PROPOSE) },
+	[PROPOSE] = { "make the next change", propose, THEN(CONFIRM, REPORT) },
 	[RELEASED] = { "go on after a kept address", released, THEN(PLAN),
 		       TAKES_ERRORS },
 	[CONFIRM] = { "check the majority", confirm, THEN(PLAN), TAKES_ERRORS },
