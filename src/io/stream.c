@@ -66,7 +66,7 @@ static int stream_wanted(const struct io_stream *stream)
 	case STREAM_FLUSHING:
 		return stream->blocked ? UV_WRITABLE : 0;
 	case STREAM_DRAINING:
-		return UV_READABLE;
+		return stream_awaits_share(stream) ? 0 : UV_READABLE;
 	case STREAM_CLOSED:
 	case STREAM_MOVING:
 		return 0;
@@ -473,7 +473,11 @@ static void stream_input(struct io_hook *hook)
 {
 	struct io_stream *stream = container_of(hook, struct io_stream, input);
 
-	if (stream->state == STREAM_HANDSHAKE)
+	if (stream->poll_errno)
+		stream_fail(stream, stream->poll_errno);
+	else if (stream->state == STREAM_DRAINING)
+		stream_drop_input(stream);
+	else if (stream->state == STREAM_HANDSHAKE)
 		stream_tls_handshake(stream);
 	else if (stream->state == STREAM_OPEN && stream_wants_input(stream))
 		stream_read_next(stream);
@@ -543,7 +547,8 @@ static void stream_event(uv_poll_t *poll, int status, int events)
 	if (status < 0) { /* libuv has stopped to wait */
 		stream->events = 0;
 		if (stream->state != STREAM_CONNECTING) {
-			stream_fail(stream, -status);
+			stream->poll_errno = -status;
+			stream_has_input(stream);
 			return;
 		}
 	}
@@ -552,6 +557,7 @@ static void stream_event(uv_poll_t *poll, int status, int events)
 		stream_connect_event(stream);
 		break;
 	case STREAM_HANDSHAKE:
+	case STREAM_DRAINING:
 		stream_has_input(stream);
 		break;
 	case STREAM_OPEN:
@@ -559,9 +565,6 @@ static void stream_event(uv_poll_t *poll, int status, int events)
 		break;
 	case STREAM_FLUSHING:
 		stream_flush(stream);
-		break;
-	case STREAM_DRAINING:
-		stream_drop_input(stream);
 		break;
 	case STREAM_CLOSED:
 	case STREAM_MOVING:

@@ -83,6 +83,7 @@ struct io_stream {
 	size_t kept_at;
 	struct io_hook input; /* waits for the share of `party` */
 	uint64_t party;
+	int poll_errno; /* a failure that waits likewise; or 0 */
 
 	struct timer idle_timer;
 	struct timer work_timer; /* connect, handshake, stall or linger */

@@ -64,9 +64,10 @@ void imap_cancel_init(struct imap_link *link)
 	timer_init(&link->cancel, check);
 }
 
+/* A login is not cancelled here, and thousands may wait for the throttle. */
 void imap_cancel_watch(struct imap_link *link)
 {
-	if (!timer_is_set(&link->cancel))
+	if (link->dialog.head.client.user_id && !timer_is_set(&link->cancel))
 		timer_set(timers_of(link), &link->cancel, CANCEL_CHECK_MS);
 }
 

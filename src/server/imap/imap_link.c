@@ -46,7 +46,9 @@ static void on_answered(struct mail_handle *handle, struct imap_ask *ask)
 {
 	struct imap_link *link = imap_link_of(handle->access);
 
-	if (imap_session_only_reads(link->dialog.session)) {
+	/* One change can wake all of a user's sessions. */
+	if (ask->kind == IMAP_ASK_SYNC ||
+	    imap_session_only_reads(link->dialog.session)) {
 		link->paced.run = paced_run;
 		link->paced_ask = ask;
 		pacer_run(&link->loop->pacer, &link->paced,

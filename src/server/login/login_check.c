@@ -29,6 +29,10 @@
 /* How often a waiting attempt checks whether its client or the node is gone. */
 #define WAIT_STEP_MS 250
 
+/* Thousands of them check less often, or they would keep the loops busy. */
+#define WAIT_STEPS_PER_MS 4
+#define WAIT_STEP_MAX_MS 4000
+
 enum {
 	TOKEN,
 	TAKE_TOKEN,
@@ -763,21 +767,43 @@ static struct flow_next bind_user(struct flow *flow)
 	return flow_end(flow, err);
 }
 
+static void paced(struct pacer_step *step)
+{
+	flow_resume(&container_of(step, struct check, pace)->request.flow,
+		    ERR_NONE);
+}
+
 static struct flow_next delay(struct flow *flow)
 {
 	struct check *check = flow->owner;
 	uint64_t now = now_ms(check);
 	uint64_t left_ms =
 		check->wait_until_ms > now ? check->wait_until_ms - now : 0;
+	bool pauses = left_ms > 0 && !is_abandoned(check);
+	uint64_t step_ms =
+		WAIT_STEP_MS +
+		login_guard_count_paused(guard_of(check),
+					 (int)pauses - (int)check->is_paused) /
+			WAIT_STEPS_PER_MS;
 
+	/* The pauses of a burst end together. */
+	if (check->is_paused && !pauses) {
+		check->is_paused = false;
+		check->pace.run = paced;
+		pacer_run(&check->request.loop->pacer, &check->pace,
+			  check->request.client);
+		return flow_wait(DELAY);
+	}
+	check->is_paused = pauses;
 	if (left_ms == 0 && check->refusal)
 		return flow_end(flow, check->refusal);
 	if (left_ms == 0)
 		return flow_go(flow, check->token_waits ? TOKEN : LOOK);
-	if (is_abandoned(check))
+	if (!pauses)
 		return flow_end(flow, ERR_UNAVAILABLE);
-	return flow_delay(flow, left_ms < WAIT_STEP_MS ? left_ms : WAIT_STEP_MS,
-			  DELAY);
+	if (step_ms > WAIT_STEP_MAX_MS)
+		step_ms = WAIT_STEP_MAX_MS;
+	return flow_delay(flow, left_ms < step_ms ? left_ms : step_ms, DELAY);
 }
 
 /* ---- the request ---- */

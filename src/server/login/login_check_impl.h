@@ -5,6 +5,7 @@
 #define SERVER_LOGIN_CHECK_IMPL_H
 
 #include "node/core/node.h"
+#include "server/conn/pacer.h"
 #include "server/login/login_external.h"
 #include "server/login/login_foreign.h"
 #include "server/login/login_groups.h"
@@ -69,6 +70,8 @@ struct check {
 	bool has_new_keys; /* they were just learned, and are yet to be read */
 
 	bool token_waits; /* the wait is before the check of the token */
+	bool is_paused;   /* login_guard_count_paused has counted it */
+	struct pacer_step pace;
 	uint64_t wait_until_ms;
 	enum err refusal; /* after the wait; ERR_NONE: the attempt goes on */
 };

@@ -38,6 +38,7 @@ struct login_guard {
 
 	struct task share_task;
 	atomic_bool is_posted;
+	atomic_int paused;
 
 	/* the main loop's */
 	struct timer share_timer;
@@ -204,6 +205,11 @@ void login_guard_leave(struct login_guard *guard, struct login_attempt *attempt,
 	lock(guard);
 	login_lanes_leave(&guard->lanes, &attempt->place, is_outage);
 	unlock(guard);
+}
+
+unsigned login_guard_count_paused(struct login_guard *guard, int change)
+{
+	return (unsigned)(atomic_fetch_add(&guard->paused, change) + change);
 }
 
 uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,

@@ -57,6 +57,10 @@ must_use enum err login_guard_enter(struct login_guard *guard,
 void login_guard_leave(struct login_guard *guard, struct login_attempt *attempt,
 		       bool is_outage);
 
+/* Counts an attempt that begins (1) or ends (-1) a pause. Returns how many
+ * pause. */
+unsigned login_guard_count_paused(struct login_guard *guard, int change);
+
 /* Before the password is checked: throttle_wait_ms. */
 uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
 			     const struct login_attempt *attempt);
