@@ -57,6 +57,34 @@ test_fuzz_fuzz_uidset_unpack_SOURCES = test/fuzz/fuzz_uidset_unpack.c
 test_fuzz_fuzz_uidset_unpack_LDADD = $(BASE_STACK)
 test_fuzz_fuzz_uidset_unpack_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+# logins, the account page and the monitor
+
+fuzz_node_rig = test/fuzz/node_rig.c test/fuzz/node_rig.h \
+	test/unit/cluster/scratch.c test/unit/cluster/scratch.h
+
+fuzz_programs += test/fuzz/fuzz_account_page
+test_fuzz_fuzz_account_page_SOURCES = test/fuzz/fuzz_account_page.c \
+	$(fuzz_node_rig)
+test_fuzz_fuzz_account_page_LDADD = $(MURDER_LIBS)
+test_fuzz_fuzz_account_page_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_monitor_routes
+test_fuzz_fuzz_monitor_routes_SOURCES = test/fuzz/fuzz_monitor_routes.c \
+	$(fuzz_node_rig)
+test_fuzz_fuzz_monitor_routes_LDADD = $(MURDER_LIBS)
+test_fuzz_fuzz_monitor_routes_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_source_reply
+test_fuzz_fuzz_source_reply_SOURCES = test/fuzz/fuzz_source_reply.c
+test_fuzz_fuzz_source_reply_LDADD = $(MURDER_LIBS)
+test_fuzz_fuzz_source_reply_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) \
+	-Wl,--wrap=io_http_wait
+
+fuzz_programs += test/fuzz/fuzz_throttle_notes
+test_fuzz_fuzz_throttle_notes_SOURCES = test/fuzz/fuzz_throttle_notes.c
+test_fuzz_fuzz_throttle_notes_LDADD = $(AUTH_STACK)
+test_fuzz_fuzz_throttle_notes_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # the REST API
 
 fuzz_programs += test/fuzz/fuzz_api_request
