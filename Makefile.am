@@ -26,7 +26,7 @@ EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format .clang-tidy \
 	test/skips test/tidy \
 	test/tidy_selftest test/tsan.supp test/upgrade test/upgrades \
 	test/MUTANTS.md \
-	test/corpus test/fuzz test/interop test/model test/mutants \
+	test/corpus test/fuzz test/interop test/limits test/model test/mutants \
 	test/scenario share/sample share/calendar CONTRIBUTING.md test/tables \
 	test/version
 

@@ -21,6 +21,7 @@ STAGES = {
     "fuzz": "each fuzz target for some seconds, from its corpus",
     "replay": "each fuzz target on its seeds, without clang and libFuzzer",
     "shipped": "the optimised build has no warning, and serves mail",
+    "limits": "one client at each limit does not delay another user",
     "scenario": "real daemons, through their protocols and murderctl",
     "shim": "the simulated power cut gives each allowed state and no other",
     "corpus": "the MIME parser against GMime, over a corpus",
@@ -35,6 +36,7 @@ STAGES = {
 
 THREADED = ("io", "node", "server")  # their code runs in several threads
 RACING = ("reused_names", "ldap_groups")  # scenarios that also run under TSan
+LIMITS_SAMPLE = ("handshakes", "long_logins+names_and_keywords")
 JEPSEN_SAMPLE = "append"  # the workload of the default run
 LONG_S = 10 * 60
 PACKAGE_S = 50 * 60  # three packages, debootstrap and six machines
@@ -161,6 +163,11 @@ def computing_tests():
                      ["build/sim"], slots=CORES)
     yield Script("replay", ["test/fuzz/replay"], ["build/replay"])
     yield Script("shipped", ["test/shipped"], ["build/shipped"], kind="shipped")
+    yield Script("limits/sample", ["test/limits/run", "table", *LIMITS_SAMPLE],
+                 DAEMON)
+    for part in ("single", "pairs"):
+        yield Script("limits/" + part, ["test/limits/run", part],
+                     ["build/shipped"], 4 * LONG_S, kind="shipped")
     yield Script("shim", ["test/shim/run"], DAEMON)
     yield Script("corpus", ["test/corpus/run"], DAEMON)
     for test in re.findall(r"^@test\ndef (\w+)",

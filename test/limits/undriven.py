@@ -1,0 +1,42 @@
+"""Why one account or one address cannot take a node to these limits."""
+
+REASONS = {
+    "Only the configuration, or a file that it names, reaches it.": """
+        DEFAULT_FOLDER_NAME_MAX IO_TLS_PAIRS_MAX PASSWD_FILE_MAX
+        SETTINGS_ENDPOINTS_MAX SIEVE_SCRIPT_MAX SITE_CHAIN_MAX SITE_GLOBAL_MAX
+        SQL_PARAMETERS_MAX LOGIN_PROXY_TTL""",
+    "It bounds what an administrator enters.": """
+        AUTH_HASH_MAX CONF_ENTRIES_MAX CONF_FILE_MAX CTL_DAV_FILE_MAX
+        DIRECTORY_BACKENDS_MAX DIRECTORY_BACKEND_CA_MAX PROFILE_FULL_NAME_MAX
+        ROSTERS_OF_USER_MAX ROSTER_NAME_MAX USER_FILE_MAX""",
+    "It bounds a command or page that only an administrator can use.": """
+        BACKUP_DOCUMENT_MAX DIRECTORY_MOVES_MAX HISTORY_POINTS
+        MAILGROUP_MOVE_MAILBOXES_MAX PEOPLE_RENAME_ROWS_MAX QUEUE_LIST_MAX
+        RECENT_EVENTS_MAX SESSIONS_LISTED_MAX UNEXPUNGE_LIST_MAX""",
+    "It bounds a migration, which an administrator starts.": """
+        COMPARISON_USERS_MAX DOWNLOAD_SCRIPTS_MAX MIGRATOR_READERS_MAX
+        OLD_VIEW_FOLDERS_MAX PULL_MESSAGES_MAX UIDLS_PARTS_MAX UIDLS_PART_MAX
+        UIDL_MAX""",
+    "It bounds the cluster's layout, or upkeep that no client can start.": """
+        BALANCE_MOVES_MAX COMPACTION_BACKLOG_MAX COMPACTION_BUFFER_MAX
+        DIRECTORY_GROUPS_MAX DIRECTORY_NODE_NAME_MAX IDENTITY_GROUPS_MAX_HERE
+        PEERS_MAX store.import_rate store.wal_keep""",
+    "It bounds what another server of the site sends.": """
+        FOREIGN_ACL_MAX FOREIGN_NAME_MAX RECORD_FIELD_MAX TOKEN_DOCUMENT_MAX""",
+    "It takes mailboxes on many backends, or many connections of the MTA.": """
+        FORWARD_BACKENDS_MAX FORWARD_CONNECTIONS_MAX PASS_WIRES_MAX""",
+    "The lanes and the throttle stop one address long before it.": """
+        EXTERNAL_WAITING_MAX IO_HTTP_WAITING_MAX LOGIN_BACKLOG_MAX
+        THROTTLE_NOTES_MAX""",
+    "Changes pile up only while an attendee's group is down.": """
+        DUTY_USER_BYTES_MAX DUTY_USER_MAX""",
+    "It bounds all users together; a quota stops one account before it.": """
+        store.fill_limit store.map_size store.space_min""",
+    "It is the wait for another server.": """
+        CONVERSATION_SILENCE_MS EXTERNAL_PAM_TIMEOUT_MS GATE_WAIT_MAX_MS
+        NODE_MOVED_WAIT_MS PASS_SILENCE_MS RELAY_SILENCE_MS REQUEST_PATIENCE_MS
+        SMTP_COMMAND_MS SMTP_DELIVERY_MS smtp.queue_lifetime""",
+    "It is a client's silence, which causes no work but one close.": """
+        HTTP_BODY_MS HTTP_HEAD_MS HTTP_IDLE_MS idle_timeout
+        limits.upload_timeout login.timeout proxy.timeout""",
+}
