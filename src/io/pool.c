@@ -28,6 +28,8 @@ struct io_pool {
 	struct list queue; /* and all below: under `lock` */
 	struct fair_queue logins;
 	struct fair_queue bulk;
+	struct list checks;    /* of struct turn: logins */
+	bool bulk_was_first;   /* in the last pick */
 	unsigned waiting;      /* tasks in all three */
 	unsigned running;      /* tasks */
 	unsigned running_bulk; /* of them */
@@ -49,7 +51,8 @@ struct io_pool {
 struct turn {
 	struct list link;
 	struct io_pool *pool;
-	uint64_t user; /* of bulk work */
+	uint64_t user; /* of bulk work; the client of a login */
+	bool is_login;
 	bool is_bulk;
 	bool is_aside;
 	bool is_stuck; /* it waits without a spare thread */
@@ -97,16 +100,34 @@ void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
 }
 
-/* The node's work and logins, in turn; NULL if neither waits. */
-static struct task *pool_pick_urgent(struct io_pool *pool)
+/* An imported hash can take seconds. */
+static bool has_other_threads(const void *arg, uint64_t client)
 {
-	bool login = !fair_queue_empty(&pool->logins) &&
+	const struct io_pool *pool = arg;
+	unsigned count = 0;
+
+	for (struct list *at = pool->checks.next; at != &pool->checks;
+	     at = at->next)
+		count += LIST_ENTRY(at, struct turn, link)->user == client;
+	return client != 0 && count > 0 && count >= pool->threads - 1;
+}
+
+/* The node's work and logins, in turn; NULL if neither waits. */
+static struct task *pool_pick_urgent(struct io_pool *pool, struct turn *turn)
+{
+	uint64_t client = 0;
+	bool login = fair_queue_skip(&pool->logins, has_other_threads, pool,
+				     &client) &&
 		     (pool->logins_next || list_empty(&pool->queue));
 	struct list *link;
 
 	pool->logins_next = !login;
-	if (login)
+	if (login) {
+		turn->user = client;
+		turn->is_login = true;
+		list_append(&pool->checks, &turn->link);
 		return fair_queue_take(&pool->logins);
+	}
 	link = list_take(&pool->queue);
 	return link ? LIST_ENTRY(link, struct task, link) : NULL;
 }
@@ -134,17 +155,20 @@ static struct task *pool_pick(struct io_pool *pool, struct turn *turn)
 	bool no_bulk =
 		!fair_queue_skip(&pool->bulk, is_held, pool, &turn->user) ||
 		(last && pool->running_bulk == pool->running);
-	bool bulk_first = !no_bulk && last && pool->running_bulk == 0;
-	struct task *task = bulk_first ? NULL : pool_pick_urgent(pool);
+	bool bulk_first = !no_bulk && last && pool->running_bulk == 0 &&
+			  !pool->bulk_was_first;
+	struct task *task = bulk_first ? NULL : pool_pick_urgent(pool, turn);
 
+	pool->bulk_was_first = bulk_first;
 	turn->is_bulk = !task && !no_bulk;
 	return turn->is_bulk ? fair_queue_take(&pool->bulk) : task;
 }
 
 static void turn_leave(struct io_pool *pool, struct turn *turn)
 {
-	if (turn->is_aside) {
+	if (turn->is_aside || turn->is_login)
 		list_remove(&turn->link);
+	if (turn->is_aside) {
 		pool->aside_count--;
 	} else {
 		pool->running--;
@@ -291,6 +315,7 @@ struct io_pool *io_pool_new(const char *name, unsigned threads)
 	list_init(&pool->queue);
 	fair_queue_init(&pool->logins);
 	fair_queue_init(&pool->bulk);
+	list_init(&pool->checks);
 	for (unsigned i = 0; i < threads; i++) {
 		(void)snprintf(thread_name, sizeof(thread_name),
 			       threads == 1 ? "%s" : "%s-%u", name, i);

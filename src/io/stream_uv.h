@@ -81,6 +81,9 @@ struct io_stream {
 	struct io_hook more;  /* next turn: input without a socket event */
 	struct buf kept;      /* input that was not taken, from kept_at on */
 	size_t kept_at;
+	struct io_hook input; /* waits for the share of `party` */
+	uint64_t party;
+	int poll_errno; /* a failure that waits likewise; or 0 */
 
 	struct timer idle_timer;
 	struct timer work_timer; /* connect, handshake, stall or linger */

@@ -11,7 +11,7 @@
 #include "base/sandbox/job.h"
 
 #define SANDBOX_CPU_MS 5000 /* of a job, besides sandbox_call.more_cpu_ms */
-#define SANDBOX_MEMORY_MAX (UINT64_C(512) << 20) /* of a worker */
+#define SANDBOX_MEMORY_MAX (512UL << 20) /* of a worker */
 #define SANDBOX_QUESTION_MAX ((size_t)1 << 20)
 
 struct sandbox_call {
