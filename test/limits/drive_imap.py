@@ -55,15 +55,40 @@ def many_mailboxes(site):
                     "NOTIFY SET STATUS " + notify("subtree %s")):
         site.reads(command % "tree/0")
         site.expect(not site.ok(command % "tree"), command)
-    site.expect(site.ok("RENAME tree other"), "RENAME")
+    site.expect(not site.ok("RENAME tree other"), "RENAME")
 
 
-@drives("ACL_MAX")
+@drives("RENAME_MAILBOXES_MAX")
+def large_rename(site):
+    site.fill()
+    site.batch([f"CREATE wide/{n}"
+                for n in range(LIMIT["RENAME_MAILBOXES_MAX"] - 1)])
+    site.expect(site.ok("RENAME wide wider"), "RENAME")
+    site.batch(["CREATE wider/more", "CREATE wider/still"])
+    site.expect(not site.ok("RENAME wider widest"), "RENAME")
+
+
+@drives("DELETED_QUOTAS_MAX")
+def deleted_mail(site):
+    site.node.ctl("user", "set", "ann", "--quota", "10M")
+    site.callback(site.node.ctl, "user", "set", "ann", "--quota", "100G")
+    ann, stored = site.node.imap("ann"), []
+    for _ in range(2 * LIMIT["DELETED_QUOTAS_MAX"]):
+        ann.create(site.box)
+        stored.append(ann.append(site.box, None, None,
+                                 b"\r\n" + b"a line\r\n" * (1 << 20))[0])
+        ann.delete(site.box)
+    site.expect((stored[0], stored[-1]) == ("OK", "NO"), stored)
+
+
+@drives("ACL_MAX COMMAND_WEIGHT_MAX TREE_WEIGHT_MAX")
 def long_acls(site):
     site.fill()
     grants = [f"SETACL {site.box} u{n} l" for n in range(LIMIT["ACL_MAX"] // 6)]
     site.expect(0 < site.batch(grants) < len(grants), "SETACL")
-    site.batch([f"CREATE {site.box}/{n}" for n in range(300)])
+    site.expect(not site.ok(f"CREATE {site.box}" + "/x" * 20), "deep CREATE")
+    site.expect(site.batch([f"CREATE {site.box}/{n}" for n in range(500)])
+                < 500, "CREATE")
     site.reads('LIST "" * RETURN (MYRIGHTS)')
     site.expect(site.ok(f"RENAME {site.box} shared", selects=False), "RENAME")
 

@@ -1,4 +1,4 @@
-"""Why one account or one address cannot take a node to these limits."""
+"""Why no driver takes a node to these limits."""
 
 REASONS = {
     "Only the configuration, or a file that it names, reaches it.": """
@@ -32,6 +32,15 @@ REASONS = {
         DUTY_USER_BYTES_MAX DUTY_USER_MAX""",
     "It bounds all users together; a quota stops one account before it.": """
         store.fill_limit store.map_size store.space_min""",
+    "Only a bug reaches it; sandbox.py and fatal_entries.py plant some.": """
+        CALENDAR_RESULT_MAX SANDBOX_CPU_MS SANDBOX_MEMORY_MAX SKIPS_MAX""",
+    "It takes several accounts, as in sandbox.py.": "IO_POOL_ASIDE_MAX",
+    "It bounds a whole domain, or its administrator.": """
+        DOMAIN_EXCESS_QUOTAS DOMAIN_MEMBERS_PER_USER DOMAIN_NAMES_PER_USER
+        quota.domain_users""",
+    "It has no driver yet, although one account can reach it.": """
+        ADOPTED_RENAMES_MAX CALENDAR_ADDRESS_MAX DELETED_QUOTAS_DELIVERY_MAX
+        EMAILS_BOUNDED_COPIES_MAX KEPT_QUOTAS_MAX TREE_DELETIONS_MAX""",
     "It is the wait for another server.": """
         CONVERSATION_SILENCE_MS EXTERNAL_PAM_TIMEOUT_MS GATE_WAIT_MAX_MS
         NODE_MOVED_WAIT_MS PASS_SILENCE_MS RELAY_SILENCE_MS REQUEST_PATIENCE_MS
