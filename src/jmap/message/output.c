@@ -16,7 +16,7 @@ void jmap_output_fini(struct jmap_output *output)
 
 bool jmap_output_charge(struct jmap_output *output, size_t bytes)
 {
-	if (bytes > output->left)
+	if (bytes > output->left || ++output->values > JMAP_OUTPUT_VALUES_MAX)
 		output->is_full = true;
 	else
 		output->left -= bytes;

@@ -11,9 +11,13 @@
 /* Counted for each string and member in addition to its text. */
 #define JMAP_OUTPUT_OVERHEAD 8
 
+/* Of one message: in memory, each takes up to 200 bytes. */
+#define JMAP_OUTPUT_VALUES_MAX 1500000
+
 /* Set `left` and zero the rest. */
 struct jmap_output {
 	size_t left;
+	size_t values;
 	bool is_full; /* the limit was exceeded; the JSON is incomplete */
 	struct mail_charsets charsets;
 	struct buf charset; /* of the last encoded word */

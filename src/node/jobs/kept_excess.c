@@ -147,7 +147,8 @@ static struct mailgroup_usage owner_excess(const struct node *node,
 					    share.messages);
 	}
 	if (excess.octets > 0 || excess.messages > 0)
-		LOG_WARN("destroying the oldest expunged messages of %s early: "
+		LOG_WARN("destroying expunged messages of %s early, those of "
+			 "the largest folders first: "
 			 "they take more than %d times its quota, and much of "
 			 "the free space (quota.account_bounds)",
 			 buf_cstr(&name), KEPT_QUOTAS_MAX);

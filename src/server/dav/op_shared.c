@@ -267,18 +267,22 @@ static enum err decide_put(struct dav_op *op)
 }
 
 /* An event that stays with its owner keeps the personal data of all users. */
-static bool must_copy_view(struct dav_op *op)
+static enum err decide_copy(struct dav_op *op)
 {
-	const struct dav_shared *s = op->shared;
+	struct dav_shared *s = op->shared;
 	const struct dav_view without_alarms = { .applies = true };
 	struct store_item bare = s->stored;
 
 	if (s->to.target.mailbox == op->found.target.mailbox ||
 	    (s->to.owner_id == op->found.owner_id &&
 	     DAV_ASK_OF(op, copy)->move))
-		return false;
+		return check_condition(op);
 	(void)apply_view(op, &without_alarms, &bare);
-	return bare.has_personal || !slice_eq(bare.data, s->stored.data);
+	if (bare.data_err == ERR_UNAVAILABLE || bare.data_err == ERR_CORRUPT)
+		return bare.data_err;
+	s->copies_view =
+		bare.has_personal || !slice_eq(bare.data, s->stored.data);
+	return check_condition(op);
 }
 
 static enum err decide(struct flow *flow)
@@ -307,8 +311,9 @@ static enum err decide(struct flow *flow)
 	    s->stored.resource.record.schedule_tag != 0)
 		return dav_refuse_meeting_copy(op);
 	s->needs_inner = true;
-	s->copies_view = op->ask->kind == DAV_ASK_COPY && must_copy_view(op);
-	return check_condition(op);
+	s->copies_view = false;
+	return op->ask->kind == DAV_ASK_COPY ? decide_copy(op)
+					     : check_condition(op);
 }
 
 /* ---- inner requests ---- */

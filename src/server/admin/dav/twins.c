@@ -174,7 +174,7 @@ static enum err examine(struct flow *flow)
 	    !itip_may_schedule(copy->text))
 		return ERR_NONE;
 	err = calendar_run(&call, &item);
-	s->yields = err || item.result.yes;
+	s->yields = !err && item.result.yes;
 	return err == ERR_UNAVAILABLE ? err : ERR_NONE;
 }
 

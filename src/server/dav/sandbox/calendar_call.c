@@ -203,6 +203,10 @@ size_t calendar_run_some(struct calendar_call *call,
 		.err = err == ERR_CANNOT ? ERR_CORRUPT : err,
 		.problem.text = CALENDAR_FAILED,
 	};
+	if (err != ERR_CANNOT)
+		items->result.problem = (struct vobject_problem){
+			.text = "the sandbox is not available"
+		};
 	return 1;
 }
 
