@@ -8,6 +8,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import dav_client
+import jmap_client
 import line_clients
 import murder
 from admin_client import Admin
@@ -35,6 +36,7 @@ def new_node(settings):
                        login='plain_without_tls = true; delay = "0s"; '
                              'timeout = "10m"; failures_per_user = 0;')
     dav_client.listening(line_clients.listening(node))
+    jmap_client.enable(node)
     for name in "auth", "socketmap", "policy", "monitor":
         setattr(node, name + "_port", port := murder.free_port())
         dav_client.configure(node, "listen = {",
