@@ -81,7 +81,8 @@ def deleted_mail(site):
     site.expect((stored[0], stored[-1]) == ("OK", "NO"), stored)
 
 
-@drives("ACL_MAX COMMAND_WEIGHT_MAX TREE_WEIGHT_MAX")
+@drives("ACL_MAX COMMAND_WEIGHT_MAX TREE_WEIGHT_MAX",
+        "acl.private_implicit_folders = false;")
 def long_acls(site):
     site.fill()
     grants = [f"SETACL {site.box} u{n} l" for n in range(LIMIT["ACL_MAX"] // 6)]
