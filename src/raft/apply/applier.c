@@ -275,13 +275,15 @@ static void cancel(struct command *command)
 }
 
 /* For tests: a bug that a command reaches with a word. */
-static void planted_bug(const struct command *command)
+static void planted_bug(const struct command *command unused_arg)
 {
+#ifdef ENABLE_FAULTS
 	static const char word[] = "CrashesApply";
 
 	if (TUNED(apply_bug, 0) && command->body.len > 0 &&
 	    memmem(command->body.data, command->body.len, word, strlen(word)))
 		PANIC("a planted bug");
+#endif
 }
 
 /* False: the transaction has failed. */
