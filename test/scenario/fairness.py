@@ -298,16 +298,19 @@ def searches_with_many_keys_take_turns():
 def long_commands_of_one_user_are_bounded_in_all():
     given("long", b"\r\n" + (b"a" * 998 + b"\r\n") * 1000, doublings=4)
     command = "UID FETCH %s1:* BODY.PEEK[]" % ("1," * 500000)
+    closing = "reason=memory_per_user action=close"
+    earlier = NODES[0].log_text().count(closing)
     clients, _ = stall(NODES[0], "long", command, 40)
-    NODES[0].await_log("reason=memory_per_user action=close")
+    NODES[0].await_log(closing)
     others_are_served(NODES[0])
     with connect(NODES[0], "long") as ordinary:
         ordinary.ok("FETCH 1:2 BODY.PEEK[]")
     heads = [client.sock.recv(5) for client in clients]
-    served = heads.count(b"* 1 F")
-    print("# %d of %d long commands are served" % (served, len(clients)))
-    assert 0 < served < len(clients), heads
-    assert served + heads.count(b"* BYE") == len(clients), heads
+    closed = NODES[0].log_text().count(closing) - earlier
+    print("# %d of %d long commands are ended" % (closed, len(clients)))
+    # Each holds over 4 MiB of the user's 128, and may end after its first line.
+    assert 0 < len(clients) - closed < 32, closed
+    assert set(heads) <= {b"* 1 F", b"* BYE"}, heads
     for client in clients:
         client.close()
     await_rest(NODES[0], PATIENCE_S)
