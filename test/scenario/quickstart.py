@@ -14,6 +14,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 
 import murder
 
@@ -66,14 +67,19 @@ class Copy:
         assert done.returncode == 0, (command, done.stdout, done.stderr)
         return done.stdout
 
-    def daemons(self):
-        """Processes of murderd that was built here."""
+    def processes(self, but=None):
+        """Of murderd that was built here, but not those of this name."""
         found = set()
         for path in glob.glob("/proc/[0-9]*/exe"):
             with contextlib.suppress(OSError):
-                if os.readlink(path) == self.folder + "/build/murderd":
+                name = Path(path).with_name("cmdline").read_bytes().strip(b"\0")
+                if (os.readlink(path) == self.folder + "/build/murderd"
+                        and name != but):
                     found.add(int(path.split("/")[2]))
         return found
+
+    def daemons(self):
+        return self.processes(but=b"murder-sandbox")
 
 
 @contextlib.contextmanager
@@ -122,7 +128,7 @@ def a_clone_becomes_a_cluster_in_one_command():
         assert tree.shell(fetch) == sample
 
         assert "n1 n2 n3" in tree.shell("./quickstart stop").decode()
-        assert not tree.daemons()
+        assert not tree.processes()
 
         for topology, count in OTHERS.items():
             start = "./quickstart --topology " + topology
@@ -138,7 +144,7 @@ def a_clone_becomes_a_cluster_in_one_command():
             assert "A %s cluster" % topology in tree.shell(
                 "./quickstart").decode()
             tree.shell("./quickstart stop")
-            assert not tree.daemons()
+            assert not tree.processes()
 
 
 if __name__ == "__main__":
