@@ -132,9 +132,8 @@ static struct task *pool_pick_urgent(struct io_pool *pool, struct turn *turn)
 	return link ? LIST_ENTRY(link, struct task, link) : NULL;
 }
 
-static bool is_held(const void *arg, uint64_t user)
+static unsigned count_aside(const struct io_pool *pool, uint64_t user)
 {
-	const struct io_pool *pool = arg;
 	unsigned count = 0;
 
 	for (struct list *at = pool->aside.next; at != &pool->aside;
@@ -143,9 +142,17 @@ static bool is_held(const void *arg, uint64_t user)
 
 		count += turn->is_bulk && turn->user == user;
 	}
-	return count >= (pool->aside_count < IO_POOL_ASIDE_MAX / 2
-				 ? IO_POOL_USER_ASIDE_MAX
-				 : 1);
+	return count;
+}
+
+static bool is_held(const void *arg, uint64_t user)
+{
+	const struct io_pool *pool = arg;
+
+	return count_aside(pool, user) >=
+	       (pool->aside_count < IO_POOL_ASIDE_MAX / 2
+			? IO_POOL_USER_ASIDE_MAX
+			: 1);
 }
 
 /* The task for a free thread; NULL if there is none that it may run. */
@@ -240,6 +247,20 @@ bool io_pool_step_aside(void)
 	may_stay = turn->is_aside || turn->is_stuck;
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
 	return may_stay;
+}
+
+bool io_pool_user_is_busy(void)
+{
+	const struct turn *turn = own_turn;
+	bool is_busy;
+
+	if (!turn || !turn->is_bulk)
+		return false;
+	MUST(pthread_mutex_lock(&turn->pool->lock) == 0);
+	is_busy =
+		count_aside(turn->pool, turn->user) > (unsigned)turn->is_aside;
+	MUST(pthread_mutex_unlock(&turn->pool->lock) == 0);
+	return is_busy;
 }
 
 /* Logins and bulk work take turns. */

@@ -72,6 +72,9 @@ void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
  */
 bool io_pool_step_aside(void);
 
+/* Has another task of the running task's user stepped aside? */
+bool io_pool_user_is_busy(void);
+
 /*
  * While `on`, IO_POOL_RELIEF_THREADS more threads run logins and bulk work, and
  * nothing else: the node's own work may have all others waiting for a sick

@@ -10,6 +10,8 @@ import planted
 from jmap_site import User, letter, refused, same
 from login_client import await_events, events
 from murder import ok
+from polling import until
+from sieve_site import Relay
 
 test = murder.Tests()
 NOTICE = "[The server cannot display this message]"
@@ -169,6 +171,23 @@ def a_large_answer_is_no_failure():
         assert email["bodyValues"]["1"]["value"] == text + "\n"
         with refused("requestTooLarge"):
             ann.get("Email", ids[1], fetchAllBodyValues=True)
+
+
+@test
+def a_bounce_goes_without_a_subject_that_breaks_its_job():
+    with Relay() as relay, Site(1, relay.setting, env=planted.ENV) as site:
+        relay.replies["RCPT", "no@c.test"] = "550 5.1.1 unknown"
+        ann = User(site[0], "a@b.test")
+        identity = ann.call("Identity/get")["list"][0]["id"]
+        for bug in planted.BUGS:
+            text = letter(f"=?gb18030?Q?=D6=D0charset-{bug}?=",
+                          "From: a@b.test\nTo: no@c.test\n")
+            ann.create("EmailSubmission", identityId=identity,
+                       emailId=ann.append("INBOX", text))
+            planted.reported(site[0], "bouncing", bug)
+        until(lambda: len(relay.to(ann.name)) == len(planted.BUGS))
+        assert "5.1.1 unknown" in str(relay.to(ann.name)[0])
+        relay.shutdown()
 
 
 if __name__ == "__main__" and murder.has_faults():

@@ -21,7 +21,8 @@
 #define FRAMES_MAX 48
 #define PATIENCE_S 3 /* for the disk and the unwinder */
 
-static const int fatal[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGSYS };
+static const int fatal[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL,
+			     SIGABRT, SIGSYS, SIGXCPU };
 
 /* tidy: allow globals: signal handlers belong to the process */
 static struct {
@@ -40,8 +41,10 @@ static struct slice text_or_empty(const char *text)
 /* The head comes first, as unwinding a damaged stack may fail. */
 static void write_record(int number, const struct in_hand *work)
 {
-	int fd = open(handler.path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC,
-		      0600);
+	int fd = handler.path[0]
+			 ? open(handler.path,
+				O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600)
+			 : -1;
 	char thread[SYS_THREAD_NAME_SIZE] = "";
 	struct crash_record record = {
 		.time_s = (uint64_t)time(NULL),
@@ -81,7 +84,7 @@ static void record_once(int number, const struct in_hand *work)
 
 static void on_crash(int number, siginfo_t *info, void *context unused_arg)
 {
-	bool is_fault = info->si_code > 0;
+	bool is_fault = info->si_code > 0 && number != SIGXCPU;
 	struct in_hand work = in_hand_get();
 	sigset_t own;
 

@@ -31,7 +31,7 @@ static const int harmless[] = {
 };
 
 /* Returns 0 or a negative errno. */
-static int filter_calls(void)
+static int filter_calls(bool traps_open)
 {
 	const struct scmp_arg_cmp no_code =
 		SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0);
@@ -60,6 +60,9 @@ static int filter_calls(void)
 	for (size_t i = 0; status == 0 && i < ARRAY_LEN(limited); i++)
 		status = seccomp_rule_add(filter, SCMP_ACT_ALLOW,
 					  limited[i].call, 1, limited[i].test);
+	if (status == 0 && traps_open)
+		status = seccomp_rule_add(filter, SCMP_ACT_TRAP,
+					  SCMP_SYS(openat), 0);
 	if (status == 0)
 		status = seccomp_load(filter);
 	seccomp_release(filter);
@@ -101,7 +104,7 @@ static void go_before_the_node(void)
 	MUST(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
 }
 
-void jail_enter(struct buf *warning)
+void jail_enter(bool traps_open, struct buf *warning)
 {
 	int status;
 
@@ -110,7 +113,7 @@ void jail_enter(struct buf *warning)
 	lower_limit(RLIMIT_CORE, 0);
 	lower_limit(RLIMIT_NOFILE, 0);
 	MUST(prctl(PR_SET_DUMPABLE, 0) == 0);
-	status = filter_calls();
+	status = filter_calls(traps_open);
 	if (status != 0)
 		buf_printf(warning, "cannot load a seccomp filter: %s",
 			   sys_text(-status));

@@ -6,7 +6,10 @@
 
 #include "base/buf.h"
 
-/* For good. If the kernel lacks a means, `warning` says so. */
-void jail_enter(struct buf *warning);
+/*
+ * For good. If the kernel lacks a means, `warning` says so. With `traps_open`,
+ * an attempt to open a file raises SIGSYS.
+ */
+void jail_enter(bool traps_open, struct buf *warning);
 
 #endif

@@ -41,6 +41,7 @@ enum ending {
 	ENDED_STALLED,
 	ENDED_MALFORMED,
 	ENDED_REFUSED,
+	ENDED_LACKING,
 	ENDED_UNWANTED,
 	ENDED_CROWDED,
 	ENDED_UNSTARTED,
@@ -57,6 +58,7 @@ static const struct {
 	[ENDED_STALLED] = { ERR_UNAVAILABLE, "stood still" },
 	[ENDED_MALFORMED] = { ERR_CANNOT, "gave an invalid result" },
 	[ENDED_REFUSED] = { ERR_CANNOT, "refused its input" },
+	[ENDED_LACKING] = { ERR_CANNOT, "needed a file" },
 	[ENDED_UNWANTED] = { ERR_CANCELLED, NULL },
 	[ENDED_CROWDED] = { ERR_UNAVAILABLE, NULL },
 	[ENDED_UNSTARTED] = { ERR_UNAVAILABLE, NULL },
@@ -74,7 +76,7 @@ struct attempt {
 	uint64_t first_cpu_ns; /* at the first look; 0: none yet */
 	uint64_t last_cpu_ns;
 	uint64_t stalled_ms;
-	bool is_demoted;
+	bool is_last; /* of its worker, which a long job may leave large */
 };
 
 static bool ask_host(struct job *job, struct slice question, struct buf *answer)
@@ -139,8 +141,8 @@ static void judge_progress(struct attempt *a)
 	if ((used_ms >= ASIDE_CPU_MS || a->stalled_ms > ASIDE_STALLED_MS) &&
 	    !io_pool_step_aside() && used_ms > CROWDED_CPU_MS)
 		a->broken = ENDED_CROWDED;
-	if (used_ms > DEMOTE_CPU_MS && !a->is_demoted) {
-		a->is_demoted = true;
+	if (used_ms > DEMOTE_CPU_MS && !a->is_last) {
+		a->is_last = true;
 		worker_demote(a->worker);
 	}
 	if (used_ms * 100 / CPU_PERCENT > SANDBOX_CPU_MS + a->call->more_cpu_ms)
@@ -177,6 +179,8 @@ static enum ending converse(struct attempt *a)
 	       sandbox_receive(&a->wire,
 			       call->result_max + SANDBOX_QUESTION_MAX, &head,
 			       heard)) {
+		if (head.type == WIRE_LACKING)
+			return ENDED_LACKING;
 		if (head.type != WIRE_QUESTION)
 			return take(a, head.type == WIRE_RESULT,
 				    buf_slice(heard));
@@ -219,7 +223,7 @@ static enum ending run_in(struct worker *worker, struct attempt *a)
 		.watched_ms = clock_mono_ms(io_clock()),
 	};
 	ending = converse(a);
-	if (ending == ENDED_WELL && !a->is_demoted)
+	if (ending == ENDED_WELL && !a->is_last)
 		worker_put(worker);
 	else if (bury(worker) && ending == ENDED_CRASHED)
 		ending = ENDED_KILLED;
@@ -235,9 +239,9 @@ static bool awaits_start(struct wire *wire)
 }
 
 /* NULL: the fault has been reported. */
-static struct worker *start(void)
+static struct worker *start(bool is_lean, bool is_demoted)
 {
-	struct worker *worker = worker_start();
+	struct worker *worker = worker_start(is_lean);
 	struct attempt a = { .wire.goes_on = awaits_start };
 	char fault[JOB_FAULT_SIZE];
 	struct wire_head head;
@@ -248,6 +252,8 @@ static struct worker *start(void)
 		job_failures_set_fault(slice_str(fault));
 		return NULL;
 	}
+	if (is_demoted)
+		worker_demote(worker);
 	a.wire.fd = worker->socket;
 	if (sandbox_receive(&a.wire, JOB_FAULT_SIZE, &head, &worker->heard)) {
 		job_failures_set_fault(buf_slice(&worker->heard));
@@ -260,15 +266,24 @@ static struct worker *start(void)
 
 /* An earlier job may have damaged a worker, so only a new one proves a crash.
  */
+static bool may_be_damage(const struct attempt *a, enum ending ending)
+{
+	return ending == ENDED_KILLED || ending == ENDED_STALLED ||
+	       (ending == ENDED_CRASHED && !a->call->is_trial);
+}
+
 static enum ending run_outside(struct attempt *a)
 {
-	struct worker *worker = worker_take();
-	enum ending ending = worker ? run_in(worker, a) : ENDED_KILLED;
+	bool is_demoted = io_pool_user_is_busy() && io_pool_step_aside();
+	struct worker *used = worker_take(is_demoted);
+	struct worker *worker = used ? used : start(true, is_demoted);
+	bool is_new = !used;
+	enum ending ending = worker ? run_in(worker, a) : ENDED_UNSTARTED;
 
-	if (ending != ENDED_KILLED && ending != ENDED_STALLED &&
-	    (ending != ENDED_CRASHED || a->call->is_trial))
+	if (ending != ENDED_LACKING && (is_new || !may_be_damage(a, ending)))
 		return ending;
-	worker = start();
+	(void)io_pool_step_aside();
+	worker = start(false, is_demoted);
 	return worker ? run_in(worker, a) : ENDED_UNSTARTED;
 }
 

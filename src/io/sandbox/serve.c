@@ -6,6 +6,7 @@
 #include <dlfcn.h>
 #include <glob.h>
 #include <link.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -17,6 +18,15 @@
 #include "io/sandbox/jail.h"
 #include "io/sandbox/wire.h"
 
+#define COMMON_MODULES                                                        \
+	"{BIG5*,CP125?,CP932,EUC-JP,GB18030,GBK,ISO8859-{1,2,15},KOI8-R,UHC," \
+	"UTF-16}"
+
+static bool is_lean(void)
+{
+	return secure_getenv(SANDBOX_LEAN) != NULL;
+}
+
 static int find_modules(struct dl_phdr_info *module, size_t size unused_arg,
 			void *arg)
 {
@@ -24,7 +34,8 @@ static int find_modules(struct dl_phdr_info *module, size_t size unused_arg,
 
 	if (!strstr(path, "/gconv/"))
 		return 0;
-	buf_printf(arg, "%.*s/*.so", (int)(strrchr(path, '/') - path), path);
+	buf_printf(arg, "%.*s/%s.so", (int)(strrchr(path, '/') - path), path,
+		   is_lean() ? COMMON_MODULES : "*");
 	return 1;
 }
 
@@ -34,7 +45,8 @@ void sandbox_load_charsets(void)
 	glob_t found = { 0 };
 
 	if (dl_iterate_phdr(find_modules, &pattern))
-		MUST(glob(buf_cstr(&pattern), GLOB_NOSORT, NULL, &found) == 0);
+		MUST(glob(buf_cstr(&pattern), GLOB_NOSORT | GLOB_BRACE, NULL,
+			  &found) == 0);
 	for (size_t i = 0; i < found.gl_pathc; i++)
 		(void)dlopen(found.gl_pathv[i], RTLD_LAZY);
 	globfree(&found);
@@ -62,6 +74,16 @@ static bool ask(struct job *job unused_arg, struct slice question,
 	       head.type == WIRE_ANSWER;
 }
 
+/* A failed open would make a rare charset look like an unknown one. */
+static void on_open(int number unused_arg)
+{
+	const struct wire_head head = { .type = WIRE_LACKING };
+
+	(void)!write(STDIN_FILENO, &head, sizeof(head));
+	/* tidy: allow _exit: this is a signal handler */
+	_exit(EXIT_FAILURE);
+}
+
 static bool begin(void)
 {
 	struct buf warning = { 0 };
@@ -71,7 +93,8 @@ static bool begin(void)
 	(void)prctl(PR_SET_NAME, SANDBOX_PROGRAM);
 	sha256(SLICE_NONE, &digest); /* OpenSSL loads its provider */
 	crash_handler_install("");
-	jail_enter(&warning);
+	(void)signal(SIGSYS, on_open);
+	jail_enter(is_lean(), &warning);
 	is_ready = say(WIRE_READY, buf_slice(&warning));
 	buf_fini(&warning);
 	return is_ready;

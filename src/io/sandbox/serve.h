@@ -9,8 +9,11 @@
 /* argv[0] of a worker, and its name in ps. */
 #define SANDBOX_PROGRAM "murder-sandbox"
 
+/* In the environment of a worker that loads only the common charsets. */
+#define SANDBOX_LEAN "MURDER_LEAN"
+
 /*
- * Loads all of the C library's charset modules. A converter that needs one must
+ * Loads the C library's charset modules. A converter that needs one must
  * be open, as that shows where they are.
  */
 void sandbox_load_charsets(void);

@@ -5,7 +5,7 @@
  *	worker  READY, with a warning or nothing
  *	node    JOB
  *	worker  QUESTION, any number of times; node: ANSWER or GIVE_UP
- *	worker  RESULT or FAILED
+ *	worker  RESULT, FAILED or LACKING
  */
 #ifndef IO_SANDBOX_WIRE_H
 #define IO_SANDBOX_WIRE_H
@@ -24,6 +24,7 @@ enum wire_type {
 	WIRE_GIVE_UP,
 	WIRE_RESULT,
 	WIRE_FAILED,
+	WIRE_LACKING, /* a lean worker has tried to open a file, and ends */
 };
 
 struct wire_head {

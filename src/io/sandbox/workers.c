@@ -41,13 +41,15 @@ static const char *const inherited[] = { "LD_LIBRARY_PATH=", "MURDER_TUNE=",
 					 "MURDER_MUTANT=" };
 
 /* Returns 0 or an errno. */
-static int spawn(const posix_spawn_file_actions_t *files, pid_t *pid_r)
+static int spawn(const posix_spawn_file_actions_t *files, bool is_lean,
+		 pid_t *pid_r)
 {
 	char name[] = SANDBOX_PROGRAM;
 	char heap[] = "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=1048576:"
 		      "glibc.malloc.trim_threshold=2097152";
 	char asan[] = "ASAN_OPTIONS=symbolize=0:quarantine_size_mb=16";
-	char *variables[ARRAY_LEN(inherited) + 3] = { heap, asan };
+	char lean[] = SANDBOX_LEAN "=1";
+	char *variables[ARRAY_LEN(inherited) + 4] = { heap, asan };
 	char *arguments[] = { name, NULL };
 	posix_spawnattr_t attributes;
 	size_t count = 2;
@@ -60,6 +62,7 @@ static int spawn(const posix_spawn_file_actions_t *files, pid_t *pid_r)
 				variables[count] = *at;
 		count += variables[count] != NULL;
 	}
+	variables[count] = is_lean ? lean : NULL;
 	/* These reach the whole group, while the node still needs workers. */
 	MUST(!sigemptyset(&blocked) && !sigaddset(&blocked, SIGTERM) &&
 	     !sigaddset(&blocked, SIGINT) && !sigaddset(&blocked, SIGHUP));
@@ -75,7 +78,7 @@ static int spawn(const posix_spawn_file_actions_t *files, pid_t *pid_r)
 	return status;
 }
 
-static int spawn_with(int socket, int errors, pid_t *pid_r)
+static int spawn_with(int socket, int errors, bool is_lean, pid_t *pid_r)
 {
 	posix_spawn_file_actions_t files;
 	int status = 0;
@@ -88,7 +91,7 @@ static int spawn_with(int socket, int errors, pid_t *pid_r)
 		status = posix_spawn_file_actions_addclosefrom_np(
 			&files, STDERR_FILENO + 1);
 	if (status == 0)
-		status = spawn(&files, pid_r);
+		status = spawn(&files, is_lean, pid_r);
 	(void)posix_spawn_file_actions_destroy(&files);
 	return status;
 }
@@ -101,7 +104,7 @@ static void close_both(int one, int other)
 		(void)close(other);
 }
 
-struct worker *worker_start(void)
+struct worker *worker_start(bool is_lean)
 {
 	const struct timeval wait = { .tv_usec = WORKER_WATCH_MS * 1000L };
 	int pair[2] = { -1, -1 };
@@ -116,7 +119,7 @@ struct worker *worker_start(void)
 	    pipe2(errors, O_CLOEXEC | O_NONBLOCK))
 		status = errno;
 	else
-		status = spawn_with(pair[1], errors[1], &pid);
+		status = spawn_with(pair[1], errors[1], is_lean, &pid);
 	close_both(pair[1], errors[1]);
 	if (status != 0) {
 		close_both(pair[0], errors[0]);
@@ -162,8 +165,9 @@ uint64_t worker_cpu_ns(const struct worker *worker)
 	return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
 }
 
-void worker_demote(const struct worker *worker)
+void worker_demote(struct worker *worker)
 {
+	worker->is_demoted = true;
 	(void)setpriority(PRIO_PROCESS, (id_t)worker->pid,
 			  worker->nice + NICER_BY);
 }
@@ -175,16 +179,19 @@ bool workers_exist(void)
 	return workers.exist;
 }
 
-struct worker *worker_take(void)
+struct worker *worker_take(bool is_demoted)
 {
 	int nice = getpriority(PRIO_PROCESS, 0);
 	struct worker *worker = NULL;
 
 	MUST(pthread_mutex_lock(&workers.lock) == 0);
 	for (struct list *at = workers.idle.prev;
-	     !worker && at != &workers.idle; at = at->prev)
-		if (LIST_ENTRY(at, struct worker, link)->nice == nice)
-			worker = LIST_ENTRY(at, struct worker, link);
+	     !worker && at != &workers.idle; at = at->prev) {
+		struct worker *idle = LIST_ENTRY(at, struct worker, link);
+
+		if (idle->nice == nice && idle->is_demoted == is_demoted)
+			worker = idle;
+	}
 	if (worker)
 		list_remove(&worker->link);
 	MUST(pthread_mutex_unlock(&workers.lock) == 0);
@@ -214,7 +221,8 @@ static struct worker *take_expired(uint64_t now_ms)
 	if (!list_empty(&workers.idle)) {
 		worker = LIST_ENTRY(workers.idle.next, struct worker, link);
 		if (now_ms >= worker->born_ms + LIFE_MS ||
-		    (workers.idle.prev != &worker->link &&
+		    ((workers.idle.prev != &worker->link ||
+		      worker->is_demoted) &&
 		     now_ms >= worker->used_ms + SURPLUS_IDLE_MS))
 			list_remove(&worker->link);
 		else

@@ -16,6 +16,7 @@ struct worker {
 	struct list link;
 	pid_t pid;
 	int nice; /* as inherited from the thread that started it */
+	bool is_demoted;
 	int socket;
 	int errors; /* its standard error */
 	uint64_t born_ms;
@@ -27,11 +28,11 @@ struct worker {
 /* False: sandbox_start was not called. */
 bool workers_exist(void);
 
-/* An idle one with this thread's priority; or NULL. */
-struct worker *worker_take(void);
+/* An idle one that was started with this thread's priority; or NULL. */
+struct worker *worker_take(bool is_demoted);
 
 /* A new process, which dies with this thread. NULL: see errno. */
-struct worker *worker_start(void);
+struct worker *worker_start(bool is_lean);
 
 /* It is idle again. */
 void worker_put(struct worker *worker);
@@ -46,6 +47,6 @@ int worker_end(struct worker *worker, struct buf *words);
 uint64_t worker_cpu_ns(const struct worker *worker);
 
 /* Lowers its priority, for good. */
-void worker_demote(const struct worker *worker);
+void worker_demote(struct worker *worker);
 
 #endif

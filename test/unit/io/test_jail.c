@@ -33,7 +33,7 @@ static long try_calls(void)
 	};
 	struct buf warning = { 0 };
 
-	jail_enter(&warning);
+	jail_enter(false, &warning);
 	for (size_t i = 0; i < ARRAY_LEN(calls); i++)
 		if (syscall(calls[i][0], calls[i][1], calls[i][2], calls[i][3],
 			    calls[i][4], 0L, 0L) != -1 ||
