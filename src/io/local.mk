@@ -13,6 +13,10 @@ src_io_libio_a_SOURCES = \
 	src/io/crash/crashes.h \
 	src/io/crash/handler.c \
 	src/io/crash/handler.h \
+	src/io/crash/oom.c \
+	src/io/crash/oom.h \
+	src/io/crash/watchdog.c \
+	src/io/crash/watchdog.h \
 	src/io/crew.c src/io/crew.h \
 	src/io/disk.c src/io/disk.h \
 	src/io/file_time.c src/io/file_time.h \

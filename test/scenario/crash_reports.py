@@ -99,4 +99,36 @@ def mail_is_split_in_the_sandbox_once_that_has_crashed_the_node():
                 deliver(node, harmful)
 
 
+@test
+def an_endless_loop_in_the_split_counts_as_a_crash():
+    harmful = b"Subject: mime-loops\r\n\r\n"
+    node = with_bug()
+    node.env["MURDER_TUNE"] += ",watchdog_ticks=3"
+    with node:
+        node.user("john")
+        for _ in range(TIMES):
+            with crashing(node, signal.SIGXCPU):
+                deliver(node, harmful)
+        assert deliver(node, harmful) == 250
+        assert "splitting" in await_trouble(node, "set_aside")["problem"]
+
+
+@test
+def a_kill_counts_if_the_oom_killer_has_acted():
+    with with_bug() as node:
+        mark = Path(node.data, "running")
+        for boot, number, count in (("another", signal.SIGKILL, 0),
+                                    ("", signal.SIGABRT, 1),
+                                    ("", signal.SIGKILL, 2)):
+            mark.write_text(boot + mark.read_text().replace("kill ", "kill 9"))
+            with crashing(node, number):
+                node.process.send_signal(number)
+            scrape.await_sample(node, "murder_recent_crashes", count)
+        node.stop()
+        assert not mark.exists()
+        node.start()
+        assert "out of memory" in await_trouble(node, "crashed")["problem"]
+        assert len(events(node, event="crashed")) == 2
+
+
 test.run()

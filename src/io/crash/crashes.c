@@ -14,6 +14,8 @@
 #include "base/log_event.h"
 #include "base/panic.h"
 #include "io/crash/handler.h"
+#include "io/crash/oom.h"
+#include "io/crash/watchdog.h"
 #include "io/sys.h"
 
 struct culprit {
@@ -123,7 +125,8 @@ static void log_record(const struct crash_record *record)
 	log_event_number(&event, "time", record->time_s);
 	log_event_text(&event, "release", record->release);
 	log_event_text(&event, "signal", record->signal);
-	log_event_text(&event, "thread", record->thread);
+	if (record->thread.len > 0)
+		log_event_text(&event, "thread", record->thread);
 	if (record->task.len > 0)
 		log_event_text(&event, "task", record->task);
 	if (record->step.len > 0)
@@ -137,10 +140,35 @@ static void log_record(const struct crash_record *record)
 	}
 }
 
-/* False: see errno. */
-static bool load(int fd)
+/* Unless the last process has recorded its own end. False: see errno. */
+static bool add_oom_kill(int fd, struct buf *text)
 {
-	bool is_intact = read_and_trim(fd, &crashes.text);
+	struct crash_record record;
+	struct slice rest = buf_slice(text);
+	char head[CRASH_HEAD_MAX];
+	bool is_explained = false;
+	size_t len;
+
+	while (crash_record_next(&rest, &record))
+		is_explained = !record.is_logged;
+	if (is_explained)
+		return true;
+	record = (struct crash_record){
+		.time_s = (uint64_t)time(NULL),
+		.release = SLICE_LIT(PACKAGE_VERSION),
+		.signal = SLICE_LIT("KILL"),
+		.task = SLICE_LIT("probably out of memory"),
+	};
+	len = crash_record_write_head(&record, head);
+	buf_add(text, head, len);
+	return pwrite(fd, head, len, (off_t)(text->len - len)) == (ssize_t)len;
+}
+
+/* False: see errno. */
+static bool load(int fd, bool was_killed)
+{
+	bool is_intact = read_and_trim(fd, &crashes.text) &&
+			 (!was_killed || add_oom_kill(fd, &crashes.text));
 	const struct crash_record *last;
 
 	read_records(buf_slice(&crashes.text));
@@ -155,17 +183,21 @@ static bool load(int fd)
 
 void crashes_watch(const char *data)
 {
+	bool was_killed = oom_take_mark(data);
 	struct buf path = { 0 };
 	int fd;
 
 	buf_printf(&path, "%s/crashes", data);
-	fd = open(buf_cstr(&path), O_RDWR | O_CLOEXEC);
-	if (fd >= 0 ? !load(fd) : access(buf_cstr(&path), F_OK) == 0)
+	fd = open(buf_cstr(&path),
+		  O_RDWR | O_CLOEXEC | (was_killed ? O_CREAT : 0), 0600);
+	if (fd >= 0 ? !load(fd, was_killed)
+		    : access(buf_cstr(&path), F_OK) == 0)
 		LOG_WARN("%s: %s; crashes may go uncounted", buf_cstr(&path),
 			 sys_text(errno));
 	if (fd >= 0)
 		(void)close(fd);
 	crash_handler_install(buf_cstr(&path));
+	watchdog_install();
 	buf_fini(&path);
 }
 

@@ -20,6 +20,7 @@
 #include "io/crash/crashes.h"
 #include "mail/mime.h"
 #include "mail/structure.h"
+#include "io/crash/watchdog.h"
 #include "node/bodies/courier_spread.h"
 
 /*
@@ -339,19 +340,23 @@ static void parser_feed(struct upload *upload, struct slice octets)
 	while (upload->mime && octets.len > 0) {
 		struct slice step = slice_first(octets, UPLOAD_PARSER_STEP);
 
+		watchdog_set();
 		mime_parser_feed(upload->mime, step);
 		if (mime_parser_memory(upload->mime) > UPLOAD_PARSER_MAX)
 			parser_end(upload);
 		octets = slice_from(octets, step.len);
 	}
+	watchdog_clear();
 	(void)in_hand_set(outer);
 }
 
 static void parser_finish(struct upload *upload)
 {
 	struct in_hand outer = in_hand_set(splitting);
-	const struct mime_part *root = mime_parser_finish(upload->mime);
+	const struct mime_part *root;
 
+	watchdog_set();
+	root = mime_parser_finish(upload->mime);
 	/* A larger one is made from the body whenever it is asked for. */
 	if (mail_structure_encode(root, MAIL_STRUCTURE_CACHED_MAX,
 				  &upload->structure) != ERR_NONE)
@@ -360,6 +365,7 @@ static void parser_finish(struct upload *upload)
 		mail_structure_set_id_form(&upload->structure,
 					   root->envelope->id_form);
 	parser_end(upload);
+	watchdog_clear();
 	(void)in_hand_set(outer);
 }
 

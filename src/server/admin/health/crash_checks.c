@@ -53,9 +53,10 @@ void check_crashed(const struct node *node,
 		return;
 	buf_printf(out,
 		   "murderd has crashed %u time%s in the last hour (last: "
-		   "SIG%.*s in thread %.*s",
-		   count, count == 1 ? "" : "s", SLICE_FMT(last->signal),
-		   SLICE_FMT(last->thread));
+		   "SIG%.*s",
+		   count, count == 1 ? "" : "s", SLICE_FMT(last->signal));
+	if (last->thread.len > 0)
+		buf_printf(out, " in thread %.*s", SLICE_FMT(last->thread));
 	if (last->task.len > 0)
 		buf_printf(out, ", %.*s", SLICE_FMT(last->task));
 	add_subject(node, &last->subject, out);
