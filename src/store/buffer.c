@@ -19,10 +19,13 @@
 
 /*
  * A hash table finds single rows. A bucket takes so many; if it is full, the
- * skip list is searched, so that no choice of keys makes lookups slow.
+ * skip list is searched, so that no choice of keys makes lookups slow. Only a
+ * large transaction makes the table grow.
  */
-#define BUCKETS 16384
-#define BUCKET_ROWS_MAX 8
+#define BUCKETS_FIRST 2048
+#define BUCKETS_GROWTH 8
+#define BUCKET_ROWS_MAX 7
+#define BUCKET_ROWS_MEAN 4 /* at which it grows */
 
 /*
  * Most new keys follow the previous key of the same mailbox. A finger keeps the
@@ -51,10 +54,8 @@ struct version {
 
 struct buffer_row {
 	version_list versions;
-	struct buffer_row *same_bucket; /* added before it */
 	uint16_t key_len;
 	uint8_t table;
-	uint8_t depth; /* in its bucket: 1 for the first row */
 	uint8_t levels;
 	uint8_t place;                       /* enum buffer_place */
 	_Atomic(struct buffer_row *) next[]; /* the key follows */
@@ -68,6 +69,20 @@ struct buffer_table {
 /* On each level, a row that is not above path[0], or NULL for the head. */
 struct finger {
 	struct buffer_row *path[FINGER_LEVELS];
+};
+
+/* A tag is a byte of the hash. It saves reading rows that have other keys. */
+struct bucket {
+	_Atomic uint8_t count;
+	uint8_t tags[BUCKET_ROWS_MAX];
+	struct buffer_row *rows[BUCKET_ROWS_MAX];
+};
+
+/* A reader may still use a smaller one, which has all rows that it can see. */
+struct hash_table {
+	struct hash_table *smaller;
+	size_t size; /* a power of two */
+	struct bucket buckets[];
 };
 
 struct buffer {
@@ -84,12 +99,34 @@ struct buffer {
 	uint32_t dice;
 	struct finger fingers[FINGERS];
 
-	_Atomic(struct buffer_row *) buckets[BUCKETS];
+	_Atomic(struct hash_table *) hash_table;
+	unsigned table_count;
 	struct buffer_table tables[];
 };
 
 #define FOLLOW(link) atomic_load_explicit(link, memory_order_acquire)
 #define LINK(link, to) atomic_store_explicit(link, to, memory_order_release)
+
+static struct hash_table *hash_table_new(struct hash_table *smaller)
+{
+	size_t size = smaller ? smaller->size * BUCKETS_GROWTH : BUCKETS_FIRST;
+	struct hash_table *hashed = mem_zalloc(
+		1, sizeof(*hashed) + size * sizeof(hashed->buckets[0]));
+
+	hashed->smaller = smaller;
+	hashed->size = size;
+	return hashed;
+}
+
+static void hash_tables_free(struct hash_table *hashed)
+{
+	while (hashed != NULL) {
+		struct hash_table *smaller = hashed->smaller;
+
+		mem_free(hashed);
+		hashed = smaller;
+	}
+}
 
 struct buffer *buffer_new(uint64_t base, unsigned table_count)
 {
@@ -97,6 +134,8 @@ struct buffer *buffer_new(uint64_t base, unsigned table_count)
 		1, sizeof(*buffer) + table_count * sizeof(buffer->tables[0]));
 
 	atomic_init(&buffer->references, 1);
+	atomic_init(&buffer->hash_table, hash_table_new(NULL));
+	buffer->table_count = table_count;
 	buffer->base = base;
 	buffer->dice = 0x9e3779b9;
 	return buffer;
@@ -114,6 +153,7 @@ void buffer_unref(struct buffer **bufferp)
 	*bufferp = NULL;
 	if (buffer == NULL || atomic_fetch_sub(&buffer->references, 1) > 1)
 		return;
+	hash_tables_free(FOLLOW(&buffer->hash_table));
 	arena_fini(&buffer->arena);
 	mem_free(buffer);
 }
@@ -212,24 +252,40 @@ struct buffer_row *buffer_seek_before(const struct buffer *buffer,
 	return before[0];
 }
 
-static size_t bucket_of(unsigned table, struct slice key)
+static uint64_t hash_of(unsigned table, struct slice key)
 {
-	return (xxh3(key) + table) % BUCKETS;
+	return xxh3(key) + table;
+}
+
+static uint8_t tag_of(uint64_t hash)
+{
+	return (uint8_t)(hash >> 56);
+}
+
+static struct bucket *bucket_of(struct hash_table *hashed, uint64_t hash)
+{
+	return &hashed->buckets[hash & (hashed->size - 1)];
 }
 
 struct buffer_row *buffer_find(const struct buffer *buffer, unsigned table,
 			       struct slice key)
 {
-	struct buffer_row *newest;
+	const struct bucket *bucket;
 	struct buffer_row *row;
+	uint64_t hash;
+	unsigned count;
 
 	if (FOLLOW(&buffer->tables[table].first[0]) == NULL)
 		return NULL;
-	newest = FOLLOW(&buffer->buckets[bucket_of(table, key)]);
-	for (row = newest; row != NULL; row = row->same_bucket)
-		if (row->table == table && slice_eq(buffer_row_key(row), key))
-			return row;
-	if (newest == NULL || newest->depth < BUCKET_ROWS_MAX)
+	hash = hash_of(table, key);
+	bucket = bucket_of(FOLLOW(&buffer->hash_table), hash);
+	count = FOLLOW(&bucket->count);
+	for (unsigned i = 0; i < count; i++)
+		if (bucket->tags[i] == tag_of(hash) &&
+		    bucket->rows[i]->table == table &&
+		    slice_eq(buffer_row_key(bucket->rows[i]), key))
+			return bucket->rows[i];
+	if (count < BUCKET_ROWS_MAX)
 		return NULL;
 	row = buffer_seek(buffer, table, key);
 	return row != NULL && slice_eq(buffer_row_key(row), key) ? row : NULL;
@@ -286,23 +342,42 @@ static unsigned pick_levels(struct buffer *buffer)
 	return levels;
 }
 
-static void bucket_add(struct buffer *buffer, struct buffer_row *row)
+static void bucket_add(struct hash_table *hashed, struct buffer_row *row)
 {
-	_Atomic(struct buffer_row *) *bucket =
-		&buffer->buckets[bucket_of(row->table, buffer_row_key(row))];
+	uint64_t hash = hash_of(row->table, buffer_row_key(row));
+	struct bucket *bucket = bucket_of(hashed, hash);
+	uint8_t count = FOLLOW(&bucket->count);
 
-	row->same_bucket = FOLLOW(bucket);
-	row->depth =
-		row->same_bucket ? (uint8_t)(row->same_bucket->depth + 1) : 1;
-	if (row->depth <= BUCKET_ROWS_MAX)
-		LINK(bucket, row);
+	if (count == BUCKET_ROWS_MAX)
+		return;
+	bucket->tags[count] = tag_of(hash);
+	bucket->rows[count] = row;
+	LINK(&bucket->count, (uint8_t)(count + 1));
+}
+
+/* `added` is in its skip list already. */
+static void hash_row(struct buffer *buffer, struct buffer_row *added)
+{
+	struct hash_table *hashed = FOLLOW(&buffer->hash_table);
+
+	if (buffer->rows <= hashed->size * BUCKET_ROWS_MEAN) {
+		bucket_add(hashed, added);
+		return;
+	}
+	hashed = hash_table_new(hashed);
+	for (unsigned i = 0; i < buffer->table_count; i++)
+		for (struct buffer_row *row =
+			     FOLLOW(&buffer->tables[i].first[0]);
+		     row != NULL; row = buffer_row_next(row))
+			bucket_add(hashed, row);
+	LINK(&buffer->hash_table, hashed);
 }
 
 static struct finger *finger_of(struct buffer *buffer, unsigned table,
 				struct slice key)
 {
-	return &buffer->fingers[bucket_of(table,
-					  slice_first(key, BUFFER_PREFIX)) %
+	return &buffer->fingers[hash_of(table,
+					slice_first(key, BUFFER_PREFIX)) %
 				FINGERS];
 }
 
@@ -384,8 +459,8 @@ struct buffer_row *buffer_add(struct buffer *buffer, unsigned table,
 		before[level] = row;
 	}
 	memcpy(finger->path, before, sizeof(finger->path));
-	bucket_add(buffer, row);
 	buffer->rows++;
+	hash_row(buffer, row);
 	return row;
 }
 

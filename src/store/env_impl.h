@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "store/checkpoint.h"
 #include "store/env.h"
+#include "store/pages/map_cursor.h"
 
 /* In front of the fields: version u8, xxh3-64 little-endian. */
 #define STORE_VALUE_HEAD 9
@@ -67,6 +68,7 @@ struct store_env {
 	struct store_gap *gaps[STORE_TABLES_MAX]; /* NULL: none is known */
 	MDB_txn *counter; /* the writer's snapshot; reads what a flush freed */
 	bool counter_is_open;
+	struct map_finder finders[STORE_TABLES_MAX]; /* of `writer` */
 	struct deaths *deaths;               /* of flushes; may be NULL */
 	struct store_compaction *compaction; /* that is copying, or NULL */
 	pthread_cond_t swap_ended;

@@ -41,12 +41,32 @@ static unsigned table_of(struct store_txn *txn, unsigned table)
 
 /* ---- single rows ---- */
 
+/* For the writer: LMDB's first row at or after the key, or NULL. */
+static const struct map_cursor *base_seek(struct store_txn *txn, unsigned table,
+					  struct slice key)
+{
+	struct map_finder *finder = &txn->env->finders[table_of(txn, table)];
+	int rc = map_finder_seek(finder, txn->env, txn->mdb, table, key);
+
+	return store_txn_found(txn, rc, finder->cursor.key) ? &finder->cursor
+							    : NULL;
+}
+
 static bool base_get(struct store_txn *txn, unsigned table, struct slice key,
 		     struct slice *value_r)
 {
 	struct map_cursor row;
-	int rc = map_find(txn->env, txn->mdb, table_of(txn, table), key, &row);
+	int rc;
 
+	if (txn->write) {
+		const struct map_cursor *next = base_seek(txn, table, key);
+
+		if (next == NULL || !slice_eq(next->key, key))
+			return false;
+		*value_r = next->value;
+		return true;
+	}
+	rc = map_find(txn->env, txn->mdb, table_of(txn, table), key, &row);
 	if (!store_txn_found(txn, rc, row.key))
 		return false;
 	*value_r = row.value;
@@ -97,21 +117,15 @@ static bool gap_has(const struct store_gap *gap, struct slice key)
 static enum buffer_place base_place(struct store_txn *txn, unsigned table,
 				    struct slice key)
 {
-	struct map_cursor cursor;
-	struct slice found;
-	int rc;
+	const struct map_cursor *next;
 
 	if (buffer_is_past_base(txn->buffer, table, key))
 		return BUFFER_PAST_BASE;
-	rc = map_cursor_open(&cursor, txn->env, txn->mdb, table_of(txn, table));
-	if (rc == 0)
-		rc = map_cursor_move(&cursor, MAP_SEEK, key);
-	map_cursor_close(&cursor);
-	found = cursor.key;
-	if (!store_txn_found(txn, rc, found) ||
-	    !slice_has_prefix(found, slice_first(key, BUFFER_PREFIX)))
+	next = base_seek(txn, table, key);
+	if (next == NULL ||
+	    !slice_has_prefix(next->key, slice_first(key, BUFFER_PREFIX)))
 		return BUFFER_PAST_BASE;
-	return slice_eq(found, key) ? BUFFER_IN_BASE : BUFFER_NOT_IN_BASE;
+	return slice_eq(next->key, key) ? BUFFER_IN_BASE : BUFFER_NOT_IN_BASE;
 }
 
 void merge_put(struct store_txn *txn, unsigned table, struct slice key,

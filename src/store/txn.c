@@ -237,11 +237,18 @@ static enum err writer_commit(struct store_env *env)
 	return ERR_NONE;
 }
 
+static void finders_close(struct store_env *env)
+{
+	for (unsigned i = 0; i < env->table_count; i++)
+		map_finder_close(&env->finders[i]);
+}
+
 /* Commits, unless `err` is set. */
 static enum err writer_end(struct store_txn *txn, enum err err)
 {
 	struct store_env *env = txn->env;
 
+	finders_close(env);
 	txn->mdb = NULL;
 	if (err == ERR_NONE)
 		err = writer_commit(env);
@@ -328,6 +335,7 @@ bool store_txn_pass_damage(struct store_txn *txn)
 	if (txn->err != ERR_CORRUPT || !store_env_is_damaged(env))
 		return false;
 	MUST(txn->write && txn->cursors == 0);
+	finders_close(env);
 	store_snapshots_reset(env);
 	store_gaps_forget(env);
 	txn->err = store_env_error(env, store_counter_begin(env),

@@ -64,6 +64,7 @@ static int search_at_end(const struct request *request)
 
 	if (rc == 0 && request->move == MAP_BEFORE)
 		return 0;
+	request->cursor->below = rc == 0 ? request->cursor->key : SLICE_NONE;
 	if (rc == MDB_NOTFOUND)
 		rc = check_listed(request->cursor);
 	return rc == 0 ? MDB_NOTFOUND : rc;
@@ -93,6 +94,7 @@ static int search(const struct request *request)
 		return rc;
 	if (request->move == MAP_FIND)
 		return MDB_NOTFOUND;
+	found.below = rc == 0 ? cursor->key : SLICE_NONE;
 	*cursor = found;
 	return mdb_cursor_get(cursor->mdb, &ignored[0], &ignored[1],
 			      rc == 0 ? MDB_NEXT : MDB_FIRST);
@@ -174,6 +176,43 @@ int map_find(const struct store_env *env, MDB_txn *txn, unsigned table,
 		rc = map_cursor_move(row_r, MAP_FIND, key);
 	map_cursor_close(row_r);
 	return rc;
+}
+
+static bool has_same_answer(const struct map_finder *finder, struct slice key)
+{
+	const struct map_cursor *cursor = &finder->cursor;
+
+	if (!finder->in_gap)
+		return finder->rc == 0 && slice_eq(key, cursor->key);
+	return slice_cmp(key, cursor->below) > 0 &&
+	       (finder->rc == MDB_NOTFOUND || slice_cmp(key, cursor->key) <= 0);
+}
+
+int map_finder_seek(struct map_finder *finder, const struct store_env *env,
+		    MDB_txn *txn, unsigned table, struct slice key)
+{
+	struct map_cursor *cursor = &finder->cursor;
+	int rc = 0;
+
+	if (!finder->is_open)
+		rc = map_cursor_open(cursor, env, txn, table);
+	else if (has_same_answer(finder, key))
+		return finder->rc;
+	if (rc == 0)
+		rc = map_cursor_move(cursor, MAP_SEEK, key);
+	finder->is_open = true;
+	finder->in_gap = rc != 0 || !slice_eq(key, cursor->key);
+	finder->rc = rc;
+	if (rc != 0 && rc != MDB_NOTFOUND)
+		map_finder_close(finder);
+	return rc;
+}
+
+void map_finder_close(struct map_finder *finder)
+{
+	if (finder->is_open)
+		map_cursor_close(&finder->cursor);
+	finder->is_open = false;
 }
 
 int map_stat(const struct store_env *env, MDB_txn *txn, unsigned table,

@@ -48,6 +48,20 @@ struct map_cursor {
 	struct slice key; /* of the current row, in the map */
 	struct slice value;
 	bool damaged; /* its checksum is wrong */
+
+	struct slice
+		below; /* after MAP_SEEK: the previous key, if it was read */
+};
+
+/*
+ * For many seeks in one snapshot. LMDB searches an open cursor's page first,
+ * and a key between the same two rows as the last one needs no search.
+ */
+struct map_finder {
+	struct map_cursor cursor;
+	int rc; /* of the last seek */
+	bool is_open;
+	bool in_gap; /* its key is absent, and above cursor.below */
 };
 
 /* The cursor may be closed even if opening has failed. */
@@ -62,6 +76,11 @@ int map_cursor_move(struct map_cursor *cursor, enum map_move move,
 /* One MAP_FIND. Leaves the row in `row_r`, which is closed. */
 int map_find(const struct store_env *env, MDB_txn *txn, unsigned table,
 	     struct slice key, struct map_cursor *row_r);
+
+/* As MAP_SEEK. A finder of all zeroes is closed, and opens itself. */
+int map_finder_seek(struct map_finder *finder, const struct store_env *env,
+		    MDB_txn *txn, unsigned table, struct slice key);
+void map_finder_close(struct map_finder *finder);
 
 /* As mdb_stat. */
 int map_stat(const struct store_env *env, MDB_txn *txn, unsigned table,
