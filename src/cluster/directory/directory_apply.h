@@ -25,7 +25,8 @@ struct directory_apply {
 	struct arena *arena;                /* until the command is done */
 	struct buf *scratch;                /* one row */
 	struct directory_counters counters; /* written back at the end */
-	uint32_t change_n; /* rows of the change table so far */
+	uint32_t change_n;     /* rows of the change table so far */
+	struct buf change_row; /* the next one, not yet written */
 };
 
 /* For directory_mailbox.named_ms. */
@@ -316,8 +317,8 @@ void directory_mailbox_remove(struct directory_apply *a,
 			      const struct directory_mailbox *mailbox);
 
 /*
- * The same for a rename: in between, the index of ACLs keeps the rows of
- * `old_acl`, which must not point into a table.
+ * The same for a rename: in between, the indexes keep the rows of the id and
+ * of `old_acl`, which must not point into a table.
  */
 void directory_mailbox_unlink(struct directory_apply *a,
 			      const struct directory_mailbox *mailbox);

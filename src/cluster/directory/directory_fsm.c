@@ -177,19 +177,35 @@ void directory_changes_missed(struct directory_apply *a)
 	directory_event(a, DIRECTORY_EVENT_MAILBOX, 0, SLICE_NONE);
 }
 
+static void write_change_row(struct directory_apply *a)
+{
+	struct store_key key;
+
+	if (a->change_row.len == 0)
+		return;
+	key = directory_change_key(a->at->index, a->at->position,
+				   a->change_n++);
+	store_put(a->txn, DIRECTORY_TABLE_CHANGE, store_key_slice(&key),
+		  ROW_VERSION, buf_slice(&a->change_row));
+	buf_clear(&a->change_row);
+	a->counters.changes++;
+	trim_changes(a);
+}
+
+/* A command's names share rows, which get no longer than one name can be. */
 static void add_change(struct directory_apply *a, struct slice name,
 		       uint64_t id, bool gone)
 {
-	struct store_key key = directory_change_key(
-		a->at->index, a->at->position, a->change_n++);
-	struct codec codec = row_begin(a->scratch);
+	uint32_t level = a->counters.feature_level;
 
-	codec_bytes(&codec, &name, FOREIGN_NAME_MAX);
-	if (level_has(a->counters.feature_level, FEATURE_GONE_NAMES))
-		codec_bool(&codec, &gone);
-	row_put(a->txn, DIRECTORY_TABLE_CHANGE, store_key_slice(&key), &codec);
-	a->counters.changes++;
-	trim_changes(a);
+	if (a->change_row.len + name.len > FOREIGN_NAME_MAX)
+		write_change_row(a);
+	row_want(a->txn, name.len <= FOREIGN_NAME_MAX);
+	pack_bytes(&a->change_row, name);
+	if (level_has(level, FEATURE_GONE_NAMES))
+		pack_u8(&a->change_row, gone);
+	if (!level_has(level, FEATURE_ACCOUNT_BOUNDS))
+		write_change_row(a);
 	directory_event(a, DIRECTORY_EVENT_MAILBOX, id, name);
 }
 
@@ -272,6 +288,8 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 	}
 	directory_counters_get(txn, &a.counters);
 	parts[command->kind - DIRECTORY_CREATE].apply(&a);
+	write_change_row(&a);
+	buf_fini(&a.change_row);
 	if (result_r->refusal == ERR_NONE) {
 		directory_counters_put(txn, &fsm->scratch, &a.counters);
 		xref_build_step(&a);

@@ -467,19 +467,24 @@ void directory_change_walk(struct directory_walk *walk, struct store_txn *txn,
 		   store_key_slice(&from));
 }
 
+/* A row may have several names. Each is taken off the cursor's value. */
 bool directory_change_next(struct directory_walk *walk,
 			   struct directory_change_name *change_r)
 {
+	struct slice *rest = &walk->cursor.value.fields;
+	bool in_row = walk->started && walk->cursor.valid && rest->len > 0;
 	struct slice key;
 	struct codec codec;
 
-	if (!walk_next(walk) ||
+	if ((!in_row && !walk_next(walk)) ||
 	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
 		return false;
 	codec_bytes(&codec, &change_r->name, FOREIGN_NAME_MAX);
 	change_r->gone = true;
 	if (codec.in.rest.len > 0) /* not before FEATURE_GONE_NAMES */
 		codec_bool(&codec, &change_r->gone);
+	*rest = codec.in.rest;
+	codec.in.rest = SLICE_NONE;
 	key = walk->cursor.key;
 	if (!store_key_take_u64(&key, &change_r->index))
 		codec_fail(&codec, ERR_SYNTAX);

@@ -326,6 +326,7 @@ static void add_difference(struct slice acl, struct slice other,
 				slice_set_add(&identifiers, twin.identifier);
 			found = slice_set_has(&identifiers, entry.identifier);
 		}
+		entry.rights = 0; /* the index has none */
 		if (!found)
 			acl_add_entry(&entry, out);
 	}
@@ -385,10 +386,8 @@ void directory_mailbox_unlink(struct directory_apply *a,
 	struct store_key name = directory_name_key(mailbox->name);
 
 	store_del(a->txn, DIRECTORY_TABLE_MAILBOX, store_key_slice(&name));
-	if (directory_mailbox_is_indexed(mailbox)) {
-		by_id_del(a, mailbox);
+	if (directory_mailbox_is_indexed(mailbox))
 		directory_uidvalidity_leave(a, mailbox);
-	}
 	directory_mailbox_gone(a, mailbox->name, mailbox->id);
 }
 
@@ -401,8 +400,10 @@ void directory_mailbox_insert(struct directory_apply *a,
 void directory_mailbox_remove(struct directory_apply *a,
 			      const struct directory_mailbox *mailbox)
 {
-	if (directory_mailbox_is_indexed(mailbox))
+	if (directory_mailbox_is_indexed(mailbox)) {
+		by_id_del(a, mailbox);
 		by_acl_del(a, mailbox->id, mailbox->acl);
+	}
 	directory_mailbox_unlink(a, mailbox);
 }
 
@@ -414,7 +415,10 @@ void directory_mailbox_set_acl(struct directory_apply *a,
 
 	mailbox->acl = acl;
 	mailbox->changed_index = a->at->index;
-	directory_mailbox_relink(a, mailbox, old_acl);
+	directory_mailbox_put(a->txn, a->scratch, mailbox);
+	if (directory_mailbox_is_indexed(mailbox))
+		by_acl_change(a, mailbox->id, old_acl, acl);
+	directory_mailbox_changed(a, mailbox->name, mailbox->id);
 }
 
 struct directory_mailbox

@@ -65,10 +65,10 @@ static struct slice new_name(struct directory_apply *a,
 {
 	if (!is_in_tree(r, name))
 		return arena_slice(a->arena, name);
-	name = slice_from(name, r->old_inbox.len);
-	return slice_str(arena_printf(a->arena, "%.*s%.*s",
-				      SLICE_FMT(r->new_inbox),
-				      SLICE_FMT(name)));
+	buf_clear(a->scratch);
+	buf_add_slice(a->scratch, r->new_inbox);
+	buf_add_slice(a->scratch, slice_from(name, r->old_inbox.len));
+	return arena_slice(a->arena, buf_slice(a->scratch));
 }
 
 /*
@@ -382,17 +382,40 @@ static void drop_subscription(struct directory_apply *a,
 	directory_user_put(a->txn, a->scratch, &user);
 }
 
-static void write_subscription(struct directory_apply *a,
-			       struct user_renaming *r,
-			       const struct subscription *old)
+static bool share_xref(const struct subscription *a,
+		       const struct subscription *b)
 {
-	struct slice name = new_name(a, r, old->name);
+	return a->user_id == b->user_id &&
+	       slice_eq(names_root(a->name), names_root(b->name));
+}
 
-	xref_unsubscribe(a->txn, old->user_id, old->name);
-	if (directory_is_subscribed(a->txn, old->user_id, name))
-		drop_subscription(a, r, old->user_id);
-	xref_subscribe(a->txn, old->user_id, name);
-	directory_event(a, DIRECTORY_EVENT_SUBSCRIPTION, old->user_id, name);
+/* Of those that share an entry in XREF, the last one updates it. */
+static void write_subscriptions(struct directory_apply *a,
+				struct user_renaming *r)
+{
+	const unsigned table = DIRECTORY_TABLE_SUBSCRIPTION;
+	const struct subscription *all = (const void *)r->subscriptions.data;
+	size_t count = r->subscriptions.len / sizeof(*all);
+
+	for (size_t i = 0; i < count; i++) {
+		uint64_t user = all[i].user_id;
+		struct slice name = new_name(a, r, all[i].name);
+		struct store_key from =
+			directory_subscription_key(user, all[i].name);
+		struct store_key to = directory_subscription_key(user, name);
+
+		if (directory_is_subscribed(a->txn, user, name))
+			drop_subscription(a, r, user);
+		if (i + 1 < count && share_xref(&all[i], &all[i + 1])) {
+			store_del(a->txn, table, store_key_slice(&from));
+			store_put(a->txn, table, store_key_slice(&to),
+				  ROW_VERSION, SLICE_NONE);
+		} else {
+			xref_unsubscribe(a->txn, user, all[i].name);
+			xref_subscribe(a->txn, user, name);
+		}
+		directory_event(a, DIRECTORY_EVENT_SUBSCRIPTION, user, name);
+	}
 }
 
 static void write_intents(struct directory_apply *a, struct user_renaming *r)
@@ -472,19 +495,13 @@ static void write_user(struct directory_apply *a, const struct user_renaming *r)
 
 static void write_all(struct directory_apply *a, struct user_renaming *r)
 {
-	struct subscription subscription;
 	uint64_t id;
 
 	for (size_t at = 0; at < r->mailboxes.len; at += sizeof(id)) {
 		memcpy(&id, r->mailboxes.data + at, sizeof(id));
 		write_mailbox(a, r, id);
 	}
-	for (size_t at = 0; at < r->subscriptions.len;
-	     at += sizeof(subscription)) {
-		memcpy(&subscription, r->subscriptions.data + at,
-		       sizeof(subscription));
-		write_subscription(a, r, &subscription);
-	}
+	write_subscriptions(a, r);
 	mark_namesake(a, r);
 	write_intents(a, r);
 	write_user(a, r);

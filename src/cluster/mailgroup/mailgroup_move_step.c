@@ -3,10 +3,12 @@
  * at the target (mailgroup_move.h). Each checks first, and then either refuses
  * or writes.
  */
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move_row.h"
 #include "cluster/mailgroup/schedule/duty.h"
+#include "raft/apply/meta.h"
 
 struct stepping {
 	struct mailgroup_apply *apply;
@@ -15,6 +17,8 @@ struct stepping {
 	struct mailgroup_move_row row;
 	struct mailgroup_more_result result;
 	struct buf members;
+	bool has_departed; /* `departed_root` needs no further departure */
+	uint64_t departed_root;
 };
 
 /* One walk is much cheaper than a seek for each. The list ends with 0. */
@@ -77,6 +81,17 @@ static void end_move(struct stepping *s)
 	mailgroup_move_row_put(s->apply, s->command.move, s->row);
 }
 
+/* Neither group knows the departures that the other has recorded. */
+static void note_departure(struct stepping *s, uint64_t root)
+{
+	if (s->has_departed && s->departed_root == root)
+		return;
+	mailgroup_note_departure(s->txn, s->apply->scratch, root, 0);
+	s->departed_root = root;
+	s->has_departed =
+		level_has(meta_feature_level(s->txn), FEATURE_ACCOUNT_BOUNDS);
+}
+
 /* A mailbox counts towards its root only in the group that serves it. */
 static void move_usage(struct stepping *s, uint64_t mailbox, bool arrives)
 {
@@ -91,8 +106,7 @@ static void move_usage(struct stepping *s, uint64_t mailbox, bool arrives)
 	if (arrives)
 		mailgroup_note_moved(s->txn, s->apply->scratch, mailbox,
 				     row.uidnext);
-	/* Neither group knows the departures that the other has recorded. */
-	mailgroup_note_departure(s->txn, s->apply->scratch, row.root, 0);
+	note_departure(s, row.root);
 	usage = (struct mailgroup_usage){ row.size, row.exists };
 	mailgroup_usage_add(s->apply, row.root, arrives ? &usage : &none,
 			    arrives ? &none : &usage);

@@ -127,24 +127,31 @@ static void build(struct foreign_shares *shares, struct store_txn *txn)
 	shares->building = false;
 }
 
-static void catch_up(struct foreign_shares *shares, struct store_txn *txn,
-		     uint64_t index)
+/* False: some changes are forgotten, or too many to read under the lock. */
+static bool add_changes(struct foreign_shares *shares, struct store_txn *txn)
 {
 	struct directory_change_name change;
 	struct directory_counters counters;
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
+	unsigned left = DIRECTORY_CHANGES_MAX;
 
 	directory_counters_get(txn, &counters);
-	if (shares->index == 0 || shares->index < counters.change_floor) {
+	if (shares->index == 0 || shares->index < counters.change_floor)
+		return false;
+	directory_change_walk(&walk, txn, shares->index);
+	for (; left > 0 && directory_change_next(&walk, &change); left--)
+		if (directory_mailbox_find(txn, change.name, &mailbox))
+			add_mailbox(shares, &mailbox);
+	directory_walk_end(&walk);
+	return left > 0;
+}
+
+static void catch_up(struct foreign_shares *shares, struct store_txn *txn,
+		     uint64_t index)
+{
+	if (!add_changes(shares, txn))
 		build(shares, txn);
-	} else {
-		directory_change_walk(&walk, txn, shares->index);
-		while (directory_change_next(&walk, &change))
-			if (directory_mailbox_find(txn, change.name, &mailbox))
-				add_mailbox(shares, &mailbox);
-		directory_walk_end(&walk);
-	}
 	shares->index = store_txn_error(txn) ? 0 : index;
 }
 

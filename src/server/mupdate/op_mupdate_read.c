@@ -181,13 +181,11 @@ static enum err run_find(struct flow *flow, struct store_txn *txn)
 
 /*
  * A place in the change table, as clients get it: a log index and how many of
- * its rows were told, as one entry may rename more mailboxes than an answer
+ * its names were told, as one entry may rename more mailboxes than an answer
  * holds. All of them: PLACE_WHOLE.
  */
 #define PLACE_BITS 20
 #define PLACE_WHOLE ((1u << PLACE_BITS) - 1)
-
-_Static_assert(DIRECTORY_CHANGES_MAX < PLACE_WHOLE, "rows of one index");
 
 static uint64_t place_of(uint64_t index, uint32_t rows)
 {
@@ -370,6 +368,8 @@ static enum err run_changes(struct flow *flow, struct store_txn *txn)
 	while (!full && changes_next(&changes, &change))
 		full = tell_change(op, txn, &change) || ++looked == ROWS_MAX;
 	directory_walk_end(&changes.walk);
+	if (changes.rows >= PLACE_WHOLE) /* no place can express it */
+		return ERR_STALE;
 	drop_repeated(op);
 	ask->index = place_of(changes.index, full ? changes.rows : PLACE_WHOLE);
 	ask->more = full;
