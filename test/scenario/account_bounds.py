@@ -140,6 +140,34 @@ def an_interrupted_removal_is_finished():
 
 
 @test
+def an_interrupted_undelete_is_rolled_back():
+    with murder.Node(env={"MURDER_CRASH_AT": "user_undelete_step:1"}) as node:
+        node.user("john")
+        node.user("kim")
+        kim = node.imap("kim")
+        ok(kim.create("top"))
+        ok(kim.setacl("top", "john", "lr"))
+        for number in range(450):
+            ok(kim.create(f"top/{number}"))
+        before = ok(node.imap("john").list())
+        node.ctl("user", "remove", "john")
+        assert node.run_ctl("mailbox", "undelete", "user.john").returncode != 0
+        assert node.process.wait() == 86
+        node.start({"MURDER_TUNE": "removal_stalled_ms=0"})
+        kim = node.imap("kim")
+        until(lambda: b"john" not in ok(kim.getacl("top"))[0])
+        assert len(node.ctl("user", "list")["users"]) == 1
+        node.verify()
+
+        node.stop()
+        del node.env["MURDER_CRASH_AT"]
+        node.start()
+        assert not node.ctl("mailbox", "undelete", "user.john")["not_restored"]
+        assert ok(node.imap("john").list()) == before
+        node.verify()
+
+
+@test
 def deleted_mail_and_uploads_are_summed_over_a_domain():
     node = murder.Node(env={"MURDER_TUNE": "domain_quota_ms=100"})
     with jmap_client.enable(with_api(node)):

@@ -106,6 +106,8 @@ enum err directory_forget_before(struct directory_apply *a, struct slice name)
 	bool more;
 	uint32_t count = find_lists(a, name, ids, &more);
 
+	if (undo_name_is_reserved(a->txn, name))
+		return ERR_INUSE;
 	if (count == 0 || !is_being_forgotten(a, name))
 		return ERR_NONE;
 	if (more)
@@ -230,7 +232,7 @@ static enum err add_user(struct directory_apply *a,
 		names_add_inbox(command->name, &inbox);
 	err = user_add_look(a, command, buf_slice(&inbox), &place);
 	place.root = id;
-	if (err == ERR_NONE)
+	if (err == ERR_NONE && !undo_is_returning(a->txn, id, command->name))
 		err = directory_forget_before(a, command->name);
 	if (err == ERR_NONE)
 		user_add_write(a, command, buf_slice(&inbox), &place);

@@ -114,6 +114,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/undo/losses.c \
 	src/cluster/directory/undo/mailboxes.c \
 	src/cluster/directory/undo/parked_rights.c \
+	src/cluster/directory/undo/returning.c \
 	src/cluster/directory/undo/rosters.c \
 	src/cluster/directory/undo/undo.h \
 	src/cluster/directory/undo/undo_apply.h \

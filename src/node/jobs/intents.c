@@ -12,11 +12,9 @@
  */
 #include "node/jobs/intents.h"
 
-#include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/acl_lookup.h"
-#include "cluster/directory/bounds/removal_progress.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/emails/emails_command.h"
@@ -28,13 +26,11 @@
 #include "raft/apply/slots.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "node/jobs/stalled_removals.h"
 
 #define INTENTS_RETRY_MS 5000   /* the next round, after a refusal */
 #define INTENTS_LOOK_MS 60000   /* for those whose time has not come yet */
 #define INTENTS_VISITS_MAX 2000 /* in one turn of the loop */
-
-/* The removal of a user is taken over after this time without a step. */
-#define REMOVAL_STALLED_MS 30000
 
 struct intents {
 	struct node *node;
@@ -45,14 +41,14 @@ struct intents {
 	bool busy;       /* a step is under way */
 	bool again;      /* woken meanwhile */
 	bool stopped;
-	uint64_t after;      /* this round has looked at all up to this id */
-	uint64_t after_user; /* and at the removals up to this one */
-	bool refused;        /* a step of this round */
-	uint64_t proposals;  /* so far */
+	uint64_t after;     /* this round has looked at all up to this id */
+	bool refused;       /* a step of this round */
+	uint64_t proposals; /* so far */
 	bool proposing;
 	struct intents_failure failing;
 	bool failed_again; /* in this round */
 	uint64_t warned;   /* the last intent whose late mail was logged */
+	struct stalled_removals removals;
 
 	/* the step under way */
 	struct directory_intent intent; /* without its slices */
@@ -112,7 +108,6 @@ static void fired(struct timer *timer)
 		return;
 	}
 	intents->after = 0;
-	intents->after_user = 0;
 	intents->refused = false;
 	intents->failed_again = false;
 	look(intents);
@@ -525,6 +520,12 @@ static void forget(struct intents *intents)
 	struct directory_user_forget command = { 0 };
 	enum err err;
 
+	/* The directory decides between a rollback and the undelete's next
+	 * step. */
+	if (intents->intent.step == UNDO_STEP_RETURNING) {
+		step_done(intents, 0, false);
+		return;
+	}
 	if (rest.len == 0) {
 		step_done(intents, 0, true);
 		return;
@@ -567,55 +568,6 @@ static void fence(struct intents *intents)
 	propose(intents, intents->intent.group, COMMAND_FENCE, err, fenced);
 }
 
-/* ---- removals of users whose proposer has failed ---- */
-
-/* Encodes the next step of one. */
-static bool find_removal(struct intents *intents, struct store_txn *txn)
-{
-	uint64_t stalled_ms = TUNED(removal_stalled_ms, REMOVAL_STALLED_MS);
-	uint64_t now_ms = node_time_ms(intents->node);
-	struct removal_progress progress;
-	struct directory_user user;
-
-	while (removal_progress_next(txn, intents->after_user, &progress)) {
-		intents->after_user = progress.user;
-		intents->refused = true;
-		if ((now_ms < progress.last_step_ms + stalled_ms &&
-		     progress.last_step_ms < now_ms + stalled_ms) ||
-		    !undo_user_find(txn, progress.user, &user))
-			continue;
-		return !directory_user_remove_encode(
-			&(struct directory_user_remove){
-				user.name, progress.keep_ms, true, user.id },
-			body_of(intents));
-	}
-	return false;
-}
-
-static void removed(struct proposal *proposal)
-{
-	struct intents *intents = proposal->owner;
-	struct directory_user_remove_result result;
-	struct buf body = { 0 };
-
-	if (proposal->err ||
-	    directory_user_remove_result(buf_slice(&proposal->result),
-					 &result) ||
-	    !result.more) {
-		look(intents);
-		return;
-	}
-	buf_add_slice(&body, buf_slice(&proposal->body));
-	*body_of(intents) = body;
-	propose(intents, 0, DIRECTORY_USER_REMOVE, ERR_NONE, removed);
-}
-
-static void finish_removal(struct intents *intents)
-{
-	intents->intent = (struct directory_intent){ .id = 0 };
-	propose(intents, 0, DIRECTORY_USER_REMOVE, ERR_NONE, removed);
-}
-
 /* ---- looking ---- */
 
 /*
@@ -631,8 +583,10 @@ static bool is_due(const struct node *node,
 	case DIRECTORY_INTENT_PURGE:
 		return intent->step != DIRECTORY_PURGE_WAIT ||
 		       now_ms >= intent->not_before_ms;
-	case DIRECTORY_INTENT_REROOT:
 	case DIRECTORY_INTENT_FORGET:
+		return intent->step != UNDO_STEP_RETURNING ||
+		       proposer_has_stalled(node, intent->since_ms);
+	case DIRECTORY_INTENT_REROOT:
 	case DIRECTORY_INTENT_FENCE:
 	case DIRECTORY_INTENT_RESTORE:
 	case DIRECTORY_INTENT_SHARE_SEEN:
@@ -662,8 +616,9 @@ static bool find_due(struct intents *intents, struct store_txn *txn)
 		if (intent.kind == DIRECTORY_INTENT_SHARE_SEEN)
 			share_seen_find(intents, txn, &intent);
 		found = is_due(intents->node, &intent, now);
-		/* The time may be confirmed soon, as after a start. */
-		if (!found && is_due(intents->node, &intent, unconfirmed))
+		/* Soon a proposer may stall, or the time be confirmed. */
+		if (!found && (intent.kind == DIRECTORY_INTENT_FORGET ||
+			       is_due(intents->node, &intent, unconfirmed)))
 			intents->refused = true;
 		intents->after = intent.id;
 	}
@@ -730,7 +685,6 @@ static void looked(struct read_index *read)
 	struct store_env *env = replica_env(node_directory(intents->node));
 	struct store_txn *txn;
 	bool found;
-	bool removes;
 
 	if (read->err || !env || store_read_begin(env, &txn)) {
 		intents->refused = true;
@@ -738,15 +692,14 @@ static void looked(struct read_index *read)
 		return;
 	}
 	found = may_work(intents->node) && find_due(intents, txn);
-	removes =
-		!found && may_work(intents->node) && find_removal(intents, txn);
+	if (!found && may_work(intents->node) &&
+	    stalled_removals_check(&intents->removals, txn))
+		intents->refused = true;
 	if (store_txn_error(txn))
-		found = removes = false;
+		found = false;
 	store_end(&txn);
 	if (found)
 		begin(intents);
-	else if (removes)
-		finish_removal(intents);
 	else if (intents->again)
 		look(intents);
 	else
@@ -783,6 +736,7 @@ struct intents *intents_new(struct node *node)
 
 	intents->node = node;
 	intents->home = io_loop_executor(node->main);
+	stalled_removals_init(&intents->removals, node);
 	timer_init(&intents->retry, fired);
 	proposal_init(&intents->proposal, intents->home, intents);
 	intents_wake(intents);
@@ -804,6 +758,7 @@ struct intents_failure intents_failing(const struct intents *intents)
 void intents_stop(struct intents *intents)
 {
 	intents->stopped = true;
+	intents->removals.stopped = true;
 	timer_stop(io_loop_timers(intents->node->main), &intents->retry);
 }
 
@@ -814,6 +769,7 @@ void intents_free(struct intents **intentsp)
 	*intentsp = NULL;
 	intents_stop(intents);
 	proposal_fini(&intents->proposal);
+	stalled_removals_fini(&intents->removals);
 	buf_fini(&intents->name);
 	buf_fini(&intents->ids);
 	buf_fini(&intents->identifiers);

@@ -15,6 +15,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/kept_excess.c \
 	src/node/jobs/kept_excess.h \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
+	src/node/jobs/stalled_removals.c src/node/jobs/stalled_removals.h \
 	src/node/jobs/audit_file.c src/node/jobs/audit_file.h \
 	src/node/jobs/body_audit.c src/node/jobs/body_audit.h \
 	src/node/jobs/group_audit.c src/node/jobs/group_audit.h \

@@ -39,6 +39,7 @@ struct record_step {
 	/* Change what exists. A plan sets it when it creates the object. */
 	bool overwrite;
 	bool with_credentials;
+	struct slice default_domain;
 
 	/* The next command */
 	uint16_t kind;

@@ -109,6 +109,9 @@ static enum err plan_user_restore(struct record_step *step,
 		return ERR_END;
 	if (undo_user_is_removed(step->txn, id))
 		restore.id = id;
+	restore.in_steps = restore.id != 0 &&
+			   undo_may_return_in_steps(step->txn, add->name,
+						    step->default_domain);
 	err = directory_user_add_encode(add, &body);
 	restore.add = buf_slice(&body);
 	if (!err)

@@ -8,6 +8,7 @@
  */
 #include "base/mem.h"
 #include "cluster/directory/roster.h"
+#include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
@@ -69,6 +70,8 @@ static enum err plan_next(struct admin_call *call, struct record_step *step)
 		step->body = admin_body(call);
 		step->source =
 			record_source_of(call->node, step->txn, call->args);
+		step->default_domain =
+			user_names_default_domain(call->node->settings);
 		err = plan(step);
 		if (err != ERR_END)
 			return err;

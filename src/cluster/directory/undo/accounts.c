@@ -173,6 +173,7 @@ static void welcome_back(struct directory_apply *a,
 	directory_user_put(a->txn, a->scratch, user);
 	undo_row_del(a, undo_key(UNDO_REMOVED, user->id));
 	undo_note_name(a, user->id, user->name);
+	undo_return_end(a, user->id, user->name);
 	undo_rights_return(a, user->id);
 }
 
@@ -189,6 +190,7 @@ static void user_undelete_fields(struct codec *codec,
 {
 	codec_var64(codec, &command->intent);
 	codec_bool(codec, &command->no_password);
+	codec_added_flag(codec, &command->in_steps);
 }
 
 DIRECTORY_CODEC_DEFINE(user_undelete)
@@ -207,6 +209,8 @@ static enum err undelete_check(struct directory_apply *a, struct undeletion *u)
 	if (directory_user_has_twin(a->txn, u->name) ||
 	    directory_mailbox_find(a->txn, u->intent.name, &mailbox))
 		return ERR_EXISTS;
+	if (undo_is_returning(a->txn, u->intent.root, u->name))
+		return ERR_NONE;
 	if (undo_is_forgetting(a->txn, u->intent.root, u->name))
 		return ERR_INUSE;
 	return directory_forget_before(a, u->name);
@@ -310,8 +314,10 @@ void directory_apply_user_undelete(struct directory_apply *a)
 	if (!err)
 		err = undelete_check(a, &u);
 	directory_refuse(a, err);
-	if (!err)
-		undelete_write(a, &u);
+	if (err ||
+	    (u.command.in_steps && undo_return_step(a, u.intent.root, u.name)))
+		return;
+	undelete_write(a, &u);
 }
 
 /* ---- USER_RESTORE ---- */
@@ -353,6 +359,7 @@ static void user_restore_fields(struct codec *codec,
 	codec_bool(codec, &command->inbox);
 	codec_bool(codec, &command->exists);
 	codec_bytes(codec, &command->add, COMMAND_MAX);
+	codec_added_flag(codec, &command->in_steps);
 	if (!roster_name_ok(command->cluster))
 		codec_fail(codec, ERR_INVALID);
 	codec_fail(codec, directory_user_add_decode(command->add, &add));
@@ -362,7 +369,7 @@ DIRECTORY_CODEC_DEFINE(user_restore)
 
 static enum err add_again(struct directory_apply *a,
 			  const struct directory_user_restore *command,
-			  struct directory_user_add *add)
+			  struct directory_user_add *add, bool *more_r)
 {
 	struct directory_user user;
 	struct undo_row removed;
@@ -378,8 +385,13 @@ static enum err add_again(struct directory_apply *a,
 			  &account))
 		add->group = (uint32_t)account.second;
 	former = arena_slice(a->arena, removed.bytes);
-	if (undo_is_forgetting(a->txn, command->id, former))
+	if (undo_is_forgetting(a->txn, command->id, former) &&
+	    !undo_is_returning(a->txn, command->id, add->name))
 		return ERR_INUSE;
+	*more_r = command->in_steps && slice_eq(former, add->name) &&
+		  undo_return_step(a, command->id, former);
+	if (*more_r)
+		return ERR_NONE;
 	err = directory_user_insert(a, add, command->inbox, command->id);
 	if (err || !directory_take_user(a, add->name, &user))
 		return err;
@@ -399,13 +411,16 @@ void directory_apply_user_restore(struct directory_apply *a)
 		directory_user_restore_decode(a->command->body, &command);
 	struct directory_user_add add;
 	struct directory_user user;
+	bool more = false;
 
 	if (!err)
 		err = directory_user_add_decode(command.add, &add);
 	if (!err && command.id != 0)
-		err = add_again(a, &command, &add);
+		err = add_again(a, &command, &add, &more);
 	else if (!err && !command.exists)
 		err = directory_user_insert(a, &add, command.inbox, 0);
+	if (more)
+		return;
 	if (!err && !directory_user_find(a->txn, add.name, &user))
 		err = ERR_NOTFOUND;
 	directory_refuse(a, err);

@@ -23,7 +23,7 @@ static struct store_key forgetting_prefix(struct slice name)
 	return undo_text_key(UNDO_FORGETTING, local);
 }
 
-static struct store_key forgetting_key(uint64_t id, struct slice name)
+struct store_key undo_forgetting_key(uint64_t id, struct slice name)
 {
 	struct store_key key = forgetting_prefix(name);
 
@@ -36,17 +36,17 @@ void undo_forgetting_set(struct directory_apply *a, uint64_t id,
 {
 	if (on)
 		undo_row_put(
-			a, forgetting_key(id, name),
+			a, undo_forgetting_key(id, name),
 			(struct undo_row){ a->counters.next_intent, 0, name });
 	else
-		undo_row_del(a, forgetting_key(id, name));
+		undo_row_del(a, undo_forgetting_key(id, name));
 }
 
 bool undo_is_forgetting(struct store_txn *txn, uint64_t id, struct slice name)
 {
 	struct undo_row row;
 
-	return undo_row_find(txn, forgetting_key(id, name), &row);
+	return undo_row_find(txn, undo_forgetting_key(id, name), &row);
 }
 
 /*
@@ -123,7 +123,7 @@ void undo_rights_park(struct directory_apply *a,
  * Apply has no Unicode tables and no default domain. Any two characters outside
  * ASCII may therefore be the same letter, and one name may lack the domain.
  */
-static bool may_be_alike(struct slice a, struct slice b)
+bool undo_may_be_alike(struct slice a, struct slice b)
 {
 	while (a.len > 0 && b.len > 0) {
 		uint32_t ignored;
@@ -153,7 +153,7 @@ static void park_denials(struct directory_apply *a,
 
 	while (acl_next(&deleted.acl, &entry))
 		if (entry.negative && !acl_is_word(entry.identifier) &&
-		    may_be_alike(entry.identifier, former) &&
+		    undo_may_be_alike(entry.identifier, former) &&
 		    (slice_eq_nocase(entry.identifier, former) ||
 		     !directory_user_has_twin(a->txn, entry.identifier)))
 			denial.rights |= entry.rights;
@@ -257,6 +257,37 @@ static bool add_entry(struct buf *acl, struct acl_entry entry)
 	return true;
 }
 
+/* False: the ACL is full. It may then have the denial without the grant. */
+static bool add_rights(struct buf *acl, struct slice user,
+		       const struct undo_row *rights)
+{
+	return add_entry(acl,
+			 (struct acl_entry){ user, true,
+					     rights->second & RIGHTS_ALL }) &&
+	       add_entry(acl, (struct acl_entry){ user, false,
+						  rights->first & RIGHTS_ALL });
+}
+
+void undo_rights_return_early(struct directory_apply *a, uint64_t mailbox_id,
+			      uint64_t user, struct slice name)
+{
+	struct directory_mailbox mailbox;
+	struct undo_row rights;
+	struct buf acl = { 0 };
+
+	if (!undo_row_find(a->txn, undo_pair_key(UNDO_RIGHTS, mailbox_id, user),
+			   &rights) ||
+	    !directory_mailbox_find_id(a->txn, mailbox_id, &mailbox))
+		return;
+	directory_keep_mailbox(a, &mailbox);
+	buf_add_slice(&acl, mailbox.acl);
+	if (add_rights(&acl, name, &rights)) {
+		directory_mailbox_set_acl(a, &mailbox, buf_slice(&acl));
+		drop(a, mailbox_id, user);
+	}
+	buf_fini(&acl);
+}
+
 /* Does nothing unless both exist. A denial returns even if `over_limit`. */
 static void unpark(struct directory_apply *a, uint64_t mailbox_id,
 		   uint64_t user_id, bool over_limit)
@@ -279,11 +310,7 @@ static void unpark(struct directory_apply *a, uint64_t mailbox_id,
 	}
 	directory_keep_mailbox(a, &mailbox);
 	buf_add_slice(&acl, mailbox.acl);
-	if (!add_entry(&acl,
-		       (struct acl_entry){ user.name, true,
-					   rights.second & RIGHTS_ALL }) ||
-	    !add_entry(&acl, (struct acl_entry){ user.name, false,
-						 rights.first & RIGHTS_ALL }))
+	if (!add_rights(&acl, user.name, &rights))
 		undo_report(a, UNDO_ACL_FULL, mailbox.name);
 	directory_mailbox_set_acl(a, &mailbox, buf_slice(&acl));
 	buf_fini(&acl);

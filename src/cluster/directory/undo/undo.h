@@ -16,6 +16,9 @@
 /* The step of a RESTORE intent whose messages keep their UIDs. */
 #define UNDO_STEP_SAME_UIDS 1
 
+/* The step of a FORGET intent that waits while the user's rights return. */
+#define UNDO_STEP_RETURNING 1
+
 /* ---- users by id ---- */
 
 /*
@@ -103,6 +106,14 @@ bool undo_loss_next(struct slice *payload, struct buf *out);
 /* ---- commands ---- */
 
 /*
+ * With `in_steps`, USER_UNDELETE and USER_RESTORE may return only the rights in
+ * so many ACLs. They then have this result, which lists no loss, and must be
+ * repeated.
+ */
+#define UNDO_RETURN_ACLS_MAX 200
+#define UNDO_RESULT_MORE SLICE_LIT("\0")
+
+/*
  * Brings back the account that was removed with the INBOX of this PURGE intent,
  * under its id and without mailboxes.
  *
@@ -112,6 +123,7 @@ bool undo_loss_next(struct slice *payload, struct buf *out);
 struct directory_user_undelete {
 	uint64_t intent;
 	bool no_password; /* nor rights as an administrator, proxy or server */
+	bool in_steps;
 };
 
 /*
@@ -127,6 +139,7 @@ struct directory_user_restore {
 	bool inbox;
 	bool exists;      /* add no user, only record who it is */
 	struct slice add; /* the body of a USER_ADD */
+	bool in_steps;
 };
 
 /*
@@ -159,6 +172,10 @@ struct directory_rights_park {
 	struct slice identifier;
 	uint64_t user;
 };
+
+/* For the proposer: may the user who gets this name return `in_steps`? */
+bool undo_may_return_in_steps(struct store_txn *txn, struct slice name,
+			      struct slice default_domain);
 
 /* Encoder and decoder of each command above. */
 DIRECTORY_CODEC(user_undelete);

@@ -19,12 +19,12 @@ static inline bool undo_is_on(const struct directory_apply *a)
 
 /* The first byte of a key. After the arrow: the fields of struct undo_row. */
 enum undo_kind {
-	UNDO_ACCOUNT = 'A',        /* user id -> INBOX id, group, name */
-	UNDO_FORGETTING = 'F',     /* local part, user id -> order, 0, name */
-	UNDO_ROSTER = 'G',         /* kind, name -> log index, time */
-	UNDO_NAME = 'N',           /* user id -> 0, 0, name */
-	UNDO_ORIGIN = 'O',         /* cluster, user id there -> user id here */
-	UNDO_RIGHTS = 'P',         /* mailbox id, user id -> granted, denied */
+	UNDO_ACCOUNT = 'A',    /* user id -> INBOX id, group, name */
+	UNDO_FORGETTING = 'F', /* local part, user id -> order, step, name */
+	UNDO_ROSTER = 'G',     /* kind, name -> log index, time */
+	UNDO_NAME = 'N',       /* user id -> 0, 0, name */
+	UNDO_ORIGIN = 'O',     /* cluster, user id there -> user id here */
+	UNDO_RIGHTS = 'P',     /* mailbox id, user id -> granted, denied */
 	UNDO_RIGHTS_BY_USER = 'Q', /* user id, mailbox id */
 	UNDO_REMOVED = 'R',        /* user id -> key version, 0, name */
 	UNDO_SAVED =
@@ -58,6 +58,9 @@ void undo_row_del(struct directory_apply *a, struct store_key key);
 bool undo_row_next(struct store_txn *txn, struct store_key prefix,
 		   uint64_t *number, struct undo_row *row_r);
 
+/* The next row of a walk of the table. */
+bool undo_row_step(struct directory_walk *walk, struct undo_row *row_r);
+
 /* Lets undo_user_find find the user. */
 void undo_note_name(struct directory_apply *a, uint64_t id, struct slice name);
 
@@ -86,6 +89,10 @@ void undo_account_release(struct directory_apply *a,
 void undo_forgetting_set(struct directory_apply *a, uint64_t id,
 			 struct slice name, bool on);
 bool undo_is_forgetting(struct store_txn *txn, uint64_t id, struct slice name);
+struct store_key undo_forgetting_key(uint64_t id, struct slice name);
+
+/* Could the two names be spellings of one user? */
+bool undo_may_be_alike(struct slice a, struct slice b);
 
 /*
  * A removed user's `identifier` is about to leave the mailbox's ACL. It is a
@@ -109,6 +116,10 @@ struct slice undo_rights_park_all(struct directory_apply *a,
 /* Puts a user's parked rights into the ACLs of the mailboxes that exist. */
 void undo_rights_return(struct directory_apply *a, uint64_t user);
 
+/* The same for one mailbox and a removed user, if the ACL has room. */
+void undo_rights_return_early(struct directory_apply *a, uint64_t mailbox_id,
+			      uint64_t user, struct slice name);
+
 /* Copies parked rights to the mailbox `to`; those of users who exist apply. */
 void undo_rights_copy(struct directory_apply *a, uint64_t from, uint64_t to);
 
@@ -119,6 +130,23 @@ void undo_denials_inherit(struct directory_apply *a, struct slice name,
 
 /* Deletes the parked rights in a mailbox. */
 void undo_rights_drop(struct directory_apply *a, uint64_t mailbox);
+
+/* ---- returning.c ---- */
+
+/*
+ * Returns some rights of a removed user, and sets the result. False: nothing is
+ * written, and the rest returns with the account. `name` is in the arena.
+ */
+bool undo_return_step(struct directory_apply *a, uint64_t user,
+		      struct slice name);
+
+/* Between the first step and undo_return_end, unless it is rolled back. */
+bool undo_is_returning(struct store_txn *txn, uint64_t user, struct slice name);
+void undo_return_end(struct directory_apply *a, uint64_t user,
+		     struct slice name);
+
+/* Could a user of this name get rights that steps have returned to another? */
+bool undo_name_is_reserved(struct store_txn *txn, struct slice name);
 
 /* ---- rosters.c ---- */
 

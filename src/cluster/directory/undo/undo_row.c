@@ -80,6 +80,18 @@ void undo_row_del(struct directory_apply *a, struct store_key key)
 	store_del(a->txn, DIRECTORY_TABLE_UNDO, store_key_slice(&key));
 }
 
+bool undo_row_step(struct directory_walk *walk, struct undo_row *row_r)
+{
+	struct codec codec;
+
+	if (!directory_walk_step(walk) ||
+	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
+		return false;
+	*row_r = (struct undo_row){ 0 };
+	row_fields(&codec, row_r);
+	return row_end(walk->txn, &codec);
+}
+
 bool undo_row_next(struct store_txn *txn, struct store_key prefix,
 		   uint64_t *number, struct undo_row *row_r)
 {
@@ -91,15 +103,14 @@ bool undo_row_next(struct store_txn *txn, struct store_key prefix,
 	store_key_u8(&from, 0);
 	directory_walk_begin(&walk, txn, DIRECTORY_TABLE_UNDO,
 			     store_key_slice(&prefix), store_key_slice(&from));
-	found = directory_walk_step(&walk);
+	found = undo_row_step(&walk, row_r);
 	if (found) {
 		struct slice rest = slice_from(walk.cursor.key, prefix.len);
 
 		found = row_want(txn, store_key_take_u64(&rest, number));
 	}
 	directory_walk_end(&walk);
-	store_key_u64(&prefix, *number);
-	return found && undo_row_find(txn, prefix, row_r);
+	return found;
 }
 
 void undo_note_name(struct directory_apply *a, uint64_t id, struct slice name)

@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "base/printable.h"
 #include "base/unicode.h"
@@ -21,6 +22,7 @@
 #include "dav/port.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
+#include "node/core/user_names.h"
 #include "node/jobs/upkeep.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/dav/twins.h"
@@ -81,7 +83,8 @@ struct job {
 	uint64_t first_index; /* log indexes of our commands */
 	uint64_t last_index;
 
-	size_t twins; /* of the losses: meetings of other calendars */
+	bool in_steps; /* the owner's rights may return so */
+	size_t twins;  /* of the losses: meetings of other calendars */
 
 	const char *warning;
 	json_t *freed;    /* bytes, if the sweep has run */
@@ -398,17 +401,30 @@ static struct flow_next owner_added(struct flow *flow)
 	return flow->err ? admin_refuse_command(flow) : flow_go(flow, BIND);
 }
 
+static enum err choose_steps(struct flow *flow, struct store_txn *txn)
+{
+	struct job *job = admin_state(flow);
+
+	job->in_steps = undo_may_return_in_steps(
+		txn, buf_slice(&job->owner),
+		user_names_default_domain(flow->node->settings));
+	return ERR_NONE;
+}
+
 static struct flow_next undelete_account(struct flow *flow)
 {
 	struct admin_call *call = flow->owner;
 	struct job *job = admin_state(flow);
+	enum err err = flow_read(flow, 0, choose_steps);
 	const struct directory_user_undelete command = {
 		.intent = job->chosen[0].intent,
 		.no_password = admin_text_or_none(call, "no-password").len > 0,
+		.in_steps = job->in_steps,
 	};
-	enum err err =
-		directory_user_undelete_encode(&command, flow_command(flow));
 
+	if (!err)
+		err = directory_user_undelete_encode(&command,
+						     flow_command(flow));
 	set_target(job);
 	return flow_propose(flow, 0, DIRECTORY_USER_UNDELETE, err,
 			    ACCOUNT_BACK);
@@ -432,6 +448,10 @@ static struct flow_next account_back(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
 
+	if (!flow->err && slice_eq(flow_result(flow), UNDO_RESULT_MORE)) {
+		CRASH_POINT("user_undelete_step");
+		return flow_go(flow, ACCOUNT);
+	}
 	job->idle_ms += WAIT_LOOK_MS;
 	if (flow->err == ERR_INUSE && job->idle_ms < WAIT_IDLE_MS &&
 	    !flow->node->stopping) /* the removal is still under way */

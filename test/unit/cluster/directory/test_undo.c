@@ -392,3 +392,96 @@ Test(undo, verify_notices_a_lost_row)
 		dir_expect_rows_verified(&d, DIRECTORY_TABLE_UNDO, kinds[i]);
 	dir_expect_rows_verified(&d, DIRECTORY_TABLE_INTENT, "");
 }
+
+/* ---- rights that return in steps ---- */
+
+#define LAST_FOLDER FOLDER ".last"
+
+static void remove_ann_with_many_rights(void)
+{
+	char name[32];
+
+	OK(dir_set_acl(&d, FOLDER, "ann", "i", ACL_REPLACE));
+	for (unsigned i = 0; i < 2 * UNDO_RETURN_ACLS_MAX; i++) {
+		(void)snprintf(name, sizeof(name), FOLDER ".%u", i);
+		cr_assert_eq(dir_create(&d, name), ERR_NONE);
+	}
+	OK(dir_create(&d, LAST_FOLDER));
+	remove_user("ann", "ann");
+	cr_assert_not(undo_may_return_in_steps(machine_ask(&d.m),
+					       SLICE_LIT("ann"), SLICE_NONE));
+	dir_raise_level(&d, feature_level(FEATURE_ACCOUNT_BOUNDS));
+}
+
+static bool undelete_step(void)
+{
+	OK(APPLY(USER_UNDELETE, user_undelete, .intent = intent_of("user.ann"),
+		 .in_steps = true));
+	return slice_eq(machine_payload(&d.m), UNDO_RESULT_MORE);
+}
+
+static bool lists_ann(const char *folder)
+{
+	return acl_has_identifier(dir_mailbox(&d, folder).acl,
+				  SLICE_LIT("ann"));
+}
+
+Test(undo, an_account_returns_after_all_its_denials)
+{
+	remove_ann_with_many_rights();
+	cr_assert(undelete_step());
+	cr_assert(lists_ann(FOLDER) && !lists_ann(LAST_FOLDER));
+	/* A late command of the removal parks some again. */
+	OK(APPLY(RIGHTS_PARK, rights_park, SLICE_LIT("ann"), ann));
+	cr_assert(undelete_step());
+	cr_assert_eq(dir_user_of(&d, "ann").id, 0);
+	cr_assert_not(undelete_step());
+	cr_assert_eq(dir_user_of(&d, "ann").id, ann);
+	cr_assert(!reads("ann") && lists_ann(LAST_FOLDER));
+	cr_assert_eq(intent_of("ann"), 0);
+}
+
+Test(undo, no_namesake_gets_the_rights_of_an_interrupted_undelete)
+{
+	remove_ann_with_many_rights();
+	cr_assert(undelete_step());
+	GIVES(ERR_INUSE, dir_user(&d, "ann", 0));
+	GIVES(ERR_INUSE, dir_user(&d, "ANN@default.test", 0));
+	GIVES(ERR_INUSE,
+	      APPLY(USER_RENAME, user_rename, SLICE_LIT("bob"),
+		    SLICE_LIT("ann"), .id = dir_user_of(&d, "bob").id));
+	GIVES(ERR_INUSE, restore_user("anna", ann));
+	add_user("anne");
+
+	OK(APPLY(INTENT_STEP, intent_step, .id = intent_of("ann"),
+		 .from = UNDO_STEP_RETURNING));
+	GIVES(ERR_INUSE, undelete_user("user.ann"));
+	GIVES(ERR_INUSE, dir_user(&d, "Ann", 0));
+	OK(APPLY(RIGHTS_PARK, rights_park, SLICE_LIT("ann"), ann));
+	end_intent("ann");
+	cr_assert_not(lists_ann(FOLDER));
+	add_user("ann@default.test");
+	cr_assert_not(undo_may_return_in_steps(machine_ask(&d.m),
+					       SLICE_LIT("ann"),
+					       SLICE_LIT("default.test")));
+	OK(undelete_user("user.ann"));
+	cr_assert_not(reads("ann"));
+}
+
+Test(undo, a_restore_returns_rights_in_steps)
+{
+	const struct directory_user_add add = { .name = SLICE_LIT("ann") };
+	struct buf body = { 0 };
+
+	remove_ann_with_many_rights();
+	OK(directory_user_add_encode(&add, &body));
+	for (unsigned i = 0; i < 3; i++) {
+		cr_assert_eq(dir_user_of(&d, "ann").id, 0);
+		OK(APPLY(USER_RESTORE, user_restore, .cluster = CLUSTER,
+			 .id = ann, .add = buf_slice(&body), .in_steps = true));
+	}
+	cr_assert_eq(dir_user_of(&d, "ann").id, ann);
+	cr_assert(!reads("ann") && lists_ann(LAST_FOLDER));
+	cr_assert_eq(intent_of("ann"), 0);
+	buf_fini(&body);
+}
