@@ -24,17 +24,22 @@ static void published(void *arg, const struct directory_event *events,
 	d->published = (unsigned)count;
 }
 
-void dir_open_as(struct dir *d, const char *name)
+void dir_open_sized(struct dir *d, const char *name, uint64_t map_size)
 {
 	struct directory_member n1;
 
 	memset(d, 0, sizeof(*d));
 	directory_fsm_init(&d->fsm, published, d);
-	machine_open(&d->m, &d->fsm.fsm, MACHINE_MAP);
+	machine_open(&d->m, &d->fsm.fsm, map_size);
 	n1 = dir_new_member(name, 1);
 	cr_assert_eq(dir_member_add(d, &n1), ERR_NONE);
 	dir_group(d, 100);
 	dir_group(d, 100);
+}
+
+void dir_open_as(struct dir *d, const char *name)
+{
+	dir_open_sized(d, name, MACHINE_MAP);
 }
 
 void dir_open(struct dir *d)

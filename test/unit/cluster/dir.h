@@ -20,6 +20,7 @@ struct dir {
 /* With a member n1 that has groups 1 and 2, of equal weight. */
 void dir_open(struct dir *d);
 void dir_open_as(struct dir *d, const char *name); /* the member's */
+void dir_open_sized(struct dir *d, const char *name, uint64_t map_size);
 
 /* Verifies, then closes. */
 void dir_close(struct dir *d);

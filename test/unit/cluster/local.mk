@@ -65,6 +65,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/plan/test_welcome.c \
 	test/unit/cluster/scratch.c test/unit/cluster/scratch.h \
 	test/unit/cluster/test_bounds.c \
+	test/unit/cluster/test_costs.c \
 	test/unit/cluster/test_damage.c \
 	test/unit/cluster/test_determinism.c \
 	test/unit/cluster/test_limits.c \
