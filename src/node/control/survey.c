@@ -178,11 +178,29 @@ bool survey_group(const struct node *node, uint32_t group,
 	return true;
 }
 
+bool survey_lacks_voters(const struct directory_group *group,
+			 const enum survey_state *states)
+{
+	unsigned voters = 0;
+	unsigned running = 0;
+	bool parked = false;
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		if (group->replicas[i].role != DIRECTORY_REPLICA_VOTER)
+			continue;
+		voters++;
+		running += states[i] == SURVEY_RUNNING;
+		parked |= states[i] == SURVEY_PARKED;
+	}
+	return parked && running <= voters / 2;
+}
+
 bool survey_is_halted(const struct node *node,
 		      const struct directory_group *group)
 {
-	unsigned parked = 0;
-	unsigned silent = 0;
+	enum survey_state states[DIRECTORY_REPLICAS_MAX] = { SURVEY_RUNNING };
+	bool has_listened =
+		reports_listened_ms(node->reports) >= SURVEY_ALIVE_MS;
 
 	if (reports_leader(node->reports, group->group) != 0)
 		return false;
@@ -191,12 +209,10 @@ bool survey_is_halted(const struct node *node,
 
 		if (!reports_find(node->reports, group->group,
 				  group->replicas[i].raft_id, &report))
-			silent++;
+			states[i] =
+				has_listened ? SURVEY_SILENT : SURVEY_RUNNING;
 		else if (report.flags & REPORT_PARKED)
-			parked++;
+			states[i] = SURVEY_PARKED;
 	}
-	/* One parked replica beside a majority only delays an election. */
-	if (reports_listened_ms(node->reports) < SURVEY_ALIVE_MS)
-		silent = 0;
-	return parked > 0 && (parked + silent > 1 || group->replica_count < 3);
+	return survey_lacks_voters(group, states);
 }

@@ -60,7 +60,17 @@ struct survey {
 bool survey_group(const struct node *node, uint32_t group,
 		  struct survey *survey_r);
 
-/* So many replicas of this mail group are parked that it has no leader. */
+enum survey_state {
+	SURVEY_RUNNING = 0,
+	SURVEY_PARKED,
+	SURVEY_SILENT,
+};
+
+/* A voter is parked, and no majority runs. `states`: one for each replica. */
+bool survey_lacks_voters(const struct directory_group *group,
+			 const enum survey_state *states);
+
+/* This mail group has no leader, and lacks voters to elect one. */
 bool survey_is_halted(const struct node *node,
 		      const struct directory_group *group);
 

@@ -14,6 +14,7 @@ test_unit_node_unit_node_SOURCES = \
 	test/unit/node/clones/test_home.c \
 	test/unit/node/control/test_export_copy.c \
 	test/unit/node/control/test_orders.c \
+	test/unit/node/control/test_survey.c \
 	test/unit/node/core/test_disk_score.c \
 	test/unit/node/core/test_events.c \
 	test/unit/node/core/test_id_set.c \
