@@ -2,6 +2,7 @@
 """A bug in the reading of calendar data costs one job, on every route to it."""
 
 import contextlib
+from pathlib import Path
 
 import dav_client
 import murder
@@ -145,6 +146,25 @@ def a_stored_meeting_holds_up_no_other():
         scrape.await_sample(node, "murder_scheduling_queued", 0)
 
 
+def an_undelete_reports_a_second_meeting_that_it_cannot_read():
+    with site() as (node, ann, bob):
+        file = Path(node.folder, "a.ics")
+        file.write_bytes(meeting("a", "ann", title="calendar-crashes"))
+        for name in "Default", "Work":
+            node.ctl("import", "--user", "ann", "--calendar", name, str(file))
+        work = ann.calendars + "Work/"
+        [entry] = expanded(ann, work)
+        ann.delete(work).expect(204)
+        plant(node, ann, bob)
+        status, done = node.try_ctl("mailbox", "undelete",
+                                    "user.ann.#calendars/Work")
+        assert status == 1 and "another calendar" in str(done), done
+        ann.delete(work + entry + ".ics").expect(204)
+        status, done = node.try_ctl("calendar", "undelete", "ann", "Work",
+                                    "--all")
+        assert (status, done["skipped"]) == (1, 1), done
+
+
 @test
 def time_zones_reach_the_worker_and_outlast_a_batch():
     with site() as (_, ann, _):
@@ -165,4 +185,5 @@ if murder.has_faults():
     test(harmful_requests_are_refused)
     test(a_stored_event_fails_alone)
     test(a_stored_meeting_holds_up_no_other)
+    test(an_undelete_reports_a_second_meeting_that_it_cannot_read)
 test.run()

@@ -34,6 +34,7 @@ struct search {
 	struct slice copies; /* what is left of the answer */
 	struct copy copy;    /* the current one */
 	bool yields;         /* to its twin */
+	bool unreadable;     /* it may or may not be a meeting */
 	struct buf last;     /* the name that the next page follows */
 	size_t left;         /* names of this page without an answer */
 	bool more;           /* names follow this page */
@@ -169,13 +170,15 @@ static enum err examine(struct flow *flow)
 				      .name = copy->resource.record.name };
 	enum err err;
 
+	s->unreadable = false;
 	s->yields = copy->twin_has_tag;
 	if (s->yields || copy->resource.record.schedule_tag != 0 ||
 	    !itip_may_schedule(copy->text))
 		return ERR_NONE;
 	err = calendar_run(&call, &item);
-	s->yields = !err && item.result.yes;
-	return err == ERR_UNAVAILABLE ? err : ERR_NONE;
+	s->unreadable = err == ERR_CORRUPT;
+	s->yields = s->unreadable || item.result.yes;
+	return s->unreadable ? ERR_NONE : err;
 }
 
 static enum err next_copy(struct search *s)
@@ -208,7 +211,7 @@ static struct flow_next remove_copy(struct search *s)
 		.keeps = true,
 	};
 
-	if (flow->node->settings->keep_deleted_ms == 0)
+	if (s->unreadable || flow->node->settings->keep_deleted_ms == 0)
 		return flow_check(flow, ERR_CANNOT, REMOVED);
 	return flow_propose(
 		flow, s->user.group, MAILGROUP_RESOURCE_DELETE,
@@ -250,7 +253,7 @@ static struct flow_next examined(struct flow *flow)
 	return flow_go(flow, JUDGE);
 }
 
-/* ERR_CANNOT: a client has changed it meanwhile, or nothing is kept. */
+/* ERR_CANNOT: it is unreadable, a client has changed it, or nothing is kept. */
 static struct flow_next removed(struct flow *flow)
 {
 	struct search *s = flow->owner;
