@@ -5,11 +5,15 @@
  * later call refers to it.
  */
 #include "base/mem.h"
+#include "base/panic.h"
 #include "jmap/request.h"
 #include "jmap/steps.h"
 
 #define VALUE_BYTES 100 /* of a parsed value, besides its text */
 #define TREE_FACTOR 3   /* bytes of a response's tree for each of its text */
+
+/* JSON that takes some milliseconds to parse or to write. */
+#define LONG_STEP_BYTES ((size_t)256 * 1024)
 
 struct jmap_api {
 	json_t *request;
@@ -21,6 +25,7 @@ struct jmap_api {
 	json_t *implied;   /* the arguments of an Email/set that is due */
 	json_t *call_id;
 	enum jmap_method method;
+	size_t json_bytes; /* since the last on_long_step */
 	size_t held_bytes;
 	size_t references; /* that were resolved, and the size of their values
 			    */
@@ -117,10 +122,31 @@ void jmap_fail_too_large(struct jmap_job *job)
 			       JMAP_RESPONSE_MAX >> 20));
 }
 
+/* Jansson cannot pause, so the driver is told to let other work pass. */
+static void note_json(struct jmap_job *job, size_t bytes)
+{
+	job->api->json_bytes += bytes;
+	if (job->api->json_bytes < LONG_STEP_BYTES)
+		return;
+	job->api->json_bytes = 0;
+	if (job->context->on_long_step)
+		job->context->on_long_step();
+}
+
+static int write_bytes(const char *bytes, size_t len, void *arg)
+{
+	struct jmap_job *job = arg;
+
+	note_json(job, len);
+	buf_add(&job->out, bytes, len);
+	return 0;
+}
+
 static int count_bytes(const char *bytes unused_arg, size_t len, void *arg)
 {
 	struct jmap_job *job = arg;
 
+	note_json(job, len);
 	job->result_bytes += len;
 	return jmap_bytes_left(job) > 0 ? 0 : -1;
 }
@@ -151,7 +177,7 @@ static void end_call(struct jmap_job *job, const char *error, json_t *result)
 	if (job->outcomes.len > 0)
 		buf_add_octet(&job->out, ',');
 	buf_add(&job->outcomes, &outcome, sizeof(outcome));
-	jmap_add_json(response, &job->out);
+	MUST(json_dump_callback(response, write_bytes, job, JSON_COMPACT) == 0);
 	if (jmap_request_refers_to(api->calls, api->begun, api->call_id)) {
 		json_array_append(api->responses, response);
 		api->held_bytes += TREE_FACTOR * (job->out.len - before);
@@ -211,6 +237,7 @@ static bool resolve_reference(struct jmap_job *job, const char *key,
 		jmap_fail(job, "requestTooLarge", "too many result references");
 		return false;
 	}
+	note_json(job, job->out.len); /* what the path may visit */
 	value = jmap_reference_find(api->responses, reference);
 	if (json_object_set_new(job->args, key + 1, value)) {
 		jmap_fail(job, "invalidResultReference", key);
@@ -377,6 +404,7 @@ void jmap_serve_api(struct jmap_job *job)
 	struct jmap_request_fault fault;
 	size_t values;
 
+	note_json(job, job->body.len);
 	api->request = jmap_request_parse(job->route.type, job->body,
 					  &job->arena, &values, &fault);
 	if (!api->request) {

@@ -22,6 +22,7 @@ struct jmap_context {
 	struct random *random;
 	int64_t now_s;
 	uint64_t mono_ms;
+	void (*on_long_step)(void); /* called within it; may be NULL */
 };
 
 /* The bytes of one upload: maxSizeUpload. */

@@ -111,10 +111,16 @@ static struct flow_next await_turn(struct flow *flow)
 		       : flow_wait(STEP);
 }
 
+static void step_aside(void)
+{
+	(void)io_pool_step_aside();
+}
+
 static enum err step_work(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 
+	request->context.on_long_step = step_aside;
 	while ((request->ask = jmap_job_step(request->job)) &&
 	       ports[request->ask->kind].reader)
 		request->ask->err =
