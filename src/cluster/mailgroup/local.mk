@@ -61,6 +61,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_stores.h \
 	src/cluster/mailgroup/mailgroup_structures.c \
 	src/cluster/mailgroup/mailgroup_structures.h \
+	src/cluster/mailgroup/mailgroup_trash.c \
+	src/cluster/mailgroup/mailgroup_trash.h \
 	src/cluster/mailgroup/mailgroup_usage.c \
 	src/cluster/mailgroup/mailgroup_usage.h \
 	src/cluster/mailgroup/mailgroup_verify.c \

@@ -190,6 +190,7 @@ struct mailgroup_box {
 	struct uidset displaced; /* resources to remove when it is closed */
 	uint64_t modseq; /* of this command; 0: it changed nothing yet */
 	bool sealed;     /* its usage is no root's any more */
+	bool is_trash;   /* `limits` are those of a copy to Trash */
 	bool adopting;   /* the command has a token (mailgroup_adopt.h) */
 };
 

@@ -13,6 +13,7 @@
 #include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
+#include "cluster/mailgroup/mailgroup_trash.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/meta.h"
@@ -81,6 +82,8 @@ void mailgroup_box_close(struct mailgroup_box *box)
 		remove_displaced(box);
 	mailgroup_bits_flush(&box->uids);
 	mailgroup_names_store(a, &box->names, box->id);
+	if (box->is_trash && box->gained.messages > 0)
+		trash_note_copies(box);
 	if (!box->sealed) { /* else SEAL has given its usage back */
 		mailgroup_usage_add(a, 0, &(struct mailgroup_usage){ 0 },
 				    &box->rootless);
@@ -93,7 +96,8 @@ void mailgroup_box_close(struct mailgroup_box *box)
 				     box->row.uidnext);
 	mailgroup_mailbox_put(a->txn, a->scratch, box->id, &box->row);
 	mailgroup_touched(a, box->id);
-	if (box->limits.octets > 0 || box->limits.messages > 0)
+	if (!box->is_trash &&
+	    (box->limits.octets > 0 || box->limits.messages > 0))
 		mailgroup_event_usage(box);
 }
 
@@ -135,10 +139,9 @@ enum err mailgroup_box_quota(struct mailgroup_box *box,
 {
 	struct mailgroup_usage usage;
 
-	if (target->purpose != MAILGROUP_TRASHED)
-		box->limits =
-			(struct mailgroup_usage){ target->quota_octets,
-						  target->quota_messages };
+	box->is_trash = target->purpose == MAILGROUP_TRASHED;
+	box->limits = (struct mailgroup_usage){ target->quota_octets,
+						target->quota_messages };
 	if ((target->quota_octets == 0 && target->quota_messages == 0) ||
 	    target->purpose == MAILGROUP_WARNING)
 		return ERR_NONE;
@@ -147,7 +150,8 @@ enum err mailgroup_box_quota(struct mailgroup_box *box,
 	mailgroup_usage_get(box->apply->txn, box->row.root, &usage);
 	usage.octets += octets;
 	usage.messages += messages;
-	return mailgroup_usage_check(target, usage);
+	return box->is_trash ? trash_check(box, usage)
+			     : mailgroup_usage_check(target, usage);
 }
 
 /* ---- messages come ---- */

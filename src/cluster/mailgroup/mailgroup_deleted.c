@@ -4,6 +4,7 @@
  */
 #include "cluster/mailgroup/mailgroup_deleted.h"
 
+#include "cluster/mailgroup/mailgroup_trash.h"
 #include "raft/apply/row.h"
 
 #define TABLE MAILGROUP_TABLE_TIME
@@ -84,14 +85,20 @@ static bool exceeds(const struct deleted *total, struct mailgroup_usage limits,
 }
 
 /*
- * Usage above twice the limit comes from an import or a lowered quota. A user
- * who deletes that does what the quota asks for, so it is not counted.
+ * A base above twice the limit comes from an import or a lowered quota. A user
+ * who deletes that does what the quota asks for, so it is not counted. Copies
+ * to Trash go first, and always count.
  */
-static uint64_t counted(uint64_t deleted, uint64_t usage, uint64_t limit)
+static uint64_t counted(uint64_t deleted, uint64_t usage, uint64_t base,
+			uint64_t limit)
 {
-	uint64_t excess = usage / 2 > limit ? usage - 2 * limit : 0;
+	uint64_t excess = base / 2 > limit ? base - 2 * limit : 0;
+	uint64_t of_base =
+		deleted > usage - base ? deleted - (usage - base) : 0;
 
-	return limit > 0 && deleted > excess ? deleted - excess : 0;
+	if (limit == 0)
+		return 0;
+	return deleted - (of_base < excess ? of_base : excess);
 }
 
 bool deleted_mail_add(struct mailgroup_apply *a,
@@ -101,6 +108,7 @@ bool deleted_mail_add(struct mailgroup_apply *a,
 	struct mailgroup_sealed sealed;
 	struct mailgroup_mailbox box;
 	struct mailgroup_usage usage;
+	struct mailgroup_usage base;
 	struct deleted total;
 	bool exceeded;
 
@@ -109,8 +117,11 @@ bool deleted_mail_add(struct mailgroup_apply *a,
 	    box.root == 0)
 		return false;
 	mailgroup_usage_get(a->txn, box.root, &usage);
-	usage.octets = counted(box.size, usage.octets, limits.octets);
-	usage.messages = counted(box.exists, usage.messages, limits.messages);
+	base = trash_base(a->txn, box.root, limits);
+	usage.octets =
+		counted(box.size, usage.octets, base.octets, limits.octets);
+	usage.messages = counted(box.exists, usage.messages, base.messages,
+				 limits.messages);
 	put(a, key_of(ROW_MAILBOX, command->mailbox),
 	    (struct deleted){ .root = box.root,
 			      .stored = { box.size, box.exists },
