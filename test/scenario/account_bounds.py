@@ -18,9 +18,9 @@ def refused(reply, text):
     assert reply[0] == "NO" and text in reply[1][-1].decode(), reply
 
 
-def deliver(node, user):
+def deliver(node, user, number=2):
     with node.lmtp() as lmtp:
-        return lmtp.deliver("x@example.org", [user], message(2))[user][0]
+        return lmtp.deliver("x@example.org", [user], message(number))[user][0]
 
 
 def jmap_of(node, user):
@@ -75,6 +75,64 @@ def deleted_folders_trash_and_uploads_follow_the_quota():
         refused(imap.copy("1", "Trash"), "OVERQUOTA")
         ok(imap.xatom("MOVE", "1", "Trash"))
         node.verify()
+
+
+def empty(imap, folder):
+    ok(imap.select(folder))
+    ok(imap.store("1:*", "+FLAGS.SILENT", r"(\Deleted)"))
+    ok(imap.expunge())
+
+
+def fill(imap, text, doublings):
+    ok(imap.append("INBOX", None, None, text))
+    for _ in range(doublings):
+        ok(imap.select("INBOX"))
+        ok(imap.copy("1:*", "INBOX"))
+    ok(imap.select("INBOX"))
+
+
+@test
+def a_user_far_above_the_quota_deletes_through_trash():
+    with murder.Node() as node:
+        # Jane's copies are staged.
+        for name, text, doublings in ("john", LARGE, 5), ("jane", b"\r\n", 13):
+            node.user(name)
+            imap = node.imap(name)
+            ok(imap.create("Trash"))
+            fill(imap, text, doublings)
+            node.ctl("user", "set", name, "--quota", "100K",
+                     "--quota-messages", "100")
+            ok(imap.copy("1:*", "Trash"))
+            refused(imap.copy("1", "Trash"), "OVERQUOTA")
+
+            # Only an expunge makes room for more.
+            ok(imap.rename("Trash", "old"))
+            ok(imap.create("Trash"))
+            ok(imap.xatom("MOVE", "1", "old"))
+            node.ctl("user", "set", name, "--quota", "101K")
+            refused(imap.copy("1", "Trash"), "OVERQUOTA")
+            empty(imap, "old")
+            ok(imap.select("INBOX"))
+            ok(imap.copy("1:*", "Trash"))
+            empty(imap, "INBOX")
+            empty(imap, "Trash")
+            assert deliver(node, name) == 250
+        node.verify()
+
+
+@test
+def copies_in_a_deleted_trash_count_far_above_the_quota():
+    with murder.Node() as node:
+        node.user("john")
+        imap = node.imap("john")
+        fill(imap, LARGE, 6)
+        node.ctl("user", "set", "john", "--quota", "100K")
+        ok(imap.create("Trash"))
+        ok(imap.copy("1:*", "Trash"))
+        ok(imap.delete("Trash"))
+        node.await_log("clients cannot add mail to user.john")
+        ok(imap.create("Trash"))
+        refused(imap.copy("1", "Trash"), "OVERQUOTA")
 
 
 @test
@@ -172,6 +230,70 @@ def deleted_mail_and_uploads_are_summed_over_a_domain():
         node.await_log("a.test: accepting deletions")
         ok(kim.delete("box"))
         node.verify()
+
+
+@test
+def a_leader_without_the_bounds_marks_domains_for_the_others():
+    env = {"MURDER_TUNE": "domain_quota_ms=100"}
+    with murder.Node(env=env) as node:
+        node.ctl("domain", "add", "a.test")
+        node.ctl("quota", "domain", "a.test", "100K")
+        for name in (f"u{number}@a.test" for number in range(4)):
+            node.user(name)
+            imap = node.imap(name)
+            until(lambda imap=imap: imap.append("INBOX", None, None, LARGE),
+                  accept=lambda reply: reply[0] == "OK")
+            node.ctl("user", "remove", name)
+        node.await_log("a.test: refusing deletions")
+        with open(node.config, "a", encoding="utf-8") as config:
+            config.write(UNBOUNDED)
+        node.ctl("reload")
+        node.ctl("mailbox", "purge", "a.test!user.u0", "--yes")
+        node.await_log("a.test: accepting deletions")
+        node.ctl("quota", "domain", "a.test", "10K")
+        node.await_log("a.test: nodes with quota.account_bounds refuse del")
+
+
+@test
+def kept_mail_is_summed_over_a_domain():
+    # A quarter of this map is less than 4,096 messages.
+    settings = ('mail_groups = 1; store = { map_size = "16M"; '
+                'wal_segment = "1M"; keep_expunged = "1d"; };')
+    env = {"MURDER_TUNE": "domain_quota_ms=100,kept_page=2"}
+    with murder.Node(settings=settings, env=env) as node:
+        def keep(name, doublings):
+            node.user(name)
+            imap = node.imap(name)
+            fill(imap, message(1), doublings)
+            empty(imap, "INBOX")
+            node.ctl("user", "remove", name)
+
+        def limit(domain, count):
+            node.ctl("quota", "domain", domain, "1G", "--messages", str(count))
+
+        def append(name):
+            return node.imap(name).append("INBOX", None, None, message(1))
+
+        for number in range(3):
+            keep(f"u{number}@a.test", 7)
+        keep("alone@b.test", 12)
+        for domain in "b.test", "a.test":
+            node.user("kim@" + domain)
+            limit(domain, 20)
+        node.await_log("a.test: refusing mail from clients")
+        refused(append("kim@a.test"), "OVERQUOTA")
+        assert deliver(node, "kim@a.test") == 250
+        limit("a.test", 10)
+        node.await_log("a.test: refusing deliveries")
+        assert deliver(node, "kim@a.test", 3) == 452
+        empty(node.imap("kim@a.test"), "INBOX")
+        ok(append("kim@b.test"))
+
+        # With enough space, a domain may keep more.
+        node.ctl("mailbox", "purge", "b.test!user.alone", "--yes")
+        node.await_log("a.test: accepting deliveries")
+        ok(append("kim@a.test"))
+        assert "destroy" not in node.log_text()
 
 
 @test

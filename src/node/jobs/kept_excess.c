@@ -8,6 +8,7 @@
 
 #include "base/compare.h"
 #include "base/log.h"
+#include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "io/disk.h"
 #include "node/core/body_volume.h"
@@ -15,6 +16,7 @@
 #include "node/core/node_read.h"
 
 #define MESSAGE_ROW_BYTES 1024 /* of the map, roughly */
+#define USERS_PER_MAILBOX 10   /* that are read at the same cost */
 
 static uint64_t above(uint64_t value, uint64_t limit)
 {
@@ -26,9 +28,9 @@ static uint64_t smaller(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
-/* What any owner may keep, whatever the quota is. */
-static struct mailgroup_usage space_share(const struct node *node,
-					  struct store_env *env)
+/* What each of `sharers` of the disk may keep, whatever the quota is. */
+static struct mailgroup_usage
+space_share(const struct node *node, struct store_env *env, unsigned sharers)
 {
 	struct buf path = { 0 };
 	uint64_t bytes;
@@ -39,7 +41,7 @@ static struct mailgroup_usage space_share(const struct node *node,
 		    io_disk(), body_volume_path(node->settings, &path), &bytes))
 		bytes = UINT64_MAX;
 	buf_fini(&path);
-	bytes = above(bytes, node->settings->space_min);
+	bytes = above(bytes, node->settings->space_min) / sharers;
 	store_env_fill(env, &used, &size);
 	return (struct mailgroup_usage){
 		bytes / KEPT_SPACE_PARTS,
@@ -69,14 +71,26 @@ static int by_owner(const void *a, const void *b)
 	return (weight(left) < weight(right)) - (weight(left) > weight(right));
 }
 
-/* Appends each with its whole content as the amount. */
-static void list_kept(struct store_txn *txn, struct buf *out)
+bool kept_mail_is_large(const struct node *node, struct store_env *env,
+			struct store_txn *txn)
 {
-	uint64_t id = MAILGROUP_KEPT_BIT;
+	unsigned groups = node->group_count; /* with the directory */
+	struct mailgroup_usage total;
+
+	mailgroup_usage_get(txn, MAILGROUP_KEPT_ROOT, &total);
+	return !fits(total,
+		     space_share(node, env, groups > 1 ? groups - 1 : 1));
+}
+
+uint64_t kept_mail_list(struct store_txn *txn, uint64_t after, size_t most,
+			struct buf *out)
+{
+	uint64_t id = after | MAILGROUP_KEPT_BIT;
 	struct mailgroup_mailbox origin;
 	struct mailgroup_mailbox kept;
 
-	while (mailgroup_is_kept_id(id = mailgroup_mailbox_next(txn, id))) {
+	while (most-- > 0 &&
+	       mailgroup_is_kept_id(id = mailgroup_mailbox_next(txn, id))) {
 		struct kept_excess box = { .mailbox = id };
 
 		if (mailgroup_is_blocked(txn, id) ||
@@ -89,16 +103,23 @@ static void list_kept(struct store_txn *txn, struct buf *out)
 		box.amount = (struct mailgroup_usage){ kept.size, kept.exists };
 		buf_add(out, &box, sizeof(box));
 	}
+	return mailgroup_is_kept_id(id) ? id : 0;
 }
 
-/* Appends the name of the owner's tree, unless the owner is gone. */
-static void find_tree(struct store_txn *txn, const struct kept_excess *boxes,
-		      size_t count, struct buf *name)
+/*
+ * Appends the name of the owner's tree, unless the owner is gone. Returns how
+ * many users it has read: they have no index by id.
+ */
+static size_t find_tree(struct store_txn *txn, const struct kept_excess *boxes,
+			size_t count, struct buf *name)
 {
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
 	struct directory_user user;
+	size_t users = 0;
 
+	if (undo_user_is_removed(txn, boxes->root))
+		return 0;
 	for (size_t i = 0; i < count && name->len == 0; i++)
 		if (directory_mailbox_find_id(
 			    txn, boxes[i].mailbox & ~MAILGROUP_KEPT_BIT,
@@ -106,10 +127,11 @@ static void find_tree(struct store_txn *txn, const struct kept_excess *boxes,
 		    mailbox.root == boxes->root)
 			buf_add_slice(name, names_root(mailbox.name));
 	directory_user_walk(&walk, txn, SLICE_NONE);
-	while (name->len == 0 && directory_user_next(&walk, &user))
+	for (; name->len == 0 && directory_user_next(&walk, &user); users++)
 		if (user.id == boxes->root)
 			names_add_inbox(user.name, name);
 	directory_walk_end(&walk);
+	return users;
 }
 
 /* The quota 0 only blocks an account, and says nothing about its size. */
@@ -120,10 +142,9 @@ static uint64_t excess_of(uint64_t kept, uint64_t limit, uint64_t share)
 	return smaller(kept - KEPT_QUOTAS_MAX * limit, above(kept, share));
 }
 
-static struct mailgroup_usage owner_excess(const struct node *node,
-					   const struct kept_excess *boxes,
-					   size_t count,
-					   struct mailgroup_usage share)
+static struct mailgroup_usage
+owner_excess(const struct node *node, const struct kept_excess *boxes,
+	     size_t count, struct mailgroup_usage share, size_t *users)
 {
 	struct quota_limits limits = { QUOTA_UNLIMITED, QUOTA_UNLIMITED };
 	struct mailgroup_usage excess = { 0 };
@@ -137,7 +158,7 @@ static struct mailgroup_usage owner_excess(const struct node *node,
 	}
 	if (fits(total, share) || !node_read_begin(node, 0, &txn))
 		return excess;
-	find_tree(txn, boxes, count, &name);
+	*users += find_tree(txn, boxes, count, &name);
 	if (name.len > 0)
 		limits = account_limits(node->settings, txn, buf_slice(&name));
 	if (node_read_end(&txn) && limits.bytes > 0) {
@@ -163,12 +184,13 @@ size_t kept_excess_find(const struct node *node, struct store_env *env,
 	struct mailgroup_usage share;
 	struct mailgroup_usage total;
 	struct buf list = { 0 };
+	size_t users = 0;
 	size_t count;
 
 	mailgroup_usage_get(txn, MAILGROUP_KEPT_ROOT, &total);
-	share = space_share(node, env);
+	share = space_share(node, env, 1);
 	if (!fits(total, share))
-		list_kept(txn, &list);
+		(void)kept_mail_list(txn, 0, SIZE_MAX, &list);
 	boxes = (const void *)list.data;
 	count = list.len / sizeof(*boxes);
 	if (count > 0)
@@ -178,7 +200,7 @@ size_t kept_excess_find(const struct node *node, struct store_env *env,
 
 		while (end < count && boxes[end].root == boxes[at].root)
 			end++;
-		left = owner_excess(node, &boxes[at], end - at, share);
+		left = owner_excess(node, &boxes[at], end - at, share, &users);
 		for (; at < end && (left.octets || left.messages); at++) {
 			struct kept_excess part = boxes[at];
 
@@ -191,7 +213,7 @@ size_t kept_excess_find(const struct node *node, struct store_env *env,
 		}
 	}
 	buf_fini(&list);
-	return count;
+	return count + users / USERS_PER_MAILBOX;
 }
 
 bool kept_excess_take(struct kept_excess *excess, uint64_t size)

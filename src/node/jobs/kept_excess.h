@@ -21,11 +21,22 @@ struct kept_excess {
 
 /*
  * Fills the empty `out` with a struct kept_excess for each mailbox that is to
- * lose its oldest messages. `txn` is of the group's `env`. Returns the number
- * of mailboxes that it has read. It blocks.
+ * lose its oldest messages. `txn` is of the group's `env`. Returns its cost,
+ * as a number of mailboxes. It blocks.
  */
 size_t kept_excess_find(const struct node *node, struct store_env *env,
 			struct store_txn *txn, struct buf *out);
+
+/* Whether the group's kept mail exceeds its share of that part of the space. */
+bool kept_mail_is_large(const struct node *node, struct store_env *env,
+			struct store_txn *txn);
+
+/*
+ * Appends a struct kept_excess with the whole content of each kept mailbox that
+ * follows `after`. Returns where to go on after `most` of them; 0 at the end.
+ */
+uint64_t kept_mail_list(struct store_txn *txn, uint64_t after, size_t most,
+			struct buf *out);
 
 /* Takes a message off the amount. False: nothing was left. */
 bool kept_excess_take(struct kept_excess *excess, uint64_t size);

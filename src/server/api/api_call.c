@@ -370,8 +370,8 @@ static enum err check_removal(struct flow *flow, struct store_txn *txn)
 {
 	struct api_call *call = flow->owner;
 
-	if (!domain_has_excess(flow->node, txn, buf_slice(&call->domain),
-			       DOMAIN_EXCESS_DELETED))
+	if (!domain_has_excess(flow->node->settings, txn,
+			       buf_slice(&call->domain), DOMAIN_EXCESS_DELETED))
 		return ERR_NONE;
 	buf_add_str(&call->why, DOMAIN_DELETED_REFUSAL);
 	return ERR_DENIED;

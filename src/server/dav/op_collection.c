@@ -273,7 +273,8 @@ static enum err destroy_look(struct dav_op *op, struct store_txn *txn)
 		.keep_ms = op->node->settings->keep_deleted_ms,
 	};
 
-	if (!err && domain_has_excess(op->node, txn, names_domain(command.name),
+	if (!err && domain_has_excess(op->node->settings, txn,
+				      names_domain(command.name),
 				      DOMAIN_EXCESS_DELETED))
 		return explain(op, ERR_LIMIT, DOMAIN_DELETED_REFUSAL);
 	op->schedules = dav_schedules(op, txn);

@@ -402,7 +402,8 @@ static enum err check_domain(struct flow *flow, struct store_txn *txn)
 	struct slice domain;
 
 	names_split_user(request->context.user, &local, &domain);
-	return domain_has_excess(flow->node, txn, domain, DOMAIN_EXCESS_UPLOADS)
+	return domain_has_excess(flow->node->settings, txn, domain,
+				 DOMAIN_EXCESS_UPLOADS)
 		       ? ERR_OVERQUOTA
 		       : ERR_NONE;
 }

@@ -154,7 +154,8 @@ static enum err find_shared_target(struct recipient_op *op,
 	if (!directory_is_served(&mailbox))
 		return ERR_UNAVAILABLE;
 	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
-	target->to = mail_target(op->link->loop->node->settings, txn, &mailbox);
+	target->to = mail_delivery_target(op->link->loop->node->settings, txn,
+					  &mailbox);
 	target->group = mailbox.group;
 	ask->target = target;
 	return ERR_NONE;
@@ -317,7 +318,8 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	target->is_member = ask->is_member;
 	alias_retry_identify(op->link, txn, ask, target);
 	target->return_path = ask->envelope->sender;
-	target->to = mail_target(op->link->loop->node->settings, txn, &mailbox);
+	target->to = mail_delivery_target(op->link->loop->node->settings, txn,
+					  &mailbox);
 	target->group = mailbox.group;
 	ask->target = target;
 	return ERR_NONE;

@@ -72,9 +72,9 @@ uint8_t mail_flags_allowed(uint32_t rights)
 	return flags;
 }
 
-struct mailgroup_target mail_target(const struct settings *settings,
-				    struct store_txn *txn,
-				    const struct directory_mailbox *mailbox)
+static struct mailgroup_target
+target_of(const struct settings *settings, struct store_txn *txn,
+	  const struct directory_mailbox *mailbox, enum domain_excess excess)
 {
 	struct mailgroup_target target = { .mailbox = mailbox->id,
 					   .root = mailbox->root };
@@ -83,10 +83,25 @@ struct mailgroup_target mail_target(const struct settings *settings,
 
 	if (domain.len == 0)
 		domain = user_names_default_domain(settings);
-	if (domain_quota_refuses(txn, domain))
+	if (domain_quota_refuses(txn, domain) ||
+	    domain_has_excess(settings, txn, domain, excess))
 		limits.bytes = 0;
 	else
 		limits = account_limits(settings, txn, mailbox->name);
 	quota_for_command(limits, &target.quota_octets, &target.quota_messages);
 	return target;
+}
+
+struct mailgroup_target mail_target(const struct settings *settings,
+				    struct store_txn *txn,
+				    const struct directory_mailbox *mailbox)
+{
+	return target_of(settings, txn, mailbox, DOMAIN_EXCESS_KEPT);
+}
+
+struct mailgroup_target
+mail_delivery_target(const struct settings *settings, struct store_txn *txn,
+		     const struct directory_mailbox *mailbox)
+{
+	return target_of(settings, txn, mailbox, DOMAIN_EXCESS_KEPT_DELIVERY);
 }

@@ -57,4 +57,9 @@ struct mailgroup_target mail_target(const struct settings *settings,
 				    struct store_txn *txn,
 				    const struct directory_mailbox *mailbox);
 
+/* The same for a delivery, which a domain's kept mail stops later. */
+struct mailgroup_target
+mail_delivery_target(const struct settings *settings, struct store_txn *txn,
+		     const struct directory_mailbox *mailbox);
+
 #endif

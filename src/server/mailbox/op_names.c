@@ -448,9 +448,9 @@ static enum err check_deletion(struct flow *flow, struct store_txn *txn)
 		container_of(op->op.ask, struct imap_ask_delete, ask);
 	struct directory_account account;
 
-	if (ask->was_empty ||
-	    !domain_has_excess(flow->node, txn, names_domain(op->found.name),
-			       DOMAIN_EXCESS_DELETED))
+	if (ask->was_empty || !domain_has_excess(flow->node->settings, txn,
+						 names_domain(op->found.name),
+						 DOMAIN_EXCESS_DELETED))
 		return ERR_NONE;
 	directory_account_get(txn, op->op.access->user.identity.user, &account);
 	if (account.admin)

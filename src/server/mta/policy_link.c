@@ -134,7 +134,8 @@ static enum err find_limits(struct flow *flow, struct store_txn *txn)
 		return ERR_OVERQUOTA;
 	if (!found || !directory_is_served(&mailbox))
 		return ERR_NOTFOUND;
-	check->target = mail_target(flow->node->settings, txn, &mailbox);
+	check->target =
+		mail_delivery_target(flow->node->settings, txn, &mailbox);
 	check->group = mailbox.group;
 	return ERR_NONE;
 }

@@ -40,4 +40,21 @@ must_use enum err usage_sum_result(const struct usage_sum *sum,
 must_use enum err usage_sum_add_extras(const struct usage_sum *sum,
 				       struct usage_extras *total);
 
+/*
+ * Reads a page of the group's kept mailboxes. `after` is 0 for the first. The
+ * list is empty unless kept_mail_is_large. Needs FEATURE_ACCOUNT_BOUNDS.
+ */
+must_use struct flow_next usage_sum_await_kept(struct flow *flow,
+					       struct usage_sum *sum,
+					       uint32_t group, uint64_t after,
+					       unsigned next);
+
+typedef void usage_kept_visit(void *arg, uint64_t root,
+			      struct mailgroup_usage kept);
+
+/* After that wait has succeeded. `after_r`: of the next page; 0: none. */
+must_use enum err usage_sum_each_kept(const struct usage_sum *sum,
+				      usage_kept_visit *visit, void *arg,
+				      uint64_t *after_r);
+
 #endif

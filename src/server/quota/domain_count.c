@@ -4,6 +4,7 @@
  */
 #include "server/quota/domain_count.h"
 
+#include "base/compare.h"
 #include "base/letter_case.h"
 #include "cluster/access/domain_roots.h"
 #include "node/core/user_names.h"
@@ -31,9 +32,70 @@ static enum err collect_roots(struct flow *flow)
 	return flow_read(flow, 0, read_roots);
 }
 
+struct keeper {
+	struct tree_node node;
+	struct domain_root root;
+	struct mailgroup_usage kept;
+};
+
+static int seek_keeper(const void *key, const struct tree_node *node)
+{
+	const struct domain_root *own = &((const struct keeper *)node)->root;
+	const struct domain_root *root = key;
+
+	if (root->group != own->group)
+		return root->group < own->group ? -1 : 1;
+	return compare_u64(&root->id, &own->id);
+}
+
+static int order_keepers(const struct tree_node *a, const struct tree_node *b)
+{
+	return seek_keeper(&((const struct keeper *)a)->root, b);
+}
+
+static void note_kept(void *arg, uint64_t id, struct mailgroup_usage kept)
+{
+	struct domain_count *count = arg;
+	const struct domain_root root = { id, count->sum.query.group };
+	struct keeper *keeper =
+		(void *)tree_find(&count->keepers, &root, seek_keeper);
+
+	if (tree_empty(&count->keepers))
+		tree_init(&count->keepers, order_keepers);
+	if (!keeper) {
+		keeper = ARENA_NEW(&count->arena, struct keeper);
+		*keeper = (struct keeper){ .root = root };
+		(void)tree_insert(&count->keepers, &keeper->node);
+	}
+	keeper->kept.octets += kept.octets;
+	keeper->kept.messages += kept.messages;
+}
+
+static void add_but_largest(uint64_t value, uint64_t *sum, uint64_t *largest)
+{
+	*sum += value < *largest ? value : *largest;
+	if (value > *largest)
+		*largest = value;
+}
+
+/* One owner has a bound of its own, and must not stop the domain. */
+static void add_kept(struct domain_count *count, const struct domain_root *root)
+{
+	const struct keeper *keeper =
+		(void *)tree_find(&count->keepers, root, seek_keeper);
+
+	if (!keeper)
+		return;
+	add_but_largest(keeper->kept.octets, &count->kept.octets,
+			&count->most_kept.octets);
+	add_but_largest(keeper->kept.messages, &count->kept.messages,
+			&count->most_kept.messages);
+}
+
 enum {
 	COLLECT,
 	ASK,
+	LIST_KEPT,
 	ADD
 };
 
@@ -56,13 +118,37 @@ static struct flow_next ask(struct flow *flow)
 
 	if (flow->node->stopping || at == end)
 		return flow_end(flow, at == end ? ERR_NONE : ERR_UNAVAILABLE);
-	for (group = roots[at].group;
-	     at < end && roots[at].group == group && request.count < most; at++)
+	group = roots[at].group;
+	if (count->sum.of_extras && !id_set_has(&count->listed, group) &&
+	    !id_set_has(&count->unavailable, group))
+		return usage_sum_await_kept(flow, &count->sum, group, 0,
+					    LIST_KEPT);
+	for (; at < end && roots[at].group == group && request.count < most;
+	     at++) {
 		ids[request.count++] = roots[at].id;
+		if (count->sum.of_extras)
+			add_kept(count, &roots[at]);
+	}
 	count->next = at;
 	if (!id_set_has(&count->unavailable, group))
 		return usage_sum_await(flow, &count->sum, group, &request, ADD);
 	count->is_partial = true;
+	return flow_go(flow, ASK);
+}
+
+static struct flow_next list_kept(struct flow *flow)
+{
+	struct domain_count *count = flow->owner;
+	uint32_t group = count->sum.query.group;
+	uint64_t after;
+
+	if (flow->err || flow->node->stopping ||
+	    usage_sum_each_kept(&count->sum, note_kept, count, &after))
+		id_set_add(&count->unavailable, group);
+	else if (after != 0)
+		return usage_sum_await_kept(flow, &count->sum, group, after,
+					    LIST_KEPT);
+	id_set_add(&count->listed, group);
 	return flow_go(flow, ASK);
 }
 
@@ -86,7 +172,9 @@ static struct flow_next add(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[COLLECT] = { "list the quota roots", collect, THEN(ASK) },
-	[ASK] = { "ask a group", ask, THEN(ASK, ADD) },
+	[ASK] = { "ask a group", ask, THEN(ASK, LIST_KEPT, ADD) },
+	[LIST_KEPT] = { "list its kept mail", list_kept, THEN(ASK, LIST_KEPT),
+			TAKES_ERRORS },
 	[ADD] = { "add its usage", add, THEN(ASK), TAKES_ERRORS },
 };
 
@@ -131,12 +219,15 @@ struct flow_next domain_count_await_extras(struct flow *flow,
 {
 	count->sum.of_extras = true;
 	count->extras = (struct usage_extras){ .uploaded = 0 };
+	count->kept = count->most_kept = (struct mailgroup_usage){ 0 };
 	return start(flow, count, next);
 }
 
 void domain_count_fini(struct domain_count *count)
 {
 	id_set_fini(&count->unavailable);
+	id_set_fini(&count->listed);
+	arena_fini(&count->arena);
 	buf_fini(&count->roots);
 	usage_sum_fini(&count->sum);
 	memset(count, 0, sizeof(*count));

@@ -5,6 +5,7 @@
 #ifndef SERVER_QUOTA_DOMAIN_COUNT_H
 #define SERVER_QUOTA_DOMAIN_COUNT_H
 
+#include "base/tree.h"
 #include "cluster/directory/quota_roots/quota_roots.h"
 #include "node/core/id_set.h"
 #include "server/query/query_usage.h"
@@ -15,7 +16,8 @@ struct domain_count {
 
 	struct mailgroup_usage usage;
 	struct usage_extras extras;
-	bool is_partial; /* a group was unavailable */
+	struct mailgroup_usage kept; /* without the owner who has most */
+	bool is_partial;             /* a group was unavailable */
 
 	/* private */
 	struct flow flow;
@@ -24,13 +26,19 @@ struct domain_count {
 	struct buf roots;
 	size_t next;
 	struct usage_sum sum;
+
+	/* A group's kept mail is read once, for all domains. */
+	struct id_set listed;
+	struct tree keepers;
+	struct arena arena;
+	struct mailgroup_usage most_kept;
 };
 
 must_use struct flow_next domain_count_await(struct flow *flow,
 					     struct domain_count *count,
 					     unsigned next);
 
-/* After that count: sets `extras`, and `is_partial` anew. */
+/* After that count: sets `extras` and `kept`, and `is_partial` anew. */
 must_use struct flow_next domain_count_await_extras(struct flow *flow,
 						    struct domain_count *count,
 						    unsigned next);

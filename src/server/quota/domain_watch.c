@@ -93,26 +93,44 @@ static struct flow_next log_change(struct flow *flow)
 	return flow_go(flow, COUNT_EXTRAS);
 }
 
+/* Whatever quota.account_bounds is here: each proposer goes by its own. */
 static struct flow_next count_extras(struct flow *flow)
 {
 	struct domain_watch *watch = flow->owner;
 
-	if (!account_bounds_apply(flow->node))
+	if (!node_has(flow->node, FEATURE_ACCOUNT_BOUNDS))
 		return flow_go(flow, COUNT);
 	return domain_count_await_extras(flow, &watch->count, MARK_EXCESS);
 }
+
+static const struct excess_rule {
+	unsigned quotas;
+	const char *refused;
+	const char *cause;
+} rules[DOMAIN_EXCESSES] = {
+	[DOMAIN_EXCESS_DELETED] = { DOMAIN_EXCESS_QUOTAS,
+				    "deletions of folders and users",
+				    "earlier ones" },
+	[DOMAIN_EXCESS_UPLOADS] = { DOMAIN_EXCESS_QUOTAS, "uploads",
+				    "earlier ones" },
+	[DOMAIN_EXCESS_KEPT] = { DOMAIN_KEPT_QUOTAS, "mail from clients",
+				 "expunged messages" },
+	[DOMAIN_EXCESS_KEPT_DELIVERY] = { DOMAIN_KEPT_QUOTAS_DELIVERY,
+					  "deliveries", "expunged messages" },
+};
 
 static bool has_excess(const struct domain_count *count, enum domain_excess e)
 {
 	const struct quota_limits limits =
 		with_message_limit(count->quota.limits);
-	const struct usage_extras *extras = &count->extras;
+	struct mailgroup_usage stored = count->kept;
 
-	if (e == DOMAIN_EXCESS_UPLOADS)
-		return extras->uploaded / DOMAIN_EXCESS_QUOTAS > limits.bytes;
-	return extras->deleted.octets / DOMAIN_EXCESS_QUOTAS > limits.bytes ||
-	       extras->deleted.messages / DOMAIN_EXCESS_QUOTAS >
-		       limits.messages;
+	if (e == DOMAIN_EXCESS_DELETED)
+		stored = count->extras.deleted;
+	else if (e == DOMAIN_EXCESS_UPLOADS)
+		stored = (struct mailgroup_usage){ count->extras.uploaded, 0 };
+	return stored.octets / rules[e].quotas > limits.bytes ||
+	       stored.messages / rules[e].quotas > limits.messages;
 }
 
 static struct flow_next mark_excess(struct flow *flow)
@@ -139,18 +157,22 @@ static struct flow_next log_excess(struct flow *flow)
 {
 	const struct domain_watch *watch = flow->owner;
 	struct slice name = watch->count.quota.name;
-	const char *what = watch->changed == DOMAIN_EXCESS_UPLOADS
-				   ? "uploads"
-				   : "deletions of folders and users";
+	const struct excess_rule *rule = &rules[watch->changed];
 
-	if (watch->marked[watch->changed])
-		LOG_WARN("domain %.*s: refusing %s, as earlier ones take more "
-			 "than %d times its quota (quota.account_bounds); wait "
-			 "until they expire, or raise the quota",
-			 SLICE_FMT(name), what, DOMAIN_EXCESS_QUOTAS);
-	else
+	if (!watch->marked[watch->changed])
 		LOG_INFO("domain %.*s: accepting %s again", SLICE_FMT(name),
-			 what);
+			 rule->refused);
+	else if (account_bounds_apply(flow->node))
+		LOG_WARN("domain %.*s: refusing %s, as %s take more "
+			 "than %u times its quota (quota.account_bounds); wait "
+			 "until they expire, or raise the quota",
+			 SLICE_FMT(name), rule->refused, rule->cause,
+			 rule->quotas);
+	else
+		LOG_INFO("domain %.*s: nodes with quota.account_bounds refuse "
+			 "%s, as %s take more than %u times its quota",
+			 SLICE_FMT(name), rule->refused, rule->cause,
+			 rule->quotas);
 	return flow_go(flow, MARK_EXCESS);
 }
 
@@ -159,9 +181,9 @@ static const struct flow_step steps[] = {
 		    WAITS_LONG },
 	[MARK] = { "store whether it is full", mark, THEN(COUNT_EXTRAS, LOG) },
 	[LOG] = { "log the change", log_change, THEN(COUNT_EXTRAS) },
-	[COUNT_EXTRAS] = { "count its deleted mail and uploads", count_extras,
+	[COUNT_EXTRAS] = { "count what else it stores", count_extras,
 			   THEN(COUNT, MARK_EXCESS), WAITS_LONG },
-	[MARK_EXCESS] = { "store whether they are too much", mark_excess,
+	[MARK_EXCESS] = { "store whether that is too much", mark_excess,
 			  THEN(COUNT, LOG_EXCESS) },
 	[LOG_EXCESS] = { "log that change", log_excess, THEN(MARK_EXCESS) },
 };

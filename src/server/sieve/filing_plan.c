@@ -109,8 +109,8 @@ static void plan_shared(struct planning *p, size_t action,
 	p->step = FILING_SHARED;
 	p->action = action;
 	p->shared.group = folder->mailbox.group;
-	p->shared.filed.target = mail_target(p->folders.settings,
-					     p->folders.txn, &folder->mailbox);
+	p->shared.filed.target = mail_delivery_target(
+		p->folders.settings, p->folders.txn, &folder->mailbox);
 	add_flags(p, &p->shared, &p->filing->run.result.actions[action].store,
 		  folder->rights);
 }

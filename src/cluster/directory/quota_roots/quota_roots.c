@@ -198,6 +198,8 @@ enum err domain_quota_encode_full(const struct domain_quota *quota,
 static const char *const excess_prefixes[DOMAIN_EXCESSES] = {
 	[DOMAIN_EXCESS_DELETED] = "quota.deleted.",
 	[DOMAIN_EXCESS_UPLOADS] = "quota.uploads.",
+	[DOMAIN_EXCESS_KEPT] = "quota.kept.",
+	[DOMAIN_EXCESS_KEPT_DELIVERY] = "quota.keptall.",
 };
 
 bool domain_excess_get(struct store_txn *txn, struct slice name,

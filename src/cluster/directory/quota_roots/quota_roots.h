@@ -31,11 +31,15 @@ must_use enum err quota_shared_encode(uint64_t top, struct quota_limits limits,
 enum domain_excess {
 	DOMAIN_EXCESS_DELETED,
 	DOMAIN_EXCESS_UPLOADS,
+	DOMAIN_EXCESS_KEPT,          /* for clients to add mail */
+	DOMAIN_EXCESS_KEPT_DELIVERY, /* for deliveries too */
 	DOMAIN_EXCESSES
 };
 
 /* Of each, as a multiple of its quota. */
 #define DOMAIN_EXCESS_QUOTAS 3
+#define DOMAIN_KEPT_QUOTAS 8
+#define DOMAIN_KEPT_QUOTAS_DELIVERY 16
 
 struct domain_quota {
 	struct slice name; /* in lower case */

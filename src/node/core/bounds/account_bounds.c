@@ -92,15 +92,15 @@ struct quota_limits with_message_limit(struct quota_limits limits)
 	return limits;
 }
 
-bool domain_has_excess(const struct node *node, struct store_txn *txn,
+bool domain_has_excess(const struct settings *settings, struct store_txn *txn,
 		       struct slice domain, enum domain_excess excess)
 {
 	struct buf folded = { 0 };
 	bool marked;
 
 	if (domain.len == 0)
-		domain = user_names_default_domain(node->settings);
-	if (domain.len == 0 || !account_bounds_apply(node))
+		domain = user_names_default_domain(settings);
+	if (domain.len == 0 || !settings->account_bounds)
 		return false;
 	letter_case_fold(domain, &folded);
 	marked = domain_excess_get(txn, buf_slice(&folded), excess);

@@ -33,7 +33,7 @@ struct quota_limits trash_limits(struct quota_limits limits);
 struct quota_limits with_message_limit(struct quota_limits limits);
 
 /* `domain` is in any letter case; empty: the default domain. */
-bool domain_has_excess(const struct node *node, struct store_txn *txn,
+bool domain_has_excess(const struct settings *settings, struct store_txn *txn,
 		       struct slice domain, enum domain_excess excess);
 
 #define DOMAIN_DELETED_REFUSAL                                             \

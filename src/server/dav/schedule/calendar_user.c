@@ -121,7 +121,7 @@ bool calendar_user_load(const struct settings *settings, struct store_txn *txn,
 	};
 	if (directory_mailbox_find(txn, mailbox_name(user, SLICE_NONE, arena),
 				   &home))
-		user->inbox = mail_target(settings, txn, &home);
+		user->inbox = mail_delivery_target(settings, txn, &home);
 	list_calendars(txn, kind, arena, user);
 	if (user->is_room)
 		xml_unescape(property(txn, user->preferred, TIMEZONE), &zone);
