@@ -251,6 +251,19 @@ def many_invitations(site):
             LIMIT["dav.invitations_per_day"] // len(users) + 1)), "a day")
 
 
+@drives("CALENDAR_ADDRESS_MAX")
+def long_addresses(site):
+    """No user has such an address. The event is stored all the same."""
+    cal, count = Calendar(site), LIMIT["dav.max_attendees"]
+    fits = LIMIT["CALENDAR_ADDRESS_MAX"] - len("@example.org")
+    for size in fits - len("mailto:"), fits, fits + 1:
+        lines = attendees(f"{n:0{size}}" for n in range(count))
+        assert cal.add(size, *lines)
+        text = site.dav().get(f"{cal.path}{site.box}{size}").body
+        site.expect(text.replace(b"\r\n ", b"").count(b"STATUS=3.7") == count,
+                    size, text[:400])
+
+
 @drives("ROOM_BOOKINGS_BYTES_MAX SCHEDULE_INBOX_BYTES_MAX")
 def large_bookings(site):
     cal, size = Calendar(site), LIMIT["SCHEDULE_INBOX_BYTES_MAX"] // 2

@@ -2,11 +2,14 @@
 
 import base64
 import random
+import shutil
 
 from imap_client import literal
-from limits_site import AT_ONCE, repeat, together
+from import_sources import write
+from limits_site import AT_ONCE, DELETIONS, repeat, together
 from line_clients import Pop3
-from murder import PASSWORD, message
+from murder import PASSWORD, has_faults, message
+from polling import until
 from table import LIMIT, drives
 
 MULTIPART = "Content-Type: multipart/mixed; boundary=b#.\r\n\r\n"
@@ -79,6 +82,70 @@ def deleted_mail(site):
                                  b"\r\n" + b"a line\r\n" * (1 << 20))[0])
         ann.delete(site.box)
     site.expect((stored[0], stored[-1]) == ("OK", "NO"), stored)
+
+
+@drives("DELETED_QUOTAS_DELIVERY_MAX")
+def deleted_deliveries(site):
+    owner, count = site.owner("--quota", "1M"), 0
+    limit = LIMIT["DELETED_QUOTAS_DELIVERY_MAX"]
+    while count < 2 * limit and site.deliver(message(count, 1000000),
+                                             [site.box]):
+        count += 1
+        for command in ("CREATE old", "SELECT INBOX", "MOVE 1 old",
+                        "DELETE old"):
+            owner.ok(command)
+        until(lambda: "STORAGE 0 " in owner.text("GETQUOTAROOT INBOX"))
+    site.expect(count == limit + 1, count)
+
+
+@drives("KEPT_QUOTAS_MAX")
+def kept_mail(site):
+    """Copies take no space, but count as if they did."""
+    size, limit = 8 << 20, LIMIT["KEPT_QUOTAS_MAX"]
+    count = shutil.disk_usage(site.node.data).free // 3 // limit // size + 1
+    owner = site.owner("--quota", f"{(count + 1) * size >> 20}M")
+    owner.append("INBOX", b"\r\n" * (size // 2))
+    for _ in range(2 * limit):
+        site.multiply(owner, "INBOX", count + 1)
+        site.note("EXPUNGE")
+        for command in "NOOP", "STORE 2:* +FLAGS.SILENT (\\Deleted)", "CLOSE":
+            owner.ok(command)
+    site.note("KEPT_QUOTAS_MAX")
+    kept = until(
+        lambda: site.node.ctl("unexpunge", "--user", site.box,
+                              "--list")["count"],
+        accept=lambda kept: kept <= limit * (count + 1), interval=1)
+    site.expect(kept == limit * (count + 1), kept)
+
+
+@drives("TREE_DELETIONS_MAX")
+def many_deletions(site):
+    """A million take too long, so only a build with faults gets to refuse."""
+    owner = site.owner()
+    for _ in range(DELETIONS // 100):
+        replies = owner.pipeline(["CREATE a", "DELETE a"] * 100)
+        assert all(status.startswith("OK") for status, _ in replies), replies
+    site.note("mailbox purge")
+    site.node.ctl("mailbox", "purge", "--user", site.box, "--all", "--yes")
+    reply = owner.command("CREATE a")
+    site.expect(("were deleted" in reply) == has_faults(), reply)
+
+
+@drives("ADOPTED_RENAMES_MAX")
+def adopted_renames(site):
+    owner, top, count = site.owner(), f"{site.node.folder}/{site.box}", 500
+    write(top, "cur/1.x:2,", message(1))
+    for n in range(count):
+        write(top, f".t0.{n}/dovecot-uidlist", b"3 V77 N2\n1 :1.x\n")
+        write(top, f".t0.{n}/cur/1.x:2,", message(1))
+    site.note("import")
+    site.node.ctl("import", "--user", site.box, top)
+    site.note("RENAME")
+    rounds = LIMIT["ADOPTED_RENAMES_MAX"] // count
+    for n in range(rounds + 1):
+        owner.ok(f"RENAME t{n} t{n + 1}")
+        status = owner.text(f"STATUS t{n + 1}/0 (UIDVALIDITY)")
+        assert ("UIDVALIDITY 77)" in status) == (n < rounds), status
 
 
 @drives("ACL_MAX COMMAND_WEIGHT_MAX TREE_WEIGHT_MAX",

@@ -20,6 +20,7 @@ from table import LIMIT
 STRANGER = "127.0.0.66"
 IP_BIND_ADDRESS_NO_PORT = 24
 AT_ONCE = 4  # more than there are workers
+DELETIONS = 2000  # TREE_DELETIONS_MAX in a build with faults
 SETTINGS = f"""
 mail_groups = 1; default_domain = "example.org"; account.page = true;
 threads = {{ sessions = 1; workers = 2; }};
@@ -33,6 +34,7 @@ CONFIGURING = threading.Lock()
 def new_node(settings):
     """Ann and bob share one mail group, one loop and two workers."""
     node = murder.Node(settings=SETTINGS + settings,
+                       env={"MURDER_TUNE": f"tree_deletions={DELETIONS}"},
                        login='plain_without_tls = true; delay = "0s"; '
                              'timeout = "10m"; failures_per_user = 0;')
     dav_client.listening(line_clients.listening(node))
@@ -118,6 +120,14 @@ class Site(contextlib.ExitStack):
             for name in names:
                 assert admin.ask("user.add", name=name, password="secret")["ok"]
         return names
+
+    def owner(self, *options):
+        """A user named like the driver, for limits that would stop ann."""
+        self.node.user(self.box)
+        if options:
+            self.node.ctl("user", "set", self.box, *options)
+        return self.keep(Imap(self.node.imap_port, self.box,
+                              seconds=PATIENCE_S))
 
     # clients
 

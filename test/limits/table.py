@@ -1,4 +1,4 @@
-"""The rows of docs/limits.md, and the drivers that claim them."""
+"""The rows of docs/limits.md and jmap.md, and the drivers that claim them."""
 
 import re
 from pathlib import Path
@@ -10,7 +10,8 @@ UNITS = {"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 
 def read_limits():
     """The first number of each row, by its constant or setting."""
-    text = Path(murder.ROOT, "docs/limits.md").read_text(encoding="utf-8")
+    text = "\n".join(Path(murder.ROOT, "docs", page).read_text(encoding="utf-8")
+                     for page in ("limits.md", "jmap.md"))
     limits = {}
     for rows in re.findall(r"^\| Limit \|.*\n.*\n((?:\|.*\n)+)", text, re.M):
         for row in rows.splitlines():

@@ -37,10 +37,8 @@ REASONS = {
     "It takes several accounts, as in sandbox.py.": "IO_POOL_ASIDE_MAX",
     "It bounds a whole domain, or its administrator.": """
         DOMAIN_EXCESS_QUOTAS DOMAIN_MEMBERS_PER_USER DOMAIN_NAMES_PER_USER
-        quota.domain_users""",
-    "It has no driver yet, although one account can reach it.": """
-        ADOPTED_RENAMES_MAX CALENDAR_ADDRESS_MAX DELETED_QUOTAS_DELIVERY_MAX
-        KEPT_QUOTAS_MAX TREE_DELETIONS_MAX""",
+        DOMAIN_KEPT_QUOTAS DOMAIN_KEPT_QUOTAS_DELIVERY quota.domain_users""",
+    "It applies only without quota.account_bounds.": "EMAILS_EDIT_COPIES_MAX",
     "It is the wait for another server.": """
         CONVERSATION_SILENCE_MS EXTERNAL_PAM_TIMEOUT_MS GATE_WAIT_MAX_MS
         NODE_MOVED_WAIT_MS PASS_SILENCE_MS RELAY_SILENCE_MS REQUEST_PATIENCE_MS
