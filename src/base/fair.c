@@ -61,6 +61,23 @@ void fair_queue_add(struct fair_queue *queue, uint64_t owner, struct task *task)
 	list_append(&owner_get(queue, owner)->tasks, &task->link);
 }
 
+static void drop(struct fair_queue *queue, struct fair_owner *owner,
+		 struct task *task)
+{
+	list_remove(&task->link);
+	if (!list_empty(&owner->tasks))
+		return;
+	list_remove(&owner->turn);
+	tree_remove(&queue->owners, &owner->node);
+	mem_free(owner);
+}
+
+void fair_queue_remove(struct fair_queue *queue, uint64_t owner,
+		       struct task *task)
+{
+	drop(queue, owner_get(queue, owner), task);
+}
+
 bool fair_queue_skip(struct fair_queue *queue,
 		     bool (*is_held)(const void *arg, uint64_t owner),
 		     const void *arg, uint64_t *owner_r)
@@ -82,18 +99,13 @@ struct task *fair_queue_take(struct fair_queue *queue)
 {
 	struct list *turn = list_take(&queue->turns);
 	struct fair_owner *owner;
-	struct list *link;
+	struct task *task;
 
 	if (!turn)
 		return NULL;
 	owner = LIST_ENTRY(turn, struct fair_owner, turn);
-	link = list_take(&owner->tasks);
-	MUST(link);
-	if (list_empty(&owner->tasks)) {
-		tree_remove(&queue->owners, &owner->node);
-		mem_free(owner);
-	} else {
-		list_append(&queue->turns, &owner->turn);
-	}
-	return LIST_ENTRY(link, struct task, link);
+	task = LIST_ENTRY(owner->tasks.next, struct task, link);
+	list_append(&queue->turns, turn);
+	drop(queue, owner, task);
+	return task;
 }

@@ -27,6 +27,10 @@ void fair_queue_init(struct fair_queue *queue);
 void fair_queue_add(struct fair_queue *queue, uint64_t owner,
 		    struct task *task);
 
+/* Takes out a task that waits for `owner`. */
+void fair_queue_remove(struct fair_queue *queue, uint64_t owner,
+		       struct task *task);
+
 /* The oldest task of the owner whose turn it is; NULL if the queue is empty. */
 struct task *fair_queue_take(struct fair_queue *queue);
 

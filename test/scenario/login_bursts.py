@@ -21,12 +21,13 @@ STRANGER = "127.0.0.66"
 
 
 class HeldSession(ldap_server.Session):
-    """Notes each user's bind, and answers it once the server is open."""
+    """Notes each user's bind, and holds all but bob's while it is shut."""
 
     def bind(self, fields):
         if fields[1][1]:
             self.server.binds.append(fields[1][1].decode())
-            self.server.is_open.wait(60)
+            if b"bob" not in fields[1][1]:
+                self.server.is_open.wait(60)
             if next(self.server.failures, False):
                 return ldap_server.UNAVAILABLE
         return super().bind(fields)
@@ -63,16 +64,17 @@ def few_guesses_reach_the_source_and_others_log_in():
     with site() as (node, ldap):
         name = ldap.person("bob")
         guessers = burst(node, "jane", "wrong")
-        until(lambda: len(ldap.binds) == 8)  # EXTERNAL_LDAP_CONNECTIONS
+        until(lambda: len(ldap.binds) >= 7)  # EXTERNAL_LDAP_CONNECTIONS - 1
         bob = Client(node)
         bob.offer("bob", PASSWORD % "bob")
+        until(lambda: name in ldap.binds)
+        assert len(ldap.binds) == 8
         expect_local_login(node)
         assert not select.select([one.sock for one in guessers], [], [], 0)[0]
+        assert bob.verdict().startswith("OK")
         ldap.failures = iter([True])  # one is no outage
         ldap.is_open.set()
-        assert bob.verdict().startswith("OK")
         await_events(node, BURST - 2 * ACTIVE_MAX, reason="throttled")
-        assert name in ldap.binds
         assert len(ldap.binds) <= 2 * ACTIVE_MAX, len(ldap.binds)
 
 

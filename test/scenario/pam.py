@@ -265,5 +265,24 @@ def a_hung_module_delays_only_its_users() -> None:
         (folder / "wait").unlink()
 
 
+@test
+def addresses_take_turns_at_the_only_thread() -> None:
+    with site("auth required pam_exec.so {0}/wait\n"
+              "account required pam_permit.so\n") as (folder, node), node:
+        script(folder / "wait", f"echo $PAM_USER >>{folder}/order\n"
+               f"until [ -e {folder}/go ]; do sleep 0.1; done")
+        node.user("local")
+        clients = []
+        for user, host, count in ("jane", 66, 12), ("john", 1, 1):
+            for _ in range(count):
+                clients.append(Client(node, source=f"127.0.0.{host}"))
+                clients[-1].offer(user, "secret")
+            assert login(node, "local") == "OK"
+        (folder / "go").touch()
+        for client in clients:
+            client.verdict()
+        assert "john" in (folder / "order").read_text().split()[:6]
+
+
 if __name__ == "__main__":
     test.run()

@@ -255,7 +255,7 @@ struct flow_next login_external_ask(struct login_external *external,
 	    strcmp(node->settings->oauth.user_claim, "email") == 0)
 		ask->question.names[ask->question.count++] =
 			(struct external_name){ name, EXTERNAL_ADDRESS };
-	external_ask(node, ask);
+	external_ask_for(node, request->client, ask);
 	return flow_wait(next);
 }
 
@@ -333,7 +333,7 @@ static void ask_for_name(struct login_external *external)
 	external->ask.home = loop->executor;
 	/* The groups are not needed yet. */
 	external->ask.question.is_mail = true;
-	external_ask(loop->node, &external->ask);
+	external_ask_for(loop->node, external->request->client, &external->ask);
 }
 
 static void resolved(struct task *task)
