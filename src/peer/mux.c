@@ -2,7 +2,7 @@
  * Streams over a bulk link.
  *
  * Happy path of octets: peer_stream_write queues pieces, the stream enters the
- * `ready` list, peer_mux_turn gives each in the list a frame in turn; on the
+ * `ready` queue, peer_mux_turn gives each user there a frame in turn; on the
  * other side peer_mux_feed passes them to the owner, and what he has taken is
  * granted anew by CREDIT.
  *
@@ -35,7 +35,9 @@ struct stream_piece {
 
 struct peer_stream {
 	struct tree_node node; /* first: see stream_of */
-	struct list ready;
+	struct list opening;
+	struct task ready; /* only a place in the queue */
+	uint64_t user;
 	struct list resumed;
 	struct list gone;
 	struct peer_mux *mux;
@@ -116,7 +118,8 @@ static struct peer_stream *stream_new(struct peer_mux *mux, uint32_t id,
 	stream->window = PEER_WINDOW;
 	stream->granted = PEER_WINDOW;
 	stream->expected = SIZE_MAX;
-	list_init(&stream->ready);
+	list_init(&stream->opening);
+	list_init(&stream->ready.link);
 	list_init(&stream->resumed);
 	list_init(&stream->gone);
 	list_init(&stream->pieces);
@@ -156,6 +159,29 @@ static void stream_drop(struct peer_stream *stream)
 	list_remove(&stream->resumed);
 }
 
+/* Ids of users are counted up from 1. */
+static uint64_t share_of(const struct peer_stream *stream)
+{
+	return stream->user ? stream->user : UINT64_MAX - stream->id;
+}
+
+static void stream_enqueue(struct peer_stream *stream)
+{
+	if (list_empty(&stream->ready.link))
+		fair_queue_add(&stream->mux->ready, share_of(stream),
+			       &stream->ready);
+}
+
+/* False: it was not in the queue. */
+static bool stream_dequeue(struct peer_stream *stream)
+{
+	if (list_empty(&stream->ready.link))
+		return false;
+	fair_queue_remove(&stream->mux->ready, share_of(stream),
+			  &stream->ready);
+	return true;
+}
+
 /* Out of the mux; its memory goes when no call of ours may look at it. */
 static void stream_remove(struct peer_stream *stream)
 {
@@ -163,7 +189,8 @@ static void stream_remove(struct peer_stream *stream)
 
 	stream_drop(stream);
 	stream->ops = NULL;
-	list_remove(&stream->ready);
+	list_remove(&stream->opening);
+	(void)stream_dequeue(stream);
 	tree_remove(&mux->streams, &stream->node);
 	if (stream->own)
 		mux->own_count--;
@@ -208,8 +235,7 @@ static void stream_ready(struct peer_stream *stream)
 {
 	struct peer_mux *mux = stream->mux;
 
-	if (list_empty(&stream->ready))
-		list_append(&mux->ready, &stream->ready);
+	stream_enqueue(stream);
 	mux->config.wake(mux->config.arg);
 }
 
@@ -241,6 +267,15 @@ uint32_t peer_stream_node(const struct peer_stream *stream)
 void peer_stream_set_node(struct peer_stream *stream, uint32_t node)
 {
 	stream->peer = node;
+}
+
+void peer_stream_set_user(struct peer_stream *stream, uint64_t user)
+{
+	bool was_ready = stream_dequeue(stream);
+
+	stream->user = user;
+	if (was_ready)
+		stream_enqueue(stream);
 }
 
 size_t peer_stream_room(const struct peer_stream *stream)
@@ -385,6 +420,7 @@ struct peer_stream *peer_mux_open(struct peer_mux *mux, uint8_t kind,
 	stream = stream_new(mux, mux->next_id, true);
 	mux->next_id += 2;
 	stream->say_open = true;
+	list_append(&mux->opening, &stream->opening);
 	stream->kind = kind;
 	buf_add_slice(&stream->head, head);
 	peer_stream_adopt(stream, ops, owner);
@@ -707,8 +743,6 @@ static bool stream_has_credit(const struct peer_stream *stream)
 /* What one stream says in its turn: at most one frame of octets. */
 static void stream_say(struct peer_stream *stream, struct buf *out)
 {
-	if (stream->say_open)
-		say_open(stream, out);
 	window_adjust(stream);
 	if (stream_has_credit(stream))
 		say_credit(stream, out);
@@ -719,7 +753,7 @@ static void stream_say(struct peer_stream *stream, struct buf *out)
 		stream->said_end = true;
 	}
 	if (stream_has_data(stream))
-		list_append(&stream->mux->ready, &stream->ready);
+		stream_enqueue(stream);
 }
 
 static void mux_say(struct peer_stream *stream, struct buf *out)
@@ -764,21 +798,26 @@ static void reserve_frames(const struct peer_stream *stream, struct buf *out,
 
 bool peer_mux_turn(struct peer_mux *mux, struct buf *out, size_t max)
 {
-	struct list *it;
-
 	if (mux->dead)
 		return false;
 	mux_enter(mux);
 	mux_deliver(mux);
-	while (out->len < max && (it = list_take(&mux->ready))) {
-		struct peer_stream *stream =
-			LIST_ENTRY(it, struct peer_stream, ready);
+	while (out->len < max && !fair_queue_empty(&mux->ready)) {
+		struct list *it = list_take(&mux->opening);
+		struct peer_stream *stream;
 
+		if (it) {
+			say_open(LIST_ENTRY(it, struct peer_stream, opening),
+				 out);
+			continue;
+		}
+		stream = container_of(fair_queue_take(&mux->ready),
+				      struct peer_stream, ready);
 		reserve_frames(stream, out, max - out->len);
 		mux_say(stream, out);
 	}
 	mux_leave(mux);
-	return !list_empty(&mux->ready) || !list_empty(&mux->resumed);
+	return !fair_queue_empty(&mux->ready) || !list_empty(&mux->resumed);
 }
 
 /* ---- life ---- */
@@ -790,7 +829,8 @@ void peer_mux_init(struct peer_mux *mux, const struct peer_mux_config *config)
 		.next_id = config->odd ? 1 : 2,
 	};
 	tree_init(&mux->streams, stream_order);
-	list_init(&mux->ready);
+	list_init(&mux->opening);
+	fair_queue_init(&mux->ready);
 	list_init(&mux->resumed);
 	list_init(&mux->gone);
 }

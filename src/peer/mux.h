@@ -5,8 +5,8 @@
  * Each side opens streams as it likes (ids odd or even); each direction of a
  * stream has a credit of octets that its receiver grants as its owner takes
  * them, so memory is bounded and a slow reader slows down its own stream only.
- * What is to be sent goes round robin in pieces of PEER_DATA_MAX: an import
- * does not starve an upload.
+ * What is to be sent goes round robin in pieces of PEER_DATA_MAX, first between
+ * users and then between the streams of each.
  *
  * Life of a stream: open (or accepted), octets both ways, each side finishes
  * (no more octets from it), and when both have: `closed` with ERR_NONE. Either
@@ -27,6 +27,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/fair.h"
 #include "base/list.h"
 #include "base/slice.h"
 #include "base/tree.h"
@@ -86,6 +87,9 @@ uint32_t peer_stream_node(const struct peer_stream *stream);
 
 /* The other end is `node`; the node at the end of the link only forwards. */
 void peer_stream_set_node(struct peer_stream *stream, uint32_t node);
+
+/* It shares the turns of this user. With 0, as at first, it has its own. */
+void peer_stream_set_user(struct peer_stream *stream, uint64_t user);
 
 /* Takes a copy of what there is room for; returns how much. */
 size_t peer_stream_write(struct peer_stream *stream, struct slice data);
@@ -198,9 +202,10 @@ struct peer_mux_config {
 struct peer_mux {
 	struct peer_mux_config config;
 	struct tree streams; /* by id */
-	struct list ready;   /* have something to send, in turn */
-	struct list resumed; /* their owners want octets again */
-	struct list gone;    /* freed at the end of a call */
+	struct list opening; /* their OPEN waits; by id, as the peer demands */
+	struct fair_queue ready; /* have something to send; by user */
+	struct list resumed;     /* their owners want octets again */
+	struct list gone;        /* freed at the end of a call */
 	/* Set by the driver: the window that suits the link. 0: widen none. */
 	uint32_t window;
 	uint32_t next_id;

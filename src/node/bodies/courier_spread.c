@@ -60,6 +60,7 @@ struct lane {
 struct spread {
 	struct courier *courier;
 	struct body_hold hold;
+	uint64_t user;
 	struct executor *home;
 	_Atomic unsigned refs;
 	atomic_bool telling; /* the task `news` is posted */
@@ -343,6 +344,8 @@ static void lane_open(struct lane *lane)
 					PEER_STREAM_BODY, buf_slice(&octets),
 					&lane_ops, lane);
 	buf_fini(&octets);
+	if (lane->stream)
+		peer_stream_set_user(lane->stream, spread->user);
 	lane->awaits = !lane->stream && courier_awaits_links(courier);
 	if (!lane_is_in(lane))
 		lane_fail(lane, ERR_UNAVAILABLE);
@@ -685,8 +688,9 @@ void spread_free(struct spread **spreadp)
 }
 
 struct spread *spread_new(struct courier *courier, const struct body_hold *hold,
-			  const struct courier_targets *targets, unsigned *live,
-			  struct executor *home, spread_event *event, void *arg)
+			  uint64_t user, const struct courier_targets *targets,
+			  unsigned *live, struct executor *home,
+			  spread_event *event, void *arg)
 {
 	struct spread *spread = mem_zalloc(
 		1, sizeof(*spread) + targets->count * sizeof(struct lane));
@@ -695,6 +699,7 @@ struct spread *spread_new(struct courier *courier, const struct body_hold *hold,
 	__atomic_add_fetch(live, 1, __ATOMIC_SEQ_CST);
 	spread->courier = courier;
 	spread->hold = *hold;
+	spread->user = user;
 	spread->home = home;
 	spread->live = live;
 	spread->event = event;

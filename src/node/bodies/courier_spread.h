@@ -59,9 +59,9 @@ struct spread_verdict {
  * copied.
  */
 struct spread *spread_new(struct courier *courier, const struct body_hold *hold,
-			  const struct courier_targets *targets, unsigned *live,
-			  struct executor *home, spread_event *event,
-			  void *arg);
+			  uint64_t user, const struct courier_targets *targets,
+			  unsigned *live, struct executor *home,
+			  spread_event *event, void *arg);
 
 /* Where the owner says what became of the own copy. */
 struct spread_local *spread_local(struct spread *spread);

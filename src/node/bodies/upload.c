@@ -67,6 +67,7 @@ struct upload {
 	bool elsewhere;           /* this node has no replica */
 	struct sha256_state *sha; /* then: what the others must say */
 	uint64_t size;
+	uint64_t user;
 	bool decided;
 	struct spread_verdict verdict;
 };
@@ -90,6 +91,11 @@ struct upload *upload_new(struct body_store *bodies, unsigned *live,
 void upload_set_level(struct upload *upload, uint32_t level)
 {
 	upload->level = level;
+}
+
+void upload_set_user(struct upload *upload, uint64_t user)
+{
+	upload->user = user;
 }
 
 static void destroy(struct upload *upload)
@@ -276,8 +282,8 @@ void upload_spread(struct upload *upload, struct courier *courier,
 static void spread_begin(struct upload *upload, const struct body_hold *hold)
 {
 	upload->spread =
-		spread_new(upload->courier, hold, upload->targets, upload->live,
-			   upload->home, spread_moved, upload);
+		spread_new(upload->courier, hold, upload->user, upload->targets,
+			   upload->live, upload->home, spread_moved, upload);
 	if (upload->elsewhere)
 		upload->sha = sha256_new();
 }
@@ -405,6 +411,7 @@ struct upload *upload_again(const struct upload *kept, upload_event *event,
 		upload_new(kept->bodies, kept->live, kept->home, event, arg);
 
 	upload->level = kept->level;
+	upload->user = kept->user;
 	parser_end(upload);
 	(void)upload_add(upload, upload_kept_bytes(kept));
 	upload_finish(upload);

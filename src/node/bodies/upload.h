@@ -120,4 +120,7 @@ void upload_free(struct upload **uploadp);
 /* Before the end: the cluster's feature level, for the structure's format. */
 void upload_set_level(struct upload *upload, uint32_t level);
 
+/* Before upload_set_hold: see peer_stream_set_user. */
+void upload_set_user(struct upload *upload, uint64_t user);
+
 #endif

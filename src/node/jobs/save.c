@@ -42,6 +42,7 @@ struct save {
 	enum err err;
 	bool freed; /* by its owner, while a callback was due */
 	bool skips_witness;
+	uint64_t user;
 
 	struct buf groups; /* uint32_t: those of save_add_group */
 	size_t groups_tried;
@@ -267,6 +268,11 @@ static void upload_changed(struct upload *upload, void *arg)
 	notify(save);
 }
 
+void save_set_user(struct save *save, uint64_t user)
+{
+	save->user = user;
+}
+
 struct save_body *save_begin(struct save *save, uint64_t size)
 {
 	struct save_body *body = mem_zalloc(1, sizeof(*body));
@@ -279,6 +285,7 @@ struct save_body *save_begin(struct save *save, uint64_t size)
 	body->upload =
 		upload_new(save->node->bodies, save->live,
 			   io_loop_executor(save->loop), upload_changed, body);
+	upload_set_user(body->upload, save->user);
 	upload_set_level(body->upload, node_feature_level(save->node));
 	list_append(&save->bodies, &body->link);
 	save->pending++;

@@ -45,6 +45,9 @@ void save_listen(struct save *save, save_event *event, void *arg);
  */
 void save_add_group(struct save *save, uint32_t group);
 
+/* Before save_begin: the user whose share of the links the bodies take. */
+void save_set_user(struct save *save, uint64_t user);
+
 /* A `size` that keeps the body out of the command, for bulk work. */
 #define SAVE_UPLOAD UINT64_MAX
 

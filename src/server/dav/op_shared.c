@@ -524,6 +524,7 @@ static struct flow_next begin_save(struct flow *flow)
 	s->rest = s->edit.personal;
 	save_free(&s->save);
 	s->save = mail_save_new(flow->node, flow->loop);
+	save_set_user(s->save, op->caller->user_id);
 	save_add_group(s->save, op->found.group);
 	s->body = save_begin(s->save, s->rest.len);
 	return flow_go(flow, UPLOAD);

@@ -247,6 +247,7 @@ static struct flow_next put_begin(struct flow *flow)
 		return flow_check(flow, flow->err, PUT_REPORT);
 	write->rest = DAV_ASK_OF(&write->op, put)->data;
 	write->save = mail_save_new(flow->node, flow->loop);
+	save_set_user(write->save, write->op.caller->user_id);
 	save_add_group(write->save, write->group);
 	write->body = save_begin(write->save, write->rest.len);
 	return flow_go(flow, PUT_UPLOAD);

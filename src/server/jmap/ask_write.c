@@ -20,6 +20,7 @@ void jmap_begin_body(struct jmap_request *request, uint32_t group,
 	if (!request->save) {
 		request->save =
 			mail_save_new(request->flow.node, request->flow.loop);
+		save_set_user(request->save, request->context.user_id);
 		save_add_group(request->save, group);
 	}
 	request->staged = save_begin(request->save, size);

@@ -99,8 +99,10 @@ enum err deliver_upload_begin(struct lmtp_port *port,
 	flow_init(&deliver->flow, link->loop->node, link->loop->io, deliver);
 	deliver->save = mail_save_new(link->loop->node, link->loop->io);
 	for (size_t i = 0; (target = lmtp_session_target(session, i)); i++)
-		if (target->group != 0)
+		if (target->group != 0) {
 			save_add_group(deliver->save, target->group);
+			save_set_user(deliver->save, target->user_id);
+		}
 	deliver->upload = save_begin(deliver->save, 0);
 	if (save_err(deliver->save)) {
 		deliver_abandon(link);

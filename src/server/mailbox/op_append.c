@@ -85,6 +85,7 @@ enum err append_upload_begin(struct mail_handle *handle, struct slice name,
 		handle->save_began =
 			shared_reads_mark(&access->loop->directory_reads);
 		handle->save_arrivals = handle->indexes.arrivals;
+		save_set_user(handle->save, access->user.id);
 		save_add_group(handle->save, found.group);
 	}
 	upload = (struct imap_upload *)save_begin(handle->save, size);

@@ -809,3 +809,21 @@ Test(peer_mux, streams_are_queues_whatever_happens_around_them)
 	}
 	cr_assert(whole > 30, "%u", whole);
 }
+
+Test(peer_mux, many_streams_of_one_user_delay_another_like_one)
+{
+	const size_t size = 3 * PEER_DATA_MAX;
+	struct leg *leg = NULL;
+	struct rig rig;
+
+	rig_init(&rig, 1);
+	for (unsigned i = 0; i <= 20; i++) {
+		leg = leg_open(&rig, 0);
+		peer_stream_set_user(leg->stream, i < 20 ? 1 : 2);
+		cr_assert_eq(leg_write(leg, size), size);
+	}
+	turn(&rig, 0, 2 * size + PEER_DATA_MAX);
+	arrive(&rig, 0, rig.end[0].wire.len);
+	cr_assert_eq(other(leg)->got, size);
+	rig_fini(&rig);
+}

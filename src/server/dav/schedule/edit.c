@@ -278,6 +278,7 @@ static struct flow_next begin(struct flow *flow)
 
 	if (edit->bodies.len > 0) {
 		edit->save = mail_save_new(flow->node, flow->loop);
+		save_set_user(edit->save, edit->share);
 		edit->uploaded = 0;
 		save_add_group(edit->save, edit->group);
 		return flow_go(flow, UPLOAD);
