@@ -125,17 +125,23 @@ func persist(ctx context.Context, f func() error) error {
 // askOther has any member but n carry out a command, in the end.
 func (c *Cluster) askOther(ctx context.Context, n *Node, words ...string) (out []byte, err error) {
 	err = persist(ctx, func() (err error) {
-		err = fmt.Errorf("no other node runs")
-		for _, member := range c.Members() {
-			if member != n && member.Running() && !member.Paused() {
-				out, err = member.Ctl(ctx, "", words...)
-				if err == nil || !strings.Contains(string(out)+err.Error(), "use a master") {
-					break
-				}
-			}
-		}
+		out, err = c.askOtherOnce(ctx, n, words...)
 		return err
 	})
+	return out, err
+}
+
+// askOtherOnce passes over the members whose roles do not allow the command.
+func (c *Cluster) askOtherOnce(ctx context.Context, n *Node, words ...string) (out []byte, err error) {
+	err = fmt.Errorf("no other node runs")
+	for _, member := range c.Members() {
+		if member != n && member.Running() && !member.Paused() {
+			out, err = member.Ctl(ctx, "", words...)
+			if err == nil || !strings.Contains(string(out)+err.Error(), "use a master") {
+				break
+			}
+		}
+	}
 	return out, err
 }
 
@@ -177,6 +183,10 @@ func (c *Cluster) leave(ctx context.Context, n *Node, words ...string) error {
 	err := persist(ctx, func() error {
 		if !n.Running() { // it has left, and the answer was lost
 			return nil
+		}
+		if n.IsWitness() && words[0] == "replace" { // only a master names a successor
+			_, err := c.askOtherOnce(ctx, n, words...)
+			return err
 		}
 		return n.CtlTo(ctx, io.Discard, words...)
 	})

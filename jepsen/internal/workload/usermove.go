@@ -51,7 +51,7 @@ func (userMoveLoad) operate(ctx context.Context, e *Env, draws *gen.Stream, user
 			return
 		case <-time.After(draws.Think(movePause)):
 		}
-		nodes := e.Cluster.Members()
+		nodes := e.Cluster.Frontends()
 		node := nodes[draws.Intn(len(nodes))]
 		user, pick := draws.Intn(users), draws.Intn(1<<20)
 		if draws.Chance(0.5) { // so that every group's leader reaches the crash points
