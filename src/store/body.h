@@ -484,6 +484,11 @@ typedef void body_hold_each(void *arg, const struct sha256 *hash,
 must_use enum err body_store_holds(struct body_store *store,
 				   body_hold_each *each, void *arg);
 
+/* The same for one body, or for all if `hash` is NULL. */
+must_use enum err body_holds(struct body_store *store,
+			     const struct sha256 *hash, body_hold_each *each,
+			     void *arg);
+
 struct body_stats {
 	uint64_t bodies;            /* indexed */
 	uint64_t holds;             /* indexed */

@@ -167,18 +167,19 @@ static void hold_list_add(struct hold_list *list, const struct sha256 *hash,
 }
 
 static void holds_pending(const struct body_pending *pending,
-			  struct hold_list *list)
+			  const struct sha256 *hash, struct hold_list *list)
 {
 	TREE_FOREACH (&pending->holds, it) {
 		const struct pending_hold *row =
 			TREE_ENTRY(it, struct pending_hold, node);
 
-		hold_list_add(list, &row->hash, &row->hold);
+		if (!hash || sha256_eq(hash, &row->hash))
+			hold_list_add(list, &row->hash, &row->hold);
 	}
 }
 
-static enum err holds_indexed(struct body_store *store, body_hold_each *each,
-			      void *arg)
+static enum err holds_indexed(struct body_store *store, struct slice prefix,
+			      body_hold_each *each, void *arg)
 {
 	struct store_cursor cursor;
 	struct store_txn *txn;
@@ -190,8 +191,9 @@ static enum err holds_indexed(struct body_store *store, body_hold_each *each,
 	if (err != ERR_NONE)
 		return err;
 	store_cursor_init(&cursor, txn, BODY_TABLE_HOLD);
-	for (more = store_cursor_seek(&cursor, SLICE_NONE);
-	     more && body_index_hold_row(&cursor, &hash, &hold);
+	for (more = store_cursor_seek(&cursor, prefix);
+	     more && store_cursor_in(&cursor, prefix) &&
+	     body_index_hold_row(&cursor, &hash, &hold);
 	     more = store_cursor_next(&cursor))
 		each(arg, &hash, &hold);
 	store_cursor_fini(&cursor);
@@ -200,17 +202,27 @@ static enum err holds_indexed(struct body_store *store, body_hold_each *each,
 	return err;
 }
 
-enum err body_store_holds(struct body_store *store, body_hold_each *each,
-			  void *arg)
+enum err body_holds(struct body_store *store, const struct sha256 *hash,
+		    body_hold_each *each, void *arg)
 {
 	struct hold_list list = { 0 };
+	struct store_key key;
 
 	body_lock(store);
-	holds_pending(&store->fresh, &list);
-	holds_pending(&store->indexing, &list);
+	holds_pending(&store->fresh, hash, &list);
+	holds_pending(&store->indexing, hash, &list);
 	body_unlock(store);
 	for (size_t i = 0; i < list.count; i++)
 		each(arg, &list.rows[i].hash, &list.rows[i].hold);
 	mem_free(list.rows);
-	return holds_indexed(store, each, arg);
+	if (!hash)
+		return holds_indexed(store, SLICE_NONE, each, arg);
+	body_index_body_key(&key, hash);
+	return holds_indexed(store, store_key_slice(&key), each, arg);
+}
+
+enum err body_store_holds(struct body_store *store, body_hold_each *each,
+			  void *arg)
+{
+	return body_holds(store, NULL, each, arg);
 }

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import cluster
 import murder
+import witness
 from murder import message, ok
 from polling import until
 
@@ -166,6 +167,23 @@ def a_node_that_was_down_skips_an_entry_of_the_directory():
             with node.imap("john") as imap:
                 ok(imap.create(node.name))
                 assert WORD not in str(ok(imap.list()))
+
+
+@test
+def a_witness_takes_part_but_does_not_decide():
+    with cluster.Cluster(2, "mail_groups = 1;", env=BUG) as nodes:
+        nodes.join(nodes.new_node(), "--roles", "witness")
+        witness.await_well(nodes)
+        nodes.user("john")
+        down, server, third = nodes
+        down.stop()
+        append(server, "john", 1)
+        _, skip = crash(server.imap("john"), "CREATE " + WORD,
+                        [server, third], 2)
+        assert "not on a witness" in refusal(third, *skip)
+        server.ctl(*skip)
+        restart(server, third)
+        append(server, "john", 2)
 
 
 @test

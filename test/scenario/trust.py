@@ -6,6 +6,9 @@ import os
 import cluster
 import layouts
 import murder
+import witness
+from dav_client import configure
+from murder import ok
 from polling import until
 from users_site import Session, add_administrator, counts, deliver
 
@@ -28,6 +31,12 @@ def prepare(master):
     assert deliver(master, 1, "john") == [250]
 
 
+def missing(node):
+    return sum(replica.get("missing_bodies", 0)
+               for group in node.status().get("cluster_groups", [])
+               for replica in group["replicas"])
+
+
 def check_refused(node, commands):
     for command in commands.split(";"):
         done = node.run_ctl(*command.split(), stdin="a new password\n")
@@ -45,7 +54,6 @@ def a_witness_only_votes():
         assert REFUSAL not in a.log_text() + b.log_text()
         check_refused(w, OF_MASTERS.format("n3") + """; user add eve;
             user passwd john; mailbox acl user.john anyone lr; placement off""")
-        assert REFUSAL in a.log_text() + b.log_text()
 
         backup = os.path.join(w.folder, "backup")
         for words in (("backup", backup), ("search", "--user", "john", "ALL"),
@@ -60,6 +68,70 @@ def a_witness_only_votes():
 
 
 @test
+def a_leading_witness_is_refused_and_hands_over():
+    with witness.pair() as nodes:
+        a, b, w = nodes.nodes
+        b.stop()
+        witness.await_leading(a)
+        a.user("jane")
+        a.kill()
+        start = len(w.log_text())
+        b.try_start(init=False)
+
+        def has_led():
+            assert w.run_ctl("token", "create", "n9").returncode
+            return "group 0: transferring leadership" in w.log_text()[start:]
+
+        until(has_led, w.diagnosis, WAIT_S, interval=0)
+        witness.await_leading(b)
+        check_refused(w, "token create n9")
+        assert "n9" not in b.ctl_text("token", "list")
+
+
+@test
+def a_witness_gets_the_bodies_of_a_copy_while_a_server_is_away():
+    with witness.pair() as nodes:
+        a, b, w = nodes.nodes
+        assert a.user("jane") != a.ctl("user", "show", "john")["group"]
+        a.ctl("mailbox", "acl", "user.jane", "john", "lri")
+        front = nodes.add_frontend()
+        mail = witness.add_mail(a, [])
+        w.sweep()
+        witness.await_stored(w, 0)
+        a.kill()
+        witness.await_leading(b)
+        for node, numbers in (b, "1:3"), (front, "4:6"):
+            with node.imap("john") as imap:
+                ok(imap.select())
+                ok(imap.copy(numbers, '"Other Users/jane"'))
+        witness.await_stored(w, len(mail))
+
+
+@test
+def a_new_witness_forgets_the_bodies_that_it_lacked():
+    """The slow import_rate keeps it from fetching them before."""
+    with cluster.Cluster(3, "mail_groups = 1;", inline=False,
+                         env={"MURDER_TUNE": witness.TUNE}) as nodes:
+        a, _, w = nodes.nodes
+        a.user("john")
+        w.stop()
+        mail = [witness.noise(number, 300000) for number in range(40)]
+        until(lambda: witness.deliver(a, mail[0]) == 250)
+        assert all(witness.deliver(a, text) == 250 for text in mail[1:])
+        configure(w, "store = {", 'store = { import_rate = "64K";')
+        w.start()
+        until(lambda: missing(w), w.diagnosis)
+        a.ctl("node", "set-roles", "n3", "witness")
+        until(lambda: not missing(w), w.diagnosis)
+        witness.await_well(nodes)
+        configure(w, 'import_rate = "64K";', "")
+        w.ctl("reload")
+        a.ctl("node", "set-roles", "n3", witness.FULL)
+        witness.await_stored(w, len(mail))
+        witness.check_mail(w, mail)
+
+
+@test
 def a_frontend_manages_only_ordinary_users():
     with cluster.Cluster(1, "mail_groups = 1;") as nodes:
         master, front = nodes[0], nodes.add_frontend()
@@ -67,6 +139,7 @@ def a_frontend_manages_only_ordinary_users():
         master.ctl("enforce-roles", "on")
         assert master.status()["roles_strict"]
         check_refused(front, OF_MASTERS.format("n2"))
+        assert REFUSAL in master.log_text()
         add = f"backend add old --imap 127.0.0.1:{master.imap_port} --tls none"
         check_refused(front, add + "; upgrade hold")
         master.ctl(*add.split())

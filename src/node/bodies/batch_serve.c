@@ -160,7 +160,7 @@ void courier_accept_batch(void *arg, struct peer_stream *stream,
 	enum err err = batch_head_decode(head, &operation);
 
 	if (!err)
-		err = courier_check_reader(courier, stream);
+		err = courier_check_reader(courier, stream, COURIER_MAY_READ);
 	if (!err && courier->batch_streams >= STREAMS_MAX)
 		err = ERR_BUSY;
 	if (err) {

@@ -41,14 +41,21 @@ bool courier_lets_in(struct courier *courier, struct peer_stream *stream,
 }
 
 enum err courier_check_reader(struct courier *courier,
-			      const struct peer_stream *stream)
+			      const struct peer_stream *stream,
+			      enum courier_right right)
 {
 	const struct courier_config *config = &courier->config;
 
-	if (!config->ops->may(config->arg, peer_stream_node(stream),
-			      COURIER_MAY_READ))
+	if (!config->ops->may(config->arg, peer_stream_node(stream), right))
 		return ERR_DENIED;
 	return atomic_load(&courier->stopped) ? ERR_UNAVAILABLE : ERR_NONE;
+}
+
+bool courier_awaits(const struct courier *courier, const struct body_hold *hold)
+{
+	const struct courier_config *config = &courier->config;
+
+	return config->ops->awaits && config->ops->awaits(config->arg, hold);
 }
 
 bool courier_avoids(const struct courier *courier, uint32_t node)

@@ -81,8 +81,9 @@ void courier_holders_add(struct courier_holders *holders, uint64_t raft_id);
 /* ---- life ---- */
 
 enum courier_right {
-	COURIER_MAY_WRITE, /* bodies under a hold: any member */
-	COURIER_MAY_READ,  /* bodies by their name: backends */
+	COURIER_MAY_WRITE,     /* bodies under a hold: members that propose */
+	COURIER_MAY_READ,      /* bodies by their name: backends */
+	COURIER_MAY_READ_HELD, /* those that it must hold: witnesses too */
 };
 
 /* What the courier asks of its node; any thread, and may read the disk. */
@@ -108,6 +109,10 @@ struct courier_ops {
 	 */
 	void (*read_spilled)(void *arg, uint32_t group,
 			     const struct sha256 *hash, struct buf *out);
+	/* Has this node only COURIER_MAY_READ_HELD? NULL: no. */
+	bool (*reads_only_held)(void *arg);
+	/* Does the replica here await the hold's command? NULL: no. */
+	bool (*awaits)(void *arg, const struct body_hold *hold);
 };
 
 struct courier_config {

@@ -6,6 +6,9 @@
  * "Have it" makes the hold durable before it is said (model step B1), and
  * crosses no sweep (B8): both happen on the store's writer. A body that is
  * swept between FETCH and HAVE is fetched no third time.
+ *
+ * Under strict roles, a witness gets a body only from a replica that has the
+ * same hold, and only until the hold's command is resolved.
  */
 #include "node/bodies/courier_impl.h"
 
@@ -26,8 +29,10 @@ static void item_end(struct bring_item *item, enum err err)
 	struct bring *bring = item->bring;
 
 	bring->errs[item - bring->items] = err;
-	if (--bring->left == 0)
-		bring->done(bring);
+	if (--bring->left > 0)
+		return;
+	timer_stop(bring->courier->config.timers, &bring->watch);
+	bring->done(bring);
 }
 
 static void item_have(struct bring_item *item);
@@ -43,6 +48,17 @@ static void item_fetched(struct courier_fetch *fetch)
 		item_have(item);
 }
 
+/* Fetches that stay refused would hold up those of the next command. */
+static void watch_hold(struct timer *timer)
+{
+	struct bring *bring = container_of(timer, struct bring, watch);
+
+	if (!courier_awaits(bring->courier, &bring->hold))
+		for (size_t i = 0; i < bring->count; i++)
+			bring->items[i].fetch.deadline_at_ms = 0;
+	timer_set(bring->courier->config.timers, timer, COURIER_TICK_MS);
+}
+
 static void item_fetch(struct bring_item *item)
 {
 	struct bring *bring = item->bring;
@@ -51,7 +67,8 @@ static void item_fetch(struct bring_item *item)
 		.home = bring->courier->config.loop,
 		.owner = item,
 		.hash = item->have.hash,
-		.group = bring->source,
+		.group =
+			bring->from_holders ? bring->hold.group : bring->source,
 		.hint = bring->hint,
 		.deadline_ms = bring->deadline_ms,
 	};
@@ -128,7 +145,14 @@ static void check_only_copies(struct task *task)
 
 void bring_start(struct courier *courier, struct bring *bring, bring_done *done)
 {
+	const struct courier_config *config = &courier->config;
+
 	MUST(bring->count > 0);
+	bring->from_holders = config->ops->reads_only_held &&
+			      config->ops->reads_only_held(config->arg);
+	timer_init(&bring->watch, watch_hold);
+	if (bring->from_holders)
+		timer_set(config->timers, &bring->watch, COURIER_TICK_MS);
 	bring->courier = courier;
 	bring->done = done;
 	bring->left = bring->count;

@@ -105,7 +105,12 @@ must_use bool courier_lets_in(struct courier *courier,
 
 /* ERR_DENIED, ERR_UNAVAILABLE: the peer may not read bodies. */
 must_use enum err courier_check_reader(struct courier *courier,
-				       const struct peer_stream *stream);
+				       const struct peer_stream *stream,
+				       enum courier_right right);
+
+/* See struct courier_ops. */
+bool courier_awaits(const struct courier *courier,
+		    const struct body_hold *hold);
 
 /* The node's disk is sick, so other nodes should be asked. */
 bool courier_avoids(const struct courier *courier, uint32_t node);
@@ -160,6 +165,8 @@ struct bring {
 	bring_done *done;
 	struct bring_item *items;
 	size_t left;
+	bool from_holders;
+	struct timer watch;
 	struct task task;
 };
 

@@ -14,6 +14,8 @@
 struct lend {
 	struct courier *courier;
 	struct peer_stream *stream; /* NULL: it is gone */
+	uint32_t peer;
+	bool allowed;
 	uint32_t group;
 	struct sha256 hash;
 	uint64_t length;
@@ -104,6 +106,30 @@ static bool read_spilled(struct lend *lend)
 	return lend->length > 0;
 }
 
+static void allow_if_needed(void *arg, const struct sha256 *hash unused_arg,
+			    const struct body_hold *hold)
+{
+	struct lend *lend = arg;
+	struct courier_targets targets;
+
+	if (lend->allowed || !courier_awaits(lend->courier, hold) ||
+	    courier_find_targets(lend->courier, hold->group, &targets))
+		return;
+	for (unsigned i = 0; i < targets.count; i++)
+		lend->allowed |= targets.at[i].node == lend->peer;
+}
+
+/* On a worker. A witness gets only what is being written to its groups. */
+static bool is_allowed(struct lend *lend)
+{
+	const struct courier_config *config = &lend->courier->config;
+
+	return config->ops->may(config->arg, lend->peer, COURIER_MAY_READ) ||
+	       (!body_holds(config->bodies, &lend->hash, allow_if_needed,
+			    lend) &&
+		lend->allowed);
+}
+
 /* Bodies move from the table to the store, so the table is read first. */
 static void read_run(struct task *task)
 {
@@ -112,6 +138,8 @@ static void read_run(struct task *task)
 
 	if (lend->began) {
 		lend->err = read_piece(lend);
+	} else if (!is_allowed(lend)) {
+		lend->err = ERR_DENIED; /* the peer must not take it for lost */
 	} else if (!read_spilled(lend)) {
 		lend->err = body_length(courier->config.bodies, &lend->hash,
 					&lend->length);
@@ -177,7 +205,8 @@ void courier_accept_fetch(void *arg, struct peer_stream *stream,
 	struct lend *lend;
 
 	if (!err)
-		err = courier_check_reader(courier, stream);
+		err = courier_check_reader(courier, stream,
+					   COURIER_MAY_READ_HELD);
 	if (!err && courier->lending >= COURIER_LEND_MAX)
 		err = ERR_BUSY;
 	if (err) {
@@ -189,6 +218,7 @@ void courier_accept_fetch(void *arg, struct peer_stream *stream,
 	lend = mem_zalloc(1, sizeof(*lend));
 	lend->courier = courier;
 	lend->stream = stream;
+	lend->peer = peer_stream_node(stream);
 	lend->group = head.group;
 	lend->hash = head.hash;
 	peer_stream_adopt(stream, &lend_ops, lend);

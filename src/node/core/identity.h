@@ -49,6 +49,10 @@ struct identity_file {
 	 */
 	char copy_of[33];  /* while it is being detached: from that cluster */
 	bool outbound_off; /* as the directory has said last */
+
+	/* From the directory, for when that cannot be read. */
+	bool only_votes;        /* trust_restricts_self */
+	uint32_t created_level; /* new_defaults_level */
 };
 
 /* Letters, digits and inner hyphens: a DNS label. */

@@ -15,6 +15,7 @@
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/health/disk_health.h"
+#include "node/core/trust/trust.h"
 #include "raft/apply/missing.h"
 #include "node/bodies/batch_wire.h"
 #include "node/bodies/courier.h"
@@ -124,14 +125,37 @@ static bool may(void *arg, uint32_t peer, enum courier_right right)
 	struct store_txn *txn;
 	bool allowed;
 
+	if (right != COURIER_MAY_READ_HELD &&
+	    trust_of(arg, peer) == TRUST_WITNESS)
+		return false;
 	if (!directory_read(arg, &txn))
 		return false;
 	allowed = directory_member_find(txn, peer, &member) &&
 		  member.state != DIRECTORY_MEMBER_REMOVED &&
-		  (right != COURIER_MAY_READ || roles_store_mail(txn, peer)) &&
+		  (right == COURIER_MAY_WRITE || roles_store_mail(txn, peer)) &&
 		  store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
 	return allowed;
+}
+
+static bool reads_only_held(void *arg)
+{
+	return trust_only_votes(arg);
+}
+
+static bool awaits(void *arg, const struct body_hold *hold)
+{
+	const struct op_id op = { hold->proposer, hold->slot, hold->turn };
+	struct replica *replica = node_replica(arg, hold->group);
+	struct store_txn *txn;
+	bool is_open;
+
+	if (!begin_read(replica, &txn))
+		return false;
+	is_open = !replica_op_resolved(replica, txn, &op) &&
+		  !store_txn_error(txn);
+	store_end(&txn);
+	return is_open;
 }
 
 /* ---- small messages ---- */
@@ -242,6 +266,8 @@ static const struct courier_ops node_ops = {
 	.avoids = avoids,
 	.sort = sort_by_distance,
 	.read_spilled = read_spilled,
+	.reads_only_held = reads_only_held,
+	.awaits = awaits,
 };
 
 /* ---- names of bodies, for the repair ---- */

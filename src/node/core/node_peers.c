@@ -24,6 +24,7 @@
 #include "node/core/restart/removed.h"
 #include "node/core/roster.h"
 #include "node/core/trust/trust.h"
+#include "raft/replica/frame.h"
 
 #define SOFTWARE "Murder " PACKAGE_VERSION
 
@@ -40,6 +41,16 @@ struct node_links {
 
 /* ---- frames ---- */
 
+static bool is_skip_by_witness(const struct node *node, uint64_t from,
+			       struct slice frame)
+{
+	enum frame_kind kind;
+	struct slice fields;
+
+	return trust_of(node, proposer_node(from)) == TRUST_WITNESS &&
+	       !frame_open(frame, &kind, &fields) && kind == FRAME_SKIP_ASK;
+}
+
 /* A replica that was thrown away had another raft id: its frames are not ours.
  */
 static void receive(void *arg, uint32_t group, uint64_t from, uint64_t to,
@@ -50,6 +61,8 @@ static void receive(void *arg, uint32_t group, uint64_t from, uint64_t to,
 	struct replica *replica = node_replica(node, group);
 	struct remotes *remotes = atomic_load(&node->remotes);
 
+	if (is_skip_by_witness(node, from, frame))
+		return;
 	if (replica && found->raft_id == to)
 		replica_receive(replica, from, frame);
 	else if (remotes)

@@ -5,6 +5,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
+#include "node/core/trust/trust.h"
 #include "node/flow/flow.h"
 
 _Static_assert(DIRECTORY_COMMAND_VERSION == MAILGROUP_COMMAND_VERSION,
@@ -96,6 +97,6 @@ struct flow_next flow_propose(struct flow *flow, uint32_t group, uint16_t kind,
 				  next);
 	flow->proposal.kind = kind;
 	flow->proposal.version = MAILGROUP_COMMAND_VERSION;
-	proposer_propose(proposer, &flow->proposal, proposed);
+	trust_propose(flow->node, group, proposer, &flow->proposal, proposed);
 	return flow_wait(next);
 }

@@ -4,6 +4,7 @@
 #include "node/jobs/adopt.h"
 
 #include "node/core/node.h"
+#include "node/core/trust/trust.h"
 
 _Static_assert(DIRECTORY_COMMAND_VERSION == MAILGROUP_COMMAND_VERSION,
 	       "propose() sends both kinds of command");
@@ -55,7 +56,7 @@ static void propose(struct adopt_op *op, uint16_t kind, enum err err,
 	}
 	op->proposal.kind = kind;
 	op->proposal.version = MAILGROUP_COMMAND_VERSION;
-	proposer_propose(proposer, &op->proposal, answered);
+	trust_propose(op->node, op->group, proposer, &op->proposal, answered);
 }
 
 static void take_answer(struct adopt_op *op)

@@ -361,6 +361,8 @@ static void follow_role(struct group_audit *audit)
 
 	if (node->is_witness) {
 		audit->unread |= state != WITNESS_ON;
+		/* Its rows of missing bodies are about to go. */
+		audit->next.suspects |= replica_has_damage(replica);
 		replica_set_witness(replica, WITNESS_ON);
 	} else if (state == WITNESS_ON &&
 		   !witness_releases(node->witness, audit->group->number)) {

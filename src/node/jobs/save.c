@@ -17,6 +17,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/core/node_courier.h"
+#include "node/core/trust/trust.h"
 
 struct save_body {
 	struct list link;
@@ -443,7 +444,9 @@ static enum err encode_to_fit(struct offer *offer, struct buf *out)
 	}
 	MUST(err || command.kind != 0);
 	offer->kind = command.kind;
-	return err;
+	return err ? err
+		   : trust_check_own(save->node, offer->group, command.kind,
+				     buf_slice(out));
 }
 
 static void commit_end(struct save *save, enum err err)

@@ -32,6 +32,7 @@ enum apply_kind {
 	APPLY_BODY,   /* is here, or not named by a state up to `index` */
 	APPLY_NOTE,   /* nothing; the row META is written */
 	APPLY_DAMAGE, /* `octets` are hashes of bodies that the node has lost */
+	APPLY_RECHECK, /* applier_push_recheck */
 };
 
 /* Checkpoints after which an entry that does not fit the map never will. */
@@ -348,6 +349,19 @@ static enum err prepare_entry(struct applier *applier, struct store_txn *txn,
 	return deaths_enter(deaths, item->index);
 }
 
+/* A spilled body stays: its row may be the only copy. */
+static void recheck_missing(struct applier *applier, struct store_txn *txn)
+{
+	struct missing_body list[MISSING_LIST_MAX];
+	struct missing_body after = { 0 };
+	unsigned count = missing_list(txn, &after, list, ARRAY_LEN(list));
+
+	for (unsigned i = 0; i < count; i++)
+		if (!missing_is_spilled(txn, &list[i].hash) &&
+		    applier->have(applier->have_arg, &list[i].hash))
+			missing_came(txn, &list[i].hash);
+}
+
 /* ERR_NONE: all of the drain is in the transaction, and in `meta_r`. */
 static enum err apply_all(struct applier *applier, struct store_txn *txn,
 			  struct meta *meta_r)
@@ -362,6 +376,8 @@ static enum err apply_all(struct applier *applier, struct store_txn *txn,
 		if (item->kind == APPLY_DAMAGE)
 			record_damage(applier, txn, item,
 				      meta_r->applied_index);
+		if (item->kind == APPLY_RECHECK)
+			recheck_missing(applier, txn);
 		if (item->kind > APPLY_INDEX)
 			continue;
 		if (item->index <= meta_r->applied_index && !MUTANT("M17"))
@@ -711,6 +727,15 @@ void applier_push_came(struct applier *applier, const struct sha256 *hash,
 	/* A bulk fetch waits for these rows to go before it reports more. */
 	if (atomic_load(&applier->missing_count) >= MISSING_LIST_MAX)
 		applier_hurry(applier);
+}
+
+void applier_push_recheck(struct applier *applier)
+{
+	LIST_FOREACH (&applier->queue, it)
+		if (LIST_ENTRY(it, struct apply_item, link)->kind ==
+		    APPLY_RECHECK)
+			return;
+	(void)push(applier, APPLY_RECHECK, 0);
 }
 
 void applier_push_damaged(struct applier *applier, struct slice hashes)

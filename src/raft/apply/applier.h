@@ -170,6 +170,9 @@ void applier_probe(struct applier *applier);
 void applier_push_came(struct applier *applier, const struct sha256 *hash,
 		       uint64_t index);
 
+/* Drops some rows of missing bodies that `have` no longer misses. */
+void applier_push_recheck(struct applier *applier);
+
 /* The node has lost these bodies: an array of struct sha256, which is copied.
  */
 void applier_push_damaged(struct applier *applier, struct slice hashes);

@@ -13,6 +13,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/foreign_limits.h"
 #include "node/core/node_read.h"
+#include "node/core/trust/trust.h"
 #include "server/mupdate/mupdate_op.h"
 
 /* Bytes of a command's rows, which follow their count and their length. */
@@ -206,7 +207,8 @@ static void propose(struct intake *intake,
 	proposal->version = DIRECTORY_COMMAND_VERSION;
 	MUST(directory_foreign_load_encode(command, &proposal->body) ==
 	     ERR_NONE);
-	proposer_propose(node_proposer(intake->node, 0), proposal, loaded);
+	trust_propose(intake->node, 0, node_proposer(intake->node, 0), proposal,
+		      loaded);
 }
 
 /* ---- others ---- */

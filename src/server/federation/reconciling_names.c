@@ -17,6 +17,7 @@
 #include "cluster/directory/directory_command.h"
 #include "mupdate/command.h"
 #include "node/core/node_read.h"
+#include "node/core/trust/trust.h"
 #include "server/conn/server.h"
 #include "server/mupdate/mupdate_op.h"
 #include "server/federation/reconciling_impl.h"
@@ -228,7 +229,8 @@ static void quarantine(struct reconciling_item *item,
 	     ERR_NONE);
 	run->proposal.kind = DIRECTORY_QUARANTINE;
 	run->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(node_directory(run->node), &run->proposal, quarantined);
+	trust_propose(run->node, 0, node_proposer(run->node, 0), &run->proposal,
+		      quarantined);
 }
 
 static void show_again(struct timer *timer)

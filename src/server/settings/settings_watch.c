@@ -10,9 +10,12 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
+#include "cluster/directory/roles.h"
 #include "cluster/plan/memory_default.h"
+#include "node/core/keeper.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node_read.h"
+#include "node/core/trust/trust.h"
 #include "server/conn/server.h"
 #include "server/settings/config_defaults.h"
 #include "server/settings/differences.h"
@@ -30,6 +33,7 @@ struct settings_watch {
 	const struct settings *file;
 	struct version *versions;
 	uint32_t created;
+	bool only_votes;
 	bool has_read; /* the directory, at the last attempt */
 
 	struct settings own; /* the file's, with the cluster's defaults */
@@ -38,12 +42,42 @@ struct settings_watch {
 	struct settings_report report;
 	struct settings_differences differences;
 
+	struct keeper_write write;
+	bool writing;
+
 	bool running;
 	struct timer timer;
 	struct task wake;
 	atomic_bool waking; /* also while it does not run */
 	bool awaits_wake;   /* although it has stopped */
 };
+
+/* ---- what a start must know without the directory ---- */
+
+static void note_in_identity(struct settings_watch *watch);
+
+static void noted(struct keeper_write *write)
+{
+	struct settings_watch *watch =
+		container_of(write, struct settings_watch, write);
+
+	watch->writing = false;
+	note_in_identity(watch);
+}
+
+static void note_in_identity(struct settings_watch *watch)
+{
+	struct identity_file *identity = &watch->node->identity;
+
+	if (!watch->has_read || watch->writing ||
+	    (identity->created_level == watch->created &&
+	     identity->only_votes == watch->only_votes))
+		return;
+	identity->created_level = watch->created;
+	identity->only_votes = watch->only_votes;
+	watch->writing = true;
+	keeper_write(watch->node->keeper, &watch->write, noted);
+}
 
 /* ---- the values in force ---- */
 
@@ -114,6 +148,7 @@ static bool read_directory(struct settings_watch *watch,
 	is_member = directory_member_find(txn, node->identity.node, &self);
 	if (is_member && !store_txn_error(txn)) {
 		watch->created = created;
+		watch->only_votes = trust_restricts_self(node, txn);
 		take_own(watch, settings_r);
 		electorate_read(&electorate, node, &watch->own, txn);
 		electorate_moderate(&electorate, settings_r);
@@ -160,6 +195,7 @@ void settings_watch_refresh(struct settings_watch *watch)
 	if (!watch->running)
 		return;
 	resolve(watch);
+	note_in_identity(watch);
 	settings_report_start(&watch->report);
 	if (watch->node->settings != before)
 		node_announce(&watch->node->events,
@@ -269,6 +305,7 @@ static bool matters(const struct directory_event *event)
 		       event->kind == DIRECTORY_EVENT_MANY;
 	return slice_has_prefix(event->name, SLICE_LIT(CONFIG_REPORT_PREFIX)) ||
 	       slice_eq(event->name, SLICE_LIT(NEW_DEFAULTS_SETTING)) ||
+	       slice_eq(event->name, SLICE_LIT(ROLES_SETTING)) ||
 	       slice_eq(event->name, SLICE_LIT(MEMORY_DEFAULT_SETTING));
 }
 

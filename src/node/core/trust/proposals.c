@@ -2,8 +2,9 @@
  * Which commands a leader takes from which member (trust.h).
  *
  * A witness may propose only what is listed here, so a new command is closed
- * to it. Frontends and backends may propose all but what is listed. A leader's
- * own commands do not come here: `recover` and the planner rely on that.
+ * to it. Frontends and backends may propose all but what is listed. The
+ * commands of `recover` and the planner do not come here while their node
+ * leads.
  */
 #include "cluster/access/access.h"
 #include "cluster/directory/api_token/api_token.h"
@@ -273,4 +274,46 @@ enum err trust_check_proposal(const struct node *node, uint32_t from,
 		return ERR_UNAVAILABLE;
 	err = rules[kind](&p) ? ERR_NONE : ERR_DENIED;
 	return node_read_end(&p.txn) ? err : ERR_UNAVAILABLE;
+}
+
+enum err trust_check_own(const struct node *node, uint32_t group, uint16_t kind,
+			 struct slice body)
+{
+	const struct command command = { .kind = kind, .body = body };
+	struct store_txn *txn;
+	bool restricts;
+
+	if (!trust_only_votes(node))
+		return ERR_NONE;
+	if (!node_read_begin(node, 0, &txn))
+		return ERR_UNAVAILABLE;
+	restricts = trust_restricts_self(node, txn);
+	if (!node_read_end(&txn))
+		return ERR_UNAVAILABLE;
+	return restricts ? trust_check_proposal(node, node->identity.node,
+						group, &command)
+			 : ERR_NONE;
+}
+
+static void refused(struct task *task)
+{
+	struct proposal *proposal = container_of(task, struct proposal, task);
+
+	proposal->done(proposal);
+}
+
+void trust_propose(const struct node *node, uint32_t group,
+		   struct proposer *proposer, struct proposal *proposal,
+		   proposal_done *done)
+{
+	enum err err = trust_check_own(node, group, proposal->kind,
+				       buf_slice(&proposal->body));
+
+	if (!err) {
+		proposer_propose(proposer, proposal, done);
+		return;
+	}
+	proposal->err = err;
+	proposal->done = done;
+	task_post(proposal->home, &proposal->task, refused);
 }

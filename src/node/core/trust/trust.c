@@ -38,6 +38,23 @@ enum trust trust_of(const struct node *node, uint32_t member)
 				     : TRUST_WITNESS;
 }
 
+bool trust_restricts_self(const struct node *node, struct store_txn *txn)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	bool has_master = false;
+
+	if (!roles_are_strict(txn) ||
+	    !roles_is_witness(txn, node->identity.node))
+		return false;
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &member))
+		has_master |= member.state != DIRECTORY_MEMBER_REMOVED &&
+			      trust_of_roles(member.roles) == TRUST_FULL;
+	directory_walk_end(&walk);
+	return has_master;
+}
+
 const char *trust_advice(const struct node *node)
 {
 	switch (trust_of(node, node->identity.node)) {

@@ -30,6 +30,11 @@ void replica_witness_tick(struct replica *replica)
 {
 	int ending = WITNESS_ENDING;
 
+	/* It no longer fetches what it lacked as a full replica. */
+	if (replica_get_witness(replica) == WITNESS_ON &&
+	    replica_is_live(replica) && replica->import.state == IMPORT_IDLE &&
+	    atomic_load(&replica->applier.missing_count) > 0)
+		applier_push_recheck(&replica->applier);
 	if (!replica->applier.busy && replica->import.state == IMPORT_IDLE)
 		atomic_compare_exchange_strong(&replica->reports.witness,
 					       &ending, WITNESS_ENDED);

@@ -266,7 +266,11 @@ void admin_log_skip(struct admin_call *call)
 	call->state = state;
 	call->fini = skipping_free;
 	state->call = call;
-	if (!find_entry(call, state)) {
+	if (call->node->identity.only_votes) {
+		admin_fail(call, ERR_DENIED,
+			   "log skip: run it on a server that reports the "
+			   "entry, not on a witness");
+	} else if (!find_entry(call, state)) {
 		admin_fail(call, ERR_NOTFOUND,
 			   "that entry has not stopped a replica on this node; "
 			   "`murderctl status` names the node and the entry");

@@ -555,6 +555,50 @@ Test(give, brings_what_is_lacked_and_holds_what_is_there)
 	town_free(&town);
 }
 
+Test(give, opens_a_body_to_a_witness_only_while_its_command_waits)
+{
+	struct town *town = town_quiet(3);
+	struct buf held = body_octets(0, SMALL);
+	struct buf other = body_octets(1, SMALL);
+	struct gift *gift;
+
+	town->witnesses = 4;
+	town->strict = true;
+	bodies_given(town, 3, 2);
+	gift = gift_new(town, 0, 1);
+	town_run(town);
+	cr_assert_eq(fetch_at(town, 2, buf_slice(&other)), ERR_UNAVAILABLE);
+	cr_assert_eq(holds_of(town, 0), 1);
+	town_isolate(town, 1);
+	cr_assert_eq(fetch_at(town, 2, buf_slice(&other)), ERR_UNAVAILABLE);
+	town->resolved = 1;
+	cr_assert_eq(fetch_at(town, 2, buf_slice(&held)), ERR_UNAVAILABLE);
+	town->resolved = 0;
+	cr_assert_eq(fetch_at(town, 2, buf_slice(&held)), ERR_NONE);
+	mem_free(gift);
+	buf_fini(&held);
+	buf_fini(&other);
+	town_free(&town);
+}
+
+Test(give, ends_at_a_witness_once_the_command_is_resolved)
+{
+	struct town *town = town_quiet(3);
+	struct gift *gift;
+
+	town->witnesses = 4;
+	town->strict = true;
+	town->resolved = 1;
+	town_isolate(town, 1);
+	bodies_given(town, 1, 1);
+	gift = gift_new(town, 0, 1);
+	town_run(town);
+	town_pass(town, 5000);
+	cr_assert(gift->done && !courier_is_busy(town->nodes[2].courier));
+	mem_free(gift);
+	town_free(&town);
+}
+
 Test(give, works_from_a_node_that_has_nothing_itself)
 {
 	struct town *town = town_quiet(4);

@@ -54,10 +54,26 @@ static uint64_t raft_id(void *arg, uint32_t group)
 	return group == TOWN_GROUP ? node->raft_id : 0;
 }
 
-static bool may(void *arg, uint32_t peer, enum courier_right right unused_arg)
+static bool reads_only_held(void *arg)
 {
 	const struct town_node *node = arg;
 
+	return node->town->strict && node->town->witnesses >> node->number & 1;
+}
+
+static bool awaits(void *arg, const struct body_hold *hold)
+{
+	const struct town_node *node = arg;
+
+	return hold->turn > node->town->resolved;
+}
+
+static bool may(void *arg, uint32_t peer, enum courier_right right)
+{
+	const struct town_node *node = arg;
+
+	if (reads_only_held(&node->town->nodes[peer - 1]))
+		return right == COURIER_MAY_READ_HELD;
 	return !node->town->nodes[peer - 1].may_not;
 }
 
@@ -94,6 +110,8 @@ static const struct courier_ops ops = {
 	.targets = find_targets,
 	.raft_id = raft_id,
 	.may = may,
+	.reads_only_held = reads_only_held,
+	.awaits = awaits,
 	.came = came,
 	.awaits_links = awaits_links,
 };

@@ -60,6 +60,8 @@ struct town {
 	uint64_t standbys;  /* bits */
 	uint64_t removed;   /* bits: members no more */
 	uint64_t witnesses; /* bits; they are nearer than the others */
+	bool strict;        /* they read only what they must hold */
+	uint64_t resolved;  /* holds up to this turn */
 	enum err targets_err;
 	uint64_t frame_ms; /* the time that a link takes for each frame */
 };
