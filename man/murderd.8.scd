@@ -7,7 +7,7 @@ murderd - IMAP, LMTP and MUPDATE server of a Murder cluster
 # SYNOPSIS
 
 *murderd* [*--config* _file_] [*--data* _dir_] [*--user* _name_] [*--check*]
-\[*--core-dumps*] [*--unconfined*]
+\[*--core-dumps*]
 
 *murderd* *--help* | *--version*
 
@@ -52,9 +52,6 @@ log before it accepts connections.
 *--core-dumps*
 	Allow core dumps. They contain keys, passwords and mail.
 
-*--unconfined*
-	Use neither Landlock nor seccomp for the daemon itself. See CONFINEMENT.
-
 *-h*, *--help*
 	Print a usage summary.
 
@@ -79,6 +76,8 @@ can reach it and, if it is a member of a cluster, its listeners are open.
 
 # CONFINEMENT
 
+This applies with the setting *confine*, which is on by default in new clusters.
+
 With Landlock, *murderd* gives up writing outside *data*, *store.bodies*, _/var/tmp_,
 _/dev/shm_, *TMPDIR*, *KRB5RCACHEDIR* and the directory of an SQLite account source. The environment
 variable *MURDER_WRITABLE* lists further paths, separated by colons. All must exist and be
@@ -87,8 +86,8 @@ The log says if either is not available. A service manager must allow the calls
 *seccomp*(2) and those of *landlock*(7).
 
 A node that starts with PAM uses no Landlock, and uses seccomp only under *NoNewPrivileges*.
-If a reload turns PAM on, its modules stay confined until a restart. A reload is refused if
-it names an SQLite database in WAL mode in a new directory.
+Turning PAM on takes a restart, and so does an SQLite database in WAL mode in a new
+directory. Such a reload is refused.
 
 # LOGINS
 

@@ -51,7 +51,7 @@ connection is closed. Connections that are open keep their old timeouts, login
 settings and advertised message size.
 
 These settings need a restart, and a reload names those that differ: *data*,
-*admin_socket*, *user*, *hostname*, *cluster_address*, *default_domain*,
+*admin_socket*, *user*, *confine*, *hostname*, *cluster_address*, *default_domain*,
 *election_timeout*, *mail_groups*, *nginx.imap_address*, *nginx.pop3_address*,
 *pam.threads*, *proxy.trusted_networks*,
 *proxy.timeout*, *tls.client_ca*, the sections *listen*, *namespace* and
@@ -73,7 +73,7 @@ These settings are local, and may differ between nodes:
 
 - the sections *listen*, *tls*, *proxy*, *nginx*, *mta*, *monitor*, *limits*,
   *threads* and *search*
-- *data*, *admin_socket*, *user*, *hostname*, *cluster_address*, *log_level*,
+- *data*, *admin_socket*, *user*, *confine*, *hostname*, *cluster_address*, *log_level*,
   *log_mail_changes*, *local_settings*, *election_timeout*, *mail_groups*,
   *idle_timeout*, *idle_notify*, *jmap.url* and *autoconfig.servers*
 - *store.map_size*, *store.wal_segment*, *store.wal_keep*, *store.inline_max*,
@@ -120,6 +120,11 @@ supports it. See _docs/configuration.md_.
 	The user that *murderd* becomes after it has bound its sockets, if it is
 	started as root; see PRIVILEGES in *murderd*(8). Default: the option
 	*--user*, or else none.
+
+*confine*
+	Whether *murderd* limits its own writes and system calls; see CONFINEMENT in
+	*murderd*(8). Default: true; false in a cluster that was created below feature
+	level 22.
 
 *hostname*
 	The name used in greetings and Received fields. Default: the host name

@@ -42,7 +42,6 @@ struct options {
 	bool has_file; /* a reload must find it too */
 	bool check;    /* only check the configuration */
 	bool core_dumps;
-	bool unconfined;
 	struct confinement confinement;
 };
 
@@ -50,7 +49,7 @@ static void usage(FILE *to)
 {
 	fputs("usage: murderd [--config FILE] [--data DIR] [--user NAME] "
 	      "[--check]\n"
-	      "               [--core-dumps] [--unconfined]\n"
+	      "               [--core-dumps]\n"
 	      "       murderd --version | --help\n",
 	      to);
 }
@@ -64,7 +63,6 @@ static int read_options(int argc, char **argv, struct options *options)
 		{ "user", required_argument, NULL, 'u' },
 		{ "check", no_argument, NULL, 'k' },
 		{ "core-dumps", no_argument, NULL, 'D' },
-		{ "unconfined", no_argument, NULL, 'U' },
 		{ "version", no_argument, NULL, 'V' },
 		{ "help", no_argument, NULL, 'h' },
 		{ NULL, 0, NULL, 0 },
@@ -92,9 +90,6 @@ static int read_options(int argc, char **argv, struct options *options)
 			break;
 		case 'D':
 			options->core_dumps = true;
-			break;
-		case 'U':
-			options->unconfined = true;
 			break;
 		case 'V':
 			printf("murderd %s\n", PACKAGE_VERSION);
@@ -307,8 +302,7 @@ static int run_daemon(struct options *options, const struct settings *settings)
 		return EXIT_FAILURE;
 	if (options->core_dumps)
 		confine_permit_core_dumps();
-	if (!options->unconfined)
-		options->confinement = confinement_begin(settings);
+	options->confinement = confinement_begin(settings);
 	return serve_unless_copy(options, settings);
 }
 

@@ -11,6 +11,7 @@ from pathlib import Path
 import murder
 from murder import message, ok
 from perimeter import configure
+from polling import until
 
 test = murder.Tests()
 NO_LANDLOCK = "Landlock of Linux 5.19"
@@ -45,6 +46,26 @@ def proc(node, name):
     return Path(f"/proc/{node.process.pid}/{name}").read_text()
 
 
+def add_sqlite(node):
+    path = Path(node.folder, "accounts/db")
+    path.parent.mkdir()
+    with contextlib.closing(sqlite3.connect(path)) as db:
+        db.executescript(f"""PRAGMA journal_mode = WAL; CREATE TABLE users AS
+            SELECT 'john' AS name,
+            '{{PLAIN}}{murder.PASSWORD % "john"}' AS password""")
+    configure(node, f"""sql = {{ driver = "sqlite";
+        database = "{path}"; password_query =
+        "SELECT password FROM users WHERE name = '%u'"; }};""")
+
+
+def add_pam(node):
+    """Its module must write outside the data directory."""
+    Path(node.folder, "mail").write_text(
+        f"auth required pam_exec.so /bin/touch {node.folder}/seen\n"
+        "account required pam_permit.so\n")
+    configure(node, f'pam.service = "mail"; pam.config_dir = "{node.folder}";')
+
+
 @test
 def it_writes_only_its_data_and_dumps_no_core():
     with new_node(init=False) as node:
@@ -57,8 +78,8 @@ def it_writes_only_its_data_and_dumps_no_core():
 
 @test
 def options_turn_that_off():
-    node = new_node(init=False)
-    node.program += ["--unconfined", "--core-dumps"]
+    node = new_node(init=False, settings="confine = false;")
+    node.program += ["--core-dumps"]
     with node:
         assert proc(node, "coredump_filter") == Path(
             "/proc/self/coredump_filter").read_text()
@@ -78,20 +99,14 @@ def pam_modules_keep_what_they_could_do():
 def linked_directories_sockets_and_sqlite_work():
     node = new_node()
     folder = Path(node.folder)
-    for name in "data", "fast", "run", "accounts":
+    for name in "data", "fast", "run":
         (folder / name).mkdir()
     (folder / "data/wal").symlink_to(folder / "fast")
     config = Path(node.config)
     config.write_text(config.read_text().replace(
         "lmtp = [", f'lmtp = [ "unix:{folder}/run/lmtp",'))
-    with contextlib.closing(sqlite3.connect(folder / "accounts/db")) as db:
-        db.executescript(f"""PRAGMA journal_mode = WAL; CREATE TABLE users AS
-            SELECT 'john' AS name,
-            '{{PLAIN}}{murder.PASSWORD % "john"}' AS password""")
     with node:
-        configure(node, f"""sql = {{ driver = "sqlite";
-            database = "{folder}/accounts/db"; password_query =
-            "SELECT password FROM users WHERE name = '%u'"; }};""")
+        add_sqlite(node)
         done = node.run_ctl("reload")
         assert ("takes a restart" in done.stdout + done.stderr
                 or NO_LANDLOCK in node.log_text()), done
@@ -101,6 +116,42 @@ def linked_directories_sockets_and_sqlite_work():
             ok(imap.append("INBOX", None, None, message(1)))
         node.stop()
         assert not (folder / "run/lmtp").exists()
+
+
+@test
+def a_confined_node_asks_for_a_restart_to_turn_pam_on():
+    with new_node() as node:
+        node.stop()
+        node.start()
+        add_pam(node)
+        done = node.run_ctl("reload")
+        assert ("PAM on takes a restart" in done.stdout + done.stderr
+                or NO_LANDLOCK in node.log_text()), done
+        node.stop()
+        node.start()
+        node.imap("jane").logout()
+
+
+@test
+def an_upgraded_cluster_reloads_anything_until_it_chooses():
+    if not murder.has_faults():
+        return
+    with new_node(env={"MURDER_TUNE": "feature_level=21"}) as node:
+        settings = Path(node.config).read_text()
+        node.stop()
+        node.start({"MURDER_TUNE": ""})
+        until(lambda: node.status().get("feature_level", 0) > 21)
+        node.stop()
+        node.start({"MURDER_TUNE": ""})
+        for add, user in (add_sqlite, "john"), (add_pam, "jane"):
+            add(node)
+            node.ctl("reload")
+            node.imap(user).logout()
+        assert "confine" in node.status()["weaker_defaults"]
+        Path(node.config).write_text(settings + "confine = true;\n")
+        assert "confine" not in node.ctl("reload")["applied"]
+        node.env["MURDER_TUNE"] = ""
+        assert set(refusals(node)) == {"unshare", *refused_by_landlock(node)}
 
 
 if __name__ == "__main__":

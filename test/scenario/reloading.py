@@ -143,7 +143,7 @@ def the_audit_line_of_a_failed_reload_says_so() -> None:
 def files_of_root_are_explained() -> None:
     node = murder.Node(settings='user = "nobody";')
     os.chmod(node.folder, 0o755)
-    perimeter.configure(node, make_pair(node, "first"))
+    perimeter.configure(node, make_pair(node, "first") + "confine = false;")
     with node:
         make_pair(node, "first")
         node.ctl("reload")

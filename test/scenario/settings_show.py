@@ -98,7 +98,7 @@ def an_upgraded_cluster_keeps_its_defaults_and_says_so():
         assert "user_import.strict" in node.ctl("reload")["applied"]
         assert in_force(node, "user_import.strict") == (True, "file")
         assert in_force(node, "acl.private_implicit_folders")[0] is True
-        assert node.status()["weaker_defaults"] == []
+        assert node.status()["weaker_defaults"] == ["confine"]
 
 
 test.run()

@@ -56,16 +56,18 @@ static bool merge_row(const struct config_row *row,
 	size_t size = config_differs(row, &version->file, &version->merged);
 	enum settings_origin origin = config_origin(&version->file, row);
 	bool was_set_otherwise = origin != config_origin(&version->merged, row);
+	/* In an upgraded cluster, to write the default is a change. */
+	bool differs =
+		size > 0 || (was_set_otherwise && config_default_varies(row));
 
 	if (follows_data(row, version))
 		return false;
-	if (size > 0 && row->change == CONFIG_RESTART) {
+	if (differs && row->change == CONFIG_RESTART) {
 		buf_printf(&report->restart, "%s\n", row->key);
 		return false;
 	}
 	config_set_origin(&version->merged, row, origin);
-	/* In an upgraded cluster, to write the default is a change. */
-	if (size == 0 && !(was_set_otherwise && config_default_varies(row)))
+	if (!differs)
 		return was_set_otherwise;
 	memcpy(to, from, size);
 	buf_printf(&report->applied, "%s\n", row->key);

@@ -13,6 +13,9 @@
 #include "base/log.h"
 #include "io/addr.h"
 #include "io/confine/confine.h"
+#include "io/disk.h"
+#include "node/core/identity.h"
+#include "server/settings/config_defaults.h"
 #include "server/settings/config_schema.h"
 
 /* In the header of an SQLite file. */
@@ -134,14 +137,33 @@ static bool limit_writes(const struct settings *settings)
 	return confine_paths_enforce(&paths);
 }
 
+/* The directory is not open yet. A node without a cluster counts as new. */
+static bool is_wanted(const struct settings *settings)
+{
+	struct settings in_force = *settings;
+	struct identity_file identity;
+	struct buf why = { 0 };
+
+	if (!identity_read(io_disk(), settings->data, &identity, &why))
+		config_defaults_apply(&in_force, identity.created_level);
+	identity_fini(&identity);
+	buf_fini(&why);
+	return in_force.confine;
+}
+
 struct confinement confinement_begin(const struct settings *settings)
 {
 	struct confinement confinement = { .settings = settings };
+	bool had_setuid = confine_setuid_works();
 
+	if (!is_wanted(settings))
+		return confinement;
 	if (!uses_pam(settings)) {
 		confinement.limits_writes = limit_writes(settings);
 		confine_system_calls();
-	} else if (confine_setuid_works()) {
+		confinement.hinders_pam = confinement.limits_writes ||
+					  had_setuid != confine_setuid_works();
+	} else if (had_setuid) {
 		LOG_INFO("writes to files and system calls are not confined: "
 			 "PAM modules may run privileged programs");
 	} else {
@@ -181,18 +203,20 @@ void confinement_check(const struct confinement *confinement,
 	const struct settings *first = confinement->settings;
 	const char *file = sqlite_file(new);
 
-	if (!first)
-		return;
-	if (uses_pam(new) && !uses_pam(first))
-		LOG_WARN("murderd was confined before PAM was turned on; "
-			 "restart it if a PAM module writes files or runs a "
-			 "privileged program");
+	/* A hindered module may refuse right passwords, or count no failure. */
+	if (confinement->hinders_pam && uses_pam(new))
+		buf_printf(problems,
+			   "%s: turning PAM on takes a restart, because "
+			   "murderd is confined (setting confine)\n",
+			   new->pam.service ? "pam.service"
+					    : "account.pam_service");
 	/* Closing the file that is in use would release SQLite's locks. */
 	if (confinement->limits_writes && file && file != sqlite_file(old) &&
 	    !in_same_directory(file, sqlite_file(first)) &&
 	    is_in_wal_mode(file))
 		buf_printf(problems,
 			   "sql.database: %s is in WAL mode and needs write "
-			   "access to its directory, which takes a restart\n",
+			   "access to its directory, which takes a restart, "
+			   "because murderd is confined (setting confine)\n",
 			   file);
 }

@@ -11,6 +11,7 @@
 struct confinement {
 	const struct settings *settings; /* of the start */
 	bool limits_writes;
+	bool hinders_pam;
 };
 
 /* After the change of user, and before any thread. `settings` are borrowed. */

@@ -290,6 +290,7 @@ struct settings {
 
 	struct settings_limits limits;
 	bool account_bounds;   /* account_bounds.h */
+	bool confine;          /* cmd/settings/confinement.h */
 	unsigned domain_users; /* domain_bounds.h */
 
 	unsigned session_loops; /* 0: one per core */

@@ -62,6 +62,7 @@ const struct config_row config_schema[] = {
 	{ "admin_socket", CONFIG_PATH, RESTART(admin_socket, LOCAL), NULL,
 	  NULL },
 	{ "user", CONFIG_TEXT, RESTART(user, LOCAL), NULL, NULL },
+	{ "confine", CONFIG_BOOL, RESTART(confine, LOCAL), NULL, NULL },
 	{ "hostname", CONFIG_TEXT, RESTART(hostname, LOCAL), NULL, NULL },
 	{ "listen.imap", CONFIG_LISTEN, RESTART(imap, LOCAL), NULL, NULL },
 	{ "listen.imaps", CONFIG_LISTEN, RESTART(imaps, LOCAL), NULL, NULL },
