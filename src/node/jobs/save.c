@@ -17,6 +17,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/core/node_courier.h"
+#include "node/core/trust/trust.h"
 
 struct save_body {
 	struct list link;
@@ -42,6 +43,7 @@ struct save {
 	enum err err;
 	bool freed; /* by its owner, while a callback was due */
 	bool skips_witness;
+	uint64_t user;
 
 	struct buf groups; /* uint32_t: those of save_add_group */
 	size_t groups_tried;
@@ -267,6 +269,11 @@ static void upload_changed(struct upload *upload, void *arg)
 	notify(save);
 }
 
+void save_set_user(struct save *save, uint64_t user)
+{
+	save->user = user;
+}
+
 struct save_body *save_begin(struct save *save, uint64_t size)
 {
 	struct save_body *body = mem_zalloc(1, sizeof(*body));
@@ -279,6 +286,7 @@ struct save_body *save_begin(struct save *save, uint64_t size)
 	body->upload =
 		upload_new(save->node->bodies, save->live,
 			   io_loop_executor(save->loop), upload_changed, body);
+	upload_set_user(body->upload, save->user);
 	upload_set_level(body->upload, node_feature_level(save->node));
 	list_append(&save->bodies, &body->link);
 	save->pending++;
@@ -436,7 +444,9 @@ static enum err encode_to_fit(struct offer *offer, struct buf *out)
 	}
 	MUST(err || command.kind != 0);
 	offer->kind = command.kind;
-	return err;
+	return err ? err
+		   : trust_check_own(save->node, offer->group, command.kind,
+				     buf_slice(out));
 }
 
 static void commit_end(struct save *save, enum err err)
