@@ -62,10 +62,10 @@ void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
 		       task_run *run);
 
 /*
- * For a task that waits for another process: a spare thread takes its place
- * until it ends. While a user has IO_POOL_USER_ASIDE_MAX such tasks, no other
- * of theirs begins. Does nothing at a limit, or outside a pool of several
- * threads.
+ * For a long task, or one that waits for another process: a spare thread takes
+ * its place until it ends. While a user has IO_POOL_USER_ASIDE_MAX such tasks,
+ * no other of theirs begins. Does nothing at a limit, or outside a pool of
+ * several threads.
  *
  * False: such tasks have all threads that bulk work may use, so it should give
  * up.
