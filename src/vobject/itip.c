@@ -12,6 +12,8 @@ bool itip_may_schedule(struct slice text)
 	for (size_t i = 0; i < text.len && name[matched] != '\0'; i++) {
 		int c = text.data[i] | 0x20;
 
+		if (matched == 0 && c != name[0])
+			continue;
 		if (text.data[i] > ' ')
 			matched =
 				c == name[matched] ? matched + 1 : c == name[0];

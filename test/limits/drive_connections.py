@@ -8,14 +8,16 @@ from pathlib import Path
 
 import ldap_server
 import murder
+import scrape
 from bystander import PATIENCE_S
 from connection import TLS
 from imap_client import Imap
 from limits_site import STRANGER, repeat, together
-from login_client import await_events, encode, events
+from login_client import encode, events
 from murder import PASSWORD, message
 from oauth_provider import Provider
 from oauth_server import Server
+from polling import until
 from source_site import Sqlite
 from table import LIMIT, drives
 
@@ -45,12 +47,14 @@ def guesses(site):
     """With few files, the limit of the node comes before that of an address."""
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     clients = greeted(site, min(LIMIT["limits.connections_per_address"] + 1,
-                                files - 300))
+                                files - 800))
     site.expect(events(site.node, event="refused"), "connections")
     site.note("LOGIN")
     for n, client in enumerate(clients):
         client.try_send(f"a LOGIN guess{n} wrong\r\n")
-    await_events(site.node, 1, reason="throttled")
+    # The refused connections may have used up this second's lines in the log.
+    until(lambda: any(count for name, count in scrape.samples(site.node).items()
+                      if "logins_total" in name and "refused" in name))
     clients[-2].line()
 
 
