@@ -55,7 +55,11 @@ static void fail(struct imap_session *session, enum err err)
 {
 	if (args_of(session)->returns & IMAP_SEARCH_SAVE)
 		uidset_clear(&session->mailbox.saved);
-	session_err(session, err, false);
+	if (err == ERR_CANNOT)
+		session_no(session, IMAP_CODE_CANNOT,
+			   "the server has failed to interpret a message");
+	else
+		session_err(session, err, false);
 }
 
 /* ---- the response ---- */

@@ -100,6 +100,18 @@ def a_search_or_sort_fails_rather_than_pass_over_a_message():
 
 
 @test
+def a_body_that_is_given_up_leaves_its_header_searchable():
+    with murder.Node(env=planted.ENV) as node:
+        node.user("john")
+        assert deliver(node, b"X-Note: hi\r\n" + harmful("crashes")) == 250
+        john = search_site.login(node)
+        for _ in range(TIMES):
+            john.no("SEARCH BODY absent", "CANNOT")
+        assert "interpret a message" in john.status
+        assert john.numbers("SEARCH HEADER X-Note hi") == [1]
+
+
+@test
 def a_message_that_cannot_be_parsed_can_still_be_fetched_whole():
     with murder.Node(env=planted.ENV) as node:
         node.user("john")

@@ -57,7 +57,8 @@ def a_witness_only_votes():
 
         backup = os.path.join(w.folder, "backup")
         for words in (("backup", backup), ("search", "--user", "john", "ALL"),
-                      ("fetch", "--user", "john", "ALL")):
+                      ("fetch", "--user", "john", "ALL"), ("kick", "john"),
+                      ("sessions",)):
             done = w.run_ctl(*words)
             assert done.returncode and "use a master" in done.stderr, done
         Session(w, "john*root", murder.PASSWORD % "root").no("SELECT INBOX")

@@ -485,6 +485,10 @@ static void mailbox_ended(struct flow *flow)
 
 	if (flow->err == ERR_UNAVAILABLE && trust_only_votes(flow->node))
 		note_failure(lane, ERR_DENIED, trust_advice(flow->node));
+	else if (flow->err == ERR_CANNOT && lane->page.err != ERR_CANNOT)
+		note_failure(lane, ERR_CANNOT,
+			     "not possible; if a message has failed in the "
+			     "sandbox, `murderctl status` names it");
 	else if (flow->err && flow->err != ERR_GONE &&
 		 flow->err != lane->page.err)
 		note_failure(lane, flow->err,

@@ -491,7 +491,9 @@ static struct flow_next prepare(struct flow *flow)
 		.kind = &imap_search_job,
 		.ahead = search_job_reads_all(ask->program) ? READ_AHEAD : 0,
 		.result_max = INSPECT_MESSAGES_MAX + op->passes,
-		.user = op->op.access->user.id,
+		/* A body that fails leaves the header searchable. */
+		.user = 2 * op->op.access->user.id +
+			search_job_reads_all(ask->program),
 		.bodies = flow->node->bodies,
 		.take = take_verdict,
 		.is_unwanted = is_unwanted,

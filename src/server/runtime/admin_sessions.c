@@ -9,6 +9,7 @@
 #include "node/core/user_names.h"
 #include "server/admin/admin_list.h"
 #include "server/runtime/sessions.h"
+#include "node/core/trust/trust.h"
 #include "server/conn/server.h"
 
 #define RESEND_MS 1000
@@ -249,6 +250,10 @@ static void survey_start(struct admin_call *call, struct slice typed, bool kick)
 	bool found;
 	enum err err;
 
+	if (trust_only_votes(call->node)) {
+		admin_fail(call, ERR_DENIED, "cannot ask for sessions");
+		return;
+	}
 	if (!admin_read(call, 0, &txn))
 		return;
 	survey = mem_zalloc(1, sizeof(*survey));
