@@ -1,13 +1,17 @@
 #!/usr/bin/env python3
 """What the peers of a witness, a frontend or a backend refuse."""
 
+import json
 import os
+import socket
+from pathlib import Path
 
 import cluster
 import layouts
 import murder
 import witness
 from dav_client import configure
+from login_client import Client
 from murder import ok
 from polling import until
 from users_site import Session, add_administrator, counts, deliver
@@ -156,6 +160,61 @@ def a_frontend_manages_only_ordinary_users():
         front.ctl("undrain")
         assert counts(front, "john") == [1]
         nodes.leave(front)
+
+
+def acts_for_john(node, name):
+    return Client(node).login("john*" + name, "chosen").startswith("OK")
+
+
+@test
+def a_frontend_migrates_no_password_to_an_administrator():
+    with cluster.Cluster(1, "mail_groups = 1;") as nodes, murder.Node() as old:
+        master, front = nodes[0], nodes.add_frontend()
+        master.user("john")
+        for name, node in ("old", old), ("home", master):
+            master.ctl("backend", "add", name, "--tls", "none",
+                       "--imap", f"127.0.0.1:{node.imap_port}")
+        for name in "root", "boss", "chief":
+            master.ctl("user", "add", name, "--external", "--no-mailbox")
+            master.ctl("user", "set", name, "--admin")
+        master.ctl("user", "set", "chief", "--backend", "home")
+        passwords = Path(front.folder, "passwords")
+        passwords.touch(0o600)
+        rows = Path(front.folder, "rows")
+        for name in "root", "BOSS", "chief", "amy":
+            old.ctl("user", "add", name, stdin="chosen\n")
+            passwords.write_text(f"user,password\n{name},chosen\n")
+            rows.write_text(f"user.{name}\t1 old!default {name}\tlr\t\n")
+            front.run_ctl("mupdate", "import", str(rows))
+            front.run_ctl("migrate", "user", name, "--from", "old", "--yes",
+                          "--passwords", str(passwords))
+            assert not acts_for_john(master, name), name
+        Session(master, "amy", "chosen")
+        rows.write_text("user.root\t1 old!default root\tlr\t\n")
+        check_refused(front, f"mupdate import {rows}")
+        master.ctl("mupdate", "import", str(rows))
+
+
+def restore_learned_keys(node, name):
+    """What `murderctl restore` sends when it resumes."""
+    record = {"kind": "user", "name": name, "admin": True, "scram": {
+        "learned": True, "iterations": 4096, "salt": "s" * 16,
+        "stored_key": "k" * 32, "server_key": "k" * 32}}
+    with socket.socket(socket.AF_UNIX) as sock:
+        sock.connect(os.path.join(node.data, "admin.sock"))
+        sock.sendall(json.dumps({"v": 1, "cmd": "restore.records", "args": {
+            "records": [record], "overwrite": True}}).encode() + b"\n")
+        return json.loads(sock.makefile().readline())
+
+
+@test
+def a_frontend_restores_no_password_of_an_administrator():
+    with cluster.Cluster(1, "mail_groups = 1;") as nodes:
+        nodes[0].ctl("user", "add", "root", "--external")
+        nodes[0].ctl("user", "set", "root", "--admin")
+        answer = restore_learned_keys(nodes.add_frontend(), "root")
+        assert "use a master" in str(answer), answer
+        assert restore_learned_keys(nodes[0], "root")["ok"]
 
 
 @test

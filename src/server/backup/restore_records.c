@@ -7,7 +7,9 @@
  * The keys of "not_restored" in the answer say what could not return.
  */
 #include "base/mem.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/roster.h"
+#include "node/core/trust/trust.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/backup/mail_query.h"
@@ -55,6 +57,15 @@ static void go_to(struct admin_call *call, size_t at)
 	};
 }
 
+/* The leader cannot tell restored keys from those that a login has learned. */
+static bool needs_master(const struct node *node, struct record_step *step)
+{
+	return step->kind == DIRECTORY_ACCOUNT_SET &&
+	       trust_of(node, node->identity.node) != TRUST_FULL &&
+	       !trust_only_votes(node) && /* see trust_check_own */
+	       access_is_privileged(step->txn, record_text(step, "name"));
+}
+
 /* ERR_END: all records are restored. */
 static enum err plan_next(struct admin_call *call, struct record_step *step)
 {
@@ -73,6 +84,8 @@ static enum err plan_next(struct admin_call *call, struct record_step *step)
 		step->default_domain =
 			user_names_default_domain(call->node->settings);
 		err = plan(step);
+		if (!err && needs_master(call->node, step))
+			return ERR_DENIED;
 		if (err != ERR_END)
 			return err;
 	}

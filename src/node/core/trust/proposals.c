@@ -127,6 +127,30 @@ static bool may_set_account(const struct proposed *p)
 		set.account.proxy == now.proxy);
 }
 
+static bool is_privileged_inbox(struct store_txn *txn, struct slice name)
+{
+	struct buf owner = { 0 };
+	bool found = names_is_root(name) && names_add_owner(name, &owner) &&
+		     access_is_privileged(txn, buf_slice(&owner));
+
+	buf_fini(&owner);
+	return found;
+}
+
+/* The location of an INBOX chooses a backend too. */
+static bool may_load_foreign(const struct proposed *p)
+{
+	struct directory_foreign_load load;
+	struct directory_foreign_row row;
+
+	if (directory_foreign_load_decode(p->body, &load))
+		return false;
+	while (directory_foreign_row_next(&load.rows, &row))
+		if (is_privileged_inbox(p->txn, row.name))
+			return false;
+	return true;
+}
+
 /* A login upgrades a hash, and takes the quota from an account source. */
 static bool may_set_user(const struct proposed *p)
 {
@@ -230,6 +254,7 @@ static rule *const rules[DIRECTORY_COMMAND_END] = {
 	[DIRECTORY_BACKEND_PUT] = never,
 	[DIRECTORY_BACKEND_DROP] = never,
 	[DIRECTORY_ACCOUNT_SET] = may_set_account,
+	[DIRECTORY_FOREIGN_LOAD] = may_load_foreign,
 	[DIRECTORY_USER_SET] = may_set_user,
 	[DIRECTORY_PROFILE_EDIT] = may_edit_profile,
 	[DIRECTORY_USER_REMOVE] = may_remove_user,
