@@ -18,6 +18,7 @@
 #include "cmd/privileges.h"
 #include "io/confine/confine.h"
 #include "io/crash/crashes.h"
+#include "io/crash/oom.h"
 #include "io/disk.h"
 #include "io/loop.h"
 #include "io/notify.h"
@@ -28,7 +29,6 @@
 #include "server/conn/server.h"
 #include "server/daemon/daemon.h"
 #include "server/daemon/sandbox_jobs.h"
-#include "io/crash/oom.h"
 #include "server/settings/config_schema.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
@@ -241,8 +241,7 @@ static int serve(const struct options *options, const struct settings *settings)
 		LOG_ERROR("cannot start: %s",
 			  why.len ? buf_cstr(&why) : err_text(err));
 	} else {
-		int mark = oom_mark(settings->data);
-
+		oom_mark(settings->data);
 		reloader_set_source(node->server->reloader, config_reload_read,
 				    config_reload_peek, &reload);
 		io_disk_wait_for_descriptors();
@@ -256,7 +255,7 @@ static int serve(const struct options *options, const struct settings *settings)
 			err = ERR_VERSION;
 		displaced = node->displaced && !node->identity.removed;
 		node_fini(node);
-		oom_unmark(settings->data, mark);
+		oom_unmark(settings->data);
 	}
 	sandbox_stop();
 	io_loop_free(&loop);

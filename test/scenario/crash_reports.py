@@ -13,7 +13,7 @@ import scrape
 import search_site
 from login_client import events
 from planted import TIMES
-from polling import exit_status
+from polling import exit_status, until
 from troubles import await_trouble, await_well
 
 test = murder.Tests()
@@ -113,6 +113,21 @@ def an_endless_loop_in_the_split_counts_as_a_crash():
         assert "splitting" in await_trouble(node, "set_aside")["problem"]
 
 
+def outdate(mark, boot=""):
+    mark.write_text(boot + mark.read_text().replace("kill ", "kill -"))
+
+
+@test
+def an_oom_kill_that_the_node_has_survived_does_not_count():
+    with murder.Node() as node:
+        mark = Path(node.data, "running")
+        outdate(mark)
+        until(lambda: "kill -" not in mark.read_text())
+        node.kill()
+        node.start()
+        assert not events(node, event="crashed")
+
+
 @test
 def a_kill_counts_if_the_oom_killer_has_acted():
     with with_bug() as node:
@@ -120,9 +135,10 @@ def a_kill_counts_if_the_oom_killer_has_acted():
         for boot, number, count in (("another", signal.SIGKILL, 0),
                                     ("", signal.SIGABRT, 1),
                                     ("", signal.SIGKILL, 2)):
-            mark.write_text(boot + mark.read_text().replace("kill ", "kill 9"))
             with crashing(node, number):
                 node.process.send_signal(number)
+                exit_status(node.process)
+                outdate(mark, boot)
             scrape.await_sample(node, "murder_recent_crashes", count)
         node.stop()
         assert not mark.exists()

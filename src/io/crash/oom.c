@@ -10,9 +10,17 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "io/clock.h"
 
 #define MARK "%s/running"
 #define TEXT_MAX 256
+#define RENEW_MS 5000
+
+/* tidy: allow globals: the mark belongs to the process */
+static struct {
+	_Atomic int fd;
+	uint64_t due_ms;
+} mark = { .fd = -1 };
 
 static void add_line(const char *path, const char *prefix, struct buf *out)
 {
@@ -46,28 +54,50 @@ static int open_locked(const char *data, int flags)
 	return -1;
 }
 
-int oom_mark(const char *data)
-{
-	int fd = open_locked(data, O_CREAT | O_TRUNC);
-	struct buf now = { 0 };
-
-	describe_now(&now);
-	if (fd >= 0 && now.len > 0)
-		(void)!write(fd, now.data, now.len);
-	buf_fini(&now);
-	return fd;
-}
-
-void oom_unmark(const char *data, int fd)
+static void remove_locked(const char *data, int fd)
 {
 	struct buf path = { 0 };
 
-	if (fd < 0)
-		return;
 	buf_printf(&path, MARK, data);
 	(void)unlink(buf_cstr(&path));
 	(void)close(fd);
 	buf_fini(&path);
+}
+
+static void update(int fd)
+{
+	char then[TEXT_MAX] = "";
+	struct buf now = { 0 };
+
+	mark.due_ms = clock_mono_ms(io_clock()) + RENEW_MS;
+	describe_now(&now);
+	(void)!pread(fd, then, sizeof(then) - 1, 0);
+	if (now.len > 0 && !slice_eq(slice_str(then), buf_slice(&now)) &&
+	    pwrite(fd, now.data, now.len, 0) > 0)
+		(void)!ftruncate(fd, (off_t)now.len);
+	buf_fini(&now);
+}
+
+void oom_mark(const char *data)
+{
+	int fd = open_locked(data, O_CREAT);
+
+	if (fd >= 0)
+		update(fd);
+	mark.fd = fd;
+}
+
+void oom_renew_mark(void)
+{
+	if (mark.fd >= 0 && clock_mono_ms(io_clock()) >= mark.due_ms)
+		update(mark.fd);
+}
+
+void oom_unmark(const char *data)
+{
+	if (mark.fd >= 0)
+		remove_locked(data, mark.fd);
+	mark.fd = -1;
 }
 
 static bool has_killed_between(struct slice then, struct slice now)
@@ -86,7 +116,7 @@ bool oom_take_mark(const char *data)
 	if (fd < 0)
 		return false;
 	(void)!read(fd, then, sizeof(then) - 1);
-	oom_unmark(data, fd);
+	remove_locked(data, fd);
 	describe_now(&now);
 	has_killed = has_killed_between(slice_str(then), buf_slice(&now));
 	buf_fini(&now);

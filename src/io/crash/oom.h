@@ -7,11 +7,14 @@
 
 #include <stdbool.h>
 
-/* Writes the file `running`. Returns a descriptor for oom_unmark, or -1. */
-int oom_mark(const char *data);
+/* Writes the file `running`. */
+void oom_mark(const char *data);
+
+/* Discounts the kills that this process has survived. One thread at a time. */
+void oom_renew_mark(void);
 
 /* At an orderly end. */
-void oom_unmark(const char *data, int fd);
+void oom_unmark(const char *data);
 
 /* Removes a dead process's mark. True: the OOM killer has acted since. */
 bool oom_take_mark(const char *data);

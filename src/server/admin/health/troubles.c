@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/crash/oom.h"
 #include "io/sandbox/sandbox.h"
 #include "node/core/log_end.h"
 #include "node/core/node.h"
@@ -140,6 +141,7 @@ static void measure(struct task *task)
 	if (troubles->settles)
 		log_end_settle(troubles->node->log_end);
 	sandbox_trim();
+	oom_renew_mark();
 	troubles->measured = volumes_measure(troubles->node);
 	task_post(io_loop_executor(troubles->node->main), task, measured);
 }
