@@ -1928,6 +1928,8 @@ _troubles_
 	  keeps failing
 	- _restore_unfinished_: a restore is running or was interrupted
 	- _node_returned_: a node that was given up as lost is back
+	- _deleted_mail_: a recipient's deleted folders make it defer mail
+	- _kept_mail_: a domain's kept expunged mail stops its new mail
 	- _crashed_: murderd has crashed in the last hour
 	- _set_aside_: work that has crashed it three times is left out
 	- _job_failed_: a job has failed in its sandbox

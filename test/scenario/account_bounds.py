@@ -1,15 +1,19 @@
 #!/usr/bin/env python3
 """What one account or one domain can store, and a map full of pinned pages."""
 
+import cluster
 import jmap_client
 import murder
 from api_client import Api, new_token, with_api
+from mta_client import Policy
 from murder import message, ok
+from perimeter import configure
 from polling import until
 
 test = murder.Tests()
 
 UNBOUNDED = "quota.account_bounds = false;"
+BOUNCES = "lmtp.bounce_over_quota = true;"
 LARGE = murder.noise(1, 90000)
 TRASH_COPIES = (1 << 20) // len(LARGE) - 1
 
@@ -21,6 +25,11 @@ def refused(reply, text):
 def deliver(node, user, number=2):
     with node.lmtp() as lmtp:
         return lmtp.deliver("x@example.org", [user], message(number))[user][0]
+
+
+def problem(node, kind):
+    return "".join(trouble["problem"] for trouble in node.status()["troubles"]
+                   if trouble["kind"] == kind)
 
 
 def jmap_of(node, user):
@@ -75,6 +84,32 @@ def deleted_folders_trash_and_uploads_follow_the_quota():
         refused(imap.copy("1", "Trash"), "OVERQUOTA")
         ok(imap.xatom("MOVE", "1", "Trash"))
         node.verify()
+
+
+@test
+def deleted_folders_only_defer_deliveries():
+    with murder.Node(settings=BOUNCES) as node:
+        for name in "john", "jane":
+            node.user(name)
+            node.ctl("user", "set", name, "--quota", "100K",
+                     "--quota-messages", "1")
+            imap = node.imap(name)
+            for number in range(16):
+                assert deliver(node, name, number) == 250
+                ok(imap.rename("INBOX", "box"))
+                ok(imap.delete("box"))
+                until(lambda imap=imap: "MESSAGE 0 " in str(
+                    imap.getquotaroot("INBOX")))
+            if name == "jane":
+                node.ctl("sieve", "put", name, "s", "-", "--activate",
+                         stdin='require ["fileinto", "mailbox"]; '
+                         'fileinto :create "filed";')
+            assert deliver(node, name, 20) == 452
+            assert name in problem(node, "deleted_mail")
+            node.ctl("mailbox", "purge", "--user", name, "--all", "--yes")
+            assert deliver(node, name, 20) == 250
+            assert not problem(node, "deleted_mail")
+            assert deliver(node, name, 21) == 552
 
 
 def empty(imap, folder):
@@ -288,7 +323,15 @@ def kept_mail_is_summed_over_a_domain():
     settings = ('mail_groups = 1; store = { map_size = "16M"; '
                 'wal_segment = "1M"; keep_expunged = "1d"; };')
     env = {"MURDER_TUNE": "domain_quota_ms=100,kept_page=2"}
-    with murder.Node(settings=settings, env=env) as node:
+    with cluster.Cluster(1, settings + BOUNCES, env=env) as site:
+        # This node leads the directory, and has no mail.
+        node = site.new_node()
+        policy = murder.free_port()
+        configure(node, f'listen.policy = "127.0.0.1:{policy}";')
+        site.join(node, "--roles", "master,frontend")
+        node.ctl("node", "set-roles", "n1", "backend,frontend")
+        until(lambda: site.leader(0) is node)
+
         def keep(name, doublings):
             node.user(name)
             imap = node.imap(name)
@@ -311,9 +354,16 @@ def kept_mail_is_summed_over_a_domain():
         node.await_log("a.test: refusing mail from clients")
         refused(append("kim@a.test"), "OVERQUOTA")
         assert deliver(node, "kim@a.test") == 250
+        assert "clients cannot" in problem(node, "kept_mail")
+        node.ctl("alias", "add", "all@b.test", "kim@a.test", "kim@b.test")
         limit("a.test", 10)
         node.await_log("a.test: refusing deliveries")
         assert deliver(node, "kim@a.test", 3) == 452
+        assert deliver(site[0], "all@b.test", 4) == 452
+        assert Policy(policy).ask("kim@a.test").startswith("452 ")
+        assert Policy(policy).ask("kim@b.test") == "DUNNO"
+        found = problem(site[0], "kept_mail")
+        assert "deferred" in found and "(a.test)" in found, found
         empty(node.imap("kim@a.test"), "INBOX")
         ok(append("kim@b.test"))
 
@@ -321,7 +371,9 @@ def kept_mail_is_summed_over_a_domain():
         node.ctl("mailbox", "purge", "b.test!user.alone", "--yes")
         node.await_log("a.test: accepting deliveries")
         ok(append("kim@a.test"))
-        assert "destroy" not in node.log_text()
+        assert deliver(node, "kim@a.test", 3) == 250
+        assert not problem(node, "kept_mail")
+        assert "destroy" not in site[0].log_text()
 
 
 @test

@@ -138,6 +138,7 @@ enum err mailgroup_box_quota(struct mailgroup_box *box,
 			     uint64_t octets, uint64_t messages)
 {
 	struct mailgroup_usage usage;
+	enum err err;
 
 	box->is_trash = target->purpose == MAILGROUP_TRASHED;
 	box->limits = (struct mailgroup_usage){ target->quota_octets,
@@ -145,13 +146,13 @@ enum err mailgroup_box_quota(struct mailgroup_box *box,
 	if ((target->quota_octets == 0 && target->quota_messages == 0) ||
 	    target->purpose == MAILGROUP_WARNING)
 		return ERR_NONE;
-	if (deleted_mail_check(box->apply, box->row.root, target))
-		return ERR_OVERQUOTA;
 	mailgroup_usage_get(box->apply->txn, box->row.root, &usage);
 	usage.octets += octets;
 	usage.messages += messages;
-	return box->is_trash ? trash_check(box, usage)
-			     : mailgroup_usage_check(target, usage);
+	err = box->is_trash ? trash_check(box, usage)
+			    : mailgroup_usage_check(target, usage);
+	return err ? err
+		   : deleted_mail_check(box->apply, box->row.root, target);
 }
 
 /* ---- messages come ---- */

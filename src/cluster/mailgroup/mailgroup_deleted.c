@@ -168,11 +168,11 @@ enum err deleted_mail_check(const struct mailgroup_apply *a, uint64_t root,
 	bool delivers = kind == MAILGROUP_DELIVER || kind == MAILGROUP_FILTER ||
 			kind == MAILGROUP_DELIVER_WINDOW;
 
-	return exceeds(&total, limits,
-		       delivers ? DELETED_QUOTAS_DELIVERY_MAX
-				: DELETED_QUOTAS_MAX)
-		       ? ERR_OVERQUOTA
-		       : ERR_NONE;
+	if (!exceeds(&total, limits,
+		     delivers ? DELETED_QUOTAS_DELIVERY_MAX
+			      : DELETED_QUOTAS_MAX))
+		return ERR_NONE;
+	return delivers ? ERR_FULL : ERR_OVERQUOTA;
 }
 
 struct mailgroup_usage deleted_mail_stored(struct store_txn *txn, uint64_t root)

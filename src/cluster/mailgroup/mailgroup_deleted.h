@@ -22,7 +22,10 @@ bool deleted_mail_add(struct mailgroup_apply *a,
 /* Does nothing for a mailbox that is not counted. */
 void deleted_mail_remove(struct mailgroup_apply *a, uint64_t mailbox);
 
-/* ERR_OVERQUOTA: the root has too much for a command with these limits. */
+/*
+ * ERR_OVERQUOTA: the root has too much for a command with these limits. A
+ * delivery gets ERR_FULL instead, which never bounces.
+ */
 must_use enum err deleted_mail_check(const struct mailgroup_apply *a,
 				     uint64_t root,
 				     const struct mailgroup_target *target);

@@ -30,6 +30,7 @@
 #include "server/lmtp/deliver_imip.h"
 #include "server/lmtp/deliver_impl.h"
 #include "server/lmtp/deliver_log.h"
+#include "server/lmtp/lmtp_service.h"
 #include "server/conn/dialog_limits.h"
 #include "node/core/node.h"
 #include "server/conn/upload_shares.h"
@@ -393,6 +394,10 @@ static struct flow_next take_result(struct flow *flow)
 
 		const struct mailgroup_delivered *one = &result.deliveries[n++];
 
+		if (!one->duplicate)
+			lmtp_service_note_result(
+				deliver->link->loop, target_at(deliver, i),
+				deliver->ask->deliveries[i].address, one->err);
 		/* A deleted folder gets no 550: the retry goes to INBOX. */
 		if (one->err == ERR_MOVED)
 			moved = true;

@@ -14,6 +14,7 @@
 #include "server/lmtp/deliver_imip.h"
 #include "server/lmtp/edited_body.h"
 #include "server/lmtp/filter_log.h"
+#include "server/lmtp/lmtp_service.h"
 #include "server/login/login_groups.h"
 
 /* Copies, sends and records of one command; each writes a few rows. */
@@ -423,6 +424,21 @@ static struct flow_next commit(struct flow *flow)
 				op->batch[0]->filing.group, encode, RESULT);
 }
 
+static void note_result(const struct deliver *deliver,
+			const struct recipient *recipient,
+			const struct mailgroup_outcome_result *result)
+{
+	const struct lmtp_delivery *delivery =
+		&deliver->ask->deliveries[recipient->n];
+
+	if (recipient->filing.step == FILING_HOME &&
+	    recipient->filing.outcome.copy_count > 0 &&
+	    (result->verdict == MAILGROUP_OUTCOME_DONE ||
+	     result->verdict == MAILGROUP_OUTCOME_COPY_FAILED))
+		lmtp_service_note_result(deliver->link->loop, delivery->target,
+					 delivery->address, result->err);
+}
+
 /* Leaves in the batch the recipients whose mailboxes are moving. */
 static void take_outcomes(struct filter_op *op,
 			  const struct mailgroup_filter_result *result)
@@ -438,6 +454,7 @@ static void take_outcomes(struct filter_op *op,
 			CRASH_POINT("sieve_outcome_stored");
 		filter_log(op->deliver->link, op->deliver->ask, recipient->n,
 			   &recipient->filing, &result->outcomes[i]);
+		note_result(op->deliver, recipient, &result->outcomes[i]);
 		if (!filing_take(&recipient->filing, &result->outcomes[i]))
 			op->batch[moving++] = recipient;
 	}

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "cluster/directory/people.h"
 #include "imap/utf7.h"
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "server/lmtp/alias_retry.h"
@@ -32,6 +33,7 @@
 #include "node/core/user_names.h"
 
 #define TOO_MANY_MEMBERS "451 4.5.3 the alias has too many members"
+#define TOO_MUCH_KEPT "452 4.3.1 the domain keeps too much expunged mail"
 #define OUTVOTED "451 4.3.5 " MAJORITY_DIFFERS
 
 struct recipient_op {
@@ -135,6 +137,15 @@ static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
 	return found;
 }
 
+/* The recipient may be within the quota, so this must never bounce. */
+static bool keeps_too_much(const struct recipient_op *op, struct store_txn *txn,
+			   const struct directory_mailbox *mailbox)
+{
+	return domain_has_excess(op->flow.node->settings, txn,
+				 names_domain(mailbox->name),
+				 DOMAIN_EXCESS_KEPT_DELIVERY);
+}
+
 /* ---- shared folders ---- */
 
 /* As in Cyrus, a folder takes mail if anyone has the right to post. */
@@ -153,6 +164,8 @@ static enum err find_shared_target(struct recipient_op *op,
 		return ERR_NOTFOUND;
 	if (!directory_is_served(&mailbox))
 		return ERR_UNAVAILABLE;
+	if (keeps_too_much(op, txn, &mailbox))
+		return ERR_FULL;
 	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
 	target->to = mail_delivery_target(op->link->loop->node->settings, txn,
 					  &mailbox);
@@ -311,6 +324,8 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 		return ERR_NOTFOUND;
 	if (!directory_is_served(&mailbox))
 		return ERR_UNAVAILABLE;
+	if (keeps_too_much(op, txn, &mailbox))
+		return ERR_FULL;
 	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
 	target->user = arena_slice(ask->ask.arena, user.name);
 	target->user_id = user.id;
@@ -393,6 +408,8 @@ static const char *deferral_of(enum err err)
 {
 	if (err == ERR_STALE)
 		return OUTVOTED;
+	if (err == ERR_FULL)
+		return TOO_MUCH_KEPT;
 	return err == ERR_LIMIT ? TOO_MANY_MEMBERS : NULL;
 }
 

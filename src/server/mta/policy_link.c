@@ -8,6 +8,7 @@
 #include "cluster/access/domains.h"
 #include "cluster/directory/quota_roots/quota_roots.h"
 #include "mta/policy.h"
+#include "node/core/bounds/account_bounds.h"
 #include "node/core/user_names.h"
 #include "server/login/login_recipient.h"
 #include "server/mailbox/mail_find.h"
@@ -19,6 +20,9 @@
 
 /* Bytes. The fields Return-Path and Received alone are longer. */
 #define MESSAGE_MIN 100
+
+/* Whatever the settings are: the recipient may be within the quota. */
+#define TOO_MUCH_KEPT "452 4.3.1 Insufficient storage, try again later"
 
 struct check {
 	struct dialog *dialog;
@@ -134,6 +138,12 @@ static enum err find_limits(struct flow *flow, struct store_txn *txn)
 		return ERR_OVERQUOTA;
 	if (!found || !directory_is_served(&mailbox))
 		return ERR_NOTFOUND;
+	if (domain_has_excess(flow->node->settings, txn,
+			      names_domain(mailbox.name),
+			      DOMAIN_EXCESS_KEPT_DELIVERY)) {
+		check->request->refusal = TOO_MUCH_KEPT;
+		return ERR_FULL;
+	}
 	check->target =
 		mail_delivery_target(flow->node->settings, txn, &mailbox);
 	check->group = mailbox.group;

@@ -388,7 +388,7 @@ static void copy_failed(struct filing *filing, size_t copy, enum err err)
 	if (action == FILING_FALLBACK && err == ERR_OVERQUOTA && copy > 0)
 		action = filing->copy_actions[copy - 1];
 	if (action == FILING_FALLBACK || err == ERR_INUSE ||
-	    (err == ERR_OVERQUOTA && copy == 0 &&
+	    ((err == ERR_FULL || (err == ERR_OVERQUOTA && copy == 0)) &&
 	     filing->step == FILING_HOME)) {
 		filing_end(filing, err == ERR_GONE ? ERR_BUSY : err);
 		return;

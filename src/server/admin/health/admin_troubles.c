@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "node/core/bounds/account_bounds.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/health/restores.h"
 #include "server/admin/health/returned_nodes.h"
@@ -67,6 +69,41 @@ static void add_flagged(json_t *items, const struct plan_cluster *cluster,
 	}
 }
 
+/* Leaves `out` empty if no domain has the mark. */
+static void describe_marked(struct store_txn *txn, enum domain_excess excess,
+			    const char *effect, struct buf *out)
+{
+	struct domain_quota quota;
+	struct arena arena = { 0 };
+	struct buf place = { 0 };
+	unsigned count = 0;
+
+	while (count < 2 && domain_quota_next(txn, &place, &arena, &quota))
+		if (domain_excess_get(txn, quota.name, excess) && count++ == 0)
+			buf_printf(out,
+				   "%s because a domain keeps many times its "
+				   "quota in expunged mail (%.*s",
+				   effect, SLICE_FMT(quota.name));
+	if (count > 0)
+		buf_add_str(out, count > 1 ? ", and others)" : ")");
+	arena_fini(&arena);
+	buf_fini(&place);
+}
+
+static void describe_kept_mail(const struct node *node, struct buf *out)
+{
+	struct store_txn *txn;
+
+	if (!account_bounds_apply(node) || !node_read_begin(node, 0, &txn))
+		return;
+	describe_marked(txn, DOMAIN_EXCESS_KEPT_DELIVERY, "mail is deferred",
+			out);
+	if (out->len == 0)
+		describe_marked(txn, DOMAIN_EXCESS_KEPT,
+				"clients cannot add mail", out);
+	store_end(&txn);
+}
+
 /* Every node has the directory, so these are not reported to the others. */
 static void add_recorded(json_t *items, const struct node *node)
 {
@@ -77,6 +114,10 @@ static void add_recorded(json_t *items, const struct node *node)
 	} kinds[] = {
 		{ RESTORES_TROUBLE, restores_describe, RESTORES_REMEDY },
 		{ RETURNED_TROUBLE, returned_nodes_describe, RETURNED_REMEDY },
+		{ KEPT_MAIL_TROUBLE, describe_kept_mail,
+		  "raise the quota with `murderctl quota domain`, or destroy "
+		  "that mail with `murderctl unexpunge --user USER --purge`, "
+		  "and for removed users with `murderctl mailbox purge`" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
@@ -123,7 +164,7 @@ static const char *text_of(const json_t *trouble, const char *key)
 
 /*
  * These mostly follow from another trouble, from an unreachable node, or from
- * a fault that is over.
+ * a fault that is over, or they affect few users.
  */
 static bool is_consequence(const json_t *trouble)
 {
@@ -132,7 +173,7 @@ static bool is_consequence(const json_t *trouble)
 		"scheduling",      "change_stalled",    "catch_up_stalled",
 		"cleanup_stalled", "user_move_stalled", "migration_stalled",
 		"crashed",         "set_aside",         "job_failed",
-		"sandbox",
+		"sandbox",         "deleted_mail",      KEPT_MAIL_TROUBLE,
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)

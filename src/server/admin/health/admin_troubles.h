@@ -27,4 +27,7 @@ bool admin_troubles_summary(const json_t *troubles, struct buf *out);
 /* Two lines for each: the problem and its remedy. */
 void admin_troubles_print(const json_t *troubles, struct buf *out);
 
+/* A domain keeps too much expunged mail (docs/quotas.md). */
+#define KEPT_MAIL_TROUBLE "kept_mail"
+
 #endif

@@ -33,6 +33,7 @@
 #include "server/conn/server.h"
 #include "server/dav/schedule/scheduler.h"
 #include "server/events/event_sender.h"
+#include "server/lmtp/lmtp_service.h"
 #include "server/settings/settings_watch.h"
 #include "server/sieve/sender.h"
 #include "server/sieve/sieve_service.h"
@@ -616,6 +617,13 @@ static void check_site_scripts(const struct node *node,
 				 "because some nodes run an older release");
 }
 
+static void check_deleted_mail(const struct node *node,
+			       const struct trouble_facts *facts unused_arg,
+			       struct buf *out)
+{
+	lmtp_service_describe_deferral(node, out);
+}
+
 const struct trouble_check trouble_checks[] = {
 	{ "listeners", check_listeners,
 	  "free the address or correct the listen settings, then restart "
@@ -766,6 +774,10 @@ const struct trouble_check trouble_checks[] = {
 	  "`murderctl user move`; until then such a mail group takes no new "
 	  "users, unless no other group can" },
 	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
+	{ "deleted_mail", check_deleted_mail,
+	  "raise the quota, or destroy the folders with `murderctl mailbox "
+	  "purge`; this report ends when that node delivers to the recipient, "
+	  "or after two hours" },
 	{ "sandbox", check_sandbox,
 	  "let murderd start itself again and use seccomp; check its limits on "
 	  "processes, descriptors and memory" },
