@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """What one account or one domain can store, and a map full of pinned pages."""
 
+from pathlib import Path
+
 import cluster
 import jmap_client
 import murder
@@ -257,6 +259,62 @@ def an_interrupted_undelete_is_rolled_back():
         node.start()
         assert not node.ctl("mailbox", "undelete", "user.john")["not_restored"]
         assert ok(node.imap("john").list()) == before
+        node.verify()
+
+
+@test
+def no_other_user_gets_the_rights_of_an_interrupted_undelete():
+    node = murder.Node(env={"MURDER_CRASH_AT": "user_undelete_step:1"})
+    source = Path(node.folder, "users")
+    source.touch()
+    configure(node, f'passwd_file.path = "{source}"; default_domain = "a.test";')
+    with node:
+        for name in "john", "kim", "eve":
+            node.user(name)
+        kim = node.imap("kim")
+        ok(kim.create("top"))
+        ok(kim.setacl("top", "john", "lr"))
+        ok(kim.setacl("top", "-john", "w"))
+        for number in range(210):
+            ok(kim.create(f"top/{number}"))
+        before = sorted(ok(kim.getacl("top"))[0].split())
+        backup = Path(node.folder, "backup")
+        node.ctl("backup", str(backup))
+        node.ctl("user", "remove", "john")
+        assert node.run_ctl("mailbox", "undelete", "user.john").returncode != 0
+        assert node.process.wait() == 86
+        del node.env["MURDER_CRASH_AT"]
+        source.write_text("john:{PLAIN}%s\n" % (murder.PASSWORD % "john"),
+                          encoding="ascii")
+        node.start({"MURDER_TUNE": "removal_stalled_ms=3600000"})
+        assert b"john" in ok(node.imap("kim").getacl("top"))[0]
+        for name in "john", "JOHN", "john@a.test":
+            assert node.run_ctl("user", "add", name, stdin="x" * 20).returncode
+            assert node.run_ctl("user", "rename", "eve", name).returncode
+            assert deliver(node, name) == 451
+        assert node.imap().xatom(
+            "LOGIN", "john", '"%s"' % (murder.PASSWORD % "john"))[0] == "NO"
+        assert len(node.ctl("user", "list")["users"]) == 2
+        node.ctl("alias", "add", "john", "eve", "--force")
+        assert "top" not in str(ok(node.imap("eve").list()))
+        node.ctl("alias", "remove", "john")
+        node.ctl("backup", f"{backup}2")
+        with murder.Node(settings='default_domain = "a.test";') as restored:
+            restored.ctl("restore", f"{backup}2")
+            restored.user("john")
+            assert "top" not in str(ok(restored.imap("john").list()))
+
+        # After the rollback, a restore has all rights to return.
+        node.stop()
+        source.write_text("", encoding="ascii")
+        node.start({"MURDER_TUNE": "removal_stalled_ms=0"})
+        kim = node.imap("kim")
+        until(lambda: b"john" not in ok(kim.getacl("top"))[0])
+        node.stop()
+        node.start()
+        node.ctl("restore", str(backup), "--user", "john")
+        assert sorted(ok(node.imap("kim").getacl("top"))[0].split()) == before
+        assert str(ok(node.imap("john").list())).count("kim/top") == 211
         node.verify()
 
 

@@ -74,6 +74,19 @@ static uint64_t removed_user(struct store_txn *txn, struct slice identifier,
 	return found == 0 && any_domain && candidates == 1 ? id : found;
 }
 
+void undo_add_lasting_acl(struct store_txn *txn, struct slice acl,
+			  struct buf *out)
+{
+	struct directory_user user;
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry))
+		if (entry.negative || acl_is_word(entry.identifier) ||
+		    removed_user(txn, entry.identifier, false) == 0 ||
+		    directory_user_find(txn, entry.identifier, &user))
+			acl_add_entry(&entry, out);
+}
+
 /* ---- parking ---- */
 
 static void put(struct directory_apply *a, uint64_t mailbox, uint64_t user,
