@@ -150,6 +150,36 @@ def a_node_that_stops_says_so():
         node.start()
 
 
+@test
+def a_stream_has_every_name_of_a_large_command():
+    with murder.Node(settings="mail_groups = 2;") as node:
+        node.cyrus_user("cyrus")
+        node.user("john")
+        with node.mupdate("cyrus") as stream, node.mupdate("cyrus") as other:
+            known = {record.name: record for record in stream.update()}
+
+            def agrees():
+                for record in stream.changes():
+                    known[record.name] = record
+                    if record.kind == "DELETE":
+                        del known[record.name]
+                return set(known.values()) == set(other.list())
+
+            # More names than one read takes, so reads end inside a row.
+            imap = node.imap("john")
+            for number in range(110):
+                murder.ok(imap.create(f"top/{number}" + "/x" * 19))
+            assert agrees() and len(known) > 2000
+            murder.ok(imap.rename("top", "other"))
+            assert agrees()
+            for words in (("rename", "john", "jack"), ("move", "jack", "1"),
+                          ("move", "jack", "2"), ("remove", "jack")):
+                node.ctl("user", *words)
+                assert agrees(), words
+            assert not known
+        node.verify()
+
+
 def memory(node):
     """Octets of RAM that murderd has."""
     with open("/proc/%d/statm" % node.process.pid, encoding="ascii") as file:
