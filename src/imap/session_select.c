@@ -293,8 +293,10 @@ static void qresync(struct imap_session *session)
 	known = &session->select->known;
 	if (args->has_known_uids)
 		imap_seqset_numbers(&args->known_uids, UINT32_MAX, known);
-	else if (uidnext > 1)
-		uidset_add(known, 1, uidnext - 1);
+	else
+		uidset_add(known, 1, UINT32_MAX);
+	/* A message that arrives meanwhile has no sequence number yet. */
+	uidset_remove(known, uidnext, UINT32_MAX);
 	session_ask_new(session, IMAP_ASK_CHANGES);
 	session->ask.changes.mailbox_id = session->mailbox.id;
 	session->ask.changes.since = args->modseq;
