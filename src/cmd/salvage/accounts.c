@@ -90,8 +90,8 @@ static void add_mailboxes(struct store_txn *txn, const char *out, json_t *trees,
 		if (tree)
 			(void)record_add_annotations(
 				txn, mailbox.id,
-				record_of_mailbox(
-					&mailbox,
+				record_of_local_mailbox(
+					txn, mailbox, NULL,
 					json_object_get(tree, "mailboxes")));
 	}
 	directory_walk_end(&walk);

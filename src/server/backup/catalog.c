@@ -39,32 +39,19 @@ static void set_next(struct catalog *catalog, const char *part,
 
 /* ---- trees ---- */
 
-/* After a restore, a removed user's grants would go to the name's next user. */
-static json_t *add_lasting_record(struct store_txn *txn,
-				  struct directory_mailbox mailbox,
-				  json_t *mailboxes)
-{
-	struct buf acl = { 0 };
-	json_t *record;
-
-	undo_add_lasting_acl(txn, mailbox.acl, &acl);
-	mailbox.acl = buf_slice(&acl);
-	record = record_of_mailbox(&mailbox, mailboxes);
-	buf_fini(&acl);
-	return record;
-}
-
 static void add_mailbox(struct catalog *catalog,
 			const struct directory_mailbox *mailbox,
 			const struct namespace_view *view, json_t *mailboxes)
 {
+	struct slice domain = user_names_default_domain(catalog->settings);
 	struct buf folder = { 0 };
 	json_t *record;
 
 	if (mailbox->group == 0 ||
 	    (catalog->mail_only && names_is_collection(mailbox->name)))
 		return;
-	record = add_lasting_record(catalog->txn, *mailbox, mailboxes);
+	record = record_of_local_mailbox(catalog->txn, *mailbox, &domain,
+					 mailboxes);
 	catalog->count +=
 		record_add_annotations(catalog->txn, mailbox->id, record);
 	if (view && namespace_to_client(view, mailbox->name, &folder))

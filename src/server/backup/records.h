@@ -186,6 +186,12 @@ record_plan record_plan_annotation;
 
 /* ---- records_mailbox.c ---- */
 
+/* As record_of_mailbox, with the ACL that undo_add_lasting_acl gives. */
+json_t *record_of_local_mailbox(struct store_txn *txn,
+				struct directory_mailbox mailbox,
+				const struct slice *default_domain,
+				json_t *records);
+
 /* Of a local or a foreign mailbox; lends the record. */
 json_t *record_of_mailbox(const struct directory_mailbox *mailbox,
 			  json_t *records);

@@ -2,6 +2,7 @@
  * The records of mailboxes: names, ACLs and special uses, but not the mail.
  */
 #include "base/feature/feature.h"
+#include "cluster/directory/undo/undo.h"
 #include "server/backup/records.h"
 
 json_t *record_of_mailbox(const struct directory_mailbox *mailbox,
@@ -28,6 +29,22 @@ json_t *record_of_mailbox(const struct directory_mailbox *mailbox,
 }
 
 /* ---- local mailboxes ---- */
+
+/* After a restore, a removed user's grants would go to the name's next user. */
+json_t *record_of_local_mailbox(struct store_txn *txn,
+				struct directory_mailbox mailbox,
+				const struct slice *default_domain,
+				json_t *records)
+{
+	struct buf acl = { 0 };
+	json_t *record;
+
+	undo_add_lasting_acl(txn, mailbox.acl, default_domain, &acl);
+	mailbox.acl = buf_slice(&acl);
+	record = record_of_mailbox(&mailbox, records);
+	buf_fini(&acl);
+	return record;
+}
 
 static uint32_t rights_in(struct slice acl, const struct acl_entry *of)
 {

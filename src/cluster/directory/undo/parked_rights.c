@@ -74,17 +74,46 @@ static uint64_t removed_user(struct store_txn *txn, struct slice identifier,
 	return found == 0 && any_domain && candidates == 1 ? id : found;
 }
 
-void undo_add_lasting_acl(struct store_txn *txn, struct slice acl,
-			  struct buf *out)
+/* Of two names with the same local part. */
+static bool means_removed(struct store_txn *txn, struct slice identifier,
+			  struct slice removed,
+			  const struct slice *default_domain)
 {
+	struct slice local, one, other, domain;
 	struct directory_user user;
+
+	if (slice_eq(identifier, removed))
+		return !directory_user_find(txn, identifier, &user);
+	names_split_user(identifier, &local, &one);
+	names_split_user(removed, &local, &other);
+	domain = one.len > 0 ? one : other;
+	if (default_domain)
+		domain = *default_domain;
+	return slice_eq_nocase(one.len > 0 ? one : domain,
+			       other.len > 0 ? other : domain) &&
+	       !directory_user_resolve(txn, identifier, domain, &user);
+}
+
+void undo_add_lasting_acl(struct store_txn *txn, struct slice acl,
+			  const struct slice *default_domain, struct buf *out)
+{
 	struct acl_entry entry;
 
-	while (acl_next(&acl, &entry))
-		if (entry.negative || acl_is_word(entry.identifier) ||
-		    removed_user(txn, entry.identifier, false) == 0 ||
-		    directory_user_find(txn, entry.identifier, &user))
+	while (acl_next(&acl, &entry)) {
+		bool is_grant =
+			!entry.negative && !acl_is_word(entry.identifier);
+		bool lasts = true;
+		struct undo_row row;
+		uint64_t id = 0;
+
+		while (is_grant && lasts &&
+		       undo_row_next(txn, forgetting_prefix(entry.identifier),
+				     &id, &row))
+			lasts = !means_removed(txn, entry.identifier, row.bytes,
+					       default_domain);
+		if (lasts)
 			acl_add_entry(&entry, out);
+	}
 }
 
 /* ---- parking ---- */

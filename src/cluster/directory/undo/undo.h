@@ -31,9 +31,12 @@ bool undo_user_find(struct store_txn *txn, uint64_t id,
 /* Was the user removed at FEATURE_UNDO or later, and is still? */
 bool undo_user_is_removed(struct store_txn *txn, uint64_t id);
 
-/* Appends `acl` without the grants of removed users that are not yet parked. */
+/*
+ * Appends `acl` without the grants of removed users that are not yet parked.
+ * If `default_domain` is NULL, it could be any.
+ */
 void undo_add_lasting_acl(struct store_txn *txn, struct slice acl,
-			  struct buf *out);
+			  const struct slice *default_domain, struct buf *out);
 
 /* The id here of the user `id` in backups of `cluster`; 0: none is recorded. */
 uint64_t undo_origin_find(struct store_txn *txn, struct slice cluster,

@@ -485,3 +485,30 @@ Test(undo, a_restore_returns_rights_in_steps)
 	cr_assert_eq(intent_of("ann"), 0);
 	buf_fini(&body);
 }
+
+static bool lasts(const char *acl, const struct slice *default_domain)
+{
+	struct buf out = { 0 };
+	bool is_kept;
+
+	undo_add_lasting_acl(machine_ask(&d.m), slice_str(acl), default_domain,
+			     &out);
+	is_kept = out.len > 0;
+	buf_fini(&out);
+	return is_kept;
+}
+
+Test(undo, no_spelling_of_a_removed_user_keeps_a_grant_in_a_backup)
+{
+	const struct slice domain = SLICE_LIT("default.test");
+
+	add_user("ann@other.test");
+	remove_ann_with_many_rights();
+	cr_assert(undelete_step());
+	cr_assert_not(lasts("ann\tlr\t", &domain));
+	cr_assert_not(lasts("Ann@default.test\tlr\t", &domain));
+	cr_assert_not(lasts("ann@default.test\tlr\t", NULL));
+	cr_assert(lasts("ann@third.test\tlr\t", &domain));
+	cr_assert(lasts("ann@other.test\tlr\t", NULL));
+	cr_assert(lasts("-ann\tlr\t", &domain));
+}
