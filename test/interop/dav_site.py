@@ -21,6 +21,7 @@ def frontend():
     site = layouts.Site(LAYOUT, login='delay = "10ms";')
     node = dav_client.listening(site.named("f1"))
     node.url = "http://127.0.0.1:%d/" % node.dav_port
+    node.master = site.named("b1")
     with site:
         assert node not in site.replicas(1)
         yield node

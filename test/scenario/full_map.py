@@ -88,7 +88,9 @@ def a_full_group_builds_no_jmap_index():
         except jmap_client.JmapError as error:
             assert "no space left" in str(error), error
         # The index that exists goes on, so its user can make room.
-        assert john.call("Email/set", destroy=ids)["destroyed"] == ids
+        for start in range(0, len(ids), 10):  # EMAILS_BOUNDED_COPIES_MAX
+            some = ids[start:start + 10]
+            assert john.call("Email/set", destroy=some)["destroyed"] == some
         imap.logout()
         assert mary.call("Email/query", accountId=john.account)["ids"] == []
 
