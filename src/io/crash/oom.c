@@ -116,9 +116,12 @@ bool oom_take_mark(const char *data)
 	if (fd < 0)
 		return false;
 	(void)!read(fd, then, sizeof(then) - 1);
-	remove_locked(data, fd);
 	describe_now(&now);
 	has_killed = has_killed_between(slice_str(then), buf_slice(&now));
 	buf_fini(&now);
+	if (has_killed)
+		remove_locked(data, fd);
+	else
+		(void)close(fd);
 	return has_killed;
 }

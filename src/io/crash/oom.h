@@ -16,7 +16,7 @@ void oom_renew_mark(void);
 /* At an orderly end. */
 void oom_unmark(const char *data);
 
-/* Removes a dead process's mark. True: the OOM killer has acted since. */
+/* Has the OOM killer acted since a dead process's mark? That removes it. */
 bool oom_take_mark(const char *data);
 
 #endif
