@@ -168,8 +168,8 @@ if reason := cyrus_dav.missing():
 interop.pip_install(VENV, Path(interop.HERE, "dav_requirements.txt"))
 stock.alone()
 with Cyrus() as CYRUS, dav_site.frontend() as NODE:
-    NODE.master.ctl("backend", "add", "old", "--tls", "none", "--user", "murder",
-                    "--imap", "%s:%d" % (CYRUS.address, stock.IMAP),
-                    stdin=stock.PASSWORD + "\n")
+    NODE.master.ctl(
+        "backend", "add", "old", "--tls", "none", "--user", "murder", "--imap",
+        "%s:%d" % (CYRUS.address, stock.IMAP), stdin=stock.PASSWORD + "\n")
     STATUS = dav.run_all(test)
 raise SystemExit(STATUS)

@@ -267,7 +267,8 @@ def no_other_user_gets_the_rights_of_an_interrupted_undelete():
     node = murder.Node(env={"MURDER_CRASH_AT": "user_undelete_step:1"})
     source = Path(node.folder, "users")
     source.touch()
-    configure(node, f'passwd_file.path = "{source}"; default_domain = "a.test";')
+    configure(node,
+              f'passwd_file.path = "{source}"; default_domain = "a.test";')
     with node:
         for name in "john", "kim", "eve":
             node.user(name)

@@ -208,6 +208,11 @@ void io_pool_relieve(struct io_pool *pool unused_arg, bool on unused_arg)
 {
 }
 
+bool io_pool_user_is_busy(void)
+{
+	return false;
+}
+
 bool io_pool_step_aside(void)
 {
 	return true;
