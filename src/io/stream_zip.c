@@ -190,8 +190,11 @@ static void zip_deflate(struct io_stream *stream, struct slice data, int flush)
 	stream->zip->held = flush == Z_NO_FLUSH;
 }
 
+/* An empty block would make a peer that has closed reset its last reply. */
 void stream_zip_write(struct io_stream *stream, struct slice data)
 {
+	if (data.len == 0)
+		return;
 	if (stream->zip->state == ZIP_ON)
 		zip_deflate(stream, data, Z_NO_FLUSH);
 	else

@@ -73,6 +73,23 @@ Test(stream_zip, both_ends_talk)
 	talk_fini(&t);
 }
 
+Test(stream_zip, an_empty_write_sends_nothing)
+{
+	struct talk t;
+
+	talk_init(&t);
+	talk_open_pair(&t);
+	listen_for_word(&t);
+	t.client.on_input = NULL; /* it sees the bytes as they are sent */
+	peer_say(&t.client, WORD);
+	expect_text(&t, &t.client, "OK");
+	io_stream_write(t.server.stream, SLICE_NONE);
+	io_stream_close(t.server.stream);
+	TURN_UNTIL(t.loop, t.client.ended);
+	cr_assert_eq(t.client.in.len, 0);
+	talk_fini(&t);
+}
+
 Test(stream_zip, the_same_under_tls)
 {
 	struct place place;
