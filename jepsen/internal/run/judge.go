@@ -262,17 +262,47 @@ func (j *judged) progress(v *Verdict) {
 	}
 }
 
-// served is whether no fault took the majority away in that time.
+// served is whether a majority was up and connected in all of that time.
 func (j *judged) served(from, to time.Duration) bool {
 	down := map[string]bool{}
+	cut := map[[2]string]bool{}
 	for _, one := range j.script {
 		if one.At < to && one.At+one.Held > from {
 			for _, node := range one.Fault.Down {
 				down[node] = true
 			}
+			for _, link := range one.Fault.Rules {
+				if link.Rule.Cut {
+					cut[[2]string{link.From, link.To}] = true
+					cut[[2]string{link.To, link.From}] = true
+				}
+			}
 		}
 	}
-	return 2*len(down) < j.o.Nodes
+	if 2*len(down) >= j.o.Nodes { // also nodes that have joined later
+		return false
+	}
+	for i := 1; i <= j.o.Nodes; i++ {
+		if 2*j.reach(fmt.Sprint("n", i), down, cut) > j.o.Nodes {
+			return true
+		}
+	}
+	return false
+}
+
+// reach counts the nodes that one reaches, also by detours, and adds them to skip.
+func (j *judged) reach(node string, skip map[string]bool, cut map[[2]string]bool) int {
+	if skip[node] {
+		return 0
+	}
+	skip[node] = true
+	count := 1
+	for i := 1; i <= j.o.Nodes; i++ {
+		if other := fmt.Sprint("n", i); !cut[[2]string{node, other}] {
+			count += j.reach(other, skip, cut)
+		}
+	}
+	return count
 }
 
 func (j *judged) draw(v *Verdict) error {

@@ -68,6 +68,9 @@ func expect(t *testing.T, v *Verdict, verdict check.Verdict, why string) {
 func TestWritesMustGoOnWhileAMajorityIsThere(t *testing.T) {
 	steady := often(0, 60, 1)
 	gap := append(often(0, 20, 1), often(40, 60, 1)...)
+	cut := fault(20, 20, "")
+	cut.Fault.Rules = []nemesis.LinkRule{{From: "n1", To: "n3"}}
+	cut.Fault.Rules[0].Rule.Cut = true
 	tests := []struct {
 		name    string
 		at      []float64
@@ -80,6 +83,9 @@ func TestWritesMustGoOnWhileAMajorityIsThere(t *testing.T) {
 		{"a gap with two of three down", gap, []Scripted{fault(20, 20, "", "n1", "n2")}, check.Pass},
 		{"two faults together", gap, []Scripted{fault(20, 18, "", "n1"), fault(21, 19, "", "n2")},
 			check.Pass},
+		{"a cut link", gap, []Scripted{cut}, check.Fail},
+		{"and one of its ends down", gap, []Scripted{cut, fault(20, 20, "", "n1")}, check.Fail},
+		{"and its detour down", gap, []Scripted{cut, fault(20, 20, "", "n2")}, check.Pass},
 		{"the majority is back for long", gap, []Scripted{fault(19, 2, "", "n1", "n2")}, check.Fail},
 		{"nothing at the end", often(0, 40, 1), nil, check.Fail},
 	}
