@@ -1434,7 +1434,7 @@ the start.
 
 *store.wal_segment*
 	Size of one file of the write-ahead log. Range: "64K" to "1G". Default:
-	"16M".
+	"16M". A value below "4M" counts as "4M", so that every log entry fits.
 
 *store.wal_keep*
 	How much of the log is kept after this node no longer needs it, so that a

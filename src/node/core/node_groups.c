@@ -246,6 +246,16 @@ enum err node_group_open(struct node *node,
 	return err;
 }
 
+/* The largest record must fit. Tests need small files, to fill many. */
+static uint64_t log_file_size(uint64_t wanted)
+{
+#ifndef ENABLE_FAULTS
+	if (wanted < UINT64_C(2) * WAL_RECORD_MAX)
+		wanted = UINT64_C(2) * WAL_RECORD_MAX;
+#endif
+	return wanted / WAL_BLOCK * WAL_BLOCK;
+}
+
 static enum err wal_begin(struct node *node, struct buf *why)
 {
 	struct wal_options options = {
@@ -255,8 +265,7 @@ static enum err wal_begin(struct node *node, struct buf *why)
 		.pool = io_pool_executor(node->pool),
 		.timers = io_loop_timers(node->log),
 		.random = node->random,
-		.segment_size =
-			node->settings->wal_segment / WAL_BLOCK * WAL_BLOCK,
+		.segment_size = log_file_size(node->settings->wal_segment),
 		/* For the WAL, 0 selects its default. No file fits in 1. */
 		.keep_bytes =
 			node->settings->wal_keep ? node->settings->wal_keep : 1,
