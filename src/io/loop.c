@@ -159,11 +159,13 @@ struct loop_share {
 
 static void share_run_step(struct loop_share *share)
 {
-	struct io_hook *hook =
-		LIST_ENTRY(list_take(&share->waiting), struct io_hook, link);
+	struct list *first = list_take(&share->waiting);
+	struct io_hook *hook;
 	uint64_t began_us = io_clock_us();
 	uint64_t took_us;
 
+	MUST(first);
+	hook = LIST_ENTRY(first, struct io_hook, link);
 	hook->run(hook);
 	took_us = io_clock_us() - began_us;
 	share->used_us += took_us;

@@ -184,7 +184,9 @@ Test(query, a_series_is_read_once_for_all_its_instances)
 		.expand = true,
 		.range = VOBJECT_ALWAYS,
 		.part = PART("VCALENDAR",
-			     .comps = PART("VEVENT", .props = PART("UID"))),
+			     .comps =
+				     PART("VEVENT",
+					  .props = PART("UID", .props = NULL))),
 	};
 	struct vobject_query *query = vobject_query_new(SLICE_NONE);
 	struct buf text = { 0 };
