@@ -278,6 +278,10 @@ static void prove_life_without_one(struct world *world, struct crowd *crowd)
 				? world_zone(world, node)
 				: 1u << node;
 
+	/* In a pair, a rotten body's only good copy may be on that node. */
+	for (unsigned i = 1; i <= world->count; i++)
+		if (world->witness && world->nodes[i].rotten)
+			world_verify(world);
 	for (unsigned i = 1; i <= world->count; i++) {
 		if (!(gone >> i & 1))
 			continue;
