@@ -8,13 +8,16 @@
 #include "disk.h"
 #include "fail.h"
 #include "net.h"
+#include "raft/replica/replica_member.h"
 #include "talk.h"
 
 #define AGAIN_MS 500
 #define ARGS_MAX 512
+#define VOTERS_MIN 3   /* of a group that can do without one */
 #define TOKEN_TRIES 20 /* then it may have been made by a wrong clock */
 
 enum step {
+	STEP_BEGIN,
 	STEP_TRY,
 	STEP_AWAY,
 	STEP_GONE,
@@ -196,11 +199,56 @@ static void try_it(void)
 		go_on(STEP_TRY, AGAIN_MS);
 }
 
+static bool lacks_voters(struct replica *replica)
+{
+	struct replica_conf conf;
+	unsigned voters = 0;
+
+	replica_get_conf(replica, &conf);
+	for (unsigned i = 0; i < conf.count; i++)
+		voters += conf.servers[i].role == REPLICA_VOTER;
+	return conf.index != 0 && voters < VOTERS_MIN;
+}
+
+/* A group that is being formed cannot go on without a node, and says so. */
+static bool can_spare_a_node(void)
+{
+	for (unsigned i = 1; i <= steward.world->count; i++) {
+		const struct world_node *own = &steward.world->nodes[i];
+		unsigned groups =
+			own->is_up ? atomic_load(&own->node->group_count) : 0;
+
+		for (unsigned k = 0; k < groups; k++) {
+			struct replica *replica =
+				node_group(own->node, k)->replica;
+
+			if (replica && lacks_voters(replica))
+				return false;
+		}
+	}
+	return true;
+}
+
+static void begin(void)
+{
+	if (steward.way != STEWARD_LEAVE && !can_spare_a_node())
+		go_on(STEP_BEGIN, AGAIN_MS);
+	else if (steward.way == STEWARD_LOST)
+		lose();
+	else if (steward.way == STEWARD_BODIES || steward.way == STEWARD_LOG)
+		damage();
+	else
+		go_on(STEP_AWAY, 0);
+}
+
 static void take_step(struct sim_event *event unused_arg)
 {
 	const char *name = steward.node->settings.hostname;
 
 	switch (steward.step) {
+	case STEP_BEGIN:
+		begin();
+		return;
 	case STEP_TRY:
 		try_it();
 		return;
@@ -235,12 +283,7 @@ void steward_begin(struct world *world, unsigned node, enum steward_way way)
 	steward.world = world;
 	steward.node = &world->nodes[node];
 	steward.way = way;
-	if (way == STEWARD_LOST)
-		lose();
-	else if (way == STEWARD_BODIES || way == STEWARD_LOG)
-		damage();
-	else
-		go_on(STEP_AWAY, 0);
+	begin();
 }
 
 void steward_look_again(void)

@@ -2,6 +2,7 @@
  * The operator of a node that is to go: out of the cluster, and in again as a
  * new one, with an empty disk.
  *
+ * BEGIN, once every group has three voters, unless the node leaves ->
  * TRY, if only something is damaged: does it start? ->
  * AWAY, until the others have let it go -> GONE, until it has noticed, if it
  * lives -> TOKEN -> JOIN -> DONE
