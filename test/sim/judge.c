@@ -12,6 +12,7 @@
 #include "steward.h"
 
 #define STATES_MS 20000
+#define FOUNDERS_MAX 8 /* of one group */
 
 /* ---- while it runs ---- */
 
@@ -49,6 +50,33 @@ static void check_state(const struct world_node *own,
 		     status->parked_why);
 }
 
+/* A group that has never grown may be created again, by another replica. */
+static struct founding {
+	uint64_t founders[FOUNDERS_MAX]; /* the last is the present one */
+	unsigned count;
+	bool has_grown;
+} foundings[JUDGE_GROUPS_MAX];
+
+/* False: it is a founder that has been replaced, and has yet to notice. */
+static bool is_of_group(const struct node_group *group)
+{
+	struct founding *founding = &foundings[group->number];
+
+	for (unsigned i = 0; i < founding->count; i++)
+		if (founding->founders[i] == group->raft_id)
+			return i == founding->count - 1;
+	if (!group->make) {
+		founding->has_grown = true;
+		return true;
+	}
+	if (founding->has_grown || founding->count == FOUNDERS_MAX)
+		fail("group %u is created again", group->number);
+	founding->founders[founding->count++] = group->raft_id;
+	judge_log_forget(group->number);
+	judge_reads_forget(group->number);
+	return true;
+}
+
 void judge_step(struct world *world)
 {
 	for (unsigned i = 1; i <= world->count; i++) {
@@ -64,7 +92,8 @@ void judge_step(struct world *world)
 			if (!replica)
 				continue;
 			replica_get_status(replica, &status);
-			if (status.group >= JUDGE_GROUPS_MAX)
+			if (status.group >= JUDGE_GROUPS_MAX ||
+			    !is_of_group(node_group(own->node, k)))
 				continue;
 			judge_log(world, i, replica, &status);
 			judge_bodies(world, i, replica, &status);

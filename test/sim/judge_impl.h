@@ -16,6 +16,10 @@ void judge_bodies(struct world *world, unsigned node, struct replica *replica,
 void judge_reads(struct world *world, unsigned node, struct replica *replica,
 		 const struct replica_status *status);
 
+/* The group begins anew. */
+void judge_log_forget(uint32_t group);
+void judge_reads_forget(uint32_t group);
+
 /* judge_member.c: of a replica that leads. */
 void judge_member(uint32_t group, struct replica *leader);
 

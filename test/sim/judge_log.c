@@ -253,6 +253,11 @@ void judge_log(struct world *world, unsigned node, struct replica *replica,
 	judge_member(status->group, replica);
 }
 
+void judge_log_forget(uint32_t group)
+{
+	groups[group] = (struct known){ 0 };
+}
+
 static void tell(unsigned node, struct replica *replica)
 {
 	struct replica_status status;

@@ -104,3 +104,8 @@ void judge_reads(struct world *world, unsigned node, struct replica *replica,
 	};
 	replica_read_index(replica, &visit->read, answered);
 }
+
+void judge_reads_forget(uint32_t group)
+{
+	committed[group] = 0;
+}

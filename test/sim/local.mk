@@ -17,6 +17,7 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/regress/claim_of_the_future.script \
 	test/sim/regress/constant_sweeps.script \
 	test/sim/regress/drained.script \
+	test/sim/regress/founder_leaves.script \
 	test/sim/regress/last_voter_loses_the_demotion.script \
 	test/sim/regress/left_in_a_move.script \
 	test/sim/regress/lost_after_a_join.script \

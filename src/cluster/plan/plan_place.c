@@ -462,15 +462,26 @@ static bool drop_replica(struct plan_work *work, const struct place *place)
 
 /* ---- a group that nobody serves yet ---- */
 
+/*
+ * A recovered directory may not know that the group has grown. But replicas
+ * that have no recorded one among them are a dropped founder's, which retires.
+ */
 static bool is_unborn(const struct plan_group *group)
 {
-	for (unsigned i = 0; i < group->replica_count; i++)
-		if ((group->replicas[i].recorded &&
-		     group->replicas[i].state == DIRECTORY_REPLICA_SERVING) ||
-		    (!group->replicas[i].recorded &&
-		     group->replicas[i].vote != PLAN_VOTE_NONE))
+	bool has_recorded = false;
+	bool has_others = false;
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		const struct plan_replica *replica = &group->replicas[i];
+
+		if (plan_is_serving(replica))
 			return false;
-	return group->recorded;
+		if (replica->vote == PLAN_VOTE_NONE)
+			continue;
+		has_recorded |= replica->recorded;
+		has_others |= !replica->recorded;
+	}
+	return group->recorded && !(has_recorded && has_others);
 }
 
 /* Nobody may live in it before it serves: it can begin elsewhere. */
@@ -480,7 +491,8 @@ static bool is_stillborn(const struct plan_work *work,
 	const struct plan_member *member =
 		plan_member_find(work->cluster, replica->node);
 
-	return plan_fitness(work, replica) != PLAN_FINE ||
+	return replica->role != DIRECTORY_REPLICA_VOTER ||
+	       plan_fitness(work, replica) != PLAN_FINE ||
 	       member->silent_ms > work->cluster->limits.joiner_silent_ms;
 }
 
@@ -506,6 +518,12 @@ static void plan_unborn(struct plan_work *work)
 		else
 			plan_wait(work, "creating the group on %.*s",
 				  SLICE_FMT(name));
+		return;
+	}
+	if (group->leader != 0) {
+		plan_wait(work, "waiting for %.*s to give up the group",
+			  SLICE_FMT(plan_name(
+				  work, (uint32_t)(group->leader >> 32))));
 		return;
 	}
 	member = best_candidate(work);

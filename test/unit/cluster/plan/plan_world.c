@@ -281,6 +281,20 @@ static void follow(struct world *world, struct world_group *g,
 		replica->missing_from = replica->applied;
 }
 
+/* Its founder was dropped, and retires; its reports may last a while. */
+static void forget_abandoned(struct world *world, uint32_t group)
+{
+	struct directory_group record = world_record(world, group);
+	struct world_group *g = &world->groups[group];
+
+	for (unsigned i = 0; i < WORLD_REPLICAS; i++)
+		if (g->replicas[i].vote != PLAN_VOTE_NONE &&
+		    directory_group_replica(&record, g->replicas[i].raft_id))
+			return;
+	if (g->exists && (world->smooth || draw(world, 1) == 0))
+		*g = (struct world_group){ .exists = false };
+}
+
 /* A node opens what the record gives it, and closes what nobody knows. */
 static void open_replicas(struct world *world, uint32_t group)
 {
@@ -325,6 +339,7 @@ void world_pass(struct world *world, uint64_t ms)
 	for (uint32_t group = 0; group < counters.next_group; group++) {
 		struct world_group *g = &world->groups[group];
 
+		forget_abandoned(world, group);
 		open_replicas(world, group);
 		if (!g->exists)
 			continue;

@@ -760,3 +760,25 @@ Test(plan, with_enough_backends_a_witness_votes_only_as_the_third_zone)
 		end(world);
 	}
 }
+
+/* The founder has created the group, and its last report still says so. */
+Test(plan, a_group_whose_founder_leaves_at_once_is_created_elsewhere)
+{
+	struct world *world = given(4);
+	uint32_t founder;
+
+	while (!world->groups[3].exists) {
+		world_turn(world);
+		world_pass(world, 1000);
+	}
+	founder = world_record(world, 3).replicas[0].node;
+	world_set_state(world, founder, DIRECTORY_MEMBER_LEAVING, 0);
+	world_turn(world);
+	cr_assert_eq(world_step(world, 3)->kind, PLAN_RECORD_DROP);
+	world_turn(world);
+	expect_why(world, 3, "to give up the group");
+	world_settle(world);
+	expect(world, 3, 3, 0);
+	cr_assert_not(world_has(world, 3, founder));
+	end(world);
+}
