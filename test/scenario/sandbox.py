@@ -217,14 +217,13 @@ def a_lost_worker_costs_no_filtering():
         node.kill()
 
 
-@test
-def a_worker_converts_every_family_of_charsets_without_files():
+def convert_charsets(env):
     words = {"koi8-r": "привет", "cp866": "привет", "iso-8859-7": "γεια",
              "shift_jis": "日本", "iso-2022-jp": "日本", "euc-jp": "日本",
              "gb18030": "中文", "big5": "中文", "euc-kr": "한국",
              "iso-2022-kr": "한국", "utf-16": "é", "utf-7": "é", "cp500": "é",
              "windows-1255": "שלום", "tis-620": "ไทย", "macintosh": "é"}
-    with murder.Node() as node:
+    with murder.Node(env=env) as node:
         node.user("john")
         imap = node.imap("john")
         imap.select()
@@ -235,6 +234,18 @@ def a_worker_converts_every_family_of_charsets_without_files():
             imap.literal = text.encode()
             assert imap.search("UTF-8", "SUBJECT")[1] == [
                 b"%d" % number], charset
+        return str(node.status())
+
+
+@test
+def a_worker_converts_every_family_of_charsets_without_files():
+    assert "seccomp" not in convert_charsets({})
+
+
+@test
+def so_does_one_on_a_kernel_without_seccomp():
+    assert "seccomp" in convert_charsets(
+        {"MURDER_TUNE": "sandbox_no_seccomp=1"})
 
 
 test.run()

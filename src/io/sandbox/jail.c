@@ -15,6 +15,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/fault.h"
 #include "base/panic.h"
 #include "io/sandbox/sandbox.h"
 #include "io/sys.h"
@@ -113,7 +114,8 @@ void jail_enter(bool traps_open, struct buf *warning)
 	lower_limit(RLIMIT_CORE, 0);
 	lower_limit(RLIMIT_NOFILE, 0);
 	MUST(prctl(PR_SET_DUMPABLE, 0) == 0);
-	status = filter_calls(traps_open);
+	status = TUNED(sandbox_no_seccomp, 0) ? -ENOSYS
+					      : filter_calls(traps_open);
 	if (status != 0)
 		buf_printf(warning, "cannot load a seccomp filter: %s",
 			   sys_text(-status));

@@ -238,7 +238,7 @@ static bool awaits_start(struct wire *wire)
 	return a->stalled_ms <= STALLED_MS;
 }
 
-/* NULL: the fault has been reported. */
+/* NULL: the fault has been reported. Else `heard` has its warning, if any. */
 static struct worker *start(bool is_lean, bool is_demoted)
 {
 	struct worker *worker = worker_start(is_lean);
@@ -264,6 +264,17 @@ static struct worker *start(bool is_lean, bool is_demoted)
 	return NULL;
 }
 
+/* Only seccomp tells a lean worker that it lacks a charset. */
+static struct worker *start_lean(bool is_demoted)
+{
+	struct worker *worker = start(true, is_demoted);
+
+	if (!worker || worker->heard.len == 0)
+		return worker;
+	(void)worker_end(worker, NULL);
+	return start(false, is_demoted);
+}
+
 /* An earlier job may have damaged a worker, so only a new one proves a crash.
  */
 static bool may_be_damage(const struct attempt *a, enum ending ending)
@@ -276,7 +287,7 @@ static enum ending run_outside(struct attempt *a)
 {
 	bool is_demoted = io_pool_user_is_busy() && io_pool_step_aside();
 	struct worker *used = worker_take(is_demoted);
-	struct worker *worker = used ? used : start(true, is_demoted);
+	struct worker *worker = used ? used : start_lean(is_demoted);
 	bool is_new = !used;
 	enum ending ending = worker ? run_in(worker, a) : ENDED_UNSTARTED;
 
