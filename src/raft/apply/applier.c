@@ -353,9 +353,11 @@ static enum err prepare_entry(struct applier *applier, struct store_txn *txn,
 static void recheck_missing(struct applier *applier, struct store_txn *txn)
 {
 	struct missing_body list[MISSING_LIST_MAX];
-	struct missing_body after = { 0 };
-	unsigned count = missing_list(txn, &after, list, ARRAY_LEN(list));
+	unsigned count =
+		missing_list(txn, &applier->rechecked, list, ARRAY_LEN(list));
 
+	if (count < ARRAY_LEN(list))
+		applier->rechecked = (struct missing_body){ 0 };
 	for (unsigned i = 0; i < count; i++)
 		if (!missing_is_spilled(txn, &list[i].hash) &&
 		    applier->have(applier->have_arg, &list[i].hash))

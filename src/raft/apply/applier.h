@@ -21,6 +21,7 @@
 #include "raft/apply/history.h"
 #include "raft/apply/inline_body.h"
 #include "raft/apply/meta.h"
+#include "raft/apply/missing.h"
 #include "raft/apply/skips.h"
 #include "raft/apply/slots.h"
 #include "store/deaths.h"
@@ -118,6 +119,7 @@ struct applier {
 	/* the applier's; others read the atomics */
 	struct meta meta; /* as of the last commit */
 	struct inline_bodies bodies;
+	struct missing_body rechecked; /* the next recheck begins after it */
 	_Atomic uint64_t applied;
 	_Atomic bool is_full;            /* above the fill limit */
 	_Atomic uint64_t missing_count;  /* bodies that are not here */
