@@ -157,6 +157,15 @@ void session_err(struct imap_session *session, enum err err, bool wrote)
 		session_no(session, imap_code_of_err(err), err_text(err));
 }
 
+void session_read_err(struct imap_session *session, enum err err)
+{
+	if (err == ERR_CANNOT)
+		session_no(session, IMAP_CODE_CANNOT,
+			   "the server has failed to interpret a message");
+	else
+		session_err(session, err, false);
+}
+
 static void command_free(struct imap_session *session)
 {
 	session_pass_end(session);

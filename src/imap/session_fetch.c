@@ -404,11 +404,8 @@ static void finish(struct imap_session *session)
 		      !session->command->fetch.has_changedsince &&
 		      fetch->found < uidset_size(&fetch->uids);
 
-	if (fetch->err == ERR_CANNOT) {
-		session_no(session, IMAP_CODE_CANNOT,
-			   "the server has failed to interpret a message");
-	} else if (fetch->err) {
-		session_err(session, fetch->err, false);
+	if (fetch->err) {
+		session_read_err(session, fetch->err);
 	} else if (missed) {
 		imap_code(session_end_begin(session, IMAP_OK),
 			  IMAP_CODE_EXPUNGEISSUED);

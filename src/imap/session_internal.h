@@ -307,6 +307,9 @@ void session_no(struct imap_session *session, enum imap_code code,
 void session_err(struct imap_session *session, enum err err, bool wrote);
 void session_bad(struct imap_session *session, const char *text);
 
+/* session_err for reading messages, where ERR_CANNOT is a failed job. */
+void session_read_err(struct imap_session *session, enum err err);
+
 /*
  * The same in two steps, for ends with codes that carry data: begin gives the
  * buffer for codes, then session_end_text.

@@ -55,11 +55,7 @@ static void fail(struct imap_session *session, enum err err)
 {
 	if (args_of(session)->returns & IMAP_SEARCH_SAVE)
 		uidset_clear(&session->mailbox.saved);
-	if (err == ERR_CANNOT)
-		session_no(session, IMAP_CODE_CANNOT,
-			   "the server has failed to interpret a message");
-	else
-		session_err(session, err, false);
+	session_read_err(session, err);
 }
 
 /* ---- the response ---- */

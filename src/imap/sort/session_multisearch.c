@@ -60,7 +60,7 @@ void session_multisearch_ask(struct imap_session *session,
 static void pass_over(struct imap_session *session, enum err err)
 {
 	if (err && err != ERR_NOTFOUND && err != ERR_DENIED && err != ERR_GONE)
-		session_err(session, err, false);
+		session_read_err(session, err);
 	else
 		session_multisearch_next(session);
 }
