@@ -13,6 +13,7 @@ import witness
 from dav_client import configure
 from login_client import Client
 from murder import ok
+from mupdate_client import refused
 from polling import until
 from users_site import Session, add_administrator, counts, deliver
 
@@ -65,6 +66,7 @@ def a_witness_only_votes():
                       ("sessions",)):
             done = w.run_ctl(*words)
             assert done.returncode and "use a master" in done.stderr, done
+        assert "again" not in w.run_ctl("backup", backup).stderr
         Session(w, "john*root", murder.PASSWORD % "root").no("SELECT INBOX")
         assert deliver(w, 2, "john", "nobody") == [451, 451]
 
@@ -194,6 +196,36 @@ def a_frontend_migrates_no_password_to_an_administrator():
         rows.write_text("user.root\t1 old!default root\tlr\t\n")
         check_refused(front, f"mupdate import {rows}")
         master.ctl("mupdate", "import", str(rows))
+
+
+@test
+def a_backend_takes_over_no_administrator_by_mupdate():
+    with murder.Node() as node, murder.Node() as old:
+        node.user("john")
+        node.ctl("backend", "add", "old", "--tls", "none",
+                 "--imap", f"127.0.0.1:{old.imap_port}")
+        for name in "cyrus", "root":
+            node.ctl("user", "add", name, "--no-mailbox",
+                     stdin=murder.PASSWORD % name + "\n")
+        node.ctl("user", "set", "root", "--admin")
+        node.ctl("mupdate", "allow", "cyrus", "old")
+        for name in "root", "amy":
+            old.ctl("user", "add", name, stdin="chosen\n")
+        with node.mupdate("cyrus") as cyrus:
+            for name in "user.root", "user.cyrus":
+                refused(cyrus.activate, name, "old!default", "")
+                refused(cyrus.reserve, name, "old!default")
+            cyrus.activate("user.ROOT", "old!default", "")
+            for name in "root", "ROOT":
+                assert not Client(node).login(name, "chosen").startswith("OK")
+            assert "mupdate import" in node.log_text()
+            node.ctl("user", "add", "amy", "--no-mailbox", stdin="another\n")
+            cyrus.activate("user.amy", "old!default", "")
+            Session(node, "amy", "chosen")
+            # A backend keeps the INBOX of a user who is appointed later.
+            node.ctl("user", "set", "amy", "--admin")
+            cyrus.deactivate("user.amy", "old!default")
+            cyrus.activate("user.amy", "old!default", "amy\tlr\t")
 
 
 def restore_learned_keys(node, name):

@@ -265,6 +265,16 @@ bool access_is_privileged(struct store_txn *txn, struct slice user)
 	       access_is_administrator(txn, user);
 }
 
+bool access_is_privileged_inbox(struct store_txn *txn, struct slice name)
+{
+	struct buf owner = { 0 };
+	bool found = names_is_root(name) && names_add_owner(name, &owner) &&
+		     access_is_privileged(txn, buf_slice(&owner));
+
+	buf_fini(&owner);
+	return found;
+}
+
 bool access_manages_user(const struct access *access, struct slice target)
 {
 	struct directory_account account;

@@ -60,6 +60,9 @@ bool access_is_administrator(struct store_txn *txn, struct slice user);
 /* Is the user an administrator or a proxy, or has it MUPDATE access? */
 bool access_is_privileged(struct store_txn *txn, struct slice user);
 
+/* Is this the internal name of such a user's INBOX? It need not exist. */
+bool access_is_privileged_inbox(struct store_txn *txn, struct slice name);
+
 /* Does the user administer the domain of this internal name? */
 bool access_administers(const struct access *access, struct slice mailbox);
 

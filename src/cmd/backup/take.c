@@ -754,6 +754,8 @@ static bool run(struct backup *backup, const json_t *info)
 	       backup->passes < TUNED(backup_passes, PASSES_MAX));
 	if (!err)
 		return finish(backup, info, began_ms);
+	if (err == ERR_DENIED) /* as on a witness; the refusal has the advice */
+		return tell("no snapshot was made");
 	return tell("the backup is incomplete; run it again to %s",
 		    blobs_seal(backup->taker.blobs)
 			    ? "continue"

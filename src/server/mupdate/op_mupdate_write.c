@@ -7,8 +7,10 @@
  * whose outcome stays unknown costs him the connection (dialog_expects).
  */
 #include "base/mem.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/roles.h"
 #include "server/mupdate/mupdate_op.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
@@ -18,6 +20,8 @@ struct write_op {
 	struct mupdate_ask_write *ask;
 	struct flow flow;
 	uint16_t kind; /* of the command */
+	struct slice name;
+	bool is_privileged; /* a new INBOX of such a user was refused */
 };
 
 /*
@@ -25,10 +29,15 @@ struct write_op {
  * servers has a mailbox. That a new name is taken already is for the user who
  * wants it.
  */
-static const char *advice_on(const struct mupdate_ask_write *ask)
+static const char *advice_on(const struct write_op *op)
 {
+	const struct mupdate_ask_write *ask = op->ask;
 	enum err err = ask->ask.err;
 
+	if (op->is_privileged)
+		return "its owner is an administrator, a proxy or a MUPDATE "
+		       "account; add it with `murderctl mupdate import` on a "
+		       "master";
 	if (err == ERR_DENIED)
 		return "see `murderctl mupdate list`";
 	if (err == ERR_CANNOT)
@@ -44,7 +53,7 @@ static const char *advice_on(const struct mupdate_ask_write *ask)
 static void tell_refusal(const struct write_op *op)
 {
 	const struct mupdate_ask_write *ask = op->ask;
-	const char *advice = advice_on(ask);
+	const char *advice = advice_on(op);
 
 	if (advice)
 		mupdate_client_tell(op->client, "may not %s %.*s%s%.*s: %s",
@@ -52,6 +61,18 @@ static void tell_refusal(const struct write_op *op)
 				    SLICE_FMT(ask->name),
 				    ask->location.len > 0 ? " at " : "",
 				    SLICE_FMT(ask->location), advice);
+}
+
+/* The server of an INBOX decides on the password of its owner. */
+static enum err check_owner(struct flow *flow, struct store_txn *txn)
+{
+	struct write_op *op = flow->owner;
+	struct directory_mailbox mailbox;
+
+	op->is_privileged = access_is_privileged_inbox(txn, op->name) &&
+			    roles_are_strict(txn) &&
+			    !directory_mailbox_find(txn, op->name, &mailbox);
+	return op->is_privileged ? ERR_DENIED : ERR_NONE;
 }
 
 static enum err encode_put(struct write_op *op, struct slice name)
@@ -68,9 +89,12 @@ static enum err encode_put(struct write_op *op, struct slice name)
 		.change = changes[op->ask->write],
 		.acl = op->ask->acl,
 	};
+	enum err err =
+		directory_foreign_put_encode(&command, flow_command(&op->flow));
 
 	op->kind = DIRECTORY_FOREIGN_PUT;
-	return directory_foreign_put_encode(&command, flow_command(&op->flow));
+	op->name = name;
+	return err ? err : flow_read(&op->flow, 0, check_owner);
 }
 
 static enum err encode(struct write_op *op)

@@ -127,16 +127,6 @@ static bool may_set_account(const struct proposed *p)
 		set.account.proxy == now.proxy);
 }
 
-static bool is_privileged_inbox(struct store_txn *txn, struct slice name)
-{
-	struct buf owner = { 0 };
-	bool found = names_is_root(name) && names_add_owner(name, &owner) &&
-		     access_is_privileged(txn, buf_slice(&owner));
-
-	buf_fini(&owner);
-	return found;
-}
-
 /* The location of an INBOX chooses a backend too. */
 static bool may_load_foreign(const struct proposed *p)
 {
@@ -146,7 +136,7 @@ static bool may_load_foreign(const struct proposed *p)
 	if (directory_foreign_load_decode(p->body, &load))
 		return false;
 	while (directory_foreign_row_next(&load.rows, &row))
-		if (is_privileged_inbox(p->txn, row.name))
+		if (access_is_privileged_inbox(p->txn, row.name))
 			return false;
 	return true;
 }
