@@ -11,6 +11,7 @@ from polling import until
 from returned_mail import append, numbers, recover
 
 test = murder.Tests()
+IMPATIENT = {"MURDER_TUNE": "rebalance_blocked_looks=4"}
 
 
 def groups(nodes):
@@ -60,6 +61,27 @@ def it_takes_no_users_and_does_not_block_a_removal():
         assert done.returncode == 0, done.stderr
         assert "has group 3" in done.stdout and "its queue" in done.stdout
         assert_serves(nodes, 3)
+
+
+@test
+def no_mail_is_moved_into_it():
+    with cluster.Cluster(3, ONE_GROUP, env=IMPATIENT) as nodes:
+        lost = confine(nodes, 3)
+        left = next(node for node in nodes if node is not lost)
+        left.ctl("node", "set", lost.name, "--zone", "z")
+        left.ctl("group", "set", "3", "--weight", "0")
+        homes = {f"u{n}": left.user(f"u{n}") for n in range(6)}
+        left.ctl("group", "set", "3", "--zones", "z", "--replicas", "3",
+                 "--weight", "1")
+        done = left.run_ctl("user", "move", "u0", "3")
+        assert done.returncode and "fewer copies" in done.stderr, done
+        done = left.run_ctl("rebalance")
+        assert done.returncode and "lacks replicas" in done.stderr, done
+        assert homes == {name: left.ctl("user", "show", name)["group"]
+                         for name in homes}
+        left.ctl("group", "set", "3", "--zones", "")
+        nodes.settle()
+        assert left.ctl("user", "move", "u0", "3")["state"] == "moved"
 
 
 @test

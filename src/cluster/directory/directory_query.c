@@ -352,41 +352,30 @@ static bool is_lighter(const struct directory_group *a,
 	return (wide)a->homes * b->weight < (wide)b->homes * a->weight;
 }
 
-/* 2: it outlives a node; 1: `recover` could continue it; 0: neither. */
-static unsigned redundancy_of(const struct directory_group *group)
-{
-	unsigned serving = 0;
-	unsigned voters = 0;
-
-	for (unsigned i = 0; i < group->replica_count; i++) {
-		if (group->replicas[i].state != DIRECTORY_REPLICA_SERVING)
-			continue;
-		serving++;
-		voters += group->replicas[i].role == DIRECTORY_REPLICA_VOTER;
-	}
-	return voters > 1 ? 2 : serving > 1;
-}
-
 /* An empty group that lacks the replicas that others of its zones have. */
 static bool is_forming(struct store_txn *txn,
 		       const struct directory_group *group)
 {
-	unsigned redundancy = redundancy_of(group);
 	struct directory_counters counters;
+	enum group_redundancy redundancy;
 	struct directory_group other;
 	struct directory_walk walk;
 	bool found = false;
+	uint32_t level;
 
-	if (group->homes > 0 || group->wanted == 1 || redundancy == 2)
+	if (group->homes > 0 || group->wanted == 1)
 		return false;
 	directory_counters_get(txn, &counters);
-	if (!level_has(counters.feature_level, FEATURE_VACANT_GROUPS))
+	level = counters.feature_level;
+	redundancy = group_redundancy_of(group, level);
+	if (redundancy == GROUP_REPLICATED ||
+	    !level_has(level, FEATURE_VACANT_GROUPS))
 		return false;
 	directory_group_walk(&walk, txn);
 	while (!found && directory_group_next(&walk, &other))
 		found = takes_homes(&other) &&
 			slice_eq(other.zone, group->zone) &&
-			redundancy_of(&other) > redundancy &&
+			group_redundancy_of(&other, level) > redundancy &&
 			!closed_group_by(txn, &other);
 	directory_walk_end(&walk);
 	return found;

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/closed/closed_group.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/jobs/save.h"
 #include "node/jobs/user_move_runner.h"
@@ -662,6 +663,8 @@ static void list_work(struct user_move_run *run)
 	    now.step != DIRECTORY_MOVE_COPYING ||
 	    now.attempt != run->move.attempt)
 		run->err = ERR_STALE;
+	else if (group_is_less_safe(txn, now.target, now.source))
+		run->err = ERR_UNAVAILABLE;
 	else
 		run->err = directory_move_set_find(txn, &run->move, &run->set);
 	end_read(run, &txn);

@@ -3,6 +3,8 @@
  */
 #include "cluster/directory/closed/closed_group.h"
 
+#include "base/feature/feature.h"
+
 void closed_group_add_setting(uint32_t group, struct buf *out)
 {
 	buf_add_str(out, CLOSED_GROUP_SETTING);
@@ -54,4 +56,37 @@ bool group_is_serving(const struct directory_group *group)
 		if (group->replicas[i].state == DIRECTORY_REPLICA_SERVING)
 			return true;
 	return false;
+}
+
+/*
+ * A voter is recorded before it votes, and the next one only afterwards. So a
+ * record with two voters may belong to a group that still has one.
+ */
+enum group_redundancy group_redundancy_of(const struct directory_group *group,
+					  uint32_t level)
+{
+	unsigned enough = level_has(level, FEATURE_FORMED_GROUPS) ? 3 : 2;
+	unsigned serving = 0;
+	unsigned voters = 0;
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		if (group->replicas[i].state != DIRECTORY_REPLICA_SERVING)
+			continue;
+		serving++;
+		voters += group->replicas[i].role == DIRECTORY_REPLICA_VOTER;
+	}
+	if (voters >= enough)
+		return GROUP_REPLICATED;
+	return serving > 1 ? GROUP_RECOVERABLE : GROUP_SINGLE;
+}
+
+bool group_is_less_safe(struct store_txn *txn, uint32_t target, uint32_t source)
+{
+	struct directory_group from;
+	struct directory_group to;
+
+	return directory_group_find(txn, source, &from) &&
+	       directory_group_find(txn, target, &to) && to.wanted != 1 &&
+	       group_redundancy_of(&to, DIRECTORY_FEATURE_LEVEL) <
+		       group_redundancy_of(&from, DIRECTORY_FEATURE_LEVEL);
 }

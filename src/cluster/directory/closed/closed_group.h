@@ -30,4 +30,21 @@ bool group_is_halted(struct store_txn *txn,
 /* A new group takes no users either, until one of its replicas serves. */
 bool group_is_serving(const struct directory_group *group);
 
+enum group_redundancy {
+	GROUP_SINGLE,
+	GROUP_RECOVERABLE, /* `recover` could continue it on another node */
+	GROUP_REPLICATED,  /* it acknowledges only what two nodes have */
+};
+
+/* By its record, as apply judges it at the feature level `level`. */
+enum group_redundancy group_redundancy_of(const struct directory_group *group,
+					  uint32_t level);
+
+/*
+ * Would mail be less safe in `target` than in `source`? Not if `target` is
+ * meant to have one replica.
+ */
+bool group_is_less_safe(struct store_txn *txn, uint32_t target,
+			uint32_t source);
+
 #endif

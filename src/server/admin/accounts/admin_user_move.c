@@ -36,6 +36,7 @@ struct moving {
 	uint32_t group; /* the user's; 0: there is no such user */
 	bool has_target;
 	bool target_serves;
+	bool is_less_safe;
 	bool migrates;
 	bool has_move;
 	unsigned open;
@@ -149,6 +150,7 @@ static enum err read_move(struct flow *flow, struct store_txn *txn)
 		directory_user_find(txn, wanted->user, &user) ? user.group : 0;
 	m->has_target = directory_group_find(txn, wanted->target, &group);
 	m->target_serves = m->has_target && group_is_serving(&group);
+	m->is_less_safe = group_is_less_safe(txn, wanted->target, m->group);
 	m->migrates = directory_move_meets_migration(txn, wanted->user);
 	m->open = directory_moves(txn, &m->after, moves);
 	m->has_move = false;
@@ -245,6 +247,49 @@ static struct flow_next with_move(struct flow *flow, struct wanted_move *wanted)
 	return flow_delay(flow, LOOK_MS, LOOK);
 }
 
+static struct flow_next begin(struct flow *flow,
+			      const struct wanted_move *wanted)
+{
+	struct moving *m = admin_state(flow);
+
+	if (!m->has_target)
+		return admin_refuse(
+			flow, ERR_NOTFOUND,
+			"there is no mail group %u; `murderctl status` "
+			"lists the groups",
+			wanted->target);
+	if (!m->target_serves)
+		return admin_refuse(
+			flow, ERR_UNAVAILABLE,
+			"mail group %u is still being created; try again later",
+			wanted->target);
+	if (m->is_less_safe)
+		return admin_refuse(
+			flow, ERR_UNAVAILABLE,
+			"mail group %u has fewer copies of its mail than group "
+			"%u; try again when `murderctl status` shows all its "
+			"replicas",
+			wanted->target, m->group);
+	if (m->migrates)
+		return admin_refuse(
+			flow, ERR_INUSE,
+			"a migration or an import of user %.*s has not "
+			"finished; see `murderctl status`",
+			SLICE_FMT(wanted->user));
+	if (m->open == DIRECTORY_MOVES_MAX)
+		return admin_refuse(
+			flow, ERR_LIMIT,
+			"%d users are being moved already, which is the "
+			"limit; try again later",
+			DIRECTORY_MOVES_MAX);
+	m->begun = true;
+	return propose(flow, &(struct directory_move_user){
+				     .action = DIRECTORY_MOVE_BEGIN,
+				     .name = wanted->user,
+				     .group = wanted->target,
+			     });
+}
+
 static struct flow_next without_move(struct flow *flow,
 				     struct wanted_move *wanted)
 {
@@ -265,35 +310,7 @@ static struct flow_next without_move(struct flow *flow,
 			"back: %s",
 			SLICE_FMT(wanted->user), m->group,
 			*reason ? reason : "see the log of its leader");
-	if (!m->has_target)
-		return admin_refuse(
-			flow, ERR_NOTFOUND,
-			"there is no mail group %u; `murderctl status` "
-			"lists the groups",
-			wanted->target);
-	if (!m->target_serves)
-		return admin_refuse(
-			flow, ERR_UNAVAILABLE,
-			"mail group %u is still being created; try again later",
-			wanted->target);
-	if (m->migrates)
-		return admin_refuse(
-			flow, ERR_INUSE,
-			"a migration or an import of user %.*s has not "
-			"finished; see `murderctl status`",
-			SLICE_FMT(wanted->user));
-	if (m->open == DIRECTORY_MOVES_MAX)
-		return admin_refuse(
-			flow, ERR_LIMIT,
-			"%d users are being moved already, which is the "
-			"limit; try again later",
-			DIRECTORY_MOVES_MAX);
-	m->begun = true;
-	return propose(flow, &(struct directory_move_user){
-				     .action = DIRECTORY_MOVE_BEGIN,
-				     .name = wanted->user,
-				     .group = wanted->target,
-			     });
+	return begin(flow, wanted);
 }
 
 static struct flow_next decide(struct flow *flow)

@@ -3,6 +3,7 @@
  * balancer for the replicas and waits. What has begun goes on without the call.
  */
 #include "base/fault.h"
+#include "cluster/directory/closed/closed_group.h"
 #include "node/core/node_peers.h"
 #include "node/jobs/upkeep.h"
 #include "server/admin/accounts/admin_user_move.h"
@@ -79,6 +80,10 @@ static enum err read_moves(struct flow *flow, struct store_txn *txn)
 		r->open[kept++] = slot;
 	}
 	r->open_count = kept;
+	r->next_is_less_safe =
+		r->at < r->plan.home_count &&
+		group_is_less_safe(txn, r->plan.homes[r->at].target,
+				   r->plan.homes[r->at].source);
 	return ERR_NONE;
 }
 
@@ -99,6 +104,30 @@ static struct flow_next look_then(struct flow *flow, unsigned next)
 static struct flow_next look(struct flow *flow)
 {
 	return look_then(flow, DECIDE);
+}
+
+static bool has_patience(const struct rebalancing *r)
+{
+	return r->blocked_looks <
+	       TUNED(rebalance_blocked_looks, BLOCKED_LOOKS_MAX);
+}
+
+/* A new group gets its replicas within seconds. */
+static struct flow_next await_target(struct flow *flow)
+{
+	struct rebalancing *r = admin_state(flow);
+
+	if (!has_patience(r)) {
+		fail_home(r, &r->plan.homes[r->at++],
+			  "its new group lacks replicas; see `murderctl "
+			  "status`");
+		return flow_go(flow, LOOK);
+	}
+	r->blocked_looks++;
+	admin_progress_step(flow->owner,
+			    SLICE_LIT("waiting for the replicas of a group"),
+			    r->at - r->open_count, r->plan.home_count);
+	return flow_delay(flow, REPLICA_LOOK_MS, LOOK);
 }
 
 static struct flow_next begin(struct flow *flow,
@@ -125,8 +154,12 @@ static struct flow_next decide(struct flow *flow)
 	struct rebalancing *r = admin_state(flow);
 	bool has_more = r->at < r->plan.home_count && r->failed < FAILURES_MAX;
 
-	if (!has_more && r->open_count == 0)
+	if (!has_more && r->open_count == 0) {
+		r->blocked_looks = 0;
 		return flow_go(flow, REQUEST);
+	}
+	if (has_more && r->next_is_less_safe)
+		return await_target(flow);
 	if (has_more && !r->switches.paused &&
 	    r->open_count < REBALANCE_PARALLEL &&
 	    r->open_in_cluster < DIRECTORY_MOVES_MAX)
@@ -231,8 +264,7 @@ static struct flow_next await(struct flow *flow)
 	placement_describe(r->switches, progress, &text);
 	admin_progress_step(flow->owner, buf_slice(&text),
 			    r->most_moves - progress.moves, r->most_moves);
-	if (r->blocked_looks <
-	    TUNED(rebalance_blocked_looks, BLOCKED_LOOKS_MAX))
+	if (has_patience(r))
 		next = flow_delay(flow, REPLICA_LOOK_MS, LOOK_AGAIN);
 	else
 		next = admin_refuse(flow, ERR_UNAVAILABLE,

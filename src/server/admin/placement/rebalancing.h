@@ -40,7 +40,8 @@ struct rebalancing {
 	uint64_t intents_after;
 	size_t moved;
 	size_t failed;
-	struct buf failure; /* the first */
+	struct buf failure;     /* the first */
+	bool next_is_less_safe; /* the target of the home `at` */
 	unsigned blocked_looks;
 	uint32_t most_moves;
 
