@@ -2,7 +2,7 @@ murderd(8)
 
 # NAME
 
-murderd - IMAP, LMTP and MUPDATE server of a Murder cluster
+murderd - mail, calendar and contacts server of a Murder cluster
 
 # SYNOPSIS
 
@@ -13,10 +13,11 @@ murderd - IMAP, LMTP and MUPDATE server of a Murder cluster
 
 # DESCRIPTION
 
-*murderd* runs one node of a Murder cluster. It serves mailboxes over IMAP,
-accepts mail over LMTP, and acts as the MUPDATE master for Cyrus frontends and
-backends. It stays in the foreground and logs to standard error, one line per
-event. Run it under a service manager.
+*murderd* runs one node of a Murder cluster. It serves mailboxes over IMAP, JMAP
+and POP3, calendars over CalDAV, address books over CardDAV, and Sieve scripts
+over ManageSieve. It accepts mail over LMTP, and acts as the MUPDATE master for
+Cyrus frontends and backends. It stays in the foreground and logs to standard
+error, one line per event. Run it under a service manager.
 
 Only one *murderd* can use a data directory; a second one refuses to start.
 *murderctl*(8) controls the running daemon through its admin socket. A new node
