@@ -18,7 +18,7 @@
 
 ACLOCAL_AMFLAGS = -I m4
 # The tarball has all that git tracks; test/dist compares the two.
-EXTRA_DIST = LICENSE README.md ARCHITECTURE.md SECURITY.md \
+EXTRA_DIST = LICENSE README.md ARCHITECTURE.md SECURITY.md CHANGELOG.md \
 	.clang-format .clang-tidy \
 	src/LAYERS autogen.sh quickstart packages tools/install bench etc \
 	test/check.py test/check_selftest test/plan test/runner \
