@@ -36,5 +36,5 @@ pgo-rebuild:
 	$(MAKE) CFLAGS="$(CFLAGS) $(PGO_USE)" $(sbin_PROGRAMS)
 	touch '$(PGO_DIR)/finished'
 
-clean-local:
+clean-local: clean-html
 	rm -rf '$(PGO_DIR)'

@@ -116,6 +116,7 @@ def source_tests():
     yield Lint("lint/files", ["test/lint", folder("asan")],
                ["build/configure-asan", "build/linters"], LONG_S, slots=CORES)
     yield Script("lint/selftest", ["test/lint_selftest"], ["build/linters"])
+    yield Script("docs/html", ["test/manual"])
     yield Script("model", ["test/model/run"], slots=CORES)
     yield Script("jepsen/self", ["jepsen/run", "--self"], ["build/jepsen"],
                  LONG_S, slots=CORES)
