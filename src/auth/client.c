@@ -5,7 +5,7 @@
 
 #include <gsasl.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"

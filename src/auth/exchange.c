@@ -4,7 +4,7 @@
 #include "auth/exchange.h"
 
 #include "auth/gssapi.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "base/panic.h"
 

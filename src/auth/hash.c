@@ -4,8 +4,8 @@
 #include "auth/hash.h"
 
 #include "auth/hash_pbkdf2.h"
-#include "base/base64.h"
-#include "base/unicode.h"
+#include "base/text/base64.h"
+#include "base/text/unicode.h"
 
 #define DES_LEN 13
 #define DES_PASSWORD_MAX 8

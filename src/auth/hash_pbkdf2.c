@@ -3,7 +3,7 @@
  */
 #include "auth/hash_pbkdf2.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 #define SALT_MAX 128  /* bytes */
 #define DIGEST_MIN 16 /* bytes */

@@ -16,7 +16,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 /*
  * "Unassigned" is every character newer than Unicode 3.2: the rupee sign, most

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "auth/bearer.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "base/panic.h"
 

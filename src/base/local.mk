@@ -5,22 +5,6 @@ noinst_LIBRARIES += $(LIB_BASE)
 src_base_libbase_a_SOURCES = \
 	src/base/arena.c src/base/arena.h \
 	src/base/attr.h \
-	src/base/crash/in_hand.c \
-	src/base/crash/in_hand.h \
-	src/base/crash/record.c \
-	src/base/crash/record.h \
-	src/base/exhaustive.h \
-	src/base/histogram.c src/base/histogram.h \
-	src/base/letter_case.c \
-	src/base/letter_case.h \
-	src/base/log_event.c \
-	src/base/log_event.h \
-	src/base/fair.c \
-	src/base/fair.h \
-	src/base/printable.c \
-	src/base/printable.h \
-	src/base/base64.c src/base/base64.h \
-	src/base/base64_lines.c src/base/base64_lines.h \
 	src/base/bucket.c src/base/bucket.h \
 	src/base/buf.c src/base/buf.h \
 	src/base/clock.h \
@@ -28,33 +12,41 @@ src_base_libbase_a_SOURCES = \
 	src/base/digest.c src/base/digest.h \
 	src/base/disk.h \
 	src/base/err.c src/base/err.h \
+	src/base/exhaustive.h \
+	src/base/fair.c src/base/fair.h \
 	src/base/fault.c src/base/fault.h \
-	src/base/feature/feature.c src/base/feature/feature.h \
-	src/base/feature/features.def \
 	src/base/hash_digest.c src/base/hash_digest.h \
-	src/base/json_split.c \
-	src/base/json_split.h \
-	src/base/template/sql_query.c src/base/template/sql_query.h \
-	src/base/template/variables.c src/base/template/variables.h \
-	src/base/ldap_filter.c src/base/ldap_filter.h \
-	src/base/json.c src/base/json.h \
+	src/base/histogram.c src/base/histogram.h \
 	src/base/list.h \
-	src/base/literal.c src/base/literal.h \
 	src/base/log.c src/base/log.h \
+	src/base/log_event.c src/base/log_event.h \
 	src/base/mem.c src/base/mem.h \
 	src/base/mem_large.c src/base/mem_large.h \
 	src/base/pack.c src/base/pack.h \
 	src/base/panic.c src/base/panic.h \
 	src/base/random.c src/base/random.h \
-	src/base/sandbox/job.h \
-	src/base/sandbox/planted.c \
-	src/base/sandbox/planted.h \
 	src/base/slice.c src/base/slice.h \
 	src/base/slice_set.c src/base/slice_set.h \
 	src/base/task.h \
-	src/base/version.h \
 	src/base/timer.c src/base/timer.h \
 	src/base/tree.c src/base/tree.h \
 	src/base/uidset.c src/base/uidset.h \
-	src/base/unicode.c src/base/unicode.h \
-	src/base/units.c src/base/units.h
+	src/base/version.h \
+	src/base/crash/in_hand.c src/base/crash/in_hand.h \
+	src/base/crash/record.c src/base/crash/record.h \
+	src/base/feature/feature.c src/base/feature/feature.h \
+	src/base/feature/features.def \
+	src/base/sandbox/job.h \
+	src/base/sandbox/planted.c src/base/sandbox/planted.h \
+	src/base/template/ldap_filter.c src/base/template/ldap_filter.h \
+	src/base/template/sql_query.c src/base/template/sql_query.h \
+	src/base/template/variables.c src/base/template/variables.h \
+	src/base/text/base64.c src/base/text/base64.h \
+	src/base/text/base64_lines.c src/base/text/base64_lines.h \
+	src/base/text/json.c src/base/text/json.h \
+	src/base/text/json_split.c src/base/text/json_split.h \
+	src/base/text/letter_case.c src/base/text/letter_case.h \
+	src/base/text/literal.c src/base/text/literal.h \
+	src/base/text/printable.c src/base/text/printable.h \
+	src/base/text/unicode.c src/base/text/unicode.h \
+	src/base/text/units.c src/base/text/units.h

@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 
 #define LOG_TEXT_MAX 2048 /* octets of text before escaping */
 #define LOG_LINE_MAX 4096 /* octets with time and LF: PIPE_BUF, one piece */

@@ -5,7 +5,7 @@
  * in the schema by its dotted path and lets the row's reader store the value.
  * Whatever has no row or a wrong form becomes a line of the problems; the walk
  * goes on, so that an operator sees all of them at once. Then what was read is
- * checked as a whole (node/core/settings.h).
+ * checked as a whole (node/settings/settings.h).
  */
 #include "cmd/config.h"
 
@@ -18,7 +18,7 @@
 
 #include "auth/hash.h"
 #include "base/slice.h"
-#include "node/core/ldap_preset.h"
+#include "node/settings/ldap_preset.h"
 #include "server/outbound/master_link.h"
 #include "cmd/settings/config_value.h"
 #include "cmd/settings/config_text.h"

@@ -9,7 +9,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 /*
  * Reads `path` into initialised settings. ERR_INVALID: `problems` holds one

@@ -12,10 +12,10 @@
 #include "base/buf.h"
 #include "cmd/admin_client.h"
 #include "cmd/privileges.h"
-#include "io/listener.h"
-#include "node/core/jmap/jmap_settings.h"
+#include "io/net/listener.h"
+#include "node/settings/jmap_settings.h"
 #include "io/root_files.h"
-#include "io/tls.h"
+#include "io/tls/tls.h"
 #include "server/monitor/nginx_auth.h"
 #include "server/sieve/site.h"
 

@@ -5,7 +5,7 @@
 #ifndef CMD_CONFIG_PROBE_H
 #define CMD_CONFIG_PROBE_H
 
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 /*
  * Calls `fault` for each of the completed `settings` that would keep murderd

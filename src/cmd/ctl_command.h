@@ -11,7 +11,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "cmd/ctl.h"
-#include "cmd/listing/ctl_listing.h"
+#include "cmd/ctl_listing.h"
 
 #define CTL_DEFAULT_CONFIG "/etc/murder/murderd.conf"
 

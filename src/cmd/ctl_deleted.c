@@ -4,10 +4,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "cmd/ctl.h"
 #include "cmd/ctl_time.h"
-#include "cmd/listing/ctl_listing.h"
+#include "cmd/ctl_listing.h"
 
 static void print_time(uint64_t ms)
 {

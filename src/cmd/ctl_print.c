@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "cmd/ctl.h"
-#include "cmd/listing/ctl_listing.h"
+#include "cmd/ctl_listing.h"
 
 static bool flag(const json_t *object, const char *key)
 {

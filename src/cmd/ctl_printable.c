@@ -1,11 +1,11 @@
 /*
- * Escapes control characters in answers of the daemon (base/printable.h).
+ * Escapes control characters in answers of the daemon (base/text/printable.h).
  */
 #include "cmd/ctl_printable.h"
 
 #include <string.h>
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 
 /* The daemon formats these values itself, as pages of many lines. */
 static bool is_page(const char *key)

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cmd/ctl_command.h"
 #include "cmd/edit_distance.h"
 

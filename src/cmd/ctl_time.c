@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "io/clock.h"
 
 static bool parse_date(const char *text, const char *format, uint64_t *ms_r)

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "cmd/ctl.h"
 #include "cmd/ctl_time.h"
 

@@ -5,97 +5,72 @@ noinst_LIBRARIES += $(LIB_CMD)
 src_cmd_libcmd_a_SOURCES = \
 	src/cmd/admin_client.c src/cmd/admin_client.h \
 	src/cmd/config.c src/cmd/config.h \
-	src/cmd/config_probe.c \
-	src/cmd/config_probe.h \
+	src/cmd/config_probe.c src/cmd/config_probe.h \
 	src/cmd/ctl.h \
-	src/cmd/ctl_backend.c \
 	src/cmd/ctl_call.c \
-	src/cmd/ctl_check.c src/cmd/ctl_check.h \
-	src/cmd/ctl_cluster.c \
-	src/cmd/ctl_command.c \
-	src/cmd/ctl_command.h \
+	src/cmd/ctl_command.c src/cmd/ctl_command.h \
 	src/cmd/ctl_complete.c \
 	src/cmd/ctl_deleted.c \
-	src/cmd/ctl_help.c \
-	src/cmd/ctl_help.h \
-	src/cmd/ctl_import.c \
-	src/cmd/ctl_log.c \
-	src/cmd/ctl_mboxlist.c \
-	src/cmd/ctl_migrate.c \
-	src/cmd/ctl_mupdate.c \
-	src/cmd/ctl_password.c \
+	src/cmd/ctl_help.c src/cmd/ctl_help.h \
+	src/cmd/ctl_listing.c src/cmd/ctl_listing.h \
 	src/cmd/ctl_print.c \
-	src/cmd/ctl_printable.c \
-	src/cmd/ctl_printable.h \
-	src/cmd/ctl_quota.c \
-	src/cmd/ctl_reconcile.c \
-	src/cmd/ctl_recover.c \
-	src/cmd/ctl_reload.c \
-	src/cmd/ctl_remove.c \
+	src/cmd/ctl_printable.c src/cmd/ctl_printable.h \
 	src/cmd/ctl_run.c \
-	src/cmd/ctl_sessions.c \
-	src/cmd/ctl_status.c \
-	src/cmd/ctl_suggest.c \
-	src/cmd/ctl_suggest.h \
-	src/cmd/ctl_time.c \
-	src/cmd/ctl_time.h \
+	src/cmd/ctl_suggest.c src/cmd/ctl_suggest.h \
+	src/cmd/ctl_time.c src/cmd/ctl_time.h \
 	src/cmd/ctl_unexpunge.c \
-	src/cmd/ctl_user_import.c \
-	src/cmd/ctl_user_move.c \
-	src/cmd/ctl_users.c \
 	src/cmd/ctl_visit.c \
-	src/cmd/edit_distance.c \
-	src/cmd/edit_distance.h \
-	src/cmd/import_cyrus.c \
-	src/cmd/import_inflate.c \
-	src/cmd/import_inflate.h \
-	src/cmd/import_layout.c \
-	src/cmd/import_layout.h \
-	src/cmd/import_maildir.c \
-	src/cmd/import_mh.c \
-	src/cmd/import/links.c \
-	src/cmd/import_plan.c \
-	src/cmd/import_plan.h \
-	src/cmd/import_read.c \
-	src/cmd/import_report.c \
-	src/cmd/import_send.c \
-	src/cmd/import_sender.h \
-	src/cmd/import_source.c \
-	src/cmd/import_source.h \
-	src/cmd/import_unpack.c \
-	src/cmd/import_unpack.h \
-	src/cmd/import_walk.c \
-	src/cmd/privileges.c \
-	src/cmd/privileges.h \
-	src/cmd/api/ctl_api_token.c \
-	src/cmd/api/ctl_dns.c \
-	src/cmd/upgrade/ctl_upgrade.c \
-	src/cmd/index/ctl_index.c \
-	src/cmd/events/ctl_events.c \
-	src/cmd/queue/ctl_queue.c
-
-src_cmd_libcmd_a_SOURCES += \
-	src/cmd/setup/ctl_import_config.c src/cmd/setup/ctl_import_config.h \
-	src/cmd/setup/ctl_setup.c src/cmd/setup/ctl_setup.h \
-	src/cmd/setup/ctl_setup_ask.c
-
-src_cmd_libcmd_a_SOURCES += \
+	src/cmd/edit_distance.c src/cmd/edit_distance.h \
+	src/cmd/privileges.c src/cmd/privileges.h \
+	src/cmd/accounts/ctl_api_token.c \
+	src/cmd/accounts/ctl_password.c \
+	src/cmd/accounts/ctl_quota.c \
+	src/cmd/accounts/ctl_sessions.c \
+	src/cmd/accounts/ctl_user_import.c \
+	src/cmd/accounts/ctl_user_move.c \
+	src/cmd/accounts/ctl_users.c \
+	src/cmd/cluster/ctl_check.c src/cmd/cluster/ctl_check.h \
+	src/cmd/cluster/ctl_cluster.c \
+	src/cmd/cluster/ctl_log.c \
+	src/cmd/cluster/ctl_recover.c \
+	src/cmd/cluster/ctl_reload.c \
+	src/cmd/cluster/ctl_remove.c \
+	src/cmd/cluster/ctl_status.c \
+	src/cmd/cluster/ctl_upgrade.c \
 	src/cmd/confirm/ctl_confirm.c src/cmd/confirm/ctl_confirm.h \
 	src/cmd/confirm/replay.c src/cmd/confirm/replay.h \
 	src/cmd/helpdesk/ctl_fetch.c \
 	src/cmd/helpdesk/ctl_helpdesk.c src/cmd/helpdesk/ctl_helpdesk.h \
-	src/cmd/listing/ctl_listing.c \
-	src/cmd/listing/ctl_listing.h \
-	src/cmd/migrate/passwords.c src/cmd/migrate/passwords.h \
-	src/cmd/pop3/import_uidls.c src/cmd/pop3/import_uidls.h \
+	src/cmd/import/ctl_import.c \
+	src/cmd/import/import_cyrus.c \
+	src/cmd/import/import_inflate.c src/cmd/import/import_inflate.h \
+	src/cmd/import/import_layout.c src/cmd/import/import_layout.h \
+	src/cmd/import/import_maildir.c \
+	src/cmd/import/import_mh.c \
+	src/cmd/import/import_plan.c src/cmd/import/import_plan.h \
+	src/cmd/import/import_read.c \
+	src/cmd/import/import_report.c \
+	src/cmd/import/import_send.c \
+	src/cmd/import/import_sender.h \
+	src/cmd/import/import_source.c src/cmd/import/import_source.h \
+	src/cmd/import/import_uidls.c src/cmd/import/import_uidls.h \
+	src/cmd/import/import_unpack.c src/cmd/import/import_unpack.h \
+	src/cmd/import/import_walk.c \
+	src/cmd/import/links.c \
 	src/cmd/scripts/ctl_sieve.c src/cmd/scripts/ctl_sieve.h \
 	src/cmd/scripts/script_files.c src/cmd/scripts/script_files.h \
-	src/cmd/scripts/sieve_import.c
+	src/cmd/scripts/sieve_import.c \
+	src/cmd/services/ctl_dns.c \
+	src/cmd/services/ctl_events.c \
+	src/cmd/services/ctl_index.c \
+	src/cmd/services/ctl_queue.c \
+	src/cmd/setup/ctl_import_config.c src/cmd/setup/ctl_import_config.h \
+	src/cmd/setup/ctl_setup.c src/cmd/setup/ctl_setup.h \
+	src/cmd/setup/ctl_setup_ask.c
 
 include $(srcdir)/src/cmd/backup/local.mk
 include $(srcdir)/src/cmd/dav/local.mk
 include $(srcdir)/src/cmd/migrate/local.mk
-include $(srcdir)/src/cmd/copy/local.mk
 include $(srcdir)/src/cmd/salvage/local.mk
 include $(srcdir)/src/cmd/settings/local.mk
 

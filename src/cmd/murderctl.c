@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "cmd/confirm/ctl_confirm.h"
-#include "cmd/ctl_check.h"
+#include "cmd/cluster/ctl_check.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_help.h"
 #include "cmd/ctl_suggest.h"

@@ -9,7 +9,7 @@
 
 #include "server/settings/config_schema.h"
 #include "io/root_files.h"
-#include "io/tls.h"
+#include "io/tls/tls.h"
 #include "io/user.h"
 #include "server/conn/listen.h"
 

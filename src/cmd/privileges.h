@@ -9,7 +9,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 /* Whether this process is root and has to become another user. */
 bool privileges_to_drop(const struct settings *settings);

@@ -4,7 +4,7 @@
  * A search for a display name or an address looks at both, and at the user's
  * name.
  */
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "dav/request.h"
 
 #define TERM_MAX 256 /* bytes */

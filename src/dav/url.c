@@ -3,7 +3,7 @@
  */
 #include "dav/url.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "http/request.h"
 
 #define SEGMENTS_MAX 6

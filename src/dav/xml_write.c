@@ -3,7 +3,7 @@
  */
 #include "dav/xml_write.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 #define REPLACEMENT "\xef\xbf\xbd"
 

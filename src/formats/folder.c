@@ -3,7 +3,7 @@
  */
 #include "formats/folder.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "formats/cyrus.h"
 #include "formats/sniff.h"
 #include "imap/utf7.h"

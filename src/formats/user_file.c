@@ -5,7 +5,7 @@
 #include "formats/user_file.h"
 
 #include "base/digest.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "formats/user_fields.h"
 #include "mail/charset.h"
 

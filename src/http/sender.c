@@ -3,7 +3,7 @@
  */
 #include "http/sender.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/digest.h"
 
 bool http_sender_basic(const struct http_request *request, struct buf *user,

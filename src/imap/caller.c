@@ -11,7 +11,7 @@
 #include "imap/caller.h"
 
 #include "auth/client.h"
-#include "base/literal.h"
+#include "base/text/literal.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "imap/scan.h"

@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "base/literal.h"
+#include "base/text/literal.h"
 #include "imap/command.h"
 #include "imap/scan.h"
 

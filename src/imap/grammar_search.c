@@ -10,7 +10,7 @@
 
 #include "base/attr.h"
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "imap/object_id.h"
 #include "imap/search_program.h"
 #include "mail/charset.h"

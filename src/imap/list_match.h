@@ -11,7 +11,7 @@
 #include "base/arena.h"
 #include "base/slice.h"
 #include "imap/command.h"
-#include "imap/port.h"
+#include "imap/session/port.h"
 #include "imap/writer.h"
 
 /* ---- patterns ---- */

@@ -3,7 +3,7 @@
  */
 #include "imap/object_id.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 void imap_email_id_format(const struct sha256 *body, struct buf *out)
 {

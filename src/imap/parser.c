@@ -13,7 +13,7 @@
 #include "imap/parser.h"
 
 #include "auth/gssapi.h"
-#include "base/literal.h"
+#include "base/text/literal.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "imap/grammar.h"

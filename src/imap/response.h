@@ -17,7 +17,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
-#include "base/literal.h"
+#include "base/text/literal.h"
 #include "base/slice.h"
 #include "base/uidset.h"
 #include "imap/command.h"

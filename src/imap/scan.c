@@ -8,7 +8,7 @@
 #include "imap/scan.h"
 
 #include "base/buf.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "imap/parser.h"
 #include "imap/utf7.h"
 #include "mail/date.h"

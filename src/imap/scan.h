@@ -3,8 +3,8 @@
  *
  * The text is what the framing of parser.c has put together: lines without
  * their last CRLF, a literal as "{n}" CRLF and its n octets. Or what that of
- * base/literal.h has, where it is "{n}" LF. It lives in the arena, and so do
- * the slices that come out.
+ * base/text/literal.h has, where it is "{n}" LF. It lives in the arena, and so
+ * do the slices that come out.
  *
  * All functions return false at the first octet that does not fit; `error` then
  * says why, for the BAD reply. What they have consumed is not given back.

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 static const char digits[] =
 	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+,";

@@ -9,7 +9,7 @@
 
 #include "base/attr.h"
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "imap/scan.h"
 #include "imap/utf7.h"
 #include "mail/date.h"

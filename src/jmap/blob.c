@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "jmap/message/parts.h"
 #include "jmap/standard/set.h"
 #include "mail/header.h"

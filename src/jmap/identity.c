@@ -6,7 +6,7 @@
  */
 #include <inttypes.h>
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "jmap/personal.h"
 #include "jmap/standard/changes.h"
 #include "jmap/standard/get.h"

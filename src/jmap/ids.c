@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "jmap/limits.h"
 
 #define REPLACEMENT 0xfffd

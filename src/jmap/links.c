@@ -6,7 +6,7 @@
 
 #include "base/digest.h"
 #include "base/pack.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "imap/sort/fields.h"
 #include "mail/excerpt.h"
 #include "mail/header.h"

@@ -3,7 +3,7 @@
  */
 #include "jmap/route.h"
 
-#include "base/json.h"
+#include "base/text/json.h"
 #include "http/sender.h"
 
 bool jmap_has_path(struct slice path)

@@ -4,7 +4,7 @@
  */
 #include "lmtp/client.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"

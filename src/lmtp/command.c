@@ -11,7 +11,7 @@
 
 #include <stddef.h>
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 #define LOCAL_MAX 256  /* octets; RFC 5321 wants 64, lists use more */
 #define DOMAIN_MAX 255 /* octets; RFC 5321 section 4.5.3.1.2 */

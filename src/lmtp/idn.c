@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "base/attr.h"
-#include "base/letter_case.h"
-#include "base/unicode.h"
+#include "base/text/letter_case.h"
+#include "base/text/unicode.h"
 
 #define ACE_PREFIX "xn--"
 #define CODE_POINT_MAX 0x10ffff

@@ -9,7 +9,8 @@
  *
  * AUTH (RFC 4954) is optional.
  *
- * In: octets, answers, ticks. Out: octets, asks, close: as imap/session.h.
+ * In: octets, answers, ticks. Out: octets, asks, close: as
+ * imap/session/session.h.
  */
 #ifndef LMTP_SESSION_H
 #define LMTP_SESSION_H

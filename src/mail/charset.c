@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/sandbox/planted.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/charset_labels.h"
 #include "mail/jis.h"
 

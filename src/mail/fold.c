@@ -10,7 +10,7 @@
 #include "mail/fold.h"
 
 #include "base/mem.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 /*
  * U+0080 to U+058F: Latin, IPA, Greek, Cyrillic, Armenian, without the marks

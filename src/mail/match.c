@@ -12,7 +12,7 @@
 #include "mail/match.h"
 
 #include "base/mem.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 /* Above it the worst case of Horspool, length times text, begins to hurt. */
 #define NEEDLE_SHORT 64

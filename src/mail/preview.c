@@ -5,7 +5,7 @@
  */
 #include "mail/preview.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/decode.h"
 #include "mail/html.h"
 

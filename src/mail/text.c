@@ -8,7 +8,7 @@
  */
 #include "mail/text.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/header.h"
 #include "mail/param.h"
 #include "mail/word.h"

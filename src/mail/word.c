@@ -5,7 +5,7 @@
  */
 #include "mail/word.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "mail/decode.h"
 #include "mail/header.h"
 #include "mail/lex.h"

@@ -3,7 +3,7 @@
  */
 #include "managesieve/wire.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 #define QUOTED_MAX 1024 /* bytes between the quotes */
 

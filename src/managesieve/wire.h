@@ -6,7 +6,7 @@
 #define MANAGESIEVE_WIRE_H
 
 #include "base/arena.h"
-#include "base/literal.h"
+#include "base/text/literal.h"
 
 /* Bytes of a script that is read at all: Dovecot's default limit. */
 #define MANAGESIEVE_SCRIPT_MAX (1024 * 1024)

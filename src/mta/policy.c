@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 
 struct policy_session {
 	policy_ask *ask;

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "base/literal.h"
+#include "base/text/literal.h"
 
 /* ATOM-CHAR (RFC 2244 section 8). */
 static bool is_atom_char(uint8_t octet)

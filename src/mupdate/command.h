@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "base/literal.h"
+#include "base/text/literal.h"
 #include "base/slice.h"
 
 /* Octets of a command with its literals: an access list has up to 128 KiB. */

@@ -7,7 +7,7 @@
  */
 #include "mupdate/dump.h"
 
-#include "base/json.h"
+#include "base/text/json.h"
 #include "base/panic.h"
 #include "mupdate/dump_json.h"
 

@@ -6,7 +6,7 @@
  */
 #include "mupdate/dump_json.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/buf.h"
 
 struct reader {

@@ -7,7 +7,7 @@
  * wins: texts are always quoted, LOGOUT is answered by BYE.
  *
  * In: octets, answers, changes of the directory, room for output, ticks. Out:
- * octets, asks, close: as imap/session.h.
+ * octets, asks, close: as imap/session/session.h.
  */
 #ifndef MUPDATE_SESSION_H
 #define MUPDATE_SESSION_H

@@ -5,7 +5,7 @@
  */
 #include "mupdate/url.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 #define SCHEME "mupdate://"
 #define AUTH ";AUTH="

@@ -6,6 +6,7 @@ src_node_libnode_a_SOURCES =
 
 include $(srcdir)/src/node/mesh/local.mk
 include $(srcdir)/src/node/bodies/local.mk
+include $(srcdir)/src/node/settings/local.mk
 include $(srcdir)/src/node/core/local.mk
 include $(srcdir)/src/node/flow/local.mk
 include $(srcdir)/src/node/jobs/local.mk

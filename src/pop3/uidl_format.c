@@ -3,7 +3,7 @@
  */
 #include "pop3/uidl_format.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/hash_digest.h"
 #include "pop3/uidl.h"
 

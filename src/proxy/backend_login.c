@@ -4,11 +4,11 @@
  */
 #include "proxy/backend_login.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "imap/loop_id.h"
+#include "imap/session/loop_id.h"
 #include "imap/writer.h"
 #include "proxy/backend_login_line.h"
 

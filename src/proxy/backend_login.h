@@ -14,7 +14,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/literal.h"
+#include "base/text/literal.h"
 #include "proxy/backend_view.h"
 
 #define BACKEND_LOGIN_RESPONSE_MAX 16384 /* bytes of one response */

@@ -2,14 +2,14 @@
  * The by-command proxy: passes a session's commands to the Cyrus backends that
  * have its mailboxes. See docs/design/cyrus-proxy.md.
  *
- * It implements imap/pass.h and does no I/O. The port looks names up and owns
- * the sockets. Whenever a socket, the gate or the directory has news, or the
- * alarm rings, the driver lets the session resume the pass.
+ * It implements imap/session/pass.h and does no I/O. The port looks names up
+ * and owns the sockets. Whenever a socket, the gate or the directory has news,
+ * or the alarm rings, the driver lets the session resume the pass.
  */
 #ifndef PROXY_PASS_H
 #define PROXY_PASS_H
 
-#include "imap/pass.h"
+#include "imap/session/pass.h"
 
 /* A backend that owes a response and sends nothing for this long is dead. */
 #define PASS_SILENCE_MS 120000

@@ -6,7 +6,7 @@
  * leaves the client in the middle of one. All others are collected and parsed.
  */
 #include "base/fault.h"
-#include "imap/session.h"
+#include "imap/session/session.h"
 #include "proxy/pass_internal.h"
 
 #define PASS_HELD_MAX (64 * 1024) /* bytes */

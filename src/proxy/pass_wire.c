@@ -3,7 +3,7 @@
  */
 #include <string.h>
 
-#include "base/literal.h"
+#include "base/text/literal.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "proxy/pass_internal.h"

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "imap/session.h"
+#include "imap/session/session.h"
 
 /* Commands of one client that await their replies; more wait unread. */
 #define RELAY_PENDING_MAX 256

@@ -5,7 +5,7 @@
  * first line is taken only when the command is admitted: after a move, the
  * local session reads it and runs the command.
  */
-#include "base/literal.h"
+#include "base/text/literal.h"
 #include "imap/parser.h"
 #include "imap/scan.h"
 #include "proxy/relay_impl.h"

@@ -3,8 +3,8 @@
  */
 #include "setup/convert.h"
 
-#include "base/printable.h"
-#include "base/units.h"
+#include "base/text/printable.h"
+#include "base/text/units.h"
 #include "setup/convert_impl.h"
 
 static bool is_number(struct slice text)

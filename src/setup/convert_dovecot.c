@@ -4,7 +4,7 @@
  * `doveconf -n` leaves out what has its default, so Dovecot's defaults stand in
  * for missing settings.
  */
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "setup/convert_impl.h"
 
 #define PROTOCOLS "imap lmtp pop3 sieve"

@@ -2,7 +2,7 @@
  * How clients of Dovecot and Cyrus log in: with which SASL mechanisms, and from
  * where without TLS.
  */
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "setup/convert_impl.h"
 
 #define MECHANISMS                                                          \

@@ -3,7 +3,7 @@
  */
 #include "setup/draft.h"
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "setup/conf.h"
 
 void draft_fini(struct draft *draft)

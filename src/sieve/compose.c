@@ -6,8 +6,8 @@
  * in a body is quoted-printable unless it is plain, so it cannot contain the
  * boundary, which starts with "=_".
  */
-#include "base/base64.h"
-#include "base/unicode.h"
+#include "base/text/base64.h"
+#include "base/text/unicode.h"
 #include "mail/decode.h"
 #include "mail/header.h"
 #include "mail/mime.h"

@@ -1,7 +1,7 @@
 /*
  * The result of a run in words.
  */
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "sieve/sieve.h"
 #include "sieve/text.h"
 

@@ -5,7 +5,7 @@
 
 #include <libxml/HTMLparser.h>
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/html.h"
 #include "mail/lex.h"
 #include "sieve/text.h"

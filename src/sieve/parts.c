@@ -4,7 +4,7 @@
 #include "sieve/parts.h"
 
 #include "base/slice_set.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "sieve/html.h"
 #include "sieve/text.h"
 

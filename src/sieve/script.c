@@ -4,7 +4,7 @@
 #include "sieve/script.h"
 
 #include "base/mem.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "sieve/text.h"
 
 struct sieve_script *sieve_script_ref(struct sieve_script *script)

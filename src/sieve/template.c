@@ -3,7 +3,7 @@
  * references to variables (RFC 5229 section 3). What only looks like one of
  * them is text.
  */
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/lex.h"
 #include "sieve/compiler.h"
 #include "sieve/text.h"

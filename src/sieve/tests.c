@@ -2,7 +2,7 @@
  * The tests, except for those that have a file of their own.
  */
 #include "base/panic.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "sieve/date.h"
 #include "sieve/parts.h"
 #include "sieve/text.h"

@@ -3,7 +3,7 @@
  */
 #include "sieve/text.h"
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "mail/lex.h"
 
 size_t sieve_lookup(struct slice word, const char *const *words, size_t count)

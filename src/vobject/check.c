@@ -7,7 +7,7 @@
  */
 #include "vobject/check.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "vobject/calendar.h"
 
 #define NOT_A_RESOURCE "valid-calendar-object-resource"

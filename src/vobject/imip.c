@@ -3,11 +3,11 @@
  */
 #include "vobject/imip.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/digest.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "base/sandbox/planted.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/date.h"
 #include "mail/decode.h"
 #include "mail/lex.h"

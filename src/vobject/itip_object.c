@@ -4,7 +4,7 @@
 #include "vobject/itip_object.h"
 
 #include "base/digest.h"
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 
 /* An attendee's copy may list more persons than a user can invite. */
 #define ADDRESSES_MAX (5ul * ITIP_ATTENDEES_MAX)

@@ -3,7 +3,7 @@
  */
 #include "vobject/query_state.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 #define BYTES_PER_STEP 8 /* of text that is folded and searched */
 

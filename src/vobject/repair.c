@@ -3,7 +3,7 @@
  */
 #include "vobject/repair.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/decode.h"
 #include "vobject/check.h"
 #include "vobject/file.h"

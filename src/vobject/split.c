@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/digest.h"
 #include "vobject/calendar.h"
 #include "vobject/check.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/charset.h"
 #include "mail/mime.h"
 #include "mail/word.h"

@@ -4,7 +4,7 @@
  */
 #include "base/panic.h"
 #include "dav/xml.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 #include "server/autoconfig/autoconfig.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

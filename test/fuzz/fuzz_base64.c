@@ -2,7 +2,7 @@
  * Any text: the one form of some octets in base64 or hexadecimal, or none. Any
  * octets: what is encoded is decoded.
  */
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/panic.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

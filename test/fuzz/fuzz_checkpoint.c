@@ -10,7 +10,7 @@
 #include "base/digest.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "store/checkpoint_file.h"
+#include "store/tables/checkpoint_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -18,10 +18,10 @@
 #include "cluster/mailgroup/emails/emails_plan.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/mailgroup/mailgroup_fsm.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 #include "../unit/store/host_disk.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 
 #define COMMANDS_MAX 64 /* of one input */
 #define TABLES_MAX 64

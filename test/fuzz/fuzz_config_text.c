@@ -7,7 +7,7 @@
 
 #include "base/panic.h"
 #include "cmd/settings/config_text.h"
-#include "node/core/expire_settings.h"
+#include "node/settings/expire_settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

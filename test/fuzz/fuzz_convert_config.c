@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "setup/convert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -7,7 +7,7 @@
  */
 #include "base/attr.h"
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/charset.h"
 #include "mail/decode.h"
 

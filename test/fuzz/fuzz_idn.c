@@ -3,7 +3,7 @@
  * ASCII form that was made here can be converted back.
  */
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "lmtp/idn.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

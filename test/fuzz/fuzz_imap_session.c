@@ -21,7 +21,7 @@
 #include "../unit/imap/scene.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "imap/session_internal.h"
+#include "imap/session/session_internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
  */
 #include "../unit/jmap/message/convert.h"
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "jmap/message/output.h"
 #include "jmap/message/snippet.h"
 

@@ -1,7 +1,7 @@
 /*
  * Any bytes: the events are the same however the input is divided.
  */
-#include "base/json_split.h"
+#include "base/text/json_split.h"
 #include "base/panic.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -2,7 +2,7 @@
  * A pattern, a newline and a user's name: the name adds no structure to the
  * LDAP filter.
  */
-#include "base/ldap_filter.h"
+#include "base/template/ldap_filter.h"
 #include "base/panic.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

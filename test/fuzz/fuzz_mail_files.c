@@ -3,7 +3,7 @@
  * types: the same bytes go through every parser.
  */
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "formats/cyrus.h"
 #include "formats/emlx.h"
 #include "formats/folder.h"

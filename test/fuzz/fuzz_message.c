@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

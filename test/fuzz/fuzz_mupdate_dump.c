@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mupdate/dump.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -8,13 +8,13 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "base/panic.h"
-#include "base/printable.h"
-#include "cluster/directory/name_rules.h"
-#include "cluster/directory/names.h"
-#include "cluster/directory/namespace.h"
-#include "cluster/directory/rights.h"
+#include "base/text/printable.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/mailboxes/names.h"
+#include "cluster/directory/mailboxes/namespace.h"
+#include "cluster/directory/mailboxes/rights.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

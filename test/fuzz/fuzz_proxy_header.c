@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "io/proxy_header.h"
+#include "io/net/proxy_header.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

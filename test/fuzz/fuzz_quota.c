@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "cluster/directory/quota.h"
+#include "cluster/directory/accounts/quota.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -12,10 +12,10 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "store/body_packed.h"
-#include "store/body_segment.h"
-#include "store/body_stream.h"
-#include "store/segments/fan_out.h"
+#include "store/bodies/body_packed.h"
+#include "store/bodies/body_segment.h"
+#include "store/bodies/body_stream.h"
+#include "store/bodies/fan_out.h"
 
 #define SEGMENT 7
 #define REPEATS 40

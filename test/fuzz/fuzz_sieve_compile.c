@@ -3,7 +3,7 @@
  * of the script.
  */
 #include "base/panic.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "sieve/sieve.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -6,8 +6,8 @@
  */
 #include "../support/sieve_job.h"
 #include "base/panic.h"
-#include "base/printable.h"
-#include "base/unicode.h"
+#include "base/text/printable.h"
+#include "base/text/unicode.h"
 #include "mail/header.h"
 #include "server/sieve/downgrade.h"
 #include "sieve/sieve.h"

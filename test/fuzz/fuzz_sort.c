@@ -5,7 +5,7 @@
  * The input is messages with a form feed between them.
  */
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "../support/sort_give.h"
 #include "mail/preview.h"
 

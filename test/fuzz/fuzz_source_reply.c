@@ -15,9 +15,9 @@
 
 #include "base/log.h"
 #include "base/panic.h"
-#include "cluster/directory/name_rules.h"
+#include "cluster/directory/mailboxes/name_rules.h"
 #include "cmd/config.h"
-#include "io/http_client.h"
+#include "io/net/http_client.h"
 #include "server/external/ldap_lookup.h"
 #include "server/external/source.h"
 

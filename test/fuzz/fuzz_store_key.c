@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 #define FIELDS_MAX 16
 

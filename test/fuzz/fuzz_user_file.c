@@ -3,7 +3,7 @@
  * line numbers grow, and the fields can be sent as JSON.
  */
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "formats/user_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -2,7 +2,7 @@
  * Exported files: every resource that is cut from one can be joined again.
  */
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "vobject/file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -57,8 +57,8 @@ ELSEWHERE = {"truncate": "test/sim", "key_half_renamed": "keys.py",
              "bulk_fetch_ended": "new_replica.py",
              "body_convert_before_sync": "compression.py"}
 # Crash points elsewhere belong to the scenarios of their features.
-SOURCES = ("store/*.c", "store/segments/*.c",
-           "raft/*/*.c", "node/bodies/*.c", "node/control/*.c",
+SOURCES = ("store/*.c", "store/*/*.c", "raft/*/*.c", "raft/replica/libraft/*.c",
+           "raft/replica/requests/*.c", "node/bodies/*.c", "node/control/*.c",
            "node/core/*.c", "node/mesh/*.c", "server/daemon/*.c")
 
 parser = argparse.ArgumentParser()

@@ -1,5 +1,5 @@
 /*
- * io/listener.h: who listens where, in all processes.
+ * io/net/listener.h: who listens where, in all processes.
  */
 #include <stdio.h>
 #include <string.h>

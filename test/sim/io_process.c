@@ -13,7 +13,7 @@
 #include "io/clock.h"
 #include "io/file_time.h"
 #include "io/lock.h"
-#include "io/machine/machine.h"
+#include "io/machine.h"
 #include "io/notify.h"
 #include "disk.h"
 #include "fail.h"
@@ -83,7 +83,7 @@ void io_lock_release(int fd)
 	locks[fd].process = NULL;
 }
 
-/* ---- io/machine/machine.h: no data directory is ever copied ---- */
+/* ---- io/machine.h: no data directory is ever copied ---- */
 
 bool io_machine_locate(const char *path unused_arg, struct io_spot *spot_r)
 {

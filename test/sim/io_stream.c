@@ -1,7 +1,7 @@
 /*
- * io/stream.h on simulated connections (net.h).
+ * io/net/stream.h on simulated connections (net.h).
  *
- * The contract is that of src/io/stream.c: callbacks come from turns of the
+ * The contract is that of src/io/net/stream.c: callbacks come from turns of the
  * loop only, output goes at the end of a turn, `closed` is the last call. A
  * packet that arrives is left with the stream and wakes its loop.
  *
@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "io/outq.h"
+#include "io/net/outq.h"
 #include "io_loop.h"
 #include "io_tls.h"
 

@@ -4,7 +4,7 @@
 #ifndef TEST_SIM_IO_STREAM_H
 #define TEST_SIM_IO_STREAM_H
 
-#include "io/stream.h"
+#include "io/net/stream.h"
 #include "net.h"
 
 /* The listener at a place as `from` sees it; NULL: connections are refused. */

@@ -1,5 +1,5 @@
 /*
- * io/tls.h without cryptography: whoever holds a key file is the key.
+ * io/tls/tls.h without cryptography: whoever holds a key file is the key.
  *
  * A certificate file is a line of random digits, its key file the same line.
  * The hash of the line is what peers show each other and pin.
@@ -8,11 +8,11 @@
 
 #include <string.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/disk.h"
-#include "io/tls_ca.h"
+#include "io/tls/tls_ca.h"
 
 #define KEY_SIZE 16 /* random octets */
 #define FILE_MAX 256

@@ -4,7 +4,7 @@
 #ifndef TEST_SIM_IO_TLS_H
 #define TEST_SIM_IO_TLS_H
 
-#include "io/tls.h"
+#include "io/tls/tls.h"
 #include "sim.h"
 
 struct io_tls {

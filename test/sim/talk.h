@@ -7,7 +7,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "io/stream.h"
+#include "io/net/stream.h"
 
 struct talk;
 

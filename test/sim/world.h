@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 #include "node/core/node.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 #include "sim.h"
 
 #define WORLD_NODES_MAX 7

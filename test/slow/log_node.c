@@ -27,7 +27,7 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "io/disk.h"
-#include "io/listener.h"
+#include "io/net/listener.h"
 #include "io/loop.h"
 #include "io/pool.h"
 #include "io/thread.h"

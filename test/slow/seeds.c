@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raft/replica/compat.h"
+#include "raft/replica/libraft/compat.h"
 #include "replica_cluster_life.h"
 #include "rules_cluster.h"
 

@@ -187,7 +187,7 @@ func (c *treeClient) fill(bed string) error {
 // ---- lists ----
 
 // oldAfter: a node that finds no majority lists what it knows, but first it waits
-// for as long as this, less what clocks differ by (raft/replica/reader.h).
+// for as long as this, less what clocks differ by (raft/replica/requests/reader.h).
 const oldAfter = 280 * time.Millisecond
 
 // list reads all trees of the key.

@@ -4,14 +4,14 @@
  */
 #include "cluster/access/access.h"
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
-#include "cluster/directory/acl_lookup.h"
-#include "cluster/directory/backends.h"
+#include "cluster/directory/mailboxes/acl_lookup.h"
+#include "cluster/directory/migration/backends.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/people.h"
-#include "cluster/directory/spelling.h"
+#include "cluster/directory/accounts/people.h"
+#include "cluster/directory/accounts/spelling.h"
 
 #define GROUP SLICE_LIT(ROSTER_GROUP_PREFIX)
 #define ANYONE SLICE_LIT("anyone")

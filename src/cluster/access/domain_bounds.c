@@ -5,11 +5,11 @@
 
 #include <inttypes.h>
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cluster/access/domain_roots.h"
-#include "cluster/directory/bounds/tree_bounds.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/roster.h"
+#include "cluster/directory/accounts/roster.h"
 
 static bool tree_fits(struct store_txn *txn, struct slice domain, uint64_t most)
 {

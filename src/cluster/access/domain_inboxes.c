@@ -3,10 +3,10 @@
  */
 #include "cluster/access/domain_inboxes.h"
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/renames/domain_overlap.h"
-#include "cluster/directory/spelling.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
+#include "cluster/directory/accounts/spelling.h"
 
 /* Each spelling of the domain has its own range of names. */
 struct range_search {

@@ -5,9 +5,9 @@
 
 #include <stdlib.h>
 
-#include "cluster/directory/bounds/tree_bounds.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/spelling.h"
+#include "cluster/directory/accounts/spelling.h"
 
 struct search {
 	struct store_txn *txn;

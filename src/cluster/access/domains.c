@@ -3,11 +3,11 @@
  */
 #include "cluster/access/domains.h"
 
-#include "base/letter_case.h"
-#include "cluster/directory/backends.h"
+#include "base/text/letter_case.h"
+#include "cluster/directory/migration/backends.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/guest/guest.h"
-#include "cluster/directory/spelling.h"
+#include "cluster/directory/accounts/guest.h"
+#include "cluster/directory/accounts/spelling.h"
 
 bool domain_is_separate(struct store_txn *txn, struct slice domain)
 {

@@ -4,7 +4,7 @@
 #ifndef CLUSTER_ACCESS_DOMAINS_H
 #define CLUSTER_ACCESS_DOMAINS_H
 
-#include "cluster/directory/roster.h"
+#include "cluster/directory/accounts/roster.h"
 
 /* Was it added? "anyone" in an ACL then stops at its border. */
 bool domain_is_separate(struct store_txn *txn, struct slice domain);

@@ -5,7 +5,7 @@
 
 #include "base/slice_set.h"
 #include "cluster/access/roster_name.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 
 #define STEP_NAMES_MAX 250 /* joined by one command, and as many left */
 

@@ -3,9 +3,9 @@
  */
 #include "cluster/access/kept_address.h"
 
-#include "base/letter_case.h"
-#include "cluster/directory/people.h"
-#include "cluster/directory/user_lookup.h"
+#include "base/text/letter_case.h"
+#include "cluster/directory/accounts/people.h"
+#include "cluster/directory/accounts/user_lookup.h"
 
 static bool is_kept(struct store_txn *txn, const struct roster_entry *entry,
 		    struct slice default_domain)

@@ -7,7 +7,7 @@
 #ifndef CLUSTER_ACCESS_KEPT_ADDRESS_H
 #define CLUSTER_ACCESS_KEPT_ADDRESS_H
 
-#include "cluster/directory/roster.h"
+#include "cluster/directory/accounts/roster.h"
 
 /*
  * Is `name`, with or without the default domain, a kept address? The entry is

@@ -3,11 +3,11 @@
  */
 #include "cluster/access/roster_name.h"
 
-#include "base/letter_case.h"
-#include "base/printable.h"
-#include "base/unicode.h"
-#include "cluster/directory/name_rules.h"
-#include "cluster/directory/user_lookup.h"
+#include "base/text/letter_case.h"
+#include "base/text/printable.h"
+#include "base/text/unicode.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/accounts/user_lookup.h"
 
 #define GROUP_PREFIX_LEN (sizeof(ROSTER_GROUP_PREFIX) - 1)
 #define IRREGULAR_MAX 128 /* bytes of such a name that count */

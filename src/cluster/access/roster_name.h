@@ -4,7 +4,7 @@
 #ifndef CLUSTER_ACCESS_ROSTER_NAME_H
 #define CLUSTER_ACCESS_ROSTER_NAME_H
 
-#include "cluster/directory/roster.h"
+#include "cluster/directory/accounts/roster.h"
 
 /*
  * Appends the stored form of a typed name: normalised, in lower case, and for a

@@ -4,9 +4,9 @@
  */
 #include "cluster/access/user_rename.h"
 
-#include "cluster/directory/acl_lookup.h"
-#include "cluster/directory/user_lookup.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/mailboxes/acl_lookup.h"
+#include "cluster/directory/accounts/user_lookup.h"
+#include "cluster/directory/xref.h"
 
 static void add_spellings(struct store_txn *txn, struct slice user,
 			  struct slice default_domain, struct buf *list)

@@ -4,7 +4,7 @@
 #ifndef CLUSTER_ACCESS_USER_RENAME_H
 #define CLUSTER_ACCESS_USER_RENAME_H
 
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 
 struct store_env;
 

@@ -20,9 +20,9 @@
 #include "base/buf.h"
 #include "base/digest.h"
 #include "base/slice.h"
-#include "cluster/directory/names.h"
-#include "cluster/directory/rights.h"
-#include "store/env.h"
+#include "cluster/directory/mailboxes/names.h"
+#include "cluster/directory/mailboxes/rights.h"
+#include "store/tables/env.h"
 
 /* Limits that encoders, decoders and verify share. */
 #define DIRECTORY_LOCATION_MAX 255 /* octets of `server!partition` */

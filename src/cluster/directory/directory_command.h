@@ -22,8 +22,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/exhaustive.h"
-#include "cluster/directory/backends.h"
-#include "cluster/directory/default_folders.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/mailboxes/default_folders.h"
 #include "cluster/directory/directory.h"
 #include "raft/apply/command.h"
 

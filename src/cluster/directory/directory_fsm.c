@@ -14,13 +14,13 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/api_token/api_token.h"
+#include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/directory/directory_apply.h"
-#include "cluster/directory/foreign_limits.h"
-#include "cluster/directory/migration_row.h"
-#include "cluster/directory/owned/scripts.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/mailboxes/foreign_limits.h"
+#include "cluster/directory/migration/migration_row.h"
+#include "cluster/directory/accounts/scripts.h"
+#include "cluster/directory/xref.h"
 
 /* ---- UIDVALIDITY (F7) ---- */
 

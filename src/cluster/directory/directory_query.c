@@ -8,12 +8,12 @@
 
 #include "base/feature/feature.h"
 #include "base/panic.h"
-#include "cluster/directory/backend_row.h"
-#include "cluster/directory/closed/closed_group.h"
+#include "cluster/directory/migration/backend_row.h"
+#include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/foreign_limits.h"
-#include "cluster/directory/migration_row.h"
-#include "cluster/directory/renames/domain_overlap.h"
+#include "cluster/directory/mailboxes/foreign_limits.h"
+#include "cluster/directory/migration/migration_row.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "raft/apply/row.h"
 
 /* ---- the walk itself ---- */

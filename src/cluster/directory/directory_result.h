@@ -6,7 +6,7 @@
 #define CLUSTER_DIRECTORY_RESULT_H
 
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/migration.h"
+#include "cluster/directory/migration/migration.h"
 
 /* Each appends to `payload`; a result always fits. */
 #define DIRECTORY_RESULT_ENCODER(x)                          \

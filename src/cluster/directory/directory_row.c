@@ -7,8 +7,8 @@
  */
 #include "cluster/directory/directory_row.h"
 
-#include "cluster/directory/foreign_limits.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/mailboxes/foreign_limits.h"
+#include "cluster/directory/xref.h"
 #include "raft/apply/row.h"
 
 const char *const directory_table_names[DIRECTORY_TABLES] = {

@@ -4,10 +4,10 @@
  * Failures are refusals, before anything is written.
  */
 #include "cluster/directory/annotation/annotation_row.h"
-#include "cluster/directory/api_token/api_token.h"
+#include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo_apply.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/xref.h"
 
 /* ---- SETTING_PUT ---- */
 

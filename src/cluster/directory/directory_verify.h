@@ -5,7 +5,7 @@
 #define CLUSTER_DIRECTORY_VERIFY_H
 
 #include "raft/apply/findings.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /* Members, tokens and the replicas of groups, against each other. */
 void directory_verify_nodes(struct store_txn *txn, struct findings *findings);

@@ -9,7 +9,7 @@
 #define CLUSTER_EVENT_QUEUE_H
 
 #include "raft/apply/codec.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 struct findings;
 

@@ -12,9 +12,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_bits.h \
 	src/cluster/mailgroup/mailgroup_box.c \
 	src/cluster/mailgroup/mailgroup_changes.h \
-	src/cluster/mailgroup/mailgroup_claim.c \
-	src/cluster/mailgroup/mailgroup_claim.h \
-	src/cluster/mailgroup/mailgroup_claim_query.c \
 	src/cluster/mailgroup/mailgroup_codec.h \
 	src/cluster/mailgroup/mailgroup_command.c \
 	src/cluster/mailgroup/mailgroup_command.h \
@@ -24,8 +21,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_end.c \
 	src/cluster/mailgroup/mailgroup_events.c \
 	src/cluster/mailgroup/mailgroup_events.h \
-	src/cluster/mailgroup/mailgroup_export.c \
-	src/cluster/mailgroup/mailgroup_export.h \
 	src/cluster/mailgroup/mailgroup_filter.c \
 	src/cluster/mailgroup/mailgroup_filter.h \
 	src/cluster/mailgroup/mailgroup_fsm.c \
@@ -33,12 +28,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_kept.c \
 	src/cluster/mailgroup/mailgroup_kept.h \
 	src/cluster/mailgroup/mailgroup_keyword.c \
-	src/cluster/mailgroup/mailgroup_move.h \
-	src/cluster/mailgroup/mailgroup_move_command.c \
-	src/cluster/mailgroup/mailgroup_move_row.c \
-	src/cluster/mailgroup/mailgroup_move_row.h \
-	src/cluster/mailgroup/mailgroup_move_rows.c \
-	src/cluster/mailgroup/mailgroup_move_step.c \
 	src/cluster/mailgroup/mailgroup_outbox.c \
 	src/cluster/mailgroup/mailgroup_outbox.h \
 	src/cluster/mailgroup/mailgroup_query.c \
@@ -46,15 +35,15 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_record.h \
 	src/cluster/mailgroup/mailgroup_recover.c \
 	src/cluster/mailgroup/mailgroup_refs.c \
-	src/cluster/mailgroup/mailgroup_replace.c \
 	src/cluster/mailgroup/mailgroup_refs.h \
+	src/cluster/mailgroup/mailgroup_replace.c \
 	src/cluster/mailgroup/mailgroup_replace.h \
 	src/cluster/mailgroup/mailgroup_result.c \
 	src/cluster/mailgroup/mailgroup_result.h \
-	src/cluster/mailgroup/mailgroup_salvage.c \
-	src/cluster/mailgroup/mailgroup_salvage.h \
 	src/cluster/mailgroup/mailgroup_row.c \
 	src/cluster/mailgroup/mailgroup_row.h \
+	src/cluster/mailgroup/mailgroup_salvage.c \
+	src/cluster/mailgroup/mailgroup_salvage.h \
 	src/cluster/mailgroup/mailgroup_shared_seen.c \
 	src/cluster/mailgroup/mailgroup_store.c \
 	src/cluster/mailgroup/mailgroup_stores.c \
@@ -66,23 +55,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_usage.c \
 	src/cluster/mailgroup/mailgroup_usage.h \
 	src/cluster/mailgroup/mailgroup_verify.c \
-	src/cluster/mailgroup/schedule/duty.c \
-	src/cluster/mailgroup/schedule/duty.h \
-	src/cluster/mailgroup/schedule/schedule_apply.c \
-	src/cluster/mailgroup/schedule/schedule_command.c \
-	src/cluster/mailgroup/schedule/schedule_command.h \
-	src/cluster/mailgroup/resource/resource.h \
-	src/cluster/mailgroup/resource/resource_apply.c \
-	src/cluster/mailgroup/resource/resource_command.c \
-	src/cluster/mailgroup/resource/resource_kept.c \
-	src/cluster/mailgroup/resource/resource_kept.h \
-	src/cluster/mailgroup/resource/resource_index.c \
-	src/cluster/mailgroup/resource/resource_index.h \
-	src/cluster/mailgroup/resource/resource_personal.c \
-	src/cluster/mailgroup/resource/resource_personal.h \
-	src/cluster/mailgroup/resource/resource_read.c
-
-src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/emails/emails.h \
 	src/cluster/mailgroup/emails/emails_command.c \
 	src/cluster/mailgroup/emails/emails_command.h \
@@ -99,4 +71,30 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/emails/emails_upload.c \
 	src/cluster/mailgroup/emails/emails_verify.c \
 	src/cluster/mailgroup/emails/emails_write.c \
-	src/cluster/mailgroup/emails/emails_write.h
+	src/cluster/mailgroup/emails/emails_write.h \
+	src/cluster/mailgroup/move/mailgroup_claim.c \
+	src/cluster/mailgroup/move/mailgroup_claim.h \
+	src/cluster/mailgroup/move/mailgroup_claim_query.c \
+	src/cluster/mailgroup/move/mailgroup_export.c \
+	src/cluster/mailgroup/move/mailgroup_export.h \
+	src/cluster/mailgroup/move/mailgroup_move.h \
+	src/cluster/mailgroup/move/mailgroup_move_command.c \
+	src/cluster/mailgroup/move/mailgroup_move_row.c \
+	src/cluster/mailgroup/move/mailgroup_move_row.h \
+	src/cluster/mailgroup/move/mailgroup_move_rows.c \
+	src/cluster/mailgroup/move/mailgroup_move_step.c \
+	src/cluster/mailgroup/resource/resource.h \
+	src/cluster/mailgroup/resource/resource_apply.c \
+	src/cluster/mailgroup/resource/resource_command.c \
+	src/cluster/mailgroup/resource/resource_index.c \
+	src/cluster/mailgroup/resource/resource_index.h \
+	src/cluster/mailgroup/resource/resource_kept.c \
+	src/cluster/mailgroup/resource/resource_kept.h \
+	src/cluster/mailgroup/resource/resource_personal.c \
+	src/cluster/mailgroup/resource/resource_personal.h \
+	src/cluster/mailgroup/resource/resource_read.c \
+	src/cluster/mailgroup/schedule/duty.c \
+	src/cluster/mailgroup/schedule/duty.h \
+	src/cluster/mailgroup/schedule/schedule_apply.c \
+	src/cluster/mailgroup/schedule/schedule_command.c \
+	src/cluster/mailgroup/schedule/schedule_command.h

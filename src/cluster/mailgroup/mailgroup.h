@@ -29,7 +29,7 @@
 #include "base/slice.h"
 #include "base/uidset.h"
 #include "raft/apply/command.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /* Limits that encoders, decoders and verify share. */
 #define MAILGROUP_KEYWORDS_MAX 128          /* names of a mailbox */

@@ -9,7 +9,7 @@
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_events.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
 
 /* The group's time goes no faster by one command: a clock may be wrong. */

@@ -11,7 +11,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "base/uidset.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 #define MAILGROUP_CHUNK 4096u /* UIDs of a row */
 #define MAILGROUP_CHUNK_OCTETS (MAILGROUP_CHUNK / 8)

@@ -11,7 +11,7 @@
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_deleted.h"
 #include "cluster/mailgroup/mailgroup_events.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/mailgroup_trash.h"
 #include "cluster/mailgroup/mailgroup_usage.h"

@@ -23,7 +23,7 @@
 #include "cluster/mailgroup/mailgroup_replace.h"
 #include "cluster/mailgroup/mailgroup_stores.h"
 #include "cluster/mailgroup/mailgroup_result.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
 
 /* ---- fields that several have ---- */

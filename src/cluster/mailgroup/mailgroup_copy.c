@@ -15,7 +15,7 @@
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
 #include "raft/apply/meta.h"
 

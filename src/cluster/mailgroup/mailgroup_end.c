@@ -11,7 +11,7 @@
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_deleted.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/schedule/duty.h"
 #include "raft/apply/meta.h"

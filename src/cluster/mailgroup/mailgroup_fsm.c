@@ -13,7 +13,7 @@
 #include "base/feature/feature.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "store/body_watch.h"
+#include "store/bodies/body_watch.h"
 
 void mailgroup_touched(struct mailgroup_apply *a, uint64_t mailbox)
 {

@@ -4,7 +4,7 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 
 /* In the table TIME, beside the keys of mailgroup_row.c. */
 #define PERIOD_KEY SLICE_LIT("\3")

@@ -14,7 +14,7 @@
 #include "cluster/mailgroup/mailgroup_changes.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 
 /* ---- STATUS, SELECT ---- */
 

@@ -12,7 +12,7 @@
 
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "raft/apply/findings.h"
 
 /* Old records that one write deletes: more than it adds. */

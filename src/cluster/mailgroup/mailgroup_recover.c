@@ -14,7 +14,7 @@
  * There are as many rows as mailboxes, all in one transaction: seconds, once.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 
 /* At the end of a range half of what is left is passed by. */
 static uint64_t passed_by(uint64_t from, uint64_t end, uint64_t wanted)

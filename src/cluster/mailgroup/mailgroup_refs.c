@@ -10,10 +10,10 @@
 
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "raft/apply/findings.h"
-#include "store/body_watch.h"
-#include "store/pages/check.h"
+#include "store/bodies/body_watch.h"
+#include "store/tables/check.h"
 
 #define FILL_KEY slice_str("by_body") /* in the table TIME */
 #define REF_KEY_SIZE (SHA256_SIZE + sizeof(uint64_t) + sizeof(uint32_t))

@@ -1,8 +1,8 @@
 /*
  * References to bodies. Only rows of the table FIXED are such references, and
  * apply adds and deletes them only through this file. It reports each change to
- * the sweep (store/body_watch.h) and keeps the reference index: the table
- * BY_BODY, with one row for each row of FIXED.
+ * the sweep (store/bodies/body_watch.h) and keeps the reference index: the
+ * table BY_BODY, with one row for each row of FIXED.
  *
  * A group has no index until its first INDEX_BODIES. See docs/design/sweep.md.
  */

@@ -20,7 +20,7 @@
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
 #include "cluster/mailgroup/schedule/duty.h"
 

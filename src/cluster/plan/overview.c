@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/panic.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/plan/links/link_safety.h"
 #include "cluster/plan/plan_move.h"
 

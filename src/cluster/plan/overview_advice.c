@@ -3,7 +3,7 @@
  * about unreachable nodes and about roles (overview.h).
  */
 #include "base/feature/feature.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/plan/overview.h"
 #include "cluster/plan/plan_readers.h"
 #include "cluster/plan/plan_rules.h"

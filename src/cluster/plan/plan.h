@@ -30,7 +30,7 @@
 #include "base/attr.h"
 #include "base/slice.h"
 #include "cluster/directory/directory.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /* ---- what is known ---- */
 

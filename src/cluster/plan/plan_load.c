@@ -7,7 +7,7 @@
 
 #include "base/buf.h"
 #include "base/panic.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/upgrade.h"
 

@@ -3,7 +3,7 @@
  */
 #include "cluster/plan/trouble.h"
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "raft/apply/codec.h"
 
 #define TROUBLE_VERSION 1

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "raft/apply/codec.h"
 

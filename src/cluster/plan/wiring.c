@@ -4,7 +4,7 @@
 #include "cluster/plan/wiring.h"
 
 #include "base/panic.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/plan/plan_rules.h"
 #include "raft/apply/codec.h"
 

@@ -4,7 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/pack.h"

@@ -6,7 +6,7 @@
 
 #include <sodium.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cmd/backup/tell.h"

@@ -1,71 +1,46 @@
 # murderctl's part of backup, restore and export.
 
 src_cmd_libcmd_a_SOURCES += \
-	src/cmd/backup/archive.c \
-	src/cmd/backup/archive.h \
-	src/cmd/backup/blobs.c \
-	src/cmd/backup/blobs.h \
+	src/cmd/backup/archive.c src/cmd/backup/archive.h \
+	src/cmd/backup/blobs.c src/cmd/backup/blobs.h \
 	src/cmd/backup/blobs_write.c \
-	src/cmd/backup/check.c \
-	src/cmd/backup/check.h \
-	src/cmd/backup/cipher.c \
-	src/cmd/backup/cipher.h \
-	src/cmd/backup/dates.c \
-	src/cmd/backup/dates.h \
-	src/cmd/backup/export.c \
-	src/cmd/backup/export.h \
+	src/cmd/backup/check.c src/cmd/backup/check.h \
+	src/cmd/backup/cipher.c src/cmd/backup/cipher.h \
+	src/cmd/backup/dates.c src/cmd/backup/dates.h \
+	src/cmd/backup/export.c src/cmd/backup/export.h \
 	src/cmd/backup/export_maildir.c \
 	src/cmd/backup/export_mbox.c \
-	src/cmd/backup/files.c \
-	src/cmd/backup/files.h \
+	src/cmd/backup/files.c src/cmd/backup/files.h \
+	src/cmd/backup/heal.c src/cmd/backup/heal.h \
 	src/cmd/backup/inspect.c \
-	src/cmd/backup/json_split.c \
-	src/cmd/backup/json_split.h \
-	src/cmd/backup/lanes.c \
-	src/cmd/backup/lanes.h \
-	src/cmd/backup/lookup.c \
-	src/cmd/backup/lookup.h \
-	src/cmd/backup/moment.c \
-	src/cmd/backup/moment.h \
-	src/cmd/backup/owner.c \
-	src/cmd/backup/owner.h \
-	src/cmd/backup/pack_index.c \
-	src/cmd/backup/pack_index.h \
-	src/cmd/backup/pages.c \
-	src/cmd/backup/pages.h \
+	src/cmd/backup/json_split.c src/cmd/backup/json_split.h \
+	src/cmd/backup/lanes.c src/cmd/backup/lanes.h \
+	src/cmd/backup/lookup.c src/cmd/backup/lookup.h \
+	src/cmd/backup/moment.c src/cmd/backup/moment.h \
+	src/cmd/backup/owner.c src/cmd/backup/owner.h \
+	src/cmd/backup/pack_index.c src/cmd/backup/pack_index.h \
+	src/cmd/backup/pages.c src/cmd/backup/pages.h \
 	src/cmd/backup/prune.c \
-	src/cmd/backup/requests.c \
-	src/cmd/backup/requests.h \
-	src/cmd/backup/restore.c \
-	src/cmd/backup/restore.h \
-	src/cmd/backup/heal.c \
-	src/cmd/backup/heal.h \
-	src/cmd/backup/repair.c \
-	src/cmd/backup/restore_bodies.c \
-	src/cmd/backup/restore_bodies.h \
-	src/cmd/backup/restore_account.c \
-	src/cmd/backup/restore_mailbox.c \
-	src/cmd/backup/restore_people.c \
-	src/cmd/backup/restore_renamed.c \
-	src/cmd/backup/restore_rosters.c \
-	src/cmd/backup/restore_target.c \
-	src/cmd/backup/restore_twins.c \
-	src/cmd/backup/spill.c \
-	src/cmd/backup/spill.h \
-	src/cmd/backup/stored.c \
-	src/cmd/backup/stored.h \
-	src/cmd/backup/take.c \
-	src/cmd/backup/take.h \
-	src/cmd/backup/take_ahead.c \
-	src/cmd/backup/take_ahead.h \
-	src/cmd/backup/take_cut.c \
-	src/cmd/backup/take_cut.h \
-	src/cmd/backup/take_departures.c \
-	src/cmd/backup/take_departures.h \
-	src/cmd/backup/take_listing.c \
-	src/cmd/backup/take_listing.h \
-	src/cmd/backup/take_mail.c \
-	src/cmd/backup/tell.c \
-	src/cmd/backup/tell.h \
-	src/cmd/backup/tree_list.c \
-	src/cmd/backup/tree_list.h
+	src/cmd/backup/requests.c src/cmd/backup/requests.h \
+	src/cmd/backup/spill.c src/cmd/backup/spill.h \
+	src/cmd/backup/stored.c src/cmd/backup/stored.h \
+	src/cmd/backup/tell.c src/cmd/backup/tell.h \
+	src/cmd/backup/tree_list.c src/cmd/backup/tree_list.h \
+	src/cmd/backup/restore/repair.c \
+	src/cmd/backup/restore/restore.c src/cmd/backup/restore/restore.h \
+	src/cmd/backup/restore/restore_account.c \
+	src/cmd/backup/restore/restore_bodies.c \
+	src/cmd/backup/restore/restore_bodies.h \
+	src/cmd/backup/restore/restore_mailbox.c \
+	src/cmd/backup/restore/restore_people.c \
+	src/cmd/backup/restore/restore_renamed.c \
+	src/cmd/backup/restore/restore_rosters.c \
+	src/cmd/backup/restore/restore_target.c \
+	src/cmd/backup/restore/restore_twins.c \
+	src/cmd/backup/take/take.c src/cmd/backup/take/take.h \
+	src/cmd/backup/take/take_ahead.c src/cmd/backup/take/take_ahead.h \
+	src/cmd/backup/take/take_cut.c src/cmd/backup/take/take_cut.h \
+	src/cmd/backup/take/take_departures.c \
+	src/cmd/backup/take/take_departures.h \
+	src/cmd/backup/take/take_listing.c src/cmd/backup/take/take_listing.h \
+	src/cmd/backup/take/take_mail.c

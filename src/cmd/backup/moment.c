@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "base/mem.h"
-#include "base/units.h"
+#include "base/text/units.h"
 
 #define NAME_FORMAT "%Y%m%dT%H%M%S"
 #define TEXT_MAX 64

@@ -3,7 +3,7 @@
  */
 #include "cmd/backup/pages.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 
 #define ROW_FIELDS 5

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "cmd/backup/check.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/heal.h"

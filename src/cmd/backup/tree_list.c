@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"

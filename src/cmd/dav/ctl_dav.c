@@ -4,9 +4,9 @@
  */
 #include "cmd/dav/ctl_dav.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/digest.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "cmd/backup/tell.h"
 #include "dav/properties.h"
 #include "dav/xml_write.h"

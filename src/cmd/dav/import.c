@@ -13,8 +13,8 @@
 #include "base/mem.h"
 #include "cmd/backup/tell.h"
 #include "cmd/confirm/ctl_confirm.h"
-#include "cmd/import_plan.h"
-#include "cmd/import_unpack.h"
+#include "cmd/import/import_plan.h"
+#include "cmd/import/import_unpack.h"
 #include "vobject/file.h"
 
 void import_note(struct import *import, const struct source_file *file,

@@ -9,7 +9,7 @@
 
 #include "base/slice_set.h"
 #include "cmd/dav/ctl_dav.h"
-#include "cmd/import_source.h"
+#include "cmd/import/import_source.h"
 #include "server/admin/dav/batch.h"
 
 struct import_object {

@@ -3,7 +3,7 @@
  */
 #include "cmd/dav/import.h"
 #include "cmd/dav/layout.h"
-#include "cmd/import_plan.h"
+#include "cmd/import/import_plan.h"
 #include "dav/properties.h"
 #include "dav/xml_write.h"
 #include "vobject/file.h"

@@ -6,7 +6,7 @@
 #include "cmd/dav/layout.h"
 
 #include "base/digest.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "vobject/file.h"
 
 #define METADATA_MAX 65536 /* bytes that are read of such a file */

@@ -5,7 +5,7 @@
 #define CMD_DAV_LAYOUT_H
 
 #include "cmd/dav/ctl_dav.h"
-#include "cmd/import_source.h"
+#include "cmd/import/import_source.h"
 
 /*
  * Sets "name" in `args`, and "title" and "color" if the files have them.

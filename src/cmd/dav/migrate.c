@@ -4,10 +4,10 @@
  */
 #include "cmd/dav/migrate.h"
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cmd/backup/tell.h"
 #include "cmd/ctl_printable.h"
-#include "cmd/import_plan.h"
+#include "cmd/import/import_plan.h"
 #include "cmd/migrate/passwords.h"
 #include "cmd/migrate/summary.h"
 

@@ -5,7 +5,7 @@
  */
 #include "base/digest.h"
 #include "base/pack.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cmd/dav/migrate.h"
 #include "server/admin/dav/batch.h"
 #include "vobject/accept.h"

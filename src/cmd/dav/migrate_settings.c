@@ -2,7 +2,7 @@
  * Reads a collection's properties and shares from the old server, in the form
  * in which they are stored here.
  */
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "cmd/dav/migrate.h"
 #include "dav/properties.h"
 #include "dav/xml_write.h"

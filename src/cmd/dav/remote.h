@@ -6,7 +6,7 @@
 #define CMD_DAV_REMOTE_H
 
 #include "dav/multistatus.h"
-#include "io/http_client.h"
+#include "io/net/http_client.h"
 
 #define REMOTE_CONNECTIONS 4
 #define REMOTE_GETS_MAX 16 /* of one call */

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "cmd/backup/export.h"
 #include "cmd/backup/files.h"
 #include "cmd/ctl_printable.h"

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_time.h"
 

@@ -6,7 +6,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "cmd/import_plan.h"
+#include "cmd/import/import_plan.h"
 
 static bool is_behind_link(const struct source_file *file)
 {

@@ -7,7 +7,7 @@
 
 #include "auth/hash.h"
 #include "base/digest.h"
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cmd/ctl.h"
 #include "formats/user_file.h"
 

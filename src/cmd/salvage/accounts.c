@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cluster/directory/names.h"
+#include "cluster/directory/mailboxes/names.h"
 #include "cmd/backup/files.h"
 #include "cmd/salvage/salvage.h"
 #include "server/backup/records.h"

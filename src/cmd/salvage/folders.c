@@ -13,8 +13,8 @@
 #include <inttypes.h>
 
 #include "cluster/directory/directory.h"
-#include "cluster/directory/names.h"
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/mailboxes/names.h"
+#include "cluster/directory/mailboxes/namespace.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"

@@ -1,7 +1,8 @@
-# murderctl salvage: mail from the files of a stopped node.
+# Work on the files of a stopped node: salvage, and detaching a copy.
 
 src_cmd_libcmd_a_SOURCES += \
 	src/cmd/salvage/accounts.c \
+	src/cmd/salvage/ctl_copy.c \
 	src/cmd/salvage/folders.c \
 	src/cmd/salvage/import_salvaged.c \
 	src/cmd/salvage/lost_bodies.c \

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 
 #include "cmd/backup/files.h"
-#include "cmd/backup/restore_bodies.h"
+#include "cmd/backup/restore/restore_bodies.h"
 #include "cmd/salvage/salvage.h"
 #include "mail/strip.h"
 

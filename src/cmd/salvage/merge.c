@@ -7,8 +7,8 @@
  */
 #include "cmd/salvage/merge.h"
 
-#include "cluster/directory/names.h"
-#include "cluster/directory/rights.h"
+#include "cluster/directory/mailboxes/names.h"
+#include "cluster/directory/mailboxes/rights.h"
 #include "cmd/backup/requests.h"
 #include "cmd/salvage/salvage.h"
 

@@ -15,8 +15,8 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/names.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/mailboxes/names.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/mailgroup_salvage.h"
 #include "cmd/backup/export.h"
@@ -28,7 +28,7 @@
 #include "raft/apply/meta.h"
 #include "raft/apply/tables.h"
 #include "raft/replica/divergence/divergence.h"
-#include "store/pages/check.h"
+#include "store/tables/check.h"
 
 struct replica_files {
 	const char *path;

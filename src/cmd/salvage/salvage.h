@@ -6,7 +6,7 @@
 
 #include "cmd/backup/tell.h"
 #include "cmd/salvage/segments.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /* Lists the accounts of an export; see accounts.c. */
 #define SALVAGE_ACCOUNTS "accounts.json"

@@ -11,10 +11,10 @@
 #include "cmd/backup/tell.h"
 #include "io/disk.h"
 #include "node/core/body_volume.h"
-#include "store/body_index.h"
-#include "store/body_segment.h"
-#include "store/body_stream.h"
-#include "store/segments/segment_tree.h"
+#include "store/bodies/body_index.h"
+#include "store/bodies/body_segment.h"
+#include "store/bodies/body_stream.h"
+#include "store/bodies/segment_tree.h"
 
 struct found {
 	struct sha256 hash; /* first, for compare */

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "base/unicode.h"
+#include "base/text/base64.h"
+#include "base/text/unicode.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
 #include "mail/strip.h"

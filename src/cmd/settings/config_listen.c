@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 
 #define MODE_MAX 0777u
 #define ENTRY_MAX (1u << 20) /* bytes of a user's or a group's entry */

@@ -9,7 +9,7 @@
 
 #include "base/buf.h"
 #include "base/slice.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 /*
  * Takes the options off the end of `text`, and returns those of enum

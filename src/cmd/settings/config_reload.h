@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "cmd/settings/confinement.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 #include "server/runtime/reloader.h"
 
 /* Fills initialised settings and completes them. Errors as config_file_read. */

@@ -29,8 +29,9 @@ void config_text_rewrite(struct slice text, struct buf *out,
 			 struct config_hint *hint_r);
 
 /*
- * Appends a size or duration with its unit as base/units.h reads it: "100 MB"
- * becomes "100M", "30 mins" becomes "30m". Other text is appended unchanged.
+ * Appends a size or duration with its unit as base/text/units.h reads it:
+ * "100 MB" becomes "100M", "30 mins" becomes "30m". Other text is appended
+ * unchanged.
  */
 void config_text_unit(struct slice text, bool size, struct buf *out);
 

@@ -10,12 +10,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/printable.h"
-#include "base/units.h"
+#include "base/text/printable.h"
+#include "base/text/units.h"
 #include "cmd/settings/config_text.h"
 #include "cmd/settings/config_listen.h"
-#include "io/network.h"
-#include "io/tls.h"
+#include "io/net/network.h"
+#include "io/tls/tls.h"
 
 void config_problem(const struct config_reader *reader,
 		    const config_setting_t *at, const char *fmt, ...)

@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "server/settings/config_schema.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 #define CONFIG_SHOWN_MAX 100u /* bytes of a line in a message */
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "io/addr.h"
+#include "io/net/addr.h"
 #include "io/confine/confine.h"
 #include "io/disk.h"
 #include "node/core/identity.h"

@@ -5,7 +5,7 @@
 #define CMD_CONFINEMENT_H
 
 #include "base/buf.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 /* Zeroed: the process is not confined. */
 struct confinement {

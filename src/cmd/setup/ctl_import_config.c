@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cmd/config.h"
 
 #define RESULT_NAME "murderd.conf"

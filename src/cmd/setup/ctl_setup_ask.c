@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/printable.h"
-#include "io/network.h"
+#include "base/text/printable.h"
+#include "io/net/network.h"
 #include "setup/conf.h"
 
 #define ANSWER_MAX 4096 /* bytes */

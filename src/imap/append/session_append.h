@@ -5,7 +5,7 @@
 #ifndef IMAP_APPEND_SESSION_APPEND_H
 #define IMAP_APPEND_SESSION_APPEND_H
 
-#include "imap/session_internal.h"
+#include "imap/session/session_internal.h"
 #include "mail/header.h"
 #include "mail/strip.h"
 

@@ -3,7 +3,7 @@
  */
 #include "imap/append/url.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "imap/grammar.h"
 
 static int hex_value(uint8_t byte)

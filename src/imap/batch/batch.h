@@ -11,7 +11,7 @@
 #ifndef IMAP_BATCH_BATCH_H
 #define IMAP_BATCH_BATCH_H
 
-#include "imap/session_fetch.h"
+#include "imap/session/session_fetch.h"
 
 #define BATCH_COMMANDS_MAX 128
 #define BATCH_INPUT_MAX ((size_t)64 * 1024)

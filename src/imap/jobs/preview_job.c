@@ -5,7 +5,7 @@
 #include "imap/jobs/preview_job.h"
 
 #include "base/pack.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 void imap_preview_add_excerpt(const struct mime_part *part, struct slice bytes,
 			      struct buf *out)

@@ -2,7 +2,7 @@
  * GETMETADATA and SETMETADATA (RFC 5464), with /private/specialuse (RFC 6154
  * section 4). The port returns all entries of a mailbox; they are chosen here.
  */
-#include "imap/session_internal.h"
+#include "imap/session/session_internal.h"
 
 /* ---- the METADATA response ---- */
 

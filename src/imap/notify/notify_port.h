@@ -8,7 +8,7 @@
 #ifndef IMAP_NOTIFY_PORT_H
 #define IMAP_NOTIFY_PORT_H
 
-#include "imap/port.h"
+#include "imap/session/port.h"
 
 /*
  * With `command`, a NOTIFY SET: starts to watch, in place of what was watched

@@ -4,9 +4,9 @@
  */
 #include <stdlib.h>
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "imap/notify/tracker.h"
-#include "imap/session.h"
+#include "imap/session/session.h"
 
 struct report {
 	struct notify_tracker *tracker;

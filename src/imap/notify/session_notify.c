@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "imap/notify/request.h"
 #include "imap/batch/batch.h"
-#include "imap/session_internal.h"
+#include "imap/session/session_internal.h"
 
 /* Between two reports of a busy mailbox, so that the client's input is read. */
 #define REPORT_GAP_MS 20

@@ -1,6 +1,6 @@
 /*
  * Requests about mailboxes, and their answers. server/mailbox/ carries them out
- * for an IMAP session (imap/port.h) or for any other protocol.
+ * for an IMAP session (imap/session/port.h) or for any other protocol.
  *
  * Rules for all asks:
  *   - Storage is the session's; it lives until the answer. What the answer
@@ -30,7 +30,7 @@
 #include "base/slice.h"
 #include "base/uidset.h"
 #include "imap/command.h"
-#include "imap/view.h"
+#include "imap/session/view.h"
 #include "imap/words.h"
 
 struct imap_search; /* imap/search.h */
@@ -176,7 +176,7 @@ struct imap_list_entry {
 	bool has_children; /* visible ones */
 	bool no_inferiors; /* may not have children */
 	bool subscribed;
-	bool foreign;            /* on another server (imap/pass.h) */
+	bool foreign;            /* on another server (imap/session/pass.h) */
 	bool shared_with_others; /* RFC 5258 does not need it; for clients'
 				    icons */
 	uint32_t special_use;    /* enum imap_special_use */

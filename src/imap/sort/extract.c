@@ -5,7 +5,7 @@
 #include "imap/sort/extract.h"
 
 #include "base/pack.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "imap/sort/fields.h"
 #include "mail/date.h"
 #include "mail/inspect.h"

@@ -3,8 +3,8 @@
  */
 #include "imap/sort/mailbox_filter.h"
 
-#include "base/unicode.h"
-#include "imap/session.h"
+#include "base/text/unicode.h"
+#include "imap/session/session.h"
 
 static const char *const kind_names[] = {
 	[IMAP_FILTER_SELECTED] = "selected",

@@ -7,7 +7,7 @@
 #define IMAP_SORT_RESULT_WRITER_H
 
 #include "imap/sort/order.h"
-#include "imap/view.h"
+#include "imap/session/view.h"
 #include "imap/writer.h"
 
 /* Messages in an order. */

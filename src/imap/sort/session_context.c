@@ -12,7 +12,7 @@
  */
 #include "base/mem.h"
 #include "imap/grammar.h"
-#include "imap/session_internal.h"
+#include "imap/session/session_internal.h"
 #include "imap/sort/result_writer.h"
 #include "imap/sort/search_limits.h"
 

@@ -5,7 +5,7 @@
  * sandbox makes the preview, and those of later rows that were read with it.
  */
 #include "imap/jobs/preview_job.h"
-#include "imap/session_fetch.h"
+#include "imap/session/session_fetch.h"
 
 #define BATCH_MAX IMAP_READ_PIECES_MAX
 /* Bytes of the later rows' structures that are decoded for one batch. */

@@ -9,7 +9,7 @@
  */
 #include <stdlib.h>
 
-#include "imap/session_internal.h"
+#include "imap/session/session_internal.h"
 #include "imap/sort/mailbox_filter.h"
 #include "imap/sort/search_limits.h"
 

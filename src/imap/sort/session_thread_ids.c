@@ -9,7 +9,7 @@
 #include "base/compare.h"
 #include "imap/object_id.h"
 #include "imap/search_program.h"
-#include "imap/session_fetch.h"
+#include "imap/session/session_fetch.h"
 
 /* ---- FETCH ---- */
 

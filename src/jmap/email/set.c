@@ -2,7 +2,7 @@
  * Where the messages of Email/set, Email/import and Email/copy come from
  * (RFC 8621 sections 4.6 to 4.8).
  */
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "jmap/blob.h"
 #include "jmap/email/edit.h"
 #include "jmap/message/dates.h"

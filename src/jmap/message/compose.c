@@ -3,7 +3,7 @@
  */
 #include "jmap/message/compose.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "jmap/message/dates.h"
 #include "mail/header.h"
 #include "mail/lex.h"

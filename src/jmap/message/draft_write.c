@@ -1,9 +1,9 @@
 /*
  * Writes a checked draft: chooses the transfer encodings and the boundaries.
  */
-#include "base/base64.h"
-#include "base/base64_lines.h"
-#include "base/unicode.h"
+#include "base/text/base64.h"
+#include "base/text/base64_lines.h"
+#include "base/text/unicode.h"
 #include "jmap/message/compose.h"
 #include "jmap/message/draft_parts.h"
 #include "mail/date.h"

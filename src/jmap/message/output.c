@@ -4,7 +4,7 @@
 #include "jmap/message/output.h"
 
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 #define REPLACEMENT 0xfffd
 

@@ -4,7 +4,7 @@
  */
 #include "jmap/message/snippet.h"
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "jmap/message/output.h"
 #include "mail/preview.h"

@@ -3,7 +3,7 @@
  */
 #include "jmap/push/record.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "jmap/message/dates.h"
 
 json_t *jmap_push_record(struct slice name, struct slice value)

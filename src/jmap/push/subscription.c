@@ -4,7 +4,7 @@
  */
 #include <inttypes.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "jmap/message/dates.h"
 #include "jmap/push/record.h"
 #include "jmap/push/url.h"

@@ -1,7 +1,7 @@
 /*
  * The filter and the sort of a query (query.h).
  */
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "jmap/request.h"
 #include "jmap/standard/query.h"
 #include "mail/match.h"

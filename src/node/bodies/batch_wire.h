@@ -15,7 +15,7 @@
 #define NODE_BATCH_WIRE_H
 
 #include "base/pack.h"
-#include "store/pages/body_bulk.h"
+#include "store/bodies/body_bulk.h"
 
 #define BATCH_VERSION 1
 #define BATCH_HASHES_MAX 1024

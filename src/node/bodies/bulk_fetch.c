@@ -16,7 +16,7 @@
 #include "base/mem.h"
 #include "node/bodies/arrivals.h"
 #include "node/bodies/batch_request.h"
-#include "store/pages/sorter.h"
+#include "store/bodies/sorter.h"
 
 #define LANES 32
 #define TURN_LANES 8

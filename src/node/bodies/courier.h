@@ -32,7 +32,7 @@
 #include "peer/mux.h"
 #include "raft/apply/command.h"
 #include "node/bodies/courier_wire.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 
 struct courier;
 

@@ -19,7 +19,7 @@
 #include "base/digest.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 
 /* Hashes of one HAVE: as many as one command names. */
 #define COURIER_HASHES_MAX 1000

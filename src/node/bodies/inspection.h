@@ -6,7 +6,7 @@
 #define NODE_BODIES_INSPECTION_H
 
 #include "mail/inspect.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 
 /* CPU time for each byte, besides SANDBOX_CPU_MS. */
 #define INSPECTION_NS_PER_BYTE 500

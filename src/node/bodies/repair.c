@@ -10,7 +10,7 @@
  */
 #include "node/bodies/repair.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"

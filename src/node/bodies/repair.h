@@ -23,7 +23,7 @@
 #include "base/timer.h"
 #include "raft/apply/missing.h"
 #include "node/bodies/courier.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 
 /* Fetches: they share their syncs, and leave most of the courier to clients. */
 #define REPAIR_AT_ONCE 16

@@ -5,8 +5,8 @@
 #include "node/bodies/scrub_order.h"
 
 #include "base/mem.h"
-#include "store/pages/body_bulk.h"
-#include "store/pages/sorter.h"
+#include "store/bodies/body_bulk.h"
+#include "store/bodies/sorter.h"
 
 /* The first two fields are big-endian. */
 struct scrub_record {

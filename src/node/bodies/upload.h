@@ -25,7 +25,7 @@
 #include "base/slice.h"
 #include "raft/apply/command.h"
 #include "node/bodies/courier.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 
 struct upload;
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "cluster/plan/welcome.h"
 #include "io/disk.h"
 #include "node/core/small_file.h"

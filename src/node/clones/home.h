@@ -10,8 +10,8 @@
 
 #include <limits.h>
 
-#include "io/machine/machine.h"
-#include "node/core/settings.h"
+#include "io/machine.h"
+#include "node/settings/settings.h"
 #include "node/mesh/peers.h"
 
 struct home {

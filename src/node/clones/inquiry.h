@@ -11,7 +11,7 @@
 #define NODE_CLONES_INQUIRY_H
 
 #include "cluster/plan/welcome.h"
-#include "io/stream.h"
+#include "io/net/stream.h"
 #include "node/clones/wire.h"
 #include "peer/link.h"
 

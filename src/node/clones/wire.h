@@ -6,7 +6,7 @@
 #define NODE_CLONES_WIRE_H
 
 #include "base/buf.h"
-#include "io/addr.h"
+#include "io/net/addr.h"
 #include "peer/frame.h"
 
 /* In the ASK of a JOIN link: "does another process run as this node?" */

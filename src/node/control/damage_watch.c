@@ -16,8 +16,8 @@
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "raft/replica/replica_import.h"
-#include "store/pages/check.h"
-#include "store/pages/index_rebuild.h"
+#include "store/tables/check.h"
+#include "store/bodies/index_rebuild.h"
 
 #define WATCH_MS 500
 #define INDEX_RETRY_MS 60000

@@ -11,7 +11,7 @@
 #include "raft/replica/replica.h"
 #include "raft/replica/replica_import.h"
 #include "node/control/import_wire.h"
-#include "store/copy.h"
+#include "store/tables/copy.h"
 
 #define READ_MAX (128u * 1024) /* octets at a time */
 

@@ -12,7 +12,7 @@
 #include "node/control/reports.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
-#include "node/jobs/body_audit.h"
+#include "node/jobs/upkeep/body_audit.h"
 
 #define MESSAGE_SIZE 12
 #define REPLY_SIZE (sizeof(uint32_t) + MESSAGE_SIZE) /* with its sender */

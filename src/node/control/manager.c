@@ -17,7 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/owned/password_index.h"
+#include "cluster/directory/accounts/password_index.h"
 #include "cluster/plan/order.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/report.h"

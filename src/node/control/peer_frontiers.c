@@ -8,7 +8,7 @@
 #include "node/control/reports.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
-#include "node/jobs/group_audit.h"
+#include "node/jobs/upkeep/group_audit.h"
 
 /* The last report of a former witness may be from before it released bodies. */
 static void add_group(const struct node_group *group, struct report *reply)

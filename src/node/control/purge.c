@@ -15,13 +15,13 @@
 #include "base/mem.h"
 #include "cluster/plan/balance/placement_settings.h"
 #include "io/disk.h"
-#include "node/core/new_defaults.h"
+#include "node/settings/new_defaults.h"
 #include "node/core/node_read.h"
 #include "node/core/quarantine.h"
-#include "node/jobs/upkeep.h"
+#include "node/jobs/upkeep/upkeep.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/replica_discard.h"
-#include "store/pages/flag_file.h"
+#include "store/flag_file.h"
 
 /* For commands that began to read the replica before it left. */
 #define GRACE_MS (600ull * 1000)

@@ -18,7 +18,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "raft/replica/compat.h"
+#include "raft/replica/libraft/compat.h"
 
 struct node;
 struct recover;

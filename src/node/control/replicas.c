@@ -21,7 +21,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/closed/vacant_group.h"
+#include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/directory.h"
 #include "node/core/body_volume.h"
 #include "node/core/keeper.h"
@@ -29,7 +29,7 @@
 #include "node/core/remotes.h"
 #include "node/control/reports.h"
 #include "node/control/retire.h"
-#include "node/jobs/upkeep.h"
+#include "node/jobs/upkeep/upkeep.h"
 
 /* Free bytes without which no replica is added. */
 #define REPLICAS_ROOM_MIN ((uint64_t)1024 * 1024)

@@ -30,7 +30,7 @@
 #include "raft/replica/replica_import.h"
 #include "node/core/node_peers.h"
 #include "node/control/manager.h"
-#include "node/jobs/body_audit.h"
+#include "node/jobs/upkeep/body_audit.h"
 #include "node/control/topology.h"
 
 /* A leader that said nothing for so long is not known to lead. */

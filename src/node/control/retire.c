@@ -16,10 +16,10 @@
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/quarantine.h"
-#include "store/pages/flag_file.h"
+#include "store/flag_file.h"
 #include "node/core/room.h"
 #include "node/core/restart/shown.h"
-#include "node/jobs/upkeep.h"
+#include "node/jobs/upkeep/upkeep.h"
 
 struct retire {
 	struct node *node;

@@ -24,7 +24,7 @@
 #include "raft/apply/scrub.h"
 #include "node/core/node.h"
 #include "node/control/reports.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 
 #define LOOK_MS 5000
 #define PROGRESS_MS 60000

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cluster/directory/closed/vacant_group.h"
+#include "cluster/directory/members/vacant_group.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "node/control/reports.h"

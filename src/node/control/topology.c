@@ -16,14 +16,14 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/plan/wiring.h"
 #include "node/control/reports.h"
 #include "node/core/node.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
 #include "node/core/roster.h"
-#include "node/jobs/upkeep.h"
+#include "node/jobs/upkeep/upkeep.h"
 
 _Static_assert(WIRING_LINKS_MAX == PEERS_MAX, "each peer has a route");
 

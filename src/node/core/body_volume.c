@@ -15,7 +15,7 @@
 #include "node/core/small_file.h"
 #include "raft/wal/wal.h"
 #include "store/reserve.h"
-#include "store/segments/segment_tree.h"
+#include "store/bodies/segment_tree.h"
 
 #define DEFAULT_NAME "bodies"
 #define OWNER_NAME "owner"

@@ -16,7 +16,7 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/file_time.h"
-#include "node/core/expire_settings.h"
+#include "node/settings/expire_settings.h"
 #include "node/core/node_peers.h"
 #include "node/core/small_file.h"
 

@@ -6,6 +6,7 @@
 #include "base/fault.h"
 #include "cluster/directory/directory.h"
 #include "node/core/remotes.h"
+#include "node/settings/new_folders.h"
 
 struct node_group *node_group_find(const struct node *node, uint32_t number)
 {
@@ -83,4 +84,9 @@ void node_join(struct node *node, struct slice address, struct slice token,
 void node_stop(struct node *node)
 {
 	node->hooks->stop(node);
+}
+
+struct default_folders node_new_folders(const struct node *node)
+{
+	return new_folders(node->settings, node_feature_level(node));
 }

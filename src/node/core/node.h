@@ -32,8 +32,8 @@
 #include "node/core/keeper.h"
 #include "node/mesh/peers.h"
 #include "node/core/presence.h"
-#include "node/core/settings.h"
-#include "store/body.h"
+#include "node/settings/settings.h"
+#include "store/bodies/body.h"
 
 #define NODE_ID_MAX 65536 /* DIRECTORY_NODES_MAX */
 
@@ -106,6 +106,7 @@ struct node_budget {
 	unsigned read_threads; /* for bodies that are not in the page cache */
 };
 
+struct default_folders;
 struct init_op;
 struct join_op;
 struct peer_bulk;
@@ -263,6 +264,9 @@ static inline bool node_has(const struct node *node, enum feature feature)
 {
 	return level_has(node_feature_level(node), feature);
 }
+
+/* new_folders, by the settings and the level of this node. Any thread. */
+struct default_folders node_new_folders(const struct node *node);
 
 /* What this program can. Tests claim that it were a later one. */
 uint32_t own_feature_level(void);

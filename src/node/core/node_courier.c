@@ -11,7 +11,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/health/disk_health.h"

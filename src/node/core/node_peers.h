@@ -7,7 +7,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "io/listener.h"
+#include "io/net/listener.h"
 #include "node/core/node.h"
 
 /*

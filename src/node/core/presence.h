@@ -18,7 +18,7 @@
 #include <stdbool.h>
 
 #include "base/timer.h"
-#include "raft/replica/reader.h"
+#include "raft/replica/requests/reader.h"
 
 struct node_group;
 

@@ -14,7 +14,7 @@
 #include "node/core/restart/removed.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/replica_discard.h"
-#include "store/pages/flag_file.h"
+#include "store/flag_file.h"
 
 #define LIST_EVERY_MS 1000
 

@@ -15,7 +15,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "node/core/cluster_clock.h"
-#include "raft/replica/remote.h"
+#include "raft/replica/requests/remote.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"

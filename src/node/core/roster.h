@@ -19,7 +19,7 @@
 #include "base/digest.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 struct node;
 struct roster;

@@ -5,7 +5,7 @@
 
 #include "base/panic.h"
 #include "node/core/remotes.h"
-#include "raft/replica/remote.h"
+#include "raft/replica/requests/remote.h"
 
 static void finish(struct usage_read *read, enum err err)
 {

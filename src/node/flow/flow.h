@@ -12,8 +12,8 @@
 #define NODE_FLOW_FLOW_H
 
 #include "base/timer.h"
-#include "raft/replica/proposer.h"
-#include "raft/replica/reader.h"
+#include "raft/replica/requests/proposer.h"
+#include "raft/replica/requests/reader.h"
 
 #define FLOW_STEPS_MAX 32 /* in one table */
 #define FLOW_DEPTH_MAX 4  /* tables within each other: flow_call */

@@ -20,10 +20,10 @@
 #define NODE_ADOPT_H
 
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/migration.h"
-#include "cluster/directory/old_copy/old_copy.h"
+#include "cluster/directory/migration/migration.h"
+#include "cluster/directory/migration/old_copy.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
-#include "raft/replica/proposer.h"
+#include "raft/replica/requests/proposer.h"
 
 struct node;
 struct adopt_op;

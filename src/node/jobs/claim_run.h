@@ -16,7 +16,7 @@
 #define SERVER_CLAIM_RUN_H
 
 #include "base/arena.h"
-#include "cluster/mailgroup/mailgroup_claim.h"
+#include "cluster/mailgroup/move/mailgroup_claim.h"
 #include "raft/replica/replica.h"
 #include "node/bodies/courier.h"
 

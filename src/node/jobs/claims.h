@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /* A claim that is open for so long is shown by `status`. */
 #define CLAIMS_LONG_MS 60000

@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "node/core/node.h"
 #include "raft/replica/replica_checkpoint.h"
-#include "store/compaction.h"
+#include "store/tables/compaction.h"
 
 /* An old file that snapshots use for longer is closed by a later pass. */
 #define WAIT_STEP_MS 20

@@ -1,6 +1,7 @@
 /*
  * Compacts the node's LMDB files, one at a time: the directory, the mail groups
- * and the body index (store/compaction.h). All calls are on the main loop.
+ * and the body index (store/tables/compaction.h). All calls are on the main
+ * loop.
  */
 #ifndef NODE_JOBS_COMPACTOR_H
 #define NODE_JOBS_COMPACTOR_H

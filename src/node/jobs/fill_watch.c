@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/directory/closed/closed_group.h"
+#include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/directory_command.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"

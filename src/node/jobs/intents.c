@@ -14,18 +14,18 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
-#include "node/core/bounds/account_bounds.h"
+#include "node/core/account_bounds.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/share_seen.h"
 #include "node/core/trust/trust.h"
 #include "raft/apply/slots.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "node/jobs/stalled_removals.h"
 
 #define INTENTS_RETRY_MS 5000   /* the next round, after a refusal */

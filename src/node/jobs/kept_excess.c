@@ -9,10 +9,10 @@
 #include "base/compare.h"
 #include "base/log.h"
 #include "cluster/directory/undo/undo.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "io/disk.h"
 #include "node/core/body_volume.h"
-#include "node/core/bounds/account_bounds.h"
+#include "node/core/account_bounds.h"
 #include "node/core/node_read.h"
 
 #define MESSAGE_ROW_BYTES 1024 /* of the map, roughly */

@@ -7,35 +7,32 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/claims.c src/node/jobs/claims.h \
 	src/node/jobs/compactor.c src/node/jobs/compactor.h \
 	src/node/jobs/copies.c src/node/jobs/copies.h \
-	src/node/jobs/expiry.c \
-	src/node/jobs/expiry.h \
-	src/node/jobs/fill_watch.c \
-	src/node/jobs/fill_watch.h \
+	src/node/jobs/expiry.c src/node/jobs/expiry.h \
+	src/node/jobs/fill_watch.c src/node/jobs/fill_watch.h \
 	src/node/jobs/holds.c src/node/jobs/holds.h \
-	src/node/jobs/kept_excess.c \
-	src/node/jobs/kept_excess.h \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
-	src/node/jobs/stalled_removals.c src/node/jobs/stalled_removals.h \
-	src/node/jobs/audit_file.c src/node/jobs/audit_file.h \
-	src/node/jobs/body_audit.c src/node/jobs/body_audit.h \
-	src/node/jobs/group_audit.c src/node/jobs/group_audit.h \
-	src/node/jobs/marks.c src/node/jobs/marks.h \
-	src/node/jobs/read_check.c src/node/jobs/read_check.h \
+	src/node/jobs/kept_excess.c src/node/jobs/kept_excess.h \
 	src/node/jobs/ref_indexer.c src/node/jobs/ref_indexer.h \
-	src/node/jobs/row_walk.c src/node/jobs/row_walk.h \
 	src/node/jobs/save.c src/node/jobs/save.h \
 	src/node/jobs/shortage.c src/node/jobs/shortage.h \
-	src/node/jobs/sweeper.c src/node/jobs/sweeper.h \
-	src/node/jobs/unnamed.c src/node/jobs/unnamed.h \
-	src/node/jobs/quarantine_bodies.c \
-	src/node/jobs/quarantine_bodies.h \
-	src/node/jobs/upkeep.c src/node/jobs/upkeep.h \
-	src/node/jobs/user_move_emails.c \
-	src/node/jobs/user_move_emails.h \
-	src/node/jobs/user_move_end.c \
-	src/node/jobs/user_move_run.c \
-	src/node/jobs/user_move_run.h \
-	src/node/jobs/user_move_runner.h \
-	src/node/jobs/user_moves.c \
-	src/node/jobs/user_moves.h \
-	src/node/jobs/witness.c src/node/jobs/witness.h
+	src/node/jobs/stalled_removals.c src/node/jobs/stalled_removals.h \
+	src/node/jobs/witness.c src/node/jobs/witness.h \
+	src/node/jobs/upkeep/audit_file.c src/node/jobs/upkeep/audit_file.h \
+	src/node/jobs/upkeep/body_audit.c src/node/jobs/upkeep/body_audit.h \
+	src/node/jobs/upkeep/group_audit.c src/node/jobs/upkeep/group_audit.h \
+	src/node/jobs/upkeep/marks.c src/node/jobs/upkeep/marks.h \
+	src/node/jobs/upkeep/quarantine_bodies.c \
+	src/node/jobs/upkeep/quarantine_bodies.h \
+	src/node/jobs/upkeep/read_check.c src/node/jobs/upkeep/read_check.h \
+	src/node/jobs/upkeep/row_walk.c src/node/jobs/upkeep/row_walk.h \
+	src/node/jobs/upkeep/sweeper.c src/node/jobs/upkeep/sweeper.h \
+	src/node/jobs/upkeep/unnamed.c src/node/jobs/upkeep/unnamed.h \
+	src/node/jobs/upkeep/upkeep.c src/node/jobs/upkeep/upkeep.h \
+	src/node/jobs/user_move/user_move_emails.c \
+	src/node/jobs/user_move/user_move_emails.h \
+	src/node/jobs/user_move/user_move_end.c \
+	src/node/jobs/user_move/user_move_run.c \
+	src/node/jobs/user_move/user_move_run.h \
+	src/node/jobs/user_move/user_move_runner.h \
+	src/node/jobs/user_move/user_moves.c \
+	src/node/jobs/user_move/user_moves.h

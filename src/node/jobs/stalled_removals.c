@@ -4,7 +4,7 @@
 #include "node/jobs/stalled_removals.h"
 
 #include "base/fault.h"
-#include "cluster/directory/bounds/removal_progress.h"
+#include "cluster/directory/accounts/removal_progress.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/undo.h"
 #include "node/core/cluster_clock.h"

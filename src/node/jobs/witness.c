@@ -9,13 +9,13 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/plan/report.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
-#include "node/jobs/group_audit.h"
+#include "node/jobs/upkeep/group_audit.h"
 #include "raft/replica/replica_member.h"
-#include "raft/replica/witness/replica_witness.h"
+#include "raft/replica/replica_witness.h"
 
 #define TICK_MS 500
 #define REPLY_VALID_MS 3000

@@ -27,8 +27,8 @@
 
 #include "base/list.h"
 #include "base/timer.h"
-#include "io/stream.h"
-#include "io/tls.h"
+#include "io/net/stream.h"
+#include "io/tls/tls.h"
 #include "peer/link.h"
 #include "node/mesh/peers.h"
 #include "node/mesh/peers_claims.h"

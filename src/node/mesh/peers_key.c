@@ -10,7 +10,7 @@
 
 #include "base/fault.h"
 #include "io/disk.h"
-#include "io/tls.h"
+#include "io/tls/tls.h"
 
 struct pair {
 	struct buf cert;

@@ -7,7 +7,7 @@
  */
 #include "node/mesh/peers_strangers.h"
 
-#include "io/network.h"
+#include "io/net/network.h"
 #include "node/mesh/peers_internal.h"
 
 #define STRANGERS_SEEN_MAX (PEERS_STRANGERS_MAX + 1)

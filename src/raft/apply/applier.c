@@ -24,7 +24,7 @@
 #include "raft/apply/fatal_entry.h"
 #include "raft/apply/missing.h"
 #include "raft/apply/missing_import.h"
-#include "store/flush.h"
+#include "store/tables/flush.h"
 
 enum apply_kind {
 	APPLY_ENTRY,

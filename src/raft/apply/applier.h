@@ -24,8 +24,8 @@
 #include "raft/apply/missing.h"
 #include "raft/apply/skips.h"
 #include "raft/apply/slots.h"
-#include "store/deaths.h"
-#include "store/env.h"
+#include "store/tables/deaths.h"
+#include "store/tables/env.h"
 
 /* Octets of entries in one transaction: bounds the pages that it dirties. */
 #define APPLIER_DRAIN_MAX (4u * 1024 * 1024)
@@ -46,7 +46,7 @@
 
 /*
  * So long after a start that follows a crash, each transaction and entry is
- * noted in the files that count crashes (store/deaths.h).
+ * noted in the files that count crashes (store/tables/deaths.h).
  */
 #define APPLIER_WATCH_MS 600000
 

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "raft/apply/entry.h"
-#include "store/pages/flag_file.h"
+#include "store/flag_file.h"
 
 #define FILE_NAME "fatal"
 #define FILE_MAX (2 * COMMAND_ENTRY_MAX)

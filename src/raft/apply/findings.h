@@ -8,7 +8,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 struct findings {
 	struct store_txn *txn;

@@ -10,7 +10,7 @@
 
 #include "base/digest.h"
 #include "raft/apply/command.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 typedef void replica_fsm_body(void *arg, const struct sha256 *hash);
 

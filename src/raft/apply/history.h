@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "base/pack.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 #define HISTORY_TERMS_MAX 4096 /* in memory: the newest */
 

@@ -8,7 +8,7 @@
 
 #include "base/fault.h"
 #include "raft/apply/entry.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 
 _Static_assert(COMMAND_INLINE_MAX <= BODY_CHUNK, "body_put takes no more");
 

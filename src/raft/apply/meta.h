@@ -13,7 +13,7 @@
 #include "base/buf.h"
 #include "base/digest.h"
 #include "raft/apply/command.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 struct meta {
 	uint64_t applied_index; /* 0: nothing yet */

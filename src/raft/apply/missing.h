@@ -24,7 +24,7 @@
 
 #include "base/buf.h"
 #include "base/digest.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /* No body is missing. */
 #define MISSING_NONE UINT64_MAX

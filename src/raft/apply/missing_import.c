@@ -6,7 +6,7 @@
 #include "raft/apply/missing_import.h"
 
 #include "raft/apply/missing.h"
-#include "store/pages/sorter.h"
+#include "store/bodies/sorter.h"
 
 #define SLICE_ROWS 1000 /* of one transaction */
 

@@ -1,5 +1,5 @@
 /*
- * Rows of a table as structs: codec.h over store/env.h.
+ * Rows of a table as structs: codec.h over store/tables/env.h.
  *
  * A row that cannot be decoded is damage: the transaction fails with
  * ERR_CORRUPT (ERR_VERSION: a newer program wrote it), which parks the replica.
@@ -8,7 +8,7 @@
 #define CLUSTER_ROW_H
 
 #include "raft/apply/codec.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 #define ROW_VERSION 1 /* of all tables so far */
 

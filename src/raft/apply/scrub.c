@@ -16,7 +16,7 @@
 #include "base/fault.h"
 #include "base/pack.h"
 #include "raft/apply/meta.h"
-#include "store/pages/check.h"
+#include "store/tables/check.h"
 
 /* In state_hash.table: this round has met a damaged page. */
 #define TABLE_UNREADABLE UINT32_MAX

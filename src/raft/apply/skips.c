@@ -7,7 +7,7 @@
 
 #include "raft/apply/fsm.h"
 #include "raft/apply/row.h"
-#include "store/pages/flag_file.h"
+#include "store/flag_file.h"
 
 #define META_SKIP 7 /* continues enum meta_row */
 #define SKIP_VERSION 1

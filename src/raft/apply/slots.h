@@ -20,7 +20,7 @@
 #include "base/buf.h"
 #include "raft/apply/command.h"
 #include "raft/apply/fsm.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /* The node (or group with a claim) in the upper half of a proposer's number. */
 static inline uint32_t proposer_node(uint64_t proposer)

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /*
  * In slices, for the scrub: begin, then _step until it gives false. Each step

@@ -5,7 +5,7 @@
 #define RAFT_TABLES_H
 
 #include "base/err.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /* All names, given the machine's `count` static ones. The caller frees it. */
 const char **tables_list(const char *const *names, unsigned count);

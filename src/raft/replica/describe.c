@@ -6,9 +6,9 @@
 
 #include <raft.h>
 
-#include "base/json.h"
+#include "base/text/json.h"
 #include "base/pack.h"
-#include "raft/replica/compat.h"
+#include "raft/replica/libraft/compat.h"
 #include "raft/apply/slots.h"
 
 void describe_place(uint32_t group, const struct command_at *at,

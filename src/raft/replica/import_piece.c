@@ -5,7 +5,7 @@
 
 #include "base/pack.h"
 #include "base/panic.h"
-#include "raft/replica/compat.h"
+#include "raft/replica/libraft/compat.h"
 
 #define PIECE_VERSION 1
 #define PIECE_COUNT_AT 13 /* octets in front of the count */

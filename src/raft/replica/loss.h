@@ -26,7 +26,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raft/replica/compat.h"
+#include "raft/replica/libraft/compat.h"
 
 #define LOSS_TORN_MS 5000
 

@@ -21,9 +21,9 @@
 #include "base/panic.h"
 #include "raft/apply/missing_import.h"
 #include "raft/apply/tables.h"
-#include "raft/replica/witness/replica_witness.h"
-#include "store/checkpoint.h"
-#include "store/copy.h"
+#include "raft/replica/replica_witness.h"
+#include "store/tables/checkpoint.h"
+#include "store/tables/copy.h"
 
 void replica_die(struct replica *replica, const char *text)
 {

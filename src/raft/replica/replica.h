@@ -19,9 +19,9 @@
 #include "base/timer.h"
 #include "raft/apply/command.h"
 #include "raft/apply/fsm.h"
-#include "raft/replica/proposer.h"
-#include "raft/replica/reader.h"
-#include "store/env.h"
+#include "raft/replica/requests/proposer.h"
+#include "raft/replica/requests/reader.h"
+#include "store/tables/env.h"
 
 struct wal;           /* wal.h: one a node */
 struct replica_net;   /* net.h: frames to peers */

@@ -1,5 +1,5 @@
 /*
- * When a group's environment becomes durable (store/checkpoint.h).
+ * When a group's environment becomes durable (store/tables/checkpoint.h).
  *
  * Happy path: much is dirty, the last one is old, or a marker waits; the group
  * gets its turn among those of the node; the applier takes the pin between two
@@ -13,7 +13,7 @@
 
 #include "base/fault.h"
 #include "raft/replica/replica_impl.h"
-#include "store/checkpoint.h"
+#include "store/tables/checkpoint.h"
 
 /* Raft may cut its log, but not when the state behind it is damaged. */
 static void checkpoint_tell(struct replica *replica, uint64_t index)

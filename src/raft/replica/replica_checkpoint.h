@@ -1,6 +1,6 @@
 /*
  * A replica's checkpoints as the node sees them: on request, for the compaction
- * of its file (store/compaction.h), and for a clean stop.
+ * of its file (store/tables/compaction.h), and for a clean stop.
  */
 #ifndef RAFT_REPLICA_CHECKPOINT_H
 #define RAFT_REPLICA_CHECKPOINT_H

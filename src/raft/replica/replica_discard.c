@@ -6,9 +6,9 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "raft/replica/replica_impl.h"
-#include "store/compaction.h"
-#include "store/copy.h"
-#include "store/pages/env_files.h"
+#include "store/tables/compaction.h"
+#include "store/tables/copy.h"
+#include "store/tables/env_files.h"
 
 static struct replica_discard *discard_of(struct task *task)
 {

@@ -7,7 +7,7 @@
 #include "raft/replica/import_piece.h"
 #include "raft/replica/replica_impl.h"
 #include "raft/wal/wal_read.h"
-#include "store/copy.h"
+#include "store/tables/copy.h"
 
 struct wal_reader *replica_export_entries(struct replica *replica,
 					  uint64_t first)

@@ -18,7 +18,7 @@
 #include "base/log.h"
 #include "base/panic.h"
 #include "raft/replica/import_piece.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 #include "raft/replica/replica_impl.h"
 
 /* After a peer that was of no use; there may be no link to any. */

@@ -128,8 +128,8 @@ must_use enum err replica_export_piece(struct wal_reader *reader,
 
 /*
  * Blocking, on a worker: a copy of the state, at least as new as now; read by
- * store_copy_read (store/copy.h). One at a time and node. ERR_UNAVAILABLE: it
- * has none that could be trusted; ERR_FULL, ERR_IO.
+ * store_copy_read (store/tables/copy.h). One at a time and node.
+ * ERR_UNAVAILABLE: it has none that could be trusted; ERR_FULL, ERR_IO.
  */
 must_use enum err replica_export_copy(struct replica *replica,
 				      struct store_copy **copy_r);

@@ -1,10 +1,11 @@
 /*
  * Bringing a replica up by a copy of a peer's environment (replica_import.h).
  *
- * Happy path: the copy is written beside our own environment (store/copy.h),
- * and looked at there: is it as new as the marker? It is told that it stands
- * for a marker that the log has not got, and which of its bodies are not on
- * this node. Then, between two transactions, it takes the place of the state.
+ * Happy path: the copy is written beside our own environment
+ * (store/tables/copy.h), and looked at there: is it as new as the marker? It is
+ * told that it stands for a marker that the log has not got, and which of its
+ * bodies are not on this node. Then, between two transactions, it takes the
+ * place of the state.
  *
  * Who reads the old state reads on: it stays open until the replica is closed.
  *
@@ -22,10 +23,10 @@
 #include "raft/apply/missing.h"
 #include "raft/apply/missing_import.h"
 #include "raft/replica/replica_impl.h"
-#include "raft/replica/witness/replica_witness.h"
-#include "store/checkpoint.h"
-#include "store/copy.h"
-#include "store/pages/check.h"
+#include "raft/replica/replica_witness.h"
+#include "store/tables/checkpoint.h"
+#include "store/tables/copy.h"
+#include "store/tables/check.h"
 
 /* Rows of a transaction on the side. */
 #define SLICE_ROWS 1000

@@ -12,8 +12,8 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "raft/wal/wal_read.h"
-#include "store/body.h"
-#include "store/checkpoint.h"
+#include "store/bodies/body.h"
+#include "store/tables/checkpoint.h"
 
 /* Bytes of entries that are read from the log at a time. */
 #define SAVE_PIECE ((size_t)1024 * 1024)

@@ -17,7 +17,7 @@
 #include "base/panic.h"
 #include "raft/apply/missing.h"
 #include "raft/apply/scrub.h"
-#include "store/checkpoint.h"
+#include "store/tables/checkpoint.h"
 
 /*
  * Model step B2 (test/model/bodies.c). Of the newest configuration, committed

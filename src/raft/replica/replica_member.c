@@ -23,7 +23,7 @@
 #include "base/log.h"
 #include "base/panic.h"
 #include "raft/replica/replica_impl.h"
-#include "raft/replica/witness/replica_witness.h"
+#include "raft/replica/replica_witness.h"
 
 /* ---- answers ---- */
 

@@ -18,7 +18,7 @@
 
 #include "base/err.h"
 #include "base/task.h"
-#include "raft/replica/compat.h"
+#include "raft/replica/libraft/compat.h"
 
 struct replica;
 

@@ -22,7 +22,7 @@
 
 #include "base/fault.h"
 #include "base/panic.h"
-#include "raft/replica/forward.h"
+#include "raft/replica/requests/forward.h"
 
 /* ---- for everybody ---- */
 

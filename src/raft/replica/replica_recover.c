@@ -25,9 +25,9 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/panic.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 #include "raft/replica/replica_impl.h"
-#include "store/checkpoint.h"
+#include "store/tables/checkpoint.h"
 
 /* Who has a leader hears of it much more often. */
 #define HEARTBEATS_SILENT 10

@@ -23,9 +23,9 @@
  *
  * A death before the copy is ready leaves the damaged state, and the log finds
  * the damage again; one behind it ends the swap at the next start
- * (store/copy.h). The copy may then be ahead of the log: META says that this is
- * no loss (R10). Who is stopped meanwhile takes no last checkpoint, and its
- * files are not called clean.
+ * (store/tables/copy.h). The copy may then be ahead of the log: META says that
+ * this is no loss (R10). Who is stopped meanwhile takes no last checkpoint, and
+ * its files are not called clean.
  *
  * Failures: the replica is parked, as without `renews`, if nobody else has the
  * state, if damage comes back soon, if the copies are damaged, too, or if more
@@ -33,14 +33,14 @@
  * would cost the majority: it proposes nothing until the copy has arrived.
  *
  * A state may be unfit already when it is opened: damaged, or one that has
- * killed three times (store/deaths.h). Then all of this happens at the start.
- * And it may be whole, but not the one that the others have (scrub.h).
+ * killed three times (store/tables/deaths.h). Then all of this happens at the
+ * start. And it may be whole, but not the one that the others have (scrub.h).
  */
 #include "raft/replica/replica_impl.h"
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "store/flush.h"
+#include "store/tables/flush.h"
 
 /* Damage that keeps coming back this soon is of the disk, or in all copies. */
 #define RENEW_AGAIN_MS (10u * 60 * 1000)

@@ -19,7 +19,7 @@
 #include "raft/replica/frame.h"
 #include "raft/apply/missing.h"
 #include "raft/replica/replica_impl.h"
-#include "raft/replica/witness/replica_witness.h"
+#include "raft/replica/replica_witness.h"
 
 /* ---- codec ---- */
 

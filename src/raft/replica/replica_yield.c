@@ -15,7 +15,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "raft/replica/witness/replica_witness.h"
+#include "raft/replica/replica_witness.h"
 
 /* Between two attempts to hand over, and before it falls silent. */
 #define YIELD_MS 1000

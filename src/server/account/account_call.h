@@ -5,7 +5,7 @@
 #ifndef SERVER_ACCOUNT_ACCOUNT_CALL_H
 #define SERVER_ACCOUNT_ACCOUNT_CALL_H
 
-#include "cluster/directory/owned/profile.h"
+#include "cluster/directory/accounts/profile.h"
 #include "node/core/admin_string.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"

@@ -4,9 +4,9 @@
  */
 #include <inttypes.h>
 
-#include "cluster/directory/quota_roots/quota_roots.h"
+#include "cluster/directory/mailboxes/quota_roots.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/account/account_call.h"
 #include "server/backup/fields.h"
 

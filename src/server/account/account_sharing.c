@@ -2,7 +2,7 @@
  * The actions for calendars and address books. Each is one admin request, which
  * runs with the user's own rights.
  */
-#include "cluster/directory/collection/collection.h"
+#include "cluster/directory/mailboxes/collection.h"
 #include "server/account/account_call.h"
 #include "server/backup/fields.h"
 #include "server/dav/dav_op.h"

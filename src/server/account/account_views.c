@@ -2,7 +2,7 @@
  * Actions that are one admin request. Results that describe the cluster too are
  * cut down to the listed keys.
  */
-#include "node/core/expire_settings.h"
+#include "node/settings/expire_settings.h"
 #include "server/account/account_call.h"
 #include "server/backup/fields.h"
 #include "server/login/login_request.h"

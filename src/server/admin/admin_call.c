@@ -4,7 +4,7 @@
 #include "server/admin/admin_call.h"
 
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/renames/domain_overlap.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/core/node_read.h"
 #include "node/flow/user_removal.h"
 #include "server/admin/admin_command.h"

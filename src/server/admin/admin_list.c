@@ -4,7 +4,7 @@
  */
 #include "server/admin/admin_list.h"
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "base/mem.h"
 
 bool admin_put_items(struct admin_call *call, const char *key, json_t *items)

@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "node/core/id_set.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/admin_query.h"

@@ -15,7 +15,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "io/stream.h"
+#include "io/net/stream.h"
 #include "node/core/admin_string.h"
 #include "node/core/node.h"
 #include "server/admin/admin.h"

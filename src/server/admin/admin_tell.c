@@ -4,7 +4,7 @@
  */
 #include "server/admin/admin_tell.h"
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 
 void admin_tell_fini(struct admin_tell *tell)
 {

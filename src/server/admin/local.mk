@@ -1,33 +1,24 @@
 # Admin calls and their socket; the commands are in a sub-folder by subject.
 
 src_server_libserver_a_SOURCES += \
-	src/server/admin/admin.c \
-	src/server/admin/admin.h \
-	src/server/admin/admin_audit.c \
-	src/server/admin/admin_audit.h \
-	src/server/admin/admin_call.c \
-	src/server/admin/admin_call.h \
+	src/server/admin/admin.c src/server/admin/admin.h \
+	src/server/admin/admin_audit.c src/server/admin/admin_audit.h \
+	src/server/admin/admin_call.c src/server/admin/admin_call.h \
 	src/server/admin/admin_command.h \
 	src/server/admin/admin_commands.def \
 	src/server/admin/admin_input.c \
-	src/server/admin/admin_list.c \
-	src/server/admin/admin_list.h \
-	src/server/admin/admin_mail.c \
-	src/server/admin/admin_mail.h \
-	src/server/admin/admin_preview.c \
-	src/server/admin/admin_preview.h \
-	src/server/admin/admin_socket.c \
-	src/server/admin/admin_socket.h \
-	src/server/admin/admin_tell.c \
-	src/server/admin/admin_tell.h \
-	src/server/admin/group_probe.c \
-	src/server/admin/group_probe.h \
+	src/server/admin/admin_list.c src/server/admin/admin_list.h \
+	src/server/admin/admin_mail.c src/server/admin/admin_mail.h \
+	src/server/admin/admin_preview.c src/server/admin/admin_preview.h \
+	src/server/admin/admin_socket.c src/server/admin/admin_socket.h \
+	src/server/admin/admin_tell.c src/server/admin/admin_tell.h \
+	src/server/admin/group_probe.c src/server/admin/group_probe.h \
 	src/server/admin/accounts/admin_account.c \
-	src/server/admin/accounts/admin_password.c \
-	src/server/admin/accounts/admin_password.h \
 	src/server/admin/accounts/admin_app_password.c \
 	src/server/admin/accounts/admin_bind.c \
 	src/server/admin/accounts/admin_bind.h \
+	src/server/admin/accounts/admin_password.c \
+	src/server/admin/accounts/admin_password.h \
 	src/server/admin/accounts/admin_profile.c \
 	src/server/admin/accounts/admin_profile.h \
 	src/server/admin/accounts/admin_quota.c \
@@ -43,24 +34,24 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/backends/admin_backend_check.c \
 	src/server/admin/backends/admin_pull.c \
 	src/server/admin/backends/admin_routes.c \
-	src/server/admin/dav/admin_dav.c \
-	src/server/admin/dav/admin_dav.h \
+	src/server/admin/copies/detacher.c src/server/admin/copies/detacher.h \
+	src/server/admin/copies/outbound.c src/server/admin/copies/outbound.h \
+	src/server/admin/dav/admin_dav.c src/server/admin/dav/admin_dav.h \
 	src/server/admin/dav/admin_dav_data.c \
-	src/server/admin/dav/admin_dav_settings.c \
-	src/server/admin/dav/admin_room.c \
 	src/server/admin/dav/admin_dav_deleted.c \
+	src/server/admin/dav/admin_dav_settings.c \
 	src/server/admin/dav/admin_dav_sharing.c \
+	src/server/admin/dav/admin_room.c \
 	src/server/admin/dav/batch.h \
-	src/server/admin/dav/twins.c \
-	src/server/admin/dav/twins.h \
+	src/server/admin/dav/twins.c src/server/admin/dav/twins.h \
 	src/server/admin/deleted/admin_deleted.c \
-	src/server/admin/deleted/envelopes.c \
-	src/server/admin/deleted/envelopes.h \
 	src/server/admin/deleted/admin_query.c \
 	src/server/admin/deleted/admin_query.h \
 	src/server/admin/deleted/deleted_list.c \
 	src/server/admin/deleted/deleted_owner.c \
 	src/server/admin/deleted/deleted_owner.h \
+	src/server/admin/deleted/envelopes.c \
+	src/server/admin/deleted/envelopes.h \
 	src/server/admin/health/admin_clock.c \
 	src/server/admin/health/admin_clock.h \
 	src/server/admin/health/admin_cluster.c \
@@ -69,24 +60,20 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/admin_troubles.h \
 	src/server/admin/health/crash_checks.c \
 	src/server/admin/health/crash_checks.h \
-	src/server/admin/health/outside.c \
-	src/server/admin/health/outside.h \
+	src/server/admin/health/outside.c src/server/admin/health/outside.h \
 	src/server/admin/health/outside_probe.h \
 	src/server/admin/health/probe_backends.c \
 	src/server/admin/health/probe_logins.c \
 	src/server/admin/health/probe_master.c \
 	src/server/admin/health/probe_relay.c \
+	src/server/admin/health/probe_sso.c \
+	src/server/admin/health/restores.c src/server/admin/health/restores.h \
 	src/server/admin/health/returned_nodes.c \
 	src/server/admin/health/returned_nodes.h \
-	src/server/admin/health/restores.c \
-	src/server/admin/health/restores.h \
-	src/server/admin/health/probe_sso.c \
-	src/server/admin/health/stalls.c \
-	src/server/admin/health/stalls.h \
+	src/server/admin/health/stalls.c src/server/admin/health/stalls.h \
 	src/server/admin/health/trouble_checks.c \
 	src/server/admin/health/trouble_checks.h \
-	src/server/admin/health/troubles.c \
-	src/server/admin/health/troubles.h \
+	src/server/admin/health/troubles.c src/server/admin/health/troubles.h \
 	src/server/admin/import/admin_import.c \
 	src/server/admin/import/import_target.c \
 	src/server/admin/import/import_target.h \
@@ -96,8 +83,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/import/inventory.h \
 	src/server/admin/import/maildir_name.c \
 	src/server/admin/import/maildir_name.h \
-	src/server/admin/index/admin_index.c \
-	src/server/admin/index/admin_index.h \
 	src/server/admin/mailboxes/admin_folder.c \
 	src/server/admin/mailboxes/admin_folder.h \
 	src/server/admin/mailboxes/admin_mailbox.c \
@@ -110,9 +95,17 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/members/admin_member.c \
 	src/server/admin/members/admin_remove.c \
 	src/server/admin/members/admin_roles.c \
+	src/server/admin/members/admin_upgrade.c \
 	src/server/admin/members/admin_wait.c \
+	src/server/admin/members/old_daemon.h \
 	src/server/admin/members/token_target.c \
 	src/server/admin/members/token_target.h \
+	src/server/admin/mupdate/admin_dump.c \
+	src/server/admin/mupdate/admin_handover.c \
+	src/server/admin/mupdate/admin_migrate.c \
+	src/server/admin/mupdate/admin_migrate.h \
+	src/server/admin/mupdate/admin_mupdate.c \
+	src/server/admin/mupdate/admin_reconcile.c \
 	src/server/admin/placement/admin_placement.c \
 	src/server/admin/placement/admin_rebalance.c \
 	src/server/admin/placement/balancer.c \
@@ -124,33 +117,23 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/placement/rebalance_reply.c \
 	src/server/admin/placement/rebalance_run.c \
 	src/server/admin/placement/rebalancing.h \
-	src/server/admin/mupdate/admin_dump.c \
-	src/server/admin/mupdate/admin_handover.c \
-	src/server/admin/mupdate/admin_migrate.c \
-	src/server/admin/mupdate/admin_migrate.h \
-	src/server/admin/mupdate/admin_mupdate.c \
-	src/server/admin/mupdate/admin_reconcile.c \
-	src/server/admin/copies/detacher.c \
-	src/server/admin/copies/detacher.h \
-	src/server/admin/copies/outbound.c \
-	src/server/admin/copies/outbound.h \
-	src/server/admin/events/admin_events.c \
-	src/server/admin/events/admin_events.h \
-	src/server/admin/queue/admin_queue.c \
-	src/server/admin/queue/admin_queue.h \
 	src/server/admin/repair/admin_bodies.c \
 	src/server/admin/repair/admin_hunt.c \
 	src/server/admin/repair/admin_hunt.h \
 	src/server/admin/repair/admin_log.c \
-	src/server/admin/repair/admin_skip.c \
 	src/server/admin/repair/admin_loss.c \
 	src/server/admin/repair/admin_loss.h \
 	src/server/admin/repair/admin_recover.c \
 	src/server/admin/repair/admin_repair.c \
 	src/server/admin/repair/admin_scrub.c \
+	src/server/admin/repair/admin_skip.c \
 	src/server/admin/repair/admin_sweep.c \
 	src/server/admin/repair/admin_verify.c \
 	src/server/admin/repair/message_name.c \
 	src/server/admin/repair/message_name.h \
-	src/server/admin/upgrade/admin_upgrade.c \
-	src/server/admin/upgrade/old_daemon.h
+	src/server/admin/services/admin_events.c \
+	src/server/admin/services/admin_events.h \
+	src/server/admin/services/admin_index.c \
+	src/server/admin/services/admin_index.h \
+	src/server/admin/services/admin_queue.c \
+	src/server/admin/services/admin_queue.h

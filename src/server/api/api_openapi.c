@@ -3,7 +3,7 @@
  */
 #include "server/api/api_openapi.h"
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "node/core/admin_string.h"
 #include "server/api/api_route.h"
 

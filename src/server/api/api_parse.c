@@ -6,7 +6,7 @@
 
 #include <inttypes.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 struct parser {
 	struct api_inputs inputs;

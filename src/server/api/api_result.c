@@ -3,7 +3,7 @@
  */
 #include "server/api/api_result.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "node/core/admin_string.h"
 #include "server/api/api_parse.h"
 #include "server/api/api_scope.h"

@@ -4,7 +4,7 @@
 #include "server/api/api_route.h"
 
 #include "base/panic.h"
-#include "cluster/directory/owned/scripts.h"
+#include "cluster/directory/accounts/scripts.h"
 
 static const struct api_field limit_field = {
 	"limit",

@@ -5,8 +5,8 @@
  * that keeps the token of a domain inside it. test/scenario/api.py fails until
  * it has a sample request for a new route.
  */
-#include "cluster/directory/owned/profile.h"
-#include "cluster/directory/owned/scripts.h"
+#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/scripts.h"
 #include "server/api/api_route.h"
 #include "server/sieve/away.h"
 

@@ -4,10 +4,10 @@
 #include "server/api/api_scope.h"
 
 #include "auth/keys.h"
-#include "base/letter_case.h"
-#include "base/unicode.h"
+#include "base/text/letter_case.h"
+#include "base/text/unicode.h"
 #include "cluster/access/access.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/api/api_parse.h"
 
 bool api_scope_is_default(const struct settings *settings, struct slice domain)

@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "cluster/directory/api_token/api_token.h"
+#include "cluster/directory/accounts/api_token.h"
 #include "server/api/api_route.h"
 
 #define API_SCOPE_DEFAULT_TEXT                                             \

@@ -4,7 +4,7 @@
  */
 #include "server/api/api_secret.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/random.h"
 
 #define PREFIX "murder_"

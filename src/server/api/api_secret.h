@@ -4,7 +4,7 @@
 #ifndef SERVER_API_SECRET_H
 #define SERVER_API_SECRET_H
 
-#include "cluster/directory/api_token/api_token.h"
+#include "cluster/directory/accounts/api_token.h"
 #include "http/request.h"
 
 struct random;

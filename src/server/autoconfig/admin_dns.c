@@ -2,7 +2,7 @@
  * `murderctl dns`: the records by which clients find the servers of a domain
  * (RFC 6186, RFC 8314, RFC 5804 and RFC 6764).
  */
-#include "node/core/autoconfig/autoconfig_settings.h"
+#include "node/settings/autoconfig_settings.h"
 #include "server/admin/admin_call.h"
 
 #define HTTPS_PORT 443

@@ -3,7 +3,7 @@
  */
 #include "server/autoconfig/autoconfig.h"
 
-#include "cluster/directory/name_rules.h"
+#include "cluster/directory/mailboxes/name_rules.h"
 #include "dav/xml.h"
 #include "node/core/node.h"
 #include "server/autoconfig/documents.h"

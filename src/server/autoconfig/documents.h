@@ -5,7 +5,7 @@
 #define SERVER_AUTOCONFIG_DOCUMENTS_H
 
 #include "base/buf.h"
-#include "node/core/autoconfig/autoconfig_settings.h"
+#include "node/settings/autoconfig_settings.h"
 
 #define NS_AUTODISCOVER "http://schemas.microsoft.com/exchange/autodiscover/"
 #define NS_OUTLOOK_REQUEST NS_AUTODISCOVER "outlook/requestschema/2006"

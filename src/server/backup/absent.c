@@ -8,7 +8,7 @@
 #include "raft/apply/missing.h"
 #include "server/admin/repair/message_name.h"
 #include "server/backup/fields.h"
-#include "store/pages/index_rebuild.h"
+#include "store/bodies/index_rebuild.h"
 
 #define ABSENT_ROWS 4096 /* looked at for one answer */
 

@@ -7,9 +7,9 @@
  * between pages, so a RENAME inside it is seen whole or not at all.
  */
 #include "base/mem.h"
-#include "cluster/directory/renames/domain_overlap.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/backup/records.h"
 

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "cluster/mailgroup/mailgroup_backup.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "server/backup/fields.h"
 #include "server/backup/mail_read.h"
 

@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /*
  * Appends {"departures":n}, the group's mailgroup_departures. If the request

@@ -5,7 +5,7 @@
 
 #include <inttypes.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/panic.h"
 
 const char *const backup_flag_names[BACKUP_FLAGS] = {

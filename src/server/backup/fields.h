@@ -10,7 +10,7 @@
 #include "base/arena.h"
 #include "base/digest.h"
 #include "base/uidset.h"
-#include "node/core/new_defaults.h"
+#include "node/settings/new_defaults.h"
 
 /* Limits of the requests that read mail. */
 #define BACKUP_STATUS_MAX 1000           /* mailboxes of one "status" */

@@ -5,10 +5,10 @@
 
 #include <inttypes.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "server/backup/fields.h"
 #include "server/backup/vacation.h"

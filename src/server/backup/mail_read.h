@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "server/query/query.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /*
  * "status", "state", "rows" and "vacation"; appends JSON. ERR_MOVED: the

@@ -5,17 +5,17 @@
 
 #include "base/feature/feature.h"
 #include "base/mem.h"
-#include "cluster/directory/api_token/api_token.h"
-#include "cluster/directory/closed/closed_group.h"
-#include "cluster/directory/closed/vacant_group.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/accounts/api_token.h"
+#include "cluster/directory/members/closed_group.h"
+#include "cluster/directory/members/vacant_group.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/upgrade.h"
 #include "node/core/trust/copy_settings.h"
-#include "node/core/new_defaults.h"
+#include "node/settings/new_defaults.h"
 #include "server/settings/config_report.h"
 
 json_t *record_add(json_t *records, const char *kind, struct slice name)

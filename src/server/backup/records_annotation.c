@@ -5,9 +5,9 @@
  */
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/annotation/expire_approval.h"
-#include "cluster/directory/collection/calendar_link.h"
+#include "cluster/directory/mailboxes/calendar_link.h"
 #include "jmap/push/record.h"
-#include "node/core/expire_settings.h"
+#include "node/settings/expire_settings.h"
 #include "server/backup/records.h"
 
 /* murderctl recognises the server's entry by its name. */

@@ -2,7 +2,7 @@
  * The records of API tokens. They follow those of the domains.
  */
 #include "base/feature/feature.h"
-#include "cluster/directory/api_token/api_token.h"
+#include "cluster/directory/accounts/api_token.h"
 #include "server/backup/records.h"
 
 void records_of_api_tokens(struct store_txn *txn, json_t *records)

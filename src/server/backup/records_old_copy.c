@@ -2,7 +2,7 @@
  * The records of an old copy (old_copy.h): one for each part of its marks.
  */
 #include "base/feature/feature.h"
-#include "cluster/directory/old_copy/old_copy.h"
+#include "cluster/directory/migration/old_copy.h"
 #include "server/backup/records.h"
 
 static void add_parts(struct store_txn *txn, const struct old_copy *copy,

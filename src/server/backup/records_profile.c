@@ -3,7 +3,7 @@
  * account page are left out.
  */
 #include "base/feature/feature.h"
-#include "cluster/directory/owned/profile.h"
+#include "cluster/directory/accounts/profile.h"
 #include "server/backup/records.h"
 
 void records_of_profile(struct store_txn *txn,

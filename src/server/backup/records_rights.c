@@ -5,7 +5,7 @@
  * "user_id", the "rights" and whether they are "denied". With "follows", the
  * restore will bring back a missing mailbox.
  */
-#include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/directory_row.h"
 #include "server/backup/records.h"
 

@@ -1,10 +1,10 @@
 /*
  * The records of domains, and of a user's aliases, ACL groups and domains to
- * administer (cluster/directory/roster.h).
+ * administer (cluster/directory/accounts/roster.h).
  */
 #include "base/feature/feature.h"
-#include "cluster/directory/alias/alias_link.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/accounts/people.h"
 #include "server/backup/records.h"
 
 /* ---- domains ---- */

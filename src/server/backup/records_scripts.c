@@ -1,7 +1,7 @@
 /*
  * The records of a user's Sieve scripts and carried POP3 UIDLs.
  */
-#include "cluster/directory/owned/uidls.h"
+#include "cluster/directory/accounts/uidls.h"
 #include "server/backup/records.h"
 
 void records_of_scripts(struct store_txn *txn,

@@ -2,7 +2,7 @@
  * The records of a user: the account, its MUPDATE grant and its subscriptions.
  */
 #include "base/feature/feature.h"
-#include "cluster/directory/guest/guest.h"
+#include "cluster/directory/accounts/guest.h"
 #include "server/backup/records.h"
 
 /* ---- the account ---- */

@@ -12,7 +12,7 @@
  *
  * Clients see a replacement only after the switch; one that fails is aborted.
  */
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"

@@ -11,7 +11,7 @@
  */
 #include "base/mem.h"
 #include "cluster/directory/undo/undo.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/backup/records.h"
 

@@ -8,9 +8,9 @@
  */
 #include "base/mem.h"
 #include "cluster/access/access.h"
-#include "cluster/directory/roster.h"
+#include "cluster/directory/accounts/roster.h"
 #include "node/core/trust/trust.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"

@@ -4,7 +4,7 @@
 #include "server/backup/sharee.h"
 
 #include "base/panic.h"
-#include "cluster/directory/names.h"
+#include "cluster/directory/mailboxes/names.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 
 uint64_t backup_sharee_of(struct slice name)

@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "cluster/mailgroup/mailgroup_record.h"
 #include "server/admin/admin_call.h"
 #include "server/backup/fields.h"

@@ -6,7 +6,7 @@
 #define SERVER_BACKUP_VACATION_H
 
 #include "base/buf.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 /* `txn` is of the mailbox's group. */
 bool vacation_records_exist(struct store_txn *txn, uint64_t mailbox);

@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/tree.h"
-#include "io/network.h"
+#include "io/net/network.h"
 
 /* Waiting connections of one address, oldest first. */
 struct admission_queue {

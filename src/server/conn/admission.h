@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #include "base/list.h"
-#include "io/addr.h"
+#include "io/net/addr.h"
 
 /* At the limit of its address, a connection is safe from eviction this long. */
 #define ADMISSION_GRACE_MS 2000

@@ -12,7 +12,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/directory/backends.h"
+#include "cluster/directory/migration/backends.h"
 #include "io/process.h"
 #include "io/usage.h"
 #include "node/bodies/courier_spread.h"

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "base/timer.h"
-#include "io/listener.h"
+#include "io/net/listener.h"
 #include "server/conn/admission.h"
 #include "server/conn/memory_shares.h"
 #include "server/conn/upload_shares.h"

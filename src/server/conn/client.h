@@ -18,8 +18,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/log_event.h"
-#include "io/addr.h"
-#include "io/listener.h"
+#include "io/net/addr.h"
+#include "io/net/listener.h"
 
 struct client_actor;
 struct node;

@@ -16,7 +16,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "base/timer.h"
-#include "io/stream.h"
+#include "io/net/stream.h"
 #include "server/conn/loop.h"
 #include "server/conn/memory_shares.h"
 

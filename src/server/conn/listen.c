@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "io/user.h"
-#include "node/core/jmap/jmap_settings.h"
+#include "node/settings/jmap_settings.h"
 #include "node/core/node.h"
 
 /* Fills in the place, and the owner and mode of a Unix socket. */

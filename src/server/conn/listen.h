@@ -4,7 +4,7 @@
 #ifndef SERVER_LISTEN_H
 #define SERVER_LISTEN_H
 
-#include "io/listener.h"
+#include "io/net/listener.h"
 
 struct node;
 struct settings;

@@ -14,7 +14,7 @@
 #include "base/list.h"
 #include "base/task.h"
 #include "base/tree.h"
-#include "imap/view.h"
+#include "imap/session/view.h"
 #include "io/loop.h"
 #include "server/conn/client.h"
 #include "server/conn/pacer.h"

@@ -3,8 +3,8 @@
  */
 #include "server/conn/proxies.h"
 
-#include "io/network.h"
-#include "node/core/settings.h"
+#include "io/net/network.h"
+#include "node/settings/settings.h"
 
 #define IPV4_BITS 32
 #define IPV6_BITS 128

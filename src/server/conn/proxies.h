@@ -7,7 +7,7 @@
 #ifndef SERVER_CONN_PROXIES_H
 #define SERVER_CONN_PROXIES_H
 
-#include "io/addr.h"
+#include "io/net/addr.h"
 
 struct settings;
 

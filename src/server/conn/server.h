@@ -9,9 +9,9 @@
 
 #include "base/arena.h"
 #include "base/digest.h"
-#include "io/listener.h"
+#include "io/net/listener.h"
 #include "io/loop.h"
-#include "io/tls.h"
+#include "io/tls/tls.h"
 
 #define SERVER_SOFTWARE "Murder" /* in greetings */
 #define SERVER_LOOPS_MAX 256

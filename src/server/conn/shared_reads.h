@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "base/task.h"
-#include "raft/replica/reader.h"
+#include "raft/replica/requests/reader.h"
 
 /*
  * An older read index is not shared, so that a client which sends slowly cannot

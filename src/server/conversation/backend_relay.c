@@ -10,7 +10,7 @@
 #include "auth/conversation.h"
 #include "base/fault.h"
 #include "base/mem.h"
-#include "cluster/directory/migration.h"
+#include "cluster/directory/migration/migration.h"
 #include "node/core/node_read.h"
 #include "server/conn/server.h"
 #include "server/foreign/fence.h"

@@ -7,7 +7,7 @@
 #define SERVER_CONVERSATION_DRIVER_H
 
 #include "auth/conversation.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 #include "server/conn/dialog.h"
 #include "server/login/login.h"
 

@@ -4,7 +4,7 @@
 #ifndef SERVER_DAEMON_DAV_SITES_H
 #define SERVER_DAEMON_DAV_SITES_H
 
-#include "io/listener.h"
+#include "io/net/listener.h"
 
 /* `arg` is the server. */
 void dav_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted);

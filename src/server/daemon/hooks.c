@@ -13,7 +13,7 @@
 #include "node/core/node_peers.h"
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
-#include "node/jobs/upkeep.h"
+#include "node/jobs/upkeep/upkeep.h"
 #include "node/jobs/witness.h"
 #include "server/admin/health/troubles.h"
 #include "server/admin/placement/placement.h"

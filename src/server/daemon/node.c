@@ -26,12 +26,12 @@
 #include "server/conn/capacity.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
-#include "server/mailbox/channel_seat.h"
+#include "server/mailbox/channel/channel_seat.h"
 #include "server/monitor/monitor.h"
 #include "server/runtime/reloader.h"
 #include "server/settings/settings_watch.h"
 #include "server/sieve/sieve_service.h"
-#include "store/segments/segment_tree.h"
+#include "store/bodies/segment_tree.h"
 
 /* LMDB readers besides session loops and workers: appliers, other loops. */
 #define OTHER_READERS 16

@@ -6,15 +6,15 @@
  */
 #include <string.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "io/disk.h"
-#include "node/core/new_defaults.h"
+#include "node/settings/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"

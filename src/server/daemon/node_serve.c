@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "node/core/jmap/jmap_settings.h"
+#include "node/settings/jmap_settings.h"
 #include "node/core/node_peers.h"
 #include "server/conn/capacity.h"
 #include "server/conn/listen.h"

@@ -2,8 +2,8 @@
  * The queries that a node answers for other nodes (server/query/query.h).
  */
 #include "server/admin/deleted/admin_query.h"
-#include "server/admin/events/admin_events.h"
-#include "server/admin/queue/admin_queue.h"
+#include "server/admin/services/admin_events.h"
+#include "server/admin/services/admin_queue.h"
 #include "server/backup/mail_query.h"
 #include "server/conn/server.h"
 #include "server/daemon/daemon_impl.h"
@@ -11,7 +11,7 @@
 #include "server/dav/schedule/copy_query.h"
 #include "server/dav/schedule/duty_query.h"
 #include "server/dav/store_query.h"
-#include "server/mailbox/op_locate.h"
+#include "server/mailbox/ops/op_locate.h"
 #include "server/mailbox/mail_service.h"
 #include "server/imap/notify/counts.h"
 #include "server/imap/op_thread_ids.h"

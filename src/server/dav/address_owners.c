@@ -3,7 +3,7 @@
  */
 #include "server/dav/address_owners.h"
 
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "server/login/login_recipient.h"
 
 struct owner_entry {

@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#include "cluster/directory/people.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/directory/accounts/people.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
 #include "dav/port.h"
 #include "dav/xml_write.h"

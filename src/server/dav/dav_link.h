@@ -4,7 +4,7 @@
 #ifndef SERVER_DAV_LINK_H
 #define SERVER_DAV_LINK_H
 
-#include "io/listener.h"
+#include "io/net/listener.h"
 
 struct dav_guest;
 struct dav_site;

@@ -4,12 +4,12 @@
  */
 #include "server/dav/dav_principals.h"
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "base/mem.h"
-#include "cluster/directory/owned/profile.h"
-#include "cluster/directory/roster.h"
+#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/roster.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/dav/address_owners.h"
 #include "server/dav/schedule/schedule.h"
 #include "server/dav/schedule_address.h"

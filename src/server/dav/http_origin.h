@@ -6,7 +6,7 @@
 #define SERVER_DAV_HTTP_ORIGIN_H
 
 #include "http/request.h"
-#include "io/listener.h"
+#include "io/net/listener.h"
 
 struct settings;
 

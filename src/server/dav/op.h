@@ -9,7 +9,7 @@
 
 #include "base/pack.h"
 #include "cluster/access/access.h"
-#include "cluster/directory/collection/collection.h"
+#include "cluster/directory/mailboxes/collection.h"
 #include "server/dav/dav_op.h"
 #include "server/dav/op_tags.h"
 #include "server/dav/op_view.h"

@@ -4,10 +4,10 @@
  * Several lookups run at once, each for one attendee. One that fails gives that
  * attendee an error status, and never a partial answer.
  */
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "dav/properties.h"
 #include "io/clock.h"
 #include "node/core/cluster_clock.h"

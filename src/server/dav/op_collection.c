@@ -3,13 +3,13 @@
  * directory, which its first step encodes.
  */
 #include "base/panic.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/bounds/tree_bounds.h"
-#include "node/core/bounds/account_bounds.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
+#include "node/core/account_bounds.h"
 #include "server/dav/op.h"
 #include "server/dav/schedule/op_schedule.h"
-#include "server/mailbox/log/mail_log.h"
+#include "server/mailbox/mail_log.h"
 
 struct change_op {
 	struct dav_op op;

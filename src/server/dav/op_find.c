@@ -2,9 +2,9 @@
  * From the place of a request to a mailbox, its group and the user's rights.
  */
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/backends.h"
+#include "cluster/directory/migration/backends.h"
 #include "cluster/mailgroup/resource/resource_kept.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/dav/sharing/published.h"
 #include "server/dav/sharing/shares.h"
 #include "server/mailbox/mail_find.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "cluster/directory/quota.h"
+#include "cluster/directory/accounts/quota.h"
 #include "server/dav/sharing/published.h"
 #include "server/dav/sharing/shares.h"
 #include "server/dav/sharing/users_book.h"

@@ -6,7 +6,7 @@
 
 #include <inttypes.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "server/dav/sandbox/calendar_job.h"
 
 #define TOKEN_SCHEME "data:,"

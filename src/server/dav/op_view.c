@@ -4,7 +4,7 @@
 #include "server/dav/op_view.h"
 
 #include "cluster/mailgroup/resource/resource_personal.h"
-#include "node/core/new_defaults.h"
+#include "node/settings/new_defaults.h"
 #include "server/dav/op.h"
 
 struct dav_view dav_view_of(const struct dav_op *op, struct store_txn *txn,

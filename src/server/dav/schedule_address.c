@@ -3,13 +3,13 @@
  */
 #include "server/dav/schedule_address.h"
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cluster/access/access.h"
-#include "cluster/directory/backends.h"
-#include "cluster/directory/owned/profile.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/people.h"
 #include "dav/url.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/dav/address_owners.h"
 #include "server/dav/schedule/schedule.h"
 #include "server/login/login_address.h"

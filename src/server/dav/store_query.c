@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 #include "dav/port.h"
 #include "vobject/personal.h"

@@ -7,8 +7,8 @@
 
 #include "base/compare.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "node/core/special_use.h"
-#include "node/core/user_names.h"
+#include "node/settings/special_use.h"
+#include "node/settings/user_names.h"
 #include "server/login/client_login.h"
 #include "server/mailbox/mail_find.h"
 

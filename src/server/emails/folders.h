@@ -5,7 +5,7 @@
 #ifndef SERVER_EMAILS_FOLDERS_H
 #define SERVER_EMAILS_FOLDERS_H
 
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/mailboxes/namespace.h"
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "jmap/port.h"
 

@@ -8,7 +8,7 @@
 #include "server/emails/plan_query.h"
 
 #include "cluster/mailgroup/emails/emails_plan.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "jmap/links.h"
 #include "mail/structure.h"
 #include "node/bodies/inspection.h"

@@ -7,7 +7,7 @@
 
 #include "cluster/directory/directory.h"
 #include "cluster/events/event_queue.h"
-#include "io/http_client.h"
+#include "io/net/http_client.h"
 #include "server/query/query_bodies.h"
 
 #define EVENT_JOB_EVENTS_MAX 100

@@ -10,7 +10,7 @@
 #include "base/fault.h"
 #include "base/log_event.h"
 #include "base/mem.h"
-#include "cluster/directory/closed/closed_group.h"
+#include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/mailgroup/mailgroup_row.h"

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "base/log_event.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "mail/date.h"
 #include "server/events/event_job.h"
 #include "server/mailbox/mail_find.h"

@@ -4,11 +4,11 @@
  */
 #include <inttypes.h>
 
-#include "base/base64.h"
-#include "base/json.h"
-#include "cluster/directory/namespace.h"
+#include "base/text/base64.h"
+#include "base/text/json.h"
+#include "cluster/directory/mailboxes/namespace.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/events/event_job.h"
 
 #define SECRET_MIN 16 /* bytes */

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/mailboxes/foreign_limits.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 #include "server/mupdate/mupdate_op.h"

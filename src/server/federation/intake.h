@@ -17,7 +17,7 @@
 
 #include "base/buf.h"
 #include "mupdate/port.h"
-#include "raft/replica/proposer.h"
+#include "raft/replica/requests/proposer.h"
 #include "node/core/id_set.h"
 #include "node/core/node.h"
 #include "server/federation/tally.h"

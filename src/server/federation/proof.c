@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/mailboxes/namespace.h"
 #include "server/mupdate/mupdate_op.h"
 
 /* Places in `asks`. */

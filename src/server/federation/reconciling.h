@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "io/addr.h"
+#include "io/net/addr.h"
 #include "mupdate/reconcile.h"
 #include "node/core/node.h"
 

@@ -9,10 +9,10 @@
 
 #include <unistd.h>
 
-#include "base/json.h"
+#include "base/text/json.h"
 #include "base/panic.h"
-#include "base/printable.h"
-#include "cluster/directory/foreign_limits.h"
+#include "base/text/printable.h"
+#include "cluster/directory/mailboxes/foreign_limits.h"
 #include "mupdate/command.h"
 #include "server/mupdate/mupdate_op.h"
 

@@ -7,11 +7,11 @@
 #include "server/foreign/fence.h"
 
 #include "base/mem.h"
-#include "cluster/directory/migration.h"
-#include "cluster/directory/namespace.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/migration/migration.h"
+#include "cluster/directory/mailboxes/namespace.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/conn/loop.h"
 #include "server/foreign/route.h"
 

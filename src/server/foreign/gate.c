@@ -9,10 +9,10 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/migration.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/migration/migration.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/conn/loop.h"
 #include "server/foreign/gate_impl.h"
 

@@ -4,10 +4,10 @@
  */
 #include "server/foreign/route.h"
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cluster/directory/undo/undo.h"
-#include "cluster/directory/user_lookup.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/accounts/user_lookup.h"
+#include "node/settings/user_names.h"
 
 /* Appends `name` to `user` if that user has an INBOX on another server. */
 static bool try_name(struct store_txn *txn, struct slice name, struct buf *user)

@@ -5,9 +5,9 @@
 #ifndef SERVER_FOREIGN_ROUTE_H
 #define SERVER_FOREIGN_ROUTE_H
 
-#include "cluster/directory/backends.h"
-#include "cluster/directory/old_copy/old_copy.h"
-#include "node/core/settings.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/migration/old_copy.h"
+#include "node/settings/settings.h"
 
 /*
  * Appends the user's name to `user`, which is empty: the stored spelling if

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/deleted/admin_query.h"

@@ -4,15 +4,15 @@
 #include "server/helpdesk/expire_rules.h"
 
 #include "base/fault.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/annotation/expire_approval.h"
 #include "cluster/plan/cluster_time.h"
 #include "imap/list_match.h"
-#include "node/core/expire_settings.h"
+#include "node/settings/expire_settings.h"
 #include "node/core/node_read.h"
-#include "node/core/special_use.h"
-#include "node/core/user_names.h"
+#include "node/settings/special_use.h"
+#include "node/settings/user_names.h"
 
 /* A restart accepts a clock that is ahead by this much. */
 #define MARGIN_MS TUNED(expiry_margin_ms, TIME_RESTART_MS)

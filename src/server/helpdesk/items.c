@@ -3,7 +3,7 @@
  */
 #include "server/helpdesk/items.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "node/core/admin_string.h"
 #include "server/admin/deleted/envelopes.h"
 

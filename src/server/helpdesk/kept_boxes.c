@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#include "cluster/directory/renames/domain_overlap.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
+#include "cluster/directory/xref.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "server/helpdesk/expire_rules.h"
 #include "server/helpdesk/selection.h"

@@ -4,12 +4,12 @@
 #include "server/helpdesk/selection.h"
 
 #include "base/mem.h"
-#include "base/unicode.h"
-#include "cluster/directory/backends.h"
-#include "cluster/directory/renames/domain_overlap.h"
+#include "base/text/unicode.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "imap/list_match.h"
-#include "node/core/special_use.h"
-#include "node/core/user_names.h"
+#include "node/settings/special_use.h"
+#include "node/settings/user_names.h"
 #include "server/helpdesk/expire_rules.h"
 #include "server/mailbox/mail_find.h"
 

@@ -8,7 +8,7 @@
 #include "base/arena.h"
 #include "base/list.h"
 #include "cluster/directory/directory.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 #define SELECTION_PAGE_ROWS 256
 

@@ -8,8 +8,8 @@
 
 #include "base/mem.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/backends.h"
-#include "cluster/directory/quota.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/accounts/quota.h"
 #include "node/core/node_read.h"
 #include "server/conn/dialog_limits.h"
 #include "server/foreign/gate.h"

@@ -7,7 +7,7 @@
  */
 #include "server/imap/imap_cancel.h"
 
-#include "server/mailbox/channel_near.h"
+#include "server/mailbox/channel/channel_near.h"
 #include "server/imap/imap_link.h"
 
 /* Commands that end sooner cost no system call. */

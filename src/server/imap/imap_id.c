@@ -4,7 +4,7 @@
 #include "server/imap/imap_id.h"
 
 #include "imap/command.h"
-#include "io/network.h"
+#include "io/net/network.h"
 #include "node/core/node.h"
 #include "server/conn/dialog_limits.h"
 #include "server/conn/proxies.h"

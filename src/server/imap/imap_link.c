@@ -20,8 +20,8 @@
 #include "server/imap/op_thread_ids.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/notify/watch.h"
-#include "server/mailbox/channel_near.h"
-#include "server/mailbox/op_append.h"
+#include "server/mailbox/channel/channel_near.h"
+#include "server/mailbox/ops/op_append.h"
 #include "server/login/login_route.h"
 
 void imap_link_check_end(struct imap_link *link)

@@ -7,7 +7,7 @@
 #ifndef SERVER_IMAP_LINK_H
 #define SERVER_IMAP_LINK_H
 
-#include "imap/session.h"
+#include "imap/session/session.h"
 #include "server/conn/dialog.h"
 #include "server/conn/memory_shares.h"
 #include "server/login/client_login.h"

@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "node/core/node.h"
 #include "node/mesh/loopback.h"
-#include "server/mailbox/channel_seat.h"
+#include "server/mailbox/channel/channel_seat.h"
 #include "server/imap/imap_link.h"
 #include "server/imap/notify/hub.h"
 

@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#include "imap/session.h"
+#include "imap/session/session.h"
 #include "proxy/relay.h"
 #include "server/conn/server.h"
 

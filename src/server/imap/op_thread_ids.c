@@ -16,7 +16,7 @@
 #include "base/compare.h"
 #include "base/fault.h"
 #include "base/mem.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "imap/request/thread_ids.h"
 #include "imap/search.h"
 #include "server/emails/sync.h"

@@ -19,11 +19,11 @@
 #include "io/clock.h"
 #include "mail/structure.h"
 #include "node/bodies/inspection.h"
-#include "node/core/new_defaults.h"
+#include "node/settings/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "server/mailbox/mail_service.h"
-#include "server/mailbox/op_read.h"
+#include "server/mailbox/ops/op_read.h"
 
 #define ROUND_MS 60000   /* between rounds over the groups */
 #define RETRY_MS 3600000 /* the same after a failure */

@@ -3,8 +3,8 @@
  * reply.
  */
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/owned/profile.h"
-#include "cluster/directory/quota.h"
+#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/quota.h"
 #include "node/core/node.h"
 #include "server/dav/schedule_address.h"
 #include "server/jmap/request.h"

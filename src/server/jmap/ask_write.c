@@ -2,11 +2,11 @@
  * The port's requests that write to a mail group: STAGE, EDIT, UPLOAD, SUBMIT
  * and FORGET.
  */
-#include "node/core/bounds/account_bounds.h"
+#include "node/core/account_bounds.h"
 #include "node/core/node.h"
 #include "server/jmap/index_query.h"
 #include "server/jmap/request.h"
-#include "server/mailbox/log/mail_log.h"
+#include "server/mailbox/mail_log.h"
 #include "server/mailbox/mail_save.h"
 
 #define STALE_TRIES_MAX \

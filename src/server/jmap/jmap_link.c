@@ -9,10 +9,10 @@
 #include "server/jmap/jmap_link.h"
 
 #include "base/mem.h"
-#include "cluster/directory/owned/profile.h"
+#include "cluster/directory/accounts/profile.h"
 #include "io/clock.h"
 #include "jmap/limits.h"
-#include "node/core/bounds/account_bounds.h"
+#include "node/core/account_bounds.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "server/conn/capacity.h"

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "cluster/directory/receipt/receipt.h"
+#include "cluster/directory/accounts/receipt.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"

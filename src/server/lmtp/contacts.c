@@ -3,7 +3,7 @@
  */
 #include "server/lmtp/contacts.h"
 
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "node/core/node.h"
 
 #define DEFERRAL "451 4.3.5 cannot forward to the group's outside members: "

@@ -5,10 +5,10 @@
 #include "server/lmtp/deliver_log.h"
 
 #include "cluster/directory/directory.h"
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/mailboxes/namespace.h"
 #include "node/core/node_read.h"
 #include "server/lmtp/op_deliver.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 
 static void add_mailbox_name(const struct node *node,
 			     const struct deliver_target *target, uint64_t id,

@@ -12,7 +12,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/receipt/receipt.h"
+#include "cluster/directory/accounts/receipt.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
 #include "server/lmtp/alias_retry.h"

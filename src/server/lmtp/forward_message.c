@@ -8,9 +8,9 @@
  * which local mailboxes recognise; the backends have then delivered nothing.
  * The failure of one backend, or of the local part, does not affect the others.
  */
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/lmtp/deliver_log.h"
 #include "server/lmtp/forward_impl.h"
 

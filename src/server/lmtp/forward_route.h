@@ -4,8 +4,8 @@
 #ifndef SERVER_LMTP_FORWARD_ROUTE_H
 #define SERVER_LMTP_FORWARD_ROUTE_H
 
-#include "cluster/directory/backends.h"
-#include "node/core/settings.h"
+#include "cluster/directory/migration/backends.h"
+#include "node/settings/settings.h"
 
 #define FORWARD_OWNERS_MAX 2
 

@@ -6,7 +6,7 @@
 
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_command.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 #include "server/lmtp/lmtp_link.h"
 
 /* The port's functions (lmtp/session.h). */

@@ -9,7 +9,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
-#include "node/core/bounds/account_bounds.h"
+#include "node/core/account_bounds.h"
 #include "server/lmtp/body_spool.h"
 #include "server/lmtp/deliver_imip.h"
 #include "server/lmtp/edited_body.h"

@@ -14,9 +14,9 @@
  * it.
  */
 #include "base/mem.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "imap/utf7.h"
-#include "node/core/bounds/account_bounds.h"
+#include "node/core/account_bounds.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "server/lmtp/alias_retry.h"
@@ -30,7 +30,7 @@
 #include "server/recipient/recipient.h"
 #include "server/settings/majority.h"
 #include "server/sieve/sieve_service.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 
 #define TOO_MANY_MEMBERS "451 4.5.3 the alias has too many members"
 #define TOO_MUCH_KEPT "452 4.3.1 the domain keeps too much expunged mail"

@@ -10,7 +10,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/slice_set.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "node/core/node.h"
 #include "server/conn/dialog.h"
 #include "server/login/login_groups.h"

@@ -10,7 +10,7 @@
 #define SERVER_LAST_LOGINS_H
 
 #include "base/slice.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 #define LAST_LOGIN_STEP_S 3600
 

@@ -12,12 +12,12 @@
 #include "cluster/access/group_sync.h"
 #include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
-#include "cluster/directory/guest/guest.h"
-#include "cluster/directory/people.h"
-#include "cluster/directory/quota.h"
-#include "node/core/new_folders.h"
+#include "cluster/directory/accounts/guest.h"
+#include "cluster/directory/accounts/people.h"
+#include "cluster/directory/accounts/quota.h"
+#include "node/settings/new_folders.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/conn/client.h"
 #include "server/foreign/route.h"
 #include "server/login/login_identity.h"
@@ -132,7 +132,7 @@ static bool plan_create(struct update *update, struct store_txn *txn,
 	const struct directory_user_add add = {
 		.name = user->name,
 		.enabled = true,
-		.folders = new_folders(node_of(update)),
+		.folders = node_new_folders(node_of(update)),
 	};
 	struct directory_backend backend;
 	struct buf stored = { 0 };

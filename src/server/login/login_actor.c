@@ -4,10 +4,10 @@
 #include "server/login/login_actor.h"
 
 #include "cluster/access/access.h"
-#include "cluster/directory/backends.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/members/roles.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/login/login_request.h"
 
 #define ACTOR_SEPARATOR '*' /* as in Dovecot's auth_master_user_separator */

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 
 #include "base/slice.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 struct node;
 

@@ -6,7 +6,7 @@
 #define SERVER_LOGIN_BACKEND_H
 
 #include "base/buf.h"
-#include "io/stream.h"
+#include "io/net/stream.h"
 #include "proxy/backend_view.h"
 
 struct login_backend {

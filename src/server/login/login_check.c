@@ -10,12 +10,12 @@
  * same time as a wrong password.
  */
 #include "auth/remember.h"
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "io/pool.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/source_settings.h"
-#include "node/core/sso_settings.h"
+#include "node/settings/source_settings.h"
+#include "node/settings/sso_settings.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"

@@ -5,11 +5,11 @@
 
 #include "cluster/access/group_sync.h"
 #include "cluster/access/roster_name.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/external/external_job.h"
 #include "server/login/login_account.h"
 #include "server/login/login_external.h"

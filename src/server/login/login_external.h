@@ -5,7 +5,7 @@
 #ifndef SERVER_LOGIN_EXTERNAL_H
 #define SERVER_LOGIN_EXTERNAL_H
 
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 #include "server/external/external.h"
 #include "server/login/login_request.h"
 #include "server/sso/kerberos.h"

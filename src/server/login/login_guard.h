@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "auth/throttle.h"
-#include "io/addr.h"
+#include "io/net/addr.h"
 #include "server/login/login_lanes.h"
 
 /*

@@ -7,7 +7,7 @@
 #include <crypt.h>
 
 #include "auth/hash.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/hash_digest.h"
 #include "base/mem.h"
 

@@ -3,9 +3,9 @@
  */
 #include "server/login/login_identity.h"
 
-#include "cluster/directory/owned/profile.h"
+#include "cluster/directory/accounts/profile.h"
 #include "node/core/node.h"
-#include "node/core/source_settings.h"
+#include "node/settings/source_settings.h"
 #include "server/conn/server.h"
 #include "server/login/login_request.h"
 #include "server/settings/majority.h"

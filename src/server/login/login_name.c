@@ -6,9 +6,9 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/external/external_job.h"
 #include "server/login/login_external.h"
 

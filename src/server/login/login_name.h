@@ -5,7 +5,7 @@
 #ifndef SERVER_LOGIN_NAME_H
 #define SERVER_LOGIN_NAME_H
 
-#include "cluster/directory/names.h"
+#include "cluster/directory/mailboxes/names.h"
 #include "node/flow/flow.h"
 #include "server/external/external.h"
 

@@ -4,12 +4,12 @@
  */
 #include "server/login/login_owner.h"
 
-#include "cluster/directory/backends.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
-#include "node/core/source_settings.h"
-#include "node/core/user_names.h"
+#include "node/settings/source_settings.h"
+#include "node/settings/user_names.h"
 #include "server/login/login_external.h"
 #include "server/login/login_identity.h"
 #include "server/login/login_route.h"

@@ -8,7 +8,7 @@
 #include "cluster/access/access.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/external/external.h"
 #include "server/login/login_request.h"
 

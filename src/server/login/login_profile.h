@@ -6,7 +6,7 @@
 #ifndef SERVER_LOGIN_PROFILE_H
 #define SERVER_LOGIN_PROFILE_H
 
-#include "cluster/directory/owned/profile.h"
+#include "cluster/directory/accounts/profile.h"
 
 struct external_answer;
 struct login;

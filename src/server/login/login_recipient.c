@@ -9,7 +9,7 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "node/core/node.h"
 #include "server/conn/client.h"
 #include "server/foreign/route.h"

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/panic.h"
-#include "cluster/directory/backends.h"
+#include "cluster/directory/migration/backends.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/login/login_guard.h"
 
 /* ---- requests ---- */

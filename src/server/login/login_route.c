@@ -5,8 +5,8 @@
 
 #include "node/core/node.h"
 #include "node/core/node_read.h"
-#include "node/core/sso_settings.h"
-#include "node/core/user_names.h"
+#include "node/settings/sso_settings.h"
+#include "node/settings/user_names.h"
 #include "server/foreign/route.h"
 #include "server/login/login_request.h"
 

@@ -5,7 +5,7 @@
 #define SERVER_LOGIN_ROUTE_H
 
 #include "base/arena.h"
-#include "cluster/directory/backends.h"
+#include "cluster/directory/migration/backends.h"
 
 struct node;
 

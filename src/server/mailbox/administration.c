@@ -7,11 +7,11 @@
 #include "auth/keys.h"
 #include "base/log_event.h"
 #include "cluster/access/roster_name.h"
-#include "cluster/directory/name_rules.h"
-#include "node/core/new_folders.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "node/settings/new_folders.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/foreign/route.h"
 
 /* ---- views ---- */
@@ -176,7 +176,7 @@ enum err administration_add_user(struct administration_command *out,
 	const struct directory_user_add command = {
 		.name = owner_of(out, inbox),
 		.enabled = true,
-		.folders = new_folders(out->access->loop->node),
+		.folders = node_new_folders(out->access->loop->node),
 	};
 	const struct directory_create create = { .name = inbox };
 	struct directory_user user;

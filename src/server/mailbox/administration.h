@@ -10,7 +10,7 @@
 #define SERVER_IMAP_ADMINISTRATION_H
 
 #include "cluster/access/access.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "server/mailbox/mail_access.h"
 
 /* Sets the views of access->user after a login. */

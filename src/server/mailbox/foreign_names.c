@@ -3,10 +3,10 @@
  */
 #include "server/mailbox/foreign_names.h"
 
-#include "cluster/directory/backends.h"
+#include "cluster/directory/migration/backends.h"
 #include "cluster/directory/directory_row.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/mailbox/imap_op.h"
 
 /* Cyrus also registers deleted mailboxes, calendars and the like. */

@@ -9,8 +9,8 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/tree.h"
-#include "cluster/directory/roster.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/accounts/roster.h"
+#include "node/settings/user_names.h"
 #include "raft/apply/meta.h"
 
 struct foreign_shares {

@@ -9,8 +9,8 @@
 #define SERVER_IMAP_FOREIGN_SHARES_H
 
 #include "base/buf.h"
-#include "node/core/settings.h"
-#include "store/env.h"
+#include "node/settings/settings.h"
+#include "store/tables/env.h"
 
 struct foreign_shares;
 

@@ -3,7 +3,7 @@
  */
 #include "server/mailbox/imap_copy.h"
 
-#include "server/mailbox/channel_near.h"
+#include "server/mailbox/channel/channel_near.h"
 #include "node/core/node.h"
 #include "node/core/restart/shown.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/fault.h"
 #include "node/core/node.h"
-#include "server/mailbox/channel_near.h"
+#include "server/mailbox/channel/channel_near.h"
 
 enum err imap_find_readable(const struct imap_op *op, struct store_txn *txn,
 			    struct slice name, struct imap_found *found_r)

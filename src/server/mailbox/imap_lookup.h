@@ -9,7 +9,7 @@
 #ifndef SERVER_IMAP_LOOKUP_H
 #define SERVER_IMAP_LOOKUP_H
 
-#include "raft/replica/read_pair.h"
+#include "raft/replica/requests/read_pair.h"
 #include "server/mailbox/imap_op.h"
 
 /* The first member of an operation that uses it. */

@@ -8,7 +8,7 @@
 
 #include "base/fault.h"
 #include "node/core/node.h"
-#include "server/mailbox/channel_near.h"
+#include "server/mailbox/channel/channel_near.h"
 #include "server/query/channel_route.h"
 
 void mail_access_saw_mailbox(struct mail_access *access,

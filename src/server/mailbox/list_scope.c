@@ -8,7 +8,7 @@
  */
 #include "server/mailbox/list_scope.h"
 
-#include "cluster/directory/names.h"
+#include "cluster/directory/mailboxes/names.h"
 
 static void set_all_own(struct list_scope *scope,
 			const struct namespace_view *ns)

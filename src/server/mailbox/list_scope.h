@@ -11,7 +11,7 @@
 #include <stdbool.h>
 
 #include "base/buf.h"
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/mailboxes/namespace.h"
 
 struct list_scope {
 	/* Internal names that begin with this; empty: none. Within one root. */

@@ -5,12 +5,12 @@
 
 #include "base/panic.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/mailbox/administration.h"
-#include "server/mailbox/channel_near.h"
+#include "server/mailbox/channel/channel_near.h"
 #include "server/mailbox/imap_reroute.h"
-#include "server/mailbox/op_append.h"
-#include "server/mailbox/op_list.h"
+#include "server/mailbox/ops/op_append.h"
+#include "server/mailbox/ops/op_list.h"
 
 /* ---- accesses ---- */
 

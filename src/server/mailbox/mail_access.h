@@ -15,14 +15,14 @@
 #ifndef SERVER_MAILBOX_MAIL_ACCESS_H
 #define SERVER_MAILBOX_MAIL_ACCESS_H
 
-#include "cluster/directory/namespace.h"
-#include "cluster/directory/rights.h"
+#include "cluster/directory/mailboxes/namespace.h"
+#include "cluster/directory/mailboxes/rights.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "imap/request/ask.h"
 #include "server/conn/loop.h"
 #include "server/login/client_login.h"
-#include "server/mailbox/open/open_name.h"
-#include "server/mailbox/pipeline/index_reuse.h"
+#include "server/mailbox/open_name.h"
+#include "server/mailbox/index_reuse.h"
 
 struct directory_mailbox;
 struct log_event;

@@ -3,10 +3,10 @@
  */
 #include "server/mailbox/mail_find.h"
 
-#include "cluster/directory/quota_roots/quota_roots.h"
-#include "node/core/bounds/account_bounds.h"
-#include "node/core/inheritance.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/mailboxes/quota_roots.h"
+#include "node/core/account_bounds.h"
+#include "node/settings/inheritance.h"
+#include "node/settings/user_names.h"
 
 enum err mail_find(const struct namespace_view *view, struct store_txn *txn,
 		   struct slice folder, struct arena *arena,

@@ -7,9 +7,9 @@
 
 #include "base/arena.h"
 #include "cluster/directory/directory.h"
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/mailboxes/namespace.h"
 #include "cluster/mailgroup/mailgroup_command.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 /* Annotations need "l" and one of these (RFC 5464 section 3.3). */
 #define RIGHTS_TO_ANNOTATE \

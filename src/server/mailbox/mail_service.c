@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "node/core/node.h"
-#include "server/mailbox/channel_near.h"
+#include "server/mailbox/channel/channel_near.h"
 #include "server/mailbox/cold_reads.h"
 #include "server/mailbox/feeds.h"
 #include "server/mailbox/foreign_shares.h"

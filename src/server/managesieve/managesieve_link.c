@@ -4,7 +4,7 @@
 #include "server/managesieve/managesieve_link.h"
 
 #include "base/mem.h"
-#include "cluster/directory/owned/scripts.h"
+#include "cluster/directory/accounts/scripts.h"
 #include "managesieve/session.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"

@@ -3,7 +3,7 @@
  */
 #include "server/managesieve/script_check.h"
 
-#include "cluster/directory/owned/scripts.h"
+#include "cluster/directory/accounts/scripts.h"
 #include "server/sieve/user_run.h"
 
 _Static_assert(SCRIPT_SIZE_MAX / 1024 == 120 && SCRIPTS_COUNT_MAX == 64 &&

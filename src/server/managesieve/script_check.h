@@ -31,7 +31,7 @@ enum script_verdict {
 enum script_verdict script_forecast(const struct node *node, struct slice text,
 				    struct arena *arena, const char **why_r);
 
-/* Explains an error of cluster/directory/owned/scripts.h; static. */
+/* Explains an error of cluster/directory/accounts/scripts.h; static. */
 const char *script_refusal(enum err err);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
-#include "cluster/directory/owned/uidls.h"
+#include "cluster/directory/accounts/uidls.h"
 #include "managesieve/download.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"

@@ -6,8 +6,8 @@
 #ifndef SERVER_MIGRATE_EXTRAS_H
 #define SERVER_MIGRATE_EXTRAS_H
 
-#include "cluster/directory/backends.h"
-#include "cluster/directory/owned/scripts.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/accounts/scripts.h"
 #include "server/migrate/pull.h"
 
 struct download;

@@ -5,7 +5,7 @@
 #ifndef SERVER_MIGRATE_LATE_MAIL_H
 #define SERVER_MIGRATE_LATE_MAIL_H
 
-#include "cluster/directory/old_copy/old_copy.h"
+#include "cluster/directory/migration/old_copy.h"
 #include "server/migrate/compare/view_link.h"
 
 struct late_mail;

@@ -3,8 +3,8 @@
  */
 #include "server/migrate/left_behind.h"
 
-#include "base/printable.h"
-#include "cluster/directory/migration.h"
+#include "base/text/printable.h"
+#include "cluster/directory/migration/migration.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "server/conn/server.h"

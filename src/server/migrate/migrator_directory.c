@@ -3,11 +3,11 @@
  * switched, and who else reads it.
  */
 #include "auth/keys.h"
-#include "cluster/directory/name_rules.h"
-#include "cluster/directory/renames/domain_overlap.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "io/pool.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/foreign/route.h"
 #include "server/migrate/left_behind.h"
 #include "server/migrate/migrator_impl.h"

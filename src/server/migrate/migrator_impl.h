@@ -16,7 +16,7 @@
 
 #include "auth/keys.h"
 #include "base/fault.h"
-#include "cluster/directory/backends.h"
+#include "cluster/directory/migration/backends.h"
 #include "node/core/node.h"
 #include "node/jobs/adopt.h"
 #include "server/migrate/compare/comparison.h"

@@ -4,7 +4,7 @@
  */
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/annotation/expire_approval.h"
-#include "node/core/expire_settings.h"
+#include "node/settings/expire_settings.h"
 #include "server/migrate/migrator_impl.h"
 
 /* A command ends with the change that reaches this. */

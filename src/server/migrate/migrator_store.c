@@ -3,7 +3,7 @@
  */
 #include "base/fault.h"
 #include "cluster/directory/annotation/shared_seen.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/conn/server.h"
 #include "server/migrate/compare/view_link.h"
 #include "server/migrate/migrator_impl.h"

@@ -7,7 +7,7 @@
 #include "server/migrate/old_account.h"
 
 #include "base/mem.h"
-#include "cluster/directory/renames/domain_overlap.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/core/node_read.h"
 #include "node/jobs/adopt.h"
 #include "server/migrate/source_names.h"

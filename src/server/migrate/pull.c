@@ -5,8 +5,8 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/unicode.h"
-#include "cluster/directory/user_lookup.h"
+#include "base/text/unicode.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "proxy/backend_view.h"
 #include "server/migrate/pull_impl.h"
 

@@ -11,8 +11,8 @@
 #ifndef SERVER_MIGRATE_PULL_H
 #define SERVER_MIGRATE_PULL_H
 
-#include "cluster/directory/migration.h"
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/migration/migration.h"
+#include "cluster/directory/mailboxes/namespace.h"
 #include "node/jobs/adopt_writer.h"
 #include "server/migrate/compare/finding.h"
 

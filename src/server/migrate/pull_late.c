@@ -14,7 +14,7 @@
 
 #include "base/digest.h"
 #include "base/pack.h"
-#include "cluster/directory/old_copy/old_copy.h"
+#include "cluster/directory/migration/old_copy.h"
 #include "server/migrate/pull_impl.h"
 
 #define SCRIPTS_KEY xxh3(SLICE_LIT("\0sieve"))

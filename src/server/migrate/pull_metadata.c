@@ -8,7 +8,7 @@
 #include "cluster/directory/annotation/shared_seen.h"
 #include "imap/metadata/metadata.h"
 #include "imap/scan.h"
-#include "node/core/expire_settings.h"
+#include "node/settings/expire_settings.h"
 #include "server/migrate/pull_impl.h"
 
 /* Dovecot 2.3 finds nothing below the server's "/private" itself. */

@@ -9,7 +9,7 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "proxy/backend_view.h"
 #include "server/migrate/compare/courier_acl.h"
 #include "server/migrate/compare/dovecot_acl.h"

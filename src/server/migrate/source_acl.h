@@ -4,7 +4,7 @@
 #ifndef SERVER_MIGRATE_SOURCE_ACL_H
 #define SERVER_MIGRATE_SOURCE_ACL_H
 
-#include "cluster/directory/rights.h"
+#include "cluster/directory/mailboxes/rights.h"
 #include "imap/response.h"
 
 /* Zeroed: empty. */

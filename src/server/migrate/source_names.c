@@ -5,10 +5,10 @@
 #include "server/migrate/source_names.h"
 
 #include "base/digest.h"
-#include "base/printable.h"
-#include "base/unicode.h"
-#include "cluster/directory/names.h"
-#include "cluster/directory/namespace.h"
+#include "base/text/printable.h"
+#include "base/text/unicode.h"
+#include "cluster/directory/mailboxes/names.h"
+#include "cluster/directory/mailboxes/namespace.h"
 
 #define INBOX SLICE_LIT("INBOX")
 #define MARK_LEN 9 /* "~" and eight digits */

@@ -4,7 +4,7 @@
 #ifndef SERVER_MIGRATE_SOURCE_NAMES_H
 #define SERVER_MIGRATE_SOURCE_NAMES_H
 
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/mailboxes/namespace.h"
 #include "imap/response.h"
 
 /* How one login sees the old server. */

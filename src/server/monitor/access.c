@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "http/sender.h"
-#include "io/network.h"
+#include "io/net/network.h"
 #include "node/core/node.h"
 #include "server/dav/http_origin.h"
 #include "server/monitor/monitor_login.h"

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
-#include "io/network.h"
+#include "io/net/network.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
 #include "server/conn/server.h"

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "base/slice.h"
-#include "io/addr.h"
+#include "io/net/addr.h"
 
 struct frontends;
 struct node;

@@ -13,8 +13,8 @@
 #include "base/buf.h"
 #include "base/digest.h"
 #include "base/list.h"
-#include "io/listener.h"
-#include "node/core/settings.h"
+#include "io/net/listener.h"
+#include "node/settings/settings.h"
 
 struct http_exchange_ops;
 struct node;

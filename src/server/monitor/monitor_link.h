@@ -6,7 +6,7 @@
 #define SERVER_MONITOR_LINK_H
 
 #include "http/route.h"
-#include "io/stream.h"
+#include "io/net/stream.h"
 #include "server/conn/admission.h"
 #include "server/monitor/monitor.h"
 

@@ -5,7 +5,7 @@
 #include "server/monitor/monitor_login.h"
 
 #include "base/mem.h"
-#include "cluster/directory/backends.h"
+#include "cluster/directory/migration/backends.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "server/login/client_login.h"

@@ -13,9 +13,9 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cluster/directory/directory.h"
-#include "io/network.h"
+#include "io/net/network.h"
 #include "node/core/node.h"
 #include "server/conn/proxies.h"
 #include "server/federation/reconciler.h"

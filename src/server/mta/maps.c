@@ -3,7 +3,7 @@
  */
 #include "server/mta/maps.h"
 
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/login/login_address.h"
 #include "server/recipient/alias_expand.h"
 #include "server/recipient/recipient.h"

@@ -3,7 +3,7 @@
  */
 #include "server/mta/mta_service.h"
 
-#include "io/network.h"
+#include "io/net/network.h"
 #include "node/core/node.h"
 
 /* The loopback of a proxy on another machine is not ours. */

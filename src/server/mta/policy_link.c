@@ -6,10 +6,10 @@
  */
 #include "base/mem.h"
 #include "cluster/access/domains.h"
-#include "cluster/directory/quota_roots/quota_roots.h"
+#include "cluster/directory/mailboxes/quota_roots.h"
 #include "mta/policy.h"
-#include "node/core/bounds/account_bounds.h"
-#include "node/core/user_names.h"
+#include "node/core/account_bounds.h"
+#include "node/settings/user_names.h"
 #include "server/login/login_recipient.h"
 #include "server/mailbox/mail_find.h"
 #include "server/mta/maps.h"

@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "base/panic.h"
-#include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/mailboxes/foreign_limits.h"
 #include "imap/utf7.h"
 #include "server/mupdate/mupdate_op.h"
 

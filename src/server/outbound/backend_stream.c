@@ -8,7 +8,7 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
-#include "io/tls_ca.h"
+#include "io/tls/tls_ca.h"
 #include "server/outbound/cutoff.h"
 
 struct slice backend_address(const struct directory_backend *backend,

@@ -5,8 +5,8 @@
 #ifndef SERVER_BACKEND_STREAM_H
 #define SERVER_BACKEND_STREAM_H
 
-#include "cluster/directory/backends.h"
-#include "io/stream.h"
+#include "cluster/directory/migration/backends.h"
+#include "io/net/stream.h"
 
 enum backend_protocol {
 	BACKEND_IMAP,

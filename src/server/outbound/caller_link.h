@@ -14,7 +14,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "base/timer.h"
-#include "io/stream.h"
+#include "io/net/stream.h"
 
 #define CALLER_ANSWER_MS 30000 /* of silence: the server is dead */
 

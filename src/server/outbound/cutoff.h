@@ -6,7 +6,7 @@
 #ifndef SERVER_OUTBOUND_CUTOFF_H
 #define SERVER_OUTBOUND_CUTOFF_H
 
-#include "io/stream.h"
+#include "io/net/stream.h"
 
 #define CUTOFF_TEXT \
 	"outbound connections are off; see `murderctl outbound enable`"

@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "imap/loop_id.h"
+#include "imap/session/loop_id.h"
 #include "server/outbound/authzid_check.h"
 #include "server/outbound/backend_stream.h"
 

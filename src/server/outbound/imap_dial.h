@@ -6,8 +6,8 @@
 #ifndef SERVER_IMAP_DIAL_H
 #define SERVER_IMAP_DIAL_H
 
-#include "cluster/directory/backends.h"
-#include "io/stream.h"
+#include "cluster/directory/migration/backends.h"
+#include "io/net/stream.h"
 #include "proxy/backend_login.h" /* backend_capabilities_have */
 #include "server/outbound/backend_stream.h"
 

@@ -5,8 +5,8 @@
 #ifndef SERVER_LMTP_DIAL_H
 #define SERVER_LMTP_DIAL_H
 
-#include "cluster/directory/backends.h"
-#include "io/stream.h"
+#include "cluster/directory/migration/backends.h"
+#include "io/net/stream.h"
 #include "lmtp/client.h"
 
 #define LMTP_DIAL_COMMAND_MS 30000  /* for the setup, and for each command */

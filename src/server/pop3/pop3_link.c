@@ -6,8 +6,8 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/directory/migration_row.h"
-#include "cluster/directory/owned/uidls.h"
+#include "cluster/directory/migration/migration_row.h"
+#include "cluster/directory/accounts/uidls.h"
 #include "node/core/node.h"
 #include "pop3/session.h"
 #include "pop3/twins.h"

@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/node_read.h"
 #include "node/mesh/peers_distance.h"

@@ -9,7 +9,7 @@
 #include "base/fault.h"
 #include "base/pack.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 
 #define ANSWER_MAX ((size_t)MAILGROUP_SCAN_MAX * 16)
 

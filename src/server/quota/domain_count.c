@@ -5,9 +5,9 @@
 #include "server/quota/domain_count.h"
 
 #include "base/compare.h"
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cluster/access/domain_roots.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 
 static enum err read_roots(struct flow *flow, struct store_txn *txn)
 {

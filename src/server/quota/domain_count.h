@@ -6,7 +6,7 @@
 #define SERVER_QUOTA_DOMAIN_COUNT_H
 
 #include "base/tree.h"
-#include "cluster/directory/quota_roots/quota_roots.h"
+#include "cluster/directory/mailboxes/quota_roots.h"
 #include "node/core/id_set.h"
 #include "server/query/query_usage.h"
 

@@ -7,7 +7,7 @@
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
-#include "node/core/bounds/account_bounds.h"
+#include "node/core/account_bounds.h"
 #include "server/quota/domain_count.h"
 
 /* The pause after a round grows with the time that it took. */

@@ -4,9 +4,9 @@
 #include "server/recipient/alias_expand.h"
 
 #include "base/slice_set.h"
-#include "cluster/directory/alias/alias_link.h"
-#include "cluster/directory/people.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/accounts/people.h"
+#include "node/settings/user_names.h"
 
 struct expansion {
 	const struct settings *settings;

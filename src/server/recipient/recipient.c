@@ -4,14 +4,14 @@
  */
 #include "server/recipient/recipient.h"
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
-#include "cluster/directory/alias/alias_link.h"
-#include "cluster/directory/backends.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "lmtp/idn.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 
 struct lookup {
 	const struct settings *settings;

@@ -10,8 +10,8 @@
 #define SERVER_RECIPIENT_H
 
 #include "base/arena.h"
-#include "cluster/directory/roster.h"
-#include "node/core/settings.h"
+#include "cluster/directory/accounts/roster.h"
+#include "node/settings/settings.h"
 
 struct recipient {
 	struct slice alias;         /* its stored name; empty for a user */

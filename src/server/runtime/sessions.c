@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "cluster/directory/owned/profile.h"
+#include "cluster/directory/accounts/profile.h"
 #include "node/core/admin_string.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"

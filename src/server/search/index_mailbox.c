@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "server/search/index_impl.h"

@@ -9,7 +9,7 @@
 
 #include "imap/search.h"
 #include "server/search/search_index.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 struct narrowing;
 

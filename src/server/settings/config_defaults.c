@@ -89,7 +89,7 @@ void config_defaults_apply(struct settings *settings, uint32_t created)
 	if (created < (level) &&                                 \
 	    takes_old(settings, key, settings->member == (new))) \
 		settings->member = (old);
-#include "node/core/defaults.def"
+#include "node/settings/defaults.def"
 #undef DEFAULT
 	derive_all(settings);
 }
@@ -144,7 +144,7 @@ static const struct varying {
 	bool (*is_weaker)(const struct settings *settings);
 } varying[] = {
 #define DEFAULT(key, member, level, old, new, weaker) { key, weaker },
-#include "node/core/defaults.def"
+#include "node/settings/defaults.def"
 #undef DEFAULT
 };
 

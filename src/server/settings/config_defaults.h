@@ -1,6 +1,6 @@
 /*
  * Chooses the defaults that depend on the level at which the cluster was
- * created (node/core/defaults.def), or on other settings. Pure.
+ * created (node/settings/defaults.def), or on other settings. Pure.
  */
 #ifndef SERVER_SETTINGS_CONFIG_DEFAULTS_H
 #define SERVER_SETTINGS_CONFIG_DEFAULTS_H

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/panic.h"
-#include "io/network.h"
+#include "io/net/network.h"
 #include "server/settings/config_schema.h"
 
 static bool same_text(const char *a, const char *b)

@@ -12,9 +12,9 @@
 #include "auth/server.h"
 #include "base/panic.h"
 #include "cluster/events/event_queue.h"
-#include "io/network.h"
+#include "io/net/network.h"
 #include "node/core/admin_string.h"
-#include "node/core/expire_settings.h"
+#include "node/settings/expire_settings.h"
 
 /* Takes the text out of `text`. */
 static json_t *string_of(struct buf *text)

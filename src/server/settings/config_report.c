@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/digest.h"
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "cluster/directory/directory.h"

@@ -8,7 +8,7 @@
 #include <stddef.h>
 
 #include "base/slice.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 enum config_type {
 	CONFIG_TEXT,

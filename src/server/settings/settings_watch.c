@@ -10,10 +10,10 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/plan/memory_default.h"
 #include "node/core/keeper.h"
-#include "node/core/new_defaults.h"
+#include "node/settings/new_defaults.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 #include "server/conn/server.h"

@@ -3,8 +3,8 @@
  */
 #include "server/sieve/authors.h"
 
-#include "base/letter_case.h"
-#include "cluster/directory/people.h"
+#include "base/text/letter_case.h"
+#include "cluster/directory/accounts/people.h"
 #include "mail/header.h"
 #include "server/recipient/alias_expand.h"
 #include "sieve/text.h"

@@ -5,12 +5,12 @@
 
 #include <time.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/pack.h"
-#include "base/printable.h"
-#include "base/unicode.h"
+#include "base/text/printable.h"
+#include "base/text/unicode.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "node/core/special_use.h"
+#include "node/settings/special_use.h"
 
 #define BASE64_LINE 76
 #define TIME_MAX_S 253402300799ll /* the end of the year 9999 */

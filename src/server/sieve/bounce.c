@@ -8,7 +8,7 @@
 #include "io/sandbox/sandbox.h"
 #include "server/sieve/user_run.h"
 #include "sieve/job/job.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 
 #define HEADER_MAX 65536 /* bytes that are read */
 

@@ -4,7 +4,7 @@
  */
 #include "server/sieve/downgrade.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "lmtp/idn.h"
 #include "mail/word.h"
 #include "sieve/text.h"

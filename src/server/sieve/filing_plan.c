@@ -4,7 +4,7 @@
  */
 #include "base/pack.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/inheritance.h"
+#include "node/settings/inheritance.h"
 #include "server/mailbox/mail_find.h"
 #include "server/sieve/filing.h"
 #include "server/sieve/folders.h"

@@ -1,7 +1,7 @@
 /*
  * The actions that send mail: redirect, vacation, notify and reject (filing.h).
  */
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/log_event.h"
 #include "mail/header.h"
 #include "server/sieve/authors.h"

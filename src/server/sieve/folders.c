@@ -4,10 +4,10 @@
 #include "server/sieve/folders.h"
 
 #include "cluster/access/access.h"
-#include "cluster/directory/name_rules.h"
+#include "cluster/directory/mailboxes/name_rules.h"
 #include "imap/utf7.h"
-#include "node/core/special_use.h"
-#include "node/core/user_names.h"
+#include "node/settings/special_use.h"
+#include "node/settings/user_names.h"
 #include "server/mailbox/mail_find.h"
 
 #define NO_SUCH_FOLDER "does not exist"

@@ -7,8 +7,8 @@
 
 #include "base/arena.h"
 #include "cluster/directory/directory.h"
-#include "cluster/directory/namespace.h"
-#include "node/core/settings.h"
+#include "cluster/directory/mailboxes/namespace.h"
+#include "node/settings/settings.h"
 
 struct folders {
 	const struct settings *settings;

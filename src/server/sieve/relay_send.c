@@ -14,7 +14,7 @@
 
 #include "base/mem.h"
 #include "io/disk.h"
-#include "io/tls_ca.h"
+#include "io/tls/tls_ca.h"
 #include "node/core/small_file.h"
 #include "server/outbound/lmtp_dial.h"
 #include "server/sieve/downgrade.h"

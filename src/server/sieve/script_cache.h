@@ -5,7 +5,7 @@
 #ifndef SERVER_SIEVE_SCRIPT_CACHE_H
 #define SERVER_SIEVE_SCRIPT_CACHE_H
 
-#include "cluster/directory/owned/scripts.h"
+#include "cluster/directory/accounts/scripts.h"
 #include "sieve/sieve.h"
 
 #define SCRIPT_CACHE_SLOTS 8192

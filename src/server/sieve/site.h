@@ -5,7 +5,7 @@
 #ifndef SERVER_SIEVE_SITE_H
 #define SERVER_SIEVE_SITE_H
 
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 #include "sieve/sieve.h"
 
 #define SITE_CHAIN_MAX 32   /* scripts of sieve.before, and of sieve.after */

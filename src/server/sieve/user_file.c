@@ -7,11 +7,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "base/log.h"
 #include "io/disk.h"
 #include "node/core/small_file.h"
-#include "node/core/user_path.h"
+#include "node/settings/user_path.h"
 #include "sieve/sieve.h"
 
 int sieve_user_file_check(const char *pattern)

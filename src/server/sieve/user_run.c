@@ -8,12 +8,12 @@
 
 #include "cluster/access/access.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/roster.h"
+#include "cluster/directory/accounts/roster.h"
 #include "io/disk.h"
 #include "io/sandbox/sandbox.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/special_use.h"
-#include "node/core/user_names.h"
+#include "node/settings/special_use.h"
+#include "node/settings/user_names.h"
 #include "server/recipient/recipient.h"
 #include "server/sieve/away.h"
 #include "server/sieve/folders.h"
@@ -21,7 +21,7 @@
 #include "server/sieve/sieve_service.h"
 #include "server/sieve/user_file.h"
 #include "sieve/job/job.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 
 #define USER_SCRIPTS                                            \
 	(SCRIPT_PLACES + 1) /* the attached ones and the active \

@@ -13,7 +13,7 @@
 
 #include "auth/keys.h"
 #include "auth/principal.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "server/external/external_job.h"
 

@@ -9,7 +9,7 @@
 
 #include "auth/gssapi.h"
 #include "base/err.h"
-#include "node/core/login_settings.h"
+#include "node/settings/login_settings.h"
 
 struct kerberos_identity {
 	struct slice account; /* empty: the exchange goes on */

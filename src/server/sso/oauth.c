@@ -9,7 +9,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "node/core/node.h"
-#include "node/core/sso_settings.h"
+#include "node/settings/sso_settings.h"
 #include "server/external/token.h"
 
 struct oauth {

@@ -5,8 +5,8 @@
 #ifndef SERVER_SSO_OAUTH_H
 #define SERVER_SSO_OAUTH_H
 
-#include "io/http_client.h"
-#include "node/core/login_settings.h"
+#include "io/net/http_client.h"
+#include "node/settings/login_settings.h"
 #include "node/flow/flow.h"
 
 #define OAUTH_CONNECTIONS 16   /* of a node, for introspection */

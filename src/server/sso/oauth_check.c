@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
-#include "node/core/sso_settings.h"
+#include "node/settings/sso_settings.h"
 #include "server/conn/server.h"
 #include "server/external/external_job.h"
 #include "server/external/token.h"

@@ -3,9 +3,9 @@
  * entries of the mailbox's ACL give or deny the user's rights.
  */
 #include "cluster/access/access.h"
-#include "cluster/directory/backends.h"
-#include "node/core/login_settings.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/migration/backends.h"
+#include "node/settings/login_settings.h"
+#include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/foreign/route.h"
 #include "server/recipient/alias_expand.h"

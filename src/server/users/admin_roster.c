@@ -4,16 +4,16 @@
  * All users of a request are looked up before anything is proposed. A long list
  * takes several commands; after a failure, repeating the request is safe.
  */
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
-#include "cluster/directory/alias/alias_link.h"
-#include "cluster/directory/api_token/api_token.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/accounts/api_token.h"
+#include "cluster/directory/accounts/people.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"

@@ -3,9 +3,9 @@
  * script, and "text" and "message" are in base64. The requests for attached
  * scripts have "place" instead of "script".
  */
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
-#include "cluster/directory/owned/scripts.h"
+#include "cluster/directory/accounts/scripts.h"
 #include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_preview.h"

@@ -3,8 +3,8 @@
  *
  *   {"name": user, "number": n, "part": base64}
  */
-#include "base/base64.h"
-#include "cluster/directory/owned/uidls.h"
+#include "base/text/base64.h"
+#include "cluster/directory/accounts/uidls.h"
 #include "server/admin/accounts/admin_user_name.h"
 
 static void stored(struct admin_call *call)

@@ -2,7 +2,7 @@
  * user test: each step of looking up a name, as a login and as a recipient.
  */
 #include "base/mem.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "server/admin/admin_call.h"
 #include "server/login/login_explain.h"
 #include "server/login/login_recipient.h"

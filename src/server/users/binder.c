@@ -10,9 +10,9 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory_fsm.h"
-#include "cluster/directory/owned/scripts.h"
-#include "cluster/directory/people.h"
-#include "node/core/login_settings.h"
+#include "cluster/directory/accounts/scripts.h"
+#include "cluster/directory/accounts/people.h"
+#include "node/settings/login_settings.h"
 #include "node/core/node_read.h"
 #include "server/login/login_bind.h"
 #include "server/login/login_identity.h"

@@ -4,9 +4,9 @@
 #include "server/users/user_report.h"
 
 #include "base/mem.h"
-#include "cluster/directory/people.h"
-#include "cluster/directory/quota.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/accounts/people.h"
+#include "cluster/directory/accounts/quota.h"
+#include "cluster/directory/members/roles.h"
 #include "node/core/admin_string.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/login/login_identity.h"

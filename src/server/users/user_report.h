@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "cluster/directory/roster.h"
+#include "cluster/directory/accounts/roster.h"
 
 /* A new array of the members of a roster. */
 json_t *user_report_members(struct store_txn *txn, enum roster_kind kind,

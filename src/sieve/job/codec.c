@@ -3,7 +3,7 @@
  */
 #include "sieve/job/codec.h"
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 
 static uint64_t number(struct sieve_coder *c, uint64_t value, uint64_t max)
 {

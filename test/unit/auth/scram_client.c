@@ -3,7 +3,7 @@
  */
 #include "scram_client.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/panic.h"
 #include "../../support/drivers.h"
 

@@ -6,7 +6,7 @@
 #include <criterion/criterion.h>
 
 #include "base/attr.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "scram_client.h"
 
 static struct auth_exchange *new_exchange(enum auth_mechanism mechanism)

@@ -5,7 +5,7 @@
 
 #include "auth/keys.h"
 #include "base/attr.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "scram_client.h"
 #include "../../support/drivers.h"
 

@@ -1,7 +1,7 @@
 /*
  * Base64 and hexadecimal: vectors of RFC 4648, one form only.
  */
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 #include <criterion/criterion.h>
 

@@ -5,7 +5,7 @@
 
 #include <criterion/criterion.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 static void expect(const struct sha256 *hash, const char *hex)
 {

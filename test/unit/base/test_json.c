@@ -3,7 +3,7 @@
  */
 #include <criterion/criterion.h>
 
-#include "base/json.h"
+#include "base/text/json.h"
 
 static void expect_text(struct buf *out, const char *want)
 {

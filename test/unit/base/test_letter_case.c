@@ -1,7 +1,7 @@
 #include <criterion/criterion.h>
 
-#include "base/letter_case.h"
-#include "base/unicode.h"
+#include "base/text/letter_case.h"
+#include "base/text/unicode.h"
 
 static bool same(const char *a, const char *b)
 {

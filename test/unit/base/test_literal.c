@@ -1,7 +1,7 @@
 /*
  * Announcements of literals at the end of a line.
  */
-#include "base/literal.h"
+#include "base/text/literal.h"
 
 #include <criterion/criterion.h>
 

@@ -5,7 +5,7 @@
 
 #include <criterion/criterion.h>
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 static void expect_value(struct slice value, const char *written)
 {

@@ -1,6 +1,6 @@
 #include <criterion/criterion.h>
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 
 #define RLO "\xe2\x80\xae" /* U+202E */
 

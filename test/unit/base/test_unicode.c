@@ -1,7 +1,7 @@
 /*
  * UTF-8, NFC and casemap by example.
  */
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 #include <criterion/criterion.h>
 

@@ -1,7 +1,7 @@
 /*
  * Sizes and durations.
  */
-#include "base/units.h"
+#include "base/text/units.h"
 
 #include <criterion/criterion.h>
 

@@ -7,7 +7,7 @@
 
 #include "base/buf.h"
 #include "raft/apply/fsm.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 
 struct machine {
 	char *dir;

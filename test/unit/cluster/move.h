@@ -6,7 +6,7 @@
 #ifndef TEST_MOVE_H
 #define TEST_MOVE_H
 
-#include "cluster/mailgroup/mailgroup_claim.h"
+#include "cluster/mailgroup/move/mailgroup_claim.h"
 #include "group.h"
 #include "raft/apply/slots.h"
 

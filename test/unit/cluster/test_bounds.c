@@ -7,12 +7,12 @@
 #include "base/fault.h"
 #include "base/feature/feature.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/bounds/tree_bounds.h"
-#include "cluster/directory/collection/collection.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
+#include "cluster/directory/mailboxes/collection.h"
 #include "dir.h"
 #include "group.h"
 #include "raft/apply/meta.h"
-#include "store/env_impl.h"
+#include "store/tables/env_impl.h"
 
 #define TOP "user.john.top"
 #define COMMAND_WRITES_MAX 20000

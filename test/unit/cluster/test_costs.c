@@ -9,17 +9,17 @@
 
 #include "base/feature/feature.h"
 #include "base/mem.h"
-#include "cluster/directory/backends.h"
-#include "cluster/directory/directory_move.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/members/directory_move.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/migration.h"
+#include "cluster/directory/migration/migration.h"
 #include "cluster/directory/undo/undo.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "dir.h"
 #include "group.h"
 #include "raft/apply/meta.h"
-#include "store/env_impl.h"
-#include "store/flush.h"
+#include "store/tables/env_impl.h"
+#include "store/tables/flush.h"
 
 #define LEVEL feature_level(FEATURE_ACCOUNT_BOUNDS)
 #define MAP_SIZE (64 * MACHINE_MAP)

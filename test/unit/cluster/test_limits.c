@@ -10,7 +10,7 @@
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "dir.h"
 #include "group.h"
-#include "store/checkpoint.h"
+#include "store/tables/checkpoint.h"
 #include "../../support/drivers.h"
 
 /* ---- the longest of everything ---- */

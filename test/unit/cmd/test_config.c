@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cmd/config.h"
-#include "io/addr.h"
+#include "io/net/addr.h"
 
 /* One file, what was read from it, and what it was told. */
 struct file {

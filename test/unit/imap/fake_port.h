@@ -10,7 +10,7 @@
 #define TEST_IMAP_FAKE_PORT_H
 
 #include "fake_store.h"
-#include "imap/session.h"
+#include "imap/session/session.h"
 
 /* The next ask of that kind, but `skip` of them, gets this error. */
 struct fake_fault {

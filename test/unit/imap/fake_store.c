@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "mail/structure.h"
 
 #define FAKE_USERS_MAX 32 /* bits of fake_message.seen */

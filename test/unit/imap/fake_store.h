@@ -12,7 +12,7 @@
 
 #include "base/arena.h"
 #include "base/list.h"
-#include "imap/port.h"
+#include "imap/session/port.h"
 
 #define FAKE_RIGHTS_ALL                                           \
 	(IMAP_RIGHT_LOOKUP | IMAP_RIGHT_READ | IMAP_RIGHT_SEEN |  \

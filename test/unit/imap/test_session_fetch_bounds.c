@@ -3,7 +3,7 @@
  */
 #include <criterion/criterion.h>
 
-#include "imap/session_fetch.h"
+#include "imap/session/session_fetch.h"
 #include "scene.h"
 
 /* One session on john's Sent, and what its commands have cost. */

@@ -6,7 +6,7 @@
 #include <criterion/criterion.h>
 
 #include "../auth/scram_client.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "scene.h"
 
 struct login {

@@ -11,10 +11,10 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "io/listener.h"
+#include "io/net/listener.h"
 #include "io/loop.h"
-#include "io/stream.h"
-#include "io/tls.h"
+#include "io/net/stream.h"
+#include "io/tls/tls.h"
 
 struct peer {
 	struct io_stream *stream;

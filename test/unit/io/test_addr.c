@@ -1,11 +1,11 @@
-#include "io/addr.h"
+#include "io/net/addr.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "io/sockaddr.h"
+#include "io/net/sockaddr.h"
 
 static void expect_place(const char *text, bool local, const char *host,
 			 unsigned port)

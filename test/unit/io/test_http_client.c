@@ -1,4 +1,4 @@
-#include "io/http_client.h"
+#include "io/net/http_client.h"
 
 #include <arpa/inet.h>
 #include <criterion/criterion.h>

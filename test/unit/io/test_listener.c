@@ -1,4 +1,4 @@
-#include "io/listener.h"
+#include "io/net/listener.h"
 
 #include <criterion/criterion.h>
 #include <netinet/in.h>
@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/process.h"
-#include "io/sockaddr.h"
+#include "io/net/sockaddr.h"
 #include "peer.h"
 
 static void drop(unused_arg void *arg, unused_arg struct io_loop *loop,

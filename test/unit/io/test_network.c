@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "io/network.h"
+#include "io/net/network.h"
 
 static struct io_addr addr_of(const char *text)
 {

@@ -1,4 +1,4 @@
-#include "io/outq.h"
+#include "io/net/outq.h"
 
 #include <criterion/criterion.h>
 

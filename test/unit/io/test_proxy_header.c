@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "base/buf.h"
-#include "io/proxy_header.h"
+#include "io/net/proxy_header.h"
 
 #define V2 "\r\n\r\n\0\r\nQUIT\n"
 #define IPV4 "\xc0\0\2\7\x0a\0\0\1\x30\x39\3\xe1" /* 192.0.2.7:12345 */

@@ -1,4 +1,4 @@
-#include "io/stream.h"
+#include "io/net/stream.h"
 
 #include <criterion/criterion.h>
 #include <errno.h>
@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "io/sockaddr.h"
+#include "io/net/sockaddr.h"
 #include "peer.h"
 
 /* ---- coming and going ---- */

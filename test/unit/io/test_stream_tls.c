@@ -6,8 +6,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "io/stream_uv.h"
-#include "io/tls_ssl.h"
+#include "io/net/stream_uv.h"
+#include "io/tls/tls_ssl.h"
 #include "tls_talk.h"
 
 /* ---- implicit TLS ---- */

@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "io/stream.h"
+#include "io/net/stream.h"
 #include "tls_talk.h"
 
 /*

@@ -6,7 +6,7 @@
 
 #include "base/pack.h"
 #include "io/clock.h"
-#include "io/tls_ssl.h"
+#include "io/tls/tls_ssl.h"
 
 #define KEY_SIZE 80
 #define KEY_MS (12U * 3600 * 1000)

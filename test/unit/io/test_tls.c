@@ -1,4 +1,4 @@
-#include "io/tls.h"
+#include "io/tls/tls.h"
 
 #include <criterion/criterion.h>
 #include <openssl/pem.h>

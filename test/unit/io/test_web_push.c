@@ -3,8 +3,8 @@
  */
 #include <criterion/criterion.h>
 
-#include "base/base64.h"
-#include "io/push/web_push.h"
+#include "base/text/base64.h"
+#include "io/net/web_push.h"
 
 /* The example of RFC 8291, section 5 and appendix A, in standard base64. */
 #define PLAIN SLICE_LIT("When I grow up, I want to be a watermelon")

@@ -2,7 +2,7 @@
 #ifndef TEST_IO_TLS_TALK_H
 #define TEST_IO_TLS_TALK_H
 
-#include "io/tls.h"
+#include "io/tls/tls.h"
 #include "peer.h"
 
 struct tls_talk {

@@ -6,7 +6,7 @@
 #include <criterion/criterion.h>
 
 #include "base/attr.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 
 static void expect_same(struct mail_fold *fold, struct slice run)
 {

@@ -5,7 +5,7 @@
 #include <criterion/criterion.h>
 
 #include "../auth/scram_client.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "fake_master.h"
 #include "scene.h"
 

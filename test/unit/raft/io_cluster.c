@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "raft/replica/frame.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 
 static uint64_t draw(struct io_cluster *cluster, uint64_t min, uint64_t max)
 {

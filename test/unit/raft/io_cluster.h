@@ -14,7 +14,7 @@
 #include "base/random.h"
 #include "base/task.h"
 #include "base/timer.h"
-#include "raft/replica/io.h"
+#include "raft/replica/libraft/io.h"
 #include "raft/wal/wal.h"
 #include "../../support/drivers.h"
 

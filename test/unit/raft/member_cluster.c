@@ -16,8 +16,8 @@
 #include "raft/replica/replica_impl.h"
 #include "raft/wal/wal_read.h"
 #include "scratch.h"
-#include "store/copy.h"
-#include "store/flush.h"
+#include "store/tables/copy.h"
+#include "store/tables/flush.h"
 
 #define MANAGER_MS 100
 
@@ -535,7 +535,7 @@ void mc_bury(struct mc *mc, unsigned node)
 
 /* ---- damage ---- */
 
-/* In front of a row's fields (store/txn.c): version and checksum, octets. */
+/* In front of a row's fields (txn.c): version and checksum, octets. */
 #define ROW_HEAD 9
 
 /* Wherever the file has this row, in old pages, too. */

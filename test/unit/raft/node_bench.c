@@ -11,7 +11,7 @@
 #include "base/panic.h"
 #include "io/disk.h"
 #include "raft/replica/frame.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 #include "raft/replica/replica_impl.h"
 #include "scratch.h"
 

@@ -27,7 +27,7 @@
 #include "raft/net/net.h"
 #include "raft/replica/pace.h"
 #include "raft/net/read_peers.h"
-#include "raft/replica/remote.h"
+#include "raft/replica/requests/remote.h"
 #include "raft/replica/replica.h"
 #include "raft/net/thrift.h"
 #include "raft/replica/turns.h"

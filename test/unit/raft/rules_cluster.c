@@ -8,7 +8,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 
 static struct raft *raft_of(struct cluster *cluster, unsigned i)
 {

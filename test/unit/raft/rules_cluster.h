@@ -9,7 +9,7 @@
 
 #include "base/list.h"
 #include "base/random.h"
-#include "raft/replica/rules.h"
+#include "raft/replica/libraft/rules.h"
 #include "../../support/drivers.h"
 
 #define CLUSTER_SIZE 3

@@ -18,7 +18,7 @@
 
 #include "base/buf.h"
 #include "node/core/node.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 /* Users of each rig; in different mail groups. Passwords are "secret". */
 #define RIG_JOHN "john"

@@ -4,7 +4,7 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "body_world.h"
-#include "store/segments/fan_out.h"
+#include "store/bodies/fan_out.h"
 
 #define BODIES 24   /* different ones */
 #define OPS 400     /* operations in one run: each is a hold */

@@ -7,7 +7,7 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "host_disk.h"
-#include "store/body_segment.h"
+#include "store/bodies/body_segment.h"
 
 #define BODIES "bodies" /* on the simulated disk */
 

@@ -7,7 +7,7 @@
 
 #include "../../support/disk_sim.h"
 #include "base/task.h"
-#include "store/body.h"
+#include "store/bodies/body.h"
 #include "../../support/drivers.h"
 
 struct body_world {

@@ -7,9 +7,9 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "host_disk.h"
-#include "store/checkpoint.h"
-#include "store/flush.h"
-#include "store/env.h"
+#include "store/tables/checkpoint.h"
+#include "store/tables/flush.h"
+#include "store/tables/env.h"
 #include "../../support/drivers.h"
 
 #define TABLES 2

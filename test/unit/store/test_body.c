@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "body_world.h"
 #include "host_disk.h"
-#include "store/body_record.h"
+#include "store/bodies/body_record.h"
 
 static void quiet(void *arg unused_arg, enum log_level level unused_arg,
 		  const char *line unused_arg)

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "body_world.h"
-#include "store/body_damage.h"
+#include "store/bodies/body_damage.h"
 
 static struct body_world world;
 static struct buf bytes;

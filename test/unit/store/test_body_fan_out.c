@@ -6,9 +6,9 @@
 #include "body_life.h"
 #include "body_world.h"
 #include "host_disk.h"
-#include "store/body_impl.h"
-#include "store/pages/flag_file.h"
-#include "store/pages/index_rebuild.h"
+#include "store/bodies/body_impl.h"
+#include "store/flag_file.h"
+#include "store/bodies/index_rebuild.h"
 
 #ifdef ENABLE_FAULTS /* the limits are tuned */
 

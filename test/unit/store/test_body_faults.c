@@ -5,9 +5,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "body_world.h"
-#include "store/body_files.h"
-#include "store/body_pending.h"
-#include "store/body_segment.h"
+#include "store/bodies/body_files.h"
+#include "store/bodies/body_pending.h"
+#include "store/bodies/body_segment.h"
 
 static void quiet(void *arg unused_arg, enum log_level level unused_arg,
 		  const char *line unused_arg)

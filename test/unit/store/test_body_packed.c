@@ -4,15 +4,15 @@
  */
 #include <criterion/criterion.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "body_world.h"
-#include "store/body_cache.h"
-#include "store/body_codec.h"
-#include "store/body_packed.h"
-#include "store/pages/body_bulk.h"
+#include "store/bodies/body_cache.h"
+#include "store/bodies/body_codec.h"
+#include "store/bodies/body_packed.h"
+#include "store/bodies/body_bulk.h"
 
 static struct body_world world;
 

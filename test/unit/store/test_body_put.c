@@ -8,8 +8,8 @@
 #include "base/mem.h"
 #include "body_world.h"
 #include "host_disk.h"
-#include "store/body_impl.h"
-#include "store/pages/body_bulk.h"
+#include "store/bodies/body_impl.h"
+#include "store/bodies/body_bulk.h"
 
 static struct body_world world;
 

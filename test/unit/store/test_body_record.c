@@ -3,8 +3,8 @@
 #include "../../support/disk_sim.h"
 #include "base/mem.h"
 #include "body_world.h"
-#include "store/body_record.h"
-#include "store/body_segment.h"
+#include "store/bodies/body_record.h"
+#include "store/bodies/body_segment.h"
 
 static struct body_record record_of(struct slice octets, uint64_t segment,
 				    uint64_t offset)

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "body_world.h"
 #include "host_disk.h"
-#include "store/body_record.h"
+#include "store/bodies/body_record.h"
 
 #define BODIES 60
 #define LEN 20000 /* twelve of them in a segment of the tests */

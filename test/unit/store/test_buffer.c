@@ -5,9 +5,9 @@
 #include <stdatomic.h>
 #include <time.h>
 
-#include "store/checkpoint.h"
-#include "store/env.h"
-#include "store/flush.h"
+#include "store/tables/checkpoint.h"
+#include "store/tables/env.h"
+#include "store/tables/flush.h"
 #include "host_disk.h"
 
 #define KEYS 200

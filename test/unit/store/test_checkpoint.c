@@ -11,9 +11,9 @@
 #include "base/mem.h"
 #include "host_disk.h"
 #include "power.h"
-#include "store/checkpoint.h"
-#include "store/flush.h"
-#include "store/checkpoint_file.h"
+#include "store/tables/checkpoint.h"
+#include "store/tables/flush.h"
+#include "store/tables/checkpoint_file.h"
 
 #define MUTANT_RUNS 300
 

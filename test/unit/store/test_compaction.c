@@ -17,9 +17,9 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "host_disk.h"
-#include "store/checkpoint.h"
-#include "store/compaction.h"
-#include "store/flush.h"
+#include "store/tables/checkpoint.h"
+#include "store/tables/compaction.h"
+#include "store/tables/flush.h"
 #include "../../support/drivers.h"
 
 #define TABLES 3 /* the last one stays empty */

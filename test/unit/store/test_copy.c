@@ -12,10 +12,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "host_disk.h"
-#include "store/checkpoint.h"
-#include "store/flush.h"
-#include "store/copy.h"
-#include "store/env.h"
+#include "store/tables/checkpoint.h"
+#include "store/tables/flush.h"
+#include "store/tables/copy.h"
+#include "store/tables/env.h"
 
 enum {
 	FRUIT,

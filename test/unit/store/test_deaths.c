@@ -1,7 +1,7 @@
 /*
  * Deaths that are counted: at one place, over kills and losses of power.
  */
-#include "store/deaths.h"
+#include "store/tables/deaths.h"
 
 #include <criterion/criterion.h>
 

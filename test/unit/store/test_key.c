@@ -3,7 +3,7 @@
 #include <signal.h>
 
 #include "base/random.h"
-#include "store/env.h"
+#include "store/tables/env.h"
 #include "../../support/drivers.h"
 
 Test(key, fields_come_back_in_order)

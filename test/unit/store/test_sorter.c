@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "store/pages/sorter.h"
+#include "store/bodies/sorter.h"
 
 #define RECORD_SIZE 4096
 #define RECORDS (SORTER_MEMORY / RECORD_SIZE + 10)

@@ -5,7 +5,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/annotation/shared_seen.h"
 #include "cluster/directory/directory_codec.h"
-#include "cluster/directory/migration.h"
+#include "cluster/directory/migration/migration.h"
 
 /* ---- bytes ---- */
 

@@ -7,16 +7,16 @@
  */
 #include "base/mem.h"
 #include "cluster/directory/annotation/annotation_row.h"
-#include "cluster/directory/backend_row.h"
-#include "cluster/directory/bounds/tree_bounds.h"
+#include "cluster/directory/migration/backend_row.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_codec.h"
-#include "cluster/directory/events/user_events.h"
-#include "cluster/directory/owned/owned_row.h"
-#include "cluster/directory/owned/password_index.h"
-#include "cluster/directory/people_row.h"
+#include "cluster/directory/accounts/user_events.h"
+#include "cluster/directory/accounts/owned_row.h"
+#include "cluster/directory/accounts/password_index.h"
+#include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
-#include "cluster/directory/user_lookup.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/accounts/user_lookup.h"
+#include "cluster/directory/xref.h"
 
 /* ---- keeping ---- */
 

@@ -1,8 +1,8 @@
 /*
  * The owner, the rights and the POP3 UIDLs of a deleted mailbox.
  */
-#include "cluster/directory/bounds/tree_bounds.h"
-#include "cluster/directory/owned/owned_row.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
+#include "cluster/directory/accounts/owned_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 /*

@@ -3,11 +3,11 @@
  * mailbox is deleted, an entry is therefore "parked": stored by the two ids. It
  * returns when both are back, and goes when the mailbox is purged.
  */
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/undo/undo_apply.h"
-#include "cluster/directory/user_lookup.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/accounts/user_lookup.h"
+#include "cluster/directory/xref.h"
 
 /* ACLs in which one command grants rights again. */
 #define RETURNS_MAX PEOPLE_RENAME_ROWS_MAX

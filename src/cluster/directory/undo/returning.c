@@ -5,7 +5,7 @@
  * id and the last mailbox that was visited.
  */
 #include "cluster/directory/undo/undo_apply.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/accounts/user_lookup.h"
 
 static bool find_intent(struct store_txn *txn, uint64_t user, struct slice name,
 			struct directory_intent *intent_r)

@@ -3,10 +3,10 @@
  * name last changed its meaning, so that an older membership or ACL entry is
  * not applied to a namesake. Also ROSTER_REJOIN.
  */
-#include "cluster/directory/alias/alias_link.h"
-#include "cluster/directory/bounds/tree_bounds.h"
+#include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_codec.h"
-#include "cluster/directory/people_row.h"
+#include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 /* In place of a kind: the ASCII characters of a group's name that has others.

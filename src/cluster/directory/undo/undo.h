@@ -6,7 +6,7 @@
 #ifndef CLUSTER_DIRECTORY_UNDO_UNDO_H
 #define CLUSTER_DIRECTORY_UNDO_UNDO_H
 
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 
 #define UNDO_CLUSTER_ID_MAX 64 /* bytes */
 

@@ -11,7 +11,7 @@
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
 #include "cluster/mailgroup/mailgroup_deleted.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
 
 /* ---- what an edit means ---- */

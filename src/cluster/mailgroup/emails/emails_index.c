@@ -5,7 +5,7 @@
 #include "base/panic.h"
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/emails/emails_write.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "raft/apply/meta.h"
 
 static void note_folder(struct emails_writer *w, struct emails_folder *folder,

@@ -8,7 +8,7 @@
 
 #include "base/fault.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
 

@@ -3,7 +3,7 @@
  */
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/emails/emails_write.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_result.h"
 #include "raft/apply/meta.h"
 #include "raft/apply/row.h"

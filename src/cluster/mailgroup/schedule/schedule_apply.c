@@ -3,7 +3,7 @@
  * and then runs its write, which either refuses or writes. Nothing after that
  * can refuse.
  */
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"

@@ -16,7 +16,7 @@
 #include "node/core/health/file_watch.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
-#include "store/pages/index_rebuild.h"
+#include "store/bodies/index_rebuild.h"
 
 #define REPORT_MS 500
 #define REPORT_BELIEVED_MS 3000

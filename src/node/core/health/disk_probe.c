@@ -12,7 +12,7 @@
 #include "io/thread.h"
 #include "node/core/body_volume.h"
 #include "node/core/health/disk_score.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 
 #define ROUND_MS 1000   /* between rounds, while the disk is fast */
 #define RETRY_MS 5000   /* while errors last, as each one is logged */

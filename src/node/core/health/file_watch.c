@@ -16,7 +16,7 @@
 #include "node/core/node.h"
 #include "raft/wal/wal_check.h"
 #include "raft/wal/wal_segment.h"
-#include "store/pages/env_files.h"
+#include "store/tables/env_files.h"
 
 #define ROUND_MS 5000
 #define NAMED_MAX 5 /* files in the report */

@@ -7,11 +7,11 @@
  * leads.
  */
 #include "cluster/access/access.h"
-#include "cluster/directory/api_token/api_token.h"
-#include "cluster/directory/closed/closed_group.h"
-#include "cluster/directory/owned/profile.h"
-#include "cluster/directory/people.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/accounts/api_token.h"
+#include "cluster/directory/members/closed_group.h"
+#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/people.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/mailgroup_command.h"

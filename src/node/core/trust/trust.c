@@ -4,7 +4,7 @@
  */
 #include "node/core/trust/trust.h"
 
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 
 _Static_assert(NODE_ID_MAX >= DIRECTORY_NODES_MAX, "every member has a place");
 

@@ -9,7 +9,7 @@
 
 #include "base/task.h"
 #include "raft/apply/history.h"
-#include "raft/replica/compat.h"
+#include "raft/replica/libraft/compat.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/frame.h"
 #include "raft/replica/turns.h"

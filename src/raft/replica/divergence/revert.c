@@ -12,7 +12,7 @@
 #include "raft/replica/replica_impl.h"
 
 #include "base/log.h"
-#include "store/pages/flag_file.h"
+#include "store/flag_file.h"
 
 #define REVERTED_FILE "reverted"
 #define FLAG_RETRY_MS 2000

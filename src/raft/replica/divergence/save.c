@@ -11,7 +11,7 @@
 
 #include "base/log.h"
 #include "raft/wal/wal_read.h"
-#include "store/pages/flag_file.h"
+#include "store/flag_file.h"
 
 #define SAVE_RETRY_MS 1000
 

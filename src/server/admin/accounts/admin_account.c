@@ -5,10 +5,10 @@
 
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup.h"
-#include "node/core/new_folders.h"
+#include "node/settings/new_folders.h"
 #include "node/core/node_read.h"
-#include "node/core/source_settings.h"
-#include "node/core/user_names.h"
+#include "node/settings/source_settings.h"
+#include "node/settings/user_names.h"
 #include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_call.h"
@@ -159,7 +159,7 @@ static void propose(struct admin_call *call)
 		warn(call, "the user's mail stays on the backend; `migrate "
 			   "user` would have copied it");
 	if (is_given(call, "local"))
-		command.folders = new_folders(call->node);
+		command.folders = node_new_folders(call->node);
 	if (is_given(call, "backend") || is_given(call, "local"))
 		command.fields |= DIRECTORY_ACCOUNT_BACKEND;
 	if (is_given(call, "proxy"))

@@ -3,7 +3,7 @@
  */
 #include "base/mem.h"
 #include "base/panic.h"
-#include "io/network.h"
+#include "io/net/network.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_preview.h"

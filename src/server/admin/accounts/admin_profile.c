@@ -3,7 +3,7 @@
  */
 #include "server/admin/accounts/admin_profile.h"
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 
 static bool resets_identity(const struct admin_call *call)
 {

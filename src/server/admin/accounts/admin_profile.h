@@ -4,7 +4,7 @@
 #ifndef SERVER_ADMIN_ACCOUNTS_ADMIN_PROFILE_H
 #define SERVER_ADMIN_ACCOUNTS_ADMIN_PROFILE_H
 
-#include "cluster/directory/owned/profile.h"
+#include "cluster/directory/accounts/profile.h"
 #include "server/admin/admin_call.h"
 
 /* Has the request "full_name", "protocols" or "reset_identity"? */

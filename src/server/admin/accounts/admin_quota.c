@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/quota.h"
+#include "cluster/directory/accounts/quota.h"
 #include "node/core/usage_read.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_list.h"

@@ -4,7 +4,7 @@
 #ifndef SERVER_ADMIN_QUOTA_H
 #define SERVER_ADMIN_QUOTA_H
 
-#include "cluster/directory/quota.h"
+#include "cluster/directory/accounts/quota.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "server/admin/admin_call.h"
 

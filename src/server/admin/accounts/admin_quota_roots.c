@@ -3,7 +3,7 @@
  * the usage.
  */
 #include "base/mem.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/directory_command.h"

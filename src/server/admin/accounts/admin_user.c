@@ -6,9 +6,9 @@
  */
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/quota.h"
-#include "cluster/directory/rights.h"
-#include "node/core/new_folders.h"
+#include "cluster/directory/accounts/quota.h"
+#include "cluster/directory/mailboxes/rights.h"
+#include "node/settings/new_folders.h"
 #include "node/core/node_read.h"
 #include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_profile.h"
@@ -129,7 +129,7 @@ static void add(struct admin_call *call)
 	struct directory_user_add command = {
 		.name = admin_text_or_none(call, "name"),
 		.enabled = true,
-		.folders = new_folders(call->node),
+		.folders = node_new_folders(call->node),
 	};
 	enum err err;
 

@@ -11,10 +11,10 @@
 #include "auth/password_doubt.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/quota.h"
+#include "cluster/directory/accounts/quota.h"
 #include "io/pool.h"
-#include "node/core/new_folders.h"
-#include "node/core/user_names.h"
+#include "node/settings/new_folders.h"
+#include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_command.h"
 #include "server/admin/accounts/admin_password.h"
@@ -117,7 +117,7 @@ static enum err encode_add(struct row *row)
 		.quota_octets = row->quota,
 		.quota_messages = row->quota_messages,
 		.no_login = row->no_login,
-		.folders = new_folders(row->call->node),
+		.folders = node_new_folders(row->call->node),
 	};
 
 	return directory_user_add_encode(&add, flow_command(&row->flow));

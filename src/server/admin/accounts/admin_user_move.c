@@ -1,15 +1,15 @@
 /*
  * `user move`: begins a move in the directory and watches it. The work is done
- * by node/jobs/user_moves.c, and goes on if the caller hangs up.
+ * by node/jobs/user_move/user_moves.c, and goes on if the caller hangs up.
  */
 #include "server/admin/accounts/admin_user_move.h"
 
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "cluster/directory/closed/closed_group.h"
-#include "cluster/directory/directory_move.h"
-#include "cluster/directory/renames/domain_overlap.h"
+#include "cluster/directory/members/closed_group.h"
+#include "cluster/directory/members/directory_move.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/core/node_read.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/health/stalls.h"

@@ -6,12 +6,12 @@
 #include "server/admin/accounts/admin_user_name.h"
 
 #include "auth/keys.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cluster/access/roster_name.h"
-#include "cluster/directory/name_rules.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 
 /* Sets `stored`, or appends a sentence to `why`. */
 typedef enum err name_lookup(const struct settings *settings,

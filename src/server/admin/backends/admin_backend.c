@@ -8,10 +8,10 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cluster/directory/directory_command.h"
-#include "io/addr.h"
-#include "io/tls_ca.h"
+#include "io/net/addr.h"
+#include "io/tls/tls_ca.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"

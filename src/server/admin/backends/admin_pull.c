@@ -9,9 +9,9 @@
  * The migration stops when the connection closes. murderctl opens one for each
  * of its jobs.
  */
-#include "base/printable.h"
-#include "cluster/directory/backends.h"
-#include "node/core/user_names.h"
+#include "base/text/printable.h"
+#include "cluster/directory/migration/backends.h"
+#include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"

@@ -5,9 +5,9 @@
 #include "server/admin/dav/admin_dav.h"
 
 #include "base/mem.h"
-#include "cluster/directory/collection/collection.h"
+#include "cluster/directory/mailboxes/collection.h"
 #include "dav/xml_write.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/accounts/admin_bind.h"
 

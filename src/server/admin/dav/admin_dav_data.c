@@ -5,7 +5,7 @@
 
 #include <inttypes.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/pack.h"
 #include "base/random.h"
 #include "server/admin/dav/batch.h"

@@ -6,7 +6,7 @@
  */
 #include <inttypes.h>
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cluster/mailgroup/resource/resource_kept.h"
 #include "server/admin/dav/admin_dav.h"
 #include "server/admin/dav/twins.h"

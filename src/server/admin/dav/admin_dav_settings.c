@@ -8,9 +8,9 @@
  */
 #include "cluster/access/access.h"
 #include "cluster/access/domains.h"
-#include "cluster/directory/acl_lookup.h"
-#include "cluster/directory/old_copy/old_copy.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/mailboxes/acl_lookup.h"
+#include "cluster/directory/migration/old_copy.h"
+#include "node/settings/user_names.h"
 #include "server/admin/dav/admin_dav.h"
 
 static bool begin(struct admin_call *call, const char *verb)

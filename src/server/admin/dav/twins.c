@@ -4,10 +4,10 @@
 #include "server/admin/dav/twins.h"
 
 #include "base/mem.h"
-#include "cluster/directory/collection/collection.h"
+#include "cluster/directory/mailboxes/collection.h"
 #include "cluster/mailgroup/resource/resource_kept.h"
 #include "dav/port.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/dav/op_tags.h"
 #include "server/dav/sandbox/calendar_call.h"
 #include "server/dav/schedule/calendar_user.h"

@@ -7,7 +7,7 @@
  * only misses the answer.
  */
 #include "cluster/access/access.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/xref.h"
 #include "server/admin/admin_call.h"
 
 #include <inttypes.h>
@@ -15,15 +15,15 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/printable.h"
-#include "base/unicode.h"
+#include "base/text/printable.h"
+#include "base/text/unicode.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/resource/resource_kept.h"
 #include "dav/port.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
-#include "node/core/user_names.h"
-#include "node/jobs/upkeep.h"
+#include "node/settings/user_names.h"
+#include "node/jobs/upkeep/upkeep.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/dav/twins.h"
 #include "server/admin/deleted/deleted_owner.h"

@@ -4,7 +4,7 @@
 #include "server/admin/deleted/admin_query.h"
 
 #include "cluster/mailgroup/mailgroup_kept.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/envelopes.h"
 

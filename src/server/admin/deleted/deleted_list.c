@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/xref.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"

@@ -3,7 +3,7 @@
  */
 #include "server/admin/deleted/envelopes.h"
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "mail/header.h"
 #include "mail/word.h"
 #include "node/bodies/excerpts.h"

@@ -5,8 +5,8 @@
 
 #include <inttypes.h>
 
-#include "base/units.h"
-#include "cluster/directory/xref/xref.h"
+#include "base/text/units.h"
+#include "cluster/directory/xref.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "node/core/bounds/account_bounds.h"
+#include "node/core/account_bounds.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/health/restores.h"

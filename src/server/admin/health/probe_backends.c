@@ -7,7 +7,7 @@
  * of a Cyrus murder.
  */
 #include "base/mem.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "node/core/node_read.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/conn/server.h"

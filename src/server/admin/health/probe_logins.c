@@ -1,7 +1,7 @@
 /*
  * Probes of LDAP and PAM (outside_probe.h). None tries a user's password.
  */
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/conn/server.h"
 #include "server/external/pam_lookup.h"

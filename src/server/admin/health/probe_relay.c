@@ -1,7 +1,7 @@
 /*
  * The probe of the SMTP relay (outside_probe.h): TLS, the login and MAIL.
  */
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/sieve/relay_send.h"
 

@@ -1,8 +1,8 @@
 /*
  * Probes of the OAuth provider and of the Kerberos keytab (outside_probe.h).
  */
-#include "cluster/directory/roles.h"
-#include "node/core/sso_settings.h"
+#include "cluster/directory/members/roles.h"
+#include "node/settings/sso_settings.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/sso/kerberos.h"
 #include "server/sso/oauth_check.h"

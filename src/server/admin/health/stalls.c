@@ -11,8 +11,8 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "cluster/directory/directory_move.h"
-#include "cluster/directory/migration.h"
+#include "cluster/directory/members/directory_move.h"
+#include "cluster/directory/migration/migration.h"
 #include "cluster/plan/progress_watch.h"
 #include "node/control/reports.h"
 #include "node/core/cluster_clock.h"

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "io/process.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/health/disk_score.h"
@@ -29,7 +29,7 @@
 #include "raft/replica/replica_report.h"
 #include "raft/replica/skip/skip.h"
 #include "node/core/remotes.h"
-#include "node/jobs/body_audit.h"
+#include "node/jobs/upkeep/body_audit.h"
 #include "server/conn/server.h"
 #include "server/dav/schedule/scheduler.h"
 #include "server/events/event_sender.h"
@@ -37,7 +37,7 @@
 #include "server/settings/settings_watch.h"
 #include "server/sieve/sender.h"
 #include "server/sieve/sieve_service.h"
-#include "store/pages/index_rebuild.h"
+#include "store/bodies/index_rebuild.h"
 
 /* Groups that one text names; the rest is counted. */
 #define GROUPS_NAMED_MAX 8

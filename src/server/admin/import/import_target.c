@@ -6,10 +6,10 @@
  */
 #include "server/admin/import/import_target.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/name_rules.h"
-#include "node/core/inheritance.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "node/settings/inheritance.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "server/admin/import/import_uids.h"
 #include "server/admin/import/inventory.h"

@@ -7,12 +7,12 @@
  */
 #include "server/admin/import/inventory.h"
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "node/core/node_peers.h"
 #include "server/admin/import/import_target.h"
 #include "server/backup/fields.h"
 #include "server/backup/mail_query.h"
-#include "server/mailbox/channel_rows.h"
+#include "server/mailbox/channel/channel_rows.h"
 
 #define LINKS_WAIT_MS 20 /* between tries, while a new node has no links */
 

@@ -3,7 +3,7 @@
  */
 #include "server/admin/import/maildir_name.h"
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "imap/utf7.h"
 
 /* A dot inside of a component is '^' in the directory. */

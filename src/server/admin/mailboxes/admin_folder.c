@@ -7,11 +7,11 @@
 
 #include <string.h>
 
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "cluster/directory/directory.h"
-#include "cluster/directory/namespace.h"
-#include "cluster/directory/user_lookup.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/mailboxes/namespace.h"
+#include "cluster/directory/accounts/user_lookup.h"
+#include "node/settings/user_names.h"
 
 /* The view that the user's IMAP sessions have. */
 static struct namespace_view view_of(const struct admin_call *call,

@@ -4,7 +4,7 @@
  *   read index -> find -> ANNOTATE -> SHARE_SEEN in the mail group
  */
 #include "base/mem.h"
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "node/core/share_seen.h"
 #include "server/admin/admin_call.h"

@@ -7,7 +7,7 @@
 #include "server/admin/members/admin_address.h"
 
 #include "cluster/directory/directory.h"
-#include "io/addr.h"
+#include "io/net/addr.h"
 
 /* Read indexes to wait for; one fails after 0.3 s without a majority. */
 #define MAJORITY_TRIES 15

@@ -11,7 +11,7 @@
  */
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "server/admin/admin_call.h"
 
 /* So often a record is read again before it is given up. */

@@ -8,12 +8,12 @@
  */
 #include <string.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/digest.h"
 #include "base/mem.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "cluster/plan/welcome.h"
 #include "io/loop.h"
 #include "node/core/cluster_clock.h"

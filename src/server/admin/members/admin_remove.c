@@ -21,7 +21,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/closed/vacant_group.h"
+#include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/removal.h"

@@ -1,8 +1,8 @@
 /*
- * `murderctl enforce-roles strict|on|off` (cluster/directory/roles.h).
+ * `murderctl enforce-roles strict|on|off` (cluster/directory/members/roles.h).
  */
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "server/admin/admin_call.h"
 
 static void stored(struct admin_call *call)

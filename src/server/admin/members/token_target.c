@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/directory/roles.h"
+#include "cluster/directory/members/roles.h"
 #include "node/control/reports.h"
 
 #define RUNNING_MS                                                \

@@ -7,14 +7,14 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/directory/directory_move.h"
+#include "cluster/directory/members/directory_move.h"
 #include "cluster/plan/balance/balance.h"
 #include "cluster/plan/plan_move.h"
 #include "node/control/manager.h"
 #include "node/control/reports.h"
 #include "node/core/node_peers.h"
 #include "node/flow/flow.h"
-#include "node/jobs/upkeep.h"
+#include "node/jobs/upkeep/upkeep.h"
 #include "server/admin/placement/placement.h"
 
 #define ROUND_MS 1000

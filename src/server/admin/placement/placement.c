@@ -10,7 +10,7 @@
 #include "cluster/plan/balance/balance.h"
 #include "cluster/plan/plan_rules.h"
 #include "node/control/reports.h"
-#include "node/core/new_defaults.h"
+#include "node/settings/new_defaults.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"

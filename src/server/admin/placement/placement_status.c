@@ -3,7 +3,7 @@
  */
 #include "server/admin/placement/placement_status.h"
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "node/core/admin_string.h"
 
 static const struct {

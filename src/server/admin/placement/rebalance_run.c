@@ -3,9 +3,9 @@
  * balancer for the replicas and waits. What has begun goes on without the call.
  */
 #include "base/fault.h"
-#include "cluster/directory/closed/closed_group.h"
+#include "cluster/directory/members/closed_group.h"
 #include "node/core/node_peers.h"
-#include "node/jobs/upkeep.h"
+#include "node/jobs/upkeep/upkeep.h"
 #include "server/admin/accounts/admin_user_move.h"
 #include "server/admin/placement/placement_status.h"
 #include "server/admin/placement/rebalancing.h"

@@ -5,9 +5,9 @@
 #ifndef SERVER_ADMIN_REBALANCING_H
 #define SERVER_ADMIN_REBALANCING_H
 
-#include "cluster/directory/directory_move.h"
+#include "cluster/directory/members/directory_move.h"
 #include "cluster/plan/balance/balance.h"
-#include "cluster/plan/rebalance.h"
+#include "cluster/plan/balance/rebalance.h"
 #include "node/core/usage_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/placement/placement.h"

@@ -14,9 +14,9 @@
  * or if the hold gave way and a file was reused. The last line is then missing,
  * which marks the dump as incomplete.
  */
-#include "base/json.h"
+#include "base/text/json.h"
 #include "base/mem.h"
-#include "cluster/plan/describe.h"
+#include "cluster/plan/describe/describe.h"
 #include "io/disk.h"
 #include "raft/replica/describe.h"
 #include "raft/apply/entry.h"

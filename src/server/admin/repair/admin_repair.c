@@ -6,7 +6,7 @@
  */
 #include "base/mem.h"
 #include "node/bodies/repair.h"
-#include "node/jobs/body_audit.h"
+#include "node/jobs/upkeep/body_audit.h"
 #include "server/admin/admin_call.h"
 
 #define POLL_MS 100

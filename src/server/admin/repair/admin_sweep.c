@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "node/jobs/compactor.h"
-#include "node/jobs/upkeep.h"
+#include "node/jobs/upkeep/upkeep.h"
 
 static void progress(void *arg, const char *file, uint64_t done, uint64_t total)
 {

@@ -9,23 +9,23 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "cluster/directory/directory.h"
-#include "cluster/directory/names_verify.h"
+#include "cluster/directory/mailboxes/names_verify.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "node/control/reports.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/health/file_watch.h"
-#include "node/core/user_names.h"
-#include "node/jobs/body_audit.h"
+#include "node/settings/user_names.h"
+#include "node/jobs/upkeep/body_audit.h"
 #include "raft/apply/missing.h"
 #include "raft/replica/replica_member.h"
-#include "raft/replica/witness/replica_witness.h"
+#include "raft/replica/replica_witness.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/repair/message_name.h"
-#include "store/body_damage.h"
-#include "store/pages/check.h"
-#include "store/pages/index_rebuild.h"
+#include "store/bodies/body_damage.h"
+#include "store/tables/check.h"
+#include "store/bodies/index_rebuild.h"
 
 #define FINDINGS_LISTED_MAX 100 /* the rest is only counted */
 #define WALK_ROWS 1000

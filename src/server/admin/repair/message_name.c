@@ -10,7 +10,7 @@
 #include "cluster/mailgroup/mailgroup_outbox.h"
 #include "node/core/admin_string.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 
 /* Deleted mailboxes have no index by id; so many are searched for a name. */
 #define DELETED_SEARCHED_MAX 10000

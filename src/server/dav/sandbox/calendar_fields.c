@@ -3,7 +3,7 @@
  */
 #include "server/dav/sandbox/calendar_fields.h"
 
-#include "base/printable.h"
+#include "base/text/printable.h"
 #include "server/dav/schedule/parcel.h"
 #include "vobject/imip.h"
 

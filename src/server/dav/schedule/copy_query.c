@@ -3,7 +3,7 @@
  */
 #include "server/dav/schedule/copy_query.h"
 
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
 #include "dav/port.h"
 #include "vobject/itip.h"

@@ -6,7 +6,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/collection/collection.h"
+#include "cluster/directory/mailboxes/collection.h"
 #include "node/core/cluster_clock.h"
 #include "server/dav/schedule/party_cache.h"
 #include "server/mailbox/mail_save.h"

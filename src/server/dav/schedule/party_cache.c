@@ -5,7 +5,7 @@
 #include "server/dav/schedule/party_cache.h"
 
 #include "base/digest.h"
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 
 #define SLOTS 1024
 #define PROBES_MAX 8

@@ -4,7 +4,7 @@
 #include "server/dav/schedule/schedule.h"
 
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/collection/collection.h"
+#include "cluster/directory/mailboxes/collection.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
 #include "node/core/node.h"
 

@@ -4,14 +4,14 @@
  * A whole ACL is replaced by one command. An edit takes a command for each
  * entry, so that edits for different users cannot undo each other.
  */
-#include "cluster/directory/acl_lookup.h"
-#include "cluster/directory/bounds/tree_bounds.h"
-#include "cluster/directory/user_lookup.h"
-#include "node/core/bounds/account_bounds.h"
+#include "cluster/directory/mailboxes/acl_lookup.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
+#include "cluster/directory/accounts/user_lookup.h"
+#include "node/core/account_bounds.h"
 #include "server/dav/address_owners.h"
 #include "server/dav/schedule_address.h"
 #include "server/dav/sharing/shares.h"
-#include "server/mailbox/log/mail_log.h"
+#include "server/mailbox/mail_log.h"
 
 #define TOO_MANY "The ACL has too many entries."
 

@@ -5,10 +5,10 @@
 
 #include <inttypes.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "base/random.h"
-#include "cluster/directory/collection/calendar_link.h"
+#include "cluster/directory/mailboxes/calendar_link.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/dav/sharing/shares.h"

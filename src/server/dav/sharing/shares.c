@@ -3,8 +3,8 @@
  */
 #include "server/dav/sharing/shares.h"
 
-#include "cluster/directory/acl_lookup.h"
-#include "cluster/directory/backends.h"
+#include "cluster/directory/mailboxes/acl_lookup.h"
+#include "cluster/directory/migration/backends.h"
 
 enum err shares_check_level(struct dav_op *op)
 {

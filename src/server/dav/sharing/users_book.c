@@ -5,13 +5,13 @@
 
 #include <inttypes.h>
 
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cluster/access/domain_inboxes.h"
-#include "cluster/directory/guest/guest.h"
-#include "cluster/directory/owned/profile.h"
+#include "cluster/directory/accounts/guest.h"
+#include "cluster/directory/accounts/profile.h"
 #include "dav/xml_write.h"
 #include "io/clock.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/conn/loop.h"
 #include "server/login/login_address.h"
 #include "vobject/user_card.h"

@@ -4,7 +4,7 @@
 #include "server/imap/notify/counts.h"
 
 #include "cluster/mailgroup/mailgroup.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 
 #define RECORD_SIZE 21
 

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/directory_fsm.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/imap/imap_service.h"
 #include "server/mailbox/feeds.h"
 #include "server/mailbox/mail_service.h"

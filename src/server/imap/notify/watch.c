@@ -11,7 +11,7 @@
 #include "server/imap/notify/watch.h"
 
 #include "base/mem.h"
-#include "imap/session.h"
+#include "imap/session/session.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/notify/counts.h"
 #include "server/imap/notify/hub.h"

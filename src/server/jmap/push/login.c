@@ -6,8 +6,8 @@
  */
 #include <inttypes.h>
 
-#include "base/base64.h"
-#include "io/push/web_push.h"
+#include "base/text/base64.h"
+#include "io/net/web_push.h"
 #include "node/core/node.h"
 #include "server/jmap/push/push.h"
 #include "server/login/login_profile.h"

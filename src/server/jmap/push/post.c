@@ -5,7 +5,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "io/push/web_push.h"
+#include "io/net/web_push.h"
 #include "jmap/push/url.h"
 #include "jmap/steps.h"
 #include "node/core/node.h"

@@ -11,7 +11,7 @@
 #define SERVER_JMAP_PUSH_PUSH_H
 
 #include "cluster/directory/annotation/annotation.h"
-#include "io/http_client.h"
+#include "io/net/http_client.h"
 #include "jmap/push/record.h"
 #include "server/jmap/request.h"
 

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/quota_roots/quota_roots.h"
+#include "cluster/directory/mailboxes/quota_roots.h"
 #include "server/migrate/compare/comparison_impl.h"
 
 #define ROUNDS_MAX 20 /* of one migration */

@@ -4,11 +4,11 @@
  * access.
  */
 #include "base/fault.h"
-#include "base/letter_case.h"
+#include "base/text/letter_case.h"
 #include "cluster/access/domains.h"
-#include "cluster/directory/roster.h"
-#include "cluster/directory/user_lookup.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/accounts/roster.h"
+#include "cluster/directory/accounts/user_lookup.h"
+#include "node/settings/user_names.h"
 #include "server/migrate/compare/comparison_impl.h"
 
 #define GROUP SLICE_LIT(ROSTER_GROUP_PREFIX)

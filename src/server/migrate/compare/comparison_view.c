@@ -4,8 +4,8 @@
  * an entry for that user corrects the ACL.
  */
 #include "base/pack.h"
-#include "cluster/directory/quota_roots/quota_roots.h"
-#include "node/core/special_use.h"
+#include "cluster/directory/mailboxes/quota_roots.h"
+#include "node/settings/special_use.h"
 #include "server/migrate/compare/comparison_impl.h"
 #include "server/migrate/left_behind.h"
 

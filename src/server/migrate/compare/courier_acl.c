@@ -5,7 +5,7 @@
  */
 #include "server/migrate/compare/courier_acl.h"
 
-#include "cluster/directory/roster.h"
+#include "cluster/directory/accounts/roster.h"
 #include "imap/scan.h"
 
 static bool scan_open(struct imap_scan *scan)

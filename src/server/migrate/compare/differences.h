@@ -7,7 +7,7 @@
 #define SERVER_MIGRATE_DIFFERENCES_H
 
 #include "managesieve/download.h"
-#include "node/core/settings.h"
+#include "node/settings/settings.h"
 #include "server/migrate/compare/old_view.h"
 
 /* With none of these, a server says that the mailbox does not exist. */

@@ -3,7 +3,7 @@
  * old server's. What exists only here is no difference: the user has gone on
  * working.
  */
-#include "cluster/directory/owned/scripts.h"
+#include "cluster/directory/accounts/scripts.h"
 #include "server/migrate/compare/differences.h"
 
 static void report_missing(struct differences *diff,

@@ -4,10 +4,10 @@
  */
 #include "base/slice_set.h"
 #include "cluster/access/access.h"
-#include "cluster/directory/migration.h"
-#include "cluster/directory/renames/domain_overlap.h"
-#include "node/core/special_use.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/migration/migration.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
+#include "node/settings/special_use.h"
+#include "node/settings/user_names.h"
 #include "server/migrate/compare/differences.h"
 
 #define PARENTS_NAMED_MAX 20 /* in one finding; the rest are counted */

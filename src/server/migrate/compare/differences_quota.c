@@ -2,10 +2,10 @@
  * The old server's quota roots against the quotas here.
  */
 #include "base/feature/feature.h"
-#include "base/letter_case.h"
-#include "base/units.h"
-#include "cluster/directory/quota_roots/quota_roots.h"
-#include "node/core/user_names.h"
+#include "base/text/letter_case.h"
+#include "base/text/units.h"
+#include "cluster/directory/mailboxes/quota_roots.h"
+#include "node/settings/user_names.h"
 #include "server/migrate/compare/differences.h"
 
 static const char *describe(struct differences *diff,

@@ -3,8 +3,8 @@
  * here.
  */
 #include "cluster/access/access.h"
-#include "cluster/directory/roster.h"
-#include "node/core/user_names.h"
+#include "cluster/directory/accounts/roster.h"
+#include "node/settings/user_names.h"
 #include "server/migrate/compare/differences.h"
 
 static struct access access_of(const struct differences *diff)

@@ -8,8 +8,8 @@
  */
 #include "server/migrate/compare/dovecot_acl.h"
 
-#include "cluster/directory/roster.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/accounts/roster.h"
+#include "cluster/directory/accounts/user_lookup.h"
 
 #define ANYONE SLICE_LIT("anyone")
 

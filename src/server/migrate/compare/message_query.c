@@ -5,7 +5,7 @@
 
 #include "base/pack.h"
 #include "cluster/mailgroup/mailgroup.h"
-#include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "server/migrate/compare/old_view.h"
 
 _Static_assert(16 + MESSAGE_QUERY_MAX * OLD_MESSAGE_BYTES <= QUERY_REQUEST_MAX,

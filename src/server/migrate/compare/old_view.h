@@ -5,7 +5,7 @@
 #ifndef SERVER_MIGRATE_OLD_VIEW_H
 #define SERVER_MIGRATE_OLD_VIEW_H
 
-#include "cluster/directory/quota.h"
+#include "cluster/directory/accounts/quota.h"
 #include "server/migrate/pull.h"
 #include "server/migrate/source_names.h"
 

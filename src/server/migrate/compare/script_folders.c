@@ -5,7 +5,7 @@
 #include "server/migrate/compare/script_folders.h"
 
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/migrate/compare/view_link.h"
 #include "server/sieve/folders.h"
 #include "sieve/outline.h"

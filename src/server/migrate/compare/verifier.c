@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/foreign/route.h"
 #include "server/migrate/compare/differences.h"
 #include "server/migrate/compare/message_query.h"

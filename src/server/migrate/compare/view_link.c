@@ -4,9 +4,9 @@
 #include "server/migrate/compare/view_link.h"
 
 #include "base/fault.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node_read.h"
-#include "node/core/user_names.h"
+#include "node/settings/user_names.h"
 #include "server/conn/server.h"
 #include "server/migrate/pull_impl.h"
 

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "../dir.h"
-#include "cluster/directory/migration.h"
+#include "cluster/directory/migration/migration.h"
 
 static enum err put(struct dir *d, const char *name, const char *imap,
 		    bool is_default, uint64_t epoch)

@@ -6,9 +6,9 @@
 
 #include "../dir.h"
 #include "base/feature/feature.h"
-#include "cluster/directory/collection/collection.h"
-#include "cluster/directory/name_rules.h"
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/mailboxes/collection.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/mailboxes/namespace.h"
 
 #define WORK "user.jane.#calendars/Work"
 

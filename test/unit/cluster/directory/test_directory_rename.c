@@ -2,11 +2,11 @@
 
 #include "base/feature/feature.h"
 #include "base/pack.h"
-#include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/mailboxes/foreign_limits.h"
 #include "base/mem.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "cluster/directory/directory_row.h"
-#include "store/env_impl.h"
+#include "store/tables/env_impl.h"
 #include "../dir.h"
 
 static struct directory_rename_result renamed(struct dir *d)

@@ -9,7 +9,7 @@
 #include <criterion/criterion.h>
 
 #include "base/feature/feature.h"
-#include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/mailboxes/foreign_limits.h"
 #include "../dir.h"
 
 #define BE1 "be1.example.org!default"

@@ -5,8 +5,8 @@
 #include <criterion/criterion.h>
 
 #include "../dir.h"
-#include "cluster/directory/backends.h"
-#include "cluster/directory/migration.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/migration/migration.h"
 
 #define JOHN "user.john"
 #define CYRUS "old!default"

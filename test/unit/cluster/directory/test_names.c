@@ -1,7 +1,7 @@
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
-#include "cluster/directory/names.h"
+#include "cluster/directory/mailboxes/names.h"
 
 static enum err check(const char *name)
 {

@@ -2,8 +2,8 @@
 
 #include "base/mem.h"
 #include "base/random.h"
-#include "cluster/directory/names.h"
-#include "cluster/directory/namespace.h"
+#include "cluster/directory/mailboxes/names.h"
+#include "cluster/directory/mailboxes/namespace.h"
 #include "../../../support/drivers.h"
 
 static struct namespace_view view(const char *user)

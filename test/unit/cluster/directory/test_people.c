@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/random.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "../dir.h"
 #include "../../../support/drivers.h"
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "base/feature/feature.h"
-#include "cluster/directory/owned/password_index.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/password_index.h"
+#include "cluster/directory/accounts/people.h"
 #include "../dir.h"
 
 static struct dir d;

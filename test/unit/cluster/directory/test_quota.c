@@ -5,7 +5,7 @@
 
 #include "../dir.h"
 #include "base/feature/feature.h"
-#include "cluster/directory/quota.h"
+#include "cluster/directory/accounts/quota.h"
 
 Test(quota, sizes)
 {

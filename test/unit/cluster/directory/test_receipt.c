@@ -5,7 +5,7 @@
 
 #include "base/feature/feature.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/receipt/receipt.h"
+#include "cluster/directory/accounts/receipt.h"
 #include "../dir.h"
 
 static const struct receipt_key first = { 7, { { 1 } } };

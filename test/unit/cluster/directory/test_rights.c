@@ -2,8 +2,8 @@
 
 #include "base/mem.h"
 #include "cluster/access/access.h"
-#include "cluster/directory/names.h"
-#include "cluster/directory/rights.h"
+#include "cluster/directory/mailboxes/names.h"
+#include "cluster/directory/mailboxes/rights.h"
 
 static uint32_t bits(const char *letters)
 {

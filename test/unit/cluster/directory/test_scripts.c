@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "cluster/directory/owned/uidls.h"
+#include "cluster/directory/accounts/uidls.h"
 #include "../dir.h"
 
 static struct dir d;

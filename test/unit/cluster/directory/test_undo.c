@@ -7,9 +7,9 @@
 
 #include "base/feature/feature.h"
 #include "cluster/access/user_rename.h"
-#include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/owned/scripts.h"
+#include "cluster/directory/accounts/scripts.h"
 #include "cluster/directory/undo/undo.h"
 #include "../dir.h"
 

@@ -5,12 +5,12 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/name_rules.h"
-#include "cluster/directory/names_verify.h"
-#include "cluster/directory/spelling.h"
-#include "cluster/directory/user_lookup.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/mailboxes/names_verify.h"
+#include "cluster/directory/accounts/spelling.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "../dir.h"
 
 #define RLO "\xe2\x80\xae" /* U+202E */

@@ -7,11 +7,11 @@
 
 #include "base/feature/feature.h"
 #include "base/mem.h"
-#include "cluster/directory/directory_move.h"
+#include "cluster/directory/members/directory_move.h"
 #include "cluster/directory/directory_row.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/accounts/people.h"
 #include "cluster/directory/undo/undo.h"
-#include "cluster/directory/xref/xref.h"
+#include "cluster/directory/xref.h"
 #include "raft/apply/row.h"
 #include "../dir.h"
 

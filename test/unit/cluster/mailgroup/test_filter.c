@@ -5,7 +5,7 @@
 
 #include "../group.h"
 #include "base/fault.h"
-#include "cluster/mailgroup/mailgroup_export.h"
+#include "cluster/mailgroup/move/mailgroup_export.h"
 #include "cluster/mailgroup/mailgroup_filter.h"
 
 #define INBOX 1

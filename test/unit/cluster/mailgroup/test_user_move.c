@@ -5,9 +5,9 @@
 #include <stdio.h>
 
 #include "../group.h"
-#include "cluster/mailgroup/mailgroup_export.h"
+#include "cluster/mailgroup/move/mailgroup_export.h"
 #include "cluster/mailgroup/resource/resource.h"
-#include "store/checkpoint.h"
+#include "store/tables/checkpoint.h"
 
 #define BOXES 4
 #define CALENDAR 4

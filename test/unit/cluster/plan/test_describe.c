@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cluster/plan/describe.h"
+#include "cluster/plan/describe/describe.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"

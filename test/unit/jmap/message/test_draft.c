@@ -1,7 +1,7 @@
 /*
  * Email objects to messages, checked by reading them back.
  */
-#include "base/unicode.h"
+#include "base/text/unicode.h"
 #include "expect.h"
 #include "jmap/message/compose.h"
 

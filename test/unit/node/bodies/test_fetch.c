@@ -6,8 +6,8 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "store/body_record.h"
-#include "store/body_impl.h"
+#include "store/bodies/body_record.h"
+#include "store/bodies/body_impl.h"
 #include "town.h"
 
 #define WAITERS 20

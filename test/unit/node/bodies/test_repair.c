@@ -8,9 +8,9 @@
 #include "base/mem.h"
 #include "node/bodies/repair.h"
 #include "node/bodies/scrub_order.h"
-#include "store/body_record.h"
-#include "store/pages/body_bulk.h"
-#include "store/pages/index_rebuild.h"
+#include "store/bodies/body_record.h"
+#include "store/bodies/body_bulk.h"
+#include "store/bodies/index_rebuild.h"
 #include "town.h"
 
 #define SIZE 1000

@@ -8,16 +8,16 @@
 #include "../../cluster/group.h"
 #include "base/fault.h"
 #include "base/mem.h"
-#include "cluster/mailgroup/mailgroup_move_row.h"
+#include "cluster/mailgroup/move/mailgroup_move_row.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "raft/apply/meta.h"
 #include "raft/replica/replica_impl.h"
-#include "node/jobs/marks.h"
+#include "node/jobs/upkeep/marks.h"
 #include "node/core/node.h"
-#include "node/jobs/row_walk.h"
-#include "store/body_watch.h"
-#include "store/env_impl.h"
-#include "store/flush.h"
+#include "node/jobs/upkeep/row_walk.h"
+#include "store/bodies/body_watch.h"
+#include "store/tables/env_impl.h"
+#include "store/tables/flush.h"
 
 #define FROM 7
 #define TO 3 /* the scan comes here first */

@@ -8,8 +8,8 @@
 #include "base/fault.h"
 #include "base/feature/feature.h"
 #include "base/mem.h"
-#include "io/sockaddr.h"
-#include "io/tls.h"
+#include "io/net/sockaddr.h"
+#include "io/tls/tls.h"
 #include "peers_rig.h"
 #include "node/mesh/peers_internal.h"
 

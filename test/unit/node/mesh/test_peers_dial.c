@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/fault.h"
-#include "io/sockaddr.h"
+#include "io/net/sockaddr.h"
 #include "peers_rig.h"
 #include "node/mesh/peers_internal.h"
 

@@ -15,7 +15,7 @@
 #include "raft/apply/missing.h"
 #include "raft/apply/missing_import.h"
 #include "raft/apply/slots.h"
-#include "store/checkpoint.h"
+#include "store/tables/checkpoint.h"
 #include "../scratch.h"
 
 static const char *const tables[REPLICA_TABLE_COUNT] = {

@@ -6,7 +6,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "raft/replica/frame.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 #include "raft/replica/replica_impl.h"
 #include "../replica_cluster.h"
 

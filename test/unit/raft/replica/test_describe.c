@@ -5,8 +5,8 @@
 
 #include <raft.h>
 
-#include "base/json.h"
-#include "raft/replica/compat.h"
+#include "base/text/json.h"
+#include "raft/replica/libraft/compat.h"
 #include "raft/replica/describe.h"
 #include "raft/apply/slots.h"
 

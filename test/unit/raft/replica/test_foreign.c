@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
-#include "raft/replica/foreign.h"
+#include "raft/replica/requests/foreign.h"
 
 #define FROM (5ull << 32 | 1)
 #define OTHER (6ull << 32)

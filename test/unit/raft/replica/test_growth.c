@@ -12,11 +12,11 @@
 #include "io/disk.h"
 #include "../member_cluster.h"
 #include "raft/replica/frame.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 #include "raft/replica/replica_discard.h"
 #include "raft/replica/replica_impl.h"
 #include "raft/wal/wal_read.h"
-#include "store/copy.h"
+#include "store/tables/copy.h"
 #include "../scratch.h"
 
 static void expect_right(struct mc *mc)

@@ -3,8 +3,8 @@
  */
 #include <criterion/criterion.h>
 
-#include "raft/replica/compat.h"
-#include "raft/replica/confs.h"
+#include "raft/replica/libraft/compat.h"
+#include "raft/replica/libraft/confs.h"
 #include "raft/replica/import_piece.h"
 
 static void piece_of_three(struct buf *out)

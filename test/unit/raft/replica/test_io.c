@@ -8,7 +8,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "../io_cluster.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 
 static struct compat_view view(struct io_node *node)
 {

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "raft/replica/frame.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 #include "raft/replica/replica_impl.h"
 #include "../replica_cluster.h"
 

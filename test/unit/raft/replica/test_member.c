@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "../node_bench.h"
 #include "raft/replica/frame.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 #include "raft/replica/replica_impl.h"
 #include "raft/replica/replica_member.h"
 

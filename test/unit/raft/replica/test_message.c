@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/pack.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 
 /* The message with the data of its entries behind it, as a peer gets it. */
 static void wire(const struct raft_message *message, struct buf *out)

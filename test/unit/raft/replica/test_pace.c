@@ -5,7 +5,7 @@
 
 #include "base/attr.h"
 #include "raft/replica/frame.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 #include "raft/replica/pace.h"
 #include "raft/replica/replica_impl.h"
 #include "../replica_cluster.h"

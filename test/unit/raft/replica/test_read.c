@@ -5,7 +5,7 @@
 #include <criterion/criterion.h>
 
 #include "base/fault.h"
-#include "raft/replica/read_pair.h"
+#include "raft/replica/requests/read_pair.h"
 #include "raft/replica/replica_impl.h"
 #include "../replica_cluster.h"
 

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
-#include "raft/replica/reader.h"
+#include "raft/replica/requests/reader.h"
 #include "../../../support/drivers.h"
 
 #define LIFE 2000 /* numbers begin at half of it */

@@ -5,7 +5,7 @@
 
 #include "base/fault.h"
 #include "../member_cluster.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 #include "raft/replica/replica_impl.h"
 #include "raft/replica/replica_recover.h"
 #include "../replica_cluster.h"

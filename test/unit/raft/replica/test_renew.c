@@ -11,7 +11,7 @@
 #include "../member_cluster.h"
 #include "../scratch.h"
 #include "raft/replica/replica_impl.h"
-#include "store/flush.h"
+#include "store/tables/flush.h"
 
 #define SOON_MS 30000
 

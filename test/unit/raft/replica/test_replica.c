@@ -11,7 +11,7 @@
 #include "../node_bench.h"
 #include "raft/replica/replica_impl.h"
 #include "../scratch.h"
-#include "store/checkpoint.h"
+#include "store/tables/checkpoint.h"
 
 static struct replica_status status(struct node *node)
 {

@@ -5,7 +5,7 @@
 
 #include "io/disk.h"
 #include "../node_bench.h"
-#include "store/deaths.h"
+#include "store/tables/deaths.h"
 
 static void expect_parked(struct node *node)
 {

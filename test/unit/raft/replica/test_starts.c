@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "../node_bench.h"
-#include "raft/replica/remote.h"
+#include "raft/replica/requests/remote.h"
 #include "raft/replica/replica.h"
 
 static uint32_t slots_taken(struct node *node)

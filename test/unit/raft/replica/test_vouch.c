@@ -5,7 +5,7 @@
 
 #include "../replica_cluster.h"
 #include "raft/replica/frame.h"
-#include "raft/replica/message.h"
+#include "raft/replica/libraft/message.h"
 
 #define SEEDS 10
 

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
-#include "raft/replica/proposer.h"
+#include "raft/replica/requests/proposer.h"
 #include "../rig.h"
 #include "server/conn/upload_shares.h"
 

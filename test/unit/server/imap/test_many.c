@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/directory_command.h"

@@ -9,7 +9,7 @@
 #include "base/fault.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/mailgroup/mailgroup_claim.h"
+#include "cluster/mailgroup/move/mailgroup_claim.h"
 #include "raft/replica/replica_impl.h"
 #include "../rig.h"
 #include "server/mailbox/mail_service.h"

@@ -1,0 +1,108 @@
+/*
+ * An announcement is read from its end: whatever stands before it may be text
+ * that is wrong.
+ *
+ * Failures: a text that is too long ends the connection, as nobody knows where
+ * the next one begins.
+ */
+#include "base/text/literal.h"
+
+/* Cuts decimal digits off the end. */
+static bool cut_digits(struct slice *line, uint64_t *number_r)
+{
+	size_t begin = line->len;
+
+	while (begin > 0 && line->data[begin - 1] >= '0' &&
+	       line->data[begin - 1] <= '9')
+		begin--;
+	if (begin == line->len)
+		return false;
+	if (!slice_to_u64(slice_from(*line, begin), INT64_MAX, number_r))
+		*number_r = UINT64_MAX;
+	line->len = begin;
+	return true;
+}
+
+bool literal_cut(struct slice *line, struct literal *literal_r)
+{
+	struct slice rest = *line;
+
+	if (!slice_cut_end(&rest, '}'))
+		return false;
+	literal_r->sync = !slice_cut_end(&rest, '+');
+	if (!cut_digits(&rest, &literal_r->size) || !slice_cut_end(&rest, '{'))
+		return false;
+	literal_r->literal8 = slice_cut_end(&rest, '~');
+	*line = rest;
+	return true;
+}
+
+/* ---- whole texts ---- */
+
+void literal_frame_clear(struct literal_frame *frame)
+{
+	buf_fini(&frame->text); /* an idle session holds no memory here */
+	frame->line_at = 0;
+	frame->left = 0;
+}
+
+void literal_frame_fini(struct literal_frame *frame)
+{
+	buf_fini(&frame->text);
+}
+
+static void take_literal(struct literal_frame *frame, struct slice *in)
+{
+	size_t len = frame->left < in->len ? (size_t)frame->left : in->len;
+
+	buf_add_slice(&frame->text, slice_first(*in, len));
+	*in = slice_from(*in, len);
+	frame->left -= len;
+}
+
+/* A line has ended; perhaps the command has not. */
+static enum literal_feed line_end(struct literal_frame *frame, size_t max)
+{
+	struct slice line;
+	struct literal literal;
+
+	if (frame->text.len > frame->line_at &&
+	    frame->text.data[frame->text.len - 1] == '\r')
+		frame->text.len--;
+	line = slice_from(buf_slice(&frame->text), frame->line_at);
+	if (!literal_cut(&line, &literal))
+		return LITERAL_FEED_DONE;
+	buf_add_octet(&frame->text, '\n');
+	if (literal.size > max || frame->text.len + literal.size > max)
+		return LITERAL_FEED_TOO_LONG;
+	frame->left = literal.size;
+	frame->line_at = frame->text.len + (size_t)literal.size;
+	return literal.sync ? LITERAL_FEED_GO_AHEAD : LITERAL_FEED_MORE;
+}
+
+static enum literal_feed take_line(struct literal_frame *frame,
+				   struct slice *in, size_t max)
+{
+	size_t at = slice_find(*in, '\n');
+	bool whole = at < in->len;
+
+	if (frame->text.len + at > max)
+		return LITERAL_FEED_TOO_LONG;
+	buf_add_slice(&frame->text, slice_first(*in, at));
+	*in = slice_from(*in, whole ? at + 1 : at);
+	return whole ? line_end(frame, max) : LITERAL_FEED_MORE;
+}
+
+enum literal_feed literal_frame_feed(struct literal_frame *frame,
+				     struct slice *in, size_t max)
+{
+	enum literal_feed event = LITERAL_FEED_MORE;
+
+	while (in->len > 0 && event == LITERAL_FEED_MORE) {
+		if (frame->left > 0)
+			take_literal(frame, in);
+		else
+			event = take_line(frame, in, max);
+	}
+	return event;
+}

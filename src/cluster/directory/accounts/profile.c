@@ -1,0 +1,374 @@
+/*
+ * The table PROFILE and its command. A key is a user id and a credential's id;
+ * the profile itself has the id 0. The user id 0 has password_index.h.
+ */
+#include "cluster/directory/accounts/profile.h"
+
+#include "base/panic.h"
+#include "cluster/directory/directory_codec.h"
+#include "cluster/directory/accounts/user_events.h"
+#include "cluster/directory/accounts/owned_row.h"
+#include "cluster/directory/accounts/password_index.h"
+
+#define TABLE DIRECTORY_TABLE_PROFILE
+
+static const char *const protocol_names[] = { "imap",  "pop3", "smtp",
+					      "sieve", "dav",  "account" };
+
+const char *protocol_name(unsigned protocol)
+{
+	MUST(protocol & PROTOCOLS_ALL);
+	return protocol_names[__builtin_ctz(protocol)];
+}
+
+uint8_t protocol_named(struct slice name)
+{
+	for (unsigned i = 0; i < ARRAY_LEN(protocol_names); i++)
+		if (slice_eq_nocase(name, slice_str(protocol_names[i])))
+			return (uint8_t)(1U << i);
+	return 0;
+}
+
+/* ---- rows ---- */
+
+static struct store_key key_of(uint64_t user_id, uint64_t id)
+{
+	struct store_key key = directory_number_key(user_id);
+
+	store_key_u64(&key, id);
+	return key;
+}
+
+static void profile_fields(struct codec *codec, struct profile *profile)
+{
+	codec_bytes(codec, &profile->full_name, PROFILE_FULL_NAME_MAX);
+	codec_bits(codec, &profile->disabled, PROTOCOLS_ALL);
+	codec_var64(codec, &profile->restore_s);
+	codec_var64(codec, &profile->identity);
+	codec_bool(codec, &profile->is_set);
+}
+
+bool profile_find(struct store_txn *txn, uint64_t user_id,
+		  struct profile *profile_r)
+{
+	struct store_key key = key_of(user_id, 0);
+	struct codec codec;
+
+	*profile_r = (struct profile){ .full_name = SLICE_NONE };
+	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
+		return false;
+	profile_fields(&codec, profile_r);
+	return row_end(txn, &codec);
+}
+
+uint64_t credential_id(const struct sha256 *hash)
+{
+	uint64_t id = 0;
+
+	for (size_t i = 0; i < sizeof(id); i++)
+		id = id << 8 | hash->octets[i];
+	return id | 1;
+}
+
+static void credential_fields(struct codec *codec, struct credential *row)
+{
+	codec_hash(codec, &row->hash);
+	codec_bytes(codec, &row->name, CREDENTIAL_NAME_MAX);
+	codec_bits(codec, &row->protocols,
+		   row->name.len > 0 ? PROTOCOLS_OF_APPS : PROTOCOL_ACCOUNT);
+	codec_var32(codec, &row->key_version);
+	codec_var64(codec, &row->stamp);
+	codec_var64(codec, &row->created_s);
+	codec_var64(codec, &row->used_s);
+	if (row->protocols == 0)
+		codec_fail(codec, ERR_INVALID);
+}
+
+bool credential_find(struct store_txn *txn, uint64_t user_id, uint64_t id,
+		     struct credential *credential_r)
+{
+	struct store_key key = key_of(user_id, id);
+	struct codec codec;
+
+	*credential_r = (struct credential){ .name = SLICE_NONE };
+	if (id == 0 || !row_find(txn, TABLE, store_key_slice(&key), &codec))
+		return false;
+	credential_fields(&codec, credential_r);
+	return row_end(txn, &codec);
+}
+
+void credential_walk(struct directory_walk *walk, struct store_txn *txn,
+		     uint64_t user_id)
+{
+	struct store_key prefix = directory_number_key(user_id);
+	struct store_key from = key_of(user_id, 1);
+
+	directory_walk_begin(walk, txn, TABLE, store_key_slice(&prefix),
+			     store_key_slice(&from));
+}
+
+bool credential_next(struct directory_walk *walk,
+		     struct credential *credential_r)
+{
+	struct codec codec;
+
+	*credential_r = (struct credential){ .name = SLICE_NONE };
+	if (!directory_walk_step(walk) ||
+	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
+		return false;
+	credential_fields(&codec, credential_r);
+	return row_end(walk->txn, &codec);
+}
+
+bool credential_find_name(struct store_txn *txn, uint64_t user_id,
+			  struct slice name, struct credential *credential_r)
+{
+	struct directory_walk walk;
+	bool found = false;
+
+	credential_walk(&walk, txn, user_id);
+	while (name.len > 0 && !found && credential_next(&walk, credential_r))
+		found = slice_eq(credential_r->name, name);
+	directory_walk_end(&walk);
+	return found;
+}
+
+static void credential_put(struct directory_apply *a, uint64_t user_id,
+			   struct credential row)
+{
+	struct store_key key = key_of(user_id, credential_id(&row.hash));
+	struct codec codec = row_begin(a->scratch);
+
+	credential_fields(&codec, &row);
+	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+}
+
+static void credential_drop(struct store_txn *txn, uint64_t user_id,
+			    uint64_t id)
+{
+	struct store_key key = key_of(user_id, id);
+
+	password_index_drop(txn, user_id, id);
+	store_del(txn, TABLE, store_key_slice(&key));
+}
+
+void credentials_drop(struct store_txn *txn, uint64_t user_id)
+{
+	struct store_key from = key_of(user_id, 1);
+
+	password_index_drop_user(txn, user_id);
+	owned_rows_drop(txn, TABLE, user_id, store_key_slice(&from));
+}
+
+uint64_t profile_count(struct store_txn *txn, uint64_t user_id)
+{
+	struct directory_walk walk;
+	struct credential row;
+	struct profile profile;
+	uint64_t count = profile_find(txn, user_id, &profile);
+
+	credential_walk(&walk, txn, user_id);
+	while (credential_next(&walk, &row))
+		count += credential_find(txn, user_id, credential_id(&row.hash),
+					 &row);
+	directory_walk_end(&walk);
+	return count;
+}
+
+/* ---- PROFILE_EDIT ---- */
+
+static void profile_edit_fields(struct codec *codec,
+				struct directory_profile_edit *edit)
+{
+	unsigned action = edit->action;
+
+	owner_fields(codec, &edit->owner);
+	codec_var64(codec, &edit->session);
+	codec_choice(codec, &action, PROFILE_SET, PROFILE_BIND);
+	edit->action = (enum profile_action)action;
+	switch (edit->action) {
+	case PROFILE_SET:
+		codec_bool(codec, &edit->sets_name);
+		codec_bytes(codec, &edit->full_name, PROFILE_FULL_NAME_MAX);
+		codec_bits(codec, &edit->enable, PROTOCOLS_ALL);
+		codec_bits(codec, &edit->disable, PROTOCOLS_ALL);
+		codec_bool(codec, &edit->sets_identity);
+		codec_var64(codec, &edit->identity);
+		break;
+	case PROFILE_BIND:
+		codec_var64(codec, &edit->identity);
+		break;
+	case PROFILE_ADD:
+		credential_fields(codec, &edit->credential);
+		break;
+	case PROFILE_REVOKE:
+		codec_u64(codec, &edit->id);
+		break;
+	case PROFILE_NOTE_USE:
+		codec_u64(codec, &edit->id);
+		codec_var64(codec, &edit->used_s);
+		break;
+	case PROFILE_RESTORE_BEGIN:
+	case PROFILE_RESTORE_END:
+		codec_var64(codec, &edit->used_s);
+		break;
+	case PROFILE_PASSWORD:
+		directory_keys_fields(codec, &edit->keys);
+		codec_bool(codec, &edit->revokes_all);
+		if (edit->keys.iterations == 0)
+			codec_fail(codec, ERR_INVALID);
+		break;
+	case PROFILE_REVOKE_ALL:
+		break;
+	}
+}
+
+DIRECTORY_CODEC_DEFINE(profile_edit)
+
+/* The clock of the node that began it may be ahead. */
+static bool restore_runs(const struct profile *profile, uint64_t now_s)
+{
+	uint64_t began_s = profile->restore_s;
+
+	return began_s != 0 &&
+	       (now_s > began_s ? now_s - began_s : began_s - now_s) <
+		       PAGE_RESTORE_S;
+}
+
+/* An empty profile keeps its row, so that a restore does not refill it. */
+static enum err set_profile(struct directory_apply *a,
+			    const struct directory_profile_edit *edit)
+{
+	struct store_key key = key_of(edit->owner.id, 0);
+	struct codec codec = row_begin(a->scratch);
+	struct profile profile;
+
+	if (!profile_find(a->txn, edit->owner.id, &profile))
+		profile = (struct profile){ .full_name = SLICE_NONE };
+	if (edit->action == PROFILE_SET) {
+		profile.is_set = true;
+		if (edit->sets_identity)
+			profile.identity = edit->identity;
+		if (edit->sets_name)
+			profile.full_name = edit->full_name;
+		profile.disabled =
+			(uint8_t)((profile.disabled & ~edit->enable) |
+				  edit->disable);
+	} else if (edit->action == PROFILE_BIND) {
+		if (profile.identity != 0)
+			return ERR_EXISTS;
+		profile.identity = edit->identity;
+	} else if (edit->action == PROFILE_RESTORE_BEGIN) {
+		if (restore_runs(&profile, edit->used_s))
+			return ERR_INUSE;
+		profile.restore_s = edit->used_s;
+	} else if (profile.restore_s == edit->used_s) {
+		profile.restore_s = 0;
+	}
+	profile_fields(&codec, &profile);
+	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	return ERR_NONE;
+}
+
+static enum err add_credential(struct directory_apply *a,
+			       const struct directory_user *user,
+			       const struct credential *added)
+{
+	bool is_session = credential_is_session(added);
+	uint64_t user_id = user->id;
+	struct credential oldest = { .created_s = UINT64_MAX };
+	struct directory_walk walk;
+	struct credential row;
+	unsigned count = 0;
+
+	if (credential_find(a->txn, user_id, credential_id(&added->hash),
+			    &row) ||
+	    credential_find_name(a->txn, user_id, added->name, &row))
+		return ERR_EXISTS;
+	credential_walk(&walk, a->txn, user_id);
+	while (credential_next(&walk, &row)) {
+		if (credential_is_session(&row) != is_session)
+			continue;
+		count++;
+		if (row.created_s <= oldest.created_s)
+			oldest = row;
+	}
+	directory_walk_end(&walk);
+	if (!is_session && count >= APP_PASSWORDS_MAX)
+		return ERR_LIMIT;
+	if (is_session && count >= PAGE_SESSIONS_MAX)
+		credential_drop(a->txn, user_id, credential_id(&oldest.hash));
+	credential_put(a, user_id, *added);
+	if (!is_session)
+		password_index_add_user(a, user);
+	return ERR_NONE;
+}
+
+static enum err edit_profile(struct directory_apply *a,
+			     struct directory_profile_edit *edit)
+{
+	struct directory_user user;
+	struct credential row;
+
+	if (!directory_take_user(a, edit->owner.name, &user))
+		return ERR_NONEXISTENT_PARENT;
+	if (edit->session != 0 &&
+	    (!credential_find(a->txn, user.id, edit->session, &row) ||
+	     !credential_is_session(&row) ||
+	     row.key_version != user.keys.version))
+		return ERR_DENIED;
+	switch (edit->action) {
+	case PROFILE_SET:
+	case PROFILE_RESTORE_BEGIN:
+	case PROFILE_RESTORE_END:
+	case PROFILE_BIND:
+		return set_profile(a, edit);
+	case PROFILE_ADD:
+		return add_credential(a, &user, &edit->credential);
+	case PROFILE_REVOKE:
+		if (!credential_find(a->txn, user.id, edit->id, &row))
+			return ERR_NOTFOUND;
+		credential_drop(a->txn, user.id, edit->id);
+		break;
+	case PROFILE_NOTE_USE:
+		if (!credential_find(a->txn, user.id, edit->id, &row))
+			return ERR_NOTFOUND;
+		if (row.used_s < edit->used_s)
+			row.used_s = edit->used_s;
+		credential_put(a, user.id, row);
+		break;
+	case PROFILE_PASSWORD:
+		edit->keys.version = user.keys.version + 1;
+		user.keys = edit->keys;
+		directory_user_put(a->txn, a->scratch, &user);
+		if (edit->revokes_all)
+			credentials_drop(a->txn, user.id);
+		break;
+	case PROFILE_REVOKE_ALL:
+		credentials_drop(a->txn, user.id);
+		break;
+	}
+	return ERR_NONE;
+}
+
+void directory_apply_profile_edit(struct directory_apply *a)
+{
+	struct directory_profile_edit edit;
+	enum err err = directory_profile_edit_decode(a->command->body, &edit);
+
+	err = owner_check(a, err, &edit.owner);
+	if (!err)
+		err = edit_profile(a, &edit);
+	directory_refuse(a, err);
+	if (err || edit.action == PROFILE_NOTE_USE ||
+	    edit.action == PROFILE_BIND ||
+	    edit.action == PROFILE_RESTORE_BEGIN ||
+	    edit.action == PROFILE_RESTORE_END)
+		return;
+	/* The user's sessions check their login again. */
+	directory_event(a, DIRECTORY_EVENT_USER, edit.owner.id,
+			edit.owner.name);
+	user_event(a, EVENT_USER_CHANGED,
+		   &(struct directory_user){ .id = edit.owner.id,
+					     .name = edit.owner.name });
+}

@@ -1,0 +1,394 @@
+/*
+ * The table of Sieve scripts, and its commands.
+ *
+ *   user id, KEY_ACTIVE        -> the name of the active script
+ *   user id, KEY_SCRIPT, name  -> hash, text
+ *   user id, KEY_ATTACHED, place -> hash, text
+ */
+#include "cluster/directory/accounts/scripts.h"
+
+#include "base/text/unicode.h"
+#include "cluster/directory/directory_codec.h"
+#include "cluster/directory/accounts/owned_row.h"
+
+enum {
+	KEY_ACTIVE = 1,
+	KEY_SCRIPT = 2,
+	KEY_ATTACHED = 3
+};
+
+enum err script_name_check(struct slice name)
+{
+	if (name.len > SCRIPT_NAME_MAX)
+		return ERR_LIMIT;
+	if (name.len == 0 || !utf8_valid(name))
+		return ERR_INVALID;
+	while (name.len > 0) {
+		uint32_t c;
+		size_t len = utf8_decode(name, &c);
+
+		if (c < 0x20 || (c >= 0x7f && c <= 0x9f) || c == 0x2028 ||
+		    c == 0x2029)
+			return ERR_INVALID;
+		name = slice_of(name.data + len, name.len - len);
+	}
+	return ERR_NONE;
+}
+
+struct slice script_place_name(enum script_place place)
+{
+	return slice_str(place == SCRIPT_BEFORE ? "before" : "after");
+}
+
+bool script_is_place(struct slice name)
+{
+	return slice_eq(name, script_place_name(SCRIPT_BEFORE)) ||
+	       slice_eq(name, script_place_name(SCRIPT_AFTER));
+}
+
+/* ---- rows ---- */
+
+static struct store_key kind_key(uint64_t user_id, uint32_t kind)
+{
+	struct store_key key = directory_number_key(user_id);
+
+	store_key_u32(&key, kind);
+	return key;
+}
+
+static struct store_key script_key(uint64_t user_id, uint32_t kind,
+				   struct slice name)
+{
+	struct store_key key = kind_key(user_id, kind);
+
+	store_key_str(&key, name);
+	return key;
+}
+
+/* Empty if no script is active. */
+static struct slice active_name(struct store_txn *txn, uint64_t user_id)
+{
+	struct store_key key = kind_key(user_id, KEY_ACTIVE);
+	struct slice name = SLICE_NONE;
+	struct codec codec;
+
+	if (!row_find(txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key),
+		      &codec))
+		return SLICE_NONE;
+	codec_bytes(&codec, &name, SCRIPT_NAME_MAX);
+	return row_end(txn, &codec) ? name : SLICE_NONE;
+}
+
+static void set_active(struct directory_apply *a, uint64_t user_id,
+		       struct slice name)
+{
+	struct store_key key = kind_key(user_id, KEY_ACTIVE);
+	struct codec codec = row_begin(a->scratch);
+
+	codec_bytes(&codec, &name, SCRIPT_NAME_MAX);
+	if (name.len > 0)
+		row_put(a->txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key),
+			&codec);
+	else
+		store_del(a->txn, DIRECTORY_TABLE_SCRIPT,
+			  store_key_slice(&key));
+}
+
+static void script_fields(struct codec *codec, struct script *script)
+{
+	codec_hash(codec, &script->hash);
+	codec_bytes(codec, &script->text, SCRIPT_SIZE_MAX);
+}
+
+static void put_row(struct directory_apply *a, uint64_t user_id, uint32_t kind,
+		    struct script *script)
+{
+	struct store_key key = script_key(user_id, kind, script->name);
+	struct codec codec;
+
+	buf_clear(a->scratch);
+	codec = codec_encoder(a->scratch, COMMAND_MAX); /* above ROW_MAX */
+	script_fields(&codec, script);
+	row_put(a->txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key), &codec);
+}
+
+static void delete_row(struct store_txn *txn, uint64_t user_id, uint32_t kind,
+		       struct slice name)
+{
+	struct store_key key = script_key(user_id, kind, name);
+
+	store_del(txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key));
+}
+
+/* ---- queries ---- */
+
+static bool find_row(struct store_txn *txn, uint64_t user_id, uint32_t kind,
+		     struct slice name, struct script *script_r)
+{
+	struct store_key key;
+	struct codec codec;
+
+	if (script_name_check(name))
+		return false;
+	key = script_key(user_id, kind, name);
+	if (!row_find(txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key),
+		      &codec))
+		return false;
+	script_r->name = name;
+	script_r->active = kind == KEY_ATTACHED ||
+			   slice_eq(name, active_name(txn, user_id));
+	script_fields(&codec, script_r);
+	return row_end(txn, &codec);
+}
+
+bool script_find(struct store_txn *txn, uint64_t user_id, struct slice name,
+		 struct script *script_r)
+{
+	return find_row(txn, user_id, KEY_SCRIPT, name, script_r);
+}
+
+bool script_find_attached(struct store_txn *txn, uint64_t user_id,
+			  struct slice place, struct script *script_r)
+{
+	return find_row(txn, user_id, KEY_ATTACHED, place, script_r);
+}
+
+bool script_find_active(struct store_txn *txn, uint64_t user_id,
+			struct script *script_r)
+{
+	return script_find(txn, user_id, active_name(txn, user_id), script_r);
+}
+
+static void walk_kind(struct directory_walk *walk, struct store_txn *txn,
+		      uint64_t user_id, uint32_t kind)
+{
+	struct store_key prefix = kind_key(user_id, kind);
+
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_SCRIPT,
+			     store_key_slice(&prefix),
+			     store_key_slice(&prefix));
+}
+
+void script_walk(struct directory_walk *walk, struct store_txn *txn,
+		 uint64_t user_id)
+{
+	walk_kind(walk, txn, user_id, KEY_SCRIPT);
+}
+
+void script_walk_attached(struct directory_walk *walk, struct store_txn *txn,
+			  uint64_t user_id)
+{
+	walk_kind(walk, txn, user_id, KEY_ATTACHED);
+}
+
+bool script_next(struct directory_walk *walk, struct script *script_r)
+{
+	struct slice key;
+	struct slice name;
+	uint64_t user_id;
+	uint32_t kind;
+
+	if (!directory_walk_step(walk))
+		return false;
+	key = walk->cursor.key;
+	return row_want(walk->txn, store_key_take_u64(&key, &user_id) &&
+					   store_key_take_u32(&key, &kind) &&
+					   store_key_take_str(&key, &name) &&
+					   find_row(walk->txn, user_id, kind,
+						    name, script_r));
+}
+
+enum err script_check_space(struct store_txn *txn, uint64_t user_id,
+			    struct slice name, uint64_t size)
+{
+	struct directory_walk walk;
+	struct script other;
+	unsigned count = 1;
+
+	if (size > SCRIPT_SIZE_MAX)
+		return ERR_TOO_BIG;
+	script_walk(&walk, txn, user_id);
+	while (script_next(&walk, &other)) {
+		if (slice_eq(other.name, name))
+			continue;
+		count++;
+		size += other.text.len;
+	}
+	directory_walk_end(&walk);
+	if (count > SCRIPTS_COUNT_MAX)
+		return ERR_LIMIT;
+	return size > SCRIPTS_TOTAL_MAX ? ERR_OVERQUOTA : ERR_NONE;
+}
+
+uint64_t scripts_verify(struct store_txn *txn,
+			const struct directory_user *user,
+			struct findings *findings)
+{
+	bool has_active = active_name(txn, user->id).len > 0;
+	uint64_t rows = has_active ? 1 : 0;
+	struct directory_walk walk;
+	struct script script;
+	struct sha256 hash;
+
+	FINDINGS_WANT(findings,
+		      !has_active || script_find_active(txn, user->id, &script),
+		      "user %.*s: the active Sieve script does not exist",
+		      SLICE_FMT(user->name));
+	for (uint32_t kind = KEY_SCRIPT; kind <= KEY_ATTACHED; kind++) {
+		walk_kind(&walk, txn, user->id, kind);
+		for (; script_next(&walk, &script); rows++) {
+			sha256(script.text, &hash);
+			FINDINGS_WANT(
+				findings, sha256_eq(&hash, &script.hash),
+				"user %.*s: Sieve script %.*s has a wrong hash",
+				SLICE_FMT(user->name), SLICE_FMT(script.name));
+		}
+		directory_walk_end(&walk);
+	}
+	return rows;
+}
+
+/* ---- commands as bytes ---- */
+
+static void name_field(struct codec *codec, struct slice *name, bool optional)
+{
+	codec_bytes(codec, name, SCRIPT_NAME_MAX);
+	if (codec->err == ERR_NONE && (name->len > 0 || !optional))
+		codec_check(codec, script_name_check(*name));
+}
+
+/* Absent when false, so the command is then that of older releases. */
+static void attached_field(struct codec *codec, bool *attached,
+			   struct slice name)
+{
+	if (codec_decodes(codec) ? codec->in.rest.len == 0 : !*attached)
+		return;
+	codec_bool(codec, attached);
+	if (!*attached || !script_is_place(name))
+		codec_fail(codec, ERR_SYNTAX);
+}
+
+static void script_put_fields(struct codec *codec,
+			      struct directory_script_put *command)
+{
+	owner_fields(codec, &command->owner);
+	name_field(codec, &command->name, false);
+	codec_bytes(codec, &command->text, SCRIPT_SIZE_MAX);
+	codec_bool(codec, &command->activate);
+	attached_field(codec, &command->attached, command->name);
+}
+
+static void script_delete_fields(struct codec *codec,
+				 struct directory_script_delete *command)
+{
+	owner_fields(codec, &command->owner);
+	name_field(codec, &command->name, false);
+	attached_field(codec, &command->attached, command->name);
+}
+
+static void script_rename_fields(struct codec *codec,
+				 struct directory_script_rename *command)
+{
+	owner_fields(codec, &command->owner);
+	name_field(codec, &command->from, false);
+	name_field(codec, &command->to, false);
+}
+
+static void script_activate_fields(struct codec *codec,
+				   struct directory_script_activate *command)
+{
+	owner_fields(codec, &command->owner);
+	name_field(codec, &command->name, true);
+}
+
+DIRECTORY_CODEC_DEFINE(script_put)
+DIRECTORY_CODEC_DEFINE(script_delete)
+DIRECTORY_CODEC_DEFINE(script_rename)
+DIRECTORY_CODEC_DEFINE(script_activate)
+
+bool script_command_is_attached(uint16_t kind, struct slice body)
+{
+	struct directory_script_delete del;
+	struct directory_script_put put;
+
+	if (kind == DIRECTORY_SCRIPT_PUT)
+		return !directory_script_put_decode(body, &put) && put.attached;
+	return kind == DIRECTORY_SCRIPT_DELETE &&
+	       !directory_script_delete_decode(body, &del) && del.attached;
+}
+
+/* ---- apply ---- */
+
+void directory_apply_script_put(struct directory_apply *a)
+{
+	struct directory_script_put put;
+	enum err err = directory_script_put_decode(a->command->body, &put);
+	struct script script = { .name = put.name, .text = put.text };
+
+	err = owner_check(a, err, &put.owner);
+	if (!err && !put.attached)
+		err = script_check_space(a->txn, put.owner.id, put.name,
+					 put.text.len);
+	directory_refuse(a, err);
+	if (err)
+		return;
+	sha256(script.text, &script.hash);
+	put_row(a, put.owner.id, put.attached ? KEY_ATTACHED : KEY_SCRIPT,
+		&script);
+	if (put.activate && !put.attached)
+		set_active(a, put.owner.id, put.name);
+}
+
+void directory_apply_script_delete(struct directory_apply *a)
+{
+	struct directory_script_delete del;
+	enum err err = directory_script_delete_decode(a->command->body, &del);
+	uint32_t kind = del.attached ? KEY_ATTACHED : KEY_SCRIPT;
+	struct script script;
+
+	err = owner_check(a, err, &del.owner);
+	if (!err && !find_row(a->txn, del.owner.id, kind, del.name, &script))
+		err = ERR_NOTFOUND;
+	if (!err && script.active && !del.attached)
+		err = ERR_INUSE;
+	directory_refuse(a, err);
+	if (!err)
+		delete_row(a->txn, del.owner.id, kind, del.name);
+}
+
+void directory_apply_script_rename(struct directory_apply *a)
+{
+	struct directory_script_rename move;
+	enum err err = directory_script_rename_decode(a->command->body, &move);
+	struct script script;
+	struct script other;
+
+	err = owner_check(a, err, &move.owner);
+	if (!err && !script_find(a->txn, move.owner.id, move.from, &script))
+		err = ERR_NOTFOUND;
+	if (!err && script_find(a->txn, move.owner.id, move.to, &other))
+		err = ERR_EXISTS;
+	directory_refuse(a, err);
+	if (err)
+		return;
+	script.name = move.to;
+	put_row(a, move.owner.id, KEY_SCRIPT, &script);
+	delete_row(a->txn, move.owner.id, KEY_SCRIPT, move.from);
+	if (script.active)
+		set_active(a, move.owner.id, move.to);
+}
+
+void directory_apply_script_activate(struct directory_apply *a)
+{
+	struct directory_script_activate set;
+	enum err err = directory_script_activate_decode(a->command->body, &set);
+	struct script script;
+
+	err = owner_check(a, err, &set.owner);
+	if (!err && set.name.len > 0 &&
+	    !script_find(a->txn, set.owner.id, set.name, &script))
+		err = ERR_NOTFOUND;
+	directory_refuse(a, err);
+	if (!err)
+		set_active(a, set.owner.id, set.name);
+}

@@ -1,0 +1,47 @@
+/*
+ * The events of accounts (user_events.h).
+ */
+#include "cluster/directory/accounts/user_events.h"
+
+static struct event_table table_of(const struct directory_apply *a)
+{
+	return (struct event_table){ a->txn, DIRECTORY_TABLE_EVENT, a->scratch,
+				     a->command->proposed_at_ms };
+}
+
+void user_event(struct directory_apply *a, enum event_type type,
+		const struct directory_user *user)
+{
+	const struct event_table table = table_of(a);
+	struct queued_event event = {
+		.type = type,
+		.root = user->id,
+		.user = arena_slice(a->arena, user->name),
+	};
+
+	event_publish(&table, &event);
+}
+
+void user_event_renamed(struct directory_apply *a, uint64_t id,
+			struct slice from, struct slice to)
+{
+	const struct event_table table = table_of(a);
+	struct queued_event event = {
+		.type = EVENT_USER_RENAMED,
+		.root = id,
+		.user = to,
+		.old_name = from,
+	};
+
+	event_publish(&table, &event);
+}
+
+void directory_apply_events(struct directory_apply *a)
+{
+	const struct event_table table = table_of(a);
+	struct uidset none = { 0 };
+
+	directory_refuse(a,
+			 events_command_apply(&table, a->command->body, &none));
+	uidset_fini(&none);
+}

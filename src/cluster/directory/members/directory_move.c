@@ -1,0 +1,539 @@
+/*
+ * MOVE_USER and the intent that it keeps (directory_move.h).
+ *
+ * A move locks no names. SWITCH instead compares the user's mailboxes with
+ * those that were copied, so CREATE, DELETE and RENAME never wait for it.
+ */
+#include "cluster/directory/members/directory_move.h"
+
+#include <stdlib.h>
+
+#include "base/compare.h"
+#include "base/mem.h"
+#include "cluster/directory/directory_apply.h"
+#include "cluster/directory/directory_codec.h"
+#include "cluster/directory/migration/migration.h"
+#include "cluster/directory/xref.h"
+
+const char *directory_move_reason_text(enum directory_move_reason reason)
+{
+	switch (reason) {
+	case DIRECTORY_MOVE_FINE:
+		break;
+	case DIRECTORY_MOVE_CANCELLED:
+		return "it was cancelled";
+	case DIRECTORY_MOVE_NO_USER:
+		return "the user was removed, or the shared folder deleted or "
+		       "renamed";
+	case DIRECTORY_MOVE_TARGET_FULL:
+		return "the target group is full";
+	case DIRECTORY_MOVE_UNAVAILABLE:
+		return "a group has no majority, the target lacks a voter or "
+		       "a full replica, or no node has the body of one of the "
+		       "messages";
+	case DIRECTORY_MOVE_IN_USE:
+		return "folders are being created, or a large COPY, a MOVE, a "
+		       "rename, an undelete or an import has not finished";
+	case DIRECTORY_MOVE_TOO_SLOW:
+		return "the last changes could not be copied in time";
+	case DIRECTORY_MOVE_TOO_MANY:
+		return "the user has too many mailboxes; purge deleted ones";
+	case DIRECTORY_MOVE_DIFFERS:
+		return "the copy differs from the original; run `murderctl "
+		       "verify`";
+	}
+	return "";
+}
+
+/* ---- the command and its result as bytes ---- */
+
+static void reason_field(struct codec *codec,
+			 enum directory_move_reason *reason)
+{
+	unsigned number = *reason;
+
+	codec_choice(codec, &number, DIRECTORY_MOVE_FINE,
+		     DIRECTORY_MOVE_DIFFERS);
+	*reason = (enum directory_move_reason)number;
+}
+
+static void command_fields(struct codec *codec,
+			   struct directory_move_user *command)
+{
+	unsigned action = command->action;
+
+	codec_choice(codec, &action, DIRECTORY_MOVE_BEGIN,
+		     DIRECTORY_MOVE_ABORT);
+	command->action = (enum directory_move_action)action;
+	if (action == DIRECTORY_MOVE_BEGIN) {
+		codec_bytes(codec, &command->name, NAMES_USER_MAX);
+		if (!codec->err)
+			codec_check(codec, names_check_user(command->name));
+		codec_var32(codec, &command->group);
+		return;
+	}
+	codec_var64(codec, &command->id);
+	codec_var32(codec, &command->attempt);
+	codec_var64(codec, &command->done);
+	codec_var64(codec, &command->total);
+	reason_field(codec, &command->reason);
+	if (action == DIRECTORY_MOVE_SWITCH)
+		codec_hash(codec, &command->digest);
+}
+
+enum err directory_move_user_encode(const struct directory_move_user *command,
+				    struct buf *out)
+{
+	struct directory_move_user fields = *command;
+	struct codec codec = codec_encoder(out, COMMAND_MAX);
+
+	command_fields(&codec, &fields);
+	return codec_end(&codec);
+}
+
+enum err directory_move_user_decode(struct slice body,
+				    struct directory_move_user *command_r)
+{
+	struct codec codec = codec_decoder(body, NULL);
+
+	*command_r = (struct directory_move_user){ .group = 0 };
+	command_fields(&codec, command_r);
+	return codec_end(&codec);
+}
+
+enum err directory_move_user_result(struct slice payload,
+				    struct directory_move_user_result *result_r)
+{
+	struct unpack in = unpack_of(payload);
+
+	result_r->id = unpack_var(&in, UINT64_MAX);
+	result_r->attempt = (uint32_t)unpack_var(&in, UINT32_MAX);
+	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
+}
+
+static void move_shared_fields(struct codec *codec,
+			       struct directory_move_shared *command)
+{
+	codec_bytes(codec, &command->name, NAMES_MAILBOX_MAX);
+	if (!codec->err)
+		codec_check(codec, names_check_foreign(command->name));
+	if (!codec->err &&
+	    (names_is_personal(command->name) || !names_is_root(command->name)))
+		codec_fail(codec, ERR_INVALID);
+	codec_var32(codec, &command->group);
+}
+
+DIRECTORY_CODEC_DEFINE(move_shared)
+
+/* ---- the intent ---- */
+
+#define INTENT_NUMBERS 6 /* a shared tree has one more */
+
+/* The fields that an intent has no place for are its `ids`. */
+static void numbers_fields(struct codec *codec, struct directory_move *move)
+{
+	uint64_t reason = move->reason;
+
+	codec_var32(codec, &move->target);
+	codec_var32(codec, &move->attempt);
+	codec_var64(codec, &move->done);
+	codec_var64(codec, &move->total);
+	codec_var32(codec, &move->mailboxes);
+	codec_var(codec, &reason, DIRECTORY_MOVE_DIFFERS);
+	move->reason = (enum directory_move_reason)reason;
+	if (move->is_shared)
+		codec_bool(codec, &move->is_shared);
+}
+
+static bool move_of(struct store_txn *txn,
+		    const struct directory_intent *intent,
+		    struct directory_move *move_r)
+{
+	struct codec codec = codec_decoder(intent->ids, NULL);
+
+	if (intent->kind != DIRECTORY_INTENT_MOVE ||
+	    !row_want(txn, intent->name.len <= NAMES_MAILBOX_MAX))
+		return false;
+	*move_r = (struct directory_move){
+		.id = intent->id,
+		.user_id = intent->root,
+		.is_shared = intent->id_count > INTENT_NUMBERS,
+		.source = intent->group,
+		.step = (enum directory_move_step)intent->step,
+		.since_ms = intent->since_ms,
+	};
+	memcpy(move_r->user, intent->name.data, intent->name.len);
+	numbers_fields(&codec, move_r);
+	return row_end(txn, &codec);
+}
+
+bool directory_move_find(struct store_txn *txn, uint64_t id,
+			 struct directory_move *move_r)
+{
+	struct directory_intent intent;
+
+	return directory_intent_find(txn, id, &intent) &&
+	       move_of(txn, &intent, move_r);
+}
+
+unsigned directory_moves(struct store_txn *txn, uint64_t *after,
+			 struct directory_move *moves_r)
+{
+	struct directory_intent intent;
+	struct intent_search search = { .txn = txn,
+					.after = *after,
+					.other_work = true };
+	unsigned count = 0;
+
+	while (count < DIRECTORY_MOVES_MAX &&
+	       intent_search_next(&search, &intent)) {
+		if (count == 0)
+			*after = intent.id - 1;
+		count += move_of(txn, &intent, &moves_r[count]);
+	}
+	if (count == 0)
+		*after = search.after;
+	return count;
+}
+
+/* A move without an id gets a new intent. */
+static void move_put(struct directory_apply *a, struct directory_move *move)
+{
+	struct directory_intent intent = { .kind = DIRECTORY_INTENT_MOVE };
+	struct buf numbers = { 0 };
+	struct codec codec = codec_encoder(&numbers, ROW_MAX);
+
+	if (move->id != 0)
+		row_want(a->txn,
+			 directory_intent_find(a->txn, move->id, &intent));
+	numbers_fields(&codec, move);
+	row_want(a->txn, !codec_end(&codec));
+	intent.step = (uint8_t)move->step;
+	intent.group = move->source;
+	intent.root = move->user_id;
+	intent.name = slice_str(move->user);
+	intent.ids = buf_slice(&numbers);
+	intent.id_count = INTENT_NUMBERS + (move->is_shared ? 1 : 0);
+	if (move->id == 0) {
+		move->id = directory_new_intent(a, &intent);
+	} else {
+		directory_intent_put(a->txn, a->scratch, &intent);
+		directory_event(a, DIRECTORY_EVENT_INTENT, move->id,
+				SLICE_NONE);
+	}
+	buf_fini(&numbers);
+}
+
+/* ---- what moves ---- */
+
+bool directory_move_meets_migration(struct store_txn *txn, struct slice user)
+{
+	struct buf inbox = { 0 };
+	bool found;
+
+	names_add_inbox(user, &inbox);
+	found = directory_tree_is_migrating(txn, buf_slice(&inbox));
+	buf_fini(&inbox);
+	return found;
+}
+
+uint32_t directory_home_find(struct store_txn *txn, struct slice name,
+			     bool is_shared, uint64_t *root_r)
+{
+	struct directory_mailbox mailbox;
+	struct directory_user user;
+
+	*root_r = 0;
+	if (is_shared && directory_tree_first(txn, name, &mailbox)) {
+		*root_r = mailbox.root;
+		return mailbox.group;
+	}
+	if (is_shared || !directory_user_find(txn, name, &user))
+		return 0;
+	*root_r = user.id;
+	return user.group;
+}
+
+/* Arrays of uint64_t. */
+struct belongings {
+	struct buf live;    /* mailboxes */
+	struct buf deleted; /* mailboxes that can be undeleted */
+	struct buf intents; /* of those */
+};
+
+static void belongings_fini(struct belongings *b)
+{
+	buf_fini(&b->live);
+	buf_fini(&b->deleted);
+	buf_fini(&b->intents);
+}
+
+static uint64_t id_at(const struct buf *ids, size_t offset)
+{
+	uint64_t id;
+
+	memcpy(&id, ids->data + offset, sizeof(id));
+	return id;
+}
+
+static void find_live(struct store_txn *txn, const struct directory_move *move,
+		      struct buf *ids)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	struct buf name = { 0 };
+
+	if (move->is_shared)
+		buf_add_str(&name, move->user);
+	else
+		names_add_inbox(slice_str(move->user), &name);
+	if (directory_mailbox_find(txn, buf_slice(&name), &mailbox) &&
+	    mailbox.group == move->source)
+		buf_add(ids, &mailbox.id, sizeof(mailbox.id));
+	buf_add_octet(&name, '.');
+	directory_mailbox_walk(&walk, txn, buf_slice(&name), SLICE_NONE);
+	while (directory_mailbox_next(&walk, &mailbox))
+		if (mailbox.group == move->source)
+			buf_add(ids, &mailbox.id, sizeof(mailbox.id));
+	directory_walk_end(&walk);
+	buf_fini(&name);
+}
+
+/* Others are purged where they are. */
+static bool is_kept(const struct directory_intent *intent,
+		    const struct directory_move *move)
+{
+	if (intent->kind != DIRECTORY_INTENT_PURGE ||
+	    intent->step == DIRECTORY_PURGE_BEGUN ||
+	    intent->not_before_ms == 0 ||
+	    (intent->root != 0 && intent->root != move->user_id))
+		return false;
+	if (!move->is_shared)
+		return names_is_owner(intent->name, slice_str(move->user));
+	return intent->root != 0 ||
+	       slice_eq(names_root(intent->name), slice_str(move->user));
+}
+
+static enum err find_belongings(struct store_txn *txn,
+				const struct directory_move *move,
+				struct belongings *b)
+{
+	struct slice name = slice_str(move->user);
+	struct directory_intent intent;
+	struct intent_search search = { .txn = txn,
+					.all = move->is_shared,
+					.other_work = true,
+					.owner = name };
+	enum err err = ERR_NONE;
+	uint64_t id;
+
+	if (directory_home_find(txn, name, move->is_shared, &id) !=
+		    move->source ||
+	    id != move->user_id)
+		return ERR_NOTFOUND;
+	if (move->is_shared ? directory_tree_is_migrating(txn, name)
+			    : directory_move_meets_migration(txn, name))
+		return ERR_INUSE;
+	find_live(txn, move, &b->live);
+	while (!err && intent_search_next(&search, &intent)) {
+		if (intent.group != move->source)
+			continue;
+		if (intent.kind == DIRECTORY_INTENT_REROOT ||
+		    intent.kind == DIRECTORY_INTENT_RESTORE)
+			err = ERR_INUSE;
+		if (!is_kept(&intent, move))
+			continue;
+		buf_add(&b->intents, &intent.id, sizeof(intent.id));
+		while (directory_intent_next_id(&intent, &id))
+			buf_add(&b->deleted, &id, sizeof(id));
+	}
+	return err;
+}
+
+static void make_set(const struct belongings *b, struct directory_move_set *set)
+{
+	struct buf packed = { 0 };
+
+	mem_free(set->ids);
+	set->ids = mem_alloc(b->live.len + b->deleted.len + sizeof(uint64_t));
+	set->count = 0;
+	for (size_t at = 0; at < b->live.len; at += sizeof(uint64_t))
+		set->ids[set->count++] = id_at(&b->live, at);
+	for (size_t at = 0; at < b->deleted.len; at += sizeof(uint64_t))
+		set->ids[set->count++] = id_at(&b->deleted, at);
+	qsort(set->ids, set->count, sizeof(*set->ids), compare_u64);
+	pack_u64(&packed, set->count);
+	for (size_t i = 0; i < set->count; i++)
+		pack_u64(&packed, set->ids[i]);
+	sha256(buf_slice(&packed), &set->digest);
+	buf_fini(&packed);
+}
+
+enum err directory_move_set_find(struct store_txn *txn,
+				 const struct directory_move *move,
+				 struct directory_move_set *set)
+{
+	struct belongings b = { 0 };
+	enum err err = find_belongings(txn, move, &b);
+
+	if (!err)
+		make_set(&b, set);
+	belongings_fini(&b);
+	return err;
+}
+
+/* ---- apply ---- */
+
+static enum err begin(struct directory_apply *a, struct slice name,
+		      bool is_shared, uint32_t target,
+		      struct directory_move *move_r)
+{
+	struct directory_move others[DIRECTORY_MOVES_MAX];
+	struct directory_group group;
+	uint64_t after = 0;
+	unsigned count = directory_moves(a->txn, &after, others);
+	uint64_t root;
+	uint32_t source = directory_home_find(a->txn, name, is_shared, &root);
+
+	if (root == 0 || target == 0 ||
+	    !directory_group_find(a->txn, target, &group))
+		return ERR_NOTFOUND;
+	/* A shared tree can be renamed while it moves. */
+	for (unsigned i = 0; i < count; i++)
+		if (others[i].is_shared == is_shared &&
+		    (slice_eq(slice_str(others[i].user), name) ||
+		     (is_shared && others[i].user_id == root)))
+			return ERR_INUSE;
+	if (source == target)
+		return ERR_EXISTS;
+	if (count == DIRECTORY_MOVES_MAX)
+		return ERR_LIMIT;
+	*move_r = (struct directory_move){
+		.user_id = root,
+		.is_shared = is_shared,
+		.source = source,
+		.target = target,
+	};
+	memcpy(move_r->user, name.data, name.len);
+	return ERR_NONE;
+}
+
+static void switch_write(struct directory_apply *a,
+			 const struct directory_move *move,
+			 const struct belongings *b)
+{
+	struct directory_mailbox mailbox;
+	struct directory_intent intent;
+	struct directory_user user;
+
+	for (size_t at = 0; at < b->live.len; at += sizeof(uint64_t)) {
+		if (!directory_mailbox_find_id(a->txn, id_at(&b->live, at),
+					       &mailbox))
+			continue;
+		directory_keep_mailbox(a, &mailbox);
+		mailbox.group = move->target;
+		mailbox.changed_index = a->at->index;
+		directory_mailbox_put(a->txn, a->scratch, &mailbox);
+		directory_mailbox_changed(a, mailbox.name, mailbox.id);
+	}
+	for (size_t at = 0; at < b->intents.len; at += sizeof(uint64_t)) {
+		if (!directory_intent_find(a->txn, id_at(&b->intents, at),
+					   &intent))
+			continue;
+		intent.group = move->target;
+		directory_intent_put(a->txn, a->scratch, &intent);
+	}
+	if (!move->is_shared &&
+	    directory_take_user(a, slice_str(move->user), &user)) {
+		user.group = move->target;
+		directory_user_put(a->txn, a->scratch, &user);
+		directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
+	}
+	directory_homes_add(a, move->source, -1);
+	directory_homes_add(a, move->target, 1);
+}
+
+/* Model step U5. */
+static enum err switch_user(struct directory_apply *a,
+			    const struct directory_move_user *command,
+			    struct directory_move *move)
+{
+	struct directory_move_set set = { 0 };
+	struct belongings b = { 0 };
+	bool same = find_belongings(a->txn, move, &b) == ERR_NONE;
+
+	make_set(&b, &set);
+	same = same && sha256_eq(&set.digest, &command->digest);
+	if (same) {
+		switch_write(a, move, &b);
+		move->step = DIRECTORY_MOVE_SWITCHED;
+		move->mailboxes = (uint32_t)set.count;
+	}
+	mem_free(set.ids);
+	belongings_fini(&b);
+	return same ? ERR_NONE : ERR_INUSE;
+}
+
+/* Changes `move` in memory; only a SWITCH that succeeds writes other rows. */
+static enum err carry_on(struct directory_apply *a,
+			 const struct directory_move_user *command,
+			 struct directory_move *move)
+{
+	bool any = command->action == DIRECTORY_MOVE_ABORT && !command->attempt;
+
+	if (!directory_move_find(a->txn, command->id, move) ||
+	    move->step != DIRECTORY_MOVE_COPYING)
+		return ERR_STALE;
+	if (command->action == DIRECTORY_MOVE_TAKE) { /* model step U1 */
+		move->attempt++;
+		return ERR_NONE;
+	}
+	if (!any && command->attempt != move->attempt)
+		return ERR_STALE;
+	move->reason = command->reason;
+	if (command->action == DIRECTORY_MOVE_ABORT) { /* model step U8 */
+		move->step = DIRECTORY_MOVE_ABORTED;
+		return ERR_NONE;
+	}
+	move->done = command->done;
+	move->total = command->total;
+	if (command->action == DIRECTORY_MOVE_SWITCH)
+		return switch_user(a, command, move);
+	return ERR_NONE;
+}
+
+static void conclude(struct directory_apply *a, enum err err,
+		     struct directory_move *move)
+{
+	if (err) {
+		directory_refuse(a, err);
+		return;
+	}
+	move_put(a, move);
+	pack_var(&a->result->payload, move->id);
+	pack_var(&a->result->payload, move->attempt);
+}
+
+void directory_apply_move_user(struct directory_apply *a)
+{
+	struct directory_move_user command;
+	struct directory_move move;
+	enum err err = directory_move_user_decode(a->command->body, &command);
+
+	if (!err && command.action == DIRECTORY_MOVE_BEGIN)
+		err = begin(a, command.name, false, command.group, &move);
+	else if (!err)
+		err = carry_on(a, &command, &move);
+	conclude(a, err, &move);
+}
+
+void directory_apply_move_shared(struct directory_apply *a)
+{
+	struct directory_move_shared command;
+	struct directory_move move;
+	enum err err = directory_move_shared_decode(a->command->body, &command);
+
+	if (!err)
+		err = begin(a, command.name, true, command.group, &move);
+	conclude(a, err, &move);
+}

@@ -1,0 +1,79 @@
+/*
+ * The rules of roles.h.
+ */
+#include "cluster/directory/members/roles.h"
+
+#include "base/mem.h"
+
+bool roles_is_witness(struct store_txn *txn, uint32_t node)
+{
+	struct directory_member member;
+
+	return directory_member_find(txn, node, &member) &&
+	       member.roles == ROLES_WITNESS;
+}
+
+uint32_t roles_group_place(struct store_txn *txn,
+			   const struct directory_group *group)
+{
+	for (unsigned i = 0; i < group->replica_count; i++)
+		if (!roles_is_witness(txn, group->replicas[i].node))
+			return group->replicas[i].node;
+	return directory_group_place(group);
+}
+
+bool roles_are_enforced(struct store_txn *txn)
+{
+	struct slice value;
+
+	return directory_setting_find(txn, SLICE_LIT(ROLES_SETTING), &value);
+}
+
+bool roles_are_strict(struct store_txn *txn)
+{
+	struct slice value;
+
+	return directory_setting_find(txn, SLICE_LIT(ROLES_SETTING), &value) &&
+	       slice_eq(value, SLICE_LIT(ROLES_SETTING_STRICT));
+}
+
+bool roles_admit_users(struct store_txn *txn, uint32_t node)
+{
+	struct directory_member member;
+
+	return !directory_member_find(txn, node, &member) ||
+	       (member.roles & DIRECTORY_ROLE_FRONTEND) != 0 ||
+	       (member.roles != ROLES_WITNESS && !roles_are_enforced(txn));
+}
+
+static bool has_mail_replica(struct store_txn *txn, uint32_t node)
+{
+	struct directory_group *group = mem_zalloc(1, sizeof(*group));
+	struct directory_walk walk;
+	bool found = false;
+
+	directory_group_walk(&walk, txn);
+	while (!found && directory_group_next(&walk, group))
+		for (unsigned i = 0; i < group->replica_count; i++)
+			found |= group->group != 0 &&
+				 group->replicas[i].node == node;
+	directory_walk_end(&walk);
+	mem_free(group);
+	return found;
+}
+
+bool roles_store_mail(struct store_txn *txn, uint32_t node)
+{
+	struct directory_member member;
+
+	return directory_member_find(txn, node, &member) &&
+	       ((member.roles & DIRECTORY_ROLE_BACKEND) != 0 ||
+		has_mail_replica(txn, node));
+}
+
+bool roles_connect(uint8_t from, uint8_t to, bool share_group)
+{
+	return (to & DIRECTORY_ROLE_MASTER) != 0 || share_group ||
+	       ((from & DIRECTORY_ROLE_FRONTEND) != 0 &&
+		(to & DIRECTORY_ROLE_BACKEND) != 0);
+}

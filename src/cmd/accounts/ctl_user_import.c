@@ -1,0 +1,434 @@
+/*
+ * murderctl user import: reads a list of users and sends it in batches.
+ *
+ * Good lines are imported and bad ones are named. Users who exist are left
+ * alone, so the corrected file can simply be imported again.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "auth/hash.h"
+#include "auth/password_doubt.h"
+#include "base/digest.h"
+#include "base/text/letter_case.h"
+#include "cmd/confirm/ctl_confirm.h"
+#include "cmd/ctl_command.h"
+#include "cmd/ctl_printable.h"
+#include "formats/user_file.h"
+#include "io/clock.h"
+#include "server/admin/admin_socket.h"
+#include "server/admin/admin_command.h"
+
+#define READ_STEP 65536
+#define DAY_MS (24 * 60 * 60 * 1000)
+
+struct import {
+	struct ctl *ctl;
+	const struct ctl_invocation *line;
+	const char *path;
+	struct user_file file;
+	json_t *seen;   /* names in one case -> their line */
+	json_t *lines;  /* of the batch, also the bad ones */
+	json_t *users;  /* of the batch, for the request */
+	size_t size;    /* at most so many bytes of JSON */
+	json_t *result; /* the counts, and "lines": the bad and skipped ones */
+
+	/* Of the CSV column with the passwords. */
+	unsigned hashes;
+	unsigned plain;
+	unsigned first_plain; /* its line */
+};
+
+static json_t *text_json(struct slice text)
+{
+	return json_stringn(text.len ? (const char *)text.data : "", text.len);
+}
+
+static void count(struct import *import, const char *key)
+{
+	json_object_set_new(
+		import->result, key,
+		json_integer((json_int_t)ctl_number(import->result, key) + 1));
+}
+
+/* ---- batches ---- */
+
+static void report(struct import *import, json_t *line)
+{
+	bool is_bad = json_object_get(line, "error") != NULL;
+
+	count(import, is_bad ? "bad" : "skipped");
+	json_array_append(json_object_get(import->result, "lines"), line);
+	if (import->ctl->json)
+		return;
+	ctl_end_progress(import->ctl);
+	fprintf(stderr, "%s:%" PRIu64 ": ", import->path,
+		ctl_number(line, "line"));
+	if (*ctl_text(line, "user")) {
+		ctl_printable_put(slice_str(ctl_text(line, "user")), stderr);
+		fputs(": ", stderr);
+	}
+	fputs(is_bad ? "" : "skipped: ", stderr);
+	ctl_printable_put(
+		slice_str(ctl_text(line, is_bad ? "error" : "skipped")),
+		stderr);
+	fputc('\n', stderr);
+}
+
+/* Clusters from before 0.12 import the lines that newer ones refuse. */
+static void warn_of_doubts(struct import *import, const json_t *line,
+			   const json_t *user)
+{
+	if (json_object_get(user, "quota_doubt"))
+		import->file.small_quotas++;
+	if (!json_object_get(user, "doubt"))
+		return;
+	ctl_end_progress(import->ctl);
+	fprintf(stderr, "%s:%" PRIu64 ": warning: ", import->path,
+		ctl_number(line, "line"));
+	ctl_printable_put(slice_str(ctl_text(user, "doubt")), stderr);
+	fputc('\n', stderr);
+}
+
+static void name_if_replaced(const struct import *import, const json_t *line,
+			     const json_t *result)
+{
+	if (!import->line->options[OPT_DRY_RUN] || import->ctl->json ||
+	    strcmp(ctl_text(result, "done"), "updated") != 0)
+		return;
+	ctl_end_progress(import->ctl);
+	fputs("would update ", stdout);
+	ctl_printable_put(slice_str(ctl_text(line, "user")), stdout);
+	putchar('\n');
+}
+
+static void take_results(struct import *import, const json_t *results)
+{
+	size_t sent = 0;
+
+	for (size_t i = 0; i < json_array_size(import->lines); i++) {
+		json_t *line = json_array_get(import->lines, i);
+		json_t *result = NULL;
+
+		if (!json_object_get(line, "error") &&
+		    !json_object_get(line, "skipped"))
+			result = json_array_get(results, sent++);
+		if (json_object_get(result, "done")) {
+			count(import, ctl_text(result, "done"));
+			name_if_replaced(import, line, result);
+			warn_of_doubts(import, line,
+				       json_array_get(import->users, sent - 1));
+			if (json_is_true(json_object_get(result, "disabled")))
+				count(import, "disabled");
+			if (json_is_true(json_object_get(result, "no_login")))
+				count(import, "no_login");
+			continue;
+		}
+		if (result)
+			json_object_update(line, result);
+		report(import, line);
+	}
+}
+
+static enum ctl_status send_batch(struct import *import)
+{
+	const char *const *options = import->line->options;
+	json_t *result;
+	enum ctl_status status = ctl_call(
+		import->ctl, "user.import",
+		json_pack("{s:O, s:s*, s:s*, s:s*, s:s*}", "users",
+			  import->users, "dry", options[OPT_DRY_RUN], "update",
+			  options[OPT_UPDATE], "scheme", options[OPT_SCHEME],
+			  "yes", options[OPT_YES]),
+		&result);
+
+	if (status != CTL_DONE)
+		return status;
+	take_results(import, json_object_get(result, "users"));
+	json_decref(result);
+	json_array_clear(import->lines);
+	json_array_clear(import->users);
+	import->size = 0;
+	ctl_draw_progress(import->ctl,
+			  import->file.text.len - import->file.rest.len,
+			  import->file.text.len, "importing users");
+	return CTL_DONE;
+}
+
+/* ---- lines ---- */
+
+/* The line that has the same name; 0: none, and this one is noted. */
+static uint64_t earlier_line(struct import *import,
+			     const struct user_line *user)
+{
+	struct buf key = { 0 };
+	uint64_t number;
+
+	letter_case_fold(user->name, &key);
+	number = ctl_number(import->seen, buf_cstr(&key));
+	if (number == 0)
+		json_object_set_new(import->seen, buf_cstr(&key),
+				    json_integer(user->number));
+	buf_fini(&key);
+	return number;
+}
+
+static void add_field(struct import *import, json_t *object, const char *key,
+		      struct slice text)
+{
+	if (text.len > 0)
+		json_object_set_new(object, key, text_json(text));
+	import->size += 32 + 6 * text.len; /* a byte may become \u0001 */
+}
+
+static void count_password(struct import *import, const struct user_line *user)
+{
+	if (user->password.len == 0 || import->line->options[OPT_SCHEME])
+		return;
+	if (auth_hash_is_marked(user->password) ||
+	    auth_password_doubt(user->password))
+		import->hashes++;
+	else if (import->plain++ == 0)
+		import->first_plain = user->number;
+}
+
+static void add_line(struct import *import, const struct user_line *user)
+{
+	json_t *line = json_pack("{s:I, s:o, s:s*, s:s*}", "line",
+				 (json_int_t)user->number, "user",
+				 text_json(user->name), "error", user->error,
+				 "skipped", user->error ? NULL : user->skipped);
+	uint64_t earlier;
+	json_t *fields;
+
+	json_array_append_new(import->lines, line);
+	if (user->error || user->skipped)
+		return;
+	earlier = earlier_line(import, user);
+	if (earlier) {
+		json_object_set_new(line, "error",
+				    json_sprintf("line %" PRIu64
+						 " has the same user",
+						 earlier));
+		return;
+	}
+	fields = json_pack("{s:b, s:b, s:b}", "disabled",
+			   user->disabled || user->no_login, "no_login",
+			   user->no_login && !user->disabled, "no_password",
+			   user->no_password);
+	add_field(import, fields, "name", user->name);
+	add_field(import, fields, "hash", user->hash);
+	add_field(import, fields, "password", user->password);
+	add_field(import, fields, "quota", user->quota);
+	if (user->doubt)
+		add_field(import, fields, "doubt", slice_str(user->doubt));
+	if (user->quota_doubt)
+		add_field(import, fields, "quota_doubt",
+			  slice_str(user->quota_doubt));
+	add_field(import, fields, "quota_messages", user->quota_messages);
+	json_array_append_new(import->users, fields);
+	count_password(import, user);
+	if (user->hash.len == 0 && user->password.len == 0 && !user->no_login)
+		count(import, "without_password");
+}
+
+static enum ctl_status send_lines(struct import *import)
+{
+	uint64_t today = clock_wall_ms(io_clock()) / DAY_MS;
+	enum ctl_status status = CTL_DONE;
+	struct user_line user;
+
+	while (status == CTL_DONE &&
+	       user_file_next(&import->file, today, &user)) {
+		add_line(import, &user);
+		if (json_array_size(import->lines) == ADMIN_IMPORT_USERS_MAX ||
+		    import->size > ADMIN_LINE_MAX / 2)
+			status = send_batch(import);
+	}
+	if (status == CTL_DONE)
+		status = send_batch(import);
+	ctl_end_progress(import->ctl);
+	return status;
+}
+
+/* ---- the command ---- */
+
+static void print_part(const json_t *result, const char *key, const char *one,
+		       const char *many)
+{
+	if (ctl_number(result, key) == 0)
+		return;
+	fputs(", ", stdout);
+	ctl_print_count(ctl_number(result, key), one, many);
+}
+
+static void print_remark(const json_t *result, const char *key,
+			 const char *text)
+{
+	if (ctl_number(result, key) == 0)
+		return;
+	ctl_print_count(ctl_number(result, key), "line has", "lines have");
+	printf(" %s.\n", text);
+}
+
+static void print_result(const struct import *import)
+{
+	const json_t *result = import->result;
+
+	if (import->ctl->json) {
+		ctl_print_json(result);
+		return;
+	}
+	if (import->line->options[OPT_DRY_RUN])
+		fputs("Dry run, nothing was changed: ", stdout);
+	ctl_print_count(ctl_number(result, "added"), "user added",
+			"users added");
+	print_part(result, "updated", "updated", "updated");
+	print_part(result, "existing", "exists already", "exist already");
+	print_part(result, "skipped", "line skipped", "lines skipped");
+	print_part(result, "bad", "bad line", "bad lines");
+	fputs(".\n", stdout);
+	print_remark(
+		result, "without_password",
+		"no password: such users need LDAP, PAM or OAuth to log in");
+	print_remark(result, "no_login",
+		     "a lock: such users get mail, but cannot log in");
+	print_remark(result, "disabled",
+		     "a disabled account: mail for such users bounces");
+}
+
+const char *ctl_read_user_file(const char *path, struct buf *bytes)
+{
+	bool is_stdin = strcmp(path, "-") == 0;
+	FILE *file = is_stdin ? stdin : fopen(path, "rb");
+	const char *why = NULL;
+
+	if (!file)
+		return strerror(errno);
+	while (!why && !feof(file)) {
+		bytes->len += fread(buf_reserve(bytes, READ_STEP), 1, READ_STEP,
+				    file);
+		if (ferror(file))
+			why = strerror(errno);
+		else if (bytes->len > USER_FILE_MAX)
+			why = "the file is larger than 256 MiB";
+	}
+	if (!is_stdin)
+		(void)fclose(file);
+	return why;
+}
+
+static bool parse_format(const char *text, enum user_file_format *format_r)
+{
+	static const char *const names[] = {
+		[USER_FILE_PASSWD] = "passwd-file",
+		[USER_FILE_SHADOW] = "shadow",
+		[USER_FILE_PIPE] = "pipe",
+		[USER_FILE_CSV] = "csv",
+	};
+
+	*format_r = USER_FILE_AUTO;
+	for (unsigned i = USER_FILE_PASSWD; text && i < ARRAY_LEN(names); i++)
+		if (slice_eq_nocase(slice_str(text), slice_str(names[i])))
+			*format_r = (enum user_file_format)i;
+	if (text && *format_r == USER_FILE_AUTO)
+		fputs("murderctl: --format needs passwd-file, shadow, csv or "
+		      "pipe\n",
+		      stderr);
+	return !text || *format_r != USER_FILE_AUTO;
+}
+
+static void print_ignored(const struct import *import)
+{
+	if (import->file.ignored.len == 0)
+		return;
+	fprintf(stderr, "%s: ignoring the %s: ", import->path,
+		import->file.format == USER_FILE_CSV ? "columns" : "fields");
+	ctl_printable_put(buf_slice(&import->file.ignored), stderr);
+	fputc('\n', stderr);
+}
+
+static void print_guesses(const struct import *import)
+{
+	if (import->file.small_quotas > 0)
+		fprintf(stderr,
+			"%s: warning: quotas without a unit were read as "
+			"bytes, and are below 100 MB on %u of the lines; for "
+			"another unit, use --update --quota-unit\n",
+			import->path, import->file.small_quotas);
+	if (import->plain > 0 && import->plain < import->hashes)
+		fprintf(stderr,
+			"%s:%u: warning: most passwords are hashes, but this "
+			"one is read as plain text (%u in all); check that it "
+			"is no placeholder\n",
+			import->path, import->first_plain, import->plain);
+}
+
+static enum ctl_status run(struct import *import)
+{
+	enum ctl_status status;
+	uint64_t updated;
+
+	if (import->file.dropped > 0)
+		fprintf(stderr, "%s: ignoring %u line%s above the header\n",
+			import->path, import->file.dropped,
+			import->file.dropped == 1 ? "" : "s");
+	import->seen = json_object();
+	import->lines = json_array();
+	import->users = json_array();
+	import->result = json_pack(
+		"{s:i, s:i, s:i, s:i, s:i, s:i, s:i, s:i, s:[]}", "added", 0,
+		"updated", 0, "existing", 0, "skipped", 0, "bad", 0,
+		"without_password", 0, "no_login", 0, "disabled", 0, "lines");
+	status = send_lines(import);
+	print_ignored(import);
+	print_guesses(import);
+	if (status == CTL_DONE)
+		print_result(import);
+	updated = ctl_number(import->result, "updated");
+	if (status == CTL_DONE && updated > 0)
+		ctl_would(import->ctl,
+			  "replace the passwords and quotas of %" PRIu64
+			  " user%s",
+			  updated, updated == 1 ? "" : "s");
+	else if (status == CTL_DONE)
+		ctl_would_keep_all(import->ctl);
+	if (status == CTL_DONE && ctl_number(import->result, "bad") > 0)
+		status = CTL_NOT_DONE;
+	json_decref(import->seen);
+	json_decref(import->lines);
+	json_decref(import->users);
+	json_decref(import->result);
+	return status;
+}
+
+enum ctl_status ctl_run_user_import(struct ctl *ctl,
+				    const struct ctl_invocation *line)
+{
+	struct import import = { .ctl = ctl,
+				 .line = line,
+				 .path = line->args[0] };
+	enum ctl_status status = CTL_NOT_DONE;
+	const char *columns = line->options[OPT_COLUMNS];
+	const char *unit = line->options[OPT_QUOTA_UNIT];
+	struct user_file_options options = {
+		.columns = slice_str(columns ? columns : ""),
+		.quota_unit = slice_str(unit ? unit : ""),
+	};
+	struct buf bytes = { 0 };
+	const char *why;
+
+	if (!parse_format(line->options[OPT_USER_FORMAT], &options.format))
+		return CTL_USAGE;
+	why = ctl_read_user_file(import.path, &bytes);
+	if (!why)
+		why = user_file_open(&import.file, buf_slice(&bytes), &options);
+	secret_fini(&bytes);
+	if (why)
+		fprintf(stderr, "murderctl: %s: %s\n", import.path, why);
+	else
+		status = run(&import);
+	user_file_close(&import.file);
+	return status;
+}

@@ -1,0 +1,709 @@
+/*
+ * `murderctl restore`: brings back a cluster, a user or a mailbox.
+ *
+ *   choose -> check all that is needed -> settings -> users -> mail -> the rest
+ *
+ * All users come before any mail, so that deliveries are accepted early and
+ * each reader's \Seen has an owner.
+ */
+#include "cmd/backup/restore/restore.h"
+
+#include <inttypes.h>
+
+#include "base/digest.h"
+#include "base/feature/feature.h"
+#include "base/text/printable.h"
+#include "base/text/unicode.h"
+#include "cmd/backup/dates.h"
+#include "cmd/backup/moment.h"
+#include "cmd/backup/owner.h"
+#include "cmd/ctl_command.h"
+#include "node/core/trust/copy_settings.h"
+#include "node/settings/expire_settings.h"
+
+/* Of the records in one request; far below ADMIN_LINE_MAX. */
+#define REQUEST_BYTES (256 * 1024)
+
+/* What the command line selects. */
+struct choice {
+	const char *user;
+	const char *folder;
+	bool merge;
+	const struct tree_entry *trees; /* one, or all of the snapshot */
+	size_t count;
+	json_t *mailbox; /* a record; NULL: all of those trees */
+	bool damaged;
+	enum err err; /* of the restore itself */
+};
+
+static bool is_partial(const struct choice *choice)
+{
+	return choice->user || choice->folder;
+}
+
+static enum archive_use use_of(const struct choice *choice, bool dry)
+{
+	if (is_partial(choice))
+		return ARCHIVE_PICK;
+	return choice->merge || dry ? ARCHIVE_READ : ARCHIVE_RESTORE;
+}
+
+/* ---- choosing ---- */
+
+/* The exact spelling, or else the one in any case. */
+static bool choose_user(struct restore *restore, struct choice *choice)
+{
+	const struct tree_entry *found = NULL;
+
+	for (size_t i = 0; i < restore->trees.count; i++) {
+		const char *user = restore->trees.at[i].user;
+
+		if (*user &&
+		    (strcmp(user, choice->user) == 0 ||
+		     (!found && slice_eq_nocase(slice_str(user),
+						slice_str(choice->user)))))
+			found = &restore->trees.at[i];
+	}
+	if (!found)
+		return tell("snapshot %s has no user \"%s\"; --at chooses an "
+			    "earlier one",
+			    restore->snapshot, choice->user);
+	choice->user = found->user;
+	choice->trees = found;
+	return true;
+}
+
+/* The tree of an internal name. */
+static void choose_root(struct restore *restore, struct choice *choice)
+{
+	for (size_t i = 0; !choice->trees && i < restore->trees.count; i++) {
+		const char *root = restore->trees.at[i].name;
+
+		if (restore_is_in_tree(slice_str(choice->folder),
+				       slice_str(root)))
+			choice->trees = &restore->trees.at[i];
+	}
+}
+
+static bool is_called(const json_t *record, struct slice name)
+{
+	struct slice folder = slice_str(field_string(record, "folder"));
+
+	return slice_eq(slice_str(field_string(record, "name")), name) ||
+	       (folder.len > 0 && slice_eq(folder, name)) ||
+	       (slice_eq(folder, SLICE_LIT("INBOX")) &&
+		slice_eq_nocase(folder, name));
+}
+
+static bool choose_mailbox(struct restore *restore, struct choice *choice,
+			   struct check *check)
+{
+	json_t *tree =
+		choice->trees ? check_get_tree(check, choice->trees) : NULL;
+	struct buf name = { 0 };
+	json_t *record;
+
+	if (choice->trees && !tree)
+		return false;
+	if (!unicode_nfc(slice_str(choice->folder), &name))
+		FIELD_EACH (json_object_get(tree, "mailboxes"), record)
+			if (!choice->mailbox &&
+			    is_called(record, buf_slice(&name)))
+				choice->mailbox = json_incref(record);
+	buf_fini(&name);
+	json_decref(tree);
+	return choice->mailbox ||
+	       tell("snapshot %s has no mailbox \"%s\"; %s", restore->snapshot,
+		    choice->folder,
+		    choice->user ? "--at chooses an earlier one"
+				 : "for a user's folder, add --user");
+}
+
+/* Also reads all that was chosen. */
+static bool choose(struct restore *restore, struct choice *choice)
+{
+	struct check check = { .archive = &restore->archive,
+			       .snapshot = restore->snapshot,
+			       .reads = true,
+			       .progress.ctl = restore->ctl };
+
+	if (choice->user && !choose_user(restore, choice))
+		return false;
+	if (!choice->user && choice->folder)
+		choose_root(restore, choice);
+	if (choice->folder && !choose_mailbox(restore, choice, &check))
+		return false;
+	if (!is_partial(choice))
+		choice->trees = restore->trees.at;
+	choice->count = is_partial(choice) ? 1 : restore->trees.count;
+	for (size_t i = 0; i < choice->count; i++)
+		restore->progress.all += choice->trees[i].messages;
+	if (choice->mailbox) {
+		restore->progress.all = field_number(
+			json_object_get(choice->mailbox, "mail"), "messages");
+		choice->damaged = !check_mailbox(&check, choice->mailbox);
+	} else if (choice->user) {
+		choice->damaged = !check_tree(&check, choice->trees);
+	} else {
+		choice->damaged = !check_snapshot(&check, restore->snapshot);
+	}
+	return !choice->damaged || restore->skips_damaged ||
+	       tell("the backup is damaged or incomplete; nothing was changed. "
+		    "Use another copy, an earlier snapshot (--at), or "
+		    "--skip-damaged");
+}
+
+/* ---- is the cluster ready? ---- */
+
+static bool knows_kinds(const struct restore *restore, const json_t *info)
+{
+	json_t *kinds = json_object_get(restore->root, "kinds");
+
+	FIELD_EACH_KEY (kinds, it) {
+		const char *kind = json_object_iter_key(it);
+		const json_t *known;
+		bool found = false;
+
+		FIELD_EACH (json_object_get(info, "kinds"), known)
+			found |= json_is_string(known) &&
+				 strcmp(json_string_value(known), kind) == 0;
+		if (!found)
+			return tell("the snapshot has records of the kind "
+				    "\"%s\", which this release does not know; "
+				    "nothing was changed",
+				    kind);
+	}
+	return true;
+}
+
+static bool cluster_is_ready(struct restore *restore)
+{
+	const json_t *info = restore->info;
+	bool good = true;
+	const char *restoring = field_string(info, "restoring");
+
+	if (!field_flag(info, "can_restore"))
+		good = tell("some nodes run an older release: upgrade them "
+			    "first");
+	else if (restore->drill && !field_flag(info, "can_drill"))
+		good = tell("%s", feature_refusal(FEATURE_COPIES));
+	else if (restore->whole && *restoring &&
+		 strcmp(restoring, restore->snapshot) != 0)
+		good = tell("the restore of snapshot %s has not finished; "
+			    "continue it with --at %s, or add this one with "
+			    "--merge",
+			    restoring, restoring);
+	else if (restore->whole && !*restoring && field_flag(info, "has_users"))
+		good = tell("the cluster has users; nothing was changed. "
+			    "Restore one with --user, or add all that is "
+			    "missing with --merge");
+	restore->began_ms = dates_now_ms(info);
+	return good && knows_kinds(restore, info);
+}
+
+/* ---- records ---- */
+
+bool restore_is_refusal(enum err err)
+{
+	return err == ERR_EXISTS || err == ERR_NOTFOUND || err == ERR_INVALID ||
+	       err == ERR_LIMIT || err == ERR_CANNOT || err == ERR_GONE ||
+	       err == ERR_NONEXISTENT_PARENT;
+}
+
+/* One user or mailbox that the cluster refuses must not keep the others away.
+ */
+enum err restore_pass_refusal(struct restore *restore, enum err err)
+{
+	if (!restore_is_refusal(err))
+		return err;
+	restore->refused++;
+	return ERR_NONE;
+}
+
+void restore_note_loss(struct restore *restore, const char *text)
+{
+	ctl_end_progress(restore->ctl);
+	(void)tell("not restored: %s", text);
+	json_array_append_new(restore->losses, json_string(text));
+}
+
+void restore_note_plan(struct restore *restore, json_t *item)
+{
+	bool is_user = json_object_get(item, "user") != NULL;
+	uint64_t messages = field_number(item, "messages");
+	struct buf name = { 0 };
+
+	printable_add(
+		slice_str(field_string(item, is_user ? "user" : "mailbox")),
+		&name);
+	ctl_end_progress(restore->ctl);
+	if (restore->ctl->json) {
+		json_array_append(restore->plan, item);
+	} else if (is_user) {
+		printf("would add the user %s\n", buf_cstr(&name));
+	} else if (field_flag(item, "exists")) {
+		fputs("would add ", stdout);
+		ctl_print_count(messages, "message", "messages");
+		printf(" to %s\n", buf_cstr(&name));
+	} else {
+		printf("would create %s with ", buf_cstr(&name));
+		ctl_print_count(messages, "message\n", "messages\n");
+	}
+	buf_fini(&name);
+	json_decref(item);
+}
+
+/* Takes over the records. */
+static enum err send_records(struct restore *restore, json_t *records,
+			     bool overwrite)
+{
+	json_t *args = json_pack(
+		"{s:o, s:b, s:s, s:O*}", "records", records, "overwrite",
+		overwrite, "cluster", field_string(restore->root, "cluster"),
+		"index", json_object_get(restore->summary, "index"));
+	uint64_t time_ms;
+	json_t *losses;
+	json_t *result;
+	enum err err;
+
+	if (moment_of_name(restore->snapshot, &time_ms))
+		field_set_number(args, "time_ms", time_ms);
+	if (restore->with_credentials)
+		json_object_set_new(args, "with_credentials", json_true());
+	err = request(restore->ctl, "restore.records", args, &result);
+	losses = json_object_get(result, "not_restored");
+	FIELD_EACH_KEY (losses, it)
+		restore_note_loss(restore, json_object_iter_key(it));
+	json_decref(result);
+	return err;
+}
+
+/* The flag marks a folder's approval. The server's entry needs none. */
+static bool starts_expiry(const json_t *record)
+{
+	uint64_t age_ms;
+
+	return field_flag(record, "starts_expiry") ||
+	       (strcmp(field_string(record, "kind"), "annotation") == 0 &&
+		strcmp(field_string(record, "name"), EXPIRE_ENTRY) == 0 &&
+		!json_object_get(record, "mailbox") &&
+		expire_parse_entry(slice_str(field_string(record, "value")),
+				   &age_ms) &&
+		age_ms != 0);
+}
+
+/* In a cluster that is in use, it would also remove mail that is there. */
+static bool skips_expiry(const struct restore *restore, const json_t *record)
+{
+	if (restore->whole || !starts_expiry(record))
+		return false;
+	(void)tell("warning: the expiry of %s is left as it is; to apply the "
+		   "snapshot's, set the annotation expire to %s",
+		   json_object_get(record, "mailbox")
+			   ? field_string(record, "mailbox")
+			   : "the server",
+		   field_string(record, "value"));
+	return true;
+}
+
+enum err restore_records(struct restore *restore, const json_t *records,
+			 bool overwrite)
+{
+	size_t count = restore->dry ? 0 : json_array_size(records);
+	enum err err = ERR_NONE;
+
+	for (size_t at = 0; !err && at < count;) {
+		json_t *part = json_array();
+
+		for (size_t bytes = 0; at < count && bytes < REQUEST_BYTES;) {
+			json_t *record = json_array_get(records, at++);
+
+			if (skips_expiry(restore, record))
+				continue;
+			bytes += json_dumpb(record, NULL, 0, JSON_COMPACT);
+			json_array_append(part, record);
+		}
+		if (json_array_size(part) > 0)
+			err = send_records(restore, part, overwrite);
+		else
+			json_decref(part);
+	}
+	return err;
+}
+
+enum err restore_setting(struct restore *restore, const char *name,
+			 const char *value)
+{
+	json_t *records = json_pack("[{s:s, s:s, s:s}]", "kind", "setting",
+				    "name", name, "value", value);
+	enum err err = restore_records(restore, records, true);
+
+	json_decref(records);
+	return err;
+}
+
+/* "before" or "after". */
+static enum err restore_part(struct restore *restore, const char *part)
+{
+	const json_t *hash;
+
+	FIELD_EACH (json_object_get(restore->root, part), hash) {
+		json_t *records = blobs_get(&restore->archive.blobs, hash);
+		enum err err =
+			restore_records(restore, records, restore->whole);
+
+		json_decref(records);
+		if (restore_pass_refusal(restore, err))
+			return err;
+	}
+	return ERR_NONE;
+}
+
+/* ---- trees ---- */
+
+static enum err restore_tree(struct restore *restore,
+			     const struct choice *choice, const json_t *tree)
+{
+	const json_t *record;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		enum err err;
+
+		if (choice->mailbox &&
+		    field_number(record, "id") !=
+			    field_number(choice->mailbox, "id"))
+			continue;
+		if (restore->to)
+			err = restore_to_target(restore, tree, record,
+						choice->mailbox != NULL);
+		else
+			err = restore_mailbox(restore, tree, record);
+		if (restore_pass_refusal(restore, err))
+			return err;
+	}
+	return ERR_NONE;
+}
+
+static enum err restore_trees(struct restore *restore,
+			      const struct choice *choice, bool mail)
+{
+	for (size_t i = 0; i < choice->count; i++) {
+		json_t *tree =
+			archive_tree(&restore->archive, &choice->trees[i]);
+		enum err err = restore_follow_user(
+			restore, tree, !mail && !is_partial(choice));
+
+		if (!err && mail)
+			err = restore_tree(restore, choice, tree);
+		else if (!err && json_object_get(tree, "user"))
+			err = restore_account(restore, tree,
+					      choice->mailbox || restore->to);
+		restore_twins_forget(restore);
+		json_decref(tree);
+		if (is_partial(choice) ? err
+				       : restore_pass_refusal(restore, err))
+			return err;
+	}
+	return ERR_NONE;
+}
+
+/* ---- the command ---- */
+
+/* Before anything that could be sent has arrived. */
+static enum err begin_drill(struct restore *restore)
+{
+	enum err err = restore_setting(restore, COPY_SETTING_OUTBOUND,
+				       COPY_OUTBOUND_OFF);
+
+	return err ? err
+		   : restore_setting(restore, COPY_SETTING_OF,
+				     field_string(restore->root, "cluster"));
+}
+
+static enum err note_origin(struct restore *restore)
+{
+	struct buf time = { 0 };
+	enum err err;
+
+	buf_add_u64(&time, owner_restore_ms(&restore->archive, restore->info));
+	err = restore_setting(restore, BACKUP_SETTING_RESTORED,
+			      buf_cstr(&time));
+	buf_fini(&time);
+	return err ? err
+		   : restore_setting(restore, BACKUP_SETTING_ORIGIN,
+				     field_string(restore->root, "cluster"));
+}
+
+static enum err restore_chosen(struct restore *restore,
+			       const struct choice *choice)
+{
+	bool all = !is_partial(choice);
+	enum err err = ERR_NONE;
+
+	if (restore->drill)
+		err = begin_drill(restore);
+	if (!err && restore->whole)
+		err = restore_setting(restore, BACKUP_SETTING_RESTORING,
+				      restore->snapshot);
+	/* The site keeps its defaults, also if it recorded no level. */
+	if (!err && restore->whole)
+		err = restore_setting(restore, BACKUP_SETTING_CREATED, "");
+	if (!err && all)
+		err = restore_part(restore, "before");
+	if (!err)
+		err = restore_trees(restore, choice, false);
+	if (!err)
+		err = restore_trees(restore, choice, true);
+	if (err || !all)
+		return err;
+	err = restore_part(restore, "after");
+	if (!err)
+		err = note_origin(restore);
+	return err ? err
+		   : restore_setting(restore, BACKUP_SETTING_RESTORING, "");
+}
+
+/*
+ * Status reports the restore until one of the same user and mailbox has ended.
+ * That of a whole cluster has its own setting.
+ */
+static enum err restore_marked(struct restore *restore,
+			       const struct choice *choice)
+{
+	struct buf name = { 0 };
+	struct buf text = { 0 };
+	enum err err;
+
+	if (restore->whole)
+		return restore_chosen(restore, choice);
+	buf_add_str(&text, restore->snapshot);
+	if (choice->user)
+		buf_printf(&text, " --user %s", choice->user);
+	if (choice->folder)
+		buf_printf(&text, " --mailbox %s", choice->folder);
+	if (restore->to)
+		buf_printf(&text, " --to %s", restore->to);
+	if (!is_partial(choice))
+		buf_add_str(&text, " --merge");
+	buf_printf(
+		&name, BACKUP_SETTING_RESTORING ".%016" PRIx64,
+		xxh3(slice_from(buf_slice(&text), strlen(restore->snapshot))));
+	err = restore_setting(restore, buf_cstr(&name), buf_cstr(&text));
+	if (!err)
+		err = restore_chosen(restore, choice);
+	if (!err)
+		err = restore_setting(restore, buf_cstr(&name), "");
+	buf_fini(&name);
+	buf_fini(&text);
+	return err;
+}
+
+static void report(const struct restore *restore)
+{
+	json_t *result = json_pack("{s:s}", "snapshot", restore->snapshot);
+
+	field_set_number(result, "users", restore->users);
+	field_set_number(result, "mailboxes", restore->mailboxes);
+	field_set_number(result, "messages", restore->messages);
+	field_set_number(result, "repaired", restore->repaired);
+	field_set_number(result, "new_uids", restore->renumbered);
+	field_set_number(result, "new_uidvalidity", restore->renewed);
+	json_object_set(result, "not_restored", restore->losses);
+	if (restore->dry)
+		json_object_set(result, "plan", restore->plan);
+	ctl_end_progress(restore->ctl);
+	if (restore->ctl->json) {
+		ctl_print_json(result);
+	} else if (restore->users + restore->mailboxes + restore->repaired +
+			   restore->refused ==
+		   0) {
+		printf("nothing of snapshot %s is missing; --at chooses an "
+		       "earlier one\n",
+		       restore->snapshot);
+	} else {
+		printf("%s from snapshot %s: ",
+		       restore->dry ? "would restore" : "restored",
+		       restore->snapshot);
+		tell_counts(result);
+		if (restore->renumbered > 0)
+			printf(" (%" PRIu64 " with new UIDs)",
+			       restore->renumbered);
+		if (restore->repaired > 0) {
+			fputs("; repaired ", stdout);
+			ctl_print_count(restore->repaired, "damaged message",
+					"damaged messages");
+		}
+		putchar('\n');
+	}
+	json_decref(result);
+}
+
+/* A restore that is refused here does not count as unfinished. */
+static bool owner_is_ready(struct restore *restore, const struct choice *choice)
+{
+	json_t *tree = archive_tree(&restore->archive, choice->trees);
+	enum err err = restore_follow_user(restore, tree, true);
+
+	if (!err && (choice->mailbox || restore->to) &&
+	    json_object_get(tree, "user"))
+		err = restore_account(restore, tree, true); /* only checks */
+	if (!err && restore->to)
+		err = restore_find_target(restore, tree,
+					  choice->mailbox != NULL);
+	json_decref(tree);
+	return !err;
+}
+
+static bool end_dry_run(const struct restore *restore,
+			const struct choice *choice)
+{
+	if (choice->err)
+		return tell("the dry run is incomplete; nothing was changed");
+	report(restore);
+	if (restore->refused > 0 || choice->damaged ||
+	    json_array_size(restore->losses) > restore->harmless ||
+	    json_is_false(json_object_get(restore->summary, "settled")))
+		return tell("the restore would be incomplete, as shown above; "
+			    "nothing was changed");
+	return true;
+}
+
+/* What a test copy has added to the directory is passed over. */
+static bool choose_snapshot(struct restore *restore, const char *at)
+{
+	json_t *ousted;
+
+	if (request(restore->ctl, "backup.info", json_object(), &restore->info))
+		return false;
+	ousted = owner_ousted(&restore->archive, restore->info);
+	restore->snapshot = archive_choose(&restore->archive, at, ousted);
+	json_decref(ousted);
+	if (!restore->snapshot)
+		return false;
+	restore->summary = archive_peek(&restore->archive, restore->snapshot);
+	if (restore->whole && json_object_get(restore->summary, "follows"))
+		(void)tell(
+			"warning: snapshot %s is of a cluster that was itself "
+			"restored or copied lately; if that was a test, "
+			"choose an earlier one with --at",
+			restore->snapshot);
+	return true;
+}
+
+static bool run(struct restore *restore, struct choice *choice, const char *at)
+{
+	if (!choose_snapshot(restore, at))
+		return false;
+	restore->root = archive_root(&restore->archive, restore->snapshot,
+				     &restore->trees);
+	if (!restore->root)
+		return tell("the backup is damaged or incomplete; nothing was "
+			    "changed. Use another copy, or an earlier snapshot "
+			    "(--at)");
+	if (!cluster_is_ready(restore) || !choose(restore, choice))
+		return false;
+	if (!archive_is_complete(&restore->archive, restore->snapshot))
+		(void)tell("warning: snapshot %s may lack messages; --at "
+			   "chooses an earlier one",
+			   restore->snapshot);
+	if (restore_daemon_is_old(restore) && restore->into)
+		return tell("--into needs a newer murderd; restart it first");
+	if (restore_daemon_is_old(restore) && !restore->whole)
+		(void)tell(
+			"warning: murderd is of an older release, which takes "
+			"a new user of an old name for the same person and "
+			"does not restore rights in others' folders");
+	if (restore->to && restore_why_no_target(choice->mailbox))
+		return tell("%s is %s; leave out --to", choice->folder,
+			    restore_why_no_target(choice->mailbox));
+	restore_people_init(restore);
+	if (is_partial(choice) && !owner_is_ready(restore, choice))
+		return tell("nothing was changed");
+	choice->err = restore_marked(restore, choice);
+	if (restore->dry)
+		return end_dry_run(restore, choice);
+	if (restore_is_refusal(choice->err))
+		return tell("the restore is incomplete; remove the cause above "
+			    "and run it again");
+	if (choice->err)
+		return tell("the restore is incomplete; run it again to "
+			    "continue");
+	report(restore);
+	if (restore->refused > 0)
+		return tell("what is named above was not restored; remove the "
+			    "cause and repeat the command%s",
+			    restore->whole ? " with --merge" : "");
+	if (restore->unreadable > 0)
+		return tell("the messages named above stay unreadable; try "
+			    "`murderctl repair --from` with another backup");
+	if (json_array_size(restore->losses) > restore->harmless)
+		return tell("the restore has ended without what is listed as "
+			    "\"not restored\"; set that up again if needed");
+	if (field_number(restore->summary, "unread") > 0)
+		return tell("the snapshot is restored, but it lacks the newer "
+			    "mail of a group that was down during the backup");
+	if (json_is_false(json_object_get(restore->summary, "settled")))
+		return tell("the snapshot is restored, but it may lack "
+			    "messages that were being moved during the backup");
+	return !choice->damaged || tell("what is damaged was left out");
+}
+
+enum ctl_status ctl_run_restore(struct ctl *ctl,
+				const struct ctl_invocation *line)
+{
+	struct choice choice = {
+		.user = line->options[OPT_USER],
+		.folder = line->options[OPT_RESTORE_MAILBOX],
+		.merge = line->options[OPT_MERGE] != NULL,
+	};
+	struct restore restore = {
+		.ctl = ctl,
+		.skips_damaged = line->options[OPT_SKIP_DAMAGED] != NULL,
+		.with_credentials = line->options[OPT_WITH_CREDENTIALS] != NULL,
+		.into = line->options[OPT_RESTORE_INTO],
+		.to = line->options[OPT_RESTORE_TO],
+		.dry = line->options[OPT_DRY_RUN] != NULL,
+		.drill = line->options[OPT_DRILL] != NULL,
+		.everybody = !is_partial(&choice),
+		.whole = !is_partial(&choice) && !choice.merge,
+		.progress.ctl = ctl,
+	};
+	const char *at = line->options[OPT_AT];
+	uint64_t time_ms;
+	bool good;
+
+	if (at && !moment_parse(at, 0, &time_ms)) {
+		(void)tell("--at \"%s\": give a time such as 2026-12-24, "
+			   "\"2026-12-24 18:00\" or 2d, or a snapshot's name",
+			   at);
+		return CTL_USAGE;
+	}
+	if ((restore.into || restore.to) && !choice.user) {
+		(void)tell("%s needs --user", restore.into ? "--into" : "--to");
+		return CTL_USAGE;
+	}
+	if (restore.drill && !restore.whole) {
+		(void)tell(
+			"--drill is for the restore of a whole, new cluster");
+		return CTL_USAGE;
+	}
+	restore.losses = json_array();
+	restore.plan = json_array();
+	good = archive_open(&restore.archive, line->args[0],
+			    line->options[OPT_KEY_FILE],
+			    use_of(&choice, restore.dry)) &&
+	       run(&restore, &choice, at);
+	archive_close(&restore.archive);
+	tree_list_fini(&restore.trees);
+	json_decref(choice.mailbox);
+	json_decref(restore.root);
+	json_decref(restore.summary);
+	json_decref(restore.info);
+	json_decref(restore.losses);
+	json_decref(restore.plan);
+	json_decref(restore.target);
+	restore_people_fini(&restore);
+	if (!restore.dry && err_outcome(choice.err) == OUTCOME_UNKNOWN)
+		return CTL_UNKNOWN;
+	return good ? CTL_DONE : CTL_NOT_DONE;
+}

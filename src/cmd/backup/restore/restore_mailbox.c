@@ -1,0 +1,705 @@
+/*
+ * Restores one mailbox, in one of two ways. Neither removes a message.
+ *
+ * replace  The mailbox is missing or was never used. It gets the UIDVALIDITY
+ *          and the UIDs of the snapshot, and appears whole or not at all.
+ * merge    It is in use. The messages that it lacks are added under new UIDs,
+ *          as IMAP never lets a UID return.
+ *
+ * The way is chosen from what the cluster has, so a restore can be repeated.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/fault.h"
+#include "base/mem.h"
+#include "cmd/backup/moment.h"
+#include "cmd/backup/restore/restore.h"
+#include "cmd/backup/restore/restore_bodies.h"
+#include "cmd/backup/stored.h"
+#include "server/backup/sharee.h"
+
+/*
+ * Clients may know UIDs that were given out after the snapshot. UIDNEXT skips
+ * this many, and one more for each second of the snapshot's age.
+ */
+#define UID_GAP 10000
+
+#define SEND_BYTES 65536
+#define SEEN_LINE_MAX 1000 /* UIDs: the rows of one command */
+#define CONFLICTS_MAX 1000 /* times that a delivery takes a UID of a merge */
+#define PRESENT_BYTES 16   /* of a hash: enough to tell messages apart */
+
+struct job {
+	struct restore *restore;
+	const json_t *tree;
+	const json_t *record;
+	const json_t *mail;
+	const char *name;
+	struct uidset skipped; /* by restore_twins_find */
+
+	/* of the mailbox in the cluster */
+	uint64_t id; /* 0: there is none */
+	uint32_t uidnext;
+	bool merges;
+	struct uidset missing; /* merge: by their UIDs in the snapshot */
+
+	/* sending */
+	struct buf out;
+	enum err err;
+	uint64_t sent;
+	bool has_meetings;   /* among those */
+	json_t *readers;     /* of the current page */
+	struct uidset *seen; /* by each of them, and not sent yet */
+
+	struct row personal; /* the current row, if it has a sharee's alarms */
+	struct buf personal_record;
+};
+
+/* ---- the alarms of sharees ---- */
+
+/* No request can be sent while messages are. Only collections have a '/'. */
+static enum err find_sharees(struct job *job)
+{
+	struct stored *stored;
+	enum err err = ERR_NONE;
+	const struct row *row;
+	uint64_t today;
+
+	if (!strchr(job->name, '/'))
+		return ERR_NONE;
+	stored = stored_begin(&job->restore->archive.blobs, job->mail);
+	while (!err && (row = stored_next(stored)))
+		if (backup_sharee_of(row->name) != 0)
+			err = restore_id_of(job->restore,
+					    backup_sharee_of(row->name),
+					    &today);
+	stored_end(&stored);
+	return err;
+}
+
+static const struct row *next_wanted(struct job *job, struct stored *stored)
+{
+	const struct row *row = stored_next(stored);
+
+	while (row && uidset_has(&job->skipped, row->uid))
+		row = stored_next(stored);
+	return row;
+}
+
+/* next_wanted with today's user ids, and without the rows of removed users. */
+static const struct row *next_row(struct job *job, struct stored *stored)
+{
+	const struct row *row;
+	uint64_t today;
+
+	while ((row = next_wanted(job, stored)) &&
+	       backup_sharee_of(row->name)) {
+		/* find_sharees has asked, so this sends no request. */
+		if (restore_id_of(job->restore, backup_sharee_of(row->name),
+				  &today) ||
+		    today == 0)
+			continue;
+		job->personal = *row;
+		job->personal.name = backup_sharee_record(
+			row->name, today, &job->personal_record);
+		job->personal.record = buf_slice(&job->personal_record);
+		return &job->personal;
+	}
+	return row;
+}
+
+/* ---- which messages are missing ---- */
+
+struct present {
+	uint8_t hash[PRESENT_BYTES];
+	uint32_t matched; /* in the first of equal entries: how many were */
+};
+
+static int by_hash(const void *a, const void *b)
+{
+	return memcmp(a, b, PRESENT_BYTES);
+}
+
+/* A resource is known by its name, so that one that was edited stays so. */
+static struct sha256 identity_of(const struct row *row)
+{
+	struct sha256 hash = row->hash;
+
+	if (row->name.len > 0)
+		sha256(row->name, &hash);
+	return hash;
+}
+
+static enum err list_present(struct job *job, struct buf *all)
+{
+	struct uid_range range = { 1, job->uidnext - 1 };
+	struct rows *rows = mem_zalloc(1, sizeof(*rows));
+	enum err err;
+
+	do {
+		err = request_rows(job->restore->ctl, job->id, range, rows);
+		for (size_t i = 0; i < rows->count; i++) {
+			struct sha256 hash = identity_of(&rows->at[i]);
+			struct present one = { 0 };
+
+			memcpy(one.hash, hash.octets, PRESENT_BYTES);
+			buf_add(all, &one, sizeof(one));
+			range.first = rows->at[i].uid + 1;
+		}
+	} while (rows->count == BACKUP_ROWS_MAX);
+	rows_fini(rows);
+	mem_free(rows);
+	return err;
+}
+
+/* Each message in the mailbox stands for one equal message of the snapshot. */
+static bool match(struct present *all, size_t count, const struct row *row)
+{
+	struct sha256 hash = identity_of(row);
+	size_t low = 0;
+	size_t high = count;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (by_hash(&all[middle], hash.octets) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	if (low == count || low + all[low].matched >= count ||
+	    by_hash(&all[low + all[low].matched], hash.octets) != 0 ||
+	    by_hash(&all[low], hash.octets) != 0)
+		return false;
+	all[low].matched++;
+	return true;
+}
+
+static enum err find_missing(struct job *job)
+{
+	struct stored *stored =
+		stored_begin(&job->restore->archive.blobs, job->mail);
+	struct buf bytes = { 0 };
+	enum err err = list_present(job, &bytes);
+	struct present *all = (void *)bytes.data;
+	size_t count = bytes.len / sizeof(*all);
+	const struct row *row;
+
+	uidset_clear(&job->missing);
+	if (count > 0)
+		qsort(all, count, sizeof(*all), by_hash);
+	while (!err && (row = next_row(job, stored)))
+		if (!match(all, count, row))
+			uidset_add(&job->missing, row->uid, row->uid);
+	stored_end(&stored);
+	buf_fini(&bytes);
+	return err;
+}
+
+/* ---- sending (server/backup/restore_mail.c) ---- */
+
+static void flush(struct job *job)
+{
+	if (!job->err)
+		job->err = admin_client_send(&job->restore->ctl->client,
+					     buf_slice(&job->out));
+	buf_clear(&job->out);
+}
+
+static void send_bytes(void *arg, struct slice bytes)
+{
+	struct job *job = arg;
+
+	buf_add_slice(&job->out, bytes);
+	if (job->out.len >= SEND_BYTES)
+		flush(job);
+}
+
+/* Takes over the line. */
+static void send_line(struct job *job, json_t *line)
+{
+	field_dump(line, &job->out);
+	send_bytes(job, SLICE_LIT("\n"));
+	json_decref(line);
+}
+
+static void send_seen(struct job *job, size_t reader)
+{
+	if (job->seen[reader].count > 0)
+		send_line(job,
+			  json_pack("{s:O, s:o}", "seen",
+				    json_array_get(job->readers, reader),
+				    "uids", field_of_uids(&job->seen[reader])));
+	uidset_fini(&job->seen[reader]);
+}
+
+static void end_page(struct job *job)
+{
+	for (size_t i = 0; i < json_array_size(job->readers); i++)
+		send_seen(job, i);
+	json_array_clear(job->readers);
+	mem_free(job->seen);
+	job->seen = NULL;
+}
+
+/* No request can be sent while messages are. */
+static enum err find_readers(struct job *job)
+{
+	enum err err = ERR_NONE;
+	const json_t *hash;
+
+	FIELD_EACH (json_object_get(job->mail, "pages"), hash) {
+		json_t *page = blobs_get(&job->restore->archive.blobs, hash);
+		const json_t *seen;
+		json_t *name;
+
+		FIELD_EACH (json_object_get(page, "seen"), seen)
+			if (!err)
+				err = restore_name_of(
+					job->restore,
+					(uint64_t)json_integer_value(
+						json_array_get(seen, 0)),
+					&name);
+		json_decref(page);
+	}
+	return err;
+}
+
+/* A reader's name is null for the owner, and for users who were removed. */
+static void begin_page(struct job *job, const struct page *page)
+{
+	end_page(job);
+	job->seen = mem_zalloc(page->reader_count + 1, sizeof(*job->seen));
+	for (size_t i = 0; i < page->reader_count; i++) {
+		uint64_t id =
+			(uint64_t)json_integer_value(page->readers[i].name);
+		json_t *name;
+
+		/* find_readers has asked, so this sends no request. */
+		if (restore_name_of(job->restore, id, &name) || !name ||
+		    id == field_number(job->tree, "id"))
+			name = json_null();
+		json_array_append(job->readers, name);
+	}
+}
+
+static void note_seen(struct job *job, const struct page *page, uint32_t uid,
+		      uint32_t new_uid)
+{
+	for (size_t i = 0; i < page->reader_count; i++) {
+		if (json_is_null(json_array_get(job->readers, i)) ||
+		    !uidset_has(&page->readers[i].uids, uid))
+			continue;
+		uidset_add(&job->seen[i], new_uid, new_uid);
+		if (uidset_size(&job->seen[i]) == SEEN_LINE_MAX)
+			send_seen(job, i);
+	}
+}
+
+/* A damaged message gets here only with --skip-damaged. */
+static bool send_message(struct job *job, const struct page *page,
+			 const struct row *row)
+{
+	struct blobs *blobs = &job->restore->archive.blobs;
+	uint32_t uid =
+		job->merges ? job->uidnext + (uint32_t)job->sent : row->uid;
+	struct blob blob;
+	json_t *line;
+
+	if (!check_body(blobs, row, &blob))
+		return true;
+	line = json_pack(
+		"{s:I, s:I, s:I, s:i, s:o}", "uid", (json_int_t)uid, "size",
+		(json_int_t)row->size, "date", (json_int_t)row->date_s, "zone",
+		(int)row->zone_min, "flags",
+		page_flags(page, row->uid, field_number(job->tree, "id")));
+	if (row->record.len > 0)
+		json_object_set_new(line, "resource",
+				    row_bytes_encode(row->record));
+	if (row == &job->personal)
+		field_set_number(line, "sharee", backup_sharee_of(row->name));
+	send_line(job, line);
+	if (!blob_read(blobs, &blob, send_bytes, job))
+		return tell("%s can no longer be read",
+			    buf_cstr(&blob.pack->path));
+	note_seen(job, page, row->uid, uid);
+	job->sent++;
+	job->has_meetings |= backup_is_meeting(row->record);
+	CRASH_POINT("restore_message_sent");
+	return true;
+}
+
+static bool send_messages(struct job *job)
+{
+	struct restore *restore = job->restore;
+	struct stored *stored =
+		stored_begin(&restore->archive.blobs, job->mail);
+	const struct row *row;
+	size_t page = 0;
+	bool good = true;
+
+	while (good && !job->err && (row = next_row(job, stored))) {
+		if (page != stored->pages_read)
+			begin_page(job, &stored->page);
+		page = stored->pages_read;
+		if (!job->merges || uidset_has(&job->missing, row->uid))
+			good = send_message(job, &stored->page, row);
+		progress_add(&restore->progress, 1, job->name);
+	}
+	stored_end(&stored);
+	if (!good)
+		job->err = ERR_CORRUPT; /* sends no more */
+	end_page(job);
+	send_line(job, json_pack("{s:b}", "end", 1));
+	flush(job);
+	return good;
+}
+
+static json_t *replace_args(const struct job *job)
+{
+	uint64_t now_s = job->restore->began_ms / 1000;
+	uint64_t uidnext = field_number(job->mail, "uidnext");
+	uint64_t room = (UINT32_MAX - uidnext) / 2;
+	uint64_t gap = UID_GAP;
+	uint64_t time_ms;
+	json_t *args = json_object();
+
+	if (moment_of_name(job->restore->snapshot, &time_ms) &&
+	    now_s > time_ms / 1000)
+		gap += now_s - time_ms / 1000;
+	field_set_number(args, "uidvalidity",
+			 field_number(job->record, "uidvalidity"));
+	field_set_number(args, "uidnext", uidnext + (gap < room ? gap : room));
+	/* Above what clients know, so that they fetch all flags again. */
+	field_set_number(
+		args, "modseq",
+		field_number(json_object_get(job->mail, "status"), "modseq") +
+			now_s);
+	return args;
+}
+
+/* ERR_CORRUPT is printed; other failures are in *answer_r. */
+static enum err send_mail(struct job *job, json_t **answer_r)
+{
+	struct ctl *ctl = job->restore->ctl;
+	json_t *args =
+		job->merges ? json_pack("{s:I}", "merge", (json_int_t)job->id)
+			    : replace_args(job);
+
+	json_object_set(args, "name", json_object_get(job->record, "name"));
+	job->sent = 0;
+	job->err = admin_client_request(&ctl->client, "restore.mail", args);
+	if (!send_messages(job))
+		return ERR_CORRUPT;
+	return request_answer(ctl, answer_r);
+}
+
+/* ---- choosing the way ---- */
+
+enum way {
+	WAY_REPLACE,
+	WAY_MERGE,
+	WAY_NONE
+};
+
+static enum way way_for(const struct job *job, const json_t *now)
+{
+	bool used = job->uidnext > 1;
+	bool same = field_number(now, "uidvalidity") ==
+			    field_number(job->record, "uidvalidity") &&
+		    job->uidnext >= field_number(job->mail, "uidnext");
+
+	if (job->id == 0)
+		return WAY_REPLACE;
+	if (!field_flag(now, "served"))
+		return WAY_NONE;
+	if (job->restore->to)
+		return WAY_MERGE;
+	if (!job->restore->whole)
+		return same || used ? WAY_MERGE : WAY_REPLACE;
+	/*
+	 * Only a finished replacement has used the value. Mail that was
+	 * delivered before moves into it.
+	 */
+	if (!used || !field_flag(now, "value_used"))
+		return WAY_REPLACE;
+	return same ? WAY_NONE : WAY_MERGE;
+}
+
+static enum err look(struct job *job, enum way *way_r)
+{
+	struct ctl *ctl = job->restore->ctl;
+	json_t *status = NULL;
+	json_t *now;
+	enum err err = request(
+		ctl, "restore.look",
+		json_pack("{s:s, s:I}", "name", job->name, "uidvalidity",
+			  (json_int_t)field_number(job->record, "uidvalidity")),
+		&now);
+
+	job->id = field_number(now, "id");
+	if (field_flag(now, "served"))
+		err = request_state(ctl, job->id, (struct uid_range){ 0, 0 }, 0,
+				    &status);
+	job->uidnext = (uint32_t)field_number(status, "uidnext");
+	*way_r = way_for(job, now);
+	if (*way_r == WAY_NONE && !field_flag(now, "served") &&
+	    !field_flag(job->record, "quarantined"))
+		(void)tell("warning: %s is %s, and was skipped", job->name,
+			   field_flag(now, "foreign") ? "on another server"
+						      : "in quarantine");
+	json_decref(status);
+	json_decref(now);
+	return err;
+}
+
+/* The name with its ACL and special use, and the owner's subscription. UIDLs go
+ * with the UIDs of INBOX. */
+static enum err create(struct job *job)
+{
+	json_t *records = json_pack("[o]", json_deep_copy(job->record));
+	json_t *record;
+	enum err err = ERR_NONE;
+
+	json_object_del(json_array_get(records, 0), "mail");
+	json_object_del(json_array_get(records, 0), "annotations");
+	json_object_del(json_array_get(records, 0), "vacation");
+	if (!job->restore->whole)
+		FIELD_EACH (json_object_get(job->tree, "records"), record)
+			if (!strcmp(field_string(record, "kind"),
+				    "subscription") &&
+			    !strcmp(field_string(record, "name"), job->name))
+				json_array_append(records, record);
+	if (!strcmp(job->name, field_string(job->tree, "name")))
+		FIELD_EACH (json_object_get(job->tree, "records"), record)
+			if (!strcmp(field_string(record, "kind"), "uidls")) {
+				json_object_set_new(record, "replaces",
+						    json_true());
+				json_array_append(records, record);
+			}
+	/* Another account's folder keeps its ACL, even if it is empty. */
+	if (job->restore->into_other && job->id != 0)
+		json_array_remove(records, 0);
+	else
+		err = restore_rename_acl(job->restore,
+					 json_array_get(records, 0));
+	if (!err)
+		err = restore_records(job->restore, records, true);
+	json_decref(records);
+	return err;
+}
+
+/* Adds the missing ones. Those of users who are unknown are left out. */
+static enum err annotate(struct job *job)
+{
+	json_t *records = json_array();
+	json_t *record;
+	enum err err = ERR_NONE;
+
+	FIELD_EACH (json_object_get(job->record, "annotations"), record) {
+		uint64_t id = field_number(record, "user_id");
+		json_t *user = NULL;
+
+		if (!err)
+			err = restore_name_of(job->restore, id, &user);
+		if (id != 0 && !user)
+			continue;
+		json_object_set_new(record, "mailbox", json_string(job->name));
+		if (id != 0)
+			json_object_set(record, "user", user);
+		json_array_append(records, record);
+	}
+	if (!err)
+		err = restore_records(job->restore, records, false);
+	json_decref(records);
+	return err;
+}
+
+static enum err restore_vacation(struct job *job)
+{
+	const json_t *all = json_object_get(job->record, "vacation");
+	enum err err = ERR_NONE;
+
+	for (size_t at = 0; !err && at < json_array_size(all);) {
+		json_t *some = json_array();
+
+		while (at < json_array_size(all) &&
+		       json_array_size(some) < BACKUP_VACATION_MAX)
+			json_array_append(some, json_array_get(all, at++));
+		err = request(job->restore->ctl, "restore.vacation",
+			      json_pack("{s:s, s:o}", "name", job->name,
+					"records", some),
+			      NULL);
+	}
+	return err;
+}
+
+static enum err quarantine(struct job *job)
+{
+	json_t *records = json_pack("[{s:s, s:s}]", "kind", "quarantine",
+				    "name", job->name);
+	enum err err = restore_records(job->restore, records, true);
+
+	json_decref(records);
+	return err;
+}
+
+/* Prepares the sending. ERR_END: there is nothing to send. */
+static enum err prepare(struct job *job)
+{
+	enum way way = WAY_NONE;
+	enum err err = look(job, &way);
+
+	if (!err && way == WAY_REPLACE && job->restore->to) {
+		if (field_number(job->mail, "messages") == 0)
+			return ERR_END;
+		err = restore_create_target(job->restore, job->tree, job->name);
+		if (err || job->restore->dry)
+			return err;
+		err = look(job, &way);
+		if (!err && way == WAY_REPLACE)
+			return ERR_GONE;
+	}
+	if (!err && way == WAY_NONE && job->restore->to)
+		return ERR_CANNOT;
+	job->merges = way == WAY_MERGE;
+	if (err || way == WAY_NONE)
+		return err ? err : ERR_END;
+	if (!job->merges)
+		return create(job);
+	err = find_missing(job);
+	return !err && job->missing.count == 0 ? ERR_END : err;
+}
+
+static void count(struct job *job, uint64_t messages, const json_t *answer)
+{
+	struct restore *restore = job->restore;
+
+	restore->mailboxes++;
+	restore->messages += messages;
+	if (job->merges || restore->to)
+		restore->renumbered += messages;
+	restore->renewed +=
+		field_flag(json_object_get(answer, "result"), "renewed");
+}
+
+static enum err transfer(struct job *job)
+{
+	struct restore *restore = job->restore;
+	uint64_t first_missing = 0; /* a merge may take several tries */
+	uint64_t done = restore->progress.done;
+	uint64_t since_ms = 0;
+	unsigned conflicts = 0;
+	bool again = true;
+	enum err err;
+
+	while (again) {
+		json_t *answer = NULL;
+
+		restore->progress.done = done;
+		err = prepare(job);
+		if (!err)
+			err = find_readers(job);
+		if (err)
+			break;
+		if (first_missing == 0)
+			first_missing = uidset_size(&job->missing);
+		err = send_mail(job, &answer);
+		if (!err)
+			count(job,
+			      job->sent + first_missing -
+				      uidset_size(&job->missing),
+			      answer);
+		again = err && job->err != ERR_CORRUPT &&
+			((err == ERR_EXISTS && ++conflicts < CONFLICTS_MAX) ||
+			 request_may_repeat(restore->ctl, err, answer,
+					    &since_ms));
+		json_decref(answer);
+	}
+	restore->progress.done = done + field_number(job->mail, "messages");
+	return err == ERR_END ? ERR_NONE : err;
+}
+
+/* In place of `transfer`. restore_records sends nothing in a dry run. */
+static enum err preview(struct job *job)
+{
+	struct restore *restore = job->restore;
+	enum err err = prepare(job);
+	struct stored *stored;
+	const struct row *row;
+	uint64_t messages = 0;
+	struct blob blob;
+
+	progress_add(&restore->progress, field_number(job->mail, "messages"),
+		     job->name);
+	if (err)
+		return err == ERR_END ? ERR_NONE : err;
+	stored = stored_begin(&restore->archive.blobs, job->mail);
+	while ((row = next_row(job, stored)))
+		if (!job->merges || uidset_has(&job->missing, row->uid))
+			messages +=
+				check_body(&restore->archive.blobs, row, &blob);
+	stored_end(&stored);
+	count(job, messages, NULL);
+	restore_note_plan(restore,
+			  json_pack("{s:s, s:I, s:b}", "mailbox", job->name,
+				    "messages", (json_int_t)messages, "exists",
+				    job->id != 0));
+	return ERR_NONE;
+}
+
+static void note_lost(const struct job *job)
+{
+	struct buf text = { 0 };
+
+	buf_printf(&text,
+		   "%s: %llu message(s) that the backup could not read; an "
+		   "earlier snapshot (--at) may have them",
+		   job->name,
+		   (unsigned long long)field_number(job->mail, "lost"));
+	restore_note_loss(job->restore, buf_cstr(&text));
+	buf_fini(&text);
+}
+
+enum err restore_mailbox(struct restore *restore, const json_t *tree,
+			 const json_t *record)
+{
+	struct job job = { .restore = restore,
+			   .tree = tree,
+			   .record = record,
+			   .mail = json_object_get(record, "mail"),
+			   .name = field_string(record, "name"),
+			   .readers = json_array() };
+	enum err err = find_sharees(&job);
+
+	if (!err)
+		err = restore_twins_find(restore, tree, record, &job.skipped);
+	if (!err)
+		err = restore->dry ? preview(&job) : transfer(&job);
+	/* Last, because an added message may share a damaged body. */
+	if (!err && !restore->whole && !restore->dry)
+		err = restore_bodies(restore, job.name);
+	if (!err)
+		err = annotate(&job);
+	if (!err && !restore->dry)
+		err = restore_vacation(&job);
+	if (!err && !job.merges && field_flag(record, "quarantined"))
+		err = quarantine(&job);
+	if (!err && field_number(job.mail, "lost") > 0)
+		note_lost(&job);
+	if (job.has_meetings && !restore->whole)
+		(void)tell("warning: the restored meetings in %s invite nobody "
+			   "and book no room, whatever answers they show; "
+			   "their organizers must remove the attendees and "
+			   "rooms, save, and add them again",
+			   job.name);
+	if (err == ERR_GONE)
+		(void)tell("%s was deleted during the restore", job.name);
+	uidset_fini(&job.missing);
+	uidset_fini(&job.skipped);
+	buf_fini(&job.out);
+	buf_fini(&job.personal_record);
+	json_decref(job.readers);
+	return err;
+}

@@ -1,0 +1,811 @@
+/*
+ * `murderctl backup DIR`: adds a snapshot of the running cluster.
+ *
+ * Mailboxes are read one after another, so a message can move from one that is
+ * still to be read into one that was. Further passes therefore add what has
+ * arrived since, until one of them has missed no arrival, or has made up for
+ * that with a cut. See "Consistency" in docs/design/backup.md.
+ */
+#include "cmd/backup/take/take.h"
+
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "base/feature/feature.h"
+#include "base/mem.h"
+#include "cmd/backup/archive.h"
+#include "cmd/backup/dates.h"
+#include "cmd/backup/heal.h"
+#include "cmd/backup/moment.h"
+#include "cmd/backup/owner.h"
+#include "cmd/backup/take/take_ahead.h"
+#include "cmd/backup/take/take_cut.h"
+#include "cmd/backup/take/take_departures.h"
+#include "cmd/backup/take/take_listing.h"
+#include "cmd/ctl_command.h"
+#include "node/core/trust/copy_settings.h"
+
+#define PASSES_MAX 10
+
+struct backup {
+	struct taker taker;
+	struct archive archive;
+	bool takes_over;
+	json_t *owner;       /* the keys of owner_admit */
+	unsigned passes;     /* that have ended */
+	bool counts_renames; /* the directory does: from feature level 12 */
+
+	bool moves_unknown; /* some group has not recorded all arrivals by MOVE
+			     */
+
+	json_t *busy; /* as keys: trees in which a pass may have missed mail */
+
+	/* of the pass before; at first, of a snapshot that can be built on */
+	struct tree_list last_trees;
+	uint64_t last_mailboxes;
+
+	/* of this pass */
+	struct tree_list trees;
+	json_t *before; /* hashes of the records that precede the trees */
+	json_t *after;
+	json_t *kinds;      /* as keys */
+	json_t *departures; /* by group, at the start */
+	json_t *whole;      /* busy trees that were cut at the start, by name */
+	struct coverage coverage;
+	uint64_t users;
+	uint64_t mailboxes;
+	uint64_t found_again; /* mailboxes of the pass before */
+	uint64_t messages;
+	uint64_t lost;
+	uint64_t unread;    /* mailboxes in halted groups */
+	bool missed;        /* a message came and went */
+	bool tree_missed;   /* the same, in the current tree */
+	bool follows_users; /* trees are matched by the user's id, not by name
+			     */
+};
+
+/* A tree of the current page of the directory. */
+struct visit {
+	const struct listed_tree *listed;
+	const struct tree_entry *last; /* in last_trees, or NULL */
+	json_t *early; /* borrowed: its cut from the start of the pass, or NULL
+			*/
+
+	/* NULL if the tree is unchanged */
+	json_t *tree;
+	json_t *statuses; /* in the order of its mailboxes */
+	json_t *stored;   /* the mailbox records of `last`, by id */
+};
+
+static struct id_key key_of(const json_t *object, const char *field)
+{
+	return id_key_of(field_number(object, field));
+}
+
+/* ---- mailboxes ---- */
+
+/* UIDs below UIDNEXT for which the backup has no message. */
+static uint64_t unused_uids(const json_t *mail)
+{
+	return field_number(mail, "uidnext") - 1 -
+	       field_number(mail, "messages") - field_number(mail, "lost");
+}
+
+static enum err take_vacation(struct backup *backup, json_t *record,
+			      const json_t *status)
+{
+	json_t *records;
+	enum err err;
+
+	if (!json_object_get(status, "vacation"))
+		return ERR_NONE;
+	err = request_document(backup->taker.ctl, "backup.read",
+			       json_pack("{s:s, s:O}", "what", "vacation",
+					 "mailbox",
+					 json_object_get(record, "id")),
+			       &records);
+	if (json_array_size(records) > 0)
+		json_object_set(record, "vacation", records);
+	json_decref(records);
+	return err;
+}
+
+/* True: all arrivals since `uidnext` were delivered or appended. */
+static bool only_new_mail(const struct backup *backup, uint64_t uidnext)
+{
+	uint64_t below = backup->taker.moved_below;
+
+	return !backup->moves_unknown && below != 0 && below <= uidnext;
+}
+
+/* Its "mail" in the pass before, or else in the last snapshot; or NULL. */
+static json_t *stored_mail(const struct backup *backup,
+			   const struct visit *visit, const json_t *record)
+{
+	struct id_key id = key_of(record, "id");
+	const json_t *stored = json_object_get(visit->stored, id.text);
+
+	if (backup->passes == 0 && field_number(stored, "uidvalidity") !=
+					   field_number(record, "uidvalidity"))
+		return NULL;
+	return json_object_get(stored, "mail");
+}
+
+/* Announces the read that take_mailbox will need. */
+static void plan_mailbox(struct backup *backup, const json_t *record,
+			 json_t *status, const json_t *mail)
+{
+	if (field_flag(status, "halted"))
+		return;
+	if (backup->passes == 0 || !mail)
+		take_plan_mail(&backup->taker, record, mail, status);
+	else if (field_number(status, "uidnext") !=
+		 field_number(mail, "uidnext"))
+		take_plan_arrivals(&backup->taker, record, mail, status);
+}
+
+static enum err take_mailbox(struct backup *backup, json_t *record,
+			     const json_t *status, json_t *mail)
+{
+	uint64_t unused = 0;
+	uint64_t uidnext = 0;
+	enum err err = take_vacation(backup, record, status);
+
+	if (err) {
+		backup->tree_missed = true;
+		return err;
+	}
+	if (json_is_object(status) && !json_object_get(status, "moved_below"))
+		backup->moves_unknown = true;
+	backup->taker.moved_below = 0;
+	if (backup->passes > 0 && mail) {
+		uidnext = field_number(mail, "uidnext");
+		backup->found_again++;
+		unused = unused_uids(json_incref(mail));
+		if (field_number(status, "uidnext") != uidnext)
+			err = take_arrivals(&backup->taker, record, mail);
+	} else {
+		err = take_mail(&backup->taker, record, mail, status, &mail);
+	}
+	backup->tree_missed |= err || (unused_uids(mail) != unused &&
+				       !only_new_mail(backup, uidnext));
+	json_object_del(record, "group");
+	json_object_set_new(record, "mail", mail);
+	CRASH_POINT("backup_mailbox_read");
+	return err;
+}
+
+/* A mailbox in a halted group stays as the last snapshot has it. */
+static void keep_mailbox(struct backup *backup, const struct visit *visit,
+			 json_t *record)
+{
+	struct id_key id = key_of(record, "id");
+	const json_t *stored = json_object_get(visit->stored, id.text);
+	json_t *mail = stored_mail(backup, visit, record);
+
+	backup->unread++;
+	backup->found_again += backup->passes > 0 && mail;
+	json_object_del(record, "group");
+	json_object_set(record, "vacation",
+			json_object_get(stored, "vacation"));
+	json_object_set_new(record, "mail", take_unread_mail(mail));
+}
+
+/* ---- trees ---- */
+
+static void note_kinds(struct backup *backup, const json_t *records)
+{
+	const json_t *record;
+
+	FIELD_EACH (records, record)
+		json_object_set_new(backup->kinds, field_string(record, "kind"),
+				    json_true());
+}
+
+static void add_entry(struct backup *backup, const struct tree_entry *entry)
+{
+	backup->users += entry->id != 0;
+	backup->mailboxes += entry->mailboxes;
+	backup->messages += entry->messages;
+	tree_list_add(&backup->trees, entry);
+}
+
+static void store_tree(struct backup *backup, const json_t *tree,
+		       struct tree_stamp stamp)
+{
+	const json_t *mailboxes = json_object_get(tree, "mailboxes");
+	json_t *hash = blobs_put(backup->taker.blobs, tree);
+	struct tree_entry entry = {
+		.name = field_string(tree, "name"),
+		.user = field_string(tree, "user"),
+		.id = field_number(tree, "id"),
+		.mailboxes = (uint32_t)json_array_size(mailboxes),
+		.stamp = stamp,
+	};
+	const json_t *record;
+
+	FIELD_EACH (mailboxes, record) {
+		const json_t *mail = json_object_get(record, "mail");
+
+		coverage_add(&backup->coverage, field_number(record, "id"));
+		entry.messages += field_number(mail, "messages");
+		backup->lost += field_number(mail, "lost");
+		note_kinds(backup, json_object_get(record, "annotations"));
+	}
+	note_kinds(backup, mailboxes);
+	note_kinds(backup, json_object_get(tree, "records"));
+	(void)field_to_hash(hash, &entry.blob);
+	json_decref(hash);
+	add_entry(backup, &entry);
+}
+
+/* Reads the tree's mailboxes one by one, and sets `tree_missed`. */
+static enum err take_mailboxes(struct backup *backup, const struct visit *visit)
+{
+	uint64_t expected =
+		backup->found_again + json_object_size(visit->stored);
+	json_t *tree = visit->tree;
+	json_t *kept = json_array();
+	enum err err = ERR_NONE;
+	json_t *record;
+
+	backup->tree_missed = false;
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		const json_t *status =
+			json_array_get(visit->statuses, record_at);
+
+		if (field_flag(status, "halted"))
+			keep_mailbox(backup, visit, record);
+		else
+			err = take_mailbox(backup, record, status,
+					   stored_mail(backup, visit, record));
+		if (!err)
+			json_array_append(kept, record);
+		else if (err == ERR_GONE)
+			err = ERR_NONE;
+		else
+			break;
+	}
+	json_object_set_new(tree, "mailboxes", kept);
+	backup->tree_missed |= backup->found_again < expected;
+	return err;
+}
+
+static bool may_cut(const struct backup *backup)
+{
+	return backup->passes > 0 && !backup->moves_unknown;
+}
+
+/* The tree that was noted first gives way. */
+static void note_busy(json_t *busy, const char *name)
+{
+	json_object_del(busy, name);
+	if (json_object_size(busy) == CUT_BUSY_MAX)
+		json_object_del(busy,
+				json_object_iter_key(json_object_iter(busy)));
+	json_object_set_new(busy, name, json_true());
+}
+
+/* Gives the tree's cut, if it needs one and gets one. */
+static enum err read_tree(struct backup *backup, const struct visit *visit,
+			  json_t **whole_r)
+{
+	uint64_t found_before = backup->found_again;
+	uint64_t unread_before = backup->unread;
+	enum err err;
+
+	*whole_r = json_incref(visit->early);
+	if (*whole_r)
+		return ERR_NONE;
+	err = take_mailboxes(backup, visit);
+	if (err || !backup->tree_missed)
+		return err;
+	/* A tree without any of the old mailboxes may just have their name. */
+	if (may_cut(backup) && backup->unread == unread_before &&
+	    (!visit->last || backup->found_again > found_before)) {
+		err = cut_tree(&backup->taker, backup->departures, visit->tree,
+			       whole_r);
+		if (!*whole_r)
+			note_busy(backup->busy, visit->listed->name);
+	}
+	backup->missed |= !*whole_r;
+	return err;
+}
+
+/* Notes the mailboxes in which a cut has passed over old mail. */
+static void note_gaps(struct backup *backup, const struct tree_entry *last,
+		      const json_t *cut)
+{
+	const char *name = field_string(cut, "name");
+	json_t *old = archive_tree(&backup->archive, last);
+	json_t *by_id = take_mailboxes_by_id(old);
+	json_t *record;
+
+	FIELD_EACH (json_object_get(cut, "mailboxes"), record) {
+		struct id_key id = key_of(record, "id");
+		const json_t *was = json_object_get(
+			json_object_get(by_id, id.text), "mail");
+		uint64_t uidnext = was ? field_number(was, "uidnext") : 1;
+		uint64_t unused = was ? unused_uids(was) : 0;
+
+		if (field_number(record, "moved_below") > uidnext &&
+		    unused_uids(json_object_get(record, "mail")) != unused)
+			coverage_add_gap(&backup->coverage,
+					 field_number(record, "id"), name);
+		json_object_del(record, "moved_below");
+	}
+	json_decref(by_id);
+	json_decref(old);
+}
+
+/*
+ * A stamp promises that the same listing and statuses would lead to the same
+ * stored tree again, without a request.
+ */
+static bool may_stamp(const struct visit *visit)
+{
+	const json_t *mailboxes = json_object_get(visit->tree, "mailboxes");
+	const json_t *record;
+
+	FIELD_EACH (mailboxes, record) {
+		const json_t *status =
+			json_array_get(visit->statuses, record_at);
+
+		if (!take_is_current(json_object_get(record, "mail"), status) ||
+		    json_object_get(status, "vacation") ||
+		    !json_object_get(status, "moved_below"))
+			return false;
+	}
+	return json_array_size(mailboxes) == visit->listed->count;
+}
+
+static enum err take_tree(struct backup *backup, const struct visit *visit)
+{
+	uint64_t all_found =
+		backup->found_again + json_object_size(visit->stored);
+	struct tree_stamp stamp = { 0 };
+	json_t *whole;
+	enum err err = read_tree(backup, visit, &whole);
+
+	if (whole) {
+		backup->found_again = all_found;
+		note_gaps(backup, visit->last, whole);
+	} else if (may_stamp(visit)) {
+		stamp = visit->listed->stamp;
+	}
+	if (!err)
+		store_tree(backup, whole ? whole : visit->tree, stamp);
+	json_decref(whole);
+	return !err && backup->taker.blobs->failed ? ERR_IO : err;
+}
+
+/* What take_tree comes to for an unchanged tree. */
+static void keep_tree(struct backup *backup, const struct listing *listing,
+		      const struct visit *visit)
+{
+	const struct listed_tree *listed = visit->listed;
+	struct tree_entry entry = *visit->last;
+
+	for (size_t i = 0; i < listed->count; i++) {
+		coverage_add(&backup->coverage,
+			     listing->mailboxes[listed->first + i].id);
+		CRASH_POINT("backup_mailbox_read");
+	}
+	entry.mailboxes = (uint32_t)listed->count;
+	add_entry(backup, &entry);
+	backup->found_again += listed->count;
+	progress_add(&backup->taker.progress,
+		     backup->passes == 0 ? entry.messages : 0, entry.name);
+}
+
+/* ---- pages of the directory ---- */
+
+static const struct tree_entry *find_last(struct backup *backup,
+					  const char *name, uint64_t user)
+{
+	if (backup->follows_users && user != 0)
+		return tree_list_find_id(&backup->last_trees, user);
+	return tree_list_find(&backup->last_trees, name);
+}
+
+static bool is_unchanged(struct backup *backup, const struct visit *visit)
+{
+	const struct tree_entry *last = visit->last;
+	struct blob blob;
+
+	return last && last->stamp.is_set &&
+	       memcmp(last->stamp.bytes, visit->listed->stamp.bytes,
+		      TREE_STAMP_SIZE) == 0 &&
+	       blob_find(backup->taker.blobs, &last->blob, &blob);
+}
+
+/* Parses the tree if it has changed, and announces the reads that it needs. */
+static enum err plan_visit(struct backup *backup, const struct listing *listing,
+			   const struct listed_tree *listed,
+			   struct visit *visit)
+{
+	json_t *early = json_object_get(backup->whole, listed->name);
+	const json_t *mailboxes;
+	const json_t *record;
+	json_t *old;
+
+	visit->listed = listed;
+	visit->last = find_last(backup, listed->name, listed->id);
+	if (early && field_number(early, "id") == listed->id &&
+	    visit->last == tree_list_find(&backup->last_trees, listed->name))
+		visit->early = early;
+	else if (is_unchanged(backup, visit))
+		return ERR_NONE;
+	CRASH_POINT("backup_tree_changed");
+	visit->tree = field_parse(listed->text);
+	mailboxes = json_object_get(visit->tree, "mailboxes");
+	if (!mailboxes || json_array_size(mailboxes) != listed->count)
+		return request_malformed();
+	old = archive_tree(&backup->archive, visit->last);
+	visit->stored = take_mailboxes_by_id(old);
+	json_decref(old);
+	if (visit->early)
+		return ERR_NONE;
+	visit->statuses = json_array();
+	FIELD_EACH (mailboxes, record) {
+		json_t *status = field_parse(
+			listing->mailboxes[listed->first + record_at].status);
+
+		json_array_append_new(visit->statuses,
+				      status ? status : json_null());
+		plan_mailbox(backup, record, status,
+			     stored_mail(backup, visit, record));
+	}
+	return ERR_NONE;
+}
+
+static enum err take_page(struct backup *backup, const struct listing *listing,
+			  json_t *hashes)
+{
+	size_t count = listing->tree_count;
+	struct visit *visits = mem_zalloc(count + 1, sizeof(*visits));
+	enum err err = ERR_NONE;
+
+	json_object_update_missing(backup->departures, listing->groups);
+	note_kinds(backup, listing->records);
+	json_object_update(backup->kinds, listing->kinds);
+	if (json_array_size(listing->records) > 0)
+		json_array_append_new(hashes, blobs_put(backup->taker.blobs,
+							listing->records));
+	for (size_t i = 0; !err && i < count; i++)
+		err = plan_visit(backup, listing, &listing->trees[i],
+				 &visits[i]);
+	for (size_t i = 0; i < count; i++) {
+		if (!err && visits[i].tree)
+			err = take_tree(backup, &visits[i]);
+		else if (!err)
+			keep_tree(backup, listing, &visits[i]);
+		json_decref(visits[i].tree);
+		json_decref(visits[i].statuses);
+		json_decref(visits[i].stored);
+	}
+	ahead_clear(&backup->taker);
+	mem_free(visits);
+	return err;
+}
+
+/* ---- passes ---- */
+
+static enum err begin_cuts(struct backup *backup)
+{
+	json_t *trees = json_array();
+	enum err err;
+
+	FIELD_EACH_KEY (backup->busy, it) {
+		json_t *tree =
+			archive_tree(&backup->archive,
+				     tree_list_find(&backup->last_trees,
+						    json_object_iter_key(it)));
+
+		if (tree)
+			json_array_append_new(trees, tree);
+	}
+	err = coverage_begin(&backup->coverage, backup->taker.ctl);
+	if (!err)
+		err = cut_begin_pass(&backup->taker, backup->departures, trees,
+				     backup->whole);
+	if (!err)
+		err = coverage_note_cuts(&backup->coverage, backup->taker.ctl,
+					 backup->departures, backup->whole);
+	json_decref(trees);
+	return err;
+}
+
+static enum err check_departures(struct backup *backup)
+{
+	json_t *busy = json_array();
+	const json_t *name;
+	bool missed;
+	enum err err = coverage_check(&backup->coverage, backup->taker.ctl,
+				      backup->departures, busy, &missed);
+
+	backup->missed |= missed;
+	FIELD_EACH (busy, name)
+		note_busy(backup->busy, json_string_value(name));
+	json_decref(busy);
+	return err;
+}
+
+/*
+ * A user who is renamed during a pass can be listed twice in it. Later passes
+ * therefore follow users only if coverage_check would notice such a rename.
+ */
+static void build_on_last_pass(struct backup *backup)
+{
+	struct tree_list *last = &backup->last_trees;
+
+	*last = backup->trees;
+	backup->trees = (struct tree_list){ 0 };
+	backup->follows_users = backup->counts_renames && may_cut(backup);
+	backup->last_mailboxes = backup->mailboxes;
+	for (size_t i = 0; backup->follows_users && i < last->count; i++)
+		if (last->at[i].id != 0 &&
+		    tree_list_find_id(last, last->at[i].id) != &last->at[i])
+			backup->last_mailboxes -= last->at[i].mailboxes;
+}
+
+static enum err take_pass(struct backup *backup)
+{
+	json_t *args;
+	json_t *hashes = backup->before;
+	enum err err = ERR_NONE;
+
+	if (backup->passes > 0)
+		build_on_last_pass(backup);
+	json_array_clear(backup->before);
+	json_array_clear(backup->after);
+	backup->users = backup->mailboxes = backup->found_again = 0;
+	backup->messages = backup->lost = backup->unread = 0;
+	backup->missed = false;
+	json_object_clear(backup->whole);
+	if (may_cut(backup))
+		err = begin_cuts(backup);
+	CRASH_POINT("backup_pass_begun");
+	args = err ? NULL : json_pack("{s:s}", "part", "cluster");
+	while (args) {
+		struct listing listing;
+
+		err = listing_read(&listing, &backup->taker, args);
+		if (!err)
+			err = take_page(backup, &listing, hashes);
+		args = err ? NULL : json_incref(listing.next);
+		hashes = backup->after;
+		listing_fini(&listing);
+	}
+	backup->missed |= backup->passes == 0 ||
+			  backup->found_again < backup->last_mailboxes ||
+			  (backup->follows_users && !may_cut(backup));
+	if (!err && may_cut(backup))
+		err = check_departures(backup);
+	coverage_fini(&backup->coverage);
+	tree_list_fini(&backup->last_trees);
+	backup->passes++;
+	return err;
+}
+
+/* ---- the snapshot ---- */
+
+/*
+ * Finds what the new snapshot can build on. A copy
+ * that was made during a backup can have the last snapshot without all its
+ * packs; its inventory then has neither.
+ */
+static void read_last(struct backup *backup, const json_t *info)
+{
+	struct archive *archive = &backup->archive;
+	size_t count = json_array_size(archive->snapshots);
+	json_t *summary;
+	json_t *root;
+
+	if (count == 0)
+		return;
+	summary = archive_peek(archive, archive_name(archive, count - 1));
+	root = archive_root(archive, archive_name(archive, count - 1),
+			    &backup->last_trees);
+	if (!archive->complete)
+		(void)tell("warning: the backup is incomplete; this run stores "
+			   "again what the cluster still has");
+	if (!archive->complete || !archive->last_listed ||
+	    !json_equal(json_object_get(root, "cluster"),
+			json_object_get(info, "cluster")) ||
+	    field_number(summary, "era") != field_number(info, "era"))
+		tree_list_fini(&backup->last_trees);
+	json_decref(summary);
+	json_decref(root);
+}
+
+static json_t *summary_of(struct backup *backup, const json_t *info)
+{
+	json_t *root =
+		json_pack("{s:s, s:O, s:O, s:O}", "cluster",
+			  field_string(info, "cluster"), "kinds", backup->kinds,
+			  "before", backup->before, "after", backup->after);
+	struct buf text = { 0 };
+	json_t *summary;
+
+	tree_list_encode(&backup->trees, root, field_flag(info, "hints"),
+			 &text);
+	if (text.len >
+	    BACKUP_DOCUMENT_MAX) { /* it may fit without the stamps */
+		buf_clear(&text);
+		tree_list_encode(&backup->trees, root, false, &text);
+	}
+	summary = json_pack(
+		"{s:o}", "root",
+		blobs_put_text(backup->taker.blobs, buf_slice(&text)));
+	buf_fini(&text);
+	json_decref(root);
+	json_object_set(summary, "index", json_object_get(info, "index"));
+	json_object_update(summary, backup->owner);
+	field_set_number(summary, "users", backup->users);
+	field_set_number(summary, "mailboxes", backup->mailboxes);
+	field_set_number(summary, "messages", backup->messages);
+	field_set_number(summary, "lost", backup->lost);
+	json_object_set_new(
+		summary, "settled",
+		json_boolean(!backup->missed && backup->unread == 0));
+	if (backup->unread > 0)
+		field_set_number(summary, "unread", backup->unread);
+	if (blobs_seal(backup->taker.blobs))
+		field_set_number(summary, "written",
+				 backup->taker.blobs->written);
+	return summary;
+}
+
+static void report(const struct ctl *ctl, const char *name, json_t *summary)
+{
+	ctl_end_progress(ctl);
+	json_object_set_new(summary, "snapshot", json_string(name));
+	json_object_del(summary, "root");
+	json_object_del(summary, "index");
+	if (ctl->json) {
+		ctl_print_json(summary);
+		return;
+	}
+	printf("snapshot %s: ", name);
+	tell_counts(summary);
+	ctl_print_size("; wrote ", field_number(summary, "written"), "\n");
+}
+
+/* A drill that takes the backups over has become the real cluster. */
+static bool end_drill(const struct backup *backup, const json_t *info)
+{
+	return !backup->takes_over || !json_object_get(info, "copy_of") ||
+	       !request(backup->taker.ctl, "restore.records",
+			json_pack("{s:[{s:s, s:s, s:s}], s:b}", "records",
+				  "kind", "setting", "name", COPY_SETTING_OF,
+				  "value", "", "overwrite", 1),
+			NULL);
+}
+
+static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
+{
+	json_t *summary = summary_of(backup, info);
+	struct buf name = { 0 };
+	bool good;
+
+	moment_name(dates_of_new(&backup->archive, info, began_ms, summary),
+		    &name);
+	good = archive_add(&backup->archive, buf_cstr(&name), summary);
+	if (good) {
+		archive_update_lookup(&backup->archive,
+				      field_flag(info, "hints"));
+		report(backup->taker.ctl, buf_cstr(&name), summary);
+	}
+	json_decref(summary);
+	buf_fini(&name);
+	good = good && end_drill(backup, info);
+	if (good && backup->unread > 0)
+		return tell(
+			"the snapshot is incomplete: %" PRIu64 " mailbox(es) "
+			"are in a group whose replicas are parked, and have "
+			"at most the mail of the last snapshot; see "
+			"`murderctl status`",
+			backup->unread);
+	if (good && backup->lost > 0)
+		return tell("the snapshot lacks %" PRIu64 " unreadable "
+			    "message(s); see `murderctl status`",
+			    backup->lost);
+	if (good && backup->missed)
+		return tell(
+			"the snapshot may be incomplete: messages were being "
+			"moved all the time, and one that was moved during "
+			"each of %d passes is missing; run the backup again",
+			PASSES_MAX);
+	if (good &&
+	    request(backup->taker.ctl, "backup.done",
+		    json_pack("{s:I}", "time", (json_int_t)(began_ms / 1000)),
+		    NULL))
+		(void)tell("warning: the snapshot is complete, but monitoring "
+			   "does not know of it");
+	return good;
+}
+
+static bool run(struct backup *backup, const json_t *info)
+{
+	uint64_t began_ms = dates_now_ms(info);
+	const json_t *group;
+	enum err err;
+
+	/* Mail can also pass through a group that has no mailbox yet. */
+	FIELD_EACH (json_object_get(info, "groups"), group) {
+		struct id_key key =
+			id_key_of((uint64_t)json_integer_value(group));
+
+		field_set_number(backup->departures, key.text, 0);
+	}
+	backup->counts_renames = json_object_get(info, "groups") != NULL;
+	backup->taker.halted = json_object_get(info, "halted");
+	backup->follows_users = true;
+	backup->archive.lists_documents = field_flag(info, "hints");
+	if (!owner_admit(&backup->archive, info, backup->takes_over,
+			 &backup->owner))
+		return false;
+	heal_begin(backup->taker.ctl, &backup->archive);
+	read_last(backup, info);
+	do
+		err = take_pass(backup);
+	while (!err && backup->missed &&
+	       backup->passes < TUNED(backup_passes, PASSES_MAX));
+	if (!err)
+		return finish(backup, info, began_ms);
+	if (err == ERR_DENIED) /* as on a witness; the refusal has the advice */
+		return tell("no snapshot was made");
+	return tell("the backup is incomplete; run it again to %s",
+		    blobs_seal(backup->taker.blobs)
+			    ? "continue"
+			    : "continue, once the files can be written");
+}
+
+enum ctl_status ctl_run_backup(struct ctl *ctl,
+			       const struct ctl_invocation *line)
+{
+	struct backup backup = {
+		.taker = { .ctl = ctl,
+			   .blobs = &backup.archive.blobs,
+			   .progress.ctl = ctl },
+		.takes_over = line->options[OPT_TAKE_OVER] != NULL,
+	};
+	json_t *info;
+	bool good = !request(ctl, "backup.info", json_object(), &info);
+
+	if (good && json_object_get(info, "restoring"))
+		good = tell("the restore of snapshot %s has not finished; run "
+			    "`murderctl restore` again first",
+			    field_string(info, "restoring"));
+	if (good && line->options[OPT_KEY_FILE] &&
+	    !field_flag(info, "can_encrypt"))
+		good = tell("%s", feature_refusal(FEATURE_ENCRYPTED_BACKUPS));
+	if (good) {
+		backup.before = json_array();
+		backup.after = json_array();
+		backup.kinds = json_object();
+		backup.busy = json_object();
+		backup.departures = json_object();
+		backup.whole = json_object();
+		lanes_init(&backup.taker.lanes, ctl);
+		good = archive_open(&backup.archive, line->args[0],
+				    line->options[OPT_KEY_FILE], ARCHIVE_ADD) &&
+		       run(&backup, info);
+		lanes_fini(&backup.taker.lanes);
+		if (good)
+			heal_finish(ctl, &backup.archive);
+		archive_close(&backup.archive);
+	}
+	json_decref(backup.owner);
+	json_decref(backup.before);
+	json_decref(backup.after);
+	json_decref(backup.kinds);
+	json_decref(backup.busy);
+	json_decref(backup.departures);
+	json_decref(backup.whole);
+	tree_list_fini(&backup.trees);
+	tree_list_fini(&backup.last_trees);
+	json_decref(info);
+	return good ? CTL_DONE : CTL_NOT_DONE;
+}

@@ -1,0 +1,183 @@
+/*
+ * Printing a listing as it arrives (ctl_listing.h). The JSON of a listing that
+ * is cut short stays unfinished, so that no parser takes it for complete.
+ */
+#include "cmd/ctl_listing.h"
+
+#include <stdio.h>
+
+#include "base/text/json_split.h"
+#include "base/text/printable.h"
+#include "cmd/ctl_printable.h"
+#include "server/admin/admin_socket.h"
+
+#define ITEM_DEPTH 3 /* the reply, its result, the array */
+
+struct printing {
+	struct admin_filter filter;
+	struct ctl *ctl;
+	const struct ctl_listing *listing;
+	struct json_split split;
+	bool is_dry;
+	uint64_t count;
+	size_t head_len; /* of the reply's line, before the first item */
+	struct buf tail; /* of the result, after the last item */
+};
+
+static void put_json(struct slice text)
+{
+	struct buf shown = { 0 };
+
+	printable_add_json(text, &shown);
+	fputs(buf_cstr(&shown), stdout);
+	buf_fini(&shown);
+}
+
+static void print_as_json(struct printing *printing)
+{
+	struct slice head = buf_slice(&printing->split.line);
+
+	printing->head_len = head.len;
+	if (printing->count++ == 0)
+		put_json(slice_from(head, printing->split.prefix.len));
+	else
+		putchar(',');
+	put_json(buf_slice(&printing->split.item));
+}
+
+static void print_as_text(struct printing *printing, const json_t *item)
+{
+	const struct ctl_listing *listing = printing->listing;
+
+	if (printing->count++ == 0 && listing->heading)
+		listing->heading();
+	if (listing->take)
+		listing->take(listing->state, item);
+	else if (printing->is_dry && listing->dry_item)
+		listing->dry_item(item);
+	else if (listing->item)
+		listing->item(item);
+}
+
+static enum err take_item(struct printing *printing)
+{
+	struct slice text = buf_slice(&printing->split.item);
+	json_t *item = json_loadb((const char *)text.data, text.len,
+				  JSON_REJECT_DUPLICATES, NULL);
+
+	if (!item)
+		return ERR_SYNTAX;
+	/* From here on, clearing the progress line would erase output. */
+	ctl_end_progress(printing->ctl);
+	printing->ctl->terminal = false;
+	if (printing->ctl->json) {
+		print_as_json(printing);
+	} else {
+		json_t *shown = ctl_printable_copy(item);
+
+		print_as_text(printing, shown);
+		json_decref(shown);
+	}
+	json_decref(item);
+	return ERR_NONE;
+}
+
+static void take_line(struct printing *printing, struct buf *out)
+{
+	struct slice line = buf_slice(&printing->split.line);
+
+	/* The last brace closes the reply. */
+	if (printing->head_len > 0)
+		buf_add_slice(&printing->tail,
+			      slice_from(slice_first(line, line.len - 1),
+					 printing->head_len));
+	printing->head_len = 0;
+	buf_add_slice(out, line);
+	buf_add_octet(out, '\n');
+}
+
+static enum err take_input(struct admin_filter *filter, struct slice in,
+			   struct buf *out)
+{
+	struct printing *printing =
+		container_of(filter, struct printing, filter);
+	enum err err = ERR_NONE;
+
+	while (!err && in.len > 0) {
+		switch (json_split_next(&printing->split, &in)) {
+		case JSON_SPLIT_ITEM:
+			err = take_item(printing);
+			break;
+		case JSON_SPLIT_LINE:
+			take_line(printing, out);
+			break;
+		case JSON_SPLIT_CUT: /* the next line has the error */
+			if (printing->head_len > 0)
+				putchar('\n');
+			printing->head_len = 0;
+			break;
+		case JSON_SPLIT_MORE:
+			break;
+		}
+	}
+	return err;
+}
+
+static void finish_text(struct printing *printing, const json_t *result)
+{
+	const struct ctl_listing *listing = printing->listing;
+	const json_t *items = json_object_get(result, listing->key);
+
+	/* A reply that is not compact JSON arrives whole. */
+	for (size_t i = 0; i < json_array_size(items); i++)
+		print_as_text(printing, json_array_get(items, i));
+	if (printing->count == 0 && listing->if_empty)
+		puts(listing->if_empty);
+	if (listing->end)
+		listing->end(result, printing->count);
+	(void)fflush(stdout);
+	ctl_print_warning(result);
+}
+
+static void finish_json(const struct printing *printing, const json_t *result)
+{
+	if (printing->count == 0) {
+		ctl_print_json(result);
+		return;
+	}
+	put_json(buf_slice(&printing->tail));
+	putchar('\n');
+}
+
+enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
+			 const struct ctl_listing *listing, json_t **result_r)
+{
+	struct printing printing = {
+		.filter.take = take_input,
+		.ctl = ctl,
+		.listing = listing,
+		.is_dry = json_object_get(args, "dry") != NULL,
+		.split.prefix = SLICE_LIT(ADMIN_RESULT_PREFIX),
+		.split.item_depth = ITEM_DEPTH,
+	};
+	struct buf opener = { 0 };
+	enum ctl_status status;
+
+	buf_printf(&opener, "\"%s\":[", listing->key);
+	printing.split.opener = buf_slice(&opener);
+	ctl->client.filter = &printing.filter;
+	status = ctl_call(ctl, command, args, result_r);
+	ctl->client.filter = NULL;
+	if (status == CTL_DONE && ctl->json)
+		finish_json(&printing, *result_r);
+	else if (status == CTL_DONE)
+		finish_text(&printing, *result_r);
+	else if (printing.count > 0)
+		fputs("murderctl: the listing is incomplete; run the command "
+		      "again\n",
+		      stderr);
+	json_split_fini(&printing.split);
+	buf_fini(&printing.tail);
+	buf_fini(&opener);
+	return status;
+}

@@ -1,0 +1,100 @@
+/*
+ * murderctl import: mail in files goes into a mailbox and the folders below it.
+ * import_plan.h has the stages.
+ *
+ * Failures: what cannot be imported is named, the rest goes on, and the exit
+ * status is 1. An import that ends early can simply be run again.
+ */
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/text/unicode.h"
+#include "cmd/ctl.h"
+#include "cmd/import/import_plan.h"
+#include "cmd/import/import_uidls.h"
+
+static bool is_text(const char *name)
+{
+	if (!name || utf8_valid(slice_str(name)))
+		return true;
+	fprintf(stderr, "murderctl: the name of the user or mailbox is not "
+			"UTF-8\n");
+	return false;
+}
+
+/* False: the paths were diverted, with the result *status_r. */
+static bool make_plan(struct plan *plan, char *const *paths, int count,
+		      enum ctl_status *status_r)
+{
+	const struct ctl_import_options *options = plan->options;
+	struct source_file **roots = mem_zalloc((size_t)count, sizeof(*roots));
+	bool mail;
+
+	for (int i = 0; i < count; i++)
+		roots[i] = source_scan(&plan->source, paths[i]);
+	mail = !options->divert ||
+	       !options->divert(plan->ctl, options->line, &plan->source, roots,
+				status_r);
+	for (int i = 0; mail && i < count; i++)
+		import_walk(plan, roots[i]);
+	for (int i = 0; mail && i < count; i++)
+		import_cyrus_subscriptions(plan, roots[i]);
+	import_drop_links(plan);
+	mem_free(roots);
+	return mail;
+}
+
+/* Refuses a wrong user or mailbox before a large archive is unpacked. */
+static enum ctl_status check_target(struct ctl *ctl, const char *mailbox,
+				    const struct ctl_import_options *options)
+{
+	json_t *args = import_target_args(mailbox, options);
+	enum ctl_status status;
+	json_t *result;
+
+	json_object_set_new(args, "dry", json_string("check"));
+	status = ctl_call(ctl, "import.folder", args, &result);
+	json_decref(result);
+	return status;
+}
+
+enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
+			   const struct ctl_import_options *options,
+			   char *const *paths, int count)
+{
+	enum ctl_status status;
+	struct plan plan;
+
+	if (mailbox && options->folder) {
+		fprintf(stderr, "murderctl: --folder needs --user\n");
+		return CTL_USAGE;
+	}
+	if (!is_text(mailbox) || !is_text(options->user) ||
+	    !is_text(options->folder) || !import_uidls_check(options))
+		return CTL_USAGE;
+	status = check_target(ctl, mailbox, options);
+	if (status != CTL_DONE)
+		return status;
+	plan_init(&plan, ctl, mailbox, options);
+	if (!make_plan(&plan, paths, count, &status)) {
+		plan_fini(&plan);
+		return status;
+	}
+	PLAN_FOREACH (&plan, folder) {
+		if (folder->wanted && status == CTL_DONE)
+			status = import_send(&plan, folder);
+		plan.failed |= folder->wanted && folder->refusal;
+	}
+	ctl_end_progress(ctl);
+	if (status == CTL_DONE)
+		import_uidls(&plan);
+	if (status == CTL_DONE || !ctl->json)
+		import_report(&plan);
+	if (status != CTL_DONE)
+		fprintf(stderr, "murderctl: the import is incomplete; run it "
+				"again to add what is missing\n");
+	else if (plan.failed)
+		status = CTL_NOT_DONE;
+	plan_fini(&plan);
+	return status;
+}

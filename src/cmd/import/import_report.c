@@ -1,0 +1,248 @@
+/*
+ * The result of an import: a table for people, or one JSON object.
+ */
+#include "cmd/import/import_plan.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define NAME_WIDTH_MAX 48 /* columns; a longer name shifts only its own row */
+
+static const struct {
+	const char *key;
+	const char *text;
+} reasons[] = {
+#define X(name, key, text, serious) { key, text },
+	SKIP_LIST(X)
+#undef X
+};
+
+static uint64_t count_skipped(const struct plan_folder *folder)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < SKIP_COUNT; i++)
+		count += folder->skipped[i];
+	return count;
+}
+
+static json_t *folder_name(const struct plan *plan,
+			   const struct plan_folder *folder)
+{
+	const char *top = plan->options->folder;
+	struct buf name = { 0 };
+	json_t *text;
+
+	if (!top && folder->path.len == 0)
+		top = plan->mailbox ? plan->mailbox : "INBOX";
+	if (top)
+		buf_printf(&name, "%s%s", top, folder->path.len ? "/" : "");
+	buf_add_slice(&name, folder->path);
+	text = plan_text(buf_slice(&name));
+	buf_fini(&name);
+	return text;
+}
+
+/* Only for a source that has UIDs. */
+static void add_uids(const struct plan_folder *folder, json_t *row)
+{
+	if (!folder->opened || (!folder->uidvalidity && !folder->uids_lost))
+		return;
+	json_object_set_new(row, "uids_kept", json_boolean(!folder->uids_lost));
+	if (folder->uids_lost)
+		json_object_set_new(row, "uids_lost",
+				    plan_text(slice_str(folder->uids_lost)));
+	json_object_set_new(row, "renumbered",
+			    json_integer((json_int_t)folder->renumbered));
+	json_object_set_new(row, "uid_conflicts",
+			    json_integer((json_int_t)folder->uid_conflicts));
+}
+
+static json_t *folder_json(const struct plan *plan,
+			   const struct plan_folder *folder)
+{
+	json_t *why = json_object();
+	json_t *row;
+
+	for (size_t i = 0; i < SKIP_COUNT; i++)
+		if (folder->skipped[i])
+			json_object_set_new(
+				why, reasons[i].key,
+				json_integer((json_int_t)folder->skipped[i]));
+	row = json_pack("{s:o, s:I, s:I, s:I, s:o, s:I}", "folder",
+			folder_name(plan, folder), "imported",
+			(json_int_t)folder->imported, "present",
+			(json_int_t)folder->present, "skipped",
+			(json_int_t)count_skipped(folder), "why", why,
+			"lost_keywords", (json_int_t)folder->lost_keywords);
+	add_uids(folder, row);
+	return row;
+}
+
+static void add_to(json_t *result, const char *key, uint64_t count)
+{
+	uint64_t sum = ctl_number(result, key) + count;
+
+	json_object_set_new(result, key, json_integer((json_int_t)sum));
+}
+
+static json_t *result_json(const struct plan *plan)
+{
+	json_t *result = json_object();
+	json_t *folders = json_array();
+	json_t *refused = json_array();
+
+	PLAN_FOREACH (plan, folder) {
+		add_to(result, "messages", folder->imported);
+		add_to(result, "empty", folder->skipped[SKIP_EMPTY]);
+		add_to(result, "mailboxes", folder->opened);
+		add_to(result, "present", folder->present);
+		add_to(result, "skipped", count_skipped(folder));
+		if (folder->opened || count_skipped(folder))
+			json_array_append_new(folders,
+					      folder_json(plan, folder));
+		if (folder->refusal && folder->wanted)
+			json_array_append_new(
+				refused,
+				json_pack(
+					"{s:o, s:o}", "folder",
+					plan_text(folder->label), "text",
+					plan_text(slice_str(folder->refusal))));
+	}
+	json_object_set_new(result, "refused", refused);
+	json_object_set_new(result, "folders", folders);
+	json_object_set(result, "problems", plan->problems);
+	json_object_set_new(result, "dry_run",
+			    json_boolean(plan->options->dry_run));
+	return result;
+}
+
+/* ---- text ---- */
+
+static int columns(const char *text)
+{
+	int count = 0;
+
+	for (; *text; text++)
+		count += (*text & 0xc0) != 0x80;
+	return count;
+}
+
+static void print_row(const json_t *row, int width)
+{
+	const json_t *why = json_object_get(row, "why");
+	const char *name = ctl_text(row, "folder");
+	int padding = width - columns(name);
+	const char *before = "  ";
+
+	printf("%s%*s  %8" PRIu64 "  %13" PRIu64 "  %7" PRIu64, name,
+	       padding > 0 ? padding : 0, "", ctl_number(row, "imported"),
+	       ctl_number(row, "present"), ctl_number(row, "skipped"));
+	for (size_t i = 0; i < SKIP_COUNT; i++) {
+		if (!ctl_number(why, reasons[i].key))
+			continue;
+		printf("%s%" PRIu64 " %s", before,
+		       ctl_number(why, reasons[i].key), reasons[i].text);
+		before = ", ";
+	}
+	printf("\n");
+}
+
+static void print_table(const json_t *result, bool dry_run)
+{
+	const json_t *folders = json_object_get(result, "folders");
+	int width = columns("folder");
+	const json_t *row;
+	size_t index;
+
+	json_array_foreach(folders, index, row)
+	{
+		int wanted = columns(ctl_text(row, "folder"));
+
+		if (wanted > width && wanted <= NAME_WIDTH_MAX)
+			width = wanted;
+	}
+	printf("%-*s  %8s  already there  skipped%s\n", width, "folder",
+	       dry_run ? "new" : "imported",
+	       ctl_number(result, "skipped") ? "  why" : "");
+	json_array_foreach(folders, index, row) print_row(row, width);
+}
+
+static void print_total(const json_t *result, bool dry_run)
+{
+	uint64_t empty = ctl_number(result, "empty");
+	uint64_t others = ctl_number(result, "skipped") - empty;
+
+	ctl_print_count(ctl_number(result, "messages"), "message", "messages");
+	printf(dry_run ? " would be imported" : " imported");
+	if (ctl_number(result, "mailboxes") > 1)
+		printf(" into %" PRIu64 " mailboxes",
+		       ctl_number(result, "mailboxes"));
+	if (ctl_number(result, "present"))
+		printf(", %" PRIu64 " already there",
+		       ctl_number(result, "present"));
+	if (empty)
+		printf(", %" PRIu64 " empty %s left out", empty,
+		       empty == 1 ? "one" : "ones");
+	if (others)
+		printf(", %" PRIu64 " skipped", others);
+	printf("\n");
+}
+
+static void print_uid_warnings(const json_t *row)
+{
+	const char *name = ctl_text(row, "folder");
+
+	if (json_object_get(row, "uids_lost") && ctl_number(row, "imported"))
+		fprintf(stderr,
+			"murderctl: warning: %s: UIDs not kept, so clients "
+			"will download it again: %s\n",
+			name, ctl_text(row, "uids_lost"));
+	if (ctl_number(row, "renumbered"))
+		fprintf(stderr,
+			"murderctl: warning: %s: messages with a new UID, as "
+			"the mailbox is past their own: %" PRIu64 "\n",
+			name, ctl_number(row, "renumbered"));
+	if (ctl_number(row, "uid_conflicts"))
+		fprintf(stderr,
+			"murderctl: warning: %s: UIDs that stand for another "
+			"message than in the source: %" PRIu64
+			"; clients of the old server must clear their cache of "
+			"this folder\n",
+			name, ctl_number(row, "uid_conflicts"));
+}
+
+static void print_warnings(const json_t *result)
+{
+	const json_t *row;
+	size_t index;
+
+	json_array_foreach(json_object_get(result, "refused"), index, row)
+		fprintf(stderr, "murderctl: %s: %s\n", ctl_text(row, "folder"),
+			ctl_text(row, "text"));
+	json_array_foreach(json_object_get(result, "folders"), index, row)
+	{
+		print_uid_warnings(row);
+		if (ctl_number(row, "lost_keywords"))
+			fprintf(stderr,
+				"murderctl: warning: %s: keywords left out, "
+				"being unnamed, invalid or beyond the %d of a "
+				"mailbox: %" PRIu64 "\n",
+				ctl_text(row, "folder"), FORMAT_KEYWORDS_MAX,
+				ctl_number(row, "lost_keywords"));
+	}
+}
+
+void import_report(const struct plan *plan)
+{
+	json_t *result = result_json(plan);
+
+	if (plan->ctl->json) {
+		ctl_print_json(result);
+	} else {
+		print_warnings(result);
+		print_table(result, plan->options->dry_run);
+		print_total(result, plan->options->dry_run);
+	}
+	json_decref(result);
+}

@@ -1,0 +1,712 @@
+/*
+ * murderctl migrate user and migrate shared: a list of trees, and some of them
+ * under way at a time, each on its own connection
+ * (server/admin/backends/admin_pull.c).
+ */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text/letter_case.h"
+#include "base/slice_set.h"
+#include "base/text/unicode.h"
+#include "base/text/units.h"
+#include "cmd/confirm/ctl_confirm.h"
+#include "cmd/ctl_command.h"
+#include "cmd/ctl_printable.h"
+#include "cmd/ctl_listing.h"
+#include "cmd/migrate/collections.h"
+#include "cmd/migrate/passwords.h"
+#include "cmd/migrate/summary.h"
+
+#define JOBS_DEFAULT 4
+#define JOBS_MAX 32 /* half of ADMIN_CONNECTIONS_MAX */
+#define NAME_LINE_MAX 1024
+#define BYTE_ORDER_MARK SLICE_LIT("\xef\xbb\xbf")
+
+struct job {
+	struct admin_client client;
+	json_t *entry;    /* its part of the result; NULL: the job is free */
+	json_t *progress; /* the newest; may be NULL */
+};
+
+struct run {
+	struct ctl *ctl;
+	const struct ctl_invocation *line;
+	json_t *users; /* names in the order given, each under a unique key */
+	json_t *shared;
+	json_t *entries;
+	json_t *passwords;             /* may be NULL */
+	const struct migrate_dav *dav; /* NULL: the command has no --dav */
+	struct migrate_collections collections;
+	json_t *await_dav; /* entries whose mail is done */
+	struct job jobs[JOBS_MAX];
+	size_t job_count;
+	size_t running;
+	size_t finished;
+	size_t failed;
+	size_t unknown;
+	size_t absent; /* verify: users whom the old server lacks */
+	bool verifies;
+	bool assigns;
+	size_t assigned;
+	struct migrate_summary summary;
+	struct slice_set warnings; /* that warn_once has printed */
+	bool lost; /* murderd cannot be reached: start no more */
+};
+
+static bool has(const struct run *run, enum ctl_option_id id)
+{
+	return run->line->options[id] != NULL;
+}
+
+static size_t total_of(const struct run *run)
+{
+	return json_object_size(run->users) + json_object_size(run->shared);
+}
+
+/* ---- output ---- */
+
+static void put(const char *text, FILE *to)
+{
+	ctl_printable_put(slice_str(text), to);
+}
+
+static void warn_once(struct run *run, const char *subject, const char *text)
+{
+	struct buf line = { 0 };
+
+	buf_printf(&line, "%s: warning: %s", subject, text);
+	if (slice_set_add(&run->warnings, buf_slice(&line))) {
+		ctl_printable_put(buf_slice(&line), stderr);
+		(void)fputc('\n', stderr);
+	}
+	buf_fini(&line);
+}
+
+static void print_findings(struct run *run, const json_t *entry, size_t first)
+{
+	const json_t *findings = json_object_get(entry, "findings");
+
+	for (size_t i = first; i < json_array_size(findings); i++) {
+		const json_t *finding = json_array_get(findings, i);
+		const char *folder = ctl_text(finding, "folder");
+
+		if (json_object_get(finding, "site_wide")) {
+			warn_once(run, ctl_text(entry, "from"),
+				  ctl_text(finding, "text"));
+			continue;
+		}
+		put(*folder ? folder : ctl_text(entry, "name"), stderr);
+		(void)fputs(json_is_true(json_object_get(finding, "loss"))
+				    ? ": error: "
+				    : ": warning: ",
+			    stderr);
+		put(ctl_text(finding, "text"), stderr);
+		(void)fputc('\n', stderr);
+	}
+}
+
+static void print_success(const json_t *entry, const char *outcome)
+{
+	put(ctl_text(entry, "name"), stdout);
+	if (strcmp(outcome, "local") == 0) {
+		printf(": already in this cluster\n");
+		return;
+	}
+	if (strcmp(outcome, "assigned") == 0) {
+		printf(": served by %s\n", ctl_text(entry, "from"));
+		return;
+	}
+	printf(": %s ",
+	       strcmp(outcome, "switched") == 0 ? "migrated" : "would migrate");
+	ctl_print_count(ctl_number(entry, "messages"), "message", "messages");
+	ctl_print_size(" (", ctl_number(entry, "bytes"), ") in ");
+	ctl_print_count(ctl_number(entry, "folders"), "folder", "folders");
+	printf(" from %s", ctl_text(entry, "from"));
+	if (strcmp(outcome, "switched") == 0)
+		printf("; held for %llu ms",
+		       (unsigned long long)ctl_number(entry, "held_ms"));
+	printf("\n");
+}
+
+static void print_verified(const json_t *entry, const char *outcome)
+{
+	put(ctl_text(entry, "name"), stdout);
+	if (strcmp(outcome, "absent") == 0) {
+		printf(": not compared; %s refuses the login or has no such "
+		       "user\n",
+		       ctl_text(entry, "from"));
+		return;
+	}
+	printf(": %s %s (",
+	       strcmp(outcome, "same") == 0 ? "the same as on" : "differs from",
+	       ctl_text(entry, "from"));
+	ctl_print_count(ctl_number(entry, "messages"), "message", "messages");
+	printf(" in ");
+	ctl_print_count(ctl_number(entry, "folders"), "folder", "folders");
+	printf(")\n");
+}
+
+static void print_entry(struct run *run, const json_t *entry)
+{
+	const char *outcome = ctl_text(entry, "outcome");
+
+	ctl_end_progress(run->ctl);
+	print_findings(run, entry, 0);
+	if (json_object_get(entry, "skips_scripts"))
+		warn_once(run, "murderctl",
+			  "Sieve scripts are not copied without `murderctl "
+			  "backend set --sieve`");
+	if (json_object_get(entry, "skips_uidls"))
+		warn_once(run, "murderctl",
+			  "POP3 UIDLs are not copied without `murderctl "
+			  "backend set --pop3`");
+	if (json_object_get(entry, "may_hide_folders"))
+		warn_once(run, ctl_text(entry, "from"),
+			  FINDING_HIDDEN_TEXT ": " FINDING_HIDDEN_CURE);
+	if (json_object_get(entry, "text") == NULL) {
+		if (run->verifies)
+			print_verified(entry, outcome);
+		else
+			print_success(entry, outcome);
+		(void)fflush(stdout);
+		return;
+	}
+	(void)fputs("murderctl: ", stderr);
+	put(ctl_text(entry, "name"), stderr);
+	if (strcmp(outcome, "unknown") == 0)
+		(void)fprintf(stderr,
+			      " may or may not be %s; run the command again: ",
+			      run->assigns ? "assigned" : "migrated");
+	else if (run->assigns)
+		(void)fputs(" is not assigned: ", stderr);
+	else if (run->verifies)
+		(void)fputs(" is not verified: ", stderr);
+	else if (has(run, OPT_DRY_RUN))
+		(void)fputs(" would not be migrated: ", stderr);
+	else
+		(void)fputs(" is not migrated: ", stderr);
+	put(ctl_text(entry, "text"), stderr);
+	(void)fputc('\n', stderr);
+}
+
+/* Each tree has an equal share of the bar. */
+static void draw(const struct run *run)
+{
+	const uint64_t share = 1000;
+	uint64_t done = run->finished * share;
+	const struct job *shown = NULL;
+	struct buf text = { 0 };
+
+	for (size_t i = 0; i < run->job_count; i++) {
+		const struct job *job = &run->jobs[i];
+		uint64_t listed = ctl_number(job->progress, "listed");
+		uint64_t checked = ctl_number(job->progress, "checked");
+
+		if (job->progress == NULL)
+			continue;
+		if (ctl_number(job->progress, "pass") > 1 || checked > listed)
+			done += share - 1;
+		else if (listed > 0)
+			done += (share - 1) * checked / listed;
+		shown = shown ? shown : job;
+	}
+	if (shown == NULL)
+		return;
+	buf_printf(&text, "%.14s, pass %llu, ", ctl_text(shown->entry, "name"),
+		   (unsigned long long)ctl_number(shown->progress, "pass"));
+	units_format_size(ctl_number(shown->progress, "bytes"), &text);
+	ctl_draw_progress(run->ctl, done, total_of(run) * share,
+			  buf_cstr(&text));
+	buf_fini(&text);
+}
+
+/* ---- jobs ---- */
+
+static bool has_outcome(const json_t *entry, const char *outcome)
+{
+	return strcmp(ctl_text(entry, "outcome"), outcome) == 0;
+}
+
+static void count_entry(struct run *run, json_t *entry)
+{
+	const json_t *dav = json_object_get(entry, "dav");
+
+	migrate_summary_add(&run->summary, entry);
+	run->failed +=
+		has_outcome(entry, "failed") || has_outcome(entry, "differs") ||
+		has_outcome(dav, "incomplete") || has_outcome(dav, "differs");
+	run->assigned += has_outcome(entry, "assigned");
+	run->absent += has_outcome(entry, "absent");
+	run->unknown +=
+		has_outcome(entry, "unknown") || has_outcome(dav, "unknown");
+	if (run->ctl->json)
+		json_array_append(run->entries, entry);
+}
+
+static void end_job(struct run *run, struct job *job)
+{
+	run->finished++;
+	run->running--;
+	if (!run->ctl->json)
+		print_entry(run, job->entry);
+	if (run->dav && has(run, OPT_DAV) &&
+	    !json_object_get(job->entry, "text") &&
+	    !has_outcome(job->entry, "absent") &&
+	    !json_is_true(json_object_get(job->entry, "shared")))
+		json_array_append(run->await_dav, job->entry);
+	else
+		count_entry(run, job->entry);
+	json_decref(job->entry);
+	json_decref(job->progress);
+	admin_client_close(&job->client);
+	*job = (struct job){ 0 };
+}
+
+/* After all mail, so that the users with whom they are shared exist here. */
+static void run_collections(struct run *run)
+{
+	for (size_t i = 0; i < json_array_size(run->await_dav); i++) {
+		json_t *entry = json_array_get(run->await_dav, i);
+		size_t printed =
+			json_array_size(json_object_get(entry, "findings"));
+
+		run->dav->run(&run->collections, entry);
+		count_entry(run, entry);
+		if (run->ctl->json)
+			continue;
+		ctl_end_progress(run->ctl);
+		print_findings(run, entry, printed);
+		run->dav->print(entry);
+		(void)fflush(stdout);
+	}
+}
+
+static void lose_job(struct run *run, struct job *job, const char *outcome)
+{
+	json_object_set_new(job->entry, "outcome", json_string(outcome));
+	json_object_set_new(job->entry, "text",
+			    json_string("lost the connection to murderd"));
+	run->lost = true;
+	end_job(run, job);
+}
+
+static void add_source_args(const struct run *run, const char *user,
+			    json_t *args)
+{
+	json_t *password = migrate_password_of(run->passwords, user);
+	struct buf patterns = { 0 };
+
+	if (password)
+		json_object_set(args, "password", password);
+	for (size_t i = 0; i < run->line->exclude_count; i++)
+		buf_printf(&patterns, "%s\n", run->line->excludes[i]);
+	if (patterns.len > 0)
+		json_object_set_new(args, "exclude",
+				    json_string(buf_cstr(&patterns)));
+	buf_fini(&patterns);
+}
+
+static json_t *make_args(const struct run *run, const char *name, bool shared)
+{
+	static const enum ctl_option_id sent[] = {
+		OPT_FROM,          OPT_DRY_RUN,       OPT_ACCEPT_LOSS,
+		OPT_NO_PASSWORD,   OPT_MIGRATE_REUSE, OPT_ACCEPT_WIDER,
+		OPT_MIGRATE_MERGE, OPT_SHARED_SEEN,   OPT_ACCEPT_UNCHECKED,
+	};
+	const char *const *options = run->line->options;
+	json_t *args = json_pack("{s:s}", "name", name);
+
+	for (size_t i = 0; i < ARRAY_LEN(sent); i++) {
+		if (options[sent[i]])
+			json_object_set_new(args, ctl_options[sent[i]].key,
+					    json_string(options[sent[i]]));
+	}
+	if (shared)
+		json_object_set_new(args, "shared", json_string("yes"));
+	if (shared && options[OPT_USER])
+		json_object_set_new(args, "user",
+				    json_string(options[OPT_USER]));
+	add_source_args(run, shared ? options[OPT_USER] : name, args);
+	return args;
+}
+
+static const char *request_name(const struct run *run)
+{
+	if (run->assigns)
+		return "migrate.claim";
+	return run->verifies ? "migrate.compare" : "migrate.tree";
+}
+
+static void start_job(struct run *run, const char *name, bool shared)
+{
+	struct job *job = run->jobs;
+
+	while (job->entry)
+		job++;
+	job->entry = json_pack("{s:s, s:b, s:s, s:[]}", "name", name, "shared",
+			       shared, "outcome", "failed", "findings");
+	run->running++;
+	if (admin_client_open(&job->client, run->ctl->socket) ||
+	    admin_client_request(&job->client, request_name(run),
+				 make_args(run, name, shared)))
+		lose_job(run, job, "failed");
+}
+
+static void take_line(struct run *run, struct job *job, json_t *line)
+{
+	json_t *progress = json_object_get(line, "progress");
+	json_t *finding = json_object_get(progress, "finding");
+	json_t *summary = json_object_get(progress, "summary");
+
+	if (has(run, OPT_DAV) &&
+	    strcmp(ctl_text(finding, "text"), PULL_COLLECTION_NOTE) == 0) {
+		json_object_set_new(job->entry, "has_collections", json_true());
+	} else if (finding) {
+		json_array_append(json_object_get(job->entry, "findings"),
+				  finding);
+	} else if (summary) {
+		json_object_update(job->entry, summary);
+	} else if (progress) {
+		json_decref(job->progress);
+		job->progress = json_incref(progress);
+		draw(run);
+	} else if (json_is_true(json_object_get(line, "ok"))) {
+		json_object_update(job->entry, json_object_get(line, "result"));
+		end_job(run, job);
+	} else {
+		json_object_set_new(job->entry, "error",
+				    json_string(ctl_text(line, "error")));
+		json_object_set_new(job->entry, "text",
+				    json_string(ctl_text(line, "text")));
+		end_job(run, job);
+	}
+}
+
+static void read_job(struct run *run, struct job *job)
+{
+	while (job->entry) {
+		json_t *line = NULL;
+		enum err err = admin_client_read(&job->client, false, &line);
+
+		if (err == ERR_END)
+			return;
+		if (err)
+			lose_job(run, job,
+				 run->verifies || has(run, OPT_DRY_RUN)
+					 ? "failed"
+					 : "unknown");
+		else
+			take_line(run, job, line);
+		json_decref(line);
+	}
+}
+
+static void await_jobs(struct run *run, size_t most)
+{
+	while (run->running > most) {
+		struct pollfd fds[JOBS_MAX];
+
+		for (size_t i = 0; i < run->job_count; i++)
+			fds[i] = (struct pollfd){
+				.fd = run->jobs[i].entry
+					      ? run->jobs[i].client.fd
+					      : -1,
+				.events = POLLIN,
+			};
+		if (poll(fds, run->job_count, -1) < 0)
+			continue; /* a signal */
+		for (size_t i = 0; i < run->job_count; i++) {
+			if (fds[i].revents != 0)
+				read_job(run, &run->jobs[i]);
+		}
+	}
+}
+
+static void run_jobs(struct run *run, json_t *names, bool shared)
+{
+	for (void *it = json_object_iter(names); it;
+	     it = json_object_iter_next(names, it)) {
+		await_jobs(run, run->job_count - 1);
+		if (!run->lost)
+			start_job(run,
+				  json_string_value(json_object_iter_value(it)),
+				  shared);
+	}
+	await_jobs(run, 0);
+}
+
+/* ---- which trees ---- */
+
+/* Two jobs for "John" and "john" would take the migration from each other. */
+static bool add_name(struct run *run, bool shared, const char *name)
+{
+	json_t *value = json_string(name);
+	struct buf key = { 0 };
+
+	if (value == NULL) {
+		(void)fputs("murderctl: the name \"", stderr);
+		put(name, stderr);
+		(void)fputs("\" is not UTF-8\n", stderr);
+		return false;
+	}
+	if (shared)
+		buf_add_str(&key, name);
+	else
+		letter_case_fold(slice_str(name), &key);
+	json_object_set_new(shared ? run->shared : run->users, buf_cstr(&key),
+			    value);
+	buf_fini(&key);
+	return true;
+}
+
+static bool read_names(struct run *run, bool shared)
+{
+	char line[NAME_LINE_MAX];
+
+	for (size_t number = 1; fgets(line, sizeof(line), stdin); number++) {
+		struct slice name = slice_trim(slice_str(line));
+
+		if (strchr(line, '\n') == NULL && !feof(stdin)) {
+			(void)fprintf(stderr,
+				      "murderctl: line %zu of standard input "
+				      "is not a name\n",
+				      number);
+			return false;
+		}
+		if (slice_has_prefix(name, BYTE_ORDER_MARK))
+			name = slice_from(name, BYTE_ORDER_MARK.len);
+		if (name.len == 0)
+			continue;
+		line[(const char *)name.data - line + (ptrdiff_t)name.len] = 0;
+		if (!add_name(run, shared, (const char *)name.data))
+			return false;
+	}
+	if (!ferror(stdin))
+		return true;
+	(void)fprintf(stderr, "murderctl: cannot read standard input: %s\n",
+		      strerror(errno));
+	return false;
+}
+
+static enum ctl_status find_all(struct run *run, bool only_shared)
+{
+	const char *from = run->line->options[OPT_FROM];
+	bool only_users = run->verifies || run->assigns;
+	const json_t *trees;
+	json_t *result;
+	enum ctl_status status = ctl_call(
+		run->ctl, "migrate.candidates",
+		json_pack("{s:s*, s:s*}", "from", from, "local",
+			  only_users || has(run, OPT_DAV) ? "yes" : NULL),
+		&result);
+
+	if (status != CTL_DONE)
+		return status;
+	trees = json_object_get(result, "trees");
+	for (size_t i = 0; i < json_array_size(trees); i++) {
+		const json_t *tree = json_array_get(trees, i);
+
+		if (json_is_true(json_object_get(tree, "shared")))
+			(void)add_name(run, true, ctl_text(tree, "name"));
+		else if (!only_shared)
+			(void)add_name(run, false, ctl_text(tree, "name"));
+	}
+	if (only_users)
+		json_object_clear(run->shared);
+	json_decref(result);
+	return CTL_DONE;
+}
+
+static enum ctl_status usage(const char *text)
+{
+	(void)fprintf(stderr, "murderctl: %s\n", text);
+	return CTL_USAGE;
+}
+
+/* With --all, the users of the file of passwords are meant too. */
+static enum ctl_status read_source_options(struct run *run, bool shared)
+{
+	const struct ctl_invocation *line = run->line;
+
+	for (size_t i = 0; i < line->exclude_count; i++) {
+		const char *pattern = line->excludes[i];
+
+		if (!*pattern || strchr(pattern, '\n') ||
+		    !utf8_valid(slice_str(pattern)))
+			return usage("--exclude takes a folder name in UTF-8");
+	}
+	if (!has(run, OPT_PASSWORDS))
+		return CTL_DONE;
+	run->passwords = migrate_passwords_read(line->options[OPT_PASSWORDS]);
+	for (void *it = json_object_iter(run->passwords);
+	     it && !shared && has(run, OPT_ALL);
+	     it = json_object_iter_next(run->passwords, it))
+		(void)add_name(run, false,
+			       ctl_text(json_object_iter_value(it), "name"));
+	return run->passwords ? CTL_DONE : CTL_USAGE;
+}
+
+static enum ctl_status plan(struct run *run, bool shared)
+{
+	const struct ctl_invocation *line = run->line;
+	const char *const *options = line->options;
+	uint64_t jobs = JOBS_DEFAULT;
+
+	if (options[OPT_JOBS] &&
+	    (!slice_to_u64(slice_str(options[OPT_JOBS]), JOBS_MAX, &jobs) ||
+	     jobs == 0))
+		return usage("--jobs takes a number from 1 to 32");
+	run->job_count = (size_t)jobs;
+	if ((options[OPT_FROM] && !utf8_valid(slice_str(options[OPT_FROM]))) ||
+	    (options[OPT_USER] && !utf8_valid(slice_str(options[OPT_USER]))))
+		return usage("the value of an option is not UTF-8");
+	if (has(run, OPT_ALL) == (line->count > 0))
+		return usage("give either names or --all");
+	if (read_source_options(run, shared) != CTL_DONE)
+		return CTL_USAGE;
+	run->collections = (struct migrate_collections){
+		.ctl = run->ctl,
+		.line = line,
+		.passwords = run->passwords,
+		.verifies = run->verifies,
+	};
+	if (run->dav && !run->dav->prepare(&run->collections))
+		return CTL_USAGE;
+	if (has(run, OPT_ALL))
+		return find_all(run, shared);
+	for (int i = 0; i < line->count; i++) {
+		if (strcmp(line->args[i], "-") == 0
+			    ? !read_names(run, shared)
+			    : !add_name(run, shared, line->args[i]))
+			return CTL_USAGE;
+	}
+	return CTL_DONE;
+}
+
+static void print_total(const struct run *run)
+{
+	size_t total = total_of(run);
+
+	if (run->verifies)
+		printf("%zu of %zu are the same as on the old server\n",
+		       run->finished - run->failed - run->absent, total);
+	else if (run->assigns)
+		printf("%zu of %zu are served by a backend\n", run->assigned,
+		       total);
+	else if (total == 0)
+		printf("nothing to migrate%s\n",
+		       has(run, OPT_ALL) ? "; --all does not know the users of "
+					   "a default backend, so name them"
+					 : "");
+	else if (total > 1)
+		printf("%zu of %zu %s\n",
+		       run->finished - run->failed - run->unknown, total,
+		       has(run, OPT_DRY_RUN) ? "can be migrated"
+					     : "are in this cluster");
+}
+
+/* With --all, users who never lived on the old server are no failure. */
+static bool lacks_users(const struct run *run)
+{
+	return run->verifies &&
+	       (has(run, OPT_ALL) ? run->absent == total_of(run)
+				  : run->absent > 0);
+}
+
+static void print_end(struct run *run)
+{
+	json_t *result = json_pack("{s:O, s:o}", "migrations", run->entries,
+				   "kinds", migrate_summary_end(&run->summary));
+
+	if (run->ctl->json) {
+		ctl_print_json(result);
+	} else {
+		migrate_summary_print(json_object_get(result, "kinds"));
+		print_total(run);
+	}
+	json_decref(result);
+}
+
+enum mode {
+	MODE_USERS,
+	MODE_SHARED,
+	MODE_ASSIGN,
+	MODE_VERIFY
+};
+
+static enum ctl_status migrate(struct ctl *ctl,
+			       const struct ctl_invocation *line,
+			       enum mode mode, const struct migrate_dav *dav)
+{
+	struct run run = {
+		.ctl = ctl,
+		.line = line,
+		.verifies = mode == MODE_VERIFY,
+		.assigns = mode == MODE_ASSIGN,
+		.users = json_object(),
+		.shared = json_object(),
+		.entries = json_array(),
+		.dav = dav,
+		.await_dav = json_array(),
+	};
+	enum ctl_status status = plan(&run, mode == MODE_SHARED);
+
+	if (status == CTL_DONE) {
+		/* Users first: their \Seen flags need their records. */
+		run_jobs(&run, run.users, false);
+		run_jobs(&run, run.shared, true);
+		run_collections(&run);
+		if (run.unknown > 0)
+			status = CTL_UNKNOWN;
+		else if (run.failed > 0 || lacks_users(&run))
+			status = CTL_NOT_DONE;
+		print_end(&run);
+		ctl_would(ctl, "migrate, and replace for good the events, "
+			       "contacts and shares that have changed here");
+	}
+	slice_set_fini(&run.warnings);
+	json_decref(run.passwords);
+	json_decref(run.users);
+	json_decref(run.shared);
+	json_decref(run.entries);
+	json_decref(run.await_dav);
+	json_decref(run.collections.proxy);
+	return status;
+}
+
+enum ctl_status ctl_migrate_users(struct ctl *ctl,
+				  const struct ctl_invocation *line,
+				  bool verifies, const struct migrate_dav *dav)
+{
+	return migrate(ctl, line, verifies ? MODE_VERIFY : MODE_USERS, dav);
+}
+
+enum ctl_status ctl_run_migrate_shared(struct ctl *ctl,
+				       const struct ctl_invocation *line)
+{
+	return migrate(ctl, line, MODE_SHARED, NULL);
+}
+
+enum ctl_status ctl_run_migrate_assign(struct ctl *ctl,
+				       const struct ctl_invocation *line)
+{
+	return migrate(ctl, line, MODE_ASSIGN, NULL);
+}
+
+/* ---- migrate list ---- */
+
+static void print_migration(const json_t *one)
+{
+	printf("%s%s: %s, from %s, last run on %s\n", ctl_text(one, "name"),
+	       json_is_true(json_object_get(one, "shared")) ? " (shared)" : "",
+	       ctl_text(one, "state"), ctl_text(one, "from"),
+	       ctl_text(one, "node"));
+}
+
+const struct ctl_listing ctl_listing_migrations = {
+	.key = "migrations",
+	.item = print_migration,
+};

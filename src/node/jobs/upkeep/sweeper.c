@@ -1,0 +1,399 @@
+/*
+ * One sweep, full or partial (sweeper.h).
+ *
+ * The kind decides only which bodies are examined. Whether one of them is
+ * dropped depends on its holds and on the marks.
+ */
+#include "node/jobs/upkeep/sweeper.h"
+
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/directory/members/directory_move.h"
+#include "node/core/node.h"
+#include "node/flow/flow.h"
+#include "node/jobs/upkeep/marks.h"
+#include "node/jobs/upkeep/unnamed.h"
+#include "node/jobs/witness.h"
+#include "raft/apply/slots.h"
+#include "store/bodies/body_watch.h"
+
+#define FULL_MS (30ull * 24 * 3600 * 1000) /* at most between full sweeps */
+#define PROGRESS_MS 60000
+#define CONFIRM_POLL_MS 100
+#define BACKLOG (BODY_WATCH_QUEUE_MAX / 2)
+
+/* The user moves, as of an index of the directory. */
+struct known_moves {
+	uint64_t applied;
+	uint64_t intents_after;
+	struct directory_move list[DIRECTORY_MOVES_MAX];
+	unsigned count;
+};
+
+struct sweeper {
+	struct node *node;
+	upkeep_done *done;
+	void *arg;
+	bool stopped;
+
+	/* from one sweep to the next */
+	uint64_t full_at_ms;
+	unsigned group_changes;
+	uint64_t new_segments;
+	uint64_t holds_left;
+	struct body_watch *deferred; /* only its queue is used */
+
+	/* this sweep */
+	struct flow flow;
+	struct buf candidates; /* prefixes, if it is partial */
+	struct marks *marks;
+	bool more;
+	bool releases; /* bodies that a witness need not keep */
+	uint64_t progress_at_ms;
+	struct known_moves moves;
+	struct body_sweep sweep;
+};
+
+enum {
+	CHOOSE,
+	MARK,
+	MARKED,
+	CONFIRM,
+	FORGET,
+	DROP
+};
+
+static uint64_t now_ms(const struct sweeper *sweeper)
+{
+	return clock_mono_ms(io_loop_clock(sweeper->node->main));
+}
+
+static struct body_stats stats_of(const struct sweeper *sweeper)
+{
+	struct body_stats stats;
+
+	body_store_get_stats(sweeper->node->bodies, &stats);
+	return stats;
+}
+
+/* ---- callbacks of the store: on other threads, one at a time ---- */
+
+/*
+ * Both groups of a move refuse writes for a while. Such a write is resolved,
+ * but is repeated with the same body. True also if it cannot be known.
+ */
+static bool user_moves(struct sweeper *sweeper, uint32_t group)
+{
+	struct replica *directory = node_directory(sweeper->node);
+	uint64_t applied = replica_applied(directory);
+	struct known_moves *moves = &sweeper->moves;
+
+	if (applied != moves->applied) {
+		struct store_env *env = replica_env(directory);
+		struct store_txn *txn;
+		enum err err;
+
+		if (!env || store_read_begin(env, &txn))
+			return true;
+		moves->count = directory_moves(txn, &moves->intents_after,
+					       moves->list);
+		err = store_txn_error(txn);
+		store_end(&txn);
+		if (err)
+			return true;
+		moves->applied = applied;
+	}
+	for (unsigned i = 0; i < moves->count; i++)
+		if (moves->list[i].source == group ||
+		    moves->list[i].target == group)
+			return true;
+	return false;
+}
+
+/*
+ * Of a group that has no replica here any more: its voters count their own
+ * bodies. Only what this node itself is bringing to them is still needed, and
+ * it brings nothing without a slot.
+ */
+static bool is_over_elsewhere(const struct node *node,
+			      const struct body_hold *hold)
+{
+	struct proposer *proposer = node_proposer(node, hold->group);
+
+	return proposer &&
+	       (atomic_load(&proposer->slots_taken) == 0 ||
+		hold->proposer !=
+			proposer_of(node->identity.node,
+				    atomic_load(&proposer->incarnation)));
+}
+
+static bool is_resolved(void *arg, const struct body_hold *hold)
+{
+	struct sweeper *sweeper = arg;
+	struct replica *replica = node_replica(sweeper->node, hold->group);
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+	struct op_id op = { hold->proposer, hold->slot, hold->turn };
+	struct store_txn *txn;
+	bool resolved;
+
+	if (!replica)
+		return is_over_elsewhere(sweeper->node, hold);
+	if (!env || store_read_begin(env, &txn))
+		return false;
+	resolved = replica_op_resolved(replica, txn, &op) &&
+		   store_txn_error(txn) == ERR_NONE;
+	store_end(&txn);
+	/* Each majority of holders has a full replica, which keeps its hold. */
+	return resolved &&
+	       (sweeper->node->is_witness || !user_moves(sweeper, hold->group));
+}
+
+static bool is_named(void *arg, const struct sha256 *hash)
+{
+	struct sweeper *sweeper = arg;
+
+	return marks_has(sweeper->marks, hash);
+}
+
+static void defer(void *arg, const struct sha256 *hash)
+{
+	struct sweeper *sweeper = arg;
+
+	body_watch_release(sweeper->deferred, hash);
+	body_watch_end(sweeper->deferred);
+}
+
+/* ---- the steps ---- */
+
+/* Empties all queues. False: they may not list all new garbage. */
+static bool take_candidates(struct sweeper *sweeper)
+{
+	struct node *node = sweeper->node;
+	struct buf *list = &sweeper->candidates;
+	bool complete = body_watch_take(sweeper->deferred, list);
+
+	for (unsigned i = 1; i < node->group_count; i++)
+		complete &= body_watch_take(node_group(node, i)->fsm.mail.watch,
+					    list);
+	complete &= sweeper->group_changes == node->group_changes;
+	sweeper->group_changes = node->group_changes;
+	return complete;
+}
+
+static struct flow_next choose(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+	uint64_t now = now_ms(sweeper);
+	bool partial = take_candidates(sweeper) && now < sweeper->full_at_ms;
+	struct marks_options options = { .seed = now };
+
+	sweeper->releases = witness_release_begin(flow->node->witness);
+	if (sweeper->releases) {
+		options.witness = flow->node->witness;
+		partial = false;
+	}
+	if (partial) {
+		PROBE("sweep: a partial one");
+		options.candidates = &sweeper->candidates;
+	} else {
+		buf_fini(&sweeper->candidates);
+		options.expected = stats_of(sweeper).bodies;
+		sweeper->full_at_ms = now + FULL_MS;
+	}
+	sweeper->marks = marks_new(flow->node, &options);
+	sweeper->progress_at_ms = now + PROGRESS_MS;
+	sweeper->moves = (struct known_moves){ 0 };
+	sweeper->sweep = (struct body_sweep){
+		.home = flow->home,
+		.owner = flow,
+		.is_resolved = is_resolved,
+		.is_named = is_named,
+		.defer = defer,
+		.arg = sweeper,
+		.partial = partial,
+		.new_segments = sweeper->new_segments,
+	};
+	return flow_go(flow, MARK);
+}
+
+static enum err mark_some(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+
+	return marks_step(sweeper->marks, &sweeper->more);
+}
+
+static struct flow_next mark(struct flow *flow)
+{
+	return flow_on_pool(flow, mark_some, MARKED);
+}
+
+static struct flow_next marked(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+	struct marks_status status = marks_status(sweeper->marks);
+
+	if (sweeper->stopped)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (now_ms(sweeper) >= sweeper->progress_at_ms) {
+		sweeper->progress_at_ms = now_ms(sweeper) + PROGRESS_MS;
+		LOG_INFO("sweep: read %" PRIu64 " of about %" PRIu64 " rows",
+			 status.read, status.total);
+	}
+	return flow_go(flow, sweeper->more ? MARK : CONFIRM);
+}
+
+static struct flow_next confirm(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+	enum witness_verdict verdict = WITNESS_CONFIRMED;
+
+	if (sweeper->stopped)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (sweeper->releases)
+		verdict = witness_release_confirm(flow->node->witness);
+	if (verdict == WITNESS_WAIT)
+		return flow_delay(flow, CONFIRM_POLL_MS, CONFIRM);
+	return verdict == WITNESS_FAILED ? flow_end(flow, ERR_STALE)
+					 : flow_go(flow, FORGET);
+}
+
+static enum err forget_unmarked(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+
+	unnamed_forget(flow->node, sweeper->marks);
+	return ERR_NONE;
+}
+
+static struct flow_next forget(struct flow *flow)
+{
+	return flow_on_pool(flow, forget_unmarked, DROP);
+}
+
+static void dropped(struct body_sweep *sweep)
+{
+	flow_resume(sweep->owner, sweep->err);
+}
+
+static struct flow_next drop(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+
+	sweeper->sweep.prefixes = (const void *)sweeper->candidates.data;
+	sweeper->sweep.prefix_count =
+		sweeper->candidates.len / sizeof(uint64_t);
+	body_sweep(flow->node->bodies, &sweeper->sweep, dropped);
+	return flow_wait(FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[CHOOSE] = { "choose the bodies", choose, THEN(MARK) },
+	[MARK] = { "mark", mark, THEN(MARKED), WAITS_LONG },
+	[MARKED] = { "report progress", marked, THEN(MARK, CONFIRM) },
+	[CONFIRM] = { "wait for the full replicas", confirm,
+		      THEN(CONFIRM, FORGET) },
+	[FORGET] = { "forget missing bodies", forget, THEN(DROP), WAITS_LONG },
+	[DROP] = { "drop and compact", drop, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("the sweep", steps);
+
+static void ended(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+	struct marks_status status = marks_status(sweeper->marks);
+	bool stale = status.spoiled ||
+		     sweeper->group_changes != flow->node->group_changes;
+	const struct upkeep_result result = {
+		.err = stale ? ERR_STALE : flow->err,
+		.bodies = sweeper->sweep.bodies,
+		.holds = sweeper->sweep.holds,
+		.octets = sweeper->sweep.octets,
+	};
+
+	marks_free(&sweeper->marks);
+	witness_release_end(flow->node->witness, !result.err);
+	buf_fini(&sweeper->candidates);
+	sweeper->new_segments = sweeper->sweep.new_segments;
+	sweeper->holds_left = stats_of(sweeper).holds;
+	/* Deleting a quarantined replica queues nothing. */
+	if (result.err || status.quarantine || !status.any_index)
+		sweeper_want_full(sweeper);
+	if (result.bodies > 0 && sweeper->sweep.partial)
+		PROBE("sweep: a partial one drops a body");
+	if (result.bodies > 0 && sweeper->releases)
+		PROBE("sweep: a witness releases a body");
+	else if (result.bodies > 0)
+		LOG_INFO("sweep: %" PRIu64 " bodies dropped, %" PRIu64
+			 " bytes freed (%s, %" PRIu64 " rows read)",
+			 result.bodies, result.octets,
+			 sweeper->sweep.partial ? "partial" : "full",
+			 status.read);
+	sweeper->done(sweeper->arg, &result);
+}
+
+/* ---- for upkeep.c ---- */
+
+void sweeper_start(struct sweeper *sweeper)
+{
+	flow_start(&sweeper->flow, &table, ended);
+}
+
+void sweeper_want_full(struct sweeper *sweeper)
+{
+	sweeper->full_at_ms = 0;
+}
+
+bool sweeper_left_uploads(const struct sweeper *sweeper)
+{
+	return sweeper->sweep.partial && sweeper->sweep.holds > 0;
+}
+
+/* Holds count as well, because each one that ends is deferred. */
+bool sweeper_has_backlog(struct sweeper *sweeper)
+{
+	struct node *node = sweeper->node;
+	size_t queued = body_watch_queued(sweeper->deferred);
+
+	for (unsigned i = 1; i < node->group_count; i++)
+		queued +=
+			body_watch_queued(node_group(node, i)->fsm.mail.watch);
+	return now_ms(sweeper) < sweeper->full_at_ms &&
+	       (queued >= BACKLOG ||
+		stats_of(sweeper).holds >= sweeper->holds_left + BACKLOG);
+}
+
+struct sweeper *sweeper_new(struct node *node, upkeep_done *done, void *arg)
+{
+	struct sweeper *sweeper = mem_zalloc(1, sizeof(*sweeper));
+
+	sweeper->node = node;
+	sweeper->done = done;
+	sweeper->arg = arg;
+	sweeper->deferred = body_watch_new();
+	flow_init(&sweeper->flow, node, node->main, sweeper);
+	return sweeper;
+}
+
+void sweeper_stop(struct sweeper *sweeper)
+{
+	if (!sweeper->stopped && sweeper_is_busy(sweeper)) /* ends DROP early */
+		body_store_caught_up(sweeper->node->bodies, false);
+	sweeper->stopped = true;
+}
+
+bool sweeper_is_busy(const struct sweeper *sweeper)
+{
+	return flow_is_active(&sweeper->flow);
+}
+
+void sweeper_free(struct sweeper **sweeperp)
+{
+	body_watch_free(&(*sweeperp)->deferred);
+	mem_free(*sweeperp);
+	*sweeperp = NULL;
+}

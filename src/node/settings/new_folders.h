@@ -1,0 +1,22 @@
+/*
+ * The setting default_folders: its check, and its use in commands.
+ */
+#ifndef NODE_NEW_FOLDERS_H
+#define NODE_NEW_FOLDERS_H
+
+#include "cluster/directory/mailboxes/default_folders.h"
+#include "node/settings/settings.h"
+
+/*
+ * The folders for a command that creates an account; none below
+ * FEATURE_DEFAULT_FOLDERS. The names borrow from the settings.
+ * Any thread.
+ */
+struct default_folders new_folders(const struct settings *settings,
+				   uint32_t level);
+
+/* Reports names that no folder can have, and names that are given twice. */
+void new_folders_check(const struct settings *settings, settings_fault *fault,
+		       void *arg);
+
+#endif

@@ -1,0 +1,30 @@
+/*
+ * Defaults and checks of the settings of SQL, the passwd-file and the HTTP
+ * lookup (docs/account-sources.md).
+ */
+#ifndef NODE_SOURCE_SETTINGS_H
+#define NODE_SOURCE_SETTINGS_H
+
+#include "io/net/addr.h"
+#include "node/settings/settings.h"
+
+/* For the functions of the same names in login_settings.h. */
+void source_settings_init(struct settings_sources *sources);
+void source_settings_fini(struct settings_sources *sources);
+void source_settings_check(const struct settings_sources *sources,
+			   settings_fault *fault, void *arg);
+
+/* Whether one of the three is on. */
+bool source_settings_are_on(const struct settings *settings);
+
+/* Whether one of them can find a user without being given the password. */
+bool source_settings_find_users(const struct settings *settings);
+
+/* The same for SQL alone. */
+bool source_settings_sql_finds_users(const struct settings_sql *sql);
+
+/* Parses an item of sql.servers. The port is 0 if it has none. */
+must_use bool source_settings_place(const char *server,
+				    struct io_place *place_r);
+
+#endif

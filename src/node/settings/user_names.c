@@ -1,0 +1,107 @@
+/*
+ * Names of users and folders by this node's settings. A failure of the
+ * transaction looks like an absent user; the transaction keeps the error.
+ */
+#include "node/settings/user_names.h"
+
+#include "base/text/printable.h"
+#include "base/text/unicode.h"
+#include "cluster/access/access.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/accounts/user_lookup.h"
+
+struct slice user_names_default_domain(const struct settings *settings)
+{
+	return settings->default_domain ? slice_str(settings->default_domain)
+					: SLICE_NONE;
+}
+
+bool user_names_resolve(const struct settings *settings, struct store_txn *txn,
+			struct slice typed, struct directory_user *user_r)
+{
+	return directory_user_resolve(
+		txn, typed, user_names_default_domain(settings), user_r);
+}
+
+void user_names_add_key(const struct settings *settings, struct slice typed,
+			struct buf *out)
+{
+	user_name_add_key(typed, user_names_default_domain(settings), out);
+}
+
+void user_names_view(const struct settings *settings, struct slice user,
+		     struct namespace_view *view_r)
+{
+	namespace_init(view_r, user);
+	view_r->separator = settings->separator;
+	view_r->alternate = settings->altnamespace;
+	view_r->others = slice_str(settings->others_prefix);
+	view_r->shared = slice_str(settings->shared_prefix);
+	view_r->layout = (struct namespace_layout){
+		.owner = (enum namespace_owner)settings->owner_form,
+		.others_inbox = settings->others_inbox,
+		.always_prefixes = settings->always_prefixes,
+	};
+	view_r->shared_by_all = !settings->shared_by_domain;
+	view_r->default_domain = user_names_default_domain(settings);
+}
+
+static enum err translate(const struct namespace_view *view,
+			  struct slice folder, struct buf *name,
+			  struct buf *why)
+{
+	struct buf composed = { 0 };
+	enum err err;
+
+	if (unicode_nfc(folder, &composed)) {
+		buf_add_str(why, "contains ");
+		(void)printable_add_fault(folder, why);
+		return ERR_INVALID;
+	}
+	err = namespace_to_internal(view, buf_slice(&composed), name);
+	if (err == ERR_NOTFOUND)
+		buf_add_str(why, "is the prefix of a namespace");
+	else if (err)
+		namespace_explain(view, buf_slice(&composed), why);
+	buf_fini(&composed);
+	return err;
+}
+
+enum err user_names_folder(const struct namespace_view *view,
+			   struct store_txn *txn, struct slice folder,
+			   struct buf *name, struct buf *why)
+{
+	enum err err = translate(view, folder, name, why);
+
+	if (err)
+		return err;
+	if (!names_is_owner(buf_slice(name), view->user))
+		directory_mailbox_resolve(txn, view->default_domain, name);
+	return names_explain(buf_slice(name), why);
+}
+
+uint32_t user_names_rights(const struct settings *settings,
+			   struct store_txn *txn,
+			   const struct directory_mailbox *mailbox,
+			   const struct identity *who)
+{
+	const struct access access = { txn, who->user,
+				       user_names_default_domain(settings) };
+
+	return access_rights(&access, mailbox);
+}
+
+bool user_names_administers(const struct settings *settings,
+			    struct store_txn *txn, struct slice user,
+			    struct slice name)
+{
+	const struct access access = { txn, user,
+				       user_names_default_domain(settings) };
+	struct directory_account account;
+
+	if (settings->shared_by_domain || names_is_personal(name) ||
+	    names_domain(name).len > 0)
+		return access_administers(&access, name);
+	directory_account_get(txn, user, &account);
+	return account.admin;
+}

@@ -1,0 +1,63 @@
+/*
+ * Names of users and folders by this node's settings: user_lookup.h,
+ * acl_lookup.h and namespace.h with the default domain and the separator filled
+ * in. `txn` is a read transaction of the directory. Any thread.
+ */
+#ifndef SERVER_USER_NAMES_H
+#define SERVER_USER_NAMES_H
+
+#include "cluster/directory/directory.h"
+#include "cluster/directory/mailboxes/namespace.h"
+#include "node/settings/settings.h"
+
+/* Empty if there is none. */
+struct slice user_names_default_domain(const struct settings *settings);
+
+/*
+ * The user that a typed name means, in any case and with or without the default
+ * domain. Go on with `user_r->name`, the stored spelling, which lives as long
+ * as the transaction.
+ */
+bool user_names_resolve(const struct settings *settings, struct store_txn *txn,
+			struct slice typed, struct directory_user *user_r);
+
+/*
+ * Appends a key that all spellings of a name share, whether or not the user
+ * exists: for counting by user, and for what must not reveal who exists.
+ */
+void user_names_add_key(const struct settings *settings, struct slice typed,
+			struct buf *out);
+
+/* The view that the sessions of `user` have. Borrows `user` and the settings.
+ */
+void user_names_view(const struct settings *settings, struct slice user,
+		     struct namespace_view *view_r);
+
+/*
+ * Sets `name`, which is empty, to the internal name of what a client with this
+ * view calls `folder`. The mailbox need not exist; whether it may be created,
+ * name_rules_mailbox says.
+ *
+ * ERR_NOTFOUND: it is the prefix of a namespace; ERR_INVALID, ERR_LIMIT: no
+ * mailbox can have this name. The reason is then appended to `why`, to follow
+ * "the name".
+ */
+must_use enum err user_names_folder(const struct namespace_view *view,
+				    struct store_txn *txn, struct slice folder,
+				    struct buf *name, struct buf *why);
+
+/* The rights of `who` in the mailbox. */
+uint32_t user_names_rights(const struct settings *settings,
+			   struct store_txn *txn,
+			   const struct directory_mailbox *mailbox,
+			   const struct identity *who);
+
+/*
+ * Does the user administer the mailbox of this internal name? Shared folders
+ * that are common to all domains need an administrator of the cluster.
+ */
+bool user_names_administers(const struct settings *settings,
+			    struct store_txn *txn, struct slice user,
+			    struct slice name);
+
+#endif

@@ -1,0 +1,152 @@
+/*
+ * `murderctl index status`, `index update` and `index rebuild`. The last two
+ * request a pass and watch it. The pass goes on if the caller disconnects.
+ */
+#include "server/admin/services/admin_index.h"
+
+#include "base/mem.h"
+#include "server/admin/admin_call.h"
+#include "server/mailbox/mail_service.h"
+#include "server/search/search_index.h"
+
+#define WATCH_MS 100
+
+struct watch {
+	struct admin_call *call;
+	struct timer timer;
+	uint64_t ticket;
+};
+
+static struct search_index *index_of(const struct node *node)
+{
+	return node->server->mail->search_index;
+}
+
+json_t *admin_index_json(const struct node *node)
+{
+	static const char *const states[] = {
+		[SEARCH_INDEX_OFF] = "off",
+		[SEARCH_INDEX_UPDATING] = "updating",
+		[SEARCH_INDEX_CURRENT] = "current",
+		[SEARCH_INDEX_NO_SPACE] = "no_space",
+		[SEARCH_INDEX_FAILING] = "failing",
+	};
+	struct search_index_status status = { .state = SEARCH_INDEX_OFF };
+	json_t *result;
+
+	if (index_of(node))
+		search_index_get_status(index_of(node), &status);
+	result = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "state",
+			   states[status.state], "messages",
+			   (json_int_t)status.messages, "bytes",
+			   (json_int_t)status.bytes, "files",
+			   (json_int_t)status.files, "searches",
+			   (json_int_t)status.searches, "ruled_out",
+			   (json_int_t)status.ruled_out, "discarded",
+			   (json_int_t)status.discarded);
+	if (status.state == SEARCH_INDEX_UPDATING)
+		json_object_set_new(result, "progress",
+				    json_pack("{s:I, s:I}", "done",
+					      (json_int_t)status.pass_done,
+					      "of",
+					      (json_int_t)status.pass_total));
+	return result;
+}
+
+void admin_index_status(struct admin_call *call)
+{
+	admin_ok(call, admin_index_json(call->node));
+}
+
+static void refuse_off(struct admin_call *call)
+{
+	admin_fail(call, ERR_INVALID,
+		   "the search index is off on this node; set search.index = "
+		   "true and run `murderctl reload`");
+}
+
+static void watch_fini(struct admin_call *call)
+{
+	struct watch *watch = call->state;
+
+	timer_stop(io_loop_timers(call->node->main), &watch->timer);
+	mem_free(watch);
+}
+
+static void watch_stop(struct admin_call *call)
+{
+	admin_fail(call, ERR_UNAVAILABLE,
+		   "this node is shutting down; indexing continues after the "
+		   "next start");
+}
+
+static void watch_look(struct timer *timer)
+{
+	struct watch *watch = container_of(timer, struct watch, timer);
+	struct admin_call *call = watch->call;
+	struct search_index *index = index_of(call->node);
+	bool served = search_index_has_served(index, watch->ticket);
+	struct search_index_status status;
+
+	search_index_get_status(index, &status);
+	if (status.state == SEARCH_INDEX_OFF) {
+		refuse_off(call);
+	} else if (status.state == SEARCH_INDEX_NO_SPACE) {
+		admin_fail(call, ERR_FULL,
+			   "the search index is incomplete: less than twice "
+			   "store.space_min is free on the disk");
+	} else if (status.state == SEARCH_INDEX_FAILING) {
+		admin_fail(call, ERR_IO,
+			   "the search index is incomplete: it cannot be "
+			   "written; see the log of murderd");
+	} else if (served && status.skipped) {
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "the search index is incomplete: a replica on this "
+			   "node cannot be read; see `murderctl status`");
+	} else if (served || admin_is_gone(call)) {
+		admin_index_status(call);
+	} else {
+		admin_progress_step(call, SLICE_LIT("indexing messages"),
+				    status.pass_done, status.pass_total);
+		timer_set(io_loop_timers(call->node->main), timer, WATCH_MS);
+	}
+}
+
+static void request(struct admin_call *call, bool rebuild)
+{
+	struct watch *watch;
+	uint64_t ticket;
+
+	if (call->node->is_witness) {
+		admin_fail(call, ERR_CANNOT,
+			   "a witness has no search index; run the command on "
+			   "a full node");
+		return;
+	}
+	if (!call->node->settings->search_index || !index_of(call->node)) {
+		refuse_off(call);
+		return;
+	}
+	ticket = search_index_request(index_of(call->node), rebuild);
+	if (slice_eq(admin_text_or_none(call, "wait"), SLICE_LIT("no"))) {
+		admin_index_status(call);
+		return;
+	}
+	watch = mem_zalloc(1, sizeof(*watch));
+	*watch = (struct watch){ .call = call, .ticket = ticket };
+	timer_init(&watch->timer, watch_look);
+	call->state = watch;
+	call->fini = watch_fini;
+	call->stop = watch_stop;
+	watch_look(&watch->timer);
+}
+
+void admin_index_update(struct admin_call *call)
+{
+	request(call, false);
+}
+
+void admin_index_rebuild(struct admin_call *call)
+{
+	request(call, true);
+}

@@ -1,0 +1,355 @@
+/*
+ * queue.list, queue.flush and queue.remove (admin_queue.h). They work on any
+ * node. The first two visit each mail group in turn, and go on after a group
+ * that is unavailable.
+ */
+#include "server/admin/services/admin_queue.h"
+
+#include <inttypes.h>
+
+#include "base/mem.h"
+#include "cluster/mailgroup/mailgroup_outbox.h"
+#include "server/admin/admin_list.h"
+#include "server/admin/admin_mail.h"
+#include "server/admin/admin_preview.h"
+#include "server/admin/group_probe.h"
+
+#define ANSWER_MAX                                                 \
+	(32 * 1024 * 1024) /* bytes; enough for the longest fields \
+			    */
+
+struct visit {
+	uint32_t group;
+	uint64_t id; /* of the message in a preview */
+	struct admin_mail mail;
+	struct group_probe probe;
+	enum err probe_err; /* of reading the groups to ask */
+	json_t *messages;   /* NULL: queue.flush */
+	json_t *unavailable;
+	json_int_t total; /* of the groups so far */
+};
+
+/* ---- at a replica ---- */
+
+void admin_queue_add_status(json_t *replica, struct store_env *env)
+{
+	struct store_txn *txn;
+
+	if (store_read_begin(env, &txn))
+		return;
+	json_object_set_new(
+		replica, "outgoing",
+		json_integer((json_int_t)outbox_totals(txn).messages));
+	store_end(&txn);
+}
+
+static json_t *entry_json(uint32_t group, const struct outbox_entry *entry)
+{
+	return json_pack(
+		"{s:o, s:s, s:o, s:o, s:o, s:I, s:I, s:I, s:I, s:b, s:o}", "id",
+		json_sprintf("%" PRIu32 "-%" PRIu64, group, entry->id), "kind",
+		outbox_kind_name(entry->mail.kind), "user",
+		admin_string(entry->owner.name), "from",
+		admin_string(entry->mail.sender), "to",
+		admin_string(entry->mail.recipient), "bytes",
+		(json_int_t)entry->size, "queued_ms",
+		(json_int_t)entry->queued_ms, "due_ms",
+		(json_int_t)entry->due_ms, "attempts",
+		(json_int_t)entry->attempts, "sending", (int)entry->taken,
+		"error", admin_string(entry->error));
+}
+
+/* The request is empty, or [ID] to list only the messages after it. */
+static enum err list_group(struct query_run *run)
+{
+	json_t *request = json_loadb((const char *)run->request.data,
+				     run->request.len, 0, NULL);
+	struct outbox_entry entry = { .id = 0 };
+	json_t *messages = json_array();
+	json_t *answer;
+
+	entry.id = (uint64_t)json_integer_value(json_array_get(request, 0));
+	json_decref(request);
+	while (json_array_size(messages) < QUEUE_LIST_MAX &&
+	       outbox_next(run->txn, entry.id, &entry))
+		json_array_append_new(messages, entry_json(run->group, &entry));
+	answer = json_pack("{s:I, s:o}", "total",
+			   (json_int_t)outbox_totals(run->txn).messages,
+			   "messages", messages);
+	admin_mail_encode(answer, run->answer);
+	return ERR_NONE;
+}
+
+const struct query_handler queue_query = {
+	.kind = QUERY_DELIVERY,
+	.feature = FEATURE_QUERIES,
+	.answer_max = ANSWER_MAX,
+	.run = list_group,
+};
+
+/* ---- visiting the groups ---- */
+
+enum {
+	PROBE,
+	LIST,
+	NOTE,
+	FLUSH,
+	FLUSHED
+};
+
+static enum err ask_groups(struct flow *flow, struct store_txn *txn)
+{
+	struct visit *visit = admin_state(flow);
+	struct directory_group group;
+	struct directory_walk walk;
+
+	directory_group_walk(&walk, txn);
+	while (directory_group_next(&walk, &group))
+		group_probe_ask(flow, &visit->probe, group.group);
+	directory_walk_end(&walk);
+	return ERR_NONE;
+}
+
+static struct flow_next probe(struct flow *flow)
+{
+	struct visit *visit = admin_state(flow);
+
+	visit->probe_err = flow_read(flow, 0, ask_groups);
+	return group_probe_await(flow, &visit->probe, LIST);
+}
+
+static enum err find_next_group(struct flow *flow, struct store_txn *txn)
+{
+	struct visit *visit = admin_state(flow);
+	struct directory_group group;
+	struct directory_walk walk;
+	bool found = false;
+
+	directory_group_walk(&walk, txn);
+	while (!found && directory_group_next(&walk, &group))
+		found = group.group > visit->group;
+	directory_walk_end(&walk);
+	visit->group = found ? group.group : 0;
+	return ERR_NONE;
+}
+
+static struct flow_next list_next(struct flow *flow)
+{
+	struct visit *visit = admin_state(flow);
+	enum err err = visit->probe_err ? visit->probe_err
+					: flow_read(flow, 0, find_next_group);
+
+	if (err)
+		return admin_refuse(
+			flow, err,
+			"cannot read the directory; see `murderctl status`");
+	if (visit->group == 0 || !node_has(flow->node, FEATURE_QUERIES))
+		return flow_end(flow, ERR_NONE);
+	if (id_set_has(&visit->probe.unavailable, visit->group))
+		return flow_check(flow, ERR_UNAVAILABLE, NOTE);
+	return admin_mail_read(flow, &visit->mail, visit->group, NULL, NOTE);
+}
+
+static struct flow_next skip_group(struct flow *flow)
+{
+	struct visit *visit = admin_state(flow);
+
+	json_array_append_new(visit->unavailable, json_integer(visit->group));
+	return flow_go(flow, LIST);
+}
+
+static struct flow_next note(struct flow *flow)
+{
+	struct visit *visit = admin_state(flow);
+	const json_t *answer = visit->mail.answer;
+	json_int_t count = json_integer_value(json_object_get(answer, "total"));
+
+	if (flow->err)
+		return skip_group(flow);
+	visit->total += count;
+	if (!visit->messages)
+		return flow_go(flow, count > 0 ? FLUSH : LIST);
+	json_array_extend(visit->messages, json_object_get(answer, "messages"));
+	if (json_array_size(visit->messages) < ADMIN_PAGE_ROWS)
+		return flow_go(flow, LIST);
+	return admin_send_items(flow, "messages", visit->messages, LIST);
+}
+
+static struct flow_next flush(struct flow *flow)
+{
+	const struct mailgroup_outbox command = { .action = OUTBOX_FLUSH };
+	const struct visit *visit = admin_state(flow);
+	enum err err = mailgroup_outbox_encode(&command, flow_command(flow));
+
+	return flow_propose(flow, visit->group, MAILGROUP_OUTBOX, err, FLUSHED);
+}
+
+static struct flow_next flushed(struct flow *flow)
+{
+	struct mailgroup_more_result result;
+
+	if (flow->err || mailgroup_more_result(flow_result(flow), &result))
+		return skip_group(flow);
+	return flow_go(flow, result.more ? FLUSH : LIST);
+}
+
+static const struct flow_step steps[] = {
+	[PROBE] = { "probe the groups", probe, THEN(LIST) },
+	[LIST] = { "list a group's queue", list_next, THEN(NOTE) },
+	[NOTE] = { "note its messages", note, THEN(LIST, FLUSH), TAKES_ERRORS,
+		   WAITS_LONG },
+	[FLUSH] = { "make them due", flush, THEN(FLUSHED) },
+	[FLUSHED] = { "check for more", flushed, THEN(LIST, FLUSH),
+		      TAKES_ERRORS },
+};
+
+static void finish(struct admin_call *call)
+{
+	struct visit *visit = call->state;
+
+	if (call->flow.err) {
+		admin_list_fail(call);
+		return;
+	}
+	admin_ok(call,
+		 json_pack("{s:I, s:O*, s:I, s:O}", "total", visit->total,
+			   "messages", visit->messages, "failed",
+			   (json_int_t)json_array_size(visit->unavailable),
+			   "unavailable_groups", visit->unavailable));
+}
+
+static void visit_fini(struct admin_call *call)
+{
+	struct visit *visit = call->state;
+
+	group_probe_fini(&visit->probe);
+	admin_mail_fini(&visit->mail);
+	json_decref(visit->messages);
+	json_decref(visit->unavailable);
+	mem_free(visit);
+}
+
+static struct visit *visit_new(struct admin_call *call)
+{
+	struct visit *visit = mem_zalloc(1, sizeof(*visit));
+
+	visit->mail.query.handler = &queue_query;
+	visit->unavailable = json_array();
+	call->state = visit;
+	call->fini = visit_fini;
+	return visit;
+}
+
+static void visit_groups(struct admin_call *call, json_t *messages)
+{
+	visit_new(call)->messages = messages;
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
+}
+
+void admin_queue_list(struct admin_call *call)
+{
+	visit_groups(call, json_array());
+}
+
+void admin_queue_flush(struct admin_call *call)
+{
+	visit_groups(call, NULL);
+}
+
+/* ---- queue.remove ---- */
+
+static void fail_unknown_id(struct admin_call *call)
+{
+	admin_fail(call, ERR_NOTFOUND,
+		   "the queue has no message \"%.*s\"; see `murderctl queue "
+		   "list`",
+		   SLICE_FMT(admin_text_or_none(call, "id")));
+}
+
+static void removed(struct admin_call *call)
+{
+	if (call->flow.err == ERR_NOTFOUND)
+		fail_unknown_id(call);
+	else if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "cannot remove the message: %s",
+			   err_text(call->flow.err));
+	else
+		admin_ok(call, NULL);
+}
+
+static struct flow_next read_entry(struct flow *flow)
+{
+	struct visit *visit = admin_state(flow);
+
+	return admin_mail_read(flow, &visit->mail, visit->group,
+			       json_pack("[I]", (json_int_t)(visit->id - 1)),
+			       FLOW_DONE);
+}
+
+static const char *text_of(const json_t *message, const char *key)
+{
+	const char *text = json_string_value(json_object_get(message, key));
+
+	return text ? text : "";
+}
+
+static void describe_entry(struct admin_call *call)
+{
+	const struct visit *visit = call->state;
+	const json_t *all = json_object_get(visit->mail.answer, "messages");
+	struct slice id = admin_text_or_none(call, "id");
+
+	for (size_t i = 0; i < json_array_size(all); i++) {
+		const json_t *message = json_array_get(all, i);
+
+		if (!slice_eq(id, slice_str(text_of(message, "id"))))
+			continue;
+		admin_would(call, ADMIN_FINAL,
+			    "delete the unsent message %.*s (%s of %s to %s)",
+			    SLICE_FMT(id), text_of(message, "kind"),
+			    text_of(message, "user"), text_of(message, "to"));
+		admin_preview_end(call);
+		return;
+	}
+	if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "cannot read the queue: %s; see `murderctl status`",
+			   err_text(call->flow.err));
+	else
+		fail_unknown_id(call);
+}
+
+static void preview_removal(struct admin_call *call, uint32_t group,
+			    uint64_t id)
+{
+	static const struct flow_step step = { "find the message", read_entry,
+					       THEN_END };
+	struct visit *visit = visit_new(call);
+
+	visit->group = group;
+	visit->id = id;
+	admin_start(call, &step, 1, describe_entry);
+}
+
+void admin_queue_remove(struct admin_call *call)
+{
+	struct mailgroup_outbox command = { .action = OUTBOX_REMOVE };
+	struct slice id;
+	uint64_t group;
+
+	if (!admin_text(call, "id", &id))
+		return;
+	if (!slice_to_u64(slice_cut(&id, '-'), UINT32_MAX, &group) ||
+	    group == 0 || !slice_to_u64(id, UINT64_MAX, &command.id) ||
+	    !node_has(call->node, FEATURE_QUERIES) ||
+	    !node_proposer(call->node, (uint32_t)group))
+		fail_unknown_id(call);
+	else if (admin_is_preview(call))
+		preview_removal(call, (uint32_t)group, command.id);
+	else
+		admin_try_propose(
+			call, (uint32_t)group, MAILGROUP_OUTBOX,
+			mailgroup_outbox_encode(&command, admin_body(call)),
+			removed);
+}
