@@ -1,7 +1,7 @@
 /*
  * Password hashes as other servers store them: Dovecot's and LDAP's
  * "{SCHEME}value", and the strings of crypt(5). Only the syntax and the cost
- * are judged here; server/login/login_hash.h checks passwords.
+ * are judged here; server/accounts/login/login_hash.h checks passwords.
  */
 #ifndef AUTH_HASH_H
 #define AUTH_HASH_H

@@ -19,7 +19,7 @@
 #include "auth/hash.h"
 #include "base/slice.h"
 #include "node/settings/ldap_preset.h"
-#include "server/outbound/master_link.h"
+#include "server/core/outbound/master_link.h"
 #include "cmd/settings/config_value.h"
 #include "cmd/settings/config_text.h"
 #include "cmd/edit_distance.h"

@@ -16,8 +16,8 @@
 #include "node/settings/jmap_settings.h"
 #include "io/root_files.h"
 #include "io/tls/tls.h"
-#include "server/monitor/nginx_auth.h"
-#include "server/sieve/site.h"
+#include "server/web/monitor/nginx_auth.h"
+#include "server/mail/sieve/site.h"
 
 #define NOT_THIS_USER "murderd must run as a user with this permission"
 

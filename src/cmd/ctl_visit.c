@@ -11,7 +11,7 @@
 #include "cmd/ctl.h"
 #include "cmd/ctl_printable.h"
 #include "io/process.h"
-#include "server/federation/visit.h"
+#include "server/migration/federation/visit.h"
 
 struct guest {
 	struct visit visit;

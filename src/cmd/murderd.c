@@ -26,10 +26,10 @@
 #include "io/sandbox/sandbox.h"
 #include "io/sandbox/serve.h"
 #include "node/core/node.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 #include "server/daemon/daemon.h"
 #include "server/daemon/sandbox_jobs.h"
-#include "server/settings/config_schema.h"
+#include "server/core/settings/config_schema.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
 

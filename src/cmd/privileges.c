@@ -7,11 +7,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/settings/config_schema.h"
+#include "server/core/settings/config_schema.h"
 #include "io/root_files.h"
 #include "io/tls/tls.h"
 #include "io/user.h"
-#include "server/conn/listen.h"
+#include "server/core/conn/listen.h"
 
 bool privileges_to_drop(const struct settings *settings)
 {

@@ -3,7 +3,8 @@
  *
  * The core does no I/O and does not parse iCalendar or vCard. It fills in a
  * request, passes it to the port and continues when the answer comes.
- * server/dav implements the port, and test/unit/dav does so in memory.
+ * server/protocols/dav implements the port, and test/unit/dav does so in
+ * memory.
  *
  * Rules for all requests:
  *   - A session has one request outstanding at most. The answer comes exactly

@@ -1,5 +1,6 @@
 /*
- * What a JMAP job asks of the server (job.h). server/jmap/ carries it out.
+ * What a JMAP job asks of the server (job.h). server/protocols/jmap/ carries it
+ * out.
  *
  * A job has one request at a time, and owns all that it points at. ERR_NOTFOUND
  * about an account means that the user can no longer see it. After a write

@@ -1,6 +1,6 @@
 /*
  * The client side of LMTP (RFC 2033), for one message to a foreign backend.
- * Pure; server/outbound/lmtp_dial.h drives it.
+ * Pure; server/core/outbound/lmtp_dial.h drives it.
  *
  *   greeting -> LHLO -> [STARTTLS] -> [XCLIENT] -> [AUTH PLAIN] -> ready
  *   MAIL -> RCPT ... -> DATA -> the message -> one reply for each recipient

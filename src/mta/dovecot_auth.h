@@ -1,6 +1,7 @@
 /*
  * The server side of Dovecot's authentication protocol, in which an MTA passes
- * on the SASL exchanges of its SMTP clients. Pure; server/mta drives it.
+ * on the SASL exchanges of its SMTP clients. Pure; server/protocols/mta drives
+ * it.
  *
  *   server  VERSION, MECH ..., SPID, CUID, COOKIE, DONE
  *   client  VERSION, CPID
@@ -53,7 +54,7 @@ struct dovecot_auth_request {
 	struct slice name;
 
 	/* The answer; borrowed during dovecot_auth_session_answer */
-	enum err err; /* as in server/login/login.h */
+	enum err err; /* as in server/accounts/login/login.h */
 	const struct auth_keys *keys;
 	struct slice user; /* as stored; not after an `early` login */
 };

@@ -1,6 +1,6 @@
 /*
  * The server side of Postfix's policy delegation protocol
- * (SMTPD_POLICY_README). Pure; server/mta drives it.
+ * (SMTPD_POLICY_README). Pure; server/protocols/mta drives it.
  *
  *   client  lines NAME=VALUE, and an empty line
  *   server  action=DUNNO or action=REFUSAL, and an empty line

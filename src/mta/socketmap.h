@@ -1,6 +1,6 @@
 /*
  * The server side of the socketmap protocol (Postfix's socketmap_table(5)).
- * Pure; server/mta drives it.
+ * Pure; server/protocols/mta drives it.
  *
  *   client  MAP KEY
  *   server  OK VALUE, NOTFOUND, TEMP REASON or PERM REASON

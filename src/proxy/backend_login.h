@@ -1,6 +1,6 @@
 /*
  * The client side of IMAP up to the login, for a connection to a foreign
- * backend. Pure; server/outbound/imap_dial.h drives it.
+ * backend. Pure; server/core/outbound/imap_dial.h drives it.
  *
  *   greeting -> [STARTTLS] -> [ID] -> AUTHENTICATE PLAIN or LOGIN
  *   -> [NAMESPACE, GETACL] -> done

@@ -28,7 +28,7 @@
 
 /* ---- where a mailbox is ---- */
 
-/* One for each mailbox of a command: see server/foreign/gate.h. */
+/* One for each mailbox of a command: see server/accounts/foreign/gate.h. */
 enum pass_gate {
 	PASS_GATE_NONE,
 	PASS_GATE_FIRST,

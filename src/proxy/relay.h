@@ -1,6 +1,7 @@
 /*
  * The relay: passes one logged-in IMAP session between a client and a foreign
- * backend. No I/O and no clock; the driver is server/imap/imap_relay.c.
+ * backend. No I/O and no clock; the driver is
+ * server/protocols/imap/imap_relay.c.
  *
  * Bytes pass unchanged, and literals are streamed. The relay follows commands,
  * responses and literals in both directions, so it knows where it may stop,

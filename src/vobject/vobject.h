@@ -4,9 +4,9 @@
  *
  * Everything in this folder may run on any thread. The work for one object is
  * bounded by its size and by VOBJECT_STEPS_MAX. murderd parses only in the
- * sandbox (server/dav/sandbox/). Results depend on the system's time zone
- * database: do not call these functions from apply. The inline ones are safe
- * everywhere.
+ * sandbox (server/protocols/dav/sandbox/). Results depend on the system's time
+ * zone database: do not call these functions from apply. The inline ones are
+ * safe everywhere.
  */
 #ifndef VOBJECT_VOBJECT_H
 #define VOBJECT_VOBJECT_H

@@ -7,7 +7,7 @@
 
 #include "base/panic.h"
 #include "node_rig.h"
-#include "server/account/account_site.h"
+#include "server/web/account/account_site.h"
 
 #define CALLS_MAX 8 /* of one input */
 

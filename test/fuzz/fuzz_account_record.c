@@ -2,7 +2,7 @@
  * A line of a passwd-file: no field takes an earlier nologin back.
  */
 #include "base/panic.h"
-#include "server/external/record.h"
+#include "server/accounts/external/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

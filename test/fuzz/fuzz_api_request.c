@@ -3,7 +3,7 @@
  * none has a 0 byte. The input is "METHOD PATH?QUERY", a newline and the body.
  */
 #include "base/panic.h"
-#include "server/api/api_parse.h"
+#include "server/web/api/api_parse.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
 #include "base/panic.h"
 #include "dav/xml.h"
 #include "node/settings/settings.h"
-#include "server/autoconfig/autoconfig.h"
+#include "server/web/autoconfig/autoconfig.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
  * What a worker says about calendar data. The first byte chooses the request.
  */
 #include "base/panic.h"
-#include "server/dav/sandbox/calendar_fields.h"
+#include "server/protocols/dav/sandbox/calendar_fields.h"
 
 #define OWNER 1
 

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "server/settings/config_report.h"
+#include "server/core/settings/config_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

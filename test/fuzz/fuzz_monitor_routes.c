@@ -5,7 +5,7 @@
  */
 #include "base/panic.h"
 #include "node_rig.h"
-#include "server/monitor/routes.h"
+#include "server/web/monitor/routes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,9 +7,9 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "server/migrate/compare/courier_acl.h"
-#include "server/migrate/compare/dovecot_acl.h"
-#include "server/migrate/compare/old_view.h"
+#include "server/migration/migrate/compare/courier_acl.h"
+#include "server/migration/migrate/compare/dovecot_acl.h"
+#include "server/migration/migrate/compare/old_view.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
  * Any bytes: a parcel that can be stored again, or an error.
  */
 #include "base/panic.h"
-#include "server/dav/schedule/parcel.h"
+#include "server/protocols/dav/schedule/parcel.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,7 +7,7 @@
 
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "server/migrate/pull.h"
+#include "server/migration/migrate/pull.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

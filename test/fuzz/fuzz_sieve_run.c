@@ -9,7 +9,7 @@
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
 #include "mail/header.h"
-#include "server/sieve/downgrade.h"
+#include "server/mail/sieve/downgrade.h"
 #include "sieve/sieve.h"
 #include "sieve/text.h"
 

@@ -18,8 +18,8 @@
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cmd/config.h"
 #include "io/net/http_client.h"
-#include "server/external/ldap_lookup.h"
-#include "server/external/source.h"
+#include "server/accounts/external/ldap_lookup.h"
+#include "server/accounts/external/source.h"
 
 #define INPUT_MAX 4096 /* the replies must fit into a socket's buffer */
 

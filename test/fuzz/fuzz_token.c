@@ -6,7 +6,7 @@
  */
 #include "auth/principal.h"
 #include "base/panic.h"
-#include "server/external/token.h"
+#include "server/accounts/external/token.h"
 
 #define NOW_S 1700000000
 

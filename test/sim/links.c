@@ -13,7 +13,7 @@
 #include "cluster/directory/directory.h"
 #include "fail.h"
 #include "net.h"
-#include "server/monitor/readiness.h"
+#include "server/web/monitor/readiness.h"
 #include "talk.h"
 
 #define PATTERNS 64 /* of the six ways between three nodes */

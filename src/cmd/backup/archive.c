@@ -16,7 +16,7 @@
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
 #include "io/clock.h"
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 #define FORMAT_PREFIX "Murder backup, format "
 #define FORMAT_TEXT FORMAT_PREFIX "1\n"

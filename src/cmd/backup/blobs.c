@@ -19,7 +19,7 @@
 #include "cmd/backup/files.h"
 #include "cmd/backup/lookup.h"
 #include "cmd/backup/tell.h"
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 #define SLOTS_FIRST 1024
 #define OPEN_FILES_MAX 256

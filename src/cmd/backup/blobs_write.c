@@ -12,7 +12,7 @@
 #include "cmd/backup/blobs.h"
 #include "cmd/backup/files.h"
 #include "cmd/backup/tell.h"
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 /* A pack ends with the blob that reaches this size. */
 #define PACK_BYTES (64u << 20)

@@ -11,7 +11,7 @@
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
 #include "io/clock.h"
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 /* Times that differ by less are not told apart. */
 #define SLACK_MS (60ULL * 1000)

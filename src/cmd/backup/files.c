@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "cmd/backup/tell.h"
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 bool file_read_at(int fd, uint64_t offset, void *out, size_t len)
 {

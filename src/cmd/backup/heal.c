@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "cmd/backup/files.h"
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 #define MARK_SUFFIX ".damaged"
 

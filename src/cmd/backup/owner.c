@@ -11,7 +11,7 @@
 #include "cmd/backup/dates.h"
 #include "cmd/backup/tell.h"
 #include "node/clones/home.h"
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 /* A living owner with weekly backups returns within this time. */
 #define PROBATION_DAYS 8

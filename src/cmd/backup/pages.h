@@ -5,7 +5,7 @@
 #ifndef CMD_BACKUP_PAGES_H
 #define CMD_BACKUP_PAGES_H
 
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 struct page_set {
 	json_t *name; /* a flag, or a reader's id */

@@ -5,7 +5,7 @@
 #ifndef CMD_BACKUP_TREE_LIST_H
 #define CMD_BACKUP_TREE_LIST_H
 
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 #define TREE_STAMP_SIZE 16
 

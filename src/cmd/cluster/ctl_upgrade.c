@@ -10,7 +10,7 @@
 #include "base/version.h"
 #include "cmd/ctl_command.h"
 #include "server/admin/members/old_daemon.h"
-#include "server/backup/mail_query.h"
+#include "server/admin/backup/mail_query.h"
 
 /* Why an old daemon with this status cannot do it; NULL if it can. */
 static const char *find_refusal(const json_t *node, bool held)

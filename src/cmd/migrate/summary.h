@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "server/migrate/compare/finding.h"
+#include "server/migration/migrate/compare/finding.h"
 
 /* Zeroed: empty. */
 struct migrate_summary {

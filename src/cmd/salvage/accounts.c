@@ -13,7 +13,7 @@
 #include "cluster/directory/mailboxes/names.h"
 #include "cmd/backup/files.h"
 #include "cmd/salvage/salvage.h"
-#include "server/backup/records.h"
+#include "server/admin/backup/records.h"
 
 static bool was_written(const char *out, const char *kind, struct slice name)
 {

@@ -6,7 +6,7 @@
 #define CMD_SALVAGE_MERGE_H
 
 #include "cmd/ctl.h"
-#include "server/backup/fields.h"
+#include "server/admin/backup/fields.h"
 
 struct merge {
 	struct ctl *ctl;

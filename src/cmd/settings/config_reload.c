@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "server/settings/config_defaults.h"
-#include "server/settings/config_schema.h"
+#include "server/core/settings/config_defaults.h"
+#include "server/core/settings/config_schema.h"
 
 struct config_version {
 	struct config_version *older;

@@ -1,6 +1,6 @@
 /*
  * The daemon's settings over its life: those of the start, and those that each
- * reload makes from the file (server/runtime/reloader.h).
+ * reload makes from the file (server/admin/runtime/reloader.h).
  */
 #ifndef CMD_CONFIG_RELOAD_H
 #define CMD_CONFIG_RELOAD_H
@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "cmd/settings/confinement.h"
 #include "node/settings/settings.h"
-#include "server/runtime/reloader.h"
+#include "server/admin/runtime/reloader.h"
 
 /* Fills initialised settings and completes them. Errors as config_file_read. */
 typedef enum err config_load(const void *arg, struct settings *settings,

@@ -15,8 +15,8 @@
 #include "io/confine/confine.h"
 #include "io/disk.h"
 #include "node/core/identity.h"
-#include "server/settings/config_defaults.h"
-#include "server/settings/config_schema.h"
+#include "server/core/settings/config_defaults.h"
+#include "server/core/settings/config_schema.h"
 
 /* In the header of an SQLite file. */
 #define SQLITE_MODE_AT 18

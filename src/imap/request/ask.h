@@ -1,6 +1,6 @@
 /*
- * Requests about mailboxes, and their answers. server/mailbox/ carries them out
- * for an IMAP session (imap/session/port.h) or for any other protocol.
+ * Requests about mailboxes, and their answers. server/mail/mailbox/ carries
+ * them out for an IMAP session (imap/session/port.h) or for any other protocol.
  *
  * Rules for all asks:
  *   - Storage is the session's; it lives until the answer. What the answer
@@ -52,8 +52,8 @@ enum imap_ask_subject {
  *   subject  enum imap_ask_subject
  *   retry    STALE_RETRY: if no remote replica can reach a majority, the
  *            request is sent again and accepts stale data. Else NO_RETRY.
- *   op       carries the request out (server/mailbox/imap_op.h).
- *            NULL: it needs the connection, and server/imap/ starts it.
+ *   op       carries the request out (server/mail/mailbox/imap_op.h).
+ *            NULL: it needs the connection, and the IMAP driver starts it.
  */
 /* clang-format off */
 #define IMAP_ASK_TABLE(X)                                                   \

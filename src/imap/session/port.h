@@ -3,8 +3,8 @@
  *
  * The session core does no I/O: it fills a request (imap/request/ask.h), hands
  * it to the port and goes on when imap_session_answer gives it back.
- * server/imap/ fills the port in production, test/unit/imap with a mailbox
- * store in memory.
+ * server/protocols/imap/ fills the port in production, test/unit/imap with a
+ * mailbox store in memory.
  */
 #ifndef IMAP_PORT_H
 #define IMAP_PORT_H

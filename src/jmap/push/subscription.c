@@ -1,6 +1,6 @@
 /*
  * PushSubscription/get and /set (RFC 8620 section 7.2). They only read and
- * write notes (record.h); server/jmap/push/ sends the requests.
+ * write notes (record.h); server/protocols/jmap/push/ sends the requests.
  */
 #include <inttypes.h>
 

@@ -2,8 +2,8 @@
  * A running node: its identity, threads, storage, groups and links.
  *
  * State that only one service uses belongs to that service. What serves clients
- * is in struct server (server/conn/server.h), which src/node cannot see. The
- * node reaches upper folders through its events and its hooks alone.
+ * is in struct server (server/core/conn/server.h), which src/node cannot see.
+ * The node reaches upper folders through its events and its hooks alone.
  */
 #ifndef SERVER_NODE_H
 #define SERVER_NODE_H

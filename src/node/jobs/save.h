@@ -1,7 +1,7 @@
 /*
  * A save brings message bodies to a majority of a mail group's voters, and then
  * commits a command that refers to them (invariant 1). All new mail takes this
- * path; server/mailbox/mail_save.h makes steps of a flow from it.
+ * path; server/mail/mailbox/mail_save.h makes steps of a flow from it.
  *
  *   new bytes     save_add_group; for each body save_begin, save_add, save_end
  *   stored ones   save_add_stored

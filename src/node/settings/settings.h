@@ -275,7 +275,7 @@ struct settings {
 	bool private_implicit_folders; /* those made as a side effect */
 	bool share_across_domains;     /* users may, with separate ones */
 	bool strict_user_import;       /* refuses lines that may be misread */
-	bool require_search;           /* server/migrate/left_behind.h */
+	bool require_search; /* server/migration/migrate/left_behind.h */
 
 	/*
 	 * The master of the murder in which this cluster is a backend, "host"

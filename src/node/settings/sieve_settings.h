@@ -29,7 +29,7 @@ struct settings_sieve {
 	char *redirect_sender;
 	char *vacation_sender;
 	char *notify_sender;
-	bool restrict_from; /* server/sieve/authors.h */
+	bool restrict_from; /* server/mail/sieve/authors.h */
 	struct settings_scanner spam;
 	struct settings_scanner virus;
 	struct settings_texts protected_headers;

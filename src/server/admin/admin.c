@@ -15,7 +15,7 @@
 #include "server/admin/admin_preview.h"
 #include "server/admin/admin_socket.h"
 #include "server/admin/mailboxes/admin_folder.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 struct admin {
 	struct admin_socket *socket;

@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_command.h"
-#include "server/conn/client.h"
+#include "server/core/conn/client.h"
 
 /* Number `serial` of the protocol "admin" or "api" has come from `addr`. */
 void admin_audit_init(struct client *client, const struct node *node,

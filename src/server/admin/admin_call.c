@@ -10,7 +10,7 @@
 #include "server/admin/admin_command.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/health/troubles.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 /* ---- arguments ---- */
 

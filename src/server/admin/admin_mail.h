@@ -6,7 +6,7 @@
 
 #include "cluster/directory/directory.h"
 #include "server/admin/admin_call.h"
-#include "server/query/query.h"
+#include "server/mail/query/query.h"
 
 /* A query whose request and answer are JSON. Zero it, and set the handler. */
 struct admin_mail {

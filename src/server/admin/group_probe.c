@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "server/admin/deleted/admin_query.h"
-#include "server/query/query.h"
+#include "server/mail/query/query.h"
 
 void group_probe_fini(struct group_probe *probe)
 {

@@ -5,7 +5,7 @@
 #define SERVER_DAEMON_IMPL_H
 
 #include "node/core/node.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 struct daemon {
 	struct server server;

@@ -1,14 +1,15 @@
 /*
- * The table of sites beside CalDAV and CardDAV (server/dav/dav_site.h).
+ * The table of sites beside CalDAV and CardDAV
+ * (server/protocols/dav/dav_site.h).
  */
 #include "server/daemon/dav_sites.h"
 
-#include "server/account/account_site.h"
-#include "server/autoconfig/autoconfig.h"
-#include "server/conn/server.h"
-#include "server/dav/dav_link.h"
-#include "server/dav/dav_site.h"
-#include "server/jmap/jmap_link.h"
+#include "server/web/account/account_site.h"
+#include "server/web/autoconfig/autoconfig.h"
+#include "server/core/conn/server.h"
+#include "server/protocols/dav/dav_link.h"
+#include "server/protocols/dav/dav_site.h"
+#include "server/protocols/jmap/jmap_link.h"
 
 static const struct dav_site sites[] = {
 	{ account_site_has, account_site_serve },

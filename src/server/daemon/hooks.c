@@ -17,12 +17,12 @@
 #include "node/jobs/witness.h"
 #include "server/admin/health/troubles.h"
 #include "server/admin/placement/placement.h"
-#include "server/conn/ticket_keys.h"
+#include "server/core/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
-#include "server/login/login_guard.h"
-#include "server/monitor/frontends.h"
-#include "server/foreign/gate.h"
-#include "server/runtime/sessions.h"
+#include "server/accounts/login/login_guard.h"
+#include "server/web/monitor/frontends.h"
+#include "server/accounts/foreign/gate.h"
+#include "server/admin/runtime/sessions.h"
 
 static void on_report(struct node *node, uint32_t from, struct slice payload)
 {

@@ -22,7 +22,7 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "server/admin/health/troubles.h"
-#include "server/events/event_sender.h"
+#include "server/mail/events/event_sender.h"
 
 #define FIRST_NODE 1u
 #define READ_MS 30000 /* a read index may wait for the first election */

@@ -13,13 +13,13 @@
 #include "node/core/remotes.h"
 #include "raft/replica/requests/proposer.h"
 #include "server/admin/admin.h"
-#include "server/api/api.h"
-#include "server/conn/loop.h"
+#include "server/web/api/api.h"
+#include "server/core/conn/loop.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
-#include "server/mailbox/mail_service.h"
-#include "server/monitor/monitor.h"
-#include "server/runtime/reloader.h"
+#include "server/mail/mailbox/mail_service.h"
+#include "server/web/monitor/monitor.h"
+#include "server/admin/runtime/reloader.h"
 
 #define DRAIN_MS 20
 

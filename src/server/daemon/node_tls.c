@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/disk.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 #include "server/daemon/node_serve.h"
 
 static bool exists(const char *path)

@@ -15,7 +15,7 @@
 #include "mail/charset.h"
 #include "mail/inspect.h"
 #include "server/admin/deleted/envelopes.h"
-#include "server/dav/sandbox/calendar_job.h"
+#include "server/protocols/dav/sandbox/calendar_job.h"
 #include "sieve/job/job.h"
 
 static const struct job_kind *const kinds[] = {

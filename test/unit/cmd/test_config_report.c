@@ -6,7 +6,7 @@
 #include "base/digest.h"
 #include "cluster/directory/directory.h"
 #include "cmd/config.h"
-#include "server/settings/majority.h"
+#include "server/core/settings/majority.h"
 
 static const struct config_files no_files;
 

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 static struct asker *asker_of(struct mupdate_client *client)
 {

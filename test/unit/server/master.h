@@ -8,7 +8,7 @@
 #include <semaphore.h>
 
 #include "rig.h"
-#include "server/mupdate/mupdate_client.h"
+#include "server/protocols/mupdate/mupdate_client.h"
 
 struct asker {
 	struct server_link link; /* of no connection */

@@ -24,8 +24,8 @@
 #include "io/process.h"
 #include "raft/apply/meta.h"
 #include "raft/replica/replica_impl.h"
-#include "server/conn/loop.h"
-#include "server/conn/server.h"
+#include "server/core/conn/loop.h"
+#include "server/core/conn/server.h"
 #include "server/daemon/daemon.h"
 
 /* ThreadSanitizer needs four times the CPU of ASan. */

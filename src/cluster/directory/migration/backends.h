@@ -138,10 +138,10 @@ static inline bool directory_home_has_backend(enum directory_home home)
 }
 
 /*
- * Where a user lives, by the exact spelling (server/foreign/route.h takes a
- * name as it was typed). The first rule that applies wins: the account record;
- * the location of a foreign INBOX, even without a user record; a user record;
- * the default backend. Sets `backend_r` if the result has a backend.
+ * Where a user lives, by the exact spelling (server/accounts/foreign/route.h
+ * takes a name as it was typed). The first rule that applies wins: the account
+ * record; the location of a foreign INBOX, even without a user record; a user
+ * record; the default backend. Sets `backend_r` if the result has a backend.
  *
  * Local mailboxes of an ASSIGNED user are kept, but the user does not see them.
  */

@@ -11,7 +11,7 @@
 #include "cluster/directory/migration/migration.h"
 #include "raft/apply/findings.h"
 
-/* A mark is one folder's state. Only server/migrate/pull_late.c reads it. */
+/* A mark is one folder's state. Only pull_late.c reads it. */
 #define OLD_COPY_MARK_BYTES 16
 #define OLD_COPY_PART_BYTES ((size_t)1024 * OLD_COPY_MARK_BYTES)
 

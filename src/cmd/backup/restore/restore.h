@@ -49,7 +49,7 @@ struct restore {
 	uint64_t renewed;    /* mailboxes that got a new UIDVALIDITY */
 };
 
-/* Sends records to the daemon; see server/backup/records.h for `overwrite`. */
+/* Sends records to the daemon; its records.h explains `overwrite`. */
 must_use enum err restore_records(struct restore *restore,
 				  const json_t *records, bool overwrite);
 

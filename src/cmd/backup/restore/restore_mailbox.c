@@ -17,7 +17,7 @@
 #include "cmd/backup/restore/restore.h"
 #include "cmd/backup/restore/restore_bodies.h"
 #include "cmd/backup/stored.h"
-#include "server/backup/sharee.h"
+#include "server/admin/backup/sharee.h"
 
 /*
  * Clients may know UIDs that were given out after the snapshot. UIDNEXT skips
@@ -197,7 +197,7 @@ static enum err find_missing(struct job *job)
 	return err;
 }
 
-/* ---- sending (server/backup/restore_mail.c) ---- */
+/* ---- sending (server/admin/backup/restore_mail.c) ---- */
 
 static void flush(struct job *job)
 {

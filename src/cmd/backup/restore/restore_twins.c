@@ -10,7 +10,7 @@
 #include "base/text/printable.h"
 #include "cmd/backup/restore/restore.h"
 #include "cmd/backup/stored.h"
-#include "server/backup/sharee.h"
+#include "server/admin/backup/sharee.h"
 #include "vobject/accept.h"
 
 /* A row's key in `restore->twins`. A sharee's row has that of its event. */

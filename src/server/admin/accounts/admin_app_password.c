@@ -7,8 +7,8 @@
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_preview.h"
-#include "server/login/login_external.h"
-#include "server/login/login_profile.h"
+#include "server/accounts/login/login_external.h"
+#include "server/accounts/login/login_profile.h"
 
 struct job {
 	struct directory_profile_edit edit;

@@ -3,7 +3,7 @@
  */
 #include "server/admin/accounts/admin_bind.h"
 
-#include "server/login/login_bind.h"
+#include "server/accounts/login/login_bind.h"
 
 /* The result travels in the request, which lives as long as the call. */
 #define UNBOUND_KEY "unbound"

@@ -6,7 +6,7 @@
 #include "auth/app_password.h"
 #include "auth/hash.h"
 #include "node/core/node.h"
-#include "server/login/login_request.h"
+#include "server/accounts/login/login_request.h"
 
 _Static_assert(AUTH_HASH_MAX <= DIRECTORY_HASH_MAX, "a hash fits into a row");
 

@@ -8,8 +8,8 @@
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/directory_command.h"
 #include "server/admin/accounts/admin_quota.h"
-#include "server/quota/domain_count.h"
-#include "server/recipient/recipient.h"
+#include "server/mail/quota/domain_count.h"
+#include "server/accounts/recipient/recipient.h"
 
 struct job {
 	struct buf name;           /* empty: all domains with a quota */

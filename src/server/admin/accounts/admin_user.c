@@ -18,7 +18,7 @@
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
-#include "server/login/login_request.h"
+#include "server/accounts/login/login_request.h"
 
 static void user_fini(struct admin_call *call)
 {

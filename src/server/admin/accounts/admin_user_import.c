@@ -19,7 +19,7 @@
 #include "server/admin/admin_command.h"
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_user_name.h"
-#include "server/login/login_bind.h"
+#include "server/accounts/login/login_bind.h"
 
 struct row {
 	struct admin_call *call;

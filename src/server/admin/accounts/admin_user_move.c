@@ -13,7 +13,7 @@
 #include "node/core/node_read.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/health/stalls.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 #define LOOK_MS 50
 

@@ -16,8 +16,8 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
-#include "server/migrate/left_behind.h"
-#include "server/migrate/source_names.h"
+#include "server/migration/migrate/left_behind.h"
+#include "server/migration/migrate/source_names.h"
 
 /* ---- options ---- */
 

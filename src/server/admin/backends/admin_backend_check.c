@@ -9,10 +9,10 @@
  */
 #include "base/mem.h"
 #include "server/admin/admin_call.h"
-#include "server/conn/server.h"
-#include "server/outbound/authzid_check.h"
-#include "server/outbound/imap_dial.h"
-#include "server/outbound/lmtp_dial.h"
+#include "server/core/conn/server.h"
+#include "server/core/outbound/authzid_check.h"
+#include "server/core/outbound/imap_dial.h"
+#include "server/core/outbound/lmtp_dial.h"
 
 /* Whom the proxy user logs in for if the backend has no known user. */
 #define PROBE_USER "murder-backend-check"

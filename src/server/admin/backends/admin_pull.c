@@ -16,10 +16,10 @@
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/health/stalls.h"
-#include "server/conn/server.h"
-#include "server/migrate/compare/verifier.h"
-#include "server/migrate/left_behind.h"
-#include "server/migrate/migrator.h"
+#include "server/core/conn/server.h"
+#include "server/migration/migrate/compare/verifier.h"
+#include "server/migration/migrate/left_behind.h"
+#include "server/migration/migrate/migrator.h"
 
 /* The old server's texts and names may have any bytes. */
 static json_t *printable_string(struct slice text)

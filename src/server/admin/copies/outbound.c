@@ -9,7 +9,7 @@
 #include "node/core/trust/copy_settings.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_preview.h"
-#include "server/outbound/cutoff.h"
+#include "server/core/outbound/cutoff.h"
 
 #define LOOK_MS 500 /* while it is off: the directory may have caught up */
 

@@ -7,7 +7,7 @@
 #define SERVER_ADMIN_DAV_ADMIN_DAV_H
 
 #include "server/admin/admin_call.h"
-#include "server/dav/dav_op.h"
+#include "server/protocols/dav/dav_op.h"
 
 #define DELETED_LISTED_MAX 5000 /* entries that one answer describes */
 

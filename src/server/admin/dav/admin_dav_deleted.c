@@ -10,7 +10,7 @@
 #include "cluster/mailgroup/resource/resource_kept.h"
 #include "server/admin/dav/admin_dav.h"
 #include "server/admin/dav/twins.h"
-#include "server/dav/sandbox/calendar_call.h"
+#include "server/protocols/dav/sandbox/calendar_call.h"
 
 #define TITLE_MAX 200 /* bytes */
 

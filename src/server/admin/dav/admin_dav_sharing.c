@@ -4,7 +4,7 @@
  */
 #include "server/admin/admin_preview.h"
 #include "server/admin/dav/admin_dav.h"
-#include "server/dav/sharing/published.h"
+#include "server/protocols/dav/sharing/published.h"
 
 /* ---- delegates ---- */
 

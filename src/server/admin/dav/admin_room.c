@@ -4,7 +4,7 @@
 #include "cluster/mailgroup/schedule/schedule_command.h"
 #include "node/core/node_read.h"
 #include "server/admin/dav/admin_dav.h"
-#include "server/dav/schedule/schedule.h"
+#include "server/protocols/dav/schedule/schedule.h"
 
 static const struct {
 	const char *word;

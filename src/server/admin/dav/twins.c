@@ -8,11 +8,11 @@
 #include "cluster/mailgroup/resource/resource_kept.h"
 #include "dav/port.h"
 #include "node/settings/user_names.h"
-#include "server/dav/op_tags.h"
-#include "server/dav/sandbox/calendar_call.h"
-#include "server/dav/schedule/calendar_user.h"
-#include "server/dav/schedule/copy_query.h"
-#include "server/dav/store_query.h"
+#include "server/protocols/dav/op_tags.h"
+#include "server/protocols/dav/sandbox/calendar_call.h"
+#include "server/protocols/dav/schedule/calendar_user.h"
+#include "server/protocols/dav/schedule/copy_query.h"
+#include "server/protocols/dav/store_query.h"
 
 /* Names in one query. Each repeats the calendars: 5 KB at most. */
 #define BATCH_MAX 32

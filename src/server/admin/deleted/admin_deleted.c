@@ -27,7 +27,7 @@
 #include "server/admin/admin_preview.h"
 #include "server/admin/dav/twins.h"
 #include "server/admin/deleted/deleted_owner.h"
-#include "server/login/login_bind.h"
+#include "server/accounts/login/login_bind.h"
 
 #define WAIT_LOOK_MS 100
 #define WAIT_IDLE_MS 60000 /* without progress: the caller gets a warning */

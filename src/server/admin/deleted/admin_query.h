@@ -20,7 +20,7 @@
 
 #include <jansson.h>
 
-#include "server/query/query.h"
+#include "server/mail/query/query.h"
 
 #define ADMIN_QUERY_SIZES_MAX 1000 /* mailboxes of one request */
 

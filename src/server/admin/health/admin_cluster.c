@@ -17,7 +17,7 @@
 #include "server/admin/health/admin_troubles.h"
 #include "server/admin/placement/placement_status.h"
 #include "node/control/reports.h"
-#include "server/settings/config_defaults.h"
+#include "server/core/settings/config_defaults.h"
 #include "node/control/topology.h"
 
 struct cluster_state {

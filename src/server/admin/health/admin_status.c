@@ -21,13 +21,13 @@
 #include "server/admin/services/admin_queue.h"
 #include "node/jobs/claims.h"
 #include "node/core/log_end.h"
-#include "server/federation/reconciler.h"
+#include "server/migration/federation/reconciler.h"
 #include "node/bodies/repair.h"
 #include "node/settings/user_names.h"
-#include "server/mailbox/mail_service.h"
+#include "server/mail/mailbox/mail_service.h"
 #include "server/admin/accounts/admin_user_move.h"
 #include "server/admin/health/troubles.h"
-#include "server/conn/meters.h"
+#include "server/core/conn/meters.h"
 
 /* ---- init, stop ---- */
 

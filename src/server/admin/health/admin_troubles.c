@@ -11,7 +11,7 @@
 #include "server/admin/health/restores.h"
 #include "server/admin/health/returned_nodes.h"
 #include "server/admin/health/troubles.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 static void add(json_t *items, uint32_t node, struct slice name,
 		const struct trouble *trouble)

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "node/core/node_read.h"
 #include "server/admin/health/outside_probe.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 #define TICK_MS 500
 #define REFUSED_INTERVALS 4 /* until the next probe, after a refused login */

@@ -10,9 +10,9 @@
 #include "cluster/directory/members/roles.h"
 #include "node/core/node_read.h"
 #include "server/admin/health/outside_probe.h"
-#include "server/conn/server.h"
-#include "server/outbound/imap_dial.h"
-#include "server/outbound/lmtp_dial.h"
+#include "server/core/conn/server.h"
+#include "server/core/outbound/imap_dial.h"
+#include "server/core/outbound/lmtp_dial.h"
 
 #define ACCOUNTS_MAX 1000 /* searched for a user of a backend */
 

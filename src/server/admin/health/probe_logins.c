@@ -3,9 +3,9 @@
  */
 #include "cluster/directory/members/roles.h"
 #include "server/admin/health/outside_probe.h"
-#include "server/conn/server.h"
-#include "server/external/pam_lookup.h"
-#include "server/external/source.h"
+#include "server/core/conn/server.h"
+#include "server/accounts/external/pam_lookup.h"
+#include "server/accounts/external/source.h"
 
 /* The user who is looked up, and need not exist. */
 #define PROBE_USER "murder-health-check"

@@ -4,8 +4,8 @@
  */
 #include "base/mem.h"
 #include "server/admin/health/outside_probe.h"
-#include "server/federation/reconciler.h"
-#include "server/outbound/master_link.h"
+#include "server/migration/federation/reconciler.h"
+#include "server/core/outbound/master_link.h"
 
 struct master_probe {
 	struct outside_probe *probe;

@@ -3,7 +3,7 @@
  */
 #include "cluster/directory/members/roles.h"
 #include "server/admin/health/outside_probe.h"
-#include "server/sieve/relay_send.h"
+#include "server/mail/sieve/relay_send.h"
 
 static bool is_wanted(const struct node *node, struct store_txn *directory)
 {

@@ -4,8 +4,8 @@
 #include "cluster/directory/members/roles.h"
 #include "node/settings/sso_settings.h"
 #include "server/admin/health/outside_probe.h"
-#include "server/sso/kerberos.h"
-#include "server/sso/oauth_check.h"
+#include "server/accounts/sso/kerberos.h"
+#include "server/accounts/sso/oauth_check.h"
 
 static bool wants_oauth(const struct node *node, struct store_txn *directory)
 {

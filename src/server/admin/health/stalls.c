@@ -20,7 +20,7 @@
 #include "node/jobs/claims.h"
 #include "node/jobs/intents.h"
 #include "server/admin/health/troubles.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 #define STALL_MS TUNED(no_progress_ms, 60000)
 #define ROUND_MS (STALL_MS / PROGRESS_ROUNDS)

@@ -23,7 +23,7 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/import/import_target.h"
 #include "server/admin/import/import_uids.h"
-#include "server/mailbox/mail_save.h"
+#include "server/mail/mailbox/mail_save.h"
 
 #define BATCH_MESSAGES 100             /* one command of the log */
 #define BATCH_OCTETS (4 * 1024 * 1024) /* on their way to disk */

@@ -14,7 +14,7 @@
 #include "server/admin/import/import_uids.h"
 #include "server/admin/import/inventory.h"
 #include "server/admin/import/maildir_name.h"
-#include "server/login/login_bind.h"
+#include "server/accounts/login/login_bind.h"
 
 #define WAIT_MS 50 /* between looks at another import into the mailbox */
 

@@ -10,7 +10,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/jobs/adopt.h"
 #include "server/admin/health/stalls.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 struct import_uids {
 	struct import_target *target;

@@ -10,9 +10,9 @@
 #include "base/text/base64.h"
 #include "node/core/node_peers.h"
 #include "server/admin/import/import_target.h"
-#include "server/backup/fields.h"
-#include "server/backup/mail_query.h"
-#include "server/mailbox/channel/channel_rows.h"
+#include "server/admin/backup/fields.h"
+#include "server/admin/backup/mail_query.h"
+#include "server/mail/mailbox/channel/channel_rows.h"
 
 #define LINKS_WAIT_MS 20 /* between tries, while a new node has no links */
 

@@ -16,7 +16,7 @@
 #include "server/admin/mailboxes/admin_folder.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_preview.h"
-#include "server/login/login_bind.h"
+#include "server/accounts/login/login_bind.h"
 
 static void done(struct admin_call *call)
 {

@@ -22,8 +22,8 @@
 #include "cluster/directory/directory.h"
 #include "mupdate/dump.h"
 #include "server/admin/admin_call.h"
-#include "server/federation/intake.h"
-#include "server/mupdate/mupdate_op.h"
+#include "server/migration/federation/intake.h"
+#include "server/protocols/mupdate/mupdate_op.h"
 
 #define HEAD_MAX 10 /* digits */
 

@@ -25,9 +25,9 @@
 #include "server/admin/mupdate/admin_migrate.h"
 #include "server/admin/admin_tell.h"
 #include "node/core/id_set.h"
-#include "server/outbound/master_link.h"
-#include "server/mupdate/mupdate_op.h"
-#include "server/federation/tally.h"
+#include "server/core/outbound/master_link.h"
+#include "server/protocols/mupdate/mupdate_op.h"
+#include "server/migration/federation/tally.h"
 
 #define LOOK_MAX 2000                 /* rows of the directory in one turn */
 #define EXTRA_MAX (16u * 1024 * 1024) /* octets of names to drop */

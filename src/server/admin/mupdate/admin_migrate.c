@@ -29,8 +29,8 @@
 #include "base/panic.h"
 #include "mupdate/reconcile.h"
 #include "server/admin/admin_tell.h"
-#include "server/federation/heard.h"
-#include "server/federation/intake.h"
+#include "server/migration/federation/heard.h"
+#include "server/migration/federation/intake.h"
 
 /* Between attempts: the first one follows within half a second. */
 #define AGAIN_MIN_MS 500

@@ -8,7 +8,7 @@
 
 #include "base/attr.h"
 #include "server/admin/admin_call.h"
-#include "server/outbound/master_link.h"
+#include "server/core/outbound/master_link.h"
 
 /*
  * What the arguments "address" (an MUPDATE URL, or "host:port"), "user" (if the

@@ -17,8 +17,8 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/mupdate/admin_migrate.h"
 #include "server/admin/admin_tell.h"
-#include "server/conn/server.h"
-#include "server/federation/reconciler.h"
+#include "server/core/conn/server.h"
+#include "server/migration/federation/reconciler.h"
 
 struct admin_reconcile {
 	struct admin_call *call;

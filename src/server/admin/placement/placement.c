@@ -15,7 +15,7 @@
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"
 #include "server/admin/health/troubles.h"
-#include "server/conn/server.h"
+#include "server/core/conn/server.h"
 
 #define BELIEVED_MS 10000 /* the progress */
 #define DISKS_MAX (2 * PEERS_MAX)

@@ -9,7 +9,7 @@
 #include "server/admin/admin_mail.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/group_probe.h"
-#include "server/events/event_sender.h"
+#include "server/mail/events/event_sender.h"
 
 #define ANSWER_MAX 8192 /* bytes */
 

@@ -4,7 +4,7 @@
 #ifndef SERVER_ADMIN_EVENTS_H
 #define SERVER_ADMIN_EVENTS_H
 
-#include "server/query/query.h"
+#include "server/mail/query/query.h"
 
 extern const struct query_handler events_query;
 

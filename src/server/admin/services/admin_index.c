@@ -6,8 +6,8 @@
 
 #include "base/mem.h"
 #include "server/admin/admin_call.h"
-#include "server/mailbox/mail_service.h"
-#include "server/search/search_index.h"
+#include "server/mail/mailbox/mail_service.h"
+#include "server/mail/search/search_index.h"
 
 #define WATCH_MS 100
 

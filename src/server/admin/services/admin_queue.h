@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "server/query/query.h"
+#include "server/mail/query/query.h"
 
 #define QUEUE_LIST_MAX 1000 /* messages of one group that are listed */
 

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
-#include "server/conn/admission.h"
+#include "server/core/conn/admission.h"
 
 #define CLIENTS_MAX 2000
 

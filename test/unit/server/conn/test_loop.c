@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/random.h"
-#include "server/conn/loop.h"
+#include "server/core/conn/loop.h"
 #include "node/core/node.h"
 
 struct listener {

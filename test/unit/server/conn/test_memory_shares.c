@@ -3,7 +3,7 @@
  */
 #include <criterion/criterion.h>
 
-#include "server/conn/memory_shares.h"
+#include "server/core/conn/memory_shares.h"
 
 #define JOHN 1
 #define JANE 2

@@ -6,8 +6,8 @@
 
 #include "base/mem.h"
 #include "io/clock.h"
-#include "server/conn/loop.h"
-#include "server/conn/meters.h"
+#include "server/core/conn/loop.h"
+#include "server/core/conn/meters.h"
 
 #define LOOPS 2
 #define ROUNDS 20000

@@ -5,7 +5,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "server/conn/pacer.h"
+#include "server/core/conn/pacer.h"
 
 #define JOHN 1
 #define JANE 2

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "base/attr.h"
-#include "server/conn/shared_reads.h"
+#include "server/core/conn/shared_reads.h"
 #include "../../../support/drivers.h"
 
 struct command {

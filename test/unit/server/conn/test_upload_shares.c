@@ -7,7 +7,7 @@
 #include "cluster/directory/directory.h"
 #include "raft/replica/requests/proposer.h"
 #include "../rig.h"
-#include "server/conn/upload_shares.h"
+#include "server/core/conn/upload_shares.h"
 
 #define JOHN 1
 #define JANE 2

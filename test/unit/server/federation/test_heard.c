@@ -1,7 +1,7 @@
 /*
  * A master is heard, goes, and says everything anew: what of it is news?
  */
-#include "server/federation/heard.h"
+#include "server/migration/federation/heard.h"
 
 #include <criterion/criterion.h>
 

@@ -12,7 +12,7 @@
  * What a step looks at and writes is what reconciling_names.c does.
  * Mutants, and a backend that deletes as Cyrus's does, show that this can fail.
  */
-#include "server/federation/reconciling_impl.h"
+#include "server/migration/federation/reconciling_impl.h"
 
 #include <criterion/criterion.h>
 

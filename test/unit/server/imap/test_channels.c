@@ -13,7 +13,7 @@
 #include "../rig.h"
 #include "node/mesh/loopback.h"
 #include "node/mesh/streams.h"
-#include "server/mailbox/mail_service.h"
+#include "server/mail/mailbox/mail_service.h"
 
 #ifdef ENABLE_FAULTS
 

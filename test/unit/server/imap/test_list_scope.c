@@ -3,7 +3,7 @@
  */
 #include <criterion/criterion.h>
 
-#include "server/mailbox/list_scope.h"
+#include "server/mail/mailbox/list_scope.h"
 
 static void expect(bool alternate, const char *prefix, const char *internal,
 		   bool shared)

@@ -12,7 +12,7 @@
 #include "cluster/mailgroup/move/mailgroup_claim.h"
 #include "raft/replica/replica_impl.h"
 #include "../rig.h"
-#include "server/mailbox/mail_service.h"
+#include "server/mail/mailbox/mail_service.h"
 
 #define JANE "\"Other Users/jane\""
 

@@ -7,9 +7,9 @@
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "../rig.h"
-#include "server/conn/server.h"
-#include "server/imap/imap_link.h"
-#include "server/mailbox/imap_copy.h"
+#include "server/core/conn/server.h"
+#include "server/protocols/imap/imap_link.h"
+#include "server/mail/mailbox/imap_copy.h"
 
 static uint32_t johns_group;
 

@@ -7,9 +7,9 @@
 #include "base/panic.h"
 #include "io/pool.h"
 #include "raft/replica/replica_impl.h"
-#include "server/conn/dialog.h"
-#include "server/login/login.h"
-#include "server/login/login_guard.h"
+#include "server/core/conn/dialog.h"
+#include "server/accounts/login/login.h"
+#include "server/accounts/login/login_guard.h"
 #include "../rig.h"
 
 struct driver {

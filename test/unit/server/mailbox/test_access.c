@@ -6,8 +6,8 @@
 
 #include "../rig.h"
 #include "imap/append/url.h"
-#include "server/mailbox/imap_op.h"
-#include "server/mailbox/ops/op_append.h"
+#include "server/mail/mailbox/imap_op.h"
+#include "server/mail/mailbox/ops/op_append.h"
 
 #define SMALL "Subject: small\r\n\r\nhay\r\n"
 #define LARGE_SIZE 40000 /* too large to travel inside a command */

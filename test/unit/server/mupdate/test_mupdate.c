@@ -13,7 +13,7 @@
 #include "mupdate/order.h"
 #include "node/control/manager.h"
 #include "raft/replica/replica_impl.h"
-#include "server/mupdate/moment.h"
+#include "server/protocols/mupdate/moment.h"
 #include "../../../support/drivers.h"
 
 #define BE1 "be1!default"

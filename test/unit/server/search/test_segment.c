@@ -6,7 +6,7 @@
 
 #include "../../cluster/scratch.h"
 #include "io/disk.h"
-#include "server/search/trigram_table.h"
+#include "server/mail/search/trigram_table.h"
 
 #define MESSAGES 300
 #define OVERFLOWING 77 /* a UID */

@@ -1,0 +1,205 @@
+/*
+ * Session loops add names to a list, and a timer of the main loop proposes it.
+ */
+#include "server/accounts/login/last_logins.h"
+
+#include <pthread.h>
+
+#include "base/mem.h"
+#include "base/pack.h"
+#include "base/panic.h"
+#include "base/slice_set.h"
+#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/people.h"
+#include "node/core/cluster_clock.h"
+#include "node/core/node.h"
+#include "node/core/node_read.h"
+#include "node/flow/flow.h"
+#include "server/accounts/login/login.h"
+
+#define PROPOSE_MS 1000
+#define USES_MAX 1000 /* of application passwords in one batch */
+
+struct last_logins {
+	struct node *node;
+	struct timer timer;
+	struct flow flow;
+	struct buf batch; /* the names that the flow stores */
+	struct buf batch_uses;
+	struct unpack unsent; /* of those */
+
+	pthread_mutex_t lock;
+	struct buf users; /* a list of people.h; names may repeat */
+	unsigned count;
+	struct buf uses;       /* commands, each with its length */
+	struct slice_set used; /* the hashes of their passwords */
+};
+
+static void lock(struct last_logins *logins)
+{
+	/* tidy: allow pthread_mutex_lock: held only to copy a name */
+	MUST(pthread_mutex_lock(&logins->lock) == 0);
+}
+
+static void unlock(struct last_logins *logins)
+{
+	MUST(pthread_mutex_unlock(&logins->lock) == 0);
+}
+
+void last_logins_note(struct last_logins *logins, struct store_txn *txn,
+		      struct slice user, uint64_t now_ms)
+{
+	struct directory_history history;
+	struct directory_user row;
+
+	if (!node_has(logins->node, FEATURE_PEOPLE) ||
+	    !directory_user_find(txn, user, &row))
+		return;
+	directory_history_get(txn, row.id, &history);
+	if (now_ms / 1000 < history.login_s + LAST_LOGIN_STEP_S)
+		return;
+	lock(logins);
+	if (logins->count < PEOPLE_LIST_MAX) {
+		people_list_add(&logins->users, user);
+		logins->count++;
+	}
+	unlock(logins);
+}
+
+void last_logins_note_use(struct last_logins *logins,
+			  const struct login_user *user)
+{
+	const struct directory_profile_edit edit = {
+		.owner = { user->name, user->id },
+		.action = PROFILE_NOTE_USE,
+		.id = user->credential,
+		.used_s = node_time_ms(logins->node) / 1000,
+	};
+	struct buf command = { 0 };
+	struct credential row;
+	struct store_txn *txn;
+	bool is_due;
+
+	if (!node_read_begin(logins->node, 0, &txn))
+		return;
+	is_due = credential_find(txn, user->id, edit.id, &row) &&
+		 !credential_is_session(&row) &&
+		 edit.used_s >= row.used_s + LAST_LOGIN_STEP_S;
+	store_end(&txn);
+	if (is_due && !directory_profile_edit_encode(&edit, &command)) {
+		lock(logins);
+		if (slice_set_count(&logins->used) < USES_MAX &&
+		    slice_set_add(&logins->used, sha256_slice(&row.hash)))
+			pack_bytes(&logins->uses, buf_slice(&command));
+		unlock(logins);
+	}
+	buf_fini(&command);
+}
+
+enum {
+	LOGINS,
+	USES
+};
+
+static struct flow_next propose(struct flow *flow)
+{
+	struct last_logins *logins = flow->owner;
+	const struct directory_logins_note command = {
+		.at_s = node_time_ms(flow->node) / 1000,
+		.users = buf_slice(&logins->batch),
+	};
+	enum err err =
+		directory_logins_note_encode(&command, flow_command(flow));
+
+	if (command.users.len == 0)
+		return flow_go(flow, USES);
+	return flow_propose(flow, 0, DIRECTORY_LOGINS_NOTE, err, USES);
+}
+
+static struct flow_next propose_use(struct flow *flow)
+{
+	struct last_logins *logins = flow->owner;
+	bool was_removed = flow->err == ERR_NOTFOUND ||
+			   flow->err == ERR_NONEXISTENT_PARENT;
+
+	if (logins->unsent.rest.len == 0 || flow->node->stopping ||
+	    (flow->err && !was_removed))
+		return flow_end(flow, flow->err);
+	buf_add_slice(flow_command(flow),
+		      unpack_bytes(&logins->unsent, COMMAND_MAX));
+	return flow_propose(flow, 0, DIRECTORY_PROFILE_EDIT, ERR_NONE, USES);
+}
+
+static const struct flow_step steps[] = {
+	[LOGINS] = { "store their time", propose, THEN(USES) },
+	[USES] = { "store a password's last use", propose_use, THEN(USES),
+		   TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a batch of logins", steps);
+
+static void drop_batch(struct flow *flow)
+{
+	struct last_logins *logins = flow->owner;
+
+	buf_fini(&logins->batch);
+	buf_fini(&logins->batch_uses);
+}
+
+static void tick(struct timer *timer)
+{
+	struct last_logins *logins =
+		container_of(timer, struct last_logins, timer);
+
+	timer_set(io_loop_timers(logins->node->main), timer, PROPOSE_MS);
+	if (flow_is_active(&logins->flow))
+		return;
+	lock(logins);
+	logins->batch = logins->users;
+	logins->users = (struct buf){ 0 };
+	logins->count = 0;
+	logins->batch_uses = logins->uses;
+	logins->uses = (struct buf){ 0 };
+	slice_set_fini(&logins->used);
+	unlock(logins);
+	logins->unsent = unpack_of(buf_slice(&logins->batch_uses));
+	if (logins->batch.len + logins->batch_uses.len > 0 &&
+	    !replica_is_leaderless(node_directory(logins->node)))
+		flow_start(&logins->flow, &table, drop_batch);
+	else
+		drop_batch(&logins->flow);
+}
+
+struct last_logins *last_logins_new(struct node *node)
+{
+	struct last_logins *logins = mem_zalloc(1, sizeof(*logins));
+
+	logins->node = node;
+	MUST(pthread_mutex_init(&logins->lock, NULL) == 0);
+	flow_init(&logins->flow, node, node->main, logins);
+	timer_init(&logins->timer, tick);
+	timer_set(io_loop_timers(node->main), &logins->timer, PROPOSE_MS);
+	return logins;
+}
+
+void last_logins_stop(struct last_logins *logins)
+{
+	timer_stop(io_loop_timers(logins->node->main), &logins->timer);
+}
+
+bool last_logins_are_busy(const struct last_logins *logins)
+{
+	return flow_is_active(&logins->flow);
+}
+
+void last_logins_free(struct last_logins **loginsp)
+{
+	struct last_logins *logins = *loginsp;
+
+	*loginsp = NULL;
+	MUST(pthread_mutex_destroy(&logins->lock) == 0);
+	buf_fini(&logins->users);
+	buf_fini(&logins->uses);
+	slice_set_fini(&logins->used);
+	mem_free(logins);
+}

@@ -1,0 +1,361 @@
+/*
+ * The node's throttle behind a lock, and the timer of `login.stale_max`.
+ *
+ * Only a read index shows that the directory here is current. With the setting
+ * on, one is requested regularly, so that an outage counts from its start and
+ * not from the last client's command.
+ */
+#include "server/accounts/login/login_guard.h"
+
+#include <pthread.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/directory/directory.h"
+#include "server/core/conn/server.h"
+#include "server/accounts/login/client_login.h"
+#include "node/core/node_peers.h"
+#include "node/core/node_read.h"
+#include "node/core/restart/shown.h"
+#include "node/flow/flow.h"
+
+#define CHECKS_PER_LIMIT 10
+#define CHECK_MIN_MS 100
+#define CHECK_MAX_MS 5000
+
+#define SHARE_MS 50 /* results are collected for this long */
+
+#define IPV4_SIZE 4
+#define IPV6_NETWORK_SIZE 8 /* one host can use all addresses of its /64 */
+
+struct login_guard {
+	struct node *node;
+	pthread_mutex_t lock; /* of the next three */
+	struct throttle *throttle;
+	struct login_lanes lanes;
+	bool holds_notes; /* their sending is arranged, or the node stops */
+
+	struct task share_task;
+	atomic_bool is_posted;
+	atomic_int paused;
+
+	/* the main loop's */
+	struct timer share_timer;
+	bool is_stopped;
+	struct timer timer;
+	struct flow probe;
+	bool was_stale;
+	bool is_new_limit; /* no read has ended since a reload changed it */
+};
+
+/*
+ * A client's connections are spread over all loops. The lock is held for a few
+ * table lookups; a task to one owner would cost each login four thread hops.
+ */
+static void lock(struct login_guard *guard)
+{
+	/* tidy: allow pthread_mutex_lock: counters that all loops share */
+	MUST(pthread_mutex_lock(&guard->lock) == 0);
+}
+
+static void unlock(struct login_guard *guard)
+{
+	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+}
+
+/* ---- other nodes ---- */
+
+/* A witness must neither learn who logs in nor lock users out. */
+static bool shares_logins(const struct directory_member *member)
+{
+	return member->state != DIRECTORY_MEMBER_REMOVED &&
+	       !(member->roles & DIRECTORY_ROLE_WITNESS);
+}
+
+static void send_notes(struct node *node, struct slice notes)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	struct store_txn *txn;
+
+	if (!node_has(node, FEATURE_SHARED_THROTTLE) ||
+	    !node_read_begin(node, 0, &txn))
+		return;
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &member))
+		if (member.node != node->identity.node &&
+		    shares_logins(&member))
+			node_peers_tell(node, member.node, TOLD_LOGINS, notes);
+	directory_walk_end(&walk);
+	store_end(&txn);
+}
+
+static void share(struct timer *timer)
+{
+	struct login_guard *guard =
+		container_of(timer, struct login_guard, share_timer);
+	struct buf notes;
+
+	lock(guard);
+	notes = throttle_take_notes(guard->throttle);
+	guard->holds_notes = false;
+	unlock(guard);
+	send_notes(guard->node, buf_slice(&notes));
+	buf_fini(&notes);
+}
+
+static void set_share_timer(struct task *task)
+{
+	struct login_guard *guard =
+		container_of(task, struct login_guard, share_task);
+
+	atomic_store(&guard->is_posted, false);
+	if (!guard->is_stopped)
+		timer_set(io_loop_timers(guard->node->main),
+			  &guard->share_timer, SHARE_MS);
+}
+
+/* With the lock. */
+static void share_soon(struct login_guard *guard)
+{
+	if (guard->holds_notes || !throttle_has_notes(guard->throttle))
+		return;
+	guard->holds_notes = true;
+	atomic_store(&guard->is_posted, true);
+	task_post(io_loop_executor(guard->node->main), &guard->share_task,
+		  set_share_timer);
+}
+
+void login_guard_take_notes(struct node *node, uint32_t from,
+			    struct slice notes)
+{
+	struct login_guard *guard = node->server->login_guard;
+	struct directory_member member;
+	struct store_txn *txn;
+	bool counts;
+
+	if (!guard || !node_read_begin(node, 0, &txn))
+		return;
+	counts = directory_member_find(txn, from, &member) &&
+		 shares_logins(&member);
+	if (!node_read_end(&txn) || !counts)
+		return;
+	lock(guard);
+	throttle_merge(guard->throttle,
+		       clock_mono_ms(io_loop_clock(node->main)), notes);
+	unlock(guard);
+}
+
+/* ---- the throttle ---- */
+
+static struct slice address_of(const struct io_addr *from)
+{
+	if (from->kind == IO_ADDR_IPV4)
+		return slice_of(from->ip, IPV4_SIZE);
+	if (from->kind == IO_ADDR_IPV6)
+		return slice_of(from->ip, IPV6_NETWORK_SIZE);
+	if (from->kind == IO_ADDR_NONE) /* a proxy did not say */
+		return SLICE_LIT("unknown");
+	return SLICE_NONE;
+}
+
+static struct throttle_attempt attempt_of(const struct login_guard *guard,
+					  const struct login_attempt *attempt)
+{
+	struct throttle_attempt made = { .user = attempt->user };
+
+	if (!settings_trusts(guard->node->settings, attempt->from))
+		made.address = address_of(attempt->from);
+	return made;
+}
+
+/* No routed IPv6 network begins with 32 zero bits. */
+uint64_t login_guard_client(const struct io_addr *from)
+{
+	struct slice address = address_of(from);
+	uint64_t number = 0;
+
+	for (size_t i = 0; i < address.len; i++)
+		number = number << 8 | address.data[i];
+	return number;
+}
+
+enum err login_guard_enter(struct login_guard *guard,
+			   struct login_attempt *attempt,
+			   enum login_lane_kind kind)
+{
+	enum err err;
+
+	if (attempt->place.lane || attempt_of(guard, attempt).address.len == 0)
+		return ERR_NONE;
+	lock(guard);
+	err = login_lanes_enter(&guard->lanes,
+				login_guard_client(attempt->from), kind,
+				&attempt->place);
+	unlock(guard);
+	return err;
+}
+
+void login_guard_leave(struct login_guard *guard, struct login_attempt *attempt,
+		       bool is_outage)
+{
+	if (!attempt->place.lane)
+		return;
+	lock(guard);
+	login_lanes_leave(&guard->lanes, &attempt->place, is_outage);
+	unlock(guard);
+}
+
+unsigned login_guard_count_paused(struct login_guard *guard, int change)
+{
+	return (unsigned)(atomic_fetch_add(&guard->paused, change) + change);
+}
+
+uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
+			     const struct login_attempt *attempt)
+{
+	struct throttle_attempt counted = attempt_of(guard, attempt);
+	uint64_t wait_ms;
+
+	if (attempt->has_turn)
+		return 0;
+	lock(guard);
+	wait_ms = throttle_wait_ms(guard->throttle, now_ms, &counted);
+	unlock(guard);
+	return wait_ms;
+}
+
+uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
+			   struct login_attempt *attempt, bool right)
+{
+	struct throttle_attempt counted = attempt_of(guard, attempt);
+	uint64_t wait_ms = 0;
+
+	lock(guard);
+	if (!attempt->has_turn)
+		wait_ms = throttle_wait_ms(guard->throttle, now_ms, &counted);
+	if (wait_ms == 0 && right)
+		throttle_succeeded(guard->throttle, now_ms, &counted);
+	else if (wait_ms == 0)
+		attempt->delay_ms =
+			throttle_failed(guard->throttle, now_ms, &counted);
+	share_soon(guard);
+	unlock(guard);
+	return wait_ms;
+}
+
+/* ---- without a majority ---- */
+
+bool login_guard_is_stale(const struct login_guard *guard)
+{
+	uint64_t limit_ms = guard->node->settings->login_stale_max_ms;
+
+	if (!shown_allows_local(guard->node, 0))
+		return true;
+	return limit_ms > 0 && !replica_is_fresh(node_directory(guard->node),
+						 (uint32_t)limit_ms);
+}
+
+/* The replica has noted the time if the read succeeded. */
+static void probed(struct flow *flow)
+{
+	struct login_guard *guard = flow->owner;
+
+	guard->is_new_limit = false;
+}
+
+static void check(struct timer *timer)
+{
+	struct login_guard *guard =
+		container_of(timer, struct login_guard, timer);
+	struct node *node = guard->node;
+	uint64_t next_ms =
+		node->settings->login_stale_max_ms / CHECKS_PER_LIMIT;
+	bool stale = !guard->is_new_limit && login_guard_is_stale(guard);
+
+	if (stale && !guard->was_stale)
+		LOG_WARN("no majority for longer than login.stale_max: users "
+			 "are logged out, and logins are refused until the "
+			 "node reaches a majority again");
+	guard->was_stale = stale;
+	if (stale)
+		client_logins_expire(node);
+	if (!flow_is_active(&guard->probe))
+		flow_start(&guard->probe, &flow_majority_probe, probed);
+	if (next_ms < CHECK_MIN_MS)
+		next_ms = CHECK_MIN_MS;
+	if (next_ms > CHECK_MAX_MS)
+		next_ms = CHECK_MAX_MS;
+	timer_set(io_loop_timers(node->main), timer, next_ms);
+}
+
+/* ---- life ---- */
+
+/* `event` is NULL at the start. */
+static void configure(void *arg, const struct node_event *event)
+{
+	struct login_guard *guard = arg;
+	const struct settings *settings = guard->node->settings;
+	struct timers *timers = io_loop_timers(guard->node->main);
+	const struct throttle_config config = {
+		.per_user = settings->login_failures_per_user,
+		.per_address = settings->login_failures_per_address,
+	};
+
+	lock(guard);
+	throttle_configure(guard->throttle, &config);
+	unlock(guard);
+	if (event && event->reload.before->login_stale_max_ms !=
+			     settings->login_stale_max_ms)
+		guard->is_new_limit = true;
+	if (settings->login_stale_max_ms > 0)
+		timer_set(timers, &guard->timer, CHECK_MIN_MS);
+	else
+		timer_stop(timers, &guard->timer);
+}
+
+struct login_guard *login_guard_new(struct node *node)
+{
+	const struct throttle_config config = { 0 };
+	struct login_guard *guard = mem_zalloc(1, sizeof(*guard));
+
+	guard->node = node;
+	login_lanes_init(&guard->lanes);
+	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
+	guard->throttle = throttle_new(
+		&config, slice_of(node->server->fake_secret,
+				  sizeof(node->server->fake_secret)));
+	guard->was_stale = true; /* every node starts so: no warning */
+	flow_init(&guard->probe, node, node->main, guard);
+	timer_init(&guard->timer, check);
+	timer_init(&guard->share_timer, share);
+	configure(guard, NULL);
+	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, guard);
+	return guard;
+}
+
+void login_guard_stop(struct login_guard *guard)
+{
+	lock(guard);
+	guard->holds_notes = true;
+	unlock(guard);
+	guard->is_stopped = true;
+	timer_stop(io_loop_timers(guard->node->main), &guard->share_timer);
+	timer_stop(io_loop_timers(guard->node->main), &guard->timer);
+}
+
+bool login_guard_is_busy(const struct login_guard *guard)
+{
+	return flow_is_active(&guard->probe) || atomic_load(&guard->is_posted);
+}
+
+void login_guard_free(struct login_guard **guardp)
+{
+	struct login_guard *guard = *guardp;
+
+	*guardp = NULL;
+	throttle_free(&guard->throttle);
+	MUST(pthread_mutex_destroy(&guard->lock) == 0);
+	mem_free(guard);
+}

@@ -1,0 +1,76 @@
+/*
+ * What a node's logins have in common, over all loops and protocols: the
+ * throttle on wrong passwords (auth/throttle.h), and the limit on how long the
+ * node trusts its directory without a majority (`login.stale_max`).
+ */
+#ifndef SERVER_LOGIN_GUARD_H
+#define SERVER_LOGIN_GUARD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "auth/throttle.h"
+#include "io/net/addr.h"
+#include "server/accounts/login/login_lanes.h"
+
+/*
+ * Tasks that may wait for a worker before logins are refused. The limits on
+ * connections do not bound them: a task stays when its client has gone.
+ */
+#define LOGIN_BACKLOG_MAX 100000
+
+struct login_guard;
+struct node;
+
+/* On the main loop. It is freed after `stop`, when it is not busy. */
+struct login_guard *login_guard_new(struct node *node);
+void login_guard_stop(struct login_guard *guard);
+bool login_guard_is_busy(const struct login_guard *guard);
+void login_guard_free(struct login_guard **guardp);
+
+/* Counts the logins that another node has judged (TOLD_LOGINS). */
+void login_guard_take_notes(struct node *node, uint32_t from,
+			    struct slice notes);
+
+/* The rest is for any thread. */
+
+/* `login.stale_max` is set, and no majority was reached for that long. */
+bool login_guard_is_stale(const struct login_guard *guard);
+
+struct login_attempt {
+	const struct io_addr *from;
+	struct slice user;
+	bool has_turn;     /* it has waited; it is not held back again */
+	uint64_t delay_ms; /* set by a failure: extra delay of the reply */
+	struct login_place place;
+};
+
+/* A number for the address, as the throttle tells addresses apart. */
+uint64_t login_guard_client(const struct io_addr *from);
+
+/* login_lanes_enter. A trusted address needs no place. */
+must_use enum err login_guard_enter(struct login_guard *guard,
+				    struct login_attempt *attempt,
+				    enum login_lane_kind kind);
+
+/* login_lanes_leave, if the attempt has a place. */
+void login_guard_leave(struct login_guard *guard, struct login_attempt *attempt,
+		       bool is_outage);
+
+/* Counts an attempt that begins (1) or ends (-1) a pause. Returns how many
+ * pause. */
+unsigned login_guard_count_paused(struct login_guard *guard, int change);
+
+/* Before the password is checked: throttle_wait_ms. */
+uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
+			     const struct login_attempt *attempt);
+
+/*
+ * After it was checked, as other attempts may have failed meanwhile: the same
+ * again. If that is 0, the result is counted in the same step and may be
+ * revealed; otherwise it must be dropped, right or wrong.
+ */
+uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
+			   struct login_attempt *attempt, bool right);
+
+#endif

@@ -1,0 +1,162 @@
+/*
+ * The questions of login_name.h. None is marked as one for mail, as those are
+ * answered from a cache and also find the addresses of groups.
+ */
+#include "server/accounts/login/login_name.h"
+
+#include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/directory/accounts/user_lookup.h"
+#include "node/core/node.h"
+#include "node/settings/user_names.h"
+#include "server/accounts/external/external_job.h"
+#include "server/accounts/login/login_external.h"
+
+/* They are asked in this order, until one finds the user. */
+static const struct external_question questions[] = {
+	{ .names[0].match = EXTERNAL_ACCOUNT,
+	  .origin.service = "lmtp",
+	  .skips = EXTERNAL_PAM },
+	/* A query may find a user for logins, and not for mail. */
+	{ .names[0].match = EXTERNAL_ACCOUNT,
+	  .origin = { .service = "imap", .secured = "TLS" },
+	  .skips = EXTERNAL_LDAP | EXTERNAL_PAM,
+	  .by_proxy = true },
+	{ .names[0].match = EXTERNAL_NAME, .skips = ~(unsigned)EXTERNAL_PAM },
+	{ .names[0].match = EXTERNAL_ACCOUNT,
+	  .origin = { .service = "smtp", .secured = "secured" },
+	  .skips = EXTERNAL_LDAP | EXTERNAL_PAM,
+	  .by_proxy = true },
+};
+
+/* The last one finds a user who only sends. A site's query need not suit it. */
+#define USUAL_QUESTIONS (ARRAY_LEN(questions) - 1)
+
+struct search {
+	const struct node *node;
+	struct slice name;
+	struct buf other_name;
+	login_name_done *done;
+	void *owner;
+	struct login_name_found *found_r; /* may be NULL */
+	size_t asked;                     /* questions */
+	size_t asked_max;
+	struct external_ask ask;
+};
+
+static void ask_next(struct search *search)
+{
+	struct external_question *question = &search->ask.question;
+
+	*question = questions[search->asked++];
+	question->skips_groups = true;
+	question->from_anywhere = true;
+	login_external_names(search->node->settings, search->name,
+			     question->names[0].match, &search->other_name,
+			     question);
+	external_ask(search->node, &search->ask);
+}
+
+/* An answer with an error may have the user too, as for a lock. */
+static enum err read_answer(const struct search *search)
+{
+	const struct external_answer *answer = &search->ask.answer;
+	struct slice domain = user_names_default_domain(search->node->settings);
+
+	if (answer->is_ambiguous ||
+	    (answer->count > 0 &&
+	     user_names_are_alike(answer->users->name, search->name, domain)))
+		return ERR_NONE;
+	return answer->err == ERR_UNAVAILABLE &&
+			       search->asked <= USUAL_QUESTIONS
+		       ? ERR_UNAVAILABLE
+		       : ERR_NOTFOUND;
+}
+
+static void copy_user(const struct external_user *user,
+		      struct login_name_found *found_r)
+{
+	MUST(user->name.len <= sizeof(found_r->name));
+	memcpy(found_r->name, user->name.data, user->name.len);
+	found_r->user.name = slice_of(found_r->name, user->name.len);
+	found_r->user.identity = user->identity;
+	found_r->user.is_in_ldap = user->is_in_ldap;
+}
+
+static void answered(struct task *task)
+{
+	struct search *search = container_of(task, struct search, ask.task);
+	const struct external_answer *answer = &search->ask.answer;
+	enum err err = read_answer(search);
+
+	if (err == ERR_NOTFOUND && search->asked < search->asked_max) {
+		ask_next(search);
+		return;
+	}
+	if (!err && search->found_r && answer->count == 1)
+		copy_user(answer->users, search->found_r);
+	search->done(search->owner, err);
+	arena_fini(&search->ask.answer.arena);
+	buf_fini(&search->other_name);
+	mem_free(search);
+}
+
+static void start(const struct node *node, struct executor *home,
+		  struct slice name, size_t asked_max,
+		  struct login_name_found *found_r, login_name_done *done,
+		  void *owner)
+{
+	struct search *search = mem_zalloc(1, sizeof(*search));
+	struct buf account = { 0 };
+
+	search->node = node;
+	search->name = name;
+	search->asked_max = asked_max;
+	search->done = done;
+	search->owner = owner;
+	search->found_r = found_r;
+	search->ask.home = home;
+	search->ask.done = answered;
+	if (external_account_name(name, &account)) {
+		ask_next(search);
+	} else {
+		search->asked = asked_max;
+		task_post(search->ask.home, &search->ask.task, answered);
+	}
+	buf_fini(&account);
+}
+
+void login_name_find(const struct node *node, struct slice name,
+		     login_name_done *done, void *owner)
+{
+	start(node, io_loop_executor(node->main), name, USUAL_QUESTIONS, NULL,
+	      done, owner);
+}
+
+static void resume(void *flow, enum err err)
+{
+	flow_resume(flow, err);
+}
+
+static struct flow_next await(struct flow *flow, struct slice name,
+			      size_t asked_max,
+			      struct login_name_found *found_r, unsigned next)
+{
+	found_r->user = (struct external_user){ .identity = 0 };
+	start(flow->node, flow->home, name, asked_max, found_r, resume, flow);
+	return flow_wait(next);
+}
+
+struct flow_next login_name_await(struct flow *flow, struct slice name,
+				  struct login_name_found *found_r,
+				  unsigned next)
+{
+	return await(flow, name, USUAL_QUESTIONS, found_r, next);
+}
+
+struct flow_next login_name_await_any(struct flow *flow, struct slice name,
+				      struct login_name_found *found_r,
+				      unsigned next)
+{
+	return await(flow, name, ARRAY_LEN(questions), found_r, next);
+}

@@ -1,0 +1,575 @@
+/*
+ * Recipients (login_recipient.h). The first of these that applies wins: an
+ * alias or a user here unless a source gives the address to others, a shared
+ * folder, a backend of a murder, an account source, the default backend, the
+ * domain's catch-all alias. An alias domain is followed only if no account
+ * source has the literal address.
+ */
+#include "server/accounts/login/login_recipient.h"
+
+#include "base/log_event.h"
+#include "base/mem.h"
+#include "cluster/directory/accounts/people.h"
+#include "node/core/node.h"
+#include "server/core/conn/client.h"
+#include "server/accounts/foreign/route.h"
+#include "server/accounts/login/login_account.h"
+#include "server/accounts/login/login_address.h"
+#include "server/accounts/login/login_identity.h"
+#include "server/accounts/login/login_kept.h"
+#include "server/accounts/login/login_request.h"
+#include "server/accounts/recipient/alias_expand.h"
+#include "server/accounts/recipient/recipient.h"
+#include "server/core/settings/majority.h"
+
+struct lookup {
+	struct flow flow;
+	struct server_loop *loop;           /* NULL: no client waits */
+	login_recipient_done *done;         /* one of the two is set */
+	login_recipient_provided *provided; /* it creates accounts */
+	void *owner;
+	bool needs_no_users;
+	bool needs_read_index;
+	bool only_catch_all;
+	bool refuses_contacts;
+	bool wants_owners;
+	bool is_stuck;     /* ERR_UNAVAILABLE until an administrator acts */
+	bool asks_literal; /* for the address in its alias domain */
+
+	struct arena arena;
+	struct slice address;
+	struct slice kept; /* a kept address that it has led to, once checked */
+	bool is_released;  /* that one is another person's now */
+	struct login_address names;
+	bool is_accounts; /* the address stays with names.account */
+	struct buf users;
+	struct external_ask ask;
+};
+
+static const struct node *node_of(const struct lookup *lookup)
+{
+	return lookup->flow.node;
+}
+
+static void note(struct lookup *lookup, const char *text, struct slice name)
+{
+	if (!lookup->ask.steps)
+		return;
+	buf_add_str(lookup->ask.steps, text);
+	people_list_add(lookup->ask.steps, name);
+}
+
+/* ---- the directory ---- */
+
+/* Adds a user who gets the mail, and who may have no account yet. */
+static void add_user(struct lookup *lookup, struct store_txn *txn,
+		     struct slice name)
+{
+	struct directory_user row;
+
+	if (!login_find_user(node_of(lookup), txn, name, &row))
+		people_list_add(&lookup->users, name);
+	else if (row.enabled || lookup->wants_owners)
+		people_list_add(&lookup->users, row.name);
+	else
+		note(lookup, "cluster: this account is disabled: ", row.name);
+}
+
+static enum err take_recipient(struct lookup *lookup, struct store_txn *txn,
+			       const struct recipient *recipient)
+{
+	struct buf members = { 0 };
+	enum err err = ERR_NONE;
+	struct slice user;
+
+	if (recipient->alias.len == 0)
+		add_user(lookup, txn, recipient->user.name);
+	else
+		err = alias_expand(node_of(lookup)->settings, txn,
+				   recipient->alias, &members);
+	for (struct slice rest = buf_slice(&members);
+	     people_list_next(&rest, &user);)
+		add_user(lookup, txn, user);
+	buf_fini(&members);
+	if (err) {
+		note(lookup, "cluster: too many users or aliases in ",
+		     recipient->alias);
+		lookup->is_stuck = true;
+		return ERR_UNAVAILABLE;
+	}
+	return lookup->users.len > 0 ? ERR_NONE : ERR_DISABLED;
+}
+
+/* A foreign backend decides for itself, when the mail is forwarded. */
+static bool takes_mail(const struct directory_mailbox *folder)
+{
+	const struct identity anonymous = { .user = SLICE_NONE };
+
+	return folder->group == 0 ||
+	       (directory_rights(folder, &anonymous) & RIGHT_POST);
+}
+
+static bool is_on_backend(struct lookup *lookup, struct store_txn *txn)
+{
+	const struct external_question *question = &lookup->ask.question;
+	struct directory_backend backend;
+	struct buf user = { 0 };
+	bool found = false;
+
+	for (size_t i = 0; !found && i < question->count; i++) {
+		buf_clear(&user);
+		found = directory_has_backends(txn) &&
+			foreign_route_user(node_of(lookup)->settings, txn,
+					   question->names[i].text, &user,
+					   &backend) == DIRECTORY_HOME_LOCATED;
+	}
+	buf_fini(&user);
+	if (found)
+		note(lookup, "cluster: a user of the backend ", backend.name);
+	return found;
+}
+
+static bool needs_sources(const struct lookup *lookup, struct store_txn *txn,
+			  const struct recipient *found)
+{
+	const struct settings *settings = node_of(lookup)->settings;
+
+	return found->alias.len > 0
+		       ? login_address_needs_records(settings, txn,
+						     lookup->address, found)
+		       : login_address_needs_ldap(settings, txn,
+						  lookup->address, found);
+}
+
+/*
+ * ERR_NOTFOUND: LDAP and PAM are next; the question is made. ERR_INUSE: it must
+ * first be known whose `kept` is.
+ */
+static enum err find_here(struct flow *flow, struct store_txn *txn)
+{
+	struct lookup *lookup = flow->owner;
+	const struct settings *settings = node_of(lookup)->settings;
+	struct directory_mailbox folder;
+	struct recipient recipient;
+	struct slice address = recipient_rewrite(settings, txn, lookup->address,
+						 &lookup->arena);
+	bool found = recipient_find(settings, txn, address, &recipient);
+
+	lookup->asks_literal = !lookup->asks_literal &&
+			       !slice_eq(address, lookup->address) &&
+			       login_settings_are_external(settings);
+	if (lookup->asks_literal) {
+		login_address_make_literal(settings, txn, lookup->address,
+					   &lookup->arena, &lookup->names);
+		lookup->ask.question = lookup->names.question;
+		return ERR_NOTFOUND;
+	}
+	if (!slice_eq(address, lookup->address))
+		note(lookup, "cluster: the alias domain leads to ", address);
+	lookup->address = address;
+	if (found && login_address_is_kept(settings, txn, &recipient)) {
+		if (lookup->kept.len == 0) {
+			lookup->kept =
+				arena_slice(&lookup->arena, recipient.alias);
+			return ERR_INUSE;
+		}
+		found = !lookup->is_released;
+	}
+	if (!found)
+		note(lookup, "cluster: no such account or alias", SLICE_NONE);
+	else if (recipient.alias.len > 0)
+		note(lookup, "cluster: the alias ", recipient.alias);
+	else
+		note(lookup, "cluster: the account ", recipient.user.name);
+	if (found && !needs_sources(lookup, txn, &recipient))
+		return lookup->provided
+			       ? ERR_NOTFOUND
+			       : take_recipient(lookup, txn, &recipient);
+	login_address_make(settings, txn, lookup->address,
+			   found ? &recipient : NULL, &lookup->arena,
+			   &lookup->names);
+	lookup->ask.question = lookup->names.question;
+	lookup->ask.question.is_optional =
+		lookup->names.only_checks_id ||
+		(lookup->needs_no_users && found &&
+		 (lookup->names.is_alias ||
+		  (recipient.user.enabled && recipient.user.mailboxes > 0)));
+	if (found || lookup->provided)
+		return ERR_NOTFOUND;
+	if (recipient_find_shared(settings, txn, lookup->address,
+				  &lookup->arena, &folder) &&
+	    takes_mail(&folder)) {
+		note(lookup, "cluster: the shared folder ", folder.name);
+		return ERR_NONE;
+	}
+	return is_on_backend(lookup, txn) ? ERR_NONE : ERR_NOTFOUND;
+}
+
+/* ---- LDAP and PAM ---- */
+
+/*
+ * ERR_UNAVAILABLE: an account could not be created. ERR_NOTFOUND: the users are
+ * on a foreign backend, without a record; it knows their addresses itself.
+ */
+static enum err check_accounts(const struct lookup *lookup,
+			       struct store_txn *txn)
+{
+	const struct external_answer *answer = &lookup->ask.answer;
+	enum err err = ERR_NOTFOUND;
+
+	for (size_t i = 0; err != ERR_UNAVAILABLE && i < answer->count; i++) {
+		struct directory_backend backend;
+		struct buf user = { 0 };
+		enum directory_home home = foreign_route_user(
+			node_of(lookup)->settings, txn, answer->users[i].name,
+			&user, &backend);
+
+		if (home == DIRECTORY_HOME_NONE && lookup->provided)
+			err = ERR_UNAVAILABLE;
+		else if (home != DIRECTORY_HOME_DEFAULT || answer->is_group ||
+			 lookup->names.account.len > 0 || lookup->asks_literal)
+			err = ERR_NONE;
+		buf_fini(&user);
+	}
+	return err;
+}
+
+static enum err find_catch_all(struct flow *flow, struct store_txn *txn)
+{
+	struct lookup *lookup = flow->owner;
+	struct recipient recipient;
+
+	if (lookup->wants_owners ||
+	    !recipient_find_catch_all(txn, lookup->address, &recipient))
+		return ERR_NOTFOUND;
+	note(lookup, "cluster: the catch-all alias ", recipient.alias);
+	return take_recipient(lookup, txn, &recipient);
+}
+
+/*
+ * The former owner's Sieve script must not forward the new owner's mail. One
+ * member does not hold up a group.
+ */
+static bool is_for_new_owner(struct lookup *lookup, struct store_txn *txn)
+{
+	const struct external_answer *answer = &lookup->ask.answer;
+	struct log_event event;
+
+	if (answer->err || answer->is_group || answer->count != 1 ||
+	    !login_identity_differs(node_of(lookup), txn, answer->users))
+		return false;
+	note(lookup, LOGIN_IDENTITY_CHANGED, SLICE_NONE);
+	lookup->is_stuck = true;
+	if (lookup->loop) {
+		log_event_begin(&event, "refused");
+		log_event_str(&event, "reason", "identity_changed");
+		log_event_text(&event, "to", lookup->address);
+		client_log_refusal(lookup->loop, &event);
+	}
+	return true;
+}
+
+static enum err take_answer(struct flow *flow, struct store_txn *txn)
+{
+	struct lookup *lookup = flow->owner;
+	const struct external_answer *answer = &lookup->ask.answer;
+	struct directory_backend backend;
+	enum err err;
+
+	if (is_for_new_owner(lookup, txn))
+		return ERR_UNAVAILABLE;
+	if (lookup->is_accounts) {
+		struct recipient own = { .user.name = lookup->names.account };
+
+		if (lookup->names.is_alias)
+			own.alias = lookup->names.account;
+		return lookup->provided ? ERR_NOTFOUND
+					: take_recipient(lookup, txn, &own);
+	}
+	err = check_accounts(lookup, txn);
+	if (!err) {
+		for (size_t i = 0; i < answer->count; i++)
+			add_user(lookup, txn, answer->users[i].name);
+		return lookup->users.len > 0 ? ERR_NONE : ERR_DISABLED;
+	}
+	if (err != ERR_NOTFOUND || lookup->provided)
+		return err;
+	if (!directory_backend_default(txn, &backend))
+		return find_catch_all(flow, txn);
+	note(lookup,
+	     "cluster: the default backend decides, before any catch-all "
+	     "alias: ",
+	     backend.name);
+	return ERR_NONE;
+}
+
+static void log_refusal(const struct lookup *lookup)
+{
+	const struct external_answer *answer = &lookup->ask.answer;
+	struct log_event event;
+
+	if (!lookup->loop)
+		return;
+	log_event_begin(&event, "refused");
+	log_event_str(&event, "reason",
+		      answer->err == ERR_UNAVAILABLE ? "source_unavailable"
+						     : "ldap_members");
+	log_event_text(&event, "to", lookup->address);
+	log_event_str(&event, "error", answer->why);
+	client_log_refusal(lookup->loop, &event);
+}
+
+/* ---- the request ---- */
+
+enum {
+	BEGIN,
+	ASK,
+	RELEASED,
+	PROVIDE,
+	CONCLUDE
+};
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct lookup *lookup = flow->owner;
+
+	if (lookup->only_catch_all)
+		return flow_end(flow, flow_read(flow, 0, find_catch_all));
+	if (lookup->needs_read_index)
+		return flow_read_index(flow, 0, ASK);
+	return flow_go(flow, ASK);
+}
+
+static void answered(struct task *task)
+{
+	flow_resume(&container_of(task, struct lookup, ask.task)->flow,
+		    ERR_NONE);
+}
+
+static struct flow_next ask(struct flow *flow)
+{
+	struct lookup *lookup = flow->owner;
+	enum err err = flow_read(flow, 0, find_here);
+
+	if (err == ERR_INUSE)
+		return login_kept_release(flow, lookup->kept,
+					  lookup->ask.steps != NULL, RELEASED);
+	if (err != ERR_NOTFOUND)
+		return flow_end(flow, err);
+	if (lookup->ask.question.count == 0 ||
+	    !login_settings_are_external(flow->node->settings))
+		return flow_go(flow, PROVIDE);
+	external_ask(flow->node, &lookup->ask);
+	return flow_wait(PROVIDE);
+}
+
+/* While a source is down the address exists, whoever has it. */
+static struct flow_next released(struct flow *flow)
+{
+	struct lookup *lookup = flow->owner;
+
+	lookup->is_released = !flow->err;
+	if (lookup->is_released)
+		note(lookup, "a source has a new user of the kept address ",
+		     lookup->kept);
+	if (flow->err == ERR_UNAVAILABLE && !lookup->needs_no_users)
+		return flow_end(flow, flow->err);
+	return flow_go(flow, ASK);
+}
+
+static void provided(void *flow)
+{
+	flow_resume(flow, ERR_NONE);
+}
+
+/* A wrong filter or attribute gives the address to another person. */
+static enum err check_majority(struct flow *flow, struct store_txn *txn)
+{
+	const struct lookup *lookup = flow->owner;
+	const struct external_answer *answer = &lookup->ask.answer;
+
+	if (answer->count == 1 && !answer->is_group &&
+	    !login_address_depends_on(txn, lookup->address,
+				      answer->users->name))
+		return ERR_NONE;
+	return majority_agrees(flow->node, flow->node->settings, NULL,
+			       CONFIG_BOUNCES, txn)
+		       ? ERR_NONE
+		       : ERR_STALE;
+}
+
+static struct flow_next provide(struct flow *flow)
+{
+	struct lookup *lookup = flow->owner;
+	const struct external_answer *answer = &lookup->ask.answer;
+
+	if (lookup->asks_literal && answer->err == ERR_NOTFOUND) {
+		lookup->ask.question.count = 0;
+		return lookup->provided ? flow_end(flow, ERR_NOTFOUND)
+					: flow_go(flow, ASK);
+	}
+	if (answer->err == ERR_UNAVAILABLE && !lookup->names.only_checks_id)
+		lookup->is_accounts = lookup->ask.question.is_optional &&
+				      !answer->has_entries;
+	else
+		lookup->is_accounts = login_address_is_accounts(
+			node_of(lookup)->settings, &lookup->names, answer);
+	if (answer->why)
+		note(lookup, "", slice_str(answer->why));
+	if (!lookup->is_accounts && answer->err &&
+	    answer->err != ERR_NOTFOUND) {
+		log_refusal(lookup);
+		lookup->is_stuck = !external_is_outage(answer);
+		return flow_end(flow, answer->err);
+	}
+	if (answer->err == ERR_NOTFOUND && answer->source != 0 &&
+	    lookup->names.must_be_found && !lookup->wants_owners) {
+		note(lookup, "no account source has the account ",
+		     lookup->names.account);
+		return flow_end(flow, ERR_DISABLED);
+	}
+	if (lookup->provided && !lookup->is_accounts && !answer->err) {
+		enum err err = flow_read(flow, 0, check_majority);
+
+		if (err)
+			return flow_end(flow, err);
+	}
+	if (lookup->provided && !lookup->is_accounts)
+		login_accounts_provide(lookup->loop, answer->users,
+				       answer->count, NULL, provided, flow);
+	else if (lookup->loop && !answer->err &&
+		 answer->source != EXTERNAL_LDAP)
+		login_account_update(lookup->loop, answer->users, NULL,
+				     provided, flow); /* the quota */
+	else
+		return flow_go(flow, CONCLUDE);
+	return flow_wait(CONCLUDE);
+}
+
+static struct flow_next conclude(struct flow *flow)
+{
+	return flow_end(flow, flow_read(flow, 0, take_answer));
+}
+
+static const struct flow_step lookup_steps[] = {
+	[BEGIN] = { "refresh the directory", begin, THEN(ASK) },
+	[ASK] = { "ask the account sources", ask, THEN(RELEASED, PROVIDE) },
+	[RELEASED] = { "note whose a kept address is", released, THEN(ASK),
+		       TAKES_ERRORS },
+	[PROVIDE] = { "create the accounts", provide, THEN(ASK, CONCLUDE) },
+	[CONCLUDE] = { "list the users", conclude, THEN_END },
+};
+
+static const struct flow_table table =
+	FLOW_TABLE("an address lookup", lookup_steps);
+
+static void finish(struct flow *flow)
+{
+	struct lookup *lookup = flow->owner;
+	struct slice users = flow->err ? SLICE_NONE : buf_slice(&lookup->users);
+
+	if (lookup->provided)
+		lookup->provided(
+			lookup->owner, flow->err, users,
+			lookup->ask.answer.contacts,
+			lookup->names.details[lookup->ask.answer.name]);
+	else if (!flow->err && lookup->refuses_contacts &&
+		 !lookup->is_accounts && lookup->ask.answer.contacts.len > 0)
+		lookup->done(lookup->owner, ERR_LIMIT, SLICE_NONE);
+	else if (lookup->wants_owners && lookup->is_stuck)
+		lookup->done(lookup->owner, ERR_NOTFOUND, SLICE_NONE);
+	else
+		lookup->done(lookup->owner, flow->err, users);
+	arena_fini(&lookup->ask.answer.arena);
+	arena_fini(&lookup->arena);
+	buf_fini(&lookup->users);
+	mem_free(lookup);
+}
+
+static struct lookup *lookup_on(struct node *node, struct io_loop *loop,
+				struct slice address, void *owner)
+{
+	struct lookup *lookup = mem_zalloc(1, sizeof(*lookup));
+
+	flow_init(&lookup->flow, node, loop, lookup);
+	lookup->owner = owner;
+	lookup->address = arena_slice(&lookup->arena, address);
+	lookup->ask.home = lookup->flow.home;
+	lookup->ask.done = answered;
+	lookup->ask.answer.err = ERR_NOTFOUND; /* if nothing is asked */
+	return lookup;
+}
+
+static struct lookup *lookup_new(struct server_loop *loop, struct slice address,
+				 void *owner)
+{
+	struct lookup *lookup = lookup_on(loop->node, loop->io, address, owner);
+
+	lookup->loop = loop;
+	return lookup;
+}
+
+void login_recipient_exists(struct server_loop *loop, struct slice address,
+			    bool needs_no_users, login_recipient_done *done,
+			    void *owner)
+{
+	struct lookup *lookup = lookup_new(loop, address, owner);
+
+	lookup->done = done;
+	lookup->needs_no_users = needs_no_users;
+	lookup->needs_read_index = true;
+	flow_start(&lookup->flow, &table, finish);
+}
+
+void login_recipient_all(struct server_loop *loop, struct slice address,
+			 login_recipient_done *done, void *owner)
+{
+	struct lookup *lookup = lookup_new(loop, address, owner);
+
+	lookup->done = done;
+	lookup->refuses_contacts = true;
+	lookup->needs_read_index = true;
+	flow_start(&lookup->flow, &table, finish);
+}
+
+void login_recipient_catch_all(struct server_loop *loop, struct slice address,
+			       login_recipient_done *done, void *owner)
+{
+	struct lookup *lookup = lookup_new(loop, address, owner);
+
+	lookup->done = done;
+	lookup->only_catch_all = true;
+	flow_start(&lookup->flow, &table, finish);
+}
+
+void login_recipient_explain(struct node *node, struct slice address,
+			     struct buf *steps, login_recipient_done *done,
+			     void *owner)
+{
+	struct lookup *lookup = lookup_on(node, node->main, address, owner);
+
+	lookup->done = done;
+	lookup->ask.steps = steps;
+	flow_start(&lookup->flow, &table, finish);
+}
+
+void login_recipient_owners(struct node *node, struct io_loop *loop,
+			    struct slice address, login_recipient_done *done,
+			    void *owner)
+{
+	struct lookup *lookup = lookup_on(node, loop, address, owner);
+
+	lookup->done = done;
+	lookup->wants_owners = true;
+	lookup->refuses_contacts = true;
+	flow_start(&lookup->flow, &table, finish);
+}
+
+void login_recipient_provide(struct server_loop *loop, struct slice address,
+			     login_recipient_provided *done, void *owner)
+{
+	struct lookup *lookup = lookup_new(loop, address, owner);
+
+	lookup->provided = done;
+	flow_start(&lookup->flow, &table, finish);
+}

@@ -1,0 +1,7 @@
+# What a mail address means: a user, an alias or a shared folder.
+
+src_server_libserver_a_SOURCES += \
+	src/server/accounts/recipient/alias_expand.c \
+	src/server/accounts/recipient/alias_expand.h \
+	src/server/accounts/recipient/recipient.c \
+	src/server/accounts/recipient/recipient.h

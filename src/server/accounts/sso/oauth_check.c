@@ -1,0 +1,372 @@
+/*
+ * The flow runs on the main loop, which owns the provider's keys. Files are
+ * read and signatures are verified on workers. No verdict is remembered.
+ */
+#include "server/accounts/sso/oauth_check.h"
+
+#include "base/mem.h"
+#include "node/core/cluster_clock.h"
+#include "node/core/node.h"
+#include "node/settings/sso_settings.h"
+#include "server/core/conn/server.h"
+#include "server/accounts/external/external_job.h"
+#include "server/accounts/external/token.h"
+#include "server/accounts/sso/oauth.h"
+
+#define PROBE_TOKEN "murder-health-check"
+
+struct token_request {
+	struct flow flow;
+	struct task task;
+	struct executor *home;
+	oauth_done *done;
+	void *owner;
+
+	uint64_t client; /* as for io_pool_post_login */
+	struct slice token;
+	bool is_probe;
+	const struct settings_oauth *settings;
+	bool is_local; /* its signature is checked here */
+	enum oauth_need need;
+	struct oauth_waiter waiter;
+	uint64_t now_s;
+	struct buf keys;
+	struct buf url;
+	struct buf secret; /* of the client, percent-encoded */
+	struct buf sent;   /* the form or header with the token */
+	struct io_http_call call;
+	struct buf text; /* the result */
+};
+
+enum {
+	CHOOSE,
+	TAKE_DOCUMENTS,
+	VERIFY,
+	RECONSIDER,
+	PREPARE,
+	ASK,
+	JUDGE
+};
+
+static struct oauth *oauth_of(const struct token_request *request)
+{
+	return request->flow.node->server->oauth;
+}
+
+static enum err fail(struct token_request *request, enum err err,
+		     const char *object, const char *why)
+{
+	buf_clear(&request->text);
+	if (object && err == ERR_UNAVAILABLE)
+		buf_printf(&request->text, "%s: ", object);
+	buf_add_str(&request->text, why);
+	return err;
+}
+
+static struct flow_next unavailable(struct flow *flow, const char *why)
+{
+	return flow_end(flow, fail(flow->owner, ERR_UNAVAILABLE, NULL, why));
+}
+
+static struct flow_next choose(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+	const struct settings_oauth *settings = &flow->node->settings->oauth;
+	bool has_keys = settings->keys_file || settings->keys_url;
+	bool downloads_keys =
+		settings->keys_url || sso_discovers_keys(settings);
+
+	if (!sso_has_oauth(settings))
+		return unavailable(flow, "OAuth is off");
+	request->settings = settings;
+	request->now_s = node_time_ms(flow->node) / 1000;
+	request->is_local = !sso_asks_provider(settings) ||
+			    (has_keys && (request->is_probe ||
+					  token_is_signed(request->token)));
+	if ((request->is_local && downloads_keys) ||
+	    ((!request->is_local || request->is_probe) &&
+	     sso_discovers_endpoint(settings)))
+		return oauth_refresh(oauth_of(request), &request->waiter,
+				     request->need, TAKE_DOCUMENTS);
+	return flow_go(flow, request->is_local ? VERIFY : PREPARE);
+}
+
+static struct flow_next take_documents(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+	const struct oauth_documents *documents =
+		oauth_documents(oauth_of(request), request->settings);
+
+	if (flow->err == ERR_CLOSED)
+		return unavailable(flow, "the node is stopping");
+	if (request->settings != &flow->node->settings->oauth)
+		return flow_go(flow, CHOOSE);
+	if (!documents || (flow->err && request->need != OAUTH_NEED_USABLE))
+		return unavailable(
+			flow, flow->err == ERR_BUSY
+				      ? "too many logins wait for OAuth keys"
+				      : oauth_failure(oauth_of(request)));
+	buf_clear(&request->keys);
+	buf_add_slice(&request->keys, buf_slice(&documents->keys));
+	buf_clear(&request->url);
+	buf_add_slice(&request->url, buf_slice(&documents->introspection_url));
+	return flow_go(flow, request->is_local ? VERIFY : PREPARE);
+}
+
+/* ---- by its signature ---- */
+
+/* A keys file is read each time, so new keys need no reload. */
+static enum err check_signature(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+	const char *path = request->settings->keys_file;
+	const char *why = "has no RSA or EC key for signatures";
+	enum err err = ERR_NONE;
+	int errnum = 0;
+
+	if (path) {
+		buf_clear(&request->keys);
+		errnum = external_read_file(path, &request->keys);
+	}
+	if (errnum)
+		return fail(request, ERR_UNAVAILABLE, path, strerror(errnum));
+	buf_clear(&request->text);
+	if (!request->is_probe)
+		err = token_check(request->settings, buf_slice(&request->keys),
+				  request->token, request->now_s,
+				  &request->text, &why);
+	else if (!token_has_usable_key(buf_slice(&request->keys)))
+		err = ERR_UNAVAILABLE;
+	if (err)
+		return fail(request, err,
+			    path ? path : "the downloaded key set", why);
+	return ERR_NONE;
+}
+
+static struct flow_next verify(struct flow *flow)
+{
+	const struct token_request *request = flow->owner;
+
+	return flow_on_login_worker(flow, request->client, check_signature,
+				    RECONSIDER);
+}
+
+/* A token is refused for its key only after a look at the newest keys. */
+static struct flow_next reconsider(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+
+	if ((flow->err == ERR_STALE || flow->err == ERR_UNAVAILABLE) &&
+	    !request->settings->keys_file &&
+	    request->need != OAUTH_NEED_NEWEST) {
+		request->need = OAUTH_NEED_NEWEST;
+		return flow_go(flow, CHOOSE);
+	}
+	if (!flow->err && request->is_probe &&
+	    sso_asks_provider(request->settings))
+		return flow_go(flow, PREPARE);
+	return flow_end(flow, flow->err == ERR_STALE ? ERR_AUTH : flow->err);
+}
+
+/* ---- by asking the provider ---- */
+
+static enum err read_secret(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+	const char *path = request->settings->client_secret_file;
+	struct buf file = { 0 };
+	int errnum = external_read_file(path, &file);
+	struct slice lines = buf_slice(&file);
+	struct slice secret = slice_cut(&lines, '\n');
+
+	(void)slice_cut_end(&secret, '\r');
+	io_http_escape(secret, &request->secret);
+	secret_fini(&file);
+	if (errnum || secret.len == 0)
+		return fail(request, ERR_UNAVAILABLE, path,
+			    errnum ? strerror(errnum)
+				   : "the first line is empty");
+	return ERR_NONE;
+}
+
+static bool fits_in_header(struct slice token)
+{
+	for (size_t i = 0; i < token.len; i++)
+		if (token.data[i] <= ' ' || token.data[i] > '~')
+			return false;
+	return token.len > 0;
+}
+
+static struct flow_next prepare(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+	const struct settings_oauth *settings = request->settings;
+	const char *url = settings->userinfo_url ? settings->userinfo_url
+						 : settings->introspection_url;
+
+	if (!fits_in_header(request->token))
+		return flow_end(flow, fail(request, ERR_AUTH, NULL,
+					   "it is not a bearer token"));
+	if (url) {
+		buf_clear(&request->url);
+		buf_add_str(&request->url, url);
+	}
+	if (!settings->client_secret_file)
+		return flow_go(flow, ASK);
+	return flow_on_login_worker(flow, request->client, read_secret, ASK);
+}
+
+static void answered(struct task *task)
+{
+	flow_resume(&container_of(task, struct token_request, call.task)->flow,
+		    ERR_NONE);
+}
+
+/* RFC 7662 section 2.1, and RFC 6749 section 2.3.1 for the credentials. */
+static struct flow_next ask(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+	const struct settings_oauth *settings = request->settings;
+	struct io_http_request http =
+		oauth_request(settings, buf_cstr(&request->url));
+	struct buf *sent = &request->sent;
+	struct buf client = { 0 };
+
+	if (settings->client_id)
+		io_http_escape(slice_str(settings->client_id), &client);
+	if (settings->client_secret_file) {
+		http.user = buf_cstr(&client);
+		http.password = buf_cstr(&request->secret);
+	} else if (settings->client_id) {
+		buf_printf(sent, "client_id=%s&", buf_cstr(&client));
+	}
+	if (settings->userinfo_url) {
+		buf_printf(sent, "Bearer %.*s", SLICE_FMT(request->token));
+		http.headers[1].name = "Authorization";
+		http.headers[1].value = buf_cstr(sent);
+	} else {
+		buf_add_str(sent, "token_type_hint=access_token&token=");
+		io_http_escape(request->token, sent);
+		http.content_type = "application/x-www-form-urlencoded";
+		http.body = buf_slice(sent);
+	}
+	http.body_max = TOKEN_DOCUMENT_MAX;
+	io_http_start(oauth_http(oauth_of(request)), &http, &request->call,
+		      flow->home, answered);
+	buf_fini(&client);
+	return flow_wait(JUDGE);
+}
+
+static enum err read_answer(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+	const struct io_http_response *response = &request->call.response;
+	bool is_refusal = response->status == 400 || response->status == 401 ||
+			  response->status == 403;
+	const char *why = response->why;
+	enum err err = ERR_UNAVAILABLE;
+
+	buf_clear(&request->text);
+	if (response->status == 200) {
+		err = token_check_answer(request->settings,
+					 buf_slice(&response->body),
+					 request->now_s, &request->text, &why);
+	} else if (is_refusal && request->settings->userinfo_url) {
+		err = ERR_AUTH;
+		why = "the provider does not accept it";
+	} else if (response->status == 401) {
+		why = "HTTP status 401; check oauth.client_id and its secret";
+	}
+	if (!err || (err == ERR_AUTH && request->is_probe))
+		return ERR_NONE;
+	return fail(request, err, buf_cstr(&request->url), why);
+}
+
+static struct flow_next judge(struct flow *flow)
+{
+	const struct token_request *request = flow->owner;
+
+	return flow_on_login_worker(flow, request->client, read_answer,
+				    FLOW_DONE);
+}
+
+/* ---- the request ---- */
+
+static const struct flow_step steps[] = {
+	[CHOOSE] = { "wait for the provider's documents", choose,
+		     THEN(TAKE_DOCUMENTS, VERIFY, PREPARE), WAITS_LONG },
+	[TAKE_DOCUMENTS] = { "copy them", take_documents,
+			     THEN(CHOOSE, VERIFY, PREPARE), TAKES_ERRORS },
+	[VERIFY] = { "verify the signature", verify, THEN(RECONSIDER) },
+	[RECONSIDER] = { "check a refusal", reconsider, THEN(CHOOSE, PREPARE),
+			 TAKES_ERRORS },
+	[PREPARE] = { "read the client's secret", prepare, THEN(ASK) },
+	[ASK] = { "ask the provider", ask, THEN(JUDGE), WAITS_LONG },
+	[JUDGE] = { "read its answer", judge, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("an OAuth token", steps);
+
+static void report(struct task *task)
+{
+	struct token_request *request =
+		container_of(task, struct token_request, task);
+
+	request->done(request->owner, request->flow.err,
+		      buf_cstr(&request->text));
+	buf_fini(&request->keys);
+	buf_fini(&request->url);
+	secret_fini(&request->secret);
+	secret_fini(&request->sent);
+	buf_fini(&request->call.response.body);
+	buf_fini(&request->text);
+	mem_free(request);
+}
+
+static void ended(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+
+	task_post(request->home, &request->task, report);
+}
+
+static void begin(struct task *task)
+{
+	flow_start(&container_of(task, struct token_request, task)->flow,
+		   &table, ended);
+}
+
+static struct token_request *request_new(struct node *node, struct slice token,
+					 oauth_done *done, void *owner)
+{
+	struct token_request *request = mem_zalloc(1, sizeof(*request));
+
+	flow_init(&request->flow, node, node->main, request);
+	request->waiter.flow = &request->flow;
+	request->token = token;
+	request->done = done;
+	request->owner = owner;
+	return request;
+}
+
+void oauth_check(struct node *node, uint64_t client, struct slice token,
+		 struct executor *home, oauth_done *done, void *owner)
+{
+	struct token_request *request = request_new(node, token, done, owner);
+
+	request->client = client;
+	request->home = home;
+	request->need = OAUTH_NEED_USABLE;
+	task_post(request->flow.home, &request->task, begin);
+}
+
+void oauth_probe(struct node *node, oauth_done *done, void *owner)
+{
+	struct token_request *request =
+		request_new(node, SLICE_LIT(PROBE_TOKEN), done, owner);
+
+	request->home = request->flow.home;
+	request->is_probe = true;
+	request->need = OAUTH_NEED_HEALTH;
+	begin(&request->task);
+}

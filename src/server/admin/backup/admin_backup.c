@@ -1,0 +1,369 @@
+/*
+ * The small requests of backup, restore and export. murderctl directs the work
+ * and owns the files; no request depends on an earlier one.
+ */
+#include "server/admin/backup/admin_backup.h"
+
+#include "base/mem.h"
+#include "cluster/directory/migration/migration.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/mailboxes/tree_renames.h"
+#include "node/control/reports.h"
+#include "node/control/survey.h"
+#include "node/core/cluster_clock.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
+#include "node/settings/user_names.h"
+#include "raft/apply/meta.h"
+#include "server/admin/admin_call.h"
+#include "server/admin/copies/detacher.h"
+#include "server/admin/mailboxes/admin_folder.h"
+#include "server/admin/backup/mail_query.h"
+#include "server/admin/backup/records.h"
+
+/* ---- backup.info ---- */
+
+static void add_setting(json_t *result, const char *key, struct store_txn *txn,
+			const char *name)
+{
+	struct slice value;
+
+	if (directory_setting_find(txn, slice_str(name), &value))
+		field_set_text(result, key, value);
+}
+
+static void add_restored(json_t *result, struct store_txn *txn)
+{
+	struct slice value;
+	uint64_t time_ms;
+
+	if (directory_setting_find(txn, SLICE_LIT(BACKUP_SETTING_RESTORED),
+				   &value) &&
+	    slice_to_u64(value, INT64_MAX, &time_ms))
+		field_set_number(result, "restored_ms", time_ms);
+}
+
+/* Those with a leader: an empty group that is down must not stop a backup. */
+static json_t *mail_groups(const struct node *node, struct store_txn *txn)
+{
+	json_t *numbers = json_array();
+	struct directory_group group;
+	struct directory_walk walk;
+
+	directory_group_walk(&walk, txn);
+	while (directory_group_next(&walk, &group))
+		if (group.group != 0 &&
+		    reports_leader(node->reports, group.group) != 0)
+			json_array_append_new(numbers,
+					      json_integer(group.group));
+	directory_walk_end(&walk);
+	return numbers;
+}
+
+static json_t *halted_groups(const struct node *node, struct store_txn *txn)
+{
+	json_t *numbers = json_array();
+	struct directory_group group;
+	struct directory_walk walk;
+
+	directory_group_walk(&walk, txn);
+	while (directory_group_next(&walk, &group))
+		if (group.group != 0 && survey_is_halted(node, &group))
+			json_array_append_new(numbers,
+					      json_integer(group.group));
+	directory_walk_end(&walk);
+	return numbers;
+}
+
+static void info_read(struct admin_call *call)
+{
+	struct directory_walk walk;
+	struct directory_user user;
+	struct meta meta;
+	struct store_txn *txn;
+	json_t *result;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	result = json_pack(
+		"{s:s, s:b, s:b, s:o}", "cluster", call->node->identity.cluster,
+		"has_users", directory_user_next(&walk, &user), "can_restore",
+		node_has(call->node, FEATURE_RESTORE), "kinds", record_kinds());
+	directory_walk_end(&walk);
+	if (node_has(call->node, FEATURE_DEPARTURE_SOURCES))
+		json_object_set_new(result, "groups",
+				    mail_groups(call->node, txn));
+	json_object_set_new(result, "halted", halted_groups(call->node, txn));
+	if (node_has(call->node, FEATURE_BACKUP_HINTS))
+		json_object_set_new(result, "hints", json_true());
+	if (node_has(call->node, FEATURE_ENCRYPTED_BACKUPS))
+		json_object_set_new(result, "can_encrypt", json_true());
+	field_set_number(result, "renames", directory_tree_renames(txn));
+	field_set_number(result, "time_ms", node_time_ms(call->node));
+	if (node_has(call->node, FEATURE_CLOCK))
+		field_set_number(result, "reached_ms",
+				 node_expiry_time_ms(call->node));
+	meta_get(txn, &meta);
+	if (node_has(call->node, FEATURE_UNDO))
+		field_set_number(result, "index", meta.applied_index);
+	field_set_text(result, "default_domain",
+		       user_names_default_domain(call->node->settings));
+	add_setting(result, "origin", txn, BACKUP_SETTING_ORIGIN);
+	add_restored(result, txn);
+	detacher_add_origin(call->node, txn, result);
+	if (node_has(call->node, FEATURE_COPIES))
+		json_object_set_new(result, "can_drill", json_true());
+	add_setting(result, "restoring", txn, BACKUP_SETTING_RESTORING);
+	if (!admin_read_end(call, &txn)) {
+		json_decref(result);
+		return;
+	}
+	admin_ok(call, result);
+}
+
+void admin_backup_info(struct admin_call *call)
+{
+	admin_read_index(call, 0, info_read);
+}
+
+/* ---- backup.done ---- */
+
+static void done_recorded(struct admin_call *call)
+{
+	admin_ok(call, NULL);
+}
+
+void admin_backup_done(struct admin_call *call)
+{
+	struct directory_setting_put put = {
+		.name = SLICE_LIT(BACKUP_SETTING_LAST),
+	};
+	struct buf time = { 0 };
+	enum err err;
+
+	buf_add_u64(&time, field_number(call->args, "time"));
+	put.value = buf_slice(&time);
+	err = directory_setting_put_encode(&put, admin_body(call));
+	buf_fini(&time);
+	admin_propose(call, 0, DIRECTORY_SETTING_PUT, err,
+		      "record the time of the backup", done_recorded);
+}
+
+/* ---- backup.read ---- */
+
+struct group_read {
+	struct query query;
+	struct buf request;
+};
+
+static void read_fini(struct admin_call *call)
+{
+	struct group_read *read = call->state;
+
+	buf_fini(&read->query.answer);
+	buf_fini(&read->request);
+	mem_free(read);
+}
+
+static void read_answered(struct query *query)
+{
+	struct admin_call *call = query->owner;
+
+	if (query->err == ERR_VERSION)
+		admin_fail(call, query->err,
+			   "this node has no replica of group %u; upgrade all "
+			   "nodes, or use a node that has every group",
+			   query->group);
+	else if (query->err)
+		admin_fail(call, query->err,
+			   "cannot read group %u: %s; see `murderctl status`",
+			   query->group, err_text(query->err));
+	else
+		admin_ok_data(call, &query->answer);
+}
+
+static void read_group(struct admin_call *call, uint32_t group)
+{
+	struct group_read *read = mem_zalloc(1, sizeof(*read));
+	struct query *query = &read->query;
+
+	field_dump(call->args, &read->request);
+	query->node = call->node;
+	query->home = io_loop_executor(call->node->main);
+	query->owner = call;
+	query->group = group;
+	query->request = buf_slice(&read->request);
+	query->handler = &backup_query;
+	call->state = read;
+	call->fini = read_fini;
+	query_start(query, read_answered);
+}
+
+/* NOLINTNEXTLINE(misc-redundant-expression): two layers define it */
+_Static_assert(BACKUP_KEPT_BIT == MAILGROUP_KEPT_BIT, "the same ids");
+
+/* An outdated directory leads to ERR_MOVED, and murderctl asks again. */
+bool admin_backup_group(struct admin_call *call, uint32_t *group_r)
+{
+	uint64_t id = field_number(call->args, "mailbox") & ~BACKUP_KEPT_BIT;
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+	enum err err;
+
+	if (id == 0) {
+		*group_r = (uint32_t)field_number(call->args, "group");
+		return true;
+	}
+	if (!admin_read(call, 0, &txn))
+		return false;
+	err = directory_mailbox_find_id(txn, id, &mailbox) ? ERR_NONE
+							   : ERR_GONE;
+	if (store_txn_error(txn))
+		err = store_txn_error(txn);
+	store_end(&txn);
+	if (err)
+		admin_fail(call, err, "%s", err_text(err));
+	else
+		*group_r = mailbox.group;
+	return !err;
+}
+
+void admin_backup_read(struct admin_call *call)
+{
+	uint32_t group;
+
+	if (admin_backup_group(call, &group))
+		read_group(call, group);
+}
+
+/* ---- restore.target ---- */
+
+static void check_target(struct admin_call *call)
+{
+	struct slice name = slice_str(field_string(call->args, "name"));
+	struct slice user = slice_str(field_string(call->args, "user"));
+	struct buf why = { 0 };
+	struct store_txn *txn;
+	enum err err = ERR_INVALID;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (!names_is_owner(name, user))
+		buf_add_str(&why, "is not that of a folder of this user");
+	else if (names_is_root(name) && !field_flag(call->args, "alone"))
+		buf_add_str(&why, "INBOX needs --mailbox");
+	else
+		err = name_rules_mailbox(txn, name, &why);
+	if (admin_read_end(call, &txn)) {
+		if (err)
+			admin_fail(call, err, "--to: the name %s",
+				   buf_cstr(&why));
+		else
+			admin_ok(call, json_pack("{s:o}", "name",
+						 admin_string(name)));
+	}
+	buf_fini(&why);
+}
+
+/* The internal name of the "folder" of "user", which need not exist. */
+void admin_restore_target(struct admin_call *call)
+{
+	call->what = "restore to";
+	admin_folder_resolve(call, check_target);
+}
+
+/* ---- restore.look ---- */
+
+static json_t *describe(struct store_txn *txn, const json_t *args)
+{
+	struct slice name = slice_str(field_string(args, "name"));
+	uint32_t value = (uint32_t)field_number(args, "uidvalidity");
+	struct directory_mailbox mailbox;
+	struct directory_user user;
+	json_t *result = json_object();
+
+	if (directory_user_find(txn, slice_str(field_string(args, "user")),
+				&user))
+		json_object_set_new(result, "has_user", json_true());
+	if (directory_uidvalidity_was_used(txn, name, value, 0))
+		json_object_set_new(result, "value_used", json_true());
+	if (!directory_mailbox_find(txn, name, &mailbox))
+		return result;
+	json_object_set_new(result, "served",
+			    json_boolean(directory_is_live(&mailbox)));
+	json_object_set_new(result, "foreign",
+			    json_boolean(mailbox.group == 0));
+	field_set_number(result, "id", mailbox.id);
+	field_set_number(result, "uidvalidity", mailbox.uidvalidity);
+	return result;
+}
+
+/* The present name of the user with the id "root", by one of "mailboxes". */
+static void add_owner(json_t *result, struct store_txn *txn, const json_t *args)
+{
+	struct directory_mailbox mailbox;
+	struct buf text = { 0 };
+	const json_t *id;
+
+	FIELD_EACH (json_object_get(args, "mailboxes"), id)
+		if (directory_mailbox_find_id(
+			    txn, (uint64_t)json_integer_value(id), &mailbox) &&
+		    mailbox.root == field_number(args, "root") &&
+		    names_add_owner(mailbox.name, &text)) {
+			field_set_text(result, "owner", buf_slice(&text));
+			field_set_text(result, "inbox",
+				       names_root(mailbox.name));
+			break;
+		}
+	buf_fini(&text);
+}
+
+/* The first members of the "roster" of the kind "of". */
+static void add_members(json_t *result, struct store_txn *txn,
+			const json_t *args)
+{
+	bool is_alias = strcmp(field_string(args, "of"), "alias") == 0;
+	json_t *members = json_array();
+	struct directory_walk walk;
+	struct directory_user user;
+	struct roster_entry entry;
+
+	roster_walk_members(&walk, txn, is_alias ? ROSTER_ALIAS : ROSTER_GROUP,
+			    slice_str(field_string(args, "roster")));
+	while (json_array_size(members) < ROSTER_MEMBERS_MAX &&
+	       roster_next(&walk, &entry))
+		if (directory_user_find(txn, entry.user, &user))
+			json_array_append_new(
+				members, json_pack("{s:o, s:I}", "name",
+						   admin_string(user.name),
+						   "id", (json_int_t)user.id));
+	directory_walk_end(&walk);
+	json_object_set_new(result, "members", members);
+}
+
+static void look(struct admin_call *call)
+{
+	struct store_txn *txn;
+	json_t *result;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	result = describe(txn, call->args);
+	if (json_object_get(call->args, "roster"))
+		add_members(result, txn, call->args);
+	/* Ids mean nothing in another cluster. */
+	if (strcmp(field_string(call->args, "cluster"),
+		   call->node->identity.cluster) == 0)
+		add_owner(result, txn, call->args);
+	if (!admin_read_end(call, &txn)) {
+		json_decref(result);
+		return;
+	}
+	admin_ok(call, result);
+}
+
+void admin_restore_look(struct admin_call *call)
+{
+	admin_read_index(call, 0, look);
+}

@@ -1,0 +1,314 @@
+/*
+ * backup.directory: the directory as records, a page for each request.
+ *
+ *   cluster -> users -> mailboxes (shared trees and foreign names)
+ *
+ * A tree is a user or a shared root with all its mailboxes. It is never divided
+ * between pages, so a RENAME inside it is seen whole or not at all.
+ */
+#include "base/mem.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
+#include "node/core/node_read.h"
+#include "node/settings/user_names.h"
+#include "server/admin/admin_call.h"
+#include "server/admin/backup/records.h"
+
+#define PAGE_RECORDS 1000 /* a page ends with the tree that reaches this */
+#define PAGE_VISITS 20000 /* or after so many rows: some 10 ms */
+
+struct catalog {
+	const struct settings *settings;
+	struct store_txn *txn;
+	struct arena arena;
+	json_t *records;
+	json_t *trees;
+	size_t count; /* of records, in all */
+	json_t *next; /* the arguments of the next request; NULL: none */
+	struct buf answer;
+	bool mail_only; /* for an export */
+	enum err err;
+};
+
+static void set_next(struct catalog *catalog, const char *part,
+		     struct slice after)
+{
+	json_decref(catalog->next);
+	catalog->next = json_pack("{s:s, s:o}", "part", part, "after",
+				  field_of_text(after));
+}
+
+/* ---- trees ---- */
+
+static void add_mailbox(struct catalog *catalog,
+			const struct directory_mailbox *mailbox,
+			const struct namespace_view *view, json_t *mailboxes)
+{
+	struct slice domain = user_names_default_domain(catalog->settings);
+	struct buf folder = { 0 };
+	json_t *record;
+
+	if (mailbox->group == 0 ||
+	    (catalog->mail_only && names_is_collection(mailbox->name)))
+		return;
+	record = record_of_local_mailbox(catalog->txn, *mailbox, &domain,
+					 mailboxes);
+	catalog->count +=
+		record_add_annotations(catalog->txn, mailbox->id, record);
+	if (view && namespace_to_client(view, mailbox->name, &folder))
+		field_set_text(record, "folder", buf_slice(&folder));
+	buf_fini(&folder);
+}
+
+static void below_walk(struct directory_walk *walk, struct store_txn *txn,
+		       struct slice root)
+{
+	struct buf prefix = { 0 };
+
+	buf_add_slice(&prefix, root);
+	buf_add_octet(&prefix, '.');
+	directory_mailbox_walk(walk, txn, buf_slice(&prefix), SLICE_NONE);
+	buf_fini(&prefix);
+}
+
+/* Lends the tree. `view` gives the folder names of a user's tree. */
+static json_t *add_tree(struct catalog *catalog, struct slice root,
+			const struct namespace_view *view)
+{
+	json_t *mailboxes = json_array();
+	json_t *tree = json_pack("{s:o, s:o}", "name", field_of_text(root),
+				 "mailboxes", mailboxes);
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+
+	if (directory_mailbox_find(catalog->txn, root, &mailbox))
+		add_mailbox(catalog, &mailbox, view, mailboxes);
+	below_walk(&walk, catalog->txn, root);
+	while (directory_subtree_next(&walk, &mailbox))
+		add_mailbox(catalog, &mailbox, view, mailboxes);
+	directory_walk_end(&walk);
+	catalog->count += json_array_size(mailboxes);
+	json_array_append_new(catalog->trees, tree);
+	return tree;
+}
+
+static void add_user(struct catalog *catalog, const struct directory_user *user,
+		     const struct namespace_view *view)
+{
+	json_t *records = json_array();
+	struct buf inbox = { 0 };
+	json_t *tree;
+
+	names_add_inbox(user->name, &inbox);
+	tree = add_tree(catalog, buf_slice(&inbox), view);
+	buf_fini(&inbox);
+	field_set_text(tree, "user", user->name);
+	field_set_number(tree, "id", user->id);
+	records_of_user(catalog->txn, user, records);
+	record_add_shares(catalog->txn, user->name,
+			  user_names_default_domain(catalog->settings), tree);
+	record_of_collections(user->name, json_object_get(tree, "mailboxes"),
+			      records);
+	catalog->count += json_array_size(records);
+	json_object_set_new(tree, "records", records);
+}
+
+/* Is it the mailbox by which its shared tree is found? */
+static bool opens_shared_tree(struct store_txn *txn, struct slice name)
+{
+	struct slice root = names_root(name);
+	struct directory_mailbox first;
+	struct directory_walk walk;
+	bool found;
+
+	if (names_is_personal(name))
+		return false;
+	if (directory_mailbox_find(txn, root, &first))
+		return slice_eq(root, name);
+	below_walk(&walk, txn, root);
+	found = directory_subtree_next(&walk, &first) &&
+		slice_eq(first.name, name);
+	directory_walk_end(&walk);
+	return found;
+}
+
+/* ---- the parts ---- */
+
+static void read_users(struct catalog *catalog, struct slice after)
+{
+	struct namespace_view view;
+	struct directory_walk walk;
+	struct directory_user user;
+
+	set_next(catalog, "mailboxes", SLICE_NONE);
+	directory_user_walk(&walk, catalog->txn, after);
+	while (directory_user_next(&walk, &user)) {
+		user_names_view(catalog->settings, user.name, &view);
+		add_user(catalog, &user, &view);
+		if (catalog->count >= PAGE_RECORDS) {
+			set_next(catalog, "users", user.name);
+			break;
+		}
+	}
+	directory_walk_end(&walk);
+}
+
+static void read_mailboxes(struct catalog *catalog, struct slice after)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	unsigned visits = 0;
+
+	directory_mailbox_walk(&walk, catalog->txn, SLICE_NONE, after);
+	while (directory_mailbox_next(&walk, &mailbox)) {
+		if (mailbox.group == 0) {
+			(void)record_of_mailbox(&mailbox, catalog->records);
+			catalog->count++;
+		} else if (opens_shared_tree(catalog->txn, mailbox.name)) {
+			(void)add_tree(catalog, names_root(mailbox.name), NULL);
+		}
+		if (catalog->count >= PAGE_RECORDS || ++visits == PAGE_VISITS) {
+			set_next(catalog, "mailboxes", mailbox.name);
+			break;
+		}
+	}
+	directory_walk_end(&walk);
+}
+
+/* For an export: folder names do not depend on this node's settings. */
+static enum err read_one_user(struct catalog *catalog, struct slice typed)
+{
+	struct namespace_view view;
+	struct directory_user user;
+
+	if (!user_names_resolve(catalog->settings, catalog->txn, typed, &user))
+		return ERR_NOTFOUND;
+	namespace_init(&view, user.name);
+	catalog->mail_only = true;
+	add_user(catalog, &user, &view);
+	return ERR_NONE;
+}
+
+/* The root of all the tree's mailboxes; 0: they differ, or there are none. */
+static uint64_t common_root(struct store_txn *txn, const json_t *tree)
+{
+	struct directory_mailbox mailbox;
+	const json_t *record;
+	uint64_t root = 0;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		if (!directory_mailbox_find_id(txn, field_number(record, "id"),
+					       &mailbox) ||
+		    (record_at > 0 && mailbox.root != root))
+			return 0;
+		root = mailbox.root;
+	}
+	return root;
+}
+
+/* For a cut: one tree as the other parts give it, and its "root". */
+static enum err read_one_tree(struct catalog *catalog, const json_t *args)
+{
+	struct slice name = field_text(args, "name", &catalog->arena);
+	struct slice owner = field_text(args, "user", &catalog->arena);
+	struct namespace_view view;
+	struct directory_user user;
+	json_t *tree;
+
+	if (names_check_foreign(name))
+		return ERR_SYNTAX;
+	if (owner.len == 0) {
+		(void)add_tree(catalog, name, NULL);
+	} else if (directory_user_find(catalog->txn, owner, &user)) {
+		user_names_view(catalog->settings, user.name, &view);
+		add_user(catalog, &user, &view);
+	}
+	tree = json_array_get(catalog->trees, 0);
+	if (tree)
+		field_set_number(tree, "root", common_root(catalog->txn, tree));
+	return ERR_NONE;
+}
+
+static enum err read_part(struct catalog *catalog, const json_t *args)
+{
+	struct slice after = field_text(args, "after", &catalog->arena);
+	const char *part = field_string(args, "part");
+
+	if (after.len > 0 && names_check_foreign(after))
+		return ERR_SYNTAX;
+	if (strcmp(part, "tree") == 0)
+		return read_one_tree(catalog, args);
+	if (strcmp(part, "user") == 0)
+		return read_one_user(catalog,
+				     slice_str(field_string(args, "user")));
+	if (strcmp(part, "users") == 0) {
+		read_users(catalog, after);
+	} else if (strcmp(part, "mailboxes") == 0) {
+		read_mailboxes(catalog, after);
+	} else if (strcmp(part, "cluster") == 0) {
+		records_of_cluster(catalog->txn, catalog->records);
+		set_next(catalog, "users", SLICE_NONE);
+	} else {
+		return ERR_SYNTAX;
+	}
+	return ERR_NONE;
+}
+
+/* ---- the request ---- */
+
+static void work(struct admin_call *call)
+{
+	struct catalog *catalog = call->state;
+	json_t *answer;
+
+	catalog->err = ERR_UNAVAILABLE;
+	if (!node_read_begin(call->node, 0, &catalog->txn))
+		return;
+	catalog->records = json_array();
+	catalog->trees = json_array();
+	catalog->err = read_part(catalog, call->args);
+	if (store_txn_error(catalog->txn))
+		catalog->err = store_txn_error(catalog->txn);
+	store_end(&catalog->txn);
+	answer = json_pack("{s:o, s:o, s:o*}", "records", catalog->records,
+			   "trees", catalog->trees, "next", catalog->next);
+	field_dump(answer, &catalog->answer);
+	json_decref(answer);
+}
+
+static void answer(struct admin_call *call)
+{
+	struct catalog *catalog = call->state;
+
+	if (catalog->err == ERR_NOTFOUND)
+		admin_fail(call, ERR_NOTFOUND, "no user \"%s\"",
+			   field_string(call->args, "user"));
+	else if (catalog->err)
+		admin_fail(call, catalog->err, "cannot read the directory: %s",
+			   err_text(catalog->err));
+	else
+		admin_ok_data(call, &catalog->answer);
+}
+
+static void begin(struct admin_call *call)
+{
+	admin_on_pool(call, work, answer);
+}
+
+static void fini(struct admin_call *call)
+{
+	struct catalog *catalog = call->state;
+
+	arena_fini(&catalog->arena);
+	buf_fini(&catalog->answer);
+	mem_free(catalog);
+}
+
+void admin_backup_directory(struct admin_call *call)
+{
+	struct catalog *catalog = mem_zalloc(1, sizeof(*catalog));
+
+	catalog->settings = call->node->settings;
+	call->state = catalog;
+	call->fini = fini;
+	admin_read_index(call, 0, begin);
+}

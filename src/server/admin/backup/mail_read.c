@@ -1,0 +1,290 @@
+/*
+ * Answers a backup's requests for mail (mail_read.h).
+ */
+#include "server/admin/backup/mail_read.h"
+
+#include <inttypes.h>
+
+#include "base/text/base64.h"
+#include "base/mem.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
+#include "cluster/mailgroup/resource/resource.h"
+#include "server/admin/backup/fields.h"
+#include "server/admin/backup/vacation.h"
+
+static uint32_t uid_field(const json_t *request, const char *key)
+{
+	uint64_t number = field_number(request, key);
+
+	return number < UINT32_MAX ? (uint32_t)number : UINT32_MAX;
+}
+
+static enum err status_get(struct store_txn *txn, uint64_t mailbox,
+			   struct mailgroup_status *status_r)
+{
+	mailgroup_status_get(txn, mailbox, 0, status_r);
+	if (mailgroup_is_absent(txn, mailbox))
+		return ERR_MOVED;
+	return status_r->sealed ? ERR_GONE : ERR_NONE;
+}
+
+/* ---- status ---- */
+
+static json_t *status_json(struct store_txn *txn, uint64_t mailbox,
+			   const struct mailgroup_status *status)
+{
+	json_t *object = json_object();
+	uint32_t moved_below;
+
+	if (mailgroup_moved_below(txn, mailbox, &moved_below))
+		field_set_number(object, "moved_below", moved_below);
+	field_set_number(object, "uidnext", status->uidnext);
+	field_set_number(object, "modseq", status->highestmodseq);
+	field_set_number(object, "messages", status->exists);
+	field_set_number(object, "saved",
+			 mailgroup_saved_below(txn, mailbox, status->uidnext));
+	return object;
+}
+
+static enum err read_status(struct store_txn *txn, const json_t *request,
+			    struct buf *out)
+{
+	const json_t *ids = json_object_get(request, "mailboxes");
+	const json_t *id;
+	json_t *all;
+
+	if (json_array_size(ids) > BACKUP_STATUS_MAX)
+		return ERR_LIMIT;
+	all = json_array();
+	FIELD_EACH (ids, id) {
+		uint64_t mailbox = (uint64_t)json_integer_value(id);
+		struct mailgroup_status status;
+		json_t *one = status_get(txn, mailbox, &status)
+				      ? json_null()
+				      : status_json(txn, mailbox, &status);
+
+		if (json_is_object(one) && vacation_records_exist(txn, mailbox))
+			json_object_set_new(one, "vacation", json_true());
+		json_array_append_new(all, one);
+	}
+	field_dump(all, out);
+	json_decref(all);
+	return ERR_NONE;
+}
+
+/* ---- state ---- */
+
+struct page {
+	struct uidset uids;
+	struct uidset flags[BACKUP_FLAGS];
+	struct uidset keywords[MAILGROUP_KEYWORDS_MAX];
+	struct mailgroup_keywords names;
+	uint32_t next; /* the first UID of the next page; 0: none */
+};
+
+static void page_add(struct page *page, const struct mailgroup_row *row)
+{
+	uidset_add(&page->uids, row->uid, row->uid);
+	for (unsigned i = 1; i < BACKUP_FLAGS; i++) /* \Seen is per user */
+		if (row->flags >> i & 1)
+			uidset_add(&page->flags[i], row->uid, row->uid);
+	for (unsigned i = 0; i < page->names.count; i++)
+		if (mailgroup_keyword_has(&row->keywords, i))
+			uidset_add(&page->keywords[i], row->uid, row->uid);
+}
+
+static void page_read(struct page *page, struct store_txn *txn,
+		      uint64_t mailbox, struct uid_range range)
+{
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+	unsigned count = 0;
+
+	mailgroup_keywords_get(txn, mailbox, &page->names);
+	if (range.first == 0 || range.first > range.last)
+		return;
+	mailgroup_walk_begin(&walk, txn, mailbox, 0, range.first, range.last,
+			     MAILGROUP_STATE);
+	while (page->next == 0 && mailgroup_walk_next(&walk, &row))
+		if (count++ < BACKUP_STATE_MAX)
+			page_add(page, &row);
+		else
+			page->next = row.uid;
+	mailgroup_walk_end(&walk);
+}
+
+/* Appends [name, set] unless the set is empty, and frees the set. */
+static void add_pair(json_t *pairs, json_t *name, struct uidset *uids)
+{
+	if (uids->count > 0)
+		json_array_append_new(
+			pairs, json_pack("[O, o]", name, field_of_uids(uids)));
+	json_decref(name);
+	uidset_fini(uids);
+}
+
+/* Frees the page's sets. */
+static json_t *page_json(struct page *page, struct store_txn *txn,
+			 uint64_t mailbox)
+{
+	json_t *flags = json_array();
+	json_t *seen = json_array();
+	json_t *uids = field_of_uids(&page->uids);
+
+	for (unsigned i = 0; i < BACKUP_FLAGS; i++)
+		add_pair(flags, json_string(backup_flag_names[i]),
+			 &page->flags[i]);
+	for (unsigned i = 0; i < page->names.count; i++)
+		add_pair(flags, field_of_text(page->names.names[i]),
+			 &page->keywords[i]);
+	for (uint64_t user = 0;
+	     mailgroup_reader_seek(txn, mailbox, &user) && user < INT64_MAX;
+	     user++) {
+		struct uidset set = { 0 };
+
+		mailgroup_seen_among(txn, mailbox, user, &page->uids, &set);
+		add_pair(seen, json_integer((json_int_t)user), &set);
+	}
+	uidset_fini(&page->uids);
+	return json_pack("{s:o, s:o, s:o}", "uids", uids, "flags", flags,
+			 "seen", seen);
+}
+
+static void read_state(struct store_txn *txn, const json_t *request,
+		       const struct mailgroup_status *status, struct buf *out)
+{
+	uint64_t mailbox = field_number(request, "mailbox");
+	struct page *page = mem_zalloc(1, sizeof(*page));
+	json_t *answer = status_json(txn, mailbox, status);
+	struct uid_range range = { uid_field(request, "first"),
+				   uid_field(request, "last") };
+
+	if (range.last >= status->uidnext)
+		range.last = status->uidnext - 1;
+	page_read(page, txn, mailbox, range);
+	json_object_set_new(answer, "page", page_json(page, txn, mailbox));
+	field_set_number(answer, "next", page->next);
+	field_set_number(answer, "saved_below",
+			 mailgroup_saved_below(txn, mailbox,
+					       uid_field(request, "below")));
+	field_dump(answer, out);
+	json_decref(answer);
+	mem_free(page);
+}
+
+/* ---- rows ---- */
+
+/* An event or a contact has its name and its record; mail has neither. */
+static void add_resource(struct slice structure, struct buf *out)
+{
+	struct resource_record record;
+
+	if (!resource_record_decode(structure, &record))
+		return;
+	buf_add_str(out, ",\"");
+	hex_encode(record.name, out);
+	buf_add_str(out, "\",\"");
+	hex_encode(structure, out);
+	buf_add_octet(out, '"');
+}
+
+static void read_rows(struct store_txn *txn, const json_t *request,
+		      const struct mailgroup_status *status, struct buf *out)
+{
+	uint32_t first = uid_field(request, "first");
+	uint32_t last = uid_field(request, "last");
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+
+	if (last >= status->uidnext)
+		last = status->uidnext - 1;
+	if (first == 0 || first > last) {
+		buf_add_str(out, "[]");
+		return;
+	}
+	buf_add_octet(out, '[');
+	mailgroup_walk_begin(&walk, txn, field_number(request, "mailbox"), 0,
+			     first, last, MAILGROUP_FIXED);
+	for (unsigned n = 0;
+	     n < BACKUP_ROWS_MAX && mailgroup_walk_next(&walk, &row); n++) {
+		buf_printf(out, "%s[%" PRIu32 ",\"", n ? "," : "", row.uid);
+		hex_encode(sha256_slice(&row.hash), out);
+		buf_printf(out, "\",%" PRIu64 ",%" PRId64 ",%d", row.size,
+			   row.date_s, row.zone_min);
+		add_resource(row.structure, out);
+		buf_add_octet(out, ']');
+	}
+	mailgroup_walk_end(&walk);
+	buf_add_octet(out, ']');
+}
+
+enum err mail_read_tables(struct store_txn *txn, const json_t *request,
+			  struct buf *out)
+{
+	const char *what = field_string(request, "what");
+	uint64_t mailbox = field_number(request, "mailbox");
+	struct mailgroup_status status;
+	enum err err;
+
+	if (strcmp(what, "status") == 0)
+		return read_status(txn, request, out);
+	err = status_get(txn, mailbox, &status);
+	if (err)
+		return err;
+	if (strcmp(what, "state") == 0)
+		read_state(txn, request, &status, out);
+	else if (strcmp(what, "rows") == 0)
+		read_rows(txn, request, &status, out);
+	else if (strcmp(what, "vacation") == 0)
+		vacation_records_dump(txn, mailbox, out);
+	else
+		return ERR_SYNTAX;
+	return ERR_NONE;
+}
+
+/* ---- bodies ---- */
+
+/* [hash, offset, length] */
+static enum err read_piece(struct query_run *run, const json_t *piece)
+{
+	struct buf *out = run->answer;
+	uint64_t offset =
+		(uint64_t)json_integer_value(json_array_get(piece, 1));
+	uint64_t len = (uint64_t)json_integer_value(json_array_get(piece, 2));
+	struct sha256 hash;
+	size_t got = 0;
+	uint8_t *at;
+	enum err err = ERR_NONE;
+
+	if (!field_to_hash(json_array_get(piece, 0), &hash))
+		return ERR_SYNTAX;
+	if (len > BACKUP_BODY_BYTES_MAX ||
+	    out->len + len > BACKUP_BODY_BYTES_MAX + BACKUP_PIECES_MAX)
+		return ERR_LIMIT;
+	at = buf_reserve(out, 1 + (size_t)len);
+	if (len > 0)
+		err = body_read(run->node->bodies, &hash, offset, at + 1,
+				(size_t)len, &got);
+	if (err)
+		query_note_read_error(run, &hash, err);
+	at[0] = !err && got == len;
+	out->len += 1 + (at[0] ? got : 0);
+	return ERR_NONE;
+}
+
+enum err mail_read_bodies(struct query_run *run, const json_t *request)
+{
+	const json_t *pieces = json_object_get(request, "pieces");
+	const json_t *piece;
+
+	if (json_array_size(pieces) > BACKUP_PIECES_MAX)
+		return ERR_LIMIT;
+	FIELD_EACH (pieces, piece) {
+		enum err err = read_piece(run, piece);
+
+		if (err)
+			return err;
+	}
+	return ERR_NONE;
+}

@@ -1,0 +1,237 @@
+/*
+ * The table of record kinds, and the records of the cluster as a whole.
+ */
+#include "server/admin/backup/records.h"
+
+#include "base/feature/feature.h"
+#include "base/mem.h"
+#include "cluster/directory/accounts/api_token.h"
+#include "cluster/directory/members/closed_group.h"
+#include "cluster/directory/members/vacant_group.h"
+#include "cluster/directory/members/roles.h"
+#include "cluster/directory/undo/lost_nodes.h"
+#include "cluster/plan/balance/placement_settings.h"
+#include "cluster/plan/memory_default.h"
+#include "cluster/plan/plan.h"
+#include "cluster/plan/upgrade.h"
+#include "node/core/trust/copy_settings.h"
+#include "node/settings/new_defaults.h"
+#include "server/core/settings/config_report.h"
+
+json_t *record_add(json_t *records, const char *kind, struct slice name)
+{
+	json_t *record = json_pack("{s:s, s:o}", "kind", kind, "name",
+				   field_of_text(name));
+
+	json_array_append_new(records, record);
+	return record;
+}
+
+void record_note_loss(struct record_step *step, struct slice subject,
+		      enum undo_loss loss, struct slice name)
+{
+	struct buf text = { 0 };
+
+	buf_printf(&text, "%.*s: ", SLICE_FMT(subject));
+	undo_loss_describe(loss, name, &text);
+	json_object_set_new(step->losses, buf_cstr(&text), json_true());
+	buf_fini(&text);
+}
+
+bool record_restores_credential(struct record_step *step, struct slice subject,
+				const char *what)
+{
+	/* A merge may add what the full restore of this cluster has left out.
+	 */
+	if (step->with_credentials &&
+	    (step->overwrite || step->source.is_origin))
+		return true;
+	if (step->with_credentials || step->overwrite) {
+		const char *text = arena_printf(
+			step->arena, "%.*s: %s, which may have been revoked%s",
+			SLICE_FMT(subject), what,
+			step->with_credentials ? ""
+					       : "; see --with-credentials");
+
+		json_object_set_new(step->losses, text, json_true());
+	}
+	return false;
+}
+
+/* ---- settings ---- */
+
+static void add_settings(struct store_txn *txn, json_t *records)
+{
+	struct directory_walk walk;
+	struct slice value;
+	struct slice name;
+
+	directory_setting_walk(&walk, txn);
+	while (directory_setting_next(&walk, &name, &value))
+		if (!slice_has_prefix(name, SLICE_LIT("backup.")) &&
+		    !slice_has_prefix(name, SLICE_LIT(COPY_SETTING_PREFIX)) &&
+		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
+		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
+		    !slice_has_prefix(name, SLICE_LIT(CONFIG_REPORT_PREFIX)) &&
+		    !slice_has_prefix(name,
+				      SLICE_LIT(DISSOLVED_GROUP_SETTING)) &&
+		    !slice_has_prefix(name, SLICE_LIT(CLOSED_GROUP_SETTING)))
+			field_set_text(record_add(records, "setting", name),
+				       "value", value);
+	directory_walk_end(&walk);
+}
+
+/* The new cluster has nodes and groups of its own. */
+static bool describes_layout(struct slice name)
+{
+	static const char *const names[] = {
+		PLAN_SETTING_GROUPS,    PLAN_SETTING_WANTED,
+		PLAN_SETTING_ZONES,     PLAN_SETTING_WEIGHT,
+		ROLES_SETTING,          UPGRADE_HOLD_SETTING,
+		MEMORY_DEFAULT_SETTING,
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (slice_eq(name, slice_str(names[i])))
+			return true;
+	return slice_has_prefix(name, SLICE_LIT(LOST_NODE_PREFIX));
+}
+
+static enum err plan_setting(struct record_step *step)
+{
+	struct directory_setting_put put = { record_text(step, "name"),
+					     record_text(step, "value") };
+	struct slice now = SLICE_NONE;
+
+	/* A merge leaves the cluster's defaults as they are. */
+	if (!step->overwrite &&
+	    slice_eq(put.name, SLICE_LIT(NEW_DEFAULTS_SETTING)))
+		return ERR_END;
+	if ((directory_setting_find(step->txn, put.name, &now) &&
+	     !step->overwrite) ||
+	    slice_eq(now, put.value) || describes_layout(put.name))
+		return ERR_END;
+	return RECORD_PROPOSE(step, SETTING_PUT, setting_put, &put);
+}
+
+/* ---- backends ---- */
+
+static void add_backends(struct store_txn *txn, json_t *records)
+{
+	struct directory_backend backend;
+	struct directory_walk walk;
+
+	directory_backend_walk(&walk, txn);
+	while (directory_backend_next(&walk, &backend)) {
+		json_t *record = record_add(records, "backend", backend.name);
+
+		field_set_text(record, "imap", backend.imap);
+		field_set_text(record, "lmtp", backend.lmtp);
+		field_set_text(record, "pop3", backend.pop3);
+		field_set_text(record, "sieve", backend.sieve);
+		field_set_number(record, "tls", backend.tls);
+		field_set_number(record, "lmtp_tls", backend.lmtp_tls);
+		field_set_text(record, "ca", backend.ca);
+		field_set_text(record, "user", backend.user);
+		field_set_text(record, "password", backend.password);
+		json_object_set_new(record, "default",
+				    json_boolean(backend.is_default));
+	}
+	directory_walk_end(&walk);
+}
+
+static enum directory_backend_tls tls_of(const json_t *record, const char *key)
+{
+	uint64_t number = field_number(record, key);
+
+	if (number == DIRECTORY_BACKEND_TLS_NONE)
+		return DIRECTORY_BACKEND_TLS_NONE;
+	return number == DIRECTORY_BACKEND_TLS_IMPLICIT
+		       ? DIRECTORY_BACKEND_TLS_IMPLICIT
+		       : DIRECTORY_BACKEND_TLS_STARTTLS;
+}
+
+static enum err plan_backend(struct record_step *step)
+{
+	struct directory_backend other;
+	struct directory_counters counters;
+	struct directory_backend_put put = { {
+		.name = record_text(step, "name"),
+		.imap = record_text(step, "imap"),
+		.lmtp = record_text(step, "lmtp"),
+		.tls = tls_of(step->record, "tls"),
+		.lmtp_tls = tls_of(step->record, "lmtp_tls"),
+		.ca = record_text(step, "ca"),
+		.user = record_text(step, "user"),
+		.password = record_text(step, "password"),
+		.is_default = field_flag(step->record, "default") &&
+			      !directory_backend_default(step->txn, &other),
+	} };
+
+	if (directory_backend_find(step->txn, put.backend.name, &other))
+		return ERR_END;
+	directory_counters_get(step->txn, &counters);
+	if (level_has(counters.feature_level, FEATURE_BACKEND_PORTS)) {
+		put.backend.pop3 = record_text(step, "pop3");
+		put.backend.sieve = record_text(step, "sieve");
+	}
+	return RECORD_PROPOSE(step, BACKEND_PUT, backend_put, &put);
+}
+
+void records_of_cluster(struct store_txn *txn, json_t *records)
+{
+	add_settings(txn, records);
+	add_backends(txn, records);
+	records_of_shared_old_copies(txn, records);
+	records_of_domains(txn, records);
+	records_of_alias_links(txn, records);
+	records_of_api_tokens(txn, records);
+	records_of_server_annotations(txn, NULL, records);
+}
+
+/* ---- the table ---- */
+
+static const struct {
+	const char *kind;
+	record_plan *plan;
+} kinds[] = {
+	{ "setting", plan_setting },
+	{ "backend", plan_backend },
+	{ "domain", record_plan_domain },
+	{ "api_token", record_plan_api_token },
+	{ "user", record_plan_user },
+	{ "profile", record_plan_profile },
+	{ "app_password", record_plan_app_password },
+	{ "alias_link", record_plan_alias_link },
+	{ "memberships", record_plan_memberships },
+	{ "rights", record_plan_rights },
+	{ "login", record_plan_login },
+	{ "grant", record_plan_grant },
+	{ "subscription", record_plan_subscription },
+	{ "script", record_plan_script },
+	{ "attached_script", record_plan_attached_script },
+	{ "uidls", record_plan_uidls },
+	{ "old_copy", record_plan_old_copy },
+	{ "mailbox", record_plan_mailbox },
+	{ "collections", record_plan_collections },
+	{ "quarantine", record_plan_quarantine },
+	{ "foreign", record_plan_foreign },
+	{ "annotation", record_plan_annotation },
+};
+
+record_plan *record_plan_of(const char *kind)
+{
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		if (strcmp(kinds[i].kind, kind) == 0)
+			return kinds[i].plan;
+	return NULL;
+}
+
+json_t *record_kinds(void)
+{
+	json_t *names = json_array();
+
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		json_array_append_new(names, json_string(kinds[i].kind));
+	return names;
+}

@@ -1,0 +1,88 @@
+/*
+ * The records of a user's profile and application passwords. Sessions of the
+ * account page are left out.
+ */
+#include "base/feature/feature.h"
+#include "cluster/directory/accounts/profile.h"
+#include "server/admin/backup/records.h"
+
+void records_of_profile(struct store_txn *txn,
+			const struct directory_user *user, json_t *records)
+{
+	struct directory_walk walk;
+	struct profile profile;
+	struct credential row;
+	json_t *record;
+
+	if (profile_find(txn, user->id, &profile)) {
+		record = record_add(records, "profile", user->name);
+		field_set_text(record, "full_name", profile.full_name);
+		field_set_number(record, "disabled", profile.disabled);
+		field_set_number(record, "identity", profile.identity);
+	}
+	credential_walk(&walk, txn, user->id);
+	while (credential_next(&walk, &row)) {
+		if (credential_is_session(&row))
+			continue;
+		record = record_add(records, "app_password", row.name);
+		field_set_text(record, "user", user->name);
+		json_object_set_new(record, "sha256", field_of_hash(&row.hash));
+		field_set_number(record, "protocols", row.protocols);
+		field_set_number(record, "created", row.created_s);
+		field_set_number(record, "used", row.used_s);
+		field_set_number(record, "stamp", row.stamp);
+	}
+	directory_walk_end(&walk);
+}
+
+static enum err propose(struct record_step *step,
+			const struct directory_profile_edit *edit)
+{
+	struct directory_counters counters;
+
+	directory_counters_get(step->txn, &counters);
+	if (!level_has(counters.feature_level, FEATURE_PROFILES))
+		return ERR_VERSION;
+	return RECORD_PROPOSE(step, PROFILE_EDIT, profile_edit, edit);
+}
+
+enum err record_plan_profile(struct record_step *step)
+{
+	struct directory_profile_edit edit = {
+		.action = PROFILE_SET,
+		.sets_name = true,
+		.full_name = record_text(step, "full_name"),
+		.disable = (uint8_t)field_number(step->record, "disabled"),
+		.identity = field_number(step->record, "identity"),
+	};
+	struct profile now;
+
+	if (!step->overwrite || !record_find_owner(step, "name", &edit.owner) ||
+	    (profile_find(step->txn, edit.owner.id, &now) && now.is_set))
+		return ERR_END;
+	edit.sets_identity = edit.identity != 0;
+	return propose(step, &edit);
+}
+
+enum err record_plan_app_password(struct record_step *step)
+{
+	const json_t *record = step->record;
+	struct directory_profile_edit edit = { .action = PROFILE_ADD };
+	struct credential *row = &edit.credential;
+	struct credential now;
+
+	row->name = record_text(step, "name");
+	row->protocols = (uint8_t)field_number(record, "protocols");
+	row->created_s = field_number(record, "created");
+	row->used_s = field_number(record, "used");
+	row->stamp = field_number(record, "stamp");
+	if (row->name.len == 0 ||
+	    !field_to_hash(json_object_get(record, "sha256"), &row->hash))
+		return ERR_SYNTAX;
+	if (!record_find_owner(step, "user", &edit.owner) ||
+	    credential_find_name(step->txn, edit.owner.id, row->name, &now) ||
+	    !record_restores_credential(step, edit.owner.name,
+					"the application passwords"))
+		return ERR_END;
+	return propose(step, &edit);
+}

@@ -1,0 +1,145 @@
+/*
+ * restore.body: gives the replicas of a group a body that they have lost. No
+ * message changes, so it serves mail, calendar objects and kept mail alike.
+ *
+ * The request has "hash", "size", and "group" or "mailbox". It is followed by
+ * `size` bytes. Bodies are stored by their own hash, so wrong bytes replace
+ * nothing.
+ */
+#include "base/mem.h"
+#include "node/core/node_courier.h"
+#include "raft/apply/missing.h"
+#include "server/admin/backup/admin_backup.h"
+#include "server/admin/backup/fields.h"
+#include "server/mail/mailbox/mail_save.h"
+
+struct body_restore {
+	struct sha256 hash;
+	uint64_t left; /* bytes of input */
+	uint32_t group;
+	struct save *save;
+	struct save_body *body;
+};
+
+enum {
+	BEGIN,
+	INPUT,
+	ADD,
+	COMMIT
+};
+
+static void save_changed(struct save *save, void *call)
+{
+	admin_wake(call, save_err(save));
+}
+
+static struct flow_next begin(struct flow *flow)
+{
+	const struct admin_call *call = flow->owner;
+	struct body_restore *restore = admin_state(flow);
+
+	restore->left = field_number(call->args, "size");
+	if (restore->group == 0 || restore->left > BODY_MAX ||
+	    !field_to_hash(json_object_get(call->args, "hash"), &restore->hash))
+		return flow_end(flow, ERR_SYNTAX);
+	restore->save = mail_save_new(flow->node, flow->loop);
+	save_add_group(restore->save, restore->group);
+	save_listen(restore->save, save_changed, flow->owner);
+	restore->body = save_begin(restore->save, SAVE_UPLOAD);
+	return flow_check(flow, save_err(restore->save), INPUT);
+}
+
+static struct flow_next await_input(struct flow *flow)
+{
+	struct body_restore *restore = admin_state(flow);
+
+	if (restore->left == 0) {
+		save_end(restore->body);
+		return flow_go(flow, COMMIT);
+	}
+	if (!save_has_room(restore->save))
+		return admin_await_event(flow, INPUT);
+	return admin_await_bytes(flow, restore->left, ADD);
+}
+
+static struct flow_next add(struct flow *flow)
+{
+	const struct admin_call *call = flow->owner;
+	struct body_restore *restore = admin_state(flow);
+
+	(void)save_add(restore->body, call->input);
+	restore->left -= call->input.len;
+	return flow_check(flow, save_err(restore->save), INPUT);
+}
+
+static enum err encode_found(void *arg, struct save_command *command)
+{
+	const struct admin_call *call = arg;
+	const struct body_restore *restore = call->state;
+	const struct missing_lost_command found = { restore->hash,
+						    MISSING_FOUND };
+
+	command->kind = COMMAND_LOST;
+	missing_lost_body(&found, command->out);
+	return ERR_NONE;
+}
+
+static struct flow_next commit(struct flow *flow)
+{
+	struct body_restore *restore = admin_state(flow);
+	struct sha256 hash;
+
+	if (!save_is_ready(restore->save))
+		return admin_await_event(flow, COMMIT);
+	hash = save_message(restore->body).hash;
+	if (!sha256_eq(&hash, &restore->hash))
+		return flow_end(flow, ERR_INVALID);
+	if (!node_has(flow->node, FEATURE_FOUND_BODIES)) {
+		node_run_repair(flow->node);
+		return flow_end(flow, ERR_NONE);
+	}
+	return mail_save_commit(flow, restore->save, restore->group,
+				encode_found, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[BEGIN] = { "begin the body", begin, THEN(INPUT) },
+	[INPUT] = { "wait for room and input", await_input,
+		    THEN(INPUT, ADD, COMMIT), WAITS_LONG },
+	[ADD] = { "take its bytes", add, THEN(INPUT) },
+	[COMMIT] = { "store it as found", commit, THEN(COMMIT) },
+};
+
+static void finish(struct admin_call *call)
+{
+	const struct body_restore *restore = call->state;
+	enum err err = call->flow.err;
+
+	if (!err) {
+		admin_ok(call, NULL);
+		return;
+	}
+	node_run_repair(call->node); /* some replicas may have it now */
+	admin_fail(call, err,
+		   "cannot restore a message body in group %u: %s; see "
+		   "`murderctl status`",
+		   restore->group, err_text(err));
+}
+
+static void body_fini(struct admin_call *call)
+{
+	struct body_restore *restore = call->state;
+
+	save_free(&restore->save);
+	mem_free(restore);
+}
+
+void admin_restore_body(struct admin_call *call)
+{
+	struct body_restore *restore = mem_zalloc(1, sizeof(*restore));
+
+	call->state = restore;
+	call->fini = body_fini;
+	if (admin_backup_group(call, &restore->group))
+		admin_start(call, steps, ARRAY_LEN(steps), finish);
+}

@@ -1,0 +1,207 @@
+/*
+ * restore.person: who a user of a snapshot is today.
+ *
+ *   {"cluster", "id", "user", "salt", "uidvalidity", "into", "mark"}
+ *
+ * The answer has "name" and "inbox", and one of "exists", "taken" (by another
+ * person) and "missing". With "into", it is about the user of that name.
+ * A user who exists has a "user_id". One whom this cluster has removed has
+ * "removed".
+ * "unfinished" says that the setting "mark" names the user.
+ */
+#include "base/mem.h"
+#include "cluster/directory/undo/undo.h"
+#include "node/settings/user_names.h"
+#include "server/admin/admin_call.h"
+#include "server/admin/backup/records.h"
+
+struct lookup {
+	const struct settings *settings;
+	struct store_txn *txn;
+	struct record_source source;
+	const json_t *args;
+	struct arena arena;
+	json_t *result;
+	enum err err;
+};
+
+struct record_source record_source_of(const struct node *node,
+				      struct store_txn *txn, const json_t *args)
+{
+	struct record_source source = { .cluster = slice_str(field_string(
+						args, "cluster")) };
+	struct slice origin;
+
+	source.is_own =
+		slice_eq(source.cluster, slice_str(node->identity.cluster));
+	source.is_origin =
+		!source.is_own &&
+		directory_setting_find(txn, SLICE_LIT(BACKUP_SETTING_ORIGIN),
+				       &origin) &&
+		slice_eq(origin, source.cluster);
+	source.has_ids =
+		source.is_own ||
+		(source.is_origin && undo_origin_is_known(txn, source.cluster));
+	if (source.is_own)
+		source.since.index = field_number(args, "index");
+	if (source.has_ids)
+		source.since.time_ms = field_number(args, "time_ms");
+	return source;
+}
+
+uint64_t record_source_user(const struct record_source *source,
+			    struct store_txn *txn, uint64_t id)
+{
+	uint64_t here = undo_origin_find(txn, source->cluster, id);
+
+	return here == 0 && source->is_own ? id : here;
+}
+
+/* Only a rename from below FEATURE_UNDO needs the scan. */
+static bool find_renamed(struct store_txn *txn, uint64_t id,
+			 struct directory_user *user_r)
+{
+	struct directory_history history;
+	struct directory_walk walk;
+	bool found = false;
+
+	if (undo_user_find(txn, id, user_r))
+		return true;
+	directory_history_get(txn, id, &history);
+	if (history.former_name.len == 0)
+		return false;
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	while (!found && directory_user_next(&walk, user_r))
+		found = user_r->id == id;
+	directory_walk_end(&walk);
+	return found;
+}
+
+/*
+ * Below FEATURE_UNDO a restore gives a user a new id and keeps no
+ * record of it. It does keep the password's salt and the UIDVALIDITY of INBOX.
+ */
+static bool was_restored(struct lookup *lookup,
+			 const struct directory_user *user)
+{
+	struct slice salt = field_text(lookup->args, "salt", &lookup->arena);
+	struct directory_history history;
+	struct directory_mailbox inbox;
+	struct buf name = { 0 };
+	bool same;
+
+	directory_history_get(lookup->txn, user->id, &history);
+	names_add_inbox(user->name, &name);
+	same = history.former_name.len == 0 &&
+	       directory_mailbox_find(lookup->txn, buf_slice(&name), &inbox) &&
+	       inbox.uidvalidity != 0 &&
+	       inbox.uidvalidity == field_number(lookup->args, "uidvalidity");
+	buf_fini(&name);
+	return same || (salt.len > 0 && slice_eq(salt, user->keys.salt));
+}
+
+/* Returns the key of the answer, and may replace `*name`. */
+static const char *identify(struct lookup *lookup, struct slice *name)
+{
+	struct store_txn *txn = lookup->txn;
+	uint64_t id = record_source_user(&lookup->source, txn,
+					 field_number(lookup->args, "id"));
+	struct directory_user holder;
+	struct directory_user user;
+	bool held = user_names_resolve(lookup->settings, txn, *name, &holder);
+
+	if (held && (holder.id == id || field_flag(lookup->args, "into"))) {
+		*name = holder.name;
+		return "exists";
+	}
+	if (!field_flag(lookup->args, "into") && find_renamed(txn, id, &user)) {
+		*name = user.name;
+		return "exists";
+	}
+	if (!held)
+		return "missing";
+	/* The users of an unrelated cluster are known by name only. */
+	if (id == 0 && !lookup->source.has_ids)
+		return slice_eq(holder.name, *name) ? "exists" : "missing";
+	return !undo_user_is_removed(txn, id) && slice_eq(holder.name, *name) &&
+			       was_restored(lookup, &holder)
+		       ? "exists"
+		       : "taken";
+}
+
+static void work(struct admin_call *call)
+{
+	struct store_env *env = replica_env(node_directory(call->node));
+	struct slice name = slice_str(field_string(call->args, "user"));
+	struct lookup *lookup = call->state;
+	struct directory_user user;
+	struct buf inbox = { 0 };
+	struct slice value;
+
+	lookup->err = env ? names_check_user(name) : ERR_UNAVAILABLE;
+	if (!lookup->err)
+		lookup->err = store_read_begin(env, &lookup->txn);
+	if (lookup->err)
+		return;
+	lookup->source = record_source_of(call->node, lookup->txn, call->args);
+	json_object_set_new(lookup->result, identify(lookup, &name),
+			    json_true());
+	if (undo_user_is_removed(
+		    lookup->txn,
+		    record_source_user(&lookup->source, lookup->txn,
+				       field_number(call->args, "id"))))
+		json_object_set_new(lookup->result, "removed", json_true());
+	if (field_flag(lookup->result, "exists") &&
+	    directory_user_find(lookup->txn, name, &user))
+		field_set_number(lookup->result, "user_id", user.id);
+	names_add_inbox(name, &inbox);
+	field_set_text(lookup->result, "name", name);
+	field_set_text(lookup->result, "inbox", buf_slice(&inbox));
+	buf_fini(&inbox);
+	if (directory_setting_find(lookup->txn,
+				   slice_str(field_string(call->args, "mark")),
+				   &value) &&
+	    slice_eq(value, name))
+		json_object_set_new(lookup->result, "unfinished", json_true());
+	lookup->err = store_txn_error(lookup->txn);
+	store_end(&lookup->txn);
+}
+
+static void answer(struct admin_call *call)
+{
+	struct lookup *lookup = call->state;
+
+	if (lookup->err)
+		admin_fail(call, lookup->err,
+			   "cannot look up the user \"%s\": %s",
+			   field_string(call->args, "user"),
+			   err_text(lookup->err));
+	else
+		admin_ok(call, json_incref(lookup->result));
+}
+
+static void look_up(struct admin_call *call)
+{
+	admin_on_pool(call, work, answer);
+}
+
+static void fini(struct admin_call *call)
+{
+	struct lookup *lookup = call->state;
+
+	json_decref(lookup->result);
+	arena_fini(&lookup->arena);
+	mem_free(lookup);
+}
+
+void admin_restore_person(struct admin_call *call)
+{
+	struct lookup *lookup = mem_zalloc(1, sizeof(*lookup));
+
+	lookup->settings = call->node->settings;
+	lookup->args = call->args;
+	lookup->result = json_object();
+	call->state = lookup;
+	call->fini = fini;
+	admin_read_index(call, 0, look_up);
+}

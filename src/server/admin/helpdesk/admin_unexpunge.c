@@ -1,0 +1,718 @@
+/*
+ * unexpunge: lists, brings back or destroys kept messages (mailgroup_kept.h).
+ *
+ * A message leaves the kept mailbox in the command that brings it back, so an
+ * interrupted request can be repeated without making duplicates. With "all", a
+ * mailbox that fails is reported, and the others are still done.
+ */
+#include <inttypes.h>
+
+#include "base/mem.h"
+#include "base/text/units.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
+#include "server/admin/admin_preview.h"
+#include "server/admin/deleted/admin_query.h"
+#include "server/admin/helpdesk/kept_boxes.h"
+#include "server/admin/helpdesk/lane.h"
+
+#define UNEXPUNGE_RANGES_MAX 1000 /* of --id */
+#define FAILURES_LISTED_MAX 100
+#define ALL_CAUSES ((1u << MAILGROUP_CAUSES) - 1)
+
+enum action {
+	ACTION_RESTORE,
+	ACTION_LIST,
+	ACTION_PURGE,
+};
+
+struct job {
+	enum action action;
+	uint64_t since_ms;
+	uint64_t until_ms;
+	unsigned causes;   /* a bit for each enum mailgroup_cause */
+	struct uidset ids; /* empty: all */
+
+	struct kept_search search;
+	struct kept_boxes boxes;
+	struct admin_mail mail;
+	struct id_set
+		unavailable; /* groups that have failed since the search */
+
+	size_t at;    /* the box in hand */
+	uint32_t uid; /* the last one seen there */
+	struct uidset batch;
+	uint64_t stranded;     /* its messages, if it is deleted */
+	bool without_keywords; /* the mailbox has no room for them */
+	bool lost_keywords;
+	uint64_t messages;                   /* done, in all boxes */
+	uint64_t by_cause[MAILGROUP_CAUSES]; /* chosen */
+	uint64_t newest_ms;                  /* of their expunges */
+	json_t *listed;
+	json_t *failures;
+	uint64_t incomplete;
+};
+
+enum {
+	SEARCH,
+	FIND,
+	CHECK,
+	READ,
+	CHOOSE,
+	PROPOSE,
+	COUNT,
+	ADVANCE,
+	FOLLOW
+};
+
+static void job_fini(struct admin_call *call)
+{
+	struct job *job = call->state;
+
+	uidset_fini(&job->ids);
+	uidset_fini(&job->batch);
+	kept_search_fini(&job->search);
+	kept_boxes_fini(&job->boxes);
+	id_set_fini(&job->unavailable);
+	json_decref(job->listed);
+	json_decref(job->failures);
+	admin_mail_fini(&job->mail);
+	mem_free(job);
+}
+
+static bool is_for_all(const struct job *job)
+{
+	return job->boxes.found != NULL;
+}
+
+static size_t box_count(const struct job *job)
+{
+	return kept_boxes_count(&job->boxes);
+}
+
+static struct kept_box *box_in_hand(const struct job *job)
+{
+	return kept_boxes_at(&job->boxes, job->at);
+}
+
+/* Takes over `item` and `why`. */
+static void add_failure(struct job *job, json_t *item, json_t *why)
+{
+	json_object_set_new(item, "error", why);
+	if (job->incomplete++ < FAILURES_LISTED_MAX)
+		json_array_append(job->failures, item);
+	json_decref(item);
+}
+
+/* ---- the mailboxes ---- */
+
+static struct flow_next search(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	return is_for_all(job) ? kept_search_run(flow, &job->search, FIND)
+			       : flow_go(flow, FIND);
+}
+
+static enum err read_boxes(struct flow *flow, struct store_txn *txn)
+{
+	struct job *job = admin_state(flow);
+
+	kept_boxes_read(&job->boxes, txn);
+	return ERR_NONE;
+}
+
+static enum err find_boxes(struct flow *flow)
+{
+	return flow_read(flow, 0, read_boxes);
+}
+
+static struct flow_next find(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	json_t *groups = job->search.unavailable;
+
+	for (size_t i = 0; i < json_array_size(groups); i++) {
+		json_int_t group =
+			json_integer_value(json_array_get(groups, i));
+
+		add_failure(
+			job,
+			json_pack("{s:o}", "name",
+				  json_sprintf("group %lld", (long long)group)),
+			json_string(LANE_UNAVAILABLE));
+	}
+	return flow_on_pool(flow, find_boxes, CHECK);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct slice name = admin_text_or_none(flow->owner, "name");
+
+	if (box_count(admin_state(flow)) > 0)
+		return flow_go(flow, READ);
+	if (is_for_all(admin_state(flow)))
+		return flow_end(flow, ERR_NONE);
+	if (name.len == 0)
+		return admin_refuse(
+			flow, ERR_NOTFOUND,
+			"the user has no mailboxes in this cluster");
+	return admin_refuse(flow, ERR_NOTFOUND,
+			    "no mailbox \"%.*s\" in this cluster; if it was "
+			    "deleted, run `murderctl mailbox undelete` first",
+			    SLICE_FMT(name));
+}
+
+/* ---- a page of kept messages ---- */
+
+static struct flow_next next_box(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	job->uid = 0;
+	job->stranded = 0;
+	flow_forget_move(flow);
+	if (++job->at == box_count(job))
+		return flow_end(flow, ERR_NONE);
+	if (is_for_all(job))
+		admin_progress_step(flow->owner, SLICE_LIT("folders"), job->at,
+				    box_count(job));
+	return flow_go(flow, READ);
+}
+
+static struct flow_next give_up(struct flow *flow, enum err err)
+{
+	struct job *job = admin_state(flow);
+	const struct kept_box *box = box_in_hand(job);
+	const char *why = err_text(err);
+
+	if (!is_for_all(job) || flow->node->stopping ||
+	    admin_is_gone(flow->owner))
+		return flow_end(flow, err);
+	if (err == ERR_UNAVAILABLE || err_outcome(err) == OUTCOME_UNKNOWN) {
+		id_set_add(&job->unavailable, box->group);
+		why = LANE_UNAVAILABLE;
+	} else if (err == ERR_GONE) {
+		why = "it has just been deleted";
+	}
+	add_failure(job, kept_box_json(&job->boxes, box), json_string(why));
+	return next_box(flow);
+}
+
+static struct flow_next read_page(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	const struct kept_box *box = box_in_hand(job);
+	bool envelopes = job->listed && job->messages < UNEXPUNGE_LIST_MAX;
+
+	if (flow->err)
+		return give_up(flow, flow->err);
+	if (id_set_has(&job->unavailable, box->group))
+		return give_up(flow, ERR_UNAVAILABLE);
+	return admin_mail_read(flow, &job->mail, box->group,
+			       json_pack("{s:I, s:I, s:I, s:I, s:b}", "kept",
+					 (json_int_t)box->target.mailbox,
+					 "after", (json_int_t)job->uid, "last",
+					 (json_int_t)box->last, "since_ms",
+					 (json_int_t)job->since_ms, "envelopes",
+					 envelopes),
+			       CHOOSE);
+}
+
+static uint64_t number_in(const json_t *object, const char *key)
+{
+	return (uint64_t)json_integer_value(json_object_get(object, key));
+}
+
+static uint32_t uid_in(const json_t *object, const char *key)
+{
+	return (uint32_t)number_in(object, key);
+}
+
+/* MAILGROUP_CAUSES: there is none of that name. */
+static unsigned cause_named(struct slice name)
+{
+	unsigned cause = 0;
+
+	while (cause < MAILGROUP_CAUSES &&
+	       !slice_eq(name, slice_str(mailgroup_cause_name(
+				       (enum mailgroup_cause)cause))))
+		cause++;
+	return cause;
+}
+
+/* An older replica names none. */
+static unsigned cause_of(const json_t *message)
+{
+	const char *name = json_string_value(json_object_get(message, "cause"));
+
+	return name ? cause_named(slice_str(name)) : MAILGROUP_BY_CLIENT;
+}
+
+static bool is_selected(const struct job *job, const json_t *message)
+{
+	return (job->causes & 1u << cause_of(message)) &&
+	       number_in(message, "expunged_ms") <= job->until_ms &&
+	       (job->ids.count == 0 ||
+		uidset_has(&job->ids, uid_in(message, "id")));
+}
+
+static void take_message(struct admin_call *call, json_t *message)
+{
+	struct job *job = call->state;
+	struct kept_box *box = box_in_hand(job);
+	uint32_t uid = uid_in(message, "id");
+	json_t *item;
+
+	if (box->deleted && job->action != ACTION_PURGE) {
+		job->stranded++;
+		return;
+	}
+	job->by_cause[cause_of(message)]++;
+	if (job->newest_ms < number_in(message, "expunged_ms"))
+		job->newest_ms = number_in(message, "expunged_ms");
+	if (job->action != ACTION_LIST && !admin_is_preview(call)) {
+		uidset_add(&job->batch, uid, uid);
+		return;
+	}
+	box->messages++;
+	box->bytes += number_in(message, "bytes");
+	if (job->messages++ >= UNEXPUNGE_LIST_MAX || !job->listed)
+		return;
+	item = kept_box_json(&job->boxes, box);
+	json_object_update(item, message);
+	json_array_append_new(job->listed, item);
+}
+
+static struct flow_next choose(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	const json_t *messages = json_object_get(job->mail.answer, "messages");
+
+	if (flow->err)
+		return give_up(flow, flow->err);
+	box_in_hand(job)->last = uid_in(job->mail.answer, "last");
+	job->without_keywords = false;
+	uidset_clear(&job->batch);
+	for (size_t i = 0; i < json_array_size(messages); i++) {
+		json_t *message = json_array_get(messages, i);
+
+		if (uid_in(message, "id") == 0)
+			return flow_end(flow, ERR_SYNTAX);
+		if (is_selected(job, message))
+			take_message(flow->owner, message);
+	}
+	return flow_go(flow, job->batch.count > 0 ? PROPOSE : ADVANCE);
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	const struct job *job = admin_state(flow);
+	const struct kept_box *box = box_in_hand(job);
+	const struct mailgroup_expunge purge = {
+		.mailbox = mailgroup_kept_id(box->target.mailbox),
+		.uids = job->batch,
+	};
+	const struct mailgroup_copy move = {
+		.source = purge.mailbox,
+		.target = box->target,
+		.move = true,
+		.uids = job->batch,
+		.left_out = { .flags = MAILGROUP_DELETED,
+			      .keywords = job->without_keywords },
+	};
+	struct buf *out = flow_command(flow);
+
+	if (job->action == ACTION_PURGE)
+		return flow_propose(flow, box->group, MAILGROUP_EXPUNGE,
+				    mailgroup_expunge_encode(&purge, out),
+				    COUNT);
+	return flow_propose(flow, box->group, MAILGROUP_COPY,
+			    mailgroup_copy_encode(&move, out), COUNT);
+}
+
+static enum err count_done(const struct job *job, struct slice payload,
+			   uint64_t *count_r)
+{
+	struct mailgroup_expunge_result purged = { 0 };
+	struct mailgroup_copy_result moved = { 0 };
+	enum err err = job->action == ACTION_PURGE
+			       ? mailgroup_expunge_result(payload, &purged)
+			       : mailgroup_copy_result(payload, &moved);
+
+	*count_r = uidset_size(&purged.expunged) + uidset_size(&moved.copied);
+	uidset_fini(&purged.expunged);
+	uidset_fini(&moved.copied);
+	return err;
+}
+
+static struct flow_next count(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	enum err err = flow->err;
+	uint64_t done = 0;
+
+	if (err == ERR_LIMIT && !job->without_keywords) {
+		job->without_keywords = true;
+		return flow_go(flow, PROPOSE);
+	}
+	if (!err)
+		err = count_done(job, flow_result(flow), &done);
+	if (err)
+		return give_up(flow, err);
+	job->lost_keywords |= job->without_keywords;
+	job->messages += done;
+	box_in_hand(job)->messages += done;
+	if (!is_for_all(job))
+		admin_progress_step(flow->owner, SLICE_LIT("messages"),
+				    job->messages, 0);
+	return flow_go(flow, ADVANCE);
+}
+
+static struct flow_next advance(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	const struct kept_box *box = box_in_hand(job);
+
+	flow_forget_move(flow);
+	job->uid = uid_in(job->mail.answer, "reached");
+	if (job->uid < box->last)
+		return flow_go(flow, READ);
+	if (job->stranded > 0)
+		add_failure(job, kept_box_json(&job->boxes, box),
+			    json_sprintf("it is deleted, with %" PRIu64
+					 " of these messages; run `murderctl "
+					 "mailbox undelete --id %" PRIu64
+					 "` first",
+					 job->stranded, box->deleted));
+	return next_box(flow);
+}
+
+static enum err locate(struct flow *flow, struct store_txn *txn)
+{
+	struct kept_box *box = box_in_hand(admin_state(flow));
+
+	return admin_mail_locate(txn, box->target.mailbox, &box->group);
+}
+
+static struct flow_next follow(struct flow *flow)
+{
+	return flow->err ? give_up(flow, flow->err)
+			 : flow_read_directory(flow, locate, READ);
+}
+
+static const struct flow_step steps[] = {
+	[SEARCH] = { "search the groups", search, THEN(FIND), WAITS_LONG },
+	[FIND] = { "find the mailboxes", find, THEN(CHECK) },
+	[CHECK] = { "check that there are some", check, THEN(READ) },
+	[READ] = { "read kept messages", read_page, THEN(CHOOSE, READ),
+		   IF_MOVED(FOLLOW), TAKES_ERRORS },
+	[CHOOSE] = { "choose among them", choose, THEN(PROPOSE, ADVANCE, READ),
+		     TAKES_ERRORS },
+	[PROPOSE] = { "move or destroy them", propose, THEN(COUNT),
+		      IF_MOVED(FOLLOW) },
+	[COUNT] = { "count them", count, THEN(PROPOSE, ADVANCE, READ),
+		    TAKES_ERRORS },
+	[ADVANCE] = { "go to the next page", advance, THEN(READ) },
+	[FOLLOW] = { "follow the user", follow, THEN(READ), TAKES_ERRORS },
+};
+
+/* ---- the answer ---- */
+
+/* Each sentence begins with "; ". */
+static void warn_of_expiry(const struct job *job, struct buf *out)
+{
+	uint64_t first_ms = UINT64_MAX;
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < box_count(job); i++) {
+		const struct kept_box *box = kept_boxes_at(&job->boxes, i);
+
+		if (box->messages == 0 || box->expires_in_ms == 0)
+			continue;
+		count += box->messages;
+		if (box->expires_in_ms < first_ms)
+			first_ms = box->expires_in_ms;
+	}
+	if (count > 0) {
+		buf_printf(out,
+			   "; a rule of expiry applies to %" PRIu64
+			   " of the messages, and removes the first again in ",
+			   count);
+		units_format_duration(first_ms, out);
+	} else if (job->by_cause[MAILGROUP_BY_EXPIRY] > 0) {
+		buf_add_str(out, "; expired messages expire again if their "
+				 "rule is still in force, with their age "
+				 "counted from now");
+	}
+}
+
+static void add_warnings(const struct admin_call *call, struct buf *out)
+{
+	const struct settings *settings = call->node->settings;
+	const struct job *job = call->state;
+	uint64_t pulled = job->by_cause[MAILGROUP_BY_ADMIN];
+
+	if (job->lost_keywords)
+		buf_add_str(out, "; some messages are back without their "
+				 "keywords, because the mailbox has too many "
+				 "others");
+	if (job->action == ACTION_LIST && job->messages > UNEXPUNGE_LIST_MAX)
+		buf_add_str(out, "; not all messages are listed; choose fewer "
+				 "with --mailbox or --since");
+	if (job->messages == 0 && settings->keep_expunged_ms == 0 &&
+	    (job->causes & 1u << MAILGROUP_BY_CLIENT))
+		buf_printf(out,
+			   "; this node does not keep %s; see "
+			   "store.keep_expunged in murderd.conf(5)",
+			   settings->keep_removed_ms > 0
+				   ? "mail that clients expunge"
+				   : "expunged mail");
+	if (job->action != ACTION_RESTORE)
+		return;
+	warn_of_expiry(job, out);
+	if (pulled > 0 && job->causes == ALL_CAUSES && job->ids.count == 0)
+		buf_printf(out,
+			   "; an administrator had expunged %" PRIu64
+			   " of the messages, perhaps as dangerous; --cause "
+			   "selects",
+			   pulled);
+}
+
+static void report(struct admin_call *call)
+{
+	static const char *const actions[] = { "restore", "list", "purge" };
+	const struct job *job = call->state;
+	json_t *mailboxes = json_array();
+	struct buf warnings = { 0 };
+
+	for (size_t i = 0; i < box_count(job); i++) {
+		const struct kept_box *box = kept_boxes_at(&job->boxes, i);
+		json_t *item;
+
+		if (box->messages == 0)
+			continue;
+		item = kept_box_json(&job->boxes, box);
+		json_object_set_new(item, "messages",
+				    json_integer((json_int_t)box->messages));
+		json_array_append_new(mailboxes, item);
+	}
+	add_warnings(call, &warnings);
+	admin_ok(call,
+		 json_pack("{s:s, s:I, s:o, s:O*, s:I, s:O, s:s*}", "action",
+			   actions[job->action], "count",
+			   (json_int_t)job->messages, "mailboxes", mailboxes,
+			   "messages", job->listed, "incomplete",
+			   (json_int_t)job->incomplete, "failures",
+			   job->failures, "warning",
+			   warnings.len > 0 ? buf_cstr(&warnings) + 2 : NULL));
+	buf_fini(&warnings);
+}
+
+static void add_preview_objects(struct admin_call *call)
+{
+	const struct job *job = call->state;
+
+	for (size_t i = 0; i < json_array_size(job->failures); i++) {
+		const json_t *item = json_array_get(job->failures, i);
+
+		(void)admin_preview_object(
+			call,
+			slice_str(json_string_value(
+				json_object_get(item, "name"))),
+			json_string_value(json_object_get(item, "error")));
+	}
+	for (size_t i = 0; i < box_count(job); i++) {
+		const struct kept_box *box = kept_boxes_at(&job->boxes, i);
+
+		if (box->messages > 0)
+			json_object_update_new(
+				admin_preview_object(call, box->name, NULL),
+				json_pack("{s:I, s:I}", "messages",
+					  (json_int_t)box->messages, "bytes",
+					  (json_int_t)box->bytes));
+	}
+}
+
+/* Nothing takes back a restore for all users either. */
+static void end_preview(struct admin_call *call)
+{
+	static const char *const verbs[] = { "bring back", "list", "destroy" };
+	const struct job *job = call->state;
+	bool is_final = job->action == ACTION_PURGE ||
+			(job->action == ACTION_RESTORE && is_for_all(job));
+	struct buf warnings = { 0 };
+
+	add_preview_objects(call);
+	admin_would(call,
+		    is_final && job->messages > 0 ? ADMIN_FINAL
+						  : ADMIN_REVERSIBLE,
+		    "%s %" PRIu64 " expunged message%s", verbs[job->action],
+		    job->messages, job->messages == 1 ? "" : "s");
+	if (job->incomplete > 0)
+		admin_preview_note(call,
+				   "%" PRIu64 " of the folders or groups would "
+				   "be left out",
+				   job->incomplete);
+	add_warnings(call, &warnings);
+	if (warnings.len > 0)
+		admin_preview_note(call, "%s", buf_cstr(&warnings) + 2);
+	buf_fini(&warnings);
+	if (is_final)
+		admin_preview_limit(call, "shown_ms", job->newest_ms);
+	admin_preview_end(call);
+}
+
+static void name_other_nodes(struct admin_call *call, uint32_t number)
+{
+	struct directory_member member;
+	struct directory_group group;
+	struct buf names = { 0 };
+	struct store_txn *txn;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (!directory_group_find(txn, number, &group))
+		group.replica_count = 0;
+	for (unsigned i = 0; i < group.replica_count; i++)
+		if (group.replicas[i].node != call->node->identity.node &&
+		    directory_member_find(txn, group.replicas[i].node, &member))
+			buf_printf(&names, "%s%.*s", names.len ? ", " : "",
+				   SLICE_FMT(member.name));
+	store_end(&txn);
+	admin_fail(call, ERR_UNAVAILABLE,
+		   "this node has no usable replica of that mail (group %u); "
+		   "run the command on one of: %s",
+		   number, buf_cstr(&names));
+	buf_fini(&names);
+}
+
+static void finish(struct admin_call *call)
+{
+	const struct job *job = call->state;
+	uint32_t group = job->at < box_count(job) ? box_in_hand(job)->group : 0;
+	struct replica *replica = node_replica(call->node, group);
+	bool is_out_of_reach = !node_has(call->node, FEATURE_ADMIN_QUERY) &&
+			       (!replica || !replica_is_whole(replica));
+	enum err err = call->flow.err;
+	const char *why = err_text(err);
+
+	if (err == ERR_GONE)
+		why = "the mailbox has just been deleted";
+	else if (err == ERR_VERSION && is_out_of_reach)
+		why = "the mail is no longer on this node";
+	if (!err && admin_is_preview(call))
+		end_preview(call);
+	else if (!err)
+		report(call);
+	else if (is_out_of_reach && job->messages == 0)
+		name_other_nodes(call, group);
+	else
+		admin_fail(call, err,
+			   "unexpunge stopped after %" PRIu64
+			   " messages: %s; it is safe to run the command again",
+			   job->messages, why);
+}
+
+/* ---- arguments ---- */
+
+/* False: it is no time. An absent one leaves *ms_r as it is. */
+static bool take_time(const struct admin_call *call, const char *key,
+		      uint64_t *ms_r)
+{
+	const json_t *value = json_object_get(call->args, key);
+
+	if (value)
+		*ms_r = (uint64_t)json_integer_value(value);
+	return !value ||
+	       (json_is_integer(value) && json_integer_value(value) >= 0);
+}
+
+/* A bit for each of "expiry,admin"; 0: one of them is unknown. */
+static unsigned causes_named(struct slice list)
+{
+	unsigned causes = 0;
+
+	while (list.len > 0) {
+		unsigned cause = cause_named(slice_cut(&list, ','));
+
+		if (cause == MAILGROUP_CAUSES)
+			return 0;
+		causes |= 1u << cause;
+	}
+	return causes;
+}
+
+/* These return what is wrong, or NULL. */
+static const char *take_filters(const struct admin_call *call, struct job *job)
+{
+	struct slice causes = admin_text_or_none(call, "cause");
+	struct slice ids = admin_text_or_none(call, "id");
+	uint64_t shown_ms = UINT64_MAX;
+
+	job->until_ms = UINT64_MAX;
+	if (!take_time(call, "since_ms", &job->since_ms))
+		return "\"since_ms\" is not a time";
+	if (!take_time(call, "until_ms", &job->until_ms) ||
+	    !take_time(call, "shown_ms", &shown_ms))
+		return "\"until_ms\" or \"shown_ms\" is not a time";
+	if (job->until_ms < job->since_ms)
+		return "--until is earlier than --since";
+	if (shown_ms < job->until_ms)
+		job->until_ms = shown_ms;
+	job->causes = causes.data ? causes_named(causes) : ALL_CAUSES;
+	if (job->causes == 0)
+		return "--cause takes expiry, admin or client, with commas";
+	if (ids.data && admin_text_or_none(call, "name").len == 0)
+		return "--id needs one --mailbox: each mailbox has its own ids";
+	if (ids.data && (uidset_parse(&job->ids, ids, UNEXPUNGE_RANGES_MAX) ||
+			 job->ids.count == 0))
+		return "--id takes ids from --list, such as 7 or 3,10:20";
+	return NULL;
+}
+
+static const char *take_arguments(const struct admin_call *call,
+				  struct job *job)
+{
+	bool is_named = admin_text_or_none(call, "name").len > 0 ||
+			admin_text_or_none(call, "user").len > 0;
+	bool all = admin_text_or_none(call, "all").len > 0;
+	bool lists = admin_text_or_none(call, "list").len > 0;
+	bool purges = admin_text_or_none(call, "purge").len > 0;
+	const char *fault = take_filters(call, job);
+
+	if (!all && !is_named)
+		return "give --user NAME, --all, or --mailbox with an internal "
+		       "name";
+	if (all && is_named)
+		return "give either --user or --all, not both";
+	if (lists && purges)
+		return "give either --list or --purge, not both";
+	/* What an administrator has removed may be dangerous to the user. */
+	if (json_is_true(json_object_get(call->args, "as_owner"))) {
+		job->boxes.owner = admin_text_or_none(call, "user");
+		job->causes &= ~(1u << MAILGROUP_BY_ADMIN);
+	}
+	job->boxes.found = all ? &job->search : NULL;
+	job->action = lists    ? ACTION_LIST
+		      : purges ? ACTION_PURGE
+			       : ACTION_RESTORE;
+	job->listed = lists && !admin_is_preview(call) ? json_array() : NULL;
+	return fault;
+}
+
+/* admin_folder_resolve has made the directory current. */
+void admin_unexpunge(struct admin_call *call)
+{
+	struct job *job = mem_zalloc(1, sizeof(*job));
+	const char *fault = take_arguments(call, job);
+
+	job->mail.query.handler = &admin_query;
+	job->boxes.call = call;
+	job->failures = json_array();
+	call->state = job;
+	call->fini = job_fini;
+	if (fault)
+		admin_fail(call, ERR_INVALID, "%s", fault);
+	else if (!is_for_all(job) || admin_has(call, FEATURE_KEPT_BY_CAUSE))
+		admin_start(call, steps, ARRAY_LEN(steps), finish);
+}

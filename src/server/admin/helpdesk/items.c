@@ -1,0 +1,102 @@
+/*
+ * Mailboxes and messages as JSON (items.h).
+ */
+#include "server/admin/helpdesk/items.h"
+
+#include "base/text/base64.h"
+#include "node/core/admin_string.h"
+#include "server/admin/deleted/envelopes.h"
+
+static void set_number(json_t *item, const char *key, uint64_t value)
+{
+	json_object_set_new(item, key, json_integer((json_int_t)value));
+}
+
+json_t *helpdesk_mailbox_item(const struct selected *selected)
+{
+	json_t *item = json_object();
+
+	json_object_set_new(item, "name", admin_string(selected->mailbox.name));
+	if (selected->user.len > 0) {
+		json_object_set_new(item, "user", admin_string(selected->user));
+		json_object_set_new(item, "folder",
+				    admin_string(selected->folder));
+	}
+	return item;
+}
+
+json_t *helpdesk_count_item(const struct selected *selected, uint64_t count,
+			    const struct uidset *uids)
+{
+	json_t *item = helpdesk_mailbox_item(selected);
+	struct buf text = { 0 };
+
+	set_number(item, "messages", count);
+	if (uids) {
+		uidset_format(uids, &text);
+		json_object_set_new(item, "uids", json_string(buf_cstr(&text)));
+	}
+	buf_fini(&text);
+	return item;
+}
+
+json_t *helpdesk_piece_item(const struct selected *selected,
+			    const struct imap_row *row,
+			    const struct imap_read_piece *piece)
+{
+	json_t *item = helpdesk_mailbox_item(selected);
+	struct buf text = { 0 };
+
+	set_number(item, "mailbox_id", selected->mailbox.id);
+	set_number(item, "uid", row->uid);
+	set_number(item, "bytes", row->size);
+	set_number(item, "offset", piece->offset);
+	base64_encode(piece->octets, &text);
+	json_object_set_new(item, "base64",
+			    json_string_nocheck(buf_cstr(&text)));
+	buf_fini(&text);
+	return item;
+}
+
+static json_t *flags_of(const struct imap_ask_rows *rows,
+			const struct imap_row *row)
+{
+	json_t *flags = json_array();
+
+	for (uint32_t bit = 1; bit != 0 && bit <= row->flags; bit <<= 1)
+		if (row->flags & bit)
+			json_array_append_new(flags,
+					      json_string(imap_flag_name(
+						      (enum imap_flag)bit)));
+	for (size_t i = 0; i < rows->keyword_count; i++)
+		if (row->keywords[i / 64] >> (i % 64) & 1)
+			json_array_append_new(flags,
+					      admin_string(rows->keywords[i]));
+	return flags;
+}
+
+void helpdesk_add_messages(const struct selected *selected,
+			   const struct imap_ask_rows *rows, json_t *items)
+{
+	struct admin_envelopes subjects = { 0 };
+
+	for (size_t i = 0; i < rows->count; i++) {
+		const struct imap_row *row = &rows->rows[i];
+		const struct excerpt message = { .bytes = row->structure,
+						 .hash = row->body,
+						 .mailbox =
+							 selected->mailbox.id,
+						 .uid = row->uid };
+		json_t *item = helpdesk_mailbox_item(selected);
+
+		set_number(item, "uid", row->uid);
+		set_number(item, "bytes", row->size);
+		set_number(item, "received_ms",
+			   (uint64_t)row->internal_date_s * 1000);
+		set_number(item, "saved_ms", (uint64_t)row->save_date_s * 1000);
+		json_object_set_new(item, "flags", flags_of(rows, row));
+		admin_envelopes_add(&subjects, message, item);
+		json_array_append_new(items, item);
+	}
+	admin_envelopes_finish(&subjects);
+}

@@ -1,0 +1,643 @@
+/*
+ * alias, acl-group and domain: add, remove, list; domain grant and revoke.
+ *
+ * All users of a request are looked up before anything is proposed. A long list
+ * takes several commands; after a failure, repeating the request is safe.
+ */
+#include "base/text/letter_case.h"
+#include "base/mem.h"
+#include "cluster/access/domains.h"
+#include "cluster/access/kept_address.h"
+#include "cluster/access/roster_name.h"
+#include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/accounts/api_token.h"
+#include "cluster/directory/accounts/people.h"
+#include "node/core/node_read.h"
+#include "node/settings/user_names.h"
+#include "server/admin/admin_call.h"
+#include "server/admin/admin_list.h"
+#include "server/admin/admin_preview.h"
+#include "server/accounts/login/login_name.h"
+#include "server/accounts/recipient/alias_expand.h"
+#include "server/admin/users/user_report.h"
+
+struct edit {
+	enum roster_kind kind;
+	bool add;
+	bool has_links;
+	struct buf name;
+	struct buf users; /* a list of people.h */
+	size_t proposed;  /* bytes of it */
+	struct buf why;
+	const char *warning;
+};
+
+static void edit_fini(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+
+	buf_fini(&edit->name);
+	buf_fini(&edit->users);
+	buf_fini(&edit->why);
+	mem_free(edit);
+}
+
+/* False: the call has failed. */
+static bool prepare_name(struct admin_call *call, enum roster_kind kind,
+			 struct buf *name)
+{
+	struct buf why = { 0 };
+	struct slice typed;
+	enum err err;
+
+	if (!admin_text(call, "name", &typed))
+		return false;
+	err = roster_name_prepare(kind, typed, name, &why);
+	if (err)
+		admin_fail(call, err, "the %s name \"%.*s\" %s",
+			   roster_kind_name(kind), SLICE_FMT(typed),
+			   buf_cstr(&why));
+	buf_fini(&why);
+	return !err;
+}
+
+static void begin(struct admin_call *call, enum roster_kind kind, bool add,
+		  admin_step *next)
+{
+	struct edit *edit = mem_zalloc(1, sizeof(*edit));
+
+	edit->kind = kind;
+	edit->add = add;
+	call->state = edit;
+	call->fini = edit_fini;
+	if (admin_all_know(call, DIRECTORY_ROSTER_EDIT) &&
+	    prepare_name(call, kind, &edit->name))
+		admin_read_index(call, 0, next);
+}
+
+/* ---- members ---- */
+
+static enum err check_member(struct edit *edit, struct store_txn *txn,
+			     struct slice user)
+{
+	struct slice name = buf_slice(&edit->name);
+
+	if (edit->add || roster_sources(txn, edit->kind, name, user))
+		return ERR_NONE;
+	buf_printf(&edit->why, "user \"%.*s\" is not %s %s \"%.*s\"",
+		   SLICE_FMT(user),
+		   edit->kind == ROSTER_DOMAIN ? "an administrator of" : "in",
+		   roster_kind_name(edit->kind), SLICE_FMT(name));
+	return ERR_NOTFOUND;
+}
+
+/* `member` gets the link. False: there is no such alias or domain. */
+static bool find_link(struct admin_call *call, struct store_txn *txn,
+		      struct slice typed, struct buf *member)
+{
+	struct edit *edit = call->state;
+	struct slice target;
+
+	buf_add_octet(member, ALIAS_LINK_MARK);
+	if (edit->kind != ROSTER_ALIAS ||
+	    roster_name_prepare(ROSTER_ALIAS, typed, member, &edit->why)) {
+		buf_clear(&edit->why);
+		return false;
+	}
+	target = alias_link_target(buf_slice(member));
+	if (!edit->add)
+		return roster_sources(txn, ROSTER_ALIAS, buf_slice(&edit->name),
+				      buf_slice(member)) != 0;
+	if (slice_has_prefix(target, SLICE_LIT("@")))
+		return recipient_domain_exists(call->node->settings, txn,
+					       slice_from(target, 1));
+	return roster_exists(txn, ROSTER_ALIAS, target);
+}
+
+static bool add_link(struct admin_call *call, struct store_txn *txn,
+		     struct slice typed)
+{
+	struct edit *edit = call->state;
+	struct buf member = { 0 };
+	bool found = find_link(call, txn, typed, &member);
+
+	if (found)
+		people_list_add(&edit->users, buf_slice(&member));
+	edit->has_links |= found;
+	buf_fini(&member);
+	return found;
+}
+
+/* A link to a kept address would lead to the next user of that name. */
+static struct slice keeper_of(const struct admin_call *call,
+			      struct store_txn *txn, struct slice typed)
+{
+	const struct edit *edit = call->state;
+	struct directory_user user;
+	struct roster_entry entry;
+
+	return edit->kind == ROSTER_ALIAS && edit->add &&
+			       login_settings_are_external(
+				       call->node->settings) &&
+			       !user_names_resolve(call->node->settings, txn,
+						   typed, &user) &&
+			       kept_address_find(txn, typed, SLICE_NONE, &entry)
+		       ? entry.user
+		       : typed;
+}
+
+static enum err add_user(struct admin_call *call, struct store_txn *txn,
+			 struct slice typed)
+{
+	struct edit *edit = call->state;
+	struct directory_user user;
+	bool is_user =
+		user_names_resolve(call->node->settings, txn, typed, &user);
+
+	if ((!is_user || !edit->add) && add_link(call, txn, typed)) {
+		if (is_user) /* who may be a member too */
+			people_list_add(&edit->users, user.name);
+		return ERR_NONE;
+	}
+	if (edit->kind == ROSTER_ALIAS && edit->add &&
+	    slice_has_prefix(typed, SLICE_LIT("@"))) {
+		buf_printf(&edit->why,
+			   "\"%.*s\" is not a domain of this cluster; add a "
+			   "user in it, or list it in lmtp.domains",
+			   SLICE_FMT(slice_from(typed, 1)));
+		return ERR_NOTFOUND;
+	}
+	if (!is_user) {
+		buf_printf(&edit->why, "user \"%.*s\" does not exist%s",
+			   SLICE_FMT(typed),
+			   edit->kind == ROSTER_ALIAS && edit->add
+				   ? "; an alias delivers only to users of "
+				     "this cluster and to other aliases"
+				   : "");
+		return ERR_NOTFOUND;
+	}
+	people_list_add(&edit->users, user.name);
+	return check_member(edit, txn, user.name);
+}
+
+static void add_all_members(struct edit *edit, struct store_txn *txn)
+{
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	roster_walk_members(&walk, txn, edit->kind, buf_slice(&edit->name));
+	while (roster_next(&walk, &entry))
+		people_list_add(&edit->users, entry.user);
+	directory_walk_end(&walk);
+}
+
+static enum err check_roster(struct admin_call *call, struct store_txn *txn)
+{
+	struct edit *edit = call->state;
+	struct slice name = buf_slice(&edit->name);
+	struct directory_user user;
+
+	if (edit->kind == ROSTER_DOMAIN
+		    ? !directory_domain_is_added(txn, name)
+		    : !edit->add && !roster_exists(txn, edit->kind, name)) {
+		buf_printf(&edit->why, "%s \"%.*s\" does not exist%s",
+			   roster_kind_name(edit->kind), SLICE_FMT(name),
+			   edit->add ? "; run `murderctl domain add` first"
+				     : "");
+		return ERR_NOTFOUND;
+	}
+	if (edit->kind == ROSTER_ALIAS && edit->add &&
+	    user_names_resolve(call->node->settings, txn, name, &user)) {
+		buf_printf(&edit->why,
+			   "\"%.*s\" is a user, so it cannot be an alias",
+			   SLICE_FMT(user.name));
+		return ERR_EXISTS;
+	}
+	return ERR_NONE;
+}
+
+static enum err collect(struct admin_call *call, struct store_txn *txn)
+{
+	const json_t *users = json_object_get(call->args, "users");
+	struct edit *edit = call->state;
+	enum err err = check_roster(call, txn);
+
+	for (size_t i = 0; !err && i < json_array_size(users); i++) {
+		const char *typed = json_string_value(json_array_get(users, i));
+
+		err = add_user(
+			call, txn,
+			keeper_of(call, txn, slice_str(typed ? typed : "")));
+	}
+	if (!err && !edit->add && json_array_size(users) == 0)
+		add_all_members(edit, txn);
+	return err;
+}
+
+static const char *explain_refusal(enum err err)
+{
+	if (err == ERR_CANNOT)
+		return "an alias domain is one @DOMAIN that leads to one other "
+		       "@DOMAIN; it has no catch-all, and no other alias "
+		       "domain leads to it";
+	return err == ERR_LIMIT
+		       ? "an alias has at most 100 users, a domain 100 "
+			 "administrators, and a user 500 aliases and "
+			 "5000 groups (500 below feature level 12)"
+		       : NULL;
+}
+
+_Static_assert(ROSTER_MEMBERS_MAX == 100 && ROSTERS_OF_USER_MAX == 500 &&
+		       GROUPS_OF_USER_MAX == 5000,
+	       "explain_refusal names the limits");
+
+/* A warning if the alias now fails, or leaves another with a dead link. */
+static json_t *check_alias(struct admin_call *call, struct store_txn *txn)
+{
+	const struct edit *edit = call->state;
+	struct slice name = buf_slice(&edit->name);
+	struct slice outer = alias_link_source(txn, name);
+	struct buf users = { 0 };
+	enum err err = alias_expand(call->node->settings, txn, name, &users);
+
+	buf_fini(&users);
+	if (err)
+		return json_string(ALIAS_TOO_LARGE);
+	if (outer.len == 0 || name.data[0] == '@' ||
+	    roster_exists(txn, ROSTER_ALIAS, name))
+		return NULL;
+	return json_sprintf("the alias \"%.*s\" still lists this name, and "
+			    "will deliver to a new alias or user that has it",
+			    SLICE_FMT(outer));
+}
+
+static void edited(struct admin_call *call)
+{
+	const struct edit *edit = call->state;
+	json_t *warning = NULL;
+	struct store_txn *txn;
+
+	if (edit->kind == ROSTER_ALIAS &&
+	    node_read_begin(call->node, 0, &txn)) {
+		warning = check_alias(call, txn);
+		store_end(&txn);
+	}
+	admin_ok(call, json_pack("{s:o*}", "warning", warning));
+}
+
+static void propose_next(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+	struct slice rest = slice_from(buf_slice(&edit->users), edit->proposed);
+	struct directory_roster_edit command = {
+		.kind = edit->kind,
+		.name = buf_slice(&edit->name),
+		.add = edit->add,
+		.users = rest,
+	};
+
+	if (rest.len == 0) {
+		edited(call);
+		return;
+	}
+	for (unsigned i = 0; i < PEOPLE_LIST_MAX; i++)
+		(void)slice_cut(&rest, 0);
+	command.users.len -= rest.len;
+	edit->proposed += command.users.len;
+	call->explain = explain_refusal;
+	admin_propose(call, 0, DIRECTORY_ROSTER_EDIT,
+		      directory_roster_edit_encode(&command, admin_body(call)),
+		      roster_kind_name(edit->kind), propose_next);
+}
+
+/* An alias that exists has its name already, so more members change nothing. */
+static bool may_hide_user(const struct admin_call *call, struct store_txn *txn)
+{
+	const struct edit *edit = call->state;
+	struct slice name = buf_slice(&edit->name);
+
+	return edit->kind == ROSTER_ALIAS && edit->add && name.data[0] != '@' &&
+	       login_settings_are_external(call->node->settings) &&
+	       admin_text_or_none(call, "force").len == 0 &&
+	       !roster_exists(txn, ROSTER_ALIAS, name);
+}
+
+/* The reason for an outage names servers, which a domain's token must not see.
+ */
+static void sources_answered(void *owner, enum err err)
+{
+	struct admin_call *call = owner;
+	const struct edit *edit = call->state;
+	struct slice name = buf_slice(&edit->name);
+
+	if (err == ERR_NOTFOUND)
+		propose_next(call);
+	else if (err)
+		admin_fail(
+			call, err,
+			"cannot check whether \"%.*s\" is a user: an account "
+			"source gave no answer (see `murderctl user test`); "
+			"try again, or skip the check with --force",
+			SLICE_FMT(name));
+	else
+		admin_fail(call, ERR_EXISTS,
+			   "\"%.*s\" is a user of an account source, so it "
+			   "cannot be an alias; remove the user there, or use "
+			   "--force to take its mail and block its login",
+			   SLICE_FMT(name));
+}
+
+/* Members that were named can be added again; a whole list is forgotten. */
+static void describe_removal(struct admin_call *call)
+{
+	const struct edit *edit = call->state;
+	bool is_whole =
+		json_array_size(json_object_get(call->args, "users")) == 0;
+	struct slice users = buf_slice(&edit->users);
+	struct slice user;
+
+	admin_would(call, is_whole ? ADMIN_FINAL : ADMIN_REVERSIBLE,
+		    "remove %sthe %s \"%.*s\"", is_whole ? "" : "members from ",
+		    roster_kind_name(edit->kind),
+		    SLICE_FMT(buf_slice(&edit->name)));
+	while (people_list_next(&users, &user))
+		(void)admin_preview_object(call,
+					   alias_link_target(user).len > 0
+						   ? alias_link_target(user)
+						   : user,
+					   "a member");
+	admin_preview_end(call);
+}
+
+static void edit_members(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+	struct store_txn *txn;
+	bool asks_sources;
+	enum err err;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	err = collect(call, txn);
+	asks_sources = may_hide_user(call, txn);
+	if (!admin_read_end(call, &txn))
+		return;
+	if (err) {
+		admin_fail(call, err, "%s", buf_cstr(&edit->why));
+		return;
+	}
+	if (edit->has_links && !admin_has(call, FEATURE_ALIAS_LINKS))
+		return;
+	if (admin_is_preview(call))
+		describe_removal(call);
+	else if (asks_sources)
+		login_name_find(call->node, buf_slice(&edit->name),
+				sources_answered, call);
+	else
+		propose_next(call);
+}
+
+void admin_alias_add(struct admin_call *call)
+{
+	begin(call, ROSTER_ALIAS, true, edit_members);
+}
+
+void admin_alias_remove(struct admin_call *call)
+{
+	begin(call, ROSTER_ALIAS, false, edit_members);
+}
+
+void admin_acl_group_add(struct admin_call *call)
+{
+	begin(call, ROSTER_GROUP, true, edit_members);
+}
+
+void admin_acl_group_remove(struct admin_call *call)
+{
+	begin(call, ROSTER_GROUP, false, edit_members);
+}
+
+void admin_domain_grant(struct admin_call *call)
+{
+	begin(call, ROSTER_DOMAIN, true, edit_members);
+}
+
+void admin_domain_revoke(struct admin_call *call)
+{
+	begin(call, ROSTER_DOMAIN, false, edit_members);
+}
+
+/* ---- domains ---- */
+
+static void domain_was_set(struct admin_call *call)
+{
+	const struct edit *edit = call->state;
+
+	admin_ok(call, json_pack("{s:s*}", "warning", edit->warning));
+}
+
+static void describe_domain(struct admin_call *call, struct store_txn *txn,
+			    struct slice domain)
+{
+	enum admin_finality finality = ADMIN_REVERSIBLE;
+	struct directory_walk walk;
+	struct roster_entry entry;
+	struct api_token token;
+
+	roster_walk_members(&walk, txn, ROSTER_DOMAIN, domain);
+	while (roster_next(&walk, &entry)) {
+		(void)admin_preview_object(call, entry.user,
+					   "no longer its administrator");
+		finality = ADMIN_FINAL;
+	}
+	directory_walk_end(&walk);
+	api_token_walk(&walk, txn);
+	while (api_token_next(&walk, &token)) {
+		if (!slice_eq(token.domain, domain))
+			continue;
+		(void)admin_preview_object(call, token.name,
+					   "an API token that is revoked");
+		finality = ADMIN_FINAL;
+	}
+	directory_walk_end(&walk);
+	admin_would(call, finality, "remove the domain \"%.*s\"",
+		    SLICE_FMT(domain));
+}
+
+static void set_domain(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+	const struct directory_domain_set command = { buf_slice(&edit->name),
+						      edit->add };
+	enum err err = ERR_NONE;
+	struct store_txn *txn;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (admin_is_preview(call)) {
+		describe_domain(call, txn, command.name);
+		if (!directory_domain_is_added(txn, command.name))
+			err = ERR_NOTFOUND;
+	}
+	if (!edit->add && domain_is_in_use(txn, command.name))
+		edit->warning = "the domain still has users or aliases; they "
+				"stay, and are no longer separate from other "
+				"domains";
+	store_end(&txn);
+	if (!err)
+		err = directory_domain_set_encode(&command, admin_body(call));
+	admin_propose(call, 0, DIRECTORY_DOMAIN_SET, err, "domain",
+		      domain_was_set);
+}
+
+void admin_domain_add(struct admin_call *call)
+{
+	begin(call, ROSTER_DOMAIN, true, set_domain);
+}
+
+void admin_domain_remove(struct admin_call *call)
+{
+	begin(call, ROSTER_DOMAIN, false, set_domain);
+}
+
+/* ---- lists ---- */
+
+/* Adds to "aliases" of the last item. */
+static void list_link(json_t *items, struct slice target)
+{
+	json_t *item = json_array_get(items, json_array_size(items) - 1);
+
+	if (!json_object_get(item, "aliases"))
+		json_object_set_new(item, "aliases", json_array());
+	json_array_append_new(json_object_get(item, "aliases"),
+			      admin_string(target));
+}
+
+/*
+ * Rosters are sorted by domain. The walk of one domain starts inside it,
+ * whatever `after` is, so its result does not depend on other domains.
+ */
+static void walk_rosters(const struct admin_call *call, struct store_txn *txn,
+			 enum roster_kind kind, struct slice after,
+			 struct directory_walk *walk)
+{
+	struct slice domain = admin_text_or_none(call, "domain");
+	struct roster_entry from = { .kind = kind, .name = after };
+	struct buf name = { 0 };
+	struct slice local;
+
+	if (domain.len > 0 && domain.len < ROSTER_NAME_MAX) {
+		names_split_user(after, &local, &after);
+		buf_add_slice(&name, slice_first(local, ROSTER_NAME_MAX - 1 -
+								domain.len));
+		buf_add_octet(&name, '@');
+		letter_case_fold(domain, &name);
+		from.name = buf_slice(&name);
+	}
+	roster_walk(walk, txn, kind, from.name.len > 0 ? &from : NULL);
+	buf_fini(&name);
+}
+
+/* A page ends between two rosters. */
+static void list_rosters(const struct admin_call *call, struct store_txn *txn,
+			 enum roster_kind kind, struct admin_page *page)
+{
+	struct slice only = admin_text_or_none(call, "name");
+	struct slice name = SLICE_NONE;
+	struct directory_walk walk;
+	struct roster_entry entry;
+	json_t *users = NULL;
+
+	if (only.len > 0)
+		roster_walk_members(&walk, txn, kind, only);
+	else
+		walk_rosters(call, txn, kind, page->after, &walk);
+	while (roster_next(&walk, &entry) &&
+	       admin_list_selects(call, entry.name)) {
+		if (slice_eq(entry.name, page->after))
+			continue;
+		if (!slice_eq(entry.name, name)) {
+			if (page->is_full)
+				break;
+			users = json_array();
+			json_array_append_new(
+				page->items, json_pack("{s:o, s:o}", "name",
+						       admin_string(entry.name),
+						       "users", users));
+		}
+		name = entry.name;
+		admin_page_visit(page, name, 0);
+		if (alias_link_target(entry.user).len > 0)
+			list_link(page->items, alias_link_target(entry.user));
+		else
+			json_array_append_new(users, admin_string(entry.user));
+	}
+	directory_walk_end(&walk);
+}
+
+static void list_aliases(struct admin_call *call, struct store_txn *txn,
+			 struct admin_page *page)
+{
+	list_rosters(call, txn, ROSTER_ALIAS, page);
+}
+
+static void list_groups(struct admin_call *call, struct store_txn *txn,
+			struct admin_page *page)
+{
+	list_rosters(call, txn, ROSTER_GROUP, page);
+}
+
+static void list_domains(struct admin_call *call, struct store_txn *txn,
+			 struct admin_page *page)
+{
+	struct slice only = admin_text_or_none(call, "domain");
+	struct directory_walk domains;
+	struct slice name;
+
+	directory_domain_walk(&domains, txn, page->after);
+	while (!page->is_full && directory_domain_next(&domains, &name)) {
+		admin_page_visit(page, name, 0);
+		if (only.len > 0 && !letter_case_eq(name, only))
+			continue;
+		json_array_append_new(
+			page->items,
+			json_pack(
+				"{s:o, s:o}", "name", admin_string(name),
+				"administrators",
+				user_report_members(txn, ROSTER_DOMAIN, name)));
+	}
+	directory_walk_end(&domains);
+}
+
+/* Gives the argument "name", if any, its stored form. */
+static bool prepare_filter(struct admin_call *call, enum roster_kind kind)
+{
+	struct buf name = { 0 };
+	bool good;
+
+	if (!admin_text_or_none(call, "name").data)
+		return true;
+	good = prepare_name(call, kind, &name);
+	if (good)
+		json_object_set_new(call->args, "name",
+				    admin_string(buf_slice(&name)));
+	buf_fini(&name);
+	return good;
+}
+
+void admin_alias_list(struct admin_call *call)
+{
+	if (prepare_filter(call, ROSTER_ALIAS))
+		admin_list(call, "aliases", list_aliases);
+}
+
+void admin_acl_group_list(struct admin_call *call)
+{
+	if (prepare_filter(call, ROSTER_GROUP))
+		admin_list(call, "groups", list_groups);
+}
+
+void admin_domain_list(struct admin_call *call)
+{
+	admin_list(call, "domains", list_domains);
+}

@@ -1,0 +1,79 @@
+/*
+ * Connection ids, and the first fields of log lines about clients.
+ */
+#include "server/core/conn/client.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "node/core/node.h"
+#include "server/core/conn/loop.h"
+
+#define REFUSALS_PERIOD_MS 1000
+
+void client_init(struct client *client, struct server_loop *loop,
+		 const char *protocol, const struct io_addr *addr)
+{
+	const struct node *node = loop->node;
+	uint64_t serial = ++loop->accepted * SERVER_LOOPS_MAX + loop->number;
+
+	*client = (struct client){
+		.protocol = protocol,
+		.addr = *addr,
+		.since_ms = clock_mono_ms(io_loop_clock(loop->io)),
+	};
+	(void)snprintf(client->id, sizeof(client->id),
+		       "%" PRIu32 "-%" PRIu32 "-%08" PRIx64,
+		       node->identity.node, node_start_count(node), serial);
+}
+
+void client_event(const struct client *client, const char *name,
+		  struct log_event *event_r)
+{
+	char host[IO_ADDR_TEXT_MAX];
+
+	log_event_begin(event_r, name);
+	if (!client->protocol)
+		return;
+	log_event_str(event_r, "conn", client->id);
+	log_event_str(event_r, "proto", client->protocol);
+	if (client->addr.kind == IO_ADDR_UNIX) {
+		log_event_str(event_r, "ip", "unix");
+		log_event_number(event_r, "pid", client->addr.local.pid);
+		log_event_number(event_r, "uid", client->addr.local.uid);
+		return;
+	}
+	io_addr_host(&client->addr, host);
+	log_event_str(event_r, "ip", host);
+	log_event_number(event_r, "port", client->addr.port);
+}
+
+void client_set_bye(struct client *client, const char *why)
+{
+	if (!client->bye[0])
+		(void)snprintf(client->bye, sizeof(client->bye), "%s", why);
+}
+
+void client_log_refusal(struct server_loop *loop, struct log_event *event)
+{
+	client_refusals_log(&loop->refusals,
+			    clock_mono_ms(io_loop_clock(loop->io)), event);
+}
+
+void client_refusals_log(struct client_refusals *refusals, uint64_t now_ms,
+			 struct log_event *event)
+{
+	if (now_ms - refusals->since_ms >= REFUSALS_PERIOD_MS) {
+		refusals->since_ms = now_ms;
+		refusals->logged = 0;
+	}
+	if (refusals->logged == CLIENT_REFUSALS_MAX) {
+		refusals->left_out++;
+		return;
+	}
+	refusals->logged++;
+	if (refusals->left_out)
+		log_event_number(event, "left_out", refusals->left_out);
+	refusals->left_out = 0;
+	log_event_write(event, LOG_LEVEL_INFO);
+}

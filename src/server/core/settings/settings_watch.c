@@ -1,0 +1,378 @@
+/*
+ * Keeps node->settings up to date (settings_watch.h).
+ *
+ * Other threads may hold any earlier version, so none is freed before the node
+ * ends. A version that comes again is used again.
+ */
+#include "server/core/settings/settings_watch.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "cluster/directory/directory.h"
+#include "cluster/directory/members/roles.h"
+#include "cluster/plan/memory_default.h"
+#include "node/core/keeper.h"
+#include "node/settings/new_defaults.h"
+#include "node/core/node_read.h"
+#include "node/core/trust/trust.h"
+#include "server/core/conn/server.h"
+#include "server/core/settings/config_defaults.h"
+#include "server/core/settings/differences.h"
+#include "server/core/settings/settings_report.h"
+
+#define TICK_MS 1000
+
+struct version {
+	struct version *older;
+	struct settings settings; /* borrows from a file's */
+};
+
+struct settings_watch {
+	struct node *node;
+	const struct settings *file;
+	struct version *versions;
+	uint32_t created;
+	bool only_votes;
+	bool has_read; /* the directory, at the last attempt */
+
+	struct settings own; /* the file's, with the cluster's defaults */
+	_Atomic uint64_t files[CONFIG_FILES];
+	_Atomic uint64_t agreed[SETTINGS_ROWS_MAX];
+	struct settings_report report;
+	struct settings_differences differences;
+
+	struct keeper_write write;
+	bool writing;
+
+	bool running;
+	struct timer timer;
+	struct task wake;
+	atomic_bool waking; /* also while it does not run */
+	bool awaits_wake;   /* although it has stopped */
+};
+
+/* ---- what a start must know without the directory ---- */
+
+static void note_in_identity(struct settings_watch *watch);
+
+static void noted(struct keeper_write *write)
+{
+	struct settings_watch *watch =
+		container_of(write, struct settings_watch, write);
+
+	watch->writing = false;
+	note_in_identity(watch);
+}
+
+static void note_in_identity(struct settings_watch *watch)
+{
+	struct identity_file *identity = &watch->node->identity;
+
+	if (!watch->has_read || watch->writing ||
+	    (identity->created_level == watch->created &&
+	     identity->only_votes == watch->only_votes))
+		return;
+	identity->created_level = watch->created;
+	identity->only_votes = watch->only_votes;
+	watch->writing = true;
+	keeper_write(watch->node->keeper, &watch->write, noted);
+}
+
+/* ---- the values in force ---- */
+
+/* Both are copies of one struct, so their padding is the same too. */
+static bool is_same(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(struct settings)) == 0;
+}
+
+/* Takes `version`. */
+static const struct settings *keep(struct settings_watch *watch,
+				   struct version *version)
+{
+	const struct settings *known = NULL;
+
+	if (is_same(watch->file, &version->settings))
+		known = watch->file;
+	for (struct version *it = watch->versions; it && !known; it = it->older)
+		if (is_same(&it->settings, &version->settings))
+			known = &it->settings;
+	if (known) {
+		mem_free(version);
+		return known;
+	}
+	version->older = watch->versions;
+	watch->versions = version;
+	return &version->settings;
+}
+
+static uint64_t now_ms(const struct settings_watch *watch)
+{
+	return clock_mono_ms(io_loop_clock(watch->node->main));
+}
+
+static void take_own(struct settings_watch *watch, struct settings *settings_r)
+{
+	memcpy(&watch->own, watch->file, sizeof(watch->own));
+	config_defaults_apply(&watch->own, watch->created);
+	memcpy(settings_r, &watch->own, sizeof(*settings_r));
+}
+
+static void note_agreement(struct settings_watch *watch,
+			   const struct electorate *electorate)
+{
+	uint64_t digest = 0;
+
+	for (size_t i = 0; i < config_schema_count; i++)
+		if (electorate_is_unanimous(electorate, &config_schema[i],
+					    &digest))
+			watch->agreed[i] = digest;
+}
+
+/* A directory without this node's row has only begun to arrive. */
+static bool read_directory(struct settings_watch *watch,
+			   struct settings *settings_r)
+{
+	const struct config_files files = settings_watch_files(watch);
+	const struct node *node = watch->node;
+	struct electorate electorate;
+	struct directory_member self;
+	struct store_txn *txn;
+	uint32_t created;
+	bool is_member;
+
+	if (!node_read_begin(node, 0, &txn))
+		return false;
+	created = new_defaults_level(txn);
+	is_member = directory_member_find(txn, node->identity.node, &self);
+	if (is_member && !store_txn_error(txn)) {
+		watch->created = created;
+		watch->only_votes = trust_restricts_self(node, txn);
+		take_own(watch, settings_r);
+		electorate_read(&electorate, node, &watch->own, txn);
+		electorate_moderate(&electorate, settings_r);
+		note_agreement(watch, &electorate);
+		differences_update(&watch->differences, &electorate,
+				   &watch->own, &files, now_ms(watch));
+	}
+	return node_read_end(&txn) && is_member;
+}
+
+/* Without the directory, no limit gets stricter than it was or is by default.
+ */
+static void stay_lenient(struct settings_watch *watch,
+			 struct settings *settings)
+{
+	struct settings defaults;
+
+	if (watch->created != UINT32_MAX) {
+		majority_keep_safer(settings, watch->node->settings);
+		return;
+	}
+	settings_init(&defaults);
+	majority_keep_safer(settings, &defaults);
+	settings_fini(&defaults);
+}
+
+static void resolve(struct settings_watch *watch)
+{
+	struct version *version = mem_alloc(sizeof(*version));
+
+	watch->has_read =
+		watch->running && read_directory(watch, &version->settings);
+	if (!watch->has_read)
+		take_own(watch, &version->settings);
+	if (!watch->has_read && watch->running)
+		stay_lenient(watch, &version->settings);
+	watch->node->settings = keep(watch, version);
+}
+
+void settings_watch_refresh(struct settings_watch *watch)
+{
+	const struct settings *before = watch->node->settings;
+
+	if (!watch->running)
+		return;
+	resolve(watch);
+	note_in_identity(watch);
+	settings_report_start(&watch->report);
+	if (watch->node->settings != before)
+		node_announce(&watch->node->events,
+			      NODE_EVENT_SETTINGS_CHANGED);
+}
+
+const struct settings *settings_watch_file(const struct settings_watch *watch)
+{
+	return watch->file;
+}
+
+void settings_watch_set_file(struct settings_watch *watch,
+			     const struct settings *file)
+{
+	watch->file = file;
+	watch->report.is_current = false;
+	resolve(watch);
+}
+
+uint32_t settings_watch_created(const struct settings_watch *watch)
+{
+	return watch->created;
+}
+
+/* ---- the other nodes ---- */
+
+bool settings_watch_is_reporting(const struct settings_watch *watch)
+{
+	return settings_report_is_busy(&watch->report);
+}
+
+bool settings_watch_has_reported(const struct settings_watch *watch)
+{
+	return watch->report.is_current;
+}
+
+uint64_t settings_watch_agreed(const struct settings_watch *watch,
+			       const struct config_row *row)
+{
+	return watch->agreed[row - config_schema];
+}
+
+void settings_watch_describe(const struct settings_watch *watch,
+			     struct buf *out)
+{
+	differences_describe(&watch->differences, now_ms(watch), out);
+	if (out->len == 0 && watch->report.is_cut)
+		buf_add_str(out, "expire.folders and special_use are too long "
+				 "to be compared, so other nodes do not count "
+				 "this node's rules of expiry");
+}
+
+struct config_files settings_watch_files(const struct settings_watch *watch)
+{
+	struct config_files files;
+
+	for (size_t i = 0; i < CONFIG_FILES; i++)
+		files.digests[i] = watch->files[i];
+	return files;
+}
+
+/* ---- when to look ---- */
+
+static void tick(struct timer *timer)
+{
+	struct settings_watch *watch =
+		container_of(timer, struct settings_watch, timer);
+
+	timer_set(io_loop_timers(watch->node->main), timer, TICK_MS);
+	if (!watch->has_read || !watch->report.is_current)
+		settings_watch_refresh(watch);
+	else if (settings_report_polls(&watch->report))
+		settings_report_start(&watch->report);
+}
+
+static void woken(struct task *task)
+{
+	struct settings_watch *watch =
+		container_of(task, struct settings_watch, wake);
+
+	watch->awaits_wake = false;
+	if (!watch->running)
+		return;
+	atomic_store(&watch->waking, false);
+	settings_watch_refresh(watch);
+}
+
+/* Any thread. */
+static void wake(struct settings_watch *watch)
+{
+	if (!atomic_exchange(&watch->waking, true))
+		task_post(io_loop_executor(watch->node->main), &watch->wake,
+			  woken);
+}
+
+void settings_watch_note_file(struct settings_watch *watch,
+			      enum config_file file, uint64_t digest)
+{
+	if (atomic_exchange(&watch->files[file], digest) != digest)
+		wake(watch);
+}
+
+static bool matters(const struct directory_event *event)
+{
+	if (event->kind != DIRECTORY_EVENT_SETTING)
+		return event->kind == DIRECTORY_EVENT_MEMBER ||
+		       event->kind == DIRECTORY_EVENT_MANY;
+	return slice_has_prefix(event->name, SLICE_LIT(CONFIG_REPORT_PREFIX)) ||
+	       slice_eq(event->name, SLICE_LIT(NEW_DEFAULTS_SETTING)) ||
+	       slice_eq(event->name, SLICE_LIT(ROLES_SETTING)) ||
+	       slice_eq(event->name, SLICE_LIT(MEMORY_DEFAULT_SETTING));
+}
+
+/* On the directory's applier. */
+static void on_applied(void *arg, const struct node_event *event)
+{
+	struct settings_watch *watch = arg;
+
+	for (size_t i = 0; i < event->directory.count; i++)
+		if (matters(&event->directory.events[i]))
+			wake(watch);
+}
+
+/* ---- life ---- */
+
+struct settings_watch *settings_watch_new(struct node *node)
+{
+	struct settings_watch *watch = mem_zalloc(1, sizeof(*watch));
+
+	watch->node = node;
+	watch->created = UINT32_MAX;
+	watch->waking = true;
+	for (size_t i = 0; i < config_schema_count; i++)
+		watch->agreed[i] = UINT64_MAX;
+	settings_report_init(&watch->report, node, &watch->own);
+	timer_init(&watch->timer, tick);
+	settings_watch_set_file(watch, node->settings);
+	return watch;
+}
+
+struct settings_watch *settings_watch_start(struct node *node)
+{
+	struct settings_watch *watch = node->server->settings_watch;
+
+	watch->running = true;
+	watch->waking = false;
+	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED, on_applied,
+		       watch);
+	tick(&watch->timer);
+	return watch;
+}
+
+void settings_watch_stop(struct settings_watch *watch)
+{
+	if (watch->running)
+		watch->awaits_wake = atomic_exchange(&watch->waking, true);
+	watch->running = false;
+	timer_stop(io_loop_timers(watch->node->main), &watch->timer);
+}
+
+bool settings_watch_is_busy(const struct settings_watch *watch)
+{
+	return watch->awaits_wake || settings_watch_is_reporting(watch);
+}
+
+void settings_watch_free(struct settings_watch **watchp)
+{
+	struct settings_watch *watch = *watchp;
+
+	*watchp = NULL;
+	watch->node->settings = watch->file;
+	while (watch->versions) {
+		struct version *version = watch->versions;
+
+		watch->versions = version->older;
+		mem_free(version);
+	}
+	differences_fini(&watch->differences);
+	mem_free(watch);
+}

@@ -1,0 +1,267 @@
+/*
+ * Lists the folders of a root for one user (folders.h).
+ */
+#include "server/mail/emails/folders.h"
+
+#include <stdlib.h>
+
+#include "base/compare.h"
+#include "cluster/directory/annotation/annotation.h"
+#include "node/settings/special_use.h"
+#include "node/settings/user_names.h"
+#include "server/accounts/login/client_login.h"
+#include "server/mail/mailbox/mail_find.h"
+
+struct entry {
+	uint64_t id;
+	struct slice name; /* internal */
+	struct jmap_folder shown;
+	uint8_t uses;
+	uint8_t stored_uses;
+	uint8_t traits;
+};
+
+struct lister {
+	const struct settings *settings;
+	struct store_txn *txn;
+	const struct emails_reader *reader;
+	struct arena *arena;
+	struct namespace_view view;
+	struct slice root_path;
+	struct buf entries; /* by name */
+	struct buf text;
+	struct emails_folders *folders;
+};
+
+void emails_names_view(const struct settings *settings, struct slice user,
+		       struct namespace_view *view_r)
+{
+	user_names_view(settings, user, view_r);
+	view_r->separator = '/';
+	view_r->alternate = false;
+	view_r->layout = (struct namespace_layout){ .others_inbox = false };
+}
+
+/* Empty: the user's view has no such name. */
+static struct slice path_of(struct lister *l, struct slice name)
+{
+	buf_clear(&l->text);
+	return namespace_to_client(&l->view, name, &l->text)
+		       ? arena_slice(l->arena, buf_slice(&l->text))
+		       : SLICE_NONE;
+}
+
+/* ---- one folder ---- */
+
+static uint32_t shown_rights(uint32_t rights, struct slice name)
+{
+	static const struct {
+		uint32_t needs;
+		enum jmap_right gives;
+	} table[] = {
+		{ RIGHT_READ, JMAP_MAY_READ },
+		{ RIGHT_READ | RIGHT_INSERT, JMAP_MAY_ADD },
+		{ RIGHT_DELETE_MESSAGE | RIGHT_EXPUNGE, JMAP_MAY_REMOVE },
+		{ RIGHT_SEEN, JMAP_MAY_SET_SEEN },
+		{ RIGHT_WRITE, JMAP_MAY_SET_KEYWORDS },
+		{ RIGHT_CREATE, JMAP_MAY_CREATE_CHILD },
+		{ RIGHT_DELETE_MAILBOX, JMAP_MAY_RENAME },
+		{ RIGHT_DELETE_MAILBOX, JMAP_MAY_DELETE },
+		{ RIGHT_POST, JMAP_MAY_SUBMIT },
+	};
+	uint32_t shown = 0;
+
+	for (size_t i = 0; i < ARRAY_LEN(table); i++)
+		if ((rights & table[i].needs) == table[i].needs)
+			shown |= table[i].gives;
+	if (names_is_root(name))
+		shown &= ~(uint32_t)(JMAP_MAY_RENAME | JMAP_MAY_DELETE);
+	return shown;
+}
+
+static uint8_t traits_of(uint32_t rights, struct slice name, uint8_t uses)
+{
+	unsigned traits = EMAILS_LISTED;
+
+	traits |= rights & JMAP_MAY_READ ? EMAILS_READ : 0;
+	traits |= rights & JMAP_MAY_SET_SEEN ? EMAILS_SET_SEEN : 0;
+	traits |= rights & JMAP_MAY_SET_KEYWORDS ? EMAILS_SET_KEYWORDS : 0;
+	traits |= rights & JMAP_MAY_ADD ? EMAILS_ADD : 0;
+	traits |= rights & JMAP_MAY_REMOVE ? EMAILS_REMOVE : 0;
+	traits |= mail_is_junk(name, uses) ? EMAILS_JUNK : 0;
+	traits |= directory_is_trash(name, uses) ? EMAILS_TRASH : 0;
+	return (uint8_t)traits;
+}
+
+static uint32_t sort_order_of(const struct lister *l, uint64_t mailbox)
+{
+	struct slice text;
+	uint64_t order;
+
+	return annotation_find(l->txn, mailbox, l->reader->key.reader,
+			       SLICE_LIT(EMAILS_SORT_ORDER), &text) &&
+			       slice_to_u64(text, INT32_MAX, &order)
+		       ? (uint32_t)order
+		       : 0;
+}
+
+static void add_entry(struct lister *l, const struct directory_mailbox *mailbox)
+{
+	const struct emails_key *key = &l->reader->key;
+	const struct identity who = { .user = l->reader->user };
+	struct entry entry = { .id = mailbox->id };
+	struct jmap_folder *shown = &entry.shown;
+	uint32_t rights;
+
+	if (!directory_is_served(mailbox) || mailbox->root != key->root)
+		return;
+	rights = user_names_rights(l->settings, l->txn, mailbox, &who);
+	if (rights & RIGHT_LOOKUP)
+		shown->path = path_of(l, mailbox->name);
+	if (shown->path.len == 0)
+		return;
+	if (l->entries.len == 0) {
+		l->folders->group = mailbox->group;
+		l->folders->quota = mail_target(l->settings, l->txn, mailbox);
+	}
+	entry.name = arena_slice(l->arena, mailbox->name);
+	entry.uses = special_use_for_owner(l->settings, l->txn, mailbox);
+	entry.stored_uses = mailbox->special_use;
+	shown->id = mailbox->id;
+	shown->rights = shown_rights(rights, entry.name);
+	shown->sort_order = sort_order_of(l, mailbox->id);
+	shown->is_subscribed =
+		directory_is_subscribed(l->txn, key->reader, entry.name);
+	if (names_is_personal(entry.name) && names_is_root(entry.name)) {
+		shown->role = JMAP_ROLE_INBOX;
+		shown->is_subscribed |= key->root == key->reader;
+	}
+	entry.traits = traits_of(shown->rights, entry.name, entry.uses);
+	buf_add(&l->entries, &entry, sizeof(entry));
+}
+
+/* ---- the tree ---- */
+
+static int by_name(const void *name, const void *entry)
+{
+	return slice_cmp(*(const struct slice *)name,
+			 ((const struct entry *)entry)->name);
+}
+
+/* In a user's tree, only what IMAP shows below INBOX is a child of the inbox.
+ */
+static void place(const struct lister *l, struct entry *entries, size_t count,
+		  struct entry *entry)
+{
+	bool is_personal = names_is_personal(entry->name);
+	struct slice name = entry->name, above = l->root_path;
+	size_t skipped = is_personal ? above.len + 1 : 0;
+	const struct entry *parent = NULL;
+
+	while (!parent && names_parent(name, &name) &&
+	       !(is_personal && names_is_root(name))) {
+		bool is_inbox = names_is_inbox_shadow(name);
+		struct slice wanted = is_inbox ? names_root(name) : name;
+
+		parent = bsearch(&wanted, entries, count, sizeof(*entries),
+				 by_name);
+		if (parent)
+			skipped = parent->shown.path.len +
+				  (is_inbox ? strlen("/INBOX/") : strlen("/"));
+	}
+	entry->shown.parent = parent ? parent->id : 0;
+	entry->shown.name = entry->shown.role == JMAP_ROLE_INBOX
+				    ? SLICE_LIT("Inbox")
+				    : slice_from(entry->shown.path, skipped);
+}
+
+/* JMAP has one role for a folder, and one folder for a role. */
+static void give_role(struct entry *entry, uint8_t *taken)
+{
+	for (unsigned bit = 0; bit < DIRECTORY_USES && !entry->shown.role;
+	     bit++)
+		if (entry->uses & ~*taken & 1u << bit) {
+			entry->shown.role =
+				(enum jmap_role)(JMAP_ROLE_ALL + bit);
+			entry->shown.is_role_by_name =
+				!(entry->stored_uses & 1u << bit);
+			*taken |= (uint8_t)(1u << bit);
+		}
+}
+
+static uint64_t digest_of(struct lister *l, const struct entry *entry)
+{
+	const struct jmap_folder *shown = &entry->shown;
+
+	buf_clear(&l->text);
+	pack_var(&l->text, shown->id);
+	pack_var(&l->text, shown->parent);
+	pack_bytes(&l->text, shown->name);
+	pack_var(&l->text, shown->role);
+	pack_var(&l->text, shown->sort_order);
+	pack_var(&l->text, shown->rights);
+	pack_u8(&l->text, shown->is_subscribed);
+	pack_u8(&l->text, entry->traits);
+	return xxh3(buf_slice(&l->text));
+}
+
+static void finish(struct lister *l, struct entry *entries, size_t count)
+{
+	struct emails_folders *folders = l->folders;
+	bool is_own = l->reader->key.root == l->reader->key.reader;
+	uint8_t taken = is_own ? 0 : UINT8_MAX;
+
+	for (size_t i = 0; i < count; i++)
+		place(l, entries, count, &entries[i]);
+	qsort(entries, count, sizeof(*entries), compare_u64);
+	folders->count = count;
+	folders->top = is_own ? l->root_path : SLICE_NONE;
+	folders->shown = arena_zalloc(l->arena, count, sizeof(*folders->shown));
+	folders->listed =
+		arena_zalloc(l->arena, count, sizeof(*folders->listed));
+	for (size_t i = 0; i < count; i++) {
+		give_role(&entries[i], &taken);
+		folders->shown[i] = entries[i].shown;
+		folders->listed[i] =
+			(struct emails_listed){ entries[i].id,
+						digest_of(l, &entries[i]),
+						entries[i].traits };
+		folders->digest += folders->listed[i].digest;
+	}
+}
+
+enum err emails_folders_read(const struct settings *settings,
+			     struct store_txn *txn,
+			     const struct emails_reader *reader,
+			     struct arena *arena,
+			     struct emails_folders *folders_r)
+{
+	struct lister l = { .settings = settings,
+			    .txn = txn,
+			    .reader = reader,
+			    .arena = arena,
+			    .folders = folders_r };
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+
+	*folders_r = (struct emails_folders){ .count = 0 };
+	if (!login_user_owns_name(txn, reader->user, reader->key.reader))
+		return ERR_UNAVAILABLE;
+	emails_names_view(settings, reader->user, &l.view);
+	l.root_path = path_of(&l, reader->root);
+	if (directory_mailbox_find(txn, reader->root, &mailbox))
+		add_entry(&l, &mailbox);
+	directory_mailbox_walk(&walk, txn,
+			       slice_str(arena_printf(arena, "%.*s.",
+						      SLICE_FMT(reader->root))),
+			       SLICE_NONE);
+	while (directory_mailbox_next(&walk, &mailbox))
+		add_entry(&l, &mailbox);
+	directory_walk_end(&walk);
+	if (l.entries.len > 0)
+		finish(&l, (struct entry *)(void *)l.entries.data,
+		       l.entries.len / sizeof(struct entry));
+	buf_fini(&l.entries);
+	buf_fini(&l.text);
+	return folders_r->count > 0 ? ERR_NONE : ERR_NOTFOUND;
+}

@@ -1,0 +1,251 @@
+/*
+ * Answers the query of plan_query.h at a replica, which has the bodies whose
+ * headers give the links.
+ *
+ * A plan with new emails is made twice: first to list them for one job of the
+ * sandbox, and then with their links.
+ */
+#include "server/mail/emails/plan_query.h"
+
+#include "cluster/mailgroup/emails/emails_plan.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
+#include "jmap/links.h"
+#include "mail/structure.h"
+#include "node/bodies/inspection.h"
+#include "node/core/node.h"
+#include "node/jobs/fill_watch.h"
+#include "raft/replica/replica.h"
+
+#define ANSWER_MAX ((size_t)16 * 1024 * 1024) /* a million folders */
+#define MANY_NEW_EMAILS 100                   /* of one plan: they need room */
+
+_Static_assert(JMAP_LINKS_MAX == EMAIL_LINKS_MAX, "the index takes all links");
+
+struct planning {
+	struct query_run *run;
+	struct buf headers;  /* struct inspected */
+	struct slice *links; /* for each of those */
+	size_t linked;       /* how many are known */
+	size_t used;
+	bool is_unread; /* a read has failed */
+	struct arena arena;
+	unsigned new_emails;
+	enum err err;
+};
+
+void emails_plan_request_fields(struct codec *codec,
+				struct emails_plan_request *request)
+{
+	emails_key_fields(codec, &request->key);
+	codec_var64(codec, &request->anchor);
+	codec_u64(codec, &request->folders);
+}
+
+void emails_plan_answer_fields(struct codec *codec,
+			       struct emails_plan_answer *answer)
+{
+	unsigned verdict = answer->verdict;
+
+	codec_choice(codec, &verdict, EMAILS_CURRENT, EMAILS_OTHER_FOLDERS);
+	answer->verdict = (enum emails_verdict)verdict;
+	emails_header_fields(codec, &answer->header);
+	codec_var64(codec, &answer->anchor);
+	codec_bool(codec, &answer->complete);
+	codec_bytes(codec, &answer->bytes, ANSWER_MAX);
+}
+
+static void list_header(struct emails_plan *plan,
+			const struct mailgroup_row *row,
+			struct buf *out unused_arg)
+{
+	struct inspected header = { .hash = row->hash,
+				    .size = row->size,
+				    .mailbox = plan->mailbox,
+				    .uid = row->uid };
+	struct planning *p = plan->owner;
+	const struct mime_part *root;
+
+	p->new_emails++;
+	arena_clear(&p->arena);
+	if (!mail_structure_decode(row->structure, &p->arena, &root) &&
+	    root->body_begin < header.size)
+		header.size = root->body_begin;
+	if (header.size > JMAP_LINKS_HEADER_MAX)
+		header.size = JMAP_LINKS_HEADER_MAX;
+	buf_add(&p->headers, &header, sizeof(header));
+}
+
+static enum err read_header(void *arg, const struct inspected *message,
+			    uint64_t offset, size_t len, struct buf *out)
+{
+	struct planning *p = arg;
+	enum err err =
+		query_read_body(p->run, &message->hash, offset, len, out);
+
+	p->is_unread |= err != ERR_NONE;
+	return err;
+}
+
+static bool take_links(void *arg, size_t index, struct slice links)
+{
+	struct planning *p = arg;
+
+	if (!jmap_links_are_valid(links))
+		return false;
+	p->links[index] = arena_slice(&p->arena, links);
+	return true;
+}
+
+/*
+ * A message gets no links, and is a thread alone, if no replica has its body or
+ * if the job fails. That may have taken long, so it ends the plan.
+ */
+static void find_links(struct planning *p)
+{
+	struct inspection all = {
+		.kind = &jmap_links_job,
+		.messages = (const struct inspected *)(void *)p->headers.data,
+		.count = p->new_emails,
+		.result_max = p->new_emails * JMAP_LINKS_BYTES_MAX,
+		.read = read_header,
+		.take = take_links,
+		.arg = p,
+	};
+	enum err err;
+
+	p->links = arena_zalloc(&p->arena, all.count, sizeof(*p->links));
+	while ((err = inspection_run(&all))) {
+		all.done++;
+		if (err == ERR_CANNOT)
+			break;
+		if (err != ERR_MISSING_BODY && err != ERR_CORRUPT)
+			p->err = ERR_UNAVAILABLE;
+		if (!p->is_unread) /* there is no worker */
+			break;
+		p->is_unread = false;
+	}
+	p->linked = all.done;
+}
+
+static void add_links(struct emails_plan *plan, const struct mailgroup_row *row,
+		      struct buf *out)
+{
+	struct planning *p = plan->owner;
+	const struct inspected *headers = (const void *)p->headers.data;
+
+	/* Only an error of the transaction makes the second plan differ. */
+	if (p->used < p->linked &&
+	    sha256_eq(&headers[p->used].hash, &row->hash))
+		buf_add_slice(out, p->links[p->used++]);
+	else
+		p->err = ERR_UNAVAILABLE;
+	plan->is_cut_short = p->used == p->linked && p->used < p->new_emails;
+}
+
+static enum err make_plan(struct emails_plan *plan)
+{
+	struct planning *p = plan->owner;
+	enum err err;
+
+	plan->add_links = list_header;
+	err = emails_plan_make(plan);
+	if (err || p->new_emails == 0)
+		return err;
+	find_links(p);
+	buf_clear(&plan->notes);
+	plan->add_links = add_links;
+	return emails_plan_make(plan);
+}
+
+static void add_folders(struct store_txn *txn, struct emails_key key,
+			struct buf *out)
+{
+	struct emails_folder folder;
+	struct emails_walk walk;
+
+	emails_folder_walk(&walk, txn, key);
+	while (emails_folder_next(&walk, &folder))
+		if (folder.traits & EMAILS_LISTED) {
+			pack_u64(out, folder.mailbox);
+			pack_u64(out, folder.digest);
+		}
+	emails_walk_end(&walk);
+}
+
+/*
+ * An index counts towards no quota, and any reader may start one. So a new one
+ * leaves the last of the space to mail. A full group still takes small changes,
+ * which lets its users make room.
+ */
+static bool has_room(const struct planning *p,
+		     const struct emails_header *header)
+{
+	struct replica *replica = node_replica(p->run->node, p->run->group);
+	struct replica_status status;
+
+	if (!replica || p->new_emails < MANY_NEW_EMAILS)
+		return true;
+	replica_get_status(replica, &status);
+	return !status.full &&
+	       !(header->building && fill_watch_is_near(p->run->node, replica));
+}
+
+static enum err judge(struct emails_plan *plan,
+		      const struct emails_plan_request *request,
+		      struct emails_plan_answer *answer)
+{
+	bool exists = emails_header_get(plan->txn, plan->key, &answer->header);
+	enum err err;
+
+	if ((request->anchor != 0 &&
+	     mailgroup_is_absent(plan->txn, request->anchor)) ||
+	    (!exists && emails_incoming(plan->txn, plan->key.root)))
+		return ERR_MOVED;
+	if (!exists || (request->anchor != 0 &&
+			request->folders != answer->header.folders)) {
+		answer->verdict = EMAILS_OTHER_FOLDERS;
+		if (exists)
+			add_folders(plan->txn, plan->key, &plan->notes);
+		return ERR_NONE;
+	}
+	err = make_plan(plan);
+	answer->verdict = plan->notes.len > 0 || answer->header.building
+				  ? EMAILS_BEHIND
+				  : EMAILS_CURRENT;
+	answer->anchor = plan->anchor;
+	answer->complete = plan->complete;
+	return !err && !has_room(plan->owner, &answer->header) ? ERR_FULL : err;
+}
+
+static enum err run_plan(struct query_run *run)
+{
+	struct planning planning = { .run = run };
+	struct emails_plan plan = { .txn = run->txn, .owner = &planning };
+	struct codec codec = codec_decoder(run->request, NULL);
+	struct emails_plan_request request = { .anchor = 0 };
+	struct emails_plan_answer answer = { .anchor = 0 };
+	enum err err;
+
+	emails_plan_request_fields(&codec, &request);
+	plan.key = request.key;
+	err = codec_end(&codec);
+	if (!err)
+		err = judge(&plan, &request, &answer);
+	if (!err) {
+		answer.bytes = buf_slice(&plan.notes);
+		codec = codec_encoder(run->answer, ANSWER_MAX);
+		emails_plan_answer_fields(&codec, &answer);
+		err = planning.err ? planning.err : codec_end(&codec);
+	}
+	buf_fini(&plan.notes);
+	buf_fini(&planning.headers);
+	arena_fini(&planning.arena);
+	return err;
+}
+
+const struct query_handler emails_plan_query = {
+	.kind = QUERY_EMAILS_PLAN,
+	.feature = FEATURE_JMAP,
+	.answer_max = ANSWER_MAX,
+	.run = run_plan,
+};

@@ -1,0 +1,233 @@
+/*
+ * The steps of a sync (sync.h). Each command names the version of the index
+ * that it was planned from, so several nodes may sync one index at once.
+ *
+ * The folders of a command are read after that version was. They are therefore
+ * never older than those that the index has.
+ */
+#include "server/mail/emails/sync.h"
+
+#include "base/fault.h"
+#include "io/loop.h"
+#include "node/core/node.h"
+
+#define FOLDER_NOTES_MAX 900 /* of one command */
+
+enum {
+	REFRESH,
+	LIST,
+	PLAN,
+	JUDGE,
+	LIST_AGAIN,
+	NOTE_FOLDERS,
+	APPLIED
+};
+
+static uint64_t now_ms(const struct flow *flow)
+{
+	return clock_mono_ms(io_loop_clock(flow->loop));
+}
+
+static struct flow_next refresh(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+	bool is_refreshed = sync->is_refreshed;
+
+	sync->is_refreshed = false;
+	if (sync->reader.user.len == 0)
+		return flow_go(flow, PLAN);
+	return is_refreshed ? flow_go(flow, LIST)
+			    : flow_read_index(flow, 0, LIST);
+}
+
+static enum err read_folders(struct flow *flow, struct store_txn *txn)
+{
+	struct emails_sync *sync = flow->owner;
+
+	arena_clear(sync->arena);
+	return emails_folders_read(flow->node->settings, txn, &sync->reader,
+				   sync->arena, &sync->folders);
+}
+
+static enum err list_work(struct flow *flow)
+{
+	return flow_read(flow, 0, read_folders);
+}
+
+static struct flow_next list(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+
+	return flow_on_worker(flow, sync->reader.key.reader, list_work, PLAN);
+}
+
+static struct flow_next plan(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+	struct emails_plan_request request = { .key = sync->reader.key };
+	struct codec codec;
+
+	if (sync->is_abandoned || now_ms(flow) >= sync->until_ms)
+		return flow_end(flow, ERR_BUSY);
+	if (sync->folders.count > 0) {
+		sync->group = sync->folders.group;
+		request.anchor = sync->folders.listed[0].id;
+		request.folders = sync->folders.digest;
+	}
+	buf_clear(&sync->request);
+	buf_clear(&sync->query.answer);
+	codec = codec_encoder(&sync->request, QUERY_REQUEST_MAX);
+	emails_plan_request_fields(&codec, &request);
+	if (codec_end(&codec))
+		return flow_end(flow, ERR_INVALID);
+	sync->query.handler = &emails_plan_query;
+	sync->query.group = sync->group;
+	sync->query.user = sync->reader.key.reader;
+	sync->query.request = buf_slice(&sync->request);
+	return query_await(flow, &sync->query, JUDGE);
+}
+
+static struct flow_next propose(struct flow *flow, uint64_t anchor,
+				struct slice notes)
+{
+	struct emails_sync *sync = flow->owner;
+	const struct mailgroup_index_emails command = {
+		.key = sync->reader.key,
+		.anchor = anchor,
+		.version = sync->header.version,
+		.epoch = sync->header.version ? sync->header.epoch
+					      : random_u64(flow->node->random),
+		.notes = notes,
+		.complete = sync->plan.complete,
+	};
+
+	return flow_propose(
+		flow, sync->group, MAILGROUP_INDEX_EMAILS,
+		mailgroup_index_emails_encode(&command, flow_command(flow)),
+		APPLIED);
+}
+
+static struct flow_next judge(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+	struct codec codec =
+		codec_decoder(buf_slice(&sync->query.answer), NULL);
+
+	emails_plan_answer_fields(&codec, &sync->plan);
+	if (codec_end(&codec))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	sync->header = sync->plan.header;
+	if (sync->plan.verdict == EMAILS_CURRENT ||
+	    (sync->only_if_any && sync->header.version == 0))
+		return flow_end(flow, ERR_NONE);
+	if (sync->plan.verdict == EMAILS_BEHIND)
+		return propose(flow, sync->plan.anchor, sync->plan.bytes);
+	if (sync->reader.user.len == 0)
+		return flow_end(flow, ERR_NOTFOUND);
+	return flow_read_index(flow, 0, LIST_AGAIN);
+}
+
+static struct flow_next list_again(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+
+	return flow_on_worker(flow, sync->reader.key.reader, list_work,
+			      NOTE_FOLDERS);
+}
+
+/* Both lists are sorted by id. */
+static void add_folder_notes(const struct emails_folders *now,
+			     struct slice indexed, struct buf *notes)
+{
+	struct unpack old = unpack_of(indexed);
+	uint64_t id = unpack_u64(&old), digest = unpack_u64(&old);
+	size_t at = 0;
+
+	for (unsigned count = 0;
+	     count < FOLDER_NOTES_MAX && (id || at < now->count);) {
+		bool is_gone =
+			id && (at == now->count || id < now->listed[at].id);
+		struct emails_listed folder =
+			is_gone ? (struct emails_listed){ .id = id }
+				: now->listed[at++];
+
+		if (is_gone || folder.id != id || folder.digest != digest) {
+			emails_note_add(
+				&(struct emails_note){
+					.kind = EMAILS_NOTE_FOLDER,
+					.copy.mailbox = folder.id,
+					.digest = folder.digest,
+					.traits = folder.traits },
+				notes);
+			count++;
+		}
+		if (folder.id == id) {
+			id = unpack_u64(&old);
+			digest = unpack_u64(&old);
+		}
+	}
+}
+
+static struct flow_next note_folders(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+
+	buf_clear(&sync->request);
+	add_folder_notes(&sync->folders, sync->plan.bytes, &sync->request);
+	if (sync->request.len == 0 || sync->folders.group != sync->group)
+		return flow_go(flow, PLAN);
+	return propose(flow, sync->folders.listed[0].id,
+		       buf_slice(&sync->request));
+}
+
+static struct flow_next applied(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+	struct codec codec = codec_decoder(flow_result(flow), NULL);
+
+	flow->unknown = ERR_NONE;
+	if (flow->err == ERR_STALE || (!flow->err && !sync->plan.complete))
+		return flow_go(flow, PLAN);
+	if (flow->err)
+		return flow_end(flow, flow->err);
+	emails_header_fields(&codec, &sync->header);
+	return flow_end(flow, codec_end(&codec));
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(LIST, PLAN) },
+	[LIST] = { "list the folders", list, THEN(PLAN) },
+	[PLAN] = { "compare the index", plan, THEN(JUDGE), IF_MOVED(REFRESH) },
+	[JUDGE] = { "add changes", judge, THEN(LIST_AGAIN, APPLIED) },
+	[LIST_AGAIN] = { "list the folders again", list_again,
+			 THEN(NOTE_FOLDERS) },
+	[NOTE_FOLDERS] = { "add folders", note_folders, THEN(PLAN, APPLIED) },
+	[APPLIED] = { "read the result", applied, THEN(PLAN), TAKES_ERRORS,
+		      IF_MOVED(REFRESH) },
+};
+
+static const struct flow_table table = FLOW_TABLE("an email index", steps);
+
+static void ended(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+
+	buf_fini(&sync->request);
+	buf_fini(&sync->query.answer);
+	flow_resume(sync->waiter, err_outcome(flow->err) == OUTCOME_UNKNOWN
+					  ? ERR_UNAVAILABLE
+					  : flow->err);
+}
+
+struct flow_next emails_sync_await(struct flow *flow, struct emails_sync *sync,
+				   unsigned next)
+{
+	if (!node_has(flow->node, FEATURE_JMAP))
+		return flow_check(flow, ERR_VERSION, next);
+	sync->waiter = flow;
+	sync->folders = (struct emails_folders){ .count = 0 };
+	sync->until_ms = now_ms(flow) + TUNED(emails_sync_ms, EMAILS_SYNC_MS);
+	flow_init(&sync->flow, flow->node, flow->loop, sync);
+	flow_start(&sync->flow, &table, ended);
+	return flow_wait(next);
+}

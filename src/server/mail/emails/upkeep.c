@@ -1,0 +1,414 @@
+/*
+ * A round visits one group after another (upkeep.h). There it finds a task,
+ * does it, and looks for the next. A task that fails waits for a later round.
+ */
+#include "server/mail/emails/upkeep.h"
+
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/directory/members/directory_move.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
+#include "cluster/mailgroup/mailgroup_result.h"
+#include "node/core/cluster_clock.h"
+#include "node/core/node.h"
+#include "server/mail/emails/sync.h"
+
+#define ROUND_MS 5000
+#define SWEEP_MS (3600 * 1000) /* between rounds that read every index */
+#define SWEEP_INDEXES 256      /* that one transaction reads */
+#define BUILD_IDLE_MS 3000     /* until then a request may be building it */
+
+/* Of a group's builds, after failures. */
+#define PAUSE_MAX_MS (10 * 60 * 1000)
+
+#define SHARED_UNUSED_MS (90ull * 24 * 3600 * 1000)
+
+/* In the order of a round. */
+enum task_kind {
+	TASK_EXPIRE,
+	TASK_RELEASE, /* a root that waits for the indexes of a move */
+	TASK_BUILD,
+	TASK_DROP,
+	TASK_NONE,
+};
+
+struct emails_upkeep {
+	struct flow flow;
+	struct timer timer;
+	bool stopped;
+	unsigned place; /* in node->groups */
+	uint32_t group;
+	bool sweeps; /* in this round */
+	uint64_t sweep_at_ms;
+	uint64_t intents_after; /* for directory_moves */
+	/* The search goes on after this task. */
+	enum task_kind kind;
+	struct emails_key key;
+	bool found;
+	uint64_t number; /* as in struct mailgroup_emails_step */
+	uint32_t indexed;
+	struct emails_sync sync;
+	/* A group without JMAP's rows is not read until its log has grown. */
+	struct visit {
+		uint32_t group;
+		uint64_t applied;
+	} visit, empty[NODE_GROUPS_MAX]; /* by place */
+	bool is_empty;
+	/* By place. Each round in which a build fails doubles the pause. */
+	struct build_pause {
+		uint64_t ms;
+		uint64_t until_ms;
+	} pauses[NODE_GROUPS_MAX];
+	bool builds; /* in this visit */
+	bool build_has_failed;
+};
+
+enum {
+	FIND,
+	BEGIN,
+	PROPOSE,
+	PROPOSED,
+	BUILT
+};
+
+static uint64_t now_ms(const struct emails_upkeep *upkeep)
+{
+	return clock_mono_ms(io_loop_clock(upkeep->flow.loop));
+}
+
+/* ---- finding a task; on a worker ---- */
+
+static bool has_live_folder(struct store_txn *txn, struct emails_key key)
+{
+	struct mailgroup_sealed sealed;
+	struct emails_folder folder;
+	struct emails_walk walk;
+	bool found = false;
+
+	emails_folder_walk(&walk, txn, key);
+	while (!found && emails_folder_next(&walk, &folder))
+		found = (folder.traits & EMAILS_LISTED) &&
+			!mailgroup_is_absent(txn, folder.mailbox) &&
+			!mailgroup_sealed_get(txn, folder.mailbox, &sealed);
+	emails_walk_end(&walk);
+	return found;
+}
+
+static bool find_expired(struct emails_upkeep *upkeep, struct store_txn *txn)
+{
+	upkeep->number = node_expiry_time_ms(upkeep->flow.node);
+	return emails_next_expiry_ms(txn) <= upkeep->number;
+}
+
+static bool find_waiting(struct emails_upkeep *upkeep, struct store_txn *txn)
+{
+	if (!emails_incoming_next(txn, &upkeep->key.root))
+		return false;
+	upkeep->number = emails_incoming(txn, upkeep->key.root);
+	return true;
+}
+
+static bool find_unfinished(struct emails_upkeep *upkeep, struct store_txn *txn)
+{
+	uint64_t time_ms = node_time_ms(upkeep->flow.node);
+	struct emails_header header;
+	struct emails_folder all;
+
+	while (emails_building_next(txn, &upkeep->key)) {
+		/* A time in the future counts as long ago. */
+		if (!emails_header_get(txn, upkeep->key, &header) ||
+		    time_ms - header.used_ms < BUILD_IDLE_MS ||
+		    !has_live_folder(txn, upkeep->key))
+			continue;
+		(void)emails_folder_get(txn, upkeep->key, EMAILS_ALL, &all);
+		upkeep->indexed = all.counts.emails;
+		return true;
+	}
+	return false;
+}
+
+static bool is_useless(struct emails_upkeep *upkeep, struct store_txn *txn)
+{
+	struct emails_key key = upkeep->key;
+	struct emails_header header;
+	bool exists = emails_header_get(txn, key, &header);
+
+	upkeep->number = header.version;
+	return !exists || !has_live_folder(txn, key) ||
+	       (key.reader != key.root &&
+		header.used_ms + SHARED_UNUSED_MS <=
+			node_expiry_time_ms(upkeep->flow.node));
+}
+
+/* False: there are no more of this kind. True without `found`: call again. */
+static bool search(struct emails_upkeep *upkeep, struct store_txn *txn)
+{
+	upkeep->found = false;
+	switch (upkeep->kind) {
+	case TASK_EXPIRE:
+		upkeep->found = find_expired(upkeep, txn);
+		break;
+	case TASK_RELEASE:
+		upkeep->found = find_waiting(upkeep, txn);
+		break;
+	case TASK_BUILD:
+		upkeep->found = upkeep->builds && find_unfinished(upkeep, txn);
+		break;
+	case TASK_DROP:
+		for (unsigned i = 0; i < SWEEP_INDEXES && !upkeep->found; i++) {
+			if (!upkeep->sweeps ||
+			    !emails_key_next(txn, &upkeep->key))
+				return false;
+			upkeep->found = is_useless(upkeep, txn);
+		}
+		return true;
+	case TASK_NONE:
+		return true;
+	}
+	return upkeep->found;
+}
+
+static bool has_no_rows(struct store_txn *txn)
+{
+	struct emails_key key = { 0, 0 };
+	uint64_t root = 0;
+
+	return !emails_key_next(txn, &key) &&
+	       !emails_incoming_next(txn, &root) &&
+	       emails_next_expiry_ms(txn) == UINT64_MAX;
+}
+
+static enum err read_task(struct flow *flow, struct store_txn *txn)
+{
+	struct emails_upkeep *upkeep = flow->owner;
+
+	upkeep->is_empty = has_no_rows(txn);
+	if (upkeep->is_empty)
+		upkeep->kind = TASK_NONE;
+	while (!search(upkeep, txn)) {
+		upkeep->kind++;
+		upkeep->key = (struct emails_key){ 0, 0 };
+	}
+	return ERR_NONE;
+}
+
+static enum err find_work(struct flow *flow)
+{
+	const struct emails_upkeep *upkeep = flow->owner;
+
+	return flow_read(flow, upkeep->group, read_task);
+}
+
+/* ---- doing it ---- */
+
+static struct flow_next find(struct flow *flow)
+{
+	struct emails_upkeep *upkeep = flow->owner;
+	const struct visit *empty = &upkeep->empty[upkeep->place];
+	struct replica *replica = node_replica(flow->node, upkeep->group);
+	struct replica_status status = { .leader = false };
+
+	if (replica)
+		replica_get_status(replica, &status);
+	if (!status.leader || upkeep->stopped ||
+	    (empty->group == upkeep->group &&
+	     empty->applied == status.applied_index))
+		return flow_end(flow, ERR_NONE);
+	upkeep->visit = (struct visit){ upkeep->group, status.applied_index };
+	return flow_on_pool(flow, find_work, BEGIN);
+}
+
+/* The runner of a move looks after the indexes of its root. */
+static enum err skip_if_moving(struct flow *flow, struct store_txn *txn)
+{
+	struct emails_upkeep *upkeep = flow->owner;
+	struct directory_move moves[DIRECTORY_MOVES_MAX];
+	unsigned count = directory_moves(txn, &upkeep->intents_after, moves);
+
+	for (unsigned i = 0; i < count; i++)
+		if (upkeep->kind == TASK_RELEASE
+			    ? moves[i].id == upkeep->number
+			    : moves[i].user_id == upkeep->key.root)
+			upkeep->found = false;
+	return ERR_NONE;
+}
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct emails_upkeep *upkeep = flow->owner;
+
+	if (upkeep->is_empty)
+		upkeep->empty[upkeep->place] = upkeep->visit;
+	if (upkeep->kind == TASK_NONE || upkeep->stopped)
+		return flow_end(flow, ERR_NONE);
+	if (!upkeep->found)
+		return flow_go(flow, FIND);
+	if (upkeep->kind == TASK_EXPIRE)
+		return flow_go(flow, PROPOSE);
+	if (upkeep->kind != TASK_BUILD)
+		return flow_read_directory(flow, skip_if_moving, PROPOSE);
+	LOG_INFO("group %u: building the email index of root %" PRIu64
+		 " for user %" PRIu64 ": %" PRIu32 " emails so far",
+		 upkeep->group, upkeep->key.root, upkeep->key.reader,
+		 upkeep->indexed);
+	upkeep->sync = (struct emails_sync){ .reader.key = upkeep->key,
+					     .group = upkeep->group };
+	return emails_sync_await(flow, &upkeep->sync, BUILT);
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	const struct emails_upkeep *upkeep = flow->owner;
+	const struct mailgroup_emails_step command = {
+		.action = upkeep->kind == TASK_EXPIRE    ? EMAILS_EXPIRE
+			  : upkeep->kind == TASK_RELEASE ? EMAILS_RECEIVED
+							 : EMAILS_DROP,
+		.key = upkeep->key,
+		.number = upkeep->number,
+	};
+
+	if (!upkeep->found || upkeep->stopped)
+		return flow_go(flow, FIND);
+	return flow_propose(
+		flow, upkeep->group, MAILGROUP_EMAILS_STEP,
+		mailgroup_emails_step_encode(&command, flow_command(flow)),
+		PROPOSED);
+}
+
+static struct flow_next proposed(struct flow *flow)
+{
+	const struct emails_upkeep *upkeep = flow->owner;
+	struct mailgroup_more_result result;
+
+	if (flow->err == ERR_STALE && upkeep->kind == TASK_DROP)
+		return flow_go(flow, FIND); /* it has been used since */
+	if (flow->err || mailgroup_more_result(flow_result(flow), &result))
+		return flow_end(flow, flow->err);
+	if (result.more)
+		return flow_go(flow, PROPOSE);
+	if (upkeep->kind == TASK_DROP)
+		LOG_INFO("group %u: deleted the unused email index of root "
+			 "%" PRIu64 " for user %" PRIu64,
+			 upkeep->group, upkeep->key.root, upkeep->key.reader);
+	return flow_go(flow, FIND);
+}
+
+static struct flow_next built(struct flow *flow)
+{
+	struct emails_upkeep *upkeep = flow->owner;
+	/* BUSY: its time is up, and the next round continues it. */
+	bool has_failed =
+		flow->err && flow->err != ERR_BUSY && !upkeep->stopped;
+
+	upkeep->build_has_failed |= has_failed;
+	if (has_failed)
+		LOG_WARN("group %u: cannot build the email index of root "
+			 "%" PRIu64 " for user %" PRIu64 ": %s",
+			 upkeep->group, upkeep->key.root, upkeep->key.reader,
+			 err_text(flow->err));
+	if (!flow->err)
+		LOG_INFO("group %u: the email index of root %" PRIu64
+			 " for user %" PRIu64 " is complete",
+			 upkeep->group, upkeep->key.root, upkeep->key.reader);
+	return flow_go(flow, FIND);
+}
+
+static const struct flow_step steps[] = {
+	[FIND] = { "find a task", find, THEN(BEGIN) },
+	[BEGIN] = { "begin it", begin, THEN(FIND, PROPOSE, BUILT), WAITS_LONG },
+	[PROPOSE] = { "propose a step", propose, THEN(FIND, PROPOSED) },
+	[PROPOSED] = { "read the result", proposed, THEN(FIND, PROPOSE),
+		       TAKES_ERRORS },
+	[BUILT] = { "report the index", built, THEN(FIND), TAKES_ERRORS },
+};
+
+static const struct flow_table table =
+	FLOW_TABLE("the upkeep of email indexes", steps);
+
+/* ---- rounds ---- */
+
+static void await_round(struct emails_upkeep *upkeep)
+{
+	if (upkeep->sweeps)
+		upkeep->sweep_at_ms =
+			now_ms(upkeep) + TUNED(emails_sweep_ms, SWEEP_MS);
+	timer_set(io_loop_timers(upkeep->flow.loop), &upkeep->timer,
+		  TUNED(emails_upkeep_ms, ROUND_MS));
+}
+
+static void pause_builds(struct emails_upkeep *upkeep)
+{
+	struct build_pause *pause = &upkeep->pauses[upkeep->place];
+	uint64_t ms =
+		2 * (pause->ms ? pause->ms : TUNED(emails_upkeep_ms, ROUND_MS));
+
+	pause->ms = 0;
+	if (upkeep->build_has_failed)
+		pause->ms = ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS;
+	pause->until_ms = now_ms(upkeep) + pause->ms;
+}
+
+static void visit_next(struct flow *flow)
+{
+	struct emails_upkeep *upkeep = flow->owner;
+	struct node *node = flow->node;
+
+	if (upkeep->stopped)
+		return;
+	if (upkeep->builds)
+		pause_builds(upkeep);
+	upkeep->builds = upkeep->build_has_failed = false;
+	if (++upkeep->place >= node->group_count ||
+	    !node_has(node, FEATURE_JMAP)) {
+		await_round(upkeep);
+		return;
+	}
+	upkeep->group = node_group(node, upkeep->place)->number;
+	upkeep->kind = TASK_EXPIRE;
+	upkeep->builds =
+		now_ms(upkeep) >= upkeep->pauses[upkeep->place].until_ms;
+	flow_start(flow, &table, visit_next);
+}
+
+static void fired(struct timer *timer)
+{
+	struct emails_upkeep *upkeep =
+		container_of(timer, struct emails_upkeep, timer);
+
+	upkeep->place = 0; /* the directory */
+	upkeep->sweeps = now_ms(upkeep) >= upkeep->sweep_at_ms;
+	visit_next(&upkeep->flow);
+}
+
+struct emails_upkeep *emails_upkeep_new(struct node *node)
+{
+	struct emails_upkeep *upkeep = mem_zalloc(1, sizeof(*upkeep));
+
+	flow_init(&upkeep->flow, node, node->main, upkeep);
+	timer_init(&upkeep->timer, fired);
+	upkeep->sweeps = true; /* so the first is a whole interval away */
+	await_round(upkeep);
+	return upkeep;
+}
+
+void emails_upkeep_stop(struct emails_upkeep *upkeep)
+{
+	upkeep->stopped = true;
+	upkeep->sync.is_abandoned = true;
+	timer_stop(io_loop_timers(upkeep->flow.loop), &upkeep->timer);
+}
+
+bool emails_upkeep_is_busy(const struct emails_upkeep *upkeep)
+{
+	return flow_is_active(&upkeep->flow);
+}
+
+void emails_upkeep_free(struct emails_upkeep **upkeepp)
+{
+	emails_upkeep_stop(*upkeepp);
+	mem_free(*upkeepp);
+	*upkeepp = NULL;
+}

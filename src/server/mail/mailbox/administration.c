@@ -1,0 +1,262 @@
+/*
+ * Views, rights and commands of administrators. As in Cyrus, an INBOX stands
+ * for its user.
+ */
+#include "server/mail/mailbox/administration.h"
+
+#include "auth/keys.h"
+#include "base/log_event.h"
+#include "cluster/access/roster_name.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "node/settings/new_folders.h"
+#include "node/core/node.h"
+#include "node/core/node_read.h"
+#include "node/settings/user_names.h"
+#include "server/accounts/foreign/route.h"
+
+/* ---- views ---- */
+
+static bool owns(struct store_txn *txn, struct slice user, const char *folder)
+{
+	struct directory_mailbox mailbox;
+	struct buf name = { 0 };
+	bool found;
+
+	names_add_inbox(user, &name);
+	buf_add_str(&name, folder);
+	found = directory_mailbox_find(txn, buf_slice(&name), &mailbox) ||
+		directory_has_children(txn, buf_slice(&name));
+	buf_fini(&name);
+	return found;
+}
+
+static void choose_views(struct mail_user *user, struct store_txn *txn)
+{
+	struct slice name = buf_slice(&user->name);
+	struct directory_account account;
+	struct slice local;
+
+	directory_account_get(txn, name, &account);
+	if (!account.admin)
+		names_split_user(name, &local, &user->ns.admin_domain);
+	user->ns.admin = !owns(txn, name, "");
+	/* An own folder called "user" keeps that name. */
+	user->sees_users = !user->ns.alternate || !owns(txn, name, ".user");
+}
+
+void administration_begin(struct mail_access *access)
+{
+	struct mail_user *user = &access->user;
+	struct store_txn *txn;
+
+	user->administers = false;
+	if (!node_read_begin(access->loop->node, 0, &txn))
+		return;
+	user->administers = access_is_administrator(txn, user->identity.user);
+	if (user->administers)
+		choose_views(user, txn);
+	store_end(&txn);
+}
+
+bool administration_view(const struct mail_access *access, struct slice client,
+			 struct namespace_view *view_r)
+{
+	const struct mail_user *user = &access->user;
+	struct slice rest = client;
+	struct slice head = slice_cut(&rest, (uint8_t)user->ns.separator);
+
+	*view_r = user->ns;
+	if (view_r->admin || !user->administers || !user->sees_users ||
+	    head.len == client.len || !slice_eq(head, SLICE_LIT("user")))
+		return view_r->admin;
+	/* Without those prefixes, all users write "user/". */
+	view_r->admin = namespace_has_prefixes(view_r);
+	return true;
+}
+
+/* ---- rights ---- */
+
+struct access administration_access(const struct mail_access *access,
+				    struct store_txn *txn)
+{
+	return (struct access){ txn, access->user.identity.user,
+				access->user.ns.default_domain };
+}
+
+uint32_t administration_rights(const struct mail_access *access,
+			       struct store_txn *txn, struct slice name)
+{
+	return access->user.administers &&
+			       user_names_administers(
+				       access->loop->node->settings, txn,
+				       access->user.identity.user, name)
+		       ? RIGHTS_ADMINISTRATOR
+		       : 0;
+}
+
+bool administration_manages(const struct mail_access *access,
+			    struct store_txn *txn, struct slice name)
+{
+	const struct access actor = administration_access(access, txn);
+	struct buf owner = { 0 };
+	bool manages = access->user.administers && names_is_root(name) &&
+		       !names_is_owner(name, actor.user) &&
+		       names_add_owner(name, &owner) &&
+		       access_manages_user(&actor, buf_slice(&owner));
+
+	buf_fini(&owner);
+	return manages;
+}
+
+/* ---- users ---- */
+
+static struct slice owner_of(const struct administration_command *out,
+			     struct slice inbox)
+{
+	struct buf owner = { 0 };
+	struct slice name;
+
+	(void)names_add_owner(inbox, &owner);
+	name = arena_slice(out->ask->arena, buf_slice(&owner));
+	buf_fini(&owner);
+	return name;
+}
+
+/* SASLprep must not change the name: rights were checked for this one. */
+static enum err check_new_user(const struct administration_command *out,
+			       struct slice name)
+{
+	struct buf prepared = { 0 };
+	struct buf why = { 0 };
+	enum err err = name_rules_user(name, &why);
+
+	if (!err && (auth_user_prepare(name, &prepared) ||
+		     !slice_eq(buf_slice(&prepared), name))) {
+		buf_add_str(&why, "has a character that SASLprep (RFC 4013) "
+				  "forbids or replaces");
+		err = ERR_INVALID;
+	}
+	if (err)
+		out->ask->why = arena_printf(
+			out->ask->arena, "the user name %s", buf_cstr(&why));
+	buf_fini(&prepared);
+	buf_fini(&why);
+	return err;
+}
+
+/*
+ * An INBOX of this name must not take the mail of someone else. murderctl warns
+ * of that; IMAP cannot. `user` is the one who is renamed, or empty.
+ */
+static enum err check_name_is_free(const struct administration_command *out,
+				   struct slice name, struct slice user)
+{
+	struct directory_backend backend;
+	struct buf stored = { 0 };
+	enum directory_home home =
+		foreign_route_user(out->access->loop->node->settings, out->txn,
+				   name, &stored, &backend);
+
+	buf_fini(&stored);
+	if (home != DIRECTORY_HOME_NONE && home != DIRECTORY_HOME_LOCAL)
+		out->ask->why = "the name belongs to a foreign backend; use "
+				"murderctl";
+	else if (roster_name_hides_alias(out->txn, name,
+					 out->access->user.ns.default_domain,
+					 user))
+		out->ask->why = "an alias has this name; use murderctl";
+	else
+		return ERR_NONE;
+	return ERR_CANNOT;
+}
+
+enum err administration_add_user(struct administration_command *out,
+				 struct slice inbox)
+{
+	const struct directory_user_add command = {
+		.name = owner_of(out, inbox),
+		.enabled = true,
+		.folders = node_new_folders(out->access->loop->node),
+	};
+	const struct directory_create create = { .name = inbox };
+	struct directory_user user;
+	enum err err = check_name_is_free(out, command.name, SLICE_NONE);
+
+	if (err)
+		return err;
+	if (directory_user_find(out->txn, command.name, &user)) {
+		out->kind = DIRECTORY_CREATE;
+		return directory_create_encode(&create, out->body);
+	}
+	out->kind = DIRECTORY_USER_ADD;
+	err = check_new_user(out, command.name);
+	return err ? err : directory_user_add_encode(&command, out->body);
+}
+
+enum err administration_remove_user(struct administration_command *out,
+				    struct slice inbox)
+{
+	const struct directory_user_remove command = {
+		.name = owner_of(out, inbox),
+		.keep_ms = out->access->loop->node->settings->keep_deleted_ms,
+		.in_steps = node_has(out->access->loop->node,
+				     FEATURE_ACCOUNT_BOUNDS),
+	};
+
+	out->kind = DIRECTORY_USER_REMOVE;
+	return directory_user_remove_encode(&command, out->body);
+}
+
+enum err administration_rename_user(struct administration_command *out,
+				    struct slice from, struct slice to,
+				    struct directory_user_rename *rename_r)
+{
+	struct slice name = owner_of(out, to);
+	struct directory_user user;
+	enum err err;
+
+	out->kind = DIRECTORY_USER_RENAME;
+	if (!node_has(out->access->loop->node, FEATURE_PEOPLE)) {
+		out->ask->why = feature_refusal(FEATURE_PEOPLE);
+		return ERR_CANNOT;
+	}
+	if (!directory_user_find(out->txn, owner_of(out, from), &user))
+		return ERR_NOTFOUND;
+	err = check_new_user(out, name);
+	if (!err)
+		err = check_name_is_free(out, name, user.name);
+	*rename_r = (struct directory_user_rename){
+		.from = arena_slice(out->ask->arena, user.name),
+		.to = name,
+		.id = user.id,
+	};
+	return err;
+}
+
+static void log_owner(struct log_event *event, const char *key,
+		      struct slice inbox)
+{
+	struct buf owner = { 0 };
+
+	if (names_add_owner(inbox, &owner))
+		log_event_text(event, key, buf_slice(&owner));
+	buf_fini(&owner);
+}
+
+void administration_log(struct mail_access *access, uint16_t kind,
+			struct slice inbox, struct slice to)
+{
+	const char *name = kind == DIRECTORY_USER_ADD      ? "user_add"
+			   : kind == DIRECTORY_USER_REMOVE ? "user_remove"
+							   : "user_rename";
+	struct log_event event;
+
+	if (access->hooks->log_begin)
+		access->hooks->log_begin(access, name, &event);
+	else
+		log_event_begin(&event, name);
+	log_owner(&event, "user", inbox);
+	log_owner(&event, "to", to);
+	log_event_text(&event, "by", access->user.identity.user);
+	log_event_write(&event, LOG_LEVEL_INFO);
+}

@@ -1,0 +1,208 @@
+/*
+ * The life of accesses and handles, and their events (mail_access.h).
+ */
+#include "server/mail/mailbox/mail_access.h"
+
+#include "base/panic.h"
+#include "node/core/node.h"
+#include "node/settings/user_names.h"
+#include "server/mail/mailbox/administration.h"
+#include "server/mail/mailbox/channel/channel_near.h"
+#include "server/mail/mailbox/imap_reroute.h"
+#include "server/mail/mailbox/ops/op_append.h"
+#include "server/mail/mailbox/ops/op_list.h"
+
+/* ---- accesses ---- */
+
+void mail_access_init(struct mail_access *access, struct server_loop *loop,
+		      const struct mail_hooks *hooks)
+{
+	*access = (struct mail_access){ .loop = loop, .hooks = hooks };
+	list_init(&access->handles);
+}
+
+void mail_access_set_plain_user(struct mail_access *access,
+				const struct login_user *from)
+{
+	struct mail_user *user = &access->user;
+
+	buf_clear(&user->name);
+	buf_add_slice(&user->name, from->name);
+	user->id = from->id;
+	user->group = from->group;
+	user->identity = (struct identity){ .user = buf_slice(&user->name) };
+	user_names_view(access->loop->node->settings, buf_slice(&user->name),
+			&user->ns);
+}
+
+void mail_access_set_user(struct mail_access *access,
+			  const struct login_user *from)
+{
+	mail_access_set_plain_user(access, from);
+	administration_begin(access);
+}
+
+void mail_access_read_as_owner(struct mail_access *access,
+			       const struct directory_mailbox *mailbox)
+{
+	MUST(access->user.is_operator);
+	access->user.id = names_is_personal(mailbox->name) ? mailbox->root : 0;
+	access->user.group = mailbox->group;
+}
+
+uint32_t mail_access_rights(const struct mail_access *access,
+			    struct store_txn *txn,
+			    const struct directory_mailbox *mailbox)
+{
+	if (access->user.is_operator)
+		return RIGHTS_ALL;
+	return user_names_rights(access->loop->node->settings, txn, mailbox,
+				 &access->user.identity);
+}
+
+void mail_access_logout(struct mail_access *access)
+{
+	buf_fini(&access->user.name);
+	access->user = (struct mail_user){ 0 };
+}
+
+void mail_access_expects(struct mail_access *access)
+{
+	if (access->hooks->expects)
+		access->hooks->expects(access, true);
+}
+
+bool mail_access_is_deserted(struct mail_access *access)
+{
+	return access->hooks->is_deserted && access->hooks->is_deserted(access);
+}
+
+/* ---- the open mailbox ---- */
+
+void mail_handle_saw(struct mail_handle *handle, uint32_t group, uint64_t index)
+{
+	if (handle->far && group == handle->group &&
+	    (index > handle->floor || handle->floor == MAIL_FLOOR_NEWEST))
+		handle->floor = index;
+}
+
+void mail_handle_unwatch(struct mail_handle *handle)
+{
+	channels_leave(handle);
+	server_loop_unwatch(handle->access->loop, &handle->watcher);
+	open_name_forget(handle);
+	handle->gone = false;
+	handle->moved = false;
+}
+
+bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r)
+{
+	struct replica *directory = node_directory(handle->access->loop->node);
+	uint64_t applied = replica_applied(directory);
+	struct store_env *env = replica_env(directory);
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+	bool found;
+	bool ok;
+
+	if (!env || store_read_begin(env, &txn))
+		return false;
+	*rights_r = 0;
+	found = directory_mailbox_find_id(txn, handle->watcher.mailbox->id,
+					  &mailbox) &&
+		directory_is_served(&mailbox);
+	if (found)
+		*rights_r = imap_rights_of(
+			mail_access_rights(handle->access, txn, &mailbox));
+	if (found) {
+		mail_access_saw_mailbox(handle->access, &mailbox);
+		open_name_compare(handle, txn, &mailbox);
+	} else {
+		handle->name.differs = false;
+	}
+	ok = store_txn_error(txn) == ERR_NONE;
+	store_end(&txn);
+	handle->gone = (ok && !found) || handle->name.is_lost;
+	if (ok && found) {
+		handle->rights = imap_rights_to(*rights_r);
+		handle->rights_index = applied;
+	}
+	return ok;
+}
+
+void mail_handle_changed(struct mail_handle *handle)
+{
+	if (handle->access->hooks->changed)
+		handle->access->hooks->changed(handle);
+}
+
+void mail_handle_is_behind(struct mail_handle *handle)
+{
+	if (handle->access->hooks->behind)
+		handle->access->hooks->behind(handle);
+}
+
+/* Changes count only in the replica that the handle reads. */
+static void mailbox_changed(struct watcher *watcher)
+{
+	struct mail_handle *handle =
+		container_of(watcher, struct mail_handle, watcher);
+
+	if (!handle->far)
+		mail_handle_changed(handle);
+}
+
+/* The serving end of a channel checks the rights of each request instead. */
+static void rights_changed(struct watcher *watcher)
+{
+	struct mail_handle *handle =
+		container_of(watcher, struct mail_handle, watcher);
+	const struct mail_access *access = handle->access;
+	uint32_t rights;
+
+	if (access->serves_channel || !mail_handle_rights(handle, &rights))
+		return;
+	if (handle->gone || handle->moved)
+		mail_handle_is_behind(handle);
+	if (access->hooks->rights)
+		access->hooks->rights(handle, rights);
+}
+
+/* ---- handles ---- */
+
+void mail_handle_init(struct mail_handle *handle, struct mail_access *access)
+{
+	*handle = (struct mail_handle){
+		.access = access,
+		.watcher = { .changed = mailbox_changed,
+			     .rights = rights_changed },
+	};
+	list_init(&handle->watcher.link);
+	list_init(&handle->channels);
+	list_append(&access->handles, &handle->in_access);
+}
+
+void mail_handle_reset(struct mail_handle *handle)
+{
+	mail_handle_unwatch(handle);
+	if (handle->save)
+		append_abandon(handle);
+	if (handle->list)
+		list_names_free(&handle->list);
+	channels_close(handle);
+}
+
+void mail_handle_close(struct mail_handle *handle)
+{
+	mail_handle_reset(handle);
+	list_remove(&handle->in_access);
+	handle->closing = true;
+	mail_handle_check_closed(handle);
+}
+
+void mail_handle_check_closed(struct mail_handle *handle)
+{
+	if (handle->closing && list_empty(&handle->channels) &&
+	    handle->access->hooks->closed)
+		handle->access->hooks->closed(handle);
+}

@@ -1,0 +1,207 @@
+/*
+ * Access to mailboxes for any protocol, on one session loop.
+ *
+ * A mail_access says for which user requests are made. A mail_handle runs one
+ * request (imap/request/ask.h) at a time, started by imap_op_start. After an
+ * OPEN, by name or by id, it has that mailbox open: it reads whichever replica
+ * is well, follows the mailbox to another group, and reports changes. An access
+ * may have several handles. Each sees what the others have written, but the
+ * target of a MOVE between groups needs a SYNC with `read_index`.
+ *
+ * The operations check the rights in a mailbox that they look up, and
+ * mail_rights.c those in the open mailbox. Bodies are read by hash: pass only
+ * hashes that ROWS or LOCATE has returned, and never one from a client.
+ */
+#ifndef SERVER_MAILBOX_MAIL_ACCESS_H
+#define SERVER_MAILBOX_MAIL_ACCESS_H
+
+#include "cluster/directory/mailboxes/namespace.h"
+#include "cluster/directory/mailboxes/rights.h"
+#include "cluster/mailgroup/mailgroup.h"
+#include "imap/request/ask.h"
+#include "server/core/conn/loop.h"
+#include "server/accounts/login/client_login.h"
+#include "server/mail/mailbox/open_name.h"
+#include "server/mail/mailbox/index_reuse.h"
+
+struct directory_mailbox;
+struct log_event;
+struct mail_access;
+struct mail_handle;
+struct pass_mark;
+
+/* Whom the session serves; filled at login. */
+struct mail_user {
+	struct buf name;          /* empty: nobody yet */
+	uint64_t id;              /* key of seen state */
+	uint32_t group;           /* home */
+	struct identity identity; /* borrows name */
+	struct namespace_view ns; /* borrows name and settings */
+	bool administers;         /* at login: see administration.h */
+	bool sees_users;          /* if so: "user/" is no folder of its own */
+	/*
+	 * No user, but the help desk: it has all rights, and finds mailboxes by
+	 * id. `name` is empty, and `id` is set by mail_access_read_as_owner.
+	 */
+	bool is_operator;
+};
+
+/* login_user_owns_name for the user of a session. */
+static inline bool client_login_owns_name(struct store_txn *txn,
+					  const struct mail_user *user)
+{
+	return user->is_operator ||
+	       login_user_owns_name(txn, buf_slice(&user->name), user->id);
+}
+
+/*
+ * The session has read a copy that has gone, and nobody knows how far: it is
+ * shown one that has everything.
+ */
+#define MAIL_FLOOR_NEWEST UINT64_MAX
+
+/* What the owner of an access provides. All but `answered` may be NULL. */
+struct mail_hooks {
+	/* Once for each request, and never inside imap_op_start. */
+	void (*answered)(struct mail_handle *handle, struct imap_ask *ask);
+
+	/* The open mailbox may have changed: a SYNC says how. */
+	void (*changed)(struct mail_handle *handle);
+
+	/* The same inside an operation: only take note, and start nothing. */
+	void (*behind)(struct mail_handle *handle);
+
+	/* The result of mail_handle_rights may have changed. */
+	void (*rights)(struct mail_handle *handle, uint32_t rights);
+
+	/* After mail_handle_close, or inside it: the handle may be freed. */
+	void (*closed)(struct mail_handle *handle);
+
+	/* The client has left, so long reads may stop. */
+	bool (*is_deserted)(struct mail_access *access);
+
+	/*
+	 * A wait for a majority begins, or goes on if not `anew`. It may last
+	 * as long as an outage.
+	 */
+	void (*expects)(struct mail_access *access, bool anew);
+
+	/* Around the uploads of one APPEND. False: the user has too many. */
+	bool (*upload_begin)(struct mail_access *access);
+	void (*upload_end)(struct mail_access *access);
+
+	/* Begins a line of the log with the fields that name the client. */
+	void (*log_begin)(struct mail_access *access, const char *name,
+			  struct log_event *event);
+
+	/* For LIST, on a worker: pass_marks. */
+	size_t (*foreign_marks)(struct mail_access *access,
+				const struct pass_mark **marks_r);
+};
+
+struct mail_access {
+	struct server_loop *loop;
+	const struct mail_hooks *hooks;
+	const struct client *client; /* for the log; may be NULL */
+	struct mail_user user; /* its id also names the share of the workers */
+	struct list handles;
+	bool serves_channel; /* for another node: only local replicas count */
+	bool takes_old;      /* if so: that node accepts a stale replica */
+	bool keeps_nothing;  /* its expunges ignore store.keep_* */
+	enum mailgroup_cause cause; /* of its expunges */
+	bool listed_fresh; /* the last LIST had a read index of the directory */
+	/* Found without a majority. The owner clears it after each command. */
+	struct {
+		bool directory;
+		uint32_t group; /* the last mail group; 0: none */
+	} outage;
+};
+
+struct mail_handle {
+	struct mail_access *access;
+	struct list in_access;
+
+	struct watcher watcher; /* the open mailbox */
+	uint32_t group;         /* where it is stored */
+	bool read_only;         /* as OPEN has requested */
+	uint32_t rights;        /* enum right: the last that were found */
+	uint64_t rights_index;  /* the directory's log index at that time */
+	bool gone;              /* it was deleted, or its name is lost */
+	bool moved;             /* to another group (imap_reroute.h) */
+	bool far;               /* it is read over a channel (channel_near.h) */
+	/*
+	 * While `far`: the log index that the handle has seen or written, or
+	 * MAIL_FLOOR_NEWEST. A replica that is behind it is not read.
+	 */
+	uint64_t floor;
+	struct list channels; /* struct channel_near */
+	struct open_name name;
+	bool closing;
+	bool has_deleted; /* it has stored \Deleted since its last EXPUNGE */
+
+	struct save *save;       /* uploads for the next APPEND */
+	uint64_t save_began;     /* a mark of loop->directory_reads */
+	uint64_t save_arrivals;  /* indexes.arrivals at that time */
+	struct list_names *list; /* of a LIST that has more slices */
+
+	struct index_reuse indexes;
+
+	/* Of the request under way */
+	bool rerouted; /* it has met a move (imap_reroute.h) */
+	bool detoured; /* local storage has failed it (imap_copy.h) */
+};
+
+void mail_access_init(struct mail_access *access, struct server_loop *loop,
+		      const struct mail_hooks *hooks);
+void mail_access_set_user(struct mail_access *access,
+			  const struct login_user *from);
+
+/* The same without the view and the rights of an administrator. */
+void mail_access_set_plain_user(struct mail_access *access,
+				const struct login_user *from);
+
+/* An operator sees the \Seen flags of the mailbox's owner, if it has one. */
+void mail_access_read_as_owner(struct mail_access *access,
+			       const struct directory_mailbox *mailbox);
+
+/* The user's rights (enum right) by the mailbox's ACL. */
+uint32_t mail_access_rights(const struct mail_access *access,
+			    struct store_txn *txn,
+			    const struct directory_mailbox *mailbox);
+
+/* Forgets the user. Afterwards the access owns no memory. */
+void mail_access_logout(struct mail_access *access);
+
+void mail_handle_init(struct mail_handle *handle, struct mail_access *access);
+
+/*
+ * These three are for a handle without a request under way. The first leaves
+ * the open mailbox, which another OPEN requires. The second also drops uploads
+ * and channels. The third also ends the handle, which with its access must live
+ * until mail_hooks.closed.
+ */
+void mail_handle_unwatch(struct mail_handle *handle);
+void mail_handle_reset(struct mail_handle *handle);
+void mail_handle_close(struct mail_handle *handle);
+
+/*
+ * The user's rights (enum imap_right) in the open mailbox, by the local
+ * directory. Updates `rights`, `gone` and `moved`. False: the directory cannot
+ * be read.
+ */
+bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r);
+
+/* ---- for the operations ---- */
+
+/* The handle has seen the group at this log index. */
+void mail_handle_saw(struct mail_handle *handle, uint32_t group,
+		     uint64_t index);
+
+/* These call the hooks. */
+void mail_handle_changed(struct mail_handle *handle);
+void mail_handle_is_behind(struct mail_handle *handle);
+void mail_handle_check_closed(struct mail_handle *handle);
+void mail_access_expects(struct mail_access *access);
+bool mail_access_is_deserted(struct mail_access *access);
+
+#endif

@@ -1,0 +1,107 @@
+/*
+ * Names, rights and quotas for every protocol (mail_find.h).
+ */
+#include "server/mail/mailbox/mail_find.h"
+
+#include "cluster/directory/mailboxes/quota_roots.h"
+#include "node/core/account_bounds.h"
+#include "node/settings/inheritance.h"
+#include "node/settings/user_names.h"
+
+enum err mail_find(const struct namespace_view *view, struct store_txn *txn,
+		   struct slice folder, struct arena *arena,
+		   struct directory_mailbox *mailbox_r)
+{
+	struct buf internal = { 0 };
+	struct buf why = { 0 };
+	enum err err = user_names_folder(view, txn, folder, &internal, &why);
+	struct slice name =
+		err ? SLICE_NONE : arena_slice(arena, buf_slice(&internal));
+
+	buf_fini(&internal);
+	buf_fini(&why);
+	if (!err && directory_mailbox_find(txn, name, mailbox_r) &&
+	    directory_is_served(mailbox_r))
+		return ERR_NONE;
+	*mailbox_r = (struct directory_mailbox){ .name = name };
+	return err ? err : ERR_NOTFOUND;
+}
+
+bool mail_find_parent(const struct settings *settings, struct store_txn *txn,
+		      struct slice name, struct slice user,
+		      struct directory_mailbox *parent_r)
+{
+	if (!inheritance_reaches(settings, txn, name, user))
+		return false;
+	while (names_parent(name, &name))
+		if (directory_mailbox_find(txn, name, parent_r))
+			return true;
+	return false;
+}
+
+enum err mail_needs(uint32_t rights, uint32_t any)
+{
+	if (rights & any)
+		return ERR_NONE;
+	return rights & RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
+}
+
+bool mail_is_junk(struct slice name, uint8_t uses)
+{
+	struct slice folder =
+		names_is_personal(name)
+			? slice_from(name, names_root(name).len + 1)
+			: names_leaf(name);
+
+	return (uses & DIRECTORY_USE_JUNK) != 0 ||
+	       slice_eq_nocase(folder, SLICE_LIT("Junk")) ||
+	       slice_eq_nocase(folder, SLICE_LIT("Spam"));
+}
+
+uint8_t mail_flags_allowed(uint32_t rights)
+{
+	uint8_t flags = 0;
+
+	if (rights & RIGHT_SEEN)
+		flags |= MAILGROUP_SEEN;
+	if (rights & RIGHT_DELETE_MESSAGE)
+		flags |= MAILGROUP_DELETED;
+	if (rights & RIGHT_WRITE)
+		flags |= MAILGROUP_ANSWERED | MAILGROUP_FLAGGED |
+			 MAILGROUP_DRAFT;
+	return flags;
+}
+
+static struct mailgroup_target
+target_of(const struct settings *settings, struct store_txn *txn,
+	  const struct directory_mailbox *mailbox, enum domain_excess excess)
+{
+	struct mailgroup_target target = { .mailbox = mailbox->id,
+					   .root = mailbox->root };
+	struct quota_limits limits = { QUOTA_UNLIMITED, QUOTA_UNLIMITED };
+	struct slice domain = names_domain(mailbox->name);
+
+	if (domain.len == 0)
+		domain = user_names_default_domain(settings);
+	if (domain_quota_refuses(txn, domain) ||
+	    domain_has_excess(settings, txn, domain, excess))
+		limits.bytes = 0;
+	else
+		limits = account_limits(settings, txn, mailbox->name);
+	quota_for_command(limits, &target.quota_octets, &target.quota_messages);
+	return target;
+}
+
+struct mailgroup_target mail_target(const struct settings *settings,
+				    struct store_txn *txn,
+				    const struct directory_mailbox *mailbox)
+{
+	return target_of(settings, txn, mailbox, DOMAIN_EXCESS_KEPT);
+}
+
+struct mailgroup_target
+mail_delivery_target(const struct settings *settings, struct store_txn *txn,
+		     const struct directory_mailbox *mailbox)
+{
+	return target_of(settings, txn, mailbox, DOMAIN_EXCESS_KEPT_DELIVERY);
+}

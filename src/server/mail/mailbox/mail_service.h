@@ -1,0 +1,40 @@
+/*
+ * What all mailbox operations and channels of a node share: server->mail.
+ */
+#ifndef SERVER_MAILBOX_MAIL_SERVICE_H
+#define SERVER_MAILBOX_MAIL_SERVICE_H
+
+#include <stdatomic.h>
+
+#include "server/core/conn/server.h"
+
+#define MAIL_LACKING_IDS_MAX 1021 /* a prime, as ids come in strides */
+
+struct mail_service {
+	atomic_uint channels;        /* open ends of channels */
+	atomic_bool channels_closed; /* new channels are refused */
+	atomic_uint seats;           /* channels served so far */
+	unsigned moves;              /* running MOVEs between groups (atomic) */
+	atomic_uint watches;         /* users of the feeds */
+	struct notify_feeds *feeds;
+	struct cold_reads *cold_reads;
+	struct sort_cache *sort_cache;
+	struct sort_sweeper *sort_sweeper;
+	struct search_index *search_index;
+	struct foreign_shares *foreign_shares;
+
+	/*
+	 * Mailboxes whose structures lacked id forms in a search (reparse.h),
+	 * by id modulo the size; 0: none. One that is overwritten returns with
+	 * its next search.
+	 */
+	_Atomic uint64_t lacking_ids[MAIL_LACKING_IDS_MAX];
+};
+
+/* On the main loop. After a stop, close it once it is no longer busy. */
+void mail_service_open(struct server *server);
+void mail_service_stop(struct server *server);
+bool mail_service_is_busy(const struct server *server);
+void mail_service_close(struct server *server);
+
+#endif

@@ -1,0 +1,570 @@
+/*
+ * CREATE, DELETE, RENAME, SUBSCRIBE: one entry of the directory each
+ * (architecture.md 7).
+ *
+ * A command names the id whose rights were checked; if another mailbox has
+ * the name by the time it is applied (ERR_STALE), the op starts again.
+ */
+#include "cluster/access/domain_bounds.h"
+#include "cluster/access/user_rename.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
+#include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
+#include "node/core/account_bounds.h"
+#include "node/settings/inheritance.h"
+#include "node/flow/user_removal.h"
+#include "server/mail/mailbox/administration.h"
+#include "server/mail/mailbox/foreign_names.h"
+#include "server/mail/mailbox/imap_op.h"
+#include "node/core/node.h"
+#include "node/settings/user_names.h"
+#include "server/mail/mailbox/mail_log.h"
+
+/* Tries before somebody who renames all the time gets the better of us. */
+#define STALE_TRIES 8
+
+struct names_op {
+	struct imap_op op;
+	struct imap_found found;
+	struct imap_found target; /* RENAME: the new name */
+	struct directory_user_rename user_rename;
+	unsigned tries;
+	uint16_t kind;
+};
+
+/* Which limit a command that was refused with ERR_LIMIT has met. */
+static const char *limit_text(const struct names_op *op)
+{
+	struct arena *arena = op->op.ask->arena;
+
+	if (op->kind == DIRECTORY_SUBSCRIBE)
+		return arena_printf(arena,
+				    "a user can have at most %d subscriptions",
+				    DIRECTORY_SUBSCRIPTIONS_MAX);
+	if (op->kind == DIRECTORY_RENAME)
+		return arena_printf(
+			arena,
+			"the name of a subfolder would be longer than %d "
+			"bytes, or there would be more than %d folders",
+			NAMES_MAILBOX_MAX, DIRECTORY_TREE_MAX);
+	return arena_printf(arena, "a user can have at most %d folders",
+			    DIRECTORY_TREE_MAX);
+}
+
+static bool is_inbox(struct slice name)
+{
+	return names_is_personal(name) && names_is_root(name);
+}
+
+/*
+ * May a mailbox of this internal name be made? A name that the client may not
+ * know of answers as if the right were missing above it.
+ */
+static enum err may_create(struct mail_access *access, struct store_txn *txn,
+			   const struct imap_found *found, enum err err)
+{
+	if (err == ERR_INVALID || err == ERR_LIMIT)
+		return err;
+	if (found->exists && (found->rights & RIGHT_LOOKUP))
+		return ERR_EXISTS;
+	if (!found->name.len)
+		return ERR_CANNOT; /* the prefix of a namespace */
+	if (access->user.administers && is_inbox(found->name) &&
+	    !administration_manages(access, txn, found->name))
+		return ERR_DENIED;
+	if (!(imap_parent_rights(access, txn, found->name) & RIGHT_CREATE))
+		return ERR_DENIED;
+	return found->exists ? ERR_DENIED : ERR_NONE;
+}
+
+/* Looks up the name of a new mailbox. A refusal of the name gets a reason. */
+static enum err find_new_name(struct names_op *op, struct store_txn *txn,
+			      struct slice client, struct imap_found *found_r)
+{
+	struct mail_access *access = op->op.access;
+	struct imap_ask *ask = op->op.ask;
+	struct buf name = { 0 };
+	struct buf why = { 0 };
+	enum err err = imap_find_new(access, txn, client, ask->arena, found_r);
+	struct namespace_view view;
+
+	(void)administration_view(access, client, &view);
+	err = may_create(access, txn, found_r, err);
+	if (!err)
+		err = name_rules_mailbox(txn, found_r->name, &why);
+	else if (!user_names_folder(&view, txn, client, &name, &why))
+		buf_clear(&why); /* the name is not what was refused */
+	if (why.len > 0)
+		ask->why =
+			arena_printf(ask->arena, "the name %s", buf_cstr(&why));
+	buf_fini(&name);
+	buf_fini(&why);
+	return err;
+}
+
+/* Is the user neither the owner of this name nor its administrator? */
+static bool is_guest(const struct mail_access *access, struct store_txn *txn,
+		     struct slice name)
+{
+	return !names_is_owner(name, access->user.identity.user) &&
+	       !administration_rights(access, txn, name);
+}
+
+static uint8_t privacy_of(const struct mail_access *access,
+			  struct store_txn *txn, struct slice name)
+{
+	uint8_t bounded = account_bounds_apply(access->loop->node)
+				  ? DIRECTORY_BOUNDED
+				  : 0;
+
+	return bounded |
+	       inheritance_privacy(access->loop->node->settings, txn, name,
+				   is_guest(access, txn, name)
+					   ? INHERITANCE_GUEST
+					   : INHERITANCE_REQUEST);
+}
+
+static uint64_t parent_field(const struct flow *flow, uint64_t parent)
+{
+	return node_has(flow->node, FEATURE_PARENT) ? parent : 0;
+}
+
+/* ---- an administrator's commands on the INBOX of a user ---- */
+
+static enum err user_rename_work(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+
+	return user_rename_encode(
+		replica_env(node_directory(flow->node)), &op->user_rename,
+		op->op.access->user.ns.default_domain, &flow->proposal.body);
+}
+
+static bool is_about_user(const struct names_op *op, struct store_txn *txn)
+{
+	return administration_manages(op->op.access, txn, op->found.name) &&
+	       (op->op.ask->kind != IMAP_ASK_RENAME ||
+		is_inbox(op->target.name));
+}
+
+static enum err plan_user_change(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	struct administration_command out = { op->op.access, txn, op->op.ask,
+					      flow_command(flow), 0 };
+	enum err err;
+
+	if (out.ask->kind == IMAP_ASK_CREATE)
+		err = administration_add_user(&out, op->found.name);
+	else if (out.ask->kind == IMAP_ASK_DELETE)
+		err = administration_remove_user(&out, op->found.name);
+	else
+		err = administration_rename_user(&out, op->found.name,
+						 op->target.name,
+						 &op->user_rename);
+	op->kind = out.kind;
+	return err;
+}
+
+/* ---- CREATE ---- */
+
+static enum err plan_create(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	const struct imap_ask_create *ask =
+		container_of(op->op.ask, struct imap_ask_create, ask);
+	struct directory_create command = { 0 };
+	enum err err = find_new_name(op, txn, ask->name, &op->found);
+
+	if (err)
+		return err;
+	if (ask->special_use && is_guest(op->op.access, txn, op->found.name))
+		return ERR_CANNOT;
+	if (is_about_user(op, txn))
+		return plan_user_change(flow, txn);
+	command.name = op->found.name;
+	command.special_use = (uint8_t)ask->special_use;
+	command.privacy = privacy_of(op->op.access, txn, op->found.name);
+	command.parent = parent_field(flow, ask->parent);
+	op->kind = DIRECTORY_CREATE;
+	return directory_create_encode(&command, flow_command(flow));
+}
+
+static enum err report_created(struct names_op *op, struct slice payload)
+{
+	struct imap_ask_create *ask =
+		container_of(op->op.ask, struct imap_ask_create, ask);
+	struct directory_user_add_result added = { 0 };
+	struct directory_create_result created = { 0 };
+	bool is_user = op->kind == DIRECTORY_USER_ADD;
+	enum err err = is_user ? directory_user_add_result(payload, &added)
+			       : directory_create_result(payload, &created);
+
+	ask->mailbox_id = imap_mailbox_id_text(
+		ask->ask.arena, is_user ? added.inbox_id : created.id);
+	return command_payload_err(err);
+}
+
+/* ---- DELETE ---- */
+
+#define LATE_MAIL_KEEP_MS (24 * 3600000ull) /* at least, to undelete it */
+
+/*
+ * Does anything stand below a name that has no record of its own? Only who may
+ * look up what is above it learns that.
+ */
+static enum err absent(struct mail_access *access, struct store_txn *txn,
+		       const struct imap_found *found)
+{
+	bool above =
+		found->name.len && !found->exists &&
+		(imap_parent_rights(access, txn, found->name) & RIGHT_LOOKUP) &&
+		directory_has_children(txn, found->name);
+
+	return above ? ERR_HASCHILDREN : ERR_NOTFOUND;
+}
+
+/* Has another mailbox taken the name of the one that the caller means? */
+static bool is_another(const struct names_op *op)
+{
+	return op->op.ask->by_id != 0 && op->op.ask->by_id != op->found.id;
+}
+
+static enum err plan_delete(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask_delete *ask =
+		container_of(op->op.ask, struct imap_ask_delete, ask);
+	struct directory_delete command = {
+		.keep_ms = flow->node->settings->keep_deleted_ms,
+	};
+	enum err err = imap_find(op->op.access, txn, ask->name, ask->ask.arena,
+				 &op->found);
+
+	if (err)
+		return err == ERR_NOTFOUND
+			       ? absent(op->op.access, txn, &op->found)
+			       : err;
+	if (is_about_user(op, txn))
+		return plan_user_change(flow, txn);
+	if (is_inbox(op->found.name))
+		return ERR_CANNOT; /* RFC 9051 section 6.3.5 */
+	if (is_another(op))
+		return ERR_INUSE;
+	err = mail_needs(op->found.rights, RIGHT_DELETE_MAILBOX);
+	if (err)
+		return err;
+	command.name = op->found.name;
+	command.id = op->found.id;
+	if (ask->was_empty && command.keep_ms < LATE_MAIL_KEEP_MS)
+		command.keep_ms = LATE_MAIL_KEEP_MS;
+	command.was_empty =
+		ask->was_empty && node_has(flow->node, FEATURE_LATE_MAIL);
+	ask->kept.is_checked = command.was_empty;
+	op->kind = DIRECTORY_DELETE;
+	return directory_delete_encode(&command, flow_command(flow));
+}
+
+/* ---- RENAME ---- */
+
+/* The owner of the new tree could read subfolders that were not shared. */
+static enum err may_take_subfolders(struct names_op *op, struct store_txn *txn)
+{
+	const struct access access = administration_access(op->op.access, txn);
+	struct slice from = op->found.name;
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	bool allowed = true;
+
+	if (slice_eq(names_root(from), names_root(op->target.name)) ||
+	    !is_guest(op->op.access, txn, from) || is_inbox(from))
+		return ERR_NONE;
+	directory_mailbox_walk(
+		&walk, txn,
+		slice_str(arena_printf(op->op.ask->arena, "%.*s.",
+				       SLICE_FMT(from))),
+		SLICE_NONE);
+	/* RENAME itself refuses a larger tree. */
+	for (unsigned i = 0; allowed && i < DIRECTORY_TREE_MAX &&
+			     directory_subtree_next(&walk, &mailbox);
+	     i++)
+		allowed = (access_rights(&access, &mailbox) &
+			   RIGHT_DELETE_MAILBOX) != 0;
+	directory_walk_end(&walk);
+	if (allowed)
+		return ERR_NONE;
+	op->op.ask->why = "moving a folder to another owner needs the right x "
+			  "on all its subfolders";
+	return ERR_DENIED;
+}
+
+/* RFC 4314 section 4: "x" on the old name, "k" above the new one. */
+static enum err rename_check(struct names_op *op, struct store_txn *txn)
+{
+	struct mail_access *access = op->op.access;
+	const struct imap_ask_rename *ask =
+		container_of(op->op.ask, struct imap_ask_rename, ask);
+	enum err err =
+		imap_find(access, txn, ask->from, ask->ask.arena, &op->found);
+
+	if (err == ERR_NOTFOUND &&
+	    absent(access, txn, &op->found) == ERR_HASCHILDREN)
+		err = imap_parent_rights(access, txn, op->found.name) &
+				      RIGHT_DELETE_MAILBOX
+			      ? ERR_NONE
+			      : ERR_DENIED;
+	else if (!err)
+		err = mail_needs(op->found.rights, RIGHT_DELETE_MAILBOX);
+	if (!err && is_another(op))
+		err = ERR_INUSE;
+	if (!err)
+		err = find_new_name(op, txn, ask->to, &op->target);
+	return err ? err : may_take_subfolders(op, txn);
+}
+
+static enum err plan_rename(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	const struct imap_ask_rename *ask =
+		container_of(op->op.ask, struct imap_ask_rename, ask);
+	struct directory_rename command = { 0 };
+	enum err err = rename_check(op, txn);
+
+	if (err)
+		return err;
+	if (is_about_user(op, txn))
+		return plan_user_change(flow, txn);
+	command.from = op->found.name;
+	command.to = op->target.name;
+	command.id = op->found.id;
+	command.privacy = privacy_of(op->op.access, txn, op->target.name);
+	command.parent = parent_field(flow, ask->parent);
+	op->kind = DIRECTORY_RENAME;
+	return directory_rename_encode(&command, flow_command(flow));
+}
+
+/* ---- SUBSCRIBE ---- */
+
+static enum err plan_subscribe(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	const struct imap_ask_subscribe *ask =
+		container_of(op->op.ask, struct imap_ask_subscribe, ask);
+	struct directory_subscribe command = {
+		.user = buf_slice(&op->op.access->user.name),
+		.subscribed = ask->subscribe,
+	};
+	enum err err = imap_find(op->op.access, txn, ask->name, ask->ask.arena,
+				 &op->found);
+
+	if (!err)
+		err = mail_needs(op->found.rights, RIGHT_LOOKUP);
+	else if (op->found.name.len &&
+		 foreign_is_listed(op->op.access, txn, op->found.name))
+		err = ERR_NONE;
+	/* A name that is gone may be unsubscribed. */
+	if (err == ERR_NOTFOUND && !ask->subscribe && op->found.name.len)
+		err = ERR_NONE;
+	if (err)
+		return err;
+	command.name = op->found.name;
+	op->kind = DIRECTORY_SUBSCRIBE;
+	return directory_subscribe_encode(&command, flow_command(flow));
+}
+
+/* ---- the steps ---- */
+
+/* Each checks the rights, encodes the command and sets op->kind. */
+static flow_reader *const planners[] = {
+	[IMAP_ASK_CREATE] = plan_create,
+	[IMAP_ASK_DELETE] = plan_delete,
+	[IMAP_ASK_RENAME] = plan_rename,
+	[IMAP_ASK_SUBSCRIBE] = plan_subscribe,
+};
+
+enum {
+	REFRESH,
+	PLAN,
+	BOUND,
+	PROPOSE,
+	CHECK,
+	REPORT,
+};
+
+static struct flow_next refresh(struct flow *flow)
+{
+	return flow_read_index(flow, 0, PLAN);
+}
+
+static struct flow_next plan(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+	enum err err = imap_op_read_names(flow, planners[ask->kind]);
+
+	if (!err && op->kind == DIRECTORY_USER_RENAME)
+		return imap_op_on_worker(flow, user_rename_work, BOUND);
+	return flow_check(flow, err, BOUND);
+}
+
+static enum err check_domain(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+	struct slice name =
+		ask->kind == IMAP_ASK_RENAME ? op->target.name : op->found.name;
+	struct domain_request request = {
+		.domain = names_domain(name),
+		.users_max = flow->node->settings->domain_users,
+	};
+	struct directory_account account;
+	struct directory_mailbox top;
+	struct buf why = { 0 };
+
+	directory_account_get(txn, op->op.access->user.identity.user, &account);
+	if (request.domain.len == 0 || account.admin ||
+	    directory_mailbox_find(txn, names_root(name), &top))
+		return ERR_NONE;
+	if (op->kind == DIRECTORY_USER_RENAME)
+		request.renamed = op->user_rename.from;
+	else
+		request.adds_tree = true;
+	if (domain_bounds_allow(txn, &request, &why))
+		return ERR_NONE;
+	ask->why = arena_printf(ask->arena, "%s", buf_cstr(&why));
+	buf_fini(&why);
+	return ERR_LIMIT;
+}
+
+static enum err domain_work(struct flow *flow)
+{
+	return flow_read(flow, 0, check_domain);
+}
+
+static enum err check_deletion(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask_delete *ask =
+		container_of(op->op.ask, struct imap_ask_delete, ask);
+	struct directory_account account;
+
+	if (ask->was_empty || !domain_has_excess(flow->node->settings, txn,
+						 names_domain(op->found.name),
+						 DOMAIN_EXCESS_DELETED))
+		return ERR_NONE;
+	directory_account_get(txn, op->op.access->user.identity.user, &account);
+	if (account.admin)
+		return ERR_NONE;
+	ask->ask.why = DOMAIN_DELETED_REFUSAL;
+	return ERR_LIMIT;
+}
+
+static struct flow_next bound(struct flow *flow)
+{
+	const struct names_op *op = flow->owner;
+	const struct imap_ask *ask = op->op.ask;
+
+	if (ask->kind == IMAP_ASK_DELETE)
+		return flow_check(flow, flow_read(flow, 0, check_deletion),
+				  PROPOSE);
+	if (op->op.access->user.administers &&
+	    account_bounds_apply(flow->node) &&
+	    (ask->kind == IMAP_ASK_CREATE || ask->kind == IMAP_ASK_RENAME))
+		return imap_op_on_worker(flow, domain_work, PROPOSE);
+	return flow_go(flow, PROPOSE);
+}
+
+static enum err check_overlap(struct flow *flow, struct store_txn *txn)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+	struct buf why = { 0 };
+
+	if (!domain_overlap_refuses(txn, op->kind,
+				    buf_slice(&flow->proposal.body), &why))
+		return ERR_NONE;
+	ask->why = arena_printf(ask->arena, "%s", buf_cstr(&why));
+	buf_fini(&why);
+	return ERR_CANNOT;
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+	enum err err = flow_read(flow, 0, check_overlap);
+
+	if (err)
+		return flow_end(flow, err);
+	return imap_op_propose(flow, 0, op->kind, ERR_NONE, CHECK);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+	enum err err = flow->err;
+
+	if (user_removal_has_more(flow))
+		return user_removal_continue(flow, CHECK);
+	if (op->kind == DIRECTORY_DELETE || op->kind == DIRECTORY_RENAME)
+		mail_log_folder(flow->node, op->op.access->client,
+				op->found.name, op->target.name, err);
+	if (err == ERR_LIMIT)
+		ask->why =
+			tree_bounds_refusal(flow_result(flow), limit_text(op));
+	if (op->kind == DIRECTORY_USER_RENAME)
+		ask->why = user_rename_refusal(err);
+	if (err == ERR_STALE && ++op->tries < STALE_TRIES)
+		return flow_go(flow, REFRESH);
+	return flow_check(flow, err == ERR_STALE ? ERR_INUSE : err, REPORT);
+}
+
+static void report_deleted(struct names_op *op, struct slice payload)
+{
+	struct imap_ask_delete *ask =
+		container_of(op->op.ask, struct imap_ask_delete, ask);
+	struct directory_delete_result result;
+
+	ask->mailbox_id = op->found.id;
+	if (op->kind != DIRECTORY_DELETE ||
+	    directory_delete_result(payload, &result))
+		return;
+	ask->kept.name = op->found.name;
+	ask->kept.intent = result.intent;
+	ask->kept.group = result.group;
+}
+
+static struct flow_next report(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+	struct imap_ask *ask = op->op.ask;
+
+	if (op->kind == DIRECTORY_USER_ADD ||
+	    op->kind == DIRECTORY_USER_REMOVE ||
+	    op->kind == DIRECTORY_USER_RENAME)
+		administration_log(op->op.access, op->kind, op->found.name,
+				   op->target.name);
+	if (op->kind != DIRECTORY_CREATE && op->kind != DIRECTORY_SUBSCRIBE)
+		node_run_intents(flow->node);
+	if (ask->kind == IMAP_ASK_CREATE)
+		return flow_end(flow, report_created(op, flow_result(flow)));
+	if (ask->kind == IMAP_ASK_DELETE)
+		report_deleted(op, flow_result(flow));
+	if (op->kind == DIRECTORY_RENAME)
+		open_name_follow(op->op.handle, op->found.name,
+				 op->target.name);
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
+	[PLAN] = { "plan the change", plan, THEN(BOUND) },
+	[BOUND] = { "check the domain's bounds", bound, THEN(PROPOSE) },
+	[PROPOSE] = { "commit it", propose, THEN(CHECK) },
+	[CHECK] = { "check the result", check, THEN(REFRESH, CHECK, REPORT),
+		    TAKES_ERRORS },
+	[REPORT] = { "report it", report, THEN_END },
+};
+
+const struct imap_op_type op_names =
+	IMAP_OP("a change of folders", steps, struct names_op, NULL);

@@ -1,0 +1,143 @@
+/*
+ * A tree by name, and a list of the tables that are not in use, oldest first.
+ */
+#include "server/mail/mailbox/sort_cache.h"
+
+#include <pthread.h>
+
+#include "base/list.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "base/tree.h"
+
+struct slot {
+	struct tree_node node; /* first */
+	struct list link;
+	struct sort_cache_name name;
+	struct sort_keys *keys; /* NULL: it is taken */
+	size_t bytes;
+};
+
+struct sort_cache {
+	pthread_mutex_t lock;
+	struct tree slots;
+	struct list idle;
+	size_t bytes;
+};
+
+static int seek_slot(const void *key, const struct tree_node *node)
+{
+	const struct sort_cache_name *a = key;
+	const struct sort_cache_name *b = &((const struct slot *)node)->name;
+
+	if (a->mailbox != b->mailbox)
+		return a->mailbox < b->mailbox ? -1 : 1;
+	return (a->uidvalidity > b->uidvalidity) -
+	       (a->uidvalidity < b->uidvalidity);
+}
+
+static int order_slots(const struct tree_node *a, const struct tree_node *b)
+{
+	return seek_slot(&((const struct slot *)a)->name, b);
+}
+
+static void lock(struct sort_cache *cache)
+{
+	/* tidy: allow pthread_mutex_lock: loops and workers share the cache */
+	MUST(pthread_mutex_lock(&cache->lock) == 0);
+}
+
+static void unlock(struct sort_cache *cache)
+{
+	MUST(pthread_mutex_unlock(&cache->lock) == 0);
+}
+
+static void free_slots(struct list *slots)
+{
+	LIST_FOREACH_SAFE (slots, it) {
+		struct slot *slot = LIST_ENTRY(it, struct slot, link);
+
+		sort_keys_free(&slot->keys);
+		mem_free(slot);
+	}
+}
+
+struct sort_cache *sort_cache_new(void)
+{
+	struct sort_cache *cache = mem_zalloc(1, sizeof(*cache));
+
+	MUST(pthread_mutex_init(&cache->lock, NULL) == 0);
+	tree_init(&cache->slots, order_slots);
+	list_init(&cache->idle);
+	return cache;
+}
+
+void sort_cache_free(struct sort_cache **cachep)
+{
+	struct sort_cache *cache = *cachep;
+
+	*cachep = NULL;
+	free_slots(&cache->idle);
+	MUST(pthread_mutex_destroy(&cache->lock) == 0);
+	mem_free(cache);
+}
+
+bool sort_cache_take(struct sort_cache *cache, struct sort_cache_name name,
+		     struct sort_keys **keys_r)
+{
+	struct tree_node *node;
+	struct slot *slot;
+
+	lock(cache);
+	node = tree_find(&cache->slots, &name, seek_slot);
+	if (node) {
+		slot = TREE_ENTRY(node, struct slot, node);
+	} else {
+		slot = mem_zalloc(1, sizeof(*slot));
+		slot->name = name;
+		list_init(&slot->link);
+		MUST(!tree_insert(&cache->slots, &slot->node));
+	}
+	*keys_r = slot->keys;
+	slot->keys = NULL;
+	list_remove(&slot->link);
+	cache->bytes -= slot->bytes;
+	slot->bytes = 0;
+	unlock(cache);
+	return !node || *keys_r;
+}
+
+static void evict(struct sort_cache *cache, struct slot *slot,
+		  struct list *evicted)
+{
+	tree_remove(&cache->slots, &slot->node);
+	list_remove(&slot->link);
+	list_append(evicted, &slot->link);
+	cache->bytes -= slot->bytes;
+}
+
+void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
+		    struct sort_keys *keys)
+{
+	struct list evicted = LIST_INIT(evicted);
+	struct tree_node *node;
+	struct slot *slot;
+
+	lock(cache);
+	node = tree_find(&cache->slots, &name, seek_slot);
+	MUST(node);
+	slot = TREE_ENTRY(node, struct slot, node);
+	slot->keys = keys;
+	slot->bytes = keys ? sort_keys_bytes(keys) : 0;
+	cache->bytes += slot->bytes;
+	list_append(&cache->idle, &slot->link);
+	if (!keys || slot->bytes > SORT_CACHE_BYTES)
+		evict(cache, slot, &evicted);
+	while (!list_empty(&cache->idle) &&
+	       (cache->bytes > SORT_CACHE_BYTES ||
+		cache->slots.count > SORT_CACHE_MAILBOXES))
+		evict(cache, LIST_ENTRY(cache->idle.next, struct slot, link),
+		      &evicted);
+	unlock(cache);
+	free_slots(&evicted);
+}

@@ -1,0 +1,42 @@
+/*
+ * Copies of large tables of sort keys in <data>/sort/, so that they need not be
+ * made again after a restart.
+ *
+ * They are only a cache: nothing is synced, and a file that is missing, damaged
+ * or of another format is ignored. All but the last four functions block.
+ */
+#ifndef SERVER_IMAP_SORT_FILE_H
+#define SERVER_IMAP_SORT_FILE_H
+
+#include "server/mail/mailbox/sort_cache.h"
+
+struct node;
+struct sort_file;
+struct sort_sweeper;
+
+/* Whether enough was added to the table since it was saved. */
+bool sort_file_is_due(const struct sort_keys *keys);
+
+/*
+ * Both begin a transfer for whoever has taken the table out of the cache. NULL:
+ * there is no usable file, or no room for one. `keys` is borrowed.
+ */
+struct sort_file *sort_file_load(const struct node *node,
+				 struct sort_cache_name name);
+struct sort_file *sort_file_save(const struct node *node,
+				 struct sort_cache_name name,
+				 struct sort_keys *keys);
+
+/* Transfers at most a megabyte. True: it has ended, well or not. */
+bool sort_file_step(struct sort_file *file);
+
+/* At any time. Returns the table if one was loaded whole, else NULL. */
+struct sort_keys *sort_file_close(struct sort_file **filep);
+
+/* Removes the files of mailboxes that have gone or shrunk. The main loop's. */
+struct sort_sweeper *sort_sweeper_new(struct node *node);
+void sort_sweeper_stop(struct sort_sweeper *sweeper);
+bool sort_sweeper_is_busy(const struct sort_sweeper *sweeper);
+void sort_sweeper_free(struct sort_sweeper **sweeperp);
+
+#endif

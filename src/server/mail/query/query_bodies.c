@@ -1,0 +1,142 @@
+/*
+ * Reading bodies with queries (query_bodies.h), one batch at a time.
+ *
+ *   request  for each piece: hash, offset (var), length (var)
+ *   answer   for each piece: error (u8), then the bytes unless it failed
+ */
+#include "server/mail/query/query_bodies.h"
+
+#include "base/pack.h"
+
+#define BATCH_PIECES_MAX 1024
+#define BATCH_BYTES_MAX ((size_t)1 << 20)
+
+/* ---- the handler ---- */
+
+static enum err run_batch(struct query_run *run)
+{
+	struct unpack in = unpack_of(run->request);
+	size_t room = BATCH_BYTES_MAX;
+
+	for (unsigned n = 0; in.rest.len > 0; n++) {
+		struct slice name = unpack_raw(&in, SHA256_SIZE);
+		uint64_t offset = unpack_var(&in, BODY_MAX);
+		size_t len = (size_t)unpack_var(&in, room);
+		size_t at = run->answer->len;
+		struct sha256 hash;
+		enum err err;
+
+		if (!unpack_ok(&in) || n == BATCH_PIECES_MAX)
+			return ERR_SYNTAX;
+		room -= len;
+		memcpy(&hash, name.data, SHA256_SIZE);
+		pack_u8(run->answer, 0);
+		err = query_read_body(run, &hash, offset, len, run->answer);
+		if (err == ERR_UNAVAILABLE)
+			return err;
+		run->answer->data[at] = (uint8_t)err;
+	}
+	return ERR_NONE;
+}
+
+/* A body never changes. */
+static bool skips_index(struct slice request unused_arg)
+{
+	return true;
+}
+
+const struct query_handler bodies_query = {
+	.kind = QUERY_BODIES,
+	.feature = FEATURE_QUERIES,
+	.answer_max = BATCH_BYTES_MAX + BATCH_PIECES_MAX,
+	.run = run_batch,
+	.skips_index = skips_index,
+};
+
+/* ---- the caller ---- */
+
+static void batch_start(struct bodies_read *read);
+
+/* The bytes of `piece` that go into a batch with `room` bytes left. */
+static size_t batch_share(const struct body_piece *piece, size_t room)
+{
+	size_t rest = piece->len - piece->got;
+
+	return rest < room ? rest : room;
+}
+
+static enum err batch_take(struct bodies_read *read, struct slice answer)
+{
+	struct unpack in = unpack_of(answer);
+	size_t room = BATCH_BYTES_MAX;
+
+	while (in.rest.len > 0 && read->next < read->count) {
+		struct body_piece *piece = &read->pieces[read->next];
+		size_t len = batch_share(piece, room);
+		struct slice bytes;
+
+		room -= len;
+		piece->err = (enum err)unpack_u8(&in);
+		bytes = unpack_raw(&in, piece->err ? 0 : len);
+		if (!unpack_ok(&in))
+			break;
+		if (bytes.len > 0)
+			memcpy((uint8_t *)piece->out + piece->got, bytes.data,
+			       len);
+		piece->got = piece->err ? 0 : piece->got + len;
+		if (piece->err || piece->got == piece->len)
+			read->next++;
+	}
+	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
+}
+
+static void batch_answered(struct query *query)
+{
+	struct bodies_read *read = query->owner;
+
+	read->err = query->err;
+	if (!read->err)
+		read->err = batch_take(read, buf_slice(&query->answer));
+	if (!read->err && read->next < read->count) {
+		batch_start(read);
+		return;
+	}
+	buf_fini(&query->answer);
+	buf_fini(&read->request);
+	read->done(read);
+}
+
+static void batch_start(struct bodies_read *read)
+{
+	size_t room = BATCH_BYTES_MAX;
+
+	buf_clear(&read->request);
+	for (size_t i = read->next;
+	     i < read->count && i - read->next < BATCH_PIECES_MAX && room > 0;
+	     i++) {
+		const struct body_piece *piece = &read->pieces[i];
+		size_t len = batch_share(piece, room);
+
+		buf_add_slice(&read->request, sha256_slice(&piece->hash));
+		pack_var(&read->request, piece->offset + piece->got);
+		pack_var(&read->request, len);
+		room -= len;
+	}
+	read->query.request = buf_slice(&read->request);
+	query_start(&read->query, batch_answered);
+}
+
+void bodies_read_start(struct bodies_read *read, bodies_read_done *done)
+{
+	read->done = done;
+	read->next = 0;
+	read->query = (struct query){ .node = read->node,
+				      .home = read->home,
+				      .owner = read,
+				      .handler = &bodies_query,
+				      .group = read->group,
+				      .user = read->user };
+	for (size_t i = 0; i < read->count; i++)
+		read->pieces[i].got = 0;
+	batch_start(read);
+}

@@ -1,0 +1,184 @@
+/*
+ * The query for usage (query_usage.h). It has the formats of the command USAGE.
+ */
+#include "server/mail/query/query_usage.h"
+
+#include "base/fault.h"
+#include "base/pack.h"
+#include "cluster/mailgroup/emails/emails_command.h"
+#include "cluster/mailgroup/mailgroup_deleted.h"
+#include "node/jobs/kept_excess.h"
+
+#define KEPT_PAGE_MAX 2000                      /* mailboxes */
+#define ANSWER_MAX ((size_t)32 * KEPT_PAGE_MAX) /* bytes */
+
+/* A request for usage does not continue after a 0. */
+#define EXTRAS_PREFIX SLICE_LIT("\0\1")
+#define KEPT_PREFIX SLICE_LIT("\0\2")
+
+static enum err list_kept(struct query_run *run)
+{
+	struct unpack in = unpack_of(slice_from(run->request, KEPT_PREFIX.len));
+	struct replica *replica = node_replica(run->node, run->group);
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+	uint64_t after = unpack_var(&in, INT64_MAX);
+	const struct kept_excess *boxes;
+	struct buf list = { 0 };
+
+	if (!unpack_end(&in))
+		return ERR_SYNTAX;
+	if (!env)
+		return ERR_UNAVAILABLE;
+	if (after != 0 || kept_mail_is_large(run->node, env, run->txn))
+		after = kept_mail_list(run->txn, after,
+				       TUNED(kept_page, KEPT_PAGE_MAX), &list);
+	pack_var(run->answer, after);
+	boxes = (const void *)list.data;
+	for (size_t i = 0; i < list.len / sizeof(*boxes); i++) {
+		pack_var(run->answer, boxes[i].root);
+		pack_var(run->answer, boxes[i].amount.octets);
+		pack_var(run->answer, boxes[i].amount.messages);
+	}
+	buf_fini(&list);
+	return ERR_NONE;
+}
+
+static enum err add_up_extras(struct query_run *run)
+{
+	struct usage_extras total = { .uploaded = 0 };
+	struct mailgroup_read_usage request;
+	struct arena arena = { 0 };
+	enum err err = mailgroup_read_usage_decode(
+		slice_from(run->request, EXTRAS_PREFIX.len), &arena, &request);
+
+	for (size_t i = 0; !err && i < request.count; i++) {
+		uint64_t root = request.roots[i];
+		struct mailgroup_usage deleted =
+			deleted_mail_stored(run->txn, root);
+
+		total.deleted.octets += deleted.octets;
+		total.deleted.messages += deleted.messages;
+		total.uploaded += emails_uploaded_bytes(run->txn, root);
+	}
+	arena_fini(&arena);
+	pack_var(run->answer, total.deleted.octets);
+	pack_var(run->answer, total.deleted.messages);
+	pack_var(run->answer, total.uploaded);
+	return err;
+}
+
+static enum err add_up(struct query_run *run)
+{
+	struct mailgroup_usage total = { 0 };
+	struct mailgroup_read_usage request;
+	struct arena arena = { 0 };
+	enum err err =
+		mailgroup_read_usage_decode(run->request, &arena, &request);
+
+	for (size_t i = 0; !err && i < request.count; i++) {
+		struct mailgroup_usage usage;
+
+		mailgroup_usage_get(run->txn, request.roots[i], &usage);
+		total.octets += usage.octets;
+		total.messages += usage.messages;
+	}
+	arena_fini(&arena);
+	pack_var(run->answer, total.octets);
+	pack_var(run->answer, total.messages);
+	return err;
+}
+
+static enum err run_query(struct query_run *run)
+{
+	if (slice_has_prefix(run->request, KEPT_PREFIX))
+		return list_kept(run);
+	return slice_has_prefix(run->request, EXTRAS_PREFIX)
+		       ? add_up_extras(run)
+		       : add_up(run);
+}
+
+const struct query_handler usage_query = {
+	.kind = QUERY_USAGE,
+	.feature = FEATURE_USAGE_QUERY,
+	.answer_max = ANSWER_MAX,
+	.run = run_query,
+};
+
+void usage_sum_fini(struct usage_sum *sum)
+{
+	buf_fini(&sum->request);
+	buf_fini(&sum->query.answer);
+}
+
+static struct flow_next ask(struct flow *flow, struct usage_sum *sum,
+			    uint32_t group, unsigned next)
+{
+	buf_clear(&sum->query.answer);
+	sum->query.handler = &usage_query;
+	sum->query.group = group;
+	sum->query.request = buf_slice(&sum->request);
+	return query_await(flow, &sum->query, next);
+}
+
+struct flow_next usage_sum_await(struct flow *flow, struct usage_sum *sum,
+				 uint32_t group,
+				 const struct mailgroup_read_usage *roots,
+				 unsigned next)
+{
+	enum err err;
+
+	buf_clear(&sum->request);
+	if (sum->of_extras)
+		buf_add_slice(&sum->request, EXTRAS_PREFIX);
+	err = mailgroup_read_usage_encode(roots, &sum->request);
+	if (err)
+		return flow_check(flow, err, next);
+	return ask(flow, sum, group, next);
+}
+
+enum err usage_sum_result(const struct usage_sum *sum,
+			  struct mailgroup_usage *total_r)
+{
+	return mailgroup_read_usage_result(buf_slice(&sum->query.answer),
+					   total_r, 1);
+}
+
+enum err usage_sum_add_extras(const struct usage_sum *sum,
+			      struct usage_extras *total)
+{
+	struct unpack in = unpack_of(buf_slice(&sum->query.answer));
+
+	total->deleted.octets += unpack_var(&in, UINT64_MAX);
+	total->deleted.messages += unpack_var(&in, UINT64_MAX);
+	total->uploaded += unpack_var(&in, UINT64_MAX);
+	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
+}
+
+struct flow_next usage_sum_await_kept(struct flow *flow, struct usage_sum *sum,
+				      uint32_t group, uint64_t after,
+				      unsigned next)
+{
+	buf_clear(&sum->request);
+	buf_add_slice(&sum->request, KEPT_PREFIX);
+	pack_var(&sum->request, after);
+	return ask(flow, sum, group, next);
+}
+
+enum err usage_sum_each_kept(const struct usage_sum *sum,
+			     usage_kept_visit *visit, void *arg,
+			     uint64_t *after_r)
+{
+	struct unpack in = unpack_of(buf_slice(&sum->query.answer));
+
+	*after_r = unpack_var(&in, INT64_MAX);
+	while (unpack_ok(&in) && in.rest.len > 0) {
+		uint64_t root = unpack_var(&in, UINT64_MAX);
+		struct mailgroup_usage kept;
+
+		kept.octets = unpack_var(&in, UINT64_MAX);
+		kept.messages = unpack_var(&in, UINT64_MAX);
+		if (unpack_ok(&in) && kept.messages > 0)
+			visit(arg, root, kept);
+	}
+	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
+}

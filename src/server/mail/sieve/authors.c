@@ -1,0 +1,170 @@
+/*
+ * The checks of authors.h. They judge the actions, and not the script.
+ */
+#include "server/mail/sieve/authors.h"
+
+#include "base/text/letter_case.h"
+#include "cluster/directory/accounts/people.h"
+#include "mail/header.h"
+#include "server/accounts/recipient/alias_expand.h"
+#include "sieve/text.h"
+
+/* ---- the user's addresses ---- */
+
+static bool reaches_user(const struct authors *a, const struct recipient *found)
+{
+	struct buf users = { 0 };
+	bool reaches;
+
+	if (found->alias.len == 0)
+		return found->user.id == a->run->user_id;
+	reaches = !alias_expand(a->run->node->settings, a->txn, found->alias,
+				&users) &&
+		  people_list_has(buf_slice(&users), a->run->user);
+	buf_fini(&users);
+	return reaches;
+}
+
+/*
+ * As the map `senders`, but no account source is asked. One may know another
+ * owner of what only a catch-all or a name without a domain matches here.
+ */
+static bool is_own(const struct authors *a, struct slice address,
+		   struct slice domain)
+{
+	const struct settings *settings = a->run->node->settings;
+	bool has_source = login_settings_are_external(settings);
+	struct recipient found;
+	struct slice name;
+
+	if (letter_case_eq(address, a->run->message.recipient) ||
+	    letter_case_eq(address, a->run->user))
+		return true;
+	if (!recipient_find(settings, a->txn, address, &found))
+		return !has_source &&
+		       recipient_find_catch_all(a->txn, address, &found) &&
+		       reaches_user(a, &found);
+	if (!reaches_user(a, &found))
+		return false;
+	name = found.alias.len > 0 ? found.alias : found.user.name;
+	if (slice_find(name, '@') < name.len)
+		return true;
+	if (has_source && !recipient_is_main_domain(settings, domain))
+		return false;
+	/* "jane" matches in any domain, also in those of other sites. */
+	name = user_run_address(a->run, a->arena);
+	(void)slice_cut(&name, '@');
+	return letter_case_eq(domain, name) ||
+	       recipient_domain_exists(settings, a->txn, domain);
+}
+
+/* NULL unless the text is exactly one mailbox. */
+static const struct mail_address *only_mailbox(const struct authors *a,
+					       struct slice text)
+{
+	const struct mail_address *list = sieve_mailbox_list(text, a->arena);
+
+	return list && !list->next ? list : NULL;
+}
+
+static bool names_user(const struct authors *a, struct slice text)
+{
+	const struct mail_address *mailbox = only_mailbox(a, text);
+	struct buf address = { 0 };
+	bool own;
+
+	if (!mailbox)
+		return false;
+	sieve_address_add(mailbox, &address);
+	own = is_own(a, buf_slice(&address), mailbox->host);
+	buf_fini(&address);
+	return own;
+}
+
+struct slice authors_choose(const struct authors *authors, struct slice wanted)
+{
+	const struct user_run *run = authors->run;
+	struct slice own;
+
+	if (!run->node->settings->sieve.restrict_from ||
+	    names_user(authors, wanted))
+		return wanted;
+	own = user_run_address(run, authors->arena);
+	if (names_user(authors, own) ||
+	    !only_mailbox(authors, run->message.recipient))
+		return own;
+	return run->message.recipient;
+}
+
+/* ---- edited headers ---- */
+
+/* The unfolded values of all fields with this name, separated by commas. */
+static struct slice values_of(const struct authors *a, struct slice header,
+			      const char *name)
+{
+	struct mail_header_field field;
+	struct buf all = { 0 };
+	struct slice values;
+
+	while (mail_header_next(&header, &field)) {
+		if (!slice_eq_nocase(field.name, slice_str(name)))
+			continue;
+		buf_add_octet(&all, ',');
+		while (field.value.len > 0) {
+			struct slice line = slice_cut(&field.value, '\n');
+
+			(void)slice_cut_end(&line, '\r');
+			buf_add_slice(&all, line);
+		}
+	}
+	values = arena_slice(a->arena, slice_from(buf_slice(&all), 1));
+	buf_fini(&all);
+	return values;
+}
+
+static bool is_edited(const struct authors *a, struct slice header,
+		      const char *name)
+{
+	return !slice_eq(values_of(a, header, name),
+			 values_of(a, a->run->message.header, name));
+}
+
+/* Might the relay sign the message for another person? */
+static bool is_from_neighbour(const struct authors *a, struct slice header)
+{
+	struct slice from = values_of(a, header, "From");
+	struct mail_address *author = NULL;
+
+	mail_address_parse(from, a->arena, &author);
+	if (!author || author->next || !sieve_address_complete(author))
+		return true;
+	return recipient_domain_exists(a->run->node->settings, a->txn,
+				       author->host) &&
+	       !names_user(a, from);
+}
+
+const char *authors_find_forged(const struct authors *authors,
+				struct slice header)
+{
+	static const char *const senders[] = { "From", "Sender", "Resent-From",
+					       "Resent-Sender" };
+	static const char *const statements[] = { "Subject", "Reply-To" };
+
+	if (!authors->run->node->settings->sieve.restrict_from ||
+	    header.len == 0)
+		return NULL;
+	for (size_t i = 0; i < ARRAY_LEN(senders); i++) {
+		struct slice now = values_of(authors, header, senders[i]);
+
+		/* All but From may be deleted: a relay would make one up. */
+		if ((now.len > 0 || i == 0) &&
+		    is_edited(authors, header, senders[i]) &&
+		    !names_user(authors, now))
+			return senders[i];
+	}
+	for (size_t i = 0; i < ARRAY_LEN(statements); i++)
+		if (is_edited(authors, header, statements[i]) &&
+		    is_from_neighbour(authors, header))
+			return statements[i];
+	return NULL;
+}

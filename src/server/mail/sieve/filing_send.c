@@ -1,0 +1,284 @@
+/*
+ * The actions that send mail: redirect, vacation, notify and reject (filing.h).
+ */
+#include "base/text/base64.h"
+#include "base/log_event.h"
+#include "mail/header.h"
+#include "server/mail/sieve/authors.h"
+#include "server/mail/sieve/filing.h"
+#include "sieve/text.h"
+
+/* Dovecot adds the same field, so loops through both servers are found. */
+#define REDIRECTED_FROM "X-Sieve-Redirected-From"
+
+#define NO_RELAY "smtp.relay is not set"
+
+static bool has_relay(const struct filing *filing)
+{
+	return filing->run.node->settings->smtp.relay != NULL;
+}
+
+/*
+ * What a setting such as sieve.redirect_sender means, or `fallback` if it is
+ * not set. A bounce must cause no bounce, so its empty sender is always kept.
+ */
+static struct slice envelope_sender(struct filing *filing, const char *setting,
+				    const char *fallback)
+{
+	const struct settings *settings = filing->run.node->settings;
+	const char *word = setting ? setting : fallback;
+	struct slice address = slice_str(word);
+
+	if (filing->return_path.len == 0 || strcmp(word, "sender") == 0)
+		return filing->return_path;
+	if (strcmp(word, "recipient") == 0 &&
+	    sieve_address_valid(filing->run.message.recipient))
+		address = filing->run.message.recipient;
+	else if (strcmp(word, "recipient") == 0 || strcmp(word, "user") == 0)
+		address = user_run_address(&filing->run, &filing->step_arena);
+	else if (strcmp(word, "postmaster") == 0)
+		address = slice_str(settings->sieve.postmaster
+					    ? settings->sieve.postmaster
+					    : arena_printf(&filing->step_arena,
+							   "postmaster@%s",
+							   settings->hostname));
+	return sieve_address_valid(address)
+		       ? arena_slice(&filing->step_arena, address)
+		       : SLICE_NONE;
+}
+
+static const struct settings_sieve *settings_of(const struct filing *filing)
+{
+	return &filing->run.node->settings->sieve;
+}
+
+/* ---- redirect ---- */
+
+/* Why the message is in a loop; NULL if it is not. */
+static const char *find_loop(struct slice header, struct slice address)
+{
+	struct mail_header_field field;
+	unsigned hops = 0;
+
+	while (mail_header_next(&header, &field)) {
+		if (slice_eq_nocase(field.name, SLICE_LIT(REDIRECTED_FROM)) &&
+		    slice_eq_nocase(slice_trim(field.value), address))
+			return "this user has redirected the message before "
+			       "(a mail loop)";
+		if (slice_eq_nocase(field.name, SLICE_LIT("Received")) &&
+		    ++hops == FILING_HOPS_MAX)
+			return "the message has too many Received fields (a "
+			       "mail loop)";
+	}
+	return NULL;
+}
+
+/* Returns why it cannot be sent, or NULL. */
+static const char *make_redirect(struct filing *filing, struct slice to,
+				 struct outbox_mail *mail_r)
+{
+	struct slice own = user_run_address(&filing->run, &filing->step_arena);
+	const char *why = has_relay(filing)
+				  ? find_loop(filing->run.message.header, own)
+				  : NO_RELAY;
+
+	if (!why && (to.len > OUTBOX_ADDRESS_MAX ||
+		     filing->return_path.len > OUTBOX_ADDRESS_MAX))
+		why = "an address is too long";
+	if (why)
+		return why;
+	*mail_r = (struct outbox_mail){
+		.kind = OUTBOX_REDIRECT,
+		.sender = envelope_sender(
+			filing, settings_of(filing)->redirect_sender, "sender"),
+		.recipient = to,
+		.text = slice_str(arena_printf(&filing->step_arena,
+					       REDIRECTED_FROM ": %.*s\r\n",
+					       SLICE_FMT(own))),
+	};
+	return NULL;
+}
+
+static bool prepare_redirect(struct filing *filing,
+			     const struct authors *authors, size_t action,
+			     struct outbox_mail *mail_r)
+{
+	struct slice to = filing->run.result.actions[action].redirect.address;
+	const char *forged = authors_find_forged(
+		authors, filing->run.result.actions[action].header);
+	const char *why = make_redirect(filing, to, mail_r);
+
+	if (!why && forged)
+		why = arena_printf(&filing->step_arena,
+				   "the edited field %s would speak for "
+				   "another person (sieve.restrict_from)",
+				   forged);
+	if (why)
+		filing_fail(filing, action, "cannot redirect to %.*s: %s",
+			    SLICE_FMT(to), why);
+	return !why;
+}
+
+void filing_prepare_forward(struct filing *filing, struct outbox_mail *mail_r)
+{
+	const char *why = make_redirect(filing, filing->forward_to, mail_r);
+	struct log_event event;
+
+	if (!why)
+		return;
+	log_event_begin(&event, "forward_failed");
+	log_event_text(&event, "recipient", filing->run.user);
+	log_event_text(&event, "to", filing->forward_to);
+	log_event_str(&event, "reason", why);
+	log_event_write(&event, LOG_LEVEL_WARN);
+	filing_end(filing, has_relay(filing) ? ERR_DISABLED : ERR_UNAVAILABLE);
+}
+
+/* ---- replies ---- */
+
+/* False: there is nothing to send, or it is too large. */
+static bool compose(struct filing *filing, const struct sieve_action *action,
+		    struct slice from, struct outbox_mail *mail)
+{
+	const struct settings *settings = filing->run.node->settings;
+	struct sieve_reply_env env = {
+		.now = user_run_now(filing->run.node),
+		.host = slice_str(settings->hostname),
+		.subject = action->subject,
+	};
+	struct sieve_message edited = filing->run.message;
+	struct sieve_action sent = *action;
+	struct buf unique = { 0 };
+	struct buf text = { 0 };
+
+	buf_printf(&unique, "sieve.%lld.", (long long)env.now.unix_s);
+	hex_encode(slice_of(filing->home_key.octets, SHA256_SIZE / 2), &unique);
+	if (action->kind == SIEVE_NOTIFY)
+		buf_printf(&unique, ".%td",
+			   action - filing->run.result.actions);
+	if (action->header.len > 0)
+		edited.header = action->header;
+	env.unique = buf_slice(&unique);
+	if (settings->sieve.postmaster)
+		env.postmaster = slice_str(settings->sieve.postmaster);
+	if (action->kind == SIEVE_VACATION) {
+		sent.vacation.from = from;
+		sieve_compose_vacation(&sent.vacation, &edited, &env, &text);
+	} else if (action->kind == SIEVE_NOTIFY) {
+		sent.notify.from = from;
+		sieve_compose_notify(
+			&sent.notify,
+			user_run_address(&filing->run, &filing->step_arena),
+			&env, &text);
+	} else {
+		(void)sieve_compose_reject(&action->reject,
+					   &filing->run.message, &env, &text);
+	}
+	if (text.len <= OUTBOX_TEXT_MAX &&
+	    mail->recipient.len <= OUTBOX_ADDRESS_MAX)
+		mail->text = arena_slice(&filing->step_arena, buf_slice(&text));
+	buf_fini(&unique);
+	buf_fini(&text);
+	return mail->text.len > 0;
+}
+
+static bool prepare_vacation(struct filing *filing,
+			     const struct authors *authors, size_t action,
+			     struct mailgroup_send *send_r)
+{
+	const struct sieve_action *vacation =
+		&filing->run.result.actions[action];
+
+	*send_r = (struct mailgroup_send){
+		.mail = { .kind = OUTBOX_VACATION,
+			  .sender = envelope_sender(
+				  filing, settings_of(filing)->vacation_sender,
+				  "empty"),
+			  .recipient = vacation->vacation.to },
+		.key = vacation->vacation.key,
+		.seconds = vacation->vacation.seconds,
+	};
+	if (!has_relay(filing))
+		filing_fail(filing, action,
+			    "cannot send a vacation reply: " NO_RELAY);
+	else if (!compose(filing, vacation,
+			  authors_choose(authors, vacation->vacation.from),
+			  &send_r->mail))
+		filing_fail(filing, action,
+			    "cannot send a vacation reply: it is larger than "
+			    "%d bytes",
+			    OUTBOX_TEXT_MAX);
+	return send_r->mail.text.len > 0;
+}
+
+/* Older nodes know it as a notice, which they send in the same way. */
+static bool prepare_notify(struct filing *filing, const struct authors *authors,
+			   size_t action, struct outbox_mail *mail_r)
+{
+	const struct sieve_action *notify = &filing->run.result.actions[action];
+	bool known = node_has(filing->run.node, FEATURE_NOTIFICATIONS);
+
+	*mail_r = (struct outbox_mail){
+		.kind = known ? OUTBOX_NOTIFY : OUTBOX_NOTICE,
+		.sender = envelope_sender(
+			filing, settings_of(filing)->notify_sender, "user"),
+		.recipient = notify->notify.recipient,
+	};
+	if (!has_relay(filing))
+		filing_fail(filing, action,
+			    "cannot send a notification: " NO_RELAY);
+	else if (!compose(filing, notify,
+			  authors_choose(authors, notify->notify.from), mail_r))
+		filing_fail(filing, action,
+			    "cannot send a notification: it is larger than %d "
+			    "bytes",
+			    OUTBOX_TEXT_MAX);
+	return mail_r->text.len > 0;
+}
+
+/*
+ * A refusal in LMTP is preferred (RFC 5429). But it cannot carry every reason,
+ * is lost if another member of an alias takes the message, and is untrue if an
+ * earlier script has stored it.
+ */
+static bool prepare_reject(struct filing *filing, size_t action,
+			   struct outbox_mail *mail_r)
+{
+	const struct sieve_action *reject = &filing->run.result.actions[action];
+	struct buf text = { 0 };
+	bool fits = sieve_reject_text(&reject->reject, &text) ||
+		    reject->reject.extended;
+
+	*mail_r = (struct outbox_mail){ .kind = OUTBOX_NOTICE,
+					.recipient = filing->return_path };
+	if ((fits && !filing->is_member &&
+	     filing->run.result.action_count == 1) ||
+	    !has_relay(filing) || !compose(filing, reject, SLICE_NONE, mail_r))
+		filing->refusal = arena_printf(&filing->step_arena,
+					       "550 5.7.1 %s", buf_cstr(&text));
+	buf_fini(&text);
+	return !filing->refusal;
+}
+
+bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
+			 size_t action, struct mailgroup_send *send_r)
+{
+	const struct authors authors = { &filing->run, txn,
+					 &filing->step_arena };
+
+	*send_r = (struct mailgroup_send){ .seconds = 0 };
+	switch (filing->run.result.actions[action].kind) {
+	case SIEVE_REDIRECT:
+		return prepare_redirect(filing, &authors, action,
+					&send_r->mail);
+	case SIEVE_VACATION:
+		return prepare_vacation(filing, &authors, action, send_r);
+	case SIEVE_NOTIFY:
+		return prepare_notify(filing, &authors, action, &send_r->mail);
+	case SIEVE_REJECT:
+		return prepare_reject(filing, action, &send_r->mail);
+	case SIEVE_STORE:
+		break;
+	}
+	return false;
+}

@@ -1,0 +1,404 @@
+/*
+ * One message to the SMTP relay (relay_send.h):
+ *
+ *   FILES (worker) -> SETUP -> MAIL -> RCPT -> DATA -> BODY, read in pieces on
+ * a worker -> ENDING -> ENDED
+ *
+ * A failure closes the connection at once. It is reported when the worker, or
+ * the owner after ENDING, is back.
+ */
+#include "server/mail/sieve/relay_send.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "io/disk.h"
+#include "io/tls/tls_ca.h"
+#include "node/core/small_file.h"
+#include "server/core/outbound/lmtp_dial.h"
+#include "server/mail/sieve/downgrade.h"
+
+#define PIECE_BYTES (64 * 1024)
+#define FILE_MAX (1024 * 1024) /* bytes of smtp.ca or smtp.password_file */
+
+enum state {
+	STATE_FILES,
+	STATE_SETUP,
+	STATE_MAIL,
+	STATE_RCPT,
+	STATE_DATA,
+	STATE_BODY,
+	STATE_ENDING,
+	STATE_ENDED,
+};
+
+struct relay_send {
+	struct relay_order order;
+	const struct settings *settings;
+	enum state state;
+	struct lmtp_dial *dial;
+	struct buf sender; /* the paths, as the relay takes them */
+	struct buf recipient;
+	struct buf message; /* the entry's text, likewise */
+	struct task task;
+	bool away; /* a worker, a fetch or the owner has the next step */
+
+	bool over;
+	enum relay_result result;
+	struct buf text;
+
+	/* the worker's while it is away */
+	struct buf password;
+	struct buf ca;
+	struct buf piece;
+	struct buf problem;
+	enum err err;
+	uint64_t offset;
+	struct courier_fetch fetch;
+};
+
+static struct relay_send *send_of(struct task *task)
+{
+	return container_of(task, struct relay_send, task);
+}
+
+static struct executor *home_of(const struct relay_send *send)
+{
+	return io_loop_executor(send->order.node->main);
+}
+
+static void on_worker(struct relay_send *send, task_run *run)
+{
+	send->away = true;
+	task_post(io_pool_executor(send->order.node->pool), &send->task, run);
+}
+
+/* ---- the end ---- */
+
+static void report(struct task *task)
+{
+	struct relay_send *send = send_of(task);
+
+	send->order.notify(send->order.owner, send->result,
+			   buf_cstr(&send->text));
+	secret_fini(&send->password);
+	buf_fini(&send->sender);
+	buf_fini(&send->recipient);
+	buf_fini(&send->message);
+	buf_fini(&send->ca);
+	buf_fini(&send->piece);
+	buf_fini(&send->problem);
+	buf_fini(&send->text);
+	mem_free(send);
+}
+
+static void conclude(struct relay_send *send, enum relay_result result,
+		     const char *text)
+{
+	if (send->over)
+		return;
+	send->over = true;
+	send->result = result;
+	buf_add_str(&send->text, text);
+	lmtp_dial_close(&send->dial);
+	if (!send->away)
+		task_post(home_of(send), &send->task, report);
+}
+
+static void fail(struct relay_send *send, const char *why)
+{
+	if (send->state <= STATE_SETUP)
+		conclude(send, RELAY_DOWN, why);
+	else if (send->state == STATE_ENDED)
+		conclude(send, RELAY_UNKNOWN, why);
+	else
+		conclude(send, RELAY_DEFERRED, why);
+}
+
+/* False: the attempt has ended meanwhile. */
+static bool come_back(struct relay_send *send)
+{
+	bool was_away = send->away;
+
+	send->away = false;
+	if (send->over && was_away)
+		task_post(home_of(send), &send->task, report);
+	return !send->over;
+}
+
+void relay_send_cancel(struct relay_send *send, const char *why)
+{
+	fail(send, why);
+	if (send->state == STATE_ENDING)
+		(void)come_back(send);
+}
+
+void relay_send_end(struct relay_send *send)
+{
+	if (!come_back(send))
+		return;
+	if (lmtp_dial_end(send->dial))
+		send->state = STATE_ENDED;
+	else
+		fail(send, "the relay has closed the connection");
+}
+
+/* ---- BODY ---- */
+
+static uint64_t body_size(const struct relay_send *send)
+{
+	return send->order.entry->size - send->order.entry->mail.text.len;
+}
+
+static void piece_read(struct task *task);
+
+static void read_piece(struct task *task)
+{
+	struct relay_send *send = send_of(task);
+
+	buf_clear(&send->piece);
+	send->err =
+		body_read(send->order.node->bodies, &send->order.body,
+			  send->offset, buf_reserve(&send->piece, PIECE_BYTES),
+			  PIECE_BYTES, &send->piece.len);
+	task_post(home_of(send), task, piece_read);
+}
+
+static void continue_body(struct relay_send *send)
+{
+	if (send->away || lmtp_dial_is_full(send->dial))
+		return;
+	if (send->offset < body_size(send)) {
+		on_worker(send, read_piece);
+		return;
+	}
+	send->state = STATE_ENDING;
+	send->away = true;
+	send->order.notify(send->order.owner, RELAY_ENDING, "");
+}
+
+static bool is_ascii(struct slice text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (text.data[i] > 0x7f)
+			return false;
+	return true;
+}
+
+/* RFC 6152 section 3. A conversion to 7 bits would break DKIM signatures. */
+static void send_piece(struct relay_send *send, struct slice piece)
+{
+	if (!lmtp_dial_offers(send->dial).eight_bit && !is_ascii(piece)) {
+		conclude(send, RELAY_REFUSED,
+			 "554 5.6.3 the message has 8-bit data, and the relay "
+			 "does not offer 8BITMIME");
+		return;
+	}
+	lmtp_dial_add(send->dial, piece);
+	continue_body(send);
+}
+
+static void fetched(struct courier_fetch *fetch)
+{
+	struct relay_send *send = fetch->owner;
+
+	if (come_back(send))
+		continue_body(send);
+}
+
+static void piece_read(struct task *task)
+{
+	struct relay_send *send = send_of(task);
+	struct slice piece = buf_slice(&send->piece);
+
+	if (!come_back(send))
+		return;
+	if (courier_can_fetch(send->err) && !send->fetch.owner) {
+		send->away = true;
+		send->fetch = (struct courier_fetch){
+			.home = home_of(send),
+			.owner = send,
+			.hash = send->order.body,
+			.group = send->order.group,
+		};
+		courier_fetch(send->order.node->courier, &send->fetch, fetched);
+		return;
+	}
+	if (send->err || piece.len == 0) {
+		fail(send, "the body of the message cannot be read");
+		return;
+	}
+	/* Only the final delivery adds this field (RFC 5321 section 4.4). */
+	if (send->offset == 0 &&
+	    slice_has_prefix(piece, SLICE_LIT("Return-Path:")))
+		(void)slice_cut(&piece, '\n');
+	send->offset += send->piece.len;
+	send_piece(send, piece);
+}
+
+/* ---- the dialogue ---- */
+
+/* False: it needs SMTPUTF8, which the relay lacks. A domain does not. */
+static bool add_path(const struct relay_send *send, struct slice address,
+		     struct buf *path)
+{
+	if (!lmtp_dial_offers(send->dial).smtputf8)
+		return downgrade_address(address, path);
+	buf_add_slice(path, address);
+	return true;
+}
+
+static void send_mail(struct relay_send *send)
+{
+	const struct outbox_entry *entry = send->order.entry;
+	uint64_t size_max = lmtp_dial_offers(send->dial).size_max;
+	bool is_reply = entry->uid == 0;
+	/* A reply can do with the empty sender. */
+	bool has_sender =
+		add_path(send, entry->mail.sender, &send->sender) || is_reply;
+
+	if (is_reply && !lmtp_dial_offers(send->dial).smtputf8)
+		downgrade_reply(entry->mail.text, &send->message);
+	else
+		buf_add_slice(&send->message, entry->mail.text);
+
+	struct lmtp_envelope envelope = {
+		.size = send->message.len + body_size(send),
+		.eight_bit =
+			entry->uid != 0 || !is_ascii(buf_slice(&send->message)),
+		.smtputf8 = !is_ascii(entry->mail.sender) ||
+			    !is_ascii(entry->mail.recipient),
+	};
+
+	send->state = STATE_MAIL;
+	if (size_max > 0 && envelope.size > size_max) {
+		conclude(send, RELAY_REFUSED,
+			 "552 5.3.4 the message is larger than the relay's "
+			 "SIZE");
+	} else if (!has_sender ||
+		   !add_path(send, entry->mail.recipient, &send->recipient)) {
+		conclude(send, RELAY_REFUSED,
+			 "553 5.6.7 an address is not ASCII, and the relay "
+			 "does not offer SMTPUTF8");
+	} else {
+		envelope.sender = buf_slice(&send->sender);
+		lmtp_dial_mail(send->dial, &envelope);
+	}
+}
+
+static void take_reply(struct relay_send *send, const char *reply)
+{
+	/* "Authentication required" is about our settings, not the message. */
+	if (send->state <= STATE_DATA && strncmp(reply, "530", 3) == 0) {
+		conclude(send, RELAY_DOWN, reply);
+	} else if (reply[0] >= '4') {
+		conclude(send, reply[0] == '5' ? RELAY_REFUSED : RELAY_DEFERRED,
+			 reply);
+	} else if (send->state == STATE_MAIL && !send->order.is_probe) {
+		send->state = STATE_RCPT;
+		lmtp_dial_rcpt(send->dial, buf_slice(&send->recipient));
+	} else if (send->state == STATE_RCPT) {
+		send->state = STATE_DATA;
+		lmtp_dial_data(send->dial);
+	} else if (send->state == STATE_DATA) {
+		send->state = STATE_BODY;
+		send_piece(send, buf_slice(&send->message));
+	} else {
+		conclude(send, RELAY_SENT, reply);
+	}
+}
+
+static void on_dial(void *owner, enum lmtp_dial_event event, const char *text)
+{
+	struct relay_send *send = owner;
+
+	switch (event) {
+	case LMTP_DIAL_READY:
+		send_mail(send);
+		break;
+	case LMTP_DIAL_REPLY:
+		take_reply(send, text);
+		break;
+	case LMTP_DIAL_ROOM:
+		if (send->state == STATE_BODY)
+			continue_body(send);
+		break;
+	case LMTP_DIAL_FAILED:
+		fail(send, text);
+		break;
+	}
+}
+
+/* ---- FILES and SETUP ---- */
+
+static void connect_relay(struct task *task)
+{
+	struct relay_send *send = send_of(task);
+	const struct settings_smtp *smtp = &send->settings->smtp;
+	struct slice password = buf_slice(&send->password);
+	struct directory_backend relay = {
+		.lmtp = slice_str(smtp->relay),
+		.lmtp_tls = smtp_settings_tls(smtp),
+		.ca = buf_slice(&send->ca),
+		.user = smtp->user ? slice_str(smtp->user) : SLICE_NONE,
+		.password = slice_cut(&password, '\n'),
+	};
+	const struct lmtp_dial_options options = {
+		.backend = &relay,
+		.smtp = true,
+		.patient = !send->order.is_probe,
+		.hostname = send->settings->hostname,
+		.notify = on_dial,
+		.owner = send,
+	};
+
+	if (!come_back(send))
+		return;
+	if (send->problem.len > 0) {
+		fail(send, buf_cstr(&send->problem));
+		return;
+	}
+	(void)slice_cut_end(&relay.password, '\r');
+	if (slice_has_prefix(relay.password, SLICE_LIT("\xef\xbb\xbf")))
+		relay.password = slice_from(relay.password, 3);
+	send->state = STATE_SETUP;
+	send->dial = lmtp_dial_open(send->order.node->main, &options);
+}
+
+static void read_file(struct relay_send *send, const char *key,
+		      const char *path, struct buf *out)
+{
+	if (!path || send->problem.len > 0)
+		return;
+	if (access(path, R_OK) != 0)
+		buf_printf(&send->problem, "%s: cannot read %s: %s", key, path,
+			   strerror(errno));
+	else if (small_file_read(io_disk(), "", path + 1, FILE_MAX, out))
+		buf_printf(&send->problem, "%s: cannot read %s", key, path);
+}
+
+static void read_files(struct task *task)
+{
+	struct relay_send *send = send_of(task);
+	const struct settings_smtp *smtp = &send->settings->smtp;
+
+	read_file(send, "smtp.password_file", smtp->password_file,
+		  &send->password);
+	read_file(send, "smtp.ca", smtp->ca, &send->ca);
+	if (smtp->ca && send->problem.len == 0 &&
+	    !io_tls_ca_is_valid(buf_slice(&send->ca)))
+		buf_printf(&send->problem,
+			   "smtp.ca: %s has no valid certificate", smtp->ca);
+	task_post(home_of(send), task, connect_relay);
+}
+
+struct relay_send *relay_send_start(const struct relay_order *order)
+{
+	struct relay_send *send = mem_zalloc(1, sizeof(*send));
+
+	send->order = *order;
+	send->settings = order->node->settings;
+	on_worker(send, read_files);
+	return send;
+}

@@ -1,0 +1,245 @@
+/*
+ * The port of the pull core: staged mailboxes, through adopt.h.
+ */
+#include "base/fault.h"
+#include "cluster/directory/annotation/shared_seen.h"
+#include "node/settings/user_names.h"
+#include "server/core/conn/server.h"
+#include "server/migration/migrate/compare/view_link.h"
+#include "server/migration/migrate/migrator_impl.h"
+
+static struct migrator *migrator_of(struct pull_port *port)
+{
+	return container_of(port, struct migrator, port);
+}
+
+static struct mailgroup_adopt_target target_of(const struct migrator *migrator,
+					       uint64_t mailbox)
+{
+	return (struct mailgroup_adopt_target){
+		.mailbox = mailbox,
+		.root = migrator->begun.root,
+		.token = migrator->begun.token,
+	};
+}
+
+/* ---- proposals ---- */
+
+static void stored(struct adopt_op *op)
+{
+	struct migrator *migrator = op->owner;
+
+	if (op->err) {
+		migrator->busy = false;
+		migrator_store_failed(migrator, op->err, "cannot store mail");
+	} else if (migrator_resumes(migrator)) {
+		pull_stored(migrator->pull, op->directory.mailbox, &op->mail);
+		migrator_pump(migrator);
+	}
+}
+
+static void staged(struct adopt_op *op)
+{
+	struct migrator *migrator = op->owner;
+
+	if (op->err == ERR_EXISTS && migrator->request.merge)
+		op->err = ERR_NONE;
+	if (op->err != ERR_EXISTS && op->err != ERR_INVALID) {
+		stored(op);
+		return;
+	}
+	migrator->busy = false;
+	migrator_fail(migrator, op->err, "cannot store %s: %s",
+		      buf_cstr(&migrator->staging),
+		      op->err == ERR_EXISTS
+			      ? "a mailbox of this name in this cluster has "
+				"messages; keep both with --merge, or see "
+				"`murderctl user remove`"
+			      : "its name or ACL is not valid here");
+}
+
+static void stage(struct pull_port *port, const struct directory_staged *wanted)
+{
+	struct migrator *migrator = migrator_of(port);
+	struct directory_migration_stage command = {
+		.top = migrator->top,
+		.token = migrator->begun.token,
+		.staged = *wanted,
+	};
+
+	command.staged.reuse = migrator->request.reuse_uidvalidity;
+	buf_clear(&migrator->staging);
+	buf_add_slice(&migrator->staging, wanted->name);
+	migrator->busy = true;
+	adopt_stage(&migrator->op, &command, staged);
+}
+
+static void sync_flags(struct pull_port *port,
+		       struct mailgroup_adopt_sync *command)
+{
+	struct migrator *migrator = migrator_of(port);
+
+	command->target = target_of(migrator, command->target.mailbox);
+	if (!command->seen_only)
+		command->user = migrator->begun.user;
+	migrator->busy = true;
+	adopt_sync(&migrator->op, migrator->begun.group, command, stored);
+}
+
+static void mark(struct pull_port *port, struct mailgroup_adopt_mark *command)
+{
+	struct migrator *migrator = migrator_of(port);
+
+	migrator->mark = *command;
+	migrator->mark.target = target_of(migrator, command->target.mailbox);
+	migrator->marking = true;
+	adopt_writer_flush(migrator->writer);
+}
+
+/* ---- messages ---- */
+
+static void writer_moved(void *arg)
+{
+	struct migrator *migrator = arg;
+	struct adopt_progress progress =
+		adopt_writer_progress(migrator->writer);
+
+	if (progress.err == ERR_EXISTS) {
+		migrator_recopy(migrator);
+		return;
+	}
+	if (progress.err) {
+		migrator_store_failed(migrator, progress.err,
+				      "cannot store messages");
+		return;
+	}
+	if (migrator->marking && progress.idle && migrator->next == NULL) {
+		migrator->marking = false;
+		migrator->busy = true;
+		adopt_mark(&migrator->op, migrator->begun.group,
+			   &migrator->mark, stored);
+	}
+	if (adopt_writer_has_room(migrator->writer))
+		migrator_pump(migrator);
+	migrator_wake(migrator);
+}
+
+static void message_begin(struct pull_port *port, uint64_t mailbox)
+{
+	struct migrator *migrator = migrator_of(port);
+	const struct adopt_place place = {
+		.group = migrator->begun.group,
+		.target = target_of(migrator, mailbox),
+		.user = migrator->begun.user,
+	};
+
+	adopt_writer_begin(migrator->writer, &place);
+}
+
+static void message_add(struct pull_port *port, struct slice bytes)
+{
+	adopt_writer_add(migrator_of(port)->writer, bytes);
+}
+
+static void message_end(struct pull_port *port,
+			const struct adopt_message *message)
+{
+	struct adopt_writer *writer = migrator_of(port)->writer;
+
+	if (message)
+		adopt_writer_end(writer, message);
+	else
+		adopt_writer_cancel(writer);
+	CRASH_POINT("migrate_message");
+}
+
+static bool has_room(struct pull_port *port)
+{
+	return adopt_writer_has_room(migrator_of(port)->writer);
+}
+
+/* ---- the rest of the port ---- */
+
+static bool known_acl(struct pull_port *port, struct slice name,
+		      struct buf *acl)
+{
+	struct migrator *migrator = migrator_of(port);
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+	bool found;
+
+	if (!migrator->located || !migrator_read(migrator, &txn))
+		return false;
+	found = directory_mailbox_find(txn, name, &mailbox) &&
+		mailbox.group == 0;
+	if (found)
+		buf_add_slice(acl, mailbox.acl);
+	(void)migrator_read_end(migrator, &txn);
+	return found;
+}
+
+static void pass_done(struct pull_port *port, const char *error)
+{
+	migrator_pass_done(migrator_of(port), error);
+}
+
+void migrator_open_store(struct migrator *migrator)
+{
+	struct node *node = migrator->node;
+	struct pull_config config = {
+		.top = migrator->top,
+		.user = migrator->user,
+		.cyrus = migrator->located,
+		.all_domains = migrator->all_domains,
+		.exclude = migrator->request.exclude,
+		.dry_run = migrator->request.dry_run,
+		.accept_loss = migrator->request.accept_loss,
+		.copies_metadata = node_has(node, FEATURE_ANNOTATIONS),
+		.message_max = node->settings->message_max,
+		.copies_shared_seen = node_has(node, FEATURE_SHARED_SEEN),
+		.shared_seen = migrator->request.shared_seen,
+		.respell = view_respell,
+		.respell_arg = node,
+	};
+
+	user_names_view(node->settings,
+			migrator->user.len > 0 ? migrator->user
+					       : migrator->request.reader,
+			&config.view);
+	migrator->port = (struct pull_port){
+		.stage = stage,
+		.sync = sync_flags,
+		.mark = mark,
+		.message_begin = message_begin,
+		.message_add = message_add,
+		.message_end = message_end,
+		.has_room = has_room,
+		.annotate = migrator_annotate,
+		.known_acl = known_acl,
+		.pass_done = pass_done,
+	};
+	migrator->pull = pull_new(&config, &migrator->port);
+	migrator_new_writer(migrator);
+}
+
+void migrator_new_writer(struct migrator *migrator)
+{
+	struct node *node = migrator->node;
+
+	if (migrator->writer)
+		adopt_writer_free(&migrator->writer);
+	migrator->marking = false;
+	migrator->writer =
+		adopt_writer_new(node, node->main, &node->server->uploads,
+				 writer_moved, migrator);
+}
+
+void migrator_close_store(struct migrator *migrator)
+{
+	if (migrator->pull)
+		migrator->result.copied += pull_counts(migrator->pull)->copied;
+	pull_free(&migrator->pull);
+	if (migrator->writer)
+		adopt_writer_free(&migrator->writer);
+	migrator->marking = false;
+}

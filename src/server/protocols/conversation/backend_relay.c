@@ -1,0 +1,364 @@
+/*
+ * Sends a conversation's commands to the backend, and passes the replies on.
+ * The backend is read only while the client's queue is short.
+ *
+ * The login name may be a second name of an account that is being migrated.
+ * Only IMAP shows that, so the first write waits for an IMAP login.
+ */
+#include "server/protocols/conversation/backend_relay.h"
+
+#include "auth/conversation.h"
+#include "base/fault.h"
+#include "base/mem.h"
+#include "cluster/directory/migration/migration.h"
+#include "node/core/node_read.h"
+#include "server/core/conn/server.h"
+#include "server/accounts/foreign/fence.h"
+#include "server/core/outbound/imap_dial.h"
+#include "server/accounts/foreign/gate.h"
+#include "server/accounts/foreign/route.h"
+#include "server/accounts/login/client_login.h"
+#include "server/accounts/login/login_backend.h"
+
+/* TCP finds out within this time that the backend's machine is gone. */
+#define BACKEND_DEAD_MS (90 * 1000)
+
+#define BACKEND_LOST "the connection to the backend was lost"
+#define SECOND_NAME "the account has moved, and has another login name now"
+
+struct backend_relay {
+	struct dialog *dialog;    /* NULL: waits for the stream's `closed` */
+	struct io_stream *stream; /* NULL: closed */
+	struct buf name;
+	struct buf user; /* for the gate */
+	struct gate_pass pass;
+	struct slice command; /* that waits at the gate */
+	bool paused;
+
+	struct imap_dial *dial; /* asks whose INBOX the name opens */
+	struct fence fence;
+	bool identified; /* `fence` is set up */
+};
+
+static void identified(void *owner, const struct imap_dial_result *result);
+
+static void release(struct backend_relay *relay)
+{
+	buf_fini(&relay->name);
+	buf_fini(&relay->user);
+	mem_free(relay);
+}
+
+/* ---- the route and the gate ---- */
+
+static const char *fault_in(struct backend_relay *relay, struct store_txn *txn)
+{
+	struct server_link *link = &relay->dialog->head;
+	const char *why = client_login_follow(link, txn);
+	struct directory_backend backend;
+	enum directory_home home;
+
+	buf_clear(&relay->user);
+	home = foreign_route_user(link->loop->node->settings, txn,
+				  buf_slice(&link->client.user), &relay->user,
+				  &backend);
+	if (why)
+		return why;
+	if (store_txn_error(txn))
+		return "the directory cannot be read";
+	if (!directory_home_has_backend(home) ||
+	    !slice_eq_nocase(backend.name, buf_slice(&relay->name)))
+		return BACKEND_RELAY_MOVED;
+	return relay->stream ? NULL : BACKEND_LOST;
+}
+
+static bool has_migrations(struct store_txn *txn)
+{
+	struct directory_migration migration;
+	struct directory_walk walk;
+	struct old_copy copy;
+	bool found;
+
+	old_copy_walk(&walk, txn);
+	found = old_copy_next(&walk, &copy);
+	directory_walk_end(&walk);
+	directory_migration_walk(&walk, txn, SLICE_NONE);
+	found = found || directory_migration_next(&walk, &migration);
+	directory_walk_end(&walk);
+	return found;
+}
+
+/* False: there is no need or no way to ask. */
+static bool identify(struct backend_relay *relay, struct store_txn *txn)
+{
+	struct server_loop *loop = relay->dialog->head.loop;
+	struct directory_backend backend = { 0 };
+	const struct imap_dial_options options = {
+		.backend = &backend,
+		.login = IMAP_DIAL_PROXY_USER,
+		.user = buf_slice(&relay->user),
+		.proofs = loop->node->server->proofs,
+		.reads_view = true,
+		.cluster = loop->node->identity.cluster,
+		.done = identified,
+		.ops = &imap_dial_discard,
+		.owner = relay,
+	};
+
+	if (directory_user_home(txn, options.user, &backend) ==
+		    DIRECTORY_HOME_LOCATED ||
+	    backend.user.len == 0 || !has_migrations(txn))
+		return false;
+	relay->dial = imap_dial_start(loop->io, &options);
+	return true;
+}
+
+/* Enters the gates of all names of the account, or of none. */
+static enum relay_verdict enter(struct backend_relay *relay,
+				struct store_txn *txn)
+{
+	struct slice user = buf_slice(&relay->user);
+	enum relay_verdict verdict = RELAY_GO;
+
+	if (relay->identified)
+		verdict = fence_judge(&relay->fence, txn, user,
+				      SLICE_LIT("INBOX"), true);
+	else if (identify(relay, txn))
+		return RELAY_WAIT;
+	if (verdict == RELAY_GO && !gate_enter(&relay->pass, txn, user)) {
+		PROBE("relay: a POP3 or ManageSieve command waits at the gate");
+		verdict = RELAY_WAIT;
+	}
+	if (verdict != RELAY_GO && relay->identified)
+		fence_release(&relay->fence);
+	return verdict;
+}
+
+/* With `verdict_r` and no fault, it also tries to enter the gates. */
+static const char *check(struct backend_relay *relay,
+			 enum relay_verdict *verdict_r)
+{
+	struct store_txn *txn;
+	const char *why;
+
+	if (!node_read_begin(relay->dialog->head.loop->node, 0, &txn))
+		return "the directory cannot be read";
+	why = fault_in(relay, txn);
+	if (!why && verdict_r)
+		*verdict_r = enter(relay, txn);
+	store_end(&txn);
+	return why;
+}
+
+const char *backend_relay_fault(struct backend_relay *relay)
+{
+	return check(relay, NULL);
+}
+
+static void not_relayed(struct backend_relay *relay, const char *why)
+{
+	conversation_not_relayed(relay->dialog->session,
+				 dialog_now_ms(relay->dialog), why);
+}
+
+void backend_relay_send(struct backend_relay *relay, struct slice command,
+			bool writes)
+{
+	enum relay_verdict verdict = RELAY_GO;
+	const char *why = check(relay, writes ? &verdict : NULL);
+
+	if (verdict == RELAY_MOVED)
+		why = SECOND_NAME;
+	relay->command = command;
+	if (why) {
+		not_relayed(relay, why);
+		conversation_close(relay->dialog->session, why);
+	} else if (verdict == RELAY_GO) {
+		io_stream_write(relay->stream, command);
+	}
+}
+
+static void send_again(struct backend_relay *relay, enum err err)
+{
+	const struct conversation *talk = relay->dialog->session;
+
+	if (talk->closing)
+		return;
+	if (err)
+		not_relayed(relay, "the mailbox is being moved, try again");
+	else
+		backend_relay_send(relay, relay->command, true);
+	dialog_settle(relay->dialog);
+}
+
+static void gate_woke(struct gate_pass *pass, enum err err)
+{
+	send_again(container_of(pass, struct backend_relay, pass), err);
+}
+
+static void fence_woke(struct fence *fence, enum err err)
+{
+	send_again(container_of(fence, struct backend_relay, fence), err);
+}
+
+/*
+ * An account without IMAP must keep working. If it is a second name, the search
+ * of the old copy finds its changes, or reports that it cannot (late_mail.h).
+ */
+static bool may_skip_check(const struct backend_relay *relay,
+			   const struct imap_dial_result *result)
+{
+	return (imap_dial_was_refused(result) && result->err != ERR_AUTH) ||
+	       !relay->dialog->head.loop->node->settings->require_search;
+}
+
+static const char *failure_text(const struct imap_dial_result *result)
+{
+	return imap_dial_was_refused(result)
+		       ? "the backend refuses the proxy user's IMAP "
+			 "login for this account"
+		       : "the backend's IMAP service is unavailable";
+}
+
+static void log_failure(struct backend_relay *relay, const char *name,
+			const struct imap_dial_result *result)
+{
+	struct server_link *link = &relay->dialog->head;
+	struct log_event event;
+
+	client_event(&link->client, name, &event);
+	log_event_text(&event, "backend", buf_slice(&relay->name));
+	log_event_text(&event, "user", buf_slice(&relay->user));
+	log_event_text(&event, "reason", slice_str(failure_text(result)));
+	client_log_refusal(link->loop, &event);
+}
+
+static void identified(void *owner, const struct imap_dial_result *result)
+{
+	static const struct backend_view unknown = { 0 };
+	struct backend_relay *relay = owner;
+
+	relay->dial = NULL;
+	if (!result->err) {
+		io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
+		io_stream_close(result->stream);
+	} else if (may_skip_check(relay, result)) {
+		log_failure(relay, "backend_unchecked", result);
+	} else {
+		log_failure(relay, "backend_failed", result);
+		not_relayed(relay, failure_text(result));
+		dialog_settle(relay->dialog);
+		return;
+	}
+	fence_init(&relay->fence, relay->dialog->head.loop,
+		   buf_slice(&relay->name),
+		   result->err ? &unknown : result->view, fence_woke);
+	relay->identified = true;
+	send_again(relay, ERR_NONE);
+}
+
+void backend_relay_finished(struct backend_relay *relay)
+{
+	gate_leave(&relay->pass);
+	if (relay->identified)
+		fence_release(&relay->fence);
+}
+
+/* Nothing wakes the relay afterwards. */
+static void give_up_command(struct backend_relay *relay)
+{
+	gate_leave(&relay->pass);
+	imap_dial_cancel(&relay->dial);
+	if (relay->identified)
+		fence_fini(&relay->fence);
+	relay->identified = false;
+}
+
+/* ---- the stream ---- */
+
+static size_t stream_input(struct io_stream *stream, struct slice in)
+{
+	struct backend_relay *relay = io_stream_owner(stream);
+	struct dialog *dialog = relay->dialog;
+
+	if (dialog->above || dialog->full) {
+		relay->paused = true;
+		io_stream_pause(stream);
+	}
+	conversation_from_backend(dialog->session, dialog_now_ms(dialog), in);
+	dialog_settle(dialog);
+	return in.len;
+}
+
+void backend_relay_resume(struct backend_relay *relay)
+{
+	if (relay->paused && relay->stream)
+		io_stream_resume(relay->stream);
+	relay->paused = false;
+}
+
+static void stream_input_end(struct io_stream *stream)
+{
+	io_stream_abort(stream, ERR_CLOSED);
+}
+
+static void stream_closed(struct io_stream *stream, enum err err unused_arg)
+{
+	struct backend_relay *relay = io_stream_owner(stream);
+
+	relay->stream = NULL;
+	if (!relay->dialog) {
+		release(relay);
+		return;
+	}
+	give_up_command(relay);
+	conversation_end(relay->dialog->session, BACKEND_LOST);
+	dialog_settle(relay->dialog);
+}
+
+static const struct io_stream_ops stream_ops = {
+	.input = stream_input,
+	.input_end = stream_input_end,
+	.closed = stream_closed,
+};
+
+/* ---- life ---- */
+
+struct backend_relay *backend_relay_new(struct dialog *dialog,
+					struct login *login)
+{
+	struct backend_relay *relay = mem_zalloc(1, sizeof(*relay));
+
+	relay->dialog = dialog;
+	relay->stream = login->backend->stream;
+	buf_add_slice(&relay->name, buf_slice(&login->backend->name));
+	login->backend->stream = NULL;
+	login_backend_drop(&login->backend);
+	gate_pass_init(&relay->pass, dialog->head.loop, gate_woke);
+	if (relay->stream) {
+		io_stream_set_owner(relay->stream, &stream_ops, relay);
+		io_stream_set_dead(relay->stream, BACKEND_DEAD_MS);
+		io_stream_resume(relay->stream);
+	}
+	return relay;
+}
+
+void backend_relay_free(struct backend_relay **relayp)
+{
+	struct backend_relay *relay = *relayp;
+
+	*relayp = NULL;
+	if (!relay)
+		return;
+	give_up_command(relay);
+	relay->dialog = NULL;
+	if (relay->stream)
+		io_stream_abort(relay->stream, ERR_CANCELLED);
+	else
+		release(relay);
+}
+
+struct slice backend_relay_name(const struct backend_relay *relay)
+{
+	return buf_slice(&relay->name);
+}

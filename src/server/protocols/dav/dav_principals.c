@@ -1,0 +1,387 @@
+/*
+ * Finds principals on a worker (dav_principals.h). A search takes several
+ * steps, so that a large directory does not hold the worker for long.
+ */
+#include "server/protocols/dav/dav_principals.h"
+
+#include "base/text/letter_case.h"
+#include "base/mem.h"
+#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/roster.h"
+#include "node/core/node.h"
+#include "node/settings/user_names.h"
+#include "server/protocols/dav/address_owners.h"
+#include "server/protocols/dav/schedule/schedule.h"
+#include "server/protocols/dav/schedule_address.h"
+#include "server/accounts/login/ldap_addresses.h"
+
+#define STEP_ROWS 5000
+
+struct search {
+	struct flow flow;
+	const struct dav_caller *caller;
+	struct dav_ask_principals *ask;
+	dav_op_done *done;
+	void *owner;
+	struct store_txn *txn;
+	struct buf text;   /* folded */
+	struct buf folded; /* the name that is being compared */
+	bool in_groups;    /* the users are done */
+	struct buf after;  /* the last user or group that was seen */
+	struct buf member; /* of that group */
+	bool is_complete;
+	bool has_caller;
+	struct ldap_addresses claimed; /* by the caller's entry */
+	struct address_owners owners;
+};
+
+static struct schedule_scope scope_of(const struct search *search)
+{
+	return (struct schedule_scope){
+		.settings = search->caller->node->settings,
+		.txn = search->txn,
+		.user = search->caller->user,
+	};
+}
+
+static bool is_visible(const struct search *search, struct slice name)
+{
+	struct schedule_scope scope = scope_of(search);
+
+	return schedule_sees(&scope, name);
+}
+
+static bool is_member(const struct search *search, struct slice group)
+{
+	return roster_sources(search->txn, ROSTER_GROUP, group,
+			      search->caller->user) != 0;
+}
+
+static bool group_is_visible(const struct search *search, struct slice group)
+{
+	return is_visible(search, group) || is_member(search, group);
+}
+
+static void add(struct search *search, struct slice name, bool is_group)
+{
+	struct dav_ask_principals *ask = search->ask;
+
+	ask->principals[ask->count++] = (struct dav_principal){
+		.name = arena_slice(ask->ask.arena, name),
+		.is_group = is_group,
+	};
+}
+
+static struct slice full_name(const struct search *search,
+			      const struct directory_user *user)
+{
+	struct profile profile;
+
+	return schedule_is_on(search->caller->node) &&
+			       profile_find(search->txn, user->id, &profile)
+		       ? profile.full_name
+		       : SLICE_NONE;
+}
+
+static void add_user(struct search *search, const struct directory_user *user)
+{
+	struct dav_principal *one =
+		&search->ask->principals[search->ask->count];
+	struct arena *arena = search->ask->ask.arena;
+
+	add(search, user->name, false);
+	search->has_caller |= user->id == search->caller->user_id &&
+			      schedule_is_on(search->caller->node);
+	one->full_name = arena_slice(arena, full_name(search, user));
+	one->user_type =
+		arena_slice(arena, schedule_user_type(search->txn, user->name));
+}
+
+/* ---- one principal ---- */
+
+static void add_related(struct search *search, struct dav_principal *principal)
+{
+	struct arena *arena = search->ask->ask.arena;
+	struct slice *names =
+		arena_zalloc(arena, DAV_PAGE_COUNT, sizeof(*names));
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	if (principal->is_group)
+		roster_walk_members(&walk, search->txn, ROSTER_GROUP,
+				    principal->name);
+	else
+		roster_walk_user(&walk, search->txn, ROSTER_GROUP,
+				 principal->name);
+	principal->related = names;
+	while (principal->related_count < DAV_PAGE_COUNT &&
+	       roster_next(&walk, &entry))
+		names[principal->related_count++] = arena_slice(
+			arena, principal->is_group ? entry.user : entry.name);
+	directory_walk_end(&walk);
+}
+
+static void find_exact(struct search *search)
+{
+	const struct dav_caller *caller = search->caller;
+	struct dav_ask_principals *ask = search->ask;
+	struct slice group = buf_slice(&search->text);
+	struct directory_user user;
+
+	if (ask->group && group.len <= ROSTER_NAME_MAX &&
+	    roster_exists(search->txn, ROSTER_GROUP, group) &&
+	    group_is_visible(search, group)) {
+		add(search, group, true);
+		if (is_member(search, group))
+			add_related(search, ask->principals);
+	} else if (!ask->group &&
+		   user_names_resolve(caller->node->settings, search->txn,
+				      ask->text, &user) &&
+		   is_visible(search, user.name)) {
+		add_user(search, &user);
+		if (user.id == caller->user_id)
+			add_related(search, ask->principals);
+	} else if (!ask->group && slice_eq(ask->text, caller->user)) {
+		add(search, caller->user, false); /* of a foreign backend */
+	} else {
+		ask->ask.err = ERR_NOTFOUND;
+	}
+}
+
+/* ---- a search; the steps return whether rows may be left ---- */
+
+static bool matches(struct search *search, struct slice name)
+{
+	buf_clear(&search->folded);
+	letter_case_fold(name, &search->folded);
+	name = buf_slice(&search->folded);
+	for (size_t i = 0; i <= name.len; i++)
+		if (slice_has_prefix(slice_from(name, i),
+				     buf_slice(&search->text)))
+			return true;
+	return false;
+}
+
+static bool user_matches(struct search *search,
+			 const struct directory_user *user)
+{
+	struct schedule_scope scope = scope_of(search);
+	const struct slice *address;
+	struct arena arena = { 0 };
+	bool found = matches(search, user->name) ||
+		     matches(search, full_name(search, user)) ||
+		     (schedule_addresses(&scope, user, SLICE_NONE, 1, &arena,
+					 &address) &&
+		      matches(search, *address));
+
+	arena_fini(&arena);
+	return found;
+}
+
+static void replace(struct buf *buf, struct slice text)
+{
+	buf_clear(buf);
+	buf_add_slice(buf, text);
+}
+
+static bool has_room(const struct search *search, unsigned rows)
+{
+	return rows < STEP_ROWS && search->ask->count < DAV_PAGE_COUNT;
+}
+
+static bool step_users(struct search *search)
+{
+	struct directory_user user = { 0 };
+	struct directory_walk walk;
+	unsigned rows = 0;
+
+	directory_user_walk(&walk, search->txn, buf_slice(&search->after));
+	for (; has_room(search, rows) && directory_user_next(&walk, &user);
+	     rows++)
+		if (user.enabled && is_visible(search, user.name) &&
+		    user_matches(search, &user))
+			add_user(search, &user);
+	search->in_groups = rows < STEP_ROWS;
+	replace(&search->after, search->in_groups ? SLICE_NONE : user.name);
+	directory_walk_end(&walk);
+	return true;
+}
+
+static bool step_groups(struct search *search)
+{
+	struct roster_entry entry = {
+		.kind = ROSTER_GROUP,
+		.name = buf_slice(&search->after),
+		.user = buf_slice(&search->member),
+	};
+	struct directory_walk walk;
+	unsigned rows = 0;
+
+	roster_walk(&walk, search->txn, ROSTER_GROUP,
+		    entry.name.len > 0 ? &entry : NULL);
+	for (; has_room(search, rows) && roster_next(&walk, &entry); rows++) {
+		replace(&search->member, entry.user);
+		if (slice_eq(entry.name, buf_slice(&search->after)))
+			continue;
+		replace(&search->after, entry.name);
+		if (matches(search, entry.name) &&
+		    group_is_visible(search, entry.name))
+			add(search, entry.name, true);
+	}
+	directory_walk_end(&walk);
+	return rows == STEP_ROWS;
+}
+
+static enum err find_some(struct flow *flow, struct store_txn *txn)
+{
+	struct search *search = flow->owner;
+
+	search->txn = txn;
+	if (search->ask->exact)
+		find_exact(search);
+	search->is_complete =
+		search->ask->exact ||
+		!(search->in_groups ? step_groups(search) : step_users(search));
+	return search->ask->ask.err;
+}
+
+/* ---- addresses ---- */
+
+static enum err list_addresses(struct flow *flow, struct store_txn *txn)
+{
+	struct search *search = flow->owner;
+	const struct dav_ask_principals *ask = search->ask;
+	struct schedule_scope scope;
+	struct directory_user user;
+
+	search->txn = txn;
+	scope = scope_of(search);
+	if (schedule_is_on(flow->node))
+		scope.owners = &search->owners;
+	for (size_t i = 0; i < ask->count; i++) {
+		struct dav_principal *one = &ask->principals[i];
+		bool is_caller;
+
+		if (one->is_group ||
+		    !directory_user_find(txn, one->name, &user))
+			continue;
+		is_caller = user.id == search->caller->user_id;
+		one->address_count = schedule_addresses(
+			&scope, &user,
+			is_caller ? search->claimed.list : SLICE_NONE,
+			is_caller ? SCHEDULE_ADDRESSES_MAX : 1, ask->ask.arena,
+			&one->addresses);
+	}
+	return ERR_NONE;
+}
+
+/* The other properties do not depend on an account source. */
+static struct flow_next lack_addresses(struct search *search)
+{
+	for (size_t i = 0; i < search->ask->count; i++)
+		search->ask->principals[i].lacks_addresses = true;
+	return flow_end(&search->flow, ERR_NONE);
+}
+
+/* ---- the flow ---- */
+
+enum {
+	FIND,
+	FOUND,
+	LIST,
+	LISTED
+};
+
+static enum err find_on_worker(struct flow *flow)
+{
+	return flow_read(flow, 0, find_some);
+}
+
+static struct flow_next find(struct flow *flow)
+{
+	const struct search *search = flow->owner;
+
+	return flow_on_worker(flow, search->caller->user_id, find_on_worker,
+			      FOUND);
+}
+
+static struct flow_next found(struct flow *flow)
+{
+	struct search *search = flow->owner;
+
+	if (!search->is_complete)
+		return flow_go(flow, FIND);
+	if (search->ask->skips_addresses)
+		return flow_end(flow, ERR_NONE);
+	if (!search->has_caller)
+		return flow_go(flow, LIST);
+	return ldap_addresses_ask(&search->claimed, flow, search->caller->user,
+				  LIST);
+}
+
+static enum err list_on_worker(struct flow *flow)
+{
+	return flow_read(flow, 0, list_addresses);
+}
+
+static struct flow_next list(struct flow *flow)
+{
+	struct search *search = flow->owner;
+
+	if (flow->err)
+		return lack_addresses(search);
+	return flow_on_worker(flow, search->caller->user_id, list_on_worker,
+			      LISTED);
+}
+
+static struct flow_next listed(struct flow *flow)
+{
+	struct search *search = flow->owner;
+
+	if (!address_owners_are_open(&search->owners))
+		return flow_end(flow, ERR_NONE);
+	return address_owners_ask(&search->owners, flow, LIST);
+}
+
+static const struct flow_step steps[] = {
+	[FIND] = { "find principals", find, THEN(FOUND) },
+	[FOUND] = { "ask LDAP for the caller's addresses", found,
+		    THEN(FIND, LIST) },
+	[LIST] = { "list their addresses", list, THEN(LISTED), TAKES_ERRORS },
+	[LISTED] = { "ask the account sources", listed, THEN(LIST) },
+};
+
+static const struct flow_table table = FLOW_TABLE("DAV principals", steps);
+
+static void finish(struct flow *flow)
+{
+	struct search *search = flow->owner;
+
+	search->ask->ask.err = flow->err;
+	search->done(search->owner);
+	ldap_addresses_fini(&search->claimed);
+	address_owners_fini(&search->owners);
+	buf_fini(&search->text);
+	buf_fini(&search->folded);
+	buf_fini(&search->after);
+	buf_fini(&search->member);
+	mem_free(search);
+}
+
+void dav_principals_find(const struct dav_caller *caller,
+			 struct dav_ask_principals *ask, dav_op_done *done,
+			 void *owner)
+{
+	struct search *search = mem_zalloc(1, sizeof(*search));
+
+	search->caller = caller;
+	search->ask = ask;
+	search->done = done;
+	search->owner = owner;
+	letter_case_fold(ask->text, &search->text);
+	ask->principals =
+		arena_zalloc(ask->ask.arena, ask->exact ? 1 : DAV_PAGE_COUNT,
+			     sizeof(*ask->principals));
+	flow_init(&search->flow, caller->node, caller->loop, search);
+	flow_start(&search->flow, &table, finish);
+}

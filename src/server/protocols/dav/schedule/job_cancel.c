@@ -1,0 +1,95 @@
+/*
+ * The duty of a deleted calendar (job.h). It is recorded before the directory
+ * deletes the calendar, and acts once the mailbox is sealed: each meeting that
+ * is not over then gets the duty that its own DELETE would have added.
+ */
+#include "base/fault.h"
+#include "server/protocols/dav/schedule/job.h"
+#include "server/protocols/dav/schedule/op_schedule.h"
+
+/* By then the request that recorded the duty has ended. */
+#define ABANDONED_MS (5ULL * 60 * 1000)
+
+static enum err plan_cancel(struct edit *edit, struct edit_item *item)
+{
+	const struct calendar_request request = { .op = CALENDAR_PLAN };
+	const struct copy *copy = &item->copy;
+	struct calendar_result plan;
+
+	item->change.progress = job_progress(
+		edit->owner, copy->reached ? SCHEDULE_CANCEL : SCHEDULE_FINISH);
+	item->change.progress.at = copy->reached;
+	if (copy->mailbox == 0 || copy->has_twin)
+		return ERR_NONE;
+	plan = edit_interpret(edit, &request, SLICE_NONE, copy->text);
+	if (plan.err == ERR_UNAVAILABLE)
+		return plan.err;
+	if (address_owners_are_open(&edit->owners))
+		return ERR_STALE;
+	item->change.per_day =
+		schedule_delete_limit(edit->scope.settings, plan.count);
+	if (plan.err ||
+	    edit_send(edit, item, &copy->resource.record, plan.messages))
+		edit_log_unsent(item, ITIP_FAILED,
+				plan.err ? plan.problem.text
+					 : "its cancellations exceed 32 MiB");
+	return ERR_NONE;
+}
+
+static enum err plan_abandon(struct edit *edit, struct edit_item *item)
+{
+	const struct job *job = edit->owner;
+	struct directory_mailbox calendar;
+
+	item->change.progress = job_progress(job, SCHEDULE_FINISH);
+	if (directory_mailbox_find_id(edit->scope.txn, job->at.event,
+				      &calendar) &&
+	    directory_is_live(&calendar))
+		return ERR_NONE;
+	return job_is_older(job, DUTY_LIFETIME_MS) ? ERR_NONE : ERR_END;
+}
+
+enum {
+	CANCEL,
+	CANCELLED
+};
+
+static struct flow_next cancel(struct flow *flow)
+{
+	struct job *job = flow->owner;
+	const struct duty *duty = &job->work.duty;
+
+	job->edit = job_edit_new(job, 1, plan_cancel, job);
+	edit_add(job->edit, duty->sender)->request = (struct copy_request){
+		.lookup = COPY_OF_DELETED,
+		.mailbox = duty->id.event,
+		.after = duty->cancelled,
+		.range.start = (int64_t)(duty->queued_ms / 1000),
+	};
+	return edit_await(flow, job->edit, CANCELLED);
+}
+
+static struct flow_next cancelled(struct flow *flow)
+{
+	struct job *job = flow->owner;
+	struct duty_id caused;
+
+	if (edit_added_duty(job->edit->items, &caused))
+		scheduler_run(job->scheduler, job->group, caused);
+	if (flow->err != ERR_EXISTS ||
+	    !job_is_older(job, TUNED(duty_abandoned_ms, ABANDONED_MS)))
+		return flow_end(flow, flow->err);
+	edit_free(&job->edit);
+	job->edit = job_edit_new(job, 1, plan_abandon, job);
+	job->edit->skips_copies = true;
+	(void)edit_add(job->edit, job->work.duty.sender);
+	return edit_await(flow, job->edit, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[CANCEL] = { "cancel a meeting", cancel, THEN(CANCELLED) },
+	[CANCELLED] = { "read the result", cancelled, THEN_END, TAKES_ERRORS },
+};
+
+const struct flow_table job_cancel_table =
+	FLOW_TABLE("a deleted calendar", steps);

@@ -1,0 +1,231 @@
+/*
+ * Calendar user addresses (schedule_address.h).
+ */
+#include "server/protocols/dav/schedule_address.h"
+
+#include "base/text/letter_case.h"
+#include "cluster/access/access.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/people.h"
+#include "dav/url.h"
+#include "node/settings/user_names.h"
+#include "server/protocols/dav/address_owners.h"
+#include "server/protocols/dav/schedule/schedule.h"
+#include "server/accounts/login/login_address.h"
+#include "server/accounts/recipient/alias_expand.h"
+#include "vobject/imip.h"
+
+static struct slice domain_of(struct slice name, struct slice otherwise)
+{
+	struct slice local, domain;
+
+	names_split_user(name, &local, &domain);
+	return domain.len > 0 ? domain : otherwise;
+}
+
+/* The mail domain of names that have none; may be empty. */
+static struct slice main_domain(const struct settings *settings)
+{
+	if (user_names_default_domain(settings).len > 0)
+		return user_names_default_domain(settings);
+	return slice_str(settings->lmtp_domains.count > 0
+				 ? settings->lmtp_domains.at[0]
+				 : "");
+}
+
+bool schedule_sees(const struct schedule_scope *scope, struct slice name)
+{
+	const struct access access = { scope->txn, scope->user,
+				       user_names_default_domain(
+					       scope->settings) };
+
+	return access_sees(&access, name);
+}
+
+/* ---- from an address to a user ---- */
+
+static bool find_only_member(const struct schedule_scope *scope,
+			     struct slice alias, struct directory_user *user_r)
+{
+	struct buf users = { 0 };
+	bool found = !alias_expand(scope->settings, scope->txn, alias, &users);
+	struct slice rest = buf_slice(&users), name;
+
+	found = found && people_list_next(&rest, &name) && rest.len == 0 &&
+		user_names_resolve(scope->settings, scope->txn, name, user_r);
+	buf_fini(&users);
+	return found;
+}
+
+/*
+ * LMTP may take "john" in any domain, because the MTA has already chosen this
+ * server. Here john@elsewhere.example is another person.
+ */
+static bool is_hosted(const struct schedule_scope *scope, struct slice address)
+{
+	struct slice domain = domain_of(address, SLICE_NONE);
+
+	return domain.len > 0 &&
+	       recipient_domain_exists(scope->settings, scope->txn, domain);
+}
+
+bool schedule_needs_source(const struct schedule_scope *scope,
+			   struct slice address)
+{
+	const struct settings *settings = scope->settings;
+	struct recipient found;
+
+	if (!scope->owners || !login_settings_are_external(settings) ||
+	    !imip_is_address(address) || !is_hosted(scope, address))
+		return false;
+	return recipient_is_rewritten(settings, scope->txn, address) ||
+	       !recipient_find(settings, scope->txn, address, &found) ||
+	       login_address_needs_ldap(settings, scope->txn, address, &found);
+}
+
+static bool find_by_source(const struct schedule_scope *scope,
+			   struct slice address, struct directory_user *user_r)
+{
+	struct address_owner owner = address_owners_get(scope->owners, address);
+
+	return owner.name.len > 0 &&
+	       user_names_resolve(scope->settings, scope->txn, owner.name,
+				  user_r) &&
+	       (owner.id == 0 || owner.id == user_r->id);
+}
+
+static bool find_by_mail(const struct schedule_scope *scope,
+			 struct slice address, struct directory_user *user_r)
+{
+	struct recipient recipient;
+
+	/* Also in a domain that is not hosted: the principal lists it. */
+	if (letter_case_eq(address, scope->user))
+		return directory_user_find(scope->txn, scope->user, user_r);
+	if (schedule_needs_source(scope, address))
+		return find_by_source(scope, address, user_r);
+	if (!recipient_find(scope->settings, scope->txn, address, &recipient) ||
+	    !is_hosted(scope, address))
+		return false;
+	*user_r = recipient.user;
+	return recipient.alias.len == 0 ||
+	       find_only_member(scope, recipient.alias, user_r);
+}
+
+static bool find_by_url(const struct schedule_scope *scope, struct slice path,
+			struct directory_user *user_r)
+{
+	struct arena arena = { 0 };
+	struct dav_url url = dav_url_parse(path, &arena);
+	bool found = url.type == DAV_USER &&
+		     user_names_resolve(scope->settings, scope->txn, url.user,
+					user_r);
+
+	arena_fini(&arena);
+	return found;
+}
+
+bool schedule_find_user(const struct schedule_scope *scope,
+			struct slice address, struct directory_user *user_r)
+{
+	struct directory_backend backend;
+	bool found = imip_is_address(address)
+			     ? find_by_mail(scope, address, user_r)
+			     : find_by_url(scope, address, user_r);
+
+	return found && schedule_sees(scope, user_r->name) &&
+	       directory_user_home(scope->txn, user_r->name, &backend) ==
+		       DIRECTORY_HOME_LOCAL;
+}
+
+/* A room needs no client. A sharee may manage the scope's own calendars. */
+static bool reads_calendars(const struct schedule_scope *scope,
+			    const struct directory_user *user)
+{
+	struct profile profile;
+
+	return !profile_find(scope->txn, user->id, &profile) ||
+	       !(profile.disabled & PROTOCOL_DAV) ||
+	       slice_eq(user->name, scope->user) ||
+	       schedule_user_type(scope->txn, user->name).len > 0;
+}
+
+struct itip_party schedule_look_up(void *arg, struct slice address)
+{
+	const struct schedule_scope *scope = arg;
+	struct directory_user user;
+
+	if (schedule_find_user(scope, address, &user) &&
+	    reads_calendars(scope, &user))
+		return (struct itip_party){ user.id, ITIP_PENDING };
+	if (!imip_is_address(address))
+		return (struct itip_party){ 0, ITIP_NO_SUCH_USER };
+	return (struct itip_party){ 0, scope->settings->smtp.relay != NULL
+					       ? ITIP_SENT
+					       : ITIP_NO_ROUTE };
+}
+
+/* ---- from a user to addresses ---- */
+
+static struct slice qualify(struct arena *arena, struct slice name,
+			    struct slice domain)
+{
+	if (domain_of(name, SLICE_NONE).len > 0)
+		return arena_slice(arena, name);
+	return slice_str(arena_printf(arena, "%.*s@%.*s", SLICE_FMT(name),
+				      SLICE_FMT(domain)));
+}
+
+struct listing {
+	const struct schedule_scope *scope;
+	uint64_t user;
+	size_t count, max;
+	struct slice found[SCHEDULE_ADDRESSES_MAX];
+};
+
+static void add_address(struct listing *list, struct slice address,
+			bool is_certain)
+{
+	struct directory_user reached;
+
+	if (list->count == list->max || list->count == ARRAY_LEN(list->found))
+		return;
+	for (size_t i = 0; i < list->count; i++)
+		if (letter_case_eq(list->found[i], address))
+			return;
+	if (is_certain || (schedule_find_user(list->scope, address, &reached) &&
+			   reached.id == list->user))
+		list->found[list->count++] = address;
+}
+
+size_t schedule_addresses(const struct schedule_scope *scope,
+			  const struct directory_user *user,
+			  struct slice claimed, size_t max, struct arena *arena,
+			  const struct slice **addresses_r)
+{
+	struct slice domain =
+		domain_of(user->name, main_domain(scope->settings));
+	struct listing list = { .scope = scope, .user = user->id, .max = max };
+	struct directory_walk walk;
+	struct roster_entry entry;
+	struct slice address;
+
+	for (size_t i = 0; i < list.max && people_list_next(&claimed, &address);
+	     i++)
+		add_address(&list, arena_slice(arena, address), false);
+	if (domain.len > 0) {
+		address = qualify(arena, user->name, domain);
+		add_address(&list, address,
+			    slice_eq(address, user->name) ||
+				    !schedule_needs_source(scope, address));
+	}
+	roster_walk_user(&walk, scope->txn, ROSTER_ALIAS, user->name);
+	while (list.count < list.max && roster_next(&walk, &entry))
+		add_address(&list, qualify(arena, entry.name, domain), false);
+	directory_walk_end(&walk);
+	*addresses_r =
+		memcpy(arena_alloc(arena, list.count * sizeof(*list.found) + 1),
+		       list.found, list.count * sizeof(*list.found));
+	return list.count;
+}

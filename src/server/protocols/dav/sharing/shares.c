@@ -1,0 +1,161 @@
+/*
+ * Finds shares and delegations in the directory (shares.h).
+ */
+#include "server/protocols/dav/sharing/shares.h"
+
+#include "cluster/directory/mailboxes/acl_lookup.h"
+#include "cluster/directory/migration/backends.h"
+
+enum err shares_check_level(struct dav_op *op)
+{
+	if (node_has(op->node, FEATURE_SHARING))
+		return ERR_NONE;
+	return dav_op_refuse(op, ERR_CANNOT, DAV_REFUSED_NONE,
+			     feature_refusal(FEATURE_SHARING));
+}
+
+/* ---- rights ---- */
+
+/* The two ACLs are judged as one, so a denial in the calendar still holds. */
+static uint32_t rights_as_delegate(const struct access *access,
+				   const struct directory_mailbox *calendar)
+{
+	struct slice name = slice_first(calendar->name,
+					slice_find(calendar->name, '/') + 1);
+	struct directory_mailbox both = *calendar;
+	struct directory_mailbox home;
+	struct buf acl = { 0 };
+	uint32_t rights;
+
+	if (!directory_mailbox_find(access->txn, name, &home) ||
+	    !directory_is_live(&home) ||
+	    !(access_rights(access, &home) & RIGHT_READ))
+		return 0;
+	buf_add_slice(&acl, calendar->acl);
+	buf_add_slice(&acl, home.acl);
+	both.acl = buf_slice(&acl);
+	rights = access_rights(access, &both);
+	buf_fini(&acl);
+	return rights & DAV_SHARE_WRITE;
+}
+
+uint32_t shares_rights(const struct dav_op *op, struct store_txn *txn,
+		       const struct directory_mailbox *mailbox)
+{
+	struct access access = dav_op_access(op, txn);
+	uint32_t rights = access_rights(&access, mailbox);
+
+	if (names_is_owner(mailbox->name, access.user))
+		return rights;
+	/* The properties of a home set, and its inbox, are the owner's alone.
+	 */
+	if (slice_has_suffix(mailbox->name, SLICE_LIT("/")))
+		return 0;
+	if (names_collection_of(mailbox->name) == NAMES_CALENDAR &&
+	    node_has(op->node, FEATURE_SHARING))
+		rights |= rights_as_delegate(&access, mailbox);
+	return rights;
+}
+
+bool shares_is_by_name(const struct access *access,
+		       const struct directory_mailbox *mailbox,
+		       const struct acl_entry *entry)
+{
+	return !entry->negative &&
+	       access_match(access, mailbox, entry) == ACCESS_BY_NAME;
+}
+
+bool shares_is_left(const struct dav_op *op, struct store_txn *txn,
+		    const struct directory_mailbox *mailbox)
+{
+	struct access access = dav_op_access(op, txn);
+	struct slice acl = mailbox->acl;
+	struct acl_entry entry;
+	struct slice value;
+
+	if (op->caller->admin ||
+	    !annotation_find(txn, mailbox->id, op->caller->user_id, SHARE_LEFT,
+			     &value))
+		return false;
+	while (acl_next(&acl, &entry))
+		if (shares_is_by_name(&access, mailbox, &entry))
+			return false;
+	return true;
+}
+
+/* ---- the list ---- */
+
+/* The collections of a user who was sent back to a backend are not served. */
+static bool owner_is_local(struct store_txn *txn, struct slice name)
+{
+	struct directory_backend backend;
+	struct buf owner = { 0 };
+	bool is_local = names_add_owner(name, &owner) &&
+			directory_user_home(txn, buf_slice(&owner), &backend) ==
+				DIRECTORY_HOME_LOCAL;
+
+	buf_fini(&owner);
+	return is_local;
+}
+
+static void list_shared_with(struct dav_op *op, struct store_txn *txn,
+			     const struct identity *who, struct buf *names)
+{
+	enum names_collection kind = names_collection_of(op->found.name);
+	struct directory_shared_walk walk;
+	struct slice name;
+
+	directory_shared_walk(&walk, txn, who, 0);
+	while (directory_shared_next(&walk, &name))
+		if (names_collection_of(name) == kind &&
+		    owner_is_local(txn, name))
+			buf_add(names, &name, sizeof(name));
+	directory_shared_walk_end(&walk);
+}
+
+/* With the user in any spelling, with the user's groups, or with anyone. */
+void shares_list(struct dav_op *op, struct store_txn *txn, struct buf *names)
+{
+	struct access access = dav_op_access(op, txn);
+	struct slice others[IDENTITY_GROUPS_MAX];
+	struct identity who = { .user = access.user, .groups = others };
+	struct buf groups = { 0 };
+	struct slice rest;
+
+	who.group_count = acl_other_spellings(
+		txn, who.user, access.default_domain, op->arena, others);
+	access_add_group_identifiers(&access, &groups);
+	for (rest = buf_slice(&groups);; who.group_count = 0) {
+		for (; rest.len > 0 && who.group_count < IDENTITY_GROUPS_MAX;
+		     who.group_count++)
+			others[who.group_count] = slice_cut(&rest, 0);
+		list_shared_with(op, txn, &who, names);
+		if (rest.len == 0)
+			break;
+	}
+	buf_fini(&groups);
+}
+
+/* ---- writing ---- */
+
+struct flow_next shares_annotate(struct dav_op *op,
+				 const struct annotation_change *change,
+				 unsigned next)
+{
+	struct directory_annotate command = {
+		.mailbox = op->found.target.mailbox,
+	};
+	struct buf changes = { 0 };
+	enum err err = annotation_change_add(change, &changes);
+
+	if (change->is_private) {
+		command.user = op->caller->user;
+		command.user_id = op->caller->user_id;
+	}
+	command.changes = buf_slice(&changes);
+	if (!err)
+		err = directory_annotate_encode(&command,
+						flow_command(&op->flow));
+	buf_fini(&changes);
+	return flow_propose(&op->flow, 0, DIRECTORY_ANNOTATE, err, next);
+}

@@ -1,0 +1,334 @@
+/*
+ * The port's requests that read mail: OPEN, READ, SEARCH and BODIES.
+ */
+#include "server/protocols/jmap/index_query.h"
+#include "server/protocols/jmap/request.h"
+
+#define READ_TRIES_MAX 4 /* without a read index, with one, and after syncs */
+
+/* ---- OPEN ---- */
+
+struct flow_next jmap_await_sync(struct flow *flow, struct jmap_open *open,
+				 unsigned next)
+{
+	struct jmap_request *request = flow->owner;
+	struct emails_sync *sync = &request->sync;
+
+	/* The sync clears the arena, and may then fail. */
+	open->folder_count = 0;
+	open->is_stale = true;
+	sync->reader = (struct emails_reader){ key_of(request, open),
+					       request->context.user,
+					       open->account.internal };
+	sync->arena = &open->arena;
+	sync->only_if_any = open->only_if_any;
+	sync->is_refreshed = dav_gate_take_refresh(request->link->gate) &&
+			     !request->has_written;
+	return emails_sync_await(flow, sync, next);
+}
+
+void jmap_take_sync(struct jmap_request *request, struct jmap_open *open)
+{
+	const struct emails_sync *sync = &request->sync;
+	struct opened *opened = ARENA_NEW(&open->arena, struct opened);
+
+	*opened = (struct opened){ sync->header, sync->folders.listed[0].id,
+				   sync->folders.quota };
+	open->port = opened;
+	open->is_stale = false;
+	open->has_index = sync->header.version != 0;
+	open->folders = sync->folders.shown;
+	open->folder_count = open->has_index ? sync->folders.count : 0;
+	open->top = sync->folders.top;
+	open->states = jmap_states_of(&sync->header);
+	open->group = sync->group;
+}
+
+void jmap_take_header(struct jmap_open *open,
+		      const struct emails_header *header)
+{
+	open->is_stale |= header->folders != opened_of(open)->header.folders;
+	opened_of(open)->header = *header;
+	open->states = jmap_states_of(header);
+}
+
+enum {
+	SYNC,
+	SYNCED
+};
+
+static struct flow_next sync_index(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+
+	return jmap_await_sync(flow, request->ask->open.open, SYNCED);
+}
+
+static struct flow_next synced(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+
+	if (flow->err == ERR_BUSY)
+		request->ask->why =
+			"the account is being indexed; try again shortly";
+	if (!flow->err)
+		jmap_take_sync(request, request->ask->open.open);
+	return flow_end(flow, flow->err);
+}
+
+static const struct flow_step open_steps[] = {
+	[SYNC] = { "sync the index", sync_index, THEN(SYNCED), WAITS_LONG },
+	[SYNCED] = { "take the result", synced, THEN_END, TAKES_ERRORS },
+};
+
+const struct flow_table jmap_port_open =
+	FLOW_TABLE("a JMAP account", open_steps);
+
+/* ---- a read of the index, into `request->query.answer` ---- */
+
+enum {
+	QUERY,
+	CHECK,
+	FOLLOW
+};
+
+static struct flow_next query_index(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	const struct jmap_ask_read *ask = &request->read;
+	struct index_request asked = { .key = key_of(request, ask->open),
+				       .read = ask->read };
+
+	if (ask->open && ask->open->folder_count == 0)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (ask->open) {
+		asked.skips_index = request->tries == 0;
+		asked.epoch = request->epoch = ask->open->states.epoch;
+		asked.version = opened_of(ask->open)->header.version;
+	}
+	buf_clear(&request->bytes);
+	buf_clear(&request->query.answer);
+	index_request_add(&asked, &request->bytes);
+	request->query.handler = &jmap_index_query;
+	request->query.group = ask->open ? ask->open->group : ask->group;
+	request->query.user = request->context.user_id;
+	request->query.request = buf_slice(&request->bytes);
+	return query_await(flow, &request->query, CHECK);
+}
+
+/* The replica is behind, or the user has moved. */
+static struct flow_next check_answer(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+
+	if (flow->err != ERR_STALE)
+		return flow_end(flow, flow->err);
+	if (++request->tries == READ_TRIES_MAX)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	return request->tries == 1
+		       ? flow_go(flow, QUERY)
+		       : jmap_await_sync(flow, request->read.open, FOLLOW);
+}
+
+static struct flow_next follow(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+
+	jmap_take_sync(request, request->read.open);
+	return request->read.open->states.epoch == request->epoch
+		       ? flow_go(flow, QUERY)
+		       : flow_end(flow, ERR_UNAVAILABLE);
+}
+
+static const struct flow_step index_steps[] = {
+	[QUERY] = { "read the index", query_index, THEN(CHECK) },
+	[CHECK] = { "check the answer", check_answer, THEN(QUERY, FOLLOW),
+		    TAKES_ERRORS },
+	[FOLLOW] = { "follow the index", follow, THEN(QUERY) },
+};
+
+static const struct flow_table index_table =
+	FLOW_TABLE("a read of an email index", index_steps);
+
+/* ---- READ ---- */
+
+enum {
+	READ,
+	HAND_OVER
+};
+
+/* The group of an upload is the client's word, so it may not exist. */
+static enum err find_group(struct flow *flow, struct store_txn *txn)
+{
+	struct jmap_request *request = flow->owner;
+	struct directory_group *group =
+		ARENA_NEW(&request->scratch, struct directory_group);
+
+	return directory_group_find(txn, request->read.group, group)
+		       ? ERR_NONE
+		       : ERR_NOTFOUND;
+}
+
+static struct flow_next read_index(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	struct jmap_ask_read *ask = &request->read;
+
+	*ask = request->ask->read;
+	if (ask->open || flow_read(flow, 0, find_group) != ERR_NOTFOUND)
+		return flow_call(flow, &index_table, HAND_OVER);
+	buf_clear(ask->answer);
+	return flow_end(flow, ERR_NONE);
+}
+
+static struct flow_next hand_over(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	struct buf before = *request->read.answer;
+
+	*request->read.answer = request->query.answer;
+	request->query.answer = before;
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step read_steps[] = {
+	[READ] = { "read", read_index, THEN(HAND_OVER) },
+	[HAND_OVER] = { "hand the answer over", hand_over, THEN_END },
+};
+
+const struct flow_table jmap_port_read = FLOW_TABLE("a JMAP read", read_steps);
+
+/* ---- SEARCH ---- */
+
+enum {
+	SEARCH,
+	SEARCHED,
+	NAME,
+	NAMED
+};
+
+static struct flow_next search(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+
+	request->imap.search = (struct imap_ask_search){
+		.ask.by_id = request->ask->search.mailbox,
+		.text.keys = request->ask->search.keys,
+		.now_s = request->context.now_s,
+	};
+	return jmap_await_imap(flow, IMAP_ASK_SEARCH_IN, SEARCHED);
+}
+
+/* A folder that has just gone has no matches. */
+static struct flow_next searched(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	enum err err = flow->err;
+
+	request->uids = request->imap.search.matches;
+	if (err == ERR_NOTFOUND || err == ERR_GONE || err == ERR_DENIED)
+		return flow_end(flow, ERR_NONE);
+	return flow_check(flow, err, NAME);
+}
+
+static struct flow_next name_matches(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	const struct uidset *uids = &request->uids;
+	struct buf list = { 0 };
+	uint32_t last = 0;
+
+	if (uids->count == 0)
+		return flow_end(flow, ERR_NONE);
+	for (size_t i = 0; i < uids->count; i++)
+		for (uint64_t uid = uids->ranges[i].first;
+		     uid <= uids->ranges[i].last &&
+		     list.len < JMAP_READ_LIST_MAX;
+		     uid++)
+			pack_u32(&list, last = (uint32_t)uid);
+	uidset_remove(&request->uids, 1, last);
+	request->tries = 0;
+	request->read = (struct jmap_ask_read){
+		.open = request->ask->search.open,
+		.read = { .kind = JMAP_READ_UIDS,
+			  .number = request->ask->search.mailbox,
+			  .list = arena_slice(&request->scratch,
+					      buf_slice(&list)) },
+	};
+	buf_fini(&list);
+	return flow_call(flow, &index_table, NAMED);
+}
+
+static struct flow_next named(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	struct unpack in = unpack_of(buf_slice(&request->query.answer));
+	struct jmap_states states;
+
+	if (!jmap_states_take(&in, &states) ||
+	    in.rest.len % JMAP_EMAIL_ID_SIZE != 0)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	buf_add_slice(request->ask->search.ids, in.rest);
+	return flow_go(flow, NAME);
+}
+
+static const struct flow_step search_steps[] = {
+	[SEARCH] = { "search the mailbox", search, THEN(SEARCHED), WAITS_LONG },
+	[SEARCHED] = { "take the matches", searched, THEN(NAME), TAKES_ERRORS },
+	[NAME] = { "find their emails", name_matches, THEN(NAMED) },
+	[NAMED] = { "take the ids", named, THEN(NAME) },
+};
+
+const struct flow_table jmap_port_search =
+	FLOW_TABLE("a JMAP search", search_steps);
+
+/* ---- BODIES ---- */
+
+static void bodies_are_read(struct bodies_read *read)
+{
+	struct jmap_request *request = read->owner;
+	enum err err = read->err;
+
+	for (size_t i = 0; i < read->count && !err; i++)
+		err = read->pieces[i].err;
+	flow_resume(&request->flow, err);
+}
+
+static struct flow_next read_bodies(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	const struct jmap_ask_bodies *ask = &request->ask->bodies;
+	struct body_piece *pieces =
+		arena_zalloc(&request->scratch, ask->count, sizeof(*pieces));
+	size_t total = 0;
+	uint8_t *out;
+
+	for (size_t i = 0; i < ask->count; i++)
+		total += ask->pieces[i].len;
+	buf_clear(ask->bytes);
+	out = buf_reserve(ask->bytes, total);
+	ask->bytes->len = total;
+	for (size_t i = 0; i < ask->count; out += pieces[i++].len)
+		pieces[i] =
+			(struct body_piece){ .hash = ask->pieces[i].hash,
+					     .offset = ask->pieces[i].offset,
+					     .len = ask->pieces[i].len,
+					     .out = out };
+	request->bodies =
+		(struct bodies_read){ .node = flow->node,
+				      .home = flow->home,
+				      .owner = request,
+				      .group = ask->group,
+				      .user = request->context.user_id,
+				      .pieces = pieces,
+				      .count = ask->count };
+	bodies_read_start(&request->bodies, bodies_are_read);
+	return flow_wait(FLOW_DONE);
+}
+
+static const struct flow_step bodies_steps[] = {
+	{ "read bodies", read_bodies, THEN_END },
+};
+
+const struct flow_table jmap_port_bodies =
+	FLOW_TABLE("JMAP bodies", bodies_steps);

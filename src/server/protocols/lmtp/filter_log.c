@@ -1,0 +1,194 @@
+/*
+ * Logs and counts what scripts have done (filter_log.h).
+ */
+#include "server/protocols/lmtp/filter_log.h"
+
+#include "server/protocols/lmtp/deliver_log.h"
+#include "server/mail/sieve/sieve_service.h"
+
+struct logging {
+	const struct lmtp_link *link;
+	const struct lmtp_ask_deliver *ask;
+	size_t n;
+	const struct filing *filing;
+	const struct mailgroup_outcome_result *result;
+};
+
+static void begin(const struct logging *l, const char *name,
+		  struct log_event *event_r)
+{
+	client_event(&l->link->dialog.head.client, name, event_r);
+	log_event_text(event_r, "recipient", l->ask->deliveries[l->n].address);
+	log_event_text(event_r, "user", l->filing->run.user);
+}
+
+static void end(const struct logging *l, struct log_event *event,
+		enum log_level level)
+{
+	log_event_text(event, "message_id", l->ask->message_id);
+	log_event_text(event, "sender", l->ask->mail_from);
+	log_event_write(event, level);
+}
+
+/* With `skipped`, the action has had no effect for that reason. */
+static void log_action(const struct logging *l, enum sieve_count action,
+		       struct slice to, const char *skipped)
+{
+	struct log_event event;
+
+	begin(l, "sieve", &event);
+	log_event_str(&event, "action", sieve_count_name(action));
+	if (to.len > 0)
+		log_event_text(&event, "to", to);
+	if (skipped)
+		log_event_str(&event, "skipped", skipped);
+	else
+		sieve_count(l->link->loop->node, action);
+	end(l, &event, LOG_LEVEL_INFO);
+}
+
+static void log_forward(const struct logging *l)
+{
+	struct log_event event;
+
+	begin(l, "forward_queued", &event);
+	log_event_text(&event, "to", l->filing->forward_to);
+	end(l, &event, LOG_LEVEL_INFO);
+}
+
+static void log_copy(const struct logging *l, size_t i)
+{
+	const struct filing *filing = l->filing;
+	size_t action = filing->copy_actions[i];
+	struct deliver_copy copy = {
+		.mailbox = filing->outcome.copies[i].target.mailbox,
+		.uid = l->result->uids[i],
+		.size = filing->run.message.size,
+	};
+	enum sieve_count kind =
+		action == FILING_FALLBACK ||
+				filing->run.result.actions[action].store.keep
+			? SIEVE_COUNT_KEEP
+			: SIEVE_COUNT_FILEINTO;
+
+	if (filing->header.len > 0)
+		copy.size = copy.size + filing->header.len -
+			    filing->run.result.header_size;
+	if (filing->has_scripts) {
+		copy.action = sieve_count_name(kind);
+		sieve_count(l->link->loop->node, kind);
+	}
+	deliver_log(l->link, l->ask, l->n, &copy);
+}
+
+static enum sieve_action_kind kind_of_send(const struct filing *filing,
+					   size_t i)
+{
+	return filing->run.result.actions[filing->send_actions[i]].kind;
+}
+
+static void log_sends(const struct logging *l)
+{
+	static const enum sieve_count kinds[] = {
+		[SIEVE_REDIRECT] = SIEVE_COUNT_REDIRECT,
+		[SIEVE_VACATION] = SIEVE_COUNT_VACATION,
+		[SIEVE_REJECT] = SIEVE_COUNT_REJECT,
+		[SIEVE_NOTIFY] = SIEVE_COUNT_NOTIFY,
+	};
+	const struct mailgroup_outcome *outcome = &l->filing->outcome;
+	const char *no_reply = l->filing->run.result.no_reply;
+
+	for (size_t i = 0; i < outcome->send_count; i++)
+		log_action(l, kinds[kind_of_send(l->filing, i)],
+			   outcome->sends[i].mail.recipient,
+			   l->result->queued >> i & 1
+				   ? NULL
+				   : "the sender has had a reply");
+	if (no_reply && l->filing->step != FILING_SHARED)
+		log_action(l, SIEVE_COUNT_VACATION, SLICE_NONE, no_reply);
+}
+
+/* Double quotes would be escaped, which is hard to read. */
+static void add_reason(struct log_event *event, const char *reason)
+{
+	struct buf text = { 0 };
+
+	for (; *reason; reason++)
+		buf_add_octet(&text, *reason == '"' ? '\'' : (uint8_t)*reason);
+	log_event_text(event, "reason", buf_slice(&text));
+	buf_fini(&text);
+}
+
+static void log_problems(const struct logging *l)
+{
+	for (size_t i = 0; i < l->filing->problem_count; i++) {
+		const struct filing_problem *problem = &l->filing->problems[i];
+		struct log_event event;
+
+		begin(l, "sieve_error", &event);
+		log_event_text(&event, "script", problem->script);
+		log_event_number(&event, "line", problem->line);
+		add_reason(&event, problem->reason);
+		end(l, &event, LOG_LEVEL_WARN);
+		sieve_count(l->link->loop->node, SIEVE_COUNT_ERROR);
+	}
+}
+
+static bool is_discarded(const struct filing *filing)
+{
+	const struct mailgroup_outcome *outcome = &filing->outcome;
+
+	for (size_t i = 0; i < outcome->send_count; i++)
+		if (kind_of_send(filing, i) == SIEVE_REDIRECT ||
+		    kind_of_send(filing, i) == SIEVE_REJECT)
+			return false;
+	return outcome->copy_count == 0 && !outcome->has_copy &&
+	       filing->sent == 0;
+}
+
+void filter_log_stale_groups(const struct lmtp_link *link,
+			     const struct filing *filing, const char *why)
+{
+	struct log_event event;
+
+	client_event(&link->dialog.head.client, "refused", &event);
+	log_event_str(&event, "reason", "source_unavailable");
+	log_event_text(&event, "user", filing->run.user);
+	log_event_str(&event, "error", why);
+	client_log_refusal(link->loop, &event);
+}
+
+void filter_log(const struct lmtp_link *link,
+		const struct lmtp_ask_deliver *ask, size_t n,
+		const struct filing *filing,
+		const struct mailgroup_outcome_result *result)
+{
+	const struct logging l = { link, ask, n, filing, result };
+	const struct deliver_copy first = {
+		.mailbox = result->first_mailbox,
+		.uid = result->uids[0],
+		.size = filing->run.message.size,
+		.duplicate = true,
+	};
+
+	if (result->verdict == MAILGROUP_OUTCOME_RETRY)
+		deliver_log(link, ask, n, &first);
+	if (result->verdict != MAILGROUP_OUTCOME_DONE)
+		return;
+	if (filing->forward_to.len > 0) {
+		log_forward(&l);
+		return;
+	}
+	for (size_t i = 0; i < filing->outcome.copy_count; i++)
+		log_copy(&l, i);
+	if (filing->step == FILING_SHARED)
+		log_sends(&l);
+	if (filing->step != FILING_HOME && !filing_only_refuses(filing))
+		return;
+	log_problems(&l);
+	log_sends(&l);
+	if (filing->refusal)
+		log_action(&l, SIEVE_COUNT_REJECT, SLICE_NONE, NULL);
+	else if (is_discarded(filing))
+		log_action(&l, SIEVE_COUNT_DISCARD, SLICE_NONE, NULL);
+}

@@ -1,0 +1,501 @@
+/*
+ * LMTP's RCPT: may this address receive, and where?
+ *
+ * One read index serves a whole transaction: once a recipient was accepted, the
+ * local directory has everything that was acknowledged before MAIL FROM.
+ * Further users are accepted from it at once; any other answer gets a new read
+ * index.
+ *
+ * A recipient on a foreign backend goes to forward.h instead. An alias is
+ * answered with its members, and so is an address that only LDAP or PAM knows.
+ *
+ * Failures: no such user, a disabled one, a directory that cannot be read. Who
+ * has his INBOX in quarantine gets his mail when it is back: the sender keeps
+ * it.
+ */
+#include "base/mem.h"
+#include "cluster/directory/accounts/people.h"
+#include "imap/utf7.h"
+#include "node/core/account_bounds.h"
+#include "node/core/node.h"
+#include "node/flow/flow.h"
+#include "server/protocols/lmtp/alias_retry.h"
+#include "server/protocols/lmtp/contacts.h"
+#include "server/protocols/lmtp/forward.h"
+#include "server/protocols/lmtp/op_deliver.h"
+#include "server/accounts/login/login_address.h"
+#include "server/accounts/login/login_recipient.h"
+#include "server/mail/mailbox/mail_find.h"
+#include "server/accounts/recipient/alias_expand.h"
+#include "server/accounts/recipient/recipient.h"
+#include "server/core/settings/majority.h"
+#include "server/mail/sieve/sieve_service.h"
+#include "node/settings/user_names.h"
+
+#define TOO_MANY_MEMBERS "451 4.5.3 the alias has too many members"
+#define TOO_MUCH_KEPT "452 4.3.1 the domain keeps too much expunged mail"
+#define OUTVOTED "451 4.3.5 " MAJORITY_DIFFERS
+
+struct recipient_op {
+	struct lmtp_link *link;
+	struct lmtp_ask_recipient *ask;
+	struct flow flow;
+	bool forwarded;     /* the forwarder answers the request */
+	bool needs_outside; /* LDAP and PAM must be asked first */
+	bool asked_outside; /* LDAP and PAM do not know the address */
+	bool asks_literal;  /* for the address in its alias domain */
+
+	/* their answer, borrowed during TAKE_OUTSIDE */
+	struct slice users;
+	struct slice contacts;
+	struct slice detail;
+};
+
+/* With the majority's settings, another than `name` may get the mail. */
+static bool is_outvoted(const struct recipient_op *op, struct store_txn *txn,
+			struct slice name)
+{
+	const struct node *node = op->flow.node;
+	unsigned effects =
+		op->ask->is_member
+			? 0
+			: login_address_depends_on(txn, op->ask->address, name);
+
+	return effects != 0 &&
+	       !majority_agrees(node, node->settings, NULL, effects, txn);
+}
+
+/* ---- the folder ---- */
+
+/* One of the user's own folders; a sender cannot reach any other. */
+static bool find_folder(const struct namespace_view *view,
+			struct store_txn *txn, const char *prefix,
+			struct slice detail, struct arena *arena,
+			struct directory_mailbox *mailbox_r)
+{
+	struct buf folder = { 0 };
+	bool found;
+
+	if (*prefix)
+		buf_printf(&folder, "%s%c", prefix, view->separator);
+	buf_add_slice(&folder, detail);
+	found = !mail_find(view, txn, buf_slice(&folder), arena, mailbox_r) &&
+		names_is_owner(mailbox_r->name, view->user);
+	buf_fini(&folder);
+	return found;
+}
+
+/* As clients see it; else below INBOX, for clients that show folders there. */
+static bool find_shown(const struct settings *settings, struct store_txn *txn,
+		       struct slice user, struct slice detail,
+		       struct arena *arena, struct directory_mailbox *mailbox_r)
+{
+	struct namespace_view view;
+
+	user_names_view(settings, user, &view);
+	if (find_folder(&view, txn, "", detail, arena, mailbox_r))
+		return true;
+	view.alternate = false;
+	if (find_folder(&view, txn, "INBOX", detail, arena, mailbox_r))
+		return true;
+	/* Addresses in the stored form, `+Lists.Debian`, are in use too. */
+	view.separator = '.';
+	return find_folder(&view, txn, "INBOX", detail, arena, mailbox_r);
+}
+
+static bool takes_detail(const struct settings *settings,
+			 const struct directory_mailbox *mailbox)
+{
+	const struct identity anonymous = { 0 };
+
+	if (settings->detail == SETTINGS_DETAIL_ACL)
+		return (directory_rights(mailbox, &anonymous) & RIGHT_POST) !=
+		       0;
+	return settings->detail == SETTINGS_DETAIL_FOLDER;
+}
+
+/* The folder that the detail names, in UTF-8 or modified UTF-7; else INBOX. */
+static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
+			 struct slice user, struct slice detail,
+			 struct arena *arena,
+			 struct directory_mailbox *mailbox_r)
+{
+	struct buf name = { 0 };
+	bool found = detail.len > 0 &&
+		     find_shown(settings, txn, user, detail, arena, mailbox_r);
+
+	if (!found && slice_find(detail, '&') < detail.len &&
+	    imap_utf7_decode(detail, &name) == ERR_NONE)
+		found = find_shown(settings, txn, user, buf_slice(&name), arena,
+				   mailbox_r);
+	buf_clear(&name);
+	names_add_inbox(user, &name);
+	if (!found || !takes_detail(settings, mailbox_r))
+		found = directory_mailbox_find(
+			txn, arena_slice(arena, buf_slice(&name)), mailbox_r);
+	buf_fini(&name);
+	return found;
+}
+
+/* The recipient may be within the quota, so this must never bounce. */
+static bool keeps_too_much(const struct recipient_op *op, struct store_txn *txn,
+			   const struct directory_mailbox *mailbox)
+{
+	return domain_has_excess(op->flow.node->settings, txn,
+				 names_domain(mailbox->name),
+				 DOMAIN_EXCESS_KEPT_DELIVERY);
+}
+
+/* ---- shared folders ---- */
+
+/* As in Cyrus, a folder takes mail if anyone has the right to post. */
+static enum err find_shared_target(struct recipient_op *op,
+				   struct store_txn *txn)
+{
+	const struct identity anonymous = { 0 };
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct directory_mailbox mailbox;
+	struct deliver_target *target;
+
+	if (!recipient_find_shared(op->link->loop->node->settings, txn,
+				   ask->address, ask->ask.arena, &mailbox) ||
+	    mailbox.group == 0 ||
+	    !(directory_rights(&mailbox, &anonymous) & RIGHT_POST))
+		return ERR_NOTFOUND;
+	if (!directory_is_served(&mailbox))
+		return ERR_UNAVAILABLE;
+	if (keeps_too_much(op, txn, &mailbox))
+		return ERR_FULL;
+	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
+	target->to = mail_delivery_target(op->link->loop->node->settings, txn,
+					  &mailbox);
+	target->group = mailbox.group;
+	ask->target = target;
+	return ERR_NONE;
+}
+
+/* ---- aliases ---- */
+
+/* The member's name with the detail, unless that is the name of another. */
+static struct slice member_address(struct recipient_op *op,
+				   struct store_txn *txn, struct slice member,
+				   struct slice detail)
+{
+	const struct settings *settings = op->link->loop->node->settings;
+	struct buf address = { 0 };
+	struct directory_user user;
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(member, &local, &domain);
+	buf_add_slice(&address, local);
+	buf_add_octet(&address, (uint8_t)settings->detail_separator);
+	buf_add_slice(&address, detail);
+	buf_add_slice(&address, slice_from(member, local.len));
+	if (detail.len > 0 &&
+	    recipient_find_user(settings, txn, buf_slice(&address), &user,
+				&detail) &&
+	    slice_eq(user.name, member))
+		member = buf_slice(&address);
+	member = arena_slice(op->ask->ask.arena, member);
+	buf_fini(&address);
+	return member;
+}
+
+/* The session asks again for each member. `users` is a list of people.h. */
+static void set_members(struct recipient_op *op, struct store_txn *txn,
+			struct slice users, struct slice detail)
+{
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct slice *members;
+	struct slice user;
+	size_t count = 0;
+
+	for (struct slice rest = users; people_list_next(&rest, &user);)
+		count++;
+	members = arena_zalloc(ask->ask.arena, count, sizeof(*members));
+	while (people_list_next(&users, &user))
+		members[ask->member_count++] =
+			member_address(op, txn, user, detail);
+	ask->members = members;
+}
+
+_Static_assert(ALIAS_USERS_MAX <= LMTP_RECIPIENTS_MAX,
+	       "one message can reach them all");
+
+/* ERR_STALE: see is_outvoted. */
+static enum err expand(struct recipient_op *op, struct store_txn *txn,
+		       const struct recipient *alias)
+{
+	struct buf users = { 0 };
+	enum err err;
+
+	if (is_outvoted(op, txn, alias->alias))
+		return ERR_STALE;
+	err = alias_expand(op->flow.node->settings, txn, alias->alias, &users);
+	if (!err && users.len == 0)
+		err = ERR_NOTFOUND;
+	if (!err)
+		set_members(op, txn, buf_slice(&users), alias->detail);
+	buf_fini(&users);
+	return err;
+}
+
+/* For an address that is neither a user nor an alias. */
+static enum err find_other_target(struct recipient_op *op,
+				  struct store_txn *txn)
+{
+	enum err err = find_shared_target(op, txn);
+	struct recipient alias;
+
+	if (err == ERR_NOTFOUND && !op->ask->is_member &&
+	    recipient_find_catch_all(txn, op->ask->address, &alias))
+		return expand(op, txn, &alias);
+	return err;
+}
+
+/* ---- LDAP and PAM ---- */
+
+static bool must_ask_outside(struct recipient_op *op, struct store_txn *txn)
+{
+	const struct settings *settings = op->link->loop->node->settings;
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct directory_mailbox folder;
+	struct forward_route route;
+	struct recipient found;
+
+	if (!login_settings_are_external(settings) || op->asked_outside ||
+	    ask->is_member)
+		return false;
+	if (recipient_find(settings, txn, ask->address, &found))
+		return login_address_needs_ldap(settings, txn, ask->address,
+						&found);
+	if (recipient_find_shared(settings, txn, ask->address, ask->ask.arena,
+				  &folder))
+		return false;
+	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
+	return !store_txn_error(txn) && (route.home == DIRECTORY_HOME_LOCAL ||
+					 route.home == DIRECTORY_HOME_DEFAULT);
+}
+
+_Static_assert(EXTERNAL_USERS_MAX <= LMTP_RECIPIENTS_MAX,
+	       "one message can reach them all");
+
+static enum err take_members(struct flow *flow, struct store_txn *txn)
+{
+	struct recipient_op *op = flow->owner;
+
+	contacts_add(flow->node, txn, op->users, op->contacts, op->ask);
+	set_members(op, txn, op->users, op->detail);
+	return ERR_NONE;
+}
+
+static void outside_answered(void *owner, enum err err, struct slice users,
+			     struct slice contacts, struct slice detail)
+{
+	struct recipient_op *op = owner;
+
+	op->asked_outside = !op->asks_literal;
+	op->users = users;
+	op->contacts = contacts;
+	op->detail = detail;
+	flow_resume(&op->flow, err);
+}
+
+/* ---- the request ---- */
+
+static enum err find_target(struct recipient_op *op, struct store_txn *txn)
+{
+	const struct settings *settings = op->link->loop->node->settings;
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct directory_mailbox mailbox;
+	struct directory_user user;
+	struct deliver_target *target;
+	struct slice detail;
+
+	if (!recipient_find_user(settings, txn, ask->address, &user, &detail))
+		return find_other_target(op, txn);
+	if (!user.enabled)
+		return ERR_DISABLED;
+	if (is_outvoted(op, txn, user.name))
+		return ERR_STALE;
+	if (!find_mailbox(settings, txn, user.name, detail, ask->ask.arena,
+			  &mailbox))
+		return ERR_NOTFOUND;
+	if (!directory_is_served(&mailbox))
+		return ERR_UNAVAILABLE;
+	if (keeps_too_much(op, txn, &mailbox))
+		return ERR_FULL;
+	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
+	target->user = arena_slice(ask->ask.arena, user.name);
+	target->user_id = user.id;
+	target->has_scripts = sieve_applies(op->link->loop->node, txn, user.id);
+	target->is_member = ask->is_member;
+	alias_retry_identify(op->link, txn, ask, target);
+	target->return_path = ask->envelope->sender;
+	target->to = mail_delivery_target(op->link->loop->node->settings, txn,
+					  &mailbox);
+	target->group = mailbox.group;
+	ask->target = target;
+	return ERR_NONE;
+}
+
+enum {
+	BEGIN,
+	LOOK_UP,
+	TAKE_OUTSIDE
+};
+
+/*
+ * A foreign backend gets the new domain too. False: the account sources must
+ * first be asked for the literal address.
+ */
+static bool follow_alias_domain(struct recipient_op *op, struct store_txn *txn)
+{
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct slice address = recipient_rewrite(op->flow.node->settings, txn,
+						 ask->address, ask->ask.arena);
+	struct slice quoted;
+	struct slice local;
+	struct slice domain;
+
+	if (ask->is_member || slice_eq(address, ask->address))
+		return true;
+	if (!op->asks_literal &&
+	    login_settings_are_external(op->flow.node->settings))
+		return false;
+	names_split_user(ask->written, &quoted, &domain);
+	names_split_user(address, &local, &domain);
+	ask->address = address;
+	ask->written =
+		slice_str(arena_printf(ask->ask.arena, "%.*s@%.*s",
+				       SLICE_FMT(quoted), SLICE_FMT(domain)));
+	return true;
+}
+
+/* Succeeds only for a local user who can receive. */
+static enum err find_local_user(struct flow *flow, struct store_txn *txn)
+{
+	const struct settings *settings = flow->node->settings;
+	struct recipient_op *op = flow->owner;
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct forward_route route;
+	struct recipient found;
+
+	if (!follow_alias_domain(op, txn) ||
+	    !recipient_find(settings, txn, ask->address, &found) ||
+	    found.alias.len > 0 ||
+	    (!ask->is_member &&
+	     login_address_needs_ldap(settings, txn, ask->address, &found)))
+		return ERR_NOTFOUND;
+	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
+	return route.home == DIRECTORY_HOME_LOCAL ? find_target(op, txn)
+						  : ERR_NOTFOUND;
+}
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct recipient_op *op = flow->owner;
+
+	if (lmtp_session_target(op->link->dialog.session, 0) &&
+	    flow_read(flow, 0, find_local_user) == ERR_NONE)
+		return flow_end(flow, ERR_NONE);
+	op->ask->target = NULL;
+	return flow_read_index(flow, 0, LOOK_UP);
+}
+
+static const char *deferral_of(enum err err)
+{
+	if (err == ERR_STALE)
+		return OUTVOTED;
+	if (err == ERR_FULL)
+		return TOO_MUCH_KEPT;
+	return err == ERR_LIMIT ? TOO_MANY_MEMBERS : NULL;
+}
+
+static enum err find_recipient(struct flow *flow, struct store_txn *txn)
+{
+	const struct settings *settings = flow->node->settings;
+	struct recipient_op *op = flow->owner;
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct forward_route route;
+	struct recipient found;
+
+	op->asks_literal = !follow_alias_domain(op, txn);
+	op->needs_outside = op->asks_literal || must_ask_outside(op, txn);
+	if (op->needs_outside)
+		return ERR_NONE;
+	if (!ask->is_member &&
+	    recipient_find(settings, txn, ask->address, &found) &&
+	    found.alias.len > 0)
+		return expand(op, txn, &found);
+	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
+	if (route.home == DIRECTORY_HOME_DEFAULT && !ask->is_member &&
+	    recipient_find_catch_all(txn, ask->address, &found))
+		ask->deferral = deferral_of(expand(op, txn, &found));
+	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {
+		op->forwarded = true;
+		forward_recipient(op->link, ask, txn, &route);
+		return ERR_NONE;
+	}
+	return route.home == DIRECTORY_HOME_LOCAL ? find_target(op, txn)
+						  : ERR_UNAVAILABLE;
+}
+
+static struct flow_next look_up(struct flow *flow)
+{
+	struct recipient_op *op = flow->owner;
+	enum err err = flow_read(flow, 0, find_recipient);
+
+	if (deferral_of(err))
+		op->ask->reply = deferral_of(err);
+	if (err || !op->needs_outside)
+		return flow_end(flow, err);
+	login_recipient_provide(op->link->loop, op->ask->address,
+				outside_answered, op);
+	return flow_wait(TAKE_OUTSIDE);
+}
+
+static struct flow_next take_outside(struct flow *flow)
+{
+	struct recipient_op *op = flow->owner;
+	enum err err = flow->err;
+
+	if (err == ERR_NOTFOUND)
+		return flow_go(flow, LOOK_UP);
+	if (err == ERR_LIMIT)
+		op->ask->reply = "550 5.5.3 the address has too many members";
+	if (err == ERR_STALE)
+		op->ask->reply = OUTVOTED;
+	return flow_end(flow, err ? err : flow_read(flow, 0, take_members));
+}
+
+static const struct flow_step steps[] = {
+	[BEGIN] = { "refresh the directory", begin, THEN(LOOK_UP) },
+	[LOOK_UP] = { "find the recipient", look_up, THEN(TAKE_OUTSIDE) },
+	[TAKE_OUTSIDE] = { "take the users from LDAP or PAM", take_outside,
+			   THEN(LOOK_UP), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("RCPT", steps);
+
+static void answer(struct flow *flow)
+{
+	struct recipient_op *op = flow->owner;
+
+	if (!op->forwarded) {
+		op->ask->ask.err = flow->err;
+		lmtp_link_answer(op->link, &op->ask->ask);
+	}
+	mem_free(op);
+}
+
+void deliver_recipient(struct lmtp_link *link, struct lmtp_ask *ask)
+{
+	struct recipient_op *op = mem_zalloc(1, sizeof(*op));
+
+	op->link = link;
+	op->ask = container_of(ask, struct lmtp_ask_recipient, ask);
+	flow_init(&op->flow, link->loop->node, link->loop->io, op);
+	flow_start(&op->flow, &table, answer);
+}

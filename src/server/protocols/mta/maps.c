@@ -1,0 +1,162 @@
+/*
+ * The values of the socketmap tables (maps.h).
+ */
+#include "server/protocols/mta/maps.h"
+
+#include "node/settings/user_names.h"
+#include "server/accounts/login/login_address.h"
+#include "server/accounts/recipient/alias_expand.h"
+#include "server/accounts/recipient/recipient.h"
+
+#define NO_OWNER "*"
+
+/* Postfix takes it for one item of a list. */
+static bool is_plain(struct slice text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (text.data[i] <= ' ' ||
+		    strchr("<>\"\\,;()[]:{}", text.data[i]))
+			return false;
+	return text.len > 0;
+}
+
+static void add_item(struct slice item, struct buf *value)
+{
+	if (value->len > 0)
+		buf_add_str(value, ", ");
+	buf_add_slice(value, item);
+}
+
+bool maps_is_address(struct slice key)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(key, &local, &domain);
+	return local.len > 0 && local.data[0] != '"' && is_plain(domain);
+}
+
+bool maps_is_own_address(const struct settings *settings, struct store_txn *txn,
+			 struct slice key)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(key, &local, &domain);
+	return maps_is_address(key) &&
+	       recipient_domain_exists(settings, txn, domain);
+}
+
+/* False for an account that only logs in, such as an administrator's. */
+static bool takes_mail(struct store_txn *txn, struct slice name)
+{
+	struct directory_backend backend;
+	struct directory_user user;
+
+	return !directory_user_find(txn, name, &user) || user.mailboxes > 0 ||
+	       directory_user_home(txn, name, &backend) != DIRECTORY_HOME_LOCAL;
+}
+
+bool maps_any_takes_mail(struct store_txn *txn, struct slice users)
+{
+	while (users.len > 0)
+		if (takes_mail(txn, slice_cut(&users, 0)))
+			return true;
+	return false;
+}
+
+void maps_add_users(struct slice users, struct buf *value)
+{
+	while (users.len > 0) {
+		struct slice name = slice_cut(&users, 0);
+
+		if (is_plain(name))
+			add_item(name, value);
+	}
+	if (value->len == 0)
+		buf_add_str(value, NO_OWNER);
+}
+
+/* A backend's user may log in with the domain or without it. */
+void maps_add_route(const struct settings *settings, struct store_txn *txn,
+		    const struct forward_route *route, struct slice address,
+		    struct buf *value)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(address, &local, &domain);
+	for (size_t i = 0; i < FORWARD_OWNERS_MAX && !route->shared; i++) {
+		struct slice name = route->owners[i];
+
+		if (is_plain(name) &&
+		    (slice_find(name, '@') < name.len ||
+		     recipient_accepts_domain(settings, txn, domain)))
+			add_item(name, value);
+	}
+	if (value->len == 0)
+		buf_add_str(value, NO_OWNER);
+}
+
+/* Adds `name` or `name@domain`, if mail to that always reaches the user. */
+static bool add_address(const struct settings *settings, struct store_txn *txn,
+			struct slice name, struct slice domain,
+			struct buf *value)
+{
+	struct buf address = { 0 };
+	struct recipient found;
+	bool ok;
+
+	buf_add_slice(&address, name);
+	if (slice_find(name, '@') == name.len)
+		buf_printf(&address, "@%.*s", SLICE_FMT(domain));
+	ok = is_plain(buf_slice(&address)) &&
+	     maps_is_own_address(settings, txn, buf_slice(&address)) &&
+	     recipient_find(settings, txn, buf_slice(&address), &found) &&
+	     found.alias.len == 0 && slice_eq(found.user.name, name) &&
+	     !login_address_needs_records(settings, txn, buf_slice(&address),
+					  &found);
+	if (ok && found.user.enabled && takes_mail(txn, name))
+		add_item(buf_slice(&address), value);
+	buf_fini(&address);
+	return ok;
+}
+
+/* May an account source have a user who gets the mail in place of the alias? */
+static bool may_be_user(const struct settings *settings, struct store_txn *txn,
+			struct slice address, const struct recipient *alias)
+{
+	return (login_settings_are_external(settings) &&
+		recipient_is_rewritten(settings, txn, address)) ||
+	       login_address_needs_records(settings, txn, address, alias) ||
+	       login_address_is_kept(settings, txn, alias);
+}
+
+bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
+		     struct slice address, struct buf *value)
+{
+	struct buf members = { 0 };
+	struct slice rest;
+	struct recipient alias;
+	struct slice local;
+	struct slice domain;
+	bool ok;
+
+	/* Postfix asks again without the detail, and passes that on. */
+	if (!maps_is_own_address(settings, txn, address) ||
+	    !recipient_find(settings, txn, address, &alias) ||
+	    alias.alias.len == 0 || alias.detail.len > 0 ||
+	    may_be_user(settings, txn, address, &alias))
+		return false;
+	names_split_user(address, &local, &domain);
+	ok = !alias_expand(settings, txn, alias.alias, &members);
+	for (rest = buf_slice(&members); ok && rest.len > 0;) {
+		struct slice user = slice_cut(&rest, 0);
+
+		ok = add_address(settings, txn, user, domain, value) ||
+		     add_address(settings, txn, user,
+				 user_names_default_domain(settings), value);
+	}
+	buf_fini(&members);
+	return ok && value->len > 0;
+}

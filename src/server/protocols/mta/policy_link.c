@@ -1,0 +1,307 @@
+/*
+ * One connection to listen.policy: the driver of mta/policy.h.
+ *
+ * A message is refused only if it is certain not to fit. After any failure the
+ * answer is DUNNO: Postfix queues the message, and LMTP checks the quota.
+ */
+#include "base/mem.h"
+#include "cluster/access/domains.h"
+#include "cluster/directory/mailboxes/quota_roots.h"
+#include "mta/policy.h"
+#include "node/core/account_bounds.h"
+#include "node/settings/user_names.h"
+#include "server/accounts/login/login_recipient.h"
+#include "server/mail/mailbox/mail_find.h"
+#include "server/protocols/mta/maps.h"
+#include "server/protocols/mta/mta_service.h"
+#include "server/mail/query/query_usage.h"
+#include "server/accounts/recipient/recipient.h"
+#include "server/core/settings/majority.h"
+
+/* Bytes. The fields Return-Path and Received alone are longer. */
+#define MESSAGE_MIN 100
+
+/* Whatever the settings are: the recipient may be within the quota. */
+#define TOO_MUCH_KEPT "452 4.3.1 Insufficient storage, try again later"
+
+struct check {
+	struct dialog *dialog;
+	struct policy_request *request;
+	struct flow flow;
+	struct arena arena;
+	bool is_hosted;     /* false: the domain has only guests (guest.h) */
+	struct slice users; /* borrowed during READ_USAGE */
+	struct mailgroup_target target;
+	uint32_t group;
+	struct usage_sum usage;
+};
+
+/* ---- a request ---- */
+
+enum {
+	CHECK_DOMAIN,
+	FIND_USERS,
+	READ_USAGE,
+	COMPARE
+};
+
+/* Postfix also asks about outgoing mail, where "jane" is another person. */
+static enum err find_domain(struct flow *flow, struct store_txn *txn)
+{
+	struct check *check = flow->owner;
+	struct slice address = check->request->recipient;
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(address, &local, &domain);
+	check->is_hosted =
+		maps_is_own_address(flow->node->settings, txn, address);
+	return check->is_hosted || domain_is_in_use(txn, domain) ? ERR_NONE
+								 : ERR_NOTFOUND;
+}
+
+static struct flow_next check_domain(struct flow *flow)
+{
+	return flow_read_directory(flow, find_domain, FIND_USERS);
+}
+
+static void users_found(void *owner, enum err err, struct slice users)
+{
+	struct check *check = owner;
+
+	check->users = users;
+	flow_resume(&check->flow, err == ERR_DISABLED || err == ERR_LIMIT
+					  ? ERR_NOTFOUND
+					  : err);
+}
+
+static struct flow_next find_users(struct flow *flow)
+{
+	struct check *check = flow->owner;
+
+	login_recipient_all(check->dialog->head.loop, check->request->recipient,
+			    users_found, check);
+	return flow_wait(READ_USAGE);
+}
+
+/* One full member must not keep the message from the others of an alias. */
+static bool find_only_inbox(struct check *check, struct store_txn *txn,
+			    struct directory_mailbox *inbox_r)
+{
+	struct slice others = check->users;
+	struct slice user = slice_cut(&others, 0);
+	struct directory_backend backend;
+	struct buf name = { 0 };
+	bool found;
+
+	if (others.len > 0 ||
+	    (!check->is_hosted && slice_find(user, '@') == user.len) ||
+	    directory_user_home(txn, user, &backend) != DIRECTORY_HOME_LOCAL)
+		return false;
+	names_add_inbox(user, &name);
+	found = directory_mailbox_find(
+		txn, arena_slice(&check->arena, buf_slice(&name)), inbox_r);
+	buf_fini(&name);
+	return found;
+}
+
+/* A user of an account source has no INBOX before the first delivery. */
+static bool is_new_in_full_domain(const struct check *check,
+				  struct store_txn *txn)
+{
+	struct slice others = check->users;
+	struct slice user = slice_cut(&others, 0);
+	struct directory_backend backend;
+	struct slice local;
+	struct slice domain;
+
+	if (user.len == 0 || others.len > 0 ||
+	    directory_user_home(txn, user, &backend) != DIRECTORY_HOME_NONE)
+		return false;
+	names_split_user(user, &local, &domain);
+	if (domain.len == 0 && check->is_hosted)
+		domain = user_names_default_domain(check->flow.node->settings);
+	return domain_quota_refuses(txn, domain);
+}
+
+static enum err find_limits(struct flow *flow, struct store_txn *txn)
+{
+	struct check *check = flow->owner;
+	struct directory_mailbox mailbox;
+	bool found = check->users.len > 0
+			     ? find_only_inbox(check, txn, &mailbox)
+			     : recipient_find_shared(flow->node->settings, txn,
+						     check->request->recipient,
+						     &check->arena, &mailbox);
+
+	if (!found && is_new_in_full_domain(check, txn))
+		return ERR_OVERQUOTA;
+	if (!found || !directory_is_served(&mailbox))
+		return ERR_NOTFOUND;
+	if (domain_has_excess(flow->node->settings, txn,
+			      names_domain(mailbox.name),
+			      DOMAIN_EXCESS_KEPT_DELIVERY)) {
+		check->request->refusal = TOO_MUCH_KEPT;
+		return ERR_FULL;
+	}
+	check->target =
+		mail_delivery_target(flow->node->settings, txn, &mailbox);
+	check->group = mailbox.group;
+	return ERR_NONE;
+}
+
+static struct flow_next read_usage(struct flow *flow)
+{
+	struct check *check = flow->owner;
+	const struct mailgroup_target *target = &check->target;
+	const struct mailgroup_read_usage root = { &target->root, 1 };
+	enum err err = flow_read(flow, 0, find_limits);
+
+	if (err || (target->quota_octets == 0 && target->quota_messages == 0))
+		return flow_end(flow, err);
+	return usage_sum_await(flow, &check->usage, check->group, &root,
+			       COMPARE);
+}
+
+static struct flow_next compare(struct flow *flow)
+{
+	const struct check *check = flow->owner;
+	uint64_t size_max = flow->node->settings->message_max;
+	uint64_t size = check->request->size;
+	struct mailgroup_usage usage;
+	enum err err = usage_sum_result(&check->usage, &usage);
+
+	if (err)
+		return flow_end(flow, err);
+	/* Larger sizes would let a client measure any user's free space. */
+	if (size > size_max)
+		size = size_max;
+	usage.octets += size > MESSAGE_MIN ? size : MESSAGE_MIN;
+	usage.messages++;
+	return flow_end(flow, mailgroup_usage_check(&check->target, usage));
+}
+
+static const struct flow_step steps[] = {
+	[CHECK_DOMAIN] = { "check the domain", check_domain, THEN(FIND_USERS) },
+	[FIND_USERS] = { "find the users", find_users, THEN(READ_USAGE) },
+	[READ_USAGE] = { "read the usage", read_usage, THEN(COMPARE) },
+	[COMPARE] = { "compare it with the quota", compare, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("a policy request", steps);
+
+static const char *refusal_of(const struct node *node)
+{
+	const struct settings *settings = node->settings;
+
+	if (!majority_agrees_now(node, settings, CONFIG_REPLIES))
+		return "452 4.2.2 Mailbox is full";
+	if (settings->quota.policy_reply)
+		return settings->quota.policy_reply;
+	return settings->lmtp_bounce_over_quota ? "552 5.2.2 Mailbox is full"
+						: "452 4.2.2 Mailbox is full";
+}
+
+static void log_answer(const struct check *check)
+{
+	struct log_event event;
+
+	client_event(&check->dialog->head.client, "policy", &event);
+	log_event_str(&event, "result",
+		      check->request->refusal ? "refused" : "unchecked");
+	log_event_text(&event, "to", check->request->recipient);
+	log_event_number(&event, "size", check->request->size);
+	log_event_str(&event, "reason", err_text(check->flow.err));
+	log_event_write(&event, LOG_LEVEL_INFO);
+}
+
+static void answer(struct flow *flow)
+{
+	struct check *check = flow->owner;
+
+	if (flow->err == ERR_OVERQUOTA)
+		check->request->refusal = refusal_of(flow->node);
+	if (flow->err && flow->err != ERR_NOTFOUND)
+		log_answer(check);
+	dialog_answer(check->dialog, check->request);
+	usage_sum_fini(&check->usage);
+	arena_fini(&check->arena);
+	mem_free(check);
+}
+
+static void ask(void *owner, struct policy_request *request)
+{
+	struct check *check = mem_zalloc(1, sizeof(*check));
+	struct dialog *dialog = owner;
+
+	check->dialog = dialog;
+	check->request = request;
+	flow_init(&check->flow, dialog->head.loop->node, dialog->head.loop->io,
+		  check);
+	flow_start(&check->flow, &table, answer);
+}
+
+/* ---- the session, for the dialog ---- */
+
+static void core_up(struct dialog *dialog, uint64_t now_ms)
+{
+	dialog->session = policy_session_new(
+		dialog->head.loop->node->settings->idle_timeout_ms, ask, dialog,
+		now_ms);
+}
+
+DIALOG_SESSION(policy)
+
+static void core_shutdown(void *session, uint64_t now_ms unused_arg,
+			  const char *why unused_arg)
+{
+	struct dialog *dialog = policy_session_owner(session);
+
+	if (!dialog->head.stream)
+		mta_log_error(dialog, policy_session_error(session));
+	policy_session_shutdown(session);
+}
+
+static void core_ended(struct dialog *dialog)
+{
+	server_link_leave(&dialog->head);
+	mem_free(dialog);
+}
+
+static const struct dialog_core core = {
+	.protocol = "policy",
+	.is_lookup = true,
+	.up = core_up,
+	.feed = core_feed,
+	.wants_input = core_wants_input,
+	.answer = core_answer,
+	.tick = core_tick,
+	.output = core_output,
+	.closing = core_closing,
+	.busy = core_busy,
+	.shutdown = core_shutdown,
+	.free = core_free,
+	.ended = core_ended,
+};
+
+static void accept_link(struct server *server, struct io_loop *io,
+			struct io_accepted *accepted, struct io_tls *tls)
+{
+	struct server_loop *loop = server_loop_of(server, io);
+
+	if (mta_admit(loop, core.protocol, accepted))
+		dialog_accept(mem_zalloc(1, sizeof(struct dialog)), &core, loop,
+			      accepted, tls);
+}
+
+void mta_policy_accept(void *arg, struct io_loop *io,
+		       struct io_accepted *accepted)
+{
+	accept_link(arg, io, accepted, NULL);
+}
+
+void mta_policy_accept_tls(void *arg, struct io_loop *io,
+			   struct io_accepted *accepted)
+{
+	accept_link(arg, io, accepted, ((struct server *)arg)->tls);
+}

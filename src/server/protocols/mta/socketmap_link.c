@@ -1,0 +1,321 @@
+/*
+ * One connection to listen.socketmap: the driver of mta/socketmap.h.
+ *
+ * Every lookup waits for a read index, so NOTFOUND is as certain as LMTP's 550.
+ */
+#include "base/mem.h"
+#include "mta/socketmap.h"
+#include "node/core/node.h"
+#include "node/flow/flow.h"
+#include "server/protocols/lmtp/forward_route.h"
+#include "server/accounts/login/login_recipient.h"
+#include "server/protocols/mta/backend_probe.h"
+#include "server/protocols/mta/maps.h"
+#include "server/protocols/mta/mta_service.h"
+#include "server/accounts/recipient/recipient.h"
+#include "server/core/settings/majority.h"
+
+#define WHY_UNREADABLE "the directory cannot be read on this node"
+
+struct socketmap_link {
+	struct dialog dialog;
+	struct backend_probe probe;
+
+	/* the lookup under way */
+	struct socketmap_request *request;
+	struct flow *flow;
+	const struct settings *asked_with;
+	struct slice users; /* borrowed during TAKE_USERS */
+	bool probing;
+};
+
+static struct node *node_of(const struct socketmap_link *link)
+{
+	return link->dialog.head.loop->node;
+}
+
+/* ---- a lookup ---- */
+
+enum {
+	REFRESH,
+	READ_MAP,
+	FIND_USERS,
+	TAKE_USERS,
+	TAKE_PROBE
+};
+
+/* `why` is for an error other than ERR_NOTFOUND. */
+static void explain(struct socketmap_link *link, enum err err, const char *why)
+{
+	if (!err)
+		return;
+	buf_clear(&link->request->value);
+	buf_add_str(&link->request->value, why);
+}
+
+static struct flow_next end(struct flow *flow, enum err err, const char *why)
+{
+	explain(flow->owner, err, why);
+	return flow_end(flow, err);
+}
+
+/* FIND_USERS has a read index of its own. */
+static struct flow_next refresh(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+
+	if (link->request->map == SOCKETMAP_RECIPIENTS &&
+	    maps_is_address(link->request->key))
+		return flow_go(flow, FIND_USERS);
+	return flow_read_index(flow, 0, READ_MAP);
+}
+
+static enum err find_key(struct flow *flow, struct store_txn *txn)
+{
+	struct socketmap_link *link = flow->owner;
+	struct socketmap_request *request = link->request;
+	const struct settings *settings = flow->node->settings;
+	struct slice key = request->key;
+	bool found = false;
+
+	switch (request->map) {
+	case SOCKETMAP_RECIPIENTS: /* the key is no address */
+		break;
+	case SOCKETMAP_SENDERS:
+		found = maps_is_own_address(settings, txn, key);
+		break;
+	case SOCKETMAP_ALIASES:
+		found = maps_find_alias(settings, txn, key, &request->value);
+		break;
+	case SOCKETMAP_DOMAINS:
+		found = recipient_domain_exists(settings, txn, key);
+		buf_add_slice(&request->value, key);
+		break;
+	}
+	return found ? ERR_NONE : ERR_NOTFOUND;
+}
+
+static struct flow_next read_map(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+	enum err err;
+
+	if (flow->err)
+		return end(flow, flow->err, "the node reaches no majority");
+	err = flow_read(flow, 0, find_key);
+	if (!err && link->request->map == SOCKETMAP_SENDERS)
+		return flow_go(flow, FIND_USERS);
+	return end(flow, err, WHY_UNREADABLE);
+}
+
+static void users_found(void *owner, enum err err, struct slice users)
+{
+	struct socketmap_link *link = owner;
+
+	link->users = users;
+	flow_resume(link->flow, err);
+}
+
+static struct flow_next find_users(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+
+	login_recipient_exists(link->dialog.head.loop, link->request->key,
+			       link->request->map == SOCKETMAP_RECIPIENTS,
+			       users_found, link);
+	return flow_wait(TAKE_USERS);
+}
+
+/* A user without a mailbox may send, but LMTP would refuse mail for it. */
+static enum err add_users(struct flow *flow, struct store_txn *txn)
+{
+	struct socketmap_link *link = flow->owner;
+
+	maps_add_users(link->users, &link->request->value);
+	if (link->request->map == SOCKETMAP_SENDERS)
+		return ERR_NONE;
+	return maps_any_takes_mail(txn, link->users) ? ERR_NONE : ERR_NOTFOUND;
+}
+
+static void probed(struct backend_probe *probe, enum err err, const char *why)
+{
+	struct socketmap_link *link =
+		container_of(probe, struct socketmap_link, probe);
+
+	link->probing = false;
+	explain(link, err, why);
+	flow_resume(link->flow, err);
+}
+
+/* Only the default backend knows its users. */
+static enum err add_route(struct flow *flow, struct store_txn *txn)
+{
+	struct socketmap_link *link = flow->owner;
+	struct socketmap_request *request = link->request;
+	const struct settings *settings = flow->node->settings;
+	struct arena arena = { 0 };
+	struct slice address =
+		recipient_rewrite(settings, txn, request->key, &arena);
+	struct forward_route route;
+
+	forward_route_find(settings, txn, address, &arena, &route);
+	maps_add_route(settings, txn, &route, address, &request->value);
+	link->probing =
+		route.home == DIRECTORY_HOME_DEFAULT && !store_txn_error(txn);
+	if (link->probing)
+		backend_probe_start(&link->probe, link->dialog.head.loop,
+				    &route.backend, address, probed);
+	arena_fini(&arena);
+	return ERR_NONE;
+}
+
+static struct flow_next take_users(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+	enum err err = flow->err;
+
+	if (err == ERR_NOTFOUND || err == ERR_DISABLED || err == ERR_LIMIT)
+		return end(flow, ERR_NOTFOUND, "");
+	if (err)
+		return end(
+			flow, err,
+			"the node reaches no majority, or no account source");
+	err = flow_read(flow, 0, link->users.len > 0 ? add_users : add_route);
+	return link->probing ? flow_wait(TAKE_PROBE)
+			     : end(flow, err, WHY_UNREADABLE);
+}
+
+static struct flow_next take_probe(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+	enum err err = flow->err;
+
+	if (err != ERR_NOTFOUND)
+		return flow_end(flow, err == ERR_DISABLED ? ERR_NOTFOUND : err);
+	buf_clear(&link->request->value);
+	login_recipient_catch_all(link->dialog.head.loop, link->request->key,
+				  users_found, link);
+	return flow_wait(TAKE_USERS);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh,
+		      THEN(READ_MAP, FIND_USERS) },
+	[READ_MAP] = { "read the map", read_map, THEN(FIND_USERS),
+		       TAKES_ERRORS },
+	[FIND_USERS] = { "find the users", find_users, THEN(TAKE_USERS) },
+	[TAKE_USERS] = { "list the users or ask their backend", take_users,
+			 THEN(TAKE_PROBE), TAKES_ERRORS },
+	[TAKE_PROBE] = { "try the catch-all alias", take_probe,
+			 THEN(TAKE_USERS), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a socketmap lookup", steps);
+
+/* The settings by which NOTFOUND bounces mail. For other keys it is normal. */
+static unsigned effects_of(const struct socketmap_request *request)
+{
+	if (request->map == SOCKETMAP_DOMAINS)
+		return CONFIG_HOSTS;
+	return request->map == SOCKETMAP_RECIPIENTS &&
+			       maps_is_address(request->key)
+		       ? CONFIG_BOUNCES
+		       : 0;
+}
+
+static void answer(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+	unsigned effects = effects_of(link->request);
+
+	link->request->err = flow->err;
+	if (flow->err == ERR_NOTFOUND && effects != 0 &&
+	    !majority_agrees_now(flow->node, link->asked_with, effects)) {
+		link->request->err = ERR_UNAVAILABLE;
+		explain(link, ERR_UNAVAILABLE, MAJORITY_DIFFERS);
+	}
+	link->flow = NULL;
+	mem_free(flow);
+	dialog_answer(&link->dialog, link->request);
+}
+
+static void ask(void *owner, struct socketmap_request *request)
+{
+	struct socketmap_link *link = owner;
+
+	link->request = request;
+	link->asked_with = node_of(link)->settings;
+	link->flow = mem_zalloc(1, sizeof(*link->flow));
+	flow_init(link->flow, node_of(link), link->dialog.head.loop->io, link);
+	flow_start(link->flow, &table, answer);
+}
+
+/* ---- the session, for the dialog ---- */
+
+static void core_up(struct dialog *dialog, uint64_t now_ms)
+{
+	struct socketmap_link *link =
+		container_of(dialog, struct socketmap_link, dialog);
+
+	dialog->session = socketmap_session_new(
+		node_of(link)->settings->idle_timeout_ms, ask, link, now_ms);
+}
+
+DIALOG_SESSION(socketmap)
+
+static void core_shutdown(void *session, uint64_t now_ms unused_arg,
+			  const char *why unused_arg)
+{
+	struct socketmap_link *link = socketmap_session_owner(session);
+
+	if (!link->dialog.head.stream)
+		mta_log_error(&link->dialog, socketmap_session_error(session));
+	backend_probe_cancel(&link->probe);
+	socketmap_session_shutdown(session);
+}
+
+static void core_ended(struct dialog *dialog)
+{
+	server_link_leave(&dialog->head);
+	mem_free(container_of(dialog, struct socketmap_link, dialog));
+}
+
+static const struct dialog_core core = {
+	.protocol = "socketmap",
+	.is_lookup = true,
+	.up = core_up,
+	.feed = core_feed,
+	.wants_input = core_wants_input,
+	.answer = core_answer,
+	.tick = core_tick,
+	.output = core_output,
+	.closing = core_closing,
+	.busy = core_busy,
+	.shutdown = core_shutdown,
+	.free = core_free,
+	.ended = core_ended,
+};
+
+static void accept_link(struct server *server, struct io_loop *io,
+			struct io_accepted *accepted, struct io_tls *tls)
+{
+	struct server_loop *loop = server_loop_of(server, io);
+	struct socketmap_link *link;
+
+	if (!mta_admit(loop, core.protocol, accepted))
+		return;
+	link = mem_zalloc(1, sizeof(*link));
+	dialog_accept(&link->dialog, &core, loop, accepted, tls);
+}
+
+void mta_socketmap_accept(void *arg, struct io_loop *io,
+			  struct io_accepted *accepted)
+{
+	accept_link(arg, io, accepted, NULL);
+}
+
+void mta_socketmap_accept_tls(void *arg, struct io_loop *io,
+			      struct io_accepted *accepted)
+{
+	accept_link(arg, io, accepted, ((struct server *)arg)->tls);
+}

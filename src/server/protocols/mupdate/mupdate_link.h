@@ -1,0 +1,13 @@
+/*
+ * One MUPDATE client (RFC 3656): the connection, the session core, the port
+ * between.
+ */
+#ifndef SERVER_MUPDATE_LINK_H
+#define SERVER_MUPDATE_LINK_H
+
+#include "server/core/conn/dialog.h"
+
+void mupdate_link_accept(struct server_loop *loop,
+			 struct io_accepted *accepted);
+
+#endif

@@ -1,5 +1,0 @@
-# Counts the usage of domains, whose users are in many mail groups.
-
-src_server_libserver_a_SOURCES += \
-	src/server/quota/domain_count.c src/server/quota/domain_count.h \
-	src/server/quota/domain_watch.c src/server/quota/domain_watch.h

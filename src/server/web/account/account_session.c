@@ -1,0 +1,169 @@
+/*
+ * Signing in and out. A session is a credential in the directory (profile.h),
+ * so it holds at every node. Both the password and the session's secret go
+ * through the login service.
+ */
+#include "server/web/account/account_call.h"
+#include "server/accounts/login/login_profile.h"
+#include "server/accounts/login/source_watch.h"
+
+static const struct client *client_of(const struct account_call *call)
+{
+	return &call->request->gate->dialog->head.client;
+}
+
+static struct flow_next log_in(struct flow *flow, bool resumes, unsigned next)
+{
+	struct account_call *call = flow->owner;
+	const struct dav_page_login page = {
+		.user = account_text(call, "user"),
+		.secret = account_text(call, resumes ? "session" : "password"),
+		.resumes = resumes,
+		.waiter = flow,
+	};
+
+	dav_gate_check_page(call->request->gate, &call->login, &page);
+	return flow_wait(next);
+}
+
+struct flow_next account_check_password(struct flow *flow, unsigned next)
+{
+	return log_in(flow, false, next);
+}
+
+static void take_user(struct account_call *call)
+{
+	buf_add_slice(&call->user, buf_slice(&client_of(call)->user));
+	call->user_id = client_of(call)->user_id;
+	call->session = client_of(call)->credential;
+}
+
+/* ---- signing in ---- */
+
+enum {
+	CHECK,
+	OPEN
+};
+
+static struct flow_next check(struct flow *flow)
+{
+	return account_check_password(flow, OPEN);
+}
+
+static enum err check_home(struct flow *flow, struct store_txn *txn)
+{
+	const struct account_call *call = flow->owner;
+	struct directory_backend backend;
+	enum directory_home home =
+		directory_user_home(txn, buf_slice(&call->user), &backend);
+
+	return home == DIRECTORY_HOME_LOCAL ? ERR_NONE : ERR_CANNOT;
+}
+
+static struct flow_next open_session(struct flow *flow)
+{
+	struct account_call *call = flow->owner;
+	struct directory_profile_edit edit = {
+		.action = PROFILE_ADD,
+		.credential.protocols = PROTOCOL_ACCOUNT,
+		.credential.key_version = client_of(call)->key_version,
+	};
+	struct buf secret = { 0 };
+
+	if (flow->err == ERR_AUTH)
+		return account_refuse(flow, 403,
+				      "The name or password is wrong, or the "
+				      "account may not use this page.");
+	if (flow->err)
+		return flow_end(flow, flow->err);
+	take_user(call);
+	if (flow_read(flow, 0, check_home) == ERR_CANNOT)
+		return account_refuse(flow, 403,
+				      "Your mail is on another server, which "
+				      "this page cannot manage.");
+	login_make_credential(flow->node, &edit.credential, &secret);
+	edit.credential.stamp = login_credential_stamp(
+		source_watch_state(client_of(call)), buf_slice(&secret));
+	call->result = json_pack(
+		"{s:o, s:o, s:I}", "user", admin_string(buf_slice(&call->user)),
+		"session", admin_string(buf_slice(&secret)), "lifetime_ms",
+		(json_int_t)flow->node->settings->account_session_ms);
+	secret_fini(&secret);
+	return account_propose(flow, edit, FLOW_DONE);
+}
+
+static const struct flow_step sign_in_steps[] = {
+	[CHECK] = { "check the password", check, THEN(OPEN), WAITS_LONG },
+	[OPEN] = { "open a session", open_session, THEN_END, TAKES_ERRORS },
+};
+
+const struct flow_table account_sign_in =
+	FLOW_TABLE("the account page", sign_in_steps);
+
+/* ---- within a session ---- */
+
+enum {
+	FIND,
+	RESUME,
+	ACT
+};
+
+/* A session that has ended is not counted or logged as a failed login. */
+static enum err read_session(struct flow *flow, struct store_txn *txn)
+{
+	const struct account_call *call = flow->owner;
+	struct slice name = account_text(call, "user");
+	struct directory_user user;
+	struct credential row;
+
+	if (names_check_user(name) || !directory_user_find(txn, name, &user) ||
+	    !login_find_credential(flow->node, txn, &user,
+				   account_text(call, "session"), &row))
+		return ERR_EXPIRED;
+	return credential_is_session(&row) ? ERR_NONE : ERR_EXPIRED;
+}
+
+static struct flow_next find(struct flow *flow)
+{
+	return flow_read_directory(flow, read_session, RESUME);
+}
+
+static struct flow_next resume(struct flow *flow)
+{
+	return log_in(flow, true, ACT);
+}
+
+static struct flow_next act(struct flow *flow)
+{
+	struct account_call *call = flow->owner;
+
+	take_user(call);
+	return flow_call(flow, call->action->table, FLOW_DONE);
+}
+
+static const struct flow_step session_steps[] = {
+	[FIND] = { "find the session", find, THEN(RESUME) },
+	[RESUME] = { "check the user", resume, THEN(ACT), WAITS_LONG },
+	[ACT] = { "run the action", act, THEN_END },
+};
+
+const struct flow_table account_with_session =
+	FLOW_TABLE("the account page", session_steps);
+
+/* ---- signing out ---- */
+
+static struct flow_next close_session(struct flow *flow)
+{
+	const struct account_call *call = flow->owner;
+	const struct directory_profile_edit edit = { .action = PROFILE_REVOKE,
+						     .id = call->session };
+
+	return account_propose(flow, edit, FLOW_DONE);
+}
+
+static const struct flow_step sign_out_steps[] = {
+	{ "close the session", close_session, THEN_END },
+};
+
+const struct flow_table account_sign_out =
+	FLOW_TABLE("the account page", sign_out_steps);

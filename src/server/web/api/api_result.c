@@ -1,0 +1,164 @@
+/*
+ * The bodies of successful responses (api_result.h).
+ */
+#include "server/web/api/api_result.h"
+
+#include "base/text/base64.h"
+#include "node/core/admin_string.h"
+#include "server/web/api/api_parse.h"
+#include "server/web/api/api_scope.h"
+
+void api_result_init(struct api_result *result, const struct api_route *route,
+		     struct slice domain, json_t *args)
+{
+	uint64_t limit;
+
+	if (!slice_to_u64(api_string(json_object_get(args, "limit")),
+			  API_PAGE_MAX, &limit))
+		limit = API_PAGE_DEFAULT;
+	*result = (struct api_result){
+		.route = route,
+		.domain = domain,
+		.after = json_incref(json_object_get(args, "after")),
+		.limit = (size_t)limit,
+		.items = json_array(),
+	};
+	if (api_route_is_paged(route) && !(route->flags & API_UNSORTED))
+		json_object_set_new(args, "limit",
+				    json_integer((json_int_t)limit + 1));
+	if ((route->flags & API_BY_DOMAIN) && domain.len > 0)
+		json_object_set_new(args, "domain", admin_string(domain));
+}
+
+void api_result_fini(struct api_result *result)
+{
+	json_decref(result->after);
+	json_decref(result->items);
+}
+
+/* ---- objects ---- */
+
+static json_t *script_text(const json_t *encoded)
+{
+	struct buf text = { 0 };
+	json_t *value = NULL;
+
+	if (!base64_decode(api_string(encoded), &text))
+		value = json_stringn(buf_cstr(&text), text.len);
+	buf_fini(&text);
+	return value ? value : json_null();
+}
+
+/* NULL: the token may not see it. */
+static json_t *copy_value(struct slice domain, const struct api_field *field,
+			  json_t *value)
+{
+	json_t *visible;
+
+	if (domain.len > 0 && (field->flags & API_CLUSTER))
+		return NULL;
+	if (field->type == API_BOOL)
+		return json_boolean(json_is_true(value));
+	if (field->type == API_SCRIPT)
+		return script_text(value);
+	if (!(field->flags & API_ARRAY))
+		return api_scope_contains(domain, field, api_string(value))
+			       ? json_incref(value)
+			       : NULL;
+	visible = json_array();
+	for (size_t i = 0; i < json_array_size(value); i++)
+		if (api_scope_contains(domain, field,
+				       api_string(json_array_get(value, i))))
+			json_array_append(visible, json_array_get(value, i));
+	return visible;
+}
+
+/* NULL: a required name is outside the domain, which hides the whole object. */
+static json_t *copy_object(struct slice domain, const struct api_field *fields,
+			   const json_t *from)
+{
+	json_t *object = json_object();
+
+	for (const struct api_field *at = fields; at && at->name; at++) {
+		json_t *value = copy_value(
+			domain, at, json_object_get(from, api_field_key(at)));
+
+		if (value) {
+			json_object_set_new(object, at->name, value);
+		} else if ((at->flags & API_REQUIRED) &&
+			   api_field_has_domain(at)) {
+			json_decref(object);
+			return NULL;
+		}
+	}
+	return object;
+}
+
+/* ---- lists ---- */
+
+static json_t *cursor_of(const struct api_result *result, const json_t *item)
+{
+	return json_object_get(item, result->route->item->name);
+}
+
+/* Where an item of the command belongs; past the limit if not in this page. */
+static size_t position_of(const struct api_result *result, const json_t *item)
+{
+	struct slice key = api_string(cursor_of(result, item));
+	size_t high = json_array_size(result->items);
+	size_t low = 0;
+
+	if (!(result->route->flags & API_UNSORTED))
+		return high;
+	if (slice_cmp(key, api_string(result->after)) <= 0)
+		return SIZE_MAX;
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+		const json_t *other = json_array_get(result->items, middle);
+
+		if (slice_cmp(api_string(cursor_of(result, other)), key) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+void api_result_add(struct api_result *result, const json_t *items)
+{
+	for (size_t i = 0; result->route->list && i < json_array_size(items);
+	     i++) {
+		json_t *item = json_array_get(items, i);
+		size_t at = position_of(result, item);
+
+		if (at > result->limit)
+			continue;
+		item = copy_object(result->domain, result->route->item, item);
+		if (item)
+			json_array_insert_new(result->items, at, item);
+		json_array_remove(result->items, result->limit + 1);
+	}
+}
+
+json_t *api_result_finish(struct api_result *result, const json_t *from)
+{
+	const struct api_route *route = result->route;
+	json_t *next = json_null();
+	json_t *body;
+
+	if (json_object_get(from, "dry_run"))
+		return copy_object(result->domain, api_preview_fields, from);
+	if (route->list)
+		api_result_add(result, json_object_get(from, route->list));
+	if (route->flags & API_SINGLE)
+		return json_incref(json_array_get(result->items, 0));
+	body = copy_object(result->domain, route->out, from);
+	if (!route->list)
+		return body;
+	if (json_array_remove(result->items, result->limit) == 0)
+		next = cursor_of(result, json_array_get(result->items,
+							result->limit - 1));
+	json_object_set(body, "items", result->items);
+	json_object_set(body, "next", next);
+	return body;
+}

@@ -1,0 +1,130 @@
+/*
+ * The checks of api_scope.h.
+ */
+#include "server/web/api/api_scope.h"
+
+#include "auth/keys.h"
+#include "base/text/letter_case.h"
+#include "base/text/unicode.h"
+#include "cluster/access/access.h"
+#include "node/settings/user_names.h"
+#include "server/web/api/api_parse.h"
+
+bool api_scope_is_default(const struct settings *settings, struct slice domain)
+{
+	return domain.len > 0 &&
+	       letter_case_eq(domain, user_names_default_domain(settings));
+}
+
+bool api_scope_contains(struct slice domain, const struct api_field *field,
+			struct slice value)
+{
+	struct slice local;
+
+	if (domain.len == 0 || !api_field_has_domain(field))
+		return true;
+	if (field->type != API_DOMAIN)
+		names_split_user(value, &local, &value);
+	return letter_case_eq(value, domain);
+}
+
+bool api_scope_allows_route(const struct api_scope *scope)
+{
+	const struct api_token *token = &scope->token;
+
+	if (token->read_only && !api_route_only_reads(scope->route))
+		buf_add_str(scope->why, "the token is read-only");
+	else if (token->domain.len > 0 &&
+		 !(scope->route->flags & API_FOR_DOMAINS))
+		buf_add_str(scope->why,
+			    "this request needs a token for the whole cluster");
+	else if (token->domain.len > 0 &&
+		 (scope->route->flags & API_CLAIMS_NAME) &&
+		 login_settings_are_external(scope->settings))
+		buf_add_str(scope->why,
+			    "this request would override the account source, "
+			    "so it needs a token for the whole cluster");
+	else if (api_scope_is_default(scope->settings, token->domain))
+		buf_add_str(scope->why, API_SCOPE_DEFAULT_TEXT);
+	else
+		return true;
+	return false;
+}
+
+static bool allows_spelling(const struct api_scope *scope,
+			    const struct api_field *field, struct slice name)
+{
+	struct slice domain = scope->token.domain;
+	struct directory_user user;
+	bool inside = api_scope_contains(domain, field, name);
+	bool is_user =
+		inside && field->type != API_DOMAIN &&
+		user_names_resolve(scope->settings, scope->txn, name, &user);
+
+	if (!inside ||
+	    (is_user && !api_scope_contains(domain, field, user.name)))
+		buf_printf(scope->why,
+			   "\"%.*s\" is outside the token's domain, %.*s",
+			   SLICE_FMT(name), SLICE_FMT(domain));
+	else if (is_user && field->type == API_ACCOUNT &&
+		 !api_route_only_reads(scope->route) &&
+		 access_is_privileged(scope->txn, user.name))
+		buf_printf(scope->why,
+			   "\"%.*s\" is an administrator or a service account; "
+			   "changing it needs a token for the whole cluster",
+			   SLICE_FMT(name));
+	else
+		return true;
+	return false;
+}
+
+/* Commands use a name as it was typed, after SASLprep, or after NFKC. */
+static bool allows_name(const struct api_scope *scope,
+			const struct api_field *field, struct slice typed)
+{
+	struct buf prepared = { 0 };
+	struct buf normal = { 0 };
+	bool allowed = allows_spelling(scope, field, typed);
+
+	if (allowed && !auth_user_prepare(typed, &prepared))
+		allowed = allows_spelling(scope, field, buf_slice(&prepared));
+	if (allowed && !unicode_nfkc(typed, &normal))
+		allowed = allows_spelling(scope, field, buf_slice(&normal));
+	buf_fini(&prepared);
+	buf_fini(&normal);
+	return allowed;
+}
+
+static bool allows_field(const struct api_scope *scope,
+			 const struct api_field *field, const json_t *args)
+{
+	const json_t *value = json_object_get(args, api_field_key(field));
+
+	if (!value && field->opposite)
+		value = json_object_get(args, field->opposite);
+	if (value && (field->flags & API_CLUSTER)) {
+		buf_printf(scope->why,
+			   "\"%s\" needs a token for the whole cluster",
+			   field->name);
+		return false;
+	}
+	if (!value || !api_field_has_domain(field))
+		return true;
+	if (!json_is_array(value))
+		return allows_name(scope, field, api_string(value));
+	for (size_t i = 0; i < json_array_size(value); i++)
+		if (!allows_name(scope, field,
+				 api_string(json_array_get(value, i))))
+			return false;
+	return true;
+}
+
+bool api_scope_allows_args(const struct api_scope *scope, const json_t *args)
+{
+	struct api_inputs inputs = api_route_inputs(scope->route);
+
+	for (size_t i = 0; scope->token.domain.len > 0 && i < inputs.count; i++)
+		if (!allows_field(scope, inputs.at[i].field, args))
+			return false;
+	return true;
+}

@@ -1,0 +1,8 @@
+# What mail clients need to configure themselves.
+
+src_server_libserver_a_SOURCES += \
+	src/server/web/autoconfig/admin_dns.c \
+	src/server/web/autoconfig/autoconfig.c \
+	src/server/web/autoconfig/autoconfig.h \
+	src/server/web/autoconfig/documents.c \
+	src/server/web/autoconfig/documents.h

@@ -1,0 +1,181 @@
+/*
+ * The reasons for which a node is not ready (readiness.h).
+ *
+ * A node has a majority if its last read index of the directory succeeded. A
+ * read index outlasts an election, so a change of leader takes no node out.
+ */
+#include "server/web/monitor/readiness.h"
+
+#include "base/mem.h"
+#include "cluster/directory/directory.h"
+#include "node/control/topology.h"
+#include "node/core/node_read.h"
+#include "node/flow/flow.h"
+#include "server/admin/health/troubles.h"
+#include "server/core/conn/server.h"
+
+#define PROBE_MS 500
+
+#define MAIL_ROLES (DIRECTORY_ROLE_FRONTEND | DIRECTORY_ROLE_BACKEND)
+
+struct readiness {
+	struct node *node;
+	struct timer timer;
+	struct flow flow;
+	bool probed; /* a read index has ended since the start */
+	bool has_majority;
+	const struct unready *trouble; /* at the last probe; or NULL */
+};
+
+static const struct unready stopping = {
+	.reason = "stopping",
+	.text = "the node is shutting down",
+};
+static const struct unready starting = {
+	.reason = "starting",
+	.text = "the node is starting, or waits for murderctl init or join",
+};
+static const struct unready no_majority = {
+	.reason = "no_majority",
+	.text = "the node cannot reach a majority, or has not caught up",
+};
+static const struct unready wrong_role = {
+	.reason = "wrong_role",
+	.text = "the node does not have the role",
+};
+static const struct unready draining = {
+	.reason = "draining",
+	.text = "the node is drained or is leaving the cluster",
+	.last_resort = true,
+};
+
+static const struct unready cut_off = {
+	.reason = "cut_off",
+	.text = "the node cannot reach some mail that other nodes reach",
+	.last_resort = true,
+};
+
+/* Kinds of troubles (trouble_checks.c) that other nodes may not have. */
+static const struct unready troubles[] = {
+	{ "disk_full", "the disk is full", true },
+	{ "map_full", "a database is full (store.map_size)", true },
+	{ "disk_stalled", "the disk does not respond", true },
+	{ "disk_errors", "the disk returns errors", true },
+	{ "disk_slow", "the disk is much slower than its peers' disks", true },
+	{ "connections", "the node is full (limits.connections)", false },
+	{ "descriptors", "the node is full (limit of open files)", false },
+};
+
+static const struct unready *check_member(const struct node *node,
+					  unsigned roles)
+{
+	const struct unready *unready = NULL;
+	struct directory_member member;
+	struct store_txn *txn;
+
+	if (!node_read_begin(node, 0, &txn))
+		return &no_majority;
+	if (!directory_member_find(txn, node->identity.node, &member))
+		unready = &starting;
+	else if (!(member.roles & roles) ||
+		 (node->is_witness && roles != DIRECTORY_ROLES_ALL))
+		unready = &wrong_role;
+	else if (member.state != DIRECTORY_MEMBER_ACTIVE)
+		unready = &draining;
+	else if ((member.roles & roles & MAIL_ROLES) && !node->is_witness &&
+		 topology_get_reach(node->topology) == TOPOLOGY_CUT_OFF)
+		unready = &cut_off;
+	store_end(&txn);
+	return unready;
+}
+
+const struct unready *readiness_check(const struct node *node, unsigned roles)
+{
+	const struct readiness *readiness = node->server->readiness;
+	const struct unready *unready;
+
+	if (node->stopping)
+		return &stopping;
+	if (!readiness || !readiness->probed)
+		return &starting;
+	if (!readiness->has_majority ||
+	    topology_get_reach(node->topology) == TOPOLOGY_REACHES_NONE ||
+	    replica_is_leaderless(node_directory(node)) ||
+	    !replica_is_whole(node_directory(node)))
+		return &no_majority;
+	unready = check_member(node, roles);
+	return unready ? unready : readiness->trouble;
+}
+
+bool readiness_is_partial(const struct node *node, unsigned roles)
+{
+	return (roles & MAIL_ROLES) &&
+	       topology_get_reach(node->topology) != TOPOLOGY_REACHES_ALL;
+}
+
+/* ---- the service ---- */
+
+static const struct unready *find_trouble(const struct node *node)
+{
+	struct trouble_list list;
+
+	troubles_get(node->server->troubles, node->identity.node, &list);
+	for (size_t i = 0; i < list.count; i++)
+		for (size_t k = 0; k < ARRAY_LEN(troubles); k++)
+			if (slice_eq(list.items[i].kind,
+				     slice_str(troubles[k].reason)))
+				return &troubles[k];
+	return NULL;
+}
+
+static void read_done(struct flow *flow)
+{
+	struct readiness *readiness = flow->owner;
+
+	readiness->probed = true;
+	readiness->has_majority = flow->err == ERR_NONE;
+}
+
+static void probe(struct timer *timer)
+{
+	struct readiness *readiness =
+		container_of(timer, struct readiness, timer);
+	struct node *node = readiness->node;
+
+	timer_set(io_loop_timers(node->main), timer, PROBE_MS);
+	if (!node->server->listening)
+		return;
+	readiness->trouble = find_trouble(node);
+	if (!flow_is_active(&readiness->flow))
+		flow_start(&readiness->flow, &flow_majority_probe, read_done);
+}
+
+struct readiness *readiness_new(struct node *node)
+{
+	struct readiness *readiness = mem_zalloc(1, sizeof(*readiness));
+	struct io_addr address;
+
+	readiness->node = node;
+	flow_init(&readiness->flow, node, node->main, readiness);
+	timer_init(&readiness->timer, probe);
+	if (node->settings->monitor.count > 0 ||
+	    settings_nginx_address(node->settings, &address))
+		timer_set(io_loop_timers(node->main), &readiness->timer, 0);
+	return readiness;
+}
+
+void readiness_stop(struct readiness *readiness)
+{
+	timer_stop(io_loop_timers(readiness->node->main), &readiness->timer);
+}
+
+bool readiness_is_busy(const struct readiness *readiness)
+{
+	return flow_is_active(&readiness->flow);
+}
+
+void readiness_free(struct readiness **readinessp)
+{
+	mem_free(*readinessp);
+	*readinessp = NULL;
+}
