@@ -18,6 +18,12 @@ murderctl - set up and administer a Murder cluster
 Only root and the user that runs the daemon may use the socket. Every command
 needs a running daemon, except *help* and *mupdate* _master_.
 
+Most commands are a noun and a verb, such as *user add*. The verbs _remove_ and
+_delete_ stand for each other. Commands on the cluster or on this node as a whole,
+such as *status* and *backup*, are one word. The spellings of earlier releases keep
+working: the _node_ and _message_ commands that then had no noun, _sessions_,
+_kick_ and _mailbox restore_. The audit log names commands in that way.
+
 If the daemon is not listening yet, *murderctl* waits for it: 10 seconds for
 *init* and *join*, 1 second for other commands.
 
@@ -68,7 +74,7 @@ unfinished.
 	Print one JSON object instead of text.
 
 *-h*, *--help*
-	List all commands. With a command, the same as *help* _command_.
+	Show the common commands and the first words of all. With a command, the same as *help* _command_.
 
 *--version*
 	Print the version.
@@ -95,10 +101,10 @@ It does not ask if nothing would be lost. Any answer but *y* or *yes* changes no
 gives the exit status 1. Without a terminal it runs at once, unless noted here.
 
 Mail
-	*mailbox purge*, *unexpunge* with *--purge* or *--all*, *queue remove*,
+	*mailbox purge*, *message unexpunge* with *--purge* or *--all*, *queue remove*,
 	*migrate abort*, *clock accept* and *user remove*. *mailbox delete*, *calendar delete* and
-	*addressbook delete* ask only if *store.keep_deleted* is off. *move*, *expunge*,
-	*expire* and *log skip* also ask without a terminal.
+	*addressbook delete* ask only if *store.keep_deleted* is off. *message move*, *message expunge*,
+	*message expire* and *log skip* also ask without a terminal.
 
 Users' data
 	*sieve put*, *sieve attach*, *sieve import*, *sieve delete*, *sieve detach*,
@@ -111,10 +117,10 @@ Accounts and access
 	without users.
 
 The cluster
-	*leave*, *replace*, *remove*, *key rotate*, *upgrade finish*, *events drop*,
+	*leave*, *node replace*, *node remove*, *key rotate*, *upgrade finish*, *events drop*,
 	*copy detach*, *outbound enable*,
 	*backend remove*, *backup prune*, *forget-restores*, and *migrate from-mupdate*
-	and *migrate to-mupdate* with *--drop*. *recover*, *recover bodies* and *remove*
+	and *migrate to-mupdate* with *--drop*. *recover*, *recover bodies* and *node remove*
 	with *--lose-bodies* give up no mail without an answer or *--yes*. The dry runs
 	of the last two fetch the bodies that this node lacks, to learn which are lost.
 
@@ -128,8 +134,8 @@ number of *unlisted* ones.
 
 *help* [_command_]
 	Describe a command and its options, as in *murderctl help user add*. A first
-	word alone, such as *user*, lists the commands that start with it. Without
-	_command_, list all commands. The exit status is 2 for an unknown command.
+	word alone, such as *user*, lists the commands that start with it. *help all*
+	lists every command, and *help* alone the common ones. The exit status is 2 for an unknown command.
 
 ## Configuration
 
@@ -295,13 +301,13 @@ These commands need no running daemon.
 	  named mailbox, the selected mailbox or several mailboxes. If this node has no
 	  such replica, it reads from another node over a channel.
 
-*sessions* [_user_]
+*session list* [_user_]
 	List the logged-in connections of all nodes, or those of one user: node,
 	protocol, address, TLS, time connected, and the id that the log has as
 	*conn*. Sessions that are relayed to a foreign backend are included. *--json*
 	adds the numbers of commands and bytes. At most 50,000 are listed.
 
-*kick* _user_
+*session kick* _user_
 	Close the user's connections on all nodes, and those in which the user acts
 	for another. The user can log in again.
 
@@ -330,7 +336,7 @@ These commands need no running daemon.
 
 ## Nodes
 
-Run these commands on a master (see *enforce-roles*). Any node can drain itself,
+Run these commands on a master (see *node enforce-roles*). Any node can drain itself,
 leave, or rotate its key. Where _name_ is optional, the default is
 the local node.
 
@@ -361,25 +367,30 @@ the local node.
 	the member's address that the token contains. The node serves clients
 	immediately and receives its share of the mail in the background.
 
-*drain* [_name_] [*--no-wait*]
+*node list*
+	List the members with their state, roles, zone, weight, version and address.
+	With *--json*, _members_ is as in *status*.
+
+*node drain* [_name_] [*--no-wait*]
 	Move the node's mail to other nodes. The node keeps serving clients, and keeps
 	the replicas that cannot be placed elsewhere. The command waits until the move
 	is complete and reports what stays and why. With *--no-wait* it returns once
 	the move has started.
 
-*undrain* [_name_]
-	Let the node store mail again. This cancels *drain* and *leave*.
+*node undrain* [_name_]
+	Let the node store mail again. This cancels *node drain* and *leave*.
 
-*leave* [_name_] [*--no-wait*]
+*leave* [_name_] [*--no-wait*]++
+*node leave* [_name_] [*--no-wait*]
 	Move the node's mail and votes to other nodes, then remove it from the
 	cluster. Its clients have to reconnect. The node stops and refuses to start
 	again; with an empty data directory it can join as a new node.
 
-*replace* _old_ _new_ [*--no-wait*]
+*node replace* _old_ _new_ [*--no-wait*]
 	Like *leave* _old_, but _new_ takes over the replicas of _old_. _new_ must
 	already be a member. _old_ may be running or dead.
 
-*remove* [*--list*] [*--lose-bodies* [*--yes*]] _name_
+*node remove* [*--list*] [*--lose-bodies* [*--yes*]] _name_
 	Remove a dead node immediately and permanently. Its replicas are rebuilt on
 	other nodes. A running node is refused; use *leave* for it.
 
@@ -423,7 +434,7 @@ the local node.
 	only from nodes with a lower number, and restores its *cluster_address*
 	immediately.
 
-*enforce-roles* *strict*|*on*|*off*
+*node enforce-roles* *strict*|*on*|*off*
 	While this is on, a node without the role frontend admits only proxies and
 	administrators over IMAP, and logs other users out. Nodes then connect only to
 	masters, frontends to backends, and backends to those with which they share a
@@ -448,8 +459,8 @@ the local node.
 	release than the others. It exits with 3 if the hold has ended and a group
 	still lacks the new level after a minute.
 
-*promote* _name_++
-*demote* _name_
+*node promote* _name_++
+*node demote* _name_
 	Add or remove the role *master*.
 
 *clock accept*
@@ -808,7 +819,7 @@ shared mailbox of that name exists.
 
 *mailbox sizes* [*--user* _name_ | *--all*] [_folder_]
 	Show the number of messages in each folder, and their size. _folder_ is like
-	*--mailbox* of *search*.
+	*--mailbox* of *message search*.
 
 *mailbox create* _name_
 	Create a mailbox. All users can read a new top-level shared mailbox
@@ -861,7 +872,7 @@ shared mailbox of that name exists.
 	never selects the mailboxes of an earlier user of that name. To give those to
 	the present user, leave out *--user* and give a _new-name_.
 
-*unexpunge* [*--user* _name_ | *--all*] [*--mailbox* _name_] [*--since* _time_] [*--until* _time_] [*--cause* _cause_,...] [*--id* _ids_] [*--list* | *--purge*]
+*message unexpunge* [*--user* _name_ | *--all*] [*--mailbox* _name_] [*--since* _time_] [*--until* _time_] [*--cause* _cause_,...] [*--id* _ids_] [*--list* | *--purge*]
 	Bring back messages that are kept by *store.keep_removed* or *store.keep_expunged*. They
 	return to their mailboxes with their dates and flags, without \\Deleted, and
 	with new UIDs. The quota does not stop them. It is safe to repeat. Below
@@ -877,7 +888,7 @@ shared mailbox of that name exists.
 	*expiry*, *admin* or *client*. Without *store.keep_removed* it is always *client*.
 
 	*--all* selects all users and shared folders, and needs feature level 21.
-	*--mailbox* is then as for *search*. A folder or group that cannot be done is
+	*--mailbox* is then as for *message search*. A folder or group that cannot be done is
 	named, the others are still done, and the exit status is 1.
 
 	*--list* describes up to 10,000 messages and changes nothing. *--purge*
@@ -902,7 +913,7 @@ shared mailbox of that name exists.
 	retries. Mailboxes below it are not affected. *mailbox delete* still works on
 	it.
 
-*mailbox restore* _name_
+*mailbox release* _name_
 	Return a quarantined mailbox to service, unchanged.
 
 ## Messages
@@ -920,25 +931,25 @@ If some folders fail, the first 100 are named and the exit status is 1, or 3 if
 the outcome of a change is unknown. The JSON has *count*, *folders*,
 *incomplete* and *failures*.
 
-*search* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--uids*] _search_...
+*message search* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--uids*] _search_...
 	List the matching messages, or with *--uids* only the UIDs in each folder.
 
-*fetch* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--output* _dir_] _search_...
+*message fetch* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--output* _dir_] _search_...
 	Write the messages to standard output, and a line about each to standard
 	error. Control characters are escaped on a terminal. *--output* writes a new
 	file for each message instead. The JSON has *pieces* with *offset* and *base64*.
 
-*move* [*--user* _name_ | *--all*] [*--mailbox* _folder_] *--to* _folder_ [*--dry-run*] [*--yes*] _search_...
+*message move* [*--user* _name_ | *--all*] [*--mailbox* _folder_] *--to* _folder_ [*--dry-run*] [*--yes*] _search_...
 	Count the messages, ask, and move them to an existing folder of each user,
 	given by name or special use. Without *--user* and *--all*, _folder_ is an
 	internal name.
 
-*expunge* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*] _search_...
+*message expunge* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*] _search_...
 	Count the messages, ask, and remove them. Except with *--no-keep*, they are kept
 	for the longer of *store.keep_removed* and *store.keep_expunged*.
-	Like *move*, it refuses a search with sequence numbers or "\*".
+	Like *message move*, it refuses a search with sequence numbers or "\*".
 
-*expire* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*]
+*message expire* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*]
 	The same for the messages that have expired by the rules of a majority of the
 	backends. A warning says if this node's rules reach further. See
 	EXPIRY in *murderd.conf*(5).
@@ -1083,7 +1094,7 @@ named _Default_. The _calendars_ page of the manual has examples.
 *calendar deleted* _user_ _name_ [*--since* _time_]++
 *addressbook deleted* _user_ _name_ [*--since* _time_]
 	List the deleted entries, which are kept for *store.keep_deleted*. _time_ is
-	as for *unexpunge*.
+	as for *message unexpunge*.
 
 *calendar undelete* _user_ _name_ [_entry_] [*--since* _time_] [*--all*]++
 *addressbook undelete* _user_ _name_ [_entry_] [*--since* _time_] [*--all*]
@@ -1332,7 +1343,7 @@ details.
 	owner's name, or if more users can read its folder here than in the export. It
 	is named, and the exit status is then 1.
 
-*forget-returned* _name_
+*node forget-returned* _name_
 	End the report _node_returned_ for this node. Its data directory is not changed.
 
 ## Test copies
@@ -1669,7 +1680,7 @@ trust that master's mailbox list, so the list must match the cluster.
 	  the master.
 	- If the master lists a local mailbox on another server, the command logs in
 	  to that server over IMAP as _user_ and checks. If the server has the mailbox,
-	  the local one is quarantined; *mailbox restore* brings it back with all its
+	  the local one is quarantined; *mailbox release* brings it back with all its
 	  mail. If not, the master is corrected. If the server does not respond,
 	  nothing changes.
 
@@ -1826,7 +1837,7 @@ In the table of groups, a mark after a node's name describes its replica:
 
 A replica whose state differs from the majority is rebuilt automatically. Without a
 majority for one state, nothing is rebuilt. Run *verify* on each node to find the
-damaged one, then take that node out with *leave* or *remove*.
+damaged one, then take that node out with *leave* or *node remove*.
 
 ## Parked groups
 
@@ -1834,7 +1845,7 @@ Besides damage, a group is also parked after it has crashed the daemon three tim
 To retry it, delete the files _opening_, _draining_ and _applying_ from the group's
 directory.
 
-A node whose directory (group 0) is parked serves no clients. *remove* it, move its
+A node whose directory (group 0) is parked serves no clients. *node remove* it, move its
 data directory aside, and let it join again.
 
 ## JSON
@@ -2046,7 +2057,7 @@ all is well; any one node may fail
 Replace n2 after its machine has died. Join a new node n4 as above, then run:
 
 ```
-n1# murderctl replace n2 n4
+n1# murderctl node replace n2 n4
 ```
 
 # SEE ALSO

@@ -1193,7 +1193,7 @@ the rules of a majority of the backends reach. Expiry needs feature level 16.
 
 *expire.interval*
 	The pause between two passes. The first is at most 10 minutes after the start.
-	With "0s", only *murderctl expire* applies the rules. Default: "1h".
+	With "0s", only *murderctl message expire* applies the rules. Default: "1h".
 
 # JMAP
 
@@ -1484,14 +1484,14 @@ the start.
 	their mail group. They are destroyed early if the group runs out of space.
 
 *store.keep_expunged*
-	How long expunged messages stay on disk, so that *murderctl unexpunge* can
+	How long expunged messages stay on disk, so that *murderctl message unexpunge* can
 	bring them back. They count to no quota, and are destroyed early when too
 	few replicas have space for new mail.
 	Use the same value on all nodes. Range: "0s" (keep
 	nothing) to "365d". Default: "0s".
 
 *store.keep_removed*
-	The same for messages that expiry or *murderctl expunge* removes; the longer of
+	The same for messages that expiry or *murderctl message expunge* removes; the longer of
 	the two periods counts. A later change does not affect messages that are kept
 	already. Users cannot bring back what an administrator has removed. Needs
 	feature level 21. Range: "0s" (as for clients) to "365d". Default: "7d", or "0s"

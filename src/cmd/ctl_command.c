@@ -38,40 +38,79 @@ const struct ctl_command ctl_commands[] = {
 	{ .name = NULL },
 };
 
+static struct slice noun_of(const char *name)
+{
+	struct slice rest = slice_str(name);
+
+	return slice_cut(&rest, '.');
+}
+
+static const char *verb_of(const char *name)
+{
+	const char *dot = strchr(name, '.');
+
+	return dot ? dot + 1 : "";
+}
+
+static const char *shown_name(const struct ctl_command *command)
+{
+	return command->typed ? command->typed : command->name;
+}
+
 struct slice ctl_command_noun(const struct ctl_command *command)
 {
-	struct slice name = slice_str(command->name);
-
-	return slice_cut(&name, '.');
+	return noun_of(shown_name(command));
 }
 
 struct slice ctl_command_verb(const struct ctl_command *command)
 {
-	const char *dot = strchr(command->name, '.');
-
-	return slice_str(dot ? dot + 1 : "");
+	return slice_str(verb_of(shown_name(command)));
 }
 
 int ctl_command_length(const struct ctl_command *command)
 {
-	return strchr(command->name, '.') ? 2 : 1;
+	return strchr(shown_name(command), '.') ? 2 : 1;
+}
+
+static bool removes(const char *verb)
+{
+	return strcmp(verb, "remove") == 0 || strcmp(verb, "delete") == 0;
+}
+
+static int match(const char *name, int count, char *const *words)
+{
+	const char *verb = verb_of(name);
+
+	if (count == 0 || !slice_eq(noun_of(name), slice_str(words[0])))
+		return 0;
+	if (!*verb)
+		return 1;
+	return count > 1 && (strcmp(verb, words[1]) == 0 ||
+			     (removes(verb) && removes(words[1])))
+		       ? 2
+		       : 0;
+}
+
+int ctl_command_match(const struct ctl_command *command, int count,
+		      char *const *words)
+{
+	int length = match(shown_name(command), count, words);
+
+	return length > 0 ? length : match(command->name, count, words);
 }
 
 const struct ctl_command *ctl_command_find(int count, char *const *words)
 {
 	const struct ctl_command *found = NULL;
+	int longest = 0;
 
 	for (const struct ctl_command *row = ctl_commands; row->name; row++) {
-		int length = ctl_command_length(row);
+		int length = ctl_command_match(row, count, words);
 
-		if (count < length ||
-		    !slice_eq(ctl_command_noun(row), slice_str(words[0])))
-			continue;
-		if (length == 1 && !found)
+		if (length > longest) {
 			found = row;
-		if (length == 2 &&
-		    slice_eq(ctl_command_verb(row), slice_str(words[1])))
-			return row;
+			longest = length;
+		}
 	}
 	return found;
 }
@@ -128,15 +167,24 @@ bool ctl_command_has_option(const struct ctl_command *command,
 	return ctl_options[id].general != NULL;
 }
 
-bool ctl_option_is_known(enum ctl_option_id id, const char *noun)
+struct slice ctl_option_noun(int count, char *const *words)
+{
+	const struct ctl_command *command = ctl_command_find(count, words);
+
+	if (command)
+		return noun_of(command->name);
+	return slice_str(count > 0 ? words[0] : "");
+}
+
+bool ctl_option_is_known(enum ctl_option_id id, struct slice noun)
 {
 	const struct ctl_option *option = &ctl_options[id];
 
 	if (option->noun)
-		return strcmp(option->noun, noun) == 0;
+		return slice_eq(slice_str(option->noun), noun);
 	for (int i = OPT_NONE + 1; i < OPT_COUNT; i++)
 		if (ctl_options[i].noun &&
-		    strcmp(ctl_options[i].noun, noun) == 0 &&
+		    slice_eq(slice_str(ctl_options[i].noun), noun) &&
 		    strcmp(ctl_options[i].name, option->name) == 0)
 			return false;
 	return true;

@@ -31,7 +31,7 @@ enum ctl_option_id {
 struct ctl_option {
 	const char *name; /* without "--" */
 	/*
-	 * Only commands with this first word know it; NULL: all. For them it
+	 * Only commands whose `name` starts so know it; NULL: all. For them it
 	 * replaces another option of the same name.
 	 */
 	const char *noun;
@@ -88,6 +88,9 @@ typedef enum ctl_status ctl_runner(struct ctl *ctl,
 
 struct ctl_command {
 	const char *name; /* "user.add" */
+	/* "node.drain", if `name` is an older spelling, which still works */
+	const char *typed;
+	bool keeps_name; /* that spelling is still offered, beside `typed` */
 	ctl_runner *run;
 	struct ctl_undo_rule undo;
 	ctl_printer *print;
@@ -133,12 +136,19 @@ enum ctl_status ctl_import_mail(struct ctl *ctl,
 				const struct ctl_invocation *line,
 				ctl_import_divert *divert);
 
-/* The words of its name: "user" and "add". The verb may be empty. */
+/* The words that are shown for it: "user" and "add". The verb may be empty. */
 struct slice ctl_command_noun(const struct ctl_command *command);
 struct slice ctl_command_verb(const struct ctl_command *command);
 
 /* The number of those words: 1 or 2. */
 int ctl_command_length(const struct ctl_command *command);
+
+/*
+ * How many of the first `words` name the command, in any spelling; 0: none do.
+ * The verbs "remove" and "delete" stand for each other.
+ */
+int ctl_command_match(const struct ctl_command *command, int count,
+		      char *const *words);
 
 /*
  * The first form of the command with the longest name that `words` start with;
@@ -164,8 +174,11 @@ bool ctl_command_lists_option(const struct ctl_command *command,
 bool ctl_command_has_option(const struct ctl_command *command,
 			    enum ctl_option_id id);
 
-/* Whether a command line whose first word is `noun` can have the option. */
-bool ctl_option_is_known(enum ctl_option_id id, const char *noun);
+/* The `noun` of the options for a command line that starts with `words`. */
+struct slice ctl_option_noun(int count, char *const *words);
+
+/* Whether a command line with that noun can have the option. */
+bool ctl_option_is_known(enum ctl_option_id id, struct slice noun);
 
 /* Appends the name and arguments: "user add NAME". */
 void ctl_command_synopsis(const struct ctl_command *command, struct buf *out);

@@ -20,7 +20,7 @@ struct context {
 
 /* The option that `word` ends with, if its value is the next word. */
 static const struct ctl_option *option_with_value(const char *word,
-						  const char *noun)
+						  struct slice noun)
 {
 	for (enum ctl_option_id id = OPT_NONE + 1; id < OPT_COUNT; id++) {
 		const struct ctl_option *option = &ctl_options[id];
@@ -56,7 +56,8 @@ static void read_context(struct context *context, int count, char *const *words)
 		} else if (!context->options_ended && word[0] == '-' &&
 			   word[1]) {
 			context->pending = option_with_value(
-				word, context->count ? context->words[0] : "");
+				word, ctl_option_noun(context->count,
+						      context->words));
 		} else if (context->count++ < NAME_WORDS_MAX) {
 			context->words[context->count - 1] = word;
 		}
@@ -98,6 +99,8 @@ static void offer_names(const char *typed, int count, char *const *words)
 	for (const struct ctl_command *row = ctl_commands; row->name; row++) {
 		struct slice noun = ctl_command_noun(row);
 
+		if (count == 0 && row->keeps_name)
+			offer(typed, slice_str(row->name));
 		if (count == 0)
 			offer(typed, noun);
 		else if (count == 1 && slice_eq(noun, slice_str(words[0])))
@@ -113,7 +116,8 @@ static void offer_arguments(const char *typed, const struct context *context,
 	offer_names(typed, context->count, context->words);
 	if (!command)
 		return;
-	position = context->count - ctl_command_length(command);
+	position = context->count -
+		   ctl_command_match(command, context->count, context->words);
 	if (command->run == ctl_run_help)
 		offer_names(typed, position, context->words + 1);
 	else if (position < CTL_KEYS_MAX)

@@ -3,18 +3,27 @@
  */
 #include "cmd/ctl_help.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_suggest.h"
 
+#define USAGE "usage: murderctl [OPTION...] COMMAND [ARGUMENT...]\n"
+
 #define HELP_WIDTH 79
 #define SUMMARY_COLUMN 33
 #define OPTION_COLUMN 24
 #define USAGE_COLUMN 17 /* after "usage: murderctl " */
 
-/* The overview: a heading, or NULL for the next row of ctl_commands. */
+/* The commands that the overview describes. */
+static const char *const common[] = {
+	"setup",    "status",       "join",   "leave",  "node.list",
+	"user.add", "mailbox.list", "search", "backup", "restore",
+};
+
+/* `help all`: a heading, or NULL for the next row of ctl_commands. */
 static const char *const outline[] = {
 #define SECTION(title) title,
 #define CLIENT(...) NULL,
@@ -98,11 +107,70 @@ static void print_summary(FILE *to, const struct ctl_command *command)
 
 /* ---- pages ---- */
 
+static void print_common(FILE *to, const char *name)
+{
+	const struct ctl_command *command = ctl_commands;
+	struct ctl_command shown;
+
+	while (strcmp(command->name, name) != 0)
+		command++;
+	shown = *command;
+	if (shown.keeps_name)
+		shown.typed = NULL;
+	print_summary(to, &shown);
+}
+
+static bool is_first_of_noun(const struct ctl_command *command)
+{
+	const struct ctl_command *row = ctl_commands;
+
+	while (!slice_eq(ctl_command_noun(row), ctl_command_noun(command)))
+		row++;
+	return row == command;
+}
+
+static int by_noun(const void *left, const void *right)
+{
+	return slice_cmp(*(const struct slice *)left,
+			 *(const struct slice *)right);
+}
+
+static void print_nouns(FILE *to)
+{
+	struct slice nouns[ARRAY_LEN(outline)];
+	struct buf text = { 0 };
+	size_t count = 0;
+
+	for (const struct ctl_command *row = ctl_commands; row->name; row++)
+		if (is_first_of_noun(row))
+			nouns[count++] = ctl_command_noun(row);
+	qsort(nouns, count, sizeof(*nouns), by_noun);
+	for (size_t i = 0; i < count; i++)
+		buf_printf(&text, "%.*s ", SLICE_FMT(nouns[i]));
+	fputs("  ", to);
+	print_wrapped(to, 2, buf_cstr(&text));
+	buf_fini(&text);
+}
+
 void ctl_help_overview(FILE *to)
+{
+	fputs(USAGE "\n", to);
+	for (size_t i = 0; i < ARRAY_LEN(common); i++)
+		print_common(to, common[i]);
+	fputs("\n`murderctl help WORD` describes the commands that start with "
+	      "one of these:\n",
+	      to);
+	print_nouns(to);
+	fputs("\n`murderctl help all` lists all commands, and the options that "
+	      "they share.\n",
+	      to);
+}
+
+static void print_all(FILE *to)
 {
 	const struct ctl_command *command = ctl_commands;
 
-	fputs("usage: murderctl [OPTION...] COMMAND [ARGUMENT...]\n", to);
+	fputs(USAGE, to);
 	for (size_t i = 0; i < ARRAY_LEN(outline); i++) {
 		if (outline[i])
 			fprintf(to, "\n%s:\n", outline[i]);
@@ -162,6 +230,8 @@ enum ctl_status ctl_help(int count, char *const *words)
 
 	if (count == 0) {
 		ctl_help_overview(stdout);
+	} else if (count == 1 && strcmp(words[0], "all") == 0) {
+		print_all(stdout);
 	} else if (command) {
 		print_command(command);
 		if (ctl_command_length(command) == 1)

@@ -97,7 +97,7 @@ static void add_nearest(int count, char *const *words, struct buf *out)
 	for (const struct ctl_command *row = ctl_commands; row->name; row++)
 		if (best != UINT_MAX && distance(row, count, words) == best)
 			add_usage(row, out);
-	buf_add_str(out, "run `murderctl --help` for a list of commands\n");
+	buf_add_str(out, "run `murderctl help all` for a list of commands\n");
 }
 
 enum ctl_status ctl_suggest(int count, char *const *words)

@@ -32,6 +32,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/cluster/ctl_check.c src/cmd/cluster/ctl_check.h \
 	src/cmd/cluster/ctl_cluster.c \
 	src/cmd/cluster/ctl_log.c \
+	src/cmd/cluster/ctl_nodes.c \
 	src/cmd/cluster/ctl_recover.c \
 	src/cmd/cluster/ctl_reload.c \
 	src/cmd/cluster/ctl_remove.c \

@@ -40,7 +40,7 @@ struct getopt_table {
 	char letters[OPT_COUNT * CTL_LETTERS_MAX * 2];
 };
 
-static void getopt_table_init(struct getopt_table *table, const char *noun)
+static void getopt_table_init(struct getopt_table *table, struct slice noun)
 {
 	struct option *name = table->names;
 	char *out = table->letters;
@@ -64,21 +64,23 @@ static void getopt_table_init(struct getopt_table *table, const char *noun)
 	memcpy(name, abbreviations, sizeof(abbreviations));
 }
 
-/* The first word that is neither an option nor the value of one, or "". */
-static const char *find_noun(int argc, char **argv)
+/* By the first two words that are neither options nor their values. */
+static struct slice find_noun(int argc, char **argv)
 {
 	struct getopt_table table;
 	char letters[sizeof(table.letters) + 2];
-	const char *noun;
+	char *words[2];
+	int count = 0;
 
-	getopt_table_init(&table, "");
-	/* Stop at that word, and print no errors. */
+	getopt_table_init(&table, SLICE_NONE);
+	/* Stop at each word, and print no errors. */
 	(void)snprintf(letters, sizeof(letters), "+:%s", table.letters);
-	while (getopt_long(argc, argv, letters, table.names, NULL) != -1)
-		continue;
-	noun = optind < argc ? argv[optind] : "";
+	while (count < (int)ARRAY_LEN(words) && optind < argc)
+		if (getopt_long(argc, argv, letters, table.names, NULL) == -1 &&
+		    optind < argc)
+			words[count++] = argv[optind++];
 	optind = 0; /* makes getopt_long start again */
-	return noun;
+	return ctl_option_noun(count, words);
 }
 
 /* The option that getopt_long has found; OPT_NONE for an error. */
@@ -195,9 +197,11 @@ static bool read_command(int count, char *const *words,
 	if (command && !options_fit(command, line))
 		return false;
 	for (; command; command = ctl_command_next_form(command)) {
+		int length = ctl_command_match(command, count, words);
+
 		line->command = command;
-		line->args = words + ctl_command_length(command);
-		line->count = count - ctl_command_length(command);
+		line->args = words + length;
+		line->count = count - length;
 		if (line->count >= command->min &&
 		    line->count <= command->max &&
 		    (!command->needs_user || line->options[OPT_USER]))

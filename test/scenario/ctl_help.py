@@ -28,8 +28,11 @@ def read(path):
 
 TABLE = read("src/server/admin/admin_commands.def")
 OPTIONS = dict(re.findall(r'^OPTION\((\w+), "([^"]+)"', TABLE, re.M))
-COMMANDS = sorted({name.replace(".", " ") for name in re.findall(
-    r'^(?:COMMAND|CLIENT)\("([^"]+)"', TABLE, re.M)})
+ROWS = re.findall(r'^(?:COMMAND|CLIENT)\("([^"]+)"((?:.*\n\t)*.*)', TABLE, re.M)
+TYPED = {name.replace(".", " "): typed[1].replace(".", " ")
+         for name, row in ROWS if (typed := re.search(r'typed = "(.*?)"', row))}
+COMMANDS = sorted({TYPED.get(words, words) for words in (
+    name.replace(".", " ") for name, _ in ROWS)})
 assert "user add" in COMMANDS and "status" in COMMANDS
 
 
@@ -61,8 +64,7 @@ def man_entries():
 
 @test
 def every_command_has_help_and_is_in_the_man_page():
-    overview = output("--help")
-    assert overview == output("help")
+    overview = output("help", "all")
     entries = man_entries()
     shown = options_in(overview)
     manual = read("man/murderctl.8.scd")
@@ -86,6 +88,46 @@ def every_command_has_help_and_is_in_the_man_page():
             assert "*%s*" % option in entries[command], (command, option)
         shown |= options_in(page)
     assert shown == {"--" + name for name in OPTIONS.values()}
+
+
+@test
+def the_overview_fits_a_screen_and_leads_to_every_command():
+    overview = output("--help")
+    assert overview == output("help")
+    lines = overview.splitlines()
+    assert len(lines) < 24 and max(map(len, lines)) < 80, overview
+    assert {name.split()[0] for name in COMMANDS} <= set(overview.split())
+    assert re.search(r"^  join .*\n  leave ", overview, re.M), overview
+
+
+@test
+def older_spellings_work_and_are_not_shown():
+    assert TYPED["drain"] == "node drain"
+    for old, new in TYPED.items():
+        assert output("help", *old.split()) == output("help", *new.split())
+        assert not re.search(r"^  %s\b" % old, output("help", "all"), re.M)
+    for old, new in (("remove n2", "node delete n2"),
+                     ("leave n2 --yes", "node leave n2 --yes"),
+                     ("kick jane", "session kick jane"),
+                     ("mailbox delete a --yes", "mailbox remove a --yes"),
+                     ("mailbox restore a", "mailbox release a"),
+                     ("search --all --mailbox a ALL",
+                      "message --all search --mailbox a ALL"),
+                     ("move --user j --to b ALL",
+                      "message move --user j --to b ALL")):
+        assert request_of(old) == request_of(new), new
+
+
+@test
+def node_list_shows_the_members():
+    with murder.Node() as node:
+        [member] = node.ctl("node", "list")["members"]
+        heads, row = map(str.split, node.ctl_text("node", "list").splitlines())
+        assert dict(zip(heads, row, strict=True)) == {
+            "NAME": member["name"], "STATE": "active", "ZONE": "-",
+            "ROLES": "master,frontend,backend", "VERSION": member["version"],
+            "WEIGHT": str(member["weight"]),
+            "ADDRESS": member["address"] or "-"}
 
 
 @test
@@ -228,11 +270,13 @@ def bash_completes_commands_options_and_files():
                 ("mupdate host:3905 fi", "mupdate host:3905 find ")):
             line = bash.line_after(typed + "\t")
             assert line == wanted, (typed, line)
-        assert bash.candidates("") == {name.split()[0] for name in COMMANDS}
+        assert bash.candidates("") == {
+            "leave", *(name.split()[0] for name in COMMANDS)}
         assert bash.candidates("user ") == {
             name.split()[1] for name in COMMANDS if name.startswith("user ")}
         assert bash.candidates("import --") == (
-            options_in(output("help", "import")) | options_in(output("help")))
+            options_in(output("help", "import"))
+            | options_in(output("help", "all")))
 
 
 test.run()

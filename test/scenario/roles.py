@@ -127,7 +127,7 @@ def commands_say_what_to_do_in_a_cluster_of_three():
         assert "n3 keeps its vote until another node can" in text, text
         first.ctl("undrain", "n3")
         site[2].kill()
-        until(lambda: "murderctl replace n3 NEW" in first.ctl_text("status"),
+        until(lambda: "murderctl node replace n3 NEW" in first.ctl_text("status"),
               "a remedy", 120)
         assert "remove n3" in first.ctl_text("token", "create", "n3")
 

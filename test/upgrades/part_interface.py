@@ -145,8 +145,9 @@ def options_of(build, command):
 
 @from_releases(lambda level: level >= 8)
 def every_old_command_has_its_options(old):
+    listing = help_of(old.build, *["all"] * (old.level >= 22))
     commands = set(re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z-]*(?=\s))?)",
-                              help_of(old.build), re.M))
+                              listing, re.M))
     wanted = {command: options_of(old.build, command) for command in commands}
     assert "--no-mailbox" in wanted["user add"] and len(wanted) > 60, wanted
     lost = {command: gone for command, options in wanted.items()

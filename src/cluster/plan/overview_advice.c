@@ -38,8 +38,8 @@ static void advise_unreachable(const struct plan_cluster *cluster,
 	if (has_majority)
 		buf_printf(out,
 			   "if a node is lost for good, join a new one and run "
-			   "`murderctl replace %.*s NEW`, or run `murderctl "
-			   "remove %.*s`\n",
+			   "`murderctl node replace %.*s NEW`, or run "
+			   "`murderctl node remove %.*s`\n",
 			   SLICE_FMT(name), SLICE_FMT(name));
 	else
 		buf_add_str(out, "if a group's majority is lost for good, see "

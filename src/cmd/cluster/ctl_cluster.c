@@ -31,7 +31,8 @@ void ctl_print_token(const json_t *result)
 	       ctl_text(result, "token"));
 	if (json_is_true(json_object_get(result, "name_taken")))
 		printf("\nThe old %s is still a member. The token works only "
-		       "once it has left,\nor after `murderctl remove %s`.\n",
+		       "once it has left,\nor after `murderctl node remove "
+		       "%s`.\n",
 		       ctl_text(result, "name"), ctl_text(result, "name"));
 }
 

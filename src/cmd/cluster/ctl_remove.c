@@ -67,8 +67,8 @@ static void print_loss(const json_t *look, const char *name, bool list)
 		       ctl_number(look, "unasked"));
 	json_array_foreach(json_object_get(look, "elsewhere"), index, group)
 		printf("Messages in group %" PRIu64
-		       " may also lose their bodies: run `murderctl remove "
-		       "--list` on %s to check.\n",
+		       " may also lose their bodies: run `murderctl node "
+		       "remove --list` on %s to check.\n",
 		       ctl_number(group, "group"), ctl_text(group, "node"));
 	json_array_foreach(json_object_get(look, "dissolved"), index, group)
 		printf("Only %s has group %" JSON_INTEGER_FORMAT
@@ -100,9 +100,9 @@ static void print_refusal(const char *name, bool was_asked)
 	else
 		fprintf(stderr,
 			"murderctl: remove: nothing was done. Start %s again "
-			"if its disk is readable.\n"
-			"To accept the loss: murderctl remove --lose-bodies %s "
-			"(--list shows the mailboxes)\n",
+			"if its disk is readable.\nTo accept the loss: "
+			"murderctl node remove --lose-bodies %s (--list shows "
+			"the mailboxes)\n",
 			name, name);
 }
 

@@ -118,10 +118,10 @@ static void hook_parked(void *arg, struct replica *replica, const char *why)
 	if (group->number == 0) {
 		LOG_ERROR("the directory is parked: %s; this node cannot serve "
 			  "clients without it. If other nodes are running, "
-			  "remove this node with `murderctl remove` on one of "
-			  "them, move its data directory aside, and join it "
-			  "again; on a single node, `murderctl salvage` "
-			  "exports the mail",
+			  "remove this node with `murderctl node remove` on "
+			  "one of them, move its data directory aside, and "
+			  "join it again; on a single node, `murderctl "
+			  "salvage` exports the mail",
 			  why);
 		return;
 	}

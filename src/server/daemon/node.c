@@ -184,13 +184,13 @@ static enum err check_unused(const struct node *node, struct buf *why)
 	}
 	if (!found)
 		return body_volume_check(node, why);
-	buf_printf(why,
-		   "%s/node is missing, but the directory has a node's data. "
-		   "In a cluster, move the directory aside, `murderctl remove` "
-		   "this node at another one, and join again. If it has the "
-		   "only copy of any mail, first export that with `murderctl "
-		   "salvage`",
-		   data);
+	buf_printf(
+		why,
+		"%s/node is missing, but the directory has a node's data. In a "
+		"cluster, move the directory aside, `murderctl node remove` "
+		"this node at another one, and join again. If it has the only "
+		"copy of any mail, first export that with `murderctl salvage`",
+		data);
 	return ERR_CORRUPT;
 }
 

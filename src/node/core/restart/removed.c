@@ -60,13 +60,14 @@ void removed_advise(const struct node *node, struct buf *out)
 				 "first");
 		return;
 	}
-	buf_printf(out,
-		   "keep its data directory: after `murderctl recover` or "
-		   "`remove --lose-bodies` it may have the only copy of some "
-		   "mail. Run `murderctl salvage %s DIR` here, and `murderctl "
-		   "import-salvaged DIR` in the cluster; see \"A lost node "
-		   "returns\" in the operations guide",
-		   node->settings->data);
+	buf_printf(
+		out,
+		"keep its data directory: after `murderctl recover` or "
+		"`node remove --lose-bodies` it may have the only copy of some "
+		"mail. Run `murderctl salvage %s DIR` here, and `murderctl "
+		"import-salvaged DIR` in the cluster; see \"A lost node "
+		"returns\" in the operations guide",
+		node->settings->data);
 }
 
 /* ---- WRITE ---- */

@@ -116,8 +116,9 @@ static void add_recorded(json_t *items, const struct node *node)
 		{ RETURNED_TROUBLE, returned_nodes_describe, RETURNED_REMEDY },
 		{ KEPT_MAIL_TROUBLE, describe_kept_mail,
 		  "raise the quota with `murderctl quota domain`, or destroy "
-		  "that mail with `murderctl unexpunge --user USER --purge`, "
-		  "and for removed users with `murderctl mailbox purge`" },
+		  "that mail with `murderctl message unexpunge --user USER "
+		  "--purge`, and for removed users with `murderctl mailbox "
+		  "purge`" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {

@@ -640,15 +640,16 @@ const struct trouble_check trouble_checks[] = {
 	  "raise store.map_size and restart murderd, expunge mail, or purge "
 	  "deleted mailboxes (`murderctl mailbox purge`)" },
 	{ "disk_stalled", check_disk_stalled,
-	  "check the disk and the kernel log; `murderctl drain` moves the "
+	  "check the disk and the kernel log; `murderctl node drain` moves the "
 	  "node's replicas away" },
 	{ "disk_errors", check_disk_errors,
 	  "check the disk, the folder's permissions, and the logs of murderd "
-	  "and the kernel; `murderctl drain` moves the node's replicas away" },
+	  "and the kernel; `murderctl node drain` moves the node's replicas "
+	  "away" },
 	{ "disk_slow", check_disk_slow,
 	  "check the disk, its other users and the kernel log; the node takes "
-	  "its work back when the disk is fast again; `murderctl drain` moves "
-	  "its replicas away" },
+	  "its work back when the disk is fast again; `murderctl node drain` "
+	  "moves its replicas away" },
 	{ "body_index", check_body_index,
 	  "check the disk; the index is being rebuilt from the message files; "
 	  "if the log says that this failed, restart murderd" },
@@ -668,7 +669,7 @@ const struct trouble_check trouble_checks[] = {
 	  "before this start; restarting murderd clears this report" },
 	{ "parked", check_parked,
 	  "a mail group is rebuilt from its other replicas; for the directory, "
-	  "`murderctl remove` the node, move its data directory aside and "
+	  "`murderctl node remove` the node, move its data directory aside and "
 	  "join it again; without other replicas, restore a backup, and get "
 	  "newer mail with `murderctl salvage`" },
 	{ "diverged", check_diverged,
@@ -755,8 +756,8 @@ const struct trouble_check trouble_checks[] = {
 	  "start the master, or correct the master settings" },
 	{ "change_stalled", stalls_check_membership,
 	  "check the disks, links and logs of the nodes involved; add a node "
-	  "if none can take the replicas; `murderctl remove` a node that is "
-	  "lost" },
+	  "if none can take the replicas; `murderctl node remove` a node that "
+	  "is lost" },
 	{ "catch_up_stalled", stalls_check_catch_up,
 	  "check the disk, the links and the log of the replica's node, and "
 	  "store.import_rate" },

@@ -99,7 +99,7 @@ static bool may_begin(struct job *job, const struct selected *selected)
 	else if (directory_is_quarantined(mailbox))
 		add_failure(
 			job, selected,
-			"it is in quarantine; see `murderctl mailbox restore`");
+			"it is in quarantine; see `murderctl mailbox release`");
 	else if (*failures_of(job, selected) == GROUP_FAILURES_MAX)
 		add_failure(job, selected, LANE_UNAVAILABLE);
 	else
@@ -263,7 +263,7 @@ static void report(struct admin_call *call, const struct job *job)
 	if (job->command.keeps_nothing && earlier_may_be_kept(call))
 		buf_printf(&warning,
 			   "%scopies that were expunged earlier may still be "
-			   "kept; see `murderctl unexpunge --purge`",
+			   "kept; see `murderctl message unexpunge --purge`",
 			   warning.len > 0 ? ", and " : "");
 	if (warning.len > 0)
 		json_object_set_new(result, "warning",

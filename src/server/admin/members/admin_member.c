@@ -580,7 +580,7 @@ static bool from_master(struct admin_call *call, struct store_txn *txn,
 	if (command->member.roles == ROLES_WITNESS) {
 		admin_fail(call, ERR_CANNOT,
 			   "demote: a witness exists to vote; use `murderctl "
-			   "drain` or `murderctl leave`");
+			   "node drain` or `murderctl leave`");
 		return false;
 	}
 	command->member.roles &= (uint8_t)~DIRECTORY_ROLE_MASTER;

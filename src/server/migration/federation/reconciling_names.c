@@ -206,7 +206,7 @@ static void quarantined(struct proposal *proposal)
 	reconcile_done(&item->way, proposal->err);
 	if (item->way.step.reason == RECONCILE_STUCK)
 		LOG_ERROR("%s is in quarantine and may exist on no other "
-			  "server: restore it with `murderctl mailbox restore`",
+			  "server: restore it with `murderctl mailbox release`",
 			  buf_cstr(&item->name));
 	go(item);
 	stepped(run);
