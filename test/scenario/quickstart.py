@@ -103,7 +103,9 @@ def a_clone_becomes_a_cluster_in_one_command():
     with open(SAMPLE, "rb") as file:
         sample = file.read().replace(b"\n", b"\r\n")
     with copy() as tree:
-        text = tree.shell("./quickstart").decode()
+        text = tree.shell("./quickstart 2>&1").decode()
+        assert len(text.splitlines()) < 24 and "50% " in text, text
+        text += tree.shell(told(text, "more to try")).decode()
         fetch, status = told(text, "fetch a message"), told(text, "administer")
         for number in range(1, len(NODES) + 1):
             there = fetch.replace("127.0.0.1", "127.0.0.%d" % number)
@@ -135,7 +137,8 @@ def a_clone_becomes_a_cluster_in_one_command():
             assert b"rm -r run" in tree.shell("! %s 2>&1" % start)
             text = tree.shell("rm -r run && " + start).decode()
             assert len(tree.daemons()) == count, text
-            assert "all is well" in text and "not enforced" not in text, text
+            assert "all is well" in text, text
+            assert b"not enforced" not in tree.shell(told(text, "administer"))
             tree.shell(told(text, "kill a node").split(",")[0])
             up, closed = (2, 3) if topology == "pair" else (1, 4)
             assert tree.shell(at_node(fetch, up)) == sample
@@ -145,6 +148,16 @@ def a_clone_becomes_a_cluster_in_one_command():
                 "./quickstart").decode()
             tree.shell("./quickstart stop")
             assert not tree.processes()
+
+
+@test
+def a_failed_step_shows_the_end_of_its_output():
+    with copy() as tree:
+        tree.shell("mkdir build && touch build/config.status && "
+                   "touch configure && chmod +x configure")
+        text = tree.shell("! ./quickstart 2>&1").decode()
+        assert "Compiling ... failed" in text and "No rule to make" in text
+        assert "build/quickstart.log" in text and "Starting" not in text, text
 
 
 if __name__ == "__main__":
