@@ -117,7 +117,8 @@ Accounts and access
 	without users.
 
 The cluster
-	*leave*, *node replace*, *node remove*, *key rotate*, *upgrade finish*, *events drop*,
+	*leave*, *node leave*, *node replace*, *node remove*,
+	*key rotate*, *upgrade finish*, *events drop*,
 	*copy detach*, *outbound enable*,
 	*backend remove*, *backup prune*, *forget-restores*, and *migrate from-mupdate*
 	and *migrate to-mupdate* with *--drop*. *recover*, *recover bodies* and *node remove*
