@@ -11,6 +11,7 @@ import murder
 import planted
 import scrape
 import search_site
+import witness
 from login_client import events
 from planted import BUGS, TIMES, harmful
 from polling import until
@@ -234,17 +235,17 @@ def convert_charsets(env):
             imap.literal = text.encode()
             assert imap.search("UTF-8", "SUBJECT")[1] == [
                 b"%d" % number], charset
-        return str(node.status())
+        return str(witness.troubles(node))
 
 
 @test
 def a_worker_converts_every_family_of_charsets_without_files():
-    assert "seccomp" not in convert_charsets({})
+    assert "sandbox" not in convert_charsets({})
 
 
 @test
 def so_does_one_on_a_kernel_without_seccomp():
-    assert "seccomp" in convert_charsets(
+    assert "sandbox" in convert_charsets(
         {"MURDER_TUNE": "sandbox_no_seccomp=1"})
 
 

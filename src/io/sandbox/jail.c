@@ -116,7 +116,9 @@ void jail_enter(bool traps_open, struct buf *warning)
 	MUST(prctl(PR_SET_DUMPABLE, 0) == 0);
 	status = TUNED(sandbox_no_seccomp, 0) ? -ENOSYS
 					      : filter_calls(traps_open);
-	if (status != 0)
-		buf_printf(warning, "cannot load a seccomp filter: %s",
-			   sys_text(-status));
+	if (status == 0)
+		return;
+	buf_clear(warning);
+	buf_printf(warning, "cannot load a seccomp filter: %s",
+		   sys_text(-status));
 }

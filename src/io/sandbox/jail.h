@@ -7,8 +7,8 @@
 #include "base/buf.h"
 
 /*
- * For good. If the kernel lacks a means, `warning` says so. With `traps_open`,
- * an attempt to open a file raises SIGSYS.
+ * For good. If the kernel lacks a means, `warning` says only that. With
+ * `traps_open`, an attempt to open a file raises SIGSYS.
  */
 void jail_enter(bool traps_open, struct buf *warning);
 

@@ -264,12 +264,16 @@ static struct worker *start(bool is_lean, bool is_demoted)
 	return NULL;
 }
 
-/* Only seccomp tells a lean worker that it lacks a charset. */
+/*
+ * Only seccomp tells a lean worker that it lacks a charset. And only a full one
+ * can show that a fault is over.
+ */
 static struct worker *start_lean(bool is_demoted)
 {
-	struct worker *worker = start(true, is_demoted);
+	bool is_lean = job_failures_get().fault[0] == '\0';
+	struct worker *worker = start(is_lean, is_demoted);
 
-	if (!worker || worker->heard.len == 0)
+	if (!worker || !is_lean || worker->heard.len == 0)
 		return worker;
 	(void)worker_end(worker, NULL);
 	return start(false, is_demoted);

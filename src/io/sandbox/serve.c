@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/crash/handler.h"
+#include "io/sandbox/failures.h"
 #include "io/sandbox/jail.h"
 #include "io/sandbox/wire.h"
 
@@ -39,7 +40,7 @@ static int find_modules(struct dl_phdr_info *module, size_t size unused_arg,
 	return 1;
 }
 
-void sandbox_load_charsets(void)
+void sandbox_load_charsets(struct buf *warning)
 {
 	struct buf pattern = { 0 };
 	glob_t found = { 0 };
@@ -48,7 +49,9 @@ void sandbox_load_charsets(void)
 		MUST(glob(buf_cstr(&pattern), GLOB_NOSORT | GLOB_BRACE, NULL,
 			  &found) == 0);
 	for (size_t i = 0; i < found.gl_pathc; i++)
-		(void)dlopen(found.gl_pathv[i], RTLD_LAZY);
+		if (!dlopen(found.gl_pathv[i], RTLD_LAZY) && warning->len == 0)
+			buf_printf(warning, "cannot load the charsets of %s",
+				   found.gl_pathv[i]);
 	globfree(&found);
 	buf_fini(&pattern);
 }
@@ -84,9 +87,8 @@ static void on_open(int number unused_arg)
 	_exit(EXIT_FAILURE);
 }
 
-static bool begin(void)
+static bool begin(struct buf *warning)
 {
-	struct buf warning = { 0 };
 	struct sha256 digest;
 	bool is_ready;
 
@@ -94,19 +96,21 @@ static bool begin(void)
 	sha256(SLICE_NONE, &digest); /* OpenSSL loads its provider */
 	crash_handler_install("");
 	(void)signal(SIGSYS, on_open);
-	jail_enter(is_lean(), &warning);
-	is_ready = say(WIRE_READY, buf_slice(&warning));
-	buf_fini(&warning);
+	jail_enter(is_lean(), warning);
+	is_ready = say(WIRE_READY,
+		       slice_first(buf_slice(warning), JOB_FAULT_SIZE));
+	buf_fini(warning);
 	return is_ready;
 }
 
-int sandbox_serve(const struct job_kind *const *kinds, size_t count)
+int sandbox_serve(const struct job_kind *const *kinds, size_t count,
+		  struct buf *warning)
 {
 	struct job *jobs = mem_zalloc(count, sizeof(*jobs));
 	struct buf input = { 0 };
 	struct buf result = { 0 };
 	struct wire_head head;
-	bool is_open = begin();
+	bool is_open = begin(warning);
 
 	while (is_open && hear(&head, &input)) {
 		size_t i = 0;

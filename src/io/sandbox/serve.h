@@ -14,14 +14,15 @@
 
 /*
  * Loads the C library's charset modules. A converter that needs one must
- * be open, as that shows where they are.
+ * be open, as that shows where they are. `warning` names one that fails.
  */
-void sandbox_load_charsets(void);
+void sandbox_load_charsets(struct buf *warning);
 
 /*
  * Confines the process, and runs the jobs that arrive on standard input.
- * Returns the exit status.
+ * `warning` is for the node to report, and is freed. Returns the exit status.
  */
-int sandbox_serve(const struct job_kind *const *kinds, size_t count);
+int sandbox_serve(const struct job_kind *const *kinds, size_t count,
+		  struct buf *warning);
 
 #endif

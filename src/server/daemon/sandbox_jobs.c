@@ -39,9 +39,13 @@ static const struct job_kind *const kinds[] = {
 int sandbox_jobs_serve(void)
 {
 	struct mail_charsets charsets = { 0 };
+	struct buf warning = { 0 };
 
 	if (mail_charsets_known(&charsets, SLICE_LIT("windows-1252")))
-		sandbox_load_charsets();
+		sandbox_load_charsets(&warning);
+	else
+		buf_add_str(&warning,
+			    "the C library has no charset modules (gconv)");
 	mail_charsets_fini(&charsets);
-	return sandbox_serve(kinds, ARRAY_LEN(kinds));
+	return sandbox_serve(kinds, ARRAY_LEN(kinds), &warning);
 }

@@ -781,7 +781,8 @@ const struct trouble_check trouble_checks[] = {
 	  "or after two hours" },
 	{ "sandbox", check_sandbox,
 	  "let murderd start itself again and use seccomp; check its limits on "
-	  "processes, descriptors and memory" },
+	  "processes, descriptors and memory, and the C library's charset "
+	  "modules" },
 	{ "job_failed", check_jobs,
 	  "report the bug, with the events job_failed and sandbox_output of "
 	  "that node's log; download and expunge a stored message to make its "
