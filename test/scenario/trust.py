@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """What the peers of a witness, a frontend or a backend refuse."""
 
+import contextlib
 import json
 import os
 import socket
+import tempfile
 from pathlib import Path
 
 import cluster
@@ -198,34 +200,100 @@ def a_frontend_migrates_no_password_to_an_administrator():
         master.ctl("mupdate", "import", str(rows))
 
 
-@test
-def a_backend_takes_over_no_administrator_by_mupdate():
-    with murder.Node() as node, murder.Node() as old:
-        node.user("john")
+@contextlib.contextmanager
+def beside_a_backend(**options):
+    """The MUPDATE account cyrus writes for `old`, whose passwords are chosen."""
+    with murder.Node(**options) as node, murder.Node() as old:
         node.ctl("backend", "add", "old", "--tls", "none",
                  "--imap", f"127.0.0.1:{old.imap_port}")
-        for name in "cyrus", "root":
-            node.ctl("user", "add", name, "--no-mailbox",
-                     stdin=murder.PASSWORD % name + "\n")
-        node.ctl("user", "set", "root", "--admin")
-        node.ctl("mupdate", "allow", "cyrus", "old")
         for name in "root", "amy":
             old.ctl("user", "add", name, stdin="chosen\n")
+        add_login(node, "cyrus")
+        node.ctl("mupdate", "allow", "cyrus", "old", "--authoritative")
         with node.mupdate("cyrus") as cyrus:
-            for name in "user.root", "user.cyrus":
-                refused(cyrus.activate, name, "old!default", "")
-                refused(cyrus.reserve, name, "old!default")
-            cyrus.activate("user.ROOT", "old!default", "")
-            for name in "root", "ROOT":
-                assert not Client(node).login(name, "chosen").startswith("OK")
-            assert "mupdate import" in node.log_text()
-            node.ctl("user", "add", "amy", "--no-mailbox", stdin="another\n")
-            cyrus.activate("user.amy", "old!default", "")
-            Session(node, "amy", "chosen")
-            # A backend keeps the INBOX of a user who is appointed later.
-            node.ctl("user", "set", "amy", "--admin")
-            cyrus.deactivate("user.amy", "old!default")
-            cyrus.activate("user.amy", "old!default", "amy\tlr\t")
+            yield node, cyrus
+
+
+def add_login(node, name):
+    node.ctl("user", "add", name, "--no-mailbox",
+             stdin=murder.PASSWORD % name + "\n")
+
+
+def admits(node, name, password="chosen"):
+    return Client(node).login(name, password).startswith("OK")
+
+
+@test
+def a_backend_takes_over_no_administrator_by_mupdate():
+    with beside_a_backend() as (node, cyrus):
+        node.ctl("user", "add", "root", "--no-mailbox", "--external")
+        node.ctl("user", "set", "root", "--admin")
+        for name in "user.root", "user.cyrus":
+            refused(cyrus.activate, name, "old!default", "")
+            refused(cyrus.reserve, name, "old!default")
+        assert "mupdate import" in node.log_text()
+        cyrus.activate("user.ROOT", "old!default", "")
+        assert not admits(node, "root") and not admits(node, "ROOT")
+
+        # A backend keeps the INBOX of a user who is appointed later.
+        node.ctl("user", "add", "amy", "--no-mailbox", "--external")
+        cyrus.activate("user.amy", "old!default", "")
+        assert "foreign backend" in str(node.ctl("user", "set", "amy", "--admin"))
+        assert admits(node, "amy")
+        cyrus.deactivate("user.amy", "old!default")
+        node.cyrus_user("all")
+        with node.mupdate("all") as transfer:
+            transfer.activate("user.amy", "other!default", "")
+        refused(cyrus.activate, "user.amy", "old!default", "")
+        refused(cyrus.deactivate, "user.amy", "old!default")
+
+
+@test
+def nor_through_the_list_of_an_old_master():
+    with beside_a_backend() as (node, _), murder.Node() as master:
+        node.ctl("user", "add", "root", "--no-mailbox", "--external")
+        node.ctl("user", "set", "root", "--admin")
+        master.cyrus_user("m")
+        with master.mupdate("m") as writer:
+            for name in "user.root", "user.amy":
+                writer.activate(name, "old!default", "")
+        done = node.run_ctl("migrate", "from-mupdate",
+                            f"127.0.0.1:{master.mupdate_port}", "m",
+                            stdin=murder.PASSWORD % "m" + "\n")
+        assert "refused" in done.stderr and "user.root" in done.stderr, done
+        assert admits(node, "amy") and not admits(node, "root")
+
+
+@test
+def nor_by_registering_the_name_first():
+    with tempfile.NamedTemporaryFile("w") as users:
+        print("amy:{PLAIN}listed", file=users, flush=True)
+        with beside_a_backend(
+                settings=f'passwd_file.path = "{users.name}";') as (node, cyrus):
+            for name in "user.root", "user.amy":
+                cyrus.activate(name, "old!default", "")
+            add_login(node, "root")
+            node.ctl("user", "add", "amy", "--no-mailbox", "--external")
+            for name in "root", "amy":
+                node.ctl("user", "set", name, "--admin")
+                assert not admits(node, name), name
+            node.ctl("enforce-roles", "off")
+            assert admits(node, "root") and admits(node, "amy")
+
+
+@test
+def an_administrator_on_a_backend_logs_in_by_the_password_here():
+    with tempfile.NamedTemporaryFile("w") as users:
+        print("amy:{PLAIN}chosen", file=users, flush=True)
+        with beside_a_backend(
+                settings=f'passwd_file.path = "{users.name}";') as (node, cyrus):
+            for name in "user.root", "user.amy":
+                cyrus.activate(name, "old!default", "")
+            node.ctl("user", "add", "root", "--no-mailbox", stdin="chosen\n")
+            node.ctl("user", "add", "amy", "--no-mailbox", "--external")
+            for name in "root", "amy":
+                node.ctl("user", "set", name, "--admin")
+                Session(node, name, "chosen").ok("SELECT INBOX")
 
 
 def restore_learned_keys(node, name):

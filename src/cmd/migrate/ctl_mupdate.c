@@ -102,10 +102,10 @@ void ctl_print_loaded(const json_t *result)
 	       json_object_get(result, "dry") ? "would change" : "changed");
 	print_lines("lines could not be read", ctl_number(result, "bad"),
 		    json_object_get(result, "bad_lines"));
-	print_lines(
-		"names were refused (owned by this cluster, or not available)",
-		ctl_number(result, "refused"),
-		json_object_get(result, "refused_names"));
+	print_lines("names were refused (owned by this cluster, not available, "
+		    "or the INBOX of one of its administrators)",
+		    ctl_number(result, "refused"),
+		    json_object_get(result, "refused_names"));
 	if (ctl_number(result, "others"))
 		printf("%llu names exist on one side only\n",
 		       (unsigned long long)ctl_number(result, "others"));

@@ -338,7 +338,8 @@ static bool must_ask(const struct check *check)
 					check->user.name));
 	return !check->has_password && login_settings_are_external(settings) &&
 	       credentials->password.len > 0 &&
-	       check->foreign.route.way == LOGIN_WAY_LOCAL;
+	       (check->foreign.route.way == LOGIN_WAY_LOCAL ||
+		check->distrusts_backend);
 }
 
 /*

@@ -16,6 +16,14 @@ enum {
 	JUDGE_ALONE
 };
 
+static bool is_judged_here(const struct check *check)
+{
+	return check->distrusts_backend &&
+	       (check->has_own_password ||
+		(check->external.asked &&
+		 check->external.ask.answer.err != ERR_NOTFOUND));
+}
+
 /*
  * The backend judges the password, so a change there takes effect at once. Only
  * a password that was set here, with a proxy user to log in by, is enough.
@@ -35,7 +43,8 @@ static struct flow_next dial(struct flow *flow)
 	login_backend_drop(&check->foreign.backend);
 	if ((route->way == LOGIN_WAY_LOCAL && route->old_user.len == 0) ||
 	    check->settled || !has_password || is_enough ||
-	    check->target_name.len > 0)
+	    check->target_name.len > 0 ||
+	    (!check->right && is_judged_here(check)))
 		return flow_go(flow, JUDGE_ALONE);
 	return login_foreign_dial(&check->foreign, credentials->password,
 				  TAKE_ANSWER);

@@ -30,6 +30,12 @@ struct check {
 	bool known;         /* the user has one, or is vouched for */
 	bool needs_backend; /* its learned keys do not count by themselves */
 	bool privileged;
+	/*
+	 * Only MUPDATE says that a backend has this privileged user. That
+	 * backend decides on no password that is known here or to a source.
+	 */
+	bool distrusts_backend;
+	bool has_own_password;
 	bool enabled;
 	struct buf name;
 	struct login_user user; /* borrows `name` */

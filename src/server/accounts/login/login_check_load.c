@@ -4,6 +4,7 @@
  */
 #include "auth/app_password.h"
 #include "cluster/access/access.h"
+#include "cluster/directory/members/roles.h"
 #include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/user_names.h"
@@ -378,6 +379,12 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 		load_rights(check, txn, names.target);
 	}
 	load_route(check, txn, names.target);
+	check->distrusts_backend =
+		found && check->foreign.route.home == DIRECTORY_HOME_LOCATED &&
+		check->target.id == 0 && access_is_privileged(txn, row.name) &&
+		roles_are_strict(txn);
+	check->has_own_password =
+		check->distrusts_backend && login_has_own_password(txn, &row);
 	load_profile(check, txn, has_credential ? &credential : NULL);
 	load_source_rules(check, txn);
 	return ERR_NONE;

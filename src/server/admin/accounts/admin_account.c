@@ -9,6 +9,7 @@
 #include "node/core/node_read.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/user_names.h"
+#include "server/accounts/login/login_request.h"
 #include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_call.h"
@@ -18,6 +19,7 @@
 
 /* What the directory says before the change. */
 struct before {
+	bool is_judged_elsewhere;   /* by the backend that MUPDATE names */
 	struct directory_user user; /* id 0: unknown; no valid slices */
 	bool assigned;
 	bool migrating; /* and the request would change the backend */
@@ -48,6 +50,10 @@ static bool read_before(struct admin_call *call, struct before *before_r)
 			       admin_text_or_none(call, "name"), &user)) {
 		before_r->user = user;
 		directory_account_get(txn, user.name, &account);
+		before_r->is_judged_elsewhere =
+			directory_user_home(txn, user.name, &backend) ==
+				DIRECTORY_HOME_LOCATED &&
+			!login_has_own_password(txn, &user);
 		before_r->migrating =
 			directory_user_is_migrating(txn, user.name) &&
 			(is_given(call, "backend") ||
@@ -158,6 +164,11 @@ static void propose(struct admin_call *call)
 	if (is_given(call, "local") && before.assigned)
 		warn(call, "the user's mail stays on the backend; `migrate "
 			   "user` would have copied it");
+	if ((command.account.admin || command.account.proxy) &&
+	    before.is_judged_elsewhere && !is_given(call, "backend"))
+		warn(call,
+		     "a foreign backend has registered this user's INBOX, "
+		     "and may decide on the password; see `user show`");
 	if (is_given(call, "local"))
 		command.folders = node_new_folders(call->node);
 	if (is_given(call, "backend") || is_given(call, "local"))

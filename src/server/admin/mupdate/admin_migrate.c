@@ -422,6 +422,7 @@ static void begin(struct admin_call *call)
 	migrate->link.port.done = done;
 	migrate->link.ended = link_ended;
 	intake_init(&migrate->intake, call->node, moved, migrate);
+	migrate->intake.is_from_master = true;
 	if (admin_text_or_none(call, "dry").len > 0)
 		migrate->intake.dry = &dry_report;
 	call->state = migrate;

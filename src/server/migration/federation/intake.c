@@ -10,8 +10,10 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/mailboxes/foreign_limits.h"
+#include "cluster/directory/members/roles.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 #include "server/protocols/mupdate/mupdate_op.h"
@@ -60,6 +62,7 @@ enum verdict {
 	ROW_SAME,    /* it would change nothing */
 	ROW_DIFFERS, /* it is new, or says something else */
 	ROW_OURS,    /* a mailbox of this cluster has the name */
+	ROW_GUARDED, /* it would give a server a privileged user */
 };
 
 /* Of one of ours its place is compared: what it may is ours to say. */
@@ -75,16 +78,31 @@ static enum verdict compare_ours(struct store_txn *txn,
 	return same ? ROW_SAME : ROW_OURS;
 }
 
+/* Of a row that gives its mailbox to another server. */
+static enum verdict judge_move(const struct intake *intake,
+			       struct store_txn *txn,
+			       const struct directory_foreign_row *row)
+{
+	return intake->is_from_master &&
+			       access_is_privileged_inbox(txn, row->name) &&
+			       roles_are_strict(txn)
+		       ? ROW_GUARDED
+		       : ROW_DIFFERS;
+}
+
 static enum verdict compare(struct intake *intake, struct store_txn *txn,
 			    const struct directory_foreign_row *row)
 {
 	struct directory_mailbox mailbox;
 
 	if (!directory_mailbox_find(txn, row->name, &mailbox))
-		return row->gone ? ROW_SAME : ROW_DIFFERS;
+		return row->gone ? ROW_SAME : judge_move(intake, txn, row);
 	id_set_add(&intake->seen, mailbox.id);
 	if (mailbox.group != 0)
 		return compare_ours(txn, row, mailbox.group);
+	if (!row->gone && !slice_eq(directory_server_of(mailbox.location),
+				    directory_server_of(row->location)))
+		return judge_move(intake, txn, row);
 	return !row->gone &&
 			       (mailbox.state == DIRECTORY_RESERVED) ==
 				       row->reserved &&
@@ -160,11 +178,11 @@ static void take_row(struct intake *intake, struct store_txn *txn,
 {
 	if (verdict == ROW_SAME)
 		return;
-	if (!intake->dry) {
+	if (verdict == ROW_GUARDED || (intake->dry && verdict == ROW_OURS)) {
+		tally_refuse(&intake->tally, row->name);
+	} else if (!intake->dry) {
 		buf_add_slice(&intake->sent, octets);
 		command->count++;
-	} else if (verdict == ROW_OURS) {
-		tally_refuse(&intake->tally, row->name);
 	} else {
 		intake->tally.changed++;
 		tell(intake, txn, row);
@@ -179,6 +197,10 @@ static bool fill(struct intake *intake, struct directory_foreign_load *command)
 	struct directory_foreign_row row;
 	struct slice rows = rest;
 
+	if (!txn && intake->is_from_master) {
+		intake->err = ERR_UNAVAILABLE;
+		return false;
+	}
 	buf_clear(&intake->sent);
 	while (command->count < DIRECTORY_LOAD_MAX &&
 	       directory_foreign_row_next(&rest, &row) &&

@@ -39,6 +39,8 @@ struct intake_report {
 struct intake {
 	/* Set after init: nothing is proposed, only told. Else NULL. */
 	const struct intake_report *dry;
+	/* Set after init: that master's backends have written the rows. */
+	bool is_from_master;
 
 	/* so far; others: known here, and did not come (intake_others) */
 	struct tally tally;

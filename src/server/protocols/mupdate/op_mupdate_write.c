@@ -21,7 +21,7 @@ struct write_op {
 	struct flow flow;
 	uint16_t kind; /* of the command */
 	struct slice name;
-	bool is_privileged; /* a new INBOX of such a user was refused */
+	bool is_privileged; /* refused, as the INBOX of such a user */
 };
 
 /*
@@ -36,7 +36,7 @@ static const char *advice_on(const struct write_op *op)
 
 	if (op->is_privileged)
 		return "its owner is an administrator, a proxy or a MUPDATE "
-		       "account; add it with `murderctl mupdate import` on a "
+		       "account; place it with `murderctl mupdate import` on a "
 		       "master";
 	if (err == ERR_DENIED)
 		return "see `murderctl mupdate list`";
@@ -63,15 +63,26 @@ static void tell_refusal(const struct write_op *op)
 				    SLICE_FMT(ask->location), advice);
 }
 
-/* The server of an INBOX decides on the password of its owner. */
+/*
+ * The server of an INBOX may decide on the password of its owner. So only a
+ * client that writes for that server can move one of a privileged user.
+ */
 static enum err check_owner(struct flow *flow, struct store_txn *txn)
 {
 	struct write_op *op = flow->owner;
+	struct slice user = buf_slice(&op->client->link->client.user);
 	struct directory_mailbox mailbox;
+	struct directory_grant grant;
 
-	op->is_privileged = access_is_privileged_inbox(txn, op->name) &&
-			    roles_are_strict(txn) &&
-			    !directory_mailbox_find(txn, op->name, &mailbox);
+	if (!access_is_privileged_inbox(txn, op->name) ||
+	    !roles_are_strict(txn))
+		return ERR_NONE;
+	op->is_privileged =
+		!directory_mailbox_find(txn, op->name, &mailbox) ||
+		(mailbox.group == 0 &&
+		 directory_grant_find(txn, user, &grant) &&
+		 !directory_grant_has(&grant,
+				      directory_server_of(mailbox.location)));
 	return op->is_privileged ? ERR_DENIED : ERR_NONE;
 }
 
