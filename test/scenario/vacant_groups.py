@@ -64,21 +64,26 @@ def it_takes_no_users_and_does_not_block_a_removal():
 
 
 @test
-def no_mail_is_moved_into_it():
+def no_mail_is_put_into_a_group_with_fewer_copies():
     with cluster.Cluster(3, ONE_GROUP, env=IMPATIENT) as nodes:
         lost = confine(nodes, 3)
         left = next(node for node in nodes if node is not lost)
         left.ctl("node", "set", lost.name, "--zone", "z")
         left.ctl("group", "set", "3", "--weight", "0")
-        homes = {f"u{n}": left.user(f"u{n}") for n in range(6)}
-        left.ctl("group", "set", "3", "--zones", "z", "--replicas", "3",
-                 "--weight", "1")
+        homes = {f"u{n}": left.user(f"u{n}") for n in range(9)}
+        left.ctl("user", "move", "u8", "3")  # it is meant to have one replica
+        homes["u8"] = 3
+        left.ctl("group", "set", "3", "--weight", "1")
+        assert 3 not in {move["to"] for move in left.ctl(
+            "rebalance", "--dry-run")["moves"]}
+        left.ctl("group", "set", "3", "--zones", "z", "--replicas", "3")
         done = left.run_ctl("user", "move", "u0", "3")
         assert done.returncode and "fewer copies" in done.stderr, done
         done = left.run_ctl("rebalance")
         assert done.returncode and "lacks replicas" in done.stderr, done
         assert homes == {name: left.ctl("user", "show", name)["group"]
                          for name in homes}
+        assert 3 not in {left.user(f"new{n}") for n in range(3)}
         left.ctl("group", "set", "3", "--zones", "")
         nodes.settle()
         assert left.ctl("user", "move", "u0", "3")["state"] == "moved"

@@ -352,7 +352,10 @@ static bool is_lighter(const struct directory_group *a,
 	return (wide)a->homes * b->weight < (wide)b->homes * a->weight;
 }
 
-/* An empty group that lacks the replicas that others of its zones have. */
+/*
+ * It lacks the replicas that other groups have. Below FEATURE_FORMED_GROUPS it
+ * must be empty too, and only groups of the same zones count.
+ */
 static bool is_forming(struct store_txn *txn,
 		       const struct directory_group *group)
 {
@@ -361,20 +364,21 @@ static bool is_forming(struct store_txn *txn,
 	struct directory_group other;
 	struct directory_walk walk;
 	bool found = false;
+	bool all_count;
 	uint32_t level;
 
-	if (group->homes > 0 || group->wanted == 1)
-		return false;
 	directory_counters_get(txn, &counters);
 	level = counters.feature_level;
+	all_count = level_has(level, FEATURE_FORMED_GROUPS);
 	redundancy = group_redundancy_of(group, level);
-	if (redundancy == GROUP_REPLICATED ||
+	if (redundancy == GROUP_REPLICATED || group->wanted == 1 ||
+	    (group->homes > 0 && !all_count) ||
 	    !level_has(level, FEATURE_VACANT_GROUPS))
 		return false;
 	directory_group_walk(&walk, txn);
 	while (!found && directory_group_next(&walk, &other))
 		found = takes_homes(&other) &&
-			slice_eq(other.zone, group->zone) &&
+			(all_count || slice_eq(other.zone, group->zone)) &&
 			group_redundancy_of(&other, level) > redundancy &&
 			!closed_group_by(txn, &other);
 	directory_walk_end(&walk);

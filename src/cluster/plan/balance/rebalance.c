@@ -28,6 +28,7 @@ static void list_groups(struct rebalance *plan, struct store_txn *txn)
 {
 	struct directory_group group;
 	struct directory_walk walk;
+	bool replicates = false;
 
 	plan->groups = arena_zalloc(&plan->arena, DIRECTORY_GROUPS_MAX,
 				    sizeof(*plan->groups));
@@ -44,9 +45,14 @@ static void list_groups(struct rebalance *plan, struct store_txn *txn)
 		one->group = group.group;
 		one->weight = group.weight;
 		one->is_closed = closed_group_by(txn, &group) != 0;
+		one->is_single = group.wanted == 1;
+		replicates |= !one->is_single;
 		plan->by_number[group.group] = one;
 	}
 	directory_walk_end(&walk);
+	/* Only an operator who names the group may give up a user's copies. */
+	for (size_t i = 0; replicates && i < plan->group_count; i++)
+		plan->groups[i].is_closed |= plan->groups[i].is_single;
 }
 
 static struct rebalance_group *group_of(const struct rebalance *plan,

@@ -25,6 +25,7 @@ struct rebalance_group {
 	uint32_t group;
 	uint32_t weight;
 	bool is_closed;  /* it may lose homes, but gains none */
+	bool is_single;  /* it is meant to have one replica */
 	uint64_t before; /* homes */
 	uint64_t after;
 	uint64_t bytes_before;
