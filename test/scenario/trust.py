@@ -228,7 +228,9 @@ def a_backend_takes_over_no_administrator_by_mupdate():
     with beside_a_backend() as (node, cyrus):
         node.ctl("user", "add", "root", "--no-mailbox", "--external")
         node.ctl("user", "set", "root", "--admin")
-        for name in "user.root", "user.cyrus":
+        node.ctl("user", "add", "be2", "--no-mailbox", "--external")
+        node.ctl("mupdate", "allow", "be2", "*")
+        for name in "user.root", "user.be2":
             refused(cyrus.activate, name, "old!default", "")
             refused(cyrus.reserve, name, "old!default")
         assert "mupdate import" in node.log_text()

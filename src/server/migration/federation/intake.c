@@ -10,10 +10,8 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/access/access.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/mailboxes/foreign_limits.h"
-#include "cluster/directory/members/roles.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 #include "server/protocols/mupdate/mupdate_op.h"
@@ -83,9 +81,7 @@ static enum verdict judge_move(const struct intake *intake,
 			       struct store_txn *txn,
 			       const struct directory_foreign_row *row)
 {
-	return intake->is_from_master &&
-			       access_is_privileged_inbox(txn, row->name) &&
-			       roles_are_strict(txn)
+	return intake->is_from_master && mupdate_guards_inbox(txn, row->name)
 		       ? ROW_GUARDED
 		       : ROW_DIFFERS;
 }

@@ -44,4 +44,7 @@ struct mupdate_record mupdate_record_of(const struct directory_mailbox *mailbox,
 struct slice mupdate_group_location(struct store_txn *txn, uint32_t number,
 				    struct arena *arena);
 
+/* Is this the INBOX of a privileged user, which servers may not take over? */
+bool mupdate_guards_inbox(struct store_txn *txn, struct slice name);
+
 #endif

@@ -14,6 +14,7 @@
 #include "server/protocols/mupdate/mupdate_op.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
+#include "server/accounts/login/login_request.h"
 
 struct write_op {
 	struct mupdate_client *client;
@@ -63,6 +64,30 @@ static void tell_refusal(const struct write_op *op)
 				    SLICE_FMT(ask->location), advice);
 }
 
+/* Cyrus sites have a user.cyrus. That login's own password protects it. */
+static bool is_only_a_login(struct store_txn *txn, struct slice inbox)
+{
+	struct directory_account account = { 0 };
+	struct directory_user user;
+	struct buf owner = { 0 };
+	bool found = names_add_owner(inbox, &owner) &&
+		     directory_user_find(txn, buf_slice(&owner), &user);
+
+	if (found)
+		directory_account_get(txn, user.name, &account);
+	found = found && !account.proxy &&
+		!access_is_administrator(txn, user.name) &&
+		login_has_own_password(txn, &user);
+	buf_fini(&owner);
+	return found;
+}
+
+bool mupdate_guards_inbox(struct store_txn *txn, struct slice name)
+{
+	return access_is_privileged_inbox(txn, name) && roles_are_strict(txn) &&
+	       !is_only_a_login(txn, name);
+}
+
 /*
  * The server of an INBOX may decide on the password of its owner. So only a
  * client that writes for that server can move one of a privileged user.
@@ -74,8 +99,7 @@ static enum err check_owner(struct flow *flow, struct store_txn *txn)
 	struct directory_mailbox mailbox;
 	struct directory_grant grant;
 
-	if (!access_is_privileged_inbox(txn, op->name) ||
-	    !roles_are_strict(txn))
+	if (!mupdate_guards_inbox(txn, op->name))
 		return ERR_NONE;
 	op->is_privileged =
 		!directory_mailbox_find(txn, op->name, &mailbox) ||
