@@ -130,7 +130,7 @@ def a_message_that_cannot_be_parsed_can_still_be_fetched_whole():
 
 @test
 def the_index_leaves_out_only_what_breaks_it():
-    env = search_site.tuned()
+    env = search_site.tuned(min=1)  # or the last few may stay unindexed
     env["MURDER_TUNE"] += "," + planted.TUNE
     with murder.Node(env=env, settings=search_site.ON) as node:
         node.user("john")

@@ -775,6 +775,7 @@ Test(plan, a_group_whose_founder_leaves_at_once_is_created_elsewhere)
 	world_set_state(world, founder, DIRECTORY_MEMBER_LEAVING, 0);
 	world_turn(world);
 	cr_assert_eq(world_step(world, 3)->kind, PLAN_RECORD_DROP);
+	world_turn(world); /* raises its level */
 	world_turn(world);
 	expect_why(world, 3, "to give up the group");
 	world_settle(world);
