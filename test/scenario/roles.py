@@ -127,8 +127,8 @@ def commands_say_what_to_do_in_a_cluster_of_three():
         assert "n3 keeps its vote until another node can" in text, text
         first.ctl("undrain", "n3")
         site[2].kill()
-        until(lambda: "murderctl node replace n3 NEW" in first.ctl_text("status"),
-              "a remedy", 120)
+        until(lambda: "murderctl node replace n3 NEW"
+              in first.ctl_text("status"), "a remedy", 120)
         assert "remove n3" in first.ctl_text("token", "create", "n3")
 
 

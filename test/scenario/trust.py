@@ -202,7 +202,7 @@ def a_frontend_migrates_no_password_to_an_administrator():
 
 @contextlib.contextmanager
 def beside_a_backend(**options):
-    """The MUPDATE account cyrus writes for `old`, whose passwords are chosen."""
+    """The account cyrus writes for `old`, where passwords are "chosen"."""
     with murder.Node(**options) as node, murder.Node() as old:
         node.ctl("backend", "add", "old", "--tls", "none",
                  "--imap", f"127.0.0.1:{old.imap_port}")
@@ -240,7 +240,8 @@ def a_backend_takes_over_no_administrator_by_mupdate():
         # A backend keeps the INBOX of a user who is appointed later.
         node.ctl("user", "add", "amy", "--no-mailbox", "--external")
         cyrus.activate("user.amy", "old!default", "")
-        assert "foreign backend" in str(node.ctl("user", "set", "amy", "--admin"))
+        appointed = node.ctl("user", "set", "amy", "--admin")
+        assert "foreign backend" in appointed["warning"]
         assert admits(node, "amy")
         cyrus.deactivate("user.amy", "old!default")
         node.cyrus_user("all")
@@ -270,8 +271,8 @@ def nor_through_the_list_of_an_old_master():
 def nor_by_registering_the_name_first():
     with tempfile.NamedTemporaryFile("w") as users:
         print("amy:{PLAIN}listed", file=users, flush=True)
-        with beside_a_backend(
-                settings=f'passwd_file.path = "{users.name}";') as (node, cyrus):
+        source = f'passwd_file.path = "{users.name}";'
+        with beside_a_backend(settings=source) as (node, cyrus):
             for name in "user.root", "user.amy":
                 cyrus.activate(name, "old!default", "")
             add_login(node, "root")
@@ -287,8 +288,8 @@ def nor_by_registering_the_name_first():
 def an_administrator_on_a_backend_logs_in_by_the_password_here():
     with tempfile.NamedTemporaryFile("w") as users:
         print("amy:{PLAIN}chosen", file=users, flush=True)
-        with beside_a_backend(
-                settings=f'passwd_file.path = "{users.name}";') as (node, cyrus):
+        source = f'passwd_file.path = "{users.name}";'
+        with beside_a_backend(settings=source) as (node, cyrus):
             for name in "user.root", "user.amy":
                 cyrus.activate(name, "old!default", "")
             node.ctl("user", "add", "root", "--no-mailbox", stdin="chosen\n")
