@@ -27,10 +27,6 @@
 EXTRA_DIST += tools/record tools/unpack test/distro test/slow/guards.py \
 	test/slow/large.py test/slow/mixed test/slow/names.py \
 	test/slow/seeds.py
-EXTRA_DIST += test/scenario/crash.py test/scenario/crash_pair.py \
-	test/scenario/kill.py \
-	test/scenario/ledger.py test/scenario/moves.py \
-	test/scenario/murder.py test/scenario/power.py
 
 EXTRA_PROGRAMS += test/slow/seeds
 test_slow_seeds_SOURCES = test/slow/seeds.c \
@@ -53,23 +49,23 @@ ROUNDS = 20
 TRIPS = 1000
 SEEDS = 3000
 RESULTS = $(abs_top_srcdir)/docs/testing.md
-SCENARIO = MURDER_BUILD=$(abs_builddir) $(top_srcdir)/test/scenario
+SCENARIO = MURDER_BUILD=$(abs_builddir) $(top_srcdir)/test/scenario/run
 slow_programs = murderd murderctl $(SHIM)
 
 .PHONY: kill power moves to-and-fro growing crash guards patched-mutants \
 	large names migration distro rules lives models
 kill: $(slow_programs)
-	$(SCENARIO)/kill.py $(ROUNDS) --results $(RESULTS)
+	$(SCENARIO) kill $(ROUNDS) --results $(RESULTS)
 power: $(slow_programs)
-	$(SCENARIO)/power.py $(ROUNDS) --results $(RESULTS)
+	$(SCENARIO) power $(ROUNDS) --results $(RESULTS)
 moves: $(slow_programs)
-	$(SCENARIO)/moves.py $(ROUNDS) --results $(RESULTS)
+	$(SCENARIO) moves $(ROUNDS) --results $(RESULTS)
 to-and-fro: $(slow_programs)
-	$(SCENARIO)/to_and_fro.py $(TRIPS) --results $(RESULTS)
+	$(SCENARIO) to_and_fro $(TRIPS) --results $(RESULTS)
 growing: $(slow_programs)
-	$(SCENARIO)/growing.py --long $(ROUNDS) --results $(RESULTS)
+	$(SCENARIO) growing --long $(ROUNDS) --results $(RESULTS)
 crash: $(slow_programs)
-	$(SCENARIO)/crash.py --all --results $(RESULTS)
+	$(SCENARIO) crash --all --results $(RESULTS)
 guards: $(slow_programs)
 	MURDER_BUILD=$(abs_builddir) $(top_srcdir)/test/slow/guards.py \
 		--results $(RESULTS)

@@ -279,7 +279,7 @@ def run_client(kind, name):
             super().__exit__(*exception)
 
     murder.Node = Behind
-    sys.argv = [os.path.join(interop.HERE, name + ".py")]
+    sys.argv = [interop.program(name)]
     runpy.run_path(sys.argv[0], run_name="__main__")
 
 

@@ -4,6 +4,7 @@
     from interop import murder
 """
 
+import glob
 import os
 import subprocess
 import sys
@@ -14,6 +15,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "scenario"))
 import murder  # noqa: E402
 
 COMMAND_S = 60
+
+
+def program(name):
+    """The path of a program that test/interop/run knows by this name."""
+    path, = glob.glob("%s/*/%s.py" % (glob.escape(HERE), name))
+    return path
 
 
 def run(*words, status=0, **options):

@@ -5,7 +5,7 @@ import random
 import shutil
 
 from imap_client import literal
-from import_sources import write
+from migrations.import_sources import write
 from limits_site import AT_ONCE, DELETIONS, repeat, together
 from line_clients import Pop3
 from murder import PASSWORD, has_faults, message

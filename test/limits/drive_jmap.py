@@ -2,7 +2,7 @@
 
 import itertools
 
-import jmap_push
+from jmap import jmap_push
 from imap_client import literal
 from jmap_client import JmapError
 from jmap_site import User

@@ -54,7 +54,7 @@ def stem(path):
 
 
 def scripts(where):
-    return [path for path in find(where + "/*.py")
+    return [path for path in find(where + "/*/*.py")
             if os.access(os.path.join(ROOT, path), os.X_OK)]
 
 
@@ -149,9 +149,10 @@ def daemon_tests():
     for path in scripts("test/scenario"):
         # The scenes are exported by the unit tests of imap/.
         scenes = stem(path) == "scenes" or re.search(
-            r"^(import|from) scenes\b", read(os.path.join(ROOT, path)), re.M)
+            r"^from imap import scenes\b", read(os.path.join(ROOT, path)), re.M)
         limits = COMPILES if stem(path) == "quickstart" else {}
-        yield Script("scenario/" + stem(path), [path],
+        yield Script("scenario/" + stem(path),
+                     ["test/scenario/run", stem(path)],
                      DAEMON + (["build/unit-imap"] if scenes else []), **limits)
 
 
@@ -180,10 +181,10 @@ def computing_tests():
     for name in THREADED:
         yield Unit("tsan/" + name, "tsan", units[name], ["build/tsan"])
     for name in RACING:
-        yield Script("tsan/" + name, ["test/scenario/%s.py" % name],
+        yield Script("tsan/" + name, ["test/scenario/run", name],
                      ["build/tsan"], kind="tsan")
-    for path in find("test/fuzz/fuzz_*.c"):
-        yield Fuzz(stem(path).removeprefix("fuzz_"))
+    for path in find("test/fuzz/*/fuzz_*.c"):
+        yield Fuzz(path)
 
 
 def all_jobs():

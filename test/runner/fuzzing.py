@@ -23,9 +23,9 @@ LITERAL = re.compile(r"/\*.*?\*/|#include[^\n]*|'(?:\\.|[^'\\])+'"
 WORD = re.compile(r"(?:[!#$&-\[\]-~]|\\\\){2,64}")  # no space, format or escape
 
 
-def dictionary(target):
+def dictionary(target, path):
     """The one-word literals of the folders that it includes or is named for."""
-    source = read(os.path.join(ROOT, "test/fuzz/fuzz_%s.c" % target))
+    source = read(os.path.join(ROOT, path))
     folders = set(re.findall(r'#include "(\w\S*)/\w+\.h"', source))
     folders.add(target.split("_")[0])
     paths = [path for name in folders - {"base"}
@@ -39,9 +39,10 @@ def dictionary(target):
 class Fuzz(Job):
     """A fuzz target, run for FUZZ_S from its corpus."""
 
-    def __init__(self, target):
-        super().__init__("fuzz/" + target, ["build/fuzz"])
-        self.target = target
+    def __init__(self, source):
+        self.source = source
+        self.target = Path(source).stem.removeprefix("fuzz_")
+        super().__init__("fuzz/" + self.target, ["build/fuzz"])
 
     def run(self, runner):
         status, log = self.fuzz(runner, FUZZ_INPUT_S)
@@ -61,7 +62,8 @@ class Fuzz(Job):
 
     def fuzz(self, runner, timeout_s):
         words = log_path(self.name, ".dict")
-        Path(words).write_text(dictionary(self.target), encoding="ascii")
+        Path(words).write_text(dictionary(self.target, self.source),
+                               encoding="ascii")
         kept = os.path.join(KEPT, self.target)
         os.makedirs(kept, exist_ok=True)
         return self.start(runner, [
@@ -71,7 +73,7 @@ class Fuzz(Job):
 
     def start(self, runner, options, limit_s):
         return runner.run(
-            self, ["test/fuzz/fuzz_" + self.target, *options,
+            self, [self.source.removesuffix(".c"), *options,
                    "-rss_limit_mb=2048",
                    "-artifact_prefix=" + log_path(self.name, "-")],
             limit_s, cwd=folder("fuzz"))

@@ -1,6 +1,7 @@
 """Chooses and orders the jobs of a run, by the lists in test/plan."""
 
 import fnmatch
+import glob
 import os
 import re
 
@@ -89,12 +90,13 @@ def check_sample(number, job, *tests):
     if not job.startswith("scenario/") or not tests:
         raise ValueError("test/plan:%d: expected a scenario and its tests"
                          % number)
-    source = read(os.path.join(ROOT, "test", job + ".py"))
+    source = "".join(read(os.path.join(ROOT, path)) for path in glob.glob(
+        "test/%s/*/%s.py" % tuple(job.split("/")), root_dir=ROOT))
     for module in re.findall(r"^(\w+)\.add_cases\(", source, re.MULTILINE):
         source += read(os.path.join(ROOT, "test/scenario", module + ".py"))
     for test in tests:
         # A scene is named SUITE/TEST, and scenes.py fails if it is missing.
-        is_scene = "/" in test and "\nimport scenes\n" in source
+        is_scene = "/" in test and "\nfrom imap import scenes\n" in source
         if not is_scene and "\ndef %s(" % test not in source:
             raise ValueError("test/plan:%d: %s has no test %s"
                              % (number, job, test))
@@ -108,8 +110,8 @@ def job_of_file(path):
     """The name of the job that tests a file most directly, or None."""
     if found := re.match(r"(?:src|test/unit)/(\w+)/", path):
         return "unit/" + found[1]
-    if found := re.fullmatch(r"test/(scenario/\w+|interop/\w+)\.py", path):
-        return found[1]
+    if found := re.fullmatch(r"test/(scenario|interop)/\w+/(\w+)\.py", path):
+        return "%s/%s" % found.groups()
     return None
 
 

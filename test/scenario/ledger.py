@@ -57,7 +57,7 @@ def commit():
 
 def record(path, test, build, text):
     """Replaces the row of this test in the page at `path`."""
-    command = " ".join([os.path.relpath(sys.argv[0], murder.ROOT),
+    command = " ".join(["test/scenario/run", os.path.basename(sys.argv[0])[:-3],
                         *sys.argv[1:]]).replace(" --results " + path, "")
     subprocess.run(
         [os.path.join(murder.ROOT, "tools/record"), "--rows", path, "long"],

@@ -4,7 +4,7 @@ import contextlib
 from pathlib import Path
 
 from login_client import await_events
-from troubles import await_trouble
+from commands.troubles import await_trouble
 
 # 5 % of the CPU time of a job is 250 ms.
 TUNE = "planted_bugs=1,sandbox_cpu_percent=5"

@@ -13,9 +13,9 @@ import line_clients
 import murder
 from login_client import Client
 from murder import PASSWORD
-from pam import LATER, WRONG, login
+from accounts.pam import LATER, WRONG, login
 from polling import until
-from troubles import await_trouble, await_well
+from commands.troubles import await_trouble, await_well
 
 NUMBERS = itertools.count()
 MARK = "\n# sources\n"

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "disk.h"
+#include "machine/disk.h"
 #include "fail.h"
-#include "judge.h"
-#include "net.h"
+#include "judges/judge.h"
+#include "machine/net.h"
 #include "world.h"
 
 #define ARGS_MAX 512

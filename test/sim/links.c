@@ -12,9 +12,9 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "fail.h"
-#include "net.h"
+#include "machine/net.h"
 #include "server/web/monitor/readiness.h"
-#include "talk.h"
+#include "clients/talk.h"
 
 #define PATTERNS 64 /* of the six ways between three nodes */
 #define LISTED (4 * PATTERNS)

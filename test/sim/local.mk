@@ -30,48 +30,48 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 EXTRA_PROGRAMS += test/sim/murdersim
 CLEANFILES += test/sim/murdersim
 test_sim_murdersim_SOURCES = \
-	test/sim/client.c test/sim/client.h \
-	test/sim/client_excess.c \
-	test/sim/client_imap.c \
-	test/sim/client_impl.h \
-	test/sim/client_lmtp.c \
-	test/sim/client_names.c \
-	test/sim/disk.c test/sim/disk.h \
-	test/sim/disk_data.c \
-	test/sim/disk_names.c \
+	test/sim/clients/client.c test/sim/clients/client.h \
+	test/sim/clients/client_excess.c \
+	test/sim/clients/client_imap.c \
+	test/sim/clients/client_impl.h \
+	test/sim/clients/client_lmtp.c \
+	test/sim/clients/client_names.c \
+	test/sim/machine/disk.c test/sim/machine/disk.h \
+	test/sim/machine/disk_data.c \
+	test/sim/machine/disk_names.c \
 	test/sim/fail.c test/sim/fail.h \
-	test/sim/folder.c test/sim/folder.h \
+	test/sim/clients/folder.c test/sim/clients/folder.h \
 	test/sim/found.c \
-	test/sim/io_crew.c \
-	test/sim/io_listener.c \
-	test/sim/io_loop.c test/sim/io_loop.h \
-	test/sim/io_process.c \
-	test/sim/io_read_guard.c \
-	test/sim/io_stream.c test/sim/io_stream.h \
-	test/sim/io_thread.c \
-	test/sim/io_tls.c test/sim/io_tls.h \
-	test/sim/judge.c test/sim/judge.h \
-	test/sim/judge_bodies.c \
-	test/sim/judge_impl.h \
-	test/sim/judge_log.c \
-	test/sim/judge_member.c \
-	test/sim/judge_reads.c \
-	test/sim/ledger.c test/sim/ledger.h \
+	test/sim/machine/io_crew.c \
+	test/sim/machine/io_listener.c \
+	test/sim/machine/io_loop.c test/sim/machine/io_loop.h \
+	test/sim/machine/io_process.c \
+	test/sim/machine/io_read_guard.c \
+	test/sim/machine/io_stream.c test/sim/machine/io_stream.h \
+	test/sim/machine/io_thread.c \
+	test/sim/machine/io_tls.c test/sim/machine/io_tls.h \
+	test/sim/judges/judge.c test/sim/judges/judge.h \
+	test/sim/judges/judge_bodies.c \
+	test/sim/judges/judge_impl.h \
+	test/sim/judges/judge_log.c \
+	test/sim/judges/judge_member.c \
+	test/sim/judges/judge_reads.c \
+	test/sim/judges/ledger.c test/sim/judges/ledger.h \
 	test/sim/links.c test/sim/links.h \
 	test/sim/main.c \
 	test/sim/mover.c test/sim/mover.h \
 	test/sim/nemesis.c test/sim/nemesis.h \
-	test/sim/net.c test/sim/net.h \
+	test/sim/machine/net.c test/sim/machine/net.h \
 	test/sim/odd.c test/sim/odd.h \
-	test/sim/posts.c test/sim/posts.h \
+	test/sim/clients/posts.c test/sim/clients/posts.h \
 	test/sim/probes.c test/sim/probes.h \
 	test/sim/rot.c test/sim/rot.h \
 	test/sim/run.c test/sim/run.h \
 	test/sim/shrink.c test/sim/shrink.h \
 	test/sim/sim.c test/sim/sim.h \
 	test/sim/steward.c test/sim/steward.h \
-	test/sim/talk.c test/sim/talk.h \
-	test/sim/visitor.c \
+	test/sim/clients/talk.c test/sim/clients/talk.h \
+	test/sim/clients/visitor.c \
 	test/sim/world.c test/sim/world.h
 test_sim_murdersim_LDADD = $(LIB_SUPPORT) $(SERVER_STACK)
 

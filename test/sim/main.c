@@ -41,7 +41,7 @@
 #include "run.h"
 #include "shrink.h"
 #include "sim.h"
-#include "folder.h"
+#include "clients/folder.h"
 
 #define JOBS_MAX 64
 #define SEED_S 120 /* on a core; more is a loop without an end */

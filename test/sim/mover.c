@@ -6,9 +6,9 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "client.h"
+#include "clients/client.h"
 #include "fail.h"
-#include "talk.h"
+#include "clients/talk.h"
 
 #define PAUSE_MS_MAX 600 /* between two commands */
 #define KILL_PERCENT 15  /* of the moves that begin */

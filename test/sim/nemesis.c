@@ -5,9 +5,9 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "disk.h"
+#include "machine/disk.h"
 #include "fail.h"
-#include "net.h"
+#include "machine/net.h"
 #include "steward.h"
 
 #define SLOW_US_MAX 200000

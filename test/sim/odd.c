@@ -2,7 +2,7 @@
 
 #include "base/digest.h"
 #include "base/fault.h"
-#include "disk.h"
+#include "machine/disk.h"
 #include "sim.h"
 
 #define ACTIVE_IN 4 /* of so many seeds, one */

@@ -15,10 +15,10 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "client.h"
-#include "disk.h"
+#include "clients/client.h"
+#include "machine/disk.h"
 #include "fail.h"
-#include "judge.h"
+#include "judges/judge.h"
 #include "links.h"
 #include "mover.h"
 #include "nemesis.h"

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "disk.h"
+#include "machine/disk.h"
 #include "fail.h"
-#include "net.h"
+#include "machine/net.h"
 #include "raft/replica/replica_member.h"
-#include "talk.h"
+#include "clients/talk.h"
 
 #define AGAIN_MS 500
 #define ARGS_MAX 512

@@ -11,13 +11,13 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/disk.h"
-#include "disk.h"
+#include "machine/disk.h"
 #include "fail.h"
-#include "io_loop.h"
-#include "judge.h"
-#include "net.h"
+#include "machine/io_loop.h"
+#include "judges/judge.h"
+#include "machine/net.h"
 #include "server/daemon/daemon.h"
-#include "talk.h"
+#include "clients/talk.h"
 
 #define ASK_MS 60000 /* an operator's patience */
 #define STEP_MS 20   /* between two looks */

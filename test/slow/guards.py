@@ -41,7 +41,7 @@ MOVES = {"M29", "M30"}
 
 def passes(program, rounds, **env):
     return subprocess.run(
-        [os.path.join(HERE, "../scenario", program), str(rounds)],
+        [os.path.join(HERE, "../scenario/run"), program, str(rounds)],
         env=dict(os.environ, **env), check=False,
         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0
 
@@ -55,8 +55,8 @@ def main():
     if not murder.has_faults():
         print("built without --enable-faults")
         return 77
-    for program, rounds in (("power.py", options.rounds),
-                            ("moves.py", 4 * options.rounds)):
+    for program, rounds in (("power", options.rounds),
+                            ("moves", 4 * options.rounds)):
         if not passes(program, rounds):
             print("not ok guard/none: %s fails by itself" % program)
             return 1
@@ -65,7 +65,7 @@ def main():
         variable, value, text = GUARDS[name]
         start = time.monotonic()
         moves = name in MOVES
-        if passes("moves.py" if moves else "power.py",
+        if passes("moves" if moves else "power",
                   4 * options.rounds if moves else options.rounds,
                   **{variable: value}):
             alive.append(name)

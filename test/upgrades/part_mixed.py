@@ -3,8 +3,8 @@
 import batches
 import cluster
 import murder
-import new_replica
-from admin_anywhere import import_mbox
+from clusters import new_replica
+from commands.admin_anywhere import import_mbox
 from murder import message, ok
 from polling import until
 from rig import (NEW, assert_no_damage, assert_replicas_agree,

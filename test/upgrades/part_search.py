@@ -4,8 +4,8 @@ import pathlib
 import random
 import re
 
-import large_mailbox
-import lenient
+from imap import large_mailbox
+from imap import lenient
 import murder
 import search_site
 from contents import one_node

@@ -1,5 +1,6 @@
 /*
- * cyrus.header and cyrus.index. test/interop/imports.py has real ones.
+ * cyrus.header and cyrus.index. test/interop/migrations/imports.py has real
+ * ones.
  */
 #include <criterion/criterion.h>
 #include <zlib.h>

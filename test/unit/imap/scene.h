@@ -31,9 +31,9 @@
  *
  * SCENE_SHOW=1 in the environment writes what is said, as a script.
  *
- * The same scenes are played on a real server by test/scenario/scenes.py: with
- * SCENE_EXPORT=FILE in the environment each is appended to that file as a line
- * of JSON, and not played.
+ * The same scenes are played on a real server by test/scenario/imap/scenes.py:
+ * with SCENE_EXPORT=FILE in the environment each is appended to that file as a
+ * line of JSON, and not played.
  */
 #ifndef TEST_IMAP_SCENE_H
 #define TEST_IMAP_SCENE_H

@@ -1,6 +1,6 @@
 /*
- * Scenes as JSON: what is given and the script, for test/scenario/scenes.py,
- * which plays them on a real server.
+ * Scenes as JSON: what is given and the script, for
+ * test/scenario/imap/scenes.py, which plays them on a real server.
  *
  * A string holds octets, each as the character of that number. Fields have the
  * names that they have in fake_store.h.

@@ -1,6 +1,6 @@
 /*
  * The tracker of NOTIFY: cases that a real server makes hard to arrange, such
- * as several changes between two reports. test/scenario/notify.py has the
+ * as several changes between two reports. test/scenario/imap/notify.py has the
  * others.
  */
 #include <criterion/criterion.h>

@@ -1,6 +1,6 @@
 /*
  * The recent extensions, and scripts that come from other servers.
- * test/interop/pigeonhole_extensions.py compares many more cases.
+ * test/interop/servers/pigeonhole_extensions.py compares many more cases.
  */
 #include "trial.h"
 

@@ -2,8 +2,8 @@
  * The table of routes (api_route.h). Released paths, ids and fields are stable.
  *
  * List no argument that names a file or a host. Give each name its type, as
- * that keeps the token of a domain inside it. test/scenario/api.py fails until
- * it has a sample request for a new route.
+ * that keeps the token of a domain inside it. test/scenario/commands/api.py
+ * fails until it has a sample request for a new route.
  */
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/scripts.h"

@@ -1,0 +1,106 @@
+#!/usr/bin/env python3
+"""Accounts in real MariaDB and PostgreSQL servers: the cases that SQLite passes
+in scenario/account_sources.py, TLS, timeouts and failover."""
+
+import signal
+import socket
+import sys
+from pathlib import Path
+
+import dovecot_server
+import interop
+from interop import murder
+
+import databases  # of the benchmarks
+import source_site  # of the scenarios
+from accounts.pam import LATER, WRONG, login
+from source_site import configure
+from commands.troubles import await_trouble
+
+test = murder.Tests()
+
+
+class Remote(source_site.Database):
+    domain = "example.org"
+
+    def __init__(self, node, server, driver, quote):
+        secret = Path(node.folder, "sql.password")
+        secret.write_text(databases.PASSWORD + "\n")
+        self.connection = {
+            "driver": driver, "servers": f"127.0.0.1:{server.port}",
+            "database": "mail", "user": "mail", "password_file": str(secret)}
+        self.user_query = f"""
+            SELECT CONCAT('/srv/', '%d/%n', '%u') AS home, '%u' AS master_user,
+                REPEAT('long', 9999) AS note, quota AS quota_storage_size
+            FROM account WHERE email = LOWER('%u') AND active = 1
+                AND {quote}%{{protocol}}%{{secured | lower }}{quote} = 1"""
+        self.run = server.run
+        self.run(source_site.SCHEMA)
+
+
+def check_connections(node, db, server, path):
+    user = db.add("connected")
+    named = f"localhost:{server.port}"
+    for result, changes in (
+            ("OK", {"servers": str(server.folder / path)}),
+            ("OK", {"servers": named, "ca": server.ca}),
+            (LATER, {"ca": server.ca}),  # the certificate is for localhost
+            (LATER, {"servers": named, "ca": interop.certificate(node)}),
+            (LATER, {"password_file": server.ca})):
+        configure(node, db.settings(**changes))
+        assert login(node, user) == result, changes
+    assert databases.PASSWORD not in node.log_text()
+
+
+def check_failures(node, db, server, sleep):
+    user = db.add("unlucky")
+    configure(node, db.settings(timeout="1s", password_query=(
+        f"SELECT '%u' AS password, {sleep}(20)")))
+    assert login(node, user) == LATER
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        hung = f"127.0.0.1:{silent.getsockname()[1]}"
+        configure(node, db.settings(timeout="5s", servers=[
+            hung, f"127.0.0.1:{murder.free_port()}", db.connection["servers"]]))
+        assert login(node, user) == "OK"
+        await_trouble(node, "sql")
+    configure(node, db.settings())
+    assert login(node, user) == "OK"
+    server.process.send_signal(signal.SIGQUIT)
+    server.process.wait()
+    server.start()
+    assert login(node, user) == "OK"
+
+
+@test
+def mariadb():
+    with databases.MariaDB(murder.free_port()) as server, \
+            source_site.new_node() as node:
+        db = Remote(node, server, "mysql", "`")
+        source_site.check_database(node, db)
+        check_connections(node, db, server, "socket")
+        check_failures(node, db, server, "SLEEP")
+        db.run("ALTER TABLE account CONVERT TO CHARACTER SET latin1")
+        assert login(node, "иван@example.org") == WRONG
+        assert login(node, db.add("latin")) == "OK"
+        db.run("CREATE PROCEDURE find(name TEXT) "
+               "SELECT password FROM account WHERE email = name")
+        configure(node, db.settings(password_query='CALL find("%u")'))
+        user = db.add("called")
+        assert login(node, user) == login(node, user) == "OK"
+
+
+@test
+def postgresql():
+    with databases.PostgreSQL(murder.free_port()) as server, \
+            source_site.new_node() as node:
+        db = Remote(node, server, "pgsql", '"')
+        source_site.check_database(node, db)
+        check_connections(node, db, server, f".s.PGSQL.{server.port}")
+        check_failures(node, db, server, "pg_sleep")
+
+
+# The same conditions: root, and the packages of Debian 12.
+if reason := dovecot_server.missing():
+    print("ok all # SKIP " + reason)
+    sys.exit()
+test.run()
