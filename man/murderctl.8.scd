@@ -15,14 +15,17 @@ murderctl - set up and administer a Murder cluster
 # DESCRIPTION
 
 *murderctl* sends commands to the local *murderd*(8) through its admin socket.
-Only root and the user that runs the daemon may use the socket. Every command
-needs a running daemon, except *help* and *mupdate* _master_.
+Only root and the user that runs the daemon may use the socket. These commands
+need no running daemon: *help*, *setup*, *import-config*, *backup list*, *backup verify*,
+*backup prune*, *salvage*, *copy detach* and *mupdate* _master_.
 
 Most commands are a noun and a verb, such as *user add*. The verbs _remove_ and
 _delete_ stand for each other. Commands on the cluster or on this node as a whole,
-such as *status* and *backup*, are one word. The spellings of earlier releases keep
-working: the _node_ and _message_ commands that then had no noun, _sessions_,
-_kick_ and _mailbox restore_. The audit log names commands in that way.
+such as *status* and *backup*, are one word.
+
+The spellings of earlier releases keep working, and the audit log uses them. In those,
+the _message_ commands and most _node_ commands have no noun, *session list* is
+_sessions_, *session kick* is _kick_, and *mailbox release* is _mailbox restore_.
 
 If the daemon is not listening yet, *murderctl* waits for it: 10 seconds for
 *init* and *join*, 1 second for other commands.
@@ -200,6 +203,8 @@ These commands need no running daemon.
 	are left out. Passwords are never printed. With *--json*, the result has the
 	keys _config_, _not_mapped_ and _steps_. Each entry of _not_mapped_ has an
 	_effect_: _loss_, _unknown_ or _none_.
+
+## Server metadata, DNS and API tokens
 
 *metadata set* _entry_ _value_
 	Set an entry of the server that all users can read with IMAP GETMETADATA
@@ -627,7 +632,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	*--protocols* lists what the user may log in to, separated by commas: _imap_,
 	_pop3_, _smtp_, _sieve_, _dav_, _account_, _all_ or _none_. If every item starts
 	with + or -, the others stay as they are. Connections of a protocol that is
-	turned off are closed. JMAP counts as _imap_, and sends as _smtp_. Both need feature level 16.
+	turned off are closed. JMAP counts as _imap_, and sends as _smtp_.
+	Both options need feature level 16.
 
 	*--backend* says that the mail is on a foreign backend. An unknown user is
 	created, without a password or mailboxes. If the user has mail in this
@@ -1051,7 +1057,7 @@ The options of *import* are:
 
 These commands need feature level 8. Each *calendar* command has an *addressbook*
 command with the same arguments. Every user has a calendar and an address book
-named _Default_. The _calendars_ page of the manual has examples.
+named _Default_. _docs/calendars.md_ has examples.
 
 *calendar list* _user_++
 *addressbook list* _user_
@@ -1204,8 +1210,9 @@ These commands concern the node that they run on. See *search.index* in
 
 ## Outgoing mail
 
-Redirects, vacation replies, notifications and reject notices of Sieve scripts wait in a queue
-until *smtp.relay* takes them. These commands work on any node.
+Mail from Sieve scripts, vacation replies, invitations, JMAP submissions and copies for the
+outside members of LDAP groups wait in a queue until *smtp.relay* takes them. These
+commands work on any node.
 
 *queue list*
 	List the messages of the whole cluster, up to 1,000 of each mail group, with
@@ -1232,8 +1239,7 @@ until *smtp.relay* takes them. These commands work on any node.
 
 ## Backup and export
 
-murderctl itself reads and writes _dir_. The _backup_ page of the manual has the
-details.
+murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 
 *backup* [*--key-file* _file_] [*--take-over*] _dir_
 	Add a snapshot of the running cluster to _dir_, which is created if
@@ -1349,7 +1355,7 @@ details.
 
 ## Test copies
 
-The _staging_ page of the manual has the details.
+_docs/staging.md_ has the details.
 
 *copy detach* [*--dry-run*] _data_ [_name_=_host_:_port_...]
 	Make _data_, a copied data directory that no murderd uses, a cluster of its
@@ -1891,6 +1897,7 @@ _troubles_
 	_kind_:
 
 	- _listeners_: the listeners could not be bound, or none is configured
+	- _links_: the link to a running node is cut, unreliable, or loses large packets
 	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
 	- _map_filling_: a database is above 75% of the size at which it is full
 	- _disk_slow_: the disk is much slower than those of the node's peers
@@ -1920,6 +1927,7 @@ _troubles_
 	- _settings_differ_: a cluster-wide setting of the node is not that of a majority
 	- _smtp_relay_: the relay for outgoing mail cannot be used
 	- _events_: events cannot be sent, or were dropped
+	- _scheduling_: invitations or replies have waited for over 10 minutes
 	- _ldap_: an LDAP server cannot be used
 	- _sql_: a database cannot be reached, or refuses a query
 	- _passwd_file_: the passwd-file cannot be read

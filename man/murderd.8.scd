@@ -22,6 +22,7 @@ error, one line per event. Run it under a service manager.
 Only one *murderd* can use a data directory; a second one refuses to start.
 *murderctl*(8) controls the running daemon through its admin socket. A new node
 serves no clients until *murderctl init* or *murderctl join* has been run.
+Child processes named _murder-sandbox_ interpret the content of mail.
 
 Every write is on disk before it is acknowledged, so it survives a crash of the
 process or the machine. After an unclean stop, the node replays its write-ahead
@@ -93,7 +94,7 @@ directory. Such a reload is refused.
 # LOGINS
 
 A connection belongs to the account that logged in, not to its name. *murderctl
-user passwd* and *user remove* close that user's IMAP and MUPDATE connections on
+user passwd* and *user remove* close that user's connections on
 every node that can reach a majority. A node without a majority keeps accepting
 the old password and the removed user until *login.stale_max* expires.
 
@@ -158,7 +159,7 @@ without storing a second copy if all of these are true:
 - The first copy is still in that mailbox and is not marked \\Deleted.
 - The first copy is younger than *lmtp.duplicate_window*.
 
-The last two conditions are checked only when the cluster is at feature level 5.
+The last two conditions need feature level 5.
 
 Sieve scripts run at delivery; see _docs/sieve.md_. For a message that a script has
 filed elsewhere, the first copy is the one in that folder. If the script has left
@@ -200,8 +201,8 @@ the process to its end, and its connections do not count for *limits.connections
 	if another node should be asked.
 
 */*, */status.json* and */metrics* need the login of an administrator, by Basic
-authentication. Without TLS they answer 403, unless *login.plain_without_tls* is
-set. Two kinds of client need no login:
+authentication. Without TLS they answer 403, unless *login.plain_without_tls* or
+*login.plain_networks* allows the login. Two kinds of client need no login:
 
 - One on this machine that names localhost or a loopback address in the Host
   field and shows no sign of a proxy, unless *monitor.always_login* is set.
@@ -212,8 +213,8 @@ set. Two kinds of client need no login:
 *listen.dav* and *listen.davs* serve calendars and address books under */dav/*, to
 which */.well-known/caldav* and */.well-known/carddav* redirect. Every request needs
 Basic authentication, or a Bearer token if OAuth is set up. A changed password or a
-disabled account counts from the next request; a change in LDAP or PAM, and the expiry
-of a token, within a minute.
+disabled account counts from the next request; a change in an account source, and the
+expiry of a token, within a minute.
 
 A connection counts for the same limits as one of IMAP. Its log lines have
 *proto=dav*. A request that fails with a status other than 401, 404, 405 or 412 is
@@ -230,7 +231,9 @@ sending needs _smtp_ too.
 
 Log lines have *proto=jmap*. A method error is *event=refused* with the method as
 *command* and the error's type as *reason*. A message that is queued is
-*event=submission*, with *user*, *from*, *recipients* and *size*.
+*event=submission*, with *user*, *from*, *recipients* and *size*. A failed request
+to a push service is *event=push_failed*, and the end of a push subscription
+*event=push_ended*. Both have *subscription*, *user* and *reason*.
 
 # LOG
 
@@ -553,6 +556,7 @@ _/var/lib/murder_
 	- _lock_: locked by the running daemon
 	- _bodies.audit_: progress of the checks of _bodies/_; may be deleted
 	- _crashes_: a record of each crash, with its backtrace; may be deleted
+	- _running_: by which a start notices a kill for lack of memory
 	- _clean_: present only after a clean stop
 	- _wal/_: the write-ahead log
 	- _log_end_: how far the log is known to be durable
@@ -563,6 +567,7 @@ _/var/lib/murder_
 	- _search/_: the search index, which may be deleted at any time
 	- _sort/_: a cache for SORT and THREAD, which may be deleted at any time
 	- _quarantine/_: the databases of discarded replicas
+	- _reserve/_, _\*.spare_: space that the node needs on a full disk
 	- _tls/_: the default certificate and key for clients
 	- _admin.sock_: the default admin socket
 
@@ -632,7 +637,7 @@ Behaviour and limits that clients can notice:
 - APPEND and LMTP store a bare LF as CRLF. A binary literal (RFC 3516) is stored
   unchanged. In LMTP's DATA only CRLF ends a line, so a dot after a bare LF is
   kept and never ends the message.
-- After login, a command line is limited to 1 MiB and each string in it to
+- After login, a command line is limited to 1,088 KiB and each string in it to
   128 KiB.
 - A mailbox can have 128 different keywords in use at a time.
 - APPEND refuses an empty message, and a NUL unless the literal is binary. LMTP

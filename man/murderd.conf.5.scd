@@ -181,9 +181,9 @@ Options *owner=*_user_, *group=*_group_, *mode=*_octal_
 	mode=0660". Users and groups are names or numbers. Another owner needs a
 	start as root. Default: the user and group of *murderd*, and mode 0660.
 
-A service without an address is disabled. If none of the four client services
-has an address, IMAP listens on "\*:143" and "\*:993", LMTP on "127.0.0.1:24" and
-MUPDATE on "\*:3905".
+A service without an address is disabled. If none of *listen.imap*,
+*listen.imaps*, *listen.lmtp* and *listen.mupdate* has one, they listen on "\*:143",
+"\*:993", "127.0.0.1:24" and "\*:3905", even if other services are set.
 
 *listen.imap*
 	IMAP with STARTTLS. The standard port is 143.
@@ -193,15 +193,16 @@ MUPDATE on "\*:3905".
 
 *listen.davs*
 	CalDAV and CardDAV over HTTPS, with the certificate of IMAP. The standard
-	port is 443. Default: none.
+	port is 443. It also serves the account page (*account.page*) and the settings
+	for clients (*autoconfig.servers*). Default: none.
 
 *listen.dav*
-	CalDAV and CardDAV over plain HTTP, for a proxy that terminates TLS. Logins
+	The same over plain HTTP, for a proxy that terminates TLS. Logins
 	are accepted if a proxy in *proxy.trusted_networks* or on a Unix socket
 	sends *X-Forwarded-Proto: https*, if the address has the option
 	*tls_offloaded*, from a client on this machine that is no proxy, or with
-	*login.plain_without_tls*. For the client's address, see *PROXIES*.
-	Default: none.
+	*login.plain_without_tls* or *login.plain_networks*. For the client's address,
+	see *PROXIES*. Default: none.
 
 *listen.jmaps*
 	JMAP over TLS. An address that is written the same in *listen.davs* serves
@@ -277,7 +278,7 @@ MUPDATE on "\*:3905".
 	uses at least 1s. Above 1s, clients may get temporary errors while a failed
 	leader is replaced. Range: 300ms to 10s. Default: 300ms.
 
-# MONITORING
+# AUTOMATIC CLIENT SETUP
 
 *autoconfig.servers*
 	The servers that *listen.dav* and *listen.davs* name to Thunderbird, Outlook and
@@ -292,6 +293,8 @@ MUPDATE on "\*:3905".
 *autoconfig.login*
 	What clients log in with: "address" or "local_part". Default: "address".
 
+# MONITORING
+
 *monitor.metrics_networks*
 	The addresses or networks that may read */metrics* without a login:
 	\["10.0.0.5"]. Default: none.
@@ -303,8 +306,8 @@ MUPDATE on "\*:3905".
 
 *monitor.probe_interval*
 	How often the node tries the outside services that it uses, so that
-	*murderctl status* reports those that fail: LDAP, PAM, the OAuth keys, the SMTP
-	relay, foreign backends and the MUPDATE master. "0s" turns this off.
+	*murderctl status* reports those that fail: account sources, OAuth, Kerberos, the
+	SMTP relay, foreign backends and the MUPDATE master. Range: "0s" (never) to "1d".
 	Default: "15s".
 
 # PROXIES
@@ -459,8 +462,8 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	either way. Default: false.
 
 *login.always_scram*
-	Advertise SCRAM in every case. If false, it is also hidden while LDAP or PAM
-	is configured, and once a password hash has been imported. Default: false.
+	Advertise SCRAM in every case. If false, it is also hidden while an account
+	source is configured, and once a password hash has been imported. Default: false.
 
 *login.stale_max*
 	How long a node accepts logins while it cannot reach a majority of the
@@ -586,8 +589,8 @@ same settings on all nodes.
 
 *ldap.group_stale_max*
 	A session is closed if its user's groups could not be read for this long,
-	unless the user has a password in the cluster. "0s" is no limit. Default: "1h", or
-	"0s" in a cluster that was created below feature level 12.
+	unless the user has a password in the cluster. Range: "0s" (no limit) to "30d".
+	Default: "1h", or "0s" in a cluster that was created below feature level 12.
 
 *ldap.referral_servers*
 	Up to 8 URLs of servers that have further groups or members. A referral to the
@@ -687,8 +690,8 @@ fields, which are those of Dovecot.
 
 *sources.recheck*
 	How often the users of open sessions are looked up again, in any source. A session
-	ends if its user is disabled or gone, or has another hash. "0s" is never. Default:
-	"1m".
+	ends if its user is disabled or gone, or has another hash. Range: "0s" (never) to
+	"30d". Default: "1m".
 
 *sources.recheck_all*
 	*sources.recheck* also covers LDAP and PAM, and their locks stop proxies.
@@ -718,7 +721,7 @@ source.
 # OAUTH
 
 OAUTHBEARER and XOAUTH2 are accepted if *oauth.issuer*, *oauth.introspection_url*
-or *oauth.userinfo_url* is set. See _single-sign-on.md_.
+or *oauth.userinfo_url* is set. See _docs/single-sign-on.md_.
 
 *oauth.issuer*
 	The exact value of the claim _iss_. The URLs that are not set below are found
@@ -780,7 +783,7 @@ or *oauth.userinfo_url* is set. See _single-sign-on.md_.
 # KERBEROS
 
 GSSAPI is offered, without a security layer, where a password would be accepted.
-See _single-sign-on.md_.
+See _docs/single-sign-on.md_.
 
 *kerberos.keytab*
 	The keys of the services _imap_, _pop_, _sieve_, _mupdate_ and _smtp_, for any
@@ -802,8 +805,8 @@ See _single-sign-on.md_.
 # SESSIONS
 
 *message_max*
-	Maximum size of a message, for IMAP and LMTP. Range: "1K" to "1G".
-	Default: "64M".
+	Maximum size of a message, for IMAP, JMAP, LMTP, imports and migrations.
+	Range: "1K" to "1G". Default: "64M".
 
 *idle_timeout*
 	Inactivity after which a client is disconnected. Range: "1s" to "7d".
@@ -823,7 +826,8 @@ See _single-sign-on.md_.
 	feature level 16. Default: false.
 
 *account.password_min*
-	The fewest characters of a password that is set on that page. Default: 10.
+	The fewest characters of a password that is set on that page. Range: 1 to 128.
+	Default: 10.
 
 *account.password_url*
 	The page links to this URL for users whose password an outside source checks.
@@ -838,7 +842,8 @@ See _single-sign-on.md_.
 	application passwords. Default: none; users of PAM cannot use the account page.
 
 *account.session_lifetime*
-	The page signs a user out this long after the sign-in. Default: 30m.
+	The page signs a user out this long after the sign-in. Range: "1s" to "1d".
+	Default: "30m".
 
 *pop3.mark_seen*
 	At the QUIT of a POP3 session, set \\Seen on the messages that it has
@@ -894,7 +899,7 @@ Limits are set with *murderctl*(8).
 *quota.account_bounds*
 	Bounds what an account stores beside its quota: folders and their ACLs,
 	deleted folders, kept expunged mail, copies to Trash and JMAP uploads.
-	limits.md has the values.
+	_docs/limits.md_ has the values.
 	Default: true, but false in a cluster that was created before feature level
 	22.
 
@@ -924,7 +929,7 @@ Limits are set with *murderctl*(8).
 # EVENTS
 
 Use the same values on all nodes. These settings and *quota.warn_at* need feature
-level 16. The _events_ page of the manual has the format of requests.
+level 16. _docs/events.md_ has the format of requests.
 
 *rspamd.url*
 	rspamd's controller, as a URL or as "unix:/path". It learns the messages that
@@ -1043,9 +1048,10 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 	The From address of reject notices. Default: _postmaster@_ and *hostname*.
 
 *smtp.relay*
-	The SMTP server, "host:port", that takes redirects, vacation replies and
-	reject notices. Without it, a redirected message is kept, no reply is sent,
-	and *reject* refuses in LMTP. Default: none.
+	The SMTP server, "host:port", that takes all outgoing mail: that of Sieve scripts,
+	vacation replies, invitations, JMAP submissions, and copies for the outside
+	members of LDAP groups. Without it, a redirected message is kept, no reply is
+	sent, and *reject* refuses in LMTP. Default: none.
 
 *smtp.tls*
 	"none", "starttls" or "implicit". The certificate must be valid for the host
@@ -1192,7 +1198,8 @@ the rules of a majority of the backends reach. Expiry needs feature level 16.
 	subfolders inherit. The shorter time applies. Default: false.
 
 *expire.interval*
-	The pause between two passes. The first is at most 10 minutes after the start.
+	The pause between two passes, up to "30d". The first is at most 10 minutes after
+	the start.
 	With "0s", only *murderctl message expire* applies the rules. Default: "1h".
 
 # JMAP
@@ -1335,7 +1342,7 @@ Limits apply to each node separately. A client over a limit gets
 *BYE [UNAVAILABLE]* in IMAP, *BYE* in MUPDATE and *421* in LMTP.
 
 *limits.connections*
-	Maximum number of IMAP, POP3, ManageSieve, DAV and MUPDATE connections.
+	Maximum number of IMAP, POP3, ManageSieve, DAV, JMAP and MUPDATE connections.
 	Range: 1 to 10000000. Default: 100000.
 
 	The node raises its soft limit of open files to the hard limit and reserves
@@ -1357,22 +1364,22 @@ Limits apply to each node separately. A client over a limit gets
 	20000.
 
 *limits.connections_per_user*
-	Maximum number of IMAP connections of one user. Beyond the first 16, a user
-	also never gets more connections than remain free for other users. Range: 1
-	to 10000000. Default: 2000.
+	Maximum number of IMAP, POP3, ManageSieve, DAV and JMAP connections of one user.
+	Beyond the first 16, a user also never gets more connections than remain free
+	for other users. Range: 1 to 10000000. Default: 2000.
 
 *limits.uploads*
-	Maximum number of messages being received by APPEND or LMTP. At the limit, a
+	Maximum number of messages being received by APPEND, JMAP or LMTP. At the limit, a
 	new upload replaces one that has been stalled for 2 seconds, or one of the
 	user with the most uploads. The replaced client is disconnected. All LMTP
 	clients count as one user. Range: 1 to 896, because each upload takes one of
 	the 1024 proposal slots of a mail group. Default: 768.
 
 *limits.uploads_per_user*
-	Maximum number of concurrent APPENDs of one user. At the limit, a new APPEND
-	replaces one of the same user that has been stalled for 2 seconds; if there
-	is none, it gets *NO [LIMIT]*. Deliveries to the user do not count. Range: 1
-	to 896. Default: 256.
+	Maximum number of concurrent APPENDs and JMAP uploads of one user. At the limit,
+	a new one replaces one of the same user that has been stalled for 2 seconds. If
+	there is none, it is refused, in IMAP with *NO [LIMIT]*. Deliveries to the user
+	do not count. Range: 1 to 896. Default: 256.
 
 *limits.memory*
 	Memory for the commands and unsent responses of all users on this node. At
@@ -1417,7 +1424,8 @@ the start.
 
 *mail_groups*
 	Number of mail groups that *murderctl init* creates. The same number is
-	added for each backend that joins. Range: 1 to 1023. Default: 4.
+	added for each backend that joins. Only the value at *init* counts. Range: 1 to
+	1023. Default: 4.
 
 *store.bodies*
 	Absolute path of the directory for message bodies and their index, which may
