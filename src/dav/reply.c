@@ -228,7 +228,7 @@ static void challenge(struct dav_request *request)
 {
 	dav_add_field(request, "WWW-Authenticate",
 		      SLICE_LIT("Basic " REALM ", charset=\"UTF-8\""));
-	if (request->login.offers_bearer)
+	if (request->login.http.offers_bearer)
 		dav_add_field(request, "WWW-Authenticate",
 			      SLICE_LIT("Bearer " REALM));
 	dav_refuse(request, 401, NULL);

@@ -31,7 +31,6 @@ struct dav_request {
 	struct slice path; /* as sent */
 	struct dav_url url;
 	const struct dav_url *destination; /* of COPY and MOVE, else NULL */
-	bool is_claimed;                   /* see struct dav_port */
 	struct dav_login login;
 	struct slice user;
 

@@ -5,7 +5,6 @@
  */
 #include "dav/session.h"
 
-#include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "dav/request.h"
@@ -22,9 +21,7 @@
 struct dav_session {
 	struct dav_port *port;
 	struct http_exchange *exchange;
-	struct dav_request *request;              /* NULL: none is under way */
-	const struct http_exchange_ops *diverted; /* the last request */
-	void *diverted_to;
+	struct dav_request *request; /* NULL: none is under way */
 };
 
 const char *dav_method_name(enum dav_method method)
@@ -47,6 +44,38 @@ bool dav_ask_writes(enum dav_ask_kind kind)
 	};
 
 	return table[kind];
+}
+
+/* ---- the end of a request ---- */
+
+static void free_request(struct dav_session *session)
+{
+	struct dav_request *request = session->request;
+
+	session->request = NULL;
+	xml_parser_free(&request->parser);
+	if (request->wanted.join)
+		buf_fini(request->wanted.join);
+	arena_fini(&request->arena);
+	arena_fini(&request->page);
+	arena_fini(&request->names);
+	buf_fini(&request->data);
+	buf_fini(&request->body);
+	buf_fini(&request->cursor);
+	mem_free(request);
+}
+
+/* After each call that may have run steps. */
+static void settle(struct dav_session *session)
+{
+	struct dav_request *request = session->request;
+
+	if (!request || request->busy)
+		return;
+	if (request->ending && !request->finished)
+		dav_refuse(request, 503, "The connection is being closed.");
+	if (request->finished)
+		free_request(session);
 }
 
 /* ---- methods ---- */
@@ -118,8 +147,7 @@ static void on_data(void *owner, struct slice data)
 {
 	struct dav_request *request = ((struct dav_session *)owner)->request;
 
-	if (request->method == DAV_PUT || request->is_claimed ||
-	    is_for_outbox(request, DAV_POST)) {
+	if (request->method == DAV_PUT || is_for_outbox(request, DAV_POST)) {
 		buf_add_slice(&request->data, data);
 		return;
 	}
@@ -127,18 +155,11 @@ static void on_data(void *owner, struct slice data)
 		request->parser = xml_parser_new(&request->arena);
 	if (!xml_parser_feed(request->parser, data))
 		refuse_xml(request);
+	settle(owner);
 }
 
-static void on_end(void *owner)
+static void run_with_body(struct dav_request *request)
 {
-	struct dav_request *request = ((struct dav_session *)owner)->request;
-
-	if (request->is_claimed) {
-		request->busy = true;
-		request->port->serve(request->port, request->http,
-				     buf_slice(&request->data));
-		return;
-	}
 	if (request->parser) {
 		request->xml = xml_parser_end(request->parser);
 		if (!request->xml) {
@@ -155,6 +176,12 @@ static void on_end(void *owner)
 		methods[request->method].run(request);
 }
 
+static void on_end(void *owner)
+{
+	run_with_body(((struct dav_session *)owner)->request);
+	settle(owner);
+}
+
 static void on_failed(void *owner, unsigned status)
 {
 	struct dav_request *request = ((struct dav_session *)owner)->request;
@@ -163,7 +190,7 @@ static void on_failed(void *owner, unsigned status)
 		&request->arena, "The body is larger than %zu MiB.",
 		(is_put ? DAV_RESOURCE_MAX : XML_BODY_MAX) >> 20);
 
-	if (status != 413 || request->is_claimed)
+	if (status != 413)
 		dav_refuse(request, status, NULL);
 	else if (is_put)
 		dav_refuse_for(request, 403,
@@ -171,6 +198,7 @@ static void on_failed(void *owner, unsigned status)
 			       too_large);
 	else
 		dav_refuse(request, 413, too_large);
+	settle(owner);
 }
 
 /* ---- the head ---- */
@@ -190,7 +218,7 @@ static void refuse_url(struct dav_request *request)
 
 static void logged_in(struct dav_request *request)
 {
-	const struct dav_login *login = &request->login;
+	const struct http_login *login = &request->login.http;
 
 	request->ask.head.err = login->err;
 	request->ask.head.why = login->why;
@@ -201,7 +229,7 @@ static void logged_in(struct dav_request *request)
 	}
 	if (dav_failed(request))
 		return;
-	if (login->by_link) {
+	if (request->login.by_link) {
 		dav_get_published(request);
 		return;
 	}
@@ -239,7 +267,7 @@ static void on_head(void *owner, const struct http_request *http)
 	session->request = request;
 	request->port = session->port;
 	request->exchange = session->exchange;
-	request->http = request->login.request = http;
+	request->http = request->login.http.request = http;
 	request->path = arena_slice(&request->arena, http->path);
 	request->room = UINT64_MAX;
 	request->selection.scheduling = session->port->schedules &&
@@ -250,12 +278,7 @@ static void on_head(void *owner, const struct http_request *http)
 		request->method++;
 	if (slice_has_prefix(request->path, SLICE_LIT(DAV_PUBLISHED)))
 		dav_read_link(request);
-	request->is_claimed =
-		session->port->claims &&
-		session->port->claims(session->port, request->path);
-	if (request->is_claimed) {
-		http_exchange_read(request->exchange, DAV_SITE_BODY_MAX);
-	} else if (is_well_known(request->path)) {
+	if (is_well_known(request->path)) {
 		/* Relative, as only the client knows a proxy's host name. */
 		dav_add_field(request, "Location", SLICE_LIT(DAV_ROOT));
 		dav_reply(request, 301, NULL);
@@ -267,94 +290,27 @@ static void on_head(void *owner, const struct http_request *http)
 	} else {
 		request->busy = true;
 	}
+	settle(session);
 }
 
-/* ---- requests that the port takes for itself ---- */
-
-static void pass_head(void *owner, const struct http_request *http)
-{
-	struct dav_session *session = owner;
-	struct dav_port *port = session->port;
-
-	session->diverted = port->divert
-				    ? port->divert(port, session->exchange,
-						   http, &session->diverted_to)
-				    : NULL;
-	if (session->diverted)
-		session->diverted->head(session->diverted_to, http);
-	else
-		on_head(session, http);
-}
-
-static void pass_data(void *owner, struct slice data)
-{
-	struct dav_session *session = owner;
-
-	if (session->diverted)
-		session->diverted->data(session->diverted_to, data);
-	else
-		on_data(session, data);
-}
-
-static void pass_end(void *owner)
-{
-	struct dav_session *session = owner;
-
-	if (session->diverted)
-		session->diverted->end(session->diverted_to);
-	else
-		on_end(session);
-}
-
-static void pass_failed(void *owner, unsigned status)
-{
-	struct dav_session *session = owner;
-
-	if (session->diverted)
-		session->diverted->failed(session->diverted_to, status);
-	else
-		on_failed(session, status);
-}
+const struct http_exchange_ops dav_session_http = { on_head, on_data, on_end,
+						    on_failed };
 
 /* ---- for the driver ---- */
 
-struct dav_session *dav_session_new(struct dav_port *port, struct clock *clock)
+struct dav_session *dav_session_new(struct dav_port *port,
+				    struct http_exchange *exchange)
 {
-	static const struct http_exchange_ops ops = {
-		.head = pass_head,
-		.data = pass_data,
-		.end = pass_end,
-		.failed = pass_failed,
-	};
 	struct dav_session *session = mem_zalloc(1, sizeof(*session));
 
 	session->port = port;
-	session->exchange = http_exchange_new(&ops, session, clock);
+	session->exchange = exchange;
 	return session;
 }
 
 struct dav_port *dav_session_port(const struct dav_session *session)
 {
 	return session->port;
-}
-
-static void free_request(struct dav_session *session)
-{
-	struct dav_request *request = session->request;
-
-	session->request = NULL;
-	xml_parser_free(&request->parser);
-	if (request->wanted.join)
-		buf_fini(request->wanted.join);
-	arena_fini(&request->arena);
-	arena_fini(&request->page);
-	arena_fini(&request->names);
-	if (request->is_claimed)
-		secret_fini(&request->data);
-	buf_fini(&request->data);
-	buf_fini(&request->body);
-	buf_fini(&request->cursor);
-	mem_free(request);
 }
 
 void dav_session_free(struct dav_session **sessionp)
@@ -365,34 +321,7 @@ void dav_session_free(struct dav_session **sessionp)
 	MUST(!dav_session_busy(session));
 	if (session->request)
 		free_request(session);
-	http_exchange_free(&session->exchange);
 	mem_free(session);
-}
-
-/* After each call that may have run steps. */
-static void settle(struct dav_session *session)
-{
-	struct dav_request *request = session->request;
-
-	if (!request || request->busy)
-		return;
-	if (request->ending && !request->finished)
-		dav_refuse(request, 503, "The connection is being closed.");
-	if (request->finished)
-		free_request(session);
-}
-
-size_t dav_session_feed(struct dav_session *session, struct slice in)
-{
-	size_t taken = http_exchange_feed(session->exchange, in);
-
-	settle(session);
-	return taken;
-}
-
-bool dav_session_wants_input(const struct dav_session *session)
-{
-	return http_exchange_wants_input(session->exchange);
 }
 
 void dav_session_logged_in(struct dav_session *session)
@@ -416,18 +345,6 @@ void dav_session_answer(struct dav_session *session)
 	settle(session);
 }
 
-void dav_session_respond(struct dav_session *session,
-			 const struct http_response *response)
-{
-	http_exchange_respond(session->exchange, response);
-	free_request(session);
-}
-
-struct buf *dav_session_output(struct dav_session *session)
-{
-	return http_exchange_output(session->exchange);
-}
-
 void dav_session_sent(struct dav_session *session)
 {
 	struct dav_request *request = session->request;
@@ -439,31 +356,18 @@ void dav_session_sent(struct dav_session *session)
 	settle(session);
 }
 
-uint64_t dav_session_tick(struct dav_session *session)
-{
-	uint64_t deadline_ms = http_exchange_tick(session->exchange);
-
-	settle(session);
-	return deadline_ms;
-}
-
 bool dav_session_busy(const struct dav_session *session)
 {
 	return session->request && session->request->busy;
 }
 
-bool dav_session_closing(const struct dav_session *session)
-{
-	return http_exchange_closing(session->exchange);
-}
-
 size_t dav_session_memory(const struct dav_session *session)
 {
 	const struct dav_request *request = session->request;
-	size_t bytes = http_exchange_output(session->exchange)->cap;
+	size_t bytes = 0;
 
 	if (!request)
-		return bytes;
+		return 0;
 	if (request->parser)
 		bytes += xml_parser_pending(request->parser);
 	return bytes + arena_used(&request->arena) +
@@ -473,7 +377,6 @@ size_t dav_session_memory(const struct dav_session *session)
 
 void dav_session_end(struct dav_session *session)
 {
-	http_exchange_finish(session->exchange);
 	if (session->request)
 		session->request->ending = true;
 	settle(session);

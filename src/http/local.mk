@@ -6,6 +6,7 @@ src_http_libhttp_a_SOURCES = \
 	src/http/body.c src/http/body.h \
 	src/http/exchange.c src/http/exchange.h \
 	src/http/head.c src/http/head.h \
+	src/http/host.c src/http/host.h \
 	src/http/request.c src/http/request.h \
 	src/http/response.c src/http/response.h \
 	src/http/sender.c src/http/sender.h \

@@ -5,7 +5,21 @@
 #ifndef HTTP_SENDER_H
 #define HTTP_SENDER_H
 
+#include "base/err.h"
 #include "http/request.h"
+
+/* The question who has sent a request, and its answer. */
+struct http_login {
+	const struct http_request *request;
+	/*
+	 * ERR_AUTH: no or wrong credentials. ERR_LOCKED: throttled.
+	 * ERR_CANNOT: no login is possible here. ERR_UNAVAILABLE.
+	 */
+	enum err err;
+	const char *why;   /* static, for ERR_CANNOT */
+	struct slice user; /* as stored; valid until the next login */
+	bool offers_bearer;
+};
 
 /*
  * Appends the credentials of Basic authentication (RFC 7617). False: the

@@ -32,6 +32,7 @@ include $(srcdir)/src/server/protocols/imap/local.mk
 include $(srcdir)/src/server/mail/sieve/local.mk
 include $(srcdir)/src/server/mail/events/local.mk
 include $(srcdir)/src/server/protocols/lmtp/local.mk
+include $(srcdir)/src/server/protocols/http/local.mk
 include $(srcdir)/src/server/protocols/dav/local.mk
 include $(srcdir)/src/server/protocols/conversation/local.mk
 include $(srcdir)/src/server/protocols/pop3/local.mk

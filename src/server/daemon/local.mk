@@ -3,8 +3,8 @@
 src_server_libserver_a_SOURCES += \
 	src/server/daemon/daemon.h \
 	src/server/daemon/daemon_impl.h \
-	src/server/daemon/dav_sites.c \
-	src/server/daemon/dav_sites.h \
+	src/server/daemon/http_services.c \
+	src/server/daemon/http_services.h \
 	src/server/daemon/hooks.c \
 	src/server/daemon/sandbox_jobs.c \
 	src/server/daemon/sandbox_jobs.h \

@@ -13,7 +13,7 @@
 #include "server/core/conn/capacity.h"
 #include "server/core/conn/listen.h"
 #include "server/daemon/daemon_impl.h"
-#include "server/daemon/dav_sites.h"
+#include "server/daemon/http_services.h"
 #include "server/protocols/dav/dav_link.h"
 #include "server/protocols/imap/imap_service.h"
 #include "server/protocols/lmtp/lmtp_service.h"

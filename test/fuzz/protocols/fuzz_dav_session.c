@@ -48,8 +48,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	fake_feed(&fake, in, size % 2 ? SIZE_MAX : 1 + size % 61);
 	if (!fake_has(in, "HEAD"))
 		check_responses(buf_slice(&fake.out));
-	dav_session_end(fake.session);
-	MUST(dav_session_closing(fake.session));
+	fake_end(&fake);
+	MUST(http_exchange_closing(fake.host.exchange));
 	fake_fini(&fake);
 	buf_fini(&request);
 	buf_fini(&line);

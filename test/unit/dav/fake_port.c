@@ -19,9 +19,9 @@ static bool on_login(struct dav_port *port unused_arg, struct dav_login *login)
 {
 	struct slice value;
 
-	if (!http_request_field(login->request, "Authorization", &value))
-		login->err = ERR_AUTH;
-	login->user = SLICE_LIT("john");
+	if (!http_request_field(login->http.request, "Authorization", &value))
+		login->http.err = ERR_AUTH;
+	login->http.user = SLICE_LIT("john");
 	return true;
 }
 
@@ -38,40 +38,42 @@ static void on_ended(struct dav_port *port, const struct dav_outcome *outcome)
 	fake_of(port)->status = outcome->status;
 }
 
-static bool on_claims(struct dav_port *port unused_arg, struct slice path)
-{
-	return slice_eq(path, SLICE_LIT("/site"));
-}
-
-static void on_serve(struct dav_port *port,
-		     const struct http_request *request unused_arg,
-		     struct slice body)
-{
-	MUST(body.len <= DAV_SITE_BODY_MAX);
-	fake_of(port)->serves = true;
-}
-
 static bool on_schedules(struct dav_port *port)
 {
 	return fake_of(port)->schedules;
 }
 
+static void *on_open(struct http_host *host)
+{
+	return container_of(host, struct fake, host)->session;
+}
+
+static const struct http_service_ops ops = { .http = &dav_session_http,
+					     .open = on_open };
+static const struct http_service service = { .ops = &ops };
+static const struct http_service *const services[] = { &service, NULL };
+
+static void on_gone(struct http_host *host)
+{
+	dav_session_free(&container_of(host, struct fake, host)->session);
+}
+
 void fake_init(struct fake *fake)
 {
 	*fake = (struct fake){
-		.port = { on_login, on_ask, on_ended, on_schedules, on_claims,
-			  on_serve, NULL },
+		.port = { on_login, on_ask, on_ended, on_schedules },
 		.count = 3,
 		.bytes = SLICE_LIT("text"),
 	};
 	xml_init();
 	clock_manual_init(&fake->clock, 0, 0);
-	fake->session = dav_session_new(&fake->port, &fake->clock.clock);
+	http_host_open(&fake->host, services, &fake->clock.clock);
+	fake->session = dav_session_new(&fake->port, fake->host.exchange);
 }
 
 void fake_fini(struct fake *fake)
 {
-	dav_session_free(&fake->session);
+	http_host_close(&fake->host, on_gone);
 	buf_fini(&fake->acl);
 	buf_fini(&fake->out);
 }
@@ -242,14 +244,10 @@ void fake_answer(struct fake *fake)
 
 void fake_settle(struct fake *fake)
 {
-	struct buf *out = dav_session_output(fake->session);
+	struct buf *out = http_exchange_output(fake->host.exchange);
 
-	if (fake->serves)
-		dav_session_respond(fake->session,
-				    &(struct http_response){ .status = 200 });
-	fake->serves = false;
 	while (fake->pending || out->len > 0) {
-		size_t memory = dav_session_memory(fake->session);
+		size_t memory = dav_session_memory(fake->session) + out->cap;
 
 		if (memory > fake->most_memory)
 			fake->most_memory = memory;
@@ -263,11 +261,17 @@ void fake_settle(struct fake *fake)
 	}
 }
 
+void fake_end(struct fake *fake)
+{
+	http_host_stop(&fake->host, false);
+	dav_session_end(fake->session);
+}
+
 void fake_feed(struct fake *fake, struct slice in, size_t step)
 {
-	while (in.len > 0 && dav_session_wants_input(fake->session)) {
-		size_t taken =
-			dav_session_feed(fake->session, slice_first(in, step));
+	while (in.len > 0 && http_exchange_wants_input(fake->host.exchange)) {
+		size_t taken = http_exchange_feed(fake->host.exchange,
+						  slice_first(in, step));
 
 		MUST(taken > 0);
 		in = slice_from(in, taken);

@@ -7,11 +7,12 @@
 #define TEST_DAV_FAKE_PORT_H
 
 #include "dav/session.h"
+#include "http/host.h"
 #include "../../support/drivers.h"
 
 struct fake {
 	struct dav_port port;
-	bool serves; /* a request for /site waits for its response */
+	struct http_host host;
 	struct clock_manual clock;
 	struct dav_session *session;
 
@@ -40,6 +41,9 @@ void fake_answer(struct fake *fake);
 
 /* Answers requests and takes output until the session has nothing to do. */
 void fake_settle(struct fake *fake);
+
+/* As when the node stops. */
+void fake_end(struct fake *fake);
 
 /* Feeds `in` in pieces of `step` bytes, and settles after each. */
 void fake_feed(struct fake *fake, struct slice in, size_t step);

@@ -75,7 +75,7 @@ static size_t count(const char *part)
 
 static bool is_closing(void)
 {
-	return dav_session_closing(fake.session);
+	return http_exchange_closing(fake.host.exchange);
 }
 
 /* ---- framing ---- */
@@ -85,9 +85,9 @@ Test(session, reads_chunks_after_100_continue)
 	feed(PUT LOGIN "Expect: 100-continue\r\n"
 		       "Transfer-Encoding: chunked\r\n\r\n");
 	cr_assert_str_eq(buf_cstr(&fake.out), "HTTP/1.1 100 Continue\r\n\r\n");
-	dav_session_feed(fake.session,
-			 SLICE_LIT("2;a=b\r\nab\r\nA\r\n0123456789"
-				   "\r\n0\r\nTrailer: x\r\n\r\n"));
+	http_exchange_feed(fake.host.exchange,
+			   SLICE_LIT("2;a=b\r\nab\r\nA\r\n0123456789"
+				     "\r\n0\r\nTrailer: x\r\n\r\n"));
 	cr_assert(slice_eq(
 		container_of(fake.pending, struct dav_ask_put, ask)->data,
 		SLICE_LIT("ab0123456789")));
@@ -132,9 +132,9 @@ Test(session, a_trickle_does_not_keep_a_body_open)
 	feed(PUT LOGIN "Content-Length: 100\r\n\r\n");
 	clock_manual_advance(&fake.clock, HTTP_BODY_MS - 1);
 	feed("a");
-	cr_assert_eq(dav_session_tick(fake.session), HTTP_BODY_MS);
+	cr_assert_eq(http_exchange_tick(fake.host.exchange), HTTP_BODY_MS);
 	clock_manual_advance(&fake.clock, 1);
-	dav_session_tick(fake.session);
+	http_exchange_tick(fake.host.exchange);
 	cr_assert(fake.status == 408 && is_closing());
 }
 
@@ -169,11 +169,11 @@ Test(session, waits_until_the_output_is_sent)
 
 	fake.count = 10000;
 	fake_request("PROPFIND " CALENDAR, "", SLICE_NONE, &request);
-	dav_session_feed(fake.session, buf_slice(&request));
+	http_exchange_feed(fake.host.exchange, buf_slice(&request));
 	while (fake.pending)
 		fake_answer(&fake);
 	cr_assert_eq(fake.asks, 2);
-	cr_assert_lt(dav_session_output(fake.session)->len, 70000);
+	cr_assert_lt(http_exchange_output(fake.host.exchange)->len, 70000);
 	buf_fini(&request);
 }
 
@@ -267,9 +267,9 @@ Test(session, an_unknown_outcome_gets_no_response)
 
 Test(session, an_end_waits_for_the_write_and_reports_it)
 {
-	dav_session_feed(fake.session,
-			 SLICE_LIT(PUT LOGIN "Content-Length: 1\r\n\r\na"));
-	dav_session_end(fake.session);
+	http_exchange_feed(fake.host.exchange,
+			   SLICE_LIT(PUT LOGIN "Content-Length: 1\r\n\r\na"));
+	fake_end(&fake);
 	cr_assert_not(is_closing());
 	fake_settle(&fake);
 	cr_assert(fake.status == 204 && is_closing());
@@ -281,8 +281,8 @@ Test(session, an_end_starts_no_write)
 
 	fake_request("ACL " CALENDAR, "", SLICE_LIT(ROOT("D:acl", "")),
 		     &request);
-	dav_session_feed(fake.session, buf_slice(&request));
-	dav_session_end(fake.session);
+	http_exchange_feed(fake.host.exchange, buf_slice(&request));
+	fake_end(&fake);
 	fake_settle(&fake);
 	cr_assert(fake.status == 503 && fake.writes == 0 && is_closing());
 	buf_fini(&request);

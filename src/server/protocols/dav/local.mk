@@ -5,17 +5,11 @@ src_server_libserver_a_SOURCES += \
 	src/server/protocols/dav/address_owners.h \
 	src/server/protocols/dav/busy_query.c \
 	src/server/protocols/dav/busy_query.h \
-	src/server/protocols/dav/dav_guest.h \
 	src/server/protocols/dav/dav_link.c \
 	src/server/protocols/dav/dav_link.h \
-	src/server/protocols/dav/dav_login.c \
-	src/server/protocols/dav/dav_login.h \
 	src/server/protocols/dav/dav_principals.c \
 	src/server/protocols/dav/dav_principals.h \
 	src/server/protocols/dav/dav_op.h \
-	src/server/protocols/dav/dav_site.h \
-	src/server/protocols/dav/http_origin.c \
-	src/server/protocols/dav/http_origin.h \
 	src/server/protocols/dav/op.c \
 	src/server/protocols/dav/op.h \
 	src/server/protocols/dav/op_availability.c \

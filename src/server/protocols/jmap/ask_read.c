@@ -22,7 +22,7 @@ struct flow_next jmap_await_sync(struct flow *flow, struct jmap_open *open,
 					       open->account.internal };
 	sync->arena = &open->arena;
 	sync->only_if_any = open->only_if_any;
-	sync->is_refreshed = dav_gate_take_refresh(request->link->gate) &&
+	sync->is_refreshed = http_gate_take_refresh(request->link->gate) &&
 			     !request->has_written;
 	return emails_sync_await(flow, sync, next);
 }

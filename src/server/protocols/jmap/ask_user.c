@@ -48,7 +48,7 @@ static struct flow_next await_may_send(struct flow *flow, bool asks_sources,
 
 	if (err || !asks_sources)
 		return flow_check(flow, err, next);
-	return dav_gate_await_sender(request->link->gate, flow, next);
+	return http_gate_await_sender(request->link->gate, flow, next);
 }
 
 /* ---- QUOTA ---- */

@@ -335,8 +335,8 @@ static struct flow_next check(struct flow *flow)
 	struct jmap_request *request = flow->owner;
 
 	request->login.request = request->http;
-	return dav_gate_await(request->link->gate, &request->login,
-			      PROTOCOL_IMAP, flow, FIND);
+	return http_gate_await(request->link->gate, &request->login,
+			       PROTOCOL_IMAP, flow, FIND);
 }
 
 static struct flow_next find(struct flow *flow)
@@ -421,14 +421,13 @@ static struct jmap_link *link_of(struct mail_access *access)
 static void on_closed(struct mail_handle *handle)
 {
 	struct jmap_link *link = link_of(handle->access);
-	void (*gone)(void *arg) = link->gone;
-	void *arg = link->gone_arg;
+	struct http_host *host = link->host;
 
 	mail_access_logout(&link->access);
 	arena_fini(&link->accounts.arena);
 	buf_fini(&link->accounts.list);
 	mem_free(link);
-	gone(arg);
+	http_host_closed(host);
 }
 
 static bool is_deserted(struct mail_access *access)
@@ -436,36 +435,49 @@ static bool is_deserted(struct mail_access *access)
 	return !link_of(access)->dialog->head.stream;
 }
 
-static void *arrive(struct dav_gate *gate, struct http_exchange *exchange)
+static void *open_link(struct http_host *host)
 {
 	static const struct mail_hooks hooks = { .answered = jmap_imap_answered,
 						 .closed = on_closed,
 						 .is_deserted = is_deserted };
 	struct jmap_link *link = mem_zalloc(1, sizeof(*link));
 
-	link->gate = gate;
-	link->dialog = gate->dialog;
-	link->exchange = exchange;
+	link->host = host;
+	link->gate = &http_link_of(host)->gate;
+	link->dialog = link->gate->dialog;
+	link->exchange = host->exchange;
 	mail_access_init(&link->access, link->dialog->head.loop, &hooks);
 	link->access.client = &link->dialog->head.client;
 	mail_handle_init(&link->handle, &link->access);
 	return link;
 }
 
-static struct dav_guest_state state_of(const void *visit)
+static const struct jmap_request *request_of(const void *link)
 {
-	const struct jmap_request *request =
-		((const struct jmap_link *)visit)->request;
+	return ((const struct jmap_link *)link)->request;
+}
 
-	if (!request)
-		return (struct dav_guest_state){ .is_busy = false };
-	return (struct dav_guest_state){
-		.is_busy = flow_is_active(&request->flow),
-		.pauses = request->awaits_room,
-		.discards = request->is_streaming &&
-			    request->route.endpoint == JMAP_EVENTS,
-		.memory = request->body.cap + request->memory,
-	};
+static bool is_busy(const void *link)
+{
+	return request_of(link) && flow_is_active(&request_of(link)->flow);
+}
+
+static enum http_input input(const void *link)
+{
+	const struct jmap_request *request = request_of(link);
+
+	if (request && request->is_streaming &&
+	    request->route.endpoint == JMAP_EVENTS)
+		return HTTP_INPUT_DISCARDED;
+	return request && request->awaits_room ? HTTP_INPUT_PAUSED
+					       : HTTP_INPUT_AS_USUAL;
+}
+
+static size_t memory(const void *link)
+{
+	const struct jmap_request *request = request_of(link);
+
+	return request ? request->body.cap + request->memory : 0;
 }
 
 static void on_sent(void *visit)
@@ -494,22 +506,28 @@ static void stop(void *visit, bool at_once)
 	jmap_request_wake(request);
 }
 
-static void leave(void *visit, void (*gone)(void *arg), void *arg)
+static void close_link(void *link)
 {
-	struct jmap_link *link = visit;
-
-	link->gone = gone;
-	link->gone_arg = arg;
-	mail_handle_close(&link->handle);
+	mail_handle_close(&((struct jmap_link *)link)->handle);
 }
 
-const struct dav_guest jmap_guest = {
-	.protocol = "jmap",
-	.has = jmap_has_path,
-	.arrive = arrive,
-	.http = { on_head, on_data, on_end, on_failed },
-	.state = state_of,
+static bool has_path(struct http_host *host unused_arg, struct slice path)
+{
+	return jmap_has_path(path);
+}
+
+static const struct http_exchange_ops requests = { on_head, on_data, on_end,
+						   on_failed };
+
+static const struct http_service_ops ops = {
+	.http = &requests,
+	.open = open_link,
 	.sent = on_sent,
+	.is_busy = is_busy,
+	.input = input,
+	.memory = memory,
 	.stop = stop,
-	.leave = leave,
+	.close = close_link,
 };
+
+const struct http_service jmap_service = { &ops, has_path, "jmap" };

@@ -1,12 +1,11 @@
 /*
- * JMAP on the connections of an HTTP listener
- * (server/protocols/dav/dav_guest.h).
+ * JMAP as a service of an HTTP connection (http_link.h).
  */
 #ifndef SERVER_JMAP_LINK_H
 #define SERVER_JMAP_LINK_H
 
-#include "server/protocols/dav/dav_guest.h"
+#include "http/host.h"
 
-extern const struct dav_guest jmap_guest;
+extern const struct http_service jmap_service;
 
 #endif

@@ -10,7 +10,7 @@
 #include "node/jobs/save.h"
 #include "server/core/conn/dialog.h"
 #include "server/protocols/dav/address_owners.h"
-#include "server/protocols/dav/dav_login.h"
+#include "server/protocols/http/http_link.h"
 #include "server/mail/emails/sync.h"
 #include "server/accounts/login/ldap_addresses.h"
 #include "server/mail/mailbox/mail_access.h"
@@ -19,14 +19,13 @@
 
 /* What lasts as long as the connection. */
 struct jmap_link {
-	struct dav_gate *gate;
+	struct http_host *host;
+	struct http_gate *gate;
 	struct dialog *dialog;
 	struct http_exchange *exchange;
 	struct jmap_request *request; /* NULL: none is under way */
 	struct mail_access access;
 	struct mail_handle handle;
-	void (*gone)(void *arg);
-	void *gone_arg;
 	struct { /* as of this log index of the directory */
 		uint64_t index;
 		uint64_t user;
@@ -49,7 +48,7 @@ struct jmap_request {
 	struct arena arena;
 	struct slice path;
 	struct jmap_route route;
-	struct dav_login login;
+	struct http_login login;
 	struct buf body;
 	uint64_t began_us;
 	struct memory_read turn;

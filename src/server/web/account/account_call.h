@@ -9,7 +9,7 @@
 #include "node/core/admin_string.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
-#include "server/protocols/dav/dav_site.h"
+#include "server/protocols/http/http_page.h"
 
 #define ACCOUNT_FIELDS_MAX 4
 
@@ -26,7 +26,7 @@ struct account_action {
 
 struct account_call {
 	struct flow flow; /* its owner is the call */
-	struct dav_site_request *request;
+	struct http_page_request *request;
 	const struct account_action *action;
 	json_t *input;
 
@@ -35,7 +35,7 @@ struct account_call {
 	uint64_t user_id;
 	uint64_t session; /* the id of its credential */
 
-	struct dav_login login;
+	struct http_login login;
 	struct auth_keys keys; /* of a new password */
 	json_t *answer;        /* of the last account_admin */
 	json_t *chosen;        /* a part of an earlier answer */

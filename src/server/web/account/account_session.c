@@ -15,14 +15,14 @@ static const struct client *client_of(const struct account_call *call)
 static struct flow_next log_in(struct flow *flow, bool resumes, unsigned next)
 {
 	struct account_call *call = flow->owner;
-	const struct dav_page_login page = {
+	const struct http_page_login page = {
 		.user = account_text(call, "user"),
 		.secret = account_text(call, resumes ? "session" : "password"),
 		.resumes = resumes,
 		.waiter = flow,
 	};
 
-	dav_gate_check_page(call->request->gate, &call->login, &page);
+	http_gate_check_page(call->request->gate, &call->login, &page);
 	return flow_wait(next);
 }
 

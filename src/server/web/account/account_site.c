@@ -83,7 +83,7 @@ static const struct account_action actions[] = {
 
 /* ---- responses ---- */
 
-static void respond(struct dav_site_request *request, unsigned status,
+static void respond(struct http_page_request *request, unsigned status,
 		    const char *type, struct slice body)
 {
 	const struct http_field fields[] = {
@@ -101,10 +101,10 @@ static void respond(struct dav_site_request *request, unsigned status,
 		.body = body,
 	};
 
-	dav_site_respond(request, &response);
+	http_page_respond(request, &response);
 }
 
-static void refuse(struct dav_site_request *request, unsigned status,
+static void refuse(struct http_page_request *request, unsigned status,
 		   const char *why)
 {
 	respond(request, status, NULL, slice_str(why));
@@ -112,7 +112,7 @@ static void refuse(struct dav_site_request *request, unsigned status,
 
 static void respond_failure(struct account_call *call)
 {
-	struct dav_site_request *request = call->request;
+	struct http_page_request *request = call->request;
 	enum err err = call->flow.err;
 
 	if (call->flow.unknown)
@@ -192,7 +192,7 @@ static bool is_from_page(const struct http_request *http)
 			       SLICE_LIT("application/json"));
 }
 
-static void start(struct dav_site_request *request,
+static void start(struct http_page_request *request,
 		  const struct account_action *action)
 {
 	struct server_loop *loop = request->gate->dialog->head.loop;
@@ -224,14 +224,14 @@ static void start(struct dav_site_request *request,
 	wipe(input);
 }
 
-bool account_site_has(const struct settings *settings, struct slice path)
+static bool has_path(struct http_host *host, struct slice path)
 {
-	return settings->account_page &&
+	return http_link_settings(host)->account_page &&
 	       (slice_eq(path, SLICE_LIT(ROOT)) ||
 		slice_has_prefix(path, SLICE_LIT(ROOT "/")));
 }
 
-void account_site_serve(struct dav_site_request *request)
+static void serve(struct http_page_request *request)
 {
 	const struct http_request *http = request->http;
 	struct slice name = slice_from(http->path, strlen(ROOT));
@@ -240,7 +240,7 @@ void account_site_serve(struct dav_site_request *request)
 
 	(void)slice_cut(&name, '/');
 	if (!request->is_private) {
-		refuse(request, 403, DAV_NOT_ENCRYPTED);
+		refuse(request, 403, HTTP_NOT_ENCRYPTED);
 		return;
 	}
 	for (size_t i = 0; reads && i < ARRAY_LEN(files); i++) {
@@ -258,3 +258,5 @@ void account_site_serve(struct dav_site_request *request)
 	}
 	refuse(request, 404, "");
 }
+
+const struct http_page account_page = HTTP_PAGE(has_path, serve);

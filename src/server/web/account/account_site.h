@@ -1,14 +1,12 @@
 /*
- * The account page as a site of the DAV listeners (docs/design/account.md).
+ * The account page on the DAV listeners (docs/design/account.md).
  */
 #ifndef SERVER_ACCOUNT_ACCOUNT_SITE_H
 #define SERVER_ACCOUNT_ACCOUNT_SITE_H
 
-#include "server/protocols/dav/dav_site.h"
+#include "server/protocols/http/http_page.h"
 
-/* For struct dav_site. */
-bool account_site_has(const struct settings *settings, struct slice path);
-void account_site_serve(struct dav_site_request *request);
+extern const struct http_page account_page;
 
 /* The files of page/, each ended by a 0 byte. */
 extern const unsigned char account_site_file_html[];

@@ -10,7 +10,7 @@
 #include "server/web/api/api_call.h"
 #include "server/web/api/api_route.h"
 #include "server/core/conn/server.h"
-#include "server/web/monitor/monitor.h"
+#include "server/web/monitor/monitor_link.h"
 
 /* Read-only tokens and the audit log both rely on this. */
 static void check_routes(void)
@@ -27,6 +27,11 @@ static void check_routes(void)
 	}
 }
 
+static const struct http_service_ops ops = { .http = &api_call_ops,
+					     .open = monitor_link_of };
+static const struct http_service calls = { .ops = &ops };
+static const struct http_service *const services[] = { &calls, NULL };
+
 enum err api_open(struct node *node, struct buf *why)
 {
 	struct api *api = mem_zalloc(1, sizeof(*api));
@@ -36,7 +41,7 @@ enum err api_open(struct node *node, struct buf *why)
 	node->server->api = api;
 	list_init(&api->calls);
 	for (size_t i = 0; i < ARRAY_LEN(api->listeners); i++)
-		api->listeners[i] = monitor_new(node, &api_call_ops);
+		api->listeners[i] = monitor_new(node, services);
 	err = monitor_listen(api->listeners[0], "api", &node->settings->api, 0,
 			     why);
 	if (err)

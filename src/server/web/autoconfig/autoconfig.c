@@ -7,7 +7,6 @@
 #include "dav/xml.h"
 #include "node/core/node.h"
 #include "server/web/autoconfig/documents.h"
-#include "server/protocols/dav/dav_site.h"
 
 #define XML_TYPE "text/xml; charset=utf-8"
 #define OUTLOOK_PATH "/autodiscover/autodiscover.xml"
@@ -195,14 +194,14 @@ struct http_response autoconfig_answer(const struct settings *settings,
 	return response;
 }
 
-/* ---- the site ---- */
+/* ---- the service ---- */
 
-bool autoconfig_has(const struct settings *settings, struct slice path)
+static bool has_path(struct http_host *host, struct slice path)
 {
-	return find_page(settings, path) != NULL;
+	return find_page(http_link_settings(host), path) != NULL;
 }
 
-void autoconfig_serve(struct dav_site_request *request)
+static void serve(struct http_page_request *request)
 {
 	const struct settings *settings =
 		request->gate->dialog->head.loop->node->settings;
@@ -218,6 +217,8 @@ void autoconfig_serve(struct dav_site_request *request)
 
 	response.fields = fields;
 	response.field_count = ARRAY_LEN(fields);
-	dav_site_respond(request, &response);
+	http_page_respond(request, &response);
 	buf_fini(&body);
 }
+
+const struct http_page autoconfig_page = HTTP_PAGE(has_path, serve);

@@ -6,14 +6,9 @@
 #ifndef SERVER_AUTOCONFIG_H
 #define SERVER_AUTOCONFIG_H
 
-#include "http/response.h"
+#include "server/protocols/http/http_page.h"
 
-struct dav_site_request;
-struct settings;
-
-/* A struct dav_site. */
-bool autoconfig_has(const struct settings *settings, struct slice path);
-void autoconfig_serve(struct dav_site_request *request);
+extern const struct http_page autoconfig_page;
 
 /* The response, whose body is appended to `out`, which is empty. No I/O. */
 struct http_response autoconfig_answer(const struct settings *settings,

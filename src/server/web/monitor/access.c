@@ -12,7 +12,7 @@
 #include "http/sender.h"
 #include "io/net/network.h"
 #include "node/core/node.h"
-#include "server/protocols/dav/http_origin.h"
+#include "server/protocols/http/http_origin.h"
 #include "server/web/monitor/monitor_login.h"
 
 #define CHALLENGE "Basic realm=\"Murder\", charset=\"UTF-8\""

@@ -23,7 +23,7 @@ enum err monitor_reload(struct monitor *monitor, struct buf *why)
 }
 
 struct monitor *monitor_new(struct node *node,
-			    const struct http_exchange_ops *ops)
+			    const struct http_service *const *services)
 {
 	struct monitor *monitor = mem_zalloc(1, sizeof(*monitor));
 	unsigned files = capacity_of(node)->monitor_files;
@@ -34,7 +34,7 @@ struct monitor *monitor_new(struct node *node,
 	};
 
 	monitor->node = node;
-	monitor->ops = ops;
+	monitor->services = services;
 	monitor->connections = admission_new(&limits);
 	atomic_store(&monitor->gate.max, files);
 	list_init(&monitor->links);
@@ -72,13 +72,18 @@ static void on_head(void *owner, const struct http_request *request)
 {
 	struct monitor_link *link = owner;
 
-	http_route(link->session, monitor_routes, owner, request);
+	http_route(link->host.exchange, monitor_routes, owner, request);
 }
+
+static const struct http_exchange_ops requests = { .head = on_head };
+static const struct http_service_ops ops = { .http = &requests,
+					     .open = monitor_link_of };
+static const struct http_service paths = { .ops = &ops };
 
 enum err monitor_open(struct node *node, struct buf *why)
 {
-	static const struct http_exchange_ops ops = { .head = on_head };
-	struct monitor *monitor = monitor_new(node, &ops);
+	static const struct http_service *const services[] = { &paths, NULL };
+	struct monitor *monitor = monitor_new(node, services);
 	enum err err = monitor_reload(monitor, why);
 
 	node->server->monitor = monitor;

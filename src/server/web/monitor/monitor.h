@@ -16,7 +16,7 @@
 #include "io/net/listener.h"
 #include "node/settings/settings.h"
 
-struct http_exchange_ops;
+struct http_service;
 struct node;
 
 /* An address of listen.monitor. */
@@ -28,7 +28,7 @@ struct monitor_address {
 /* For the files of this folder. */
 struct monitor {
 	struct node *node;
-	const struct http_exchange_ops *ops; /* their owner is a monitor_link */
+	const struct http_service *const *services;
 	struct io_listener *listeners[SETTINGS_LISTEN_MAX];
 	struct monitor_address addresses[SETTINGS_LISTEN_MAX];
 	unsigned listener_count;
@@ -50,9 +50,12 @@ struct monitor {
 /* Sets server->monitor, also after an error, and opens its listeners. */
 must_use enum err monitor_open(struct node *node, struct buf *why);
 
-/* Another HTTP service of this kind, with descriptors of its own. */
+/*
+ * Another listener of this kind, with descriptors of its own. `services` is as
+ * for http_host_open. Each opens with monitor_link_of, and has no `close`.
+ */
 struct monitor *monitor_new(struct node *node,
-			    const struct http_exchange_ops *ops);
+			    const struct http_service *const *services);
 
 /* Opens its listeners, once. `options` are added to those of each address. */
 must_use enum err monitor_listen(struct monitor *monitor, const char *name,

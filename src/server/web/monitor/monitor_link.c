@@ -11,6 +11,11 @@
 #include "node/core/node.h"
 #include "server/core/conn/server.h"
 
+void *monitor_link_of(struct http_host *host)
+{
+	return container_of(host, struct monitor_link, host);
+}
+
 static struct io_loop *loop_of(const struct monitor_link *link)
 {
 	return link->monitor->node->main;
@@ -25,8 +30,8 @@ static uint64_t now_ms(const struct monitor_link *link)
 static void settle(struct monitor_link *link)
 {
 	struct timers *timers = io_loop_timers(loop_of(link));
-	uint64_t deadline_ms = http_exchange_tick(link->session);
-	struct buf *out = http_exchange_output(link->session);
+	uint64_t deadline_ms = http_exchange_tick(link->host.exchange);
+	struct buf *out = http_exchange_output(link->host.exchange);
 
 	if (deadline_ms == UINT64_MAX)
 		timer_stop(timers, &link->tick);
@@ -34,9 +39,9 @@ static void settle(struct monitor_link *link)
 		timer_set(timers, &link->tick, deadline_ms - now_ms(link));
 	if (out->len > 0)
 		io_stream_write_buf(link->stream, out);
-	if (http_exchange_closing(link->session))
+	if (http_exchange_closing(link->host.exchange))
 		io_stream_close(link->stream);
-	else if (http_exchange_wants_input(link->session) && !link->above)
+	else if (http_exchange_wants_input(link->host.exchange) && !link->above)
 		io_stream_resume(link->stream);
 }
 
@@ -55,7 +60,7 @@ void monitor_link_respond(struct monitor_link *link,
 			  const struct http_response *response)
 {
 	link->abandon = NULL;
-	http_exchange_respond(link->session, response);
+	http_exchange_respond(link->host.exchange, response);
 	admission_touch(link->monitor->connections, &link->ticket,
 			now_ms(link));
 	settle_soon(link);
@@ -72,7 +77,7 @@ void monitor_link_respond_text(struct monitor_link *link, unsigned status,
 
 void monitor_link_read(struct monitor_link *link, uint64_t max)
 {
-	http_exchange_read(link->session, max);
+	http_exchange_read(link->host.exchange, max);
 	settle_soon(link);
 }
 
@@ -84,7 +89,8 @@ static void on_up(struct io_stream *stream)
 static size_t on_input(struct io_stream *stream, struct slice in)
 {
 	struct monitor_link *link = io_stream_owner(stream);
-	size_t taken = link->above ? 0 : http_exchange_feed(link->session, in);
+	size_t taken =
+		link->above ? 0 : http_exchange_feed(link->host.exchange, in);
 
 	settle_soon(link);
 	return taken;
@@ -115,6 +121,11 @@ static void on_below(struct io_stream *stream)
 	settle(link);
 }
 
+static void free_link(struct http_host *host)
+{
+	mem_free(monitor_link_of(host));
+}
+
 static void on_closed(struct io_stream *stream, enum err err unused_arg)
 {
 	struct monitor_link *link = io_stream_owner(stream);
@@ -124,8 +135,7 @@ static void on_closed(struct io_stream *stream, enum err err unused_arg)
 	timer_stop(io_loop_timers(loop_of(link)), &link->tick);
 	admission_leave(link->monitor->connections, &link->ticket);
 	list_remove(&link->link);
-	http_exchange_free(&link->session);
-	mem_free(link);
+	http_host_close(&link->host, free_link);
 }
 
 static const struct io_stream_ops stream_ops = {
@@ -170,8 +180,7 @@ void monitor_link_accept(void *arg, struct io_loop *loop,
 	}
 	list_append(&monitor->links, &link->link);
 	timer_init(&link->tick, on_tick);
-	link->session =
-		http_exchange_new(monitor->ops, link, io_loop_clock(loop));
+	http_host_open(&link->host, monitor->services, io_loop_clock(loop));
 	link->stream = io_stream_accept(loop, accepted, tls, &stream_ops, link);
 	io_stream_set_party(link->stream, 0, io_stream_peer(link->stream));
 	io_stream_set_stall(link->stream, HTTP_HEAD_MS);

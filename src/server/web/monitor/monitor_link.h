@@ -1,10 +1,11 @@
 /*
- * A connection to the HTTP listener: drives an HTTP session over a stream, on
- * the main loop.
+ * An administrator's HTTP connection: drives the host of its services over a
+ * stream, on the main loop.
  */
 #ifndef SERVER_MONITOR_LINK_H
 #define SERVER_MONITOR_LINK_H
 
+#include "http/host.h"
 #include "http/route.h"
 #include "io/net/stream.h"
 #include "server/core/conn/admission.h"
@@ -20,7 +21,7 @@ struct monitor_link {
 	struct list link; /* in monitor->links */
 	struct monitor *monitor;
 	struct io_stream *stream;
-	struct http_exchange *session;
+	struct http_host host;
 	struct admission_ticket ticket;
 	struct timer tick;
 	bool above;       /* the client is behind with reading */
@@ -39,6 +40,9 @@ struct monitor_link {
 /* An io_listener_accept; `arg` is a struct monitor_address. */
 void monitor_link_accept(void *arg, struct io_loop *loop,
 			 struct io_accepted *accepted);
+
+/* The `open` of a service whose owner is the link. */
+void *monitor_link_of(struct http_host *host);
 
 /* http_exchange_read, from a handler or later. */
 void monitor_link_read(struct monitor_link *link, uint64_t max);

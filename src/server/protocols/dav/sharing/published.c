@@ -170,9 +170,9 @@ static void checked(struct flow *flow)
 {
 	struct published_reader *reader = flow->owner;
 
-	reader->login->err = flow->err;
+	reader->login->http.err = flow->err;
 	if (!flow->err && !dialog_limits_login(reader->dialog, reader->share))
-		reader->login->err = ERR_UNAVAILABLE;
+		reader->login->http.err = ERR_UNAVAILABLE;
 	dialog_answer(reader->dialog, NULL);
 }
 

@@ -6,7 +6,7 @@
  * Forwarded and X-Real-IP are never believed: a proxy that sets one field
  * passes on the others as the client has sent them.
  */
-#include "server/protocols/dav/http_origin.h"
+#include "server/protocols/http/http_origin.h"
 
 #include "http/sender.h"
 #include "server/core/conn/proxies.h"

@@ -1,8 +1,8 @@
 /*
- * A request's login (dav_login.h). The client's address and encryption are
+ * A request's login (http_login.h). The client's address and encryption are
  * checked at once, and its credentials in a flow.
  */
-#include "server/protocols/dav/dav_login.h"
+#include "server/protocols/http/http_login.h"
 
 #include "auth/app_password.h"
 #include "base/mem.h"
@@ -14,7 +14,7 @@
 #include "node/flow/flow.h"
 #include "server/core/conn/dialog_limits.h"
 #include "server/core/conn/proxies.h"
-#include "server/protocols/dav/http_origin.h"
+#include "server/protocols/http/http_origin.h"
 #include "server/accounts/login/client_login.h"
 #include "server/accounts/login/login_backend.h"
 #include "server/accounts/login/login_guard.h"
@@ -28,35 +28,36 @@
  */
 #define REFRESH_LASTS_MS 20
 
-static const struct node *node_of(const struct dav_gate *gate)
+static const struct node *node_of(const struct http_gate *gate)
 {
 	return gate->dialog->head.loop->node;
 }
 
-void dav_gate_init(struct dav_gate *gate, struct dialog *dialog)
+void http_gate_init(struct http_gate *gate, struct dialog *dialog)
 {
 	gate->dialog = dialog;
 	login_init(&gate->login, &dialog->head, LOGIN_ROLE_USER);
 }
 
-void dav_gate_up(struct dav_gate *gate)
+void http_gate_up(struct http_gate *gate, struct http_exchange *exchange)
 {
 	const struct server_link *head = &gate->dialog->head;
 	struct io_tls_info info;
 
+	gate->exchange = exchange;
 	gate->peer = head->client.addr;
 	gate->proxied = head->client.proxied;
 	gate->has_tls = io_stream_tls(head->stream, &info);
 }
 
-void dav_gate_fini(struct dav_gate *gate)
+void http_gate_fini(struct http_gate *gate)
 {
 	login_fini(&gate->login);
 	secret_fini(&gate->accepted);
 }
 
 /* The connection stays open, and counts as one without a login again. */
-static void log_out(struct dav_gate *gate)
+static void log_out(struct http_gate *gate)
 {
 	struct client *client = &gate->dialog->head.client;
 
@@ -66,13 +67,13 @@ static void log_out(struct dav_gate *gate)
 	client_set_bye(client, "another login");
 	login_fini(&gate->login);
 	client->bye[0] = 0;
-	dav_gate_init(gate, gate->dialog);
+	http_gate_init(gate, gate->dialog);
 	dialog_limits_readmit(gate->dialog);
 }
 
 /* ---- the origin ---- */
 
-static void set_address(struct dav_gate *gate, const struct io_addr *addr)
+static void set_address(struct http_gate *gate, const struct io_addr *addr)
 {
 	struct client *client = &gate->dialog->head.client;
 
@@ -85,8 +86,8 @@ static void set_address(struct dav_gate *gate, const struct io_addr *addr)
 	dialog_limits_readmit(gate->dialog);
 }
 
-bool dav_gate_take_origin(struct dav_gate *gate,
-			  const struct http_request *http)
+bool http_gate_take_origin(struct http_gate *gate,
+			   const struct http_request *http)
 {
 	const struct settings *settings = node_of(gate)->settings;
 	struct http_origin origin =
@@ -116,7 +117,7 @@ enum {
 	CONCLUDE
 };
 
-static struct slice authorization_of(const struct dav_gate *gate)
+static struct slice authorization_of(const struct http_gate *gate)
 {
 	struct slice value;
 
@@ -127,7 +128,7 @@ static struct slice authorization_of(const struct dav_gate *gate)
 	return value;
 }
 
-static bool read_bearer(const struct dav_gate *gate, struct slice *token_r)
+static bool read_bearer(const struct http_gate *gate, struct slice *token_r)
 {
 	struct slice value = authorization_of(gate);
 	bool is_bearer =
@@ -138,7 +139,7 @@ static bool read_bearer(const struct dav_gate *gate, struct slice *token_r)
 }
 
 /* Only JMAP takes an application password as a Bearer token. */
-static bool has_password_token(const struct dav_gate *gate,
+static bool has_password_token(const struct http_gate *gate,
 			       struct slice *token_r)
 {
 	return gate->serves == PROTOCOL_IMAP && read_bearer(gate, token_r) &&
@@ -151,7 +152,7 @@ static bool has_password_token(const struct dav_gate *gate,
  */
 static enum err find_token_user(struct flow *flow, struct store_txn *txn)
 {
-	struct dav_gate *gate = flow->owner;
+	struct http_gate *gate = flow->owner;
 	struct directory_user user;
 	struct sha256 hash;
 
@@ -173,7 +174,7 @@ static enum err find_token_user(struct flow *flow, struct store_txn *txn)
 static enum err read_password_token(struct flow *flow, struct slice token,
 				    struct auth_login *credentials)
 {
-	struct dav_gate *gate = flow->owner;
+	struct http_gate *gate = flow->owner;
 	enum err err;
 
 	if (!node_has(flow->node, FEATURE_PASSWORD_INDEX)) {
@@ -195,7 +196,7 @@ static enum err read_password_token(struct flow *flow, struct slice token,
 static enum err read_credentials(struct flow *flow,
 				 struct auth_login *credentials)
 {
-	struct dav_gate *gate = flow->owner;
+	struct http_gate *gate = flow->owner;
 	struct buf typed = { 0 };
 	struct slice token;
 
@@ -234,7 +235,7 @@ static struct flow_next refresh(struct flow *flow)
 	return flow_read_index(flow, 0, CHECK);
 }
 
-bool dav_gate_take_refresh(struct dav_gate *gate)
+bool http_gate_take_refresh(struct http_gate *gate)
 {
 	uint64_t until_ms = gate->refreshed_until_ms;
 
@@ -244,7 +245,7 @@ bool dav_gate_take_refresh(struct dav_gate *gate)
 
 static enum err follow_login(struct flow *flow, struct store_txn *txn)
 {
-	struct dav_gate *gate = flow->owner;
+	struct http_gate *gate = flow->owner;
 
 	return client_login_follow(&gate->dialog->head, txn) ? ERR_AUTH
 							     : ERR_NONE;
@@ -258,7 +259,7 @@ static void checked(void *flow, enum err err,
 
 static struct flow_next ask_service(struct flow *flow, bool may_wait)
 {
-	struct dav_gate *gate = flow->owner;
+	struct http_gate *gate = flow->owner;
 	struct auth_login credentials = { 0 };
 	enum err err = read_credentials(flow, &credentials);
 	struct slice token;
@@ -279,7 +280,7 @@ static struct flow_next ask_service(struct flow *flow, bool may_wait)
 /* Asks the login service, unless the connection still has this login. */
 static struct flow_next check(struct flow *flow)
 {
-	struct dav_gate *gate = flow->owner;
+	struct http_gate *gate = flow->owner;
 	bool is_refreshed = !flow->err;
 
 	if (is_refreshed && !gate->page.waiter)
@@ -302,7 +303,7 @@ static struct flow_next check_again(struct flow *flow)
 
 static struct flow_next conclude(struct flow *flow)
 {
-	struct dav_gate *gate = flow->owner;
+	struct http_gate *gate = flow->owner;
 	enum err err = flow->err;
 	uint64_t max = node_of(gate)->settings->login_failures_per_connection;
 
@@ -315,7 +316,7 @@ static struct flow_next conclude(struct flow *flow)
 		buf_add_slice(&gate->accepted, authorization_of(gate));
 		gate->accepted_for = gate->serves;
 		gate->accepted_until_ms =
-			dialog_now_ms(gate->dialog) + DAV_LOGIN_MS;
+			dialog_now_ms(gate->dialog) + HTTP_LOGIN_MS;
 	}
 	if (err == ERR_DISABLED || err == ERR_DENIED)
 		err = ERR_AUTH;
@@ -323,7 +324,7 @@ static struct flow_next conclude(struct flow *flow)
 		gate->request->why = "This server is not a frontend.";
 	if (err == ERR_UNAVAILABLE || err == ERR_LOCKED ||
 	    (err == ERR_AUTH && ++gate->failures == max))
-		dav_session_end(gate->dialog->session);
+		http_exchange_finish(gate->exchange);
 	return flow_end(flow, err);
 }
 
@@ -336,11 +337,11 @@ static const struct flow_step steps[] = {
 	[CONCLUDE] = { "keep the login", conclude, THEN_END, TAKES_ERRORS },
 };
 
-static const struct flow_table table = FLOW_TABLE("a DAV login", steps);
+static const struct flow_table table = FLOW_TABLE("an HTTP login", steps);
 
 static void answer(struct flow *flow)
 {
-	struct dav_gate *gate = flow->owner;
+	struct http_gate *gate = flow->owner;
 	struct flow *waiter =
 		gate->page.waiter ? gate->page.waiter : gate->waiter;
 
@@ -350,7 +351,7 @@ static void answer(struct flow *flow)
 	buf_fini(&gate->user);
 	secret_fini(&gate->secret);
 	secret_fini(&gate->page_key);
-	gate->page = (struct dav_page_login){ .waiter = NULL };
+	gate->page = (struct http_page_login){ .waiter = NULL };
 	gate->waiter = NULL;
 	if (waiter)
 		flow_resume(waiter, gate->request->err);
@@ -360,7 +361,7 @@ static void answer(struct flow *flow)
 
 /* ---- the start ---- */
 
-static void start(struct dav_gate *gate)
+static void start(struct http_gate *gate)
 {
 	struct server_loop *loop = gate->dialog->head.loop;
 	struct flow *flow = mem_zalloc(1, sizeof(*flow));
@@ -369,10 +370,10 @@ static void start(struct dav_gate *gate)
 	flow_start(flow, &table, answer);
 }
 
-void dav_gate_check_page(struct dav_gate *gate, struct dav_login *request,
-			 const struct dav_page_login *page)
+void http_gate_check_page(struct http_gate *gate, struct http_login *request,
+			  const struct http_page_login *page)
 {
-	*request = (struct dav_login){ .err = ERR_NONE };
+	*request = (struct http_login){ .err = ERR_NONE };
 	gate->request = request;
 	gate->page = *page;
 	gate->serves = PROTOCOL_ACCOUNT;
@@ -386,17 +387,18 @@ void dav_gate_check_page(struct dav_gate *gate, struct dav_login *request,
 	start(gate);
 }
 
-/* True: it has answered. */
-static bool begin_check(struct dav_gate *gate, struct dav_login *request)
+bool http_gate_check(struct http_gate *gate, struct http_login *request,
+		     uint8_t serves)
 {
 	struct server_loop *loop = gate->dialog->head.loop;
 
 	gate->request = request;
+	gate->serves = serves;
 	request->offers_bearer = login_offers_oauth(node_of(gate));
-	if (!dav_gate_take_origin(gate, request->request)) {
+	if (!http_gate_take_origin(gate, request->request)) {
 		/* Without a challenge, so that no client sends its password. */
 		request->err = ERR_CANNOT;
-		request->why = DAV_NOT_ENCRYPTED;
+		request->why = HTTP_NOT_ENCRYPTED;
 	} else if (authorization_of(gate).len == 0) {
 		request->err = ERR_AUTH;
 	} else if (!node_directory(loop->node)) {
@@ -408,18 +410,11 @@ static bool begin_check(struct dav_gate *gate, struct dav_login *request)
 	return true;
 }
 
-bool dav_gate_check(struct dav_gate *gate, struct dav_login *request)
+struct flow_next http_gate_await(struct http_gate *gate,
+				 struct http_login *request, uint8_t serves,
+				 struct flow *flow, unsigned next)
 {
-	gate->serves = PROTOCOL_DAV;
-	return begin_check(gate, request);
-}
-
-struct flow_next dav_gate_await(struct dav_gate *gate,
-				struct dav_login *request, uint8_t serves,
-				struct flow *flow, unsigned next)
-{
-	gate->serves = serves;
-	if (begin_check(gate, request))
+	if (http_gate_check(gate, request, serves))
 		return flow_check(flow, request->err, next);
 	gate->waiter = flow;
 	return flow_wait(next);
@@ -478,7 +473,7 @@ static const struct flow_table sender_table =
 static void sender_ended(struct flow *flow)
 {
 	struct sender *sender = container_of(flow, struct sender, flow);
-	struct dav_gate *gate = flow->owner;
+	struct http_gate *gate = flow->owner;
 	struct flow *waiter = sender->waiter;
 	enum err err = flow->err;
 
@@ -491,8 +486,8 @@ static void sender_ended(struct flow *flow)
 		flow_resume(waiter, err ? ERR_UNAVAILABLE : ERR_NONE);
 }
 
-struct flow_next dav_gate_await_sender(struct dav_gate *gate, struct flow *flow,
-				       unsigned next)
+struct flow_next http_gate_await_sender(struct http_gate *gate,
+					struct flow *flow, unsigned next)
 {
 	struct sender *sender = mem_zalloc(1, sizeof(*sender));
 
