@@ -14,59 +14,41 @@
 
 #define ROLLBACK_SHOWN_MS 1000 /* a waiting murderctl reads the reason */
 
-static void intent_ended(struct user_move_run *run)
-{
-	if (run->err && run->err != ERR_NOTFOUND)
-		move_run_back_off(run, move_run_end_next);
-	else
-		move_run_finish(run);
-}
+enum {
+	TELL,
+	TOLD,
+	END_INTENT,
+	INTENT_ENDED
+};
 
-static void end_intent(struct user_move_run *run)
-{
-	const struct directory_intent_step command = {
-		.id = run->move.id,
-		.from = (uint8_t)run->move.step,
-		.end = true,
-	};
+/* ---- what follows each command ---- */
 
-	CRASH_POINT("user_move_cleaned");
-	move_run_propose(
-		run, 0, DIRECTORY_INTENT_STEP,
-		directory_intent_step_encode(
-			&command, move_run_new_body(run, &run->proposal)),
-		intent_ended);
-}
-
-/* After a failure, the next runner begins again with LEAVE. */
-void move_run_emails_done(void *run, enum err err)
-{
-	if (err)
-		move_run_finish(run);
-	else
-		move_run_end_next(run);
-}
-
-static void source_cancelled(struct user_move_run *run)
+static struct flow_next source_cancelled(struct flow *flow)
 {
 	CRASH_POINT("user_move_cancelled");
-	move_run_wait(run, ROLLBACK_SHOWN_MS, move_run_end_next);
+	return move_run_pause(flow, ROLLBACK_SHOWN_MS, TELL);
 }
 
-static void cancelled(struct user_move_run *run)
+static struct flow_next cancelled(struct flow *flow)
 {
 	CRASH_POINT("user_move_cancelled");
-	move_run_wait(run, 0, move_run_end_next);
+	return move_run_pause(flow, 0, TELL);
 }
 
-static void left(struct user_move_run *run)
+static struct flow_next left(struct flow *flow)
 {
+	struct user_move_run *run = flow->owner;
+
 	CRASH_POINT("user_move_left");
-	user_move_emails_announce(&run->emails, run->proposal.index);
+	user_move_emails_announce(&run->emails, flow->proposal.index);
+	return flow_wait(TELL);
 }
 
-static void arrived(struct user_move_run *run)
+/* If the indexes fail, the next runner begins again with LEAVE. */
+static struct flow_next arrived(struct flow *flow)
 {
+	struct user_move_run *run = flow->owner;
+
 	CRASH_POINT("user_move_arrived");
 	if (run->frozen_since_ms)
 		LOG_INFO("%s %s moved from group %u to group %u; writes "
@@ -80,6 +62,12 @@ static void arrived(struct user_move_run *run)
 			 directory_move_noun(&run->move), run->move.user,
 			 run->move.source, run->move.target);
 	user_move_emails_copy(&run->emails);
+	return flow_wait(TELL);
+}
+
+static struct flow_next cleaned(struct flow *flow)
+{
+	return flow_go(flow, TELL);
 }
 
 #define ENDINGS 4
@@ -88,12 +76,12 @@ static void arrived(struct user_move_run *run)
 static const struct ending {
 	enum mailgroup_move_action action;
 	bool at_target;
-	run_step *then;
+	struct flow_next (*then)(struct flow *flow);
 } after_switch[ENDINGS] = {
 	{ MAILGROUP_MOVE_LEAVE, false, left },
 	{ MAILGROUP_MOVE_ARRIVE, true, arrived },
-	{ MAILGROUP_MOVE_CLEAN, false, move_run_end_next },
-	{ MAILGROUP_MOVE_CLEAN, true, move_run_end_next },
+	{ MAILGROUP_MOVE_CLEAN, false, cleaned },
+	{ MAILGROUP_MOVE_CLEAN, true, cleaned },
 }, after_rollback[ENDINGS] = {
 	{ MAILGROUP_MOVE_CANCEL, false, source_cancelled },
 	{ MAILGROUP_MOVE_CANCEL, true, cancelled },
@@ -108,40 +96,77 @@ static const struct ending *ending_of(const struct user_move_run *run)
 		       : &after_rollback[run->ending];
 }
 
-static void ending_answered(struct user_move_run *run)
-{
-	if (run->err == ERR_STALE && run->retry_ms == RETRY_FIRST_MS)
-		LOG_ERROR("cannot finish moving %s %s: group %u has lost the "
-			  "copy; the mail is kept in group %u",
-			  directory_move_noun(&run->move), run->move.user,
-			  run->move.target, run->move.source);
-	if (run->err) {
-		move_run_back_off(run, move_run_end_next);
-	} else if (run->more) {
-		CRASH_POINT("user_move_cleaning");
-		move_run_wait(run, 0, move_run_end_next);
-	} else {
-		run_step *then = ending_of(run)->then;
+/* ---- the steps ---- */
 
-		run->retry_ms = RETRY_FIRST_MS;
-		run->ending++;
-		then(run);
-	}
-}
-
-void move_run_end_next(struct user_move_run *run)
+static struct flow_next tell(struct flow *flow)
 {
+	const struct user_move_run *run = flow->owner;
 	struct mailgroup_move_step command = {
 		.expected = run->move.mailboxes,
 	};
 
-	if (run->ending == ENDINGS) {
-		end_intent(run);
-		return;
-	}
+	if (run->ending == ENDINGS)
+		return flow_go(flow, END_INTENT);
 	command.action = ending_of(run)->action;
-	move_run_tell_group(run,
-			    ending_of(run)->at_target ? run->move.target
-						      : run->move.source,
-			    command, ending_answered);
+	return move_run_tell_group(flow,
+				   ending_of(run)->at_target ? run->move.target
+							     : run->move.source,
+				   command, TOLD);
 }
+
+static struct flow_next told(struct flow *flow)
+{
+	struct user_move_run *run = flow->owner;
+	const struct ending *ending = ending_of(run);
+	bool more = false;
+
+	if (flow->err == ERR_STALE && run->retry_ms == RETRY_FIRST_MS)
+		LOG_ERROR("cannot finish moving %s %s: group %u has lost the "
+			  "copy; the mail is kept in group %u",
+			  directory_move_noun(&run->move), run->move.user,
+			  run->move.target, run->move.source);
+	if (flow->err || move_run_has_more(&flow->proposal, &more))
+		return move_run_back_off(flow, TELL);
+	if (more) {
+		CRASH_POINT("user_move_cleaning");
+		return move_run_pause(flow, 0, TELL);
+	}
+	run->retry_ms = RETRY_FIRST_MS;
+	run->ending++;
+	return ending->then(flow);
+}
+
+static struct flow_next end_intent(struct flow *flow)
+{
+	const struct user_move_run *run = flow->owner;
+	const struct directory_intent_step command = {
+		.id = run->move.id,
+		.from = (uint8_t)run->move.step,
+		.end = true,
+	};
+
+	CRASH_POINT("user_move_cleaned");
+	return flow_propose(
+		flow, 0, DIRECTORY_INTENT_STEP,
+		directory_intent_step_encode(&command, flow_command(flow)),
+		INTENT_ENDED);
+}
+
+static struct flow_next intent_ended(struct flow *flow)
+{
+	if (flow->err && flow->err != ERR_NOTFOUND)
+		return move_run_back_off(flow, END_INTENT);
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[TELL] = { "tell a group", tell, THEN(TOLD, END_INTENT) },
+	[TOLD] = { "read the result", told, THEN(TELL), TAKES_ERRORS,
+		   WAITS_LONG },
+	[END_INTENT] = { "end the intent", end_intent, THEN(INTENT_ENDED) },
+	[INTENT_ENDED] = { "read the result", intent_ended, THEN(END_INTENT),
+			   TAKES_ERRORS },
+};
+
+const struct flow_table move_run_ending =
+	FLOW_TABLE("the end of a user's move", steps);

@@ -1,6 +1,5 @@
 /*
- * What user_move_run.c and user_move_end.c share. A request continues at `next`
- * from a later turn of the loop, with its outcome in `err`.
+ * What the flows of a user's move share. Their owner is the runner.
  */
 #ifndef NODE_USER_MOVE_RUNNER_H
 #define NODE_USER_MOVE_RUNNER_H
@@ -11,43 +10,34 @@
 #include "node/jobs/user_move/user_move_run.h"
 
 #define RETRY_FIRST_MS 50 /* doubles */
-
-typedef void run_step(struct user_move_run *run);
+#define CLOSING_MS 10     /* between two looks at an open claim or a thaw */
 
 struct user_move_run {
-	struct node *node;
-	struct executor *home;
+	struct flow flow;
 	struct replica *source;
 	struct directory_move move;
 	user_move_run_ended *ended;
 	void *arg;
 	bool stopped;
 
-	/* The one request of the main flow. */
-	run_step *next;
-	run_step *work;
-	enum err err;
-	bool more; /* of a mail group's result */
-	struct proposal proposal;
-	struct read_index read;
-	struct save *save;
-	struct task task;
-	struct timer timer;
+	struct timer pause;
 	uint64_t retry_ms;
 	uint64_t stuck_since_ms; /* 0: nothing has failed lately */
 	uint64_t reported_ms;
-	run_step *after_report;
 
 	/* Copying. */
-	struct directory_move_set set; /* the kept mailboxes are appended */
+	unsigned again_at; /* the step at which it goes on after a failure */
+	enum directory_move_reason cause; /* of that; FINE: its error tells */
+	struct directory_move_set set;    /* the kept mailboxes are appended */
 	size_t named;   /* of the set: those that the directory knows */
 	bool last_pass; /* `frozen` when the batch was asked for */
 	struct mailgroup_export *export;
 	struct mailgroup_batch batch;
+	struct save *save;
 	unsigned batches; /* of this pass */
 	unsigned passes;  /* since the last freeze */
 
-	/* The freeze. A thaw runs beside the main flow, which may be stuck. */
+	/* The freeze. A thaw runs beside the flow, which may be stuck. */
 	bool frozen;
 	bool thawing;
 	uint64_t freeze_ms;
@@ -59,31 +49,43 @@ struct user_move_run {
 	struct user_move_emails emails;
 };
 
-/* ---- user_move_run.c ---- */
+/* Up to and including the switch. It begins at `again_at`. */
+extern const struct flow_table move_run_copying;
+
+/* After the switch or the rollback. */
+extern const struct flow_table move_run_ending;
+
+/* Tells operators how far the move is, now and then. ERR_STALE: it is over. */
+extern const struct flow_table move_run_reporting;
 
 uint64_t move_run_now_ms(const struct user_move_run *run);
-void move_run_wait(struct user_move_run *run, uint64_t ms, run_step *next);
 
-/* Waits twice as long as the last time. */
-void move_run_back_off(struct user_move_run *run, run_step *step);
+/* Thaws the source in `ms`, unless `frozen` ends first. */
+void move_run_limit_freeze(struct user_move_run *run, uint64_t ms);
 
-/* Empties `proposal` for an encoder. */
-struct buf *move_run_new_body(struct user_move_run *run,
-			      struct proposal *proposal);
+/* The freeze lasts until the outcome of SWITCH is known. */
+void move_run_keep_freeze(struct user_move_run *run);
 
-/* `err` is that of the encoder. */
-void move_run_propose(struct user_move_run *run, uint32_t group, uint16_t kind,
-		      enum err err, run_step *next);
-void move_run_tell_group(struct user_move_run *run, uint32_t group,
-			 struct mailgroup_move_step command, run_step *next);
+/* Whether a mail group's result says that the command must be repeated. */
+must_use enum err move_run_has_more(const struct proposal *proposal,
+				    bool *more_r);
 
-/* Frees the runner, after it has thawed the source. */
-void move_run_finish(struct user_move_run *run);
+/* ---- what a step returns ---- */
 
-/* ---- user_move_end.c ---- */
+/* ERR_STALE: the runner has been stopped. */
+must_use struct flow_next move_run_pause(struct flow *flow, uint64_t ms,
+					 unsigned next);
 
-/* The next step after the decision. */
-void move_run_end_next(struct user_move_run *run);
-user_move_emails_done move_run_emails_done;
+/* A pause that is twice as long as the last one. */
+must_use struct flow_next move_run_back_off(struct flow *flow, unsigned next);
+
+must_use struct flow_next
+move_run_tell_group(struct flow *flow, uint32_t group,
+		    struct mailgroup_move_step command, unsigned next);
+
+/* ERR_STALE also if the runner has been stopped. */
+must_use struct flow_next
+move_run_tell_directory(struct flow *flow, enum directory_move_action action,
+			unsigned next);
 
 #endif
