@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/text/unicode.h"
 #include "imap/notify/tracker.h"
 #include "imap/session/session.h"
@@ -249,11 +250,6 @@ static void compare(struct report *report, const struct notify_mailbox *was,
 		write_list(report, name, SLICE_NONE);
 }
 
-static int order_slices(const void *a, const void *b)
-{
-	return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 /* A parent that has come or gone itself has been reported. */
 static void report_parents(struct report *report)
 {
@@ -262,7 +258,7 @@ static void report_parents(struct report *report)
 	size_t count = report->parents.len / sizeof(*parents);
 
 	if (count > 1)
-		qsort(parents, count, sizeof(*parents), order_slices);
+		qsort(parents, count, sizeof(*parents), compare_slices);
 	for (size_t i = 0; i < count; i++) {
 		const struct notify_mailbox *is =
 			notify_find_name(tracker->now, parents[i]);

@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "imap/session/session_internal.h"
 #include "imap/sort/mailbox_filter.h"
 #include "imap/sort/search_limits.h"
@@ -117,17 +118,13 @@ void session_multisearch_next(struct imap_session *session)
 
 /* ---- names ---- */
 
-static int compare_names(const void *a, const void *b)
-{
-	return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static void names_complete(struct imap_session *session)
 {
 	struct session_multisearch *multi = session->multisearch;
 	size_t count = 0;
 
-	qsort(multi->names, multi->count, sizeof(*multi->names), compare_names);
+	qsort(multi->names, multi->count, sizeof(*multi->names),
+	      compare_slices);
 	for (size_t i = 0; i < multi->count; i++)
 		if (i == 0 || !slice_eq(multi->names[i], multi->names[i - 1]))
 			multi->names[count++] = multi->names[i];

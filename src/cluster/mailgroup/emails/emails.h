@@ -224,9 +224,6 @@ void emails_walk_begin_backwards(struct emails_walk *walk,
 bool emails_walk_next(struct emails_walk *walk);
 void emails_walk_end(struct emails_walk *walk);
 
-/* Whether any key starts with `prefix`. */
-bool emails_has_rows(struct store_txn *txn, struct store_key prefix);
-
 /* The folders of an index by id, without EMAILS_ALL. */
 void emails_folder_walk(struct emails_walk *walk, struct store_txn *txn,
 			struct emails_key key);

@@ -317,17 +317,6 @@ void emails_walk_end(struct emails_walk *walk)
 	store_cursor_fini(&walk->cursor);
 }
 
-bool emails_has_rows(struct store_txn *txn, struct store_key prefix)
-{
-	struct emails_walk walk;
-	bool found;
-
-	emails_walk_begin(&walk, txn, prefix, SLICE_NONE);
-	found = emails_walk_next(&walk);
-	emails_walk_end(&walk);
-	return found;
-}
-
 void emails_folder_walk(struct emails_walk *walk, struct store_txn *txn,
 			struct emails_key key)
 {

@@ -3,6 +3,7 @@
  */
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "server/protocols/dav/sharing/shares.h"
 
 static void list_delegates(struct dav_op *op, struct store_txn *txn)
@@ -21,11 +22,6 @@ static void list_delegates(struct dav_op *op, struct store_txn *txn)
 			aces[ask->delegate_count++] = aces[i];
 }
 
-static int by_name(const void *a, const void *b)
-{
-	return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static void list_owners(struct dav_op *op, struct store_txn *txn,
 			struct slice *names, size_t count)
 {
@@ -35,7 +31,7 @@ static void list_owners(struct dav_op *op, struct store_txn *txn,
 	struct buf owner = { 0 };
 
 	ask->owners = aces;
-	qsort(names, count, sizeof(*names), by_name);
+	qsort(names, count, sizeof(*names), compare_slices);
 	for (size_t i = 0; i < count; i++) {
 		struct dav_ace *ace = &aces[ask->owner_count];
 		struct directory_mailbox home;
