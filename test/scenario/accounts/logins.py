@@ -10,6 +10,7 @@ import tempfile
 import time
 
 import cluster
+import jmap_client
 import murder
 from login_client import WAYS, Client, await_events, events
 from murder import PASSWORD
@@ -156,6 +157,16 @@ def fail2ban_finds_the_guesser_and_no_forged_address():
     assert banned(lines) == guessers
     assert banned(syslog) == guessers
     assert banned(ipv6) == ["2001:db8::3"] * len(WAYS)
+
+
+@test
+def fail2ban_finds_a_guesser_at_jmap():
+    with jmap_client.enable(murder.Node()) as node:
+        node.user("jane")
+        with jmap_client.Client(node.jmap_port, "jane", "x") as client:
+            assert client.http("GET", jmap_client.SESSION_PATH).status == 401
+        await_events(node, 1, event="login_failed", proto="jmap")
+        assert banned(lines_of(node)) == ["127.0.0.1"]
 
 
 def answered(clients):
