@@ -22,6 +22,16 @@ AS_CASE([$enable_asan$enable_tsan$enable_fuzz],
 	[*yes*yes*], [AC_MSG_ERROR(
 		[--enable-asan, --enable-tsan, --enable-fuzz: one at a time])])
 
+# automake's own command starts three processes for each dependency file that is
+# missing, which takes half of configure's time. This one runs before it.
+AC_CONFIG_COMMANDS([empty-depfiles], [
+	murder_depfiles=`sed -n -e 's|$(DEPDIR)|.deps|' \
+		-e 's|^include \(.*\) @%:@ am--include-marker$|\1|p' Makefile`
+	echo "$murder_depfiles" | sed 's|/@<:@^/@:>@*$||' | sort -u | xargs -r mkdir -p
+	for murder_file in $murder_depfiles; do
+		test -e "$murder_file" || : >"$murder_file"
+	done])
+
 # The tools
 
 AC_PROG_CC
@@ -154,7 +164,9 @@ AS_IF([test "x$enable_lto" = x], [
 	AS_CASE(["$enable_werror$enable_asan$enable_tsan$enable_fuzz$enable_faults$enable_analyzer $CFLAGS"],
 		[*yes* | *\ -O0*], [enable_lto=no], [enable_lto=yes])])
 AS_IF([test "$enable_lto" = yes],
-	[MURDER_LTO([-flto=auto -fno-strict-aliasing -fno-plt])])
+	[MURDER_LTO([-flto=auto -fno-strict-aliasing -fno-plt])
+	AC_DEFINE([ENABLE_LTO], [1],
+		[Unused, but make rebuilds all when this option changes.])])
 
 # Sanitizers
 
