@@ -7,6 +7,7 @@
     ./check --ci             both, the shipped build, fuzz seeds and an upgrade
     ./check --full           all tests and the linters; resumes on a commit
     ./check --rest           the tests that the default run leaves out
+    ./check --coverage       the lines that the tests reach; also with --full
     ./check unit sim/new     these stages and jobs, whole
     ./check --list           the stages
 
@@ -37,7 +38,7 @@ import signal
 import sys
 import time
 
-from runner import BUILDS, LOGS, ROOT, read
+from runner import BUILDS, LOGS, ROOT, coverage, read
 from runner.catalog import STAGES, all_jobs
 from runner.history import History
 from runner.plan import Plan, changed_files, missing_packages
@@ -62,6 +63,9 @@ def parse_options():
                         ("rest", "run the tests that the default run omits")):
         levels.add_argument("--" + level, dest="level", action="store_const",
                             const=level, help=text)
+    parser.add_argument("--coverage", action="store_true",
+                        help="show which lines the unit tests, the simulator "
+                        "and the scenarios of the level reach")
     parser.add_argument("--list", action="store_true", help="list the stages")
     parser.add_argument("--jobs", action="store_true",
                         help="list the jobs that would run, and run none")
@@ -86,6 +90,8 @@ def choose_tests(options, plan, results):
     changed = changed_files() if level == "quick" else ()
     missing, wanted = missing_packages(), []
     for job in plan.choose(level or "default", options.names, changed):
+        if options.coverage and job.stage not in coverage.COLUMNS:
+            continue
         if absent := sorted(plan.words("packages", job) & missing):
             results.excuse(job.name, "it needs " + ", ".join(absent)
                            + ", which only root can install")
@@ -179,7 +185,10 @@ def main():
 
 
 def check(options, plan, jobs, own, temp):
-    history, is_full = History(), options.level == "full"
+    history = History(counts=not options.coverage)
+    is_full = options.level == "full" and not options.coverage
+    if options.coverage:
+        coverage.instrument(jobs)
     history.recover(jobs)
     if options.afresh:
         history.forget(jobs)
@@ -201,6 +210,10 @@ def check(options, plan, jobs, own, temp):
                          "later results do not count" % history.change)
     show_times(jobs, time.monotonic() - start,
                sum(job.cpu_s for job in to_run))
+    if options.coverage and not own.results.failures:
+        is_whole = not options.names and not any(
+            job.results.failures for job in jobs)
+        coverage.report(jobs, is_whole and " ".join(["./check", *sys.argv[1:]]))
     return show_verdict([*jobs, own], history)
 
 

@@ -25,8 +25,12 @@ KINDS = {
     "tsan": ["CC=gcc", "CFLAGS=-g1 -O1", "--enable-werror", "--enable-tsan",
              "--enable-faults"],
     "fuzz": ["CC=clang", "CFLAGS=-g1 -O1", "--enable-werror", "--enable-fuzz"],
+    # The simulator's children end with _exit, and call __gcov_dump first.
+    "coverage": ["CC=gcc", "CFLAGS=-O0 --coverage -fprofile-update=atomic "
+                 "-fprofile-abs-path", "LDFLAGS=--coverage -u __gcov_dump",
+                 "--enable-faults"],
     "dist": ["CC=gcc", "CFLAGS=-O0"],
-    # As ./quickstart builds it, but for -g, which does not change the code.
+    # As plain configure builds it, but for -g, which does not change the code.
     "shipped": ["CC=gcc", "CFLAGS=-O2", "LDFLAGS=-Wl,--fatal-warnings",
                 "--enable-werror", "--enable-lto"],
 }
@@ -123,6 +127,7 @@ class Make(Build):
     def __init__(self, name, kind, words, after=None):
         super().__init__(name, ["make", "-k", "-j%d" % CORES, *words],
                          [after or "build/configure-" + kind], folder(kind))
+        self.kind = kind
 
     def run(self, runner):
         marker = pathlib.Path(self.cwd, "making")

@@ -38,10 +38,11 @@ def look_at_tree():
 class History:
     """Safe from several threads, each with its own job."""
 
-    def __init__(self):
+    def __init__(self, counts=True):
+        """`counts` is false if the jobs do not run on their usual build."""
         self.folder = os.path.join(BUILDS, "results")
         self.head, self.differences, self.times = look_at_tree()
-        self.commit = None if self.differences else self.head
+        self.commit = self.head if counts and not self.differences else None
         self.change = None  # the first that was seen during the run
         self.lock = threading.Lock()
 

@@ -86,7 +86,8 @@ class Runner:
                 LOW_PRIORITY + command if job.yields else command,
                 cwd=cwd, stdin=subprocess.DEVNULL, stdout=out,
                 stderr=subprocess.STDOUT, start_new_session=True,
-                env=dict(self.env, CHECK_JOB=job.name, **(env or {})))
+                env=dict(self.env, CHECK_JOB=job.name, **job.env,
+                         **(env or {})))
             self.groups.add(child.pid)
         watch = Watch(self, job, child.pid, limit_s)
         watch.start()

@@ -13,7 +13,7 @@ from .schedule import Job
 
 # Limits for one test, as Runner.run counts them.
 PROGRAM_S = 5 * 60
-UNIT_S = {"asan": 3 * 60, "tsan": 5 * 60}
+UNIT_S = {"asan": 3 * 60, "coverage": 3 * 60, "tsan": 5 * 60}
 
 UNIT_JOBS = 2 * CORES  # many unit tests wait for disks and timers
 
@@ -109,7 +109,7 @@ class Unit(Job):
         self.program = "./" + program
 
     def command(self):
-        if self.kind == "asan":
+        if self.kind != "tsan":
             return [self.program, "--verbose", "--color=never", "--jobs",
                     str(UNIT_JOBS)]
         return [*launcher(self.kind), self.program]

@@ -27,6 +27,8 @@ class Job:
         self.slots = slots  # 0 for a build, SLOTS for a test that runs alone
         self.lock = lock  # jobs with the same lock never run together
         self.yields = False  # whether it runs at low priority
+        self.kind = None  # of the build that it makes or uses
+        self.env = {}  # for its commands
         self.selection = []  # arguments that choose among its tests
         self.results = Results()
         self.wall_s = 0.0
