@@ -105,12 +105,26 @@ def is_active(members: list[Process], found: Iterable[Thread]) -> bool:
         read_proc(thread.path + "/children").split()) for thread in found)
 
 
+def all_asleep() -> bool:
+    """Whether this process's other threads and its descendants all slept at
+    one instant. A thread that waits for the disk does not sleep."""
+    members = own_family()
+    first, second = list(threads(members)), list(threads(members))
+    return (first == second and not is_active(members, second)
+            and not waits_for_disk(second))
+
+
+def waits_for_disk(found: Iterable[Thread]) -> bool:
+    return any(thread.state == "D" for thread in found)
+
+
 class Meter:
     """Sums the times of the processes that `find` returns, at each sample."""
 
-    def __init__(self, find: Callable[[], list[Process]],
-                 limit_s: float) -> None:
+    def __init__(self, find: Callable[[], list[Process]], limit_s: float,
+                 disk_is_idle: bool = True) -> None:
         self.find = find
+        self.disk_is_idle = disk_is_idle
         self.interval_s = max(limit_s / SAMPLES_PER_LIMIT, INTERVAL_MIN_S)
         self.cpu_s = 0.0  # since the processes started
         self.idle_s = 0.0
@@ -125,7 +139,9 @@ class Meter:
         cpu_s = max(self.cpu_s, sum(each.cpu_s for each in members))
         busy_s = max([cpu_s - self.cpu_s, *(self.busy_s(thread, span_s)
                                             for thread in found.values())])
-        weight = TICKING_WEIGHT if is_active(members, found.values()) else 1
+        is_held_up = is_active(members, found.values()) or (
+            not self.disk_is_idle and waits_for_disk(found.values()))
+        weight = TICKING_WEIGHT if is_held_up else 1
         self.idle_s += weight * max(span_s - busy_s, 0)
         self.cpu_s = cpu_s
         self.sampled_at, self.threads = now, found
@@ -140,14 +156,15 @@ class Meter:
 
 
 @contextlib.contextmanager
-def time_limit(seconds: float) -> Iterator[Callable[[], bool]]:
+def time_limit(seconds: float,
+               disk_is_idle: bool = True) -> Iterator[Callable[[], bool]]:
     """Gives a function that tells whether the time is over.
 
     That is never before `seconds`, and later by as long as this process and its
     descendants were starved.
     """
     end = time.monotonic() + seconds
-    meter = Meter(own_family, seconds)
+    meter = Meter(own_family, seconds, disk_is_idle)
     ended, used_up = threading.Event(), threading.Event()
 
     def watch() -> None:
