@@ -13,12 +13,12 @@ master.
 
 import contextlib
 import sys
-import time
 
 import masters
 import stock
 from interop import murder
 from murder import message, ok
+from starvation import time_limit
 
 BE1, BE2 = "be1.murder.test!default", "be2.murder.test!default"
 FOLLOW_S = 30  # a frontend that has lost its master
@@ -76,15 +76,15 @@ class Site:
 
     def deliver(self, number, *recipients):
         """As a mail server does: what is put off it tries again."""
-        end = time.monotonic() + FOLLOW_S
-        while recipients:
-            assert time.monotonic() < end, "put off for too long"
-            with murder.Lmtp(stock.LMTP, self.frontend.address) as lmtp:
-                answers = lmtp.deliver("sender@example.org", recipients,
-                                       message(number))
-            assert all(code < 500 for code, _ in answers.values()), answers
-            recipients = [name for name in recipients
-                          if answers[name][0] != 250]
+        with time_limit(FOLLOW_S) as is_over:
+            while recipients:
+                assert not is_over(), "put off for too long"
+                with murder.Lmtp(stock.LMTP, self.frontend.address) as lmtp:
+                    answers = lmtp.deliver("sender@example.org", recipients,
+                                           message(number))
+                assert all(code < 500 for code, _ in answers.values()), answers
+                recipients = [name for name in recipients
+                              if answers[name][0] != 250]
 
     def master_of_frontend(self):
         """It stays connected to one; backends come for each change."""

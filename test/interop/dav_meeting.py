@@ -6,10 +6,14 @@ runs it with the interpreter that has the library.
 
 import json
 import sys
-import time
 from datetime import datetime, timedelta, timezone
+from pathlib import Path
 
 import caldav
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "scenario"))
+sys.dont_write_bytecode = True
+from polling import until  # noqa: E402
 
 START = datetime(2036, 3, 3, 9, tzinfo=timezone.utc)
 WEEK = timedelta(days=7)
@@ -44,11 +48,8 @@ def view(user):
 
 
 def await_notice(user):
-    end = time.monotonic() + WAIT_S
-    while not (found := list(user.schedule_inbox().get_items())):
-        assert time.monotonic() < end, "the inbox stays empty"
-        time.sleep(0.1)
-    notice, = found
+    notice, = until(lambda: list(user.schedule_inbox().get_items()),
+                    "the inbox stays empty", WAIT_S, interval=0.1)
     notice.delete()
     return notice
 

@@ -23,7 +23,7 @@ from interop import murder
 
 sys.path.insert(0, os.path.join(murder.ROOT, "bench"))
 import peers  # noqa: E402
-from polling import until  # noqa: E402
+from polling import outlast, until  # noqa: E402
 
 MASTER = "master"
 MASTER_PASSWORD = "master-Secret-42"
@@ -209,7 +209,7 @@ class Dovecot(peers.Server):
         (self.folder / "users.new").write_text("".join(self.users.values()))
         (self.folder / "users.new").replace(self.folder / "users")
         # Dovecot looks at the file once a second, by its clock.
-        time.sleep(1.02 - time.time() % 1)
+        outlast(1.02 - time.time() % 1)
 
     def register(self, node, name="old", *more, tls="starttls", proxy=True):
         """Runs `murderctl backend add`; `more` are further options."""

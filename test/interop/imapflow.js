@@ -7,7 +7,8 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const { ImapFlow } = require('imapflow');
 
-const WAIT_MS = 10000;
+const WAIT_MS = 60000;
+const LOGGED = { emitLogs: true };
 
 const tests = {};
 
@@ -254,14 +255,19 @@ tests.copies_moves_and_deletes = () => withClient({}, async (flow) => {
 		.source, letter(5, BYTES.subarray(0, 50)));
 });
 
-tests.is_notified_while_idle = () => withClient({}, async (watcher) => {
+tests.is_notified_while_idle = () => withClient(LOGGED, async (watcher) => {
 	await fill(watcher, 'Idle', 3);
 	await watcher.mailboxOpen('Idle');
 	await withClient({}, async (other) => {
 		await other.mailboxOpen('Idle');
+		watcher.on('log', ({ msg }) => {
+			if (msg?.startsWith('Initiated IDLE'))
+				watcher.emit('idling');
+		});
+		const idling = event(watcher, 'idling');
 		const idle = watcher.idle();
 
-		await new Promise((resolve) => setTimeout(resolve, 200));
+		await idling;
 		const exists = event(watcher, 'exists');
 
 		await other.append('Idle', letter(4, BYTES.subarray(0, 9)));

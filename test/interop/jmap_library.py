@@ -3,13 +3,17 @@ library's interpreter, and delivers the mail that it expects."""
 
 import os
 import queue
+import sys
 import threading
-import time
 from pathlib import Path
 
 import jmapc
 from jmapc import Comparator, Email, EmailAddress, EmailBodyPart, Ref, methods
 from jmapc import EmailQueryFilterCondition as Condition
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "scenario"))
+sys.dont_write_bytecode = True
+from polling import until  # noqa: E402
 
 USER = os.environ["JMAP_USER"]
 ATTACHMENT = bytes(range(256))
@@ -125,15 +129,17 @@ def send():
 def follow(state, invoice, sent):
     """Only the changes since `state` lead to the delivered copy."""
     created, updated = set(), set()
-    end = time.monotonic() + WAIT_S
-    while len(created) < 2:
-        assert time.monotonic() < end, created
-        time.sleep(0.1)
+
+    def both_are_created():
+        nonlocal state
         changes = call(methods.EmailChanges(since_state=state))
         assert not changes.destroyed, changes
         created.update(changes.created)
         updated.update(changes.updated)
         state = changes.new_state
+        return len(created) >= 2
+
+    until(both_are_created, created, WAIT_S, interval=0.1)
     assert sent in created and updated - created == {invoice}, updated
     copy, = call(methods.EmailGet(ids=list(created - {sent}))).data
     assert copy.subject == "Paid, Zoë", copy

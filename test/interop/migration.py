@@ -12,7 +12,6 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
 import masters
 import stock
@@ -158,10 +157,11 @@ def three_murders_take_over():
         client.start()
     for client in clients:
         client.join()
-    assert expect_all_known(OLD) >= options.mailboxes // CLIENTS * CLIENTS
+    created = options.mailboxes // CLIENTS * CLIENTS
+    assert expect_all_known(OLD) >= created
     with busy(100), following():
-        while len(known(masters.NAME)) < options.mailboxes // CLIENTS * CLIENTS:
-            time.sleep(0.1)
+        until(lambda: len(known(masters.NAME)), "names are missing", 3600,
+              accept=lambda count: count >= created, interval=0.1)
         move(masters.NAME)
     moved.append(expect_all_known(masters.NAME))
 

@@ -10,6 +10,7 @@ import threading
 import time
 
 import cluster
+from polling import pace
 
 
 def spawn(function, *args):
@@ -26,7 +27,7 @@ def forward(source, sink, delay):
 
     def deliver():
         while (item := wire.get())[1]:
-            time.sleep(max(0, item[0] - time.monotonic()))
+            pace(max(0, item[0] - time.monotonic()))
             sink.sendall(item[1])
         sink.shutdown(socket.SHUT_WR)
 

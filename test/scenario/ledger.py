@@ -23,10 +23,10 @@ import re
 import subprocess
 import sys
 import threading
-import time
 
 import murder
 from murder import message
+from polling import pace
 
 USERS = 8
 SIZES = (300, 4096, 100000)
@@ -237,12 +237,12 @@ def read_messages(imap, first=1):
 def append(node, ledger, user):
     imap = node.imap(user)
     while not ledger.over:
-        time.sleep(ledger.pace)
+        pace(ledger.pace)
         sent = ledger.begin(user, random.choice(SIZES))
         kind, data = imap.append("INBOX", None, None, sent.text())
         if kind != "OK":
             ledger.refused(sent, data)
-            time.sleep(PAUSE_S)
+            pace(PAUSE_S)
             continue
         uid = re.search(rb"APPENDUID \d+ (\d+)", data[0])
         ledger.done(sent, int(uid.group(1)))
@@ -251,7 +251,7 @@ def append(node, ledger, user):
 def deliver(node, ledger, user):
     lmtp = node.lmtp()
     while not ledger.over:
-        time.sleep(ledger.pace)
+        pace(ledger.pace)
         sent = ledger.begin(user, 4096, True)
         try:
             code, text = lmtp.deliver("x@example.org", [user],
@@ -262,7 +262,7 @@ def deliver(node, ledger, user):
             ledger.done(sent)
         else:
             ledger.refused(sent, text)
-            time.sleep(PAUSE_S)
+            pace(PAUSE_S)
 
 
 def watch(node, ledger, user):
@@ -275,7 +275,7 @@ def watch(node, ledger, user):
                  for uid, number, _ in read_messages(imap, last + 1)]
         ledger.saw(user, pairs)
         last = max([last] + [uid for uid, _ in pairs])
-        time.sleep(0.05)
+        pace(0.05)
 
 
 class Tidier:
@@ -320,7 +320,7 @@ class Tidier:
                 self.underway = None
                 if not may_be_refused:
                     raise
-                time.sleep(PAUSE_S)
+                pace(PAUSE_S)
 
     def step(self):
         kinds = [self.append, self.append, self.mark, self.mark, self.move,
@@ -426,7 +426,7 @@ class Tidier:
                 return False
             if not any(group.get("claims") for group in answer["groups"]):
                 break
-            time.sleep(PAUSE_S)
+            pace(PAUSE_S)
         self.judge(node)
         return True
 

@@ -6,14 +6,13 @@ import email.message
 import re
 import socketserver
 import threading
-import time
 from collections.abc import Iterable
 from pathlib import Path
 
 import murder
 from line_clients import Sieve
 from murder import ok
-from polling import until
+from polling import pace, until
 
 SENDER = "ann@example.net"
 REQUIRE = ('require ["fileinto", "copy", "mailbox", "special-use", "body", '
@@ -75,7 +74,7 @@ class Session(socketserver.StreamRequestHandler):
                 if not self.server.replies.get(("DATA", recipient)):
                     self.server.received.extend(
                         [(sender, one, text) for one in recipients])
-                time.sleep(self.server.scan_s)
+                pace(self.server.scan_s)
             elif line == "AUTH LOGIN\r\n":
                 self.read_login()
             elif command not in ("EHLO", "HELO"):

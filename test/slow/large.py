@@ -23,6 +23,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
 import ledger  # noqa: E402
 import murder  # noqa: E402
 from murder import message, ok  # noqa: E402
+from polling import pace, within  # noqa: E402
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--results", help="a table that gets a row")
@@ -31,6 +32,7 @@ parser.add_argument("kib", nargs="?", type=int, default=42)
 OPTIONS = parser.parse_args()
 MESSAGES, KIB = OPTIONS.messages, OPTIONS.kib
 CLIENTS = 10
+SELECTS = 100
 SELECT_MS = 50
 MEMORY_MIB = 150
 
@@ -78,12 +80,14 @@ def main():
         print("import: %.0f messages/s, %.0f MiB/s" %
               (MESSAGES / taken, MESSAGES * KIB / 1024 / taken))
         imap = node.imap("john")
+        ok(imap.select("INBOX"))
         times = []
-        for _ in range(20):
-            begin = time.monotonic()
-            assert int(ok(imap.select("INBOX"))[0]) == MESSAGES
-            times.append((time.monotonic() - begin) * 1000)
-        select_ms = statistics.median(times[1:])
+        with within(SELECTS * SELECT_MS / 1000, "%d SELECTs" % SELECTS):
+            for _ in range(SELECTS):
+                begin = time.monotonic()
+                assert int(ok(imap.select("INBOX"))[0]) == MESSAGES
+                times.append((time.monotonic() - begin) * 1000)
+        select_ms = statistics.median(times)
         print("select of %d messages: %.2f ms" % (MESSAGES, select_ms))
         stop = threading.Event()
         threads = [threading.Thread(target=fetch_all, args=(node, stop))
@@ -94,13 +98,12 @@ def main():
         end = time.monotonic() + 60
         while time.monotonic() < end and any(t.is_alive() for t in threads):
             worst = max(worst, anonymous_mib(node.process.pid))
-            time.sleep(0.1)
+            pace(0.1)
         stop.set()
         for thread in threads:
             thread.join()
         print("private anonymous memory while %d clients fetch: %.0f MiB" %
               (CLIENTS, worst))
-        assert select_ms < SELECT_MS
         assert worst < MEMORY_MIB
     if OPTIONS.results:
         ledger.record(

@@ -5,8 +5,8 @@
 
 Three nodes import what `ctl_mboxlist -d` writes, as lines of text (Cyrus 2.4 to
 3.4) and as JSON (3.6). Prints how long it took, and how much of a processor the
-nodes and murderctl had, which a busy machine does not change much. Fails where a
-form takes a minute or more three times.
+nodes and murderctl had, which a busy machine does not change much. Fails where
+a form takes a minute or more, without its waits for a CPU or the disk.
 """
 
 import argparse
@@ -20,6 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
 import cluster  # noqa: E402
 import ledger  # noqa: E402
 import murder  # noqa: E402
+from polling import within  # noqa: E402
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--results", help="a table that gets a row")
@@ -64,18 +65,11 @@ def load(write, names):
         with open(path, "w", encoding="ascii") as out:
             write(out, names)
         began, cpu = time.monotonic(), cpu_s(nodes)
-        answer = nodes[0].ctl("mupdate", "import", path)
+        with within(GOAL_S, "the import"):
+            answer = nodes[0].ctl("mupdate", "import", path)
         taken = time.monotonic() - began, cpu_s(nodes) - cpu
         assert answer["changed"] == len(names), answer
         return taken
-
-
-def best(write, names):
-    """Of three at most: others may keep the machine busy."""
-    loads = []
-    while len(loads) < 3 and all(taken >= GOAL_S for taken, _ in loads):
-        loads.append(load(write, names))
-    return min(loads)
 
 
 def main():
@@ -85,10 +79,9 @@ def main():
              for folder in ("", ".Drafts", ".Sent", ".Spam", ".Trash")]
     told = []
     for form, write in (("text", write_text), ("JSON", write_json)):
-        taken, cpu = best(write, names)
+        taken, cpu = load(write, names)
         told.append("%s in %.1f s, %.1f s of processors" % (form, taken, cpu))
         print(told[-1], flush=True)
-        assert taken < GOAL_S
     if OPTIONS.results:
         ledger.record(OPTIONS.results, "names out of a list",
                       murder.kind_of_build(), "%d into three nodes: %s"

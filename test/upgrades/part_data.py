@@ -1,14 +1,13 @@
 """All data is the same after an upgrade, at once or node by node under load."""
 
 import threading
-import time
 
 import cluster
 import ledger
 import level_8
 import murder
 from contents import assert_shows, fill, old_site, users_of, view, work
-from polling import until
+from polling import pace, until
 from rig import NEW, assert_replicas_agree, await_level, from_each_release, use
 
 
@@ -67,7 +66,7 @@ class Load:
                 client(self.nodes[turn % 3], self.ledger,
                        "user%d" % (number % 6))
             except (*ledger.GONE, ledger.Refused):
-                time.sleep(0.1)
+                pace(0.1)
             except AssertionError as error:
                 self.errors.append(error)
                 return

@@ -4,11 +4,11 @@
 import os
 import pty
 import select
-import time
 
 import interop
 from interop import murder
 from murder import PASSWORD, message, ok
+from starvation import time_limit
 
 test = murder.Tests()
 
@@ -74,19 +74,19 @@ class Mutt:
             words = self.words("-e", "push '%s'" % keys, *words)
             os.execvpe(words[0], words, self.env())
         drawn = b""
-        end = time.monotonic() + TALK_S
-        while time.monotonic() < end:
-            if not select.select([terminal], [], [], 1)[0]:
-                continue
-            try:
-                piece = os.read(terminal, 65536)
-            except OSError:
-                piece = b""
-            if not piece:
-                break
-            drawn += piece
-        else:
-            os.kill(self.pid, 9)
+        with time_limit(TALK_S) as is_over:
+            while not is_over():
+                if not select.select([terminal], [], [], 1)[0]:
+                    continue
+                try:
+                    piece = os.read(terminal, 65536)
+                except OSError:
+                    piece = b""
+                if not piece:
+                    break
+                drawn += piece
+            else:
+                os.kill(self.pid, 9)
         _, status = os.waitpid(self.pid, 0)
         os.close(terminal)
         assert status == 0, (status, drawn[-3000:])
@@ -213,13 +213,13 @@ def new_mail_is_seen_while_it_runs():
             os.execvpe(words[0], words, mutt.env())
         drawn = b""
         sent = False
-        end = time.monotonic() + TALK_S
-        while b"message 77" not in drawn and time.monotonic() < end:
-            if select.select([terminal], [], [], 0.2)[0]:
-                drawn += os.read(terminal, 65536)
-            elif b"message 0" in drawn and not sent:
-                ok(imap.append("INBOX", None, None, message(77)))
-                sent = True
+        with time_limit(TALK_S) as is_over:
+            while b"message 77" not in drawn and not is_over():
+                if select.select([terminal], [], [], 0.2)[0]:
+                    drawn += os.read(terminal, 65536)
+                elif b"message 0" in drawn and not sent:
+                    ok(imap.append("INBOX", None, None, message(77)))
+                    sent = True
         os.kill(pid, 15)
         os.waitpid(pid, 0)
         os.close(terminal)

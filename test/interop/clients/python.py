@@ -6,11 +6,11 @@ import email
 import email.policy
 import imaplib
 import re
-import time
 
 import interop
 from interop import murder
 from murder import message, ok
+from polling import until_asleep
 
 test = murder.Tests()
 
@@ -231,7 +231,7 @@ def a_session_that_does_not_look_keeps_its_numbers():
         ok(other.select("INBOX"))
         ok(other.store("1:2", "+FLAGS", r"(\Deleted)"))
         ok(other.expunge())
-        time.sleep(0.05)
+        until_asleep()  # the first session has been woken
         # FETCH by number never tells an EXPUNGE (RFC 9051 section 7.5.1)
         # Other servers add the flags that have changed.
         data = ok(imap.fetch("5", "(UID)"))

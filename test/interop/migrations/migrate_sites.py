@@ -9,7 +9,6 @@ import collections
 import contextlib
 import sys
 import tempfile
-import time
 import traceback
 from pathlib import Path
 
@@ -22,6 +21,7 @@ from sites.move import Move
 from sites.plan import Key, Plan
 
 import ledger  # of the scenarios
+from polling import outlast
 from sieve_site import Relay, drain
 
 
@@ -152,7 +152,7 @@ def check_shared_inbox(seed):
             node.ctl("user", "set", user, "--backend", "old")
         cat = plan.users[2]
         for _ in range(3):
-            time.sleep(1.1)  # Dovecot compares the files' times in seconds
+            outlast(1.1)  # Dovecot compares the files' times in seconds
             with client.Session(old.service, cat) as session:
                 ok(session.setacl("INBOX", "kim", "l"))
                 ok(session.deleteacl("INBOX", "kim"))

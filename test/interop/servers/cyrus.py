@@ -4,7 +4,6 @@
 import json
 import re
 import threading
-import time
 
 import masters
 import stock
@@ -13,6 +12,7 @@ from cyrus_site import (BE1, BE2, FOLLOW_S, Site, listed, places, records,
 from interop import murder
 from murder import ok
 from polling import until
+from starvation import time_limit
 
 test = murder.Tests()
 site = Site()
@@ -113,15 +113,13 @@ def names_stand_in_the_order_of_cyrus():
 def leader_with_clients():
     """Who serves Cyrus; others that lead are started anew until he does."""
     node = site.master_of_frontend()
-    end = time.monotonic() + FOLLOW_S
-    while True:
-        leader = site.nodes.leader(0)
-        if leader == node:
-            return node
-        assert time.monotonic() < end, "it does not lead"
-        if leader:
-            leader.stop()
-            leader.start(init=False)
+    with time_limit(FOLLOW_S) as is_over:
+        while (leader := site.nodes.leader(0)) != node:
+            assert not is_over(), "it does not lead"
+            if leader:
+                leader.stop()
+                leader.start(init=False)
+    return node
 
 
 @test

@@ -9,7 +9,6 @@ import shutil
 import signal
 import socket
 import sys
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import dovecot_server
@@ -195,8 +194,8 @@ def killed_at(step, server, user):
             server.signal(signal.SIGSTOP)
         lmtp.sock.sendall(b".\r\n")
         # The local copy is stored just before the backend gets the end.
-        while step == "reply" and subjects(stored) == before:
-            time.sleep(0.05)
+        if step == "reply":
+            until(lambda: subjects(stored) != before, "no local copy")
         at("reply")
         local = lmtp.reply()[0]
         try:

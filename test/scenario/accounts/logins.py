@@ -14,6 +14,7 @@ import jmap_client
 import murder
 from login_client import WAYS, Client, await_events, events
 from murder import PASSWORD
+from polling import until, within
 
 test = murder.Tests()
 
@@ -201,8 +202,8 @@ def guessing_is_throttled_and_locks_no_user_out():
         for _ in range(15):
             attempt(node, "john", "x", source="127.0.1.1")
         webmail = Client(node, source="127.0.1.1")
-        webmail.sock.settimeout(4)  # a turn would take 5 s
-        assert webmail.login("john", PASSWORD % "john").startswith("OK")
+        with within(4, "a turn would take 5 s"):
+            assert webmail.login("john", PASSWORD % "john").startswith("OK")
 
 
 @test
@@ -248,10 +249,10 @@ def connections(nodes, user, password):
 
 
 def all_end(clients, why, seconds):
-    end = time.monotonic() + seconds
-    for client in clients:
-        rest = client.rest(end - time.monotonic())
-        assert "BYE" in rest and re.search(why, rest), rest
+    with within(seconds, why):
+        for client in clients:
+            rest = client.rest(120)
+            assert "BYE" in rest and re.search(why, rest), rest
 
 
 @test
@@ -295,9 +296,8 @@ def without_a_majority_logins_end_after_stale_max():
         for way in WAYS[:4]:
             assert "[UNAVAILABLE]" in attempt(nodes[2], "jane", JANE, way)
         nodes[0].start()
-        end = time.monotonic() + 30
-        while not attempt(nodes[2], "jane", JANE).startswith("OK"):
-            assert time.monotonic() < end
+        until(lambda: attempt(nodes[2], "jane", JANE).startswith("OK"),
+              nodes[2].diagnosis, 30)
 
 
 if __name__ == "__main__":

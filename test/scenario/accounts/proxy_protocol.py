@@ -6,13 +6,13 @@ import contextlib
 import os
 import ssl
 import subprocess
-import time
 
 import murder
 import perimeter
 from murder import PASSWORD, message, ok
 from perimeter import (LOCAL, TLS_TLV, await_event, connect, connect_imap,
                        listen, v1, v2)
+from polling import pace
 
 test = murder.Tests()
 
@@ -70,7 +70,7 @@ def a_header_may_come_in_pieces_or_with_the_handshake():
             with connect_imap(imap) as client:
                 for byte in header[:-1]:
                     client.sock.sendall(bytes([byte]))
-                    time.sleep(0.002)
+                    pace(0.002)
                 client.sock.sendall(header[-1:] + b"b NOOP\r\n")
                 assert "b OK" in client.lines_to("b ")
                 assert client.login("john").startswith("OK")

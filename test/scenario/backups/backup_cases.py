@@ -433,9 +433,8 @@ def a_busy_cluster_is_backed_up_at_a_frontend_and_restored_into_another():
                         for n, user in enumerate(before)]
                 try:
                     for count in (10, 30):
-                        while (len(acknowledged) < count
-                               and not any(job.done() for job in jobs)):
-                            time.sleep(0.02)
+                        until(lambda count=count: len(acknowledged) >= count
+                              or any(job.done() for job in jobs), "no writes")
                         wanted = set(acknowledged)
                         run(front, "backup", path)
                 finally:
@@ -518,8 +517,8 @@ def an_interrupted_restore_is_continued_and_keeps_new_mail():
               MURDER_CRASH_AT="restore_message_sent:9")
         run(new, "restore", path)
         jane = new.imap("jane")
-        while len(inbox := account.folder(jane, "INBOX").messages) < 7:
-            time.sleep(0.05)
+        inbox = until(lambda: account.folder(jane, "INBOX").messages,
+                      accept=lambda messages: len(messages) >= 7)
         assert inbox[max(inbox)].text.endswith(message(60))
         ok(jane.select("INBOX"))
         ok(jane.uid("STORE", str(max(inbox)), "+FLAGS", r"(\Deleted)"))

@@ -9,7 +9,7 @@ import cluster
 import layouts
 import murder
 from murder import message, ok
-from polling import until
+from polling import outlast, until
 from quota_words import WITH_FRONTEND, fill, talk, usage
 
 test = murder.Tests()
@@ -85,7 +85,7 @@ def messages_are_selected_by_mailbox_time_and_id():
         ok(imap.select("Old"))
         talk(imap, "MOVE 2 INBOX")  # which expunges nothing for good
         expunge(imap, "Old")
-        time.sleep(1)
+        outlast(1)  # --since counts in seconds
         since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         expunge(imap, "INBOX")
 

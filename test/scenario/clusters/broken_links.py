@@ -11,7 +11,7 @@ import layouts
 import murder
 import perimeter
 import scrape
-from polling import until
+from polling import throughout, until
 
 WAIT_S = 120
 STEADY_S = 25  # more than a link needs to recover
@@ -108,14 +108,12 @@ class Network(cluster.Cluster):
 
     def stays_in_trouble(self, meanwhile=lambda: None):
         """No node calls the cluster well, or lets a node fail, for a while."""
-        end = time.monotonic() + STEADY_S
-        while time.monotonic() < end:
+        for _ in throughout(STEADY_S, 0.5):
             meanwhile()
             for node in self.nodes:
                 health = node.status()["health"]
                 assert health["state"] != "well", node.diagnosis()
                 assert health["may_fail"] == 0, health
-            time.sleep(0.5)
 
 
 def readiness(node):

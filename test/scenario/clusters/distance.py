@@ -4,7 +4,6 @@
 import base64
 import os
 import re
-import time
 
 import batches
 import cluster
@@ -12,7 +11,7 @@ import murder
 from delayed_links import DistantCluster
 from imap_client import Imap, literal
 from murder import message
-from polling import until
+from polling import pace, until
 
 SETTINGS = 'mail_groups = 1; election_timeout = "1s";'
 
@@ -240,7 +239,7 @@ def a_backend_answers_within_its_own_memory_budget():
             def rtt(source, _):
                 if (source is frontend and not sizes
                         and nodes.sent[backend, frontend] > 100_000):
-                    time.sleep(0.5)
+                    pace(0.5)
                     sizes.append(nodes.sent[backend, frontend])
                 return 0.1
 

@@ -2,12 +2,11 @@
 """Mail groups get more replicas, and fewer, while clients use them."""
 
 import threading
-import time
 
 import cluster
 import murder
 from murder import message, ok
-from polling import until
+from polling import pace, until
 
 test = murder.Tests()
 
@@ -39,7 +38,7 @@ class Client(threading.Thread):
             ok(self.imap.select(self.name))
             while not self.over:
                 self.step()
-                time.sleep(0.1)
+                pace(0.1)
             self.imap.logout()
         except Exception as error:
             self.error = error

@@ -21,7 +21,7 @@ import traceback
 import cluster
 import ledger
 import murder
-from polling import until
+from polling import pace, until
 
 APPENDERS, DELIVERERS, WATCHERS, TIDIERS = 36, 14, 10, 4
 PACE_S = 2   # between two messages of a client
@@ -131,7 +131,7 @@ class Clients:
                 with self.lock:
                     self.moved += 1
                 # All at once they would keep all processors busy with logins.
-                time.sleep(random.uniform(0, AGAIN_S))
+                pace(random.uniform(0, AGAIN_S))
 
     def start(self):
         for i in range(ledger.USERS):

@@ -4,7 +4,6 @@
 import json
 import os
 import shutil
-import time
 
 import cluster
 import murder
@@ -145,14 +144,15 @@ def who_was_away_follows_a_leader_that_joined_meanwhile():
         new = nodes.new_node()
         nodes.join(new)
         nodes[0].ctl("demote", nodes[2].name)
-        end = time.monotonic() + cluster.SETTLE_S
-        while nodes.leader(0) != new:
-            assert time.monotonic() < end, "it does not lead"
+
+        def new_one_leads():
             leader = nodes.leader(0)
-            if leader:
+            if leader and leader is not new:
                 leader.stop()
                 leader.start(init=False)
-            time.sleep(0.5)
+            return leader is new
+
+        until(new_one_leads, "it does not lead", cluster.SETTLE_S, interval=0.5)
         nodes[1].start(init=False)
         nodes.settle()
 

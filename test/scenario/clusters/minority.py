@@ -3,13 +3,12 @@
 what it cannot promise, and all heals by itself when one comes back."""
 
 import socket
-import time
 
 import cluster
 import murder
 from imap_client import Imap
 from murder import message, ok
-from polling import until
+from polling import until, within
 
 test = murder.Tests()
 
@@ -19,7 +18,7 @@ LIST_STATUS = 'LIST "" * RETURN (STATUS (MESSAGES))'
 
 
 class Talk(Imap):
-    """Checks the status of each command, and how long it takes."""
+    """Checks the status of each command, and that it waits for no timeout."""
 
     def __init__(self, node, user):
         super().__init__(node.imap_port, user, numbered=True, seconds=30)
@@ -30,11 +29,9 @@ class Talk(Imap):
 
     def __call__(self, text, answer, limit_s=SOON_S):
         """All responses; the status must begin with the answer."""
-        began = time.monotonic()
-        said = self.transcript(text)
-        took = time.monotonic() - began
+        with within(limit_s, text):
+            said = self.transcript(text)
         assert self.status.startswith(answer), said
-        assert took < limit_s, "%s took %.1f s" % (text, took)
         return said
 
     def repeat(self, text, answer):

@@ -18,6 +18,7 @@ import time
 import ledger
 import murder
 from murder import message, ok
+from polling import pace
 
 MESSAGES = 24
 MOVERS = 3
@@ -105,7 +106,7 @@ class World:
     def expunger(self, node):
         imap = node.imap("john")
         while True:
-            time.sleep(random.uniform(0, 0.4))
+            pace(random.uniform(0, 0.4))
             ok(imap.select(random.choice(BOXES)))
             there = {uid: number for uid, number, _
                      in ledger.read_messages(imap)}
@@ -134,7 +135,7 @@ class World:
             thread.start()
         end = time.monotonic() + seconds
         while time.monotonic() < end and node.process.poll() is None:
-            time.sleep(0.02)
+            pace(0.02)
         died = node.process.poll() is not None
         node.kill()
         for thread in threads:

@@ -8,7 +8,7 @@ import time
 import cluster
 import murder
 from murder import message, ok
-from polling import until
+from polling import until, within
 
 test = murder.Tests()
 
@@ -63,7 +63,8 @@ def nodes_are_what_they_are_told_to_be():
             before = time.time()
             token = first.ctl("token", "create", node.name, *words)
             hours = 2 if "--life" in words else 1
-            assert abs(token["expires"] - before - hours * 3600) < 60, token
+            created = token["expires"] - hours * 3600
+            assert before - 2 <= created <= time.time() + 2, token
             open_ones = {t["name"]: t for t in first.ctl("token", "list")[
                 "tokens"]}
             assert open_ones[node.name]["node"] == 0, open_ones
@@ -163,9 +164,8 @@ def a_burnt_node_is_replaced():
         nodes[1].kill()
         new = nodes.new_node()
         nodes.join(new)
-        began = time.monotonic()
-        nodes[0].ctl("replace", "n2", "n4", "--no-wait")
-        assert time.monotonic() - began < 5
+        with within(5, "--no-wait"):
+            nodes[0].ctl("replace", "n2", "n4", "--no-wait")
         until(lambda: member(nodes, "n2"), accept=lambda found: found is None)
         nodes.settle()
         assert mail_of(nodes, "n4") >= had

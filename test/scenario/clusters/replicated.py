@@ -3,12 +3,12 @@
 
 import os
 import signal
-import time
 
 import cluster
 import murder
 from damage import change
 from murder import message, ok
+from polling import within
 
 test = murder.Tests()
 
@@ -120,15 +120,14 @@ def a_node_whose_copy_is_damaged_reads_another():
         bad.await_log("group %d is parked" % group)
         imap = bad.imap("john")
         assert count(imap) == 3  # its links may have come up meanwhile
-        began = time.monotonic()
-        data = ok(imap.fetch("2", "(BODY.PEEK[TEXT])"))
-        assert b"line of message 1" in data[0][1], data
-        assert ok(imap.search(None, "ALL")) == [b"1 2 3"]
-        ok(nodes[0].imap("john").append("INBOX", None, None, message(9)))
-        ok(imap.noop())
-        assert count(imap) == 4
-        assert b"MESSAGES 4" in ok(imap.status("INBOX", "(MESSAGES)"))[0]
-        assert time.monotonic() - began < 3, "nobody waits for the copy"
+        with within(3, "no command waits for the rebuild"):
+            data = ok(imap.fetch("2", "(BODY.PEEK[TEXT])"))
+            assert b"line of message 1" in data[0][1], data
+            assert ok(imap.search(None, "ALL")) == [b"1 2 3"]
+            ok(nodes[0].imap("john").append("INBOX", None, None, message(9)))
+            ok(imap.noop())
+            assert count(imap) == 4
+            assert b"MESSAGES 4" in ok(imap.status("INBOX", "(MESSAGES)"))[0]
         ok(imap.store("1", "+FLAGS", r"(\Flagged)"))
         ok(imap.append("INBOX", None, None, message(10)))
         with bad.lmtp() as lmtp:
@@ -162,12 +161,10 @@ def idle_at_one_node_hears_of_another():
         assert count(imap) == 0
         imap.send(b"i1 IDLE\r\n")
         assert imap.readline().startswith(b"+")
-        began = time.monotonic()
-        with nodes[0].lmtp() as lmtp:
+        with within(5, "IDLE"), nodes[0].lmtp() as lmtp:
             lmtp.deliver("a@example.org", ["john"], message(1))
-        line = imap.readline()
+            line = imap.readline()
         assert line == b"* 1 EXISTS\r\n", line
-        assert time.monotonic() - began < 5
 
 
 @test

@@ -2,7 +2,6 @@
 """Replicas that have not the same state are found, and the wrong one goes."""
 
 import os
-import time
 
 import cluster
 import murder
@@ -163,6 +162,12 @@ def what_is_wrong_each_time_stays():
 
 @test
 def of_two_nobody_knows_who_is_right():
+    def await_disputes(rounds):
+        """Each node has judged so many rounds."""
+        for node in nodes:
+            until(lambda n=node: n.log_text().count("no majority agrees on"),
+                  node.diagnosis, accept=lambda count: count >= rounds)
+
     with cluster.Cluster(2, "mail_groups = 1;", env=FAST) as nodes:
         mail = filled(nodes)
         for group, why in (("99", "no such group"), ("g1", "be a number")):
@@ -172,11 +177,12 @@ def of_two_nobody_knows_who_is_right():
         nodes[0].ctl("scrub")
         await_states(nodes, mail, ["disputed"] * 2)
         await_states(nodes, 0, ["good"] * 2)
-        nodes[0].await_log("no majority agrees on one")
+        await_disputes(1)
         assert nodes.status()["health"]["state"] == "trouble"
         assert "group %d: n1, n2: THE REPLICAS DIFFER" % mail in (
             nodes[1].ctl_text("status"))
-        time.sleep(1)  # some looks more
+        nodes[0].ctl("scrub")
+        await_disputes(2)
         assert not any(row["parked"] for row in replicas(nodes, mail))
         expect_mail(nodes[0])
 

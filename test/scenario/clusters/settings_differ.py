@@ -4,7 +4,6 @@
 import contextlib
 import signal
 import sqlite3
-import time
 from pathlib import Path
 
 import cluster
@@ -12,7 +11,7 @@ import murder
 import perimeter
 from mta_client import Policy, Socketmap
 from murder import ok
-from polling import until
+from polling import throughout, until
 from sieve_site import (Relay, create, deliver, letter, numbers, put, queue,
                         send, with_managesieve)
 
@@ -537,8 +536,8 @@ def a_node_that_is_full_by_a_typo_destroys_no_kept_mail():
         a.ctl("expunge", "--user", "jane", "--yes", "ALL")
         make_full(a)  # the only voter
         until(lambda: kept() == 1, kept)
-        time.sleep(8)  # four checks for a lack of space
-        assert kept() == 1
+        for _ in throughout(8, 1):  # four checks for a lack of space
+            assert kept() == 1
         make_full(b)
         until(lambda: kept() == 0, kept)
 
@@ -586,8 +585,8 @@ def below_the_level_each_node_follows_its_file():
         b.await_log("configuration reloaded")
         assert code(b, "jane@example.org") == "550"
         assert in_force(b, "message_max") == ("1K", "file")
-        time.sleep(2)  # several times what a difference must last
-        assert differences(a) == {}
+        for _ in throughout(2):  # several times what a difference must last
+            assert differences(a) == {}
 
 
 test.run()

@@ -4,13 +4,12 @@
 import concurrent.futures
 import re
 import threading
-import time
 
 import cluster
 import murder
 from imap_client import exchange
 from murder import message, ok
-from polling import until
+from polling import pace, until
 
 test = murder.Tests()
 murder.imaplib.Commands["MOVE"] = ("SELECTED",)
@@ -248,7 +247,7 @@ class Client:
         assert b"MESSAGES 1" in ok(imap.status("old%d" % number,
                                                "(MESSAGES)"))[0]
         ok(imap.delete("old%d" % number))
-        time.sleep(0.3)  # a move needs a moment in which no folder is new
+        pace(0.3)  # a move needs a moment in which no folder is new
 
 
 def idle(node):

@@ -4,13 +4,12 @@
 import os
 import re
 import subprocess
-import time
 from pathlib import Path
 
 import cluster
 import murder
 from murder import message, ok
-from polling import until
+from polling import outlast, until
 from quota_words import fill, refused, talk
 from backups.unexpunge import expunge, keep
 
@@ -179,7 +178,7 @@ def mail_that_arrives_during_the_question_is_left():
         fill(node.imap("john"), "INBOX", [1])
         asking = spawn(node, "expunge", "--user", "john", "ALL")
         assert asking.stdout.readline() == b"john INBOX: 1 message\n"
-        time.sleep(1.1)  # save dates count in seconds
+        outlast(1.1)  # save dates count in seconds
         fill(node.imap("john"), "INBOX", [2])
         assert b"after the question" in asking.communicate(b"y\n")[1]
         assert asking.returncode == 1

@@ -5,10 +5,10 @@ import hashlib
 import json
 import os
 import socket
-import time
 
 import murder
 from murder import PASSWORD, message, ok
+from starvation import time_limit
 
 test = murder.Tests()
 
@@ -121,10 +121,10 @@ def a_dump_is_whole_although_the_log_is_recycled_meanwhile():
                 if "progress" not in answer:
                     break
             assert answer["ok"], answer
-        end = time.monotonic() + 60
-        while min(before) in files():
-            assert time.monotonic() < end, "the dump still holds the log"
-            write(10)
+        with time_limit(60) as is_over:
+            while min(before) in files():
+                assert not is_over(), "the dump still holds the log"
+                write(10)
 
 
 @test

@@ -5,9 +5,9 @@ import os
 import socket
 import subprocess
 import tempfile
-import time
 
 import murder
+from polling import until_asleep
 
 test = murder.Tests()
 
@@ -136,7 +136,7 @@ def a_file_that_is_no_configuration_is_named():
 def init_waits_for_a_daemon_that_is_starting():
     node = murder.Node(init=False)
     init = subprocess.Popen([MURDERCTL, "--config", node.config, "init", "n1"])
-    time.sleep(0.5)  # it has found no socket by now
+    until_asleep()  # it has found no socket
     with node:
         assert init.wait(60) == 0
         node.user("jane")

@@ -13,7 +13,6 @@ import pty
 import resource
 import socket
 import subprocess
-import time
 
 import backup_site
 import cluster
@@ -187,8 +186,7 @@ def stalled_leader():
     for node in nodes.nodes:
         node.env["MURDER_SHIM_STALL"] = os.path.join(node.folder, "stall")
     with nodes, contextlib.ExitStack() as stack:
-        while not (leader := nodes.leader(0)):
-            time.sleep(0.1)
+        leader = until(lambda: nodes.leader(0), "the directory has no leader")
         for node in nodes.nodes:
             if node is not leader:
                 open(node.env["MURDER_SHIM_STALL"], "w").close()

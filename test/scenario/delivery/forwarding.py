@@ -5,7 +5,6 @@ test/interop/servers/forwarding.py has Dovecot and Cyrus.
 """
 
 import pathlib
-import socket
 import socketserver
 import threading
 
@@ -13,6 +12,7 @@ import murder
 import perimeter
 from mta_client import Socketmap
 from murder import message, ok
+from polling import has_room
 
 test = murder.Tests()
 
@@ -330,13 +330,9 @@ def a_slow_backend_slows_the_sender_down():
         text = (b"x" * 998 + b"\r\n") * 40000
         with begin(node, "jane") as lmtp:
             lmtp.expect(354, "DATA")
-            lmtp.sock.settimeout(1)
             sent = 0
-            try:
-                while sent < len(text):
-                    sent += lmtp.sock.send(text[sent:sent + 65536])
-            except socket.timeout:
-                pass
+            while sent < len(text) and has_room(lmtp.sock):
+                sent += lmtp.sock.send(text[sent:sent + 65536])
             assert sent < len(text), "the node has buffered the whole message"
             backend.reads.set()
             lmtp.sock.settimeout(PATIENCE_S)

@@ -3,10 +3,10 @@
 
 import socket
 import threading
-import time
 
 import murder
 from murder import message, ok
+from polling import pace
 
 test = murder.Tests()
 MESSAGES = 150
@@ -26,7 +26,7 @@ def fetch_all(node, results, number, pause_s):
                 break
             octets += len(piece)
             tail = (tail + piece)[-100:]
-            time.sleep(pause_s)
+            pace(pause_s)
         results[number] = octets if b"\nc OK" in tail else 0
 
 

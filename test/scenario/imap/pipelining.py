@@ -3,11 +3,11 @@
 
 import socket
 import threading
-import time
 
 import murder
 from imap_client import Imap
 from murder import message, ok
+from polling import until_asleep
 
 test = murder.Tests()
 
@@ -76,7 +76,7 @@ def a_client_may_leave_within_an_append():
         for sent in (0, 1, 1000, 100000, len(text) - 1, len(text)):
             client = connect(node, False)
             client.send(b"1 APPEND INBOX {%d+}\r\n" % len(text) + text[:sent])
-            time.sleep(0.05)  # into the server
+            until_asleep()  # the node has read it
             client.close()
         imap = node.imap("john")
         assert ok(imap.select("INBOX")) == [b"0"]

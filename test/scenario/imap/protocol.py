@@ -9,7 +9,7 @@ import cluster
 import murder
 from imap_client import Imap, literal
 from murder import message
-from polling import until
+from polling import outlast, until
 
 test = murder.Tests()
 
@@ -239,7 +239,7 @@ def the_window_for_retries_runs_on_real_time():
         with murder.Node(settings=settings % window) as node:
             node.user("john")
             deliver(node, ["john"], message(1))
-            time.sleep(pause)
+            outlast(pause)
             deliver(node, ["john"], message(1))
             assert connect(node, "john").count() == 2
 
@@ -350,7 +350,7 @@ def an_idling_client_hears_from_the_server():
                 assert imap.line() == "* OK still here\r\n"
             imap.sock.sendall(b"DONE\r\n")
             assert imap.finish().startswith("OK")
-        time.sleep(0.3)
+        outlast(0.3)  # idle_notify
         assert imap.text("NOOP") == ""
 
 

@@ -22,6 +22,7 @@ import traceback
 
 import murder
 import scene_given
+from polling import until
 from scene_client import Client, octets
 from scene_words import Words, test as test_words
 
@@ -65,7 +66,6 @@ LEFT_OUT = (
 
 def read_lines(path, process):
     """What the process writes, until it ends."""
-    end = time.monotonic() + EXPORT_S
     text = ""
     with open(path, encoding="ascii") as file:
         while True:
@@ -78,8 +78,9 @@ def read_lines(path, process):
                 assert not text, text
                 return
             else:
-                assert time.monotonic() < end, "the export takes too long"
-                time.sleep(0.05)
+                until(lambda: os.path.getsize(path) > file.tell()
+                      or process.poll() is not None,
+                      "the export stands still", EXPORT_S)
 
 
 def export(pattern):

@@ -2,14 +2,13 @@
 """JMAP on a user's own mail: mailboxes, copies, drafts, quotas and queries."""
 
 import random
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import jmap_client
 import murder
 from jmap_site import User, letter, refused, run_all, same
 from murder import ok
-from polling import until
+from polling import until, until_asleep
 
 test = murder.Tests()
 INVALID = "invalidProperties"
@@ -70,7 +69,7 @@ def destroy_and_append(ann, mailbox):
     """Mail arrives in Work after the check. Returns the destroy's future."""
     with ThreadPoolExecutor() as pool, ann.imap() as imap:
         destroying = pool.submit(ann.destroy, "Mailbox", mailbox)
-        time.sleep(1.5)
+        until_asleep()  # in jmap_folder_delay_ms
         ok(imap.append("Work", None, None, letter("late")))
     return destroying
 
@@ -120,12 +119,13 @@ def a_parent_that_imap_replaces_meanwhile_gets_no_child():
     with slow_node() as node, ThreadPoolExecutor() as pool:
         ann = User(node, "parent")
         parent, other = by_imap(ann, "Private"), by_imap(ann, "Other")
-        calls = [pool.submit(ann.create, "Mailbox", name="new",
-                             parentId=parent),
-                 pool.submit(User(node, ann.name, is_new=False).update,
-                             "Mailbox", other, {"parentId": parent})]
-        time.sleep(1.5)
+        second = User(node, ann.name, is_new=False)
         with ann.imap() as imap:
+            calls = [pool.submit(ann.create, "Mailbox", name="new",
+                                 parentId=parent),
+                     pool.submit(second.update, "Mailbox", other,
+                                 {"parentId": parent})]
+            until_asleep()  # in jmap_folder_delay_ms
             ok(imap.rename("Private", "Elsewhere"))
             ok(imap.create("Private"))
         same([call.result() for call in calls], ["serverUnavailable"] * 2)

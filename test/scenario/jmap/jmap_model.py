@@ -7,7 +7,7 @@ $JMAP_SEED repeats a run, and $JMAP_STEPS makes it longer.
 import os
 import random
 import re
-import time
+from datetime import datetime
 from pathlib import Path
 
 import backup_site
@@ -687,13 +687,12 @@ def a_build_without_room_says_why_and_backs_off():
         roomy = config.read_text()
         config.write_text(roomy.replace("fill_limit = 80", "fill_limit = 10"))
         node.start({"MURDER_TUNE": FAST_UPKEEP})
-        refusal = "cannot build the email index .*: no space left"
-        until(lambda: re.search(refusal, node.log_text()), node.diagnosis,
-              PATIENCE_S)
-        start = time.monotonic()
-        until(lambda: len(re.findall(refusal, node.log_text())) >= 7,
-              node.diagnosis, PATIENCE_S)
-        assert time.monotonic() - start > 3  # 0.1 s, doubled five times
+        refusal = r"(?m)^(\S+) .*cannot build the email index .*: no space left"
+        times = until(lambda: re.findall(refusal, node.log_text()),
+                      node.diagnosis, PATIENCE_S,
+                      accept=lambda found: len(found) >= 7)
+        first, *_, last = map(datetime.fromisoformat, times[:7])
+        assert (last - first).total_seconds() > 3  # 0.1 s, doubled five times
         node.stop()
         config.write_text(roomy)
         node.start({"MURDER_TUNE": FAST_UPKEEP})

@@ -7,7 +7,6 @@ import pathlib
 import re
 import socketserver
 import threading
-import time
 
 import account
 import login_client
@@ -16,7 +15,7 @@ import odd_server
 from migrations import pulling
 from imap_client import Imap
 from murder import message, ok
-from polling import until
+from polling import pace, until
 from migrations.pulling import migrate
 
 test = murder.Tests()
@@ -374,7 +373,7 @@ def a_common_seen_flag_counts_from_the_switch_on():
                                      args=(node, "--shared-seen"))
         migration.start()
         while migration.is_alive() and john.select(TEAM)[0] != "OK":
-            time.sleep(0.002)
+            pace(0.002)
         ok(john.select(TEAM))
         ok(john.store("1", "+FLAGS", "\\Seen"))
         migration.join()
@@ -408,7 +407,7 @@ def read_slowly(old, node, count, seconds):
         if is_held:
             held.add(user)
         if visits.count(user) == 2:
-            time.sleep(seconds)
+            pace(seconds)
     old.hook = hook
     entry = migrate(node, "--no-password", "--accept-loss")
     assert held == readers, entry

@@ -6,13 +6,12 @@ import os
 import shutil
 import signal
 import threading
-import time
 
 import cluster
 import murder
 from mupdate_client import Client, Closed, Record, Refused, refused
 from murder import PASSWORD
-from polling import until
+from polling import pace, until
 
 test = murder.Tests()
 
@@ -74,14 +73,16 @@ class Moving:
 
 def patiently(function, *arguments):
     """Again if nobody led just then: what is refused has not happened."""
-    end = time.monotonic() + 30
-    while True:
+    def attempt():
         try:
             return function(*arguments)
         except Refused as refusal:
-            if "unavailable" not in refusal.args[1] or time.monotonic() > end:
+            if "unavailable" not in refusal.args[1]:
                 raise
-        time.sleep(0.1)
+            return refusal
+
+    return until(attempt, "no node leads", 30, interval=0.1,
+                 accept=lambda result: not isinstance(result, Refused))
 
 
 def life_of(name, client):
@@ -194,7 +195,7 @@ class Writer(threading.Thread):
                     while not self.over:
                         self.write(client)
             except (Closed, Refused, OSError):
-                time.sleep(0.05)  # the node is dead, or nobody leads
+                pace(0.05)  # the node is dead, or nobody leads
 
     def await_told(self, count):
         until(lambda: self.told >= count, lambda: (self.number, self.told),

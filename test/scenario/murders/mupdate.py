@@ -6,11 +6,12 @@ import socket
 import ssl
 import subprocess
 import tempfile
-import time
 
 import murder
 from mupdate_client import Client, Closed, refused
 from murder import PASSWORD
+from polling import pace
+from starvation import time_limit
 
 test = murder.Tests()
 
@@ -208,10 +209,11 @@ def who_does_not_read_his_stream_is_cut():
         for one in deaf:
             one.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
             one.begin("UPDATE")
-        end = time.monotonic() + 30
-        while node.ctl("status")["network"]["connections"] > len(clients):
-            assert time.monotonic() < end
-            most = max(most, memory(node))
+        with time_limit(30) as is_over:
+            while node.status()["network"]["connections"] > len(clients):
+                assert not is_over(), "the streams stay open"
+                most = max(most, memory(node))
+                pace(0.02)
         # each would be sent 16 MB
         assert most - before < len(deaf) * 4 << 20, (before, most)
         assert len(clients[0].list()) == 2000

@@ -7,11 +7,10 @@ import socket
 import subprocess
 import tempfile
 import threading
-import time
 
 import cluster
 import murder
-from polling import until
+from polling import until, until_asleep
 
 test = murder.Tests()
 
@@ -300,6 +299,14 @@ def who_does_not_answer_holds_up_nobody():
         assert all.run()[1]["quarantined"] == 1
 
 
+def refuses_commands(node):
+    """MUPDATE closes once the directory refuses the commands that wait."""
+    client = node.try_mupdate()
+    if client:
+        client.close()
+    return client is None
+
+
 @test
 def a_hidden_copy_comes_back_whatever_happens():
     """It was hidden, and the other one is to be seen a second time."""
@@ -333,9 +340,11 @@ def a_hidden_copy_comes_back_whatever_happens():
         begun = hide()
         for node in ours[1], ours[2]:
             node.kill()
-        time.sleep(4)  # then the directory refuses commands
+        until(lambda: not ours[0].status()["groups"][0]["leader"],
+              ours[0].diagnosis)
         server.goes.set()
-        time.sleep(1)
+        until_asleep()  # the command that brings the copy back is waiting
+        until(lambda: refuses_commands(ours[0]), ours[0].diagnosis)
         for node in ours[1], ours[2]:
             node.start(init=False)
         begun.communicate()
@@ -372,14 +381,14 @@ def who_goes_early_holds_up_nobody():
         admins = [socket.socket(socket.AF_UNIX) for _ in range(3)]
         for admin in admins:
             request(admin, all.here, ask="yes")
-        time.sleep(0.2)
+        until_asleep()  # the workers wait for the pipe
         os.rename(password, password + ".pipe")
         os.rename(password + ".kept", password)
         for admin in admins:
             admin.close()
-        time.sleep(0.2)
+        until_asleep()  # the node has seen them go
         with open(password + ".pipe", "w"):
-            time.sleep(0.2)
+            until_asleep()
         all.here.stop()
         all.here.start()
 
@@ -523,13 +532,11 @@ def one_node_looks_for_all():
                 master.mupdate("murder") as told:
             for name in ("john", "jane", "jack"):
                 ours.user(name)
-            end = time.monotonic() + 90
             until(lambda: len(told.list()) >= 3, told.list, 30)
             leader = ours.leader(0)
             leader.stop()
             told.delete("user.john")
-            until(lambda: told.find("user.john"), told.list,
-                  end - time.monotonic())
+            until(lambda: told.find("user.john"), told.list)
             lasts = {node.ctl("status")["reconcile"]["node"]
                      for node in ours.living()}
             assert leader.name not in lasts and len(lasts) == 1, lasts

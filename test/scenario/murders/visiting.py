@@ -5,13 +5,13 @@ import contextlib
 import json
 import os
 import pty
-import select
 import signal
 import socket
 import subprocess
 import threading
 
 import murder
+from polling import has_room
 
 test = murder.Tests()
 
@@ -227,7 +227,7 @@ def what_a_master_does_not_take_is_not_read():
     with visited(behave) as visitor:
         said = 0
         os.set_blocking(visitor.stdin.fileno(), False)
-        while said < much and select.select([], [visitor.stdin], [], 1)[1]:
+        while said < much and has_room(visitor.stdin):
             # a pipe takes a whole line, or nothing of it
             with contextlib.suppress(BlockingIOError):
                 said += os.write(visitor.stdin.fileno(), line)

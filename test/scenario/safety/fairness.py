@@ -16,7 +16,7 @@ import cluster
 import murder
 from imap_client import Imap
 from murder import message, ok
-from polling import until
+from polling import throughout, until
 
 test = murder.Tests()
 
@@ -99,8 +99,8 @@ def await_rest(node, budget_s):
     start = cpu_s(node)
     while True:
         before = cpu_s(node)
-        time.sleep(0.5)
-        assert cpu_s(node) - start < budget_s, "the work goes on"
+        for _ in throughout(0.5, 0.1):
+            assert cpu_s(node) - start < budget_s, "the work goes on"
         if cpu_s(node) - before < 0.04:
             return
 

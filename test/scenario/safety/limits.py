@@ -9,12 +9,13 @@ import contextlib
 import itertools
 import os
 import resource
-import time
 
 import cluster
 import murder
 from connection import Connection
 from murder import message, ok
+from polling import pace
+from starvation import time_limit
 
 test = murder.Tests()
 
@@ -60,23 +61,26 @@ def deliver(node, *users):
 
 
 def check_service(node, what, user="jane"):
-    """Every round must succeed; the fastest shows the server, not the load."""
-    rounds = []
+    """Every round must succeed, and each step be prompt in one of them."""
+    prompt = set()
+
+    @contextlib.contextmanager
+    def step(name):
+        with time_limit(PROMPT_S, disk_is_idle=False) as is_over:
+            yield
+            if not is_over():
+                prompt.add(name)
+
     for _ in range(3):
-        begin = time.monotonic()
-        text = deliver(node, user)
-        delivered = time.monotonic()
-        imap = node.imap(user, tls=True)
-        logged_in = time.monotonic()
-        ok(imap.select())
-        assert ok(imap.fetch("*", "BODY.PEEK[]"))[0][1].endswith(text)
-        rounds.append((delivered - begin, logged_in - delivered,
-                       time.monotonic() - logged_in))
+        with step("delivery"):
+            text = deliver(node, user)
+        with step("login"):
+            imap = node.imap(user, tls=True)
+        with step("FETCH"):
+            ok(imap.select())
+            assert ok(imap.fetch("*", "BODY.PEEK[]"))[0][1].endswith(text)
         imap.logout()
-    best = [min(times) for times in zip(*rounds, strict=True)]
-    print("# %s: delivery %.3f s, login %.3f s, FETCH %.3f s; slowest %.3f s"
-          % (what, *best, max(map(max, rounds))))
-    assert max(best) < PROMPT_S, rounds
+    assert prompt == {"delivery", "login", "FETCH"}, (what, prompt)
 
 
 def connect(stack, where, source="127.0.0.1", tls=False):
@@ -309,7 +313,7 @@ def a_stalled_upload_is_ended_and_a_slow_one_is_not():
         begin_append(between, text, len(text))  # of a MULTIAPPEND, perhaps
         begin_append(slow, text, 0)
         for byte in text[:60]:
-            time.sleep(0.05)
+            pace(0.05)
             slow.sock.sendall(bytes([byte]))
         slow.sock.sendall(text[60:])
         assert say(slow, "").startswith("b OK")

@@ -3,12 +3,11 @@
 
 import contextlib
 import socket
-import time
 
 import dav_client
 import murder
 import scrape
-from polling import until
+from polling import outlast, until, until_asleep
 
 test = murder.Tests()
 
@@ -97,7 +96,8 @@ def a_slow_client_gets_all_of_its_last_response_and_delays_no_stop():
         with_event(node, "john")
         slow, _ = send_all(stack, node, [request("john", "GET", "a.ics")] * 2)
         assert statuses([slow]) == {b"200"}
-        time.sleep(6)  # longer than IO_STREAM_LINGER_MS
+        until_asleep()  # the response is queued
+        outlast(6)  # IO_STREAM_LINGER_MS
         with slow.makefile("rb") as rest:
             assert rest.read().endswith(EVENT)
 

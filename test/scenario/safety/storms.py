@@ -17,7 +17,7 @@ import time
 import murder
 from connection import Connection
 from murder import PASSWORD, message, ok
-from polling import until
+from polling import pace, until, until_asleep, within
 
 test = murder.Tests()
 SECONDS = float(os.environ.get("STORM_SECONDS", "6"))
@@ -83,7 +83,7 @@ def imap_client(node, rnd, number):
     octets = b"".join(picked)
     octets = octets[:rnd.randrange(len(octets) + 1)]
     raw.try_send(octets)
-    time.sleep(rnd.choice((0, 0, 0.001, 0.01, 0.05)))
+    pace(rnd.choice((0, 0, 0.001, 0.01, 0.05)))
     raw.cut(rnd.random() < 0.5)
 
 
@@ -95,7 +95,7 @@ def lmtp_client(node, rnd, number):
               + b".\r\n" + b"MAIL FROM:<>\r\nRCPT TO:<jane>\r\n"
               + b"BDAT %d LAST\r\n" % len(text) + text + b"QUIT\r\n")
     raw.try_send(octets[:rnd.randrange(len(octets) + 1)])
-    time.sleep(rnd.choice((0, 0, 0.001, 0.01, 0.05)))
+    pace(rnd.choice((0, 0, 0.001, 0.01, 0.05)))
     raw.cut(rnd.random() < 0.5)
 
 
@@ -116,7 +116,7 @@ def admin_client(node, rnd, number):
         sock.sendall(octets[:rnd.randrange(len(octets) + 1)])
     except OSError:
         pass
-    time.sleep(rnd.choice((0, 0.001, 0.02)))
+    pace(rnd.choice((0, 0.001, 0.02)))
     sock.close()
 
 
@@ -132,7 +132,7 @@ def storm(node, seconds, kinds, threads=6):
             try:
                 rnd.choice(kinds)(node, rnd, number)
             except OSError:
-                time.sleep(0.02)
+                pace(0.02)
 
     workers = [threading.Thread(target=run, args=(SEED + i,))
                for i in range(threads)]
@@ -163,7 +163,7 @@ def no_report(node):
 
 def finish(node):
     """Everybody is gone: the node is healthy, stops, starts, is whole."""
-    time.sleep(0.2)
+    until_asleep()
     assert node.process.poll() is None, open(node.log).read()[-6000:]
     with node.lmtp() as lmtp:
         lmtp.deliver("a@b", ["john"], message(1))
@@ -192,10 +192,9 @@ def stops_under_load():
         for _ in range(4):
             workers = storm(node, 1.5, (imap_client, imap_client, lmtp_client,
                                         admin_client))
-            time.sleep(random.Random(SEED).choice((0.3, 0.8, 1.2)))
-            begun = time.monotonic()
-            node.stop()
-            assert time.monotonic() - begun < 12
+            pace(random.Random(SEED).choice((0.3, 0.8, 1.2)))
+            with within(12, "the stop"):
+                node.stop()
             for worker in workers:
                 worker.join()
             no_report(node)
@@ -270,7 +269,7 @@ def stop_during_init(delay):
         sock = socket.socket(socket.AF_UNIX)
         sock.connect(os.path.join(node.data, "admin.sock"))
         sock.sendall(b'{"v":1,"cmd":"init","args":{"name":"n1"}}\n')
-        time.sleep(delay)
+        pace(delay)
         node.stop()
         sock.close()
         no_report(node)
@@ -343,7 +342,9 @@ def clients_that_do_not_read_hold_no_memory():
         quiet = 0  # turns in which nobody takes anything, 10 ms each
         while quiet < 100:
             quiet = 0 if any([flood.send() for flood in floods]) else quiet + 1
-            time.sleep(0.01)
+            if quiet == 99:
+                until_asleep()  # the node is not merely behind
+            pace(0.01)
         assert memory_mib(node) - before < 100
         for flood in floods:
             flood.raw.cut(True)
@@ -367,7 +368,7 @@ def a_copy_whose_maker_died_does_not_stand_in_the_way():
             raw.try_send(
                 b"0 LOGIN john %s\r\n1 SELECT INBOX\r\n2 COPY 1:* Target"
                 b"\r\n" % (PASSWORD % "john").encode())
-            time.sleep(random.uniform(0, 0.01 + 0.01 * i))
+            pace(random.uniform(0, 0.01 + 0.01 * i))
             node.kill()
             raw.cut(True)
             node.start()

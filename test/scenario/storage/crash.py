@@ -35,6 +35,7 @@ import time
 import crash_pair
 import ledger
 import murder
+from polling import pace
 
 SETTINGS = 'store = { wal_segment = "128K"; wal_keep = "1"; };'
 TUNE = ("checkpoint_age_ms=200,checkpoint_dirty=300000,snapshot_entries=30,"
@@ -295,7 +296,7 @@ class Bed:
             if waits and was_felt(self.node):
                 waits = False
                 end = min(end, time.monotonic() + FELT_S)
-            time.sleep(0.02)
+            pace(0.02)
 
     def prepare_next(self, chance):
         """The next case begins behind a clean stop, or behind a kill."""
@@ -303,7 +304,7 @@ class Bed:
             self.node.stop()
             return
         self.load.start(self.node)
-        time.sleep(0.4)
+        pace(0.4)
         self.node.kill()
         self.load.join()
 

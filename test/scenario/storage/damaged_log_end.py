@@ -3,13 +3,12 @@
 
 import glob
 import os
-import time
 
 import cluster
 import murder
 from damage import change, find
 from murder import message, ok
-from polling import until
+from polling import throughout, until
 
 test = murder.Tests()
 
@@ -91,9 +90,9 @@ def a_damaged_replica_elects_no_leader_that_lacks_its_entry():
                 damaged.kill()
             damaged.start()
             assert kinds(damaged) == ["log_damaged"]
-        time.sleep(4)  # several election timeouts
-        for node in (damaged, behind):
-            assert not node.ctl("status")["groups"][1]["leader"]
+        for _ in throughout(4):  # several election timeouts
+            for node in (damaged, behind):
+                assert not node.status()["groups"][1]["leader"]
 
         leader.start()
         until(lambda: is_settled(damaged), seconds=30)

@@ -8,7 +8,6 @@ import pathlib
 import random
 import re
 import shutil
-import time
 
 import backup_site
 import cluster
@@ -184,15 +183,31 @@ def replicas_that_find_damage_together_go_on_serving():
             job.communicate()
         for node in nodes:
             until(lambda n=node: "state_damaged" in troubles(n), node.diagnosis)
-        time.sleep(2)  # any rebuild has begun
+            # The check that writes this file also starts a rebuild.
+            until(data_file(node, folder).with_name("damaged").exists,
+                  node.diagnosis)
 
         def all_have_leaders():
             return all(
                 group["leader"] for group in nodes.status()["cluster_groups"])
 
+        def field(node, name):
+            return node.status()["groups"][1][name]
+
+        def damaged_reads():
+            return sum(field(node, "damaged") for node in nodes)
+
+        def scrub_meets_damage():
+            nodes[0].ctl("scrub")  # joins a round that is under way
+            return damaged_reads() > before
+
         until(all_have_leaders, nodes[0].diagnosis)
-        nodes[0].ctl("scrub")
-        time.sleep(2)  # it has reached the damage
+        before = damaged_reads()
+        until(scrub_meets_damage, nodes[0].diagnosis, interval=0.5)
+        index = max(field(node, "last_index") for node in nodes)
+        for node in nodes:
+            until(lambda n=node: field(n, "applied_index") >= index,
+                  node.diagnosis)
         for node in nodes:
             until(lambda n=node: COMMANDS[6] in answers(n), node.diagnosis)
             assert "parked" not in troubles(node)

@@ -9,12 +9,12 @@ import shutil
 import socket
 import struct
 import threading
-import time
 
 import cluster
 import murder
 from damage import await_whole, change, expect_mail, filled, find
 from murder import message, ok
+from polling import pace, until
 
 test = murder.Tests()
 
@@ -278,7 +278,7 @@ class Way:
                 sink.sendall(octets)
                 # Below store.import_rate, so what has passed was also stored.
                 if self.cut_at is not None:
-                    time.sleep(len(octets) / 450000)
+                    pace(len(octets) / 450000)
         except OSError:
             pass
         for end in (source, sink):
@@ -314,14 +314,15 @@ def a_copy_goes_on_where_its_link_broke():
         ok(john.setacl("INBOX", "jane", "lr"))
         taker.await_log("resumes the snapshot transfer at")
         told = []
-        end = time.monotonic() + 60
-        while taker.try_ctl("verify")[0] != 0:
-            assert time.monotonic() < end, "it does not end"
-            told += [replica["import_permille"]
-                     for group in nodes.status()["cluster_groups"]
-                     for replica in group["replicas"]
-                     if replica.get("import_permille")]
-            time.sleep(0.1)
+
+        def is_whole():
+            told.extend(replica["import_permille"]
+                        for group in nodes.status()["cluster_groups"]
+                        for replica in group["replicas"]
+                        if replica.get("import_permille"))
+            return taker.try_ctl("verify")[0] == 0
+
+        until(is_whole, "it does not end", interval=0.1)
         passed = sum(way.passed for way in ways) - before
         with open(taker.log, errors="replace") as log:
             at, size = re.search(r"transfer at (\d+) of (\d+) bytes",

@@ -10,10 +10,10 @@ after a while murderd is killed and started again, and everything is read back
 
 import argparse
 import random
-import time
 
 import ledger
 import murder
+from polling import pace
 
 parser = argparse.ArgumentParser()
 parser.add_argument("rounds", nargs="?", type=int, default=3)
@@ -29,7 +29,7 @@ def nothing_acknowledged_is_lost_or_doubled():
         load.add_users(node)
         for number in range(OPTIONS.rounds):
             load.start(node)
-            time.sleep(random.uniform(0.5, 2))
+            pace(random.uniform(0.5, 2))
             node.kill()
             load.join()
             node.start()

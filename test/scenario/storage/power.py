@@ -16,13 +16,12 @@ process left in the kernel unsynced is read, seen and built upon by the second.
 
 import argparse
 import random
-import time
 
 import ledger
 import murder
 from backup_site import CRASHED
 from damage import moved_segments, segments
-from polling import until
+from polling import pace, until
 
 SMALL = """store = { wal_segment = "256K"; wal_keep = "1"; };"""
 OFTEN = ("checkpoint_age_ms=300,checkpoint_dirty=1000000,snapshot_entries=100,"
@@ -43,7 +42,7 @@ def one_round(node, load, mode, number):
     """The line that tells of it."""
     chance = random.Random("%s %s %d" % (ledger.seed(), mode, number))
     load.start(node)
-    time.sleep(chance.uniform(0.5, 2))
+    pace(chance.uniform(0.5, 2))
     node.kill()
     load.join()
     if (number % 2 == 0) == (mode == "lose"):

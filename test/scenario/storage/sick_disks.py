@@ -7,14 +7,13 @@ A hung disk never answers, so a read that ends was served by another replica.
 import concurrent.futures
 import glob
 import os
-import time
 
 import dav_client
 import murder
 import scrape
 import sick_site
 from murder import HUNG, noise, ok
-from polling import until
+from polling import throughout, until
 from sick_site import USERS, is_ready, selected
 
 test = murder.Tests()
@@ -110,8 +109,7 @@ def equally_slow_nodes_all_stay():
     with sick_site.running() as site:
         for node in site.nodes[:3]:
             node.sick.disk(sync_ms=250)
-        for _ in range(10):
-            time.sleep(1)
+        for _ in throughout(10, 1):
             assert not any(node.status()["disk"]["sick"] for node in site.nodes)
         assert site[0].status()["disk"]["latency_ms"] >= 250
 

@@ -5,13 +5,13 @@ import hashlib
 import json
 import os
 import pathlib
-import time
 
 import cluster
 import murder
 from imap_client import exchange, literal
 from murder import message, ok
 from polling import until
+from starvation import time_limit
 
 test = murder.Tests()
 LIMIT = 16384
@@ -116,11 +116,11 @@ def one_that_the_store_refuses_reaches_a_new_replica():
         ok(imap.append("INBOX", None, None, message(1)))
         ok(imap.select())
         flags = " ".join("k%048d" % number for number in range(30))
-        end = time.monotonic() + cluster.SETTLE_S
-        while inline_sizes(nodes[0]):
-            assert time.monotonic() < end, "the log is not cut"
-            for sign in "+-" * 50:
-                ok(imap.store("1", sign + "FLAGS.SILENT", "(%s)" % flags))
+        with time_limit(cluster.SETTLE_S) as is_over:
+            while inline_sizes(nodes[0]):
+                assert not is_over(), "the log is not cut"
+                for sign in "+-" * 50:
+                    ok(imap.store("1", sign + "FLAGS.SILENT", "(%s)" % flags))
         new = nodes.new_node()
         new.env = {}
         nodes.join(new)

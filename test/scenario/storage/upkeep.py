@@ -3,10 +3,10 @@
 
 import os
 import socket
-import time
 
 import murder
 from murder import message, ok
+from polling import within
 
 test = murder.Tests()
 
@@ -144,10 +144,8 @@ def a_stop_is_quick_whatever_clients_do():
         assert lmtp.recv(1000).startswith(b"220 ")
         mute = socket.create_connection(("127.0.0.1", node.imaps_port), 30)
         assert deaf.sock.recv(1000)  # it has begun
-        begun = time.monotonic()
-        node.stop()
-        took = time.monotonic() - begun
-        assert took < 3, took
+        with within(3, "only a running command gets STOP_ANSWER_MS"):
+            node.stop()
         for client in idle:
             line = client.readline()
             assert b"BYE" in line, line
