@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "../../support/patience.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/process.h"
@@ -396,7 +397,7 @@ Test(listener, without_descriptors_clients_wait_and_are_served_later)
 		uint64_t before_ms = peer_now_ms();
 
 		io_loop_turn(t.loop);
-		cr_assert(peer_now_ms() - before_ms < 5000);
+		cr_assert(!patience_is_over(peer_now_ms() - before_ms, 5000));
 		if (i == 1)
 			cr_assert(setrlimit(RLIMIT_NOFILE, &limit) == 0);
 	}

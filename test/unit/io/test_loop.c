@@ -337,6 +337,7 @@ Test(loop, a_timer_due_at_once_fires)
 
 Test(loop, the_monotonic_clock_stands_within_a_turn)
 {
+	uint64_t wall_ms = clock_wall_ms(io_clock());
 	struct io_loop *loop = io_loop_new("test");
 	struct clock *clock = io_loop_clock(loop);
 	uint64_t before = clock_mono_ms(clock);
@@ -345,7 +346,7 @@ Test(loop, the_monotonic_clock_stands_within_a_turn)
 	while (peer_now_ms() < start_ms + 5)
 		;
 	cr_assert(clock_mono_ms(clock) == before);
-	cr_assert(clock_wall_ms(clock) >= clock_wall_ms(io_clock()) - 1000);
+	cr_assert(clock_wall_ms(clock) >= wall_ms);
 	io_loop_stop(loop);
 	io_loop_turn(loop);
 	cr_assert(clock_mono_ms(clock) >= before + 5);

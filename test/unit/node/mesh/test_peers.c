@@ -421,7 +421,8 @@ struct flow {
 	uint64_t total;
 	uint64_t sent; /* atomic, as what follows */
 	uint64_t got;
-	bool hold; /* the reader takes nothing */
+	uint64_t stall_at; /* the reader's loop stops there; 0: nowhere */
+	bool hold;         /* the reader takes nothing */
 	bool finished;
 	bool out_closed;
 	bool in_closed;
@@ -452,6 +453,8 @@ static size_t flow_octets(struct peer_stream *stream, struct slice in)
 	if (SEEN(flow->hold))
 		return 0;
 	__atomic_add_fetch(&flow->got, in.len, __ATOMIC_SEQ_CST);
+	while (SEEN(flow->stall_at) && flow->got >= SEEN(flow->stall_at))
+		sched_yield();
 	return in.len;
 }
 
@@ -544,33 +547,27 @@ static void flow_resume(void *arg)
 	peer_stream_resume(flow->in);
 }
 
+/* The receiver's bulk loop stands still until each frame has arrived. */
 Test(peers, frames_pass_at_once_beside_a_stream_of_50_mb)
 {
 	enum {
-		TOTAL = 50 * 1000 * 1000
+		TOTAL = 50 * 1000 * 1000,
+		STEP = 4 * 1000 * 1000
 	};
-	struct flow flow = { 0 };
-	uint64_t worst_ms = 0;
-	unsigned frames = 0;
+	struct flow flow = { .stall_at = STEP };
 	struct peers_rig rig;
 	struct box *a, *b;
 
 	two(&rig, &a, &b);
 	flow_begin(&flow, b, a, TOTAL);
-	while (!SEEN(flow.out_closed)) {
-		uint64_t start_ms = rig_now_ms(&rig);
-		uint64_t took_ms;
-
+	for (unsigned frames = 1; frames <= TOTAL / STEP; frames++) {
+		AWAIT(&rig, SEEN(flow.got) >= SEEN(flow.stall_at));
 		box_send(b, 1, 200);
-		frames++;
 		AWAIT(&rig, SEEN(a->frames) == frames);
-		took_ms = rig_now_ms(&rig) - start_ms;
-		worst_ms = took_ms > worst_ms ? took_ms : worst_ms;
+		__atomic_add_fetch(&flow.stall_at, STEP, __ATOMIC_SEQ_CST);
 	}
+	AWAIT(&rig, SEEN(flow.out_closed));
 	cr_assert(flow.out_err == ERR_NONE && flow.got == TOTAL);
-	cr_assert(frames > 10, "%u", frames);
-	/* A loaded machine has its own delays; a stream's would be seconds. */
-	cr_assert(worst_ms < 500, "%llu ms", (unsigned long long)worst_ms);
 	peers_rig_fini(&rig);
 }
 
