@@ -8,7 +8,9 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/directory_command.h"
 #include "node/core/trust/trust.h"
+#include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_command.h"
@@ -23,7 +25,14 @@ struct admin {
 	bool stopped;
 };
 
+struct admin_buf {
+	struct buf buf;
+	struct admin_buf *next;
+};
+
 static const struct admin_command commands[] = {
+#define NEEDS(feature) ((uint64_t)((feature) + 1) << ADMIN_FEATURE_SHIFT)
+#define NEEDS_COMMAND(kind) ((uint64_t)(kind) << ADMIN_KIND_SHIFT)
 #define REQUEST(name, handler, flags) { name, handler, flags },
 #include "server/admin/admin_commands.def"
 };
@@ -59,6 +68,35 @@ static void refuse(struct admin_sink *sink, enum err err, const char *text)
 	sink->end(sink, &reply);
 }
 
+static void tick(struct timer *timer)
+{
+	struct admin_call *call = container_of(timer, struct admin_call, timer);
+
+	call->tick(call);
+}
+
+/* Does what the flags of the row ask for, and then runs the handler. */
+static void dispatch(struct admin_call *call)
+{
+	const struct admin_command *command = call->command;
+	uint16_t feature = (uint16_t)(command->flags >> ADMIN_FEATURE_SHIFT);
+	uint16_t kind = (uint16_t)(command->flags >> ADMIN_KIND_SHIFT);
+	struct slice name;
+
+	if ((feature && !admin_has(call, (enum feature)(feature - 1))) ||
+	    (kind && !admin_all_know(call, kind)) ||
+	    ((command->flags & ADMIN_NAME) && !admin_text(call, "name", &name)))
+		return;
+	if (command->flags & ADMIN_MAILBOX_NAMES)
+		admin_folder_resolve(call, command->handler);
+	else if (command->flags & ADMIN_USER)
+		admin_user_name_find(call, command->handler);
+	else if (command->flags & ADMIN_DIRECTORY)
+		admin_read_directory(call, command->handler);
+	else
+		command->handler(call);
+}
+
 static void start(const struct admin_caller *caller,
 		  const struct admin_command *command, json_t *args,
 		  bool is_preview, struct admin_sink *sink)
@@ -74,16 +112,15 @@ static void start(const struct admin_caller *caller,
 	if ((command->flags & ADMIN_PREVIEWS) &&
 	    (is_preview || json_object_get(args, "dry"))) {
 		call->preview = admin_preview_new();
-		json_object_set_new(call->args, "dry", json_string("yes"));
+		field_set(call->args, "dry", "yes");
 	}
+	call->kept = json_array();
+	timer_init(&call->timer, tick);
 	call->sink = sink;
 	sink->call = call;
 	flow_init(&call->flow, node, node->main, call);
 	list_append(&node->server->admin->calls, &call->link);
-	if (command->flags & ADMIN_MAILBOX_NAMES)
-		admin_folder_resolve(call, command->handler);
-	else
-		command->handler(call);
+	dispatch(call);
 }
 
 void admin_run(const struct admin_caller *caller, const char *name,
@@ -125,6 +162,43 @@ struct admin_call *admin_find_call(const struct admin_call *call,
 	return NULL;
 }
 
+/* ---- what it owns ---- */
+
+void *admin_new_state(struct admin_call *call, size_t size, admin_step *fini)
+{
+	MUST(!call->fini);
+	call->state = arena_zalloc(&call->arena, 1, size);
+	call->fini = fini;
+	return call->state;
+}
+
+struct buf *admin_buf(struct admin_call *call)
+{
+	struct admin_buf *owned = ARENA_NEW(&call->arena, struct admin_buf);
+
+	owned->next = call->bufs;
+	call->bufs = owned;
+	return &owned->buf;
+}
+
+json_t *admin_keep(struct admin_call *call, json_t *value)
+{
+	field_append(call->kept, value);
+	return value;
+}
+
+void admin_after(struct admin_call *call, uint64_t ms, admin_step *next)
+{
+	call->tick = next;
+	if (admin_read_end(call))
+		timer_set(io_loop_timers(call->node->main), &call->timer, ms);
+}
+
+uint64_t admin_now_ms(const struct admin_call *call)
+{
+	return clock_mono_ms(io_loop_clock(call->node->main));
+}
+
 /* ---- its output ---- */
 
 void admin_progress(struct admin_call *call, json_t *progress)
@@ -137,9 +211,7 @@ void admin_progress(struct admin_call *call, json_t *progress)
 void admin_progress_step(struct admin_call *call, struct slice step,
 			 uint64_t done, uint64_t of)
 {
-	admin_progress(call, json_pack("{s:o, s:I, s:I}", "step",
-				       admin_string(step), "done",
-				       (json_int_t)done, "of", (json_int_t)of));
+	admin_progress(call, FIELDS("step", step, "done", done, "of", of));
 }
 
 /* Frees the call, and the reply's result and data. */
@@ -151,6 +223,7 @@ static void end(struct admin_call *call, struct admin_reply *reply)
 	admin_audit(&call->caller, call->command, call->args, reply->result,
 		    reply->err);
 	list_remove(&call->link);
+	timer_stop(io_loop_timers(call->node->main), &call->timer);
 	if (call->fini)
 		call->fini(call);
 	if (call->preview)
@@ -159,6 +232,11 @@ static void end(struct admin_call *call, struct admin_reply *reply)
 	buf_fini(&call->proposal.result);
 	buf_fini(&call->why);
 	buf_fini(&call->line);
+	buf_fini(&call->warning);
+	for (struct admin_buf *owned = call->bufs; owned; owned = owned->next)
+		buf_fini(&owned->buf);
+	arena_fini(&call->arena);
+	json_decref(call->kept);
 	json_decref(call->args);
 	mem_free(call);
 	sink->call = NULL;
@@ -167,26 +245,49 @@ static void end(struct admin_call *call, struct admin_reply *reply)
 	buf_fini(&reply->data);
 }
 
+void admin_warn(struct admin_call *call, const char *fmt, ...)
+{
+	va_list args;
+
+	buf_clear(&call->warning);
+	va_start(args, fmt);
+	buf_vprintf(&call->warning, fmt, args);
+	va_end(args);
+}
+
 void admin_ok(struct admin_call *call, json_t *result)
 {
 	struct admin_reply reply = { .result =
 					     result ? result : json_object() };
 
+	if (!admin_read_end(call)) {
+		json_decref(reply.result);
+		return;
+	}
+	if (call->warning.len > 0 && !call->preview &&
+	    !json_object_get(result, "warning"))
+		field_set(reply.result, "warning", buf_slice(&call->warning));
 	end(call, &reply);
+}
+
+void admin_done(struct admin_call *call)
+{
+	admin_ok(call, NULL);
 }
 
 void admin_ok_data(struct admin_call *call, struct buf *data)
 {
 	struct admin_reply reply = {
-		.result = json_pack("{s:I}", "size", (json_int_t)data->len),
+		.result = FIELDS("size", data->len),
 		.data = *data,
 	};
 
+	MUST(!call->txn);
 	*data = (struct buf){ 0 };
 	end(call, &reply);
 }
 
-void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
+bool admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 {
 	struct admin_reply reply = {
 		.err = err,
@@ -197,14 +298,19 @@ void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 	struct buf text = { 0 };
 	va_list args;
 
+	/* What a failed transaction has shown means nothing. */
+	if (call->txn && store_txn_error(call->txn))
+		return admin_read_end(call);
 	va_start(args, fmt);
 	buf_vprintf(&text, fmt, args);
 	va_end(args);
 	if (advice)
 		buf_printf(&text, "; %s", advice);
 	reply.text = buf_slice(&text);
+	(void)admin_end_txn(call);
 	end(call, &reply);
 	buf_fini(&text);
+	return false;
 }
 
 void admin_outcome_unknown(struct admin_call *call)

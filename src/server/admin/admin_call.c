@@ -16,11 +16,27 @@
 
 struct slice admin_text_or_none(const struct admin_call *call, const char *name)
 {
-	const json_t *value = json_object_get(call->args, name);
+	return field_slice(json_object_get(call->args, name));
+}
 
-	if (!json_is_string(value))
-		return SLICE_NONE;
-	return slice_of(json_string_value(value), json_string_length(value));
+struct slice admin_name(const struct admin_call *call)
+{
+	return admin_text_or_none(call, "name");
+}
+
+bool admin_given(const struct admin_call *call, const char *name)
+{
+	return json_is_string(json_object_get(call->args, name));
+}
+
+bool admin_filled(const struct admin_call *call, const char *name)
+{
+	return json_string_length(json_object_get(call->args, name)) > 0;
+}
+
+bool admin_is(const struct admin_call *call, const char *name, const char *word)
+{
+	return slice_eq(admin_text_or_none(call, name), slice_str(word));
 }
 
 bool admin_text(struct admin_call *call, const char *name, struct slice *text_r)
@@ -28,8 +44,8 @@ bool admin_text(struct admin_call *call, const char *name, struct slice *text_r)
 	*text_r = admin_text_or_none(call, name);
 	if (text_r->len)
 		return true;
-	admin_fail(call, ERR_INVALID, "argument \"%s\" is missing", name);
-	return false;
+	return admin_fail(call, ERR_INVALID, "argument \"%s\" is missing",
+			  name);
 }
 
 bool admin_all_know(struct admin_call *call, uint16_t kind)
@@ -38,19 +54,74 @@ bool admin_all_know(struct admin_call *call, uint16_t kind)
 
 	if (node_feature_level(call->node) >= level)
 		return true;
-	admin_fail(
+	return admin_fail(
 		call, ERR_UNAVAILABLE,
 		"feature level %u is needed for this command: " FEATURE_ADVICE,
 		(unsigned)level);
-	return false;
 }
 
 bool admin_has(struct admin_call *call, enum feature feature)
 {
 	if (node_has(call->node, feature))
 		return true;
-	admin_fail(call, ERR_UNAVAILABLE, "%s", feature_refusal(feature));
-	return false;
+	return admin_fail(call, ERR_UNAVAILABLE, "%s",
+			  feature_refusal(feature));
+}
+
+/* ---- reading the directory ---- */
+
+#define READ_FAILED "cannot read on this node: %s; see `murderctl status`"
+
+void admin_read(struct admin_call *call, admin_step *step)
+{
+	struct store_txn *txn;
+
+	if (!admin_read_end(call))
+		return;
+	if (!node_read_begin(call->node, 0, &txn)) {
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "cannot read group 0 on this node; see `murderctl "
+			   "status`");
+		return;
+	}
+	call->txn = txn;
+	call->txnp = &txn;
+	step(call);
+	/* Ending the call clears `txn`, so the call still exists. */
+	if (txn)
+		(void)admin_end_txn(call);
+}
+
+enum err admin_end_txn(struct admin_call *call)
+{
+	enum err err;
+
+	if (!call->txn)
+		return ERR_NONE;
+	err = store_txn_error(call->txn);
+	store_end(call->txnp);
+	call->txn = NULL;
+	call->txnp = NULL;
+	return err;
+}
+
+bool admin_read_end(struct admin_call *call)
+{
+	enum err err = admin_end_txn(call);
+
+	return !err ||
+	       admin_fail(call, ERR_UNAVAILABLE, READ_FAILED, err_text(err));
+}
+
+static void read_indexed(struct admin_call *call)
+{
+	admin_read(call, call->reading);
+}
+
+void admin_read_directory(struct admin_call *call, admin_step *step)
+{
+	call->reading = step;
+	admin_read_index(call, 0, read_indexed);
 }
 
 /* ---- tables ---- */
@@ -65,12 +136,44 @@ static void table_ended(struct flow *flow)
 		call->done(call);
 }
 
+static struct flow_next refuse_read(struct flow *flow)
+{
+	return flow_end(flow, ERR_UNAVAILABLE);
+}
+
 void admin_start(struct admin_call *call, const struct flow_step *steps,
 		 unsigned count, admin_step *done)
 {
+	static const struct flow_step refusal = { "report a failed read",
+						  refuse_read, THEN_END };
+	enum err err = admin_end_txn(call);
+
+	/* In a step, because the call never ends inside this function. */
+	if (err) {
+		buf_clear(&call->why);
+		buf_printf(&call->why, READ_FAILED, err_text(err));
+		steps = &refusal;
+		count = 1;
+	}
 	call->table = (struct flow_table){ call->command->name, steps, count };
 	call->done = done;
 	flow_start(&call->flow, &call->table, table_ended);
+}
+
+static enum err read_for_step(struct flow *flow)
+{
+	const struct admin_call *call = flow->owner;
+
+	return flow_read(flow, 0, call->step_reader);
+}
+
+struct flow_next admin_await_read(struct flow *flow, flow_reader *reader,
+				  unsigned next)
+{
+	struct admin_call *call = flow->owner;
+
+	call->step_reader = reader;
+	return flow_on_pool(flow, read_for_step, next);
 }
 
 struct flow_next admin_refuse(struct flow *flow, enum err err, const char *fmt,
@@ -195,6 +298,49 @@ void admin_on_status_thread(struct admin_call *call, admin_step *run,
 		next);
 }
 
+enum err admin_run_reader(struct admin_call *call, admin_reader *reader)
+{
+	struct store_env *env = replica_env(node_directory(call->node));
+	struct store_txn *txn;
+	enum err err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+
+	if (err)
+		return err;
+	err = reader(call, txn);
+	if (store_txn_error(txn))
+		err = store_txn_error(txn);
+	store_end(&txn);
+	return err;
+}
+
+static enum err run_reader(struct flow *flow)
+{
+	struct admin_call *call = flow->owner;
+
+	return admin_run_reader(call, call->reader);
+}
+
+static struct flow_next post_reader(struct flow *flow)
+{
+	return flow_on_pool(flow, run_reader, FLOW_DONE);
+}
+
+static void start_reader(struct admin_call *call)
+{
+	static const struct flow_step step = { "read the directory",
+					       post_reader, WAITS_LONG };
+
+	admin_start(call, &step, 1, call->reading);
+}
+
+void admin_read_on_pool(struct admin_call *call, admin_reader *reader,
+			admin_step *next)
+{
+	call->reader = reader;
+	call->reading = next;
+	admin_read_index(call, 0, start_reader);
+}
+
 /* ---- a single command ---- */
 
 enum {
@@ -294,28 +440,11 @@ void admin_propose(struct admin_call *call, uint32_t group, uint16_t kind,
 	start_proposal(call, group, kind, err, next);
 }
 
-/* ---- transactions ---- */
-
-bool admin_read(struct admin_call *call, uint32_t group,
-		struct store_txn **txn_r)
+void admin_put_setting(struct admin_call *call, const char *name,
+		       struct slice value, const char *what, admin_step *next)
 {
-	if (node_read_begin(call->node, group, txn_r))
-		return true;
-	admin_fail(call, ERR_UNAVAILABLE,
-		   "cannot read group %u on this node; see `murderctl status`",
-		   group);
-	return false;
-}
+	const struct directory_setting_put put = { .name = slice_str(name),
+						   .value = value };
 
-bool admin_read_end(struct admin_call *call, struct store_txn **txnp)
-{
-	enum err err = store_txn_error(*txnp);
-
-	store_end(txnp);
-	if (err)
-		admin_fail(
-			call, ERR_UNAVAILABLE,
-			"cannot read on this node: %s; see `murderctl status`",
-			err_text(err));
-	return !err;
+	ADMIN_PROPOSE(call, SETTING_PUT, setting_put, &put, what, next);
 }

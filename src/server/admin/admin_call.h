@@ -5,11 +5,13 @@
  * at once or later, by admin_ok or admin_fail. A handler that waits several
  * times is a table of steps: see admin_start. All waits use the call's flow, so
  * there is one at a time, and the call cannot end during one.
+ *
+ * The call owns what a handler allocates through it, and frees that when it
+ * ends. The flags of a command's row do the usual first steps: admin_command.h.
  */
 #ifndef SERVER_ADMIN_CALL_H
 #define SERVER_ADMIN_CALL_H
 
-#include <jansson.h>
 #include <stdbool.h>
 
 #include "base/arena.h"
@@ -20,7 +22,6 @@
 #include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/plan.h"
 #include "raft/replica/replica.h"
-#include "node/core/admin_string.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "server/admin/admin.h"
@@ -34,13 +35,16 @@ struct admin_view;
 
 typedef void admin_step(struct admin_call *call);
 
+/* Runs on a worker, with a transaction of the directory. */
+typedef enum err admin_reader(struct admin_call *call, struct store_txn *txn);
+
 struct directory_member_set;
 
 /*
- * Fills command->fields and what they name; the row stands in command->member.
- * False: the call has failed.
+ * Fills command->fields and what they name; command->member has the row, read
+ * in call->txn. False: the call has failed.
  */
-typedef bool admin_edit(struct admin_call *call, struct store_txn *txn,
+typedef bool admin_edit(struct admin_call *call,
 			struct directory_member_set *command);
 
 /* A member's row is being changed: admin_change_member. */
@@ -83,16 +87,22 @@ struct admin_call {
 	const char *what; /* for the text of a refusal; static */
 	/* Words for a refusal of the proposal; it or its result may be NULL. */
 	const char *(*explain)(enum err err);
-	void *state; /* the handler's, freed by `fini` */
+	void *state;           /* the handler's: admin_new_state */
+	struct arena arena;    /* for one thread at a time */
+	struct store_txn *txn; /* of admin_read; else NULL */
+	/* Of admin_user_name_find. Its keys last as long as that transaction.
+	 */
+	struct directory_user user;
 	struct admin_view *view;
 	struct admin_hunt *hunt;
-	admin_step *fini; /* may be NULL */
+	admin_step *fini; /* frees what the state points to; may be NULL */
 	/*
 	 * The node stops: a call that waits for others ends itself, now or as
 	 * soon as its worker is back. May be NULL.
 	 */
 	admin_step *stop;
-	struct flow flow; /* its owner is the call */
+	struct flow flow;   /* its owner is the call */
+	struct buf warning; /* of admin_warn */
 	struct admin_proposal proposal;
 	struct admin_change change;
 	struct slice input; /* of admin_await_*; valid until the next wait */
@@ -114,12 +124,29 @@ struct admin_call {
 	enum admin_awaits awaits;
 	uint64_t input_max;
 	struct buf line;
+	struct store_txn **txnp; /* where admin_read keeps `txn` */
+	admin_step *reading;
+	admin_reader *reader;
+	flow_reader *step_reader;
+	struct timer timer; /* of admin_after */
+	admin_step *tick;
+	struct admin_buf *bufs;
+	json_t *kept;
 };
 
 /* Ends the call. `result` is taken over; NULL: an empty object. */
 void admin_ok(struct admin_call *call, json_t *result);
-void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
+
+/* The same with an empty object, as a step. */
+admin_step admin_done;
+
+/* Ends the call. Returns false, so that a failed check can return it. */
+bool admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 	printf_like(3, 4);
+
+/* The "warning" of a result that has none. It replaces an earlier one. */
+void admin_warn(struct admin_call *call, const char *fmt, ...)
+	printf_like(2, 3);
 
 /* Before admin_fail: the command may have taken effect all the same. */
 void admin_outcome_unknown(struct admin_call *call);
@@ -134,6 +161,19 @@ void admin_progress(struct admin_call *call, json_t *progress);
 void admin_progress_step(struct admin_call *call, struct slice step,
 			 uint64_t done, uint64_t of);
 
+/* ---- memory that lasts as long as the call ---- */
+
+/* Sets call->state to `size` zeroed bytes, and call->fini to `fini`. */
+void *admin_new_state(struct admin_call *call, size_t size, admin_step *fini);
+
+/* An empty buffer. */
+struct buf *admin_buf(struct admin_call *call);
+
+/* Takes over `value`, which may be NULL, and lends it. */
+json_t *admin_keep(struct admin_call *call, json_t *value);
+
+/* ---- arguments ---- */
+
 /* Text argument; fails the call and gives false if it is missing. */
 must_use bool admin_text(struct admin_call *call, const char *name,
 			 struct slice *text_r);
@@ -141,6 +181,15 @@ must_use bool admin_text(struct admin_call *call, const char *name,
 /* The same, but may be absent: SLICE_NONE, which "" is not. */
 struct slice admin_text_or_none(const struct admin_call *call,
 				const char *name);
+
+/* That of the argument "name". */
+struct slice admin_name(const struct admin_call *call);
+
+/* Is a text argument present, is it not empty, and is it this word? */
+bool admin_given(const struct admin_call *call, const char *name);
+bool admin_filled(const struct admin_call *call, const char *name);
+bool admin_is(const struct admin_call *call, const char *name,
+	      const char *word);
 
 /* ---- a table of steps (node/flow/flow.h) ---- */
 
@@ -172,6 +221,10 @@ must_use struct flow_next admin_await_bytes(struct flow *flow, uint64_t max,
 					    unsigned next);
 must_use struct flow_next admin_await_event(struct flow *flow, unsigned next);
 
+/* flow_read of the directory, on a worker. */
+must_use struct flow_next admin_await_read(struct flow *flow,
+					   flow_reader *reader, unsigned next);
+
 /* An error also ends a wait for input. Other waits are not affected. */
 void admin_wake(struct admin_call *call, enum err err);
 
@@ -181,6 +234,23 @@ void admin_wake(struct admin_call *call, enum err err);
 void admin_read_index(struct admin_call *call, uint32_t group,
 		      admin_step *next);
 void admin_on_pool(struct admin_call *call, admin_step *run, admin_step *next);
+
+/*
+ * After a read index, runs `reader` on a worker. `next` finds its result, or
+ * the transaction's error, in `call->flow.err`.
+ */
+void admin_read_on_pool(struct admin_call *call, admin_reader *reader,
+			admin_step *next);
+
+/* Only that transaction, for code that is on a worker already. */
+must_use enum err admin_run_reader(struct admin_call *call,
+				   admin_reader *reader);
+
+/* Unlike during other waits, the call may end meanwhile. */
+void admin_after(struct admin_call *call, uint64_t ms, admin_step *next);
+
+/* The monotonic clock. */
+uint64_t admin_now_ms(const struct admin_call *call);
 
 /* Like admin_on_pool, for short reads that must not wait for a worker. */
 void admin_on_status_thread(struct admin_call *call, admin_step *run,
@@ -196,13 +266,44 @@ struct buf *admin_body(struct admin_call *call);
 void admin_propose(struct admin_call *call, uint32_t group, uint16_t kind,
 		   enum err err, const char *what, admin_step *next);
 
+/* The same for `command`, a struct directory_##name, and DIRECTORY_##KIND. */
+#define ADMIN_PROPOSE(call, KIND, name, command, what, next)                \
+	admin_propose(call, 0, DIRECTORY_##KIND,                            \
+		      directory_##name##_encode(command, admin_body(call)), \
+		      what, next)
+
+/* admin_propose of a setting of the cluster. An empty value deletes it. */
+void admin_put_setting(struct admin_call *call, const char *name,
+		       struct slice value, const char *what, admin_step *next);
+
 /* These go on at `next` after a failure too; it is in `call->flow.err`. */
 void admin_try_read_index(struct admin_call *call, uint32_t group,
 			  admin_step *next);
 void admin_try_propose(struct admin_call *call, uint32_t group, uint16_t kind,
 		       enum err err, admin_step *next);
 
-/* ---- checks, reads and changes that commands share ---- */
+/* ---- reading the directory, outside a table ---- */
+
+/*
+ * Runs `step` with a transaction in call->txn, or fails the call. It ends when
+ * the step ends the call or begins a wait of this header. If storage has failed
+ * meanwhile, the call then fails instead, whatever the step has concluded.
+ */
+void admin_read(struct admin_call *call, admin_step *step);
+
+/* The same after a read index. */
+void admin_read_directory(struct admin_call *call, admin_step *step);
+
+/*
+ * Ends it, if there is one, before the step acts in any other way on what it
+ * has read. False: storage has failed, and so has the call.
+ */
+must_use bool admin_read_end(struct admin_call *call);
+
+/* The same for a caller that reports the transaction's error itself. */
+enum err admin_end_txn(struct admin_call *call);
+
+/* ---- checks and changes that commands share ---- */
 
 /*
  * Does every member know this kind of the directory's commands? False: the call
@@ -212,13 +313,6 @@ must_use bool admin_all_know(struct admin_call *call, uint16_t kind);
 
 /* The same for a feature. */
 must_use bool admin_has(struct admin_call *call, enum feature feature);
-
-/* A read transaction of a group; fails the call on an error (false). */
-must_use bool admin_read(struct admin_call *call, uint32_t group,
-			 struct store_txn **txn_r);
-
-/* Ends it. False: it had failed, and so has the call. */
-must_use bool admin_read_end(struct admin_call *call, struct store_txn **txnp);
 
 /* Adds what concerns the whole cluster to `result`, and ends the call. */
 void admin_cluster(struct admin_call *call, json_t *result);
@@ -300,6 +394,7 @@ struct admin_call *admin_find_call(const struct admin_call *call,
 #pragma GCC diagnostic ignored "-Wredundant-decls" /* rows may share one */
 #define REQUEST(name, handler, flags) admin_step handler;
 #include "server/admin/admin_commands.def"
+#include "server/admin/admin_json.h"
 #pragma GCC diagnostic pop
 
 #endif

@@ -4,6 +4,8 @@
 #ifndef SERVER_ADMIN_COMMAND_H
 #define SERVER_ADMIN_COMMAND_H
 
+#include <stdint.h>
+
 struct admin_call;
 
 /* In one request of `user import`: each takes one of 1024 proposal slots. */
@@ -29,12 +31,25 @@ enum admin_flag {
 	ADMIN_READS_WITHOUT_QUOTA = 1 << 5,
 	/* Its handler can show what it would do: see admin_preview.h. */
 	ADMIN_PREVIEWS = 1 << 6,
+	/* It fails without the argument "name". */
+	ADMIN_NAME = 1 << 7,
+	/* "name" is a user who exists: see admin_user_name_find. */
+	ADMIN_USER = 1 << 8,
+	/*
+	 * Its handler starts as a step of admin_read_directory, with call->txn.
+	 * ADMIN_MAILBOX_NAMES and ADMIN_USER imply this.
+	 */
+	ADMIN_DIRECTORY = 1 << 9,
 };
+
+/* The bits above the flags hold the row's NEEDS or NEEDS_COMMAND. */
+#define ADMIN_FEATURE_SHIFT 16 /* enum feature, plus 1 */
+#define ADMIN_KIND_SHIFT 32    /* a command of the directory */
 
 struct admin_command {
 	const char *name; /* on the socket: "user.add" */
 	void (*handler)(struct admin_call *call);
-	unsigned flags; /* enum admin_flag */
+	uint64_t flags; /* enum admin_flag */
 };
 
 /* NULL: the table has no such row. */

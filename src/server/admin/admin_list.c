@@ -5,7 +5,6 @@
 #include "server/admin/admin_list.h"
 
 #include "base/text/letter_case.h"
-#include "base/mem.h"
 
 bool admin_put_items(struct admin_call *call, const char *key, json_t *items)
 {
@@ -93,21 +92,19 @@ void admin_page_visit(struct admin_page *page, struct slice key, size_t bytes)
 	buf_add_slice(&page->last, key);
 }
 
+static enum err walk_rows(struct admin_call *call, struct store_txn *txn)
+{
+	struct listing *listing = call->state;
+	size_t unsent = json_array_size(listing->page.items);
+
+	listing->walk(call, txn, &listing->page);
+	listing->count += json_array_size(listing->page.items) - unsent;
+	return ERR_NONE;
+}
+
 static enum err walk_page(struct flow *flow)
 {
-	struct listing *listing = admin_state(flow);
-	struct store_env *env = replica_env(node_directory(flow->node));
-	size_t unsent = json_array_size(listing->page.items);
-	struct store_txn *txn;
-	enum err err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-
-	if (err)
-		return err;
-	listing->walk(flow->owner, txn, &listing->page);
-	listing->count += json_array_size(listing->page.items) - unsent;
-	err = store_txn_error(txn);
-	store_end(&txn);
-	return err;
+	return admin_run_reader(flow->owner, walk_rows);
 }
 
 static struct flow_next read_page(struct flow *flow)
@@ -146,8 +143,8 @@ static void finish(struct admin_call *call)
 	if (call->flow.err)
 		admin_list_fail(call);
 	else
-		admin_ok(call,
-			 json_pack("{s:O}", listing->key, listing->page.items));
+		admin_ok(call, FIELDS(listing->key,
+				      json_incref(listing->page.items)));
 }
 
 static void begin(struct admin_call *call)
@@ -159,21 +156,18 @@ static void listing_fini(struct admin_call *call)
 {
 	struct listing *listing = call->state;
 
-	json_decref(listing->page.items);
 	buf_fini(&listing->page.last);
 	buf_fini(&listing->after);
-	mem_free(listing);
 }
 
 void admin_list(struct admin_call *call, const char *key, admin_list_walk *walk)
 {
-	struct listing *listing = mem_zalloc(1, sizeof(*listing));
+	struct listing *listing =
+		admin_new_state(call, sizeof(*listing), listing_fini);
 
 	listing->key = key;
 	listing->walk = walk;
-	listing->page.items = json_array();
+	listing->page.items = admin_keep(call, json_array());
 	listing->page.after = admin_list_after(call);
-	call->state = listing;
-	call->fini = listing_fini;
 	admin_read_index(call, 0, begin);
 }

@@ -12,10 +12,7 @@ void admin_mail_fini(struct admin_mail *mail)
 
 void admin_mail_encode(json_t *value, struct buf *out)
 {
-	size_t len = json_dumpb(value, NULL, 0, JSON_COMPACT);
-	char *text = (char *)buf_reserve(out, len);
-
-	out->len += json_dumpb(value, text, len, JSON_COMPACT);
+	field_dump(value, out);
 	json_decref(value);
 }
 

@@ -137,8 +137,7 @@ void admin_preview_limit(struct admin_call *call, const char *argument,
 			 uint64_t value)
 {
 	if (call->preview)
-		json_object_set_new(call->preview->limits, argument,
-				    json_integer((json_int_t)value));
+		field_set(call->preview->limits, argument, value);
 }
 
 json_t *admin_preview_object(struct admin_call *call, struct slice name,
@@ -153,9 +152,9 @@ json_t *admin_preview_object(struct admin_call *call, struct slice name,
 		preview->unlisted++;
 		return NULL;
 	}
-	object = json_pack("{s:o, s:o*}", "name", admin_string(name), "text",
-			   text ? admin_string(slice_str(text)) : NULL);
-	json_array_append_new(preview->objects, object);
+	object = FIELDS("name", name, "text",
+			text ? admin_string(slice_str(text)) : NULL);
+	field_append(preview->objects, object);
 	return object;
 }
 
@@ -218,10 +217,9 @@ static struct flow_next read_sizes(struct flow *flow)
 		return flow_check(flow, ERR_UNAVAILABLE, ADD);
 	ids = json_array();
 	for (size_t i = 0; i < preview->count; i++)
-		json_array_append_new(
-			ids, json_integer((json_int_t)parts[i].mailbox));
+		field_append(ids, parts[i].mailbox);
 	return admin_mail_read(flow, &preview->mail, parts->group,
-			       json_pack("{s:o}", "sizes", ids), ADD);
+			       FIELDS("sizes", ids), ADD);
 }
 
 static struct flow_next add_sizes(struct flow *flow)

@@ -5,6 +5,7 @@
 #include "server/admin/admin_tell.h"
 
 #include "base/text/printable.h"
+#include "server/admin/admin_json.h"
 
 void admin_tell_fini(struct admin_tell *tell)
 {
@@ -15,9 +16,7 @@ static void send_text(struct admin_tell *tell, const char *key)
 {
 	if (tell->text.len == 0)
 		return;
-	admin_progress(
-		tell->call,
-		json_pack("{s:o}", key, admin_string(buf_slice(&tell->text))));
+	admin_progress(tell->call, FIELDS(key, buf_slice(&tell->text)));
 	buf_clear(&tell->text);
 }
 

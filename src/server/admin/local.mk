@@ -7,6 +7,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_command.h \
 	src/server/admin/admin_commands.def \
 	src/server/admin/admin_input.c \
+	src/server/admin/admin_json.c src/server/admin/admin_json.h \
 	src/server/admin/admin_list.c src/server/admin/admin_list.h \
 	src/server/admin/admin_mail.c src/server/admin/admin_mail.h \
 	src/server/admin/admin_preview.c src/server/admin/admin_preview.h \

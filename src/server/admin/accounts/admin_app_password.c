@@ -16,9 +16,7 @@ struct job {
 	bool has_source; /* an outside source checks the user's password */
 	struct admin_call *call;
 	struct external_ask ask;
-	struct buf other_name;
 	struct buf secret;
-	json_t *list;
 };
 
 static void job_fini(struct admin_call *call)
@@ -27,43 +25,30 @@ static void job_fini(struct admin_call *call)
 
 	secret_fini(&job->secret);
 	arena_fini(&job->ask.answer.arena);
-	buf_fini(&job->other_name);
-	json_decref(job->list);
-	mem_free(job);
 }
 
-/* NULL: the call has failed. */
+/* For call->user, in call->txn. */
 static struct job *job_load(struct admin_call *call)
 {
-	struct job *job = mem_zalloc(1, sizeof(*job));
+	struct job *job = admin_new_state(call, sizeof(*job), job_fini);
 	struct directory_profile_edit *edit = &job->edit;
 	struct directory_backend backend;
-	struct directory_user user;
 	struct credential row;
-	struct store_txn *txn;
 
-	call->state = job;
-	call->fini = job_fini;
-	edit->owner.name = admin_text_or_none(call, "name");
+	edit->owner.name = call->user.name;
+	edit->owner.id = call->user.id;
 	edit->credential.name = admin_text_or_none(call, "label");
 	/* The account page must not outrun a reset of the user's password. */
-	edit->session = (uint64_t)json_integer_value(
-		json_object_get(call->args, "page_session"));
-	if (!admin_read(call, 0, &txn))
-		return NULL;
-	if (directory_user_find(txn, edit->owner.name, &user)) {
-		edit->owner.id = user.id;
-		job->has_source =
-			login_settings_are_external(call->node->settings) &&
-			!login_has_password(call->node, txn, &user);
-	}
-	job->is_local = directory_user_home(txn, edit->owner.name, &backend) ==
-			DIRECTORY_HOME_LOCAL;
-	job->list = admin_app_passwords_json(txn, edit->owner.id);
-	if (credential_find_name(txn, edit->owner.id, edit->credential.name,
-				 &row))
+	edit->session = field_number(call->args, "page_session");
+	job->has_source =
+		login_settings_are_external(call->node->settings) &&
+		!login_has_password(call->node, call->txn, &call->user);
+	job->is_local = directory_user_home(call->txn, edit->owner.name,
+					    &backend) == DIRECTORY_HOME_LOCAL;
+	if (credential_find_name(call->txn, edit->owner.id,
+				 edit->credential.name, &row))
 		edit->id = credential_id(&row.hash);
-	return admin_read_end(call, &txn) ? job : NULL;
+	return job;
 }
 
 static const char *explain_refusal(enum err err)
@@ -87,11 +72,9 @@ static void report(struct admin_call *call)
 		admin_ok(call, NULL);
 		return;
 	}
-	admin_ok(call,
-		 json_pack("{s:o, s:o, s:o}", "label",
-			   admin_string(added->name), "protocols",
-			   admin_protocols_json(added->protocols), "password",
-			   admin_string(buf_slice(&job->secret))));
+	admin_ok(call, FIELDS("label", added->name, "protocols",
+			      admin_protocols_json(added->protocols),
+			      "password", buf_slice(&job->secret)));
 }
 
 static void propose(struct admin_call *call, enum profile_action action)
@@ -100,10 +83,8 @@ static void propose(struct admin_call *call, enum profile_action action)
 
 	job->edit.action = action;
 	call->explain = explain_refusal;
-	admin_propose(
-		call, 0, DIRECTORY_PROFILE_EDIT,
-		directory_profile_edit_encode(&job->edit, admin_body(call)),
-		"application password", report);
+	ADMIN_PROPOSE(call, PROFILE_EDIT, profile_edit, &job->edit,
+		      "application password", report);
 }
 
 static void source_answered(struct task *task)
@@ -153,18 +134,18 @@ static void ask_source(struct admin_call *call)
 	MUST(io_addr_parse(SLICE_LIT("127.0.0.1"), &question->origin.addr));
 	question->origin.real_addr = question->origin.addr;
 	login_external_names(call->node->settings, job->edit.owner.name,
-			     EXTERNAL_NAME, &job->other_name, question);
-	external_ask(call->node, &job->ask);
+			     EXTERNAL_NAME, admin_buf(call), question);
+	if (admin_read_end(call))
+		external_ask(call->node, &job->ask);
 }
 
 static void add(struct admin_call *call)
 {
 	struct job *job = job_load(call);
-	struct directory_profile_edit *edit;
+	struct directory_profile_edit *edit = &job->edit;
 
-	if (!job || !admin_protocols(call, PROTOCOLS_OF_APPS, &job->edit))
+	if (!admin_protocols(call, PROTOCOLS_OF_APPS, edit))
 		return;
-	edit = &job->edit;
 	edit->credential.protocols =
 		(uint8_t)((edit->enable ? edit->enable : PROTOCOLS_OF_APPS) &
 			  ~edit->disable);
@@ -191,15 +172,16 @@ static void add(struct admin_call *call)
 
 void admin_app_password_add(struct admin_call *call)
 {
-	if (admin_all_know(call, DIRECTORY_PROFILE_EDIT) &&
-	    admin_printable(call, "label", "the label", CREDENTIAL_NAME_MAX))
+	if (admin_printable(call, "label", "the label", CREDENTIAL_NAME_MAX))
 		admin_user_name_find(call, add);
 }
 
 static void describe_removal(struct admin_call *call, bool all)
 {
 	const struct job *job = call->state;
-	size_t count = json_array_size(job->list);
+	json_t *list = admin_keep(
+		call, admin_app_passwords_json(call->txn, call->user.id));
+	size_t count = json_array_size(list);
 
 	if (!all) {
 		admin_would(call, ADMIN_FINAL,
@@ -214,19 +196,17 @@ static void describe_removal(struct admin_call *call, bool all)
 	for (size_t i = 0; i < count; i++)
 		(void)admin_preview_object(
 			call,
-			slice_str(json_string_value(json_object_get(
-				json_array_get(job->list, i), "label"))),
+			slice_str(
+				field_string(json_array_get(list, i), "label")),
 			NULL);
 }
 
-static void remove_named(struct admin_call *call)
+void admin_app_password_remove(struct admin_call *call)
 {
 	struct slice label = admin_text_or_none(call, "label");
-	bool all = slice_eq(admin_text_or_none(call, "all"), SLICE_LIT("yes"));
+	bool all = admin_is(call, "all", "yes");
 	const struct job *job = job_load(call);
 
-	if (!job)
-		return;
 	describe_removal(call, all);
 	if (all == (label.data != NULL))
 		admin_fail(call, ERR_INVALID, "give either a label or --all");
@@ -238,21 +218,9 @@ static void remove_named(struct admin_call *call)
 		propose(call, all ? PROFILE_REVOKE_ALL : PROFILE_REVOKE);
 }
 
-void admin_app_password_remove(struct admin_call *call)
-{
-	if (admin_all_know(call, DIRECTORY_PROFILE_EDIT))
-		admin_user_name_find(call, remove_named);
-}
-
-static void list(struct admin_call *call)
-{
-	const struct job *job = job_load(call);
-
-	if (job)
-		admin_ok(call, json_pack("{s:O}", "app_passwords", job->list));
-}
-
 void admin_app_password_list(struct admin_call *call)
 {
-	admin_user_name_find(call, list);
+	admin_ok(call,
+		 FIELDS("app_passwords",
+			admin_app_passwords_json(call->txn, call->user.id)));
 }

@@ -8,12 +8,10 @@
 
 /*
  * After a command has created or changed the account of the argument "name".
- * Always goes on at `next`, where admin_bind_warning has what went wrong.
+ * Always goes on at `next`. What went wrong becomes the call's warning, unless
+ * it has one.
  */
 void admin_bind_changed(struct admin_call *call, admin_step *next);
-
-/* NULL: there is none. Static. */
-const char *admin_bind_warning(const struct admin_call *call);
 
 /* Before data is stored in an account. The call fails if a source is down. */
 void admin_bind_before_data(struct admin_call *call, struct slice name,

@@ -5,17 +5,11 @@
 
 #include "base/text/printable.h"
 
-static bool resets_identity(const struct admin_call *call)
-{
-	return slice_eq(admin_text_or_none(call, "reset_identity"),
-			SLICE_LIT("yes"));
-}
-
 bool admin_profile_is_given(const struct admin_call *call)
 {
-	return admin_text_or_none(call, "full_name").data ||
-	       admin_text_or_none(call, "protocols").data ||
-	       resets_identity(call);
+	return admin_given(call, "full_name") ||
+	       admin_given(call, "protocols") ||
+	       admin_is(call, "reset_identity", "yes");
 }
 
 bool admin_protocols(struct admin_call *call, uint8_t known,
@@ -36,15 +30,14 @@ bool admin_protocols(struct admin_call *call, uint8_t known,
 					? known
 					: protocol_named(name) & known;
 
-		if (!named && !slice_eq(word, SLICE_LIT("none"))) {
-			admin_fail(call, ERR_INVALID,
-				   "protocols: \"%.*s\" is not one of imap, "
-				   "pop3, smtp, sieve, dav%s or all",
-				   SLICE_FMT(name),
-				   known & PROTOCOL_ACCOUNT ? ", account, none"
-							    : "");
-			return false;
-		}
+		if (!named && !slice_eq(word, SLICE_LIT("none")))
+			return admin_fail(
+				call, ERR_INVALID,
+				"protocols: \"%.*s\" is not one of imap, "
+				"pop3, smtp, sieve, dav%s or all",
+				SLICE_FMT(name),
+				known & PROTOCOL_ACCOUNT ? ", account, none"
+							 : "");
 		*(removes ? &edit->disable : &edit->enable) |= named;
 		is_change &= has_sign;
 	} while (list.len > 0);
@@ -57,20 +50,16 @@ bool admin_printable(struct admin_call *call, const char *key, const char *what,
 		     size_t max)
 {
 	struct slice text = admin_text_or_none(call, key);
-	struct buf fault = { 0 };
-	bool good = false;
+	struct buf *fault = admin_buf(call);
 
 	if (text.len > max)
-		admin_fail(call, ERR_INVALID,
-			   "%s is too long: %zu bytes; the limit is %zu", what,
-			   text.len, max);
-	else if (printable_add_fault(text, &fault))
-		admin_fail(call, ERR_INVALID, "%s contains %s", what,
-			   buf_cstr(&fault));
-	else
-		good = true;
-	buf_fini(&fault);
-	return good;
+		return admin_fail(call, ERR_INVALID,
+				  "%s is too long: %zu bytes; the limit is %zu",
+				  what, text.len, max);
+	if (printable_add_fault(text, fault))
+		return admin_fail(call, ERR_INVALID, "%s contains %s", what,
+				  buf_cstr(fault));
+	return true;
 }
 
 bool admin_profile_check(struct admin_call *call)
@@ -84,33 +73,33 @@ bool admin_profile_check(struct admin_call *call)
 		admin_protocols(call, PROTOCOLS_ALL, &edit));
 }
 
+static void propose(struct admin_call *call)
+{
+	struct directory_profile_edit edit = {
+		.owner.name = admin_name(call),
+		.action = PROFILE_SET,
+		.full_name = admin_text_or_none(call, "full_name"),
+		.sets_name = admin_given(call, "full_name"),
+		.sets_identity = admin_is(call, "reset_identity", "yes"),
+	};
+	struct directory_user user;
+
+	if (directory_user_find(call->txn, edit.owner.name, &user))
+		edit.owner.id = user.id;
+	if (admin_protocols(call, PROTOCOLS_ALL, &edit))
+		ADMIN_PROPOSE(call, PROFILE_EDIT, profile_edit, &edit,
+			      call->what, call->work);
+}
+
 void admin_profile_set(struct admin_call *call, const char *what,
 		       admin_step *next)
 {
-	struct directory_profile_edit edit = {
-		.owner.name = admin_text_or_none(call, "name"),
-		.action = PROFILE_SET,
-		.full_name = admin_text_or_none(call, "full_name"),
-		.sets_identity = resets_identity(call),
-	};
-	struct directory_user user;
-	struct store_txn *txn;
-
-	if (!admin_profile_is_given(call)) {
+	call->what = what;
+	call->work = next;
+	if (admin_profile_is_given(call))
+		admin_read(call, propose);
+	else
 		next(call);
-		return;
-	}
-	edit.sets_name = edit.full_name.data != NULL;
-	if (!admin_protocols(call, PROTOCOLS_ALL, &edit) ||
-	    !admin_read(call, 0, &txn))
-		return;
-	if (directory_user_find(txn, edit.owner.name, &user))
-		edit.owner.id = user.id;
-	if (admin_read_end(call, &txn))
-		admin_propose(
-			call, 0, DIRECTORY_PROFILE_EDIT,
-			directory_profile_edit_encode(&edit, admin_body(call)),
-			what, next);
 }
 
 json_t *admin_protocols_json(unsigned protocols)
@@ -119,15 +108,8 @@ json_t *admin_protocols_json(unsigned protocols)
 
 	for (unsigned bit = 1; bit & PROTOCOLS_ALL; bit <<= 1)
 		if (protocols & bit)
-			json_array_append_new(names,
-					      json_string(protocol_name(bit)));
+			field_append(names, protocol_name(bit));
 	return names;
-}
-
-static uint64_t created_at(const json_t *list, size_t n)
-{
-	return (uint64_t)json_integer_value(
-		json_object_get(json_array_get(list, n), "created"));
 }
 
 json_t *admin_app_passwords_json(struct store_txn *txn, uint64_t user_id)
@@ -143,13 +125,13 @@ json_t *admin_app_passwords_json(struct store_txn *txn, uint64_t user_id)
 
 		if (credential_is_session(&row))
 			continue;
-		item = json_pack(
-			"{s:o, s:o, s:I, s:o}", "label", admin_string(row.name),
-			"protocols", admin_protocols_json(row.protocols),
-			"created", (json_int_t)row.created_s, "last_used",
-			row.used_s ? json_integer((json_int_t)row.used_s)
-				   : json_null());
-		while (at > 0 && created_at(list, at - 1) > row.created_s)
+		item = FIELDS("label", row.name, "protocols",
+			      admin_protocols_json(row.protocols), "created",
+			      row.created_s, "last_used",
+			      row.used_s ? json_integer((json_int_t)row.used_s)
+					 : json_null());
+		while (at > 0 && field_number(json_array_get(list, at - 1),
+					      "created") > row.created_s)
 			at--;
 		json_array_insert_new(list, at, item);
 	}

@@ -19,24 +19,20 @@
 
 /* ---- options ---- */
 
-static bool has(const struct admin_call *call, const char *key)
-{
-	return admin_text_or_none(call, key).data != NULL;
-}
-
 bool admin_quota_is_given(const struct admin_call *call)
 {
-	return has(call, "quota") || has(call, "quota-messages");
+	return admin_given(call, "quota") ||
+	       admin_given(call, "quota-messages");
 }
 
 static bool bad_limit(struct admin_call *call, const char *key, enum err err,
 		      const char *wanted)
 {
-	admin_fail(call, ERR_INVALID,
-		   "the quota \"%.*s\" is %s; give %s, \"none\" or \"default\"",
-		   SLICE_FMT(admin_text_or_none(call, key)),
-		   err == ERR_LIMIT ? "too large" : "not valid", wanted);
-	return false;
+	return admin_fail(
+		call, ERR_INVALID,
+		"the quota \"%.*s\" is %s; give %s, \"none\" or \"default\"",
+		SLICE_FMT(admin_text_or_none(call, key)),
+		err == ERR_LIMIT ? "too large" : "not valid", wanted);
 }
 
 bool admin_quota_options(struct admin_call *call, uint64_t *bytes,
@@ -95,19 +91,10 @@ static json_t *limit_json(uint64_t limit)
 					: json_integer((json_int_t)limit);
 }
 
-static void free_state(struct admin_call *call)
-{
-	mem_free(call->state);
-	call->state = NULL;
-	call->fini = NULL;
-}
-
 /* ---- user set: FIND -> USER_SET -> the usage, for a warning ---- */
 
 struct setting {
 	admin_step *next;
-	uint64_t root;
-	uint32_t group;
 	struct quota_limits limits;
 	struct mailgroup_usage usage;
 	struct usage_read read;
@@ -116,116 +103,95 @@ struct setting {
 static void set_usage_known(struct usage_read *read)
 {
 	struct admin_call *call = read->owner;
-	struct setting *setting = call->state;
-	admin_step *next = setting->next;
-	struct buf text = { 0 };
+	const struct setting *setting = call->state;
+	uint64_t messages = setting->usage.messages;
+	struct buf *size = admin_buf(call);
 
-	if (!read->err &&
-	    percent_used(setting->usage, setting->limits) >= 100) {
-		buf_add_str(&text, "the user already has ");
-		units_format_size(setting->usage.octets, &text);
-		buf_printf(
-			&text,
-			" in %llu message%s, so new mail is refused from now "
-			"on; nothing is deleted",
-			(unsigned long long)setting->usage.messages,
-			setting->usage.messages == 1 ? "" : "s");
-		json_object_set_new(call->args, "warning",
-				    json_string(buf_cstr(&text)));
-	}
-	buf_fini(&text);
-	free_state(call);
-	next(call);
+	units_format_size(setting->usage.octets, size);
+	if (!read->err && percent_used(setting->usage, setting->limits) >= 100)
+		admin_warn(call,
+			   "the user already has %s in %llu message%s, so new "
+			   "mail is refused from now on; nothing is deleted",
+			   buf_cstr(size), (unsigned long long)messages,
+			   messages == 1 ? "" : "s");
+	setting->next(call);
+}
+
+void admin_read_usage(struct admin_call *call, struct usage_read *read,
+		      struct mailgroup_usage *usage_r,
+		      void (*done)(struct usage_read *read))
+{
+	*read = (struct usage_read){
+		.node = call->node,
+		.home = io_loop_executor(call->node->main),
+		.owner = call,
+		.group = call->user.group,
+		.roots = &call->user.id,
+		.usages = usage_r,
+		.count = 1,
+	};
+	if (admin_read_end(call))
+		usage_read_start(read, done);
 }
 
 static void set_applied(struct admin_call *call)
 {
 	struct setting *setting = call->state;
 
-	setting->read = (struct usage_read){
-		.node = call->node,
-		.home = io_loop_executor(call->node->main),
-		.owner = call,
-		.group = setting->group,
-		.roots = &setting->root,
-		.usages = &setting->usage,
-		.count = 1,
-	};
-	usage_read_start(&setting->read, set_usage_known);
+	admin_read_usage(call, &setting->read, &setting->usage,
+			 set_usage_known);
 }
 
 static void set_found(struct admin_call *call)
 {
 	struct setting *setting = call->state;
+	struct directory_user *user = &call->user;
 	struct directory_user_set command = {
-		.name = admin_text_or_none(call, "name"),
+		.name = user->name,
 		.fields = DIRECTORY_USER_QUOTA,
 	};
-	struct directory_user user = { 0 };
-	struct store_txn *txn;
 
-	if (!admin_read(call, 0, &txn))
+	if (!admin_quota_options(call, &user->quota_octets,
+				 &user->quota_messages))
 		return;
-	/* If the user has just been removed, the command is refused. */
-	(void)directory_user_find(txn, command.name, &user);
-	if (!admin_quota_options(call, &user.quota_octets,
-				 &user.quota_messages)) {
-		store_end(&txn);
-		return;
-	}
-	setting->limits = quota_of_user(txn, &user);
-	if (!admin_read_end(call, &txn))
-		return;
-	setting->root = user.id;
-	setting->group = user.group;
-	command.quota_octets = user.quota_octets;
-	command.quota_messages = user.quota_messages;
-	admin_propose(call, 0, DIRECTORY_USER_SET,
-		      directory_user_set_encode(&command, admin_body(call)),
-		      "user set", set_applied);
+	setting->limits = quota_of_user(call->txn, user);
+	command.quota_octets = user->quota_octets;
+	command.quota_messages = user->quota_messages;
+	ADMIN_PROPOSE(call, USER_SET, user_set, &command, "user set",
+		      set_applied);
 }
 
 void admin_quota_set(struct admin_call *call, admin_step *next)
 {
-	struct setting *setting = mem_zalloc(1, sizeof(*setting));
+	struct setting *setting = admin_new_state(call, sizeof(*setting), NULL);
 
 	setting->next = next;
-	call->state = setting;
-	call->fini = free_state;
 	admin_user_name_find(call, set_found);
 }
 
 /* ---- quota default: a SETTING_PUT for each limit given -> the answer ---- */
 
+static void default_reply(struct admin_call *call)
+{
+	struct quota_limits limits = quota_defaults(call->txn);
+
+	admin_ok(call, FIELDS("limit_bytes", limit_json(limits.bytes),
+			      "limit_messages", limit_json(limits.messages)));
+}
+
 static void default_show(struct admin_call *call)
 {
-	struct quota_limits limits;
-	struct store_txn *txn;
-
-	if (!admin_read(call, 0, &txn))
-		return;
-	limits = quota_defaults(txn);
-	if (!admin_read_end(call, &txn))
-		return;
-	admin_ok(call, json_pack("{s:o, s:o}", "limit_bytes",
-				 limit_json(limits.bytes), "limit_messages",
-				 limit_json(limits.messages)));
+	admin_read(call, default_reply);
 }
 
 static void default_put(struct admin_call *call, const char *name,
 			uint64_t stored, admin_step *next)
 {
-	struct directory_setting_put command = { .name = slice_str(name) };
-	struct buf value = { 0 };
-	enum err err;
+	struct buf *value = admin_buf(call);
 
 	if (stored != QUOTA_DEFAULT && stored != QUOTA_UNLIMITED)
-		buf_add_u64(&value, stored);
-	command.value = buf_slice(&value);
-	err = directory_setting_put_encode(&command, admin_body(call));
-	buf_fini(&value);
-	admin_propose(call, 0, DIRECTORY_SETTING_PUT, err, "quota default",
-		      next);
+		buf_add_u64(value, stored);
+	admin_put_setting(call, name, buf_slice(value), "quota default", next);
 }
 
 static void default_put_messages(struct admin_call *call)
@@ -233,7 +199,7 @@ static void default_put_messages(struct admin_call *call)
 	uint64_t bytes = QUOTA_DEFAULT;
 	uint64_t messages = QUOTA_DEFAULT;
 
-	if (!has(call, "quota-messages"))
+	if (!admin_given(call, "quota-messages"))
 		admin_read_index(call, 0, default_show);
 	else if (admin_quota_options(call, &bytes, &messages))
 		default_put(call, QUOTA_SETTING_MESSAGES, messages,
@@ -245,7 +211,7 @@ void admin_quota_default(struct admin_call *call)
 	uint64_t bytes = QUOTA_DEFAULT;
 	uint64_t messages = QUOTA_DEFAULT;
 
-	if (!has(call, "quota"))
+	if (!admin_given(call, "quota"))
 		default_put_messages(call);
 	else if (admin_quota_options(call, &bytes, &messages))
 		default_put(call, QUOTA_SETTING_BYTES, bytes,
@@ -300,9 +266,7 @@ static void listing_fini(struct admin_call *call)
 	arena_fini(&listing->arena);
 	buf_fini(&listing->after);
 	group_probe_fini(&listing->probe);
-	json_decref(listing->users);
 	mem_free(listing->rows);
-	mem_free(listing);
 }
 
 static void add_row(struct listing *listing, struct store_txn *txn,
@@ -342,7 +306,7 @@ static int by_name(const void *a, const void *b)
 static enum err read_users(struct flow *flow, struct store_txn *txn)
 {
 	struct listing *listing = admin_state(flow);
-	struct slice name = admin_text_or_none(flow->owner, "name");
+	struct slice name = admin_name(flow->owner);
 	struct directory_walk walk;
 	struct directory_user user;
 	size_t visited = 0;
@@ -459,14 +423,12 @@ static json_t *row_json(const struct row *row, uint64_t percent)
 	bool limited = row->limits.bytes != QUOTA_UNLIMITED ||
 		       row->limits.messages != QUOTA_UNLIMITED;
 
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:b, s:o}", "name",
-			 admin_string(row->name), "bytes",
-			 known_json(row, row->usage.octets), "messages",
-			 known_json(row, row->usage.messages), "limit_bytes",
-			 limit_json(row->limits.bytes), "limit_messages",
-			 limit_json(row->limits.messages), "default",
-			 (int)row->by_default, "percent",
-			 limited ? known_json(row, percent) : json_null());
+	return FIELDS(
+		"name", row->name, "bytes", known_json(row, row->usage.octets),
+		"messages", known_json(row, row->usage.messages), "limit_bytes",
+		limit_json(row->limits.bytes), "limit_messages",
+		limit_json(row->limits.messages), "default", row->by_default,
+		"percent", limited ? known_json(row, percent) : json_null());
 }
 
 json_t *admin_quota_row(struct slice name, struct quota_limits limits,
@@ -498,7 +460,7 @@ static enum err format_rows(struct flow *flow)
 		if (row->known && percent < listing->over_percent)
 			continue;
 		listing->listed++;
-		json_array_append_new(listing->users, row_json(row, percent));
+		field_append(listing->users, row_json(row, percent));
 	}
 	return ERR_NONE;
 }
@@ -539,10 +501,9 @@ static void list_finish(struct admin_call *call)
 	if (call->flow.err)
 		admin_list_fail(call);
 	else
-		admin_ok(call,
-			 json_pack("{s:O, s:I, s:s*}", "users", listing->users,
-				   "unknown", listing->unknown, "warning",
-				   listing->unknown ? warning : NULL));
+		admin_ok(call, FIELDS("users", json_incref(listing->users),
+				      "unknown", listing->unknown, "warning",
+				      listing->unknown ? warning : NULL));
 }
 
 static void list_users(struct admin_call *call)
@@ -552,21 +513,20 @@ static void list_users(struct admin_call *call)
 
 void admin_quota_list(struct admin_call *call)
 {
-	struct listing *listing = mem_zalloc(1, sizeof(*listing));
+	struct listing *listing =
+		admin_new_state(call, sizeof(*listing), listing_fini);
 	struct slice over = admin_text_or_none(call, "over");
 
-	listing->users = json_array();
+	listing->users = admin_keep(call, json_array());
 	buf_add_slice(&listing->after, admin_list_after(call));
-	call->state = listing;
-	call->fini = listing_fini;
 	if (slice_has_suffix(over, SLICE_LIT("%")))
 		over = slice_first(over, over.len - 1);
-	if (has(call, "over") &&
+	if (admin_given(call, "over") &&
 	    !slice_to_u64(over, OVER_PERCENT_MAX, &listing->over_percent))
 		admin_fail(call, ERR_INVALID,
 			   "--over takes a percentage from 0 to %d, such as 90",
 			   OVER_PERCENT_MAX);
-	else if (has(call, "name"))
+	else if (admin_given(call, "name"))
 		admin_user_name_find(call, list_users);
 	else
 		admin_read_index(call, 0, list_users);

@@ -20,10 +20,16 @@ must_use bool admin_quota_options(struct admin_call *call, uint64_t *bytes,
 
 /*
  * Sets the limits of the user "name", then continues at `next`. If the user is
- * above them, the request gets the argument "warning". It uses call->state
- * until then.
+ * above them, the call gets a warning. It uses call->state until then.
  */
 void admin_quota_set(struct admin_call *call, admin_step *next);
+
+struct usage_read;
+
+/* Reads the usage of call->user. The call is the owner of `read`. */
+void admin_read_usage(struct admin_call *call, struct usage_read *read,
+		      struct mailgroup_usage *usage_r,
+		      void (*done)(struct usage_read *read));
 
 /* A row like those of `quota list`. `usage` is NULL if it is unknown. */
 json_t *admin_quota_row(struct slice name, struct quota_limits limits,

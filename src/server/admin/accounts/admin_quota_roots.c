@@ -2,7 +2,6 @@
  * quota domain and quota shared: they set the limits that are given, and show
  * the usage.
  */
-#include "base/mem.h"
 #include "base/text/unicode.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
@@ -37,22 +36,17 @@ static void job_fini(struct admin_call *call)
 	arena_fini(&job->arena);
 	domain_count_fini(&job->count);
 	usage_sum_fini(&job->sum);
-	json_decref(job->rows);
-	mem_free(job);
 }
 
 /* NULL: the call has failed. */
 static struct job *job_begin(struct admin_call *call)
 {
-	struct job *job = mem_zalloc(1, sizeof(*job));
+	struct job *job = admin_new_state(call, sizeof(*job), job_fini);
 
 	job->given = (struct quota_limits){ QUOTA_ZERO, QUOTA_ZERO };
-	job->rows = json_array();
-	call->state = job;
-	call->fini = job_fini;
+	job->rows = admin_keep(call, json_array());
 	call->what = "quota";
-	if (!admin_has(call, FEATURE_QUOTA_ROOTS) ||
-	    !admin_quota_options(call, &job->given.bytes, &job->given.messages))
+	if (!admin_quota_options(call, &job->given.bytes, &job->given.messages))
 		return NULL;
 	return job;
 }
@@ -90,19 +84,17 @@ static void finish(struct admin_call *call)
 {
 	const struct job *job = call->state;
 
+	if (job->unknown)
+		admin_warn(call,
+			   "the usage is unknown, because a mail group is "
+			   "unavailable; see `murderctl status`");
 	if (call->flow.err)
 		admin_fail(call, call->flow.err,
 			   "cannot read the quota: %s; see `murderctl status`",
 			   err_text(call->flow.err));
 	else
-		admin_ok(call,
-			 json_pack("{s:O, s:I, s:s*}", "quotas", job->rows,
-				   "unknown", job->unknown, "warning",
-				   job->unknown ? "the usage is unknown, "
-						  "because a mail "
-						  "group is unavailable; see "
-						  "`murderctl status`"
-						: NULL));
+		admin_ok(call, FIELDS("quotas", json_incref(job->rows),
+				      "unknown", job->unknown));
 }
 
 enum {
@@ -206,9 +198,9 @@ static const struct flow_step domain_steps[] = {
 
 void admin_quota_domain(struct admin_call *call)
 {
-	struct slice name = admin_text_or_none(call, "name");
+	struct slice name = admin_name(call);
 	struct job *job = job_begin(call);
-	struct buf why = { 0 };
+	struct buf *why = admin_buf(call);
 
 	if (!job)
 		return;
@@ -216,13 +208,12 @@ void admin_quota_domain(struct admin_call *call)
 		admin_fail(call, ERR_INVALID,
 			   "name the domain whose quota to set");
 	else if (name.data &&
-		 roster_name_prepare(ROSTER_DOMAIN, name, &job->name, &why))
+		 roster_name_prepare(ROSTER_DOMAIN, name, &job->name, why))
 		admin_fail(call, ERR_INVALID, "the name \"%.*s\" %s",
-			   SLICE_FMT(name), buf_cstr(&why));
+			   SLICE_FMT(name), buf_cstr(why));
 	else
 		admin_start(call, domain_steps, ARRAY_LEN(domain_steps),
 			    finish);
-	buf_fini(&why);
 }
 
 /* ---- quota shared ---- */

@@ -4,7 +4,6 @@
  * A password becomes SCRAM keys on a worker, then a command of the directory;
  * it is wiped with the request.
  */
-#include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/accounts/quota.h"
 #include "cluster/directory/mailboxes/rights.h"
@@ -23,7 +22,6 @@
 static void user_fini(struct admin_call *call)
 {
 	admin_password_fini(call->state);
-	mem_free(call->state);
 }
 
 static void make_keys(struct admin_call *call)
@@ -34,13 +32,12 @@ static void make_keys(struct admin_call *call)
 /* The password or hash of the request; false: the call has failed. */
 static bool user_begin(struct admin_call *call)
 {
-	struct admin_password *password = mem_zalloc(1, sizeof(*password));
+	struct admin_password *password =
+		admin_new_state(call, sizeof(*password), user_fini);
 
-	call->state = password;
-	call->fini = user_fini;
-	if (admin_text_or_none(call, "external").len > 0)
+	if (admin_filled(call, "external"))
 		return true;
-	password->is_hash = admin_text_or_none(call, "hash").len > 0;
+	password->is_hash = admin_filled(call, "hash");
 	password->scheme = admin_text_or_none(call, "scheme");
 	return admin_text(call, password->is_hash ? "hash" : "password",
 			  &password->text);
@@ -52,10 +49,8 @@ static bool take_keys(struct admin_call *call, struct directory_keys *keys_r)
 	struct admin_password *password = call->state;
 
 	*keys_r = admin_password_keys(password);
-	if (!password->err)
-		return true;
-	admin_fail(call, password->err, "%s", buf_cstr(&password->why));
-	return false;
+	return !password->err ||
+	       admin_fail(call, password->err, "%s", buf_cstr(&password->why));
 }
 
 /* ---- add ---- */
@@ -75,12 +70,7 @@ static bool has_default_backend(const struct node *node)
 
 static void report_added(struct admin_call *call)
 {
-	json_t *result = json_object_get(call->args, "added");
-
-	if (admin_bind_warning(call) && !json_object_get(result, "warning"))
-		json_object_set_new(result, "warning",
-				    json_string(admin_bind_warning(call)));
-	admin_ok(call, json_incref(result));
+	admin_ok(call, FIELDS("group", call->user.group));
 }
 
 static void bind_added(struct admin_call *call)
@@ -88,18 +78,17 @@ static void bind_added(struct admin_call *call)
 	admin_bind_changed(call, report_added);
 }
 
-/* The result travels in the request while the profile is stored. */
 static void added(struct admin_call *call)
 {
 	struct directory_user_add_result result;
-	const char *warning = admin_user_name_warning(
-		call->node, admin_text_or_none(call, "name"));
+	const char *warning =
+		admin_user_name_warning(call->node, admin_name(call));
 
 	if (has_default_backend(call->node))
 		warning = "the user lives in this cluster, and no longer sees "
 			  "any mail under this name on the default backend; to "
 			  "change that, use `user set --backend`";
-	if (acl_is_word(admin_text_or_none(call, "name")))
+	if (acl_is_word(admin_name(call)))
 		warning = "mailboxes cannot be shared with this user: in an "
 			  "access list the name means the owner of the mailbox";
 	if (directory_user_add_result(buf_slice(&call->proposal.result),
@@ -108,10 +97,9 @@ static void added(struct admin_call *call)
 			   "the command's result cannot be decoded");
 		return;
 	}
-	json_object_set_new(call->args, "added",
-			    json_pack("{s:I, s:s*}", "group",
-				      (json_int_t)result.group, "warning",
-				      warning));
+	call->user.group = result.group;
+	if (warning)
+		admin_warn(call, "%s", warning);
 	admin_profile_set(call,
 			  "the user was added, but the full name and protocols "
 			  "are not set for",
@@ -120,14 +108,14 @@ static void added(struct admin_call *call)
 
 static uint16_t kind_of_add(const struct admin_call *call)
 {
-	return admin_text_or_none(call, "mailbox").len > 0 ? DIRECTORY_LOGIN_ADD
-							   : DIRECTORY_USER_ADD;
+	return admin_filled(call, "mailbox") ? DIRECTORY_LOGIN_ADD
+					     : DIRECTORY_USER_ADD;
 }
 
 static void add(struct admin_call *call)
 {
 	struct directory_user_add command = {
-		.name = admin_text_or_none(call, "name"),
+		.name = admin_name(call),
 		.enabled = true,
 		.folders = node_new_folders(call->node),
 	};
@@ -158,22 +146,19 @@ void admin_user_add(struct admin_call *call)
 
 static void done(struct admin_call *call)
 {
-	const char *warning = admin_bind_warning(call);
-	struct directory_user user;
 	struct store_txn *txn;
-	json_t *others = NULL;
 
 	if (node_read_begin(call->node, 0, &txn)) {
-		if (directory_user_find(txn, admin_text_or_none(call, "name"),
-					&user))
-			others = admin_app_passwords_json(txn, user.id);
+		json_t *others = admin_app_passwords_json(txn, call->user.id);
+
+		if (json_array_size(others) > 0)
+			admin_warn(call,
+				   "the user's application passwords still "
+				   "work; see `murderctl app-password list`");
+		json_decref(others);
 		store_end(&txn);
 	}
-	if (json_array_size(others) > 0)
-		warning = "the user's application passwords still work; see "
-			  "`murderctl app-password list`";
-	json_decref(others);
-	admin_ok(call, json_pack("{s:s*}", "warning", warning));
+	admin_done(call);
 }
 
 static void bind_changed(struct admin_call *call)
@@ -181,49 +166,28 @@ static void bind_changed(struct admin_call *call)
 	admin_bind_changed(call, done);
 }
 
-static bool leaves_source(struct admin_call *call)
-{
-	struct directory_user user;
-	struct store_txn *txn;
-	bool found;
-
-	if (admin_text_or_none(call, "external").data ||
-	    !login_settings_are_external(call->node->settings) ||
-	    !node_read_begin(call->node, 0, &txn))
-		return false;
-	found = directory_user_find(txn, admin_text_or_none(call, "name"),
-				    &user) &&
-		!login_has_own_password(txn, &user);
-	store_end(&txn);
-	return found;
-}
-
-static void left_source(struct admin_call *call)
-{
-	const char *warning = "account sources no longer control this user, "
-			      "whose application passwords are suspended "
-			      "until --external hands the account back";
-
-	admin_ok(call, json_pack("{s:s}", "warning", warning));
-}
-
 static void set(struct admin_call *call)
 {
 	struct directory_user_set command = {
-		.name = admin_text_or_none(call, "name"),
+		.name = admin_name(call),
 		.fields = DIRECTORY_USER_KEYS,
 	};
-	enum err err;
 
 	if (!take_keys(call, &command.keys))
 		return;
-	err = directory_user_set_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_USER_SET, err, "user passwd",
-		      leaves_source(call) ? left_source : bind_changed);
+	ADMIN_PROPOSE(call, USER_SET, user_set, &command, "user passwd",
+		      call->warning.len > 0 ? admin_done : bind_changed);
 }
 
+/* A user who leaves the account sources gets this warning, and no binding. */
 static void set_named(struct admin_call *call)
 {
+	if (!admin_given(call, "external") &&
+	    login_settings_are_external(call->node->settings) &&
+	    !login_has_own_password(call->txn, &call->user))
+		admin_warn(call, "account sources no longer control this user, "
+				 "whose application passwords are suspended "
+				 "until --external hands the account back");
 	admin_on_pool(call, make_keys, set);
 }
 
@@ -244,34 +208,25 @@ static void removed(struct admin_call *call)
 		admin_fail(call, ERR_CORRUPT,
 			   "the command's result cannot be decoded");
 	else
-		admin_ok(call, json_pack("{s:I}", "mailboxes",
-					 (json_int_t)result.mailboxes));
+		admin_ok(call, FIELDS("mailboxes", result.mailboxes));
 }
 
-static void remove_named(struct admin_call *call)
+void admin_user_remove(struct admin_call *call)
 {
 	struct directory_user_remove command = {
+		.name = call->user.name,
 		.keep_ms = call->node->settings->keep_deleted_ms,
 		.in_steps = node_has(call->node, FEATURE_ACCOUNT_BOUNDS),
 	};
-	enum err err;
 
-	if (!admin_text(call, "name", &command.name))
-		return;
 	if (admin_is_preview(call)) {
 		admin_would_delete(call, "remove user %.*s",
 				   SLICE_FMT(command.name));
 		admin_user_show(call);
 		return;
 	}
-	err = directory_user_remove_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_USER_REMOVE, err, "user remove",
+	ADMIN_PROPOSE(call, USER_REMOVE, user_remove, &command, "user remove",
 		      removed);
-}
-
-void admin_user_remove(struct admin_call *call)
-{
-	admin_user_name_find(call, remove_named);
 }
 
 /* ---- list ---- */
@@ -282,12 +237,9 @@ static json_t *user_json(const struct directory_user *user)
 	uint64_t quota =
 		user->quota_octets <= QUOTA_MAX ? user->quota_octets : 0;
 
-	return json_pack("{s:o, s:I, s:b, s:I, s:I, s:o*}", "name",
-			 admin_string(user->name), "group",
-			 (json_int_t)user->group, "enabled", (int)user->enabled,
-			 "mailboxes", (json_int_t)user->mailboxes, "quota",
-			 (json_int_t)quota, "no_login",
-			 user->no_login ? json_true() : NULL);
+	return FIELDS("name", user->name, "group", user->group, "enabled",
+		      user->enabled, "mailboxes", user->mailboxes, "quota",
+		      quota, "no_login", user->no_login ? json_true() : NULL);
 }
 
 /* These keys appear only where they are set. */
@@ -298,16 +250,12 @@ static json_t *with_account(json_t *item, struct store_txn *txn,
 	struct profile profile;
 
 	if (profile_find(txn, user->id, &profile) && profile.full_name.len > 0)
-		json_object_set_new(item, "full_name",
-				    admin_string(profile.full_name));
+		field_set(item, "full_name", profile.full_name);
 	directory_account_get(txn, user->name, &account);
 	if (account.backend.len > 0)
-		json_object_set_new(item, "backend",
-				    admin_string(account.backend));
-	if (account.proxy)
-		json_object_set_new(item, "proxy", json_true());
-	if (account.admin)
-		json_object_set_new(item, "admin", json_true());
+		field_set(item, "backend", account.backend);
+	field_mark(item, "proxy", account.proxy);
+	field_mark(item, "admin", account.admin);
 	return item;
 }
 
@@ -322,9 +270,8 @@ static void list(struct admin_call *call, struct store_txn *txn,
 		admin_page_visit(page, user.name, 0);
 		if (!admin_list_selects(call, user.name))
 			continue;
-		json_array_append_new(
-			page->items,
-			with_account(user_json(&user), txn, &user));
+		field_append(page->items,
+			     with_account(user_json(&user), txn, &user));
 	}
 	directory_walk_end(&walk);
 }

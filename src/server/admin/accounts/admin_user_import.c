@@ -9,7 +9,6 @@
  */
 #include "auth/hash.h"
 #include "auth/password_doubt.h"
-#include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/accounts/quota.h"
 #include "io/pool.h"
@@ -45,11 +44,6 @@ struct batch {
 	struct row rows[];
 };
 
-static bool has_flag(const struct admin_call *call, const char *name)
-{
-	return admin_text_or_none(call, name).len > 0;
-}
-
 static bool is_wanted(const struct row *row)
 {
 	return row->error.len == 0 && !row->skipped;
@@ -64,7 +58,6 @@ static void batch_fini(struct admin_call *call)
 		buf_fini(&batch->rows[i].error);
 		admin_password_fini(&batch->rows[i].password);
 	}
-	mem_free(batch);
 }
 
 /* ---- the result ---- */
@@ -72,17 +65,14 @@ static void batch_fini(struct admin_call *call)
 static json_t *result_of(const struct row *row)
 {
 	if (row->error.len > 0)
-		return json_pack("{s:o}", "error",
-				 admin_string(buf_slice(&row->error)));
+		return FIELDS("error", buf_slice(&row->error));
 	if (row->skipped && !row->exists)
-		return json_pack("{s:s}", "skipped",
-				 "it lives on the default backend");
+		return FIELDS("skipped", "it lives on the default backend");
 	if (row->skipped)
-		return json_pack("{s:s}", "done", "existing");
-	return json_pack("{s:s, s:b, s:b}", "done",
-			 row->exists ? "updated" : "added", "disabled",
-			 !row->enabled, "no_login",
-			 row->enabled && row->no_login);
+		return FIELDS("done", "existing");
+	return FIELDS("done", row->exists ? "updated" : "added", "disabled",
+		      json_boolean(!row->enabled), "no_login",
+		      json_boolean(row->enabled && row->no_login));
 }
 
 static void row_ended(struct admin_call *call)
@@ -102,8 +92,8 @@ static void row_ended(struct admin_call *call)
 	}
 	results = json_array();
 	for (size_t i = 0; i < batch->count; i++)
-		json_array_append_new(results, result_of(&batch->rows[i]));
-	admin_ok(call, json_pack("{s:o}", "users", results));
+		field_append(results, result_of(&batch->rows[i]));
+	admin_ok(call, FIELDS("users", results));
 }
 
 /* ---- the commands ---- */
@@ -227,9 +217,7 @@ static void row_done(struct flow *flow)
 
 static struct slice text_in(const json_t *object, const char *key)
 {
-	const json_t *value = json_object_get(object, key);
-
-	return slice_of(json_string_value(value), json_string_length(value));
+	return field_slice(json_object_get(object, key));
 }
 
 static void read_password(struct row *row, const json_t *user)
@@ -277,13 +265,13 @@ static void check_doubts(struct row *row, const json_t *user)
 
 static void read_state(struct row *row, const json_t *user)
 {
-	bool locked = json_is_true(json_object_get(user, "disabled"));
+	bool locked = field_flag(user, "disabled");
 
 	/* A daemon or a cluster without `no_login` disables the account. */
-	row->no_login = json_is_true(json_object_get(user, "no_login")) &&
+	row->no_login = field_flag(user, "no_login") &&
 			node_has(row->call->node, FEATURE_NO_LOGIN);
 	row->enabled = !locked || row->no_login;
-	row->no_password = json_is_true(json_object_get(user, "no_password"));
+	row->no_password = field_flag(user, "no_password");
 }
 
 static void read_quota(struct row *row, struct slice size, struct slice count)
@@ -318,13 +306,13 @@ static void read_name(struct row *row, struct store_txn *txn,
 	user_names_add_key(settings, buf_slice(&row->name), &text);
 	if (json_object_get(seen, buf_cstr(&text)))
 		buf_add_str(&row->error, "an earlier line has the same user");
-	json_object_set_new(seen, buf_cstr(&text), json_true());
+	field_set(seen, buf_cstr(&text), json_true());
 	buf_fini(&text);
 	row->exists =
 		user_names_resolve(settings, txn, buf_slice(&row->name), &user);
 	if (!row->exists)
 		return;
-	row->skipped = !has_flag(row->call, "update");
+	row->skipped = !admin_filled(row->call, "update");
 	row->quota = user.quota_octets;
 	row->quota_messages = user.quota_messages;
 	buf_clear(&row->name);
@@ -338,7 +326,7 @@ static bool read_rows(struct admin_call *call, struct store_txn *txn)
 	struct batch *batch = call->state;
 	struct directory_backend backend;
 	json_t *seen = json_object();
-	bool hides = !has_flag(call, "yes") &&
+	bool hides = !admin_filled(call, "yes") &&
 		     directory_backend_default(txn, &backend);
 	bool adds = false;
 
@@ -357,7 +345,7 @@ static bool read_rows(struct admin_call *call, struct store_txn *txn)
 			read_quota(row, text_in(user, "quota"),
 				   text_in(user, "quota_messages"));
 		row->skipped |=
-			hides && !row->exists && has_flag(call, "update");
+			hides && !row->exists && admin_filled(call, "update");
 		adds |= is_wanted(row) && !row->exists;
 	}
 	json_decref(seen);
@@ -367,23 +355,16 @@ static bool read_rows(struct admin_call *call, struct store_txn *txn)
 static void look_up(struct admin_call *call)
 {
 	struct batch *batch = call->state;
-	struct store_txn *txn;
-	bool allowed;
-	enum err err;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	allowed = read_rows(call, txn);
-	err = store_txn_error(txn);
-	store_end(&txn);
-	if (err || !allowed) {
-		admin_fail(call, err ? ERR_UNAVAILABLE : ERR_CANNOT, "%s",
-			   err ? "the directory cannot be read"
-			       : "new users would no longer see their mail on "
-				 "the default backend; migrate them first and "
-				 "use --update, or use --yes");
+	if (!read_rows(call, call->txn)) {
+		admin_fail(call, ERR_CANNOT,
+			   "new users would no longer see their mail on the "
+			   "default backend; migrate them first and use "
+			   "--update, or use --yes");
 		return;
 	}
+	if (!admin_read_end(call))
+		return;
 	batch->pending = 1;
 	for (size_t i = 0; i < batch->count; i++) {
 		if (!is_wanted(&batch->rows[i]))
@@ -396,7 +377,7 @@ static void look_up(struct admin_call *call)
 
 void admin_user_import(struct admin_call *call)
 {
-	size_t count = json_array_size(json_object_get(call->args, "users"));
+	size_t count = field_length(call->args, "users");
 	struct slice scheme = admin_text_or_none(call, "scheme");
 	struct batch *batch;
 
@@ -411,15 +392,14 @@ void admin_user_import(struct admin_call *call)
 			   SLICE_FMT(scheme));
 		return;
 	}
-	batch = mem_zalloc(1, sizeof(*batch) + count * sizeof(struct row));
+	batch = admin_new_state(
+		call, sizeof(*batch) + count * sizeof(struct row), batch_fini);
 	batch->count = count;
-	batch->dry_run = has_flag(call, "dry");
+	batch->dry_run = admin_filled(call, "dry");
 	for (size_t i = 0; i < count; i++) {
 		batch->rows[i].call = call;
 		flow_init(&batch->rows[i].flow, call->node, call->node->main,
 			  &batch->rows[i]);
 	}
-	call->state = batch;
-	call->fini = batch_fini;
-	admin_read_index(call, 0, look_up);
+	admin_read_directory(call, look_up);
 }

@@ -6,7 +6,6 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
@@ -73,48 +72,32 @@ static json_t *move_json(const struct directory_move *move)
 	json_t *json;
 
 	describe(move, &text);
-	json = json_pack(
-		"{s:o, s:I, s:I, s:s, s:I, s:I, s:I, s:I, s:o}", "name",
-		admin_string(slice_str(move->user)), "from",
-		(json_int_t)move->source, "to", (json_int_t)move->target,
-		"state", steps[move->step % ARRAY_LEN(steps)], "attempt",
-		(json_int_t)move->attempt, "copied", (json_int_t)move->done,
-		"messages", (json_int_t)move->total, "since_ms",
-		(json_int_t)move->since_ms, "text",
-		admin_string(buf_slice(&text)));
-	json_object_set_new(json, "shared", json_boolean(move->is_shared));
+	json = FIELDS("name", move->user, "from", move->source, "to",
+		      move->target, "state",
+		      steps[move->step % ARRAY_LEN(steps)], "attempt",
+		      move->attempt, "copied", move->done, "messages",
+		      move->total, "since_ms", move->since_ms, "text",
+		      buf_slice(&text), "shared", move->is_shared);
 	buf_fini(&text);
 	return json;
 }
 
 /* ---- status ---- */
 
-static void status_work(struct admin_call *call)
+json_t *admin_user_moves_json(const struct node *node)
 {
 	struct directory_move moves[DIRECTORY_MOVES_MAX];
 	json_t *list = json_array();
 	struct store_txn *txn;
 	unsigned count = 0;
 
-	if (node_read_begin(call->node, 0, &txn)) {
-		count = stalls_open_moves(call->node->server->stalls, txn,
-					  moves);
+	if (node_read_begin(node, 0, &txn)) {
+		count = stalls_open_moves(node->server->stalls, txn, moves);
 		store_end(&txn);
 	}
 	for (unsigned i = 0; i < count; i++)
-		json_array_append_new(list, move_json(&moves[i]));
-	json_object_set_new(call->state, "user_moves", list);
-}
-
-static void status_done(struct admin_call *call)
-{
-	admin_cluster(call, call->state);
-}
-
-void admin_status_user_moves(struct admin_call *call, json_t *result)
-{
-	call->state = result;
-	admin_on_status_thread(call, status_work, status_done);
+		field_append(list, move_json(&moves[i]));
+	return list;
 }
 
 /* ---- the command ---- */
@@ -124,11 +107,6 @@ enum {
 	DECIDE,
 	PROPOSED
 };
-
-static bool waits(const struct admin_call *call)
-{
-	return !slice_eq(admin_text_or_none(call, "wait"), SLICE_LIT("no"));
-}
 
 static struct flow_next end_as(struct flow *flow, const char *outcome)
 {
@@ -162,14 +140,9 @@ static enum err read_move(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err look_work(struct flow *flow)
-{
-	return flow_read(flow, 0, read_move);
-}
-
 static struct flow_next look(struct flow *flow)
 {
-	return flow_on_pool(flow, look_work, DECIDE);
+	return admin_await_read(flow, read_move, DECIDE);
 }
 
 static enum err check_overlap(struct flow *flow, struct store_txn *txn)
@@ -241,7 +214,7 @@ static struct flow_next with_move(struct flow *flow, struct wanted_move *wanted)
 			"or cancel it with `murderctl user move %s %u`",
 			m->move.user, m->move.target, m->move.user,
 			m->move.source);
-	if (m->begun && !waits(m->call))
+	if (m->begun && admin_is(flow->owner, "wait", "no"))
 		return end_as(flow, "started");
 	show_progress(m);
 	return flow_delay(flow, LOOK_MS, LOOK);
@@ -330,8 +303,8 @@ static struct flow_next proposed(struct flow *flow)
 {
 	if (flow->err)
 		return admin_refuse_command(flow);
-	return waits(flow->owner) ? flow_go(flow, LOOK)
-				  : end_as(flow, "started");
+	return admin_is(flow->owner, "wait", "no") ? end_as(flow, "started")
+						   : flow_go(flow, LOOK);
 }
 
 static const struct flow_step steps[] = {
@@ -350,34 +323,16 @@ static void finish(struct admin_call *call)
 			   "cannot read the directory: %s",
 			   err_text(call->flow.err));
 	else
-		admin_ok(call, json_pack("{s:o, s:I, s:I, s:s}", "name",
-					 admin_string(m->wanted.user), "from",
-					 (json_int_t)m->wanted.source, "to",
-					 (json_int_t)m->wanted.target, "state",
-					 m->outcome));
-}
-
-static void moving_fini(struct admin_call *call)
-{
-	mem_free(call->state);
-}
-
-static struct moving *moving_new(struct admin_call *call)
-{
-	struct moving *m = mem_zalloc(1, sizeof(*m));
-
-	m->call = call;
-	call->state = m;
-	call->fini = moving_fini;
-	call->what = "user move";
-	return m;
+		admin_ok(call, FIELDS("name", m->wanted.user, "from",
+				      m->wanted.source, "to", m->wanted.target,
+				      "state", m->outcome));
 }
 
 static void move_named(struct admin_call *call)
 {
 	struct moving *m = call->state;
 
-	m->wanted.user = admin_text_or_none(call, "name");
+	m->wanted.user = admin_name(call);
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
@@ -387,8 +342,7 @@ void admin_user_move(struct admin_call *call)
 	struct slice text;
 	uint64_t group;
 
-	if (!admin_text(call, "group", &text) ||
-	    !admin_all_know(call, DIRECTORY_MOVE_USER))
+	if (!admin_text(call, "group", &text))
 		return;
 	if (!slice_to_u64(text, DIRECTORY_GROUPS_MAX, &group) || group == 0) {
 		admin_fail(call, ERR_INVALID,
@@ -396,7 +350,9 @@ void admin_user_move(struct admin_call *call)
 			   "`murderctl status` lists the groups");
 		return;
 	}
-	m = moving_new(call);
+	m = admin_new_state(call, sizeof(*m), NULL);
+	m->call = call;
+	call->what = "user move";
 	m->wanted.target = (uint32_t)group;
 	admin_user_name_find(call, move_named);
 }

@@ -6,8 +6,8 @@
 
 #include "server/admin/admin_call.h"
 
-/* Adds "user_moves" to `result`, and continues with admin_cluster. */
-void admin_status_user_moves(struct admin_call *call, json_t *result);
+/* The "user_moves" of `status`. On the status thread. */
+json_t *admin_user_moves_json(const struct node *node);
 
 struct directory_move_user;
 

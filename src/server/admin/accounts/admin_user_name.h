@@ -8,15 +8,15 @@
 
 /*
  * Replaces the argument by the stored spelling of that user, then continues at
- * `next`. The call fails if there is no such user, or if the name could mean
- * either of two users.
+ * `next` with call->user and call->txn. The call fails if there is no such
+ * user, or if the name could mean either of two users.
  */
 void admin_user_name_find(struct admin_call *call, admin_step *next);
 
 /*
  * Replaces the argument by its prepared form (SASLprep), then continues at
- * `next`. The call fails if a new user cannot have the name, or if it already
- * means a user.
+ * `next` with call->txn. The call fails if a new user cannot have the name, or
+ * if it already means a user.
  */
 void admin_user_name_new(struct admin_call *call, admin_step *next);
 

@@ -31,11 +31,6 @@ static void take(const struct admin_call *call, const char *key,
 		*value = given;
 }
 
-static bool is_given(const struct admin_call *call, const char *key)
-{
-	return admin_text_or_none(call, key).data != NULL;
-}
-
 static bool take_tls(struct admin_call *call, const char *key,
 		     enum directory_backend_tls *tls)
 {
@@ -48,10 +43,10 @@ static bool take_tls(struct admin_call *call, const char *key,
 		if (slice_eq(given,
 			     slice_str(directory_backend_tls_name(*tls))))
 			return true;
-	admin_fail(call, ERR_INVALID,
-		   "--%s must be none, starttls or implicit, not \"%.*s\"", key,
-		   SLICE_FMT(given));
-	return false;
+	return admin_fail(
+		call, ERR_INVALID,
+		"--%s must be none, starttls or implicit, not \"%.*s\"", key,
+		SLICE_FMT(given));
 }
 
 static bool is_address(struct slice address, bool may_be_path)
@@ -131,11 +126,10 @@ static bool take_options(struct admin_call *call,
 	take(call, "sieve", &backend->sieve);
 	take(call, "ca", &backend->ca);
 	take(call, "user", &backend->user);
-	if (is_given(call, "user"))
+	if (admin_given(call, "user"))
 		backend->password = admin_text_or_none(call, "password");
-	if (is_given(call, "default"))
-		backend->is_default = slice_eq(
-			admin_text_or_none(call, "default"), SLICE_LIT("yes"));
+	if (admin_given(call, "default"))
+		backend->is_default = admin_is(call, "default", "yes");
 	if (backend->epoch == 0)
 		backend->tls =
 			slice_has_suffix(backend->imap, SLICE_LIT(":993"))
@@ -159,7 +153,6 @@ static bool take_options(struct admin_call *call,
 /* ---- add and set ---- */
 
 struct edit {
-	struct arena arena;
 	struct directory_backend backend; /* epoch 0: there is none */
 	struct slice default_name;
 	bool adds;
@@ -177,8 +170,6 @@ static void edit_fini(struct admin_call *call)
 	struct edit *edit = call->state;
 
 	wipe(edit->backend.password);
-	arena_fini(&edit->arena);
-	mem_free(edit);
 }
 
 static void find_local_user(struct admin_call *call)
@@ -194,7 +185,7 @@ static void find_local_user(struct admin_call *call)
 	while (edit->local_user.len == 0 && directory_user_next(&walk, &user))
 		if (user.mailboxes > 0 &&
 		    left_behind_is_possible(txn, user.name))
-			edit->local_user = arena_slice(&edit->arena, user.name);
+			edit->local_user = arena_slice(&call->arena, user.name);
 	directory_walk_end(&walk);
 	store_end(&txn);
 }
@@ -202,21 +193,17 @@ static void find_local_user(struct admin_call *call)
 static void edit_reply(struct admin_call *call)
 {
 	const struct edit *edit = call->state;
-	struct buf text = { 0 };
 
-	if (edit->local_user.len == 0) {
-		admin_ok(call, NULL);
-		return;
-	}
-	buf_printf(&text,
-		   "users who were added or imported here, such as \"%.*s\", "
-		   "do not see their mail on the backend; before clients and "
-		   "mail come here, run `murderctl migrate assign --all%s`",
-		   SLICE_FMT(edit->local_user),
-		   edit->backend.user.len > 0 ? "" : " --passwords FILE");
-	admin_ok(call,
-		 json_pack("{s:o}", "warning", admin_string(buf_slice(&text))));
-	buf_fini(&text);
+	if (edit->local_user.len > 0)
+		admin_warn(call,
+			   "users who were added or imported here, such as "
+			   "\"%.*s\", do not see their mail on the backend; "
+			   "before clients and mail come here, run `murderctl "
+			   "migrate assign --all%s`",
+			   SLICE_FMT(edit->local_user),
+			   edit->backend.user.len > 0 ? ""
+						      : " --passwords FILE");
+	admin_done(call);
 }
 
 static void done(struct admin_call *call)
@@ -229,35 +216,20 @@ static void done(struct admin_call *call)
 		edit_reply(call);
 }
 
-static bool edit_load(struct admin_call *call, struct edit *edit,
-		      struct slice name)
-{
-	struct directory_backend backend;
-	struct store_txn *txn;
-
-	if (!admin_read(call, 0, &txn))
-		return false;
-	edit->backend.name = name;
-	if (directory_backend_find(txn, name, &backend)) {
-		directory_backend_keep(&backend, &edit->arena);
-		edit->backend = backend;
-	}
-	if (directory_backend_default(txn, &backend))
-		edit->default_name = arena_slice(&edit->arena, backend.name);
-	if (!admin_read_end(call, &txn))
-		return false;
-	return true;
-}
-
 static void edit_propose(struct admin_call *call)
 {
-	struct slice name = admin_text_or_none(call, "name");
+	struct slice name = admin_name(call);
 	struct edit *edit = call->state;
 	struct directory_backend_put command;
-	enum err err;
+	struct directory_backend found;
 
-	if (!edit_load(call, edit, name))
-		return;
+	edit->backend.name = name;
+	if (directory_backend_find(call->txn, name, &found)) {
+		directory_backend_keep(&found, &call->arena);
+		edit->backend = found;
+	}
+	if (directory_backend_default(call->txn, &found))
+		edit->default_name = arena_slice(&call->arena, found.name);
 	if (edit->adds != (edit->backend.epoch == 0)) {
 		admin_fail(call, edit->adds ? ERR_EXISTS : ERR_NOTFOUND,
 			   "backend \"%.*s\" %s", SLICE_FMT(name),
@@ -277,19 +249,15 @@ static void edit_propose(struct admin_call *call)
 		return;
 	}
 	command.backend = edit->backend;
-	err = directory_backend_put_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_BACKEND_PUT, err,
+	ADMIN_PROPOSE(call, BACKEND_PUT, backend_put, &command,
 		      edit->adds ? "backend add" : "backend set", done);
 }
 
 static void edit_begin(struct admin_call *call, bool adds)
 {
 	struct edit *edit;
-	struct slice name;
+	struct slice name = admin_name(call);
 
-	if (!admin_all_know(call, DIRECTORY_BACKEND_PUT) ||
-	    !admin_text(call, "name", &name))
-		return;
 	if (!directory_backend_name_ok(name)) {
 		admin_fail(call, ERR_INVALID,
 			   "\"%.*s\" cannot be the name of a backend: use "
@@ -297,11 +265,9 @@ static void edit_begin(struct admin_call *call, bool adds)
 			   SLICE_FMT(name));
 		return;
 	}
-	edit = mem_zalloc(1, sizeof(*edit));
+	edit = admin_new_state(call, sizeof(*edit), edit_fini);
 	edit->adds = adds;
-	call->state = edit;
-	call->fini = edit_fini;
-	admin_read_index(call, 0, edit_propose);
+	admin_read_directory(call, edit_propose);
 }
 
 void admin_backend_add(struct admin_call *call)
@@ -366,18 +332,13 @@ static json_t *backend_json(struct store_txn *txn,
 
 	count_users(txn, backend->name, &usage);
 	buf_fini(&usage.example);
-	return json_pack(
-		"{s:o, s:o, s:o, s:o, s:o, s:s, s:s, s:b, s:o, s:b, s:I}",
-		"name", admin_string(backend->name), "imap",
-		admin_string(backend->imap), "lmtp",
-		admin_string(backend->lmtp), "pop3",
-		admin_string(backend->pop3), "sieve",
-		admin_string(backend->sieve), "tls",
-		directory_backend_tls_name(backend->tls), "lmtp_tls",
-		directory_backend_tls_name(backend->lmtp_tls), "ca",
-		backend->ca.len > 0, "user", admin_string(backend->user),
-		"default", (int)backend->is_default, "users",
-		(json_int_t)usage.users);
+	return FIELDS("name", backend->name, "imap", backend->imap, "lmtp",
+		      backend->lmtp, "pop3", backend->pop3, "sieve",
+		      backend->sieve, "tls",
+		      directory_backend_tls_name(backend->tls), "lmtp_tls",
+		      directory_backend_tls_name(backend->lmtp_tls), "ca",
+		      json_boolean(backend->ca.len > 0), "user", backend->user,
+		      "default", backend->is_default, "users", usage.users);
 }
 
 static void list(struct admin_call *call unused_arg, struct store_txn *txn,
@@ -388,7 +349,7 @@ static void list(struct admin_call *call unused_arg, struct store_txn *txn,
 
 	directory_backend_walk(&walk, txn);
 	while (directory_backend_next(&walk, &backend))
-		json_array_append_new(page->items, backend_json(txn, &backend));
+		field_append(page->items, backend_json(txn, &backend));
 	directory_walk_end(&walk);
 }
 
@@ -406,7 +367,6 @@ struct removal {
 	struct usage usage;
 	struct left_behind search;
 	bool was_default;
-	enum err err;
 };
 
 static void removal_fini(struct admin_call *call)
@@ -415,31 +375,20 @@ static void removal_fini(struct admin_call *call)
 
 	buf_fini(&removal->usage.example);
 	left_behind_fini(&removal->search);
-	mem_free(removal);
 }
 
-static void removal_count(struct admin_call *call)
+static enum err removal_count(struct admin_call *call, struct store_txn *txn)
 {
-	struct store_env *env = replica_env(node_directory(call->node));
 	struct removal *removal = call->state;
 	struct directory_backend backend;
-	struct store_txn *txn;
 
-	removal->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-	if (removal->err)
-		return;
-	if (directory_backend_find(txn, removal->name, &backend)) {
-		removal->was_default = backend.is_default;
-		count_users(txn, removal->name, &removal->usage);
-		count_mailboxes(txn, removal->name, &removal->usage);
-		left_behind_load(&removal->search, call->node->settings, txn,
-				 &backend);
-	} else {
-		removal->err = ERR_NOTFOUND;
-	}
-	if (store_txn_error(txn))
-		removal->err = store_txn_error(txn);
-	store_end(&txn);
+	if (!directory_backend_find(txn, removal->name, &backend))
+		return ERR_NOTFOUND;
+	removal->was_default = backend.is_default;
+	count_users(txn, removal->name, &removal->usage);
+	count_mailboxes(txn, removal->name, &removal->usage);
+	left_behind_load(&removal->search, call->node->settings, txn, &backend);
+	return ERR_NONE;
 }
 
 /* Each sentence begins with "; ". */
@@ -476,24 +425,24 @@ static void removed(struct admin_call *call)
 {
 	const struct removal *removal = call->state;
 	const struct left_behind *search = &removal->search;
-	struct buf text = { 0 };
+	struct buf *text = admin_buf(call);
 
 	if (removal->was_default)
-		buf_add_str(&text, "; this was the default backend: unknown "
-				   "users are refused from now on");
+		buf_add_str(text, "; this was the default backend: unknown "
+				  "users are refused from now on");
 	if (removal->usage.deleted > 0)
-		buf_printf(&text,
+		buf_printf(text,
 			   "; deleted folders that Cyrus still keeps (%" PRIu64
 			   " below DELETED) were not migrated",
 			   removal->usage.deleted);
-	add_unchecked(search, &text);
-	add_changed(search, &text);
+	add_unchecked(search, text);
+	add_changed(search, text);
 	if (search->may_hide_folders)
-		buf_add_str(&text, "; " FINDING_HIDDEN_TEXT
-				   ": before you erase the old "
-				   "server, " FINDING_HIDDEN_CURE);
+		buf_add_str(text, "; " FINDING_HIDDEN_TEXT
+				  ": before you erase the old "
+				  "server, " FINDING_HIDDEN_CURE);
 	if (search->old_logins > 0)
-		buf_printf(&text,
+		buf_printf(text,
 			   "; for %" PRIu64
 			   " of its users, no login since the migration has "
 			   "confirmed the learned password: run `murderctl "
@@ -503,9 +452,8 @@ static void removed(struct admin_call *call)
 					   SETTINGS_CONFIRM_ALWAYS
 				   ? "them, as they cannot log in"
 				   : "any that was reset there");
-	admin_ok(call, json_pack("{s:s*}", "warning",
-				 text.len > 0 ? buf_cstr(&text) + 2 : NULL));
-	buf_fini(&text);
+	admin_ok(call,
+		 FIELDS("warning", text->len > 0 ? buf_cstr(text) + 2 : NULL));
 }
 
 static void removal_drop(struct admin_call *call)
@@ -523,8 +471,7 @@ static void removal_drop(struct admin_call *call)
 				   removal->usage.mailboxes);
 	if (removal->was_default)
 		admin_preview_note(call, "unknown users are then refused");
-	admin_propose(call, 0, DIRECTORY_BACKEND_DROP,
-		      directory_backend_drop_encode(&command, admin_body(call)),
+	ADMIN_PROPOSE(call, BACKEND_DROP, backend_drop, &command,
 		      "backend remove", removed);
 }
 
@@ -545,26 +492,25 @@ static void add_unconfirmed(const struct left_behind *search, struct buf *text)
 static void removal_drop_if_checked(struct admin_call *call)
 {
 	const struct removal *removal = call->state;
-	struct buf text = { 0 };
+	struct buf *text = admin_buf(call);
 	const char *problem;
 
-	add_unchecked(&removal->search, &text);
-	problem = text.len > 0 ? "may have mail that was not migrated"
-			       : "still checks passwords";
-	if (text.len == 0 && removal->search.changed > 0)
+	add_unchecked(&removal->search, text);
+	problem = text->len > 0 ? "may have mail that was not migrated"
+				: "still checks passwords";
+	if (text->len == 0 && removal->search.changed > 0)
 		problem = "has changes that `murderctl migrate verify --all` "
 			  "lists";
-	add_changed(&removal->search, &text);
-	add_unconfirmed(&removal->search, &text);
-	if (text.len == 0 || is_given(call, "accept-unchecked") ||
+	add_changed(&removal->search, text);
+	add_unconfirmed(&removal->search, text);
+	if (text->len == 0 || admin_given(call, "accept-unchecked") ||
 	    !call->node->settings->require_search)
 		removal_drop(call);
 	else
 		admin_fail(call, ERR_INUSE,
 			   "backend \"%.*s\" %s%s; repair that, or use "
 			   "--accept-unchecked",
-			   SLICE_FMT(removal->name), problem, buf_cstr(&text));
-	buf_fini(&text);
+			   SLICE_FMT(removal->name), problem, buf_cstr(text));
 }
 
 static void removal_searched(struct left_behind *search)
@@ -621,9 +567,9 @@ static void removal_propose(struct admin_call *call)
 	struct removal *removal = call->state;
 	struct usage *usage = &removal->usage;
 
-	if (removal->err)
-		admin_fail(call, removal->err, "backend \"%.*s\": %s",
-			   SLICE_FMT(removal->name), err_text(removal->err));
+	if (call->flow.err)
+		admin_fail(call, call->flow.err, "backend \"%.*s\": %s",
+			   SLICE_FMT(removal->name), err_text(call->flow.err));
 	else if (usage->users > 0)
 		admin_fail(call, ERR_INUSE,
 			   "backend \"%.*s\" is in use by %" PRIu64
@@ -632,35 +578,24 @@ static void removal_propose(struct admin_call *call)
 			   SLICE_FMT(removal->name), usage->users,
 			   usage->users == 1 ? "" : "s",
 			   buf_cstr(&usage->example));
-	else if (usage->mailboxes > 0 && !is_given(call, "yes"))
+	else if (usage->mailboxes > 0 && !admin_given(call, "yes"))
 		admin_fail(call, ERR_INUSE,
 			   "backend \"%.*s\" is in use: MUPDATE lists %" PRIu64
 			   " mailbox%s there; with --yes it is removed anyway, "
 			   "and they become unreachable",
 			   SLICE_FMT(removal->name), usage->mailboxes,
 			   usage->mailboxes == 1 ? "" : "es");
-	else if (is_given(call, "yes"))
+	else if (admin_given(call, "yes"))
 		removal_drop(call);
 	else
 		removal_search(call);
 }
 
-static void removal_begin(struct admin_call *call)
-{
-	admin_on_pool(call, removal_count, removal_propose);
-}
-
 void admin_backend_remove(struct admin_call *call)
 {
-	struct removal *removal;
-	struct slice name;
+	struct removal *removal =
+		admin_new_state(call, sizeof(*removal), removal_fini);
 
-	if (!admin_all_know(call, DIRECTORY_BACKEND_DROP) ||
-	    !admin_text(call, "name", &name))
-		return;
-	removal = mem_zalloc(1, sizeof(*removal));
-	removal->name = name;
-	call->state = removal;
-	call->fini = removal_fini;
-	admin_read_index(call, 0, removal_begin);
+	removal->name = admin_name(call);
+	admin_read_on_pool(call, removal_count, removal_propose);
 }

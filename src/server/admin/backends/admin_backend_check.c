@@ -7,7 +7,6 @@
  * refusal the proxy user tries to log in as itself. LMTP goes as far as MAIL.
  * POP3 and ManageSieve stop before the login, which could lock a maildrop.
  */
-#include "base/mem.h"
 #include "server/admin/admin_call.h"
 #include "server/core/conn/server.h"
 #include "server/core/outbound/authzid_check.h"
@@ -43,10 +42,8 @@ struct probe {
 };
 
 struct check {
-	struct arena arena;
 	struct probe *probes;
 	size_t count;
-	enum err err;
 };
 
 static void check_fini(struct admin_call *call)
@@ -65,16 +62,13 @@ static void check_fini(struct admin_call *call)
 		buf_fini(&probe->pop3.verdict.text);
 		buf_fini(&probe->sieve.verdict.text);
 	}
-	arena_fini(&check->arena);
-	mem_free(check);
 }
 
 /* ---- the result ---- */
 
 static json_t *verdict_json(const struct verdict *verdict)
 {
-	return json_pack("{s:b, s:o}", "ok", (int)verdict->ok, "text",
-			 admin_string(buf_slice(&verdict->text)));
+	return FIELDS("ok", verdict->ok, "text", buf_slice(&verdict->text));
 }
 
 static json_t *greeting_json(const struct greeting *greeting)
@@ -101,17 +95,14 @@ static void end_if_done(struct admin_call *call)
 			  probe->pop3.verdict.ok && probe->sieve.verdict.ok;
 
 		failed += !ok;
-		json_array_append_new(
-			items,
-			json_pack("{s:o, s:b, s:o, s:o, s:o*, s:o*}", "name",
-				  admin_string(probe->backend.name), "ok",
-				  (int)ok, "imap", verdict_json(&probe->imap),
-				  "lmtp", verdict_json(&probe->lmtp), "pop3",
-				  greeting_json(&probe->pop3), "sieve",
-				  greeting_json(&probe->sieve)));
+		field_append(items,
+			     FIELDS("name", probe->backend.name, "ok", ok,
+				    "imap", verdict_json(&probe->imap), "lmtp",
+				    verdict_json(&probe->lmtp), "pop3",
+				    greeting_json(&probe->pop3), "sieve",
+				    greeting_json(&probe->sieve)));
 	}
-	admin_ok(call,
-		 json_pack("{s:o, s:I}", "backends", items, "failed", failed));
+	admin_ok(call, FIELDS("backends", items, "failed", failed));
 }
 
 /* The call may be gone afterwards. */
@@ -342,27 +333,22 @@ static void add_probe(struct admin_call *call, struct store_txn *txn,
 
 	probe->call = call;
 	probe->backend = *backend;
-	directory_backend_keep(&probe->backend, &check->arena);
+	directory_backend_keep(&probe->backend, &call->arena);
 	buf_add_slice(&user, admin_text_or_none(call, "user"));
 	add_assigned_user(txn, backend->name, &user);
 	add_located_user(txn, backend->name, &user);
-	probe->user = arena_slice(&check->arena, buf_slice(&user));
+	probe->user = arena_slice(&call->arena, buf_slice(&user));
 	buf_fini(&user);
 }
 
-static void load(struct admin_call *call)
+static enum err load(struct admin_call *call, struct store_txn *txn)
 {
-	struct store_env *env = replica_env(node_directory(call->node));
-	struct slice name = admin_text_or_none(call, "name");
+	struct slice name = admin_name(call);
 	struct check *check = call->state;
 	struct directory_backend backend;
 	struct directory_walk walk;
-	struct store_txn *txn;
 
-	check->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-	if (check->err)
-		return;
-	check->probes = arena_zalloc(&check->arena, DIRECTORY_BACKENDS_MAX,
+	check->probes = arena_zalloc(&call->arena, DIRECTORY_BACKENDS_MAX,
 				     sizeof(*check->probes));
 	directory_backend_walk(&walk, txn);
 	while (check->count < DIRECTORY_BACKENDS_MAX &&
@@ -370,8 +356,7 @@ static void load(struct admin_call *call)
 		if (!name.data || slice_eq_nocase(name, backend.name))
 			add_probe(call, txn, &backend);
 	directory_walk_end(&walk);
-	check->err = store_txn_error(txn);
-	store_end(&txn);
+	return ERR_NONE;
 }
 
 /* ---- the command ---- */
@@ -383,14 +368,15 @@ static void stop(struct admin_call *call)
 
 static void start(struct admin_call *call)
 {
-	struct slice name = admin_text_or_none(call, "name");
+	struct slice name = admin_name(call);
 	struct check *check = call->state;
 
 	if (call->node->stopping) {
 		stop(call);
-	} else if (check->err) {
-		admin_fail(call, check->err, "cannot read the directory: %s",
-			   err_text(check->err));
+	} else if (call->flow.err) {
+		admin_fail(call, call->flow.err,
+			   "cannot read the directory: %s",
+			   err_text(call->flow.err));
 	} else if (check->count == 0 && name.data) {
 		admin_fail(call, ERR_NOTFOUND,
 			   "backend \"%.*s\" does not exist", SLICE_FMT(name));
@@ -413,14 +399,8 @@ static void start(struct admin_call *call)
 	}
 }
 
-static void begin(struct admin_call *call)
-{
-	admin_on_pool(call, load, start);
-}
-
 void admin_backend_check(struct admin_call *call)
 {
-	call->state = mem_zalloc(1, sizeof(struct check));
-	call->fini = check_fini;
-	admin_read_index(call, 0, begin);
+	admin_new_state(call, sizeof(struct check), check_fini);
+	admin_read_on_pool(call, load, start);
 }

@@ -33,11 +33,6 @@ static json_t *printable_string(struct slice text)
 	return string;
 }
 
-static bool has_flag(const struct admin_call *call, const char *name)
-{
-	return slice_eq(admin_text_or_none(call, name), SLICE_LIT("yes"));
-}
-
 /* ---- migrate.tree ---- */
 
 static void send_progress(void *owner, const struct migrator_progress *progress)
@@ -97,18 +92,15 @@ static void send_result(void *owner, const struct migrator_result *result)
 		"held_ms", (json_int_t)result->held_ms);
 	struct buf why = { 0 };
 
-	if (result->skips_scripts)
-		json_object_set_new(summary, "skips_scripts", json_true());
-	if (result->may_hide_folders)
-		json_object_set_new(summary, "may_hide_folders", json_true());
-	if (result->skips_uidls)
-		json_object_set_new(summary, "skips_uidls", json_true());
+	field_mark(summary, "skips_scripts", result->skips_scripts);
+	field_mark(summary, "may_hide_folders", result->may_hide_folders);
+	field_mark(summary, "skips_uidls", result->skips_uidls);
 	if (result->outcome != MIGRATOR_FAILED &&
 	    result->outcome != MIGRATOR_UNKNOWN) {
 		admin_ok(call, summary);
 		return;
 	}
-	admin_progress(call, json_pack("{s:o}", "summary", summary));
+	admin_progress(call, FIELDS("summary", summary));
 	printable_add(result->why, &why);
 	admin_fail(call, result->err, "%s", buf_cstr(&why));
 	buf_fini(&why);
@@ -135,8 +127,7 @@ static size_t watch_connection(struct admin_call *call, struct slice in)
 static void start_migrator(struct admin_call *call,
 			   struct migrator_request *request)
 {
-	if (!admin_text(call, "name", &request->name))
-		return;
+	request->name = admin_name(call);
 	call->state = migrator_start(call->node, request, &events, call);
 	call->stop = node_stops;
 	admin_set_raw(call, watch_connection);
@@ -145,19 +136,19 @@ static void start_migrator(struct admin_call *call,
 void admin_migrate_tree(struct admin_call *call)
 {
 	struct migrator_request request = {
-		.shared = has_flag(call, "shared"),
+		.shared = admin_is(call, "shared", "yes"),
 		.from = admin_text_or_none(call, "from"),
 		.reader = admin_text_or_none(call, "user"),
 		.password = admin_text_or_none(call, "password"),
 		.exclude = admin_text_or_none(call, "exclude"),
-		.merge = has_flag(call, "merge"),
-		.dry_run = has_flag(call, "dry"),
-		.accept_loss = has_flag(call, "accept-loss"),
-		.accept_unchecked = has_flag(call, "accept-unchecked"),
-		.accept_wider = has_flag(call, "accept-wider-rights"),
-		.shared_seen = has_flag(call, "shared-seen"),
-		.reuse_uidvalidity = has_flag(call, "reuse-uidvalidity"),
-		.no_password = has_flag(call, "no-password"),
+		.merge = admin_is(call, "merge", "yes"),
+		.dry_run = admin_is(call, "dry", "yes"),
+		.accept_loss = admin_is(call, "accept-loss", "yes"),
+		.accept_unchecked = admin_is(call, "accept-unchecked", "yes"),
+		.accept_wider = admin_is(call, "accept-wider-rights", "yes"),
+		.shared_seen = admin_is(call, "shared-seen", "yes"),
+		.reuse_uidvalidity = admin_is(call, "reuse-uidvalidity", "yes"),
+		.no_password = admin_is(call, "no-password", "yes"),
 	};
 
 	start_migrator(call, &request);
@@ -170,7 +161,7 @@ void admin_migrate_claim(struct admin_call *call)
 		.assign_only = true,
 		.from = admin_text_or_none(call, "from"),
 		.password = admin_text_or_none(call, "password"),
-		.accept_unchecked = has_flag(call, "accept-unchecked"),
+		.accept_unchecked = admin_is(call, "accept-unchecked", "yes"),
 	};
 
 	start_migrator(call, &request);
@@ -193,14 +184,13 @@ static size_t watch_verifier(struct admin_call *call, struct slice in)
 static void start_verifier(struct admin_call *call)
 {
 	struct migrator_request request = {
+		.name = admin_name(call),
 		.from = admin_text_or_none(call, "from"),
 		.password = admin_text_or_none(call, "password"),
 		.exclude = admin_text_or_none(call, "exclude"),
-		.accept_unchecked = has_flag(call, "accept-unchecked"),
+		.accept_unchecked = admin_is(call, "accept-unchecked", "yes"),
 	};
 
-	if (!admin_text(call, "name", &request.name))
-		return;
 	call->state = verifier_start(call->node, &request, &events, call);
 	call->stop = stop_verifier;
 	admin_set_raw(call, watch_verifier);
@@ -222,10 +212,8 @@ static void add_candidate(const struct admin_call *call,
 	struct slice from = admin_text_or_none(call, "from");
 
 	if (from.len == 0 || slice_eq_nocase(from, backend))
-		json_array_append_new(page->items,
-				      json_pack("{s:o, s:b}", "name",
-						admin_string(name), "shared",
-						shared));
+		field_append(page->items,
+			     FIELDS("name", name, "shared", shared));
 }
 
 /* Cyrus keeps deleted folders below DELETED, and others that begin with '#'. */
@@ -280,7 +268,7 @@ static void add_local_users(struct admin_call *call, struct store_txn *txn,
 	struct directory_walk walk;
 	struct directory_user user;
 
-	if (!has_flag(call, "local"))
+	if (!admin_is(call, "local", "yes"))
 		return;
 	directory_user_walk(&walk, txn, page->after);
 	while (!page->is_full && directory_user_next(&walk, &user)) {
@@ -349,28 +337,16 @@ static void walk_candidates(struct admin_call *call, struct store_txn *txn,
 	}
 }
 
-static void check_from(struct admin_call *call)
+void admin_migrate_candidates(struct admin_call *call)
 {
 	struct slice from = admin_text_or_none(call, "from");
 	struct directory_backend backend;
-	struct store_txn *txn;
-	bool known;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	known = from.len == 0 || directory_backend_find(txn, from, &backend);
-	if (!admin_read_end(call, &txn))
-		return;
-	if (known)
+	if (from.len == 0 || directory_backend_find(call->txn, from, &backend))
 		admin_list(call, "trees", walk_candidates);
 	else
 		admin_fail(call, ERR_NOTFOUND, "there is no backend \"%.*s\"",
 			   SLICE_FMT(from));
-}
-
-void admin_migrate_candidates(struct admin_call *call)
-{
-	admin_read_index(call, 0, check_from);
 }
 
 /* ---- migrate.list ---- */
@@ -401,15 +377,12 @@ static void walk_migrations(struct admin_call *call unused_arg,
 		shared = !names_add_owner(migration.top, &name);
 		if (!directory_member_find(txn, migration.node, &member))
 			member.name = SLICE_NONE;
-		json_array_append_new(
-			page->items,
-			json_pack("{s:o, s:b, s:s, s:o, s:o}", "name",
-				  admin_string(shared ? migration.top
-						      : buf_slice(&name)),
-				  "shared", shared, "state",
-				  held ? "held" : "copying", "from",
-				  admin_string(migration.from), "node",
-				  admin_string(member.name)));
+		field_append(page->items,
+			     FIELDS("name",
+				    shared ? migration.top : buf_slice(&name),
+				    "shared", shared, "state",
+				    held ? "held" : "copying", "from",
+				    migration.from, "node", member.name));
 	}
 	directory_walk_end(&walk);
 	buf_fini(&name);
@@ -441,54 +414,26 @@ static bool find_top(const struct admin_call *call, struct store_txn *txn,
 	       directory_migration_find(txn, name, &migration);
 }
 
-static void aborted(struct admin_call *call)
+void admin_migrate_abort(struct admin_call *call)
 {
-	admin_ok(call, NULL);
-}
-
-static void propose_abort(struct admin_call *call)
-{
-	struct slice name = admin_text_or_none(call, "name");
 	struct directory_migration_abort command = { 0 };
 	struct directory_migration migration;
-	struct store_txn *txn;
-	struct buf top = { 0 };
-	bool found;
+	struct buf *top = admin_buf(call);
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	found = find_top(call, txn, name, &top) &&
-		directory_migration_find(txn, buf_slice(&top), &migration);
-	if (!admin_read_end(call, &txn)) {
-		buf_fini(&top);
-		return;
-	}
-	command.top = buf_slice(&top);
-	if (found) {
-		/* With the token it cannot hit a migration that has just ended.
-		 */
-		command.token = migration.token;
-		admin_would(call, ADMIN_FINAL,
-			    "delete the partial copy of \"%s\" (%u folders)",
-			    buf_cstr(&top),
-			    is_live(&migration) ? migration.staged : 1);
-		admin_propose(call, 0, DIRECTORY_MIGRATION_ABORT,
-			      directory_migration_abort_encode(
-				      &command, admin_body(call)),
-			      "migrate abort", aborted);
-	} else {
+	if (!find_top(call, call->txn, admin_name(call), top) ||
+	    !directory_migration_find(call->txn, buf_slice(top), &migration)) {
 		admin_fail(call, ERR_NOTFOUND,
 			   "\"%.*s\" has no unfinished migration; see "
 			   "`murderctl migrate list`",
-			   SLICE_FMT(name));
+			   SLICE_FMT(admin_name(call)));
+		return;
 	}
-	buf_fini(&top);
-}
-
-void admin_migrate_abort(struct admin_call *call)
-{
-	struct slice name;
-
-	if (admin_text(call, "name", &name))
-		admin_read_index(call, 0, propose_abort);
+	command.top = buf_slice(top);
+	/* With the token it cannot hit a migration that has just ended. */
+	command.token = migration.token;
+	admin_would(call, ADMIN_FINAL,
+		    "delete the partial copy of \"%s\" (%u folders)",
+		    buf_cstr(top), is_live(&migration) ? migration.staged : 1);
+	ADMIN_PROPOSE(call, MIGRATION_ABORT, migration_abort, &command,
+		      "migrate abort", admin_done);
 }

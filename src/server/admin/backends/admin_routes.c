@@ -6,10 +6,8 @@
 
 void admin_routes(struct admin_call *call)
 {
-	struct buf text = { 0 };
+	struct buf *text = admin_buf(call);
 
-	proxy_routes_print(&text);
-	admin_ok(call,
-		 json_pack("{s:o}", "routes", admin_string(buf_slice(&text))));
-	buf_fini(&text);
+	proxy_routes_print(text);
+	admin_ok(call, FIELDS("routes", buf_slice(text)));
 }

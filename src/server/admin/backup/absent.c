@@ -32,10 +32,10 @@ static void add_if_absent(void *arg, const struct sha256 *hash,
 	    (!listing->awaited &&
 	     missing_state_of(run->txn, hash) == MISSING_AWAITED))
 		return;
-	item = json_pack("{s:o}", "hash", field_of_hash(hash));
+	item = FIELDS("hash", field_of_hash(hash));
 	message_name(run->node, mailbox, uid, item, &text);
-	json_object_set_new(item, "text", admin_string(buf_slice(&text)));
-	json_array_append_new(listing->messages, item);
+	field_set(item, "text", buf_slice(&text));
+	field_append(listing->messages, item);
 	buf_fini(&text);
 }
 
@@ -48,7 +48,7 @@ enum err absent_list(struct query_run *run, const json_t *request)
 	};
 	struct listing listing = { run, field_flag(request, "awaited"),
 				   json_array() };
-	json_t *answer = json_pack("{s:o}", "messages", listing.messages);
+	json_t *answer = FIELDS("messages", listing.messages);
 
 	if (index_is_absent(run->node->bodies)) {
 		json_decref(answer);
@@ -56,10 +56,8 @@ enum err absent_list(struct query_run *run, const json_t *request)
 	}
 	if (mailgroup_bodies(run->txn, &at, ABSENT_ROWS, add_if_absent,
 			     &listing))
-		json_object_set_new(answer, "next",
-				    json_pack("{s:I, s:I}", "mailbox",
-					      (json_int_t)at.mailbox, "uid",
-					      (json_int_t)at.uid));
+		field_set(answer, "next",
+			  FIELDS("mailbox", at.mailbox, "uid", at.uid));
 	field_dump(answer, run->answer);
 	json_decref(answer);
 	return ERR_NONE;

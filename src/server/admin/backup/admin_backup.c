@@ -4,7 +4,6 @@
  */
 #include "server/admin/backup/admin_backup.h"
 
-#include "base/mem.h"
 #include "cluster/directory/migration/migration.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/mailboxes/tree_renames.h"
@@ -13,6 +12,7 @@
 #include "node/core/cluster_clock.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
+#include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "raft/apply/meta.h"
 #include "server/admin/admin_call.h"
@@ -54,8 +54,7 @@ static json_t *mail_groups(const struct node *node, struct store_txn *txn)
 	while (directory_group_next(&walk, &group))
 		if (group.group != 0 &&
 		    reports_leader(node->reports, group.group) != 0)
-			json_array_append_new(numbers,
-					      json_integer(group.group));
+			field_append(numbers, json_integer(group.group));
 	directory_walk_end(&walk);
 	return numbers;
 }
@@ -69,101 +68,66 @@ static json_t *halted_groups(const struct node *node, struct store_txn *txn)
 	directory_group_walk(&walk, txn);
 	while (directory_group_next(&walk, &group))
 		if (group.group != 0 && survey_is_halted(node, &group))
-			json_array_append_new(numbers,
-					      json_integer(group.group));
+			field_append(numbers, json_integer(group.group));
 	directory_walk_end(&walk);
 	return numbers;
 }
 
-static void info_read(struct admin_call *call)
+void admin_backup_info(struct admin_call *call)
 {
 	struct directory_walk walk;
 	struct directory_user user;
 	struct meta meta;
-	struct store_txn *txn;
 	json_t *result;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	directory_user_walk(&walk, txn, SLICE_NONE);
-	result = json_pack(
-		"{s:s, s:b, s:b, s:o}", "cluster", call->node->identity.cluster,
-		"has_users", directory_user_next(&walk, &user), "can_restore",
-		node_has(call->node, FEATURE_RESTORE), "kinds", record_kinds());
+	directory_user_walk(&walk, call->txn, SLICE_NONE);
+	result = FIELDS("cluster", call->node->identity.cluster, "has_users",
+			directory_user_next(&walk, &user), "can_restore",
+			node_has(call->node, FEATURE_RESTORE), "kinds",
+			record_kinds());
 	directory_walk_end(&walk);
 	if (node_has(call->node, FEATURE_DEPARTURE_SOURCES))
-		json_object_set_new(result, "groups",
-				    mail_groups(call->node, txn));
-	json_object_set_new(result, "halted", halted_groups(call->node, txn));
-	if (node_has(call->node, FEATURE_BACKUP_HINTS))
-		json_object_set_new(result, "hints", json_true());
+		field_set(result, "groups", mail_groups(call->node, call->txn));
+	field_set(result, "halted", halted_groups(call->node, call->txn));
+	field_mark(result, "hints", node_has(call->node, FEATURE_BACKUP_HINTS));
 	if (node_has(call->node, FEATURE_ENCRYPTED_BACKUPS))
-		json_object_set_new(result, "can_encrypt", json_true());
-	field_set_number(result, "renames", directory_tree_renames(txn));
+		field_set(result, "can_encrypt", json_true());
+	field_set_number(result, "renames", directory_tree_renames(call->txn));
 	field_set_number(result, "time_ms", node_time_ms(call->node));
 	if (node_has(call->node, FEATURE_CLOCK))
 		field_set_number(result, "reached_ms",
 				 node_expiry_time_ms(call->node));
-	meta_get(txn, &meta);
+	meta_get(call->txn, &meta);
 	if (node_has(call->node, FEATURE_UNDO))
 		field_set_number(result, "index", meta.applied_index);
 	field_set_text(result, "default_domain",
 		       user_names_default_domain(call->node->settings));
-	add_setting(result, "origin", txn, BACKUP_SETTING_ORIGIN);
-	add_restored(result, txn);
-	detacher_add_origin(call->node, txn, result);
-	if (node_has(call->node, FEATURE_COPIES))
-		json_object_set_new(result, "can_drill", json_true());
-	add_setting(result, "restoring", txn, BACKUP_SETTING_RESTORING);
-	if (!admin_read_end(call, &txn)) {
-		json_decref(result);
-		return;
-	}
+	add_setting(result, "origin", call->txn, BACKUP_SETTING_ORIGIN);
+	add_restored(result, call->txn);
+	detacher_add_origin(call->node, call->txn, result);
+	field_mark(result, "can_drill", node_has(call->node, FEATURE_COPIES));
+	add_setting(result, "restoring", call->txn, BACKUP_SETTING_RESTORING);
 	admin_ok(call, result);
-}
-
-void admin_backup_info(struct admin_call *call)
-{
-	admin_read_index(call, 0, info_read);
 }
 
 /* ---- backup.done ---- */
 
-static void done_recorded(struct admin_call *call)
-{
-	admin_ok(call, NULL);
-}
-
 void admin_backup_done(struct admin_call *call)
 {
-	struct directory_setting_put put = {
-		.name = SLICE_LIT(BACKUP_SETTING_LAST),
-	};
-	struct buf time = { 0 };
-	enum err err;
+	struct buf *time = admin_buf(call);
 
-	buf_add_u64(&time, field_number(call->args, "time"));
-	put.value = buf_slice(&time);
-	err = directory_setting_put_encode(&put, admin_body(call));
-	buf_fini(&time);
-	admin_propose(call, 0, DIRECTORY_SETTING_PUT, err,
-		      "record the time of the backup", done_recorded);
+	buf_add_u64(time, field_number(call->args, "time"));
+	admin_put_setting(call, BACKUP_SETTING_LAST, buf_slice(time),
+			  "record the time of the backup", admin_done);
 }
 
 /* ---- backup.read ---- */
 
-struct group_read {
-	struct query query;
-	struct buf request;
-};
-
 static void read_fini(struct admin_call *call)
 {
-	struct group_read *read = call->state;
+	struct query *query = call->state;
 
-	buf_fini(&read->query.answer);
-	buf_fini(&read->request);
-	mem_free(read);
+	buf_fini(&query->answer);
 }
 
 static void read_answered(struct query *query)
@@ -185,18 +149,16 @@ static void read_answered(struct query *query)
 
 static void read_group(struct admin_call *call, uint32_t group)
 {
-	struct group_read *read = mem_zalloc(1, sizeof(*read));
-	struct query *query = &read->query;
+	struct query *query = admin_new_state(call, sizeof(*query), read_fini);
+	struct buf *request = admin_buf(call);
 
-	field_dump(call->args, &read->request);
+	field_dump(call->args, request);
 	query->node = call->node;
 	query->home = io_loop_executor(call->node->main);
 	query->owner = call;
 	query->group = group;
-	query->request = buf_slice(&read->request);
+	query->request = buf_slice(request);
 	query->handler = &backup_query;
-	call->state = read;
-	call->fini = read_fini;
 	query_start(query, read_answered);
 }
 
@@ -215,8 +177,10 @@ bool admin_backup_group(struct admin_call *call, uint32_t *group_r)
 		*group_r = (uint32_t)field_number(call->args, "group");
 		return true;
 	}
-	if (!admin_read(call, 0, &txn))
-		return false;
+	if (!node_read_begin(call->node, 0, &txn))
+		return admin_fail(call, ERR_UNAVAILABLE,
+				  "cannot read group 0 on this node; see "
+				  "`murderctl status`");
 	err = directory_mailbox_find_id(txn, id, &mailbox) ? ERR_NONE
 							   : ERR_GONE;
 	if (store_txn_error(txn))
@@ -243,27 +207,19 @@ static void check_target(struct admin_call *call)
 {
 	struct slice name = slice_str(field_string(call->args, "name"));
 	struct slice user = slice_str(field_string(call->args, "user"));
-	struct buf why = { 0 };
-	struct store_txn *txn;
+	struct buf *why = admin_buf(call);
 	enum err err = ERR_INVALID;
 
-	if (!admin_read(call, 0, &txn))
-		return;
 	if (!names_is_owner(name, user))
-		buf_add_str(&why, "is not that of a folder of this user");
+		buf_add_str(why, "is not that of a folder of this user");
 	else if (names_is_root(name) && !field_flag(call->args, "alone"))
-		buf_add_str(&why, "INBOX needs --mailbox");
+		buf_add_str(why, "INBOX needs --mailbox");
 	else
-		err = name_rules_mailbox(txn, name, &why);
-	if (admin_read_end(call, &txn)) {
-		if (err)
-			admin_fail(call, err, "--to: the name %s",
-				   buf_cstr(&why));
-		else
-			admin_ok(call, json_pack("{s:o}", "name",
-						 admin_string(name)));
-	}
-	buf_fini(&why);
+		err = name_rules_mailbox(call->txn, name, why);
+	if (err)
+		admin_fail(call, err, "--to: the name %s", buf_cstr(why));
+	else
+		admin_ok(call, FIELDS("name", name));
 }
 
 /* The internal name of the "folder" of "user", which need not exist. */
@@ -285,15 +241,13 @@ static json_t *describe(struct store_txn *txn, const json_t *args)
 
 	if (directory_user_find(txn, slice_str(field_string(args, "user")),
 				&user))
-		json_object_set_new(result, "has_user", json_true());
+		field_set(result, "has_user", json_true());
 	if (directory_uidvalidity_was_used(txn, name, value, 0))
-		json_object_set_new(result, "value_used", json_true());
+		field_set(result, "value_used", json_true());
 	if (!directory_mailbox_find(txn, name, &mailbox))
 		return result;
-	json_object_set_new(result, "served",
-			    json_boolean(directory_is_live(&mailbox)));
-	json_object_set_new(result, "foreign",
-			    json_boolean(mailbox.group == 0));
+	field_set(result, "served", directory_is_live(&mailbox));
+	field_set(result, "foreign", json_boolean(mailbox.group == 0));
 	field_set_number(result, "id", mailbox.id);
 	field_set_number(result, "uidvalidity", mailbox.uidvalidity);
 	return result;
@@ -323,7 +277,7 @@ static void add_owner(json_t *result, struct store_txn *txn, const json_t *args)
 static void add_members(json_t *result, struct store_txn *txn,
 			const json_t *args)
 {
-	bool is_alias = strcmp(field_string(args, "of"), "alias") == 0;
+	bool is_alias = field_is(args, "of", "alias");
 	json_t *members = json_array();
 	struct directory_walk walk;
 	struct directory_user user;
@@ -334,36 +288,22 @@ static void add_members(json_t *result, struct store_txn *txn,
 	while (json_array_size(members) < ROSTER_MEMBERS_MAX &&
 	       roster_next(&walk, &entry))
 		if (directory_user_find(txn, entry.user, &user))
-			json_array_append_new(
-				members, json_pack("{s:o, s:I}", "name",
-						   admin_string(user.name),
-						   "id", (json_int_t)user.id));
+			field_append(members,
+				     FIELDS("name", user.name, "id", user.id));
 	directory_walk_end(&walk);
-	json_object_set_new(result, "members", members);
-}
-
-static void look(struct admin_call *call)
-{
-	struct store_txn *txn;
-	json_t *result;
-
-	if (!admin_read(call, 0, &txn))
-		return;
-	result = describe(txn, call->args);
-	if (json_object_get(call->args, "roster"))
-		add_members(result, txn, call->args);
-	/* Ids mean nothing in another cluster. */
-	if (strcmp(field_string(call->args, "cluster"),
-		   call->node->identity.cluster) == 0)
-		add_owner(result, txn, call->args);
-	if (!admin_read_end(call, &txn)) {
-		json_decref(result);
-		return;
-	}
-	admin_ok(call, result);
+	field_set(result, "members", members);
 }
 
 void admin_restore_look(struct admin_call *call)
 {
-	admin_read_index(call, 0, look);
+	json_t *result;
+
+	result = describe(call->txn, call->args);
+	if (json_object_get(call->args, "roster"))
+		add_members(result, call->txn, call->args);
+	/* Ids mean nothing in another cluster. */
+	if (strcmp(field_string(call->args, "cluster"),
+		   call->node->identity.cluster) == 0)
+		add_owner(result, call->txn, call->args);
+	admin_ok(call, result);
 }

@@ -6,9 +6,7 @@
  * A tree is a user or a shared root with all its mailboxes. It is never divided
  * between pages, so a RENAME inside it is seen whole or not at all.
  */
-#include "base/mem.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
-#include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/backup/records.h"
@@ -26,15 +24,13 @@ struct catalog {
 	json_t *next; /* the arguments of the next request; NULL: none */
 	struct buf answer;
 	bool mail_only; /* for an export */
-	enum err err;
 };
 
 static void set_next(struct catalog *catalog, const char *part,
 		     struct slice after)
 {
 	json_decref(catalog->next);
-	catalog->next = json_pack("{s:s, s:o}", "part", part, "after",
-				  field_of_text(after));
+	catalog->next = FIELDS("part", part, "after", field_of_text(after));
 }
 
 /* ---- trees ---- */
@@ -75,8 +71,8 @@ static json_t *add_tree(struct catalog *catalog, struct slice root,
 			const struct namespace_view *view)
 {
 	json_t *mailboxes = json_array();
-	json_t *tree = json_pack("{s:o, s:o}", "name", field_of_text(root),
-				 "mailboxes", mailboxes);
+	json_t *tree =
+		FIELDS("name", field_of_text(root), "mailboxes", mailboxes);
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
 
@@ -87,7 +83,7 @@ static json_t *add_tree(struct catalog *catalog, struct slice root,
 		add_mailbox(catalog, &mailbox, view, mailboxes);
 	directory_walk_end(&walk);
 	catalog->count += json_array_size(mailboxes);
-	json_array_append_new(catalog->trees, tree);
+	field_append(catalog->trees, tree);
 	return tree;
 }
 
@@ -109,7 +105,7 @@ static void add_user(struct catalog *catalog, const struct directory_user *user,
 	record_of_collections(user->name, json_object_get(tree, "mailboxes"),
 			      records);
 	catalog->count += json_array_size(records);
-	json_object_set_new(tree, "records", records);
+	field_set(tree, "records", records);
 }
 
 /* Is it the mailbox by which its shared tree is found? */
@@ -255,43 +251,36 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 
 /* ---- the request ---- */
 
-static void work(struct admin_call *call)
+static enum err work(struct admin_call *call, struct store_txn *txn)
 {
 	struct catalog *catalog = call->state;
 	json_t *answer;
+	enum err err;
 
-	catalog->err = ERR_UNAVAILABLE;
-	if (!node_read_begin(call->node, 0, &catalog->txn))
-		return;
+	catalog->txn = txn;
 	catalog->records = json_array();
 	catalog->trees = json_array();
-	catalog->err = read_part(catalog, call->args);
-	if (store_txn_error(catalog->txn))
-		catalog->err = store_txn_error(catalog->txn);
-	store_end(&catalog->txn);
-	answer = json_pack("{s:o, s:o, s:o*}", "records", catalog->records,
-			   "trees", catalog->trees, "next", catalog->next);
+	err = read_part(catalog, call->args);
+	answer = FIELDS("records", catalog->records, "trees", catalog->trees,
+			"next", catalog->next);
 	field_dump(answer, &catalog->answer);
 	json_decref(answer);
+	return err;
 }
 
 static void answer(struct admin_call *call)
 {
 	struct catalog *catalog = call->state;
 
-	if (catalog->err == ERR_NOTFOUND)
+	if (call->flow.err == ERR_NOTFOUND)
 		admin_fail(call, ERR_NOTFOUND, "no user \"%s\"",
 			   field_string(call->args, "user"));
-	else if (catalog->err)
-		admin_fail(call, catalog->err, "cannot read the directory: %s",
-			   err_text(catalog->err));
+	else if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "cannot read the directory: %s",
+			   err_text(call->flow.err));
 	else
 		admin_ok_data(call, &catalog->answer);
-}
-
-static void begin(struct admin_call *call)
-{
-	admin_on_pool(call, work, answer);
 }
 
 static void fini(struct admin_call *call)
@@ -300,15 +289,12 @@ static void fini(struct admin_call *call)
 
 	arena_fini(&catalog->arena);
 	buf_fini(&catalog->answer);
-	mem_free(catalog);
 }
 
 void admin_backup_directory(struct admin_call *call)
 {
-	struct catalog *catalog = mem_zalloc(1, sizeof(*catalog));
+	struct catalog *catalog = admin_new_state(call, sizeof(*catalog), fini);
 
 	catalog->settings = call->node->settings;
-	call->state = catalog;
-	call->fini = fini;
-	admin_read_index(call, 0, begin);
+	admin_read_on_pool(call, work, answer);
 }

@@ -6,16 +6,10 @@
 #include <inttypes.h>
 
 #include "base/text/base64.h"
-#include "base/panic.h"
 
 const char *const backup_flag_names[BACKUP_FLAGS] = {
 	"\\Seen", "\\Answered", "\\Flagged", "\\Deleted", "\\Draft",
 };
-
-static struct slice string_of(const json_t *value)
-{
-	return slice_of(json_string_value(value), json_string_length(value));
-}
 
 /* Takes over the text, which is ASCII. */
 static json_t *take_string(struct buf *text)
@@ -42,13 +36,6 @@ struct id_key id_key_of(uint64_t id)
 	return key;
 }
 
-const char *field_string(const json_t *object, const char *key)
-{
-	const char *text = json_string_value(json_object_get(object, key));
-
-	return text ? text : "";
-}
-
 json_t *field_of_text(struct slice text)
 {
 	json_t *value = NULL;
@@ -57,12 +44,12 @@ json_t *field_of_text(struct slice text)
 		return json_string("");
 	if (slice_find(text, '\0') == text.len)
 		value = json_stringn((const char *)text.data, text.len);
-	return value ? value : json_pack("{s:o}", "hex", hex_string(text));
+	return value ? value : FIELDS("hex", hex_string(text));
 }
 
 void field_set_text(json_t *object, const char *key, struct slice text)
 {
-	json_object_set_new(object, key, field_of_text(text));
+	field_set(object, key, field_of_text(text));
 }
 
 struct slice field_to_text(const json_t *value, struct arena *arena)
@@ -71,7 +58,7 @@ struct slice field_to_text(const json_t *value, struct arena *arena)
 	struct buf bytes = { 0 };
 
 	if (json_is_string(value))
-		return string_of(value);
+		return field_slice(value);
 	if (!hex_decode(slice_str(field_string(value, "hex")), &bytes) &&
 	    bytes.len > 0)
 		text = arena_slice(arena, buf_slice(&bytes));
@@ -94,7 +81,7 @@ bool field_to_hash(const json_t *value, struct sha256 *hash_r)
 {
 	struct buf bytes = { 0 };
 	bool good = json_is_string(value) &&
-		    !hex_decode(string_of(value), &bytes) &&
+		    !hex_decode(field_slice(value), &bytes) &&
 		    bytes.len == SHA256_SIZE;
 
 	*hash_r = (struct sha256){ 0 };
@@ -117,24 +104,5 @@ bool field_to_uids(const json_t *value, struct uidset *uids_r)
 	uidset_clear(uids_r);
 	if (json_string_length(value) == 0)
 		return !value || json_is_string(value);
-	return !uidset_parse(uids_r, string_of(value), BACKUP_STATE_MAX);
-}
-
-static int dump_piece(const char *text, size_t len, void *out)
-{
-	buf_add(out, text, len);
-	return 0;
-}
-
-void field_dump(const json_t *value, struct buf *out)
-{
-	MUST(json_dump_callback(value, dump_piece, out, JSON_COMPACT) == 0);
-}
-
-json_t *field_parse(struct slice text)
-{
-	if (text.len == 0)
-		return NULL;
-	return json_loadb((const char *)text.data, text.len,
-			  JSON_REJECT_DUPLICATES, NULL);
+	return !uidset_parse(uids_r, field_slice(value), BACKUP_STATE_MAX);
 }

@@ -1,16 +1,15 @@
 /*
  * JSON values as a backup stores them (docs/design/backup.md), for murderd and
- * murderctl. A getter gives 0 or nothing for a value of another type.
+ * murderctl. It adds to admin_json.h.
  */
 #ifndef SERVER_BACKUP_FIELDS_H
 #define SERVER_BACKUP_FIELDS_H
-
-#include <jansson.h>
 
 #include "base/arena.h"
 #include "base/digest.h"
 #include "base/uidset.h"
 #include "node/settings/new_defaults.h"
+#include "server/admin/admin_json.h"
 
 /* Limits of the requests that read mail. */
 #define BACKUP_STATUS_MAX 1000           /* mailboxes of one "status" */
@@ -36,30 +35,11 @@
 #define BACKUP_FLAGS 5
 extern const char *const backup_flag_names[BACKUP_FLAGS];
 
-#define FIELD_EACH(array, item)    \
-	for (size_t item##_at = 0; \
-	     ((item) = json_array_get((array), item##_at)); item##_at++)
-
-/* `it` is for json_object_iter_key and json_object_iter_value. */
-#define FIELD_EACH_KEY(object, it)                              \
-	for (void *it = json_object_iter(object); (it) != NULL; \
-	     (it) = json_object_iter_next((object), (it)))
-
 /* Numbers above INT64_MAX are stored in two's complement. */
 static inline void field_set_number(json_t *object, const char *key,
 				    uint64_t number)
 {
-	json_object_set_new(object, key, json_integer((json_int_t)number));
-}
-
-static inline uint64_t field_number(const json_t *object, const char *key)
-{
-	return (uint64_t)json_integer_value(json_object_get(object, key));
-}
-
-static inline bool field_flag(const json_t *object, const char *key)
-{
-	return json_is_true(json_object_get(object, key));
+	field_set(object, key, number);
 }
 
 /* A number as the key of an object. */
@@ -68,9 +48,6 @@ struct id_key {
 };
 
 struct id_key id_key_of(uint64_t id);
-
-/* A string, borrowed. */
-const char *field_string(const json_t *object, const char *key);
 
 /* Any bytes: a string if they are UTF-8, and otherwise {"hex":"..."}. */
 json_t *field_of_text(struct slice text);
@@ -86,11 +63,5 @@ bool field_to_hash(const json_t *value, struct sha256 *hash_r);
 /* "1:3,7". A missing value or "" is the empty set; false: malformed. */
 json_t *field_of_uids(const struct uidset *uids);
 bool field_to_uids(const json_t *value, struct uidset *uids_r);
-
-/* Appends the compact text of a value. */
-void field_dump(const json_t *value, struct buf *out);
-
-/* NULL: malformed. */
-json_t *field_parse(struct slice text);
 
 #endif

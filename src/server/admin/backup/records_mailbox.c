@@ -14,17 +14,15 @@ json_t *record_of_mailbox(const struct directory_mailbox *mailbox,
 	field_set_text(record, "acl", mailbox->acl);
 	if (mailbox->group == 0) {
 		field_set_text(record, "location", mailbox->location);
-		json_object_set_new(
-			record, "reserved",
-			json_boolean(mailbox->state == DIRECTORY_RESERVED));
+		field_set(record, "reserved",
+			  json_boolean(mailbox->state == DIRECTORY_RESERVED));
 		return record;
 	}
 	field_set_number(record, "id", mailbox->id);
 	field_set_number(record, "group", mailbox->group);
 	field_set_number(record, "uidvalidity", mailbox->uidvalidity);
 	field_set_number(record, "special_use", mailbox->special_use);
-	if (directory_is_quarantined(mailbox))
-		json_object_set_new(record, "quarantined", json_true());
+	field_mark(record, "quarantined", directory_is_quarantined(mailbox));
 	return record;
 }
 
@@ -242,7 +240,7 @@ enum err record_plan_foreign(struct record_step *step)
 	     i++) {
 		const json_t *next = json_array_get(step->records, i);
 
-		if (strcmp(field_string(next, "kind"), "foreign") != 0)
+		if (!field_is(next, "kind", "foreign"))
 			break;
 		err = add_foreign_row(step, next, &rows, &load.count);
 	}

@@ -16,10 +16,8 @@ static void add_parts(struct store_txn *txn, const struct old_copy *copy,
 		field_set_text(record, "address", copy->address);
 		field_set_text(record, "login", copy->login);
 		field_set_number(record, "inbox_id", copy->inbox_id);
-		json_object_set_new(record, "located",
-				    json_boolean(copy->located));
-		json_object_set_new(record, "all_domains",
-				    json_boolean(copy->all_domains));
+		field_set(record, "located", copy->located);
+		field_set(record, "all_domains", copy->all_domains);
 		field_set_number(record, "part", part);
 		field_set_text(record, "marks",
 			       old_copy_part(txn, copy->root, part));

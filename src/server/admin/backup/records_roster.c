@@ -84,11 +84,9 @@ static void add_rosters(struct store_txn *txn, enum roster_kind kind,
 	roster_walk_user(&walk, txn, kind, user);
 	while (roster_next(&walk, &entry)) {
 		if (entry.sources & ROSTER_BY_HAND)
-			json_array_append_new(by_hand,
-					      field_of_text(entry.name));
+			field_append(by_hand, field_of_text(entry.name));
 		if (entry.sources & ROSTER_BY_SYNC)
-			json_array_append_new(by_sync,
-					      field_of_text(entry.name));
+			field_append(by_sync, field_of_text(entry.name));
 	}
 	directory_walk_end(&walk);
 	if (json_array_size(by_hand) + json_array_size(by_sync) > 0) {

@@ -9,11 +9,10 @@
 
 static json_t *keys_json(const struct directory_keys *keys, bool learned)
 {
-	return json_pack("{s:I, s:o, s:o, s:o, s:b}", "iterations",
-			 (json_int_t)keys->iterations, "salt",
-			 field_of_text(keys->salt), "stored_key",
-			 field_of_text(keys->stored_key), "server_key",
-			 field_of_text(keys->server_key), "learned", learned);
+	return FIELDS("iterations", keys->iterations, "salt",
+		      field_of_text(keys->salt), "stored_key",
+		      field_of_text(keys->stored_key), "server_key",
+		      field_of_text(keys->server_key), "learned", learned);
 }
 
 static struct directory_keys keys_of(struct record_step *step)
@@ -49,16 +48,13 @@ static void add_account(struct store_txn *txn,
 	struct directory_account account;
 
 	directory_account_get(txn, user->name, &account);
-	json_object_set_new(record, "enabled", json_boolean(user->enabled));
-	if (user->no_login)
-		json_object_set_new(record, "no_login", json_true());
-	json_object_set_new(record, "inbox",
-			    json_boolean(has_local_inbox(txn, user->name)));
+	field_set(record, "enabled", user->enabled);
+	field_mark(record, "no_login", user->no_login);
+	field_set(record, "inbox", has_local_inbox(txn, user->name));
 	if (user->keys.iterations > 0)
-		json_object_set_new(
-			record, "scram",
-			keys_json(&user->keys,
-				  account.learned == user->keys.version));
+		field_set(record, "scram",
+			  keys_json(&user->keys,
+				    account.learned == user->keys.version));
 	if (user->keys.hash.len > 0)
 		field_set_text(record, "hash", user->keys.hash);
 	field_set_number(record, "quota_bytes", user->quota_octets);
@@ -70,11 +66,10 @@ static void add_account(struct store_txn *txn,
 		field_set_text(record, "old_address",
 			       account.old_login.address);
 		field_set_text(record, "old_user", account.old_login.user);
-		json_object_set_new(record, "old_refused",
-				    json_boolean(account.old_login.refused));
+		field_set(record, "old_refused", account.old_login.refused);
 	}
-	json_object_set_new(record, "proxy", json_boolean(account.proxy));
-	json_object_set_new(record, "admin", json_boolean(account.admin));
+	field_set(record, "proxy", account.proxy);
+	field_set(record, "admin", account.admin);
 }
 
 /* Keys learned from a backend are set by a command that marks them so. */
@@ -204,8 +199,7 @@ static void add_grant(struct store_txn *txn, struct slice user, json_t *records)
 		return;
 	record = record_add(records, "grant", user);
 	field_set_text(record, "servers", grant.servers);
-	json_object_set_new(record, "authoritative",
-			    json_boolean(grant.authoritative));
+	field_set(record, "authoritative", grant.authoritative);
 }
 
 enum err record_plan_grant(struct record_step *step)

@@ -6,7 +6,6 @@
  * `size` bytes. Bodies are stored by their own hash, so wrong bytes replace
  * nothing.
  */
-#include "base/mem.h"
 #include "node/core/node_courier.h"
 #include "raft/apply/missing.h"
 #include "server/admin/backup/admin_backup.h"
@@ -131,15 +130,13 @@ static void body_fini(struct admin_call *call)
 	struct body_restore *restore = call->state;
 
 	save_free(&restore->save);
-	mem_free(restore);
 }
 
 void admin_restore_body(struct admin_call *call)
 {
-	struct body_restore *restore = mem_zalloc(1, sizeof(*restore));
+	struct body_restore *restore =
+		admin_new_state(call, sizeof(*restore), body_fini);
 
-	call->state = restore;
-	call->fini = body_fini;
 	if (admin_backup_group(call, &restore->group))
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

@@ -412,8 +412,9 @@ static void finish(struct admin_call *call)
 	if (r->writer)
 		adopt_writer_free(&r->writer);
 	if (!call->flow.err)
-		admin_ok(call, json_pack("{s:b}", "renewed",
-					 r->op.directory.renewed > 0));
+		admin_ok(call,
+			 FIELDS("renewed",
+				json_boolean(r->op.directory.renewed > 0)));
 	else if (command.token != 0 && !call->node->stopping)
 		adopt_abort(&r->op, &command, report_failure);
 	else
@@ -428,17 +429,14 @@ static void fini(struct admin_call *call)
 	buf_fini(&r->resource);
 	uidset_fini(&r->seen);
 	json_decref(r->line);
-	mem_free(r);
 }
 
 void admin_restore_mail(struct admin_call *call)
 {
-	struct mail_restore *r = mem_zalloc(1, sizeof(*r));
+	struct mail_restore *r = admin_new_state(call, sizeof(*r), fini);
 
 	r->args = call->args;
 	r->name = slice_str(field_string(call->args, "name"));
 	adopt_op_init(&r->op, call->node, call->flow.home, &call->flow);
-	call->state = r;
-	call->fini = fini;
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

@@ -9,7 +9,6 @@
  * "removed".
  * "unfinished" says that the setting "mark" names the user.
  */
-#include "base/mem.h"
 #include "cluster/directory/undo/undo.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
@@ -20,9 +19,8 @@ struct lookup {
 	struct store_txn *txn;
 	struct record_source source;
 	const json_t *args;
-	struct arena arena;
+	struct arena *arena;
 	json_t *result;
-	enum err err;
 };
 
 struct record_source record_source_of(const struct node *node,
@@ -84,7 +82,7 @@ static bool find_renamed(struct store_txn *txn, uint64_t id,
 static bool was_restored(struct lookup *lookup,
 			 const struct directory_user *user)
 {
-	struct slice salt = field_text(lookup->args, "salt", &lookup->arena);
+	struct slice salt = field_text(lookup->args, "salt", lookup->arena);
 	struct directory_history history;
 	struct directory_mailbox inbox;
 	struct buf name = { 0 };
@@ -129,79 +127,58 @@ static const char *identify(struct lookup *lookup, struct slice *name)
 		       : "taken";
 }
 
-static void work(struct admin_call *call)
+static enum err work(struct admin_call *call, struct store_txn *txn)
 {
-	struct store_env *env = replica_env(node_directory(call->node));
 	struct slice name = slice_str(field_string(call->args, "user"));
 	struct lookup *lookup = call->state;
 	struct directory_user user;
 	struct buf inbox = { 0 };
 	struct slice value;
+	enum err err = names_check_user(name);
 
-	lookup->err = env ? names_check_user(name) : ERR_UNAVAILABLE;
-	if (!lookup->err)
-		lookup->err = store_read_begin(env, &lookup->txn);
-	if (lookup->err)
-		return;
-	lookup->source = record_source_of(call->node, lookup->txn, call->args);
-	json_object_set_new(lookup->result, identify(lookup, &name),
-			    json_true());
+	if (err)
+		return err;
+	lookup->txn = txn;
+	lookup->source = record_source_of(call->node, txn, call->args);
+	field_set(lookup->result, identify(lookup, &name), json_true());
 	if (undo_user_is_removed(
-		    lookup->txn,
-		    record_source_user(&lookup->source, lookup->txn,
-				       field_number(call->args, "id"))))
-		json_object_set_new(lookup->result, "removed", json_true());
+		    txn, record_source_user(&lookup->source, txn,
+					    field_number(call->args, "id"))))
+		field_set(lookup->result, "removed", json_true());
 	if (field_flag(lookup->result, "exists") &&
-	    directory_user_find(lookup->txn, name, &user))
+	    directory_user_find(txn, name, &user))
 		field_set_number(lookup->result, "user_id", user.id);
 	names_add_inbox(name, &inbox);
 	field_set_text(lookup->result, "name", name);
 	field_set_text(lookup->result, "inbox", buf_slice(&inbox));
 	buf_fini(&inbox);
-	if (directory_setting_find(lookup->txn,
-				   slice_str(field_string(call->args, "mark")),
-				   &value) &&
+	if (directory_setting_find(
+		    txn, slice_str(field_string(call->args, "mark")), &value) &&
 	    slice_eq(value, name))
-		json_object_set_new(lookup->result, "unfinished", json_true());
-	lookup->err = store_txn_error(lookup->txn);
-	store_end(&lookup->txn);
+		field_set(lookup->result, "unfinished", json_true());
+	return ERR_NONE;
 }
 
 static void answer(struct admin_call *call)
 {
 	struct lookup *lookup = call->state;
 
-	if (lookup->err)
-		admin_fail(call, lookup->err,
+	if (call->flow.err)
+		admin_fail(call, call->flow.err,
 			   "cannot look up the user \"%s\": %s",
 			   field_string(call->args, "user"),
-			   err_text(lookup->err));
+			   err_text(call->flow.err));
 	else
 		admin_ok(call, json_incref(lookup->result));
 }
 
-static void look_up(struct admin_call *call)
-{
-	admin_on_pool(call, work, answer);
-}
-
-static void fini(struct admin_call *call)
-{
-	struct lookup *lookup = call->state;
-
-	json_decref(lookup->result);
-	arena_fini(&lookup->arena);
-	mem_free(lookup);
-}
-
 void admin_restore_person(struct admin_call *call)
 {
-	struct lookup *lookup = mem_zalloc(1, sizeof(*lookup));
+	struct lookup *lookup = admin_new_state(call, sizeof(*lookup), NULL);
 
 	lookup->settings = call->node->settings;
 	lookup->args = call->args;
-	lookup->result = json_object();
-	call->state = lookup;
-	call->fini = fini;
-	admin_read_index(call, 0, look_up);
+	lookup->arena = &call->arena;
+	lookup->result = admin_keep(call, json_object());
+	admin_read_on_pool(call, work, answer);
 }

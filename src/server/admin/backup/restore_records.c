@@ -6,7 +6,6 @@
  *
  * The keys of "not_restored" in the answer say what could not return.
  */
-#include "base/mem.h"
 #include "cluster/access/access.h"
 #include "cluster/directory/accounts/roster.h"
 #include "node/core/trust/trust.h"
@@ -34,7 +33,6 @@ static void fini(struct admin_call *call)
 
 	arena_fini(&restoring->arena);
 	json_decref(restoring->step.losses);
-	mem_free(restoring);
 }
 
 static void go_to(struct admin_call *call, size_t at)
@@ -97,7 +95,7 @@ static void note_losses(struct record_step *step, struct slice payload)
 	struct buf text = { 0 };
 
 	for (; undo_loss_next(&payload, &text); buf_clear(&text))
-		json_object_set_new(step->losses, buf_cstr(&text), json_true());
+		field_set(step->losses, buf_cstr(&text), json_true());
 	buf_fini(&text);
 }
 
@@ -116,7 +114,7 @@ static void bind_next(void *owner, enum err err,
 		const json_t *record =
 			json_array_get(step->records, restoring->bound++);
 
-		if (strcmp(field_string(record, "kind"), "user") == 0) {
+		if (field_is(record, "kind", "user")) {
 			login_bind(
 				call->node,
 				field_text(record, "name", &restoring->arena),
@@ -124,10 +122,12 @@ static void bind_next(void *owner, enum err err,
 			return;
 		}
 	}
-	admin_ok(call, json_pack("{s:O}", "not_restored", step->losses));
+	admin_ok(call, FIELDS("not_restored", json_incref(step->losses)));
 }
 
-static void advance(struct admin_call *call)
+static void advance(struct admin_call *call);
+
+static void propose_next(struct admin_call *call)
 {
 	struct restoring *restoring = call->state;
 	struct record_step *step = &restoring->step;
@@ -135,12 +135,11 @@ static void advance(struct admin_call *call)
 
 	if (step->kind == DIRECTORY_USER_RESTORE)
 		note_losses(step, buf_slice(&call->proposal.result));
-	if (!admin_read(call, 0, &step->txn))
-		return;
+	step->txn = call->txn;
 	err = plan_next(call, step);
 	if (store_txn_error(step->txn))
 		err = store_txn_error(step->txn);
-	store_end(&step->txn);
+	(void)admin_end_txn(call);
 	if (err == ERR_END) {
 		bind_next(call, ERR_NONE, BINDING_NEEDLESS);
 		return;
@@ -153,6 +152,11 @@ static void advance(struct admin_call *call)
 	admin_propose(call, 0, step->kind, err, restoring->what, advance);
 }
 
+static void advance(struct admin_call *call)
+{
+	admin_read(call, propose_next);
+}
+
 void admin_restore_records(struct admin_call *call)
 {
 	if (!node_has(call->node, FEATURE_RESTORE)) {
@@ -160,8 +164,7 @@ void admin_restore_records(struct admin_call *call)
 			   feature_refusal(FEATURE_RESTORE));
 		return;
 	}
-	call->state = mem_zalloc(1, sizeof(struct restoring));
-	call->fini = fini;
+	admin_new_state(call, sizeof(struct restoring), fini);
 	go_to(call, 0);
 	admin_read_index(call, 0, advance);
 }

@@ -86,18 +86,12 @@ static enum err encode(struct admin_call *call, uint64_t mailbox)
 static void find_mailbox(struct admin_call *call)
 {
 	struct directory_mailbox mailbox;
-	struct store_txn *txn;
-	bool found;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	found = directory_mailbox_find(
-			txn, slice_str(field_string(call->args, "name")),
-			&mailbox) &&
-		mailbox.group != 0;
-	if (!admin_read_end(call, &txn))
-		return;
-	if (!found) { /* the restore has skipped it, with a warning */
+	/* The restore has skipped such a mailbox, with a warning. */
+	if (!directory_mailbox_find(call->txn,
+				    slice_str(field_string(call->args, "name")),
+				    &mailbox) ||
+	    mailbox.group == 0) {
 		finish(call, ERR_NONE);
 		return;
 	}
@@ -111,5 +105,5 @@ void admin_restore_vacation(struct admin_call *call)
 	    mailgroup_command_level(MAILGROUP_RECORDS))
 		finish(call, ERR_VERSION);
 	else
-		admin_read_index(call, 0, find_mailbox);
+		admin_read_directory(call, find_mailbox);
 }

@@ -23,6 +23,7 @@
 #include "node/flow/flow.h"
 #include "raft/replica/replica_member.h"
 #include "server/admin/admin.h"
+#include "server/admin/admin_json.h"
 
 #define ROUND_MS 250
 #define ERA_ROUND_MS 5000
@@ -436,7 +437,7 @@ static void add_copy_of(const struct node *node, struct store_txn *txn,
 					: setting(txn, COPY_SETTING_OF);
 
 	if (original.len > 0)
-		json_object_set_new(result, "copy_of", admin_string(original));
+		field_set(result, "copy_of", original);
 }
 
 void detacher_add_status(const struct detacher *detacher, json_t *status)
@@ -444,11 +445,9 @@ void detacher_add_status(const struct detacher *detacher, json_t *status)
 	const struct node *node = detacher->node;
 	struct store_txn *txn;
 
-	json_object_set_new(status, "outbound",
-			    json_boolean(!node->outbound_off));
+	field_set(status, "outbound", json_boolean(!node->outbound_off));
 	if (detacher->plan)
-		json_object_set_new(status, "detaching",
-				    admin_string(buf_slice(&detacher->waits)));
+		field_set(status, "detaching", buf_slice(&detacher->waits));
 	if (node_read_begin(node, 0, &txn)) {
 		add_copy_of(node, txn, status);
 		store_end(&txn);
@@ -461,9 +460,7 @@ void detacher_add_origin(const struct node *node, struct store_txn *txn,
 	uint64_t own = clones_era(node->clones);
 	uint64_t stored = stored_era(txn);
 
-	json_object_set_new(
-		info, "era",
-		json_integer((json_int_t)(own > stored ? own : stored)));
+	field_set(info, "era", own > stored ? own : stored);
 	add_copy_of(node, txn, info);
 }
 

@@ -136,27 +136,15 @@ void outbound_free(struct outbound **outboundp)
 
 /* ---- the commands ---- */
 
-static void switched(struct admin_call *call)
-{
-	admin_ok(call, NULL);
-}
-
 static void put_setting(struct admin_call *call, struct slice value)
 {
-	const struct directory_setting_put put = {
-		.name = SLICE_LIT(COPY_SETTING_OUTBOUND),
-		.value = value,
-	};
-	enum err err = directory_setting_put_encode(&put, admin_body(call));
-
-	admin_propose(call, 0, DIRECTORY_SETTING_PUT, err,
-		      "cannot switch outbound connections", switched);
+	admin_put_setting(call, COPY_SETTING_OUTBOUND, value,
+			  "cannot switch outbound connections", admin_done);
 }
 
 void admin_outbound_disable(struct admin_call *call)
 {
-	if (admin_has(call, FEATURE_COPIES))
-		put_setting(call, SLICE_LIT(COPY_OUTBOUND_OFF));
+	put_setting(call, SLICE_LIT(COPY_OUTBOUND_OFF));
 }
 
 void admin_outbound_enable(struct admin_call *call)

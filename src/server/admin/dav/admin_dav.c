@@ -4,7 +4,6 @@
  */
 #include "server/admin/dav/admin_dav.h"
 
-#include "base/mem.h"
 #include "cluster/directory/mailboxes/collection.h"
 #include "dav/xml_write.h"
 #include "node/settings/user_names.h"
@@ -55,8 +54,7 @@ static bool is_name(struct slice text)
 void *admin_dav_begin(struct admin_call *call, size_t size, enum dav_kind kind,
 		      const char *verb, bool named)
 {
-	uint64_t user_id = (uint64_t)json_integer_value(
-		json_object_get(call->args, "as_user_id"));
+	uint64_t user_id = field_number(call->args, "as_user_id");
 	struct dav_place place = { .kind = kind };
 	struct admin_dav *dav;
 
@@ -71,8 +69,7 @@ void *admin_dav_begin(struct admin_call *call, size_t size, enum dav_kind kind,
 			noun_of(kind));
 		return NULL;
 	}
-	dav = call->state = mem_zalloc(1, size);
-	call->fini = admin_dav_fini;
+	dav = admin_new_state(call, size, admin_dav_fini);
 	dav->caller = (struct dav_caller){ .node = call->node,
 					   .loop = call->node->main,
 					   .user = place.owner,
@@ -88,15 +85,12 @@ void admin_dav_fini(struct admin_call *call)
 	struct admin_dav *dav = call->state;
 
 	arena_fini(&dav->arena);
-	mem_free(dav);
 }
 
 enum dav_kind admin_dav_kind(const struct admin_call *call)
 {
-	return slice_eq(admin_text_or_none(call, "kind"),
-			SLICE_LIT("addressbook"))
-		       ? DAV_ADDRESSBOOK
-		       : DAV_CALENDAR;
+	return admin_is(call, "kind", "addressbook") ? DAV_ADDRESSBOOK
+						     : DAV_CALENDAR;
 }
 
 void *admin_dav_ask(struct admin_call *call, enum dav_ask_kind kind,
@@ -144,24 +138,23 @@ bool admin_dav_failed(struct admin_call *call, const struct dav_ask *ask)
 {
 	const struct admin_dav *dav = call->state;
 	bool writes = ask->kind >= DAV_ASK_PUT;
-	struct buf text = { 0 };
+	struct buf *text = admin_buf(call);
 
 	if (ask->err == ERR_NONE)
 		return false;
-	buf_printf(&text, "cannot %s the %s", dav->verb,
+	buf_printf(text, "cannot %s the %s", dav->verb,
 		   noun_of(dav->place.kind));
 	if (dav->place.name.len > 0)
-		buf_printf(&text, " \"%.*s\"", SLICE_FMT(dav->place.name));
+		buf_printf(text, " \"%.*s\"", SLICE_FMT(dav->place.name));
 	else
-		buf_add_octet(&text, 's');
-	buf_printf(&text, " of %.*s: %s", SLICE_FMT(dav->place.owner),
+		buf_add_octet(text, 's');
+	buf_printf(text, " of %.*s: %s", SLICE_FMT(dav->place.owner),
 		   reason_of(ask));
 	if (writes && err_outcome(ask->err) == OUTCOME_UNKNOWN) {
 		admin_outcome_unknown(call);
-		buf_add_str(&text, "; whether it was done is unknown");
+		buf_add_str(text, "; whether it was done is unknown");
 	}
-	admin_fail(call, ask->err, "%s", buf_cstr(&text));
-	buf_fini(&text);
+	admin_fail(call, ask->err, "%s", buf_cstr(text));
 	return true;
 }
 
@@ -180,38 +173,30 @@ static void find_for_preview(struct admin_call *call)
 					 .err = ERR_NOTFOUND };
 	struct directory_mailbox mailbox;
 	struct directory_user owner;
-	struct buf name = { 0 };
-	struct store_txn *txn;
-	bool found;
+	struct buf *name = admin_buf(call);
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (user_names_resolve(call->node->settings, txn, dav->place.owner,
-			       &owner))
+	if (user_names_resolve(call->node->settings, call->txn,
+			       dav->place.owner, &owner))
 		collection_add_mailbox(owner.name,
 				       dav->place.kind == DAV_CALENDAR
 					       ? NAMES_CALENDAR
 					       : NAMES_ADDRESSBOOK,
-				       dav->place.name, &name);
-	found = name.len > 0 &&
-		directory_mailbox_find(txn, buf_slice(&name), &mailbox) &&
-		directory_is_live(&mailbox);
-	if (found)
-		dav->describe(call, txn, &mailbox);
-	buf_fini(&name);
-	if (!admin_read_end(call, &txn))
-		return;
-	if (found)
-		admin_preview_end(call);
-	else
+				       dav->place.name, name);
+	if (name->len == 0 ||
+	    !directory_mailbox_find(call->txn, buf_slice(name), &mailbox) ||
+	    !directory_is_live(&mailbox)) {
 		(void)admin_dav_failed(call, &missing);
+		return;
+	}
+	dav->describe(call, &mailbox);
+	admin_preview_end(call);
 }
 
 void admin_dav_preview(struct admin_call *call,
 		       admin_dav_describe_change *describe)
 {
 	((struct admin_dav *)call->state)->describe = describe;
-	admin_read_index(call, 0, find_for_preview);
+	admin_read_directory(call, find_for_preview);
 }
 
 /* ---- stored properties are XML content ---- */
@@ -266,17 +251,14 @@ static json_t *describe(const struct dav_collection *c)
 
 	for (size_t i = 0; i < c->ace_count; i++) {
 		if (!is_owners(c, &c->acl[i]))
-			json_array_append_new(
-				shares,
-				json_pack("{s:o, s:s}", "with",
-					  admin_string(c->acl[i].identifier),
-					  "access", level_of(&c->acl[i])));
+			field_append(shares,
+				     FIELDS("with", c->acl[i].identifier,
+					    "access", level_of(&c->acl[i])));
 	}
-	return json_pack("{s:o, s:o, s:o, s:o, s:b}", "name",
-			 admin_string(c->place.name), "title",
-			 property_text(c, DAV_DISPLAYNAME), "color",
-			 property_text(c, CALENDAR_COLOR), "shares", shares,
-			 "published", c->is_published);
+	return FIELDS("name", c->place.name, "title",
+		      property_text(c, DAV_DISPLAYNAME), "color",
+		      property_text(c, CALENDAR_COLOR), "shares", shares,
+		      "published", c->is_published);
 }
 
 /* A user's own list also has what others share. */
@@ -287,15 +269,13 @@ static void add_listed(struct collection_call *state,
 	const struct dav_ace own = { .rights = c->rights };
 
 	if (caller->admin || slice_eq(c->place.owner, caller->user))
-		json_array_append_new(state->items, describe(c));
+		field_append(state->items, describe(c));
 	else if (c->rights & DAV_RIGHT_READ)
-		json_array_append_new(
-			state->items,
-			json_pack("{s:o, s:o, s:o, s:s, s:b}", "owner",
-				  admin_string(c->place.owner), "name",
-				  admin_string(c->place.name), "title",
-				  property_text(c, DAV_DISPLAYNAME), "access",
-				  level_of(&own), "left", c->is_left));
+		field_append(state->items,
+			     FIELDS("owner", c->place.owner, "name",
+				    c->place.name, "title",
+				    property_text(c, DAV_DISPLAYNAME), "access",
+				    level_of(&own), "left", c->is_left));
 }
 
 static void listed(struct admin_call *call)
@@ -309,20 +289,13 @@ static void listed(struct admin_call *call)
 	for (size_t i = 0; i < home->count; i++)
 		add_listed(state, &home->collections[i]);
 	if (!home->more) {
-		admin_ok(call, json_pack("{s:O}", "collections", state->items));
+		admin_ok(call,
+			 FIELDS("collections", json_incref(state->items)));
 		return;
 	}
 	next = admin_dav_ask(call, DAV_ASK_HOME, sizeof(*next));
 	next->cursor = home->cursor;
 	admin_dav_run(call, listed);
-}
-
-static void list_fini(struct admin_call *call)
-{
-	struct collection_call *state = call->state;
-
-	json_decref(state->items);
-	admin_dav_fini(call);
 }
 
 static void list(struct admin_call *call, enum dav_kind kind)
@@ -332,8 +305,7 @@ static void list(struct admin_call *call, enum dav_kind kind)
 
 	if (state == NULL)
 		return;
-	state->items = json_array();
-	call->fini = list_fini;
+	state->items = admin_keep(call, json_array());
 	admin_dav_ask(call, DAV_ASK_HOME, sizeof(struct dav_ask_home));
 	admin_dav_run(call, listed);
 }
@@ -417,7 +389,6 @@ void admin_dav_prepare(struct admin_call *call)
 }
 
 static void describe_deletion(struct admin_call *call,
-			      struct store_txn *txn unused_arg,
 			      const struct directory_mailbox *mailbox)
 {
 	const struct admin_dav *dav = call->state;

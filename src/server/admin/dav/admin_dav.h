@@ -19,7 +19,7 @@ struct admin_dav {
 	const char *verb; /* for errors: "create" */
 	struct dav_ask *ask;
 	admin_step *next;
-	void (*describe)(struct admin_call *call, struct store_txn *txn,
+	void (*describe)(struct admin_call *call,
 			 const struct directory_mailbox *mailbox);
 };
 
@@ -43,9 +43,8 @@ void admin_dav_run(struct admin_call *call, admin_step *next);
 /* If the request has failed, so has the call, and the result is true. */
 bool admin_dav_failed(struct admin_call *call, const struct dav_ask *ask);
 
-/* Describes the change of a collection. The transaction is the directory's. */
+/* Describes the change of a collection, with call->txn. */
 typedef void admin_dav_describe_change(struct admin_call *call,
-				       struct store_txn *txn,
 				       const struct directory_mailbox *mailbox);
 
 /* Ends a preview. It runs no request, as those create default collections. */

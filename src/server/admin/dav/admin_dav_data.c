@@ -16,10 +16,8 @@
 static struct slice string_at(const struct admin_call *call, const char *key,
 			      size_t index)
 {
-	const json_t *item =
-		json_array_get(json_object_get(call->args, key), index);
-
-	return slice_of(json_string_value(item), json_string_length(item));
+	return field_slice(
+		json_array_get(json_object_get(call->args, key), index));
 }
 
 /* ---- dav.put ---- */
@@ -73,21 +71,17 @@ static void answer_batch(struct admin_call *call)
 		const char *why = put->ask.why != NULL ? put->ask.why
 						       : err_text(put->ask.err);
 
-		json_array_append_new(names,
-				      admin_string(put->ask.conflict.len > 0
-							   ? put->ask.conflict
-							   : put->name));
-		json_array_append_new(
+		field_append(names, put->ask.conflict.len > 0
+					    ? put->ask.conflict
+					    : put->name);
+		field_append(
 			results,
 			put->ask.err == ERR_NONE
 				? json_string(put->created ? "new" : "updated")
-			: is_present(&put->ask)
-				? json_string("present")
-				: json_pack("{s:o}", "refused",
-					    admin_string(slice_str(why))));
+			: is_present(&put->ask) ? json_string("present")
+						: FIELDS("refused", why));
 	}
-	admin_ok(call,
-		 json_pack("{s:o, s:o}", "results", results, "names", names));
+	admin_ok(call, FIELDS("results", results, "names", names));
 }
 
 static void put_done(void *owner);
@@ -230,7 +224,7 @@ void admin_dav_put(struct admin_call *call)
 		return;
 	call->fini = batch_fini;
 	batch->size = (size_t)size;
-	batch->update = json_is_true(json_object_get(call->args, "update"));
+	batch->update = field_flag(call->args, "update");
 	admin_set_raw(call, receive);
 }
 
@@ -250,54 +244,49 @@ static json_t *describe_page(const struct dav_page *page)
 					       r->data.len)
 				: NULL;
 
-		json_array_append_new(text != NULL ? names : unreadable,
-				      admin_string(r->name));
+		field_append(text != NULL ? names : unreadable, r->name);
 		if (text != NULL) {
-			json_array_append_new(objects, text);
-			json_array_append_new(etags, admin_string(r->etag));
-			json_array_append_new(uids, admin_string(r->uid));
+			field_append(objects, text);
+			field_append(etags, r->etag);
+			field_append(uids, r->uid);
 		}
 	}
-	return json_pack("{s:o, s:o, s:o, s:o, s:o}", "objects", objects,
-			 "uids", uids, "names", names, "etags", etags,
-			 "unreadable", unreadable);
+	return FIELDS("objects", objects, "uids", uids, "names", names, "etags",
+		      etags, "unreadable", unreadable);
 }
 
 static void page_read(struct admin_call *call)
 {
 	struct admin_dav *dav = call->state;
 	const struct dav_ask_list *list = (const void *)dav->ask;
-	struct buf cursor = { 0 };
+	struct buf *cursor = admin_buf(call);
 	json_t *result;
 
 	if (admin_dav_failed(call, &list->ask))
 		return;
 	result = describe_page(&list->page);
-	hex_encode(list->cursor, &cursor);
+	hex_encode(list->cursor, cursor);
 	if (list->page.more)
-		json_object_set_new(result, "cursor",
-				    json_string(buf_cstr(&cursor)));
-	buf_fini(&cursor);
+		field_set(result, "cursor", buf_cstr(cursor));
 	admin_ok(call, result);
 }
 
 void admin_dav_read(struct admin_call *call)
 {
 	struct dav_ask_list *ask;
-	struct buf cursor = { 0 };
+	struct buf *cursor = admin_buf(call);
 
-	if (hex_decode(admin_text_or_none(call, "cursor"), &cursor) !=
+	if (hex_decode(admin_text_or_none(call, "cursor"), cursor) !=
 	    ERR_NONE) {
 		admin_fail(call, ERR_SYNTAX, "\"cursor\" is malformed");
 	} else if (admin_dav_begin(call, sizeof(struct admin_dav),
 				   admin_dav_kind(call), "export",
 				   true) != NULL) {
 		ask = admin_dav_ask(call, DAV_ASK_LIST, sizeof(*ask));
-		ask->cursor = arena_slice(ask->ask.arena, buf_slice(&cursor));
+		ask->cursor = arena_slice(ask->ask.arena, buf_slice(cursor));
 		ask->page.with_data = true;
 		admin_dav_run(call, page_read);
 	}
-	buf_fini(&cursor);
 }
 
 /* ---- dav.get: the same for the first of "names", as many as fit ---- */
@@ -313,7 +302,7 @@ static void names_read(struct admin_call *call)
 
 void admin_dav_get(struct admin_call *call)
 {
-	size_t count = json_array_size(json_object_get(call->args, "names"));
+	size_t count = field_length(call->args, "names");
 	struct dav_ask_get *ask;
 	struct slice *names;
 

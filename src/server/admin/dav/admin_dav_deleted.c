@@ -39,7 +39,6 @@ static void job_fini(struct admin_call *call)
 {
 	struct job *job = call->state;
 
-	json_decref(job->entries);
 	buf_fini(&job->cursor);
 	admin_dav_fini(call);
 }
@@ -51,8 +50,7 @@ static void add_text(json_t *item, const char *key, struct slice value)
 	struct buf shown = { 0 };
 
 	printable_add(slice_first(value, TITLE_MAX), &shown);
-	json_object_set_new(item, key,
-			    admin_string(slice_str(buf_cstr(&shown))));
+	field_set(item, key, buf_cstr(&shown));
 	buf_fini(&shown);
 }
 
@@ -77,11 +75,11 @@ static void add_entry(struct job *job, const struct dav_resource *resource)
 
 	if (json_array_size(job->entries) == DELETED_LISTED_MAX)
 		return;
-	item = json_pack("{s:o, s:I}", "entry", admin_string(resource->name),
-			 "deleted_ms", (json_int_t)resource->modified_s * 1000);
+	item = FIELDS("entry", resource->name, "deleted_ms",
+		      (json_int_t)resource->modified_s * 1000);
 	if (resource->data.len > 0)
 		add_title(resource->data, item);
-	json_array_append_new(job->entries, item);
+	field_append(job->entries, item);
 }
 
 /* The page's next resource that is wanted, or NULL. */
@@ -254,21 +252,19 @@ static void finish(struct admin_call *call)
 		return;
 	if (job->restores)
 		admin_ok(call,
-			 json_pack("{s:I, s:I, s:O, s:s*}", "count",
-				   (json_int_t)job->count, "skipped",
-				   (json_int_t)job->skipped, "skipped_entries",
-				   job->entries, "warning", job->warning));
+			 FIELDS("count", job->count, "skipped", job->skipped,
+				"skipped_entries", json_incref(job->entries),
+				"warning", job->warning));
 	else
-		admin_ok(call, json_pack("{s:I, s:O}", "count",
-					 (json_int_t)job->count, "entries",
-					 job->entries));
+		admin_ok(call, FIELDS("count", job->count, "entries",
+				      json_incref(job->entries)));
 }
 
 static void start(struct admin_call *call, enum dav_kind kind, bool restores)
 {
 	struct slice entry = admin_text_or_none(call, "entry");
 	const json_t *since = json_object_get(call->args, "since_ms");
-	bool takes_many = since || admin_text_or_none(call, "all").len > 0;
+	bool takes_many = since || admin_filled(call, "all");
 	struct job *job;
 
 	if (restores && (entry.len > 0) == takes_many) {
@@ -289,7 +285,7 @@ static void start(struct admin_call *call, enum dav_kind kind, bool restores)
 	job->restores = restores;
 	job->entry = entry;
 	job->since_s = json_integer_value(since) / 1000;
-	job->entries = json_array();
+	job->entries = admin_keep(call, json_array());
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 

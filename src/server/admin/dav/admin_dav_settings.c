@@ -39,24 +39,21 @@ static void described(struct admin_call *call)
 	properties = json_object();
 	acl = json_object();
 	for (size_t i = 0; i < c->property_count; i++)
-		json_object_set_new(properties,
-				    arena_dup(&dav->arena,
-					      c->properties[i].name.data,
-					      c->properties[i].name.len),
-				    admin_string(c->properties[i].value));
+		field_set(properties,
+			  arena_dup(&dav->arena, c->properties[i].name.data,
+				    c->properties[i].name.len),
+			  c->properties[i].value);
 	for (size_t i = 0; i < c->ace_count; i++) {
 		const struct dav_ace *ace = &c->acl[i];
 
 		if (!slice_eq(ace->identifier, c->place.owner))
-			json_object_set_new(
-				acl,
-				arena_printf(&dav->arena, "%s%.*s",
-					     ace->negative ? "-" : "",
-					     SLICE_FMT(ace->identifier)),
-				json_integer(ace->rights));
+			field_set(acl,
+				  arena_printf(&dav->arena, "%s%.*s",
+					       ace->negative ? "-" : "",
+					       SLICE_FMT(ace->identifier)),
+				  json_integer(ace->rights));
 	}
-	admin_ok(call,
-		 json_pack("{s:o, s:o}", "properties", properties, "acl", acl));
+	admin_ok(call, FIELDS("properties", properties, "acl", acl));
 }
 
 void admin_dav_describe(struct admin_call *call)
@@ -104,8 +101,7 @@ static void ask_for_properties(struct admin_call *call, json_t *values)
 	{
 		properties[ask->count++] = (struct dav_property){
 			.name = slice_str(key),
-			.value = slice_of(json_string_value(value),
-					  json_string_length(value)),
+			.value = field_slice(value),
 			.remove = !json_is_string(value),
 		};
 	}
@@ -153,40 +149,31 @@ static json_t *known_identifiers(const struct admin_call *call,
 		if (slice_eq(name, SLICE_LIT("anyone")) ||
 		    access_is_group(txn, name) ||
 		    directory_user_find(txn, name, &user))
-			json_object_set_new(known, key, admin_string(name));
+			field_set(known, key, name);
 	}
 	return known;
 }
 
-static void resolve(struct admin_call *call)
+void admin_dav_resolve(struct admin_call *call)
 {
 	struct slice name, login, local, domain;
 	struct directory_user user;
-	struct store_txn *txn;
 	struct old_copy copy;
-	json_t *result;
 
-	if (!admin_text(call, "user", &name) || !admin_read(call, 0, &txn))
+	if (!admin_text(call, "user", &name))
 		return;
 	login = name;
-	if (user_names_resolve(call->node->settings, txn, name, &user)) {
+	if (user_names_resolve(call->node->settings, call->txn, name, &user)) {
 		name = user.name;
-		login = old_copy_find(txn, user.id, &copy) && copy.login.len > 0
+		login = old_copy_find(call->txn, user.id, &copy) &&
+					copy.login.len > 0
 				? copy.login
 				: name;
 	}
 	names_split_user(name, &local, &domain);
-	result = json_pack("{s:o, s:o, s:b}", "known",
-			   known_identifiers(call, txn), "login",
-			   admin_string(login), "open",
-			   domain.len > 0 && !domain_is_separate(txn, domain));
-	if (admin_read_end(call, &txn))
-		admin_ok(call, result);
-	else
-		json_decref(result);
-}
-
-void admin_dav_resolve(struct admin_call *call)
-{
-	admin_read_index(call, 0, resolve);
+	admin_ok(call,
+		 FIELDS("known", known_identifiers(call, call->txn), "login",
+			login, "open",
+			json_boolean(domain.len > 0 &&
+				     !domain_is_separate(call->txn, domain))));
 }

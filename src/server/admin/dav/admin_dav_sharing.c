@@ -13,12 +13,10 @@ static json_t *describe(const struct dav_ace *aces, size_t count)
 	json_t *all = json_array();
 
 	for (size_t i = 0; i < count; i++)
-		json_array_append_new(
-			all,
-			json_pack("{s:o, s:s}", "name",
-				  admin_string(aces[i].identifier), "access",
-				  aces[i].rights & DAV_RIGHT_WRITE ? "write"
-								   : "read"));
+		field_append(all,
+			     FIELDS("name", aces[i].identifier, "access",
+				    aces[i].rights & DAV_RIGHT_WRITE ? "write"
+								     : "read"));
 	return all;
 }
 
@@ -28,12 +26,11 @@ static void report_delegates(struct admin_call *call)
 	const struct dav_ask_delegates *ask = (const void *)dav->ask;
 
 	if (!admin_dav_failed(call, dav->ask))
-		admin_ok(
-			call,
-			json_pack("{s:o, s:o}", "delegates",
-				  describe(ask->delegates, ask->delegate_count),
-				  "acts_for",
-				  describe(ask->owners, ask->owner_count)));
+		admin_ok(call,
+			 FIELDS("delegates",
+				describe(ask->delegates, ask->delegate_count),
+				"acts_for",
+				describe(ask->owners, ask->owner_count)));
 }
 
 void admin_calendar_delegates(struct admin_call *call)
@@ -54,15 +51,14 @@ static void report_link(struct admin_call *call)
 	const struct dav_ask_publish *ask = (const void *)dav->ask;
 
 	if (!admin_dav_failed(call, dav->ask))
-		admin_ok(call,
-			 json_pack("{s:o}", "path", admin_string(ask->path)));
+		admin_ok(call, FIELDS("path", ask->path));
 }
 
-static void describe_link(struct admin_call *call, struct store_txn *txn,
+static void describe_link(struct admin_call *call,
 			  const struct directory_mailbox *mailbox)
 {
 	const struct admin_dav *dav = call->state;
-	bool has_link = published_has_link(txn, mailbox->id);
+	bool has_link = published_has_link(call->txn, mailbox->id);
 
 	admin_would(call, has_link ? ADMIN_FINAL : ADMIN_REVERSIBLE,
 		    "%s the calendar \"%.*s\" of %.*s", dav->verb,
@@ -101,7 +97,7 @@ void admin_calendar_unpublish(struct admin_call *call)
 
 void admin_dav_leave(struct admin_call *call)
 {
-	bool returns = admin_text_or_none(call, "returns").len > 0;
+	bool returns = admin_filled(call, "returns");
 	struct admin_dav *dav =
 		admin_dav_begin(call, sizeof(*dav), admin_dav_kind(call),
 				returns ? "show" : "leave", true);

@@ -66,7 +66,6 @@ struct job {
 	uint64_t id;
 	uint64_t last_shown; /* the log index of a deletion; 0: no limit */
 
-	struct arena arena;
 	struct chosen *chosen; /* in the order of deletion */
 	size_t count;
 	bool leaves_collections;
@@ -102,12 +101,8 @@ static void job_fini(struct admin_call *call)
 	buf_fini(&job->to);
 	buf_fini(&job->target);
 	buf_fini(&job->owner);
-	arena_fini(&job->arena);
-	json_decref(job->done);
-	json_decref(job->losses);
 	json_decref(job->account);
 	mem_free(job->chosen);
-	mem_free(job);
 }
 
 /* ---- CHOOSE ---- */
@@ -148,8 +143,7 @@ static bool has_right_owner(struct job *job, struct store_txn *txn,
 {
 	enum undo_ownership ownership;
 
-	if (admin_text_or_none(job->call, "user").len == 0 &&
-	    (job->purges || job->to.len))
+	if (!admin_filled(job->call, "user") && (job->purges || job->to.len))
 		return true;
 	ownership = deleted_ownership(job->call->node, txn, intent);
 	if (ownership < UNDO_PROBABLY_OWNED)
@@ -195,7 +189,7 @@ static void choose_one(struct job *job, struct store_txn *txn,
 		.since_index = intent->since_index,
 		.group = intent->group,
 		.has_account = undo_keeps_account(txn, intent),
-		.name = arena_slice(&job->arena, intent->name),
+		.name = arena_slice(&job->call->arena, intent->name),
 	};
 }
 
@@ -233,14 +227,9 @@ static enum err read_intents(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err walk_intents(struct flow *flow)
-{
-	return flow_read(flow, 0, read_intents);
-}
-
 static struct flow_next choose(struct flow *flow)
 {
-	return flow_on_pool(flow, walk_intents, CHECK);
+	return admin_await_read(flow, read_intents, CHECK);
 }
 
 /* In a URL, '~' marks another user's collection. */
@@ -350,8 +339,7 @@ static void note_losses(struct job *job, struct slice payload)
 	buf_printf(&text, "%s: ", buf_cstr(&job->target));
 	for (start = text.len; undo_loss_next(&payload, &text);
 	     text.len = start)
-		json_array_append_new(job->losses,
-				      admin_string(buf_slice(&text)));
+		field_append(job->losses, buf_slice(&text));
 	buf_fini(&text);
 }
 
@@ -382,12 +370,11 @@ static struct flow_next add_owner(struct flow *flow)
 		return flow_check(flow, err, PROPOSE);
 	if (job->chosen[0].has_account)
 		return flow_go(flow, ACCOUNT);
-	json_array_append_new(
-		job->losses,
-		json_string("the account's password, settings, scripts, "
-			    "aliases, groups and rights, which were not kept "
-			    "with this INBOX; `murderctl restore --user` "
-			    "brings them back for a removed user"));
+	field_append(job->losses,
+		     "the account's password, settings, scripts, "
+		     "aliases, groups and rights, which were not kept "
+		     "with this INBOX; `murderctl restore --user` "
+		     "brings them back for a removed user");
 	command.name = buf_slice(&job->owner);
 	err = directory_user_add_encode(&command, flow_command(flow));
 	return flow_propose(flow, 0, DIRECTORY_LOGIN_ADD, err, OWNER_ADDED);
@@ -418,7 +405,7 @@ static struct flow_next undelete_account(struct flow *flow)
 	enum err err = flow_read(flow, 0, choose_steps);
 	const struct directory_user_undelete command = {
 		.intent = job->chosen[0].intent,
-		.no_password = admin_text_or_none(call, "no-password").len > 0,
+		.no_password = admin_filled(call, "no-password"),
 		.in_steps = job->in_steps,
 	};
 
@@ -437,10 +424,11 @@ static enum err describe_account(struct flow *flow, struct store_txn *txn)
 	struct directory_user user;
 
 	if (directory_user_find(txn, name, &user))
-		job->account = json_pack(
-			"{s:b, s:b, s:b}", "enabled", user.enabled, "password",
-			user.keys.iterations > 0 || user.keys.hash.len > 0,
-			"administrator", access_is_administrator(txn, name));
+		job->account = FIELDS("enabled", user.enabled, "password",
+				      json_boolean(user.keys.iterations > 0 ||
+						   user.keys.hash.len > 0),
+				      "administrator",
+				      access_is_administrator(txn, name));
 	return ERR_NONE;
 }
 
@@ -503,7 +491,7 @@ static struct flow_next note(struct flow *flow)
 		job->first_index = flow->proposal.index;
 	job->last_index = flow->proposal.index;
 	note_losses(job, flow_result(flow));
-	json_array_append_new(job->done, admin_string(buf_slice(&job->target)));
+	field_append(job->done, buf_slice(&job->target));
 	return flow_go(flow, ++job->at < job->count ? PROPOSE : COUNT);
 }
 
@@ -514,7 +502,7 @@ static struct flow_next count(struct flow *flow)
 	struct job *job = admin_state(flow);
 
 	job->pending = 0;
-	return flow_on_pool(flow, walk_intents, AWAIT);
+	return admin_await_read(flow, read_intents, AWAIT);
 }
 
 static bool restores_calendar(const struct job *job)
@@ -569,7 +557,7 @@ static void note_twin(struct flow *flow, struct slice name, bool kept)
 			   "`murderctl calendar deleted` lists it"
 			 : " is also in another calendar; delete one "
 			   "of the two");
-	json_array_append_new(job->losses, admin_string(buf_slice(&text)));
+	field_append(job->losses, buf_slice(&text));
 	job->twins += kept;
 	buf_fini(&text);
 }
@@ -674,18 +662,16 @@ static const struct flow_step steps[] = {
 static json_t *result_of(struct job *job)
 {
 	const char *warning = job->warning;
-	json_t *result = json_pack(
-		"{s:O}", job->purges ? "purged" : "undeleted", job->done);
+	json_t *result = FIELDS(job->purges ? "purged" : "undeleted",
+				json_incref(job->done));
 	size_t losses = json_array_size(job->losses) - job->twins;
 	bool incomplete = losses > 0 || job->leaves_collections ||
 			  job->pending > 0 || job->err;
 
-	json_object_set_new(result, "incomplete", json_integer(incomplete));
+	field_set(result, "incomplete", json_integer(incomplete));
 	if (job->owner.len)
-		json_object_set_new(result, "user_added",
-				    admin_string(buf_slice(&job->owner)));
-	if (job->account)
-		json_object_set(result, "account", job->account);
+		field_set(result, "user_added", buf_slice(&job->owner));
+	json_object_set(result, "account", job->account);
 	if (!job->purges)
 		json_object_set(result, "not_restored", job->losses);
 	if (!warning && job->leaves_collections)
@@ -698,10 +684,8 @@ static json_t *result_of(struct job *job)
 	if (!warning && restores_calendar(job))
 		warning = "restored meetings invite nobody and book no room; "
 			  "invite again to those that were cancelled";
-	if (warning)
-		json_object_set_new(result, "warning", json_string(warning));
-	if (job->freed)
-		json_object_set(result, "octets", job->freed);
+	field_set(result, "warning", warning);
+	json_object_set(result, "octets", job->freed);
 	return result;
 }
 
@@ -738,10 +722,10 @@ static void finish(struct admin_call *call)
 static const char *take_arguments(struct admin_call *call, struct job *job)
 {
 	struct slice id = admin_text_or_none(call, "id");
-	bool all = admin_text_or_none(call, "all").len > 0;
+	bool all = admin_filled(call, "all");
 	bool named;
 
-	if (unicode_nfc(admin_text_or_none(call, "name"), &job->name) ||
+	if (unicode_nfc(admin_name(call), &job->name) ||
 	    unicode_nfc(admin_text_or_none(call, "to"), &job->to))
 		return "a name is not valid UTF-8";
 	if (job->to.len && names_check(buf_slice(&job->to)))
@@ -760,20 +744,14 @@ static const char *take_arguments(struct admin_call *call, struct job *job)
 
 static void begin(struct admin_call *call, bool purges)
 {
-	struct job *job;
+	struct job *job = admin_new_state(call, sizeof(*job), job_fini);
 	const char *fault;
 
-	if (!admin_all_know(call, DIRECTORY_UNDELETE))
-		return;
-	job = mem_zalloc(1, sizeof(*job));
 	job->call = call;
 	job->purges = purges;
-	job->last_shown = (uint64_t)json_integer_value(
-		json_object_get(call->args, "last_shown"));
-	job->done = json_array();
-	job->losses = json_array();
-	call->state = job;
-	call->fini = job_fini;
+	job->last_shown = field_number(call->args, "last_shown");
+	job->done = admin_keep(call, json_array());
+	job->losses = admin_keep(call, json_array());
 	fault = take_arguments(call, job);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);

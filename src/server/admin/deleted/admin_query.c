@@ -5,16 +5,12 @@
 
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "server/admin/admin_json.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/envelopes.h"
 
 #define ANSWER_MAX (16u << 20)  /* bytes */
 #define KEEPING_VISITS_MAX 2000 /* mailboxes of one request */
-
-static uint64_t number_of(const json_t *request, const char *key)
-{
-	return (uint64_t)json_integer_value(json_object_get(request, key));
-}
 
 /* ---- kept messages ---- */
 
@@ -22,9 +18,9 @@ static uint64_t number_of(const json_t *request, const char *key)
 static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 			     const json_t *request, json_t *messages)
 {
-	bool envelopes = json_is_true(json_object_get(request, "envelopes"));
-	uint64_t mailbox = number_of(request, "kept");
-	uint64_t since_ms = number_of(request, "since_ms");
+	bool envelopes = field_flag(request, "envelopes");
+	uint64_t mailbox = field_number(request, "kept");
+	uint64_t since_ms = field_number(request, "since_ms");
 	struct admin_envelopes subjects = { 0 };
 	struct mailgroup_row row = { 0 };
 	unsigned rows = 0;
@@ -35,17 +31,14 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 
 		if (row.saved_ms < since_ms)
 			continue;
-		item = json_pack("{s:I, s:I, s:I}", "id", (json_int_t)row.uid,
-				 "expunged_ms", (json_int_t)row.saved_ms,
-				 "bytes", (json_int_t)row.size);
-		json_object_set_new(
-			item, "cause",
-			json_string(mailgroup_cause_name(row.removal.cause)));
+		item = FIELDS("id", row.uid, "expunged_ms", row.saved_ms,
+			      "bytes", row.size);
+		field_set(item, "cause",
+			  mailgroup_cause_name(row.removal.cause));
 		if (row.removal.keep_ms > 0)
-			json_object_set_new(
-				item, "kept_until_ms",
-				json_integer((json_int_t)row.saved_ms +
-					     (json_int_t)row.removal.keep_ms));
+			field_set(item, "kept_until_ms",
+				  (json_int_t)row.saved_ms +
+					  (json_int_t)row.removal.keep_ms);
 		if (envelopes)
 			admin_envelopes_add(
 				&subjects,
@@ -53,7 +46,7 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 						  .hash = row.hash,
 						  .mailbox = mailbox },
 				item);
-		json_array_append_new(messages, item);
+		field_append(messages, item);
 	}
 	admin_envelopes_finish(&subjects);
 	return rows == MAILGROUP_ROWS_MAX ? row.uid : last;
@@ -61,10 +54,10 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 
 static enum err read_kept(struct query_run *run, const json_t *request)
 {
-	uint64_t mailbox = number_of(request, "kept");
+	uint64_t mailbox = field_number(request, "kept");
 	uint64_t kept = mailgroup_kept_id(mailbox);
-	uint32_t after = (uint32_t)number_of(request, "after");
-	uint32_t last = (uint32_t)number_of(request, "last");
+	uint32_t after = (uint32_t)field_number(request, "after");
+	uint32_t last = (uint32_t)field_number(request, "last");
 	struct mailgroup_status status;
 	struct mailgroup_walk walk;
 	json_t *messages;
@@ -83,10 +76,9 @@ static enum err read_kept(struct query_run *run, const json_t *request)
 		reached = add_messages(&walk, last, request, messages);
 		mailgroup_walk_end(&walk);
 	}
-	admin_mail_encode(json_pack("{s:I, s:I, s:o}", "last", (json_int_t)last,
-				    "reached", (json_int_t)reached, "messages",
-				    messages),
-			  run->answer);
+	admin_mail_encode(
+		FIELDS("last", last, "reached", reached, "messages", messages),
+		run->answer);
 	return ERR_NONE;
 }
 
@@ -105,12 +97,9 @@ static enum err read_keeping(struct query_run *run, uint64_t after)
 			break;
 		mailgroup_status_get(run->txn, kept, 0, &status);
 		if (status.exists > 0)
-			json_array_append_new(ids,
-					      json_integer((json_int_t)after));
+			field_append(ids, after);
 	}
-	admin_mail_encode(json_pack("{s:o, s:I}", "mailboxes", ids, "next",
-				    (json_int_t)after),
-			  run->answer);
+	admin_mail_encode(FIELDS("mailboxes", ids, "next", after), run->answer);
 	return ERR_NONE;
 }
 
@@ -148,7 +137,7 @@ static enum err read_sizes(struct query_run *run, const json_t *ids)
 	for (size_t i = 0; i < json_array_size(ids); i++) {
 		json_int_t id = json_integer_value(json_array_get(ids, i));
 
-		json_array_append_new(sizes, size_of(run->txn, (uint64_t)id));
+		field_append(sizes, size_of(run->txn, (uint64_t)id));
 	}
 	admin_mail_encode(sizes, run->answer);
 	return ERR_NONE;
@@ -164,7 +153,7 @@ static json_t *parse(struct slice text)
 static bool skips_index(struct slice text)
 {
 	json_t *request = parse(text);
-	bool stale = json_is_true(json_object_get(request, "stale"));
+	bool stale = field_flag(request, "stale");
 
 	json_decref(request);
 	return stale;
@@ -179,8 +168,8 @@ static enum err run_request(struct query_run *run)
 	if (ids)
 		err = read_sizes(run, ids);
 	else if (json_object_get(request, "keeping_after"))
-		err = read_keeping(run, number_of(request, "keeping_after"));
-	else if (number_of(request, "kept") != 0)
+		err = read_keeping(run, field_number(request, "keeping_after"));
+	else if (field_number(request, "kept") != 0)
 		err = read_kept(run, request);
 	json_decref(request);
 	return err;

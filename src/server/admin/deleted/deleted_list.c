@@ -4,7 +4,6 @@
  */
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "cluster/directory/xref.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/admin_list.h"
@@ -70,13 +69,9 @@ static struct flow_next read_index(struct flow *flow)
 
 static json_t *deleted_json(const struct directory_intent *intent)
 {
-	return json_pack("{s:I, s:o, s:I, s:I, s:I, s:I}", "id",
-			 (json_int_t)intent->id, "name",
-			 admin_string(intent->name), "mailboxes",
-			 (json_int_t)intent->id_count, "group",
-			 (json_int_t)intent->group, "deleted_ms",
-			 (json_int_t)intent->since_ms, "expires_ms",
-			 (json_int_t)intent->not_before_ms);
+	return FIELDS("id", intent->id, "name", intent->name, "mailboxes",
+		      intent->id_count, "group", intent->group, "deleted_ms",
+		      intent->since_ms, "expires_ms", intent->not_before_ms);
 }
 
 /* False: --user means another person of that name. */
@@ -85,8 +80,8 @@ static bool describe_owner(struct admin_call *call, struct store_txn *txn,
 {
 	if (deleted_ownership(call->node, txn, intent) >= UNDO_PROBABLY_OWNED)
 		return true;
-	json_object_set_new(item, "former_user", json_true());
-	return admin_text_or_none(call, "user").len == 0;
+	field_set(item, "former_user", json_true());
+	return !admin_filled(call, "user");
 }
 
 static void add_item(struct listing *listing, struct directory_intent intent,
@@ -94,8 +89,8 @@ static void add_item(struct listing *listing, struct directory_intent intent,
 {
 	struct part part = { .item = item, .group = intent.group };
 
-	json_object_set_new(item, "messages", json_integer(0));
-	json_object_set_new(item, "octets", json_integer(0));
+	field_set(item, "messages", json_integer(0));
+	field_set(item, "octets", json_integer(0));
 	json_array_append(listing->items, item);
 	while (directory_intent_next_id(&intent, &part.mailbox))
 		buf_add(&listing->parts, &part, sizeof(part));
@@ -193,16 +188,14 @@ static struct flow_next read_sizes(struct flow *flow)
 	for (size_t i = 0; i < left && i < ADMIN_QUERY_SIZES_MAX &&
 			   parts[i].group == parts->group;
 	     i++)
-		json_array_append_new(
-			ids, json_integer((json_int_t)parts[i].mailbox));
+		field_append(ids, parts[i].mailbox);
 	listing->count = json_array_size(ids);
 	if (id_set_has(&listing->unreadable, parts->group)) {
 		json_decref(ids);
 		return flow_check(flow, ERR_UNAVAILABLE, ADD);
 	}
-	request = json_pack(
-		"{s:o, s:b}", "sizes", ids, "stale",
-		id_set_has(&listing->probe.unavailable, parts->group));
+	request = FIELDS("sizes", ids, "stale",
+			 id_set_has(&listing->probe.unavailable, parts->group));
 	return admin_mail_read(flow, &listing->mail, parts->group, request,
 			       ADD);
 }
@@ -277,33 +270,28 @@ static void finish(struct admin_call *call)
 	if (call->flow.err)
 		admin_list_fail(call);
 	else
-		admin_ok(call,
-			 json_pack("{s:O, s:s*}", "mailboxes", listing->unsent,
-				   "warning",
-				   listing->lacks_sizes ? warning : NULL));
+		admin_ok(call, FIELDS("mailboxes", json_incref(listing->unsent),
+				      "warning",
+				      listing->lacks_sizes ? warning : NULL));
 }
 
 static void listing_fini(struct admin_call *call)
 {
 	struct listing *listing = call->state;
 
-	json_decref(listing->unsent);
-	json_decref(listing->items);
 	group_probe_fini(&listing->probe);
 	id_set_fini(&listing->unreadable);
 	buf_fini(&listing->parts);
 	admin_mail_fini(&listing->mail);
-	mem_free(listing);
 }
 
 void admin_mailbox_deleted(struct admin_call *call)
 {
-	struct listing *listing = mem_zalloc(1, sizeof(*listing));
+	struct listing *listing =
+		admin_new_state(call, sizeof(*listing), listing_fini);
 
-	listing->unsent = json_array();
-	listing->items = json_array();
+	listing->unsent = admin_keep(call, json_array());
+	listing->items = admin_keep(call, json_array());
 	listing->mail.query.handler = &admin_query;
-	call->state = listing;
-	call->fini = listing_fini;
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

@@ -8,7 +8,6 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
 #include "cluster/plan/overview.h"
 #include "cluster/plan/plan_rules.h"
 #include "cluster/plan/sameness.h"
@@ -30,9 +29,7 @@ static void state_fini(struct admin_call *call)
 {
 	struct cluster_state *state = call->state;
 
-	json_decref(state->result);
 	admin_view_fini(&state->view);
-	mem_free(state);
 }
 
 /* ---- LOOK ---- */
@@ -99,26 +96,20 @@ static json_t *member_json(const struct node *node,
 			   const struct plan_member *member)
 {
 	uint64_t age = reports_age_ms(node->reports, member->node);
-	json_t *item = json_pack("{s:I, s:o, s:s, s:o, s:o, s:I}", "node",
-				 (json_int_t)member->node, "name",
-				 admin_string(member->name), "state",
-				 member_state_text(member->state), "roles",
-				 admin_roles_json(member->roles), "zone",
-				 admin_string(member->zone), "weight",
-				 (json_int_t)member->weight);
+	json_t *item = FIELDS("node", member->node, "name", member->name,
+			      "state", member_state_text(member->state),
+			      "roles", admin_roles_json(member->roles), "zone",
+			      member->zone, "weight", member->weight);
 
-	json_object_set_new(item, "address", admin_string(member->address));
-	json_object_set_new(item, "reachable",
-			    json_boolean(plan_is_heard(cluster, member->node)));
+	field_set(item, "address", member->address);
+	field_set(item, "reachable", plan_is_heard(cluster, member->node));
 	if (member->version.len > 0)
-		json_object_set_new(item, "version",
-				    admin_string(member->version));
+		field_set(item, "version", member->version);
 	if (member->supported_level > 0)
-		json_object_set_new(item, "feature_level",
-				    json_integer(member->supported_level));
+		field_set(item, "feature_level",
+			  json_integer(member->supported_level));
 	if (age != UINT64_MAX)
-		json_object_set_new(item, "heard_ms",
-				    json_integer((json_int_t)age));
+		field_set(item, "heard_ms", age);
 	return item;
 }
 
@@ -131,8 +122,7 @@ static json_t *members_json(const struct node *node,
 		const struct plan_member *member = &cluster->members[i];
 
 		if (member->state != DIRECTORY_MEMBER_REMOVED)
-			json_array_append_new(
-				items, member_json(node, cluster, member));
+			field_append(items, member_json(node, cluster, member));
 	}
 	return items;
 }
@@ -160,42 +150,33 @@ static json_t *replica_json(const struct plan_group *group,
 	uint64_t lag = group->last_index > replica->applied_index
 			       ? group->last_index - replica->applied_index
 			       : 0;
-	json_t *item = json_pack(
-		"{s:I, s:s, s:s, s:b, s:b, s:b}", "node",
-		(json_int_t)replica->node, "wanted",
-		!replica->recorded                         ? "gone"
-		: replica->role == DIRECTORY_REPLICA_VOTER ? "voter"
-							   : "standby",
-		"is", vote_text(replica->vote), "leader",
-		(int)(replica->raft_id == group->leader), "open",
-		(int)replica->open, "parked", (int)replica->parked);
+	json_t *item =
+		FIELDS("node", replica->node, "wanted",
+		       !replica->recorded                         ? "gone"
+		       : replica->role == DIRECTORY_REPLICA_VOTER ? "voter"
+								  : "standby",
+		       "is", vote_text(replica->vote), "leader",
+		       json_boolean(replica->raft_id == group->leader), "open",
+		       replica->open, "parked", replica->parked);
 
-	json_object_set_new(
-		item, "serving",
-		json_boolean(replica->state == DIRECTORY_REPLICA_SERVING));
-	if (replica->full)
-		json_object_set_new(item, "full", json_true());
-	if (replica->stalls)
-		json_object_set_new(item, "stalls", json_true());
+	field_set(item, "serving",
+		  json_boolean(replica->state == DIRECTORY_REPLICA_SERVING));
+	field_mark(item, "full", replica->full);
+	field_mark(item, "stalls", replica->stalls);
 	if (!replica->open)
 		return item;
-	json_object_set_new(item, "applied_index",
-			    json_integer((json_int_t)replica->applied_index));
+	field_set(item, "applied_index", replica->applied_index);
 	if (group->leader)
-		json_object_set_new(item, "lag", json_integer((json_int_t)lag));
-	json_object_set_new(
-		item, "state",
-		json_string(sameness_name(sameness_of(group, replica))));
-	json_object_set_new(item, "scrub_index",
-			    json_integer((json_int_t)replica->scrub_index));
-	json_object_set_new(item, "missing_bodies",
-			    json_integer((json_int_t)replica->missing_bodies));
+		field_set(item, "lag", lag);
+	field_set(item, "state", sameness_name(sameness_of(group, replica)));
+	field_set(item, "scrub_index", replica->scrub_index);
+	field_set(item, "missing_bodies", replica->missing_bodies);
 	if (replica->importing)
-		json_object_set_new(item, "import_permille",
-				    json_integer(replica->import_permille));
+		field_set(item, "import_permille",
+			  json_integer(replica->import_permille));
 	if (replica->checking)
-		json_object_set_new(item, "check_permille",
-				    json_integer(replica->check_permille));
+		field_set(item, "check_permille",
+			  json_integer(replica->check_permille));
 	return item;
 }
 
@@ -207,14 +188,12 @@ static json_t *group_json(const struct plan_group *group)
 	json_t *replicas = json_array();
 
 	for (unsigned i = 0; i < group->replica_count; i++)
-		json_array_append_new(replicas,
-				      replica_json(group, &group->replicas[i]));
-	return json_pack("{s:I, s:o, s:o, s:I, s:I, s:I, s:o}", "group",
-			 (json_int_t)group->group, "wanted", wanted, "zones",
-			 admin_string(group->zone), "weight",
-			 (json_int_t)group->weight, "leader",
-			 (json_int_t)(group->leader >> 32), "homes",
-			 (json_int_t)group->homes, "replicas", replicas);
+		field_append(replicas,
+			     replica_json(group, &group->replicas[i]));
+	return FIELDS("group", group->group, "wanted", wanted, "zones",
+		      group->zone, "weight", group->weight, "leader",
+		      group->leader >> 32, "homes", group->homes, "replicas",
+		      replicas);
 }
 
 static json_t *groups_json(const struct plan_cluster *cluster)
@@ -222,7 +201,7 @@ static json_t *groups_json(const struct plan_cluster *cluster)
 	json_t *items = json_array();
 
 	for (unsigned i = 0; i < cluster->group_count; i++)
-		json_array_append_new(items, group_json(&cluster->groups[i]));
+		field_append(items, group_json(&cluster->groups[i]));
 	return items;
 }
 
@@ -230,18 +209,13 @@ static json_t *groups_json(const struct plan_cluster *cluster)
 
 static json_t *link_json(const struct peers_link_status *link)
 {
-	return json_pack(
-		"{s:I, s:s, s:b, s:b, s:I, s:I, s:I, s:I, s:o, s:o, s:o}",
-		"node", (json_int_t)link->node, "kind",
-		link->kind == PEER_LOG ? "log" : "bulk", "up", (int)link->up,
-		"dials", (int)link->dials, "feature_level",
-		(json_int_t)link->feature_level, "since_ms",
-		(json_int_t)link->since_ms, "octets_in",
-		(json_int_t)link->octets_in, "octets_out",
-		(json_int_t)link->octets_out, "address",
-		admin_string(slice_str(link->address)), "software",
-		admin_string(slice_str(link->software)), "error",
-		admin_string(slice_str(link->up ? "" : link->error)));
+	return FIELDS("node", link->node, "kind",
+		      link->kind == PEER_LOG ? "log" : "bulk", "up", link->up,
+		      "dials", link->dials, "feature_level",
+		      link->feature_level, "since_ms", link->since_ms,
+		      "octets_in", link->octets_in, "octets_out",
+		      link->octets_out, "address", link->address, "software",
+		      link->software, "error", link->up ? "" : link->error);
 }
 
 static void add_verdict(json_t *item, const struct node *node,
@@ -251,10 +225,10 @@ static void add_verdict(json_t *item, const struct node *node,
 	enum link_state state =
 		topology_link_state(node->topology, link->node, &via);
 
-	json_object_set_new(item, "state", json_string(link_state_name(state)));
-	json_object_set_new(item, "redials", json_integer(link->redials));
+	field_set(item, "state", link_state_name(state));
+	field_set(item, "redials", json_integer(link->redials));
 	if (via)
-		json_object_set_new(item, "via", json_integer(via));
+		field_set(item, "via", json_integer(via));
 }
 
 static void linked(struct peers_status *status)
@@ -267,9 +241,9 @@ static void linked(struct peers_status *status)
 		json_t *item = link_json(&status->links[i]);
 
 		add_verdict(item, call->node, &status->links[i]);
-		json_array_append_new(items, item);
+		field_append(items, item);
 	}
-	json_object_set_new(state->result, "links", items);
+	field_set(state->result, "links", items);
 	admin_ok(call, json_incref(state->result));
 }
 
@@ -285,11 +259,9 @@ static json_t *plan_json(const struct plan *plan)
 
 		if (step->kind == PLAN_NOTHING && !step->wanting)
 			continue;
-		json_array_append_new(items,
-				      json_pack("{s:I, s:s, s:s}", "group",
-						(json_int_t)step->group, "step",
-						plan_kind_name(step->kind),
-						"why", step->why));
+		field_append(items, FIELDS("group", step->group, "step",
+					   plan_kind_name(step->kind), "why",
+					   step->why));
 	}
 	return items;
 }
@@ -318,8 +290,7 @@ static json_t *weaker_defaults_json(const struct settings *settings)
 
 	for (size_t i = 0; i < config_schema_count; i++)
 		if (config_default_is_weaker(settings, &config_schema[i]))
-			json_array_append_new(
-				names, json_string(config_schema[i].key));
+			field_append(names, config_schema[i].key);
 	return names;
 }
 
@@ -383,11 +354,10 @@ static json_t *zones_json(const struct zone_safety *safety)
 	json_t *items = json_array();
 
 	for (unsigned i = 0; i < safety->count; i++)
-		json_array_append_new(
-			items, json_pack("{s:o, s:b, s:s}", "zone",
-					 admin_string(safety->zones[i].zone),
-					 "may_fail", safety->zones[i].may_fail,
-					 "why", safety->zones[i].why));
+		field_append(items,
+			     FIELDS("zone", safety->zones[i].zone, "may_fail",
+				    safety->zones[i].may_fail, "why",
+				    safety->zones[i].why));
 	return items;
 }
 
@@ -401,11 +371,9 @@ static json_t *health_json(const struct plan_cluster *cluster,
 	overview_verdict(cluster, health, &line);
 	verdict = buf_slice(&line);
 	(void)slice_cut_end(&verdict, '\n');
-	json = json_pack("{s:s, s:I, s:o}", "state",
-			 overview_state_name(health->state), "may_fail",
-			 (json_int_t)health->may_fail, "verdict",
-			 admin_string(verdict));
-	json_object_set_new(json, "zones", zones_json(&health->zones));
+	json = FIELDS("state", overview_state_name(health->state), "may_fail",
+		      health->may_fail, "verdict", verdict);
+	field_set(json, "zones", zones_json(&health->zones));
 	buf_fini(&line);
 	return json;
 }
@@ -436,14 +404,14 @@ static void add_health(const struct admin_call *call,
 	json_t *weaker = weaker_defaults_json(call->node->settings);
 	struct buf summary = { 0 };
 
-	json_object_set_new(state->result, "weaker_defaults", weaker);
-	json_object_set_new(state->result, "placement", placement);
+	field_set(state->result, "weaker_defaults", weaker);
+	field_set(state->result, "placement", placement);
 	health.zones = zone_safety_of(&view->cluster, &state->view.arena);
 	if (health.state == OVERVIEW_WELL &&
 	    (awaits_reports(call->node, &view->cluster) ||
 	     (progress.state == PLACEMENT_MOVING && progress.moves > 0)))
 		health.state = OVERVIEW_CHANGING;
-	json_object_set_new(state->result, "troubles", troubles);
+	field_set(state->result, "troubles", troubles);
 	if (json_array_size(troubles) > 0) {
 		bool follows = admin_troubles_summary(troubles, &summary);
 
@@ -452,10 +420,10 @@ static void add_health(const struct admin_call *call,
 	if (is_unreconciled(call->node,
 			    json_object_get(state->result, "reconcile")))
 		overview_add_unreconciled(&health);
-	json_object_set_new(state->result, "health",
-			    health_json(&view->cluster, &health));
-	if (json_is_true(json_object_get(call->args, "page")))
-		json_object_set_new(
+	field_set(state->result, "health",
+		  health_json(&view->cluster, &health));
+	if (field_flag(call->args, "page"))
+		field_set(
 			state->result, "page",
 			page_json(view, &health, troubles, placement, weaker));
 	buf_fini(&summary);
@@ -468,21 +436,19 @@ static void looked(struct admin_call *call)
 	struct node *node = call->node;
 
 	if (!view->err) {
-		json_object_set_new(state->result, "members",
-				    members_json(node, &view->cluster));
-		json_object_set_new(state->result, "cluster_groups",
-				    groups_json(&view->cluster));
-		json_object_set_new(
-			state->result, "feature_level",
-			json_integer((json_int_t)view->cluster.feature_level));
-		json_object_set_new(state->result, "upgrade_held",
-				    json_boolean(view->cluster.level_held));
-		json_object_set_new(state->result, "roles_enforced",
-				    json_boolean(view->cluster.roles_enforced));
-		json_object_set_new(state->result, "roles_strict",
-				    json_boolean(view->cluster.roles_strict));
-		json_object_set_new(state->result, "managers",
-				    plan_json(&view->plan));
+		field_set(state->result, "members",
+			  members_json(node, &view->cluster));
+		field_set(state->result, "cluster_groups",
+			  groups_json(&view->cluster));
+		field_set(state->result, "feature_level",
+			  view->cluster.feature_level);
+		field_set(state->result, "upgrade_held",
+			  view->cluster.level_held);
+		field_set(state->result, "roles_enforced",
+			  view->cluster.roles_enforced);
+		field_set(state->result, "roles_strict",
+			  view->cluster.roles_strict);
+		field_set(state->result, "managers", plan_json(&view->plan));
 	}
 	add_health(call, state);
 	state->links.home = io_loop_executor(node->main);
@@ -492,10 +458,9 @@ static void looked(struct admin_call *call)
 
 void admin_cluster(struct admin_call *call, json_t *result)
 {
-	struct cluster_state *state = mem_zalloc(1, sizeof(*state));
+	struct cluster_state *state =
+		admin_new_state(call, sizeof(*state), state_fini);
 
-	state->result = result;
-	call->state = state;
-	call->fini = state_fini;
+	state->result = admin_keep(call, result);
 	admin_look(call, &state->view, looked);
 }

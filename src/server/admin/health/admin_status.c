@@ -3,7 +3,6 @@
  */
 #include "base/text/base64.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/text/printable.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/migration/migration.h"
@@ -35,11 +34,9 @@ static void tell_identity(struct admin_call *call)
 {
 	const struct identity_file *identity = &call->node->identity;
 
-	admin_ok(call,
-		 json_pack("{s:s, s:I, s:s, s:I}", "cluster", identity->cluster,
-			   "node", (json_int_t)identity->node, "name",
-			   identity->name, "groups",
-			   (json_int_t)identity->replica_count - 1));
+	admin_ok(call, FIELDS("cluster", identity->cluster, "node",
+			      identity->node, "name", identity->name, "groups",
+			      (json_int_t)identity->replica_count - 1));
 }
 
 static void init_done(void *arg, enum err err, const char *why)
@@ -48,7 +45,7 @@ static void init_done(void *arg, enum err err, const char *why)
 
 	if (err)
 		admin_fail(call, err, "%s", why[0] ? why : err_text(err));
-	else if (admin_text_or_none(call, "replicas").data)
+	else if (admin_given(call, "replicas"))
 		admin_change_groups(call, tell_identity);
 	else
 		tell_identity(call);
@@ -56,7 +53,7 @@ static void init_done(void *arg, enum err err, const char *why)
 
 void admin_init(struct admin_call *call)
 {
-	struct slice name = admin_text_or_none(call, "name");
+	struct slice name = admin_name(call);
 	uint8_t wanted;
 
 	if (!admin_wanted(call, 0, &wanted))
@@ -81,11 +78,9 @@ static void add_damage(json_t *json, struct store_env *env)
 	struct store_damage damage;
 
 	store_env_get_damage(env, &damage);
-	json_object_set_new(json, "damaged",
-			    json_integer((json_int_t)damage.count));
+	field_set(json, "damaged", damage.count);
 	if (damage.count)
-		json_object_set_new(json, "damaged_last",
-				    admin_string(slice_str(damage.where)));
+		field_set(json, "damaged_last", damage.where);
 }
 
 /* MOVEs to other groups that have not ended. */
@@ -99,12 +94,9 @@ static void add_claims(json_t *json, const struct node_group *group,
 		return;
 	claims_count(txn, node_time_ms(group->node), &count);
 	store_end(&txn);
-	json_object_set_new(json, "claims",
-			    json_integer((json_int_t)count.open));
-	json_object_set_new(json, "claimed",
-			    json_integer((json_int_t)count.messages));
-	json_object_set_new(json, "claims_long",
-			    json_integer((json_int_t)count.open_long));
+	field_set(json, "claims", count.open);
+	field_set(json, "claimed", count.messages);
+	field_set(json, "claims_long", count.open_long);
 }
 
 static json_t *group_json(const struct node_group *group)
@@ -118,29 +110,21 @@ static json_t *group_json(const struct node_group *group)
 	replica_get_status(group->replica, &status);
 	if (env)
 		store_env_fill(env, &used, &size);
-	json = json_pack("{s:I, s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
-			 "group", (json_int_t)group->number, "leader",
-			 (int)status.leader, "parked", (int)status.parked,
-			 "term", (json_int_t)status.term, "last_index",
-			 (json_int_t)status.last_index, "commit_index",
-			 (json_int_t)status.commit_index, "applied_index",
-			 (json_int_t)status.applied_index, "checkpoint_index",
-			 (json_int_t)status.checkpoint_index, "map_used",
-			 (json_int_t)used, "slots_taken",
-			 (json_int_t)status.slots_taken);
+	json = FIELDS("group", group->number, "leader", status.leader, "parked",
+		      status.parked, "term", status.term, "last_index",
+		      status.last_index, "commit_index", status.commit_index,
+		      "applied_index", status.applied_index, "checkpoint_index",
+		      status.checkpoint_index, "map_used", used, "slots_taken",
+		      status.slots_taken);
 	if (env) {
 		add_damage(json, env);
 		add_claims(json, group, env);
 		if (group->number != 0)
 			admin_queue_add_status(json, env);
 	}
-	if (status.abstains && !status.parked)
-		json_object_set_new(json, "abstains", json_true());
-	if (group->kept)
-		json_object_set_new(json, "wrong_again", json_true());
-	if (status.parked_why)
-		json_object_set_new(json, "parked_why",
-				    json_string(status.parked_why));
+	field_mark(json, "abstains", status.abstains && !status.parked);
+	field_mark(json, "wrong_again", group->kept);
+	field_set(json, "parked_why", status.parked_why);
 	return json;
 }
 
@@ -151,25 +135,19 @@ static json_t *bodies_json(struct body_store *bodies)
 	json_t *json;
 
 	body_store_get_stats(bodies, &stats);
-	json = json_pack(
-		"{s:I, s:I, s:I, s:I, s:I, s:I}", "bodies",
-		(json_int_t)(stats.bodies + stats.fresh_bodies), "octets",
-		(json_int_t)(stats.live_octets + stats.fresh_octets),
-		"segments", (json_int_t)stats.segments, "segment_octets",
-		(json_int_t)stats.segment_octets, "holds",
-		(json_int_t)stats.holds, "damaged", (json_int_t)stats.damaged);
-	json_object_set_new(json, "raw_bytes",
-			    json_integer((json_int_t)stats.raw_bytes));
-	json_object_set_new(json, "unconverted_bytes",
-			    json_integer((json_int_t)stats.old_bytes));
+	json = FIELDS("bodies", stats.bodies + stats.fresh_bodies, "octets",
+		      stats.live_octets + stats.fresh_octets, "segments",
+		      stats.segments, "segment_octets", stats.segment_octets,
+		      "holds", stats.holds, "damaged", stats.damaged);
+	field_set(json, "raw_bytes", stats.raw_bytes);
+	field_set(json, "unconverted_bytes", stats.old_bytes);
 	if (stats.damaged) {
 		buf_printf(&last, "segment %llu, offset %llu, SHA-256 ",
 			   (unsigned long long)stats.damaged_segment,
 			   (unsigned long long)stats.damaged_offset);
 		hex_encode(slice_of(stats.damaged_hash.octets, SHA256_SIZE),
 			   &last);
-		json_object_set_new(json, "damaged_last",
-				    admin_string(buf_slice(&last)));
+		field_set(json, "damaged_last", buf_slice(&last));
 		buf_fini(&last);
 	}
 	return json;
@@ -177,13 +155,9 @@ static json_t *bodies_json(struct body_store *bodies)
 
 static json_t *round_json(const struct repair_round_status *status)
 {
-	return json_pack("{s:b, s:I, s:I, s:I, s:I, s:I}", "running",
-			 (int)status->running, "rounds",
-			 (json_int_t)status->rounds, "looked",
-			 (json_int_t)status->looked, "lacked",
-			 (json_int_t)status->lacked, "mended",
-			 (json_int_t)status->mended, "failed",
-			 (json_int_t)status->failed);
+	return FIELDS("running", status->running, "rounds", status->rounds,
+		      "looked", status->looked, "lacked", status->lacked,
+		      "mended", status->mended, "failed", status->failed);
 }
 
 static void add_repair(json_t *result, const struct repair *repair)
@@ -191,8 +165,8 @@ static void add_repair(json_t *result, const struct repair *repair)
 	struct repair_status status;
 
 	repair_get_status(repair, &status);
-	json_object_set_new(result, "repair", round_json(&status.missing));
-	json_object_set_new(result, "scrub", round_json(&status.scrub));
+	field_set(result, "repair", round_json(&status.missing));
+	field_set(result, "scrub", round_json(&status.scrub));
 }
 
 /* What this start has found at the end of the log, if anything. */
@@ -202,12 +176,10 @@ static void add_log_end(json_t *result, const struct log_end *end)
 
 	if (found == REPLICA_LOG_WHOLE)
 		return;
-	json_object_set_new(
-		result, "log_end",
-		json_pack("{s:s, s:o}", "found",
-			  found == REPLICA_LOG_TORN ? "torn" : "damaged",
-			  "place",
-			  admin_string(slice_str(log_end_place(end)))));
+	field_set(result, "log_end",
+		  FIELDS("found",
+			 found == REPLICA_LOG_TORN ? "torn" : "damaged",
+			 "place", log_end_place(end)));
 }
 
 static json_t *listeners_json(const struct node *node)
@@ -219,10 +191,8 @@ static json_t *listeners_json(const struct node *node)
 	for (unsigned i = 0; i < node->server->listener_count; i++)
 		connections +=
 			io_listener_connections(node->server->listeners[i]);
-	return json_pack("{s:I, s:I, s:I}", "listeners",
-			 (json_int_t)node->server->listener_count,
-			 "connections", (json_int_t)connections, "clients",
-			 (json_int_t)meters_clients(&meters));
+	return FIELDS("listeners", node->server->listener_count, "connections",
+		      connections, "clients", meters_clients(&meters));
 }
 
 /* Unfinished migrations and imports; the trees that are held, by name. */
@@ -241,14 +211,12 @@ static json_t *migrations_json(const struct node *node)
 			trees += migration.kind == DIRECTORY_MIGRATION_TREE;
 			imports += migration.kind == DIRECTORY_MIGRATION_FOLDER;
 			if (migration.state == DIRECTORY_MIGRATION_HELD)
-				json_array_append_new(
-					held, admin_string(migration.top));
+				field_append(held, migration.top);
 		}
 		directory_walk_end(&walk);
 		store_end(&txn);
 	}
-	return json_pack("{s:I, s:o, s:I}", "unfinished", trees, "held", held,
-			 "imports", imports);
+	return FIELDS("unfinished", trees, "held", held, "imports", imports);
 }
 
 static void add_disk(json_t *result, const struct node *node)
@@ -258,23 +226,17 @@ static void add_disk(json_t *result, const struct node *node)
 		space.data < space.bodies ? space.data : space.bodies;
 
 	if (free_bytes <= INT64_MAX)
-		json_object_set_new(
-			result, "disk",
-			json_pack("{s:I, s:I, s:I, s:b}", "free",
-				  (json_int_t)free_bytes, "reserved",
-				  (json_int_t)node->settings->space_min,
-				  "latency_ms",
-				  (json_int_t)disk_health_latency_ms(
-					  node->disk_health),
-				  "sick",
-				  (int)disk_health_is_sick(node->disk_health)));
+		field_set(result, "disk",
+			  FIELDS("free", free_bytes, "reserved",
+				 node->settings->space_min, "latency_ms",
+				 disk_health_latency_ms(node->disk_health),
+				 "sick",
+				 disk_health_is_sick(node->disk_health)));
 	if (node->settings->bodies && space.data <= INT64_MAX &&
 	    space.bodies <= INT64_MAX)
 		json_object_update_new(json_object_get(result, "disk"),
-				       json_pack("{s:I, s:I}", "data_free",
-						 (json_int_t)space.data,
-						 "bodies_free",
-						 (json_int_t)space.bodies));
+				       FIELDS("data_free", space.data,
+					      "bodies_free", space.bodies));
 }
 
 /*
@@ -292,8 +254,7 @@ static void add_last_backup(json_t *result, const struct node *node)
 	if (directory_setting_find(txn, SLICE_LIT("backup.last"), &value) &&
 	    slice_to_u64(value, INT64_MAX / 1000, &seconds) &&
 	    seconds * 1000 <= node_time_ms(node) + TIME_TOLERANCE_MS)
-		json_object_set_new(result, "last_backup_ms",
-				    json_integer((json_int_t)seconds * 1000));
+		field_set(result, "last_backup_ms", (json_int_t)seconds * 1000);
 	store_end(&txn);
 }
 
@@ -306,72 +267,59 @@ static void add_witness(json_t *result, const struct node *node)
 
 	if (!node->is_witness)
 		return;
-	item = json_pack("{s:I, s:I}", "stored_bytes",
-			 (json_int_t)status.stored_bytes, "waiting_groups",
-			 (json_int_t)status.waiting_groups);
+	item = FIELDS("stored_bytes", status.stored_bytes, "waiting_groups",
+		      status.waiting_groups);
 	if (status.lasts_ms != UINT64_MAX)
-		json_object_set_new(
-			item, "disk_lasts_s",
-			json_integer((json_int_t)(status.lasts_ms / 1000)));
-	json_object_set_new(result, "witness", item);
+		field_set(item, "disk_lasts_s", status.lasts_ms / 1000);
+	field_set(result, "witness", item);
 }
 
-static void add_migrations(struct admin_call *call)
+static void add_moves(struct admin_call *call)
 {
-	json_object_set_new(call->state, "migrations",
-			    migrations_json(call->node));
+	field_set(call->state, "migrations", migrations_json(call->node));
+	field_set(call->state, "user_moves", admin_user_moves_json(call->node));
 }
 
-static void add_user_moves(struct admin_call *call)
+static void add_cluster(struct admin_call *call)
 {
-	admin_status_user_moves(call, call->state);
+	admin_cluster(call, call->state);
 }
 
 void admin_status(struct admin_call *call)
 {
 	const struct node *node = call->node;
 	json_t *groups = json_array();
-	json_t *reconciled;
 	json_t *result;
 
 	for (unsigned i = 0; i < node->group_count && node->serving; i++)
-		json_array_append_new(groups, group_json(node_group(node, i)));
-	result = json_pack(
-		"{s:s, s:b, s:s, s:I, s:s, s:I, s:o, s:o}", "version",
-		PACKAGE_VERSION, "initialised", (int)node->identity.ready,
-		"cluster", node->identity.cluster, "node",
-		(json_int_t)node->identity.node, "name", node->identity.name,
-		"starts", (json_int_t)node_start_count(node), "groups", groups,
-		"network", listeners_json(node));
+		field_append(groups, group_json(node_group(node, i)));
+	result = FIELDS("version", PACKAGE_VERSION, "initialised",
+			node->identity.ready, "cluster", node->identity.cluster,
+			"node", node->identity.node, "name",
+			node->identity.name, "starts", node_start_count(node),
+			"groups", groups, "network", listeners_json(node));
 	/* Ends of channels, and sessions of other nodes served so far. */
-	json_object_set_new(
-		result, "channels",
-		json_pack(
-			"{s:I, s:I}", "open",
-			(json_int_t)atomic_load(&node->server->mail->channels),
-			"seats",
-			(json_int_t)atomic_load(&node->server->mail->seats)));
-	json_object_set_new(
-		result, "certificate_expires_ms",
-		json_integer((json_int_t)io_tls_expires_ms(node->server->tls)));
+	field_set(result, "channels",
+		  FIELDS("open", atomic_load(&node->server->mail->channels),
+			 "seats", atomic_load(&node->server->mail->seats)));
+	field_set(result, "certificate_expires_ms",
+		  io_tls_expires_ms(node->server->tls));
 	if (!node->serving) {
 		admin_ok(call, result);
 		return;
 	}
-	json_object_set_new(result, "bodies", bodies_json(node->bodies));
+	field_set(result, "bodies", bodies_json(node->bodies));
 	add_repair(result, node->repair);
 	add_log_end(result, node->log_end);
 	add_disk(result, node);
 	add_witness(result, node);
-	json_object_set_new(result, "clock", admin_clock_json(node));
-	json_object_set_new(result, "search_index", admin_index_json(node));
+	field_set(result, "clock", admin_clock_json(node));
+	field_set(result, "search_index", admin_index_json(node));
 	add_last_backup(result, node);
-	json_object_set_new(result, "refused_copies",
-			    clones_json(node->clones));
+	field_set(result, "refused_copies", clones_json(node->clones));
 	detacher_add_status(node->server->detacher, result);
-	reconciled = reconciler_last(node->server->reconciler);
-	if (reconciled)
-		json_object_set_new(result, "reconcile", reconciled);
+	field_set(result, "reconcile",
+		  reconciler_last(node->server->reconciler));
 	call->state = result;
-	admin_on_status_thread(call, add_migrations, add_user_moves);
+	admin_on_status_thread(call, add_moves, add_cluster);
 }

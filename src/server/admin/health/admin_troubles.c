@@ -8,6 +8,7 @@
 #include "node/core/account_bounds.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_json.h"
 #include "server/admin/health/restores.h"
 #include "server/admin/health/returned_nodes.h"
 #include "server/admin/health/troubles.h"
@@ -16,12 +17,9 @@
 static void add(json_t *items, uint32_t node, struct slice name,
 		const struct trouble *trouble)
 {
-	json_array_append_new(
-		items, json_pack("{s:I, s:o, s:o, s:o, s:o}", "node",
-				 (json_int_t)node, "name", admin_string(name),
-				 "kind", admin_string(trouble->kind), "problem",
-				 admin_string(trouble->problem), "remedy",
-				 admin_string(trouble->remedy)));
+	field_append(items, FIELDS("node", node, "name", name, "kind",
+				   trouble->kind, "problem", trouble->problem,
+				   "remedy", trouble->remedy));
 }
 
 /* Returns whether the node has any. */
@@ -158,11 +156,6 @@ json_t *admin_troubles_json(struct node *node,
 	return items;
 }
 
-static const char *text_of(const json_t *trouble, const char *key)
-{
-	return json_string_value(json_object_get(trouble, key));
-}
-
 /*
  * These mostly follow from another trouble, from an unreachable node, or from
  * a fault that is over, or they affect few users.
@@ -178,7 +171,7 @@ static bool is_consequence(const json_t *trouble)
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
-		if (strcmp(text_of(trouble, "kind"), kinds[i]) == 0)
+		if (field_is(trouble, "kind", kinds[i]))
 			return true;
 	return false;
 }
@@ -194,11 +187,12 @@ static const json_t *first_cause(const json_t *troubles)
 bool admin_troubles_summary(const json_t *troubles, struct buf *out)
 {
 	const json_t *first = first_cause(troubles);
-	const char *problem = text_of(first, "problem");
+	const char *problem = field_string(first, "problem");
 	const char *details = strstr(problem, " (");
 	size_t len = details ? (size_t)(details - problem) : strlen(problem);
 
-	buf_printf(out, "%s: %.*s", text_of(first, "name"), (int)len, problem);
+	buf_printf(out, "%s: %.*s", field_string(first, "name"), (int)len,
+		   problem);
 	if (json_array_size(troubles) > 1)
 		buf_printf(out, " (and %zu more)",
 			   json_array_size(troubles) - 1);
@@ -208,9 +202,10 @@ bool admin_troubles_summary(const json_t *troubles, struct buf *out)
 void admin_troubles_print(const json_t *troubles, struct buf *out)
 {
 	const json_t *trouble;
-	size_t index;
 
-	json_array_foreach(troubles, index, trouble) buf_printf(
-		out, "%s: %s\n  remedy: %s\n", text_of(trouble, "name"),
-		text_of(trouble, "problem"), text_of(trouble, "remedy"));
+	FIELD_EACH (troubles, trouble)
+		buf_printf(out, "%s: %s\n  remedy: %s\n",
+			   field_string(trouble, "name"),
+			   field_string(trouble, "problem"),
+			   field_string(trouble, "remedy"));
 }

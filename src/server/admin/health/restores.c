@@ -52,40 +52,23 @@ void restores_describe(const struct node *node, struct buf *out)
 
 static void forget_next(struct admin_call *call)
 {
-	struct directory_setting_put put = { 0 };
-	struct buf name = { 0 };
-	struct store_txn *txn;
-	unsigned count;
-	enum err err = ERR_NONE;
+	struct buf *name = admin_buf(call);
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	count = find_marks(txn, &name, NULL);
-	put.name = buf_slice(&name);
-	if (count > 0)
-		err = directory_setting_put_encode(&put, admin_body(call));
-	buf_fini(&name);
-	if (!admin_read_end(call, &txn))
-		return;
-	if (count == 0)
-		admin_ok(call, NULL);
+	if (find_marks(call->txn, name, NULL) == 0)
+		admin_done(call);
 	else
-		admin_propose(call, 0, DIRECTORY_SETTING_PUT, err,
-			      "forget the restore", admin_forget_restores);
+		admin_put_setting(call, buf_cstr(name), SLICE_NONE,
+				  "forget the restore", admin_forget_restores);
 }
 
 static void preview(struct admin_call *call)
 {
 	struct directory_walk walk;
-	struct store_txn *txn;
 	struct slice value;
 	struct slice name;
-	unsigned count;
+	unsigned count = find_marks(call->txn, NULL, NULL);
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	count = find_marks(txn, NULL, NULL);
-	directory_setting_walk(&walk, txn);
+	directory_setting_walk(&walk, call->txn);
 	while (directory_setting_next(&walk, &name, &value))
 		if (slice_has_prefix(name, SLICE_LIT(RESTORES_SETTING)))
 			(void)admin_preview_object(call, value, "a snapshot");
@@ -93,12 +76,11 @@ static void preview(struct admin_call *call)
 	admin_would(call, count > 0 ? ADMIN_FINAL : ADMIN_REVERSIBLE,
 		    "give up %u unfinished restore%s", count,
 		    count == 1 ? "" : "s");
-	if (admin_read_end(call, &txn))
-		admin_preview_end(call);
+	admin_preview_end(call);
 }
 
 void admin_forget_restores(struct admin_call *call)
 {
-	admin_read_index(call, 0,
-			 admin_is_preview(call) ? preview : forget_next);
+	admin_read_directory(call,
+			     admin_is_preview(call) ? preview : forget_next);
 }

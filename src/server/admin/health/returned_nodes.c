@@ -42,28 +42,18 @@ void returned_nodes_describe(const struct node *node, struct buf *out)
 			   count == 1 ? "is" : "are");
 }
 
-static void forgotten(struct admin_call *call)
+void admin_forget_returned(struct admin_call *call)
 {
-	admin_ok(call, NULL);
-}
-
-static void forget(struct admin_call *call)
-{
-	struct slice name = admin_text_or_none(call, "name");
+	struct slice name = admin_name(call);
 	struct directory_member member;
 	struct directory_walk walk;
-	struct store_txn *txn;
 	uint32_t node = 0;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	directory_member_walk(&walk, txn);
+	directory_member_walk(&walk, call->txn);
 	while (node == 0 && next_returned(&walk, &member))
 		if (slice_eq_nocase(member.name, name))
 			node = member.node;
 	directory_walk_end(&walk);
-	if (!admin_read_end(call, &txn))
-		return;
 	if (node == 0)
 		admin_fail(
 			call, ERR_NOTFOUND,
@@ -74,10 +64,5 @@ static void forget(struct admin_call *call)
 		admin_propose(call, 0, DIRECTORY_SETTING_PUT,
 			      lost_node_encode(node, LOST_NODE_NONE,
 					       admin_body(call)),
-			      "forget the node", forgotten);
-}
-
-void admin_forget_returned(struct admin_call *call)
-{
-	admin_read_index(call, 0, forget);
+			      "forget the node", admin_done);
 }

@@ -8,7 +8,6 @@
  */
 #include <inttypes.h>
 
-#include "base/mem.h"
 #include "imap/grammar.h"
 #include "imap/search_program.h"
 #include "node/core/cluster_clock.h"
@@ -65,8 +64,8 @@ static void add_failure(struct job *job, const struct selected *selected,
 	if (job->incomplete++ >= FAILURES_LISTED_MAX)
 		return;
 	item = helpdesk_mailbox_item(selected);
-	json_object_set_new(item, "error", json_string(why));
-	json_array_append_new(job->failures, item);
+	field_set(item, "error", why);
+	field_append(job->failures, item);
 }
 
 static uint8_t *failures_of(struct job *job, const struct selected *selected)
@@ -238,37 +237,30 @@ static bool earlier_may_be_kept(const struct admin_call *call)
 static void report(struct admin_call *call, const struct job *job)
 {
 	const struct selection *selection = &job->selection;
-	json_t *result =
-		json_pack("{s:O, s:I, s:I, s:I, s:I, s:O, s:I}", job->key,
-			  job->items, "count", (json_int_t)job->messages,
-			  "folders", (json_int_t)job->folders, "incomplete",
-			  (json_int_t)job->incomplete, "unknown",
-			  (json_int_t)job->unknown, "failures", job->failures,
-			  "time_ms", (json_int_t)node_time_ms(call->node));
-	struct buf warning = { 0 };
+	json_t *result = FIELDS(
+		job->key, json_incref(job->items), "count", job->messages,
+		"folders", job->folders, "incomplete", job->incomplete,
+		"unknown", job->unknown, "failures", json_incref(job->failures),
+		"time_ms", node_time_ms(call->node));
+	struct buf *warning = &call->warning;
 
 	if (job->command.action == LANE_SIZES)
-		json_object_set_new(result, "bytes",
-				    json_integer((json_int_t)job->bytes));
+		field_set(result, "bytes", job->bytes);
 	if (selection->all && selection->has_backends)
-		buf_add_str(&warning,
+		buf_add_str(warning,
 			    "mail on foreign backends is not included");
 	else if (!selection->found)
-		buf_add_str(&warning, "no user has such a folder");
+		buf_add_str(warning, "no user has such a folder");
 	if (selection->is_outvoted)
-		buf_printf(&warning,
+		buf_printf(warning,
 			   "%sthis node's rules were applied only as far as a "
 			   "majority of the backends has them too",
-			   warning.len > 0 ? ", and " : "");
+			   warning->len > 0 ? ", and " : "");
 	if (job->command.keeps_nothing && earlier_may_be_kept(call))
-		buf_printf(&warning,
+		buf_printf(warning,
 			   "%scopies that were expunged earlier may still be "
 			   "kept; see `murderctl message unexpunge --purge`",
-			   warning.len > 0 ? ", and " : "");
-	if (warning.len > 0)
-		json_object_set_new(result, "warning",
-				    json_string(buf_cstr(&warning)));
-	buf_fini(&warning);
+			   warning->len > 0 ? ", and " : "");
 	admin_ok(call, result);
 }
 
@@ -339,13 +331,12 @@ static bool check_query(struct admin_call *call, enum lane_action action,
 	struct imap_scan scan = { .pos = query.data, .arena = &arena };
 	bool valid;
 
-	if (query.len == 0 || query.len > QUERY_BYTES_MAX) {
-		admin_fail(call, ERR_INVALID,
-			   "give an IMAP search of at most %d bytes, such as "
-			   "FROM example.org",
-			   QUERY_BYTES_MAX);
-		return false;
-	}
+	if (query.len == 0 || query.len > QUERY_BYTES_MAX)
+		return admin_fail(
+			call, ERR_INVALID,
+			"give an IMAP search of at most %d bytes, such as "
+			"FROM example.org",
+			QUERY_BYTES_MAX);
 	scan.end = query.data + query.len;
 	valid = imap_grammar_keys(&scan, false, &args) && imap_scan_end(&scan);
 	if (valid && args.text.keys.len != query.len)
@@ -362,10 +353,10 @@ static bool check_query(struct admin_call *call, enum lane_action action,
 	if (!valid || (action != LANE_MOVE && action != LANE_EXPUNGE) ||
 	    is_repeatable(query))
 		return valid;
-	admin_fail(call, ERR_INVALID,
-		   "sequence numbers and \"*\" name other messages after each "
-		   "change; use ALL, or UIDs as in `UID 5:9`");
-	return false;
+	return admin_fail(
+		call, ERR_INVALID,
+		"sequence numbers and \"*\" name other messages after each "
+		"change; use ALL, or UIDs as in `UID 5:9`");
 }
 
 /* Returns what is wrong, or NULL. An empty value never selects more. */
@@ -375,8 +366,7 @@ static const char *take_selection(const struct admin_call *call,
 {
 	selection->user = admin_text_or_none(call, "user");
 	selection->mailbox = admin_text_or_none(call, "mailbox");
-	selection->all =
-		slice_eq(admin_text_or_none(call, "all"), SLICE_LIT("yes"));
+	selection->all = admin_is(call, "all", "yes");
 	if (selection->all && selection->user.len > 0)
 		return "give either --user or --all, not both";
 	if (has(call, "mailbox") && selection->mailbox.len == 0)
@@ -410,21 +400,16 @@ static void job_fini(struct admin_call *call)
 		if (job->slots[i].lane)
 			lane_close(&job->slots[i].lane);
 	selection_fini(&job->selection);
-	json_decref(job->items);
-	json_decref(job->failures);
-	mem_free(job);
 }
 
 /* admin_folder_resolve has made the directory current, and found the user. */
 static void start(struct admin_call *call, enum lane_action action,
 		  const char *key)
 {
-	struct job *job = mem_zalloc(1, sizeof(*job));
+	struct job *job = admin_new_state(call, sizeof(*job), job_fini);
 	struct lane_command *command = &job->command;
 	const char *fault = take_selection(call, action, &job->selection);
 
-	call->state = job;
-	call->fini = job_fini;
 	command->action = action;
 	command->only_counts = has(call, "dry") || has(call, "uids");
 	command->query = action == LANE_SIZES || action == LANE_EXPIRE
@@ -441,8 +426,8 @@ static void start(struct admin_call *call, enum lane_action action,
 	job->key = command->only_counts ? "mailboxes" : key;
 	job->is_background = has(call, "background");
 	job->width = job->is_background ? BACKGROUND_LANES : LANES_MAX;
-	job->items = json_array();
-	job->failures = json_array();
+	job->items = admin_keep(call, json_array());
+	job->failures = admin_keep(call, json_array());
 	list_init(&job->waiting);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);

@@ -7,7 +7,6 @@
  */
 #include <inttypes.h>
 
-#include "base/mem.h"
 #include "base/text/units.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "server/admin/admin_preview.h"
@@ -74,9 +73,7 @@ static void job_fini(struct admin_call *call)
 	kept_boxes_fini(&job->boxes);
 	id_set_fini(&job->unavailable);
 	json_decref(job->listed);
-	json_decref(job->failures);
 	admin_mail_fini(&job->mail);
-	mem_free(job);
 }
 
 static bool is_for_all(const struct job *job)
@@ -97,7 +94,7 @@ static struct kept_box *box_in_hand(const struct job *job)
 /* Takes over `item` and `why`. */
 static void add_failure(struct job *job, json_t *item, json_t *why)
 {
-	json_object_set_new(item, "error", why);
+	field_set(item, "error", why);
 	if (job->incomplete++ < FAILURES_LISTED_MAX)
 		json_array_append(job->failures, item);
 	json_decref(item);
@@ -121,11 +118,6 @@ static enum err read_boxes(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err find_boxes(struct flow *flow)
-{
-	return flow_read(flow, 0, read_boxes);
-}
-
 static struct flow_next find(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
@@ -135,18 +127,17 @@ static struct flow_next find(struct flow *flow)
 		json_int_t group =
 			json_integer_value(json_array_get(groups, i));
 
-		add_failure(
-			job,
-			json_pack("{s:o}", "name",
-				  json_sprintf("group %lld", (long long)group)),
-			json_string(LANE_UNAVAILABLE));
+		add_failure(job,
+			    FIELDS("name", json_sprintf("group %lld",
+							(long long)group)),
+			    json_string(LANE_UNAVAILABLE));
 	}
-	return flow_on_pool(flow, find_boxes, CHECK);
+	return admin_await_read(flow, read_boxes, CHECK);
 }
 
 static struct flow_next check(struct flow *flow)
 {
-	struct slice name = admin_text_or_none(flow->owner, "name");
+	struct slice name = admin_name(flow->owner);
 
 	if (box_count(admin_state(flow)) > 0)
 		return flow_go(flow, READ);
@@ -209,23 +200,15 @@ static struct flow_next read_page(struct flow *flow)
 	if (id_set_has(&job->unavailable, box->group))
 		return give_up(flow, ERR_UNAVAILABLE);
 	return admin_mail_read(flow, &job->mail, box->group,
-			       json_pack("{s:I, s:I, s:I, s:I, s:b}", "kept",
-					 (json_int_t)box->target.mailbox,
-					 "after", (json_int_t)job->uid, "last",
-					 (json_int_t)box->last, "since_ms",
-					 (json_int_t)job->since_ms, "envelopes",
-					 envelopes),
+			       FIELDS("kept", box->target.mailbox, "after",
+				      job->uid, "last", box->last, "since_ms",
+				      job->since_ms, "envelopes", envelopes),
 			       CHOOSE);
-}
-
-static uint64_t number_in(const json_t *object, const char *key)
-{
-	return (uint64_t)json_integer_value(json_object_get(object, key));
 }
 
 static uint32_t uid_in(const json_t *object, const char *key)
 {
-	return (uint32_t)number_in(object, key);
+	return (uint32_t)field_number(object, key);
 }
 
 /* MAILGROUP_CAUSES: there is none of that name. */
@@ -251,7 +234,7 @@ static unsigned cause_of(const json_t *message)
 static bool is_selected(const struct job *job, const json_t *message)
 {
 	return (job->causes & 1u << cause_of(message)) &&
-	       number_in(message, "expunged_ms") <= job->until_ms &&
+	       field_number(message, "expunged_ms") <= job->until_ms &&
 	       (job->ids.count == 0 ||
 		uidset_has(&job->ids, uid_in(message, "id")));
 }
@@ -268,19 +251,19 @@ static void take_message(struct admin_call *call, json_t *message)
 		return;
 	}
 	job->by_cause[cause_of(message)]++;
-	if (job->newest_ms < number_in(message, "expunged_ms"))
-		job->newest_ms = number_in(message, "expunged_ms");
+	if (job->newest_ms < field_number(message, "expunged_ms"))
+		job->newest_ms = field_number(message, "expunged_ms");
 	if (job->action != ACTION_LIST && !admin_is_preview(call)) {
 		uidset_add(&job->batch, uid, uid);
 		return;
 	}
 	box->messages++;
-	box->bytes += number_in(message, "bytes");
+	box->bytes += field_number(message, "bytes");
 	if (job->messages++ >= UNEXPUNGE_LIST_MAX || !job->listed)
 		return;
 	item = kept_box_json(&job->boxes, box);
 	json_object_update(item, message);
-	json_array_append_new(job->listed, item);
+	field_append(job->listed, item);
 }
 
 static struct flow_next choose(struct flow *flow)
@@ -483,7 +466,7 @@ static void report(struct admin_call *call)
 	static const char *const actions[] = { "restore", "list", "purge" };
 	const struct job *job = call->state;
 	json_t *mailboxes = json_array();
-	struct buf warnings = { 0 };
+	struct buf *warnings = admin_buf(call);
 
 	for (size_t i = 0; i < box_count(job); i++) {
 		const struct kept_box *box = kept_boxes_at(&job->boxes, i);
@@ -492,20 +475,16 @@ static void report(struct admin_call *call)
 		if (box->messages == 0)
 			continue;
 		item = kept_box_json(&job->boxes, box);
-		json_object_set_new(item, "messages",
-				    json_integer((json_int_t)box->messages));
-		json_array_append_new(mailboxes, item);
+		field_set(item, "messages", box->messages);
+		field_append(mailboxes, item);
 	}
-	add_warnings(call, &warnings);
+	add_warnings(call, warnings);
 	admin_ok(call,
-		 json_pack("{s:s, s:I, s:o, s:O*, s:I, s:O, s:s*}", "action",
-			   actions[job->action], "count",
-			   (json_int_t)job->messages, "mailboxes", mailboxes,
-			   "messages", job->listed, "incomplete",
-			   (json_int_t)job->incomplete, "failures",
-			   job->failures, "warning",
-			   warnings.len > 0 ? buf_cstr(&warnings) + 2 : NULL));
-	buf_fini(&warnings);
+		 FIELDS("action", actions[job->action], "count", job->messages,
+			"mailboxes", mailboxes, "messages",
+			json_incref(job->listed), "incomplete", job->incomplete,
+			"failures", json_incref(job->failures), "warning",
+			warnings->len > 0 ? buf_cstr(warnings) + 2 : NULL));
 }
 
 static void add_preview_objects(struct admin_call *call)
@@ -527,9 +506,8 @@ static void add_preview_objects(struct admin_call *call)
 		if (box->messages > 0)
 			json_object_update_new(
 				admin_preview_object(call, box->name, NULL),
-				json_pack("{s:I, s:I}", "messages",
-					  (json_int_t)box->messages, "bytes",
-					  (json_int_t)box->bytes));
+				FIELDS("messages", box->messages, "bytes",
+				       box->bytes));
 	}
 }
 
@@ -540,7 +518,7 @@ static void end_preview(struct admin_call *call)
 	const struct job *job = call->state;
 	bool is_final = job->action == ACTION_PURGE ||
 			(job->action == ACTION_RESTORE && is_for_all(job));
-	struct buf warnings = { 0 };
+	struct buf *warnings = admin_buf(call);
 
 	add_preview_objects(call);
 	admin_would(call,
@@ -553,44 +531,44 @@ static void end_preview(struct admin_call *call)
 				   "%" PRIu64 " of the folders or groups would "
 				   "be left out",
 				   job->incomplete);
-	add_warnings(call, &warnings);
-	if (warnings.len > 0)
-		admin_preview_note(call, "%s", buf_cstr(&warnings) + 2);
-	buf_fini(&warnings);
+	add_warnings(call, warnings);
+	if (warnings->len > 0)
+		admin_preview_note(call, "%s", buf_cstr(warnings) + 2);
 	if (is_final)
 		admin_preview_limit(call, "shown_ms", job->newest_ms);
 	admin_preview_end(call);
 }
 
-static void name_other_nodes(struct admin_call *call, uint32_t number)
+static uint32_t failed_group(const struct job *job)
 {
+	return job->at < box_count(job) ? box_in_hand(job)->group : 0;
+}
+
+static void name_other_nodes(struct admin_call *call)
+{
+	uint32_t number = failed_group(call->state);
 	struct directory_member member;
 	struct directory_group group;
-	struct buf names = { 0 };
-	struct store_txn *txn;
+	struct buf *names = admin_buf(call);
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (!directory_group_find(txn, number, &group))
+	if (!directory_group_find(call->txn, number, &group))
 		group.replica_count = 0;
 	for (unsigned i = 0; i < group.replica_count; i++)
 		if (group.replicas[i].node != call->node->identity.node &&
-		    directory_member_find(txn, group.replicas[i].node, &member))
-			buf_printf(&names, "%s%.*s", names.len ? ", " : "",
+		    directory_member_find(call->txn, group.replicas[i].node,
+					  &member))
+			buf_printf(names, "%s%.*s", names->len ? ", " : "",
 				   SLICE_FMT(member.name));
-	store_end(&txn);
 	admin_fail(call, ERR_UNAVAILABLE,
 		   "this node has no usable replica of that mail (group %u); "
 		   "run the command on one of: %s",
-		   number, buf_cstr(&names));
-	buf_fini(&names);
+		   number, buf_cstr(names));
 }
 
 static void finish(struct admin_call *call)
 {
 	const struct job *job = call->state;
-	uint32_t group = job->at < box_count(job) ? box_in_hand(job)->group : 0;
-	struct replica *replica = node_replica(call->node, group);
+	struct replica *replica = node_replica(call->node, failed_group(job));
 	bool is_out_of_reach = !node_has(call->node, FEATURE_ADMIN_QUERY) &&
 			       (!replica || !replica_is_whole(replica));
 	enum err err = call->flow.err;
@@ -605,7 +583,7 @@ static void finish(struct admin_call *call)
 	else if (!err)
 		report(call);
 	else if (is_out_of_reach && job->messages == 0)
-		name_other_nodes(call, group);
+		admin_read(call, name_other_nodes);
 	else
 		admin_fail(call, err,
 			   "unexpunge stopped after %" PRIu64
@@ -662,7 +640,7 @@ static const char *take_filters(const struct admin_call *call, struct job *job)
 	job->causes = causes.data ? causes_named(causes) : ALL_CAUSES;
 	if (job->causes == 0)
 		return "--cause takes expiry, admin or client, with commas";
-	if (ids.data && admin_text_or_none(call, "name").len == 0)
+	if (ids.data && admin_name(call).len == 0)
 		return "--id needs one --mailbox: each mailbox has its own ids";
 	if (ids.data && (uidset_parse(&job->ids, ids, UNEXPUNGE_RANGES_MAX) ||
 			 job->ids.count == 0))
@@ -673,11 +651,10 @@ static const char *take_filters(const struct admin_call *call, struct job *job)
 static const char *take_arguments(const struct admin_call *call,
 				  struct job *job)
 {
-	bool is_named = admin_text_or_none(call, "name").len > 0 ||
-			admin_text_or_none(call, "user").len > 0;
-	bool all = admin_text_or_none(call, "all").len > 0;
-	bool lists = admin_text_or_none(call, "list").len > 0;
-	bool purges = admin_text_or_none(call, "purge").len > 0;
+	bool is_named = admin_name(call).len > 0 || admin_filled(call, "user");
+	bool all = admin_filled(call, "all");
+	bool lists = admin_filled(call, "list");
+	bool purges = admin_filled(call, "purge");
 	const char *fault = take_filters(call, job);
 
 	if (!all && !is_named)
@@ -688,7 +665,7 @@ static const char *take_arguments(const struct admin_call *call,
 	if (lists && purges)
 		return "give either --list or --purge, not both";
 	/* What an administrator has removed may be dangerous to the user. */
-	if (json_is_true(json_object_get(call->args, "as_owner"))) {
+	if (field_flag(call->args, "as_owner")) {
 		job->boxes.owner = admin_text_or_none(call, "user");
 		job->causes &= ~(1u << MAILGROUP_BY_ADMIN);
 	}
@@ -703,14 +680,12 @@ static const char *take_arguments(const struct admin_call *call,
 /* admin_folder_resolve has made the directory current. */
 void admin_unexpunge(struct admin_call *call)
 {
-	struct job *job = mem_zalloc(1, sizeof(*job));
+	struct job *job = admin_new_state(call, sizeof(*job), job_fini);
 	const char *fault = take_arguments(call, job);
 
 	job->mail.query.handler = &admin_query;
 	job->boxes.call = call;
-	job->failures = json_array();
-	call->state = job;
-	call->fini = job_fini;
+	job->failures = admin_keep(call, json_array());
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
 	else if (!is_for_all(job) || admin_has(call, FEATURE_KEPT_BY_CAUSE))

@@ -5,22 +5,22 @@
 
 #include "base/text/base64.h"
 #include "node/core/admin_string.h"
+#include "server/admin/admin_json.h"
 #include "server/admin/deleted/envelopes.h"
 
 static void set_number(json_t *item, const char *key, uint64_t value)
 {
-	json_object_set_new(item, key, json_integer((json_int_t)value));
+	field_set(item, key, value);
 }
 
 json_t *helpdesk_mailbox_item(const struct selected *selected)
 {
 	json_t *item = json_object();
 
-	json_object_set_new(item, "name", admin_string(selected->mailbox.name));
+	field_set(item, "name", selected->mailbox.name);
 	if (selected->user.len > 0) {
-		json_object_set_new(item, "user", admin_string(selected->user));
-		json_object_set_new(item, "folder",
-				    admin_string(selected->folder));
+		field_set(item, "user", selected->user);
+		field_set(item, "folder", selected->folder);
 	}
 	return item;
 }
@@ -34,7 +34,7 @@ json_t *helpdesk_count_item(const struct selected *selected, uint64_t count,
 	set_number(item, "messages", count);
 	if (uids) {
 		uidset_format(uids, &text);
-		json_object_set_new(item, "uids", json_string(buf_cstr(&text)));
+		field_set(item, "uids", buf_cstr(&text));
 	}
 	buf_fini(&text);
 	return item;
@@ -52,8 +52,7 @@ json_t *helpdesk_piece_item(const struct selected *selected,
 	set_number(item, "bytes", row->size);
 	set_number(item, "offset", piece->offset);
 	base64_encode(piece->octets, &text);
-	json_object_set_new(item, "base64",
-			    json_string_nocheck(buf_cstr(&text)));
+	field_set(item, "base64", json_string_nocheck(buf_cstr(&text)));
 	buf_fini(&text);
 	return item;
 }
@@ -65,13 +64,11 @@ static json_t *flags_of(const struct imap_ask_rows *rows,
 
 	for (uint32_t bit = 1; bit != 0 && bit <= row->flags; bit <<= 1)
 		if (row->flags & bit)
-			json_array_append_new(flags,
-					      json_string(imap_flag_name(
-						      (enum imap_flag)bit)));
+			field_append(flags,
+				     imap_flag_name((enum imap_flag)bit));
 	for (size_t i = 0; i < rows->keyword_count; i++)
 		if (row->keywords[i / 64] >> (i % 64) & 1)
-			json_array_append_new(flags,
-					      admin_string(rows->keywords[i]));
+			field_append(flags, rows->keywords[i]);
 	return flags;
 }
 
@@ -94,9 +91,9 @@ void helpdesk_add_messages(const struct selected *selected,
 		set_number(item, "received_ms",
 			   (uint64_t)row->internal_date_s * 1000);
 		set_number(item, "saved_ms", (uint64_t)row->save_date_s * 1000);
-		json_object_set_new(item, "flags", flags_of(rows, row));
+		field_set(item, "flags", flags_of(rows, row));
 		admin_envelopes_add(&subjects, message, item);
-		json_array_append_new(items, item);
+		field_append(items, item);
 	}
 	admin_envelopes_finish(&subjects);
 }

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "server/admin/admin_json.h"
 #include "server/admin/deleted/admin_query.h"
 
 enum {
@@ -37,8 +38,7 @@ static enum err ask_groups(struct flow *flow, struct store_txn *txn)
 	while (directory_group_next(&walk, &group)) {
 		if (group.group == 0)
 			continue;
-		json_array_append_new(search->groups,
-				      json_integer(group.group));
+		field_append(search->groups, json_integer(group.group));
 		group_probe_ask(flow, &search->probe, group.group);
 	}
 	directory_walk_end(&walk);
@@ -65,10 +65,8 @@ static struct flow_next read_page(struct flow *flow)
 		return flow_end(flow, search->groups_err);
 	if (id_set_has(&search->probe.unavailable, group))
 		return flow_check(flow, ERR_UNAVAILABLE, NOTE);
-	return admin_mail_read(
-		flow, &search->mail, group,
-		json_pack("{s:I}", "keeping_after", (json_int_t)search->after),
-		NOTE);
+	return admin_mail_read(flow, &search->mail, group,
+			       FIELDS("keeping_after", search->after), NOTE);
 }
 
 static void note_unavailable(struct kept_search *search)
@@ -96,8 +94,7 @@ static struct flow_next note(struct flow *flow)
 
 		buf_add(&search->ids, &id, sizeof(id));
 	}
-	search->after =
-		(uint64_t)json_integer_value(json_object_get(answer, "next"));
+	search->after = field_number(answer, "next");
 	if (search->after == 0)
 		json_array_remove(search->groups, 0);
 	return flow_go(flow, READ);

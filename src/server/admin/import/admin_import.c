@@ -14,7 +14,6 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "imap/scan.h"
 #include "mail/strip.h"
@@ -211,7 +210,7 @@ static struct flow_next take_head(struct flow *flow)
 			   JSON_REJECT_DUPLICATES, NULL);
 	enum err err;
 
-	import->end = json_is_true(json_object_get(head, "end"));
+	import->end = field_flag(head, "end");
 	err = import->end ? ERR_NONE : begin_message(flow, head);
 	json_decref(head);
 	if (!import->end)
@@ -315,8 +314,7 @@ static struct flow_next report(struct flow *flow)
 
 	import->target.imported += import->count;
 	admin_progress(flow->owner,
-		       json_pack("{s:I}", "messages",
-				 (json_int_t)import->target.imported));
+		       FIELDS("messages", import->target.imported));
 	save_free(&import->save);
 	arena_clear(&import->arena);
 	import->count = 0;
@@ -374,9 +372,8 @@ static void finish(struct admin_call *call)
 	else if (import_target_is_dry(call))
 		admin_ok(call, NULL);
 	else
-		admin_ok(call, json_pack("{s:I, s:I}", "messages",
-					 (json_int_t)import->target.imported,
-					 "empty", (json_int_t)import->empty));
+		admin_ok(call, FIELDS("messages", import->target.imported,
+				      "empty", import->empty));
 }
 
 static void import_fini(struct admin_call *call)
@@ -387,17 +384,15 @@ static void import_fini(struct admin_call *call)
 	arena_fini(&import->arena);
 	import_target_fini(&import->target);
 	buf_fini(&import->chunk);
-	mem_free(import);
 }
 
 static void start(struct admin_call *call, bool repeatable)
 {
-	struct import *import = mem_zalloc(1, sizeof(*import));
+	struct import *import =
+		admin_new_state(call, sizeof(*import), import_fini);
 
 	import->target.repeatable = repeatable;
 	import->what = "message";
-	call->state = import;
-	call->fini = import_fini;
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 

@@ -98,7 +98,7 @@ static struct flow_next look(struct flow *flow)
 	uids->node = call->node;
 	uids->validity = (uint32_t)number_of(wish, "validity");
 	uids->next = (uint32_t)number_of(wish, "next");
-	uids->reuse = json_is_true(json_object_get(wish, "reuse"));
+	uids->reuse = field_flag(wish, "reuse");
 	uids->name = buf_slice(&target->name);
 	uids->place = (struct adopt_place){
 		.group = target->mailbox.group,
@@ -225,8 +225,7 @@ static void writer_changed(void *arg)
 	struct adopt_progress progress = adopt_writer_progress(uids->writer);
 
 	if (progress.messages > target->imported && !uids->place.target.token)
-		admin_progress(call, json_pack("{s:I}", "messages",
-					       (json_int_t)progress.messages));
+		admin_progress(call, FIELDS("messages", progress.messages));
 	target->imported = progress.messages;
 	admin_wake(call, progress.err);
 }
@@ -258,11 +257,10 @@ const struct flow_table import_uids_open = FLOW_TABLE("import", open_steps);
 void import_uids_tell(const struct import_target *target, json_t *ready)
 {
 	if (target->uids)
-		json_object_set_new(ready, "uid_min",
-				    json_integer(target->uids->uid_min));
+		field_set(ready, "uid_min",
+			  json_integer(target->uids->uid_min));
 	else if (target->uids_lost)
-		json_object_set_new(ready, "uids_lost",
-				    json_string(target->uids_lost));
+		field_set(ready, "uids_lost", target->uids_lost);
 }
 
 /* ---- messages ---- */
@@ -339,9 +337,7 @@ static struct flow_next report(struct flow *flow)
 	struct import_uids *uids = uids_of(flow);
 
 	uids->place.target.token = 0;
-	admin_progress(flow->owner,
-		       json_pack("{s:I}", "messages",
-				 (json_int_t)uids->target->imported));
+	admin_progress(flow->owner, FIELDS("messages", uids->target->imported));
 	return flow_end(flow, ERR_NONE);
 }
 

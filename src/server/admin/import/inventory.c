@@ -59,9 +59,8 @@ static void send_rows(struct admin_call *call, struct inventory *inventory)
 	if (inventory->hashes.len == 0)
 		return;
 	base64_encode(buf_slice(&inventory->hashes), &text);
-	admin_progress(call,
-		       json_pack("{s:s, s:o}", "held", buf_cstr(&text),
-				 "held_uids", field_of_uids(&inventory->uids)));
+	admin_progress(call, FIELDS("held", buf_cstr(&text), "held_uids",
+				    field_of_uids(&inventory->uids)));
 	buf_fini(&text);
 	buf_clear(&inventory->hashes);
 	uidset_clear(&inventory->uids);
@@ -96,8 +95,7 @@ static struct flow_next read_page(struct flow *flow)
 		return channel_rows_read(flow, target->mailbox.id,
 					 inventory->last_row + 1,
 					 take_channel_page, CHECK);
-	request = json_pack("{s:s}", "what",
-			    inventory->has_keywords ? "rows" : "state");
+	request = FIELDS("what", inventory->has_keywords ? "rows" : "state");
 	field_set_number(request, "mailbox", target->mailbox.id);
 	field_set_number(request, "first", last + 1);
 	field_set_number(request, "last", UINT32_MAX);
@@ -146,8 +144,7 @@ static struct flow_next take_keywords(struct flow *flow)
 		const char *name = json_string_value(json_array_get(pair, 0));
 
 		if (name && name[0] != '\\')
-			json_object_set_new(target->keywords, name,
-					    json_true());
+			field_set(target->keywords, name, json_true());
 	}
 	inventory->has_keywords = next == 0;
 	if (next > 0)

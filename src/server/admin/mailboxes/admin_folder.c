@@ -43,8 +43,7 @@ static enum err translate(struct admin_call *call, struct store_txn *txn,
 		buf_printf(why, "the folder name \"%.*s\" %s",
 			   SLICE_FMT(folder), buf_cstr(&reason));
 	else
-		json_object_set_new(call->args, to,
-				    admin_string(buf_slice(&name)));
+		field_set(call->args, to, buf_slice(&name));
 	buf_fini(&reason);
 	buf_fini(&name);
 	return err == ERR_NOTFOUND ? ERR_INVALID : err;
@@ -69,7 +68,7 @@ static enum err translate_all(struct admin_call *call, struct store_txn *txn,
 				    "mailbox deleted` shows");
 		return ERR_NOTFOUND;
 	}
-	json_object_set_new(call->args, "user", admin_string(user.name));
+	field_set(call->args, "user", user.name);
 	err = translate(call, txn, "folder", "name", why);
 	json_object_del(call->args, "folder");
 	return err ? err : translate(call, txn, "to", "to", why);
@@ -117,8 +116,7 @@ static struct slice respell(struct admin_call *call, struct store_txn *txn,
 	buf_add_slice(&name, typed);
 	directory_mailbox_resolve(
 		txn, user_names_default_domain(call->node->settings), &name);
-	json_object_set_new(call->args, argument,
-			    admin_string(buf_slice(&name)));
+	field_set(call->args, argument, buf_slice(&name));
 	buf_fini(&name);
 	return admin_text_or_none(call, argument);
 }
@@ -156,28 +154,20 @@ static enum err check_internal(struct admin_call *call, struct store_txn *txn,
 
 static void resolve(struct admin_call *call)
 {
-	struct buf why = { 0 };
-	struct store_txn *txn;
+	struct buf *why = admin_buf(call);
 	enum err err;
 
-	if (!admin_read(call, 0, &txn))
-		return;
 	if (json_object_get(call->args, "user")) {
-		err = translate_all(call, txn, &why);
+		err = translate_all(call, call->txn, why);
 	} else {
-		err = check_internal(call, txn, "name", &why);
+		err = check_internal(call, call->txn, "name", why);
 		if (!err)
-			err = check_internal(call, txn, "to", &why);
-	}
-	if (!admin_read_end(call, &txn)) {
-		buf_fini(&why);
-		return;
+			err = check_internal(call, call->txn, "to", why);
 	}
 	if (err)
-		admin_fail(call, err, "%s", buf_cstr(&why));
+		admin_fail(call, err, "%s", buf_cstr(why));
 	else
 		call->work(call);
-	buf_fini(&why);
 }
 
 /* Names are stored in NFC. */
@@ -187,8 +177,7 @@ static void normalise(struct admin_call *call, const char *argument)
 	struct buf text = { 0 };
 
 	if (typed.len > 0 && !unicode_nfc(typed, &text))
-		json_object_set_new(call->args, argument,
-				    admin_string(buf_slice(&text)));
+		field_set(call->args, argument, buf_slice(&text));
 	buf_fini(&text);
 }
 
@@ -197,7 +186,7 @@ void admin_folder_resolve(struct admin_call *call, admin_step *next)
 	normalise(call, "name");
 	normalise(call, "prefix");
 	call->work = next;
-	admin_read_index(call, 0, resolve);
+	admin_read_directory(call, resolve);
 }
 
 /* ---- lists and subfolders ---- */
@@ -217,8 +206,7 @@ bool admin_folder_describe(const struct admin_call *call, struct slice name,
 		 slice_has_prefix(buf_slice(&folder),
 				  admin_text_or_none(call, "prefix"));
 	if (wanted)
-		json_object_set_new(item, "folder",
-				    admin_string(buf_slice(&folder)));
+		field_set(item, "folder", buf_slice(&folder));
 	buf_fini(&folder);
 	return wanted;
 }
@@ -235,13 +223,11 @@ enum err admin_folder_below(struct slice top, const json_t *path,
 	struct buf name = { 0 };
 	const json_t *component;
 	enum err err = ERR_NONE;
-	size_t index;
 
 	namespace_init(&view, SLICE_LIT("x"));
 	view.alternate = false;
 	buf_add_str(&client, "INBOX");
-	json_array_foreach(path, index, component)
-	{
+	FIELD_EACH (path, component) {
 		const char *text = json_string_value(component);
 
 		if (!text || !*text || strchr(text, '/'))

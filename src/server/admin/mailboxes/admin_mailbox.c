@@ -2,7 +2,6 @@
  * mailbox list, create, delete, rename, acl, quarantine, restore: by internal
  * names (`user.john.Sent`, `shared.news`).
  */
-#include "base/mem.h"
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
 #include "cluster/access/access.h"
@@ -24,80 +23,50 @@ static void done(struct admin_call *call)
 	admin_ok(call, NULL);
 }
 
-static void free_name(struct admin_call *call)
-{
-	struct buf *name = call->state;
-
-	buf_fini(name);
-	mem_free(name);
-}
-
 /* The argument in NFC, checked; false: the call has failed. */
-static bool take_checked(struct admin_call *call, const char *argument,
-			 bool is_new, struct buf *out)
+static bool take_name(struct admin_call *call, const char *argument,
+		      bool is_new, struct slice *name_r)
 {
-	struct store_txn *txn = NULL;
-	struct buf why = { 0 };
+	struct buf *name = admin_buf(call);
+	struct buf *why = admin_buf(call);
 	struct slice text;
 	enum err err;
 
-	if (!admin_text(call, argument, &text) ||
-	    (is_new && !admin_read(call, 0, &txn)))
+	if (!admin_text(call, argument, &text))
 		return false;
-	if (unicode_nfc(text, out))
-		buf_add_slice(out, text);
-	if (is_new) {
-		err = name_rules_mailbox(txn, buf_slice(out), &why);
-		store_end(&txn);
-	} else {
-		err = names_explain(buf_slice(out), &why);
-	}
-	if (err)
-		admin_fail(call, err,
-			   "\"%.*s\" is not a valid mailbox name: it %s",
-			   SLICE_FMT(text), buf_cstr(&why));
-	buf_fini(&why);
-	return err == ERR_NONE;
-}
-
-static bool take_name(struct admin_call *call, const char *argument,
-		      struct buf *out)
-{
-	return take_checked(call, argument, false, out);
-}
-
-static void fail_absent(struct admin_call *call)
-{
-	admin_fail(call, ERR_NOTFOUND, "no mailbox \"%s\"",
-		   buf_cstr(call->state));
-}
-
-static void fail_foreign(struct admin_call *call)
-{
-	admin_fail(call, ERR_CANNOT, "\"%s\" is on a foreign server",
-		   buf_cstr(call->state));
-}
-
-static struct buf *name_new(struct admin_call *call)
-{
-	struct buf *name = mem_zalloc(1, sizeof(*name));
-
-	call->state = name;
-	call->fini = free_name;
-	return name;
+	if (unicode_nfc(text, name))
+		buf_add_slice(name, text);
+	*name_r = buf_slice(name);
+	err = is_new ? name_rules_mailbox(call->txn, *name_r, why)
+		     : names_explain(*name_r, why);
+	return !err || admin_fail(call, err,
+				  "\"%.*s\" is not a valid mailbox name: it %s",
+				  SLICE_FMT(text), buf_cstr(why));
 }
 
 /* False: the call has failed. */
-static bool read_privacy(struct admin_call *call, struct slice name,
-			 uint8_t *privacy_r)
+static bool find_mailbox(struct admin_call *call, struct slice name,
+			 struct directory_mailbox *mailbox_r)
 {
-	struct store_txn *txn;
+	return directory_mailbox_find(call->txn, name, mailbox_r) ||
+	       admin_fail(call, ERR_NOTFOUND, "no mailbox \"%.*s\"",
+			  SLICE_FMT(name));
+}
 
-	if (!admin_read(call, 0, &txn))
-		return false;
-	*privacy_r = inheritance_privacy(call->node->settings, txn, name,
-					 INHERITANCE_REQUEST);
-	return admin_read_end(call, &txn);
+/* The same for one that must be stored in this cluster. */
+static bool find_local(struct admin_call *call, struct slice name,
+		       struct directory_mailbox *mailbox_r)
+{
+	return find_mailbox(call, name, mailbox_r) &&
+	       (mailbox_r->group != 0 ||
+		admin_fail(call, ERR_CANNOT, "\"%.*s\" is on a foreign server",
+			   SLICE_FMT(name)));
+}
+
+static uint8_t privacy_of(const struct admin_call *call, struct slice name)
+{
+	return inheritance_privacy(call->node->settings, call->txn, name,
+				   INHERITANCE_REQUEST);
 }
 
 /* ---- create, delete ---- */
@@ -116,7 +85,7 @@ static const char no_rights[] =
 	"mailbox acl`";
 
 struct create_state {
-	struct buf name;          /* first: call->state is read as the name */
+	struct slice name;
 	bool has_private_parents; /* if it begins a public tree */
 	struct directory_create_result result;
 };
@@ -125,10 +94,8 @@ static void create_answer(struct admin_call *call, const char *warning)
 {
 	const struct create_state *state = call->state;
 
-	admin_ok(call, json_pack("{s:I, s:I, s:s*}", "group",
-				 (json_int_t)state->result.group, "uidvalidity",
-				 (json_int_t)state->result.uidvalidity,
-				 "warning", warning));
+	admin_ok(call, FIELDS("group", state->result.group, "uidvalidity",
+			      state->result.uidvalidity, "warning", warning));
 }
 
 static void published(struct admin_call *call)
@@ -174,7 +141,7 @@ static void created(struct admin_call *call)
 	if (directory_create_result(buf_slice(&call->proposal.result), result))
 		admin_fail(call, ERR_CORRUPT,
 			   "the command's result cannot be decoded");
-	else if (names_is_personal(buf_slice(&state->name)))
+	else if (names_is_personal(state->name))
 		create_answer(call, NULL);
 	else if (result->made > 1 && state->has_private_parents)
 		publish(call, result->id);
@@ -186,49 +153,22 @@ static void created(struct admin_call *call)
 
 void admin_mailbox_create(struct admin_call *call)
 {
-	struct create_state *state = mem_zalloc(1, sizeof(*state));
+	struct create_state *state =
+		admin_new_state(call, sizeof(*state), NULL);
 	struct directory_create command = { 0 };
-	enum err err;
 
-	call->state = state;
-	call->fini = free_name;
-	if (!take_checked(call, "name", true, &state->name))
+	if (!take_name(call, "name", true, &state->name))
 		return;
-	command.name = buf_slice(&state->name);
-	if (!read_privacy(call, command.name, &command.privacy))
-		return;
+	command.name = state->name;
+	command.privacy = privacy_of(call, command.name);
 	/* With this bit, CREATE makes parents only if none exists. */
 	state->has_private_parents =
 		(command.privacy & DIRECTORY_NO_SUPERIORS) &&
 		!names_is_root(command.name);
 	if (!names_is_personal(command.name) && !state->has_private_parents)
 		command.acl = SLICE_LIT(PUBLIC_ACL);
-	err = directory_create_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_CREATE, err, "mailbox create",
+	ADMIN_PROPOSE(call, CREATE, create, &command, "mailbox create",
 		      created);
-}
-
-static void preview_deletion(struct admin_call *call, struct buf *name)
-{
-	struct directory_mailbox mailbox;
-	struct store_txn *txn;
-	bool found;
-
-	if (!admin_read(call, 0, &txn))
-		return;
-	found = directory_mailbox_find(txn, buf_slice(name), &mailbox);
-	if (!admin_read_end(call, &txn))
-		return;
-	if (!found) {
-		fail_absent(call);
-	} else if (mailbox.group == 0) {
-		fail_foreign(call);
-	} else {
-		admin_would_delete(call, "delete the mailbox \"%s\"",
-				   buf_cstr(name));
-		admin_preview_mailbox(call, NULL, mailbox.group, mailbox.id);
-		admin_preview_end(call);
-	}
 }
 
 void admin_mailbox_delete(struct admin_call *call)
@@ -236,18 +176,19 @@ void admin_mailbox_delete(struct admin_call *call)
 	struct directory_delete command = {
 		.keep_ms = call->node->settings->keep_deleted_ms,
 	};
-	struct buf *name = name_new(call);
-	enum err err;
+	struct directory_mailbox mailbox;
 
-	if (!take_name(call, "name", name))
+	if (!take_name(call, "name", false, &command.name))
 		return;
-	if (admin_is_preview(call)) {
-		preview_deletion(call, name);
-		return;
+	if (!admin_is_preview(call)) {
+		ADMIN_PROPOSE(call, DELETE, delete, &command, "mailbox delete",
+			      done);
+	} else if (find_local(call, command.name, &mailbox)) {
+		admin_would_delete(call, "delete the mailbox \"%.*s\"",
+				   SLICE_FMT(command.name));
+		admin_preview_mailbox(call, NULL, mailbox.group, mailbox.id);
+		admin_preview_end(call);
 	}
-	command.name = buf_slice(name);
-	err = directory_delete_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_DELETE, err, "mailbox delete", done);
 }
 
 /* ---- rename ---- */
@@ -261,33 +202,18 @@ static void renamed(struct admin_call *call)
 		admin_fail(call, ERR_CORRUPT,
 			   "the command's result cannot be decoded");
 	else
-		admin_ok(call, json_pack("{s:I}", "renamed",
-					 (json_int_t)result.renamed));
+		admin_ok(call, FIELDS("renamed", result.renamed));
 }
 
 void admin_mailbox_rename(struct admin_call *call)
 {
 	struct directory_rename command = { 0 };
-	struct buf *names = name_new(call);
-	struct buf to = { 0 };
-	size_t from_len;
-	enum err err;
 
-	if (!take_name(call, "name", names))
+	if (!take_name(call, "name", false, &command.from) ||
+	    !take_name(call, "to", true, &command.to))
 		return;
-	from_len = names->len;
-	if (!take_checked(call, "to", true, &to)) {
-		buf_fini(&to);
-		return;
-	}
-	buf_add_slice(names, buf_slice(&to));
-	buf_fini(&to);
-	command.from = slice_first(buf_slice(names), from_len);
-	command.to = slice_from(buf_slice(names), from_len);
-	if (!read_privacy(call, command.to, &command.privacy))
-		return;
-	err = directory_rename_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_RENAME, err, "mailbox rename",
+	command.privacy = privacy_of(call, command.to);
+	ADMIN_PROPOSE(call, RENAME, rename, &command, "mailbox rename",
 		      renamed);
 }
 
@@ -309,8 +235,7 @@ static json_t *acl_json(struct slice acl)
 		else
 			printable_add(entry.identifier, &key);
 		rights_add_text(entry.rights, &text);
-		json_object_set_new(entries, buf_cstr(&key),
-				    json_string(buf_cstr(&text)));
+		field_set(entries, buf_cstr(&key), buf_cstr(&text));
 		buf_fini(&key);
 		buf_fini(&text);
 	}
@@ -327,28 +252,15 @@ static bool take_entry(struct admin_call *call, struct acl_entry *entry_r)
 	entry_r->identifier = slice_from(identifier, entry_r->negative);
 	if (rights_of_text(rights, &entry_r->rights))
 		return true;
-	admin_fail(call, ERR_INVALID, "unknown right in \"%.*s\"",
-		   SLICE_FMT(rights));
-	return false;
+	return admin_fail(call, ERR_INVALID, "unknown right in \"%.*s\"",
+			  SLICE_FMT(rights));
 }
 
 struct acl_state {
-	struct buf name; /* first: call->state is read as the name */
-	struct arena arena;
 	struct directory_set_acl typed;
 	struct acl_edit edit;
 	size_t proposed;
-	bool stranger; /* rights go to a name that no user has */
 };
-
-static void acl_fini(struct admin_call *call)
-{
-	struct acl_state *state = call->state;
-
-	buf_fini(&state->name);
-	arena_fini(&state->arena);
-	mem_free(state);
-}
 
 /* A future group or a user of another server is possible, but a typo is
  * likelier. */
@@ -363,16 +275,6 @@ static bool is_stranger(const struct admin_call *call, struct store_txn *txn,
 				   &user);
 }
 
-static void acl_done(struct admin_call *call)
-{
-	const struct acl_state *state = call->state;
-
-	admin_ok(call, json_pack("{s:s*}", "warning",
-				 state->stranger ? "the entry is stored, but "
-						   "no user has this name"
-						 : NULL));
-}
-
 static void acl_propose(struct admin_call *call)
 {
 	struct acl_state *state = call->state;
@@ -381,7 +283,7 @@ static void acl_propose(struct admin_call *call)
 
 	admin_propose(call, 0, DIRECTORY_SET_ACL, err, "mailbox acl",
 		      state->proposed < state->edit.count ? acl_propose
-							  : acl_done);
+							  : admin_done);
 }
 
 static struct flow_next bind_grantee(struct flow *flow)
@@ -396,122 +298,79 @@ static const struct flow_step grantee_steps[] = {
 	{ "bind the user who gets rights", bind_grantee, THEN_END, WAITS_LONG },
 };
 
-static void grantee_bound(struct admin_call *call)
+static void check_grantee(struct admin_call *call)
 {
-	struct acl_state *state = call->state;
-	struct store_txn *txn;
+	const struct acl_state *state = call->state;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	state->stranger = is_stranger(call, txn, &state->typed.entry);
-	if (admin_read_end(call, &txn))
-		acl_propose(call);
+	if (is_stranger(call, call->txn, &state->typed.entry))
+		admin_warn(call,
+			   "the entry is stored, but no user has this name");
+	acl_propose(call);
 }
 
-static void acl_found(struct admin_call *call)
+static void grantee_bound(struct admin_call *call)
 {
-	struct acl_state *state = call->state;
-	bool changes = admin_text_or_none(call, "identifier").len > 0;
-	struct directory_mailbox mailbox;
-	struct buf why = { 0 };
-	json_t *acl = NULL;
-	struct store_txn *txn;
-	enum err err = ERR_NONE;
-	bool found;
+	admin_read(call, check_grantee);
+}
 
-	if ((changes && !take_entry(call, &state->typed.entry)) ||
-	    !admin_read(call, 0, &txn))
+static void change_acl(struct admin_call *call, struct slice name)
+{
+	struct acl_state *state = admin_new_state(call, sizeof(*state), NULL);
+	struct directory_mailbox mailbox;
+	struct buf *why = admin_buf(call);
+
+	if (!take_entry(call, &state->typed.entry) ||
+	    !find_local(call, name, &mailbox))
 		return;
-	found = directory_mailbox_find(txn, buf_slice(&state->name), &mailbox);
-	if (found && !changes) {
-		acl = acl_json(mailbox.acl);
-	} else if (found) {
-		state->typed.id = mailbox.id;
-		err = acl_edit_plan(
-			txn, mailbox.acl, &state->typed,
-			user_names_default_domain(call->node->settings),
-			&state->arena, &state->edit, &why);
-	}
-	if (!admin_read_end(call, &txn)) {
-		json_decref(acl);
-		buf_fini(&why);
-		return;
-	}
-	if (!found)
-		fail_absent(call);
-	else if (!changes)
-		admin_ok(call, json_pack("{s:o}", "acl", acl));
-	else if (mailbox.group == 0)
-		fail_foreign(call);
-	else if (err)
-		admin_fail(call, ERR_INVALID, "%s", buf_cstr(&why));
+	state->typed.change = ACL_REPLACE;
+	state->typed.id = mailbox.id;
+	if (acl_edit_plan(call->txn, mailbox.acl, &state->typed,
+			  user_names_default_domain(call->node->settings),
+			  &call->arena, &state->edit, why))
+		admin_fail(call, ERR_INVALID, "%s", buf_cstr(why));
 	else
 		admin_start(call, grantee_steps, ARRAY_LEN(grantee_steps),
 			    grantee_bound);
-	buf_fini(&why);
 }
 
 void admin_mailbox_acl(struct admin_call *call)
 {
-	struct acl_state *state = mem_zalloc(1, sizeof(*state));
+	struct directory_mailbox mailbox;
+	struct slice name;
 
-	state->typed.change = ACL_REPLACE;
-	call->state = state;
-	call->fini = acl_fini;
-	if (take_name(call, "name", &state->name))
-		admin_read_index(call, 0, acl_found);
+	if (!take_name(call, "name", false, &name))
+		return;
+	if (admin_filled(call, "identifier"))
+		change_acl(call, name);
+	else if (find_mailbox(call, name, &mailbox))
+		admin_ok(call, FIELDS("acl", acl_json(mailbox.acl)));
 }
 
 /* ---- quarantine, restore ---- */
 
 static void set_quarantine(struct admin_call *call, bool on, const char *what)
 {
-	struct directory_mailbox mailbox = { .id = 0 };
 	struct directory_quarantine command = {
 		.how = on ? DIRECTORY_KEEP_AWAY : DIRECTORY_BRING_BACK,
 	};
-	struct buf *name = call->state;
-	struct store_txn *txn;
-	enum err err;
+	struct directory_mailbox mailbox;
+	struct slice name;
 
-	if (!admin_read(call, 0, &txn))
+	if (!take_name(call, "name", false, &name) ||
+	    !find_local(call, name, &mailbox))
 		return;
-	if (directory_mailbox_find(txn, buf_slice(name), &mailbox))
-		command.id = mailbox.id;
-	if (!admin_read_end(call, &txn))
-		return;
-	if (command.id == 0) {
-		fail_absent(call);
-	} else if (mailbox.group == 0) {
-		fail_foreign(call);
-	} else {
-		err = directory_quarantine_encode(&command, admin_body(call));
-		admin_propose(call, 0, DIRECTORY_QUARANTINE, err, what, done);
-	}
-}
-
-static void quarantine(struct admin_call *call)
-{
-	set_quarantine(call, true, "mailbox quarantine");
-}
-
-static void restore(struct admin_call *call)
-{
-	set_quarantine(call, false, "mailbox restore");
+	command.id = mailbox.id;
+	ADMIN_PROPOSE(call, QUARANTINE, quarantine, &command, what, done);
 }
 
 void admin_mailbox_quarantine(struct admin_call *call)
 {
-	if (admin_all_know(call, DIRECTORY_QUARANTINE) &&
-	    take_name(call, "name", name_new(call)))
-		admin_read_index(call, 0, quarantine);
+	set_quarantine(call, true, "mailbox quarantine");
 }
 
 void admin_mailbox_restore(struct admin_call *call)
 {
-	if (admin_all_know(call, DIRECTORY_QUARANTINE) &&
-	    take_name(call, "name", name_new(call)))
-		admin_read_index(call, 0, restore);
+	set_quarantine(call, false, "mailbox restore");
 }
 
 /* ---- list ---- */
@@ -520,13 +379,10 @@ static json_t *mailbox_json(const struct directory_mailbox *mailbox)
 {
 	bool quarantined = directory_is_quarantined(mailbox);
 
-	return json_pack("{s:o, s:I, s:I, s:o, s:I, s:b, s:o}", "name",
-			 admin_string(mailbox->name), "id",
-			 (json_int_t)mailbox->id, "group",
-			 (json_int_t)mailbox->group, "location",
-			 admin_string(mailbox->location), "uidvalidity",
-			 (json_int_t)mailbox->uidvalidity, "quarantined",
-			 quarantined, "acl", acl_json(mailbox->acl));
+	return FIELDS("name", mailbox->name, "id", mailbox->id, "group",
+		      mailbox->group, "location", mailbox->location,
+		      "uidvalidity", mailbox->uidvalidity, "quarantined",
+		      quarantined, "acl", acl_json(mailbox->acl));
 }
 
 static void list(struct admin_call *call, struct store_txn *txn,

@@ -6,11 +6,6 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 
-static void changed(struct admin_call *call)
-{
-	admin_ok(call, NULL);
-}
-
 static const char *explain(enum err err)
 {
 	return err == ERR_LIMIT ? "the server has too many entries; remove one"
@@ -52,27 +47,21 @@ static void change_entry(struct admin_call *call, bool removes)
 {
 	struct annotation_change change = { .removes = removes };
 	struct directory_annotate command = { .mailbox = ANNOTATION_SERVER };
-	struct arena arena = { 0 };
-	struct buf changes = { 0 };
+	struct buf *changes = admin_buf(call);
 	const char *why;
 
-	if (!admin_all_know(call, DIRECTORY_ANNOTATE) ||
-	    !admin_text(call, "entry", &change.name) ||
+	if (!admin_text(call, "entry", &change.name) ||
 	    (!removes && !admin_text(call, "value", &change.value)))
 		return;
-	why = add_change(&change, &arena, &changes);
-	command.changes = buf_slice(&changes);
+	why = add_change(&change, &call->arena, changes);
+	command.changes = buf_slice(changes);
 	call->explain = explain;
 	if (why)
 		admin_fail(call, ERR_INVALID, "cannot change %.*s: %s",
 			   SLICE_FMT(change.name), why);
 	else
-		admin_propose(
-			call, 0, DIRECTORY_ANNOTATE,
-			directory_annotate_encode(&command, admin_body(call)),
-			"metadata", changed);
-	buf_fini(&changes);
-	arena_fini(&arena);
+		ADMIN_PROPOSE(call, ANNOTATE, annotate, &command, "metadata",
+			      admin_done);
 }
 
 void admin_metadata_set(struct admin_call *call)
@@ -94,11 +83,8 @@ static void list_entries(struct admin_call *call unused_arg,
 	annotation_walk(&walk, txn, ANNOTATION_SERVER, ANNOTATION_SHARED,
 			SLICE_LIT("/shared/"));
 	while (annotation_next(&walk, &entry))
-		json_array_append_new(page->items,
-				      json_pack("{s:o, s:o}", "entry",
-						admin_string(entry.name),
-						"value",
-						admin_string(entry.value)));
+		field_append(page->items,
+			     FIELDS("entry", entry.name, "value", entry.value));
 	directory_walk_end(&walk);
 }
 

@@ -3,30 +3,15 @@
  *
  *   read index -> find -> ANNOTATE -> SHARE_SEEN in the mail group
  */
-#include "base/mem.h"
 #include "base/text/unicode.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "node/core/share_seen.h"
 #include "server/admin/admin_call.h"
 
 struct job {
-	struct buf name;
 	struct mailgroup_share_seen command;
 	uint32_t group;
 };
-
-static void job_fini(struct admin_call *call)
-{
-	struct job *job = call->state;
-
-	buf_fini(&job->name);
-	mem_free(job);
-}
-
-static bool has_mode(const struct admin_call *call, const char *mode)
-{
-	return slice_eq(admin_text_or_none(call, "mode"), slice_str(mode));
-}
 
 static void reply(struct admin_call *call, bool is_pending)
 {
@@ -66,62 +51,55 @@ static void annotate(struct admin_call *call, bool on)
 		.value = SLICE_LIT("true"),
 	};
 	struct directory_annotate command = { .mailbox = job->command.mailbox };
-	struct buf changes = { 0 };
-	enum err err = annotation_change_add(&change, &changes);
+	struct buf *changes = admin_buf(call);
+	enum err err = annotation_change_add(&change, changes);
 
 	job->command.state.on = on;
-	command.changes = buf_slice(&changes);
+	command.changes = buf_slice(changes);
 	if (!err)
 		err = directory_annotate_encode(&command, admin_body(call));
-	buf_fini(&changes);
 	admin_propose(call, 0, DIRECTORY_ANNOTATE, err, "mailbox seen",
 		      tell_group);
 }
 
-static void find(struct admin_call *call)
+static void find(struct admin_call *call, struct slice name)
 {
-	struct job *job = call->state;
+	struct job *job = admin_new_state(call, sizeof(*job), NULL);
 	struct directory_mailbox mailbox;
-	struct store_txn *txn;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (directory_mailbox_find(txn, buf_slice(&job->name), &mailbox) &&
-	    directory_is_served(&mailbox)) {
-		job->group = mailbox.group;
-		job->command = share_seen_command(
-			mailbox.name, mailbox.id, mailbox.root,
-			shared_seen_is_on(txn, mailbox.id));
-	}
-	if (!admin_read_end(call, &txn))
-		return;
-	if (job->group == 0)
+	if (!directory_mailbox_find(call->txn, name, &mailbox) ||
+	    !directory_is_served(&mailbox)) {
 		admin_fail(call, ERR_NOTFOUND,
-			   "no mailbox \"%s\" in this cluster",
-			   buf_cstr(&job->name));
-	else if (has_mode(call, ""))
-		reply(call, false);
+			   "no mailbox \"%.*s\" in this cluster",
+			   SLICE_FMT(name));
+		return;
+	}
+	job->group = mailbox.group;
+	job->command =
+		share_seen_command(mailbox.name, mailbox.id, mailbox.root,
+				   shared_seen_is_on(call->txn, mailbox.id));
+	if (admin_filled(call, "mode"))
+		annotate(call, admin_is(call, "mode", "shared"));
 	else
-		annotate(call, has_mode(call, "shared"));
+		reply(call, false);
 }
 
 void admin_mailbox_seen(struct admin_call *call)
 {
-	struct job *job = mem_zalloc(1, sizeof(*job));
+	struct buf *stored = admin_buf(call);
 	struct slice name;
 
-	call->state = job;
-	call->fini = job_fini;
 	if (!admin_text(call, "name", &name))
 		return;
-	if (unicode_nfc(name, &job->name) || names_check(buf_slice(&job->name)))
+	if (unicode_nfc(name, stored) || names_check(buf_slice(stored)))
 		admin_fail(call, ERR_INVALID,
 			   "\"%.*s\" is not a valid mailbox name",
 			   SLICE_FMT(name));
-	else if (!has_mode(call, "") && !has_mode(call, "shared") &&
-		 !has_mode(call, "private"))
+	else if (admin_filled(call, "mode") &&
+		 !admin_is(call, "mode", "shared") &&
+		 !admin_is(call, "mode", "private"))
 		admin_fail(call, ERR_INVALID,
 			   "the mode must be shared or private");
 	else if (admin_has(call, FEATURE_SHARED_SEEN))
-		admin_read_index(call, 0, find);
+		find(call, buf_slice(stored));
 }

@@ -9,7 +9,6 @@
  * that fails midway has changed some groups and not others, and may be
  * repeated. What follows from a new record the managers do.
  */
-#include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/members/roles.h"
 #include "server/admin/admin_call.h"
@@ -35,11 +34,6 @@ struct group_state {
 	struct directory_group_put command;
 };
 
-static void state_fini(struct admin_call *call)
-{
-	mem_free(call->state);
-}
-
 /* ---- options; false: the call has failed ---- */
 
 bool admin_wanted(struct admin_call *call, uint8_t otherwise, uint8_t *wanted_r)
@@ -49,8 +43,8 @@ bool admin_wanted(struct admin_call *call, uint8_t otherwise, uint8_t *wanted_r)
 	*wanted_r = otherwise;
 	if (!text.data || plan_wanted_of_text(text, wanted_r))
 		return true;
-	admin_fail(call, ERR_INVALID, "--replicas must be 1, 3, 5 or all");
-	return false;
+	return admin_fail(call, ERR_INVALID,
+			  "--replicas must be 1, 3, 5 or all");
 }
 
 static bool take_groups(struct admin_call *call, struct group_state *state)
@@ -67,10 +61,10 @@ static bool take_groups(struct admin_call *call, struct group_state *state)
 		state->next = (uint32_t)number;
 		state->last = (uint32_t)number;
 	} else if (!slice_eq(text, SLICE_LIT("new"))) {
-		admin_fail(call, ERR_INVALID,
-			   "the group must be a mail group number, \"all\" or "
-			   "\"new\"");
-		return false;
+		return admin_fail(
+			call, ERR_INVALID,
+			"the group must be a mail group number, \"all\" or "
+			"\"new\"");
 	}
 	return true;
 }
@@ -83,11 +77,11 @@ static bool check_fields(struct admin_call *call)
 	if (!admin_wanted(call, 0, &wanted) || !admin_weight(call, 0, &weight))
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
-		if (admin_text_or_none(call, fields[i].option).data)
+		if (admin_given(call, fields[i].option))
 			return true;
-	admin_fail(call, ERR_INVALID,
-		   "nothing to set: give --replicas, --zones or --weight");
-	return false;
+	return admin_fail(
+		call, ERR_INVALID,
+		"nothing to set: give --replicas, --zones or --weight");
 }
 
 /* ---- GROUP_PUT ---- */
@@ -99,14 +93,14 @@ static void group_put(struct admin_call *call)
 	struct group_state *state = call->state;
 
 	if (call->flow.err == ERR_STALE && ++state->tries < CHANGE_TRIES) {
-		admin_read_index(call, 0, put_group);
+		admin_read_directory(call, put_group);
 	} else if (call->flow.err) {
 		admin_fail(call, call->flow.err, "group %u: %s", state->next,
 			   err_text(call->flow.err));
 	} else {
 		state->tries = 0;
 		state->next++;
-		put_group(call);
+		admin_read(call, put_group);
 	}
 }
 
@@ -134,26 +128,14 @@ static bool edit(struct admin_call *call, struct directory_group *group)
 static void put_group(struct admin_call *call)
 {
 	struct group_state *state = call->state;
-	struct store_txn *txn;
-	enum err err = ERR_NONE;
-	bool found;
-	bool go;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	found = find_next(state, txn);
-	go = found && edit(call, &state->command.group);
-	if (go)
-		err = directory_group_put_encode(&state->command,
-						 admin_body(call));
-	if (found)
-		store_end(&txn);
-	else if (!admin_read_end(call, &txn))
-		return;
-	if (go)
-		admin_try_propose(call, 0, DIRECTORY_GROUP_PUT, err, group_put);
-	else if (!found)
+	if (!find_next(state, call->txn))
 		state->done(call);
+	else if (edit(call, &state->command.group))
+		admin_try_propose(call, 0, DIRECTORY_GROUP_PUT,
+				  directory_group_put_encode(&state->command,
+							     admin_body(call)),
+				  group_put);
 }
 
 /* ---- SETTING_PUT ---- */
@@ -161,22 +143,18 @@ static void put_group(struct admin_call *call)
 static void put_settings(struct admin_call *call)
 {
 	struct group_state *state = call->state;
-	struct directory_setting_put command = { .value = SLICE_NONE };
-	enum err err;
 
-	while (state->field < ARRAY_LEN(fields) && !command.value.data) {
-		command.name = slice_str(fields[state->field].setting);
-		command.value =
-			admin_text_or_none(call, fields[state->field].option);
-		state->field++;
+	while (state->field < ARRAY_LEN(fields)) {
+		size_t i = state->field++;
+		struct slice value = admin_text_or_none(call, fields[i].option);
+
+		if (value.data) {
+			admin_put_setting(call, fields[i].setting, value,
+					  "new groups", put_settings);
+			return;
+		}
 	}
-	if (!command.value.data) {
-		put_group(call);
-		return;
-	}
-	err = directory_setting_put_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_SETTING_PUT, err, "new groups",
-		      put_settings);
+	admin_read(call, put_group);
 }
 
 /* ---- LOOK ---- */
@@ -216,29 +194,24 @@ static bool check_zones(struct admin_call *call, struct store_txn *txn)
 {
 	struct slice zones = admin_text_or_none(call, "zones");
 
-	if (!directory_zones_ok(zones)) {
-		admin_fail(
+	if (!directory_zones_ok(zones))
+		return admin_fail(
 			call, ERR_INVALID,
 			"--zones needs a list like \"a,b\", of up to %d bytes",
 			DIRECTORY_ZONES_MAX);
-		return false;
-	}
-	if (has_only_witnesses(txn, zones)) {
-		admin_fail(call, ERR_CANNOT,
-			   "zones: no full backend is in \"%.*s\", and a "
-			   "witness cannot serve mail",
-			   SLICE_FMT(zones));
-		return false;
-	}
+	if (has_only_witnesses(txn, zones))
+		return admin_fail(
+			call, ERR_CANNOT,
+			"zones: no full backend is in \"%.*s\", and a "
+			"witness cannot serve mail",
+			SLICE_FMT(zones));
 	while (zones.len > 0) {
 		struct slice zone = slice_cut(&zones, ',');
 
-		if (has_zone(txn, zone))
-			continue;
-		admin_fail(call, ERR_NOTFOUND,
-			   "zones: no node is in zone \"%.*s\"",
-			   SLICE_FMT(zone));
-		return false;
+		if (!has_zone(txn, zone))
+			return admin_fail(call, ERR_NOTFOUND,
+					  "zones: no node is in zone \"%.*s\"",
+					  SLICE_FMT(zone));
 	}
 	return true;
 }
@@ -250,38 +223,23 @@ static bool check_group(struct admin_call *call, struct store_txn *txn)
 	if (state->next != state->last ||
 	    directory_group_find(txn, state->next, &state->command.group))
 		return true;
-	admin_fail(call, ERR_NOTFOUND, "there is no mail group %u",
-		   state->next);
-	return false;
+	return admin_fail(call, ERR_NOTFOUND, "there is no mail group %u",
+			  state->next);
 }
 
 static void look(struct admin_call *call)
 {
-	struct store_txn *txn;
-	bool good;
-
-	if (!admin_read(call, 0, &txn))
-		return;
-	good = check_zones(call, txn) && check_group(call, txn);
-	store_end(&txn);
-	if (good)
+	if (check_zones(call, call->txn) && check_group(call, call->txn))
 		put_settings(call);
 }
 
 void admin_change_groups(struct admin_call *call, admin_step *next)
 {
-	struct group_state *state = mem_zalloc(1, sizeof(*state));
+	struct group_state *state = admin_new_state(call, sizeof(*state), NULL);
 
 	state->done = next;
-	call->state = state;
-	call->fini = state_fini;
 	if (check_fields(call) && take_groups(call, state))
-		admin_read_index(call, 0, look);
-}
-
-static void then_done(struct admin_call *call)
-{
-	admin_ok(call, NULL);
+		admin_read_directory(call, look);
 }
 
 void admin_group_set(struct admin_call *call)
@@ -289,5 +247,5 @@ void admin_group_set(struct admin_call *call)
 	struct slice group;
 
 	if (admin_text(call, "group", &group))
-		admin_change_groups(call, then_done);
+		admin_change_groups(call, admin_done);
 }

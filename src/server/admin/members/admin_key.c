@@ -13,9 +13,6 @@
  * key, and might have nobody else to tell him of it. So he is waited for, and
  * then the call fails with his name; both keys stay good until it is repeated.
  */
-#include <string.h>
-
-#include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "server/admin/admin_call.h"
 #include "node/core/node_peers.h"
@@ -32,7 +29,6 @@ struct key_state {
 	struct buf why;
 
 	/* WAIT */
-	struct timer look;
 	uint64_t until_ms;
 };
 
@@ -40,9 +36,7 @@ static void state_fini(struct admin_call *call)
 {
 	struct key_state *state = call->state;
 
-	timer_stop(io_loop_timers(call->node->main), &state->look);
 	buf_fini(&state->why);
-	mem_free(state);
 }
 
 static void fail(struct admin_call *call, enum err err)
@@ -62,33 +56,24 @@ static void set_keys(struct admin_call *call, struct slice key,
 	struct directory_member_set command = {
 		.fields = DIRECTORY_MEMBER_KEYS,
 	};
-	struct store_txn *txn;
 	enum err err = ERR_NOTFOUND;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (directory_member_find(txn, call->node->identity.node,
+	if (directory_member_find(call->txn, call->node->identity.node,
 				  &command.member)) {
 		command.member.key_hash = key;
 		command.member.next_key_hash = next;
 		err = directory_member_set_encode(&command, admin_body(call));
 	}
-	store_end(&txn);
 	admin_propose(call, 0, DIRECTORY_MEMBER_SET, err, "key rotate", then);
 }
 
 /* ---- DROP ---- */
 
-static void dropped(struct admin_call *call)
-{
-	admin_ok(call, NULL);
-}
-
 static void drop(struct admin_call *call)
 {
 	const struct key_state *state = call->state;
 
-	set_keys(call, sha256_slice(&state->next), SLICE_NONE, dropped);
+	set_keys(call, sha256_slice(&state->next), SLICE_NONE, admin_done);
 }
 
 /* ---- TAKE ---- */
@@ -102,7 +87,7 @@ static void taken(struct admin_call *call)
 		return;
 	}
 	call->node->key_hash = state->next;
-	admin_read_index(call, 0, drop);
+	admin_read_directory(call, drop);
 }
 
 static void take(struct admin_call *call)
@@ -147,59 +132,48 @@ static bool find_ignorant(struct key_state *state, struct store_txn *txn,
 	return name->len > 0;
 }
 
-static uint64_t now_ms(const struct admin_call *call)
-{
-	return clock_mono_ms(io_loop_clock(call->node->main));
-}
+static void look_again(struct admin_call *call);
 
-static void wait_on(struct admin_call *call, struct slice name)
+static void look(struct admin_call *call)
 {
 	struct key_state *state = call->state;
+	struct buf name = { 0 };
 
-	if (now_ms(call) < state->until_ms) {
-		timer_set(io_loop_timers(call->node->main), &state->look,
-			  KEY_LOOK_MS);
-		return;
-	}
-	buf_printf(&state->why,
-		   "%.*s is unreachable or cannot store the new key; both keys "
-		   "remain valid until you run this command again",
-		   SLICE_FMT(name));
-	fail(call, ERR_UNAVAILABLE);
+	if (!find_ignorant(state, call->txn, &name))
+		admin_on_pool(call, take, taken);
+	else if (admin_now_ms(call) < state->until_ms)
+		admin_after(call, KEY_LOOK_MS, look_again);
+	else
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "key rotate: %s is unreachable or cannot store the "
+			   "new key; both keys remain valid until you run this "
+			   "command again",
+			   buf_cstr(&name));
+	buf_fini(&name);
 }
 
-static void look(struct timer *timer)
+static void look_again(struct admin_call *call)
 {
-	struct key_state *state = container_of(timer, struct key_state, look);
-	struct admin_call *call = state->call;
-	struct buf name = { 0 };
-	struct store_txn *txn;
-	bool ignorant;
-	enum err err;
-
-	if (!admin_read(call, 0, &txn))
-		return;
-	ignorant = find_ignorant(state, txn, &name);
-	err = store_txn_error(txn);
-	store_end(&txn);
-	if (err)
-		fail(call, err);
-	else if (ignorant)
-		wait_on(call, buf_slice(&name));
-	else
-		admin_on_pool(call, take, taken);
-	buf_fini(&name);
+	admin_read(call, look);
 }
 
 static void added(struct admin_call *call)
 {
 	struct key_state *state = call->state;
 
-	state->until_ms = now_ms(call) + KEY_WAIT_MS;
-	look(&state->look);
+	state->until_ms = admin_now_ms(call) + KEY_WAIT_MS;
+	look_again(call);
 }
 
 /* ---- MAKE, ADD ---- */
+
+static void add(struct admin_call *call)
+{
+	const struct key_state *state = call->state;
+
+	set_keys(call, sha256_slice(&call->node->key_hash),
+		 sha256_slice(&state->next), added);
+}
 
 static void made(struct admin_call *call)
 {
@@ -208,8 +182,7 @@ static void made(struct admin_call *call)
 	if (state->err)
 		fail(call, state->err);
 	else
-		set_keys(call, sha256_slice(&call->node->key_hash),
-			 sha256_slice(&state->next), added);
+		admin_read(call, add);
 }
 
 static void make(struct admin_call *call)
@@ -233,38 +206,22 @@ static bool is_taken(struct admin_call *call, struct store_txn *txn)
 			sha256_slice(&call->node->key_hash));
 }
 
-static void begin(struct admin_call *call)
+void admin_key_rotate(struct admin_call *call)
 {
-	struct key_state *state = call->state;
-	struct store_txn *txn;
-	bool taken;
+	struct key_state *state =
+		admin_new_state(call, sizeof(*state), state_fini);
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	taken = is_taken(call, txn);
-	if (!admin_read_end(call, &txn))
-		return;
+	state->call = call;
 	if (admin_is_preview(call)) {
 		admin_would(call, ADMIN_FINAL, "replace the cluster key of %s",
 			    call->node->identity.name);
 		admin_preview_note(call, "the join tokens that it has created "
 					 "become invalid");
 		admin_preview_end(call);
-	} else if (taken) {
+	} else if (is_taken(call, call->txn)) {
 		state->next = call->node->key_hash;
 		drop(call);
 	} else {
 		admin_on_pool(call, make, made);
 	}
-}
-
-void admin_key_rotate(struct admin_call *call)
-{
-	struct key_state *state = mem_zalloc(1, sizeof(*state));
-
-	state->call = call;
-	timer_init(&state->look, look);
-	call->state = state;
-	call->fini = state_fini;
-	admin_read_index(call, 0, begin);
 }

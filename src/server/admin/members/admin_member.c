@@ -68,8 +68,7 @@ json_t *admin_roles_json(uint8_t roles)
 
 	for (size_t i = 0; i < ARRAY_LEN(role_names); i++)
 		if (roles_shown(roles) & role_names[i].role)
-			json_array_append_new(names,
-					      json_string(role_names[i].name));
+			field_append(names, role_names[i].name);
 	return names;
 }
 
@@ -83,10 +82,9 @@ static bool take_roles(struct admin_call *call, uint8_t otherwise,
 	if (text.len == 0 || roles_of_text(text, roles_r))
 		return *roles_r != ROLES_WITNESS ||
 		       admin_has(call, FEATURE_WITNESS);
-	admin_fail(call, ERR_INVALID,
-		   "the roles must be a comma-separated list of master, "
-		   "frontend and backend, or witness alone");
-	return false;
+	return admin_fail(call, ERR_INVALID,
+			  "the roles must be a comma-separated list of master, "
+			  "frontend and backend, or witness alone");
 }
 
 bool admin_weight(struct admin_call *call, uint32_t otherwise,
@@ -98,11 +96,9 @@ bool admin_weight(struct admin_call *call, uint32_t otherwise,
 	*weight_r = otherwise;
 	if (!text.data)
 		return true;
-	if (!slice_to_u64(text, 1000000, &number)) {
-		admin_fail(call, ERR_INVALID,
-			   "--weight needs a number up to 1000000");
-		return false;
-	}
+	if (!slice_to_u64(text, 1000000, &number))
+		return admin_fail(call, ERR_INVALID,
+				  "--weight needs a number up to 1000000");
 	*weight_r = (uint32_t)number;
 	return true;
 }
@@ -115,10 +111,10 @@ static bool take_zone(struct admin_call *call, struct slice otherwise,
 	*zone_r = text.data ? text : otherwise;
 	if (directory_zone_ok(*zone_r))
 		return true;
-	admin_fail(call, ERR_INVALID,
-		   "--zone needs one word without commas, of up to %d bytes",
-		   DIRECTORY_ZONE_MAX);
-	return false;
+	return admin_fail(
+		call, ERR_INVALID,
+		"--zone needs one word without commas, of up to %d bytes",
+		DIRECTORY_ZONE_MAX);
 }
 
 /* ---- token ---- */
@@ -132,7 +128,6 @@ struct token_state {
 static void token_fini(struct admin_call *call)
 {
 	secret_wipe(call->state, sizeof(struct token_state));
-	mem_free(call->state);
 }
 
 static void token_made(struct admin_call *call)
@@ -141,11 +136,11 @@ static void token_made(struct admin_call *call)
 	struct buf text = { 0 };
 
 	welcome_token_write(&state->token, &text);
-	admin_ok(call, json_pack("{s:s, s:s, s:s, s:I, s:b}", "token",
-				 buf_cstr(&text), "name", state->token.name,
-				 "address", state->token.address, "expires",
-				 (json_int_t)(state->expires_at_ms / 1000),
-				 "name_taken", (int)state->name_taken));
+	admin_ok(call,
+		 FIELDS("token", buf_cstr(&text), "name", state->token.name,
+			"address", state->token.address, "expires",
+			state->expires_at_ms / 1000, "name_taken",
+			state->name_taken));
 	secret_wipe(text.data, text.len);
 	buf_fini(&text);
 }
@@ -158,23 +153,22 @@ static bool take_life(struct admin_call *call, uint64_t *life_ms_r)
 	if (!text.data || (units_duration(text, life_ms_r) == ERR_NONE &&
 			   *life_ms_r <= DIRECTORY_TOKEN_LIFE_MAX_MS))
 		return true;
-	admin_fail(call, ERR_INVALID,
-		   "a token's lifetime must be like \"1h\" or \"30m\", and at "
-		   "most \"7d\"");
-	return false;
+	return admin_fail(
+		call, ERR_INVALID,
+		"a token's lifetime must be like \"1h\" or \"30m\", and at "
+		"most \"7d\"");
 }
 
-void admin_token_create(struct admin_call *call)
+static void create_token(struct admin_call *call)
 {
-	struct token_state *state = mem_zalloc(1, sizeof(*state));
+	struct token_state *state =
+		admin_new_state(call, sizeof(*state), token_fini);
 	struct node *node = call->node;
 	struct directory_token_put command = { 0 };
 	struct directory_token *token = &command.token;
 	uint64_t life_ms;
 	enum err err;
 
-	call->state = state;
-	call->fini = token_fini;
 	if (!admin_text(call, "name", &token->name) ||
 	    !take_roles(call, DIRECTORY_ROLES_ALL, &token->roles) ||
 	    !take_zone(call, SLICE_NONE, &token->zone) ||
@@ -209,14 +203,17 @@ void admin_token_create(struct admin_call *call)
 		      token_made);
 }
 
+void admin_token_create(struct admin_call *call)
+{
+	admin_read(call, create_token);
+}
+
 static json_t *token_json(const struct directory_token *token)
 {
-	return json_pack("{s:o, s:o, s:o, s:I, s:I}", "name",
-			 admin_string(token->name), "roles",
-			 admin_roles_json(token->roles), "zone",
-			 admin_string(token->zone), "expires",
-			 (json_int_t)(token->expires_at_ms / 1000), "node",
-			 (json_int_t)token->node);
+	return FIELDS("name", token->name, "roles",
+		      admin_roles_json(token->roles), "zone", token->zone,
+		      "expires", token->expires_at_ms / 1000, "node",
+		      token->node);
 }
 
 static void list_tokens(struct admin_call *call unused_arg,
@@ -227,7 +224,7 @@ static void list_tokens(struct admin_call *call unused_arg,
 
 	directory_token_walk(&walk, txn);
 	while (directory_token_next(&walk, &token))
-		json_array_append_new(page->items, token_json(&token));
+		field_append(page->items, token_json(&token));
 	directory_walk_end(&walk);
 }
 
@@ -246,9 +243,8 @@ static void join_done(void *arg, enum err err, const char *why)
 	if (err)
 		admin_fail(call, err, "join: %s", why[0] ? why : err_text(err));
 	else
-		admin_ok(call, json_pack("{s:I, s:s}", "node",
-					 (json_int_t)identity->node, "name",
-					 identity->name));
+		admin_ok(call, FIELDS("node", identity->node, "name",
+				      identity->name));
 }
 
 void admin_join(struct admin_call *call)
@@ -262,14 +258,14 @@ void admin_join(struct admin_call *call)
 
 /* ---- changes of one member ---- */
 
-static void change_begin(struct admin_call *call);
+static void change_row(struct admin_call *call);
 
 static void changed(struct admin_call *call)
 {
 	struct admin_change *change = &call->change;
 
 	if (call->flow.err == ERR_STALE && ++change->tries < CHANGE_TRIES)
-		change_begin(call);
+		admin_read_directory(call, change_row);
 	else if (call->flow.err)
 		admin_fail(call, call->flow.err, "%s: %s", change->what,
 			   err_text(call->flow.err));
@@ -281,52 +277,34 @@ static void change_row(struct admin_call *call)
 {
 	const struct admin_change *change = &call->change;
 	struct directory_member_set command = { 0 };
-	struct store_txn *txn;
-	enum err err = ERR_NONE;
-	bool go;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (!directory_member_find_name(txn, change->name, &command.member)) {
-		store_end(&txn);
+	if (!directory_member_find_name(call->txn, change->name,
+					&command.member))
 		admin_fail(call, ERR_NOTFOUND,
 			   "%s: no member has the name %.*s", change->what,
 			   SLICE_FMT(change->name));
-		return;
-	}
-	go = change->edit(call, txn, &command);
-	if (go)
-		err = directory_member_set_encode(&command, admin_body(call));
-	store_end(&txn);
-	if (go)
-		admin_try_propose(call, 0, DIRECTORY_MEMBER_SET, err, changed);
-}
-
-static void change_begin(struct admin_call *call)
-{
-	admin_read_index(call, 0, change_row);
+	else if (change->edit(call, &command))
+		admin_try_propose(
+			call, 0, DIRECTORY_MEMBER_SET,
+			directory_member_set_encode(&command, admin_body(call)),
+			changed);
 }
 
 void admin_change_member(struct admin_call *call, const char *what,
 			 admin_edit *edit, admin_step *next)
 {
 	call->change = (struct admin_change){
-		.name = admin_text_or_none(call, "name"),
+		.name = admin_name(call),
 		.what = what,
 		.edit = edit,
 		.next = next,
 	};
 	if (call->change.name.len == 0)
 		call->change.name = slice_str(call->node->identity.name);
-	change_begin(call);
+	admin_read_directory(call, change_row);
 }
 
 /* ---- what ends the command ---- */
-
-static void then_done(struct admin_call *call)
-{
-	admin_ok(call, NULL);
-}
 
 /* Nothing is on the node any more that could be elsewhere. */
 static void then_empty(struct admin_call *call)
@@ -343,7 +321,6 @@ static void then_gone(struct admin_call *call)
 /* ---- the changes ---- */
 
 static bool to_draining(struct admin_call *call unused_arg,
-			struct store_txn *txn unused_arg,
 			struct directory_member_set *command)
 {
 	command->fields = DIRECTORY_MEMBER_STATE;
@@ -352,7 +329,6 @@ static bool to_draining(struct admin_call *call unused_arg,
 }
 
 static bool to_active(struct admin_call *call unused_arg,
-		      struct store_txn *txn unused_arg,
 		      struct directory_member_set *command)
 {
 	command->fields = DIRECTORY_MEMBER_STATE;
@@ -362,14 +338,14 @@ static bool to_active(struct admin_call *call unused_arg,
 }
 
 /* Somebody else must vote in the directory, and have the mail. */
-static bool can_lose(struct admin_call *call, struct store_txn *txn,
+static bool can_lose(struct admin_call *call,
 		     const struct directory_member *member, uint8_t roles)
 {
 	uint8_t left = 0;
 	struct directory_member other;
 	struct directory_walk walk;
 
-	directory_member_walk(&walk, txn);
+	directory_member_walk(&walk, call->txn);
 	while (directory_member_next(&walk, &other))
 		if (other.node != member->node &&
 		    other.state == DIRECTORY_MEMBER_ACTIVE)
@@ -378,10 +354,9 @@ static bool can_lose(struct admin_call *call, struct store_txn *txn,
 	roles &= (uint8_t)~left;
 	if ((roles & (DIRECTORY_ROLE_MASTER | DIRECTORY_ROLE_BACKEND)) == 0)
 		return true;
-	admin_fail(call, ERR_CANNOT, "%s: %.*s is the last active %s",
-		   call->change.what, SLICE_FMT(member->name),
-		   roles & DIRECTORY_ROLE_MASTER ? "master" : "backend");
-	return false;
+	return admin_fail(call, ERR_CANNOT, "%s: %.*s is the last active %s",
+			  call->change.what, SLICE_FMT(member->name),
+			  roles & DIRECTORY_ROLE_MASTER ? "master" : "backend");
 }
 
 /* `changed`: one of them as it will be; or NULL. */
@@ -409,12 +384,12 @@ static bool has_place(const struct plan_cluster *cluster, struct slice zones,
  * Groups that are to be in some zones (`group set`) would lose all replicas but
  * one if no node were there any more.
  */
-static bool leaves_places(struct admin_call *call, struct store_txn *txn,
+static bool leaves_places(struct admin_call *call,
 			  const struct directory_member *changed)
 {
 	struct plan_cluster cluster = { .member_count = 0 };
 	struct arena arena = { 0 };
-	bool good = plan_load(&cluster, txn, &arena) == ERR_NONE;
+	bool good = plan_load(&cluster, call->txn, &arena) == ERR_NONE;
 
 	if (!good)
 		admin_fail(call, ERR_UNAVAILABLE,
@@ -445,18 +420,18 @@ static void describe_leaving(struct admin_call *call,
 				 "return only with an empty data directory");
 }
 
-static bool to_leaving(struct admin_call *call, struct store_txn *txn,
+static bool to_leaving(struct admin_call *call,
 		       struct directory_member_set *command)
 {
 	command->fields = DIRECTORY_MEMBER_STATE;
 	command->member.state = DIRECTORY_MEMBER_LEAVING;
 	describe_leaving(call, &command->member);
-	return can_lose(call, txn, &command->member, command->member.roles) &&
-	       leaves_places(call, txn, &command->member);
+	return can_lose(call, &command->member, command->member.roles) &&
+	       leaves_places(call, &command->member);
 }
 
 /* As leaving, but it is said who takes over. */
-static bool to_replaced(struct admin_call *call, struct store_txn *txn,
+static bool to_replaced(struct admin_call *call,
 			struct directory_member_set *command)
 {
 	struct directory_member next;
@@ -464,28 +439,26 @@ static bool to_replaced(struct admin_call *call, struct store_txn *txn,
 
 	if (!admin_text(call, "by", &by))
 		return false;
-	if (!directory_member_find_name(txn, by, &next) ||
+	if (!directory_member_find_name(call->txn, by, &next) ||
 	    next.state != DIRECTORY_MEMBER_ACTIVE ||
-	    next.node == command->member.node) {
-		admin_fail(call, ERR_NOTFOUND,
-			   "replace: %.*s is not another active member; join "
-			   "the new node first",
-			   SLICE_FMT(by));
-		return false;
-	}
+	    next.node == command->member.node)
+		return admin_fail(
+			call, ERR_NOTFOUND,
+			"replace: %.*s is not another active member; join "
+			"the new node first",
+			SLICE_FMT(by));
 	if (next.roles == ROLES_WITNESS &&
-	    command->member.roles != ROLES_WITNESS) {
-		admin_fail(call, ERR_CANNOT,
-			   "replace: %.*s is a witness, and can only replace "
-			   "another witness",
-			   SLICE_FMT(by));
-		return false;
-	}
+	    command->member.roles != ROLES_WITNESS)
+		return admin_fail(
+			call, ERR_CANNOT,
+			"replace: %.*s is a witness, and can only replace "
+			"another witness",
+			SLICE_FMT(by));
 	command->fields = DIRECTORY_MEMBER_STATE;
 	command->member.state = DIRECTORY_MEMBER_LEAVING;
 	command->member.successor = next.node;
 	describe_leaving(call, &command->member);
-	return leaves_places(call, txn, &command->member);
+	return leaves_places(call, &command->member);
 }
 
 /* The full nodes in `zones`, other than `node`, that accept replicas. */
@@ -508,26 +481,26 @@ static unsigned count_other_backends(struct store_txn *txn, uint32_t node,
 }
 
 /* A witness can release its mail only to two full nodes. */
-static bool may_become_witness(struct admin_call *call, struct store_txn *txn,
+static bool may_become_witness(struct admin_call *call,
 			       const struct directory_member *member)
 {
-	unsigned backends = count_other_backends(txn, member->node, SLICE_NONE);
+	unsigned backends =
+		count_other_backends(call->txn, member->node, SLICE_NONE);
 	struct directory_group group;
 	struct directory_walk walk;
 
-	if (backends < 2) {
-		admin_fail(call, ERR_CANNOT,
-			   "%.*s cannot become a witness: that needs two other "
-			   "active backends with a weight above 0, and the "
-			   "cluster has %u",
-			   SLICE_FMT(member->name), backends);
-		return false;
-	}
-	directory_group_walk(&walk, txn);
+	if (backends < 2)
+		return admin_fail(
+			call, ERR_CANNOT,
+			"%.*s cannot become a witness: that needs two other "
+			"active backends with a weight above 0, and the "
+			"cluster has %u",
+			SLICE_FMT(member->name), backends);
+	directory_group_walk(&walk, call->txn);
 	while (backends >= 2 && directory_group_next(&walk, &group))
 		if (group.zone.len > 0 && group.wanted != 1 &&
 		    directory_zone_allowed(group.zone, member->zone))
-			backends = count_other_backends(txn, member->node,
+			backends = count_other_backends(call->txn, member->node,
 							group.zone);
 	directory_walk_end(&walk);
 	if (backends < 2)
@@ -539,7 +512,7 @@ static bool may_become_witness(struct admin_call *call, struct store_txn *txn,
 	return backends >= 2;
 }
 
-static bool set_fields(struct admin_call *call, struct store_txn *txn,
+static bool set_fields(struct admin_call *call,
 		       struct directory_member_set *command)
 {
 	struct directory_member *member = &command->member;
@@ -557,15 +530,14 @@ static bool set_fields(struct admin_call *call, struct store_txn *txn,
 	       take_zone(call, member->zone, &member->zone) &&
 	       admin_weight(call, member->weight, &member->weight) &&
 	       (member->roles != ROLES_WITNESS || roles == ROLES_WITNESS ||
-		may_become_witness(call, txn, member)) &&
-	       can_lose(call, txn, member,
+		may_become_witness(call, member)) &&
+	       can_lose(call, member,
 			roles_shown(roles) &
 				(uint8_t)~roles_shown(member->roles)) &&
-	       leaves_places(call, txn, member);
+	       leaves_places(call, member);
 }
 
 static bool to_master(struct admin_call *call unused_arg,
-		      struct store_txn *txn unused_arg,
 		      struct directory_member_set *command)
 {
 	command->fields = DIRECTORY_MEMBER_ROLES;
@@ -573,22 +545,20 @@ static bool to_master(struct admin_call *call unused_arg,
 	return true;
 }
 
-static bool from_master(struct admin_call *call, struct store_txn *txn,
+static bool from_master(struct admin_call *call,
 			struct directory_member_set *command)
 {
 	command->fields = DIRECTORY_MEMBER_ROLES;
-	if (command->member.roles == ROLES_WITNESS) {
-		admin_fail(call, ERR_CANNOT,
-			   "demote: a witness exists to vote; use `murderctl "
-			   "node drain` or `murderctl leave`");
-		return false;
-	}
+	if (command->member.roles == ROLES_WITNESS)
+		return admin_fail(
+			call, ERR_CANNOT,
+			"demote: a witness exists to vote; use `murderctl "
+			"node drain` or `murderctl leave`");
 	command->member.roles &= (uint8_t)~DIRECTORY_ROLE_MASTER;
 	if (command->member.roles)
-		return can_lose(call, txn, &command->member,
-				DIRECTORY_ROLE_MASTER);
-	admin_fail(call, ERR_CANNOT, "demote: the node has no other role");
-	return false;
+		return can_lose(call, &command->member, DIRECTORY_ROLE_MASTER);
+	return admin_fail(call, ERR_CANNOT,
+			  "demote: the node has no other role");
 }
 
 void admin_node_drain(struct admin_call *call)
@@ -598,7 +568,7 @@ void admin_node_drain(struct admin_call *call)
 
 void admin_node_undrain(struct admin_call *call)
 {
-	admin_change_member(call, "undrain", to_active, then_done);
+	admin_change_member(call, "undrain", to_active, admin_done);
 }
 
 void admin_node_leave(struct admin_call *call)
@@ -613,16 +583,15 @@ void admin_node_replace(struct admin_call *call)
 
 static void set_member(struct admin_call *call)
 {
-	admin_change_member(call, "node set", set_fields, then_done);
+	admin_change_member(call, "node set", set_fields, admin_done);
 }
 
 void admin_node_set(struct admin_call *call)
 {
-	if (admin_text_or_none(call, "address").data)
+	if (admin_given(call, "address"))
 		admin_address_try(call, set_member);
-	else if (admin_text_or_none(call, "roles").data ||
-		 admin_text_or_none(call, "zone").data ||
-		 admin_text_or_none(call, "weight").data)
+	else if (admin_given(call, "roles") || admin_given(call, "zone") ||
+		 admin_given(call, "weight"))
 		set_member(call);
 	else
 		admin_fail(call, ERR_INVALID,
@@ -632,10 +601,10 @@ void admin_node_set(struct admin_call *call)
 
 void admin_node_promote(struct admin_call *call)
 {
-	admin_change_member(call, "promote", to_master, then_done);
+	admin_change_member(call, "promote", to_master, admin_done);
 }
 
 void admin_node_demote(struct admin_call *call)
 {
-	admin_change_member(call, "demote", from_master, then_done);
+	admin_change_member(call, "demote", from_master, admin_done);
 }

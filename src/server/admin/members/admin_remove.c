@@ -19,7 +19,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/directory_command.h"
@@ -44,7 +43,6 @@
 
 struct remove_state {
 	struct admin_call *call;
-	struct timer timer;
 	struct admin_view view;
 	struct admin_hunt hunt;
 	struct admin_loss loss;
@@ -69,17 +67,9 @@ static void remove_fini(struct admin_call *call)
 {
 	struct remove_state *state = call->state;
 
-	timer_stop(io_loop_timers(call->node->main), &state->timer);
 	admin_view_fini(&state->view);
 	admin_hunt_fini(&state->hunt);
 	admin_loss_fini(&state->loss);
-	json_decref(state->elsewhere);
-	mem_free(state);
-}
-
-static uint64_t now_ms(const struct admin_call *call)
-{
-	return clock_mono_ms(io_loop_clock(call->node->main));
 }
 
 /* ---- the answer ---- */
@@ -92,32 +82,27 @@ static void answer(struct admin_call *call)
 
 	for (size_t group = 0; group < ARRAY_LEN(state->vacant); group++)
 		if (state->vacant[group])
-			json_array_append_new(dissolved,
-					      json_integer((json_int_t)group));
-	admin_ok(call, json_pack("{s:I, s:I, s:I, s:O, s:I, s:O, s:o}",
-				 "messages", (json_int_t)loss->messages,
-				 "octets", (json_int_t)loss->octets,
-				 "mailboxes", (json_int_t)loss->mailboxes,
-				 "named", loss->named, "unasked",
-				 (json_int_t)state->hunt.unasked, "elsewhere",
-				 state->elsewhere, "dissolved", dissolved));
+			field_append(dissolved, group);
+	admin_ok(call,
+		 FIELDS("messages", loss->messages, "octets", loss->octets,
+			"mailboxes", loss->mailboxes, "named",
+			json_incref(loss->named), "unasked",
+			state->hunt.unasked, "elsewhere",
+			json_incref(state->elsewhere), "dissolved", dissolved));
 }
 
 /* ---- CHANGE ---- */
 
 /* The name may have gone to another node meanwhile. */
 static bool to_removed(struct admin_call *call,
-		       struct store_txn *txn unused_arg,
 		       struct directory_member_set *command)
 {
 	const struct remove_state *state = call->state;
 
-	if (command->member.node != state->node) {
-		admin_fail(
+	if (command->member.node != state->node)
+		return admin_fail(
 			call, ERR_NOTFOUND,
 			"remove: another command has already removed the node");
-		return false;
-	}
 	command->fields = DIRECTORY_MEMBER_STATE;
 	command->member.state = DIRECTORY_MEMBER_REMOVED;
 	command->member.successor = 0;
@@ -193,17 +178,6 @@ static void look(struct admin_call *call)
 
 	state->busy = true;
 	admin_look(call, &state->view, looked);
-}
-
-static void look_again(struct timer *timer)
-{
-	look(container_of(timer, struct remove_state, timer)->call);
-}
-
-static void look_soon(struct remove_state *state)
-{
-	timer_set(io_loop_timers(state->call->node->main), &state->timer,
-		  REMOVE_LOOK_MS);
 }
 
 /* ---- HUNT and COUNT ---- */
@@ -296,10 +270,8 @@ static void judge_bodies(struct remove_state *state,
 		other = replica->node;
 	}
 	MUST(other); /* or the risk were another */
-	json_array_append_new(state->elsewhere,
-			      json_pack("{s:I, s:o}", "group",
-					(json_int_t)group->group, "node",
-					admin_string(name_of(state, other))));
+	field_append(state->elsewhere, FIELDS("group", group->group, "node",
+					      name_of(state, other)));
 }
 
 static void judge_group(struct remove_state *state,
@@ -384,7 +356,7 @@ static void refuse(struct admin_call *call, const struct verdict *verdict)
 /* Elections end, and bodies come, within some seconds. */
 static bool is_patient(struct remove_state *state)
 {
-	uint64_t now = now_ms(state->call);
+	uint64_t now = admin_now_ms(state->call);
 
 	if (state->patient_ms == 0)
 		state->patient_ms = now;
@@ -407,7 +379,7 @@ static void judge(struct admin_call *call)
 	} else if (!verdict.stops && !verdict.alone &&
 		   (verdict.unclear || json_array_size(state->elsewhere)) &&
 		   is_patient(state)) {
-		look_soon(state);
+		admin_after(call, REMOVE_LOOK_MS, look);
 	} else if (verdict.stops || verdict.alone || verdict.unclear) {
 		refuse(call, &verdict);
 	} else if (!state->has_read) {
@@ -432,8 +404,8 @@ static bool lives(const struct remove_state *state)
 	uint64_t age = reports_age_ms(node->reports, state->node);
 
 	return state->node == node->identity.node ||
-	       (age != UINT64_MAX &&
-		now_ms(state->call) - age > state->began_ms + REMOVE_LIVES_MS);
+	       (age != UINT64_MAX && admin_now_ms(state->call) - age >
+					     state->began_ms + REMOVE_LIVES_MS);
 }
 
 /*
@@ -472,8 +444,8 @@ static void looked(struct admin_call *call)
 {
 	struct remove_state *state = call->state;
 	const struct plan_cluster *cluster = &state->view.cluster;
-	const struct plan_member *member = plan_member_find_name(
-		cluster, admin_text_or_none(call, "name"));
+	const struct plan_member *member =
+		plan_member_find_name(cluster, admin_name(call));
 
 	state->busy = false;
 	if (state->stopped || admin_is_gone(call)) {
@@ -498,7 +470,7 @@ static void looked(struct admin_call *call)
 		else if (is_known(state))
 			judge(call);
 		else
-			look_soon(state);
+			admin_after(call, REMOVE_LOOK_MS, look);
 	}
 }
 
@@ -512,15 +484,12 @@ static void begin(struct admin_call *call, bool only_look)
 
 	if (!admin_text(call, "name", &name))
 		return;
-	state = mem_zalloc(1, sizeof(*state));
+	state = admin_new_state(call, sizeof(*state), remove_fini);
 	state->call = call;
 	state->only_look = only_look;
-	state->began_ms = now_ms(call);
-	state->elsewhere = json_array();
+	state->began_ms = admin_now_ms(call);
+	state->elsewhere = admin_keep(call, json_array());
 	admin_loss_init(&state->loss);
-	timer_init(&state->timer, look_again);
-	call->state = state;
-	call->fini = remove_fini;
 	call->stop = stop;
 	look(call);
 }

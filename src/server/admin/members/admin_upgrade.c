@@ -6,7 +6,6 @@
  *
  * Both can be repeated from any point.
  */
-#include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/plan/plan_rules.h"
 #include "cluster/plan/upgrade.h"
@@ -18,22 +17,9 @@
 #define REPORT_POLLS_MAX 30
 #define RAISE_POLLS_MAX 600
 
-static void put_setting(struct admin_call *call, struct slice value,
-			const char *what, admin_step *next)
-{
-	const struct directory_setting_put put = {
-		.name = SLICE_LIT(UPGRADE_HOLD_SETTING),
-		.value = value,
-	};
-	enum err err = directory_setting_put_encode(&put, admin_body(call));
-
-	admin_propose(call, 0, DIRECTORY_SETTING_PUT, err, what, next);
-}
-
 static void reply(struct admin_call *call, uint32_t level, bool held)
 {
-	admin_ok(call, json_pack("{s:I, s:b}", "feature_level",
-				 (json_int_t)level, "upgrade_held", held));
+	admin_ok(call, FIELDS("feature_level", level, "upgrade_held", held));
 }
 
 /* ---- hold ---- */
@@ -47,13 +33,12 @@ static void hold_done(struct admin_call *call)
  * The row is written even if it has this level. That changes its epoch, so an
  * update that was prepared before the hold can no longer be applied.
  */
-static bool hold_edit_row(struct admin_call *call unused_arg,
-			  struct store_txn *txn,
+static bool hold_edit_row(struct admin_call *call,
 			  struct directory_member_set *command)
 {
 	struct directory_counters counters;
 
-	directory_counters_get(txn, &counters);
+	directory_counters_get(call->txn, &counters);
 	command->fields = DIRECTORY_MEMBER_FEATURE_LEVEL;
 	command->member.feature_level = counters.feature_level;
 	return true;
@@ -67,23 +52,17 @@ static void hold_stored(struct admin_call *call)
 			    hold_edit_row, hold_done);
 }
 
-static void hold_store(struct admin_call *call)
-{
-	put_setting(call, SLICE_LIT(UPGRADE_HOLD_ON),
-		    "cannot hold the feature level", hold_stored);
-}
-
 void admin_upgrade_hold(struct admin_call *call)
 {
-	admin_read_index(call, 0, hold_store);
+	admin_put_setting(call, UPGRADE_HOLD_SETTING,
+			  SLICE_LIT(UPGRADE_HOLD_ON),
+			  "cannot hold the feature level", hold_stored);
 }
 
 /* ---- finish ---- */
 
 struct finish {
-	struct admin_call *call;
 	struct admin_view view;
-	struct timer timer;
 	uint32_t target; /* 0 while the members are being checked */
 	unsigned polls;
 	bool sleeping;
@@ -91,23 +70,15 @@ struct finish {
 
 static void finish_look(struct admin_call *call);
 
-static void finish_wake(struct timer *timer)
-{
-	struct finish *finish = container_of(timer, struct finish, timer);
-
-	finish->sleeping = false;
-	finish_look(finish->call);
-}
-
 /* Looks again later. False: the time is up, or the node is stopping. */
-static bool finish_sleep(struct finish *finish, unsigned polls_max)
+static bool finish_sleep(struct admin_call *call, unsigned polls_max)
 {
-	struct node *node = finish->call->node;
+	struct finish *finish = call->state;
 
-	if (node->stopping || ++finish->polls > polls_max)
+	if (call->node->stopping || ++finish->polls > polls_max)
 		return false;
 	finish->sleeping = true;
-	timer_set(io_loop_timers(node->main), &finish->timer, POLL_MS);
+	admin_after(call, POLL_MS, finish_look);
 	return true;
 }
 
@@ -137,9 +108,9 @@ static void finish_check_members(struct admin_call *call)
 				    "end any hold; the feature level stays %u",
 				    cluster->feature_level);
 		}
-		put_setting(call, SLICE_NONE, "cannot finish the upgrade",
-			    finish_look);
-	} else if (!finish_sleep(finish, REPORT_POLLS_MAX)) {
+		admin_put_setting(call, UPGRADE_HOLD_SETTING, SLICE_NONE,
+				  "cannot finish the upgrade", finish_look);
+	} else if (!finish_sleep(call, REPORT_POLLS_MAX)) {
 		admin_fail(
 			call, ERR_UNAVAILABLE,
 			"cannot raise the feature level to %u: %.*s %s; "
@@ -162,7 +133,7 @@ static void finish_await_level(struct admin_call *call)
 	if (cluster->feature_level >= finish->target &&
 	    raised == cluster->group_count) {
 		reply(call, cluster->feature_level, cluster->level_held);
-	} else if (finish_sleep(finish, RAISE_POLLS_MAX)) {
+	} else if (finish_sleep(call, RAISE_POLLS_MAX)) {
 		admin_progress_step(call,
 				    SLICE_LIT("raising the groups' level"),
 				    raised, cluster->group_count);
@@ -180,6 +151,7 @@ static void finish_look(struct admin_call *call)
 {
 	struct finish *finish = call->state;
 
+	finish->sleeping = false;
 	admin_look(call, &finish->view,
 		   finish->target ? finish_await_level : finish_check_members);
 }
@@ -198,18 +170,13 @@ static void finish_free(struct admin_call *call)
 	struct finish *finish = call->state;
 
 	admin_view_fini(&finish->view);
-	timer_stop(io_loop_timers(call->node->main), &finish->timer);
-	mem_free(finish);
 }
 
 void admin_upgrade_finish(struct admin_call *call)
 {
-	struct finish *finish = mem_zalloc(1, sizeof(*finish));
+	struct finish *finish =
+		admin_new_state(call, sizeof(*finish), finish_free);
 
-	finish->call = call;
-	timer_init(&finish->timer, finish_wake);
-	call->state = finish;
-	call->fini = finish_free;
 	call->stop = finish_stop;
 	admin_read_index(call, 0, finish_look);
 }

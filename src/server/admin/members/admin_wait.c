@@ -8,7 +8,6 @@
  * The managers go on whether anybody waits or not; who hangs up, or asks a node
  * that stops, only hears no more of it.
  */
-#include "base/mem.h"
 #include "cluster/plan/overview.h"
 #include "server/admin/admin_call.h"
 
@@ -22,7 +21,6 @@
 struct wait_state {
 	struct admin_call *call;
 	struct admin_view view;
-	struct timer timer;
 	char name[DIRECTORY_NODE_NAME_MAX + 1];
 	uint32_t node; /* 0: not looked yet */
 	bool leaves;
@@ -36,9 +34,7 @@ static void wait_fini(struct admin_call *call)
 {
 	struct wait_state *state = call->state;
 
-	timer_stop(io_loop_timers(call->node->main), &state->timer);
 	admin_view_fini(&state->view);
-	mem_free(state);
 }
 
 /* ---- what is left ---- */
@@ -84,6 +80,13 @@ static const char *reason_of(const struct wait_state *state)
 
 /* ---- the answer ---- */
 
+static void report_empty(const struct wait_state *state)
+{
+	admin_ok(state->call,
+		 json_pack("{s:i, s:s, s:b}", "replicas", 0, "name",
+			   state->name, "member", !state->leaves));
+}
+
 /* True: the call has ended. */
 static bool check_end(struct wait_state *state, unsigned left)
 {
@@ -92,17 +95,9 @@ static bool check_end(struct wait_state *state, unsigned left)
 	const struct plan_member *member =
 		plan_member_find(&state->view.cluster, state->node);
 
-	if (state->leaves &&
-	    (!member || member->state == DIRECTORY_MEMBER_REMOVED)) {
-		admin_ok(call,
-			 json_pack("{s:i, s:s, s:b}", "replicas", 0, "name",
-				   state->name, "member", !state->leaves));
-		return true;
-	}
-	if (!state->leaves && left == 0) {
-		admin_ok(call,
-			 json_pack("{s:i, s:s, s:b}", "replicas", 0, "name",
-				   state->name, "member", !state->leaves));
+	if (state->leaves ? !member || member->state == DIRECTORY_MEMBER_REMOVED
+			  : left == 0) {
+		report_empty(state);
 		return true;
 	}
 	if (overview_is_changing(&state->view.cluster, &state->view.plan))
@@ -117,9 +112,8 @@ static bool check_end(struct wait_state *state, unsigned left)
 			"%s cannot leave yet, but will as soon as possible: %s",
 			state->name, why);
 	else
-		admin_ok(call, json_pack("{s:I, s:s, s:s}", "replicas",
-					 (json_int_t)left, "name", state->name,
-					 "why", why[0] ? why : NO_PLACE));
+		admin_ok(call, FIELDS("replicas", left, "name", state->name,
+				      "why", why[0] ? why : NO_PLACE));
 	return true;
 }
 
@@ -153,14 +147,14 @@ static void stop(struct admin_call *call)
 	if (state->looking)
 		return; /* looked() ends it */
 	if (state->leaves && call->node->identity.removed)
-		admin_ok(call,
-			 json_pack("{s:i, s:s, s:b}", "replicas", 0, "name",
-				   state->name, "member", !state->leaves));
+		report_empty(state);
 	else
 		admin_fail(call, ERR_UNAVAILABLE,
 			   "this node is shutting down; the other nodes "
 			   "continue the operation");
 }
+
+static void look(struct admin_call *call);
 
 static void looked(struct admin_call *call)
 {
@@ -182,37 +176,29 @@ static void looked(struct admin_call *call)
 			return;
 		tell_progress(state, left);
 	}
-	timer_set(io_loop_timers(call->node->main), &state->timer,
-		  WAIT_LOOK_MS);
+	admin_after(call, WAIT_LOOK_MS, look);
 }
 
-static void look(struct timer *timer)
+static void look(struct admin_call *call)
 {
-	struct wait_state *state =
-		container_of(timer, struct wait_state, timer);
+	struct wait_state *state = call->state;
 
 	state->looking = true;
-	admin_look(state->call, &state->view, looked);
+	admin_look(call, &state->view, looked);
 }
 
-/* The handler that has changed the member's row leaves its state to us. */
 void admin_await_empty(struct admin_call *call, struct slice name, bool leaves)
 {
 	struct wait_state *state;
 
-	if (slice_eq(admin_text_or_none(call, "wait"), SLICE_LIT("no"))) {
+	if (admin_is(call, "wait", "no")) {
 		admin_ok(call, NULL);
 		return;
 	}
-	state = mem_zalloc(1, sizeof(*state));
+	state = admin_new_state(call, sizeof(*state), wait_fini);
 	memcpy(state->name, name.data, name.len);
-	if (call->fini)
-		call->fini(call);
 	state->call = call;
 	state->leaves = leaves;
-	call->state = state;
-	call->fini = wait_fini;
 	call->stop = stop;
-	timer_init(&state->timer, look);
-	look(&state->timer);
+	look(call);
 }

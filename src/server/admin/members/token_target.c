@@ -67,28 +67,21 @@ bool token_target_find(struct admin_call *call,
 {
 	const struct node *node = call->node;
 	struct directory_member namesake;
-	struct store_txn *txn;
 	bool in_use;
 
-	if (!admin_read(call, 0, &txn))
-		return false;
 	(void)snprintf(token_r->address, sizeof(token_r->address), "%s",
 		       node->settings->cluster_address);
 	token_r->key_hash = node->key_hash;
-	if (!connects_here(node, txn, wanted->roles))
-		name_master(node, txn, token_r);
+	if (!connects_here(node, call->txn, wanted->roles))
+		name_master(node, call->txn, token_r);
 	*name_taken_r =
-		directory_member_find_name(txn, wanted->name, &namesake);
+		directory_member_find_name(call->txn, wanted->name, &namesake);
 	in_use = *name_taken_r && namesake.state != DIRECTORY_MEMBER_LEAVING &&
 		 is_running(node, &namesake);
-	if (!admin_read_end(call, &txn))
-		return false;
-	if (in_use)
-		admin_fail(
-			call, ERR_EXISTS,
-			"token create: %.*s is already a member; choose "
-			"another name, or take that node out with `murderctl "
-			"leave` first",
-			SLICE_FMT(wanted->name));
-	return !in_use;
+	return !in_use ||
+	       admin_fail(call, ERR_EXISTS,
+			  "token create: %.*s is already a member; choose "
+			  "another name, or take that node out with `murderctl "
+			  "leave` first",
+			  SLICE_FMT(wanted->name));
 }

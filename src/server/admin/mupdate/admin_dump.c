@@ -18,7 +18,6 @@
  * Failures: lines that cannot be read and names that cannot be had are told in
  * the answer; the others are in.
  */
-#include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "mupdate/dump.h"
 #include "server/admin/admin_call.h"
@@ -49,7 +48,6 @@ static void import_fini(struct admin_call *call)
 	mupdate_dump_fini(&import->dump);
 	buf_fini(&import->head);
 	buf_fini(&import->told);
-	mem_free(import);
 }
 
 static void tell_bad(struct dump_import *import, const char *error)
@@ -105,9 +103,8 @@ static void answer(struct dump_import *import)
 {
 	json_t *result = tally_json(&import->intake.tally, false);
 
-	json_object_set_new(result, "bad",
-			    json_integer((json_int_t)import->bad));
-	json_object_set_new(result, "bad_lines", tally_lines(&import->told));
+	field_set(result, "bad", import->bad);
+	field_set(result, "bad_lines", tally_lines(&import->told));
 	admin_ok(import->call, result);
 }
 
@@ -190,10 +187,8 @@ static void begin(struct admin_call *call)
 		admin_fail(call, ERR_CLOSED, "the client has disconnected");
 		return;
 	}
-	import = mem_zalloc(1, sizeof(*import));
+	import = admin_new_state(call, sizeof(*import), import_fini);
 	import->call = call;
-	call->state = import;
-	call->fini = import_fini;
 	intake_init(&import->intake, call->node, moved, import);
 	admin_set_raw(call, take_octets);
 }
@@ -213,8 +208,6 @@ struct dump_export {
 	struct buf after;
 	uint64_t names;
 	bool whole;
-	bool busy; /* a worker reads */
-	enum err err;
 };
 
 static void export_fini(struct admin_call *call)
@@ -223,7 +216,6 @@ static void export_fini(struct admin_call *call)
 
 	buf_fini(&export->text);
 	buf_fini(&export->after);
-	mem_free(export);
 }
 
 static void write_mailbox(struct dump_export *export, struct store_txn *txn,
@@ -240,8 +232,9 @@ static void write_mailbox(struct dump_export *export, struct store_txn *txn,
 	export->names++;
 }
 
-static void write_mailboxes(struct dump_export *export, struct store_txn *txn)
+static enum err write_mailboxes(struct flow *flow, struct store_txn *txn)
 {
+	struct dump_export *export = admin_state(flow);
 	struct directory_mailbox mailbox = { 0 };
 	struct arena arena = { 0 };
 	struct directory_walk walk;
@@ -259,80 +252,60 @@ static void write_mailboxes(struct dump_export *export, struct store_txn *txn)
 		buf_add_slice(&export->after, mailbox.name);
 	directory_walk_end(&walk);
 	arena_fini(&arena);
-}
-
-static void read_piece(struct admin_call *call)
-{
-	struct dump_export *export = call->state;
-	struct store_env *env = replica_env(node_directory(call->node));
-	struct store_txn *txn;
-
-	export->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-	if (export->err)
-		return;
-	write_mailboxes(export, txn);
-	export->err = store_txn_error(txn);
-	store_end(&txn);
 	if (export->whole)
 		mupdate_dump_write_end(&export->writer, &export->text);
+	return ERR_NONE;
 }
 
-static void piece_read(struct admin_call *call)
-{
-	struct dump_export *export = call->state;
+enum {
+	READ,
+	SEND
+};
 
-	export->busy = false;
-	if (admin_is_gone(call))
-		export->err = ERR_CLOSED;
-	if (export->err) {
-		admin_fail(call, export->err, "the directory cannot be read");
-		return;
-	}
-	admin_progress(call, json_pack("{s:o}", "text",
-				       admin_string(buf_slice(&export->text))));
+static struct flow_next read_piece(struct flow *flow)
+{
+	return admin_await_read(flow, write_mailboxes, SEND);
+}
+
+/* The peer answers each piece with the line "more". */
+static struct flow_next send_piece(struct flow *flow)
+{
+	struct dump_export *export = admin_state(flow);
+
+	if (flow->err)
+		return admin_refuse(flow, flow->err,
+				    "the directory cannot be read");
+	admin_progress(flow->owner, FIELDS("text", buf_slice(&export->text)));
 	buf_clear(&export->text);
-	admin_resume(call); /* until the peer says "more" */
+	return admin_await_line(flow, export->whole ? FLOW_DONE : READ);
 }
 
-static void read_next(struct admin_call *call)
-{
-	struct dump_export *export = call->state;
+static const struct flow_step steps[] = {
+	[READ] = { "read a piece", read_piece, THEN(SEND) },
+	[SEND] = { "send it", send_piece, THEN(READ), TAKES_ERRORS,
+		   WAITS_LONG },
+};
 
-	export->busy = true;
-	admin_on_pool(call, read_piece, piece_read);
-}
-
-/* The peer has taken a piece. Empty: it is gone. */
-static size_t more(struct admin_call *call, struct slice in)
+static void export_ended(struct admin_call *call)
 {
 	const struct dump_export *export = call->state;
-	size_t len = slice_find(in, '\n');
 
-	if (export->busy)
-		return 0;
-	if (in.len == 0)
-		admin_fail(call, ERR_CLOSED, "connection");
-	else if (len == in.len)
-		return in.len;
-	else if (export->whole)
-		admin_ok(call, json_pack("{s:I}", "names",
-					 (json_int_t) export->names));
+	if (call->flow.err)
+		admin_fail(call, call->flow.err, "%s",
+			   call->node->stopping ? "this node is stopping"
+						: "connection");
 	else
-		read_next(call);
-	return len + 1;
+		admin_ok(call, FIELDS("names", export->names));
 }
 
 void admin_mupdate_export(struct admin_call *call)
 {
-	struct dump_export *export = mem_zalloc(1, sizeof(*export));
-	bool text = admin_text_or_none(call, "text").len > 0;
+	struct dump_export *export =
+		admin_new_state(call, sizeof(*export), export_fini);
+	bool text = admin_filled(call, "text");
 
-	call->state = export;
-	call->fini = export_fini;
 	mupdate_dump_write_begin(&export->writer,
 				 text ? MUPDATE_DUMP_TEXT : MUPDATE_DUMP_JSON,
 				 &export->text);
-	admin_set_raw(call, more);
-	export->busy = true;
-	admin_read_index(call, 0, read_next);
+	admin_start(call, steps, ARRAY_LEN(steps), export_ended);
 }

@@ -15,7 +15,6 @@
  * Failures: what it refuses is told and left out. If the connection is lost,
  * some commands may have been done or not; the next run finds out.
  */
-#include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
@@ -51,7 +50,6 @@ struct handover {
 
 	bool walked; /* all of the directory was looked at */
 	struct buf after;
-	struct timer more; /* another turn looks at more */
 	struct put puts[MUPDATE_PIPELINE_MAX];
 	struct list idle; /* of these */
 	unsigned busy;
@@ -69,7 +67,6 @@ static void handover_fini(struct admin_call *call)
 {
 	struct handover *handover = call->state;
 
-	timer_stop(io_loop_timers(call->node->main), &handover->more);
 	caller_link_fini(&handover->link.head);
 	for (size_t i = 0; i < ARRAY_LEN(handover->puts); i++)
 		buf_fini(&handover->puts[i].name);
@@ -80,7 +77,6 @@ static void handover_fini(struct admin_call *call)
 	tally_fini(&handover->tally);
 	admin_tell_fini(&handover->tell);
 	buf_fini(&handover->why);
-	mem_free(handover);
 }
 
 /* The first reason counts; the answer follows when the link has ended. */
@@ -92,11 +88,6 @@ static void end(struct handover *handover, enum err err, const char *why)
 	handover->err = err;
 	buf_add_str(&handover->why, why);
 	caller_link_close(&handover->link.head);
-}
-
-static uint64_t now_ms(const struct handover *handover)
-{
-	return clock_mono_ms(io_loop_clock(handover->call->node->main));
 }
 
 /* False: rows may have been missed, and the handover has failed. */
@@ -218,8 +209,8 @@ static struct put *say(struct handover *handover, enum mupdate_write write,
 	buf_clear(&put->name);
 	buf_add_slice(&put->name, record->name);
 	mupdate_caller_write(master_link_caller(&handover->link),
-			     now_ms(handover), &put->call, write, record->name,
-			     record->location, record->acl);
+			     admin_now_ms(handover->call), &put->call, write,
+			     record->name, record->location, record->acl);
 	put->goes_on = false;
 	return put;
 }
@@ -290,6 +281,8 @@ static void drop(struct handover *handover)
 	buf_drop(&handover->extra, handover->extra.len - extra.rest.len);
 }
 
+static void look_further(struct admin_call *call);
+
 /* Says what there is room for. */
 static void go_on(struct handover *handover)
 {
@@ -306,15 +299,14 @@ static void go_on(struct handover *handover)
 	if (handover->walked)
 		drop(handover);
 	else if (has_room(handover))
-		timer_set(io_loop_timers(handover->call->node->main),
-			  &handover->more, 0);
+		admin_after(handover->call, 0, look_further);
 	if (handover->walked && handover->extra.len == 0 && handover->busy == 0)
 		end(handover, ERR_NONE, "");
 }
 
-static void more_fired(struct timer *timer)
+static void look_further(struct admin_call *call)
 {
-	struct handover *handover = container_of(timer, struct handover, more);
+	struct handover *handover = call->state;
 
 	if (handover->ending)
 		return;
@@ -330,7 +322,8 @@ static void ready(struct mupdate_caller_port *port)
 		container_of(port, struct handover, link.port);
 
 	mupdate_caller_list(master_link_caller(&handover->link),
-			    now_ms(handover), &handover->list, SLICE_NONE);
+			    admin_now_ms(handover->call), &handover->list,
+			    SLICE_NONE);
 }
 
 static void take_answer(struct handover *handover, struct put *put)
@@ -405,7 +398,7 @@ static size_t take_word(struct admin_call *call, struct slice in)
 	admin_tell_taken(&handover->tell);
 	caller_link_resume(&handover->link.head);
 	if (handover->listed && !handover->ending)
-		timer_set(io_loop_timers(call->node->main), &handover->more, 0);
+		admin_after(call, 0, look_further);
 	return in.len;
 }
 
@@ -418,12 +411,11 @@ static void begin(struct admin_call *call)
 		admin_fail(call, ERR_CLOSED, "the client has disconnected");
 		return;
 	}
-	handover = mem_zalloc(1, sizeof(*handover));
+	handover = admin_new_state(call, sizeof(*handover), handover_fini);
 	handover->call = call;
 	handover->tell.call = call;
-	handover->dry = admin_text_or_none(call, "dry").len > 0;
-	handover->drops = admin_text_or_none(call, "drop").len > 0;
-	timer_init(&handover->more, more_fired);
+	handover->dry = admin_filled(call, "dry");
+	handover->drops = admin_filled(call, "drop");
 	list_init(&handover->idle);
 	for (size_t i = 0; i < ARRAY_LEN(handover->puts); i++)
 		list_append(&handover->idle, &handover->puts[i].call.link);
@@ -431,8 +423,6 @@ static void begin(struct admin_call *call)
 	handover->link.port.record = record;
 	handover->link.port.done = done;
 	handover->link.ended = link_ended;
-	call->state = handover;
-	call->fini = handover_fini;
 	if (admin_open_master(call, &handover->link))
 		admin_set_raw(call, take_word);
 }

@@ -25,7 +25,6 @@
  */
 #include "server/admin/mupdate/admin_migrate.h"
 
-#include "base/mem.h"
 #include "base/panic.h"
 #include "mupdate/reconcile.h"
 #include "server/admin/admin_tell.h"
@@ -65,7 +64,6 @@ struct migrate {
 	bool known;    /* the master has let us in */
 	bool whole;    /* others were looked for */
 	enum err away; /* why the master is, as it was told; else ERR_NONE */
-	struct timer again;
 	uint32_t again_ms;
 };
 
@@ -73,13 +71,11 @@ static void migrate_fini(struct admin_call *call)
 {
 	struct migrate *migrate = call->state;
 
-	timer_stop(io_loop_timers(call->node->main), &migrate->again);
 	caller_link_fini(&migrate->link.head);
 	heard_fini(&migrate->heard);
 	admin_tell_fini(&migrate->tell);
 	intake_fini(&migrate->intake);
 	buf_fini(&migrate->why);
-	mem_free(migrate);
 }
 
 /* ---- the end ---- */
@@ -113,11 +109,6 @@ static void end(struct migrate *migrate, enum err err, const char *why)
 	migrate->err = err;
 	buf_add_str(&migrate->why, why);
 	caller_link_close(&migrate->link.head);
-}
-
-static uint64_t now_ms(const struct migrate *migrate)
-{
-	return clock_mono_ms(io_loop_clock(migrate->call->node->main));
 }
 
 static void tell(struct migrate *migrate)
@@ -207,7 +198,7 @@ static void ready(struct mupdate_caller_port *port)
 	migrate->step = MIGRATE_LIST;
 	heard_list(&migrate->heard);
 	mupdate_caller_update(master_link_caller(&migrate->link),
-			      now_ms(migrate), &migrate->update);
+			      admin_now_ms(migrate->call), &migrate->update);
 }
 
 static void record(struct mupdate_caller_port *port,
@@ -275,11 +266,14 @@ static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
 	} else if (migrate->step == MIGRATE_LIST) {
 		migrate->step = MIGRATE_SYNC;
 		mupdate_caller_sync(master_link_caller(&migrate->link),
-				    now_ms(migrate), &migrate->sync);
+				    admin_now_ms(migrate->call),
+				    &migrate->sync);
 	} else if (migrate->step == MIGRATE_SYNC) {
 		load(migrate);
 	}
 }
+
+static void again(struct admin_call *call);
 
 static void try_again(struct migrate *migrate, enum err err, const char *why)
 {
@@ -290,8 +284,8 @@ static void try_again(struct migrate *migrate, enum err err, const char *why)
 	migrate->step = MIGRATE_AWAY;
 	migrate->again_ms =
 		wait_ms < AGAIN_MAX_MS / 2 ? 2 * wait_ms : AGAIN_MAX_MS;
-	timer_set(io_loop_timers(node->main), &migrate->again,
-		  random_range(node->random, wait_ms / 2, wait_ms));
+	admin_after(migrate->call,
+		    random_range(node->random, wait_ms / 2, wait_ms), again);
 	if (migrate->away == err)
 		return;
 	migrate->away = err;
@@ -320,9 +314,9 @@ static void link_ended(struct master_link *link, enum err err)
 	look(migrate);
 }
 
-static void again(struct timer *timer)
+static void again(struct admin_call *call)
 {
-	struct migrate *migrate = container_of(timer, struct migrate, again);
+	struct migrate *migrate = call->state;
 
 	if (migrate->step == MIGRATE_END)
 		return;
@@ -362,9 +356,9 @@ static enum err read_address(struct admin_call *call, struct slice address,
 		err = url.mailbox.len > 0 ? ERR_SYNTAX
 					  : master_place(&url, place_r);
 	if (!err && url.user.len > 0 && !json_object_get(call->args, "user"))
-		json_object_set_new(call->args, "user",
-				    json_stringn((const char *)url.user.data,
-						 url.user.len));
+		field_set(call->args, "user",
+			  json_stringn((const char *)url.user.data,
+				       url.user.len));
 	arena_fini(&arena);
 	return err;
 }
@@ -378,12 +372,11 @@ bool admin_take_master(struct admin_call *call, struct io_place *place_r,
 	if (!admin_text(call, "address", &address))
 		return false;
 	err = read_address(call, address, place_r);
-	if (err) {
-		admin_fail(call, err,
-			   "\"%.*s\" is not a valid MUPDATE master address",
-			   SLICE_FMT(address));
-		return false;
-	}
+	if (err)
+		return admin_fail(
+			call, err,
+			"\"%.*s\" is not a valid MUPDATE master address",
+			SLICE_FMT(address));
 	return admin_text(call, "user", user_r) &&
 	       admin_text(call, "password", password_r);
 }
@@ -397,7 +390,7 @@ bool admin_open_master(struct admin_call *call, struct master_link *link)
 	if (!admin_take_master(call, &place, &user, &password))
 		return false;
 	master_link_open(link, call->node->main, &place, user, password,
-			 admin_text_or_none(call, "tls").len > 0);
+			 admin_filled(call, "tls"));
 	return true;
 }
 
@@ -410,23 +403,20 @@ static void begin(struct admin_call *call)
 		admin_fail(call, ERR_CLOSED, "the client has disconnected");
 		return;
 	}
-	migrate = mem_zalloc(1, sizeof(*migrate));
+	migrate = admin_new_state(call, sizeof(*migrate), migrate_fini);
 	migrate->call = call;
 	migrate->tell.call = call;
 	heard_init(&migrate->heard);
-	timer_init(&migrate->again, again);
-	migrate->follows = admin_text_or_none(call, "follow").len > 0;
-	migrate->drops = admin_text_or_none(call, "drop").len > 0;
+	migrate->follows = admin_filled(call, "follow");
+	migrate->drops = admin_filled(call, "drop");
 	migrate->link.port.ready = ready;
 	migrate->link.port.record = record;
 	migrate->link.port.done = done;
 	migrate->link.ended = link_ended;
 	intake_init(&migrate->intake, call->node, moved, migrate);
 	migrate->intake.is_from_master = true;
-	if (admin_text_or_none(call, "dry").len > 0)
+	if (admin_filled(call, "dry"))
 		migrate->intake.dry = &dry_report;
-	call->state = migrate;
-	call->fini = migrate_fini;
 	if (admin_open_master(call, &migrate->link))
 		admin_set_raw(call, take_word);
 }

@@ -3,66 +3,29 @@
  */
 #include "cluster/directory/directory_command.h"
 #include "server/admin/admin_call.h"
-#include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_list.h"
-
-static void done(struct admin_call *call)
-{
-	admin_ok(call, NULL);
-}
-
-static void allowed(struct admin_call *call)
-{
-	bool any =
-		slice_eq(admin_text_or_none(call, "servers"), SLICE_LIT("*"));
-
-	admin_ok(call, any ? json_pack("{s:s}", "warning",
-				       "anyone with this password can move the "
-				       "mailboxes of all servers")
-			   : NULL);
-}
-
-static void allow(struct admin_call *call)
-{
-	struct directory_grant_put command = {
-		.grant = {
-			.servers = admin_text_or_none(call, "servers"),
-			.authoritative =
-				admin_text_or_none(call, "authoritative").len >
-				0,
-		},
-	};
-	enum err err;
-
-	if (!admin_text(call, "name", &command.grant.user))
-		return;
-	err = directory_grant_put_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_GRANT_PUT, err, "mupdate allow",
-		      allowed);
-}
 
 void admin_mupdate_allow(struct admin_call *call)
 {
-	if (admin_all_know(call, DIRECTORY_GRANT_PUT))
-		admin_user_name_find(call, allow);
-}
+	const struct directory_grant_put command = {
+		.grant.user = call->user.name,
+		.grant.servers = admin_text_or_none(call, "servers"),
+		.grant.authoritative = admin_filled(call, "authoritative"),
+	};
 
-static void deny(struct admin_call *call)
-{
-	struct directory_grant_drop command;
-	enum err err;
-
-	if (!admin_text(call, "name", &command.user))
-		return;
-	err = directory_grant_drop_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_GRANT_DROP, err,
-		      "mupdate deny: the grant of", done);
+	if (admin_is(call, "servers", "*"))
+		admin_warn(call, "anyone with this password can move the "
+				 "mailboxes of all servers");
+	ADMIN_PROPOSE(call, GRANT_PUT, grant_put, &command, "mupdate allow",
+		      admin_done);
 }
 
 void admin_mupdate_deny(struct admin_call *call)
 {
-	if (admin_all_know(call, DIRECTORY_GRANT_DROP))
-		admin_user_name_find(call, deny);
+	const struct directory_grant_drop command = { call->user.name };
+
+	ADMIN_PROPOSE(call, GRANT_DROP, grant_drop, &command,
+		      "mupdate deny: the grant of", admin_done);
 }
 
 static void list(struct admin_call *call unused_arg, struct store_txn *txn,
@@ -73,12 +36,9 @@ static void list(struct admin_call *call unused_arg, struct store_txn *txn,
 
 	directory_grant_walk(&walk, txn);
 	while (directory_grant_next(&walk, &grant))
-		json_array_append_new(
-			page->items,
-			json_pack("{s:o, s:o, s:b}", "name",
-				  admin_string(grant.user), "servers",
-				  admin_string(grant.servers), "authoritative",
-				  (int)grant.authoritative));
+		field_append(page->items, FIELDS("name", grant.user, "servers",
+						 grant.servers, "authoritative",
+						 grant.authoritative));
 	directory_walk_end(&walk);
 }
 

@@ -36,7 +36,6 @@ static void state_fini(struct admin_call *call)
 		reconciling_free(&state->run);
 	secret_fini(&state->password);
 	admin_tell_fini(&state->tell);
-	mem_free(state);
 }
 
 /* ---- to the peer ---- */
@@ -56,8 +55,7 @@ static void ask(void *owner, struct slice sentence)
 	struct admin_reconcile *state = owner;
 
 	admin_tell_rest(&state->tell);
-	admin_progress(state->call,
-		       json_pack("{s:o}", "question", admin_string(sentence)));
+	admin_progress(state->call, FIELDS("question", sentence));
 }
 
 static void moved(void *owner)
@@ -74,7 +72,7 @@ static void ended(void *owner, enum err err, const char *why)
 	struct admin_call *call = state->call;
 
 	admin_tell_rest(&state->tell);
-	if (admin_text_or_none(call, "dry").len == 0)
+	if (!admin_filled(call, "dry"))
 		reconciler_note(call->node->server->reconciler, state->run, err,
 				why);
 	if (err)
@@ -128,10 +126,10 @@ static void run(struct admin_call *call, struct reconciling_order *order)
 		order->mode = RECONCILE_WARN;
 	else if (slice_eq(mode, SLICE_LIT("authoritative")))
 		order->mode = RECONCILE_AUTHORITATIVE;
-	order->dry = admin_text_or_none(call, "dry").len > 0;
-	order->asks = admin_text_or_none(call, "ask").len > 0;
-	order->much = admin_text_or_none(call, "much").len > 0;
-	order->tls |= admin_text_or_none(call, "tls").len > 0;
+	order->dry = admin_filled(call, "dry");
+	order->asks = admin_filled(call, "ask");
+	order->much = admin_filled(call, "much");
+	order->tls |= admin_filled(call, "tls");
 	if (slice_to_u64(admin_text_or_none(call, "imap-port"), UINT16_MAX,
 			 &port))
 		order->imap_port = (uint16_t)port;
@@ -172,14 +170,13 @@ static void run_as_set(struct admin_call *call)
 
 void admin_reconcile(struct admin_call *call)
 {
-	struct admin_reconcile *state = mem_zalloc(1, sizeof(*state));
+	struct admin_reconcile *state =
+		admin_new_state(call, sizeof(*state), state_fini);
 	struct reconciling_order order = { .imap_port = 0 };
 
 	state->call = call;
 	state->tell.call = call;
-	call->state = state;
-	call->fini = state_fini;
-	if (admin_text_or_none(call, "address").len > 0) {
+	if (admin_filled(call, "address")) {
 		if (admin_take_master(call, &order.master, &order.user,
 				      &order.password))
 			run(call, &order);

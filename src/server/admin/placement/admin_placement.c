@@ -6,11 +6,6 @@
 #include "cluster/plan/balance/placement_settings.h"
 #include "server/admin/admin_call.h"
 
-static void done(struct admin_call *call)
-{
-	admin_ok(call, NULL);
-}
-
 static void put(struct admin_call *call, const char *name, const char *value,
 		admin_step *next)
 {
@@ -24,12 +19,12 @@ static void put(struct admin_call *call, const char *name, const char *value,
 
 void admin_placement_on(struct admin_call *call)
 {
-	put(call, PLACEMENT_AUTOMATIC, "yes", done);
+	put(call, PLACEMENT_AUTOMATIC, "yes", admin_done);
 }
 
 static void cancel_request(struct admin_call *call)
 {
-	put(call, PLACEMENT_REQUESTED, "no", done);
+	put(call, PLACEMENT_REQUESTED, "no", admin_done);
 }
 
 void admin_placement_off(struct admin_call *call)
@@ -39,12 +34,12 @@ void admin_placement_off(struct admin_call *call)
 
 void admin_placement_pause(struct admin_call *call)
 {
-	put(call, PLACEMENT_PAUSED, "yes", done);
+	put(call, PLACEMENT_PAUSED, "yes", admin_done);
 }
 
 void admin_placement_resume(struct admin_call *call)
 {
-	put(call, PLACEMENT_PAUSED, "", done);
+	put(call, PLACEMENT_PAUSED, "", admin_done);
 }
 
 static bool can_lead_in(struct store_txn *txn, struct slice zone)
@@ -63,31 +58,20 @@ static bool can_lead_in(struct store_txn *txn, struct slice zone)
 	return found;
 }
 
-static void set_leader_zone(struct admin_call *call)
+void admin_placement_leaders(struct admin_call *call)
 {
-	struct store_txn *txn;
 	struct slice zone = admin_text_or_none(call, "zone");
-	bool is_valid;
 
-	if ((!zone.data && !admin_text(call, "zone", &zone)) ||
-	    !admin_read(call, 0, &txn))
+	if (!zone.data && !admin_text(call, "zone", &zone))
 		return;
-	is_valid = zone.len == 0 || can_lead_in(txn, zone);
-	if (!admin_read_end(call, &txn))
-		return;
-	if (is_valid)
+	if (zone.len == 0 || can_lead_in(call->txn, zone))
 		put(call, PLACEMENT_LEADER_ZONE,
 		    json_string_value(json_object_get(call->args, "zone")),
-		    done);
+		    admin_done);
 	else
 		admin_fail(call, ERR_NOTFOUND,
 			   "no node in zone \"%.*s\" can lead; `murderctl "
 			   "status` lists "
 			   "the zones and roles",
 			   SLICE_FMT(zone));
-}
-
-void admin_placement_leaders(struct admin_call *call)
-{
-	admin_read_index(call, 0, set_leader_zone);
 }

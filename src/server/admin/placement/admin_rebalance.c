@@ -2,7 +2,6 @@
  * `murderctl rebalance`: measures all homes and plans their moves. Homes move
  * before replicas do, so that no mail is copied twice.
  */
-#include "base/mem.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/placement/rebalancing.h"
 
@@ -26,14 +25,9 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 	return plan_load(&r->before, txn, &r->plan.arena);
 }
 
-static enum err list_work(struct flow *flow)
-{
-	return flow_read(flow, 0, read_users);
-}
-
 static struct flow_next list(struct flow *flow)
 {
-	return flow_on_pool(flow, list_work, LIST_SHARED);
+	return admin_await_read(flow, read_users, LIST_SHARED);
 }
 
 static enum err read_shared(struct flow *flow, struct store_txn *txn)
@@ -42,11 +36,6 @@ static enum err read_shared(struct flow *flow, struct store_txn *txn)
 
 	rebalance_list_shared(&r->plan, txn);
 	return ERR_NONE;
-}
-
-static enum err list_shared_work(struct flow *flow)
-{
-	return flow_read(flow, 0, read_shared);
 }
 
 static struct flow_next list_shared(struct flow *flow)
@@ -59,7 +48,7 @@ static struct flow_next list_shared(struct flow *flow)
 				    "placement resume` first");
 	return r->plan.is_listed
 		       ? flow_go(flow, MEASURE)
-		       : flow_on_pool(flow, list_shared_work, LIST_SHARED);
+		       : admin_await_read(flow, read_shared, LIST_SHARED);
 }
 
 static void measured(struct usage_read *read)
@@ -137,14 +126,9 @@ static enum err read_result(struct flow *flow, struct store_txn *txn)
 	return plan_load(&r->after, txn, &r->plan.arena);
 }
 
-static enum err load_result_work(struct flow *flow)
-{
-	return flow_read(flow, 0, read_result);
-}
-
 static struct flow_next load_result(struct flow *flow)
 {
-	return flow_on_pool(flow, load_result_work, PROJECT);
+	return admin_await_read(flow, read_result, PROJECT);
 }
 
 static void set_size(struct plan_cluster *cluster, uint32_t number,
@@ -212,20 +196,17 @@ static void rebalancing_free(struct admin_call *call)
 	json_decref(r->page);
 	buf_fini(&r->failure);
 	rebalance_fini(&r->plan);
-	mem_free(r);
 }
 
 void admin_rebalance(struct admin_call *call)
 {
-	bool is_dry = admin_text_or_none(call, "dry").len > 0;
+	bool is_dry = admin_filled(call, "dry");
 	struct rebalancing *r;
 
 	if (!is_dry && !admin_all_know(call, DIRECTORY_MOVE_USER))
 		return;
-	r = mem_zalloc(1, sizeof(*r));
+	r = admin_new_state(call, sizeof(*r), rebalancing_free);
 	r->is_dry = is_dry;
-	call->state = r;
-	call->fini = rebalancing_free;
 	call->what = "rebalance";
 	admin_read_index(call, 0, start);
 }

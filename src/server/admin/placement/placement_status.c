@@ -5,6 +5,7 @@
 
 #include "base/text/units.h"
 #include "node/core/admin_string.h"
+#include "server/admin/admin_json.h"
 
 static const struct {
 	const char *name;
@@ -56,13 +57,11 @@ json_t *placement_json(const struct node *node,
 	json_t *json;
 
 	placement_describe(switches, progress, &text);
-	json = json_pack("{s:s, s:b, s:b, s:o, s:I, s:I, s:I, s:s}", "state",
-			 states[progress.state].name, "automatic",
-			 switches.automatic, "paused", switches.paused,
-			 "leader_zone", admin_string(cluster->leader_zone),
-			 "moves", (json_int_t)progress.moves, "under_way",
-			 (json_int_t)progress.under_way, "bytes",
-			 (json_int_t)progress.bytes, "text", buf_cstr(&text));
+	json = FIELDS("state", states[progress.state].name, "automatic",
+		      switches.automatic, "paused", switches.paused,
+		      "leader_zone", cluster->leader_zone, "moves",
+		      progress.moves, "under_way", progress.under_way, "bytes",
+		      progress.bytes, "text", buf_cstr(&text));
 	buf_fini(&text);
 	return json;
 }

@@ -7,11 +7,9 @@
 
 static json_t *home_json(const struct rebalance_home *home)
 {
-	return json_pack("{s:o, s:I, s:I, s:I, s:b}", "name",
-			 admin_string(home->name), "from",
-			 (json_int_t)home->source, "to",
-			 (json_int_t)home->target, "bytes",
-			 (json_int_t)home->bytes, "shared", home->is_shared);
+	return FIELDS("name", home->name, "from", home->source, "to",
+		      home->target, "bytes", home->bytes, "shared",
+		      home->is_shared);
 }
 
 static json_t *groups_json(const struct rebalance *plan)
@@ -21,15 +19,11 @@ static json_t *groups_json(const struct rebalance *plan)
 	for (size_t i = 0; i < plan->group_count; i++) {
 		const struct rebalance_group *one = &plan->groups[i];
 
-		json_array_append_new(
-			groups,
-			json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "group",
-				  (json_int_t)one->group, "weight",
-				  (json_int_t)one->weight, "before",
-				  (json_int_t)one->before, "after",
-				  (json_int_t)one->after, "bytes_before",
-				  (json_int_t)one->bytes_before, "bytes_after",
-				  (json_int_t)one->bytes_after));
+		field_append(groups,
+			     FIELDS("group", one->group, "weight", one->weight,
+				    "before", one->before, "after", one->after,
+				    "bytes_before", one->bytes_before,
+				    "bytes_after", one->bytes_after));
 	}
 	return groups;
 }
@@ -48,15 +42,12 @@ static json_t *replicas_json(const struct rebalancing *r)
 	for (unsigned i = 0; i < r->replicas.count; i++) {
 		const struct balance_move *move = &r->replicas.moves[i];
 
-		json_array_append_new(
-			moves,
-			json_pack("{s:I, s:o, s:o, s:b, s:I, s:s}", "group",
-				  (json_int_t)move->group, "from",
-				  name_json(&r->after, move->from), "to",
-				  name_json(&r->after, move->to), "vote_only",
-				  move->vote_only, "bytes",
-				  (json_int_t)move->bytes, "reason",
-				  balance_reason_text(move->reason)));
+		field_append(moves, FIELDS("group", move->group, "from",
+					   name_json(&r->after, move->from),
+					   "to", name_json(&r->after, move->to),
+					   "vote_only", move->vote_only,
+					   "bytes", move->bytes, "reason",
+					   balance_reason_text(move->reason)));
 	}
 	return moves;
 }
@@ -109,14 +100,11 @@ static json_t *nodes_json(const struct rebalancing *r)
 		if (plan_is_witness(member) ||
 		    before.replicas + after.replicas == 0)
 			continue;
-		json_array_append_new(
-			nodes,
-			json_pack("{s:o, s:I, s:I, s:I, s:I, s:I}", "name",
-				  admin_string(member->name), "weight",
-				  (json_int_t)member->weight, "before",
-				  before.replicas, "after", after.replicas,
-				  "bytes_before", before.bytes, "bytes_after",
-				  after.bytes));
+		field_append(nodes,
+			     FIELDS("name", member->name, "weight",
+				    member->weight, "before", before.replicas,
+				    "after", after.replicas, "bytes_before",
+				    before.bytes, "bytes_after", after.bytes));
 	}
 	return nodes;
 }
@@ -136,7 +124,7 @@ static enum err format_work(struct flow *flow)
 
 		if (home->target == 0)
 			continue;
-		json_array_append_new(r->page, home_json(home));
+		field_append(r->page, home_json(home));
 		r->listed_bytes += home->bytes;
 	}
 	return ERR_NONE;
@@ -170,16 +158,16 @@ static void listed(struct admin_call *call)
 		admin_list_fail(call);
 		return;
 	}
-	result = json_pack(
-		"{s:b, s:O, s:I, s:o, s:o, s:b}", "dry", r->is_dry, "moves",
-		r->page, "bytes", (json_int_t)r->listed_bytes, "groups",
-		groups_json(&r->plan), "nodes", nodes_json(r), "users_only",
-		!level_has(r->before.feature_level, FEATURE_PLACEMENT));
+	result =
+		FIELDS("dry", r->is_dry, "moves", json_incref(r->page), "bytes",
+		       r->listed_bytes, "groups", groups_json(&r->plan),
+		       "nodes", nodes_json(r), "users_only",
+		       json_boolean(!level_has(r->before.feature_level,
+					       FEATURE_PLACEMENT)));
 	if (r->is_dry)
 		json_object_update_new(
-			result, json_pack("{s:o, s:I}", "replica_moves",
-					  replicas_json(r), "replica_bytes",
-					  (json_int_t)r->replicas.bytes));
+			result, FIELDS("replica_moves", replicas_json(r),
+				       "replica_bytes", r->replicas.bytes));
 	admin_ok(call, result);
 }
 

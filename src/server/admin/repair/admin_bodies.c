@@ -5,7 +5,6 @@
  *
  * HUNT -> with "declare": LOST for each that nobody has -> the answer
  */
-#include "base/mem.h"
 #include "server/admin/repair/admin_hunt.h"
 
 static void hunt_fini(struct admin_call *call)
@@ -13,26 +12,22 @@ static void hunt_fini(struct admin_call *call)
 	struct admin_hunt *hunt = call->state;
 
 	admin_hunt_fini(hunt);
-	mem_free(hunt);
 }
 
 static void answer(struct admin_call *call)
 {
 	const struct admin_hunt *hunt = call->state;
 
-	admin_ok(call, json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
-				 "missing", (json_int_t)hunt->missing,
-				 "waiting", (json_int_t)hunt->waiting,
-				 "brought", (json_int_t)hunt->brought,
-				 "unasked", (json_int_t)hunt->unasked, "lost",
-				 (json_int_t)hunt->lost, "declared",
-				 (json_int_t)hunt->declared, "unchecked_groups",
-				 (json_int_t)hunt->unchecked_groups));
+	admin_ok(call,
+		 FIELDS("missing", hunt->missing, "waiting", hunt->waiting,
+			"brought", hunt->brought, "unasked", hunt->unasked,
+			"lost", hunt->lost, "declared", hunt->declared,
+			"unchecked_groups", hunt->unchecked_groups));
 }
 
 static void hunted(struct admin_call *call)
 {
-	if (json_is_true(json_object_get(call->args, "declare")))
+	if (field_flag(call->args, "declare"))
 		admin_hunt_declare(call, call->state, "recover bodies", answer);
 	else
 		answer(call);
@@ -40,10 +35,9 @@ static void hunted(struct admin_call *call)
 
 void admin_recover_bodies(struct admin_call *call)
 {
-	struct admin_hunt *hunt = mem_zalloc(1, sizeof(*hunt));
+	struct admin_hunt *hunt =
+		admin_new_state(call, sizeof(*hunt), hunt_fini);
 
-	call->state = hunt;
-	call->fini = hunt_fini;
 	if (call->node->is_witness)
 		admin_fail(call, ERR_CANNOT,
 			   "recover bodies: a witness does not track missing "

@@ -13,7 +13,7 @@
 static void tell_progress(struct admin_call *call, const char *step,
 			  size_t done, size_t of)
 {
-	uint64_t now = clock_mono_ms(io_loop_clock(call->node->main));
+	uint64_t now = admin_now_ms(call);
 
 	if (now - call->hunt->told_ms < HUNT_TELL_MS)
 		return;

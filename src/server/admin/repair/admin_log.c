@@ -41,7 +41,6 @@ struct log_dump {
 	json_t *lines; /* of the piece */
 	size_t octets;
 	uint64_t commands;
-	bool busy; /* a worker reads */
 	enum err err;
 	const char *why; /* of a log that does not hold together */
 };
@@ -55,7 +54,6 @@ static void log_dump_fini(struct admin_call *call)
 	buf_fini(&dump->path);
 	json_decref(dump->lines);
 	mem_free(dump->groups);
-	mem_free(dump);
 }
 
 /* ---- on a worker ---- */
@@ -71,7 +69,7 @@ static void add_line(struct log_dump *dump, struct buf *line)
 		dump->err = ERR_CORRUPT;
 		dump->why = "a command cannot be converted to JSON";
 	}
-	json_array_append_new(dump->lines, object ? object : json_null());
+	field_append(dump->lines, object ? object : json_null());
 	dump->octets += line->len;
 }
 
@@ -181,9 +179,9 @@ static bool is_complete(const struct log_dump *dump)
 	return true;
 }
 
-static void read_piece(struct admin_call *call)
+static enum err read_piece(struct flow *flow)
 {
-	struct log_dump *dump = call->state;
+	struct log_dump *dump = admin_state(flow);
 	struct wal_step read;
 
 	if (!dump->walk)
@@ -198,79 +196,63 @@ static void read_piece(struct admin_call *call)
 		dump->err = ERR_CORRUPT;
 		dump->why = "the log ends before the last committed entry";
 	}
+	return dump->err == ERR_END ? ERR_NONE : dump->err;
 }
 
 /* ---- on the main loop ---- */
 
-static void fail(struct admin_call *call)
+enum {
+	READ,
+	SEND
+};
+
+static struct flow_next read_next(struct flow *flow)
+{
+	return flow_on_pool(flow, read_piece, SEND);
+}
+
+/* The peer answers each piece with the line "more". */
+static struct flow_next send_piece(struct flow *flow)
+{
+	struct log_dump *dump = admin_state(flow);
+
+	if (dump->octets == 0)
+		return flow_end(flow, ERR_NONE);
+	admin_progress(flow->owner, FIELDS("log", dump->lines));
+	dump->lines = json_array();
+	dump->octets = 0;
+	return admin_await_line(flow, dump->err == ERR_END ? FLOW_DONE : READ);
+}
+
+static const struct flow_step steps[] = {
+	[READ] = { "read a piece", read_next, THEN(SEND), WAITS_LONG },
+	[SEND] = { "send it", send_piece, THEN(READ), WAITS_LONG },
+};
+
+static void finish(struct admin_call *call)
 {
 	const struct log_dump *dump = call->state;
+	enum err err = call->flow.err;
 
 	if (admin_is_gone(call))
 		admin_fail(call, ERR_CLOSED, "the client has disconnected");
-	else if (dump->err == ERR_STALE)
+	else if (err == ERR_STALE)
 		admin_fail(call, ERR_BUSY,
 			   "a log file was reused during the dump; run the "
 			   "command again");
+	else if (err)
+		admin_fail(call, err, "the log cannot be read: %s",
+			   dump->why ? dump->why : err_text(err));
 	else
-		admin_fail(call, dump->err, "the log cannot be read: %s",
-			   dump->why ? dump->why : err_text(dump->err));
-}
-
-static void piece_read(struct admin_call *call)
-{
-	struct log_dump *dump = call->state;
-
-	dump->busy = false;
-	if (admin_is_gone(call) || (dump->err && dump->err != ERR_END)) {
-		fail(call);
-		return;
-	}
-	if (dump->octets) {
-		admin_progress(call, json_pack("{s:o}", "log", dump->lines));
-		dump->lines = json_array();
-		dump->octets = 0;
-		admin_resume(call); /* until the peer says "more" */
-		return;
-	}
-	admin_ok(call,
-		 json_pack("{s:I}", "commands", (json_int_t)dump->commands));
-}
-
-static void read_next(struct admin_call *call)
-{
-	struct log_dump *dump = call->state;
-
-	dump->busy = true;
-	admin_on_pool(call, read_piece, piece_read);
-}
-
-/* The peer has taken a piece: the line "more". Empty: it is gone. */
-static size_t more(struct admin_call *call, struct slice in)
-{
-	const struct log_dump *dump = call->state;
-	size_t len = slice_find(in, '\n');
-
-	if (dump->busy)
-		return 0;
-	if (in.len == 0)
-		fail(call);
-	else if (len == in.len)
-		return in.len;
-	else if (dump->err)
-		piece_read(call);
-	else
-		read_next(call);
-	return len + 1;
+		admin_ok(call, FIELDS("commands", dump->commands));
 }
 
 void admin_log_dump(struct admin_call *call)
 {
 	struct node *node = call->node;
-	struct log_dump *dump = mem_zalloc(1, sizeof(*dump));
+	struct log_dump *dump =
+		admin_new_state(call, sizeof(*dump), log_dump_fini);
 
-	call->state = dump;
-	call->fini = log_dump_fini;
 	dump->from = wal_hold(node->wal);
 	dump->lines = json_array();
 	dump->group_count = node->group_count;
@@ -288,6 +270,5 @@ void admin_log_dump(struct admin_call *call)
 				: status.stored_index;
 	}
 	buf_printf(&dump->path, "%s/wal", node->settings->data);
-	admin_set_raw(call, more);
-	read_next(call);
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

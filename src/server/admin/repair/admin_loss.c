@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cluster/mailgroup/mailgroup.h"
+#include "server/admin/admin_json.h"
 
 /* Rows of one transaction. */
 #define LOSS_ROWS 10000
@@ -59,11 +60,9 @@ static void add_mailbox(const struct count *count, struct slice name)
 	loss->octets += count->octets;
 	if (loss->mailboxes++ >= ADMIN_LOSS_NAMED_MAX)
 		return;
-	json_array_append_new(loss->named,
-			      json_pack("{s:o, s:I, s:I}", "name",
-					admin_string(name), "messages",
-					(json_int_t)count->messages, "octets",
-					(json_int_t)count->octets));
+	field_append(loss->named,
+		     FIELDS("name", name, "messages", count->messages, "octets",
+			    count->octets));
 }
 
 /* Nobody misses what was in a deleted one. */

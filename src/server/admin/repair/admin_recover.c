@@ -30,23 +30,16 @@ static const char *verdict_text(enum survey_verdict verdict)
 
 static json_t *server_json(const struct survey_server *server)
 {
-	json_t *item = json_pack("{s:I, s:o, s:b, s:b}", "node",
-				 (json_int_t)survey_node(server), "name",
-				 admin_string(slice_str(server->name)), "voter",
-				 (int)(server->role == REPLICA_VOTER), "alive",
-				 (int)server->alive);
+	json_t *item =
+		FIELDS("node", survey_node(server), "name", server->name,
+		       "voter", json_boolean(server->role == REPLICA_VOTER),
+		       "alive", server->alive);
 
 	if (server->alive)
-		json_object_set_new(
-			item, "silent_ms",
-			json_integer((json_int_t)server->silent_ms));
+		field_set(item, "silent_ms", server->silent_ms);
 	if (server->votes || server->is_behind) {
-		json_object_set_new(
-			item, "last_term",
-			json_integer((json_int_t)server->last_term));
-		json_object_set_new(
-			item, "last_index",
-			json_integer((json_int_t)server->last_index));
+		field_set(item, "last_term", server->last_term);
+		field_set(item, "last_index", server->last_index);
 	}
 	return item;
 }
@@ -57,19 +50,15 @@ static json_t *survey_json(const struct survey *survey)
 	json_t *item;
 
 	for (unsigned i = 0; i < survey->count; i++)
-		json_array_append_new(servers,
-				      server_json(&survey->servers[i]));
-	item = json_pack("{s:I, s:s, s:I, s:I, s:o}", "group",
-			 (json_int_t)survey->group, "state",
-			 verdict_text(survey->verdict), "last_term",
-			 (json_int_t)survey->last_term, "last_index",
-			 (json_int_t)survey->last_index, "replicas", servers);
+		field_append(servers, server_json(&survey->servers[i]));
+	item = FIELDS("group", survey->group, "state",
+		      verdict_text(survey->verdict), "last_term",
+		      survey->last_term, "last_index", survey->last_index,
+		      "replicas", servers);
 	if (survey->verdict == SURVEY_LOST && survey_goes_back(survey))
-		json_object_set_new(item, "goes_back", json_true());
+		field_set(item, "goes_back", json_true());
 	if (survey->verdict == SURVEY_ELSEWHERE)
-		json_object_set_new(
-			item, "newest",
-			admin_string(slice_str(survey->best->name)));
+		field_set(item, "newest", survey->best->name);
 	return item;
 }
 
@@ -98,7 +87,7 @@ static json_t *surveys_json(const struct node *node)
 
 	for (int64_t after = -1; next_group(node, after, &group); after = group)
 		if (survey_group(node, group, survey))
-			json_array_append_new(items, survey_json(survey));
+			field_append(items, survey_json(survey));
 	mem_free(survey);
 	return items;
 }
@@ -116,13 +105,10 @@ static json_t *remote_json(const struct node *node, struct store_txn *txn,
 		if (reports_find(node->reports, group->group, replica->raft_id,
 				 &report) &&
 		    directory_member_find(txn, replica->node, &member))
-			return json_pack("{s:I, s:s, s:o}", "group",
-					 (json_int_t)group->group, "state",
-					 "elsewhere", "newest",
-					 admin_string(member.name));
+			return FIELDS("group", group->group, "state",
+				      "elsewhere", "newest", member.name);
 	}
-	return json_pack("{s:I, s:s}", "group", (json_int_t)group->group,
-			 "state", "gone");
+	return FIELDS("group", group->group, "state", "gone");
 }
 
 /* The groups without a leader among those. NULL: the directory is unreadable.
@@ -141,8 +127,7 @@ static json_t *remotes_json(const struct node *node)
 	while (directory_group_next(&walk, &group))
 		if (!node_replica(node, group.group) &&
 		    reports_leader(node->reports, group.group) == 0)
-			json_array_append_new(items,
-					      remote_json(node, txn, &group));
+			field_append(items, remote_json(node, txn, &group));
 	directory_walk_end(&walk);
 	if (store_txn_error(txn)) {
 		json_decref(items);
@@ -157,11 +142,8 @@ static json_t *lost_json(const struct recover_plan *plan)
 	json_t *items = json_array();
 
 	for (unsigned i = 0; i < plan->count; i++)
-		json_array_append_new(
-			items,
-			json_pack("{s:I, s:o}", "node",
-				  (json_int_t)plan->lost[i].node, "name",
-				  admin_string(slice_str(plan->lost[i].name))));
+		field_append(items, FIELDS("node", plan->lost[i].node, "name",
+					   plan->lost[i].name));
 	return items;
 }
 
@@ -169,17 +151,16 @@ void admin_recover_look(struct admin_call *call)
 {
 	struct recover_plan *plan = mem_zalloc(1, sizeof(*plan));
 	const struct node *node = call->node;
-	struct buf why = { 0 };
-	enum err err = recover_look(node, plan, &why);
+	struct buf *why = admin_buf(call);
+	enum err err = recover_look(node, plan, why);
 
 	admin_ok(call,
 		 json_pack("{s:s, s:b, s:o, s:o, s:o, s:o?, s:b}", "cluster",
 			   node->identity.cluster, "possible", (int)!err, "why",
-			   admin_string(slice_str(buf_cstr(&why))), "groups",
+			   admin_string(slice_str(buf_cstr(why))), "groups",
 			   surveys_json(node), "lost", lost_json(plan),
 			   "remote", remotes_json(node), "witness",
 			   (int)node->is_witness));
-	buf_fini(&why);
 	mem_free(plan);
 }
 
@@ -211,17 +192,16 @@ void admin_recover(struct admin_call *call)
 {
 	struct recover_plan *plan = mem_zalloc(1, sizeof(*plan));
 	const json_t *shown = json_object_get(call->args, "lost");
-	struct buf why = { 0 };
-	enum err err = recover_look(call->node, plan, &why);
+	struct buf *why = admin_buf(call);
+	enum err err = recover_look(call->node, plan, why);
 
 	if (err)
-		admin_fail(call, err, "recover: %s", buf_cstr(&why));
+		admin_fail(call, err, "recover: %s", buf_cstr(why));
 	else if (!is_as_shown(shown, plan))
 		admin_fail(call, ERR_STALE,
 			   "recover: the set of unreachable nodes has changed; "
 			   "run the command again");
 	else
 		recover_begin(call->node, plan, recovered, call);
-	buf_fini(&why);
 	mem_free(plan);
 }

@@ -4,7 +4,6 @@
  *
  *   wait for the audit -> wake the repair -> wait for a whole round
  */
-#include "base/mem.h"
 #include "node/bodies/repair.h"
 #include "node/jobs/upkeep/body_audit.h"
 #include "server/admin/admin_call.h"
@@ -15,31 +14,21 @@
 #define AUDIT_IDLE_MAX_MS 10000
 
 struct repair_run {
-	struct admin_call *call;
-	struct timer timer;
 	uint64_t idle_ms;
 	uint64_t rounds; /* that must have ended; 0: it waits for the audit */
 };
 
-static void run_fini(struct admin_call *call)
+static bool awaits_audit(struct repair_run *run, struct body_audit *audit)
 {
-	mem_free(call->state);
-}
-
-static bool awaits_audit(struct repair_run *run)
-{
-	struct body_audit *audit = run->call->node->audit;
-
 	if (!body_audit_is_working(audit))
 		run->idle_ms += POLL_MS;
 	return !body_audit_is_settled(audit) &&
 	       run->idle_ms < AUDIT_IDLE_MAX_MS;
 }
 
-static void run_poll(struct timer *timer)
+static void run_poll(struct admin_call *call)
 {
-	struct repair_run *run = container_of(timer, struct repair_run, timer);
-	struct admin_call *call = run->call;
+	struct repair_run *run = call->state;
 	struct repair_status status;
 
 	if (call->node->stopping || admin_is_gone(call)) {
@@ -49,13 +38,13 @@ static void run_poll(struct timer *timer)
 		return;
 	}
 	repair_get_status(call->node->repair, &status);
-	if (run->rounds == 0 && !awaits_audit(run)) {
+	if (run->rounds == 0 && !awaits_audit(run, call->node->audit)) {
 		run->rounds =
 			status.missing.rounds + status.missing.running + 1;
 		repair_wake(call->node->repair);
 	}
 	if (run->rounds > 0 && status.missing.rounds >= run->rounds) {
-		admin_ok(call, json_pack("{s:b}", "failed", status.retrying));
+		admin_ok(call, FIELDS("failed", status.retrying));
 		return;
 	}
 	if (status.missing.running)
@@ -63,16 +52,11 @@ static void run_poll(struct timer *timer)
 				    status.missing.mended,
 				    body_audit_count(call->node->audit) +
 					    status.missing.mended);
-	timer_set(io_loop_timers(call->node->main), timer, POLL_MS);
+	admin_after(call, POLL_MS, run_poll);
 }
 
 void admin_repair_run(struct admin_call *call)
 {
-	struct repair_run *run = mem_zalloc(1, sizeof(*run));
-
-	run->call = call;
-	call->state = run;
-	call->fini = run_fini;
-	timer_init(&run->timer, run_poll);
-	run_poll(&run->timer);
+	admin_new_state(call, sizeof(struct repair_run), NULL);
+	run_poll(call);
 }

@@ -4,7 +4,6 @@
  *
  * LOOK: which groups are there -> a command into each, one after the other
  */
-#include "base/mem.h"
 #include "raft/apply/scrub.h"
 #include "server/admin/admin_call.h"
 
@@ -21,7 +20,6 @@ static void state_fini(struct admin_call *call)
 	struct scrub_state *state = call->state;
 
 	admin_view_fini(&state->view);
-	mem_free(state);
 }
 
 static void next_group(struct admin_call *call);
@@ -63,8 +61,7 @@ static void next_group(struct admin_call *call)
 	else if (state->begun == 0)
 		admin_fail(call, ERR_NOTFOUND, "there is no such group");
 	else
-		admin_ok(call, json_pack("{s:I}", "groups",
-					 (json_int_t)state->begun));
+		admin_ok(call, FIELDS("groups", state->begun));
 }
 
 void admin_scrub(struct admin_call *call)
@@ -73,18 +70,14 @@ void admin_scrub(struct admin_call *call)
 	struct scrub_state *state;
 	uint64_t number = 0;
 
-	if (!admin_has(call, FEATURE_SCRUB))
-		return;
 	if (group.len && !slice_eq(group, SLICE_LIT("directory")) &&
 	    !slice_to_u64(group, UINT32_MAX, &number)) {
 		admin_fail(call, ERR_INVALID,
 			   "the group must be a number or \"directory\"");
 		return;
 	}
-	state = mem_zalloc(1, sizeof(*state));
+	state = admin_new_state(call, sizeof(*state), state_fini);
 	state->all = group.len == 0;
 	state->group = number;
-	call->state = state;
-	call->fini = state_fini;
 	admin_look(call, &state->view, next_group);
 }

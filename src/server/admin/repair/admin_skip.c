@@ -4,7 +4,6 @@
  */
 #include <inttypes.h>
 
-#include "base/mem.h"
 #include "io/disk.h"
 #include "node/control/reports.h"
 #include "node/core/small_file.h"
@@ -197,19 +196,15 @@ static void report(struct admin_call *call)
 {
 	struct skipping *state = call->state;
 	json_t *unreachable = json_array();
-	struct buf path = { 0 };
+	struct buf *path = admin_buf(call);
 
 	for (unsigned i = 0; i < state->poll.conf.count; i++)
 		if (!agrees(&state->poll, i))
-			json_array_append_new(
-				unreachable,
-				admin_string(name_of(&state->poll, i)));
-	buf_printf(&path, "%s/%s", call->node->settings->data,
+			field_append(unreachable, name_of(&state->poll, i));
+	buf_printf(path, "%s/%s", call->node->settings->data,
 		   buf_cstr(&state->file));
-	admin_ok(call, json_pack("{s:o, s:o}", "saved",
-				 admin_string(buf_slice(&path)), "unreachable",
-				 unreachable));
-	buf_fini(&path);
+	admin_ok(call,
+		 FIELDS("saved", buf_slice(path), "unreachable", unreachable));
 }
 
 static void ended(struct admin_call *call)
@@ -232,7 +227,6 @@ static void skipping_free(struct admin_call *call)
 	struct skipping *state = call->state;
 
 	buf_fini(&state->file);
-	mem_free(state);
 }
 
 /* False: the arguments name no entry that has stopped a replica here. */
@@ -261,10 +255,9 @@ static bool is_skipping_too(const struct admin_call *call,
 
 void admin_log_skip(struct admin_call *call)
 {
-	struct skipping *state = mem_zalloc(1, sizeof(*state));
+	struct skipping *state =
+		admin_new_state(call, sizeof(*state), skipping_free);
 
-	call->state = state;
-	call->fini = skipping_free;
 	state->call = call;
 	if (call->node->identity.only_votes) {
 		admin_fail(call, ERR_DENIED,

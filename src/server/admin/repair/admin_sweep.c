@@ -8,7 +8,6 @@
  */
 #include "server/admin/admin_call.h"
 
-#include "base/mem.h"
 #include "node/jobs/compactor.h"
 #include "node/jobs/upkeep/upkeep.h"
 
@@ -21,40 +20,27 @@ static void progress(void *arg, const char *file, uint64_t done, uint64_t total)
 	buf_fini(&text);
 }
 
-static void add_warning(json_t *answer, const struct compactor_result *result)
+static void add_warning(const struct compactor_result *result, struct buf *out)
 {
-	struct buf text = { 0 };
-
 	if (result->level_too_low)
-		buf_add_str(&text, feature_refusal(FEATURE_COMPACTION));
+		buf_add_str(out, feature_refusal(FEATURE_COMPACTION));
 	if (result->failure)
-		buf_add_str(&text, result->failure);
+		buf_add_str(out, result->failure);
 	if (result->failures > 1)
-		buf_printf(&text, " (%u files in all)", result->failures);
-	if (text.len > 0)
-		json_object_set_new(answer, "warning",
-				    json_string(buf_cstr(&text)));
-	buf_fini(&text);
+		buf_printf(out, " (%u files in all)", result->failures);
 }
 
 static void compacted(void *arg, const struct compactor_result *result)
 {
 	struct admin_call *call = arg;
 	const struct upkeep_result *sweep = call->state;
-	json_t *answer = json_pack("{s:I, s:I, s:I, s:I, s:I}", "bodies",
-				   (json_int_t)sweep->bodies, "holds",
-				   (json_int_t)sweep->holds, "octets",
-				   (json_int_t)sweep->octets, "compacted_files",
-				   (json_int_t)result->files, "compacted_bytes",
-				   (json_int_t)result->bytes);
+	json_t *answer =
+		FIELDS("bodies", sweep->bodies, "holds", sweep->holds, "octets",
+		       sweep->octets, "compacted_files", result->files,
+		       "compacted_bytes", result->bytes);
 
-	add_warning(answer, result);
+	add_warning(result, &call->warning);
 	admin_ok(call, answer);
-}
-
-static void state_free(struct admin_call *call)
-{
-	mem_free(call->state);
 }
 
 static void compact(struct admin_call *call, const struct upkeep_result *sweep)
@@ -67,11 +53,9 @@ static void compact(struct admin_call *call, const struct upkeep_result *sweep)
 				   : "another sweep is still compacting the "
 				     "database files",
 	};
-	struct upkeep_result *kept = mem_alloc(sizeof(*kept));
+	struct upkeep_result *kept = admin_new_state(call, sizeof(*kept), NULL);
 
 	*kept = *sweep;
-	call->state = kept;
-	call->fini = state_free;
 	if (compactor_run(call->node->compactor, &client) != ERR_NONE)
 		compacted(call, &refused);
 }

@@ -52,17 +52,8 @@ struct verify {
 	uint64_t messages;
 	uint64_t missing; /* messages whose body is not here */
 	json_t *listed;
-	struct timer timer;
 	uint64_t waited_ms;
 };
-
-static void verify_fini(struct admin_call *call)
-{
-	struct verify *verify = call->state;
-
-	json_decref(verify->listed);
-	mem_free(verify);
-}
 
 /* ---- findings ---- */
 
@@ -74,10 +65,8 @@ static json_t *finding_new(struct verify *verify)
 	verify->findings++;
 	if (json_array_size(verify->listed) == FINDINGS_LISTED_MAX)
 		return NULL;
-	item = json_pack(
-		"{s:I}", "group",
-		(json_int_t)(verify->group ? verify->group->number : 0));
-	json_array_append_new(verify->listed, item);
+	item = FIELDS("group", verify->group ? verify->group->number : 0);
+	field_append(verify->listed, item);
 	return item;
 }
 
@@ -86,7 +75,7 @@ static void finding_set_text(json_t *item, const char *text)
 	struct buf shown = { 0 };
 
 	printable_add(slice_str(text), &shown);
-	json_object_set_new(item, "text", json_string(buf_cstr(&shown)));
+	field_set(item, "text", buf_cstr(&shown));
 	buf_fini(&shown);
 }
 
@@ -108,9 +97,8 @@ static void add_store_finding(struct verify *verify, const char *what,
 
 	if (!item)
 		return;
-	json_object_set_new(item, "store", json_true());
-	json_object_set_new(item, "text",
-			    json_sprintf("%s: %" PRIu64, what, count));
+	field_set(item, "store", json_true());
+	field_set(item, "text", json_sprintf("%s: %" PRIu64, what, count));
 }
 
 static size_t listed_count(const struct body_verify *bodies)
@@ -144,19 +132,18 @@ static bool is_published(const struct verify *verify)
 		body_audit_is_settled(node->audit) && is_only_node(node));
 }
 
-static void publish(struct timer *timer)
+static void publish(struct admin_call *call)
 {
-	struct verify *verify = container_of(timer, struct verify, timer);
+	struct verify *verify = call->state;
 	uint64_t unused = 0;
 
 	if (!is_published(verify)) {
 		verify->waited_ms += PUBLISH_POLL_MS;
-		timer_set(io_loop_timers(verify->call->node->main), timer,
-			  PUBLISH_POLL_MS);
+		admin_after(call, PUBLISH_POLL_MS, publish);
 		return;
 	}
 	if (verify->bodies.err) {
-		admin_fail(verify->call, verify->bodies.err, "bodies: %s",
+		admin_fail(call, verify->bodies.err, "bodies: %s",
 			   err_text(verify->bodies.err));
 		return;
 	}
@@ -164,17 +151,14 @@ static void publish(struct timer *timer)
 		unused += !verify->referenced[i];
 	add_store_finding(verify, "damaged bodies that no message uses",
 			  unused);
-	admin_ok(verify->call,
-		 json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:O, s:I, s:I}",
-			   "findings", (json_int_t)verify->findings, "messages",
-			   (json_int_t)verify->messages, "missing",
-			   (json_int_t)verify->missing, "bodies",
-			   (json_int_t)verify->bodies.bodies, "octets",
-			   (json_int_t)verify->bodies.octets, "damaged",
-			   (json_int_t)verify->bodies.damaged, "told",
-			   verify->listed, "affected",
-			   (json_int_t)verify->affected, "table_errors",
-			   (json_int_t)verify->table_errors));
+	admin_ok(call,
+		 FIELDS("findings", verify->findings, "messages",
+			verify->messages, "missing", verify->missing, "bodies",
+			verify->bodies.bodies, "octets", verify->bodies.octets,
+			"damaged", verify->bodies.damaged, "told",
+			json_incref(verify->listed), "affected",
+			verify->affected, "table_errors",
+			verify->table_errors));
 }
 
 /* ---- GROUP ---- */
@@ -286,7 +270,7 @@ static void group_next(struct admin_call *call)
 	verify->unrecorded = false;
 	verify->group = NULL;
 	if (verify->place >= count) {
-		publish(&verify->timer);
+		publish(call);
 		return;
 	}
 	if (verify->place > 0)
@@ -312,12 +296,11 @@ static void bodies_progress(struct body_verify *bodies)
 static void bodies_done(struct body_verify *bodies)
 {
 	struct admin_call *call = bodies->owner;
-	struct verify *verify = call->state;
 
 	if (bodies->stop)
 		bodies->err = ERR_CANCELLED;
 	if (bodies->err)
-		publish(&verify->timer);
+		publish(call);
 	else
 		group_next(call);
 }
@@ -345,50 +328,46 @@ static void add_node_finding(struct verify *verify, struct slice problem)
 	json_t *item = finding_new(verify);
 
 	verify->table_errors++;
-	json_object_set_new(item, "files", json_true());
-	json_object_set_new(item, "text", admin_string(problem));
+	field_set(item, "files", json_true());
+	field_set(item, "text", problem);
 }
 
-static void await_node_files(struct timer *timer)
+static void await_node_files(struct admin_call *call)
 {
-	struct verify *verify = container_of(timer, struct verify, timer);
-	struct node *node = verify->call->node;
+	struct verify *verify = call->state;
+	struct node *node = call->node;
 	const struct file_watch *watch = disk_health_files(node->disk_health);
 
-	if (node->stopping || admin_is_gone(verify->call)) {
-		admin_fail(verify->call, ERR_UNAVAILABLE,
+	if (node->stopping || admin_is_gone(call)) {
+		admin_fail(call, ERR_UNAVAILABLE,
 			   "verify: this node is shutting down");
 		return;
 	}
 	if (index_is_absent(node->bodies)) {
-		admin_fail(verify->call, ERR_UNAVAILABLE,
+		admin_fail(call, ERR_UNAVAILABLE,
 			   "verify: the body index is being rebuilt; try again "
 			   "when `murderctl status` no longer reports that");
 		return;
 	}
 	if (!file_watch_has_finished(watch, verify->round)) {
-		timer_set(io_loop_timers(node->main), timer, PUBLISH_POLL_MS);
+		admin_after(call, PUBLISH_POLL_MS, await_node_files);
 		return;
 	}
 	if (file_watch_problem(watch).len > 0)
 		add_node_finding(verify, file_watch_problem(watch));
-	timer_init(timer, publish);
 	body_survey(node->bodies, &verify->files, files_done);
 }
 
 void admin_verify(struct admin_call *call)
 {
-	struct verify *verify = mem_zalloc(1, sizeof(*verify));
+	struct verify *verify = admin_new_state(call, sizeof(*verify), NULL);
 
-	call->state = verify;
-	call->fini = verify_fini;
 	verify->call = call;
-	verify->listed = json_array();
-	timer_init(&verify->timer, await_node_files);
+	verify->listed = admin_keep(call, json_array());
 	verify->files.home = io_loop_executor(call->node->main);
 	verify->files.owner = verify;
 	verify->files.retry = true;
 	verify->round =
 		file_watch_request(disk_health_files(call->node->disk_health));
-	await_node_files(&verify->timer);
+	await_node_files(call);
 }

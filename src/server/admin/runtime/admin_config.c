@@ -2,7 +2,6 @@
  * `murderctl config show`. A worker reads the file as it is now, so that the
  * answer also has the changes that wait for a reload or a restart.
  */
-#include "base/mem.h"
 #include "server/admin/admin_call.h"
 #include "server/core/conn/server.h"
 #include "server/admin/runtime/reloader.h"
@@ -33,11 +32,9 @@ static void add_pending(const struct settings *loaded,
 	    (!config_default_varies(row) ||
 	     config_origin(loaded, row) == config_origin(on_disk, row)))
 		return;
-	json_object_set_new(
-		item, "pending",
-		json_pack("{s:o, s:s}", "value", config_json(on_disk, row),
-			  "needs",
-			  row->change == CONFIG_LIVE ? "reload" : "restart"));
+	field_set(item, "pending",
+		  FIELDS("value", config_json(on_disk, row), "needs",
+			 row->change == CONFIG_LIVE ? "reload" : "restart"));
 }
 
 static const char *scope_name(unsigned scope)
@@ -55,11 +52,10 @@ static json_t *row_json(const struct admin_call *call,
 	const struct settings *loaded =
 		settings_watch_file(call->node->server->settings_watch);
 	json_t *item =
-		json_pack("{s:s, s:o, s:s, s:s, s:b}", "name", row->key,
-			  "value", config_json(settings, row), "source",
-			  origins[config_origin(settings, row)], "scope",
-			  scope_name(config_scope_of(settings, row)), "weaker",
-			  config_default_is_weaker(settings, row));
+		FIELDS("name", row->key, "value", config_json(settings, row),
+		       "source", origins[config_origin(settings, row)], "scope",
+		       scope_name(config_scope_of(settings, row)), "weaker",
+		       config_default_is_weaker(settings, row));
 
 	if (show->is_read)
 		add_pending(loaded, &show->on_disk, row, item);
@@ -69,7 +65,7 @@ static json_t *row_json(const struct admin_call *call,
 static void answer(struct admin_call *call)
 {
 	struct show *show = call->state;
-	struct slice name = admin_text_or_none(call, "name");
+	struct slice name = admin_name(call);
 	uint32_t created =
 		settings_watch_created(call->node->server->settings_watch);
 	json_t *items = json_array();
@@ -77,8 +73,7 @@ static void answer(struct admin_call *call)
 	for (size_t i = 0; i < config_schema_count; i++)
 		if (name.len == 0 ||
 		    config_row_is_named(&config_schema[i], name))
-			json_array_append_new(
-				items, row_json(call, &config_schema[i]));
+			field_append(items, row_json(call, &config_schema[i]));
 	if (json_array_size(items) == 0) {
 		json_decref(items);
 		admin_fail(call, ERR_NOTFOUND,
@@ -86,11 +81,11 @@ static void answer(struct admin_call *call)
 			   SLICE_FMT(name));
 		return;
 	}
-	admin_ok(call, json_pack("{s:o, s:o, s:o}", "created_level",
-				 created == UINT32_MAX ? json_null()
-						       : json_integer(created),
-				 "settings", items, "problems",
-				 reload_lines_json(&show->problems)));
+	admin_ok(call, FIELDS("created_level",
+			      created == UINT32_MAX ? json_null()
+						    : json_integer(created),
+			      "settings", items, "problems",
+			      reload_lines_json(&show->problems)));
 }
 
 /* On a worker. */
@@ -108,15 +103,12 @@ static void fini(struct admin_call *call)
 
 	settings_fini(&show->on_disk);
 	buf_fini(&show->problems);
-	mem_free(show);
 }
 
 void admin_config_show(struct admin_call *call)
 {
-	struct show *show = mem_zalloc(1, sizeof(*show));
+	struct show *show = admin_new_state(call, sizeof(*show), fini);
 
 	settings_init(&show->on_disk);
-	call->state = show;
-	call->fini = fini;
 	admin_on_pool(call, read_file, answer);
 }

@@ -33,7 +33,6 @@ struct survey {
 	uint64_t user_id;
 	struct asked *members;
 	size_t member_count;
-	struct timer timer;
 	json_t *sessions;
 	json_t *missing;
 	uint64_t listed;
@@ -41,33 +40,23 @@ struct survey {
 	bool truncated;
 };
 
-static uint64_t now_ms(const struct survey *survey)
-{
-	return clock_mono_ms(io_loop_clock(survey->call->node->main));
-}
-
 static void survey_fini(struct admin_call *call)
 {
 	struct survey *survey = call->state;
 
-	timer_stop(io_loop_timers(call->node->main), &survey->timer);
 	list_remove(&survey->link);
 	for (size_t i = 0; i < survey->member_count; i++)
 		json_decref(survey->members[i].name);
 	mem_free(survey->members);
-	json_decref(survey->sessions);
-	json_decref(survey->missing);
 	buf_fini(&survey->user);
-	mem_free(survey);
 }
 
 static void give_up(struct survey *survey, struct asked *member,
 		    const char *reason)
 {
 	member->waiting = false;
-	json_array_append_new(
-		survey->missing,
-		json_pack("{s:O,s:s}", "node", member->name, "reason", reason));
+	field_append(survey->missing, FIELDS("node", json_incref(member->name),
+					     "reason", reason));
 }
 
 static void send_question(struct survey *survey, const struct asked *member)
@@ -94,7 +83,7 @@ static void ask_next_page(struct survey *survey, struct asked *member)
 	struct random *random = survey->call->node->random;
 
 	random->fill(random, &member->id, sizeof(member->id));
-	member->since_ms = now_ms(survey);
+	member->since_ms = admin_now_ms(survey->call);
 	send_question(survey, member);
 }
 
@@ -105,21 +94,21 @@ static void finish_if_complete(struct survey *survey)
 		if (survey->members[i].waiting)
 			return;
 	admin_ok(survey->call,
-		 json_pack("{s:O,s:I,s:b,s:O,s:I}", "sessions",
-			   survey->sessions, "count", (json_int_t)survey->count,
-			   "truncated", survey->truncated, "missing",
-			   survey->missing, "missing_count",
-			   (json_int_t)json_array_size(survey->missing)));
+		 FIELDS("sessions", json_incref(survey->sessions), "count",
+			survey->count, "truncated", survey->truncated,
+			"missing", json_incref(survey->missing),
+			"missing_count", json_array_size(survey->missing)));
 }
 
-static void check_members(struct timer *timer)
+static void check_members(struct admin_call *call)
 {
-	struct survey *survey = container_of(timer, struct survey, timer);
-	struct node *node = survey->call->node;
+	struct survey *survey = call->state;
+	struct node *node = call->node;
 
 	for (size_t i = 0; i < survey->member_count; i++) {
 		struct asked *member = &survey->members[i];
-		uint64_t silent_ms = now_ms(survey) - member->since_ms;
+		uint64_t silent_ms =
+			admin_now_ms(survey->call) - member->since_ms;
 
 		if (!member->waiting ||
 		    (silent_ms < RESEND_MS && !node->stopping))
@@ -131,7 +120,7 @@ static void check_members(struct timer *timer)
 		else
 			send_question(survey, member);
 	}
-	timer_set(io_loop_timers(node->main), timer, RESEND_MS);
+	admin_after(call, RESEND_MS, check_members);
 	finish_if_complete(survey);
 }
 
@@ -242,57 +231,51 @@ static bool find_user(struct survey *survey, struct store_txn *txn,
 	return true;
 }
 
-/* `typed` is SLICE_NONE for all users. */
-static void survey_start(struct admin_call *call, struct slice typed, bool kick)
+/* Without the argument "name", for all users. */
+static void ask_members(struct admin_call *call)
 {
-	struct survey *survey;
-	struct store_txn *txn;
-	bool found;
-	enum err err;
+	struct survey *survey = call->state;
+	struct slice typed = admin_name(call);
+	bool found = !typed.data || find_user(survey, call->txn, typed);
 
-	if (trust_only_votes(call->node)) {
-		admin_fail(call, ERR_DENIED, "cannot ask for sessions");
-		return;
-	}
-	if (!admin_read(call, 0, &txn))
-		return;
-	survey = mem_zalloc(1, sizeof(*survey));
-	survey->call = call;
-	survey->kick = kick;
-	survey->sessions = json_array();
-	survey->missing = json_array();
-	timer_init(&survey->timer, check_members);
-	list_append(&call->node->server->sessions->surveys, &survey->link);
-	call->state = survey;
-	call->fini = survey_fini;
-	found = !typed.data || find_user(survey, txn, typed);
-	list_members(survey, txn);
-	err = store_txn_error(txn);
-	store_end(&txn);
-	if (err || survey->member_count == 0) {
+	list_members(survey, call->txn);
+	if (admin_end_txn(call) || survey->member_count == 0) {
 		admin_fail(call, ERR_UNAVAILABLE,
 			   "the directory cannot be read on this node");
 	} else if (!found) {
 		admin_fail(call, ERR_NOTFOUND, "user \"%.*s\" does not exist",
 			   SLICE_FMT(typed));
 	} else {
+		admin_after(call, RESEND_MS, check_members);
 		for (size_t i = 0; i < survey->member_count; i++)
 			if (survey->members[i].waiting)
 				ask_next_page(survey, &survey->members[i]);
-		timer_set(io_loop_timers(call->node->main), &survey->timer,
-			  RESEND_MS);
 	}
+}
+
+static void survey_start(struct admin_call *call, bool kick)
+{
+	struct survey *survey;
+
+	if (trust_only_votes(call->node)) {
+		admin_fail(call, ERR_DENIED, "cannot ask for sessions");
+		return;
+	}
+	survey = admin_new_state(call, sizeof(*survey), survey_fini);
+	survey->call = call;
+	survey->kick = kick;
+	survey->sessions = admin_keep(call, json_array());
+	survey->missing = admin_keep(call, json_array());
+	list_append(&call->node->server->sessions->surveys, &survey->link);
+	admin_read(call, ask_members);
 }
 
 void admin_sessions(struct admin_call *call)
 {
-	survey_start(call, admin_text_or_none(call, "name"), false);
+	survey_start(call, false);
 }
 
 void admin_kick(struct admin_call *call)
 {
-	struct slice name;
-
-	if (admin_text(call, "name", &name))
-		survey_start(call, name, true);
+	survey_start(call, true);
 }

@@ -4,7 +4,6 @@
  */
 #include "server/admin/services/admin_events.h"
 
-#include "base/mem.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/admin_preview.h"
@@ -36,13 +35,12 @@ static json_t *queues_json(uint32_t group, struct store_txn *txn)
 		struct queued_event first;
 
 		(void)event_next(&table, queue->wants.name, 0, &first);
-		json_object_set_new(
-			answer, queue->wants.name,
-			json_pack("{s:s, s:i, s:I, s:I, s:I}", "name",
-				  queue->wants.name, "groups", 1, "queued",
-				  (json_int_t)queue->load.events, "dropped",
-				  (json_int_t)queue->dropped, "oldest_ms",
-				  (json_int_t)first.time_ms));
+		field_set(answer, queue->wants.name,
+			  json_pack("{s:s, s:i, s:I, s:I, s:I}", "name",
+				    queue->wants.name, "groups", 1, "queued",
+				    (json_int_t)queue->load.events, "dropped",
+				    (json_int_t)queue->dropped, "oldest_ms",
+				    (json_int_t)first.time_ms));
 	}
 	return answer;
 }
@@ -87,7 +85,7 @@ static enum err ask_groups(struct flow *flow, struct store_txn *txn)
 	while (directory_group_next(&walk, &group)) {
 		if (group.group == 0)
 			continue;
-		json_array_append_new(visit->groups, json_integer(group.group));
+		field_append(visit->groups, json_integer(group.group));
 		group_probe_ask(flow, &visit->probe, group.group);
 	}
 	directory_walk_end(&walk);
@@ -142,11 +140,11 @@ static void add_up(json_t *sum, const json_t *queue)
 
 	if (number(sum, "queued") == 0 ||
 	    (oldest > 0 && oldest < number(sum, "oldest_ms")))
-		json_object_set_new(sum, "oldest_ms", json_integer(oldest));
+		field_set(sum, "oldest_ms", json_integer(oldest));
 	for (size_t i = 0; i < ARRAY_LEN(keys); i++)
-		json_object_set_new(sum, keys[i],
-				    json_integer(number(sum, keys[i]) +
-						 number(queue, keys[i])));
+		field_set(sum, keys[i],
+			  json_integer(number(sum, keys[i]) +
+				       number(queue, keys[i])));
 }
 
 static struct flow_next note(struct flow *flow)
@@ -212,12 +210,15 @@ static void finish(struct admin_call *call)
 {
 	struct visit *visit = call->state;
 	size_t failed = json_array_size(visit->unavailable);
-	json_t *receivers = json_array();
+	json_t *receivers = admin_keep(call, json_array());
 	const char *name;
 	json_t *sum;
 
 	json_object_foreach(visit->receivers, name, sum)
 		json_array_append(receivers, sum);
+	if (failed)
+		admin_warn(call, "unavailable groups were left out; see "
+				 "`murderctl status`");
 	if (call->flow.err)
 		admin_list_fail(call);
 	else if (visit->drop.queue.name[0] &&
@@ -229,16 +230,9 @@ static void finish(struct admin_call *call)
 	else if (admin_is_preview(call))
 		end_preview(call);
 	else
-		admin_ok(call,
-			 json_pack("{s:O, s:I, s:O, s:s*}", "receivers",
-				   receivers, "failed", (json_int_t)failed,
-				   "unavailable_groups", visit->unavailable,
-				   "warning",
-				   failed ? "unavailable groups were left out; "
-					    "see "
-					    "`murderctl status`"
-					  : NULL));
-	json_decref(receivers);
+		admin_ok(call, FIELDS("receivers", json_incref(receivers),
+				      "failed", failed, "unavailable_groups",
+				      json_incref(visit->unavailable)));
 }
 
 static void visit_fini(struct admin_call *call)
@@ -248,26 +242,18 @@ static void visit_fini(struct admin_call *call)
 	group_probe_fini(&visit->probe);
 	admin_mail_fini(&visit->mail);
 	json_decref(visit->groups);
-	json_decref(visit->receivers);
-	json_decref(visit->unavailable);
-	mem_free(visit);
 }
 
 static void visit_groups(struct admin_call *call, struct slice to_drop)
 {
-	struct visit *visit;
+	struct visit *visit = admin_new_state(call, sizeof(*visit), visit_fini);
 
-	if (!admin_has(call, FEATURE_EVENTS))
-		return;
-	visit = mem_zalloc(1, sizeof(*visit));
 	visit->drop.action = EVENTS_DELETE;
 	memcpy(visit->drop.queue.name, to_drop.data, to_drop.len);
 	visit->mail.query.handler = &events_query;
 	visit->groups = json_pack("[i]", 0);
-	visit->receivers = json_object();
-	visit->unavailable = json_array();
-	call->state = visit;
-	call->fini = visit_fini;
+	visit->receivers = admin_keep(call, json_object());
+	visit->unavailable = admin_keep(call, json_array());
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
@@ -278,10 +264,8 @@ void admin_events_list(struct admin_call *call)
 
 void admin_events_drop(struct admin_call *call)
 {
-	struct slice name;
+	struct slice name = admin_name(call);
 
-	if (!admin_text(call, "name", &name))
-		return;
 	if (event_name_is_valid(name))
 		visit_groups(call, name);
 	else

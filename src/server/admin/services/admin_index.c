@@ -4,18 +4,11 @@
  */
 #include "server/admin/services/admin_index.h"
 
-#include "base/mem.h"
 #include "server/admin/admin_call.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/mail/search/search_index.h"
 
 #define WATCH_MS 100
-
-struct watch {
-	struct admin_call *call;
-	struct timer timer;
-	uint64_t ticket;
-};
 
 static struct search_index *index_of(const struct node *node)
 {
@@ -36,20 +29,14 @@ json_t *admin_index_json(const struct node *node)
 
 	if (index_of(node))
 		search_index_get_status(index_of(node), &status);
-	result = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "state",
-			   states[status.state], "messages",
-			   (json_int_t)status.messages, "bytes",
-			   (json_int_t)status.bytes, "files",
-			   (json_int_t)status.files, "searches",
-			   (json_int_t)status.searches, "ruled_out",
-			   (json_int_t)status.ruled_out, "discarded",
-			   (json_int_t)status.discarded);
+	result = FIELDS("state", states[status.state], "messages",
+			status.messages, "bytes", status.bytes, "files",
+			status.files, "searches", status.searches, "ruled_out",
+			status.ruled_out, "discarded", status.discarded);
 	if (status.state == SEARCH_INDEX_UPDATING)
-		json_object_set_new(result, "progress",
-				    json_pack("{s:I, s:I}", "done",
-					      (json_int_t)status.pass_done,
-					      "of",
-					      (json_int_t)status.pass_total));
+		field_set(result, "progress",
+			  FIELDS("done", status.pass_done, "of",
+				 status.pass_total));
 	return result;
 }
 
@@ -65,14 +52,6 @@ static void refuse_off(struct admin_call *call)
 		   "true and run `murderctl reload`");
 }
 
-static void watch_fini(struct admin_call *call)
-{
-	struct watch *watch = call->state;
-
-	timer_stop(io_loop_timers(call->node->main), &watch->timer);
-	mem_free(watch);
-}
-
 static void watch_stop(struct admin_call *call)
 {
 	admin_fail(call, ERR_UNAVAILABLE,
@@ -80,12 +59,11 @@ static void watch_stop(struct admin_call *call)
 		   "next start");
 }
 
-static void watch_look(struct timer *timer)
+static void watch_look(struct admin_call *call)
 {
-	struct watch *watch = container_of(timer, struct watch, timer);
-	struct admin_call *call = watch->call;
+	const uint64_t *ticket = call->state;
 	struct search_index *index = index_of(call->node);
-	bool served = search_index_has_served(index, watch->ticket);
+	bool served = search_index_has_served(index, *ticket);
 	struct search_index_status status;
 
 	search_index_get_status(index, &status);
@@ -108,14 +86,13 @@ static void watch_look(struct timer *timer)
 	} else {
 		admin_progress_step(call, SLICE_LIT("indexing messages"),
 				    status.pass_done, status.pass_total);
-		timer_set(io_loop_timers(call->node->main), timer, WATCH_MS);
+		admin_after(call, WATCH_MS, watch_look);
 	}
 }
 
 static void request(struct admin_call *call, bool rebuild)
 {
-	struct watch *watch;
-	uint64_t ticket;
+	uint64_t *ticket = admin_new_state(call, sizeof(*ticket), NULL);
 
 	if (call->node->is_witness) {
 		admin_fail(call, ERR_CANNOT,
@@ -127,18 +104,13 @@ static void request(struct admin_call *call, bool rebuild)
 		refuse_off(call);
 		return;
 	}
-	ticket = search_index_request(index_of(call->node), rebuild);
-	if (slice_eq(admin_text_or_none(call, "wait"), SLICE_LIT("no"))) {
+	*ticket = search_index_request(index_of(call->node), rebuild);
+	if (admin_is(call, "wait", "no")) {
 		admin_index_status(call);
 		return;
 	}
-	watch = mem_zalloc(1, sizeof(*watch));
-	*watch = (struct watch){ .call = call, .ticket = ticket };
-	timer_init(&watch->timer, watch_look);
-	call->state = watch;
-	call->fini = watch_fini;
 	call->stop = watch_stop;
-	watch_look(&watch->timer);
+	watch_look(call);
 }
 
 void admin_index_update(struct admin_call *call)

@@ -7,7 +7,6 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
@@ -37,26 +36,20 @@ void admin_queue_add_status(json_t *replica, struct store_env *env)
 
 	if (store_read_begin(env, &txn))
 		return;
-	json_object_set_new(
-		replica, "outgoing",
-		json_integer((json_int_t)outbox_totals(txn).messages));
+	field_set(replica, "outgoing", outbox_totals(txn).messages);
 	store_end(&txn);
 }
 
 static json_t *entry_json(uint32_t group, const struct outbox_entry *entry)
 {
-	return json_pack(
-		"{s:o, s:s, s:o, s:o, s:o, s:I, s:I, s:I, s:I, s:b, s:o}", "id",
-		json_sprintf("%" PRIu32 "-%" PRIu64, group, entry->id), "kind",
-		outbox_kind_name(entry->mail.kind), "user",
-		admin_string(entry->owner.name), "from",
-		admin_string(entry->mail.sender), "to",
-		admin_string(entry->mail.recipient), "bytes",
-		(json_int_t)entry->size, "queued_ms",
-		(json_int_t)entry->queued_ms, "due_ms",
-		(json_int_t)entry->due_ms, "attempts",
-		(json_int_t)entry->attempts, "sending", (int)entry->taken,
-		"error", admin_string(entry->error));
+	return FIELDS("id",
+		      json_sprintf("%" PRIu32 "-%" PRIu64, group, entry->id),
+		      "kind", outbox_kind_name(entry->mail.kind), "user",
+		      entry->owner.name, "from", entry->mail.sender, "to",
+		      entry->mail.recipient, "bytes", entry->size, "queued_ms",
+		      entry->queued_ms, "due_ms", entry->due_ms, "attempts",
+		      entry->attempts, "sending", entry->taken, "error",
+		      entry->error);
 }
 
 /* The request is empty, or [ID] to list only the messages after it. */
@@ -72,10 +65,9 @@ static enum err list_group(struct query_run *run)
 	json_decref(request);
 	while (json_array_size(messages) < QUEUE_LIST_MAX &&
 	       outbox_next(run->txn, entry.id, &entry))
-		json_array_append_new(messages, entry_json(run->group, &entry));
-	answer = json_pack("{s:I, s:o}", "total",
-			   (json_int_t)outbox_totals(run->txn).messages,
-			   "messages", messages);
+		field_append(messages, entry_json(run->group, &entry));
+	answer = FIELDS("total", outbox_totals(run->txn).messages, "messages",
+			messages);
 	admin_mail_encode(answer, run->answer);
 	return ERR_NONE;
 }
@@ -154,7 +146,7 @@ static struct flow_next skip_group(struct flow *flow)
 {
 	struct visit *visit = admin_state(flow);
 
-	json_array_append_new(visit->unavailable, json_integer(visit->group));
+	field_append(visit->unavailable, json_integer(visit->group));
 	return flow_go(flow, LIST);
 }
 
@@ -212,10 +204,10 @@ static void finish(struct admin_call *call)
 		return;
 	}
 	admin_ok(call,
-		 json_pack("{s:I, s:O*, s:I, s:O}", "total", visit->total,
-			   "messages", visit->messages, "failed",
-			   (json_int_t)json_array_size(visit->unavailable),
-			   "unavailable_groups", visit->unavailable));
+		 FIELDS("total", visit->total, "messages",
+			json_incref(visit->messages), "failed",
+			json_array_size(visit->unavailable),
+			"unavailable_groups", json_incref(visit->unavailable)));
 }
 
 static void visit_fini(struct admin_call *call)
@@ -225,18 +217,14 @@ static void visit_fini(struct admin_call *call)
 	group_probe_fini(&visit->probe);
 	admin_mail_fini(&visit->mail);
 	json_decref(visit->messages);
-	json_decref(visit->unavailable);
-	mem_free(visit);
 }
 
 static struct visit *visit_new(struct admin_call *call)
 {
-	struct visit *visit = mem_zalloc(1, sizeof(*visit));
+	struct visit *visit = admin_new_state(call, sizeof(*visit), visit_fini);
 
 	visit->mail.query.handler = &queue_query;
-	visit->unavailable = json_array();
-	call->state = visit;
-	call->fini = visit_fini;
+	visit->unavailable = admin_keep(call, json_array());
 	return visit;
 }
 
@@ -287,13 +275,6 @@ static struct flow_next read_entry(struct flow *flow)
 			       FLOW_DONE);
 }
 
-static const char *text_of(const json_t *message, const char *key)
-{
-	const char *text = json_string_value(json_object_get(message, key));
-
-	return text ? text : "";
-}
-
 static void describe_entry(struct admin_call *call)
 {
 	const struct visit *visit = call->state;
@@ -303,12 +284,13 @@ static void describe_entry(struct admin_call *call)
 	for (size_t i = 0; i < json_array_size(all); i++) {
 		const json_t *message = json_array_get(all, i);
 
-		if (!slice_eq(id, slice_str(text_of(message, "id"))))
+		if (!slice_eq(id, slice_str(field_string(message, "id"))))
 			continue;
 		admin_would(call, ADMIN_FINAL,
 			    "delete the unsent message %.*s (%s of %s to %s)",
-			    SLICE_FMT(id), text_of(message, "kind"),
-			    text_of(message, "user"), text_of(message, "to"));
+			    SLICE_FMT(id), field_string(message, "kind"),
+			    field_string(message, "user"),
+			    field_string(message, "to"));
 		admin_preview_end(call);
 		return;
 	}

@@ -16,13 +16,8 @@ struct question {
 	const struct settings *settings;
 	struct access access;
 	json_t *result;
-	struct buf why;
+	struct buf *why;
 };
-
-static void set(json_t *object, const char *key, json_t *value)
-{
-	json_object_set_new(object, key, value);
-}
 
 static json_t *rights_json(uint32_t rights)
 {
@@ -57,14 +52,12 @@ static json_t *acl_json(const struct access *access,
 	while (acl_next(&acl, &entry)) {
 		enum access_match match = access_match(access, mailbox, &entry);
 
-		json_array_append_new(
-			entries,
-			json_pack("{s:o, s:b, s:o, s:b, s:s}", "identifier",
-				  admin_string(entry.identifier), "negative",
-				  (int)entry.negative, "rights",
-				  rights_json(entry.rights), "applies",
-				  (int)access_applies(match), "reason",
-				  reasons[match]));
+		field_append(entries,
+			     FIELDS("identifier", entry.identifier, "negative",
+				    entry.negative, "rights",
+				    rights_json(entry.rights), "applies",
+				    access_applies(match), "reason",
+				    reasons[match]));
 	}
 	return entries;
 }
@@ -74,19 +67,20 @@ static void add_place(json_t *object, struct store_txn *txn,
 {
 	struct directory_backend backend;
 
-	set(object, "quarantined",
-	    json_boolean(directory_is_quarantined(mailbox)));
+	field_set(object, "quarantined",
+		  json_boolean(directory_is_quarantined(mailbox)));
 	if (mailbox->group != 0) {
-		set(object, "group", json_integer(mailbox->group));
-		set(object, "nodes", user_report_nodes(txn, mailbox->group));
+		field_set(object, "group", json_integer(mailbox->group));
+		field_set(object, "nodes",
+			  user_report_nodes(txn, mailbox->group));
 		return;
 	}
-	set(object, "location", admin_string(mailbox->location));
-	set(object, "backend",
-	    directory_home_has_backend(
-		    directory_mailbox_home(txn, mailbox, &backend))
-		    ? admin_string(backend.name)
-		    : json_null());
+	field_set(object, "location", admin_string(mailbox->location));
+	field_set(object, "backend",
+		  directory_home_has_backend(
+			  directory_mailbox_home(txn, mailbox, &backend))
+			  ? admin_string(backend.name)
+			  : json_null());
 }
 
 static json_t *mailbox_json(const struct question *q,
@@ -104,17 +98,16 @@ static json_t *mailbox_json(const struct question *q,
 			? RIGHTS_ADMINISTRATOR
 			: 0;
 	struct buf folder = { 0 };
-	json_t *object = json_pack(
-		"{s:o, s:o, s:o, s:o, s:o}", "name",
-		admin_string(mailbox->name), "acl", acl_json(access, mailbox),
-		"owner_rights", rights_json(as_owner), "admin_rights",
-		rights_json(as_admin), "rights",
-		rights_json(access_rights(access, mailbox) | as_admin));
+	json_t *object =
+		FIELDS("name", mailbox->name, "acl", acl_json(access, mailbox),
+		       "owner_rights", rights_json(as_owner), "admin_rights",
+		       rights_json(as_admin), "rights",
+		       rights_json(access_rights(access, mailbox) | as_admin));
 
-	set(object, "folder",
-	    namespace_to_client(view, mailbox->name, &folder)
-		    ? admin_string(buf_slice(&folder))
-		    : json_null());
+	field_set(object, "folder",
+		  namespace_to_client(view, mailbox->name, &folder)
+			  ? admin_string(buf_slice(&folder))
+			  : json_null());
 	add_place(object, access->txn, mailbox);
 	buf_fini(&folder);
 	return object;
@@ -154,10 +147,11 @@ static enum err explain_mailbox(struct question *q,
 	view.admin = user->mailboxes == 0 &&
 		     access_is_administrator(txn, user->name);
 	if (found)
-		set(q->result, "mailbox", mailbox_json(q, &view, &mailbox));
+		field_set(q->result, "mailbox",
+			  mailbox_json(q, &view, &mailbox));
 	else
 		buf_printf(
-			&q->why,
+			q->why,
 			"mailbox \"%.*s\" does not exist; give the name that "
 			"the user's client shows, or one from `murderctl "
 			"mailbox list`",
@@ -174,12 +168,10 @@ static void explain_alias(struct question *q, struct slice alias)
 	json_t *users = json_array();
 
 	if (alias_expand(q->settings, q->access.txn, alias, &list))
-		set(q->result, "warning", json_string(ALIAS_TOO_LARGE));
+		field_set(q->result, "warning", json_string(ALIAS_TOO_LARGE));
 	for (struct slice rest = buf_slice(&list); rest.len > 0;)
-		json_array_append_new(users, admin_string(slice_cut(&rest, 0)));
-	set(q->result, "alias",
-	    json_pack("{s:o, s:o}", "name", admin_string(alias), "users",
-		      users));
+		field_append(users, slice_cut(&rest, 0));
+	field_set(q->result, "alias", FIELDS("name", alias, "users", users));
 	buf_fini(&list);
 }
 
@@ -195,12 +187,12 @@ static enum err explain_unknown(struct question *q, struct slice typed)
 
 	buf_fini(&user);
 	if (directory_home_has_backend(home)) {
-		set(q->result, "backend", admin_string(backend.name));
+		field_set(q->result, "backend", admin_string(backend.name));
 	} else if (recipient_find_catch_all(txn, typed, &recipient)) {
 		explain_alias(q, recipient.alias);
 	} else {
 		buf_printf(
-			&q->why, "\"%.*s\" is neither a user nor an alias%s",
+			q->why, "\"%.*s\" is neither a user nor an alias%s",
 			SLICE_FMT(typed),
 			login_settings_are_external(q->settings)
 				? " in the cluster; no account source was asked"
@@ -219,12 +211,12 @@ static enum err explain(struct question *q, struct slice typed,
 
 	if (known && found.alias.len == 0) {
 		q->access.user = found.user.name;
-		set(q->result, "user", user_report(txn, &found.user));
+		field_set(q->result, "user", user_report(txn, &found.user));
 		return mailbox.data ? explain_mailbox(q, &found.user, mailbox)
 				    : ERR_NONE;
 	}
 	if (mailbox.data) {
-		buf_printf(&q->why, "user \"%.*s\" does not exist%s",
+		buf_printf(q->why, "user \"%.*s\" does not exist%s",
 			   SLICE_FMT(typed), known ? "; it is an alias" : "");
 		return ERR_NOTFOUND;
 	}
@@ -234,31 +226,21 @@ static enum err explain(struct question *q, struct slice typed,
 	return ERR_NONE;
 }
 
-static void answer(struct admin_call *call)
-{
-	struct question q = { .settings = call->node->settings };
-	enum err err;
-
-	if (!admin_read(call, 0, &q.access.txn))
-		return;
-	q.access.default_domain = user_names_default_domain(q.settings);
-	q.result = json_object();
-	err = explain(&q, admin_text_or_none(call, "name"),
-		      admin_text_or_none(call, "mailbox"));
-	if (admin_read_end(call, &q.access.txn)) {
-		if (err)
-			admin_fail(call, err, "%s", buf_cstr(&q.why));
-		else
-			admin_ok(call, json_incref(q.result));
-	}
-	json_decref(q.result);
-	buf_fini(&q.why);
-}
-
 void admin_explain(struct admin_call *call)
 {
-	struct slice name;
+	const struct settings *settings = call->node->settings;
+	struct question q = {
+		.settings = settings,
+		.access.txn = call->txn,
+		.access.default_domain = user_names_default_domain(settings),
+		.result = admin_keep(call, json_object()),
+		.why = admin_buf(call),
+	};
+	enum err err = explain(&q, admin_name(call),
+			       admin_text_or_none(call, "mailbox"));
 
-	if (admin_text(call, "name", &name))
-		admin_read_index(call, 0, answer);
+	if (err)
+		admin_fail(call, err, "%s", buf_cstr(q.why));
+	else
+		admin_ok(call, json_incref(q.result));
 }

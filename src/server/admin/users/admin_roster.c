@@ -5,7 +5,6 @@
  * takes several commands; after a failure, repeating the request is safe.
  */
 #include "base/text/letter_case.h"
-#include "base/mem.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
@@ -25,54 +24,41 @@ struct edit {
 	enum roster_kind kind;
 	bool add;
 	bool has_links;
-	struct buf name;
-	struct buf users; /* a list of people.h */
-	size_t proposed;  /* bytes of it */
-	struct buf why;
-	const char *warning;
+	struct buf *name;
+	struct buf *users; /* a list of people.h */
+	size_t proposed;   /* bytes of it */
+	struct buf *why;
 };
-
-static void edit_fini(struct admin_call *call)
-{
-	struct edit *edit = call->state;
-
-	buf_fini(&edit->name);
-	buf_fini(&edit->users);
-	buf_fini(&edit->why);
-	mem_free(edit);
-}
 
 /* False: the call has failed. */
 static bool prepare_name(struct admin_call *call, enum roster_kind kind,
 			 struct buf *name)
 {
-	struct buf why = { 0 };
+	struct buf *why = admin_buf(call);
 	struct slice typed;
 	enum err err;
 
 	if (!admin_text(call, "name", &typed))
 		return false;
-	err = roster_name_prepare(kind, typed, name, &why);
-	if (err)
-		admin_fail(call, err, "the %s name \"%.*s\" %s",
-			   roster_kind_name(kind), SLICE_FMT(typed),
-			   buf_cstr(&why));
-	buf_fini(&why);
-	return !err;
+	err = roster_name_prepare(kind, typed, name, why);
+	return !err || admin_fail(call, err, "the %s name \"%.*s\" %s",
+				  roster_kind_name(kind), SLICE_FMT(typed),
+				  buf_cstr(why));
 }
 
 static void begin(struct admin_call *call, enum roster_kind kind, bool add,
 		  admin_step *next)
 {
-	struct edit *edit = mem_zalloc(1, sizeof(*edit));
+	struct edit *edit = admin_new_state(call, sizeof(*edit), NULL);
 
 	edit->kind = kind;
 	edit->add = add;
-	call->state = edit;
-	call->fini = edit_fini;
+	edit->name = admin_buf(call);
+	edit->users = admin_buf(call);
+	edit->why = admin_buf(call);
 	if (admin_all_know(call, DIRECTORY_ROSTER_EDIT) &&
-	    prepare_name(call, kind, &edit->name))
-		admin_read_index(call, 0, next);
+	    prepare_name(call, kind, edit->name))
+		admin_read_directory(call, next);
 }
 
 /* ---- members ---- */
@@ -80,11 +66,11 @@ static void begin(struct admin_call *call, enum roster_kind kind, bool add,
 static enum err check_member(struct edit *edit, struct store_txn *txn,
 			     struct slice user)
 {
-	struct slice name = buf_slice(&edit->name);
+	struct slice name = buf_slice(edit->name);
 
 	if (edit->add || roster_sources(txn, edit->kind, name, user))
 		return ERR_NONE;
-	buf_printf(&edit->why, "user \"%.*s\" is not %s %s \"%.*s\"",
+	buf_printf(edit->why, "user \"%.*s\" is not %s %s \"%.*s\"",
 		   SLICE_FMT(user),
 		   edit->kind == ROSTER_DOMAIN ? "an administrator of" : "in",
 		   roster_kind_name(edit->kind), SLICE_FMT(name));
@@ -100,13 +86,13 @@ static bool find_link(struct admin_call *call, struct store_txn *txn,
 
 	buf_add_octet(member, ALIAS_LINK_MARK);
 	if (edit->kind != ROSTER_ALIAS ||
-	    roster_name_prepare(ROSTER_ALIAS, typed, member, &edit->why)) {
-		buf_clear(&edit->why);
+	    roster_name_prepare(ROSTER_ALIAS, typed, member, edit->why)) {
+		buf_clear(edit->why);
 		return false;
 	}
 	target = alias_link_target(buf_slice(member));
 	if (!edit->add)
-		return roster_sources(txn, ROSTER_ALIAS, buf_slice(&edit->name),
+		return roster_sources(txn, ROSTER_ALIAS, buf_slice(edit->name),
 				      buf_slice(member)) != 0;
 	if (slice_has_prefix(target, SLICE_LIT("@")))
 		return recipient_domain_exists(call->node->settings, txn,
@@ -122,7 +108,7 @@ static bool add_link(struct admin_call *call, struct store_txn *txn,
 	bool found = find_link(call, txn, typed, &member);
 
 	if (found)
-		people_list_add(&edit->users, buf_slice(&member));
+		people_list_add(edit->users, buf_slice(&member));
 	edit->has_links |= found;
 	buf_fini(&member);
 	return found;
@@ -156,19 +142,19 @@ static enum err add_user(struct admin_call *call, struct store_txn *txn,
 
 	if ((!is_user || !edit->add) && add_link(call, txn, typed)) {
 		if (is_user) /* who may be a member too */
-			people_list_add(&edit->users, user.name);
+			people_list_add(edit->users, user.name);
 		return ERR_NONE;
 	}
 	if (edit->kind == ROSTER_ALIAS && edit->add &&
 	    slice_has_prefix(typed, SLICE_LIT("@"))) {
-		buf_printf(&edit->why,
+		buf_printf(edit->why,
 			   "\"%.*s\" is not a domain of this cluster; add a "
 			   "user in it, or list it in lmtp.domains",
 			   SLICE_FMT(slice_from(typed, 1)));
 		return ERR_NOTFOUND;
 	}
 	if (!is_user) {
-		buf_printf(&edit->why, "user \"%.*s\" does not exist%s",
+		buf_printf(edit->why, "user \"%.*s\" does not exist%s",
 			   SLICE_FMT(typed),
 			   edit->kind == ROSTER_ALIAS && edit->add
 				   ? "; an alias delivers only to users of "
@@ -176,7 +162,7 @@ static enum err add_user(struct admin_call *call, struct store_txn *txn,
 				   : "");
 		return ERR_NOTFOUND;
 	}
-	people_list_add(&edit->users, user.name);
+	people_list_add(edit->users, user.name);
 	return check_member(edit, txn, user.name);
 }
 
@@ -185,22 +171,22 @@ static void add_all_members(struct edit *edit, struct store_txn *txn)
 	struct directory_walk walk;
 	struct roster_entry entry;
 
-	roster_walk_members(&walk, txn, edit->kind, buf_slice(&edit->name));
+	roster_walk_members(&walk, txn, edit->kind, buf_slice(edit->name));
 	while (roster_next(&walk, &entry))
-		people_list_add(&edit->users, entry.user);
+		people_list_add(edit->users, entry.user);
 	directory_walk_end(&walk);
 }
 
 static enum err check_roster(struct admin_call *call, struct store_txn *txn)
 {
 	struct edit *edit = call->state;
-	struct slice name = buf_slice(&edit->name);
+	struct slice name = buf_slice(edit->name);
 	struct directory_user user;
 
 	if (edit->kind == ROSTER_DOMAIN
 		    ? !directory_domain_is_added(txn, name)
 		    : !edit->add && !roster_exists(txn, edit->kind, name)) {
-		buf_printf(&edit->why, "%s \"%.*s\" does not exist%s",
+		buf_printf(edit->why, "%s \"%.*s\" does not exist%s",
 			   roster_kind_name(edit->kind), SLICE_FMT(name),
 			   edit->add ? "; run `murderctl domain add` first"
 				     : "");
@@ -208,7 +194,7 @@ static enum err check_roster(struct admin_call *call, struct store_txn *txn)
 	}
 	if (edit->kind == ROSTER_ALIAS && edit->add &&
 	    user_names_resolve(call->node->settings, txn, name, &user)) {
-		buf_printf(&edit->why,
+		buf_printf(edit->why,
 			   "\"%.*s\" is a user, so it cannot be an alias",
 			   SLICE_FMT(user.name));
 		return ERR_EXISTS;
@@ -255,7 +241,7 @@ _Static_assert(ROSTER_MEMBERS_MAX == 100 && ROSTERS_OF_USER_MAX == 500 &&
 static json_t *check_alias(struct admin_call *call, struct store_txn *txn)
 {
 	const struct edit *edit = call->state;
-	struct slice name = buf_slice(&edit->name);
+	struct slice name = buf_slice(edit->name);
 	struct slice outer = alias_link_source(txn, name);
 	struct buf users = { 0 };
 	enum err err = alias_expand(call->node->settings, txn, name, &users);
@@ -282,16 +268,16 @@ static void edited(struct admin_call *call)
 		warning = check_alias(call, txn);
 		store_end(&txn);
 	}
-	admin_ok(call, json_pack("{s:o*}", "warning", warning));
+	admin_ok(call, FIELDS("warning", warning));
 }
 
 static void propose_next(struct admin_call *call)
 {
 	struct edit *edit = call->state;
-	struct slice rest = slice_from(buf_slice(&edit->users), edit->proposed);
+	struct slice rest = slice_from(buf_slice(edit->users), edit->proposed);
 	struct directory_roster_edit command = {
 		.kind = edit->kind,
-		.name = buf_slice(&edit->name),
+		.name = buf_slice(edit->name),
 		.add = edit->add,
 		.users = rest,
 	};
@@ -305,8 +291,7 @@ static void propose_next(struct admin_call *call)
 	command.users.len -= rest.len;
 	edit->proposed += command.users.len;
 	call->explain = explain_refusal;
-	admin_propose(call, 0, DIRECTORY_ROSTER_EDIT,
-		      directory_roster_edit_encode(&command, admin_body(call)),
+	ADMIN_PROPOSE(call, ROSTER_EDIT, roster_edit, &command,
 		      roster_kind_name(edit->kind), propose_next);
 }
 
@@ -314,11 +299,11 @@ static void propose_next(struct admin_call *call)
 static bool may_hide_user(const struct admin_call *call, struct store_txn *txn)
 {
 	const struct edit *edit = call->state;
-	struct slice name = buf_slice(&edit->name);
+	struct slice name = buf_slice(edit->name);
 
 	return edit->kind == ROSTER_ALIAS && edit->add && name.data[0] != '@' &&
 	       login_settings_are_external(call->node->settings) &&
-	       admin_text_or_none(call, "force").len == 0 &&
+	       !admin_filled(call, "force") &&
 	       !roster_exists(txn, ROSTER_ALIAS, name);
 }
 
@@ -328,7 +313,7 @@ static void sources_answered(void *owner, enum err err)
 {
 	struct admin_call *call = owner;
 	const struct edit *edit = call->state;
-	struct slice name = buf_slice(&edit->name);
+	struct slice name = buf_slice(edit->name);
 
 	if (err == ERR_NOTFOUND)
 		propose_next(call);
@@ -351,15 +336,14 @@ static void sources_answered(void *owner, enum err err)
 static void describe_removal(struct admin_call *call)
 {
 	const struct edit *edit = call->state;
-	bool is_whole =
-		json_array_size(json_object_get(call->args, "users")) == 0;
-	struct slice users = buf_slice(&edit->users);
+	bool is_whole = field_length(call->args, "users") == 0;
+	struct slice users = buf_slice(edit->users);
 	struct slice user;
 
 	admin_would(call, is_whole ? ADMIN_FINAL : ADMIN_REVERSIBLE,
 		    "remove %sthe %s \"%.*s\"", is_whole ? "" : "members from ",
 		    roster_kind_name(edit->kind),
-		    SLICE_FMT(buf_slice(&edit->name)));
+		    SLICE_FMT(buf_slice(edit->name)));
 	while (people_list_next(&users, &user))
 		(void)admin_preview_object(call,
 					   alias_link_target(user).len > 0
@@ -372,29 +356,21 @@ static void describe_removal(struct admin_call *call)
 static void edit_members(struct admin_call *call)
 {
 	struct edit *edit = call->state;
-	struct store_txn *txn;
-	bool asks_sources;
-	enum err err;
+	enum err err = collect(call, call->txn);
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	err = collect(call, txn);
-	asks_sources = may_hide_user(call, txn);
-	if (!admin_read_end(call, &txn))
-		return;
 	if (err) {
-		admin_fail(call, err, "%s", buf_cstr(&edit->why));
+		admin_fail(call, err, "%s", buf_cstr(edit->why));
 		return;
 	}
 	if (edit->has_links && !admin_has(call, FEATURE_ALIAS_LINKS))
 		return;
 	if (admin_is_preview(call))
 		describe_removal(call);
-	else if (asks_sources)
-		login_name_find(call->node, buf_slice(&edit->name),
-				sources_answered, call);
-	else
+	else if (!may_hide_user(call, call->txn))
 		propose_next(call);
+	else if (admin_read_end(call))
+		login_name_find(call->node, buf_slice(edit->name),
+				sources_answered, call);
 }
 
 void admin_alias_add(struct admin_call *call)
@@ -429,13 +405,6 @@ void admin_domain_revoke(struct admin_call *call)
 
 /* ---- domains ---- */
 
-static void domain_was_set(struct admin_call *call)
-{
-	const struct edit *edit = call->state;
-
-	admin_ok(call, json_pack("{s:s*}", "warning", edit->warning));
-}
-
 static void describe_domain(struct admin_call *call, struct store_txn *txn,
 			    struct slice domain)
 {
@@ -467,27 +436,22 @@ static void describe_domain(struct admin_call *call, struct store_txn *txn,
 static void set_domain(struct admin_call *call)
 {
 	struct edit *edit = call->state;
-	const struct directory_domain_set command = { buf_slice(&edit->name),
+	const struct directory_domain_set command = { buf_slice(edit->name),
 						      edit->add };
 	enum err err = ERR_NONE;
-	struct store_txn *txn;
 
-	if (!admin_read(call, 0, &txn))
-		return;
 	if (admin_is_preview(call)) {
-		describe_domain(call, txn, command.name);
-		if (!directory_domain_is_added(txn, command.name))
+		describe_domain(call, call->txn, command.name);
+		if (!directory_domain_is_added(call->txn, command.name))
 			err = ERR_NOTFOUND;
 	}
-	if (!edit->add && domain_is_in_use(txn, command.name))
-		edit->warning = "the domain still has users or aliases; they "
-				"stay, and are no longer separate from other "
-				"domains";
-	store_end(&txn);
+	if (!edit->add && domain_is_in_use(call->txn, command.name))
+		admin_warn(call,
+			   "the domain still has users or aliases; they stay, "
+			   "and are no longer separate from other domains");
 	if (!err)
 		err = directory_domain_set_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_DOMAIN_SET, err, "domain",
-		      domain_was_set);
+	admin_propose(call, 0, DIRECTORY_DOMAIN_SET, err, "domain", admin_done);
 }
 
 void admin_domain_add(struct admin_call *call)
@@ -508,9 +472,8 @@ static void list_link(json_t *items, struct slice target)
 	json_t *item = json_array_get(items, json_array_size(items) - 1);
 
 	if (!json_object_get(item, "aliases"))
-		json_object_set_new(item, "aliases", json_array());
-	json_array_append_new(json_object_get(item, "aliases"),
-			      admin_string(target));
+		field_set(item, "aliases", json_array());
+	field_append(json_object_get(item, "aliases"), target);
 }
 
 /*
@@ -542,7 +505,7 @@ static void walk_rosters(const struct admin_call *call, struct store_txn *txn,
 static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 			 enum roster_kind kind, struct admin_page *page)
 {
-	struct slice only = admin_text_or_none(call, "name");
+	struct slice only = admin_name(call);
 	struct slice name = SLICE_NONE;
 	struct directory_walk walk;
 	struct roster_entry entry;
@@ -560,17 +523,15 @@ static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 			if (page->is_full)
 				break;
 			users = json_array();
-			json_array_append_new(
-				page->items, json_pack("{s:o, s:o}", "name",
-						       admin_string(entry.name),
-						       "users", users));
+			field_append(page->items, FIELDS("name", entry.name,
+							 "users", users));
 		}
 		name = entry.name;
 		admin_page_visit(page, name, 0);
 		if (alias_link_target(entry.user).len > 0)
 			list_link(page->items, alias_link_target(entry.user));
 		else
-			json_array_append_new(users, admin_string(entry.user));
+			field_append(users, entry.user);
 	}
 	directory_walk_end(&walk);
 }
@@ -599,12 +560,10 @@ static void list_domains(struct admin_call *call, struct store_txn *txn,
 		admin_page_visit(page, name, 0);
 		if (only.len > 0 && !letter_case_eq(name, only))
 			continue;
-		json_array_append_new(
+		field_append(
 			page->items,
-			json_pack(
-				"{s:o, s:o}", "name", admin_string(name),
-				"administrators",
-				user_report_members(txn, ROSTER_DOMAIN, name)));
+			FIELDS("name", name, "administrators",
+			       user_report_members(txn, ROSTER_DOMAIN, name)));
 	}
 	directory_walk_end(&domains);
 }
@@ -612,17 +571,14 @@ static void list_domains(struct admin_call *call, struct store_txn *txn,
 /* Gives the argument "name", if any, its stored form. */
 static bool prepare_filter(struct admin_call *call, enum roster_kind kind)
 {
-	struct buf name = { 0 };
-	bool good;
+	struct buf *name = admin_buf(call);
 
-	if (!admin_text_or_none(call, "name").data)
+	if (!admin_given(call, "name"))
 		return true;
-	good = prepare_name(call, kind, &name);
-	if (good)
-		json_object_set_new(call->args, "name",
-				    admin_string(buf_slice(&name)));
-	buf_fini(&name);
-	return good;
+	if (!prepare_name(call, kind, name))
+		return false;
+	field_set(call->args, "name", buf_slice(name));
+	return true;
 }
 
 void admin_alias_list(struct admin_call *call)

@@ -4,7 +4,6 @@
  * scripts have "place" instead of "script".
  */
 #include "base/text/base64.h"
-#include "base/mem.h"
 #include "cluster/directory/accounts/scripts.h"
 #include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_user_name.h"
@@ -17,25 +16,13 @@ struct state {
 	struct script_owner owner;
 	struct slice script;
 	bool attached;
-	struct buf text;
-	struct buf message;
-	struct arena arena;
+	struct buf *text;
+	struct buf *message;
 	const char *fault;           /* why the script does not compile */
 	enum script_verdict verdict; /* of one that is stored by force */
 	enum err err;
 	json_t *result;
 };
-
-static void state_fini(struct admin_call *call)
-{
-	struct state *state = call->state;
-
-	buf_fini(&state->text);
-	buf_fini(&state->message);
-	arena_fini(&state->arena);
-	json_decref(state->result);
-	mem_free(state);
-}
 
 static void fail(struct admin_call *call, enum err err, const char *why)
 {
@@ -56,33 +43,22 @@ static void user_found(struct admin_call *call)
 {
 	struct state *state = call->state;
 	struct directory_backend backend;
-	struct directory_user user;
-	struct store_txn *txn;
-	bool foreign;
+	bool foreign = directory_home_has_backend(
+		directory_user_home(call->txn, call->user.name, &backend));
 
-	state->owner.name = admin_text_or_none(call, "name");
+	state->owner.name = call->user.name;
+	state->owner.id = call->user.id;
 	state->script =
 		admin_text_or_none(call, state->attached ? "place" : "script");
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (directory_user_find(txn, state->owner.name, &user))
-		state->owner.id = user.id;
-	foreign = directory_home_has_backend(
-		directory_user_home(txn, state->owner.name, &backend));
-	if (!admin_read_end(call, &txn))
-		return;
-	if (state->owner.id == 0)
-		fail(call, ERR_NOTFOUND, "the user was just removed");
-	else if (foreign && !state->attached)
+	if (foreign && !state->attached)
 		fail(call, ERR_CANNOT,
 		     "the user's scripts are on a foreign backend; use a "
 		     "ManageSieve client, or `murderctl migrate user`");
 	else if (state->script.data && script_name_check(state->script))
 		fail(call, ERR_INVALID, script_refusal(ERR_INVALID));
-	else if (base64_decode(admin_text_or_none(call, "text"),
-			       &state->text) ||
+	else if (base64_decode(admin_text_or_none(call, "text"), state->text) ||
 		 base64_decode(admin_text_or_none(call, "message"),
-			       &state->message))
+			       state->message))
 		fail(call, ERR_SYNTAX, "the request has invalid base64");
 	else
 		state->next(call);
@@ -90,12 +66,12 @@ static void user_found(struct admin_call *call)
 
 static void start(struct admin_call *call, bool attached, admin_step *next)
 {
-	struct state *state = mem_zalloc(1, sizeof(*state));
+	struct state *state = admin_new_state(call, sizeof(*state), NULL);
 
 	state->next = next;
 	state->attached = attached;
-	call->state = state;
-	call->fini = state_fini;
+	state->text = admin_buf(call);
+	state->message = admin_buf(call);
 	admin_user_name_find(call, user_found);
 }
 
@@ -122,9 +98,8 @@ static void begin_attached(struct admin_call *call, admin_step *next)
 
 static json_t *script_json(const struct script *script)
 {
-	return json_pack("{s:o, s:I, s:b}", "name", admin_string(script->name),
-			 "bytes", (json_int_t)script->text.len, "active",
-			 (int)script->active);
+	return FIELDS("name", script->name, "bytes", script->text.len, "active",
+		      script->active);
 }
 
 /* Ends the walk. */
@@ -134,25 +109,22 @@ static json_t *scripts_json(struct directory_walk *walk)
 	struct script script;
 
 	while (script_next(walk, &script))
-		json_array_append_new(scripts, script_json(&script));
+		field_append(scripts, script_json(&script));
 	directory_walk_end(walk);
 	return scripts;
 }
 
 static void list(struct admin_call *call)
 {
-	struct state *state = call->state;
+	const struct state *state = call->state;
 	struct directory_walk walk;
-	struct store_txn *txn;
+	json_t *result;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	script_walk(&walk, txn, state->owner.id);
-	state->result = json_pack("{s:o}", "scripts", scripts_json(&walk));
-	script_walk_attached(&walk, txn, state->owner.id);
-	json_object_set_new(state->result, "attached", scripts_json(&walk));
-	if (admin_read_end(call, &txn))
-		admin_ok(call, json_incref(state->result));
+	script_walk(&walk, call->txn, state->owner.id);
+	result = FIELDS("scripts", scripts_json(&walk));
+	script_walk_attached(&walk, call->txn, state->owner.id);
+	field_set(result, "attached", scripts_json(&walk));
+	admin_ok(call, result);
 }
 
 void admin_sieve_list(struct admin_call *call)
@@ -174,26 +146,20 @@ static bool find(const struct state *state, struct store_txn *txn,
 
 static void get(struct admin_call *call)
 {
-	struct state *state = call->state;
-	struct store_txn *txn;
+	const struct state *state = call->state;
 	struct script script;
+	json_t *result;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (find(state, txn, &script)) {
-		state->result = script_json(&script);
-		base64_encode(script.text, &state->text);
-		json_object_set_new(state->result, "base64",
-				    json_string(buf_cstr(&state->text)));
-	}
-	if (!admin_read_end(call, &txn))
-		return;
-	if (state->result)
-		admin_ok(call, json_incref(state->result));
-	else
+	if (!find(state, call->txn, &script)) {
 		fail(call, ERR_NOTFOUND,
 		     state->script.data ? script_refusal(ERR_NOTFOUND)
 					: "no script is active");
+		return;
+	}
+	result = script_json(&script);
+	base64_encode(script.text, state->text);
+	field_set(result, "base64", buf_slice(state->text));
+	admin_ok(call, result);
 }
 
 void admin_sieve_get(struct admin_call *call)
@@ -210,18 +176,16 @@ void admin_sieve_attached(struct admin_call *call)
 
 static void changed(struct admin_call *call)
 {
-	struct state *state = call->state;
-	const char *warning = NULL;
+	const struct state *state = call->state;
 
 	if (state->fault)
-		warning = arena_printf(&state->arena,
-				       "script \"%.*s\" is stored, but %s: %s",
-				       SLICE_FMT(state->script),
-				       state->verdict == SCRIPT_BROKEN
-					       ? "does not compile"
-					       : "not all of it works here",
-				       state->fault);
-	admin_ok(call, json_pack("{s:s*}", "warning", warning));
+		admin_warn(call, "script \"%.*s\" is stored, but %s: %s",
+			   SLICE_FMT(state->script),
+			   state->verdict == SCRIPT_BROKEN
+				   ? "does not compile"
+				   : "not all of it works here",
+			   state->fault);
+	admin_done(call);
 }
 
 /* False: the call has failed. */
@@ -230,17 +194,10 @@ static bool describe_change(struct admin_call *call, bool deletes)
 	const struct state *state = call->state;
 	const char *verb = deletes ? "delete" : "replace";
 	struct script old = { 0 };
-	struct store_txn *txn;
-	bool exists;
-	bool loses;
+	bool exists = find(state, call->txn, &old);
+	bool loses = exists &&
+		     (deletes || !slice_eq(old.text, buf_slice(state->text)));
 
-	if (!admin_read(call, 0, &txn))
-		return false;
-	exists = find(state, txn, &old);
-	loses = exists &&
-		(deletes || !slice_eq(old.text, buf_slice(&state->text)));
-	if (!admin_read_end(call, &txn))
-		return false;
 	if (deletes && (!exists || (old.active && !state->attached))) {
 		enum err err = exists ? ERR_INUSE : ERR_NOTFOUND;
 
@@ -251,7 +208,7 @@ static bool describe_change(struct admin_call *call, bool deletes)
 		    "%s the %sscript \"%.*s\" of %.*s (%zu bytes)",
 		    loses ? verb : "store", state->attached ? "attached " : "",
 		    SLICE_FMT(state->script), SLICE_FMT(state->owner.name),
-		    loses ? old.text.len : state->text.len);
+		    loses ? old.text.len : state->text->len);
 	return true;
 }
 
@@ -270,32 +227,37 @@ static void compile(struct admin_call *call)
 {
 	struct state *state = call->state;
 
-	if (admin_text_or_none(call, "force").len > 0)
+	if (admin_filled(call, "force"))
 		state->verdict =
-			script_forecast(call->node, buf_slice(&state->text),
-					&state->arena, &state->fault);
+			script_forecast(call->node, buf_slice(state->text),
+					&call->arena, &state->fault);
 	else
-		state->fault = script_fault(call->node, buf_slice(&state->text),
-					    &state->arena);
+		state->fault = script_fault(call->node, buf_slice(state->text),
+					    &call->arena);
 }
 
-static void put_compiled(struct admin_call *call)
+static void store(struct admin_call *call)
 {
 	struct state *state = call->state;
 	const struct directory_script_put command = {
 		.owner = state->owner,
 		.name = state->script,
-		.text = buf_slice(&state->text),
-		.activate = admin_text_or_none(call, "activate").len > 0,
+		.text = buf_slice(state->text),
+		.activate = admin_filled(call, "activate"),
 		.attached = state->attached,
 	};
 
-	if (state->fault && admin_text_or_none(call, "force").len == 0)
+	if (state->fault && !admin_filled(call, "force"))
 		fail(call, ERR_SYNTAX, state->fault);
 	else
 		propose(call, DIRECTORY_SCRIPT_PUT,
 			directory_script_put_encode(&command, admin_body(call)),
 			state->attached ? "sieve attach" : "sieve put");
+}
+
+static void put_compiled(struct admin_call *call)
+{
+	admin_read(call, store);
 }
 
 static void put_bound(struct admin_call *call)
@@ -307,7 +269,7 @@ static void put(struct admin_call *call)
 {
 	const struct state *state = call->state;
 
-	if (state->text.len > SCRIPT_SIZE_MAX)
+	if (state->text->len > SCRIPT_SIZE_MAX)
 		fail(call, ERR_TOO_BIG, script_refusal(ERR_TOO_BIG));
 	else
 		admin_bind_before_data(call, state->owner.name, put_bound);
@@ -376,8 +338,7 @@ static json_t *describe(const struct user_run *run)
 			   run->broken_error.text);
 	sieve_describe(&run->result, &text);
 	for (struct slice rest = buf_slice(&text); rest.len > 0;)
-		json_array_append_new(lines,
-				      admin_string(slice_cut(&rest, '\n')));
+		field_append(lines, slice_cut(&rest, '\n'));
 	buf_fini(&text);
 	return json_pack("{s:o, s:i}", "lines", lines, "failed",
 			 run->result.failed || run->result.skipped ||
@@ -392,29 +353,28 @@ static void test_run(struct admin_call *call)
 		.node = call->node,
 		.user = state->owner.name,
 		.user_id = state->owner.id,
-		.message = { .header = buf_slice(&state->message),
-			     .size = (uint64_t)json_integer_value(
-				     json_object_get(call->args, "size")),
+		.message = { .header = buf_slice(state->message),
+			     .size = field_number(call->args, "size"),
 			     .sender = admin_text_or_none(call, "from"),
 			     .recipient = admin_text_or_none(call, "to") },
 	};
 	struct sieve_error error;
 
 	if (json_object_get(call->args, "text") &&
-	    sieve_compile(SLICE_LIT("test"), buf_slice(&state->text),
+	    sieve_compile(SLICE_LIT("test"), buf_slice(state->text),
 			  &run.script, &error)) {
-		state->fault = script_fault(call->node, buf_slice(&state->text),
-					    &state->arena);
+		state->fault = script_fault(call->node, buf_slice(state->text),
+					    &call->arena);
 		return;
 	}
 	state->err = env ? store_read_begin(env, &run.txn) : ERR_UNAVAILABLE;
 	if (!state->err) {
 		if (run.message.recipient.len == 0)
 			run.message.recipient =
-				user_run_address(&run, &state->arena);
+				user_run_address(&run, &call->arena);
 		state->err = user_run(&run);
 		if (!state->err)
-			state->result = describe(&run);
+			state->result = admin_keep(call, describe(&run));
 		user_run_fini(&run);
 		store_end(&run.txn);
 	}

@@ -2,7 +2,6 @@
  * user rename. With "alias", a second command makes the old name an alias,
  * and a third marks it as a kept address (kept_address.h).
  */
-#include "base/mem.h"
 #include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/access/user_rename.h"
@@ -17,20 +16,14 @@
 struct job {
 	struct directory_user_rename command;
 	struct buf *body;
-	struct buf kept; /* the user's kept addresses: a list of people.h */
+	struct buf *kept; /* the user's kept addresses: a list of people.h */
 	enum err err;
 };
-
-static bool wants_alias(const struct admin_call *call)
-{
-	return admin_text_or_none(call, "alias").len > 0;
-}
 
 static bool keeps_address(const struct admin_call *call)
 {
 	return user_names_are_alike(
-		admin_text_or_none(call, "name"),
-		admin_text_or_none(call, "to"),
+		admin_name(call), admin_text_or_none(call, "to"),
 		user_names_default_domain(call->node->settings));
 }
 
@@ -49,7 +42,7 @@ static const char *side_effect(const struct admin_call *call)
 	has_default = directory_backend_default(txn, &backend);
 	if (has_default &&
 	    foreign_route_migrated(call->node->settings, txn, backend.name,
-				   admin_text_or_none(call, "name"), &user))
+				   admin_name(call), &user))
 		warning = "the new name hides any user of that name on the "
 			  "default backend; mail to the old name no longer "
 			  "reaches the user, unless it is an alias";
@@ -72,13 +65,13 @@ static void done(struct admin_call *call)
 
 	if (!warning)
 		warning = side_effect(call);
-	if (!warning && !wants_alias(call) && !keeps_address(call))
+	if (!warning && !admin_filled(call, "alias") && !keeps_address(call))
 		warning = "mail to the old name no longer reaches the user, "
 			  "and meetings that have it are no longer updated; "
 			  "see `murderctl alias add`";
-	admin_ok(call, json_pack("{s:O, s:s*}", "name",
-				 json_object_get(call->args, "to"), "warning",
-				 warning));
+	admin_ok(call,
+		 FIELDS("name", json_incref(json_object_get(call->args, "to")),
+			"warning", warning));
 }
 
 static void bound(void *owner, enum err err unused_arg,
@@ -100,16 +93,14 @@ static void mark_kept(struct admin_call *call)
 	const struct directory_roster_sync command = {
 		.kind = ROSTER_ALIAS,
 		.user = admin_text_or_none(call, "to"),
-		.names = buf_slice(&job->kept),
+		.names = buf_slice(job->kept),
 	};
 
 	call->explain = NULL;
 	if (command.names.len == 0)
 		bind_renamed(call);
 	else
-		admin_propose(call, 0, DIRECTORY_ROSTER_SYNC,
-			      directory_roster_sync_encode(&command,
-							   admin_body(call)),
+		ADMIN_PROPOSE(call, ROSTER_SYNC, roster_sync, &command,
 			      "the user was renamed, but the alias failed:",
 			      bind_renamed);
 }
@@ -122,18 +113,17 @@ static void renamed(struct admin_call *call)
 		.add = true,
 	};
 	struct job *job = call->state;
-	struct buf users = { 0 };
+	struct buf *users = admin_buf(call);
 	enum err err;
 
-	if (!wants_alias(call) || keeps_address(call)) {
+	if (!admin_filled(call, "alias") || keeps_address(call)) {
 		mark_kept(call);
 		return;
 	}
-	people_list_add(&job->kept, command.name);
-	people_list_add(&users, admin_text_or_none(call, "to"));
-	command.users = buf_slice(&users);
+	people_list_add(job->kept, command.name);
+	people_list_add(users, admin_text_or_none(call, "to"));
+	command.users = buf_slice(users);
 	err = directory_roster_edit_encode(&command, admin_body(call));
-	buf_fini(&users);
 	call->explain = NULL;
 	admin_propose(call, 0, DIRECTORY_ROSTER_EDIT, err,
 		      "the user was renamed, but the alias failed:", mark_kept);
@@ -150,17 +140,14 @@ static enum err prepare_names(struct admin_call *call, struct buf *why)
 	err = admin_user_name_prepare(admin_text_or_none(call, "to"), &stored,
 				      why);
 	if (!err)
-		json_object_set_new(call->args, "to",
-				    admin_string(buf_slice(&stored)));
-	if (!err && wants_alias(call)) {
+		field_set(call->args, "to", buf_slice(&stored));
+	if (!err && admin_filled(call, "alias")) {
 		buf_clear(&stored);
 		buf_clear(why);
 		buf_add_str(why, "the old name cannot be an alias: it ");
-		err = roster_name_prepare(ROSTER_ALIAS,
-					  admin_text_or_none(call, "name"),
+		err = roster_name_prepare(ROSTER_ALIAS, admin_name(call),
 					  &stored, why);
-		json_object_set_new(call->args, "alias",
-				    admin_string(buf_slice(&stored)));
+		field_set(call->args, "alias", buf_slice(&stored));
 	}
 	buf_fini(&stored);
 	return err;
@@ -185,56 +172,23 @@ static void encode(struct admin_call *call)
 		user_names_default_domain(call->node->settings), job->body);
 }
 
-static void job_free(struct admin_call *call)
-{
-	struct job *job = call->state;
-
-	buf_fini(&job->kept);
-	mem_free(job);
-}
-
-static void find_user(struct admin_call *call)
-{
-	struct job *job = mem_zalloc(1, sizeof(*job));
-	struct directory_user user;
-	struct store_txn *txn;
-
-	call->state = job;
-	call->fini = job_free;
-	job->command.from = admin_text_or_none(call, "name");
-	job->command.to = admin_text_or_none(call, "to");
-	job->body = admin_body(call);
-	if (!admin_read(call, 0, &txn))
-		return;
-	if (directory_user_find(txn, job->command.from, &user))
-		job->command.id = user.id;
-	else
-		job->err = ERR_NOTFOUND;
-	kept_addresses_of(txn, job->command.from,
-			  user_names_default_domain(call->node->settings),
-			  &job->kept);
-	if (!admin_read_end(call, &txn))
-		return;
-	if (job->err)
-		propose(call);
-	else
-		admin_on_pool(call, encode, propose);
-}
-
-static void rename_named(struct admin_call *call)
-{
-	struct buf why = { 0 };
-	enum err err = prepare_names(call, &why);
-
-	if (err)
-		admin_fail(call, err, "%s", buf_cstr(&why));
-	else
-		find_user(call);
-	buf_fini(&why);
-}
-
 void admin_user_rename(struct admin_call *call)
 {
-	if (admin_all_know(call, DIRECTORY_USER_RENAME))
-		admin_user_name_find(call, rename_named);
+	struct job *job = admin_new_state(call, sizeof(*job), NULL);
+	struct buf *why = admin_buf(call);
+	enum err err = prepare_names(call, why);
+
+	if (err) {
+		admin_fail(call, err, "%s", buf_cstr(why));
+		return;
+	}
+	job->command.id = call->user.id;
+	job->command.from = call->user.name;
+	job->command.to = admin_text_or_none(call, "to");
+	job->body = admin_body(call);
+	job->kept = admin_buf(call);
+	kept_addresses_of(call->txn, job->command.from,
+			  user_names_default_domain(call->node->settings),
+			  job->kept);
+	admin_on_pool(call, encode, propose);
 }

@@ -10,6 +10,7 @@
 #include "node/core/admin_string.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/accounts/login/login_identity.h"
+#include "server/admin/admin_json.h"
 
 json_t *user_report_members(struct store_txn *txn, enum roster_kind kind,
 			    struct slice name)
@@ -20,7 +21,7 @@ json_t *user_report_members(struct store_txn *txn, enum roster_kind kind,
 
 	roster_walk_members(&walk, txn, kind, name);
 	while (roster_next(&walk, &entry))
-		json_array_append_new(users, admin_string(entry.user));
+		field_append(users, entry.user);
 	directory_walk_end(&walk);
 	return users;
 }
@@ -34,7 +35,7 @@ static json_t *rosters_of(struct store_txn *txn, enum roster_kind kind,
 
 	roster_walk_user(&walk, txn, kind, user);
 	while (roster_next(&walk, &entry))
-		json_array_append_new(names, admin_string(entry.name));
+		field_append(names, entry.name);
 	directory_walk_end(&walk);
 	return names;
 }
@@ -50,8 +51,7 @@ json_t *user_report_nodes(struct store_txn *txn, uint32_t group)
 			if (directory_member_find(txn, record->replicas[i].node,
 						  &member) &&
 			    member.roles != ROLES_WITNESS)
-				json_array_append_new(
-					nodes, admin_string(member.name));
+				field_append(nodes, member.name);
 	mem_free(record);
 	return nodes;
 }
@@ -69,15 +69,12 @@ static void add_home(json_t *report, struct store_txn *txn,
 	enum directory_home home =
 		directory_user_home(txn, user->name, &backend);
 
-	json_object_set_new(report, "local",
-			    json_boolean(home == DIRECTORY_HOME_LOCAL));
-	json_object_set_new(report, "backend",
-			    directory_home_has_backend(home)
-				    ? admin_string(backend.name)
-				    : json_null());
-	json_object_set_new(
-		report, "migrating",
-		json_boolean(directory_user_is_migrating(txn, user->name)));
+	field_set(report, "local", json_boolean(home == DIRECTORY_HOME_LOCAL));
+	field_set(report, "backend",
+		  directory_home_has_backend(home) ? admin_string(backend.name)
+						   : json_null());
+	field_set(report, "migrating",
+		  directory_user_is_migrating(txn, user->name));
 }
 
 static void add_history(json_t *report, struct store_txn *txn, uint64_t id)
@@ -85,14 +82,14 @@ static void add_history(json_t *report, struct store_txn *txn, uint64_t id)
 	struct directory_history history;
 
 	directory_history_get(txn, id, &history);
-	json_object_set_new(report, "last_login",
-			    history.login_s > 0
-				    ? json_integer((json_int_t)history.login_s)
-				    : json_null());
-	json_object_set_new(report, "former_name",
-			    history.former_name.len > 0
-				    ? admin_string(history.former_name)
-				    : json_null());
+	field_set(report, "last_login",
+		  history.login_s > 0
+			  ? json_integer((json_int_t)history.login_s)
+			  : json_null());
+	field_set(report, "former_name",
+		  history.former_name.len > 0
+			  ? admin_string(history.former_name)
+			  : json_null());
 }
 
 static const char *binding_of(uint64_t identity)
@@ -107,18 +104,15 @@ static void add_profile(json_t *report, struct store_txn *txn, uint64_t id)
 	struct profile profile;
 
 	(void)profile_find(txn, id, &profile);
-	json_object_set_new(report, "full_name",
-			    profile.full_name.len > 0
-				    ? admin_string(profile.full_name)
-				    : json_null());
-	json_object_set_new(report, "binding",
-			    json_string(binding_of(profile.identity)));
-	json_object_set_new(report, "protocols",
-			    admin_protocols_json(~(unsigned)profile.disabled));
-	json_object_set_new(report, "disabled_protocols",
-			    admin_protocols_json(profile.disabled));
-	json_object_set_new(report, "app_passwords",
-			    admin_app_passwords_json(txn, id));
+	field_set(report, "full_name",
+		  profile.full_name.len > 0 ? admin_string(profile.full_name)
+					    : json_null());
+	field_set(report, "binding", binding_of(profile.identity));
+	field_set(report, "protocols",
+		  admin_protocols_json(~(unsigned)profile.disabled));
+	field_set(report, "disabled_protocols",
+		  admin_protocols_json(profile.disabled));
+	field_set(report, "app_passwords", admin_app_passwords_json(txn, id));
 }
 
 static const char *password_kind(const struct directory_user *user,
@@ -136,21 +130,17 @@ json_t *user_report(struct store_txn *txn, const struct directory_user *user)
 	json_t *report;
 
 	directory_account_get(txn, user->name, &account);
-	report = json_pack(
-		"{s:o, s:b, s:b, s:b, s:I, s:o, s:I, s:o, s:o, s:o, s:o, s:o}",
-		"name", admin_string(user->name), "enabled", (int)user->enabled,
-		"proxy", (int)account.proxy, "admin", (int)account.admin,
-		"group", (json_int_t)user->group, "nodes",
-		user_report_nodes(txn, user->group), "mailboxes",
-		(json_int_t)user->mailboxes, "limit_bytes",
-		limit_json(limits.bytes), "limit_messages",
-		limit_json(limits.messages), "aliases",
+	report = FIELDS(
+		"name", user->name, "enabled", user->enabled, "proxy",
+		account.proxy, "admin", account.admin, "group", user->group,
+		"nodes", user_report_nodes(txn, user->group), "mailboxes",
+		user->mailboxes, "limit_bytes", limit_json(limits.bytes),
+		"limit_messages", limit_json(limits.messages), "aliases",
 		rosters_of(txn, ROSTER_ALIAS, user->name), "acl_groups",
 		rosters_of(txn, ROSTER_GROUP, user->name), "admin_of",
 		rosters_of(txn, ROSTER_DOMAIN, user->name));
-	json_object_set_new(report, "password",
-			    json_string(password_kind(user, &account)));
-	json_object_set_new(report, "no_login", json_boolean(user->no_login));
+	field_set(report, "password", password_kind(user, &account));
+	field_set(report, "no_login", user->no_login);
 	add_home(report, txn, user);
 	add_history(report, txn, user->id);
 	add_profile(report, txn, user->id);

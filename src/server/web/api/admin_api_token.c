@@ -9,12 +9,6 @@
 #include "server/web/api/api_scope.h"
 #include "server/web/api/api_secret.h"
 
-struct creation {
-	struct buf secret;
-	struct buf domain;
-	struct buf why;
-};
-
 static const char *explain_refusal(enum err err)
 {
 	if (err == ERR_INVALID)
@@ -29,86 +23,62 @@ static const char *explain_refusal(enum err err)
 _Static_assert(API_TOKEN_NAME_MAX == 48 && API_TOKENS_MAX == 10000,
 	       "explain_refusal names the limits");
 
-static void creation_fini(struct admin_call *call)
+static void wipe_secret(struct admin_call *call)
 {
-	struct creation *creation = call->state;
-
-	secret_fini(&creation->secret);
-	buf_fini(&creation->domain);
-	buf_fini(&creation->why);
-	mem_free(creation);
+	secret_fini(call->state);
 }
 
 static void created(struct admin_call *call)
 {
-	struct creation *creation = call->state;
-
-	admin_ok(call,
-		 json_pack("{s:s}", "token", buf_cstr(&creation->secret)));
+	admin_ok(call, FIELDS("token", buf_slice(call->state)));
 }
 
 /* False: the call has failed. An empty --domain must not mean all domains. */
-static bool prepare_domain(struct admin_call *call, struct creation *creation)
+static bool prepare_domain(struct admin_call *call, struct slice *domain_r)
 {
 	struct slice typed = admin_text_or_none(call, "domain");
+	struct buf *domain = admin_buf(call);
+	struct buf *why = admin_buf(call);
 
 	if (!json_object_get(call->args, "domain"))
 		return true;
-	if (roster_name_prepare(ROSTER_DOMAIN, typed, &creation->domain,
-				&creation->why))
-		admin_fail(call, ERR_INVALID, "the domain name \"%.*s\" %s",
-			   SLICE_FMT(typed), buf_cstr(&creation->why));
-	else if (api_scope_is_default(call->node->settings,
-				      buf_slice(&creation->domain)))
-		admin_fail(call, ERR_CANNOT, API_SCOPE_DEFAULT_TEXT);
-	else
-		return true;
-	return false;
+	if (roster_name_prepare(ROSTER_DOMAIN, typed, domain, why))
+		return admin_fail(call, ERR_INVALID,
+				  "the domain name \"%.*s\" %s",
+				  SLICE_FMT(typed), buf_cstr(why));
+	*domain_r = buf_slice(domain);
+	return !api_scope_is_default(call->node->settings, *domain_r) ||
+	       admin_fail(call, ERR_CANNOT, API_SCOPE_DEFAULT_TEXT);
 }
 
 void admin_api_token_create(struct admin_call *call)
 {
-	struct creation *creation = mem_zalloc(1, sizeof(*creation));
+	struct buf *secret =
+		admin_new_state(call, sizeof(*secret), wipe_secret);
 	struct api_token token = {
-		.read_only = admin_text_or_none(call, "read-only").len > 0,
+		.name = admin_name(call),
+		.read_only = admin_filled(call, "read-only"),
 		.created_ms = node_time_ms(call->node),
 	};
 
-	call->state = creation;
-	call->fini = creation_fini;
 	call->explain = explain_refusal;
-	if (!admin_has(call, FEATURE_API_TOKENS) ||
-	    !admin_text(call, "name", &token.name) ||
-	    !prepare_domain(call, creation))
+	if (!prepare_domain(call, &token.domain))
 		return;
-	token.domain = buf_slice(&creation->domain);
-	api_secret_make(token.name, call->node->random, &creation->secret);
-	sha256(buf_slice(&creation->secret), &token.hash);
+	api_secret_make(token.name, call->node->random, secret);
+	sha256(buf_slice(secret), &token.hash);
 	admin_propose(call, 0, DIRECTORY_SETTING_PUT,
 		      api_token_add_encode(&token, admin_body(call)),
 		      "api-token create", created);
 }
 
-static void revoked(struct admin_call *call)
-{
-	admin_ok(call, NULL);
-}
-
 static void preview_revocation(struct admin_call *call)
 {
-	struct slice name = admin_text_or_none(call, "name");
+	struct slice name = admin_name(call);
 	struct api_token token;
-	struct store_txn *txn;
-	bool found;
 
-	if (!admin_read(call, 0, &txn))
-		return;
-	found = api_token_find(txn, name, &token);
-	if (!admin_read_end(call, &txn))
-		return;
 	admin_would(call, ADMIN_FINAL, "revoke the API token \"%.*s\"",
 		    SLICE_FMT(name));
-	if (found)
+	if (api_token_find(call->txn, name, &token))
 		admin_preview_end(call);
 	else
 		admin_fail(call, ERR_NOTFOUND,
@@ -118,18 +88,14 @@ static void preview_revocation(struct admin_call *call)
 
 void admin_api_token_revoke(struct admin_call *call)
 {
-	struct slice name;
-
 	call->explain = explain_refusal;
-	if (!admin_has(call, FEATURE_API_TOKENS) ||
-	    !admin_text(call, "name", &name))
-		return;
 	if (admin_is_preview(call))
-		admin_read_index(call, 0, preview_revocation);
+		admin_read_directory(call, preview_revocation);
 	else
 		admin_propose(call, 0, DIRECTORY_SETTING_PUT,
-			      api_token_remove_encode(name, admin_body(call)),
-			      "api-token revoke", revoked);
+			      api_token_remove_encode(admin_name(call),
+						      admin_body(call)),
+			      "api-token revoke", admin_done);
 }
 
 static json_t *token_json(const struct api_token *token)
@@ -150,7 +116,7 @@ static void list(struct admin_call *call unused_arg, struct store_txn *txn,
 
 	api_token_walk(&walk, txn);
 	while (api_token_next(&walk, &token))
-		json_array_append_new(page->items, token_json(&token));
+		field_append(page->items, token_json(&token));
 	directory_walk_end(&walk);
 }
 

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "base/text/base64.h"
+#include "server/admin/admin_json.h"
 
 struct parser {
 	struct api_inputs inputs;
@@ -75,9 +76,8 @@ static void read_path(struct parser *p, struct slice pattern, struct slice path)
 		struct slice segment = slice_cut(&path, '/');
 
 		if (slice_has_suffix(slice_cut(&pattern, '/'), SLICE_LIT("}")))
-			json_object_set_new(p->given[API_IN_PATH],
-					    (input++)->field->name,
-					    unescape(p, segment));
+			field_set(p->given[API_IN_PATH], (input++)->field->name,
+				  unescape(p, segment));
 	}
 }
 
@@ -110,16 +110,13 @@ static void read_query(struct parser *p, struct slice query)
 			       field->name);
 		else if (api_field_is_numeric(field) &&
 			 slice_to_u64(value, INT64_MAX, &number))
-			json_object_set_new(given, field->name,
-					    json_integer((json_int_t)number));
+			field_set(given, field->name, number);
 		else if (field->type == API_FLAG &&
 			 is_choice("true false", value))
-			json_object_set_new(given, field->name,
-					    json_boolean(slice_eq(
-						    value, SLICE_LIT("true"))));
+			field_set(given, field->name,
+				  slice_eq(value, SLICE_LIT("true")));
 		else
-			json_object_set_new(given, field->name,
-					    unescape_query(p, value));
+			field_set(given, field->name, unescape_query(p, value));
 	}
 }
 
@@ -211,8 +208,8 @@ static json_t *take_array(struct parser *p, const struct api_field *field,
 		       "\"%s\" must be an array of 1 to %d strings",
 		       field->name, API_ARRAY_MAX);
 	for (size_t i = 0; i < count && !p->err; i++)
-		json_array_append_new(
-			items, take_text(p, field, json_array_get(value, i)));
+		field_append(items,
+			     take_text(p, field, json_array_get(value, i)));
 	return items;
 }
 
@@ -261,8 +258,7 @@ static void take(struct parser *p, const struct api_input *input, json_t *value)
 		arg = json_pack("[o*]", take_text(p, field, value));
 	else
 		arg = take_array(p, field, value);
-	json_object_set_new(p->args, key,
-			    field->flags & API_JOINED ? join(arg) : arg);
+	field_set(p->args, key, field->flags & API_JOINED ? join(arg) : arg);
 }
 
 static void take_all(struct parser *p)
