@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "base/text/table.h"
 #include "cluster/directory/members/roles.h"
 #include "cluster/plan/links/link_safety.h"
 #include "cluster/plan/plan_move.h"
@@ -302,90 +303,13 @@ void overview_verdict(const struct plan_cluster *cluster,
 
 /* ---- tables ---- */
 
-#define COLUMNS_MAX 9
-
-struct table {
-	struct buf text;  /* of all cells */
-	struct buf cells; /* struct cell */
-	unsigned columns;
-	size_t widths[COLUMNS_MAX];
-};
-
-struct cell {
-	size_t at;
-	size_t len;
-};
-
-static size_t cell_count(const struct table *table)
-{
-	return table->cells.len / sizeof(struct cell);
-}
-
-/* What was added to table->text since the last cell is the next one. */
-static void cell_end(struct table *table, size_t from)
-{
-	struct cell cell = { from, table->text.len - from };
-	size_t column = cell_count(table) % table->columns;
-
-	if (cell.len == 0) {
-		buf_add_octet(&table->text, '-');
-		cell.len = 1;
-	}
-	if (cell.len > table->widths[column])
-		table->widths[column] = cell.len;
-	buf_add(&table->cells, &cell, sizeof(cell));
-}
-
-static void cell_slice(struct table *table, struct slice text)
-{
-	size_t from = table->text.len;
-
-	buf_add_slice(&table->text, text);
-	cell_end(table, from);
-}
-
-static void cell_text(struct table *table, const char *text)
-{
-	cell_slice(table, slice_str(text));
-}
-
-static void cell_number(struct table *table, uint64_t number)
-{
-	size_t from = table->text.len;
-
-	buf_add_u64(&table->text, number);
-	cell_end(table, from);
-}
-
 static struct table table_begin(const char *const *heads, unsigned columns)
 {
-	struct table table = { .columns = columns };
+	struct table table = { .if_empty = "-" };
 
-	MUST(columns <= COLUMNS_MAX);
 	for (unsigned i = 0; i < columns; i++)
-		cell_text(&table, heads[i]);
+		table_add_column(&table, heads[i], 0, TABLE_FIT_ALL);
 	return table;
-}
-
-/* Two spaces between columns, none behind the last. */
-static void table_end(struct table *table, struct buf *out)
-{
-	for (size_t i = 0; i < cell_count(table); i++) {
-		size_t column = i % table->columns;
-		struct cell cell;
-
-		memcpy(&cell, table->cells.data + i * sizeof(cell),
-		       sizeof(cell));
-		buf_add(out, table->text.data + cell.at, cell.len);
-		if (column == table->columns - 1) {
-			buf_add_octet(out, '\n');
-			continue;
-		}
-		for (size_t n = cell.len; n < table->widths[column] + 2; n++)
-			buf_add_octet(out, ' ');
-	}
-	buf_fini(&table->text);
-	buf_fini(&table->cells);
 }
 
 /* ---- nodes ---- */
@@ -409,37 +333,36 @@ static void roles_cell(struct table *table, uint8_t roles)
 {
 	static const char *const names[] = { "master", "frontend", "backend",
 					     "witness" };
-	size_t from = table->text.len;
+	struct buf *text = table_cell(table);
+	size_t from = text->len;
 
 	for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
 		if ((roles_shown(roles) >> i & 1) == 0)
 			continue;
-		if (table->text.len > from)
-			buf_add_octet(&table->text, ',');
-		buf_add_str(&table->text, names[i]);
+		if (text->len > from)
+			buf_add_octet(text, ',');
+		buf_add_str(text, names[i]);
 	}
-	cell_end(table, from);
 }
 
 /* Whole seconds up to two minutes, then minutes, hours, days. */
 static void heard_cell(struct table *table, uint64_t ms, uint64_t healthy_ms)
 {
 	uint64_t s = ms / 1000;
-	size_t from = table->text.len;
+	struct buf *text = table_cell(table);
 
 	if (ms == PLAN_NEVER)
-		buf_add_str(&table->text, "never");
+		buf_add_str(text, "never");
 	else if (ms <= healthy_ms)
-		buf_add_str(&table->text, "now");
+		buf_add_str(text, "now");
 	else if (s < 120)
-		buf_printf(&table->text, "%" PRIu64 " s ago", s);
+		buf_printf(text, "%" PRIu64 " s ago", s);
 	else if (s < 120ull * 60)
-		buf_printf(&table->text, "%" PRIu64 " min ago", s / 60);
+		buf_printf(text, "%" PRIu64 " min ago", s / 60);
 	else if (s < 48ull * 3600)
-		buf_printf(&table->text, "%" PRIu64 " h ago", s / 3600);
+		buf_printf(text, "%" PRIu64 " h ago", s / 3600);
 	else
-		buf_printf(&table->text, "%" PRIu64 " d ago", s / 86400);
-	cell_end(table, from);
+		buf_printf(text, "%" PRIu64 " d ago", s / 86400);
 }
 
 /* Of mail groups: replicas that it has by the record, and those it leads. */
@@ -479,18 +402,18 @@ void overview_nodes(const struct plan_cluster *cluster, struct buf *out)
 		if (member->state == DIRECTORY_MEMBER_REMOVED)
 			continue;
 		count_of(cluster, member->node, &replicas, &leads);
-		cell_number(&table, member->node);
-		cell_slice(&table, member->name);
-		cell_text(&table, state_text(member->state));
+		buf_add_u64(table_cell(&table), member->node);
+		buf_add_slice(table_cell(&table), member->name);
+		buf_add_str(table_cell(&table), state_text(member->state));
 		roles_cell(&table, member->roles);
-		cell_slice(&table, member->zone);
+		buf_add_slice(table_cell(&table), member->zone);
 		heard_cell(&table, member->silent_ms,
 			   cluster->limits.healthy_ms);
-		cell_number(&table, replicas);
-		cell_number(&table, leads);
-		cell_slice(&table, member->version);
+		buf_add_u64(table_cell(&table), replicas);
+		buf_add_u64(table_cell(&table), leads);
+		buf_add_slice(table_cell(&table), member->version);
 	}
-	table_end(&table, out);
+	table_flush(&table, out);
 }
 
 /* ---- groups ---- */
@@ -546,7 +469,8 @@ static void replicas_cell(struct table *table,
 			  const struct plan_cluster *cluster,
 			  const struct plan_group *group, bool voters)
 {
-	size_t from = table->text.len;
+	struct buf *text = table_cell(table);
+	size_t from = text->len;
 
 	for (unsigned i = 0; i < group->replica_count; i++) {
 		const struct plan_replica *replica = &group->replicas[i];
@@ -557,39 +481,35 @@ static void replicas_cell(struct table *table,
 		if (votes != voters ||
 		    (!replica->recorded && replica->vote == PLAN_VOTE_NONE))
 			continue;
-		if (table->text.len > from)
-			buf_add_octet(&table->text, ' ');
-		add_name(&table->text, cluster, replica->node);
-		add_marks(&table->text, cluster, group, replica);
+		if (text->len > from)
+			buf_add_octet(text, ' ');
+		add_name(text, cluster, replica->node);
+		add_marks(text, cluster, group, replica);
 	}
-	cell_end(table, from);
 }
 
 static void leader_cell(struct table *table, const struct plan_cluster *cluster,
 			const struct plan_group *group)
 {
-	size_t from = table->text.len;
+	struct buf *text = table_cell(table);
 
 	if (group->leader != 0)
-		add_name(&table->text, cluster,
-			 (uint32_t)(group->leader >> 32));
-	cell_end(table, from);
+		add_name(text, cluster, (uint32_t)(group->leader >> 32));
 }
 
 /* "3", or "all in a,b, weight 2". */
 static void wants_cell(struct table *table, const struct plan_group *group)
 {
-	size_t from = table->text.len;
+	struct buf *text = table_cell(table);
 
 	if (group->wanted == DIRECTORY_WANTED_ALL)
-		buf_add_str(&table->text, "all");
+		buf_add_str(text, "all");
 	else
-		buf_add_u64(&table->text, group->wanted);
+		buf_add_u64(text, group->wanted);
 	if (group->zone.len > 0)
-		buf_printf(&table->text, " in %.*s", SLICE_FMT(group->zone));
+		buf_printf(text, " in %.*s", SLICE_FMT(group->zone));
 	if (group->weight != 1)
-		buf_printf(&table->text, ", weight %" PRIu32, group->weight);
-	cell_end(table, from);
+		buf_printf(text, ", weight %" PRIu32, group->weight);
 }
 
 /* How far the slowest of those that report is behind. */
@@ -631,19 +551,19 @@ static void group_row(struct table *table, const struct plan_cluster *cluster,
 		      const struct plan_group *group)
 {
 	if (group->group == 0)
-		cell_text(table, "directory");
+		buf_add_str(table_cell(table), "directory");
 	else
-		cell_number(table, group->group);
+		buf_add_u64(table_cell(table), group->group);
 	leader_cell(table, cluster, group);
 	if (group->group == 0)
-		cell_text(table, "");
+		buf_add_str(table_cell(table), "");
 	else
 		wants_cell(table, group);
 	replicas_cell(table, cluster, group, true);
 	replicas_cell(table, cluster, group, false);
-	cell_number(table, group->last_index);
-	cell_number(table, lag_of(cluster, group));
-	cell_number(table, missing_of(group));
+	buf_add_u64(table_cell(table), group->last_index);
+	buf_add_u64(table_cell(table), lag_of(cluster, group));
+	buf_add_u64(table_cell(table), missing_of(group));
 }
 
 void overview_groups(const struct plan_cluster *cluster,
@@ -666,7 +586,7 @@ void overview_groups(const struct plan_cluster *cluster,
 		else
 			hidden++;
 	}
-	table_end(&table, out);
+	table_flush(&table, out);
 	if (hidden)
 		buf_printf(out, "and %u groups that need no change\n", hidden);
 }

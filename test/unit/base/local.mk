@@ -22,6 +22,7 @@ test_unit_base_unit_base_SOURCES = \
 	test/unit/base/test_pack.c \
 	test/unit/base/test_panic.c \
 	test/unit/base/test_printable.c \
+	test/unit/base/test_table.c \
 	test/unit/base/test_random.c \
 	test/unit/base/test_slice.c \
 	test/unit/base/test_task.c \
