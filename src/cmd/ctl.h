@@ -75,6 +75,14 @@ must_use enum err ctl_reconnect(struct ctl *ctl);
 enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 			 json_t **result_r);
 
+/*
+ * A request whose output comes in pieces, each a line of progress for `print`.
+ * Gives the answer of a success. `what` is incomplete after a failure.
+ */
+enum ctl_status ctl_stream(struct ctl *ctl, const char *command, json_t *args,
+			   bool (*print)(const json_t *progress),
+			   const char *what, json_t **answer_r);
+
 /* Prints the question with "? [y/N]"; only "y" and "yes" are a yes. */
 bool ctl_ask(const struct ctl *ctl, const char *question);
 
@@ -122,10 +130,15 @@ void ctl_print_size(const char *before, uint64_t octets, const char *after);
 /* Prints the result of one command as text. */
 typedef void ctl_printer(const json_t *result);
 
+/* Prints a result as JSON, or else with `print`. */
+void ctl_print_result(const struct ctl *ctl, const json_t *result,
+		      ctl_printer *print);
+
 /* The printers that the table of commands names. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wredundant-decls" /* rows may share one */
 #define COMMAND(name, handler, flags, printer, ...) ctl_printer printer;
+#include "cmd/ctl_show.h"
 #include "server/admin/admin_commands.def"
 #pragma GCC diagnostic pop
 
@@ -140,55 +153,7 @@ ctl_printer ctl_print_unexpunged;
 ctl_printer ctl_print_deleted_entries;
 ctl_printer ctl_print_undeleted_entries;
 
-struct ctl_remove_options {
-	bool lose_bodies; /* though messages lose their text */
-	bool list;        /* names their mailboxes; alone: and does no more */
-	bool dry_run;
-};
-
-/*
- * Cuts a dead node off, if nothing is lost with it, or that is agreed to;
- * `yes`: without asking.
- */
-enum ctl_status ctl_remove(struct ctl *ctl, const char *name,
-			   const struct ctl_remove_options *options, bool yes);
-
-/* Goes on without what is lost; `yes`: without asking. */
-enum ctl_status ctl_recover(struct ctl *ctl, bool yes, bool dry_run);
-
-/* Looks for missing bodies; `yes`: those that nobody has are given up. */
-enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes, bool dry_run);
-
-/* The page of `status`; `watches`: a new one each second, until killed. */
-enum ctl_status ctl_status(struct ctl *ctl, bool watches);
-
-/* Prints the committed commands of the kept log, a line of JSON each. */
-enum ctl_status ctl_log_dump(struct ctl *ctl);
-
 /* ---- Cyrus's list of mailboxes ---- */
-
-/*
- * Tells the directory what a file says; "-": standard input. `server`: whose
- * list it is, if it does not say so; or NULL.
- */
-enum ctl_status ctl_mupdate_import(struct ctl *ctl, const char *path,
-				   const char *server);
-
-/* Prints all mailboxes, and where they are; `text`: as Cyrus did before 3.6. */
-enum ctl_status ctl_mupdate_export(struct ctl *ctl, bool text);
-
-struct ctl_visit_options {
-	const char *user; /* NULL: the one in the URL */
-	bool tls;
-	bool json;
-};
-
-/*
- * `words` are MASTER [find NAME | list [PREFIX] | follow]: one question, or
- * else what a person types.
- */
-enum ctl_status ctl_visit(const struct ctl_visit_options *options, int count,
-			  char *const *words);
 
 /* Runs a reconciliation, and prints what came of it; takes `args` over. */
 enum ctl_status ctl_reconcile(struct ctl *ctl, json_t *args);

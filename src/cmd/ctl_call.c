@@ -27,12 +27,21 @@ const char *ctl_text(const json_t *object, const char *key)
 
 uint64_t ctl_number(const json_t *object, const char *key)
 {
-	return (uint64_t)json_integer_value(json_object_get(object, key));
+	return field_number(object, key);
 }
 
 void ctl_print_json(const json_t *object)
 {
 	(void)ctl_printable_json(object, stdout);
+}
+
+void ctl_print_result(const struct ctl *ctl, const json_t *result,
+		      ctl_printer *print)
+{
+	if (ctl->json)
+		ctl_print_json(result);
+	else
+		print(result);
 }
 
 void ctl_print_warning(const json_t *result)
@@ -68,9 +77,8 @@ void ctl_print_failure(const struct ctl *ctl, const json_t *answer)
 
 enum ctl_status ctl_failure_status(const json_t *answer)
 {
-	return strcmp(ctl_text(answer, "outcome"), "unknown") == 0
-		       ? CTL_UNKNOWN
-		       : CTL_NOT_DONE;
+	return field_is(answer, "outcome", "unknown") ? CTL_UNKNOWN
+						      : CTL_NOT_DONE;
 }
 
 enum err ctl_reconnect(struct ctl *ctl)
@@ -135,8 +143,8 @@ static void print_lines(const struct ctl *ctl, const char *text, json_t *told)
 	while (rest.len > 0) {
 		struct slice line = slice_cut(&rest, '\n');
 
-		json_array_append_new(
-			told, json_stringn((const char *)line.data, line.len));
+		field_append(told,
+			     json_stringn((const char *)line.data, line.len));
 	}
 }
 
@@ -234,7 +242,7 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 	result = json_object_get(answer, "result");
 	if (json_array_size(told) > 0) /* also of what failed: it was done */
 		json_object_set(result ? result : answer, "told", told);
-	if (json_is_true(json_object_get(answer, "ok")))
+	if (field_flag(answer, "ok"))
 		*result_r = ctl->json ? json_incref(result)
 				      : ctl_printable_copy(result);
 	else if (!ctl->dry.sends_previews || !ctl_lacks_preview(ctl, answer))
@@ -245,4 +253,34 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 	json_decref(answer);
 	json_decref(told);
 	return *result_r ? CTL_DONE : failure;
+}
+
+enum ctl_status ctl_stream(struct ctl *ctl, const char *command, json_t *args,
+			   bool (*print)(const json_t *progress),
+			   const char *what, json_t **answer_r)
+{
+	enum err err = admin_client_request(&ctl->client, command, args);
+	json_t *line;
+
+	*answer_r = NULL;
+	while (!err && !admin_client_read(&ctl->client, true, &line)) {
+		const json_t *progress = json_object_get(line, "progress");
+		bool goes_on = progress && print(progress);
+
+		if (field_flag(line, "ok")) {
+			*answer_r = line;
+			return CTL_DONE;
+		}
+		if (!progress)
+			ctl_print_failure(ctl, line);
+		json_decref(line);
+		if (!goes_on)
+			return CTL_NOT_DONE;
+		err = admin_client_send(&ctl->client, SLICE_LIT("more\n"));
+	}
+	fprintf(stderr,
+		"murderctl: lost the connection to murderd; the %s is "
+		"incomplete\n",
+		what);
+	return CTL_UNKNOWN;
 }

@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/admin/admin_command.h"
 
 /* Rows leave out the fields that they do not need. */
@@ -24,6 +23,12 @@ const struct ctl_option ctl_options[OPT_COUNT] = {
 #define UNDO_ALWAYS_ASKS CTL_ALWAYS_ASKS
 #define UNDO_NEEDS_YES CTL_NEEDS_YES
 #define UNDO_ASKS_ITSELF CTL_ASKS_ITSELF
+
+#define COUNT_OF(...) (int)ARRAY_LEN(((const char *[]){ __VA_ARGS__ }))
+#define ARGS_FROM(least, text, ...)                                    \
+	.usage = (text), .min = (least), .max = COUNT_OF(__VA_ARGS__), \
+	.keys = { __VA_ARGS__ }
+#define ARGS(text, ...) ARGS_FROM(COUNT_OF(__VA_ARGS__), text, __VA_ARGS__)
 
 const struct ctl_command ctl_commands[] = {
 #define CLIENT(words, runner, rule, ...) \

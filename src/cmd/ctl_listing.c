@@ -18,6 +18,7 @@ struct printing {
 	struct ctl *ctl;
 	const struct ctl_listing *listing;
 	struct json_split split;
+	struct table table;
 	bool is_dry;
 	uint64_t count;
 	size_t head_len; /* of the reply's line, before the first item */
@@ -49,8 +50,12 @@ static void print_as_text(struct printing *printing, const json_t *item)
 {
 	const struct ctl_listing *listing = printing->listing;
 
-	if (printing->count++ == 0 && listing->heading)
-		listing->heading();
+	if (printing->count++ == 0 && listing->columns)
+		ctl_table_begin(&printing->table, listing->columns);
+	if (listing->columns) {
+		ctl_table_add(&printing->table, listing->columns, item);
+		ctl_table_print(&printing->table);
+	}
 	if (listing->take)
 		listing->take(listing->state, item);
 	else if (printing->is_dry && listing->dry_item)

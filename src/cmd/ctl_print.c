@@ -3,16 +3,10 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/text/units.h"
 #include "cmd/ctl.h"
 #include "cmd/ctl_listing.h"
-
-static bool flag(const json_t *object, const char *key)
-{
-	return json_is_true(json_object_get(object, key));
-}
 
 void ctl_print_count(uint64_t count, const char *one, const char *many)
 {
@@ -28,61 +22,60 @@ void ctl_print_size(const char *before, uint64_t octets, const char *after)
 	buf_fini(&size);
 }
 
-static void print_user(const json_t *user)
+static void add_user_state(const json_t *user, struct buf *out)
 {
-	const char *backend = ctl_text(user, "backend");
-
-	printf("%-32s  %6" PRIu64 "  %9" PRIu64 "  %s%s%s%s%s%s\n",
-	       ctl_text(user, "name"), ctl_number(user, "group"),
-	       ctl_number(user, "mailboxes"),
-	       flag(user, "enabled") ? "" : "disabled",
-	       flag(user, "no_login") ? " no-login" : "",
-	       flag(user, "proxy") ? " proxy" : "",
-	       flag(user, "admin") ? " admin" : "",
-	       *backend ? " on backend " : "", backend);
+	(void)ctl_expand(user,
+			 "{?enabled||disabled}{?no_login| no-login}"
+			 "{?proxy| proxy}{?admin| admin}",
+			 out);
+	if (*ctl_text(user, "backend"))
+		buf_printf(out, " on backend %s", ctl_text(user, "backend"));
 }
 
-static void print_user_heading(void)
-{
-	printf("%-32s  %6s  %9s  %s\n", "user", "group", "mailboxes", "");
-}
+static const struct ctl_column user_columns[] = {
+	{ "user", -32, .text = "{name}" },
+	{ "group", 6, .text = "{#group}" },
+	{ "mailboxes", 9, .text = "{#mailboxes}" },
+	{ "", .format = add_user_state },
+	{ 0 },
+};
 
 const struct ctl_listing ctl_listing_users = {
 	.key = "users",
 	.if_empty = "no users",
-	.heading = print_user_heading,
-	.item = print_user,
+	.columns = user_columns,
 };
 
-/* On one line, or a line each. */
-static void print_acl(bool inside, json_t *acl)
+static void add_mailbox_name(const json_t *mailbox, struct buf *out)
+{
+	if (!ctl_expand(mailbox, "{folder}", out))
+		buf_add_str(out, ctl_text(mailbox, "name"));
+}
+
+static void add_mailbox_state(const json_t *mailbox, struct buf *out)
 {
 	const char *identifier;
 	json_t *rights;
 
-	json_object_foreach(acl, identifier, rights)
-		printf(inside ? "  %s %s" : "%s %s\n", identifier,
-		       json_string_value(rights));
+	(void)ctl_expand(mailbox,
+			 ctl_number(mailbox, "group") ? "group {#group} "
+						      : "{location} ",
+			 out);
+	(void)ctl_expand(mailbox, "{?quarantined|in quarantine }", out);
+	json_object_foreach(json_object_get(mailbox, "acl"), identifier, rights)
+		buf_printf(out, "  %s %s", identifier,
+			   json_string_value(rights));
 }
 
-static void print_mailbox(const json_t *mailbox)
-{
-	const char *folder = ctl_text(mailbox, "folder");
-
-	printf("%-40s  ", *folder ? folder : ctl_text(mailbox, "name"));
-	if (ctl_number(mailbox, "group"))
-		printf("group %" PRIu64 " ", ctl_number(mailbox, "group"));
-	else
-		printf("%s ", ctl_text(mailbox, "location"));
-	if (flag(mailbox, "quarantined"))
-		printf("in quarantine ");
-	print_acl(true, json_object_get(mailbox, "acl"));
-	printf("\n");
-}
+static const struct ctl_column mailbox_columns[] = {
+	{ .width = -40, .format = add_mailbox_name },
+	{ .format = add_mailbox_state },
+	{ 0 },
+};
 
 const struct ctl_listing ctl_listing_mailboxes = {
 	.key = "mailboxes",
-	.item = print_mailbox,
+	.columns = mailbox_columns,
 };
 
 void ctl_print_seen(const json_t *result)
@@ -92,28 +85,25 @@ void ctl_print_seen(const json_t *result)
 
 void ctl_print_acl(const json_t *result)
 {
-	print_acl(false, json_object_get(result, "acl"));
+	const char *identifier;
+	json_t *rights;
+
+	json_object_foreach(json_object_get(result, "acl"), identifier, rights)
+		printf("%s %s\n", identifier, json_string_value(rights));
 }
 
-void ctl_print_grants(const json_t *result)
-{
-	const json_t *grants = json_object_get(result, "grants");
-	const json_t *grant;
-	size_t index;
+static const struct ctl_column grants_columns[] = {
+	{ .width = -32, .text = "{name}" },
+	{ .text = "{servers}", .if_none = "read-only" },
+	{ .text = "{?authoritative|authoritative}", .optional = true },
+	{ 0 },
+};
 
-	if (!json_array_size(grants)) {
-		printf("no grants\n");
-		return;
-	}
-	json_array_foreach(grants, index, grant)
-	{
-		const char *servers = ctl_text(grant, "servers");
-
-		printf("%-32s  %s%s\n", ctl_text(grant, "name"),
-		       *servers ? servers : "read-only",
-		       flag(grant, "authoritative") ? "  authoritative" : "");
-	}
-}
+const struct ctl_listing ctl_listing_grants = {
+	.key = "grants",
+	.if_empty = "no grants",
+	.columns = grants_columns,
+};
 
 static void print_finding(const json_t *finding)
 {
@@ -131,13 +121,11 @@ void ctl_print_verify(const json_t *result)
 	const json_t *told = json_object_get(result, "told");
 	uint64_t findings = ctl_number(result, "findings");
 	const json_t *one;
-	size_t index;
 
-	ctl_print_count(ctl_number(result, "messages"), "message, ",
-			"messages, ");
-	ctl_print_count(ctl_number(result, "bodies"), "body", "bodies");
-	ctl_print_size(", ", ctl_number(result, "octets"), " read\n");
-	json_array_foreach(told, index, one) print_finding(one);
+	ctl_show(result, "{#messages|message|messages}, {#bodies|body|bodies}, "
+			 "{size:octets} read\n");
+	FIELD_EACH (told, one)
+		print_finding(one);
 	if (findings > json_array_size(told))
 		printf("  and %" PRIu64 " more\n",
 		       findings - json_array_size(told));
@@ -149,16 +137,13 @@ void ctl_print_verify(const json_t *result)
 
 void ctl_print_routes(const json_t *result)
 {
-	const char *text = json_string_value(json_object_get(result, "routes"));
-
-	fputs(text ? text : "", stdout);
+	fputs(ctl_text(result, "routes"), stdout);
 }
 
 void ctl_print_scrub(const json_t *result)
 {
-	printf("scrub started in ");
-	ctl_print_count(ctl_number(result, "groups"), "group", "groups");
-	printf("; `murderctl status` reports replicas that differ\n");
+	ctl_show(result, "scrub started in {#groups|group|groups}; `murderctl "
+			 "status` reports replicas that differ\n");
 }
 
 void ctl_print_log_skip(const json_t *result)
@@ -175,12 +160,11 @@ void ctl_print_log_skip(const json_t *result)
 
 void ctl_print_sweep(const json_t *result)
 {
-	ctl_print_count(ctl_number(result, "bodies"), "body dropped",
-			"bodies dropped");
-	ctl_print_size(", ", ctl_number(result, "octets"), " freed\n");
+	ctl_show(result,
+		 "{#bodies|body|bodies} dropped, {size:octets} freed\n");
 	if (ctl_number(result, "compacted_files") == 0)
 		return;
-	ctl_print_count(ctl_number(result, "compacted_files"),
-			"database file compacted", "database files compacted");
-	ctl_print_size(", ", ctl_number(result, "compacted_bytes"), " freed\n");
+	ctl_show(result,
+		 "{#compacted_files|database file|database files} compacted, "
+		 "{size:compacted_bytes} freed\n");
 }

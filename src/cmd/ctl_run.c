@@ -28,8 +28,8 @@ static bool add_password(json_t *args, const struct ctl_invocation *line)
 	bool ok;
 
 	if (line->password && line->password->len > 0) {
-		json_object_set_new(args, "password",
-				    json_string(buf_cstr(line->password)));
+		field_set(args, "password",
+			  json_string(buf_cstr(line->password)));
 		return true;
 	}
 	ok = ctl_read_password(password, is_new);
@@ -41,7 +41,7 @@ static bool add_password(json_t *args, const struct ctl_invocation *line)
 		      "space, which is part of it\n",
 		      stderr);
 	if (ok)
-		json_object_set_new(args, "password", json_string(password));
+		field_set(args, "password", json_string(password));
 	secret_wipe(password, sizeof(password));
 	return ok;
 }
@@ -55,7 +55,7 @@ static bool add_hash(json_t *args)
 		fputs("Enter the hash as the password.\n", stderr);
 	ok = ctl_read_password(hash, false);
 	if (ok)
-		json_object_set_new(args, "hash", json_string(hash));
+		field_set(args, "hash", json_string(hash));
 	secret_wipe(hash, sizeof(hash));
 	return ok;
 }
@@ -68,7 +68,7 @@ static bool add_arg(json_t *args, const char *name, const char *text)
 		fprintf(stderr, "murderctl: \"%s\" is not UTF-8\n", text);
 		return false;
 	}
-	json_object_set_new(args, name, value);
+	field_set(args, name, value);
 	return true;
 }
 
@@ -198,7 +198,7 @@ enum ctl_status ctl_run_with_options(struct ctl *ctl,
 	if (!ctl_command_has_option(line->command, OPT_USER))
 		user = NULL;
 	if (has(line, OPT_YES))
-		json_object_set_new(args, "yes", json_string("yes"));
+		field_set(args, "yes", "yes");
 	if ((has(line, OPT_CA) && !ctl_add_ca(args, line->options[OPT_CA])) ||
 	    (user && !add_arg(args, "user", user)) ||
 	    (user && *user && !add_password(args, line))) {
@@ -225,17 +225,11 @@ enum ctl_status ctl_run_with_users(struct ctl *ctl,
 					  json_object_get(args, "name"));
 	}
 	if (has(line, OPT_ALIAS_FORCE))
-		json_object_set_new(args, "force", json_string("yes"));
+		field_set(args, "force", "yes");
 	return send_request(ctl, line->command, args);
 }
 
 /* ---- commands that do more ---- */
-
-enum ctl_status ctl_run_status(struct ctl *ctl,
-			       const struct ctl_invocation *line)
-{
-	return ctl_status(ctl, has(line, OPT_WATCH));
-}
 
 /* `text` is the value of the option, or NULL. False: why was printed. */
 static bool add_time(json_t *args, const char *option, const char *text)
@@ -251,7 +245,7 @@ static bool add_time(json_t *args, const char *option, const char *text)
 		return false;
 	}
 	buf_printf(&key, "%s_ms", option);
-	json_object_set_new(args, buf_cstr(&key), json_integer((json_int_t)ms));
+	field_set(args, buf_cstr(&key), ms);
 	buf_fini(&key);
 	return true;
 }
@@ -298,37 +292,6 @@ enum ctl_status ctl_run_deleted_entries(struct ctl *ctl,
 	return CTL_USAGE;
 }
 
-enum ctl_status ctl_run_log_dump(struct ctl *ctl,
-				 const struct ctl_invocation *line unused_arg)
-{
-	return ctl_log_dump(ctl);
-}
-
-enum ctl_status ctl_run_remove(struct ctl *ctl,
-			       const struct ctl_invocation *line)
-{
-	const struct ctl_remove_options options = {
-		.lose_bodies = has(line, OPT_LOSE_BODIES),
-		.list = has(line, OPT_LIST),
-		.dry_run = has(line, OPT_DRY_RUN),
-	};
-
-	return ctl_remove(ctl, line->args[0], &options, has(line, OPT_YES));
-}
-
-enum ctl_status ctl_run_recover(struct ctl *ctl,
-				const struct ctl_invocation *line)
-{
-	return ctl_recover(ctl, has(line, OPT_YES), has(line, OPT_DRY_RUN));
-}
-
-enum ctl_status ctl_run_recover_bodies(struct ctl *ctl,
-				       const struct ctl_invocation *line)
-{
-	return ctl_recover_bodies(ctl, has(line, OPT_YES),
-				  has(line, OPT_DRY_RUN));
-}
-
 enum ctl_status ctl_import_mail(struct ctl *ctl,
 				const struct ctl_invocation *line,
 				ctl_import_divert *divert)
@@ -353,31 +316,6 @@ enum ctl_status ctl_import_mail(struct ctl *ctl,
 			  line->count - 1);
 }
 
-enum ctl_status ctl_run_mupdate_import(struct ctl *ctl,
-				       const struct ctl_invocation *line)
-{
-	return ctl_mupdate_import(ctl, line->args[0],
-				  line->options[OPT_SERVER]);
-}
-
-enum ctl_status ctl_run_mupdate_export(struct ctl *ctl,
-				       const struct ctl_invocation *line)
-{
-	return ctl_mupdate_export(ctl, has(line, OPT_TEXT));
-}
-
-enum ctl_status ctl_run_mupdate_query(struct ctl *ctl,
-				      const struct ctl_invocation *line)
-{
-	const struct ctl_visit_options options = {
-		.user = line->options[OPT_USER],
-		.tls = has(line, OPT_TLS),
-		.json = ctl->json,
-	};
-
-	return ctl_visit(&options, line->count, line->args);
-}
-
 /* Without arguments, the daemon's settings name the master and the login. */
 enum ctl_status ctl_run_reconcile(struct ctl *ctl,
 				  const struct ctl_invocation *line)
@@ -388,15 +326,15 @@ enum ctl_status ctl_run_reconcile(struct ctl *ctl,
 	if (status != CTL_DONE)
 		return status;
 	if (has(line, OPT_AUTHORITATIVE))
-		json_object_set_new(args, "mode", json_string("authoritative"));
+		field_set(args, "mode", "authoritative");
 	else if (has(line, OPT_NO_QUARANTINE))
-		json_object_set_new(args, "mode", json_string("warn"));
+		field_set(args, "mode", "warn");
 	if (has(line, OPT_INTERACTIVE))
-		json_object_set_new(args, "ask", json_string("yes"));
+		field_set(args, "ask", "yes");
 	if (has(line, OPT_YES))
-		json_object_set_new(args, "much", json_string("yes"));
+		field_set(args, "much", "yes");
 	if (has(line, OPT_IMAP_PORT))
-		json_object_set_new(args, "imap-port",
-				    json_string(line->options[OPT_IMAP_PORT]));
+		field_set(args, "imap-port",
+			  json_string(line->options[OPT_IMAP_PORT]));
 	return ctl_reconcile(ctl, args);
 }

@@ -46,7 +46,7 @@ bool ctl_time_parse(const char *text, uint64_t *ms_r)
 	return false;
 }
 
-static void print_local(uint64_t ms, int width)
+static void add_local(uint64_t ms, int width, struct buf *out)
 {
 	time_t at = (time_t)(ms / 1000);
 	char text[32] = "";
@@ -54,15 +54,15 @@ static void print_local(uint64_t ms, int width)
 
 	if (localtime_r(&at, &local))
 		strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &local);
-	printf("%-*.*s", width, width, text);
+	buf_printf(out, "%-*.*s", width, width, text);
 }
 
-void ctl_time_print(uint64_t ms)
+void ctl_time_format(uint64_t ms, struct buf *out)
 {
-	print_local(ms, (int)strlen("2026-12-24 18:00:00"));
+	add_local(ms, (int)strlen("2026-12-24 18:00:00"), out);
 }
 
-void ctl_time_print_minute(uint64_t ms)
+void ctl_time_format_minute(uint64_t ms, struct buf *out)
 {
-	print_local(ms, (int)strlen("2026-12-24 18:00"));
+	add_local(ms, (int)strlen("2026-12-24 18:00"), out);
 }

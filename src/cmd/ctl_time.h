@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
+#include "base/buf.h"
 
 /* For messages: what ctl_time_parse accepts. */
 #define CTL_TIME_FORMS \
@@ -21,10 +22,10 @@
  */
 must_use bool ctl_time_parse(const char *text, uint64_t *ms_r);
 
-/* Prints "YYYY-MM-DD HH:MM:SS" in local time. */
-void ctl_time_print(uint64_t ms);
+/* Appends "YYYY-MM-DD HH:MM:SS" in local time. */
+void ctl_time_format(uint64_t ms, struct buf *out);
 
 /* The same without the seconds. */
-void ctl_time_print_minute(uint64_t ms);
+void ctl_time_format_minute(uint64_t ms, struct buf *out);
 
 #endif

@@ -6,9 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/text/units.h"
 #include "cmd/ctl.h"
-#include "cmd/ctl_time.h"
 
 void ctl_put_mailbox(const json_t *item, FILE *to)
 {
@@ -47,44 +45,47 @@ static void print_mailbox(const json_t *item)
 	      stdout);
 }
 
-static const char *cause_of(const json_t *message)
+static void add_subject(const json_t *message, struct buf *out)
 {
-	const char *cause = ctl_text(message, "cause");
-
-	if (strcmp(cause, "expiry") == 0)
-		return "  (expired)";
-	return strcmp(cause, "admin") == 0 ? "  (by an administrator)" : "";
+	buf_add_str(out, ctl_text(message, "subject"));
+	if (field_is(message, "cause", "expiry"))
+		buf_add_str(out, "  (expired)");
+	else if (field_is(message, "cause", "admin"))
+		buf_add_str(out, "  (by an administrator)");
 }
 
+static const struct ctl_column message_columns[] = {
+	{ "id", 8, .text = "{#id}" },
+	{ "expunged", -19, .text = "{time:expunged_ms}" },
+	{ "size", 10, .text = "{size:bytes}" },
+	{ "from", -28, .text = "{from}" },
+	{ "subject", .format = add_subject },
+	{ 0 },
+};
+
+/* A table for each mailbox. */
 static void print_list(const json_t *messages)
 {
 	const char *mailbox = NULL;
-	struct buf size = { 0 };
+	struct table table = { 0 };
+	const json_t *message;
 
-	for (size_t i = 0; i < json_array_size(messages); i++) {
-		const json_t *message = json_array_get(messages, i);
-
-		if (!mailbox ||
-		    strcmp(mailbox, ctl_text(message, "name")) != 0) {
+	FIELD_EACH (messages, message) {
+		if (!mailbox || !field_is(message, "name", mailbox)) {
 			mailbox = ctl_text(message, "name");
 			print_mailbox(message);
-			printf(":\n%8s  %-19s  %10s  %-28s  %s\n", "id",
-			       "expunged", "size", "from", "subject");
+			puts(":");
+			table = (struct table){ 0 };
+			ctl_table_begin(&table, message_columns);
 		}
-		buf_clear(&size);
-		units_format_size(ctl_number(message, "bytes"), &size);
-		printf("%8" PRIu64 "  ", ctl_number(message, "id"));
-		ctl_time_print(ctl_number(message, "expunged_ms"));
-		printf("  %10s  %-28s  %s%s\n", buf_cstr(&size),
-		       ctl_text(message, "from"), ctl_text(message, "subject"),
-		       cause_of(message));
+		ctl_table_add(&table, message_columns, message);
+		ctl_table_print(&table);
 	}
-	buf_fini(&size);
 }
 
 void ctl_print_unexpunged(const json_t *result)
 {
-	const json_t *mailboxes = json_object_get(result, "mailboxes");
+	const json_t *mailbox;
 	const char *action = ctl_text(result, "action");
 
 	ctl_print_failed_folders(result);
@@ -95,18 +96,13 @@ void ctl_print_unexpunged(const json_t *result)
 	}
 	if (strcmp(action, "list") == 0) {
 		print_list(json_object_get(result, "messages"));
-		ctl_print_count(ctl_number(result, "count"), "message",
-				"messages");
-		printf(" can be brought back\n");
+		ctl_show(result,
+			 "{#count|message|messages} can be brought back\n");
 		return;
 	}
-	for (size_t i = 0; i < json_array_size(mailboxes); i++) {
-		const json_t *mailbox = json_array_get(mailboxes, i);
-
+	FIELD_EACH (json_object_get(result, "mailboxes"), mailbox) {
 		print_mailbox(mailbox);
-		fputs(": ", stdout);
-		ctl_print_count(ctl_number(mailbox, "messages"), "message",
-				"messages");
+		ctl_show(mailbox, ": {#messages|message|messages}");
 		printf(" %s\n", strcmp(action, "purge") == 0 ? "destroyed"
 							     : "brought back");
 	}
@@ -114,20 +110,20 @@ void ctl_print_unexpunged(const json_t *result)
 
 /* ---- deleted events and cards ---- */
 
+static const struct ctl_column entry_columns[] = {
+	{ .text = "{time:deleted_ms}" },
+	{ .width = -40, .text = "{entry}" },
+	{ .text = "{title}" },
+	{ 0 },
+};
+
 void ctl_print_deleted_entries(const json_t *result)
 {
-	const json_t *entries = json_object_get(result, "entries");
 	uint64_t count = ctl_number(result, "count");
 
-	for (size_t i = 0; i < json_array_size(entries); i++) {
-		const json_t *entry = json_array_get(entries, i);
-
-		ctl_time_print(ctl_number(entry, "deleted_ms"));
-		printf("  %-40s  %s\n", ctl_text(entry, "entry"),
-		       ctl_text(entry, "title"));
-	}
+	ctl_show_table(result, "entries", entry_columns);
 	printf("%" PRIu64 " can be brought back\n", count);
-	if (count > json_array_size(entries))
+	if (count > field_length(result, "entries"))
 		puts("not all are listed; choose fewer with --since");
 }
 
@@ -138,6 +134,5 @@ void ctl_print_undeleted_entries(const json_t *result)
 	for (size_t i = 0; i < json_array_size(entries); i++)
 		printf("%s: skipped, because its name or UID is in use\n",
 		       ctl_text(json_array_get(entries, i), "entry"));
-	printf("%" PRIu64 " brought back, %" PRIu64 " skipped\n",
-	       ctl_number(result, "count"), ctl_number(result, "skipped"));
+	ctl_show(result, "{#count} brought back, {#skipped} skipped\n");
 }

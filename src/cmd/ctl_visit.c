@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/digest.h"
-#include "cmd/ctl.h"
+#include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
 #include "io/process.h"
 #include "server/migration/federation/visit.h"
@@ -77,10 +77,10 @@ static bool take_wish(struct visit *visit, int count, char *const *words)
 	return false;
 }
 
-static bool take_words(struct visit *visit,
-		       const struct ctl_visit_options *options, int count,
-		       char *const *words)
+static bool take_words(struct visit *visit, const struct ctl_invocation *line)
 {
+	char *const *words = line->args;
+
 	if (visit_init(visit, words[0])) {
 		fprintf(stderr,
 			"murderctl: \"%s\" is not a valid MUPDATE master "
@@ -88,33 +88,37 @@ static bool take_words(struct visit *visit,
 			words[0]);
 		return false;
 	}
-	if (!visit_set_user(visit, options->user)) {
+	if (!visit_set_user(visit, line->options[OPT_USER])) {
 		fprintf(stderr, "murderctl: no login name; use --user NAME or "
 				"mupdate://NAME@HOST/\n"
 				"(for this cluster: mupdate allow, deny, list, "
 				"import or export)\n");
 		return false;
 	}
-	return take_wish(visit, count - 1, words + 1);
+	return take_wish(visit, line->count - 1, words + 1);
 }
 
 /* ---- the command ---- */
 
-enum ctl_status ctl_visit(const struct ctl_visit_options *options, int count,
-			  char *const *words)
+/*
+ * The arguments are MASTER [find NAME | list [PREFIX] | follow]: one question,
+ * or else what a person types.
+ */
+enum ctl_status ctl_run_mupdate_query(struct ctl *ctl,
+				      const struct ctl_invocation *line)
 {
 	char password[CTL_PASSWORD_SIZE];
 	struct guest guest = { .status = CTL_DONE };
 
-	if (!take_words(&guest.visit, options, count, words))
+	if (!take_words(&guest.visit, line))
 		guest.status = CTL_USAGE;
 	else if (!ctl_read_password(password, false))
 		guest.status = CTL_NOT_DONE;
 	if (guest.status == CTL_DONE) {
 		io_process_init();
 		guest.loop = io_loop_new("visit");
-		guest.visit.tls = options->tls;
-		guest.visit.json = options->json;
+		guest.visit.tls = line->options[OPT_TLS] != NULL;
+		guest.visit.json = ctl->json;
 		guest.visit.show = show;
 		guest.visit.note = note;
 		guest.visit.ended = ended;

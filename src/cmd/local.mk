@@ -16,6 +16,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_print.c \
 	src/cmd/ctl_printable.c src/cmd/ctl_printable.h \
 	src/cmd/ctl_run.c \
+	src/cmd/ctl_show.c src/cmd/ctl_show.h \
 	src/cmd/ctl_suggest.c src/cmd/ctl_suggest.h \
 	src/cmd/ctl_time.c src/cmd/ctl_time.h \
 	src/cmd/ctl_unexpunge.c \

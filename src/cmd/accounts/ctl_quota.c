@@ -1,79 +1,55 @@
 /*
  * Results of the `quota` commands as text.
  */
-#include <inttypes.h>
 #include <stdio.h>
 
-#include "base/text/units.h"
 #include "cmd/ctl.h"
 #include "cmd/ctl_listing.h"
 
-/* `absent` stands for null: no limit, or an unknown usage. */
-static void print_value(const json_t *object, const char *key, bool is_size,
-			int width, const char *absent)
+static void add_full(const json_t *row, struct buf *out)
 {
-	struct buf text = { 0 };
-
-	if (!json_is_integer(json_object_get(object, key)))
-		buf_add_str(&text, absent);
-	else if (is_size)
-		units_format_size(ctl_number(object, key), &text);
-	else
-		buf_add_u64(&text, ctl_number(object, key));
-	printf("%*s", width, buf_cstr(&text));
-	buf_fini(&text);
+	if (ctl_number(row, "percent") >= 100)
+		buf_add_str(out, "full");
 }
 
-static void print_user(const json_t *user)
-{
-	uint64_t percent = ctl_number(user, "percent");
+/* Null stands for no limit, or an unknown usage. */
+/* clang-format off */
+#define QUOTA_COLUMNS(first) {                                           \
+	{ first, -32, .text = "{name}" },                                \
+	{ "size", 10, .text = "{size:bytes}", .if_none = "?" },          \
+	{ "limit", 10, .text = "{size:limit_bytes}", .if_none = "none" }, \
+	{ "messages", 8, .text = "{#messages}", .if_none = "?" },        \
+	{ "limit", 8, .text = "{#limit_messages}", .if_none = "none" },  \
+	{ "used", 6, .text = "{#percent} %", .optional = true },         \
+	{ .format = add_full, .optional = true },                        \
+	{ 0 } }
+/* clang-format on */
 
-	printf("%-32s", ctl_text(user, "name"));
-	print_value(user, "bytes", true, 12, "?");
-	print_value(user, "limit_bytes", true, 12, "none");
-	print_value(user, "messages", false, 10, "?");
-	print_value(user, "limit_messages", false, 10, "none");
-	if (json_is_integer(json_object_get(user, "percent")))
-		printf("  %4" PRIu64 " %%%s", percent,
-		       percent >= 100 ? "  full" : "");
-	printf("\n");
-}
-
-static void print_columns(const char *first)
-{
-	printf("%-32s%12s%12s%10s%10s%8s\n", first, "size", "limit", "messages",
-	       "limit", "used");
-}
-
-static void print_heading(void)
-{
-	print_columns("user");
-}
+static const struct ctl_column user_columns[] = QUOTA_COLUMNS("user");
+static const struct ctl_column root_columns[] = QUOTA_COLUMNS("name");
 
 void ctl_print_quotas(const json_t *result)
 {
-	const json_t *rows = json_object_get(result, "quotas");
-
-	if (json_array_size(rows) == 0)
+	if (field_length(result, "quotas") == 0)
 		printf("no domain has a quota\n");
 	else
-		print_columns("name");
-	for (size_t i = 0; i < json_array_size(rows); i++)
-		print_user(json_array_get(rows, i));
+		ctl_show_table(result, "quotas", root_columns);
 }
 
 const struct ctl_listing ctl_listing_quotas = {
 	.key = "users",
 	.if_empty = "no users",
-	.heading = print_heading,
-	.item = print_user,
+	.columns = user_columns,
 };
 
 void ctl_print_quota_default(const json_t *result)
 {
-	printf("size:     ");
-	print_value(result, "limit_bytes", true, 0, "no limit");
-	printf("\nmessages: ");
-	print_value(result, "limit_messages", false, 0, "no limit");
-	printf("\n");
+	bool has_size = json_is_integer(json_object_get(result, "limit_bytes"));
+	bool has_count =
+		json_is_integer(json_object_get(result, "limit_messages"));
+
+	ctl_show(result, has_size ? "size:     {size:limit_bytes}\n"
+				  : "size:     no limit\n");
+	ctl_show(result, has_count ? "messages: {#limit_messages}\n"
+				   : "messages: no limit\n");
 }

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/arena.h"
 #include "cmd/ctl.h"
@@ -56,8 +55,8 @@ static void keep_session(const json_t *session)
 	};
 
 	buf_printf(&rest, "%-3s  %3" PRIu64 ":%02" PRIu64 ":%02" PRIu64 "  %s",
-		   json_is_true(json_object_get(session, "tls")) ? "yes" : "no",
-		   s / 3600, s / 60 % 60, s % 60, ctl_text(session, "id"));
+		   field_flag(session, "tls") ? "yes" : "no", s / 3600,
+		   s / 60 % 60, s % 60, ctl_text(session, "id"));
 	if (*ctl_text(session, "by"))
 		buf_printf(&rest, "  by %s", ctl_text(session, "by"));
 	if (*ctl_text(session, "backend"))
@@ -68,44 +67,36 @@ static void keep_session(const json_t *session)
 	buf_fini(&rest);
 }
 
-static void widen(int *width, struct slice text)
-{
-	if ((int)text.len > *width)
-		*width = (int)text.len;
-}
-
 static void print_table(size_t count)
 {
 	struct row *rows = (struct row *)(void *)table.rows.data;
-	int user = (int)strlen("user");
-	int node = (int)strlen("node");
-	int ip = (int)strlen("address");
+	struct table lines = { 0 };
 
 	qsort(rows, count, sizeof(*rows), order);
+	table_add_column(&lines, "user", 0, TABLE_FIT_ALL);
+	table_add_column(&lines, "node", 0, TABLE_FIT_ALL);
+	table_add_column(&lines, "protocol", -8, 0);
+	table_add_column(&lines, "address", 0, TABLE_FIT_ALL);
+	table_add_column(&lines, "TLS  connected  id", 0, 0);
 	for (size_t i = 0; i < count; i++) {
-		widen(&user, rows[i].user);
-		widen(&node, rows[i].node);
-		widen(&ip, rows[i].ip);
+		buf_add_slice(table_cell(&lines), rows[i].user);
+		buf_add_slice(table_cell(&lines), rows[i].node);
+		buf_add_slice(table_cell(&lines), rows[i].protocol);
+		buf_add_slice(table_cell(&lines), rows[i].ip);
+		buf_add_slice(table_cell(&lines), rows[i].rest);
 	}
-	printf("%-*s  %-*s  %-8s  %-*s  %-3s  %9s  %s\n", user, "user", node,
-	       "node", "protocol", ip, "address", "TLS", "connected", "id");
-	for (size_t i = 0; i < count; i++)
-		printf("%-*.*s  %-*.*s  %-8.*s  %-*.*s  %.*s\n", user,
-		       SLICE_FMT(rows[i].user), node, SLICE_FMT(rows[i].node),
-		       SLICE_FMT(rows[i].protocol), ip, SLICE_FMT(rows[i].ip),
-		       SLICE_FMT(rows[i].rest));
 	buf_fini(&table.rows);
 	arena_fini(&table.texts);
+	ctl_table_print(&lines);
 }
 
 static void print_missing(const json_t *result, const char *consequence)
 {
-	const json_t *missing = json_object_get(result, "missing");
+	const json_t *node;
 
 	(void)fflush(stdout);
-	for (size_t i = 0; i < json_array_size(missing); i++) {
-		const json_t *node = json_array_get(missing, i);
-		bool is_older = strcmp(ctl_text(node, "reason"), "older") == 0;
+	FIELD_EACH (json_object_get(result, "missing"), node) {
+		bool is_older = field_is(node, "reason", "older");
 
 		fprintf(stderr, "murderctl: node %s %s: %s\n",
 			ctl_text(node, "node"),
@@ -118,7 +109,7 @@ static void print_sessions(const json_t *result, uint64_t count)
 {
 	if (count > 0)
 		print_table((size_t)count);
-	if (json_is_true(json_object_get(result, "truncated")))
+	if (field_flag(result, "truncated"))
 		printf("there are more; name a user to see all of theirs\n");
 	print_missing(result, "its sessions are not listed");
 }
@@ -132,8 +123,7 @@ const struct ctl_listing ctl_listing_sessions = {
 
 static void print_kicked(const json_t *result, uint64_t listed unused_arg)
 {
-	ctl_print_count(ctl_number(result, "count"), "session", "sessions");
-	printf(" closed\n");
+	ctl_show(result, "{#count|session|sessions} closed\n");
 	print_missing(result, "sessions there may still be open");
 }
 

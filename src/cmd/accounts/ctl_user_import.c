@@ -47,9 +47,8 @@ static json_t *text_json(struct slice text)
 
 static void count(struct import *import, const char *key)
 {
-	json_object_set_new(
-		import->result, key,
-		json_integer((json_int_t)ctl_number(import->result, key) + 1));
+	field_set(import->result, key,
+		  (json_int_t)ctl_number(import->result, key) + 1);
 }
 
 /* ---- batches ---- */
@@ -95,7 +94,7 @@ static void name_if_replaced(const struct import *import, const json_t *line,
 			     const json_t *result)
 {
 	if (!import->line->options[OPT_DRY_RUN] || import->ctl->json ||
-	    strcmp(ctl_text(result, "done"), "updated") != 0)
+	    !field_is(result, "done", "updated"))
 		return;
 	ctl_end_progress(import->ctl);
 	fputs("would update ", stdout);
@@ -119,9 +118,9 @@ static void take_results(struct import *import, const json_t *results)
 			name_if_replaced(import, line, result);
 			warn_of_doubts(import, line,
 				       json_array_get(import->users, sent - 1));
-			if (json_is_true(json_object_get(result, "disabled")))
+			if (field_flag(result, "disabled"))
 				count(import, "disabled");
-			if (json_is_true(json_object_get(result, "no_login")))
+			if (field_flag(result, "no_login"))
 				count(import, "no_login");
 			continue;
 		}
@@ -168,8 +167,8 @@ static uint64_t earlier_line(struct import *import,
 	letter_case_fold(user->name, &key);
 	number = ctl_number(import->seen, buf_cstr(&key));
 	if (number == 0)
-		json_object_set_new(import->seen, buf_cstr(&key),
-				    json_integer(user->number));
+		field_set(import->seen, buf_cstr(&key),
+			  json_integer(user->number));
 	buf_fini(&key);
 	return number;
 }
@@ -178,7 +177,7 @@ static void add_field(struct import *import, json_t *object, const char *key,
 		      struct slice text)
 {
 	if (text.len > 0)
-		json_object_set_new(object, key, text_json(text));
+		field_set(object, key, text_json(text));
 	import->size += 32 + 6 * text.len; /* a byte may become \u0001 */
 }
 
@@ -202,21 +201,20 @@ static void add_line(struct import *import, const struct user_line *user)
 	uint64_t earlier;
 	json_t *fields;
 
-	json_array_append_new(import->lines, line);
+	field_append(import->lines, line);
 	if (user->error || user->skipped)
 		return;
 	earlier = earlier_line(import, user);
 	if (earlier) {
-		json_object_set_new(line, "error",
-				    json_sprintf("line %" PRIu64
-						 " has the same user",
-						 earlier));
+		field_set(line, "error",
+			  json_sprintf("line %" PRIu64 " has the same user",
+				       earlier));
 		return;
 	}
-	fields = json_pack("{s:b, s:b, s:b}", "disabled",
-			   user->disabled || user->no_login, "no_login",
-			   user->no_login && !user->disabled, "no_password",
-			   user->no_password);
+	fields = FIELDS(
+		"disabled", json_boolean(user->disabled || user->no_login),
+		"no_login", json_boolean(user->no_login && !user->disabled),
+		"no_password", user->no_password);
 	add_field(import, fields, "name", user->name);
 	add_field(import, fields, "hash", user->hash);
 	add_field(import, fields, "password", user->password);
@@ -227,7 +225,7 @@ static void add_line(struct import *import, const struct user_line *user)
 		add_field(import, fields, "quota_doubt",
 			  slice_str(user->quota_doubt));
 	add_field(import, fields, "quota_messages", user->quota_messages);
-	json_array_append_new(import->users, fields);
+	field_append(import->users, fields);
 	count_password(import, user);
 	if (user->hash.len == 0 && user->password.len == 0 && !user->no_login)
 		count(import, "without_password");
@@ -282,8 +280,7 @@ static void print_result(const struct import *import)
 	}
 	if (import->line->options[OPT_DRY_RUN])
 		fputs("Dry run, nothing was changed: ", stdout);
-	ctl_print_count(ctl_number(result, "added"), "user added",
-			"users added");
+	ctl_show(result, "{#added|user|users} added");
 	print_part(result, "updated", "updated", "updated");
 	print_part(result, "existing", "exists already", "exist already");
 	print_part(result, "skipped", "line skipped", "lines skipped");

@@ -2,44 +2,22 @@
  * murderctl's commands on users, aliases, ACL groups and domains: results as
  * text.
  */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#include "base/text/units.h"
+#include "base/mem.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_listing.h"
-
-#define LABEL "%-13s"
-
-static bool is_true(const json_t *object, const char *key)
-{
-	return json_is_true(json_object_get(object, key));
-}
 
 static bool is_number(const json_t *object, const char *key)
 {
 	return json_is_integer(json_object_get(object, key));
 }
 
-/* The strings of an array, with commas. */
-static void print_joined(const json_t *names)
-{
-	for (size_t i = 0; i < json_array_size(names); i++)
-		printf("%s%s", i > 0 ? ", " : "",
-		       json_string_value(json_array_get(names, i)));
-}
-
-static void print_names(const json_t *object, const char *key)
-{
-	print_joined(json_object_get(object, key));
-	printf("\n");
-}
-
-/* Prints the Unix time `key` in `width` columns, or `if_none`. */
-static void print_time(const json_t *object, const char *key, int width,
-		       const char *if_none)
+/* Appends the Unix time `key`, or `if_none`. */
+static void add_time(const json_t *object, const char *key, const char *if_none,
+		     struct buf *out)
 {
 	time_t at = (time_t)ctl_number(object, key);
 	char text[48] = "";
@@ -47,87 +25,82 @@ static void print_time(const json_t *object, const char *key, int width,
 
 	if (at > 0 && localtime_r(&at, &local))
 		(void)strftime(text, sizeof(text), "%Y-%m-%d %H:%M %Z", &local);
-	printf("%-*s", width, *text ? text : if_none);
+	buf_add_str(out, *text ? text : if_none);
+}
+
+/* Prints the line only if the object has its values. */
+static void show_if_set(const json_t *object, const char *form)
+{
+	struct buf line = { 0 };
+
+	if (ctl_expand(object, form, &line))
+		fputs(buf_cstr(&line), stdout);
+	buf_fini(&line);
 }
 
 /* ---- lists ---- */
 
-static void print_roster(const json_t *item, const char *members)
+static void add_members(const json_t *item, struct buf *out)
 {
-	if (json_array_size(json_object_get(item, members)) > 0)
-		printf("%-32s  ", ctl_text(item, "name"));
-	else
-		printf("%s", ctl_text(item, "name"));
-	print_names(item, members);
+	if (ctl_expand(item, "{list:users}", out) &&
+	    json_object_get(item, "aliases"))
+		buf_add_str(out, ", ");
+	(void)ctl_expand(item, "{list:aliases}", out);
 }
 
-static void print_with_users(const json_t *item)
-{
-	const json_t *users = json_object_get(item, "users");
+static const struct ctl_column roster_columns[] = {
+	{ .width = -32, .text = "{name}" },
+	{ .format = add_members },
+	{ 0 },
+};
 
-	printf("%-32s  ", ctl_text(item, "name"));
-	print_joined(users);
-	if (json_array_size(users) > 0 && json_object_get(item, "aliases"))
-		printf(", ");
-	print_names(item, "aliases");
-}
-
-static void print_domain(const json_t *item)
-{
-	print_roster(item, "administrators");
-}
+static const struct ctl_column domain_columns[] = {
+	{ .width = -32, .text = "{name}" },
+	{ .text = "{list:administrators}", .optional = true },
+	{ 0 },
+};
 
 const struct ctl_listing ctl_listing_aliases = {
 	.key = "aliases",
 	.if_empty = "no aliases",
-	.item = print_with_users,
+	.columns = roster_columns,
 };
 
 const struct ctl_listing ctl_listing_acl_groups = {
 	.key = "groups",
 	.if_empty = "no groups",
-	.item = print_with_users,
+	.columns = roster_columns,
 };
 
 const struct ctl_listing ctl_listing_domains = {
 	.key = "domains",
 	.if_empty = "no domains",
-	.item = print_domain,
+	.columns = domain_columns,
 };
 
 /* Values are quoted, as they may have several lines. */
-void ctl_print_metadata(const json_t *result)
+static void add_value(const json_t *entry, struct buf *out)
 {
-	const json_t *items = json_object_get(result, "entries");
+	char *text =
+		json_dumps(json_object_get(entry, "value"), JSON_ENCODE_ANY);
 
-	if (json_array_size(items) == 0)
-		puts("no entries");
-	for (size_t i = 0; i < json_array_size(items); i++) {
-		const json_t *item = json_array_get(items, i);
-
-		printf("%-32s  ", ctl_text(item, "entry"));
-		(void)json_dumpf(json_object_get(item, "value"), stdout,
-				 JSON_ENCODE_ANY);
-		putchar('\n');
-	}
+	buf_add_str(out, text ? text : "");
+	mem_free(text);
 }
+
+static const struct ctl_column metadata_columns[] = {
+	{ .width = -32, .text = "{entry}" },
+	{ .format = add_value },
+	{ 0 },
+};
+
+const struct ctl_listing ctl_listing_metadata = {
+	.key = "entries",
+	.if_empty = "no entries",
+	.columns = metadata_columns,
+};
 
 /* ---- user show ---- */
-
-static void print_list_line(const char *label, const json_t *user,
-			    const char *key)
-{
-	if (json_array_size(json_object_get(user, key)) == 0)
-		return;
-	printf(LABEL, label);
-	print_names(user, key);
-}
-
-static void print_group(const json_t *object)
-{
-	printf("mail group %" PRIu64 " on ", ctl_number(object, "group"));
-	print_names(object, "nodes");
-}
 
 static const char *describe_password(const char *kind)
 {
@@ -140,72 +113,62 @@ static const char *describe_password(const char *kind)
 
 static void print_identity(const json_t *user)
 {
-	size_t apps = json_array_size(json_object_get(user, "app_passwords"));
+	size_t apps = field_length(user, "app_passwords");
 
-	printf(LABEL "%s\n", "user:", ctl_text(user, "name"));
-	if (*ctl_text(user, "full_name"))
-		printf(LABEL "%s\n", "full name:", ctl_text(user, "full_name"));
-	if (*ctl_text(user, "former_name"))
-		printf(LABEL "%s\n",
-		       "formerly:", ctl_text(user, "former_name"));
-	printf(LABEL "%s%s%s%s%s\n", "state:",
-	       is_true(user, "enabled") ? "enabled"
-					: "disabled: cannot log in or get mail",
-	       is_true(user, "no_login") ? ", logins are off" : "",
-	       is_true(user, "admin") ? ", administrator" : "",
-	       is_true(user, "proxy") ? ", proxy" : "",
-	       is_true(user, "migrating") ? ", being migrated" : "");
-	print_list_line("turned off:", user, "disabled_protocols");
-	printf(LABEL "%s",
-	       "password:", describe_password(ctl_text(user, "password")));
+	ctl_show(user, "user:        {name}\n");
+	show_if_set(user, "full name:   {full_name}\n");
+	show_if_set(user, "formerly:    {former_name}\n");
+	ctl_show(user, "state:       "
+		       "{?enabled|enabled|disabled: cannot log in or get mail}"
+		       "{?no_login|, logins are off}{?admin|, administrator}"
+		       "{?proxy|, proxy}{?migrating|, being migrated}\n");
+	show_if_set(user, "turned off:  {list:disabled_protocols}\n");
+	printf("password:    %s",
+	       describe_password(ctl_text(user, "password")));
 	if (apps > 0)
 		printf("; %zu application password%s", apps,
 		       apps == 1 ? "" : "s");
 	printf("\n");
-	if (strcmp(ctl_text(user, "binding"), "bound") == 0)
-		printf(LABEL "bound to the user's id\n", "source:");
-	else if (strcmp(ctl_text(user, "binding"), "reserved") == 0)
-		printf(LABEL "the user was gone; a later one is held\n",
-		       "source:");
-	printf(LABEL, "stored in:");
-	if (is_true(user, "local"))
-		print_group(user);
+	if (field_is(user, "binding", "bound"))
+		puts("source:      bound to the user's id");
+	else if (field_is(user, "binding", "reserved"))
+		puts("source:      the user was gone; a later one is held");
+	printf("stored in:   ");
+	if (field_flag(user, "local"))
+		ctl_show(user, "mail group {#group} on {list:nodes}\n");
 	else if (*ctl_text(user, "backend"))
-		printf("backend %s\n", ctl_text(user, "backend"));
+		ctl_show(user, "backend {backend}\n");
 	else
-		printf("a server that is not in `murderctl backend list`\n");
-	print_list_line("aliases:", user, "aliases");
-	print_list_line("ACL groups:", user, "acl_groups");
-	print_list_line("admin of:", user, "admin_of");
+		puts("a server that is not in `murderctl backend list`");
+	show_if_set(user, "aliases:     {list:aliases}\n");
+	show_if_set(user, "ACL groups:  {list:acl_groups}\n");
+	show_if_set(user, "admin of:    {list:admin_of}\n");
 }
 
 static void print_usage(const json_t *user)
 {
-	printf(LABEL "%" PRIu64 "\n",
-	       "mailboxes:", ctl_number(user, "mailboxes"));
-	printf(LABEL, "messages:");
+	ctl_show(user, "mailboxes:   {#mailboxes}\n");
 	if (!is_number(user, "messages")) {
-		printf("unknown: the mail group does not answer\n");
+		puts("messages:    unknown: the mail group does not answer");
 		return;
 	}
-	printf("%" PRIu64, ctl_number(user, "messages"));
-	if (is_number(user, "limit_messages"))
-		printf(" of %" PRIu64, ctl_number(user, "limit_messages"));
-	printf("\n" LABEL, "size:");
-	ctl_print_size("", ctl_number(user, "bytes"), "");
-	if (is_number(user, "limit_bytes"))
-		ctl_print_size(" of ", ctl_number(user, "limit_bytes"), "");
+	ctl_show(user, "messages:    {#messages}");
+	show_if_set(user, " of {#limit_messages}");
+	ctl_show(user, "\nsize:        {size:bytes}");
+	show_if_set(user, " of {size:limit_bytes}");
 	printf("\n");
 }
 
 void ctl_print_user(const json_t *result)
 {
+	struct buf time = { 0 };
+
 	print_identity(result);
-	if (is_true(result, "local"))
+	if (field_flag(result, "local"))
 		print_usage(result);
-	printf(LABEL, "last login:");
-	print_time(result, "last_login", 0, "none recorded");
-	printf("\n");
+	add_time(result, "last_login", "none recorded", &time);
+	printf("last login:  %s\n", buf_cstr(&time));
+	buf_fini(&time);
 }
 
 /* ---- app-password ---- */
@@ -215,42 +178,39 @@ void ctl_print_app_password(const json_t *result)
 	puts(ctl_text(result, "password"));
 }
 
-void ctl_print_app_passwords(const json_t *result)
+static void add_created(const json_t *item, struct buf *out)
 {
-	const json_t *items = json_object_get(result, "app_passwords");
-
-	if (json_array_size(items) == 0)
-		puts("no application passwords");
-	else
-		printf("%-20s  %-23s%-23s%s\n", "label", "created", "last used",
-		       "protocols");
-	for (size_t i = 0; i < json_array_size(items); i++) {
-		const json_t *item = json_array_get(items, i);
-
-		printf("%-20s  ", ctl_text(item, "label"));
-		print_time(item, "created", 23, "");
-		print_time(item, "last_used", 23, "never");
-		print_names(item, "protocols");
-	}
+	add_time(item, "created", "", out);
 }
+
+static void add_last_used(const json_t *item, struct buf *out)
+{
+	add_time(item, "last_used", "never", out);
+}
+
+static const struct ctl_column app_passwords_columns[] = {
+	{ "label", -20, .text = "{label}" },
+	{ "created", -21, .format = add_created },
+	{ "last used", -21, .format = add_last_used },
+	{ "protocols", .text = "{list:protocols}" },
+	{ 0 },
+};
+
+const struct ctl_listing ctl_listing_app_passwords = {
+	.key = "app_passwords",
+	.if_empty = "no application passwords",
+	.columns = app_passwords_columns,
+};
 
 /* ---- vacation show ---- */
 
 void ctl_print_vacation(const json_t *result)
 {
-	static const char *const lines[][2] = {
-		{ "first day:", "first_day" },
-		{ "last day:", "last_day" },
-		{ "subject:", "subject" },
-		{ "text:", "text" },
-	};
-
-	printf(LABEL "%s\n",
-	       "state:", is_true(result, "enabled") ? "on" : "off");
-	for (size_t i = 0; i < ARRAY_LEN(lines); i++)
-		if (*ctl_text(result, lines[i][1]))
-			printf(LABEL "%s\n", lines[i][0],
-			       ctl_text(result, lines[i][1]));
+	ctl_show(result, "state:       {?enabled|on|off}\n");
+	show_if_set(result, "first day:   {first_day}\n");
+	show_if_set(result, "last day:    {last_day}\n");
+	show_if_set(result, "subject:     {subject}\n");
+	show_if_set(result, "text:        {text}\n");
 }
 
 /* ---- explain ---- */
@@ -269,40 +229,49 @@ static const char *reason_text(const json_t *entry)
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-		if (strcmp(ctl_text(entry, "reason"), texts[i][0]) == 0)
+		if (field_is(entry, "reason", texts[i][0]))
 			return texts[i][1];
 	return ctl_text(entry, "reason");
 }
 
-static void print_row(const char *sign, const char *who, const char *rights,
-		      const char *verdict, const char *reason)
+static void add_verdict(const json_t *entry, struct buf *out)
 {
-	printf("  %s%-*s  %-12s  %s: %s\n", sign, 24 - (int)strlen(sign), who,
-	       rights, verdict, reason);
+	const char *verdict =
+		field_flag(entry, "negative") ? "denied" : "granted";
+
+	buf_printf(out, "%s: %s",
+		   field_flag(entry, "applies") ? verdict : "ignored",
+		   reason_text(entry));
+}
+
+static const struct ctl_column entry_columns[] = {
+	{ .text = "" },
+	{ .width = -24, .text = "{?negative|-}{identifier}" },
+	{ .width = -12, .text = "{rights}" },
+	{ .format = add_verdict },
+	{ 0 },
+};
+
+/* Rights that need no entry, as another row of that table. */
+static void print_implied(const char *who, const char *rights)
+{
+	json_t *entry = FIELDS("identifier", who, "rights", rights, "applies",
+			       json_true(), "reason", "whatever the ACL says");
+	struct table table = { 0 };
+
+	ctl_table_begin(&table, entry_columns);
+	if (*rights)
+		ctl_table_add(&table, entry_columns, entry);
+	ctl_table_print(&table);
+	json_decref(entry);
 }
 
 static void print_entries(const json_t *mailbox)
 {
-	const json_t *acl = json_object_get(mailbox, "acl");
-
-	printf("ACL:%s\n", json_array_size(acl) == 0 ? "         empty" : "");
-	for (size_t i = 0; i < json_array_size(acl); i++) {
-		const json_t *entry = json_array_get(acl, i);
-		bool negative = is_true(entry, "negative");
-		const char *verdict = negative ? "denied" : "granted";
-
-		print_row(negative ? "-" : "", ctl_text(entry, "identifier"),
-			  ctl_text(entry, "rights"),
-			  is_true(entry, "applies") ? verdict : "ignored",
-			  reason_text(entry));
-	}
-	if (*ctl_text(mailbox, "owner_rights"))
-		print_row("", "(owner)", ctl_text(mailbox, "owner_rights"),
-			  "granted", "whatever the ACL says");
-	if (*ctl_text(mailbox, "admin_rights"))
-		print_row("", "(administrator)",
-			  ctl_text(mailbox, "admin_rights"), "granted",
-			  "whatever the ACL says");
+	puts(field_length(mailbox, "acl") > 0 ? "ACL:" : "ACL:         empty");
+	ctl_show_table(mailbox, "acl", entry_columns);
+	print_implied("(owner)", ctl_text(mailbox, "owner_rights"));
+	print_implied("(administrator)", ctl_text(mailbox, "admin_rights"));
 }
 
 static void print_abilities(const char *label, const char *rights, bool held)
@@ -325,11 +294,8 @@ static void print_abilities(const char *label, const char *rights, bool held)
 	for (size_t i = 0; i < ARRAY_LEN(abilities); i++) {
 		if ((strchr(rights, abilities[i][0]) != NULL) != held)
 			continue;
-		if (count++ == 0)
-			printf(LABEL, label);
-		else
-			printf(", ");
-		printf("%s (%c)", abilities[i] + 2, abilities[i][0]);
+		printf("%s%s (%c)", count++ == 0 ? label : ", ",
+		       abilities[i] + 2, abilities[i][0]);
 	}
 	if (count > 0)
 		printf("\n");
@@ -340,26 +306,27 @@ static void print_mailbox(const json_t *mailbox)
 	const char *rights = ctl_text(mailbox, "rights");
 	const char *folder = ctl_text(mailbox, "folder");
 
-	printf("\n" LABEL "%s\n", "mailbox:", ctl_text(mailbox, "name"));
-	printf(LABEL "%s\n", "seen as:",
+	printf("\nmailbox:     %s\n", ctl_text(mailbox, "name"));
+	printf("seen as:     %s\n",
 	       *folder ? folder
 		       : "nothing: this user's namespace lacks its domain");
-	printf(LABEL, "stored in:");
+	printf("stored in:   ");
 	if (is_number(mailbox, "group"))
-		print_group(mailbox);
+		ctl_show(mailbox, "mail group {#group} on {list:nodes}\n");
 	else if (*ctl_text(mailbox, "backend"))
-		printf("backend %s, which checks the rights again\n",
-		       ctl_text(mailbox, "backend"));
+		ctl_show(mailbox,
+			 "backend {backend}, which checks the rights again\n");
 	else
-		printf("%s, which is not in `murderctl backend list`\n",
-		       ctl_text(mailbox, "location"));
-	if (is_true(mailbox, "quarantined"))
-		printf(LABEL "in quarantine: no user sees it\n", "state:");
+		ctl_show(mailbox,
+			 "{location}, which is not in `murderctl backend "
+			 "list`\n");
+	if (field_flag(mailbox, "quarantined"))
+		printf("state:       in quarantine: no user sees it\n");
 	print_entries(mailbox);
-	printf(LABEL "%s\n", "rights:", *rights ? rights : "none");
-	print_abilities("may:", rights, true);
+	printf("rights:      %s\n", *rights ? rights : "none");
+	print_abilities("may:         ", rights, true);
 	if (*rights)
-		print_abilities("may not:", rights, false);
+		print_abilities("may not:     ", rights, false);
 }
 
 void ctl_print_explanation(const json_t *result)
@@ -369,14 +336,14 @@ void ctl_print_explanation(const json_t *result)
 	const json_t *mailbox = json_object_get(result, "mailbox");
 
 	if (alias) {
-		printf(LABEL "%s\n", "alias:", ctl_text(alias, "name"));
-		print_list_line("delivers to:", alias, "users");
+		printf("alias:       %s\n", ctl_text(alias, "name"));
+		show_if_set(alias, "delivers to: {list:users}\n");
 	} else if (user) {
 		print_identity(user);
 	} else {
-		printf("This cluster has no such user; logins and mail go to "
-		       "backend %s.\n",
-		       ctl_text(result, "backend"));
+		ctl_show(result,
+			 "This cluster has no such user; logins and mail go "
+			 "to backend {backend}.\n");
 	}
 	if (mailbox)
 		print_mailbox(mailbox);
@@ -391,24 +358,17 @@ static void print_lookup(const json_t *lookup)
 
 	for (size_t i = 0; i < json_array_size(steps); i++)
 		printf("  %s\n", json_string_value(json_array_get(steps, i)));
-	if (json_array_size(json_object_get(lookup, "groups")) > 0) {
-		printf("  groups: ");
-		print_names(lookup, "groups");
-	}
+	show_if_set(lookup, "  groups: {list:groups}\n");
 	printf("  result: ");
-	if (strcmp(result, "found") == 0) {
-		printf("found ");
-		print_names(lookup, "users");
-	} else {
-		printf("%s\n",
-		       strcmp(result, "passed_on") == 0 ? "passed on" : result);
-	}
+	if (strcmp(result, "found") == 0)
+		ctl_show(lookup, "found {list:users}\n");
+	else
+		puts(strcmp(result, "passed_on") == 0 ? "passed on" : result);
 }
 
 void ctl_print_user_test(const json_t *result)
 {
-	printf("Login as %s (no password is checked):\n",
-	       ctl_text(result, "name"));
+	ctl_show(result, "Login as {name} (no password is checked):\n");
 	print_lookup(json_object_get(result, "login"));
 	printf("Mail to %s:\n", ctl_text(result, "name"));
 	print_lookup(json_object_get(result, "mail"));

@@ -221,7 +221,7 @@ static json_t *sorted_keys(json_t *set)
 		keys[count++] = json_object_iter_key(it);
 	qsort(keys, count, sizeof(*keys), by_name);
 	for (size_t i = 0; i < count; i++)
-		json_array_append_new(names, json_string_nocheck(keys[i]));
+		field_append(names, json_string_nocheck(keys[i]));
 	mem_free(keys);
 	return names;
 }
@@ -234,7 +234,7 @@ static bool add_snapshot(json_t *set, struct slice text)
 	bool good = moment_of_name(name, &time_ms);
 
 	if (good)
-		json_object_set_new(set, name, json_true());
+		field_set(set, name, json_true());
 	mem_free(name);
 	return good;
 }
@@ -271,8 +271,7 @@ static json_t *pack_set(struct archive *archive)
 	json_t *set = json_object();
 
 	for (uint32_t i = 0; i < archive->blobs.pack_count; i++)
-		json_object_set_new(set, pack_name(archive->blobs.packs[i]),
-				    json_true());
+		field_set(set, pack_name(archive->blobs.packs[i]), json_true());
 	return set;
 }
 
@@ -305,8 +304,7 @@ static void read_kinds(struct archive *archive, const json_t *inventory)
 
 	archive->lists_documents = json_is_array(documents);
 	FIELD_EACH (json_object_get(inventory, "packs"), item)
-		json_object_set_new(bodies, json_string_value(item),
-				    json_true());
+		field_set(bodies, json_string_value(item), json_true());
 	FIELD_EACH (documents, item)
 		if (json_object_del(bodies, json_string_value(item)) != 0)
 			archive->lists_documents = false; /* it is damaged */
@@ -349,8 +347,8 @@ static bool write_inventory(struct archive *archive, size_t first,
 	inventory = json_pack("{s:o, s:o}", "snapshots", snapshots, "packs",
 			      sorted_keys(packs));
 	if (archive->lists_documents)
-		json_object_set_new(inventory, "documents",
-				    document_packs(archive, packs));
+		field_set(inventory, "documents",
+			  document_packs(archive, packs));
 	/* A torn inventory loses nothing, and the next prune or backup rewrites
 	 * it. */
 	good = write_json(
@@ -531,7 +529,7 @@ bool archive_add(struct archive *archive, const char *name,
 	    !write_json(snapshot_path(archive, name), archive->cipher, summary,
 			false))
 		return false;
-	json_array_append_new(archive->snapshots, json_string(name));
+	field_append(archive->snapshots, json_string(name));
 	return write_inventory(archive, 0, NULL);
 }
 

@@ -156,8 +156,7 @@ static enum err note_keywords(struct export *export, uint64_t id unused_arg)
 			json_string_value(export->page.flags[i].name);
 
 		if (name && name[0] != '\\')
-			json_object_set_new(export->folder.keywords, name,
-					    json_true());
+			field_set(export->folder.keywords, name, json_true());
 	}
 	return ERR_NONE;
 }
@@ -247,10 +246,9 @@ static void survey(struct export *export)
 						     json_true());
 	}
 	FIELD_EACH (json_object_get(export->tree, "records"), record)
-		if (strcmp(field_string(record, "kind"), "subscription") == 0)
-			json_object_set_new(export->subscribed,
-					    field_string(record, "name"),
-					    json_true());
+		if (field_is(record, "kind", "subscription"))
+			field_set(export->subscribed,
+				  field_string(record, "name"), json_true());
 }
 
 /* ---- the command ---- */

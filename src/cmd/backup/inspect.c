@@ -15,11 +15,11 @@ static json_t *describe(struct archive *archive, const char *name)
 	uint64_t time_ms = 0;
 
 	if (!item)
-		item = json_pack("{s:b}", "damaged", 1);
+		item = FIELDS("damaged", json_true());
 	(void)moment_of_name(name, &time_ms);
 	json_object_del(item, "root");
 	json_object_del(item, "index");
-	json_object_set_new(item, "snapshot", json_string(name));
+	field_set(item, "snapshot", json_string(name));
 	field_set_number(item, "time", time_ms / 1000);
 	return item;
 }
@@ -36,11 +36,8 @@ static void print_item(const json_t *item)
 		return;
 	}
 	tell_counts(item);
-	if (field_number(item, "lost") > 0) {
-		fputs(" (lacks ", stdout);
-		ctl_print_count(field_number(item, "lost"), "message)",
-				"messages)");
-	}
+	if (field_number(item, "lost") > 0)
+		ctl_show(item, " (lacks {#lost|message)|messages)}");
 	if (field_number(item, "unread") > 0)
 		fputs(" (incomplete: a group was down)", stdout);
 	else if (!field_flag(item, "settled"))
@@ -67,7 +64,7 @@ enum ctl_status ctl_run_backup_list(struct ctl *ctl,
 
 		json_object_set(described, "of_copy",
 				json_object_get(ousted, name));
-		json_array_append_new(items, described);
+		field_append(items, described);
 	}
 	json_decref(ousted);
 	if (good && ctl->json)
@@ -106,8 +103,8 @@ static bool verify_packs(const struct ctl *ctl, struct archive *archive,
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		ctl_draw_progress(ctl, i, blobs->pack_count, "reading packs");
 		if (verify_pack(blobs, blobs->packs[i]))
-			json_object_set_new(intact, pack_name(blobs->packs[i]),
-					    json_true());
+			field_set(intact, pack_name(blobs->packs[i]),
+				  json_true());
 		else
 			damaged++;
 		bytes += blobs->packs[i]->size;
@@ -137,9 +134,9 @@ static bool verify_snapshots(struct check *check, json_t *result)
 		if (intact && !archive_is_complete(check->archive, text))
 			json_array_append(incomplete, name);
 	}
-	json_object_set_new(result, "incomplete", incomplete);
-	json_object_set_new(result, "intact", good);
-	json_object_set_new(result, "damaged", bad);
+	field_set(result, "incomplete", incomplete);
+	field_set(result, "intact", good);
+	field_set(result, "damaged", bad);
 	return json_array_size(bad) == 0;
 }
 
@@ -177,12 +174,9 @@ static bool verify(const struct ctl *ctl, struct archive *archive)
 	bool good = verify_snapshots(&check, result) && packs &&
 		    archive->complete && archive_choose(archive, NULL, NULL);
 
-	json_object_set_new(result, "ok", json_boolean(good));
+	field_set(result, "ok", good);
 	ctl_end_progress(ctl);
-	if (ctl->json)
-		ctl_print_json(result);
-	else
-		print_verdict(result);
+	ctl_print_result(ctl, result, print_verdict);
 	json_decref(result);
 	return good;
 }

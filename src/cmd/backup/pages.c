@@ -74,8 +74,7 @@ json_t *page_flags(const struct page *page, uint32_t uid, uint64_t reader)
 		if ((uint64_t)json_integer_value(page->readers[i].name) ==
 			    reader &&
 		    uidset_has(&page->readers[i].uids, uid))
-			json_array_append_new(
-				flags, json_string(backup_flag_names[0]));
+			field_append(flags, json_string(backup_flag_names[0]));
 	for (size_t i = 0; i < page->flag_count; i++)
 		if (uidset_has(&page->flags[i].uids, uid))
 			json_array_append(flags, page->flags[i].name);
@@ -171,12 +170,10 @@ json_t *rows_encode(const struct rows *rows)
 			(json_int_t)row->date_s, (int)row->zone_min);
 
 		if (row->record.len > 0) {
-			json_array_append_new(fields,
-					      row_bytes_encode(row->name));
-			json_array_append_new(fields,
-					      row_bytes_encode(row->record));
+			field_append(fields, row_bytes_encode(row->name));
+			field_append(fields, row_bytes_encode(row->record));
 		}
-		json_array_append_new(document, fields);
+		field_append(document, fields);
 	}
 	return document;
 }

@@ -55,12 +55,8 @@ void progress_add(struct progress *progress, uint64_t messages,
 
 void tell_counts(const json_t *counts)
 {
-	if (ctl_number(counts, "users") > 0) {
-		ctl_print_count(ctl_number(counts, "users"), "user", "users");
-		fputs(", ", stdout);
-	}
-	ctl_print_count(ctl_number(counts, "mailboxes"), "mailbox",
-			"mailboxes");
-	fputs(", ", stdout);
-	ctl_print_count(ctl_number(counts, "messages"), "message", "messages");
+	if (ctl_number(counts, "users") > 0)
+		ctl_show(counts, "{#users|user|users}, ");
+	ctl_show(counts, "{#mailboxes|mailbox|mailboxes}, "
+			 "{#messages|message|messages}");
 }

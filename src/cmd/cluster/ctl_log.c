@@ -5,71 +5,33 @@
  * becomes the last line. Failures: what cannot be printed ends it (a full disk
  * or a closed pipe); without the last line a dump is not whole.
  */
+#include <inttypes.h>
 #include <stdio.h>
 
-#include "cmd/ctl.h"
+#include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
 
-static bool print_line(json_t *line)
+static bool print_piece(const json_t *progress)
 {
-	return ctl_printable_json(line, stdout);
-}
+	const json_t *line;
 
-static bool print_piece(json_t *piece)
-{
-	json_t *line;
-	size_t index;
-
-	json_array_foreach(piece, index,
-			   line) if (!print_line(line)) return false;
+	FIELD_EACH (json_object_get(progress, "log"), line)
+		if (!ctl_printable_json(line, stdout))
+			return false;
 	return true;
 }
 
-static enum ctl_status finish(const struct ctl *ctl, json_t *answer)
+enum ctl_status ctl_run_log_dump(struct ctl *ctl,
+				 const struct ctl_invocation *line unused_arg)
 {
-	json_t *result = json_object_get(answer, "result");
+	json_t *answer;
+	enum ctl_status status =
+		ctl_stream(ctl, "log.dump", NULL, print_piece, "dump", &answer);
 
-	if (!json_is_true(json_object_get(answer, "ok"))) {
-		ctl_print_failure(ctl, answer);
-		return CTL_NOT_DONE;
-	}
-	printf("{\"end\":%" JSON_INTEGER_FORMAT "}\n",
-	       json_integer_value(json_object_get(result, "commands")));
-	return ctl_flush_output() ? CTL_DONE : CTL_NOT_DONE;
-}
-
-static enum ctl_status take(struct ctl *ctl, json_t *line, bool *more_r)
-{
-	json_t *progress = json_object_get(line, "progress");
-
-	*more_r = progress != NULL;
-	if (!progress)
-		return finish(ctl, line);
-	return print_piece(json_object_get(progress, "log")) ? CTL_DONE
-							     : CTL_NOT_DONE;
-}
-
-enum ctl_status ctl_log_dump(struct ctl *ctl)
-{
-	enum ctl_status status = CTL_DONE;
-	bool more = true;
-	enum err err = admin_client_request(&ctl->client, "log.dump", NULL);
-
-	while (!err && more && status == CTL_DONE) {
-		json_t *line = NULL;
-
-		err = admin_client_read(&ctl->client, true, &line);
-		if (err)
-			break;
-		status = take(ctl, line, &more);
-		json_decref(line);
-		if (more && status == CTL_DONE)
-			err = admin_client_send(&ctl->client,
-						SLICE_LIT("more\n"));
-	}
-	if (!err)
+	if (status != CTL_DONE)
 		return status;
-	fprintf(stderr, "murderctl: lost the connection to murderd; the dump "
-			"is incomplete\n");
-	return CTL_UNKNOWN;
+	printf("{\"end\":%" PRIu64 "}\n",
+	       ctl_number(json_object_get(answer, "result"), "commands"));
+	json_decref(answer);
+	return ctl_flush_output() ? CTL_DONE : CTL_NOT_DONE;
 }

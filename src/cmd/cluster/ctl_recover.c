@@ -12,7 +12,7 @@
 
 #include "base/buf.h"
 #include "cmd/confirm/ctl_confirm.h"
-#include "cmd/ctl.h"
+#include "cmd/ctl_command.h"
 #include "io/clock.h"
 
 #define ID_DIGITS 8 /* of the cluster's 32, to be typed */
@@ -89,10 +89,8 @@ static void print_replica(const json_t *replica)
 {
 	printf("%s ", ctl_text(replica, "name"));
 	if (json_object_get(replica, "last_index"))
-		printf("%" PRIu64 "/%" PRIu64,
-		       ctl_number(replica, "last_index"),
-		       ctl_number(replica, "last_term"));
-	else if (json_is_true(json_object_get(replica, "alive")))
+		ctl_show(replica, "{#last_index}/{#last_term}");
+	else if (field_flag(replica, "alive"))
 		printf("unusable");
 	else
 		printf("UNREACHABLE");
@@ -139,26 +137,23 @@ static void print_look(const json_t *look)
 {
 	const json_t *group;
 	unsigned well = 0;
-	size_t index;
 
-	printf("cluster %s, as this node sees it\n"
-	       "(the replicas of each group, with their last log "
-	       "entry/term):\n\n",
-	       ctl_text(look, "cluster"));
-	json_array_foreach(json_object_get(look, "groups"), index, group)
-	{
-		if (strcmp(ctl_text(group, "state"), "serves") == 0)
+	ctl_show(look,
+		 "cluster {cluster}, as this node sees it\n(the replicas of "
+		 "each group, with their last log entry/term):\n\n");
+	FIELD_EACH (json_object_get(look, "groups"), group) {
+		if (field_is(group, "state", "serves"))
 			well++;
 		else
 			print_group(group);
 	}
-	json_array_foreach(json_object_get(look, "remote"), index, group)
+	FIELD_EACH (json_object_get(look, "remote"), group)
 		print_group(group);
 	if (well)
 		printf("  %u groups are healthy\n", well);
-	if (json_is_true(json_object_get(look, "possible")))
+	if (field_flag(look, "possible"))
 		print_lost(json_object_get(look, "lost"));
-	if (json_is_true(json_object_get(look, "witness")))
+	if (field_flag(look, "witness"))
 		printf("\nThis node is a witness: it has the folders and "
 		       "flags, but hardly any message\n"
 		       "bodies. Without a full node, they can only come from a "
@@ -185,11 +180,9 @@ static json_t *args_of(const json_t *look)
 {
 	json_t *lost = json_array();
 	const json_t *node;
-	size_t index;
 
-	json_array_foreach(json_object_get(look, "lost"), index, node)
-		json_array_append_new(
-			lost, json_incref(json_object_get(node, "node")));
+	FIELD_EACH (json_object_get(look, "lost"), node)
+		field_append(lost, json_incref(json_object_get(node, "node")));
 	return json_pack("{s:o}", "lost", lost);
 }
 
@@ -198,7 +191,6 @@ static json_t *args_of(const json_t *look)
 static enum ctl_status check_groups(struct ctl *ctl, bool *all_r)
 {
 	const json_t *group;
-	size_t index;
 	json_t *look;
 	enum ctl_status status = take_look(ctl, &look);
 
@@ -211,8 +203,7 @@ static enum ctl_status check_groups(struct ctl *ctl, bool *all_r)
 	*all_r = status == CTL_DONE;
 	json_array_extend(json_object_get(look, "groups"),
 			  json_object_get(look, "remote"));
-	json_array_foreach(json_object_get(look, "groups"), index, group)
-	{
+	FIELD_EACH (json_object_get(look, "groups"), group) {
 		const char *state = ctl_text(group, "state");
 
 		if (strcmp(state, "serves") == 0 || strcmp(state, "waits") == 0)
@@ -254,18 +245,18 @@ static enum ctl_status refuse(const char *why)
 	return CTL_NOT_DONE;
 }
 
-enum ctl_status ctl_recover(struct ctl *ctl, bool yes, bool dry_run)
+enum ctl_status ctl_run_recover(struct ctl *ctl,
+				const struct ctl_invocation *line)
 {
+	bool dry_run = line->options[OPT_DRY_RUN] != NULL;
+	bool yes = line->options[OPT_YES] != NULL;
 	json_t *look;
 	enum ctl_status status = take_look(ctl, &look);
 
 	if (status != CTL_DONE)
 		return status;
-	if (ctl->json)
-		ctl_print_json(look);
-	else
-		print_look(look);
-	if (!json_is_true(json_object_get(look, "possible")))
+	ctl_print_result(ctl, look, print_look);
+	if (!field_flag(look, "possible"))
 		status = refuse(ctl_text(look, "why"));
 	else if (dry_run)
 		status = CTL_DONE;
@@ -285,9 +276,9 @@ static void print_bodies(const json_t *result)
 	uint64_t lost = ctl_number(result, "lost");
 
 	if (ctl_number(result, "waiting"))
-		printf("%" PRIu64 " not lost, but waiting for this node's body "
-		       "store to accept writes: check its disk\n",
-		       ctl_number(result, "waiting"));
+		ctl_show(result,
+			 "{#waiting} not lost, but waiting for this node's "
+			 "body store to accept writes: check its disk\n");
 	if (unchecked)
 		printf("%" PRIu64
 		       " groups could not be checked: their replicas on this "
@@ -303,12 +294,11 @@ static void print_bodies(const json_t *result)
 	       ctl_number(result, "missing"), ctl_number(result, "brought"),
 	       lost);
 	if (ctl_number(result, "unasked"))
-		printf("%" PRIu64 " may be on unreachable nodes\n",
-		       ctl_number(result, "unasked"));
+		ctl_show(result, "{#unasked} may be on unreachable nodes\n");
 	if (ctl_number(result, "declared"))
-		printf("%" PRIu64 " were declared lost: `murderctl verify` "
-		       "lists their messages\n",
-		       ctl_number(result, "declared"));
+		ctl_show(result,
+			 "{#declared} were declared lost: `murderctl verify` "
+			 "lists their messages\n");
 	else if (lost)
 		printf("no replica can become a voter until they are declared "
 		       "lost: run this command again with --yes\n");
@@ -316,12 +306,15 @@ static void print_bodies(const json_t *result)
 
 static enum ctl_status hunt(struct ctl *ctl, bool declares, json_t **result_r)
 {
-	return ctl_call(ctl, "recover.bodies",
-			json_pack("{s:b}", "declare", (int)declares), result_r);
+	return ctl_call(ctl, "recover.bodies", FIELDS("declare", declares),
+			result_r);
 }
 
-enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes, bool dry_run)
+enum ctl_status ctl_run_recover_bodies(struct ctl *ctl,
+				       const struct ctl_invocation *line)
 {
+	bool dry_run = line->options[OPT_DRY_RUN] != NULL;
+	bool yes = line->options[OPT_YES] != NULL;
 	json_t *result;
 	enum ctl_status status = hunt(ctl, yes && !dry_run, &result);
 	uint64_t lost = ctl_number(result, "lost");
@@ -335,10 +328,7 @@ enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes, bool dry_run)
 	}
 	if (status != CTL_DONE)
 		return status;
-	if (ctl->json)
-		ctl_print_json(result);
-	else
-		print_bodies(result);
+	ctl_print_result(ctl, result, print_bodies);
 	if (ctl_number(result, "unasked") > 0 ||
 	    ctl_number(result, "unchecked_groups") > 0 ||
 	    ctl_number(result, "lost") > ctl_number(result, "declared"))

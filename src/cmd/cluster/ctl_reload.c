@@ -8,19 +8,6 @@
 #include "base/mem.h"
 #include "cmd/ctl.h"
 
-static size_t print_names(const json_t *result, const char *key,
-			  const char *title)
-{
-	const json_t *names = json_object_get(result, key);
-	size_t count = json_array_size(names);
-
-	for (size_t i = 0; i < count; i++)
-		printf("%s%s%s", i == 0 ? title : ", ",
-		       json_string_value(json_array_get(names, i)),
-		       i + 1 == count ? "\n" : "");
-	return count;
-}
-
 static void print_problems(const json_t *result)
 {
 	const json_t *problems = json_object_get(result, "problems");
@@ -34,14 +21,17 @@ static void print_problems(const json_t *result)
 
 void ctl_print_reload(const json_t *result)
 {
-	size_t changes;
+	size_t applied = field_length(result, "applied");
+	size_t waiting = field_length(result, "needs_restart");
 
 	print_problems(result);
-	changes = print_names(result, "applied", "applied: ");
-	changes += print_names(result, "needs_restart", "needs a restart: ");
-	if (json_is_true(json_object_get(result, "refused")))
+	if (applied > 0)
+		ctl_show(result, "applied: {list:applied}\n");
+	if (waiting > 0)
+		ctl_show(result, "needs a restart: {list:needs_restart}\n");
+	if (field_flag(result, "refused"))
 		fprintf(stderr, "murderctl: no setting was changed\n");
-	else if (changes == 0)
+	else if (applied + waiting == 0)
 		printf("the settings are unchanged\n");
 }
 
@@ -65,7 +55,7 @@ static void print_source(const json_t *setting, uint64_t created)
 		printf("created at level %" PRIu64, created);
 	else
 		printf("created at level 10 or below");
-	if (json_is_true(json_object_get(setting, "weaker")))
+	if (field_flag(setting, "weaker"))
 		printf(", weaker than a new cluster's");
 }
 

@@ -9,68 +9,59 @@
 #include <string.h>
 
 #include "cmd/confirm/ctl_confirm.h"
-#include "cmd/ctl.h"
+#include "cmd/ctl_command.h"
 
 #define NAME_MAX_TYPED 256
 
 static bool is_lossy(const json_t *look)
 {
 	return ctl_number(look, "messages") || ctl_number(look, "unasked") ||
-	       json_array_size(json_object_get(look, "elsewhere"));
+	       field_length(look, "elsewhere");
 }
 
 /* ---- what would be lost ---- */
 
-/* "3 messages (12.0 KiB)" */
-static void print_messages(const json_t *of)
-{
-	ctl_print_count(ctl_number(of, "messages"), "message", "messages");
-	ctl_print_size(" (", ctl_number(of, "octets"), ")");
-}
+static const struct ctl_column mailbox_columns[] = {
+	{ .text = "" },
+	{ .width = -40, .text = "{name}" },
+	{ .text = "{#messages|message|messages} ({size:octets})" },
+	{ 0 },
+};
 
 static void print_mailboxes(const json_t *look)
 {
-	const json_t *named = json_object_get(look, "named");
-	const json_t *mailbox;
-	size_t index;
+	size_t named = field_length(look, "named");
 
-	json_array_foreach(named, index, mailbox)
-	{
-		printf("  %-40s  ", ctl_text(mailbox, "name"));
-		print_messages(mailbox);
-		printf("\n");
-	}
-	if (ctl_number(look, "mailboxes") > json_array_size(named))
+	ctl_show_table(look, "named", mailbox_columns);
+	if (ctl_number(look, "mailboxes") > named)
 		printf("  and %" PRIu64 " more\n",
-		       ctl_number(look, "mailboxes") - json_array_size(named));
+		       ctl_number(look, "mailboxes") - named);
 }
 
 static void print_loss(const json_t *look, const char *name, bool list)
 {
-	uint64_t mailboxes = ctl_number(look, "mailboxes");
 	const json_t *group;
-	size_t index;
 
 	if (ctl_number(look, "messages")) {
 		printf("If %s is removed, ", name);
-		print_messages(look);
-		printf(" in %" PRIu64 " mailbox%s will lose their bodies: no "
-		       "other node stores them.\n",
-		       mailboxes, mailboxes == 1 ? "" : "es");
+		ctl_show(look,
+			 "{#messages|message|messages} ({size:octets}) in "
+			 "{#mailboxes|mailbox|mailboxes} will lose their "
+			 "bodies: "
+			 "no other node stores them.\n");
 	}
 	if (list)
 		print_mailboxes(look);
 	if (ctl_number(look, "unasked"))
-		printf("%" PRIu64
-		       " more bodies could not be checked: the nodes that may "
-		       "store them are unreachable.\n",
-		       ctl_number(look, "unasked"));
-	json_array_foreach(json_object_get(look, "elsewhere"), index, group)
-		printf("Messages in group %" PRIu64
-		       " may also lose their bodies: run `murderctl node "
-		       "remove --list` on %s to check.\n",
-		       ctl_number(group, "group"), ctl_text(group, "node"));
-	json_array_foreach(json_object_get(look, "dissolved"), index, group)
+		ctl_show(look,
+			 "{#unasked} more bodies could not be checked: the "
+			 "nodes that may store them are unreachable.\n");
+	FIELD_EACH (json_object_get(look, "elsewhere"), group)
+		ctl_show(group,
+			 "Messages in group {#group} may also lose their "
+			 "bodies: run `murderctl node remove --list` on "
+			 "{node} to check.\n");
+	FIELD_EACH (json_object_get(look, "dissolved"), group)
 		printf("Only %s has group %" JSON_INTEGER_FORMAT
 		       ", which has no mailboxes. Outgoing mail that its "
 		       "former "
@@ -134,16 +125,17 @@ static enum ctl_status remove_node(struct ctl *ctl, const char *name,
 }
 
 /* Who only wants the list, or does not agree, has been told all. */
-static enum ctl_status go_on(struct ctl *ctl, const char *name,
-			     const struct ctl_remove_options *options, bool yes,
+static enum ctl_status go_on(struct ctl *ctl, const struct ctl_invocation *line,
 			     const json_t *look)
 {
+	const char *name = line->args[0];
+	bool lose_bodies = line->options[OPT_LOSE_BODIES] != NULL;
+	bool dry_run = line->options[OPT_DRY_RUN] != NULL;
+	bool yes = line->options[OPT_YES] != NULL;
 	bool lossy = is_lossy(look);
-	bool dissolves =
-		json_array_size(json_object_get(look, "dissolved")) > 0;
+	bool dissolves = field_length(look, "dissolved") > 0;
 
-	if (!lossy &&
-	    (options->dry_run || (options->list && !options->lose_bodies))) {
+	if (!lossy && (dry_run || (line->options[OPT_LIST] && !lose_bodies))) {
 		if (ctl->json)
 			ctl_print_json(look);
 		else
@@ -151,30 +143,30 @@ static enum ctl_status go_on(struct ctl *ctl, const char *name,
 			       dissolves ? " else" : "");
 		return CTL_DONE;
 	}
-	if (options->dry_run) {
+	if (dry_run) {
 		if (ctl->json)
 			ctl_print_json(look);
-		else if (!options->lose_bodies)
+		else if (!lose_bodies)
 			print_refusal(name, false);
-		return options->lose_bodies ? CTL_DONE : CTL_NOT_DONE;
+		return lose_bodies ? CTL_DONE : CTL_NOT_DONE;
 	}
 	if (!lossy && !yes && ctl_is_interactive() &&
 	    !ctl_confirm(ctl, "remove %s permanently, which loses no %smail",
 			 name, dissolves ? "other " : ""))
 		return CTL_NOT_DONE;
-	if (!lossy ||
-	    (options->lose_bodies && (yes || (!ctl->json && is_meant(name)))))
+	if (!lossy || (lose_bodies && (yes || (!ctl->json && is_meant(name)))))
 		return remove_node(ctl, name, look);
 	if (ctl->json)
 		ctl_print_json(look);
 	else
-		print_refusal(name, options->lose_bodies);
+		print_refusal(name, lose_bodies);
 	return CTL_NOT_DONE;
 }
 
-enum ctl_status ctl_remove(struct ctl *ctl, const char *name,
-			   const struct ctl_remove_options *options, bool yes)
+enum ctl_status ctl_run_remove(struct ctl *ctl,
+			       const struct ctl_invocation *line)
 {
+	const char *name = line->args[0];
 	json_t *args = json_pack("{s:s}", "name", name);
 	enum ctl_status status;
 	json_t *look;
@@ -187,8 +179,10 @@ enum ctl_status ctl_remove(struct ctl *ctl, const char *name,
 	if (status != CTL_DONE)
 		return status;
 	if (!ctl->json)
-		print_loss(look, name, options->list || options->dry_run);
-	status = go_on(ctl, name, options, yes, look);
+		print_loss(look, name,
+			   line->options[OPT_LIST] ||
+				   line->options[OPT_DRY_RUN]);
+	status = go_on(ctl, line, look);
 	json_decref(look);
 	return status;
 }

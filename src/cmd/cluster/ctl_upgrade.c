@@ -48,10 +48,8 @@ static enum ctl_status call_old_daemon(struct ctl *ctl, const json_t *node,
 	status = ctl_call(ctl, "restore.records", old_daemon_hold_args(),
 			  result_r);
 	if (status == CTL_DONE)
-		json_object_update_new(*result_r,
-				       json_pack("{s:I, s:b}", "feature_level",
-						 (json_int_t)level,
-						 "upgrade_held", held));
+		json_object_update_new(*result_r, FIELDS("feature_level", level,
+							 "upgrade_held", held));
 	return status;
 }
 
@@ -59,7 +57,7 @@ static void print_result(const json_t *result)
 {
 	uint64_t level = ctl_number(result, "feature_level");
 
-	if (json_is_true(json_object_get(result, "upgrade_held")))
+	if (field_flag(result, "upgrade_held"))
 		printf("the feature level is held at %" PRIu64 ": nodes can go "
 		       "back to a release of that level, but no further\n",
 		       level);
@@ -81,7 +79,7 @@ enum ctl_status ctl_run_upgrade(struct ctl *ctl,
 	status = ctl_call(ctl, "status", json_object(), &node);
 	if (status != CTL_DONE)
 		return CTL_NOT_DONE;
-	if (strcmp(ctl_text(node, "version"), VERSION_UNNUMBERED) == 0)
+	if (field_is(node, "version", VERSION_UNNUMBERED))
 		status = call_old_daemon(
 			ctl, node, strcmp(name, "upgrade.hold") == 0, &result);
 	else

@@ -7,7 +7,6 @@
 
 #include <ctype.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -40,7 +39,7 @@ void ctl_would_keep_all(struct ctl *ctl)
 
 static bool is_final(const json_t *preview)
 {
-	return json_is_true(json_object_get(preview, "final"));
+	return field_flag(preview, "final");
 }
 
 /* A runner may send several requests. Their previews become one. */
@@ -52,8 +51,7 @@ void ctl_take_preview(struct ctl *ctl, const json_t *result)
 		ctl->dry.preview = json_deep_copy(result);
 		return;
 	}
-	if (is_final(result))
-		json_object_set_new(all, "final", json_true());
+	field_mark(all, "final", is_final(result));
 	json_array_extend(json_object_get(all, "actions"),
 			  json_object_get(result, "actions"));
 	json_array_extend(json_object_get(all, "objects"),
@@ -86,12 +84,9 @@ static void print_object(const json_t *object)
 	printf("  %s", ctl_text(object, "name"));
 	if (json_object_get(object, "text"))
 		printf(", %s", ctl_text(object, "text"));
-	if (json_object_get(object, "messages")) {
-		fputs(": ", stdout);
-		ctl_print_count(ctl_number(object, "messages"), "message",
-				"messages");
-		ctl_print_size(" (", ctl_number(object, "bytes"), ")");
-	}
+	if (json_object_get(object, "messages"))
+		ctl_show(object,
+			 ": {#messages|message|messages} ({size:bytes})");
 	putchar('\n');
 }
 
@@ -106,8 +101,7 @@ static void print_preview(const json_t *preview)
 	for (size_t i = 0; i < json_array_size(objects); i++)
 		print_object(json_array_get(objects, i));
 	if (ctl_number(preview, "unlisted") > 0)
-		printf("  and %" PRIu64 " more\n",
-		       ctl_number(preview, "unlisted"));
+		ctl_show(preview, "  and {#unlisted} more\n");
 	if (json_object_get(preview, "note"))
 		puts(ctl_text(preview, "note"));
 	if (is_final(preview))

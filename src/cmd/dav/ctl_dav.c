@@ -82,9 +82,7 @@ json_t *ctl_dav_item(const json_t *result, const char *key, size_t index)
 
 struct slice ctl_dav_slice(const json_t *string)
 {
-	return json_is_string(string) ? slice_of(json_string_value(string),
-						 json_string_length(string))
-				      : SLICE_LIT("");
+	return json_is_string(string) ? field_slice(string) : SLICE_LIT("");
 }
 
 json_t *ctl_dav_resource_name(enum dav_kind kind, struct slice key)
@@ -141,7 +139,7 @@ enum ctl_status ctl_dav_call(struct ctl *ctl, const char *command, json_t *args,
 	if (answer == NULL) {
 		tell("lost the connection to murderd");
 		status = CTL_UNKNOWN;
-	} else if (json_is_true(json_object_get(answer, "ok"))) {
+	} else if (field_flag(answer, "ok")) {
 		*result_r = json_incref(json_object_get(answer, "result"));
 	} else {
 		ctl_end_progress(ctl);
@@ -157,27 +155,29 @@ void ctl_print_calendar_type(const json_t *result)
 	puts(ctl_text(result, "type"));
 }
 
+static void add_shares(const json_t *item, struct buf *out)
+{
+	const json_t *share;
+
+	if (field_length(item, "shares") == 0)
+		buf_add_octet(out, '-');
+	FIELD_EACH (json_object_get(item, "shares"), share) {
+		buf_add_str(out, share_at > 0 ? ", " : "");
+		(void)ctl_expand(share, "{with} ({access})", out);
+	}
+	(void)ctl_expand(item, "{?published|; published}", out);
+}
+
+static const struct ctl_column columns[] = {
+	{ "name", -24, .text = "{name}" },
+	{ "title", -24, .text = "{title}", .if_none = "-" },
+	{ "shared with", .format = add_shares },
+	{ 0 },
+};
+
 void ctl_print_collections(const json_t *result)
 {
-	const json_t *items = json_object_get(result, "collections");
-
-	printf("%-24s  %-24s  shared with\n", "name", "title");
-	for (size_t i = 0; i < json_array_size(items); i++) {
-		const json_t *item = json_array_get(items, i);
-		const json_t *shares = json_object_get(item, "shares");
-		const char *title = ctl_text(item, "title");
-
-		printf("%-24s  %-24s  %s", ctl_text(item, "name"),
-		       *title != '\0' ? title : "-",
-		       json_array_size(shares) == 0 ? "-" : "");
-		for (size_t k = 0; k < json_array_size(shares); k++)
-			printf("%s%s (%s)", k > 0 ? ", " : "",
-			       ctl_text(json_array_get(shares, k), "with"),
-			       ctl_text(json_array_get(shares, k), "access"));
-		if (json_is_true(json_object_get(item, "published")))
-			fputs("; published", stdout);
-		putchar('\n');
-	}
+	ctl_show_table(result, "collections", columns);
 }
 
 static void print_people(const char *label, const json_t *people)

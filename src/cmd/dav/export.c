@@ -34,9 +34,8 @@ static void add_page(struct dav_export *e, const char *name, const json_t *page)
 
 	for (size_t i = 0; i < json_array_size(objects); i++) {
 		const json_t *object = json_array_get(objects, i);
-		struct slice text = slice_trim(
-			sniff_skip_bom(slice_of(json_string_value(object),
-						json_string_length(object))));
+		struct slice text =
+			slice_trim(sniff_skip_bom(field_slice(object)));
 
 		if (e->join == NULL) {
 			buf_add_slice(&e->file, text);
@@ -81,7 +80,7 @@ static bool read_collection(struct dav_export *e, enum dav_kind kind,
 		json_t *args = ctl_dav_args(e->line, kind, name);
 
 		if (cursor != NULL)
-			json_object_set_new(args, "cursor", cursor);
+			field_set(args, "cursor", cursor);
 		status = ctl_dav_call(e->ctl, "dav.read", args, SLICE_NONE,
 				      &page);
 		add_page(e, name, page);
@@ -113,8 +112,7 @@ static bool write_collection(struct dav_export *e, enum dav_kind kind,
 		    : !file_replace(path, buf_slice(&e->file)))
 		return false;
 	e->objects += e->count;
-	json_array_append_new(e->rows,
-			      json_pack("{s:s, s:s, s:I}", "kind",
+	field_append(e->rows, json_pack("{s:s, s:s, s:I}", "kind",
 					ctl_dav_kinds[kind].word, "name", name,
 					"objects", (json_int_t)e->count));
 	return true;

@@ -25,11 +25,11 @@ void import_note(struct import *import, const struct source_file *file,
 	if (import->planning)
 		return;
 	source_path(file, &path);
-	json_array_append_new(
-		import->problems,
-		json_pack("{s:o, s:I, s:o, s:b}", "path",
-			  plan_text(buf_slice(&path)), "line", (json_int_t)line,
-			  "text", plan_text(slice_str(text)), "skipped", lost));
+	field_append(import->problems,
+		     json_pack("{s:o, s:I, s:o, s:b}", "path",
+			       plan_text(buf_slice(&path)), "line",
+			       (json_int_t)line, "text",
+			       plan_text(slice_str(text)), "skipped", lost));
 	if (line > 0)
 		buf_printf(&path, ":%u", line);
 	if (!import->ctl->json)
@@ -232,7 +232,7 @@ static void walk(struct import *import, const struct source_file *file)
 static void print_report(const json_t *result)
 {
 	const json_t *rows = json_object_get(result, "collections");
-	bool dry_run = json_is_true(json_object_get(result, "dry_run"));
+	bool dry_run = field_flag(result, "dry_run");
 
 	for (size_t i = 0; i < json_array_size(rows); i++) {
 		const json_t *row = json_array_get(rows, i);
@@ -241,26 +241,21 @@ static void print_report(const json_t *result)
 		       ctl_text(row, "name"), ctl_number(row, "imported"),
 		       dry_run ? "found" : "imported");
 		if (ctl_number(row, "updated") > 0)
-			printf(", %" PRIu64 " updated",
-			       ctl_number(row, "updated"));
+			ctl_show(row, ", {#updated} updated");
 		if (ctl_number(row, "present") > 0)
-			printf(", %" PRIu64 " already there",
-			       ctl_number(row, "present"));
+			ctl_show(row, ", {#present} already there");
 		if (ctl_number(row, "different") > 0)
-			printf(" (%" PRIu64 " with other content)",
-			       ctl_number(row, "different"));
+			ctl_show(row, " ({#different} with other content)");
 		putchar('\n');
 	}
 	if (json_array_size(rows) == 0)
 		puts("no calendar objects or contacts were imported");
-	if (ctl_number(result, "ignored_files") > 0) {
-		ctl_print_count(ctl_number(result, "ignored_files"),
-				"other file was", "other files were");
-		puts(" ignored");
-	}
+	if (ctl_number(result, "ignored_files") > 0)
+		ctl_show(result,
+			 "{#ignored_files|other file was|other files were} "
+			 "ignored\n");
 	if (ctl_number(result, "skipped") > 0)
-		printf("%" PRIu64 " skipped because of errors\n",
-		       ctl_number(result, "skipped"));
+		ctl_show(result, "{#skipped} skipped because of errors\n");
 }
 
 static void report(const struct import *import)

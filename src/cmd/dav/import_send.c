@@ -24,8 +24,7 @@ static json_t *request(struct import *import, const char *command, json_t *args,
 			       ctl_dav_args(import->line, first->kind,
 					    ctl_text(first->row, "name")));
 	if (data.len > 0)
-		json_object_set_new(args, "size",
-				    json_integer((json_int_t)data.len));
+		field_set(args, "size", data.len);
 	if (import->status == CTL_DONE)
 		import->status = ctl_dav_call(import->ctl, command,
 					      json_incref(args), data, &result);
@@ -45,14 +44,13 @@ static json_t *read_stored(struct import *import, json_t *names)
 				json_pack("{s:O}", "names", names), SLICE_NONE);
 
 		for (size_t i = 0; ctl_dav_item(page, "names", i); i++) {
-			json_object_set_new(
-				stored,
-				json_string_value(
-					ctl_dav_item(page, "names", i)),
-				json_pack("{s:O, s:O}", "text",
-					  ctl_dav_item(page, "objects", i),
-					  "etag",
-					  ctl_dav_item(page, "etags", i)));
+			field_set(stored,
+				  json_string_value(
+					  ctl_dav_item(page, "names", i)),
+				  json_pack("{s:O, s:O}", "text",
+					    ctl_dav_item(page, "objects", i),
+					    "etag",
+					    ctl_dav_item(page, "etags", i)));
 			json_array_remove(names, 0);
 		}
 		for (size_t i = 0; ctl_dav_item(page, "unreadable", i); i++)
@@ -169,9 +167,8 @@ void import_send_batch(struct import *import)
 		const struct import_object *object = &import->batch[i];
 
 		pack_bytes(&data, object->text);
-		json_array_append_new(
-			names,
-			ctl_dav_resource_name(object->kind, object->uid));
+		field_append(names,
+			     ctl_dav_resource_name(object->kind, object->uid));
 	}
 	result = request(import, "dav.put",
 			 json_pack("{s:o, s:b}", "names", names, "update",

@@ -68,13 +68,12 @@ bool dav_migration_note(struct dav_migration *migration,
 	buf_vprintf(&text, format, args);
 	va_end(args);
 	printable_add(buf_slice(&text), &safe);
-	json_array_append_new(migration->findings,
-			      json_pack("{s:s, s:b, s:s, s:s, s:o, s:s}",
-					"kind", finding_kind_name(finding.kind),
-					"loss", severity != SEVERITY_WARNING,
-					"folder", "", "user", "", "text",
-					plan_text(buf_slice(&safe)), "cure",
-					finding_cure(&finding)));
+	field_append(migration->findings,
+		     json_pack("{s:s, s:b, s:s, s:s, s:o, s:s}", "kind",
+			       finding_kind_name(finding.kind), "loss",
+			       severity != SEVERITY_WARNING, "folder", "",
+			       "user", "", "text", plan_text(buf_slice(&safe)),
+			       "cure", finding_cure(&finding)));
 	migration->errors += !accepted;
 	buf_fini(&text);
 	buf_fini(&safe);
@@ -111,7 +110,7 @@ json_t *dav_migration_call(struct dav_migration *migration, const char *command,
 	if (!err)
 		answer = ctl_dav_exchange(&migration->client, command,
 					  json_incref(args), data);
-	if (json_is_true(json_object_get(answer, "ok"))) {
+	if (field_flag(answer, "ok")) {
 		result = json_object_get(answer, "result");
 		result = result ? json_incref(result) : json_object();
 	} else {
@@ -231,14 +230,13 @@ static void run(const struct migrate_collections *options, json_t *entry)
 
 	if (found)
 		dav_migrate_homes(&migration);
-	json_object_set_new(
-		entry, "dav",
-		json_pack("{s:s, s:I, s:I, s:I}", "outcome",
-			  outcome_of(&migration, found), "calendars",
-			  (json_int_t)migration.collections[DAV_CALENDAR],
-			  "addressbooks",
-			  (json_int_t)migration.collections[DAV_ADDRESSBOOK],
-			  "objects", (json_int_t)migration.objects));
+	field_set(entry, "dav",
+		  json_pack("{s:s, s:I, s:I, s:I}", "outcome",
+			    outcome_of(&migration, found), "calendars",
+			    (json_int_t)migration.collections[DAV_CALENDAR],
+			    "addressbooks",
+			    (json_int_t)migration.collections[DAV_ADDRESSBOOK],
+			    "objects", (json_int_t)migration.objects));
 	disconnect(&migration);
 	io_http_free(&migration.remote.http);
 	arena_fini(&arena);
@@ -249,14 +247,9 @@ static void print(const json_t *entry)
 	const json_t *dav = json_object_get(entry, "dav");
 
 	ctl_printable_put(slice_str(ctl_text(entry, "name")), stdout);
-	printf(": ");
-	ctl_print_count(ctl_number(dav, "calendars"), "calendar", "calendars");
-	printf(" and ");
-	ctl_print_count(ctl_number(dav, "addressbooks"), "address book",
-			"address books");
-	printf(" with ");
-	ctl_print_count(ctl_number(dav, "objects"), "entry", "entries");
-	printf(": %s\n", ctl_text(dav, "outcome"));
+	ctl_show(dav, ": {#calendars|calendar|calendars} and "
+		      "{#addressbooks|address book|address books} with "
+		      "{#objects|entry|entries}: {outcome}\n");
 }
 
 static const struct migrate_dav hooks = { prepare, run, print };

@@ -80,9 +80,8 @@ static const char *take_object(struct dav_transfer *transfer, json_t *name,
 	if (json_object_get(transfer->old_names, summary.uid))
 		return arena_printf(arena, "%s has the same UID",
 				    ctl_text(transfer->old_names, summary.uid));
-	if (json_object_set_new(
-		    transfer->old[PART_OBJECTS], summary.uid,
-		    json_stringn((const char *)text.data, text.len)))
+	if (field_set(transfer->old[PART_OBJECTS], summary.uid,
+		      json_stringn((const char *)text.data, text.len)))
 		return "it is not UTF-8";
 	json_object_set(transfer->old_names, summary.uid, name);
 	transfer->bytes += text.len;
@@ -196,8 +195,8 @@ bool dav_transfer_load(struct dav_transfer *transfer)
 
 	json_object_clear(transfer->here[PART_OBJECTS]);
 	do {
-		json_t *args = json_pack("{s:O*}", "cursor",
-					 json_object_get(page, "cursor"));
+		json_t *args = FIELDS(
+			"cursor", json_incref(json_object_get(page, "cursor")));
 
 		json_decref(page);
 		page = dav_migration_call(transfer->migration, "dav.read", args,
@@ -258,8 +257,7 @@ static void add(struct batch *batch, const char *uid, const json_t *text)
 	json_array_append(batch->names,
 			  name ? name
 			       : json_object_get(transfer->old_names, uid));
-	json_array_append_new(batch->etags,
-			      json_string(ctl_text(transfer->etags, uid)));
+	field_append(batch->etags, json_string(ctl_text(transfer->etags, uid)));
 	pack_bytes(&batch->data, ctl_dav_slice(text));
 	if (json_array_size(batch->names) == ADMIN_DAV_BATCH_COUNT ||
 	    batch->data.len >= ADMIN_DAV_BATCH_BYTES)

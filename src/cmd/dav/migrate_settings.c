@@ -46,8 +46,8 @@ static void keep(struct dav_transfer *transfer, const char *key,
 				   "the property %s is larger than %d bytes",
 				   key, VALUE_MAX);
 	else if (value->len > 0)
-		json_object_set_new(transfer->old[PART_PROPERTIES], key,
-				    json_string(buf_cstr(value)));
+		field_set(transfer->old[PART_PROPERTIES], key,
+			  json_string(buf_cstr(value)));
 	buf_fini(value);
 }
 
@@ -114,9 +114,7 @@ static void add_entry(struct dav_migration *migration, json_t *acl,
 				       ace.negative ? "-" : "",
 				       SLICE_FMT(ace.identifier));
 
-	json_object_set_new(
-		acl, key,
-		json_integer((json_int_t)(ctl_number(acl, key) | ace.rights)));
+	field_set(acl, key, ctl_number(acl, key) | ace.rights);
 }
 
 /* False: without this denial, the other entries would grant too much. */
@@ -157,7 +155,7 @@ static bool may_grant(struct dav_migration *migration, struct dav_ace ace,
 		      const json_t *names)
 {
 	if (ace.negative || !slice_eq(ace.identifier, SLICE_LIT("anyone")) ||
-	    !json_is_true(json_object_get(names, "open")))
+	    !field_flag(names, "open"))
 		return true;
 	return dav_migration_note(
 		migration,

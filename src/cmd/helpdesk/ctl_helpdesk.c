@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/text/units.h"
 #include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_time.h"
 
@@ -91,7 +90,7 @@ static json_t *args_of(const struct ctl_invocation *line)
 	}
 	options.count = 0;
 	args = ctl_request_args(&options);
-	if (args && json_object_set_new(args, "query", query_of(line)) != 0) {
+	if (args && field_set(args, "query", query_of(line)) != 0) {
 		fputs("murderctl: the search is not UTF-8\n", stderr);
 		json_decref(args);
 		return NULL;
@@ -101,67 +100,51 @@ static json_t *args_of(const struct ctl_invocation *line)
 
 /* ---- the output ---- */
 
-static void print_place(const json_t *item)
+static void add_folder(const json_t *item, struct buf *out)
 {
-	bool is_shared = !json_object_get(item, "user");
-
-	printf("%-24s  %-16s", is_shared ? "-" : ctl_text(item, "user"),
-	       ctl_text(item, is_shared ? "name" : "folder"));
+	buf_add_str(out,
+		    ctl_text(item, json_object_get(item, "user") ? "folder"
+								 : "name"));
 }
 
-static void print_bytes(const json_t *item)
+/* A date before 1970 is negative. */
+static void add_received(const json_t *item, struct buf *out)
 {
-	struct buf size = { 0 };
+	uint64_t ms = ctl_number(item, "received_ms");
 
-	units_format_size(ctl_number(item, "bytes"), &size);
-	printf("  %10s", buf_cstr(&size));
-	buf_fini(&size);
+	ctl_time_format_minute(ms > INT64_MAX ? 0 : ms, out);
 }
 
-static void print_message_heading(void)
-{
-	printf("%-24s  %-16s  %7s  %-16s  %10s  %-28s  %s\n", "user", "folder",
-	       "uid", "received", "size", "from", "subject");
-}
+static const struct ctl_column message_columns[] = {
+	{ "user", -24, .text = "{user}", .if_none = "-" },
+	{ "folder", -16, .format = add_folder },
+	{ "uid", 7, .text = "{#uid}" },
+	{ "received", -16, .format = add_received },
+	{ "size", 10, .text = "{size:bytes}" },
+	{ "from", -28, .text = "{from}" },
+	{ "subject", .text = "{subject}" },
+	{ 0 },
+};
 
-static void print_message(const json_t *item)
-{
-	uint64_t received_ms = ctl_number(item, "received_ms");
+static const struct ctl_column uid_columns[] = {
+	{ .width = -24, .text = "{user}", .if_none = "-" },
+	{ .width = -16, .format = add_folder },
+	{ .text = "{uids}" },
+	{ 0 },
+};
 
-	print_place(item);
-	printf("  %7" PRIu64 "  ", ctl_number(item, "uid"));
-	ctl_time_print_minute(received_ms > INT64_MAX ? 0 : received_ms);
-	print_bytes(item);
-	printf("  %-28s  %s\n", ctl_text(item, "from"),
-	       ctl_text(item, "subject"));
-}
+static const struct ctl_column size_columns[] = {
+	{ "user", -24, .text = "{user}", .if_none = "-" },
+	{ "folder", -16, .format = add_folder },
+	{ "messages", 9, .text = "{#messages}" },
+	{ "size", 10, .text = "{size:bytes}" },
+	{ 0 },
+};
 
 static void print_count(const json_t *item)
 {
 	ctl_put_mailbox(item, stdout);
-	fputs(": ", stdout);
-	ctl_print_count(ctl_number(item, "messages"), "message", "messages");
-	putchar('\n');
-}
-
-static void print_uids(const json_t *item)
-{
-	print_place(item);
-	printf("  %s\n", ctl_text(item, "uids"));
-}
-
-static void print_size_heading(void)
-{
-	printf("%-24s  %-16s  %9s  %10s\n", "user", "folder", "messages",
-	       "size");
-}
-
-static void print_size(const json_t *item)
-{
-	print_place(item);
-	printf("  %9" PRIu64, ctl_number(item, "messages"));
-	print_bytes(item);
-	putchar('\n');
+	ctl_show(item, ": {#messages|message|messages}\n");
 }
 
 static void print_total(const json_t *result, uint64_t count unused_arg)
@@ -169,9 +152,7 @@ static void print_total(const json_t *result, uint64_t count unused_arg)
 	ctl_print_count(ctl_number(result, "count"), "message", "messages");
 	if (json_object_get(result, "bytes"))
 		ctl_print_size(" (", ctl_number(result, "bytes"), ")");
-	fputs(" in ", stdout);
-	ctl_print_count(ctl_number(result, "folders"), "folder", "folders");
-	putchar('\n');
+	ctl_show(result, " in {#folders|folder|folders}\n");
 }
 
 /* Takes `args`. *result_r is also set if only some folders have failed. */
@@ -214,12 +195,11 @@ enum ctl_status ctl_run_search(struct ctl *ctl,
 {
 	static const struct ctl_listing messages = {
 		.key = "messages",
-		.heading = print_message_heading,
-		.item = print_message,
+		.columns = message_columns,
 		.end = print_total,
 	};
 	static const struct ctl_listing uids = { .key = "mailboxes",
-						 .item = print_uids };
+						 .columns = uid_columns };
 
 	return ctl_helpdesk_read(
 		ctl, line, line->options[OPT_SEARCH_UIDS] ? &uids : &messages);
@@ -230,8 +210,7 @@ enum ctl_status ctl_run_mailbox_sizes(struct ctl *ctl,
 {
 	static const struct ctl_listing sizes = {
 		.key = "mailboxes",
-		.heading = print_size_heading,
-		.item = print_size,
+		.columns = size_columns,
 		.end = print_total,
 	};
 
@@ -253,8 +232,7 @@ static void prepare_question(struct ctl *ctl, const struct ctl_invocation *line,
 			     line->options[OPT_EXPIRE_NO_KEEP];
 	uint64_t count = ctl_number(result, "count");
 
-	ctl->dry.limits = json_pack("{s:I}", "confirmed_ms",
-				    (json_int_t)ctl_number(result, "time_ms"));
+	ctl->dry.limits = FIELDS("confirmed_ms", ctl_number(result, "time_ms"));
 	if (count > 0) {
 		ctl_would(ctl, "%s %" PRIu64 " message%s%s", command, count,
 			  count == 1 ? "" : "s",

@@ -48,14 +48,12 @@ static void add_uids(const struct plan_folder *folder, json_t *row)
 {
 	if (!folder->opened || (!folder->uidvalidity && !folder->uids_lost))
 		return;
-	json_object_set_new(row, "uids_kept", json_boolean(!folder->uids_lost));
+	field_set(row, "uids_kept", json_boolean(!folder->uids_lost));
 	if (folder->uids_lost)
-		json_object_set_new(row, "uids_lost",
-				    plan_text(slice_str(folder->uids_lost)));
-	json_object_set_new(row, "renumbered",
-			    json_integer((json_int_t)folder->renumbered));
-	json_object_set_new(row, "uid_conflicts",
-			    json_integer((json_int_t)folder->uid_conflicts));
+		field_set(row, "uids_lost",
+			  plan_text(slice_str(folder->uids_lost)));
+	field_set(row, "renumbered", folder->renumbered);
+	field_set(row, "uid_conflicts", folder->uid_conflicts);
 }
 
 static json_t *folder_json(const struct plan *plan,
@@ -66,9 +64,7 @@ static json_t *folder_json(const struct plan *plan,
 
 	for (size_t i = 0; i < SKIP_COUNT; i++)
 		if (folder->skipped[i])
-			json_object_set_new(
-				why, reasons[i].key,
-				json_integer((json_int_t)folder->skipped[i]));
+			field_set(why, reasons[i].key, folder->skipped[i]);
 	row = json_pack("{s:o, s:I, s:I, s:I, s:o, s:I}", "folder",
 			folder_name(plan, folder), "imported",
 			(json_int_t)folder->imported, "present",
@@ -83,7 +79,7 @@ static void add_to(json_t *result, const char *key, uint64_t count)
 {
 	uint64_t sum = ctl_number(result, key) + count;
 
-	json_object_set_new(result, key, json_integer((json_int_t)sum));
+	field_set(result, key, sum);
 }
 
 static json_t *result_json(const struct plan *plan)
@@ -99,73 +95,48 @@ static json_t *result_json(const struct plan *plan)
 		add_to(result, "present", folder->present);
 		add_to(result, "skipped", count_skipped(folder));
 		if (folder->opened || count_skipped(folder))
-			json_array_append_new(folders,
-					      folder_json(plan, folder));
+			field_append(folders, folder_json(plan, folder));
 		if (folder->refusal && folder->wanted)
-			json_array_append_new(
-				refused,
-				json_pack(
-					"{s:o, s:o}", "folder",
-					plan_text(folder->label), "text",
-					plan_text(slice_str(folder->refusal))));
+			field_append(refused,
+				     json_pack("{s:o, s:o}", "folder",
+					       plan_text(folder->label), "text",
+					       plan_text(slice_str(
+						       folder->refusal))));
 	}
-	json_object_set_new(result, "refused", refused);
-	json_object_set_new(result, "folders", folders);
+	field_set(result, "refused", refused);
+	field_set(result, "folders", folders);
 	json_object_set(result, "problems", plan->problems);
-	json_object_set_new(result, "dry_run",
-			    json_boolean(plan->options->dry_run));
+	field_set(result, "dry_run", plan->options->dry_run);
 	return result;
 }
 
 /* ---- text ---- */
 
-static int columns(const char *text)
-{
-	int count = 0;
-
-	for (; *text; text++)
-		count += (*text & 0xc0) != 0x80;
-	return count;
-}
-
-static void print_row(const json_t *row, int width)
+static void add_reasons(const json_t *row, struct buf *out)
 {
 	const json_t *why = json_object_get(row, "why");
-	const char *name = ctl_text(row, "folder");
-	int padding = width - columns(name);
-	const char *before = "  ";
 
-	printf("%s%*s  %8" PRIu64 "  %13" PRIu64 "  %7" PRIu64, name,
-	       padding > 0 ? padding : 0, "", ctl_number(row, "imported"),
-	       ctl_number(row, "present"), ctl_number(row, "skipped"));
-	for (size_t i = 0; i < SKIP_COUNT; i++) {
-		if (!ctl_number(why, reasons[i].key))
-			continue;
-		printf("%s%" PRIu64 " %s", before,
-		       ctl_number(why, reasons[i].key), reasons[i].text);
-		before = ", ";
-	}
-	printf("\n");
+	for (size_t i = 0; i < SKIP_COUNT; i++)
+		if (ctl_number(why, reasons[i].key))
+			buf_printf(out, "%s%" PRIu64 " %s",
+				   out->len > 0 ? ", " : "",
+				   ctl_number(why, reasons[i].key),
+				   reasons[i].text);
 }
 
 static void print_table(const json_t *result, bool dry_run)
 {
-	const json_t *folders = json_object_get(result, "folders");
-	int width = columns("folder");
-	const json_t *row;
-	size_t index;
+	const struct ctl_column columns[] = {
+		{ "folder", 0, NAME_WIDTH_MAX, .text = "{folder}" },
+		{ dry_run ? "new" : "imported", 8, .text = "{#imported}" },
+		{ "already there", 13, .text = "{#present}" },
+		{ "skipped", 7, .text = "{#skipped}" },
+		{ ctl_number(result, "skipped") ? "why" : NULL,
+		  .format = add_reasons, .optional = true },
+		{ 0 },
+	};
 
-	json_array_foreach(folders, index, row)
-	{
-		int wanted = columns(ctl_text(row, "folder"));
-
-		if (wanted > width && wanted <= NAME_WIDTH_MAX)
-			width = wanted;
-	}
-	printf("%-*s  %8s  already there  skipped%s\n", width, "folder",
-	       dry_run ? "new" : "imported",
-	       ctl_number(result, "skipped") ? "  why" : "");
-	json_array_foreach(folders, index, row) print_row(row, width);
+	ctl_show_table(result, "folders", columns);
 }
 
 static void print_total(const json_t *result, bool dry_run)
@@ -176,11 +147,9 @@ static void print_total(const json_t *result, bool dry_run)
 	ctl_print_count(ctl_number(result, "messages"), "message", "messages");
 	printf(dry_run ? " would be imported" : " imported");
 	if (ctl_number(result, "mailboxes") > 1)
-		printf(" into %" PRIu64 " mailboxes",
-		       ctl_number(result, "mailboxes"));
+		ctl_show(result, " into {#mailboxes} mailboxes");
 	if (ctl_number(result, "present"))
-		printf(", %" PRIu64 " already there",
-		       ctl_number(result, "present"));
+		ctl_show(result, ", {#present} already there");
 	if (empty)
 		printf(", %" PRIu64 " empty %s left out", empty,
 		       empty == 1 ? "one" : "ones");
@@ -215,13 +184,11 @@ static void print_uid_warnings(const json_t *row)
 static void print_warnings(const json_t *result)
 {
 	const json_t *row;
-	size_t index;
 
-	json_array_foreach(json_object_get(result, "refused"), index, row)
+	FIELD_EACH (json_object_get(result, "refused"), row)
 		fprintf(stderr, "murderctl: %s: %s\n", ctl_text(row, "folder"),
 			ctl_text(row, "text"));
-	json_array_foreach(json_object_get(result, "folders"), index, row)
-	{
+	FIELD_EACH (json_object_get(result, "folders"), row) {
 		print_uid_warnings(row);
 		if (ctl_number(row, "lost_keywords"))
 			fprintf(stderr,

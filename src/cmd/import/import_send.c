@@ -42,8 +42,8 @@ static bool admit_keyword(struct sender *sender, struct slice name)
 	for (size_t i = 0; i < name.len; i++)
 		buf_add_octet(&sender->scratch, (uint8_t)tolower(name.data[i]));
 	if (json_object_size(sender->keywords) < FORMAT_KEYWORDS_MAX)
-		json_object_set_new(sender->keywords,
-				    buf_cstr(&sender->scratch), json_true());
+		field_set(sender->keywords, buf_cstr(&sender->scratch),
+			  json_true());
 	return json_object_get(sender->keywords, buf_cstr(&sender->scratch));
 }
 
@@ -66,7 +66,7 @@ static void take_ready(struct sender *sender, json_t *progress)
 	sender->message_max = ctl_number(progress, "message_max");
 	json_object_foreach(json_object_get(progress, "keywords"), name, value)
 		admit_keyword(sender, slice_str(name));
-	if (json_is_true(json_object_get(progress, "hidden"))) {
+	if (field_flag(progress, "hidden")) {
 		ctl_end_progress(sender->plan->ctl);
 		fprintf(stderr,
 			"murderctl: warning: %s is a shared mailbox that no "
@@ -277,13 +277,13 @@ static json_t *flag_names(struct sender *sender)
 
 	for (size_t i = 0; i < ARRAY_LEN(system); i++)
 		if (sender->flags.system & 1u << i)
-			json_array_append_new(names, json_string(system[i]));
+			field_append(names, json_string(system[i]));
 	sender->folder->lost_keywords += sender->flags.lost;
 	while (rest.len > 0) {
 		struct slice name = slice_cut(&rest, ' ');
 
 		if (admit_keyword(sender, name))
-			json_array_append_new(names, plan_text(name));
+			field_append(names, plan_text(name));
 		else
 			sender->folder->lost_keywords++;
 	}
@@ -300,10 +300,9 @@ static void send_message(struct sender *sender, struct slice text,
 	if (date_s <= 0)
 		date_s = mbox_date_of_header(slice_first(text, SNIFF_SIZE));
 	if (date_s)
-		json_object_set_new(head, "date", json_integer(date_s));
+		field_set(head, "date", json_integer(date_s));
 	if (kept_uid(sender) != 0)
-		json_object_set_new(head, "uid",
-				    json_integer(kept_uid(sender)));
+		field_set(head, "uid", json_integer(kept_uid(sender)));
 	line = json_dumps(head, JSON_COMPACT);
 	MUST(line);
 	buf_clear(&sender->scratch);
@@ -404,14 +403,14 @@ static json_t *request_args(const struct plan *plan,
 	for (struct slice rest = path_of(plan, folder); rest.len > 0;) {
 		struct slice name = slice_cut(&rest, '/');
 
-		json_array_append_new(
-			path, json_stringn((const char *)name.data, name.len));
+		field_append(path,
+			     json_stringn((const char *)name.data, name.len));
 	}
-	json_object_set_new(args, "path", path);
+	field_set(args, "path", path);
 	if (subscribe)
-		json_object_set_new(args, "subscribe", subscribe);
+		field_set(args, "subscribe", subscribe);
 	if (options->dry_run)
-		json_object_set_new(args, "dry", json_string("yes"));
+		field_set(args, "dry", "yes");
 	return args;
 }
 
@@ -439,12 +438,10 @@ static void open_folder(struct sender *sender)
 	json_t *args = request_args(plan, folder);
 
 	if (folder->uidvalidity != 0)
-		json_object_set_new(
-			args, "uids",
-			json_pack("{s:I, s:I, s:b}", "validity",
-				  (json_int_t)folder->uidvalidity, "next",
-				  (json_int_t)folder->uidnext, "reuse",
-				  plan->options->reuse_uidvalidity));
+		field_set(args, "uids",
+			  FIELDS("validity", folder->uidvalidity, "next",
+				 folder->uidnext, "reuse",
+				 plan->options->reuse_uidvalidity));
 	sender->err =
 		admin_client_request(&plan->ctl->client, "import.folder", args);
 	while (!folder->opened && receive(sender, true))
@@ -466,8 +463,7 @@ static enum ctl_status conclude(struct sender *sender)
 {
 	struct ctl *ctl = sender->plan->ctl;
 
-	if (sender->answer &&
-	    json_is_true(json_object_get(sender->answer, "ok")))
+	if (sender->answer && field_flag(sender->answer, "ok"))
 		return CTL_DONE;
 	if (!sender->answer && !sender->err)
 		return CTL_DONE;
@@ -519,7 +515,7 @@ static enum ctl_status send_unnumbered(struct sender *sender)
 	sender->imported_before = sender->folder->imported;
 	if (sender->sends) {
 		args = request_args(plan, sender->folder);
-		json_object_set_new(args, "list", json_false());
+		field_set(args, "list", json_false());
 		sender->err = admin_client_request(&plan->ctl->client,
 						   "import.folder", args);
 	}

@@ -2,11 +2,11 @@
  * murderctl backend: reads the CA file, and prints the results.
  */
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cmd/ctl.h"
+#include "cmd/ctl_listing.h"
 #include "cmd/ctl_printable.h"
 
 #define CA_FILE_MAX ((size_t)512 * 1024) /* bytes; the daemon takes less */
@@ -55,7 +55,7 @@ bool ctl_add_ca(json_t *args, const char *path)
 	if (!error && (pem.len > 0 || !*path))
 		value = json_string(buf_cstr(&pem));
 	if (value)
-		json_object_set_new(args, "ca", value);
+		field_set(args, "ca", value);
 	else
 		fprintf(stderr, "murderctl: --ca %s: %s\n", path,
 			error ? strerror(error)
@@ -65,33 +65,22 @@ bool ctl_add_ca(json_t *args, const char *path)
 	return value != NULL;
 }
 
-static const char *text_or_dash(const json_t *object, const char *key)
-{
-	const char *text = ctl_text(object, key);
+static const struct ctl_column backends_columns[] = {
+	{ "backend", -12, .text = "{name}" },
+	{ "imap", -21, .text = "{imap}" },
+	{ "lmtp", -21, .text = "{lmtp}", .if_none = "-" },
+	{ "tls", -8, .text = "{tls}" },
+	{ "proxy user", -10, .text = "{user}", .if_none = "-" },
+	{ "users", 5, .text = "{#users}" },
+	{ .text = "{?default|default}", .optional = true },
+	{ 0 },
+};
 
-	return *text ? text : "-";
-}
-
-void ctl_print_backends(const json_t *result)
-{
-	const json_t *backends = json_object_get(result, "backends");
-	const json_t *backend;
-	size_t index;
-
-	if (!json_array_size(backends)) {
-		printf("no backends\n");
-		return;
-	}
-	printf("%-12s  %-21s  %-21s  %-8s  %-10s  %5s\n", "backend", "imap",
-	       "lmtp", "tls", "proxy user", "users");
-	json_array_foreach(backends, index, backend) printf(
-		"%-12s  %-21s  %-21s  %-8s  %-10s  %5" PRIu64 "%s\n",
-		ctl_text(backend, "name"), ctl_text(backend, "imap"),
-		text_or_dash(backend, "lmtp"), ctl_text(backend, "tls"),
-		text_or_dash(backend, "user"), ctl_number(backend, "users"),
-		json_is_true(json_object_get(backend, "default")) ? "  default"
-								  : "");
-}
+const struct ctl_listing ctl_listing_backends = {
+	.key = "backends",
+	.if_empty = "no backends",
+	.columns = backends_columns,
+};
 
 static void print_verdict(const json_t *backend, const char *key,
 			  const char *label)
@@ -101,7 +90,7 @@ static void print_verdict(const json_t *backend, const char *key,
 	if (!verdict)
 		return;
 	printf("  %s: %s: ", label,
-	       json_is_true(json_object_get(verdict, "ok")) ? "ok" : "FAILED");
+	       field_flag(verdict, "ok") ? "ok" : "FAILED");
 	ctl_printable_put(slice_str(ctl_text(verdict, "text")), stdout);
 	printf("\n");
 }
@@ -110,12 +99,10 @@ void ctl_print_backend_check(const json_t *result)
 {
 	const json_t *backends = json_object_get(result, "backends");
 	const json_t *backend;
-	size_t index;
 
 	if (!json_array_size(backends))
 		printf("no backends\n");
-	json_array_foreach(backends, index, backend)
-	{
+	FIELD_EACH (backends, backend) {
 		printf("backend %s\n", ctl_text(backend, "name"));
 		print_verdict(backend, "imap", "IMAP");
 		print_verdict(backend, "lmtp", "LMTP");

@@ -99,9 +99,8 @@ static void print_findings(struct run *run, const json_t *entry, size_t first)
 			continue;
 		}
 		put(*folder ? folder : ctl_text(entry, "name"), stderr);
-		(void)fputs(json_is_true(json_object_get(finding, "loss"))
-				    ? ": error: "
-				    : ": warning: ",
+		(void)fputs(field_flag(finding, "loss") ? ": error: "
+							: ": warning: ",
 			    stderr);
 		put(ctl_text(finding, "text"), stderr);
 		(void)fputc('\n', stderr);
@@ -121,13 +120,10 @@ static void print_success(const json_t *entry, const char *outcome)
 	}
 	printf(": %s ",
 	       strcmp(outcome, "switched") == 0 ? "migrated" : "would migrate");
-	ctl_print_count(ctl_number(entry, "messages"), "message", "messages");
-	ctl_print_size(" (", ctl_number(entry, "bytes"), ") in ");
-	ctl_print_count(ctl_number(entry, "folders"), "folder", "folders");
-	printf(" from %s", ctl_text(entry, "from"));
+	ctl_show(entry, "{#messages|message|messages} ({size:bytes}) in "
+			"{#folders|folder|folders} from {from}");
 	if (strcmp(outcome, "switched") == 0)
-		printf("; held for %llu ms",
-		       (unsigned long long)ctl_number(entry, "held_ms"));
+		ctl_show(entry, "; held for {#held_ms} ms");
 	printf("\n");
 }
 
@@ -135,18 +131,16 @@ static void print_verified(const json_t *entry, const char *outcome)
 {
 	put(ctl_text(entry, "name"), stdout);
 	if (strcmp(outcome, "absent") == 0) {
-		printf(": not compared; %s refuses the login or has no such "
-		       "user\n",
-		       ctl_text(entry, "from"));
+		ctl_show(entry,
+			 ": not compared; {from} refuses the login or has no "
+			 "such user\n");
 		return;
 	}
 	printf(": %s %s (",
 	       strcmp(outcome, "same") == 0 ? "the same as on" : "differs from",
 	       ctl_text(entry, "from"));
-	ctl_print_count(ctl_number(entry, "messages"), "message", "messages");
-	printf(" in ");
-	ctl_print_count(ctl_number(entry, "folders"), "folder", "folders");
-	printf(")\n");
+	ctl_show(entry, "{#messages|message|messages} in "
+			"{#folders|folder|folders})\n");
 }
 
 static void print_entry(struct run *run, const json_t *entry)
@@ -227,7 +221,7 @@ static void draw(const struct run *run)
 
 static bool has_outcome(const json_t *entry, const char *outcome)
 {
-	return strcmp(ctl_text(entry, "outcome"), outcome) == 0;
+	return field_is(entry, "outcome", outcome);
 }
 
 static void count_entry(struct run *run, json_t *entry)
@@ -255,7 +249,7 @@ static void end_job(struct run *run, struct job *job)
 	if (run->dav && has(run, OPT_DAV) &&
 	    !json_object_get(job->entry, "text") &&
 	    !has_outcome(job->entry, "absent") &&
-	    !json_is_true(json_object_get(job->entry, "shared")))
+	    !field_flag(job->entry, "shared"))
 		json_array_append(run->await_dav, job->entry);
 	else
 		count_entry(run, job->entry);
@@ -270,8 +264,7 @@ static void run_collections(struct run *run)
 {
 	for (size_t i = 0; i < json_array_size(run->await_dav); i++) {
 		json_t *entry = json_array_get(run->await_dav, i);
-		size_t printed =
-			json_array_size(json_object_get(entry, "findings"));
+		size_t printed = field_length(entry, "findings");
 
 		run->dav->run(&run->collections, entry);
 		count_entry(run, entry);
@@ -286,9 +279,8 @@ static void run_collections(struct run *run)
 
 static void lose_job(struct run *run, struct job *job, const char *outcome)
 {
-	json_object_set_new(job->entry, "outcome", json_string(outcome));
-	json_object_set_new(job->entry, "text",
-			    json_string("lost the connection to murderd"));
+	field_set(job->entry, "outcome", json_string(outcome));
+	field_set(job->entry, "text", "lost the connection to murderd");
 	run->lost = true;
 	end_job(run, job);
 }
@@ -304,8 +296,7 @@ static void add_source_args(const struct run *run, const char *user,
 	for (size_t i = 0; i < run->line->exclude_count; i++)
 		buf_printf(&patterns, "%s\n", run->line->excludes[i]);
 	if (patterns.len > 0)
-		json_object_set_new(args, "exclude",
-				    json_string(buf_cstr(&patterns)));
+		field_set(args, "exclude", json_string(buf_cstr(&patterns)));
 	buf_fini(&patterns);
 }
 
@@ -321,14 +312,13 @@ static json_t *make_args(const struct run *run, const char *name, bool shared)
 
 	for (size_t i = 0; i < ARRAY_LEN(sent); i++) {
 		if (options[sent[i]])
-			json_object_set_new(args, ctl_options[sent[i]].key,
-					    json_string(options[sent[i]]));
+			field_set(args, ctl_options[sent[i]].key,
+				  json_string(options[sent[i]]));
 	}
 	if (shared)
-		json_object_set_new(args, "shared", json_string("yes"));
+		field_set(args, "shared", "yes");
 	if (shared && options[OPT_USER])
-		json_object_set_new(args, "user",
-				    json_string(options[OPT_USER]));
+		field_set(args, "user", json_string(options[OPT_USER]));
 	add_source_args(run, shared ? options[OPT_USER] : name, args);
 	return args;
 }
@@ -362,8 +352,8 @@ static void take_line(struct run *run, struct job *job, json_t *line)
 	json_t *summary = json_object_get(progress, "summary");
 
 	if (has(run, OPT_DAV) &&
-	    strcmp(ctl_text(finding, "text"), PULL_COLLECTION_NOTE) == 0) {
-		json_object_set_new(job->entry, "has_collections", json_true());
+	    field_is(finding, "text", PULL_COLLECTION_NOTE)) {
+		field_set(job->entry, "has_collections", json_true());
 	} else if (finding) {
 		json_array_append(json_object_get(job->entry, "findings"),
 				  finding);
@@ -373,14 +363,14 @@ static void take_line(struct run *run, struct job *job, json_t *line)
 		json_decref(job->progress);
 		job->progress = json_incref(progress);
 		draw(run);
-	} else if (json_is_true(json_object_get(line, "ok"))) {
+	} else if (field_flag(line, "ok")) {
 		json_object_update(job->entry, json_object_get(line, "result"));
 		end_job(run, job);
 	} else {
-		json_object_set_new(job->entry, "error",
-				    json_string(ctl_text(line, "error")));
-		json_object_set_new(job->entry, "text",
-				    json_string(ctl_text(line, "text")));
+		field_set(job->entry, "error",
+			  json_string(ctl_text(line, "error")));
+		field_set(job->entry, "text",
+			  json_string(ctl_text(line, "text")));
 		end_job(run, job);
 	}
 }
@@ -456,8 +446,7 @@ static bool add_name(struct run *run, bool shared, const char *name)
 		buf_add_str(&key, name);
 	else
 		letter_case_fold(slice_str(name), &key);
-	json_object_set_new(shared ? run->shared : run->users, buf_cstr(&key),
-			    value);
+	field_set(shared ? run->shared : run->users, buf_cstr(&key), value);
 	buf_fini(&key);
 	return true;
 }
@@ -509,7 +498,7 @@ static enum ctl_status find_all(struct run *run, bool only_shared)
 	for (size_t i = 0; i < json_array_size(trees); i++) {
 		const json_t *tree = json_array_get(trees, i);
 
-		if (json_is_true(json_object_get(tree, "shared")))
+		if (field_flag(tree, "shared"))
 			(void)add_name(run, true, ctl_text(tree, "name"));
 		else if (!only_shared)
 			(void)add_name(run, false, ctl_text(tree, "name"));
@@ -700,10 +689,9 @@ enum ctl_status ctl_run_migrate_assign(struct ctl *ctl,
 
 static void print_migration(const json_t *one)
 {
-	printf("%s%s: %s, from %s, last run on %s\n", ctl_text(one, "name"),
-	       json_is_true(json_object_get(one, "shared")) ? " (shared)" : "",
-	       ctl_text(one, "state"), ctl_text(one, "from"),
-	       ctl_text(one, "node"));
+	ctl_show(one,
+		 "{name}{?shared| (shared)}: {state}, from {from}, last run "
+		 "on {node}\n");
 }
 
 const struct ctl_listing ctl_listing_migrations = {

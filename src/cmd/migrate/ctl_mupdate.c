@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cmd/ctl.h"
+#include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
 
 #define PIECE_OCTETS (64 * 1024)
@@ -77,17 +77,13 @@ static void send_file(struct sending *sending)
 static void print_lines(const char *what, uint64_t count, const json_t *lines)
 {
 	const json_t *line;
-	size_t index;
 
 	if (!count)
 		return;
 	fprintf(stderr, "%llu %s:\n", (unsigned long long)count, what);
-	json_array_foreach(lines, index, line)
-	{
+	FIELD_EACH (lines, line) {
 		fputs("  ", stderr);
-		ctl_printable_put(slice_of(json_string_value(line),
-					   json_string_length(line)),
-				  stderr);
+		ctl_printable_put(field_slice(line), stderr);
 		fputc('\n', stderr);
 	}
 	if (count > json_array_size(lines))
@@ -107,8 +103,7 @@ void ctl_print_loaded(const json_t *result)
 		    ctl_number(result, "refused"),
 		    json_object_get(result, "refused_names"));
 	if (ctl_number(result, "others"))
-		printf("%llu names exist on one side only\n",
-		       (unsigned long long)ctl_number(result, "others"));
+		ctl_show(result, "{#others} names exist on one side only\n");
 }
 
 static enum ctl_status finish(const struct sending *sending)
@@ -121,22 +116,21 @@ static enum ctl_status finish(const struct sending *sending)
 				"the command again\n");
 		return CTL_UNKNOWN;
 	}
-	if (!json_is_true(json_object_get(sending->answer, "ok"))) {
+	if (!field_flag(sending->answer, "ok")) {
 		ctl_print_failure(sending->ctl, sending->answer);
 		return CTL_NOT_DONE;
 	}
-	if (sending->ctl->json)
-		ctl_print_json(result);
-	else
-		ctl_print_loaded(result);
+	ctl_print_result(sending->ctl, result, ctl_print_loaded);
 	return ctl_number(result, "bad") || ctl_number(result, "refused")
 		       ? CTL_NOT_DONE
 		       : CTL_DONE;
 }
 
-enum ctl_status ctl_mupdate_import(struct ctl *ctl, const char *path,
-				   const char *server)
+enum ctl_status ctl_run_mupdate_import(struct ctl *ctl,
+				       const struct ctl_invocation *line)
 {
+	const char *server = line->options[OPT_SERVER];
+	const char *path = line->args[0];
 	bool is_stdin = strcmp(path, "-") == 0;
 	struct sending sending = {
 		.ctl = ctl,
@@ -166,47 +160,24 @@ enum ctl_status ctl_mupdate_import(struct ctl *ctl, const char *path,
 
 /* ---- export ---- */
 
-/* CTL_DONE: there may be more. */
-static enum ctl_status print_piece(const json_t *line)
+static bool print_piece(const json_t *progress)
 {
-	const json_t *text =
-		json_object_get(json_object_get(line, "progress"), "text");
+	const json_t *text = json_object_get(progress, "text");
 	size_t len = json_string_length(text);
 
-	return fwrite(json_string_value(text), 1, len, stdout) == len
-		       ? CTL_DONE
-		       : CTL_NOT_DONE;
+	return fwrite(json_string_value(text), 1, len, stdout) == len;
 }
 
-enum ctl_status ctl_mupdate_export(struct ctl *ctl, bool text)
+enum ctl_status ctl_run_mupdate_export(struct ctl *ctl,
+				       const struct ctl_invocation *line)
 {
-	enum ctl_status status = CTL_DONE;
-	enum err err = admin_client_request(
-		&ctl->client, "mupdate.export",
-		text ? json_pack("{s:s}", "text", "yes") : NULL);
-	bool more = true;
+	const char *text = line->options[OPT_TEXT];
+	json_t *answer;
+	enum ctl_status status = ctl_stream(ctl, "mupdate.export",
+					    text ? FIELDS("text", text) : NULL,
+					    print_piece, "list", &answer);
 
-	while (!err && more && status == CTL_DONE) {
-		json_t *line = NULL;
-
-		err = admin_client_read(&ctl->client, true, &line);
-		if (err)
-			break;
-		more = json_object_get(line, "progress") != NULL;
-		if (more) {
-			status = print_piece(line);
-			err = admin_client_send(&ctl->client,
-						SLICE_LIT("more\n"));
-		} else if (!json_is_true(json_object_get(line, "ok"))) {
-			ctl_print_failure(ctl, line);
-			status = CTL_NOT_DONE;
-		}
-		json_decref(line);
-	}
-	if (err) {
-		fprintf(stderr, "murderctl: lost the connection to murderd; "
-				"the list is incomplete\n");
-		return CTL_UNKNOWN;
-	}
-	return ctl_flush_output() ? status : CTL_NOT_DONE;
+	json_decref(answer);
+	return status == CTL_UNKNOWN || ctl_flush_output() ? status
+							   : CTL_NOT_DONE;
 }

@@ -19,8 +19,7 @@ static void print_result(const json_t *result)
 		{ "refused", "refused" },
 	};
 
-	printf("%llu names at the master",
-	       (unsigned long long)ctl_number(result, "names"));
+	ctl_show(result, "{#names} names at the master");
 	for (size_t i = 0; i < ARRAY_LEN(counts); i++)
 		if (ctl_number(result, counts[i].key))
 			printf(", %llu %s",
@@ -28,7 +27,7 @@ static void print_result(const json_t *result)
 							      counts[i].key),
 			       counts[i].what);
 	printf("\n");
-	if (json_is_true(json_object_get(result, "much")))
+	if (field_flag(result, "much"))
 		printf("unusually many names would be removed; this needs "
 		       "--yes\n");
 }
@@ -40,10 +39,7 @@ enum ctl_status ctl_reconcile(struct ctl *ctl, json_t *args)
 
 	if (status != CTL_DONE)
 		return status;
-	if (ctl->json)
-		ctl_print_json(result);
-	else
-		print_result(result);
+	ctl_print_result(ctl, result, print_result);
 	if (ctl_number(result, "left") || ctl_number(result, "refused"))
 		status = CTL_NOT_DONE;
 	json_decref(result);

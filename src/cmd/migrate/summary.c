@@ -27,20 +27,19 @@ static void add_key(json_t **setp, const char *key)
 	if (!*setp)
 		*setp = json_object();
 	if (*key)
-		json_object_set_new(*setp, key, json_true());
+		field_set(*setp, key, json_true());
 }
 
 void migrate_summary_add(struct migrate_summary *summary, const json_t *entry)
 {
-	const json_t *findings = json_object_get(entry, "findings");
+	const json_t *finding;
 	struct migrate_kind *failed = &summary->kinds[FINDING_FAILED];
 	bool explained = false;
 
-	for (size_t i = 0; i < json_array_size(findings); i++) {
-		const json_t *finding = json_array_get(findings, i);
+	FIELD_EACH (json_object_get(entry, "findings"), finding) {
 		struct migrate_kind *kind =
 			&summary->kinds[find_kind(ctl_text(finding, "kind"))];
-		bool error = json_is_true(json_object_get(finding, "loss"));
+		bool error = field_flag(finding, "loss");
 
 		kind->errors += error;
 		kind->warnings += !error;
@@ -61,8 +60,7 @@ static json_t *take_keys(json_t *set)
 
 	for (void *it = json_object_iter(set); it;
 	     it = json_object_iter_next(set, it))
-		json_array_append_new(keys,
-				      json_string(json_object_iter_key(it)));
+		field_append(keys, json_string(json_object_iter_key(it)));
 	json_decref(set);
 	return keys;
 }
@@ -76,16 +74,15 @@ json_t *migrate_summary_end(struct migrate_summary *summary)
 
 		if (!kind->names)
 			continue;
-		json_array_append_new(
-			kinds,
-			json_pack("{s:s, s:s, s:I, s:I, s:o, s:o}", "kind",
-				  finding_kind_name((enum finding_kind)i),
-				  "title",
-				  finding_kind_title((enum finding_kind)i),
-				  "errors", (json_int_t)kind->errors,
-				  "warnings", (json_int_t)kind->warnings,
-				  "names", take_keys(kind->names), "cures",
-				  take_keys(kind->cures)));
+		field_append(kinds,
+			     json_pack("{s:s, s:s, s:I, s:I, s:o, s:o}", "kind",
+				       finding_kind_name((enum finding_kind)i),
+				       "title",
+				       finding_kind_title((enum finding_kind)i),
+				       "errors", (json_int_t)kind->errors,
+				       "warnings", (json_int_t)kind->warnings,
+				       "names", take_keys(kind->names), "cures",
+				       take_keys(kind->cures)));
 	}
 	*summary = (struct migrate_summary){ 0 };
 	return kinds;

@@ -232,7 +232,7 @@ static void mailbox_begin(struct writer *writer, uint64_t id)
 	writer->owner = 0;
 	writer->folder.uidnext = safe_uidnext(writer);
 	writer->folder.keywords = json_object();
-	json_object_set_new(writer->visited, id_key_of(id).text, json_true());
+	field_set(writer->visited, id_key_of(id).text, json_true());
 	buf_clear(&writer->label);
 	choose_target(writer, found ? &mailbox : NULL);
 	if (txn != NULL)
@@ -248,15 +248,13 @@ static void add_flags(struct writer *writer, struct store_txn *txn,
 
 	for (unsigned i = 0; i < BACKUP_FLAGS; i++)
 		if (row->flags & 1U << i)
-			json_array_append_new(
-				flags, json_string(backup_flag_names[i]));
+			field_append(flags, json_string(backup_flag_names[i]));
 	mailgroup_keywords_get(txn, writer->id, &keywords);
 	for (unsigned i = 0; i < keywords.count; i++)
 		if (mailgroup_keyword_has(&row->keywords, i)) {
-			json_array_append_new(flags,
-					      field_of_text(keywords.names[i]));
-			json_object_set_new(writer->folder.keywords,
-					    id_key_of(i).text, json_true());
+			field_append(flags, field_of_text(keywords.names[i]));
+			field_set(writer->folder.keywords, id_key_of(i).text,
+				  json_true());
 		}
 }
 
@@ -380,8 +378,8 @@ static void list_deleted(struct writer *writer, struct store_txn *txn)
 	while (directory_intent_next(&walk, &intent))
 		while (intent.kind == DIRECTORY_INTENT_PURGE &&
 		       directory_intent_next_id(&intent, &id))
-			json_object_set_new(writer->deleted, id_key_of(id).text,
-					    json_true());
+			field_set(writer->deleted, id_key_of(id).text,
+				  json_true());
 	directory_walk_end(&walk);
 }
 

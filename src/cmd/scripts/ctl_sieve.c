@@ -4,7 +4,6 @@
 #include "cmd/scripts/ctl_sieve.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -67,7 +66,7 @@ static void set_base64(json_t *args, const char *key, struct slice bytes)
 	struct buf text = { 0 };
 
 	base64_encode(bytes, &text);
-	json_object_set_new(args, key, json_string(buf_cstr(&text)));
+	field_set(args, key, json_string(buf_cstr(&text)));
 	buf_fini(&text);
 }
 
@@ -95,7 +94,7 @@ static bool add_text(json_t *args, const char *key, const char *text)
 		return false;
 	}
 	if (text)
-		json_object_set_new(args, key, json_string(text));
+		field_set(args, key, json_string(text));
 	return true;
 }
 
@@ -138,12 +137,11 @@ enum ctl_status ctl_sieve_put(struct ctl *ctl, const struct script_upload *put,
 		fputc('\n', stderr);
 	}
 	if (status == CTL_DONE)
-		json_array_append_new(
-			stored,
-			json_pack("{s:s, s:b, s:O*}", "name", put->script,
-				  "active", put->activate || put->attached,
-				  "warning",
-				  json_object_get(result, "warning")));
+		field_append(stored,
+			     json_pack("{s:s, s:b, s:O*}", "name", put->script,
+				       "active", put->activate || put->attached,
+				       "warning",
+				       json_object_get(result, "warning")));
 	json_decref(result);
 	return status;
 }
@@ -189,9 +187,8 @@ static void guess_sender(struct slice message, json_t *args)
 			break;
 	}
 	if (found.len > 0 && utf8_valid(found))
-		json_object_set_new(
-			args, "from",
-			json_stringn((const char *)found.data, found.len));
+		field_set(args, "from",
+			  json_stringn((const char *)found.data, found.len));
 }
 
 static bool add_message(json_t *args, const char *path)
@@ -201,7 +198,7 @@ static bool add_message(json_t *args, const char *path)
 
 	guess_sender(buf_slice(&text.start), args);
 	set_base64(args, "message", buf_slice(&text.start));
-	json_object_set_new(args, "size", json_integer((json_int_t)text.size));
+	field_set(args, "size", text.size);
 	buf_fini(&text.start);
 	return good;
 }
@@ -266,24 +263,26 @@ void ctl_print_script(const json_t *result)
 	buf_fini(&text);
 }
 
+static const struct ctl_column attached_columns[] = {
+	{ .text = "active" },
+	{ .width = 12, .text = "{#bytes} bytes" },
+	{ .text = "({name})" },
+	{ 0 },
+};
+
+static const struct ctl_column script_columns[] = {
+	{ .width = -6, .text = "{?active|active}" },
+	{ .width = 12, .text = "{#bytes} bytes" },
+	{ .text = "{name}" },
+	{ 0 },
+};
+
 void ctl_print_scripts(const json_t *result)
 {
-	const json_t *scripts = json_object_get(result, "scripts");
-	const json_t *attached = json_object_get(result, "attached");
-
-	if (json_array_size(scripts) + json_array_size(attached) == 0)
+	if (field_length(result, "scripts") +
+		    field_length(result, "attached") ==
+	    0)
 		puts("no scripts");
-	for (size_t i = 0; i < json_array_size(attached); i++)
-		printf("active  %6" PRIu64 " bytes  (%s)\n",
-		       ctl_number(json_array_get(attached, i), "bytes"),
-		       ctl_text(json_array_get(attached, i), "name"));
-	for (size_t i = 0; i < json_array_size(scripts); i++) {
-		const json_t *script = json_array_get(scripts, i);
-
-		printf("%-6s  %6" PRIu64 " bytes  %s\n",
-		       json_is_true(json_object_get(script, "active"))
-			       ? "active"
-			       : "",
-		       ctl_number(script, "bytes"), ctl_text(script, "name"));
-	}
+	ctl_show_table(result, "attached", attached_columns);
+	ctl_show_table(result, "scripts", script_columns);
 }

@@ -7,12 +7,9 @@
 
 void ctl_print_dns(const json_t *result)
 {
-	const json_t *records = json_object_get(result, "records");
+	const json_t *record;
 
-	for (size_t i = 0; i < json_array_size(records); i++) {
-		const json_t *record = json_array_get(records, i);
-
+	FIELD_EACH (json_object_get(result, "records"), record)
 		printf("%-36s IN %-5s %s\n", ctl_text(record, "name"),
 		       ctl_text(record, "type"), ctl_text(record, "data"));
-	}
 }

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "cmd/ctl.h"
-#include "cmd/ctl_time.h"
 #include "cmd/ctl_listing.h"
 
 static void print_unavailable(const json_t *result)
@@ -18,29 +17,24 @@ static void print_unavailable(const json_t *result)
 		       json_integer_value(json_array_get(groups, i)));
 }
 
-static void print_message(const json_t *message)
+static void print_attempts(const json_t *message)
 {
-	printf("%-10s  %-8s  ", ctl_text(message, "id"),
-	       ctl_text(message, "kind"));
-	ctl_time_print_minute(ctl_number(message, "queued_ms"));
-	printf("  %10" PRIu64 "  %s -> %s\n", ctl_number(message, "bytes"),
-	       ctl_text(message, "user"), ctl_text(message, "to"));
 	if (ctl_number(message, "attempts") == 0)
 		return;
-	printf("%12sattempt %" PRIu64 ": %s; next at ", "",
-	       ctl_number(message, "attempts"), ctl_text(message, "error"));
-	if (ctl_number(message, "due_ms") > 0)
-		ctl_time_print_minute(ctl_number(message, "due_ms"));
-	else
-		printf("once");
-	printf("\n");
+	ctl_show(message, "            attempt {#attempts}: {error}; next at ");
+	ctl_show(message, ctl_number(message, "due_ms") > 0
+				  ? "{minute:due_ms}\n"
+				  : "once\n");
 }
 
-static void print_heading(void)
-{
-	printf("%-10s  %-8s  %-16s  %10s  %s\n", "id", "kind", "queued",
-	       "bytes", "user -> recipient");
-}
+static const struct ctl_column columns[] = {
+	{ "id", -10, .text = "{id}" },
+	{ "kind", -8, .text = "{kind}" },
+	{ "queued", -16, .text = "{minute:queued_ms}" },
+	{ "bytes", 10, .text = "{#bytes}" },
+	{ "user -> recipient", .text = "{user} -> {to}" },
+	{ 0 },
+};
 
 static void print_end(const json_t *result, uint64_t count)
 {
@@ -55,14 +49,13 @@ static void print_end(const json_t *result, uint64_t count)
 
 const struct ctl_listing ctl_listing_queue = {
 	.key = "messages",
-	.heading = print_heading,
-	.item = print_message,
+	.columns = columns,
+	.item = print_attempts,
 	.end = print_end,
 };
 
 void ctl_print_queue_flushed(const json_t *result)
 {
-	ctl_print_count(ctl_number(result, "total"), "message is due now\n",
-			"messages are due now\n");
+	ctl_show(result, "{#total|message is|messages are} due now\n");
 	print_unavailable(result);
 }

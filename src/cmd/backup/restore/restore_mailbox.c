@@ -8,7 +8,6 @@
  *
  * The way is chosen from what the cluster has, so a restore can be repeated.
  */
-#include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/fault.h"
@@ -315,8 +314,7 @@ static bool send_message(struct job *job, const struct page *page,
 		(int)row->zone_min, "flags",
 		page_flags(page, row->uid, field_number(job->tree, "id")));
 	if (row->record.len > 0)
-		json_object_set_new(line, "resource",
-				    row_bytes_encode(row->record));
+		field_set(line, "resource", row_bytes_encode(row->record));
 	if (row == &job->personal)
 		field_set_number(line, "sharee", backup_sharee_of(row->name));
 	send_line(job, line);
@@ -351,7 +349,7 @@ static bool send_messages(struct job *job)
 	if (!good)
 		job->err = ERR_CORRUPT; /* sends no more */
 	end_page(job);
-	send_line(job, json_pack("{s:b}", "end", 1));
+	send_line(job, FIELDS("end", json_true()));
 	flush(job);
 	return good;
 }
@@ -384,8 +382,7 @@ static enum err send_mail(struct job *job, json_t **answer_r)
 {
 	struct ctl *ctl = job->restore->ctl;
 	json_t *args =
-		job->merges ? json_pack("{s:I}", "merge", (json_int_t)job->id)
-			    : replace_args(job);
+		job->merges ? FIELDS("merge", job->id) : replace_args(job);
 
 	json_object_set(args, "name", json_object_get(job->record, "name"));
 	job->sent = 0;
@@ -474,8 +471,7 @@ static enum err create(struct job *job)
 	if (!strcmp(job->name, field_string(job->tree, "name")))
 		FIELD_EACH (json_object_get(job->tree, "records"), record)
 			if (!strcmp(field_string(record, "kind"), "uidls")) {
-				json_object_set_new(record, "replaces",
-						    json_true());
+				field_set(record, "replaces", json_true());
 				json_array_append(records, record);
 			}
 	/* Another account's folder keeps its ACL, even if it is empty. */
@@ -505,7 +501,7 @@ static enum err annotate(struct job *job)
 			err = restore_name_of(job->restore, id, &user);
 		if (id != 0 && !user)
 			continue;
-		json_object_set_new(record, "mailbox", json_string(job->name));
+		field_set(record, "mailbox", json_string(job->name));
 		if (id != 0)
 			json_object_set(record, "user", user);
 		json_array_append(records, record);

@@ -107,7 +107,7 @@ static enum err ask(struct restore *restore, uint64_t user, json_t *args,
 	field_set_number(args, "id", user);
 	err = request(restore->ctl, "restore.person", args, person_r);
 	if (!err)
-		json_object_set_new(restore->people, id.text, *person_r);
+		field_set(restore->people, id.text, *person_r);
 	return err;
 }
 
@@ -135,13 +135,11 @@ static enum err ask_old_daemon(struct restore *restore,
 	if (err)
 		return err;
 	owner = json_object_get(*person_r, "owner");
-	json_object_set_new(*person_r, "name",
-			    owner ? json_incref(owner)
-				  : json_string(entry->user));
-	json_object_set_new(
-		*person_r, "exists",
-		json_boolean(owner || field_flag(*person_r, "has_user")));
-	json_object_set_new(restore->people, id.text, *person_r);
+	field_set(*person_r, "name",
+		  owner ? json_incref(owner) : json_string(entry->user));
+	field_set(*person_r, "exists",
+		  json_boolean(owner || field_flag(*person_r, "has_user")));
+	field_set(restore->people, id.text, *person_r);
 	return ERR_NONE;
 }
 
@@ -216,9 +214,9 @@ enum err restore_redirect(struct restore *restore, const json_t *tree)
 
 	if (!err)
 		err = ask(restore, field_number(tree, "id"),
-			  json_pack("{s:o, s:b}", "user",
-				    field_of_text(slice_str(restore->into)),
-				    "into", 1),
+			  FIELDS("user",
+				 field_of_text(slice_str(restore->into)),
+				 "into", json_true()),
 			  &person);
 	restore->into_other =
 		!err && field_flag(person, "exists") &&

@@ -170,7 +170,7 @@ static enum err take_mailbox(struct backup *backup, json_t *record,
 	backup->tree_missed |= err || (unused_uids(mail) != unused &&
 				       !only_new_mail(backup, uidnext));
 	json_object_del(record, "group");
-	json_object_set_new(record, "mail", mail);
+	field_set(record, "mail", mail);
 	CRASH_POINT("backup_mailbox_read");
 	return err;
 }
@@ -188,7 +188,7 @@ static void keep_mailbox(struct backup *backup, const struct visit *visit,
 	json_object_del(record, "group");
 	json_object_set(record, "vacation",
 			json_object_get(stored, "vacation"));
-	json_object_set_new(record, "mail", take_unread_mail(mail));
+	field_set(record, "mail", take_unread_mail(mail));
 }
 
 /* ---- trees ---- */
@@ -198,8 +198,8 @@ static void note_kinds(struct backup *backup, const json_t *records)
 	const json_t *record;
 
 	FIELD_EACH (records, record)
-		json_object_set_new(backup->kinds, field_string(record, "kind"),
-				    json_true());
+		field_set(backup->kinds, field_string(record, "kind"),
+			  json_true());
 }
 
 static void add_entry(struct backup *backup, const struct tree_entry *entry)
@@ -266,7 +266,7 @@ static enum err take_mailboxes(struct backup *backup, const struct visit *visit)
 		else
 			break;
 	}
-	json_object_set_new(tree, "mailboxes", kept);
+	field_set(tree, "mailboxes", kept);
 	backup->tree_missed |= backup->found_again < expected;
 	return err;
 }
@@ -283,7 +283,7 @@ static void note_busy(json_t *busy, const char *name)
 	if (json_object_size(busy) == CUT_BUSY_MAX)
 		json_object_del(busy,
 				json_object_iter_key(json_object_iter(busy)));
-	json_object_set_new(busy, name, json_true());
+	field_set(busy, name, json_true());
 }
 
 /* Gives the tree's cut, if it needs one and gets one. */
@@ -451,8 +451,7 @@ static enum err plan_visit(struct backup *backup, const struct listing *listing,
 		json_t *status = field_parse(
 			listing->mailboxes[listed->first + record_at].status);
 
-		json_array_append_new(visit->statuses,
-				      status ? status : json_null());
+		field_append(visit->statuses, status ? status : json_null());
 		plan_mailbox(backup, record, status,
 			     stored_mail(backup, visit, record));
 	}
@@ -470,8 +469,8 @@ static enum err take_page(struct backup *backup, const struct listing *listing,
 	note_kinds(backup, listing->records);
 	json_object_update(backup->kinds, listing->kinds);
 	if (json_array_size(listing->records) > 0)
-		json_array_append_new(hashes, blobs_put(backup->taker.blobs,
-							listing->records));
+		field_append(hashes,
+			     blobs_put(backup->taker.blobs, listing->records));
 	for (size_t i = 0; !err && i < count; i++)
 		err = plan_visit(backup, listing, &listing->trees[i],
 				 &visits[i]);
@@ -503,7 +502,7 @@ static enum err begin_cuts(struct backup *backup)
 						    json_object_iter_key(it)));
 
 		if (tree)
-			json_array_append_new(trees, tree);
+			field_append(trees, tree);
 	}
 	err = coverage_begin(&backup->coverage, backup->taker.ctl);
 	if (!err)
@@ -566,7 +565,7 @@ static enum err take_pass(struct backup *backup)
 	if (may_cut(backup))
 		err = begin_cuts(backup);
 	CRASH_POINT("backup_pass_begun");
-	args = err ? NULL : json_pack("{s:s}", "part", "cluster");
+	args = err ? NULL : FIELDS("part", "cluster");
 	while (args) {
 		struct listing listing;
 
@@ -646,9 +645,8 @@ static json_t *summary_of(struct backup *backup, const json_t *info)
 	field_set_number(summary, "mailboxes", backup->mailboxes);
 	field_set_number(summary, "messages", backup->messages);
 	field_set_number(summary, "lost", backup->lost);
-	json_object_set_new(
-		summary, "settled",
-		json_boolean(!backup->missed && backup->unread == 0));
+	field_set(summary, "settled",
+		  json_boolean(!backup->missed && backup->unread == 0));
 	if (backup->unread > 0)
 		field_set_number(summary, "unread", backup->unread);
 	if (blobs_seal(backup->taker.blobs))
@@ -660,7 +658,7 @@ static json_t *summary_of(struct backup *backup, const json_t *info)
 static void report(const struct ctl *ctl, const char *name, json_t *summary)
 {
 	ctl_end_progress(ctl);
-	json_object_set_new(summary, "snapshot", json_string(name));
+	field_set(summary, "snapshot", json_string(name));
 	json_object_del(summary, "root");
 	json_object_del(summary, "index");
 	if (ctl->json) {
@@ -717,10 +715,8 @@ static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
 			"moved all the time, and one that was moved during "
 			"each of %d passes is missing; run the backup again",
 			PASSES_MAX);
-	if (good &&
-	    request(backup->taker.ctl, "backup.done",
-		    json_pack("{s:I}", "time", (json_int_t)(began_ms / 1000)),
-		    NULL))
+	if (good && request(backup->taker.ctl, "backup.done",
+			    FIELDS("time", began_ms / 1000), NULL))
 		(void)tell("warning: the snapshot is complete, but monitoring "
 			   "does not know of it");
 	return good;

@@ -44,9 +44,8 @@ static bool copy_mail(const json_t *old, const json_t *tree)
 		same = true;
 		json_object_set(record, "vacation",
 				json_object_get(stored, "vacation"));
-		json_object_set_new(
-			record, "mail",
-			json_deep_copy(json_object_get(stored, "mail")));
+		field_set(record, "mail",
+			  json_deep_copy(json_object_get(stored, "mail")));
 	}
 	json_decref(by_id);
 	return same;
@@ -92,10 +91,9 @@ static enum err cut_read(struct cut *cut, struct ctl *ctl,
 		uint64_t first = field_number(json_object_get(record, "mail"),
 					      "uidnext");
 
-		json_array_append_new(
-			mailboxes,
-			json_pack("[O, I]", json_object_get(record, "id"),
-				  (json_int_t)(first ? first : 1)));
+		field_append(mailboxes,
+			     json_pack("[O, I]", json_object_get(record, "id"),
+				       (json_int_t)(first ? first : 1)));
 	}
 	args = json_pack("{s:s, s:o}", "what", "cut", "mailboxes", mailboxes);
 	field_set_number(args, "group", cut->group);
@@ -107,7 +105,7 @@ static enum err cut_read(struct cut *cut, struct ctl *ctl,
 
 static bool is_refused(const struct cut *cut, const char *why)
 {
-	return strcmp(field_string(cut->answer, "refused"), why) == 0;
+	return field_is(cut->answer, "refused", why);
 }
 
 /* Gives NULL if it was refused, or if a body could no longer be read. */
@@ -132,7 +130,7 @@ static enum err cut_store(struct cut *cut, struct taker *taker,
 		field_set_number(record, "moved_below", taker->moved_below);
 		json_array_append(kept, record);
 	}
-	json_object_set_new(cut->tree, "mailboxes", kept);
+	field_set(cut->tree, "mailboxes", kept);
 	if (!err)
 		*whole_r = json_incref(cut->tree);
 	return err == ERR_GONE ? ERR_NONE : err;
@@ -186,11 +184,9 @@ enum err cut_read_departures(struct ctl *ctl, json_t *groups)
 	FIELD_EACH_KEY (groups, it) {
 		json_int_t group = strtoll(json_object_iter_key(it), NULL, 10);
 		json_t *answer;
-		enum err err = request_document(ctl, "backup.read",
-						json_pack("{s:s, s:I}", "what",
-							  "departures", "group",
-							  group),
-						&answer);
+		enum err err = request_document(
+			ctl, "backup.read",
+			FIELDS("what", "departures", "group", group), &answer);
 
 		if (err)
 			return err;
@@ -246,8 +242,7 @@ enum err cut_begin_pass(struct taker *taker, json_t *departures,
 		if (!err)
 			err = cut_store(&cuts[i], taker, &tree);
 		if (tree)
-			json_object_set_new(whole, field_string(tree, "name"),
-					    tree);
+			field_set(whole, field_string(tree, "name"), tree);
 		cut_fini(&cuts[i]);
 	}
 	return err;
