@@ -1,12 +1,16 @@
 #!/usr/bin/env python3
 """murderctl: each command, as text and as JSON, and what it refuses."""
 
+import base64
+import json
 import os
 import pty
 import signal
 import socket
+import socketserver
 import subprocess
 import termios
+import threading
 
 import murder
 from murder import PASSWORD, message, ok
@@ -371,6 +375,50 @@ def nonsense_on_the_socket_is_answered():
             except ConnectionError:
                 pass
         node.ctl("status")
+
+
+class Refuser(socketserver.StreamRequestHandler):
+    """Relays to the node, but denies the last part of the directory."""
+
+    def handle(self):
+        with socket.socket(socket.AF_UNIX) as node:
+            node.connect(self.server.target)
+            replies = threading.Thread(target=self.relay, args=(node,))
+            replies.start()
+            for line in self.rfile:
+                if json.loads(line).get("args", {}).get("part") == "mailboxes":
+                    self.wfile.write(
+                        b'{"ok":false,"error":"DENIED","text":"denied"}\n')
+                else:
+                    node.sendall(line)
+            node.shutdown(socket.SHUT_RDWR)
+            replies.join()
+
+    def relay(self, node):
+        while data := node.recv(65536):
+            self.wfile.write(data)
+
+
+@test
+def a_refused_backup_keeps_what_it_has_copied():
+    with murder.Node() as node:
+        node.user("john")
+        size = 200000
+        ok(node.imap("john").append(
+            "INBOX", None, None,
+            b"Subject: noise\r\n\r\n" + base64.encodebytes(os.urandom(size))))
+        backup = os.path.join(node.folder, "backup")
+        path = os.path.join(node.folder, "refuser")
+        with socketserver.ThreadingUnixStreamServer(path, Refuser) as relay:
+            relay.target = os.path.join(node.data, "admin.sock")
+            threading.Thread(target=relay.serve_forever).start()
+            try:
+                status, _, err = ctl(node, "--socket", path, "backup", backup)
+            finally:
+                relay.shutdown()
+        assert status == 1 and "no snapshot was made" in err, err
+        assert node.ctl("backup", backup)["written"] < size / 2
+        node.ctl("backup", "verify", backup)
 
 
 test.run()

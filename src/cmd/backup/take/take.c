@@ -726,6 +726,7 @@ static bool run(struct backup *backup, const json_t *info)
 {
 	uint64_t began_ms = dates_now_ms(info);
 	const json_t *group;
+	bool is_sealed;
 	enum err err;
 
 	/* Mail can also pass through a group that has no mailbox yet. */
@@ -750,12 +751,12 @@ static bool run(struct backup *backup, const json_t *info)
 	       backup->passes < TUNED(backup_passes, PASSES_MAX));
 	if (!err)
 		return finish(backup, info, began_ms);
+	is_sealed = blobs_seal(backup->taker.blobs);
 	if (err == ERR_DENIED) /* as on a witness; the refusal has the advice */
 		return tell("no snapshot was made");
 	return tell("the backup is incomplete; run it again to %s",
-		    blobs_seal(backup->taker.blobs)
-			    ? "continue"
-			    : "continue, once the files can be written");
+		    is_sealed ? "continue"
+			      : "continue, once the files can be written");
 }
 
 enum ctl_status ctl_run_backup(struct ctl *ctl,
