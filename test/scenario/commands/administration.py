@@ -421,4 +421,23 @@ def a_refused_backup_keeps_what_it_has_copied():
         node.ctl("backup", "verify", backup)
 
 
+@test
+def a_privilege_warns_if_a_backend_may_judge_the_password():
+    with murder.Node() as node:
+        node.ctl("backend", "add", "be1", "--imap",
+                 f"127.0.0.1:{murder.free_port()}")
+        node.ctl("domain", "add", "a.org")
+        node.ctl("user", "add", "ann", "--no-mailbox", "--external")
+        node.ctl("user", "add", "bob", "--no-mailbox", stdin="secret\n")
+        node.ctl("mupdate", "import", "-", stdin="user.ann\t0 be1!x a\tl\t\n"
+                 "user.bob\t0 be1!x b\tl\t\n")
+        for words in ("user set %s --admin", "domain grant a.org %s",
+                      "mupdate allow %s be1", "mupdate allow %s *"):
+            for user, warns in (("ann", True), ("bob", False)):
+                warning = node.ctl(*(words % user).split()).get("warning", "")
+                assert ("decide on the password" in warning) == warns, words
+                assert ("all servers" in warning) == ("*" in words), warning
+        assert "warning" not in node.ctl("domain", "revoke", "a.org", "ann")
+
+
 test.run()

@@ -9,8 +9,8 @@
 #include "node/core/node_read.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/user_names.h"
-#include "server/accounts/login/login_request.h"
 #include "server/admin/accounts/admin_bind.h"
+#include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_quota.h"
@@ -24,20 +24,6 @@ static bool disturbs_migration(const struct admin_call *call,
 	return directory_user_is_migrating(call->txn, admin_name(call)) &&
 	       (admin_given(call, "backend") || admin_given(call, "local")) &&
 	       !slice_eq_nocase(backend, admin_text_or_none(call, "backend"));
-}
-
-static void warn_of_foreign_judge(struct admin_call *call,
-				  const struct directory_user *user)
-{
-	struct directory_backend backend;
-
-	if (directory_user_home(call->txn, user->name, &backend) ==
-		    DIRECTORY_HOME_LOCATED &&
-	    !login_has_own_password(call->txn, user))
-		admin_warn(
-			call,
-			"a foreign backend has registered this user's INBOX, "
-			"and may decide on the password; see `user show`");
 }
 
 /* False if this node has no replica of the user's group. */
@@ -126,7 +112,7 @@ static void propose(struct admin_call *call)
 			   "user` would have copied it");
 	if ((command.account.admin || command.account.proxy) && exists &&
 	    !admin_given(call, "backend"))
-		warn_of_foreign_judge(call, &user);
+		admin_password_warn(call, &user);
 	if (admin_given(call, "local"))
 		command.folders = node_new_folders(call->node);
 	if (admin_given(call, "backend") || admin_given(call, "local"))

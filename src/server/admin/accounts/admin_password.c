@@ -5,8 +5,10 @@
 
 #include "auth/app_password.h"
 #include "auth/hash.h"
+#include "cluster/directory/migration/backends.h"
 #include "node/core/node.h"
 #include "server/accounts/login/login_request.h"
+#include "server/admin/admin_call.h"
 
 _Static_assert(AUTH_HASH_MAX <= DIRECTORY_HASH_MAX, "a hash fits into a row");
 
@@ -86,4 +88,20 @@ void admin_password_fini(struct admin_password *password)
 	buf_fini(&password->why);
 	secret_fini(&password->hash);
 	secret_wipe(password, sizeof(*password));
+}
+
+void admin_password_warn(struct admin_call *call,
+			 const struct directory_user *user)
+{
+	static const char text[] =
+		"a foreign backend has registered this user's INBOX, and may "
+		"decide on the password; see `user show`";
+	struct buf *warning = &call->warning;
+	struct directory_backend backend;
+
+	if (directory_user_home(call->txn, user->name, &backend) ==
+		    DIRECTORY_HOME_LOCATED &&
+	    !login_has_own_password(call->txn, user) &&
+	    !slice_has_suffix(buf_slice(warning), slice_str(text)))
+		buf_printf(warning, "%s%s", warning->len > 0 ? "; " : "", text);
 }

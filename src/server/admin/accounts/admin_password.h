@@ -7,6 +7,7 @@
 #include "auth/keys.h"
 #include "cluster/directory/directory.h"
 
+struct admin_call;
 struct node;
 
 /* Zeroed: the account gets no password. */
@@ -33,5 +34,12 @@ admin_password_keys(const struct admin_password *password);
 
 /* Wipes all of it, and the text in the request. */
 void admin_password_fini(struct admin_password *password);
+
+/*
+ * For a user who gets privileges: adds to the call's warning if a foreign
+ * backend may decide on the password. It reads call->txn.
+ */
+void admin_password_warn(struct admin_call *call,
+			 const struct directory_user *user);
 
 #endif

@@ -2,6 +2,7 @@
  * mupdate allow, deny, list: who speaks for which servers of a Cyrus murder.
  */
 #include "cluster/directory/directory_command.h"
+#include "server/admin/accounts/admin_password.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 
@@ -16,6 +17,7 @@ void admin_mupdate_allow(struct admin_call *call)
 	if (admin_is(call, "servers", "*"))
 		admin_warn(call, "anyone with this password can move the "
 				 "mailboxes of all servers");
+	admin_password_warn(call, &call->user);
 	ADMIN_PROPOSE(call, GRANT_PUT, grant_put, &command, "mupdate allow",
 		      admin_done);
 }

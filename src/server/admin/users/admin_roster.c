@@ -13,6 +13,7 @@
 #include "cluster/directory/accounts/people.h"
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
+#include "server/admin/accounts/admin_password.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
@@ -162,6 +163,8 @@ static enum err add_user(struct admin_call *call, struct store_txn *txn,
 				   : "");
 		return ERR_NOTFOUND;
 	}
+	if (edit->kind == ROSTER_DOMAIN && edit->add)
+		admin_password_warn(call, &user);
 	people_list_add(edit->users, user.name);
 	return check_member(edit, txn, user.name);
 }
