@@ -8,6 +8,7 @@
 #include "cluster/directory/undo/lost_nodes.h"
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_preview.h"
 
 static bool next_returned(struct directory_walk *walk,
 			  struct directory_member *member_r)
@@ -54,6 +55,9 @@ void admin_forget_returned(struct admin_call *call)
 		if (slice_eq_nocase(member.name, name))
 			node = member.node;
 	directory_walk_end(&walk);
+	admin_would(call, ADMIN_FINAL,
+		    "stop reporting that %.*s may have the only copy of mail",
+		    SLICE_FMT(name));
 	if (node == 0)
 		admin_fail(
 			call, ERR_NOTFOUND,
