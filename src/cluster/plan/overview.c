@@ -314,7 +314,7 @@ static struct table table_begin(const char *const *heads, unsigned columns)
 
 /* ---- nodes ---- */
 
-static const char *state_text(enum directory_member_state state)
+const char *overview_member_state(enum directory_member_state state)
 {
 	switch (state) {
 	case DIRECTORY_MEMBER_ACTIVE:
@@ -404,7 +404,8 @@ void overview_nodes(const struct plan_cluster *cluster, struct buf *out)
 		count_of(cluster, member->node, &replicas, &leads);
 		buf_add_u64(table_cell(&table), member->node);
 		buf_add_slice(table_cell(&table), member->name);
-		buf_add_str(table_cell(&table), state_text(member->state));
+		buf_add_str(table_cell(&table),
+			    overview_member_state(member->state));
 		roles_cell(&table, member->roles);
 		buf_add_slice(table_cell(&table), member->zone);
 		heard_cell(&table, member->silent_ms,

@@ -66,6 +66,9 @@ void overview_add_unreconciled(struct overview_health *health);
 void overview_add_trouble(struct overview_health *health, const char *summary,
 			  bool is_consequence);
 
+/* "draining" */
+const char *overview_member_state(enum directory_member_state state);
+
 /* "well", for JSON. */
 const char *overview_state_name(enum overview_state state);
 

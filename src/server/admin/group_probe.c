@@ -4,6 +4,8 @@
 #include "server/admin/group_probe.h"
 
 #include "base/mem.h"
+#include "cluster/directory/directory.h"
+#include "node/core/node_read.h"
 #include "server/admin/deleted/admin_query.h"
 #include "server/mail/query/query.h"
 
@@ -43,6 +45,26 @@ void group_probe_ask(struct flow *flow, struct group_probe *probe,
 	query->group = group;
 	query->request = SLICE_LIT("{\"sizes\":[]}");
 	query_start(query, answered);
+}
+
+enum err group_probe_ask_all(struct flow *flow, struct group_probe *probe,
+			     json_t *groups)
+{
+	struct directory_group group;
+	struct directory_walk walk;
+	struct store_txn *txn;
+
+	if (!node_read_begin(flow->node, 0, &txn))
+		return ERR_UNAVAILABLE;
+	directory_group_walk(&walk, txn);
+	while (directory_group_next(&walk, &group)) {
+		if (group.group != 0)
+			json_array_append_new(groups,
+					      json_integer(group.group));
+		group_probe_ask(flow, probe, group.group);
+	}
+	directory_walk_end(&walk);
+	return node_read_end(&txn) ? ERR_NONE : ERR_UNAVAILABLE;
 }
 
 struct flow_next group_probe_await(struct flow *flow, struct group_probe *probe,

@@ -6,6 +6,8 @@
 #ifndef SERVER_ADMIN_GROUP_PROBE_H
 #define SERVER_ADMIN_GROUP_PROBE_H
 
+#include <jansson.h>
+
 #include "node/core/id_set.h"
 #include "node/flow/flow.h"
 
@@ -27,6 +29,11 @@ void group_probe_fini(struct group_probe *probe);
  */
 void group_probe_ask(struct flow *flow, struct group_probe *probe,
 		     uint32_t group);
+
+/* The same for every mail group. It appends their numbers to `groups`. */
+must_use enum err group_probe_ask_all(struct flow *flow,
+				      struct group_probe *probe,
+				      json_t *groups);
 
 /* Waits for all answers. It does not fail. */
 must_use struct flow_next

@@ -76,28 +76,13 @@ void admin_view_fini(struct admin_view *view)
 
 /* ---- members ---- */
 
-static const char *member_state_text(enum directory_member_state state)
-{
-	switch (state) {
-	case DIRECTORY_MEMBER_ACTIVE:
-		return "active";
-	case DIRECTORY_MEMBER_DRAINING:
-		return "draining";
-	case DIRECTORY_MEMBER_LEAVING:
-		return "leaving";
-	case DIRECTORY_MEMBER_REMOVED:
-		return "removed";
-	}
-	return "";
-}
-
 static json_t *member_json(const struct node *node,
 			   const struct plan_cluster *cluster,
 			   const struct plan_member *member)
 {
 	uint64_t age = reports_age_ms(node->reports, member->node);
 	json_t *item = FIELDS("node", member->node, "name", member->name,
-			      "state", member_state_text(member->state),
+			      "state", overview_member_state(member->state),
 			      "roles", admin_roles_json(member->roles), "zone",
 			      member->zone, "weight", member->weight);
 

@@ -8,11 +8,6 @@
 #include "server/admin/admin_json.h"
 #include "server/admin/deleted/envelopes.h"
 
-static void set_number(json_t *item, const char *key, uint64_t value)
-{
-	field_set(item, key, value);
-}
-
 json_t *helpdesk_mailbox_item(const struct selected *selected)
 {
 	json_t *item = json_object();
@@ -31,7 +26,7 @@ json_t *helpdesk_count_item(const struct selected *selected, uint64_t count,
 	json_t *item = helpdesk_mailbox_item(selected);
 	struct buf text = { 0 };
 
-	set_number(item, "messages", count);
+	field_set(item, "messages", count);
 	if (uids) {
 		uidset_format(uids, &text);
 		field_set(item, "uids", buf_cstr(&text));
@@ -47,10 +42,10 @@ json_t *helpdesk_piece_item(const struct selected *selected,
 	json_t *item = helpdesk_mailbox_item(selected);
 	struct buf text = { 0 };
 
-	set_number(item, "mailbox_id", selected->mailbox.id);
-	set_number(item, "uid", row->uid);
-	set_number(item, "bytes", row->size);
-	set_number(item, "offset", piece->offset);
+	field_set(item, "mailbox_id", selected->mailbox.id);
+	field_set(item, "uid", row->uid);
+	field_set(item, "bytes", row->size);
+	field_set(item, "offset", piece->offset);
 	base64_encode(piece->octets, &text);
 	field_set(item, "base64", json_string_nocheck(buf_cstr(&text)));
 	buf_fini(&text);
@@ -86,11 +81,11 @@ void helpdesk_add_messages(const struct selected *selected,
 						 .uid = row->uid };
 		json_t *item = helpdesk_mailbox_item(selected);
 
-		set_number(item, "uid", row->uid);
-		set_number(item, "bytes", row->size);
-		set_number(item, "received_ms",
-			   (uint64_t)row->internal_date_s * 1000);
-		set_number(item, "saved_ms", (uint64_t)row->save_date_s * 1000);
+		field_set(item, "uid", row->uid);
+		field_set(item, "bytes", row->size);
+		field_set(item, "received_ms",
+			  (uint64_t)row->internal_date_s * 1000);
+		field_set(item, "saved_ms", (uint64_t)row->save_date_s * 1000);
 		field_set(item, "flags", flags_of(rows, row));
 		admin_envelopes_add(&subjects, message, item);
 		field_append(items, item);

@@ -27,32 +27,16 @@ static uint32_t present_group(const struct kept_search *search)
 	return (uint32_t)json_integer_value(json_array_get(search->groups, 0));
 }
 
-static enum err ask_groups(struct flow *flow, struct store_txn *txn)
-{
-	struct kept_search *search = search_of(flow);
-	struct directory_group group;
-	struct directory_walk walk;
-	json_t *again;
-
-	directory_group_walk(&walk, txn);
-	while (directory_group_next(&walk, &group)) {
-		if (group.group == 0)
-			continue;
-		field_append(search->groups, json_integer(group.group));
-		group_probe_ask(flow, &search->probe, group.group);
-	}
-	directory_walk_end(&walk);
-	again = json_copy(search->groups);
-	json_array_extend(search->groups, again);
-	json_decref(again);
-	return ERR_NONE;
-}
-
 static struct flow_next probe(struct flow *flow)
 {
 	struct kept_search *search = search_of(flow);
+	json_t *again;
 
-	search->groups_err = flow_read(flow, 0, ask_groups);
+	search->groups_err =
+		group_probe_ask_all(flow, &search->probe, search->groups);
+	again = json_copy(search->groups);
+	json_array_extend(search->groups, again);
+	json_decref(again);
 	return group_probe_await(flow, &search->probe, READ);
 }
 

@@ -75,28 +75,12 @@ static uint32_t present_group(const struct visit *visit)
 	return (uint32_t)json_integer_value(json_array_get(visit->groups, 0));
 }
 
-static enum err ask_groups(struct flow *flow, struct store_txn *txn)
-{
-	struct visit *visit = admin_state(flow);
-	struct directory_group group;
-	struct directory_walk walk;
-
-	directory_group_walk(&walk, txn);
-	while (directory_group_next(&walk, &group)) {
-		if (group.group == 0)
-			continue;
-		field_append(visit->groups, json_integer(group.group));
-		group_probe_ask(flow, &visit->probe, group.group);
-	}
-	directory_walk_end(&walk);
-	return ERR_NONE;
-}
-
 static struct flow_next probe(struct flow *flow)
 {
 	struct visit *visit = admin_state(flow);
 
-	visit->groups_err = flow_read(flow, 0, ask_groups);
+	visit->groups_err =
+		group_probe_ask_all(flow, &visit->probe, visit->groups);
 	return group_probe_await(flow, &visit->probe, READ);
 }
 
@@ -241,7 +225,6 @@ static void visit_fini(struct admin_call *call)
 
 	group_probe_fini(&visit->probe);
 	admin_mail_fini(&visit->mail);
-	json_decref(visit->groups);
 }
 
 static void visit_groups(struct admin_call *call, struct slice to_drop)
@@ -251,7 +234,7 @@ static void visit_groups(struct admin_call *call, struct slice to_drop)
 	visit->drop.action = EVENTS_DELETE;
 	memcpy(visit->drop.queue.name, to_drop.data, to_drop.len);
 	visit->mail.query.handler = &events_query;
-	visit->groups = json_pack("[i]", 0);
+	visit->groups = admin_keep(call, json_pack("[i]", 0));
 	visit->receivers = admin_keep(call, json_object());
 	visit->unavailable = admin_keep(call, json_array());
 	admin_start(call, steps, ARRAY_LEN(steps), finish);

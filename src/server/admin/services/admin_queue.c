@@ -22,6 +22,7 @@ struct visit {
 	uint64_t id; /* of the message in a preview */
 	struct admin_mail mail;
 	struct group_probe probe;
+	json_t *groups;     /* those that are left */
 	enum err probe_err; /* of reading the groups to ask */
 	json_t *messages;   /* NULL: queue.flush */
 	json_t *unavailable;
@@ -89,51 +90,25 @@ enum {
 	FLUSHED
 };
 
-static enum err ask_groups(struct flow *flow, struct store_txn *txn)
-{
-	struct visit *visit = admin_state(flow);
-	struct directory_group group;
-	struct directory_walk walk;
-
-	directory_group_walk(&walk, txn);
-	while (directory_group_next(&walk, &group))
-		group_probe_ask(flow, &visit->probe, group.group);
-	directory_walk_end(&walk);
-	return ERR_NONE;
-}
-
 static struct flow_next probe(struct flow *flow)
 {
 	struct visit *visit = admin_state(flow);
 
-	visit->probe_err = flow_read(flow, 0, ask_groups);
+	visit->probe_err =
+		group_probe_ask_all(flow, &visit->probe, visit->groups);
 	return group_probe_await(flow, &visit->probe, LIST);
-}
-
-static enum err find_next_group(struct flow *flow, struct store_txn *txn)
-{
-	struct visit *visit = admin_state(flow);
-	struct directory_group group;
-	struct directory_walk walk;
-	bool found = false;
-
-	directory_group_walk(&walk, txn);
-	while (!found && directory_group_next(&walk, &group))
-		found = group.group > visit->group;
-	directory_walk_end(&walk);
-	visit->group = found ? group.group : 0;
-	return ERR_NONE;
 }
 
 static struct flow_next list_next(struct flow *flow)
 {
 	struct visit *visit = admin_state(flow);
-	enum err err = visit->probe_err ? visit->probe_err
-					: flow_read(flow, 0, find_next_group);
 
-	if (err)
+	visit->group =
+		(uint32_t)json_integer_value(json_array_get(visit->groups, 0));
+	json_array_remove(visit->groups, 0);
+	if (visit->probe_err)
 		return admin_refuse(
-			flow, err,
+			flow, visit->probe_err,
 			"cannot read the directory; see `murderctl status`");
 	if (visit->group == 0 || !node_has(flow->node, FEATURE_QUERIES))
 		return flow_end(flow, ERR_NONE);
@@ -224,6 +199,7 @@ static struct visit *visit_new(struct admin_call *call)
 	struct visit *visit = admin_new_state(call, sizeof(*visit), visit_fini);
 
 	visit->mail.query.handler = &queue_query;
+	visit->groups = admin_keep(call, json_array());
 	visit->unavailable = admin_keep(call, json_array());
 	return visit;
 }
