@@ -123,7 +123,8 @@ The cluster
 	*leave*, *node leave*, *node replace*, *node remove*,
 	*key rotate*, *upgrade finish*, *events drop*,
 	*copy detach*, *outbound enable*,
-	*backend remove*, *backup prune*, *forget-restores*, and *migrate from-mupdate*
+	*backend remove*, *backup prune*, *forget-restores*, *node forget-returned*,
+	and *migrate from-mupdate*
 	and *migrate to-mupdate* with *--drop*. *recover*, *recover bodies* and *node remove*
 	with *--lose-bodies* give up no mail without an answer or *--yes*. The dry runs
 	of the last two fetch the bodies that this node lacks, to learn which are lost.

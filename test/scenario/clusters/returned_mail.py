@@ -12,6 +12,7 @@ from clusters import witness
 from damage import ONE_GROUP
 from murder import noise, ok
 from polling import until
+from terminal import is_guarded
 
 test = murder.Tests()
 
@@ -72,6 +73,7 @@ def bring_back(left, node):
     node.ctl_text("salvage", node.data, out)
     for _ in range(2):
         left.ctl_text("import-salvaged", out)
+    is_guarded(left, "stop reporting", "forget-returned", node.name)
     assert "node_returned" in witness.troubles(left)
     left.ctl("forget-returned", node.name)
 
