@@ -196,6 +196,7 @@ include $(srcdir)/test/unit/raft/local.mk
 include $(srcdir)/test/unit/cluster/local.mk
 include $(srcdir)/test/unit/node/local.mk
 include $(srcdir)/test/unit/server/local.mk
+include $(srcdir)/test/unit/migration/local.mk
 include $(srcdir)/test/unit/cmd/local.mk
 else
 check-local:
