@@ -102,6 +102,7 @@ void site_expect(struct site *site, enum migrator_outcome outcome,
 	SITE_SWEEP(suite, sweep, busy, REPLY_BUSY, false)                \
 	SITE_SWEEP(suite, sweep, bye, REPLY_BYE, false)                  \
 	SITE_SWEEP(suite, sweep, garbage, REPLY_GARBAGE, false)          \
+	SITE_SWEEP(suite, sweep, garbage_later, REPLY_TRAILING, false)   \
 	SITE_SWEEP(suite, sweep, stop_without_a_reply, REPLY_NONE, true) \
 	SITE_SWEEP(suite, sweep, stop_before_a_reply, REPLY_NORMAL, true)
 

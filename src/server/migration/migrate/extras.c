@@ -11,13 +11,11 @@
 #include "managesieve/download.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
-#include "node/flow/flow.h"
 #include "pop3/listing.h"
-#include "server/core/conn/server.h"
 #include "server/protocols/managesieve/script_check.h"
 #include "server/migration/migrate/compare/script_folders.h"
 #include "server/migration/migrate/message_list.h"
-#include "server/core/outbound/imap_dial.h"
+#include "server/migration/migrate/old_server.h"
 
 #define SILENCE_MS 30000
 #define KEPT_SUFFIX "before-migration"
@@ -31,11 +29,10 @@ struct extras {
 	bool unavailable;
 	bool stopped;
 	struct flow flow;
-	struct task task;
+	struct flow *caller;
 
 	enum backend_protocol protocol; /* of the connection */
-	struct imap_dial *dial;
-	struct io_stream *stream;
+	struct old_server server;
 	struct download download;
 	struct buf folders; /* of script_folders_collect */
 	struct pop3_listing listing;
@@ -341,107 +338,80 @@ static enum err compile_and_match(struct flow *flow)
 	return ERR_NONE;
 }
 
-/* ---- the connections ---- */
+/* ---- one connection ---- */
 
-static bool is_done(const struct extras *extras)
+static size_t feed(struct old_server *server, struct slice in)
 {
-	return extras->protocol == BACKEND_SIEVE ? extras->download.done
-						 : extras->listing.done;
-}
+	struct extras *extras = container_of(server, struct extras, server);
+	bool sieve = extras->protocol == BACKEND_SIEVE;
+	const char *error;
 
-static void send_output(struct extras *extras)
-{
-	io_stream_write_buf(extras->stream, extras->protocol == BACKEND_SIEVE
-						    ? &extras->download.out
-						    : &extras->listing.out);
-	if (is_done(extras))
-		io_stream_close(extras->stream);
-}
-
-static size_t stream_input(struct io_stream *stream, struct slice in)
-{
-	struct extras *extras = io_stream_owner(stream);
-
-	if (extras->protocol == BACKEND_SIEVE)
+	if (sieve)
 		download_feed(&extras->download, in);
 	else
 		pop3_listing_feed(&extras->listing, in);
-	send_output(extras);
+	error = sieve ? extras->download.error : extras->listing.error;
+	if (sieve ? extras->download.done : extras->listing.done)
+		old_server_end(server, error ? ERR_CANNOT : ERR_NONE, error);
 	return in.len;
 }
 
-static void stream_idle(struct io_stream *stream)
-{
-	io_stream_abort(stream, ERR_TIMEOUT);
-}
-
-static void stream_closed(struct io_stream *stream, enum err err)
-{
-	struct extras *extras = io_stream_owner(stream);
-	const char *error = extras->protocol == BACKEND_SIEVE
-				    ? extras->download.error
-				    : extras->listing.error;
-
-	extras->stream = NULL;
-	if (error || !is_done(extras))
-		fail(extras, error ? error : err_text(err ? err : ERR_CLOSED));
-	flow_resume(&extras->flow, ERR_NONE);
-}
-
-static const struct io_stream_ops stream_ops = {
-	.input = stream_input,
-	.idle = stream_idle,
-	.closed = stream_closed,
+enum {
+	LOG_IN,
+	READ,
+	CLOSE
 };
 
-static void dial_ended(struct task *task)
+static struct flow_next log_in(struct flow *flow)
 {
-	flow_resume(&container_of(task, struct extras, task)->flow, ERR_NONE);
+	struct extras *extras = flow->owner;
+	const struct extras_request *request = &extras->request;
+	struct imap_dial_options login = old_server_login_for(
+		flow->node, request->backend,
+		request->login.len > 0 ? request->login : request->owner.name,
+		request->password);
+
+	login.protocol = extras->protocol;
+	if (backend_address(login.backend, login.protocol).len == 0)
+		return flow_end(flow, ERR_NONE);
+	return old_server_log_in(&extras->server, flow, login, READ);
 }
 
-static void dialed(void *owner, const struct imap_dial_result *result)
+static struct flow_next read_all(struct flow *flow)
 {
-	struct extras *extras = owner;
+	struct extras *extras = flow->owner;
 
-	extras->dial = NULL;
-	if (result->err) {
-		extras->unavailable |= result->err == ERR_UNAVAILABLE;
-		fail(extras, result->why);
-		task_post(extras->flow.home, &extras->task, dial_ended);
-		return;
-	}
-	extras->stream = result->stream;
-	io_stream_set_idle(extras->stream, SILENCE_MS);
-	send_output(extras);
+	if (flow->err == ERR_CANCELLED)
+		return flow_end(flow, ERR_NONE);
+	extras->unavailable |= flow->err == ERR_UNAVAILABLE;
+	return old_server_run(&extras->server, feed,
+			      extras->protocol == BACKEND_SIEVE
+				      ? &extras->download.out
+				      : &extras->listing.out,
+			      CLOSE);
 }
 
-/* Waits until the connection has ended, if the backend has this service. */
-static struct flow_next dial(struct extras *extras,
-			     enum backend_protocol protocol, unsigned next)
+/* A failure is a finding, and the other service is still read. */
+static struct flow_next close_connection(struct flow *flow)
 {
-	const struct imap_dial_options options = {
-		.backend = extras->request.backend,
-		.protocol = protocol,
-		.login = extras->request.password.len > 0
-				 ? IMAP_DIAL_PASSWORD
-				 : IMAP_DIAL_PROXY_USER,
-		.proofs = extras->node->server->proofs,
-		.password = extras->request.password,
-		.user = extras->request.login.len > 0
-				? extras->request.login
-				: extras->request.owner.name,
-		.done = dialed,
-		.ops = &stream_ops,
-		.owner = extras,
-	};
+	struct extras *extras = flow->owner;
 
-	extras->protocol = protocol;
-	if (extras->stopped ||
-	    backend_address(options.backend, protocol).len == 0)
-		return flow_go(&extras->flow, next);
-	extras->dial = imap_dial_start(extras->node->main, &options);
-	return flow_wait(next);
+	if (flow->err)
+		fail(extras, extras->server.why);
+	flow->err = ERR_NONE;
+	return old_server_close(&extras->server, flow, FLOW_DONE);
 }
+
+static const struct flow_step read_steps[] = {
+	[LOG_IN] = { "log in", log_in, THEN(READ), WAITS_LONG },
+	[READ] = { "read scripts or UIDLs", read_all, THEN(CLOSE), TAKES_ERRORS,
+		   WAITS_LONG },
+	[CLOSE] = { "log out", close_connection, THEN_END, TAKES_ERRORS,
+		    WAITS_LONG },
+};
+
+static const struct flow_table read_table =
+	FLOW_TABLE("a migration", read_steps);
 
 /* ---- the steps ---- */
 
@@ -456,7 +426,10 @@ enum {
 
 static struct flow_next read_scripts(struct flow *flow)
 {
-	return dial(flow->owner, BACKEND_SIEVE, READ_UIDLS);
+	struct extras *extras = flow->owner;
+
+	extras->protocol = BACKEND_SIEVE;
+	return flow_call(flow, &read_table, READ_UIDLS);
 }
 
 /* After the switch, a POP3 login would only lock the mailbox. */
@@ -466,7 +439,8 @@ static struct flow_next read_uidls(struct flow *flow)
 
 	if (!extras->request.pull)
 		return flow_go(flow, CHECK);
-	return dial(extras, BACKEND_POP3, CHECK);
+	extras->protocol = BACKEND_POP3;
+	return flow_call(flow, &read_table, CHECK);
 }
 
 static struct flow_next check(struct flow *flow)
@@ -525,9 +499,8 @@ static struct flow_next stored(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[READ_SCRIPTS] = { "download the scripts", read_scripts,
-			   THEN(READ_UIDLS), WAITS_LONG },
-	[READ_UIDLS] = { "list the maildrop", read_uidls, THEN(CHECK),
-			 WAITS_LONG },
+			   THEN(READ_UIDLS) },
+	[READ_UIDLS] = { "list the maildrop", read_uidls, THEN(CHECK) },
 	[CHECK] = { "check scripts and UIDLs", check, THEN(PLAN) },
 	[PLAN] = { "compare the scripts here", plan, THEN(STORE) },
 	[STORE] = { "store a script or UIDLs", store, THEN(STORED) },
@@ -540,7 +513,7 @@ static void ended(struct flow *flow)
 {
 	struct extras *extras = flow->owner;
 
-	extras->request.done(extras->request.arg);
+	flow_resume(extras->caller, ERR_NONE);
 }
 
 /* ---- life ---- */
@@ -576,11 +549,17 @@ const char *extras_missing_options(const struct node *node,
 	return pop3 ? "--pop3 HOST:110" : NULL;
 }
 
-struct extras *extras_start(struct node *node,
-			    const struct extras_request *request)
+struct flow_next extras_await(struct extras **extrasp, struct flow *caller,
+			      const struct extras_request *request,
+			      unsigned next)
 {
 	struct extras *extras = mem_zalloc(1, sizeof(*extras));
+	struct node *node = caller->node;
 
+	extras_free(extrasp);
+	*extrasp = extras;
+	extras->caller = caller;
+	extras->server.silence_ms = SILENCE_MS;
 	extras->node = node;
 	extras->request = *request;
 	extras->uidls.now_s = (int64_t)(node_time_ms(node) / 1000);
@@ -591,18 +570,15 @@ struct extras *extras_start(struct node *node,
 	pop3_listing_start(&extras->listing);
 	flow_init(&extras->flow, node, node->main, extras);
 	flow_start(&extras->flow, &table, ended);
-	return extras;
+	return flow_wait(next);
 }
 
 void extras_stop(struct extras *extras)
 {
-	extras->stopped = true;
-	if (extras->stream)
-		io_stream_abort(extras->stream, ERR_CANCELLED);
-	if (!extras->dial)
+	if (!extras)
 		return;
-	imap_dial_cancel(&extras->dial);
-	task_post(extras->flow.home, &extras->task, dial_ended);
+	extras->stopped = true;
+	old_server_stop(&extras->server);
 }
 
 uint32_t extras_script_checksum(const struct extras *extras)
@@ -633,6 +609,7 @@ void extras_free(struct extras **extrasp)
 	*extrasp = NULL;
 	if (!extras)
 		return;
+	old_server_fini(&extras->server);
 	download_fini(&extras->download);
 	buf_fini(&extras->folders);
 	pop3_listing_fini(&extras->listing);

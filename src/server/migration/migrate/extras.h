@@ -8,13 +8,14 @@
 
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/accounts/scripts.h"
+#include "node/flow/flow.h"
 #include "server/migration/migrate/pull.h"
 
 struct download;
 struct extras;
 struct node;
 
-/* Its pointers and slices must stay valid until `done`. */
+/* Its pointers and slices must stay valid until the wait ends. */
 struct extras_request {
 	const struct directory_backend *backend;
 	struct script_owner owner;
@@ -24,8 +25,6 @@ struct extras_request {
 	struct slice password;   /* the owner's; empty: use the proxy user */
 	const struct pull *pull; /* between passes; NULL after the switch */
 	bool dry_run;
-	void (*done)(void *arg); /* once, from a later turn */
-	void *arg;
 };
 
 /*
@@ -35,32 +34,34 @@ struct extras_request {
 const char *extras_missing_options(const struct node *node,
 				   const struct directory_backend *backend);
 
-struct extras *extras_start(struct node *node,
-			    const struct extras_request *request);
+/* Replaces *extrasp, which has the results. The wait itself does not fail. */
+must_use struct flow_next extras_await(struct extras **extrasp,
+				       struct flow *caller,
+				       const struct extras_request *request,
+				       unsigned next);
 
-/* Makes `done` come soon. Allowed after it too. */
+/* Ends the wait soon. Allowed after it too, and with NULL. */
 void extras_stop(struct extras *extras);
 
-/*
- * After `done`: why another try may copy more, or NULL. It is also among the
- * findings.
- */
+/* ---- after the wait ---- */
+
+/* Why another try may copy more, or NULL. It is also among the findings. */
 const char *extras_failure(const struct extras *extras);
 
-/* After `done`: a service was down or busy, which is no loss to accept. */
+/* A service was down or busy, which is no loss to accept. */
 bool extras_were_unavailable(const struct extras *extras);
 
-/* After `done`. Returns the number of losses. `finding` may be NULL. */
+/* Returns the number of losses. `finding` may be NULL. */
 uint64_t extras_report(const struct extras *extras, pull_finding *finding,
 		       void *arg);
 
-/* After `done`: the old server's scripts. */
+/* The old server's scripts. */
 const struct download *extras_scripts(const struct extras *extras);
 
-/* After `done`: of those scripts. 0: they were not read, or it is NULL. */
+/* Of those scripts. 0: they were not read, or it is NULL. */
 uint32_t extras_script_checksum(const struct extras *extras);
 
-/* After `done`. *extrasp may be NULL, and becomes NULL. */
+/* *extrasp may be NULL, and becomes NULL. */
 void extras_free(struct extras **extrasp);
 
 #endif

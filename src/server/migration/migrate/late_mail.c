@@ -13,17 +13,15 @@
 	"found, as the migration recorded no checksum"
 
 struct late_mail {
-	struct view_link link;
+	struct flow flow;
+	struct view_reader reader;
 	struct arena arena;
 	struct buf marks;
 	struct directory_backend backend;
-	struct extras_request scripts;
+	struct extras_request
+		account; /* its login, and where its scripts are */
 	struct extras *extras;
-	bool stopped;
-	bool by_proxy_user;
-	struct late_mail_limits *limits_r;
-	late_mail_done *done;
-	void *owner;
+	struct late_mail_request request;
 };
 
 const char *late_mail_unwatched(const struct directory_backend *backend,
@@ -40,62 +38,102 @@ const char *late_mail_unwatched(const struct directory_backend *backend,
 	return pop3 ? UNWATCHED("POP3") : NULL;
 }
 
-static struct late_mail_limits limits_of(const struct late_mail *search)
-{
-	const struct view_link *link = &search->link;
-	struct late_mail_limits limits = { .may_hide_folders =
-						   link->view->dovecot };
+/* ---- the steps ---- */
 
-	if (names_is_personal(link->top))
-		limits.unwatched = late_mail_unwatched(
-			&search->backend, link->watches_top,
-			pull_marked_scripts(link->marks) != 0);
-	return limits;
+enum {
+	SEARCH_FOLDERS,
+	READ_SCRIPTS,
+	COMPARE_SCRIPTS
+};
+
+static struct flow_next search_folders(struct flow *flow)
+{
+	struct late_mail *search = flow->owner;
+
+	return view_reader_await(
+		&search->reader, flow,
+		old_server_login_for(flow->node, &search->backend,
+				     search->account.owner.name,
+				     search->account.password),
+		READ_SCRIPTS);
 }
 
-static void finish(struct late_mail *search, enum err err, const char *why)
+static struct flow_next read_scripts(struct flow *flow)
 {
-	if (search->limits_r)
-		*search->limits_r = limits_of(search);
-	search->done(search->owner, err, why);
+	struct late_mail *search = flow->owner;
+
+	if (search->reader.server.stopped)
+		return flow_end(flow, ERR_CANCELLED);
+	if (pull_marked_scripts(buf_slice(&search->marks)) == 0)
+		return flow_end(flow, ERR_NONE);
+	return extras_await(&search->extras, flow, &search->account,
+			    COMPARE_SCRIPTS);
+}
+
+static struct flow_next compare_scripts(struct flow *flow)
+{
+	struct late_mail *search = flow->owner;
+	uint32_t checksum = extras_script_checksum(search->extras);
+
+	if (checksum == 0)
+		return flow_end(flow, ERR_CANNOT);
+	if (checksum != pull_marked_scripts(buf_slice(&search->marks)))
+		pull_report_change(search->request.findings, SLICE_NONE,
+				   "Sieve scripts were changed");
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[SEARCH_FOLDERS] = { "search the folders", search_folders,
+			     THEN(READ_SCRIPTS), WAITS_LONG },
+	[READ_SCRIPTS] = { "read the scripts", read_scripts,
+			   THEN(COMPARE_SCRIPTS), WAITS_LONG },
+	[COMPARE_SCRIPTS] = { "compare the scripts", compare_scripts,
+			      THEN_END },
+};
+
+static const struct flow_table table =
+	FLOW_TABLE("a search for late mail", steps);
+
+/* ---- life ---- */
+
+static const char *explain(struct late_mail *search, enum err err)
+{
+	const struct old_server *server = &search->reader.server;
+
+	if (!err)
+		return "";
+	if (search->extras)
+		return "the Sieve scripts cannot be read";
+	if (server->err == ERR_AUTH && search->account.password.len == 0)
+		return OLD_ACCOUNT_PROXY_REFUSED;
+	if (err != ERR_AUTH)
+		return server->reason;
+	return arena_printf(&search->arena,
+			    "the account may be disabled there: %s",
+			    server->reason);
+}
+
+static void finish(struct flow *flow)
+{
+	struct late_mail *search = flow->owner;
+	const struct late_mail_request *request = &search->request;
+	struct view_reader *reader = &search->reader;
+	struct late_mail_limits limits = { .may_hide_folders =
+						   reader->view->dovecot };
+
+	if (names_is_personal(reader->config.top))
+		limits.unwatched = late_mail_unwatched(
+			&search->backend, reader->watches_top,
+			pull_marked_scripts(reader->config.marks) != 0);
+	if (request->limits_r)
+		*request->limits_r = limits;
+	request->done(request->owner, flow->err, explain(search, flow->err));
 	extras_free(&search->extras);
-	old_view_free(&search->link.view);
+	view_reader_fini(reader);
 	buf_fini(&search->marks);
 	arena_fini(&search->arena);
 	mem_free(search);
-}
-
-static void scripts_read(void *arg)
-{
-	struct late_mail *search = arg;
-	uint32_t checksum = extras_script_checksum(search->extras);
-
-	if (checksum == 0) {
-		finish(search, ERR_CANNOT, "the Sieve scripts cannot be read");
-		return;
-	}
-	if (checksum != pull_marked_scripts(search->link.marks))
-		pull_report_change(search->link.late, SLICE_NONE,
-				   "Sieve scripts were changed");
-	finish(search, ERR_NONE, "");
-}
-
-static void searched(struct view_link *link, enum err err, const char *why)
-{
-	struct late_mail *search = container_of(link, struct late_mail, link);
-
-	if (link->credentials_refused && search->by_proxy_user)
-		why = OLD_ACCOUNT_PROXY_REFUSED;
-	else if (err == ERR_AUTH)
-		why = arena_printf(&search->arena,
-				   "the account may be disabled there: %s",
-				   why);
-	if (!err && search->stopped)
-		finish(search, ERR_CANCELLED, err_text(ERR_CANCELLED));
-	else if (!err && pull_marked_scripts(link->marks) != 0)
-		search->extras = extras_start(link->node, &search->scripts);
-	else
-		finish(search, err, why);
 }
 
 struct late_mail *late_mail_start(struct store_txn *txn,
@@ -103,43 +141,30 @@ struct late_mail *late_mail_start(struct store_txn *txn,
 {
 	struct late_mail *search = mem_zalloc(1, sizeof(*search));
 	const struct old_copy *copy = request->copy;
-	const struct imap_dial_options login = {
-		.backend = &search->backend,
-		.login = request->password.len > 0 ? IMAP_DIAL_PASSWORD
-						   : IMAP_DIAL_PROXY_USER,
-		.user = copy->login,
-		.password = request->password,
-	};
 
+	search->request = *request;
 	(void)directory_backend_find(txn, copy->backend, &search->backend);
 	directory_backend_keep(&search->backend, &search->arena);
-	search->scripts = (struct extras_request){
+	search->account = (struct extras_request){
 		.backend = &search->backend,
 		.owner = { arena_slice(&search->arena, copy->login),
 			   copy->root },
 		.password = arena_slice(&search->arena, request->password),
 		.dry_run = true,
-		.done = scripts_read,
-		.arg = search,
 	};
 	for (uint32_t part = 0; part < copy->parts; part++)
 		buf_add_slice(&search->marks,
 			      old_copy_part(txn, copy->root, part));
-	search->by_proxy_user = login.login == IMAP_DIAL_PROXY_USER;
-	search->limits_r = request->limits_r;
-	search->done = request->done;
-	search->owner = request->owner;
-	search->link = (struct view_link){
-		.node = request->node,
+	search->reader.view = old_view_new(copy->login);
+	search->reader.config = (struct pull_config){
 		.top = arena_slice(&search->arena, copy->top),
-		.located = copy->located,
+		.cyrus = copy->located,
 		.all_domains = copy->all_domains,
-		.view = old_view_new(copy->login),
 		.late = request->findings,
 		.marks = buf_slice(&search->marks),
-		.done = searched,
 	};
-	view_link_start(&search->link, login);
+	flow_init(&search->flow, request->node, request->node->main, search);
+	flow_start(&search->flow, &table, finish);
 	return search;
 }
 
@@ -147,9 +172,6 @@ void late_mail_stop(struct late_mail *search)
 {
 	if (!search)
 		return;
-	search->stopped = true;
-	if (search->extras)
-		extras_stop(search->extras);
-	else
-		view_link_stop(&search->link);
+	old_server_stop(&search->reader.server);
+	extras_stop(search->extras);
 }

@@ -6,7 +6,7 @@
 #define SERVER_MIGRATE_LATE_MAIL_H
 
 #include "cluster/directory/migration/old_copy.h"
-#include "server/migration/migrate/compare/view_link.h"
+#include "server/migration/migrate/compare/view_reader.h"
 
 struct late_mail;
 

@@ -7,7 +7,6 @@
 #include "cluster/directory/migration/migration.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
-#include "server/core/conn/server.h"
 #include "server/accounts/foreign/route.h"
 #include "server/migration/migrate/source_names.h"
 
@@ -171,16 +170,12 @@ static void searched(void *owner, enum err err, const char *why)
 
 static void start_check(struct left_behind *search, struct left_behind_job *job)
 {
-	const struct imap_dial_options login = {
-		.backend = &search->backend,
-		.login = IMAP_DIAL_PROXY_USER,
-		.user = slice_cut(&search->rest, 0),
-		.proofs = search->node->server->proofs,
-		.cluster = search->node->identity.cluster,
-	};
-
-	job->user = login.user;
-	job->check = old_account_check(search->node, &login, checked, job);
+	job->user = slice_cut(&search->rest, 0);
+	job->check = old_account_check(
+		search->node,
+		old_server_login_for(search->node, &search->backend, job->user,
+				     SLICE_NONE),
+		checked, job);
 	search->running++;
 }
 
@@ -247,13 +242,8 @@ void left_behind_stop(struct left_behind *search)
 	search->stopped = true;
 	skip_rest(search);
 	for (size_t i = 0; i < LEFT_BEHIND_JOBS; i++) {
-		struct left_behind_job *job = &search->jobs[i];
-
-		late_mail_stop(job->late);
-		if (job->check && old_account_cancel(job->check)) {
-			job->check = NULL;
-			search->running--;
-		}
+		late_mail_stop(search->jobs[i].late);
+		old_account_stop(search->jobs[i].check);
 	}
 	search->event(search);
 }

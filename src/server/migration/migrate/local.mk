@@ -9,14 +9,16 @@ src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migration/migrate/left_behind.h \
 	src/server/migration/migrate/old_account.c \
 	src/server/migration/migrate/old_account.h \
+	src/server/migration/migrate/old_server.c \
+	src/server/migration/migrate/old_server.h \
 	src/server/migration/migrate/migrator.c \
 	src/server/migration/migrate/migrator.h \
 	src/server/migration/migrate/migrator_directory.c \
 	src/server/migration/migrate/migrator_impl.h \
-	src/server/migration/migrate/migrator_link.c \
+	src/server/migration/migrate/migrator_pass.c \
 	src/server/migration/migrate/migrator_claim.c \
 	src/server/migration/migrate/migrator_copy.c \
-	src/server/migration/migrate/migrator_switch.c \
+	src/server/migration/migrate/migrator_steps.c \
 	src/server/migration/migrate/migrator_login.c \
 	src/server/migration/migrate/migrator_old_copy.c \
 	src/server/migration/migrate/migrator_report.c \

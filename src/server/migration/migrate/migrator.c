@@ -1,83 +1,72 @@
 /*
- * Starts and ends a migration, and runs its steps one at a time:
- *
- *   migrator_copy.c -> migrator_switch.c -> release the hold -> report
- *
- * If the cluster fails to store something, the migration is begun again and
- * finds what is staged.
+ * Starts and ends a migration, and tries again after a setback. The steps of
+ * one try are in migrator_steps.c.
  */
 #include "server/migration/migrate/migrator.h"
 
 #include "base/mem.h"
+#include "base/panic.h"
 #include "server/migration/migrate/migrator_impl.h"
 
 #define RESTARTS_MAX 5
+#define HOLDS_MAX 3
 #define PROGRESS_MS 500
-
-static void release(struct migrator *migrator);
-static void finish(struct migrator *migrator);
 
 uint64_t migrator_now_ms(const struct migrator *migrator)
 {
 	return clock_mono_ms(io_loop_clock(migrator->node->main));
 }
 
-/* ---- running steps ---- */
+/* ---- between steps ---- */
 
-static bool must_wait(const struct migrator *migrator)
+struct flow_next migrator_go(struct migrator *migrator, unsigned next)
 {
-	if (migrator->busy)
-		return true;
-	if (migrator->next == finish)
-		return migrator->open_streams > 0;
-	return migrator->awaits_writer && migrator->writer &&
-	       !adopt_writer_progress(migrator->writer).idle;
+	return flow_check(
+		&migrator->flow,
+		migrator_is_halted(migrator) ? ERR_CANCELLED : ERR_NONE, next);
+}
+
+void migrator_resume(struct migrator *migrator, enum err err, const char *what)
+{
+	if (err)
+		migrator_store_failed(migrator, err, what);
+	flow_resume(&migrator->flow,
+		    migrator_is_halted(migrator) ? ERR_CANCELLED : ERR_NONE);
 }
 
 static void timer_fired(struct timer *timer)
 {
 	struct migrator *migrator = container_of(timer, struct migrator, timer);
-	migrator_step *next = migrator->next;
 
-	if (next == NULL || must_wait(migrator))
-		return;
-	migrator->next = NULL;
-	migrator->awaits_writer = false;
-	next(migrator);
+	flow_resume(&migrator->flow,
+		    migrator->ending ? ERR_CANCELLED : ERR_NONE);
 }
 
-void migrator_go(struct migrator *migrator, migrator_step *next, uint64_t delay)
+struct flow_next migrator_pause(struct migrator *migrator, uint64_t ms,
+				unsigned next)
 {
-	migrator->next = next;
 	timer_set(io_loop_timers(migrator->node->main), &migrator->timer,
-		  delay);
+		  migrator->ending ? 0 : ms);
+	return flow_wait(next);
 }
 
-void migrator_wake(struct migrator *migrator)
-{
-	if (migrator->next && !timer_is_set(&migrator->timer))
-		migrator_go(migrator, migrator->next, 0);
-}
+/* ---- halts ---- */
 
-bool migrator_resumes(struct migrator *migrator)
-{
-	migrator->busy = false;
-	migrator_wake(migrator);
-	return migrator->next == NULL;
-}
-
+/* Proposals and reads cannot be cut short, but always end. */
 void migrator_end(struct migrator *migrator, enum migrator_outcome outcome)
 {
 	migrator->ending = true;
-	migrator->awaits_writer = false;
 	migrator->result.outcome = outcome;
-	if (migrator->extras)
-		extras_stop(migrator->extras);
+	old_server_stop(&migrator->server);
+	extras_stop(migrator->extras);
 	comparison_stop(migrator->comparison);
-	migrator_claim_cancel(migrator);
+	late_mail_stop(migrator->claim.search);
+	old_account_stop(migrator->claim.check);
+	if (migrator->login.check || timer_is_set(&migrator->timer))
+		timer_set(io_loop_timers(migrator->node->main),
+			  &migrator->timer, 0);
 	authzid_check_cancel(&migrator->login.check);
-	migrator_disconnect(migrator);
-	migrator_go(migrator, release, 0);
+	migrator_wake(migrator);
 }
 
 void migrator_fail(struct migrator *migrator, enum err err, const char *format,
@@ -85,10 +74,8 @@ void migrator_fail(struct migrator *migrator, enum err err, const char *format,
 {
 	va_list args;
 
-	if (migrator->ending) {
-		migrator_wake(migrator);
+	if (migrator->ending)
 		return;
-	}
 	va_start(args, format);
 	buf_vprintf(&migrator->why, format, args);
 	va_end(args);
@@ -101,17 +88,6 @@ void migrator_stop(struct migrator *migrator, const char *why)
 	migrator_fail(migrator, ERR_CANCELLED, "%s", why);
 }
 
-static void restart(struct migrator *migrator)
-{
-	migrator_close_store(migrator);
-	comparison_free(&migrator->comparison);
-	migrator->readers = NULL;
-	migrator->reading = false;
-	migrator->settled = false;
-	migrator->begun.token = 0;
-	migrator_begin(migrator);
-}
-
 void migrator_store_failed(struct migrator *migrator, enum err err,
 			   const char *what)
 {
@@ -119,12 +95,11 @@ void migrator_store_failed(struct migrator *migrator, enum err err,
 		       err == ERR_UNAVAILABLE || err == ERR_BUSY ||
 		       err == ERR_NOT_LEADER || err == ERR_CANCELLED;
 
-	if (migrator->ending || migrator->next == restart) {
-		migrator_wake(migrator);
-	} else if (passing && migrator->restarts++ < RESTARTS_MAX) {
-		migrator_disconnect(migrator);
-		migrator->awaits_writer = false;
-		migrator_go(migrator, restart, MIGRATOR_PAUSE_MS);
+	if (migrator->ending || migrator->setback == SETBACK_STORE)
+		return;
+	if (passing && migrator->restarts++ < RESTARTS_MAX) {
+		migrator->setback = SETBACK_STORE;
+		old_server_end(&migrator->server, ERR_CANCELLED, what);
 	} else {
 		migrator_fail(
 			migrator, err, "%s: %s%s", what, adopt_err_text(err),
@@ -133,49 +108,196 @@ void migrator_store_failed(struct migrator *migrator, enum err err,
 	}
 }
 
-static void recopy(struct migrator *migrator)
+void migrator_hold_failed(struct migrator *migrator, const char *why)
 {
-	uint64_t mailbox = adopt_writer_progress(migrator->writer).mailbox;
-
-	pull_disconnected(migrator->pull);
-	migrator_new_writer(migrator);
-	if (pull_copy_differs(migrator->pull, mailbox))
-		migrator_connect_source(migrator);
-	else
-		migrator_fail(migrator, ERR_CANNOT,
-			      "the old server keeps changing the bytes of its "
-			      "messages");
-}
-
-void migrator_recopy(struct migrator *migrator)
-{
-	if (migrator->ending || migrator->next == restart)
+	if (migrator_is_halted(migrator))
 		return;
-	migrator_disconnect(migrator);
-	migrator->awaits_writer = false;
-	migrator_go(migrator, recopy, 0);
+	migrator->passes = 0;
+	if (migrator->holds >= HOLDS_MAX)
+		migrator_fail(migrator, ERR_UNAVAILABLE, "%s", why);
+	else
+		migrator->setback = SETBACK_HOLD;
 }
 
-/* ---- the end ---- */
+/* ---- the steps ---- */
 
+enum {
+	READ_INDEX,
+	LOCATE,
+	LOG_IN,
+	TRY,
+	RELEASE,
+	PAUSE,
+	RECOVER
+};
+
+static struct flow_next read_index(struct flow *flow)
+{
+	if (node_has(flow->node, FEATURE_MIGRATION))
+		return flow_read_index(flow, 0, LOCATE);
+	migrator_fail(flow->owner, ERR_VERSION, "%s",
+		      adopt_err_text(ERR_VERSION));
+	return flow_end(flow, ERR_VERSION);
+}
+
+static struct flow_next locate(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	struct store_txn *txn;
+	struct buf why = { 0 };
+	enum err err;
+
+	if (flow->err)
+		migrator_fail(migrator, ERR_UNAVAILABLE,
+			      "the directory has no leader or no majority; see "
+			      "`murderctl status`");
+	if (migrator->ending || !migrator_read(migrator, &txn))
+		return flow_end(flow, ERR_CANCELLED);
+	err = migrator_locate(migrator, txn, &why);
+	if (migrator_read_end(migrator, &txn) && err && err != ERR_EXISTS)
+		migrator_fail(migrator, err, "%s", buf_cstr(&why));
+	buf_fini(&why);
+	if (err == ERR_EXISTS && !migrator->ending)
+		return flow_call(flow, &migrator_claim, LOG_IN);
+	return migrator_go(migrator, LOG_IN);
+}
+
+/*
+ * The user's record is made only once the old server has accepted the name.
+ * After the switch, it is too late to copy scripts and UIDLs.
+ */
+static struct flow_next log_in(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	const char *options =
+		extras_missing_options(migrator->node, &migrator->backend);
+
+	if (migrator->request.assign_only)
+		return migrator_assign(migrator, TRY);
+	if (options && !migrator->request.shared &&
+	    !migrator->request.accept_loss)
+		migrator_fail(
+			migrator, ERR_CANNOT,
+			"Sieve scripts or POP3 UIDLs would be lost; run "
+			"`murderctl backend set %.*s %s`, with `none` for "
+			"a service that it lacks",
+			SLICE_FMT(migrator->backend.name), options);
+	return migrator_pass(migrator, NULL, TRY);
+}
+
+static struct flow_next try(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+
+	if (!migrator->request.assign_only)
+		return flow_call(flow, &migrator_try, RELEASE);
+	migrator_end(migrator, MIGRATOR_ASSIGNED);
+	return flow_end(flow, ERR_NONE);
+}
+
+/* If the release fails, the hold lapses. */
 static void released(struct adopt_op *op)
 {
 	struct migrator *migrator = op->owner;
 
-	migrator->busy = false;
-	migrator_go(migrator, finish, 0);
+	flow_resume(&migrator->flow, ERR_NONE);
 }
 
-static void release(struct migrator *migrator)
+static struct flow_next release_hold(struct migrator *migrator, unsigned next)
 {
-	if (migrator->hold != 0 && migrator->begun.token != 0)
-		migrator_propose_release(migrator, released);
-	else
-		migrator_go(migrator, finish, 0);
+	const struct directory_migration_hold command = {
+		.top = migrator->top,
+		.token = migrator->begun.token,
+		.hold = migrator->hold,
+	};
+
+	if (command.hold == 0 || command.token == 0)
+		return flow_go(&migrator->flow, next);
+	migrator->hold = 0;
+	adopt_hold(&migrator->op, &command, released);
+	return flow_wait(next);
 }
 
-static void finish(struct migrator *migrator)
+/* After SETBACK_STORE it is BEGIN that ends the hold. */
+static struct flow_next release(struct flow *flow)
 {
+	struct migrator *migrator = flow->owner;
+
+	MUST(migrator_is_halted(migrator));
+	if (migrator->setback == SETBACK_HOLD)
+		return release_hold(migrator, PAUSE);
+	return flow_go(flow, PAUSE);
+}
+
+static struct flow_next pause_try(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	unsigned times =
+		migrator->setback == SETBACK_BUSY ? migrator->refusals : 1;
+
+	return migrator_pause(migrator, MIGRATOR_PAUSE_MS * times, RECOVER);
+}
+
+/* Without a core, the try begins the migration and finds what is staged. */
+static struct flow_next recover(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+
+	if (migrator->setback == SETBACK_STORE) {
+		migrator_close_store(migrator);
+		comparison_free(&migrator->comparison);
+		migrator->readers = NULL;
+		migrator->settled = false;
+		migrator->begun.token = 0;
+	}
+	migrator->setback = SETBACK_NONE;
+	return flow_go(flow, TRY);
+}
+
+static const struct flow_step steps[] = {
+	[READ_INDEX] = { "reach a majority", read_index, THEN(LOCATE) },
+	[LOCATE] = { "find the tree", locate, THEN(LOG_IN), TAKES_ERRORS },
+	[LOG_IN] = { "log in, or assign the user", log_in, THEN(TRY) },
+	[TRY] = { "copy and switch", try, THEN(RELEASE) },
+	[RELEASE] = { "release the hold", release, THEN(PAUSE), TAKES_ERRORS },
+	[PAUSE] = { "pause", pause_try, THEN(RECOVER), WAITS_LONG },
+	[RECOVER] = { "prepare another try", recover, THEN(TRY) },
+};
+
+static const struct flow_table table = FLOW_TABLE("a migration", steps);
+
+/* ---- the end, whatever has happened ---- */
+
+enum {
+	END_HOLD,
+	CLOSE
+};
+
+static struct flow_next end_hold(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+
+	MUST(migrator->ending && !migrator->storing);
+	return release_hold(migrator, CLOSE);
+}
+
+static struct flow_next close_connection(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+
+	return old_server_close(&migrator->server, flow, FLOW_DONE);
+}
+
+static const struct flow_step end_steps[] = {
+	[END_HOLD] = { "release the hold", end_hold, THEN(CLOSE) },
+	[CLOSE] = { "log out", close_connection, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table end_table = FLOW_TABLE("a migration", end_steps);
+
+static void finish(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
 	struct timers *timers = io_loop_timers(migrator->node->main);
 	struct migrator_result *result = &migrator->result;
 
@@ -193,20 +315,26 @@ static void finish(struct migrator *migrator)
 	result->backend = migrator->backend.name;
 	if (result->outcome == MIGRATOR_SWITCHED)
 		migrator_log_switch(result);
-	timer_stop(timers, &migrator->timer);
+	MUST(!timer_is_set(&migrator->timer));
 	timer_stop(timers, &migrator->progress_timer);
 	migrator->events->done(migrator->owner, result);
 	extras_free(&migrator->extras);
 	comparison_free(&migrator->comparison);
 	finding_set_fini(&migrator->findings);
+	old_server_fini(&migrator->server);
 	adopt_op_fini(&migrator->op);
 	buf_fini(&migrator->staging);
 	buf_fini(&migrator->old_copy.marks);
 	buf_fini(&migrator->reader_failure);
-	buf_fini(&migrator->relayed.user);
+	buf_fini(&migrator->relayed_user);
 	buf_fini(&migrator->why);
 	arena_fini(&migrator->arena);
 	mem_free(migrator);
+}
+
+static void wind_up(struct flow *flow)
+{
+	flow_start(flow, &end_table, finish);
 }
 
 /* ---- the start ---- */
@@ -255,18 +383,7 @@ struct migrator *migrator_start(struct node *node,
 	timer_init(&migrator->progress_timer, show_progress);
 	timer_set(io_loop_timers(node->main), &migrator->progress_timer,
 		  PROGRESS_MS);
-	migrator_go(migrator, migrator_find_source, 0);
+	flow_init(&migrator->flow, node, node->main, migrator);
+	flow_start(&migrator->flow, &table, wind_up);
 	return migrator;
-}
-
-bool migrator_read_end(struct migrator *migrator, struct store_txn **txnp)
-{
-	bool good = store_txn_error(*txnp) == ERR_NONE;
-
-	store_end(txnp);
-	if (!good)
-		migrator_fail(migrator, ERR_UNAVAILABLE,
-			      "the directory is damaged on this node; see "
-			      "`murderctl status`");
-	return good;
 }

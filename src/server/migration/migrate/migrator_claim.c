@@ -10,7 +10,78 @@
 #include "server/migration/migrate/left_behind.h"
 #include "server/migration/migrate/migrator_impl.h"
 
-static void check_next_backend(struct migrator *migrator);
+enum {
+	SEARCH_OLD_COPY,
+	CHECK_BACKEND,
+	JUDGE_ACCOUNT
+};
+
+static void report_unchecked(struct migrator *migrator, struct slice backend,
+			     const char *why)
+{
+	migrator_finding(migrator, FINDING_UNCHECKED, PULL_LOSS, SLICE_NONE,
+			 "cannot look for mail on %.*s: %s", SLICE_FMT(backend),
+			 why);
+}
+
+static bool find_old_copy(const struct migrator *migrator,
+			  struct store_txn *txn, struct old_copy *copy_r)
+{
+	struct slice from = migrator->request.from;
+	struct directory_user user;
+
+	if (migrator->request.shared)
+		return old_copy_find_top(txn, from, migrator->top, copy_r);
+	return directory_user_find(txn, migrator->user, &user) &&
+	       old_copy_find(txn, user.id, copy_r) &&
+	       (from.len == 0 || slice_eq_nocase(from, copy_r->backend));
+}
+
+static void searched(void *owner, enum err err, const char *why)
+{
+	struct migrator *migrator = owner;
+	struct slice name = migrator->claim.searched;
+
+	migrator->claim.search = NULL;
+	if (err && !migrator->ending)
+		report_unchecked(migrator, name, why);
+	if (migrator->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0 &&
+	    !migrator->request.accept_loss)
+		migrator_fail(
+			migrator, ERR_CANNOT,
+			"it lives here, but has received mail on %.*s since it "
+			"was copied; see \"Late mail\" in migration.md",
+			SLICE_FMT(name));
+	migrator_resume(migrator, ERR_NONE, NULL);
+}
+
+static struct flow_next search_old_copy(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	struct old_copy copy;
+	const struct late_mail_request request = {
+		.node = migrator->node,
+		.copy = &copy,
+		.password = migrator->request.password,
+		.findings = &migrator->findings,
+		.done = searched,
+		.owner = migrator,
+	};
+	struct store_txn *txn;
+
+	if (!migrator_read(migrator, &txn))
+		return flow_end(flow, ERR_CANCELLED);
+	if (find_old_copy(migrator, txn, &copy)) {
+		if (migrator->request.reader.len > 0)
+			copy.login = migrator->request.reader;
+		migrator->claim.searched =
+			arena_slice(&migrator->arena, copy.backend);
+		migrator->claim.search = late_mail_start(txn, &request);
+	}
+	(void)migrator_read_end(migrator, &txn);
+	return migrator->claim.search ? flow_wait(CHECK_BACKEND)
+				      : migrator_go(migrator, CHECK_BACKEND);
+}
 
 /* Sets `backend` to the one after the current one. False: there is none. */
 static bool next_backend(struct migrator *migrator, struct store_txn *txn)
@@ -36,30 +107,6 @@ static bool next_backend(struct migrator *migrator, struct store_txn *txn)
 	migrator->backend = found ? backend : (struct directory_backend){ 0 };
 	directory_backend_keep(&migrator->backend, &migrator->arena);
 	return found;
-}
-
-static void take_over(struct migrator *migrator, bool has_local_mail)
-{
-	if (has_local_mail && !migrator->request.merge) {
-		migrator_fail(
-			migrator, ERR_CANNOT,
-			"the user has mail here, and mail on %.*s that "
-			"was never migrated; `migrate user --merge` keeps both",
-			SLICE_FMT(migrator->backend.name));
-		return;
-	}
-	/* A delivery may come before the assignment. */
-	migrator->request.merge = true;
-	migrator->claim.assigns = true;
-	migrator_located(migrator);
-}
-
-static void report_unchecked(struct migrator *migrator, struct slice backend,
-			     const char *why)
-{
-	migrator_finding(migrator, FINDING_UNCHECKED, PULL_LOSS, SLICE_NONE,
-			 "cannot look for mail on %.*s: %s", SLICE_FMT(backend),
-			 why);
 }
 
 /* A refusal counts only now, as no other backend has the account. */
@@ -90,55 +137,23 @@ static void stay_local(struct migrator *migrator)
 static void checked(void *owner, const struct old_account_result *result)
 {
 	struct migrator *migrator = owner;
-	struct slice name = migrator->backend.name;
-	enum old_account_state state = result->state;
 
 	migrator->claim.check = NULL;
-	if (!migrator_resumes(migrator))
-		return;
-	if (state == OLD_ACCOUNT_FULL ||
-	    (state == OLD_ACCOUNT_EMPTY && !result->has_local_mail &&
-	     !migrator->claim.adopted)) {
-		take_over(migrator, result->has_local_mail);
-	} else if (state == OLD_ACCOUNT_GROWN) {
-		migrator_fail(migrator, ERR_CANNOT,
-			      "the user lives here, but the INBOX on %.*s has "
-			      "received mail since it was copied; bring that "
-			      "mail with `murderctl import` or an IMAP client",
-			      SLICE_FMT(name));
-	} else if (state == OLD_ACCOUNT_UNKNOWN && !migrator->claim.adopted &&
-		   !migrator->request.accept_unchecked) {
-		migrator_fail(migrator, ERR_UNAVAILABLE,
-			      "the user lives here, but may have mail on %.*s: "
-			      "%s",
-			      SLICE_FMT(name), result->why);
-	} else {
-		if (state == OLD_ACCOUNT_UNKNOWN)
-			report_unchecked(migrator, name, result->why);
-		else if (state == OLD_ACCOUNT_ABSENT && result->refused)
-			migrator->claim.refuser = name;
-		else if (state == OLD_ACCOUNT_ABSENT &&
-			 migrator->claim.searched.len == 0)
-			migrator_finding(migrator, FINDING_UNCHECKED, PULL_NOTE,
-					 SLICE_NONE,
-					 "the user has no INBOX on %.*s",
-					 SLICE_FMT(name));
-		else if (state == OLD_ACCOUNT_COPIED)
-			migrator_finding(migrator, FINDING_UNCHECKED, PULL_NOTE,
-					 SLICE_NONE, OLD_ACCOUNT_ONLY_INBOX);
-		check_next_backend(migrator);
-	}
+	migrator->claim.account = *result;
+	migrator->claim.account.why =
+		arena_printf(&migrator->arena, "%s", result->why);
+	migrator_resume(migrator, ERR_NONE, NULL);
 }
 
-static void check_next_backend(struct migrator *migrator)
+static struct flow_next check_backend(struct flow *flow)
 {
+	struct migrator *migrator = flow->owner;
 	struct directory_user owner;
-	struct imap_dial_options login;
 	struct store_txn *txn;
 	bool found;
 
 	if (!migrator_read(migrator, &txn))
-		return;
+		return flow_end(flow, ERR_CANCELLED);
 	migrator->claim.adopted = directory_tree_is_adopted(txn, migrator->top);
 	/* A new user must not get the mail of a renamed namesake. */
 	do
@@ -147,115 +162,104 @@ static void check_next_backend(struct migrator *migrator)
 					       migrator->backend.name,
 					       migrator->user, &owner));
 	if (!migrator_read_end(migrator, &txn))
-		return;
-	if (found && migrator->request.shared && !migrator->claim.adopted) {
+		return flow_end(flow, ERR_CANCELLED);
+	if (found && !migrator->request.shared) {
+		migrator->claim.check = old_account_check(
+			migrator->node,
+			migrator_login_for(migrator, migrator->user), checked,
+			migrator);
+		return flow_wait(JUDGE_ACCOUNT);
+	}
+	if (found && !migrator->claim.adopted)
 		migrator_fail(migrator, ERR_EXISTS,
 			      "a shared folder of this name was created here, "
 			      "not migrated; rename or delete it first");
-	} else if (!found || migrator->request.shared) {
+	else
 		stay_local(migrator);
-	} else {
-		login = migrator_dial_options(migrator, migrator->user);
-		migrator->busy = true;
-		migrator->claim.check = old_account_check(
-			migrator->node, &login, checked, migrator);
-	}
+	return migrator_go(migrator, FLOW_DONE);
 }
 
-static void searched(void *owner, enum err err, const char *why)
+static struct flow_next take_over(struct migrator *migrator)
 {
-	struct migrator *migrator = owner;
-	struct slice name = migrator->claim.searched;
-
-	migrator->claim.search = NULL;
-	if (!migrator_resumes(migrator))
-		return;
-	if (err)
-		report_unchecked(migrator, name, why);
-	if (migrator->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0 &&
-	    !migrator->request.accept_loss)
+	if (migrator->claim.account.has_local_mail && !migrator->request.merge)
 		migrator_fail(
 			migrator, ERR_CANNOT,
-			"it lives here, but has received mail on %.*s since it "
-			"was copied; see \"Late mail\" in migration.md",
-			SLICE_FMT(name));
-	else
-		check_next_backend(migrator);
+			"the user has mail here, and mail on %.*s that "
+			"was never migrated; `migrate user --merge` keeps both",
+			SLICE_FMT(migrator->backend.name));
+	/* A delivery may come before the assignment. */
+	migrator->request.merge = true;
+	migrator->claim.assigns = true;
+	return migrator_go(migrator, FLOW_DONE);
 }
 
-static bool find_old_copy(const struct migrator *migrator,
-			  struct store_txn *txn, struct old_copy *copy_r)
+static struct flow_next judge_account(struct flow *flow)
 {
-	struct slice from = migrator->request.from;
-	struct directory_user user;
+	struct migrator *migrator = flow->owner;
+	const struct old_account_result *result = &migrator->claim.account;
+	struct slice name = migrator->backend.name;
+	enum old_account_state state = result->state;
 
-	if (migrator->request.shared)
-		return old_copy_find_top(txn, from, migrator->top, copy_r);
-	return directory_user_find(txn, migrator->user, &user) &&
-	       old_copy_find(txn, user.id, copy_r) &&
-	       (from.len == 0 || slice_eq_nocase(from, copy_r->backend));
+	if (state == OLD_ACCOUNT_FULL ||
+	    (state == OLD_ACCOUNT_EMPTY && !result->has_local_mail &&
+	     !migrator->claim.adopted))
+		return take_over(migrator);
+	if (state == OLD_ACCOUNT_GROWN)
+		migrator_fail(migrator, ERR_CANNOT,
+			      "the user lives here, but the INBOX on %.*s has "
+			      "received mail since it was copied; bring that "
+			      "mail with `murderctl import` or an IMAP client",
+			      SLICE_FMT(name));
+	else if (state == OLD_ACCOUNT_UNKNOWN && !migrator->claim.adopted &&
+		 !migrator->request.accept_unchecked)
+		migrator_fail(migrator, ERR_UNAVAILABLE,
+			      "the user lives here, but may have mail on %.*s: "
+			      "%s",
+			      SLICE_FMT(name), result->why);
+	else if (state == OLD_ACCOUNT_UNKNOWN)
+		report_unchecked(migrator, name, result->why);
+	else if (state == OLD_ACCOUNT_ABSENT && result->refused)
+		migrator->claim.refuser = name;
+	else if (state == OLD_ACCOUNT_ABSENT &&
+		 migrator->claim.searched.len == 0)
+		migrator_finding(migrator, FINDING_UNCHECKED, PULL_NOTE,
+				 SLICE_NONE, "the user has no INBOX on %.*s",
+				 SLICE_FMT(name));
+	else if (state == OLD_ACCOUNT_COPIED)
+		migrator_finding(migrator, FINDING_UNCHECKED, PULL_NOTE,
+				 SLICE_NONE, OLD_ACCOUNT_ONLY_INBOX);
+	return migrator_go(migrator, CHECK_BACKEND);
 }
 
-void migrator_claim(struct migrator *migrator)
-{
-	struct old_copy copy;
-	const struct late_mail_request request = {
-		.node = migrator->node,
-		.copy = &copy,
-		.password = migrator->request.password,
-		.findings = &migrator->findings,
-		.done = searched,
-		.owner = migrator,
-	};
-	struct store_txn *txn;
+static const struct flow_step steps[] = {
+	[SEARCH_OLD_COPY] = { "search for late mail", search_old_copy,
+			      THEN(CHECK_BACKEND), WAITS_LONG },
+	[CHECK_BACKEND] = { "look for the user on a backend", check_backend,
+			    THEN(JUDGE_ACCOUNT), WAITS_LONG },
+	[JUDGE_ACCOUNT] = { "judge that account", judge_account,
+			    THEN(CHECK_BACKEND) },
+};
 
-	if (!migrator_read(migrator, &txn))
-		return;
-	if (find_old_copy(migrator, txn, &copy)) {
-		if (migrator->request.reader.len > 0)
-			copy.login = migrator->request.reader;
-		migrator->claim.searched =
-			arena_slice(&migrator->arena, copy.backend);
-		migrator->claim.search = late_mail_start(txn, &request);
-		migrator->busy = true;
-	}
-	if (migrator_read_end(migrator, &txn) && !migrator->claim.search)
-		check_next_backend(migrator);
-}
+const struct flow_table migrator_claim = FLOW_TABLE("a migration", steps);
 
-void migrator_claim_cancel(struct migrator *migrator)
-{
-	late_mail_stop(migrator->claim.search);
-	if (migrator->claim.check &&
-	    old_account_cancel(migrator->claim.check)) {
-		migrator->claim.check = NULL;
-		migrator->busy = false;
-	}
-}
+/* ---- the assignment ---- */
 
 static void assigned(struct adopt_op *op)
 {
 	struct migrator *migrator = op->owner;
 
-	if (!migrator_resumes(migrator))
-		return;
+	/* Another try would begin the migration. */
 	if (op->err && migrator->request.assign_only) {
-		/* A restart would begin the migration. */
 		migrator->switch_unknown =
 			err_outcome(op->err) == OUTCOME_UNKNOWN;
 		migrator_fail(migrator, op->err, "%s", adopt_err_text(op->err));
-		return;
 	}
-	if (op->err) {
-		migrator_store_failed(migrator, op->err,
-				      "cannot assign the user to the backend");
-		return;
-	}
-	migrator->claim.assigns = false;
-	migrator->then(migrator);
+	migrator->claim.assigns = op->err != ERR_NONE;
+	migrator_resume(migrator, op->err,
+			"cannot assign the user to the backend");
 }
 
-void migrator_assign(struct migrator *migrator, migrator_step *then)
+struct flow_next migrator_assign(struct migrator *migrator, unsigned next)
 {
 	const struct directory_account_set command = {
 		.fields = DIRECTORY_ACCOUNT_BACKEND | DIRECTORY_ACCOUNT_HIDE,
@@ -263,7 +267,8 @@ void migrator_assign(struct migrator *migrator, migrator_step *then)
 			     .backend = migrator->backend.name },
 	};
 
-	migrator->then = then;
-	migrator->busy = true;
+	if (!migrator->claim.assigns)
+		return migrator_go(migrator, next);
 	adopt_account(&migrator->op, &command, assigned);
+	return flow_wait(next);
 }

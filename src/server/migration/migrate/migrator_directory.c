@@ -5,7 +5,6 @@
 #include "auth/keys.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
-#include "io/pool.h"
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/route.h"
@@ -17,9 +16,20 @@ bool migrator_read(struct migrator *migrator, struct store_txn **txn_r)
 {
 	if (node_read_begin(migrator->node, 0, txn_r))
 		return true;
-	migrator_fail(migrator, ERR_UNAVAILABLE,
-		      "cannot read the directory; see `murderctl status`");
+	migrator_fail(migrator, ERR_UNAVAILABLE, MIGRATOR_UNREADABLE);
 	return false;
+}
+
+bool migrator_read_end(struct migrator *migrator, struct store_txn **txnp)
+{
+	bool good = store_txn_error(*txnp) == ERR_NONE;
+
+	store_end(txnp);
+	if (!good)
+		migrator_fail(migrator, ERR_UNAVAILABLE,
+			      "the directory is damaged on this node; see "
+			      "`murderctl status`");
+	return good;
 }
 
 void migrator_finding(struct migrator *migrator, enum finding_kind kind,
@@ -28,18 +38,6 @@ void migrator_finding(struct migrator *migrator, enum finding_kind kind,
 {
 	const struct finding finding = { .kind = kind,
 					 .severity = severity,
-					 .folder = folder };
-	va_list args;
-
-	va_start(args, format);
-	finding_set_vadd(&migrator->findings, finding, format, args);
-	va_end(args);
-}
-
-void migrator_note(struct migrator *migrator, struct slice folder,
-		   const char *format, ...)
-{
-	const struct finding finding = { .kind = FINDING_OTHER,
 					 .folder = folder };
 	va_list args;
 
@@ -269,23 +267,9 @@ enum err migrator_locate(struct migrator *migrator, struct store_txn *txn,
 
 /* ---- whether it may be switched ---- */
 
-static void relayed_found(struct task *task)
+static enum err read_relayed(struct flow *flow, struct store_txn *txn)
 {
-	struct migrator *migrator =
-		container_of(task, struct migrator, relayed.task);
-
-	if (!migrator_resumes(migrator))
-		return;
-	if (migrator->relayed.failed)
-		migrator_fail(
-			migrator, ERR_UNAVAILABLE,
-			"cannot read the directory; see `murderctl status`");
-	else
-		migrator->relayed.then(migrator);
-}
-
-static void read_relayed(struct migrator *migrator, struct store_txn *txn)
-{
+	struct migrator *migrator = flow->owner;
 	struct directory_account account;
 	struct directory_walk walk;
 	bool found = false;
@@ -294,43 +278,30 @@ static void read_relayed(struct migrator *migrator, struct store_txn *txn)
 	while (!found && directory_account_next(&walk, &account))
 		found = slice_eq_nocase(account.backend,
 					migrator->backend.name);
-	buf_clear(&migrator->relayed.user);
+	buf_clear(&migrator->relayed_user);
 	if (found)
-		buf_add_slice(&migrator->relayed.user, account.user);
+		buf_add_slice(&migrator->relayed_user, account.user);
 	directory_walk_end(&walk);
+	return ERR_NONE;
 }
 
-static void relayed_work(struct task *task)
+static enum err find_relayed(struct flow *flow)
 {
-	struct migrator *migrator =
-		container_of(task, struct migrator, relayed.task);
-	struct store_txn *txn;
-
-	migrator->relayed.failed = true;
-	if (node_read_begin(migrator->node, 0, &txn)) {
-		read_relayed(migrator, txn);
-		migrator->relayed.failed = !node_read_end(&txn);
-	}
-	task_post(io_loop_executor(migrator->node->main), task, relayed_found);
+	return flow_read(flow, 0, read_relayed);
 }
 
-void migrator_find_relayed(struct migrator *migrator, migrator_step *then)
+struct flow_next migrator_find_relayed(struct migrator *migrator, unsigned next)
 {
 	if (!migrator->request.shared || migrator->request.accept_loss ||
-	    migrator->located) {
-		then(migrator);
-		return;
-	}
-	migrator->busy = true;
-	migrator->relayed.then = then;
-	task_post(io_pool_executor(migrator->node->pool),
-		  &migrator->relayed.task, relayed_work);
+	    migrator->located)
+		return flow_go(&migrator->flow, next);
+	return flow_on_pool(&migrator->flow, find_relayed, next);
 }
 
 /* Relayed users see only the old copy of a shared folder. */
 static enum err check_relayed(const struct migrator *migrator, struct buf *why)
 {
-	struct slice user = buf_slice(&migrator->relayed.user);
+	struct slice user = buf_slice(&migrator->relayed_user);
 
 	if (user.len == 0)
 		return ERR_NONE;
@@ -539,8 +510,8 @@ static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 		    pull_leaves_out(migrator->pull, mailbox.name))
 			continue;
 		if (dav == SOURCE_DAV_COLLECTION)
-			migrator_note(migrator, mailbox.name,
-				      PULL_COLLECTION_NOTE);
+			migrator_finding(migrator, FINDING_OTHER, PULL_NOTE,
+					 mailbox.name, PULL_COLLECTION_NOTE);
 		else if (dav == SOURCE_DAV_NONE)
 			report_unlisted(migrator, &mailbox);
 	}

@@ -1,15 +1,17 @@
 /*
- * What the files of the migrator share.
+ * What the files of the migrator share. It is one flow, whose tables call each
+ * other:
  *
- *   migrator.c            start, end, and the running of steps
- *   migrator_copy.c       the passes
- *   migrator_switch.c     the hold and the switch
- *   migrator_link.c       the connection to the old server
- *   migrator_claim.c      users who live here, and have mail there
- *   migrator_login.c      passwords, there and here
- *   migrator_old_copy.c   the record of what stays there
- *   migrator_store.c      the port of the pull core
- *   migrator_directory.c  questions to the directory
+ *   migrator.c            find the tree, try, try again after a setback, end
+ *   migrator_claim.c        users who live here, and have mail there
+ *   migrator_steps.c        one try: begin, copy, hold, switch
+ *   migrator_copy.c           the passes of the tree, and those of its readers
+ *   migrator_pass.c             one pass, and its connection
+ *   migrator_login.c          passwords, there and here
+ *   migrator_old_copy.c       the record of what stays there
+ *
+ * migrator_store.c is the port of the pull core, and migrator_directory.c has
+ * the questions to the directory.
  */
 #ifndef SERVER_MIGRATE_MIGRATOR_IMPL_H
 #define SERVER_MIGRATE_MIGRATOR_IMPL_H
@@ -24,6 +26,7 @@
 #include "server/migration/migrate/late_mail.h"
 #include "server/migration/migrate/migrator.h"
 #include "server/migration/migrate/old_account.h"
+#include "server/migration/migrate/old_server.h"
 #include "server/core/outbound/authzid_check.h"
 
 /* Other users whose \Seen flags are copied with one tree. */
@@ -31,6 +34,8 @@
 
 /* Before another try. */
 #define MIGRATOR_PAUSE_MS TUNED(migrate_pause_ms, 2000)
+
+#define MIGRATOR_UNREADABLE "cannot read the directory; see `murderctl status`"
 
 #define MIGRATOR_NOT_ALL_COPIED                                          \
 	"not everything can be copied; repair what is reported, or use " \
@@ -40,9 +45,13 @@
 	"not everything can be checked; repair what is reported, or use " \
 	"--accept-unchecked"
 
-struct source_link;
-
-typedef void migrator_step(struct migrator *migrator);
+/* Why a try has ended early, so that another follows. */
+enum migrator_setback {
+	SETBACK_NONE,
+	SETBACK_BUSY,  /* the old server has put a command off */
+	SETBACK_HOLD,  /* it is released, and more passes follow */
+	SETBACK_STORE, /* the migration is begun again */
+};
 
 struct migrator_reader {
 	struct slice name;
@@ -63,17 +72,16 @@ struct migrator {
 	bool located;     /* by MUPDATE: the backend is a Cyrus */
 	bool all_domains; /* see pull_config */
 
-	/* The next step, which waits for `busy` and for the timer. */
-	migrator_step *next;
-	struct timer timer;
+	struct flow flow;
+	struct timer timer; /* resumes the flow */
 	struct timer progress_timer;
-	bool busy; /* with a read index, a proposal or a drain */
-	struct read_index read;
 	struct adopt_op op;
-	migrator_step *then; /* after the steps of another file */
+	struct old_server server;
+	enum migrator_setback setback;
 
 	struct {
 		struct old_account *check;
+		struct old_account_result account;
 		struct late_mail *search;
 		struct slice searched; /* its backend */
 		struct slice
@@ -91,19 +99,13 @@ struct migrator {
 	} old_copy;
 
 	struct {
-		struct task task;
 		struct auth_keys keys;
 		uint32_t key_version;
 		struct authzid_check *check;
 		size_t proven; /* protocols */
 	} login;
 
-	struct {
-		struct task task;
-		migrator_step *then;
-		bool failed;
-		struct buf user; /* empty: none */
-	} relayed;
+	struct buf relayed_user; /* who is still on the backend; empty: none */
 
 	struct directory_migration_result begun; /* token 0: not yet */
 	struct pull *pull;
@@ -112,12 +114,11 @@ struct migrator {
 	struct buf staging;               /* the name that is being staged */
 	struct mailgroup_adopt_mark mark; /* waits for the writer */
 	bool marking;
-	bool awaits_writer;    /* `next` does */
+	bool storing;          /* the core has a proposal under way */
+	bool settling;         /* the flow waits for that, and for the writer */
 	bool metadata_refused; /* the last ANNOTATE was above a limit */
 
-	struct source_link *link; /* NULL: not connected */
-	unsigned open_streams;    /* also those that are closing */
-	unsigned losses;          /* of the connection, without progress */
+	unsigned losses; /* of the connection, without progress */
 	uint64_t progress_at_loss;
 	unsigned refusals; /* temporary ones, without a message in between */
 	uint64_t copied_at_refusal;
@@ -140,7 +141,8 @@ struct migrator {
 	size_t reader_count;
 	size_t readers_done;
 	uint64_t readers_ms; /* that reading them has taken before the hold */
-	bool reading;        /* the connection is a reader's */
+	const struct migrator_reader
+		*reader; /* of the pass; NULL: the tree's */
 	bool too_many_readers;
 	size_t readers_failed;
 	struct buf reader_failure; /* the first one */
@@ -148,6 +150,7 @@ struct migrator {
 	struct extras *extras;         /* of the last try; NULL: none yet */
 	struct finding_set findings;   /* of migrator_finding */
 	struct comparison *comparison; /* the last one; NULL: none yet */
+	struct read_back *read_back;   /* while it runs */
 
 	bool ending;
 	bool settled; /* the last pass is complete, so there is a report */
@@ -155,89 +158,73 @@ struct migrator {
 	struct buf why;
 };
 
-/* ---- migrator.c: what happened ---- */
+/* ---- migrator.c: at any time ---- */
 
-/* Ends the migration in a later turn. The first failure is reported. */
+/* These end the try at its next step. The first failure is reported. */
 void migrator_fail(struct migrator *migrator, enum err err, const char *format,
 		   ...) printf_like(3, 4);
-
-/* Ends it in a later turn. */
 void migrator_end(struct migrator *migrator, enum migrator_outcome outcome);
 
-/* The writer has refused a sample: copies that folder again. */
-void migrator_recopy(struct migrator *migrator);
-
-/* A proposal or the writer has failed. It may be worth another try. */
+/* The same with a setback, unless there were too many of that kind. */
 void migrator_store_failed(struct migrator *migrator, enum err err,
 			   const char *what);
+void migrator_hold_failed(struct migrator *migrator, const char *why);
 
-/*
- * Call it first when an operation that set `busy` ends. False: another step was
- * chosen meanwhile, and the result is to be ignored.
- */
-bool migrator_resumes(struct migrator *migrator);
-
-/* Runs the next step if it no longer has to wait. */
-void migrator_wake(struct migrator *migrator);
-
-/* Replaces the step that was chosen before. It runs from a later turn. */
-void migrator_go(struct migrator *migrator, migrator_step *next,
-		 uint64_t delay);
+/* Whether one of those has happened, so that no step may start anything. */
+static inline bool migrator_is_halted(const struct migrator *migrator)
+{
+	return migrator->ending || migrator->setback != SETBACK_NONE;
+}
 
 /* Of the monotonic clock. */
 uint64_t migrator_now_ms(const struct migrator *migrator);
 
-/* ---- migrator_copy.c ---- */
+/* ---- migrator.c: in place of flow_go, flow_resume and flow_delay ---- */
 
-/* Its steps, in order. */
-void migrator_find_source(struct migrator *migrator);
-void migrator_connect_source(struct migrator *migrator);
-void migrator_begin(struct migrator *migrator);
-void migrator_begin_pass(struct migrator *migrator);
+/* Ends the try instead, if the migrator is halted. */
+must_use struct flow_next migrator_go(struct migrator *migrator, unsigned next);
 
-/* Judges the findings so far. False: the migration has failed. */
-bool migrator_may_switch(struct migrator *migrator);
+/* Likewise. An error is given to migrator_store_failed, with `what`. */
+void migrator_resume(struct migrator *migrator, enum err err, const char *what);
 
-/* `backend` has the tree: starts to copy it. */
-void migrator_located(struct migrator *migrator);
+/* The end of the migration cuts it short. */
+must_use struct flow_next migrator_pause(struct migrator *migrator, uint64_t ms,
+					 unsigned next);
 
-/* From the link. */
-void migrator_connected(struct migrator *migrator);
-void migrator_connect_failed(struct migrator *migrator, enum err err,
-			     const char *why);
-void migrator_connection_lost(struct migrator *migrator, const char *why);
+/* ---- migrator_steps.c ---- */
 
-/* From the core; it may be inside pull_feed. */
-void migrator_pass_done(struct migrator *migrator, const char *error);
+extern const struct flow_table migrator_try;
 
-/* ---- migrator_switch.c ---- */
-
-/* Its steps, in order. */
-void migrator_hold(struct migrator *migrator);
-void migrator_next_reader(struct migrator *migrator);
-void migrator_copy_extras(struct migrator *migrator);
-
-/* Releases the hold and tries again; after the last try, fails with `why`. */
-void migrator_hold_failed(struct migrator *migrator, const char *why);
+/* Leaves `next` at least half of the shortest hold, if there is a hold. */
+must_use struct flow_next migrator_extend_hold(struct migrator *migrator,
+					       unsigned next);
 
 /* True: it has called migrator_hold_failed. */
 bool migrator_hold_has_lapsed(struct migrator *migrator);
 
-void migrator_propose_release(struct migrator *migrator, adopt_done *done);
+/* ---- migrator_copy.c ---- */
 
-/* ---- migrator_link.c ---- */
+/* Passes and comparisons: until one is small; under a hold, finds nothing. */
+extern const struct flow_table migrator_passes;
 
-/* Logs in for `user`; as the proxy user itself if that is empty. */
-void migrator_connect(struct migrator *migrator, struct slice user);
+/* A pass for the \Seen flags of each of the remaining `readers`. */
+extern const struct flow_table migrator_readers;
 
-/* Also cancels a login. No event of that connection follows. */
-void migrator_disconnect(struct migrator *migrator);
+/* Judges the findings so far. False: the migration has failed. */
+bool migrator_may_switch(struct migrator *migrator);
 
-/* The capabilities of the connection. */
-struct slice migrator_capabilities(const struct migrator *migrator);
+/* ---- migrator_pass.c ---- */
 
-/* Sends the core's output, and reads on if the input was paused. */
-void migrator_pump(struct migrator *migrator);
+/*
+ * Logs in if need be, and runs a pass of the core, if that exists yet. Only a
+ * reader's pass fails without a halt; `server.why` then explains it.
+ */
+must_use struct flow_next migrator_pass(struct migrator *migrator,
+					const struct migrator_reader *reader,
+					unsigned next);
+
+/* After a change of `storing`, the writer or a halt: it may end `settling`. */
+void migrator_wake(struct migrator *migrator);
 
 /* ---- migrator_report.c ---- */
 
@@ -248,12 +235,12 @@ void migrator_log_switch(const struct migrator_result *result);
 
 /* ---- migrator_claim.c ---- */
 
-/* The tree lives here. Ends the migration, or calls migrator_located. */
-void migrator_claim(struct migrator *migrator);
-void migrator_claim_cancel(struct migrator *migrator);
+/* The tree lives here. Ends the migration, unless `backend` has its mail. */
+extern const struct flow_table migrator_claim;
 
-/* Assigns the user to `backend`. */
-void migrator_assign(struct migrator *migrator, migrator_step *then);
+/* Assigns the user to `backend`, if the claim has found that necessary. */
+must_use struct flow_next migrator_assign(struct migrator *migrator,
+					  unsigned next);
 
 /* ---- migrator_old_copy.c ---- */
 
@@ -261,7 +248,8 @@ void migrator_assign(struct migrator *migrator, migrator_step *then);
  * Under the hold, records the state of the last pass. Before it, records only
  * the INBOX's id, so that the hold stops the account's other login names too.
  */
-void migrator_record_old_copy(struct migrator *migrator, migrator_step *then);
+must_use struct flow_next migrator_record_old_copy(struct migrator *migrator,
+						   unsigned next);
 
 /* Fails or warns if the account was migrated under another name. */
 void migrator_check_second_name(struct migrator *migrator,
@@ -269,12 +257,12 @@ void migrator_check_second_name(struct migrator *migrator,
 
 /* ---- migrator_login.c ---- */
 
-/* A login for `user`. The caller adds `done`, `ops` and `owner`. */
-struct imap_dial_options migrator_dial_options(const struct migrator *migrator,
-					       struct slice user);
+/* A login for `user`; of the proxy user itself if that is empty. */
+struct imap_dial_options migrator_login_for(const struct migrator *migrator,
+					    struct slice user);
 
 /* Does what need not keep the user waiting during a hold. */
-void migrator_prepare_logins(struct migrator *migrator, migrator_step *then);
+extern const struct flow_table migrator_prepare_logins;
 
 /* ---- migrator_store.c ---- */
 
@@ -283,6 +271,9 @@ void migrator_new_writer(struct migrator *migrator);
 
 /* Makes the core and the writer. */
 void migrator_open_store(struct migrator *migrator);
+
+/* Answers the core after a proposal, whose failure is reported as `what`. */
+void migrator_stored(struct migrator *migrator, enum err err, const char *what);
 
 /* Frees them, if they exist. */
 void migrator_close_store(struct migrator *migrator);
@@ -310,7 +301,8 @@ enum err migrator_locate(struct migrator *migrator, struct store_txn *txn,
  * Looks for a user who still lives on the backend, if that would forbid the
  * switch. It may read all accounts, so it uses a worker.
  */
-void migrator_find_relayed(struct migrator *migrator, migrator_step *then);
+must_use struct flow_next migrator_find_relayed(struct migrator *migrator,
+						unsigned next);
 
 /* Appends to `why` what forbids the switch, apart from findings. */
 enum err migrator_check_switch(struct migrator *migrator, struct store_txn *txn,
@@ -327,9 +319,5 @@ void migrator_report_directory(struct migrator *migrator,
 void migrator_finding(struct migrator *migrator, enum finding_kind kind,
 		      enum pull_severity severity, struct slice folder,
 		      const char *format, ...) printf_like(5, 6);
-
-/* The same with FINDING_OTHER and PULL_NOTE. */
-void migrator_note(struct migrator *migrator, struct slice folder,
-		   const char *format, ...) printf_like(3, 4);
 
 #endif

@@ -96,16 +96,10 @@ static void annotated(struct adopt_op *op)
 	struct migrator *migrator = op->owner;
 	bool too_much = op->err == ERR_LIMIT || op->err == ERR_OVERQUOTA;
 
-	if (op->err && !too_much) {
-		migrator->busy = false;
-		migrator_store_failed(migrator, op->err,
-				      "cannot store metadata");
-	} else if (migrator_resumes(migrator)) {
-		migrator->metadata_refused = too_much;
-		pull_stored(migrator->pull, 0, NULL);
-		migrator->metadata_refused = false;
-		migrator_pump(migrator);
-	}
+	migrator->metadata_refused = too_much;
+	migrator_stored(migrator, too_much ? ERR_NONE : op->err,
+			"cannot store metadata");
+	migrator->metadata_refused = false;
 }
 
 enum err migrator_annotate(struct pull_port *port, uint64_t mailbox,
@@ -138,7 +132,7 @@ enum err migrator_annotate(struct pull_port *port, uint64_t mailbox,
 	store_end(&difference.txn);
 	command.changes = buf_slice(&difference.changes);
 	if (difference.count > 0) {
-		migrator->busy = true;
+		migrator->storing = true;
 		adopt_annotate(&migrator->op, &command, annotated);
 	}
 	buf_fini(&difference.changes);

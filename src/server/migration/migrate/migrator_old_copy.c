@@ -69,30 +69,27 @@ static struct slice unwritten_marks(const struct migrator *migrator)
 	return written < marks.len ? slice_from(marks, written) : SLICE_NONE;
 }
 
-static void write_part(struct migrator *migrator);
+enum {
+	WRITE_PART
+};
 
 static void part_written(struct adopt_op *op)
 {
 	struct migrator *migrator = op->owner;
 
-	if (!migrator_resumes(migrator))
-		return;
 	migrator->old_copy.parts++;
 	if (op->err == ERR_EXISTS)
 		migrator_hold_failed(
 			migrator,
 			"another login name of this account is being migrated");
-	else if (op->err)
-		migrator_store_failed(migrator, op->err,
-				      "cannot record the old copy");
-	else if (unwritten_marks(migrator).len > 0)
-		write_part(migrator);
-	else
-		migrator->then(migrator);
+	migrator_resume(migrator, op->err == ERR_EXISTS ? ERR_NONE : op->err,
+			"cannot record the old copy");
 }
 
-static void write_part(struct migrator *migrator)
+static struct flow_next write_part(struct flow *flow)
 {
+	struct migrator *migrator = flow->owner;
+	struct slice marks = unwritten_marks(migrator);
 	const struct directory_old_copy_put command = {
 		.copy.top = migrator->top,
 		.copy.backend = migrator->backend.name,
@@ -106,27 +103,31 @@ static void write_part(struct migrator *migrator)
 		.token = migrator->begun.token,
 		.unique = migrator->hold != 0 && must_be_unique(migrator),
 		.part = migrator->old_copy.parts,
-		.marks = slice_first(unwritten_marks(migrator),
-				     OLD_COPY_PART_BYTES),
+		.marks = slice_first(marks, OLD_COPY_PART_BYTES),
 	};
 
-	migrator->busy = true;
 	adopt_old_copy(&migrator->op, &command, part_written);
+	return flow_wait(marks.len > OLD_COPY_PART_BYTES ? WRITE_PART
+							 : FLOW_DONE);
 }
 
-void migrator_record_old_copy(struct migrator *migrator, migrator_step *then)
+static const struct flow_step steps[] = {
+	[WRITE_PART] = { "record the old copy", write_part, THEN(WRITE_PART) },
+};
+
+static const struct flow_table table = FLOW_TABLE("a migration", steps);
+
+struct flow_next migrator_record_old_copy(struct migrator *migrator,
+					  unsigned next)
 {
 	if (!node_has(migrator->node, FEATURE_OLD_COPY) ||
-	    (migrator->hold == 0 && migrator->old_copy.inbox_id == 0)) {
-		then(migrator);
-		return;
-	}
+	    (migrator->hold == 0 && migrator->old_copy.inbox_id == 0))
+		return migrator_go(migrator, next);
 	buf_clear(&migrator->old_copy.marks);
 	if (migrator->hold != 0)
 		pull_make_marks(migrator->pull, migrator->old_copy.watch,
 				extras_script_checksum(migrator->extras),
 				&migrator->old_copy.marks);
 	migrator->old_copy.parts = 0;
-	migrator->then = then;
-	write_part(migrator);
+	return flow_call(&migrator->flow, &table, next);
 }

@@ -2,10 +2,11 @@
  * The port of the pull core: staged mailboxes, through adopt.h.
  */
 #include "base/fault.h"
+#include "base/panic.h"
 #include "cluster/directory/annotation/shared_seen.h"
 #include "node/settings/user_names.h"
 #include "server/core/conn/server.h"
-#include "server/migration/migrate/compare/view_link.h"
+#include "server/migration/migrate/compare/view_reader.h"
 #include "server/migration/migrate/migrator_impl.h"
 
 static struct migrator *migrator_of(struct pull_port *port)
@@ -25,17 +26,24 @@ static struct mailgroup_adopt_target target_of(const struct migrator *migrator,
 
 /* ---- proposals ---- */
 
+/* A pass that was interrupted gets no answer. */
+void migrator_stored(struct migrator *migrator, enum err err, const char *what)
+{
+	MUST(migrator->storing);
+	migrator->storing = false;
+	if (err) {
+		migrator_store_failed(migrator, err, what);
+	} else if (old_server_is_running(&migrator->server)) {
+		pull_stored(migrator->pull, migrator->op.directory.mailbox,
+			    &migrator->op.mail);
+		old_server_pump(&migrator->server);
+	}
+	migrator_wake(migrator);
+}
+
 static void stored(struct adopt_op *op)
 {
-	struct migrator *migrator = op->owner;
-
-	if (op->err) {
-		migrator->busy = false;
-		migrator_store_failed(migrator, op->err, "cannot store mail");
-	} else if (migrator_resumes(migrator)) {
-		pull_stored(migrator->pull, op->directory.mailbox, &op->mail);
-		migrator_pump(migrator);
-	}
+	migrator_stored(op->owner, op->err, "cannot store mail");
 }
 
 static void staged(struct adopt_op *op)
@@ -44,18 +52,16 @@ static void staged(struct adopt_op *op)
 
 	if (op->err == ERR_EXISTS && migrator->request.merge)
 		op->err = ERR_NONE;
-	if (op->err != ERR_EXISTS && op->err != ERR_INVALID) {
-		stored(op);
-		return;
-	}
-	migrator->busy = false;
-	migrator_fail(migrator, op->err, "cannot store %s: %s",
-		      buf_cstr(&migrator->staging),
-		      op->err == ERR_EXISTS
-			      ? "a mailbox of this name in this cluster has "
-				"messages; keep both with --merge, or see "
-				"`murderctl user remove`"
-			      : "its name or ACL is not valid here");
+	if (op->err == ERR_EXISTS || op->err == ERR_INVALID)
+		migrator_fail(
+			migrator, op->err, "cannot store %s: %s",
+			buf_cstr(&migrator->staging),
+			op->err == ERR_EXISTS
+				? "a mailbox of this name in this cluster has "
+				  "messages; keep both with --merge, or see "
+				  "`murderctl user remove`"
+				: "its name or ACL is not valid here");
+	stored(op);
 }
 
 static void stage(struct pull_port *port, const struct directory_staged *wanted)
@@ -70,7 +76,7 @@ static void stage(struct pull_port *port, const struct directory_staged *wanted)
 	command.staged.reuse = migrator->request.reuse_uidvalidity;
 	buf_clear(&migrator->staging);
 	buf_add_slice(&migrator->staging, wanted->name);
-	migrator->busy = true;
+	migrator->storing = true;
 	adopt_stage(&migrator->op, &command, staged);
 }
 
@@ -82,7 +88,7 @@ static void sync_flags(struct pull_port *port,
 	command->target = target_of(migrator, command->target.mailbox);
 	if (!command->seen_only)
 		command->user = migrator->begun.user;
-	migrator->busy = true;
+	migrator->storing = true;
 	adopt_sync(&migrator->op, migrator->begun.group, command, stored);
 }
 
@@ -105,22 +111,20 @@ static void writer_moved(void *arg)
 		adopt_writer_progress(migrator->writer);
 
 	if (progress.err == ERR_EXISTS) {
-		migrator_recopy(migrator);
-		return;
-	}
-	if (progress.err) {
+		old_server_end(&migrator->server, ERR_EXISTS,
+			       "a sample differs");
+	} else if (progress.err) {
 		migrator_store_failed(migrator, progress.err,
 				      "cannot store messages");
-		return;
-	}
-	if (migrator->marking && progress.idle && migrator->next == NULL) {
+	} else if (migrator->marking && progress.idle &&
+		   old_server_is_running(&migrator->server)) {
 		migrator->marking = false;
-		migrator->busy = true;
+		migrator->storing = true;
 		adopt_mark(&migrator->op, migrator->begun.group,
 			   &migrator->mark, stored);
 	}
 	if (adopt_writer_has_room(migrator->writer))
-		migrator_pump(migrator);
+		old_server_pump(&migrator->server);
 	migrator_wake(migrator);
 }
 
@@ -178,9 +182,17 @@ static bool known_acl(struct pull_port *port, struct slice name,
 	return found;
 }
 
+/* A malformed response breaks the core between two passes too. */
 static void pass_done(struct pull_port *port, const char *error)
 {
-	migrator_pass_done(migrator_of(port), error);
+	struct migrator *migrator = migrator_of(port);
+
+	if (error && !pull_was_put_off(migrator->pull))
+		migrator_fail(migrator, ERR_CANNOT, "%.*s: %s",
+			      SLICE_FMT(migrator->backend.name), error);
+	else
+		old_server_end(&migrator->server, error ? ERR_BUSY : ERR_NONE,
+			       error);
 }
 
 void migrator_open_store(struct migrator *migrator)

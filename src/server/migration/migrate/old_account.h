@@ -41,16 +41,13 @@ typedef void old_account_done(void *owner,
 
 /*
  * `login` says how to log in; its `user` is the stored name. What it points to
- * is borrowed until `done` or old_account_cancel.
+ * is borrowed until `done`.
  */
 struct old_account *old_account_check(struct node *node,
-				      const struct imap_dial_options *login,
+				      struct imap_dial_options login,
 				      old_account_done *done, void *owner);
 
-/*
- * Ends it soon. True: `done` will not run. False: a proposal is under way, and
- * `done` follows it.
- */
-bool old_account_cancel(struct old_account *account);
+/* Makes `done` come soon. `account` may be NULL. */
+void old_account_stop(struct old_account *account);
 
 #endif

@@ -1,7 +1,5 @@
 /*
- * The steps of a comparison:
- *
- *   check the ACLs -> choose the users -> for each: read the view -> compare
+ * The steps of a comparison, in the migrator's flow, and its results.
  */
 #include "server/migration/migrate/compare/comparison.h"
 
@@ -13,8 +11,6 @@
 #include "server/migration/migrate/compare/comparison_impl.h"
 
 #define ROUNDS_MAX 20 /* of one migration */
-
-static void read_next(struct comparison *comparison);
 
 struct folder *comparison_next_folder(const struct pull *pull,
 				      const struct folder *folder)
@@ -50,11 +46,17 @@ bool comparison_is_due(const struct migrator *migrator)
 
 /* ---- the steps ---- */
 
-static void begin(struct task *task)
+enum {
+	CHECK_ACLS,
+	READ_VIEW,
+	CHECK_VIEW,
+	CONCLUDE
+};
+
+static struct flow_next check_acls(struct flow *flow)
 {
-	struct comparison *comparison =
-		container_of(task, struct comparison, task);
-	struct migrator *migrator = comparison->migrator;
+	struct migrator *migrator = flow->owner;
+	struct comparison *comparison = migrator->comparison;
 	struct store_txn *txn;
 
 	for (struct folder *it = comparison_next_folder(migrator->pull, NULL);
@@ -69,57 +71,13 @@ static void begin(struct task *task)
 		comparison_choose_users(comparison, txn);
 		(void)migrator_read_end(migrator, &txn);
 	}
-	read_next(comparison);
+	return flow_go(flow, READ_VIEW);
 }
 
 static bool is_owner(const struct comparison *comparison)
 {
 	return comparison->users_done == 0 &&
 	       !comparison->migrator->request.shared;
-}
-
-static void report_unread(struct comparison *comparison, enum err err,
-			  const char *why)
-{
-	struct migrator *migrator = comparison->migrator;
-	const struct finding finding = {
-		.kind = FINDING_UNCHECKED,
-		.severity = PULL_LOSS,
-		.user = comparison->users[comparison->users_done].name,
-		.cure = "run the command again, or use --accept-unchecked",
-	};
-	/* With the owner's own password, there is no login for others. */
-	bool refused = err == ERR_AUTH || migrator->backend.user.len == 0;
-	struct store_txn *txn;
-
-	if (is_owner(comparison) || !refused) {
-		finding_set_add(
-			&comparison->findings, finding,
-			"cannot compare the rights and folders of %.*s: %s",
-			SLICE_FMT(finding.user), why);
-	} else if (migrator_read(migrator, &txn)) {
-		comparison_check_refused(comparison, txn, why);
-		(void)migrator_read_end(migrator, &txn);
-	}
-}
-
-static void view_read(struct view_link *link, enum err err, const char *why)
-{
-	struct comparison *comparison =
-		container_of(link, struct comparison, link);
-	struct store_txn *txn;
-
-	if (err && !comparison->stopped) {
-		report_unread(comparison, err, why);
-	} else if (!err && migrator_read(comparison->migrator, &txn)) {
-		comparison_check_view(comparison, txn);
-		(void)migrator_read_end(comparison->migrator, &txn);
-	}
-	comparison->spells_owners_in_full = link->view->spells_owners_in_full;
-	old_view_free(&link->view);
-	comparison->users_done++;
-	comparison->migrator->pull->counts.progress++;
-	read_next(comparison);
 }
 
 /* In a Cyrus murder, the switch does not change the owner's view of others. */
@@ -154,9 +112,73 @@ static void plan_view(struct comparison *comparison, struct old_view *view)
 	}
 }
 
-static void finish(struct comparison *comparison)
+static struct flow_next read_view(struct flow *flow)
 {
-	const struct pull *pull = comparison->migrator->pull;
+	struct migrator *migrator = flow->owner;
+	struct comparison *comparison = migrator->comparison;
+	struct slice user;
+
+	if (migrator->ending ||
+	    comparison->users_done == comparison->user_count)
+		return flow_go(flow, CONCLUDE);
+	user = comparison->users[comparison->users_done].name;
+	comparison->reader.view = old_view_new(user);
+	plan_view(comparison, comparison->reader.view);
+	return view_reader_await(&comparison->reader, flow,
+				 migrator_login_for(migrator, user),
+				 CHECK_VIEW);
+}
+
+static void report_unread(struct comparison *comparison, enum err err,
+			  const char *why)
+{
+	struct migrator *migrator = comparison->migrator;
+	const struct finding finding = {
+		.kind = FINDING_UNCHECKED,
+		.severity = PULL_LOSS,
+		.user = comparison->users[comparison->users_done].name,
+		.cure = "run the command again, or use --accept-unchecked",
+	};
+	/* With the owner's own password, there is no login for others. */
+	bool refused = err == ERR_AUTH || migrator->backend.user.len == 0;
+	struct store_txn *txn;
+
+	if (is_owner(comparison) || !refused) {
+		finding_set_add(
+			&comparison->findings, finding,
+			"cannot compare the rights and folders of %.*s: %s",
+			SLICE_FMT(finding.user), why);
+	} else if (migrator_read(migrator, &txn)) {
+		comparison_check_refused(comparison, txn, why);
+		(void)migrator_read_end(migrator, &txn);
+	}
+}
+
+static struct flow_next check_view(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	struct comparison *comparison = migrator->comparison;
+	struct view_reader *reader = &comparison->reader;
+	struct store_txn *txn;
+
+	if (flow->err && !migrator->ending) {
+		report_unread(comparison, flow->err, reader->server.reason);
+	} else if (!flow->err && migrator_read(migrator, &txn)) {
+		comparison_check_view(comparison, txn);
+		(void)migrator_read_end(migrator, &txn);
+	}
+	comparison->spells_owners_in_full = reader->view->spells_owners_in_full;
+	old_view_free(&reader->view);
+	comparison->users_done++;
+	migrator->pull->counts.progress++;
+	return flow_go(flow, READ_VIEW);
+}
+
+static struct flow_next conclude(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	struct comparison *comparison = migrator->comparison;
+	const struct pull *pull = migrator->pull;
 	bool needs_pass = comparison_report(comparison, NULL, NULL) > 0;
 
 	for (const struct folder *it = comparison_next_folder(pull, NULL); it;
@@ -165,26 +187,22 @@ static void finish(struct comparison *comparison)
 					buf_slice(&it->staged_acl));
 	comparison_check_shared_seen(comparison);
 	comparison->digest = digest_sharing(pull);
-	comparison->done(comparison->migrator, needs_pass);
+	comparison->needs_pass = needs_pass;
+	return migrator_go(migrator, FLOW_DONE);
 }
 
-static void read_next(struct comparison *comparison)
-{
-	struct slice user;
+static const struct flow_step steps[] = {
+	[CHECK_ACLS] = { "check the ACLs", check_acls, THEN(READ_VIEW) },
+	[READ_VIEW] = { "read a user's view", read_view,
+			THEN(CHECK_VIEW, CONCLUDE), WAITS_LONG },
+	[CHECK_VIEW] = { "compare it", check_view, THEN(READ_VIEW),
+			 TAKES_ERRORS },
+	[CONCLUDE] = { "conclude", conclude, THEN_END },
+};
 
-	if (comparison->stopped ||
-	    comparison->users_done == comparison->user_count) {
-		finish(comparison);
-		return;
-	}
-	user = comparison->users[comparison->users_done].name;
-	comparison->link.view = old_view_new(user);
-	plan_view(comparison, comparison->link.view);
-	view_link_start(&comparison->link,
-			migrator_dial_options(comparison->migrator, user));
-}
+static const struct flow_table table = FLOW_TABLE("a migration", steps);
 
-void comparison_start(struct migrator *migrator, comparison_done *done)
+struct flow_next comparison_run(struct migrator *migrator, unsigned next)
 {
 	struct comparison *comparison = mem_zalloc(1, sizeof(*comparison));
 
@@ -193,26 +211,23 @@ void comparison_start(struct migrator *migrator, comparison_done *done)
 	comparison_free(&migrator->comparison);
 	migrator->comparison = comparison;
 	comparison->migrator = migrator;
-	comparison->done = done;
-	comparison->link = (struct view_link){
-		.node = migrator->node,
-		.top = migrator->top,
-		.located = migrator->located,
-		.done = view_read,
-	};
-	task_post(io_loop_executor(migrator->node->main), &comparison->task,
-		  begin);
+	comparison->reader.config.top = migrator->top;
+	comparison->reader.config.cyrus = migrator->located;
+	return flow_call(&migrator->flow, &table, next);
 }
 
 void comparison_stop(struct comparison *comparison)
 {
-	if (!comparison)
-		return;
-	comparison->stopped = true;
-	view_link_stop(&comparison->link);
+	if (comparison)
+		old_server_stop(&comparison->reader.server);
 }
 
 /* ---- results ---- */
+
+bool comparison_needs_pass(const struct comparison *comparison)
+{
+	return comparison->needs_pass;
+}
 
 uint64_t comparison_report(const struct comparison *comparison,
 			   pull_finding *visit, void *arg)
@@ -297,6 +312,7 @@ void comparison_free(struct comparison **comparisonp)
 	if (!comparison)
 		return;
 	*comparisonp = NULL;
+	view_reader_fini(&comparison->reader);
 	finding_set_fini(&comparison->findings);
 	buf_fini(&comparison->readers);
 	for (size_t i = 0; i < comparison->user_count; i++)

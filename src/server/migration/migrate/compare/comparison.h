@@ -6,6 +6,7 @@
 #ifndef SERVER_MIGRATE_COMPARISON_H
 #define SERVER_MIGRATE_COMPARISON_H
 
+#include "node/flow/flow.h"
 #include "node/jobs/adopt.h"
 #include "server/migration/migrate/pull.h"
 
@@ -15,15 +16,16 @@ struct migrator;
 /* Whether there was no comparison yet, or the sharing has changed since. */
 bool comparison_is_due(const struct migrator *migrator);
 
-/* `needs_pass`: corrected ACLs must be staged, or errors be confirmed. */
-typedef void comparison_done(struct migrator *migrator, bool needs_pass);
+/* For a step of the migrator. Replaces migrator->comparison. */
+must_use struct flow_next comparison_run(struct migrator *migrator,
+					 unsigned next);
 
-/* Replaces migrator->comparison. `done` runs once, from a later turn. */
-void comparison_start(struct migrator *migrator, comparison_done *done);
+/* Whether corrected ACLs must be staged, or errors be confirmed. */
+bool comparison_needs_pass(const struct comparison *comparison);
 
 /* In the rest, `comparison` may be NULL. */
 
-/* Makes `done` come soon. Allowed after it too. */
+/* Ends its wait soon. Allowed at any time. */
 void comparison_stop(struct comparison *comparison);
 
 /* Returns the number of errors. `visit` may be NULL. */
@@ -44,7 +46,7 @@ void comparison_name_readable(const struct comparison *comparison,
 /* Proposes the tree's old quota on migrator->op. False: there is no need. */
 bool comparison_copy_quota(struct comparison *comparison, adopt_done *done);
 
-/* After `done`. *comparisonp becomes NULL. */
+/* Not while it runs. *comparisonp becomes NULL. */
 void comparison_free(struct comparison **comparisonp);
 
 #endif

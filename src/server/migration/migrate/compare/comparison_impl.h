@@ -11,7 +11,7 @@
 
 #include "server/migration/migrate/compare/comparison.h"
 #include "server/migration/migrate/compare/differences.h"
-#include "server/migration/migrate/compare/view_link.h"
+#include "server/migration/migrate/compare/view_reader.h"
 #include "server/migration/migrate/migrator_impl.h"
 #include "server/migration/migrate/pull_impl.h"
 
@@ -30,12 +30,10 @@ struct compared_user {
 
 struct comparison {
 	struct migrator *migrator;
-	comparison_done *done;
 	struct arena arena;
 	struct finding_set findings;
-	struct view_link link;
-	struct task task;
-	bool stopped;
+	struct view_reader reader;
+	bool needs_pass;
 	unsigned round;  /* comparisons before this one */
 	uint64_t digest; /* of the ACLs, with the corrections */
 

@@ -157,7 +157,7 @@ void comparison_check_refused(struct comparison *comparison,
 		&comparison->users[comparison->users_done];
 	struct differences diff = { .settings = migrator->node->settings,
 				    .txn = txn,
-				    .view = comparison->link.view,
+				    .view = comparison->reader.view,
 				    .findings = &comparison->findings };
 	struct finding finding = { .kind = FINDING_UNCHECKED,
 				   .user = user->name };
@@ -434,7 +434,7 @@ void comparison_check_view(struct comparison *comparison, struct store_txn *txn)
 	struct differences diff = {
 		.settings = migrator->node->settings,
 		.txn = txn,
-		.view = comparison->link.view,
+		.view = comparison->reader.view,
 		.findings = &comparison->findings,
 	};
 	bool owner = names_is_owner(migrator->top, diff.view->source.user);

@@ -31,5 +31,5 @@ src_server_libserver_a_SOURCES += \
 	src/server/migration/migrate/compare/seen_query.h \
 	src/server/migration/migrate/compare/verifier.c \
 	src/server/migration/migrate/compare/verifier.h \
-	src/server/migration/migrate/compare/view_link.c \
-	src/server/migration/migrate/compare/view_link.h
+	src/server/migration/migrate/compare/view_reader.c \
+	src/server/migration/migrate/compare/view_reader.h

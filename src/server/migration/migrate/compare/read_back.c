@@ -1,9 +1,5 @@
 /*
- * Reads \Seen and subscriptions back before the switch.
- *
- *   subscriptions -> for each batch of folders: query -> compare -> then
- *
- * The migrator is busy meanwhile, so its folders stay as they are.
+ * Reads \Seen and subscriptions back before the switch (read_back.h).
  */
 #include "server/migration/migrate/compare/read_back.h"
 
@@ -16,7 +12,6 @@
 
 struct read_back {
 	struct migrator *migrator;
-	migrator_step *then;
 	struct migrator_reader user;
 	bool is_reader;
 	bool differs;
@@ -27,8 +22,6 @@ struct read_back {
 	struct query query;
 	struct buf request;
 };
-
-static void query_batch(struct read_back *check);
 
 static void report(struct read_back *check, enum finding_kind kind,
 		   const struct folder *folder, const char *why)
@@ -90,61 +83,18 @@ static uint64_t expected_digest(const struct read_back *check,
 	return digest;
 }
 
-static void release(struct read_back *check)
+/* ---- the steps ---- */
+
+enum {
+	QUERY_BATCH,
+	COMPARE_BATCH,
+	CONCLUDE
+};
+
+static struct flow_next query_batch(struct flow *flow)
 {
-	buf_fini(&check->query.answer);
-	buf_fini(&check->request);
-	mem_free(check);
-}
-
-static void finish(struct read_back *check)
-{
-	struct migrator *migrator = check->migrator;
-	migrator_step *then = check->then;
-
-	if (check->differs && !migrator->request.accept_loss)
-		migrator_fail(
-			migrator, ERR_CANNOT,
-			"\\Seen flags or subscriptions would be lost; run "
-			"the command again, or use --accept-loss");
-	release(check);
-	if (!migrator->ending)
-		then(migrator);
-}
-
-static void answered(struct query *query)
-{
-	struct read_back *check = query->owner;
-	struct unpack in = unpack_of(buf_slice(&query->answer));
-
-	if (!migrator_resumes(check->migrator)) {
-		release(check);
-	} else if (query->err == ERR_VERSION) {
-		migrator_finding(
-			check->migrator, FINDING_UNCHECKED, PULL_NOTE,
-			SLICE_NONE,
-			"this node cannot read the copied \\Seen flags "
-			"back until all nodes are upgraded");
-		finish(check);
-	} else if (query->err) {
-		migrator_store_failed(check->migrator, query->err,
-				      "cannot read the \\Seen flags back");
-		release(check);
-	} else {
-		for (size_t i = 0; i < check->count; i++) {
-			if (unpack_u64(&in) !=
-			    expected_digest(check, check->batch[i]))
-				report(check, FINDING_SEEN, check->batch[i],
-				       "the copy differs from the old server");
-		}
-		buf_fini(&query->answer);
-		query_batch(check);
-	}
-}
-
-static void query_batch(struct read_back *check)
-{
-	struct migrator *migrator = check->migrator;
+	struct migrator *migrator = flow->owner;
+	struct read_back *check = migrator->read_back;
 
 	check->count = 0;
 	buf_clear(&check->request);
@@ -164,14 +114,61 @@ static void query_batch(struct read_back *check)
 			       "that user");
 		}
 	}
-	if (check->count == 0 || migrator->ending) {
-		finish(check);
-		return;
-	}
-	migrator->busy = true;
+	if (check->count == 0 || migrator->ending)
+		return flow_go(flow, CONCLUDE);
 	check->query.request = buf_slice(&check->request);
-	query_start(&check->query, answered);
+	return query_await(flow, &check->query, COMPARE_BATCH);
 }
+
+static struct flow_next compare_batch(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	struct read_back *check = migrator->read_back;
+	struct unpack in = unpack_of(buf_slice(&check->query.answer));
+
+	if (flow->err == ERR_VERSION)
+		migrator_finding(
+			migrator, FINDING_UNCHECKED, PULL_NOTE, SLICE_NONE,
+			"this node cannot read the copied \\Seen flags "
+			"back until all nodes are upgraded");
+	else if (flow->err)
+		migrator_store_failed(migrator, flow->err,
+				      "cannot read the \\Seen flags back");
+	for (size_t i = 0; !flow->err && i < check->count; i++) {
+		if (unpack_u64(&in) != expected_digest(check, check->batch[i]))
+			report(check, FINDING_SEEN, check->batch[i],
+			       "the copy differs from the old server");
+	}
+	buf_fini(&check->query.answer);
+	return flow_go(flow, flow->err ? CONCLUDE : QUERY_BATCH);
+}
+
+static struct flow_next conclude(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	struct read_back *check = migrator->read_back;
+
+	if (check->differs && !migrator->request.accept_loss &&
+	    !migrator_is_halted(migrator))
+		migrator_fail(
+			migrator, ERR_CANNOT,
+			"\\Seen flags or subscriptions would be lost; run "
+			"the command again, or use --accept-loss");
+	buf_fini(&check->request);
+	mem_free(check);
+	migrator->read_back = NULL;
+	return migrator_go(migrator, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[QUERY_BATCH] = { "read \\Seen flags back", query_batch,
+			  THEN(COMPARE_BATCH, CONCLUDE) },
+	[COMPARE_BATCH] = { "compare them", compare_batch,
+			    THEN(QUERY_BATCH, CONCLUDE), TAKES_ERRORS },
+	[CONCLUDE] = { "conclude", conclude, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("a migration", steps);
 
 void read_back_report_failure(struct migrator *migrator, struct slice reader,
 			      const char *why)
@@ -195,26 +192,22 @@ void read_back_report_failure(struct migrator *migrator, struct slice reader,
 			      "\\Seen flags would be lost; " CURE_AGAIN);
 }
 
-void read_back_start(struct migrator *migrator,
-		     const struct migrator_reader *reader, migrator_step *then)
+struct flow_next read_back_run(struct migrator *migrator,
+			       const struct migrator_reader *reader,
+			       unsigned next)
 {
 	const struct migrator_reader owner = { .name = migrator->user,
 					       .id = migrator->begun.user };
 	struct read_back *check = mem_zalloc(1, sizeof(*check));
 
+	migrator->read_back = check;
 	check->migrator = migrator;
-	check->then = then;
 	check->user = reader ? *reader : owner;
 	check->is_reader = reader != NULL;
 	check->next = comparison_next_folder(migrator->pull, NULL);
-	check->query = (struct query){
-		.node = migrator->node,
-		.home = io_loop_executor(migrator->node->main),
-		.owner = check,
-		.handler = &seen_query,
-		.group = migrator->begun.group,
-	};
+	check->query.handler = &seen_query;
+	check->query.group = migrator->begun.group;
 	if (!reader)
 		check_subscriptions(check);
-	query_batch(check);
+	return flow_call(&migrator->flow, &table, next);
 }

@@ -8,11 +8,12 @@
 #include "server/migration/migrate/migrator_impl.h"
 
 /*
- * `reader` is NULL after the last pass of the tree. `then` may run inside this
- * call. A difference fails the migration instead, unless losses are accepted.
+ * For a step of the migrator. `reader` is NULL after the last pass of the tree.
+ * A difference fails the migration, unless losses are accepted.
  */
-void read_back_start(struct migrator *migrator,
-		     const struct migrator_reader *reader, migrator_step *then);
+must_use struct flow_next read_back_run(struct migrator *migrator,
+					const struct migrator_reader *reader,
+					unsigned next);
 
 /*
  * Instead, if the reader's connection has failed. Fails the migration if the

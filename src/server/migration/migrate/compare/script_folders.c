@@ -6,7 +6,7 @@
 
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
-#include "server/migration/migrate/compare/view_link.h"
+#include "server/migration/migrate/compare/view_reader.h"
 #include "server/mail/sieve/folders.h"
 #include "sieve/outline.h"
 

@@ -1,20 +1,17 @@
 /*
- * The steps of `migrate verify`:
- *
- *   find the user -> read the view -> compare the folders
- *   -> for each folder: compare its messages -> compare the scripts
- *   -> search the old copy for late mail
+ * The flow of `migrate verify` (verifier.h).
  */
 #include "server/migration/migrate/compare/verifier.h"
 
 #include "base/mem.h"
 #include "base/pack.h"
+#include "base/panic.h"
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/route.h"
 #include "server/migration/migrate/compare/differences.h"
 #include "server/migration/migrate/compare/message_query.h"
-#include "server/migration/migrate/compare/view_link.h"
+#include "server/migration/migrate/compare/view_reader.h"
 #include "server/migration/migrate/extras.h"
 #include "server/migration/migrate/late_mail.h"
 
@@ -26,11 +23,10 @@
 	"--all --accept-unchecked"
 
 struct verifier {
-	struct node *node;
+	struct flow flow;
 	const struct migrator_events *events;
 	void *owner;
 	struct arena arena;
-	struct task task;
 	struct migrator_result result;
 	struct finding_set findings;
 
@@ -39,7 +35,7 @@ struct verifier {
 	uint64_t user_id;
 	bool adopted; /* the INBOX here came from another server */
 	bool accept_unchecked;
-	struct view_link link;
+	struct view_reader reader;
 	struct extras *extras;
 	struct late_mail *search;
 	struct late_mail_limits limits;
@@ -53,13 +49,19 @@ struct verifier {
 	struct buf request;
 };
 
-static void next_folder(struct verifier *verifier);
-static void query_messages(struct verifier *verifier);
-static void read_scripts(struct verifier *verifier);
-static void search_old_copy(struct verifier *verifier);
-static void finish(struct verifier *verifier);
+enum {
+	START,
+	READ_VIEW,
+	COMPARE_FOLDERS,
+	NEXT_FOLDER,
+	QUERY_MESSAGES,
+	COMPARE_MESSAGES,
+	READ_SCRIPTS,
+	COMPARE_SCRIPTS,
+	SEARCH_OLD_COPY
+};
 
-/* The first failure is reported. The step under way then calls finish. */
+/* The first failure is reported. The flow ends at its next read. */
 static void fail(struct verifier *verifier, enum err err, const char *what,
 		 struct slice detail)
 {
@@ -76,31 +78,27 @@ static void fail_to_read(struct verifier *verifier)
 	     SLICE_LIT("; see `murderctl status`"));
 }
 
-/* Runs `step` in a read of the directory. False: the verifier has finished. */
-static bool with_directory(struct verifier *verifier,
-			   void (*step)(struct verifier *,
-					struct differences *))
+/* Runs `read` in a read of the directory, unless the verifier has failed. */
+static enum err with_directory(struct verifier *verifier,
+			       void (*read)(struct verifier *,
+					    struct differences *))
 {
 	struct differences diff = {
-		.settings = verifier->node->settings,
-		.view = verifier->link.view,
+		.settings = verifier->flow.node->settings,
+		.view = verifier->reader.view,
 		.findings = &verifier->findings,
 	};
 
-	if (!verifier->result.err &&
-	    node_read_begin(verifier->node, 0, &diff.txn)) {
-		step(verifier, &diff);
-		differences_end(&diff);
-		if (store_txn_error(diff.txn))
-			fail_to_read(verifier);
-		store_end(&diff.txn);
-	} else {
+	if (verifier->result.err ||
+	    !node_read_begin(verifier->flow.node, 0, &diff.txn)) {
 		fail_to_read(verifier);
+		return verifier->result.err;
 	}
-	if (!verifier->result.err)
-		return true;
-	finish(verifier);
-	return false;
+	read(verifier, &diff);
+	differences_end(&diff);
+	if (!node_read_end(&diff.txn))
+		fail_to_read(verifier);
+	return verifier->result.err;
 }
 
 /* ---- the user and the backend ---- */
@@ -142,23 +140,24 @@ static void find_login(struct verifier *verifier, struct differences *diff)
 	struct directory_user owner;
 	struct old_copy copy;
 
-	verifier->link.login = verifier->result.name;
+	verifier->reader.config.login = verifier->result.name;
 	if (old_copy_find(diff->txn, verifier->user_id, &copy) &&
 	    (from.len == 0 || slice_eq_nocase(from, copy.backend))) {
 		verifier->result.backend =
 			arena_slice(&verifier->arena, copy.backend);
-		verifier->link.login =
+		verifier->reader.config.login =
 			arena_slice(&verifier->arena, copy.login);
-		verifier->link.located |= copy.located;
+		verifier->reader.config.cyrus |= copy.located;
 		verifier->adopted = true;
 	}
 	find_backend(verifier, diff->txn);
 	if (!verifier->result.err &&
 	    foreign_route_migrated(diff->settings, diff->txn,
-				   verifier->backend.name, verifier->link.login,
-				   &owner) &&
+				   verifier->backend.name,
+				   verifier->reader.config.login, &owner) &&
 	    owner.id != verifier->user_id)
-		verifier->link.login = SLICE_NONE; /* a renamed user's */
+		verifier->reader.config.login =
+			SLICE_NONE; /* a renamed user's */
 }
 
 static void find_user(struct verifier *verifier, struct differences *diff)
@@ -186,20 +185,21 @@ static void find_user(struct verifier *verifier, struct differences *diff)
 		verifier->user_id = user.id;
 		buf_clear(&name);
 		names_add_inbox(verifier->result.name, &name);
-		verifier->link.top =
+		verifier->reader.config.top =
 			arena_slice(&verifier->arena, buf_slice(&name));
-		verifier->link.located = directory_tree_was_migrated(
-			diff->txn, verifier->link.top);
+		verifier->reader.config.cyrus = directory_tree_was_migrated(
+			diff->txn, verifier->reader.config.top);
 		verifier->adopted =
-			directory_mailbox_find(diff->txn, verifier->link.top,
+			directory_mailbox_find(diff->txn,
+					       verifier->reader.config.top,
 					       &inbox) &&
 			directory_uidvalidity_was_used(diff->txn, inbox.name,
 						       inbox.uidvalidity, 0);
-		verifier->link.view = old_view_new(verifier->result.name);
-		verifier->link.view->with_quota = true;
-		verifier->link.view->with_messages = true;
+		verifier->reader.view = old_view_new(verifier->result.name);
+		verifier->reader.view->with_quota = true;
+		verifier->reader.view->with_messages = true;
 		differences_expect_shared(diff->settings, diff->txn,
-					  verifier->link.view);
+					  verifier->reader.view);
 		find_login(verifier, diff);
 	}
 	buf_fini(&name);
@@ -209,37 +209,38 @@ static void show_progress(const struct verifier *verifier)
 {
 	const struct migrator_progress progress = {
 		.pass = 1,
-		.counts.listed = verifier->link.view->message_count,
+		.counts.listed = verifier->reader.view->message_count,
 		.counts.checked = verifier->result.totals.messages,
 	};
 
 	verifier->events->progress(verifier->owner, &progress);
 }
 
-static void begin(struct task *task)
+/* No event is sent inside verifier_start. */
+static struct flow_next start(struct flow *flow)
 {
-	struct verifier *verifier = container_of(task, struct verifier, task);
+	return flow_yield(flow, READ_VIEW);
+}
 
-	if (!with_directory(verifier, find_user))
-		return;
-	if (verifier->link.login.len == 0) {
-		finish(verifier);
-		return;
-	}
+static struct flow_next read_view(struct flow *flow)
+{
+	struct verifier *verifier = flow->owner;
+	struct view_reader *reader = &verifier->reader;
+
+	if (with_directory(verifier, find_user) ||
+	    reader->config.login.len == 0)
+		return flow_end(flow, verifier->result.err);
 	show_progress(verifier);
-	view_link_start(&verifier->link,
-			(struct imap_dial_options){
-				.backend = &verifier->backend,
-				.login = verifier->password.len > 0
-						 ? IMAP_DIAL_PASSWORD
-						 : IMAP_DIAL_PROXY_USER,
-				.password = verifier->password,
-				.user = verifier->link.login });
+	return view_reader_await(
+		reader, flow,
+		old_server_login_for(flow->node, &verifier->backend,
+				     reader->config.login, verifier->password),
+		COMPARE_FOLDERS);
 }
 
 /* ---- folders ---- */
 
-static void compare_folders(struct verifier *verifier, struct differences *diff)
+static void report_folders(struct verifier *verifier, struct differences *diff)
 {
 	struct directory_user user;
 
@@ -248,7 +249,7 @@ static void compare_folders(struct verifier *verifier, struct differences *diff)
 		     verifier->result.name);
 		return;
 	}
-	if (old_view_find(diff->view, verifier->link.top))
+	if (old_view_find(diff->view, verifier->reader.config.top))
 		differences_report_account(diff, &user);
 	differences_report_shared(diff);
 	differences_report_nameless(diff);
@@ -270,32 +271,32 @@ static void warn_of_refusal(const struct verifier *verifier)
 	verifier->events->finding(verifier->owner, &finding);
 }
 
-static void view_read(struct view_link *link, enum err err, const char *why)
+static struct flow_next compare_folders(struct flow *flow)
 {
-	struct verifier *verifier = container_of(link, struct verifier, link);
+	struct verifier *verifier = flow->owner;
+	const struct view_reader *reader = &verifier->reader;
 
-	if (err == ERR_AUTH && !link->credentials_refused &&
+	if (flow->err == ERR_AUTH && reader->server.err != ERR_AUTH &&
 	    !verifier->adopted && verifier->password.len == 0) {
 		if (!verifier->accept_unchecked &&
-		    verifier->node->settings->require_search)
+		    flow->node->settings->require_search)
 			fail(verifier, ERR_CANNOT, NEVER_MIGRATED,
 			     SLICE_LIT(""));
 		else if (!verifier->accept_unchecked)
 			warn_of_refusal(verifier);
-		finish(verifier);
-		return;
+		return flow_end(flow, verifier->result.err);
 	}
-	if (err)
-		fail(verifier, err,
-		     "cannot read the old server: ", slice_str(why));
-	else if (old_view_find(link->view, link->top))
+	if (flow->err)
+		fail(verifier, flow->err, "cannot read the old server: ",
+		     slice_str(reader->server.reason));
+	else if (old_view_find(reader->view, reader->config.top))
 		verifier->result.outcome = MIGRATOR_SAME;
-	else if (verifier->adopted && !link->view->cyrus)
+	else if (verifier->adopted && !reader->view->cyrus)
 		fail(verifier, ERR_CANNOT, "the user has no INBOX on ",
 		     verifier->backend.name);
-	verifier->result.may_hide_folders = link->view->dovecot;
-	if (with_directory(verifier, compare_folders))
-		next_folder(verifier);
+	verifier->result.may_hide_folders = reader->view->dovecot;
+	return flow_check(flow, with_directory(verifier, report_folders),
+			  NEXT_FOLDER);
 }
 
 /* ---- messages ---- */
@@ -332,14 +333,13 @@ static void find_folder(struct verifier *verifier, struct differences *diff)
 	verifier->folder = old_folder_by_name(node);
 }
 
-static void next_folder(struct verifier *verifier)
+static struct flow_next next_folder(struct flow *flow)
 {
-	if (!with_directory(verifier, find_folder))
-		return;
-	if (verifier->folder)
-		query_messages(verifier);
-	else
-		read_scripts(verifier);
+	struct verifier *verifier = flow->owner;
+	enum err err = with_directory(verifier, find_folder);
+
+	return flow_check(flow, err,
+			  verifier->folder ? QUERY_MESSAGES : READ_SCRIPTS);
 }
 
 static void report_messages(struct verifier *verifier, enum message_match match)
@@ -396,9 +396,23 @@ static struct slice next_batch(const struct verifier *verifier)
 			   (size_t)MESSAGE_QUERY_MAX * OLD_MESSAGE_BYTES);
 }
 
-static void messages_compared(struct query *query)
+static struct flow_next query_messages(struct flow *flow)
 {
-	struct verifier *verifier = query->owner;
+	struct verifier *verifier = flow->owner;
+
+	MUST(verifier->rest.len > 0);
+	buf_clear(&verifier->request);
+	pack_u64(&verifier->request, verifier->mailbox);
+	pack_u64(&verifier->request, verifier->user_id);
+	buf_add_slice(&verifier->request, next_batch(verifier));
+	verifier->query.request = buf_slice(&verifier->request);
+	return query_await(flow, &verifier->query, COMPARE_MESSAGES);
+}
+
+static struct flow_next compare_messages(struct flow *flow)
+{
+	struct verifier *verifier = flow->owner;
+	struct query *query = &verifier->query;
 	size_t count = next_batch(verifier).len / OLD_MESSAGE_BYTES;
 	enum err err = query->err;
 
@@ -421,23 +435,11 @@ static void messages_compared(struct query *query)
 		     "cannot read the mail here: ", slice_str(err_text(err)));
 	verifier->result.totals.messages += count;
 	show_progress(verifier);
-	if (!verifier->result.err && verifier->rest.len > 0) {
-		query_messages(verifier);
-		return;
-	}
+	if (!verifier->result.err && verifier->rest.len > 0)
+		return flow_go(flow, QUERY_MESSAGES);
 	for (int match = MATCH_SAME + 1; match < MATCH_KINDS; match++)
 		report_messages(verifier, (enum message_match)match);
-	next_folder(verifier);
-}
-
-static void query_messages(struct verifier *verifier)
-{
-	buf_clear(&verifier->request);
-	pack_u64(&verifier->request, verifier->mailbox);
-	pack_u64(&verifier->request, verifier->user_id);
-	buf_add_slice(&verifier->request, next_batch(verifier));
-	verifier->query.request = buf_slice(&verifier->request);
-	query_start(&verifier->query, messages_compared);
+	return flow_go(flow, NEXT_FOLDER);
 }
 
 /* ---- scripts ---- */
@@ -447,37 +449,34 @@ static void keep_finding(void *arg, const struct finding *finding)
 	finding_set_add(arg, *finding, "%.*s", SLICE_FMT(finding->text));
 }
 
-static void compare_scripts(struct verifier *verifier, struct differences *diff)
+static struct flow_next read_scripts(struct flow *flow)
+{
+	struct verifier *verifier = flow->owner;
+	const struct extras_request request = {
+		.backend = &verifier->backend,
+		.owner = { verifier->result.name, verifier->user_id },
+		.password = verifier->password,
+		.login = verifier->reader.config.login,
+		.dry_run = true,
+	};
+
+	if (verifier->result.outcome == MIGRATOR_ABSENT)
+		return flow_end(flow, ERR_NONE);
+	verifier->result.skips_scripts = verifier->backend.sieve.len == 0;
+	return extras_await(&verifier->extras, flow, &request, COMPARE_SCRIPTS);
+}
+
+static void report_scripts(struct verifier *verifier, struct differences *diff)
 {
 	(void)extras_report(verifier->extras, keep_finding, diff->findings);
 	differences_report_scripts(diff, verifier->user_id,
 				   extras_scripts(verifier->extras));
 }
 
-static void scripts_read(void *arg)
+static struct flow_next compare_scripts(struct flow *flow)
 {
-	if (with_directory(arg, compare_scripts))
-		search_old_copy(arg);
-}
-
-static void read_scripts(struct verifier *verifier)
-{
-	const struct extras_request request = {
-		.backend = &verifier->backend,
-		.owner = { verifier->result.name, verifier->user_id },
-		.password = verifier->password,
-		.login = verifier->link.login,
-		.dry_run = true,
-		.done = scripts_read,
-		.arg = verifier,
-	};
-
-	if (verifier->result.outcome == MIGRATOR_ABSENT) {
-		finish(verifier);
-		return;
-	}
-	verifier->result.skips_scripts = verifier->backend.sieve.len == 0;
-	verifier->extras = extras_start(verifier->node, &request);
+	return flow_check(flow, with_directory(flow->owner, report_scripts),
+			  SEARCH_OLD_COPY);
 }
 
 /* ---- late mail ---- */
@@ -495,7 +494,7 @@ static void report_unwatched(struct verifier *verifier, const char *text)
 		return;
 	finding.text = slice_str(text);
 	if (verifier->accept_unchecked ||
-	    !verifier->node->settings->require_search) {
+	    !verifier->flow.node->settings->require_search) {
 		verifier->events->finding(verifier->owner, &finding);
 	} else {
 		finding.severity = PULL_LOSS;
@@ -513,15 +512,14 @@ static void searched(void *owner, enum err err, const char *why)
 		     "cannot look for newer mail: ", slice_str(why));
 	else
 		report_unwatched(verifier, verifier->limits.unwatched);
-	finish(verifier);
+	flow_resume(&verifier->flow, err);
 }
 
-/* Unlike the comparison, this does not depend on what has changed here. */
-static void search_old_copy(struct verifier *verifier)
+static void start_search(struct verifier *verifier, struct differences *diff)
 {
 	struct old_copy copy;
 	const struct late_mail_request request = {
-		.node = verifier->node,
+		.node = verifier->flow.node,
 		.copy = &copy,
 		.password = verifier->password,
 		.findings = &verifier->findings,
@@ -529,32 +527,56 @@ static void search_old_copy(struct verifier *verifier)
 		.done = searched,
 		.owner = verifier,
 	};
-	struct store_txn *txn;
 
-	if (node_read_begin(verifier->node, 0, &txn)) {
-		if (old_copy_find(txn, verifier->user_id, &copy) &&
-		    slice_eq_nocase(copy.backend, verifier->backend.name))
-			verifier->search = late_mail_start(txn, &request);
-		else if (verifier->adopted)
-			report_unwatched(verifier,
-					 late_mail_unwatched(&verifier->backend,
-							     false, false));
-		if (store_txn_error(txn))
-			fail_to_read(verifier);
-		store_end(&txn);
-	} else {
-		fail_to_read(verifier);
-	}
-	if (!verifier->search)
-		finish(verifier);
+	if (old_copy_find(diff->txn, verifier->user_id, &copy) &&
+	    slice_eq_nocase(copy.backend, verifier->backend.name))
+		verifier->search = late_mail_start(diff->txn, &request);
+	else if (verifier->adopted)
+		report_unwatched(
+			verifier,
+			late_mail_unwatched(&verifier->backend, false, false));
 }
+
+/* Unlike the comparison, this does not depend on what has changed here. */
+static struct flow_next search_old_copy(struct flow *flow)
+{
+	struct verifier *verifier = flow->owner;
+	enum err err = with_directory(verifier, start_search);
+
+	return verifier->search ? flow_wait(FLOW_DONE) : flow_end(flow, err);
+}
+
+static const struct flow_step steps[] = {
+	[START] = { "start", start, THEN(READ_VIEW) },
+	[READ_VIEW] = { "read the old server", read_view, THEN(COMPARE_FOLDERS),
+			WAITS_LONG },
+	[COMPARE_FOLDERS] = { "compare the folders", compare_folders,
+			      THEN(NEXT_FOLDER), TAKES_ERRORS },
+	[NEXT_FOLDER] = { "choose a folder", next_folder,
+			  THEN(QUERY_MESSAGES, READ_SCRIPTS) },
+	[QUERY_MESSAGES] = { "look its messages up", query_messages,
+			     THEN(COMPARE_MESSAGES) },
+	[COMPARE_MESSAGES] = { "compare them", compare_messages,
+			       THEN(QUERY_MESSAGES, NEXT_FOLDER),
+			       TAKES_ERRORS },
+	[READ_SCRIPTS] = { "read the scripts", read_scripts,
+			   THEN(COMPARE_SCRIPTS), WAITS_LONG },
+	[COMPARE_SCRIPTS] = { "compare the scripts", compare_scripts,
+			      THEN(SEARCH_OLD_COPY) },
+	[SEARCH_OLD_COPY] = { "search for late mail", search_old_copy, THEN_END,
+			      WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("a verification", steps);
 
 /* ---- life ---- */
 
-static void finish(struct verifier *verifier)
+static void finish(struct flow *flow)
 {
+	struct verifier *verifier = flow->owner;
 	struct migrator_result *result = &verifier->result;
 
+	MUST(!flow->err || result->err);
 	result->totals.losses =
 		finding_set_report(&verifier->findings,
 				   verifier->events->finding, verifier->owner);
@@ -566,7 +588,7 @@ static void finish(struct verifier *verifier)
 	for (int match = 0; match < MATCH_KINDS; match++)
 		uidset_fini(&verifier->matches[match]);
 	extras_free(&verifier->extras);
-	old_view_free(&verifier->link.view);
+	view_reader_fini(&verifier->reader);
 	finding_set_fini(&verifier->findings);
 	buf_fini(&verifier->request);
 	arena_fini(&verifier->arena);
@@ -580,34 +602,26 @@ struct verifier *verifier_start(struct node *node,
 {
 	struct verifier *verifier = mem_zalloc(1, sizeof(*verifier));
 
-	verifier->node = node;
 	verifier->events = events;
 	verifier->owner = owner;
 	verifier->result.outcome = MIGRATOR_ABSENT;
 	verifier->result.name = arena_slice(&verifier->arena, request->name);
 	verifier->result.backend = arena_slice(&verifier->arena, request->from);
 	verifier->password = arena_slice(&verifier->arena, request->password);
-	verifier->link.exclude =
+	verifier->reader.config.exclude =
 		arena_slice(&verifier->arena, request->exclude);
 	verifier->accept_unchecked = request->accept_unchecked;
-	verifier->link.surveys = true;
-	verifier->link.node = node;
-	verifier->link.done = view_read;
-	verifier->query = (struct query){
-		.node = node,
-		.home = io_loop_executor(node->main),
-		.owner = verifier,
-		.handler = &message_query,
-	};
-	task_post(io_loop_executor(node->main), &verifier->task, begin);
+	verifier->reader.surveys = true;
+	verifier->query.handler = &message_query;
+	flow_init(&verifier->flow, node, node->main, verifier);
+	flow_start(&verifier->flow, &table, finish);
 	return verifier;
 }
 
 void verifier_stop(struct verifier *verifier, const char *why)
 {
 	fail(verifier, ERR_CANCELLED, "", slice_str(why));
-	view_link_stop(&verifier->link);
+	old_server_stop(&verifier->reader.server);
 	late_mail_stop(verifier->search);
-	if (verifier->extras)
-		extras_stop(verifier->extras);
+	extras_stop(verifier->extras);
 }
