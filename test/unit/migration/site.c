@@ -77,26 +77,37 @@ static void start_job(struct task *task)
 	}
 }
 
-static void stop_job(struct task *task)
+static void stop_job(struct site *site)
 {
-	struct site *site = container_of(task, struct site, stop);
-
 	if (site->running && site->job == JOB_MIGRATE)
 		migrator_stop(site->running, SITE_STOPPED);
 	else if (site->running && site->job == JOB_VERIFY)
 		verifier_stop(site->running, SITE_STOPPED);
 	else if (site->running)
 		left_behind_stop(site->running);
-	MUST(sem_post(&site->stopped) == 0);
+}
+
+static void run_call(struct task *task)
+{
+	struct site *site = container_of(task, struct site, task);
+
+	site->call(site);
+	MUST(sem_post(&site->called) == 0);
 }
 
 /* ---- jobs ---- */
 
+void site_call(struct site *site, void (*call)(struct site *site))
+{
+	site->call = call;
+	task_post(io_loop_executor(site->rig->main), &site->task, run_call);
+	while (sem_wait(&site->called) != 0)
+		;
+}
+
 void site_stop(struct site *site)
 {
-	task_post(io_loop_executor(site->rig->main), &site->stop, stop_job);
-	while (sem_wait(&site->stopped) != 0)
-		;
+	site_call(site, stop_job);
 }
 
 static enum reply decide(struct scripted *server, const char *command)
@@ -153,6 +164,8 @@ static enum migrator_outcome run(struct site *site, enum job job)
 			site->done ? "keeps a connection" : "hangs",
 			site->commands, site->mishap_at);
 		scripted_serve(&site->server);
+		if (site->watch)
+			site->watch(site);
 	}
 	return site->result.outcome;
 }
@@ -304,6 +317,7 @@ void site_next_user(struct site *site)
 		.password = SLICE_LIT(PASSWORD),
 	};
 	site->hook = NULL;
+	site->watch = NULL;
 	site->count = 0;
 }
 
@@ -326,7 +340,7 @@ struct site *site_new(void)
 	struct buf request = { 0 };
 
 	fault_set_tune("migrate_pause_ms=1");
-	MUST(sem_init(&site->stopped, 0, 0) == 0);
+	MUST(sem_init(&site->called, 0, 0) == 0);
 	site->rig = rig_new();
 	site->server.decide = decide;
 	site->server.owner = site->user;

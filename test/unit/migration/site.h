@@ -35,9 +35,11 @@ struct site {
 	const struct mishap *mishap;
 	unsigned mishap_at; /* the number of its command, from 1 */
 	enum reply (*hook)(struct site *site, const char *command);
-	unsigned count; /* for the hook */
+	void (*watch)(struct site *site); /* runs often during a job */
+	unsigned count;                   /* for those two */
 
 	/* Of the last job. */
+	void *running; /* NULL: it has ended; only on the main loop */
 	unsigned commands;
 	struct migrator_result result; /* without its slices */
 	struct buf why;
@@ -47,10 +49,10 @@ struct site {
 	/* private */
 	unsigned users;
 	enum job job;
-	void *running;
 	struct task start;
-	struct task stop;
-	sem_t stopped;
+	struct task task;
+	void (*call)(struct site *site);
+	sem_t called;
 	_Atomic bool done;
 };
 
@@ -66,7 +68,8 @@ void site_add_user(struct site *site);
 /* Returns when the job has ended, and has closed all of its connections. */
 enum migrator_outcome site_run(struct site *site, enum job job);
 
-/* For a hook. Returns when the job has been told to stop. */
+/* For a hook. They return when the main loop has called, or stopped the job. */
+void site_call(struct site *site, void (*call)(struct site *site));
 void site_stop(struct site *site);
 
 /*

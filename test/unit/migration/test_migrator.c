@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/fault.h"
+#include "server/migration/migrate/migrator_impl.h"
 #include "site.h"
 
 #define FETCH_BODIES "BODY.PEEK[]"
@@ -311,5 +312,80 @@ Test(migrator, ends_when_it_is_aborted)
 	site->hook = abort_migration;
 	(void)site_run(site, JOB_MIGRATE);
 	expect_failure(site, "cannot store m");
+	site_free(&site);
+}
+
+/* As the writer does, which exists together with the core. */
+static void fail_to_store(struct site *site)
+{
+	struct migrator *migrator = site->running;
+
+	if (migrator->pull)
+		migrator_store_failed(migrator, ERR_UNAVAILABLE, "the test");
+}
+
+static enum reply lose_majority(struct site *site,
+				const char *command unused_arg)
+{
+	if (site->commands == site->count)
+		site_call(site, fail_to_store);
+	return REPLY_NORMAL;
+}
+
+Test(migrator, begins_again_after_a_storage_failure_at_each_command)
+{
+	struct site *site = site_new();
+	unsigned repeated = 0;
+	unsigned commands;
+
+	expect_switch(site);
+	commands = site->commands;
+	for (unsigned at = 1; at <= commands; at++) {
+		site_next_user(site);
+		site->hook = lose_majority;
+		site->count = at;
+		expect_switch(site);
+		repeated += site->commands > commands;
+	}
+	cr_assert_gt(repeated, commands / 2);
+	site_free(&site);
+}
+
+static struct stall wal_stall;
+
+static void stop_once_proposed(struct site *site)
+{
+	if (!rig_has_proposed(site->rig))
+		return;
+	site->watch = NULL;
+	site_stop(site);
+	stall_end(&wal_stall);
+}
+
+static enum reply stall_wal(struct site *site, const char *command unused_arg)
+{
+	if (site->commands == site->count) {
+		rig_stall_wal(site->rig, &wal_stall);
+		site->watch = stop_once_proposed;
+	}
+	return REPLY_NORMAL;
+}
+
+Test(migrator, stops_during_the_proposal_after_each_command)
+{
+	struct site *site = site_new();
+	unsigned commands;
+
+	expect_switch(site);
+	site_next_user(site);
+	expect_switch(site);
+	commands = site->commands;
+	for (unsigned at = 1; at <= commands; at++) {
+		site_next_user(site);
+		site->hook = stall_wal;
+		site->count = at;
+		(void)site_run(site, JOB_MIGRATE);
+		expect_failure(site, SITE_STOPPED);
+	}
 	site_free(&site);
 }
