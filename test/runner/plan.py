@@ -108,6 +108,8 @@ def matches(job, pattern):
 
 def job_of_file(path):
     """The name of the job that tests a file most directly, or None."""
+    if path.startswith("src/server/migration/migrate/"):
+        return "unit/migration"
     if found := re.match(r"(?:src|test/unit)/(\w+)/", path):
         return "unit/" + found[1]
     if found := re.fullmatch(r"test/(scenario|interop)/\w+/(\w+)\.py", path):
