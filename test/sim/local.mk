@@ -40,6 +40,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/machine/disk_data.c \
 	test/sim/machine/disk_names.c \
 	test/sim/fail.c test/sim/fail.h \
+	test/sim/feature.c test/sim/feature.h \
 	test/sim/clients/folder.c test/sim/clients/folder.h \
 	test/sim/found.c \
 	test/sim/machine/io_crew.c \

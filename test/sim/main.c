@@ -8,6 +8,7 @@
  *     murdersim --shrink 7      the fewest faults with which it finds something
  *     murdersim --script FILE 7 the faults of a file instead of the seed's
  *     murdersim --shape pair 7  in this cluster: pair, sites or zones
+ *     murdersim --with sieve 7  with this feature (feature.h)
  *     murdersim --links 1-256   patterns of broken links (links.h)
  *     murdersim --here 7        in this process, for a debugger
  *     murdersim --probes 1-1000 where they have been, and how many of them
@@ -37,6 +38,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "fail.h"
+#include "feature.h"
 #include "probes.h"
 #include "run.h"
 #include "shrink.h"
@@ -350,6 +352,7 @@ static bool read_options(int argc, char **argv)
 		{ "shrink", no_argument, NULL, 'k' },
 		{ "stop", no_argument, NULL, 'x' },
 		{ "twice", no_argument, NULL, '2' },
+		{ "with", required_argument, NULL, 'W' },
 		{ NULL, 0, NULL, 0 },
 	};
 	int option;
@@ -364,7 +367,8 @@ static bool read_options(int argc, char **argv)
 			options.results = optarg;
 		else if (option == 'c')
 			options.commit = optarg;
-		else if (option == 'H' && run_force_shape(optarg))
+		else if ((option == 'H' && run_force_shape(optarg)) ||
+			 (option == 'W' && features_force(optarg)))
 			continue;
 		else if (option == 'L')
 			run_force_links();
@@ -439,7 +443,7 @@ int main(int argc, char **argv)
 	fix_addresses(argv);
 	if (!read_options(argc, argv)) {
 		fprintf(stderr, "usage: murdersim [--jobs N] [--log] [--stop] "
-				"[--twice] [--links] "
+				"[--twice] [--links] [--with NAME] "
 				"[--probes] [--here] [--shape NAME] "
 				"[--seconds N] [--shrink] [--script FILE] "
 				"SEED[-SEED]\n");

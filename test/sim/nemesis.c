@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "machine/disk.h"
 #include "fail.h"
+#include "feature.h"
 #include "machine/net.h"
 #include "steward.h"
 
@@ -623,6 +624,7 @@ bool nemesis_read(struct nemesis *nemesis, struct slice script)
 		struct planned *planned = &nemesis->planned[nemesis->count];
 
 		if (line.len == 0 || line.data[0] == '#' ||
+		    slice_has_prefix(line, slice_str(FEATURES_WITH)) ||
 		    slice_has_prefix(line, slice_str(NEMESIS_TUNE)))
 			continue;
 		if (nemesis->count == NEMESIS_MAX ||

@@ -6,7 +6,8 @@
  * In a script a fault is a line: "1200 kill n2 800 0": after 1200 ms, for 800
  * ms; the last number is for some kinds: other nodes as bits, or a time. "g1"
  * instead of a node is the one that leads group 1 at that moment. A line "tune
- * sweep_ms=500" is for TUNED (base/fault.h), one with '#' for people.
+ * sweep_ms=500" is for TUNED (base/fault.h), "with sieve" for feature.h, and
+ * one with '#' for people.
  */
 #ifndef TEST_SIM_NEMESIS_H
 #define TEST_SIM_NEMESIS_H

@@ -18,6 +18,7 @@
 #include "clients/client.h"
 #include "machine/disk.h"
 #include "fail.h"
+#include "feature.h"
 #include "judges/judge.h"
 #include "links.h"
 #include "mover.h"
@@ -189,6 +190,7 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 			  "scrub_every_ms=5000,"
 			  "compaction_look_ms=1500,compaction_pause_ms=0,"
 			  "compaction_slice=500,compaction_read_ms=5000,"
+			  "iterations=1," /* of new passwords */
 			  "body_segment=262144"); /* each start reads it */
 	for (size_t i = 0; i < ARRAY_LEN(knobs); i++)
 		if (sim_percent(SIM_FAULT, 50))
@@ -341,6 +343,7 @@ static void judge(struct world *world, struct ledger *ledger,
 {
 	judge_states(world);
 	judge_mail(world, ledger, crowd_outcomes(crowd, OUTCOME_UNKNOWN));
+	features_judge(world);
 	world_settle(world, CALM_MS); /* the last bodies are on their way */
 	world_verify(world);          /* who reads a damaged body mends it */
 }
@@ -351,6 +354,7 @@ static void tell_script(const struct nemesis *nemesis,
 {
 	struct buf script = { 0 };
 
+	features_write(&script);
 	nemesis_write(nemesis, &script);
 	(void)snprintf(result_r->script, sizeof(result_r->script), "%s",
 		       buf_cstr(&script));
@@ -408,6 +412,8 @@ static void run_storm(uint64_t seed, const char *dir, struct slice script,
 	uint32_t storm_ms;
 
 	sim_begin(seed);
+	if (!features_choose(seed, script))
+		fail("the script names an unknown feature");
 	draw_tuning(&tune, seed, script);
 	draw_storm(&storm, &tune);
 	world_begin(world, dir, &shapes[run_shape(seed)], draw_delay());
@@ -418,9 +424,14 @@ static void run_storm(uint64_t seed, const char *dir, struct slice script,
 		fail("this is no script");
 	tell_script(nemesis, result_r);
 	nemesis_spare_disks(nemesis);
+	features_configure(world);
 	for (unsigned i = 1; i <= world->count; i++)
 		world_start(world, i);
+	fault_set_tune(buf_cstr(&tune)); /* nobody is impatient yet */
+	features_prepare(world);
+	fault_set_tune(buf_cstr(&storm));
 	crowd = crowd_begin(world, ledger, storm_ms);
+	features_begin(world, storm_ms);
 	nemesis_begin(nemesis);
 	mover_begin(world);
 	odd_begin(seed);
@@ -431,8 +442,10 @@ static void run_storm(uint64_t seed, const char *dir, struct slice script,
 	odd_end();
 	fault_set_tune(buf_cstr(&tune));
 	crowd_go_on(crowd, 0);
+	features_stop(world);
 	if (!world_await(world, CALM_MS, is_done, crowd))
 		crowd_blame(crowd);
+	features_await(world);
 	if (!world_await(world, JOIN_MS, steward_is_done, NULL)) {
 		judge_tell(world);
 		fail("a node that went does not join again");
@@ -446,6 +459,7 @@ static void run_storm(uint64_t seed, const char *dir, struct slice script,
 	prove_life(world, crowd);
 	mover_pause();
 	mover_settle(CALM_MS);
+	features_heal(world);
 	judge(world, ledger, crowd);
 	note_result(crowd, result_r);
 	result_r->faults = nemesis_count(nemesis);

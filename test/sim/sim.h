@@ -110,6 +110,9 @@ enum sim_chance {
 
 struct random *sim_random(enum sim_chance chance);
 
+/* Another stream, which depends only on the seed and the name. Never freed. */
+struct random *sim_stream(uint64_t seed, const char *name);
+
 /* In [min, max]. */
 uint64_t sim_draw(enum sim_chance chance, uint64_t min, uint64_t max);
 

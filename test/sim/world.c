@@ -13,6 +13,7 @@
 #include "io/disk.h"
 #include "machine/disk.h"
 #include "fail.h"
+#include "feature.h"
 #include "machine/io_loop.h"
 #include "judges/judge.h"
 #include "machine/net.h"
@@ -329,6 +330,7 @@ bool world_await(struct world *world, uint64_t ms, world_is *is, void *arg)
 			return false;
 		sim_pass(STEP_MS * SIM_MS);
 		judge_step(world);
+		features_step(world);
 	}
 	return true;
 }

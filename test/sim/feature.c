@@ -1,0 +1,136 @@
+#include "feature.h"
+
+#include <string.h>
+
+#include "fail.h"
+#include "judges/judge.h"
+
+#define SETTLE_MS 60000
+#define DONE_MS 60000
+
+/* One row for each feature. The order does not affect their random streams. */
+static const struct feature *const table[] = {
+	NULL,
+};
+
+static struct row {
+	bool forced;
+	bool chosen;
+	struct random *random;
+} rows[ARRAY_LEN(table)];
+
+static bool has_begun;
+
+/* Runs its body for each chosen feature that has this callback. */
+#define FOR_EACH(i, callback)             \
+	for (size_t i = 0; table[i]; i++) \
+		if (rows[i].chosen && table[i]->callback)
+
+static struct row *row_named(struct slice name)
+{
+	for (size_t i = 0; table[i]; i++)
+		if (slice_eq(name, slice_str(table[i]->name)))
+			return &rows[i];
+	return NULL;
+}
+
+bool features_force(const char *name)
+{
+	struct row *row = row_named(slice_str(name));
+
+	if (row)
+		row->forced = true;
+	return row != NULL;
+}
+
+bool features_choose(uint64_t seed, struct slice script)
+{
+	for (size_t i = 0; table[i]; i++) {
+		bool drawn;
+
+		rows[i].random = sim_stream(seed, table[i]->name);
+		drawn = random_range(rows[i].random, 0, 99) < table[i]->percent;
+		rows[i].chosen = rows[i].forced || (drawn && script.len == 0 &&
+						    seed > FEATURES_PLAIN);
+	}
+	while (script.len > 0) {
+		struct slice line = slice_cut(&script, '\n');
+		struct row *row;
+
+		if (!slice_has_prefix(line, slice_str(FEATURES_WITH)))
+			continue;
+		row = row_named(slice_from(line, strlen(FEATURES_WITH)));
+		if (!row)
+			return false;
+		row->chosen = true;
+	}
+	return true;
+}
+
+void features_write(struct buf *script)
+{
+	FOR_EACH(i, name)
+		buf_printf(script, FEATURES_WITH "%s\n", table[i]->name);
+}
+
+void features_configure(struct world *world)
+{
+	FOR_EACH(i, configure)
+		table[i]->configure(world, rows[i].random);
+}
+
+void features_prepare(struct world *world)
+{
+	FOR_EACH(i, prepare) {
+		world_settle(world, SETTLE_MS);
+		table[i]->prepare(world);
+	}
+}
+
+void features_begin(struct world *world, uint32_t ms)
+{
+	has_begun = true;
+	FOR_EACH(i, begin)
+		table[i]->begin(world, ms);
+}
+
+void features_step(struct world *world)
+{
+	if (!has_begun)
+		return;
+	FOR_EACH(i, step)
+		table[i]->step(world);
+}
+
+void features_stop(struct world *world)
+{
+	FOR_EACH(i, stop)
+		table[i]->stop(world);
+}
+
+static bool is_done(struct world *world, void *arg)
+{
+	return table[*(size_t *)arg]->is_done(world);
+}
+
+void features_await(struct world *world)
+{
+	FOR_EACH(i, is_done) {
+		if (world_await(world, DONE_MS, is_done, &i))
+			continue;
+		judge_tell(world);
+		fail("%s: an operation does not end", table[i]->name);
+	}
+}
+
+void features_heal(struct world *world)
+{
+	FOR_EACH(i, heal)
+		table[i]->heal(world);
+}
+
+void features_judge(struct world *world)
+{
+	FOR_EACH(i, judge)
+		table[i]->judge(world);
+}
