@@ -2,6 +2,9 @@
 
 #include <string.h>
 
+#include "../support/drivers.h"
+#include "base/digest.h"
+#include "clients/mail_features.h"
 #include "fail.h"
 #include "judges/judge.h"
 
@@ -9,22 +12,18 @@
 #define DONE_MS 60000
 
 /* One row for each feature. The order does not affect their random streams. */
-static const struct feature *const table[] = {
-	NULL,
+static const struct sim_feature *const table[] = {
+	&feature_copy,  &feature_idle,    &feature_quota,
+	&feature_sieve, &feature_upgrade, NULL,
 };
 
 static struct row {
 	bool forced;
 	bool chosen;
-	struct random *random;
+	struct random_seeded stream;
 } rows[ARRAY_LEN(table)];
 
 static bool has_begun;
-
-/* Runs its body for each chosen feature that has this callback. */
-#define FOR_EACH(i, callback)             \
-	for (size_t i = 0; table[i]; i++) \
-		if (rows[i].chosen && table[i]->callback)
 
 static struct row *row_named(struct slice name)
 {
@@ -43,13 +42,24 @@ bool features_force(const char *name)
 	return row != NULL;
 }
 
+bool features_start_old(void)
+{
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen && table[i]->starts_old)
+			return true;
+	return false;
+}
+
 bool features_choose(uint64_t seed, struct slice script)
 {
 	for (size_t i = 0; table[i]; i++) {
+		struct random_seeded *stream = &rows[i].stream;
 		bool drawn;
 
-		rows[i].random = sim_stream(seed, table[i]->name);
-		drawn = random_range(rows[i].random, 0, 99) < table[i]->percent;
+		random_seeded_init(stream,
+				   seed ^ xxh3(slice_str(table[i]->name)));
+		drawn = random_range(&stream->random, 0, 99) <
+			table[i]->percent;
 		rows[i].chosen = rows[i].forced || (drawn && script.len == 0 &&
 						    seed > FEATURES_PLAIN);
 	}
@@ -64,24 +74,31 @@ bool features_choose(uint64_t seed, struct slice script)
 			return false;
 		row->chosen = true;
 	}
+	for (size_t i = 0; table[i] && features_start_old(); i++)
+		rows[i].chosen &= table[i]->works_at_any_level;
 	return true;
 }
 
 void features_write(struct buf *script)
 {
-	FOR_EACH(i, name)
-		buf_printf(script, FEATURES_WITH "%s\n", table[i]->name);
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen)
+			buf_printf(script, FEATURES_WITH "%s\n",
+				   table[i]->name);
 }
 
 void features_configure(struct world *world)
 {
-	FOR_EACH(i, configure)
-		table[i]->configure(world, rows[i].random);
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen && table[i]->configure)
+			table[i]->configure(world, &rows[i].stream.random);
 }
 
 void features_prepare(struct world *world)
 {
-	FOR_EACH(i, prepare) {
+	for (size_t i = 0; table[i]; i++) {
+		if (!rows[i].chosen || !table[i]->prepare)
+			continue;
 		world_settle(world, SETTLE_MS);
 		table[i]->prepare(world);
 	}
@@ -90,22 +107,25 @@ void features_prepare(struct world *world)
 void features_begin(struct world *world, uint32_t ms)
 {
 	has_begun = true;
-	FOR_EACH(i, begin)
-		table[i]->begin(world, ms);
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen && table[i]->begin)
+			table[i]->begin(world, ms);
 }
 
 void features_step(struct world *world)
 {
 	if (!has_begun)
 		return;
-	FOR_EACH(i, step)
-		table[i]->step(world);
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen && table[i]->step)
+			table[i]->step(world);
 }
 
 void features_stop(struct world *world)
 {
-	FOR_EACH(i, stop)
-		table[i]->stop(world);
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen && table[i]->stop)
+			table[i]->stop(world);
 }
 
 static bool is_done(struct world *world, void *arg)
@@ -115,7 +135,9 @@ static bool is_done(struct world *world, void *arg)
 
 void features_await(struct world *world)
 {
-	FOR_EACH(i, is_done) {
+	for (size_t i = 0; table[i]; i++) {
+		if (!rows[i].chosen || !table[i]->is_done)
+			continue;
 		if (world_await(world, DONE_MS, is_done, &i))
 			continue;
 		judge_tell(world);
@@ -125,12 +147,14 @@ void features_await(struct world *world)
 
 void features_heal(struct world *world)
 {
-	FOR_EACH(i, heal)
-		table[i]->heal(world);
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen && table[i]->heal)
+			table[i]->heal(world);
 }
 
 void features_judge(struct world *world)
 {
-	FOR_EACH(i, judge)
-		table[i]->judge(world);
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen && table[i]->judge)
+			table[i]->judge(world);
 }

@@ -14,6 +14,7 @@
 #include "world.h"
 
 #define FEATURES_PLAIN 1000
+#define FEATURES_OLD_LEVEL 10
 #define FEATURES_WITH "with "
 
 /*
@@ -21,9 +22,13 @@
  * world, and a violation ends the run (fail.h). A process runs one seed, so a
  * feature can keep its state in static variables.
  */
-struct feature {
+struct sim_feature {
 	const char *name;
 	unsigned percent; /* of the seeds above FEATURES_PLAIN */
+	/* The cluster was founded by a release of FEATURES_OLD_LEVEL. */
+	bool starts_old;
+	/* If false, a seed that starts old does not get this feature. */
+	bool works_at_any_level;
 
 	/* No node runs yet: adds listeners and settings to world->nodes. */
 	void (*configure)(struct world *world, struct random *random);
@@ -40,7 +45,8 @@ struct feature {
 	void (*stop)(struct world *world);
 	/* No operation is under way. Must hold within a minute of `stop`. */
 	bool (*is_done)(struct world *world);
-	/* The cluster is whole again: every operation must succeed. May wait. */
+	/* The cluster is whole again: every operation must succeed. May wait.
+	 */
 	void (*heal)(struct world *world);
 	/* All is quiet, and replicas are equal: the final reading. May wait. */
 	void (*judge)(struct world *world);
@@ -51,6 +57,9 @@ bool features_force(const char *name);
 
 /* Chooses those of a seed. False: the script names an unknown one. */
 bool features_choose(uint64_t seed, struct slice script);
+
+/* Does one of them need an old cluster? */
+bool features_start_old(void);
 
 /* Appends a line "with NAME" for each chosen feature. */
 void features_write(struct buf *script);

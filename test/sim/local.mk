@@ -36,6 +36,15 @@ test_sim_murdersim_SOURCES = \
 	test/sim/clients/client_impl.h \
 	test/sim/clients/client_lmtp.c \
 	test/sim/clients/client_names.c \
+	test/sim/clients/clerks.c test/sim/clients/clerks.h \
+	test/sim/clients/chat.c test/sim/clients/chat.h \
+	test/sim/clients/feature_copy.c \
+	test/sim/clients/feature_idle.c \
+	test/sim/clients/feature_quota.c \
+	test/sim/clients/feature_sieve.c \
+	test/sim/clients/feature_upgrade.c \
+	test/sim/clients/listing.c test/sim/clients/listing.h \
+	test/sim/clients/mail_features.h \
 	test/sim/machine/disk.c test/sim/machine/disk.h \
 	test/sim/machine/disk_data.c \
 	test/sim/machine/disk_names.c \
@@ -54,10 +63,13 @@ test_sim_murdersim_SOURCES = \
 	test/sim/judges/judge.c test/sim/judges/judge.h \
 	test/sim/judges/judge_bodies.c \
 	test/sim/judges/judge_impl.h \
+	test/sim/judges/judge_level.c \
 	test/sim/judges/judge_log.c \
 	test/sim/judges/judge_member.c \
 	test/sim/judges/judge_reads.c \
 	test/sim/judges/ledger.c test/sim/judges/ledger.h \
+	test/sim/judges/filings.c test/sim/judges/filings.h \
+	test/sim/judges/stock.c test/sim/judges/stock.h \
 	test/sim/links.c test/sim/links.h \
 	test/sim/main.c \
 	test/sim/mover.c test/sim/mover.h \
@@ -74,6 +86,9 @@ test_sim_murdersim_SOURCES = \
 	test/sim/clients/talk.c test/sim/clients/talk.h \
 	test/sim/clients/visitor.c \
 	test/sim/world.c test/sim/world.h
+# Nodes of different releases in one process, and a judge of each command.
+test_sim_murdersim_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=own_feature_level \
+	-Wl,--wrap=slots_apply
 test_sim_murdersim_LDADD = $(LIB_SUPPORT) $(SERVER_STACK)
 
 # make sim SEED=7       one seed, with the log of all nodes

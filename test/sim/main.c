@@ -151,7 +151,7 @@ static _Noreturn void child(struct slot *slot, unsigned place)
 	watch_deaths();
 	MUST(setitimer(ITIMER_PROF, &limit, NULL) == 0);
 	(void)snprintf(from, sizeof(from), "%s/template%u", folder,
-		       run_shape(slot->seed));
+		       run_shape(slot->seed, buf_slice(&options.script)));
 	(void)snprintf(to, sizeof(to), "%s/%u", folder, place);
 	trace_begin(slot->seed, options.log);
 	folder_copy(from, to);
@@ -164,7 +164,7 @@ static void start(struct slot *slot, uint64_t seed)
 {
 	pid_t pid;
 
-	need_template(run_shape(seed));
+	need_template(run_shape(seed, buf_slice(&options.script)));
 	slot->seed = seed;
 	fflush(stdout);
 	pid = options.here ? 0 : fork();

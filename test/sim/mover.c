@@ -6,6 +6,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "clients/client.h"
 #include "fail.h"
 #include "clients/talk.h"
@@ -16,6 +17,7 @@
 #define DEAD_MS_MAX 1500
 #define LOOK_MS 200
 #define WEIGHT_MAX 8
+#define USERS_MAX 32
 #define NOTICE_MS 3000 /* until the balancer has reported */
 
 static struct {
@@ -27,6 +29,15 @@ static struct {
 	unsigned victim; /* 0: none */
 	struct sim_event restart;
 } mover;
+
+static const char *users[USERS_MAX] = { "u0", "u1", "u2" };
+static unsigned user_count = CLIENT_USERS;
+
+void mover_add_user(const char *name)
+{
+	MUST(user_count < USERS_MAX);
+	users[user_count++] = name;
+}
 
 static unsigned draw(unsigned min, unsigned max)
 {
@@ -112,7 +123,7 @@ static void command(struct sim_event *event unused_arg)
 	static const struct talk_ops ops = { answered, cut };
 	struct world *world = mover.world;
 	const struct world_node *node = &world->nodes[draw(1, world->count)];
-	unsigned user = draw(0, CLIENT_USERS - 1);
+	const char *user = users[draw(0, user_count - 1)];
 	unsigned group = draw(1, world->count * world->groups);
 
 	if (!node->is_up) {
@@ -125,9 +136,9 @@ static void command(struct sim_event *event unused_arg)
 		set_weight(draw(1, world->count));
 		return;
 	}
-	trace("mover: n%u: user move u%u %u", node->number, user, group);
+	trace("mover: n%u: user move %s %u", node->number, user, group);
 	talk_say(&mover.talk,
-		 "{\"v\":1,\"cmd\":\"user.move\",\"args\":{\"name\":\"u%u\","
+		 "{\"v\":1,\"cmd\":\"user.move\",\"args\":{\"name\":\"%s\","
 		 "\"group\":\"%u\",\"wait\":\"no\"}}\n",
 		 user, group);
 }

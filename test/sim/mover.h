@@ -18,6 +18,9 @@
 /* Appends this seed's knobs for moves, before those of a script. */
 void mover_tune(uint64_t seed, struct buf *tune);
 
+/* It moves this user too. The name is borrowed. */
+void mover_add_user(const char *name);
+
 /* These do nothing in a seed without a mover. */
 void mover_begin(struct world *world);
 

@@ -189,7 +189,10 @@ static void apply(const struct fault *fault, struct world *world)
 		set_delay(fault, world, fault->detail);
 		return;
 	case FAULT_JUMP:
-		node->wall_ms = node->process->wall_ms = (int32_t)fault->detail;
+		node->wall_ms = (int32_t)fault->detail;
+		if (world->jump_max_ms > 0)
+			node->wall_ms %= world->jump_max_ms;
+		node->process->wall_ms = node->wall_ms;
 		return;
 	case FAULT_DRAIN:
 	case FAULT_DEMOTE:

@@ -58,11 +58,15 @@ static const struct world_shape shapes[RUN_SHAPES] = {
 	{ .nodes = 3, .groups = 1, .witness = 3, .zones = "abc" },
 	{ .nodes = 5, .groups = 1, .witness = 3, .zones = "abcab" },
 	{ .nodes = 6, .groups = 1, .zones = "abcabc" },
+	{ .nodes = 4, .groups = 1, .level = FEATURES_OLD_LEVEL },
+	{ .nodes = 3, .groups = 1, .level = FEATURES_OLD_LEVEL },
+	{ .nodes = 3, .groups = 2, .level = FEATURES_OLD_LEVEL },
 };
 
 #define LARGE 4 /* the first of those that are drawn seldom */
 #define LARGE_IN 20
 #define PAIR 7 /* the first of those with zones */
+#define OLD 10 /* the first of those of an old release */
 
 static unsigned forced_shape; /* 0: none */
 static bool tries_links;
@@ -82,7 +86,7 @@ void run_force_links(void)
 	tries_links = true;
 }
 
-unsigned run_shape(uint64_t seed)
+unsigned run_shape(uint64_t seed, struct slice script)
 {
 	static const unsigned of_links[] = {
 		[LINKS_THREE] = 1,
@@ -94,6 +98,10 @@ unsigned run_shape(uint64_t seed)
 
 	if (tries_links)
 		return of_links[links_shape_of(seed)];
+	if (!features_choose(seed, script))
+		fail("the script names an unknown feature");
+	if (features_start_old())
+		return OLD + (unsigned)(seed / 10 % (RUN_SHAPES - OLD));
 	if (forced_shape)
 		return forced_shape;
 	if (seed % LARGE_IN == 9 || seed % LARGE_IN == 17)
@@ -190,7 +198,7 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 			  "scrub_every_ms=5000,"
 			  "compaction_look_ms=1500,compaction_pause_ms=0,"
 			  "compaction_slice=500,compaction_read_ms=5000,"
-			  "iterations=1," /* of new passwords */
+			  "iterations=1,"         /* of new passwords */
 			  "body_segment=262144"); /* each start reads it */
 	for (size_t i = 0; i < ARRAY_LEN(knobs); i++)
 		if (sim_percent(SIM_FAULT, 50))
@@ -215,7 +223,7 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 	if (seed % 2 == 0)
 		buf_add_str(tune, ",repair_bulk_min=1,scrub_order_min=0,"
 				  "sorter_memory=640");
-	if (shapes[run_shape(seed)].witness)
+	if (shapes[run_shape(seed, script)].witness)
 		buf_add_str(tune, ",upkeep_ms=300"); /* it releases often */
 	mover_tune(seed, tune);
 	while (script.len > 0) { /* what it says comes last, and counts */
@@ -380,7 +388,8 @@ static void run_links(uint64_t seed, const char *dir,
 	struct crowd *crowd;
 
 	sim_begin(seed);
-	world_begin(world, dir, &shapes[run_shape(seed)], draw_delay());
+	world_begin(world, dir, &shapes[run_shape(seed, SLICE_NONE)],
+		    draw_delay());
 	links_configure(world);
 	for (unsigned i = 1; i <= world->count; i++) {
 		disk_set_safe(i);
@@ -412,11 +421,9 @@ static void run_storm(uint64_t seed, const char *dir, struct slice script,
 	uint32_t storm_ms;
 
 	sim_begin(seed);
-	if (!features_choose(seed, script))
-		fail("the script names an unknown feature");
 	draw_tuning(&tune, seed, script);
 	draw_storm(&storm, &tune);
-	world_begin(world, dir, &shapes[run_shape(seed)], draw_delay());
+	world_begin(world, dir, &shapes[run_shape(seed, script)], draw_delay());
 	storm_ms = draw_length();
 	nemesis = nemesis_new(world, storm_ms);
 	draw_disks(world);

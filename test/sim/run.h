@@ -27,7 +27,7 @@ struct run_result {
  * most seeds have few, and one of 20 has many, or up to seven nodes. Three of
  * 20 have zones or a witness.
  */
-#define RUN_SHAPES 10
+#define RUN_SHAPES 13 /* the last three are of an old release */
 
 /* All seeds get this shape: pair, sites or zones. False: no such name. */
 bool run_force_shape(const char *name);
@@ -35,8 +35,8 @@ bool run_force_shape(const char *name);
 /* All seeds are patterns of broken links (links.h). */
 void run_force_links(void);
 
-/* Which of them. */
-unsigned run_shape(uint64_t seed);
+/* Which of them. Also chooses the seed's features (feature.h). */
+unsigned run_shape(uint64_t seed, struct slice script);
 
 /* Makes such a cluster, and stops it. */
 void run_found(const char *dir, unsigned shape);

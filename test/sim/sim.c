@@ -16,7 +16,6 @@
 #include "../support/drivers.h"
 
 /* Of a seed; more than there are, so that a new one changes no old one. */
-#define NAME_FACTOR 1099511628211u /* mixes a name into a seed */
 #define STREAMS 64
 
 _Static_assert(SIM_CHANCES <= STREAMS, "each seed has its own");
@@ -290,16 +289,6 @@ void sim_pass(uint64_t us)
 	/* A start that fails runs events itself, maybe later ones. */
 	if (sim.now_us < until_us)
 		sim.now_us = until_us;
-}
-
-struct random *sim_stream(uint64_t seed, const char *name)
-{
-	struct random_seeded *stream = mem_zalloc(1, sizeof(*stream));
-
-	for (; *name; name++)
-		seed = seed * NAME_FACTOR + (uint8_t)*name;
-	random_seeded_init(stream, seed);
-	return &stream->random;
 }
 
 void sim_begin(uint64_t seed)

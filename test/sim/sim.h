@@ -44,6 +44,7 @@ struct sim_process {
 	uint64_t boot_us;   /* its monotonic clock was 0 so long before 0 */
 	int64_t wall_ms;    /* how far its wall clock is wrong */
 	uint64_t paused_us; /* stands still until then */
+	uint32_t level;     /* the feature level that its program supports */
 	/* Runs in the world when the process has died by sim_die; or NULL. */
 	void (*died)(struct sim_process *process);
 	struct sim_event death;
@@ -109,9 +110,6 @@ enum sim_chance {
 };
 
 struct random *sim_random(enum sim_chance chance);
-
-/* Another stream, which depends only on the seed and the name. Never freed. */
-struct random *sim_stream(uint64_t seed, const char *name);
 
 /* In [min, max]. */
 uint64_t sim_draw(enum sim_chance chance, uint64_t min, uint64_t max);

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/directory.h"
 #include "io/disk.h"
 #include "machine/disk.h"
 #include "fail.h"
@@ -160,6 +161,15 @@ static void start(void *arg)
 	own->has_started = true;
 }
 
+/* The linker puts it in the place of own_feature_level. */
+uint32_t level_of_process(void) __asm__("__wrap_own_feature_level");
+
+uint32_t level_of_process(void)
+{
+	MUST(sim_here());
+	return sim_here()->level;
+}
+
 static struct sim_process *process_new(unsigned host)
 {
 	struct sim_process *process = mem_zalloc(1, sizeof(*process));
@@ -180,6 +190,7 @@ void world_start(struct world *world, unsigned number)
 	net_power_on(number);
 	own->process = process_new(number);
 	own->process->wall_ms = own->wall_ms;
+	own->process->level = world->level;
 	own->process->owner = own;
 	own->process->died = died;
 	own->is_up = true;
@@ -306,6 +317,7 @@ void world_begin(struct world *world, const char *dir,
 		.groups = shape->groups,
 		.witness = shape->witness,
 		.zones = shape->zones,
+		.level = shape->level ? shape->level : DIRECTORY_FEATURE_LEVEL,
 		.delay_us = delay_us,
 	};
 	net_begin(delay_us);

@@ -48,6 +48,7 @@ struct world_shape {
 	unsigned groups;   /* of mail, for each node */
 	unsigned witness;  /* that node has the role; 0: none */
 	const char *zones; /* a letter for each node; NULL: no zones */
+	uint32_t level;    /* of the nodes' release; 0: that of this one */
 };
 
 struct world {
@@ -56,7 +57,9 @@ struct world {
 	unsigned groups;
 	unsigned witness;
 	const char *zones;
-	uint64_t delay_us; /* of the network when all is well */
+	uint32_t level;      /* the feature level of nodes that start now */
+	uint64_t delay_us;   /* of the network when all is well */
+	int32_t jump_max_ms; /* no clock is wrong by more; 0: no limit */
 	struct world_node nodes[WORLD_NODES_MAX + 1]; /* from 1 */
 	struct sim_process *clients;
 	struct io_loop *client_loop;

@@ -148,7 +148,7 @@ enum err mailgroup_box_quota(struct mailgroup_box *box,
 		return ERR_NONE;
 	mailgroup_usage_get(box->apply->txn, box->row.root, &usage);
 	usage.octets += octets;
-	usage.messages += messages;
+	usage.messages += MUTANT("batch_counts_once") ? 1 : messages;
 	err = box->is_trash ? trash_check(box, usage)
 			    : mailgroup_usage_check(target, usage);
 	return err ? err
@@ -528,6 +528,8 @@ void mailgroup_usage_add(struct mailgroup_apply *a, uint64_t root,
 				      usage.messages >= lost->messages))
 		return;
 	usage.octets -= lost->octets;
+	if (MUTANT("usage_leaks"))
+		usage.octets += lost->messages;
 	usage.messages -= lost->messages;
 	mailgroup_usage_put(a->txn, a->scratch, root, &usage);
 }

@@ -7,6 +7,7 @@
  */
 #include "cluster/mailgroup/mailgroup_command.h"
 
+#include "base/fault.h"
 #include "base/panic.h"
 #include "cluster/events/event_queue.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
@@ -818,6 +819,8 @@ enum err mailgroup_command_check(uint16_t kind, uint8_t version,
 
 uint32_t mailgroup_command_level(uint16_t kind)
 {
+	if (MUTANT("level_unchecked") && is_kind(kind))
+		return 0;
 	return is_kind(kind) ? kinds[kind - MAILGROUP_APPEND].level
 			     : UINT32_MAX;
 }

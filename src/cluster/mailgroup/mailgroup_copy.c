@@ -280,7 +280,8 @@ static enum err copy_look(struct mailgroup_apply *a,
 	if (err == ERR_NONE && command->move)
 		err = mailgroup_box_may_change(&c->source);
 	if (err == ERR_NONE &&
-	    !(command->move && c->source.row.root == c->target.row.root))
+	    !(command->move && c->source.row.root == c->target.row.root &&
+	      !MUTANT("own_move_counts")))
 		err = mailgroup_box_quota(&c->target, &command->target,
 					  c->octets, c->count);
 	return err == ERR_NONE ? map_keywords(a, c) : err;
@@ -324,6 +325,8 @@ void mailgroup_apply_copy(struct mailgroup_apply *a)
 
 	if (err == ERR_NONE)
 		err = copy_look(a, &command, c);
+	if (err == ERR_OVERQUOTA && MUTANT("refused_is_stored"))
+		copy_write(a, command.move, c, &result);
 	if (err != ERR_NONE) {
 		mailgroup_refuse(a, err);
 	} else {

@@ -90,7 +90,7 @@ enum err mailgroup_usage_check(const struct mailgroup_target *target,
 	if (target->quota_octets > 0 && usage.octets > target->quota_octets)
 		return ERR_OVERQUOTA;
 	if (target->quota_messages > 0 &&
-	    usage.messages > target->quota_messages)
+	    usage.messages + MUTANT("full_too_early") > target->quota_messages)
 		return ERR_OVERQUOTA;
 	return ERR_NONE;
 }

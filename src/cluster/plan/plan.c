@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "base/fault.h"
 #include "base/panic.h"
 #include "cluster/plan/plan_rules.h"
 
@@ -206,7 +207,7 @@ static void raise_level(struct plan_work *work)
 {
 	const struct plan_group *group = work->group;
 
-	if (group->leader == 0 || group->busy ||
+	if (group->leader == 0 || group->busy || MUTANT("groups_stay_old") ||
 	    group->feature_level >= work->cluster->feature_level)
 		return;
 	work->step->level = work->cluster->feature_level;

@@ -2,6 +2,7 @@
  * What concerns no group that exists: new mail groups for backends that came,
  * members that left, the feature level.
  */
+#include "base/fault.h"
 #include "cluster/plan/plan_rules.h"
 
 #include "base/panic.h"
@@ -165,6 +166,8 @@ static void grow_level(struct plan_work *work, struct plan *plan)
 		if (member->state != DIRECTORY_MEMBER_REMOVED &&
 		    member->feature_level < level)
 			level = member->feature_level;
+		if (MUTANT("raised_too_early"))
+			break;
 	}
 	if (level == UINT32_MAX || level <= cluster->feature_level ||
 	    cluster->level_held)

@@ -13,6 +13,12 @@
  */
 void judge_step(struct world *world);
 
+/*
+ * From now on, at each applied command: no level falls, none is above what a
+ * member's program supports, and the command needs no higher one.
+ */
+void judge_levels(struct world *world);
+
 /* The process of a node has died; its memory is still there. */
 void judge_death(const struct world_node *own);
 

@@ -4,6 +4,7 @@
  * Failures are refusals, before anything is written. How a node becomes a
  * member by a token is in directory_join.c.
  */
+#include "base/fault.h"
 #include "base/feature/feature.h"
 #include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/directory_apply.h"
@@ -282,13 +283,16 @@ void directory_apply_feature_raise(struct directory_apply *a)
 	}
 	if (err == ERR_NONE && command.level <= before)
 		err = ERR_STALE;
-	if (err == ERR_NONE && !all_can(a, command.level))
+	if (err == ERR_NONE && !all_can(a, command.level) &&
+	    !MUTANT("raised_too_early"))
 		err = ERR_CANNOT;
 	if (err != ERR_NONE) {
 		directory_refuse(a, err);
 		return;
 	}
 	a->counters.feature_level = command.level;
+	if (MUTANT("level_falls"))
+		a->counters.feature_level -= before;
 	directory_begin_id_range(a);
 	if (!level_has(before, FEATURE_PASSWORD_INDEX) &&
 	    level_has(command.level, FEATURE_PASSWORD_INDEX))

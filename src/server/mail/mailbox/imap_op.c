@@ -341,6 +341,8 @@ bool imap_op_next_chunk(struct uidset *rest, struct uidset *chunk)
 	if (size > MAILGROUP_ROWS_MAX)
 		uidset_remove(chunk, uidset_nth(rest, MAILGROUP_ROWS_MAX),
 			      UINT32_MAX);
+	if (MUTANT("chunks_of_one"))
+		uidset_remove(chunk, uidset_nth(rest, 0) + 1, UINT32_MAX);
 	uidset_remove_set(rest, chunk);
 	return true;
 }

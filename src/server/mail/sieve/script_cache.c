@@ -9,6 +9,7 @@
 
 #include <stdatomic.h>
 
+#include "base/fault.h"
 #include "base/mem.h"
 
 struct entry {
@@ -51,6 +52,8 @@ static void add(struct script_cache *cache, size_t slot, struct entry *entry)
 
 static size_t slot_of(const struct script *stored)
 {
+	if (MUTANT("stale_script"))
+		return xxh3(stored->name) % SCRIPT_CACHE_SLOTS;
 	return (xxh3(sha256_slice(&stored->hash)) ^ xxh3(stored->name)) %
 	       SCRIPT_CACHE_SLOTS;
 }
@@ -65,7 +68,7 @@ static struct sieve_script *script_cache_find(struct script_cache *cache,
 	if (!entry)
 		return NULL;
 	if (entry->name == xxh3(stored->name) &&
-	    sha256_eq(&entry->text, &stored->hash))
+	    (sha256_eq(&entry->text, &stored->hash) || MUTANT("stale_script")))
 		script = sieve_script_ref(entry->script);
 	replace(cache, slot, entry);
 	return script;

@@ -245,7 +245,7 @@ static void wire_ended(void *owner)
 		far_end(far, ERR_UNAVAILABLE);
 	else if (far)
 		far_try(far);
-	else if (watched)
+	else if (watched && !MUTANT("idle_stays_deaf"))
 		mail_handle_changed(handle);
 	else
 		mail_handle_check_closed(handle);

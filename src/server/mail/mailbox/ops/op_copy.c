@@ -14,6 +14,7 @@
  */
 #include "server/mail/mailbox/ops/op_copy.h"
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/events/event_queue.h"
 #include "node/core/account_bounds.h"
@@ -219,6 +220,9 @@ static struct flow_next find(struct flow *flow)
 	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
 		ask->uidvalidity = op->found.uidvalidity;
 	uidset_copy(&op->rest, ask->uids);
+	if (MUTANT("copy_only_first") && !ask->move && op->rest.count > 0)
+		uidset_remove(&op->rest, op->rest.ranges[0].last + 1,
+			      UINT32_MAX);
 	if (done->count > 0) /* the chunks of a MOVE before a reroute */
 		uidset_remove(&op->rest, 1, done->ranges[done->count - 1].last);
 	op->stages = !ask->move && uidset_size(&op->rest) > MAILGROUP_ROWS_MAX;

@@ -6,6 +6,7 @@
  * More messages than one command takes are staged, and op_copy.c reveals or
  * drops them.
  */
+#include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/move/mailgroup_claim.h"
@@ -256,6 +257,8 @@ static struct flow_next save(struct flow *flow)
 		return flow_go(flow, READ);
 	if (flow->err || across->count == 0)
 		return flow_check(flow, flow->err, NEXT);
+	if (MUTANT("copy_loses_keywords"))
+		across->messages[0].keywords.count = 0;
 	across->save = mail_save_new(flow->node, flow->loop);
 	for (size_t i = 0; i < across->count; i++)
 		save_add_stored(across->save, op->op.group,
