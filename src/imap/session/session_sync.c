@@ -531,7 +531,7 @@ void session_end_modseq(struct imap_session *session)
 
 /* ---- synchronisation points ---- */
 
-/* So often IDLE looks for a majority where there was none. */
+/* So often IDLE looks for a majority, or a replica, where there was none. */
 #define IDLE_LOOK_MS 5000
 
 /*
@@ -557,6 +557,7 @@ static void synced(struct imap_session *session, session_resume *then)
 		return;
 	}
 	mailbox->dirty = true;
+	mailbox->look_ms = session->now_ms + IDLE_LOOK_MS;
 	then(session);
 }
 
@@ -662,6 +663,13 @@ static uint64_t idle_notify(struct imap_session *session)
 	return session->idle_notify_at_ms;
 }
 
+/* After a SYNC that reached no replica, none reports the next change. */
+static bool has_failed_sync(const struct imap_session *session)
+{
+	return session->mailbox.open && session->mailbox.dirty &&
+	       !session->passing && !session->shutdown;
+}
+
 uint64_t session_idle_tick(struct imap_session *session)
 {
 	const struct session_mailbox *mailbox = &session->mailbox;
@@ -673,7 +681,8 @@ uint64_t session_idle_tick(struct imap_session *session)
 	notify_ms = idle_notify(session);
 	if (notify_ms < deadline)
 		deadline = notify_ms;
-	if (!mailbox->degraded || session_notify_mutes(session))
+	if ((!mailbox->degraded && !has_failed_sync(session)) ||
+	    session_notify_mutes(session))
 		return deadline;
 	if (session->now_ms >= mailbox->look_ms)
 		ask_sync(session, true, idle_synced);
