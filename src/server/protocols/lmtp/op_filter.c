@@ -340,6 +340,13 @@ static struct flow_next create(struct flow *flow)
 	return flow_read_index(flow, 0, CHOOSE);
 }
 
+/* The folder may be created at the MTA's next attempt. */
+static bool is_temporary(enum err err)
+{
+	return err == ERR_CANCELLED || err == ERR_FULL || err == ERR_BUSY ||
+	       err == ERR_UNAVAILABLE || err == ERR_NOT_LEADER;
+}
+
 static struct flow_next subscribe(struct flow *flow)
 {
 	struct filing *filing = &op_of(flow)->batch[0]->filing;
@@ -347,7 +354,7 @@ static struct flow_next subscribe(struct flow *flow)
 						     filing->create_name,
 						     true };
 
-	if (flow->err && !flow->proposal.recorded)
+	if (flow->err && (!flow->proposal.recorded || is_temporary(flow->err)))
 		return flow_check(flow, ERR_UNAVAILABLE, CHOOSE);
 	CRASH_POINT("sieve_folder_created");
 	filing_created(filing, flow->err);
