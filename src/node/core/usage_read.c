@@ -73,9 +73,20 @@ static void propose_if_available(struct read_index *index)
 	proposer_propose(proposer, &read->proposal, read_result);
 }
 
+/* A sick replica is bypassed, but while it leads, no other node can answer. */
+static struct replica *local_replica(const struct usage_read *read)
+{
+	struct node_group *group = node_group_find(read->node, read->group);
+
+	if (group && !read->node->is_witness && atomic_load(&group->bypassed) &&
+	    atomic_load(&group->presence.here))
+		return node_replica(read->node, read->group);
+	return node_serving_replica(read->node, read->group);
+}
+
 void usage_read_start(struct usage_read *read, usage_read_done *done)
 {
-	struct replica *replica = node_serving_replica(read->node, read->group);
+	struct replica *replica = local_replica(read);
 	struct remotes *remotes = atomic_load(&read->node->remotes);
 	struct remote *remote =
 		remotes ? remotes_group(remotes, read->group) : NULL;
