@@ -13,11 +13,16 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/hunts/M48.script \
 	test/sim/hunts/apply_unmarked.script \
 	test/sim/hunts/M57.script \
+	test/sim/hunts/chunks_of_one.script \
+	test/sim/hunts/idle_stays_deaf.script \
 	test/sim/hunts/witness_forgets.script \
 	test/sim/regress/claim_of_the_future.script \
 	test/sim/regress/constant_sweeps.script \
+	test/sim/regress/create_is_cancelled.script \
+	test/sim/regress/create_on_a_full_disk.script \
 	test/sim/regress/drained.script \
 	test/sim/regress/founder_leaves.script \
+	test/sim/regress/idle_without_a_replica.script \
 	test/sim/regress/last_voter_loses_the_demotion.script \
 	test/sim/regress/left_in_a_move.script \
 	test/sim/regress/lost_after_a_join.script \
@@ -26,6 +31,7 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/regress/replica_leaves_a_move.script \
 	test/sim/regress/stops_without_a_majority.script \
 	test/sim/regress/swept_during_a_user_move.script \
+	test/sim/regress/usage_at_a_sick_leader.script \
 	test/sim/regress/witness_has_the_only_copy.script
 EXTRA_PROGRAMS += test/sim/murdersim
 CLEANFILES += test/sim/murdersim

@@ -364,6 +364,11 @@ static void tell_script(const struct nemesis *nemesis,
 
 	features_write(&script);
 	nemesis_write(nemesis, &script);
+	for (struct slice rest = buf_slice(&script); rest.len > 0;) {
+		struct slice line = slice_cut(&rest, '\n');
+
+		trace("script: %.*s", SLICE_FMT(line));
+	}
 	(void)snprintf(result_r->script, sizeof(result_r->script), "%s",
 		       buf_cstr(&script));
 	buf_fini(&script);

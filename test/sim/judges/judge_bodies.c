@@ -12,6 +12,7 @@
 
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup.h"
+#include "cluster/mailgroup/mailgroup_command.h"
 #include "../fail.h"
 #include "judge_impl.h"
 #include "raft/apply/missing.h"
@@ -138,7 +139,10 @@ static void hear_bodies(struct replica_fsm *fsm, const struct command *command,
 		note_inline(replica, command);
 	} else if (replica && !own->rotten &&
 		   !is_repetition(own->number, replica)) {
-		MUST(fsm->check(fsm, command, &holders) == ERR_NONE);
+		/* Not fsm->check: this node may not know the new level yet. */
+		MUST(mailgroup_command_check(command->kind, command->version,
+					     command->body,
+					     &holders) == ERR_NONE);
 		if (has_promised(replica, &holders))
 			name_bodies(fsm, command, expect_body, replica);
 	}
