@@ -105,6 +105,17 @@ static void watch_deaths(void)
 	signal(SIGPROF, on_death);
 }
 
+/* Only a build for ./check --coverage has it. */
+void __gcov_dump(void) __attribute__((weak));
+
+/* Ends a child without the handlers of exit, which are the parent's. */
+static _Noreturn void leave(void)
+{
+	if (__gcov_dump)
+		__gcov_dump();
+	_exit(EXIT_SUCCESS);
+}
+
 /* ---- the template ---- */
 
 /* Once, as soon as a seed is to have it. */
@@ -128,7 +139,7 @@ static void need_template(unsigned shape)
 		fault_set_mutant(NULL); /* what is to be broken is a life */
 		fault_set_tune("iterations=1"); /* logins are not the point */
 		run_found(dir, shape);
-		_exit(EXIT_SUCCESS);
+		leave();
 	}
 	MUST(waitpid(pid, &status, 0) == pid);
 	if (status != 0) {
@@ -157,7 +168,7 @@ static _Noreturn void child(struct slot *slot, unsigned place)
 	folder_copy(from, to);
 	run_seed(slot->seed, to, buf_slice(&options.script), &slot->result);
 	probes_write(slot->probes);
-	_exit(EXIT_SUCCESS);
+	leave();
 }
 
 static void start(struct slot *slot, uint64_t seed)
