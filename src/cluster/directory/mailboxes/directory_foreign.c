@@ -5,6 +5,7 @@
  * A backend of a Cyrus murder says what it has; its grant says for which
  * servers it may. Failures are refusals, before anything is written.
  */
+#include "base/fault.h"
 #include "base/panic.h"
 #include "cluster/directory/directory_apply.h"
 
@@ -54,7 +55,8 @@ static enum err look_at_old(const struct putting *p)
 	if (is_his(p))
 		return ERR_NONE;
 	if (change == DIRECTORY_FOREIGN_RESERVE)
-		return ERR_EXISTS;
+		return !active && MUTANT("reserved_twice") ? ERR_NONE
+							   : ERR_EXISTS;
 	if (change == DIRECTORY_FOREIGN_ACTIVATE && !active)
 		return ERR_NONE; /* so a mailbox moves (Cyrus: XFER) */
 	return p->grant.authoritative ? ERR_NONE : ERR_EXISTS;
@@ -84,7 +86,7 @@ static bool put_write(struct directory_apply *a, const struct putting *p)
 
 	/* Who reserves what he uses already has it. */
 	if (p->found && command->change == DIRECTORY_FOREIGN_RESERVE &&
-	    p->old.state == DIRECTORY_ACTIVE)
+	    p->old.state == DIRECTORY_ACTIVE && !MUTANT("activation_lost"))
 		return false;
 	mailbox.state = command->change == DIRECTORY_FOREIGN_ACTIVATE
 				? DIRECTORY_ACTIVE

@@ -5,6 +5,7 @@
  * Copies are added before any is removed. If a command is refused in spite of
  * the checks, the edit stops there, and no mail is lost.
  */
+#include "base/fault.h"
 #include "cluster/mailgroup/emails/emails_edit.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
@@ -273,6 +274,7 @@ void editing_write(struct editing *e)
 	moved = add_copies(e);
 	for (size_t i = 0; i < e->count && !e->outcome->err; i++)
 		if (&e->copies[i] != moved &&
+		    !(moved && MUTANT("move_leaves_copy")) &&
 		    editing_leaves(e, e->copies[i].mailbox))
 			expunge(e, &e->copies[i]);
 	if (e->edit->kind == EMAILS_DESTROY)

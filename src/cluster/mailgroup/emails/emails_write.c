@@ -125,7 +125,9 @@ void emails_folder_put(struct emails_writer *w, struct emails_folder *folder)
 static void trim_log(struct emails_writer *w, enum emails_type type)
 {
 	struct store_key prefix = emails_row_key(w->key, EMAILS_ROW_CHANGE);
-	uint64_t kept = TUNED(email_changes, EMAILS_CHANGES_MAX);
+	uint64_t kept = MUTANT("changes_forgotten")
+				? 1
+				: TUNED(email_changes, EMAILS_CHANGES_MAX);
 	struct emails_header *header = &w->header;
 	struct emails_walk walk;
 	uint64_t number;
@@ -380,7 +382,10 @@ static void follow(struct emails_writer *w, uint64_t mailbox,
 		change.event = now->live ? EMAILS_CREATED : EMAILS_DESTROYED;
 	else if (share_of(old, mailbox).present ==
 			 share_of(now, mailbox).present &&
-		 !keywords_differ(old, now))
+		 (!keywords_differ(old, now) || MUTANT("keywords_unlogged")))
+		return;
+	if (w->a->command->kind == MAILGROUP_INDEX_EMAILS &&
+	    MUTANT("imap_unlogged"))
 		return;
 	w->header.deliveries += change.event == EMAILS_CREATED;
 	(void)emails_log(w, EMAILS_OF_EMAIL, change);

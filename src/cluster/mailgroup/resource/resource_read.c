@@ -1,6 +1,7 @@
 /*
  * Reads resources by name, by time and in the order of changes (resource.h).
  */
+#include "base/fault.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 
@@ -212,7 +213,7 @@ static bool take_deletion(const struct change_source *source, uint64_t mailbox,
 	struct slice name = resource_deleted_name(txn, &source->cursor.value);
 	struct store_key key;
 
-	if (name.len == 0)
+	if (name.len == 0 || MUTANT("deletions_unsynced"))
 		return false;
 	*resource_r = (struct resource){ .record.name = name };
 	key = resource_key(mailbox, RESOURCE_GONE, name);

@@ -3,6 +3,7 @@
  * and then runs its write, which either refuses or writes. Nothing after that
  * can refuse.
  */
+#include "base/fault.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
 #include "cluster/mailgroup/resource/resource_index.h"
@@ -116,6 +117,7 @@ static void write_receipt(struct mailgroup_apply *a,
 
 	mailgroup_record_put(a, receipt->inbox, &record);
 	if (state != DUTY_DELIVERED || receipt->notice.len == 0 ||
+	    MUTANT("notice_lost") ||
 	    apply_within(a, receipt->notice, false, &result))
 		return;
 	while (drop_oldest_notice(a, receipt->inbox))
@@ -202,7 +204,7 @@ static enum err check_change(struct mailgroup_apply *a,
 {
 	enum err err = ERR_NONE;
 
-	if (change->receipt.inbox != 0)
+	if (change->receipt.inbox != 0 && !MUTANT("invitation_repeated"))
 		err = find_receipt(a, &change->receipt, state_r);
 	if (!err && change->progress.step != SCHEDULE_NO_STEP)
 		err = check_progress(a, &change->progress, state_r);

@@ -6,6 +6,7 @@
  */
 #include "server/mail/query/query_local.h"
 
+#include "base/fault.h"
 #include "base/mem.h"
 
 static struct query *query_of(struct task *task)
@@ -186,7 +187,9 @@ void query_local_start(struct query *query, query_done *done)
 	if (query->group == 0 || !replica || !replica_is_whole(replica) ||
 	    query->node->is_witness)
 		end(query, ERR_UNAVAILABLE);
-	else if (handler->skips_index && handler->skips_index(query->request))
+	else if ((handler->skips_index &&
+		  handler->skips_index(query->request)) ||
+		 (handler->kind == QUERY_DAV && MUTANT("dav_reads_stale")))
 		post_work(query);
 	else
 		replica_read_index(replica, &query->read, index_read);

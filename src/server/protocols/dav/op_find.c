@@ -1,6 +1,7 @@
 /*
  * From the place of a request to a mailbox, its group and the user's rights.
  */
+#include "base/fault.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/mailgroup/resource/resource_kept.h"
@@ -112,7 +113,8 @@ static uint64_t incarnation_of(const struct node *node,
 
 	buf_add_str(&all, node->identity.cluster);
 	pack_u64(&all, mailbox->id);
-	pack_u32(&all, mailbox->uidvalidity);
+	pack_u32(&all, MUTANT("token_of_group") ? mailbox->group
+						: mailbox->uidvalidity);
 	incarnation = xxh3(buf_slice(&all));
 	buf_fini(&all);
 	return incarnation;

@@ -302,7 +302,8 @@ static bool tell_change(struct read_op *op, struct store_txn *txn,
 
 	if (found ? mailbox.changed_index > change->index : !change->gone)
 		return false;
-	if (names_is_collection(change->name))
+	if (names_is_collection(change->name) ||
+	    (found && mailbox.group != 0 && MUTANT("local_unstreamed")))
 		return false;
 	if (found && is_told(&mailbox)) {
 		take_record(op, txn, &mailbox, add_record(op));

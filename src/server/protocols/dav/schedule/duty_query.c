@@ -65,6 +65,7 @@ static bool mark_ready(const struct duty *duty, struct buf *waiting,
 		uint64_t user = unpack_var(&users, UINT64_MAX);
 		bool ready = duty->states.data[i] == DUTY_PENDING &&
 			     (add_user(waiting, user) ||
+			      MUTANT("invitation_overtakes") ||
 			      (user == 0 && mail_is_ready));
 
 		mail_is_ready |= ready && user == 0;

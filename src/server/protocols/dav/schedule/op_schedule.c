@@ -313,6 +313,8 @@ static struct flow_next deliver(struct flow *flow)
 	struct duty_id id;
 
 	CRASH_POINT("schedule_committed");
+	if (MUTANT("stored_but_refused") && BUGGIFY(stored_but_refused))
+		return flow_end(flow, ERR_UNAVAILABLE);
 	if (!edit_added_duty(r->edit->items, &id))
 		return flow_end(flow, ERR_NONE);
 	return scheduler_await(flow, r->edit->group, id, FLOW_DONE);

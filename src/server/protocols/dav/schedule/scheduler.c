@@ -249,7 +249,7 @@ static size_t list_lanes(struct node *node, struct group_state *group,
 		group->cursor = first.id;
 		group->cursor.parcel = UINT32_MAX;
 		first.id.parcel = 0;
-		if (age_ms >= HEAD_START_MS)
+		if (age_ms >= HEAD_START_MS && !MUTANT("duties_abandoned"))
 			lanes_r[count++] = first.id;
 	}
 	return count;
