@@ -199,15 +199,18 @@ static void follow(struct member *member)
 
 /* ---- the end ---- */
 
-/*
- * Any node of a group can stand in the location of its mailboxes, so only what
- * follows the server counts.
- */
-static const char *essence_of(const json_t *records, const char *name)
+/* A node ends all streams when a group's location changes: the list is new. */
+static void catch_up(unsigned node)
+{
+	if (!member_try(&team.members[FOLLOWER], follow, 0))
+		member_must(&team.members[FOLLOWER], follow, node);
+}
+
+static const char *record_of(const json_t *records, const char *name)
 {
 	const char *record = json_string_value(json_object_get(records, name));
 
-	return record ? record + strcspn(record, "!") : "nothing";
+	return record ? record : "nothing";
 }
 
 static void compare(json_t *records, const struct member *lister)
@@ -217,8 +220,8 @@ static void compare(json_t *records, const struct member *lister)
 	for (void *at = json_object_iter(records); at;
 	     at = json_object_iter_next(records, at)) {
 		const char *name = json_object_iter_key(at);
-		const char *cached = essence_of(cache, name);
-		const char *real = essence_of(backend_records(lister), name);
+		const char *cached = record_of(cache, name);
+		const char *real = record_of(backend_records(lister), name);
 
 		if (strcmp(cached, real) != 0)
 			fail("mupdate: for %s the follower has %s, but LIST at "
@@ -237,7 +240,7 @@ static void judge_node(unsigned node)
 		uint64_t before = backend_record_count(follower);
 
 		member_must(lister, list, node);
-		member_must(follower, follow, 0);
+		catch_up(node);
 		if (before == backend_record_count(follower)) {
 			compare(backend_records(follower), lister);
 			compare(backend_records(lister), lister);
@@ -295,8 +298,7 @@ static bool is_done(struct world *world unused_arg)
 /* The follower keeps its stream, if that has survived the faults. */
 static void heal(struct world *world unused_arg)
 {
-	if (!member_try(&team.members[FOLLOWER], follow, 0))
-		member_must(&team.members[FOLLOWER], follow, 1);
+	catch_up(1);
 	for (unsigned node = 0; (node = team_next_node(&team, node));)
 		member_must(&team.members[FOLLOWER + 1 + node % BACKENDS],
 			    choose, node);
