@@ -7,14 +7,17 @@
 #include "clients/mail_features.h"
 #include "fail.h"
 #include "judges/judge.h"
+#include "mupdate/mupdate.h"
+#include "web/web.h"
 
 #define SETTLE_MS 60000
 #define DONE_MS 60000
 
 /* One row for each feature. The order does not affect their random streams. */
 static const struct sim_feature *const table[] = {
-	&feature_copy,  &feature_idle,    &feature_quota,
-	&feature_sieve, &feature_upgrade, NULL,
+	&feature_copy,    &feature_idle, &feature_quota,       &feature_sieve,
+	&feature_upgrade, &feature_dav,  &feature_invitations, &feature_jmap,
+	&feature_mupdate, NULL,
 };
 
 static struct row {

@@ -9,12 +9,17 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/hunts/M02.script \
 	test/sim/hunts/M09.script \
 	test/sim/hunts/M10.script \
+	test/sim/hunts/M32.script \
 	test/sim/hunts/M45.script \
 	test/sim/hunts/M48.script \
 	test/sim/hunts/apply_unmarked.script \
 	test/sim/hunts/M57.script \
 	test/sim/hunts/chunks_of_one.script \
 	test/sim/hunts/idle_stays_deaf.script \
+	test/sim/hunts/dav_reads_stale.script \
+	test/sim/hunts/duties_abandoned.script \
+	test/sim/hunts/invitation_overtakes.script \
+	test/sim/hunts/token_of_group.script \
 	test/sim/hunts/witness_forgets.script \
 	test/sim/regress/claim_of_the_future.script \
 	test/sim/regress/constant_sweeps.script \
@@ -96,6 +101,9 @@ test_sim_murdersim_SOURCES = \
 test_sim_murdersim_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=own_feature_level \
 	-Wl,--wrap=slots_apply
 test_sim_murdersim_LDADD = $(LIB_SUPPORT) $(SERVER_STACK)
+
+include $(srcdir)/test/sim/mupdate/local.mk
+include $(srcdir)/test/sim/web/local.mk
 
 # make sim SEED=7       one seed, with the log of all nodes
 # make sim SEEDS=1-1000 many, on JOBS processes; recorded in docs/testing.md
