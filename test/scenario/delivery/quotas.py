@@ -104,6 +104,16 @@ def only_administrators_set_and_see(node):
 
 
 @test
+def a_malformed_limit_is_refused():
+    with murder.Node() as node:
+        node.ctl("domain", "add", "a.test")
+        for words in ["500"], ["10X"], ["1M", "--messages", "abc"]:
+            status, answer = node.try_ctl("quota", "domain", "a.test", *words)
+            assert status == 1 and answer["error"] == "INVALID", answer
+        node.ctl("quota", "domain", "a.test", "1M")
+
+
+@test
 def trash_is_no_way_around_the_quota():
     with murder.Node(settings=FOLDERS) as node:
         node.user("john")

@@ -199,8 +199,8 @@ static const struct flow_step domain_steps[] = {
 void admin_quota_domain(struct admin_call *call)
 {
 	struct slice name = admin_name(call);
-	struct job *job = job_begin(call);
 	struct buf *why = admin_buf(call);
+	struct job *job = job_begin(call);
 
 	if (!job)
 		return;
