@@ -360,7 +360,7 @@ static struct flow_next end_pass(struct flow *flow)
 		return flow_end(flow, ERR_INUSE);
 	if (run->batches > QUIET_BATCHES && ++run->passes < PASSES_MAX)
 		return flow_go(flow, CATCH_UP);
-	if (run->thawing)
+	if (run->thawing || run->stopped)
 		return move_run_pause(flow, CLOSING_MS, CATCH_UP);
 	run->passes = 0;
 	run->frozen = true;
