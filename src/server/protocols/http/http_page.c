@@ -6,6 +6,8 @@
 #include "base/digest.h"
 #include "base/mem.h"
 
+#define RETRY_AFTER_S "5"
+
 /* One page on one connection. */
 struct visit {
 	struct http_link *link;
@@ -85,7 +87,20 @@ static void on_end(void *owner)
 
 static void on_failed(void *owner, unsigned status)
 {
-	respond(owner, &(struct http_response){ .status = status });
+	const struct visit *visit = owner;
+	struct server_link *head = &visit->link->dialog.head;
+	const struct http_field retry = { SLICE_LIT("Retry-After"),
+					  SLICE_LIT(RETRY_AFTER_S) };
+	struct log_event event;
+
+	head->client.commands++;
+	client_event(&head->client, "refused", &event);
+	log_event_number(&event, "status", status);
+	log_event_text(&event, "path", visit->request.http->path);
+	client_log_refusal(head->loop, &event);
+	respond(owner, &(struct http_response){ .status = status,
+						.fields = &retry,
+						.field_count = status == 503 });
 }
 
 static bool is_busy(const void *owner)
