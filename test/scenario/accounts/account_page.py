@@ -46,7 +46,7 @@ def check_requests(node, page):
             (413, "POST", " " * 40000, JSON)):
         Page(node).send(method, "/account/overview", text,
                         fields).expect(status)
-    await_events(node, 1, event="refused", status="413")
+    until(lambda: events(node, event="refused", status="413"), "a log line")
     for user in (BOB, "", "x" * 9000, 7):
         page.call("overview", 401, user=user)
     for status, password in ((403, ""), (403, page.login["session"]),
