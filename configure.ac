@@ -149,6 +149,9 @@ AS_CASE([$enable_asan$enable_tsan$enable_fuzz],
 			[HARDEN_CPPFLAGS="-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3"])],
 	[
 		MURDER_FLAGS([HARDEN_CFLAGS], [-fno-omit-frame-pointer])
+		# ASan and UBSan add 600,000 relocations to each start of a PIE.
+		AS_IF([test "$enable_asan" = yes],
+			[MURDER_FLAGS([HARDEN_LDFLAGS], [-no-pie])])
 		# What is not set holds nonsense, the same in each run. (gcc 12
 		# spoils compound literals by it.)
 		AS_IF([test "$murder_compiler" = clang], [

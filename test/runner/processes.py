@@ -18,7 +18,7 @@ import time
 
 from starvation import Meter, family, processes, read_proc, threads, time_limit
 
-from . import ROOT, log_path, read
+from . import BUILDS, ROOT, log_path, read
 from .results import STOP_NOTE
 
 PR_SET_CHILD_SUBREAPER = 36
@@ -58,8 +58,8 @@ class Runner:
     def __init__(self, temp, limit_s=None):
         """`limit_s` is the wall time of the whole run."""
         self.env = dict(os.environ, TMPDIR=temp, LC_ALL="C.UTF-8",
-                        PYTHONDONTWRITEBYTECODE="1", PYTHONFAULTHANDLER="1",
-                        CHECK_TREE=ROOT)
+                        PYTHONPYCACHEPREFIX=os.path.join(BUILDS, "pycache"),
+                        PYTHONFAULTHANDLER="1", CHECK_TREE=ROOT)
         self.temp = temp
         self.deadline = time.monotonic() + (limit_s or math.inf)
         self.lock = threading.RLock()
