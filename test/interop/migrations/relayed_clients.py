@@ -5,7 +5,6 @@ Some of their tests expect what only Murder does. Those are run against Dovecot
 itself and must fail there, which shows that the relay is not the reason.
 """
 
-import os
 import runpy
 import subprocess
 import sys

@@ -6,7 +6,8 @@ from unittest import mock
 
 import cluster
 import murder
-from clusters.clocks import DAY_S, SETTINGS, boot, discard, is_today, jump, populate
+from clusters.clocks import (DAY_S, SETTINGS, boot, discard, is_today, jump,
+                             populate)
 from polling import until
 from sieve_site import (SENDER, Relay, drain, letter, new_node, numbers, put,
                         send)

@@ -9,8 +9,8 @@ import odd_server
 from migrations import pulling
 from line_clients import Sieve, listening
 from murder import message, ok
-from migrations.old_servers import (LEARN, TEAM, confirm_learned, folders_of, logs_in,
-                         texts, two_nodes)
+from migrations.old_servers import (LEARN, TEAM, confirm_learned, folders_of,
+                                    logs_in, texts, two_nodes)
 from migrations.pulling import migrate
 
 test = murder.Tests()
