@@ -52,8 +52,10 @@ def read_counts(column):
         copy.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(notes, copy)
     report = counts / "report.json"
+    # gcov writes its files into the object directory.
     subprocess.run(["gcovr", "--root", ROOT, "--filter", ROOT + r"/src/.*\.c$",
-                    "--json", report, counts / "src"], check=True)
+                    "--object-directory", counts, "--json", report,
+                    counts / "src"], check=True)
     return json.loads(report.read_text(encoding="utf-8"))["files"]
 
 
