@@ -4,6 +4,7 @@
 import account
 import backup_site as site
 import murder
+from mupdate_client import refused
 
 test = murder.Tests()
 
@@ -32,6 +33,20 @@ def a_new_cluster_gets_everything_back():
             assert account.folder(jane, "INBOX").uidnext > late
             new.verify()
             assert site.run(new, "backup", path)["messages"] == 13
+
+
+@test
+def a_backend_gets_back_its_grant_and_no_more():
+    with site.directory() as path, murder.Node() as old, murder.Node() as new:
+        old.cyrus_user("all")
+        old.user("one")
+        old.ctl("mupdate", "allow", "one", "be1")
+        site.run(old, "backup", path)
+        site.run(new, "restore", path)
+        assert new.ctl("mupdate", "list") == old.ctl("mupdate", "list")
+        with new.mupdate("one") as one:
+            one.reserve("user.a", "be1!default")
+            assert refused(one.reserve, "user.b", "be2!default")
 
 
 test.run()

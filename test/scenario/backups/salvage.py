@@ -78,6 +78,24 @@ def a_node_that_lost_its_log_is_exported_and_imported():
 
 
 @test
+def a_shared_folder_comes_back_once_and_for_no_further_reader():
+    with murder.Node() as node, murder.Node() as new:
+        mail = pathlib.Path(node.folder, "a.eml")
+        mail.write_bytes(message(1))
+        node.ctl("import", "board", str(mail))
+        node.stop()
+        assert salvage(node, "out")[0] == 0
+        new.ctl("mailbox", "create", "board")  # anyone may read it
+        done = new.run_ctl("import-salvaged", node.folder + "/out")
+        assert done.returncode == 1 and "board" in done.stderr, done
+        assert new.verify()["messages"] == 0
+        new.ctl("mailbox", "acl", "board", "anyone", "")
+        for _ in range(2):
+            new.ctl("import-salvaged", node.folder + "/out")
+            assert new.verify()["messages"] == 1
+
+
+@test
 def what_cannot_be_read_is_reported_and_the_rest_exported():
     with murder.Node(settings="mail_groups = 1;", inline=False) as node:
         node.user("john")

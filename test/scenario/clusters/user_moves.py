@@ -381,6 +381,23 @@ def a_sweep_keeps_the_uploads_that_the_target_may_have_refused():
 
 
 @test
+def a_node_that_stops_during_a_move_ends_it_after_its_start():
+    with Apart() as nodes:
+        front, source, target = nodes.nodes
+        deliver(front, "john", 0)
+        target.kill()
+        front.ctl("user", "move", "john", "2", "--no-wait")
+        source.await_log("moving user john")
+        source.stop()
+        source.start()
+        deliver(front, "john", 1)
+        target.start()
+        until(lambda: not moves(front), "the move does not end", PATIENCE_S)
+        assert group_of(front, "john") == 2
+        assert ok(front.imap("john").select("INBOX")) == [b"2"]
+
+
+@test
 def a_dead_target_does_not_keep_the_source_frozen():
     if not murder.has_faults():
         return

@@ -80,6 +80,35 @@ def the_home_set_starts_with_the_default_and_names_owners():
 
 
 @test
+def an_address_book_that_is_unshared_cannot_be_read():
+    una, uwe = users("una", "uwe")
+    una.put(una.addressbook + "a", card("a")).expect(201)
+    paths = una.addressbook + "a", uwe.addressbooks + "una~Default/a"
+    node.ctl("addressbook", "share", "una", "Default", "uwe", "read")
+    for path in paths:
+        uwe.get(path).expect(200)
+    node.ctl("addressbook", "unshare", "una", "Default", "uwe")
+    assert all(uwe.get(path).status in (403, 404) for path in paths)
+
+
+@test
+def a_group_of_another_domain_is_seen_only_by_its_members():
+    for domain in "g.example", "h.example":
+        node.ctl("domain", "add", domain)
+    gus, hank, hugo = users("gus@g.example", "hank@h.example", "hugo@h.example")
+    node.ctl("acl-group", "add", "board@g.example", "hugo@h.example")
+    path = "/dav/principals/group/board@g.example/"
+    for client, status in (gus, 207), (hugo, 207), (hank, 404):
+        client.propfind(path, "D:displayname").expect(status)
+        found = client.report(
+            "/dav/principals/", "D:principal-property-search",
+            element("D:property-search",
+                    prop("D:displayname") + element("D:match", "board"))
+            + prop("D:displayname")).expect(207)
+        assert (b"board" in found.body) == (status == 207), found.body
+
+
+@test
 def a_user_leaves_a_share():
     bea, bob = users("bea", "bob")
     alias = bob.calendars + "bea~Default/"

@@ -93,6 +93,28 @@ def courier_keeps_its_keywords():
 
 
 @test
+def a_message_above_the_limit_is_named_and_the_rest_imported():
+    with murder.Node(settings='message_max = "100K";') as node:
+        node.user("jane")
+        top = tree(node, "m", {"cur/%d.a:2," % i: message(i, size)
+                               for i, size in enumerate((0, 200000, 0))})
+        folders, errors = run(node, top, status=1)
+        assert folders == {"INBOX": (2, 0)}
+        assert "1.a" in errors and "message_max" in errors, errors
+
+
+@test
+def mail_in_a_hidden_file_of_a_maildir_is_named():
+    with murder.Node() as node:
+        node.user("jane")
+        top = tree(node, "m", {"cur/1.a:2,": message(1),
+                               "cur/.2.a:2,": message(2)})
+        answer = node.try_ctl("import", "--user", "jane", top)[1]
+        assert answer["skipped"] == 1 and ".2.a" in answer["stderr"], answer
+        assert stored(node, "INBOX") == [("", message(1))]
+
+
+@test
 def an_mh_folder_keeps_its_order_and_flags():
     with murder.Node() as node:
         node.user("jane")
