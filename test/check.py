@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds Murder and runs its tests; ./check starts it.
 
-    ./check                  a sample of every kind of test: 20 minutes at most
+    ./check                  a sample of every kind of test
     ./check --quick          the tests of the changed files: 3 minutes at most
     ./check --lint           the linters and type checks
     ./check --ci             both, the shipped build, fuzz seeds and an upgrade
