@@ -93,11 +93,11 @@ def an_address_book_that_is_unshared_cannot_be_read():
 
 @test
 def a_group_of_another_domain_is_seen_only_by_its_members():
-    for domain in "g.example", "h.example":
+    for domain in "p.example", "q.example":
         node.ctl("domain", "add", domain)
-    gus, hank, hugo = users("gus@g.example", "hank@h.example", "hugo@h.example")
-    node.ctl("acl-group", "add", "board@g.example", "hugo@h.example")
-    path = "/dav/principals/group/board@g.example/"
+    gus, hank, hugo = users("gus@p.example", "hank@q.example", "hugo@q.example")
+    node.ctl("acl-group", "add", "board@p.example", "hugo@q.example")
+    path = "/dav/principals/group/board@p.example/"
     for client, status in (gus, 207), (hugo, 207), (hank, 404):
         client.propfind(path, "D:displayname").expect(status)
         found = client.report(
