@@ -97,7 +97,8 @@ def other_groups_go_on_until_the_entry_is_skipped():
         node.ctl("backup", backups[0])
         append(node, "john", 2)
         _, skip = crash(node.imap("john"), APPEND, [node], 1)
-        assert set(troubles(node)) == {"fatal_entry", "crashed"}
+        found = troubles(node)
+        assert set(found) == {"fatal_entry", "crashed"}, found
         node.await_log("closed to new users")
         for user in "ann", "ben":
             node.user(user)
