@@ -6,7 +6,6 @@
 #include "dav/request.h"
 
 #define REALM "realm=\"Murder\""
-#define RETRY_AFTER_S "5"
 
 void dav_add_field(struct dav_request *request, const char *name,
 		   struct slice value)
@@ -134,7 +133,8 @@ void dav_refuse(struct dav_request *request, unsigned status, const char *why)
 	if (why)
 		buf_printf(&request->body, "%s\n", why);
 	if (status == 503 || status == 429)
-		dav_add_field(request, "Retry-After", SLICE_LIT(RETRY_AFTER_S));
+		dav_add_field(request, "Retry-After",
+			      SLICE_LIT(HTTP_RETRY_AFTER_S));
 	respond(request, status, NULL, why);
 }
 

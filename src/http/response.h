@@ -11,6 +11,9 @@
 #include "base/slice.h"
 #include "http/request.h"
 
+/* The Retry-After field of a temporary failure. */
+#define HTTP_RETRY_AFTER_S "5"
+
 struct http_response {
 	unsigned status;
 	/* In a value, each byte that is not printable ASCII is sent as %XX. */

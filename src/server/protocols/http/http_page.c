@@ -6,8 +6,6 @@
 #include "base/digest.h"
 #include "base/mem.h"
 
-#define RETRY_AFTER_S "5"
-
 /* One page on one connection. */
 struct visit {
 	struct http_link *link;
@@ -90,7 +88,7 @@ static void on_failed(void *owner, unsigned status)
 	const struct visit *visit = owner;
 	struct server_link *head = &visit->link->dialog.head;
 	const struct http_field retry = { SLICE_LIT("Retry-After"),
-					  SLICE_LIT(RETRY_AFTER_S) };
+					  SLICE_LIT(HTTP_RETRY_AFTER_S) };
 	struct log_event event;
 
 	head->client.commands++;
