@@ -211,8 +211,10 @@ def check(options, plan, jobs, own, temp):
     show_times(jobs, time.monotonic() - start,
                sum(job.cpu_s for job in to_run))
     if options.coverage and not own.results.failures:
-        is_whole = not options.names and not any(
-            job.results.failures for job in jobs)
+        is_whole = (
+            not options.names and options.level in (None, "ci", "full")
+            and not any(job.results.failures or job.results.skipped
+                        for job in [*jobs, own]))
         coverage.report(jobs, is_whole and " ".join(["./check", *sys.argv[1:]]))
     return show_verdict([*jobs, own], history)
 
