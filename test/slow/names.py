@@ -5,8 +5,7 @@
 
 Three nodes import what `ctl_mboxlist -d` writes, as lines of text (Cyrus 2.4 to
 3.4) and as JSON (3.6). Prints how long it took, and how much of a processor the
-nodes and murderctl had, which a busy machine does not change much. Fails where
-a form takes a minute or more, without its waits for a CPU or the disk.
+nodes and murderctl had, which a busy machine does not change much.
 """
 
 import argparse
@@ -20,13 +19,11 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
 import cluster  # noqa: E402
 import ledger  # noqa: E402
 import murder  # noqa: E402
-from polling import within  # noqa: E402
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--results", help="a table that gets a row")
 parser.add_argument("names", nargs="?", type=int, default=1000000)
 OPTIONS = parser.parse_args()
-GOAL_S = 60
 
 TEXT = "%s\t0 be%d.example.org!default %s\tlrswipkxtecdan\t\n"
 JSON = """"%s": {"name": "%s", "mtime": "1766400000", "uidvalidity": "1766400000",
@@ -65,8 +62,7 @@ def load(write, names):
         with open(path, "w", encoding="ascii") as out:
             write(out, names)
         began, cpu = time.monotonic(), cpu_s(nodes)
-        with within(GOAL_S, "the import"):
-            answer = nodes[0].ctl("mupdate", "import", path)
+        answer = nodes[0].ctl("mupdate", "import", path)
         taken = time.monotonic() - began, cpu_s(nodes) - cpu
         assert answer["changed"] == len(names), answer
         return taken

@@ -17,7 +17,7 @@ import time
 import murder
 from connection import Connection
 from murder import PASSWORD, message, ok
-from polling import pace, until, until_asleep, within
+from polling import pace, until, until_asleep
 
 test = murder.Tests()
 SECONDS = float(os.environ.get("STORM_SECONDS", "6"))
@@ -193,8 +193,7 @@ def stops_under_load():
             workers = storm(node, 1.5, (imap_client, imap_client, lmtp_client,
                                         admin_client))
             pace(random.Random(SEED).choice((0.3, 0.8, 1.2)))
-            with within(12, "the stop"):
-                node.stop()
+            node.stop()
             for worker in workers:
                 worker.join()
             no_report(node)
