@@ -149,7 +149,7 @@ def an_unknown_command_gets_the_nearest():
              "stop"),
             ("user ad jane", '"user ad"; did you mean:\n  murderctl user add',
              "user list"),
-            ("user delete jane", "murderctl user remove", "user add"),
+            ("user del jane", "murderctl user remove", "user add"),
             ("add user jane", "murderctl user add", "user list"),
             ("mailboxes", "murderctl mailbox list", "user add"),
             ("passwd jane", "murderctl user passwd", "user add"),
