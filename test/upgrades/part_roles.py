@@ -62,11 +62,14 @@ def a_node_becomes_a_witness_after_the_upgrade(old):
         samples.assert_whole(nodes[:2])
 
 
-def is_caught_up(node):
-    """It leads every group, so it has each entry that was committed."""
-    status = node.status()
-    return status.get("cluster_groups") and all(
-        group["leader"] == status["node"] for group in status["cluster_groups"])
+def await_leading(node):
+    """Until it leads every group, so has each entry that was committed."""
+    def leads():
+        status = node.status()
+        groups = status.get("cluster_groups")
+        return groups and all(row["leader"] == status["node"] for row in groups)
+
+    until(leads, node.diagnosis, 2 * cluster.SETTLE_S, interval=0.2)
 
 
 def await_well(nodes):
@@ -97,12 +100,12 @@ def a_pair_with_a_witness_is_upgraded_and_goes_back(old):
             second.stop()
             samples.write(first)
             restart(witness, build, murder.Node.kill)
+            await_leading(first)  # there was no majority
             samples.write(first)
             first.stop()
             use(second, build)
             second.start()
-            until(lambda: is_caught_up(second), second.diagnosis,
-                  2 * cluster.SETTLE_S, interval=0.2)
+            await_leading(second)
             samples.assert_whole([second])
             use(first, build)
             first.start()
