@@ -9,6 +9,7 @@
 #include "base/panic.h"
 #include "clients/client.h"
 #include "fail.h"
+#include "feature.h"
 #include "clients/talk.h"
 
 #define PAUSE_MS_MAX 600 /* between two commands */
@@ -200,6 +201,9 @@ void mover_settle(uint64_t ms)
 							 ? "\"placement\""
 							 : "\"user_moves\"");
 
+		/* An upgraded cluster moves replicas only on request. */
+		if (features_start_old() && strstr(text, "\"state\":\"held\""))
+			mem_free(world_ask(mover.world, 1, "placement.on", ""));
 		if (sim_now_us() > end_us)
 			fail("a move does not end: %.400s",
 			     moves ? moves : text);
