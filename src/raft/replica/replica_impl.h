@@ -171,6 +171,7 @@ struct replica_reports {
 	bool sent;
 	uint64_t sent_ms;
 	uint64_t conf_index; /* when it was sent */
+	uint64_t leader;     /* who got it; 0: nobody */
 };
 
 enum import_state {

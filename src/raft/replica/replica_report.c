@@ -1,9 +1,9 @@
 /*
  * Reports of replicas to their leader (replica_report.h).
  *
- * Happy path: a tick finds half a second gone by, or something new to say; the
- * report goes to who is believed to lead. There it is kept with its time. A
- * lost report is made good by the next one.
+ * Happy path: a tick finds half a second gone by, something new to say, or a
+ * new leader; the report goes to who is believed to lead. There it is kept with
+ * its time. A lost report is made good by the next one.
  *
  * The best frontier that a replica has reported counts until it reports 0,
  * which means that it has lost bodies, or may have.
@@ -335,17 +335,22 @@ static void send_to_all(struct replica *replica,
 			send_to(replica, conf->servers[i].raft_id, report);
 }
 
-static void send_out(struct replica *replica,
+/* 0: none is known, or it is this replica. */
+static uint64_t other_leader(struct replica *replica)
+{
+	uint64_t leader = replica->state == REPLICA_PARKED
+				  ? 0
+				  : compat_leader(&replica->raft);
+
+	return leader == replica->options.raft_id ? 0 : leader;
+}
+
+static void send_out(struct replica *replica, uint64_t leader,
 		     const struct replica_report *report)
 {
-	uint64_t leader;
-
-	if (replica->state == REPLICA_PARKED) {
+	if (replica->state == REPLICA_PARKED)
 		send_to_all(replica, report);
-		return;
-	}
-	leader = compat_leader(&replica->raft);
-	if (leader != 0 && leader != replica->options.raft_id)
+	else if (leader != 0)
 		send_to(replica, leader, report);
 }
 
@@ -355,7 +360,10 @@ void replica_report_tick(struct replica *replica)
 	const struct replica_hooks *hooks = &replica->options.hooks;
 	uint64_t now = replica_now(replica);
 	struct replica_report report;
-	bool due = now - reports->sent_ms >= REPLICA_REPORT_MS;
+	uint64_t leader = other_leader(replica);
+	/* A new leader's old report may say that a full disk has room. */
+	bool due = now - reports->sent_ms >= REPLICA_REPORT_MS ||
+		   leader != reports->leader;
 	bool news;
 
 	replica_witness_tick(replica);
@@ -366,7 +374,8 @@ void replica_report_tick(struct replica *replica)
 		reports->sent = true;
 		reports->sent_ms = now;
 		reports->conf_index = replica->conf.index;
-		send_out(replica, &report);
+		reports->leader = leader;
+		send_out(replica, leader, &report);
 	}
 	replica_lock(replica);
 	reports->own = report;

@@ -171,3 +171,34 @@ Test(yield, of_three_full_disks_none_is_better)
 	cr_expect_eq(write_at(rc, leader, 2000), ERR_FULL);
 	rc_free(rc);
 }
+
+static struct replica *lead_at(struct rc *rc, unsigned node)
+{
+	struct replica *leader =
+		rc->nodes[rc_leader(rc, 0, 1000)].members[0].replica;
+
+	if (!status_at(rc, node).leader)
+		cr_assert_eq(replica_transfer(leader, rc_raft_id(node)),
+			     ERR_NONE);
+	rc_run(rc, REPLICA_REPORT_MS + 200);
+	cr_assert(status_at(rc, node).leader);
+	return rc->nodes[node].members[0].replica;
+}
+
+/* Each has led a moment ago, and has a report that the other has room. */
+Test(yield, two_full_disks_do_not_pass_leadership_to_and_fro)
+{
+	struct rc *rc = cluster_of(7, 3);
+	struct replica *former = lead_at(rc, 2);
+	struct replica *present = lead_at(rc, 1);
+	uint64_t term = status_at(rc, 1).term;
+
+	atomic_store(&present->applier.is_full, true);
+	while (!status_at(rc, 2).leader)
+		rc_step(rc);
+	atomic_store(&former->applier.is_full, true);
+	rc_run(rc, 3000);
+	cr_expect_eq(rc_leader(rc, 0, 0), 0);
+	cr_expect_leq(status_at(rc, 0).term - term, 6);
+	rc_free(rc);
+}
