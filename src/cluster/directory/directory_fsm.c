@@ -446,7 +446,7 @@ static enum err check(struct replica_fsm *replica,
 		return ERR_VERSION;
 	if (!level_has(atomic_load(&fsm->level), FEATURE_WIDE_FOREIGN) &&
 	    foreign_command_is_wide(command->kind, command->body))
-		return ERR_LIMIT;
+		return ERR_VERSION;
 	if (!level_has(atomic_load(&fsm->level), FEATURE_ATTACHED_SCRIPTS) &&
 	    script_command_is_attached(command->kind, command->body))
 		return ERR_VERSION;

@@ -562,9 +562,14 @@ void replica_send_note(struct replica *replica, uint64_t to,
 
 /* ---- replica_leader.c ---- */
 
-/* ERR_NONE: the command may go into the log. Errors as proposer_submit's. */
+/*
+ * ERR_NONE: the command may go into the log. Errors as proposer_submit's.
+ * ERR_VERSION for a foreign command is no refusal: its proposer has learnt of
+ * a new feature level before this node, and will send the command again.
+ */
 must_use enum err replica_leader_check(struct replica *replica,
-				       const struct command *command);
+				       const struct command *command,
+				       bool is_foreign);
 
 /* Below the limits of disk and map only what frees space goes (R13, F9). */
 bool replica_is_full(const struct replica *replica);

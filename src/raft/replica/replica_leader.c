@@ -68,7 +68,7 @@ bool replica_is_full_for(struct replica *replica, uint16_t kind,
 }
 
 enum err replica_leader_check(struct replica *replica,
-			      const struct command *command)
+			      const struct command *command, bool is_foreign)
 {
 	struct replica_fsm *fsm = replica->options.fsm;
 	struct command_holders holders = { 0 };
@@ -85,8 +85,12 @@ enum err replica_leader_check(struct replica *replica,
 	if (err == ERR_NONE && command->kind >= COMMAND_FSM_FIRST &&
 	    fsm->check != NULL)
 		err = fsm->check(fsm, command, &holders);
-	if (err == ERR_STALE) /* the leader does not know the new level yet */
+	if (err == ERR_STALE) /* the proposer must upload the body instead */
 		return err;
+	if (err == ERR_VERSION && is_foreign) {
+		PROBE("propose: the leader does not know the new level yet");
+		return err;
+	}
 	if (err != ERR_NONE) {
 		MUST(err_outcome(err) == OUTCOME_NOT_DONE);
 		PROBE("propose: a command that no encoder makes");

@@ -79,7 +79,7 @@ static bool build_own(struct replica *replica)
 	struct command command;
 
 	while (replica_carries(replica) && proposer_next(proposer, &command)) {
-		enum err err = replica_leader_check(replica, &command);
+		enum err err = replica_leader_check(replica, &command, false);
 
 		if (err != ERR_NONE) {
 			proposer_drop(proposer, err);
@@ -105,10 +105,13 @@ static bool build_foreign(struct replica *replica)
 	struct foreign_command *it;
 
 	while ((it = foreign_next(foreign)) != NULL) {
-		enum err err = replica_leader_check(replica, &it->command);
+		enum err err =
+			replica_leader_check(replica, &it->command, true);
 
 		if (err != ERR_NONE) {
-			tell_refused(replica, it->from, &it->command.op, err);
+			if (err != ERR_VERSION)
+				tell_refused(replica, it->from, &it->command.op,
+					     err);
 			foreign_drop(foreign, it);
 			continue;
 		}

@@ -570,7 +570,7 @@ Test(foreign, a_leader_takes_a_long_name_only_from_level_5_on)
 	atomic_store(&d.fsm.level, feature_level(FEATURE_WIDE_FOREIGN) - 1);
 	cr_assert_eq(machine_check(&d.m, DIRECTORY_FOREIGN_DROP,
 				   DIRECTORY_COMMAND_VERSION),
-		     ERR_LIMIT);
+		     ERR_VERSION);
 	atomic_store(&d.fsm.level, feature_level(FEATURE_WIDE_FOREIGN));
 	cr_assert_eq(machine_check(&d.m, DIRECTORY_FOREIGN_DROP,
 				   DIRECTORY_COMMAND_VERSION),

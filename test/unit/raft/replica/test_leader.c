@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "../node_bench.h"
+#include "../replica_cluster.h"
 
 static struct replica_status status(struct node *node)
 {
@@ -84,4 +85,39 @@ Test(leader, what_was_sent_and_is_not_taken_again_is_found_out)
 	cr_expect_eq(status(node).slots_taken, 0);
 	proposal_fini(&ask.proposal);
 	node_free(node);
+}
+
+static enum err above_the_level(struct replica_fsm *fsm unused_arg,
+				const struct command *command unused_arg,
+				struct command_holders *holders_r unused_arg)
+{
+	return ERR_VERSION;
+}
+
+/* Nodes learn of a new feature level from the directory, each in its time. */
+Test(leader, a_command_waits_until_the_leader_knows_its_level)
+{
+	const struct rc_options options = { 40, 4, 3, 1 };
+	struct rc *rc = rc_new(&options);
+	unsigned leader = (unsigned)rc_leader(rc, 0, 5000);
+	struct replica_fsm *fsm = &rc->nodes[leader].members[0].fsm;
+	const struct replica_fsm usual = *fsm;
+	const unsigned proposers[] = { (leader + 1) % 3, 3 /* no replica */ };
+
+	rc_run(rc, 1000);
+	for (unsigned i = 0; i < ARRAY_LEN(proposers); i++) {
+		struct rc_op op;
+
+		fsm->check = above_the_level;
+		rc_write(&op, rc, proposers[i], 0, 0, NULL);
+		rc_wait(rc, &op, 1000);
+		cr_expect_eq(op.answers, 0, "%s", err_text(op.err));
+		fsm->check = usual.check;
+		rc_wait(rc, &op, 3000);
+		cr_expect(op.answers == 1 && op.err == ERR_NONE);
+		rc_run(rc, 1000);
+		cr_expect_eq(rc_effects(rc, leader, 0, op.number), 1);
+		rc_op_fini(&op);
+	}
+	rc_free(rc);
 }
