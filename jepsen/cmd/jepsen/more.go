@@ -191,7 +191,8 @@ func tapRun(ctx context.Context, o *run.Options) (*run.Verdict, error) {
 const longRun = 90 * time.Second
 
 // long goes through all pairs of workloads and nemeses, those first that the store
-// has the fewest runs of, until the time is over, and records them in docs/testing.md.
+// has the fewest runs of, until their load adds up to the time, and records them in
+// docs/testing.md.
 func long(ctx context.Context, arguments []string) (int, error) {
 	s := newSettings("long")
 	s.options.Time, s.options.Mode, s.options.Workload = time.Hour, "default", ""
@@ -206,8 +207,7 @@ func long(ctx context.Context, arguments []string) (int, error) {
 	}
 	var runs []report.Run
 	worst := 0
-	end := time.Now().Add(o.Time)
-	for i := 0; time.Now().Before(end) && ctx.Err() == nil; i++ {
+	for i := 0; time.Duration(i)**each < o.Time && ctx.Err() == nil; i++ {
 		next := least(pairs, had)
 		had[next.String()]++
 		one := *o
