@@ -27,6 +27,7 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/regress/create_on_a_full_disk.script \
 	test/sim/regress/drained.script \
 	test/sim/regress/founder_leaves.script \
+	test/sim/regress/idle_at_a_retired_replica.script \
 	test/sim/regress/idle_without_a_replica.script \
 	test/sim/regress/last_voter_loses_the_demotion.script \
 	test/sim/regress/left_in_a_move.script \

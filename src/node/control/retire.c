@@ -58,6 +58,8 @@ static void left(struct task *task)
 	struct node *node = retire->node;
 
 	LOG_INFO("group %u: removed the local replica", retire->group->number);
+	/* For sessions that it has still answered while it stopped. */
+	node_announce(&node->events, NODE_EVENT_REPLICA_LOST);
 	quarantine_move_end(node->quarantine);
 	purge_add(retire->purge, retire->group->replica,
 		  buf_cstr(&retire->quarantine), retire->sweeps);

@@ -124,4 +124,6 @@ void presence_end(struct node_group *group)
 {
 	presence_lose(group);
 	presence_stop(group);
+	/* Other nodes' sessions may watch it even if it was not here. */
+	node_announce(&group->node->events, NODE_EVENT_REPLICA_LOST);
 }
