@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "../fail.h"
+#include "base/fault.h"
 
 #define PAGE_PERCENT 30 /* of the requests take only a few changes */
 #define PAGE_MAX 8
@@ -50,13 +51,26 @@ static void take_get(json_t *emails, const char *id)
 
 static void ask_changes(struct member *member);
 
+/* Only a move to a full group may cost the history of changes. */
+static void start_over(struct member *member)
+{
+	if (!fault_probe_hits("user move: no room for an email index"))
+		fail("jmap: n%u cannot calculate the changes since %s",
+		     member->node, json_string_value(state));
+	json_decref(state);
+	state = NULL;
+	jmap_cache_follow(member, when_current);
+}
+
 static void got_changes(struct member *member)
 {
 	const json_t *changes = jmap_result_of("changes");
 
-	if (strcmp(jmap_string(changes, "type"), "cannotCalculateChanges") == 0)
-		fail("jmap: n%u cannot calculate the changes since %s",
-		     member->node, json_string_value(state));
+	if (strcmp(jmap_string(changes, "type"), "cannotCalculateChanges") ==
+	    0) {
+		start_over(member);
+		return;
+	}
 	if (jmap_has_failed(member))
 		return;
 	remove_all(cache, json_object_get(changes, "destroyed"));
@@ -91,6 +105,7 @@ static void got_first(struct member *member)
 {
 	if (jmap_has_failed(member))
 		return;
+	json_decref(cache);
 	cache = json_object();
 	take_get(cache, "all");
 	state = json_incref(json_object_get(jmap_result_of("all"), "state"));

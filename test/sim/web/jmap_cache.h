@@ -12,7 +12,7 @@ json_t *jmap_cache(void);
 
 /*
  * Brings the cache up to date. Then `then` runs, which ends the operation. The
- * run fails if the server cannot calculate the changes.
+ * run fails if the server cannot calculate the changes without a good reason.
  */
 void jmap_cache_follow(struct member *member, member_step *then);
 

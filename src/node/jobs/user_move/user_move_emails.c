@@ -190,11 +190,14 @@ static struct flow_next refused(struct flow *flow)
 	    err == ERR_BUSY || err == ERR_NOT_LEADER || err == ERR_CANCELLED ||
 	    err == ERR_STALE)
 		return flow_end(flow, err);
-	if (err != ERR_EXISTS)
-		LOG_WARN("cannot copy an email index of %s %s to group %u: %s; "
-			 "it will be rebuilt, and JMAP clients will resync",
-			 directory_move_noun(emails->move), emails->move->user,
-			 emails->move->target, err_text(err));
+	if (err == ERR_EXISTS)
+		return flow_go(flow, FIND);
+	if (err == ERR_FULL)
+		PROBE("user move: no room for an email index");
+	LOG_WARN("cannot copy an email index of %s %s to group %u: %s; it will "
+		 "be rebuilt, and JMAP clients will resync",
+		 directory_move_noun(emails->move), emails->move->user,
+		 emails->move->target, err_text(err));
 	return flow_go(flow, FIND);
 }
 
