@@ -73,7 +73,10 @@ static struct wal_item *form_add(struct form *form, enum wal_record_type type,
 
 /* ---- one operation ---- */
 
-/* How many entries go into one record here; 0: none fits. */
+/*
+ * How many entries go into one record here; 0: none fits. Several take at most
+ * half a file, so that a copy fits behind the states of any later file.
+ */
 static unsigned entries_that_fit(const struct form *form,
 				 const struct wal_entry *entries,
 				 unsigned count)
@@ -83,7 +86,8 @@ static unsigned entries_that_fit(const struct form *form,
 
 	while (fit < count && fit < WAL_RECORD_ENTRIES_MAX) {
 		size += WAL_ENTRY_HEAD + entries[fit].data.len;
-		if (size > WAL_RECORD_MAX || !form_fits(form, size))
+		if (size > WAL_RECORD_MAX || !form_fits(form, size) ||
+		    (fit > 0 && size > form->wal->segment_size / 2))
 			break;
 		fit++;
 	}
@@ -134,7 +138,7 @@ static bool place_copy(struct form *form, const struct wal_op *op)
 		return true;
 	run = wal_group_find_run(op->group, op->index);
 	MUST(run->count <= op->count);
-	if (entries_that_fit(form, op->entries, run->count) < run->count)
+	if (!form_fits(form, wal_entries_size(op->entries, run->count)))
 		return false;
 	item = add_entries(form, op, 0, run->count);
 	item->record.flags = WAL_COPY;

@@ -608,6 +608,22 @@ Test(wal, a_slow_group_does_not_hold_old_files)
 	bench_free(bench);
 }
 
+/* Later files begin with the states of more groups, so they have less room. */
+Test(wal, entries_that_filled_a_file_can_be_copied)
+{
+	struct wal_bench *bench = bench_new(42);
+
+	bench_term(bench, 1, 7);
+	bench_append(bench, 1, 1500, 120);
+	bench_drain(bench);
+	bench_term(bench, 0, 1);
+	bench_term(bench, 2, 1);
+	write_files(bench, 60);
+	expect_right(bench_crash(bench, DISK_SIM_DROP));
+	cr_expect_eq(bench->groups[1].last, 1500);
+	bench_free(bench);
+}
+
 /* A start reads all needed files, so their number must not grow. */
 Test(wal, a_group_with_an_entry_in_each_file_does_not_hold_them_all)
 {
