@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "../fail.h"
@@ -14,6 +15,8 @@
 
 #define AGAIN_MS 500     /* at most, after a connection was lost */
 #define PATIENCE_MS 5000 /* for a whole operation */
+/* After the faults: a MOVE may wait for the moves of both of its users. */
+#define PATIENCE_MOVES_MS (2 * PATIENCE_MS)
 #define STAY_PERCENT 80  /* operations after which the session goes on */
 #define AGAIN_PERCENT 90 /* that one looks on for a text that was expunged */
 #define NOOP_PERCENT 50  /* instead of another SELECT of the same mailbox */
@@ -473,7 +476,10 @@ static void begin(struct sim_client *client)
 	if (client->run != read_box && client->run != names_run &&
 	    client->run != excess_run)
 		ledger_touch(client->ledger, client->message);
-	timer_set(timers_of(client), &client->patience, PATIENCE_MS);
+	timer_set(timers_of(client), &client->patience,
+		  client->crowd->apart && TUNED(user_moves, 0)
+			  ? PATIENCE_MOVES_MS
+			  : PATIENCE_MS);
 	if (client->run == lmtp_deliver) {
 		client->next.box = (uint8_t)(2 * client->user);
 		talk_end(&client->talk);
