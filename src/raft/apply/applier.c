@@ -275,7 +275,7 @@ static void cancel(struct command *command)
 		};
 }
 
-/* For tests: a bug that a command reaches with a word. */
+/* For tests: a bug in the machine, which a command reaches with a word. */
 static void planted_bug(const struct command *command unused_arg)
 {
 #ifdef ENABLE_FAULTS
@@ -312,8 +312,9 @@ static bool apply_entry(struct applier *applier, struct store_txn *txn,
 
 		if (item->skip != NULL)
 			cancel(&command);
-		planted_bug(&command);
 		slots_apply(txn, applier->fsm, &command, &at, &answer->answer);
+		if (answer->answer.ran)
+			planted_bug(&command);
 		if (answer->answer.ran &&
 		    answer->answer.result.refusal == ERR_NONE)
 			name_bodies(applier, txn, &command, item->index);
