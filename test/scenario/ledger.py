@@ -57,8 +57,11 @@ def commit():
 
 def record(path, test, build, text):
     """Replaces the row of this test in the page at `path`."""
-    command = " ".join(["test/scenario/run", os.path.basename(sys.argv[0])[:-3],
-                        *sys.argv[1:]]).replace(" --results " + path, "")
+    script = os.path.relpath(os.path.realpath(sys.argv[0]),
+                             os.path.realpath(murder.ROOT))
+    if script.startswith("test/scenario/"):
+        script = "test/scenario/run " + os.path.basename(script)[:-3]
+    command = " ".join([script, *sys.argv[1:]]).replace(" --results " + path, "")
     subprocess.run(
         [os.path.join(murder.ROOT, "tools/record"), "--rows", path, "long"],
         input="| test | command | result | build | commit | machine |\n"
