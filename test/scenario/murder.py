@@ -325,11 +325,11 @@ login = { %s };
 
     # murderctl
 
-    def run_ctl(self, *words, stdin=""):
+    def run_ctl(self, *words, stdin="", seconds=120):
         return subprocess.run(
             [os.path.join(BUILD, "murderctl"), "--socket",
              os.path.join(self.data, "admin.sock"), *words],
-            input=stdin, capture_output=True, text=True, timeout=120)
+            input=stdin, capture_output=True, text=True, timeout=seconds)
 
     def ctl_text(self, *words, stdin=""):
         """What a person reads."""

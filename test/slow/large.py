@@ -11,6 +11,7 @@ fails if the memory reaches 150 MiB.
 """
 
 import argparse
+import json
 import os
 import socket
 import statistics
@@ -33,6 +34,7 @@ OPTIONS = parser.parse_args()
 MESSAGES, KIB = OPTIONS.messages, OPTIONS.kib
 CLIENTS = 10
 SELECTS = 100
+IMPORT_S = 3600  # gigabytes, on any disk
 MEMORY_MIB = 150
 
 
@@ -72,10 +74,12 @@ def main():
         mbox = os.path.join(node.folder, "mbox")
         write_mbox(mbox)
         begin = time.monotonic()
-        answer = node.ctl("import", "--format", "mbox", "user.john", mbox)
+        done = node.run_ctl("--json", "import", "--format", "mbox", "user.john",
+                            mbox, seconds=IMPORT_S)
         taken = time.monotonic() - begin
         os.unlink(mbox)
-        assert answer["messages"] == MESSAGES
+        assert done.returncode == 0, done.stderr
+        assert json.loads(done.stdout)["messages"] == MESSAGES
         print("import: %.0f messages/s, %.0f MiB/s" %
               (MESSAGES / taken, MESSAGES * KIB / 1024 / taken))
         imap = node.imap("john")
