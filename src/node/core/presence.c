@@ -90,15 +90,22 @@ void presence_seek(struct node_group *group)
 	ask(group);
 }
 
-void presence_lose(struct node_group *group)
+/* False: it was not here. */
+static bool depart(struct node_group *group)
 {
 	if (!atomic_exchange(&group->presence.here, false))
-		return;
+		return false;
 	LOG_INFO("group %u: served by other nodes until the local replica has "
 		 "caught up",
 		 group->number);
 	remotes_carry(group->node->remotes, group->number);
-	node_announce(&group->node->events, NODE_EVENT_REPLICA_LOST);
+	return true;
+}
+
+void presence_lose(struct node_group *group)
+{
+	if (depart(group))
+		node_announce(&group->node->events, NODE_EVENT_REPLICA_LOST);
 }
 
 void presence_divert(struct node_group *group, bool on)
@@ -122,7 +129,7 @@ void presence_stop(struct node_group *group)
 
 void presence_end(struct node_group *group)
 {
-	presence_lose(group);
+	(void)depart(group);
 	presence_stop(group);
 	/* Other nodes' sessions may watch it even if it was not here. */
 	node_announce(&group->node->events, NODE_EVENT_REPLICA_LOST);
