@@ -115,7 +115,8 @@ void jmap_delta_read(struct jmap_job *job, enum jmap_type type,
 
 /*
  * An email that came back may have another thread and date, which cannot be
- * updated. So it counts as created.
+ * updated. So it counts as created. One that came and went counts as destroyed,
+ * as a /get may have shown it beside the older state.
  */
 static void put_lists(struct jmap_job *job, json_t *fates, bool remade_is_new)
 {
@@ -131,7 +132,7 @@ static void put_lists(struct jmap_job *job, json_t *fates, bool remade_is_new)
 		if (fate & JMAP_FATE_EXISTS)
 			json_array_append_new(is_new ? created : updated,
 					      json_string(id));
-		else if (fate & JMAP_FATE_EXISTED)
+		else
 			json_array_append_new(destroyed, json_string(id));
 	}
 	json_object_set(job->result, "oldState", jmap_arg(job, "sinceState"));

@@ -100,6 +100,15 @@ Test(job, the_state_of_a_get_is_that_of_its_emails)
 	cr_expect_eq(port.emails[1].mailboxes, 0);
 }
 
+/* At e-2, email 3 is still to come. */
+Test(job, an_email_that_came_and_went_is_reported_as_destroyed)
+{
+	expect("[['Email/set',{'accountId':'A1','destroy':['" EMAIL_3 "']},"
+	       "'a'],['Email/changes',{'accountId':'A1','sinceState':'e-2'},"
+	       "'b']]",
+	       200, "'created':[],'updated':[],'destroyed':['" EMAIL_3 "']");
+}
+
 static void expect_reference(const char *name, const char *path,
 			     const char *part)
 {
