@@ -32,6 +32,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/tree.c src/base/tree.h \
 	src/base/uidset.c src/base/uidset.h \
 	src/base/version.h \
+	src/base/crash/blame.c src/base/crash/blame.h \
 	src/base/crash/in_hand.c src/base/crash/in_hand.h \
 	src/base/crash/record.c src/base/crash/record.h \
 	src/base/feature/feature.c src/base/feature/feature.h \

@@ -11,8 +11,10 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/crash/blame.h"
 #include "base/log_event.h"
 #include "base/panic.h"
+#include "base/random.h"
 #include "io/crash/handler.h"
 #include "io/crash/oom.h"
 #include "io/crash/watchdog.h"
@@ -196,6 +198,8 @@ void crashes_watch(const char *data)
 			 sys_text(errno));
 	if (fd >= 0)
 		(void)close(fd);
+	blame_init((uint32_t)random_u64(random_secure()),
+		   buf_slice(&crashes.text));
 	crash_handler_install(buf_cstr(&path));
 	watchdog_install();
 	buf_fini(&path);

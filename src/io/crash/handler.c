@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/crash/blame.h"
 #include "base/crash/record.h"
 #include "base/panic.h"
 #include "io/sys.h"
@@ -39,12 +40,8 @@ static struct slice text_or_empty(const char *text)
 }
 
 /* The head comes first, as unwinding a damaged stack may fail. */
-static void write_record(int number, const struct in_hand *work)
+static void write_record(int fd, int number, const struct in_hand *work)
 {
-	int fd = handler.path[0]
-			 ? open(handler.path,
-				O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600)
-			 : -1;
 	char thread[SYS_THREAD_NAME_SIZE] = "";
 	struct crash_record record = {
 		.time_s = (uint64_t)time(NULL),
@@ -69,15 +66,26 @@ static void write_record(int number, const struct in_hand *work)
 }
 
 /* Of threads that crash together, one writes and the others wait for it. */
-static void record_once(int number, const struct in_hand *work)
+static void record_once(int number, bool is_from_outside)
 {
+	struct in_hand work = in_hand_get();
+	char line[BLAME_LINE_MAX];
+	int fd;
+
 	if (atomic_exchange(&handler.has_begun, true)) {
 		while (!atomic_load(&handler.has_ended))
 			(void)sched_yield();
 		return;
 	}
 	(void)alarm(PATIENCE_S);
-	write_record(number, work);
+	fd = open(handler.path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC,
+		  0600);
+	if (is_from_outside)
+		work = (struct in_hand){ .task = "a signal from outside" };
+	else if (fd >= 0)
+		(void)!write(fd, line, blame_write_line(line));
+	if (!work.is_fail_stop)
+		write_record(fd, number, &work);
 	(void)alarm(0);
 	atomic_store(&handler.has_ended, true);
 }
@@ -85,15 +93,12 @@ static void record_once(int number, const struct in_hand *work)
 static void on_crash(int number, siginfo_t *info, void *context unused_arg)
 {
 	bool is_fault = info->si_code > 0 && number != SIGXCPU;
-	struct in_hand work = in_hand_get();
 	sigset_t own;
 
 	/* The store's guard raises these two again, as if they were ours. */
-	if (!is_fault &&
-	    (info->si_pid != getpid() || number == SIGSEGV || number == SIGBUS))
-		work = (struct in_hand){ .task = "a signal from outside" };
-	if (!work.is_fail_stop)
-		record_once(number, &work);
+	record_once(number,
+		    !is_fault && (info->si_pid != getpid() ||
+				  number == SIGSEGV || number == SIGBUS));
 	(void)sigaction(number, &handler.previous[number], NULL);
 	if (is_fault && number != SIGSYS)
 		return; /* the instruction runs again */

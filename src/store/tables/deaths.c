@@ -1,9 +1,11 @@
 /*
- * The file of deaths (deaths.h): {place u64, count u64, xxh3 u64}.
+ * The file of deaths (deaths.h): {place u64, count u64, xxh3 u64}, and then
+ * the writer's thread (u64, blame.h), which older releases leave out.
  */
 #include "store/tables/deaths.h"
 
 #include "base/buf.h"
+#include "base/crash/blame.h"
 #include "base/digest.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -30,6 +32,21 @@ static void deaths_parse(struct deaths *deaths, struct slice octets)
 	deaths->count = (uint32_t)count;
 }
 
+/* The last death does not count if it was that of another thread. */
+static enum err deaths_acquit(struct deaths *deaths)
+{
+	uint8_t octets[sizeof(uint64_t)] = { 0 };
+	struct unpack in = unpack_of(slice_of(octets, sizeof octets));
+	enum err err = deaths->disk->read(deaths->disk, deaths->fd, DEATHS_SIZE,
+					  octets, sizeof octets);
+
+	if (err != ERR_NONE)
+		return err == ERR_END ? ERR_NONE : err;
+	if (blame_was_bystander(unpack_u64(&in)) && --deaths->count == 0)
+		deaths->place = 0;
+	return ERR_NONE;
+}
+
 enum err deaths_open(struct deaths *deaths, struct disk *disk, const char *path,
 		     const char *name)
 {
@@ -48,7 +65,7 @@ enum err deaths_open(struct deaths *deaths, struct disk *disk, const char *path,
 		return ERR_NONE; /* new */
 	if (err == ERR_NONE)
 		deaths_parse(deaths, slice_of(octets, sizeof octets));
-	return err;
+	return deaths->count > 0 ? deaths_acquit(deaths) : err;
 }
 
 void deaths_close(struct deaths *deaths)
@@ -73,6 +90,7 @@ static enum err deaths_write(struct deaths *deaths, uint64_t place,
 	pack_u64(&octets, place);
 	pack_u64(&octets, count);
 	pack_u64(&octets, xxh3(buf_slice(&octets)));
+	pack_u64(&octets, blame_thread());
 	piece = buf_slice(&octets);
 	err = deaths->disk->write(deaths->disk, deaths->fd, 0, &piece, 1);
 	buf_fini(&octets);

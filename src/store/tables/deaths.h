@@ -10,6 +10,8 @@
  *     applying   one entry of the log; the place is its index: a poisoned one
  *                kills in any transaction
  *
+ * Work that was only under way when another thread crashed is not counted.
+ *
  * What is under way is not synced: it has to outlive the process, not the
  * power. So a loss of power may bring a count back that was over; that nothing
  * adds up that way, the end of deaths is made durable.

@@ -4,6 +4,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/crash/blame.h"
 #include "base/crash/record.h"
 #include "base/panic.h"
 
@@ -17,6 +18,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char head[CRASH_HEAD_MAX];
 	struct buf file = { 0 };
 
+	blame_init(1, text);
+	(void)blame_was_bystander(blame_thread());
 	if (!crash_record_next(&text, &first))
 		return 0;
 	first.time_s++;

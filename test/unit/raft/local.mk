@@ -34,6 +34,7 @@ test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/replica/test_replica.c \
 	test/unit/raft/replica/test_replica_claim.c \
 	test/unit/raft/replica/test_replica_deaths.c \
+	test/unit/raft/replica/test_bystanders.c \
 	test/unit/raft/replica/test_rules.c \
 	test/unit/raft/replica/test_starts.c \
 	test/unit/raft/replica/test_thrift.c \
