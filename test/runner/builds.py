@@ -16,11 +16,16 @@ CONFIGURED = re.compile(r"Makefile|config\.(h|log|status)|configured-as"
                         r"|stamp-h1|.*\.Po")
 CONFIGURING = os.path.join(BUILDS, "configuring")
 
+# UBSan's messages need 16 MB of tables, which the leak check scans at the end
+# of each program. With traps, ASan reports the same lines as SIGILL.
+TRAPS = "-fsanitize-undefined-trap-on-error"
+
 # -g1 gives sanitizers their line numbers, and compiles faster than -g.
 KINDS = {
     "gcc": ["CC=gcc", "CFLAGS=-O2", "--enable-werror"],
     "clang": ["CC=clang", "CFLAGS=-O0", "--enable-werror"],
-    "asan": ["CC=gcc", "CFLAGS=-g1 -O1", "--enable-werror", "--enable-asan",
+    "asan": ["CC=gcc", "CFLAGS=-g1 -O1", "CPPFLAGS=" + TRAPS,
+             "LDFLAGS=" + TRAPS, "--enable-werror", "--enable-asan",
              "--enable-faults"],
     "tsan": ["CC=gcc", "CFLAGS=-g1 -O1", "--enable-werror", "--enable-tsan",
              "--enable-faults"],

@@ -27,7 +27,8 @@ def sanitizers(job):
         os.unlink(path)
     log = "log_path=" + prefix
     # Ten callers of an allocation tell enough: all are noted each time.
-    env = {"ASAN_OPTIONS": log + ":detect_leaks=1:malloc_context_size=10",
+    env = {"ASAN_OPTIONS": log + ":detect_leaks=1:malloc_context_size=10"
+                                 ":handle_sigill=1",
            "UBSAN_OPTIONS": log + ":print_stacktrace=1",
            "TSAN_OPTIONS": log + ":second_deadlock_stack=1",
            "MURDER_WRITABLE": os.path.dirname(prefix)}
