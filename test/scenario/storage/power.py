@@ -6,9 +6,9 @@
 ROUNDS times murderd is killed and everything that it has not synced is lost,
 and ROUNDS times it is torn: each sector and name is on the disk or not, by
 chance (test/shim/powercut.py). The load and the judge are those of kill.py.
-Files of the log are small, and in every second round checkpoints, snapshots,
+Files of the log are small, and in every third round checkpoints, snapshots,
 sweeps and compactions come often, so that the power goes in the middle of these
-too.
+too. In another third, the tables are flushed many times between checkpoints.
 
 Every second time murderd starts again before the power goes: what the first
 process left in the kernel unsynced is read, seen and built upon by the second.
@@ -29,7 +29,9 @@ OFTEN = ("checkpoint_age_ms=300,checkpoint_dirty=1000000,snapshot_entries=100,"
          "ref_index_from=20,ref_index_ms=100,ref_index_rows=5,sweep_rows=50,"
          "body_top_files=2,body_segment=1000000,store_buffer=20000,"
          "compaction_always=1,compaction_look_ms=200,compaction_pause_ms=0")
-TUNE = ({"MURDER_TUNE": OFTEN}, {"MURDER_TUNE": ""})
+# LMDB would reuse a checkpoint's pages only after several flushes.
+FLUSHES = "checkpoint_age_ms=1000,store_buffer=2000"
+TUNE = [{"MURDER_TUNE": tune} for tune in (OFTEN, "", FLUSHES)]
 
 parser = argparse.ArgumentParser()
 parser.add_argument("rounds", nargs="?", type=int, default=2)
@@ -50,7 +52,7 @@ def one_round(node, load, mode, number):
         load.judge(node)
         node.kill()
     cut = node.power_cut(mode, chance.random())
-    node.start(env=TUNE[number % 2])
+    node.start(env=TUNE[number % len(TUNE)])
     there = load.judge(node)
     node.verify()
     return "%s; %s, %d there, %d steps" % (cut, load.ledger.numbers(), there,
