@@ -25,6 +25,7 @@ class Held:
         self.passwords = {}  # application password -> whether it is valid
         self.tokens = {}  # the same for API tokens
         self.rounds = []  # (states before, ids created since) by type
+        self.fleeting = set()  # ids created and destroyed within a round
         self.meetings = []
         self.upload = self.link = self.sync_token = None
 
@@ -94,7 +95,9 @@ def change_mail(node, number):
                         keywords={"$flagged": True, "work": True})
         same(ann.update("Email", reply,
                         {"mailboxIds/" + ann.mailbox("inbox"): True}), "ok")
-        same(ann.destroy("Email", ann.put(letter(f"gone {number}"), box)), "ok")
+        gone = ann.put(letter(f"gone {number}"), box)
+        held.fleeting |= {gone, ann.get("Email", gone)["threadId"]}
+        same(ann.destroy("Email", gone), "ok")
         other = ann.append("INBOX", letter(f"by IMAP {number}"), "(\\Seen)")
         thread = ann.get("Email", other)["threadId"]
     for _, created in held.rounds:
@@ -170,6 +173,8 @@ def view_ids(node):
                 changes = ann.call(kind + "/changes", sinceState=states[kind])
                 same(set(changes["created"]), created[kind])
                 same(changes["newState"], seen[kind]["state"])
+                # Only later releases list these; RFC 8620 allows both.
+                changes["destroyed"] = set(changes["destroyed"]) - held.fleeting
                 seen[kind, states[kind]] = changes
     with dav(node, ANN) as ann, dav(node, BOB) as bob:
         seen["sync"] = ann.sync(ann.calendar, held.sync_token)
