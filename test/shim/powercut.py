@@ -297,6 +297,19 @@ class PowerCut:
                               ignore_errors=True)
         return self
 
+    def evict(self, suffix):
+        """Without a power cut: the files with this suffix whose sync has failed
+        show what the disk has, as they do once they leave the page cache."""
+        for inode, path in inodes(self.folder, stat.S_ISREG).items():
+            journal = os.path.join(self.undo, "data", str(inode))
+            if not path.endswith(suffix) or not os.path.exists(journal):
+                continue
+            with open(journal, "rb") as file:
+                records = read_records(file.read())
+            if any(record.is_lost for record in records):
+                self.undo_file(path, journal)
+                os.unlink(journal)
+
     def undo_files(self):
         names = os.path.join(self.undo, "names")
         data = os.path.join(self.undo, "data")

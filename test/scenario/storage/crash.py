@@ -221,6 +221,8 @@ def cut_power(node, chance):
     mode = chance.choice((None, "lose", "tear"))
     if mode:
         node.power_cut(mode, chance.random())
+    else:  # a start evicts the segments that it scans, which the shim ignores
+        murder.PowerCut(node.data, "tear", chance.random()).evict(".seg")
 
 
 class Bed:
