@@ -23,7 +23,7 @@ class Sick:
 
     def has_delayed(self):
         """Whether a call has begun to wait since the last disk()."""
-        return os.path.islink(self.data + ".delayed")
+        return os.path.exists(self.data + ".delayed")
 
     def clock(self, offset_s=0):
         """Shifts the time of day."""

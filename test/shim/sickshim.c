@@ -12,7 +12,7 @@
  *     /data.clock -> "SECONDS"
  *         Added to the time of day. Monotonic clocks are not affected.
  *
- * The shim creates the links /data.delayed and /data.shifted, as proof that a
+ * The shim creates the files /data.delayed and /data.shifted, as proof that a
  * fault had an effect. Page faults of mapped files (LMDB's reads) and
  * operations on names are not delayed.
  *
@@ -116,7 +116,8 @@ static void record_effect(const char *name)
 	char path[PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s.%s", data_dir, name);
-	(void)syscall(SYS_symlinkat, "yes", AT_FDCWD, path);
+	/* A confined murderd may make no links. */
+	(void)syscall(SYS_mknodat, AT_FDCWD, path, S_IFREG | 0600, 0);
 	errno = saved;
 }
 

@@ -117,7 +117,8 @@ func (n *Node) environment() []string {
 	preload := append([]string(nil), n.options.Sanitizers...)
 	if n.options.SickShim != "" {
 		preload = append(preload, n.options.SickShim)
-		env = append(env, "MURDER_SICK_DIR="+n.Data())
+		env = append(env, "MURDER_SICK_DIR="+n.Data(),
+			"MURDER_WRITABLE="+n.Dir+":"+os.Getenv("MURDER_WRITABLE"))
 	}
 	if n.options.Shim != "" {
 		preload = append(preload, n.options.Shim)

@@ -33,14 +33,14 @@ func (n *Node) ShiftClock(by time.Duration) error {
 }
 
 // WasDelayed is whether a call has waited since DelayDisk.
-func (n *Node) WasDelayed() bool { return n.hasLink("delayed") }
+func (n *Node) WasDelayed() bool { return n.hasProof("delayed") }
 
 // WasShifted is whether the node has read its clock since ShiftClock.
-func (n *Node) WasShifted() bool { return n.hasLink("shifted") }
+func (n *Node) WasShifted() bool { return n.hasProof("shifted") }
 
 func (n *Node) link(name string) string { return n.Data() + "." + name }
 
-func (n *Node) hasLink(name string) bool {
+func (n *Node) hasProof(name string) bool {
 	_, err := os.Lstat(n.link(name))
 	return err == nil
 }
