@@ -155,6 +155,11 @@ class Lmtp:
         return answers
 
 
+def asan_options(options):
+    """An environment that adds these to the options of ./check."""
+    return {"ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":" + options}
+
+
 class Node:
     def __init__(self, env=None, settings="", keep=False, shim=False,
                  init=True, hostname="localhost", name="n1", cluster=False,

@@ -107,7 +107,7 @@ def literals_and_pipelines_pass_unchanged():
 
 @test
 def a_client_that_does_not_read_holds_the_backend_back():
-    env = {"ASAN_OPTIONS": "quarantine_size_mb=1:handle_sigill=1"}
+    env = murder.asan_options("quarantine_size_mb=1")
     with site("jane", tls="none", env=env) as (node, old):
         big = large(8)
         ok(old.imap("jane").append("INBOX", None, None, big))

@@ -2,7 +2,6 @@
 """A log entry that crashes apply is reported, and all replicas can skip it."""
 
 import contextlib
-import os
 import re
 import signal
 import sys
@@ -16,8 +15,7 @@ from polling import until
 
 test = murder.Tests()
 WORD = "CrashesApply"
-BUG = {"MURDER_TUNE": "apply_bug=1",
-       "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":handle_abort=0"}
+BUG = {"MURDER_TUNE": "apply_bug=1", **murder.asan_options("handle_abort=0")}
 APPEND = f"APPEND INBOX ({WORD}) {{14+}}\r\nSubject: x\r\n\r\n"
 
 

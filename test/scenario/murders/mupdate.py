@@ -192,10 +192,9 @@ def who_does_not_read_his_stream_is_cut():
     if not murder.has_faults():
         return  # it takes five minutes
     # a sanitizer keeps what was freed
-    options = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=1"
+    options = murder.asan_options("quarantine_size_mb=1")
     # The limit also holds for the last LIST, which a busy machine can pause.
-    with murder.Node(env={"MURDER_TUNE": "stall_ms=5000",
-                          "ASAN_OPTIONS": options}) as node:
+    with murder.Node(env={"MURDER_TUNE": "stall_ms=5000", **options}) as node:
         node.cyrus_user("cyrus")
         acl = "".join("somebody-%d\tlrswipkxtecda\t" % i for i in range(300))
         clients = [node.mupdate("cyrus") for _ in range(8)]

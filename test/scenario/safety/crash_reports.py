@@ -2,7 +2,6 @@
 """A node reports its crashes, and sets aside work that causes them."""
 
 import contextlib
-import os
 import re
 import signal
 from pathlib import Path
@@ -23,9 +22,7 @@ def with_bug():
     """The sanitizer leaves signals and their stacks to the node."""
     node = scrape.monitored(murder.Node())
     node.env.update(
-        planted.ENV,
-        ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "")
-        + ":handle_segv=0:use_sigaltstack=0")
+        planted.ENV, **murder.asan_options("handle_segv=0:use_sigaltstack=0"))
     node.program = ["prlimit", "--core=0", "--stack=8388608", *node.program]
     return node
 

@@ -35,10 +35,9 @@ class Limited(cluster.Cluster):
     """A mail node and a frontend."""
 
     def __init__(self):
-        options = os.environ.get("ASAN_OPTIONS", "")
         super().__init__(
             2, settings="threads = { workers = 2; sessions = 1; };",
-            env={"ASAN_OPTIONS": options + ":quarantine_size_mb=4"})
+            env=murder.asan_options("quarantine_size_mb=4"))
 
     def new_node(self):
         node = super().new_node()

@@ -34,8 +34,7 @@ def confine(node, files=FILES):
     if not SANITIZED:
         script += " && ulimit -d %d" % MEMORY_KIB
     # AddressSanitizer would keep 256 MiB of freed memory resident.
-    node.env["ASAN_OPTIONS"] = (node.env.get("ASAN_OPTIONS", "")
-                                + ":quarantine_size_mb=16")
+    node.env.update(murder.asan_options("quarantine_size_mb=16"))
     node.program = ["sh", "-c", script + ' && exec "$@"', "sh", *node.program]
     return node
 

@@ -329,7 +329,7 @@ class Flood:
 
 @test
 def clients_that_do_not_read_hold_no_memory():
-    env = {"ASAN_OPTIONS": "quarantine_size_mb=1:handle_sigill=1"}
+    env = murder.asan_options("quarantine_size_mb=1")
     with murder.Node(env=env) as node:
         node.user("john")
         before = memory_mib(node)
