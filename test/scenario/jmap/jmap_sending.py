@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Submissions, identities and the vacation reply of JMAP, with a relay."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import jmap_client
 import murder
 from jmap_site import User, letter, run_all, same
@@ -165,6 +167,33 @@ def the_vacation_reply_is_sent_between_its_dates():
              "--last-day", "9999-12-31")
     same(change(isEnabled=False), "ok")
     same(joe.get("VacationResponse", "singleton")["htmlBody"], None)
+
+
+@test
+def a_query_of_submissions_has_the_state_of_its_results():
+    writer = User(NODE, "kim@example.org")
+    reader = User(NODE, writer.name, is_new=False)
+    calls = [["EmailSubmission/query", {"accountId": reader.account}, "0"]] * 30
+    results = []
+
+    def send_some():
+        for number in range(10):
+            same(submit(writer, f"From: {writer.name}\n"
+                                f"To: query{number}@example.net\n"), "ok")
+
+    with ThreadPoolExecutor() as pool:
+        sending = pool.submit(send_some)
+        while not sending.done():
+            results.append(reader.request(calls)["methodResponses"][-1][1])
+        sending.result()
+    wanted = reader.call("EmailSubmission/query")["ids"]
+    for result in results:
+        changes = reader.call("EmailSubmission/queryChanges",
+                              sinceQueryState=result["queryState"])
+        ids = [id for id in result["ids"] if id not in changes["removed"]]
+        for added in changes["added"]:
+            ids.insert(added["index"], added["id"])
+        same(ids, wanted)
 
 
 with jmap_client.enable(murder.Node(settings=RELAY.setting)) as NODE:
