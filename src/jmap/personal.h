@@ -11,6 +11,7 @@ struct jmap_personal {
 	json_t *objects;                     /* by id; held by the job */
 	struct jmap_ask_addresses addresses; /* with the identities */
 	size_t stored;                       /* of those */
+	struct jmap_states states;           /* with the submissions */
 	jmap_step *next;
 };
 

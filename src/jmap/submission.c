@@ -27,7 +27,8 @@ json_t *jmap_submission_json(uint64_t number, json_t *record)
 
 static void got_submissions(struct jmap_job *job)
 {
-	struct unpack in = jmap_answer(job->ask.read.answer, NULL);
+	struct unpack in =
+		jmap_answer(job->ask.read.answer, &job->personal->states);
 
 	while (in.rest.len > 0 && unpack_ok(&in)) {
 		uint64_t number = unpack_var(&in, UINT64_MAX);
@@ -53,7 +54,7 @@ void jmap_submissions_read(struct jmap_job *job, jmap_step *next)
 
 static json_t *state_of(const struct jmap_job *job)
 {
-	return jmap_state(&job->open->states, JMAP_TYPE_SUBMISSION);
+	return jmap_state(&job->personal->states, JMAP_TYPE_SUBMISSION);
 }
 
 static void get(struct jmap_job *job)
@@ -116,6 +117,16 @@ static void add_key(const struct jmap_comparator *by, const json_t *object,
 		key);
 }
 
+/* The delta and the submissions are read one after the other. */
+static bool delta_fits(const struct jmap_job *job)
+{
+	const struct jmap_states *states = &job->personal->states;
+
+	return job->delta->is_known &&
+	       job->delta->states.epoch == states->epoch &&
+	       job->delta->reached == states->numbers[JMAP_TYPE_SUBMISSION];
+}
+
 static void query(struct jmap_job *job)
 {
 	static const struct jmap_query_type type = {
@@ -131,12 +142,11 @@ static void query(struct jmap_job *job)
 		return;
 	if (!job->delta)
 		jmap_query_report(job, &results, state_of(job), true);
-	else if (!job->delta->is_known || job->delta->has_more)
+	else if (!delta_fits(job))
 		jmap_fail(job, "cannotCalculateChanges", NULL);
 	else
-		jmap_query_report_changes(
-			job, &results, job->delta->fates,
-			jmap_state(&job->delta->states, JMAP_TYPE_SUBMISSION));
+		jmap_query_report_changes(job, &results, job->delta->fates,
+					  state_of(job));
 }
 
 void jmap_submission_query(struct jmap_job *job)

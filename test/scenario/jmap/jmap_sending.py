@@ -171,7 +171,7 @@ def the_vacation_reply_is_sent_between_its_dates():
 
 @test
 def a_query_of_submissions_has_the_state_of_its_results():
-    writer = User(NODE, "kim@example.org")
+    writer = User(NODE, "lou@example.org")
     reader = User(NODE, writer.name, is_new=False)
     calls = [["EmailSubmission/query", {"accountId": reader.account}, "0"]] * 30
     results = []
