@@ -179,13 +179,15 @@ static void plan_fileinto(struct planning *p, size_t action,
 	struct folder folder;
 	enum err err =
 		folders_find_use(&p->folders, store->special_use, &folder);
-	bool use_is_free = err == ERR_NOTFOUND;
+	bool use_is_free = err == ERR_NOTFOUND, creates;
 
-	if (err)
+	if (err && err != ERR_UNAVAILABLE)
 		err = folders_find(&p->folders, store->mailbox, &folder);
-	if (err == ERR_NOTFOUND && wants_create(p, store, &folder) &&
-	    (filing->created >> action & 1) == 0 &&
-	    folders_may_create(&p->folders, &folder)) {
+	creates = err == ERR_NOTFOUND && wants_create(p, store, &folder) &&
+		  (filing->created >> action & 1) == 0;
+	if (creates)
+		err = folders_may_create(&p->folders, &folder);
+	if (creates && !err) {
 		p->creates = true;
 		if (p->step == FILING_HOME)
 			plan_create(p, action, &folder,

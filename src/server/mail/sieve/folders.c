@@ -178,22 +178,25 @@ enum err folders_find_annotated(const struct folders *folders,
 		       : ERR_NOTFOUND;
 }
 
-bool folders_may_create(const struct folders *folders, struct folder *folder)
+enum err folders_may_create(const struct folders *folders,
+			    struct folder *folder)
 {
 	struct directory_mailbox parent;
+	bool found = mail_find_parent(folders->settings, folders->txn,
+				      folder->name, folders->user, &parent);
 	struct buf why = { 0 };
 
-	if (!mail_find_parent(folders->settings, folders->txn, folder->name,
-			      folders->user, &parent) ||
-	    !directory_is_served(&parent) ||
-	    !(folders_rights(folders, &parent) & RIGHT_CREATE)) {
-		folder->why = "does not exist, and the user may not create it";
-		return false;
-	}
+	if (found && directory_is_quarantined(&parent) &&
+	    names_is_owner(parent.name, folders->user))
+		return refuse(folder, ERR_UNAVAILABLE, "is in quarantine");
+	if (!found || !directory_is_served(&parent) ||
+	    !(folders_rights(folders, &parent) & RIGHT_CREATE))
+		return refuse(folder, ERR_DENIED,
+			      "does not exist, and the user may not create it");
 	if (!name_rules_mailbox(folders->txn, folder->name, &why))
-		return true;
+		return ERR_NONE;
 	folder->why = arena_printf(folders->arena, "cannot exist: the name %s",
 				   buf_cstr(&why));
 	buf_fini(&why);
-	return false;
+	return ERR_INVALID;
 }

@@ -54,8 +54,12 @@ must_use enum err folders_find_use(const struct folders *folders,
 must_use enum err folders_find_annotated(const struct folders *folders,
 					 struct slice name, uint64_t *id_r);
 
-/* After ERR_NOTFOUND from folders_find. Sets `why` if the user may not. */
-bool folders_may_create(const struct folders *folders, struct folder *folder);
+/*
+ * After ERR_NOTFOUND from folders_find: whether the user may create it.
+ * ERR_UNAVAILABLE as above, for its parent. ERR_DENIED, ERR_INVALID.
+ */
+must_use enum err folders_may_create(const struct folders *folders,
+				     struct folder *folder);
 
 /* The bit of enum directory_use; 0 for an unknown attribute. */
 uint8_t folders_use_bit(struct slice use);

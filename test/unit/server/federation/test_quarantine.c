@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 
 #include "../rig.h"
+#include "base/text/base64.h"
 
 #define MESSAGE "Subject: a\r\n\r\nwords of a body\r\n"
 
@@ -79,4 +80,57 @@ Test(quarantine, the_sender_keeps_mail_for_an_inbox)
 	talk_expect(&lmtp, "250 ");
 	talk_end(&lmtp);
 	rig_free(&rig);
+}
+
+static void deliver(struct rig *rig, const char *reply)
+{
+	struct talk lmtp = talk_lmtp(rig);
+
+	talk_say(&lmtp, "MAIL FROM:<a@b>\r\nRCPT TO:<john>\r\nDATA\r\n");
+	talk_until(&lmtp, "354 ", NULL);
+	talk_say(&lmtp, MESSAGE ".\r\n");
+	talk_expect(&lmtp, reply);
+	talk_end(&lmtp);
+}
+
+/* The script files into `folder` once John's archive Kept is back. */
+static void expect_deferral(const char *script, const char *folder)
+{
+	struct rig *rig = rig_new();
+	struct talk imap = talk_imap(rig, RIG_JOHN);
+	struct buf line = { 0 };
+
+	talk_say(&imap, "a CREATE Kept (USE (\\Archive))\r\n");
+	talk_expect(&imap, "a OK ");
+	buf_printf(&line, "{\"v\":1,\"cmd\":\"sieve.put\",\"args\":{\"name\":"
+			  "\"john\",\"script\":\"s\",\"activate\":\"yes\","
+			  "\"text\":\"");
+	base64_encode(slice_str(script), &line);
+	buf_printf(&line, "\"}}\n");
+	rig_admin(rig, buf_cstr(&line));
+	rig_quarantine(rig, "user.john.Kept", true);
+	deliver(rig, "451 ");
+	rig_quarantine(rig, "user.john.Kept", false);
+	deliver(rig, "250 ");
+	buf_clear(&line);
+	buf_printf(&line, "b STATUS %s (MESSAGES)\r\n", folder);
+	talk_say(&imap, buf_cstr(&line));
+	cr_expect(talk_until(&imap, "b OK ", "(MESSAGES 1)"));
+	buf_fini(&line);
+	talk_logout(&imap);
+	rig_free(&rig);
+}
+
+Test(quarantine, sieve_waits_for_a_folder_with_a_special_use)
+{
+	expect_deferral("require [\"fileinto\", \"special-use\"];"
+			"fileinto :specialuse \"\\\\Archive\" \"INBOX\";",
+			"Kept");
+}
+
+Test(quarantine, sieve_waits_for_the_parent_of_a_new_folder)
+{
+	expect_deferral("require [\"fileinto\", \"mailbox\"];"
+			"fileinto :create \"Kept/New\";",
+			"Kept/New");
 }
