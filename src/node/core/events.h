@@ -25,7 +25,7 @@ struct settings;
 enum node_event_kind {
 	/* Applier, `mailboxes`: their messages have changed. */
 	NODE_EVENT_MAIL_APPLIED,
-	/* Any thread: a local replica has stopped serving its mailboxes. */
+	/* Any thread: a local replica has stopped serving, or is replaced. */
 	NODE_EVENT_REPLICA_LOST,
 	/* Applier, `directory`: commands were applied to the directory. */
 	NODE_EVENT_DIRECTORY_APPLIED,

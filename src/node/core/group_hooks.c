@@ -253,7 +253,7 @@ static void directory_published(void *arg, const struct directory_event *events,
 	names_published(group->node, events, count);
 }
 
-/* What the copy has brought was in no event of the directory. */
+/* What the copy has brought was in no event, so all watchers look again. */
 static void hook_replaced(void *arg, struct replica *replica)
 {
 	const struct directory_event many = { .kind = DIRECTORY_EVENT_MANY };
@@ -261,6 +261,8 @@ static void hook_replaced(void *arg, struct replica *replica)
 
 	if (group->number == 0)
 		directory_published(arg, &many, 1, replica_applied(replica));
+	else
+		node_announce(&group->node->events, NODE_EVENT_REPLICA_LOST);
 }
 
 /* ---- for node_groups.c ---- */
