@@ -120,7 +120,7 @@ static void offer_arguments(const char *typed, const struct context *context,
 		   ctl_command_match(command, context->count, context->words);
 	if (command->run == ctl_run_help)
 		offer_names(typed, position, context->words + 1);
-	else if (position < CTL_KEYS_MAX)
+	if (position < CTL_KEYS_MAX)
 		offer_choices(typed, command->choices[position]);
 }
 

@@ -52,17 +52,17 @@ static unsigned distance(const struct ctl_command *command, int count,
 	struct slice first = ctl_command_noun(command);
 	struct slice verb = ctl_command_verb(command);
 	unsigned noun = word_distance(words[0], first);
+	unsigned as_verb = word_distance(words[0], verb);
 
 	if (verb.len == 0)
 		return noun < FAR ? noun : UINT_MAX;
 	if (noun < FAR)
 		return noun + (count > 1 ? word_distance(words[1], verb) : FAR);
 	/* "add user" */
-	if (count > 1 && word_distance(words[1], first) < FAR &&
-	    word_distance(words[0], verb) < FAR)
+	if (count > 1 && word_distance(words[1], first) < FAR && as_verb < FAR)
 		return FAR - 1;
 	/* "passwd jane" */
-	return word_distance(words[0], verb) == 0 ? 2 * FAR : UINT_MAX;
+	return as_verb < FAR ? 2 * FAR + as_verb : UINT_MAX;
 }
 
 /* The first word is right, so the second is the unknown one. */

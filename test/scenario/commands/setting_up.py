@@ -153,6 +153,8 @@ def an_unknown_command_gets_the_nearest():
             ("add user jane", "murderctl user add", "user list"),
             ("mailboxes", "murderctl mailbox list", "user add"),
             ("passwd jane", "murderctl user passwd", "user add"),
+            ("drian n9", "murderctl node drain", "user add"),
+            ("leav", " leave", "user add"),
             ("status --wach", "--wach", "user add"),
             ("mupdate lst", "mupdate allow, deny, list", "user add"),
             ("frobnicate", 'unknown command "frobnicate"', "did you mean")):

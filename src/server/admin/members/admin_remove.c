@@ -456,7 +456,8 @@ static void looked(struct admin_call *call)
 			   err_text(state->view.err));
 	} else if (!member || (state->node && state->node != member->node)) {
 		admin_fail(call, ERR_NOTFOUND,
-			   "remove: no member has this name");
+			   "remove: no member has the name %.*s",
+			   SLICE_FMT(admin_name(call)));
 	} else {
 		state->node = member->node;
 		if (lives(state))
