@@ -21,6 +21,7 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/hunts/invitation_overtakes.script \
 	test/sim/hunts/token_of_group.script \
 	test/sim/hunts/witness_forgets.script \
+	test/sim/regress/a_failed_start_ends.script \
 	test/sim/regress/claim_of_the_future.script \
 	test/sim/regress/constant_sweeps.script \
 	test/sim/regress/create_is_cancelled.script \

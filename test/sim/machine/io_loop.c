@@ -128,6 +128,7 @@ static void turn(struct io_loop *loop)
 	struct list hooks;
 
 	loop->turning = true;
+	loop->turns++;
 	loop->now_ms = machine_ms(loop->process);
 	list_init(&hooks);
 	list_splice(&hooks, &loop->turn_next);
@@ -167,12 +168,20 @@ void loop_on_end(struct io_loop *loop, void (*ended)(void *arg), void *arg)
 
 /* ---- io/loop.h ---- */
 
-/* Who waits for a loop with nothing to do lets the world go on. */
+/*
+ * Who waits for a loop with nothing to do lets the world go on. The loop's own
+ * event may then run the turn that the caller waits for.
+ */
 void io_loop_turn(struct io_loop *loop)
 {
+	uint64_t turns = loop->turns;
+
 	while (!has_work_now(loop) &&
-	       timers_next(&loop->timers) > machine_ms(loop->process))
+	       timers_next(&loop->timers) > machine_ms(loop->process)) {
 		MUST(sim_step());
+		if (loop->turns != turns)
+			return;
+	}
 	turn(loop);
 }
 

@@ -23,6 +23,7 @@ struct io_loop {
 	struct task stop_task;
 	bool stop_asked;
 	bool stopping;
+	uint64_t turns;
 	bool turning;
 	unsigned load; /* connections */
 	char name[16];
