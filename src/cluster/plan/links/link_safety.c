@@ -135,7 +135,10 @@ static bool runs(const struct plan_cluster *cluster, uint32_t node)
 	return false;
 }
 
-/* Only one end may have blamed the link: an isolated node blames none. */
+/*
+ * Only one end may have blamed the link: an isolated node blames none. And only
+ * one end's report may have come this far.
+ */
 static enum link_state state_towards(const struct plan_member *member,
 				     const struct plan_member *other)
 {
@@ -146,7 +149,7 @@ static enum link_state state_towards(const struct plan_member *member,
 
 	if (own && own->state != LINK_WORKS)
 		return own->state;
-	return back && link_is_faulty(back->state) ? back->state : LINK_WORKS;
+	return back ? back->state : LINK_WORKS;
 }
 
 struct link_faults link_safety_faults(const struct plan_cluster *cluster,

@@ -230,6 +230,19 @@ Test(links, a_link_that_one_end_blames_counts_for_both)
 	}
 }
 
+Test(links, a_node_whose_report_does_not_arrive_is_judged_by_its_peers)
+{
+	struct mesh mesh;
+	struct link_faults faults;
+
+	mesh_init(&mesh, "aaaa");
+	set_link(&mesh, 1, 2, LINK_BROKEN);
+	set_link(&mesh, 1, 3, LINK_DOWN);
+	mesh.members[0].links = NULL;
+	faults = link_safety_faults(&mesh.cluster, &mesh.members[0]);
+	cr_assert(faults.certain == 1 && faults.possible == 2);
+}
+
 Test(links, only_the_last_detour_of_a_link_is_needed)
 {
 	struct mesh mesh;
