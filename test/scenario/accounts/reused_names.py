@@ -45,8 +45,8 @@ class Panel(source_site.Sqlite):
         self.set(user, f"login = '{next(IDS)}'")
         return user
 
-    def delete(self, user):
-        self.run(f"DELETE FROM account WHERE email = '{user}';")
+    def delete(self, user, table="account"):
+        self.run(f"DELETE FROM {table} WHERE email = '{user}';")
 
     def reuse(self, user):
         self.delete(user)
@@ -162,13 +162,13 @@ def a_migration_binds_or_reserves_the_account():
             old.register(node)
             node.ctl("backend", "set", "old", "--sieve", "none", "--pop3",
                      "none")
-            node.ctl("user", "set", user, "--backend", "old")
-            with panel.down():
+            with panel.down():  # or the node may bind it in the background
+                node.ctl("user", "set", user, "--backend", "old")
                 done = node.run_ctl("migrate", "user", user)
                 assert done.returncode, done
                 assert "cannot be bound" in done.stdout + done.stderr, done
-            if is_gone:
-                panel.delete(user)
+                if is_gone:
+                    panel.delete(user, "away")
             report = str(node.ctl("migrate", "user", user))
             assert ("--reset-identity" in report) == is_gone, report
             expect_held(node, panel, user)
