@@ -46,6 +46,7 @@ struct replicas {
 	bool busy;
 	bool again; /* woken meanwhile */
 	bool stopped;
+	uint64_t delays; /* for tests: changes that were put off */
 
 	/* the step under way */
 	struct task task;
@@ -94,7 +95,9 @@ static bool differs(struct replicas *replicas,
 	if (row->group == 0 || (!here && !replica))
 		return false;
 	same = here && replica && here->raft_id == replica->raft_id;
-	if (here && here->make &&
+	if (same && replica->state == DIRECTORY_REPLICA_SERVING)
+		atomic_store(&here->provisional, false); /* if a read failed */
+	if (here && here->make && !atomic_load(&here->provisional) &&
 	    !(same && replica->state == DIRECTORY_REPLICA_JOINING)) {
 		replicas->made = here;
 		return true;
@@ -222,7 +225,8 @@ static void made_written(struct keeper_write *write)
 /*
  * The group exists. If its first replica kept `make` and lost or discarded its
  * log, the next start would create the group again, empty and with a second
- * leader. So this is durable before the replica can be retired.
+ * leader. So this is durable before the replica can be retired. A provisional
+ * one keeps `make`, or it would serve after a crash during its retirement.
  */
 static void clear_make(struct replicas *replicas)
 {
@@ -306,6 +310,11 @@ static void looked(struct task *task)
 	    (!replicas->made && !replicas->unwanted &&
 	     !replicas->wanted.raft_id)) {
 		round_end(replicas, replicas->err);
+		return;
+	}
+	if (replicas->delays != TUNED(replicas_delays, 0)) {
+		replicas->delays++;
+		round_end(replicas, ERR_BUSY);
 		return;
 	}
 	if (replicas->made) {

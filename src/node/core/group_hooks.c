@@ -6,7 +6,9 @@
 #include "base/log.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
+#include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/node_courier.h"
+#include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "node/core/restart/removed.h"
@@ -152,6 +154,22 @@ static enum err hook_admit(void *arg, uint32_t from,
 	return err;
 }
 
+/* A provisional replica takes only its queues of events, which come first. */
+static enum err hook_admit_own(void *arg, const struct command *command)
+{
+	struct node_group *group = arg;
+
+	if (!atomic_load(&group->provisional) ||
+	    command->kind == COMMAND_REGISTER)
+		return ERR_NONE;
+	if (command_op_is_claim(&command->op) ||
+	    (command->kind != MAILGROUP_EVENTS &&
+	     command->kind != COMMAND_CANCEL))
+		return ERR_UNAVAILABLE;
+	proposer_spend_slot(replica_proposer(group->replica), command->op.slot);
+	return ERR_NONE;
+}
+
 static void hook_news(void *arg, struct replica *replica unused_arg)
 {
 	const struct node_group *group = arg;
@@ -242,8 +260,10 @@ static void directory_published(void *arg, const struct directory_event *events,
 	}
 	if (intents)
 		node_run_intents(group->node);
-	if (groups)
+	if (groups) {
+		node_groups_confirm(group->node);
 		node_run_replicas(group->node);
+	}
 	if (migrations)
 		node_announce(&group->node->events,
 			      NODE_EVENT_MIGRATIONS_CHANGED);
@@ -292,5 +312,6 @@ struct replica_hooks group_hooks_of(struct node_group *group)
 		.news = hook_news,
 		.level = hook_level,
 		.admit = hook_admit,
+		.admit_own = hook_admit_own,
 	};
 }

@@ -18,17 +18,22 @@ struct node_group *node_group_find(const struct node *node, uint32_t number)
 	return NULL;
 }
 
+static struct replica *replica_of(struct node_group *group)
+{
+	if (!group || atomic_load(&group->provisional))
+		return NULL;
+	return atomic_load(&group->replica);
+}
+
 struct replica *node_replica(const struct node *node, uint32_t group)
 {
-	struct node_group *found = node_group_find(node, group);
-
-	return found ? atomic_load(&found->replica) : NULL;
+	return replica_of(node_group_find(node, group));
 }
 
 struct replica *node_serving_replica(const struct node *node, uint32_t group)
 {
 	struct node_group *found = node_group_find(node, group);
-	struct replica *replica = found ? atomic_load(&found->replica) : NULL;
+	struct replica *replica = replica_of(found);
 
 	if (!replica || !replica_is_whole(replica) ||
 	    (group != 0 && node->is_witness))

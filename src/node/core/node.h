@@ -56,6 +56,7 @@ struct node_group {
 	uint32_t number; /* 0: the directory */
 	uint64_t raft_id;
 	bool make; /* the identity file may still say so (replicas.c) */
+	atomic_bool provisional;         /* see node_groups_confirm */
 	struct replica *_Atomic replica; /* NULL: not open */
 	struct presence presence;
 	atomic_bool bypassed; /* clients use other replicas (disk_health.h) */
@@ -222,8 +223,8 @@ struct node_group *node_group_find(const struct node *node, uint32_t number);
 
 /*
  * The group's replica here, be it level with its group or not; NULL: this node
- * has none, or none any more. Any thread; what was found stays valid until the
- * node ends.
+ * has none, none any more, or a provisional one. Any thread; what was found
+ * stays valid until the node ends.
  */
 struct replica *node_replica(const struct node *node, uint32_t group);
 

@@ -32,6 +32,7 @@
 #include "node/core/log_end.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
+#include "node/core/node_read.h"
 #include "node/core/quarantine.h"
 #include "node/core/remotes.h"
 #include "node/core/roster.h"
@@ -142,6 +143,35 @@ void node_group_retire(struct node *node, struct node_group *group)
 	node->storage->retired = group;
 }
 
+static bool is_recorded(const struct node_group *group)
+{
+	struct directory_group *row = mem_zalloc(1, sizeof(*row));
+	struct store_txn *txn;
+	bool serves = false;
+
+	if (node_read_begin(group->node, 0, &txn)) {
+		if (directory_group_find(txn, group->number, row))
+			for (unsigned i = 0; i < row->replica_count; i++)
+				serves |= row->replicas[i].raft_id ==
+						  group->raft_id &&
+					  row->replicas[i].state ==
+						  DIRECTORY_REPLICA_SERVING;
+		serves &= node_read_end(&txn);
+	}
+	mem_free(row);
+	return serves;
+}
+
+void node_groups_confirm(const struct node *node)
+{
+	for (unsigned i = 1; i < atomic_load(&node->group_count); i++) {
+		struct node_group *group = node_group(node, i);
+
+		if (atomic_load(&group->provisional) && is_recorded(group))
+			atomic_store(&group->provisional, false);
+	}
+}
+
 static bool have_body(void *arg, const struct sha256 *hash)
 {
 	const struct node *node = arg;
@@ -158,6 +188,7 @@ static void group_init(struct node_group *group, struct node *node,
 	group->raft_id = identity->raft_id;
 	/* init clears the flag of its own groups. */
 	group->make = identity->make && node->identity.ready;
+	atomic_init(&group->provisional, group->make && group->number != 0);
 	group->applier = io_strand_new(node->storage->crew, IO_STRAND_QUICK);
 }
 
@@ -385,6 +416,7 @@ static enum err group_begin(struct node *node,
 		return err;
 	group->reopened = node->identity.ready;
 	replica_set_unverified(group->replica, group->reopened);
+	node_groups_confirm(node);
 	/* One that is empty has only begun to join. */
 	replica_get_status(group->replica, &status);
 	if (!status.parked && (identity->make || status.applied_index > 0))

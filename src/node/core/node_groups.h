@@ -32,6 +32,13 @@ void node_group_publish(struct node *node, struct node_group *group);
  */
 void node_group_retire(struct node *node, struct node_group *group);
 
+/*
+ * The replica that creates a group leads it alone, and would go on doing so if
+ * the group were created again elsewhere. So it is provisional, and hidden from
+ * clients and peers, until the local directory says that it serves. Any thread.
+ */
+void node_groups_confirm(const struct node *node);
+
 /* Begins to take part in it; any thread. */
 void node_group_start(struct node_group *group);
 

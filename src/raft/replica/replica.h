@@ -94,6 +94,9 @@ struct replica_hooks {
 	enum err (*admit)(void *arg, uint32_t node,
 			  const struct command *command);
 
+	/* The same for a command of this node, just before it is appended. */
+	enum err (*admit_own)(void *arg, const struct command *command);
+
 	/* The cluster's feature level. NULL: 0. */
 	uint32_t (*level)(void *arg);
 

@@ -76,11 +76,14 @@ static void tell_refused(struct replica *replica, uint64_t to,
 static bool build_own(struct replica *replica)
 {
 	struct proposer *proposer = replica->proposer;
+	const struct replica_hooks *hooks = &replica->options.hooks;
 	struct command command;
 
 	while (replica_carries(replica) && proposer_next(proposer, &command)) {
 		enum err err = replica_leader_check(replica, &command, false);
 
+		if (err == ERR_NONE && hooks->admit_own != NULL)
+			err = hooks->admit_own(hooks->arg, &command);
 		if (err != ERR_NONE) {
 			proposer_drop(proposer, err);
 			continue;

@@ -2,13 +2,15 @@
 """A mail group whose only replica is on a dead node."""
 
 import os
+import tempfile
 
 import cluster
 import murder
 from clusters import witness
 from damage import ONE_GROUP
-from polling import until
-from clusters.returned_mail import append, numbers, recover
+from murder import ok
+from polling import exit_status, until
+from clusters.returned_mail import MAIL, append, numbers, recover
 
 test = murder.Tests()
 IMPATIENT = {"MURDER_TUNE": "rebalance_blocked_looks=4"}
@@ -33,6 +35,21 @@ def remove(left, lost):
     return until(lambda: left.run_ctl("remove", lost.name), left.diagnosis,
                  accept=lambda done: done.returncode == 0
                  or "only" in done.stderr)
+
+
+def replace_founder(nodes):
+    """Returns a new node that has died just as it was creating group 4."""
+    nodes[0].ctl("placement", "off")
+    founder = nodes.new_node()
+    token = nodes[0].ctl("token", "create", founder.name)["token"]
+    founder.start({"MURDER_CRASH_AT": "replica_opened:1"}, init=False)
+    founder.run_ctl("join", token)
+    assert exit_status(founder.process) == 86
+    founder.process = None
+    nodes[0].ctl("node", "set", founder.name, "--weight", "0")
+    until(lambda: [replica["is"] for replica in groups(nodes)[4]["replicas"]
+                   if replica["serving"]] == ["voter"] * 3, nodes[0].diagnosis)
+    return founder
 
 
 def assert_serves(nodes, dissolved):
@@ -144,6 +161,31 @@ def its_users_are_removed_and_restored_in_place():
         assert numbers(left, "ann", "INBOX") == [0, 1]
         assert numbers(left, "ann", "Old") == [2]
         assert_serves(nodes, number)
+
+
+@test
+def a_replaced_founder_serves_nobody_and_skips_no_turn():
+    with tempfile.NamedTemporaryFile("w") as secret:
+        print("s" * 32, file=secret, flush=True)
+        queue = ('events.endpoints = ({ name = "a"; types = ["quota.warning"];'
+                 f' url = "http://127.0.0.1:{murder.free_port()}/";'
+                 f' secret_file = "{secret.name}"; }});')
+        with cluster.Cluster(3, ONE_GROUP + queue) as nodes:
+            founder = replace_founder(nodes)
+            user = next(name for name in "abcdefgh" if nodes[0].user(name) == 4)
+            append(nodes[0], user, "INBOX", 0)
+            founder.start({"MURDER_TUNE": "replicas_delays=5"}, init=False)
+            founder.await_port(founder.lmtp_port)
+
+            def deliver():
+                with founder.lmtp() as lmtp:
+                    return lmtp.deliver("x@example.org", [user], MAIL[1])[user]
+
+            until(deliver, founder.diagnosis, accept=lambda it: it[0] == 250)
+            founder.await_log("group 4: removed the local replica")
+            with founder.imap(user) as imap:
+                ok(imap.select("INBOX"))
+                assert ok(imap.uid("SEARCH", "ALL")) == [b"1 2"]
 
 
 if __name__ == "__main__":

@@ -80,9 +80,16 @@ void proposer_slot_free(struct proposer *proposer, uint32_t slot, bool resolved)
 	struct proposer_slot *it = &proposer->slots[slot];
 
 	MUST(it->taken);
+	if (!it->spent)
+		proposer->free_slots[slot / 64] |= 1ull << (slot % 64);
 	*it = (struct proposer_slot){ .turn = it->turn + resolved };
-	proposer->free_slots[slot / 64] |= 1ull << (slot % 64);
 	atomic_fetch_sub(&proposer->slots_taken, 1);
+}
+
+void proposer_spend_slot(struct proposer *proposer, uint32_t slot)
+{
+	MUST(proposer->slots[slot].taken);
+	proposer->slots[slot].spent = true;
 }
 
 /* ---- answers to callers ---- */

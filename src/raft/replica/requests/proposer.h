@@ -202,6 +202,7 @@ enum proposal_state {
 struct proposer_slot {
 	uint64_t turn; /* resolved last */
 	bool taken;
+	bool spent;                /* it is never taken again */
 	bool cancel;               /* to be found out */
 	enum err refusal;          /* of a leader, if the CANCEL wins */
 	struct proposal *proposal; /* from its submission on */
@@ -291,6 +292,12 @@ void proposer_pass(struct proposer *proposer);
  * its place and finds out.
  */
 void proposer_drop(struct proposer *proposer, enum err err);
+
+/*
+ * The slot's command goes into a log that may be given up. The group's next log
+ * would miss that turn, so the slot is not used again.
+ */
+void proposer_spend_slot(struct proposer *proposer, uint32_t slot);
 
 /* What was passed has left (`true`), or waits again as if never fetched. */
 void proposer_settle(struct proposer *proposer, bool left);

@@ -268,7 +268,8 @@ static void check_fatal_entry(const struct node *node,
 	group_list_print(&list, out);
 	buf_add_str(out, " crashes murderd (the replica is stopped");
 	for (unsigned i = 0; i < list.count && i < GROUPS_NAMED_MAX; i++) {
-		struct replica *replica = node_replica(node, list.named[i]);
+		struct replica *replica =
+			node_group_find(node, list.named[i])->replica;
 		const struct fatal_entry *fatal = replica_fatal_entry(replica);
 
 		if (fatal)
@@ -298,7 +299,8 @@ static void check_parked(const struct node *node,
 
 	if (list.count == 0)
 		return;
-	replica_get_status(node_replica(node, list.named[0]), &first);
+	replica_get_status(node_group_find(node, list.named[0])->replica,
+			   &first);
 	buf_add_str(out, "a replica is parked (");
 	group_list_print(&list, out);
 	buf_printf(out, ": %s)", first.parked_why);
