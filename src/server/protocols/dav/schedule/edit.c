@@ -7,9 +7,11 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/mailboxes/collection.h"
+#include "io/clock.h"
 #include "node/core/cluster_clock.h"
 #include "server/protocols/dav/schedule/party_cache.h"
 #include "server/mail/mailbox/mail_save.h"
+#include "server/mail/mailbox/ops/op_read.h"
 
 #define CONFLICTS_MAX 8
 
@@ -22,6 +24,7 @@ enum {
 	READ,
 	CREATED,
 	PLAN,
+	PLAN_ON,
 	BEGIN,
 	UPLOAD,
 	COMMIT,
@@ -203,13 +206,13 @@ static bool was_renamed(struct store_txn *txn, const struct calendar_user *user)
 static enum err plan_items(struct flow *flow, struct store_txn *txn)
 {
 	struct edit *edit = flow->owner;
-	struct codec in = codec_decoder(buf_slice(&edit->query.answer), NULL);
+	struct codec in = codec_decoder(edit->unplanned, NULL);
+	uint64_t end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
 
 	edit->scope.txn = txn;
-	buf_clear(&edit->asked);
-	edit->parties = party_cache_new(&edit->arena);
+	edit->has_paused = false;
 	for (struct edit_item *item = NULL;
-	     (item = next_item(edit, item, EDIT_OPEN));) {
+	     !edit->has_paused && (item = next_item(edit, item, EDIT_OPEN));) {
 		enum err err;
 
 		item->copy = (struct copy){ 0 };
@@ -230,7 +233,10 @@ static enum err plan_items(struct flow *flow, struct store_txn *txn)
 		    arena_used(&edit->arena) > PLAN_BYTES_MAX ||
 		    (!edit->skips_copies && in.in.rest.len == 0))
 			break;
+		edit->has_paused = clock_mono_ms(io_clock()) >= end_ms &&
+				   next_item(edit, item, EDIT_OPEN);
 	}
+	edit->unplanned = in.in.rest;
 	return ERR_NONE;
 }
 
@@ -251,7 +257,20 @@ static struct flow_next plan(struct flow *flow)
 		.look_up = look_up,
 		.arg = edit,
 	};
-	return flow_on_worker(flow, edit->share, plan_on_worker, BEGIN);
+	edit->unplanned = buf_slice(&edit->query.answer);
+	edit->parties = party_cache_new(&edit->arena);
+	buf_clear(&edit->asked);
+	return flow_on_worker(flow, edit->share, plan_on_worker, PLAN_ON);
+}
+
+/* Other users get their turn between two slices. */
+static struct flow_next plan_on(struct flow *flow)
+{
+	const struct edit *edit = flow->owner;
+
+	if (!edit->has_paused)
+		return flow_go(flow, BEGIN);
+	return flow_on_worker(flow, edit->share, plan_on_worker, PLAN_ON);
 }
 
 /* ---- writing ---- */
@@ -368,7 +387,8 @@ static const struct flow_step steps[] = {
 	[READ] = { "read the copies", read_copies, THEN(CREATED, PLAN) },
 	[CREATED] = { "create a collection", created, THEN(FIND),
 		      TAKES_ERRORS },
-	[PLAN] = { "plan the changes", plan, THEN(BEGIN) },
+	[PLAN] = { "plan the changes", plan, THEN(PLAN_ON) },
+	[PLAN_ON] = { "plan further changes", plan_on, THEN(PLAN_ON, BEGIN) },
 	[BEGIN] = { "begin the command", begin, THEN(UPLOAD, TAKE, FIND) },
 	[UPLOAD] = { "store the bodies", upload, THEN(UPLOAD, COMMIT) },
 	[COMMIT] = { "commit", commit, THEN(TAKE) },

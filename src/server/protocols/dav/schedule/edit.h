@@ -80,7 +80,9 @@ struct edit {
 	edit_done *done;
 	struct flow *caller;
 	struct edit_item *planning;
-	struct buf asked; /* of calendar_call */
+	struct slice unplanned; /* the rest of the query's answer */
+	bool has_paused;        /* its slice of time has ended first */
+	struct buf asked;       /* of calendar_call */
 	struct party_cache *parties;
 	struct query query;
 	struct buf request;
