@@ -65,7 +65,8 @@ static void grow_groups(struct plan_work *work, struct plan *plan)
 			best = member;
 	}
 	work->group = NULL;
-	if (!best || !wants_group(work, backends))
+	if (!best || !plan_has_reported(cluster, best->node) ||
+	    !wants_group(work, backends))
 		return;
 	work->step = new_step(plan);
 	work->step->node = best->node;

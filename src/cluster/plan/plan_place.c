@@ -27,11 +27,17 @@ struct place {
 
 /* ---- candidates ---- */
 
-static bool has_directory(const struct plan_cluster *cluster, uint32_t node)
+static const struct plan_replica *
+directory_at(const struct plan_cluster *cluster, uint32_t node)
 {
 	const struct plan_group *group = plan_group_find(cluster, 0);
-	const struct plan_replica *replica =
-		group ? plan_recorded_at(group, node) : NULL;
+
+	return group ? plan_recorded_at(group, node) : NULL;
+}
+
+static bool has_directory(const struct plan_cluster *cluster, uint32_t node)
+{
+	const struct plan_replica *replica = directory_at(cluster, node);
 
 	return replica && replica->state == DIRECTORY_REPLICA_SERVING;
 }
@@ -90,11 +96,19 @@ static bool is_free(const struct plan_work *work,
 	       has_seat_for(work, member);
 }
 
+bool plan_has_reported(const struct plan_cluster *cluster, uint32_t node)
+{
+	const struct plan_replica *replica = directory_at(cluster, node);
+
+	return replica && replica->open;
+}
+
 bool plan_has_room(const struct plan_work *work,
 		   const struct plan_member *member)
 {
-	return work->joining[member - work->cluster->members] <
-	       work->cluster->limits.imports_max;
+	return plan_has_reported(work->cluster, member->node) &&
+	       work->joining[member - work->cluster->members] <
+		       work->cluster->limits.imports_max;
 }
 
 /*

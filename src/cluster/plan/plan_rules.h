@@ -167,7 +167,10 @@ bool plan_hand_over(struct plan_work *work, const struct plan_replica *leader,
 bool plan_is_ready_to_vote(const struct plan_work *work,
 			   const struct plan_replica *replica);
 
-/* The member may begin another catch-up. */
+/* A new leader takes every member as heard at first. This one really was. */
+bool plan_has_reported(const struct plan_cluster *cluster, uint32_t node);
+
+/* The member has reported, and may begin another catch-up. */
 bool plan_has_room(const struct plan_work *work,
 		   const struct plan_member *member);
 

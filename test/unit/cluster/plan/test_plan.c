@@ -201,6 +201,24 @@ Test(plan, a_second_voter_waits_for_the_third)
 	end(world);
 }
 
+Test(plan, a_new_leader_gives_no_replica_to_a_node_that_has_not_reported)
+{
+	struct world *world = given(4);
+	uint32_t group = 1;
+
+	world_settle(world);
+	while (world_has(world, group, 4))
+		group++;
+	world_set_wanted(world, group, 5);
+	world_replica(world, 0, 4)->open = false;
+	world_turn(world);
+	cr_assert_not(world_has(world, group, 4));
+	world_replica(world, 0, 4)->open = true;
+	world_turn(world);
+	cr_assert(world_has(world, group, 4));
+	end(world);
+}
+
 Test(plan, seven_masters_are_five_voters_and_two_standbys)
 {
 	struct world *world = given(7);
