@@ -267,7 +267,7 @@ def passwd_and_remove_end_connections_on_every_node():
         clients = connections(nodes, "jane", "new")
         nodes[2].ctl("user", "remove", "jane")
         # A session in IDLE may hear of its INBOX first.
-        all_end(clients, r"the user was removed|idling\s.*NONEXISTENT", 2)
+        all_end(clients, r"the user was removed|idling\s+.*NONEXISTENT", 2)
         assert john.command("SELECT INBOX").startswith("OK")
 
 
