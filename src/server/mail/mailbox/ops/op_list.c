@@ -22,6 +22,7 @@
 #include "cluster/access/access.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/accounts/user_lookup.h"
+#include "io/pool.h"
 #include "node/settings/special_use.h"
 #include "server/accounts/login/client_login.h"
 #include "server/mail/mailbox/administration.h"
@@ -34,6 +35,7 @@
 #include "node/settings/user_names.h"
 
 #define LIST_AGAIN_MS 100
+#define LIST_LONG_NAMES 2048 /* take about a slice of a worker */
 
 struct listed {
 	struct slice name; /* client's, in the arena */
@@ -111,6 +113,9 @@ static struct listed *add(struct list_op *op, struct slice internal)
 		list->names = mem_realloc(list->names,
 					  list->cap * sizeof(*list->names));
 	}
+	/* One snapshot cannot be read in slices. */
+	if (list->count == LIST_LONG_NAMES)
+		(void)io_pool_step_aside();
 	listed = &list->names[list->count++];
 	*listed = (struct listed){
 		.name = arena_slice(&list->arena, buf_slice(&op->scratch)),
