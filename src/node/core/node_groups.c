@@ -150,12 +150,12 @@ static bool is_recorded(const struct node_group *group)
 	bool serves = false;
 
 	if (node_read_begin(group->node, 0, &txn)) {
-		if (directory_group_find(txn, group->number, row))
-			for (unsigned i = 0; i < row->replica_count; i++)
-				serves |= row->replicas[i].raft_id ==
-						  group->raft_id &&
-					  row->replicas[i].state ==
-						  DIRECTORY_REPLICA_SERVING;
+		const struct directory_replica *own =
+			directory_group_find(txn, group->number, row)
+				? directory_group_replica(row, group->raft_id)
+				: NULL;
+
+		serves = own && own->state == DIRECTORY_REPLICA_SERVING;
 		serves &= node_read_end(&txn);
 	}
 	mem_free(row);
