@@ -591,8 +591,9 @@ UTF8=ACCEPT (6855), WITHIN (5032).
 
 Also CATENATE (4469), COMPRESS=DEFLATE (4978), LIST-METADATA (9590),
 LIST-MYRIGHTS (8440), METADATA (5464), REPLACE (8508), SAVEDATE (8514),
-UNAUTHENTICATE (8437) and XLIST. CATENATE, METADATA, REPLACE and SAVEDATE are
-offered once all nodes run a release that has them.
+SEARCH=FUZZY (6203), UNAUTHENTICATE (8437) and XLIST. CATENATE, METADATA,
+REPLACE, SAVEDATE and SEARCH=FUZZY are offered once all nodes run a release that
+has them.
 
 - METADATA needs the right *l* and one of *r s w i p*. Setting a shared entry
   needs *w*; for the server it needs an administrator of the cluster or
@@ -607,6 +608,8 @@ offered once all nodes run a release that has them.
   both messages, and closes the connection.
 - SAVEDATE is the time of the APPEND, COPY, MOVE, delivery, migration or restore
   that put the message into its mailbox, in UTC.
+- FUZZY searches for each word in the text that a reader sees; see
+  _docs/search.md_. All matches have the RELEVANCY 100.
 - XLIST shows \\Inbox, and has \\AllMail, \\Spam and \\Starred for \\All, \\Junk and
   \\Flagged.
 

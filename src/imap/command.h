@@ -402,6 +402,7 @@ enum imap_search_return {
 	IMAP_SEARCH_SAVE = 1 << 4,
 	IMAP_SEARCH_PARTIAL = 1 << 5,
 	IMAP_SEARCH_UPDATE = 1 << 6,
+	IMAP_SEARCH_RELEVANCY = 1 << 7,
 };
 
 /* A search program as it was written, to be parsed again. */

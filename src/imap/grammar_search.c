@@ -1,6 +1,6 @@
 /*
- * SEARCH (RFC 9051 section 6.4.4, RFC 3501, 4731, 5032, 5182, 7162, 8474): from
- * text to a program.
+ * SEARCH (RFC 9051 section 6.4.4, RFC 3501, 4731, 5032, 5182, 6203, 7162,
+ * 8474): from text to a program.
  *
  * Keys become nodes; operands of AND and OR are put in the order of their cost,
  * and an OR in an OR becomes one. Strings are brought to UTF-8 here, so that
@@ -14,6 +14,7 @@
 #include "imap/object_id.h"
 #include "imap/search_program.h"
 #include "mail/charset.h"
+#include "mail/fuzzy.h"
 #include "mail/text.h"
 
 /* How what follows a key is read, and what it becomes. */
@@ -101,6 +102,7 @@ struct search_parse {
 	struct slice charset; /* empty: UTF-8 */
 	bool bad_charset;
 	unsigned depth;
+	bool is_fuzzy; /* within the key FUZZY */
 };
 
 static const struct key_rule *find_rule(struct slice name)
@@ -268,11 +270,38 @@ static bool parse_string(struct search_parse *parse, struct slice *utf8_r)
 	       imap_scan_fail(scan, "Search string too long");
 }
 
+/* The key becomes an AND of itself with each word or phrase. */
+static bool split_terms(struct search_parse *parse, struct search_node *node)
+{
+	struct slice query = node->text.needle;
+	struct search_node **tail = &node->child;
+	enum search_key key = node->key;
+	struct slice term;
+
+	*node = (struct search_node){ .key = SEARCH_TRUE };
+	while (mail_fuzzy_next_term(&query, parse->scan->arena, &term)) {
+		if (term.len == 0)
+			continue;
+		*tail = new_node(parse, key);
+		if (*tail == NULL)
+			return false;
+		(*tail)->text.needle = term;
+		(*tail)->text.is_fuzzy = true;
+		(*tail)->text.index = parse->search->needles++;
+		node->key = SEARCH_AND;
+		node->grade = (*tail)->grade;
+		tail = &(*tail)->next;
+	}
+	return true;
+}
+
 /* Every message holds the empty string, without a look at it. */
 static bool parse_text(struct search_parse *parse, struct search_node *node)
 {
 	if (!parse_string(parse, &node->text.needle))
 		return false;
+	if (parse->is_fuzzy && node->key != SEARCH_HEADER)
+		return split_terms(parse, node);
 	if (node->text.needle.len == 0 && node->grade == SEARCH_GRADE_BODY) {
 		node->key = SEARCH_TRUE;
 		node->grade = SEARCH_GRADE_ROW;
@@ -426,6 +455,19 @@ static struct search_node *parse_named(struct search_parse *parse)
 	return node;
 }
 
+/* It changes only the keys with a text, except HEADER. */
+static struct search_node *parse_fuzzy(struct search_parse *parse)
+{
+	bool was_fuzzy = parse->is_fuzzy;
+	struct search_node *node;
+
+	parse->search->has_fuzzy = true;
+	parse->is_fuzzy = true;
+	node = imap_scan_sp(parse->scan) ? parse_key(parse) : NULL;
+	parse->is_fuzzy = was_fuzzy;
+	return node;
+}
+
 static struct search_node *parse_list(struct search_parse *parse)
 {
 	struct search_node *node = parse_and(parse);
@@ -451,6 +493,8 @@ static struct search_node *parse_key(struct search_parse *parse)
 		node = new_node(parse, SEARCH_SEQS);
 		if (node != NULL && !parse_set(parse, node))
 			node = NULL;
+	} else if (imap_scan_try_word(parse->scan, "FUZZY")) {
+		node = parse_fuzzy(parse);
 	} else {
 		node = parse_named(parse);
 	}
@@ -534,10 +578,15 @@ static const struct {
 	const char *name;
 	uint32_t bit; /* enum imap_search_return */
 } search_returns[] = {
-	{ "MIN", IMAP_SEARCH_MIN },       { "MAX", IMAP_SEARCH_MAX },
-	{ "ALL", IMAP_SEARCH_ALL },       { "COUNT", IMAP_SEARCH_COUNT },
-	{ "SAVE", IMAP_SEARCH_SAVE },     { "PARTIAL", IMAP_SEARCH_PARTIAL },
-	{ "UPDATE", IMAP_SEARCH_UPDATE }, { "CONTEXT", 0 },
+	{ "MIN", IMAP_SEARCH_MIN },
+	{ "MAX", IMAP_SEARCH_MAX },
+	{ "ALL", IMAP_SEARCH_ALL },
+	{ "COUNT", IMAP_SEARCH_COUNT },
+	{ "SAVE", IMAP_SEARCH_SAVE },
+	{ "PARTIAL", IMAP_SEARCH_PARTIAL },
+	{ "UPDATE", IMAP_SEARCH_UPDATE },
+	{ "CONTEXT", 0 },
+	{ "RELEVANCY", IMAP_SEARCH_RELEVANCY },
 };
 
 /* RFC 5465 section 7. Its grammar has no space here, but its example has. */

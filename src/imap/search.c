@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "imap/search_program.h"
+#include "mail/match.h"
 
 /* Sets that narrow the candidates; each costs a pass over them. */
 #define NARROW_SETS_MAX 8
@@ -36,6 +37,17 @@ uint32_t search_wants_of(enum search_key key)
 	if (key >= SEARCH_LARGER && key <= SEARCH_EMAILID)
 		return IMAP_ROWS_FIXED;
 	return 0;
+}
+
+bool imap_search_has_fuzzy(const struct imap_search *search)
+{
+	return search->has_fuzzy;
+}
+
+struct mail_needle *search_needle_new(const struct search_node *node)
+{
+	return node->text.is_fuzzy ? mail_needle_new_fuzzy(node->text.needle)
+				   : mail_needle_new(node->text.needle);
 }
 
 /* ---- binding ---- */

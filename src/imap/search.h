@@ -71,6 +71,8 @@ void imap_search_advance(struct imap_search *search, struct arena *arena,
 bool imap_search_has_age(const struct imap_search *search);
 bool imap_search_has_last_uid(const struct imap_search *search);
 
+bool imap_search_has_fuzzy(const struct imap_search *search);
+
 /* The program is just ALL. */
 bool imap_search_is_all(const struct imap_search *search);
 

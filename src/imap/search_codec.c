@@ -51,6 +51,7 @@ enum wire_key {
 	WIRE_SAVEDBEFORE = 30,
 	WIRE_SAVEDON = 31,
 	WIRE_SAVEDSINCE = 32,
+	WIRE_FUZZY = 33, /* before a text key, from feature level 23 on */
 };
 
 /* What follows a key. */
@@ -157,6 +158,8 @@ static void encode_node(const struct search_node *node, struct buf *out)
 {
 	size_t at = form_of(node->key);
 
+	if (forms[at].form == FORM_TEXT && node->text.is_fuzzy)
+		pack_u8(out, WIRE_FUZZY);
 	pack_u8(out, (uint8_t)forms[at].wire);
 	switch (forms[at].form) {
 	case FORM_NOTHING:
@@ -327,14 +330,19 @@ static struct search_node *decode_key(struct decode *decode, uint8_t wire)
 {
 	struct imap_search *search = decode->search;
 	struct search_node *node;
+	bool is_fuzzy = wire == WIRE_FUZZY;
 	size_t at = 0;
 
+	if (is_fuzzy)
+		wire = unpack_u8(&decode->in);
 	while (at < ARRAY_LEN(forms) && forms[at].wire != wire)
 		at++;
-	if (at == ARRAY_LEN(forms))
+	if (at == ARRAY_LEN(forms) || (is_fuzzy && forms[at].form != FORM_TEXT))
 		return fail(decode, ERR_SYNTAX);
 	node = ARENA_NEW(decode->arena, struct search_node);
 	node->key = forms[at].key;
+	if (is_fuzzy)
+		node->text.is_fuzzy = true;
 	node->grade = search_grade_of(node->key);
 	search->wants |= search_wants_of(node->key);
 	search->has_modseq |= node->key == SEARCH_MODSEQ;

@@ -396,8 +396,7 @@ static enum verdict match_text(struct imap_search_run *run,
 	    all_parts(run) == NULL)
 		return VERDICT_UNKNOWN;
 	if (!run->needles[node->text.index])
-		run->needles[node->text.index] =
-			mail_needle_new(node->text.needle);
+		run->needles[node->text.index] = search_needle_new(node);
 	if (node->key == SEARCH_HEADER)
 		run->err = load_fields(run, node->text.field);
 	if (run->err == ERR_NONE)

@@ -87,6 +87,7 @@ struct search_node {
 			struct slice field;  /* SEARCH_HEADER */
 			struct slice needle; /* UTF-8 */
 			size_t index;        /* of the compiled needle */
+			bool is_fuzzy;
 		} text;
 		uint64_t number; /* MODSEQ, LARGER, SMALLER, OLDER, YOUNGER */
 		int32_t day;     /* days since 1970-01-01 */
@@ -111,6 +112,7 @@ struct imap_search {
 	bool has_modseq;
 	bool has_last_uid; /* these two are not sent to other nodes */
 	bool has_age;
+	bool has_fuzzy; /* the key FUZZY was parsed */
 	bool bound;
 	int64_t now_s; /* bound */
 };
@@ -118,6 +120,9 @@ struct imap_search {
 /* What is needed to decide a key, and what its rows must carry. */
 enum search_grade search_grade_of(enum search_key key);
 uint32_t search_wants_of(enum search_key key); /* enum imap_rows_want */
+
+/* Compiles the string of a text key. */
+struct mail_needle *search_needle_new(const struct search_node *node);
 
 /* It is a UID key with "*". */
 bool search_names_last_uid(const struct search_node *node);

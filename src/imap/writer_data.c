@@ -101,6 +101,21 @@ void imap_begin_esearch_set(struct buf *out, const struct imap_esearch *esearch,
 	}
 }
 
+/* A message has all words of a fuzzy search or does not match (RFC 6203). */
+static void write_relevancy(struct buf *out, const struct imap_esearch *esearch,
+			    uint64_t count)
+{
+	struct imap_window window = { 0, (size_t)count };
+
+	if ((esearch->returns & IMAP_SEARCH_PARTIAL) != 0)
+		window = imap_partial_window(&esearch->partial, (size_t)count);
+	for (size_t at = window.begin; at < window.end; at++)
+		buf_add_str(out,
+			    at == window.begin ? " RELEVANCY (100" : " 100");
+	if (window.begin < window.end)
+		buf_add_octet(out, ')');
+}
+
 void imap_end_esearch(struct buf *out, const struct imap_esearch *esearch,
 		      uint64_t count)
 {
@@ -108,6 +123,8 @@ void imap_end_esearch(struct buf *out, const struct imap_esearch *esearch,
 		buf_add_octet(out, ')');
 	if ((esearch->returns & IMAP_SEARCH_COUNT) != 0)
 		write_labelled(out, " COUNT ", count);
+	if ((esearch->returns & IMAP_SEARCH_RELEVANCY) != 0)
+		write_relevancy(out, esearch, count);
 	if (esearch->modseq > 0 && count > 0)
 		write_labelled(out, " MODSEQ ", esearch->modseq);
 	imap_end_data(out);

@@ -1,6 +1,6 @@
 /*
- * The scanning of HTML, for previews and for Sieve's body test. Each has its
- * own rules for which text counts: Sieve's follow Pigeonhole.
+ * The scanning of HTML, for previews, searches and Sieve's body test. Each has
+ * its own rules for which text counts: Sieve's follow Pigeonhole.
  */
 #ifndef MAIL_HTML_H
 #define MAIL_HTML_H
@@ -21,5 +21,15 @@ struct slice mail_html_after_tag(struct slice html, bool allows_blanks);
  * False: the number is not a character.
  */
 bool mail_html_take_number(struct slice *html, uint32_t *c_r);
+
+#define MAIL_HTML_ENTITY_MAX 12 /* bytes between "&" and ";" */
+
+/* The character that these bytes stand for; 0: none. */
+uint32_t mail_html_entity(struct slice name);
+
+/* Whether an element's content is not shown; whether it can be within a word.
+ */
+bool mail_html_is_hidden(struct slice element);
+bool mail_html_is_inline(struct slice element);
 
 #endif

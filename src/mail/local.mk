@@ -13,8 +13,10 @@ src_mail_libmail_a_SOURCES = \
 	src/mail/excerpt.c \
 	src/mail/excerpt.h \
 	src/mail/fold.c src/mail/fold.h \
+	src/mail/fuzzy.c src/mail/fuzzy.h \
 	src/mail/header.c src/mail/header.h \
 	src/mail/html.c src/mail/html.h \
+	src/mail/html_text.c src/mail/html_text.h \
 	src/mail/inspect.c \
 	src/mail/inspect.h \
 	src/mail/jis.c src/mail/jis.h \

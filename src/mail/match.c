@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/text/unicode.h"
+#include "mail/fuzzy.h"
 
 /* Above it the worst case of Horspool, length times text, begins to hurt. */
 #define NEEDLE_SHORT 64
@@ -20,6 +21,7 @@
 struct mail_needle {
 	mail_needle_tap *tap; /* or NULL */
 	void *tap_arg;
+	bool is_fuzzy;
 	size_t len;
 	size_t again;       /* step behind a last octet that led to no hit */
 	uint32_t skip[256]; /* by octet at the end: step, 0 if it may be one */
@@ -52,26 +54,56 @@ static void needle_compile(struct mail_needle *needle)
 	}
 }
 
+static struct mail_needle *needle_of(struct slice folded)
+{
+	struct mail_needle *needle =
+		mem_zalloc(1, sizeof(*needle) + folded.len);
+
+	needle->len = folded.len;
+	for (size_t i = 0; i < folded.len; i++)
+		needle->octets[i] = match_upper(folded.data[i]);
+	if (needle->len > 0)
+		needle_compile(needle);
+	return needle;
+}
+
 struct mail_needle *mail_needle_new(struct slice utf8)
 {
 	struct buf folded = { 0 };
 	struct mail_needle *needle;
 
 	unicode_casemap(slice_first(utf8, MAIL_NEEDLE_MAX), &folded);
-	needle = mem_zalloc(1, sizeof(*needle) + folded.len);
-	needle->len = folded.len;
-	for (size_t i = 0; i < folded.len; i++)
-		needle->octets[i] = match_upper(folded.data[i]);
-	if (needle->len > 0)
-		needle_compile(needle);
+	needle = needle_of(buf_slice(&folded));
 	buf_fini(&folded);
 	return needle;
 }
 
-struct mail_needle *mail_needle_new_tap(mail_needle_tap *tap, void *arg)
+struct mail_needle *mail_needle_new_fuzzy(struct slice utf8)
+{
+	struct buf folded = { 0 }, fuzzy = { 0 };
+	struct mail_needle *needle;
+	bool after_space = true;
+
+	unicode_casemap(slice_first(utf8, MAIL_NEEDLE_MAX), &folded);
+	mail_fuzzy_add(buf_slice(&folded), &after_space, &fuzzy);
+	needle = needle_of(slice_trim(buf_slice(&fuzzy)));
+	needle->is_fuzzy = true;
+	buf_fini(&folded);
+	buf_fini(&fuzzy);
+	return needle;
+}
+
+bool mail_needle_is_fuzzy(const struct mail_needle *needle)
+{
+	return needle->is_fuzzy;
+}
+
+struct mail_needle *mail_needle_new_tap(mail_needle_tap *tap, void *arg,
+					bool is_fuzzy)
 {
 	struct mail_needle *needle = mem_zalloc(1, sizeof(*needle));
 
+	needle->is_fuzzy = is_fuzzy;
 	needle->tap = tap;
 	needle->tap_arg = arg;
 	return needle;
@@ -165,6 +197,11 @@ static void match_folded(struct mail_matcher *m, struct slice folded)
 {
 	size_t before = m->tail.len;
 
+	if (m->needle->is_fuzzy) {
+		buf_clear(&m->fuzzy);
+		mail_fuzzy_add(folded, &m->after_space, &m->fuzzy);
+		folded = buf_slice(&m->fuzzy);
+	}
 	if (m->needle->tap) {
 		m->needle->tap(m->needle->tap_arg, folded);
 		return;
@@ -269,6 +306,7 @@ void mail_matcher_init(struct mail_matcher *matcher,
 {
 	matcher->needle = needle;
 	matcher->hit = needle->len == 0 && !needle->tap;
+	matcher->after_space = true;
 	buf_clear(&matcher->tail);
 	buf_clear(&matcher->wait);
 }
@@ -280,6 +318,7 @@ void mail_matcher_fini(struct mail_matcher *matcher)
 	buf_fini(&matcher->wait);
 	buf_fini(&matcher->folded);
 	buf_fini(&matcher->upper);
+	buf_fini(&matcher->fuzzy);
 }
 
 bool mail_matcher_feed(struct mail_matcher *matcher, struct slice utf8)

@@ -21,6 +21,11 @@ struct mail_needle;
 
 /* From UTF-8; octets that are none stand for themselves. */
 struct mail_needle *mail_needle_new(struct slice utf8);
+
+/* The same for the fuzzy form of itself and of the text (fuzzy.h). */
+struct mail_needle *mail_needle_new_fuzzy(struct slice utf8);
+bool mail_needle_is_fuzzy(const struct mail_needle *needle);
+
 void mail_needle_free(struct mail_needle **needlep);
 
 /*
@@ -28,7 +33,8 @@ void mail_needle_free(struct mail_needle **needlep);
  * order in which it would be searched; ASCII letters are in either case.
  */
 typedef void mail_needle_tap(void *arg, struct slice folded);
-struct mail_needle *mail_needle_new_tap(mail_needle_tap *tap, void *arg);
+struct mail_needle *mail_needle_new_tap(mail_needle_tap *tap, void *arg,
+					bool is_fuzzy);
 
 /* The bytes that are searched for: folded, with ASCII in capitals. */
 struct slice mail_needle_folded(const struct mail_needle *needle);
@@ -51,6 +57,8 @@ struct mail_matcher {
 	struct buf wait; /* outside ASCII, not folded: more may belong to it */
 	struct buf folded; /* scratch */
 	struct buf upper;  /* scratch */
+	struct buf fuzzy;  /* scratch */
+	bool after_space;  /* of the fuzzy form */
 };
 
 /* A matcher is zeroed once; init begins a text and keeps its memory. */

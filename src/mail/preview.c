@@ -10,7 +10,6 @@
 #include "mail/html.h"
 
 #define REPLACEMENT 0xfffd
-#define ENTITY_MAX 12 /* bytes between "&" and ";" */
 
 /* ---- the part ---- */
 
@@ -132,69 +131,13 @@ static void add_plain(struct line *line, struct slice text)
 
 /* ---- HTML ---- */
 
-/* U+00A0 to U+00FF. */
-static const char latin1_entities[] =
-	"nbsp iexcl cent pound curren yen brvbar sect uml copy ordf laquo not "
-	"shy reg macr deg plusmn sup2 sup3 acute micro para middot cedil sup1 "
-	"ordm raquo frac14 frac12 frac34 iquest Agrave Aacute Acirc Atilde "
-	"Auml Aring AElig Ccedil Egrave Eacute Ecirc Euml Igrave Iacute Icirc "
-	"Iuml ETH Ntilde Ograve Oacute Ocirc Otilde Ouml times Oslash Ugrave "
-	"Uacute Ucirc Uuml Yacute THORN szlig agrave aacute acirc atilde auml "
-	"aring aelig ccedil egrave eacute ecirc euml igrave iacute icirc iuml "
-	"eth ntilde ograve oacute ocirc otilde ouml divide oslash ugrave "
-	"uacute ucirc uuml yacute thorn yuml";
-
-static const struct {
-	const char *name;
-	uint32_t c;
-} entities[] = {
-	{ "amp", '&' },       { "lt", '<' },        { "gt", '>' },
-	{ "quot", '"' },      { "apos", '\'' },     { "ensp", 0x2002 },
-	{ "emsp", 0x2003 },   { "thinsp", 0x2009 }, { "zwnj", 0x200c },
-	{ "zwj", 0x200d },    { "ndash", 0x2013 },  { "mdash", 0x2014 },
-	{ "lsquo", 0x2018 },  { "rsquo", 0x2019 },  { "ldquo", 0x201c },
-	{ "rdquo", 0x201d },  { "bdquo", 0x201e },  { "bull", 0x2022 },
-	{ "hellip", 0x2026 }, { "euro", 0x20ac },   { "trade", 0x2122 },
-};
-
-/* The position of `word` in a list with spaces, from 1; 0: it is not there. */
-static unsigned find_word(const char *list, struct slice word,
-			  bool (*equal)(struct slice a, struct slice b))
-{
-	struct slice rest = slice_str(list);
-
-	for (unsigned at = 1; rest.len > 0; at++)
-		if (equal(slice_cut(&rest, ' '), word))
-			return at;
-	return 0;
-}
-
-static uint32_t numeric_entity(struct slice name)
-{
-	uint32_t c;
-
-	if (!mail_html_take_number(&name, &c))
-		c = REPLACEMENT;
-	return name.len == 0 ? c : 0;
-}
-
 /* After "&". What is no entity stands for itself. */
 static uint32_t cut_entity(struct slice *text)
 {
-	struct slice head = slice_first(*text, ENTITY_MAX + 1);
+	struct slice head = slice_first(*text, MAIL_HTML_ENTITY_MAX + 1);
 	struct slice name = slice_first(head, slice_find(head, ';'));
-	unsigned latin1;
-	uint32_t c = 0;
+	uint32_t c = name.len < head.len ? mail_html_entity(name) : 0;
 
-	if (name.len == head.len)
-		return '&';
-	if (slice_has_prefix(name, SLICE_LIT("#")))
-		c = numeric_entity(name);
-	for (size_t i = 0; !c && i < ARRAY_LEN(entities); i++)
-		if (slice_eq(name, slice_str(entities[i].name)))
-			c = entities[i].c;
-	if (!c && (latin1 = find_word(latin1_entities, name, slice_eq)))
-		c = 0x9f + latin1;
 	if (!c)
 		return '&';
 	*text = slice_from(*text, name.len + 1);
@@ -228,7 +171,7 @@ static void take_tag(struct line *line, struct slice *text, unsigned *depth)
 		len++;
 	name.len = len;
 	*text = mail_html_after_tag(*text, false);
-	if (!closes && find_word("style script title", name, slice_eq_nocase)) {
+	if (!closes && mail_html_is_hidden(name)) {
 		do
 			*text = mail_html_after(*text, "</");
 		while (text->len > 0 && !slice_has_prefix_nocase(*text, name));
@@ -236,9 +179,7 @@ static void take_tag(struct line *line, struct slice *text, unsigned *depth)
 	}
 	if (slice_eq_nocase(name, SLICE_LIT("blockquote")))
 		*depth = closes ? *depth - (*depth > 0) : *depth + 1;
-	if (!find_word("a b i u s em strong span font sub sup small big code "
-		       "wbr",
-		       name, slice_eq_nocase))
+	if (!mail_html_is_inline(name))
 		add(line, ' ');
 }
 

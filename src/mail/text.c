@@ -122,7 +122,8 @@ static void text_step_address(struct mail_text *text)
 	struct buf *line = &text->utf8;
 
 	if (!a) {
-		text->at.stage = MAIL_TEXT_END;
+		text->at.stage =
+			text->at.part ? MAIL_TEXT_ENVELOPE : MAIL_TEXT_END;
 		return;
 	}
 	text->at.address = a->next;
@@ -137,6 +138,35 @@ static void text_step_address(struct mail_text *text)
 		buf_add_octet(line, '>');
 	}
 	text_set_value(text, buf_slice(line));
+}
+
+static void text_step_envelope(struct mail_text *text)
+{
+	const struct mail_envelope *envelope = text->at.part->envelope;
+	const struct mail_address *const lists[] = { envelope->from,
+						     envelope->to, envelope->cc,
+						     envelope->bcc };
+
+	if (text->at.lists < ARRAY_LEN(lists)) {
+		text->at.address = lists[text->at.lists++];
+		text->at.stage = MAIL_TEXT_ADDRESSES;
+	} else {
+		text->at.stage = MAIL_TEXT_NAME;
+		text_decode_value(text, envelope->subject);
+	}
+}
+
+static void text_step_name(struct mail_text *text)
+{
+	const struct mime_part *part = text->at.part;
+
+	text->at.stage = MAIL_TEXT_PART;
+	buf_clear(&text->utf8);
+	if (mail_param_decode(&part->disposition_params, SLICE_LIT("filename"),
+			      &text->charsets, &text->utf8) ||
+	    mail_param_decode(&part->params, SLICE_LIT("name"), &text->charsets,
+			      &text->utf8))
+		text_set_value(text, buf_slice(&text->utf8));
 }
 
 /* The next field that has the wanted name. */
@@ -202,15 +232,27 @@ static bool text_is_searched(const struct mime_part *part)
 		slice_eq_nocase(part->type, SLICE_LIT("message")));
 }
 
+static bool text_feed_utf8(struct mail_text *text, struct slice in,
+			   bool is_last)
+{
+	if (!text->at.strips_html)
+		return mail_matcher_feed(&text->matcher, in);
+	buf_clear(&text->shown);
+	mail_html_text_feed(&text->at.html, in, &text->shown);
+	if (is_last)
+		mail_html_text_finish(&text->at.html, &text->shown);
+	return mail_matcher_feed(&text->matcher, buf_slice(&text->shown));
+}
+
 /* Octets without transfer encoding, in the charset of the part. */
 static bool text_feed_decoded(struct mail_text *text,
 			      struct mail_converter *conv, struct slice in)
 {
 	if (!conv || (mail_converter_ascii_safe(conv) && ascii_only(in)))
-		return mail_matcher_feed(&text->matcher, in);
+		return text_feed_utf8(text, in, false);
 	buf_clear(&text->utf8);
 	mail_converter_feed(conv, in, &text->utf8);
-	return mail_matcher_feed(&text->matcher, buf_slice(&text->utf8));
+	return text_feed_utf8(text, buf_slice(&text->utf8), false);
 }
 
 static bool text_feed(struct mail_text *text, struct mail_converter *conv,
@@ -233,7 +275,7 @@ static bool text_finish(struct mail_text *text, struct mail_converter *conv)
 	buf_clear(&text->utf8);
 	if (conv)
 		mail_converter_finish(conv, &text->utf8);
-	return mail_matcher_feed(&text->matcher, buf_slice(&text->utf8)) ||
+	return text_feed_utf8(text, buf_slice(&text->utf8), true) ||
 	       mail_matcher_finish(&text->matcher);
 }
 
@@ -258,8 +300,14 @@ static bool text_is_embedded(const struct mime_part *part)
 static void text_enter(struct mail_text *text, const struct mime_part *part)
 {
 	text->at.part = part;
+	text->at.lists = 0;
 	if (!part)
 		text->at.stage = MAIL_TEXT_END;
+	else if (mail_needle_is_fuzzy(text->at.needle))
+		text->at.stage =
+			part->envelope && (text->at.all_headers || part->parent)
+				? MAIL_TEXT_ENVELOPE
+				: MAIL_TEXT_NAME;
 	else if (text->at.all_headers || text_is_embedded(part))
 		text->at.stage = MAIL_TEXT_HEADER;
 	else
@@ -278,6 +326,10 @@ static void text_step_part(struct mail_text *text)
 		mail_param_converter(&part->params, &text->charsets);
 	text->at.offset = part->body_begin;
 	text->at.stage = MAIL_TEXT_BODY;
+	text->at.strips_html =
+		mail_needle_is_fuzzy(text->at.needle) &&
+		slice_eq_nocase(part->subtype, SLICE_LIT("html"));
+	text->at.html = (struct mail_html_text){ .state = 0 };
 	mail_matcher_init(&text->matcher, text->at.needle);
 	mail_decoder_init(&text->decoder, mail_encoding_of(part->encoding));
 }
@@ -370,6 +422,12 @@ static enum err text_step_stage(struct mail_text *text, mail_text_read *read,
 		break;
 	case MAIL_TEXT_HEADER:
 		return text_step_header(text, read, arg);
+	case MAIL_TEXT_ENVELOPE:
+		text_step_envelope(text);
+		break;
+	case MAIL_TEXT_NAME:
+		text_step_name(text);
+		break;
 	case MAIL_TEXT_PART:
 		text_step_part(text);
 		break;

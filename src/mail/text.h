@@ -5,6 +5,10 @@
  * Bodies are read by a callback in pieces, so that none is ever held whole; a
  * search ends at the first hit. A search is begun and then stepped: each step
  * is short whatever the message, so the caller can pause between any two.
+ *
+ * A fuzzy needle is looked for in what a reader sees of a message: the subject
+ * and the addresses instead of a header, the names of parts, and the text of
+ * HTML.
  */
 #ifndef MAIL_TEXT_H
 #define MAIL_TEXT_H
@@ -19,6 +23,7 @@
 #include "mail/address.h"
 #include "mail/charset.h"
 #include "mail/decode.h"
+#include "mail/html_text.h"
 #include "mail/match.h"
 #include "mail/mime.h"
 
@@ -28,6 +33,8 @@ enum mail_text_stage {
 	MAIL_TEXT_ADDRESSES, /* decodes the next address */
 	MAIL_TEXT_FIELDS,    /* decodes the next field of `header` */
 	MAIL_TEXT_HEADER,    /* reads the header of `part` */
+	MAIL_TEXT_ENVELOPE,  /* decodes the next value of its envelope */
+	MAIL_TEXT_NAME,      /* decodes its name */
 	MAIL_TEXT_PART,      /* begins the body of `part` */
 	MAIL_TEXT_BODY,      /* reads and matches a piece of it */
 };
@@ -46,6 +53,9 @@ struct mail_text_cursor {
 	bool all_headers;
 	uint64_t offset; /* of the next piece of the body */
 	struct mail_converter *converter;
+	unsigned lists; /* of the envelope's addresses, that have begun */
+	bool strips_html;
+	struct mail_html_text html;
 };
 
 /* One search at a time; it keeps its memory for the next. Zeroed: empty. */

@@ -106,7 +106,8 @@ def some_keys(rng, string=some_string, depth=3):
                             for _ in range(form.count(b"%s")))
     if rng.random() < 0.1:
         return rng.choice([b"FLAGGED", b"UID 3:40", b"LARGER 400", b"ALL"])
-    return b"%s %s" % (rng.choice(KEYS).encode(), literal(string(rng)))
+    return b"%s%s %s" % (rng.choice([b"", b"", b"FUZZY "]),
+                         rng.choice(KEYS).encode(), literal(string(rng)))
 
 
 def scanned(keys):

@@ -15,26 +15,31 @@ struct position {
 	unsigned depth;
 };
 
-static bool write_text(struct slice text, struct buf *out)
+/* The index lacks some trigrams of fuzzy text that have a space. */
+static bool write_text(const struct search_node *node, struct buf *out)
 {
-	struct mail_needle *needle = mail_needle_new(text);
+	struct mail_needle *needle = search_needle_new(node);
 	struct slice folded = mail_needle_folded(needle);
 	size_t all = folded.len < 3 ? 0 : folded.len - 2;
 	size_t count = all < EXPRESSION_KEY_TRIGRAMS_MAX
 			       ? all
 			       : EXPRESSION_KEY_TRIGRAMS_MAX;
+	bool any = false;
 
 	for (size_t i = 0; i < count; i++) {
 		const uint8_t *at = folded.data + i * all / count;
 
-		if (i > 0)
+		if (node->text.is_fuzzy && memchr(at, ' ', 3))
+			continue;
+		if (any)
 			buf_add_str(out, " AND ");
 		trigram_word((uint32_t)(at[0] << 16 | at[1] << 8 | at[2]),
 			     buf_reserve(out, TRIGRAM_WORD_LEN));
 		out->len += TRIGRAM_WORD_LEN;
+		any = true;
 	}
 	mail_needle_free(&needle);
-	return count > 0;
+	return any;
 }
 
 static bool write_node(const struct search_node *node, struct position position,
@@ -94,8 +99,7 @@ static bool write_node(const struct search_node *node, struct position position,
 	if (node->key == (position.negated ? SEARCH_AND : SEARCH_OR))
 		return write_or(node, position, out);
 	return node->key >= SEARCH_SUBJECT && !position.negated &&
-	       out->len < EXPRESSION_BYTES_MAX &&
-	       write_text(node->text.needle, out);
+	       out->len < EXPRESSION_BYTES_MAX && write_text(node, out);
 }
 
 bool imap_search_expression(const struct imap_search *search, struct buf *out)

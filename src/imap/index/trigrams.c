@@ -2,11 +2,15 @@
  * Runs each kind of text search over the message with a needle that never
  * matches, and collects the text that the needle is shown.
  *
+ * A fuzzy search of plain ASCII sees no other words, so the index leaves out
+ * its trigrams with a space (expression.c).
+ *
  * Trigrams that span two texts are collected too. They can only add candidates.
  */
 #include "imap/index/trigrams.h"
 
 #include "base/mem.h"
+#include "base/text/unicode.h"
 #include "mail/header.h"
 
 /* The searches, in the order in which they run. */
@@ -18,10 +22,13 @@ enum source {
 	SOURCE_CC,
 	SOURCE_BCC,
 	SOURCE_FIELDS, /* each value, as HEADER decodes it */
+	SOURCE_FUZZY,  /* FUZZY TEXT, which includes all other fuzzy keys */
 };
 
 struct trigrams {
 	struct mail_needle *tap;
+	struct mail_needle *fuzzy_tap;
+	bool is_ascii; /* all text so far */
 	struct mail_text text;
 	const struct mime_part *root;
 	enum source source;
@@ -40,6 +47,7 @@ static void collect(void *arg, struct slice folded)
 	uint32_t window = trigrams->window;
 	size_t count = trigrams->count;
 
+	trigrams->is_ascii = trigrams->is_ascii && ascii_only(folded);
 	for (size_t i = 0; i < folded.len; i++) {
 		uint8_t byte = folded.data[i];
 		uint8_t bit;
@@ -65,7 +73,8 @@ struct trigrams *trigrams_new(void)
 {
 	struct trigrams *trigrams = mem_zalloc(1, sizeof(*trigrams));
 
-	trigrams->tap = mail_needle_new_tap(collect, trigrams);
+	trigrams->tap = mail_needle_new_tap(collect, trigrams, false);
+	trigrams->fuzzy_tap = mail_needle_new_tap(collect, trigrams, true);
 	return trigrams;
 }
 
@@ -78,6 +87,7 @@ void trigrams_free(struct trigrams **trigramsp)
 		return;
 	mail_text_fini(&trigrams->text);
 	mail_needle_free(&trigrams->tap);
+	mail_needle_free(&trigrams->fuzzy_tap);
 	buf_fini(&trigrams->header);
 	mem_free(trigrams);
 }
@@ -89,10 +99,34 @@ void trigrams_begin(struct trigrams *trigrams, const struct mime_part *root)
 	trigrams->count = 0;
 	trigrams->overflow = false;
 	trigrams->window = 0;
+	trigrams->is_ascii = true;
 	trigrams->root = root;
 	trigrams->source = SOURCE_TEXT;
 	trigrams->fields = SLICE_NONE;
 	mail_text_begin_all(&trigrams->text, root, trigrams->tap);
+}
+
+/* Whether the searches so far have seen all words that a fuzzy one can see. */
+static bool is_plain(const struct trigrams *trigrams)
+{
+	const struct mime_part *root = trigrams->root;
+
+	return trigrams->is_ascii && root->kind == MIME_LEAF &&
+	       !slice_eq_nocase(root->subtype, SLICE_LIT("html")) &&
+	       root->disposition_params.count == 0 &&
+	       !mail_param_find(&root->params, SLICE_LIT("name")) &&
+	       !mail_param_find(&root->params, SLICE_LIT("name*"));
+}
+
+static bool begin_fuzzy(struct trigrams *trigrams)
+{
+	if (trigrams->source == SOURCE_FUZZY || is_plain(trigrams))
+		return false;
+	trigrams->source = SOURCE_FUZZY;
+	trigrams->fields = SLICE_NONE;
+	mail_text_begin_all(&trigrams->text, trigrams->root,
+			    trigrams->fuzzy_tap);
+	return true;
 }
 
 /* False: all searches have run. */
@@ -116,7 +150,7 @@ static bool begin_next(struct trigrams *trigrams)
 	else if (mail_header_next(&trigrams->fields, &field))
 		mail_text_begin_value(text, field.value, trigrams->tap);
 	else
-		return false;
+		return begin_fuzzy(trigrams);
 	return true;
 }
 

@@ -48,6 +48,7 @@ static const char *const after_login[] = {
 	"QUOTASET",
 	"REPLACE",
 	"SAVEDATE",
+	"SEARCH=FUZZY",
 	"SEARCHRES",
 	"SORT",
 	"SORT=DISPLAY",

@@ -380,6 +380,8 @@ bool session_search_check(struct imap_session *session)
 	}
 	if (imap_search_wants(args->program) & IMAP_ROWS_SAVED)
 		why = session_why_withheld(session, "SAVEDATE");
+	if (!why && imap_search_has_fuzzy(args->program))
+		why = session_why_withheld(session, "SEARCH=FUZZY");
 	if (why) {
 		refuse(session, IMAP_CODE_CANNOT, why);
 		return false;

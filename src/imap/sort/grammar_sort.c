@@ -23,6 +23,8 @@ static bool scan_criterion(struct imap_scan *scan, struct sort_order *order)
 
 	if (reverse && !imap_scan_sp(scan))
 		return false;
+	if (imap_scan_try_word(scan, "RELEVANCY"))
+		return true; /* it is the same for all matches */
 	for (enum sort_key key = 0; key < SORT_KEYS; key++) {
 		if (!imap_scan_try_word(scan, key_names[key]))
 			continue;
@@ -46,6 +48,8 @@ bool imap_grammar_sort(struct imap_scan *scan, struct imap_command *command)
 	} while (imap_scan_try(scan, ' '));
 	if (!imap_scan_octet(scan, ')', "\")\" expected"))
 		return false;
+	if (args->order.count == 0)
+		sort_order_add(&args->order, SORT_ARRIVAL, true);
 	imap_scan_skip_spaces(scan);
 	return imap_grammar_keys(scan, true, args);
 }

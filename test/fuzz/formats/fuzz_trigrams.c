@@ -1,6 +1,6 @@
 /*
  * The search index: a message that a text key matches has all trigrams of the
- * key's string.
+ * key's string; for a fuzzy key, all without a space.
  *
  * Input: the length of the string (one byte), the string, the message.
  */
@@ -38,9 +38,12 @@ static bool any_key_matches(const struct mime_part *root, struct slice message,
 	hit = is_hit(&text, message);
 	mail_text_begin_all(&text, root, needle);
 	hit |= is_hit(&text, message);
-	mail_text_begin_header(&text, slice_first(message, root->body_begin),
-			       SLICE_LIT("to"), needle);
-	hit |= is_hit(&text, message);
+	if (!mail_needle_is_fuzzy(needle)) {
+		mail_text_begin_header(&text,
+				       slice_first(message, root->body_begin),
+				       SLICE_LIT("to"), needle);
+		hit |= is_hit(&text, message);
+	}
 	mail_text_begin_addresses(&text, root->envelope->to, needle);
 	hit |= is_hit(&text, message);
 	mail_text_begin_value(&text, root->envelope->subject, needle);
@@ -57,31 +60,41 @@ static bool has(struct trigram_list list, const uint8_t *at)
 	return list.overflow;
 }
 
+static void check(struct mail_needle *needle, const struct mime_part *root,
+		  struct slice message, struct trigram_list list)
+{
+	struct slice folded = mail_needle_folded(needle);
+
+	if (any_key_matches(root, message, needle))
+		for (size_t i = 0; i + 3 <= folded.len; i++)
+			MUST(has(list, folded.data + i) ||
+			     (mail_needle_is_fuzzy(needle) &&
+			      memchr(folded.data + i, ' ', 3)));
+	mail_needle_free(&needle);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct arena arena = { 0 };
 	const struct mime_part *root;
-	struct mail_needle *needle;
 	struct trigrams *trigrams;
 	struct slice message;
-	struct slice folded;
+	struct slice key;
 	bool done = false;
 
 	if (size < 1 || size - 1 < data[0])
 		return 0;
-	needle = mail_needle_new(slice_of(data + 1, data[0]));
-	folded = mail_needle_folded(needle);
+	key = slice_of(data + 1, data[0]);
 	message = slice_from(slice_of(data + 1, size - 1), data[0]);
 	root = mime_parse(message, &arena);
 	trigrams = trigrams_new();
 	trigrams_begin(trigrams, root);
 	while (!done)
 		MUST(!trigrams_step(trigrams, read_memory, &message, &done));
-	if (any_key_matches(root, message, needle))
-		for (size_t i = 0; i + 3 <= folded.len; i++)
-			MUST(has(trigrams_result(trigrams), folded.data + i));
+	check(mail_needle_new(key), root, message, trigrams_result(trigrams));
+	check(mail_needle_new_fuzzy(key), root, message,
+	      trigrams_result(trigrams));
 	trigrams_free(&trigrams);
-	mail_needle_free(&needle);
 	arena_fini(&arena);
 	return 0;
 }

@@ -315,6 +315,7 @@ def new_commands_wait_for_the_upgrade():
         jane.ok("SELECT INBOX")
         for text in ('SETMETADATA INBOX (/shared/a "1")', "FETCH 1 SAVEDATE",
                      "SEARCH SAVEDON 1-Jan-2001", "REPLACE 1 INBOX {1}",
+                     "SEARCH FUZZY TEXT a",
                      "APPEND INBOX CATENATE (URL ;UID=1)"):
             assert "older release" in jane.no(text)
         assert "older" in node.run_ctl("metadata", "set", "/shared/a",

@@ -77,4 +77,36 @@ def searches_equal_the_scan():
             it_can_be_deleted(node, client, rng)
 
 
+@test
+def a_fuzzy_search_finds_what_the_reader_sees():
+    if not murder.has_faults():
+        return
+    html = b"Content-Type: text/html\r\n\r\n"
+    texts = [
+        html + b"<table><tr><td>Caf&eacute; <b>in</b>voice</td></tr></table>",
+        b"Subject: =?utf-8?q?caf=C3=A9?=\r\n\r\na table\r\nfor   two",
+        b"Content-Type: image/png; name*=utf-8''Men%C3%BC.png\r\n\r\n",
+        b"Received: by cafe\r\n\r\ntwo for a table"]
+    with site.indexing_node() as node:
+        node.user("john")
+        with site.login(node) as client:
+            client.load("INBOX", ((0, text) for text in texts))
+            client.ok("NOOP")
+            site.await_indexed(node, 4)
+            for keys, wanted in (
+                    (b"BODY table", "1 2 4"), (b"FUZZY BODY table", "2 4"),
+                    (b"FUZZY TEXT cafe", "1 2"), (b"FUZZY BODY menu", "3"),
+                    (b'FUZZY BODY "invo* cafe"', "1"),
+                    (b'FUZZY BODY "two table"', "2 4"),
+                    (b'FUZZY BODY "\\"table for two\\""', "2"),
+                    (b"FUZZY (OR SUBJECT cafe NOT BODY table)", "1 2 3")):
+                assert site.compare(client, keys)[0][0].split()[1:] == (
+                    wanted.split()), keys
+            assert site.ruled_out(node, client, b"FUZZY BODY invoice") == 3
+            client.ok("SEARCH RETURN (ALL RELEVANCY) FUZZY TEXT cafe")
+            assert "ALL 1:2 RELEVANCY (100 100)" in client.untagged[0]
+            assert len(client.numbers(
+                "SORT (RELEVANCY) UTF-8 FUZZY TEXT cafe")) == 2
+
+
 test.run()

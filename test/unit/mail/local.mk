@@ -8,6 +8,7 @@ test_unit_mail_unit_mail_SOURCES = \
 	test/unit/mail/test_decode.c \
 	test/unit/mail/test_envelope.c \
 	test/unit/mail/test_fold.c \
+	test/unit/mail/test_fuzzy.c \
 	test/unit/mail/test_header.c \
 	test/unit/mail/test_match.c \
 	test/unit/mail/test_mime.c \

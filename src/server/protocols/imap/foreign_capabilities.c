@@ -25,10 +25,10 @@
  * ESORT's MIN with the lowest number, and PREVIEW with NIL.
  */
 static const char *const never[] = {
-	"CATENATE",       "LIST-METADATA", "METADATA",  "REPLACE",
-	"CONTEXT=SEARCH", "CONTEXT=SORT",  "IMAP4rev2", "MULTISEARCH",
-	"PARTIAL",        "ESORT",         "PREVIEW",   "SEARCHRES",
-	"UTF8=ACCEPT",    "NOTIFY"
+	"CATENATE",       "LIST-METADATA", "METADATA",    "REPLACE",
+	"CONTEXT=SEARCH", "CONTEXT=SORT",  "IMAP4rev2",   "MULTISEARCH",
+	"PARTIAL",        "ESORT",         "PREVIEW",     "SEARCHRES",
+	"UTF8=ACCEPT",    "NOTIFY",        "SEARCH=FUZZY"
 };
 
 /*

@@ -378,7 +378,7 @@ static bool needs_sort_level(const char *capability)
 	       strcmp(capability, "MULTISEARCH") == 0;
 }
 
-/* Those that need replicated commands or requests of feature level 8. */
+/* Those that need replicated commands or requests of a later level. */
 static bool waits_for_upgrade(const struct node *node, const char *capability)
 {
 	static const char *const names[] = { "CATENATE", "LIST-METADATA",
@@ -388,7 +388,8 @@ static bool waits_for_upgrade(const struct node *node, const char *capability)
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		if (strcmp(names[i], capability) == 0)
 			return !node_has(node, FEATURE_ANNOTATIONS);
-	return false;
+	return strcmp(capability, "SEARCH=FUZZY") == 0 &&
+	       !node_has(node, FEATURE_FUZZY_SEARCH);
 }
 
 bool foreign_withholds(struct imap_port *port, const char *capability)

@@ -1,0 +1,129 @@
+/*
+ * Fuzzy search: the text that a reader sees, and the terms of a query.
+ */
+#include "mail/fuzzy.h"
+
+#include <criterion/criterion.h>
+
+#include "mail/html_text.h"
+#include "mail/text.h"
+
+#define HTML "Content-Type: text/html\r\n\r\n"
+#define UTF8 "Content-Type: text/plain; charset=utf-8\r\n\r\n"
+
+static enum err read_text(void *arg, uint64_t offset, size_t len,
+			  struct buf *out)
+{
+	const char *const *text = arg;
+
+	buf_add(out, *text + offset, len);
+	return ERR_NONE;
+}
+
+static bool finds(const char *message, const char *key)
+{
+	struct mail_needle *needle = mail_needle_new_fuzzy(slice_str(key));
+	enum mail_text_result result = MAIL_TEXT_MORE;
+	struct mail_text text = { .read = { 0 } };
+	struct arena arena = { 0 };
+
+	mail_text_begin_all(&text, mime_parse(slice_str(message), &arena),
+			    needle);
+	while (result == MAIL_TEXT_MORE)
+		cr_assert_eq(
+			mail_text_step(&text, read_text, &message, &result),
+			ERR_NONE);
+	mail_text_fini(&text);
+	mail_needle_free(&needle);
+	arena_fini(&arena);
+	return result == MAIL_TEXT_HIT;
+}
+
+Test(fuzzy, accents_and_white_space_do_not_count)
+{
+	cr_assert(finds(UTF8 "Ein Café in Łódź", "cafe in lodz"));
+	cr_assert(finds(UTF8 "resume", "RÉSUMÉ"));
+	cr_assert(finds(UTF8 "Straße", "strasse"));
+	cr_assert(finds(UTF8 "one \r\n\ttwo\u00a0three", "one two  three"));
+	cr_assert(finds(UTF8 "in\u00advoice\u200b, it’s", "invoice, it's"));
+	cr_assert(!finds(UTF8 "one two", "onetwo"));
+}
+
+Test(fuzzy, markup_is_not_text)
+{
+	cr_assert(!finds(HTML "<table><tr><td>x</td></tr></table>", "table"));
+	cr_assert(finds(HTML "<p>Gr&uuml;<b>&szlig;e</b></p>", "grüße"));
+	cr_assert(finds(UTF8 "<table>", "<table>"));
+}
+
+Test(fuzzy, only_the_header_fields_that_are_shown_count)
+{
+	static const char message[] =
+		"Received: by relay\r\nFrom: =?utf-8?q?Zo=C3=AB?= <z@a.b>\r\n"
+		"Cc: c@d.e\r\nSubject: Plans\r\n\r\n";
+
+	cr_assert(finds(message, "zoe"));
+	cr_assert(finds(message, "c@d.e"));
+	cr_assert(finds(message, "plans"));
+	cr_assert(!finds(message, "relay"));
+	cr_assert(!finds(message, "subject"));
+}
+
+Test(fuzzy, names_of_attachments_count)
+{
+	static const char message[] =
+		"Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n"
+		"Content-Type: application/pdf\r\nContent-Disposition: "
+		"attachment; filename*=utf-8''Vertr%C3%A4ge.pdf\r\n\r\nsecret"
+		"\r\n--b\r\nContent-Type: image/png; name=map.png\r\n\r\n"
+		"\r\n--b--\r\n";
+
+	cr_assert(finds(message, "vertrage"));
+	cr_assert(finds(message, "map.png"));
+	cr_assert(!finds(message, "secret"));
+	cr_assert(!finds(message, "attachment"));
+}
+
+Test(fuzzy, html_gives_the_same_text_in_any_pieces)
+{
+	static const char *const cases[][2] = {
+		{ "a<br>b<i>c</i>", "a bc" },
+		{ "1 < 2 &amp 3 &lt; 4 &no; &", "1 < 2 & 3 < 4 &no; &" },
+		{ "&#233;&#xE9;<", "éé<" },
+		{ "<a title='x>y'>z</a>", "z" },
+		{ "a<!-- <b> -- -->b<!-->c", "abc" },
+		{ "<STYLE>p<b{}</Style>a", "  a" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases) * 3; i++) {
+		static const size_t steps[] = { 1, 3, 99 };
+		struct slice in = slice_str(cases[i / 3][0]);
+		struct mail_html_text html = { 0 };
+		struct buf out = { 0 };
+
+		for (; in.len > 0; in = slice_from(in, steps[i % 3]))
+			mail_html_text_feed(
+				&html, slice_first(in, steps[i % 3]), &out);
+		mail_html_text_finish(&html, &out);
+		buf_add_octet(&out, 0);
+		cr_assert_str_eq((const char *)out.data, cases[i / 3][1]);
+		buf_fini(&out);
+	}
+}
+
+Test(fuzzy, a_query_has_words_and_phrases)
+{
+	static const char *const terms[] = { "inv", "a \"b\"", "it's",
+					     "",    "x*y",     "\"open" };
+	struct slice query =
+		SLICE_LIT(" inv* \"a \\\"b\\\"\"  it's * *x*y* \"open");
+	struct arena arena = { 0 };
+	struct slice term;
+
+	for (size_t i = 0; i < ARRAY_LEN(terms); i++) {
+		cr_assert(mail_fuzzy_next_term(&query, &arena, &term));
+		cr_assert(slice_eq(term, slice_str(terms[i])), "%s", terms[i]);
+	}
+	cr_assert(!mail_fuzzy_next_term(&query, &arena, &term));
+	arena_fini(&arena);
+}
