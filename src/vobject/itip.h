@@ -18,6 +18,11 @@
 #define ITIP_OUTPUT_MAX (32ul << 20) /* bytes that one call generates */
 #define ITIP_REFRESHED_MAX 100 /* attendees who see each other's answers */
 #define ITIP_HISTORY_DAYS 7    /* after its end, an event causes no more mail */
+#define ITIP_RECORD_MAX 500    /* entries of the record of one meeting */
+#define ITIP_TEAM_MAX 500      /* members; a larger team gets mail */
+
+/* ATTENDEE lines, in all copies, that only show others' answers to dates. */
+#define ITIP_ABSENCE_LINES_MAX 100000
 
 /* Values of SCHEDULE-STATUS. */
 #define ITIP_PENDING "1.0"
@@ -46,6 +51,13 @@ struct slice itip_address(struct arena *arena, struct slice uri);
 struct itip_party {
 	uint64_t user;      /* the id of a user of this cluster, else 0 */
 	const char *status; /* to record; only with 1.x is a message made */
+	bool is_hosted;     /* its domain is one of this cluster's */
+	/*
+	 * Of a team address: a pack_var of the id and a pack_bytes of the
+	 * address for each user.
+	 */
+	struct slice members;
+	bool has_all_members; /* so its invitations need no mail */
 };
 
 struct itip_context {
@@ -77,7 +89,12 @@ struct itip_change {
 	struct slice before, after; /* `after` has been validated */
 	bool merge;    /* If-Schedule-Tag-Match: stored answers of others win */
 	bool no_reply; /* Schedule-Reply: F */
-	unsigned attendees_max; /* to which an event may grow; 0: any */
+	/* A new SEQUENCE is a change: older nodes drop replies that lack it. */
+	bool sends_sequence;
+	unsigned attendees_max;     /* to which an event may grow; 0: any */
+	uint64_t writer;            /* the owner or a sharee */
+	struct slice owner_address; /* a mail address; may be empty */
+	struct slice held; /* the record that was kept without the object */
 };
 
 struct itip_plan {
@@ -85,6 +102,7 @@ struct itip_plan {
 	struct slice text;   /* to store; `after` itself if that is unaltered */
 	struct itip_message *messages; /* to deliver in this order */
 	size_t count;
+	struct slice held; /* the record of a deleted object; may be empty */
 };
 
 /* A quick test without parsing. False: the text has no ORGANIZER. */
@@ -101,12 +119,13 @@ must_use enum err itip_plan(const struct itip_context *context,
 			    struct vobject_problem *problem_r);
 
 /*
- * The owner's answer to all instances of `copy`, as a room gives it: `partstat`
- * is ACCEPTED or DECLINED. The plan has a REPLY if that changes anything.
+ * A room's answer to `copy`. It declines `collisions` (booking.h), and all
+ * other instances too unless it `accepts`. The plan has a REPLY if that changes
+ * anything.
  */
 must_use enum err itip_answer(const struct itip_context *context,
-			      struct slice copy, const char *partstat,
-			      struct itip_plan *plan_r,
+			      struct slice copy, bool accepts,
+			      struct slice collisions, struct itip_plan *plan_r,
 			      struct vobject_problem *problem_r);
 
 /*
@@ -132,6 +151,7 @@ enum itip_outcome {
 	ITIP_ANSWERED, /* store `text`, and keep the Schedule-Tag */
 	ITIP_IGNORED,  /* a repetition, outdated, or about no stored object */
 	ITIP_REFUSED,  /* malformed, or the sender may not do this */
+	ITIP_HELD,     /* there is no object: keep `text` as its record */
 };
 
 struct itip_applied {
@@ -150,10 +170,13 @@ struct itip_applied {
  * Applies a message to the owner's object with the same UID. It reads `from`,
  * which the caller has authenticated, `text`, which may be anything, and
  * `refresh`. The owner's alarms, transparency and answer are kept.
+ *
+ * `held` is the last record that was kept for the UID without an object. Mail
+ * with `refresh` applies only the cancellations in that.
  */
 void itip_apply(const struct itip_context *context,
 		const struct itip_message *message, struct slice copy,
-		struct itip_applied *applied_r);
+		struct slice held, struct itip_applied *applied_r);
 
 struct itip_status {
 	struct slice address;

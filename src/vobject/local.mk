@@ -23,16 +23,20 @@ src_vobject_libvobject_a_SOURCES = \
 	src/vobject/imip.c \
 	src/vobject/imip.h \
 	src/vobject/instances.c \
-	src/vobject/itip.c \
+	src/vobject/itip/itip.c \
 	src/vobject/itip.h \
-	src/vobject/itip_apply.c \
-	src/vobject/itip_attendee.c \
-	src/vobject/itip_edit.c \
-	src/vobject/itip_message.c \
-	src/vobject/itip_object.c \
-	src/vobject/itip_object.h \
-	src/vobject/itip_organizer.c \
-	src/vobject/itip_series.c \
+	src/vobject/itip/itip_apply.c \
+	src/vobject/itip/itip_attendee.c \
+	src/vobject/itip/itip_edit.c \
+	src/vobject/itip/itip_message.c \
+	src/vobject/itip/itip_object.c \
+	src/vobject/itip/itip_object.h \
+	src/vobject/itip/itip_order.c \
+	src/vobject/itip/itip_organizer.c \
+	src/vobject/itip/itip_record.c \
+	src/vobject/itip/itip_record.h \
+	src/vobject/itip/itip_series.c \
+	src/vobject/itip/itip_upload.c \
 	src/vobject/join.c \
 	src/vobject/lenient.c \
 	src/vobject/lenient.h \

@@ -12,10 +12,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static struct itip_party look_up(void *arg unused_arg, struct slice address)
 {
 	if (slice_has_prefix(address, SLICE_LIT("a")))
-		return (struct itip_party){ OWNER, ITIP_PENDING };
+		return (struct itip_party){ .user = OWNER,
+					    .status = ITIP_PENDING };
 	if (slice_has_prefix(address, SLICE_LIT("b")))
-		return (struct itip_party){ OWNER + 1, ITIP_PENDING };
-	return (struct itip_party){ 0, ITIP_SENT };
+		return (struct itip_party){ .user = OWNER + 1,
+					    .status = ITIP_PENDING };
+	return (struct itip_party){ .status = ITIP_SENT };
 }
 
 static void check(enum calendar_op op, const struct calendar_result *result)

@@ -9,13 +9,19 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Addresses that begin with a, b or c are those of the users 1 to 3. */
+/* Addresses that begin with a, b or c are the users 1 to 3; t is a team. */
 static struct itip_party look_up(void *arg unused_arg, struct slice address)
 {
-	if (address.len > 0 && address.data[0] >= 'a' && address.data[0] <= 'c')
-		return (struct itip_party){ address.data[0] - 'a' + 1u,
-					    ITIP_PENDING };
-	return (struct itip_party){ 0, ITIP_SENT };
+	struct itip_party party = { .status = ITIP_PENDING };
+	uint8_t first = address.len > 0 ? address.data[0] : 'x';
+
+	if (first >= 'a' && first <= 'c')
+		party.user = first - 'a' + 1u;
+	else if (first == 't')
+		party.members = SLICE_LIT("\1\3a@x\2\3b@x");
+	else
+		party.status = ITIP_SENT;
+	return party;
 }
 
 static bool is_valid(struct slice text)
@@ -30,12 +36,15 @@ static bool is_valid(struct slice text)
 static void apply(struct itip_context context,
 		  const struct itip_message *message, struct slice copy)
 {
+	struct slice held = is_valid(copy) ? SLICE_NONE : copy;
 	struct itip_applied applied;
 
 	context.owner = message->user;
-	itip_apply(&context, message, copy, &applied);
-	MUST(applied.outcome <= ITIP_ANSWERED ? is_valid(applied.text)
-					      : applied.why != NULL);
+	itip_apply(&context, message, held.len > 0 ? SLICE_NONE : copy, held,
+		   &applied);
+	if (applied.outcome != ITIP_HELD)
+		MUST(applied.outcome <= ITIP_ANSWERED ? is_valid(applied.text)
+						      : applied.why != NULL);
 }
 
 static bool read_mail(struct arena *arena, struct slice mail)
@@ -95,17 +104,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct slice first = slice_cut(&second, '\f');
 	struct arena arena = { 0 };
 	struct itip_context context = { &arena, 1767225600, 1, look_up, NULL };
-	struct itip_change wanted = { first, second, size % 2, false, 0 };
+	struct itip_change wanted = { .before = first,
+				      .after = second,
+				      .merge = size % 2,
+				      .writer = 2,
+				      .owner_address = SLICE_LIT("a@x") };
 
 	read_mail(&arena, second);
 	read_free_busy(&arena, first, second);
-	for (; context.owner <= 2 && is_valid(first); context.owner++) {
+	for (; context.owner <= 2; context.owner++) {
 		struct itip_message message = { .from = SLICE_LIT("x@x"),
 						.user = context.owner,
 						.text = second };
 
-		itip_busy_of(&context, first);
 		apply(context, &message, first);
+		if (!is_valid(first))
+			break; /* it was taken as a record */
+		itip_busy_of(&context, first);
 		if (is_valid(second))
 			change(&context, &wanted);
 	}

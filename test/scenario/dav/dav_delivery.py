@@ -235,7 +235,12 @@ def a_room_is_booked_once():
     assert sum(won) == 1, won
     assert all(User(shared(), "hall").copy(uid) for uid in "012345")
     assert book("next", "20900104T110000Z", "TRANSP:TRANSPARENT")
-    assert not book("daily", "20891201T113000Z", "RRULE:FREQ=DAILY")
+    assert not book("twice", "20900104T103000Z", "RRULE:FREQ=HOURLY;COUNT=2")
+    assert book("daily", "20891201T113000Z", "RRULE:FREQ=DAILY;COUNT=35")
+    declined = [part for part in User(shared(), "lea").copy("daily").split(
+        "BEGIN:VEVENT") if "DECLINED" in part]
+    assert len(declined) == 1 and "ID:20900104T113000Z" in declined[0]
+    assert not book("taken", "20900103T113000Z")
     assert book("weekly", "20900105T113000Z", "RRULE:FREQ=WEEKLY")
     assert not book("later", "20900119T120000Z")
     assert book(str(won.index(True)), "20900104T080000Z")
@@ -259,6 +264,36 @@ def a_restore_invites_nobody_and_keeps_rooms():
             bob.accept("a")
             ann.sees("a", "bob", "ACCEPTED")
             assert bob.notices("a") == ["1"]
+            other.verify()
+
+
+@test
+def an_early_cancellation_survives_a_move_and_a_restore():
+    def mail(node, method, sequence):
+        text = meeting("a", "out@example.net", "ann",
+                       more=["SEQUENCE:%d" % sequence])
+        with node.lmtp() as lmtp:
+            lmtp.deliver("out@example.net", ["ann"], (
+                b"From: out@example.net\r\n"
+                b"Content-Type: text/calendar; method=%s\r\n\r\n" % method
+                + text.replace(b"VERSION", b"METHOD:%s\r\nVERSION" % method)))
+
+    settings = "dav.mail_invitations = true;"
+    with new_node(settings) as node, backup_site.directory() as path:
+        users("ann", node=node)
+        mail(node, b"CANCEL", 1)
+        group = node.ctl("user", "show", "ann")["group"]
+        node.ctl("user", "move", "ann", str(3 - group))
+        backup_site.run(node, "backup", path)
+        node.verify()
+        with new_node(settings) as other:
+            backup_site.run(other, "restore", path)
+            ann = User(other, "ann")
+            assert not ann.notices("a")
+            mail(other, b"REQUEST", 0)
+            assert not ann.copy("a") or "CANCELLED" in ann.copy("a")
+            mail(other, b"REQUEST", 2)
+            assert ann.copy("a") and "CANCELLED" not in ann.copy("a")
             other.verify()
 
 

@@ -203,7 +203,7 @@ def an_organizer_cannot_accept_for_a_colleague():
         # COPY stores the answer unchecked, and the next change sends it.
         forged = meeting("a", "sam", "tom", start=start).replace(
             b"NEEDS-ACTION", b"ACCEPTED")
-        sam.put(uma.path("a"), forged).expect(status)
+        uma.put(uma.path("a"), forged).expect(status)
         sam.request("COPY", uma.path("a"),
                     Destination=sam.path("a")).expect(status)
         sam.put(sam.path("a"),
@@ -229,9 +229,8 @@ def what_is_not_sent_is_reported():
     mia, ned, _ = users("mia", "ned", "lab")
     frontend().ctl("calendar", "type", "lab", "room")
     mia.share(mia.calendar, ned="read write").expect(200)
-    for uid, more in ("a", ()), ("b", ["mia"]):
-        ned.put(mia.path(uid), meeting(uid, "ned", "lab", *more)).expect(201)
-        assert "STATUS=3.8" in mia.copy(uid)
+    ned.put(mia.path("b"), meeting("b", "ned", "lab", "mia")).expect(201)
+    assert "STATUS=3.8" in mia.copy("b")
     mia.invite("c", "lab", more=["TRANSP:TRANSPARENT"]).expect(201)
     mia.sees("c", "lab", "ACCEPTED")
     assert busy(ned, "lab") == ["2.0 04"]
@@ -245,12 +244,41 @@ def what_is_not_sent_is_reported():
 
 
 @test
+def a_meeting_that_a_sharee_saves_is_its_calendars():
+    team, vic, wyn = users("team", "vic", "wyn")
+    team.share(team.calendar, vic="read write").expect(200)
+    vic.put(team.path("a"), meeting("a", "vic", "wyn")).expect(201)
+    team.sees("a", "wyn", "STATUS=1.2")
+    wyn.sees("a", "team", 'SENT-BY="mailto:vic@example.org"')
+    wyn.accept("a")
+    team.sees("a", "wyn", "ACCEPTED")
+
+
+@test
+def a_team_address_invites_its_members():
+    abe, bea, col = users("abe", "bea", "col")
+    frontend().ctl("alias", "add", "crew", "abe", "bea", "col")
+    abe.invite("a", "crew").expect(201)
+    abe.sees("a", "crew", "STATUS=1.2")
+    assert "bea@" not in abe.copy("a") + col.copy("a")
+    bea.accept("a")
+    abe.sees("a", "bea", "ACCEPTED")
+    abe.delete(abe.path("a")).expect(204)
+    for user in bea, col:
+        until(lambda user=user: "STATUS:CANCELLED" in user.copy("a"))
+
+
+def take_invitations():
+    dav.configure(frontend(), "invitations = false", "invitations = true")
+    frontend().ctl("reload")
+
+
+@test
 def invitations_stay_mail_unless_the_setting_is_on():
     joe, = users("joe")
     mail(GUEST, "joe", "REQUEST", meeting("a", GUEST, "joe"))
     assert not joe.copy("a")
-    dav.configure(frontend(), "invitations = false", "invitations = true")
-    frontend().ctl("reload")
+    take_invitations()
     mail(GUEST, "joe", "REQUEST", meeting("a", GUEST, "joe"))
     for author in "other@example.net", GUEST:
         assert b"CANCELLED" not in joe.get(joe.path("a")).expect(200).body
@@ -261,6 +289,33 @@ def invitations_stay_mail_unless_the_setting_is_on():
     mail(GUEST, "hall", "REQUEST", meeting("a", GUEST, "hall"))
     assert not hall.copy("a")
     until(lambda: events(frontend(), event="imip_not_applied", user="hall"))
+
+
+@test
+def a_cancellation_that_overtakes_its_invitation_holds():
+    zed, = users("zed")
+    take_invitations()
+    for uid, author in ("a", GUEST), ("b", "other@example.net"):
+        mail(author, "zed", "CANCEL",
+             meeting(uid, GUEST, "zed", more=["SEQUENCE:1"]))
+        assert not zed.copy(uid) and not zed.notices(uid)
+        mail(GUEST, "zed", "REQUEST", meeting(uid, GUEST, "zed"))
+    assert not zed.copy("a") or "STATUS:CANCELLED" in zed.copy("a")
+    assert zed.copy("b") and "CANCELLED" not in zed.copy("b")
+
+
+@test
+def the_sender_of_an_invitation_speaks_for_its_organizer():
+    yan, = users("yan")
+    take_invitations()
+    text = meeting("a", "calendar@group.example.net", "yan")
+    mail(GUEST, "yan", "REQUEST", text)
+    for author in "other@example.net", GUEST:
+        assert yan.copy("a") and "CANCELLED" not in yan.copy("a")
+        mail(author, "yan", "CANCEL", text)
+    assert "STATUS:CANCELLED" in yan.copy("a")
+    mail(GUEST, "yan", "REQUEST", meeting("b", "colleague", "yan"))
+    assert not yan.copy("b")
 
 
 @test

@@ -1,155 +1,11 @@
 /*
- * Scheduling among the users a, b and c, and the outsider x.
+ * Invitations, answers and updates.
  */
-#include "samples.h"
+#include "meetings.h"
 
-#include "base/digest.h"
 #include "vobject/imip.h"
-#include "vobject/itip_object.h"
-
-#define WEEKLY                                                           \
-	"DTSTART;TZID=E:20270301T090000\nDTEND;TZID=E:20270301T100000\n" \
-	"RRULE:FREQ=WEEKLY;COUNT=9\nSUMMARY:Board\n"
-#define SECOND "RECURRENCE-ID;TZID=E:20270308T090000\n"
-#define MOVED SECOND "DTSTART:20270309T120000Z\nSUMMARY:Moved\n"
-#define BY(who) "ORGANIZER:mailto:" #who "@e\n"
-#define WITH(who) "ATTENDEE:mailto:" #who "@e\n"
-#define SAYS(who, what) "ATTENDEE;PARTSTAT=" #what ":mailto:" #who "@e\n"
-#define ALARM(when) "BEGIN:VALARM\nTRIGGER:" when "\nEND:VALARM\n"
-#define MEETING(more) CALENDAR(EASTERN EVENT(WEEKLY BY(a) more))
-#define MESSAGE(method, body) \
-	CALENDAR("METHOD:" #method "\n" EASTERN EVENT(body))
-#define END "END:VCALENDAR\n"
-
-enum {
-	X,
-	A,
-	B,
-	C
-};
-
-static struct arena arena;
-static const char *copies[] = { "", "", "", "" }; /* of X: the last mail */
-static struct itip_message *queue;
-static struct vobject_problem problem;
-
-static void clean(void)
-{
-	arena_fini(&arena);
-}
 
 TestSuite(itip, .fini = clean);
-
-static struct itip_party look_up(void *arg unused_arg, struct slice address)
-{
-	if (address.data[0] > 'c')
-		return (struct itip_party){ 0, ITIP_SENT };
-	return (struct itip_party){ address.data[0] - 'a' + 1u, ITIP_PENDING };
-}
-
-static const struct itip_context *as(uint64_t user)
-{
-	static struct itip_context context = { &arena, 1798761600, 0, look_up,
-					       NULL };
-
-	context.owner = user;
-	return &context;
-}
-
-static const char *replaced(const char *text, const char *old, const char *now)
-{
-	const char *at = strstr(text, old);
-
-	cr_assert(at, "no %s in %s", old, text);
-	return arena_printf(&arena, "%.*s%s%s", (int)(at - text), text, now,
-			    at + strlen(old));
-}
-
-static const char *unfolded(struct slice slice)
-{
-	const char *text = arena_dup(&arena, slice.data, slice.len);
-
-	while (strchr(text, '\r'))
-		text = replaced(text, strstr(text, "\r\n ") ? "\r\n " : "\r",
-				"");
-	return text;
-}
-
-static void enqueue(struct itip_message *messages)
-{
-	struct itip_message **end = &queue;
-
-	while (*end != NULL)
-		end = &(*end)->next;
-	*end = messages;
-}
-
-static enum itip_outcome receive(const struct itip_message *m)
-{
-	struct itip_applied applied;
-
-	itip_apply(as(m->user), m, slice_str(copies[m->user]), &applied);
-	if (applied.outcome <= ITIP_ANSWERED)
-		copies[m->user] = unfolded(applied.text);
-	enqueue(applied.messages);
-	return applied.outcome;
-}
-
-static enum itip_outcome mail(const char *from, unsigned to, const char *text)
-{
-	return receive(&(struct itip_message){
-		.from = slice_str(from), .user = to, .text = slice_str(text) });
-}
-
-/* Delivers all that waits, and lists it. */
-static const char *deliver(void)
-{
-	const char *log = "";
-
-	for (; queue != NULL; queue = queue->next) {
-		log = arena_printf(&arena, "%s%s%c:%s", log, *log ? " " : "",
-				   queue->to.data[0],
-				   queue->refresh
-					   ? "refresh"
-					   : itip_method_name(queue->method));
-		if (queue->user == X)
-			copies[X] = unfolded(queue->text);
-		else
-			cr_assert_neq(receive(queue), ITIP_REFUSED);
-	}
-	return log;
-}
-
-static bool put(unsigned user, const char *text)
-{
-	struct itip_change change = { slice_str(copies[user]), slice_str(text),
-				      true, false, 0 };
-	struct itip_plan plan;
-
-	if (itip_plan(as(user), &change, &plan, &problem))
-		return false;
-	copies[user] = unfolded(plan.text);
-	enqueue(plan.messages);
-	return true;
-}
-
-static bool edit(unsigned user, const char *old, const char *now)
-{
-	return put(user, replaced(copies[user], old, now));
-}
-
-static void sends(bool stored, const char *expected)
-{
-	const char *log = deliver();
-
-	cr_assert(stored, "%s", problem.text);
-	cr_assert_str_eq(log, expected, "%s, not %s", log, expected);
-}
-
-#define HAS(user, text) \
-	cr_assert(strstr(copies[user], text), "%s", copies[user])
-#define LACKS(user, text) \
-	cr_assert(!strstr(copies[user], text), "%s", copies[user])
 
 static void invite_and_accept(void)
 {
@@ -333,14 +189,6 @@ Test(itip, text_stays_text_in_mail)
 
 static const int64_t keys[] = { ITIP_MASTER, 1804514400, 1805119200 };
 
-static unsigned draw(unsigned below)
-{
-	static uint64_t count;
-
-	count++;
-	return (unsigned)(xxh3(slice_of(&count, sizeof(count))) % below);
-}
-
 static void set_line(struct itip_part *part, const char *name,
 		     const char *value)
 {
@@ -422,8 +270,7 @@ static const char *state_of(unsigned user)
 Test(itip, copies_converge)
 {
 	for (unsigned run = 0; run < 200; run++) {
-		arena_clear(&arena);
-		copies[A] = copies[B] = copies[C] = "";
+		clean();
 		sends(put(A, CALENDAR(EVENT(
 				     "DTSTART:20270301T140000Z\nDURATION:PT1H\n"
 				     "RRULE:FREQ=WEEKLY;COUNT=3\n" BY(a) WITH(b)

@@ -9,6 +9,9 @@
 
 #define RESOURCE_PERSONAL_KIND 6
 
+/* A row with such a name in a scheduling inbox: a meeting's record. */
+#define RESOURCE_MEETING_KIND 7
+
 /* Starts the name. UTF-8 has no such byte, so it follows all other names. */
 #define RESOURCE_PERSONAL_MARK 0xff
 

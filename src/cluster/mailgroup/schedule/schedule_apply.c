@@ -7,6 +7,7 @@
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
 #include "cluster/mailgroup/resource/resource_index.h"
+#include "cluster/mailgroup/resource/resource_personal.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
 
 uint64_t schedule_version(struct store_txn *txn, struct slice calendars)
@@ -100,6 +101,8 @@ static bool drop_oldest_notice(struct mailgroup_apply *a, uint64_t mailbox)
 	mailgroup_walk_end(&walk);
 	if (!found || !resource_get(a->txn, mailbox, row.uid, &oldest))
 		return false;
+	if (oldest.record.kind == RESOURCE_MEETING_KIND)
+		oldest.record.name = SLICE_NONE; /* no client has seen it */
 	uidset_add(&uids, row.uid, row.uid);
 	mailgroup_box_expunge_named(&inbox, &uids,
 				    arena_slice(a->arena, oldest.record.name));

@@ -101,7 +101,7 @@ static const struct row *next_row(struct job *job, struct stored *stored)
 			continue;
 		job->personal = *row;
 		job->personal.name = backup_sharee_record(
-			row->name, today, &job->personal_record);
+			row->name, row->record, today, &job->personal_record);
 		job->personal.record = buf_slice(&job->personal_record);
 		return &job->personal;
 	}

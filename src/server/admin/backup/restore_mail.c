@@ -246,6 +246,15 @@ static bool take_resource(struct mail_restore *r, uint32_t level)
 	return valid;
 }
 
+static bool is_too_new(const struct node *node, const struct mail_restore *r)
+{
+	struct resource_record record;
+
+	return !node_has(node, FEATURE_MEETING_RECORDS) &&
+	       resource_record_decode(buf_slice(&r->resource), &record) &&
+	       record.kind == RESOURCE_MEETING_KIND;
+}
+
 static struct flow_next take_line(struct flow *flow)
 {
 	const struct admin_call *call = flow->owner;
@@ -258,6 +267,8 @@ static struct flow_next take_line(struct flow *flow)
 		return flow_end(flow, ERR_VERSION);
 	if (field_number(r->line, "uid") != 0 &&
 	    take_resource(r, node_feature_level(flow->node))) {
+		if (is_too_new(flow->node, r))
+			return flow_end(flow, ERR_VERSION);
 		r->left = field_number(r->line, "size");
 		adopt_writer_begin(r->writer, &r->place);
 		if (r->left == 0)

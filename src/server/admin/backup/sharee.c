@@ -12,13 +12,16 @@ uint64_t backup_sharee_of(struct slice name)
 	return resource_personal_user(name);
 }
 
-struct slice backup_sharee_record(struct slice name, uint64_t user,
-				  struct buf *record)
+struct slice backup_sharee_record(struct slice name, struct slice old,
+				  uint64_t user, struct buf *record)
 {
 	struct resource_personal_name today =
 		resource_personal_rename(name, user);
 	struct resource_record fields = resource_personal_record(&today);
+	struct resource_record was;
 
+	if (resource_record_decode(old, &was))
+		fields.kind = was.kind;
 	buf_clear(record);
 	MUST(!resource_record_encode(&fields, record));
 	MUST(resource_record_decode(buf_slice(record), &fields));

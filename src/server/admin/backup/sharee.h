@@ -12,8 +12,8 @@
 uint64_t backup_sharee_of(struct slice name);
 
 /* Fills `record` with that row's record for `user`. Returns the name in it. */
-struct slice backup_sharee_record(struct slice name, uint64_t user,
-				  struct buf *record);
+struct slice backup_sharee_record(struct slice name, struct slice old,
+				  uint64_t user, struct buf *record);
 
 /* Whether a row's record is that of a meeting. The record may be empty. */
 bool backup_is_meeting(struct slice record);

@@ -81,13 +81,16 @@ static void answered(void *arg, enum err err, struct slice users)
 {
 	struct owner_entry *entry = arg;
 	struct address_owners *owners = entry->table;
+	struct slice rest = users;
 	struct slice name;
 
 	if (err == ERR_UNAVAILABLE) {
 		owners->err = err;
 		reopen(entry);
-	} else if (people_list_next(&users, &name) && users.len == 0) {
+	} else if (people_list_next(&rest, &name) && rest.len == 0) {
 		entry->owner.name = arena_slice(&owners->arena, name);
+	} else {
+		entry->owner.team = arena_slice(&owners->arena, users);
 	}
 	owners->asking--;
 	ask_more(owners);

@@ -19,6 +19,7 @@
 struct address_owner {
 	struct slice name; /* empty: the address is not that of one user */
 	uint64_t id;       /* 0: whoever has that name */
+	struct slice team; /* a list (people.h), if it is that of several */
 };
 
 /* Zeroed at first. One thread at a time. Private. */

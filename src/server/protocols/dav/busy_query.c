@@ -128,8 +128,8 @@ static void tell_addresses(const struct busy_request *request,
 			   struct address_owners *owners,
 			   struct schedule_scope *scope)
 {
-	const struct address_owner owner = { request->owner,
-					     request->owner_id };
+	const struct address_owner owner = { .name = request->owner,
+					     .id = request->owner_id };
 	struct slice rest = request->addresses, address;
 
 	while (people_list_next(&rest, &address)) {

@@ -3,6 +3,7 @@
  */
 #include "server/protocols/dav/schedule_address.h"
 
+#include "base/pack.h"
 #include "base/text/letter_case.h"
 #include "cluster/access/access.h"
 #include "cluster/directory/migration/backends.h"
@@ -158,12 +159,83 @@ struct itip_party schedule_look_up(void *arg, struct slice address)
 
 	if (schedule_find_user(scope, address, &user) &&
 	    reads_calendars(scope, &user))
-		return (struct itip_party){ user.id, ITIP_PENDING };
+		return (struct itip_party){ .user = user.id,
+					    .status = ITIP_PENDING };
 	if (!imip_is_address(address))
-		return (struct itip_party){ 0, ITIP_NO_SUCH_USER };
-	return (struct itip_party){ 0, scope->settings->smtp.relay != NULL
-					       ? ITIP_SENT
-					       : ITIP_NO_ROUTE };
+		return (struct itip_party){ .status = ITIP_NO_SUCH_USER };
+	return (struct itip_party){
+		.status =
+			scope->settings->smtp.relay ? ITIP_SENT : ITIP_NO_ROUTE,
+		.is_hosted = is_hosted(scope, address),
+	};
+}
+
+/* ---- teams ---- */
+
+/* Appends the users of an alias, or of a source's group (people.h). */
+static void list_team(const struct schedule_scope *scope, struct slice address,
+		      struct buf *users)
+{
+	struct recipient found;
+
+	if (!imip_is_address(address) || !is_hosted(scope, address))
+		return;
+	if (schedule_needs_source(scope, address))
+		buf_add_slice(users,
+			      address_owners_get(scope->owners, address).team);
+	else if (recipient_find(scope->settings, scope->txn, address, &found) &&
+		 found.alias.len > 0 &&
+		 alias_expand(scope->settings, scope->txn, found.alias, users))
+		buf_clear(users);
+}
+
+/* False: only mail reaches the user. */
+static bool add_member(struct schedule_scope *scope,
+		       const struct directory_user *user, struct arena *arena,
+		       struct buf *members)
+{
+	const struct slice *own;
+
+	if (schedule_addresses(scope, user, SLICE_NONE, 1, arena, &own) == 0 ||
+	    schedule_look_up(scope, *own).user != user->id)
+		return false;
+	pack_var(members, user->id);
+	pack_bytes(members, *own);
+	return true;
+}
+
+struct itip_party schedule_look_up_team(struct schedule_scope *scope,
+					struct slice address, uint64_t only,
+					struct arena *arena)
+{
+	struct itip_party party = schedule_look_up(scope, address);
+	struct buf members = { 0 };
+	struct buf users = { 0 };
+	bool needs_mail = false;
+	struct slice name;
+	size_t count = 0;
+
+	if (party.is_hosted)
+		list_team(scope, address, &users);
+	for (struct slice rest = buf_slice(&users);
+	     people_list_next(&rest, &name);)
+		count++;
+	for (struct slice rest = buf_slice(&users);
+	     count <= ITIP_TEAM_MAX && people_list_next(&rest, &name);) {
+		struct directory_user user;
+
+		if (!user_names_resolve(scope->settings, scope->txn, name,
+					&user))
+			needs_mail = true;
+		else if (user.enabled && (only == 0 || user.id == only))
+			needs_mail |=
+				!add_member(scope, &user, arena, &members);
+	}
+	party.has_all_members = members.len > 0 && !needs_mail;
+	party.members = arena_slice(arena, buf_slice(&members));
+	buf_fini(&members);
+	buf_fini(&users);
+	return party;
 }
 
 /* ---- from a user to addresses ---- */
@@ -179,24 +251,71 @@ static struct slice qualify(struct arena *arena, struct slice name,
 
 struct listing {
 	const struct schedule_scope *scope;
-	uint64_t user;
+	const struct directory_user *user;
+	bool has_teams;
 	size_t count, max;
 	struct slice found[SCHEDULE_ADDRESSES_MAX];
 };
 
+static bool reaches_user(const struct listing *list, struct slice address)
+{
+	struct directory_user reached;
+	struct buf users = { 0 };
+	bool reaches;
+
+	if (schedule_find_user(list->scope, address, &reached))
+		return reached.id == list->user->id;
+	if (list->has_teams)
+		list_team(list->scope, address, &users);
+	reaches = people_list_has(buf_slice(&users), list->user->name);
+	buf_fini(&users);
+	return reaches;
+}
+
 static void add_address(struct listing *list, struct slice address,
 			bool is_certain)
 {
-	struct directory_user reached;
-
 	if (list->count == list->max || list->count == ARRAY_LEN(list->found))
 		return;
 	for (size_t i = 0; i < list->count; i++)
 		if (letter_case_eq(list->found[i], address))
 			return;
-	if (is_certain || (schedule_find_user(list->scope, address, &reached) &&
-			   reached.id == list->user))
+	if (is_certain || reaches_user(list, address))
 		list->found[list->count++] = address;
+}
+
+static void list_addresses(struct listing *list, struct slice claimed,
+			   struct arena *arena)
+{
+	const struct schedule_scope *scope = list->scope;
+	struct slice name = list->user->name;
+	struct slice domain = domain_of(name, main_domain(scope->settings));
+	struct directory_walk walk;
+	struct roster_entry entry;
+	struct slice address;
+
+	for (size_t i = 0;
+	     i < list->max && people_list_next(&claimed, &address); i++)
+		add_address(list, arena_slice(arena, address), false);
+	if (domain.len > 0) {
+		address = qualify(arena, name, domain);
+		add_address(list, address,
+			    slice_eq(address, name) ||
+				    !schedule_needs_source(scope, address));
+	}
+	roster_walk_user(&walk, scope->txn, ROSTER_ALIAS, name);
+	while (list->count < list->max && roster_next(&walk, &entry))
+		add_address(list, qualify(arena, entry.name, domain), false);
+	directory_walk_end(&walk);
+}
+
+static size_t take_addresses(const struct listing *list, struct arena *arena,
+			     const struct slice **addresses_r)
+{
+	size_t size = list->count * sizeof(*list->found);
+
+	*addresses_r = memcpy(arena_alloc(arena, size + 1), list->found, size);
+	return list->count;
 }
 
 size_t schedule_addresses(const struct schedule_scope *scope,
@@ -204,28 +323,22 @@ size_t schedule_addresses(const struct schedule_scope *scope,
 			  struct slice claimed, size_t max, struct arena *arena,
 			  const struct slice **addresses_r)
 {
-	struct slice domain =
-		domain_of(user->name, main_domain(scope->settings));
-	struct listing list = { .scope = scope, .user = user->id, .max = max };
-	struct directory_walk walk;
-	struct roster_entry entry;
-	struct slice address;
+	struct listing list = { .scope = scope, .user = user, .max = max };
 
-	for (size_t i = 0; i < list.max && people_list_next(&claimed, &address);
-	     i++)
-		add_address(&list, arena_slice(arena, address), false);
-	if (domain.len > 0) {
-		address = qualify(arena, user->name, domain);
-		add_address(&list, address,
-			    slice_eq(address, user->name) ||
-				    !schedule_needs_source(scope, address));
-	}
-	roster_walk_user(&walk, scope->txn, ROSTER_ALIAS, user->name);
-	while (list.count < list.max && roster_next(&walk, &entry))
-		add_address(&list, qualify(arena, entry.name, domain), false);
-	directory_walk_end(&walk);
-	*addresses_r =
-		memcpy(arena_alloc(arena, list.count * sizeof(*list.found) + 1),
-		       list.found, list.count * sizeof(*list.found));
-	return list.count;
+	list_addresses(&list, claimed, arena);
+	return take_addresses(&list, arena, addresses_r);
+}
+
+size_t schedule_senders(const struct schedule_scope *scope,
+			const struct directory_user *user, struct slice claimed,
+			struct arena *arena, const struct slice **addresses_r)
+{
+	struct listing list = { .scope = scope,
+				.user = user,
+				.max = SCHEDULE_ADDRESSES_MAX };
+
+	list_addresses(&list, claimed, arena);
+	list.has_teams = true;
+	list_addresses(&list, claimed, arena);
+	return take_addresses(&list, arena, addresses_r);
 }

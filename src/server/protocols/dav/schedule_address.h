@@ -43,6 +43,14 @@ bool schedule_find_user(const struct schedule_scope *scope,
 struct itip_party schedule_look_up(void *arg, struct slice address);
 
 /*
+ * The same, with the members of a team address, in the arena. If `only` is not
+ * 0, it lists no other user than that.
+ */
+struct itip_party schedule_look_up_team(struct schedule_scope *scope,
+					struct slice address, uint64_t only,
+					struct arena *arena);
+
+/*
  * Up to `max` mail addresses of `user`, the main one first, in the arena.
  * `claimed` is the list (people.h) of those in the user's LDAP entry.
  */
@@ -50,5 +58,10 @@ size_t schedule_addresses(const struct schedule_scope *scope,
 			  const struct directory_user *user,
 			  struct slice claimed, size_t max, struct arena *arena,
 			  const struct slice **addresses_r);
+
+/* The same, followed by the user's team addresses. */
+size_t schedule_senders(const struct schedule_scope *scope,
+			const struct directory_user *user, struct slice claimed,
+			struct arena *arena, const struct slice **addresses_r);
 
 #endif

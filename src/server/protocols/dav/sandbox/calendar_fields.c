@@ -138,8 +138,11 @@ void calendar_request_fields(struct codec *codec,
 	codec_bytes(codec, &request->sent, SIZE_MAX);
 	codec_bool(codec, &request->merge);
 	codec_bool(codec, &request->no_reply);
+	codec_bool(codec, &request->sends_sequence);
 	codec_var32(codec, &request->attendees_max);
 	codec_var64(codec, &request->writer);
+	codec_bytes(codec, &request->owner_address, SIZE_MAX);
+	codec_bytes(codec, &request->held, SIZE_MAX);
 	codec_bool(codec, &request->is_duplicate);
 	codec_bool(codec, &request->accepts);
 	message->method = choice(codec, message->method, ITIP_CANCEL);
@@ -178,6 +181,9 @@ void calendar_party_fields(struct codec *codec, struct itip_party *party)
 {
 	codec_var64(codec, &party->user);
 	word_field(codec, &party->status);
+	codec_bool(codec, &party->is_hosted);
+	codec_bytes(codec, &party->members, SIZE_MAX);
+	codec_bool(codec, &party->has_all_members);
 }
 
 /* ---- from the worker ---- */
@@ -264,7 +270,7 @@ static void result_fields(struct codec *codec, struct calendar_item *item)
 	result->busy = choice(codec, result->busy, ITIP_BUSY_TENTATIVE);
 	result->change = choice(codec, result->change, VOBJECT_CHANGED);
 	result->role = choice(codec, result->role, ITIP_ATTENDEE);
-	result->outcome = choice(codec, result->outcome, ITIP_REFUSED);
+	result->outcome = choice(codec, result->outcome, ITIP_HELD);
 	result->method = choice(codec, result->method, ITIP_CANCEL);
 	messages_fields(codec, result);
 	result->availability = availability_fields(codec, result->availability);
@@ -327,7 +333,9 @@ static bool is_complete(const struct calendar_request *request,
 	case CALENDAR_EDIT:
 		return result->other.len > 0;
 	case CALENDAR_APPLY:
-		return result->text.len > 0 || result->outcome >= ITIP_IGNORED;
+		return result->text.len > 0 ||
+		       result->outcome == ITIP_IGNORED ||
+		       result->outcome == ITIP_REFUSED;
 	case CALENDAR_WRITE_MAIL:
 		return result->text.len > 0;
 	case CALENDAR_PLAN:

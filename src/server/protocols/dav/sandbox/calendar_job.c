@@ -91,7 +91,7 @@ static struct itip_party look_up(void *arg, struct slice address)
 	if (known)
 		return ((const struct known_party *)known)->party;
 	if (address.len > CALENDAR_ADDRESS_MAX)
-		return (struct itip_party){ 0, ITIP_NO_SUCH_USER };
+		return (struct itip_party){ .status = ITIP_NO_SUCH_USER };
 	ask(w, CALENDAR_ASK_PARTY, address, &answer);
 	codec = codec_decoder(arena_take(&w->arena, &answer), &w->arena);
 	return learn(w, arena_slice(&w->arena, address), &codec);
@@ -235,13 +235,23 @@ static void take_plan(const struct itip_plan *plan, struct calendar_result *r)
 	r->role = plan->role;
 	r->messages = plan->messages;
 	r->count = plan->count;
+	r->other = plan->held;
 }
 
 static void plan_change(struct work *w, struct calendar_result *r)
 {
-	const struct itip_change change = { w->other, w->text, w->request.merge,
-					    w->request.no_reply,
-					    w->request.attendees_max };
+	const struct calendar_request *request = &w->request;
+	const struct itip_change change = {
+		.before = w->other,
+		.after = w->text,
+		.merge = request->merge,
+		.no_reply = request->no_reply,
+		.sends_sequence = request->sends_sequence,
+		.attendees_max = request->attendees_max,
+		.writer = request->writer,
+		.owner_address = request->owner_address,
+		.held = request->held,
+	};
 	struct itip_plan plan;
 
 	r->err = itip_plan(&w->context, &change, &plan, &r->problem);
@@ -265,7 +275,8 @@ static void apply_message(struct work *w, struct calendar_result *r)
 {
 	struct itip_applied applied;
 
-	itip_apply(&w->context, &w->request.message, w->text, &applied);
+	itip_apply(&w->context, &w->request.message, w->text, w->request.held,
+		   &applied);
 	r->outcome = applied.outcome;
 	r->text = applied.text;
 	r->messages = applied.messages;
@@ -277,10 +288,15 @@ static void fits(struct work *w, struct calendar_result *r)
 	struct unpack others = unpack_of(w->other);
 	struct booking *booking =
 		booking_new(&w->context, w->text, w->request.timezone);
+	struct buf collisions = { 0 };
 
 	r->yes = true;
 	while (r->yes && others.rest.len > 0)
-		r->yes = booking_fits(booking, unpack_bytes(&others, SIZE_MAX));
+		r->yes = booking_compare(booking,
+					 unpack_bytes(&others, SIZE_MAX));
+	if (r->yes)
+		booking_collisions(booking, &collisions);
+	r->other = arena_take(&w->arena, &collisions);
 	booking_free(&booking);
 }
 
@@ -288,8 +304,7 @@ static void answer_all(struct work *w, struct calendar_result *r)
 {
 	struct itip_plan plan;
 
-	r->err = itip_answer(&w->context, w->text,
-			     w->request.accepts ? "ACCEPTED" : "DECLINED",
+	r->err = itip_answer(&w->context, w->text, w->request.accepts, w->other,
 			     &plan, &r->problem);
 	take_plan(&plan, r);
 }

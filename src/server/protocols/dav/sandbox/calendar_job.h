@@ -36,12 +36,13 @@ enum calendar_op {
 	CALENDAR_EDIT,      /* sent -> text, other, change, yes: vobject_edit */
 	CALENDAR_BUSY_TIME, /* range, timezone -> the state */
 	CALENDAR_AVAILABILITY, /* -> availability */
-	CALENDAR_PLAN,         /* other: before -> text, role, messages */
-	CALENDAR_MARK_UNSENT,  /* writer, is_duplicate -> text */
-	CALENDAR_MARK_ORPHAN,  /* other: before -> text, yes: it had no role */
-	CALENDAR_APPLY,        /* message -> text, outcome, messages */
-	CALENDAR_FITS,         /* other: packed bookings, timezone -> yes */
-	CALENDAR_ANSWER,       /* accepts -> text, messages */
+	CALENDAR_PLAN, /* other: before -> text, role, messages, other: held */
+	CALENDAR_MARK_UNSENT, /* writer, is_duplicate -> text */
+	CALENDAR_MARK_ORPHAN, /* other: before -> text, yes: it had no role */
+	CALENDAR_APPLY,       /* message, held -> text, outcome, messages */
+	/* other: bookings, timezone -> yes: compared, other: collisions */
+	CALENDAR_FITS,
+	CALENDAR_ANSWER,     /* accepts, other: collisions -> text, messages */
 	CALENDAR_SET_STATUS, /* other: packed addresses and statuses -> text */
 	CALENDAR_WRITE_MAIL, /* message, made_s -> text */
 	/* other: the structure -> text, other: the author, method, summary */
@@ -63,9 +64,11 @@ struct calendar_request {
 	bool joins;
 	struct slice sent;
 
-	bool merge, no_reply; /* of an itip_change */
+	bool merge, no_reply, sends_sequence; /* of an itip_change */
 	uint32_t attendees_max;
 	uint64_t writer;
+	struct slice owner_address;
+	struct slice held;
 	bool is_duplicate, accepts;
 	struct itip_message message;
 	int64_t made_s;

@@ -58,7 +58,7 @@ static enum err answer_for_room(struct edit *edit, struct edit_item *item,
 	if (fits.err == ERR_UNAVAILABLE)
 		return fits.err;
 	answer.accepts = fits.yes;
-	plan = edit_interpret(edit, &answer, applied->text, SLICE_NONE);
+	plan = edit_interpret(edit, &answer, applied->text, fits.other);
 	if (plan.err)
 		return plan.err;
 	if (fits.yes && !MUTANT("room_unguarded"))
@@ -119,6 +119,11 @@ static enum err store(struct edit *edit, struct edit_item *item,
 {
 	enum err err = ERR_NONE;
 
+	if (applied->outcome == ITIP_HELD)
+		return item->has_records && !item->user.is_disabled
+			       ? edit_hold(edit, item, edit->event.uid,
+					   applied->text)
+			       : ERR_END;
 	/* Existing copies stay current, for the day that the user returns. */
 	if (item->user.is_disabled && item->copy.mailbox == 0)
 		return ERR_DISABLED;
@@ -150,7 +155,8 @@ static enum err plan_delivery(struct edit *edit, struct edit_item *item)
 	size_t bodies = edit->bodies.len;
 	struct calendar_result applied = { .outcome = ITIP_REFUSED };
 	const struct calendar_request request = { .op = CALENDAR_APPLY,
-						  .message = *item->message };
+						  .message = *item->message,
+						  .held = item->held.text };
 	enum err err;
 
 	if (receipt.inbox == 0)
@@ -169,7 +175,9 @@ static enum err plan_delivery(struct edit *edit, struct edit_item *item)
 		item->change.receipt.state = DUTY_REFUSED;
 	else if (!err && applied.outcome != ITIP_IGNORED)
 		err = store(edit, item, &applied);
-	if (err == ERR_UNAVAILABLE)
+	else if (!err && item->sender.id == 0)
+		err = ERR_END; /* mail needs no receipt */
+	if (err == ERR_UNAVAILABLE || err == ERR_END)
 		return err;
 	if (err) {
 		receipt.state = DUTY_FAILED;

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/mailboxes/collection.h"
+#include "cluster/mailgroup/resource/resource_personal.h"
 #include "io/clock.h"
 #include "node/core/cluster_clock.h"
 #include "server/protocols/dav/schedule/party_cache.h"
@@ -113,6 +114,26 @@ static struct flow_next asked(struct flow *flow)
 	return flow_go(flow, FIND);
 }
 
+static bool reads_record(const struct edit *edit, const struct edit_item *item)
+{
+	return edit->reads_record && item->has_records;
+}
+
+/* A record is far smaller than a page, so the copy's answer follows it. */
+static void request_record(const struct edit *edit,
+			   const struct edit_item *item, struct codec *codec)
+{
+	struct resource_personal_name name =
+		resource_personal_name(edit->event.uid, item->user.who.id);
+	struct copy_request request = {
+		.lookup = COPY_BY_NAME,
+		.mailbox = item->user.inbox.mailbox,
+		.name = slice_of(name.bytes, sizeof(name.bytes)),
+	};
+
+	copy_request_fields(codec, &request);
+}
+
 static struct flow_next read_copies(struct flow *flow)
 {
 	struct edit *edit = flow->owner;
@@ -130,6 +151,11 @@ static struct flow_next read_copies(struct flow *flow)
 	     (item = next_item(edit, item, EDIT_OPEN));) {
 		struct copy_request request = item->request;
 
+		item->has_records =
+			item->user.inbox.mailbox != 0 &&
+			node_has(flow->node, FEATURE_MEETING_RECORDS);
+		if (reads_record(edit, item))
+			request_record(edit, item, &codec);
 		request.calendars = item->user.calendars;
 		request.uid = edit->event.uid;
 		if (request.lookup == COPY_OF_ROOM && !item->user.is_room)
@@ -167,13 +193,23 @@ static struct itip_party look_up(void *arg, struct slice address)
 	struct edit *edit = arg;
 	const struct edit_item *item = edit->planning;
 	const struct itip_message *message = item->message;
+	struct itip_party party = { .status = ITIP_PENDING };
+	/* Only an organizer's copy needs all members of a team. */
+	bool is_attendee = edit->delivers && message->method != ITIP_REPLY;
 
 	if (item->sender.id != 0 && slice_eq(address, message->from))
-		return (struct itip_party){ item->sender.id, ITIP_PENDING };
-	if (item->sender.id != 0 && message->user != 0 &&
-	    slice_eq(address, message->to))
-		return (struct itip_party){ message->user, ITIP_PENDING };
-	return party_cache_look_up(edit->parties, &edit->scope, address);
+		party.user = item->sender.id;
+	else if (item->sender.id != 0 && slice_eq(address, message->to))
+		party.user = message->user;
+	if (party.user != 0)
+		return party;
+	party = party_cache_look_up(edit->parties, &edit->scope, address,
+				    is_attendee ? item->user.who.id : 0);
+	if (!node_has(edit->flow.node, FEATURE_TEAM_INVITATIONS)) {
+		party.members = SLICE_NONE;
+		party.has_all_members = false;
+	}
+	return party;
 }
 
 static enum err plan_item(struct edit *edit, struct edit_item *item)
@@ -215,7 +251,9 @@ static enum err plan_items(struct flow *flow, struct store_txn *txn)
 	     !edit->has_paused && (item = next_item(edit, item, EDIT_OPEN));) {
 		enum err err;
 
-		item->copy = (struct copy){ 0 };
+		item->copy = item->held = (struct copy){ 0 };
+		if (reads_record(edit, item))
+			copy_fields(&in, &item->held);
 		if (!edit->skips_copies)
 			copy_fields(&in, &item->copy);
 		if (in.err || !unpack_ok(&in.in))

@@ -29,6 +29,8 @@ struct edit_item {
 	/* What the planner reads, and the change that it fills in. */
 	struct calendar_user user;
 	struct copy copy;
+	bool has_records;    /* the user's inbox can keep those of meetings */
+	struct copy held;    /* with `reads_record`: the meeting's hidden row */
 	unsigned conflicts;  /* so far */
 	bool name_is_taken;  /* that of a new copy, in an earlier attempt */
 	bool job_has_failed; /* in the sandbox */
@@ -62,7 +64,8 @@ struct edit {
 	uint64_t share;               /* whose share of the workers it uses */
 	bool delivers;                /* it creates missing collections */
 	bool skips_copies;
-	bool is_current; /* the caller has just read the newest directory */
+	bool reads_record; /* only with a single item */
+	bool is_current;   /* the caller has just read the newest directory */
 	/* Of a duty: the user need not be there. 0: that of the first user. */
 	uint32_t duty_group;
 
@@ -130,6 +133,13 @@ struct resource_condition edit_unchanged(const struct edit_item *item);
 
 /* A write in place of the copy, with its record and without a quota. */
 struct mailgroup_resource_put edit_replacement(const struct edit_item *item);
+
+/*
+ * Stores a meeting's record with the change, in place of a notice. If the edit
+ * has read one, that must still be the same, or this one is left out.
+ */
+must_use enum err edit_hold(struct edit *edit, struct edit_item *item,
+			    struct slice uid, struct slice record);
 
 /* Validates `text`, and sets all of the record but its name and its tag. */
 must_use enum err edit_summarize(struct edit *edit, struct slice text,

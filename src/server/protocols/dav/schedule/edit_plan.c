@@ -4,6 +4,7 @@
 #include "base/log_event.h"
 #include "base/panic.h"
 #include "base/random.h"
+#include "cluster/mailgroup/resource/resource_personal.h"
 #include "server/protocols/dav/op.h"
 #include "server/protocols/dav/schedule/edit.h"
 
@@ -77,6 +78,32 @@ struct mailgroup_resource_put edit_replacement(const struct edit_item *item)
 		},
 		.record = item->copy.resource.record,
 	};
+}
+
+enum err edit_hold(struct edit *edit, struct edit_item *item, struct slice uid,
+		   struct slice record)
+{
+	struct resource_personal_name name =
+		resource_personal_name(uid, item->user.who.id);
+	struct mailgroup_resource_put put = {
+		.target = { .mailbox = item->user.inbox,
+			    .may_add = true,
+			    .may_replace = !edit->reads_record ||
+					   item->held.mailbox != 0,
+			    .kinds = 1u << RESOURCE_MEETING_KIND },
+		.record = resource_personal_record(&name),
+	};
+	struct schedule_receipt *receipt = &item->change.receipt;
+	uint64_t nonce = edit_new_tag();
+
+	put.record.kind = RESOURCE_MEETING_KIND;
+	if (item->held.mailbox != 0)
+		put.target.condition =
+			dav_condition_same(&item->held.resource.hash);
+	receipt->inbox = item->user.inbox.mailbox;
+	receipt->state = DUTY_DELIVERED;
+	sha256(slice_of(&nonce, sizeof(nonce)), &receipt->key);
+	return edit_encode_put(edit, &put, record, &receipt->notice);
 }
 
 enum err edit_summarize(struct edit *edit, struct slice text,

@@ -33,8 +33,8 @@ void job_tell_owners(const struct job *job, struct edit *edit)
 
 		address_owners_put(
 			&edit->owners, message->itip.to,
-			(struct address_owner){ message->recipient.name,
-						message->recipient.id });
+			(struct address_owner){ .name = message->recipient.name,
+						.id = message->recipient.id });
 	}
 }
 

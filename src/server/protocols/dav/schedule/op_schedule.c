@@ -17,9 +17,11 @@ struct request {
 	struct dav_op *op;
 	struct edit *edit;
 	struct mailgroup_resource_put *put; /* NULL: DELETE */
+	struct slice name;                  /* of the resource */
 	struct itip_change change;
 	struct resource_condition condition;
 	struct slice schedule_tag; /* of If-Schedule-Tag-Match */
+	bool drops_record;         /* there is no space for it */
 };
 
 bool dav_schedules(const struct dav_op *op, struct store_txn *txn)
@@ -230,10 +232,29 @@ static enum err plan_delete(struct request *r, struct edit_item *item,
 	item->change.deletes = true;
 	item->change.per_day =
 		schedule_delete_limit(r->edit->scope.settings, plan->count);
+	if (!err && plan->other.len > 0 && item->has_records &&
+	    !r->drops_record)
+		err = edit_hold(r->edit, item, item->copy.resource.record.uid,
+				plan->other);
 	if (err)
 		return err;
 	return edit_send(r->edit, item, &item->copy.resource.record,
 			 plan->messages);
+}
+
+/* No source is asked: the plan looks the address up if it needs it. */
+static struct slice main_address(struct edit *edit)
+{
+	struct schedule_scope scope = edit->scope;
+	struct directory_user owner;
+	const struct slice *list;
+
+	scope.owners = NULL;
+	return directory_user_find(scope.txn, scope.user, &owner) &&
+			       schedule_addresses(&scope, &owner, SLICE_NONE, 1,
+						  &edit->arena, &list) > 0
+		       ? *list
+		       : SLICE_NONE;
 }
 
 static enum err plan_write(struct edit *edit, struct edit_item *item)
@@ -245,7 +266,12 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 		.op = CALENDAR_PLAN,
 		.merge = r->change.merge,
 		.no_reply = r->change.no_reply,
+		.sends_sequence =
+			!node_has(r->op->node, FEATURE_MEETING_RECORDS),
 		.attendees_max = settings->scheduling.max_attendees,
+		.writer = r->op->caller->user_id,
+		.owner_address = main_address(edit),
+		.held = item->held.text,
 	};
 	enum err err = check_conditions(r, &item->copy);
 
@@ -302,6 +328,29 @@ enum {
 	DELIVER
 };
 
+static struct edit *new_edit(struct request *r)
+{
+	const struct dav_op *op = r->op;
+	const struct outbox_owner owner = { .id = op->found.owner_id,
+					    .inbox = op->found.target.mailbox,
+					    .name = op->found.owner };
+	bool destroys = op->ask->kind == DAV_ASK_DESTROY;
+	struct edit *edit =
+		edit_new(1, destroys ? plan_destroy : plan_write, r);
+
+	edit->share = op->caller->user_id;
+	edit->skips_copies = destroys;
+	edit->is_current = true;
+	edit->reads_record = r->put && itip_may_schedule(r->change.after);
+	if (r->put)
+		edit->event = r->put->record;
+	edit_add(edit, owner)->request =
+		(struct copy_request){ .lookup = COPY_BY_NAME,
+				       .mailbox = op->found.target.mailbox,
+				       .name = r->name };
+	return edit;
+}
+
 static struct flow_next commit(struct flow *flow)
 {
 	return edit_await(flow, ((struct request *)flow->owner)->edit, DELIVER);
@@ -312,6 +361,16 @@ static struct flow_next deliver(struct flow *flow)
 	struct request *r = flow->owner;
 	struct duty_id id;
 
+	/* A user must be able to make room. */
+	if (flow->err == ERR_FULL &&
+	    r->edit->items->change.receipt.inbox != 0 && !r->drops_record) {
+		r->drops_record = true;
+		edit_free(&r->edit);
+		r->edit = new_edit(r);
+		return flow_go(flow, COMMIT);
+	}
+	if (flow->err)
+		return flow_end(flow, flow->err);
 	CRASH_POINT("schedule_committed");
 	if (MUTANT("stored_but_refused") && BUGGIFY(stored_but_refused))
 		return flow_end(flow, ERR_UNAVAILABLE);
@@ -322,7 +381,8 @@ static struct flow_next deliver(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[COMMIT] = { "commit", commit, THEN(DELIVER) },
-	[DELIVER] = { "deliver the messages", deliver, THEN_END },
+	[DELIVER] = { "deliver the messages", deliver, THEN(COMMIT),
+		      TAKES_ERRORS },
 };
 
 static const struct flow_table table = FLOW_TABLE("a calendar change", steps);
@@ -362,26 +422,13 @@ static void ended(struct flow *flow)
 	flow_resume_written(&op->flow, err);
 }
 
-static struct flow_next start(const struct request *request, edit_planner *plan,
-			      struct slice name, unsigned next)
+static struct flow_next start(const struct request *request, unsigned next)
 {
 	struct request *r = mem_zalloc(1, sizeof(*r));
 	struct dav_op *op = request->op;
-	const struct outbox_owner owner = { .id = op->found.owner_id,
-					    .inbox = op->found.target.mailbox,
-					    .name = op->found.owner };
 
 	*r = *request;
-	r->edit = edit_new(1, plan, r);
-	r->edit->share = op->caller->user_id;
-	r->edit->skips_copies = op->ask->kind == DAV_ASK_DESTROY;
-	r->edit->is_current = true;
-	if (r->put)
-		r->edit->event = r->put->record;
-	edit_add(r->edit, owner)->request =
-		(struct copy_request){ .lookup = COPY_BY_NAME,
-				       .mailbox = op->found.target.mailbox,
-				       .name = name };
+	r->edit = new_edit(r);
 	flow_init(&r->flow, op->node, op->flow.loop, r);
 	flow_start(&r->flow, &table, ended);
 	return flow_wait(next);
@@ -393,15 +440,14 @@ struct flow_next dav_schedule_write(struct dav_op *op,
 {
 	struct request r = { .op = op, .put = put };
 	const struct dav_condition *condition;
-	struct slice name;
 
 	if (put) {
 		condition = &DAV_ASK_OF(op, put)->condition;
-		name = put->record.name;
+		r.name = put->record.name;
 		r.change.after = DAV_ASK_OF(op, put)->data;
 	} else {
 		condition = &DAV_ASK_OF(op, delete)->condition;
-		name = DAV_ASK_OF(op, delete)->name;
+		r.name = DAV_ASK_OF(op, delete)->name;
 		r.change.no_reply = DAV_ASK_OF(op, delete)->no_reply;
 	}
 	r.condition = dav_condition_of(op->arena, condition);
@@ -409,15 +455,14 @@ struct flow_next dav_schedule_write(struct dav_op *op,
 	r.change.merge = r.schedule_tag.data != NULL;
 	/* Events keep their tags when scheduling is turned off. */
 	if (r.change.merge && node_has(op->node, FEATURE_SCHEDULING))
-		return start(&r, plan_write, name, next);
+		return start(&r, next);
 	if (!op->schedules || (condition->none_match.any && is_pinned(&r) &&
 			       !itip_may_schedule(r.change.after)))
 		return flow_check(&op->flow, ERR_END, next);
-	return start(&r, plan_write, name, next);
+	return start(&r, next);
 }
 
 struct flow_next dav_schedule_destroy(struct dav_op *op, unsigned next)
 {
-	return start(&(struct request){ .op = op }, plan_destroy, SLICE_NONE,
-		     next);
+	return start(&(struct request){ .op = op }, next);
 }

@@ -35,7 +35,7 @@ struct party_cache *party_cache_new(struct arena *arena)
 
 struct itip_party party_cache_look_up(struct party_cache *cache,
 				      struct schedule_scope *scope,
-				      struct slice address)
+				      struct slice address, uint64_t only)
 {
 	uint64_t hash = xxh3(address);
 	struct slice domain;
@@ -51,11 +51,12 @@ struct itip_party party_cache_look_up(struct party_cache *cache,
 			*slot = ARENA_NEW(cache->arena, struct entry);
 			(*slot)->domain = arena_slice(cache->arena, domain);
 			(*slot)->address = arena_slice(cache->arena, address);
-			(*slot)->party = schedule_look_up(scope, address);
+			(*slot)->party = schedule_look_up_team(
+				scope, address, only, cache->arena);
 		}
 		if (slice_eq((*slot)->address, address) &&
 		    slice_eq((*slot)->domain, domain))
 			return (*slot)->party;
 	}
-	return schedule_look_up(scope, address);
+	return schedule_look_up_team(scope, address, only, cache->arena);
 }

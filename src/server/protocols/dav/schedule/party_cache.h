@@ -14,6 +14,6 @@ struct party_cache *party_cache_new(struct arena *arena);
 
 struct itip_party party_cache_look_up(struct party_cache *cache,
 				      struct schedule_scope *scope,
-				      struct slice address);
+				      struct slice address, uint64_t only);
 
 #endif

@@ -6,12 +6,15 @@
 #include "server/protocols/dav/schedule/deliver.h"
 #include "server/protocols/dav/schedule/schedule.h"
 
+#define PASSES_MAX 8
+
 struct receiving {
 	struct flow flow;
 	struct arena arena;
 	struct parcel_message message;
 	struct resource_record event;
 	struct edit *edit;
+	unsigned passes;
 	schedule_received *done;
 	void *owner;
 };
@@ -30,16 +33,34 @@ static struct flow_next deliver(struct flow *flow)
 	edit_free(&r->edit);
 	r->edit = deliver_new(1, &r->event, r);
 	r->edit->share = r->message.itip.user;
+	r->edit->reads_record = r->message.itip.method != ITIP_REPLY;
 	(void)deliver_add(r->edit, &r->message,
 			  slice_of(&nonce, sizeof(nonce)));
 	return edit_await(flow, r->edit, REPORT);
 }
 
+/*
+ * A cancellation and its invitation may arrive at once, and miss each other.
+ * Each then looks again, so the one that was stored last sees both.
+ */
+static bool looks_again(struct receiving *r)
+{
+	const struct edit_item *item = r->edit->items;
+
+	r->message.itip.refresh = r->message.itip.method == ITIP_REQUEST;
+	return r->edit->reads_record && item->has_records &&
+	       item->copy.mailbox == 0 && ++r->passes < PASSES_MAX;
+}
+
 static struct flow_next report(struct flow *flow)
 {
-	const struct receiving *r = flow->owner;
+	struct receiving *r = flow->owner;
 	enum duty_state state = deliver_state(r->edit->items);
 
+	if (flow->err == ERR_END)
+		return flow_end(flow, ERR_NONE);
+	if (!flow->err && state == DUTY_DELIVERED && looks_again(r))
+		return flow_go(flow, DELIVER);
 	if (state == DUTY_NO_USER)
 		return flow_end(flow, ERR_NOTFOUND);
 	if (!flow->err && state != DUTY_DELIVERED)
@@ -51,7 +72,7 @@ static struct flow_next report(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[DELIVER] = { "apply it", deliver, THEN(REPORT), IF_MOVED(DELIVER) },
-	[REPORT] = { "read the result", report, THEN_END, TAKES_ERRORS },
+	[REPORT] = { "read the result", report, THEN(DELIVER), TAKES_ERRORS },
 };
 
 static const struct flow_table table = FLOW_TABLE("incoming iMIP", steps);

@@ -3,7 +3,8 @@
  */
 #include <stdlib.h>
 
-#include "vobject/itip_object.h"
+#include "base/digest.h"
+#include "vobject/itip/itip_object.h"
 
 /* Two series are compared up to the first of these bounds. */
 #define COMPARED_INSTANCES 5000
@@ -155,7 +156,182 @@ struct slice itip_exdate(const struct itip_part *part)
 	return text;
 }
 
+/* Rewrites an EXDATE without this key. False: it does not have the key. */
+static bool cut_date(struct itip_object *object, struct vprop *prop,
+		     int64_t key)
+{
+	struct slice values = prop->value;
+	struct buf line = { 0 };
+	struct vprop edited;
+	bool found = false;
+	uint8_t mark = ':';
+
+	itip_write_head(prop, "", &line);
+	while (values.len > 0) {
+		struct slice value = slice_cut(&values, ',');
+		struct vtime time;
+
+		if (vcal_time(&object->cal, prop, value, &time) &&
+		    vcal_utc(&object->cal, time) == key) {
+			found = true;
+			continue;
+		}
+		buf_add_octet(&line, mark);
+		buf_add_slice(&line, value);
+		mark = ',';
+	}
+	if (found && mark == ':') {
+		prop->value = SLICE_NONE;
+	} else if (found && vprop_parse(arena_slice(&object->call->arena,
+						    buf_slice(&line)),
+					&edited)) {
+		edited.next = prop->next;
+		*prop = edited;
+	}
+	buf_fini(&line);
+	return found;
+}
+
+bool itip_include(struct itip_object *object, int64_t key)
+{
+	bool found = false;
+
+	for (struct vprop **at = &object->master->comp->props; *at != NULL;) {
+		bool is_cut = VNAME_IS((*at)->name, "EXDATE") &&
+			      itip_spend(object->call, (*at)->value.len / 4) &&
+			      cut_date(object, *at, key);
+
+		found |= is_cut;
+		if (is_cut && (*at)->value.len == 0)
+			*at = (*at)->next;
+		else
+			at = &(*at)->next;
+	}
+	return found;
+}
+
+void itip_exclude(struct itip_part *part)
+{
+	struct itip_object *object = part->object;
+
+	if (!part->omitted)
+		(void)itip_include(object, part->key);
+	itip_add_line(object->call, object->master->comp, itip_exdate(part));
+	part->omitted = true;
+}
+
 /* ---- comparing ---- */
+
+static uint64_t digest_of_rule(const struct vprop *prop)
+{
+	struct slice rest = slice_trim(prop->value);
+	uint64_t sum = VNAME_IS(prop->name, "RRULE");
+
+	while (rest.len > 0) {
+		struct slice piece = slice_cut(&rest, ';');
+
+		if (!itip_name_in(piece, "WKST=MO INTERVAL=1"))
+			sum += xxh3(piece);
+	}
+	return xxh3(slice_of(&sum, sizeof(sum)));
+}
+
+static uint64_t digest_of_dates(struct vcal *cal, const struct vprop *prop)
+{
+	struct slice rest = slice_trim(prop->value);
+	uint64_t sum = 0;
+
+	while (rest.len > 0) {
+		struct slice value = slice_cut(&rest, ',');
+		int64_t date[] = { VNAME_IS(prop->name, "RDATE"), 0 };
+		struct vtime time;
+
+		if (vcal_time(cal, prop, value, &time))
+			date[1] = vcal_utc(cal, time);
+		else
+			sum += xxh3(value);
+		sum += xxh3(slice_of(date, sizeof(date)));
+	}
+	return sum;
+}
+
+uint64_t itip_recurrence(const struct itip_part *part)
+{
+	struct vcal *cal = &part->object->cal;
+	struct vwork saved = cal->work;
+	uint64_t sum = 0;
+
+	for (const struct vprop *p = part->comp->props;
+	     p != NULL && part->key == ITIP_MASTER; p = p->next) {
+		if (itip_name_in(p->name, "RRULE EXRULE"))
+			sum += digest_of_rule(p);
+		else if (itip_name_in(p->name, "RDATE EXDATE"))
+			sum += digest_of_dates(cal, p);
+	}
+	cal->work = saved;
+	return sum;
+}
+
+/* Whether the series would have the same time without the override. */
+static bool keeps_its_time(const struct itip_part *part)
+{
+	struct vcal *cal = &part->object->cal;
+	struct search search = { .cal = cal, .key = part->key };
+	const struct vdated *dates = (const void *)cal->excluded.data;
+	size_t len = cal->excluded.len;
+	unsigned exclusions = 0;
+	bool found;
+
+	for (size_t i = 0; i < len / sizeof(*dates); i++)
+		exclusions += dates[i].key == part->key;
+	cal->excluded.len = 0;
+	found = exclusions == 1 && find_instance(&search);
+	cal->excluded.len = len;
+	return found && search.found.item == cal->master &&
+	       search.found.time.start == part->time.start &&
+	       search.found.time.end == part->time.end;
+}
+
+static bool has_same_attendees(const struct itip_part *part,
+			       const struct itip_part *master)
+{
+	for (const struct itip_attendee *a = part->attendees; a; a = a->next) {
+		const struct itip_attendee *b =
+			itip_attendee(master, a->person);
+
+		if (b == NULL || b->by_server != a->by_server)
+			return false;
+	}
+	return part->by_person.count == master->by_person.count;
+}
+
+size_t itip_mark_plain(struct itip_object *object)
+{
+	const struct itip_part *master = object->master;
+	struct vwork saved = object->cal.work;
+	size_t count = 0;
+	uint64_t content;
+
+	if (master == NULL || !object->cal.recurs)
+		return 0;
+	content = itip_digest(master->comp, ITIP_NOT_CONTENT, true);
+	ITIP_EACH_PART (object, part) {
+		const struct vprop *id =
+			vcomp_prop(part->comp, "RECURRENCE-ID");
+
+		part->is_plain = id != NULL && !part->omitted &&
+				 vprop_param(id, "RANGE").len == 0 &&
+				 part->sequence <= master->sequence &&
+				 itip_digest(part->comp, ITIP_NOT_CONTENT,
+					     true) == content &&
+				 has_same_attendees(part, master) &&
+				 object->cal.work.left >= 0 &&
+				 keeps_its_time(part);
+		count += part->is_plain;
+	}
+	object->cal.work = saved;
+	return count;
+}
 
 static bool add_start(void *list, const struct vinstance *instance)
 {

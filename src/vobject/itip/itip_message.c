@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "vobject/imip.h"
-#include "vobject/itip_object.h"
+#include "vobject/itip/itip_object.h"
 #include "vobject/personal.h"
 
 /* A reply does not reveal what the attendee has noted in the event. */
@@ -62,6 +62,26 @@ static bool needs_class(const struct itip_draft *draft)
 		draft->choices[master->index] != ITIP_INCLUDE);
 }
 
+/* Mail orders equal SEQUENCEs by DTSTAMP, so two changes never share one. */
+static int64_t stamp_of(const struct itip_call *call)
+{
+	int64_t now_s = call->context->now_s;
+	int64_t last_s = call->mailed.stamp_s;
+
+	return last_s >= now_s && last_s < now_s + VDAY / 2 ? last_s + 1
+							    : now_s;
+}
+
+/* The recipient's line, if the object does not list it. */
+static const struct vprop *hidden_line(const struct itip_draft *draft,
+				       const struct itip_part *part)
+{
+	const struct itip_attendee *own =
+		itip_attendee(part, draft->attendee->person);
+
+	return own != NULL && own->is_hidden ? own->prop : NULL;
+}
+
 static void write_part(const struct itip_draft *draft,
 		       const struct itip_part *part, bool makes_private,
 		       struct buf *out)
@@ -71,7 +91,7 @@ static void write_part(const struct itip_draft *draft,
 
 	vcomp_write_begin(comp, out);
 	buf_add_str(out, "DTSTAMP:");
-	vtime_write(VTIME_UTC, object->call->context->now_s, out);
+	vtime_write(VTIME_UTC, stamp_of(object->call), out);
 	buf_printf(out, "\r\nSEQUENCE:%" PRIu64 "\r\n",
 		   part->sequence + draft->raise);
 	write_person(object->organizer_prop, out);
@@ -85,6 +105,8 @@ static void write_part(const struct itip_draft *draft,
 			vline_write(p->text, out);
 		itip_spend(object->call, 4);
 	}
+	if (!draft->alone && hidden_line(draft, part))
+		write_person(hidden_line(draft, part), out);
 	if (draft->alone)
 		write_person(itip_attendee(part, draft->attendee->person)->prop,
 			     out);
@@ -138,6 +160,10 @@ static struct slice text_of(const struct itip_draft *draft)
 
 	if (draft->alone)
 		return write_text(draft);
+	ITIP_EACH_PART (draft->object, part) {
+		if (hidden_line(draft, part))
+			return write_text(draft);
+	}
 	for (known = call->texts; known != NULL; known = known->next) {
 		if (known->draft.object == draft->object &&
 		    known->draft.method == draft->method &&
@@ -149,6 +175,26 @@ static struct slice text_of(const struct itip_draft *draft)
 	*known = (struct itip_text){ call->texts, *draft, write_text(draft) };
 	call->texts = known;
 	return known->text;
+}
+
+static void note_mail(const struct itip_draft *draft)
+{
+	struct itip_call *call = draft->object->call;
+	struct itip_entry entry = {
+		.fact = ITIP_MAILED,
+		.key = ITIP_MASTER,
+		.version = { call->mailed.sequence, stamp_of(call) },
+	};
+
+	ITIP_EACH_PART (draft->object, part) {
+		uint64_t sequence = part->sequence + draft->raise;
+
+		if (draft->method == ITIP_CANCEL &&
+		    draft->choices[part->index] == ITIP_INCLUDE &&
+		    sequence >= entry.version.sequence && sequence < INT32_MAX)
+			entry.version.sequence = sequence + 1;
+	}
+	(void)itip_record_note(&call->record, entry);
 }
 
 const char *itip_send(const struct itip_draft *draft)
@@ -167,6 +213,8 @@ const char *itip_send(const struct itip_draft *draft)
 	if ((by_mail && call->is_history && !to->forced) ||
 	    !itip_spend(call, organizer.len + attendee.len))
 		return NULL;
+	if (to->party.has_all_members && !replies)
+		return ITIP_PENDING;
 	if (to->party.status[0] != '1')
 		return to->party.status;
 	message = ARENA_NEW(arena, struct itip_message);
@@ -180,6 +228,10 @@ const char *itip_send(const struct itip_draft *draft)
 	if (by_mail &&
 	    !(imip_is_address(message->from) && imip_is_address(message->to)))
 		return ITIP_NO_ROUTE;
+	if (by_mail)
+		note_mail(draft);
+	if (!replies && !draft->refresh)
+		draft->attendee->person->is_notified = true;
 	message->text = text_of(draft);
 	*call->messages_end = message;
 	call->messages_end = &message->next;

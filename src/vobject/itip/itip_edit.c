@@ -3,12 +3,24 @@
  */
 #include <inttypes.h>
 
-#include "vobject/itip_object.h"
+#include "vobject/itip/itip_object.h"
+
+/* "LOWEST SEQUENCE"; it holds while the part has that SEQUENCE. */
+#define OLDEST_REPLY "X-MURDER-OLDEST-REPLY"
 
 static void touch(struct itip_part *part)
 {
 	part->omitted = false;
 	part->object->edited = true;
+}
+
+static struct vprop **props_end(struct vcomp *comp)
+{
+	struct vprop **end = &comp->props;
+
+	while (*end != NULL)
+		end = &(*end)->next;
+	return end;
 }
 
 /* ---- parameters ---- */
@@ -75,6 +87,13 @@ void itip_set_param(struct itip_part *part, struct vprop *prop,
 void itip_set_attendee(struct itip_attendee *attendee, const char *name,
 		       struct slice value)
 {
+	if (attendee != NULL && attendee->is_hidden) {
+		if (strcmp(name, "PARTSTAT") != 0 ||
+		    slice_eq_nocase(value, ITIP_UNANSWERED))
+			return;
+		*props_end(attendee->part->comp) = attendee->prop;
+		attendee->is_hidden = false;
+	}
 	for (; attendee != NULL; attendee = attendee->twin)
 		itip_set_param(attendee->part, attendee->prop, name, value);
 }
@@ -142,15 +161,6 @@ void itip_copy_answers(struct itip_object *to, struct itip_object *from)
 
 /* ---- lines and components ---- */
 
-static struct vprop **props_end(struct vcomp *comp)
-{
-	struct vprop **end = &comp->props;
-
-	while (*end != NULL)
-		end = &(*end)->next;
-	return end;
-}
-
 void itip_add_line(struct itip_call *call, struct vcomp *comp,
 		   struct slice line)
 {
@@ -160,31 +170,36 @@ void itip_add_line(struct itip_call *call, struct vcomp *comp,
 		*props_end(comp) = prop;
 }
 
-void itip_remove(struct vcomp *comp, const char *names)
+static void remove_some(struct vcomp *comp, const char *names, bool others)
 {
 	for (struct vprop **p = &comp->props; *p != NULL;) {
-		if (itip_name_in((*p)->name, names))
+		if (itip_name_in((*p)->name, names) != others)
 			*p = (*p)->next;
 		else
 			p = &(*p)->next;
 	}
 	for (struct vcomp **c = &comp->comps; *c != NULL;) {
-		if (itip_name_in((*c)->name, names))
+		if (itip_name_in((*c)->name, names) != others)
 			*c = (*c)->next;
 		else
 			c = &(*c)->next;
 	}
 }
 
-void itip_copy(struct itip_call *call, struct vcomp *to,
-	       const struct vcomp *from, const char *names)
+void itip_remove(struct vcomp *comp, const char *names)
+{
+	remove_some(comp, names, false);
+}
+
+static void copy_some(struct itip_call *call, struct vcomp *to,
+		      const struct vcomp *from, const char *names, bool others)
 {
 	struct vprop **props = props_end(to);
 	struct vcomp **comps = &to->comps;
 
 	for (const struct vprop *p = from->props;
 	     p != NULL && itip_spend(call, 1); p = p->next) {
-		if (!itip_name_in(p->name, names) ||
+		if (itip_name_in(p->name, names) == others ||
 		    !itip_spend(call, sizeof(*p) + p->text.len))
 			continue;
 		*props = ARENA_NEW(&call->arena, struct vprop);
@@ -196,7 +211,7 @@ void itip_copy(struct itip_call *call, struct vcomp *to,
 		comps = &(*comps)->next;
 	for (const struct vcomp *c = from->comps;
 	     c != NULL && itip_spend(call, 1); c = c->next) {
-		if (!itip_name_in(c->name, names) ||
+		if (itip_name_in(c->name, names) == others ||
 		    !itip_spend(call, sizeof(*c) + 2 * c->name.len))
 			continue;
 		*comps = ARENA_NEW(&call->arena, struct vcomp);
@@ -204,6 +219,73 @@ void itip_copy(struct itip_call *call, struct vcomp *to,
 		itip_copy(call, *comps, c, "*");
 		comps = &(*comps)->next;
 	}
+}
+
+void itip_copy(struct itip_call *call, struct vcomp *to,
+	       const struct vcomp *from, const char *names)
+{
+	copy_some(call, to, from, names, false);
+}
+
+void itip_copy_others(struct itip_part *to, const struct itip_part *from,
+		      const char *names)
+{
+	remove_some(to->comp, names, true);
+	copy_some(to->object->call, to->comp, from->comp, names, true);
+	to->cancelled = VNAME_IS(vcomp_value(to->comp, "STATUS"), "CANCELLED");
+	touch(to);
+}
+
+void itip_copy_zones(struct itip_object *to, const struct itip_object *from)
+{
+	for (const struct vcomp *c = from->root ? from->root->comps : NULL; c;
+	     c = c->next) {
+		struct slice tzid = vcomp_value(c, "TZID");
+		struct vcomp *known = to->root->comps;
+
+		if (!VNAME_IS(c->name, "VTIMEZONE"))
+			continue;
+		while (known != NULL && itip_spend(to->call, 64) &&
+		       !(VNAME_IS(known->name, "VTIMEZONE") &&
+			 vcal_defines(known, tzid)))
+			known = known->next;
+		if (known != NULL)
+			continue;
+		known = ARENA_NEW(&to->call->arena, struct vcomp);
+		*known = *c;
+		known->next = to->root->comps;
+		to->root->comps = known;
+	}
+}
+
+uint64_t itip_oldest_reply(const struct itip_part *part)
+{
+	struct slice value = vcomp_value(part->comp, OLDEST_REPLY);
+	uint64_t sequence;
+	uint64_t oldest;
+
+	if (slice_to_u64(slice_cut(&value, ' '), INT64_MAX, &oldest) &&
+	    slice_to_u64(value, INT64_MAX, &sequence) &&
+	    sequence == part->sequence && oldest < sequence)
+		return oldest;
+	return part->sequence;
+}
+
+void itip_set_oldest_reply(struct itip_part *part, uint64_t sequence)
+{
+	struct itip_call *call = part->object->call;
+
+	if (sequence < part->sequence ? itip_oldest_reply(part) == sequence
+				      : !vcomp_prop(part->comp, OLDEST_REPLY))
+		return;
+	itip_remove(part->comp, OLDEST_REPLY);
+	if (sequence < part->sequence)
+		itip_add_line(call, part->comp,
+			      slice_str(arena_printf(
+				      &call->arena,
+				      OLDEST_REPLY ":%" PRIu64 " %" PRIu64,
+				      sequence, part->sequence)));
+	touch(part);
 }
 
 void itip_set_sequence(struct itip_part *part, uint64_t sequence)

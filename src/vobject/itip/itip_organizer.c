@@ -4,13 +4,8 @@
  * A user always gets all instances to which that user is invited, so the last
  * message alone determines the copy. Mail has only the changed ones if it can.
  */
-#include "vobject/itip_object.h"
+#include "vobject/itip/itip_object.h"
 #include "vobject/personal.h"
-
-#define NOT_CONTENT                                                      \
-	"ATTENDEE ORGANIZER DTSTAMP CREATED LAST-MODIFIED SEQUENCE "     \
-	"RECURRENCE-ID DTSTART DTEND DURATION DUE TRANSP COLOR X-LIC-* " \
-	"CATEGORIES " ITIP_PERSONAL
 
 /* What has changed in a part; each includes the earlier ones. */
 enum difference {
@@ -26,7 +21,20 @@ struct change {
 	uint8_t differences[ITIP_COMPONENTS_MAX]; /* of the parts of `after` */
 };
 
+static const struct itip_attendee *invited(const struct itip_part *part,
+					   const struct itip_person *person)
+{
+	const struct itip_attendee *attendee = itip_attendee(part, person);
+
+	return attendee != NULL && attendee->by_server ? attendee : NULL;
+}
+
 /* ---- what is stored ---- */
+
+static uint64_t higher(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
 
 static bool has_answered(const struct itip_attendee *attendee)
 {
@@ -67,12 +75,27 @@ static void settle_params(struct itip_attendee *attendee,
 			  vprop_param(old->prop, ITIP_REPLIED));
 }
 
+/* A guest's REQUEST must be newer than any CANCEL that the guest has got. */
+static uint64_t above_cancellations(const struct change *change,
+				    const struct itip_part *was,
+				    const struct itip_person *person)
+{
+	const struct itip_part *series = change->before->master;
+	uint64_t least = change->after->call->mailed.sequence;
+
+	if (person->party.user != 0)
+		return 0;
+	if (invited(series, person) && !invited(change->after->master, person))
+		return higher(least, series->sequence + 2);
+	return invited(was, person) || invited(series, person) ? 0 : least;
+}
+
 static void settle(const struct change *change, struct itip_part *part)
 {
 	const struct itip_part *was = itip_instance(change->before, part->key);
 	bool rescheduled = itip_is_rescheduled(was, part);
 	bool schedules = false;
-	uint64_t least;
+	uint64_t least = 0;
 
 	/* An instance that returns to its series has the series' answers. */
 	if (part->omitted && rescheduled)
@@ -87,39 +110,47 @@ static void settle(const struct change *change, struct itip_part *part)
 		    a->person == change->after->organizer)
 			continue;
 		settle_params(a, itip_attendee(was, a->person));
+		least = higher(least,
+			       above_cancellations(change, was, a->person));
 		schedules = true;
 	}
-	if (was == NULL || !schedules)
-		return;
-	least = was->sequence +
-		(rescheduled || was->cancelled != part->cancelled ||
-		 itip_digest(was->comp, ITIP_RECURRENCE, false) !=
-			 itip_digest(part->comp, ITIP_RECURRENCE, false));
+	if (was != NULL && schedules)
+		least = higher(least,
+			       was->sequence +
+				       (rescheduled ||
+					was->cancelled != part->cancelled ||
+					itip_recurrence(was) !=
+						itip_recurrence(part)));
 	if (part->sequence < least)
 		itip_set_sequence(part, least);
 }
 
 /*
  * An instance that returns to its series takes the master's SEQUENCE. That must
- * outdate the replies to what the instance was.
+ * outdate the replies to what the instance was. True: there are such replies.
  */
-static void outdate_overrides(const struct change *change)
+static bool outdate_overrides(const struct change *change)
 {
 	struct itip_part *master = change->after->master;
+	const struct itip_part *series = change->before->master;
 	int64_t length = master->time.end - master->time.start;
 	uint64_t sequence = master->sequence;
+	uint64_t oldest = 0;
 
 	ITIP_EACH_PART (change->before, was) {
 		bool moved = was->time.start != was->key ||
 			     was->time.end != was->key + length ||
 			     was->cancelled;
 
-		if (!itip_part(change->after, was->key) &&
-		    was->sequence + moved > sequence)
-			sequence = was->sequence + moved;
+		if (itip_part(change->after, was->key))
+			continue;
+		sequence = higher(sequence, was->sequence + moved);
+		oldest = higher(oldest, moved ? was->sequence + 1
+					      : itip_oldest_reply(was));
 	}
 	if (master->attendees != NULL)
 		itip_set_sequence(master, sequence);
+	return series != NULL && oldest > itip_oldest_reply(series);
 }
 
 static bool is_optional(const struct itip_attendee *attendee)
@@ -137,39 +168,114 @@ static bool inherits_privacy(const struct itip_part *part)
 	       (object->master && vobject_is_private(object->master->comp));
 }
 
+static uint64_t content_of(const struct itip_part *part)
+{
+	return itip_digest(part->comp, ITIP_NOT_CONTENT, true);
+}
+
 static enum difference compare(const struct itip_part *was,
 			       const struct itip_part *part)
 {
 	enum difference difference = SAME;
 
-	if (was == NULL || was->sequence != part->sequence ||
-	    was->time.start != part->time.start ||
+	if (was == NULL || was->time.start != part->time.start ||
 	    was->time.end != part->time.end ||
 	    inherits_privacy(was) != inherits_privacy(part) ||
-	    itip_digest(was->comp, NOT_CONTENT, true) !=
-		    itip_digest(part->comp, NOT_CONTENT, true))
+	    content_of(was) != content_of(part) ||
+	    itip_recurrence(was) != itip_recurrence(part) ||
+	    (part->key == ITIP_MASTER && part->sequence != was->sequence &&
+	     itip_is_rescheduled(was, part)))
 		return CONTENT;
 	if (was->by_person.count != part->by_person.count)
-		return ATTENDEES;
+		difference = ATTENDEES;
 	for (const struct itip_attendee *a = part->attendees; a; a = a->next) {
 		const struct itip_attendee *old = itip_attendee(was, a->person);
 
 		if (old == NULL || is_optional(old) != is_optional(a))
-			return ATTENDEES;
-		if (!slice_eq_nocase(itip_answer_of(old), itip_answer_of(a)))
+			difference = ATTENDEES;
+		else if (part->sequence != was->sequence && has_answered(old) &&
+			 !has_answered(a))
+			return CONTENT; /* the organizer asks again */
+		else if (difference == SAME &&
+			 !slice_eq_nocase(itip_answer_of(old),
+					  itip_answer_of(a)))
 			difference = ANSWERS;
 	}
 	return difference;
 }
 
+/* A higher SEQUENCE alone, as DAVx5 sends with each upload, is no change. */
+static void note_difference(struct change *change, struct itip_part *part,
+			    bool outdates)
+{
+	const struct itip_part *was = itip_part(change->before, part->key);
+	enum difference difference = outdates ? CONTENT : compare(was, part);
+
+	if (part->object->call->sends_sequence && was != NULL &&
+	    part->sequence != was->sequence)
+		difference = CONTENT;
+	change->differences[part->index] = (uint8_t)difference;
+	if (part->omitted || part->attendees == NULL)
+		return;
+	outdates |= was == NULL ||
+		    (difference == CONTENT && part->sequence != was->sequence);
+	itip_set_oldest_reply(part, outdates ? part->sequence
+					     : itip_oldest_reply(was));
+}
+
+/* An override that only an answer has caused is still a date of its series. */
+static void follow_series(const struct change *change)
+{
+	const struct itip_part *series = change->before->master;
+	const struct itip_part *master = change->after->master;
+
+	if (itip_mark_plain(change->before) == 0 ||
+	    itip_is_rescheduled(series, master) ||
+	    content_of(series) == content_of(master))
+		return;
+	ITIP_EACH_PART (change->after, part) {
+		const struct itip_part *was =
+			itip_part(change->before, part->key);
+
+		if (was != NULL && was->is_plain &&
+		    compare(was, part) != CONTENT)
+			itip_copy_others(part, master, ITIP_NOT_CONTENT);
+	}
+}
+
 /* ---- what is sent ---- */
 
-static const struct itip_attendee *invited(const struct itip_part *part,
-					   const struct itip_person *person)
+/*
+ * Each absence repeats all attendees in each copy. Leaves `is_plain` set only
+ * where that is too much. `before` has been marked, or is the same object.
+ */
+static void hide_absences(struct itip_object *object,
+			  const struct itip_object *before)
 {
-	const struct itip_attendee *attendee = itip_attendee(part, person);
+	size_t absences = itip_mark_plain(object);
+	size_t count = absences > 0 ? object->master->by_person.count : 0;
+	bool is_much = absences * count * count > ITIP_ABSENCE_LINES_MAX;
 
-	return attendee != NULL && attendee->by_server ? attendee : NULL;
+	ITIP_EACH_PART (object, part) {
+		const struct itip_part *was = itip_part(before, part->key);
+
+		part->is_plain &= is_much && (was == NULL || was->omitted ||
+					      was->is_plain);
+	}
+}
+
+static bool concerns(const struct itip_part *part,
+		     const struct itip_attendee *attendee)
+{
+	const struct itip_attendee *series;
+
+	if (!part->is_plain)
+		return true;
+	series = attendee
+			 ? itip_attendee(part->object->master, attendee->person)
+			 : NULL;
+	return series != NULL && !slice_eq_nocase(itip_answer_of(attendee),
+						  itip_answer_of(series));
 }
 
 /* Prepares a REQUEST of all that the person may see. False: nothing. */
@@ -183,7 +289,7 @@ static bool draft_view(const struct itip_object *object,
 		const struct itip_part *part = (const struct itip_part *)node;
 		const struct itip_attendee *attendee = invited(part, person);
 
-		if (part->omitted)
+		if (part->omitted || !concerns(part, attendee))
 			continue;
 		draft_r->choices[part->index] =
 			attendee != NULL ? ITIP_INCLUDE : ITIP_EXCLUDE;
@@ -214,7 +320,8 @@ static bool cancel_lost(const struct change *change,
 	}
 	draft.method = ITIP_CANCEL;
 	draft.raise = 1;
-	draft.alone = change->after->parts != NULL;
+	/* A hidden member's text is not shared, so it must be short. */
+	draft.alone = change->after->parts != NULL || draft.attendee->is_hidden;
 	if (any)
 		itip_send(&draft);
 	return invited(change->before->master, person);
@@ -244,6 +351,15 @@ static bool drops_override(const struct change *change,
 	return false;
 }
 
+/* Then the person's series has an EXDATE for the part. */
+static bool was_excluded(const struct change *change,
+			 const struct itip_part *part,
+			 const struct itip_person *person)
+{
+	return invited(change->before->master, person) &&
+	       !invited(itip_part(change->before, part->key), person);
+}
+
 static bool is_all_cancelled(const struct itip_draft *draft)
 {
 	ITIP_EACH_PART (draft->object, part) {
@@ -254,8 +370,7 @@ static bool is_all_cancelled(const struct itip_draft *draft)
 	return true;
 }
 
-static void notify(const struct change *change,
-		   const struct itip_person *person)
+static void notify(const struct change *change, struct itip_person *person)
 {
 	bool whole = cancel_lost(change, person) || person->forced ||
 		     drops_override(change, person);
@@ -272,7 +387,8 @@ static void notify(const struct change *change,
 		most = one > most ? one : most;
 		whole |= one == CONTENT &&
 			 (part->key == ITIP_MASTER ||
-			  draft.choices[part->index] != ITIP_INCLUDE);
+			  draft.choices[part->index] != ITIP_INCLUDE ||
+			  was_excluded(change, part, person));
 	}
 	if (most < (is_user ? ANSWERS : CONTENT))
 		return;
@@ -289,6 +405,19 @@ static void notify(const struct change *change,
 	status = itip_send(&draft);
 	if (!draft.refresh)
 		itip_note_status(change->after, person, status);
+	person->awaits_members =
+		!is_user && status != NULL && strcmp(status, ITIP_PENDING) == 0;
+}
+
+/* A team's status is that of its members, who may need no message. */
+static void settle_team(struct itip_object *object,
+			const struct itip_person *team)
+{
+	for (const struct itip_person *p = &object->call->owner; p; p = p->next)
+		if (p->is_notified &&
+		    itip_member_address(team, p->party.user).len > 0)
+			return;
+	itip_note_status(object, team, ITIP_DELIVERED);
 }
 
 void itip_organizer_change(struct itip_object *before,
@@ -299,19 +428,27 @@ void itip_organizer_change(struct itip_object *before,
 
 	/* The master comes first, because instances are derived from it. */
 	if (after->master != NULL) {
+		follow_series(&change);
 		settle(&change, after->master);
-		outdate_overrides(&change);
+		note_difference(&change, after->master,
+				outdate_overrides(&change));
 	}
 	itip_align(after, before);
 	ITIP_EACH_PART (after, part) {
-		if (part != after->master)
-			settle(&change, part);
-		change.differences[part->index] =
-			(uint8_t)compare(itip_part(before, part->key), part);
+		if (part == after->master)
+			continue;
+		settle(&change, part);
+		note_difference(&change, part, false);
 	}
-	for (const struct itip_person *person = call->owner.next;
+	hide_absences(after, before);
+	ITIP_EACH_PART (before, was)
+		was->is_plain = false;
+	for (struct itip_person *person = call->owner.next;
 	     person != NULL && !itip_failed(call); person = person->next)
 		notify(&change, person);
+	for (const struct itip_person *p = call->owner.next; p; p = p->next)
+		if (p->awaits_members)
+			settle_team(after, p);
 }
 
 void itip_refresh(struct itip_object *object, const struct itip_person *except)
@@ -320,6 +457,7 @@ void itip_refresh(struct itip_object *object, const struct itip_person *except)
 
 	if (itip_count_attendees(object) > ITIP_REFRESHED_MAX)
 		return;
+	hide_absences(object, object);
 	for (const struct itip_person *person = object->call->owner.next;
 	     person != NULL; person = person->next) {
 		if (person == except || person->party.user == 0 ||

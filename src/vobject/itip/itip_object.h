@@ -10,6 +10,7 @@
 #include "base/tree.h"
 #include "vobject/calendar.h"
 #include "vobject/itip.h"
+#include "vobject/itip/itip_record.h"
 
 #define ITIP_MASTER INT64_MIN /* the key of a part without RECURRENCE-ID */
 #define ITIP_UNANSWERED SLICE_LIT("NEEDS-ACTION")
@@ -25,7 +26,9 @@ struct itip_person {
 	struct itip_person *next;
 	unsigned number;
 	struct itip_party party;
-	bool forced; /* by SCHEDULE-FORCE-SEND */
+	bool forced;         /* by SCHEDULE-FORCE-SEND */
+	bool is_notified;    /* by this call, of more than others' answers */
+	bool awaits_members; /* a team whose status this call has reset */
 };
 
 struct itip_call {
@@ -37,10 +40,13 @@ struct itip_call {
 	struct itip_person owner; /* the first of all persons */
 	struct itip_person *last;
 	struct itip_object *objects;
-	bool is_history; /* the event is long past, so no mail is sent */
+	bool is_history;     /* the event is long past, so no mail is sent */
+	bool sends_sequence; /* as in struct itip_change */
 	struct itip_message *messages, **messages_end;
 	size_t message_count;
 	struct itip_text *texts; /* of those messages */
+	struct itip_record record;
+	struct itip_version mailed; /* ITIP_MAILED, before this call */
 };
 
 struct itip_attendee {
@@ -51,6 +57,8 @@ struct itip_attendee {
 	struct itip_part *part;
 	struct vprop *prop;
 	bool by_server; /* SCHEDULE-AGENT */
+	/* A team's member who has not answered: `prop` is not in the object. */
+	bool is_hidden;
 };
 
 /* The master, or one instance of a series. */
@@ -64,8 +72,9 @@ struct itip_part {
 	struct vobject_range time;
 	uint64_t sequence;
 	bool cancelled;
-	bool omitted; /* not written: derived and not edited since, or removed
-		       */
+	bool omitted;  /* not written: derived and not edited since, or removed
+			*/
+	bool is_plain; /* see itip_mark_plain */
 	struct itip_attendee *attendees;
 	struct tree by_person;
 };
@@ -112,6 +121,9 @@ struct itip_person *itip_person(struct itip_call *call, struct slice uri);
 struct itip_object *itip_load(struct itip_call *call, struct slice text,
 			      const struct itip_object *series);
 
+/* The object as it will be stored, after edits that change its instances. */
+struct itip_object *itip_reload(const struct itip_object *object);
+
 /* NULL: the call has failed. */
 struct itip_part *itip_add_part(struct itip_object *object, struct vcomp *comp,
 				int64_t key, struct vobject_range time);
@@ -121,8 +133,17 @@ struct itip_part *itip_part(const struct itip_object *object, int64_t key);
 struct itip_attendee *itip_attendee(const struct itip_part *part,
 				    const struct itip_person *person);
 
-/* The number of persons who attend any part. */
+/* The number of persons who attend any part; the second without hidden ones. */
 size_t itip_count_attendees(const struct itip_object *object);
+size_t itip_count_listed(const struct itip_object *object);
+
+uint64_t itip_highest_sequence(const struct itip_object *object);
+
+/* The address of the user as a member of the team; empty if it is none. */
+struct slice itip_member_address(const struct itip_person *team, uint64_t user);
+
+/* Lists the owner in each part that invites only a team of the owner's. */
+void itip_join_teams(struct itip_object *object);
 
 /* PARTSTAT, with its default. */
 struct slice itip_answer_of(const struct itip_attendee *attendee);
@@ -183,6 +204,20 @@ void itip_remove(struct vcomp *comp, const char *names);
 void itip_copy(struct itip_call *call, struct vcomp *to,
 	       const struct vcomp *from, const char *names);
 
+/* Replaces the content of `to` but for the properties and components named. */
+void itip_copy_others(struct itip_part *to, const struct itip_part *from,
+		      const char *names);
+
+/* Adds the time zones that `to` does not define. */
+void itip_copy_zones(struct itip_object *to, const struct itip_object *from);
+
+/*
+ * The lowest SEQUENCE of a reply that counts. It is below the part's own if
+ * that has risen without a change that the attendees were told of.
+ */
+uint64_t itip_oldest_reply(const struct itip_part *part);
+void itip_set_oldest_reply(struct itip_part *part, uint64_t sequence);
+
 /* SEQUENCE, and STATUS:CANCELLED. */
 void itip_set_sequence(struct itip_part *part, uint64_t sequence);
 void itip_set_cancelled(struct itip_part *part);
@@ -207,6 +242,58 @@ bool itip_excludes(const struct itip_object *object, int64_t key);
 
 /* The EXDATE line for an instance. */
 struct slice itip_exdate(const struct itip_part *part);
+
+/*
+ * These edit the EXDATEs of the master, so the object needs itip_reload. The
+ * first also omits the instance. False: there was no such EXDATE.
+ */
+void itip_exclude(struct itip_part *part);
+bool itip_include(struct itip_object *object, int64_t key);
+
+/* A digest of the rules and dates of a part, however they are spelled. */
+uint64_t itip_recurrence(const struct itip_part *part);
+
+/* Properties that describe no content, or are compared by their meaning. */
+#define ITIP_NOT_CONTENT                                                 \
+	"ATTENDEE ORGANIZER DTSTAMP CREATED LAST-MODIFIED SEQUENCE "     \
+	"RECURRENCE-ID DTSTART DTEND DURATION DUE TRANSP COLOR X-LIC-* " \
+	"CATEGORIES " ITIP_RECURRENCE " " ITIP_PERSONAL
+
+/*
+ * Sets `is_plain` in the overrides that differ from their series only in
+ * answers and personal data. Returns their number.
+ */
+size_t itip_mark_plain(struct itip_object *object);
+
+/* ---- itip_upload.c ---- */
+
+/* What the client has meant by `after`; that itself if it needs no repair. */
+struct itip_object *itip_understand(const struct itip_change *change,
+				    struct itip_object *before,
+				    struct itip_object *after);
+
+/* ---- itip_order.c: mail, which may arrive in any order ---- */
+
+struct itip_mail {
+	struct itip_object *message, *copy;
+	struct slice sender;
+	struct itip_record held;
+	struct slice author; /* whose entries count */
+	int64_t stamp_s;
+};
+
+/* Loads the call's record. False: the sender may not speak for the organizer.
+ */
+bool itip_mail_open(struct itip_mail *mail, struct slice held);
+
+/* The next copy, still without the owner's data; NULL: all is outdated. */
+struct itip_object *itip_mail_request(struct itip_mail *mail);
+
+/* Notes the message in the record, or in `held`. False: it is outdated. */
+bool itip_mail_cancel(struct itip_mail *mail);
+
+/* Marks the parts that the record's cancellations cover. */
+void itip_apply_cancellations(struct itip_object *object);
 
 /* ---- itip_message.c ---- */
 
@@ -242,8 +329,12 @@ void itip_refresh(struct itip_object *object, const struct itip_person *except);
 void itip_attendee_change(struct itip_object *before, struct itip_object *after,
 			  bool merge);
 
-/* Sets the owner's answer in all parts that are not cancelled. */
-void itip_answer_all(struct itip_object *object, struct slice answer);
+/* Records the dates that the owner has deleted from an outsider's series. */
+void itip_note_skipped(struct itip_object *before, struct itip_object *after);
+
+/* Sets the owner's answers, as itip_answer describes them. */
+void itip_answer_all(struct itip_object *object, bool accepts,
+		     struct slice collisions);
 
 /* Sends the owner's answers to all parts. */
 void itip_reply_all(struct itip_object *object);

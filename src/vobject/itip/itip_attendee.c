@@ -4,7 +4,8 @@
  * Clients rewrite much of an event when they save it, and a refusal stops the
  * synchronization of some. So only the time and the title are protected.
  */
-#include "vobject/itip_object.h"
+#include "base/pack.h"
+#include "vobject/itip/itip_object.h"
 
 #define DECLINED SLICE_LIT("DECLINED")
 
@@ -15,24 +16,14 @@ static struct itip_attendee *own(const struct itip_part *part)
 
 /* ---- allowed changes ---- */
 
-static uint64_t highest_sequence(const struct itip_object *object)
-{
-	uint64_t highest = 0;
-
-	ITIP_EACH_PART (object, part) {
-		if (part->sequence > highest)
-			highest = part->sequence;
-	}
-	return highest;
-}
-
 /*
  * A change with a higher SEQUENCE is an update that the client has received by
  * mail. Without a change the number stays, as it is the organizer's.
  */
 static void protect(struct itip_object *before, struct itip_object *after)
 {
-	bool is_update = highest_sequence(after) > highest_sequence(before);
+	bool is_update =
+		itip_highest_sequence(after) > itip_highest_sequence(before);
 
 	ITIP_EACH_PART (after, part) {
 		const struct itip_part *was = itip_instance(before, part->key);
@@ -81,15 +72,49 @@ void itip_reply_all(struct itip_object *object)
 	send_reply(&draft, object);
 }
 
-void itip_answer_all(struct itip_object *object, struct slice answer)
+static void set_answer(struct itip_part *part, bool accepts)
 {
-	ITIP_EACH_PART (object, part) {
-		if (own(part) == NULL || part->cancelled ||
-		    slice_eq_nocase(itip_answer_of(own(part)), answer))
-			continue;
-		itip_set_attendee(own(part), "PARTSTAT", answer);
-		itip_set_attendee(own(part), "RSVP", SLICE_NONE);
+	struct slice answer = accepts ? SLICE_LIT("ACCEPTED") : DECLINED;
+
+	if (own(part) == NULL || part->cancelled ||
+	    slice_eq_nocase(itip_answer_of(own(part)), answer))
+		return;
+	itip_set_attendee(own(part), "PARTSTAT", answer);
+	itip_set_attendee(own(part), "RSVP", SLICE_NONE);
+}
+
+/* A booking is compared only for the future. */
+static bool was_declined_in_past(const struct itip_part *part)
+{
+	return part->object->master != NULL && part->key != ITIP_MASTER &&
+	       part->time.end < part->object->call->context->now_s &&
+	       own(part) != NULL &&
+	       slice_eq_nocase(itip_answer_of(own(part)), DECLINED);
+}
+
+void itip_answer_all(struct itip_object *object, bool accepts,
+		     struct slice collisions)
+{
+	bool collides[ITIP_COMPONENTS_MAX] = { false };
+	struct unpack in = unpack_of(collisions);
+
+	while (in.rest.len > 0 && unpack_ok(&in)) {
+		uint64_t index = unpack_var(&in, ITIP_COMPONENTS_MAX - 1);
+		int64_t key = (int64_t)unpack_u64(&in);
+		struct itip_part *date =
+			key != ITIP_MASTER ? itip_instance(object, key) : NULL;
+
+		/* It needs its own answer, also if its series was declined. */
+		if (date != NULL && date->omitted && accepts) {
+			date->omitted = false;
+			object->edited = true;
+		}
+		collides[date != NULL ? date->index : index] = true;
 	}
+	ITIP_EACH_PART (object, part)
+		set_answer(part, accepts && unpack_ok(&in) &&
+					 !collides[part->index] &&
+					 !was_declined_in_past(part));
 }
 
 /* A further line without an answer may have been added since. */
@@ -169,6 +194,43 @@ static void decline_removed(struct itip_object *before,
 	send_reply(&draft, after);
 }
 
+static bool has_exdate(const struct itip_object *object, int64_t key)
+{
+	return itip_excludes(object, key) && !itip_part(object, key);
+}
+
+void itip_note_skipped(struct itip_object *before, struct itip_object *after)
+{
+	const struct vdated *dates = (const void *)after->cal.excluded.data;
+	struct itip_record *record = &after->call->record;
+
+	if (after->organizer->party.user != 0)
+		return;
+	ITIP_EACH_ENTRY (record, entry) {
+		if (entry->fact == ITIP_SKIPPED &&
+		    !has_exdate(after, entry->key))
+			itip_record_forget(record, entry);
+	}
+	if (itip_highest_sequence(after) > itip_highest_sequence(before))
+		return;
+	for (size_t i = 0; i < after->cal.excluded.len / sizeof(*dates); i++) {
+		int64_t key = dates[i].key;
+		const struct itip_part *was =
+			has_exdate(after, key) && !has_exdate(before, key)
+				? itip_instance(before, key)
+				: NULL;
+
+		if (was != NULL)
+			(void)itip_record_note(
+				record,
+				(struct itip_entry){
+					.fact = ITIP_SKIPPED,
+					.key = key,
+					.version.stamp_s = was->time.start,
+				});
+	}
+}
+
 void itip_attendee_change(struct itip_object *before, struct itip_object *after,
 			  bool merge)
 {
@@ -192,6 +254,6 @@ void itip_attendee_change(struct itip_object *before, struct itip_object *after,
 		protect(before, after);
 	reply_changed(before, after);
 	/* What an update from the organizer removes is not declined. */
-	if (highest_sequence(after) <= highest_sequence(before))
+	if (itip_highest_sequence(after) <= itip_highest_sequence(before))
 		decline_removed(before, after);
 }

@@ -1,9 +1,10 @@
 /*
  * Reads an object into parts, attendees and persons (itip_object.h).
  */
-#include "vobject/itip_object.h"
+#include "vobject/itip/itip_object.h"
 
 #include "base/digest.h"
+#include "base/pack.h"
 #include "base/text/letter_case.h"
 
 /* An attendee's copy may list more persons than a user can invite. */
@@ -59,6 +60,7 @@ void itip_call_init(struct itip_call *call, const struct itip_context *context)
 		.owner.party.user = context->owner,
 		.last = &call->owner,
 		.messages_end = &call->messages,
+		.record.arena = &call->arena,
 	};
 	tree_init(&call->addresses, order_addresses);
 }
@@ -144,13 +146,14 @@ bool itip_by_server(const struct vprop *prop)
 	return agent.len == 0 || VNAME_IS(agent, "SERVER");
 }
 
-static void add_attendee(struct itip_part *part, struct vprop *prop)
+static void add_attendee(struct itip_part *part, struct vprop *prop,
+			 struct itip_person *person)
 {
 	struct itip_call *call = part->object->call;
 	struct itip_attendee *added, *first;
 
 	added = ARENA_NEW(&call->arena, struct itip_attendee);
-	added->person = itip_person(call, prop->value);
+	added->person = person;
 	added->part = part;
 	added->prop = prop;
 	added->by_server = itip_by_server(prop);
@@ -166,6 +169,104 @@ static void add_attendee(struct itip_part *part, struct vprop *prop)
 		part->attendees = added;
 	}
 }
+
+/* ---- teams (RFC 5546 3.7.2) ---- */
+
+static bool next_member(struct unpack *in, uint64_t *user_r,
+			struct slice *address_r)
+{
+	if (in->rest.len == 0)
+		return false;
+	*user_r = unpack_var(in, UINT64_MAX);
+	*address_r = unpack_bytes(in, SIZE_MAX);
+	return unpack_ok(in);
+}
+
+struct slice itip_member_address(const struct itip_person *team, uint64_t user)
+{
+	struct unpack in = unpack_of(team->party.members);
+	struct slice address;
+	uint64_t member;
+
+	while (next_member(&in, &member, &address))
+		if (member == user)
+			return address;
+	return SLICE_NONE;
+}
+
+/* NULL: the user attends already. */
+static struct itip_attendee *add_member(const struct itip_attendee *team,
+					uint64_t user, struct slice address)
+{
+	struct itip_part *part = team->part;
+	struct itip_call *call = part->object->call;
+	struct itip_person *person =
+		person_of(call, (struct itip_party){ .user = user,
+						     .status = ITIP_PENDING });
+	struct slice role = vprop_param(team->prop, "ROLE");
+	struct slice name;
+	struct vprop *prop;
+	const char *line;
+
+	if (itip_attendee(part, person))
+		return NULL;
+	name = itip_address(&call->arena, team->prop->value);
+	line = arena_printf(&call->arena,
+			    "ATTENDEE;MEMBER=\"mailto:%.*s\";%sPARTSTAT="
+			    "NEEDS-ACTION;RSVP=TRUE:mailto:%.*s",
+			    SLICE_FMT(name),
+			    VNAME_IS(role, "OPT-PARTICIPANT")
+				    ? "ROLE=OPT-PARTICIPANT;"
+				    : "",
+			    SLICE_FMT(address));
+	prop = ARENA_NEW(&call->arena, struct vprop);
+	if (!itip_spend(call, strlen(line)) ||
+	    !vprop_parse(slice_str(line), prop))
+		return NULL;
+	add_attendee(part, prop, person);
+	part->attendees->is_hidden = true;
+	return part->attendees;
+}
+
+/* The organizer learns who the members are only from their answers. */
+static void add_members(struct itip_part *part)
+{
+	struct itip_call *call = part->object->call;
+
+	for (struct itip_attendee *a = part->attendees; a; a = a->next) {
+		struct unpack in = unpack_of(a->person->party.members);
+		struct slice address;
+		uint64_t user;
+
+		while (a->by_server && !itip_failed(call) &&
+		       next_member(&in, &user, &address))
+			if (user != call->context->owner)
+				(void)add_member(a, user, address);
+	}
+}
+
+void itip_join_teams(struct itip_object *object)
+{
+	uint64_t owner = object->call->context->owner;
+
+	ITIP_EACH_PART (object, part) {
+		for (struct itip_attendee *a = part->attendees; a;
+		     a = a->next) {
+			struct slice own =
+				itip_member_address(a->person, owner);
+			struct itip_attendee *added =
+				own.len > 0 ? add_member(a, owner, own) : NULL;
+
+			if (added == NULL)
+				continue;
+			itip_add_line(object->call, part->comp,
+				      added->prop->text);
+			object->role = ITIP_ATTENDEE;
+		}
+	}
+}
+
+/* ---- loading a part ---- */
 
 static void add_organizer(struct itip_object *object, const struct vprop *prop)
 {
@@ -208,10 +309,12 @@ struct itip_part *itip_add_part(struct itip_object *object, struct vcomp *comp,
 	tree_init(&part->by_person, order_attendees);
 	for (struct vprop *p = comp->props; p != NULL; p = p->next) {
 		if (VNAME_IS(p->name, "ATTENDEE"))
-			add_attendee(part, p);
+			add_attendee(part, p, itip_person(call, p->value));
 		else if (VNAME_IS(p->name, "ORGANIZER"))
 			add_organizer(object, p);
 	}
+	if (object->organizer == &call->owner)
+		add_members(part);
 	/* Of two overrides of one instance, only the first is found. */
 	if (!tree_insert(&object->by_key, &part->node) && key == ITIP_MASTER)
 		object->master = part;
@@ -244,22 +347,45 @@ struct slice itip_answer_of(const struct itip_attendee *attendee)
 /* ---- objects ---- */
 
 static bool attends(const struct itip_object *object,
-		    const struct itip_person *person)
+		    const struct itip_person *person, bool must_be_listed)
 {
 	ITIP_EACH_PART (object, part) {
-		if (itip_attendee(part, person))
+		const struct itip_attendee *one = itip_attendee(part, person);
+
+		if (one != NULL && !(must_be_listed && one->is_hidden))
 			return true;
 	}
 	return false;
 }
 
-size_t itip_count_attendees(const struct itip_object *object)
+static size_t count_attendees(const struct itip_object *object, bool listed)
 {
 	size_t count = 0;
 
 	for (const struct itip_person *p = &object->call->owner; p; p = p->next)
-		count += attends(object, p);
+		count += attends(object, p, listed);
 	return count;
+}
+
+size_t itip_count_attendees(const struct itip_object *object)
+{
+	return count_attendees(object, false);
+}
+
+size_t itip_count_listed(const struct itip_object *object)
+{
+	return count_attendees(object, true);
+}
+
+uint64_t itip_highest_sequence(const struct itip_object *object)
+{
+	uint64_t highest = 0;
+
+	ITIP_EACH_PART (object, part) {
+		if (part->sequence > highest)
+			highest = part->sequence;
+	}
+	return highest;
 }
 
 /* Outlook names an instance of an all-day series by a time in its own zone. */
@@ -329,9 +455,19 @@ struct itip_object *itip_load(struct itip_call *call, struct slice text,
 		return new_object(call);
 	if (object->organizer == &call->owner)
 		object->role = ITIP_ORGANIZER;
-	else if (object->organizer != NULL && attends(object, &call->owner))
+	else if (object->organizer != NULL &&
+		 attends(object, &call->owner, true))
 		object->role = ITIP_ATTENDEE;
 	return object;
+}
+
+struct itip_object *itip_reload(const struct itip_object *object)
+{
+	struct itip_object *loaded =
+		itip_load(object->call, itip_write(object), NULL);
+
+	loaded->edited = loaded->root != NULL;
+	return loaded;
 }
 
 /* ---- properties ---- */
@@ -351,7 +487,15 @@ bool itip_name_in(struct slice name, const char *names)
 	return false;
 }
 
-/* Clients reorder lines, escape differently, and drop empty properties. */
+static bool is_default(const struct vprop *prop, struct slice value)
+{
+	return value.len == 0 ||
+	       (VNAME_IS(prop->name, "CLASS") && VNAME_IS(value, "PUBLIC")) ||
+	       (VNAME_IS(prop->name, "PRIORITY") && VNAME_IS(value, "0")) ||
+	       (VNAME_IS(prop->name, "STATUS") && VNAME_IS(value, "CONFIRMED"));
+}
+
+/* Clients reorder lines, escape differently, and add or drop defaults. */
 uint64_t itip_digest(const struct vcomp *comp, const char *names, bool others)
 {
 	struct buf line = { 0 };
@@ -360,7 +504,8 @@ uint64_t itip_digest(const struct vcomp *comp, const char *names, bool others)
 	for (const struct vprop *p = comp->props; p != NULL; p = p->next) {
 		struct slice value = slice_trim(p->value);
 
-		if (value.len == 0 || itip_name_in(p->name, names) == others)
+		if (itip_name_in(p->name, names) == others ||
+		    is_default(p, value))
 			continue;
 		buf_clear(&line);
 		letter_case_fold(p->name, &line);

@@ -1,7 +1,7 @@
 /*
  * What the owner of a calendar does with a scheduling object (itip.h).
  */
-#include "vobject/itip_object.h"
+#include "vobject/itip/itip_object.h"
 
 /* The name may be folded, so line ends and blanks are passed over. */
 bool itip_may_schedule(struct slice text)
@@ -38,17 +38,37 @@ static bool is_history(struct itip_object *object)
 	return past;
 }
 
-static struct itip_object *load_checked(struct itip_call *call,
+static struct itip_object *load_meeting(struct itip_call *call,
 					struct slice text)
 {
-	struct itip_object *object = itip_load(
-		call, itip_may_schedule(text) ? text : SLICE_NONE, NULL);
+	return itip_load(call, itip_may_schedule(text) ? text : SLICE_NONE,
+			 NULL);
+}
 
+static void check_size(const struct itip_object *object)
+{
 	if (object->role == ITIP_ORGANIZER &&
 	    itip_count_attendees(object) > ITIP_ATTENDEES_MAX)
-		vproblem(&call->problem, "max-attendees-per-instance", 0,
-			 "more than %d attendees", ITIP_ATTENDEES_MAX);
-	return object;
+		vproblem(&object->call->problem, "max-attendees-per-instance",
+			 0, "more than %d attendees", ITIP_ATTENDEES_MAX);
+}
+
+/* A client cannot change the record, and need not keep it. */
+static void load_record(struct itip_call *call,
+			const struct itip_change *change,
+			const struct itip_object *before)
+{
+	struct itip_record held = { .arena = &call->arena };
+	const struct itip_entry *mailed;
+
+	itip_record_read(&call->record, before->root);
+	itip_record_read_held(&held, change->held);
+	mailed = itip_record_find(&held, ITIP_MAILED, ITIP_MASTER);
+	if (mailed != NULL)
+		(void)itip_record_note(&call->record, *mailed);
+	mailed = itip_record_find(&call->record, ITIP_MAILED, ITIP_MASTER);
+	if (mailed != NULL)
+		call->mailed = mailed->version;
 }
 
 static enum err finish(struct itip_call *call, const struct itip_object *object,
@@ -63,6 +83,9 @@ static enum err finish(struct itip_call *call, const struct itip_object *object,
 		plan_r->text = object->edited ? itip_write(object) : text;
 		plan_r->messages = call->messages;
 		plan_r->count = call->message_count;
+		if (text.len == 0)
+			plan_r->held = itip_record_held(&call->record,
+							call->context->arena);
 	}
 	itip_call_fini(call);
 	return err;
@@ -96,21 +119,26 @@ enum err itip_plan(const struct itip_context *context,
 	struct itip_call call;
 
 	itip_call_init(&call, context);
-	before = load_checked(&call, change->before);
+	before = load_meeting(&call, change->before);
+	check_size(before);
 	/* Such an object was imported, and has never invited anyone. */
 	if (itip_failed(&call)) {
 		itip_call_fini(&call);
 		itip_call_init(&call, context);
 		before = itip_load(&call, SLICE_NONE, NULL);
 	}
-	after = load_checked(&call, change->after);
+	load_record(&call, change, before);
+	after = itip_understand(change, before,
+				load_meeting(&call, change->after));
+	check_size(after);
 	if (after->role == ITIP_ORGANIZER && change->attendees_max > 0 &&
-	    itip_count_attendees(after) > change->attendees_max &&
+	    itip_count_listed(after) > change->attendees_max &&
 	    (before->role != ITIP_ORGANIZER ||
-	     itip_count_attendees(after) > itip_count_attendees(before)))
+	     itip_count_listed(after) > itip_count_listed(before)))
 		vproblem(&call.problem, "max-attendees-per-instance", 0,
 			 "more than %u attendees (dav.max_attendees)",
 			 change->attendees_max);
+	call.sends_sequence = change->sends_sequence;
 	call.is_history = is_history(before) && is_history(after);
 	if (before->role != after->role ||
 	    before->organizer != after->organizer) {
@@ -119,13 +147,18 @@ enum err itip_plan(const struct itip_context *context,
 	}
 	if (after->role == ITIP_ORGANIZER)
 		itip_organizer_change(before, after, change->merge);
-	else if (after->role == ITIP_ATTENDEE)
+	if (after->role == ITIP_ATTENDEE) {
+		itip_note_skipped(before, after);
 		itip_attendee_change(before, after, change->merge);
+	}
+	if (after->role != ITIP_NO_ROLE)
+		after->edited |= itip_record_write(&call.record, after->root);
 	return finish(&call, after, change->after, plan_r, problem_r);
 }
 
 enum err itip_answer(const struct itip_context *context, struct slice copy,
-		     const char *partstat, struct itip_plan *plan_r,
+		     bool accepts, struct slice collisions,
+		     struct itip_plan *plan_r,
 		     struct vobject_problem *problem_r)
 {
 	struct itip_object *object;
@@ -134,7 +167,7 @@ enum err itip_answer(const struct itip_context *context, struct slice copy,
 	itip_call_init(&call, context);
 	object = itip_load(&call, copy, NULL);
 	if (object->role == ITIP_ATTENDEE)
-		itip_answer_all(object, slice_str(partstat));
+		itip_answer_all(object, accepts, collisions);
 	if (object->edited)
 		itip_reply_all(object);
 	/* A booking takes the room, so free-busy must show it. */
@@ -151,7 +184,22 @@ static bool is_under_way(const struct vprop *prop)
 				SLICE_LIT("1."));
 }
 
-static void set_status(struct itip_object *object,
+/* A team shows the first failure of a member. */
+static void set_team_status(struct itip_part *part, uint64_t user,
+			    const char *status)
+{
+	for (struct itip_attendee *a = part->attendees; a; a = a->next) {
+		const struct itip_party *team = &a->person->party;
+
+		if (team->members.len > 0 && is_under_way(a->prop) &&
+		    (status[0] != '1' || team->has_all_members) &&
+		    itip_member_address(a->person, user).len > 0)
+			itip_set_attendee(a, "SCHEDULE-STATUS",
+					  slice_str(status));
+	}
+}
+
+static void set_status(struct itip_object *object, bool has_teams,
 		       const struct itip_status *result)
 {
 	struct itip_person *person = itip_person(object->call, result->address);
@@ -166,6 +214,9 @@ static void set_status(struct itip_object *object,
 		if (attendee != NULL && is_under_way(attendee->prop))
 			itip_set_attendee(attendee, "SCHEDULE-STATUS",
 					  slice_str(result->status));
+		if (has_teams)
+			set_team_status(part, person->party.user,
+					result->status);
 	}
 }
 
@@ -175,11 +226,15 @@ struct slice itip_set_status(const struct itip_context *context,
 {
 	struct itip_object *object;
 	struct itip_call call;
+	bool has_teams = false;
 
 	itip_call_init(&call, context);
 	object = itip_load(&call, copy, NULL);
+	for (const struct itip_person *p = &call.owner; p; p = p->next)
+		has_teams |= p->party.members.len > 0;
 	for (size_t i = 0; i < count; i++)
-		set_status(object, &statuses[i]);
+		set_status(object, has_teams && object->role == ITIP_ORGANIZER,
+			   &statuses[i]);
 	if (object->edited)
 		copy = itip_write(object);
 	itip_call_fini(&call);

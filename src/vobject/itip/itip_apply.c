@@ -1,10 +1,9 @@
 /*
  * Applies a message to its recipient's copy (itip.h, RFC 6638 section 4).
  *
- * The messages of a user arrive in order. Mail may not, so it is ordered by
- * SEQUENCE and DTSTAMP (RFC 5546 2.1.5).
+ * The messages of a user arrive in order. Mail may not: see itip_order.c.
  */
-#include "vobject/itip_object.h"
+#include "vobject/itip/itip_object.h"
 #include "vobject/personal.h"
 
 #define ANSWERS                                                         \
@@ -18,6 +17,7 @@ struct arrival {
 	struct itip_object *message, *copy;
 	const struct itip_person *sender;
 	bool by_mail;
+	struct itip_mail mail;
 	bool answer_differs; /* from what the organizer has */
 };
 
@@ -73,7 +73,8 @@ enum err itip_check_message(struct slice text, enum itip_method *method_r,
 }
 
 /* NULL if the sender may send this. */
-static const char *why_refused(const struct arrival *a, bool has_copy)
+static const char *why_refused(struct arrival *a, bool has_copy,
+			       struct slice held)
 {
 	const struct itip_object *message = a->message, *copy = a->copy;
 
@@ -91,8 +92,11 @@ static const char *why_refused(const struct arrival *a, bool has_copy)
 		return message->role != ITIP_ORGANIZER
 			       ? "the recipient is not the organizer"
 			       : NULL;
-	if (a->sender != message->organizer)
+	if (a->by_mail ? !itip_mail_open(&a->mail, held)
+		       : a->sender != message->organizer)
 		return "the sender is not the organizer";
+	if (a->by_mail && a->method == ITIP_REQUEST)
+		itip_join_teams(a->message);
 	if (a->method == ITIP_REQUEST && message->role != ITIP_ATTENDEE)
 		return "the recipient is not an attendee";
 	return NULL;
@@ -138,7 +142,7 @@ static bool record_answer(struct arrival *a, struct itip_part *part,
 	bool differs;
 
 	if (given == NULL || stored == NULL ||
-	    reply->sequence < part->sequence ||
+	    reply->sequence < itip_oldest_reply(part) ||
 	    !itip_name_in(itip_answer_of(given), ANSWERS))
 		return false;
 	differs =
@@ -188,14 +192,6 @@ static void apply_reply(struct arrival *a)
 
 /* ---- CANCEL ---- */
 
-static void cancel(const struct arrival *a, struct itip_part *part,
-		   const struct itip_part *order)
-{
-	if (a->by_mail && order->sequence > part->sequence)
-		itip_set_sequence(part, order->sequence);
-	itip_set_cancelled(part);
-}
-
 static void apply_cancel(struct arrival *a)
 {
 	ITIP_EACH_PART (a->message, order) {
@@ -205,12 +201,10 @@ static void apply_cancel(struct arrival *a)
 		struct slice range = id ? vprop_param(id, "RANGE") : SLICE_NONE;
 		bool onward = id == NULL || VNAME_IS(range, "THISANDFUTURE");
 
-		if (a->by_mail && named && order->sequence < named->sequence)
-			continue;
 		ITIP_EACH_PART (a->copy, part) {
 			if (part->key == order->key ||
 			    (onward && part->key > order->key))
-				cancel(a, part, order);
+				itip_set_cancelled(part);
 		}
 		for (struct vprop *p = named ? named->comp->props : NULL;
 		     onward && p != NULL; p = p->next) {
@@ -221,18 +215,6 @@ static void apply_cancel(struct arrival *a)
 }
 
 /* ---- REQUEST: the message becomes the new copy ---- */
-
-static bool is_outdated(const struct arrival *a)
-{
-	ITIP_EACH_PART (a->message, part) {
-		const struct itip_part *was = itip_instance(a->copy, part->key);
-
-		if (was != NULL && !(was->omitted && a->message->master) &&
-		    part->sequence < was->sequence)
-			return true;
-	}
-	return false;
-}
 
 static void keep_personal(struct itip_part *part, const struct itip_part *was)
 {
@@ -275,8 +257,6 @@ static void keep_own(struct arrival *a, struct itip_part *part)
 	struct itip_attendee *own = itip_attendee(part, &a->call.owner);
 	bool is_derived = part->omitted;
 
-	if (was != NULL && was->comp == part->comp)
-		return;
 	if (was != NULL || a->copy->parts != NULL)
 		keep_personal(part, was               ? was
 				    : a->copy->master ? a->copy->master
@@ -321,57 +301,13 @@ static void keep_private(struct arrival *a)
 	}
 }
 
-static void keep_zones(struct arrival *a)
-{
-	struct vcomp *root = a->message->root;
-
-	for (const struct vcomp *c = a->copy->root->comps; c; c = c->next) {
-		struct slice tzid = vcomp_value(c, "TZID");
-		struct vcomp *known = root->comps;
-
-		if (!VNAME_IS(c->name, "VTIMEZONE"))
-			continue;
-		while (known != NULL && itip_spend(&a->call, 64) &&
-		       !(VNAME_IS(known->name, "VTIMEZONE") &&
-			 vcal_defines(known, tzid)))
-			known = known->next;
-		if (known != NULL)
-			continue;
-		known = ARENA_NEW(&a->call.arena, struct vcomp);
-		*known = *c;
-		known->next = root->comps;
-		root->comps = known;
-	}
-}
-
-/* Mail may have only some instances, or a master without its later overrides.
- */
-static void keep_unnamed(struct arrival *a)
-{
-	const struct itip_part *master = a->message->master;
-
-	if (master != NULL && itip_is_rescheduled(a->copy->master, master))
-		return;
-	ITIP_EACH_PART (a->copy, was) {
-		if (!was->omitted && !itip_part(a->message, was->key) &&
-		    (master == NULL || (was->sequence > master->sequence &&
-					!itip_excludes(a->message, was->key))))
-			itip_add_part(a->message, was->comp, was->key,
-				      was->time);
-	}
-}
-
 static void apply_request(struct arrival *a)
 {
 	struct itip_object *message = a->message;
 
-	if (a->by_mail && is_outdated(a))
-		return;
 	message->edited = true;
 	if (message->master != NULL)
 		keep_own(a, message->master);
-	if (a->by_mail)
-		keep_unnamed(a);
 	itip_align(message, a->copy);
 	ITIP_EACH_PART (message, part) {
 		if (part != message->master)
@@ -384,8 +320,6 @@ static void apply_request(struct arrival *a)
 		itip_set_organizer(
 			message, "SCHEDULE-AGENT",
 			vprop_param(a->copy->organizer_prop, "SCHEDULE-AGENT"));
-		if (a->by_mail)
-			keep_zones(a);
 	}
 	/* The organizer has another answer: a reply may have crossed this. */
 	if (!a->by_mail && a->answer_differs &&
@@ -395,6 +329,29 @@ static void apply_request(struct arrival *a)
 
 /* ---- any message ---- */
 
+/* Returns the object that has the result. */
+static struct itip_object *apply_mail(struct arrival *a, bool refresh)
+{
+	struct itip_object *merged = NULL;
+	bool is_noted = false;
+
+	if (a->method == ITIP_CANCEL)
+		is_noted = itip_mail_cancel(&a->mail);
+	else if (!refresh)
+		merged = itip_mail_request(&a->mail);
+	if (merged != NULL && merged->root != NULL) {
+		a->message = merged;
+		apply_request(a);
+	} else {
+		merged = a->copy;
+		itip_apply_cancellations(merged);
+		merged->edited |= is_noted;
+	}
+	if (merged->edited && merged->root != NULL)
+		(void)itip_record_write(&a->call.record, merged->root);
+	return merged;
+}
+
 static void apply(struct arrival *a, bool refresh, struct slice copy,
 		  struct itip_applied *applied)
 {
@@ -403,6 +360,8 @@ static void apply(struct arrival *a, bool refresh, struct slice copy,
 
 	if (a->method == ITIP_REPLY) {
 		apply_reply(a);
+	} else if (a->by_mail) {
+		result = apply_mail(a, refresh);
 	} else if (a->method == ITIP_CANCEL) {
 		apply_cancel(a);
 	} else if (refresh) {
@@ -413,15 +372,22 @@ static void apply(struct arrival *a, bool refresh, struct slice copy,
 	}
 	if (itip_failed(&a->call))
 		return;
+	if (result->edited && result->root == NULL) {
+		applied->outcome = ITIP_HELD;
+		applied->text =
+			itip_record_held(&a->mail.held, a->call.context->arena);
+		return;
+	}
 	applied->text = result->edited ? itip_write(result) : copy;
 	if (!result->edited) {
 		applied->outcome = ITIP_IGNORED;
 		applied->why = "it is outdated, or changes nothing";
 	} else if (!vobject_check_calendar(applied->text, &summary,
 					   &a->call.problem)) {
-		applied->outcome = a->method == ITIP_REPLY || refresh
-					   ? ITIP_ANSWERED
-					   : ITIP_CHANGED;
+		applied->outcome =
+			a->method == ITIP_REPLY || (refresh && !a->by_mail)
+				? ITIP_ANSWERED
+				: ITIP_CHANGED;
 		applied->messages = a->call.messages;
 		applied->count = a->call.message_count;
 	}
@@ -429,7 +395,7 @@ static void apply(struct arrival *a, bool refresh, struct slice copy,
 
 void itip_apply(const struct itip_context *context,
 		const struct itip_message *message, struct slice copy,
-		struct itip_applied *applied_r)
+		struct slice held, struct itip_applied *applied_r)
 {
 	struct vobject_summary summary;
 	struct arrival a = { 0 };
@@ -448,7 +414,12 @@ void itip_apply(const struct itip_context *context,
 		a.message->organizer = &a.call.owner;
 		a.message->role = ITIP_ORGANIZER;
 	}
-	applied_r->why = why_refused(&a, copy.len > 0);
+	a.mail = (struct itip_mail){
+		.message = a.message,
+		.copy = a.copy,
+		.sender = itip_address(&a.call.arena, message->from),
+	};
+	applied_r->why = why_refused(&a, copy.len > 0, held);
 	if (applied_r->why == NULL)
 		apply(&a, message->refresh, copy, applied_r);
 	if (itip_failed(&a.call))

@@ -1,0 +1,216 @@
+/*
+ * Repairs what clients upload, where it has only one meaning (itip_object.h).
+ */
+#include "vobject/imip.h"
+#include "vobject/itip/itip_object.h"
+
+/* ---- an attendee's instances ---- */
+
+static struct slice own_answer(const struct itip_part *part)
+{
+	const struct itip_attendee *own =
+		itip_attendee(part, &part->object->call->owner);
+
+	return own != NULL ? itip_answer_of(own) : SLICE_NONE;
+}
+
+static const struct itip_part *instance_meant(const struct itip_object *before,
+					      const struct itip_part *single)
+{
+	ITIP_EACH_PART (before, was) {
+		if (was->time.start == single->time.start)
+			return was;
+	}
+	return before->part_count == 1 &&
+			       single->sequence <= before->parts->sequence
+		       ? before->parts
+		       : NULL;
+}
+
+/*
+ * Android has no instance without a series. DAVx5 therefore uploads the first
+ * one without its RECURRENCE-ID, and may repeat it or leave the others out.
+ */
+static struct itip_object *restore_instances(struct itip_object *before,
+					     struct itip_object *after)
+{
+	struct itip_part *single = after->master;
+	const struct itip_part *meant;
+	struct itip_part *repeated;
+
+	if (before->master != NULL || single == NULL ||
+	    itip_recurrence(single) != 0)
+		return after;
+	meant = instance_meant(before, single);
+	if (meant == NULL)
+		return after;
+	itip_copy(after->call, single->comp, meant->comp, "RECURRENCE-ID");
+	repeated = itip_part(after, meant->key);
+	if (repeated != NULL) {
+		single->omitted = slice_eq_nocase(own_answer(single),
+						  own_answer(meant)) &&
+				  !slice_eq_nocase(own_answer(repeated),
+						   own_answer(meant));
+		repeated->omitted = !single->omitted;
+	}
+	ITIP_EACH_PART (before, was) {
+		if (was != meant && !itip_part(after, was->key))
+			itip_add_part(after, was->comp, was->key, was->time);
+	}
+	itip_copy_zones(after, before);
+	return itip_reload(after);
+}
+
+/* Android deletes one date by cancelling it, which only an organizer can do. */
+static struct itip_object *exclude_cancelled(struct itip_object *before,
+					     struct itip_object *after)
+{
+	bool any = false;
+
+	if (after->master == NULL || after->master->cancelled)
+		return after;
+	ITIP_EACH_PART (after, part) {
+		const struct itip_part *was =
+			part->cancelled && part->key != ITIP_MASTER
+				? itip_instance(before, part->key)
+				: NULL;
+
+		if (was == NULL || was->cancelled ||
+		    part->sequence > was->sequence)
+			continue;
+		itip_exclude(part);
+		any = true;
+	}
+	return any ? itip_reload(after) : after;
+}
+
+/* ---- the organizer ---- */
+
+static bool is_mail(struct itip_call *call, const struct vprop *prop)
+{
+	return imip_is_address(itip_address(&call->arena, prop->value));
+}
+
+static bool any_attendee(const struct itip_object *object,
+			 bool (*test)(const struct itip_attendee *attendee))
+{
+	ITIP_EACH_PART (object, part) {
+		for (const struct itip_attendee *a = part->attendees; a;
+		     a = a->next)
+			if (a->by_server && a->person != object->organizer &&
+			    test(a))
+				return true;
+	}
+	return false;
+}
+
+static bool is_outsider(const struct itip_attendee *attendee)
+{
+	return attendee->person->party.user == 0;
+}
+
+static bool is_guest(const struct itip_attendee *attendee)
+{
+	return attendee->person != &attendee->part->object->call->owner;
+}
+
+static bool is_listed_owner(const struct itip_attendee *attendee)
+{
+	return !is_guest(attendee) && !attendee->is_hidden;
+}
+
+/* Then the object is a copy of a meeting that another calendar has. */
+static bool was_invited(const struct itip_attendee *attendee)
+{
+	struct slice status = vprop_param(attendee->prop, "SCHEDULE-STATUS");
+
+	return status.len > 0 && !VNAME_IS(status, ITIP_NO_PRIVILEGE);
+}
+
+/* Clients name their user, also in a team's calendar, or a team's address. */
+static bool writer_organizes(const struct itip_change *change,
+			     const struct itip_object *before,
+			     const struct itip_object *after)
+{
+	const struct itip_person *organizer = after->organizer;
+
+	if (change->writer == 0 || !itip_by_server(after->organizer_prop) ||
+	    (organizer->party.user != change->writer &&
+	     itip_member_address(organizer, change->writer).len == 0))
+		return false;
+	return before->role == ITIP_ORGANIZER ||
+	       (before->organizer == NULL && any_attendee(after, is_guest) &&
+		!any_attendee(after, is_listed_owner) &&
+		!any_attendee(after, was_invited));
+}
+
+static void set_address(struct itip_call *call, struct vprop *prop,
+			struct slice address, struct slice sent_by)
+{
+	struct buf line = { 0 };
+	struct vprop edited;
+
+	itip_write_head(prop, sent_by.len > 0 ? "CN EMAIL SENT-BY" : "", &line);
+	if (imip_is_address(sent_by))
+		buf_printf(&line, ";SENT-BY=\"mailto:%.*s\"",
+			   SLICE_FMT(sent_by));
+	buf_printf(&line, ":mailto:%.*s", SLICE_FMT(address));
+	if (vprop_parse(arena_slice(&call->arena, buf_slice(&line)), &edited)) {
+		edited.next = prop->next;
+		*prop = edited;
+	}
+	buf_fini(&line);
+}
+
+/* `after` itself if the address turns out to be another person's. */
+static struct itip_object *name_owner(const struct itip_change *change,
+				      struct itip_object *after)
+{
+	struct itip_call *call = after->call;
+	struct itip_object *named = itip_load(call, change->after, NULL);
+	struct slice sent_by =
+		after->role == ITIP_ORGANIZER
+			? SLICE_NONE
+			: itip_address(&call->arena,
+				       after->organizer_prop->value);
+
+	ITIP_EACH_PART (named, part) {
+		const struct itip_attendee *own =
+			itip_attendee(part, &call->owner);
+
+		for (struct vprop *p = part->comp->props; p; p = p->next)
+			if (VNAME_IS(p->name, "ORGANIZER"))
+				set_address(call, p, change->owner_address,
+					    sent_by);
+		if (own != NULL && !is_mail(call, own->prop))
+			set_address(call, own->prop, change->owner_address,
+				    SLICE_NONE);
+	}
+	if (named->root != NULL)
+		named = itip_reload(named);
+	return named->role == ITIP_ORGANIZER ? named : after;
+}
+
+struct itip_object *itip_understand(const struct itip_change *change,
+				    struct itip_object *before,
+				    struct itip_object *after)
+{
+	if (after->organizer == NULL)
+		return after;
+	if (before->role == ITIP_ATTENDEE) {
+		if (after->organizer != before->organizer ||
+		    !itip_by_server(after->organizer_prop))
+			return after;
+		return exclude_cancelled(before,
+					 restore_instances(before, after));
+	}
+	if (!imip_is_address(change->owner_address))
+		return after;
+	/* A client may name the principal, but mail needs an address. */
+	if (after->role == ITIP_ORGANIZER
+		    ? !is_mail(after->call, after->organizer_prop) &&
+			      any_attendee(after, is_outsider)
+		    : writer_organizes(change, before, after))
+		return name_owner(change, after);
+	return after;
+}

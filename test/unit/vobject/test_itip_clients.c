@@ -1,0 +1,242 @@
+/*
+ * Meetings as phones save them, and with teams, rooms and many attendees.
+ */
+#include "meetings.h"
+
+#include "vobject/booking.h"
+
+#define ON(day)                                                                \
+	"RECURRENCE-ID;TZID=E:202703" day "T090000\nDTSTART;TZID=E:202703" day \
+	"T090000\nDTEND;TZID=E:202703" day "T100000\nSUMMARY:Board\n"
+#define PLAIN(day)                                                     \
+	"DTSTART;TZID=E:202703" day "T090000\nDTEND;TZID=E:202703" day \
+	"T100000\nSUMMARY:Board\n"
+
+TestSuite(itip_clients, .fini = clean);
+
+static unsigned count(const char *text, const char *word)
+{
+	unsigned found = 0;
+
+	for (; (text = strstr(text, word)) != NULL; text++)
+		found++;
+	return found;
+}
+
+Test(itip_clients, an_instance_without_its_id_is_answered)
+{
+	sends(put(A, CALENDAR(EASTERN EVENT(WEEKLY BY(a)) EVENT(ON("08") BY(
+			     a) WITH(b)) EVENT(ON("15") BY(a) WITH(b)))),
+	      "b:REQUEST");
+	sends(put(B,
+		  CALENDAR(EASTERN EVENT(PLAIN("08") BY(a) SAYS(b, ACCEPTED)))),
+	      "a:REPLY");
+	cr_assert_eq(count(copies[A], "ACCEPTED"), 1);
+	LACKS(A, "DECLINED");
+	cr_assert_eq(count(copies[B], "RECURRENCE-ID"), 2);
+	/* It may also come twice. */
+	sends(put(B,
+		  CALENDAR(EASTERN EVENT(PLAIN("08") BY(a) SAYS(b, TENTATIVE))
+				   EVENT(ON("08") BY(a) SAYS(b, ACCEPTED)))),
+	      "a:REPLY");
+	HAS(A, "TENTATIVE");
+	cr_assert_eq(count(copies[B], "BEGIN:VEVENT"), 2);
+}
+
+Test(itip_clients, an_outsiders_instance_is_not_declined)
+{
+	mail("x@e", B, MESSAGE(REQUEST, ON("08") BY(x) WITH(b)));
+	sends(put(B,
+		  CALENDAR(EASTERN EVENT(PLAIN("08") BY(x) SAYS(b, ACCEPTED)))),
+	      "x:REPLY");
+	HAS(X, "RECURRENCE-ID");
+	HAS(X, "ACCEPTED");
+}
+
+Test(itip_clients, a_cancelled_date_of_an_attendee_is_declined)
+{
+	sends(put(A, MEETING(WITH(b))), "b:REQUEST");
+	sends(edit(B, END,
+		   EVENT(ON("08") "STATUS:CANCELLED\n" BY(a) WITH(b)) END),
+	      "a:REPLY");
+	HAS(A, "DECLINED");
+	HAS(B, "EXDATE");
+}
+
+Test(itip_clients, a_higher_sequence_alone_sends_nothing)
+{
+	sends(put(A, MEETING(WITH(b) WITH(x))), "b:REQUEST x:REQUEST");
+	sends(put(A, replaced(MEETING(WITH(b) WITH(
+				      x) "SEQUENCE:1\nCLASS:PUBLIC\n"
+					 "STATUS:CONFIRMED\n" ALARM("-PT1M")),
+			      "FREQ=WEEKLY;COUNT=9",
+			      "COUNT=9;FREQ=WEEKLY;WKST=MO")),
+	      "");
+	sends(put(A, MEETING(WITH(b) WITH(x) WITH(y) "SEQUENCE:2\n")),
+	      "b:REQUEST y:REQUEST");
+	cr_assert_eq(mail("x@e", A, MESSAGE(REPLY, BY(a) SAYS(x, ACCEPTED))),
+		     ITIP_ANSWERED);
+	deliver();
+	sends(edit(A, "T090000", "T080000"), "b:REQUEST x:REQUEST y:REQUEST");
+	cr_assert_eq(mail("x@e", A, MESSAGE(REPLY, BY(a) SAYS(x, ACCEPTED))),
+		     ITIP_IGNORED);
+}
+
+Test(itip_clients, a_principal_as_organizer_can_mail)
+{
+	sends(put(A, CALENDAR(EASTERN EVENT(
+			     WEEKLY "ORGANIZER:/a\nATTENDEE:/a\n" WITH(x)))),
+	      "x:REQUEST");
+	HAS(X, BY(a));
+	HAS(X, WITH(a));
+}
+
+Test(itip_clients, a_sharee_invites_for_the_owner)
+{
+	const char *text =
+		CALENDAR(EASTERN EVENT(WEEKLY BY(c) WITH(b) WITH(x)));
+
+	sends(put_by(C, A, text), "b:REQUEST x:REQUEST");
+	HAS(X, "ORGANIZER;SENT-BY=\"mailto:c@e\":mailto:a@e");
+	sends(put_by(C, A, text), "");
+	sends(edit(B, WITH(b), SAYS(b, ACCEPTED)), "a:REPLY");
+	/* A copy of a meeting that has invited from another calendar. */
+	copies[A] = "";
+	sends(put_by(C, A,
+		     replaced(text, "ATTENDEE",
+			      "ATTENDEE;SCHEDULE-STATUS=1.2")),
+	      "");
+	HAS(A, BY(c));
+}
+
+Test(itip_clients, a_member_invites_as_the_team)
+{
+	sends(put(A, CALENDAR(EASTERN EVENT(WEEKLY BY(t) WITH(x)))),
+	      "x:REQUEST");
+	HAS(X, ":mailto:a@e");
+}
+
+Test(itip_clients, a_plain_event_becomes_a_sharees_meeting)
+{
+	sends(put_by(C, A, CALENDAR(EASTERN EVENT(WEEKLY))), "");
+	sends(put_by(C, A, CALENDAR(EASTERN EVENT(WEEKLY BY(c) WITH(b)))),
+	      "b:REQUEST");
+}
+
+Test(itip_clients, an_invitation_from_ones_team_is_only_answered)
+{
+	sends(put(B, CALENDAR(EASTERN EVENT(WEEKLY BY(t) WITH(b) WITH(x)))),
+	      "");
+	HAS(B, BY(t));
+	sends(edit(B, WITH(b), SAYS(b, ACCEPTED)), "t:REPLY");
+}
+
+Test(itip_clients, members_are_invited_and_show_when_they_answer)
+{
+	const struct itip_status failed = { SLICE_LIT("c@e"), ITIP_FAILED };
+
+	sends(put(A, MEETING(WITH(t))), "b:REQUEST c:REQUEST");
+	HAS(A, "SCHEDULE-STATUS=1.0:mailto:t@e");
+	LACKS(A, "b@e");
+	HAS(B, "MEMBER=\"mailto:t@e\"");
+	LACKS(B, "c@e");
+	sends(edit(B, "NEEDS-ACTION", "ACCEPTED"), "a:REPLY c:refresh");
+	HAS(A, "ACCEPTED");
+	LACKS(A, "c@e");
+	sends(put(A, MEETING(WITH(t) "LOCATION:Here\n")),
+	      "b:REQUEST c:REQUEST");
+	HAS(A, "ACCEPTED");
+	HAS(C, "Here");
+	copies[A] = unfolded(
+		itip_set_status(as(A), slice_str(copies[A]), &failed, 1));
+	HAS(A, "SCHEDULE-STATUS=5.1:mailto:t@e");
+	sends(put(A, ""), "b:CANCEL c:CANCEL");
+	HAS(C, "CANCELLED");
+}
+
+Test(itip_clients, an_outsider_invites_a_team)
+{
+	cr_assert_eq(mail("x@e", B, MESSAGE(REQUEST, WEEKLY BY(x) WITH(t))),
+		     ITIP_CHANGED);
+	LACKS(B, "c@e");
+	sends(edit(B, "NEEDS-ACTION", "ACCEPTED"), "x:REPLY");
+	HAS(X, "mailto:b@e");
+	mail("x@e", B,
+	     MESSAGE(REQUEST, WEEKLY BY(x) WITH(t) "LOCATION:Here\n"));
+	HAS(B, "Here");
+	HAS(B, "ACCEPTED");
+}
+
+Test(itip_clients, a_date_with_an_absence_follows_its_series)
+{
+	sends(put(A, MEETING(WITH(b) WITH(c))), "b:REQUEST c:REQUEST");
+	sends(edit(B, "SUMMARY", "EXDATE:20270308T140000Z\nSUMMARY"),
+	      "a:REPLY c:refresh");
+	sends(edit(A, "Board", "Lunch"), "b:REQUEST c:REQUEST");
+	LACKS(A, "Board");
+	LACKS(C, "Board");
+	HAS(C, SAYS(b, DECLINED));
+}
+
+Test(itip_clients, a_large_meeting_shows_only_own_absences)
+{
+	const char *guests = WITH(b) WITH(c);
+	const char *text;
+
+	for (unsigned i = 0; i < 200; i++)
+		guests = arena_printf(&arena, "%sATTENDEE:mailto:x%u@e\n",
+				      guests, i);
+	text = replaced(MEETING(WITH(b)), WITH(b), guests);
+	cr_assert(put(A, text));
+	deliver();
+	sends(edit(B, "SUMMARY",
+		   "EXDATE:20270308T140000Z,20270315T140000Z\nSUMMARY"),
+	      "a:REPLY");
+	sends(edit(C, "SUMMARY", "EXDATE:20270322T140000Z\nSUMMARY"),
+	      "a:REPLY");
+	cr_assert(edit(A, "Board", "Lunch"));
+	deliver();
+	cr_assert_eq(count(copies[A], "BEGIN:VEVENT"), 4);
+	cr_assert_eq(count(copies[X], "BEGIN:VEVENT"), 1);
+	cr_assert_eq(count(copies[B], "BEGIN:VEVENT"), 1);
+	cr_assert_eq(count(copies[B], "EXDATE"), 2);
+	HAS(B, "Lunch");
+}
+
+/* The room is b. */
+static void book(const char *other)
+{
+	struct booking *booking =
+		booking_new(as(B), slice_str(copies[B]), SLICE_NONE);
+	struct buf collisions = { 0 };
+	struct itip_plan plan;
+
+	cr_assert(booking_compare(booking, slice_str(other)));
+	booking_collisions(booking, &collisions);
+	booking_free(&booking);
+	cr_assert_eq(itip_answer(as(B), slice_str(copies[B]), true,
+				 buf_slice(&collisions), &plan, &problem),
+		     ERR_NONE);
+	buf_fini(&collisions);
+	copies[B] = unfolded(plan.text);
+	queue = plan.messages;
+	deliver();
+}
+
+Test(itip_clients, a_room_declines_only_the_dates_that_collide)
+{
+	sends(put(A, MEETING(WITH(b))), "b:REQUEST");
+	book(CALENDAR(EVENT("DTSTART:20270308T143000Z\nDURATION:PT1H\n")));
+	cr_assert_eq(count(copies[A], "ACCEPTED"), 1);
+	cr_assert_eq(count(copies[A], "DECLINED"), 1);
+	HAS(A, SECOND);
+	book(CALENDAR(EVENT("DTSTART:20270309T143000Z\nDURATION:PT1H\n")));
+	LACKS(A, "DECLINED");
+	book(CALENDAR(EASTERN EVENT(PLAIN("15") "RRULE:FREQ=WEEKLY\n")));
+	cr_assert_eq(count(copies[A], "BEGIN:VEVENT"), 2);
+	cr_assert_eq(count(copies[A], "DECLINED"), 1);
+	cr_assert(strstr(copies[A], "DECLINED") < strstr(copies[A], SECOND));
+	book(CALENDAR(EASTERN EVENT(PLAIN("15"))));
+	cr_assert_eq(count(copies[B], "BEGIN:VEVENT"), 3);
+	cr_assert_eq(count(copies[B], "DECLINED"), 1);
+}
