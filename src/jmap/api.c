@@ -82,6 +82,13 @@ bool jmap_uses(const struct jmap_job *job, enum jmap_capability capability)
 	return job->api && (job->api->capabilities & 1u << capability);
 }
 
+bool jmap_is_referred_to(const struct jmap_job *job)
+{
+	const struct jmap_api *api = job->api;
+
+	return jmap_request_refers_to(api->calls, api->begun, api->call_id);
+}
+
 struct slice jmap_resolve(const struct jmap_job *job, struct slice id)
 {
 	const json_t *known =
@@ -178,7 +185,7 @@ static void end_call(struct jmap_job *job, const char *error, json_t *result)
 		buf_add_octet(&job->out, ',');
 	buf_add(&job->outcomes, &outcome, sizeof(outcome));
 	MUST(json_dump_callback(response, write_bytes, job, JSON_COMPACT) == 0);
-	if (jmap_request_refers_to(api->calls, api->begun, api->call_id)) {
+	if (jmap_is_referred_to(job)) {
 		json_array_append(api->responses, response);
 		api->held_bytes += TREE_FACTOR * (job->out.len - before);
 	}
@@ -379,7 +386,8 @@ static bool read_capabilities(struct jmap_job *job)
 		       strcmp(json_string_value(name),
 			      jmap_capability_names[k]) != 0)
 			k++;
-		if (k == JMAP_CAPABILITIES) {
+		if (k == JMAP_CAPABILITIES &&
+		    strcmp(json_string_value(name), JMAP_VAPID) != 0) {
 			jmap_refuse(
 				job, 400, "unknownCapability",
 				arena_printf(&job->arena,
@@ -389,6 +397,9 @@ static bool read_capabilities(struct jmap_job *job)
 		}
 		job->api->capabilities |= 1u << k;
 	}
+	/* Bulwark sends mail without naming the capability. */
+	if (jmap_uses(job, JMAP_USES_MAIL))
+		job->api->capabilities |= 1u << JMAP_USES_SUBMISSION;
 	return true;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/fault.h"
 #include "base/text/unicode.h"
+#include "http/range.h"
 #include "jmap/message/parts.h"
 #include "jmap/standard/set.h"
 #include "mail/header.h"
@@ -273,11 +274,51 @@ static struct slice disposition(struct jmap_job *job)
 	return buf_slice(text);
 }
 
+/* A blob never changes. */
+static struct slice tag_of(struct jmap_job *job)
+{
+	return slice_str(arena_printf(&job->arena, "\"%.*s\"",
+				      SLICE_FMT(job->route.blob)));
+}
+
+static bool wants_range(struct jmap_job *job)
+{
+	return job->route.range.len > 0 && !job->route.head_only &&
+	       (job->route.if_range.len == 0 ||
+		slice_eq(job->route.if_range, tag_of(job)));
+}
+
+/* Of a blob with `size` bytes. False: the job has ended. */
+static bool choose_range(struct jmap_job *job, uint64_t size,
+			 struct http_range *range_r)
+{
+	unsigned status = http_range_parse(wants_range(job) ? job->route.range
+							    : SLICE_NONE,
+					   size, range_r);
+	const char *part = "*";
+
+	job->blob->status = status;
+	if (status == 206)
+		part = arena_printf(&job->arena, "%" PRIu64 "-%" PRIu64,
+				    range_r->offset,
+				    range_r->offset + range_r->len - 1);
+	if (status == 416)
+		jmap_refuse(job, status, NULL, "The range is beyond the end.");
+	if (status != 200)
+		jmap_add_field(
+			job, "Content-Range",
+			slice_str(arena_printf(&job->arena, "bytes %s/%" PRIu64,
+					       part, size)));
+	return status != 416;
+}
+
 /* A browser must not run a stranger's HTML at the origin of the account page.
  */
 static void make_head(struct jmap_job *job)
 {
-	job->response.status = 200;
+	job->response.status = job->blob->status;
+	jmap_add_field(job, "ETag", tag_of(job));
+	jmap_add_field(job, "Accept-Ranges", SLICE_LIT("bytes"));
 	job->response.type = safe_type(job, job->route.type);
 	jmap_add_field(job, "Content-Disposition", disposition(job));
 	jmap_add_field(job, "X-Content-Type-Options", SLICE_LIT("nosniff"));
@@ -296,17 +337,26 @@ static void sent_piece(struct jmap_job *job)
 		read_piece(job, send_piece);
 }
 
-static void send_whole(struct jmap_job *job)
+static void send_bytes(struct jmap_job *job, struct slice bytes)
 {
-	if (job->blob->is_too_large) {
+	make_head(job);
+	job->response.body = bytes;
+	job->response.is_empty = true;
+}
+
+static void send_loaded(struct jmap_job *job)
+{
+	struct slice bytes = buf_slice(&job->blob->bytes);
+	struct http_range range;
+
+	if (job->blob->is_too_large)
 		jmap_give_up(job, ERR_TOO_BIG);
-	} else if (!job->blob->exists) {
+	else if (!job->blob->exists)
 		jmap_refuse(job, 404, NULL, "There is no such blob.");
-	} else {
-		make_head(job);
-		job->response.body = buf_slice(&job->blob->bytes);
-		job->response.is_empty = true;
-	}
+	else if (choose_range(job, bytes.len, &range))
+		send_bytes(job,
+			   slice_first(slice_from(bytes, (size_t)range.offset),
+				       (size_t)range.len));
 }
 
 static void send_piece(struct jmap_job *job)
@@ -315,7 +365,7 @@ static void send_piece(struct jmap_job *job)
 
 	decode_piece(job->blob);
 	if (is_first && job->blob->rest.len == 0) {
-		send_whole(job);
+		send_bytes(job, buf_slice(&job->blob->bytes));
 		return;
 	}
 	if (is_first)
@@ -326,21 +376,53 @@ static void send_piece(struct jmap_job *job)
 	jmap_ask(job, JMAP_ASK_SEND, sent_piece);
 }
 
+static void find_download(struct jmap_job *job);
+
+/* Bulwark names the user's own account also for the blobs of shared ones. */
+static bool try_next_account(struct jmap_job *job)
+{
+	const struct jmap_account *next = job->accounts;
+
+	while (next->root != job->opening->account.root)
+		next++;
+	if (!job->account->is_own || job->blob->group == 0 ||
+	    job->blob->name.group != 0 ||
+	    ++next == job->accounts + job->account_count)
+		return false;
+	jmap_open_of(job, next)->only_if_any = true;
+	jmap_open(job, next, find_download);
+	return true;
+}
+
+/* Only all of an encoded part tells its size, and where a range begins. */
 static void begin_download(struct jmap_job *job)
 {
 	struct jmap_blob *blob = job->blob;
+	bool is_encoded = blob->decoder.encoding != MAIL_ENCODING_IDENTITY;
+	struct http_range range;
 
 	blob->max = job->context->message_max;
-	blob->after_load = send_whole;
-	if (blob->exists && blob->resolved == blob->name.depth)
-		read_piece(job, send_piece);
-	else
+	blob->after_load = send_loaded;
+	if (!blob->exists && try_next_account(job))
+		return;
+	if (is_encoded && blob->rest.len > blob->max)
+		job->route.range = SLICE_NONE;
+	if (!blob->exists || blob->resolved < blob->name.depth ||
+	    (is_encoded && wants_range(job))) {
 		load(job);
+	} else if (choose_range(job, blob->rest.len, &range)) {
+		blob->rest.offset += range.offset;
+		blob->rest.len = range.len;
+		read_piece(job, send_piece);
+	}
 }
 
 static void find_download(struct jmap_job *job)
 {
-	find(job, job->opening, job->route.blob, begin_download);
+	if (job->opening->has_index || !job->opening->only_if_any)
+		find(job, job->opening, job->route.blob, begin_download);
+	else
+		begin_download(job);
 }
 
 /* False: the job has ended. */

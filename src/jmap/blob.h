@@ -28,6 +28,7 @@ struct jmap_blob {
 	struct sha256 hash;
 	struct mail_range rest; /* that is still to be read */
 	uint64_t max;
+	unsigned status; /* of a download */
 	struct mail_decoder decoder;
 	struct buf answer;
 	struct buf *raw;

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "base/text/letter_case.h"
+#include "jmap/outgoing.h"
 #include "jmap/personal.h"
 #include "jmap/standard/changes.h"
 #include "jmap/standard/get.h"
@@ -24,7 +25,54 @@ bool jmap_is_own_address(const struct jmap_job *job, struct slice address)
 	for (size_t i = 0; i < own->count; i++)
 		if (letter_case_eq(own->list[i], address))
 			return true;
-	return false;
+	return json_is_true(json_object_getn(job->personal->verdicts,
+					     (const char *)address.data,
+					     address.len));
+}
+
+static void check_next_sender(struct jmap_job *job);
+
+static void got_verdict(struct jmap_job *job)
+{
+	struct slice address = job->ask.sender.address;
+
+	json_object_setn(job->personal->verdicts, (const char *)address.data,
+			 address.len, json_boolean(job->ask.sender.is_allowed));
+	check_next_sender(job);
+}
+
+/* An address above the limit has no verdict, so it is refused. */
+static void check_next_sender(struct jmap_job *job)
+{
+	struct jmap_personal *p = job->personal;
+	json_t *address;
+
+	JMAP_EACH (p->senders, i, address) {
+		if (i == JMAP_SENDERS_MAX)
+			break;
+		if (!jmap_is_mail_address(jmap_slice(address)) ||
+		    jmap_is_own_address(job, jmap_slice(address)) ||
+		    json_object_get(p->verdicts, json_string_value(address)))
+			continue;
+		job->ask.sender =
+			(struct jmap_ask_sender){ .address =
+							  jmap_slice(address) };
+		jmap_ask(job, JMAP_ASK_SENDER, got_verdict);
+		return;
+	}
+	jmap_go(job, p->after_check);
+}
+
+void jmap_check_senders(struct jmap_job *job, json_t *addresses,
+			jmap_step *next)
+{
+	struct jmap_personal *p = job->personal;
+
+	if (!p->verdicts)
+		p->verdicts = jmap_hold(job, json_object());
+	p->senders = addresses;
+	p->after_check = next;
+	check_next_sender(job);
 }
 
 /* `given` has the properties that differ from the defaults. */
@@ -216,16 +264,13 @@ static bool read_item(struct jmap_job *job, json_t *base)
 	return json_array_size(invalid) == 0;
 }
 
-static void create(struct jmap_job *job)
+static void create_checked(struct jmap_job *job)
 {
 	const struct change *c = job->state;
 	const char *id = arena_printf(&job->arena, "J%" PRIx64,
 				      random_u64(job->context->random));
-	json_t *email;
+	json_t *email = json_object_get(c->expected, "email");
 
-	if (!read_item(job, NULL))
-		return;
-	email = json_object_get(c->expected, "email");
 	if (!jmap_is_own_address(job, jmap_slice(email)))
 		jmap_set_refuse(job, jmap_set_error("forbiddenFrom", NULL));
 	else if (job->personal->stored >= JMAP_IDENTITIES_MAX)
@@ -233,6 +278,19 @@ static void create(struct jmap_job *job)
 						    "too many identities"));
 	else
 		store(job, id, identity(job, id, email, true, c->expected));
+}
+
+static void create(struct jmap_job *job)
+{
+	const struct change *c = job->state;
+
+	if (read_item(job, NULL))
+		jmap_check_senders(
+			job,
+			jmap_hold(job,
+				  json_pack("[O]", json_object_get(c->expected,
+								   "email"))),
+			create_checked);
 }
 
 static void change_existing(struct jmap_job *job)

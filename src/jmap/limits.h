@@ -34,6 +34,7 @@
 #define JMAP_KEYWORDS_MAX 128 /* of an email in a request */
 #define JMAP_KEYWORD_MAX 100  /* bytes */
 #define JMAP_RECIPIENTS_MAX 200
+#define JMAP_SENDERS_MAX 16    /* of one submission, that are looked up */
 #define JMAP_IDENTITIES_MAX 32 /* that a user has made or changed */
 
 #endif

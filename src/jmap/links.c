@@ -1,6 +1,6 @@
 /*
- * Makes the links of a message (links.h). They are stored, so how they are made
- * must not change.
+ * Makes the links of a message (links.h). They are stored, so a link of an
+ * earlier release must keep its value.
  */
 #include "jmap/links.h"
 
@@ -11,6 +11,9 @@
 #include "mail/excerpt.h"
 #include "mail/header.h"
 #include "mail/word.h"
+
+#define PREFIX_MAX 32   /* bytes of a word such as "AW" */
+#define NEAREST_LINKS 3 /* of the oldest ancestor, the parent and itself */
 
 struct linking {
 	struct buf subject;
@@ -27,21 +30,60 @@ static struct slice value_of(struct slice header, const char *name)
 								 : SLICE_NONE;
 }
 
-/* Mailers fold and pad subjects, so white space does not count. */
-static void add_subject(struct slice value, struct buf *out)
+static bool cut_prefix(struct slice *text)
+{
+	struct slice head = slice_first(*text, PREFIX_MAX + 1);
+	size_t colon = slice_find(head, ':');
+	struct slice word = slice_trim(slice_first(head, colon));
+
+	if (colon == head.len || word.len == 0 ||
+	    (word.data[0] >= '0' && word.data[0] <= '9') ||
+	    slice_find(word, ' ') < word.len)
+		return false;
+	*text = slice_trim(slice_from(*text, colon + 1));
+	return true;
+}
+
+static bool cut_tag(struct slice *text)
+{
+	size_t end = slice_find(*text, ']');
+
+	if (!slice_has_prefix(*text, SLICE_LIT("[")) || end + 1 >= text->len)
+		return false;
+	*text = slice_trim(slice_from(*text, end + 1));
+	return true;
+}
+
+/*
+ * Mailers mark a reply in their user's language, so any one word before a colon
+ * may be such a mark. The text is folded, so a full-width colon is plain.
+ */
+static struct slice without_marks(struct slice subject)
+{
+	while (cut_prefix(&subject) || cut_tag(&subject))
+		continue;
+	return subject;
+}
+
+static void fold_subject(struct slice value, struct buf *out)
 {
 	struct mail_charsets charsets = { 0 };
-	struct buf text = { 0 }, folded = { 0 };
+	struct buf text = { 0 };
 	bool is_reply;
 
 	mail_word_decode(value, &charsets, &text);
-	unicode_casemap(sort_base_subject(&text, &is_reply), &folded);
-	for (size_t i = 0; i < folded.len; i++)
-		if (folded.data[i] > ' ')
-			buf_add_octet(out, folded.data[i]);
+	unicode_casemap(sort_base_subject(&text, &is_reply), out);
 	mail_charsets_fini(&charsets);
 	buf_fini(&text);
-	buf_fini(&folded);
+}
+
+/* Mailers fold and pad subjects, so white space does not count. */
+static void set_subject(struct linking *l, struct slice folded)
+{
+	buf_clear(&l->subject);
+	for (size_t i = 0; i < folded.len; i++)
+		if (folded.data[i] > ' ')
+			buf_add_octet(&l->subject, folded.data[i]);
 }
 
 static void add_link(struct linking *l, struct slice id)
@@ -72,25 +114,38 @@ static void add_links(struct linking *l, struct slice value, size_t skipped,
 	buf_fini(&id);
 }
 
+static void add_nearest(struct linking *l, struct slice header)
+{
+	add_links(l, value_of(header, "References"), 0, 1);
+	add_links(l, value_of(header, "In-Reply-To"), 0, 1);
+	add_links(l, value_of(header, "Message-ID"), 0, 1);
+}
+
 void jmap_links_add(struct slice header, struct buf *out)
 {
-	const size_t last = JMAP_LINKS_MAX - 3;
 	struct linking l = { .out = out, .start = out->len };
-	struct slice references, rest;
-	struct buf id = { 0 };
+	struct buf subject = { 0 }, id = { 0 };
+	struct slice references, rest, bare;
+	size_t last = JMAP_LINKS_MAX - NEAREST_LINKS;
 	size_t count = 0;
 
 	header = slice_first(header, JMAP_LINKS_HEADER_MAX);
 	rest = references = value_of(header, "References");
 	while (sort_next_message_id(&rest, &id))
 		count++;
-	add_subject(value_of(header, "Subject"), &l.subject);
-	add_links(&l, references, 0, 1);
-	add_links(&l, value_of(header, "In-Reply-To"), 0, 1);
-	add_links(&l, value_of(header, "Message-ID"), 0, 1);
+	fold_subject(value_of(header, "Subject"), &subject);
+	set_subject(&l, buf_slice(&subject));
+	add_nearest(&l, header);
+	bare = without_marks(buf_slice(&subject));
+	if (bare.len < subject.len) {
+		set_subject(&l, bare);
+		add_nearest(&l, header);
+		last -= NEAREST_LINKS;
+	}
 	add_links(&l, references, count > last ? count - last : 0, last);
 	buf_fini(&l.subject);
 	buf_fini(&l.text);
+	buf_fini(&subject);
 	buf_fini(&id);
 }
 

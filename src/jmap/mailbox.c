@@ -87,19 +87,30 @@ json_t *jmap_mailbox_json(const struct jmap_folder *folder,
 	return object;
 }
 
+/* Mustang expects a parent before its children. */
+static void add_object(const struct jmap_open *open,
+		       const struct jmap_folder *folder,
+		       const struct jmap_counts *counts, json_t *objects)
+{
+	struct jmap_id id = jmap_number_id(JMAP_MAILBOX_LETTER, folder->id);
+	const struct jmap_folder *parent =
+		jmap_folder_find(open, folder->parent);
+
+	if (json_object_get(objects, id.text))
+		return;
+	if (parent)
+		add_object(open, parent, counts, objects);
+	json_object_set_new(objects, id.text,
+			    jmap_mailbox_json(folder, counts));
+}
+
 static json_t *all_objects(struct jmap_job *job,
 			   const struct jmap_counts *counts)
 {
 	json_t *objects = jmap_hold(job, json_object());
 
-	for (size_t i = 0; i < job->open->folder_count; i++) {
-		const struct jmap_folder *folder = &job->open->folders[i];
-
-		json_object_set_new(
-			objects,
-			jmap_number_id(JMAP_MAILBOX_LETTER, folder->id).text,
-			jmap_mailbox_json(folder, counts));
-	}
+	for (size_t i = 0; i < job->open->folder_count; i++)
+		add_object(job->open, &job->open->folders[i], counts, objects);
 	return objects;
 }
 
@@ -120,7 +131,8 @@ static void got_counts(struct jmap_job *job)
 		if (object)
 			add_counts(object, &counts);
 	}
-	jmap_get_from(job, objects, PROPERTIES,
+	/* Twake Mail also asks for two properties of Apache James. */
+	jmap_get_from(job, objects, PROPERTIES " namespace rights",
 		      jmap_state(&job->open->states, JMAP_TYPE_MAILBOX));
 }
 

@@ -185,8 +185,9 @@ static void plan_all(struct jmap_job *job, struct change *c)
 		plan(c, JMAP_FOLDER_CREATE, c->wanted.path);
 	if (renames)
 		plan_rename(job, c);
-	if (c->old.id != 0 && (c->wanted.role != c->old.role ||
-			       (renames && c->old.is_role_by_name)))
+	if (c->old.id != 0 &&
+	    (c->wanted.role != c->old.role ||
+	     (renames && c->old.is_role_by_name && job->account->is_own)))
 		plan(c, JMAP_FOLDER_SET_ROLE, c->wanted.path);
 	if (c->wanted.sort_order != c->old.sort_order)
 		plan(c, JMAP_FOLDER_SET_ORDER, c->wanted.path);

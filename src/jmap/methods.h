@@ -16,6 +16,7 @@
 #define JMAP_QUERY JMAP_FILTER "position:i anchor:s anchorOffset:i limit:u "
 #define JMAP_DELTA JMAP_FILTER "sinceQueryState:S maxChanges:u upToId:s "
 #define JMAP_TREE "sortAsTree:b filterAsTree:b "
+#define JMAP_CYPHT_QUOTA "name:s scope:s folder:s " /* are ignored */
 #define JMAP_BODIES                                                   \
 	"bodyProperties:l fetchTextBodyValues:b maxBodyValueBytes:u " \
 	"fetchHTMLBodyValues:b fetchAllBodyValues:b "
@@ -71,7 +72,7 @@
 	  JMAP_SET "onSuccessUpdateEmail:o onSuccessDestroyEmail:l")           \
 	X(vacation_get, "VacationResponse/get", VACATION, ANY, JMAP_GET)       \
 	X(vacation_set, "VacationResponse/set", VACATION, ANY, JMAP_SET)       \
-	X(quota_get, "Quota/get", QUOTA, ANY, JMAP_GET)                        \
+	X(quota_get, "Quota/get", QUOTA, ANY, JMAP_GET JMAP_CYPHT_QUOTA)       \
 	X(quota_changes, "Quota/changes", QUOTA, ANY, JMAP_CHANGES)            \
 	X(quota_query, "Quota/query", QUOTA, ANY, JMAP_QUERY)                  \
 	X(quota_query_changes, "Quota/queryChanges", QUOTA, ANY, JMAP_DELTA)

@@ -13,6 +13,10 @@ struct jmap_personal {
 	size_t stored;                       /* of those */
 	struct jmap_states states;           /* with the submissions */
 	jmap_step *next;
+	/* private: of jmap_check_senders */
+	json_t *verdicts; /* by address */
+	json_t *senders;
+	jmap_step *after_check;
 };
 
 #define JMAP_IDENTITY_NOTES "identity/"
@@ -22,7 +26,12 @@ void jmap_identities_read(struct jmap_job *job, jmap_step *next);
 void jmap_vacation_read(struct jmap_job *job, jmap_step *next);
 void jmap_quotas_read(struct jmap_job *job, jmap_step *next);
 
-/* After jmap_identities_read. */
+/*
+ * After jmap_identities_read. The second knows the addresses of the identities
+ * that are built in, and those that the first has been given.
+ */
+void jmap_check_senders(struct jmap_job *job, json_t *addresses,
+			jmap_step *next);
 bool jmap_is_own_address(const struct jmap_job *job, struct slice address);
 
 static inline void jmap_personal_begin(struct jmap_job *job, jmap_step *next)

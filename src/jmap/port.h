@@ -25,6 +25,7 @@
 	X(EXCERPTS,     excerpts,     false)    \
 	X(QUOTA,        quota,        false)    \
 	X(ADDRESSES,    addresses,    false)    \
+	X(SENDER,       sender,       false)    \
 	X(NOTES,        notes,        false)    \
 	X(VACATION,     vacation,     false)    \
 	X(PUSH,         push,         false)    \
@@ -176,7 +177,7 @@ struct jmap_ask_quota {
 	uint64_t used[2];
 };
 
-/* The addresses that the user may send from, the main one first. */
+/* The addresses that have an identity, the main one first. */
 struct jmap_ask_addresses {
 	struct arena *arena;
 	bool sends; /* then the account sources judge the login too */
@@ -187,6 +188,12 @@ struct jmap_ask_addresses {
 	/* Why this login, and why this server, cannot send mail; or NULL. */
 	const char *login_refusal;
 	const char *server_refusal;
+};
+
+/* Whether the user may send from a further address, as through an MTA. */
+struct jmap_ask_sender {
+	struct slice address;
+	bool is_allowed; /* answer */
 };
 
 /* A value that is stored with the user, and is in backups. */

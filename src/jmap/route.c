@@ -92,6 +92,8 @@ struct jmap_route jmap_route_of(const struct http_request *request,
 	route.types = parameter(query, "types", arena);
 	route.close_after = parameter(query, "closeafter", arena);
 	route.ping = parameter(query, "ping", arena);
+	route.range = field(request, "Range", arena);
+	route.if_range = field(request, "If-Range", arena);
 	route.last_event = field(request, "Last-Event-ID", arena);
 	return route;
 }
@@ -143,7 +145,8 @@ size_t jmap_cors_fields(const struct http_request *request,
 	fields_r[n++] = (struct http_field){
 		SLICE_LIT("Access-Control-Allow-Headers"),
 		SLICE_LIT("Authorization, Content-Type, Accept, Cache-Control, "
-			  "Last-Event-ID, X-Requested-With")
+			  "Last-Event-ID, X-Requested-With, User-Agent, Range, "
+			  "If-Range")
 	};
 	fields_r[n++] =
 		(struct http_field){ SLICE_LIT("Access-Control-Max-Age"),

@@ -29,7 +29,10 @@ struct jmap_route {
 	struct slice type;  /* of the body; of a download as it is wanted */
 	struct slice account;
 	struct slice blob;
-	struct slice name; /* of a download */
+	/* JMAP_DOWNLOAD */
+	struct slice name;
+	struct slice range;
+	struct slice if_range;
 	/* JMAP_EVENTS */
 	struct slice types;
 	struct slice close_after;

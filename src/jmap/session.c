@@ -24,6 +24,7 @@ json_t *jmap_session_state(const struct jmap_job *job)
 	pack_bytes(&text, job->context->user);
 	pack_var(&text, job->context->message_max);
 	pack_var(&text, job->context->upload_quota);
+	buf_add_slice(&text, job->context->push_key);
 	for (size_t i = 0; i < job->account_count; i++) {
 		pack_var(&text, job->accounts[i].root);
 		pack_bytes(&text, job->accounts[i].name);
@@ -52,6 +53,11 @@ static json_t *capabilities(const struct jmap_job *job)
 	for (size_t i = JMAP_USES_MAIL; i < JMAP_CAPABILITIES; i++)
 		json_object_set_new(all, jmap_capability_names[i],
 				    json_object());
+	if (job->context->push_key.len > 0)
+		json_object_set_new(
+			all, JMAP_VAPID,
+			json_pack("{so}", "applicationServerKey",
+				  jmap_text(job->context->push_key)));
 	return all;
 }
 

@@ -23,7 +23,10 @@ enum jmap_capability {
 
 extern const char *const jmap_capability_names[JMAP_CAPABILITIES];
 
-#define JMAP_FIELDS_MAX 6 /* that a job adds to its response */
+/* It has no methods, and belongs to no account. */
+#define JMAP_VAPID "urn:ietf:params:jmap:webpush-vapid"
+
+#define JMAP_FIELDS_MAX 8 /* that a job adds to its response */
 
 struct jmap_job {
 	const struct jmap_context *context;
@@ -199,6 +202,9 @@ void jmap_note_created(struct jmap_job *job, const char *creation, json_t *id);
 
 /* Whether the request has the capability in `using`. */
 bool jmap_uses(const struct jmap_job *job, enum jmap_capability capability);
+
+/* Whether a later call of the request uses this one's result. */
+bool jmap_is_referred_to(const struct jmap_job *job);
 
 /* For job.c: the state of an API request, and the bytes that it holds. */
 void jmap_api_free(struct jmap_job *job);

@@ -1,6 +1,7 @@
 /*
  * EmailSubmission/set: checks a message and its envelope, and queues it.
  */
+#include "base/text/letter_case.h"
 #include "jmap/blob.h"
 #include "jmap/email/list.h"
 #include "jmap/message/dates.h"
@@ -19,7 +20,7 @@ struct submitting {
 	json_t *given;
 	json_t *record;
 	uint8_t email[JMAP_EMAIL_ID_SIZE];
-	const json_t *identity;
+	const json_t *identity; /* NULL: the client has named none */
 	json_t *sender;
 	json_t *recipients;
 };
@@ -86,6 +87,22 @@ static json_t *check_recipients(struct jmap_job *job, struct submitting *s)
 	return json_array_size(s->recipients) == 0
 		       ? jmap_set_error("noRecipients", NULL)
 		       : NULL;
+}
+
+/* Twake Mail names no identity. It is that of the author, or the main one. */
+static const json_t *identity_for(const struct jmap_job *job,
+				  const json_t *from)
+{
+	json_t *objects = job->personal->objects;
+	json_t *identity;
+	const char *id;
+
+	JMAP_EACH_MEMBER (objects, id, identity)
+		if (letter_case_eq(
+			    jmap_slice(json_object_get(identity, "email")),
+			    jmap_slice(from)))
+			return identity;
+	return json_object_iter_value(json_object_iter(objects));
 }
 
 /* Returns a SetError, or NULL. */
@@ -170,6 +187,8 @@ static void submit(struct jmap_job *job)
 		recipients[i] = jmap_slice(address);
 		json_array_append_new(to, address_object(address));
 	}
+	json_object_set(s->record, "identityId",
+			json_object_get(s->identity, "id"));
 	json_object_set_new(s->record, "envelope",
 			    json_pack("{so so}", "mailFrom",
 				      address_object(s->sender), "rcptTo", to));
@@ -217,6 +236,21 @@ static void check_message(struct jmap_job *job)
 	jmap_ask(job, JMAP_ASK_STAGE, submit);
 }
 
+static void look_up_senders(struct jmap_job *job)
+{
+	struct slice message = buf_slice(&job->blob->bytes);
+	struct submitting *s = job->state;
+	json_t *all = jmap_hold(job, jmap_header_addresses(message, "From"));
+
+	if (!s->identity)
+		s->identity = identity_for(job, json_array_get(all, 0));
+	json_array_extend(
+		all, jmap_hold(job, jmap_header_addresses(message, "Sender")));
+	json_array_append(all, s->sender);
+	json_array_append(all, json_object_get(s->identity, "email"));
+	jmap_check_senders(job, all, check_message);
+}
+
 static void load_email(struct jmap_job *job)
 {
 	struct submitting *s = job->state;
@@ -228,14 +262,13 @@ static void load_email(struct jmap_job *job)
 	}
 	s->record = jmap_hold(
 		job,
-		json_pack("{sO ss ss so}", "identityId",
-			  json_object_get(s->identity, "id"), "emailId",
-			  jmap_email_id(email.id).text, "threadId",
+		json_pack("{ss ss so}", "emailId", jmap_email_id(email.id).text,
+			  "threadId",
 			  jmap_number_id(JMAP_THREAD_LETTER, email.thread).text,
 			  "sendAt", jmap_utc_date_json(job->context->now_s)));
 	jmap_blob_load(job, job->open,
 		       slice_str(jmap_blob_id(0, email.id).text),
-		       job->context->message_max, check_message);
+		       job->context->message_max, look_up_senders);
 }
 
 /* Returns the property that is invalid, or NULL. */
@@ -252,7 +285,8 @@ static const char *read_creation(struct jmap_job *job, struct submitting *s)
 			      : json_object_getn(job->personal->objects,
 						 (const char *)identity.data,
 						 identity.len);
-	if (!s->identity)
+	if (!s->identity && (jmap_member(s->given, "identityId") ||
+			     json_object_size(job->personal->objects) == 0))
 		return "identityId";
 	if (!jmap_email_of(jmap_resolve(job, jmap_slice(jmap_member(
 						     s->given, "emailId"))),

@@ -1,5 +1,5 @@
 /*
- * Message encryption for Web Push (web_push.h).
+ * Encryption and signatures for Web Push (web_push.h).
  */
 #include "io/net/web_push.h"
 
@@ -12,10 +12,12 @@
 #include "base/digest.h"
 #include "base/panic.h"
 #include "base/random.h"
+#include "base/text/base64.h"
 
 #define CURVE "P-256"
 #define TAG_SIZE 16
-#define LAST_RECORD 2 /* the delimiter of the padding */
+#define NUMBER_SIZE 32 /* a private key, or half a signature */
+#define LAST_RECORD 2  /* the delimiter of the padding */
 
 /* NULL: it is no point of the curve. `private_key` may be NULL. */
 static EVP_PKEY *import_key(struct slice point, const uint8_t *private_key)
@@ -169,5 +171,88 @@ enum err web_push_encrypt(struct slice key, struct slice auth,
 	add_record(slice_of(sender->salt, sizeof(sender->salt)), &secret, plain,
 		   out);
 	secret_wipe(&secret, sizeof(secret));
+	return ERR_NONE;
+}
+
+/* ---- VAPID ---- */
+
+static void add_base64url(struct slice octets, struct buf *out)
+{
+	size_t at = out->len;
+
+	base64_encode(octets, out);
+	for (; at < out->len && out->data[at] != '='; at++)
+		if (out->data[at] == '+' || out->data[at] == '/')
+			out->data[at] = out->data[at] == '+' ? '-' : '_';
+	out->len = at;
+}
+
+static void add_number(const BIGNUM *number, struct buf *out)
+{
+	MUST(BN_bn2binpad(number, buf_reserve(out, NUMBER_SIZE), NUMBER_SIZE) >
+	     0);
+	out->len += NUMBER_SIZE;
+}
+
+void web_push_make_identity(struct buf *out)
+{
+	struct web_push_sender made;
+	EVP_PKEY *key = make_key(&made);
+	BIGNUM *number = NULL;
+
+	MUST(EVP_PKEY_get_bn_param(key, OSSL_PKEY_PARAM_PRIV_KEY, &number));
+	add_number(number, out);
+	buf_add(out, made.public_key, sizeof(made.public_key));
+	BN_clear_free(number);
+	EVP_PKEY_free(key);
+}
+
+void web_push_add_public_key(struct slice identity, struct buf *out)
+{
+	add_base64url(slice_from(identity, NUMBER_SIZE), out);
+}
+
+/* ES256 has the two numbers side by side, where OpenSSL gives DER. */
+static void add_signature(EVP_PKEY *key, struct slice text, struct buf *out)
+{
+	EVP_MD_CTX *context = EVP_MD_CTX_new();
+	uint8_t der[3 * NUMBER_SIZE];
+	const uint8_t *at = der;
+	size_t len = sizeof(der);
+	ECDSA_SIG *signature;
+
+	MUST(context &&
+	     EVP_DigestSignInit(context, NULL, EVP_sha256(), NULL, key) > 0 &&
+	     EVP_DigestSign(context, der, &len, text.data, text.len) > 0);
+	signature = d2i_ECDSA_SIG(NULL, &at, (long)len);
+	MUST(signature);
+	add_number(ECDSA_SIG_get0_r(signature), out);
+	add_number(ECDSA_SIG_get0_s(signature), out);
+	ECDSA_SIG_free(signature);
+	EVP_MD_CTX_free(context);
+}
+
+enum err web_push_authorize(struct slice identity, struct slice claims,
+			    struct buf *out)
+{
+	EVP_PKEY *key =
+		import_key(slice_from(identity, NUMBER_SIZE), identity.data);
+	struct buf signature = { 0 };
+	size_t start;
+
+	if (!key)
+		return ERR_INVALID;
+	buf_add_str(out, "vapid t=");
+	start = out->len;
+	add_base64url(SLICE_LIT("{\"typ\":\"JWT\",\"alg\":\"ES256\"}"), out);
+	buf_add_octet(out, '.');
+	add_base64url(claims, out);
+	add_signature(key, slice_from(buf_slice(out), start), &signature);
+	buf_add_octet(out, '.');
+	add_base64url(buf_slice(&signature), out);
+	buf_add_str(out, ", k=");
+	web_push_add_public_key(identity, out);
+	buf_fini(&signature);
+	EVP_PKEY_free(key);
 	return ERR_NONE;
 }

@@ -1,5 +1,6 @@
 /*
- * Message encryption for Web Push: RFC 8291, in one record of RFC 8188.
+ * Web Push: message encryption (RFC 8291, in one record of RFC 8188), and the
+ * sender's identity (VAPID, RFC 8292).
  */
 #ifndef IO_WEB_PUSH_H
 #define IO_WEB_PUSH_H
@@ -30,5 +31,18 @@ bool web_push_is_key(struct slice key);
 must_use enum err web_push_encrypt(struct slice key, struct slice auth,
 				   const struct web_push_sender *sender,
 				   struct slice plain, struct buf *out);
+
+/* Appends a new identity: a private key, and its public one. */
+void web_push_make_identity(struct buf *out);
+
+/* Appends the public key in URL-safe base64. */
+void web_push_add_public_key(struct slice identity, struct buf *out);
+
+/*
+ * Appends the value of Authorization, with a JWT of the JSON `claims`.
+ * ERR_INVALID: a bad identity.
+ */
+must_use enum err web_push_authorize(struct slice identity, struct slice claims,
+				     struct buf *out);
 
 #endif

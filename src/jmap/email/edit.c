@@ -80,8 +80,11 @@ static bool add_members(struct lists *l, json_t *object, add_member *add)
 	const char *name;
 	json_t *value;
 
+	/* Mustang and Bulwark keep a removed member as null or false. */
 	JMAP_EACH_MEMBER (object, name, value)
-		if (!json_is_true(value) || !add(l, name, true))
+		if (json_is_true(value)
+			    ? !add(l, name, true)
+			    : !json_is_false(value) && !json_is_null(value))
 			return false;
 	return !object || json_is_object(object);
 }

@@ -9,6 +9,7 @@
 #include "jmap/email/edit.h"
 #include "jmap/message/dates.h"
 #include "jmap/message/parts.h"
+#include "mail/fuzzy.h"
 
 #define CONDITIONS                                                        \
 	"inMailbox:s inMailboxOtherThan:l before:s after:s minSize:u "    \
@@ -119,35 +120,6 @@ bool jmap_thread_has_keyword(const struct jmap_thread_keywords *keywords,
 
 /* ---- text ---- */
 
-/* Takes the next word or quoted phrase off `*text`. False: there is none. */
-static bool next_term(struct slice *text, struct arena *arena,
-		      struct slice *term_r)
-{
-	uint8_t quote = 0;
-	uint8_t *term;
-	size_t len = 0, at;
-
-	*text = slice_trim(*text);
-	if (text->len == 0)
-		return false;
-	if ((text->data[0] == '"' || text->data[0] == '\'') &&
-	    slice_find(slice_from(*text, 1), text->data[0]) + 1 < text->len)
-		quote = text->data[0];
-	term = arena_alloc(arena, text->len);
-	for (at = quote != 0; at < text->len; at++) {
-		uint8_t c = text->data[at];
-
-		if (quote ? c == quote : c <= ' ')
-			break;
-		if (quote && c == '\\' && at + 1 < text->len)
-			c = text->data[++at];
-		term[len++] = c;
-	}
-	*text = slice_from(*text, at + 1);
-	*term_r = slice_of(term, len);
-	return true;
-}
-
 static void add_key(const char *key, struct slice text, struct buf *out)
 {
 	buf_printf(out, "%s \"", key);
@@ -161,17 +133,20 @@ static void add_key(const char *key, struct slice text, struct buf *out)
 	buf_add_octet(out, '"');
 }
 
-/* TEXT lets the search index narrow it down, but matches any header field. */
+static const char *const text_keys[] = { " TEXT", " FROM",    " TO",  " CC",
+					 " BCC",  " SUBJECT", " BODY" };
+
+/*
+ * Without FUZZY. TEXT lets the search index narrow it down, but matches any
+ * header field.
+ */
 static void add_term(enum condition condition, struct slice term,
 		     struct buf *out)
 {
-	static const char *const keys[] = { " TEXT", " FROM",    " TO",  " CC",
-					    " BCC",  " SUBJECT", " BODY" };
-
-	add_key(keys[condition - TEXT], term, out);
+	add_key(text_keys[condition - TEXT], term, out);
 	for (unsigned k = FROM; condition == TEXT && k <= BODY; k++) {
 		buf_add_str(out, k < BODY ? " OR" : "");
-		add_key(keys[k - TEXT], term, out);
+		add_key(text_keys[k - TEXT], term, out);
 	}
 }
 
@@ -210,14 +185,21 @@ static bool add_text_keys(struct parser *p, const struct jmap_filter *node,
 			  struct buf *keys)
 {
 	struct slice text = jmap_slice(node->value), term;
+	bool has_fuzzy = p->job->context->has_fuzzy;
+	size_t count = 0;
 
 	if (text.len > TEXT_MAX)
 		return refuse(p, "unsupportedFilter", "a text is too long");
-	for (size_t count = 0; next_term(&text, &p->job->arena, &term);
-	     count++) {
-		if (count == JMAP_TERMS_MAX)
+	while (mail_fuzzy_next_term(&text, &p->job->arena, &term)) {
+		if (term.len > 0 && count++ == JMAP_TERMS_MAX)
 			return refuse(p, "unsupportedFilter", "too many words");
-		add_term((enum condition)node->condition, term, keys);
+		if (term.len > 0 && !has_fuzzy)
+			add_term((enum condition)node->condition, term, keys);
+	}
+	if (count > 0 && has_fuzzy) {
+		buf_add_str(keys, " FUZZY");
+		add_key(text_keys[node->condition - TEXT],
+			jmap_slice(node->value), keys);
 	}
 	return true;
 }
@@ -435,7 +417,7 @@ static bool add_terms(struct jmap_filter *node, bool is_required unused_arg,
 	if (is_negated ||
 	    (node->condition != TEXT && node->condition != t->condition))
 		return true;
-	while (next_term(&text, &t->job->arena, &term))
+	while (mail_fuzzy_next_term(&text, &t->job->arena, &term))
 		if (term.len > 0)
 			buf_add(t->list, &term, sizeof(term));
 	return true;

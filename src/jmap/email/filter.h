@@ -1,8 +1,8 @@
 /*
  * The filter of Email/query (RFC 8621 section 4.4.1).
  *
- * A condition on text is an IMAP SEARCH in each mailbox, so it finds what IMAP
- * finds and uses the same index.
+ * A condition on text is a fuzzy IMAP SEARCH in each mailbox, so it finds what
+ * that finds and uses the same index.
  */
 #ifndef JMAP_EMAIL_FILTER_H
 #define JMAP_EMAIL_FILTER_H

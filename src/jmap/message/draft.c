@@ -604,7 +604,9 @@ static void check_value(struct parser *parser, const char *id,
 	{
 		bool is_unset = json_is_false(value) || json_is_null(value);
 
+		/* Twake Mail adds language fields, which belong to no part. */
 		if (strcmp(key, "value") != 0 &&
+		    !slice_has_prefix(slice_str(key), SLICE_LIT("header:")) &&
 		    !(is_unset &&
 		      is_one_of(key, "isEncodingProblem isTruncated")))
 			reject(parser, path, key);
@@ -619,7 +621,10 @@ static bool parse_email_field(struct object *object, const char *key,
 	if (!jmap_field_find(slice_str(key), &field) &&
 	    !jmap_field_parse(slice_str(key), &field))
 		return false;
+	/* Twake Mail sets Return-Path, which only the final delivery writes. */
 	return json_is_null(value) ||
+	       (field.form == JMAP_FORM_TEXT &&
+		is(field.name, "Return-Path")) ||
 	       (!slice_has_prefix_nocase(field.name, SLICE_LIT("Content-")) &&
 		claim_field(object, &field) &&
 		add_field(object, &field, value));

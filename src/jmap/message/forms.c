@@ -63,7 +63,11 @@ bool jmap_form_is_allowed(struct slice name, enum jmap_form form)
 		form = JMAP_FORM_ADDRESSES;
 	for (size_t i = 0; i < ARRAY_LEN(known); i++)
 		if (slice_eq_nocase(name, slice_str(known[i].name)))
-			return form == JMAP_FORM_RAW || form == known[i].form;
+			return form == JMAP_FORM_RAW || form == known[i].form ||
+			       (form == JMAP_FORM_TEXT &&
+				known[i].form < JMAP_FORM_ADDRESSES) ||
+			       (form == JMAP_FORM_TEXT &&
+				known[i].form == JMAP_FORM_URLS);
 	return true;
 }
 

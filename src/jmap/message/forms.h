@@ -38,7 +38,10 @@ bool jmap_field_parse(struct slice property, struct jmap_field *field_r);
 /* Looks up a convenience property of an Email, such as "sentAt". */
 bool jmap_field_find(struct slice property, struct jmap_field *field_r);
 
-/* A field that RFC 5322 and RFC 2369 do not define allows every form. */
+/*
+ * A field that RFC 5322 and RFC 2369 do not define allows every form. Beyond
+ * RFC 8621, trace and list fields allow text, as Twake Mail asks for that.
+ */
 bool jmap_form_is_allowed(struct slice name, enum jmap_form form);
 
 /* `value` is what follows the colon, with its folds. */

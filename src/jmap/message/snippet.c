@@ -1,12 +1,13 @@
 /*
- * Search snippets. Terms are found in a case-folded copy of the text, which has
- * the same number of characters.
+ * Search snippets. Terms are found in the fuzzy form of the text
+ * (mail/fuzzy.h).
  */
 #include "jmap/message/snippet.h"
 
-#include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "jmap/message/output.h"
+#include "mail/fuzzy.h"
+#include "mail/match.h"
 #include "mail/preview.h"
 
 #define MARK_OPEN "<mark>"
@@ -60,33 +61,59 @@ static void mark_term(struct slice text, struct slice term, bool *marks)
 	}
 }
 
+/* ends[i] is where the form of the character at byte i ends in `out`. */
+static void fold(struct slice text, struct buf *out, size_t *ends)
+{
+	struct mail_fold letters = { 0 };
+	struct buf folded = { 0 };
+	bool after_space = true;
+
+	for (size_t at = 0; at < text.len; at += char_len(text.data[at])) {
+		uint8_t c = text.data[at];
+
+		buf_clear(&folded);
+		if (c >= 0x80)
+			mail_fold_run(&letters,
+				      slice_of(text.data + at, char_len(c)),
+				      &folded);
+		else
+			buf_add_octet(&folded, c);
+		mail_fuzzy_add(buf_slice(&folded), &after_space, out);
+		ends[at] = out->len;
+	}
+	for (size_t i = 0; i < out->len; i++)
+		if (out->data[i] >= 'a' && out->data[i] <= 'z')
+			out->data[i] -= 'a' - 'A';
+	mail_fold_fini(&letters);
+	buf_fini(&folded);
+}
+
 /* Sets marks[i] if a character of a match starts at byte i. */
 static void find_terms(struct slice text, const struct slice *terms,
-		       size_t count, bool one_line, bool *marks)
+		       size_t count, bool *marks)
 {
+	size_t *ends = mem_zalloc(text.len + 1, sizeof(*ends));
 	struct buf folded = { 0 };
-	struct buf term = { 0 };
-	struct buf folded_term = { 0 };
 	bool *folded_marks;
 
-	letter_case_fold(text, &folded);
+	fold(text, &folded, ends);
 	folded_marks = mem_zalloc(folded.len + 1, sizeof(bool));
 	for (size_t i = 0; i < count; i++) {
-		prepare(terms[i], one_line, &term);
-		buf_clear(&folded_term);
-		letter_case_fold(buf_slice(&term), &folded_term);
-		mark_term(buf_slice(&folded), buf_slice(&folded_term),
+		struct mail_needle *term = mail_needle_new_fuzzy(terms[i]);
+
+		mark_term(buf_slice(&folded), mail_needle_folded(term),
 			  folded_marks);
+		mail_needle_free(&term);
 	}
-	for (size_t at = 0, from = 0; at < text.len;) {
-		marks[at] = folded_marks[from];
-		at += char_len(text.data[at]);
-		from += char_len(folded.data[from]);
-	}
+	/* A character without a form goes with the one before it. */
+	for (size_t at = 0, from = 0; at < text.len;
+	     from = ends[at], at += char_len(text.data[at]))
+		marks[at] = ends[at] > 0 &&
+			    (folded_marks[ends[at] - 1] ||
+			     (from < ends[at] && folded_marks[from]));
 	mem_free(folded_marks);
+	mem_free(ends);
 	buf_fini(&folded);
-	buf_fini(&term);
-	buf_fini(&folded_term);
 }
 
 /* The HTML for the character at `at`. */
@@ -168,7 +195,7 @@ bool jmap_snippet_mark(struct slice text, const struct slice *terms,
 	prepare(text, max > 0, &clean);
 	text = buf_slice(&clean);
 	marks = mem_zalloc(text.len + 1, sizeof(bool));
-	find_terms(text, terms, count, max > 0, marks);
+	find_terms(text, terms, count, marks);
 	while (first < text.len && !marks[first])
 		first++;
 	if (first < text.len && max > 0)

@@ -26,11 +26,14 @@ struct jmap_results jmap_results_of(const json_t *ids)
 				      json_array_size(ids), id_in_array, ids };
 }
 
+/* Twake Mail hands all ids of a query without a limit to a /get. */
 size_t jmap_query_limit(const struct jmap_job *job)
 {
 	const json_t *given = jmap_arg(job, "limit");
 
-	return given && json_integer_value(given) < JMAP_QUERY_MAX
+	if (!given)
+		return jmap_is_referred_to(job) ? JMAP_GET_MAX : JMAP_QUERY_MAX;
+	return json_integer_value(given) < JMAP_QUERY_MAX
 		       ? (size_t)json_integer_value(given)
 		       : JMAP_QUERY_MAX;
 }
@@ -88,8 +91,8 @@ void jmap_query_report(struct jmap_job *job, const struct jmap_results *results,
 	jmap_put(job, "position", json_integer((json_int_t)position));
 	put_total(job, results);
 	if (wanted ? json_integer_value(wanted) > JMAP_QUERY_MAX
-		   : json_array_size(ids) == JMAP_QUERY_MAX)
-		jmap_put(job, "limit", json_integer(JMAP_QUERY_MAX));
+		   : json_array_size(ids) == limit)
+		jmap_put(job, "limit", json_integer((json_int_t)limit));
 	jmap_done(job);
 }
 

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "http/range.h"
 #include "http/sender.h"
 #include "http/route.h"
 #include "../../support/drivers.h"
@@ -96,7 +97,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct buf whole = { 0 };
 	struct buf split = { 0 };
+	struct http_range range;
 
+	(void)http_range_parse(slice_of(data, size), size, &range);
+	MUST(range.offset <= size && range.len <= size - range.offset);
 	run(slice_of(data, size), SIZE_MAX, &whole);
 	run(slice_of(data, size), 1 + size % 7, &split);
 	MUST(slice_eq(buf_slice(&whole), buf_slice(&split)));

@@ -2,6 +2,7 @@
 """JMAP's uploads, downloads, events and limits, also where a frontend stores
 no mail, and where nodes stop."""
 
+import base64
 import http.client
 import json
 import socket
@@ -80,6 +81,31 @@ def blobs_travel_in_any_framing():
         same(response(link).status, 400)
     with refused(404):
         ann.upload(b"x", "a/b", "A0")
+
+
+@test
+def downloads_honour_a_range():
+    ann = User(NODE, "ranges")
+    data = murder.noise(2, 2 * MEGA)
+    part = ann.get("Email", ann.append("INBOX", letter(
+        "a", "Content-Type: a/b\nContent-Transfer-Encoding: base64\n",
+        base64.encodebytes(data).decode())))["attachments"][0]["blobId"]
+
+    def get(blob, *fields):
+        with begin(ann, head(ann, "GET", download_url(ann, blob),
+                             *fields)) as link:
+            reply = response(link)
+            return reply.status, reply.headers["Content-Range"], reply.read()
+
+    for blob in ann.upload(data, "a/b")["blobId"], part:
+        for first, last in (0, 0), (7, len(data) - 2):
+            assert get(blob, f"Range: bytes={first}-{last}",
+                       f'If-Range: "{blob}"') == (
+                206, f"bytes {first}-{last}/{len(data)}", data[first:last + 1])
+        same(get(blob, "Range: bytes=-3")[2], data[-3:])
+        same(get(blob, f"Range: bytes={len(data)}-")[:2],
+             (416, f"bytes */{len(data)}"))
+        assert get(blob, "Range: bytes=0-0", 'If-Range: "x"')[2] == data
 
 
 @test

@@ -308,6 +308,47 @@ def attachments_come_back_as_they_were_sent():
 
 
 @test
+def a_search_sees_the_text_that_the_reader_sees():
+    ann = User(NODE, "reader")
+    page = ann.append("INBOX", letter(
+        "a", "Content-Type: text/html\n",
+        "<table>R&eacute;sum&eacute;</table>"))
+    ann.append("INBOX", letter("b", "Received: by resume\n"))
+    same(ann.query({"text": "table"}), [])
+    for text in "resume", "RÉSU*":
+        same(ann.query({"text": text}), [page])
+    same(ann.call("SearchSnippet/get", filter={"text": "resume*"},
+                  emailIds=[page])["list"][0]["preview"], "<mark>Résumé</mark>")
+
+
+@test
+def replies_stay_in_their_thread_in_any_language():
+    ann = User(NODE, "polyglot")
+
+    def thread(subject, header="References: <1@x>\n"):
+        return ann.get("Email", ann.append(
+            "INBOX", letter(subject, header)))["threadId"]
+
+    first = thread("Plan: June", "Message-ID: <1@x>\n")
+    for mark in "AW: ", "SV: [list] Odp: ", "回复：", "Re : ", "Απ: ":
+        same(thread(mark + "Plan: June"), first)
+    assert thread("AW: Another subject") != first
+
+
+@test
+def the_mailbox_list_suits_twake_and_mustang():
+    ann = User(NODE, "lister")
+    child, parent = (ann.create("Mailbox", name=name) for name in "ab")
+    same(ann.update("Mailbox", child, {"parentId": parent}), "ok")
+    ids = [box["id"] for box in ann.call(
+        "Mailbox/get", properties=["name", "namespace", "rights"])["list"]]
+    assert ids.index(parent) < ids.index(child)
+    email = ann.append("INBOX", letter("a", "List-Post: <mailto:l@x>\n"))
+    same(ann.get("Email", email, properties=["header:List-Post:asText"]),
+         {"id": email, "header:List-Post:asText": "<mailto:l@x>"})
+
+
+@test
 def queries_filter_sort_and_page():
     ann = User(NODE, "query")
     a = ann.append("INBOX", letter(

@@ -11,6 +11,7 @@ import ssl
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import backup_site
@@ -18,7 +19,7 @@ import cluster
 import jmap_client
 import murder
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, utils
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from murder import ok
@@ -68,6 +69,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             body = receiver.keys[name].decrypt(body)
         assert self.headers["Content-Type"] == "application/json"
         assert int(self.headers["TTL"]) > 0
+        receiver.authorizations.append(self.headers["Authorization"])
         status = receiver.statuses.get(name, 201)
         receiver.requests.append((name, status, json.loads(body)))
         if status == "hang":
@@ -93,6 +95,7 @@ class Receiver(http.server.ThreadingHTTPServer):
         self.settings = (f'jmap = {{ push_hosts = [ "{self.host}" ]; '
                          f'push_ca_file = "{certificate}"; }};')
         self.keys, self.statuses, self.requests = {}, {}, []
+        self.authorizations = []
         self.closing = threading.Event()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -172,6 +175,36 @@ def append(node, user="john", folder="INBOX"):
 
 def utc(seconds):
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
+
+
+def vapid_key(node):
+    return login(node).session["capabilities"][
+        "urn:ietf:params:jmap:webpush-vapid"]["applicationServerKey"]
+
+
+@test
+def messages_are_signed_with_the_key_of_the_session():
+    with one_node() as (receiver, node), ThreadPoolExecutor(4) as pool:
+        [key] = set(pool.map(vapid_key, [node] * 4))
+        node.stop()
+        node.start()
+        subscribe(receiver, login(node), "signed")
+        token, shown = receiver.authorizations[0].removeprefix(
+            "vapid t=").split(", k=")
+        assert shown == key == vapid_key(node)
+        head, claims, signature, point = (
+            base64.urlsafe_b64decode(text + "==")
+            for text in (*token.split("."), key))
+        ec.EllipticCurvePublicKey.from_encoded_point(
+            ec.SECP256R1(), point).verify(
+                utils.encode_dss_signature(int.from_bytes(signature[:32]),
+                                           int.from_bytes(signature[32:])),
+                token.rpartition(".")[0].encode(), ec.ECDSA(hashes.SHA256()))
+        claims = json.loads(claims)
+        assert json.loads(head) == {"typ": "JWT", "alg": "ES256"}
+        assert claims["aud"] == "https://" + receiver.host, claims
+        assert claims["exp"] < time.time() + 86400, claims
+        assert claims["sub"].startswith("mailto:postmaster@"), claims
 
 
 @test

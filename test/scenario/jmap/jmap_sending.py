@@ -101,6 +101,45 @@ def only_own_addresses_can_send():
 
 
 @test
+def members_send_as_their_team():
+    una, vic, wes = (User(NODE, name + "@example.org")
+                     for name in ("una", "vic", "wes"))
+    header = "From: help@example.org\nTo: helped@example.net\n"
+    NODE.ctl("alias", "add", "help@example.org", una.name, vic.name)
+    assert "help@example.org" in [
+        one["email"] for one in una.call("Identity/get")["list"]]
+    same(submit(wes, header), "forbiddenFrom")
+    same(submit(una, header, "help@example.org", ["helped@example.net"]), "ok")
+    same(received("helped@example.net")["From"], "help@example.org")
+    same(submit(una, "From: una+a@example.org\nTo: a@example.net\n"), "ok")
+    same(submit(una, "From: una@example.com\nTo: a@example.net\n"),
+         "forbiddenFrom")
+    NODE.ctl("alias", "remove", "help@example.org", una.name)
+    same(submit(una, header + "A: 1\n"), "forbiddenFrom")
+
+
+@test
+def mail_is_sent_as_twake_and_bulwark_send_it():
+    tia = User(NODE, "tia@example.org")
+    responses = tia.request([
+        ["Email/set", {"accountId": tia.account, "create": {"d": {
+            "mailboxIds": {tia.mailbox("inbox"): True},
+            "keywords": {"$draft": True, "$seen": False},
+            "from": [{"email": tia.name}], "to": [{"email": "t@example.net"}],
+            "header:Return-Path:asText": "boss@example.org",
+            "textBody": [{"partId": "1"}],
+            "bodyValues": {"1": {
+                "value": "hi", "header:Accept-Language:asText": "fr"}}}}}, "0"],
+        ["EmailSubmission/set", {"accountId": tia.account,
+                                 "create": {"s": {"emailId": "#d"}}}, "1"]],
+        using=[jmap_client.CORE, jmap_client.MAIL])["methodResponses"]
+    assert responses[1][1]["created"], responses
+    assert "boss" not in str(received("t@example.net"))
+    same(tia.call("EmailSubmission/get")["list"][0]["identityId"],
+         identity(tia))
+
+
+@test
 def refused_mail_bounces_and_deferred_mail_is_queued():
     eve = User(NODE, "eve@example.org")
     RELAY.replies["RCPT", "no@example.net"] = "550 5.1.1 unknown"

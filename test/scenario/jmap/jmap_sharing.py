@@ -67,6 +67,27 @@ def hidden_folders_leave_no_trace():
 
 
 @test
+def a_deputy_sees_the_roles_and_blobs_of_the_owner():
+    ann, bob = pair("deputy")
+    blob = ann.get("Email", ann.append("INBOX", letter("a")))["blobId"]
+    ann.create("Mailbox", name="Old", role="archive")
+    for folder in "INBOX", "Old":
+        share(ann, folder, bob.name, "lr")
+    own, bob.at = bob.account, ann.account
+    same({box["role"] for box in bob.tree().values()}, {"inbox", "archive"})
+    same(bob.download(blob, own), letter("a"))
+    ann.append("Junk", letter("c"))
+    share(ann, "Old", bob.name, "lrk")
+    share(ann, "Junk", bob.name, "lrx")
+    same(bob.update("Mailbox", bob.mailbox("junk"), {
+        "name": "Plans", "parentId": bob.mailbox("archive")}), "ok")
+    same(ann.tree()["Old > Plans"]["role"], None)
+    share(ann, "INBOX", bob.name, None)
+    with refused(404):
+        bob.download(blob, own)
+
+
+@test
 def each_change_needs_its_right():
     ann, bob = pair("rights")
     ann.append("Other", letter("other"))
@@ -160,7 +181,8 @@ def domains_and_shared_folders_are_as_in_imap():
 
 
 with jmap_client.enable(murder.Node(
-        settings="acl.share_across_domains = true;")) as NODE:
+        settings='acl.share_across_domains = true;'
+                 'special_use.junk = ["Junk"];')) as NODE:
     status = run_all(test)
     NODE.verify()
 raise SystemExit(status)

@@ -548,6 +548,10 @@ static enum err answer_read(struct fake_port *port, struct jmap_ask *ask)
 		ask->addresses.list = &address;
 		ask->addresses.count = 1;
 		break;
+	case JMAP_ASK_SENDER:
+		ask->sender.is_allowed = slice_has_prefix(ask->sender.address,
+							  SLICE_LIT("team@"));
+		break;
 	case JMAP_ASK_NOTES:
 		list_notes(port, &ask->notes);
 		break;

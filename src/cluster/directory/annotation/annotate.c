@@ -243,6 +243,10 @@ static void write_change(struct directory_apply *a, const struct annotating *n,
 			       ? found
 			       : !found || !slice_eq(old.value, entry.value);
 
+	if (found && entry.user == ANNOTATION_SHARED &&
+	    entry.mailbox == ANNOTATION_SERVER &&
+	    slice_eq(entry.name, SLICE_LIT(ANNOTATION_PUSH_IDENTITY)))
+		return;
 	if (n->changes[i].removes)
 		annotation_row_del(a, &entry);
 	else

@@ -15,6 +15,9 @@
 
 #define ANNOTATION_JMAP "jmap/" /* of private annotations of the server */
 
+/* A shared annotation of the server. It keeps the value that it gets first. */
+#define ANNOTATION_PUSH_IDENTITY ANNOTATION_JMAP "push/identity"
+
 #define ANNOTATION_NAME_MAX 400          /* bytes; not empty, no NUL */
 #define ANNOTATION_VALUE_MAX (32 * 1024) /* bytes of any kind */
 

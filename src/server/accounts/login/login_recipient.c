@@ -31,6 +31,7 @@ struct lookup {
 	bool needs_no_users;
 	bool needs_read_index;
 	bool only_catch_all;
+	bool only_hosted;
 	bool refuses_contacts;
 	bool wants_owners;
 	bool is_stuck;     /* ERR_UNAVAILABLE until an administrator acts */
@@ -346,11 +347,28 @@ static void answered(struct task *task)
 		    ERR_NONE);
 }
 
+static enum err check_domain(struct flow *flow, struct store_txn *txn)
+{
+	const struct lookup *lookup = flow->owner;
+	struct slice domain;
+	struct slice local;
+
+	names_split_user(lookup->address, &local, &domain);
+	return recipient_domain_exists(flow->node->settings, txn, domain)
+		       ? ERR_NONE
+		       : ERR_NOTFOUND;
+}
+
 static struct flow_next ask(struct flow *flow)
 {
 	struct lookup *lookup = flow->owner;
-	enum err err = flow_read(flow, 0, find_here);
+	enum err err = lookup->only_hosted ? flow_read(flow, 0, check_domain)
+					   : ERR_NONE;
 
+	if (err)
+		return flow_end(flow, err);
+	lookup->only_hosted = false;
+	err = flow_read(flow, 0, find_here);
 	if (err == ERR_INUSE)
 		return login_kept_release(flow, lookup->kept,
 					  lookup->ask.steps != NULL, RELEASED);
@@ -517,6 +535,17 @@ void login_recipient_exists(struct server_loop *loop, struct slice address,
 
 	lookup->done = done;
 	lookup->needs_no_users = needs_no_users;
+	lookup->needs_read_index = true;
+	flow_start(&lookup->flow, &table, finish);
+}
+
+void login_recipient_senders(struct server_loop *loop, struct slice address,
+			     login_recipient_done *done, void *owner)
+{
+	struct lookup *lookup = lookup_new(loop, address, owner);
+
+	lookup->done = done;
+	lookup->only_hosted = true;
 	lookup->needs_read_index = true;
 	flow_start(&lookup->flow, &table, finish);
 }

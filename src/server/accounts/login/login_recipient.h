@@ -39,7 +39,17 @@ void login_recipient_exists(struct server_loop *loop, struct slice address,
 			    bool needs_no_users, login_recipient_done *done,
 			    void *owner);
 
-/* The same, but `users` are all who get the mail: ERR_LIMIT with contacts. */
+/*
+ * Who may send as the address, as in the MTA's map `senders`: those who get its
+ * mail, if its domain is one of this cluster's.
+ */
+void login_recipient_senders(struct server_loop *loop, struct slice address,
+			     login_recipient_done *done, void *owner);
+
+/*
+ * As login_recipient_exists, but `users` are all who get the mail: ERR_LIMIT
+ * with contacts.
+ */
 void login_recipient_all(struct server_loop *loop, struct slice address,
 			 login_recipient_done *done, void *owner);
 

@@ -7,6 +7,7 @@
 
 #include "base/compare.h"
 #include "cluster/directory/annotation/annotation.h"
+#include "node/core/node.h"
 #include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/login/client_login.h"
@@ -25,6 +26,7 @@ struct lister {
 	const struct settings *settings;
 	struct store_txn *txn;
 	const struct emails_reader *reader;
+	bool has_shared_roles;
 	struct arena *arena;
 	struct namespace_view view;
 	struct slice root_path;
@@ -209,7 +211,7 @@ static void finish(struct lister *l, struct entry *entries, size_t count)
 {
 	struct emails_folders *folders = l->folders;
 	bool is_own = l->reader->key.root == l->reader->key.reader;
-	uint8_t taken = is_own ? 0 : UINT8_MAX;
+	uint8_t taken = is_own || l->has_shared_roles ? 0 : UINT8_MAX;
 
 	for (size_t i = 0; i < count; i++)
 		place(l, entries, count, &entries[i]);
@@ -230,13 +232,15 @@ static void finish(struct lister *l, struct entry *entries, size_t count)
 	}
 }
 
-enum err emails_folders_read(const struct settings *settings,
-			     struct store_txn *txn,
+enum err emails_folders_read(const struct node *node, struct store_txn *txn,
 			     const struct emails_reader *reader,
 			     struct arena *arena,
 			     struct emails_folders *folders_r)
 {
+	const struct settings *settings = node->settings;
 	struct lister l = { .settings = settings,
+			    .has_shared_roles =
+				    node_has(node, FEATURE_SHARED_ROLES),
 			    .txn = txn,
 			    .reader = reader,
 			    .arena = arena,

@@ -9,6 +9,7 @@
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "jmap/port.h"
 
+struct node;
 struct settings;
 
 /* The private annotation of a folder that has its sortOrder, in decimal. */
@@ -42,7 +43,7 @@ struct emails_reader {
 };
 
 /* The result is in `arena`. ERR_NOTFOUND: the user sees none. */
-must_use enum err emails_folders_read(const struct settings *settings,
+must_use enum err emails_folders_read(const struct node *node,
 				      struct store_txn *txn,
 				      const struct emails_reader *reader,
 				      struct arena *arena,

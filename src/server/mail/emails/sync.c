@@ -45,8 +45,8 @@ static enum err read_folders(struct flow *flow, struct store_txn *txn)
 	struct emails_sync *sync = flow->owner;
 
 	arena_clear(sync->arena);
-	return emails_folders_read(flow->node->settings, txn, &sync->reader,
-				   sync->arena, &sync->folders);
+	return emails_folders_read(flow->node, txn, &sync->reader, sync->arena,
+				   &sync->folders);
 }
 
 static enum err list_work(struct flow *flow)

@@ -11,6 +11,8 @@
 #include "server/accounts/login/client_login.h"
 #include "server/accounts/login/login_profile.h"
 #include "server/mail/sieve/away.h"
+#include "cluster/directory/accounts/people.h"
+#include "server/accounts/login/login_recipient.h"
 
 static bool find_user(const struct jmap_request *request, struct store_txn *txn,
 		      struct directory_user *user_r)
@@ -108,7 +110,7 @@ static const struct flow_step quota_steps[] = {
 const struct flow_table jmap_port_quota =
 	FLOW_TABLE("a JMAP quota", quota_steps);
 
-/* ---- ADDRESSES: those under which the user also sends invitations ---- */
+/* ---- ADDRESSES: those of the user's invitations, and of the teams ---- */
 
 enum {
 	PERMIT,
@@ -148,9 +150,8 @@ static enum err read_addresses(struct flow *flow, struct store_txn *txn)
 
 	if (!find_user(request, txn, &user))
 		return ERR_UNAVAILABLE;
-	ask->count = schedule_addresses(&scope, &user, request->claimed.list,
-					SCHEDULE_ADDRESSES_MAX, ask->arena,
-					&ask->list);
+	ask->count = schedule_senders(&scope, &user, request->claimed.list,
+				      ask->arena, &ask->list);
 	(void)profile_find(txn, user.id, &profile);
 	ask->full_name = arena_slice(ask->arena, profile.full_name);
 	if (!scope.settings->smtp.relay)
@@ -190,6 +191,34 @@ static const struct flow_step address_steps[] = {
 
 const struct flow_table jmap_port_addresses =
 	FLOW_TABLE("JMAP identities", address_steps);
+
+/* ---- SENDER ---- */
+
+static void found_senders(void *owner, enum err err, struct slice users)
+{
+	struct jmap_request *request = owner;
+
+	request->ask->sender.is_allowed =
+		!err && people_list_has(users, request->context.user);
+	flow_resume(&request->flow, err == ERR_UNAVAILABLE ? err : ERR_NONE);
+}
+
+static struct flow_next find_senders(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+
+	login_recipient_senders(request->link->dialog->head.loop,
+				request->ask->sender.address, found_senders,
+				request);
+	return flow_wait(FLOW_DONE);
+}
+
+static const struct flow_step sender_steps[] = {
+	{ "find whose address it is", find_senders, THEN_END, WAITS_LONG },
+};
+
+const struct flow_table jmap_port_sender =
+	FLOW_TABLE("a JMAP sender", sender_steps);
 
 /* ---- NOTES and VACATION ---- */
 

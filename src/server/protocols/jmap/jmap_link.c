@@ -18,6 +18,7 @@
 #include "server/core/conn/capacity.h"
 #include "server/core/conn/dialog_limits.h"
 #include "server/core/conn/meters.h"
+#include "server/protocols/jmap/push/identity.h"
 #include "server/protocols/jmap/request.h"
 #include "server/accounts/login/client_login.h"
 
@@ -142,7 +143,7 @@ static void answer(struct jmap_request *request)
 {
 	const struct http_response *response = jmap_job_response(request->job);
 
-	if (request->is_streaming && response->status != 200) {
+	if (request->is_streaming && response->status / 100 != 2) {
 		abandon(request, response->status,
 			jmap_job_refusal(request->job));
 		return;
@@ -276,6 +277,8 @@ static void set_context(struct jmap_request *request)
 		.hostname = arena_slice(arena, slice_str(settings->hostname)),
 		.message_max = settings->message_max,
 		.upload_quota = settings->jmap_upload_quota,
+		.has_fuzzy =
+			node_has(loop_of(request)->node, FEATURE_FUZZY_SEARCH),
 		.random = loop_of(request)->node->random,
 	};
 }
@@ -314,6 +317,8 @@ static enum err find_user(struct flow *flow, struct store_txn *txn)
 			"which JMAP does not reach. Use IMAP.";
 		return ERR_CANNOT;
 	}
+	request->context.push_key =
+		push_public_key(flow->node, txn, &request->arena);
 	if (account_bounds_apply(flow->node))
 		bound_uploads(request, txn);
 	mail_access_set_plain_user(access,
@@ -327,7 +332,8 @@ static enum err find_user(struct flow *flow, struct store_txn *txn)
 
 enum {
 	CHECK,
-	FIND
+	FIND,
+	FIND_AGAIN
 };
 
 static struct flow_next check(struct flow *flow)
@@ -342,18 +348,33 @@ static struct flow_next check(struct flow *flow)
 static struct flow_next find(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
+	enum err err;
 
 	if (!node_has(flow->node, FEATURE_JMAP)) {
 		request->login.why = feature_refusal(FEATURE_JMAP);
 		return flow_end(flow, ERR_UNAVAILABLE);
 	}
 	set_context(request);
-	return flow_end(flow, flow_read(flow, 0, find_user));
+	err = flow_read(flow, 0, find_user);
+	if (!err && request->route.endpoint == JMAP_SESSION &&
+	    request->context.push_key.len == 0 &&
+	    push_wants_identity(flow->node))
+		return push_propose_identity(flow, FIND_AGAIN);
+	return flow_end(flow, err);
+}
+
+/* A session works without the key. Its state changes once there is one. */
+static struct flow_next find_again(struct flow *flow)
+{
+	return flow->err ? flow_end(flow, ERR_NONE)
+			 : flow_read_directory(flow, find_user, FLOW_DONE);
 }
 
 static const struct flow_step login_steps[] = {
 	[CHECK] = { "check the credentials", check, THEN(FIND), WAITS_LONG },
-	[FIND] = { "find the user", find, THEN_END },
+	[FIND] = { "find the user", find, THEN(FIND_AGAIN) },
+	[FIND_AGAIN] = { "read the new push key", find_again, THEN_END,
+			 TAKES_ERRORS },
 };
 
 static const struct flow_table login_table =

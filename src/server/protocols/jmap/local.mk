@@ -11,6 +11,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/protocols/jmap/index_query.h \
 	src/server/protocols/jmap/jmap_link.c \
 	src/server/protocols/jmap/jmap_link.h \
+	src/server/protocols/jmap/push/identity.c \
+	src/server/protocols/jmap/push/identity.h \
 	src/server/protocols/jmap/push/login.c \
 	src/server/protocols/jmap/push/post.c \
 	src/server/protocols/jmap/push/push.h \

@@ -129,7 +129,7 @@ extern const struct flow_table jmap_port_open, jmap_port_read, jmap_port_search,
 	jmap_port_bodies, jmap_port_quota, jmap_port_addresses, jmap_port_stage,
 	jmap_port_edit, jmap_port_upload, jmap_port_submit, jmap_port_forget,
 	jmap_port_folder, jmap_port_annotate, jmap_port_send, jmap_port_wait,
-	jmap_port_excerpts;
+	jmap_port_excerpts, jmap_port_sender;
 
 flow_reader jmap_port_accounts, jmap_port_notes, jmap_port_vacation;
 flow_reader jmap_port_push;

@@ -27,6 +27,7 @@ static const struct {
 	[JMAP_ASK_EXCERPTS] = { &jmap_port_excerpts, NULL },
 	[JMAP_ASK_QUOTA] = { &jmap_port_quota, NULL },
 	[JMAP_ASK_ADDRESSES] = { &jmap_port_addresses, NULL },
+	[JMAP_ASK_SENDER] = { &jmap_port_sender, NULL },
 	[JMAP_ASK_NOTES] = { .reader = jmap_port_notes },
 	[JMAP_ASK_VACATION] = { .reader = jmap_port_vacation },
 	[JMAP_ASK_PUSH] = { .reader = jmap_port_push },

@@ -9,6 +9,7 @@
 #include "jmap/push/url.h"
 #include "jmap/steps.h"
 #include "node/core/node.h"
+#include "server/protocols/jmap/push/identity.h"
 #include "server/protocols/jmap/push/push.h"
 
 #define PARALLEL_MAX 64 /* requests to one host */
@@ -252,8 +253,10 @@ static void posted(struct task *task)
 /* ---- the request ---- */
 
 /* Sends `s->body`. Returns why it cannot, or NULL. */
-static const char *start_request(struct push_subscription *s)
+static const char *start_request(struct push_subscription *s,
+				 struct buf *authorization)
 {
+	struct slice identity = buf_slice(&s->pusher->identity);
 	const struct settings *settings = s->pusher->node->settings;
 	const json_t *url = json_object_get(s->record, "url");
 	const char *allowed =
@@ -265,7 +268,8 @@ static const char *start_request(struct push_subscription *s)
 		.content_type = "application/json",
 		.headers = { { "TTL", TTL_S },
 			     { "Content-Encoding",
-			       has_keys ? "aes128gcm" : NULL } },
+			       has_keys ? "aes128gcm" : NULL },
+			     { "Authorization", NULL } },
 		.ca = settings->jmap_push_ca,
 		.timeout_ms = TUNED(push_timeout_ms, TIMEOUT_MS),
 		.body_max = RESPONSE_MAX,
@@ -276,6 +280,10 @@ static const char *start_request(struct push_subscription *s)
 		return "its host is not in jmap.push_hosts";
 	if (has_keys && encrypt_body(s))
 		return "the message cannot be encrypted";
+	if (identity.len > 0 &&
+	    push_authorize(s->pusher->node, identity, allowed, authorization))
+		return "the message cannot be signed";
+	request.headers[2].value = (const char *)authorization->data;
 	host = host_named(s->pusher, allowed);
 	request.body = buf_slice(&s->body);
 	s->host = host->name;
@@ -289,6 +297,7 @@ static const char *start_request(struct push_subscription *s)
 void push_post(struct push_subscription *s)
 {
 	uint64_t now_ms = push_now_ms(s->pusher);
+	struct buf authorization = { 0 };
 	const char *why;
 
 	if (s->is_posting || s->is_gone)
@@ -310,7 +319,8 @@ void push_post(struct push_subscription *s)
 		return;
 	}
 	s->needs_verification = false;
-	why = start_request(s);
+	why = start_request(s, &authorization);
+	buf_fini(&authorization);
 	if (why) {
 		secret_fini(&s->body);
 		conclude(s, why);

@@ -6,6 +6,7 @@
  *   round.c    one turn of a user: reads the subscriptions and the states
  *   post.c     the requests to one subscription
  *   login.c    the credentials that a subscription belongs to
+ *   identity.c the key that signs the requests
  */
 #ifndef SERVER_JMAP_PUSH_PUSH_H
 #define SERVER_JMAP_PUSH_PUSH_H
@@ -31,6 +32,7 @@ struct jmap_pusher {
 	unsigned rounds;   /* that run */
 	struct list hosts; /* post.c */
 	struct client_refusals failures;
+	struct buf identity; /* as the last round has read it */
 
 	struct timer tick;
 	unsigned reviews;  /* ticks that still look for a new leadership */

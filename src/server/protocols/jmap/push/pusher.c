@@ -546,6 +546,7 @@ void jmap_pusher_free(struct jmap_pusher **pusherp)
 
 	*pusherp = NULL;
 	push_hosts_free(pusher);
+	secret_fini(&pusher->identity);
 	buf_fini(&pusher->groups);
 	buf_fini(&pusher->scanned);
 	buf_fini(&pusher->found);

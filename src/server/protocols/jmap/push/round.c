@@ -9,6 +9,7 @@
 #include "jmap/standard/get.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "server/protocols/jmap/push/identity.h"
 #include "server/protocols/jmap/push/push.h"
 
 /* What no event reports, such as a new share or a new alias, waits this long.
@@ -161,6 +162,8 @@ static enum err read_subscriptions(struct flow *flow, struct store_txn *txn)
 
 	if (err || round->is_idle)
 		return err;
+	buf_clear(&round->user->pusher->identity);
+	buf_add_slice(&round->user->pusher->identity, push_identity(txn));
 	(void)annotation_find(txn, ANNOTATION_SERVER, user.id, sent_name,
 			      &sent);
 	annotation_walk(&walk, txn, ANNOTATION_SERVER, user.id,
