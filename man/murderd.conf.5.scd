@@ -1012,6 +1012,11 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 *sieve.notify_sender*
 	The same for notifications, without "sender". Default: "user".
 
+*sieve.recipient_header*
+	A header field in which the MTA names the address that it has expanded, such
+	as "X-Original-To". The test *envelope "to"* then sees that address. The MTA
+	must add the field to every message, or a sender can. Default: none.
+
 *sieve.restrict_from*
 	Scripts send mail only in their user's name. Another From of a reply or
 	notification is replaced, and a redirect whose edited header would speak for

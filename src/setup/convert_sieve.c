@@ -211,7 +211,11 @@ static void convert_actions(const struct conf_entry *top, struct draft *draft)
 {
 	struct conf_entry *script =
 		convert_delivery_find(top, "sieve_default sieve_global_path");
+	const char *field =
+		convert_delivery_take(top, "lda_original_recipient_header");
 
+	if (field[0])
+		draft_set(draft, "sieve.recipient_header", slice_str(field));
 	if (script && script->value[0])
 		add_scripts(script, draft, "sieve.default_script");
 	if (conf_is_true(convert_delivery_take(top, "lda_mailbox_autocreate")))

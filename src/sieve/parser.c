@@ -137,7 +137,9 @@ static bool check_tag(struct sieve_compiler *c, const struct sieve_node *node,
 			c, line, "%s: :%s cannot be combined with :%s",
 			op->name, syntax->name,
 			sieve_tags[__builtin_ctzll(conflicts)].name);
+	/* RFC 5293 gives deleteheader an :index of its own. */
 	return sieve_enabled(c, syntax->extension) || c->tolerant ||
+	       (tag == SIEVE_TAG_INDEX && node->op == SIEVE_OP_DELETEHEADER) ||
 	       sieve_refuse(c, line, ":%s needs require \"%s\"", syntax->name,
 			    sieve_extension_names[syntax->extension]);
 }

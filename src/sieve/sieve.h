@@ -116,6 +116,8 @@ struct sieve_message {
 	uint64_t size;          /* of the whole message */
 	struct slice sender;    /* MAIL FROM without <>; empty: the null path */
 	struct slice recipient; /* RCPT TO without <>, with its +detail */
+	/* Names the address that the MTA has expanded. It may be empty. */
+	struct slice recipient_header;
 };
 
 /*

@@ -189,6 +189,25 @@ static void feed_path(struct sieve_matcher *matcher, struct slice path)
 	feed_part(matcher, local, domain);
 }
 
+/* The MTA adds the field at the top, so the first one is its own. */
+static struct slice original_recipient(struct sieve_run *run)
+{
+	const struct sieve_message *message = run->message;
+	struct mail_header_field field;
+	struct slice address;
+
+	if (message->recipient_header.len == 0 ||
+	    !sieve_spend(run, message->header.len) ||
+	    !mail_header_find(message->header, message->recipient_header,
+			      &field))
+		return message->recipient;
+	address = slice_trim(field.value);
+	if (slice_has_prefix(address, SLICE_LIT("<")) &&
+	    slice_cut_end(&address, '>'))
+		address = slice_from(address, 1);
+	return address.len > 0 ? address : message->recipient;
+}
+
 static bool test_envelope(struct sieve_run *run, const struct sieve_node *node)
 {
 	struct sieve_matcher matcher = sieve_matcher(run, node, &node->args[1]);
@@ -200,7 +219,7 @@ static bool test_envelope(struct sieve_run *run, const struct sieve_node *node)
 			feed_path(&matcher, run->message->sender);
 		} else if (slice_eq_nocase(parts.items[i], SLICE_LIT("to"))) {
 			run->result->read_recipient = true;
-			feed_path(&matcher, run->message->recipient);
+			feed_path(&matcher, original_recipient(run));
 		}
 	}
 	return sieve_matcher_result(&matcher);

@@ -44,6 +44,7 @@ void sieve_settings_fini(struct settings *settings)
 	mem_free(settings->sieve.redirect_sender);
 	mem_free(settings->sieve.vacation_sender);
 	mem_free(settings->sieve.notify_sender);
+	mem_free(settings->sieve.recipient_header);
 	mem_free(settings->sieve.global_directory);
 	mem_free(settings->sieve.postmaster);
 	mem_free(settings->smtp.relay);

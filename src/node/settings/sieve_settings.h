@@ -29,7 +29,8 @@ struct settings_sieve {
 	char *redirect_sender;
 	char *vacation_sender;
 	char *notify_sender;
-	bool restrict_from; /* server/mail/sieve/authors.h */
+	char *recipient_header; /* for the test `envelope "to"` */
+	bool restrict_from;     /* server/mail/sieve/authors.h */
 	struct settings_scanner spam;
 	struct settings_scanner virus;
 	struct settings_texts protected_headers;

@@ -112,6 +112,7 @@ void sieve_code_message(struct sieve_coder *c, struct sieve_message *message)
 	message->size = number(c, message->size, UINT64_MAX);
 	message->sender = text(c, message->sender);
 	message->recipient = text(c, message->recipient);
+	message->recipient_header = text(c, message->recipient_header);
 }
 
 static void code_scanner(struct sieve_coder *c, struct sieve_scanner *scanner)

@@ -63,5 +63,19 @@ def a_script_acts_once_however_often_the_mta_retries() -> None:
         node.verify()
 
 
+@test
+def a_script_sees_the_address_that_the_mta_expanded() -> None:
+    with new_node('sieve.recipient_header = "X-Original-To";') as node:
+        node.user("jane")
+        put(node, "jane", """
+            if envelope :localpart "to" "sales" { fileinto :create "Sales"; }
+            """)
+        for number, header in enumerate((
+                b"X-Original-To: sales@example.org\r\n", b"",
+                b"X-Original-To: jane\r\nX-Original-To: sales@a.b\r\n"), 1):
+            assert send(node, header + letter(number), "jane") == ["250"]
+        assert (numbers(node, "Sales"), numbers(node)) == ([1], [2, 3])
+
+
 if __name__ == "__main__":
     test.run()

@@ -466,6 +466,8 @@ const struct config_row config_schema[] = {
 	  LIVE(sieve.vacation_sender, LMTP), NULL, NULL },
 	{ "sieve.notify_sender", CONFIG_TEXT, LIVE(sieve.notify_sender, LMTP),
 	  NULL, NULL },
+	{ "sieve.recipient_header", CONFIG_TEXT,
+	  LIVE(sieve.recipient_header, LMTP | ANY_CASE), NULL, NULL },
 	{ "sieve.restrict_from", CONFIG_BOOL,
 	  LIVE(sieve.restrict_from, LMTP | MORE_IS_SAFER), NULL, NULL },
 	{ "sieve.spam_header", CONFIG_TEXT,

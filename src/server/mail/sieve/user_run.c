@@ -415,6 +415,7 @@ static void away_script(const struct user_run *run,
 static enum err run_job(struct user_run *run, struct sieve_script *const *chain,
 			size_t count, const struct sieve_env *env)
 {
+	const char *field = run->node->settings->sieve.recipient_header;
 	struct sieve_call sieve = { .scripts = chain,
 				    .count = count,
 				    .message = &run->message,
@@ -432,6 +433,7 @@ static enum err run_job(struct user_run *run, struct sieve_script *const *chain,
 	struct buf input = { 0 };
 	enum err err;
 
+	run->message.recipient_header = slice_str(field ? field : "");
 	if (run->message_key != 0)
 		call.subject.key =
 			run->message_key + (run->only_site ? 0 : run->user_id);
