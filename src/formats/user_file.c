@@ -138,7 +138,6 @@ static void read_shadow(struct slice text, uint64_t today,
 			struct user_line *line)
 {
 	user_field_hash(slice_cut(&text, ':'), line);
-	line->disabled = line->no_login;
 	read_ageing(text, today, line);
 	if (is(line->name, "root"))
 		line->skipped = "root is not imported";

@@ -173,7 +173,8 @@ def shadow_and_csv_files_are_recognised() -> None:
             ("locked", "!" + SHA512, ""), ("expired", SHA512, "19001"))))
         assert (answer["added"], answer["skipped"]) == (3, 2)
         assert [name for name, user in users(node).items()
-                if user["enabled"]] == ["jane"]
+                if user["enabled"]] == ["jane", "locked"]
+        assert Client(node).login("locked", SECRET).startswith("NO")
         for number, encoding in enumerate(("utf-8-sig", "utf-16", "cp1252")):
             load(node, ('Name;User name;Password\r\nJ. Ö;jö%d;"é;""x"\r\n;;'
                         % number).encode(encoding))
