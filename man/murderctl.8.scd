@@ -845,10 +845,13 @@ shared mailbox of that name exists.
 	feature level 13, the last two need a replica of the mailbox's group on this
 	node.
 
-*mailbox undelete* [*--id* _n_] [*--no-password*] [_name_ [_new-name_]]
+*mailbox undelete* [*--id* _n_] [*--subfolders*] [*--no-password*] [_name_ [_new-name_]]
 	Restore the most recently deleted mailbox called _name_, or the one with id
 	_n_. If the name is in use, give a _new-name_ in the same mail group: a folder
 	of the same user, or a new shared mailbox.
+
+	*--subfolders* also restores the last deletion of each mail folder below it,
+	even if the mailbox itself was not deleted. Those whose name is in use are listed.
 
 	Messages, flags and dates are restored. The
 	UIDVALIDITY is new. If the mailbox returns to its original tree,
@@ -1307,13 +1310,15 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	In both forms, *--dry-run* lists the users and mail that would be added, and
 	changes nothing.
 
-*restore* [*--user* _user_ [*--into* _name_] [*--to* _folder_]] [*--mailbox* _name_] [*--at* _time_] _dir_
+*restore* [*--user* _user_ [*--into* _name_] [*--to* _folder_]] [*--mailbox* _name_ [*--subfolders*]] [*--at* _time_] _dir_
 	Restore one user, one of the user's folders, or a mailbox with this internal
 	name. A missing folder comes back with its UIDs. A folder in use gets the
 	messages that it lacks, with new UIDs, and the bodies that are damaged.
 	A removed user gets the whole account
 	back, with the snapshot's password. What cannot return is listed. The exit
 	status is then 1, unless only ACL entries of removed users were left out.
+
+	*--subfolders* includes the mail folders below that mailbox.
 
 	If another account has the removed user's name, the restore is refused.
 	*--into* names the account that gets the mail. If there is none of that name,

@@ -113,6 +113,16 @@ def a_restore_is_previewed_and_goes_to_another_folder():
         assert mail["Old.1/Work/2026"][1] == mail["Work/2026"][1]
         assert "Old.1/v1.2" in after["jane"]["subscribed"]
 
+        tree = (*restore, "--mailbox", "Work", "--subfolders")
+        ok(jane.delete("Work/2026"))
+        assert run(node, *tree[:-1])["messages"] == 0
+        run(node, *tree)
+        run(node, *tree, "--to", "Copy")
+        now = site.everything(node)["jane"]["mail"]
+        for name in "Copy/2026", "Work/2026":
+            assert now[name][1] == mail["Work/2026"][1]
+        assert "Copy/v1.2" not in now
+
         acl = account.acl(jane, "Sent")
         assert run(node, *restore, "--mailbox", "INBOX", "--to", "Sent"
                    )["messages"] == 6

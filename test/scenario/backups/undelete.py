@@ -71,6 +71,35 @@ def a_folder_comes_back_with_its_mail_and_rights():
 
 
 @test
+def a_tree_comes_back_with_its_latest_folders():
+    with murder.Node() as node:
+        node.user("john")
+        ok(fill(node, "Work/A", [9]).delete("Work/A"))
+        names = "Work/A/1", "Work/A", "Work/B", "Work", "Workshop"
+        for number, name in reversed(list(enumerate(names))):
+            imap = node.imap("john")
+            imap.create(name)
+            ok(imap.append(name, None, None, murder.noise(number, 0)))
+        before = [content(node, name) for name in names]
+        for name in names:
+            ok(imap.delete(name))
+        undelete = "mailbox", "undelete", "--subfolders", "--user", "john"
+        assert len(node.ctl(*undelete, "Work", "Old")["undeleted"]) == 4
+        assert [content(node, name.replace("Work", "Old"))
+                for name in names[:4]] == before[:4]
+        assert sorted(row["folder"] for row in deleted(
+            node, "--user", "john")) == ["Work/A", "Workshop"]
+
+        for name in "Old/A/1", "Old/B":
+            ok(imap.delete(name))
+        ok(imap.create("Old/B"))
+        status, answer = node.try_ctl(*undelete, "Old")
+        assert status == 1 and answer["undeleted"] == ["user.john.Old.A.1"]
+        assert "Old.B: the name is in use" in answer["not_restored"][0]
+        node.verify()
+
+
+@test
 def one_name_may_be_deleted_twice_and_taken_again():
     with murder.Node() as node:
         node.user("john")

@@ -28,6 +28,7 @@
 struct choice {
 	const char *user;
 	const char *folder;
+	bool subfolders;
 	bool merge;
 	const struct tree_entry *trees; /* one, or all of the snapshot */
 	size_t count;
@@ -119,6 +120,38 @@ static bool choose_mailbox(struct restore *restore, struct choice *choice,
 				 : "for a user's folder, add --user");
 }
 
+static bool is_chosen(const struct choice *choice, const json_t *record)
+{
+	const char *name = field_string(record, "name");
+	const char *top = field_string(choice->mailbox, "name");
+
+	if (!choice->mailbox ||
+	    field_number(record, "id") == field_number(choice->mailbox, "id"))
+		return true;
+	return choice->subfolders && !strchr(name, '/') &&
+	       restore_is_in_tree(slice_str(name), slice_str(top));
+}
+
+/* False: one of them is damaged. */
+static bool check_mailboxes(struct restore *restore,
+			    const struct choice *choice, struct check *check)
+{
+	json_t *tree = archive_tree(&restore->archive, choice->trees);
+	bool good = tree != NULL;
+	json_t *record;
+
+	restore->progress.all = 0;
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		if (!is_chosen(choice, record))
+			continue;
+		restore->progress.all += field_number(
+			json_object_get(record, "mail"), "messages");
+		good &= check_mailbox(check, record);
+	}
+	json_decref(tree);
+	return good;
+}
+
 /* Also reads all that was chosen. */
 static bool choose(struct restore *restore, struct choice *choice)
 {
@@ -139,9 +172,7 @@ static bool choose(struct restore *restore, struct choice *choice)
 	for (size_t i = 0; i < choice->count; i++)
 		restore->progress.all += choice->trees[i].messages;
 	if (choice->mailbox) {
-		restore->progress.all = field_number(
-			json_object_get(choice->mailbox, "mail"), "messages");
-		choice->damaged = !check_mailbox(&check, choice->mailbox);
+		choice->damaged = !check_mailboxes(restore, choice, &check);
 	} else if (choice->user) {
 		choice->damaged = !check_tree(&check, choice->trees);
 	} else {
@@ -369,13 +400,11 @@ static enum err restore_tree(struct restore *restore,
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
 		enum err err;
 
-		if (choice->mailbox &&
-		    field_number(record, "id") !=
-			    field_number(choice->mailbox, "id"))
+		if (!is_chosen(choice, record))
 			continue;
 		if (restore->to)
 			err = restore_to_target(restore, tree, record,
-						choice->mailbox != NULL);
+						choice->mailbox);
 		else
 			err = restore_mailbox(restore, tree, record);
 		if (restore_pass_refusal(restore, err))
@@ -481,6 +510,8 @@ static enum err restore_marked(struct restore *restore,
 		buf_printf(&text, " --user %s", choice->user);
 	if (choice->folder)
 		buf_printf(&text, " --mailbox %s", choice->folder);
+	if (choice->subfolders)
+		buf_add_str(&text, " --subfolders");
 	if (restore->to)
 		buf_printf(&text, " --to %s", restore->to);
 	if (!is_partial(choice))
@@ -654,6 +685,7 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	struct choice choice = {
 		.user = line->options[OPT_USER],
 		.folder = line->options[OPT_RESTORE_MAILBOX],
+		.subfolders = line->options[OPT_RESTORE_TREE] != NULL,
 		.merge = line->options[OPT_MERGE] != NULL,
 	};
 	struct restore restore = {
@@ -680,6 +712,10 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	}
 	if ((restore.into || restore.to) && !choice.user) {
 		(void)tell("%s needs --user", restore.into ? "--into" : "--to");
+		return CTL_USAGE;
+	}
+	if (choice.subfolders && !choice.folder) {
+		(void)tell("--subfolders needs --mailbox");
 		return CTL_USAGE;
 	}
 	if (restore.drill && !restore.whole) {

@@ -82,9 +82,9 @@ must_use enum err restore_find_target(struct restore *restore,
 /* Why --to leaves this mailbox out, to follow "is"; or NULL. */
 const char *restore_why_no_target(const json_t *record);
 
-/* In place of restore_mailbox. */
+/* In place of restore_mailbox. `top` is the chosen mailbox, or NULL. */
 must_use enum err restore_to_target(struct restore *restore, const json_t *tree,
-				    const json_t *record, bool alone);
+				    const json_t *record, const json_t *top);
 
 /* Creates a folder in which only the user has rights, and subscribes to it. */
 must_use enum err restore_create_target(struct restore *restore,

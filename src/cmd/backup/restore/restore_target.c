@@ -23,11 +23,11 @@ const char *restore_why_no_target(const json_t *record)
 }
 
 enum err restore_to_target(struct restore *restore, const json_t *tree,
-			   const json_t *record, bool alone)
+			   const json_t *record, const json_t *top)
 {
 	const char *old = field_string(record, "name");
-	struct slice below =
-		slice_from(slice_str(old), strlen(field_string(tree, "name")));
+	struct slice below = slice_from(
+		slice_str(old), strlen(field_string(top ? top : tree, "name")));
 	const char *why = restore_why_no_target(record);
 	struct buf name = { 0 };
 	json_t *moved;
@@ -40,8 +40,7 @@ enum err restore_to_target(struct restore *restore, const json_t *tree,
 		return ERR_NONE;
 	}
 	buf_add_str(&name, field_string(restore->target, "name"));
-	if (!alone)
-		buf_add_slice(&name, below.len ? below : SLICE_LIT(".INBOX"));
+	buf_add_slice(&name, below.len || top ? below : SLICE_LIT(".INBOX"));
 	moved = json_pack("{s:s, s:O*}", "name", buf_cstr(&name), "mail",
 			  json_object_get(record, "mail"));
 	err = restore_mailbox(restore, tree, moved);

@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/compare.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/text/printable.h"
@@ -68,6 +69,9 @@ struct job {
 
 	struct chosen *chosen; /* in the order of deletion */
 	size_t count;
+	size_t named;     /* of those; their subfolders follow */
+	struct slice top; /* the name that `to` replaces */
+	bool top_is_namesakes;
 	bool leaves_collections;
 	uint64_t namesake;  /* an intent that was left out as another user's */
 	uint64_t uncertain; /* one that may be another user's */
@@ -165,20 +169,9 @@ static void describe(const struct job *job, struct directory_intent intent)
 		admin_preview_mailbox(job->call, object, intent.group, mailbox);
 }
 
-static void choose_one(struct job *job, struct store_txn *txn,
+static void add_chosen(struct job *job, struct store_txn *txn,
 		       const struct directory_intent *intent)
 {
-	if (!follows(job, intent)) {
-		if (!is_named(job, intent) ||
-		    !has_right_owner(job, txn, intent))
-			return;
-		if (!job->purges) /* the latest deletion wins */
-			job->count = 0;
-		job->leaves_collections = false;
-	} else if (job->to.len && names_is_collection(intent->name)) {
-		job->leaves_collections = true;
-		return;
-	}
 	if (admin_is_preview(job->call))
 		describe(job, *intent);
 	if (job->count % 256 == 0)
@@ -193,6 +186,27 @@ static void choose_one(struct job *job, struct store_txn *txn,
 	};
 }
 
+static void choose_one(struct job *job, struct store_txn *txn,
+		       const struct directory_intent *intent)
+{
+	if (!follows(job, intent)) {
+		if (!is_named(job, intent) ||
+		    !has_right_owner(job, txn, intent))
+			return;
+		if (!job->purges) /* the latest deletion wins */
+			job->count = 0;
+		job->leaves_collections = false;
+		job->top_is_namesakes =
+			admin_filled(job->call, "subfolders") &&
+			deleted_ownership(job->call->node, txn, intent) <
+				UNDO_PROBABLY_OWNED;
+	} else if (job->to.len && names_is_collection(intent->name)) {
+		job->leaves_collections = true;
+		return;
+	}
+	add_chosen(job, txn, intent);
+}
+
 /* An intent that one of our commands has made. */
 static void count_one(struct job *job, const struct directory_intent *intent)
 {
@@ -202,6 +216,90 @@ static void count_one(struct job *job, const struct directory_intent *intent)
 	    intent->kind == (job->purges ? DIRECTORY_INTENT_PURGE
 					 : DIRECTORY_INTENT_RESTORE))
 		job->pending++;
+}
+
+/* With a new name for the top, those below it follow. */
+static void set_target(struct job *job)
+{
+	struct slice name = job->chosen[job->at].name;
+
+	buf_clear(&job->target);
+	if (job->to.len) {
+		buf_add_slice(&job->target, buf_slice(&job->to));
+		name = slice_from(name, job->top.len);
+	}
+	buf_add_slice(&job->target, name);
+}
+
+/* A parent comes before its children, and the latest of one name first. */
+static int compare_chosen(const void *a, const void *b)
+{
+	const struct chosen *x = a, *y = b;
+	int order = slice_cmp(x->name, y->name);
+
+	return order ? order : compare_u64(&y->since_index, &x->since_index);
+}
+
+/* An earlier deletion of a name stays, and so does one whose name is in use. */
+static void sift_subfolders(struct job *job, struct store_txn *txn)
+{
+	struct slice previous = SLICE_NONE;
+	struct directory_mailbox mailbox;
+	size_t kept = job->named;
+
+	for (job->at = job->named; job->at < job->count; job->at++) {
+		struct chosen one = job->chosen[job->at];
+
+		if (slice_eq(one.name, previous))
+			continue;
+		previous = one.name;
+		set_target(job);
+		if (!directory_mailbox_find(txn, buf_slice(&job->target),
+					    &mailbox)) {
+			job->chosen[kept++] = one;
+			continue;
+		}
+		buf_printf(&job->target,
+			   ": the name is in use; undelete --id %" PRIu64
+			   " under a new one",
+			   one.intent);
+		field_append(job->losses, buf_slice(&job->target));
+	}
+	job->count = kept;
+	job->at = 0;
+}
+
+/* The folders of the present user and of an earlier one are never mixed. */
+static bool has_tops_owner(struct job *job, struct store_txn *txn,
+			   const struct directory_intent *intent)
+{
+	enum undo_ownership ownership =
+		deleted_ownership(job->call->node, txn, intent);
+
+	if (ownership == UNDO_PROBABLY_OWNED)
+		job->uncertain = intent->id;
+	return (ownership < UNDO_PROBABLY_OWNED) == job->top_is_namesakes;
+}
+
+/* A removed user's folders follow their INBOX without this. */
+static void choose_subfolders(struct job *job, struct intent_search search,
+			      uint64_t now_ms)
+{
+	struct directory_intent intent;
+
+	job->named = job->count;
+	if (job->top.len == 0 || job->count > 1)
+		return;
+	while (intent_search_next(&search, &intent))
+		if (directory_intent_keeps(&intent, now_ms) &&
+		    names_is_below(intent.name, job->top) &&
+		    !names_is_collection(intent.name) &&
+		    has_tops_owner(job, search.txn, &intent))
+			add_chosen(job, search.txn, &intent);
+	if (job->count > job->named)
+		qsort(job->chosen + job->named, job->count - job->named,
+		      sizeof(*job->chosen), compare_chosen);
+	sift_subfolders(job, search.txn);
 }
 
 /* Chooses before our first command, and counts after it. */
@@ -218,12 +316,18 @@ static enum err read_intents(struct flow *flow, struct store_txn *txn)
 
 	/* A name may be that of a folder which is only shared with the user. */
 	search.all = search.owner.len == 0 || job->name.len > 0 || job->purges;
-	while (intent_search_next(&search, &intent)) {
+	for (struct intent_search first = search;
+	     intent_search_next(&first, &intent);) {
 		if (job->first_index)
 			count_one(job, &intent);
 		else if (directory_intent_keeps(&intent, now_ms))
 			choose_one(job, txn, &intent);
 	}
+	if (job->first_index)
+		return ERR_NONE;
+	job->top = job->count > 0 ? job->chosen[0].name : buf_slice(&job->name);
+	if (!job->purges && admin_filled(job->call, "subfolders"))
+		choose_subfolders(job, search, now_ms);
 	return ERR_NONE;
 }
 
@@ -289,19 +393,6 @@ static struct flow_next check(struct flow *flow)
 }
 
 /* ---- the commands ---- */
-
-/* With a new name for the first, those below it follow. */
-static void set_target(struct job *job)
-{
-	struct slice name = job->chosen[job->at].name;
-
-	buf_clear(&job->target);
-	if (job->to.len) {
-		buf_add_slice(&job->target, buf_slice(&job->to));
-		name = slice_from(name, job->chosen[0].name.len);
-	}
-	buf_add_slice(&job->target, name);
-}
 
 static struct flow_next refuse(struct flow *flow, enum err err)
 {
