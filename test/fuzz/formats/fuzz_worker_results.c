@@ -51,7 +51,7 @@ static void to_sieve(struct slice question, struct slice bytes)
 	const struct sieve_message message = { SLICE_LIT(MESSAGE),
 					       strlen(MESSAGE),
 					       SLICE_LIT("a@b"),
-					       SLICE_LIT("c@d") };
+					       SLICE_LIT("c@d"), SLICE_NONE };
 	struct sieve_result result = { 0 };
 	struct sieve_script *script;
 	struct sieve_call call = { .scripts = &script,

@@ -664,7 +664,7 @@ static const struct {
 	{ "RETURN () CHARSET UTF-8 ALL", "DONE a SEARCH return ALL (true)\n" },
 	{ "RETURN (MIN MIN SAVE) ALL",
 	  "DONE a SEARCH return MIN SAVE (true)\n" },
-	{ "RETURN (RELEVANCY) ALL", "BAD a Unknown RETURN option\n" },
+	{ "RETURN (RANK) ALL", "BAD a Unknown RETURN option\n" },
 	{ "RETURN ALL", "BAD a List expected\n" },
 	{ "()", "BAD a Unknown search key\n" },
 	{ "(SEEN", "BAD a \")\" expected\n" },

@@ -28,7 +28,7 @@ Test(jmap_wants, invalid_arguments_are_refused)
 		"{'properties':['header:X:']}",
 		"{'properties':['header:a b']}",
 		"{'properties':['header:From:asDate']}",
-		"{'properties':['header:Received:asText']}",
+		"{'properties':['header:Received:asDate']}",
 		"{'properties':['header:X:all:asRaw']}",
 		"{'bodyProperties':['subject']}",
 		"{'fetchAllBodyValues':1}",
