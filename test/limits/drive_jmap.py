@@ -158,9 +158,12 @@ def many_subscriptions(site):
                     for _ in range(LIMIT["JMAP_PUSH_BURST"])), "the burst")
 
 
-@drives("JMAP_RECIPIENTS_MAX EMAILS_SUBMISSIONS_MAX")
+@drives("JMAP_RECIPIENTS_MAX JMAP_SENDERS_MAX EMAILS_SUBMISSIONS_MAX")
 def many_submissions(site):
-    def submits(recipients, count=1):
+    def submits(recipients, count=1, senders=1):
+        authors = ",\r\n ".join(identity["email"].replace("@", f"+{n}@")
+                                for n in range(senders))
+        email = owner.append("INBOX", f"From: {authors}\r\n\r\n".encode())
         one = {"identityId": identity["id"], "emailId": email, "envelope": {
             "mailFrom": {"email": identity["email"]},
             "rcptTo": [{"email": f"{site.box}{n}@example.net"}
@@ -170,8 +173,8 @@ def many_submissions(site):
 
     owner, limit = User(site.node, site.box), LIMIT["EMAILS_SUBMISSIONS_MAX"]
     [identity] = owner.call("Identity/get")["list"]
-    email = owner.append("INBOX", f"From: {identity['email']}\r\n\r\n".encode())
     site.edge("JMAP_RECIPIENTS_MAX", submits)
+    site.edge("JMAP_SENDERS_MAX", lambda n: submits(1, senders=n))
     site.note("EMAILS_SUBMISSIONS_MAX")
     assert submits(1, limit)
     site.expect(len(owner.call("EmailSubmission/get")["list"]) == limit)
