@@ -852,6 +852,8 @@ shared mailbox of that name exists.
 
 	*--subfolders* also restores the last deletion of each mail folder below it,
 	even if the mailbox itself was not deleted. Those whose name is in use are listed.
+	Folders of another user of the same name stay deleted. For the INBOX of a removed
+	user who had other folders, it adds nothing to those that were removed with it.
 
 	Messages, flags and dates are restored. The
 	UIDVALIDITY is new. If the mailbox returns to its original tree,
