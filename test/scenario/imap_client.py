@@ -31,6 +31,7 @@ class Imap(Connection):
     """
 
     literal_start = r"\{(\d+)\}\r\n"
+    shows_recent = False
 
     def __init__(self, where, user=None, password=None, mailbox=None, *,
                  greet=True, numbered=False, **options):
@@ -50,6 +51,8 @@ class Imap(Connection):
         text = ""
         while True:
             line = self.line()
+            if not self.shows_recent and line.startswith("* "):
+                line = decode(murder.without_recent(encode(line)))
             text += line
             if not line.endswith("\n"):
                 raise Closed(text)

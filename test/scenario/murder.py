@@ -160,6 +160,24 @@ def asan_options(options):
     return {"ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":" + options}
 
 
+RECENT_FLAG = re.compile(rb" \\Recent\b|(?<=\()\\Recent ?")
+RECENT_COUNT = re.compile(rb"^\* \d+ RECENT")
+
+
+def without_recent(line):
+    """Which session has the flag depends on timing; recent.py tests it."""
+    return RECENT_COUNT.sub(b"* 0 RECENT", RECENT_FLAG.sub(b"", line))
+
+
+class PlainImap(imaplib.IMAP4):
+    def readline(self):
+        return without_recent(super().readline())
+
+
+class TlsImap(PlainImap, imaplib.IMAP4_SSL):
+    pass
+
+
 class Node:
     def __init__(self, env=None, settings="", keep=False, shim=False,
                  init=True, hostname="localhost", name="n1", cluster=False,
@@ -392,10 +410,10 @@ login = { %s };
     def imap(self, user=None, tls=False):
         if tls:
             context = ssl._create_unverified_context()
-            client = imaplib.IMAP4_SSL("127.0.0.1", self.imaps_port,
-                                       ssl_context=context, timeout=30)
+            client = TlsImap("127.0.0.1", self.imaps_port,
+                             ssl_context=context, timeout=30)
         else:
-            client = imaplib.IMAP4("127.0.0.1", self.imap_port, timeout=30)
+            client = PlainImap("127.0.0.1", self.imap_port, timeout=30)
         if user:
             client.login(user, PASSWORD % user)
         return client
