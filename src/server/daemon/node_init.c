@@ -19,6 +19,7 @@
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
 #include "node/flow/flow.h"
+#include "raft/apply/slots.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "server/admin/health/troubles.h"
@@ -33,9 +34,10 @@ struct init_op {
 	node_done *done; /* NULL: resumed at start, nobody waits */
 	void *arg;
 	struct flow flow;
-	uint16_t kind;  /* of the next command */
-	bool is_new;    /* the groups are not open yet */
-	unsigned polls; /* for the queues of events */
+	uint16_t kind;   /* of the next command */
+	bool is_new;     /* the groups are not open yet */
+	unsigned polls;  /* for the queues of events */
+	uint32_t raised; /* mail groups that have the cluster's feature level */
 	struct keeper_write write;
 	struct task task;
 	enum err err; /* of the checks, or of opening the groups */
@@ -166,6 +168,7 @@ enum {
 	SERVE,
 	REFRESH,
 	ADD,
+	RAISE,
 	AWAIT_QUEUES,
 	MAKE_READY,
 	LISTEN
@@ -222,8 +225,21 @@ static struct flow_next add(struct flow *flow)
 	if (flow->read.err)
 		return flow_end(flow, flow->read.err);
 	if (flow->err == ERR_END)
-		return flow_go(flow, AWAIT_QUEUES);
+		return flow_go(flow, RAISE);
 	return flow_propose(flow, 0, op->kind, flow->err, REFRESH);
+}
+
+/* The manager would do it too, but the first message could come before. */
+static struct flow_next raise_groups(struct flow *flow)
+{
+	struct init_op *op = flow->owner;
+
+	if (op->raised + 1 >= op->node->group_count)
+		return flow_go(flow, AWAIT_QUEUES);
+	slots_feature_level_body(node_feature_level(op->node),
+				 flow_command(flow));
+	return flow_propose(flow, ++op->raised, COMMAND_FEATURE_LEVEL, ERR_NONE,
+			    RAISE);
 }
 
 /* Otherwise the first user or message could come before them. */
@@ -281,8 +297,10 @@ static const struct flow_step steps[] = {
 	[BEGIN] = { "open the groups", begin, THEN(SERVE, REFRESH) },
 	[SERVE] = { "start the groups", serve, THEN(REFRESH) },
 	[REFRESH] = { "read the directory", refresh, THEN(ADD) },
-	[ADD] = { "fill the directory", add, THEN(REFRESH, AWAIT_QUEUES),
+	[ADD] = { "fill the directory", add, THEN(REFRESH, RAISE),
 		  TAKES_ERRORS },
+	[RAISE] = { "raise the groups' feature level", raise_groups,
+		    THEN(RAISE, AWAIT_QUEUES) },
 	[AWAIT_QUEUES] = { "wait for the queues of events", await_queues,
 			   THEN(AWAIT_QUEUES, MAKE_READY) },
 	[MAKE_READY] = { "write the identity", make_ready, THEN(LISTEN) },

@@ -45,7 +45,7 @@ def share_mail(client):
     move(client, JANES + "/Team", "Zoo")
 
 
-def prepare(node, groups):
+def prepare(node):
     """Each user has one message, in Zoo."""
     for number, user in enumerate(USERS):
         node.user(user)
@@ -56,8 +56,6 @@ def prepare(node, groups):
     ok(jane.create("Team"))
     for user in USERS[1:]:
         ok(jane.setacl("Team", user, "lrswitek"))
-    for group in range(1, groups + 1):
-        node.await_log(f"group {group}: raising the feature level completed")
 
 
 @contextlib.contextmanager
@@ -102,7 +100,7 @@ def check_backups(node, habits, count):
 @test
 def users_move_mail_and_delete_folders_all_the_time():
     with murder.Node(settings="mail_groups = 2;") as node:
-        prepare(node, 2)
+        prepare(node)
         check_backups(node, (sort_mail, replace_folders, sort_mail), 3)
         node.verify()
 
@@ -110,14 +108,14 @@ def users_move_mail_and_delete_folders_all_the_time():
 @test
 def mail_moves_between_users_all_the_time():
     with murder.Node(settings="mail_groups = 2;") as node:
-        prepare(node, 2)
+        prepare(node)
         check_backups(node, (sort_mail, share_mail, replace_folders), 4)
 
 
 @test
 def a_frontend_backs_up_busy_users():
     with cluster.Cluster(1, "mail_groups = 1;") as nodes:
-        prepare(nodes[0], 1)
+        prepare(nodes[0])
         check_backups(nodes.add_frontend(),
                       (sort_mail, replace_folders, sort_mail), 3)
 
@@ -132,7 +130,7 @@ def sealed_folders(node):
 def changes_within_a_tree_need_no_further_pass():
     with site.directory() as path, \
             murder.Node(settings="mail_groups = 1;") as node:
-        prepare(node, 1)
+        prepare(node)
         node.ctl("mailbox", "create", "shared.news")
         node.ctl("mailbox", "acl", "shared.news", "anyone", "lrswitekx")
         node.user("j.doe@example.net")
@@ -158,7 +156,7 @@ def changes_within_a_tree_need_no_further_pass():
 def thousands_of_messages_move_at_once():
     with site.directory() as path, \
             murder.Node(settings="mail_groups = 1;") as node:
-        prepare(node, 1)
+        prepare(node)
         jane = node.imap("jane")
         for _ in range(11):
             ok(jane.select("Zoo"))
@@ -175,7 +173,7 @@ def mail_that_leaves_a_user_during_a_pass_needs_another():
     for user, passes in (("john", 2), ("kim", 2), ("john", 3)):
         with site.directory() as path, \
                 murder.Node(settings="mail_groups = 2;") as node:
-            prepare(node, 2)
+            prepare(node)
             client = node.imap(user)
             with site.paused(node, "backup_pass_begun:2", "backup", path,
                              MURDER_TUNE=f"backup_passes={passes}") as job:
@@ -225,7 +223,7 @@ def settles(user, habit, doublings=0):
     """Does the pass in which the user acts count as complete?"""
     with site.directory() as path, \
             murder.Node(settings="mail_groups = 2;") as node:
-        prepare(node, 2)
+        prepare(node)
         client = node.imap(user)
         for _ in range(doublings):
             ok(client.select("Zoo"))
@@ -269,7 +267,7 @@ def copy_event_from_temporary_calendar(node, user):
 def renames_and_copied_events_need_another_pass():
     node = dav_client.listening(murder.Node(settings="mail_groups = 2;"))
     with site.directory() as path, node:
-        prepare(node, 2)
+        prepare(node)
         jane = dav_client.Client(node, "jane")
         jane.request("MKCALENDAR", jane.calendars + "T/").expect(201)
         for user in ("john", "kim"):

@@ -321,9 +321,6 @@ def without_cuts_only_a_move_between_passes_leaves_a_doubt():
         site.fill(node)
         jane, john = node.imap("jane"), node.imap("john")
         append(john, "INBOX", 1)
-        for group in (1, 2):
-            node.await_log("group %d: raising the feature level completed"
-                           % group)
         for uid, move in enumerate((None, (jane, "Work", "INBOX"),
                                     (john, "INBOX", site.JANES)), 9):
             with site.paused(

@@ -33,9 +33,6 @@ LARGE = {"MURDER_TUNE": "backup_lookup=1,backup_heap=0,pack_bytes=1"}
 def filled(**options):
     with site.directory() as path, \
             murder.Node(settings="mail_groups = 2;", **options) as node:
-        for group in (1, 2):
-            node.await_log(
-                f"group {group}: raising the feature level completed")
         site.fill(node)
         until(lambda: all(node.ctl("user", "show", user)["last_login"]
                           for user in ("jane", "john")), node.diagnosis)

@@ -22,8 +22,7 @@ APPEND = f"APPEND INBOX ({WORD}) {{14+}}\r\nSubject: x\r\n\r\n"
 @contextlib.contextmanager
 def single(groups=1, env=BUG):
     with murder.Node(env=env, settings=f"mail_groups = {groups};") as node:
-        for group in range(groups + 1):
-            node.await_log(f"group {group}: raising the feature level complete")
+        node.await_log("group 0: raising the feature level completed")
         yield node
 
 

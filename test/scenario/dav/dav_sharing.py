@@ -366,7 +366,6 @@ def deleted_entries_come_back():
 @test
 def an_entry_that_a_sharee_moves_away_comes_back():
     group = node.user("lea")
-    node.await_log(f"group {group}: raising the feature level completed")
     if node.user("lou") != group:
         node.ctl("user", "move", "lou", str(group))
     lea, lou = Client(node, "lea"), Client(node, "lou")
