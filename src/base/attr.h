@@ -21,4 +21,8 @@
 #define container_of(ptr, type, member) \
 	((type *)(void *)((char *)(ptr)-offsetof(type, member)))
 
+#define const_container_of(ptr, type, member)                            \
+	((const type *)(const void *)((const char *)(ptr)-offsetof(type, \
+								   member)))
+
 #endif

@@ -19,7 +19,8 @@
 
 /* How what follows a key is read, and what it becomes. */
 enum key_form {
-	FORM_PLAIN, /* nothing follows */
+	FORM_PLAIN,  /* nothing follows */
+	FORM_RECENT, /* nothing follows; it is or has a set of UIDs */
 	FORM_FLAG,
 	FORM_UNFLAG,
 	FORM_KEYWORD,
@@ -43,10 +44,7 @@ struct key_rule {
 	uint32_t flag;
 };
 
-/*
- * Sorted by name. No message is \Recent here (RFC 9051 appendix E, point 17),
- * so NEW and RECENT match nothing. THREADID: see struct search_thread.
- */
+/* Sorted by name. THREADID: see struct search_thread. */
 static const struct key_rule key_rules[] = {
 	{ "ALL", SEARCH_TRUE, FORM_PLAIN, 0 },
 	{ "ANSWERED", SEARCH_FLAG, FORM_FLAG, IMAP_FLAG_ANSWERED },
@@ -63,13 +61,13 @@ static const struct key_rule key_rules[] = {
 	{ "KEYWORD", SEARCH_KEYWORD, FORM_KEYWORD, 0 },
 	{ "LARGER", SEARCH_LARGER, FORM_SIZE, 0 },
 	{ "MODSEQ", SEARCH_MODSEQ, FORM_MODSEQ, 0 },
-	{ "NEW", SEARCH_FALSE, FORM_PLAIN, 0 },
+	{ "NEW", SEARCH_AND, FORM_RECENT, 0 },
 	{ "NOT", SEARCH_NOT, FORM_NOT, 0 },
-	{ "OLD", SEARCH_TRUE, FORM_PLAIN, 0 },
+	{ "OLD", SEARCH_NOT, FORM_RECENT, 0 },
 	{ "OLDER", SEARCH_OLDER, FORM_INTERVAL, 0 },
 	{ "ON", SEARCH_ON, FORM_DATE, 0 },
 	{ "OR", SEARCH_OR, FORM_OR, 0 },
-	{ "RECENT", SEARCH_FALSE, FORM_PLAIN, 0 },
+	{ "RECENT", SEARCH_UIDS, FORM_RECENT, 0 },
 	{ "SAVEDATESUPPORTED", SEARCH_TRUE, FORM_PLAIN, 0 },
 	{ "SAVEDBEFORE", SEARCH_SAVEDBEFORE, FORM_DATE, 0 },
 	{ "SAVEDON", SEARCH_SAVEDON, FORM_DATE, 0 },
@@ -368,6 +366,24 @@ static bool parse_set(struct search_parse *parse, struct search_node *node)
 	return true;
 }
 
+/* OLD is NOT RECENT, and NEW is RECENT UNSEEN. */
+static bool make_recent(struct search_parse *parse, struct search_node *node)
+{
+	struct search_node *recent = node;
+
+	if (node->key != SEARCH_UIDS)
+		recent = node->child = new_node(parse, SEARCH_UIDS);
+	if (recent == NULL)
+		return false;
+	recent->set.is_recent = true;
+	if (node->key != SEARCH_AND)
+		return true;
+	recent->next = new_node(parse, SEARCH_FLAG);
+	if (recent->next != NULL)
+		recent->next->flag.flag = IMAP_FLAG_SEEN;
+	return recent->next != NULL;
+}
+
 static bool parse_argument(struct search_parse *parse,
 			   const struct key_rule *rule,
 			   struct search_node *node)
@@ -377,6 +393,8 @@ static bool parse_argument(struct search_parse *parse,
 	switch (rule->form) {
 	case FORM_PLAIN:
 		return true;
+	case FORM_RECENT:
+		return make_recent(parse, node);
 	case FORM_FLAG:
 	case FORM_UNFLAG:
 		node->flag.flag = rule->flag;

@@ -50,6 +50,7 @@ src_imap_libimap_a_SOURCES = \
 	src/imap/notify/request.c src/imap/notify/request.h \
 	src/imap/notify/session_notify.c src/imap/notify/session_notify.h \
 	src/imap/notify/tracker.c src/imap/notify/tracker.h \
+	src/imap/request/row_keywords.c \
 	src/imap/request/ask.h \
 	src/imap/request/excerpts.h \
 	src/imap/request/port.c \
@@ -74,6 +75,7 @@ src_imap_libimap_a_SOURCES = \
 	src/imap/session/session_quota.c \
 	src/imap/session/session_resume.c \
 	src/imap/session/session_search.c \
+	src/imap/session/session_recent.c \
 	src/imap/session/session_select.c \
 	src/imap/session/session_store.c \
 	src/imap/session/session_sync.c \

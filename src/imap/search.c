@@ -107,7 +107,10 @@ static void add_set(struct binder *binder, const struct search_node *node,
 
 	if (view->count == 0)
 		return;
-	if (set->saved) {
+	if (node->set.is_recent) {
+		if (binder->bind->recent)
+			uidset_copy(uids, binder->bind->recent);
+	} else if (set->saved) {
 		if (binder->bind->saved)
 			uidset_copy(uids, binder->bind->saved);
 	} else if (node->key == SEARCH_UIDS) {
@@ -163,6 +166,7 @@ enum err imap_search_bind(struct imap_search *search, struct arena *arena,
 bool search_names_last_uid(const struct search_node *node)
 {
 	return node->key == SEARCH_UIDS && !node->set.written.saved &&
+	       !node->set.is_recent &&
 	       !imap_seqset_is_plain(&node->set.written);
 }
 
@@ -170,21 +174,39 @@ bool search_names_last_uid(const struct search_node *node)
 static void advance_node(struct binder *binder, struct search_node *node)
 {
 	if (node->key == SEARCH_UIDS && !node->set.written.saved)
-		(void)bind_set(binder, node); /* no larger than its text */
+		(void)bind_set(binder, node); /* far below the limit */
 	for (struct search_node *child = node->child; child != NULL;
 	     child = child->next)
 		advance_node(binder, child);
 }
 
 void imap_search_advance(struct imap_search *search, struct arena *arena,
-			 const struct uidset *view, int64_t now_s)
+			 const struct imap_search_bind *bind)
 {
-	struct imap_search_bind bind = { .view = view };
-	struct binder binder = { .bind = &bind, .arena = arena };
+	struct binder binder = { .bind = bind, .arena = arena };
 
 	MUST(search->bound);
 	advance_node(&binder, search->root);
-	search->now_s = now_s;
+	search->now_s = bind->now_s;
+}
+
+/* Depth: SEARCH_DEPTH_MAX. */
+static void visit_keywords(const struct search_node *node,
+			   void (*visit)(void *arg, struct slice name),
+			   void *arg)
+{
+	if (node->key == SEARCH_KEYWORD)
+		visit(arg, node->keyword.name);
+	for (node = node->child; node != NULL; node = node->next)
+		visit_keywords(node, visit, arg);
+}
+
+void imap_search_each_keyword(const struct imap_search *search,
+			      void (*visit)(void *arg, struct slice name),
+			      void *arg)
+{
+	if (search->keywords > 0)
+		visit_keywords(search->root, visit, arg);
 }
 
 bool imap_search_has_age(const struct imap_search *search)

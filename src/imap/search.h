@@ -47,6 +47,7 @@ struct imap_search_bind {
 	const struct uidset *view;  /* UIDs in the order of the session */
 	const struct uidset *saved; /* "$"; NULL or empty: nothing */
 	int64_t now_s; /* seconds since 1970 UTC, for YOUNGER and OLDER */
+	const struct uidset *recent; /* for RECENT, NEW and OLD; may be NULL */
 };
 
 /*
@@ -60,18 +61,23 @@ must_use enum err imap_search_bind(struct imap_search *search,
 				   const struct imap_search_bind *bind);
 
 /*
- * Binds the time and the UID keys again. Sequence numbers and "$" keep
+ * Binds the time, \Recent and the UID keys again. Sequence numbers and "$" keep
  * their meaning (RFC 5267 section 4.3). What an earlier call has put into
  * `arena` may have been freed.
  */
 void imap_search_advance(struct imap_search *search, struct arena *arena,
-			 const struct uidset *view, int64_t now_s);
+			 const struct imap_search_bind *bind);
 
 /* Whether it has YOUNGER or OLDER; a UID key with "*". */
 bool imap_search_has_age(const struct imap_search *search);
 bool imap_search_has_last_uid(const struct imap_search *search);
 
 bool imap_search_has_fuzzy(const struct imap_search *search);
+
+/* Gives the name of each KEYWORD and UNKEYWORD key. */
+void imap_search_each_keyword(const struct imap_search *search,
+			      void (*visit)(void *arg, struct slice name),
+			      void *arg);
 
 /* The program is just ALL. */
 bool imap_search_is_all(const struct imap_search *search);

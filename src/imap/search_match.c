@@ -246,9 +246,10 @@ static int32_t save_day(const struct imap_row *row)
 static bool has_keyword(const struct imap_search_run *run, size_t index)
 {
 	uint32_t bit = run->keywords[index];
+	unsigned next = bit;
 
-	return bit != NO_BIT &&
-	       (run->row->keywords[bit / 64] >> (bit % 64) & 1) != 0;
+	return bit != NO_BIT && imap_row_next_keyword(run->row, &next) &&
+	       next == bit;
 }
 
 /* Seconds since the internal date; RFC 5032 compares with the server's clock.

@@ -81,6 +81,7 @@ struct search_node {
 		} keyword;
 		struct {
 			struct imap_seqset written;
+			bool is_recent;     /* in place of `written` */
 			struct uidset uids; /* bound; ranges in the arena */
 		} set;
 		struct {

@@ -37,8 +37,10 @@ enum imap_flag {
 	IMAP_FLAG_DRAFT = 1 << 4,
 };
 
-#define IMAP_KEYWORDS_MAX 128 /* of one mailbox (architecture.md 6) */
-#define IMAP_KEYWORDS_MAX_TEXT "a mailbox can have 128 different keywords"
+#define IMAP_KEYWORDS_MAX 4224 /* of one mailbox (architecture.md 6) */
+#define IMAP_KEYWORD_BITS 128  /* of one message; and those that are bits */
+#define IMAP_KEYWORDS_MAX_TEXT \
+	"a message can have 128 keywords, and a mailbox 4224 different ones"
 
 /* Attributes of RFC 6154, one bit each. */
 enum imap_special_use {

@@ -12,6 +12,7 @@
 #include "base/text/unicode.h"
 #include "imap/scan.h"
 #include "imap/utf7.h"
+#include "imap/request/ask.h"
 #include "mail/date.h"
 
 /* ---- strings ---- */
@@ -175,20 +176,23 @@ void imap_write_flags(struct buf *out, uint32_t flags,
 	write_flags(out, flags, keywords, count, false);
 }
 
-void imap_write_row_flags(struct buf *out, uint32_t flags,
-			  const uint64_t bits[2], const struct slice *keywords,
+void imap_write_row_flags(struct buf *out, const struct imap_row *row,
+			  bool is_recent, const struct slice *keywords,
 			  size_t count)
 {
 	bool first = true;
 
-	MUST(count <= IMAP_KEYWORDS_MAX);
 	buf_add_octet(out, '(');
-	write_system_flags(out, flags, &first);
-	for (size_t i = 0; i < count; i++) {
-		if ((bits[i / 64] >> (i % 64) & 1) == 0 || keywords[i].len == 0)
+	write_system_flags(out, row->flags, &first);
+	if (is_recent) {
+		begin_item(out, &first);
+		buf_add_str(out, "\\Recent");
+	}
+	for (unsigned n = 0; imap_row_next_keyword(row, &n) && n < count; n++) {
+		if (keywords[n].len == 0)
 			continue;
 		begin_item(out, &first);
-		buf_add_slice(out, keywords[i]);
+		buf_add_slice(out, keywords[n]);
 	}
 	buf_add_octet(out, ')');
 }

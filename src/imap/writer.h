@@ -172,9 +172,10 @@ void imap_write_mailbox(struct buf *out, bool utf8, struct slice name);
 void imap_write_flags(struct buf *out, uint32_t flags,
 		      const struct slice *keywords, size_t count);
 
-/* The same for a row: bit n of `bits` is keywords[n]. */
-void imap_write_row_flags(struct buf *out, uint32_t flags,
-			  const uint64_t bits[2], const struct slice *keywords,
+/* The same for a row, whose keyword n is keywords[n]. */
+struct imap_row;
+void imap_write_row_flags(struct buf *out, const struct imap_row *row,
+			  bool is_recent, const struct slice *keywords,
 			  size_t count);
 
 /* "\"17-Jul-1996 02:44:25 -0700\"": the moment, shown in the zone. */

@@ -60,16 +60,31 @@ static void opened(struct jmap_job *job)
 	jmap_go(job, job->after_open);
 }
 
-void jmap_open(struct jmap_job *job, const struct jmap_account *account,
-	       jmap_step *next)
+static void open_as(struct jmap_job *job, struct jmap_open *open,
+		    bool may_be_early, uint64_t newest_of, jmap_step *next)
 {
-	job->opening = jmap_open_of(job, account);
+	open->is_stale |= open->is_early && (!may_be_early || newest_of != 0);
+	open->may_be_early = may_be_early;
+	open->newest_of = newest_of;
+	job->opening = open;
 	job->after_open = next;
-	job->ask.open.open = job->opening;
-	if (job->opening->is_stale)
+	job->ask.open.open = open;
+	if (open->is_stale)
 		jmap_ask(job, JMAP_ASK_OPEN, opened);
 	else
 		jmap_go(job, next);
+}
+
+void jmap_open(struct jmap_job *job, const struct jmap_account *account,
+	       jmap_step *next)
+{
+	open_as(job, jmap_open_of(job, account), false, 0, next);
+}
+
+void jmap_open_early(struct jmap_job *job, const struct jmap_account *account,
+		     uint64_t newest_of, jmap_step *next)
+{
+	open_as(job, jmap_open_of(job, account), true, newest_of, next);
 }
 
 void jmap_open_source(struct jmap_job *job, jmap_step *next)

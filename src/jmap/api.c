@@ -25,7 +25,8 @@ struct jmap_api {
 	json_t *implied;   /* the arguments of an Email/set that is due */
 	json_t *call_id;
 	enum jmap_method method;
-	size_t json_bytes; /* since the last on_long_step */
+	bool takes_found_ids; /* its `ids` are the result of an earlier call */
+	size_t json_bytes;    /* since the last on_long_step */
 	size_t held_bytes;
 	size_t references; /* that were resolved, and the size of their values
 			    */
@@ -35,7 +36,9 @@ struct jmap_api {
 enum account_need {
 	NONE,
 	ANY,
-	OPEN
+	OPEN,
+	EARLY,
+	NEWEST
 };
 
 static const struct {
@@ -82,11 +85,11 @@ bool jmap_uses(const struct jmap_job *job, enum jmap_capability capability)
 	return job->api && (job->api->capabilities & 1u << capability);
 }
 
-bool jmap_is_referred_to(const struct jmap_job *job)
+bool jmap_feeds_a_get(const struct jmap_job *job)
 {
 	const struct jmap_api *api = job->api;
 
-	return jmap_request_refers_to(api->calls, api->begun, api->call_id);
+	return jmap_request_gets_from(api->calls, api->begun, api->call_id);
 }
 
 struct slice jmap_resolve(const struct jmap_job *job, struct slice id)
@@ -185,7 +188,8 @@ static void end_call(struct jmap_job *job, const char *error, json_t *result)
 		buf_add_octet(&job->out, ',');
 	buf_add(&job->outcomes, &outcome, sizeof(outcome));
 	MUST(json_dump_callback(response, write_bytes, job, JSON_COMPACT) == 0);
-	if (jmap_is_referred_to(job)) {
+	if (jmap_request_refers_to(job->api->calls, job->api->begun,
+				   job->api->call_id)) {
 		json_array_append(api->responses, response);
 		api->held_bytes += TREE_FACTOR * (job->out.len - before);
 	}
@@ -280,9 +284,22 @@ static bool resolve_arguments(struct jmap_job *job, json_t *given)
 
 static void run_method(struct jmap_job *job)
 {
-	if (methods[job->api->method].account == OPEN)
+	if (methods[job->api->method].account >= OPEN)
 		job->open = job->opening;
 	jmap_go(job, methods[job->api->method].run);
+}
+
+static void open_account(struct jmap_job *job)
+{
+	enum account_need need = methods[job->api->method].account;
+	const struct jmap_open *open = jmap_open_of(job, job->account);
+	bool follows_newest = job->api->takes_found_ids && !open->is_stale &&
+			      open->newest.len > 0;
+
+	if (need == EARLY || (need == NEWEST && follows_newest))
+		jmap_open_early(job, job->account, 0, run_method);
+	else
+		jmap_open(job, job->account, run_method);
 }
 
 static void find_account(struct jmap_job *job)
@@ -299,8 +316,8 @@ static void find_account(struct jmap_job *job)
 	else if (methods[job->api->method].capability > JMAP_USES_MAIL &&
 		 !job->account->is_own)
 		jmap_fail(job, "accountNotSupportedByMethod", NULL);
-	else if (methods[job->api->method].account == OPEN)
-		jmap_open(job, job->account, run_method);
+	else if (methods[job->api->method].account >= OPEN)
+		open_account(job);
 	else
 		jmap_go(job, run_method);
 }
@@ -311,6 +328,7 @@ static void begin_call(struct jmap_job *job, json_t *given)
 	const char *fault = NULL;
 
 	job->result = jmap_hold(job, json_object());
+	job->api->takes_found_ids = json_object_get(given, "#ids") != NULL;
 	if (!resolve_arguments(job, given))
 		return;
 	if (methods[method].arguments)

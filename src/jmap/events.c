@@ -215,8 +215,9 @@ static void opened(struct jmap_job *job)
 {
 	const struct jmap_states *states = &job->opening->states;
 
-	if (job->opening->has_index) {
+	if (job->opening->has_index || job->opening->is_early)
 		note(job, "Mailbox", jmap_state(states, JMAP_TYPE_MAILBOX));
+	if (job->opening->has_index) {
 		note(job, "Thread", jmap_state(states, JMAP_TYPE_THREAD));
 		note(job, "Email", jmap_state(states, JMAP_TYPE_EMAIL));
 		note(job, "EmailDelivery",
@@ -253,7 +254,10 @@ static void next_account(struct jmap_job *job)
 		job->account = account;
 		job->failed = account->is_own ? end_stream : skip_account;
 		open->only_if_any = !account->is_own;
-		jmap_open(job, account, opened);
+		if (account->is_own)
+			jmap_open(job, account, opened);
+		else
+			jmap_open_early(job, account, 0, opened);
 		return;
 	}
 	job->failed = end_stream;

@@ -17,7 +17,7 @@ void jmap_read_add(const struct jmap_read *read, struct buf *out)
 
 bool jmap_read_take(struct unpack *in, struct jmap_read *read_r)
 {
-	read_r->kind = (enum jmap_read_kind)unpack_var(in, JMAP_READ_UPLOAD);
+	read_r->kind = (enum jmap_read_kind)unpack_var(in, JMAP_READ_SIZES);
 	read_r->details = unpack_u8(in);
 	read_r->descending = unpack_u8(in) != 0;
 	read_r->type = (enum jmap_type)unpack_var(in, JMAP_TYPES - 1);

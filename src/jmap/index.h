@@ -54,6 +54,12 @@ enum jmap_read_kind {
 	JMAP_READ_SUBMISSIONS = 7,
 	/* `list` is the id of an upload. As an email; the states are zero. */
 	JMAP_READ_UPLOAD = 8,
+	/*
+	 * From FEATURE_EARLY_JMAP; it needs no index, and the states are zero.
+	 * `list` has mailbox ids (u64). A digest of their changes (u64), and
+	 * then counts for each, in which every message is a thread.
+	 */
+	JMAP_READ_SIZES = 9,
 };
 
 /* Without these, an email has only its id, date and thread. */

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "jmap/blob.h"
+#include "jmap/email/table.h"
 
 struct jmap_cleanup {
 	struct jmap_cleanup *next;
@@ -152,6 +153,7 @@ void jmap_release(struct jmap_job *job)
 	job->delta = NULL;
 	job->blob = NULL;
 	job->personal = NULL;
+	job->table = NULL;
 	job->result_bytes = 0;
 }
 
@@ -165,6 +167,8 @@ size_t jmap_job_memory(const struct jmap_job *job)
 			bytes += ((const struct buf *)c->arg)->len;
 		else if (c->fini == free_arena)
 			bytes += arena_used(c->arg);
+	if (job->table && *job->table)
+		bytes += email_table_bytes(*job->table);
 	if (job->blob)
 		bytes += job->blob->bytes.len;
 	for (const struct jmap_open *open = job->opens; open; open = open->next)

@@ -11,6 +11,22 @@
 #include "jmap/port.h"
 #include "jmap/route.h"
 
+struct jmap_context;
+struct email_table;
+
+/*
+ * Where the user's tables stay between requests (email/table.h). `name` is a
+ * mailbox id, or the root for all of an account.
+ */
+struct jmap_shelf {
+	/* False: another request has it. Else `put` must follow, also with
+	 * NULL. */
+	bool (*take)(const struct jmap_context *context, uint64_t name,
+		     struct email_table **table_r);
+	void (*put)(const struct jmap_context *context, uint64_t name,
+		    struct email_table *table);
+};
+
 /* It outlives the job. The caller updates the times before each step. */
 struct jmap_context {
 	struct slice user;
@@ -22,6 +38,7 @@ struct jmap_context {
 	bool has_fuzzy;        /* all nodes know IMAP's FUZZY */
 	struct slice push_key; /* of VAPID; empty: the server has none */
 	struct random *random;
+	const struct jmap_shelf *shelf; /* may be NULL */
 	int64_t now_s;
 	uint64_t mono_ms;
 	void (*on_long_step)(void); /* called within it; may be NULL */

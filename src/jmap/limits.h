@@ -24,6 +24,8 @@
 #define JMAP_RESPONSE_MAX (32u * 1024 * 1024) /* bytes */
 #define JMAP_CHANGES_MAX 2000 /* ids in the response of one /changes */
 #define JMAP_QUERY_MAX 10000  /* ids in the response of one /query */
+#define JMAP_NEWEST_MAX \
+	200 /* that a query lists before the index is complete */
 #define JMAP_QUERY_BYTES_MAX (96u * 1024 * 1024) /* of a query's matches */
 #define JMAP_CONDITIONS_MAX 256                  /* of a filter */
 #define JMAP_TEXT_CONDITIONS_MAX 32              /* among those */

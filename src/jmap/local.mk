@@ -48,6 +48,12 @@ src_jmap_libjmap_a_SOURCES = \
 	src/jmap/email/query.c \
 	src/jmap/email/set.c \
 	src/jmap/email/snippet.c \
+	src/jmap/email/listing.h \
+	src/jmap/email/table.c \
+	src/jmap/email/table.h \
+	src/jmap/email/table_query.c \
+	src/jmap/email/table_read.c \
+	src/jmap/email/table_read.h \
 	src/jmap/email/sort.c \
 	src/jmap/email/sort.h \
 	src/jmap/jobs/reading_job.c \

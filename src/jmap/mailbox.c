@@ -116,10 +116,9 @@ static json_t *all_objects(struct jmap_job *job,
 
 /* ---- Mailbox/get and /changes ---- */
 
-static void got_counts(struct jmap_job *job)
+static void report_counts(struct jmap_job *job, struct unpack in)
 {
 	struct jmap_counts counts = { 0 };
-	struct unpack in = jmap_answer(job->state, NULL);
 	json_t *objects = all_objects(job, &counts);
 
 	while (jmap_counts_take(&in, &counts)) {
@@ -136,8 +135,17 @@ static void got_counts(struct jmap_job *job)
 		      jmap_state(&job->open->states, JMAP_TYPE_MAILBOX));
 }
 
+static void got_counts(struct jmap_job *job)
+{
+	report_counts(job, jmap_answer(job->state, NULL));
+}
+
 void jmap_mailbox_get(struct jmap_job *job)
 {
+	if (job->open->is_early) {
+		report_counts(job, unpack_of(job->open->counts));
+		return;
+	}
 	job->state = jmap_buf(job);
 	jmap_read(job, job->open,
 		  (struct jmap_read){ .kind = JMAP_READ_COUNTS }, job->state,

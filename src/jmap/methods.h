@@ -26,6 +26,8 @@
  *   name
  *   capability  JMAP_USES_capability
  *   account     NONE; ANY: it has an accountId; OPEN: which is opened first
+ *               EARLY: which may be `is_early`; NEWEST: so only if its ids
+ *               come from a query that was answered early
  *   arguments   besides accountId; NULL: any
  */
 /* clang-format off */
@@ -35,18 +37,18 @@
 	X(push_get, "PushSubscription/get", CORE, NONE, JMAP_GET)              \
 	X(push_set, "PushSubscription/set", CORE, NONE,                        \
 	  "create:o update:o destroy:l")                                       \
-	X(mailbox_get, "Mailbox/get", MAIL, OPEN, JMAP_GET)                    \
-	X(mailbox_changes, "Mailbox/changes", MAIL, OPEN, JMAP_CHANGES)        \
-	X(mailbox_query, "Mailbox/query", MAIL, OPEN, JMAP_QUERY JMAP_TREE)    \
-	X(mailbox_query_changes, "Mailbox/queryChanges", MAIL, OPEN,           \
+	X(mailbox_get, "Mailbox/get", MAIL, EARLY, JMAP_GET)                   \
+	X(mailbox_changes, "Mailbox/changes", MAIL, EARLY, JMAP_CHANGES)       \
+	X(mailbox_query, "Mailbox/query", MAIL, EARLY, JMAP_QUERY JMAP_TREE)   \
+	X(mailbox_query_changes, "Mailbox/queryChanges", MAIL, EARLY,          \
 	  JMAP_DELTA JMAP_TREE)                                                \
 	X(mailbox_set, "Mailbox/set", MAIL, OPEN,                              \
 	  JMAP_SET "onDestroyRemoveEmails:b")                                  \
-	X(thread_get, "Thread/get", MAIL, OPEN, JMAP_GET)                      \
+	X(thread_get, "Thread/get", MAIL, NEWEST, JMAP_GET)                    \
 	X(thread_changes, "Thread/changes", MAIL, OPEN, JMAP_CHANGES)          \
-	X(email_get, "Email/get", MAIL, OPEN, JMAP_GET JMAP_BODIES)            \
+	X(email_get, "Email/get", MAIL, NEWEST, JMAP_GET JMAP_BODIES)          \
 	X(email_changes, "Email/changes", MAIL, OPEN, JMAP_CHANGES)            \
-	X(email_query, "Email/query", MAIL, OPEN,                              \
+	X(email_query, "Email/query", MAIL, EARLY,                             \
 	  JMAP_QUERY "collapseThreads:b")                                      \
 	X(email_query_changes, "Email/queryChanges", MAIL, OPEN,               \
 	  JMAP_DELTA "collapseThreads:b")                                      \

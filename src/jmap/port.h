@@ -114,7 +114,17 @@ struct jmap_open {
 	struct jmap_account account;
 	bool is_stale;    /* it must be opened again */
 	bool only_if_any; /* no index is built for it */
+	bool may_be_early;
+	uint64_t
+		newest_of; /* if so: a mailbox whose newest emails are wanted */
 	/* answer */
+	/*
+	 * It is large, and its index is not complete. No change can be
+	 * calculated from its states, and only `newest` may be read.
+	 */
+	bool is_early;
+	struct slice counts; /* if so: those of JMAP_READ_SIZES */
+	struct slice newest; /* and email ids, newest first; one may repeat */
 	bool has_index;
 	struct jmap_folder *folders; /* by id */
 	size_t folder_count;

@@ -58,11 +58,12 @@ struct jmap_job {
 	const struct jmap_account *account;
 	struct jmap_open *open;
 	void *state;
-	struct jmap_set *set;           /* standard/set.h */
-	struct jmap_delta *delta;       /* standard/changes.h */
-	struct jmap_blob *blob;         /* blob.h */
-	struct jmap_personal *personal; /* personal.h */
-	size_t result_bytes;            /* that jmap_spend has counted */
+	struct jmap_set *set;             /* standard/set.h */
+	struct jmap_delta *delta;         /* standard/changes.h */
+	struct jmap_blob *blob;           /* blob.h */
+	struct jmap_personal *personal;   /* personal.h */
+	size_t result_bytes;              /* that jmap_spend has counted */
+	struct email_table *const *table; /* that the call holds; may be NULL */
 
 	struct http_response response;
 	struct http_field fields[JMAP_FIELDS_MAX];
@@ -138,6 +139,10 @@ const struct jmap_account *jmap_account_of(const struct jmap_job *job,
 void jmap_open(struct jmap_job *job, const struct jmap_account *account,
 	       jmap_step *next);
 
+/* The same, but it may be `is_early`. `newest_of` is a mailbox, or 0. */
+void jmap_open_early(struct jmap_job *job, const struct jmap_account *account,
+		     uint64_t newest_of, jmap_step *next);
+
 /* The same for the fromAccountId of a /copy. It may end the call. */
 void jmap_open_source(struct jmap_job *job, jmap_step *next);
 
@@ -203,8 +208,8 @@ void jmap_note_created(struct jmap_job *job, const char *creation, json_t *id);
 /* Whether the request has the capability in `using`. */
 bool jmap_uses(const struct jmap_job *job, enum jmap_capability capability);
 
-/* Whether a later call of the request uses this one's result. */
-bool jmap_is_referred_to(const struct jmap_job *job);
+/* Whether a later /get of the request takes its ids from this call. */
+bool jmap_feeds_a_get(const struct jmap_job *job);
 
 /* For job.c: the state of an API request, and the bytes that it holds. */
 void jmap_api_free(struct jmap_job *job);

@@ -19,12 +19,20 @@
 
 /* ---- encoding ---- */
 
+/* A flag and, from FEATURE_RECENT on, a UID that is not 0. */
+static void pack_with_recent(struct buf *out, bool flag, uint32_t recent)
+{
+	pack_u8(out, (uint8_t)(flag | (recent != 0) << 1));
+	if (recent != 0)
+		pack_var(out, recent);
+}
+
 static void pack_open(const struct imap_ask_open *open, struct buf *out)
 {
 	pack_var(out, open->view->modseq);
 	pack_var(out, open->view->uidnext);
 	channel_pack_uids(out, &open->view->uids);
-	pack_u8(out, open->degraded);
+	pack_with_recent(out, open->degraded, open->recent);
 	pack_var(out, open->first_unseen);
 	channel_pack_keywords(out, open->keywords, open->keyword_count);
 	if (open->wants_directory_index)
@@ -51,7 +59,7 @@ static void pack_sync(const struct imap_ask_sync *sync, struct buf *out)
 	pack_difference(out, &sync->view->uids, &now->uids);
 	pack_difference(out, &now->uids, &sync->view->uids);
 	/* Without keywords nothing has changed since the view. */
-	pack_u8(out, sync->keywords != NULL);
+	pack_with_recent(out, sync->keywords != NULL, sync->recent);
 	if (!sync->keywords)
 		return;
 	channel_pack_keywords(out, sync->keywords, sync->keyword_count);
@@ -72,6 +80,8 @@ static void pack_status(const struct imap_ask_status *status, struct buf *out)
 		pack_var(out, status->deleted_size);
 	if (status->wants_directory_index)
 		pack_var(out, status->directory_index);
+	if (status->wants_recent)
+		pack_var(out, status->recent);
 }
 
 static void pack_statuses(const struct imap_ask_statuses *statuses,
@@ -191,6 +201,15 @@ void channel_answer_encode(struct imap_ask *ask,
 
 /* ---- decoding ---- */
 
+static bool unpack_with_recent(struct unpack *in, uint32_t *recent_r)
+{
+	uint8_t bits = unpack_u8(in);
+
+	*recent_r = bits & 2 ? (uint32_t)unpack_var(in, UINT32_MAX) : 0;
+	in->bad |= bits > 3 || ((bits & 2) && *recent_r == 0);
+	return bits & 1;
+}
+
 static void unpack_open(struct unpack *in, struct imap_ask_open *open)
 {
 	struct uidset uids = { 0 };
@@ -198,7 +217,7 @@ static void unpack_open(struct unpack *in, struct imap_ask_open *open)
 	uint32_t uidnext = (uint32_t)unpack_var(in, UINT32_MAX);
 
 	channel_unpack_uids(in, &uids);
-	open->degraded = channel_unpack_bool(in);
+	open->degraded = unpack_with_recent(in, &open->recent);
 	open->first_unseen = (uint32_t)unpack_var(in, UINT32_MAX);
 	channel_unpack_keywords(in, open->ask.arena, &open->keywords,
 				&open->keyword_count);
@@ -242,7 +261,7 @@ static void unpack_sync(struct unpack *in, struct imap_ask_sync *sync)
 	uint32_t uidnext = (uint32_t)unpack_var(in, UINT32_MAX);
 
 	unpack_uids_now(in, &sync->view->uids, &uids);
-	if (channel_unpack_bool(in)) {
+	if (unpack_with_recent(in, &sync->recent)) {
 		channel_unpack_keywords(in, arena, &sync->keywords,
 					&sync->keyword_count);
 		channel_unpack_rows(in, arena, 0, &sync->changed,
@@ -268,6 +287,8 @@ static void unpack_status(struct unpack *in, struct imap_ask_status *status)
 		status->deleted_size = unpack_var(in, UINT64_MAX);
 	if (status->wants_directory_index)
 		status->directory_index = unpack_var(in, UINT64_MAX);
+	if (status->wants_recent)
+		status->recent = (uint32_t)unpack_var(in, UINT32_MAX);
 }
 
 static void unpack_usage(struct unpack *in, struct imap_quota *usage)

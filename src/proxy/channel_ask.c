@@ -22,6 +22,7 @@
 /* The last byte of a STATUS, which is left out if it is 0. */
 #define STATUS_DELETED_SIZE 1
 #define STATUS_DIRECTORY_INDEX 2 /* FEATURE_EARLY_STATUS */
+#define STATUS_RECENT 4          /* FEATURE_RECENT */
 
 /* ---- encoding ---- */
 
@@ -57,13 +58,22 @@ static void pack_read(const struct imap_ask_read *read, struct buf *out)
 	}
 }
 
-static void pack_status_ask(const struct imap_ask_status *status,
-			    struct buf *out)
+static uint8_t status_bits(const struct imap_ask_status *status)
 {
 	uint8_t bits = 0;
 
 	if (status->items & IMAP_STATUS_DELETED_STORAGE)
 		bits |= STATUS_DELETED_SIZE;
+	if (status->wants_recent)
+		bits |= STATUS_RECENT;
+	return bits;
+}
+
+static void pack_status_ask(const struct imap_ask_status *status,
+			    struct buf *out)
+{
+	uint8_t bits = status_bits(status);
+
 	if (status->wants_directory_index)
 		bits |= STATUS_DIRECTORY_INDEX;
 	if (bits)
@@ -74,8 +84,7 @@ static void pack_statuses(const struct imap_ask_statuses *statuses,
 			  struct buf *out)
 {
 	MUST(statuses->count > 0);
-	pack_u8(out,
-		!!(statuses->entries[0].items & IMAP_STATUS_DELETED_STORAGE));
+	pack_u8(out, status_bits(&statuses->entries[0]));
 	pack_var(out, statuses->count);
 	for (size_t i = 0; i < statuses->count; i++)
 		pack_var(out, statuses->mailboxes[i]);
@@ -230,6 +239,14 @@ static void unpack_read(struct unpack *in, struct arena *arena,
 	in->bad |= octets > IMAP_READ_WIDE_MAX;
 }
 
+static void take_status_bits(uint8_t bits, struct imap_ask_status *status)
+{
+	if (bits & STATUS_DELETED_SIZE)
+		status->items = IMAP_STATUS_DELETED_STORAGE;
+	status->wants_directory_index = bits & STATUS_DIRECTORY_INDEX;
+	status->wants_recent = bits & STATUS_RECENT;
+}
+
 static void unpack_status_ask(struct unpack *in, struct imap_ask_status *status)
 {
 	uint8_t bits;
@@ -237,20 +254,18 @@ static void unpack_status_ask(struct unpack *in, struct imap_ask_status *status)
 	if (in->rest.len == 0)
 		return;
 	bits = unpack_u8(in);
-	in->bad |= bits == 0 ||
-		   bits > (STATUS_DELETED_SIZE | STATUS_DIRECTORY_INDEX);
-	if (bits & STATUS_DELETED_SIZE)
-		status->items = IMAP_STATUS_DELETED_STORAGE;
-	status->wants_directory_index = bits & STATUS_DIRECTORY_INDEX;
+	in->bad |= bits == 0 || bits >= 2 * STATUS_RECENT;
+	take_status_bits(bits, status);
 }
 
 static void unpack_statuses(struct unpack *in, struct arena *arena,
 			    struct imap_ask_statuses *statuses)
 {
-	bool deleted_size = channel_unpack_bool(in);
+	uint8_t bits = unpack_u8(in);
 	size_t count = (size_t)unpack_var(in, IMAP_STATUSES_MAX);
 
-	in->bad |= count == 0;
+	in->bad |=
+		count == 0 || (bits & ~(STATUS_DELETED_SIZE | STATUS_RECENT));
 	if (!unpack_ok(in))
 		return;
 	statuses->count = count;
@@ -260,9 +275,7 @@ static void unpack_statuses(struct unpack *in, struct arena *arena,
 		arena_zalloc(arena, count, sizeof(*statuses->mailboxes));
 	for (size_t i = 0; i < count; i++) {
 		statuses->mailboxes[i] = unpack_var(in, UINT64_MAX);
-		if (deleted_size)
-			statuses->entries[i].items =
-				IMAP_STATUS_DELETED_STORAGE;
+		take_status_bits(bits, &statuses->entries[i]);
 	}
 }
 

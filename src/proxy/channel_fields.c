@@ -151,14 +151,17 @@ void channel_unpack_keywords(struct unpack *in, struct arena *arena,
 
 /* ---- rows ---- */
 
-#define ROW_MIN 5 /* octets of the shortest */
+#define ROW_MIN 5               /* octets of the shortest */
+#define ROW_HAS_MORE (1u << 31) /* among the flags; FEATURE_MORE_KEYWORDS */
 
 static void pack_row(struct buf *out, const struct imap_row *row, uint32_t want)
 {
 	pack_var(out, row->uid);
-	pack_var(out, row->flags);
+	pack_var(out, row->flags | (row->more_keywords ? ROW_HAS_MORE : 0));
 	pack_var(out, row->keywords[0]);
 	pack_var(out, row->keywords[1]);
+	if (row->more_keywords)
+		imap_row_pack_more(row, out);
 	pack_var(out, row->modseq);
 	if (want == 0)
 		return;
@@ -179,6 +182,11 @@ static void unpack_row(struct unpack *in, struct arena *arena, uint32_t want,
 	row->flags = (uint32_t)unpack_var(in, UINT32_MAX);
 	row->keywords[0] = unpack_var(in, UINT64_MAX);
 	row->keywords[1] = unpack_var(in, UINT64_MAX);
+	if (row->flags & ROW_HAS_MORE) {
+		imap_row_unpack_more(in, arena, row);
+		in->bad |= !row->more_keywords;
+		row->flags &= ~ROW_HAS_MORE;
+	}
 	row->modseq = unpack_var(in, UINT64_MAX);
 	if (want == 0)
 		return;

@@ -255,9 +255,9 @@ static enum imap_pass_next local_message(struct pass *pass,
 					 const struct imap_row *row)
 {
 	struct pass_copy *copy = pass->copy;
-	struct slice *keywords =
-		arena_zalloc(&copy->batch_arena, copy->rows.keyword_count + 1,
-			     sizeof(*keywords));
+	struct slice *keywords = arena_zalloc(&copy->batch_arena,
+					      imap_row_keyword_count(row) + 1,
+					      sizeof(*keywords));
 
 	copy->uid = row->uid;
 	copy->item = (struct imap_append_item){
@@ -267,9 +267,10 @@ static enum imap_pass_next local_message(struct pass *pass,
 		.internal_zone_min = row->internal_zone_min,
 		.size = row->size,
 	};
-	for (size_t n = 0; n < copy->rows.keyword_count; n++)
-		if ((row->keywords[n / 64] >> n % 64 & 1) &&
-		    copy->rows.keywords[n].len > 0)
+	for (unsigned n = 0;
+	     imap_row_next_keyword(row, &n) && n < copy->rows.keyword_count;
+	     n++)
+		if (copy->rows.keywords[n].len > 0)
 			keywords[copy->item.flags.keyword_count++] =
 				copy->rows.keywords[n];
 	copy->piece = (struct imap_read_piece){ .body = row->body };

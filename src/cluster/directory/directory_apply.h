@@ -42,6 +42,7 @@ static inline uint64_t directory_named_now(const struct directory_apply *a)
 /* One a kind of command: decodes a->command, acts, sets the result. */
 void directory_apply_move_user(struct directory_apply *a);
 void directory_apply_move_shared(struct directory_apply *a);
+void directory_apply_move_folders(struct directory_apply *a);
 void directory_apply_create(struct directory_apply *a);
 void directory_apply_delete(struct directory_apply *a);
 void directory_apply_rename(struct directory_apply *a);
@@ -175,6 +176,19 @@ void directory_intent_end(struct directory_apply *a,
 
 /* Is mail still moving into this mailbox, by a RESTORE intent? */
 bool directory_is_being_restored(struct directory_apply *a, uint64_t mailbox);
+
+/* ---- directory_rename.c ---- */
+
+/*
+ * A RENAME whose new name is in another group. Both return its refusal and
+ * write nothing. The second does it, once that group has the mail.
+ */
+must_use enum err
+directory_rename_across_look(struct directory_apply *a,
+			     const struct directory_rename *command);
+must_use enum err
+directory_rename_across(struct directory_apply *a,
+			const struct directory_rename *command);
 
 /* ---- directory_mailbox.c ---- */
 

@@ -144,6 +144,14 @@ static void rename_fields(struct codec *codec, struct directory_rename *command)
 	placement_fields(codec, &command->privacy, &command->parent);
 }
 
+static void move_folders_fields(struct codec *codec,
+				struct directory_move_folders *command)
+{
+	codec_bytes(codec, &command->actor, NAMES_USER_MAX);
+	codec_var64(codec, &command->deleted);
+	rename_fields(codec, &command->rename);
+}
+
 static void set_acl_fields(struct codec *codec,
 			   struct directory_set_acl *command)
 {
@@ -531,6 +539,7 @@ static enum err events_check(struct slice body)
 COMMAND_DEFINE(create)
 COMMAND_DEFINE(delete)
 COMMAND_DEFINE(rename)
+COMMAND_DEFINE(move_folders)
 COMMAND_DEFINE(set_acl)
 COMMAND_DEFINE(set_use)
 COMMAND_DEFINE(subscribe)

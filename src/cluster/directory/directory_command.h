@@ -148,7 +148,9 @@ enum directory_space {
 	  move_shared, "MOVE_SHARED")                                        \
 	X(PROFILE_EDIT, 125, 16, KEEPS, profile_edit,                        \
 	  describe_profile_edit, "PROFILE_EDIT") \
-	X(EVENTS, 126, 16, FREES, events, no_fields, "EVENTS")
+	X(EVENTS, 126, 16, FREES, events, no_fields, "EVENTS")               \
+	X(MOVE_FOLDERS, 127, 23, KEEPS, move_folders,                        \
+	  move_folders, "MOVE_FOLDERS")
 /* clang-format on */
 
 enum directory_command_kind {
@@ -294,6 +296,25 @@ struct directory_rename {
 	uint64_t id;     /* of `from`; 0 also where only inferiors exist */
 	uint8_t privacy; /* enum directory_private */
 	uint64_t parent; /* as in CREATE */
+};
+
+/*
+ * MOVE_FOLDERS begins a RENAME into a tree of another group. With `deleted`, it
+ * brings that deleted mailbox to the group of `rename.to`, for an UNDELETE.
+ * RENAME's refusals, and STALE: the group is the same. MOVED: another move is
+ * in the way for now.
+ */
+struct directory_move_folders {
+	struct slice actor; /* a user; empty: an administrator's command */
+	uint64_t deleted;   /* a PURGE intent, or 0 */
+	struct directory_rename rename;
+};
+
+/* The move has switched if `mailbox` has that root. */
+struct directory_move_folders_result {
+	uint64_t move;
+	uint64_t mailbox;
+	uint64_t root;
 };
 
 struct directory_rename_result {
@@ -744,6 +765,7 @@ struct directory_intent_step {
 DIRECTORY_CODEC(create);
 DIRECTORY_CODEC(delete);
 DIRECTORY_CODEC(rename);
+DIRECTORY_CODEC(move_folders);
 DIRECTORY_CODEC(set_acl);
 DIRECTORY_CODEC(set_use);
 DIRECTORY_CODEC(subscribe);

@@ -16,6 +16,7 @@
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/directory_verify.h"
 #include "cluster/directory/mailboxes/foreign_limits.h"
+#include "cluster/directory/members/directory_move.h"
 #include "cluster/directory/migration/migration_row.h"
 #include "cluster/directory/migration/old_copy.h"
 #include "cluster/directory/accounts/owned_row.h"
@@ -416,7 +417,10 @@ static void check_intents(struct verify *v)
 	directory_intent_walk(&walk, v->txn, 0);
 	while (directory_intent_next(&walk, &intent)) {
 		uint64_t left = intent.id_count;
+		struct directory_move move;
 
+		if (directory_move_find(v->txn, intent.id, &move))
+			continue; /* its `ids` are fields */
 		while (left > 0 && directory_intent_next_id(&intent, &id))
 			left--;
 		FINDINGS_WANT(&v->findings,

@@ -97,6 +97,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/members/directory_group.c \
 	src/cluster/directory/members/directory_join.c \
 	src/cluster/directory/members/directory_member.c \
+	src/cluster/directory/members/folder_move.c \
+	src/cluster/directory/members/folder_move.h \
 	src/cluster/directory/members/directory_move.c \
 	src/cluster/directory/members/directory_move.h \
 	src/cluster/directory/members/directory_row_node.c \

@@ -27,7 +27,13 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_fsm.h \
 	src/cluster/mailgroup/mailgroup_kept.c \
 	src/cluster/mailgroup/mailgroup_kept.h \
-	src/cluster/mailgroup/mailgroup_keyword.c \
+	src/cluster/mailgroup/keywords/keyword_set.c \
+	src/cluster/mailgroup/keywords/keyword_set.h \
+	src/cluster/mailgroup/keywords/more_keywords.c \
+	src/cluster/mailgroup/keywords/more_keywords.h \
+	src/cluster/mailgroup/keywords/mailgroup_recent.c \
+	src/cluster/mailgroup/keywords/mailgroup_recent.h \
+	src/cluster/mailgroup/keywords/mailgroup_keyword.c \
 	src/cluster/mailgroup/mailgroup_outbox.c \
 	src/cluster/mailgroup/mailgroup_outbox.h \
 	src/cluster/mailgroup/mailgroup_query.c \

@@ -28,12 +28,11 @@
 #include "base/digest.h"
 #include "base/slice.h"
 #include "base/uidset.h"
+#include "cluster/mailgroup/keywords/keyword_set.h"
 #include "raft/apply/command.h"
 #include "store/tables/env.h"
 
 /* Limits that encoders, decoders and verify share. */
-#define MAILGROUP_KEYWORDS_MAX 128          /* names of a mailbox */
-#define MAILGROUP_KEYWORD_NAME_MAX 100      /* octets */
 #define MAILGROUP_STRUCTURE_MAX (32 * 1024) /* cached, of one message */
 
 /* Octets of a message: far above what is accepted, far below an overflow. */
@@ -68,12 +67,17 @@ struct mailgroup_status {
 	uint64_t highestmodseq;
 	uint64_t size;         /* octets of all messages */
 	uint64_t deleted_size; /* of those with \Deleted */
-	bool sealed;           /* deleted: commands get GONE */
+	uint32_t recent; /* the lowest UID that is \Recent; 0: none ever was */
+	bool sealed;     /* deleted: commands get GONE */
 };
 
 /* Four reads. An absent mailbox (mailgroup_move.h) reads as empty. */
 void mailgroup_status_get(struct store_txn *txn, uint64_t mailbox,
 			  uint64_t user, struct mailgroup_status *status_r);
+
+/* How many messages are \Recent: a row per 4,096 of their UIDs. */
+uint32_t mailgroup_recent_count(struct store_txn *txn, uint64_t mailbox,
+				const struct mailgroup_status *status);
 
 /* Adds all UIDs: a row per 4,096 of them. */
 void mailgroup_uids(struct store_txn *txn, uint64_t mailbox,
@@ -88,30 +92,27 @@ uint32_t mailgroup_first_unseen(struct store_txn *txn, uint64_t mailbox,
 				uint64_t user);
 
 /*
- * Bit n of a row's keywords is names[n]. The number of a name is good for this
- * transaction only: when all are taken, one that no message has is given away.
+ * The first keywords of a mailbox: number n is names[n]. The number of a name
+ * is good for this transaction only: when all are taken, one that no message
+ * has is given away. If there is none, more_keywords.h has further ones.
  */
 struct mailgroup_keywords {
 	struct slice names[MAILGROUP_KEYWORDS_MAX]; /* empty: not in use */
 	uint32_t messages[MAILGROUP_KEYWORDS_MAX];  /* that have it */
 	unsigned count; /* highest number in use, plus one */
+	struct store_txn *txn;
+	uint64_t mailbox;
 };
 
 /* Names are borrowed from the transaction. */
 void mailgroup_keywords_get(struct store_txn *txn, uint64_t mailbox,
 			    struct mailgroup_keywords *keywords_r);
 
+/* Of any number, while their transaction lasts; empty: it is not in use. */
+struct slice mailgroup_keyword_name(const struct mailgroup_keywords *keywords,
+				    unsigned n);
+
 /* ---- messages ---- */
-
-struct mailgroup_keyword_bits {
-	uint64_t words[MAILGROUP_KEYWORDS_MAX / 64];
-};
-
-static inline bool
-mailgroup_keyword_has(const struct mailgroup_keyword_bits *bits, unsigned n)
-{
-	return (bits->words[n / 64] >> (n % 64) & 1) != 0;
-}
 
 /* Who has expunged a kept message (mailgroup_kept.h). The values are stored. */
 enum mailgroup_cause {
@@ -134,7 +135,6 @@ struct mailgroup_row {
 	/* of MAILGROUP_STATE: what changes */
 	uint64_t modseq;
 	uint8_t flags; /* enum mailgroup_flag; \Seen is that of `user` */
-	struct mailgroup_keyword_bits keywords;
 
 	/* of MAILGROUP_FIXED: what is written once */
 	int64_t date_s;         /* INTERNALDATE, seconds since 1970 UTC */
@@ -144,6 +144,8 @@ struct mailgroup_row {
 	struct sha256 hash;     /* names the body; EMAILID comes from it */
 	struct slice structure; /* mail/'s own form; empty: not cached */
 	struct mailgroup_removal removal;
+	/* of MAILGROUP_STATE; last, as most of it is never written */
+	struct mailgroup_keyword_bits keywords;
 };
 
 enum mailgroup_part {

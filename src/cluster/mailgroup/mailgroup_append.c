@@ -35,6 +35,8 @@ static enum err append_look(struct mailgroup_apply *a,
 			    struct mailgroup_box *box,
 			    struct mailgroup_keyword_bits *keywords)
 {
+	bool is_copy = command->source != 0 ||
+		       a->command->kind == MAILGROUP_APPEND_CLAIMED;
 	uint64_t octets = 0;
 	enum err err = mailgroup_box_open(box, a, command->target.mailbox,
 					  command->target.root);
@@ -47,9 +49,10 @@ static enum err append_look(struct mailgroup_apply *a,
 		err = mailgroup_box_quota(box, &command->target, octets,
 					  command->count);
 	for (size_t i = 0; err == ERR_NONE && i < command->count; i++)
-		err = mailgroup_names_intern(a, &box->names, box->id,
-					     &command->messages[i].keywords,
-					     &keywords[i]);
+		err = (is_copy ? mailgroup_names_carry
+			       : mailgroup_names_intern)(
+			a, &box->names, box->id, &command->messages[i].keywords,
+			&keywords[i]);
 	return err;
 }
 
@@ -150,9 +153,9 @@ static enum err stage_look(struct mailgroup_apply *a,
 					    &command->target, command->staged,
 					    octets, command->count);
 	for (size_t i = 0; err == ERR_NONE && i < command->count; i++)
-		err = mailgroup_names_intern(a, &box->names, box->id,
-					     &command->messages[i].keywords,
-					     &keywords[i]);
+		err = mailgroup_names_carry(a, &box->names, box->id,
+					    &command->messages[i].keywords,
+					    &keywords[i]);
 	return err;
 }
 
@@ -349,8 +352,8 @@ static enum err deliver_look(struct mailgroup_apply *a,
 	if (err == ERR_NONE)
 		err = mailgroup_box_quota(box, target, command->size, 1);
 	if (err == ERR_NONE)
-		err = mailgroup_names_intern(a, &box->names, box->id,
-					     &delivery->keywords, keywords_r);
+		err = mailgroup_names_carry(a, &box->names, box->id,
+					    &delivery->keywords, keywords_r);
 	return err;
 }
 

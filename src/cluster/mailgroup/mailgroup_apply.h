@@ -10,6 +10,7 @@
 #define CLUSTER_MAILGROUP_APPLY_H
 
 #include "base/fault.h"
+#include "base/tree.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/mailgroup/mailgroup_fsm.h"
@@ -58,6 +59,7 @@ void mailgroup_apply_restore(struct mailgroup_apply *a);
 void mailgroup_apply_reroot(struct mailgroup_apply *a);
 void mailgroup_apply_structures(struct mailgroup_apply *a);
 void mailgroup_apply_index_bodies(struct mailgroup_apply *a);
+void mailgroup_apply_recent(struct mailgroup_apply *a);
 void mailgroup_apply_share_seen(struct mailgroup_apply *a);
 void mailgroup_apply_claim(struct mailgroup_apply *a);
 void mailgroup_apply_claim_end(struct mailgroup_apply *a);
@@ -138,16 +140,30 @@ void mailgroup_touched(struct mailgroup_apply *a, uint64_t mailbox);
 struct mailgroup_names {
 	bool loaded;
 	bool dirty;
-	struct mailgroup_keywords table;     /* names in the arena */
-	struct mailgroup_keyword_bits taken; /* by this command */
+	struct mailgroup_keywords table;             /* names in the arena */
+	uint64_t taken[MAILGROUP_KEYWORDS_MAX / 64]; /* by this command */
+	/* Of more_keywords.h: those that this command has met. */
+	struct tree met;
+	struct tree added;               /* the new ones of them, by name */
+	struct more_keywords_used *used; /* with those; NULL: not read yet */
 };
 
-/* The numbers of names, new ones where needed; LIMIT: 128 are in use. */
+/* The numbers of names, new ones where needed; LIMIT: all are in use. */
 must_use enum err
 mailgroup_names_intern(struct mailgroup_apply *a, struct mailgroup_names *names,
 		       uint64_t mailbox,
 		       const struct mailgroup_keyword_list *list,
 		       struct mailgroup_keyword_bits *bits_r);
+
+/*
+ * The same for a message that is copied or delivered. From
+ * FEATURE_MORE_KEYWORDS on, it leaves out the names that get no number.
+ */
+must_use enum err
+mailgroup_names_carry(struct mailgroup_apply *a, struct mailgroup_names *names,
+		      uint64_t mailbox,
+		      const struct mailgroup_keyword_list *list,
+		      struct mailgroup_keyword_bits *bits_r);
 
 /* The numbers of those names that the mailbox has. */
 struct mailgroup_keyword_bits
@@ -169,12 +185,6 @@ void mailgroup_names_count(struct mailgroup_apply *a,
 void mailgroup_names_store(struct mailgroup_apply *a,
 			   struct mailgroup_names *names, uint64_t mailbox);
 
-static inline bool mailgroup_keywords_eq(const struct mailgroup_keyword_bits *a,
-					 const struct mailgroup_keyword_bits *b)
-{
-	return memcmp(a, b, sizeof(*a)) == 0;
-}
-
 /* ---- a mailbox that is being changed (mailgroup_box.c) ---- */
 
 struct mailgroup_box {
@@ -193,6 +203,12 @@ struct mailgroup_box {
 	bool is_trash;   /* `limits` are those of a copy to Trash */
 	bool adopting;   /* the command has a token (mailgroup_adopt.h) */
 };
+
+/*
+ * A new message gets `uid`. Mail from before the first such one is not \Recent:
+ * it was migrated, restored, or stored by an earlier release.
+ */
+void mailgroup_box_note_recent(struct mailgroup_box *box, uint32_t uid);
 
 /*
  * GONE: it is sealed. MOVED: it is frozen, or lives in another group. A new one

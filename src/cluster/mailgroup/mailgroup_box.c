@@ -172,7 +172,7 @@ static void put_message(struct mailgroup_box *box, uint32_t uid,
 			const struct mailgroup_state *state,
 			const struct mailgroup_fixed *fixed)
 {
-	static const struct mailgroup_keyword_bits none = { { 0 } };
+	static const struct mailgroup_keyword_bits none = { 0 };
 	struct mailgroup_apply *a = box->apply;
 	struct store_key index =
 		mailgroup_modseq_key(box->id, state->modseq, uid);
@@ -213,6 +213,16 @@ void mailgroup_box_add_at(struct mailgroup_box *box, uint32_t uid,
 	box->gained.octets += fixed->size;
 }
 
+void mailgroup_box_note_recent(struct mailgroup_box *box, uint32_t uid)
+{
+	uint16_t kind = box->apply->command->kind;
+
+	if (box->row.recent == 0 && kind != MAILGROUP_RESTORE_ALL &&
+	    kind != MAILGROUP_RESTORE_UIDS &&
+	    level_has(meta_feature_level(box->apply->txn), FEATURE_RECENT))
+		box->row.recent = uid;
+}
+
 uint32_t mailgroup_box_add(struct mailgroup_box *box,
 			   const struct mailgroup_state *state,
 			   const struct mailgroup_fixed *fixed)
@@ -222,6 +232,7 @@ uint32_t mailgroup_box_add(struct mailgroup_box *box,
 
 	if (MUTANT("M23"))
 		uid = ++box->apply->fsm->local_uid;
+	mailgroup_box_note_recent(box, uid);
 	now.modseq = mailgroup_box_modseq(box);
 	mailgroup_box_add_at(box, uid, &now, fixed);
 	return uid;
@@ -312,7 +323,7 @@ void mailgroup_box_change(struct mailgroup_box *box, uint32_t uid,
 static uint64_t remove_message(struct mailgroup_box *box, uint32_t uid,
 			       uint8_t *flags_r)
 {
-	static const struct mailgroup_keyword_bits none = { { 0 } };
+	static const struct mailgroup_keyword_bits none = { 0 };
 	struct mailgroup_apply *a = box->apply;
 	struct store_key key = mailgroup_message_key(box->id, uid);
 	struct mailgroup_state state = { 0 };

@@ -12,6 +12,7 @@
 #include "cluster/events/event_queue.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "cluster/mailgroup/keywords/mailgroup_recent.h"
 #include "cluster/mailgroup/mailgroup_structures.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
@@ -645,6 +646,7 @@ CHECK_DEFINE(restore)
 CHECK_DEFINE(reroot)
 CHECK_DEFINE(share_seen)
 CHECK_DEFINE(structures)
+CHECK_DEFINE(recent)
 CHECK_DEFINE(index_bodies)
 CHECK_DEFINE_UIDS(claim)
 CHECK_DEFINE(claim_end)

@@ -108,7 +108,8 @@ enum mailgroup_space {
 	X(SUBMIT, 172, 19, GROWS, submit, submit, emails_submit_bodies)      \
 	X(EMAILS_STEP, 173, 19, FREES, emails_step, emails_step, no_bodies)  \
 	X(MOVE_EMAILS, 174, 19, GROWS, emails_step, emails_step, no_bodies)  \
-	X(EXPUNGE_BY, 175, 21, FREES, expunge_by, expunge_by, no_bodies)
+	X(EXPUNGE_BY, 175, 21, FREES, expunge_by, expunge_by, no_bodies)  \
+	X(RECENT, 176, 23, KEEPS, recent, no_fields, no_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

@@ -98,54 +98,66 @@ static void choose(struct mailgroup_apply *a, struct copying *c,
 			choose_one(c, (uint32_t)uid);
 }
 
-static struct mailgroup_keyword_bits used_keywords(const struct copying *c)
+#define NOT_USED 0
+#define NOT_CARRIED 1
+#define FIRST_MAPPED 2 /* plus the target's number */
+
+/* Gives numbers at the target in the order of the source's. */
+static enum err make_map(struct mailgroup_apply *a, struct copying *c,
+			 uint16_t *map, unsigned count)
 {
-	struct mailgroup_keyword_bits used = { { 0 } };
-
-	for (uint32_t i = 0; i < c->count; i++)
-		for (unsigned w = 0; w < ARRAY_LEN(used.words); w++)
-			used.words[w] |= c->messages[i].state.keywords.words[w];
-	return used;
-}
-
-/* Bits by the source's numbers to bits by the target's. */
-static void map_bits(struct mailgroup_keyword_bits *bits,
-		     const struct mailgroup_keyword_bits *map)
-{
-	struct mailgroup_keyword_bits mapped = { { 0 } };
-
-	for (unsigned n = 0; n < MAILGROUP_KEYWORDS_MAX; n++)
-		for (unsigned w = 0; w < ARRAY_LEN(mapped.words); w++)
-			if (mailgroup_keyword_has(bits, n))
-				mapped.words[w] |= map[n].words[w];
-	*bits = mapped;
-}
-
-static enum err map_keywords(struct mailgroup_apply *a, struct copying *c)
-{
-	static const struct mailgroup_keyword_bits none = { { 0 } };
-	struct mailgroup_keyword_bits used = used_keywords(c);
-	struct mailgroup_keyword_bits map[MAILGROUP_KEYWORDS_MAX];
-
-	if (c->source.id == c->target.id || mailgroup_keywords_eq(&used, &none))
-		return ERR_NONE;
 	mailgroup_names_load(a, &c->source.names, c->source.id);
-	for (unsigned n = 0; n < MAILGROUP_KEYWORDS_MAX; n++) {
-		struct mailgroup_keyword_list list = {
-			.names = &c->source.names.table.names[n],
-			.count = mailgroup_keyword_has(&used, n) ? 1 : 0,
-		};
-		enum err err = mailgroup_names_intern(
-			a, &c->target.names, c->target.id, &list, &map[n]);
+	for (uint32_t i = 0; i < c->count; i++)
+		for (unsigned n = 0;
+		     keyword_set_next(&c->messages[i].state.keywords, &n); n++)
+			map[n] = NOT_CARRIED;
+	for (unsigned n = 0; n < count; n++) {
+		struct slice name;
+		struct mailgroup_keyword_list list = { &name, 1 };
+		struct mailgroup_keyword_bits one;
+		unsigned mapped = 0;
+		enum err err;
 
+		if (map[n] == NOT_USED)
+			continue;
+		name = mailgroup_keyword_name(&c->source.names.table, n);
+		err = mailgroup_names_carry(a, &c->target.names, c->target.id,
+					    &list, &one);
 		if (err != ERR_NONE)
 			return err;
+		if (keyword_set_next(&one, &mapped))
+			map[n] = (uint16_t)(FIRST_MAPPED + mapped);
 	}
-	for (uint32_t i = 0; i < c->count; i++)
-		if (!mailgroup_keywords_eq(&c->messages[i].state.keywords,
-					   &none))
-			map_bits(&c->messages[i].state.keywords, map);
 	return ERR_NONE;
+}
+
+/* Keywords by the source's numbers become those by the target's. */
+static enum err map_keywords(struct mailgroup_apply *a, struct copying *c)
+{
+	unsigned count = 0;
+	uint16_t *map;
+	enum err err;
+
+	for (uint32_t i = 0; i < c->count; i++)
+		for (unsigned n = count;
+		     keyword_set_next(&c->messages[i].state.keywords, &n); n++)
+			count = n + 1;
+	if (c->source.id == c->target.id || count == 0)
+		return ERR_NONE;
+	map = arena_zalloc(a->arena, count, sizeof(*map));
+	err = make_map(a, c, map, count);
+	for (uint32_t i = 0; err == ERR_NONE && i < c->count; i++) {
+		struct mailgroup_keyword_bits *bits =
+			&c->messages[i].state.keywords;
+		struct mailgroup_keyword_bits mapped = { 0 };
+
+		for (unsigned n = 0; keyword_set_next(bits, &n); n++)
+			if (map[n] >= FIRST_MAPPED)
+				(void)keyword_set_add(&mapped,
+						      map[n] - FIRST_MAPPED);
+		*bits = mapped;
+	}
+	return err;
 }
 
 /* ---- writing ---- */
@@ -225,9 +237,20 @@ static void carry_reader(struct mailgroup_apply *a, const struct copying *c,
 	mem_free(seen);
 }
 
+/* Another tree may be in another group, to which only one \Seen can go. */
+static bool leaves_other_readers(struct mailgroup_apply *a,
+				 const struct copying *c)
+{
+	uint64_t from = c->source.row.root, to = c->target.row.root;
+
+	return c->left_out.user != 0 && from != to &&
+	       from != MAILGROUP_KEPT_ROOT && to != MAILGROUP_KEPT_ROOT &&
+	       level_has(meta_feature_level(a->txn), FEATURE_FOLDER_MOVES);
+}
+
 /*
- * Each reader's \Seen goes along. Where it is shared, the user who copies finds
- * the copies as read as the originals were.
+ * Within a tree, each reader's \Seen goes along. Where it is shared, the user
+ * who copies finds the copies as read as the originals were.
  */
 static void carry_seen(struct mailgroup_apply *a, const struct copying *c,
 		       uint32_t first_uid, bool staged)
@@ -243,6 +266,11 @@ static void carry_seen(struct mailgroup_apply *a, const struct copying *c,
 			? source->shared_seen.on || target->shared_seen.on
 			: source->shared_seen.on && target->shared_seen.on;
 
+	if (leaves_other_readers(a, c)) {
+		if (!lost)
+			carry_reader(a, c, own_from, own_to, first_uid, staged);
+		return;
+	}
 	for (size_t u = 0; u < users.count; u++) {
 		uint64_t from = users.ids[u];
 		uint64_t to =
@@ -683,6 +711,7 @@ static void reveal_write(struct mailgroup_apply *a, struct mailgroup_box *box)
 		row->deleted_size += copying.deleted_size;
 		box->gained.messages += copying.staged;
 		box->gained.octets += copying.size;
+		mailgroup_box_note_recent(box, copying.first_uid);
 		reveal_seen(a, box, copying.first_uid);
 		result.first_uid = copying.first_uid;
 		result.count = copying.staged;

@@ -227,9 +227,9 @@ static bool check_copies(struct filtering *f)
 				box, &copy->target,
 				f->command->message.size * (i + 1), i + 1);
 		if (!err)
-			err = mailgroup_names_intern(a, &box->names, box->id,
-						     &copy->keywords,
-						     &f->keywords[i]);
+			err = mailgroup_names_carry(a, &box->names, box->id,
+						    &copy->keywords,
+						    &f->keywords[i]);
 		if (err)
 			return stop(f, MAILGROUP_OUTCOME_COPY_FAILED, err, i);
 	}

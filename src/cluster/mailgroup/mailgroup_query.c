@@ -41,8 +41,21 @@ void mailgroup_status_get(struct store_txn *txn, uint64_t mailbox,
 		.highestmodseq = row.highestmodseq,
 		.size = row.size,
 		.deleted_size = row.deleted_size,
+		.recent = row.recent,
 		.sealed = mailgroup_sealed_get(txn, mailbox, &sealed),
 	};
+}
+
+uint32_t mailgroup_recent_count(struct store_txn *txn, uint64_t mailbox,
+				const struct mailgroup_status *status)
+{
+	struct mailgroup_bits_of of = mailgroup_bits_uids(mailbox);
+	uint32_t chunk = status->recent - status->recent % MAILGROUP_CHUNK;
+
+	if (status->recent == 0 || status->recent >= status->uidnext)
+		return 0;
+	return mailgroup_bits_between(txn, &of, chunk, status->uidnext) -
+	       mailgroup_bits_between(txn, &of, chunk, status->recent);
 }
 
 void mailgroup_uids(struct store_txn *txn, uint64_t mailbox,
@@ -117,7 +130,7 @@ static void fill_state(struct mailgroup_row *row,
 {
 	row->modseq = state->modseq;
 	row->flags = (uint8_t)(state->flags | (seen ? MAILGROUP_SEEN : 0));
-	row->keywords = state->keywords;
+	keyword_set_copy(&row->keywords, &state->keywords);
 }
 
 static void fill_fixed(struct mailgroup_row *row,
@@ -236,7 +249,8 @@ bool mailgroup_walk_next(struct mailgroup_walk *walk,
 	bool fixed = (walk->parts & MAILGROUP_FIXED) != 0;
 	uint32_t uid;
 
-	memset(row_r, 0, sizeof(*row_r));
+	memset(row_r, 0,
+	       offsetof(struct mailgroup_row, keywords) + KEYWORD_SET_HEAD);
 	if (state && !walk_state(walk, row_r))
 		return false;
 	if (!fixed)

@@ -10,6 +10,7 @@
 
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/resource/resource.h"
+#include "cluster/mailgroup/keywords/more_keywords.h"
 #include "raft/apply/row.h"
 
 const char *const mailgroup_table_names[MAILGROUP_TABLES] = {
@@ -148,13 +149,34 @@ void mailgroup_shared_seen_fields(struct codec *codec,
 		codec_fail(codec, ERR_SYNTAX);
 }
 
+/* Without a shared \Seen, a 0 stands in place of its version. */
+static void seen_and_recent_fields(struct codec *codec,
+				   struct mailgroup_mailbox *row)
+{
+	bool decodes = codec_decodes(codec);
+	uint8_t none = 0;
+
+	if (decodes ? codec->in.rest.data[0] != 0
+		    : row->shared_seen.version != 0) {
+		mailgroup_shared_seen_fields(codec, &row->shared_seen);
+		codec_var32(codec, &row->untouched);
+		if (decodes ? codec->in.rest.len == 0 : row->recent == 0)
+			return;
+	} else {
+		codec_u8(codec, &none);
+	}
+	codec_var32(codec, &row->recent);
+	if (row->recent == 0)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 /* The optional end of a row: fields that are zero are left out from the end. */
 static void mailbox_tail_fields(struct codec *codec,
 				struct mailgroup_mailbox *row)
 {
 	struct mailgroup_adoption *adoption = &row->adoption;
-	bool has_seen = row->shared_seen.version != 0;
-	bool has_adoption = has_seen || adoption->token != 0;
+	bool has_more = row->shared_seen.version != 0 || row->recent != 0;
+	bool has_adoption = has_more || adoption->token != 0;
 	bool decodes = codec_decodes(codec);
 
 	if (decodes ? codec->in.rest.len == 0
@@ -169,13 +191,12 @@ static void mailbox_tail_fields(struct codec *codec,
 	codec_var64(codec, &adoption->token);
 	codec_var64(codec, &adoption->index);
 	codec_bool(codec, &adoption->in_use);
-	if (decodes ? codec->in.rest.len == 0 : !has_seen) {
+	if (decodes ? codec->in.rest.len == 0 : !has_more) {
 		if (adoption->token == 0)
 			codec_fail(codec, ERR_SYNTAX);
 		return;
 	}
-	mailgroup_shared_seen_fields(codec, &row->shared_seen);
-	codec_var32(codec, &row->untouched);
+	seen_and_recent_fields(codec, row);
 }
 
 static void mailbox_fields(struct codec *codec, struct mailgroup_mailbox *row)
@@ -283,9 +304,12 @@ static void keyword_bits_fields(struct codec *codec,
 			trimmed.len = i + 1;
 	}
 	codec_bytes(codec, &trimmed, KEYWORD_OCTETS);
-	memset(bits, 0, sizeof(*bits));
+	memset(bits->words, 0, sizeof(bits->words));
 	for (unsigned i = 0; i < trimmed.len; i++)
 		bits->words[i / 8] |= (uint64_t)trimmed.data[i] << (i % 8 * 8);
+	if (codec_decodes(codec) ? codec->in.rest.len > 0
+				 : bits->more_count > 0)
+		keyword_set_more_fields(codec, bits);
 }
 
 static void state_fields(struct codec *codec, struct mailgroup_state *state)
@@ -303,7 +327,8 @@ bool mailgroup_state_of_value(struct store_txn *txn,
 {
 	struct codec codec;
 
-	*state_r = (struct mailgroup_state){ 0 };
+	memset(state_r, 0,
+	       offsetof(struct mailgroup_state, keywords) + KEYWORD_SET_HEAD);
 	if (!row_of_value(txn, value, &codec))
 		return false;
 	state_fields(&codec, state_r);
@@ -456,13 +481,27 @@ void mailgroup_keywords_get(struct store_txn *txn, uint64_t mailbox,
 	struct store_key key = mailgroup_number_key(mailbox);
 	struct codec codec;
 
-	memset(keywords_r, 0, sizeof(*keywords_r));
+	*keywords_r =
+		(struct mailgroup_keywords){ .txn = txn, .mailbox = mailbox };
 	if (!row_find(txn, MAILGROUP_TABLE_KEYWORD, store_key_slice(&key),
 		      &codec))
 		return;
 	keywords_fields(&codec, keywords_r);
 	if (!row_end(txn, &codec))
-		memset(keywords_r, 0, sizeof(*keywords_r));
+		*keywords_r = (struct mailgroup_keywords){ .txn = txn,
+							   .mailbox = mailbox };
+}
+
+struct slice mailgroup_keyword_name(const struct mailgroup_keywords *keywords,
+				    unsigned n)
+{
+	struct more_keyword more;
+
+	if (n < MAILGROUP_KEYWORDS_MAX)
+		return keywords->names[n];
+	return more_keyword_get(keywords->txn, keywords->mailbox, n, &more)
+		       ? more.name
+		       : SLICE_NONE;
 }
 
 void mailgroup_keywords_put(struct store_txn *txn, struct buf *scratch,

@@ -75,6 +75,7 @@ struct mailgroup_mailbox {
 	struct mailgroup_adoption adoption;
 	struct mailgroup_shared_seen shared_seen;
 	uint32_t untouched; /* lower UIDs await SHARE_SEEN's new MODSEQ */
+	uint32_t recent;    /* as in mailgroup_status */
 };
 
 /* Whose \Seen the user reads and writes in this mailbox. */
@@ -93,7 +94,7 @@ struct mailgroup_state {
 	uint64_t modseq;
 	uint8_t flags;  /* without \Seen */
 	uint64_t claim; /* mailgroup_claim_number of what holds it; 0: none */
-	struct mailgroup_keyword_bits keywords;
+	struct mailgroup_keyword_bits keywords; /* last, as in mailgroup_row */
 };
 
 /* What is written once. */

@@ -40,6 +40,26 @@ static bool is_any_claimed(const struct mailgroup_box *box,
 	return false;
 }
 
+/* Only a mailbox with very many keywords can give one message too many. */
+static bool exceeds_a_message(const struct storing *s)
+{
+	const struct uidset *uids = &s->command.uids;
+	struct mailgroup_state state;
+
+	if (s->command.mode != MAILGROUP_STORE_ADD ||
+	    s->box.names.table.count < MAILGROUP_KEYWORDS_MAX)
+		return false;
+	for (size_t i = 0; i < uids->count; i++)
+		for (uint64_t uid = uids->ranges[i].first;
+		     uid <= uids->ranges[i].last && uid < s->box.row.uidnext;
+		     uid++)
+			if (mailgroup_state_get(s->box.apply->txn, s->box.id,
+						(uint32_t)uid, &state) &&
+			    !keyword_set_add_all(&state.keywords, &s->keywords))
+				return true;
+	return false;
+}
+
 static enum err store_look(struct mailgroup_apply *a, struct storing *s)
 {
 	const struct mailgroup_store *command = &s->command;
@@ -56,9 +76,11 @@ static enum err store_look(struct mailgroup_apply *a, struct storing *s)
 		mailgroup_bits_seen(
 			s->box.id,
 			mailgroup_reader(&s->box.row, command->user)));
-	if (command->mode != MAILGROUP_STORE_REMOVE)
-		return mailgroup_names_intern(a, &s->box.names, s->box.id,
-					      &command->keywords, &s->keywords);
+	if (command->mode != MAILGROUP_STORE_REMOVE) {
+		err = mailgroup_names_intern(a, &s->box.names, s->box.id,
+					     &command->keywords, &s->keywords);
+		return !err && exceeds_a_message(s) ? ERR_LIMIT : err;
+	}
 	s->keywords = mailgroup_names_lookup(a, &s->box.names, s->box.id,
 					     &command->keywords);
 	return ERR_NONE;
@@ -80,18 +102,21 @@ static uint8_t new_flags(const struct mailgroup_store *command, uint8_t old)
 	return old;
 }
 
-static uint64_t new_word(const struct mailgroup_store *command, uint64_t old,
-			 uint64_t word)
+static void change_keywords(const struct storing *s,
+			    struct mailgroup_keyword_bits *keywords)
 {
-	switch (command->mode) {
+	switch (s->command.mode) {
 	case MAILGROUP_STORE_REPLACE:
-		return command->may_keywords ? word : old;
+		if (s->command.may_keywords)
+			keyword_set_copy(keywords, &s->keywords);
+		break;
 	case MAILGROUP_STORE_ADD:
-		return old | word;
+		(void)keyword_set_add_all(keywords, &s->keywords);
+		break;
 	case MAILGROUP_STORE_REMOVE:
-		return old & ~word;
+		keyword_set_remove_all(keywords, &s->keywords);
+		break;
 	}
-	return old;
 }
 
 /* Sets the user's bit as `flags` says; true: it changed. */
@@ -120,10 +145,7 @@ static void store_one(struct storing *s, uint32_t uid,
 	bool changed;
 
 	now.flags = (uint8_t)(flags & ~(unsigned)MAILGROUP_SEEN);
-	for (unsigned i = 0; i < ARRAY_LEN(now.keywords.words); i++)
-		now.keywords.words[i] =
-			new_word(&s->command, old->keywords.words[i],
-				 s->keywords.words[i]);
+	change_keywords(s, &now.keywords);
 	changed = store_seen(s, uid, flags);
 	if (changed || now.flags != old->flags ||
 	    !mailgroup_keywords_eq(&now.keywords, &old->keywords))

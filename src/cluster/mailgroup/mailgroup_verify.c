@@ -17,6 +17,7 @@
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/findings.h"
 #include "cluster/mailgroup/emails/emails.h"
+#include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
@@ -43,11 +44,13 @@ struct verify {
 	struct counted visible;
 	struct counted staged;
 	struct mailgroup_keywords keywords;
-	uint32_t keyword_messages[MAILGROUP_KEYWORDS_MAX];
-	struct uidset uids; /* of both */
-	uint64_t rows;      /* messages of all mailboxes */
-	uint64_t claimed;   /* of them */
-	struct buf usage;   /* struct usage */
+	uint32_t keyword_messages[MAILBOX_KEYWORDS_MAX]; /* zero between
+							    mailboxes */
+	unsigned keywords_end; /* above the numbers that were counted */
+	struct uidset uids;    /* of both */
+	uint64_t rows;         /* messages of all mailboxes */
+	uint64_t claimed;      /* of them */
+	struct buf usage;      /* struct usage */
 };
 
 struct usage {
@@ -70,11 +73,12 @@ static void count_keywords(struct verify *v,
 			   const struct mailgroup_keyword_bits *bits,
 			   uint32_t uid)
 {
-	for (unsigned n = 0; n < MAILGROUP_KEYWORDS_MAX; n++) {
-		if (!mailgroup_keyword_has(bits, n))
+	for (unsigned n = 0; keyword_set_next(bits, &n); n++) {
+		if (n >= v->keywords_end)
+			v->keywords_end = n + 1;
+		if (v->keyword_messages[n]++ > 0)
 			continue;
-		v->keyword_messages[n]++;
-		WANT(v, n < v->keywords.count && v->keywords.names[n].len > 0,
+		WANT(v, mailgroup_keyword_name(&v->keywords, n).len > 0,
 		     "UID %" PRIu32 " has keyword %u without a name", uid, n);
 	}
 }
@@ -240,13 +244,30 @@ static void check_counters(struct verify *v)
 	     v->staged.last_uid);
 }
 
+static void check_keyword(void *arg, const struct more_keyword *keyword)
+{
+	struct verify *v = arg;
+
+	WANT(v, v->keyword_messages[keyword->number] == keyword->messages,
+	     "keyword %u is recorded for %" PRIu32
+	     " messages, counted %" PRIu32,
+	     keyword->number, keyword->messages,
+	     v->keyword_messages[keyword->number]);
+}
+
 static void check_keywords(struct verify *v)
 {
 	for (unsigned n = 0; n < MAILGROUP_KEYWORDS_MAX; n++)
-		WANT(v, v->keyword_messages[n] == v->keywords.messages[n],
-		     "keyword %u is recorded for %" PRIu32
-		     " messages, counted %" PRIu32,
-		     n, v->keywords.messages[n], v->keyword_messages[n]);
+		check_keyword(v, &(struct more_keyword){
+					 .number = n,
+					 .messages = v->keywords.messages[n] });
+	more_keywords_each(v->txn, v->mailbox, MAILGROUP_KEYWORDS_MAX,
+			   MAILBOX_KEYWORDS_MAX, check_keyword, v);
+	WANT(v, more_keywords_agree(v->txn, v->mailbox), "%s",
+	     "the rows of its keywords do not agree");
+	memset(v->keyword_messages, 0,
+	       v->keywords_end * sizeof(*v->keyword_messages));
+	v->keywords_end = 0;
 }
 
 /* ---- bits ---- */
@@ -503,7 +524,6 @@ static void check_mailbox(struct verify *v)
 	mailgroup_keywords_get(v->txn, v->mailbox, &v->keywords);
 	memset(&v->visible, 0, sizeof(v->visible));
 	memset(&v->staged, 0, sizeof(v->staged));
-	memset(v->keyword_messages, 0, sizeof(v->keyword_messages));
 	uidset_clear(&v->uids);
 	check_messages(v);
 	check_tables(v);

@@ -75,6 +75,7 @@ struct plan_folder {
 	const char *uids_lost;  /* why not, if the source has UIDs */
 	uint64_t renumbered;    /* messages that lost their UID all the same */
 	uint64_t uid_conflicts; /* UIDs that another message has here */
+	uint64_t keywords_max;  /* different ones that it may get */
 
 	bool opened; /* the daemon has accepted it */
 	uint64_t imported;

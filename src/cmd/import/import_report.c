@@ -193,9 +193,9 @@ static void print_warnings(const json_t *result)
 		if (ctl_number(row, "lost_keywords"))
 			fprintf(stderr,
 				"murderctl: warning: %s: keywords left out, "
-				"being unnamed, invalid or beyond the %d of a "
-				"mailbox: %" PRIu64 "\n",
-				ctl_text(row, "folder"), FORMAT_KEYWORDS_MAX,
+				"being unnamed, invalid or too many for a "
+				"message or mailbox: %" PRIu64 "\n",
+				ctl_text(row, "folder"),
 				ctl_number(row, "lost_keywords"));
 	}
 }

@@ -41,7 +41,7 @@ static bool admit_keyword(struct sender *sender, struct slice name)
 	buf_clear(&sender->scratch);
 	for (size_t i = 0; i < name.len; i++)
 		buf_add_octet(&sender->scratch, (uint8_t)tolower(name.data[i]));
-	if (json_object_size(sender->keywords) < FORMAT_KEYWORDS_MAX)
+	if (json_object_size(sender->keywords) < sender->folder->keywords_max)
 		field_set(sender->keywords, buf_cstr(&sender->scratch),
 			  json_true());
 	return json_object_get(sender->keywords, buf_cstr(&sender->scratch));
@@ -63,6 +63,9 @@ static void take_ready(struct sender *sender, json_t *progress)
 				     json_object_get(progress, "uids_lost")
 					     ? ctl_text(progress, "uids_lost")
 					     : "murderd is an older release");
+	sender->folder->keywords_max = ctl_number(progress, "keywords_max");
+	if (sender->folder->keywords_max == 0)
+		sender->folder->keywords_max = FORMAT_KEYWORDS_MAX;
 	sender->message_max = ctl_number(progress, "message_max");
 	json_object_foreach(json_object_get(progress, "keywords"), name, value)
 		admit_keyword(sender, slice_str(name));

@@ -250,12 +250,12 @@ static void add_flags(struct writer *writer, struct store_txn *txn,
 		if (row->flags & 1U << i)
 			field_append(flags, json_string(backup_flag_names[i]));
 	mailgroup_keywords_get(txn, writer->id, &keywords);
-	for (unsigned i = 0; i < keywords.count; i++)
-		if (mailgroup_keyword_has(&row->keywords, i)) {
-			field_append(flags, field_of_text(keywords.names[i]));
-			field_set(writer->folder.keywords, id_key_of(i).text,
-				  json_true());
-		}
+	for (unsigned n = 0; keyword_set_next(&row->keywords, &n); n++) {
+		field_append(flags, field_of_text(mailgroup_keyword_name(
+					    &keywords, n)));
+		field_set(writer->folder.keywords, id_key_of(n).text,
+			  json_true());
+	}
 }
 
 /* ERR_NOTFOUND: it is part of a COPY that never ended. */

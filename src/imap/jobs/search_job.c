@@ -15,6 +15,7 @@ struct searching {
 	struct buf structure;
 	size_t keys;
 	struct buf verdicts;
+	struct arena arena;
 };
 
 void search_job_common(const struct imap_search *search,
@@ -34,6 +35,7 @@ void search_job_detail(const struct imap_row *row, size_t keys, struct buf *out)
 	pack_u32(out, row->flags);
 	for (size_t i = 0; i < ARRAY_LEN(row->keywords); i++)
 		pack_u64(out, row->keywords[i]);
+	imap_row_pack_more(row, out);
 	pack_u64(out, row->modseq);
 	pack_u64(out, (uint64_t)row->internal_date_s);
 	pack_u32(out, (uint32_t)row->internal_zone_min);
@@ -51,6 +53,7 @@ static bool take_detail(struct searching *s, const struct inspect_item *item,
 	row_r->flags = unpack_u32(&in);
 	for (size_t i = 0; i < ARRAY_LEN(row_r->keywords); i++)
 		row_r->keywords[i] = unpack_u64(&in);
+	imap_row_unpack_more(&in, &s->arena, row_r);
 	row_r->modseq = unpack_u64(&in);
 	row_r->internal_date_s = (int64_t)unpack_u64(&in);
 	row_r->internal_zone_min = (int32_t)unpack_u32(&in);
@@ -133,15 +136,15 @@ static bool search_all(struct job *job, struct buf *result)
 	struct searching s = { .reader = { read_body, make_structure } };
 	struct unpack in = unpack_of(inspect_common(job));
 	size_t count = (size_t)unpack_var(&in, IMAP_KEYWORDS_MAX);
-	struct slice keywords[IMAP_KEYWORDS_MAX] = { 0 };
+	struct slice *keywords =
+		arena_zalloc(&s.arena, count + 1, sizeof(*keywords));
 	struct imap_search *search;
-	struct arena arena = { 0 };
 	bool succeeded;
 
 	for (size_t i = 0; i < count; i++)
 		keywords[i] = unpack_bytes(&in, SIZE_MAX);
-	succeeded =
-		unpack_ok(&in) && !imap_search_decode(in.rest, &arena, &search);
+	succeeded = unpack_ok(&in) &&
+		    !imap_search_decode(in.rest, &s.arena, &search);
 	if (succeeded) {
 		s.run = imap_search_run_new(search, &s.reader);
 		imap_search_run_keywords(s.run, keywords, count);
@@ -150,7 +153,7 @@ static bool search_all(struct job *job, struct buf *result)
 	imap_search_run_free(&s.run);
 	buf_fini(&s.structure);
 	buf_fini(&s.verdicts);
-	arena_fini(&arena);
+	arena_fini(&s.arena);
 	return succeeded;
 }
 

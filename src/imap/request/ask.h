@@ -340,6 +340,7 @@ struct imap_ask_open {
 	uint32_t rights;       /* the user's */
 	bool degraded;         /* no majority: an old copy, not to be changed */
 	uint32_t first_unseen; /* UID, 0 = none */
+	uint32_t recent; /* the lowest UID that is stored as \Recent; 0: none */
 	/* Bit n of a row is keywords[n]; an empty name is a free number. */
 	struct slice *keywords;
 	size_t keyword_count;
@@ -349,6 +350,8 @@ struct imap_row {
 	uint32_t uid;
 	uint32_t flags;       /* enum imap_flag; \Seen is this user's */
 	uint64_t keywords[2]; /* bit n: keyword n is set */
+	/* Higher numbers, ascending and ended by 0; NULL: none. */
+	const uint16_t *more_keywords;
 	uint64_t modseq;
 	/* below: only if asked for (IMAP_ROWS_FIXED) */
 	int64_t internal_date_s;   /* seconds since 1970 UTC */
@@ -358,6 +361,17 @@ struct imap_row {
 	struct sha256 body;        /* name of the body */
 	struct slice structure; /* mail/structure.h; empty: too large to keep */
 };
+
+/* Raises `*n` to the number of the row's next keyword. False: there is none. */
+bool imap_row_next_keyword(const struct imap_row *row, unsigned *n);
+
+size_t imap_row_keyword_count(const struct imap_row *row);
+
+/* The higher numbers as bytes. Unpacking sets `in->bad` if they are invalid. */
+struct unpack;
+void imap_row_pack_more(const struct imap_row *row, struct buf *out);
+void imap_row_unpack_more(struct unpack *in, struct arena *arena,
+			  struct imap_row *row);
 
 /*
  * What happened since `view`: the session compares the UIDs itself. With
@@ -379,6 +393,7 @@ struct imap_ask_sync {
 	 * session reads them by ROWS. The ranges are in the arena.
 	 */
 	struct uidset changed_uids;
+	uint32_t recent; /* as in imap_ask_open, if the view has changed */
 	struct slice *keywords;
 	size_t keyword_count;
 };
@@ -413,7 +428,10 @@ struct imap_ask_status {
 	/* As in imap_ask_open, from feature level 15. */
 	bool wants_directory_index;
 	uint64_t directory_index;
-	/* answer; RECENT is always 0 */
+	bool wants_recent; /* the port's own */
+	/* answer */
+	uint64_t mailbox;
+	uint32_t recent; /* as it is stored; see imap_port.take_recent */
 	uint64_t messages;
 	uint64_t unseen;
 	uint64_t deleted;

@@ -20,6 +20,15 @@ struct imap_port {
 	/* Starts it; imap_session_answer(session, ask) gives it back. */
 	void (*ask)(struct imap_port *port, struct imap_ask *ask);
 
+	/*
+	 * Returns the lowest UID of a mailbox that is still \Recent: `stored`,
+	 * or more if a session has just taken some. Unless `takes_below` is 0,
+	 * this session takes those below it, in its selected mailbox. May be
+	 * NULL.
+	 */
+	uint32_t (*take_recent)(struct imap_port *port, uint64_t mailbox_id,
+				uint32_t stored, uint32_t takes_below);
+
 	/* The selected mailbox is left: stop watching it. */
 	void (*close)(struct imap_port *port, uint64_t mailbox_id);
 
@@ -85,6 +94,9 @@ struct imap_port {
 	 * mailboxes, lacks the capability. May be NULL.
 	 */
 	bool (*withholds)(struct imap_port *port, const char *capability);
+
+	/* How many keywords a mailbox can have. NULL: IMAP_KEYWORD_BITS. */
+	size_t (*keywords_max)(struct imap_port *port);
 
 	/*
 	 * After IMAP_ASK_NOTIFY has started a watch: appends the responses that

@@ -792,6 +792,11 @@ bool imap_session_only_reads(const struct imap_session *session)
 	       imap_kind_may_be_abandoned(session->command->kind);
 }
 
+bool imap_session_renames(const struct imap_session *session)
+{
+	return session->asking && session->asked->kind == IMAP_ASK_RENAME;
+}
+
 void imap_session_progress(struct imap_session *session)
 {
 	if (session->phase == PHASE_RUN && !is_in_line(session))

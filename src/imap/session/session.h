@@ -133,7 +133,10 @@ bool imap_session_busy(const struct imap_session *session);
  */
 bool imap_session_only_reads(const struct imap_session *session);
 
-/* While it only reads: an untagged OK, unless another line is half written. */
+/* It waits for a RENAME, which may have to copy mail. */
+bool imap_session_renames(const struct imap_session *session);
+
+/* In those two cases: an untagged OK, unless another line is half written. */
 void imap_session_progress(struct imap_session *session);
 
 /* While it only reads: the client has left; the command ends with its ask. */

@@ -187,6 +187,7 @@ static bool enable(struct imap_session *session, struct slice name)
 		session->utf8_accept = true;
 	} else if (slice_eq_nocase(name, SLICE_LIT("IMAP4rev2"))) {
 		session->rev2 = true;
+		uidset_clear(&session->mailbox.recent);
 	} else {
 		return false;
 	}

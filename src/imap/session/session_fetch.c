@@ -90,9 +90,7 @@ static void write_flags(struct imap_session *session,
 			const struct imap_row *row)
 {
 	buf_add_str(&session->out, "FLAGS ");
-	imap_write_row_flags(&session->out, row->flags, row->keywords,
-			     session->mailbox.keywords,
-			     session->mailbox.keyword_count);
+	session_write_row_flags(session, row);
 }
 
 static void write_modseq(struct buf *out, const struct imap_row *row)

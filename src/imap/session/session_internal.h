@@ -52,9 +52,10 @@ struct session_mailbox {
 	struct buf name;                   /* under which it was selected */
 	struct session_contexts *contexts; /* may be NULL */
 	struct uidset saved;               /* "$" (RFC 5182) */
-	bool dirty;          /* the local copy has changed since `view` */
-	bool rights_changed; /* and PERMANENTFLAGS with them */
-	bool renamed_here;   /* it has gone by this session's RENAME */
+	struct uidset recent; /* with UIDs that are gone; session_recent.c */
+	bool dirty;           /* the local copy has changed since `view` */
+	bool rights_changed;  /* and PERMANENTFLAGS with them */
+	bool renamed_here;    /* it has gone by this session's RENAME */
 	/*
 	 * All that happened up to this MODSEQ was told; below that of `view`
 	 * while expunges are held back.
@@ -650,5 +651,25 @@ void session_pass_end(struct imap_session *session);
 must_use bool session_resolve(struct imap_session *session,
 			      const struct imap_seqset *set,
 			      struct uidset *uids);
+
+/* The list in parentheses, as this session sees it (session_sync.c). */
+void session_write_row_flags(struct imap_session *session,
+			     const struct imap_row *row);
+
+/* ---- session_recent.c ---- */
+
+/*
+ * The session is about to be told of the UIDs from `first` to below `uidnext`.
+ * `stored` is the `recent` of the port's answer.
+ */
+void session_take_recent(struct imap_session *session, uint32_t stored,
+			 uint32_t first, uint32_t uidnext);
+
+/* The RECENT response, unless the session speaks IMAP4rev2. */
+void session_write_recent(struct imap_session *session);
+
+/* For STATUS. */
+uint32_t session_count_recent(struct imap_session *session,
+			      const struct imap_ask_status *answer);
 
 #endif

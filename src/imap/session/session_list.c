@@ -22,6 +22,9 @@ static void write_status(struct imap_session *session, struct slice name,
 		.items = items,
 		.name = name,
 		.messages = answer->messages,
+		.recent = items & IMAP_STATUS_RECENT
+				  ? session_count_recent(session, answer)
+				  : 0,
 		.unseen = answer->unseen,
 		.deleted = answer->deleted,
 		.size = answer->size,

@@ -322,6 +322,7 @@ enum err session_search_bind(struct imap_session *session,
 	struct imap_search_bind binding = {
 		.view = &mailbox->view->uids,
 		.saved = &mailbox->saved,
+		.recent = &mailbox->recent,
 		.now_s = session->port->now_s(session->port),
 	};
 

@@ -91,12 +91,17 @@ static uint32_t permanent_flags(const struct session_mailbox *mailbox)
 
 /* A number without a name can be given to a new keyword (imap/request/ask.h).
  */
-static bool has_room_for_keyword(const struct session_mailbox *mailbox)
+static bool has_room_for_keyword(const struct imap_session *session)
 {
+	const struct session_mailbox *mailbox = &session->mailbox;
+	struct imap_port *port = session->port;
+
 	for (size_t i = 0; i < mailbox->keyword_count; i++)
 		if (mailbox->keywords[i].len == 0)
 			return true;
-	return mailbox->keyword_count < IMAP_KEYWORDS_MAX;
+	return mailbox->keyword_count < (port->keywords_max
+						 ? port->keywords_max(port)
+						 : IMAP_KEYWORD_BITS);
 }
 
 void session_write_flags(struct imap_session *session)
@@ -111,7 +116,7 @@ void session_write_flags(struct imap_session *session)
 	imap_code_permanentflags(&session->out, permanent_flags(mailbox),
 				 mailbox->keywords,
 				 may_write ? mailbox->keyword_count : 0,
-				 may_write && has_room_for_keyword(mailbox));
+				 may_write && has_room_for_keyword(session));
 	imap_end_text(&session->out, "flags that can be kept");
 }
 
@@ -129,6 +134,7 @@ void session_unselect(struct imap_session *session)
 	session_contexts_free(session);
 	buf_fini(&mailbox->name);
 	uidset_fini(&mailbox->saved);
+	uidset_fini(&mailbox->recent);
 	imap_view_unref(&mailbox->view);
 	*mailbox = (struct session_mailbox){ 0 };
 	session->state = IMAP_STATE_AUTH;
@@ -188,14 +194,11 @@ static void tell_picture(struct imap_session *session)
 
 	session_write_flags(session);
 	imap_write_number(&session->out, (uint32_t)exists, "EXISTS");
-	if (!session->rev2) {
-		imap_write_number(&session->out, 0, "RECENT");
-		if (open->first_unseen)
-			tell_code(session, "UNSEEN",
-				  uidset_rank(&view->uids, open->first_unseen) +
-					  1,
-				  "first unseen message");
-	}
+	session_write_recent(session);
+	if (!session->rev2 && open->first_unseen)
+		tell_code(session, "UNSEEN",
+			  uidset_rank(&view->uids, open->first_unseen) + 1,
+			  "first unseen message");
 	tell_code(session, "UIDVALIDITY", open->uidvalidity, "UIDs are valid");
 	tell_code(session, "UIDNEXT", view->uidnext, "predicted next UID");
 	tell_code(session, "HIGHESTMODSEQ", view->modseq, "mod-sequence");
@@ -381,6 +384,7 @@ void session_take_mailbox(struct imap_session *session)
 	mailbox->read_only = is_read_only(mailbox);
 	session->state = IMAP_STATE_SELECTED;
 	session_set_keywords(session, open->keywords, open->keyword_count);
+	session_take_recent(session, open->recent, 1, open->view->uidnext);
 }
 
 static void opened(struct imap_session *session)

@@ -19,6 +19,16 @@
 
 /* ---- lines ---- */
 
+void session_write_row_flags(struct imap_session *session,
+			     const struct imap_row *row)
+{
+	const struct session_mailbox *mailbox = &session->mailbox;
+
+	imap_write_row_flags(&session->out, row,
+			     uidset_has(&mailbox->recent, row->uid),
+			     mailbox->keywords, mailbox->keyword_count);
+}
+
 void session_write_row(struct imap_session *session, const struct imap_row *row,
 		       bool with_flags)
 {
@@ -30,8 +40,7 @@ void session_write_row(struct imap_session *session, const struct imap_row *row,
 	buf_add_u64(out, row->uid);
 	if (with_flags) {
 		buf_add_str(out, " FLAGS ");
-		imap_write_row_flags(out, row->flags, row->keywords,
-				     mailbox->keywords, mailbox->keyword_count);
+		session_write_row_flags(session, row);
 	}
 	if (session->condstore) {
 		buf_add_str(out, " MODSEQ (");
@@ -189,8 +198,7 @@ static void take_view(struct imap_session *session)
 		return;
 	imap_write_number(&session->out, (uint32_t)uidset_size(&now->uids),
 			  "EXISTS");
-	if (!session->rev2)
-		imap_write_number(&session->out, 0, "RECENT");
+	session_write_recent(session);
 }
 
 static void tell_modseq(struct imap_session *session)
@@ -367,6 +375,8 @@ static void tell(struct imap_session *session, bool may_expunge,
 		now = grown_view;
 	}
 	report->now = now;
+	session_take_recent(session, sync->recent, mailbox->view->uidnext,
+			    now->uidnext);
 	if (session->notify || mailbox->contexts) {
 		uidset_copy(&report->arrived, &now->uids);
 		uidset_remove_set(&report->arrived, &mailbox->view->uids);

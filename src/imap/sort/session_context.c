@@ -314,9 +314,12 @@ static void refresh(struct imap_session *session)
 		if (session_wait_output(session, refresh))
 			return;
 		arena_clear(&context->bound);
-		imap_search_advance(context->program, &context->bound,
-				    &view->uids,
-				    session->port->now_s(session->port));
+		imap_search_advance(
+			context->program, &context->bound,
+			&(struct imap_search_bind){
+				.view = &view->uids,
+				.now_s = session->port->now_s(session->port),
+				.recent = &session->mailbox.recent });
 		session_ask_new(session, IMAP_ASK_SEARCH);
 		session->ask.head.arena = &session->slice_arena;
 		session->ask.search.program = context->program;

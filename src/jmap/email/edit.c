@@ -385,7 +385,8 @@ static json_t *error_of(const struct jmap_edit *edit)
 				    "an email must be in existing mailboxes");
 	if (err == ERR_LIMIT)
 		return jmap_set_error("tooManyKeywords",
-				      "a mailbox has room for 128 keywords");
+				      "an email can have 128 keywords, and a "
+				      "mailbox 4224 different ones");
 	if (err == ERR_TOO_BIG)
 		return jmap_set_error("tooLarge",
 				      "the call changes too many copies");

@@ -283,6 +283,8 @@ static bool parse_test(struct jmap_filter *node, bool is_required,
 		return true;
 	}
 	p->filter->is_plain = false;
+	p->filter->needs_keyword |=
+		node->condition == HAS_KEYWORD && is_required;
 	return parse_value(p, node, test);
 }
 

@@ -40,7 +40,8 @@ struct jmap_email_filter {
 	struct jmap_filter *root;
 	uint64_t mailbox; /* in which all matches are; or JMAP_ALL_MAILBOXES */
 	bool is_plain;    /* everything in there matches */
-	uint8_t details;  /* enum jmap_detail: what the tests need */
+	bool needs_keyword; /* few emails may have it */
+	uint8_t details;    /* enum jmap_detail: what the tests need */
 	struct jmap_text_search searches[JMAP_TEXT_CONDITIONS_MAX];
 	size_t search_count;
 	struct jmap_thread_keywords threads;

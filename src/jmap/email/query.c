@@ -2,62 +2,18 @@
  * Email/query and Email/queryChanges (RFC 8621 sections 4.4 and 4.5).
  *
  * Both read the emails of one mailbox, or all, by date. If that is the order
- * that is wanted, they stop as soon as they have enough. The results must be
- * those of one state, so a call starts again if the index changes under it.
+ * that is wanted, they stop as soon as they have enough. One that must see
+ * all emails uses a table, if it can. The results must be those of one state,
+ * so a call starts again if the index changes under it.
  */
 #include <stdlib.h>
 
-#include "base/slice_set.h"
-#include "jmap/email/sort.h"
+#include "jmap/email/listing.h"
 #include "jmap/standard/changes.h"
 
 #define ATTEMPTS_MAX 4
 #define FIRST_PAGE_MIN 32
 #define TOUCHED_MAX 50000 /* emails that a /queryChanges reports */
-
-struct hit {
-	uint8_t id[JMAP_EMAIL_ID_SIZE];
-	uint32_t place; /* by date */
-	uint64_t thread;
-	struct slice key;
-};
-
-struct listing {
-	struct jmap_email_filter filter;
-	struct jmap_email_sort sort;
-	bool collapses;
-	struct jmap_pages pages;
-	struct jmap_states states;
-	bool has_changed; /* since `states` */
-	unsigned attempts;
-	jmap_step *begin; /* of an attempt */
-	jmap_step *end;
-	size_t search; /* the current one, and its folder */
-	size_t folder;
-	struct buf *hits;
-	struct arena *keys;
-	struct arena *structure;
-	struct buf *excerpts; /* of the last hits, which lack their keys */
-	struct arena *packed; /* their bytes */
-	bool is_enough;
-	struct slice_set threads; /* that have a hit */
-
-	/* When a scan in the wanted order may stop. */
-	size_t wanted;       /* hits; SIZE_MAX: all */
-	struct slice anchor; /* `wanted` counts from there */
-	bool has_last;       /* or after this date */
-	int64_t last_s;
-
-	/* Email/queryChanges */
-	struct buf *touched;
-	struct buf *answer;
-	size_t done; /* bytes of `touched` */
-};
-
-static size_t hit_count(const struct listing *l)
-{
-	return l->hits->len / sizeof(struct hit);
-}
 
 static void note_states(struct listing *l, const struct jmap_states *states)
 {
@@ -102,12 +58,13 @@ static size_t excerpt_count(const struct listing *l)
 	return l->excerpts->len / sizeof(struct excerpt);
 }
 
-static void add_excerpt(struct listing *l, const struct jmap_email *email)
+void listing_add_excerpt(struct listing *l, const struct jmap_email_sort *sort,
+			 const struct jmap_email *email)
 {
 	struct buf bytes = { 0 };
 	struct excerpt excerpt;
 
-	jmap_email_sort_add_excerpt(&l->sort, email, &bytes);
+	jmap_email_sort_add_excerpt(sort, email, &bytes);
 	excerpt = jmap_email_excerpt(email,
 				     arena_slice(l->packed, buf_slice(&bytes)));
 	buf_add(l->excerpts, &excerpt, sizeof(excerpt));
@@ -124,7 +81,7 @@ static void add_hit(struct listing *l, const struct jmap_email *email)
 		return;
 	memcpy(hit.id, email->id.data, sizeof(hit.id));
 	if (l->sort.details & JMAP_DETAIL_STRUCTURE) {
-		add_excerpt(l, email);
+		listing_add_excerpt(l, &l->sort, email);
 	} else if (!l->sort.is_by_date) {
 		jmap_email_sort_add_key(&l->sort, email, &key);
 		hit.key = arena_slice(l->keys, buf_slice(&key));
@@ -154,7 +111,7 @@ static void end_attempt(struct jmap_job *job)
 {
 	struct listing *l = job->state;
 
-	if (!l->sort.is_by_date)
+	if (!l->sort.is_by_date && !l->is_from_table)
 		sort_hits(l);
 	if (l->has_changed && ++l->attempts < ATTEMPTS_MAX) {
 		job->open->is_stale = true;
@@ -182,7 +139,7 @@ static bool take_key(void *job, size_t index, struct slice key)
 
 static void scan(struct jmap_job *job);
 
-static void end_page(struct jmap_job *job)
+bool listing_end_excerpts(struct jmap_job *job)
 {
 	const struct excerpts *batch = &job->ask.excerpts.batch;
 	struct listing *l = job->state;
@@ -190,10 +147,35 @@ static void end_page(struct jmap_job *job)
 	for (size_t i = 0; i < batch->count; i++)
 		if (batch->list[i].has_failed) {
 			jmap_give_up_on(job, &batch->list[i].hash);
-			return;
+			return false;
 		}
 	buf_clear(l->excerpts);
 	arena_clear(l->packed);
+	return true;
+}
+
+bool listing_root_of(struct jmap_job *job, const struct jmap_email *email,
+		     const struct mime_part **root_r)
+{
+	struct listing *l = job->state;
+
+	arena_clear(l->structure);
+	if (slice_eq(email->structure, JMAP_UNPARSABLE)) {
+		jmap_give_up_on(job, &email->hash);
+		return false;
+	}
+	*root_r = jmap_email_root(email, l->structure);
+	if (!*root_r)
+		jmap_give_up(job, ERR_MISSING_BODY);
+	return *root_r != NULL;
+}
+
+static void end_page(struct jmap_job *job)
+{
+	struct listing *l = job->state;
+
+	if (!listing_end_excerpts(job))
+		return;
 	if (has_too_many(l))
 		jmap_fail(job, "unsupportedFilter", "too many emails match it");
 	else if (l->is_enough || !jmap_pages_turn(job, &l->pages, scan))
@@ -213,18 +195,9 @@ static void scan(struct jmap_job *job)
 	while (!l->is_enough && jmap_pages_next(&l->pages, &email)) {
 		const struct mime_part *root = NULL;
 
-		arena_clear(l->structure);
-		if (slice_eq(email.structure, JMAP_UNPARSABLE)) {
-			jmap_give_up_on(job, &email.hash);
+		if ((l->pages.read.details & JMAP_DETAIL_STRUCTURE) &&
+		    !listing_root_of(job, &email, &root))
 			return;
-		}
-		if (l->pages.read.details & JMAP_DETAIL_STRUCTURE) {
-			root = jmap_email_root(&email, l->structure);
-			if (!root) {
-				jmap_give_up(job, ERR_MISSING_BODY);
-				return;
-			}
-		}
 		l->is_enough = has_enough(l, &email);
 		if (!l->is_enough &&
 		    jmap_email_filter_matches(&l->filter, &email, root))
@@ -268,6 +241,20 @@ static void scan_threads(struct jmap_job *job)
 	begin_scan(job);
 }
 
+static void scan_index(struct jmap_job *job)
+{
+	struct listing *l = job->state;
+
+	if (l->filter.threads.count == 0) {
+		begin_scan(job);
+		return;
+	}
+	jmap_pages_by_date(job, &l->pages,
+			   (struct jmap_read){ .details = JMAP_DETAIL_ROW },
+			   SIZE_MAX);
+	scan_threads(job);
+}
+
 static void search(struct jmap_job *job)
 {
 	struct listing *l = job->state;
@@ -291,14 +278,10 @@ static void search(struct jmap_job *job)
 			return;
 		}
 	jmap_email_filter_prepare(&l->filter);
-	if (l->filter.threads.count == 0) {
-		begin_scan(job);
-		return;
-	}
-	jmap_pages_by_date(job, &l->pages,
-			   (struct jmap_read){ .details = JMAP_DETAIL_ROW },
-			   SIZE_MAX);
-	scan_threads(job);
+	if (listing_suits_table(l))
+		listing_from_table(job, end_attempt, scan_index);
+	else
+		scan_index(job);
 }
 
 /* ---- the listing ---- */
@@ -306,7 +289,7 @@ static void search(struct jmap_job *job)
 static void reset(struct listing *l, const struct jmap_states *states)
 {
 	l->states = *states;
-	l->has_changed = l->has_last = false;
+	l->has_changed = l->has_last = l->is_from_table = false;
 	l->search = l->folder = 0;
 	for (size_t i = 0; i < l->filter.search_count; i++)
 		buf_clear(l->filter.searches[i].ids);
@@ -330,6 +313,7 @@ static void begin_listing(struct jmap_job *job, jmap_step *begin,
 	    !jmap_email_sort_parse(job, &l->filter.threads, &l->sort))
 		return;
 	l->collapses = jmap_flag(job, "collapseThreads");
+	l->counts_all = jmap_flag(job, "calculateTotal");
 	l->begin = begin;
 	l->end = end;
 	l->hits = jmap_buf(job);
@@ -362,7 +346,9 @@ static struct jmap_results results_of(const struct listing *l)
 	struct jmap_results results = { hit_count(l), hit_count(l), id_of_hit,
 					l->hits->data };
 
-	if (l->filter.is_plain && l->wanted != SIZE_MAX)
+	if (l->is_from_table)
+		results.total = l->total;
+	else if (l->filter.is_plain && l->wanted != SIZE_MAX)
 		results.total = l->collapses ? l->pages.counts.threads
 					     : l->pages.counts.emails;
 	return results;
@@ -381,7 +367,84 @@ static void report_query(struct jmap_job *job)
 		l->has_changed
 			? jmap_state_json(random_u64(job->context->random), 0)
 			: jmap_state(&l->states, JMAP_TYPE_EMAIL),
-		!l->has_changed);
+		!l->has_changed && !job->open->is_early);
+}
+
+/* ---- the first page, before the index is complete ---- */
+
+static void begin_query(struct jmap_job *job);
+
+static void await_index(struct jmap_job *job)
+{
+	jmap_open(job, job->account, begin_query);
+}
+
+static struct jmap_counts early_counts(const struct jmap_open *open,
+				       uint64_t mailbox)
+{
+	struct unpack in = unpack_of(open->counts);
+	struct jmap_counts counts;
+
+	while (in.rest.len > 0 && jmap_counts_take(&in, &counts))
+		if (counts.mailbox == mailbox)
+			return counts;
+	return (struct jmap_counts){ 0 };
+}
+
+static bool is_hit(const struct listing *l, struct slice id)
+{
+	const struct hit *hits = (const void *)l->hits->data;
+
+	for (size_t i = 0; i < hit_count(l); i++)
+		if (memcmp(hits[i].id, id.data, sizeof(hits->id)) == 0)
+			return true;
+	return false;
+}
+
+static void list_newest(struct jmap_job *job)
+{
+	struct listing *l = job->state;
+	struct jmap_email email;
+
+	while (jmap_pages_next(&l->pages, &email)) {
+		if (!email.exists || is_hit(l, email.id) ||
+		    !jmap_is_in_mailbox(&email, l->filter.mailbox))
+			continue;
+		l->read_count++;
+		add_hit(l, &email);
+	}
+	if (jmap_pages_turn(job, &l->pages, list_newest))
+		return;
+	l->pages.counts = early_counts(job->open, l->filter.mailbox);
+	if (!job->open->is_early || (hit_count(l) < l->wanted &&
+				     l->read_count < l->pages.counts.emails))
+		await_index(job);
+	else
+		jmap_go(job, l->end);
+}
+
+static void got_newest(struct jmap_job *job)
+{
+	struct listing *l = job->state;
+
+	if (!job->open->is_early) {
+		begin_query(job);
+		return;
+	}
+	l->states = job->open->states;
+	l->read_count = 0;
+	buf_clear(l->touched);
+	buf_add_slice(l->touched, job->open->newest);
+	jmap_pages_of_ids(job, &l->pages, buf_slice(l->touched),
+			  JMAP_DETAIL_ROW);
+	list_newest(job);
+}
+
+static bool wants_only_newest(const struct listing *l)
+{
+	return l->filter.is_plain && l->filter.mailbox != JMAP_ALL_MAILBOXES &&
+	       l->sort.is_by_date && l->sort.descending && l->anchor.len == 0 &&
+	       l->wanted <= JMAP_NEWEST_MAX;
 }
 
 static void begin_query(struct jmap_job *job)
@@ -394,9 +457,18 @@ static void begin_query(struct jmap_job *job)
 	reset(l, &job->open->states);
 	l->anchor = jmap_resolve(job, jmap_slice(anchor));
 	l->wanted = jmap_query_limit(job) + (offset > 0 ? (size_t)offset : 0);
-	if (must_count(job, l) || (!anchor && offset < 0))
+	if (!anchor && offset < 0)
 		l->wanted = SIZE_MAX;
-	search(job);
+	l->needed = l->wanted;
+	if (must_count(job, l))
+		l->wanted = SIZE_MAX;
+	if (!job->open->is_early)
+		search(job);
+	else if (wants_only_newest(l))
+		jmap_open_early(job, job->account, l->filter.mailbox,
+				got_newest);
+	else
+		await_index(job);
 }
 
 void jmap_email_query(struct jmap_job *job)
@@ -436,6 +508,7 @@ static void find_last(struct jmap_job *job)
 	if (jmap_pages_turn(job, &l->pages, find_last))
 		return;
 	l->wanted = must_count(job, l) ? SIZE_MAX : 0;
+	l->needed = l->has_last ? SIZE_MAX : 0;
 	if (l->has_last || jmap_flag(job, "calculateTotal"))
 		search(job);
 	else

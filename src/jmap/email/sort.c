@@ -39,6 +39,29 @@ static struct slice keyword_of(const struct jmap_comparator *by)
 	return jmap_slice(json_object_get(by->given, "keyword"));
 }
 
+static void add_comparator(const struct jmap_comparator *by, struct buf *common)
+{
+	pack_var(common, by->property);
+	pack_var(common, by->collation);
+	pack_u8(common, by->descending);
+}
+
+int jmap_email_sort_column(const struct jmap_comparator *by)
+{
+	return by->property >= FROM && by->property <= SENT_AT
+		       ? (int)by->property - FROM
+		       : -1;
+}
+
+void jmap_email_sort_single(struct jmap_job *job, struct jmap_comparator by,
+			    struct jmap_email_sort *single)
+{
+	by.descending = false;
+	*single = (struct jmap_email_sort){ .by = { { by }, 1 },
+					    .common = jmap_buf(job) };
+	add_comparator(&by, single->common);
+}
+
 bool jmap_email_sort_parse(struct jmap_job *job,
 			   struct jmap_thread_keywords *threads,
 			   struct jmap_email_sort *sort_r)
@@ -67,9 +90,7 @@ bool jmap_email_sort_parse(struct jmap_job *job,
 			sort_r->details |= JMAP_DETAIL_ROW;
 		if (by->property >= FROM && by->property <= SENT_AT)
 			sort_r->details |= JMAP_DETAIL_STRUCTURE;
-		pack_var(sort_r->common, by->property);
-		pack_var(sort_r->common, by->collation);
-		pack_u8(sort_r->common, by->descending);
+		add_comparator(by, sort_r->common);
 	}
 	sort_r->is_by_date = sort_r->by.count == 0 ||
 			     (sort_r->by.count == 1 &&
@@ -79,8 +100,8 @@ bool jmap_email_sort_parse(struct jmap_job *job,
 	return true;
 }
 
-static int64_t number_of(const struct jmap_email_sort *sort, size_t index,
-			 const struct jmap_email *email)
+int64_t jmap_email_sort_number(const struct jmap_email_sort *sort, size_t index,
+			       const struct jmap_email *email)
 {
 	const struct jmap_comparator *by = &sort->by.at[index];
 
@@ -99,7 +120,8 @@ void jmap_email_sort_add_key(const struct jmap_email_sort *sort,
 			     const struct jmap_email *email, struct buf *key)
 {
 	for (size_t i = 0; i < sort->by.count; i++)
-		jmap_key_add_number(&sort->by.at[i], number_of(sort, i, email),
+		jmap_key_add_number(&sort->by.at[i],
+				    jmap_email_sort_number(sort, i, email),
 				    key);
 }
 
@@ -109,7 +131,7 @@ void jmap_email_sort_add_excerpt(const struct jmap_email_sort *sort,
 {
 	pack_bytes(out, email->structure);
 	for (size_t i = 0; i < sort->by.count; i++)
-		pack_u64(out, (uint64_t)number_of(sort, i, email));
+		pack_u64(out, (uint64_t)jmap_email_sort_number(sort, i, email));
 }
 
 /* ---- in the sandbox ---- */

@@ -24,6 +24,15 @@ must_use bool jmap_email_sort_parse(struct jmap_job *job,
 				    struct jmap_thread_keywords *threads,
 				    struct jmap_email_sort *sort_r);
 
+/* The column of a table that has a comparator's keys; -1: it has a number. */
+int jmap_email_sort_column(const struct jmap_comparator *by);
+int64_t jmap_email_sort_number(const struct jmap_email_sort *sort, size_t index,
+			       const struct jmap_email *email);
+
+/* Makes `*single` ascend by that one comparator alone. */
+void jmap_email_sort_single(struct jmap_job *job, struct jmap_comparator by,
+			    struct jmap_email_sort *single);
+
 /* For a sort that needs no structures. */
 void jmap_email_sort_add_key(const struct jmap_email_sort *sort,
 			     const struct jmap_email *email, struct buf *key);

@@ -32,7 +32,7 @@ size_t jmap_query_limit(const struct jmap_job *job)
 	const json_t *given = jmap_arg(job, "limit");
 
 	if (!given)
-		return jmap_is_referred_to(job) ? JMAP_GET_MAX : JMAP_QUERY_MAX;
+		return jmap_feeds_a_get(job) ? JMAP_GET_MAX : JMAP_QUERY_MAX;
 	return json_integer_value(given) < JMAP_QUERY_MAX
 		       ? (size_t)json_integer_value(given)
 		       : JMAP_QUERY_MAX;

@@ -49,6 +49,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/deleted/admin_query.c \
 	src/server/admin/deleted/admin_query.h \
 	src/server/admin/deleted/deleted_list.c \
+	src/server/admin/deleted/deleted_choice.c \
+	src/server/admin/deleted/deleted_job.h \
 	src/server/admin/deleted/deleted_owner.c \
 	src/server/admin/deleted/deleted_owner.h \
 	src/server/admin/deleted/envelopes.c \

@@ -98,7 +98,7 @@ def a_refusal_affects_only_its_own_command():
         jane = batches.connect(node, "jane", "", False)
         many = [" ".join(f"{stem}{n}" for n in range(100)) for stem in "ab"]
         assert statuses(jane, [
-            f"STORE 1 FLAGS ({many[0]})", f"STORE 2 FLAGS (\\Seen {many[1]})",
+            f"STORE 2 FLAGS ({many[0]})", f"STORE 2 +FLAGS (\\Seen {many[1]})",
             "STORE 3 FLAGS (\\Seen)", "STORE 99 FLAGS (\\Seen)",
             "STORE 4 FLAGS (\\Seen)"]) == ["OK", "NO", "OK", "BAD", "OK"]
         assert jane.ok("SEARCH SEEN") == ["* SEARCH 3 4"]

@@ -141,6 +141,9 @@ def new_keywords_are_offered_while_there_is_room(node, user):
     imap = connect(node, user)
     append(imap, "INBOX")
     imap.ok("SELECT INBOX")
+    for number in range(2, 34):  # 4,096 of MAILBOX_KEYWORDS_MAX
+        imap.append("INBOX", murder.message(number),
+                    " ".join("k%dx%d" % (number, i) for i in range(128)))
     words = " ".join("k%d" % i for i in range(127))
     assert "\\*" in imap.text("STORE 1 +FLAGS (%s)" % words)
     full = imap.text("STORE 1 +FLAGS (last)")

@@ -269,6 +269,8 @@ class Scenes:
 
 def main(title="scenes", look=lambda node: None):
     """`look` is told of each node when all was played on it."""
+    # The fake store of the scenes has no \Recent; recent.py tests it.
+    os.environ["MURDER_TUNE"] = "recent=0," + os.environ.get("MURDER_TUNE", "")
     test_words()
     print("ok %s/words" % title)
     with murder.Node(**NODE) as node:

@@ -338,11 +338,11 @@ struct fake_message *fake_message_copy(struct fake_mailbox *target,
 	copy->zone_min = from.zone_min;
 	copy->body = from.body;
 	for (size_t i = 0; keywords && i < source->keyword_count; i++) {
-		size_t bit = IMAP_KEYWORDS_MAX;
+		size_t bit = IMAP_KEYWORD_BITS;
 
 		if (from.keywords[i / 64] >> (i % 64) & 1)
 			bit = fake_keyword(target, source->keywords[i], true);
-		if (bit < IMAP_KEYWORDS_MAX)
+		if (bit < IMAP_KEYWORD_BITS)
 			copy->keywords[bit / 64] |= UINT64_C(1) << (bit % 64);
 	}
 	return copy;
@@ -378,8 +378,8 @@ size_t fake_keyword(struct fake_mailbox *mailbox, struct slice name,
 	for (size_t i = 0; i < mailbox->keyword_count; i++)
 		if (slice_eq_nocase(mailbox->keywords[i], name))
 			return i;
-	if (!create || mailbox->keyword_count == IMAP_KEYWORDS_MAX)
-		return IMAP_KEYWORDS_MAX;
+	if (!create || mailbox->keyword_count == IMAP_KEYWORD_BITS)
+		return IMAP_KEYWORD_BITS;
 	mailbox->keywords[mailbox->keyword_count] =
 		arena_slice(&mailbox->store->arena, name);
 	return mailbox->keyword_count++;
@@ -395,7 +395,7 @@ static void change_keywords(struct fake_mailbox *mailbox,
 		size_t bit = fake_keyword(mailbox, change->keywords[i],
 					  change->op != IMAP_STORE_REMOVE);
 
-		if (bit < IMAP_KEYWORDS_MAX)
+		if (bit < IMAP_KEYWORD_BITS)
 			bits[bit / 64] |= UINT64_C(1) << (bit % 64);
 	}
 	for (size_t i = 0; i < ARRAY_LEN(bits); i++) {

@@ -87,7 +87,7 @@ struct fake_mailbox {
 	uint32_t uidnext;
 	uint64_t modseq;
 	uint32_t special_use;
-	struct slice keywords[IMAP_KEYWORDS_MAX];
+	struct slice keywords[IMAP_KEYWORD_BITS];
 	size_t keyword_count;
 	struct fake_message *messages;
 	size_t count;
@@ -201,7 +201,7 @@ struct fake_message *fake_message_copy(struct fake_mailbox *target,
 				       const struct fake_message *message,
 				       uint64_t modseq, bool keywords);
 
-/* The bit of a keyword, made if `create`; IMAP_KEYWORDS_MAX: none. */
+/* The bit of a keyword, made if `create`; IMAP_KEYWORD_BITS: none. */
 size_t fake_keyword(struct fake_mailbox *mailbox, struct slice name,
 		    bool create);
 

@@ -327,16 +327,19 @@ Test(session_selected, too_many_keywords)
 	"# select INBOX\n"
 	"# fail STORE LIMIT\n"
 	"C: A1 STORE 1 +FLAGS (One)\n"
-	"S: A1 NO [LIMIT] a mailbox can have 128 different keywords\n"
+	"S: A1 NO [LIMIT] a message can have 128 keywords, and a mailbox "
+	    "4224 different ones\n"
 	"# fail COPY LIMIT\n"
 	"C: A2 COPY 1 INBOX\n"
 	"S: A2 NO [LIMIT] too many keywords or messages for the target: "
-	    "a mailbox can have 128 different keywords\n"
+	    "a message can have 128 keywords, and a mailbox "
+	    "4224 different ones\n"
 	"# fail APPEND LIMIT\n"
 	"P: A3 APPEND INBOX (One) {1+}\n"
 	"C: x\n"
 	"S: A3 NO [LIMIT] too many keywords or messages: "
-	    "a mailbox can have 128 different keywords\n");
+	    "a message can have 128 keywords, and a mailbox "
+	    "4224 different ones\n");
 }
 
 /* RFC 4314 section 4: it fails only if nothing may be changed. */

@@ -7,6 +7,7 @@
 #include "imap/command.h"
 #include "imap/fetch_items.h"
 #include "imap/object_id.h"
+#include "imap/request/ask.h"
 #include "imap/writer.h"
 
 /* Compares what was written, and clears it. */
@@ -129,15 +130,16 @@ Test(mailbox_names, are_utf7_until_utf8_is_enabled)
 Test(flags, are_those_of_the_row)
 {
 	struct slice keywords[70];
-	uint64_t bits[2] = { 2, 1 };
+	const struct imap_row row = { .flags = IMAP_FLAG_SEEN |
+					       IMAP_FLAG_ANSWERED,
+				      .keywords = { 2, 1 } };
 	struct buf out = { 0 };
 
 	for (size_t i = 0; i < ARRAY_LEN(keywords); i++)
 		keywords[i] = SLICE_LIT("$other");
 	keywords[1] = SLICE_LIT("$Junk");
 	keywords[64] = SLICE_LIT("work");
-	imap_write_row_flags(&out, IMAP_FLAG_SEEN | IMAP_FLAG_ANSWERED, bits,
-			     keywords, ARRAY_LEN(keywords));
+	imap_write_row_flags(&out, &row, false, keywords, ARRAY_LEN(keywords));
 	expect(&out, "(\\Answered \\Seen $Junk work)");
 	imap_write_flags(&out, 0, NULL, 0);
 	expect(&out, "()");

@@ -280,6 +280,7 @@ static enum err check_intents(struct directory_apply *a,
 				      : ERR_LIMIT;
 		else if (intent.kind == DIRECTORY_INTENT_MOVE &&
 			 directory_move_find(a->txn, intent.id, &move) &&
+			 !directory_move_is_partial(&move) &&
 			 move.user_id == r->user.id)
 			err = ERR_INUSE;
 	}

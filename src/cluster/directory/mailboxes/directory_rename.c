@@ -21,6 +21,7 @@ struct renaming {
 	uint32_t count;
 	uint32_t group;               /* of all of them */
 	bool itself;                  /* `from` has a record */
+	bool crosses;                 /* the new name may be in another group */
 	struct directory_place place; /* of the new name */
 	struct directory_superiors superiors;
 };
@@ -179,7 +180,7 @@ static enum err look_at_place(struct directory_apply *a, struct renaming *r,
 
 	if (err == ERR_NONE && r->place.fresh)
 		r->place.group = r->group;
-	if (err == ERR_NONE && r->place.group != r->group)
+	if (err == ERR_NONE && r->place.group != r->group && !r->crosses)
 		err = ERR_CANNOT;
 	if (err == ERR_NONE)
 		err = directory_superiors_find(
@@ -278,6 +279,7 @@ static void put_renamed(struct directory_apply *a, const struct renaming *r,
 	if (mailbox.root != r->place.root)
 		mailbox.special_use = 0;
 	mailbox.root = r->place.root;
+	mailbox.group = r->place.group;
 	directory_uidvalidity_arrive(a, &mailbox);
 	if ((r->command.privacy & DIRECTORY_BOUNDED) &&
 	    directory_uidvalidity_is_adopted(a->txn, mailbox.uidvalidity) &&
@@ -288,10 +290,6 @@ static void put_renamed(struct directory_apply *a, const struct renaming *r,
 
 static void tree_write(struct directory_apply *a, struct renaming *r)
 {
-	struct directory_rename_result result = {
-		.id = r->itself ? r->mailboxes[0].id : 0,
-		.renamed = r->count,
-	};
 	uint32_t gains = (uint32_t)user_gains(r);
 	bool moves_root;
 
@@ -310,9 +308,8 @@ static void tree_write(struct directory_apply *a, struct renaming *r)
 		r->place.user.mailboxes += gains;
 		directory_user_put(a->txn, a->scratch, &r->place.user);
 	}
-	if (moves_root)
+	if (moves_root && !r->crosses) /* else the copy has the new root */
 		reroot(a, r);
-	directory_rename_result_encode(&result, &a->result->payload);
 }
 
 /* ---- INBOX ---- */
@@ -385,30 +382,69 @@ static enum err admit(struct directory_apply *a, const struct renaming *r,
 	return tree_bounds_admit(a, growth);
 }
 
+static bool is_inbox(const struct renaming *r)
+{
+	return names_is_personal(r->command.from) &&
+	       names_is_root(r->command.from);
+}
+
+static enum err look(struct directory_apply *a, struct renaming *r)
+{
+	const struct directory_rename *command = &r->command;
+	enum err err;
+
+	if (names_level(command->to) > a->counters.feature_level)
+		return ERR_INVALID;
+	if (names_collection_of(command->from) !=
+	    names_collection_of(command->to))
+		return ERR_CANNOT;
+	if (directory_parent_is_elsewhere(a, command->parent, command->to))
+		return ERR_INUSE;
+	err = is_inbox(r) ? inbox_look(a, r) : tree_look(a, r);
+	if (err == ERR_NONE && (command->privacy & DIRECTORY_BOUNDED))
+		err = admit(a, r, is_inbox(r));
+	return err;
+}
+
 void directory_apply_rename(struct directory_apply *a)
 {
 	struct renaming r = { 0 };
 	enum err err = directory_rename_decode(a->command->body, &r.command);
-	bool inbox = names_is_personal(r.command.from) &&
-		     names_is_root(r.command.from);
 
-	if (err == ERR_NONE &&
-	    names_level(r.command.to) > a->counters.feature_level)
-		err = ERR_INVALID;
-	if (err == ERR_NONE && names_collection_of(r.command.from) !=
-				       names_collection_of(r.command.to))
-		err = ERR_CANNOT;
-	if (err == ERR_NONE &&
-	    directory_parent_is_elsewhere(a, r.command.parent, r.command.to))
-		err = ERR_INUSE;
 	if (err == ERR_NONE)
-		err = inbox ? inbox_look(a, &r) : tree_look(a, &r);
-	if (err == ERR_NONE && (r.command.privacy & DIRECTORY_BOUNDED))
-		err = admit(a, &r, inbox);
-	if (err != ERR_NONE)
+		err = look(a, &r);
+	if (err != ERR_NONE) {
 		directory_refuse(a, err);
-	else if (inbox)
+	} else if (is_inbox(&r)) {
 		inbox_write(a, &r);
-	else
+	} else {
+		struct directory_rename_result result = {
+			.id = r.itself ? r.mailboxes[0].id : 0,
+			.renamed = r.count,
+		};
+
 		tree_write(a, &r);
+		directory_rename_result_encode(&result, &a->result->payload);
+	}
+}
+
+/* ---- into another group; INBOX never leaves its tree ---- */
+
+enum err directory_rename_across_look(struct directory_apply *a,
+				      const struct directory_rename *command)
+{
+	struct renaming r = { .command = *command, .crosses = true };
+
+	return look(a, &r);
+}
+
+enum err directory_rename_across(struct directory_apply *a,
+				 const struct directory_rename *command)
+{
+	struct renaming r = { .command = *command, .crosses = true };
+	enum err err = look(a, &r);
+
+	if (err == ERR_NONE)
+		tree_write(a, &r);
+	return err;
 }

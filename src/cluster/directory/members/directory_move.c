@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/directory_codec.h"
+#include "cluster/directory/members/folder_move.h"
 #include "cluster/directory/migration/migration.h"
 #include "cluster/directory/xref.h"
 
@@ -23,8 +24,8 @@ const char *directory_move_reason_text(enum directory_move_reason reason)
 	case DIRECTORY_MOVE_CANCELLED:
 		return "it was cancelled";
 	case DIRECTORY_MOVE_NO_USER:
-		return "the user was removed, or the shared folder deleted or "
-		       "renamed";
+		return "the user was removed, or the folder deleted, renamed "
+		       "or changed";
 	case DIRECTORY_MOVE_TARGET_FULL:
 		return "the target group is full";
 	case DIRECTORY_MOVE_UNAVAILABLE:
@@ -127,12 +128,31 @@ DIRECTORY_CODEC_DEFINE(move_shared)
 
 /* ---- the intent ---- */
 
-#define INTENT_NUMBERS 6 /* a shared tree has one more */
+#define INTENT_NUMBERS 6 /* the intent's `id_count` is this plus the kind */
+
+static void part_fields(struct codec *codec, struct directory_move_part *part)
+{
+	struct slice to = slice_str(part->to);
+	struct slice actor = slice_str(part->actor);
+
+	codec_bytes(codec, &to, NAMES_MAILBOX_MAX);
+	if (codec_decodes(codec) && !codec->err && to.len > 0)
+		memcpy(part->to, to.data, to.len);
+	codec_var64(codec, &part->root);
+	codec_bytes(codec, &actor, NAMES_USER_MAX);
+	if (codec_decodes(codec) && !codec->err && actor.len > 0)
+		memcpy(part->actor, actor.data, actor.len);
+	codec_var64(codec, &part->id);
+	codec_var64(codec, &part->parent);
+	codec_u8(codec, &part->privacy);
+	codec_hash(codec, &part->plan);
+}
 
 /* The fields that an intent has no place for are its `ids`. */
 static void numbers_fields(struct codec *codec, struct directory_move *move)
 {
 	uint64_t reason = move->reason;
+	bool shared = move->kind == DIRECTORY_MOVE_OF_SHARED;
 
 	codec_var32(codec, &move->target);
 	codec_var32(codec, &move->attempt);
@@ -141,8 +161,10 @@ static void numbers_fields(struct codec *codec, struct directory_move *move)
 	codec_var32(codec, &move->mailboxes);
 	codec_var(codec, &reason, DIRECTORY_MOVE_DIFFERS);
 	move->reason = (enum directory_move_reason)reason;
-	if (move->is_shared)
-		codec_bool(codec, &move->is_shared);
+	if (shared)
+		codec_bool(codec, &shared);
+	if (directory_move_is_partial(move))
+		part_fields(codec, &move->part);
 }
 
 static bool move_of(struct store_txn *txn,
@@ -150,14 +172,16 @@ static bool move_of(struct store_txn *txn,
 		    struct directory_move *move_r)
 {
 	struct codec codec = codec_decoder(intent->ids, NULL);
+	uint64_t kind = intent->id_count - INTENT_NUMBERS;
 
 	if (intent->kind != DIRECTORY_INTENT_MOVE ||
-	    !row_want(txn, intent->name.len <= NAMES_MAILBOX_MAX))
+	    !row_want(txn, intent->name.len <= NAMES_MAILBOX_MAX &&
+				   kind <= DIRECTORY_MOVE_OF_DELETED))
 		return false;
 	*move_r = (struct directory_move){
 		.id = intent->id,
 		.user_id = intent->root,
-		.is_shared = intent->id_count > INTENT_NUMBERS,
+		.kind = (enum directory_move_kind)kind,
 		.source = intent->group,
 		.step = (enum directory_move_step)intent->step,
 		.since_ms = intent->since_ms,
@@ -196,8 +220,7 @@ unsigned directory_moves(struct store_txn *txn, uint64_t *after,
 	return count;
 }
 
-/* A move without an id gets a new intent. */
-static void move_put(struct directory_apply *a, struct directory_move *move)
+void directory_move_put(struct directory_apply *a, struct directory_move *move)
 {
 	struct directory_intent intent = { .kind = DIRECTORY_INTENT_MOVE };
 	struct buf numbers = { 0 };
@@ -213,7 +236,7 @@ static void move_put(struct directory_apply *a, struct directory_move *move)
 	intent.root = move->user_id;
 	intent.name = slice_str(move->user);
 	intent.ids = buf_slice(&numbers);
-	intent.id_count = INTENT_NUMBERS + (move->is_shared ? 1 : 0);
+	intent.id_count = INTENT_NUMBERS + move->kind;
 	if (move->id == 0) {
 		move->id = directory_new_intent(a, &intent);
 	} else {
@@ -254,6 +277,11 @@ uint32_t directory_home_find(struct store_txn *txn, struct slice name,
 	return user.group;
 }
 
+static bool is_shared(const struct directory_move *move)
+{
+	return move->kind == DIRECTORY_MOVE_OF_SHARED;
+}
+
 /* Arrays of uint64_t. */
 struct belongings {
 	struct buf live;    /* mailboxes */
@@ -283,7 +311,7 @@ static void find_live(struct store_txn *txn, const struct directory_move *move,
 	struct directory_walk walk;
 	struct buf name = { 0 };
 
-	if (move->is_shared)
+	if (is_shared(move))
 		buf_add_str(&name, move->user);
 	else
 		names_add_inbox(slice_str(move->user), &name);
@@ -308,7 +336,7 @@ static bool is_kept(const struct directory_intent *intent,
 	    intent->not_before_ms == 0 ||
 	    (intent->root != 0 && intent->root != move->user_id))
 		return false;
-	if (!move->is_shared)
+	if (!is_shared(move))
 		return names_is_owner(intent->name, slice_str(move->user));
 	return intent->root != 0 ||
 	       slice_eq(names_root(intent->name), slice_str(move->user));
@@ -321,18 +349,22 @@ static enum err find_belongings(struct store_txn *txn,
 	struct slice name = slice_str(move->user);
 	struct directory_intent intent;
 	struct intent_search search = { .txn = txn,
-					.all = move->is_shared,
+					.all = is_shared(move),
 					.other_work = true,
 					.owner = name };
 	enum err err = ERR_NONE;
 	uint64_t id;
 
-	if (directory_home_find(txn, name, move->is_shared, &id) !=
+	if (directory_move_is_partial(move))
+		return folder_move_mailboxes(txn, move, &b->live);
+	if (directory_home_find(txn, name, is_shared(move), &id) !=
 		    move->source ||
 	    id != move->user_id)
 		return ERR_NOTFOUND;
-	if (move->is_shared ? directory_tree_is_migrating(txn, name)
+	if (is_shared(move) ? directory_tree_is_migrating(txn, name)
 			    : directory_move_meets_migration(txn, name))
+		return ERR_INUSE;
+	if (folder_move_touches(txn, move->user_id))
 		return ERR_INUSE;
 	find_live(txn, move, &b->live);
 	while (!err && intent_search_next(&search, &intent)) {
@@ -385,24 +417,25 @@ enum err directory_move_set_find(struct store_txn *txn,
 /* ---- apply ---- */
 
 static enum err begin(struct directory_apply *a, struct slice name,
-		      bool is_shared, uint32_t target,
+		      enum directory_move_kind kind, uint32_t target,
 		      struct directory_move *move_r)
 {
+	bool shared = kind == DIRECTORY_MOVE_OF_SHARED;
 	struct directory_move others[DIRECTORY_MOVES_MAX];
 	struct directory_group group;
 	uint64_t after = 0;
 	unsigned count = directory_moves(a->txn, &after, others);
 	uint64_t root;
-	uint32_t source = directory_home_find(a->txn, name, is_shared, &root);
+	uint32_t source = directory_home_find(a->txn, name, shared, &root);
 
 	if (root == 0 || target == 0 ||
 	    !directory_group_find(a->txn, target, &group))
 		return ERR_NOTFOUND;
 	/* A shared tree can be renamed while it moves. */
 	for (unsigned i = 0; i < count; i++)
-		if (others[i].is_shared == is_shared &&
+		if (others[i].kind == kind &&
 		    (slice_eq(slice_str(others[i].user), name) ||
-		     (is_shared && others[i].user_id == root)))
+		     (shared && others[i].user_id == root)))
 			return ERR_INUSE;
 	if (source == target)
 		return ERR_EXISTS;
@@ -410,7 +443,7 @@ static enum err begin(struct directory_apply *a, struct slice name,
 		return ERR_LIMIT;
 	*move_r = (struct directory_move){
 		.user_id = root,
-		.is_shared = is_shared,
+		.kind = kind,
 		.source = source,
 		.target = target,
 	};
@@ -443,7 +476,7 @@ static void switch_write(struct directory_apply *a,
 		intent.group = move->target;
 		directory_intent_put(a->txn, a->scratch, &intent);
 	}
-	if (!move->is_shared &&
+	if (!is_shared(move) &&
 	    directory_take_user(a, slice_str(move->user), &user)) {
 		user.group = move->target;
 		directory_user_put(a->txn, a->scratch, &user);
@@ -460,18 +493,22 @@ static enum err switch_user(struct directory_apply *a,
 {
 	struct directory_move_set set = { 0 };
 	struct belongings b = { 0 };
-	bool same = find_belongings(a->txn, move, &b) == ERR_NONE;
+	enum err err = find_belongings(a->txn, move, &b);
 
 	make_set(&b, &set);
-	same = same && sha256_eq(&set.digest, &command->digest);
-	if (same) {
+	if (err || !sha256_eq(&set.digest, &command->digest))
+		err = ERR_INUSE;
+	else if (directory_move_is_partial(move))
+		err = folder_move_switch(a, move);
+	else
 		switch_write(a, move, &b);
+	if (!err) {
 		move->step = DIRECTORY_MOVE_SWITCHED;
 		move->mailboxes = (uint32_t)set.count;
 	}
 	mem_free(set.ids);
 	belongings_fini(&b);
-	return same ? ERR_NONE : ERR_INUSE;
+	return err;
 }
 
 /* Changes `move` in memory; only a SWITCH that succeeds writes other rows. */
@@ -509,7 +546,7 @@ static void conclude(struct directory_apply *a, enum err err,
 		directory_refuse(a, err);
 		return;
 	}
-	move_put(a, move);
+	directory_move_put(a, move);
 	pack_var(&a->result->payload, move->id);
 	pack_var(&a->result->payload, move->attempt);
 }
@@ -521,7 +558,8 @@ void directory_apply_move_user(struct directory_apply *a)
 	enum err err = directory_move_user_decode(a->command->body, &command);
 
 	if (!err && command.action == DIRECTORY_MOVE_BEGIN)
-		err = begin(a, command.name, false, command.group, &move);
+		err = begin(a, command.name, DIRECTORY_MOVE_OF_USER,
+			    command.group, &move);
 	else if (!err)
 		err = carry_on(a, &command, &move);
 	conclude(a, err, &move);
@@ -534,6 +572,7 @@ void directory_apply_move_shared(struct directory_apply *a)
 	enum err err = directory_move_shared_decode(a->command->body, &command);
 
 	if (!err)
-		err = begin(a, command.name, true, command.group, &move);
+		err = begin(a, command.name, DIRECTORY_MOVE_OF_SHARED,
+			    command.group, &move);
 	conclude(a, err, &move);
 }

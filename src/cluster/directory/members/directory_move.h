@@ -33,11 +33,31 @@ enum directory_move_reason {
 /* A clause for operators; "" for DIRECTORY_MOVE_FINE. */
 const char *directory_move_reason_text(enum directory_move_reason reason);
 
+/* What moves. Stored in rows. */
+enum directory_move_kind {
+	DIRECTORY_MOVE_OF_USER = 0,
+	DIRECTORY_MOVE_OF_SHARED = 1,  /* a whole shared tree */
+	DIRECTORY_MOVE_OF_FOLDERS = 2, /* that a RENAME takes to another tree */
+	DIRECTORY_MOVE_OF_DELETED = 3, /* a mailbox, before its UNDELETE */
+};
+
+/* What the last two kinds have more (folder_move.h). */
+struct directory_move_part {
+	char to[NAMES_MAILBOX_MAX + 1];
+	uint64_t root; /* of that name */
+	char actor[NAMES_USER_MAX + 1];
+	uint64_t id;        /* RENAME's, or the PURGE intent */
+	uint64_t parent;    /* RENAME's */
+	uint8_t privacy;    /* likewise */
+	struct sha256 plan; /* of all that the rights depend on */
+};
+
 struct directory_move {
 	uint64_t id;                      /* of the intent */
-	char user[NAMES_MAILBOX_MAX + 1]; /* or the top of a shared tree */
-	uint64_t user_id;                 /* or that tree's quota root */
-	bool is_shared;
+	char user[NAMES_MAILBOX_MAX + 1]; /* or the name of the top mailbox */
+	uint64_t user_id;                 /* or that one's quota root */
+	enum directory_move_kind kind;
+	struct directory_move_part part;
 	uint32_t source;
 	uint32_t target;
 	enum directory_move_step step;
@@ -49,9 +69,18 @@ struct directory_move {
 	uint64_t since_ms;
 };
 
+/* Does it leave the rest of its tree where it is? */
+static inline bool directory_move_is_partial(const struct directory_move *move)
+{
+	return move->kind >= DIRECTORY_MOVE_OF_FOLDERS;
+}
+
 static inline const char *directory_move_noun(const struct directory_move *move)
 {
-	return move->is_shared ? "shared folder" : "user";
+	static const char *const nouns[] = { "user", "shared folder", "folder",
+					     "deleted folder" };
+
+	return nouns[move->kind];
 }
 
 /* The group of a user or a shared tree, and its quota root; 0: there is none.
@@ -89,6 +118,10 @@ must_use enum err directory_move_set_find(struct store_txn *txn,
 					  const struct directory_move *move,
 					  struct directory_move_set *set);
 
+/* For apply: writes the intent. A move without an id gets a new one. */
+struct directory_apply;
+void directory_move_put(struct directory_apply *a, struct directory_move *move);
+
 /* ---- MOVE_USER ---- */
 
 /*
@@ -105,7 +138,10 @@ enum directory_move_action {
 	DIRECTORY_MOVE_TAKE = 2,
 	/* `attempt`, `done`, `total`, `reason`: for operators. */
 	DIRECTORY_MOVE_PROGRESS = 3,
-	/* `attempt`, `digest`. INUSE: the user has other mailboxes now. */
+	/*
+	 * `attempt`, `digest`. INUSE: the user has other mailboxes now.
+	 * NOTFOUND: the RENAME is no longer the one that was begun.
+	 */
 	DIRECTORY_MOVE_SWITCH = 4,
 	/* `attempt` or 0 for any, `reason`. */
 	DIRECTORY_MOVE_ABORT = 5,

@@ -37,6 +37,7 @@ enum emails_row {
 	EMAILS_ROW_CHANGE = 'G',     /* type, number */
 	EMAILS_ROW_PRESENCE = 'H',   /* thread, mailbox -> emails, unread */
 	EMAILS_ROW_LINK = 'L',       /* link -> thread, emails */
+	EMAILS_ROW_MENDED = 'M',     /* emails_mended_up_to */
 	EMAILS_ROW_SUBMISSION = 'O', /* number */
 	EMAILS_ROW_PLACE = 'P',      /* email, mailbox, UID */
 	EMAILS_ROW_THREAD = 'T',     /* thread, date, email */
@@ -181,6 +182,14 @@ bool emails_email_get(struct store_txn *txn, struct emails_key key,
 bool emails_change_get(struct store_txn *txn, struct emails_key key,
 		       enum emails_type type, uint64_t number,
 		       struct emails_change *change_r);
+
+/*
+ * An index from before FEATURE_MENDED_THREADS lacks some links. True: all of
+ * its emails have them. Else `*after_r` is the `rest` of the last row DATE
+ * whose email has, or is empty.
+ */
+bool emails_mended_up_to(struct store_txn *txn, struct emails_key key,
+			 struct slice *after_r);
 
 /* The move that is bringing the root's indexes to this group; 0: none. */
 uint64_t emails_incoming(struct store_txn *txn, uint64_t root);

@@ -14,7 +14,7 @@ static void note_fields(struct codec *codec, struct emails_note *note)
 {
 	unsigned kind = note->kind;
 
-	codec_choice(codec, &kind, EMAILS_NOTE_FOLDER, EMAILS_NOTE_PROGRESS);
+	codec_choice(codec, &kind, EMAILS_NOTE_FOLDER, EMAILS_NOTE_MENDED);
 	note->kind = (enum emails_note_kind)kind;
 	mailgroup_mailbox_field(codec, &note->copy.mailbox);
 	switch (note->kind) {
@@ -36,6 +36,14 @@ static void note_fields(struct codec *codec, struct emails_note *note)
 		break;
 	case EMAILS_NOTE_PROGRESS:
 		emails_progress_fields(codec, &note->progress);
+		break;
+	case EMAILS_NOTE_LINKS:
+		codec_hash(codec, &note->body.hash);
+		emails_links_field(codec, &note->body.links);
+		break;
+	case EMAILS_NOTE_MENDED:
+		codec_bytes(codec, &note->after,
+			    sizeof(int64_t) + EMAIL_ID_SIZE);
 		break;
 	}
 }
@@ -74,6 +82,13 @@ static void index_emails_fields(struct codec *codec,
 	codec_u64(codec, &command->epoch);
 	codec_bytes(codec, &command->notes, COMMAND_MAX);
 	codec_bool(codec, &command->complete);
+	if (codec_decodes(codec) ? codec->in.rest.len > 0
+				 : command->modseq != 0) {
+		codec_var64(codec, &command->modseq);
+		if (command->modseq == 0 || command->version == 0 ||
+		    command->complete)
+			codec_fail(codec, ERR_INVALID);
+	}
 	for (rest = command->notes; emails_note_next(&rest, &note);)
 		count++;
 	if (rest.len > 0)

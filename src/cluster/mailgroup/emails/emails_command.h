@@ -28,6 +28,10 @@ enum emails_note_kind {
 	EMAILS_NOTE_COPY = 2,     /* uid, deleted, keywords, body */
 	EMAILS_NOTE_GONE = 3,     /* uid */
 	EMAILS_NOTE_PROGRESS = 4, /* progress */
+	/* From FEATURE_MENDED_THREADS: */
+	EMAILS_NOTE_LINKS = 5, /* body: the hash, and its new links */
+	EMAILS_NOTE_MENDED =
+		6, /* after: as in emails_mended_up_to; empty: all */
 };
 
 struct emails_note {
@@ -37,6 +41,7 @@ struct emails_note {
 	uint64_t digest;
 	uint8_t traits;
 	struct emails_progress progress;
+	struct slice after;
 };
 
 /* The bytes of `notes` after which a command takes one more copy at most. */
@@ -53,6 +58,12 @@ struct mailgroup_index_emails {
 	uint64_t epoch;   /* the index's, or that for a new one */
 	struct slice notes;
 	bool complete; /* the index has now reached its mailboxes */
+	/*
+	 * From FEATURE_EARLY_JMAP, unless it is 0: the notes are copies of
+	 * `anchor` at this HIGHESTMODSEQ. That is compared in place of the
+	 * version, so that they get past a build that is under way.
+	 */
+	uint64_t modseq;
 };
 
 /* ---- EDIT_EMAILS; ADD_EMAILS if it creates any ---- */

@@ -227,11 +227,13 @@ static void add_copied(struct editing *e, const struct emails_copy *copy,
 	memcpy(all, list->names, list->count * sizeof(*all));
 	list->names = all;
 	mailgroup_keywords_get(txn, copy->mailbox, &names);
-	for (unsigned n = 0; n < names.count; n++)
-		if (mailgroup_keyword_has(&row.keywords, n) &&
-		    (!emails_keyword_is_shown(names.names[n]) ||
-		     !emails_keywords_have(keywords, names.names[n])))
-			all[list->count++] = names.names[n];
+	for (unsigned n = 0; keyword_set_next(&row.keywords, &n); n++) {
+		struct slice name = mailgroup_keyword_name(&names, n);
+
+		if (!emails_keyword_is_shown(name) ||
+		    !emails_keywords_have(keywords, name))
+			all[list->count++] = name;
+	}
 }
 
 /* Can the mailbox take `count` new copies and these keywords? */
@@ -246,7 +248,7 @@ static enum err check_mailbox(struct editing *e, uint64_t mailbox,
 
 	a.arena = &e->arena;
 	(void)emails_keywords_split(keywords, a.arena, &list);
-	if (count > 0 && e->count > 0 &&
+	if (count > 0 && e->count > 0 && !editing_has_more_keywords(e) &&
 	    (editing_traits(e, mailbox) & EMAILS_SET_KEYWORDS))
 		add_copied(e, editing_source(e), keywords, &list);
 	err = mailgroup_box_open(&box, &a, mailbox, e->w->key.root);
@@ -254,9 +256,13 @@ static enum err check_mailbox(struct editing *e, uint64_t mailbox,
 		err = ERR_INUSE;
 	if (!err && list.count > MAILGROUP_KEYWORDS_MAX)
 		err = ERR_LIMIT;
-	return err ? err
-		   : mailgroup_names_intern(&a, &box.names, mailbox, &list,
-					    &bits);
+	if (err)
+		return err;
+	return count > 0 && e->count > 0
+		       ? mailgroup_names_carry(&a, &box.names, mailbox, &list,
+					       &bits)
+		       : mailgroup_names_intern(&a, &box.names, mailbox, &list,
+						&bits);
 }
 
 static enum err check_copy(struct editing *e, const struct emails_copy *copy)

@@ -51,4 +51,6 @@ bool editing_read(struct editing *e, uint64_t mailbox, uint32_t uid,
 /* After all checks have passed. */
 void editing_write(struct editing *e);
 
+bool editing_has_more_keywords(const struct editing *e);
+
 #endif

@@ -6,12 +6,14 @@
  * the checks, the edit stops there, and no mail is lost.
  */
 #include "base/fault.h"
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/emails/emails_edit.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
 #include "cluster/mailgroup/mailgroup_deleted.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
+#include "raft/apply/meta.h"
 
 #define KEYWORD_FLAGS (MAILGROUP_ANSWERED | MAILGROUP_FLAGGED | MAILGROUP_DRAFT)
 
@@ -101,13 +103,35 @@ static void store(struct editing *e, struct emails_copy *copy,
 	finish(e, &inner);
 }
 
+static void remove_others(struct editing *e, struct emails_copy *copy,
+			  struct slice keywords)
+{
+	store(e, copy, MAILGROUP_STORE_REMOVE,
+	      editing_except(e, copy->keywords, keywords));
+}
+
 static void set_keywords(struct editing *e, struct emails_copy *copy,
 			 struct slice keywords)
 {
+	/* Only the result must fit. Older entries keep the order they had. */
+	if (editing_has_more_keywords(e))
+		remove_others(e, copy, keywords);
 	store(e, copy, MAILGROUP_STORE_ADD,
 	      editing_except(e, keywords, copy->keywords));
-	store(e, copy, MAILGROUP_STORE_REMOVE,
-	      editing_except(e, copy->keywords, keywords));
+	remove_others(e, copy, keywords);
+}
+
+/* The outcome says `altered` if some are left out. */
+static void add_those_that_fit(struct editing *e, struct emails_copy *copy,
+			       struct slice keywords)
+{
+	struct slice rest = editing_except(e, keywords, copy->keywords);
+
+	while (e->outcome->err == ERR_LIMIT ||
+	       (!e->outcome->err && rest.len > 0)) {
+		e->outcome->err = ERR_NONE;
+		store(e, copy, MAILGROUP_STORE_ADD, slice_cut(&rest, ' '));
+	}
 }
 
 /* ---- new copies ---- */
@@ -215,8 +239,11 @@ static void copy_to(struct editing *e, const struct emails_copy *source,
 		note_left(e, source, mailbox);
 	uidset_fini(&result.copied);
 	finish(e, &inner);
-	if (made.uid != 0)
-		set_keywords(e, &made, keywords);
+	if (made.uid == 0)
+		return;
+	set_keywords(e, &made, keywords);
+	if (e->outcome->err == ERR_LIMIT && editing_has_more_keywords(e))
+		add_those_that_fit(e, &made, keywords);
 }
 
 /* ---- the edit ---- */
@@ -287,4 +314,10 @@ void editing_write(struct editing *e)
 	e->outcome->altered =
 		!emails_keywords_eq(buf_slice(&keywords), e->keywords);
 	buf_fini(&keywords);
+}
+
+bool editing_has_more_keywords(const struct editing *e)
+{
+	return level_has(meta_feature_level(e->w->a->txn),
+			 FEATURE_MORE_KEYWORDS);
 }

@@ -1,5 +1,5 @@
 /*
- * INDEX_EMAILS: writes the notes of a plan into an index. It reads no mailbox,
+ * INDEX_EMAILS: writes the notes of a plan into an index. It reads no message,
  * so the index shows the moment at which the plan was made.
  */
 #include "base/panic.h"
@@ -34,6 +34,14 @@ static void note_folder(struct emails_writer *w, struct emails_folder *folder,
 	emails_folder_put(w, folder);
 }
 
+static void note_mended(struct emails_writer *w, struct slice after)
+{
+	struct store_key key = emails_row_key(w->key, EMAILS_ROW_MENDED);
+
+	store_put(w->a->txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
+		  ROW_VERSION, after);
+}
+
 static void apply_note(struct emails_writer *w, const struct emails_note *note)
 {
 	struct emails_folder folder;
@@ -57,7 +65,24 @@ static void apply_note(struct emails_writer *w, const struct emails_note *note)
 		if (is_readable)
 			emails_folder_put(w, &folder);
 		break;
+	case EMAILS_NOTE_LINKS:
+		emails_relink(w, &note->body);
+		break;
+	case EMAILS_NOTE_MENDED:
+		note_mended(w, note->after);
+		break;
 	}
+}
+
+static bool is_outdated(const struct emails_writer *w,
+			const struct mailgroup_index_emails *command)
+{
+	struct mailgroup_mailbox row;
+
+	if (command->modseq == 0)
+		return w->header.version != command->version;
+	(void)mailgroup_mailbox_get(w->a->txn, command->anchor, &row);
+	return !w->header.building || row.highestmodseq != command->modseq;
 }
 
 static enum err open_index(struct emails_writer *w, struct mailgroup_apply *a,
@@ -68,7 +93,7 @@ static enum err open_index(struct emails_writer *w, struct mailgroup_apply *a,
 	if (!emails_writer_open(w, a, command->key) &&
 	    emails_incoming(a->txn, command->key.root))
 		return ERR_MOVED;
-	if (w->header.version != command->version ||
+	if (is_outdated(w, command) ||
 	    (command->version != 0 && w->header.epoch != command->epoch))
 		return ERR_STALE;
 	return ERR_NONE;
@@ -95,6 +120,9 @@ void mailgroup_apply_index_emails(struct mailgroup_apply *a)
 			return;
 		w.header.epoch = command.epoch;
 		w.header.building = true;
+		if (level_has(meta_feature_level(a->txn),
+			      FEATURE_MENDED_THREADS))
+			note_mended(&w, SLICE_NONE);
 		/* A submission's id is its number, which a lost index had too.
 		 */
 		if (level_has(meta_feature_level(a->txn), FEATURE_ID_RANGES))

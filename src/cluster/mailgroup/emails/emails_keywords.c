@@ -99,10 +99,12 @@ void emails_keywords_of_row(const struct mailgroup_row *row,
 	for (size_t i = 0; i < ARRAY_LEN(system_flags); i++)
 		if (row->flags & system_flags[i].flag)
 			add_word(slice_str(system_flags[i].word), out);
-	for (unsigned n = 0; n < names->count; n++)
-		if (mailgroup_keyword_has(&row->keywords, n) &&
-		    emails_keyword_is_shown(names->names[n]))
-			add_word(names->names[n], out);
+	for (unsigned n = 0; keyword_set_next(&row->keywords, &n); n++) {
+		struct slice name = mailgroup_keyword_name(names, n);
+
+		if (emails_keyword_is_shown(name))
+			add_word(name, out);
+	}
 }
 
 void emails_keywords_of_email(const struct emails_email *email, struct buf *out)

@@ -6,6 +6,8 @@
  */
 #include "cluster/mailgroup/emails/emails_plan.h"
 
+#include <stdlib.h>
+
 #include "base/fault.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
@@ -14,6 +16,9 @@
 
 #define NOTES_MAX 256  /* of one command; each writes about ten rows */
 #define READS_MAX 8192 /* messages that one plan compares */
+
+/* Messages of a mailbox in which the newest are sought: 0.4 s of a worker. */
+#define AHEAD_SCAN_MAX 1000000
 
 /* A folder that needs work. */
 struct pending {
@@ -227,6 +232,157 @@ static bool add_gone(struct planner *p, struct pending *pending)
 	return true;
 }
 
+/* ---- the newest messages of one mailbox ---- */
+
+struct dated {
+	int64_t date_s;
+	uint8_t id[EMAIL_ID_SIZE];
+	uint32_t uid;
+};
+
+/* As the rows DATE, backwards. */
+static int newest_first(const void *left, const void *right)
+{
+	const struct dated *a = left, *b = right;
+
+	if (a->date_s != b->date_s)
+		return a->date_s > b->date_s ? -1 : 1;
+	return memcmp(b->id, a->id, EMAIL_ID_SIZE);
+}
+
+static void keep_newest(struct buf *chosen)
+{
+	size_t count = chosen->len / sizeof(struct dated);
+
+	if (count > 0)
+		qsort(chosen->data, count, sizeof(struct dated), newest_first);
+	if (count > EMAILS_NEWEST_MAX)
+		chosen->len = EMAILS_NEWEST_MAX * sizeof(struct dated);
+}
+
+static void choose_newest(struct emails_plan *plan)
+{
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+
+	mailgroup_walk_begin(&walk, plan->txn, plan->newest_of, 0, 1,
+			     UINT32_MAX, MAILGROUP_FIXED);
+	while (mailgroup_walk_next(&walk, &row)) {
+		struct dated one = { .date_s = row.date_s, .uid = row.uid };
+
+		memcpy(one.id, row.hash.octets, EMAIL_ID_SIZE);
+		buf_add(&plan->chosen, &one, sizeof(one));
+		if (plan->chosen.len == sizeof(one) * 8 * EMAILS_NEWEST_MAX)
+			keep_newest(&plan->chosen);
+	}
+	mailgroup_walk_end(&walk);
+	keep_newest(&plan->chosen);
+}
+
+static void add_newest(struct planner *p)
+{
+	struct emails_plan *plan = p->plan;
+	struct pending pending = { .folder.mailbox = plan->newest_of };
+	struct mailgroup_keywords names;
+	const struct dated *chosen;
+	size_t count, left;
+
+	if (plan->chosen.len == 0)
+		choose_newest(plan);
+	chosen = (const void *)plan->chosen.data;
+	mailgroup_keywords_get(plan->txn, plan->newest_of, &names);
+	buf_clear(&plan->newest);
+	count = left = plan->chosen.len / sizeof(*chosen);
+	/* The oldest first, so that replies find their parents. */
+	while (left > 0 && !is_full(p))
+		compare(p, &pending, chosen[--left].uid, &names);
+	for (size_t i = 0; left == 0 && i < count; i++)
+		buf_add(&plan->newest, chosen[i].id, EMAIL_ID_SIZE);
+	plan->anchor = plan->newest_of;
+}
+
+bool emails_may_go_ahead(struct store_txn *txn, struct emails_key key,
+			 uint64_t mailbox)
+{
+	struct mailgroup_mailbox row;
+	struct emails_folder folder;
+	struct emails_walk walk;
+	bool may = emails_folder_get(txn, key, mailbox, &folder) &&
+		   (folder.traits & EMAILS_READ) &&
+		   mailgroup_is_consistent(txn, mailbox);
+
+	emails_folder_walk(&walk, txn, key);
+	while (may && emails_folder_next(&walk, &folder))
+		may = (folder.traits & EMAILS_READ) || folder.copies == 0;
+	emails_walk_end(&walk);
+	(void)mailgroup_mailbox_get(txn, mailbox, &row);
+	return may && row.exists <= AHEAD_SCAN_MAX;
+}
+
+/* ---- links that an earlier release did not make ---- */
+
+/* An email whose header cannot be read keeps its links. */
+static void relink(struct planner *p, struct slice id)
+{
+	struct emails_plan *plan = p->plan;
+	struct emails_note note = { .kind = EMAILS_NOTE_LINKS };
+	struct emails_email email;
+	struct mailgroup_row row;
+	struct emails_walk walk;
+	bool found;
+
+	emails_copy_walk(&walk, plan->txn, plan->key, id);
+	found = emails_copy_next(&walk, plan->key, &note.copy) &&
+		mailgroup_row_find(plan->txn, note.copy.mailbox, 0,
+				   note.copy.uid, MAILGROUP_FIXED, &row) &&
+		emails_email_get(plan->txn, plan->key, id, &email) &&
+		sha256_eq(&row.hash, &email.hash);
+	emails_walk_end(&walk);
+	if (!found)
+		return;
+	buf_clear(&p->links);
+	plan->mailbox = note.copy.mailbox;
+	plan->add_links(plan, &row, &p->links);
+	note.body = (struct emails_body){ .hash = email.hash,
+					  .links = buf_slice(&p->links) };
+	/* A reply may have to follow its parent, also with the same links. */
+	if (p->links.len > sizeof(uint64_t) ||
+	    (p->links.len > 0 && !slice_eq(note.body.links, email.links)))
+		add_note(p, &note);
+}
+
+/* By date, so that a parent has its links before its replies. */
+static void add_mended(struct planner *p, struct slice after)
+{
+	struct emails_plan *plan = p->plan;
+	struct emails_note note = { .kind = EMAILS_NOTE_MENDED,
+				    .copy.mailbox = plan->anchor };
+	struct buf last = { 0 };
+	struct emails_walk walk;
+	struct slice id;
+	int64_t date_s;
+
+	if (plan->anchor == 0)
+		return;
+	emails_walk_begin(
+		&walk, plan->txn,
+		emails_number_key(plan->key, EMAILS_ROW_DATE, EMAILS_ALL),
+		after);
+	for (unsigned n = 0;
+	     n < NOTES_MAX && !is_full(p) && emails_walk_next(&walk) &&
+	     row_want(plan->txn, emails_take_dated(walk.rest, &date_s, &id));
+	     n++) {
+		buf_clear(&last);
+		buf_add_slice(&last, walk.rest);
+		relink(p, id);
+	}
+	emails_walk_end(&walk);
+	note.after = buf_slice(&last);
+	add_note(p, &note);
+	plan->complete = last.len == 0;
+	buf_fini(&last);
+}
+
 /* ---- the plan ---- */
 
 /* A sealed mailbox is left alone: the directory no longer has it. */
@@ -283,16 +439,35 @@ static bool add_all_changed(struct planner *p, struct pending *pending,
 	return true;
 }
 
+static enum err add_differences(struct planner *p)
+{
+	struct emails_plan *plan = p->plan;
+	enum err err = find_pending(p);
+	struct pending *pending = (struct pending *)(void *)p->pending.data;
+	size_t count = p->pending.len / sizeof(*pending);
+	struct slice after;
+
+	plan->complete = !err && add_all_changed(p, pending, count);
+	for (size_t i = 0; i < count && plan->complete; i++)
+		plan->complete = !is_full(p) && add_gone(p, &pending[i]);
+	if (!plan->mends || emails_mended_up_to(plan->txn, plan->key, &after))
+		return err;
+	if (plan->complete && count == 0)
+		add_mended(p, after);
+	else
+		plan->complete = false;
+	return err;
+}
+
 enum err emails_plan_make(struct emails_plan *plan)
 {
 	struct planner p = { .plan = plan };
-	enum err err = find_pending(&p);
-	struct pending *pending = (struct pending *)(void *)p.pending.data;
-	size_t count = p.pending.len / sizeof(*pending);
+	enum err err = ERR_NONE;
 
-	plan->complete = !err && add_all_changed(&p, pending, count);
-	for (size_t i = 0; i < count && plan->complete; i++)
-		plan->complete = !is_full(&p) && add_gone(&p, &pending[i]);
+	if (plan->newest_of != 0)
+		add_newest(&p);
+	else
+		err = add_differences(&p);
 	buf_fini(&p.pending);
 	buf_fini(&p.keywords);
 	buf_fini(&p.links);

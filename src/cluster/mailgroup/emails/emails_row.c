@@ -399,3 +399,15 @@ bool emails_building_next(struct store_txn *txn, struct emails_key *key)
 				       EMAILS_ROW_BUILDING),
 			emails_prefix(*key), key);
 }
+
+bool emails_mended_up_to(struct store_txn *txn, struct emails_key key,
+			 struct slice *after_r)
+{
+	struct store_key row = emails_row_key(key, EMAILS_ROW_MENDED);
+	struct store_value value;
+	bool exists = store_get(txn, MAILGROUP_TABLE_EMAILS,
+				store_key_slice(&row), &value);
+
+	*after_r = exists ? value.fields : SLICE_NONE;
+	return exists && value.fields.len == 0;
+}

@@ -536,3 +536,90 @@ void emails_copy_put(struct emails_writer *w, struct emails_copy copy,
 	emails_row_put(w->a, emails_copy_key(w->key, copy.mailbox, copy.uid),
 		       &codec);
 }
+
+/* ---- mending threads ---- */
+
+static bool has_link(struct slice links, uint64_t wanted)
+{
+	uint64_t link;
+
+	while (store_key_take_u64(&links, &link))
+		if (link == wanted)
+			return true;
+	return false;
+}
+
+/* Makes the email appear or vanish in all lists and counts. */
+static void show(struct emails_writer *w, const struct emails_email *email,
+		 bool is_shown)
+{
+	struct emails_email hidden = *email;
+	const struct emails_email *old = is_shown ? &hidden : email;
+	const struct emails_email *now = is_shown ? email : &hidden;
+	struct slice mailboxes = email->mailboxes;
+	uint64_t mailbox;
+
+	hidden.live = 0;
+	hidden.mailboxes = hidden.keywords = SLICE_NONE;
+	recount(w, EMAILS_ALL, old, now);
+	while (emails_mailbox_next(&mailboxes, &mailbox))
+		recount(w, mailbox, old, now);
+	(void)emails_log(w, EMAILS_OF_EMAIL,
+			 (struct emails_change){
+				 is_shown ? EMAILS_CREATED : EMAILS_DESTROYED,
+				 emails_id_of(&email->hash), email->thread });
+}
+
+/* Later replies must follow the email into its new thread. */
+static void redirect_links(struct emails_writer *w,
+			   const struct emails_email *email, uint64_t from)
+{
+	struct slice links = email->links;
+	uint64_t link;
+
+	while (store_key_take_u64(&links, &link)) {
+		struct store_key key =
+			emails_number_key(w->key, EMAILS_ROW_LINK, link);
+		struct pair pair = pair_get(w->a, &key);
+
+		if (pair.other == from)
+			pair_put(w->a, &key,
+				 (struct pair){ pair.emails, email->thread });
+	}
+}
+
+void emails_relink(struct emails_writer *w, const struct emails_body *body)
+{
+	struct slice links = body->links;
+	struct emails_email old, now;
+	struct pair known = { 0 };
+	uint64_t link;
+
+	arena_clear(&w->arena);
+	if (!load_email(w, emails_id_of(&body->hash), &old) || old.live == 0)
+		return;
+	while (known.emails == 0 && store_key_take_u64(&links, &link)) {
+		struct store_key key =
+			emails_number_key(w->key, EMAILS_ROW_LINK, link);
+
+		if (!has_link(old.links, link))
+			known = pair_get(w->a, &key);
+	}
+	now = old;
+	now.links = body->links;
+	/* Its first link leads to another thread only if a parent has moved. */
+	if (known.emails > 0)
+		now.thread = known.other;
+	else if (slice_eq(now.links, old.links))
+		now.thread = find_thread(w, body);
+	if (now.thread == old.thread && slice_eq(now.links, old.links))
+		return;
+	count_links(w, &now, 1);
+	count_links(w, &old, -1);
+	if (now.thread != old.thread) {
+		show(w, &old, false);
+		show(w, &now, true);
+		redirect_links(w, &now, old.thread);
+	}
+	store_email(w, &now);
+}

@@ -38,6 +38,12 @@ void emails_copy_put(struct emails_writer *w, struct emails_copy copy,
 void emails_copy_remove(struct emails_writer *w, uint64_t mailbox,
 			uint32_t uid);
 
+/*
+ * Gives an email other links. If a new one leads to another thread, the email
+ * is logged as destroyed, and as created in that thread.
+ */
+void emails_relink(struct emails_writer *w, const struct emails_body *body);
+
 /* Rows of any layout. */
 struct codec emails_row_begin(struct mailgroup_apply *a);
 void emails_row_put(struct mailgroup_apply *a, struct store_key key,

@@ -60,9 +60,9 @@ static uint64_t octets_of(const struct claiming *c,
 	const struct mailgroup_keywords *table = &c->box.names.table;
 	uint64_t octets = APPEND_MESSAGE_MAX;
 
-	for (unsigned n = 0; n < MAILGROUP_KEYWORDS_MAX; n++)
-		if (mailgroup_keyword_has(&state->keywords, n))
-			octets += table->names[n].len + APPEND_KEYWORD_MAX;
+	for (unsigned n = 0; keyword_set_next(&state->keywords, &n); n++)
+		octets += mailgroup_keyword_name(table, n).len +
+			  APPEND_KEYWORD_MAX;
 	return octets;
 }
 

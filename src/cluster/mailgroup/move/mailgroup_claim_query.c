@@ -69,10 +69,9 @@ static struct slice *copy_names(const struct mailgroup_keywords *table,
 		arena_zalloc(arena, MAILGROUP_KEYWORDS_MAX, sizeof(*names));
 
 	*count_r = 0;
-	for (unsigned n = 0; n < MAILGROUP_KEYWORDS_MAX; n++)
-		if (mailgroup_keyword_has(bits, n))
-			names[(*count_r)++] =
-				arena_slice(arena, table->names[n]);
+	for (unsigned n = 0; keyword_set_next(bits, &n); n++)
+		names[(*count_r)++] =
+			arena_slice(arena, mailgroup_keyword_name(table, n));
 	return names;
 }
 
@@ -89,10 +88,8 @@ message_of(const struct mailgroup_row *row,
 		.flags = row->flags & (uint8_t)~left_out->flags,
 		.structure = arena_slice(arena, row->structure),
 	};
-	static const struct mailgroup_keyword_bits none = { { 0 } };
 
-	if (!left_out->keywords &&
-	    memcmp(&row->keywords, &none, sizeof(none)) != 0)
+	if (!left_out->keywords && !keyword_set_is_empty(&row->keywords))
 		message.keywords.names = copy_names(
 			table, &row->keywords, arena, &message.keywords.count);
 	return message;

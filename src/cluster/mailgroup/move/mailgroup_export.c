@@ -1,10 +1,10 @@
 /*
  * The passes over a moving user's mailboxes (mailgroup_export.h).
  *
- * For each mailbox: START -> MESSAGES -> SEEN -> VANISHED -> RECORDS -> HEADER.
- * Then the group's delivery records. The position is a plain value, so that a
- * batch can be read again; the UIDs to send are computed anew in each
- * transaction.
+ * For each mailbox: START -> MESSAGES -> SEEN -> VANISHED -> RECORDS ->
+ * KEYWORDS -> HEADER. Then the group's delivery records. The position is a
+ * plain value, so that a batch can be read again; the UIDs to send are computed
+ * anew in each transaction.
  */
 #include "cluster/mailgroup/move/mailgroup_export.h"
 
@@ -13,7 +13,9 @@
 #include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "raft/apply/row.h"
 
 /* With the largest last item, a batch still fits COMMAND_MAX. */
@@ -26,6 +28,8 @@ struct progress {
 	uint64_t since;  /* all changes up to this MODSEQ; 0: nothing */
 	uint32_t known;  /* the immutable rows below this UID */
 	uint64_t serial; /* Sieve's records up to this serial number */
+	unsigned
+		keyword_pages; /* of more_keywords.h, up to the last with any */
 	uint64_t fingerprint;
 	bool exact; /* it equals the mailbox with that fingerprint */
 };
@@ -44,6 +48,7 @@ enum stage {
 	STAGE_SEEN,
 	STAGE_VANISHED,
 	STAGE_RECORDS,
+	STAGE_KEYWORDS,
 	STAGE_HEADER,
 	STAGE_END,
 };
@@ -54,6 +59,8 @@ struct position {
 	struct mailgroup_mailbox row; /* at STAGE_START */
 	uint64_t fingerprint;         /* likewise */
 	uint64_t last_serial;         /* likewise */
+	unsigned keyword_page;
+	unsigned keyword_pages; /* as in struct progress */
 	unsigned record_kind;
 	uint64_t serial;
 	uint32_t uid;
@@ -69,6 +76,8 @@ struct mailgroup_export {
 	struct box *boxes; /* by ascending id */
 	size_t count;
 	unsigned batch_items;
+	bool leaves_user;
+	uint64_t root;
 	uint64_t delivered_ms; /* older records need not be scanned */
 	struct position now;
 	struct position next;
@@ -108,6 +117,12 @@ void mailgroup_export_free(struct mailgroup_export **exportp)
 	mem_free((*exportp)->boxes);
 	mem_free(*exportp);
 	*exportp = NULL;
+}
+
+void mailgroup_export_leave_user(struct mailgroup_export *export, uint64_t root)
+{
+	export->leaves_user = true;
+	export->root = root;
 }
 
 void mailgroup_export_set_mailboxes(struct mailgroup_export *export,
@@ -421,6 +436,43 @@ static bool stage_records(struct reading *r)
 	return true;
 }
 
+/* All pages that have any keyword, or had one in the pass before. */
+static bool stage_keywords(struct reading *r)
+{
+	struct position *at = r->at;
+	struct more_keywords_used used;
+	unsigned end = more_keywords_used(r->txn, r->box->id, &used);
+	struct buf page = { 0 };
+	bool complete = true;
+
+	while (MAILGROUP_KEYWORDS_MAX + at->keyword_page * MORE_KEYWORDS_PAGE <
+		       end ||
+	       at->keyword_page < r->box->now.keyword_pages) {
+		struct mailgroup_item item = { .number = at->keyword_page };
+
+		complete = !is_full(r);
+		if (!complete)
+			break;
+		buf_clear(&page);
+		more_keywords_page_get(r->txn, r->box->id, item.number, &page);
+		item.bytes = buf_slice(&page);
+		add(r, MAILGROUP_ITEM_MORE_KEYWORDS, &item);
+		at->keyword_page++;
+		if (page.len > 0)
+			at->keyword_pages = at->keyword_page;
+	}
+	buf_fini(&page);
+	return complete;
+}
+
+static enum mailgroup_item_kind header_kind(const struct mailgroup_mailbox *row)
+{
+	if (row->recent != 0)
+		return MAILGROUP_ITEM_HEADER_RECENT;
+	return row->shared_seen.version != 0 ? MAILGROUP_ITEM_HEADER_SEEN
+					     : MAILGROUP_ITEM_HEADER;
+}
+
 static bool stage_header(struct reading *r)
 {
 	const struct position *at = r->at;
@@ -431,17 +483,17 @@ static bool stage_header(struct reading *r)
 	};
 	struct mailgroup_sealed sealed;
 
+	if (r->export->root != 0 && !mailgroup_is_kept_id(r->box->id))
+		item.row.root = r->export->root;
 	item.sealed = mailgroup_sealed_get(r->txn, r->box->id, &sealed);
 	item.sealed_ms = sealed.since_ms;
 	add(r, MAILGROUP_ITEM_KEYWORDS, &item);
-	add(r,
-	    item.row.shared_seen.version != 0 ? MAILGROUP_ITEM_HEADER_SEEN
-					      : MAILGROUP_ITEM_HEADER,
-	    &item);
+	add(r, header_kind(&item.row), &item);
 	r->box->next = (struct progress){
 		.since = at->row.highestmodseq,
 		.known = at->row.uidnext,
 		.serial = at->last_serial,
+		.keyword_pages = at->keyword_pages,
 		.fingerprint = at->fingerprint,
 		.exact = item.exact,
 	};
@@ -462,6 +514,7 @@ static void read_mailboxes(struct reading *r)
 		[STAGE_SEEN] = stage_seen,
 		[STAGE_VANISHED] = stage_vanished,
 		[STAGE_RECORDS] = stage_records,
+		[STAGE_KEYWORDS] = stage_keywords,
 		[STAGE_HEADER] = stage_header,
 	};
 	struct position *at = r->at;
@@ -549,7 +602,8 @@ void mailgroup_export_read(struct mailgroup_export *export,
 	batch->body_bytes = 0;
 	export->next = export->now;
 	read_mailboxes(&r);
-	batch->last = export->next.box == export->count && read_deliveries(&r);
+	batch->last = export->next.box == export->count &&
+		      (export->leaves_user || read_deliveries(&r));
 	export->next_is_last = batch->last;
 }
 

@@ -33,6 +33,13 @@ void mailgroup_batch_fini(struct mailgroup_batch *batch);
 struct mailgroup_export *mailgroup_export_new(unsigned batch_items);
 void mailgroup_export_free(struct mailgroup_export **exportp);
 
+/*
+ * The owner of the mailboxes stays, and so do the records of deliveries. Unless
+ * `root` is 0, the copies count to that quota root.
+ */
+void mailgroup_export_leave_user(struct mailgroup_export *export,
+				 uint64_t root);
+
 /* Between passes. `ids` are ascending, and are copied. */
 void mailgroup_export_set_mailboxes(struct mailgroup_export *export,
 				    const uint64_t *ids, size_t count);

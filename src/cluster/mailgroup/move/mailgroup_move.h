@@ -116,6 +116,7 @@ struct mailgroup_move_step {
 	uint32_t expected;
 	const uint64_t *mailboxes; /* ascending */
 	size_t count;
+	bool leaves_user; /* FREEZE: their owner stays; FEATURE_FOLDER_MOVES */
 };
 
 /* ---- MOVE_ROWS ---- */
@@ -134,6 +135,9 @@ enum mailgroup_item_kind {
 	MAILGROUP_ITEM_RECORD = 10,    /* record; from feature level 8 */
 	MAILGROUP_ITEM_HEADER_SEEN =
 		11, /* HEADER with row.shared_seen; level 12 */
+	/* From level 23: */
+	MAILGROUP_ITEM_HEADER_RECENT = 12, /* with row.recent too */
+	MAILGROUP_ITEM_MORE_KEYWORDS = 13, /* number: the page, bytes */
 };
 
 /* One row for the target. `bytes` are a row's fields as the source has them. */

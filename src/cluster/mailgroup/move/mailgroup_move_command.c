@@ -2,6 +2,7 @@
  * MOVE_STEP and MOVE_ROWS as bytes. One function describes both directions of
  * each layout (codec.h).
  */
+#include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 
@@ -52,6 +53,7 @@ static void move_step_fields(struct codec *codec,
 	command->action = (enum mailgroup_move_action)action;
 	codec_var32(codec, &command->expected);
 	mailboxes_fields(codec, command);
+	codec_added_flag(codec, &command->leaves_user);
 }
 
 enum err mailgroup_move_step_encode(const struct mailgroup_move_step *command,
@@ -85,12 +87,20 @@ static void uid_field(struct codec *codec, uint32_t *uid)
 /* A claim does not move: none is open when the source is frozen. */
 static void state_fields(struct codec *codec, struct mailgroup_state *state)
 {
+	const uint8_t has_more = MAILGROUP_SEEN; /* which no state has */
+	uint8_t bits = state->flags;
+
+	want(codec, !(bits & has_more));
+	if (state->keywords.more_count > 0)
+		bits |= has_more;
 	codec_var(codec, &state->modseq, INT64_MAX);
 	want(codec, state->modseq > 0);
-	codec_bits(codec, &state->flags,
-		   MAILGROUP_FLAGS_ALL & ~(unsigned)MAILGROUP_SEEN);
+	codec_bits(codec, &bits, MAILGROUP_FLAGS_ALL);
+	state->flags = bits & (uint8_t)~has_more;
 	for (size_t i = 0; i < ARRAY_LEN(state->keywords.words); i++)
 		codec_var64(codec, &state->keywords.words[i]);
+	if (bits & has_more)
+		keyword_set_more_fields(codec, &state->keywords);
 }
 
 static void fixed_fields(struct codec *codec, struct mailgroup_fixed *fixed)
@@ -126,12 +136,19 @@ static void header_fields(struct codec *codec, struct mailgroup_item *item)
 	codec_bool(codec, &item->exact);
 }
 
+static void seen_fields(struct codec *codec, struct mailgroup_mailbox *row)
+{
+	mailgroup_shared_seen_fields(codec, &row->shared_seen);
+	codec_var32(codec, &row->untouched);
+}
+
 static void item_fields(struct codec *codec, struct mailgroup_item *item)
 {
+	bool has_seen = item->row.shared_seen.version != 0;
 	unsigned kind = item->kind;
 
 	codec_choice(codec, &kind, MAILGROUP_ITEM_MESSAGE,
-		     MAILGROUP_ITEM_HEADER_SEEN);
+		     MAILGROUP_ITEM_MORE_KEYWORDS);
 	item->kind = (enum mailgroup_item_kind)kind;
 	codec_var64(codec, &item->mailbox);
 	want(codec, item->mailbox > 0);
@@ -178,8 +195,20 @@ static void item_fields(struct codec *codec, struct mailgroup_item *item)
 		break;
 	case MAILGROUP_ITEM_HEADER_SEEN:
 		header_fields(codec, item);
-		mailgroup_shared_seen_fields(codec, &item->row.shared_seen);
-		codec_var32(codec, &item->row.untouched);
+		seen_fields(codec, &item->row);
+		break;
+	case MAILGROUP_ITEM_HEADER_RECENT:
+		header_fields(codec, item);
+		codec_var32(codec, &item->row.recent);
+		codec_bool(codec, &has_seen);
+		if (has_seen)
+			seen_fields(codec, &item->row);
+		break;
+	case MAILGROUP_ITEM_MORE_KEYWORDS:
+		codec_var32(codec, &item->number);
+		codec_bytes(codec, &item->bytes, ITEM_BYTES_MAX);
+		want(codec,
+		     more_keywords_page_is_valid(item->number, item->bytes));
 		break;
 	}
 }

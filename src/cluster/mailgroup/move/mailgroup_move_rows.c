@@ -5,6 +5,7 @@
  * copy fits together only after an exact header, which makes it COMPLETE.
  */
 #include "cluster/mailgroup/move/mailgroup_move_row.h"
+#include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 
@@ -184,6 +185,10 @@ static void put_item(struct receiving *r, const struct mailgroup_item *item)
 		key = mailgroup_number_key(r->mailbox);
 		put_bytes(r, MAILGROUP_TABLE_KEYWORD, &key, item->bytes);
 		break;
+	case MAILGROUP_ITEM_MORE_KEYWORDS:
+		more_keywords_page_put(a->txn, a->scratch, r->mailbox,
+				       item->number, item->bytes);
+		break;
 	case MAILGROUP_ITEM_DELIVERED:
 		mailgroup_remember_delivery(a, &item->key, r->mailbox,
 					    item->uid);
@@ -193,6 +198,7 @@ static void put_item(struct receiving *r, const struct mailgroup_item *item)
 		break;
 	case MAILGROUP_ITEM_HEADER:
 	case MAILGROUP_ITEM_HEADER_SEEN:
+	case MAILGROUP_ITEM_HEADER_RECENT:
 		put_header(r, item);
 		break;
 	}

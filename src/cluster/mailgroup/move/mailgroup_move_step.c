@@ -190,7 +190,7 @@ static enum err step_freeze(struct stepping *s)
 		    is_in_other_move(s, id, &marker) || row.copying.id.turn)
 			return ERR_INUSE;
 		s->result.more |= row.claimed > 0 ||
-				  (row.root != 0 &&
+				  (row.root != 0 && !s->command.leaves_user &&
 				   duty_load_get(s->txn, row.root).count > 0);
 	}
 	for (size_t i = 0; i < s->command.count; i++)

@@ -130,7 +130,8 @@ static void fix_moving(struct rebalance *plan, struct store_txn *txn)
 		for (size_t j = 0; j < plan->home_count; j++) {
 			struct rebalance_home *home = &plan->homes[j];
 
-			if (home->root != open[i].user_id)
+			if (home->root != open[i].user_id ||
+			    directory_move_is_partial(&open[i]))
 				continue;
 			home->is_fixed = true;
 			if (open[i].step == DIRECTORY_MOVE_COPYING)

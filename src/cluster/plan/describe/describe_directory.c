@@ -252,6 +252,20 @@ static enum err move_shared(struct slice body, struct arena *arena unused_arg,
 	return ERR_NONE;
 }
 
+static enum err move_folders(struct slice body, struct arena *arena unused_arg,
+			     struct buf *out)
+{
+	struct directory_move_folders command;
+	enum err err = directory_move_folders_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "name", command.rename.from);
+	json_text(out, "to", command.rename.to);
+	json_number(out, "deleted", command.deleted);
+	return ERR_NONE;
+}
+
 static enum err foreign_put(struct slice body, struct arena *arena unused_arg,
 			    struct buf *out)
 {

@@ -118,7 +118,8 @@ static enum err find_mailboxes(struct flow *flow, struct store_txn *txn)
 	    now.step != DIRECTORY_MOVE_COPYING ||
 	    now.attempt != run->move.attempt)
 		return ERR_STALE;
-	if (group_is_less_safe(txn, now.target, now.source))
+	if (!directory_move_is_partial(&now) &&
+	    group_is_less_safe(txn, now.target, now.source))
 		return ERR_UNAVAILABLE;
 	return directory_move_set_find(txn, &run->move, &run->set);
 }
@@ -300,7 +301,8 @@ static struct flow_next send_batch(struct flow *flow)
 				    encode_rows(run, none, flow_command(flow)),
 				    SENT);
 	run->save = save_new(flow->node, flow->loop, NULL);
-	save_skip_witness(run->save);
+	if (!directory_move_is_partial(&run->move)) /* else a client waits */
+		save_skip_witness(run->save);
 	for (size_t at = 0; at < hashes->len; at += SHA256_SIZE) {
 		memcpy(hash.octets, hashes->data + at, SHA256_SIZE);
 		save_add_stored(run->save, run->move.source, &hash);
@@ -377,6 +379,7 @@ static struct flow_next freeze(struct flow *flow)
 		.action = MAILGROUP_MOVE_FREEZE,
 		.mailboxes = run->set.ids,
 		.count = run->set.count,
+		.leaves_user = directory_move_is_partial(&run->move),
 	};
 
 	return tell(flow, run->move.source, command, FROZEN);
@@ -426,6 +429,8 @@ static struct flow_next switched(struct flow *flow)
 	run->frozen = err && err_outcome(err) == OUTCOME_NOT_DONE;
 	if (err == ERR_INUSE)
 		PROBE("user move: the mailboxes change before the switch");
+	if (err == ERR_NOTFOUND)
+		run->cause = DIRECTORY_MOVE_NO_USER;
 	if (err)
 		return flow_end(flow, err);
 	CRASH_POINT("user_move_switched");

@@ -396,6 +396,11 @@ struct user_move_run *user_move_run_start(struct node *node,
 	run->freeze_ms = TUNED(user_move_freeze_ms, USER_MOVE_FREEZE_MS);
 	run->export = mailgroup_export_new(
 		(unsigned)TUNED(user_move_batch, BATCH_ITEMS));
+	if (directory_move_is_partial(move))
+		mailgroup_export_leave_user(
+			run->export, move->kind == DIRECTORY_MOVE_OF_FOLDERS
+					     ? move->part.root
+					     : 0);
 	timer_init(&run->pause, pause_ended);
 	timer_init(&run->watchdog, watchdog_fired);
 	proposal_init(&run->thaw, run->flow.home, run);

@@ -48,8 +48,10 @@ static void describe(const struct directory_move *move, struct buf *out)
 {
 	const char *reason = directory_move_reason_text(move->reason);
 
-	buf_printf(out, "%s, group %u to %u: ", move->user, move->source,
-		   move->target);
+	buf_add_str(out, move->user);
+	if (directory_move_is_partial(move))
+		buf_printf(out, " as %s", move->part.to);
+	buf_printf(out, ", group %u to %u: ", move->source, move->target);
 	if (move->step == DIRECTORY_MOVE_SWITCHED)
 		buf_printf(out, "switched; cleaning up");
 	else if (move->step == DIRECTORY_MOVE_ABORTED)
@@ -72,12 +74,14 @@ static json_t *move_json(const struct directory_move *move)
 	json_t *json;
 
 	describe(move, &text);
-	json = FIELDS("name", move->user, "from", move->source, "to",
-		      move->target, "state",
-		      steps[move->step % ARRAY_LEN(steps)], "attempt",
-		      move->attempt, "copied", move->done, "messages",
-		      move->total, "since_ms", move->since_ms, "text",
-		      buf_slice(&text), "shared", move->is_shared);
+	json = FIELDS(
+		"name", move->user, "from", move->source, "to", move->target,
+		"state", steps[move->step % ARRAY_LEN(steps)], "attempt",
+		move->attempt, "copied", move->done, "messages", move->total,
+		"since_ms", move->since_ms, "text", buf_slice(&text), "shared",
+		(bool)(move->kind == DIRECTORY_MOVE_OF_SHARED));
+	if (directory_move_is_partial(move))
+		field_set(json, "new_name", move->part.to);
 	buf_fini(&text);
 	return json;
 }
@@ -134,7 +138,7 @@ static enum err read_move(struct flow *flow, struct store_txn *txn)
 	m->has_move = false;
 	for (unsigned i = 0; i < m->open && !m->has_move; i++) {
 		m->move = moves[i];
-		m->has_move = !m->move.is_shared &&
+		m->has_move = m->move.kind == DIRECTORY_MOVE_OF_USER &&
 			      slice_eq(slice_str(m->move.user), wanted->user);
 	}
 	return ERR_NONE;
@@ -252,8 +256,8 @@ static struct flow_next begin(struct flow *flow,
 	if (m->open == DIRECTORY_MOVES_MAX)
 		return admin_refuse(
 			flow, ERR_LIMIT,
-			"%d users are being moved already, which is the "
-			"limit; try again later",
+			"%d users or folders are being moved already, which is "
+			"the limit; try again later",
 			DIRECTORY_MOVES_MAX);
 	m->begun = true;
 	return propose(flow, &(struct directory_move_user){

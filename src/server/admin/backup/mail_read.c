@@ -7,6 +7,7 @@
 
 #include "base/text/base64.h"
 #include "base/mem.h"
+#include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource.h"
@@ -78,7 +79,8 @@ static enum err read_status(struct store_txn *txn, const json_t *request,
 struct page {
 	struct uidset uids;
 	struct uidset flags[BACKUP_FLAGS];
-	struct uidset keywords[MAILGROUP_KEYWORDS_MAX];
+	struct uidset *keywords; /* by number */
+	unsigned keyword_count;
 	struct mailgroup_keywords names;
 	uint32_t next; /* the first UID of the next page; 0: none */
 };
@@ -89,9 +91,10 @@ static void page_add(struct page *page, const struct mailgroup_row *row)
 	for (unsigned i = 1; i < BACKUP_FLAGS; i++) /* \Seen is per user */
 		if (row->flags >> i & 1)
 			uidset_add(&page->flags[i], row->uid, row->uid);
-	for (unsigned i = 0; i < page->names.count; i++)
-		if (mailgroup_keyword_has(&row->keywords, i))
-			uidset_add(&page->keywords[i], row->uid, row->uid);
+	for (unsigned n = 0;
+	     keyword_set_next(&row->keywords, &n) && n < page->keyword_count;
+	     n++)
+		uidset_add(&page->keywords[n], row->uid, row->uid);
 }
 
 static void page_read(struct page *page, struct store_txn *txn,
@@ -99,9 +102,15 @@ static void page_read(struct page *page, struct store_txn *txn,
 {
 	struct mailgroup_walk walk;
 	struct mailgroup_row row;
+	struct more_keywords_used used;
 	unsigned count = 0;
 
 	mailgroup_keywords_get(txn, mailbox, &page->names);
+	page->keyword_count = more_keywords_used(txn, mailbox, &used);
+	if (page->keyword_count == 0)
+		page->keyword_count = page->names.count;
+	page->keywords =
+		mem_zalloc(page->keyword_count + 1, sizeof(*page->keywords));
 	if (range.first == 0 || range.first > range.last)
 		return;
 	mailgroup_walk_begin(&walk, txn, mailbox, 0, range.first, range.last,
@@ -135,9 +144,13 @@ static json_t *page_json(struct page *page, struct store_txn *txn,
 	for (unsigned i = 0; i < BACKUP_FLAGS; i++)
 		add_pair(flags, json_string(backup_flag_names[i]),
 			 &page->flags[i]);
-	for (unsigned i = 0; i < page->names.count; i++)
-		add_pair(flags, field_of_text(page->names.names[i]),
-			 &page->keywords[i]);
+	for (unsigned i = 0; i < page->keyword_count; i++)
+		if (page->keywords[i].count > 0)
+			add_pair(flags,
+				 field_of_text(mailgroup_keyword_name(
+					 &page->names, i)),
+				 &page->keywords[i]);
+	mem_free(page->keywords);
 	for (uint64_t user = 0;
 	     mailgroup_reader_seek(txn, mailbox, &user) && user < INT64_MAX;
 	     user++) {

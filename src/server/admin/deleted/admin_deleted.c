@@ -11,23 +11,21 @@
 #include "server/admin/admin_call.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
-#include "base/compare.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/resource/resource_kept.h"
 #include "dav/port.h"
-#include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
 #include "node/settings/user_names.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/dav/twins.h"
-#include "server/admin/deleted/deleted_owner.h"
+#include "server/admin/deleted/deleted_job.h"
 #include "server/accounts/login/login_bind.h"
 
 #define WAIT_LOOK_MS 100
@@ -44,56 +42,13 @@ enum {
 	OWNER_BOUND,
 	PROPOSE,
 	NOTE,
+	MOVE,
+	MOVED,
 	COUNT,
 	AWAIT,
 	TWINS,
 	TWINS_DONE,
 	SWEEP
-};
-
-struct chosen {
-	uint64_t intent;
-	uint64_t since_index; /* equal for the mailboxes of a removed user */
-	uint32_t group;
-	struct slice name;
-	bool has_account; /* of its removed owner */
-};
-
-struct job {
-	struct admin_call *call;
-	bool purges;
-	struct buf name; /* the arguments */
-	struct buf to;
-	uint64_t id;
-	uint64_t last_shown; /* the log index of a deletion; 0: no limit */
-
-	struct chosen *chosen; /* in the order of deletion */
-	size_t count;
-	size_t named;     /* of those; their subfolders follow */
-	struct slice top; /* the name that `to` replaces */
-	bool top_is_namesakes;
-	bool leaves_collections;
-	uint64_t namesake;  /* an intent that was left out as another user's */
-	uint64_t uncertain; /* one that may be another user's */
-	enum err err;       /* of reading the directory */
-
-	size_t at;            /* the next one to propose, or to read */
-	struct buf target;    /* undelete: its new name */
-	struct buf owner;     /* a user that had to be added again */
-	json_t *done;         /* names */
-	json_t *losses;       /* sentences */
-	json_t *account;      /* how the owner can log in again */
-	uint64_t first_index; /* log indexes of our commands */
-	uint64_t last_index;
-
-	bool in_steps; /* the owner's rights may return so */
-	size_t twins;  /* of the losses: meetings of other calendars */
-
-	const char *warning;
-	json_t *freed;    /* bytes, if the sweep has run */
-	uint64_t pending; /* intents of ours, at the last look */
-	uint64_t pending_before;
-	uint64_t idle_ms;
 };
 
 static void job_fini(struct admin_call *call)
@@ -107,233 +62,20 @@ static void job_fini(struct admin_call *call)
 	buf_fini(&job->owner);
 	json_decref(job->account);
 	mem_free(job->chosen);
+	folder_move_wait_fini(&job->move);
 }
 
 /* ---- CHOOSE ---- */
 
-static bool is_named(const struct job *job,
-		     const struct directory_intent *intent)
+static enum err read_choice(struct flow *flow, struct store_txn *txn)
 {
-	struct slice user = admin_text_or_none(job->call, "user");
-
-	if (job->id && intent->id != job->id)
-		return false;
-	if (job->last_shown && intent->since_index > job->last_shown)
-		return false;
-	if (job->name.len)
-		return slice_eq(intent->name, buf_slice(&job->name));
-	return !user.len || names_is_owner(intent->name, user);
-}
-
-/* The folders of a removed user follow its INBOX. */
-static bool follows(const struct job *job,
-		    const struct directory_intent *intent)
-{
-	const struct chosen *last;
-
-	if (job->count == 0 || (job->purges && job->name.len == 0))
-		return false;
-	last = &job->chosen[job->count - 1];
-	return intent->since_index == last->since_index &&
-	       names_is_below(intent->name, job->chosen[0].name);
-}
-
-/*
- * --user means a person. Mail goes to a namesake of its owner only if that is
- * given as the new name.
- */
-static bool has_right_owner(struct job *job, struct store_txn *txn,
-			    const struct directory_intent *intent)
-{
-	enum undo_ownership ownership;
-
-	if (!admin_filled(job->call, "user") && (job->purges || job->to.len))
-		return true;
-	ownership = deleted_ownership(job->call->node, txn, intent);
-	if (ownership < UNDO_PROBABLY_OWNED)
-		job->namesake = intent->id;
-	else if (ownership == UNDO_PROBABLY_OWNED)
-		job->uncertain = intent->id;
-	return ownership >= UNDO_PROBABLY_OWNED;
-}
-
-static void describe(const struct job *job, struct directory_intent intent)
-{
-	char text[sizeof("id 18446744073709551615")];
-	uint64_t mailbox;
-	json_t *object;
-
-	(void)snprintf(text, sizeof(text), "id %" PRIu64, intent.id);
-	object = admin_preview_object(job->call, intent.name, text);
-	while (directory_intent_next_id(&intent, &mailbox))
-		admin_preview_mailbox(job->call, object, intent.group, mailbox);
-}
-
-static void add_chosen(struct job *job, struct store_txn *txn,
-		       const struct directory_intent *intent)
-{
-	if (admin_is_preview(job->call))
-		describe(job, *intent);
-	if (job->count % 256 == 0)
-		job->chosen = mem_realloc(
-			job->chosen, (job->count + 256) * sizeof(*job->chosen));
-	job->chosen[job->count++] = (struct chosen){
-		.intent = intent->id,
-		.since_index = intent->since_index,
-		.group = intent->group,
-		.has_account = undo_keeps_account(txn, intent),
-		.name = arena_slice(&job->call->arena, intent->name),
-	};
-}
-
-static void choose_one(struct job *job, struct store_txn *txn,
-		       const struct directory_intent *intent)
-{
-	if (!follows(job, intent)) {
-		if (!is_named(job, intent) ||
-		    !has_right_owner(job, txn, intent))
-			return;
-		if (!job->purges) /* the latest deletion wins */
-			job->count = 0;
-		job->leaves_collections = false;
-		job->top_is_namesakes =
-			admin_filled(job->call, "subfolders") &&
-			deleted_ownership(job->call->node, txn, intent) <
-				UNDO_PROBABLY_OWNED;
-	} else if (job->to.len && names_is_collection(intent->name)) {
-		job->leaves_collections = true;
-		return;
-	}
-	add_chosen(job, txn, intent);
-}
-
-/* An intent that one of our commands has made. */
-static void count_one(struct job *job, const struct directory_intent *intent)
-{
-	if (intent->since_index >= job->first_index &&
-	    intent->since_index <= job->last_index &&
-	    intent->not_before_ms == 0 &&
-	    intent->kind == (job->purges ? DIRECTORY_INTENT_PURGE
-					 : DIRECTORY_INTENT_RESTORE))
-		job->pending++;
-}
-
-/* With a new name for the top, those below it follow. */
-static void set_target(struct job *job)
-{
-	struct slice name = job->chosen[job->at].name;
-
-	buf_clear(&job->target);
-	if (job->to.len) {
-		buf_add_slice(&job->target, buf_slice(&job->to));
-		name = slice_from(name, job->top.len);
-	}
-	buf_add_slice(&job->target, name);
-}
-
-/* A parent comes before its children, and the latest of one name first. */
-static int compare_chosen(const void *a, const void *b)
-{
-	const struct chosen *x = a, *y = b;
-	int order = slice_cmp(x->name, y->name);
-
-	return order ? order : compare_u64(&y->since_index, &x->since_index);
-}
-
-/* An earlier deletion of a name stays, and so does one whose name is in use. */
-static void sift_subfolders(struct job *job, struct store_txn *txn)
-{
-	struct slice previous = SLICE_NONE;
-	struct directory_mailbox mailbox;
-	size_t kept = job->named;
-
-	for (job->at = job->named; job->at < job->count; job->at++) {
-		struct chosen one = job->chosen[job->at];
-
-		if (slice_eq(one.name, previous))
-			continue;
-		previous = one.name;
-		set_target(job);
-		if (!directory_mailbox_find(txn, buf_slice(&job->target),
-					    &mailbox)) {
-			job->chosen[kept++] = one;
-			continue;
-		}
-		buf_printf(&job->target,
-			   ": the name is in use; undelete --id %" PRIu64
-			   " under a new one",
-			   one.intent);
-		field_append(job->losses, buf_slice(&job->target));
-	}
-	job->count = kept;
-	job->at = 0;
-}
-
-/* The folders of the present user and of an earlier one are never mixed. */
-static bool has_tops_owner(struct job *job, struct store_txn *txn,
-			   const struct directory_intent *intent)
-{
-	enum undo_ownership ownership =
-		deleted_ownership(job->call->node, txn, intent);
-
-	if (ownership == UNDO_PROBABLY_OWNED)
-		job->uncertain = intent->id;
-	return (ownership < UNDO_PROBABLY_OWNED) == job->top_is_namesakes;
-}
-
-/* A removed user's folders follow their INBOX without this. */
-static void choose_subfolders(struct job *job, struct intent_search search,
-			      uint64_t now_ms)
-{
-	struct directory_intent intent;
-
-	job->named = job->count;
-	if (job->top.len == 0 || job->count > 1)
-		return;
-	while (intent_search_next(&search, &intent))
-		if (directory_intent_keeps(&intent, now_ms) &&
-		    names_is_below(intent.name, job->top) &&
-		    !names_is_collection(intent.name) &&
-		    has_tops_owner(job, search.txn, &intent))
-			add_chosen(job, search.txn, &intent);
-	if (job->count > job->named)
-		qsort(job->chosen + job->named, job->count - job->named,
-		      sizeof(*job->chosen), compare_chosen);
-	sift_subfolders(job, search.txn);
-}
-
-/* Chooses before our first command, and counts after it. */
-static enum err read_intents(struct flow *flow, struct store_txn *txn)
-{
-	struct job *job = admin_state(flow);
-	uint64_t now_ms = node_expiry_time_ms(flow->node);
-	struct directory_intent intent;
-	struct intent_search search = {
-		.txn = txn,
-		.other_work = true,
-		.owner = admin_text_or_none(job->call, "user"),
-	};
-
-	/* A name may be that of a folder which is only shared with the user. */
-	search.all = search.owner.len == 0 || job->name.len > 0 || job->purges;
-	for (struct intent_search first = search;
-	     intent_search_next(&first, &intent);) {
-		if (job->first_index)
-			count_one(job, &intent);
-		else if (directory_intent_keeps(&intent, now_ms))
-			choose_one(job, txn, &intent);
-	}
-	if (job->first_index)
-		return ERR_NONE;
-	job->top = job->count > 0 ? job->chosen[0].name : buf_slice(&job->name);
-	if (!job->purges && admin_filled(job->call, "subfolders"))
-		choose_subfolders(job, search, now_ms);
+	deleted_choose(admin_state(flow), txn);
 	return ERR_NONE;
 }
 
 static struct flow_next choose(struct flow *flow)
 {
-	return admin_await_read(flow, read_intents, CHECK);
+	return admin_await_read(flow, read_choice, CHECK);
 }
 
 /* In a URL, '~' marks another user's collection. */
@@ -360,6 +102,9 @@ static struct flow_next check(struct flow *flow)
 			"%" PRIu64 " belonged to another user of that name; "
 			"use a node with a replica of its group",
 			job->uncertain);
+	if (job->count == 0 && !job->namesake &&
+	    json_array_size(job->losses) > 0)
+		return flow_end(flow, ERR_NONE);
 	if (job->count == 0 && job->namesake && (job->id || job->name.len))
 		return admin_refuse(
 			flow, ERR_EXISTS,
@@ -406,8 +151,9 @@ static struct flow_next refuse(struct flow *flow, enum err err)
 		  "its user does not exist; undelete the "
 		  "user's INBOX first, or give a new name" },
 		{ ERR_CANNOT,
-		  "that name belongs to another mail group or server; "
-		  "give a new shared name, such as \"restored\"" },
+		  "that name belongs to another server or, before feature "
+		  "level 23, to another mail group; give a new shared name, "
+		  "such as \"restored\"" },
 		{ ERR_NOTFOUND, "it has just been undeleted or purged" },
 		{ ERR_EXPIRED, "it is no longer kept" },
 	};
@@ -503,7 +249,7 @@ static struct flow_next undelete_account(struct flow *flow)
 	if (!err)
 		err = directory_user_undelete_encode(&command,
 						     flow_command(flow));
-	set_target(job);
+	deleted_set_target(job);
 	return flow_propose(flow, 0, DIRECTORY_USER_UNDELETE, err,
 			    ACCOUNT_BACK);
 }
@@ -563,7 +309,7 @@ static struct flow_next propose(struct flow *flow)
 	struct directory_undelete undelete = { .intent = purge.intent };
 	struct buf *out = flow_command(flow);
 
-	set_target(job);
+	deleted_set_target(job);
 	if (job->purges)
 		return flow_propose(flow, 0, DIRECTORY_PURGE,
 				    directory_purge_encode(&purge, out), NOTE);
@@ -576,8 +322,12 @@ static struct flow_next note(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
 
+	if (flow->err == ERR_CANNOT && !job->purges && !job->has_moved &&
+	    node_has(flow->node, FEATURE_FOLDER_MOVES))
+		return flow_go(flow, MOVE);
 	if (flow->err)
 		return refuse(flow, flow->err);
+	job->has_moved = false;
 	if (job->first_index == 0)
 		job->first_index = flow->proposal.index;
 	job->last_index = flow->proposal.index;
@@ -586,14 +336,59 @@ static struct flow_next note(struct flow *flow)
 	return flow_go(flow, ++job->at < job->count ? PROPOSE : COUNT);
 }
 
+/* UNDELETE works within one group, and the new name may be in another. */
+static struct flow_next move(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	const struct directory_move_folders command = {
+		.deleted = job->chosen[job->at].intent,
+		.rename = { .from = job->chosen[job->at].name,
+			    .to = buf_slice(&job->target) },
+	};
+
+	admin_progress_step(job->call, SLICE_LIT("mailboxes"), job->at,
+			    job->count);
+	return folder_move_await(flow, &job->move, &command, MOVED);
+}
+
+static struct flow_next moved(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	if (flow->err && flow->err != ERR_STALE)
+		return refuse(flow, flow->err);
+	flow_forget_move(flow);
+	job->has_moved = true;
+	return flow_go(flow, PROPOSE);
+}
+
 /* ---- waiting for the mail groups ---- */
+
+/* Counts the intents that our commands have made. */
+static enum err count_pending(struct flow *flow, struct store_txn *txn)
+{
+	struct job *job = admin_state(flow);
+	struct directory_intent intent;
+	struct intent_search search = { .txn = txn,
+					.other_work = true,
+					.all = job->purges };
+
+	while (intent_search_next(&search, &intent))
+		job->pending +=
+			intent.since_index >= job->first_index &&
+			intent.since_index <= job->last_index &&
+			intent.not_before_ms == 0 &&
+			intent.kind == (job->purges ? DIRECTORY_INTENT_PURGE
+						    : DIRECTORY_INTENT_RESTORE);
+	return ERR_NONE;
+}
 
 static struct flow_next count(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
 
 	job->pending = 0;
-	return admin_await_read(flow, read_intents, AWAIT);
+	return admin_await_read(flow, count_pending, AWAIT);
 }
 
 static bool restores_calendar(const struct job *job)
@@ -735,8 +530,11 @@ static const struct flow_step steps[] = {
 	[OWNER_BOUND] = { "go on after the binding", owner_bound, THEN(PROPOSE),
 			  TAKES_ERRORS },
 	[PROPOSE] = { "undelete or purge a mailbox", propose, THEN(NOTE) },
-	[NOTE] = { "note the result", note, THEN(PROPOSE, COUNT),
+	[NOTE] = { "note the result", note, THEN(PROPOSE, MOVE, COUNT),
 		   TAKES_ERRORS },
+	[MOVE] = { "move it to another group", move, THEN(MOVED),
+		   IF_MOVED(MOVE), WAITS_LONG },
+	[MOVED] = { "check the move", moved, THEN(PROPOSE), TAKES_ERRORS },
 	[COUNT] = { "count unfinished work", count, THEN(AWAIT) },
 	[AWAIT] = { "wait for the groups", await_groups, THEN(COUNT, TWINS),
 		    TAKES_ERRORS },
@@ -769,6 +567,9 @@ static json_t *result_of(struct job *job)
 		warning = "calendars and address books cannot become mail "
 			  "folders and are still deleted; see `murderctl "
 			  "mailbox deleted`";
+	if (!warning && losses > 0 && job->count == 0)
+		warning = "nothing was undeleted; see what is listed as not "
+			  "restored";
 	if (!warning && losses > 0)
 		warning = "the mail is back, but what is listed as not "
 			  "restored must be set up again";

@@ -61,9 +61,9 @@ static json_t *flags_of(const struct imap_ask_rows *rows,
 		if (row->flags & bit)
 			field_append(flags,
 				     imap_flag_name((enum imap_flag)bit));
-	for (size_t i = 0; i < rows->keyword_count; i++)
-		if (row->keywords[i / 64] >> (i % 64) & 1)
-			field_append(flags, rows->keywords[i]);
+	for (unsigned n = 0;
+	     imap_row_next_keyword(row, &n) && n < rows->keyword_count; n++)
+		field_append(flags, rows->keywords[n]);
 	return flags;
 }
 

@@ -297,6 +297,12 @@ static struct flow_next tell_ready(struct flow *flow)
 			target->hidden, "keywords", target->keywords);
 	else
 		line = json_pack("{s:b}", "ready", 1);
+	/* An import leaves room for the keywords that clients set by
+	 * themselves. */
+	if (target->repeatable && node_has(call->node, FEATURE_MORE_KEYWORDS))
+		field_set(line, "keywords_max",
+			  (uint64_t)MAILBOX_KEYWORDS_MAX -
+				  MAILGROUP_KEYWORDS_MAX);
 	import_uids_tell(target, line);
 	admin_progress(call, line);
 	target->ready = true;

@@ -10,12 +10,14 @@
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "node/settings/inheritance.h"
 #include "node/core/node_read.h"
+#include "node/flow/folder_move_wait.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_preview.h"
 #include "server/accounts/login/login_bind.h"
+#include "server/mail/mailbox/ops/rename_trees.h"
 
 static void done(struct admin_call *call)
 {
@@ -205,16 +207,77 @@ static void renamed(struct admin_call *call)
 		admin_ok(call, FIELDS("renamed", result.renamed));
 }
 
+struct rename_state {
+	struct directory_move_folders command;
+	struct folder_move_wait wait;
+	size_t count; /* of the mailboxes */
+};
+
+static void rename_fini(struct admin_call *call)
+{
+	struct rename_state *state = call->state;
+
+	folder_move_wait_fini(&state->wait);
+}
+
+static struct flow_next move_folders(struct flow *flow)
+{
+	struct rename_state *state = admin_state(flow);
+
+	return folder_move_await(flow, &state->wait, &state->command, 1);
+}
+
+static struct flow_next folders_moved(struct flow *flow)
+{
+	if (flow->err == ERR_STALE)
+		return admin_refuse(flow, ERR_STALE,
+				    "cannot rename the mailbox: it has changed "
+				    "meanwhile; try again");
+	if (flow->err && err_outcome(flow->err) != OUTCOME_UNKNOWN)
+		return admin_refuse(flow, flow->err,
+				    "cannot rename the mailbox: %s",
+				    err_text(flow->err));
+	return flow_end(flow, flow->err);
+}
+
+static void moved(struct admin_call *call)
+{
+	const struct rename_state *state = call->state;
+
+	if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "the outcome is unknown; `murderctl status` shows "
+			   "whether the mailbox is still moving");
+	else
+		admin_ok(call, FIELDS("renamed", (uint64_t)state->count));
+}
+
 void admin_mailbox_rename(struct admin_call *call)
 {
-	struct directory_rename command = { 0 };
+	static const struct flow_step steps[] = {
+		{ "move it to another group", move_folders, THEN(1),
+		  IF_MOVED(0), WAITS_LONG },
+		{ "check the move", folders_moved, THEN_END, TAKES_ERRORS },
+	};
+	struct rename_state *state =
+		admin_new_state(call, sizeof(*state), rename_fini);
+	struct directory_rename *command = &state->command.rename;
+	struct rename_trees trees = { 0 };
 
-	if (!take_name(call, "name", false, &command.from) ||
-	    !take_name(call, "to", true, &command.to))
+	if (!take_name(call, "name", false, &command->from) ||
+	    !take_name(call, "to", true, &command->to))
 		return;
-	command.privacy = privacy_of(call, command.to);
-	ADMIN_PROPOSE(call, RENAME, rename, &command, "mailbox rename",
-		      renamed);
+	command->privacy = privacy_of(call, command->to);
+	rename_trees_find(&trees, call->node, call->txn, command->from,
+			  command->to);
+	rename_trees_fini(&trees);
+	if (trees.source == trees.target) {
+		ADMIN_PROPOSE(call, RENAME, rename, command, "mailbox rename",
+			      renamed);
+		return;
+	}
+	state->count = rename_trees_count(call->txn, command->from);
+	admin_start(call, steps, ARRAY_LEN(steps), moved);
 }
 
 /* ---- acl ---- */

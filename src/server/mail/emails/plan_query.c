@@ -39,6 +39,11 @@ void emails_plan_request_fields(struct codec *codec,
 	emails_key_fields(codec, &request->key);
 	codec_var64(codec, &request->anchor);
 	codec_u64(codec, &request->folders);
+	if (codec_decodes(codec) ? codec->in.rest.len == 0
+				 : request->newest_of == 0 && !request->mends)
+		return;
+	codec_var64(codec, &request->newest_of);
+	codec_bool(codec, &request->mends);
 }
 
 void emails_plan_answer_fields(struct codec *codec,
@@ -46,12 +51,17 @@ void emails_plan_answer_fields(struct codec *codec,
 {
 	unsigned verdict = answer->verdict;
 
-	codec_choice(codec, &verdict, EMAILS_CURRENT, EMAILS_OTHER_FOLDERS);
+	codec_choice(codec, &verdict, EMAILS_CURRENT, EMAILS_AHEAD);
 	answer->verdict = (enum emails_verdict)verdict;
 	emails_header_fields(codec, &answer->header);
 	codec_var64(codec, &answer->anchor);
 	codec_bool(codec, &answer->complete);
 	codec_bytes(codec, &answer->bytes, ANSWER_MAX);
+	if (answer->verdict != EMAILS_AHEAD)
+		return;
+	codec_bytes(codec, &answer->newest,
+		    (size_t)EMAILS_NEWEST_MAX * EMAIL_ID_SIZE);
+	codec_var64(codec, &answer->modseq);
 }
 
 static void list_header(struct emails_plan *plan,
@@ -208,10 +218,20 @@ static enum err judge(struct emails_plan *plan,
 			add_folders(plan->txn, plan->key, &plan->notes);
 		return ERR_NONE;
 	}
+	if (request->newest_of != 0 && answer->header.building &&
+	    emails_may_go_ahead(plan->txn, plan->key, request->newest_of))
+		plan->newest_of = request->newest_of;
+	plan->mends = request->mends && !answer->header.building;
 	err = make_plan(plan);
 	answer->verdict = plan->notes.len > 0 || answer->header.building
 				  ? EMAILS_BEHIND
 				  : EMAILS_CURRENT;
+	if (plan->newest_of != 0) {
+		answer->verdict = EMAILS_AHEAD;
+		answer->newest = buf_slice(&plan->newest);
+		answer->modseq =
+			emails_settled_at(plan->txn, plan->newest_of).modseq;
+	}
 	answer->anchor = plan->anchor;
 	answer->complete = plan->complete;
 	return !err && !has_room(plan->owner, &answer->header) ? ERR_FULL : err;
@@ -238,6 +258,8 @@ static enum err run_plan(struct query_run *run)
 		err = planning.err ? planning.err : codec_end(&codec);
 	}
 	buf_fini(&plan.notes);
+	buf_fini(&plan.newest);
+	buf_fini(&plan.chosen);
 	buf_fini(&planning.headers);
 	arena_fini(&planning.arena);
 	return err;

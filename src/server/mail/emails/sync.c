@@ -34,6 +34,10 @@ static struct flow_next refresh(struct flow *flow)
 	bool is_refreshed = sync->is_refreshed;
 
 	sync->is_refreshed = false;
+	/* A folder has moved, and only its reader can list the folders anew. */
+	if (sync->reader.user.len == 0 && sync->has_begun)
+		return flow_end(flow, ERR_NOTFOUND);
+	sync->has_begun = true;
 	if (sync->reader.user.len == 0)
 		return flow_go(flow, PLAN);
 	return is_refreshed ? flow_go(flow, LIST)
@@ -64,7 +68,9 @@ static struct flow_next list(struct flow *flow)
 static struct flow_next plan(struct flow *flow)
 {
 	struct emails_sync *sync = flow->owner;
-	struct emails_plan_request request = { .key = sync->reader.key };
+	struct emails_plan_request request = { .key = sync->reader.key,
+					       .newest_of = sync->newest_of,
+					       .mends = sync->mends };
 	struct codec codec;
 
 	if (sync->is_abandoned || now_ms(flow) >= sync->until_ms)
@@ -99,6 +105,7 @@ static struct flow_next propose(struct flow *flow, uint64_t anchor,
 					      : random_u64(flow->node->random),
 		.notes = notes,
 		.complete = sync->plan.complete,
+		.modseq = sync->plan.modseq,
 	};
 
 	return flow_propose(
@@ -113,14 +120,22 @@ static struct flow_next judge(struct flow *flow)
 	struct codec codec =
 		codec_decoder(buf_slice(&sync->query.answer), NULL);
 
+	sync->plan.modseq = 0;
 	emails_plan_answer_fields(&codec, &sync->plan);
 	if (codec_end(&codec))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	sync->header = sync->plan.header;
 	if (sync->plan.verdict == EMAILS_CURRENT ||
-	    (sync->only_if_any && sync->header.version == 0))
+	    (sync->only_if_any && sync->header.version == 0) ||
+	    (sync->only_if_complete &&
+	     (sync->header.version == 0 || sync->header.building)))
 		return flow_end(flow, ERR_NONE);
-	if (sync->plan.verdict == EMAILS_BEHIND)
+	if (sync->plan.verdict == EMAILS_AHEAD) {
+		sync->newest = arena_slice(sync->arena, sync->plan.newest);
+		if (sync->plan.bytes.len == 0)
+			return flow_end(flow, ERR_NONE);
+	}
+	if (sync->plan.verdict != EMAILS_OTHER_FOLDERS)
 		return propose(flow, sync->plan.anchor, sync->plan.bytes);
 	if (sync->reader.user.len == 0)
 		return flow_end(flow, ERR_NOTFOUND);
@@ -186,7 +201,8 @@ static struct flow_next applied(struct flow *flow)
 	struct codec codec = codec_decoder(flow_result(flow), NULL);
 
 	flow->unknown = ERR_NONE;
-	if (flow->err == ERR_STALE || (!flow->err && !sync->plan.complete))
+	if (flow->err == ERR_STALE || (!flow->err && !sync->plan.complete &&
+				       sync->plan.verdict != EMAILS_AHEAD))
 		return flow_go(flow, PLAN);
 	if (flow->err)
 		return flow_end(flow, flow->err);
@@ -226,6 +242,8 @@ struct flow_next emails_sync_await(struct flow *flow, struct emails_sync *sync,
 		return flow_check(flow, ERR_VERSION, next);
 	sync->waiter = flow;
 	sync->folders = (struct emails_folders){ .count = 0 };
+	sync->newest = SLICE_NONE;
+	sync->has_begun = false;
 	sync->until_ms = now_ms(flow) + TUNED(emails_sync_ms, EMAILS_SYNC_MS);
 	flow_init(&sync->flow, flow->node, flow->loop, sync);
 	flow_start(&sync->flow, &table, ended);

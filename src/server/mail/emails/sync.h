@@ -21,18 +21,25 @@ struct emails_sync {
 	struct emails_reader reader;
 	struct arena *arena; /* for `folders`; it is cleared */
 	bool is_refreshed;   /* the directory has just had a read index */
-	bool only_if_any;  /* of a root without an index, header.version is 0 */
+	bool only_if_any; /* of a root without an index, header.version is 0 */
+	bool only_if_complete; /* an index that is being built is left alone too
+				*/
+	/* Such a one gets only the newest messages of this mailbox; 0: all. */
+	uint64_t newest_of;
+	bool mends;        /* it also mends the threads of an older index */
 	bool is_abandoned; /* may be set at any time: it ends early */
 	uint32_t group;
 	/* the result */
 	struct emails_folders folders;
 	struct emails_header header;
+	struct slice newest; /* their ids, in the arena, if `header.building` */
 	/* private */
 	struct flow flow;
 	struct flow *waiter;
 	struct query query;
 	struct buf request;
 	struct emails_plan_answer plan;
+	bool has_begun;
 	uint64_t until_ms;
 };
 

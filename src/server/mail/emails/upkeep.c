@@ -32,6 +32,7 @@ enum task_kind {
 	TASK_RELEASE, /* a root that waits for the indexes of a move */
 	TASK_BUILD,
 	TASK_DROP,
+	TASK_MEND,
 	TASK_NONE,
 };
 
@@ -71,7 +72,8 @@ enum {
 	BEGIN,
 	PROPOSE,
 	PROPOSED,
-	BUILT
+	BUILT,
+	MENDED
 };
 
 static uint64_t now_ms(const struct emails_upkeep *upkeep)
@@ -143,6 +145,17 @@ static bool is_useless(struct emails_upkeep *upkeep, struct store_txn *txn)
 			node_expiry_time_ms(upkeep->flow.node));
 }
 
+static bool needs_mending(struct emails_upkeep *upkeep, struct store_txn *txn)
+{
+	struct emails_header header;
+	struct slice after;
+
+	return node_has(upkeep->flow.node, FEATURE_MENDED_THREADS) &&
+	       emails_header_get(txn, upkeep->key, &header) &&
+	       !header.building &&
+	       !emails_mended_up_to(txn, upkeep->key, &after);
+}
+
 /* False: there are no more of this kind. True without `found`: call again. */
 static bool search(struct emails_upkeep *upkeep, struct store_txn *txn)
 {
@@ -158,11 +171,14 @@ static bool search(struct emails_upkeep *upkeep, struct store_txn *txn)
 		upkeep->found = upkeep->builds && find_unfinished(upkeep, txn);
 		break;
 	case TASK_DROP:
+	case TASK_MEND:
 		for (unsigned i = 0; i < SWEEP_INDEXES && !upkeep->found; i++) {
 			if (!upkeep->sweeps ||
 			    !emails_key_next(txn, &upkeep->key))
 				return false;
-			upkeep->found = is_useless(upkeep, txn);
+			upkeep->found = upkeep->kind == TASK_DROP
+						? is_useless(upkeep, txn)
+						: needs_mending(upkeep, txn);
 		}
 		return true;
 	case TASK_NONE:
@@ -231,7 +247,8 @@ static enum err skip_if_moving(struct flow *flow, struct store_txn *txn)
 	for (unsigned i = 0; i < count; i++)
 		if (upkeep->kind == TASK_RELEASE
 			    ? moves[i].id == upkeep->number
-			    : moves[i].user_id == upkeep->key.root)
+			    : moves[i].user_id == upkeep->key.root &&
+				      !directory_move_is_partial(&moves[i]))
 			upkeep->found = false;
 	return ERR_NONE;
 }
@@ -248,6 +265,12 @@ static struct flow_next begin(struct flow *flow)
 		return flow_go(flow, FIND);
 	if (upkeep->kind == TASK_EXPIRE)
 		return flow_go(flow, PROPOSE);
+	if (upkeep->kind == TASK_MEND) {
+		upkeep->sync = (struct emails_sync){ .reader.key = upkeep->key,
+						     .group = upkeep->group,
+						     .mends = true };
+		return emails_sync_await(flow, &upkeep->sync, MENDED);
+	}
 	if (upkeep->kind != TASK_BUILD)
 		return flow_read_directory(flow, skip_if_moving, PROPOSE);
 	LOG_INFO("group %u: building the email index of root %" PRIu64
@@ -316,13 +339,37 @@ static struct flow_next built(struct flow *flow)
 	return flow_go(flow, FIND);
 }
 
+/* BUSY: its time is up. After a failure, the next sweep goes on. */
+static struct flow_next mended(struct flow *flow)
+{
+	const struct emails_upkeep *upkeep = flow->owner;
+
+	if (flow->err == ERR_BUSY)
+		return flow_go(flow, BEGIN);
+	if (flow->err == ERR_NOTFOUND)
+		return flow_go(flow, FIND);
+	if (flow->err)
+		LOG_WARN("group %u: cannot mend the threads of root %" PRIu64
+			 " for user %" PRIu64 ": %s",
+			 upkeep->group, upkeep->key.root, upkeep->key.reader,
+			 err_text(flow->err));
+	else
+		LOG_INFO("group %u: mended the threads of root %" PRIu64
+			 " for user %" PRIu64,
+			 upkeep->group, upkeep->key.root, upkeep->key.reader);
+	return flow_go(flow, FIND);
+}
+
 static const struct flow_step steps[] = {
 	[FIND] = { "find a task", find, THEN(BEGIN) },
-	[BEGIN] = { "begin it", begin, THEN(FIND, PROPOSE, BUILT), WAITS_LONG },
+	[BEGIN] = { "begin it", begin, THEN(FIND, PROPOSE, BUILT, MENDED),
+		    WAITS_LONG },
 	[PROPOSE] = { "propose a step", propose, THEN(FIND, PROPOSED) },
 	[PROPOSED] = { "read the result", proposed, THEN(FIND, PROPOSE),
 		       TAKES_ERRORS },
 	[BUILT] = { "report the index", built, THEN(FIND), TAKES_ERRORS },
+	[MENDED] = { "report the threads", mended, THEN(FIND, BEGIN),
+		     TAKES_ERRORS },
 };
 
 static const struct flow_table table =

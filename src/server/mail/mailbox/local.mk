@@ -30,6 +30,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mail/mailbox/mail_rights.h \
 	src/server/mail/mailbox/mail_save.c \
 	src/server/mail/mailbox/mail_save.h \
+	src/server/mail/mailbox/recent_marks.c \
+	src/server/mail/mailbox/recent_marks.h \
 	src/server/mail/mailbox/mail_service.c \
 	src/server/mail/mailbox/mail_service.h \
 	src/server/mail/mailbox/mailbox_view.c \
@@ -60,6 +62,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mail/mailbox/ops/op_locate.h \
 	src/server/mail/mailbox/ops/op_metadata.c \
 	src/server/mail/mailbox/ops/op_move.c \
+	src/server/mail/mailbox/ops/rename_trees.c \
+	src/server/mail/mailbox/ops/rename_trees.h \
 	src/server/mail/mailbox/ops/op_names.c \
 	src/server/mail/mailbox/ops/op_open.c \
 	src/server/mail/mailbox/ops/op_quota.c \

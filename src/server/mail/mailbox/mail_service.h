@@ -18,6 +18,7 @@ struct mail_service {
 	atomic_uint watches;         /* users of the feeds */
 	struct notify_feeds *feeds;
 	struct cold_reads *cold_reads;
+	struct recent_marks *recent;
 	struct sort_cache *sort_cache;
 	struct sort_sweeper *sort_sweeper;
 	struct search_index *search_index;

@@ -26,6 +26,15 @@ void mailbox_keywords_copy(const struct node *node, struct store_txn *txn,
 			   uint64_t mailbox, struct arena *arena,
 			   struct slice **names_r, size_t *count_r);
 
+/*
+ * The same with only the names that a search may need, which are borrowed from
+ * it and from the transaction. Returns the length of the array.
+ */
+struct imap_search;
+size_t mailbox_keywords_of_search(struct store_txn *txn, uint64_t mailbox,
+				  const struct imap_search *search,
+				  struct arena *arena, struct slice **names_r);
+
 /* The row as IMAP wants it; the structure is copied into the arena. */
 void mailbox_row_copy(const struct mailgroup_row *from, struct arena *arena,
 		      struct imap_row *to);

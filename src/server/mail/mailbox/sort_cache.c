@@ -14,8 +14,7 @@ struct slot {
 	struct tree_node node; /* first */
 	struct list link;
 	struct sort_cache_name name;
-	struct sort_keys *keys; /* NULL: it is taken */
-	size_t bytes;
+	struct sort_cache_table table; /* zeroed: it is taken */
 };
 
 struct sort_cache {
@@ -32,6 +31,8 @@ static int seek_slot(const void *key, const struct tree_node *node)
 
 	if (a->mailbox != b->mailbox)
 		return a->mailbox < b->mailbox ? -1 : 1;
+	if (a->reader != b->reader)
+		return a->reader < b->reader ? -1 : 1;
 	return (a->uidvalidity > b->uidvalidity) -
 	       (a->uidvalidity < b->uidvalidity);
 }
@@ -57,7 +58,8 @@ static void free_slots(struct list *slots)
 	LIST_FOREACH_SAFE (slots, it) {
 		struct slot *slot = LIST_ENTRY(it, struct slot, link);
 
-		sort_keys_free(&slot->keys);
+		if (slot->table.data)
+			slot->table.free(slot->table.data);
 		mem_free(slot);
 	}
 }
@@ -83,7 +85,7 @@ void sort_cache_free(struct sort_cache **cachep)
 }
 
 bool sort_cache_take(struct sort_cache *cache, struct sort_cache_name name,
-		     struct sort_keys **keys_r)
+		     void **data_r)
 {
 	struct tree_node *node;
 	struct slot *slot;
@@ -98,13 +100,12 @@ bool sort_cache_take(struct sort_cache *cache, struct sort_cache_name name,
 		list_init(&slot->link);
 		MUST(!tree_insert(&cache->slots, &slot->node));
 	}
-	*keys_r = slot->keys;
-	slot->keys = NULL;
+	*data_r = slot->table.data;
 	list_remove(&slot->link);
-	cache->bytes -= slot->bytes;
-	slot->bytes = 0;
+	cache->bytes -= slot->table.bytes;
+	slot->table = (struct sort_cache_table){ 0 };
 	unlock(cache);
-	return !node || *keys_r;
+	return !node || *data_r;
 }
 
 static void evict(struct sort_cache *cache, struct slot *slot,
@@ -113,11 +114,11 @@ static void evict(struct sort_cache *cache, struct slot *slot,
 	tree_remove(&cache->slots, &slot->node);
 	list_remove(&slot->link);
 	list_append(evicted, &slot->link);
-	cache->bytes -= slot->bytes;
+	cache->bytes -= slot->table.bytes;
 }
 
 void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
-		    struct sort_keys *keys)
+		    struct sort_cache_table table)
 {
 	struct list evicted = LIST_INIT(evicted);
 	struct tree_node *node;
@@ -127,11 +128,10 @@ void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 	node = tree_find(&cache->slots, &name, seek_slot);
 	MUST(node);
 	slot = TREE_ENTRY(node, struct slot, node);
-	slot->keys = keys;
-	slot->bytes = keys ? sort_keys_bytes(keys) : 0;
-	cache->bytes += slot->bytes;
+	slot->table = table;
+	cache->bytes += slot->table.bytes;
 	list_append(&cache->idle, &slot->link);
-	if (!keys || slot->bytes > SORT_CACHE_BYTES)
+	if (!table.data || slot->table.bytes > SORT_CACHE_BYTES)
 		evict(cache, slot, &evicted);
 	while (!list_empty(&cache->idle) &&
 	       (cache->bytes > SORT_CACHE_BYTES ||

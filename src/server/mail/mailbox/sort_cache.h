@@ -1,5 +1,6 @@
 /*
- * The sort keys of the mailboxes that were sorted last on this node, in memory.
+ * The tables of the mailboxes that were sorted last on this node, in memory:
+ * IMAP's sort keys, and the emails of JMAP's queries.
  *
  * A command takes its mailbox's table out, extends it, and puts it back, so no
  * table is ever shared between threads. All functions may be called from any
@@ -8,7 +9,11 @@
 #ifndef SERVER_IMAP_SORT_CACHE_H
 #define SERVER_IMAP_SORT_CACHE_H
 
-#include "imap/sort/keys.h"
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/attr.h"
 
 /* Bytes of all tables that are not in use. */
 #define SORT_CACHE_BYTES (256ul * 1024 * 1024)
@@ -20,6 +25,13 @@
 struct sort_cache_name {
 	uint64_t mailbox;
 	uint32_t uidvalidity;
+	uint64_t reader; /* of a JMAP table, whose `uidvalidity` is 0; else 0 */
+};
+
+struct sort_cache_table {
+	void *data; /* may be NULL */
+	size_t bytes;
+	void (*free)(void *data);
 };
 
 struct sort_cache;
@@ -30,15 +42,14 @@ struct sort_cache *sort_cache_new(void);
 void sort_cache_free(struct sort_cache **cachep);
 
 /*
- * True: the caller must call sort_cache_put; *keys_r is NULL if there is no
+ * True: the caller must call sort_cache_put; *data_r is NULL if there is no
  * table yet. False: another command has it.
  */
 must_use bool sort_cache_take(struct sort_cache *cache,
-			      struct sort_cache_name name,
-			      struct sort_keys **keys_r);
+			      struct sort_cache_name name, void **data_r);
 
-/* Takes over `keys`, which may be another table than was taken, or NULL. */
+/* Takes over the table, which may be another than was taken. */
 void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
-		    struct sort_keys *keys);
+		    struct sort_cache_table table);
 
 #endif

@@ -8,6 +8,7 @@
 #ifndef SERVER_IMAP_SORT_FILE_H
 #define SERVER_IMAP_SORT_FILE_H
 
+#include "imap/sort/keys.h"
 #include "server/mail/mailbox/sort_cache.h"
 
 struct node;

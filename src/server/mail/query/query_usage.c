@@ -7,6 +7,7 @@
 #include "base/pack.h"
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_deleted.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "node/jobs/kept_excess.h"
 
 #define KEPT_PAGE_MAX 2000                      /* mailboxes */
@@ -15,6 +16,7 @@
 /* A request for usage does not continue after a 0. */
 #define EXTRAS_PREFIX SLICE_LIT("\0\1")
 #define KEPT_PREFIX SLICE_LIT("\0\2")
+#define MAILBOXES_PREFIX SLICE_LIT("\0\3")
 
 static enum err list_kept(struct query_run *run)
 {
@@ -67,6 +69,30 @@ static enum err add_up_extras(struct query_run *run)
 	return err;
 }
 
+static enum err add_up_mailboxes(struct query_run *run)
+{
+	struct mailgroup_usage total = { 0 };
+	struct mailgroup_read_usage request;
+	struct arena arena = { 0 };
+	enum err err = mailgroup_read_usage_decode(
+		slice_from(run->request, MAILBOXES_PREFIX.len), &arena,
+		&request);
+
+	for (size_t i = 0; !err && i < request.count; i++) {
+		struct mailgroup_status status;
+
+		if (mailgroup_is_absent(run->txn, request.roots[i]))
+			err = ERR_MOVED;
+		mailgroup_status_get(run->txn, request.roots[i], 0, &status);
+		total.octets += status.size;
+		total.messages += status.exists;
+	}
+	arena_fini(&arena);
+	pack_var(run->answer, total.octets);
+	pack_var(run->answer, total.messages);
+	return err;
+}
+
 static enum err add_up(struct query_run *run)
 {
 	struct mailgroup_usage total = { 0 };
@@ -92,6 +118,8 @@ static enum err run_query(struct query_run *run)
 {
 	if (slice_has_prefix(run->request, KEPT_PREFIX))
 		return list_kept(run);
+	if (slice_has_prefix(run->request, MAILBOXES_PREFIX))
+		return add_up_mailboxes(run);
 	return slice_has_prefix(run->request, EXTRAS_PREFIX)
 		       ? add_up_extras(run)
 		       : add_up(run);
@@ -130,6 +158,8 @@ struct flow_next usage_sum_await(struct flow *flow, struct usage_sum *sum,
 	buf_clear(&sum->request);
 	if (sum->of_extras)
 		buf_add_slice(&sum->request, EXTRAS_PREFIX);
+	else if (sum->of_mailboxes)
+		buf_add_slice(&sum->request, MAILBOXES_PREFIX);
 	err = mailgroup_read_usage_encode(roots, &sum->request);
 	if (err)
 		return flow_check(flow, err, next);

@@ -23,7 +23,8 @@ struct usage_extras {
 struct usage_sum {
 	struct query query;
 	struct buf request;
-	bool of_extras; /* needs FEATURE_ACCOUNT_BOUNDS */
+	bool of_extras;    /* needs FEATURE_ACCOUNT_BOUNDS */
+	bool of_mailboxes; /* in place of roots; needs FEATURE_FOLDER_MOVES */
 };
 
 void usage_sum_fini(struct usage_sum *sum);

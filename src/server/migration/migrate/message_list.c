@@ -95,8 +95,9 @@ static bool update(struct listed_message *message,
 {
 	bool changed = message->flags != row->flags ||
 		       message->modseq != row->modseq ||
-		       memcmp(&message->keywords, &row->keywords,
-			      sizeof(row->keywords)) != 0;
+		       memcmp(message->keywords.words, row->keywords.words,
+			      sizeof(row->keywords.words)) != 0 ||
+		       !slice_eq(message->keywords.more, row->keywords.more);
 
 	message->flags = row->flags;
 	message->modseq = row->modseq;
@@ -163,7 +164,8 @@ size_t message_list_merge(struct message_list *list, struct message_list *rows,
 void keyword_table_fini(struct keyword_table *table)
 {
 	arena_fini(&table->arena);
-	*table = (struct keyword_table){ 0 };
+	mem_free(table->names);
+	*table = (struct keyword_table){ .takes_more = table->takes_more };
 }
 
 static bool is_keyword(struct slice name)
@@ -175,25 +177,50 @@ static bool is_keyword(struct slice name)
 	return name.len <= MAILGROUP_KEYWORD_NAME_MAX;
 }
 
-/* MAILGROUP_KEYWORDS_MAX: it cannot be stored. */
-static unsigned keyword_number(struct keyword_table *table, struct slice name)
+/* False: it cannot be stored. */
+static bool keyword_number(struct keyword_table *table, struct slice name,
+			   unsigned *n_r)
 {
-	for (unsigned i = 0; i < table->count; i++) {
-		if (slice_eq_nocase(table->names[i], name))
-			return i;
+	unsigned max = table->takes_more ? MAILBOX_KEYWORDS_MAX
+					 : MAILGROUP_KEYWORDS_MAX;
+
+	for (*n_r = 0; *n_r < table->count; ++*n_r) {
+		if (slice_eq_nocase(table->names[*n_r], name))
+			return true;
 	}
-	if (table->count == MAILGROUP_KEYWORDS_MAX || !is_keyword(name)) {
+	if (table->count == max || !is_keyword(name))
+		return false;
+	if (table->count % MAILGROUP_KEYWORDS_MAX == 0)
+		table->names = mem_realloc(
+			table->names,
+			(table->count + MAILGROUP_KEYWORDS_MAX) * sizeof(name));
+	table->names[table->count++] = arena_slice(&table->arena, name);
+	return true;
+}
+
+static void take_keywords(struct keyword_table *table,
+			  const struct imap_flag_list *flags,
+			  struct listed_message *message)
+{
+	struct mailgroup_keyword_bits set = { 0 };
+
+	for (size_t i = 0; i < flags->keyword_count; i++) {
+		struct slice name = flags->keywords[i];
+		unsigned n;
+
+		if (keyword_number(table, name, &n) && keyword_set_add(&set, n))
+			continue;
+		message->lacks_keywords = true;
 		if (table->refused.len == 0)
 			table->refused = arena_slice(
 				&table->arena,
 				slice_first(name, MAILGROUP_KEYWORD_NAME_MAX));
-		return MAILGROUP_KEYWORDS_MAX;
 	}
-	if (table->names == NULL)
-		table->names = arena_zalloc(
-			&table->arena, MAILGROUP_KEYWORDS_MAX, sizeof(name));
-	table->names[table->count] = arena_slice(&table->arena, name);
-	return table->count++;
+	memcpy(message->keywords.words, set.words, sizeof(set.words));
+	if (set.more_count > 0)
+		message->keywords.more = arena_slice(
+			&table->arena,
+			slice_of(set.more, set.more_count * sizeof(*set.more)));
 }
 
 void keyword_table_apply(struct keyword_table *table,
@@ -215,25 +242,23 @@ void keyword_table_apply(struct keyword_table *table,
 		if (flags->flags & known[i].sent)
 			message->flags |= (uint8_t)known[i].stored;
 	}
-	for (size_t i = 0; i < flags->keyword_count; i++) {
-		unsigned n = keyword_number(table, flags->keywords[i]);
-
-		if (n == MAILGROUP_KEYWORDS_MAX)
-			message->lacks_keywords = true;
-		else
-			message->keywords.words[n / 64] |= 1ULL << (n % 64);
-	}
+	take_keywords(table, flags, message);
 }
 
 size_t keyword_table_names(const struct keyword_table *table,
 			   const struct listed_message *message,
 			   struct slice names_r[MAILGROUP_KEYWORDS_MAX])
 {
+	const struct listed_keywords *listed = &message->keywords;
+	struct mailgroup_keyword_bits set = {
+		.more_count = (uint16_t)(listed->more.len / sizeof(*set.more)),
+	};
 	size_t count = 0;
 
-	for (unsigned n = 0; n < table->count; n++) {
-		if (mailgroup_keyword_has(&message->keywords, n))
-			names_r[count++] = table->names[n];
-	}
+	memcpy(set.words, listed->words, sizeof(set.words));
+	if (listed->more.len > 0)
+		memcpy(set.more, listed->more.data, listed->more.len);
+	for (unsigned n = 0; keyword_set_next(&set, &n); n++)
+		names_r[count++] = table->names[n];
 	return count;
 }

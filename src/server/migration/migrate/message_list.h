@@ -35,7 +35,10 @@ struct listed_message {
 	bool lacks_date : 1;
 	bool sample : 1; /* it is stored, and is to be fetched once more */
 	uint64_t modseq;
-	struct mailgroup_keyword_bits keywords; /* of its keyword_table */
+	struct listed_keywords { /* numbers of its keyword_table */
+		uint64_t words[MAILGROUP_KEYWORDS_MAX / 64];
+		struct slice more; /* uint16_t, in the table's arena */
+	} keywords;
 };
 
 /* Zeroed: empty. Sorted by UID, except for rows that are being collected. */
@@ -72,6 +75,7 @@ size_t message_list_merge(struct message_list *list, struct message_list *rows,
 struct keyword_table {
 	struct slice *names;
 	unsigned count;
+	bool takes_more;      /* than MAILGROUP_KEYWORDS_MAX */
 	struct slice refused; /* the first one that could not be stored */
 	struct arena arena;
 };

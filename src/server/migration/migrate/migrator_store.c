@@ -207,6 +207,7 @@ void migrator_open_store(struct migrator *migrator)
 		.dry_run = migrator->request.dry_run,
 		.accept_loss = migrator->request.accept_loss,
 		.copies_metadata = node_has(node, FEATURE_ANNOTATIONS),
+		.has_more_keywords = node_has(node, FEATURE_MORE_KEYWORDS),
 		.message_max = node->settings->message_max,
 		.copies_shared_seen = node_has(node, FEATURE_SHARED_SEEN),
 		.shared_seen = migrator->request.shared_seen,

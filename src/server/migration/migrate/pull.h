@@ -36,6 +36,7 @@ struct pull_config {
 	bool accept_loss;  /* unreadable folders are left out */
 	bool only_surveys; /* a pass ends when pull_leaves_out is known */
 	bool copies_metadata;
+	bool has_more_keywords; /* the cluster has FEATURE_MORE_KEYWORDS */
 	uint64_t message_max;
 	struct namespace_view view; /* of clients here, to report new names */
 	bool copies_shared_seen;    /* the cluster can keep a common \Seen */

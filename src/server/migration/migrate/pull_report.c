@@ -72,9 +72,11 @@ describe(struct report *report, const struct folder *folder, enum defect defect)
 	case DEFECT_KEYWORDS:
 		buf_printf(text,
 			   "keywords such as \"%.*s\" cannot be stored; a "
-			   "mailbox can have %d, each an IMAP atom of up to %d "
-			   "bytes",
+			   "mailbox can have %d and a message %d, each an IMAP "
+			   "atom of up to %d bytes",
 			   SLICE_FMT(folder->keywords.refused),
+			   folder->keywords.takes_more ? MAILBOX_KEYWORDS_MAX
+						       : MAILGROUP_KEYWORDS_MAX,
 			   MAILGROUP_KEYWORDS_MAX, MAILGROUP_KEYWORD_NAME_MAX);
 		return PULL_LOSS;
 	case DEFECT_EMPTY:

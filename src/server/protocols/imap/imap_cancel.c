@@ -15,6 +15,8 @@
 
 /* Checks between two untagged lines to a client that sends no more. */
 #define CANCEL_PROBE_EVERY 5
+/* The same during a RENAME: clients give up after a minute of silence. */
+#define RENAME_PROGRESS_EVERY 75
 
 static struct timers *timers_of(const struct imap_link *link)
 {
@@ -49,6 +51,12 @@ static void check(struct timer *timer)
 	if (!imap_session_busy(session))
 		return;
 	timer_set(timers_of(link), timer, CANCEL_CHECK_MS);
+	if (imap_session_renames(session) && link->dialog.head.stream &&
+	    ++link->cancel_checks % RENAME_PROGRESS_EVERY == 0) {
+		imap_session_progress(session);
+		dialog_settle(&link->dialog);
+		return;
+	}
 	if (!imap_session_only_reads(session))
 		return;
 	if (link->dialog.head.stream) {

@@ -4,6 +4,7 @@
  */
 #include "server/protocols/imap/imap_link.h"
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/clock.h"
@@ -22,6 +23,8 @@
 #include "server/protocols/imap/notify/watch.h"
 #include "server/mail/mailbox/channel/channel_near.h"
 #include "server/mail/mailbox/ops/op_append.h"
+#include "server/mail/mailbox/mail_service.h"
+#include "server/mail/mailbox/recent_marks.h"
 #include "server/accounts/login/login_route.h"
 
 void imap_link_check_end(struct imap_link *link)
@@ -334,6 +337,25 @@ static void port_close(struct imap_port *port, uint64_t mailbox_id unused_arg)
 	mail_handle_unwatch(&link_of(port)->handle);
 }
 
+static size_t port_keywords_max(struct imap_port *port)
+{
+	return node_has(link_of(port)->loop->node, FEATURE_MORE_KEYWORDS)
+		       ? IMAP_KEYWORDS_MAX
+		       : IMAP_KEYWORD_BITS;
+}
+
+static uint32_t port_take_recent(struct imap_port *port, uint64_t mailbox_id,
+				 uint32_t stored, uint32_t takes_below)
+{
+	struct imap_link *link = link_of(port);
+
+	if (!TUNED(recent, 1))
+		return UINT32_MAX;
+	return recent_marks_take(link->loop->node->server->mail->recent,
+				 link->handle.group, mailbox_id, stored,
+				 takes_below);
+}
+
 static bool port_structure_enter(struct imap_port *port)
 {
 	struct imap_link *link = link_of(port);
@@ -471,6 +493,8 @@ static void port_id(struct imap_port *port, const struct imap_id *id)
 
 static const struct imap_port port_table = {
 	.ask = port_ask,
+	.take_recent = port_take_recent,
+	.keywords_max = port_keywords_max,
 	.close = port_close,
 	.upload_begin = port_upload_begin,
 	.upload_add = port_upload_add,

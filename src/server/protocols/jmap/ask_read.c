@@ -1,15 +1,19 @@
 /*
  * The port's requests that read mail: OPEN, READ, SEARCH and BODIES.
  */
+#include "base/fault.h"
 #include "server/protocols/jmap/index_query.h"
 #include "server/protocols/jmap/request.h"
 
 #define READ_TRIES_MAX 4 /* without a read index, with one, and after syncs */
 
+/* Messages of an account whose index takes about a second to build. */
+#define EARLY_MESSAGES_MIN 5000
+
 /* ---- OPEN ---- */
 
-struct flow_next jmap_await_sync(struct flow *flow, struct jmap_open *open,
-				 unsigned next)
+static struct flow_next await_sync(struct flow *flow, struct jmap_open *open,
+				   bool is_early, unsigned next)
 {
 	struct jmap_request *request = flow->owner;
 	struct emails_sync *sync = &request->sync;
@@ -17,14 +21,25 @@ struct flow_next jmap_await_sync(struct flow *flow, struct jmap_open *open,
 	/* The sync clears the arena, and may then fail. */
 	open->folder_count = 0;
 	open->is_stale = true;
+	open->is_early = false;
+	open->counts = open->newest = SLICE_NONE;
 	sync->reader = (struct emails_reader){ key_of(request, open),
 					       request->context.user,
 					       open->account.internal };
 	sync->arena = &open->arena;
 	sync->only_if_any = open->only_if_any;
-	sync->is_refreshed = http_gate_take_refresh(request->link->gate) &&
+	sync->only_if_complete = is_early && open->newest_of == 0;
+	sync->newest_of = is_early ? open->newest_of : 0;
+	sync->is_refreshed = request->link->gate &&
+			     http_gate_take_refresh(request->link->gate) &&
 			     !request->has_written;
 	return emails_sync_await(flow, sync, next);
+}
+
+struct flow_next jmap_await_sync(struct flow *flow, struct jmap_open *open,
+				 unsigned next)
+{
+	return await_sync(flow, open, false, next);
 }
 
 void jmap_take_sync(struct jmap_request *request, struct jmap_open *open)
@@ -54,31 +69,104 @@ void jmap_take_header(struct jmap_open *open,
 
 enum {
 	SYNC,
-	SYNCED
+	SYNCED,
+	MEASURED
 };
 
 static struct flow_next sync_index(struct flow *flow)
 {
-	struct jmap_request *request = flow->owner;
+	struct jmap_open *open =
+		((struct jmap_request *)flow->owner)->ask->open.open;
 
-	return jmap_await_sync(flow, request->ask->open.open, SYNCED);
+	open->may_be_early &= node_has(flow->node, FEATURE_EARLY_JMAP);
+	return await_sync(flow, open, open->may_be_early, SYNCED);
+}
+
+static struct flow_next measure(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	const struct emails_folders *folders = &request->sync.folders;
+	struct index_request asked = { .key = request->sync.reader.key,
+				       .read.kind = JMAP_READ_SIZES };
+	struct buf ids = { 0 };
+
+	for (size_t i = 0; i < folders->count; i++)
+		if (folders->listed[i].traits & EMAILS_READ)
+			pack_u64(&ids, folders->listed[i].id);
+	asked.read.list = buf_slice(&ids);
+	buf_clear(&request->bytes);
+	buf_clear(&request->query.answer);
+	index_request_add(&asked, &request->bytes);
+	buf_fini(&ids);
+	request->query.handler = &jmap_index_query;
+	request->query.group = request->sync.group;
+	request->query.user = request->context.user_id;
+	request->query.request = buf_slice(&request->bytes);
+	return query_await(flow, &request->query, MEASURED);
 }
 
 static struct flow_next synced(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
+	const struct emails_header *header = &request->sync.header;
 
 	if (flow->err == ERR_BUSY)
 		request->ask->why =
 			"the account is being indexed; try again shortly";
-	if (!flow->err)
-		jmap_take_sync(request, request->ask->open.open);
-	return flow_end(flow, flow->err);
+	if (flow->err)
+		return flow_end(flow, flow->err);
+	if (request->ask->open.open->may_be_early &&
+	    (header->version == 0 || header->building))
+		return measure(flow);
+	jmap_take_sync(request, request->ask->open.open);
+	return flow_end(flow, ERR_NONE);
+}
+
+static uint64_t count_messages(struct unpack in)
+{
+	struct jmap_counts counts;
+	uint64_t messages = 0;
+
+	while (in.rest.len > 0 && jmap_counts_take(&in, &counts))
+		messages += counts.emails;
+	return messages;
+}
+
+/* A small account waits for its index, and so does one that has no sizes. */
+static struct flow_next measured(struct flow *flow)
+{
+	struct jmap_request *request = flow->owner;
+	struct jmap_open *open = request->ask->open.open;
+	struct unpack in = unpack_of(buf_slice(&request->query.answer));
+	struct jmap_states states;
+	bool is_large = !flow->err && jmap_states_take(&in, &states);
+	uint64_t changes = unpack_u64(&in);
+
+	is_large = is_large &&
+		   count_messages(in) >= TUNED(jmap_early, EARLY_MESSAGES_MIN);
+	if (!is_large &&
+	    !(open->only_if_any && request->sync.header.version == 0)) {
+		open->may_be_early = false;
+		return flow_go(flow, SYNC);
+	}
+	jmap_take_sync(request, open);
+	if (!is_large)
+		return flow_end(flow, ERR_NONE);
+	open->is_early = true;
+	open->has_index = false;
+	open->folder_count = request->sync.folders.count;
+	open->counts = arena_slice(&open->arena, in.rest);
+	open->newest = request->sync.newest;
+	open->states =
+		(struct jmap_states){ .epoch = changes ^
+					       request->sync.folders.digest };
+	return flow_end(flow, ERR_NONE);
 }
 
 static const struct flow_step open_steps[] = {
 	[SYNC] = { "sync the index", sync_index, THEN(SYNCED), WAITS_LONG },
-	[SYNCED] = { "take the result", synced, THEN_END, TAKES_ERRORS },
+	[SYNCED] = { "take the result", synced, THEN(MEASURED), TAKES_ERRORS },
+	[MEASURED] = { "take the sizes", measured, THEN(SYNC), TAKES_ERRORS },
 };
 
 const struct flow_table jmap_port_open =
@@ -103,7 +191,8 @@ static struct flow_next query_index(struct flow *flow)
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (ask->open) {
 		asked.skips_index = request->tries == 0;
-		asked.epoch = request->epoch = ask->open->states.epoch;
+		asked.epoch = request->epoch =
+			opened_of(ask->open)->header.epoch;
 		asked.version = opened_of(ask->open)->header.version;
 	}
 	buf_clear(&request->bytes);
@@ -185,7 +274,17 @@ static struct flow_next hand_over(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 	struct buf before = *request->read.answer;
+	struct unpack in = unpack_of(buf_slice(&request->query.answer));
+	struct jmap_states states;
 
+	if (request->read.open && request->read.open->is_early &&
+	    jmap_states_take(&in, &states)) {
+		buf_clear(request->read.answer);
+		jmap_states_add(&request->read.open->states,
+				request->read.answer);
+		buf_add_slice(request->read.answer, in.rest);
+		return flow_end(flow, ERR_NONE);
+	}
 	*request->read.answer = request->query.answer;
 	request->query.answer = before;
 	return flow_end(flow, ERR_NONE);

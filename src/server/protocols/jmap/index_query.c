@@ -6,6 +6,7 @@
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "mail/structure.h"
 #include "node/bodies/inspection.h"
 #include "raft/apply/row.h"
@@ -314,6 +315,33 @@ static void read_upload(struct answerer *r)
 	jmap_email_add(&email, r->out);
 }
 
+static void read_sizes(struct answerer *r)
+{
+	struct unpack ids = unpack_of(r->request.read.list);
+	struct buf changes = { 0 }, counts = { 0 };
+
+	while (ids.rest.len >= sizeof(uint64_t) && !r->err) {
+		uint64_t id = unpack_u64(&ids);
+		struct mailgroup_status status;
+		uint32_t all, unread;
+
+		if (mailgroup_is_absent(r->txn, id))
+			r->err = ERR_MOVED;
+		mailgroup_status_get(r->txn, id, r->request.key.reader,
+				     &status);
+		all = status.exists - status.deleted;
+		unread = status.unseen < all ? status.unseen : all;
+		pack_var(&changes, status.highestmodseq);
+		jmap_counts_add(
+			&(struct jmap_counts){ id, all, unread, all, unread },
+			&counts);
+	}
+	pack_u64(r->out, xxh3(buf_slice(&changes)));
+	buf_add_slice(r->out, buf_slice(&counts));
+	buf_fini(&changes);
+	buf_fini(&counts);
+}
+
 /* ---- the query ---- */
 
 static enum err run_read(struct query_run *run)
@@ -327,13 +355,14 @@ static enum err run_read(struct query_run *run)
 		[JMAP_READ_UIDS] = read_uids,
 		[JMAP_READ_SUBMISSIONS] = read_submissions,
 		[JMAP_READ_UPLOAD] = read_upload,
+		[JMAP_READ_SIZES] = read_sizes,
 	};
 	struct answerer r = { .run = run, .txn = run->txn, .out = run->answer };
 	struct jmap_states states;
 
 	if (!take_request(run->request, &r.request))
 		return ERR_INVALID;
-	if (r.request.read.kind != JMAP_READ_UPLOAD &&
+	if (r.request.read.kind < JMAP_READ_UPLOAD &&
 	    (!emails_header_get(r.txn, r.request.key, &r.header) ||
 	     r.header.epoch != r.request.epoch ||
 	     r.header.version < r.request.version))

@@ -280,6 +280,7 @@ static void set_context(struct jmap_request *request)
 		.has_fuzzy =
 			node_has(loop_of(request)->node, FEATURE_FUZZY_SEARCH),
 		.random = loop_of(request)->node->random,
+		.shelf = &jmap_port_shelf,
 	};
 }
 

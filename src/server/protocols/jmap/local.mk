@@ -3,6 +3,7 @@
 src_server_libserver_a_SOURCES += \
 	src/server/protocols/jmap/ask_excerpts.c \
 	src/server/protocols/jmap/ask_folder.c \
+	src/server/protocols/jmap/shelf.c \
 	src/server/protocols/jmap/ask_read.c \
 	src/server/protocols/jmap/ask_stream.c \
 	src/server/protocols/jmap/ask_user.c \

@@ -168,4 +168,6 @@ void jmap_watch_free(struct jmap_request *request);
 /* For the mail_hooks of the link. */
 void jmap_imap_answered(struct mail_handle *handle, struct imap_ask *ask);
 
+extern const struct jmap_shelf jmap_port_shelf; /* shelf.c */
+
 #endif

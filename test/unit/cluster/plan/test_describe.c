@@ -192,8 +192,6 @@ Test(describe, all_kinds_have_names)
 		struct command command = { .kind = kind };
 		struct buf out = { 0 };
 
-		if (kind >= DIRECTORY_COMMAND_END && kind < MAILGROUP_APPEND)
-			continue;
 		cluster_describe(&command, &out);
 		cr_expect_null(strstr(buf_cstr(&out), "KIND"), "%u", kind);
 		buf_fini(&out);

@@ -4,6 +4,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "base/fault.h"
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "../rig.h"
@@ -124,6 +125,7 @@ Test(store, shows_no_flags_of_before_it)
 	struct rig *rig = rig_new();
 	struct talk a, b;
 
+	fault_set_tune("recent=0"); /* its command would be that write */
 	rig_fill(rig, "user.john", 1);
 	a = select_inbox(rig);
 	johns_group = group_of_john(rig);

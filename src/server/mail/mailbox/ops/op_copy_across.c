@@ -84,12 +84,14 @@ static struct mailgroup_message message_of(const struct imap_ask_rows *rows,
 		.structure = row->structure,
 	};
 	struct mailgroup_keyword_list *list = &message.keywords;
-	struct slice *names = arena_zalloc(
-		rows->ask.arena, rows->keyword_count + 1, sizeof(*names));
+	struct slice *names =
+		arena_zalloc(rows->ask.arena, imap_row_keyword_count(row) + 1,
+			     sizeof(*names));
 
-	for (size_t n = 0; n < rows->keyword_count && !out->keywords; n++)
-		if (row->keywords[n / 64] & 1ull << n % 64)
-			names[list->count++] = rows->keywords[n];
+	for (unsigned n = 0; !out->keywords && imap_row_next_keyword(row, &n) &&
+			     n < rows->keyword_count;
+	     n++)
+		names[list->count++] = rows->keywords[n];
 	list->names = names;
 	return message;
 }

@@ -1,6 +1,6 @@
 /*
  * CREATE, DELETE, RENAME, SUBSCRIBE: one entry of the directory each
- * (architecture.md 7).
+ * (architecture.md 7). A RENAME into another mail group begins a move instead.
  *
  * A command names the id whose rights were checked; if another mailbox has
  * the name by the time it is applied (ERR_STALE), the op starts again.
@@ -12,6 +12,7 @@
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/core/account_bounds.h"
 #include "node/settings/inheritance.h"
+#include "node/flow/folder_move_wait.h"
 #include "node/flow/user_removal.h"
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/foreign_names.h"
@@ -19,6 +20,7 @@
 #include "node/core/node.h"
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_log.h"
+#include "server/mail/mailbox/ops/rename_trees.h"
 
 /* Tries before somebody who renames all the time gets the better of us. */
 #define STALE_TRIES 8
@@ -28,6 +30,9 @@ struct names_op {
 	struct imap_found found;
 	struct imap_found target; /* RENAME: the new name */
 	struct directory_user_rename user_rename;
+	struct directory_rename rename;
+	struct rename_trees trees;
+	struct folder_move_wait move;
 	unsigned tries;
 	uint16_t kind;
 };
@@ -327,20 +332,29 @@ static enum err plan_rename(struct flow *flow, struct store_txn *txn)
 	struct names_op *op = flow->owner;
 	const struct imap_ask_rename *ask =
 		container_of(op->op.ask, struct imap_ask_rename, ask);
-	struct directory_rename command = { 0 };
 	enum err err = rename_check(op, txn);
 
 	if (err)
 		return err;
 	if (is_about_user(op, txn))
 		return plan_user_change(flow, txn);
-	command.from = op->found.name;
-	command.to = op->target.name;
-	command.id = op->found.id;
-	command.privacy = privacy_of(op->op.access, txn, op->target.name);
-	command.parent = parent_field(flow, ask->parent);
+	op->rename = (struct directory_rename){
+		.from = op->found.name,
+		.to = op->target.name,
+		.id = op->found.id,
+		.privacy = privacy_of(op->op.access, txn, op->target.name),
+		.parent = parent_field(flow, ask->parent),
+	};
+	rename_trees_find(&op->trees, flow->node, txn, op->rename.from,
+			  op->rename.to);
 	op->kind = DIRECTORY_RENAME;
-	return directory_rename_encode(&command, flow_command(flow));
+	return directory_rename_encode(&op->rename, flow_command(flow));
+}
+
+static bool crosses_groups(const struct names_op *op)
+{
+	return op->kind == DIRECTORY_RENAME &&
+	       op->trees.source != op->trees.target;
 }
 
 /* ---- SUBSCRIBE ---- */
@@ -386,6 +400,7 @@ enum {
 	REFRESH,
 	PLAN,
 	BOUND,
+	QUOTA,
 	PROPOSE,
 	CHECK,
 	REPORT,
@@ -470,8 +485,15 @@ static struct flow_next bound(struct flow *flow)
 	if (op->op.access->user.administers &&
 	    account_bounds_apply(flow->node) &&
 	    (ask->kind == IMAP_ASK_CREATE || ask->kind == IMAP_ASK_RENAME))
-		return imap_op_on_worker(flow, domain_work, PROPOSE);
-	return flow_go(flow, PROPOSE);
+		return imap_op_on_worker(flow, domain_work, QUOTA);
+	return flow_go(flow, QUOTA);
+}
+
+static struct flow_next check_quota(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+
+	return rename_trees_await_quota(flow, &op->trees, PROPOSE);
 }
 
 static enum err check_overlap(struct flow *flow, struct store_txn *txn)
@@ -495,6 +517,14 @@ static struct flow_next propose(struct flow *flow)
 
 	if (err)
 		return flow_end(flow, err);
+	if (crosses_groups(op)) {
+		const struct directory_move_folders command = {
+			.actor = buf_slice(&op->op.access->user.name),
+			.rename = op->rename,
+		};
+
+		return folder_move_await(flow, &op->move, &command, CHECK);
+	}
 	return imap_op_propose(flow, 0, op->kind, ERR_NONE, CHECK);
 }
 
@@ -506,14 +536,22 @@ static struct flow_next check(struct flow *flow)
 
 	if (user_removal_has_more(flow))
 		return user_removal_continue(flow, CHECK);
+	if (err == ERR_MOVED)
+		return flow_await_move(flow, REFRESH);
+	/* One of the two trees may just have moved to another group. */
+	if (err == ERR_CANNOT && op->trees.source != 0 && op->tries++ == 0)
+		return flow_go(flow, REFRESH);
 	if (op->kind == DIRECTORY_DELETE || op->kind == DIRECTORY_RENAME)
 		mail_log_folder(flow->node, op->op.access->client,
 				op->found.name, op->target.name, err);
 	if (err == ERR_LIMIT)
-		ask->why =
-			tree_bounds_refusal(flow_result(flow), limit_text(op));
+		ask->why = tree_bounds_refusal(
+			crosses_groups(op) ? buf_slice(&op->move.refusal)
+					   : flow_result(flow),
+			limit_text(op));
 	if (op->kind == DIRECTORY_USER_RENAME)
 		ask->why = user_rename_refusal(err);
+	flow_forget_move(flow);
 	if (err == ERR_STALE && ++op->tries < STALE_TRIES)
 		return flow_go(flow, REFRESH);
 	return flow_check(flow, err == ERR_STALE ? ERR_INUSE : err, REPORT);
@@ -559,12 +597,22 @@ static struct flow_next report(struct flow *flow)
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
 	[PLAN] = { "plan the change", plan, THEN(BOUND) },
-	[BOUND] = { "check the domain's bounds", bound, THEN(PROPOSE) },
-	[PROPOSE] = { "commit it", propose, THEN(CHECK) },
+	[BOUND] = { "check the domain's bounds", bound, THEN(QUOTA, PROPOSE) },
+	[QUOTA] = { "check the quota", check_quota, THEN(PROPOSE),
+		    IF_MOVED(REFRESH) },
+	[PROPOSE] = { "commit it", propose, THEN(CHECK), WAITS_LONG },
 	[CHECK] = { "check the result", check, THEN(REFRESH, CHECK, REPORT),
 		    TAKES_ERRORS },
 	[REPORT] = { "report it", report, THEN_END },
 };
 
+static void names_fini(struct imap_op *base)
+{
+	struct names_op *op = container_of(base, struct names_op, op);
+
+	rename_trees_fini(&op->trees);
+	folder_move_wait_fini(&op->move);
+}
+
 const struct imap_op_type op_names =
-	IMAP_OP("a change of folders", steps, struct names_op, NULL);
+	IMAP_OP("a change of folders", steps, struct names_op, names_fini);

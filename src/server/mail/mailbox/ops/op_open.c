@@ -81,6 +81,7 @@ static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
 		mailbox_view_get(op->access->loop, txn, op->mailbox, &status);
 	ask->first_unseen = mailgroup_first_unseen(txn, op->mailbox, user);
 	ask->degraded = op->stale;
+	ask->recent = status.recent;
 	mailbox_keywords_copy(flow->node, txn, op->mailbox, ask->ask.arena,
 			      &ask->keywords, &ask->keyword_count);
 	return status.sealed ? ERR_NOTFOUND : ERR_NONE;

@@ -152,7 +152,8 @@ static void fill_keywords(struct rows_op *op, struct store_txn *txn)
 	uint64_t used = 0;
 
 	for (size_t i = 0; i < ask->count; i++)
-		used |= ask->rows[i].keywords[0] | ask->rows[i].keywords[1];
+		used |= ask->rows[i].keywords[0] | ask->rows[i].keywords[1] |
+			(ask->rows[i].more_keywords != NULL);
 	if (used)
 		mailbox_keywords_copy(op->op.access->loop->node, txn,
 				      ask->mailbox_id, ask->ask.arena,

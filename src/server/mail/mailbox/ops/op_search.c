@@ -44,6 +44,7 @@ struct search_op {
 	struct imap_op op;
 	struct imap_view *view; /* SEARCH_IN, with `uids` */
 	struct uidset uids;
+	struct uidset recent;
 	struct uidset possible; /* what the mail group's indexes leave */
 	struct narrowing *narrowing;
 	const struct uidset *candidates; /* NULL: still being narrowed */
@@ -321,15 +322,17 @@ static enum err read_slice(struct flow *flow, struct store_txn *txn)
 {
 	struct search_op *op = flow->owner;
 	const struct imap_ask_search *ask = search_ask(&op->op);
-	struct mailgroup_keywords keywords;
+	struct arena arena = { 0 };
+	struct slice *names;
+	size_t count = mailbox_keywords_of_search(txn, ask->view->mailbox_id,
+						  ask->program, &arena, &names);
 
-	mailgroup_keywords_get(txn, ask->view->mailbox_id, &keywords);
-	imap_search_run_keywords(op->run, keywords.names, keywords.count);
+	imap_search_run_keywords(op->run, names, count);
 	if (op->candidates || narrow(op, txn))
 		search_slice_rows(op, txn);
 	if (op->batch.count > 0)
-		search_job_common(ask->program, keywords.names, keywords.count,
-				  &op->common);
+		search_job_common(ask->program, names, count, &op->common);
+	arena_fini(&arena);
 	return ERR_NONE;
 }
 
@@ -370,6 +373,7 @@ static void search_fini(struct imap_op *base)
 	if (base->ask->err) /* another replica may answer it anew */
 		uidset_clear(&search_ask(base)->matches);
 	uidset_fini(&op->uids);
+	uidset_fini(&op->recent);
 	uidset_fini(&op->possible);
 	arena_fini(&op->arena);
 	buf_fini(&op->common);
@@ -399,7 +403,12 @@ static enum err find_mailbox(struct flow *flow, struct store_txn *txn)
 static enum err read_view(struct flow *flow, struct store_txn *txn)
 {
 	struct search_op *op = flow->owner;
+	struct mailgroup_status status;
 
+	mailgroup_status_get(txn, op->op.mailbox, op->op.access->user.id,
+			     &status);
+	if (status.recent != 0)
+		uidset_add(&op->recent, status.recent, UINT32_MAX);
 	mailgroup_uids(txn, op->op.mailbox, &op->uids);
 	op->view = imap_view_new(op->op.mailbox, 0, 0, &op->uids);
 	return ERR_NONE;
@@ -409,6 +418,7 @@ static enum err bind_text(struct search_op *op)
 {
 	struct imap_ask_search *ask = search_ask(&op->op);
 	struct imap_search_bind binding = { .view = &op->view->uids,
+					    .recent = &op->recent,
 					    .now_s = ask->now_s };
 	struct imap_search *program;
 	enum err err = imap_search_parse(&ask->text, ask->ask.arena, &program);

@@ -95,10 +95,13 @@ static void begin_job(struct sort_op *op, bool afresh)
 /* If it is not prepared afterwards, it has to wait. */
 static void prepare(struct sort_op *op)
 {
+	void *keys;
+
 	if (!memory_shares_take_structure(shares_of(op), &op->share,
 					  op->op.access->user.id))
 		return;
-	op->taken = sort_cache_take(cache_of(op), op->name, &op->keys);
+	op->taken = sort_cache_take(cache_of(op), op->name, &keys);
+	op->keys = keys;
 	if (!op->taken && ++op->tries < TAKE_TRIES_MAX) {
 		memory_shares_drop_structure(shares_of(op), &op->share);
 		return;
@@ -309,6 +312,13 @@ static enum err name_table(struct flow *flow, struct store_txn *txn)
 }
 
 /* What an abandoned command has added to the table helps the next one. */
+static void free_keys(void *data)
+{
+	struct sort_keys *keys = data;
+
+	sort_keys_free(&keys);
+}
+
 static void sort_fini(struct imap_op *base)
 {
 	struct sort_op *op = (struct sort_op *)base;
@@ -316,7 +326,11 @@ static void sort_fini(struct imap_op *base)
 	(void)sort_file_close(&op->file); /* it has not ended */
 	sort_job_free(&op->job);
 	if (op->taken)
-		sort_cache_put(cache_of(op), op->name, op->keys);
+		sort_cache_put(cache_of(op), op->name,
+			       (struct sort_cache_table){
+				       op->keys,
+				       op->keys ? sort_keys_bytes(op->keys) : 0,
+				       free_keys });
 	else
 		sort_keys_free(&op->keys);
 	uidset_fini(&op->uids);

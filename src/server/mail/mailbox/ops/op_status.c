@@ -19,9 +19,17 @@ static struct imap_ask_status *status_ask(struct imap_op *op)
 	return container_of(op->ask, struct imap_ask_status, ask);
 }
 
-void op_status_fill(struct imap_ask_status *ask,
-		    const struct mailgroup_status *status)
+void op_status_prepare(const struct node *node, struct imap_ask_status *ask)
 {
+	ask->wants_recent = (ask->items & IMAP_STATUS_RECENT) &&
+			    node_has(node, FEATURE_RECENT);
+}
+
+void op_status_fill(struct imap_ask_status *ask, struct store_txn *txn,
+		    uint64_t mailbox, const struct mailgroup_status *status)
+{
+	if (ask->wants_recent)
+		ask->recent = mailgroup_recent_count(txn, mailbox, status);
 	ask->messages = status->exists;
 	ask->unseen = status->unseen;
 	ask->deleted = status->deleted;
@@ -38,7 +46,7 @@ static enum err read_counts(struct flow *flow, struct store_txn *txn)
 	struct mailgroup_status status;
 
 	mailgroup_status_get(txn, op->mailbox, op->access->user.id, &status);
-	op_status_fill(status_ask(op), &status);
+	op_status_fill(status_ask(op), txn, op->mailbox, &status);
 	return op->ask->err;
 }
 
@@ -61,6 +69,7 @@ static struct flow_next send_early(struct flow *flow)
 						   CHOOSE)
 			       : flow_go(flow, CHOOSE);
 	lookup->name = ask->name;
+	op_status_prepare(flow->node, ask);
 	if (!node_has(flow->node, FEATURE_EARLY_STATUS) ||
 	    !imap_lookup_remote(flow))
 		return flow_go(flow, FIND);
@@ -100,6 +109,7 @@ static struct flow_next count(struct flow *flow)
 	struct imap_lookup *lookup = flow->owner;
 	struct imap_ask_status *ask = status_ask(flow->owner);
 
+	ask->mailbox = lookup->op.mailbox;
 	ask->uidvalidity = lookup->found.uidvalidity;
 	ask->mailbox_id =
 		imap_mailbox_id_text(ask->ask.arena, lookup->op.mailbox);

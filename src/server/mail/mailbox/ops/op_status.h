@@ -8,7 +8,11 @@
 #include "imap/request/ask.h"
 
 /* Sets the counts and the error of the request. */
-void op_status_fill(struct imap_ask_status *ask,
-		    const struct mailgroup_status *status);
+void op_status_fill(struct imap_ask_status *ask, struct store_txn *txn,
+		    uint64_t mailbox, const struct mailgroup_status *status);
+
+/* At the node of the client, before the request is read or sent on. */
+struct node;
+void op_status_prepare(const struct node *node, struct imap_ask_status *ask);
 
 #endif

@@ -38,6 +38,8 @@ static size_t find_run(struct imap_op *op, struct store_txn *txn)
 			break;
 		op->group = found.group;
 		ask->mailboxes[count] = found.id;
+		op_status_prepare(op->access->loop->node, entry);
+		entry->mailbox = found.id;
 		entry->uidvalidity = found.uidvalidity;
 		if (entry->items & IMAP_STATUS_MAILBOXID)
 			entry->mailbox_id =
@@ -70,7 +72,7 @@ static void count_entry(struct imap_op *op, struct store_txn *txn,
 		return;
 	}
 	mailgroup_status_get(txn, mailbox, op->access->user.id, &status);
-	op_status_fill(entry, &status);
+	op_status_fill(entry, txn, mailbox, &status);
 }
 
 static enum err count_entries(struct flow *flow, struct store_txn *txn)

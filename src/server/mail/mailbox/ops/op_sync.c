@@ -116,6 +116,7 @@ static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
 		return ERR_GONE;
 	ask->now = mailbox_view_get(op->op.access->loop, txn, mailbox, &status);
 	if (ask->now->modseq != ask->view->modseq) {
+		ask->recent = status.recent;
 		copy_keywords(flow, txn);
 		sync_changed(op, txn, SYNC_ON_LOOP);
 	}

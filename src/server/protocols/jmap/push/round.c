@@ -403,16 +403,10 @@ static void take_states(struct push_round *round)
 static struct flow_next open_account(struct flow *flow, struct jmap_open *open)
 {
 	struct push_round *round = round_of(flow);
-	struct emails_sync *sync = &round->request.sync;
 
 	round->opening = push_account_of(round->user, &open->account);
 	round->opening->is_stale = false;
-	sync->reader = (struct emails_reader){ key_of(&round->request, open),
-					       round->request.context.user,
-					       open->account.internal };
-	sync->arena = &open->arena;
-	sync->only_if_any = open->only_if_any;
-	return emails_sync_await(flow, sync, ANSWER);
+	return flow_call(flow, &jmap_port_open, ANSWER);
 }
 
 static struct flow_next ask(struct flow *flow)
@@ -447,7 +441,6 @@ static struct flow_next answer(struct flow *flow)
 	if (request->ask->kind != JMAP_ASK_OPEN)
 		return flow_go(flow, STEP);
 	if (!flow->err) {
-		jmap_take_sync(request, request->ask->open.open);
 		push_account_watch(round->opening, &request->sync);
 	} else if (flow->err == ERR_NOTFOUND) {
 		json_object_clear(round->opening->states);
@@ -476,6 +469,8 @@ static void free_round(struct push_round *round)
 	struct jmap_request *request = &round->request;
 
 	jmap_job_free(&request->job);
+	buf_fini(&request->bytes);
+	buf_fini(&request->query.answer);
 	usage_sum_fini(&request->usage);
 	ldap_addresses_fini(&request->claimed);
 	address_owners_fini(&request->owners);

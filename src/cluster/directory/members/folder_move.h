@@ -1,0 +1,39 @@
+/*
+ * The directory's part in moves that take only some mailboxes of a tree to
+ * another group (docs/design/user-move.md#folders). MOVE_FOLDERS begins one,
+ * and MOVE_USER carries it on. "Model step" is a step of test/model/rename.pml.
+ */
+#ifndef CLUSTER_DIRECTORY_FOLDER_MOVE_H
+#define CLUSTER_DIRECTORY_FOLDER_MOVE_H
+
+#include "cluster/directory/members/directory_move.h"
+
+/* At one time in the cluster, and one for each user. */
+#define FOLDER_MOVES_MAX (DIRECTORY_MOVES_MAX / 2)
+
+/* The record of `name` or, where it has none, the first one below it. */
+bool folder_move_top(struct store_txn *txn, struct slice name,
+		     struct directory_mailbox *mailbox_r);
+
+/*
+ * Appends the ids that move, as uint64_t. NOTFOUND: they, their ACLs or the
+ * place of the new name have changed since the move began. INUSE: other work
+ * in the source group comes first.
+ */
+must_use enum err folder_move_mailboxes(struct store_txn *txn,
+					const struct directory_move *move,
+					struct buf *ids);
+
+/* Does such a move take mailboxes from this quota root, or bring some? */
+bool folder_move_touches(struct store_txn *txn, uint64_t root);
+
+/* For SWITCH. NOTFOUND: the RENAME is refused now, and nothing was written. */
+must_use enum err folder_move_switch(struct directory_apply *a,
+				     const struct directory_move *move);
+
+/* ERR_SYNTAX: apply did not write this payload. */
+must_use enum err
+directory_move_folders_result(struct slice payload,
+			      struct directory_move_folders_result *result_r);
+
+#endif
