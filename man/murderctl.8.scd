@@ -847,13 +847,12 @@ shared mailbox of that name exists.
 
 *mailbox undelete* [*--id* _n_] [*--subfolders*] [*--no-password*] [_name_ [_new-name_]]
 	Restore the most recently deleted mailbox called _name_, or the one with id
-	_n_. If the name is in use, give a _new-name_ in the same mail group: a folder
-	of the same user, or a new shared mailbox.
+	_n_. If the name is in use, give a _new-name_: a folder of any user, or a shared
+	mailbox. Below feature level 23 it must be in the same mail group.
 
 	*--subfolders* also restores the last deletion of each mail folder below it,
-	even if the mailbox itself was not deleted. Those whose name is in use are listed.
-	Folders of another user of the same name stay deleted. For the INBOX of a removed
-	user who had other folders, it adds nothing to those that were removed with it.
+	even if the mailbox itself was not deleted. It lists those that stay deleted:
+	their name is in use, or they may have belonged to another user of the same name.
 
 	Messages, flags and dates are restored. The
 	UIDVALIDITY is new. If the mailbox returns to its original tree,

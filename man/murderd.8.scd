@@ -634,15 +634,20 @@ group. It goes on when a node dies that stores them.
 
 Behaviour and limits that clients can notice:
 
-- The \\Recent flag, which IMAP4rev2 dropped, is not supported. No message has it,
-  RECENT is always 0, and SEARCH RECENT and SEARCH NEW match nothing. STORE
-  rejects it with BAD, and APPEND ignores it.
+- Only sessions of IMAP4rev1 see and take the \\Recent flag. Sessions that open a
+  mailbox at different nodes within a second may both get it. STORE rejects it
+  with BAD, and APPEND ignores it.
+- COPY and MOVE into another user's or a shared tree keep only the \\Seen flag of
+  the user who gives the command. Within a tree they keep that of each user.
+- RENAME into another user's or a shared tree may have to copy the mail between
+  nodes. The folder stays in use meanwhile.
 - APPEND and LMTP store a bare LF as CRLF. A binary literal (RFC 3516) is stored
   unchanged. In LMTP's DATA only CRLF ends a line, so a dot after a bare LF is
   kept and never ends the message.
 - After login, a command line is limited to 1,088 KiB and each string in it to
   128 KiB.
-- A mailbox can have 128 different keywords in use at a time.
+- A message can have 128 keywords, and a mailbox 4,224 different ones. STORE and
+  APPEND refuse further ones. COPY, MOVE and deliveries leave them out.
 - APPEND refuses an empty message, and a NUL unless the literal is binary. LMTP
   accepts a NUL.
 - BODY[] and its sections return a NUL as the byte 0x80. BINARY returns the NUL.

@@ -41,6 +41,19 @@ def names_and_keywords(site):
     site.reads("FETCH 1:* FLAGS", 'LIST "" "%sb"' % ("*a%" * 100))
 
 
+@drives("MAILBOX_KEYWORDS_MAX")
+def many_keywords(site):
+    site.fill(message(1), count=1000)
+    size, each = (LIMIT[name] for name in ("MAILGROUP_KEYWORD_NAME_MAX",
+                                           "MAILGROUP_KEYWORDS_MAX"))
+    site.edge("MAILBOX_KEYWORDS_MAX", lambda n: all(
+        site.ok("STORE %d FLAGS.SILENT (%s)" % (first // each + 1, " ".join(
+            f"{k:0{size}}" for k in range(first, min(first + each, n)))))
+        for first in range(0, n, each)))
+    site.reads("FETCH 1:* FLAGS", "SELECT INBOX",
+               f"SEARCH KEYWORD {4000:0{size}}")
+
+
 @drives("DIRECTORY_SUBSCRIPTIONS_MAX DIRECTORY_TREE_MAX NOTIFY_WATCHED_MAX "
         "NOTIFY_NAMES_MAX MULTISEARCH_MAILBOXES_MAX")
 def many_mailboxes(site):

@@ -41,8 +41,9 @@ REASONS = {
     "It applies only without quota.account_bounds.": "EMAILS_EDIT_COPIES_MAX",
     "It is the wait for another server.": """
         CONVERSATION_SILENCE_MS EXTERNAL_PAM_TIMEOUT_MS GATE_WAIT_MAX_MS
-        NODE_MOVED_WAIT_MS PASS_SILENCE_MS RELAY_SILENCE_MS REQUEST_PATIENCE_MS
-        SMTP_COMMAND_MS SMTP_DELIVERY_MS smtp.queue_lifetime""",
+        FOLDER_MOVE_IDLE_MS NODE_MOVED_WAIT_MS PASS_SILENCE_MS RELAY_SILENCE_MS
+        REQUEST_PATIENCE_MS SMTP_COMMAND_MS SMTP_DELIVERY_MS
+        smtp.queue_lifetime""",
     "It is a client's silence, which causes no work but one close.": """
         HTTP_BODY_MS HTTP_HEAD_MS HTTP_IDLE_MS idle_timeout
         limits.upload_timeout login.timeout proxy.timeout""",
