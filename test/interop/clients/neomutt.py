@@ -131,6 +131,16 @@ def messages_are_listed_and_read():
 
 
 @test
+def the_option_z_finds_new_mail():
+    with murder.Node() as node:
+        node.user("john")
+        imap = node.imap("john")
+        ok(imap.create("Copies"))
+        ok(imap.append("Copies", None, None, message(7)))
+        assert b"message 7" in Mutt(node).press("<quit>", "-Z")
+
+
+@test
 def flags_are_changed_and_messages_deleted():
     with murder.Node() as node:
         node.user("john")

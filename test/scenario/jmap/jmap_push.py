@@ -478,5 +478,27 @@ def a_shared_account_on_another_node_is_followed():
                 receiver.await_state("a", john, account=shared)
 
 
+@test
+def a_large_shared_account_needs_no_index_to_be_followed():
+    if not murder.has_faults():
+        return
+    tune = TUNED["MURDER_TUNE"] + ",jmap_early=1"
+    with receiving() as receiver, jmap_client.enable(murder.Node(
+            settings=receiver.settings, env={"MURDER_TUNE": tune})) as node:
+        for name in "john", "jane":
+            node.user(name)
+        append(node, "jane")
+        ok(node.imap("jane").setacl("INBOX", "john", "lr"))
+        john = login(node)
+        [shared] = set(john.session["accounts"]) - {john.account}
+        subscribe(receiver, john, "a")
+        for _ in range(2):
+            append(node, "jane")
+            state = john.call("Mailbox/get", accountId=shared)["state"]
+            until(lambda state=state: any(
+                push.get("changed", {}).get(shared) == {"Mailbox": state}
+                for push in receiver.got("a")), "the push")
+
+
 if __name__ == "__main__":
     test.run()

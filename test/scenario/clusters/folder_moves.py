@@ -1,0 +1,223 @@
+#!/usr/bin/env python3
+"""RENAME and undelete take folders to trees in other mail groups."""
+
+import re
+import threading
+
+import murder
+from imap_client import Imap, literal
+from murder import message
+from polling import pace, until
+
+test = murder.Tests()
+ALL = "lrswipkxtea"
+THERE = '"Other Users/jane/Inbox box/Work"'
+THERE_SUB = THERE[:-1] + '/Sub"'
+SMALL_BATCHES = {"MURDER_TUNE": "user_move_batch=3"}
+CRASH_POINTS = ("taken:1", "opened:1", "reset:1", "rows:1", "rows:3",
+                "frozen:1", "copied:1", "switched:1", "left:1", "arrived:1",
+                "cleaned:1")
+PATIENCE_S = 120
+
+
+def site(**options):
+    return murder.Node(settings='mail_groups = 2; store = { '
+                       'wal_segment = "1M"; keep_expunged = "1d"; };', **options)
+
+
+def fill(node):
+    """john has Work and Work/Sub, and may use a folder of jane's."""
+    assert [node.user(name) for name in ("john", "jane")] == [1, 2]
+    with Imap(node.imap_port, "jane") as jane:
+        jane.ok('CREATE "Inbox box"')
+        jane.ok('SETACL "Inbox box" john ' + ALL)
+    with Imap(node.imap_port, "john") as john:
+        for folder in "Work", "Work/Sub":
+            john.ok("CREATE " + folder)
+            john.ok(f"SETACL {folder} jane lr")
+            for number in range(6):
+                john.append(folder, message(number, 100000 * (number == 3)),
+                            r"\Seen $work" if number % 2 else "")
+        john.ok('SETMETADATA Work (/shared/comment "ours")')
+        john.ok("SELECT Work")
+        john.ok(r"STORE 2 +FLAGS (\Deleted)")
+        john.ok("EXPUNGE")
+        john.ok("SELECT Work/Sub")
+
+
+def content(node, folder):
+    with Imap(node.imap_port, "john") as john:
+        john.ok("ENABLE IMAP4rev2")
+        found = []
+        for name in folder, folder[:-1] + '/Sub"':
+            status = john.text(f"STATUS {name} (UIDVALIDITY UIDNEXT MESSAGES "
+                               "HIGHESTMODSEQ UNSEEN SIZE MAILBOXID)")
+            john.ok("EXAMINE " + name)
+            found += [status[status.index("(MESSAGES"):],
+                      john.text("GETMETADATA %s /shared/comment" % name).count(
+                          "ours"),
+                      *john.ok("UID FETCH 1:* (FLAGS MODSEQ INTERNALDATE "
+                               "EMAILID BODY.PEEK[])")]
+        return found
+
+
+def used(node, user):
+    """Messages that count for the user's quota."""
+    with Imap(node.imap_port, user) as imap:
+        return int(re.search(r"MESSAGE (\d+)",
+                             imap.text("GETQUOTAROOT INBOX"))[1])
+
+
+def limit(node, user, messages):
+    node.ctl("user", "set", user, "--quota-messages", str(messages))
+
+
+def await_moves(node):
+    until(lambda: not node.status()["user_moves"], node.diagnosis, PATIENCE_S)
+
+
+@test
+def a_tree_moves_there_and_back_with_all_it_has():
+    with site(env=SMALL_BATCHES) as node:
+        fill(node)
+        for user in "john", "jane":
+            limit(node, user, 100)
+        before = content(node, '"Work"')
+        john = Imap(node.imap_port, "john")
+        watcher = Imap(node.imap_port, "john", mailbox="Work")
+        john.ok("RENAME Work " + THERE)
+        assert (used(node, "john"), used(node, "jane")) == (0, 11)
+        assert content(node, THERE) == before
+        assert not john.ok('LIST "" Work*')
+        assert watcher.body(4) == message(3, 100000)
+        node.sweep()
+        assert node.verify()["messages"] == 11 + 1
+        assert node.ctl("mailbox", "rename", "user.jane.Inbox box.Work",
+                        "user.john.Work")["renamed"] == 2
+        assert (used(node, "john"), used(node, "jane")) == (11, 0)
+        node.stop()
+        node.start()
+        assert content(node, '"Work"') == before
+        node.ctl("unexpunge", "--user", "john")
+        assert Imap(node.imap_port, "john").count("Work") == 6
+        node.verify()
+
+
+@test
+def rights_and_quota_refuse_as_in_one_group():
+    with site() as node:
+        fill(node)
+        john = Imap(node.imap_port, "john")
+        limit(node, "jane", 10)
+        john.no("RENAME Work " + THERE, "[OVERQUOTA]")
+        limit(node, "jane", 11)
+        john.no('RENAME Work "Other Users/jane/Work"', "[NOPERM]")
+        john.ok("CREATE " + THERE_SUB)
+        john.no("RENAME Work " + THERE, "[ALREADYEXISTS]")
+        assert john.count("Work") == 5 and not node.status()["user_moves"]
+
+
+@test
+def mail_that_arrives_during_a_rename_is_kept():
+    with site() as node:
+        fill(node)
+        stored, over = [], threading.Event()
+
+        def append():
+            with Imap(node.imap_port, "john") as imap:
+                while not over.is_set():
+                    for name in "Work", THERE:
+                        status = imap.command(
+                            f"APPEND {name} ".encode() + literal(message(9)))
+                        if status.startswith("OK"):
+                            stored.append(status)
+                        else:
+                            assert "[TRYCREATE]" in status, status
+                    pace(0.01)
+                stored.append(None)
+
+        appender = threading.Thread(target=append)
+        appender.start()
+        john = Imap(node.imap_port, "john")
+        try:
+            for _ in range(3):
+                john.ok("RENAME Work " + THERE)
+                john.ok(f"RENAME {THERE} Work")
+        finally:
+            over.set()
+            appender.join()
+        assert stored.pop() is None and len(set(stored)) == len(stored) > 0
+        assert john.count("Work") == 5 + len(stored)
+        node.verify()
+
+
+@test
+def a_crash_at_any_step_leaves_the_tree_in_one_place():
+    if not murder.has_faults():
+        return
+    with site(env=SMALL_BATCHES) as node:
+        fill(node)
+        before = content(node, '"Work"')
+        here, there = '"Work"', THERE
+        for point in CRASH_POINTS:
+            node.stop()
+            node.start({"MURDER_CRASH_AT": "user_move_" + point})
+            with Imap(node.imap_port, "john") as john:
+                john.begin(f"RENAME {here} {there}")
+                assert node.process.wait(PATIENCE_S) != 0
+            node.process = None
+            node.start()
+            await_moves(node)
+            here, there = there, here
+            assert content(node, here) == before, point
+            with Imap(node.imap_port, "john") as john:
+                assert len(john.ok('LIST "" *Work*')) == 2, point
+            assert node.verify()["messages"] == 11 + 1, point
+
+
+@test
+def a_right_that_is_lost_during_the_copy_rolls_it_back():
+    if not murder.has_faults():
+        return
+    with site(env={"MURDER_TUNE": "user_move_batch=2"}) as node:
+        fill(node)
+        node.ctl("acl-group", "add", "staff", "john")
+        john = Imap(node.imap_port, "john", mailbox="Work")
+        for _ in range(7):
+            john.ok("COPY 1:* Work")
+        with Imap(node.imap_port, "jane") as jane:
+            jane.ok('SETACL "Inbox box" group:staff ' + ALL)
+            jane.ok('SETACL "Inbox box" john l')
+        john.begin("RENAME Work " + THERE)
+        until(lambda: node.status()["user_moves"], node.diagnosis, PATIENCE_S,
+              interval=0.005)
+        node.ctl("acl-group", "remove", "staff", "john")
+        assert john.finish().startswith("NO [NOPERM]"), john.status
+        await_moves(node)
+        assert john.count("Work") == 5 * 2**7
+        node.verify()
+
+
+@test
+def a_deleted_folder_returns_in_another_group():
+    with site() as node:
+        fill(node)
+        with Imap(node.imap_port, "john") as john:
+            john.ok("DELETE Work/Sub")
+        node.ctl("mailbox", "undelete", "user.john.Work.Sub", "user.jane.Found")
+        with Imap(node.imap_port, "jane", mailbox="Found") as jane:
+            assert jane.count("Found") == 6
+            assert jane.body(4) == message(3, 100000)
+        node.verify()
+
+
+@test
+def below_level_23_it_is_refused():
+    if not murder.has_faults():
+        return
+    with site(env={"MURDER_TUNE": "feature_level=22"}) as node:
+        fill(node)
+        Imap(node.imap_port, "john").no("RENAME Work " + THERE, "[CANNOT]")
+
+
+test.run()
