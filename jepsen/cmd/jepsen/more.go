@@ -37,6 +37,7 @@ var gate = []plan{
 	{"expunge", []string{"packet", "kill"}},
 	{"move", []string{"crash", "power"}},
 	{"usermove", []string{"kill"}},
+	{"rename", []string{"crash", "partition"}},
 	{"sieve", []string{"kill"}},
 	{"conns", []string{"stop", "partition"}},
 	{"tree", []string{"partition"}},
@@ -285,7 +286,8 @@ func pairsOf(o *run.Options) (pairs []plan) {
 // crossed gives each workload with each nemesis, and with all of them at once.
 func crossed(o *run.Options) []plan {
 	workloads := []string{"append", "flags", "expunge", "conns", "move", "tree", "dir",
-		"feed", "backend", "usermove", "usermove-expunge", "sieve", "dav", "schedule", "jmap"}
+		"feed", "backend", "usermove", "usermove-expunge", "rename", "sieve",
+		"dav", "schedule", "jmap"}
 	if workload.Missing("compat") == "" {
 		workloads = append(workloads, "compat")
 	}
