@@ -9,7 +9,7 @@ from typing import Any
 
 import site_mail
 
-VERSION = 1  # raise it when the mail changes: kept folders are then not used
+VERSION = 2  # raise it when the mail changes: kept folders are then not used
 REPLIES = 0.5  # of all messages
 RECENT = 200  # a reply answers one of the last so many messages
 THREAD_MAX = 60  # Cyrus splits a thread at 100 messages
