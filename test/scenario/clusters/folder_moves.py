@@ -1,11 +1,15 @@
 #!/usr/bin/env python3
 """RENAME and undelete take folders to trees in other mail groups."""
 
+import concurrent.futures
 import re
 import threading
 
+import backup_site
+import jmap_client
 import murder
 from imap_client import Imap, literal
+from jmap_site import User
 from murder import message
 from polling import pace, until
 
@@ -183,7 +187,7 @@ def a_right_that_is_lost_during_the_copy_rolls_it_back():
         fill(node)
         node.ctl("acl-group", "add", "staff", "john")
         john = Imap(node.imap_port, "john", mailbox="Work")
-        for _ in range(7):
+        for _ in range(9):
             john.ok("COPY 1:* Work")
         with Imap(node.imap_port, "jane") as jane:
             jane.ok('SETACL "Inbox box" group:staff ' + ALL)
@@ -194,8 +198,60 @@ def a_right_that_is_lost_during_the_copy_rolls_it_back():
         node.ctl("acl-group", "remove", "staff", "john")
         assert john.finish().startswith("NO [NOPERM]"), john.status
         await_moves(node)
-        assert john.count("Work") == 5 * 2**7
+        assert john.count("Work") == 5 * 2**9
         node.verify()
+
+
+@test
+def jmap_and_backups_follow_the_folders():
+    with jmap_client.enable(site()) as node, backup_site.directory() as path:
+        fill(node)
+        before = content(node, '"Work"')
+        john, jane = (User(node, name, False) for name in ("john", "jane"))
+        emails = sorted(john.query())
+        states = john.state("Email"), jane.state("Email")
+        backup_site.run(node, "backup", path)
+        Imap(node.imap_port, "john").ok("RENAME Work " + THERE)
+        assert sorted(john.call("Email/changes", sinceState=states[0])[
+            "destroyed"]) == emails
+        assert sorted(jane.call("Email/changes", sinceState=states[1])[
+            "created"]) == emails
+        assert len(jane.query({"text": "message"})) == 6
+        backup_site.run(node, "backup", path)
+        with site() as new:
+            backup_site.run(new, "restore", path)
+            with Imap(new.imap_port, "john") as imap:
+                assert not imap.ok('LIST "" Work*')
+                assert imap.count(THERE[1:-1]) == 5
+                imap.ok("EXAMINE " + THERE_SUB)
+                assert imap.body(4) == message(3, 100000)
+        assert content(node, THERE) == before
+
+
+@test
+def a_backup_during_renames_has_the_folders_once():
+    with site() as node:
+        fill(node)
+        over = threading.Event()
+
+        def rename():
+            with Imap(node.imap_port, "john") as john:
+                while not over.is_set():
+                    john.ok("RENAME Work " + THERE)
+                    pace(0.2)
+                    john.ok(f"RENAME {THERE} Work")
+                    pace(0.2)
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            renaming = pool.submit(rename)
+            try:
+                for _ in range(10):
+                    with backup_site.directory() as path:
+                        taken = backup_site.run(node, "backup", path)
+                    assert taken["messages"] == 11, taken
+            finally:
+                over.set()
+            renaming.result()
 
 
 @test

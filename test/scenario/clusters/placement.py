@@ -11,6 +11,7 @@ import re
 import murder
 from imap_client import Imap, literal
 from murder import message
+from polling import until
 
 test = murder.Tests()
 SEED = int(os.environ.get("PLACEMENT_SEED", "1"))
@@ -36,11 +37,23 @@ class Site:
         self.imaps = {name: Imap(node.imap_port, name) for name in USERS}
         for imap in self.imaps.values():
             imap.ok("SETACL INBOX anyone " + ALL)
+        self.counter = Imap(node.imap_port, USERS[0])
 
     def ask(self, user, command):
         imap = self.imaps[user]
         status = imap.command(command)
-        return [CHOSEN.sub("", line) for line in (*imap.untagged, status)]
+        answer = [CHOSEN.sub("", line) for line in (*imap.untagged, status)]
+        if status.startswith("OK") and command[:4] in ("RENA", "DELE", "MOVE"):
+            until(self.usage_is_right, self.node.diagnosis, interval=0.005)
+        return answer
+
+    def usage_is_right(self):
+        """It follows such a command a moment later."""
+        counts = re.findall(r'STATUS (?!"Other|"Shared).* \(MESSAGES (\d+)\)',
+                            self.counter.text(
+                                'LIST "" * RETURN (STATUS (MESSAGES))'))
+        return f"MESSAGE {sum(map(int, counts))} " in self.counter.text(
+            "GETQUOTAROOT INBOX")
 
 
 class Twins:
@@ -106,7 +119,7 @@ class Twins:
         else:
             self.ask(user, self.random.choice((
                 f'DELETE "{folder}/{self.random.choice("abcdef")}"',
-                f'SETACL "{folder}" {self.random.choice(USERS)} '
+                f'SETACL "{folder}" {self.random.choice(USERS[1:])} '
                 + self.random.choice(RIGHTS),
                 f'SETMETADATA "{folder}" (/private/comment "{self.made}")',
                 f'SUBSCRIBE "{folder}"', f'GETQUOTAROOT "{folder}"')))
