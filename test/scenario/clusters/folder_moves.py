@@ -171,6 +171,9 @@ def a_crash_at_any_step_leaves_the_tree_in_one_place():
                 assert node.process.wait(PATIENCE_S) != 0
             node.process = None
             node.start()
+            with Imap(node.imap_port, "john") as john:
+                until(lambda name=there: john.ok('LIST "" ' + name),
+                      node.diagnosis, PATIENCE_S)
             await_moves(node)
             here, there = there, here
             assert content(node, here) == before, point
