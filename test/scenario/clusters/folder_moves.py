@@ -26,7 +26,8 @@ PATIENCE_S = 120
 
 def site(**options):
     return murder.Node(settings='mail_groups = 2; store = { '
-                       'wal_segment = "1M"; keep_expunged = "1d"; };', **options)
+                       'wal_segment = "1M"; keep_expunged = "1d"; };',
+                       **options)
 
 
 def fill(node):
