@@ -271,7 +271,8 @@ def sorting_works_on_each_server():
 def only_what_all_can_do_is_offered():
     extra = {"IMAP4rev2", "UTF8=ACCEPT", "SEARCHRES", "CONTEXT=SEARCH",
              "CONTEXT=SORT", "MULTISEARCH", "PARTIAL", "CATENATE", "REPLACE",
-             "METADATA", "LIST-METADATA", "NOTIFY", "ESORT", "PREVIEW"}
+             "METADATA", "LIST-METADATA", "NOTIFY", "ESORT", "PREVIEW",
+             "SEARCH=FUZZY"}
     backends = (site.first, site.second)
     for backend in backends:
         site.node.ctl("backend", "remove", backend.name, "--yes")
