@@ -41,20 +41,26 @@ void session_take_recent(struct imap_session *session, uint32_t stored,
 	uidset_add(recent, from, uidnext - 1);
 }
 
+/* Of the session's recent messages, those that still exist. */
+static uint32_t count_own(const struct session_mailbox *mailbox)
+{
+	struct uidset present = { 0 };
+	uint32_t count;
+
+	if (mailbox->recent.count == 0)
+		return 0;
+	uidset_copy(&present, &mailbox->recent);
+	uidset_intersect(&present, &mailbox->view->uids);
+	count = (uint32_t)uidset_size(&present);
+	uidset_fini(&present);
+	return count;
+}
+
 void session_write_recent(struct imap_session *session)
 {
-	const struct session_mailbox *mailbox = &session->mailbox;
-	struct uidset present = { 0 };
-
-	if (session->rev2)
-		return;
-	if (mailbox->recent.count > 0) {
-		uidset_copy(&present, &mailbox->recent);
-		uidset_intersect(&present, &mailbox->view->uids);
-	}
-	imap_write_number(&session->out, (uint32_t)uidset_size(&present),
-			  "RECENT");
-	uidset_fini(&present);
+	if (!session->rev2)
+		imap_write_number(&session->out, count_own(&session->mailbox),
+				  "RECENT");
 }
 
 /* The session's own recent messages count in its selected mailbox. */
@@ -63,7 +69,6 @@ uint32_t session_count_recent(struct imap_session *session,
 {
 	const struct session_mailbox *mailbox = &session->mailbox;
 	uint32_t count = answer->recent;
-	struct uidset own = { 0 };
 
 	if (count > 0) {
 		uint32_t from = first_recent(session, answer->mailbox, 1, 0);
@@ -73,11 +78,7 @@ uint32_t session_count_recent(struct imap_session *session,
 		count = count < most ? count : most;
 	}
 	if (mailbox->open && mailbox->id == answer->mailbox &&
-	    !mailbox->read_only) {
-		uidset_copy(&own, &mailbox->recent);
-		uidset_intersect(&own, &mailbox->view->uids);
-		count += (uint32_t)uidset_size(&own);
-		uidset_fini(&own);
-	}
+	    !mailbox->read_only)
+		count += count_own(mailbox);
 	return count < answer->messages ? count : (uint32_t)answer->messages;
 }

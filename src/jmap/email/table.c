@@ -30,7 +30,6 @@ struct email_table *email_table_new(uint64_t root,
 	struct email_table *table = mem_zalloc(1, sizeof(*table));
 
 	table->root = root;
-	table->epoch = states->epoch;
 	table->state = table->seen = states->numbers[JMAP_TYPE_EMAIL];
 	tree_init(&table->marks, order_marks);
 	return table;

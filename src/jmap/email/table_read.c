@@ -70,7 +70,6 @@ static void build(struct jmap_job *job, struct table_read *read)
 {
 	email_table_free(&read->table);
 	read->table = email_table_new(job->account->root, &read->wanted);
-	read->table->epoch = 0;
 	jmap_pages_by_date(job, &read->pages,
 			   (struct jmap_read){ .number = read->mailbox,
 					       .details = JMAP_DETAIL_ROW },

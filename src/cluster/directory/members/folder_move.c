@@ -15,8 +15,8 @@
 #include "cluster/directory/migration/migration.h"
 #include "cluster/directory/xref.h"
 
-static void walk_below(struct directory_walk *walk, struct store_txn *txn,
-		       struct slice name)
+void folder_move_walk_below(struct directory_walk *walk, struct store_txn *txn,
+			    struct slice name)
 {
 	struct buf prefix = { 0 };
 
@@ -34,7 +34,7 @@ bool folder_move_top(struct store_txn *txn, struct slice name,
 
 	if (directory_mailbox_find(txn, name, mailbox_r))
 		return true;
-	walk_below(&walk, txn, name);
+	folder_move_walk_below(&walk, txn, name);
 	found = directory_mailbox_next(&walk, mailbox_r);
 	directory_walk_end(&walk);
 	return found;
@@ -117,7 +117,7 @@ static struct sha256 list_folders(struct store_txn *txn,
 	add_superior(txn, from, &plan, &scratch);
 	add_superior(txn, slice_str(move->part.to), &plan, &scratch);
 	found = directory_mailbox_find(txn, from, &mailbox);
-	walk_below(&walk, txn, from);
+	folder_move_walk_below(&walk, txn, from);
 	for (; found || directory_mailbox_next(&walk, &mailbox);
 	     found = false) {
 		add_to_plan(&plan, &scratch, &mailbox);

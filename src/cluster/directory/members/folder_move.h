@@ -11,6 +11,10 @@
 /* At one time in the cluster, and one for each user. */
 #define FOLDER_MOVES_MAX (DIRECTORY_MOVES_MAX / 2)
 
+/* The mailboxes below `name`. End it with directory_walk_end. */
+void folder_move_walk_below(struct directory_walk *walk, struct store_txn *txn,
+			    struct slice name);
+
 /* The record of `name` or, where it has none, the first one below it. */
 bool folder_move_top(struct store_txn *txn, struct slice name,
 		     struct directory_mailbox *mailbox_r);

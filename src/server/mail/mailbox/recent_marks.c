@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/keywords/mailgroup_recent.h"
@@ -108,9 +109,8 @@ static int by_group(const void *left, const void *right)
 	const struct mark *b = right;
 
 	if (a->group != b->group)
-		return a->group < b->group ? -1 : 1;
-	return (a->told.mailbox > b->told.mailbox) -
-	       (a->told.mailbox < b->told.mailbox);
+		return compare_u32(&a->group, &b->group);
+	return compare_u64(&a->told.mailbox, &b->told.mailbox);
 }
 
 static void send_unsent(struct recent_marks *marks)

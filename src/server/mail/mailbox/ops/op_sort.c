@@ -311,7 +311,6 @@ static enum err name_table(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-/* What an abandoned command has added to the table helps the next one. */
 static void free_keys(void *data)
 {
 	struct sort_keys *keys = data;
@@ -319,6 +318,7 @@ static void free_keys(void *data)
 	sort_keys_free(&keys);
 }
 
+/* What an abandoned command has added to the table helps the next one. */
 static void sort_fini(struct imap_op *base)
 {
 	struct sort_op *op = (struct sort_op *)base;

@@ -18,19 +18,15 @@ static void list_mailboxes(struct store_txn *txn, struct slice top,
 {
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
-	struct buf prefix = { 0 };
 
 	if (directory_mailbox_find(txn, top, &mailbox))
 		buf_add(ids, &mailbox.id, sizeof(mailbox.id));
-	buf_add_slice(&prefix, top);
-	buf_add_octet(&prefix, '.');
-	directory_mailbox_walk(&walk, txn, buf_slice(&prefix), SLICE_NONE);
+	folder_move_walk_below(&walk, txn, top);
 	for (unsigned i = 0;
 	     i < DIRECTORY_TREE_MAX && directory_mailbox_next(&walk, &mailbox);
 	     i++)
 		buf_add(ids, &mailbox.id, sizeof(mailbox.id));
 	directory_walk_end(&walk);
-	buf_fini(&prefix);
 }
 
 size_t rename_trees_count(struct store_txn *txn, struct slice top)
