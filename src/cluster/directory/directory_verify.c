@@ -418,13 +418,14 @@ static void check_intents(struct verify *v)
 	while (directory_intent_next(&walk, &intent)) {
 		uint64_t left = intent.id_count;
 		struct directory_move move;
+		/* The `ids` of a move are fields, which this has decoded. */
+		bool is_move = directory_move_find(v->txn, intent.id, &move);
 
-		if (directory_move_find(v->txn, intent.id, &move))
-			continue; /* its `ids` are fields */
-		while (left > 0 && directory_intent_next_id(&intent, &id))
+		while (!is_move && left > 0 &&
+		       directory_intent_next_id(&intent, &id))
 			left--;
 		FINDINGS_WANT(&v->findings,
-			      left == 0 && intent.ids.len == 0 &&
+			      (is_move || (left == 0 && intent.ids.len == 0)) &&
 				      intent.id < v->counters.next_intent,
 			      "intent %" PRIu64 ": damaged", intent.id);
 	}
