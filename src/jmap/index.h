@@ -32,13 +32,14 @@ struct jmap_states {
  * a list may cover only its first items, but at least one.
  */
 enum jmap_read_kind {
-	/* Counts for each folder, and for JMAP_ALL_MAILBOXES. */
+	/* Counts for each readable folder, and maybe for others. */
 	JMAP_READ_COUNTS = 1,
 	/* `list` has email ids. An email for each. */
 	JMAP_READ_EMAILS = 2,
 	/*
 	 * The counts of the mailbox `number`; then up to `limit` of its emails
 	 * by date, after the one in `date_s` and `list`. None: that was all.
+	 * The unread counts need not be the reader's.
 	 */
 	JMAP_READ_SCAN = 3,
 	/* `list` has thread ids (u64). For each, its email ids as bytes. */

@@ -62,6 +62,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_usage.h \
 	src/cluster/mailgroup/mailgroup_verify.c \
 	src/cluster/mailgroup/emails/emails.h \
+	src/cluster/mailgroup/emails/emails_choice.c \
+	src/cluster/mailgroup/emails/emails_choice.h \
 	src/cluster/mailgroup/emails/emails_command.c \
 	src/cluster/mailgroup/emails/emails_command.h \
 	src/cluster/mailgroup/emails/emails_edit.c \
@@ -73,7 +75,11 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/emails/emails_plan.c \
 	src/cluster/mailgroup/emails/emails_plan.h \
 	src/cluster/mailgroup/emails/emails_row.c \
+	src/cluster/mailgroup/emails/emails_seen.c \
 	src/cluster/mailgroup/emails/emails_step.c \
+	src/cluster/mailgroup/emails/emails_thin.c \
+	src/cluster/mailgroup/emails/emails_thin.h \
+	src/cluster/mailgroup/emails/emails_thin_write.c \
 	src/cluster/mailgroup/emails/emails_upload.c \
 	src/cluster/mailgroup/emails/emails_verify.c \
 	src/cluster/mailgroup/emails/emails_write.c \

@@ -25,21 +25,23 @@ struct findings;
 
 struct emails_key {
 	uint64_t root;
-	uint64_t reader; /* a user's id */
+	uint64_t reader; /* a user's id, or see emails_is_common */
 };
 
 /* The letter after the key. Stored. Root 0 has the rows of no index. */
 enum emails_row {
-	EMAILS_ROW_FOLDER = 'B',     /* mailbox */
-	EMAILS_ROW_COPY = 'C',       /* mailbox, UID */
-	EMAILS_ROW_DATE = 'D',       /* mailbox, date, email -> thread */
-	EMAILS_ROW_EMAIL = 'E',      /* email */
-	EMAILS_ROW_CHANGE = 'G',     /* type, number */
-	EMAILS_ROW_PRESENCE = 'H',   /* thread, mailbox -> emails, unread */
-	EMAILS_ROW_LINK = 'L',       /* link -> thread, emails */
-	EMAILS_ROW_MENDED = 'M',     /* emails_mended_up_to */
+	EMAILS_ROW_FOLDER = 'B',   /* mailbox */
+	EMAILS_ROW_COPY = 'C',     /* mailbox, UID */
+	EMAILS_ROW_DATE = 'D',     /* mailbox, date, email -> thread */
+	EMAILS_ROW_EMAIL = 'E',    /* email */
+	EMAILS_ROW_CHANGE = 'G',   /* type, number */
+	EMAILS_ROW_PRESENCE = 'H', /* thread, mailbox -> emails, unread */
+	EMAILS_ROW_LINK = 'L',     /* link -> thread, emails */
+	EMAILS_ROW_MENDED = 'M',   /* emails_mended_up_to */
+	EMAILS_ROW_NAME = 'N', /* of a thin index's reader, when it joined */
 	EMAILS_ROW_SUBMISSION = 'O', /* number */
 	EMAILS_ROW_PLACE = 'P',      /* email, mailbox, UID */
+	EMAILS_ROW_SHARING = 'S',    /* emails_thin.h */
 	EMAILS_ROW_THREAD = 'T',     /* thread, date, email */
 	EMAILS_ROW_UPLOAD = 'U',     /* root 0: the start of the hash */
 	EMAILS_ROW_BUILDING = 'W',   /* root and reader 0: root, reader */
@@ -112,6 +114,9 @@ struct emails_copy {
 	struct slice id;
 	bool deleted;          /* it has \Deleted, and so does not count */
 	struct slice keywords; /* emails_keywords.h */
+	/* Only in a common index: */
+	uint64_t modseq;      /* any reader's change of \Seen raises it */
+	uint64_t sole_thread; /* 0 if its email has another copy */
 };
 
 /* All copies with one body. A tally is a list for emails_tally_next. */
@@ -141,6 +146,12 @@ struct emails_change {
 	uint64_t number;    /* the id of another type; the thread of an email */
 };
 
+/* The rows LINK and PRESENCE: a count of emails, and another number. */
+struct emails_pair {
+	uint64_t emails;
+	uint64_t other;
+};
+
 /* ---- keys ---- */
 
 /* Each starts with the prefix, so the rows of one index are adjacent. */
@@ -154,6 +165,8 @@ struct store_key emails_copy_key(struct emails_key key, uint64_t mailbox,
 				 uint32_t uid);
 struct store_key emails_change_key(struct emails_key key, enum emails_type type,
 				   uint64_t number);
+struct store_key emails_presence_key(struct emails_key key, uint64_t thread,
+				     uint64_t mailbox);
 
 /* Of the rows DATE and THREAD. */
 struct store_key emails_dated_key(struct emails_key key, enum emails_row row,
@@ -182,6 +195,10 @@ bool emails_email_get(struct store_txn *txn, struct emails_key key,
 bool emails_change_get(struct store_txn *txn, struct emails_key key,
 		       enum emails_type type, uint64_t number,
 		       struct emails_change *change_r);
+struct emails_pair emails_pair_get(struct store_txn *txn,
+				   const struct store_key *key);
+
+bool emails_has_copies(struct store_txn *txn, struct emails_key key);
 
 /*
  * An index from before FEATURE_MENDED_THREADS lacks some links. True: all of
@@ -212,6 +229,8 @@ void emails_links_field(struct codec *codec, struct slice *links);
 bool emails_tally_next(struct slice *tally, struct slice *name_r,
 		       uint32_t *count_r);
 bool emails_mailbox_next(struct slice *tally, uint64_t *mailbox_r);
+
+uint32_t emails_tally_of(struct slice tally, struct slice name);
 
 /* ---- walks over the rows that start with a prefix ---- */
 

@@ -5,6 +5,7 @@
 
 #include "base/panic.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
+#include "cluster/mailgroup/emails/emails_thin.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 
@@ -14,7 +15,7 @@ static void note_fields(struct codec *codec, struct emails_note *note)
 {
 	unsigned kind = note->kind;
 
-	codec_choice(codec, &kind, EMAILS_NOTE_FOLDER, EMAILS_NOTE_MENDED);
+	codec_choice(codec, &kind, EMAILS_NOTE_FOLDER, EMAILS_NOTE_JOIN);
 	note->kind = (enum emails_note_kind)kind;
 	mailgroup_mailbox_field(codec, &note->copy.mailbox);
 	switch (note->kind) {
@@ -23,6 +24,7 @@ static void note_fields(struct codec *codec, struct emails_note *note)
 		codec_u8(codec, &note->traits);
 		break;
 	case EMAILS_NOTE_COPY:
+	case EMAILS_NOTE_COMMON_COPY:
 		codec_var32(codec, &note->copy.uid);
 		codec_bool(codec, &note->copy.deleted);
 		emails_keywords_field(codec, &note->copy.keywords);
@@ -30,6 +32,16 @@ static void note_fields(struct codec *codec, struct emails_note *note)
 		codec_var64(codec, &note->body.size);
 		codec_signed(codec, &note->body.date_s);
 		emails_links_field(codec, &note->body.links);
+		if (note->kind == EMAILS_NOTE_COMMON_COPY)
+			codec_var64(codec, &note->copy.modseq);
+		break;
+	case EMAILS_NOTE_JOIN:
+		codec_u64(codec, &note->join.common);
+		codec_u64(codec, &note->join.folders);
+		codec_u64(codec, &note->join.epoch);
+		codec_bytes(codec, &note->join.user, EMAILS_USER_MAX);
+		if (note->join.common < EMAILS_COMMON_FIRST)
+			codec_fail(codec, ERR_INVALID);
 		break;
 	case EMAILS_NOTE_GONE:
 		codec_var32(codec, &note->copy.uid);
@@ -82,6 +94,11 @@ static void index_emails_fields(struct codec *codec,
 	codec_u64(codec, &command->epoch);
 	codec_bytes(codec, &command->notes, COMMAND_MAX);
 	codec_bool(codec, &command->complete);
+	if (emails_is_common(command->key)) {
+		codec_var64(codec, &command->reader);
+		if (command->version == 0)
+			codec_fail(codec, ERR_INVALID);
+	}
 	if (codec_decodes(codec) ? codec->in.rest.len > 0
 				 : command->modseq != 0) {
 		codec_var64(codec, &command->modseq);

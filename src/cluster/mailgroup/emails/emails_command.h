@@ -32,6 +32,19 @@ enum emails_note_kind {
 	EMAILS_NOTE_LINKS = 5, /* body: the hash, and its new links */
 	EMAILS_NOTE_MENDED =
 		6, /* after: as in emails_mended_up_to; empty: all */
+	/* From FEATURE_COMMON_INDEXES: */
+	EMAILS_NOTE_COMMON_COPY = 7, /* as COPY, and the copy's modseq */
+	EMAILS_NOTE_JOIN = 8,        /* join */
+};
+
+#define EMAILS_USER_MAX 255 /* bytes */
+
+/* Makes an index thin. Its common index is created, or gets its folders. */
+struct emails_join {
+	uint64_t common;   /* the `reader` of that one's key */
+	uint64_t folders;  /* of that one's header, as the plan saw it */
+	uint64_t epoch;    /* random, for each of the two that begins anew */
+	struct slice user; /* the reader's name, for polls; empty: unknown */
 };
 
 struct emails_note {
@@ -42,6 +55,7 @@ struct emails_note {
 	uint8_t traits;
 	struct emails_progress progress;
 	struct slice after;
+	struct emails_join join;
 };
 
 /* The bytes of `notes` after which a command takes one more copy at most. */
@@ -50,7 +64,10 @@ struct emails_note {
 /* Appends a valid note to the `notes` of a command. */
 void emails_note_add(const struct emails_note *note, struct buf *notes);
 
-/* STALE: the index has another version. The result is its header. */
+/*
+ * STALE: the index has another version. The result is the header that its
+ * reader sees, or zeroes if a thin index could not follow its common one.
+ */
 struct mailgroup_index_emails {
 	struct emails_key key;
 	uint64_t anchor;
@@ -64,6 +81,7 @@ struct mailgroup_index_emails {
 	 * version, so that they get past a build that is under way.
 	 */
 	uint64_t modseq;
+	uint64_t reader; /* of a common index: whose thin one follows; or 0 */
 };
 
 /* ---- EDIT_EMAILS; ADD_EMAILS if it creates any ---- */

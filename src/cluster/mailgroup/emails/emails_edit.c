@@ -43,7 +43,8 @@ uint8_t editing_traits(const struct editing *e, uint64_t mailbox)
 {
 	struct emails_folder folder;
 
-	(void)emails_folder_get(e->w->a->txn, e->w->key, mailbox, &folder);
+	(void)emails_folder_get(e->w->a->txn, e->command->key, mailbox,
+				&folder);
 	return folder.traits;
 }
 
@@ -99,7 +100,7 @@ bool editing_read(struct editing *e, uint64_t mailbox, uint32_t uid,
 	struct mailgroup_row row;
 	struct buf out = { 0 };
 
-	if (!mailgroup_row_find(txn, mailbox, e->w->key.reader, uid,
+	if (!mailgroup_row_find(txn, mailbox, e->command->key.reader, uid,
 				MAILGROUP_STATE, &row))
 		return false;
 	mailgroup_keywords_get(txn, mailbox, &names);
@@ -109,6 +110,7 @@ bool editing_read(struct editing *e, uint64_t mailbox, uint32_t uid,
 		.uid = uid,
 		.deleted = (row.flags & MAILGROUP_DELETED) != 0,
 		.keywords = keep(e, &out),
+		.modseq = row.modseq,
 	};
 	return true;
 }
@@ -136,6 +138,12 @@ static size_t cost_of(const struct editing *e, const struct emails_email *email,
 	return (email->copies + e->edit->add.count) * each;
 }
 
+static struct slice with_seen(struct editing *e, struct slice keywords)
+{
+	return slice_str(
+		arena_printf(&e->arena, "$seen %.*s", SLICE_FMT(keywords)));
+}
+
 static void load_copies(struct editing *e, const struct emails_email *email)
 {
 	struct emails_walk walk;
@@ -147,6 +155,10 @@ static void load_copies(struct editing *e, const struct emails_email *email)
 	while (e->count < email->live &&
 	       emails_copy_next(&walk, e->w->key, &copy)) {
 		copy.keywords = arena_slice(&e->arena, copy.keywords);
+		if (emails_is_common(e->w->key) &&
+		    emails_copy_seen(e->w->a->txn, e->command->key.reader,
+				     copy.mailbox, copy.uid) == EMAILS_IS_SEEN)
+			copy.keywords = with_seen(e, copy.keywords);
 		if (!copy.deleted)
 			e->copies[e->count++] = copy;
 	}
@@ -187,7 +199,10 @@ static enum err load(struct editing *e, size_t *room)
 						  message->date_s, edit->links }
 			  : (struct emails_body){ email.hash, email.size,
 						  email.date_s, SLICE_NONE };
-	emails_keywords_of_email(&email, &out);
+	if (email.copies > *room)
+		return ERR_TOO_BIG;
+	(void)emails_keywords_for(e->w->a->txn, e->w->key,
+				  e->command->key.reader, &email, &out);
 	before = keep(e, &out);
 	cost = cost_of(e, &email, before);
 	if (cost > *room)
@@ -221,8 +236,8 @@ static void add_copied(struct editing *e, const struct emails_copy *copy,
 	struct mailgroup_keywords names;
 	struct mailgroup_row row;
 
-	if (!mailgroup_row_find(txn, copy->mailbox, e->w->key.reader, copy->uid,
-				MAILGROUP_STATE, &row))
+	if (!mailgroup_row_find(txn, copy->mailbox, e->command->key.reader,
+				copy->uid, MAILGROUP_STATE, &row))
 		return;
 	memcpy(all, list->names, list->count * sizeof(*all));
 	list->names = all;
@@ -441,7 +456,10 @@ static void make_edits(struct emails_writer *w,
 			editing_write(&e);
 		arena_fini(&e.arena);
 	}
-	emails_writer_close(w);
+	if (emails_is_common(w->key))
+		(void)emails_common_close(w, command->key.reader, false);
+	else
+		emails_writer_close(w);
 }
 
 void mailgroup_apply_edit_emails(struct mailgroup_apply *a)
@@ -449,12 +467,16 @@ void mailgroup_apply_edit_emails(struct mailgroup_apply *a)
 	struct mailgroup_edit_emails_result *result =
 		ARENA_NEW(a->arena, struct mailgroup_edit_emails_result);
 	struct mailgroup_edit_emails command;
+	struct emails_source source;
 	struct emails_writer w;
 	enum err err = mailgroup_edit_emails_decode(a->command->body, a->arena,
 						    &command);
 
-	if (!err && (!emails_writer_open(&w, a, command.key) ||
-		     w.header.building || w.header.epoch != command.epoch))
+	if (!err &&
+	    (emails_is_common(command.key) ||
+	     !emails_source_get(a->txn, command.key, &source) ||
+	     source.header.building || source.header.epoch != command.epoch ||
+	     !emails_writer_open(&w, a, source.key)))
 		err = ERR_STALE;
 	if (!err)
 		err = check_here(&w);
@@ -471,7 +493,8 @@ void mailgroup_apply_edit_emails(struct mailgroup_apply *a)
 	}
 	if (!result->mismatch)
 		make_edits(&w, &command, result);
-	result->header = w.header;
+	if (emails_source_get(a->txn, command.key, &source))
+		result->header = source.header;
 	mailgroup_edit_emails_result_encode(result, &a->result->payload);
 }
 

@@ -85,7 +85,7 @@ static void store(struct editing *e, struct emails_copy *copy,
 	struct uid_range range = { copy->uid, copy->uid };
 	struct mailgroup_store command = {
 		.mailbox = copy->mailbox,
-		.user = e->w->key.reader,
+		.user = e->command->key.reader,
 		.mode = mode,
 		.mask = MAILGROUP_FLAGS_ALL,
 		.uids = { .ranges = &range, .count = 1 },
@@ -167,7 +167,7 @@ static void append(struct editing *e, uint64_t mailbox)
 	const uint64_t anyone = 1; /* apply does not look at the holders */
 	const struct mailgroup_append command = {
 		.target = target_of(e, mailbox),
-		.user = e->w->key.reader,
+		.user = e->command->key.reader,
 		.holders = { &anyone, 1 },
 		.messages = &message,
 		.count = 1,
@@ -219,8 +219,8 @@ static void copy_to(struct editing *e, const struct emails_copy *source,
 		.move = move,
 		.uids = { .ranges = &range, .count = 1 },
 		.left_out = { differs ? KEYWORD_FLAGS : 0,
-			      !(traits & EMAILS_SET_KEYWORDS), e->w->key.reader,
-			      true },
+			      !(traits & EMAILS_SET_KEYWORDS),
+			      e->command->key.reader, true },
 	};
 	struct inner inner = { .kind = MAILGROUP_COPY,
 			       .apply = mailgroup_apply_copy,
@@ -310,7 +310,8 @@ void editing_write(struct editing *e)
 			       emails_id_of(&e->body.hash), &email);
 	if (e->edit->kind == EMAILS_CREATE)
 		e->outcome->thread = email.thread;
-	emails_keywords_of_email(&email, &keywords);
+	(void)emails_keywords_for(e->w->a->txn, e->w->key,
+				  e->command->key.reader, &email, &keywords);
 	e->outcome->altered =
 		!emails_keywords_eq(buf_slice(&keywords), e->keywords);
 	buf_fini(&keywords);

@@ -8,30 +8,47 @@
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "raft/apply/meta.h"
 
-static void note_folder(struct emails_writer *w, struct emails_folder *folder,
-			const struct emails_note *note)
+void emails_folder_change(struct emails_writer *w, uint64_t mailbox,
+			  uint64_t digest, uint8_t traits)
 {
 	struct emails_change change = { .event = EMAILS_UPDATED,
-					.number = folder->mailbox };
-	bool was_listed = folder->traits & EMAILS_LISTED;
-	bool is_listed = note->traits & EMAILS_LISTED;
+					.number = mailbox };
+	struct emails_folder folder;
+	bool was_listed =
+		emails_folder_get(w->a->txn, w->key, mailbox, &folder) &&
+		(folder.traits & EMAILS_LISTED);
+	bool is_listed = traits & EMAILS_LISTED;
 
 	if (was_listed)
-		w->header.folders -= folder->digest;
+		w->header.folders -= folder.digest;
 	if (is_listed)
-		w->header.folders += note->digest;
+		w->header.folders += digest;
 	if (was_listed != is_listed)
 		change.event = is_listed ? EMAILS_CREATED : EMAILS_DESTROYED;
 	if (was_listed || is_listed)
 		(void)emails_log(w, EMAILS_OF_MAILBOX, change);
 	if (was_listed && is_listed)
-		mailgroup_touched(w->a,
-				  folder->mailbox); /* wakes event streams */
-	folder->digest = note->digest;
-	folder->traits = is_listed ? note->traits : 0;
-	if (!(folder->traits & EMAILS_READ))
-		folder->progress = (struct emails_progress){ 0 };
-	emails_folder_put(w, folder);
+		mailgroup_touched(w->a, mailbox); /* wakes event streams */
+	folder.digest = digest;
+	folder.traits = is_listed ? traits : 0;
+	if (!(folder.traits & EMAILS_READ))
+		folder.progress = (struct emails_progress){ 0 };
+	emails_folder_put(w, &folder);
+}
+
+/* Only a JOIN changes the folders of a common index. */
+static void note_folder(struct emails_writer *w, const struct emails_note *note)
+{
+	struct emails_sharing thin;
+
+	if (emails_is_common(w->key))
+		return;
+	emails_folder_change(w, note->copy.mailbox, note->digest, note->traits);
+	if (emails_sharing_get(w->a->txn, w->key, &thin) &&
+	    thin.generation != 0) {
+		thin.generation = 0;
+		emails_sharing_put(w, thin);
+	}
 }
 
 static void note_mended(struct emails_writer *w, struct slice after)
@@ -51,9 +68,13 @@ static void apply_note(struct emails_writer *w, const struct emails_note *note)
 
 	switch (note->kind) {
 	case EMAILS_NOTE_FOLDER:
-		note_folder(w, &folder, note);
+		note_folder(w, note);
+		break;
+	case EMAILS_NOTE_JOIN:
+		emails_thin_join(w, &note->join);
 		break;
 	case EMAILS_NOTE_COPY:
+	case EMAILS_NOTE_COMMON_COPY:
 		if (is_readable)
 			emails_copy_put(w, note->copy, &note->body);
 		break;
@@ -66,7 +87,8 @@ static void apply_note(struct emails_writer *w, const struct emails_note *note)
 			emails_folder_put(w, &folder);
 		break;
 	case EMAILS_NOTE_LINKS:
-		emails_relink(w, &note->body);
+		if (!emails_is_common(w->key))
+			emails_relink(w, &note->body);
 		break;
 	case EMAILS_NOTE_MENDED:
 		note_mended(w, note->after);
@@ -99,9 +121,56 @@ static enum err open_index(struct emails_writer *w, struct mailgroup_apply *a,
 	return ERR_NONE;
 }
 
+bool emails_create(struct emails_writer *w, uint64_t epoch)
+{
+	uint32_t level = meta_feature_level(w->a->txn);
+
+	if (emails_drop(w->a, w->key))
+		return false;
+	w->header.epoch = epoch;
+	w->header.building = true;
+	if (level_has(level, FEATURE_MENDED_THREADS))
+		note_mended(w, SLICE_NONE);
+	/* A submission's id is its number, which a lost index had too. */
+	if (level_has(level, FEATURE_ID_RANGES))
+		w->header.floors[EMAILS_OF_SUBMISSION] =
+			w->header.states[EMAILS_OF_SUBMISSION] =
+				w->a->command->proposed_at_ms;
+	if (level_has(level, FEATURE_COMMON_INDEXES) &&
+	    w->key.reader != w->key.root && !emails_is_common(w->key))
+		emails_sharing_put(w, (struct emails_sharing){ 0 });
+	return true;
+}
+
+/* False: a thin index could not follow. */
+static bool finish(struct emails_writer *w,
+		   const struct mailgroup_index_emails *command)
+{
+	struct emails_sharing sharing;
+	bool follows = true;
+
+	(void)emails_sharing_get(w->a->txn, w->key, &sharing);
+	if (sharing.common != 0) {
+		follows = emails_thin_follow(w, command->complete);
+	} else if (command->complete && w->header.building) {
+		w->header.building = false;
+		buf_clear(&w->recounted);
+	}
+	if (emails_is_common(w->key) && command->complete) {
+		sharing.completed = command->version;
+		emails_sharing_put(w, sharing);
+	}
+	if (command->reader != 0)
+		return emails_common_close(w, command->reader,
+					   command->complete);
+	emails_writer_close(w);
+	return follows;
+}
+
 void mailgroup_apply_index_emails(struct mailgroup_apply *a)
 {
 	struct mailgroup_index_emails command;
+	struct emails_source source;
 	struct emails_writer w;
 	struct emails_note note;
 	struct codec result;
@@ -114,30 +183,17 @@ void mailgroup_apply_index_emails(struct mailgroup_apply *a)
 		mailgroup_refuse(a, err);
 		return;
 	}
-	if (command.version == 0) {
-		/* The proposer finds no index afterwards, and repeats this. */
-		if (emails_drop(a, command.key))
-			return;
-		w.header.epoch = command.epoch;
-		w.header.building = true;
-		if (level_has(meta_feature_level(a->txn),
-			      FEATURE_MENDED_THREADS))
-			note_mended(&w, SLICE_NONE);
-		/* A submission's id is its number, which a lost index had too.
-		 */
-		if (level_has(meta_feature_level(a->txn), FEATURE_ID_RANGES))
-			w.header.floors[EMAILS_OF_SUBMISSION] =
-				w.header.states[EMAILS_OF_SUBMISSION] =
-					a->command->proposed_at_ms;
-	}
+	/* The proposer finds no index afterwards, and repeats this. */
+	if (command.version == 0 && !emails_create(&w, command.epoch))
+		return;
 	while (emails_note_next(&command.notes, &note))
 		apply_note(&w, &note);
-	if (command.complete && w.header.building) {
-		w.header.building = false;
-		buf_clear(&w.recounted);
-	}
-	emails_writer_close(&w);
+	if (command.reader != 0)
+		command.key.reader = command.reader;
+	if (!finish(&w, &command) ||
+	    !emails_source_get(a->txn, command.key, &source))
+		source.header = (struct emails_header){ 0 };
 	result = codec_encoder(&a->result->payload, COMMAND_RESULT_MAX);
-	emails_header_fields(&result, &w.header);
+	emails_header_fields(&result, &source.header);
 	MUST(codec_end(&result) == ERR_NONE);
 }

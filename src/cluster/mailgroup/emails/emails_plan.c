@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
+#include "cluster/mailgroup/emails/emails_thin.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
@@ -96,13 +97,21 @@ static void compare(struct planner *p, struct pending *pending, uint32_t uid,
 					 uid, MAILGROUP_STATE | MAILGROUP_FIXED,
 					 &row)))
 		return;
+	if (emails_is_common(plan->key)) {
+		note.kind = EMAILS_NOTE_COMMON_COPY;
+		note.copy.modseq = row.modseq;
+		row.flags &= (uint8_t)~MAILGROUP_SEEN;
+	}
 	buf_clear(&p->keywords);
 	emails_keywords_of_row(&row, names, &p->keywords);
-	note.copy = (struct emails_copy){ mailbox, uid, emails_id_of(&row.hash),
-					  (row.flags & MAILGROUP_DELETED) != 0,
-					  buf_slice(&p->keywords) };
+	note.copy.mailbox = mailbox;
+	note.copy.uid = uid;
+	note.copy.id = emails_id_of(&row.hash);
+	note.copy.deleted = (row.flags & MAILGROUP_DELETED) != 0;
+	note.copy.keywords = buf_slice(&p->keywords);
 	if (is_known && slice_eq(old.id, note.copy.id) &&
 	    old.deleted == note.copy.deleted &&
+	    old.modseq == note.copy.modseq &&
 	    emails_keywords_eq(old.keywords, note.copy.keywords))
 		return;
 	buf_clear(&p->links);

@@ -65,6 +65,16 @@ struct store_key emails_change_key(struct emails_key key, enum emails_type type,
 	return made;
 }
 
+struct store_key emails_presence_key(struct emails_key key, uint64_t thread,
+				     uint64_t mailbox)
+{
+	struct store_key made =
+		emails_number_key(key, EMAILS_ROW_PRESENCE, thread);
+
+	store_key_u64(&made, mailbox);
+	return made;
+}
+
 struct store_key emails_dated_key(struct emails_key key, enum emails_row row,
 				  uint64_t number, int64_t date_s,
 				  struct slice id)
@@ -149,6 +159,10 @@ void emails_copy_fields(struct codec *codec, struct emails_copy *copy)
 	emails_id_field(codec, &copy->id);
 	codec_bool(codec, &copy->deleted);
 	emails_keywords_field(codec, &copy->keywords);
+	if (codec_decodes(codec) ? codec->in.rest.len == 0 : copy->modseq == 0)
+		return;
+	codec_var64(codec, &copy->modseq);
+	codec_u64(codec, &copy->sole_thread);
 }
 
 void emails_email_fields(struct codec *codec, struct emails_email *email)
@@ -192,6 +206,17 @@ bool emails_mailbox_next(struct slice *tally, uint64_t *mailbox_r)
 
 	return emails_tally_next(tally, &name, &count) &&
 	       store_key_take_u64(&name, mailbox_r);
+}
+
+uint32_t emails_tally_of(struct slice tally, struct slice name)
+{
+	struct slice other;
+	uint32_t count;
+
+	while (emails_tally_next(&tally, &other, &count))
+		if (slice_eq(other, name))
+			return count;
+	return 0;
 }
 
 /* ---- single rows ---- */
@@ -263,6 +288,33 @@ bool emails_change_get(struct store_txn *txn, struct emails_key key,
 		return false;
 	emails_change_fields(&codec, change_r);
 	return row_end(txn, &codec);
+}
+
+struct emails_pair emails_pair_get(struct store_txn *txn,
+				   const struct store_key *key)
+{
+	struct emails_pair pair = { 0 };
+	struct codec codec;
+
+	if (row_find(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(key),
+		     &codec)) {
+		codec_var64(&codec, &pair.emails);
+		codec_var64(&codec, &pair.other);
+		(void)row_end(txn, &codec);
+	}
+	return pair;
+}
+
+bool emails_has_copies(struct store_txn *txn, struct emails_key key)
+{
+	struct emails_walk walk;
+	bool found;
+
+	emails_walk_begin(&walk, txn, emails_row_key(key, EMAILS_ROW_COPY),
+			  SLICE_NONE);
+	found = emails_walk_next(&walk);
+	emails_walk_end(&walk);
+	return found;
 }
 
 /* ---- walks ---- */

@@ -77,7 +77,9 @@ static bool has_its_copies(struct store_txn *txn, struct emails_key key,
 	struct emails_copy copy;
 
 	emails_copy_walk(&walk, txn, key, id);
-	while (emails_copy_next(&walk, key, &copy) && slice_eq(copy.id, id)) {
+	while (emails_copy_next(&walk, key, &copy) && slice_eq(copy.id, id) &&
+	       (copy.sole_thread == 0 ||
+		(email->copies == 1 && copy.sole_thread == email->thread))) {
 		copies++;
 		live += !copy.deleted;
 	}

@@ -39,29 +39,8 @@ static void set_mark(struct mailgroup_apply *a, struct store_key key, bool on)
 		(void)emails_row_del(a, key);
 }
 
-/* The rows LINK and PRESENCE: a count of emails, and another number. */
-struct pair {
-	uint64_t emails;
-	uint64_t other;
-};
-
-static struct pair pair_get(struct mailgroup_apply *a,
-			    const struct store_key *key)
-{
-	struct pair pair = { 0 };
-	struct codec codec;
-
-	if (row_find(a->txn, MAILGROUP_TABLE_EMAILS, store_key_slice(key),
-		     &codec)) {
-		codec_var64(&codec, &pair.emails);
-		codec_var64(&codec, &pair.other);
-		(void)row_end(a->txn, &codec);
-	}
-	return pair;
-}
-
 static void pair_put(struct mailgroup_apply *a, const struct store_key *key,
-		     struct pair pair)
+		     struct emails_pair pair)
 {
 	struct codec codec = emails_row_begin(a);
 
@@ -106,6 +85,14 @@ bool emails_drop(struct mailgroup_apply *a, struct emails_key key)
 	return rows == MAILGROUP_ROWS_MAX;
 }
 
+/* Its log may name mail that arrived there after a reader had lost the right.
+ */
+static void forget_log(struct emails_header *common)
+{
+	common->floors[EMAILS_OF_THREAD] = common->states[EMAILS_OF_THREAD];
+	common->floors[EMAILS_OF_EMAIL] = common->states[EMAILS_OF_EMAIL];
+}
+
 void emails_folder_put(struct emails_writer *w, struct emails_folder *folder)
 {
 	struct store_key key =
@@ -115,8 +102,9 @@ void emails_folder_put(struct emails_writer *w, struct emails_folder *folder)
 	emails_folder_fields(&codec, folder);
 	if (folder->traits || folder->copies > 0 || folder->counts.emails > 0)
 		emails_row_put(w->a, key, &codec);
-	else
-		(void)emails_row_del(w->a, key);
+	else if (emails_row_del(w->a, key) && emails_is_common(w->key) &&
+		 folder->mailbox != EMAILS_ALL)
+		forget_log(&w->header);
 }
 
 /* ---- the log ---- */
@@ -193,17 +181,6 @@ void emails_writer_close(struct emails_writer *w)
 
 /* ---- tallies ---- */
 
-static uint32_t tally_of(struct slice tally, struct slice name)
-{
-	struct slice other;
-	uint32_t count;
-
-	while (emails_tally_next(&tally, &other, &count))
-		if (slice_eq(other, name))
-			return count;
-	return 0;
-}
-
 /* `change` is 1 or -1. A tally with `max` names takes no new one. */
 static void tally_add(struct buf *tally, struct slice name, int change,
 		      size_t max)
@@ -267,14 +244,15 @@ static struct share share_of(const struct emails_email *email, uint64_t mailbox)
 	struct store_key name = mailgroup_number_key(mailbox);
 	bool present = mailbox == EMAILS_ALL
 			       ? email->live > 0
-			       : tally_of(email->mailboxes,
-					  store_key_slice(&name)) > 0;
+			       : emails_tally_of(email->mailboxes,
+						 store_key_slice(&name)) > 0;
 
 	return (struct share){
 		present,
 		present &&
-			tally_of(email->keywords, EMAILS_SEEN) < email->live &&
-			tally_of(email->keywords, EMAILS_DRAFT) == 0,
+			emails_tally_of(email->keywords, EMAILS_SEEN) <
+				email->live &&
+			emails_tally_of(email->keywords, EMAILS_DRAFT) == 0,
 	};
 }
 
@@ -321,15 +299,14 @@ static void recount(struct emails_writer *w, uint64_t mailbox,
 	int unread = after.unread - before.unread;
 	struct emails_folder folder;
 	struct store_key key;
-	struct pair had, has;
+	struct emails_pair had, has;
 
 	if (present == 0 && unread == 0)
 		return;
-	key = emails_number_key(w->key, EMAILS_ROW_PRESENCE, now->thread);
-	store_key_u64(&key, mailbox);
-	had = pair_get(w->a, &key);
-	has = (struct pair){ had.emails + (uint64_t)present,
-			     had.other + (uint64_t)unread };
+	key = emails_presence_key(w->key, now->thread, mailbox);
+	had = emails_pair_get(w->a->txn, &key);
+	has = (struct emails_pair){ had.emails + (uint64_t)present,
+				    had.other + (uint64_t)unread };
 	pair_put(w->a, &key, has);
 	(void)emails_folder_get(w->a->txn, w->key, mailbox, &folder);
 	folder.counts.emails += (uint32_t)present;
@@ -361,6 +338,17 @@ static bool keywords_differ(const struct emails_email *old,
 	return differ;
 }
 
+/* A common index cannot tell whose \Seen has changed, so it reports to all. */
+static void recount_for_readers(struct emails_writer *w,
+				const struct emails_email *email)
+{
+	struct slice mailboxes = email->mailboxes;
+	uint64_t mailbox;
+
+	while (emails_mailbox_next(&mailboxes, &mailbox))
+		buf_add(&w->recounted, &mailbox, sizeof(mailbox));
+}
+
 /* A copy in `mailbox` has changed the email from `old` to `now`. */
 static void follow(struct emails_writer *w, uint64_t mailbox,
 		   const struct emails_email *old,
@@ -380,6 +368,8 @@ static void follow(struct emails_writer *w, uint64_t mailbox,
 				recount(w, other, old, now);
 	if ((old->live > 0) != (now->live > 0))
 		change.event = now->live ? EMAILS_CREATED : EMAILS_DESTROYED;
+	else if (emails_is_common(w->key) && now->live > 0)
+		recount_for_readers(w, now);
 	else if (share_of(old, mailbox).present ==
 			 share_of(now, mailbox).present &&
 		 (!keywords_differ(old, now) || MUTANT("keywords_unlogged")))
@@ -404,7 +394,7 @@ static uint64_t find_thread(struct emails_writer *w,
 	while (store_key_take_u64(&links, &link)) {
 		struct store_key key =
 			emails_number_key(w->key, EMAILS_ROW_LINK, link);
-		struct pair known = pair_get(w->a, &key);
+		struct emails_pair known = emails_pair_get(w->a->txn, &key);
 
 		if (known.emails > 0)
 			return known.other;
@@ -422,7 +412,7 @@ static void count_links(struct emails_writer *w,
 	while (store_key_take_u64(&links, &link)) {
 		struct store_key key =
 			emails_number_key(w->key, EMAILS_ROW_LINK, link);
-		struct pair pair = pair_get(w->a, &key);
+		struct emails_pair pair = emails_pair_get(w->a->txn, &key);
 
 		if (pair.emails == 0)
 			pair.other = email->thread;
@@ -486,6 +476,33 @@ static void place_copy(struct emails_writer *w, const struct emails_copy *copy,
 	emails_folder_put(w, &folder);
 }
 
+static void store_copy(struct emails_writer *w, struct emails_copy *copy)
+{
+	struct codec codec = emails_row_begin(w->a);
+
+	emails_copy_fields(&codec, copy);
+	emails_row_put(w->a, emails_copy_key(w->key, copy->mailbox, copy->uid),
+		       &codec);
+}
+
+/* Sets the `sole_thread` of an email's copy, if it has just one. */
+static void mark_sole(struct emails_writer *w, const struct emails_email *email,
+		      uint64_t thread)
+{
+	struct emails_walk walk;
+	struct emails_copy only;
+	bool found;
+
+	if (email->copies != 1 || !emails_is_common(w->key))
+		return;
+	emails_copy_walk(&walk, w->a->txn, w->key, emails_id_of(&email->hash));
+	found = emails_copy_next(&walk, w->key, &only);
+	emails_walk_end(&walk);
+	only.sole_thread = thread;
+	if (found)
+		store_copy(w, &only);
+}
+
 void emails_copy_remove(struct emails_writer *w, uint64_t mailbox, uint32_t uid)
 {
 	struct emails_email old, now;
@@ -500,6 +517,17 @@ void emails_copy_remove(struct emails_writer *w, uint64_t mailbox, uint32_t uid)
 	store_email(w, &now);
 	place_copy(w, &copy, -1);
 	(void)emails_row_del(w->a, emails_copy_key(w->key, mailbox, uid));
+	mark_sole(w, &now, now.thread);
+}
+
+static struct slice without_seen(struct emails_writer *w, struct slice keywords)
+{
+	struct buf rest = { 0 };
+
+	emails_keywords_add_except(keywords, EMAILS_SEEN, &rest);
+	keywords = arena_slice(&w->arena, buf_slice(&rest));
+	buf_fini(&rest);
+	return keywords;
 }
 
 void emails_copy_put(struct emails_writer *w, struct emails_copy copy,
@@ -508,7 +536,6 @@ void emails_copy_put(struct emails_writer *w, struct emails_copy copy,
 	struct emails_copy before;
 	bool is_known = load_copy(w, copy.mailbox, copy.uid, &before);
 	struct emails_email old, now;
-	struct codec codec;
 
 	copy.id = emails_id_of(&body->hash);
 	if (is_known && !slice_eq(before.id, copy.id)) {
@@ -523,6 +550,12 @@ void emails_copy_put(struct emails_writer *w, struct emails_copy copy,
 					     .links = body->links };
 		count_links(w, &old, 1);
 	}
+	if (emails_is_common(w->key))
+		copy.keywords = without_seen(w, copy.keywords);
+	else
+		copy.modseq = 0;
+	if (!is_known)
+		mark_sole(w, &old, 0);
 	now = old;
 	count_copy(w, &now, &copy, 1);
 	if (is_known)
@@ -531,10 +564,8 @@ void emails_copy_put(struct emails_writer *w, struct emails_copy copy,
 		place_copy(w, &copy, 1);
 	follow(w, copy.mailbox, &old, &now);
 	store_email(w, &now);
-	codec = emails_row_begin(w->a);
-	emails_copy_fields(&codec, &copy);
-	emails_row_put(w->a, emails_copy_key(w->key, copy.mailbox, copy.uid),
-		       &codec);
+	copy.sole_thread = now.copies == 1 ? now.thread : 0;
+	store_copy(w, &copy);
 }
 
 /* ---- mending threads ---- */
@@ -580,11 +611,12 @@ static void redirect_links(struct emails_writer *w,
 	while (store_key_take_u64(&links, &link)) {
 		struct store_key key =
 			emails_number_key(w->key, EMAILS_ROW_LINK, link);
-		struct pair pair = pair_get(w->a, &key);
+		struct emails_pair pair = emails_pair_get(w->a->txn, &key);
 
 		if (pair.other == from)
 			pair_put(w->a, &key,
-				 (struct pair){ pair.emails, email->thread });
+				 (struct emails_pair){ pair.emails,
+						       email->thread });
 	}
 }
 
@@ -592,7 +624,7 @@ void emails_relink(struct emails_writer *w, const struct emails_body *body)
 {
 	struct slice links = body->links;
 	struct emails_email old, now;
-	struct pair known = { 0 };
+	struct emails_pair known = { 0 };
 	uint64_t link;
 
 	arena_clear(&w->arena);
@@ -603,7 +635,7 @@ void emails_relink(struct emails_writer *w, const struct emails_body *body)
 			emails_number_key(w->key, EMAILS_ROW_LINK, link);
 
 		if (!has_link(old.links, link))
-			known = pair_get(w->a, &key);
+			known = emails_pair_get(w->a->txn, &key);
 	}
 	now = old;
 	now.links = body->links;

@@ -5,6 +5,7 @@
 #define CLUSTER_EMAILS_WRITE_H
 
 #include "cluster/mailgroup/emails/emails_command.h"
+#include "cluster/mailgroup/emails/emails_thin.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 
 struct emails_writer {
@@ -21,6 +22,13 @@ must_use bool emails_writer_open(struct emails_writer *w,
 				 struct mailgroup_apply *a,
 				 struct emails_key key);
 void emails_writer_close(struct emails_writer *w);
+
+/* Begins an index. False: rows of an earlier one are left; try again. */
+must_use bool emails_create(struct emails_writer *w, uint64_t epoch);
+
+/* Adds or changes a folder. Without EMAILS_LISTED it is gone. */
+void emails_folder_change(struct emails_writer *w, uint64_t mailbox,
+			  uint64_t digest, uint8_t traits);
 
 /* Returns the number of the change. */
 uint64_t emails_log(struct emails_writer *w, enum emails_type type,
@@ -43,6 +51,21 @@ void emails_copy_remove(struct emails_writer *w, uint64_t mailbox,
  * is logged as destroyed, and as created in that thread.
  */
 void emails_relink(struct emails_writer *w, const struct emails_body *body);
+
+void emails_sharing_put(struct emails_writer *w, struct emails_sharing sharing);
+
+/* Does nothing if the plan of `join` is outdated. */
+void emails_thin_join(struct emails_writer *w, const struct emails_join *join);
+
+/*
+ * Logs the changed counts of the common index, and allows reads of it. False:
+ * that has other folders, or `completes` is set and it lacks their mail.
+ */
+bool emails_thin_follow(struct emails_writer *w, bool completes);
+
+/* Closes a common index, and lets the thin index of `reader` follow it. */
+bool emails_common_close(struct emails_writer *common, uint64_t reader,
+			 bool completes);
 
 /* Rows of any layout. */
 struct codec emails_row_begin(struct mailgroup_apply *a);

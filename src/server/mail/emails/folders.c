@@ -7,6 +7,7 @@
 
 #include "base/compare.h"
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/mailgroup/emails/emails_thin.h"
 #include "node/core/node.h"
 #include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
@@ -229,6 +230,9 @@ static void finish(struct lister *l, struct entry *entries, size_t count)
 						digest_of(l, &entries[i]),
 						entries[i].traits };
 		folders->digest += folders->listed[i].digest;
+		if (entries[i].traits & EMAILS_READ)
+			folders->readable +=
+				emails_common_digest(entries[i].id);
 	}
 }
 

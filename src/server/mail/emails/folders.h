@@ -26,8 +26,9 @@ struct emails_folders {
 	struct jmap_folder *shown;    /* by id */
 	struct emails_listed *listed; /* likewise */
 	size_t count;
-	uint64_t digest;  /* the sum of theirs */
-	struct slice top; /* as in struct jmap_open */
+	uint64_t digest;   /* the sum of theirs */
+	uint64_t readable; /* the digest of a common index for them */
+	struct slice top;  /* as in struct jmap_open */
 	uint32_t group;
 	struct mailgroup_target quota; /* of the root */
 };

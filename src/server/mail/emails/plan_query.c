@@ -7,6 +7,9 @@
  */
 #include "server/mail/emails/plan_query.h"
 
+#include <inttypes.h>
+
+#include "base/log.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "jmap/links.h"
@@ -33,6 +36,13 @@ struct planning {
 	enum err err;
 };
 
+static void target_fields(struct codec *codec, struct emails_target *target)
+{
+	codec_u64(codec, &target->reader);
+	codec_u64(codec, &target->epoch);
+	codec_var64(codec, &target->version);
+}
+
 void emails_plan_request_fields(struct codec *codec,
 				struct emails_plan_request *request)
 {
@@ -40,10 +50,16 @@ void emails_plan_request_fields(struct codec *codec,
 	codec_var64(codec, &request->anchor);
 	codec_u64(codec, &request->folders);
 	if (codec_decodes(codec) ? codec->in.rest.len == 0
-				 : request->newest_of == 0 && !request->mends)
+				 : request->newest_of == 0 && !request->mends &&
+					   request->poll.common == 0 &&
+					   request->first.reader == 0)
 		return;
 	codec_var64(codec, &request->newest_of);
 	codec_bool(codec, &request->mends);
+	codec_u64(codec, &request->poll.common);
+	codec_u64(codec, &request->poll.folders);
+	codec_bool(codec, &request->poll.may_change);
+	target_fields(codec, &request->first);
 }
 
 void emails_plan_answer_fields(struct codec *codec,
@@ -51,17 +67,22 @@ void emails_plan_answer_fields(struct codec *codec,
 {
 	unsigned verdict = answer->verdict;
 
-	codec_choice(codec, &verdict, EMAILS_CURRENT, EMAILS_AHEAD);
+	codec_choice(codec, &verdict, EMAILS_CURRENT, EMAILS_MUST_POLL);
 	answer->verdict = (enum emails_verdict)verdict;
 	emails_header_fields(codec, &answer->header);
 	codec_var64(codec, &answer->anchor);
 	codec_bool(codec, &answer->complete);
 	codec_bytes(codec, &answer->bytes, ANSWER_MAX);
-	if (answer->verdict != EMAILS_AHEAD)
+	if (codec_decodes(codec) ? codec->in.rest.len == 0
+				 : answer->verdict != EMAILS_AHEAD &&
+					   answer->target.reader == 0)
 		return;
 	codec_bytes(codec, &answer->newest,
 		    (size_t)EMAILS_NEWEST_MAX * EMAIL_ID_SIZE);
 	codec_var64(codec, &answer->modseq);
+	target_fields(codec, &answer->target);
+	codec_u64(codec, &answer->join.common);
+	codec_u64(codec, &answer->join.folders);
 }
 
 static void list_header(struct emails_plan *plan,
@@ -110,7 +131,7 @@ static bool take_links(void *arg, size_t index, struct slice links)
  * A message gets no links, and is a thread alone, if no replica has its body or
  * if the job fails. That may have taken long, so it ends the plan.
  */
-static void find_links(struct planning *p)
+static void find_links(struct planning *p, uint64_t root)
 {
 	struct inspection all = {
 		.kind = &jmap_links_job,
@@ -121,11 +142,13 @@ static void find_links(struct planning *p)
 		.take = take_links,
 		.arg = p,
 	};
+	unsigned skipped = 0;
 	enum err err;
 
 	p->links = arena_zalloc(&p->arena, all.count, sizeof(*p->links));
 	while ((err = inspection_run(&all))) {
 		all.done++;
+		skipped++;
 		if (err == ERR_CANNOT)
 			break;
 		if (err != ERR_MISSING_BODY && err != ERR_CORRUPT)
@@ -135,6 +158,11 @@ static void find_links(struct planning *p)
 		p->is_unread = false;
 	}
 	p->linked = all.done;
+	if (skipped > 0 && !p->err)
+		LOG_WARN("group %u: cannot read the header of %u emails of "
+			 "root %" PRIu64
+			 ", so they may be missing from their threads",
+			 p->run->group, skipped, root);
 }
 
 static void add_links(struct emails_plan *plan, const struct mailgroup_row *row,
@@ -161,7 +189,7 @@ static enum err make_plan(struct emails_plan *plan)
 	err = emails_plan_make(plan);
 	if (err || p->new_emails == 0)
 		return err;
-	find_links(p);
+	find_links(p, plan->key.root);
 	buf_clear(&plan->notes);
 	plan->add_links = add_links;
 	return emails_plan_make(plan);
@@ -200,12 +228,91 @@ static bool has_room(const struct planning *p,
 	       !(header->building && fill_watch_is_near(p->run->node, replica));
 }
 
+static enum err compare(struct emails_plan *plan,
+			const struct emails_plan_request *request,
+			const struct emails_header *header,
+			struct emails_plan_answer *answer)
+{
+	enum err err;
+
+	if (request->newest_of != 0 && header->building &&
+	    emails_may_go_ahead(plan->txn, plan->key, request->newest_of))
+		plan->newest_of = request->newest_of;
+	plan->mends = request->mends && !header->building;
+	err = make_plan(plan);
+	answer->verdict = plan->notes.len > 0 || header->building
+				  ? EMAILS_BEHIND
+				  : EMAILS_CURRENT;
+	if (plan->newest_of != 0) {
+		answer->verdict = EMAILS_AHEAD;
+		answer->newest = buf_slice(&plan->newest);
+		answer->modseq =
+			emails_settled_at(plan->txn, plan->newest_of).modseq;
+	}
+	if (plan->anchor != 0)
+		answer->anchor = plan->anchor;
+	answer->complete = plan->complete;
+	return !err && !has_room(plan->owner, header) ? ERR_FULL : err;
+}
+
+static uint64_t first_folder(struct store_txn *txn, struct emails_key key)
+{
+	struct emails_folder folder;
+	struct emails_walk walk;
+
+	emails_folder_walk(&walk, txn, key);
+	(void)emails_folder_next(&walk, &folder);
+	emails_walk_end(&walk);
+	return folder.mailbox;
+}
+
+static struct emails_target target_of(struct emails_key key,
+				      const struct emails_header *header)
+{
+	return (struct emails_target){ key.reader, header->epoch,
+				       header->version };
+}
+
+/*
+ * Many readers compete for one common index. A complete plan that another one
+ * has made since this sync began is enough, so none of them starves.
+ */
+static enum err compare_thin(struct emails_plan *plan,
+			     const struct emails_plan_request *request,
+			     struct emails_plan_answer *answer)
+{
+	struct emails_sharing thin, shared;
+	struct emails_header common;
+	struct emails_source source;
+	bool may_read = emails_source_get(plan->txn, plan->key, &source);
+	enum err err = ERR_NONE;
+
+	(void)emails_sharing_get(plan->txn, plan->key, &thin);
+	(void)emails_sharing_get(plan->txn, source.key, &shared);
+	(void)emails_header_get(plan->txn, source.key, &common);
+	plan->key = source.key;
+	answer->header = source.header;
+	answer->verdict = EMAILS_CURRENT;
+	answer->complete = true;
+	if (request->first.epoch != common.epoch ||
+	    shared.completed <= request->first.version)
+		err = compare(plan, request, &common, answer);
+	if (answer->verdict != EMAILS_CURRENT || shared.completed == 0)
+		answer->target = target_of(source.key, &common);
+	else if (may_read && !source.header.building &&
+		 thin.followed == common.states[EMAILS_OF_MAILBOX])
+		return err;
+	if (answer->verdict == EMAILS_CURRENT || !may_read)
+		answer->verdict = EMAILS_BEHIND;
+	return err;
+}
+
 static enum err judge(struct emails_plan *plan,
 		      const struct emails_plan_request *request,
 		      struct emails_plan_answer *answer)
 {
 	bool exists = emails_header_get(plan->txn, plan->key, &answer->header);
-	enum err err;
+	struct emails_choice choice;
 
 	if ((request->anchor != 0 &&
 	     mailgroup_is_absent(plan->txn, request->anchor)) ||
@@ -218,23 +325,24 @@ static enum err judge(struct emails_plan *plan,
 			add_folders(plan->txn, plan->key, &plan->notes);
 		return ERR_NONE;
 	}
-	if (request->newest_of != 0 && answer->header.building &&
-	    emails_may_go_ahead(plan->txn, plan->key, request->newest_of))
-		plan->newest_of = request->newest_of;
-	plan->mends = request->mends && !answer->header.building;
-	err = make_plan(plan);
-	answer->verdict = plan->notes.len > 0 || answer->header.building
-				  ? EMAILS_BEHIND
-				  : EMAILS_CURRENT;
-	if (plan->newest_of != 0) {
-		answer->verdict = EMAILS_AHEAD;
-		answer->newest = buf_slice(&plan->newest);
-		answer->modseq =
-			emails_settled_at(plan->txn, plan->newest_of).modseq;
+	emails_choose(plan->txn, plan->key, &request->poll, &choice);
+	if (choice.step == EMAILS_KEEP_OWN)
+		return compare(plan, request, &answer->header, answer);
+	answer->target = target_of(plan->key, &answer->header);
+	answer->anchor = first_folder(plan->txn, plan->key);
+	if (choice.step == EMAILS_USE)
+		return compare_thin(plan, request, answer);
+	answer->verdict = choice.step == EMAILS_JOIN ? EMAILS_MUST_JOIN
+						     : EMAILS_MUST_POLL;
+	answer->join = choice.join;
+	for (size_t i = 0; i < choice.reader_count; i++) {
+		const struct emails_key key = { plan->key.root,
+						choice.readers[i] };
+
+		pack_u64(&plan->notes, key.reader);
+		pack_bytes(&plan->notes, emails_reader_name(plan->txn, key));
 	}
-	answer->anchor = plan->anchor;
-	answer->complete = plan->complete;
-	return !err && !has_room(plan->owner, &answer->header) ? ERR_FULL : err;
+	return choice.step == EMAILS_WAIT ? ERR_MOVED : ERR_NONE;
 }
 
 static enum err run_plan(struct query_run *run)

@@ -20,6 +20,7 @@ enum {
 	JUDGE,
 	LIST_AGAIN,
 	NOTE_FOLDERS,
+	POLL,
 	APPLIED
 };
 
@@ -70,7 +71,9 @@ static struct flow_next plan(struct flow *flow)
 	struct emails_sync *sync = flow->owner;
 	struct emails_plan_request request = { .key = sync->reader.key,
 					       .newest_of = sync->newest_of,
-					       .mends = sync->mends };
+					       .mends = sync->mends,
+					       .poll = sync->poll,
+					       .first = sync->first };
 	struct codec codec;
 
 	if (sync->is_abandoned || now_ms(flow) >= sync->until_ms)
@@ -97,7 +100,8 @@ static struct flow_next propose(struct flow *flow, uint64_t anchor,
 				struct slice notes)
 {
 	struct emails_sync *sync = flow->owner;
-	const struct mailgroup_index_emails command = {
+	const struct emails_target *target = &sync->plan.target;
+	struct mailgroup_index_emails command = {
 		.key = sync->reader.key,
 		.anchor = anchor,
 		.version = sync->header.version,
@@ -108,10 +112,32 @@ static struct flow_next propose(struct flow *flow, uint64_t anchor,
 		.modseq = sync->plan.modseq,
 	};
 
+	if (target->reader != 0) {
+		command.key.reader = target->reader;
+		command.version = target->version;
+		command.epoch = target->epoch;
+		command.reader = sync->reader.key.reader;
+	}
+	if (emails_is_common(command.key) && sync->first.epoch != target->epoch)
+		sync->first = *target;
 	return flow_propose(
 		flow, sync->group, MAILGROUP_INDEX_EMAILS,
 		mailgroup_index_emails_encode(&command, flow_command(flow)),
 		APPLIED);
+}
+
+static struct flow_next join(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+	struct emails_note note = { .kind = EMAILS_NOTE_JOIN,
+				    .copy.mailbox = sync->plan.anchor,
+				    .join = sync->plan.join };
+
+	note.join.user = slice_first(sync->reader.user, EMAILS_USER_MAX);
+	note.join.epoch = random_u64(flow->node->random);
+	buf_clear(&sync->request);
+	emails_note_add(&note, &sync->request);
+	return propose(flow, sync->plan.anchor, buf_slice(&sync->request));
 }
 
 static struct flow_next judge(struct flow *flow)
@@ -120,7 +146,7 @@ static struct flow_next judge(struct flow *flow)
 	struct codec codec =
 		codec_decoder(buf_slice(&sync->query.answer), NULL);
 
-	sync->plan.modseq = 0;
+	sync->plan = (struct emails_plan_answer){ .anchor = 0 };
 	emails_plan_answer_fields(&codec, &sync->plan);
 	if (codec_end(&codec))
 		return flow_end(flow, ERR_UNAVAILABLE);
@@ -135,6 +161,11 @@ static struct flow_next judge(struct flow *flow)
 		if (sync->plan.bytes.len == 0)
 			return flow_end(flow, ERR_NONE);
 	}
+	if (sync->plan.verdict == EMAILS_MUST_POLL)
+		return flow_read_index(flow, 0, POLL);
+	if (sync->plan.verdict == EMAILS_MUST_JOIN)
+		return sync->plan.anchor ? join(flow)
+					 : flow_end(flow, ERR_NOTFOUND);
 	if (sync->plan.verdict != EMAILS_OTHER_FOLDERS)
 		return propose(flow, sync->plan.anchor, sync->plan.bytes);
 	if (sync->reader.user.len == 0)
@@ -195,6 +226,59 @@ static struct flow_next note_folders(struct flow *flow)
 		       buf_slice(&sync->request));
 }
 
+/*
+ * A common index gets this reader's folders if no other reader needs it as it
+ * is, and at least half of them need the same.
+ */
+static enum err count_votes(struct flow *flow, struct store_txn *txn)
+{
+	struct emails_sync *sync = flow->owner;
+	const struct emails_join *join = &sync->plan.join;
+	struct unpack readers = unpack_of(sync->plan.bytes);
+	uint64_t listed = sync->folders.digest;
+	enum err err = read_folders(flow, txn);
+	struct emails_reader other = sync->reader;
+	struct emails_folders needs;
+	struct arena arena = { 0 };
+	bool is_needed = false;
+	int lead = 0;
+
+	if (err || sync->folders.digest != listed)
+		return err;
+	while (readers.rest.len > 0 && unpack_ok(&readers) && !is_needed) {
+		other.key.reader = unpack_u64(&readers);
+		other.user = unpack_bytes(&readers, EMAILS_USER_MAX);
+		arena_clear(&arena);
+		if (other.user.len == 0 ||
+		    emails_folders_read(flow->node, txn, &other, &arena,
+					&needs))
+			continue;
+		is_needed = needs.readable == join->folders;
+		lead += needs.readable == sync->folders.readable ? 1 : -1;
+	}
+	arena_fini(&arena);
+	sync->poll = (struct emails_poll){ join->common, join->folders,
+					   !is_needed && lead >= 0 };
+	return ERR_NONE;
+}
+
+static enum err poll_work(struct flow *flow)
+{
+	return flow_read(flow, 0, count_votes);
+}
+
+/* Upkeep does not know the reader's name, so it leaves that index alone. */
+static struct flow_next poll_readers(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+
+	if (sync->reader.user.len > 0)
+		return flow_on_worker(flow, sync->reader.key.reader, poll_work,
+				      PLAN);
+	sync->poll.common = sync->plan.join.common;
+	return flow_go(flow, PLAN);
+}
+
 static struct flow_next applied(struct flow *flow)
 {
 	struct emails_sync *sync = flow->owner;
@@ -207,6 +291,8 @@ static struct flow_next applied(struct flow *flow)
 	if (flow->err)
 		return flow_end(flow, flow->err);
 	emails_header_fields(&codec, &sync->header);
+	if (sync->plan.target.reader != 0 && sync->header.version == 0)
+		return flow_go(flow, PLAN);
 	return flow_end(flow, codec_end(&codec));
 }
 
@@ -214,10 +300,12 @@ static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the directory", refresh, THEN(LIST, PLAN) },
 	[LIST] = { "list the folders", list, THEN(PLAN) },
 	[PLAN] = { "compare the index", plan, THEN(JUDGE), IF_MOVED(REFRESH) },
-	[JUDGE] = { "add changes", judge, THEN(LIST_AGAIN, APPLIED) },
+	[JUDGE] = { "add changes", judge, THEN(LIST_AGAIN, POLL, APPLIED) },
 	[LIST_AGAIN] = { "list the folders again", list_again,
 			 THEN(NOTE_FOLDERS) },
 	[NOTE_FOLDERS] = { "add folders", note_folders, THEN(PLAN, APPLIED) },
+	[POLL] = { "read the rights of other readers", poll_readers,
+		   THEN(PLAN) },
 	[APPLIED] = { "read the result", applied, THEN(PLAN), TAKES_ERRORS,
 		      IF_MOVED(REFRESH) },
 };
@@ -243,6 +331,8 @@ struct flow_next emails_sync_await(struct flow *flow, struct emails_sync *sync,
 	sync->waiter = flow;
 	sync->folders = (struct emails_folders){ .count = 0 };
 	sync->newest = SLICE_NONE;
+	sync->poll = (struct emails_poll){ .common = 0 };
+	sync->first = (struct emails_target){ .reader = 0 };
 	sync->has_begun = false;
 	sync->until_ms = now_ms(flow) + TUNED(emails_sync_ms, EMAILS_SYNC_MS);
 	flow_init(&sync->flow, flow->node, flow->loop, sync);

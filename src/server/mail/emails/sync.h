@@ -39,6 +39,8 @@ struct emails_sync {
 	struct query query;
 	struct buf request;
 	struct emails_plan_answer plan;
+	struct emails_poll poll;
+	struct emails_target first;
 	bool has_begun;
 	uint64_t until_ms;
 };

@@ -5,6 +5,7 @@
 #include "server/mail/emails/upkeep.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/fault.h"
 #include "base/log.h"
@@ -113,6 +114,18 @@ static bool find_waiting(struct emails_upkeep *upkeep, struct store_txn *txn)
 	return true;
 }
 
+static bool awaits_common_index(struct store_txn *txn, struct emails_key key)
+{
+	struct emails_sharing thin;
+	struct emails_header common;
+
+	return emails_sharing_get(txn, key, &thin) && thin.common != 0 &&
+	       emails_header_get(txn,
+				 (struct emails_key){ key.root, thin.common },
+				 &common) &&
+	       common.building;
+}
+
 static bool find_unfinished(struct emails_upkeep *upkeep, struct store_txn *txn)
 {
 	uint64_t time_ms = node_time_ms(upkeep->flow.node);
@@ -123,7 +136,8 @@ static bool find_unfinished(struct emails_upkeep *upkeep, struct store_txn *txn)
 		/* A time in the future counts as long ago. */
 		if (!emails_header_get(txn, upkeep->key, &header) ||
 		    time_ms - header.used_ms < BUILD_IDLE_MS ||
-		    !has_live_folder(txn, upkeep->key))
+		    !has_live_folder(txn, upkeep->key) ||
+		    awaits_common_index(txn, upkeep->key))
 			continue;
 		(void)emails_folder_get(txn, upkeep->key, EMAILS_ALL, &all);
 		upkeep->indexed = all.counts.emails;
@@ -140,6 +154,7 @@ static bool is_useless(struct emails_upkeep *upkeep, struct store_txn *txn)
 
 	upkeep->number = header.version;
 	return !exists || !has_live_folder(txn, key) ||
+	       emails_is_superfluous(txn, key) ||
 	       (key.reader != key.root &&
 		header.used_ms + SHARED_UNUSED_MS <=
 			node_expiry_time_ms(upkeep->flow.node));
@@ -220,6 +235,25 @@ static enum err find_work(struct flow *flow)
 
 /* ---- doing it ---- */
 
+struct label {
+	char text[64];
+};
+
+static struct label label_of(struct emails_key key)
+{
+	struct label label;
+
+	if (emails_is_common(key))
+		(void)snprintf(label.text, sizeof(label.text),
+			       "root %" PRIu64 " for several readers",
+			       key.root);
+	else
+		(void)snprintf(label.text, sizeof(label.text),
+			       "root %" PRIu64 " for user %" PRIu64, key.root,
+			       key.reader);
+	return label;
+}
+
 static struct flow_next find(struct flow *flow)
 {
 	struct emails_upkeep *upkeep = flow->owner;
@@ -273,10 +307,9 @@ static struct flow_next begin(struct flow *flow)
 	}
 	if (upkeep->kind != TASK_BUILD)
 		return flow_read_directory(flow, skip_if_moving, PROPOSE);
-	LOG_INFO("group %u: building the email index of root %" PRIu64
-		 " for user %" PRIu64 ": %" PRIu32 " emails so far",
-		 upkeep->group, upkeep->key.root, upkeep->key.reader,
-		 upkeep->indexed);
+	LOG_INFO("group %u: building the email index of %s: %" PRIu32
+		 " emails so far",
+		 upkeep->group, label_of(upkeep->key).text, upkeep->indexed);
 	upkeep->sync = (struct emails_sync){ .reader.key = upkeep->key,
 					     .group = upkeep->group };
 	return emails_sync_await(flow, &upkeep->sync, BUILT);
@@ -313,9 +346,8 @@ static struct flow_next proposed(struct flow *flow)
 	if (result.more)
 		return flow_go(flow, PROPOSE);
 	if (upkeep->kind == TASK_DROP)
-		LOG_INFO("group %u: deleted the unused email index of root "
-			 "%" PRIu64 " for user %" PRIu64,
-			 upkeep->group, upkeep->key.root, upkeep->key.reader);
+		LOG_INFO("group %u: deleted the unused email index of %s",
+			 upkeep->group, label_of(upkeep->key).text);
 	return flow_go(flow, FIND);
 }
 
@@ -328,14 +360,12 @@ static struct flow_next built(struct flow *flow)
 
 	upkeep->build_has_failed |= has_failed;
 	if (has_failed)
-		LOG_WARN("group %u: cannot build the email index of root "
-			 "%" PRIu64 " for user %" PRIu64 ": %s",
-			 upkeep->group, upkeep->key.root, upkeep->key.reader,
+		LOG_WARN("group %u: cannot build the email index of %s: %s",
+			 upkeep->group, label_of(upkeep->key).text,
 			 err_text(flow->err));
 	if (!flow->err)
-		LOG_INFO("group %u: the email index of root %" PRIu64
-			 " for user %" PRIu64 " is complete",
-			 upkeep->group, upkeep->key.root, upkeep->key.reader);
+		LOG_INFO("group %u: the email index of %s is complete",
+			 upkeep->group, label_of(upkeep->key).text);
 	return flow_go(flow, FIND);
 }
 
@@ -349,14 +379,12 @@ static struct flow_next mended(struct flow *flow)
 	if (flow->err == ERR_NOTFOUND)
 		return flow_go(flow, FIND);
 	if (flow->err)
-		LOG_WARN("group %u: cannot mend the threads of root %" PRIu64
-			 " for user %" PRIu64 ": %s",
-			 upkeep->group, upkeep->key.root, upkeep->key.reader,
+		LOG_WARN("group %u: cannot mend the threads of %s: %s",
+			 upkeep->group, label_of(upkeep->key).text,
 			 err_text(flow->err));
 	else
-		LOG_INFO("group %u: mended the threads of root %" PRIu64
-			 " for user %" PRIu64,
-			 upkeep->group, upkeep->key.root, upkeep->key.reader);
+		LOG_INFO("group %u: mended the threads of %s", upkeep->group,
+			 label_of(upkeep->key).text);
 	return flow_go(flow, FIND);
 }
 

@@ -67,14 +67,18 @@ static bool decode_request(struct slice bytes, struct page *page)
 	return unpack_end(&in) && page->from > 0;
 }
 
-static enum coverage coverage_of(const struct page *page)
+/* Sets `page->key` to the index that has the emails. */
+static enum coverage coverage_of(struct page *page)
 {
-	struct emails_header header;
+	struct emails_source source;
 	struct emails_folder folder;
+	bool may_read = emails_source_get(page->txn, page->key, &source);
 
-	if (!emails_header_get(page->txn, page->key, &header) ||
-	    header.building)
+	if (source.header.version == 0 || source.header.building)
 		return COVERS_NOTHING;
+	if (!may_read)
+		return COVERS_OTHERS;
+	page->key = source.key;
 	(void)emails_folder_get(page->txn, page->key, page->mailbox, &folder);
 	return folder.traits & EMAILS_READ ? COVERS_MAILBOX : COVERS_OTHERS;
 }

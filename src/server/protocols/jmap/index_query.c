@@ -4,7 +4,7 @@
 #include "server/protocols/jmap/index_query.h"
 
 #include "cluster/mailgroup/emails/emails_command.h"
-#include "cluster/mailgroup/emails/emails_keywords.h"
+#include "cluster/mailgroup/emails/emails_thin.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "mail/structure.h"
@@ -28,7 +28,7 @@ struct answerer {
 	struct store_txn *txn;
 	struct buf *out;
 	struct index_request request;
-	struct emails_header header;
+	struct emails_source source;
 	struct buf mailboxes;
 	struct buf keywords;
 	struct buf structure;
@@ -110,7 +110,7 @@ static struct slice structure_of(struct answerer *r,
 	struct inspected copy = { .hash = email->hash, .size = email->size };
 	bool found = false;
 
-	emails_copy_walk(&walk, r->txn, r->request.key,
+	emails_copy_walk(&walk, r->txn, r->source.key,
 			 emails_id_of(&email->hash));
 	while (!found && emails_walk_next(&walk) &&
 	       mailgroup_take_message_key(r->txn, walk.rest, &copy.mailbox,
@@ -134,7 +134,7 @@ static void add_email(struct answerer *r, struct slice id)
 	struct emails_email email;
 	uint64_t mailbox;
 
-	out.exists = emails_email_get(r->txn, r->request.key, id, &email) &&
+	out.exists = emails_email_get(r->txn, r->source.key, id, &email) &&
 		     email.live > 0;
 	out.date_s = email.date_s;
 	out.thread = email.thread;
@@ -144,7 +144,10 @@ static void add_email(struct answerer *r, struct slice id)
 		buf_clear(&r->keywords);
 		while (emails_mailbox_next(&email.mailboxes, &mailbox))
 			pack_u64(&r->mailboxes, mailbox);
-		emails_keywords_of_email(&email, &r->keywords);
+		if (!emails_keywords_for(r->txn, r->source.key,
+					 r->request.key.reader, &email,
+					 &r->keywords))
+			r->err = ERR_STALE;
 		out.hash = email.hash;
 		out.size = email.size;
 		out.mailboxes = buf_slice(&r->mailboxes);
@@ -176,7 +179,7 @@ static void add_counts(struct answerer *r, const struct emails_folder *folder)
 static void scan(struct answerer *r)
 {
 	const struct jmap_read *read = &r->request.read;
-	struct emails_key key = r->request.key;
+	struct emails_key key = r->source.key;
 	struct store_key prefix =
 		emails_number_key(key, EMAILS_ROW_DATE, read->number);
 	struct store_key last = emails_dated_key(
@@ -212,13 +215,37 @@ static void scan(struct answerer *r)
 
 /* ---- other reads ---- */
 
+static void read_common_counts(struct answerer *r)
+{
+	struct emails_folder folder, *folders;
+	struct emails_walk walk;
+	size_t count = 0;
+
+	emails_folder_walk(&walk, r->txn, r->source.key);
+	for (; emails_folder_next(&walk, &folder); count++) {
+		if (mailgroup_is_absent(r->txn, folder.mailbox))
+			r->err = ERR_STALE;
+		buf_add(&r->mailboxes, &folder, sizeof(folder));
+	}
+	emails_walk_end(&walk);
+	folders = (struct emails_folder *)(void *)r->mailboxes.data;
+	emails_count_unread(r->txn, r->source.key, r->request.key.reader,
+			    folders, count);
+	for (size_t i = 0; i < count; i++)
+		add_counts(r, &folders[i]);
+}
+
 static void read_counts(struct answerer *r)
 {
 	struct emails_folder folder;
 	struct emails_walk walk;
 
+	if (emails_is_common(r->source.key)) {
+		read_common_counts(r);
+		return;
+	}
 	emails_walk_begin(&walk, r->txn,
-			  emails_row_key(r->request.key, EMAILS_ROW_FOLDER),
+			  emails_row_key(r->source.key, EMAILS_ROW_FOLDER),
 			  SLICE_NONE);
 	while (emails_folder_next(&walk, &folder))
 		add_counts(r, &folder);
@@ -235,7 +262,7 @@ static void read_threads(struct answerer *r)
 	while (threads.rest.len >= sizeof(uint64_t) && has_room(r)) {
 		buf_clear(&r->mailboxes);
 		emails_walk_begin(&walk, r->txn,
-				  emails_number_key(r->request.key,
+				  emails_number_key(r->source.key,
 						    EMAILS_ROW_THREAD,
 						    unpack_u64(&threads)),
 				  SLICE_NONE);
@@ -252,17 +279,20 @@ static void read_changes(struct answerer *r)
 {
 	const struct jmap_read *read = &r->request.read;
 	enum emails_type type = (enum emails_type)read->type;
-	uint64_t last = r->header.states[type];
-	bool is_known =
-		read->number >= r->header.floors[type] && read->number <= last;
+	struct emails_key key =
+		type == EMAILS_OF_THREAD || type == EMAILS_OF_EMAIL
+			? r->source.key
+			: r->request.key;
+	uint64_t last = r->source.header.states[type];
+	bool is_known = read->number >= r->source.header.floors[type] &&
+			read->number <= last;
 	struct emails_change change;
 
 	pack_u8(r->out, is_known);
 	for (uint64_t n = read->number + 1;
 	     is_known && n <= last && n - read->number <= read->limit &&
 	     has_room(r) &&
-	     row_want(r->txn, emails_change_get(r->txn, r->request.key, type, n,
-						&change));
+	     row_want(r->txn, emails_change_get(r->txn, key, type, n, &change));
 	     n++)
 		jmap_change_add(
 			&(struct jmap_change){ (enum jmap_event)change.event,
@@ -276,7 +306,7 @@ static void read_uids(struct answerer *r)
 	struct emails_copy copy;
 
 	while (uids.rest.len >= sizeof(uint32_t))
-		if (emails_copy_get(r->txn, r->request.key,
+		if (emails_copy_get(r->txn, r->source.key,
 				    r->request.read.number, unpack_u32(&uids),
 				    &copy))
 			buf_add_slice(r->out, copy.id);
@@ -363,11 +393,11 @@ static enum err run_read(struct query_run *run)
 	if (!take_request(run->request, &r.request))
 		return ERR_INVALID;
 	if (r.request.read.kind < JMAP_READ_UPLOAD &&
-	    (!emails_header_get(r.txn, r.request.key, &r.header) ||
-	     r.header.epoch != r.request.epoch ||
-	     r.header.version < r.request.version))
+	    (!emails_source_get(r.txn, r.request.key, &r.source) ||
+	     r.source.header.epoch != r.request.epoch ||
+	     r.source.header.version < r.request.version))
 		return ERR_STALE;
-	states = jmap_states_of(&r.header);
+	states = jmap_states_of(&r.source.header);
 	jmap_states_add(&states, r.out);
 	reads[r.request.read.kind](&r);
 	buf_fini(&r.mailboxes);

@@ -1,0 +1,79 @@
+/*
+ * Finds the common index of a thin one (emails_thin.h).
+ */
+#include "cluster/mailgroup/emails/emails_thin.h"
+
+#include "cluster/mailgroup/mailgroup_row.h"
+#include "raft/apply/row.h"
+
+void emails_sharing_fields(struct codec *codec, struct emails_sharing *sharing)
+{
+	codec_var64(codec, &sharing->generation);
+	codec_var64(codec, &sharing->completed);
+	codec_u64(codec, &sharing->common);
+	codec_u64(codec, &sharing->epoch);
+	codec_var64(codec, &sharing->followed);
+}
+
+bool emails_sharing_get(struct store_txn *txn, struct emails_key key,
+			struct emails_sharing *sharing_r)
+{
+	struct store_key row = emails_row_key(key, EMAILS_ROW_SHARING);
+	struct codec codec;
+
+	*sharing_r = (struct emails_sharing){ 0 };
+	if (key.reader == key.root || !row_find(txn, MAILGROUP_TABLE_EMAILS,
+						store_key_slice(&row), &codec))
+		return false;
+	emails_sharing_fields(&codec, sharing_r);
+	return row_end(txn, &codec);
+}
+
+struct slice emails_reader_name(struct store_txn *txn, struct emails_key key)
+{
+	struct store_key row = emails_row_key(key, EMAILS_ROW_NAME);
+	struct store_value value;
+
+	return store_get(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&row),
+			 &value)
+		       ? value.fields
+		       : SLICE_NONE;
+}
+
+uint64_t emails_common_digest(uint64_t mailbox)
+{
+	struct store_key id = mailgroup_number_key(mailbox);
+
+	return xxh3(store_key_slice(&id));
+}
+
+static void take_log(struct emails_header *header,
+		     const struct emails_header *common, enum emails_type type)
+{
+	header->states[type] = common->states[type];
+	if (header->floors[type] < common->floors[type])
+		header->floors[type] = common->floors[type];
+}
+
+bool emails_source_get(struct store_txn *txn, struct emails_key reader,
+		       struct emails_source *source_r)
+{
+	struct emails_header *header = &source_r->header, common;
+	struct emails_sharing thin, shared;
+
+	source_r->key = reader;
+	if (!emails_header_get(txn, reader, header))
+		return false;
+	if (!emails_sharing_get(txn, reader, &thin) || thin.common == 0)
+		return true;
+	source_r->key.reader = thin.common;
+	if (!emails_header_get(txn, source_r->key, &common) ||
+	    !emails_sharing_get(txn, source_r->key, &shared) ||
+	    common.epoch != thin.epoch || shared.generation != thin.generation)
+		return false;
+	header->version += common.version;
+	header->deliveries = common.deliveries;
+	take_log(header, &common, EMAILS_OF_THREAD);
+	take_log(header, &common, EMAILS_OF_EMAIL);
+	return true;
+}
