@@ -105,6 +105,12 @@ def many_emails(site):
     found = [refusal(owner, "Email/changes", sinceState=state)
              for state in states[:2]]
     site.expect(found == ["cannotCalculateChanges", None], found)
+    site.note("a reader's unread counts")
+    site.node.user(name := site.box + "-reader")
+    imap.ok(f"SETACL INBOX {name} lrs")
+    for method, count in ("Email/query", 1), ("Mailbox/get", 4):
+        call = [method, {"accountId": owner.account}, "0"]
+        site.expect(succeeds(site, [call], name, count), method)
 
 
 @drives("EMAILS_UPLOADS_MAX JMAP_LOADED_MAX message_max")

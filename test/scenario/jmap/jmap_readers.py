@@ -239,7 +239,8 @@ def random_changes_show_as_in_imap():
                 site.group = 3 - site.group
                 site[0].ctl("user", "move", "john", str(site.group))
             elif step % 9 == 0:
-                command = chance.choice(("DELETEACL %s %s", "SETACL %s %s " + ALL))
+                command = chance.choice(("DELETEACL %s %s",
+                                         "SETACL %s %s " + ALL))
                 folder = chance.choice("BC")
                 for name in chance.sample(NAMES, chance.randint(1, 3)):
                     site.john.ok(command % (folder, name))
@@ -248,7 +249,8 @@ def random_changes_show_as_in_imap():
                 site.add(chance.choice("ABC"))
             else:
                 change_mail(chance.choice(readers), chance)
-            if reader in may_reload and not can_follow(followers[reader], reader):
+            if reader in may_reload and not can_follow(followers[reader],
+                                                       reader):
                 followers[reader] = None
             followers[reader] = check(reader, followers[reader])
             may_reload.discard(reader)

@@ -37,6 +37,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/mailgroup/emails_rig.h \
 	test/unit/cluster/mailgroup/test_emails.c \
 	test/unit/cluster/mailgroup/test_emails_model.c \
+	test/unit/cluster/mailgroup/test_emails_thin.c \
 	test/unit/cluster/mailgroup/test_filter.c \
 	test/unit/cluster/mailgroup/test_inline_level.c \
 	test/unit/cluster/mailgroup/test_kept.c \

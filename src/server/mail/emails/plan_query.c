@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "jmap/limits.h"
 #include "jmap/links.h"
 #include "mail/structure.h"
 #include "node/bodies/inspection.h"
@@ -23,6 +24,7 @@
 #define MANY_NEW_EMAILS 100                   /* of one plan: they need room */
 
 _Static_assert(JMAP_LINKS_MAX == EMAIL_LINKS_MAX, "the index takes all links");
+_Static_assert(JMAP_NEWEST_MAX == EMAILS_NEWEST_MAX, "an early query has them");
 
 struct planning {
 	struct query_run *run;

@@ -7,6 +7,7 @@
 #include "cluster/mailgroup/emails/emails_thin.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "io/pool.h"
 #include "mail/structure.h"
 #include "node/bodies/inspection.h"
 #include "raft/apply/row.h"
@@ -16,6 +17,7 @@
 #define ANSWER_MAX (MAIL_STRUCTURE_MAX + 8 * PAGE_BYTES)
 #define PARSED_MAX \
 	((uint64_t)16 * 1024 * 1024) /* bytes of bodies, for a page */
+#define COUNT_LONG_COPIES 20000 /* then a count gives up its worker's place */
 
 _Static_assert(JMAP_EMAIL_ID_SIZE == EMAIL_ID_SIZE &&
 		       (int)JMAP_TYPES == (int)EMAILS_TYPES &&
@@ -219,15 +221,18 @@ static void read_common_counts(struct answerer *r)
 {
 	struct emails_folder folder, *folders;
 	struct emails_walk walk;
-	size_t count = 0;
+	size_t count = 0, copies = 0;
 
 	emails_folder_walk(&walk, r->txn, r->source.key);
 	for (; emails_folder_next(&walk, &folder); count++) {
 		if (mailgroup_is_absent(r->txn, folder.mailbox))
 			r->err = ERR_STALE;
+		copies += folder.copies;
 		buf_add(&r->mailboxes, &folder, sizeof(folder));
 	}
 	emails_walk_end(&walk);
+	if (copies >= COUNT_LONG_COPIES)
+		(void)io_pool_step_aside();
 	folders = (struct emails_folder *)(void *)r->mailboxes.data;
 	emails_count_unread(r->txn, r->source.key, r->request.key.reader,
 			    folders, count);

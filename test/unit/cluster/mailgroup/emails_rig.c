@@ -73,8 +73,8 @@ struct emails_email rig_email(struct rig *rig, uint64_t reader, unsigned body)
 	return email;
 }
 
-static void write_notes(struct rig *rig, uint64_t reader, struct buf *notes,
-			bool complete)
+void rig_write_notes(struct rig *rig, uint64_t reader, struct buf *notes,
+		     bool complete)
 {
 	const struct mailgroup_index_emails command = {
 		.key = rig_key(reader),
@@ -101,7 +101,7 @@ void rig_set_traits(struct rig *rig, uint64_t reader, uint64_t mailbox,
 					       .digest = mailbox << 8 | traits,
 					       .traits = traits },
 			&notes);
-	write_notes(rig, reader, &notes, false);
+	rig_write_notes(rig, reader, &notes, false);
 }
 
 static void add_links(struct emails_plan *plan, const struct mailgroup_row *row,
@@ -126,7 +126,7 @@ bool rig_sync_once(struct rig *rig, uint64_t reader)
 				    .owner = rig };
 
 	cr_assert_eq(emails_plan_make(&plan), ERR_NONE);
-	write_notes(rig, reader, &plan.notes, plan.complete);
+	rig_write_notes(rig, reader, &plan.notes, plan.complete);
 	return plan.complete;
 }
 

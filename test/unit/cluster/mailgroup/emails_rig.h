@@ -48,6 +48,10 @@ enum err rig_append(struct rig *rig, uint64_t mailbox, unsigned body,
 void rig_set_traits(struct rig *rig, uint64_t reader, uint64_t mailbox,
 		    uint8_t traits);
 
+/* Frees `notes`. */
+void rig_write_notes(struct rig *rig, uint64_t reader, struct buf *notes,
+		     bool complete);
+
 /* Applies one plan. True: the index is complete. */
 bool rig_sync_once(struct rig *rig, uint64_t reader);
 void rig_sync(struct rig *rig, uint64_t reader);
