@@ -6,7 +6,9 @@
  */
 #include "cluster/mailgroup/mailgroup_adopt.h"
 
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "raft/apply/meta.h"
 
 /* The version of a shared \Seen before the switch; every intent's is higher. */
 #define STAGED_SEEN_VERSION 1
@@ -262,6 +264,11 @@ static void sync_write(struct adopting *s,
 		else
 			sync_flags(s, one, &old, &s->keywords[i]);
 	}
+	/* No MODSEQ has changed, so email indexes must compare everything. */
+	if (command->seen_only && s->result.changed > 0 &&
+	    level_has(meta_feature_level(s->apply->txn),
+		      FEATURE_COMMON_INDEXES))
+		s->box.row.adoption.index = s->apply->at->index;
 	adopting_close(s);
 }
 

@@ -11,11 +11,10 @@ from concurrent.futures import ThreadPoolExecutor
 import cluster
 import jmap_client
 import murder
-from imap_client import Imap
+from imap_client import Imap, literal
 from jmap.following import (KEYWORDS, Follower, as_emails, can_follow, compare,
                             message, read_imap)
 from jmap_site import User, refused, same
-from polling import until
 
 test = murder.Tests()
 TOP = "Other Users/john/"
@@ -164,8 +163,8 @@ def a_growing_account_gets_one_index():
         check(bob)
         site.add("A", 30)
         check(eve)
-        until(lambda: site[0].log_text().count("deleted the unused") == 2,
-              site[0].diagnosis)
+        with Imap(site[0].imap_port, "ann", mailbox=f'"{TOP}A"') as imap:
+            assert "NIL" not in imap.text("FETCH 1:* THREADID")
         for reader in ann, bob:
             assert site.entries(reader.query) < 10
             check(reader)
@@ -173,8 +172,23 @@ def a_growing_account_gets_one_index():
         check(eve)
         site.john.ok("DELETE Eve")
         check(eve)
-        until(lambda: site[0].log_text().count("deleted the unused") == 3,
-              site[0].diagnosis)
+        site[0].await_log("deleted the unused email index")
+
+
+@test
+def a_new_reader_inherits_nothing_of_a_hidden_folder():
+    if not murder.has_faults():
+        return
+    with Site() as site:
+        ann, bob, _ = site.open(0)
+        site.john.ok("DELETEACL B bob")
+        for folder, year in ("B", 2001), ("A", 2026):
+            site.john.ok(f'APPEND {folder} "01-Nov-{year} 12:00:00 +0000" '
+                         .encode() + literal(message(1)))
+            id, = ann.query()
+        site.john.ok("DELETEACL B ann")
+        same([reader.get("Email", id)["receivedAt"][:4]
+              for reader in (ann, bob)], ["2001", "2026"])
 
 
 @test

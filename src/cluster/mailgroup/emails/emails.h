@@ -34,6 +34,7 @@ enum emails_row {
 	EMAILS_ROW_COPY = 'C',     /* mailbox, UID */
 	EMAILS_ROW_DATE = 'D',     /* mailbox, date, email -> thread */
 	EMAILS_ROW_EMAIL = 'E',    /* email */
+	EMAILS_ROW_FILLED = 'F',   /* mailbox; see emails_may_inherit */
 	EMAILS_ROW_CHANGE = 'G',   /* type, number */
 	EMAILS_ROW_PRESENCE = 'H', /* thread, mailbox -> emails, unread */
 	EMAILS_ROW_LINK = 'L',     /* link -> thread, emails */

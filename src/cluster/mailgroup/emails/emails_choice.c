@@ -1,7 +1,7 @@
 /*
  * In this order, a reader takes a common index that has its folders, one whose
- * other readers want the same change, one without readers, or a new one. So a
- * root has no more common indexes than it has had readers.
+ * other readers want the same change, or a new one. That replaces one without
+ * readers, so a root has no more common indexes than it has had readers.
  */
 #include "cluster/mailgroup/emails/emails_choice.h"
 
@@ -21,6 +21,8 @@ struct known {
 
 /* The most recently used first. */
 struct census {
+	struct store_txn *txn;
+	struct emails_key own;
 	struct buf list;
 	const struct known *all;
 	size_t count;
@@ -38,7 +40,7 @@ static void take_census(struct store_txn *txn, struct emails_key own,
 	struct emails_sharing sharing;
 	struct emails_header header;
 
-	*census_r = (struct census){ .count = 0 };
+	*census_r = (struct census){ .txn = txn, .own = own };
 	while (emails_key_next(txn, &key) && key.root == own.root)
 		if (key.reader != own.reader &&
 		    emails_header_get(txn, key, &header) &&
@@ -79,12 +81,16 @@ static const struct known *find_closest(const struct census *census,
 	for (size_t i = 0; i < census->count; i++) {
 		const struct known *one = &census->all[i];
 
-		if (one->reader < EMAILS_COMMON_FIRST)
+		if (one->reader < EMAILS_COMMON_FIRST ||
+		    (closest && one->folders != folders &&
+		     one->reader != present) ||
+		    !emails_may_inherit(census->txn, census->own,
+					(struct emails_key){ census->own.root,
+							     one->reader }))
 			continue;
 		if (one->folders == folders)
 			return one;
-		if (!closest || one->reader == present)
-			closest = one;
+		closest = one;
 	}
 	return closest;
 }
@@ -92,18 +98,16 @@ static const struct known *find_closest(const struct census *census,
 static void choose_unused(const struct census *census,
 			  struct emails_choice *choice)
 {
-	uint64_t next = EMAILS_COMMON_FIRST;
+	struct emails_key key = { census->own.root, EMAILS_COMMON_FIRST };
+	struct emails_header header;
 
-	for (size_t i = 0; i < census->count; i++) {
-		const struct known *one = &census->all[i];
-
-		if (one->reader >= EMAILS_COMMON_FIRST &&
-		    !consider(census, one, choice))
-			return;
-		if (one->reader >= next)
-			next = one->reader + 1;
-	}
-	choice->join = (struct emails_join){ .common = next };
+	while (emails_header_get(census->txn, key, &header) &&
+	       consider(census, &(struct known){ .reader = key.reader },
+			choice))
+		key.reader++;
+	choice->join = (struct emails_join){ .common = key.reader,
+					     .folders = header.folders,
+					     .replaces = header.version };
 }
 
 static void choose_among(const struct census *census, uint64_t folders,
@@ -168,8 +172,10 @@ void emails_choose(struct store_txn *txn, struct emails_key key,
 
 	*choice_r = (struct emails_choice){ .step = EMAILS_KEEP_OWN };
 	if (emails_is_common(key) || !emails_sharing_get(txn, key, &thin) ||
-	    (thin.common == 0 &&
-	     (emails_has_copies(txn, key) || !is_large(txn, key))))
+	    (thin.common == 0 && !is_large(txn, key)))
+		return;
+	choice_r->step = EMAILS_OUTGROWN;
+	if (thin.common == 0 && emails_has_copies(txn, key))
 		return;
 	choice_r->step = EMAILS_USE;
 	choice_r->join.common = thin.common;
@@ -177,7 +183,8 @@ void emails_choose(struct store_txn *txn, struct emails_key key,
 		return;
 	folders = readable_digest(txn, key);
 	if (thin.common != 0 && emails_header_get(txn, source.key, &common) &&
-	    common.epoch == thin.epoch && common.folders == folders)
+	    common.epoch == thin.epoch && common.folders == folders &&
+	    emails_may_inherit(txn, key, source.key))
 		return;
 	if (emails_incoming(txn, key.root)) {
 		choice_r->step = EMAILS_WAIT;
@@ -188,19 +195,14 @@ void emails_choose(struct store_txn *txn, struct emails_key key,
 	buf_fini(&census.list);
 }
 
-bool emails_is_superfluous(struct store_txn *txn, struct emails_key key)
+bool emails_has_readers(struct store_txn *txn, struct emails_key common)
 {
-	struct emails_key other = { key.root, 0 };
-	bool is_common = emails_is_common(key);
-	struct emails_sharing sharing;
+	struct emails_key key = { common.root, 0 };
+	struct emails_sharing thin;
 
-	if (!emails_sharing_get(txn, key, &sharing) || sharing.common != 0 ||
-	    (!is_common && !is_large(txn, key)))
-		return false;
-	while (emails_key_next(txn, &other) && other.root == key.root)
-		if (other.reader != key.reader &&
-		    emails_sharing_get(txn, other, &sharing) &&
-		    (!is_common || sharing.common == key.reader))
-			return !is_common;
-	return is_common;
+	while (emails_key_next(txn, &key) && key.root == common.root)
+		if (emails_sharing_get(txn, key, &thin) &&
+		    thin.common == common.reader)
+			return true;
+	return false;
 }

@@ -23,6 +23,7 @@ struct emails_poll {
 
 enum emails_step {
 	EMAILS_KEEP_OWN, /* the index is not thin, and stays so */
+	EMAILS_OUTGROWN, /* it is not, but a new one would be */
 	EMAILS_USE,      /* it may be synced with `join.common` */
 	EMAILS_JOIN,
 	EMAILS_POLL, /* `readers` decide whether `join` may be proposed */
@@ -41,10 +42,6 @@ void emails_choose(struct store_txn *txn, struct emails_key key,
 		   const struct emails_poll *poll,
 		   struct emails_choice *choice_r);
 
-/*
- * A common index without readers, or a reader's own one in an account that has
- * grown large and has other readers.
- */
-bool emails_is_superfluous(struct store_txn *txn, struct emails_key key);
+bool emails_has_readers(struct store_txn *txn, struct emails_key common);
 
 #endif

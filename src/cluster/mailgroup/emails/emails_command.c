@@ -39,6 +39,7 @@ static void note_fields(struct codec *codec, struct emails_note *note)
 		codec_u64(codec, &note->join.common);
 		codec_u64(codec, &note->join.folders);
 		codec_u64(codec, &note->join.epoch);
+		codec_var64(codec, &note->join.replaces);
 		codec_bytes(codec, &note->join.user, EMAILS_USER_MAX);
 		if (note->join.common < EMAILS_COMMON_FIRST)
 			codec_fail(codec, ERR_INVALID);

@@ -44,6 +44,7 @@ struct emails_join {
 	uint64_t common;   /* the `reader` of that one's key */
 	uint64_t folders;  /* of that one's header, as the plan saw it */
 	uint64_t epoch;    /* random, for each of the two that begins anew */
+	uint64_t replaces; /* the version of an unused one that has this key */
 	struct slice user; /* the reader's name, for polls; empty: unknown */
 };
 

@@ -115,6 +115,19 @@ bool editing_read(struct editing *e, uint64_t mailbox, uint32_t uid,
 	return true;
 }
 
+struct slice editing_keywords(struct editing *e,
+			      const struct emails_email *email)
+{
+	struct emails_viewer viewer = { .txn = e->w->a->txn,
+					.key = e->w->key,
+					.user = e->command->key.reader };
+	struct buf out = { 0 };
+
+	/* check_fresh refuses an email that has an expunged copy. */
+	(void)emails_keywords_for(&viewer, email, &out);
+	return keep(e, &out);
+}
+
 static size_t count_words(struct slice list)
 {
 	size_t count = 0;
@@ -186,7 +199,6 @@ static enum err load(struct editing *e, size_t *room)
 	const struct mailgroup_message *message = &edit->message;
 	bool creates = edit->kind == EMAILS_CREATE;
 	struct emails_email email;
-	struct buf out = { 0 };
 	struct slice before;
 	size_t cost;
 
@@ -201,9 +213,7 @@ static enum err load(struct editing *e, size_t *room)
 						  email.date_s, SLICE_NONE };
 	if (email.copies > *room)
 		return ERR_TOO_BIG;
-	(void)emails_keywords_for(e->w->a->txn, e->w->key,
-				  e->command->key.reader, &email, &out);
-	before = keep(e, &out);
+	before = editing_keywords(e, &email);
 	cost = cost_of(e, &email, before);
 	if (cost > *room)
 		return ERR_TOO_BIG;

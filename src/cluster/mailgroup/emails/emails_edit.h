@@ -48,6 +48,10 @@ struct slice editing_result(struct editing *e, const struct emails_copy *copy);
 bool editing_read(struct editing *e, uint64_t mailbox, uint32_t uid,
 		  struct emails_copy *copy_r);
 
+/* Those that the reader sees on an email of the index. */
+struct slice editing_keywords(struct editing *e,
+			      const struct emails_email *email);
+
 /* After all checks have passed. */
 void editing_write(struct editing *e);
 

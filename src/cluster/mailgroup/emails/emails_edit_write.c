@@ -292,7 +292,6 @@ void editing_write(struct editing *e)
 {
 	const struct emails_copy *moved;
 	struct emails_email email;
-	struct buf keywords = { 0 };
 
 	for (size_t i = 0; i < e->count; i++)
 		if (!editing_leaves(e, e->copies[i].mailbox))
@@ -310,11 +309,8 @@ void editing_write(struct editing *e)
 			       emails_id_of(&e->body.hash), &email);
 	if (e->edit->kind == EMAILS_CREATE)
 		e->outcome->thread = email.thread;
-	(void)emails_keywords_for(e->w->a->txn, e->w->key,
-				  e->command->key.reader, &email, &keywords);
 	e->outcome->altered =
-		!emails_keywords_eq(buf_slice(&keywords), e->keywords);
-	buf_fini(&keywords);
+		!emails_keywords_eq(editing_keywords(e, &email), e->keywords);
 }
 
 bool editing_has_more_keywords(const struct editing *e)

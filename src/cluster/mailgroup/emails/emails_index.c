@@ -59,6 +59,17 @@ static void note_mended(struct emails_writer *w, struct slice after)
 		  ROW_VERSION, after);
 }
 
+/* An import may change a reader's \Seen, and leave the MODSEQ as it is. */
+static void note_import(struct emails_writer *w,
+			const struct emails_progress *old,
+			const struct emails_progress *now)
+{
+	if (old->modseq == 0 || old->adoption == now->adoption)
+		return;
+	emails_log_unknown(w, EMAILS_OF_EMAIL);
+	emails_log_unknown(w, EMAILS_OF_MAILBOX);
+}
+
 static void apply_note(struct emails_writer *w, const struct emails_note *note)
 {
 	struct emails_folder folder;
@@ -82,6 +93,8 @@ static void apply_note(struct emails_writer *w, const struct emails_note *note)
 		emails_copy_remove(w, note->copy.mailbox, note->copy.uid);
 		break;
 	case EMAILS_NOTE_PROGRESS:
+		if (emails_is_common(w->key))
+			note_import(w, &folder.progress, &note->progress);
 		folder.progress = note->progress;
 		if (is_readable)
 			emails_folder_put(w, &folder);
@@ -127,8 +140,7 @@ bool emails_create(struct emails_writer *w, uint64_t epoch)
 
 	if (emails_drop(w->a, w->key))
 		return false;
-	w->header.epoch = epoch;
-	w->header.building = true;
+	w->header = (struct emails_header){ .epoch = epoch, .building = true };
 	if (level_has(level, FEATURE_MENDED_THREADS))
 		note_mended(w, SLICE_NONE);
 	/* A submission's id is its number, which a lost index had too. */
@@ -151,6 +163,8 @@ static bool finish(struct emails_writer *w,
 
 	(void)emails_sharing_get(w->a->txn, w->key, &sharing);
 	if (sharing.common != 0) {
+		if (command->complete && w->header.building)
+			mailgroup_touched(w->a, command->anchor); /* for push */
 		follows = emails_thin_follow(w, command->complete);
 	} else if (command->complete && w->header.building) {
 		w->header.building = false;

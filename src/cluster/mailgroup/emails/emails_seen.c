@@ -10,10 +10,13 @@
 #include "cluster/mailgroup/emails/emails_thin.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "cluster/mailgroup/move/mailgroup_move.h"
 #include "raft/apply/row.h"
 
 /* A seen message costs a lookup of its thread, and an unseen one does not. */
 #define SEEN_COST 4
+
+#define ARRIVALS_MAX 16384 /* messages since the sync that a read looks at */
 
 static bool has_bit(struct store_txn *txn, struct mailgroup_bits_of of,
 		    uint32_t uid)
@@ -38,6 +41,7 @@ enum emails_seen emails_copy_seen(struct store_txn *txn, uint64_t user,
 		       : EMAILS_IS_UNSEEN;
 }
 
+/* EXPUNGED: one is, and the user has seen all other live copies. */
 static enum emails_seen email_seen(struct store_txn *txn,
 				   struct emails_key common, uint64_t user,
 				   const struct emails_email *email)
@@ -48,22 +52,85 @@ static enum emails_seen email_seen(struct store_txn *txn,
 	struct emails_copy copy;
 
 	emails_copy_walk(&walk, txn, common, emails_id_of(&email->hash));
-	while (seen == EMAILS_IS_SEEN && emails_copy_next(&walk, common, &copy))
-		if (!copy.deleted)
-			seen = emails_copy_seen(txn, user, copy.mailbox,
-						copy.uid);
+	while (seen != EMAILS_IS_UNSEEN &&
+	       emails_copy_next(&walk, common, &copy)) {
+		enum emails_seen one =
+			emails_copy_seen(txn, user, copy.mailbox, copy.uid);
+
+		if (!copy.deleted && one != EMAILS_IS_SEEN)
+			seen = one;
+	}
 	emails_walk_end(&walk);
 	return seen;
 }
 
-bool emails_keywords_for(struct store_txn *txn, struct emails_key key,
-			 uint64_t user, const struct emails_email *email,
-			 struct buf *out)
+static int by_id(const void *a, const void *b)
 {
-	enum emails_seen seen = emails_is_common(key)
-					? email_seen(txn, key, user, email)
+	return memcmp(a, b, EMAIL_ID_SIZE);
+}
+
+/* Lists the unseen messages after the last that the index has of a mailbox. */
+static void list_arrivals(struct emails_viewer *v, uint64_t mailbox,
+			  unsigned *reads)
+{
+	struct mailgroup_walk messages;
+	struct mailgroup_row row;
+	struct emails_walk walk;
+	uint32_t last = 0;
+
+	emails_walk_begin_backwards(
+		&walk, v->txn,
+		emails_number_key(v->key, EMAILS_ROW_COPY, mailbox),
+		SLICE_NONE);
+	if (emails_walk_next(&walk))
+		(void)row_want(v->txn, store_key_take_u32(&walk.rest, &last));
+	emails_walk_end(&walk);
+	mailgroup_walk_begin(&messages, v->txn, mailbox, v->user, last + 1,
+			     UINT32_MAX, MAILGROUP_STATE | MAILGROUP_FIXED);
+	for (; *reads < ARRIVALS_MAX && mailgroup_walk_next(&messages, &row);
+	     ++*reads)
+		if (!(row.flags & (MAILGROUP_SEEN | MAILGROUP_DELETED)))
+			buf_add_slice(v->moved, emails_id_of(&row.hash));
+	mailgroup_walk_end(&messages);
+}
+
+static bool list_moved(struct emails_viewer *v)
+{
+	struct emails_folder folder;
+	struct emails_walk walk;
+	unsigned reads = 0;
+
+	emails_folder_walk(&walk, v->txn, v->key);
+	while (reads < ARRIVALS_MAX && emails_folder_next(&walk, &folder))
+		if (mailgroup_is_absent(v->txn, folder.mailbox))
+			reads = ARRIVALS_MAX;
+		else if (!emails_is_settled(v->txn, &folder))
+			list_arrivals(v, folder.mailbox, &reads);
+	emails_walk_end(&walk);
+	if (v->moved->len > 0)
+		qsort(v->moved->data, v->moved->len / EMAIL_ID_SIZE,
+		      EMAIL_ID_SIZE, by_id);
+	v->has_moved = reads < ARRIVALS_MAX;
+	return v->has_moved;
+}
+
+bool emails_keywords_for(struct emails_viewer *viewer,
+			 const struct emails_email *email, struct buf *out)
+{
+	const struct buf *moved = viewer->moved;
+	enum emails_seen seen = emails_is_common(viewer->key)
+					? email_seen(viewer->txn, viewer->key,
+						     viewer->user, email)
 					: EMAILS_IS_UNSEEN;
 
+	if (seen == EMAILS_IS_EXPUNGED && moved &&
+	    (viewer->has_moved || list_moved(viewer)))
+		seen = moved->len > 0 &&
+				       bsearch(email->hash.octets, moved->data,
+					       moved->len / EMAIL_ID_SIZE,
+					       EMAIL_ID_SIZE, by_id)
+			       ? EMAILS_IS_UNSEEN
+			       : EMAILS_IS_SEEN;
 	if (seen == EMAILS_IS_SEEN)
 		buf_add_slice(out, SLICE_LIT("$seen "));
 	emails_keywords_of_email(email, out);
@@ -166,11 +233,6 @@ static void list_email(struct counter *c, struct slice id)
 	member.thread = email.thread;
 	while (emails_mailbox_next(&email.mailboxes, &member.mailbox))
 		buf_add(&c->members, &member, sizeof(member));
-}
-
-static int by_id(const void *a, const void *b)
-{
-	return memcmp(a, b, EMAIL_ID_SIZE);
 }
 
 static void list_copied(struct counter *c)

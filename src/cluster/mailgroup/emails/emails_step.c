@@ -323,6 +323,7 @@ void mailgroup_apply_emails_step(struct mailgroup_apply *a)
 void mailgroup_recover_emails(struct mailgroup_apply *a)
 {
 	struct emails_key key = { 0, 0 };
+	struct emails_sharing sharing;
 	struct emails_header header;
 
 	while (emails_key_next(a->txn, &key)) {
@@ -332,7 +333,13 @@ void mailgroup_recover_emails(struct mailgroup_apply *a)
 			header.floors[i] = header.states[i] +=
 				MAILGROUP_RECOVER_MODSEQS;
 		header.version += MAILGROUP_RECOVER_MODSEQS;
-		header.deliveries += MAILGROUP_RECOVER_MODSEQS;
+		/* A thin index has these numbers from its common one. */
+		if (emails_sharing_get(a->txn, key, &sharing) &&
+		    sharing.common != 0)
+			header.floors[EMAILS_OF_THREAD] =
+				header.floors[EMAILS_OF_EMAIL] = 0;
+		else
+			header.deliveries += MAILGROUP_RECOVER_MODSEQS;
 		emails_header_put(a, key, &header);
 	}
 }

@@ -13,6 +13,7 @@ void emails_sharing_fields(struct codec *codec, struct emails_sharing *sharing)
 	codec_u64(codec, &sharing->common);
 	codec_u64(codec, &sharing->epoch);
 	codec_var64(codec, &sharing->followed);
+	codec_var64(codec, &sharing->known);
 }
 
 bool emails_sharing_get(struct store_txn *txn, struct emails_key key,
@@ -47,6 +48,42 @@ uint64_t emails_common_digest(uint64_t mailbox)
 	return xxh3(store_key_slice(&id));
 }
 
+bool emails_is_readable(struct store_txn *txn, struct emails_key key,
+			uint64_t mailbox)
+{
+	struct emails_folder folder;
+
+	return emails_folder_get(txn, key, mailbox, &folder) &&
+	       (folder.traits & EMAILS_READ);
+}
+
+bool emails_may_inherit(struct store_txn *txn, struct emails_key reader,
+			struct emails_key common)
+{
+	struct emails_sharing thin;
+	struct emails_header header;
+	struct emails_walk walk;
+	uint64_t mailbox, generation = 0;
+	struct codec codec;
+	bool may = emails_header_get(txn, common, &header);
+
+	(void)emails_sharing_get(txn, reader, &thin);
+	if (thin.common != common.reader || thin.epoch != header.epoch)
+		thin.known = 0;
+	emails_walk_begin(&walk, txn, emails_row_key(common, EMAILS_ROW_FILLED),
+			  SLICE_NONE);
+	while (may && emails_walk_next(&walk) &&
+	       row_want(txn, store_key_take_u64(&walk.rest, &mailbox)) &&
+	       row_of_value(txn, &walk.cursor.value, &codec)) {
+		codec_var64(&codec, &generation);
+		may = row_end(txn, &codec) &&
+		      (generation <= thin.known ||
+		       emails_is_readable(txn, reader, mailbox));
+	}
+	emails_walk_end(&walk);
+	return may;
+}
+
 static void take_log(struct emails_header *header,
 		     const struct emails_header *common, enum emails_type type)
 {
@@ -72,7 +109,7 @@ bool emails_source_get(struct store_txn *txn, struct emails_key reader,
 	    common.epoch != thin.epoch || shared.generation != thin.generation)
 		return false;
 	header->version += common.version;
-	header->deliveries = common.deliveries;
+	header->deliveries = common.deliveries - header->deliveries;
 	take_log(header, &common, EMAILS_OF_THREAD);
 	take_log(header, &common, EMAILS_OF_EMAIL);
 	return true;

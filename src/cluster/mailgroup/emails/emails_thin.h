@@ -29,6 +29,7 @@ struct emails_sharing {
 	uint64_t common; /* the `reader` of its key; 0: this one is not thin */
 	uint64_t epoch;  /* of the common index */
 	uint64_t followed; /* the last of its mailbox changes that is logged */
+	uint64_t known;    /* the last `generation` that was not 0 */
 };
 
 /* False: there is none, and the result is zeroed. */
@@ -41,6 +42,17 @@ struct slice emails_reader_name(struct store_txn *txn, struct emails_key key);
 
 /* A folder's digest in a common index. */
 uint64_t emails_common_digest(uint64_t mailbox);
+
+/*
+ * Mail leaves traces in dates and threads, so a common index keeps the
+ * generation in which each folder last began to have any. True: the reader may
+ * read each of these folders now, or could when it last used that index.
+ */
+bool emails_may_inherit(struct store_txn *txn, struct emails_key reader,
+			struct emails_key common);
+
+bool emails_is_readable(struct store_txn *txn, struct emails_key key,
+			uint64_t mailbox);
 
 /* Where a reader's emails are, and its header as clients see it. */
 struct emails_source {
@@ -66,13 +78,22 @@ enum emails_seen {
 enum emails_seen emails_copy_seen(struct store_txn *txn, uint64_t user,
 				  uint64_t mailbox, uint32_t uid);
 
+/* Reads emails of an index of any kind, in one transaction. */
+struct emails_viewer {
+	struct store_txn *txn;
+	struct emails_key key;
+	uint64_t user;
+	/* Where it finds what IMAP has moved since the sync; NULL: nowhere. */
+	struct buf *moved; /* empty at first; the caller frees it */
+	bool has_moved;
+};
+
 /*
- * Appends the keywords that `user` sees on an email of an index of any kind.
- * False: $seen depends on a copy that has been expunged.
+ * Appends the keywords that the user sees. An email that has been destroyed
+ * since the sync counts as seen. False: $seen is unknown until the next sync.
  */
-bool emails_keywords_for(struct store_txn *txn, struct emails_key key,
-			 uint64_t user, const struct emails_email *email,
-			 struct buf *out);
+bool emails_keywords_for(struct emails_viewer *viewer,
+			 const struct emails_email *email, struct buf *out);
 
 /*
  * Makes the unread counts in `folders` those of `user`. They are all folders of

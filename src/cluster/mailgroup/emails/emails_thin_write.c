@@ -2,13 +2,13 @@
  * Ties a thin index to a common one, and follows that (emails_write.h).
  *
  * Which common index a reader joins affects only the cost. Access depends on
- * one check, has_same_folders, which any change of folders makes necessary.
+ * one check, may_use, which any change of folders makes necessary.
  */
 #include "cluster/mailgroup/emails/emails_write.h"
 #include "raft/apply/row.h"
 
-#define JOIN_FOLDERS_MAX 900  /* that one command adds or removes */
-#define FOLLOW_CHANGES_MAX 64 /* after more, all folders count as changed */
+#define JOIN_FOLDERS_MAX 900   /* that one command adds or removes */
+#define FOLLOW_CHANGES_MAX 900 /* after more, all folders count as changed */
 
 void emails_sharing_put(struct emails_writer *w, struct emails_sharing sharing)
 {
@@ -19,13 +19,35 @@ void emails_sharing_put(struct emails_writer *w, struct emails_sharing sharing)
 		       &codec);
 }
 
-static bool is_readable(struct store_txn *txn, struct emails_key key,
-			uint64_t mailbox)
+static bool was_filled(struct emails_writer *w, uint64_t mailbox)
 {
-	struct emails_folder folder;
+	struct store_key key =
+		emails_number_key(w->key, EMAILS_ROW_FILLED, mailbox);
+	struct store_value value;
 
-	return emails_folder_get(txn, key, mailbox, &folder) &&
-	       (folder.traits & EMAILS_READ);
+	return store_get(w->a->txn, MAILGROUP_TABLE_EMAILS,
+			 store_key_slice(&key), &value);
+}
+
+void emails_common_filled(struct emails_writer *w, uint64_t mailbox)
+{
+	struct emails_sharing sharing;
+	struct codec codec = emails_row_begin(w->a);
+
+	(void)emails_sharing_get(w->a->txn, w->key, &sharing);
+	codec_var64(&codec, &sharing.generation);
+	emails_row_put(w->a,
+		       emails_number_key(w->key, EMAILS_ROW_FILLED, mailbox),
+		       &codec);
+}
+
+/* The log may name mail that arrived there after a reader lost the right. */
+void emails_common_lost(struct emails_writer *w, uint64_t mailbox)
+{
+	if (!was_filled(w, mailbox))
+		return;
+	emails_log_unknown(w, EMAILS_OF_THREAD);
+	emails_log_unknown(w, EMAILS_OF_EMAIL);
 }
 
 /* ---- joining ---- */
@@ -41,7 +63,7 @@ static void list_extra(struct store_txn *txn, struct emails_key key,
 	while (ids->len < JOIN_FOLDERS_MAX * sizeof(uint64_t) &&
 	       emails_folder_next(&walk, &folder))
 		if ((folder.traits & EMAILS_READ) &&
-		    !is_readable(txn, other, folder.mailbox))
+		    !emails_is_readable(txn, other, folder.mailbox))
 			pack_u64(ids, folder.mailbox);
 	emails_walk_end(&walk);
 }
@@ -60,7 +82,7 @@ static void take_folders(struct emails_writer *common, struct emails_key thin)
 		uint64_t id = unpack_u64(&in);
 
 		emails_folder_change(common, id, emails_common_digest(id),
-				     is_readable(txn, thin, id)
+				     emails_is_readable(txn, thin, id)
 					     ? EMAILS_LISTED | EMAILS_READ
 					     : 0);
 	}
@@ -84,8 +106,12 @@ void emails_thin_join(struct emails_writer *w, const struct emails_join *join)
 	    emails_has_copies(w->a->txn, w->key) ||
 	    common.header.folders != join->folders)
 		return;
-	if (!exists && (emails_incoming(w->a->txn, key.root) ||
-			!emails_create(&common, join->epoch)))
+	if (!exists && emails_incoming(w->a->txn, key.root))
+		return;
+	if ((!exists || join->replaces == common.header.version) &&
+	    !emails_create(&common, join->epoch))
+		return;
+	if (join->replaces != 0 && common.header.version != 0)
 		return;
 	take_folders(&common, w->key);
 	if (join->user.len > 0)
@@ -103,8 +129,8 @@ void emails_thin_join(struct emails_writer *w, const struct emails_join *join)
 /* ---- following ---- */
 
 /* A folder that has been taken away has its row until its copies are gone. */
-static bool has_same_folders(struct store_txn *txn, struct emails_key thin,
-			     struct emails_key common)
+static bool may_use(struct store_txn *txn, struct emails_key thin,
+		    struct emails_key common)
 {
 	struct emails_folder folder;
 	struct emails_walk walk;
@@ -116,9 +142,9 @@ static bool has_same_folders(struct store_txn *txn, struct emails_key thin,
 	buf_fini(&missing);
 	emails_folder_walk(&walk, txn, common);
 	while (same && emails_folder_next(&walk, &folder))
-		same = is_readable(txn, thin, folder.mailbox);
+		same = emails_is_readable(txn, thin, folder.mailbox);
 	emails_walk_end(&walk);
-	return same;
+	return same && emails_may_inherit(txn, thin, common);
 }
 
 static void recount_all(struct emails_writer *w, struct emails_key common)
@@ -130,6 +156,10 @@ static void recount_all(struct emails_writer *w, struct emails_key common)
 	while (emails_folder_next(&walk, &folder))
 		buf_add(&w->recounted, &folder.mailbox, sizeof(folder.mailbox));
 	emails_walk_end(&walk);
+	if (w->recounted.len <= FOLLOW_CHANGES_MAX * sizeof(uint64_t))
+		return;
+	buf_clear(&w->recounted);
+	emails_log_unknown(w, EMAILS_OF_MAILBOX);
 }
 
 static void recount_since(struct emails_writer *w,
@@ -141,7 +171,7 @@ static void recount_since(struct emails_writer *w,
 	while (number != last && last - number <= FOLLOW_CHANGES_MAX &&
 	       emails_change_get(w->a->txn, common->key, EMAILS_OF_MAILBOX,
 				 number + 1, &change)) {
-		if (is_readable(w->a->txn, w->key, change.number))
+		if (emails_is_readable(w->a->txn, w->key, change.number))
 			buf_add(&w->recounted, &change.number,
 				sizeof(change.number));
 		number++;
@@ -155,6 +185,7 @@ static void begin_log(struct emails_header *thin,
 		      const struct emails_header *common)
 {
 	thin->building = false;
+	thin->deliveries = common->deliveries;
 	thin->floors[EMAILS_OF_THREAD] = common->states[EMAILS_OF_THREAD];
 	thin->floors[EMAILS_OF_EMAIL] = common->states[EMAILS_OF_EMAIL];
 }
@@ -172,13 +203,13 @@ bool emails_thin_follow(struct emails_writer *w, bool completes)
 	    !emails_sharing_get(txn, common.key, &shared) ||
 	    (completes && shared.completed == 0) ||
 	    (thin.generation != shared.generation &&
-	     !has_same_folders(txn, w->key, common.key)))
+	     !may_use(txn, w->key, common.key)))
 		return false;
 	if (!w->header.building)
 		recount_since(w, &common, thin.followed);
 	else if (completes)
 		begin_log(&w->header, &common.header);
-	thin.generation = shared.generation;
+	thin.known = thin.generation = shared.generation;
 	thin.followed = common.header.states[EMAILS_OF_MAILBOX];
 	emails_sharing_put(w, thin);
 	return true;

@@ -85,14 +85,6 @@ bool emails_drop(struct mailgroup_apply *a, struct emails_key key)
 	return rows == MAILGROUP_ROWS_MAX;
 }
 
-/* Its log may name mail that arrived there after a reader had lost the right.
- */
-static void forget_log(struct emails_header *common)
-{
-	common->floors[EMAILS_OF_THREAD] = common->states[EMAILS_OF_THREAD];
-	common->floors[EMAILS_OF_EMAIL] = common->states[EMAILS_OF_EMAIL];
-}
-
 void emails_folder_put(struct emails_writer *w, struct emails_folder *folder)
 {
 	struct store_key key =
@@ -102,9 +94,8 @@ void emails_folder_put(struct emails_writer *w, struct emails_folder *folder)
 	emails_folder_fields(&codec, folder);
 	if (folder->traits || folder->copies > 0 || folder->counts.emails > 0)
 		emails_row_put(w->a, key, &codec);
-	else if (emails_row_del(w->a, key) && emails_is_common(w->key) &&
-		 folder->mailbox != EMAILS_ALL)
-		forget_log(&w->header);
+	else if (emails_row_del(w->a, key) && emails_is_common(w->key))
+		emails_common_lost(w, folder->mailbox);
 }
 
 /* ---- the log ---- */
@@ -150,6 +141,11 @@ uint64_t emails_log(struct emails_writer *w, enum emails_type type,
 	emails_row_put(w->a, emails_change_key(w->key, type, number), &codec);
 	trim_log(w, type);
 	return number;
+}
+
+void emails_log_unknown(struct emails_writer *w, enum emails_type type)
+{
+	w->header.floors[type] = ++w->header.states[type];
 }
 
 bool emails_writer_open(struct emails_writer *w, struct mailgroup_apply *a,
@@ -472,6 +468,8 @@ static void place_copy(struct emails_writer *w, const struct emails_copy *copy,
 	store_key_u32(&key, copy->uid);
 	set_mark(w->a, key, change > 0);
 	(void)emails_folder_get(w->a->txn, w->key, copy->mailbox, &folder);
+	if (folder.copies == 0 && emails_is_common(w->key))
+		emails_common_filled(w, copy->mailbox);
 	folder.copies += (uint32_t)change;
 	emails_folder_put(w, &folder);
 }

@@ -34,6 +34,9 @@ void emails_folder_change(struct emails_writer *w, uint64_t mailbox,
 uint64_t emails_log(struct emails_writer *w, enum emails_type type,
 		    struct emails_change change);
 
+/* A change that the log does not name: clients must reload. */
+void emails_log_unknown(struct emails_writer *w, enum emails_type type);
+
 /* Deletes a folder that is neither listed nor has copies. */
 void emails_folder_put(struct emails_writer *w, struct emails_folder *folder);
 
@@ -53,6 +56,10 @@ void emails_copy_remove(struct emails_writer *w, uint64_t mailbox,
 void emails_relink(struct emails_writer *w, const struct emails_body *body);
 
 void emails_sharing_put(struct emails_writer *w, struct emails_sharing sharing);
+
+/* A folder of a common index gets its first copy; it has left the index. */
+void emails_common_filled(struct emails_writer *w, uint64_t mailbox);
+void emails_common_lost(struct emails_writer *w, uint64_t mailbox);
 
 /* Does nothing if the plan of `join` is outdated. */
 void emails_thin_join(struct emails_writer *w, const struct emails_join *join);

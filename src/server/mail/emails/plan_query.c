@@ -69,7 +69,7 @@ void emails_plan_answer_fields(struct codec *codec,
 {
 	unsigned verdict = answer->verdict;
 
-	codec_choice(codec, &verdict, EMAILS_CURRENT, EMAILS_MUST_POLL);
+	codec_choice(codec, &verdict, EMAILS_CURRENT, EMAILS_MUST_DROP);
 	answer->verdict = (enum emails_verdict)verdict;
 	emails_header_fields(codec, &answer->header);
 	codec_var64(codec, &answer->anchor);
@@ -85,6 +85,7 @@ void emails_plan_answer_fields(struct codec *codec,
 	target_fields(codec, &answer->target);
 	codec_u64(codec, &answer->join.common);
 	codec_u64(codec, &answer->join.folders);
+	codec_var64(codec, &answer->join.replaces);
 }
 
 static void list_header(struct emails_plan *plan,
@@ -217,17 +218,16 @@ static void add_folders(struct store_txn *txn, struct emails_key key,
  * leaves the last of the space to mail. A full group still takes small changes,
  * which lets its users make room.
  */
-static bool has_room(const struct planning *p,
-		     const struct emails_header *header)
+static bool has_room(const struct planning *p, bool is_new)
 {
 	struct replica *replica = node_replica(p->run->node, p->run->group);
 	struct replica_status status;
 
-	if (!replica || p->new_emails < MANY_NEW_EMAILS)
+	if (!replica)
 		return true;
 	replica_get_status(replica, &status);
 	return !status.full &&
-	       !(header->building && fill_watch_is_near(p->run->node, replica));
+	       !(is_new && fill_watch_is_near(p->run->node, replica));
 }
 
 static enum err compare(struct emails_plan *plan,
@@ -235,6 +235,7 @@ static enum err compare(struct emails_plan *plan,
 			const struct emails_header *header,
 			struct emails_plan_answer *answer)
 {
+	const struct planning *p = plan->owner;
 	enum err err;
 
 	if (request->newest_of != 0 && header->building &&
@@ -254,7 +255,10 @@ static enum err compare(struct emails_plan *plan,
 	if (plan->anchor != 0)
 		answer->anchor = plan->anchor;
 	answer->complete = plan->complete;
-	return !err && !has_room(plan->owner, header) ? ERR_FULL : err;
+	return !err && p->new_emails >= MANY_NEW_EMAILS &&
+			       !has_room(p, header->building)
+		       ? ERR_FULL
+		       : err;
 }
 
 static uint64_t first_folder(struct store_txn *txn, struct emails_key key)
@@ -328,7 +332,12 @@ static enum err judge(struct emails_plan *plan,
 		return ERR_NONE;
 	}
 	emails_choose(plan->txn, plan->key, &request->poll, &choice);
-	if (choice.step == EMAILS_KEEP_OWN)
+	if (choice.step == EMAILS_OUTGROWN && request->anchor != 0 &&
+	    has_room(plan->owner, true)) {
+		answer->verdict = EMAILS_MUST_DROP;
+		return ERR_NONE;
+	}
+	if (choice.step == EMAILS_KEEP_OWN || choice.step == EMAILS_OUTGROWN)
 		return compare(plan, request, &answer->header, answer);
 	answer->target = target_of(plan->key, &answer->header);
 	answer->anchor = first_folder(plan->txn, plan->key);

@@ -39,6 +39,7 @@ enum emails_verdict {
 	EMAILS_MUST_JOIN = 5, /* `join`, without epoch and user */
 	/* `bytes` are the id (u64) and name of each who decides on `join`. */
 	EMAILS_MUST_POLL = 6,
+	EMAILS_MUST_DROP = 7, /* a thin index is to take its place */
 };
 
 struct emails_plan_answer {

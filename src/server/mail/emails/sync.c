@@ -140,6 +140,37 @@ static struct flow_next join(struct flow *flow)
 	return propose(flow, sync->plan.anchor, buf_slice(&sync->request));
 }
 
+/* The command that creates the next index deletes the rest of this one. */
+static struct flow_next drop(struct flow *flow)
+{
+	struct emails_sync *sync = flow->owner;
+	const struct mailgroup_emails_step command = {
+		.action = EMAILS_DROP,
+		.key = sync->reader.key,
+		.number = sync->header.version
+	};
+
+	sync->has_dropped = true;
+	return flow_propose(
+		flow, sync->group, MAILGROUP_EMAILS_STEP,
+		mailgroup_emails_step_encode(&command, flow_command(flow)),
+		APPLIED);
+}
+
+/* A thin index is cheap to complete, unless its common one lacks much. */
+static bool leaves_unbuilt(const struct emails_sync *sync)
+{
+	const struct emails_plan_answer *plan = &sync->plan;
+
+	if (plan->verdict == EMAILS_OTHER_FOLDERS && sync->has_dropped)
+		return false;
+	if (sync->header.version == 0)
+		return sync->only_if_any || sync->only_if_complete;
+	return sync->only_if_complete && sync->header.building &&
+	       (plan->target.reader == 0 ||
+		(plan->verdict == EMAILS_BEHIND && !plan->complete));
+}
+
 static struct flow_next judge(struct flow *flow)
 {
 	struct emails_sync *sync = flow->owner;
@@ -151,26 +182,25 @@ static struct flow_next judge(struct flow *flow)
 	if (codec_end(&codec))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	sync->header = sync->plan.header;
-	if (sync->plan.verdict == EMAILS_CURRENT ||
-	    (sync->only_if_any && sync->header.version == 0) ||
-	    (sync->only_if_complete &&
-	     (sync->header.version == 0 || sync->header.building)))
+	if (sync->plan.verdict == EMAILS_CURRENT || leaves_unbuilt(sync))
 		return flow_end(flow, ERR_NONE);
 	if (sync->plan.verdict == EMAILS_AHEAD) {
 		sync->newest = arena_slice(sync->arena, sync->plan.newest);
 		if (sync->plan.bytes.len == 0)
 			return flow_end(flow, ERR_NONE);
 	}
-	if (sync->plan.verdict == EMAILS_MUST_POLL)
-		return flow_read_index(flow, 0, POLL);
-	if (sync->plan.verdict == EMAILS_MUST_JOIN)
-		return sync->plan.anchor ? join(flow)
-					 : flow_end(flow, ERR_NOTFOUND);
-	if (sync->plan.verdict != EMAILS_OTHER_FOLDERS)
+	if (sync->plan.verdict == EMAILS_BEHIND ||
+	    sync->plan.verdict == EMAILS_AHEAD)
 		return propose(flow, sync->plan.anchor, sync->plan.bytes);
 	if (sync->reader.user.len == 0)
 		return flow_end(flow, ERR_NOTFOUND);
-	return flow_read_index(flow, 0, LIST_AGAIN);
+	if (sync->plan.verdict == EMAILS_MUST_JOIN)
+		return join(flow);
+	if (sync->plan.verdict == EMAILS_MUST_DROP)
+		return drop(flow);
+	return flow_read_index(
+		flow, 0,
+		sync->plan.verdict == EMAILS_MUST_POLL ? POLL : LIST_AGAIN);
 }
 
 static struct flow_next list_again(struct flow *flow)
@@ -228,7 +258,7 @@ static struct flow_next note_folders(struct flow *flow)
 
 /*
  * A common index gets this reader's folders if no other reader needs it as it
- * is, and at least half of them need the same.
+ * is, and at least half of all need the same.
  */
 static enum err count_votes(struct flow *flow, struct store_txn *txn)
 {
@@ -241,7 +271,7 @@ static enum err count_votes(struct flow *flow, struct store_txn *txn)
 	struct emails_folders needs;
 	struct arena arena = { 0 };
 	bool is_needed = false;
-	int lead = 0;
+	int lead = 1;
 
 	if (err || sync->folders.digest != listed)
 		return err;
@@ -267,16 +297,11 @@ static enum err poll_work(struct flow *flow)
 	return flow_read(flow, 0, count_votes);
 }
 
-/* Upkeep does not know the reader's name, so it leaves that index alone. */
 static struct flow_next poll_readers(struct flow *flow)
 {
 	struct emails_sync *sync = flow->owner;
 
-	if (sync->reader.user.len > 0)
-		return flow_on_worker(flow, sync->reader.key.reader, poll_work,
-				      PLAN);
-	sync->poll.common = sync->plan.join.common;
-	return flow_go(flow, PLAN);
+	return flow_on_worker(flow, sync->reader.key.reader, poll_work, PLAN);
 }
 
 static struct flow_next applied(struct flow *flow)
@@ -333,7 +358,7 @@ struct flow_next emails_sync_await(struct flow *flow, struct emails_sync *sync,
 	sync->newest = SLICE_NONE;
 	sync->poll = (struct emails_poll){ .common = 0 };
 	sync->first = (struct emails_target){ .reader = 0 };
-	sync->has_begun = false;
+	sync->has_dropped = sync->has_begun = false;
 	sync->until_ms = now_ms(flow) + TUNED(emails_sync_ms, EMAILS_SYNC_MS);
 	flow_init(&sync->flow, flow->node, flow->loop, sync);
 	flow_start(&sync->flow, &table, ended);

@@ -41,6 +41,7 @@ struct emails_sync {
 	struct emails_plan_answer plan;
 	struct emails_poll poll;
 	struct emails_target first;
+	bool has_dropped; /* the index that it found */
 	bool has_begun;
 	uint64_t until_ms;
 };

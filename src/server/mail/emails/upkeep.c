@@ -114,16 +114,18 @@ static bool find_waiting(struct emails_upkeep *upkeep, struct store_txn *txn)
 	return true;
 }
 
-static bool awaits_common_index(struct store_txn *txn, struct emails_key key)
+/* A thin index waits for its common one, which only its reader can choose. */
+static bool must_wait(struct store_txn *txn, struct emails_key key)
 {
-	struct emails_sharing thin;
 	struct emails_header common;
+	struct emails_choice choice;
 
-	return emails_sharing_get(txn, key, &thin) && thin.common != 0 &&
-	       emails_header_get(txn,
-				 (struct emails_key){ key.root, thin.common },
-				 &common) &&
-	       common.building;
+	emails_choose(txn, key, &(struct emails_poll){ .common = 0 }, &choice);
+	if (choice.step != EMAILS_USE)
+		return choice.step != EMAILS_KEEP_OWN &&
+		       choice.step != EMAILS_OUTGROWN;
+	key.reader = choice.join.common;
+	return emails_header_get(txn, key, &common) && common.building;
 }
 
 static bool find_unfinished(struct emails_upkeep *upkeep, struct store_txn *txn)
@@ -137,7 +139,7 @@ static bool find_unfinished(struct emails_upkeep *upkeep, struct store_txn *txn)
 		if (!emails_header_get(txn, upkeep->key, &header) ||
 		    time_ms - header.used_ms < BUILD_IDLE_MS ||
 		    !has_live_folder(txn, upkeep->key) ||
-		    awaits_common_index(txn, upkeep->key))
+		    must_wait(txn, upkeep->key))
 			continue;
 		(void)emails_folder_get(txn, upkeep->key, EMAILS_ALL, &all);
 		upkeep->indexed = all.counts.emails;
@@ -153,8 +155,9 @@ static bool is_useless(struct emails_upkeep *upkeep, struct store_txn *txn)
 	bool exists = emails_header_get(txn, key, &header);
 
 	upkeep->number = header.version;
+	if (emails_is_common(key))
+		return !exists || !emails_has_readers(txn, key);
 	return !exists || !has_live_folder(txn, key) ||
-	       emails_is_superfluous(txn, key) ||
 	       (key.reader != key.root &&
 		header.used_ms + SHARED_UNUSED_MS <=
 			node_expiry_time_ms(upkeep->flow.node));

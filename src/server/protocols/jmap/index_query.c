@@ -31,6 +31,8 @@ struct answerer {
 	struct buf *out;
 	struct index_request request;
 	struct emails_source source;
+	struct emails_viewer viewer;
+	struct buf moved;
 	struct buf mailboxes;
 	struct buf keywords;
 	struct buf structure;
@@ -146,9 +148,7 @@ static void add_email(struct answerer *r, struct slice id)
 		buf_clear(&r->keywords);
 		while (emails_mailbox_next(&email.mailboxes, &mailbox))
 			pack_u64(&r->mailboxes, mailbox);
-		if (!emails_keywords_for(r->txn, r->source.key,
-					 r->request.key.reader, &email,
-					 &r->keywords))
+		if (!emails_keywords_for(&r->viewer, &email, &r->keywords))
 			r->err = ERR_STALE;
 		out.hash = email.hash;
 		out.size = email.size;
@@ -404,7 +404,12 @@ static enum err run_read(struct query_run *run)
 		return ERR_STALE;
 	states = jmap_states_of(&r.source.header);
 	jmap_states_add(&states, r.out);
+	r.viewer = (struct emails_viewer){ .txn = r.txn,
+					   .key = r.source.key,
+					   .user = r.request.key.reader,
+					   .moved = &r.moved };
 	reads[r.request.read.kind](&r);
+	buf_fini(&r.moved);
 	buf_fini(&r.mailboxes);
 	buf_fini(&r.keywords);
 	buf_fini(&r.structure);

@@ -5,6 +5,7 @@
 
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/emails/emails_thin.h"
+#include "cluster/mailgroup/mailgroup_adopt.h"
 #include "emails_rig.h"
 #include "raft/apply/meta.h"
 
@@ -81,7 +82,7 @@ static void tear_down(void)
 
 TestSuite(emails_thin, .init = set_up, .fini = tear_down);
 
-Test(emails_thin, another_readers_folder_stops_access_until_its_mail_is_gone)
+Test(emails_thin, another_readers_folder_stops_access_for_good)
 {
 	rig_set_traits(&rig, ANN, 2, RIG_ALL_RIGHTS);
 	join(ANN);
@@ -93,9 +94,55 @@ Test(emails_thin, another_readers_folder_stops_access_until_its_mail_is_gone)
 	cr_assert_not(may_read(BOB));
 	cr_assert_not(follows(BOB));
 	rig_sync(&rig, COMMON);
+	cr_assert_not(follows(BOB));
+}
+
+Test(emails_thin, a_lost_folder_stops_access_until_its_mail_is_gone)
+{
+	rig_set_traits(&rig, BOB, 1, EMAILS_LISTED);
+	join(BOB);
+	cr_assert_not(may_read(BOB));
+	rig_sync(&rig, COMMON);
 	cr_assert(follows(BOB));
 	cr_assert_not(follows(ANN));
-	cr_assert_eq(destroy(BOB, 2), ERR_NOTFOUND);
+	cr_assert_eq(destroy(BOB, 1), ERR_NOTFOUND);
+}
+
+static bool has_seen(uint64_t user, unsigned body)
+{
+	struct emails_email email = rig_email(&rig, COMMON, body);
+	struct buf moved = { 0 }, keywords = { 0 };
+	struct emails_viewer viewer = { .txn = machine_ask(&rig.g.m),
+					.key = rig_key(COMMON),
+					.user = user,
+					.moved = &moved };
+	bool seen;
+
+	email.keywords = SLICE_NONE;
+	cr_assert(emails_keywords_for(&viewer, &email, &keywords));
+	seen = keywords.len > 0;
+	buf_fini(&moved);
+	buf_fini(&keywords);
+	return seen;
+}
+
+Test(emails_thin, seen_follows_a_move_before_the_next_sync)
+{
+	struct uid_range uids = { 1, 2 };
+	const struct mailgroup_copy move = { .source = 1,
+					     .target = rig_target(3),
+					     .move = true,
+					     .uids = { .ranges = &uids,
+						       .count = 1 } };
+
+	cr_assert_not(rig_append(&rig, 1, 5, "$seen "));
+	rig_set_traits(&rig, ANN, 3, RIG_ALL_RIGHTS);
+	join(ANN);
+	rig_sync(&rig, COMMON);
+	cr_assert_not(RIG_APPLY(&rig, copy, MAILGROUP_COPY, &move));
+	cr_assert(has_seen(1, 5));
+	cr_assert_not(has_seen(1, 1));
+	cr_assert_not(has_seen(ANN, 5));
 }
 
 Test(emails_thin, a_lost_right_stops_access_at_once)
@@ -120,4 +167,30 @@ Test(emails_thin, an_index_of_an_older_release_stays_whole)
 	rig_sync(&rig, 1);
 	cr_assert_eq(rig_email(&rig, 1, 2).live, 1);
 	cr_assert(may_read(BOB));
+}
+
+Test(emails_thin, an_imported_seen_changes_the_state_of_any_index)
+{
+	struct mailgroup_adopt_flags one = { .uid = 1 };
+	const struct mailgroup_adopt_sync import = { .target = { 1, RIG_ROOT,
+								 1 },
+						     .user = 1,
+						     .seen_only = true,
+						     .messages = &one,
+						     .count = 1 };
+	const uint64_t indexes[] = { 1, COMMON };
+	uint64_t states[2][ARRAY_LEN(indexes)];
+
+	for (size_t turn = 0; turn < 2; turn++) {
+		one.flags = turn ? MAILGROUP_SEEN : 0;
+		cr_assert_not(RIG_APPLY(&rig, adopt_sync, MAILGROUP_ADOPT_SYNC,
+					&import));
+		for (size_t i = 0; i < ARRAY_LEN(indexes); i++) {
+			rig_sync(&rig, indexes[i]);
+			states[turn][i] = rig_header(&rig, indexes[i])
+						  .states[EMAILS_OF_EMAIL];
+		}
+	}
+	for (size_t i = 0; i < ARRAY_LEN(indexes); i++)
+		cr_assert_gt(states[1][i], states[0][i]);
 }
