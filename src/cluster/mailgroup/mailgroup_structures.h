@@ -1,6 +1,7 @@
 /*
- * STRUCTURES replaces cached MIME structures that an earlier release has made.
- * Clients see no change, as readers distrust those structures anyway.
+ * STRUCTURES replaces cached MIME structures that an earlier release has made,
+ * or adds those that did not fit the command of their messages. Clients see no
+ * change, as readers have parsed those messages until then.
  */
 #ifndef CLUSTER_MAILGROUP_STRUCTURES_H
 #define CLUSTER_MAILGROUP_STRUCTURES_H

@@ -14,6 +14,7 @@
 #include "raft/apply/slots.h"
 #include "node/core/node.h"
 #include "node/bodies/upload.h"
+#include "node/jobs/late_structures.h"
 
 static void finish(struct claim_run *run, enum err err)
 {
@@ -40,6 +41,26 @@ static struct buf *body_of(struct claim_run *run)
 
 /* ---- END ---- */
 
+static void structures_sent(void *run)
+{
+	finish(run, ERR_NONE);
+}
+
+static void send_structures(struct claim_run *run)
+{
+	late_structures_send(&(struct late_structures){
+		.node = run->node,
+		.home = run->home,
+		.group = run->group,
+		.mailbox = run->claim.target.mailbox,
+		.first_uid = run->first_uid,
+		.messages = run->messages,
+		.count = run->count,
+		.done = structures_sent,
+		.arg = run,
+	});
+}
+
 static void ended(struct proposal *proposal)
 {
 	struct claim_run *run = proposal->owner;
@@ -47,7 +68,10 @@ static void ended(struct proposal *proposal)
 
 	if (!err)
 		CRASH_POINT("move_ended");
-	finish(run, err);
+	if (!err && run->omits_structures && run->first_uid != 0)
+		send_structures(run);
+	else
+		finish(run, err);
 }
 
 /* Model step M8. */
@@ -64,6 +88,7 @@ static void end(struct claim_run *run, enum err refusal, uint32_t first_uid)
 	enum err err = mailgroup_claim_end_encode(&command, body_of(run));
 
 	MUST(err == ERR_NONE);
+	run->first_uid = first_uid;
 	run->proposal.kind = MAILGROUP_CLAIM_END;
 	if (source) /* its replica may have left this node meanwhile */
 		proposer_propose(source, &run->proposal, ended);
@@ -149,9 +174,9 @@ static void append(struct claim_run *run)
 	enum err err = mailgroup_append_encode(&command, body_of(run));
 
 	if (err == ERR_LIMIT) {
-		/* They are made from the bodies when asked for. */
-		for (size_t i = 0; i < run->count; i++)
-			run->messages[i].structure = SLICE_NONE;
+		run->omits_structures = true;
+		command.messages = late_structures_omit(
+			run->messages, run->count, &run->arena);
 		err = mailgroup_append_encode(&command, &run->proposal.body);
 	}
 	MUST(err == ERR_NONE); /* CLAIM has seen to it */

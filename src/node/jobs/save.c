@@ -18,6 +18,10 @@
 #include "node/core/node.h"
 #include "node/core/node_courier.h"
 #include "node/core/trust/trust.h"
+#include "node/jobs/late_structures.h"
+
+/* Structures that all saves together keep beyond what their commands carry. */
+#define LATE_BYTES_MAX (16 * LATE_STRUCTURES_MAX)
 
 struct save_body {
 	struct list link;
@@ -53,9 +57,11 @@ struct save {
 	struct proposal proposal;
 
 	struct list bodies;
-	struct upload *kept;    /* the only body, while it is in memory */
-	size_t pending;         /* bodies that are not uploaded */
-	size_t structure_bytes; /* of the others */
+	struct upload *kept;       /* the only body, while it is in memory */
+	size_t pending;            /* bodies that are not uploaded */
+	size_t structure_bytes;    /* of the others */
+	atomic_size_t *late_total; /* of save_keep_structures; or NULL */
+	size_t late_bytes;         /* its share of that */
 	struct buf hashes;
 
 	struct offer offer;
@@ -113,6 +119,9 @@ void save_free(struct save **savep)
 	*savep = NULL;
 	if (!save)
 		return;
+	if (save->late_bytes > 0)
+		atomic_fetch_sub(save->late_total, save->late_bytes);
+	save->late_total = NULL;
 	save->event = NULL;
 	save->freed =
 		save->state == SAVE_RESERVING || save->state == SAVE_COMMITTING;
@@ -250,6 +259,19 @@ static void reserved_for_uploads(struct proposal *proposal)
 
 /* ---- bodies ---- */
 
+static bool admit_structure(struct save *save, size_t bytes)
+{
+	save->structure_bytes += bytes;
+	if (save->structure_bytes <= COMMAND_MAX)
+		return true;
+	if (!save->late_total || save->structure_bytes > LATE_STRUCTURES_MAX ||
+	    atomic_load(save->late_total) + bytes > LATE_BYTES_MAX)
+		return false;
+	atomic_fetch_add(save->late_total, bytes);
+	save->late_bytes += bytes;
+	return true;
+}
+
 static void upload_changed(struct upload *upload, void *arg)
 {
 	struct save_body *body = arg;
@@ -261,12 +283,15 @@ static void upload_changed(struct upload *upload, void *arg)
 		save->pending--;
 		if (!save->err)
 			save->err = as_refusal(result.err);
-		/* Keep no more structures than one command can carry. */
-		save->structure_bytes += result.structure.len;
-		if (save->structure_bytes > COMMAND_MAX)
+		if (!admit_structure(save, result.structure.len))
 			upload_drop_structure(upload);
 	}
 	notify(save);
+}
+
+void save_keep_structures(struct save *save, atomic_size_t *total)
+{
+	save->late_total = total;
 }
 
 void save_set_user(struct save *save, uint64_t user)

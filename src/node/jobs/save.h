@@ -14,6 +14,8 @@
 #ifndef NODE_JOBS_SAVE_H
 #define NODE_JOBS_SAVE_H
 
+#include <stdatomic.h>
+
 #include "cluster/mailgroup/mailgroup_command.h"
 
 struct io_loop;
@@ -47,6 +49,12 @@ void save_add_group(struct save *save, uint32_t group);
 
 /* Before save_begin: the user whose share of the links the bodies take. */
 void save_set_user(struct save *save, uint64_t user);
+
+/*
+ * Keeps more structures than a command carries, for late_structures.h. `total`
+ * counts their bytes in all saves of the node, which is bounded.
+ */
+void save_keep_structures(struct save *save, atomic_size_t *total);
 
 /* A `size` that keeps the body out of the command, for bulk work. */
 #define SAVE_UPLOAD UINT64_MAX

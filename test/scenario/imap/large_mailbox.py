@@ -142,7 +142,7 @@ def assert_ids_are_found(node):
             assert search(imap, "CHARSET UTF-8 " + keys) == wanted, keys
 
 
-def id_search_reads_bodies(node, user="john"):
+def id_search_reads_bodies(node, user="john", last=None):
     def bytes_read():
         io = pathlib.Path("/proc/%d/io" % node.process.pid).read_text()
         return int(re.search(r"rchar: (\d+)", io)[1])
@@ -151,7 +151,7 @@ def id_search_reads_bodies(node, user="john"):
     node.start()
     imap = Imap(node.imap_port, user, mailbox="INBOX")
     before = bytes_read()
-    assert search(imap, "1:%d HEADER Message-ID two" % len(PLAIN_IDS))
+    assert search(imap, f"1:{last or len(PLAIN_IDS)} HEADER Message-ID two")
     return bytes_read() - before > 25_000
 
 
@@ -177,6 +177,35 @@ def message_ids_are_searched_without_bodies():
         node.user("john")
         store_ids(node)
         assert_ids_are_cached(node)
+
+
+@test
+def structures_that_do_not_fit_one_command_are_stored():
+    users = "john", "jane", "joe"
+    with murder.Node(settings="mail_groups = 3;") as node:
+        assert len({node.user(user) for user in users}) == 3
+        for user in users[1:]:
+            Imap(node.imap_port, user).ok("SETACL INBOX john lri")
+        john = Imap(node.imap_port, "john", mailbox="INBOX")
+        john.ok(b"APPEND INBOX " + b" ".join(literal(
+            b"Message-ID: <two%d@x>\r\nSubject: %s\r\n\r\n"
+            % (n, b"".join(murder.noise(n, 1500).split())))
+            for n in range(150)))
+        envelopes = john.ok("FETCH 1:* ENVELOPE")
+
+        def check(user):
+            # Start-up jobs may read at the same time.
+            assert not all(id_search_reads_bodies(node, user, "*")
+                           for _ in range(3)), user
+            assert Imap(node.imap_port, user, mailbox="INBOX").ok(
+                "FETCH 1:* ENVELOPE") == envelopes
+
+        check("john")
+        for verb, user in ("COPY", "jane"), ("MOVE", "joe"):
+            Imap(node.imap_port, "john", mailbox="INBOX").ok(
+                f'{verb} 1:* "Other Users/{user}"')
+            check(user)
+        node.verify()
 
 
 @test

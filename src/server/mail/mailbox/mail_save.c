@@ -57,3 +57,20 @@ struct flow_next mail_save_commit(struct flow *flow, struct save *save,
 	save_commit(save, group, encode, flow->owner, committed, flow);
 	return flow_wait(next);
 }
+
+static void structures_sent(void *flow)
+{
+	flow_resume(flow, ERR_NONE);
+}
+
+struct flow_next mail_save_structures(struct flow *flow,
+				      struct late_structures late,
+				      unsigned next)
+{
+	late.node = flow->node;
+	late.home = flow->home;
+	late.done = structures_sent;
+	late.arg = flow;
+	late_structures_send(&late);
+	return flow_wait(next);
+}

@@ -5,6 +5,7 @@
 #define SERVER_MAILBOX_MAIL_SAVE_H
 
 #include "node/flow/flow.h"
+#include "node/jobs/late_structures.h"
 #include "node/jobs/save.h"
 
 /* A save that a stopping node waits for. */
@@ -29,5 +30,10 @@ static inline struct slice mail_save_result(const struct save *save)
 {
 	return buf_slice(&save_proposal(save)->result);
 }
+
+/* late_structures_send. `late` needs only its messages and their place. */
+must_use struct flow_next mail_save_structures(struct flow *flow,
+					       struct late_structures late,
+					       unsigned next);
 
 #endif

@@ -16,6 +16,7 @@ struct mail_service {
 	atomic_uint seats;           /* channels served so far */
 	unsigned moves;              /* running MOVEs between groups (atomic) */
 	atomic_uint watches;         /* users of the feeds */
+	atomic_size_t late_bytes;    /* for save_keep_structures */
 	struct notify_feeds *feeds;
 	struct cold_reads *cold_reads;
 	struct recent_marks *recent;

@@ -18,6 +18,7 @@
 #include "server/mail/mailbox/imap_copy.h"
 #include "server/mail/mailbox/imap_reroute.h"
 #include "server/mail/mailbox/mail_save.h"
+#include "server/mail/mailbox/mail_service.h"
 #include "server/mail/mailbox/mail_log.h"
 
 /*
@@ -86,6 +87,8 @@ enum err append_upload_begin(struct mail_handle *handle, struct slice name,
 			shared_reads_mark(&access->loop->directory_reads);
 		handle->save_arrivals = handle->indexes.arrivals;
 		save_set_user(handle->save, access->user.id);
+		save_keep_structures(handle->save,
+				     &node->server->mail->late_bytes);
 		save_add_group(handle->save, found.group);
 	}
 	upload = (struct imap_upload *)save_begin(handle->save, size);
@@ -155,6 +158,8 @@ struct append_op {
 	struct shared_read directory;
 	struct imap_found found;
 	uint64_t source; /* REPLACE within the group: the selected mailbox */
+	/* The messages with their structures, if those did not fit. */
+	const struct mailgroup_message *whole;
 };
 
 static struct imap_ask_append *append_ask(struct append_op *op)
@@ -172,6 +177,7 @@ enum {
 	FIND,
 	COMMIT,
 	REPORT,
+	STRUCTURES,
 };
 
 /* A shared read index may be older than input that came after save_began. */
@@ -273,12 +279,16 @@ static enum err encode(void *arg, struct save_command *command)
 		.keep_ms = op->flow->node->settings->keep_expunged_ms,
 		.append = append,
 	};
+	enum err err;
 
 	for (size_t i = 0; i < ask->count; i++)
 		messages[i] = message_of(&ask->messages[i], op->found.rights);
 	command->kind = op->source ? MAILGROUP_REPLACE : MAILGROUP_APPEND;
-	return op->source ? mailgroup_replace_encode(&replace, command->out)
-			  : mailgroup_append_encode(&append, command->out);
+	err = op->source ? mailgroup_replace_encode(&replace, command->out)
+			 : mailgroup_append_encode(&append, command->out);
+	if (err == ERR_LIMIT)
+		op->whole = messages;
+	return err;
 }
 
 static struct flow_next commit(struct flow *flow)
@@ -318,14 +328,31 @@ static struct flow_next report(struct flow *flow)
 		ask->uidvalidity = op->found.uidvalidity;
 	uidset_add(&ask->uids, result.first_uid,
 		   result.first_uid + result.count - 1);
-	return flow_end(flow, ERR_NONE);
+	return op->whole ? flow_go(flow, STRUCTURES) : flow_end(flow, ERR_NONE);
+}
+
+static struct flow_next add_structures(struct flow *flow)
+{
+	struct append_op *op = flow->owner;
+	const struct imap_ask_append *ask = append_ask(op);
+	const struct late_structures late = {
+		.group = op->found.group,
+		.mailbox = op->found.target.mailbox,
+		.first_uid = ask->uids.ranges[0].first,
+		.messages = op->whole,
+		.count = ask->count,
+	};
+
+	return mail_save_structures(flow, late, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the directory", refresh, THEN(FIND) },
 	[FIND] = { "find the mailbox", find, THEN(COMMIT) },
 	[COMMIT] = { "commit the messages", commit, THEN(REPORT) },
-	[REPORT] = { "report the UIDs", report, THEN(FIND), TAKES_ERRORS },
+	[REPORT] = { "report the UIDs", report, THEN(FIND, STRUCTURES),
+		     TAKES_ERRORS },
+	[STRUCTURES] = { "add the MIME structures", add_structures, THEN_END },
 };
 
 const struct imap_op_type op_append =

@@ -22,8 +22,9 @@ struct copy_across {
 	struct arena arena; /* of this chunk's messages */
 	struct mailgroup_message *messages;
 	size_t count;
-	struct uidset source;      /* their UIDs */
-	struct imap_ask_rows rows; /* of a source that is elsewhere */
+	struct late_structures late; /* has messages if theirs did not fit */
+	struct uidset source;        /* their UIDs */
+	struct imap_ask_rows rows;   /* of a source that is elsewhere */
 };
 
 void copy_across_free(struct copy_across **acrossp)
@@ -154,21 +155,29 @@ static void halve(struct copy_across *across)
 	across->op->stages = true;
 }
 
-/* Structures are made from the bodies when asked for; keywords are needed. */
+/* Structures can follow in other commands; keywords cannot. */
 static enum err encode_to_fit(void *op, struct save_command *command)
 {
 	struct copy_across *across = ((struct copy_op *)op)->across;
 	enum err err = encode(across, command);
 
-	for (size_t i = 0; err == ERR_LIMIT && i < across->count; i++)
-		across->messages[i].structure = SLICE_NONE;
-	if (err == ERR_LIMIT)
+	if (err == ERR_LIMIT && !across->late.messages) {
+		across->late.messages = across->messages;
+		across->messages = late_structures_omit(
+			across->messages, across->count, &across->arena);
 		err = encode(across, command);
+	}
 	while (err == ERR_LIMIT && across->count > 1) {
 		halve(across);
 		err = encode(across, command);
 	}
 	return err;
+}
+
+static void take_uids(struct copy_op *op, uint32_t first_uid)
+{
+	copy_add_pairs(op, &op->across->source, first_uid);
+	op->across->late.first_uid = first_uid;
 }
 
 static enum err take_appended(struct copy_op *op, struct slice payload)
@@ -178,7 +187,7 @@ static enum err take_appended(struct copy_op *op, struct slice payload)
 		command_payload_err(mailgroup_append_result(payload, &result));
 
 	if (!err)
-		copy_add_pairs(op, &op->across->source, result.first_uid);
+		take_uids(op, result.first_uid);
 	return err;
 }
 
@@ -193,7 +202,7 @@ static enum err take_staged(struct copy_op *op, struct slice payload)
 	uidset_fini(&result.copied);
 	if (!err) {
 		op->staged = result.staged;
-		copy_add_pairs(op, &op->across->source, result.first_uid);
+		take_uids(op, result.first_uid);
 	}
 	return err;
 }
@@ -206,6 +215,7 @@ enum {
 	RECEIVE,
 	SAVE,
 	RESULT,
+	STRUCTURES,
 };
 
 static struct flow_next next_chunk(struct flow *flow)
@@ -284,7 +294,18 @@ static struct flow_next read_result(struct flow *flow)
 	return flow_check(flow,
 			  op->stages ? take_staged(op, payload)
 				     : take_appended(op, payload),
-			  NEXT);
+			  across->late.messages ? STRUCTURES : NEXT);
+}
+
+static struct flow_next add_structures(struct flow *flow)
+{
+	struct copy_op *op = flow->owner;
+	struct late_structures *late = &op->across->late;
+
+	late->group = op->found.group;
+	late->mailbox = op->found.target.mailbox;
+	late->count = op->across->count;
+	return mail_save_structures(flow, *late, NEXT);
 }
 
 static const struct flow_step steps[] = {
@@ -294,8 +315,10 @@ static const struct flow_step steps[] = {
 		      TAKES_ERRORS },
 	[SAVE] = { "store the copies", save, THEN(NEXT, READ, RESULT),
 		   TAKES_ERRORS },
-	[RESULT] = { "note the new UIDs", read_result, THEN(NEXT),
+	[RESULT] = { "note the new UIDs", read_result, THEN(NEXT, STRUCTURES),
 		     TAKES_ERRORS },
+	[STRUCTURES] = { "add the MIME structures", add_structures,
+			 THEN(NEXT) },
 };
 
 const struct flow_table copy_to_group =
