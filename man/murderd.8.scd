@@ -647,7 +647,9 @@ Behaviour and limits that clients can notice:
 - After login, a command line is limited to 1,088 KiB and each string in it to
   128 KiB.
 - A message can have 128 keywords, and a mailbox 4,224 different ones. STORE and
-  APPEND refuse further ones. COPY, MOVE and deliveries leave them out.
+  APPEND refuse further ones. COPY, MOVE and deliveries leave them out, and
+  each replica logs "stored without keywords" with the mailbox's id, which
+  *murderctl --json mailbox list* shows.
 - APPEND refuses an empty message, and a NUL unless the literal is binary. LMTP
   accepts a NUL.
 - BODY[] and its sections return a NUL as the byte 0x80. BINARY returns the NUL.

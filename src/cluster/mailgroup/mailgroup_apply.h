@@ -146,6 +146,7 @@ struct mailgroup_names {
 	struct tree met;
 	struct tree added;               /* the new ones of them, by name */
 	struct more_keywords_used *used; /* with those; NULL: not read yet */
+	struct slice left_out;           /* the first name that got no number */
 };
 
 /* The numbers of names, new ones where needed; LIMIT: all are in use. */
@@ -157,7 +158,8 @@ mailgroup_names_intern(struct mailgroup_apply *a, struct mailgroup_names *names,
 
 /*
  * The same for a message that is copied or delivered. From
- * FEATURE_MORE_KEYWORDS on, it leaves out the names that get no number.
+ * FEATURE_MORE_KEYWORDS on, it leaves out the names that get no number, and
+ * mailgroup_names_store logs that.
  */
 must_use enum err
 mailgroup_names_carry(struct mailgroup_apply *a, struct mailgroup_names *names,

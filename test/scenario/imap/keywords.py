@@ -84,6 +84,36 @@ def a_full_mailbox_takes_moved_mail_and_reuses_numbers():
 
 
 @test
+def keywords_that_are_left_out_are_logged():
+    with murder.Node(settings="mail_groups = 2;") as node:
+        assert node.user("john") != node.user("jane")
+        john, jane = (Imap(node.imap_port, name) for name in ("john", "jane"))
+        john.ok("CREATE Full")
+        john.ok("SETACL Full jane lrwi")
+        fill(john, "Full")
+        full, = node.ctl("mailbox", "list", "user.john.Full")["mailboxes"]
+        john.no("APPEND Full (refused) {1+}\r\nx", "[LIMIT]")
+        lost = []
+        for imap, name in (john, "Full"), (jane, "Other Users/john/Full"):
+            for verb in "COPY", "MOVE":
+                lost.append(f"lost{len(lost)}")
+                imap.append("INBOX", message(99), lost[-1])
+                imap.ok("SELECT INBOX")
+                imap.ok(f'{verb} * "{name}"')
+        node.ctl("sieve", "put", "john", "main", "-", "--activate", stdin=(
+            'require ["fileinto", "imap4flags"];'
+            f'fileinto :flags "filed k0x0 {"w" * 101}" "Full";'))
+        with node.lmtp() as lmtp:
+            lmtp.deliver("a@example.org", ["john"], message(100))
+        assert keywords(node.imap_port, "Full")[MESSAGES:] == [
+            *[set()] * len(lost), {"k0x0"}]
+        node.await_log('user john: mail is stored without keywords such as "ww')
+        node.await_log('such as "filed"')
+        assert re.findall(f'mailbox {full["id"]}: new mail .* such as "(.*)"',
+                          node.log_text()) == [*lost, "filed"]
+
+
+@test
 def jmap_needs_room_only_for_the_result():
     with jmap_client.enable(murder.Node()) as node, User(node, "john") as john:
         imap = Imap(node.imap_port, "john")

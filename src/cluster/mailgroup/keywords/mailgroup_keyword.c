@@ -7,9 +7,13 @@
  * rows of its own (more_keywords.h). Failures: all are in use (ERR_LIMIT),
  * before anything is written.
  */
+#include <inttypes.h>
+
 #include "base/feature/feature.h"
+#include "base/log.h"
 #include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "raft/apply/meta.h"
 
 /* ---- keywords with rows of their own ---- */
@@ -145,6 +149,7 @@ void mailgroup_names_load(struct mailgroup_apply *a,
 	tree_init(&names->met, order_numbers);
 	tree_init(&names->added, order_names);
 	names->used = NULL;
+	names->left_out = SLICE_NONE;
 	names->loaded = true;
 }
 
@@ -208,6 +213,9 @@ static bool intern(struct mailgroup_apply *a, struct mailgroup_names *names,
 	for (size_t i = 0; i < list->count; i++) {
 		if (!find(names, list->names[i], &n) &&
 		    !add(a, names, list->names[i], &n)) {
+			if (names->left_out.len == 0)
+				names->left_out =
+					arena_slice(a->arena, list->names[i]);
 			is_whole = false;
 			continue;
 		}
@@ -287,9 +295,23 @@ void mailgroup_names_count(struct mailgroup_apply *a,
 	names->dirty = true;
 }
 
+/* No result has room for it, so each replica logs it. */
+static void log_left_out(struct slice name, uint64_t mailbox)
+{
+	LOG_WARN("mailbox %" PRIu64
+		 ": %s mail was stored without keywords such as \"%.*s\": all "
+		 "%d keywords of the mailbox are in use",
+		 (uint64_t)(mailbox & ~MAILGROUP_KEPT_BIT),
+		 mailgroup_is_kept_id(mailbox) ? "expunged" : "new",
+		 SLICE_FMT(name), MAILBOX_KEYWORDS_MAX);
+}
+
 void mailgroup_names_store(struct mailgroup_apply *a,
 			   struct mailgroup_names *names, uint64_t mailbox)
 {
+	if (names->loaded && names->left_out.len > 0)
+		log_left_out(names->left_out, mailbox);
+	names->left_out = SLICE_NONE;
 	if (!names->dirty)
 		return;
 	mailgroup_keywords_put(a->txn, a->scratch, mailbox, &names->table);

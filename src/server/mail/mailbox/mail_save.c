@@ -3,6 +3,7 @@
  */
 #include "server/mail/mailbox/mail_save.h"
 
+#include "base/log.h"
 #include "node/core/node.h"
 #include "server/core/conn/server.h"
 
@@ -56,6 +57,16 @@ struct flow_next mail_save_commit(struct flow *flow, struct save *save,
 {
 	save_commit(save, group, encode, flow->owner, committed, flow);
 	return flow_wait(next);
+}
+
+void mail_save_log_lost_keyword(struct slice user, struct slice keyword)
+{
+	struct slice shown = slice_first(keyword, MAILGROUP_KEYWORD_NAME_MAX);
+
+	LOG_WARN("user %.*s: mail is stored without keywords such as \"%.*s\": "
+		 "a message can have %d, of up to %d bytes each",
+		 SLICE_FMT(user), SLICE_FMT(shown), MAILGROUP_KEYWORDS_MAX,
+		 MAILGROUP_KEYWORD_NAME_MAX);
 }
 
 static void structures_sent(void *flow)

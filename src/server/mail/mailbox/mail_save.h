@@ -31,6 +31,9 @@ static inline struct slice mail_save_result(const struct save *save)
 	return buf_slice(&save_proposal(save)->result);
 }
 
+/* Logs that mail of `user` loses a keyword to the limits of one message. */
+void mail_save_log_lost_keyword(struct slice user, struct slice keyword);
+
 /* late_structures_send. `late` needs only its messages and their place. */
 must_use struct flow_next mail_save_structures(struct flow *flow,
 					       struct late_structures late,

@@ -78,8 +78,9 @@ struct filing {
 	unsigned runs;
 	struct sha256 home_key; /* of CHECK and HOME, if `has_scripts` */
 	bool checked;
-	bool falls_back; /* an action has failed, so the message is kept */
-	uint64_t failed; /* bit n: action n */
+	bool lost_keyword; /* it is logged once */
+	bool falls_back;   /* an action has failed, so the message is kept */
+	uint64_t failed;   /* bit n: action n */
 	uint64_t stored;
 	uint64_t sent; /* by a step of its own */
 	uint64_t created;

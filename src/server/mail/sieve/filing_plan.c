@@ -6,6 +6,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/settings/inheritance.h"
 #include "server/mail/mailbox/mail_find.h"
+#include "server/mail/mailbox/mail_save.h"
 #include "server/mail/sieve/filing.h"
 #include "server/mail/sieve/folders.h"
 
@@ -52,12 +53,16 @@ static void add_keyword(struct planning *p, struct copy *copy,
 {
 	struct mailgroup_keyword_list *list = &copy->filed.keywords;
 
-	if (name.len > MAILGROUP_KEYWORD_NAME_MAX ||
-	    list->count == MAILGROUP_KEYWORDS_MAX)
-		return;
 	for (size_t i = 0; i < list->count; i++)
 		if (slice_eq_nocase(list->names[i], name))
 			return;
+	if (name.len > MAILGROUP_KEYWORD_NAME_MAX ||
+	    list->count == MAILGROUP_KEYWORDS_MAX) {
+		if (!p->filing->lost_keyword)
+			mail_save_log_lost_keyword(p->filing->run.user, name);
+		p->filing->lost_keyword = true;
+		return;
+	}
 	if (!copy->keywords)
 		copy->keywords = arena_zalloc(
 			p->folders.arena, MAILGROUP_KEYWORDS_MAX, sizeof(name));
