@@ -29,6 +29,7 @@ struct pass_copy {
 	struct arena batch_arena;
 	struct uidset batch; /* source UIDs */
 	size_t batch_count;
+	size_t keyword_bytes; /* of a local batch */
 	struct imap_append_message *messages;
 	bool committing;
 	struct imap_ask_upload wait;

@@ -5,6 +5,9 @@
 #include "imap/parser.h"
 #include "proxy/pass_copy.h"
 
+/* A local batch ends with so many bytes of keywords: it must fit a command. */
+#define BATCH_KEYWORD_BYTES (32ul * 1024)
+
 static enum imap_pass_next sink_ready(struct pass *pass)
 {
 	if (pass->reply.kind == REPLY_CONTINUE)
@@ -28,7 +31,8 @@ static enum imap_pass_next upload_answered(struct pass *pass)
 
 	if (copy->wait.ask.err)
 		return upload_failed(pass, copy->wait.ask.err);
-	if (copy->wait.finish && copy->batch_count == IMAP_APPEND_MAX)
+	if (copy->wait.finish && (copy->batch_count == IMAP_APPEND_MAX ||
+				  copy->keyword_bytes >= BATCH_KEYWORD_BYTES))
 		return pass_go(pass, pass_sink_commit);
 	return pass_go(pass, copy->source);
 }
@@ -70,6 +74,8 @@ static enum imap_pass_next upload_begin(struct pass *pass)
 		.internal_date_s = item->internal_date_s,
 		.internal_zone_min = item->internal_zone_min,
 	};
+	for (size_t i = 0; i < item->flags.keyword_count; i++)
+		copy->keyword_bytes += 1 + item->flags.keywords[i].len;
 	return pass_go(pass, copy->source);
 }
 
@@ -145,6 +151,7 @@ static enum imap_pass_next stored(struct pass *pass, uint32_t uidvalidity,
 	uidset_clear(&copy->batch);
 	arena_clear(&copy->batch_arena);
 	copy->batch_count = 0;
+	copy->keyword_bytes = 0;
 	copy->committing = false;
 	return pass_go(pass, copy->source);
 }
@@ -208,6 +215,7 @@ enum imap_pass_next pass_sink_commit(struct pass *pass)
 		.name = pass->hook.command->copy.mailbox.name,
 		.messages = copy->messages,
 		.count = copy->batch_count,
+		.is_copy = true,
 	};
 	return pass_ask(pass, &copy->append.ask, IMAP_ASK_APPEND,
 			append_answered);

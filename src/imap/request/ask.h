@@ -665,6 +665,7 @@ struct imap_ask_append {
 	 * the port can. ERR_EXPUNGED: that message is gone.
 	 */
 	uint32_t replaced;
+	bool is_copy; /* keywords that cannot be stored are left out */
 	/* answer */
 	bool has_replaced;
 	uint32_t uidvalidity; /* 0: the user may not read the mailbox */

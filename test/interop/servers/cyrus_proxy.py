@@ -140,6 +140,25 @@ def a_move_takes_several_batches_and_spares_other_deleted_messages():
 
 
 @test
+def keywords_never_fail_a_move_from_cyrus():
+    client, (inbox, first, _) = three_servers("tagger")
+    known = {f"{n:0100}" for n in range(50)}
+    for start in range(0, 4224, 128):  # MAILBOX_KEYWORDS_MAX
+        client.add(inbox, start, options="(%s) " % " ".join(
+            f"{n:0100}" for n in range(start, start + 128)))
+    for count, kept, lost in ((1, set(), "another"), (1, set(), "w" * 101),
+                              (30, known, "")):
+        client.add(first, *range(count))
+        client.ok("SELECT " + first)
+        client.ok("STORE 1:* FLAGS (%s)" % (lost or " ".join(kept)))
+        client.ok("MOVE 1:* " + inbox)
+        assert client.numbers() == []
+        assert [flags for flags, _, _ in describe(client, inbox)[-count:]] == [
+            kept] * count
+        site.node.await_log('stored without keywords such as "' + lost[:100])
+
+
+@test
 def a_refused_move_changes_nothing():
     client, boxes = three_servers("tight")
     site.second.admin("SETQUOTA", "user.tightb", "(STORAGE 20)")

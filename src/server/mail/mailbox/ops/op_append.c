@@ -160,6 +160,7 @@ struct append_op {
 	uint64_t source; /* REPLACE within the group: the selected mailbox */
 	/* The messages with their structures, if those did not fit. */
 	const struct mailgroup_message *whole;
+	struct slice lost_keyword; /* one that its message has no room for */
 };
 
 static struct imap_ask_append *append_ask(struct append_op *op)
@@ -260,18 +261,41 @@ message_of(const struct imap_append_message *from, uint32_t rights)
 	return message;
 }
 
+/* Another server may allow a message more keywords, or longer ones. */
+static void trim_keywords(struct append_op *op,
+			  struct mailgroup_keyword_list *list)
+{
+	struct slice *names = arena_zalloc(op->op.ask->arena, list->count + 1,
+					   sizeof(*names));
+	size_t count = 0;
+
+	for (size_t i = 0; i < list->count; i++) {
+		if (count < MAILGROUP_KEYWORDS_MAX &&
+		    list->names[i].len <= MAILGROUP_KEYWORD_NAME_MAX)
+			names[count++] = list->names[i];
+		else
+			op->lost_keyword = list->names[i];
+	}
+	list->names = names;
+	list->count = count;
+}
+
 static enum err encode(void *arg, struct save_command *command)
 {
 	struct append_op *op = arg;
 	const struct imap_ask_append *ask = append_ask(op);
 	struct mailgroup_message *messages =
 		arena_zalloc(ask->ask.arena, ask->count, sizeof(*messages));
+	bool is_copy =
+		ask->is_copy && node_has(op->flow->node, FEATURE_MORE_KEYWORDS);
 	const struct mailgroup_append append = {
 		.target = op->found.target,
 		.user = op->op.access->user.id,
 		.holders = command->holders,
 		.messages = messages,
 		.count = ask->count,
+		/* A foreign source has no id, and no tree here loses mail. */
+		.source = is_copy ? op->found.target.mailbox : 0,
 	};
 	const struct mailgroup_replace replace = {
 		.source = op->source,
@@ -281,8 +305,11 @@ static enum err encode(void *arg, struct save_command *command)
 	};
 	enum err err;
 
-	for (size_t i = 0; i < ask->count; i++)
+	for (size_t i = 0; i < ask->count; i++) {
 		messages[i] = message_of(&ask->messages[i], op->found.rights);
+		if (is_copy)
+			trim_keywords(op, &messages[i].keywords);
+	}
 	command->kind = op->source ? MAILGROUP_REPLACE : MAILGROUP_APPEND;
 	err = op->source ? mailgroup_replace_encode(&replace, command->out)
 			 : mailgroup_append_encode(&append, command->out);
@@ -323,6 +350,9 @@ static struct flow_next report(struct flow *flow)
 	}
 	if (err) /* ERR_GONE: it was deleted after it was found */
 		return flow_end(flow, err == ERR_GONE ? ERR_NOTFOUND : err);
+	if (op->lost_keyword.len > 0)
+		mail_save_log_lost_keyword(buf_slice(&op->op.access->user.name),
+					   op->lost_keyword);
 	ask->has_replaced = op->source != 0;
 	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
 		ask->uidvalidity = op->found.uidvalidity;
