@@ -35,6 +35,9 @@ REASONS = {
     "Only a bug reaches it; sandbox.py and fatal_entries.py plant some.": """
         CALENDAR_RESULT_MAX SANDBOX_CPU_MS SANDBOX_MEMORY_MAX SKIPS_MAX""",
     "It takes several accounts, as in sandbox.py.": "IO_POOL_ASIDE_MAX",
+    "An account has only one of them at a time.": "FOLDER_MOVES_MAX",
+    "Beyond it a query waits for the index, as in the driver many_emails.":
+        "JMAP_NEWEST_MAX",
     "It bounds a whole domain, or its administrator.": """
         DOMAIN_EXCESS_QUOTAS DOMAIN_MEMBERS_PER_USER DOMAIN_NAMES_PER_USER
         DOMAIN_KEPT_QUOTAS DOMAIN_KEPT_QUOTAS_DELIVERY quota.domain_users""",

@@ -8,8 +8,8 @@
 
 #include "cluster/directory/members/directory_move.h"
 
-/* At one time in the cluster, and one for each user. */
-#define FOLDER_MOVES_MAX (DIRECTORY_MOVES_MAX / 2)
+/* At one time, and one for each user: half of DIRECTORY_MOVES_MAX. */
+#define FOLDER_MOVES_MAX 8
 
 /* The mailboxes below `name`. End it with directory_walk_end. */
 void folder_move_walk_below(struct directory_walk *walk, struct store_txn *txn,
