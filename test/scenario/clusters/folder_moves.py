@@ -123,6 +123,23 @@ def rights_and_quota_refuse_as_in_one_group():
 
 
 @test
+def a_rename_opens_no_mail_that_its_user_cannot_read():
+    with site() as node:
+        fill(node)
+        john, jane = (Imap(node.imap_port, name) for name in ("john", "jane"))
+        take = 'RENAME "Other Users/john/Work" Taken'
+        for top, below in ("lx", "lrx"), ("lrx", "lx"):
+            john.ok("SETACL Work jane " + top)
+            john.ok("SETACL Work/Sub jane " + below)
+            jane.no(take, "the right r")
+        john.ok("SETACL Work/Sub jane lrx")
+        jane.ok(take)
+        node.ctl("mailbox", "create", "ballots")
+        node.ctl("mailbox", "acl", "ballots", "anyone", "lipkx")
+        jane.no('RENAME "Shared Folders/ballots" Ballots', "the right r")
+
+
+@test
 def mail_that_arrives_during_a_rename_is_kept():
     with site() as node:
         fill(node)

@@ -272,34 +272,54 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 
 /* ---- RENAME ---- */
 
-/* The owner of the new tree could read subfolders that were not shared. */
-static enum err may_take_subfolders(struct names_op *op, struct store_txn *txn)
+/*
+ * Why a guest with these rights cannot take a folder out of its tree; or NULL.
+ * The new owner, or the new domain's administrator, can grant any right on it.
+ */
+static const char *why_it_stays(const struct names_op *op, uint32_t rights)
+{
+	struct slice to = op->target.name;
+	bool changes_hands =
+		names_is_personal(to) ||
+		!slice_eq(names_domain(op->found.name), names_domain(to));
+
+	if (!(rights & RIGHT_DELETE_MAILBOX))
+		return "moving a folder to another owner needs the right x "
+		       "on all its subfolders";
+	if (changes_hands && !(rights & (RIGHT_READ | RIGHT_ADMIN)))
+		return "moving a folder to another owner needs the right r "
+		       "on it and on all its subfolders";
+	return NULL;
+}
+
+/* The owner of the new tree could read folders that were not shared. */
+static enum err may_take_folders(struct names_op *op, struct store_txn *txn)
 {
 	const struct access access = administration_access(op->op.access, txn);
 	struct slice from = op->found.name;
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
-	bool allowed = true;
+	const char *why = NULL;
 
 	if (slice_eq(names_root(from), names_root(op->target.name)) ||
 	    !is_guest(op->op.access, txn, from) || is_inbox(from))
 		return ERR_NONE;
+	if (op->found.exists)
+		why = why_it_stays(op, op->found.rights);
 	directory_mailbox_walk(
 		&walk, txn,
 		slice_str(arena_printf(op->op.ask->arena, "%.*s.",
 				       SLICE_FMT(from))),
 		SLICE_NONE);
 	/* RENAME itself refuses a larger tree. */
-	for (unsigned i = 0; allowed && i < DIRECTORY_TREE_MAX &&
+	for (unsigned i = 0; !why && i < DIRECTORY_TREE_MAX &&
 			     directory_subtree_next(&walk, &mailbox);
 	     i++)
-		allowed = (access_rights(&access, &mailbox) &
-			   RIGHT_DELETE_MAILBOX) != 0;
+		why = why_it_stays(op, access_rights(&access, &mailbox));
 	directory_walk_end(&walk);
-	if (allowed)
+	if (!why)
 		return ERR_NONE;
-	op->op.ask->why = "moving a folder to another owner needs the right x "
-			  "on all its subfolders";
+	op->op.ask->why = why;
 	return ERR_DENIED;
 }
 
@@ -324,7 +344,7 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 		err = ERR_INUSE;
 	if (!err)
 		err = find_new_name(op, txn, ask->to, &op->target);
-	return err ? err : may_take_subfolders(op, txn);
+	return err ? err : may_take_folders(op, txn);
 }
 
 static enum err plan_rename(struct flow *flow, struct store_txn *txn)
