@@ -1319,7 +1319,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	back, with the snapshot's password. What cannot return is listed. The exit
 	status is then 1, unless only ACL entries of removed users were left out.
 
-	*--subfolders* includes the mail folders below that mailbox.
+	*--subfolders* includes the mail folders below that name, even if it was
+	no mailbox itself.
 
 	If another account has the removed user's name, the restore is refused.
 	*--into* names the account that gets the mail. If there is none of that name,

@@ -85,6 +85,28 @@ def encryption_waits_for_the_feature_level():
 
 
 @test
+def a_tree_is_restored_whose_top_is_no_mailbox():
+    with site.directory() as path, murder.Node(settings=FEW) as node:
+        node.user("jane")
+        jane = node.imap("jane")
+        for number, name in enumerate(("v1.2/a", "v1.2/b/c", "v1.23")):
+            ok(jane.create(name))
+            site.append(jane, name, number)
+        ok(jane.delete("v1.2"))
+        run(node, "backup", path)
+        tree = "restore", path, "--subfolders", "--mailbox"
+        for absent in "v1", "user":
+            assert "no mailbox" in fails(node, *tree, absent, "--user", "jane")
+        ok(jane.delete("v1.23"))
+        for top in ("v1.2", "--user", "jane"), ("user.jane.v1^2",):
+            ok(jane.delete("v1.2/b/c"))
+            assert run(node, *tree, *top)["messages"] == 1
+        assert run(node, *tree, "v1.2", "--user", "jane", "--to", "Copy"
+                   )["messages"] == 2
+        assert ok(jane.select("Copy/b/c")) == [b"1"]
+
+
+@test
 def a_restore_is_previewed_and_goes_to_another_folder():
     with site.directory() as path, murder.Node(settings=FEW) as node:
         site.fill(node)

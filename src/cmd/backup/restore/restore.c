@@ -96,6 +96,47 @@ static bool is_called(const json_t *record, struct slice name)
 		slice_eq_nocase(folder, name));
 }
 
+/* The internal form of `top`, if the record is a mail folder below that. */
+static struct slice name_above(const json_t *record, struct slice top)
+{
+	struct slice name = slice_str(field_string(record, "name"));
+	struct slice folder = slice_str(field_string(record, "folder"));
+	struct slice tail;
+	size_t levels = 0;
+
+	if (top.len == 0 || slice_find(name, '/') < name.len)
+		return SLICE_NONE;
+	if (restore_is_in_tree(name, top))
+		return top;
+	if (folder.len <= top.len || !slice_has_prefix(folder, top))
+		return SLICE_NONE;
+	/* A dot is the separator only if the internal name has it too. */
+	tail = slice_from(folder, top.len);
+	if (tail.data[0] != '/' &&
+	    !(tail.data[0] == '.' && slice_has_suffix(name, tail)))
+		return SLICE_NONE;
+	for (size_t i = 0; i < tail.len; i++)
+		levels += tail.data[i] == tail.data[0];
+	while (levels > 0 && name.len > 0)
+		levels -= name.data[--name.len] == '.';
+	return name;
+}
+
+/* A record with only a name, for a level that has subfolders but no mailbox. */
+static json_t *find_level(const json_t *tree, struct slice top)
+{
+	struct slice root = slice_str(field_string(tree, "name"));
+	json_t *record;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		struct slice name = name_above(record, top);
+
+		if (restore_is_in_tree(name, root))
+			return json_pack("{s:o}", "name", field_of_text(name));
+	}
+	return NULL;
+}
+
 static bool choose_mailbox(struct restore *restore, struct choice *choice,
 			   struct check *check)
 {
@@ -111,6 +152,8 @@ static bool choose_mailbox(struct restore *restore, struct choice *choice,
 			if (!choice->mailbox &&
 			    is_called(record, buf_slice(&name)))
 				choice->mailbox = json_incref(record);
+	if (!choice->mailbox && choice->subfolders)
+		choice->mailbox = find_level(tree, buf_slice(&name));
 	buf_fini(&name);
 	json_decref(tree);
 	return choice->mailbox ||
