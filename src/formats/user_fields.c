@@ -55,11 +55,22 @@ struct slice user_field_secret(struct slice text, struct user_line *line)
 	return SLICE_NONE;
 }
 
+/* The marks that Linux, Solaris and FreeBSD put before a locked hash. */
+static size_t lock_length(struct slice hash)
+{
+	static const char *const marks[] = { "!", "*LK*", "*LOCKED*" };
+
+	for (size_t i = 0; i < ARRAY_LEN(marks); i++)
+		if (slice_has_prefix(hash, slice_str(marks[i])))
+			return strlen(marks[i]);
+	return 0;
+}
+
 void user_field_hash(struct slice text, struct user_line *line)
 {
 	text = user_field_secret(text, line);
-	while (slice_has_prefix(text, SLICE_LIT("!"))) {
-		text = slice_from(text, 1);
+	while (lock_length(text) > 0) {
+		text = slice_from(text, lock_length(text));
 		line->no_login = true;
 	}
 	line->hash = user_field_secret(text, line);

@@ -175,6 +175,10 @@ def shadow_and_csv_files_are_recognised() -> None:
         assert [name for name, user in users(node).items()
                 if user["enabled"]] == ["jane", "locked"]
         assert Client(node).login("locked", SECRET).startswith("NO")
+        for name, lock in ("solaris", "*LK*"), ("freebsd", "*LOCKED*"):
+            assert load(node, line % (name, lock + SHA512, ""))["added"] == 1
+            assert users(node)[name]["enabled"]
+            assert Client(node).login(name, SECRET).startswith("NO")
         for number, encoding in enumerate(("utf-8-sig", "utf-16", "cp1252")):
             load(node, ('Name;User name;Password\r\nJ. Ö;jö%d;"é;""x"\r\n;;'
                         % number).encode(encoding))
