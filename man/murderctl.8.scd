@@ -553,7 +553,8 @@ new user name must follow these rules:
 - It has no leading or trailing spaces.
 - It does not start with _-_, which marks negative rights in ACLs.
 - It is not _anyone_, _anonymous_ or _group:..._, which are reserved for ACLs.
-  A user may be called _owner_, but mailboxes cannot be shared with that user.
+  A user may be called _owner_, but only an ACL group can share mailboxes with
+  that user.
 
 New ACL identifiers cannot have control characters or surrounding spaces either.
 
@@ -857,7 +858,8 @@ shared mailbox of that name exists.
 	Messages, flags and dates are restored. The
 	UIDVALIDITY is new. If the mailbox returns to its original tree,
 	it also gets back its special use and its ACL, except the entries of users and
-	groups that have been removed since. A meeting that is in another of the
+	groups that have been removed since. In another shared tree its ACL is empty;
+	grant rights with *mailbox acl*. A meeting that is in another of the
 	user's calendars by now becomes a deleted entry, and is listed.
 
 	Undeleting the INBOX of a removed user, such as _user.jane_, also restores the
@@ -907,7 +909,8 @@ shared mailbox of that name exists.
 	destroys the messages instead.
 
 *mailbox rename* _name_ _new-name_
-	Rename a mailbox and all mailboxes below it.
+	Rename a mailbox and all mailboxes below it. They keep their ACLs, also under
+	another owner.
 
 *mailbox acl* _name_ [_identifier_ [_rights_]]
 	Show the access control list (ACL), or set the rights of _identifier_
