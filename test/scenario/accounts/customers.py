@@ -8,6 +8,7 @@ import jmap_client
 import murder
 from dav_client import element, event
 from jmap_site import run_all
+from ldap_server import Directory
 from login_client import Client, events
 from polling import until
 from sieve_site import Relay, drain, new_node, put, send
@@ -54,6 +55,28 @@ def replies_and_notifications_are_from_the_user():
         assert authors(NODE, script) == [f"<{ANN}>"], script
     assert authors(NODE, f'vacation :addresses "{BOB}" "gone";',
                    to=BOB) == [f"<{ANN}>"]
+
+
+@test
+def an_account_source_says_whose_an_address_is():
+    with Directory() as ldap:
+        ldap.person("ann", "ann.lee@one.example", "sales@one.example")
+        ldap.person("amy", "ann@one.example", "sales@one.example")
+        with new_node('default_domain = "one.example";' + RELAY.setting
+                      + ldap.preset()) as node:
+            for name, sent in (("sales", "sales"), ("ann.lee+a", "ann.lee+a"),
+                               ("ann", "ann.lee"), ("zed", "ann.lee")):
+                RELAY.received.clear()
+                put(node, "ann", 'require ["enotify", "editheader"];'
+                    + notify(name + "@one.example") + 'deleteheader "From";'
+                    f'addheader "From" "<{name}@one.example>";'
+                    f'redirect "{KIM}";')
+                assert send(node, murder.message(next(NUMBERS)),
+                            "ann.lee@one.example") == ["250"]
+                drain(node)
+                got = [mail["From"] for mail in RELAY.to(KIM)]
+                assert got == [f"<{sent}@one.example>"] * (
+                    1 + (name == sent)), (name, got)
 
 
 @test

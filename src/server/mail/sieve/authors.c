@@ -9,6 +9,29 @@
 #include "server/accounts/recipient/alias_expand.h"
 #include "sieve/text.h"
 
+/* ---- account sources ---- */
+
+void authors_take_answer(struct authors_verdicts *verdicts, struct slice user,
+			 enum err err, struct slice senders)
+{
+	bool is_own = !err && people_list_has(senders, user);
+
+	if (err == ERR_UNAVAILABLE)
+		verdicts->source_is_down = true;
+	else
+		people_list_add(is_own ? &verdicts->own : &verdicts->foreign,
+				buf_slice(&verdicts->question));
+	verdicts->count++;
+	buf_clear(&verdicts->question);
+}
+
+void authors_verdicts_fini(struct authors_verdicts *verdicts)
+{
+	buf_fini(&verdicts->question);
+	buf_fini(&verdicts->own);
+	buf_fini(&verdicts->foreign);
+}
+
 /* ---- the user's addresses ---- */
 
 static bool reaches_user(const struct authors *a, const struct recipient *found)
@@ -29,17 +52,14 @@ static bool reaches_user(const struct authors *a, const struct recipient *found)
  * As the map `senders`, but no account source is asked. One may know another
  * owner of what only a catch-all or a name without a domain matches here.
  */
-static bool is_own(const struct authors *a, struct slice address,
-		   struct slice domain)
+static bool is_own_here(const struct authors *a, struct slice address,
+			struct slice domain)
 {
 	const struct settings *settings = a->run->node->settings;
 	bool has_source = login_settings_are_external(settings);
 	struct recipient found;
 	struct slice name;
 
-	if (letter_case_eq(address, a->run->message.recipient) ||
-	    letter_case_eq(address, a->run->user))
-		return true;
 	if (!recipient_find(settings, a->txn, address, &found))
 		return !has_source &&
 		       recipient_find_catch_all(a->txn, address, &found) &&
@@ -56,6 +76,29 @@ static bool is_own(const struct authors *a, struct slice address,
 	(void)slice_cut(&name, '@');
 	return letter_case_eq(domain, name) ||
 	       recipient_domain_exists(settings, a->txn, domain);
+}
+
+static bool is_own(const struct authors *a, struct slice address,
+		   struct slice domain)
+{
+	const struct settings *settings = a->run->node->settings;
+	struct authors_verdicts *verdicts = a->verdicts;
+
+	if (letter_case_eq(address, a->run->message.recipient) ||
+	    letter_case_eq(address, a->run->user) ||
+	    people_list_has(buf_slice(&verdicts->own), address))
+		return true;
+	if (people_list_has(buf_slice(&verdicts->foreign), address) ||
+	    slice_find(address, '\0') < address.len ||
+	    verdicts->count == AUTHORS_ASKED_MAX)
+		return false;
+	if (verdicts->source_is_down ||
+	    !login_settings_are_external(settings) ||
+	    !recipient_domain_exists(settings, a->txn, domain))
+		return is_own_here(a, address, domain);
+	if (verdicts->question.len == 0)
+		buf_add_slice(&verdicts->question, address);
+	return true;
 }
 
 /* NULL unless the text is exactly one mailbox. */

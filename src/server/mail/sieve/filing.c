@@ -65,6 +65,7 @@ void filing_simplify(struct filing *filing)
 void filing_fini(struct filing *filing)
 {
 	user_run_fini(&filing->run);
+	authors_verdicts_fini(&filing->senders);
 	arena_fini(&filing->arena);
 	arena_fini(&filing->step_arena);
 }

@@ -14,7 +14,7 @@
 #ifndef SERVER_SIEVE_FILING_H
 #define SERVER_SIEVE_FILING_H
 
-#include "server/mail/sieve/user_run.h"
+#include "server/mail/sieve/authors.h"
 
 /* Runs of the scripts for one message; each gets one more answer right. */
 #define FILING_RUNS_MAX (MAILGROUP_OUTCOME_IDS_MAX + 8)
@@ -67,6 +67,7 @@ struct filing {
 	struct slice create_name; /* CREATE: internal */
 	uint8_t create_privacy;   /* enum directory_private */
 	uint8_t create_use;
+	struct authors_verdicts senders; /* with a question, the step is void */
 
 	/* DONE */
 	enum err err;

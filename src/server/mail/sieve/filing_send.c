@@ -263,8 +263,8 @@ static bool prepare_reject(struct filing *filing, size_t action,
 bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
 			 size_t action, struct mailgroup_send *send_r)
 {
-	const struct authors authors = { &filing->run, txn,
-					 &filing->step_arena };
+	const struct authors authors = { &filing->run, txn, &filing->step_arena,
+					 &filing->senders };
 
 	*send_r = (struct mailgroup_send){ .seconds = 0 };
 	switch (filing->run.result.actions[action].kind) {

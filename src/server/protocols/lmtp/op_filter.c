@@ -17,6 +17,7 @@
 #include "server/protocols/lmtp/filter_log.h"
 #include "server/protocols/lmtp/lmtp_service.h"
 #include "server/accounts/login/login_groups.h"
+#include "server/accounts/login/login_recipient.h"
 
 /* Copies, sends and records of one command; each writes a few rows. */
 #define BATCH_ACTIONS_MAX 200
@@ -49,6 +50,7 @@ enum {
 	RUN,
 	PLAN,
 	GROUPS,
+	SENDER,
 	CREATE,
 	SUBSCRIBE,
 	REFRESH,
@@ -197,6 +199,18 @@ static bool select_for_groups(struct filter_op *op)
 	return false;
 }
 
+static bool select_for_sender(struct filter_op *op)
+{
+	for (size_t i = 0; i < op->active_count; i++) {
+		if (op->active[i]->filing.senders.question.len > 0) {
+			op->batch[0] = op->active[i];
+			op->batch_count = 1;
+			return true;
+		}
+	}
+	return false;
+}
+
 /* ---- running the scripts ---- */
 
 static struct flow_next begin(struct flow *flow)
@@ -286,6 +300,8 @@ static struct flow_next plan(struct flow *flow)
 		return flow_go(flow, CHOOSE);
 	if (select_for_groups(op))
 		return flow_go(flow, GROUPS);
+	if (select_for_sender(op))
+		return flow_go(flow, SENDER);
 	if (select_one(op, FILING_CREATE))
 		return flow_go(flow, CREATE);
 	select_group(op, save_source(op->deliver->save), SLICE_NONE);
@@ -317,6 +333,25 @@ static struct flow_next read_groups(struct flow *flow)
 	op->groups = (struct login_groups){ .stale = NULL };
 	login_groups_read(&op->groups, op->deliver->link->loop,
 			  op->batch[0]->filing.run.user, groups_read, flow);
+	return flow_wait(CHOOSE);
+}
+
+static void senders_found(void *flow, enum err err, struct slice users)
+{
+	struct filing *filing = &op_of(flow)->batch[0]->filing;
+
+	authors_take_answer(&filing->senders, filing->run.user, err, users);
+	flow_resume(flow, ERR_NONE);
+}
+
+static struct flow_next find_senders(struct flow *flow)
+{
+	struct filter_op *op = op_of(flow);
+	const struct filing *filing = &op->batch[0]->filing;
+
+	login_recipient_senders(op->deliver->link->loop,
+				buf_slice(&filing->senders.question),
+				senders_found, flow);
 	return flow_wait(CHOOSE);
 }
 
@@ -505,8 +540,10 @@ static const struct flow_step steps[] = {
 	[FETCH] = { "fetch the body", fetch, THEN(CHOOSE) },
 	[RUN] = { "run the scripts", run, THEN(CHOOSE) },
 	[PLAN] = { "find the folders", plan,
-		   THEN(CHOOSE, GROUPS, CREATE, EDIT, COMMIT) },
+		   THEN(CHOOSE, GROUPS, SENDER, CREATE, EDIT, COMMIT) },
 	[GROUPS] = { "read LDAP groups", read_groups, THEN(CHOOSE) },
+	[SENDER] = { "find who may send as an address", find_senders,
+		     THEN(CHOOSE) },
 	[CREATE] = { "create a folder", create, THEN(SUBSCRIBE, CHOOSE) },
 	[SUBSCRIBE] = { "subscribe to it", subscribe, THEN(REFRESH, CHOOSE),
 			TAKES_ERRORS },
