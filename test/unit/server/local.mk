@@ -29,6 +29,7 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/server/imap/test_store.c \
 	test/unit/server/login/test_login.c \
 	test/unit/server/mailbox/test_access.c \
+	test/unit/server/mailbox/test_sort_cache.c \
 	test/unit/server/master.c test/unit/server/master.h \
 	test/unit/server/mupdate/test_mupdate.c \
 	test/unit/server/search/test_segment.c \

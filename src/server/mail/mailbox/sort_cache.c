@@ -117,6 +117,30 @@ static void evict(struct sort_cache *cache, struct slot *slot,
 	cache->bytes -= slot->table.bytes;
 }
 
+/* Makes the reader's tables beyond its share the oldest, except `newest`. */
+static void demote_surplus(struct sort_cache *cache, const struct slot *newest)
+{
+	struct list surplus = LIST_INIT(surplus);
+	size_t bytes = newest->table.bytes;
+	size_t count = 1;
+
+	for (struct list *it = newest->link.prev; it != &cache->idle;) {
+		struct slot *slot = LIST_ENTRY(it, struct slot, link);
+
+		it = it->prev;
+		if (slot->name.reader != newest->name.reader)
+			continue;
+		bytes += slot->table.bytes;
+		if (++count <= SORT_CACHE_MAILBOXES / SORT_CACHE_SHARES &&
+		    bytes <= SORT_CACHE_BYTES / SORT_CACHE_SHARES)
+			continue;
+		list_remove(&slot->link);
+		list_append(&surplus, &slot->link);
+	}
+	while (!list_empty(&surplus))
+		list_prepend(&cache->idle, list_take(&surplus));
+}
+
 void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 		    struct sort_cache_table table)
 {
@@ -133,6 +157,8 @@ void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 	list_append(&cache->idle, &slot->link);
 	if (!table.data || slot->table.bytes > SORT_CACHE_BYTES)
 		evict(cache, slot, &evicted);
+	else if (name.reader != 0)
+		demote_surplus(cache, slot);
 	while (!list_empty(&cache->idle) &&
 	       (cache->bytes > SORT_CACHE_BYTES ||
 		cache->slots.count > SORT_CACHE_MAILBOXES))

@@ -21,6 +21,9 @@
 /* Mailboxes that have a table. */
 #define SORT_CACHE_MAILBOXES 4096
 
+/* A reader's tables beyond this part of either limit are evicted first. */
+#define SORT_CACHE_SHARES 4
+
 /* Under one such name a UID always means the same message (invariant 8). */
 struct sort_cache_name {
 	uint64_t mailbox;

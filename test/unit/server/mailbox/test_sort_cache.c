@@ -1,0 +1,39 @@
+/*
+ * Which tables the sort cache evicts.
+ */
+#include <criterion/criterion.h>
+
+#include "server/mail/mailbox/sort_cache.h"
+
+static void note_eviction(void *is_evicted)
+{
+	*(bool *)is_evicted = true;
+}
+
+static void put(struct sort_cache *cache, uint64_t reader, uint64_t mailbox,
+		size_t bytes, void *is_evicted)
+{
+	struct sort_cache_name name = { .mailbox = mailbox, .reader = reader };
+	void *old;
+
+	cr_assert(sort_cache_take(cache, name, &old));
+	sort_cache_put(
+		cache, name,
+		(struct sort_cache_table){ is_evicted, bytes, note_eviction });
+}
+
+Test(sort_cache, a_reader_above_its_share_evicts_its_own_tables)
+{
+	struct sort_cache *cache = sort_cache_new();
+	bool others = false, own[3] = { false };
+
+	put(cache, 0, 1, 1000, &others);
+	put(cache, 1, 1, 1000, &others);
+	for (unsigned i = 0; i < 3; i++)
+		put(cache, 2, i, SORT_CACHE_BYTES / 3, &own[i]);
+	cr_assert(!others && own[0] && !own[1] && !own[2]);
+	for (unsigned i = 0; i < SORT_CACHE_MAILBOXES; i++)
+		put(cache, 3, i, 1, own);
+	cr_assert(!others && !own[2]);
+	sort_cache_free(&cache);
+}
