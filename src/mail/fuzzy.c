@@ -6,6 +6,8 @@
 
 #include "base/text/unicode.h"
 
+#define CURLY_QUOTE 0x201c /* stands for all their forms in a query */
+
 /* What no normal form takes apart. Folded letters are capitals. */
 static const struct {
 	uint32_t c;
@@ -18,10 +20,10 @@ static const struct {
 	{ 0x2029, " " },
 };
 
-/* Accents, Hebrew and Arabic vowel points, and invisible characters. */
+/* Accents, Hebrew and Arabic vowel points, tatweel, invisible characters. */
 static bool is_ignored(uint32_t c)
 {
-	return c == 0xad || (c >= 0x300 && c <= 0x36f) ||
+	return c == 0xad || c == 0x640 || (c >= 0x300 && c <= 0x36f) ||
 	       (c >= 0x5b0 && c <= 0x5bd) || (c >= 0x64b && c <= 0x655) ||
 	       (c >= 0x200b && c <= 0x200f) || (c >= 0x202a && c <= 0x202e) ||
 	       (c >= 0x2060 && c <= 0x2069) || c == 0xfeff;
@@ -70,30 +72,83 @@ void mail_fuzzy_add(struct slice folded, bool *after_space, struct buf *out)
 	*after_space = space;
 }
 
+/* ---- queries ---- */
+
+/* Phones type curly quotes, and East Asian keyboards a wide space. */
+static uint32_t peek_typed(struct slice text, size_t *len_r)
+{
+	uint32_t c;
+
+	*len_r = utf8_decode(text, &c);
+	if (*len_r == 0) {
+		*len_r = 1;
+		return text.data[0];
+	}
+	if (c <= ' ' || c == 0xa0 || c == 0x3000)
+		return ' ';
+	return c == 0xab || c == 0xbb || (c >= 0x201c && c <= 0x201e)
+		       ? CURLY_QUOTE
+		       : c;
+}
+
+/* Takes the text up to `end` off the query. False: it has no such end. */
+static bool cut_until(struct slice *query, uint32_t end, struct slice *text_r)
+{
+	size_t at = 0, len = 0;
+	bool is_escaped = false;
+
+	for (; at < query->len; at += len) {
+		uint32_t c = peek_typed(slice_from(*query, at), &len);
+
+		if (c == end && !is_escaped)
+			break;
+		is_escaped = !is_escaped && c == '\\' && end != ' ';
+	}
+	*text_r = slice_first(*query, at);
+	if (at == query->len) {
+		*query = SLICE_NONE;
+		return false;
+	}
+	*query = slice_from(*query, at + len);
+	return true;
+}
+
+static bool cut_phrase(struct slice *query, struct slice *text_r)
+{
+	size_t len;
+	uint32_t quote = peek_typed(*query, &len);
+	struct slice rest = slice_from(*query, len);
+
+	if ((quote != '"' && quote != '\'' && quote != CURLY_QUOTE) ||
+	    !cut_until(&rest, quote, text_r))
+		return false;
+	*query = rest;
+	return true;
+}
+
 bool mail_fuzzy_next_term(struct slice *query, struct arena *arena,
 			  struct slice *term_r)
 {
-	struct slice text = slice_trim(*query);
-	uint8_t quote = 0;
-	size_t len = 0;
-	size_t at;
+	bool is_phrase;
+	struct slice text;
+	uint8_t *term;
+	size_t len;
 
-	if (text.len == 0)
+	while (query->len > 0 && peek_typed(*query, &len) == ' ')
+		*query = slice_from(*query, len);
+	if (query->len == 0)
 		return false;
-	if ((text.data[0] == '"' || text.data[0] == '\'') &&
-	    slice_find(slice_from(text, 1), text.data[0]) + 1 < text.len)
-		quote = text.data[0];
-	for (at = quote != 0; at < text.len && (quote ? text.data[at] != quote
-						      : text.data[at] > ' ');
-	     at++)
-		at += quote && text.data[at] == '\\' && at + 1 < text.len;
-	*query = slice_from(text, at + 1);
-	text = slice_from(slice_first(text, at), quote != 0);
-
-	uint8_t *term = arena_alloc(arena, text.len + 1);
-
-	for (at = 0; at < text.len; at++) {
-		at += quote && text.data[at] == '\\' && at + 1 < text.len;
+	is_phrase = cut_phrase(query, &text);
+	if (!is_phrase)
+		(void)cut_until(query, ' ', &text);
+	term = arena_alloc(arena, text.len + 1);
+	len = 0;
+	for (size_t at = 0; at < text.len; at++) {
+		at += is_phrase && text.data[at] == '\\' && at + 1 < text.len;
+		/* Bulwark appends a * to words, also within quotes. */
+		if (len > 0 && term[len - 1] != ' ' &&
+		    slice_has_prefix(slice_from(text, at), SLICE_LIT("* ")))
+			continue;
 		if (len > 0 || text.data[at] != '*')
 			term[len++] = text.data[at];
 	}

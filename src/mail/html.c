@@ -93,6 +93,14 @@ static const struct {
 	{ "rlm", 0x200f },
 };
 
+/* HTML reads the numbers from 128 as Windows-1252. */
+static const uint16_t windows_numbers[] = {
+	0x20ac, 0x81,   0x201a, 0x192,  0x201e, 0x2026, 0x2020, 0x2021,
+	0x2c6,  0x2030, 0x160,  0x2039, 0x152,  0x8d,   0x17d,  0x8f,
+	0x90,   0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014,
+	0x2dc,  0x2122, 0x161,  0x203a, 0x153,  0x9d,   0x17e,  0x178,
+};
+
 /* The position of `word` in a list with spaces, from 1; 0: it is not there. */
 static unsigned find_word(const char *list, struct slice word,
 			  bool (*equal)(struct slice a, struct slice b))
@@ -113,6 +121,8 @@ uint32_t mail_html_entity(struct slice name)
 	if (slice_has_prefix(name, SLICE_LIT("#"))) {
 		if (!mail_html_take_number(&name, &c))
 			c = REPLACEMENT;
+		if (c >= 0x80 && c < 0x80 + ARRAY_LEN(windows_numbers))
+			c = windows_numbers[c - 0x80];
 		return name.len == 0 ? c : 0;
 	}
 	if (name.len < 2)
@@ -138,6 +148,6 @@ bool mail_html_is_hidden(struct slice element)
 bool mail_html_is_inline(struct slice element)
 {
 	return find_word("a b i u s em strong span font sub sup small big code "
-			 "wbr",
+			 "wbr mark abbr ins del strike tt nobr o:p",
 			 element, slice_eq_nocase) > 0;
 }

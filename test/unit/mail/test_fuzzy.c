@@ -46,6 +46,7 @@ Test(fuzzy, accents_and_white_space_do_not_count)
 	cr_assert(finds(UTF8 "Straße", "strasse"));
 	cr_assert(finds(UTF8 "one \r\n\ttwo\u00a0three", "one two  three"));
 	cr_assert(finds(UTF8 "in\u00advoice\u200b, it’s", "invoice, it's"));
+	cr_assert(finds(UTF8 "\u0645\u0640\u062d", "\u0645\u062d"));
 	cr_assert(!finds(UTF8 "one two", "onetwo"));
 }
 
@@ -53,6 +54,7 @@ Test(fuzzy, markup_is_not_text)
 {
 	cr_assert(!finds(HTML "<table><tr><td>x</td></tr></table>", "table"));
 	cr_assert(finds(HTML "<p>Gr&uuml;<b>&szlig;e</b></p>", "grüße"));
+	cr_assert(finds(HTML "it&#146;s <mark>o</mark>ver", "it's over"));
 	cr_assert(finds(UTF8 "<table>", "<table>"));
 }
 
@@ -113,10 +115,12 @@ Test(fuzzy, html_gives_the_same_text_in_any_pieces)
 
 Test(fuzzy, a_query_has_words_and_phrases)
 {
-	static const char *const terms[] = { "inv", "a \"b\"", "it's",
-					     "",    "x*y",     "\"open" };
-	struct slice query =
-		SLICE_LIT(" inv* \"a \\\"b\\\"\"  it's * *x*y* \"open");
+	static const char *const terms[] = {
+		"inv", "a \"b\"", "it's", "",    "x*y", "c d",
+		"e f", "g",       "h",    "i j", "",    "\"open"
+	};
+	struct slice query = SLICE_LIT(" inv* \"a \\\"b\\\"\"  it's * *x*y* "
+				       "“c d” „e f“ g\u3000h \"i* j\"* \"open");
 	struct arena arena = { 0 };
 	struct slice term;
 
