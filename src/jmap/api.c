@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "jmap/request.h"
+#include "jmap/standard/get.h"
 #include "jmap/steps.h"
 
 #define VALUE_BYTES 100 /* of a parsed value, besides its text */
@@ -25,7 +26,7 @@ struct jmap_api {
 	json_t *implied;   /* the arguments of an Email/set that is due */
 	json_t *call_id;
 	enum jmap_method method;
-	bool takes_found_ids; /* its `ids` are the result of an earlier call */
+	bool takes_found_ids; /* see comes_from_index */
 	size_t json_bytes;    /* since the last on_long_step */
 	size_t held_bytes;
 	size_t references; /* that were resolved, and the size of their values
@@ -89,7 +90,8 @@ bool jmap_feeds_a_get(const struct jmap_job *job)
 {
 	const struct jmap_api *api = job->api;
 
-	return jmap_request_gets_from(api->calls, api->begun, api->call_id);
+	return jmap_request_takes_from(api->calls, api->begun, api->call_id,
+				       "/get", "#ids");
 }
 
 struct slice jmap_resolve(const struct jmap_job *job, struct slice id)
@@ -322,15 +324,44 @@ static void find_account(struct jmap_job *job)
 		jmap_go(job, run_method);
 }
 
+/* Whether an earlier call has read these ids in this account's index. */
+static bool comes_from_index(struct jmap_job *job, json_t *reference)
+{
+	const char *name =
+		json_string_value(json_object_get(reference, "name"));
+	json_t *account;
+
+	if (!name || !jmap_is_among("Email/query Email/get Thread/get", name))
+		return false;
+	reference = jmap_hold(job, json_copy(reference));
+	json_object_set_new(reference, "path", json_string("/accountId"));
+	account = jmap_reference_find(job->api->responses, reference);
+	return json_equal(jmap_hold(job, account), jmap_arg(job, "accountId"));
+}
+
+/* Bulwark empties a folder page by page, until `total` says that it is done. */
+static bool implies_total(const struct jmap_job *job)
+{
+	const struct jmap_api *api = job->api;
+
+	return api->method == JMAP_METHOD_email_query &&
+	       !jmap_arg(job, "calculateTotal") &&
+	       jmap_request_takes_from(api->calls, api->begun, api->call_id,
+				       "/set", "#destroy");
+}
+
 static void begin_call(struct jmap_job *job, json_t *given)
 {
 	enum jmap_method method = job->api->method;
 	const char *fault = NULL;
 
 	job->result = jmap_hold(job, json_object());
-	job->api->takes_found_ids = json_object_get(given, "#ids") != NULL;
 	if (!resolve_arguments(job, given))
 		return;
+	job->api->takes_found_ids =
+		comes_from_index(job, json_object_get(given, "#ids"));
+	if (implies_total(job))
+		json_object_set_new(job->args, "calculateTotal", json_true());
 	if (methods[method].arguments)
 		fault = jmap_arguments_fault(
 			job->args, methods[method].arguments, &job->arena);
@@ -355,6 +386,14 @@ static void finish(struct jmap_job *job)
 	}
 	buf_add_octet(&job->out, '}');
 	jmap_respond(job, 200, NULL);
+}
+
+/* Bulwark reads the quota without naming that capability. */
+static bool may_call(const struct jmap_job *job, enum jmap_method method)
+{
+	return jmap_uses(job, methods[method].capability) ||
+	       (method == JMAP_METHOD_quota_get &&
+		jmap_uses(job, JMAP_USES_MAIL));
 }
 
 static void next_call(struct jmap_job *job)
@@ -383,7 +422,7 @@ static void next_call(struct jmap_job *job)
 			break;
 	if (api->method == JMAP_METHOD_UNKNOWN)
 		jmap_fail(job, "unknownMethod", NULL);
-	else if (!jmap_uses(job, methods[api->method].capability))
+	else if (!may_call(job, api->method))
 		jmap_fail(job, "unknownMethod",
 			  "its capability is not in using");
 	else

@@ -378,10 +378,19 @@ static void send_piece(struct jmap_job *job)
 
 static void find_download(struct jmap_job *job);
 
+/* The `state` of a download that looks in the shared accounts. */
+struct fallback {
+	jmap_step *refuse;
+	enum err err; /* of an account that could not be searched */
+};
+
+static void skip_account(struct jmap_job *job);
+
 /* Bulwark names the user's own account also for the blobs of shared ones. */
 static bool try_next_account(struct jmap_job *job)
 {
 	const struct jmap_account *next = job->accounts;
+	struct fallback *fallback = job->state;
 
 	while (next->root != job->opening->account.root)
 		next++;
@@ -389,6 +398,11 @@ static bool try_next_account(struct jmap_job *job)
 	    job->blob->name.group != 0 ||
 	    ++next == job->accounts + job->account_count)
 		return false;
+	if (!fallback) {
+		job->state = fallback = JMAP_NEW(job, struct fallback);
+		fallback->refuse = job->failed;
+	}
+	job->failed = skip_account;
 	jmap_open_of(job, next)->only_if_any = true;
 	jmap_open(job, next, find_download);
 	return true;
@@ -399,12 +413,19 @@ static void begin_download(struct jmap_job *job)
 {
 	struct jmap_blob *blob = job->blob;
 	bool is_encoded = blob->decoder.encoding != MAIL_ENCODING_IDENTITY;
+	const struct fallback *fallback = job->state;
 	struct http_range range;
 
 	blob->max = job->context->message_max;
 	blob->after_load = send_loaded;
 	if (!blob->exists && try_next_account(job))
 		return;
+	if (fallback)
+		job->failed = fallback->refuse;
+	if (fallback && fallback->err && !blob->exists) {
+		jmap_give_up(job, fallback->err);
+		return;
+	}
 	if (is_encoded && blob->rest.len > blob->max)
 		job->route.range = SLICE_NONE;
 	if (!blob->exists || blob->resolved < blob->name.depth ||
@@ -415,6 +436,17 @@ static void begin_download(struct jmap_job *job)
 		blob->rest.len = range.len;
 		read_piece(job, send_piece);
 	}
+}
+
+/* A later account may have the blob. If none has, this one still may. */
+static void skip_account(struct jmap_job *job)
+{
+	struct fallback *fallback = job->state;
+
+	if (job->ask.err != ERR_NOTFOUND)
+		fallback->err = job->ask.err;
+	job->blob->exists = false;
+	begin_download(job);
 }
 
 static void find_download(struct jmap_job *job)

@@ -12,7 +12,8 @@
 #include "mail/header.h"
 #include "mail/word.h"
 
-#define PREFIX_MAX 32   /* bytes of a word such as "AW" */
+#define PREFIX_MAX 64 /* bytes of a mark such as "AW" */
+#define PREFIX_WORDS_MAX 3
 #define NEAREST_LINKS 3 /* of the oldest ancestor, the parent and itself */
 
 struct linking {
@@ -34,12 +35,20 @@ static bool cut_prefix(struct slice *text)
 {
 	struct slice head = slice_first(*text, PREFIX_MAX + 1);
 	size_t colon = slice_find(head, ':');
-	struct slice word = slice_trim(slice_first(head, colon));
+	struct slice mark = slice_trim(slice_first(head, colon));
+	unsigned words = 0;
 
-	if (colon == head.len || word.len == 0 ||
-	    (word.data[0] >= '0' && word.data[0] <= '9') ||
-	    slice_find(word, ' ') < word.len)
+	if (colon == head.len)
 		return false;
+	while (mark.len > 0) {
+		struct slice word = slice_cut(&mark, ' ');
+
+		/* The colon of "at 10:30" ends no mark. */
+		if (word.len > 0 &&
+		    (++words > PREFIX_WORDS_MAX ||
+		     (word.data[0] >= '0' && word.data[0] <= '9')))
+			return false;
+	}
 	*text = slice_trim(slice_from(*text, colon + 1));
 	return true;
 }
@@ -55,12 +64,12 @@ static bool cut_tag(struct slice *text)
 }
 
 /*
- * Mailers mark a reply in their user's language, so any one word before a colon
- * may be such a mark. The text is folded, so a full-width colon is plain.
+ * Mailers mark a reply in their user's language, so any few words before a
+ * colon may be such a mark. The text is folded, so a full-width colon is plain.
  */
 static struct slice without_marks(struct slice subject)
 {
-	while (cut_prefix(&subject) || cut_tag(&subject))
+	while (cut_tag(&subject) || cut_prefix(&subject))
 		continue;
 	return subject;
 }

@@ -50,8 +50,13 @@ void jmap_quotas_read(struct jmap_job *job, jmap_step *next)
 static void get(struct jmap_job *job)
 {
 	json_t *objects = job->personal->objects;
+	json_t *storage = json_object_get(objects, "storage");
+	json_t *state = jmap_listing_state(objects);
 
-	jmap_get_from(job, objects, PROPERTIES, jmap_listing_state(objects));
+	/* Such a request is not RFC 9425's. Bulwark looks for this scope. */
+	if (storage && !jmap_uses(job, JMAP_USES_QUOTA))
+		json_object_set_new(storage, "scope", json_string("mail"));
+	jmap_get_from(job, objects, PROPERTIES, state);
 }
 
 void jmap_quota_get(struct jmap_job *job)

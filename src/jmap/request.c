@@ -122,16 +122,17 @@ json_t *jmap_request_parse(struct slice content_type, struct slice body,
 
 /* ---- references ---- */
 
-bool jmap_request_gets_from(const json_t *calls, size_t count,
-			    const json_t *call_id)
+bool jmap_request_takes_from(const json_t *calls, size_t count,
+			     const json_t *call_id, const char *verb,
+			     const char *argument)
 {
 	for (size_t i = count; i < json_array_size(calls); i++) {
 		const json_t *call = json_array_get(calls, i);
 		const json_t *ids =
-			json_object_get(json_array_get(call, 1), "#ids");
+			json_object_get(json_array_get(call, 1), argument);
 
 		if (slice_has_suffix(jmap_slice(json_array_get(call, 0)),
-				     SLICE_LIT("/get")) &&
+				     slice_str(verb)) &&
 		    json_equal(json_object_get(ids, "resultOf"), call_id))
 			return true;
 	}

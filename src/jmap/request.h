@@ -26,9 +26,13 @@ json_t *jmap_request_parse(struct slice content_type, struct slice body,
 			   struct arena *arena, size_t *values_r,
 			   struct jmap_request_fault *fault_r);
 
-/* Whether a /get after the first `count` calls takes its ids from `call_id`. */
-bool jmap_request_gets_from(const json_t *calls, size_t count,
-			    const json_t *call_id);
+/*
+ * Whether a call after the first `count`, whose name ends in `verb`, takes its
+ * `argument` from `call_id`.
+ */
+bool jmap_request_takes_from(const json_t *calls, size_t count,
+			     const json_t *call_id, const char *verb,
+			     const char *argument);
 
 /* Whether a call after the first `count` refers to the result of `call_id`. */
 bool jmap_request_refers_to(const json_t *calls, size_t count,

@@ -9,6 +9,7 @@ import socket
 
 import cluster
 import jmap_client
+import layouts
 import murder
 from jmap_client import CORE, JmapError, expand, target
 from jmap_site import User, letter, refused, run_all, same
@@ -264,6 +265,32 @@ def a_frontend_serves_mail_and_reports_an_outage():
         assert outcome in (503, "serverUnavailable"), outcome
         site[0].start(init=False)
         until(lambda: answered_state(ann) == state, "the old state")
+
+
+class Discrete(layouts.Site):
+    def new_node(self):
+        return jmap_client.enable(super().new_node())
+
+
+@test
+def a_download_looks_past_a_shared_account_that_is_down():
+    with Discrete(layouts.DISCRETE) as site:
+        near, far = site.groups_apart()
+        blobs = {}
+        for name, group in ("cat", near), ("ann", far), ("bob", near):
+            site.user_in(name, group)
+        cat = User(site.frontends[0], "cat", False)
+        for name in "ann", "bob":
+            owner = User(site.frontends[0], name, False)
+            id = owner.append("INBOX", letter(name))
+            with owner.imap() as imap:
+                murder.ok(imap.setacl("INBOX", "cat", "lr"))
+            blobs[name] = cat.get("Email", id,
+                                  accountId=owner.account)["blobId"]
+        site.replicas(far, "voter")[0].kill()
+        same(cat.download(blobs["bob"]), letter("bob"))
+        with refused(503):
+            cat.download(blobs["ann"])
 
 
 with jmap_client.enable(murder.Node(

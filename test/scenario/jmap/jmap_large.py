@@ -109,6 +109,25 @@ def the_first_screen_does_not_wait_for_the_index():
 
 
 @test
+def ids_from_another_call_wait_for_the_index():
+    if not murder.has_faults():
+        return
+    with site("jmap_early=2" + NO_UPKEEP) as node, User(node, "john") as john:
+        ids = [john.append(folder, letter(folder))
+               for folder in ("INBOX", "Old", "Older")]
+        query, _, emails = (response[1] for response in john.request([
+            ["Email/query", {
+                "accountId": john.account, "sort": NEWEST_FIRST, "limit": 5,
+                "filter": {"inMailbox": john.mailbox("inbox")}}, "0"],
+            ["Core/echo", {"accountId": john.account, "ids": ids}, "1"],
+            ["Email/get", {"accountId": john.account, "#ids": {
+                "resultOf": "1", "name": "Core/echo", "path": "/ids"}}, "2"]
+        ])["methodResponses"])
+        assert not query["canCalculateChanges"]
+        same(emails["notFound"], [])
+
+
+@test
 def a_reader_sees_early_only_what_it_may_read():
     if not murder.has_faults():
         return

@@ -330,7 +330,8 @@ def replies_stay_in_their_thread_in_any_language():
             "INBOX", letter(subject, header)))["threadId"]
 
     first = thread("Plan: June", "Message-ID: <1@x>\n")
-    for mark in "AW: ", "SV: [list] Odp: ", "回复：", "Re : ", "Απ: ":
+    for mark in ("AW: ", "SV: [list] Odp: ", "回复：", "Re : ", "Απ: ",
+                 "Trả lời: ", "Réponse automatique : ", "RE: [EXT]: "):
         same(thread(mark + "Plan: June"), first)
     assert thread("AW: Another subject") != first
 
@@ -346,6 +347,25 @@ def the_mailbox_list_suits_twake_and_mustang():
     email = ann.append("INBOX", letter("a", "List-Post: <mailto:l@x>\n"))
     same(ann.get("Email", email, properties=["header:List-Post:asText"]),
          {"id": email, "header:List-Post:asText": "<mailto:l@x>"})
+
+
+@test
+def bulwark_empties_a_folder_and_shows_the_quota():
+    ann = User(NODE, "emptier")
+    NODE.ctl("user", "set", "emptier", "--quota", "1M")
+    for subject in "abc":
+        ann.append("INBOX", letter(subject))
+    at = {"accountId": ann.account}
+    query, done, other, quota = (response[1] for response in ann.request([
+        ["Email/query", {**at, "limit": 2}, "0"],
+        ["Email/set", {**at, "#destroy": {
+            "resultOf": "0", "name": "Email/query", "path": "/ids"}}, "1"],
+        ["Email/query", at, "2"], ["Quota/get", at, "3"]],
+        using=[jmap_client.CORE, jmap_client.MAIL])["methodResponses"])
+    same((query.get("total"), len(done["destroyed"])), (3, 2))
+    assert "total" not in other
+    same([one["scope"] for one in quota["list"]], ["mail"])
+    same(ann.get("Quota", "storage")["scope"], "account")
 
 
 @test
