@@ -459,6 +459,11 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	An invitation, reply or cancellation from _user_ was not delivered to the address
 	_to_. _status_ is its SCHEDULE-STATUS, and _uid_ names the event.
 
+*event=meeting_record_incomplete*
+	Some mail about the event _uid_ of _user_ is not remembered; _reason_ says why. A
+	late or repeated invitation can then undo a newer change, or bring back a deleted
+	event.
+
 *event=events_deferred*, *event=events_dropped*
 	Events will be sent later, or never. Fields: *receiver*, *group*, *count*,
 	*reason*.

@@ -58,7 +58,17 @@ struct itip_party {
 	 */
 	struct slice members;
 	bool has_all_members; /* so its invitations need no mail */
+	/* A number for each user of a team, between blanks; or ITIP_NO_ROLL. */
+	struct slice roll;
 };
+
+#define ITIP_NO_ROLL SLICE_LIT("?") /* it is not known who has left */
+
+/*
+ * look_up also takes this character, which no address has, with a number from
+ * an earlier `roll`. `members` then has that user, if it still exists.
+ */
+#define ITIP_BY_NUMBER '\n'
 
 struct itip_context {
 	struct arena *arena;
@@ -76,6 +86,13 @@ struct itip_message {
 	struct slice text;     /* equal texts have the same `data` */
 	bool refresh;          /* only the answers of others have changed */
 };
+
+/*
+ * The text as its recipient sees it. The members of a team share one in which
+ * the recipient's address is left open.
+ */
+struct slice itip_text_for(const struct itip_message *message,
+			   struct arena *arena);
 
 enum itip_role {
 	ITIP_NO_ROLE, /* not a scheduling object resource */
@@ -102,7 +119,8 @@ struct itip_plan {
 	struct slice text;   /* to store; `after` itself if that is unaltered */
 	struct itip_message *messages; /* to deliver in this order */
 	size_t count;
-	struct slice held; /* the record of a deleted object; may be empty */
+	struct slice held;  /* the record of a deleted object; may be empty */
+	bool has_forgotten; /* the record was full, and has dropped an entry */
 };
 
 /* A quick test without parsing. False: the text has no ORGANIZER. */
@@ -164,6 +182,7 @@ struct itip_applied {
 	 */
 	struct itip_message *messages;
 	size_t count;
+	bool has_forgotten; /* as in struct itip_plan */
 };
 
 /*

@@ -35,6 +35,7 @@ src_vobject_libvobject_a_SOURCES = \
 	src/vobject/itip/itip_organizer.c \
 	src/vobject/itip/itip_record.c \
 	src/vobject/itip/itip_record.h \
+	src/vobject/itip/itip_roll.c \
 	src/vobject/itip/itip_series.c \
 	src/vobject/itip/itip_upload.c \
 	src/vobject/join.c \

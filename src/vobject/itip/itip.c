@@ -83,6 +83,7 @@ static enum err finish(struct itip_call *call, const struct itip_object *object,
 		plan_r->text = object->edited ? itip_write(object) : text;
 		plan_r->messages = call->messages;
 		plan_r->count = call->message_count;
+		plan_r->has_forgotten = call->record.has_forgotten;
 		if (text.len == 0)
 			plan_r->held = itip_record_held(&call->record,
 							call->context->arena);
@@ -138,6 +139,8 @@ enum err itip_plan(const struct itip_context *context,
 		vproblem(&call.problem, "max-attendees-per-instance", 0,
 			 "more than %u attendees (dav.max_attendees)",
 			 change->attendees_max);
+	if (before->role == ITIP_ORGANIZER)
+		itip_add_former_members(before);
 	call.sends_sequence = change->sends_sequence;
 	call.is_history = is_history(before) && is_history(after);
 	if (before->role != after->role ||
@@ -145,8 +148,10 @@ enum err itip_plan(const struct itip_context *context,
 		leave(before, after, change->no_reply);
 		before = itip_load(&call, SLICE_NONE, NULL);
 	}
-	if (after->role == ITIP_ORGANIZER)
+	if (after->role == ITIP_ORGANIZER) {
 		itip_organizer_change(before, after, change->merge);
+		itip_write_rolls(after);
+	}
 	if (after->role == ITIP_ATTENDEE) {
 		itip_note_skipped(before, after);
 		itip_attendee_change(before, after, change->merge);

@@ -403,9 +403,11 @@ void itip_apply(const struct itip_context *context,
 
 	*applied_r = (struct itip_applied){ .outcome = ITIP_REFUSED };
 	itip_call_init(&a.call, context);
-	text = as_resource(&a.call, message->text, &a.method, &summary);
 	a.sender = itip_person(&a.call, message->from);
 	a.by_mail = a.sender->party.user == 0;
+	text = a.by_mail ? message->text
+			 : itip_text_for(message, &a.call.arena);
+	text = as_resource(&a.call, text, &a.method, &summary);
 	a.copy = itip_load(&a.call, copy, NULL);
 	a.message = itip_load(&a.call, text, a.copy);
 	/* Outlook omits ORGANIZER from replies. */
@@ -422,6 +424,8 @@ void itip_apply(const struct itip_context *context,
 	applied_r->why = why_refused(&a, copy.len > 0, held);
 	if (applied_r->why == NULL)
 		apply(&a, message->refresh, copy, applied_r);
+	applied_r->has_forgotten =
+		a.call.record.has_forgotten || a.mail.held.has_forgotten;
 	if (itip_failed(&a.call))
 		applied_r->why =
 			arena_printf(context->arena, "%s", a.call.problem.text);

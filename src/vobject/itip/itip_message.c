@@ -16,6 +16,9 @@
 /* These are written separately. */
 #define REPLACED "DTSTAMP SEQUENCE ORGANIZER ATTENDEE REQUEST-STATUS"
 
+/* A continuation line that stands for the address of a team's member. */
+#define OPEN_ADDRESS " urn:x-murder:recipient\r"
+
 struct itip_text {
 	struct itip_text *next;
 	struct itip_draft draft;
@@ -82,6 +85,45 @@ static const struct vprop *hidden_line(const struct itip_draft *draft,
 	return own != NULL && own->is_hidden ? own->prop : NULL;
 }
 
+/* A hidden member's line leaves the address open, so that all share a text. */
+static void write_own(const struct itip_attendee *own, struct buf *out)
+{
+	struct slice line = own->prop->text;
+
+	if (!own->is_hidden) {
+		write_person(own->prop, out);
+		return;
+	}
+	vline_write(slice_first(line, line.len - own->prop->value.len), out);
+	buf_add_str(out, OPEN_ADDRESS "\n");
+}
+
+struct slice itip_text_for(const struct itip_message *message,
+			   struct arena *arena)
+{
+	struct slice rest = message->text, unwritten = rest, text;
+	struct buf out = { 0 };
+
+	for (unsigned count = 0; rest.len > 0 && count < ITIP_COMPONENTS_MAX;) {
+		size_t before = unwritten.len - rest.len;
+
+		if (!slice_eq(slice_cut(&rest, '\n'), SLICE_LIT(OPEN_ADDRESS)))
+			continue;
+		buf_add_slice(&out, slice_first(unwritten, before));
+		vline_write(slice_str(arena_printf(arena, " mailto:%.*s",
+						   SLICE_FMT(message->to))),
+			    &out);
+		unwritten = rest;
+		count++;
+	}
+	if (out.len == 0)
+		return message->text;
+	buf_add_slice(&out, unwritten);
+	text = arena_slice(arena, buf_slice(&out));
+	buf_fini(&out);
+	return text;
+}
+
 static void write_part(const struct itip_draft *draft,
 		       const struct itip_part *part, bool makes_private,
 		       struct buf *out)
@@ -105,12 +147,9 @@ static void write_part(const struct itip_draft *draft,
 			vline_write(p->text, out);
 		itip_spend(object->call, 4);
 	}
-	if (!draft->alone && hidden_line(draft, part))
-		write_person(hidden_line(draft, part), out);
-	if (draft->alone)
-		write_person(itip_attendee(part, draft->attendee->person)->prop,
-			     out);
-	else if (draft->method == ITIP_CANCEL)
+	if (draft->alone || hidden_line(draft, part))
+		write_own(itip_attendee(part, draft->attendee->person), out);
+	if (!draft->alone && draft->method == ITIP_CANCEL)
 		buf_add_str(out, "STATUS:CANCELLED\r\n");
 	for (const struct itip_part *other = object->parts;
 	     part == object->master && other != NULL; other = other->next) {
@@ -153,22 +192,36 @@ static struct slice write_text(const struct itip_draft *draft)
 	return text;
 }
 
+static bool have_same_text(const struct itip_draft *a,
+			   const struct itip_draft *b)
+{
+	if (a->object != b->object || a->method != b->method ||
+	    a->alone != b->alone ||
+	    memcmp(a->choices, b->choices, a->object->part_count) != 0)
+		return false;
+	ITIP_EACH_PART (a->object, part) {
+		const struct vprop *one, *other;
+
+		if (a->choices[part->index] != ITIP_INCLUDE)
+			continue;
+		one = hidden_line(a, part);
+		other = hidden_line(b, part);
+		if (one && other ? !slice_eq(one->params, other->params)
+				 : one || other || a->alone)
+			return false;
+	}
+	return true;
+}
+
 static struct slice text_of(const struct itip_draft *draft)
 {
 	struct itip_call *call = draft->object->call;
 	struct itip_text *known;
 
-	if (draft->alone)
+	if (draft->alone && !draft->attendee->is_hidden)
 		return write_text(draft);
-	ITIP_EACH_PART (draft->object, part) {
-		if (hidden_line(draft, part))
-			return write_text(draft);
-	}
 	for (known = call->texts; known != NULL; known = known->next) {
-		if (known->draft.object == draft->object &&
-		    known->draft.method == draft->method &&
-		    memcmp(known->draft.choices, draft->choices,
-			   draft->object->part_count) == 0)
+		if (have_same_text(&known->draft, draft))
 			return known->text;
 	}
 	known = ARENA_NEW(&call->arena, struct itip_text);

@@ -228,21 +228,24 @@ static struct itip_attendee *add_member(const struct itip_attendee *team,
 	return part->attendees;
 }
 
+void itip_add_members(const struct itip_attendee *team, struct slice members)
+{
+	struct itip_call *call = team->part->object->call;
+	struct unpack in = unpack_of(members);
+	struct slice address;
+	uint64_t user;
+
+	while (team->by_server && !itip_failed(call) &&
+	       next_member(&in, &user, &address))
+		if (user != call->context->owner)
+			(void)add_member(team, user, address);
+}
+
 /* The organizer learns who the members are only from their answers. */
 static void add_members(struct itip_part *part)
 {
-	struct itip_call *call = part->object->call;
-
-	for (struct itip_attendee *a = part->attendees; a; a = a->next) {
-		struct unpack in = unpack_of(a->person->party.members);
-		struct slice address;
-		uint64_t user;
-
-		while (a->by_server && !itip_failed(call) &&
-		       next_member(&in, &user, &address))
-			if (user != call->context->owner)
-				(void)add_member(a, user, address);
-	}
+	for (struct itip_attendee *a = part->attendees; a; a = a->next)
+		itip_add_members(a, a->person->party.members);
 }
 
 void itip_join_teams(struct itip_object *object)

@@ -142,6 +142,9 @@ uint64_t itip_highest_sequence(const struct itip_object *object);
 /* The address of the user as a member of the team; empty if it is none. */
 struct slice itip_member_address(const struct itip_person *team, uint64_t user);
 
+/* Adds the `members` of a party as hidden attendees of the team's part. */
+void itip_add_members(const struct itip_attendee *team, struct slice members);
+
 /* Lists the owner in each part that invites only a team of the owner's. */
 void itip_join_teams(struct itip_object *object);
 
@@ -257,13 +260,20 @@ uint64_t itip_recurrence(const struct itip_part *part);
 #define ITIP_NOT_CONTENT                                                 \
 	"ATTENDEE ORGANIZER DTSTAMP CREATED LAST-MODIFIED SEQUENCE "     \
 	"RECURRENCE-ID DTSTART DTEND DURATION DUE TRANSP COLOR X-LIC-* " \
-	"CATEGORIES " ITIP_RECURRENCE " " ITIP_PERSONAL
+	"X-EVOLUTION-* X-MICROSOFT-CDO-* X-APPLE-CREATOR-* "             \
+	"X-APPLE-SUGGESTION-* CATEGORIES " ITIP_RECURRENCE " " ITIP_PERSONAL
 
 /*
  * Sets `is_plain` in the overrides that differ from their series only in
  * answers and personal data. Returns their number.
  */
 size_t itip_mark_plain(struct itip_object *object);
+
+/* ---- itip_roll.c: whom an organizer's teams had at the last change ---- */
+
+/* Adds those who have left since as hidden attendees. */
+void itip_add_former_members(struct itip_object *object);
+void itip_write_rolls(struct itip_object *object);
 
 /* ---- itip_upload.c ---- */
 

@@ -320,7 +320,6 @@ static bool cancel_lost(const struct change *change,
 	}
 	draft.method = ITIP_CANCEL;
 	draft.raise = 1;
-	/* A hidden member's text is not shared, so it must be short. */
 	draft.alone = change->after->parts != NULL || draft.attendee->is_hidden;
 	if (any)
 		itip_send(&draft);

@@ -64,8 +64,10 @@ bool itip_record_note(struct itip_record *record, struct itip_entry entry)
 	entry.next = NULL;
 	*at = ARENA_NEW(record->arena, struct itip_entry);
 	**at = entry;
-	if (++record->count > ITIP_RECORD_MAX)
+	if (++record->count > ITIP_RECORD_MAX) {
 		itip_record_forget(record, least_needed(record));
+		record->has_forgotten = true;
+	}
 	return true;
 }
 

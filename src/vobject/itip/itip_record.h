@@ -45,6 +45,7 @@ struct itip_record {
 	struct arena *arena;
 	struct itip_entry *entries;
 	unsigned count;
+	bool has_forgotten; /* an entry, because it was full */
 };
 
 #define ITIP_EACH_ENTRY(record, it)                                   \

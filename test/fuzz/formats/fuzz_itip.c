@@ -17,7 +17,7 @@ static struct itip_party look_up(void *arg unused_arg, struct slice address)
 
 	if (first >= 'a' && first <= 'c')
 		party.user = first - 'a' + 1u;
-	else if (first == 't')
+	else if (first == 't' || first == ITIP_BY_NUMBER)
 		party.members = SLICE_LIT("\1\3a@x\2\3b@x");
 	else
 		party.status = ITIP_SENT;

@@ -70,6 +70,22 @@ def moved_series(*people):
 
 
 @test
+def leaving_an_ldap_group_cancels_its_meeting():
+    with office() as (ldap, node, ann, _, _):
+        members = [ldap.person(name, name + ".roe@example.org")
+                   for name in ("kim", "lou", "max")]
+        group = ldap.group("all", *members, mail="all@example.org")
+        kim, lou, _ = logged_in(node, "kim", "lou", "max")
+        ann.put(ann.path("a"), meeting("a", "ann.lee", "all")).expect(201)
+        ann.sees("a", "all", "STATUS=1.2")
+        ldap.leave(group, members[0])
+        ann.put(ann.path("a"),
+                meeting("a", "ann.lee", "all", title="2")).expect(204)
+        until(lambda: kim.notices("a") == ["1", "CANCEL"]
+              and lou.notices("a") == ["1", "2"])
+
+
+@test
 def ldap_addresses_invite_and_answer():
     with office() as (ldap, node, ann, john, jdoe):
         ldap.person("new", "new.hire@example.org")

@@ -268,6 +268,25 @@ def a_team_address_invites_its_members():
         until(lambda user=user: "STATUS:CANCELLED" in user.copy("a"))
 
 
+@test
+def a_former_member_gets_a_cancellation():
+    dee, eli, fox, gil = users("dee", "eli", "fox", "gil")
+    frontend().ctl("alias", "add", "band", "eli", "fox", "gil")
+    dee.invite("a", "band").expect(201)
+    dee.sees("a", "band", "STATUS=1.2")
+    frontend().ctl("alias", "remove", "band", "eli")
+    for title in "23":
+        dee.invite("a", "band", title=title).expect(204)
+        dee.sees("a", "band", "STATUS=1.2")
+    until(lambda: fox.notices("a") == ["1", "2", "3"])
+    assert eli.notices("a") == ["1", "CANCEL"], eli.notices("a")
+    assert "CANCELLED" in eli.copy("a") and "SUMMARY:1" in eli.copy("a")
+    frontend().ctl("alias", "remove", "band", "fox")
+    dee.delete(dee.path("a")).expect(204)
+    for user in fox, gil:
+        until(lambda user=user: "STATUS:CANCELLED" in user.copy("a"))
+
+
 def take_invitations():
     dav.configure(frontend(), "invitations = false", "invitations = true")
     frontend().ctl("reload")
@@ -302,6 +321,18 @@ def a_cancellation_that_overtakes_its_invitation_holds():
         mail(GUEST, "zed", "REQUEST", meeting(uid, GUEST, "zed"))
     assert not zed.copy("a") or "STATUS:CANCELLED" in zed.copy("a")
     assert zed.copy("b") and "CANCELLED" not in zed.copy("b")
+
+
+@test
+def a_full_record_is_logged():
+    users("xia")
+    take_invitations()
+    mail(GUEST, "xia", "CANCEL", dav.calendar(*(
+        line for year in range(2090, 2591) for line in (
+            "BEGIN:VEVENT", "UID:a", "ORGANIZER:mailto:" + GUEST,
+            f"RECURRENCE-ID:{year}0101T100000Z", "END:VEVENT"))))
+    until(lambda: len(events(frontend(), event="meeting_record_incomplete",
+                             user="xia", uid="a")) == 2)
 
 
 @test

@@ -3,14 +3,18 @@
 
 import os
 
+import dav_client
 import jmap_client
 import murder
+from dav_user import DOMAIN, User, meeting
+from login_client import events
 from murder import message, ok
 from polling import until
 
 test = murder.Tests()
 
-SETTINGS = """store = { map_size = "16M"; fill_limit = 10; wal_segment = "1M"; };
+SETTINGS = """
+store = { map_size = "16M"; fill_limit = 10; wal_segment = "1M"; };
 mail_groups = 1;
 """
 
@@ -60,6 +64,29 @@ def above_the_limit_mail_can_be_read_and_removed():
         assert ok(imap.select("INBOX")) == [b"%d" % (count + 1)]
         imap.logout()
         node.verify()
+
+
+@test
+def a_meeting_is_deleted_without_its_record():
+    with dav_client.listening(murder.Node(
+            settings=SETTINGS + DOMAIN + "dav.mail_invitations = true;")
+            ) as node:
+        node.user("john")
+        text = meeting("a", "out@example.net", "john").replace(
+            b"VERSION", b"METHOD:REQUEST\r\nVERSION")
+        with node.lmtp() as lmtp:
+            lmtp.deliver("out@example.net", ["john"], (
+                b"From: out@example.net\r\n"
+                b"Content-Type: text/calendar; method=REQUEST\r\n\r\n" + text))
+        imap = node.imap("john")
+        ok(imap.create("Copies"))
+        for _ in range(9):
+            ok(imap.select("INBOX"))
+            ok(imap.copy("1:*", "INBOX"))
+        fill(imap, 256)
+        john = User(node, "john")
+        john.delete(john.path("a")).expect(204)
+        until(lambda: events(node, event="meeting_record_incomplete", uid="a"))
 
 
 @test

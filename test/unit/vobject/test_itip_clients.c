@@ -3,6 +3,8 @@
  */
 #include "meetings.h"
 
+#include "base/pack.h"
+
 #include "vobject/booking.h"
 
 #define ON(day)                                                                \
@@ -109,6 +111,18 @@ Test(itip_clients, a_sharee_invites_for_the_owner)
 	HAS(A, BY(c));
 }
 
+Test(itip_clients, the_bookkeeping_of_a_client_sends_nothing)
+{
+	sends(put(A, MEETING(WITH(x))), "x:REQUEST");
+	sends(edit(A, "SUMMARY",
+		   "X-EVOLUTION-CALDAV-ETAG:1\n"
+		   "X-MICROSOFT-CDO-BUSYSTATUS:FREE\n"
+		   "X-APPLE-CREATOR-IDENTITY:a\nSUMMARY"),
+	      "");
+	sends(edit(A, "SUMMARY", "X-GOOGLE-CONFERENCE:a\nSUMMARY"),
+	      "x:REQUEST");
+}
+
 Test(itip_clients, a_member_invites_as_the_team)
 {
 	sends(put(A, CALENDAR(EASTERN EVENT(WEEKLY BY(t) WITH(x)))),
@@ -152,6 +166,46 @@ Test(itip_clients, members_are_invited_and_show_when_they_answer)
 	HAS(A, "SCHEDULE-STATUS=5.1:mailto:t@e");
 	sends(put(A, ""), "b:CANCEL c:CANCEL");
 	HAS(C, "CANCELLED");
+}
+
+static struct itip_party look_up_large(void *members, struct slice address)
+{
+	struct itip_party party = look_up(NULL, address);
+
+	if (party.members.len > 0)
+		party.members = buf_slice(members);
+	return party;
+}
+
+Test(itip_clients, the_largest_team_gets_a_long_agenda)
+{
+	const char *agenda =
+		arena_printf(&arena, "DESCRIPTION:%0100000d\nSUMMARY", 0);
+	struct itip_change change = {
+		.after =
+			slice_str(replaced(MEETING(WITH(t)), "SUMMARY", agenda))
+	};
+	struct itip_context context = *as(A);
+	struct buf members = { 0 };
+	struct itip_plan plan;
+
+	for (unsigned i = 0; i < ITIP_TEAM_MAX; i++) {
+		pack_var(&members, B + i);
+		pack_bytes(&members,
+			   slice_str(arena_printf(&arena, "b%u@e", i)));
+	}
+	context.look_up = look_up_large;
+	context.arg = &members;
+	for (unsigned step = 0; step < 2; step++) {
+		cr_assert(!itip_plan(&context, &change, &plan, &problem), "%s",
+			  problem.text);
+		cr_assert_eq(plan.count, ITIP_TEAM_MAX);
+		cr_assert_eq(receive(plan.messages), ITIP_CHANGED);
+		HAS(B, "RSVP=TRUE:mailto:b0@e\n");
+		change = (struct itip_change){ .before = plan.text };
+	}
+	HAS(B, "CANCELLED");
+	buf_fini(&members);
 }
 
 Test(itip_clients, an_outsider_invites_a_team)

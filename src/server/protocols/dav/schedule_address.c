@@ -3,6 +3,8 @@
  */
 #include "server/protocols/dav/schedule_address.h"
 
+#include <inttypes.h>
+
 #include "base/pack.h"
 #include "base/text/letter_case.h"
 #include "cluster/access/access.h"
@@ -12,6 +14,7 @@
 #include "dav/url.h"
 #include "node/settings/user_names.h"
 #include "server/protocols/dav/address_owners.h"
+#include "server/protocols/dav/schedule/calendar_user.h"
 #include "server/protocols/dav/schedule/schedule.h"
 #include "server/accounts/login/login_address.h"
 #include "server/accounts/recipient/alias_expand.h"
@@ -204,13 +207,36 @@ static bool add_member(struct schedule_scope *scope,
 	return true;
 }
 
-struct itip_party schedule_look_up_team(struct schedule_scope *scope,
-					struct slice address, uint64_t only,
+/* A user's number in a roll is the id of the INBOX, which a rename keeps. */
+static struct itip_party look_up_number(struct schedule_scope *scope,
+					struct slice number,
 					struct arena *arena)
+{
+	struct itip_party party = { .status = ITIP_NO_SUCH_USER };
+	struct directory_mailbox inbox;
+	struct directory_user user;
+	struct buf member = { 0 };
+	struct buf name = { 0 };
+	uint64_t id;
+
+	if (slice_to_u64(number, UINT64_MAX, &id) &&
+	    directory_mailbox_find_id(scope->txn, id, &inbox) &&
+	    names_add_owner(inbox.name, &name) &&
+	    directory_user_find(scope->txn, buf_slice(&name), &user) &&
+	    add_member(scope, &user, arena, &member))
+		party.members = arena_take(arena, &member);
+	buf_fini(&name);
+	return party;
+}
+
+static struct itip_party look_up_team(struct schedule_scope *scope,
+				      struct slice address, uint64_t only,
+				      struct arena *arena)
 {
 	struct itip_party party = schedule_look_up(scope, address);
 	struct buf members = { 0 };
 	struct buf users = { 0 };
+	struct buf roll = { 0 };
 	bool needs_mail = false;
 	struct slice name;
 	size_t count = 0;
@@ -225,17 +251,36 @@ struct itip_party schedule_look_up_team(struct schedule_scope *scope,
 		struct directory_user user;
 
 		if (!user_names_resolve(scope->settings, scope->txn, name,
-					&user))
+					&user)) {
 			needs_mail = true;
-		else if (user.enabled && (only == 0 || user.id == only))
+			continue;
+		}
+		if (only == 0 && schedule_sees(scope, user.name))
+			buf_printf(&roll, "%s%" PRIu64, roll.len > 0 ? " " : "",
+				   calendar_user_ref(scope->txn, &user).inbox);
+		if (user.enabled && (only == 0 || user.id == only))
 			needs_mail |=
 				!add_member(scope, &user, arena, &members);
 	}
 	party.has_all_members = members.len > 0 && !needs_mail;
 	party.members = arena_slice(arena, buf_slice(&members));
+	party.roll = arena_take(arena, &roll);
+	/* A source also lists no user of a group that needs mail. */
+	if (count > ITIP_TEAM_MAX || (count == 0 && party.is_hosted &&
+				      schedule_needs_source(scope, address)))
+		party.roll = ITIP_NO_ROLL;
 	buf_fini(&members);
 	buf_fini(&users);
 	return party;
+}
+
+struct itip_party schedule_look_up_team(struct schedule_scope *scope,
+					struct slice address, uint64_t only,
+					struct arena *arena)
+{
+	if (address.len > 0 && address.data[0] == ITIP_BY_NUMBER)
+		return look_up_number(scope, slice_from(address, 1), arena);
+	return look_up_team(scope, address, only, arena);
 }
 
 /* ---- from a user to addresses ---- */

@@ -184,6 +184,7 @@ void calendar_party_fields(struct codec *codec, struct itip_party *party)
 	codec_bool(codec, &party->is_hosted);
 	codec_bytes(codec, &party->members, SIZE_MAX);
 	codec_bool(codec, &party->has_all_members);
+	codec_bytes(codec, &party->roll, SIZE_MAX);
 }
 
 /* ---- from the worker ---- */
@@ -263,6 +264,7 @@ static void result_fields(struct codec *codec, struct calendar_item *item)
 	codec_bytes(codec, &result->other, SIZE_MAX);
 	codec_bool(codec, &result->yes);
 	codec_bool(codec, &result->redacted);
+	codec_bool(codec, &result->has_forgotten);
 	summary->kind = choice(codec, summary->kind, VOBJECT_CARD);
 	range_fields(codec, &summary->span.range);
 	codec_bool(codec, &summary->span.exact);

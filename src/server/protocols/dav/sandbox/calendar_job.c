@@ -236,6 +236,7 @@ static void take_plan(const struct itip_plan *plan, struct calendar_result *r)
 	r->messages = plan->messages;
 	r->count = plan->count;
 	r->other = plan->held;
+	r->has_forgotten = plan->has_forgotten;
 }
 
 static void plan_change(struct work *w, struct calendar_result *r)
@@ -281,6 +282,7 @@ static void apply_message(struct work *w, struct calendar_result *r)
 	r->text = applied.text;
 	r->messages = applied.messages;
 	r->count = applied.count;
+	r->has_forgotten = applied.has_forgotten;
 }
 
 static void fits(struct work *w, struct calendar_result *r)

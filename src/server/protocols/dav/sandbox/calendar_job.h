@@ -103,6 +103,7 @@ struct calendar_result {
 	struct slice text; /* the item's own, if that is unaltered */
 	struct slice other;
 	bool yes, redacted;
+	bool has_forgotten; /* PLAN and APPLY */
 	struct calendar_summary summary;
 	enum itip_busy busy;
 	enum vobject_change change;

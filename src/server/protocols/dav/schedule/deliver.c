@@ -110,7 +110,8 @@ static enum err store_notice(struct edit *edit, struct edit_item *item)
 	};
 
 	put.record.uid = put.record.name;
-	return edit_encode_put(edit, &put, item->message->text,
+	return edit_encode_put(edit, &put,
+			       itip_text_for(item->message, &edit->arena),
 			       &item->change.receipt.notice);
 }
 

@@ -218,7 +218,7 @@ static enum err plan_item(struct edit *edit, struct edit_item *item)
 	enum err err = item->copy.err;
 
 	edit->planning = item;
-	item->job_has_failed = false;
+	item->job_has_failed = item->has_forgotten = false;
 	edit->scope.user = item->user.who.name;
 	edit->context.owner = item->user.who.id;
 	item->change = (struct schedule_change){ 0 };

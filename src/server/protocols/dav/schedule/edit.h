@@ -34,6 +34,7 @@ struct edit_item {
 	unsigned conflicts;  /* so far */
 	bool name_is_taken;  /* that of a new copy, in an earlier attempt */
 	bool job_has_failed; /* in the sandbox */
+	bool has_forgotten;  /* the record of the meeting was full */
 	struct schedule_change change;
 
 	/*
@@ -156,6 +157,12 @@ must_use enum err edit_send(struct edit *edit, struct edit_item *item,
 /* Logs that the change of the item's copy reaches nobody. */
 void edit_log_unsent(const struct edit_item *item, const char *status,
 		     const char *reason);
+
+#define EDIT_RECORD_FULL "it is full, so its earliest instance is forgotten"
+
+/* Logs that the record of a meeting's mail lacks something. */
+void edit_log_forgotten(const struct edit_item *item, struct slice uid,
+			const char *reason);
 
 /* The duty that the item's change has added. */
 bool edit_added_duty(const struct edit_item *item, struct duty_id *id_r);

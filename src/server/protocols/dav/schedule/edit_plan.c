@@ -24,6 +24,7 @@ struct calendar_result edit_interpret(struct edit *edit,
 
 	if (calendar_run(&call, &item) == ERR_CORRUPT)
 		edit->planning->job_has_failed = true;
+	edit->planning->has_forgotten |= item.result.has_forgotten;
 	return item.result;
 }
 
@@ -188,6 +189,18 @@ void edit_log_unsent(const struct edit_item *item, const char *status,
 	log_event_str(&event, "status", status);
 	log_event_text(&event, "reason", slice_str(reason));
 	log_event_text(&event, "uid", item->copy.resource.record.uid);
+	log_event_write(&event, LOG_LEVEL_WARN);
+}
+
+void edit_log_forgotten(const struct edit_item *item, struct slice uid,
+			const char *reason)
+{
+	struct log_event event;
+
+	log_event_begin(&event, "meeting_record_incomplete");
+	log_event_text(&event, "user", item->who.name);
+	log_event_text(&event, "reason", slice_str(reason));
+	log_event_text(&event, "uid", uid);
 	log_event_write(&event, LOG_LEVEL_WARN);
 }
 

@@ -359,11 +359,12 @@ static struct flow_next commit(struct flow *flow)
 static struct flow_next deliver(struct flow *flow)
 {
 	struct request *r = flow->owner;
+	const struct edit_item *item = r->edit->items;
 	struct duty_id id;
 
 	/* A user must be able to make room. */
-	if (flow->err == ERR_FULL &&
-	    r->edit->items->change.receipt.inbox != 0 && !r->drops_record) {
+	if (flow->err == ERR_FULL && item->change.receipt.inbox != 0 &&
+	    !r->drops_record) {
 		r->drops_record = true;
 		edit_free(&r->edit);
 		r->edit = new_edit(r);
@@ -372,9 +373,16 @@ static struct flow_next deliver(struct flow *flow)
 	if (flow->err)
 		return flow_end(flow, flow->err);
 	CRASH_POINT("schedule_committed");
+	if (r->drops_record || item->has_forgotten)
+		edit_log_forgotten(
+			item,
+			r->put ? r->put->record.uid
+			       : item->copy.resource.record.uid,
+			r->drops_record ? "the mail group has no space for it"
+					: EDIT_RECORD_FULL);
 	if (MUTANT("stored_but_refused") && BUGGIFY(stored_but_refused))
 		return flow_end(flow, ERR_UNAVAILABLE);
-	if (!edit_added_duty(r->edit->items, &id))
+	if (!edit_added_duty(item, &id))
 		return flow_end(flow, ERR_NONE);
 	return scheduler_await(flow, r->edit->group, id, FLOW_DONE);
 }

@@ -15,6 +15,7 @@ struct receiving {
 	struct resource_record event;
 	struct edit *edit;
 	unsigned passes;
+	bool has_forgotten;
 	schedule_received *done;
 	void *owner;
 };
@@ -48,8 +49,17 @@ static bool looks_again(struct receiving *r)
 	const struct edit_item *item = r->edit->items;
 
 	r->message.itip.refresh = r->message.itip.method == ITIP_REQUEST;
-	return r->edit->reads_record && item->has_records &&
-	       item->copy.mailbox == 0 && ++r->passes < PASSES_MAX;
+	if (item->has_forgotten && !r->has_forgotten)
+		edit_log_forgotten(item, r->event.uid, EDIT_RECORD_FULL);
+	r->has_forgotten |= item->has_forgotten;
+	if (!r->edit->reads_record || !item->has_records ||
+	    item->copy.mailbox != 0)
+		return false;
+	if (++r->passes == PASSES_MAX)
+		edit_log_forgotten(
+			item, r->event.uid,
+			"it has not kept this mail after several attempts");
+	return r->passes < PASSES_MAX;
 }
 
 static struct flow_next report(struct flow *flow)
