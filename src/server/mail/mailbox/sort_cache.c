@@ -137,8 +137,8 @@ static void demote_surplus(struct sort_cache *cache, const struct slot *newest)
 		list_remove(&slot->link);
 		list_append(&surplus, &slot->link);
 	}
-	while (!list_empty(&surplus))
-		list_prepend(&cache->idle, list_take(&surplus));
+	for (struct list *it; (it = list_take(&surplus)) != NULL;)
+		list_prepend(&cache->idle, it);
 }
 
 void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
