@@ -97,8 +97,7 @@ def the_search_index_and_the_sort_cache_are_rebuilt_once(old):
         assert all(before), before
         use(node, NEW)
         rebuilt = use_both(node.start())
-        if old.level < 12:  # charsets are read in a new way
-            assert rebuilt[0] != before[0] and rebuilt[1] != before[1]
-        else:
-            assert rebuilt == before
+        # Level 23 indexes fuzzy text, and level 12 reads charsets in a new way.
+        assert (rebuilt[0] != before[0]) == (old.level < 23)
+        assert (rebuilt[1] != before[1]) == (old.level < 12)
         assert use_both(node.start()) == rebuilt
