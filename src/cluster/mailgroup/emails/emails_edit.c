@@ -137,15 +137,21 @@ static size_t count_words(struct slice list)
 	return count;
 }
 
-/* Comparing keywords takes quadratic time, so many make a copy cost more. */
-static size_t cost_of(const struct editing *e, const struct emails_email *email,
-		      struct slice keywords)
+/*
+ * Comparing keywords takes quadratic time, so many make a copy cost more. It
+ * reads no copy, as an edit that is refused for its cost is not charged.
+ */
+static size_t cost_of(const struct editing *e, const struct emails_email *email)
 {
 	const size_t least = EMAILS_EDIT_COPIES_MAX / EMAILS_BOUNDED_COPIES_MAX;
-	size_t words = count_words(keywords) + count_words(e->edit->set) +
-		       count_words(e->edit->clear);
-	size_t each = 1 + words / EMAILS_EDIT_KEYWORDS_PER_COPY;
+	struct buf stored = { 0 };
+	size_t words, each;
 
+	emails_keywords_of_email(email, &stored);
+	words = count_words(buf_slice(&stored)) + count_words(e->edit->set) +
+		count_words(e->edit->clear);
+	buf_fini(&stored);
+	each = 1 + words / EMAILS_EDIT_KEYWORDS_PER_COPY;
 	if (e->command->bounded && each < least)
 		each = least;
 	return (email->copies + e->edit->add.count) * each;
@@ -211,13 +217,11 @@ static enum err load(struct editing *e, size_t *room)
 						  message->date_s, edit->links }
 			  : (struct emails_body){ email.hash, email.size,
 						  email.date_s, SLICE_NONE };
-	if (email.copies > *room)
-		return ERR_TOO_BIG;
-	before = editing_keywords(e, &email);
-	cost = cost_of(e, &email, before);
+	cost = cost_of(e, &email);
 	if (cost > *room)
 		return ERR_TOO_BIG;
 	*room -= cost;
+	before = editing_keywords(e, &email);
 	e->set = edit->set;
 	e->clear = edit->clear;
 	if (edit->replaces_keywords) {

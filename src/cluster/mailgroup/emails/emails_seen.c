@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/compare.h"
+#include "base/fault.h"
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
 #include "cluster/mailgroup/emails/emails_thin.h"
@@ -51,6 +52,7 @@ static enum emails_seen email_seen(struct store_txn *txn,
 	struct emails_walk walk;
 	struct emails_copy copy;
 
+	PROBE("emails: copies are read for $seen");
 	emails_copy_walk(&walk, txn, common, emails_id_of(&email->hash));
 	while (seen != EMAILS_IS_UNSEEN &&
 	       emails_copy_next(&walk, common, &copy)) {

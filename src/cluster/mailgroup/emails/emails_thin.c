@@ -70,6 +70,7 @@ bool emails_may_inherit(struct store_txn *txn, struct emails_key reader,
 	(void)emails_sharing_get(txn, reader, &thin);
 	if (thin.common != common.reader || thin.epoch != header.epoch)
 		thin.known = 0;
+	/* The folders that it has lost are EMAILS_ALL, never readable. */
 	emails_walk_begin(&walk, txn, emails_row_key(common, EMAILS_ROW_FILLED),
 			  SLICE_NONE);
 	while (may && emails_walk_next(&walk) &&

@@ -19,33 +19,51 @@ void emails_sharing_put(struct emails_writer *w, struct emails_sharing sharing)
 		       &codec);
 }
 
-static bool was_filled(struct emails_writer *w, uint64_t mailbox)
+/* The generation in the folder's row FILLED; 0: it has none. */
+static uint64_t filled_in(struct emails_writer *w, uint64_t mailbox)
 {
 	struct store_key key =
 		emails_number_key(w->key, EMAILS_ROW_FILLED, mailbox);
-	struct store_value value;
+	uint64_t generation = 0;
+	struct codec codec;
 
-	return store_get(w->a->txn, MAILGROUP_TABLE_EMAILS,
-			 store_key_slice(&key), &value);
+	if (!row_find(w->a->txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
+		      &codec))
+		return 0;
+	codec_var64(&codec, &generation);
+	return row_end(w->a->txn, &codec) ? generation : 0;
 }
 
-void emails_common_filled(struct emails_writer *w, uint64_t mailbox)
+static void filled_put(struct emails_writer *w, uint64_t mailbox,
+		       uint64_t generation)
 {
-	struct emails_sharing sharing;
 	struct codec codec = emails_row_begin(w->a);
 
-	(void)emails_sharing_get(w->a->txn, w->key, &sharing);
-	codec_var64(&codec, &sharing.generation);
+	codec_var64(&codec, &generation);
 	emails_row_put(w->a,
 		       emails_number_key(w->key, EMAILS_ROW_FILLED, mailbox),
 		       &codec);
 }
 
+void emails_common_filled(struct emails_writer *w, uint64_t mailbox)
+{
+	struct emails_sharing sharing;
+
+	(void)emails_sharing_get(w->a->txn, w->key, &sharing);
+	filled_put(w, mailbox, sharing.generation);
+}
+
 /* The log may name mail that arrived there after a reader lost the right. */
 void emails_common_lost(struct emails_writer *w, uint64_t mailbox)
 {
-	if (!was_filled(w, mailbox))
+	uint64_t generation = mailbox == EMAILS_ALL ? 0 : filled_in(w, mailbox);
+
+	if (generation == 0)
 		return;
+	(void)emails_row_del(
+		w->a, emails_number_key(w->key, EMAILS_ROW_FILLED, mailbox));
+	if (generation > filled_in(w, EMAILS_ALL))
+		filled_put(w, EMAILS_ALL, generation);
 	emails_log_unknown(w, EMAILS_OF_THREAD);
 	emails_log_unknown(w, EMAILS_OF_EMAIL);
 }

@@ -9,9 +9,11 @@
 
 #include "base/fault.h"
 #include "io/loop.h"
+#include "io/pool.h"
 #include "node/core/node.h"
 
-#define FOLDER_NOTES_MAX 900 /* of one command */
+#define FOLDER_NOTES_MAX 900   /* of one command */
+#define POLL_LONG_FOLDERS 1000 /* then a poll gives up its worker's place */
 
 enum {
 	REFRESH,
@@ -275,6 +277,8 @@ static enum err count_votes(struct flow *flow, struct store_txn *txn)
 
 	if (err || sync->folders.digest != listed)
 		return err;
+	if (sync->folders.count >= POLL_LONG_FOLDERS)
+		(void)io_pool_step_aside();
 	while (readers.rest.len > 0 && unpack_ok(&readers) && !is_needed) {
 		other.key.reader = unpack_u64(&readers);
 		other.user = unpack_bytes(&readers, EMAILS_USER_MAX);

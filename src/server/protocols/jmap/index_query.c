@@ -17,7 +17,7 @@
 #define ANSWER_MAX (MAIL_STRUCTURE_MAX + 8 * PAGE_BYTES)
 #define PARSED_MAX \
 	((uint64_t)16 * 1024 * 1024) /* bytes of bodies, for a page */
-#define COUNT_LONG_COPIES 20000 /* then a count gives up its worker's place */
+#define LONG_COPIES 20000 /* then a read gives up its worker's place */
 
 _Static_assert(JMAP_EMAIL_ID_SIZE == EMAIL_ID_SIZE &&
 		       (int)JMAP_TYPES == (int)EMAILS_TYPES &&
@@ -38,6 +38,7 @@ struct answerer {
 	struct buf structure;
 	struct arena arena;
 	uint64_t parsed;
+	uint64_t copies; /* whose \Seen it may have read */
 	enum err err;
 };
 
@@ -76,6 +77,16 @@ struct jmap_states jmap_states_of(const struct emails_header *header)
 static bool has_room(const struct answerer *r)
 {
 	return r->out->len < PAGE_BYTES && r->parsed < PARSED_MAX && !r->err;
+}
+
+/* Before a common index looks up the \Seen of so many copies. */
+static void expect_copies(struct answerer *r, uint32_t copies)
+{
+	if (!emails_is_common(r->source.key))
+		return;
+	r->copies += copies;
+	if (r->copies >= LONG_COPIES)
+		(void)io_pool_step_aside();
 }
 
 /* ---- emails ---- */
@@ -148,6 +159,7 @@ static void add_email(struct answerer *r, struct slice id)
 		buf_clear(&r->keywords);
 		while (emails_mailbox_next(&email.mailboxes, &mailbox))
 			pack_u64(&r->mailboxes, mailbox);
+		expect_copies(r, email.copies);
 		if (!emails_keywords_for(&r->viewer, &email, &r->keywords))
 			r->err = ERR_STALE;
 		out.hash = email.hash;
@@ -221,18 +233,16 @@ static void read_common_counts(struct answerer *r)
 {
 	struct emails_folder folder, *folders;
 	struct emails_walk walk;
-	size_t count = 0, copies = 0;
+	size_t count = 0;
 
 	emails_folder_walk(&walk, r->txn, r->source.key);
 	for (; emails_folder_next(&walk, &folder); count++) {
 		if (mailgroup_is_absent(r->txn, folder.mailbox))
 			r->err = ERR_STALE;
-		copies += folder.copies;
+		expect_copies(r, folder.copies);
 		buf_add(&r->mailboxes, &folder, sizeof(folder));
 	}
 	emails_walk_end(&walk);
-	if (copies >= COUNT_LONG_COPIES)
-		(void)io_pool_step_aside();
 	folders = (struct emails_folder *)(void *)r->mailboxes.data;
 	emails_count_unread(r->txn, r->source.key, r->request.key.reader,
 			    folders, count);

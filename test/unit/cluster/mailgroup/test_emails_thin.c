@@ -3,6 +3,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "base/fault.h"
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/emails/emails_thin.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
@@ -159,6 +160,78 @@ Test(emails_thin, an_edit_has_the_rights_of_its_reader)
 	cr_assert_eq(destroy(BOB, 1), ERR_DENIED);
 	cr_assert_eq(destroy(COMMON, 1), ERR_STALE);
 	cr_assert_eq(destroy(ANN, 1), ERR_NONE);
+}
+
+Test(emails_thin, an_edit_that_is_too_big_reads_no_copy)
+{
+	uint64_t ids[EMAILS_BOUNDED_COPIES_MAX / 2 - 2]; /* two leave room */
+	const struct emails_edit edit = { .kind = EMAILS_UPDATE,
+					  .id = emails_id_of(&rig.hashes[1]),
+					  .add = { ids, ARRAY_LEN(ids) } };
+	const struct emails_edit edits[] = { edit, edit, edit };
+	const char *probe = "emails: copies are read for $seen";
+	uint64_t hits[2];
+
+	for (size_t i = 0; i < ARRAY_LEN(ids); i++)
+		ids[i] = 1 + i;
+	for (size_t more = 0; more < 2; more++) {
+		const struct mailgroup_edit_emails command = {
+			.key = rig_key(ANN),
+			.edits = edits,
+			.count = ARRAY_LEN(edits) - 1 + more,
+			.bounded = true
+		};
+
+		hits[more] = fault_probe_hits(probe);
+		cr_assert_not(rig_edit(&rig, command));
+		hits[more] = fault_probe_hits(probe) - hits[more];
+	}
+	cr_assert_eq(rig.result.outcomes[2].err, ERR_TOO_BIG);
+	cr_assert_eq(hits[1], hits[0]);
+}
+
+static unsigned count_filled(void)
+{
+	struct emails_walk walk;
+	unsigned count = 0;
+
+	emails_walk_begin(&walk, machine_ask(&rig.g.m),
+			  emails_row_key(rig_key(COMMON), EMAILS_ROW_FILLED),
+			  SLICE_NONE);
+	while (emails_walk_next(&walk))
+		count++;
+	emails_walk_end(&walk);
+	return count;
+}
+
+static void change_folder(uint64_t reader, uint64_t mailbox, uint8_t traits)
+{
+	rig_set_traits(&rig, reader, mailbox, traits);
+	join(reader);
+	rig_sync(&rig, COMMON);
+	cr_assert(follows(reader));
+}
+
+Test(emails_thin, lost_folders_leave_one_row_that_keeps_others_out)
+{
+	for (uint64_t mailbox = 10; mailbox < 20; mailbox++) {
+		cr_assert_not(rig_append(&rig, mailbox, 5, ""));
+		change_folder(ANN, mailbox, RIG_ALL_RIGHTS);
+		change_folder(ANN, mailbox, 0);
+	}
+	cr_assert_eq(count_filled(), 2);
+	cr_assert_not(follows(BOB));
+	cr_assert_eq(destroy(ANN, 1), ERR_NONE);
+	cr_assert_not(follows(BOB));
+}
+
+Test(emails_thin, a_folder_that_all_have_had_keeps_no_reader_out)
+{
+	change_folder(ANN, 2, RIG_ALL_RIGHTS);
+	change_folder(BOB, 2, RIG_ALL_RIGHTS);
+	change_folder(ANN, 2, 0);
+	change_folder(BOB, 2, 0);
+	cr_assert(follows(ANN));
 }
 
 Test(emails_thin, an_index_of_an_older_release_stays_whole)
