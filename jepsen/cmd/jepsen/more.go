@@ -45,6 +45,7 @@ var gate = []plan{
 	{"dav", []string{"kill", "partition"}},
 	{"schedule", []string{"kill", "partition"}},
 	{"jmap", []string{"kill", "partition"}},
+	{"jmap-shared", []string{"power"}},
 	{"compat", []string{"kill"}},
 }
 
@@ -287,7 +288,7 @@ func pairsOf(o *run.Options) (pairs []plan) {
 func crossed(o *run.Options) []plan {
 	workloads := []string{"append", "flags", "expunge", "conns", "move", "tree", "dir",
 		"feed", "backend", "usermove", "usermove-expunge", "rename", "sieve",
-		"dav", "schedule", "jmap"}
+		"dav", "schedule", "jmap", "jmap-shared"}
 	if workload.Missing("compat") == "" {
 		workloads = append(workloads, "compat")
 	}

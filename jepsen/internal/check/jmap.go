@@ -25,6 +25,7 @@ type JMAPOp struct {
 	Version   string `json:"version,omitempty"`  // written, or read
 	State     string `json:"state,omitempty"`    // that came with the version
 	Mismatch  bool   `json:"mismatch,omitempty"` // the condition failed
+	Reader    string `json:"reader,omitempty"`   // of a shared account; each has its own epoch
 }
 
 type jmapStep struct {
@@ -91,14 +92,14 @@ func jmapStepOf(call *history.Call) (jmapStep, bool) {
 }
 
 // JMAP checks that the emails of each key and the state are a linearizable compare-and-set
-// register, and that the epoch never changes.
+// register, and that no reader's epoch changes.
 func JMAP(h *history.History, _ *Witness) Result {
 	r := NewResult("jmap")
 	byKey := h.ByKey()
 	for _, key := range sortedKeys(byKey) {
 		ops := []porcupine.Operation{{Input: jmapStep{last: true},
 			Call: math.MaxInt64 - 2, Return: math.MaxInt64 - 1}}
-		epochs := map[string]bool{}
+		epochs, changed := map[string]string{}, ""
 		for _, call := range byKey[key] {
 			step, counts := jmapStepOf(call)
 			if !counts {
@@ -108,11 +109,14 @@ func JMAP(h *history.History, _ *Witness) Result {
 				Call: int64(call.Begin.I), Return: returnOf(call)})
 			r.Count[call.F+" "+string(call.Type)]++
 			if epoch, _ := jmapState(step.State); epoch != "" {
-				epochs[epoch] = true
+				if known := epochs[step.Reader]; known != "" && known != epoch {
+					changed = known + " to " + epoch
+				}
+				epochs[step.Reader] = epoch
 			}
 		}
-		if len(epochs) > 1 {
-			r.Failed(nil, "%s: the states have %d epochs", key, len(epochs))
+		if changed != "" {
+			r.Failed(nil, "%s: the epoch of the states changes from %s", key, changed)
 			continue
 		}
 		judgeRegister(&r, key, jmapModel, ops, byKey[key], jmapWinners)

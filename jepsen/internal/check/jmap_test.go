@@ -18,7 +18,7 @@ func TestJMAP(t *testing.T) {
 	}
 	// set replaces the first version, which has the state e-1.
 	set := func(end history.Type, version, state string) call {
-		return call{end, FJMAPSet, JMAPOp{"e-1", "", version, state, end == fail}}
+		return call{end, FJMAPSet, JMAPOp{"e-1", "", version, state, end == fail, ""}}
 	}
 	mail := func(end history.Type) call { return call{end, FJMAPDeliver, JMAPOp{}} }
 	first := get("", "e-1")
@@ -40,6 +40,7 @@ func TestJMAP(t *testing.T) {
 		"a refused write":      {[]call{first, set(fail, "a", ""), get("a", "e-4")}, Fail},
 		"a state that stays":   {[]call{set(ok, "a", "e-1")}, Fail},
 		"another epoch":        {[]call{first, get("", "f-1")}, Fail},
+		"another reader":       {[]call{first, {ok, FJMAPGet, JMAPOp{State: "f-1", Reader: "r"}}}, Pass},
 	}
 	for name, test := range tests {
 		p := &past{}

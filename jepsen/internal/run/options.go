@@ -42,8 +42,8 @@ type Options struct {
 }
 
 // Quick has what nodes do each minute by themselves done each second: a run does
-// not wait for it.
-const Quick = "repair_again_ms=1000,repair_retry_ms=1000,outgoing_taken_ms=5000"
+// not wait for it. Shared accounts of any size get a common email index.
+const Quick = "repair_again_ms=1000,repair_retry_ms=1000,outgoing_taken_ms=5000,emails_common=0"
 
 // Scripted is a fault and when it was injected.
 type Scripted struct {

@@ -16,12 +16,18 @@ import (
 	"murder/jepsen/internal/history"
 )
 
-func init() { register(jmapLoad{}) }
+func init() {
+	register(jmapLoad{name: "jmap"})
+	register(jmapLoad{name: "jmap-shared", readers: []string{"r0", "r1", "r2"}})
+}
 
 // jmapLoad: three emails are a register that clients on all nodes change with ifInState. A
 // version is a keyword of all three, and decides which of three mailboxes each is in. IMAP and
 // LMTP add other mail to the first of those. The key "u1/k7" has the mailboxes k7, k7x and k7xx.
-type jmapLoad struct{}
+type jmapLoad struct {
+	name    string
+	readers []string // if any, they use the owner's account, through a common index
+}
 
 const (
 	jmapEmails   = 3
@@ -29,12 +35,19 @@ const (
 	jmapMailSize = 300 // bytes
 )
 
-func (jmapLoad) Name() string              { return "jmap" }
+func (l jmapLoad) Name() string            { return l.name }
 func (jmapLoad) MinOKPerSecond() float64   { return 5 }
 func (jmapLoad) Checkers() []check.Checker { return []check.Checker{check.Func(check.JMAP)} }
 func (jmapLoad) Final(key string) gen.Op   { return gen.Op{F: check.FJMAPGet, K: key} }
 
-func (jmapLoad) Setup(ctx context.Context, e *Env) error { return addUsers(ctx, e, UsersMax) }
+func (l jmapLoad) Setup(ctx context.Context, e *Env) error {
+	for _, reader := range l.readers {
+		if err := e.Cluster.AddUser(ctx, reader); err != nil {
+			return err
+		}
+	}
+	return addUsers(ctx, e, UsersMax)
+}
 
 type jmapGen struct {
 	keys    *gen.Keys
@@ -124,11 +137,16 @@ type jmapClient struct {
 	davClient          // JMAP shares its port
 	mail      *session // for IMAP and LMTP
 	last      map[string]check.JMAPOp
+	reader    string // "" for the owner of each key
 }
 
-func (jmapLoad) NewClient(e *Env, draws *gen.Stream, node *cluster.Node) Client {
-	return &jmapClient{davClient{session: newSession(e, draws, node)},
-		newSession(e, draws, node), map[string]check.JMAPOp{}}
+func (l jmapLoad) NewClient(e *Env, draws *gen.Stream, node *cluster.Node) Client {
+	c := &jmapClient{davClient{session: newSession(e, draws, node)},
+		newSession(e, draws, node), map[string]check.JMAPOp{}, ""}
+	if len(l.readers) > 0 {
+		c.reader = l.readers[draws.Intn(len(l.readers))]
+	}
+	return c
 }
 
 func (c *jmapClient) Close() {
@@ -170,6 +188,15 @@ func (c *jmapClient) call(timeout time.Duration, r *jmapRegister, method string,
 	return result, err
 }
 
+// share gives all readers the mailbox at once, so that they keep their index.
+func (c *jmapClient) share(mailbox string) error {
+	reply, err := c.mail.imap.Do(client.WriteTimeout, "SETACL "+mailbox+" anyone lrswite")
+	if err == nil && !reply.OK() {
+		err = fmt.Errorf("SETACL: %s", reply.Text)
+	}
+	return err
+}
+
 func (c *jmapClient) makeMailboxes(key string, r *jmapRegister) error {
 	var session struct{ PrimaryAccounts map[string]string }
 	err := c.exchange(client.ReadTimeout, http.MethodGet, "/jmap/session", "", &session)
@@ -179,6 +206,9 @@ func (c *jmapClient) makeMailboxes(key string, r *jmapRegister) error {
 		_, name := split(key)
 		places[name] = i
 		err = c.mail.enter(key)
+		if err == nil && c.reader != "" {
+			err = c.share(name)
+		}
 	}
 	if err != nil {
 		return err
@@ -195,6 +225,10 @@ func (c *jmapClient) makeMailboxes(key string, r *jmapRegister) error {
 // makeRegister uses new emails in each attempt, so an earlier one cannot change them later.
 func (c *jmapClient) makeRegister(key string) error {
 	r := &jmapRegister{}
+	owner, _ := split(key)
+	if err := c.connect(owner); err != nil {
+		return err
+	}
 	if err := c.makeMailboxes(key, r); err != nil {
 		return err
 	}
@@ -221,11 +255,14 @@ func (c *jmapClient) Invoke(_ context.Context, op gen.Op) Result {
 	if op.F == check.FJMAPAppend || op.F == check.FJMAPDeliver {
 		return c.addMail(op)
 	}
-	user, _ := split(op.K)
-	if err := c.connect(user); err != nil {
+	if err := c.env.ensure("register "+op.K, func() error { return c.makeRegister(op.K) }); err != nil {
 		return c.notDone(err)
 	}
-	if err := c.env.ensure("register "+op.K, func() error { return c.makeRegister(op.K) }); err != nil {
+	user := c.reader
+	if user == "" {
+		user, _ = split(op.K)
+	}
+	if err := c.connect(user); err != nil {
 		return c.notDone(err)
 	}
 	r, _ := c.env.registers.Load(op.K)
@@ -254,7 +291,7 @@ func (c *jmapClient) getEmails(key string, r *jmapRegister) Result {
 	if err != nil {
 		return c.notDone(err)
 	}
-	c.last[key] = check.JMAPOp{Version: r.version(result), State: result.State}
+	c.last[key] = check.JMAPOp{Version: r.version(result), State: result.State, Reader: c.reader}
 	return c.done(history.OK, c.last[key], "")
 }
 
@@ -264,7 +301,7 @@ func (c *jmapClient) setEmails(op gen.Op, r *jmapRegister) Result {
 		return c.notDone(errors.New("no state is known"))
 	}
 	out := check.JMAPOp{IfInState: last.State, Expect: last.Version,
-		Version: op.V.(check.JMAPOp).Version}
+		Version: op.V.(check.JMAPOp).Version, Reader: c.reader}
 	update := object{}
 	for i, id := range r.emails {
 		update[id] = r.email(i, out.Version)
