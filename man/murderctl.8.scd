@@ -1811,7 +1811,8 @@ permanently, an administrator has to declare that.
 	- its subject: SHA-256 hashes of bodies, mailbox ids, UIDs, flags, keywords
 	  and names; for a configuration change, the list of servers
 
-	Passwords, keys and message content are never shown.
+	Passwords, keys and message content are never shown. A number of 2^63 or more
+	is given as a string.
 
 	A _begin_ line precedes the commands of each group and gives the indexes of the
 	first and last entry. Older entries have been recycled (*store.wal_keep* in

@@ -65,8 +65,13 @@ void json_array_end(struct buf *out)
 
 void json_number(struct buf *out, const char *name, uint64_t value)
 {
+	/* Jansson, like most parsers, refuses a larger integer. */
+	const char *quote = value > INT64_MAX ? "\"" : "";
+
 	before(out, name);
+	buf_add_str(out, quote);
 	buf_add_u64(out, value);
+	buf_add_str(out, quote);
 }
 
 void json_flag(struct buf *out, const char *name, bool value)

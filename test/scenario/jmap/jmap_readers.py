@@ -102,6 +102,7 @@ def further_readers_index_no_message():
         with Imap(site[0].imap_port, "bob", mailbox=f'"{TOP}A"') as imap:
             text = imap.text("FETCH 1:* THREADID")
         assert all(id in text for id in followers[1].objects["Thread"]), text
+        assert f'"reader":"{1 << 63}"' in site[0].ctl_text("log", "dump")
         site[0].verify()
 
 

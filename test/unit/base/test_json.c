@@ -19,7 +19,7 @@ Test(json, commas_stand_between_values)
 	json_number(&out, "a", 1);
 	json_array_begin(&out, "b");
 	json_number(&out, NULL, UINT64_MAX);
-	json_number(&out, NULL, 2);
+	json_number(&out, NULL, INT64_MAX);
 	json_object_begin(&out, NULL);
 	json_object_end(&out);
 	json_object_begin(&out, NULL);
@@ -30,7 +30,8 @@ Test(json, commas_stand_between_values)
 	json_array_end(&out);
 	json_flag(&out, "e", true);
 	json_object_end(&out);
-	expect_text(&out, "{\"a\":1,\"b\":[18446744073709551615,2,{},"
+	expect_text(&out, "{\"a\":1,\"b\":[\"18446744073709551615\","
+			  "9223372036854775807,{},"
 			  "{\"c\":false}],\"d\":[],\"e\":true}");
 }
 
