@@ -42,11 +42,12 @@ type jmapRegister struct {
 	over    bool   // the history has ended; writes that never happened go here
 }
 
-// jmapState splits a state into its epoch and its number.
+// jmapState splits a state into its epoch and its number. That is raised by one: a new index
+// starts at 0 with all earlier mail, and so is above a register that has seen no state.
 func jmapState(state string) (string, uint64) {
 	epoch, text, _ := strings.Cut(state, "-")
 	number, _ := strconv.ParseUint(text, 16, 64)
-	return epoch, number
+	return epoch, number + 1
 }
 
 func (r jmapRegister) mayShow(version string, state uint64) bool {
