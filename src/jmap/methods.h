@@ -6,8 +6,8 @@
 
 /*
  * Arguments are "name:type". The types are s (string), b (Boolean), i (Int), u
- * (UnsignedInt), l (list of strings), a (array) and o (object). A capital
- * letter marks a required one. Null is the same as absent.
+ * (UnsignedInt), d (UTCDate), l (list of strings), a (array) and o (object). A
+ * capital letter marks a required one. Null is the same as absent.
  */
 #define JMAP_GET "ids:l properties:l "
 #define JMAP_CHANGES "sinceState:S maxChanges:u "

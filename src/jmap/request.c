@@ -4,6 +4,7 @@
 #include "jmap/request.h"
 
 #include "jmap/ids.h"
+#include "jmap/message/dates.h"
 
 #define INT_MAX_SAFE ((1ll << 53) - 1)
 
@@ -282,10 +283,15 @@ static const char *type_fault(const json_t *value, uint8_t type)
 	json_int_t number = json_integer_value(value);
 	bool is_int = json_is_integer(value) && number <= INT_MAX_SAFE &&
 		      number >= -INT_MAX_SAFE;
+	int64_t date_s;
 
 	switch (type | 0x20) {
 	case 's':
 		return json_is_string(value) ? NULL : "a string";
+	case 'd':
+		return jmap_utc_date_parse(jmap_slice(value), &date_s)
+			       ? NULL
+			       : "a UTCDate";
 	case 'b':
 		return json_is_boolean(value) ? NULL : "true or false";
 	case 'i':

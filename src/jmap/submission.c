@@ -130,8 +130,8 @@ static bool delta_fits(const struct jmap_job *job)
 static void query(struct jmap_job *job)
 {
 	static const struct jmap_query_type type = {
-		"identityIds:l emailIds:l threadIds:l undoStatus:s before:s "
-		"after:s",
+		"identityIds:l emailIds:l threadIds:l undoStatus:s before:d "
+		"after:d",
 		passes, "emailId threadId sentAt sendAt", add_key
 	};
 	const json_t *ids =

@@ -60,8 +60,7 @@ bool jmap_utc_date_parse(struct slice text, int64_t *unix_s_r)
 {
 	struct mail_date date;
 
-	if (!slice_has_suffix(text, SLICE_LIT("Z")) ||
-	    !jmap_date_parse(text, &date))
+	if (!jmap_date_parse(text, &date))
 		return false;
 	*unix_s_r = date.unix_s;
 	return true;

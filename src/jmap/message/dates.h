@@ -8,7 +8,7 @@
 
 #include "mail/date.h"
 
-/* Fractions of a second are accepted and dropped. */
+/* Fractions of a second are dropped. A UTCDate may have any offset. */
 bool jmap_date_parse(struct slice text, struct mail_date *date_r);
 bool jmap_utc_date_parse(struct slice text, int64_t *unix_s_r);
 

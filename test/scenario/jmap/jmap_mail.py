@@ -322,6 +322,22 @@ def a_search_sees_the_text_that_the_reader_sees():
 
 
 @test
+def a_utc_date_may_have_an_offset():
+    ann = User(NODE, "zoned")
+    noon, local = "2026-11-02T12:00:00Z", "2026-11-02T13:00:00.000+01:00"
+    email = ann.put(letter("a"), ann.mailbox("inbox"), receivedAt=local)
+    same(ann.get("Email", email)["receivedAt"], noon)
+    for date in local, "2026-11-02T12:00:00+00:00":
+        same(ann.query({"after": date}), [email])
+        same(ann.query({"before": date}), [])
+    same(ann.call("VacationResponse/set", update={"singleton": {
+        "fromDate": local}})["updated"]["singleton"]["fromDate"], noon)
+    same(ann.call("EmailSubmission/query", filter={"after": local})["ids"], [])
+    with refused("invalidArguments"):
+        ann.call("EmailSubmission/query", filter={"after": "2026-11-02"})
+
+
+@test
 def replies_stay_in_their_thread_in_any_language():
     ann = User(NODE, "polyglot")
 

@@ -18,8 +18,9 @@ Test(jmap_dates, zones_are_kept_and_fractions_dropped)
 	cr_assert_eq(unix_s, -1);
 	expect_json(jmap_utc_date_json(-1), "'1969-12-31T23:59:59Z'");
 	expect_json(jmap_utc_date_json(INT64_MAX), "'9999-12-31T23:59:59Z'");
-	cr_assert_not(jmap_utc_date_parse(
-		SLICE_LIT("1970-01-01T00:00:00+00:00"), &unix_s));
+	cr_assert(jmap_utc_date_parse(SLICE_LIT("1970-01-01T00:00:00-01:30"),
+				      &unix_s));
+	cr_assert_eq(unix_s, 90 * 60);
 }
 
 Test(jmap_dates, other_forms_are_refused)
