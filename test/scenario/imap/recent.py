@@ -72,6 +72,34 @@ def other_nodes_learn_of_it_and_a_user_move_keeps_it():
 
 
 @test
+def searches_without_a_selected_mailbox_see_it_too():
+    with murder.Node() as node:
+        node.user("john")
+        first, second = (Imap(node.imap_port, "john") for _ in range(2))
+
+        def found(key):
+            return [item["uid"] for item in node.ctl(
+                "search", "--user", "john", key)["messages"]]
+
+        for number in range(2):
+            deliver(node, number)
+            first.ok("SELECT INBOX")
+            first.ok("UNSELECT")
+            assert second.data("ESEARCH IN (personal) RECENT") == []
+            assert found("RECENT") == []
+        deliver(node, 2)
+        first.append("INBOX", message(3), flags=r"\Seen")
+        for key, uids in ("RECENT", [3, 4]), ("NEW", [3]), ("OLD", [1, 2]):
+            assert found(key) == uids, key
+        assert "ALL 3:4" in second.text("ESEARCH IN (personal) RECENT")
+        node.ctl("expunge", "--user", "john", "--yes", "OLD")
+        assert found("RECENT") == found("ALL") == [3, 4]
+        for key in "$", "UID $", "THREADID T1":
+            done = node.run_ctl("search", "--user", "john", "NOT " + key)
+            assert done.returncode != 0 and "IMAP session" in done.stderr, key
+
+
+@test
 def below_level_23_no_message_is_recent():
     if not murder.has_faults():
         return
@@ -79,6 +107,9 @@ def below_level_23_no_message_is_recent():
         node.user("john")
         deliver(node, 0)
         assert "0 RECENT" in Imap(node.imap_port, "john").data("SELECT INBOX")
+        assert node.ctl("search", "--all", "NEW")["messages"] == []
+        assert "upgraded" in node.run_ctl("search", "--all",
+                                          "FUZZY TEXT a").stderr
 
 
 test.run()

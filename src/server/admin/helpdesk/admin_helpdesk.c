@@ -310,16 +310,40 @@ static bool goes_by_position(const struct search_node *node)
 	return false;
 }
 
-static bool is_repeatable(struct slice query)
+/* Depth: SEARCH_DEPTH_MAX. */
+static bool uses_saved_result(const struct search_node *node)
 {
-	const struct imap_search_text text = { .keys = query };
-	struct imap_search *program;
-	struct arena arena = { 0 };
-	bool repeatable = imap_search_parse(&text, &arena, &program) ||
-			  !goes_by_position(program->root);
+	for (; node; node = node->next)
+		if (((node->key == SEARCH_UIDS || node->key == SEARCH_SEQS) &&
+		     node->set.written.saved) ||
+		    uses_saved_result(node->child))
+			return true;
+	return false;
+}
 
-	arena_fini(&arena);
-	return repeatable;
+/* False: the call has failed. */
+static bool check_keys(struct admin_call *call, enum lane_action action,
+		       const struct imap_search *program)
+{
+	if (uses_saved_result(program->root))
+		return admin_fail(call, ERR_INVALID,
+				  "\"$\" is the saved result of an IMAP "
+				  "session; give UIDs as in `UID 5:9`");
+	if (program->first_thread)
+		return admin_fail(call, ERR_INVALID,
+				  "THREADID works only in an IMAP session; "
+				  "search by SUBJECT or HEADER References");
+	if (program->has_fuzzy && !node_has(call->node, FEATURE_FUZZY_SEARCH))
+		return admin_fail(call, ERR_VERSION,
+				  "FUZZY is not available until all nodes are "
+				  "upgraded; search without it");
+	if ((action == LANE_MOVE || action == LANE_EXPUNGE) &&
+	    goes_by_position(program->root))
+		return admin_fail(
+			call, ERR_INVALID,
+			"sequence numbers and \"*\" name other messages after "
+			"each change; use ALL, or UIDs as in `UID 5:9`");
+	return true;
 }
 
 /* False: the call has failed. */
@@ -342,7 +366,6 @@ static bool check_query(struct admin_call *call, enum lane_action action,
 	if (valid && args.text.keys.len != query.len)
 		valid = imap_scan_fail(
 			&scan, "The search is UTF-8 and takes no CHARSET");
-	arena_fini(&arena);
 	if (!valid)
 		admin_fail(call, ERR_SYNTAX,
 			   "invalid search at the end of `%.*s`: %s; see "
@@ -350,13 +373,9 @@ static bool check_query(struct admin_call *call, enum lane_action action,
 			   (int)(scan.pos - query.data),
 			   (const char *)query.data,
 			   scan.error ? scan.error : "Syntax error");
-	if (!valid || (action != LANE_MOVE && action != LANE_EXPUNGE) ||
-	    is_repeatable(query))
-		return valid;
-	return admin_fail(
-		call, ERR_INVALID,
-		"sequence numbers and \"*\" name other messages after each "
-		"change; use ALL, or UIDs as in `UID 5:9`");
+	valid = valid && check_keys(call, action, args.program);
+	arena_fini(&arena);
+	return valid;
 }
 
 /* Returns what is wrong, or NULL. An empty value never selects more. */

@@ -15,6 +15,8 @@
 #include "node/core/trust/trust.h"
 #include "server/admin/helpdesk/items.h"
 #include "server/mail/mailbox/imap_op.h"
+#include "server/mail/mailbox/mail_service.h"
+#include "server/mail/mailbox/recent_marks.h"
 
 /* A save date this far ahead comes from a wrong clock. */
 #define FUTURE_S 3600
@@ -44,6 +46,7 @@ struct lane {
 		struct imap_ask_copy move;
 		struct imap_ask_expunge expunge;
 		struct imap_read_piece piece;
+		struct uidset recent;
 		struct uidset candidates;
 		struct uidset chosen; /* to be moved or expunged */
 		size_t row;           /* being fetched */
@@ -123,7 +126,9 @@ static enum err prepare_search(const struct lane_command *command,
 {
 	const struct imap_search_text text = { .keys = command->query };
 	const struct imap_search_bind binding = {
-		.view = &work->open.view->uids, .now_s = command->now_s
+		.view = &work->open.view->uids,
+		.recent = &work->recent,
+		.now_s = command->now_s,
 	};
 	struct imap_search *program;
 	enum err err = imap_search_parse(&text, &work->arena, &program);
@@ -157,6 +162,9 @@ static struct flow_next search(struct flow *flow)
 		work->status.items = IMAP_STATUS_MESSAGES | IMAP_STATUS_SIZE;
 		return request(lane, &work->status.ask, IMAP_ASK_STATUS, SIZES);
 	}
+	recent_marks_examine(flow->node->server->mail->recent,
+			     work->open.mailbox_id, work->open.recent,
+			     &work->recent);
 	err = prepare_search(lane->command, work);
 	if (err || work->candidates.count == 0)
 		return flow_end(flow, err);
@@ -470,6 +478,7 @@ static void work_fini(struct lane_work *work)
 	uidset_fini(&work->search.matches);
 	uidset_fini(&work->move.source);
 	uidset_fini(&work->move.copies);
+	uidset_fini(&work->recent);
 	uidset_fini(&work->candidates);
 	uidset_fini(&work->chosen);
 	arena_fini(&work->arena);

@@ -10,6 +10,7 @@
 #include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/uidset.h"
 #include "cluster/mailgroup/keywords/mailgroup_recent.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
@@ -187,6 +188,15 @@ uint32_t recent_marks_take(struct recent_marks *marks, uint32_t group,
 		task_post(io_loop_executor(marks->node->main), &marks->wake,
 			  woken);
 	return first;
+}
+
+void recent_marks_examine(struct recent_marks *marks, uint64_t mailbox,
+			  uint32_t stored, struct uidset *uids)
+{
+	if (stored != 0)
+		uidset_add(uids,
+			   recent_marks_take(marks, 0, mailbox, stored, 0),
+			   UINT32_MAX);
 }
 
 /* ---- life ---- */

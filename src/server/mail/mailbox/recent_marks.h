@@ -14,6 +14,7 @@
 
 struct node;
 struct recent_marks;
+struct uidset;
 
 /* On the main loop. After a stop, free it once it is no longer busy. */
 struct recent_marks *recent_marks_new(struct node *node);
@@ -25,5 +26,9 @@ void recent_marks_free(struct recent_marks **marksp);
 uint32_t recent_marks_take(struct recent_marks *marks, uint32_t group,
 			   uint64_t mailbox, uint32_t stored,
 			   uint32_t takes_below);
+
+/* Adds the UIDs that are recent for a session that EXAMINEs the mailbox. */
+void recent_marks_examine(struct recent_marks *marks, uint64_t mailbox,
+			  uint32_t stored, struct uidset *uids);
 
 #endif

@@ -26,6 +26,7 @@
 #include "node/core/node.h"
 #include "server/mail/mailbox/ops/op_read.h"
 #include "server/mail/mailbox/mail_service.h"
+#include "server/mail/mailbox/recent_marks.h"
 #include "server/mail/search/narrowing.h"
 #include "server/core/conn/memory_shares.h"
 #include "server/mail/mailbox/imap_lookup.h"
@@ -407,8 +408,8 @@ static enum err read_view(struct flow *flow, struct store_txn *txn)
 
 	mailgroup_status_get(txn, op->op.mailbox, op->op.access->user.id,
 			     &status);
-	if (status.recent != 0)
-		uidset_add(&op->recent, status.recent, UINT32_MAX);
+	recent_marks_examine(flow->node->server->mail->recent, op->op.mailbox,
+			     status.recent, &op->recent);
 	mailgroup_uids(txn, op->op.mailbox, &op->uids);
 	op->view = imap_view_new(op->op.mailbox, 0, 0, &op->uids);
 	return ERR_NONE;
