@@ -133,6 +133,8 @@ struct itip_person *itip_person(struct itip_call *call, struct slice uri)
 	address = ARENA_NEW(&call->arena, struct address);
 	address->text = text;
 	address->person = person_of(call, context->look_up(context->arg, text));
+	if (address->person->party.user == 0)
+		address->person->digest = xxh3(text);
 	tree_insert(&call->addresses, &address->node);
 	return address->person;
 }

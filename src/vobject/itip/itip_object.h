@@ -26,6 +26,7 @@ struct itip_person {
 	struct itip_person *next;
 	unsigned number;
 	struct itip_party party;
+	uint64_t digest;     /* of the address, unless it is a user's */
 	bool forced;         /* by SCHEDULE-FORCE-SEND */
 	bool is_notified;    /* by this call, of more than others' answers */
 	bool awaits_members; /* a team whose status this call has reset */

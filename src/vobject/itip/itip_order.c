@@ -6,6 +6,7 @@
  * override without an entry is the owner's, or stands for a cancellation; it
  * has the version of its series.
  */
+#include "base/digest.h"
 #include "vobject/imip.h"
 #include "vobject/itip/itip_object.h"
 
@@ -25,6 +26,20 @@ static bool is_cancellation(const struct itip_entry *entry)
 	return entry->fact == ITIP_CANCELLED || entry->fact == ITIP_CUT_OFF;
 }
 
+/* The digest of the group that the owner's line names, or 0. */
+static uint64_t group_of(const struct itip_part *part)
+{
+	struct itip_call *call = part->object->call;
+	const struct itip_attendee *own = itip_attendee(part, &call->owner);
+	struct slice group =
+		own ? vprop_param(own->prop, "MEMBER") : SLICE_NONE;
+
+	if (group.len == 0)
+		return 0;
+	group = slice_first(group, slice_find(group, '"'));
+	return xxh3(itip_address(&call->arena, group));
+}
+
 static struct itip_entry entry_for(const struct itip_mail *mail,
 				   enum itip_fact fact,
 				   const struct itip_part *part)
@@ -34,6 +49,7 @@ static struct itip_entry entry_for(const struct itip_mail *mail,
 		.key = part->key,
 		.version = { part->sequence, mail->stamp_s },
 		.sender = mail->author,
+		.group = fact == ITIP_REQUESTED ? group_of(part) : 0,
 	};
 }
 
@@ -160,37 +176,120 @@ bool itip_mail_open(struct itip_mail *mail, struct slice held)
 
 /* ---- CANCEL ---- */
 
-static struct itip_version version_at(const struct itip_record *record,
-				      int64_t key)
+static const struct itip_entry *invitation_at(const struct itip_record *record,
+					      int64_t key)
 {
 	const struct itip_entry *known = requested(record, key);
 
-	if (known == NULL)
-		known = requested(record, ITIP_MASTER);
+	return known != NULL ? known : requested(record, ITIP_MASTER);
+}
+
+static struct itip_version version_at(const struct itip_record *record,
+				      int64_t key)
+{
+	const struct itip_entry *known = invitation_at(record, key);
+
 	return known ? known->version : (struct itip_version){ 0, 0 };
+}
+
+static bool has_owner(const struct itip_call *call,
+		      const struct itip_person *team)
+{
+	return itip_member_address(team, call->context->owner).len > 0;
+}
+
+/*
+ * Nothing marks a mailing list in an event that a client has stored. Such an
+ * event lacks the owner, or the client has appended the owner's answer.
+ */
+static bool may_be_list(const struct itip_attendee *guest)
+{
+	const struct itip_part *part = guest->part;
+	const struct itip_attendee *own =
+		itip_attendee(part, &part->object->call->owner);
+	const struct itip_attendee *last = part->attendees;
+
+	return own == NULL ||
+	       (own == last &&
+		!slice_eq_nocase(itip_answer_of(own), ITIP_UNANSWERED) &&
+		slice_eq_nocase(itip_answer_of(guest), ITIP_UNANSWERED));
+}
+
+/* Whether a cancellation is for the owner in this part, which may be NULL. */
+static bool binds(const struct itip_entry *order, const struct itip_part *part)
+{
+	const struct itip_entry *invitation;
+	const struct itip_call *call;
+
+	if (order->group == 0 || part == NULL)
+		return order->group == 0;
+	call = part->object->call;
+	invitation = invitation_at(&call->record, part->key);
+	if (invitation != NULL && invitation->version.stamp_s > 0)
+		return invitation->group == order->group;
+	if (group_of(part) != 0)
+		return group_of(part) == order->group;
+	for (const struct itip_attendee *a = part->attendees; a; a = a->next)
+		if (a->person->digest == order->group)
+			return has_owner(call, a->person) || may_be_list(a);
+	return false;
+}
+
+/* RFC 5546 3.2.5: without STATUS:CANCELLED it removes the attendees it lists.
+ */
+static bool is_for_owner(const struct itip_part *order)
+{
+	const struct itip_object *message = order->object;
+	size_t organizers = itip_attendee(order, message->organizer) != NULL;
+
+	return order->cancelled || order->by_person.count == organizers ||
+	       itip_attendee(order, &message->call->owner);
+}
+
+static bool note_cancellation(struct itip_mail *mail,
+			      const struct itip_part *order,
+			      const struct itip_person *group)
+{
+	const struct vprop *id = vcomp_prop(order->comp, "RECURRENCE-ID");
+	bool onward = id != NULL &&
+		      VNAME_IS(vprop_param(id, "RANGE"), "THISANDFUTURE");
+	struct itip_entry entry =
+		entry_for(mail, onward ? ITIP_CUT_OFF : ITIP_CANCELLED, order);
+	const struct itip_object *copy = mail->copy;
+	const struct itip_part *part = itip_part(copy, order->key);
+
+	entry.group = group != NULL ? group->digest : 0;
+	if (itip_is_older(entry.version,
+			  version_at(record_of(mail), order->key)))
+		return false;
+	/* The invitation will show which attendee is a group of the owner's. */
+	if (copy->parts == NULL)
+		return itip_record_note(&mail->held, entry);
+	if (part == NULL)
+		part = copy->master != NULL ? copy->master : copy->parts;
+	return (binds(&entry, part) || has_owner(copy->call, group)) &&
+	       itip_record_note(record_of(mail), entry);
 }
 
 bool itip_mail_cancel(struct itip_mail *mail)
 {
-	const struct itip_object *message = mail->message;
-	struct itip_record *record = record_of(mail);
+	const struct itip_part *series = mail->message->master;
 	bool is_new = false;
 
-	ITIP_EACH_PART (message, order) {
-		const struct vprop *id =
-			vcomp_prop(order->comp, "RECURRENCE-ID");
-		bool onward = id != NULL && VNAME_IS(vprop_param(id, "RANGE"),
-						     "THISANDFUTURE");
-		struct itip_entry entry = entry_for(
-			mail, onward ? ITIP_CUT_OFF : ITIP_CANCELLED, order);
-
-		if ((message->master != NULL && order != message->master) ||
-		    itip_is_older(entry.version,
-				  version_at(record, order->key)))
+	if (series != NULL && is_for_owner(series))
+		return note_cancellation(mail, series, NULL);
+	ITIP_EACH_PART (mail->message, order) {
+		if (is_for_owner(order)) {
+			is_new |= note_cancellation(mail, order, NULL);
 			continue;
-		is_new |= itip_record_note(
-			mail->copy->parts != NULL ? record : &mail->held,
-			entry);
+		}
+		for (const struct itip_attendee *a = order->attendees; a;
+		     a = a->next)
+			if (a->person->party.user == 0 &&
+			    (order == series ||
+			     !itip_attendee(series, a->person)))
+				is_new |= note_cancellation(mail, order,
+							    a->person);
 	}
 	return is_new;
 }
@@ -211,6 +310,8 @@ static void apply_cancellation(struct itip_object *object,
 	if (itip_is_older(order->version, version_at(record, order->key)))
 		return;
 	named = itip_instance(object, order->key);
+	if (!binds(order, named))
+		named = NULL;
 	if (named != NULL)
 		cancel(named, order);
 	if (order->key != ITIP_MASTER && order->fact != ITIP_CUT_OFF)
@@ -219,7 +320,7 @@ static void apply_cancellation(struct itip_object *object,
 	ITIP_EACH_PART (object, part) {
 		struct itip_version version = version_at(record, part->key);
 
-		if (part->key > order->key &&
+		if (part->key > order->key && binds(order, part) &&
 		    (!itip_is_older(order->version, version) ||
 		     order->version.stamp_s > version.stamp_s))
 			cancel(part, order);
@@ -247,16 +348,18 @@ static bool outlives(struct itip_object *series, int64_t key,
 {
 	const struct itip_record *record = &series->call->record;
 	const struct itip_entry *master = requested(record, ITIP_MASTER);
-	const struct itip_entry *end =
-		itip_record_find(record, ITIP_CANCELLED, ITIP_MASTER);
 
 	if (master == NULL)
 		return true;
 	if (itip_is_older(version, master->version))
 		return false;
-	if (end != NULL && itip_is_older(end->version, master->version) &&
-	    version.stamp_s < end->version.stamp_s)
-		return false;
+	ITIP_EACH_ENTRY (record, end) {
+		if (end->fact == ITIP_CANCELLED && end->key == ITIP_MASTER &&
+		    (end->group == 0 || end->group == master->group) &&
+		    itip_is_older(end->version, master->version) &&
+		    version.stamp_s < end->version.stamp_s)
+			return false;
+	}
 	return version.stamp_s >= master->version.stamp_s ||
 	       itip_instance(series, key) != NULL;
 }

@@ -1,7 +1,7 @@
 /*
  * An entry is one line (itip_record.h), with "-" as the key of the master:
  *
- *	X-MURDER-RECORD:FACT KEY SEQUENCE STAMP SENDER
+ *	X-MURDER-RECORD:FACT[/GROUP] KEY SEQUENCE STAMP SENDER
  */
 #include "vobject/itip/itip_record.h"
 
@@ -54,11 +54,14 @@ bool itip_record_note(struct itip_record *record, struct itip_entry entry)
 
 	for (; *at != NULL; at = &(*at)->next) {
 		if ((*at)->fact != entry.fact || (*at)->key != entry.key ||
-		    !slice_eq((*at)->sender, entry.sender))
+		    !slice_eq((*at)->sender, entry.sender) ||
+		    (entry.fact != ITIP_REQUESTED &&
+		     (*at)->group != entry.group))
 			continue;
 		if (!itip_is_older((*at)->version, entry.version))
 			return false;
 		(*at)->version = entry.version;
+		(*at)->group = entry.group;
 		return true;
 	}
 	entry.next = NULL;
@@ -87,12 +90,14 @@ static bool parse_seconds(struct slice text, int64_t *seconds_r)
 static void read_entry(struct itip_record *record, struct slice value)
 {
 	struct itip_entry entry = { .key = ITIP_MASTER };
-	struct slice fact = slice_cut(&value, ' ');
+	struct slice group = slice_cut(&value, ' ');
+	struct slice fact = slice_cut(&group, '/');
 	struct slice key = slice_cut(&value, ' ');
 	struct slice sequence = slice_cut(&value, ' ');
 	struct slice stamp = slice_cut(&value, ' ');
 
 	if (fact.len != 1 || slice_find(SLICE_LIT("RCFDS"), fact.data[0]) > 4 ||
+	    (group.len > 0 && !slice_to_u64(group, UINT64_MAX, &entry.group)) ||
 	    !(VNAME_IS(key, "-") || parse_seconds(key, &entry.key)) ||
 	    !slice_to_u64(sequence, INT64_MAX, &entry.version.sequence) ||
 	    !parse_seconds(stamp, &entry.version.stamp_s) ||
@@ -129,10 +134,13 @@ static struct slice line_of(const struct itip_entry *entry, struct arena *arena)
 	const char *key = entry->key == ITIP_MASTER
 				  ? "-"
 				  : arena_printf(arena, "%" PRId64, entry->key);
+	const char *group = entry->group == 0 ? ""
+					      : arena_printf(arena, "/%" PRIu64,
+							     entry->group);
 
 	return slice_trim(slice_str(arena_printf(
-		arena, PROPERTY ":%c %s %" PRIu64 " %" PRId64 " %.*s",
-		entry->fact, key, entry->version.sequence,
+		arena, PROPERTY ":%c%s %s %" PRIu64 " %" PRId64 " %.*s",
+		entry->fact, group, key, entry->version.sequence,
 		entry->version.stamp_s, SLICE_FMT(entry->sender))));
 }
 

@@ -38,6 +38,11 @@ struct itip_entry {
 	int64_t key; /* of a part */
 	struct itip_version version;
 	struct slice sender; /* an address; empty for the owner's own facts */
+	/*
+	 * The digest of a group's address, or 0. An invitation has reached the
+	 * owner through that group; a cancellation is only for its members.
+	 */
+	uint64_t group;
 };
 
 /* Zeroed but for `arena`, it is empty. */
@@ -62,7 +67,8 @@ struct itip_entry *itip_record_find(const struct itip_record *record,
 
 /*
  * Adds the entry, unless its sender has a newer or equal one of this fact and
- * key. A full record drops that of its earliest instance. False: no change.
+ * key; cancellations for different groups count apart. A full record drops that
+ * of its earliest instance. False: no change.
  */
 bool itip_record_note(struct itip_record *record, struct itip_entry entry);
 

@@ -163,3 +163,12 @@ unsigned draw(unsigned below)
 	count++;
 	return (unsigned)(xxh3(slice_of(&count, sizeof(count))) % below);
 }
+
+unsigned count(const char *text, const char *word)
+{
+	unsigned found = 0;
+
+	for (; (text = strstr(text, word)) != NULL; text++)
+		found++;
+	return found;
+}

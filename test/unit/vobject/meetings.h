@@ -43,6 +43,7 @@ const struct itip_context *as(uint64_t user);
 
 const char *replaced(const char *text, const char *old, const char *now);
 const char *unfolded(struct slice slice);
+unsigned count(const char *text, const char *word);
 
 enum itip_outcome receive(const struct itip_message *m);
 enum itip_outcome mail(const char *from, unsigned to, const char *text);

@@ -16,15 +16,6 @@
 
 TestSuite(itip_clients, .fini = clean);
 
-static unsigned count(const char *text, const char *word)
-{
-	unsigned found = 0;
-
-	for (; (text = strstr(text, word)) != NULL; text++)
-		found++;
-	return found;
-}
-
 Test(itip_clients, an_instance_without_its_id_is_answered)
 {
 	sends(put(A, CALENDAR(EASTERN EVENT(WEEKLY BY(a)) EVENT(ON("08") BY(

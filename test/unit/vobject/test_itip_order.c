@@ -103,6 +103,97 @@ Test(itip_order, a_skipped_date_stays_so_until_it_moves)
 	LACKS(B, "EXDATE");
 }
 
+/* ---- cancellations that name attendees ---- */
+
+#define REMOVAL(more) CANCELLATION("05", "SEQUENCE:1\n" more)
+#define VIA_LIST "ATTENDEE;MEMBER=\"mailto:list@e\":mailto:b@e\n"
+
+/* Whether the mail cancels any part. Both orders must agree. */
+static bool cancels(const char *guests, const char *cancellation)
+{
+	const char *invitation =
+		replaced(INVITATION("01", ""), WITH(b), guests);
+	bool results[2];
+
+	for (unsigned i = 0; i < 2; i++) {
+		copies[B] = held[B] = "";
+		mail("x@e", B, i == 0 ? invitation : cancellation);
+		mail("x@e", B, i == 0 ? cancellation : invitation);
+		HAS(B, "Board");
+		results[i] = strstr(copies[B], "CANCELLED") != NULL;
+	}
+	cr_assert_eq(results[0], results[1], "%s%s", guests, cancellation);
+	return results[0];
+}
+
+Test(itip_order, the_removal_of_another_guest_cancels_nothing)
+{
+	cr_assert(!cancels(WITH(b) WITH(y), REMOVAL(WITH(y))));
+	cr_assert(!cancels(WITH(b) WITH(c), REMOVAL(WITH(x) WITH(c))));
+	cr_assert(!cancels(WITH(b) WITH(y), REMOVAL(SECOND WITH(y))));
+	cr_assert(!cancels(WITH(t) WITH(y), REMOVAL(WITH(y))));
+	cr_assert(!cancels(WITH(t) WITH(c), REMOVAL(WITH(c))));
+	cr_assert(!cancels(WITH(t) WITH(b), REMOVAL(WITH(t))));
+}
+
+Test(itip_order, the_removal_of_another_guest_outdates_nothing)
+{
+	mail("x@e", B, INVITATION("01", WITH(y)));
+	cr_assert_eq(mail("x@e", B, REMOVAL(WITH(y))), ITIP_IGNORED);
+	mail("x@e", B, INVITATION("02", "LOCATION:Annex\n"));
+	HAS(B, "Annex");
+	LACKS(B, "CANCELLED");
+	mail("x@e", B, CANCELLATION("03", WITH(b)));
+	HAS(B, "CANCELLED");
+}
+
+Test(itip_order, a_cancellation_for_the_recipient_holds)
+{
+	cr_assert(cancels(WITH(b), REMOVAL("")));
+	cr_assert(cancels(WITH(b), REMOVAL(WITH(x))));
+	cr_assert(cancels(WITH(b), REMOVAL(WITH(y) "STATUS:CANCELLED\n")));
+	cr_assert(cancels(WITH(b), REMOVAL(WITH(y) WITH(boss))));
+	cr_assert(cancels(WITH(t), REMOVAL(WITH(y) WITH(t))));
+	cr_assert(cancels(WITH(t), REMOVAL(SECOND WITH(t))));
+	cr_assert(cancels(WITH(list) VIA_LIST, REMOVAL(WITH(list))));
+	cr_assert(cancels(WITH(b), replaced(REMOVAL(WITH(y)), END,
+					    EVENT(BY(x) SECOND WITH(b)) END)));
+	cr_assert_eq(count(copies[B], "CANCELLED"), 1);
+}
+
+Test(itip_order, a_phone_may_drop_the_team_from_the_members_line)
+{
+	mail("x@e", B, MESSAGE(REQUEST, AT("01") WEEKLY BY(x) WITH(t)));
+	sends(edit(B, "MEMBER=\"mailto:t@e\";", ""), "");
+	mail("x@e", B, REMOVAL(WITH(t)));
+	HAS(B, "CANCELLED");
+}
+
+Test(itip_order, a_list_cancels_what_a_client_has_stored)
+{
+	static const struct {
+		const char *guests;
+		bool is_cancelled;
+	} cases[] = {
+		{ WITH(list), true },
+		{ WITH(list) VIA_LIST, true },
+		{ WITH(list) SAYS(b, ACCEPTED), true },
+		{ WITH(list) WITH(b), false },
+		{ SAYS(b, ACCEPTED) WITH(list), false },
+		{ SAYS(list, ACCEPTED) SAYS(b, ACCEPTED), false },
+		{ WITH(y), false },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		copies[B] =
+			replaced(CALENDAR(EASTERN EVENT(WEEKLY BY(x) "@\n")),
+				 "@\n", cases[i].guests);
+		mail("x@e", B, REMOVAL(WITH(list)));
+		cr_assert_eq(count(copies[B], "CANCELLED"),
+			     cases[i].is_cancelled, "%s", copies[B]);
+	}
+}
+
 /* ---- a's mail to x, as b at another site gets it in any order ---- */
 
 static const int64_t dates[] = { 1803909600, 1804514400, 1805119200 };
@@ -246,6 +337,9 @@ static void receive_all(const char **mails, unsigned count,
 		cr_assert_neq(mail("o@e", B, mails[i]), ITIP_REFUSED);
 		if (draw(3) == 0)
 			mail("o@e", B, mails[draw(i + 1)]);
+		if (draw(3) == 0)
+			mail("o@e", B,
+			     replaced(REMOVAL(WITH(y)), BY(x), BY(o)));
 	}
 	if (strcmp(agenda(), expected) == 0)
 		return;
