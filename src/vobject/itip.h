@@ -58,7 +58,10 @@ struct itip_party {
 	 */
 	struct slice members;
 	bool has_all_members; /* so its invitations need no mail */
-	/* A number for each user of a team, between blanks; or ITIP_NO_ROLL. */
+	/*
+	 * A number for each user of a team or an alias, between blanks; or
+	 * ITIP_NO_ROLL. Empty for the address that is a user's name.
+	 */
 	struct slice roll;
 };
 

@@ -249,12 +249,34 @@ static void reset_answer(struct arrival *a, struct itip_attendee *own,
 	a->answer_differs = true;
 }
 
+/*
+ * The line with the owner's answer. An alias may have become a team since, or
+ * have come to the owner with the answer of its former user.
+ */
+static const struct itip_attendee *
+answered_line(const struct itip_part *was, const struct itip_attendee *own)
+{
+	const struct itip_attendee *first = itip_attendee(was, own->person);
+	const struct itip_attendee *line;
+
+	for (line = first; line != NULL; line = line->twin)
+		if (slice_eq_nocase(itip_answer_of(line), itip_answer_of(own)))
+			return line;
+	if (first != NULL || was == NULL)
+		return first;
+	for (line = was->attendees; line != NULL; line = line->next)
+		if (itip_member_address(line->person, own->person->party.user)
+			    .len > 0)
+			break;
+	return line;
+}
+
 /* Takes over what belongs to the owner. */
 static void keep_own(struct arrival *a, struct itip_part *part)
 {
 	const struct itip_part *was = itip_instance(a->copy, part->key);
-	const struct itip_attendee *old = itip_attendee(was, &a->call.owner);
 	struct itip_attendee *own = itip_attendee(part, &a->call.owner);
+	const struct itip_attendee *old = own ? answered_line(was, own) : NULL;
 	bool is_derived = part->omitted;
 
 	if (was != NULL || a->copy->parts != NULL)

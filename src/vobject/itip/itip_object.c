@@ -14,6 +14,7 @@ struct address {
 	struct tree_node node;
 	struct slice text;
 	struct itip_person *person;
+	struct slice roll;
 };
 
 static int seek_address(const void *key, const struct tree_node *node)
@@ -122,6 +123,7 @@ struct itip_person *itip_person(struct itip_call *call, struct slice uri)
 	struct slice text = itip_address(&call->arena, uri);
 	struct address *address = (struct address *)tree_find(
 		&call->addresses, &text, seek_address);
+	struct itip_party party;
 
 	if (address != NULL)
 		return address->person;
@@ -132,11 +134,23 @@ struct itip_person *itip_person(struct itip_call *call, struct slice uri)
 	}
 	address = ARENA_NEW(&call->arena, struct address);
 	address->text = text;
-	address->person = person_of(call, context->look_up(context->arg, text));
-	if (address->person->party.user == 0)
+	party = context->look_up(context->arg, text);
+	address->roll = party.roll;
+	address->person = person_of(call, party);
+	if (party.user == 0)
 		address->person->digest = xxh3(text);
 	tree_insert(&call->addresses, &address->node);
 	return address->person;
+}
+
+struct slice itip_roll_of(const struct itip_attendee *line)
+{
+	struct itip_call *call = line->part->object->call;
+	struct slice text = itip_address(&call->arena, line->prop->value);
+	const struct address *address = (const struct address *)tree_find(
+		&call->addresses, &text, seek_address);
+
+	return address != NULL ? address->roll : SLICE_NONE;
 }
 
 /* ---- parts ---- */

@@ -27,7 +27,7 @@ struct itip_person {
 	unsigned number;
 	struct itip_party party;
 	uint64_t digest;     /* of the address, unless it is a user's */
-	bool forced;         /* by SCHEDULE-FORCE-SEND */
+	bool forced;         /* by SCHEDULE-FORCE-SEND, or by a new alias */
 	bool is_notified;    /* by this call, of more than others' answers */
 	bool awaits_members; /* a team whose status this call has reset */
 };
@@ -114,6 +114,9 @@ bool itip_spend(struct itip_call *call, size_t bytes);
 
 /* The person with an address or a URI. NULL: the call has failed. */
 struct itip_person *itip_person(struct itip_call *call, struct slice uri);
+
+/* The `roll` of this line's address; a user's addresses differ in it. */
+struct slice itip_roll_of(const struct itip_attendee *line);
 
 /*
  * Never NULL; after a problem the object is empty. If the text has instances
@@ -270,9 +273,12 @@ uint64_t itip_recurrence(const struct itip_part *part);
  */
 size_t itip_mark_plain(struct itip_object *object);
 
-/* ---- itip_roll.c: whom an organizer's teams had at the last change ---- */
+/* ---- itip_roll.c: whom teams and aliases reached at the last change ---- */
 
-/* Adds those who have left since as hidden attendees. */
+/*
+ * Adds those who have left since as hidden attendees. The new user of an alias
+ * loses its answer, and is `forced`.
+ */
 void itip_add_former_members(struct itip_object *object);
 void itip_write_rolls(struct itip_object *object);
 

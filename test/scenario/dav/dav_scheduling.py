@@ -287,6 +287,91 @@ def a_former_member_gets_a_cancellation():
         until(lambda user=user: "STATUS:CANCELLED" in user.copy("a"))
 
 
+def repoint(alias, old, new):
+    frontend().ctl("alias", "add", alias, new)
+    frontend().ctl("alias", "remove", alias, old)
+
+
+def decline(user, uid, name):
+    user.put(user.path(uid), re.sub(
+        "NEEDS-ACTION(?=.*:mailto:%s)" % address(name), "DECLINED",
+        user.copy(uid)).encode()).expect(204)
+
+
+@test
+def a_meeting_follows_an_alias_to_its_new_user():
+    hub, old, new = users("hub", "old", "new")
+    frontend().ctl("alias", "add", "duty", "old")
+    for uid in "abc":
+        hub.invite(uid, "duty").expect(201)
+        hub.sees(uid, "duty", "STATUS=1.2")
+    decline(old, "a", "duty")
+    hub.sees("a", "duty", "DECLINED")
+    repoint("duty", "old", "new")
+    hub.put(hub.path("a"), hub.copy("a").replace(
+        "SUMMARY:1", "SUMMARY:2").encode()).expect(204)
+    hub.invite("b", "duty", more=["COLOR:red"]).expect(204)
+    hub.delete(hub.path("c")).expect(204)
+    for uid in "abc":
+        until(lambda uid=uid: old.notices(uid) == ["1", "CANCEL"])
+        assert "STATUS:CANCELLED" in old.copy(uid)
+    until(lambda: new.copy("a") and new.copy("b"))
+    assert "DECLINED" not in hub.copy("a") + new.copy("a")
+    hub.invite("b", "duty", more=["COLOR:blue"]).expect(204)
+    hub.invite("b", "duty", title="2").expect(204)
+    until(lambda: new.notices("b") == ["1", "2"])
+    assert old.notices("b") == ["1", "CANCEL"] and not new.copy("c")
+
+
+@test
+def an_attendee_who_gets_an_alias_keeps_the_own_answer():
+    ike, jan, kai = users("ike", "jan", "kai")
+    frontend().ctl("alias", "add", "chair", "jan")
+    ike.invite("a", "chair", "kai").expect(201)
+    until(lambda: jan.copy("a") and kai.copy("a"))
+    kai.accept("a")
+    decline(jan, "a", "chair")
+    kai.sees("a", "chair", "DECLINED")
+    ike.sees("a", "kai", "ACCEPTED")
+    repoint("chair", "jan", "kai")
+    ike.invite("a", "chair", "kai", title="2").expect(204)
+    until(lambda: "SUMMARY:2" in kai.copy("a"))
+    assert "DECLINED" not in kai.copy("a") + ike.copy("a"), kai.copy("a")
+    ike.sees("a", "kai", "ACCEPTED")
+    until(lambda: "STATUS:CANCELLED" in jan.copy("a"))
+
+
+@test
+def an_answer_stays_when_an_alias_becomes_a_team():
+    lea, max_, nia = users("lea", "max", "nia")
+    frontend().ctl("alias", "add", "sales", "max")
+    lea.invite("a", "sales").expect(201)
+    until(lambda: max_.copy("a"))
+    decline(max_, "a", "sales")
+    lea.sees("a", "sales", "DECLINED")
+    frontend().ctl("alias", "add", "sales", "nia")
+    lea.invite("a", "sales", title="2").expect(204)
+    until(lambda: nia.copy("a") and "SUMMARY:2" in max_.copy("a"))
+    assert re.search("DECLINED.*:mailto:max@", max_.copy("a")), max_.copy("a")
+    lea.sees("a", "max", "DECLINED")
+    assert busy(lea, "max", "nia") == ["2.0", "2.0 04?"]
+
+
+@test
+def an_answer_stays_when_a_team_shrinks_to_one():
+    ora, pat, _ = users("ora", "pat", "quin")
+    frontend().ctl("alias", "add", "duo", "pat", "quin")
+    ora.invite("a", "duo").expect(201)
+    until(lambda: pat.copy("a"))
+    pat.accept("a")
+    ora.sees("a", "pat", "ACCEPTED")
+    frontend().ctl("alias", "remove", "duo", "quin")
+    ora.put(ora.path("a"), ora.copy("a").replace(
+        "SUMMARY:1", "SUMMARY:2").encode()).expect(204)
+    until(lambda: "SUMMARY:2" in pat.copy("a"))
+    assert busy(ora, "pat") == ["2.0 04"]
+
+
 def take_invitations():
     dav.configure(frontend(), "invitations = false", "invitations = true")
     frontend().ctl("reload")
@@ -321,6 +406,18 @@ def a_cancellation_that_overtakes_its_invitation_holds():
         mail(GUEST, "zed", "REQUEST", meeting(uid, GUEST, "zed"))
     assert not zed.copy("a") or "STATUS:CANCELLED" in zed.copy("a")
     assert zed.copy("b") and "CANCELLED" not in zed.copy("b")
+
+
+@test
+def the_removal_of_another_guest_cancels_nothing():
+    oda, pia = users("oda", "pia")
+    frontend().ctl("alias", "add", "pair", "oda", "pia")
+    take_invitations()
+    mail(GUEST, "pair", "REQUEST", meeting("a", GUEST, "pair", "oda", "x@y.z"))
+    for removed, left in ("x@y.z", "2.0 04?"), ("pair", "2.0"):
+        mail(GUEST, "pair", "CANCEL",
+             meeting("a", GUEST, removed, more=["SEQUENCE:1"]))
+        assert busy(pia, oda.name, pia.name) == ["2.0 04?", left]
 
 
 @test

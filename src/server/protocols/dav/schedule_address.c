@@ -38,6 +38,15 @@ static struct slice main_domain(const struct settings *settings)
 				 : "");
 }
 
+static struct slice qualify(struct arena *arena, struct slice name,
+			    struct slice domain)
+{
+	if (domain_of(name, SLICE_NONE).len > 0)
+		return arena_slice(arena, name);
+	return slice_str(arena_printf(arena, "%.*s@%.*s", SLICE_FMT(name),
+				      SLICE_FMT(domain)));
+}
+
 bool schedule_sees(const struct schedule_scope *scope, struct slice name)
 {
 	const struct access access = { scope->txn, scope->user,
@@ -155,14 +164,13 @@ static bool reads_calendars(const struct schedule_scope *scope,
 	       schedule_user_type(scope->txn, user->name).len > 0;
 }
 
-struct itip_party schedule_look_up(void *arg, struct slice address)
+static struct itip_party look_up(const struct schedule_scope *scope,
+				 struct slice address,
+				 struct directory_user *user_r)
 {
-	const struct schedule_scope *scope = arg;
-	struct directory_user user;
-
-	if (schedule_find_user(scope, address, &user) &&
-	    reads_calendars(scope, &user))
-		return (struct itip_party){ .user = user.id,
+	if (schedule_find_user(scope, address, user_r) &&
+	    reads_calendars(scope, user_r))
+		return (struct itip_party){ .user = user_r->id,
 					    .status = ITIP_PENDING };
 	if (!imip_is_address(address))
 		return (struct itip_party){ .status = ITIP_NO_SUCH_USER };
@@ -171,6 +179,13 @@ struct itip_party schedule_look_up(void *arg, struct slice address)
 			scope->settings->smtp.relay ? ITIP_SENT : ITIP_NO_ROUTE,
 		.is_hosted = is_hosted(scope, address),
 	};
+}
+
+struct itip_party schedule_look_up(void *arg, struct slice address)
+{
+	struct directory_user user;
+
+	return look_up(arg, address, &user);
 }
 
 /* ---- teams ---- */
@@ -229,11 +244,26 @@ static struct itip_party look_up_number(struct schedule_scope *scope,
 	return party;
 }
 
+/* An address other than the user's name can be given to another user. */
+static struct slice roll_of_user(const struct schedule_scope *scope,
+				 struct slice address,
+				 const struct directory_user *user,
+				 struct arena *arena)
+{
+	struct slice name =
+		qualify(arena, user->name, main_domain(scope->settings));
+
+	if (!imip_is_address(address) || letter_case_eq(address, name))
+		return SLICE_NONE;
+	return slice_str(arena_printf(
+		arena, "%" PRIu64, calendar_user_ref(scope->txn, user).inbox));
+}
+
 static struct itip_party look_up_team(struct schedule_scope *scope,
+				      struct itip_party party,
 				      struct slice address, uint64_t only,
 				      struct arena *arena)
 {
-	struct itip_party party = schedule_look_up(scope, address);
 	struct buf members = { 0 };
 	struct buf users = { 0 };
 	struct buf roll = { 0 };
@@ -278,21 +308,20 @@ struct itip_party schedule_look_up_team(struct schedule_scope *scope,
 					struct slice address, uint64_t only,
 					struct arena *arena)
 {
+	struct directory_user user;
+	struct itip_party party;
+
 	if (address.len > 0 && address.data[0] == ITIP_BY_NUMBER)
 		return look_up_number(scope, slice_from(address, 1), arena);
-	return look_up_team(scope, address, only, arena);
+	party = look_up(scope, address, &user);
+	if (party.user == 0)
+		return look_up_team(scope, party, address, only, arena);
+	if (only == 0)
+		party.roll = roll_of_user(scope, address, &user, arena);
+	return party;
 }
 
 /* ---- from a user to addresses ---- */
-
-static struct slice qualify(struct arena *arena, struct slice name,
-			    struct slice domain)
-{
-	if (domain_of(name, SLICE_NONE).len > 0)
-		return arena_slice(arena, name);
-	return slice_str(arena_printf(arena, "%.*s@%.*s", SLICE_FMT(name),
-				      SLICE_FMT(domain)));
-}
 
 struct listing {
 	const struct schedule_scope *scope;

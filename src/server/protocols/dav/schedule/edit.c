@@ -208,6 +208,7 @@ static struct itip_party look_up(void *arg, struct slice address)
 	if (!node_has(edit->flow.node, FEATURE_TEAM_INVITATIONS)) {
 		party.members = SLICE_NONE;
 		party.has_all_members = false;
+		party.roll = ITIP_NO_ROLL;
 	}
 	return party;
 }
