@@ -4,6 +4,9 @@
 #include "vobject/imip.h"
 #include "vobject/itip/itip_object.h"
 
+/* Dates that an attendee declines by ending a series; each is an override. */
+#define REST_MAX 100
+
 /* ---- an attendee's instances ---- */
 
 static struct slice own_answer(const struct itip_part *part)
@@ -82,6 +85,84 @@ static struct itip_object *exclude_cancelled(struct itip_object *before,
 		any = true;
 	}
 	return any ? itip_reload(after) : after;
+}
+
+struct dates {
+	struct vcal *cal;
+	int64_t end;  /* later dates are the rest */
+	int64_t last; /* of the others */
+	size_t count, rest_count;
+	int64_t rest[REST_MAX];
+};
+
+static bool note_date(void *arg, const struct vinstance *instance)
+{
+	struct dates *dates = arg;
+	int64_t key = vcal_utc(dates->cal, instance->start);
+
+	if (key <= dates->end) {
+		dates->last = vmax(dates->last, key);
+		dates->count++;
+		return true;
+	}
+	if (dates->rest_count == REST_MAX)
+		return false;
+	dates->rest[dates->rest_count++] = key;
+	return true;
+}
+
+/* False: there are too many. */
+static bool list_dates(struct itip_object *object, int64_t end,
+		       struct dates *dates_r)
+{
+	const struct vobject_range all = { VOBJECT_TIME_MIN, VOBJECT_TIME_MAX };
+	struct vcal *cal = &object->cal;
+	struct vwork saved = cal->work;
+	bool is_whole;
+
+	*dates_r = (struct dates){ .cal = cal,
+				   .end = end,
+				   .last = VOBJECT_TIME_MIN };
+	is_whole = object->master != NULL && !cal->endless &&
+		   !cal->other_scale &&
+		   vcal_walk(cal, cal->master, all, note_date, dates_r) &&
+		   cal->work.left >= 0;
+	cal->work = saved;
+	return is_whole;
+}
+
+/* Clients delete "this and all later dates" by ending the organizer's rule. */
+static struct itip_object *exclude_rest(struct itip_object *before,
+					struct itip_object *after)
+{
+	struct itip_object *whole;
+	struct dates kept, dates;
+
+	if (before->master == NULL || after->master == NULL ||
+	    before->cal.endless || !vcomp_prop(after->master->comp, "RRULE") ||
+	    itip_digest(before->master->comp, "RRULE", false) ==
+		    itip_digest(after->master->comp, "RRULE", false) ||
+	    itip_highest_sequence(after) > itip_highest_sequence(before) ||
+	    itip_is_rescheduled(before->master, after->master) ||
+	    !list_dates(after, VOBJECT_TIME_MAX, &kept))
+		return after;
+	whole = itip_reload(after);
+	if (whole->master == NULL)
+		return after;
+	itip_remove(whole->master->comp, "RRULE");
+	itip_copy(after->call, whole->master->comp, before->master->comp,
+		  "RRULE");
+	whole = itip_reload(whole);
+	if (!list_dates(whole, kept.last, &dates) ||
+	    dates.count != kept.count || dates.rest_count == 0)
+		return after;
+	for (size_t i = 0; i < dates.rest_count; i++) {
+		struct itip_part *part = itip_instance(whole, dates.rest[i]);
+
+		if (part != NULL)
+			itip_exclude(part);
+	}
+	return itip_reload(whole);
 }
 
 /* ---- the organizer ---- */
@@ -201,8 +282,8 @@ struct itip_object *itip_understand(const struct itip_change *change,
 		if (after->organizer != before->organizer ||
 		    !itip_by_server(after->organizer_prop))
 			return after;
-		return exclude_cancelled(before,
-					 restore_instances(before, after));
+		after = exclude_rest(before, restore_instances(before, after));
+		return exclude_cancelled(before, after);
 	}
 	if (!imip_is_address(change->owner_address))
 		return after;

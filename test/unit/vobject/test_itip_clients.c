@@ -56,6 +56,48 @@ Test(itip_clients, a_cancelled_date_of_an_attendee_is_declined)
 	HAS(B, "EXDATE");
 }
 
+Test(itip_clients, an_attendee_who_ends_a_series_declines_the_rest)
+{
+	sends(put(A, MEETING(WITH(b))), "b:REQUEST");
+	sends(edit(B, WITH(b), SAYS(b, ACCEPTED)), "a:REPLY");
+	sends(edit(B, "COUNT=9", "UNTIL=20270409T000000Z"), "a:REPLY");
+	cr_assert_eq(count(copies[A], "DECLINED"), 3);
+	sends(edit(A, "Board", "Lunch"), "b:REQUEST");
+	HAS(B, "ACCEPTED");
+	cr_assert_eq(count(copies[B], "EXDATE"), 3);
+}
+
+Test(itip_clients, a_guest_who_ends_a_series_declines_the_rest)
+{
+	mail("x@e", B, MESSAGE(REQUEST, WEEKLY BY(x) WITH(b)));
+	sends(edit(B, "NEEDS-ACTION", "ACCEPTED"), "x:REPLY");
+	sends(edit(B, "COUNT=9", "COUNT=7"), "x:REPLY");
+	cr_assert_eq(count(copies[X], "DECLINED"), 2);
+	mail("x@e", B,
+	     MESSAGE(REQUEST, WEEKLY BY(x) WITH(b) "LOCATION:Hall\n"));
+	HAS(B, "Hall");
+	HAS(B, "ACCEPTED");
+	cr_assert_eq(count(copies[B], "EXDATE"), 2);
+	/* The client applies an update of the organizer's. */
+	sends(edit(B, "COUNT=9", "COUNT=3\nSEQUENCE:1"), "");
+	HAS(B, "COUNT=3");
+}
+
+Test(itip_clients, a_long_rest_of_a_series_is_not_declined)
+{
+	static const char *const ends[] = { ";COUNT=200", "" };
+
+	for (size_t i = 0; i < ARRAY_LEN(ends); i++) {
+		clean();
+		sends(put(A, replaced(MEETING(WITH(b)), ";COUNT=9", ends[i])),
+		      "b:REQUEST");
+		sends(edit(B, arena_printf(&arena, "WEEKLY%s", ends[i]),
+			   "WEEKLY;COUNT=2"),
+		      "");
+		HAS(B, "COUNT=2\n");
+	}
+}
+
 Test(itip_clients, a_higher_sequence_alone_sends_nothing)
 {
 	sends(put(A, MEETING(WITH(b) WITH(x))), "b:REQUEST x:REQUEST");
