@@ -13,20 +13,33 @@ static const struct {
 	uint32_t c;
 	char plain[3];
 } spellings[] = {
-	{ 0xc6, "AE" },   { 0xd0, "D" },    { 0xd8, "O" },    { 0xdf, "SS" },
-	{ 0x110, "D" },   { 0x126, "H" },   { 0x141, "L" },   { 0x152, "OE" },
-	{ 0x1e9e, "SS" }, { 0x2010, "-" },  { 0x2013, "-" },  { 0x2018, "'" },
-	{ 0x2019, "'" },  { 0x201c, "\"" }, { 0x201d, "\"" }, { 0x2028, " " },
-	{ 0x2029, " " },
+	{ 0xc6, "AE" },  { 0xd0, "D" },    { 0xd8, "O" },    { 0xdf, "SS" },
+	{ 0x110, "D" },  { 0x126, "H" },   { 0x141, "L" },   { 0x152, "OE" },
+	{ 0x2bc, "'" },  { 0x1e9e, "SS" }, { 0x2010, "-" },  { 0x2012, "-" },
+	{ 0x2013, "-" }, { 0x2014, "-" },  { 0x2018, "'" },  { 0x2019, "'" },
+	{ 0x201a, "'" }, { 0x201c, "\"" }, { 0x201d, "\"" }, { 0x201e, "\"" },
+	{ 0x2028, " " }, { 0x2029, " " },  { 0x2212, "-" },
 };
 
 /* Accents, Hebrew and Arabic vowel points, tatweel, invisible characters. */
+static const struct {
+	uint32_t first;
+	uint32_t last;
+} ignored[] = {
+	{ 0xad, 0xad },     { 0x300, 0x36f },   { 0x591, 0x5bd },
+	{ 0x5bf, 0x5bf },   { 0x5c1, 0x5c2 },   { 0x5c7, 0x5c7 },
+	{ 0x61c, 0x61c },   { 0x640, 0x640 },   { 0x64b, 0x655 },
+	{ 0x670, 0x670 },   { 0x180e, 0x180e }, { 0x200b, 0x200f },
+	{ 0x202a, 0x202e }, { 0x2060, 0x2069 }, { 0xfe00, 0xfe0f },
+	{ 0xfeff, 0xfeff },
+};
+
 static bool is_ignored(uint32_t c)
 {
-	return c == 0xad || c == 0x640 || (c >= 0x300 && c <= 0x36f) ||
-	       (c >= 0x5b0 && c <= 0x5bd) || (c >= 0x64b && c <= 0x655) ||
-	       (c >= 0x200b && c <= 0x200f) || (c >= 0x202a && c <= 0x202e) ||
-	       (c >= 0x2060 && c <= 0x2069) || c == 0xfeff;
+	for (size_t i = 0; i < ARRAY_LEN(ignored) && ignored[i].first <= c; i++)
+		if (c <= ignored[i].last)
+			return true;
+	return false;
 }
 
 /* Takes the first character off `text`. The result is not longer than that. */
@@ -37,7 +50,7 @@ static struct slice cut_character(struct slice *text)
 	struct slice character = slice_first(*text, len > 0 ? len : 1);
 
 	*text = slice_from(*text, character.len);
-	if (len == 0 || (c > 0x2069 && c != 0xfeff))
+	if (len == 0 || (c > 0x2212 && c < 0xfe00))
 		return character;
 	if (is_ignored(c))
 		return SLICE_NONE;

@@ -1,9 +1,11 @@
 /*
- * A state machine over the bytes of HTML (html_text.h).
+ * A state machine over the bytes of HTML (html_text.h). The search index stores
+ * its output: raise its SEGMENT_VERSION after a change.
  */
 #include "mail/html_text.h"
 
 #include "base/text/unicode.h"
+#include "mail/html.h"
 #include "mail/lex.h"
 
 enum state {
@@ -12,50 +14,90 @@ enum state {
 	OPENED, /* after "<" */
 	NAME,
 	ATTRIBUTES,
+	ASSIGNED, /* after the "=" of an attribute */
+	VALUE,
 	COMMENT,
 	HIDDEN, /* in an element whose content is not shown */
 };
+
+/* These separate words. Browsers show all others inline, even unknown ones. */
+static const char blocks[] =
+	" address article aside blockquote body br button caption center dd "
+	"details dialog dir div dl dt fieldset figcaption figure footer form "
+	"h1 h2 h3 h4 h5 h6 head header hgroup hr html iframe img input legend "
+	"li main menu nav ol optgroup option p pre rt script section select "
+	"style summary table tbody td textarea tfoot th thead title tr ul ";
 
 static bool is_letter(uint8_t c)
 {
 	return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
 }
 
-static struct slice name_of(const struct mail_html_text *html)
+static struct slice slice_of_name(const struct mail_html_name *name)
 {
-	return slice_of(html->name, html->len);
+	return slice_of(name->bytes, name->len);
 }
 
-/* As in browsers, the ";" may be missing. Returns whether it was an entity. */
-static bool end_entity(struct mail_html_text *html, struct buf *out)
+static void add_to_name(struct mail_html_name *name, uint8_t c)
 {
-	uint32_t c = mail_html_entity(name_of(html));
+	if (name->len < sizeof(name->bytes))
+		name->bytes[name->len++] = c;
+}
 
-	html->state = TEXT;
+static bool is_named(const struct mail_html_name *name, const char *wanted)
+{
+	return slice_eq_nocase(slice_of_name(name), slice_str(wanted));
+}
+
+static bool is_block(const struct mail_html_name *tag)
+{
+	char word[sizeof(tag->bytes) + 2] = " ";
+
+	for (size_t i = 0; i < tag->len; i++)
+		word[i + 1] = (char)(tag->bytes[i] |
+				     (is_letter(tag->bytes[i]) ? 0x20 : 0));
+	word[tag->len + 1] = ' ';
+	return memmem(blocks, sizeof(blocks) - 1, word, tag->len + 2) != NULL;
+}
+
+static void begin_entity(struct mail_html_text *html)
+{
+	html->state = ENTITY;
+	html->word.len = 0;
+}
+
+/* Returns whether it was an entity. */
+static bool end_entity(struct mail_html_text *html, bool has_semicolon,
+		       struct buf *out)
+{
+	uint32_t c = mail_entity(slice_of_name(&html->word), has_semicolon);
+
+	html->state = html->in_alt ? VALUE : TEXT;
 	utf8_add(c != 0 ? c : '&', out);
 	if (c == 0)
-		buf_add_slice(out, name_of(html));
+		buf_add_slice(out, slice_of_name(&html->word));
 	return c != 0;
 }
 
 /* These return whether they have used the byte up. */
 static bool in_entity(struct mail_html_text *html, uint8_t c, struct buf *out)
 {
-	if (html->len < MAIL_HTML_ENTITY_MAX &&
+	if (html->word.len < MAIL_ENTITY_NAME_MAX &&
 	    (is_letter(c) || (c >= '0' && c <= '9') ||
-	     (c == '#' && html->len == 0))) {
-		html->name[html->len++] = c;
+	     (c == '#' && html->word.len == 0))) {
+		add_to_name(&html->word, c);
 		return true;
 	}
-	return end_entity(html, out) && c == ';';
+	return end_entity(html, c == ';', out) && c == ';';
 }
 
 static bool after_opening(struct mail_html_text *html, uint8_t c,
 			  struct buf *out)
 {
 	html->closes = c == '/';
-	html->quote = 0;
 	html->previous = 0;
+	html->tag.len = 0;
+	html->word.len = 0;
 	html->state =
 		is_letter(c) || c == '/' || c == '!' || c == '?' ? NAME : TEXT;
 	if (html->state == TEXT)
@@ -69,33 +111,69 @@ static bool in_name(struct mail_html_text *html, uint8_t c)
 		html->state = ATTRIBUTES;
 		return false;
 	}
-	if (html->len < sizeof(html->name))
-		html->name[html->len++] = c;
-	if (slice_eq(name_of(html), SLICE_LIT("!--"))) {
+	add_to_name(&html->tag, c);
+	if (slice_eq(slice_of_name(&html->tag), SLICE_LIT("!--"))) {
 		html->state = COMMENT;
 		html->matched = strlen("--"); /* "<!-->" is complete */
 	}
 	return true;
 }
 
+static void end_tag(struct mail_html_text *html, struct buf *out)
+{
+	bool hides = !html->closes && html->previous != '/' &&
+		     mail_html_is_hidden(slice_of_name(&html->tag));
+
+	html->matched = 0;
+	html->state = hides ? HIDDEN : TEXT;
+	if (is_block(&html->tag))
+		buf_add_octet(out, ' ');
+}
+
 static void in_attributes(struct mail_html_text *html, uint8_t c,
 			  struct buf *out)
 {
-	if (html->quote != 0) {
-		html->quote = c == html->quote ? 0 : html->quote;
-	} else if (html->previous == '=' && (c == '"' || c == '\'')) {
-		html->quote = c;
-	} else if (c == '>') {
-		html->matched = 0;
-		html->state = !html->closes && html->previous != '/' &&
-					      mail_html_is_hidden(name_of(html))
-				      ? HIDDEN
-				      : TEXT;
-		if (!mail_html_is_inline(name_of(html)))
-			buf_add_octet(out, ' ');
+	if (c == '>') {
+		end_tag(html, out);
+	} else if (c == '=') {
+		html->state = ASSIGNED;
+	} else if (c != '/' && !mail_lex_is_blank(c)) {
+		if (html->previous == '/' || mail_lex_is_blank(html->previous))
+			html->word.len = 0;
+		add_to_name(&html->word, c);
 	}
-	if (!mail_lex_is_blank(c))
-		html->previous = c;
+	html->previous = c;
+}
+
+static bool before_value(struct mail_html_text *html, uint8_t c,
+			 struct buf *out)
+{
+	if (mail_lex_is_blank(c))
+		return true;
+	html->state = VALUE;
+	html->quote = c == '"' || c == '\'' ? c : 0;
+	html->in_alt =
+		!html->closes && is_named(&html->word, "alt") &&
+		(is_named(&html->tag, "img") || is_named(&html->tag, "input"));
+	if (html->in_alt)
+		buf_add_octet(out, ' ');
+	return html->quote != 0;
+}
+
+static bool in_value(struct mail_html_text *html, uint8_t c, struct buf *out)
+{
+	if (html->quote != 0 ? c == html->quote
+			     : c == '>' || mail_lex_is_blank(c)) {
+		html->state = ATTRIBUTES;
+		html->in_alt = false;
+		html->word.len = 0;
+		return html->quote != 0;
+	}
+	if (html->in_alt && c == '&')
+		begin_entity(html);
+	else if (html->in_alt)
+		buf_add_octet(out, c);
+	return true;
 }
 
 static void in_comment(struct mail_html_text *html, uint8_t c)
@@ -112,12 +190,12 @@ static void in_comment(struct mail_html_text *html, uint8_t c)
 static void in_hidden(struct mail_html_text *html, uint8_t c)
 {
 	size_t at = html->matched;
-	bool goes_on =
-		at == 1 ? c == '/'
-			: at > 1 && (c | 0x20) == (html->name[at - 2] | 0x20);
+	const uint8_t *name = html->tag.bytes;
+	bool goes_on = at == 1 ? c == '/'
+			       : at > 1 && (c | 0x20) == (name[at - 2] | 0x20);
 
 	html->matched = goes_on ? at + 1 : c == '<';
-	if (html->matched == html->len + 2) {
+	if (html->matched == html->tag.len + 2) {
 		html->closes = true;
 		html->state = ATTRIBUTES;
 	}
@@ -127,8 +205,10 @@ static bool take(struct mail_html_text *html, uint8_t c, struct buf *out)
 {
 	switch ((enum state)html->state) {
 	case TEXT:
-		html->state = c == '<' ? OPENED : ENTITY;
-		html->len = 0;
+		if (c == '<')
+			html->state = OPENED;
+		else
+			begin_entity(html);
 		break;
 	case ENTITY:
 		return in_entity(html, c, out);
@@ -139,6 +219,10 @@ static bool take(struct mail_html_text *html, uint8_t c, struct buf *out)
 	case ATTRIBUTES:
 		in_attributes(html, c, out);
 		break;
+	case ASSIGNED:
+		return before_value(html, c, out);
+	case VALUE:
+		return in_value(html, c, out);
 	case COMMENT:
 		in_comment(html, c);
 		break;
@@ -168,7 +252,7 @@ void mail_html_text_feed(struct mail_html_text *html, struct slice in,
 void mail_html_text_finish(struct mail_html_text *html, struct buf *out)
 {
 	if (html->state == ENTITY)
-		(void)end_entity(html, out);
+		(void)end_entity(html, false, out);
 	else if (html->state == OPENED)
 		buf_add_octet(out, '<');
 }

@@ -9,6 +9,7 @@ src_mail_libmail_a_SOURCES = \
 	src/mail/content.c src/mail/content.h \
 	src/mail/date.c src/mail/date.h \
 	src/mail/decode.c src/mail/decode.h \
+	src/mail/entities.c src/mail/entities.h \
 	src/mail/envelope.c src/mail/envelope.h \
 	src/mail/excerpt.c \
 	src/mail/excerpt.h \
@@ -29,4 +30,5 @@ src_mail_libmail_a_SOURCES = \
 	src/mail/strip.c src/mail/strip.h \
 	src/mail/structure.c src/mail/structure.h \
 	src/mail/text.c src/mail/text.h \
+	src/mail/visible.c src/mail/visible.h \
 	src/mail/word.c src/mail/word.h

@@ -8,6 +8,7 @@
 #include "base/text/unicode.h"
 #include "mail/decode.h"
 #include "mail/html.h"
+#include "mail/visible.h"
 
 #define REPLACEMENT 0xfffd
 
@@ -252,9 +253,12 @@ void mail_preview_all(const struct mime_part *part, struct slice bytes,
 		      struct buf *out)
 {
 	struct line line = { .out = out, .max = SIZE_MAX, .quotes = true };
-	struct buf text = { 0 };
+	struct mail_visible visible = { .form = mail_visible_form_of(part) };
+	struct buf text = { 0 }, scratch = { 0 };
 
 	decode(part, bytes, &text);
-	add_part(&line, part, buf_slice(&text));
+	add_plain(&line, mail_visible_feed(&visible, buf_slice(&text), true,
+					   &scratch));
+	buf_fini(&scratch);
 	buf_fini(&text);
 }

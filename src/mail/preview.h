@@ -23,7 +23,7 @@ struct mail_range mail_preview_range(const struct mime_part *root);
 void mail_preview(const struct mime_part *part, struct slice bytes,
 		  struct buf *out);
 
-/* The same for all of `bytes`, including quoted text. */
+/* The same for all that a fuzzy search sees of `bytes` (visible.h). */
 void mail_preview_all(const struct mime_part *part, struct slice bytes,
 		      struct buf *out);
 

@@ -66,10 +66,14 @@ static void text_retry_value(struct mail_text *text)
 	struct slice needle = mail_needle_folded(text->at.needle);
 	struct buf form = { 0 };
 
-	/* One word of ASCII gains nothing from another form. */
-	if (needle.len > 0 && ascii_only(needle) &&
-	    slice_find(needle, ' ') == needle.len)
-		return;
+	/* A fuzzy needle of ASCII also stands for letters with accents. */
+	if (mail_needle_is_fuzzy(text->at.needle)) {
+		if (utf8_valid(text->at.whole))
+			return;
+	} else if (needle.len > 0 && ascii_only(needle) &&
+		   slice_find(needle, ' ') == needle.len) {
+		return; /* One word of ASCII gains nothing from another form. */
+	}
 	if (!text_next_form(text->at.whole, &text->charsets, &form))
 		return;
 	buf_fini(&text->shown);
@@ -235,13 +239,8 @@ static bool text_is_searched(const struct mime_part *part)
 static bool text_feed_utf8(struct mail_text *text, struct slice in,
 			   bool is_last)
 {
-	if (!text->at.strips_html)
-		return mail_matcher_feed(&text->matcher, in);
-	buf_clear(&text->shown);
-	mail_html_text_feed(&text->at.html, in, &text->shown);
-	if (is_last)
-		mail_html_text_finish(&text->at.html, &text->shown);
-	return mail_matcher_feed(&text->matcher, buf_slice(&text->shown));
+	in = mail_visible_feed(&text->at.visible, in, is_last, &text->shown);
+	return mail_matcher_feed(&text->matcher, in);
 }
 
 /* Octets without transfer encoding, in the charset of the part. */
@@ -326,10 +325,9 @@ static void text_step_part(struct mail_text *text)
 		mail_param_converter(&part->params, &text->charsets);
 	text->at.offset = part->body_begin;
 	text->at.stage = MAIL_TEXT_BODY;
-	text->at.strips_html =
-		mail_needle_is_fuzzy(text->at.needle) &&
-		slice_eq_nocase(part->subtype, SLICE_LIT("html"));
-	text->at.html = (struct mail_html_text){ .state = 0 };
+	text->at.visible = (struct mail_visible){ .form = MAIL_VISIBLE_AS_IS };
+	if (mail_needle_is_fuzzy(text->at.needle))
+		text->at.visible.form = mail_visible_form_of(part);
 	mail_matcher_init(&text->matcher, text->at.needle);
 	mail_decoder_init(&text->decoder, mail_encoding_of(part->encoding));
 }

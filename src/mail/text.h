@@ -7,8 +7,8 @@
  * is short whatever the message, so the caller can pause between any two.
  *
  * A fuzzy needle is looked for in what a reader sees of a message: the subject
- * and the addresses instead of a header, the names of parts, and the text of
- * HTML.
+ * and the addresses instead of a header, the names of parts, and their
+ * visible text (visible.h).
  */
 #ifndef MAIL_TEXT_H
 #define MAIL_TEXT_H
@@ -23,9 +23,9 @@
 #include "mail/address.h"
 #include "mail/charset.h"
 #include "mail/decode.h"
-#include "mail/html_text.h"
 #include "mail/match.h"
 #include "mail/mime.h"
+#include "mail/visible.h"
 
 /* What the next step of a search does. */
 enum mail_text_stage {
@@ -54,8 +54,7 @@ struct mail_text_cursor {
 	uint64_t offset; /* of the next piece of the body */
 	struct mail_converter *converter;
 	unsigned lists; /* of the envelope's addresses, that have begun */
-	bool strips_html;
-	struct mail_html_text html;
+	struct mail_visible visible;
 };
 
 /* One search at a time; it keeps its memory for the next. Zeroed: empty. */

@@ -110,9 +110,10 @@ void trigrams_begin(struct trigrams *trigrams, const struct mime_part *root)
 static bool is_plain(const struct trigrams *trigrams)
 {
 	const struct mime_part *root = trigrams->root;
+	enum mail_visible_form form = mail_visible_form_of(root);
 
 	return trigrams->is_ascii && root->kind == MIME_LEAF &&
-	       !slice_eq_nocase(root->subtype, SLICE_LIT("html")) &&
+	       (form == MAIL_VISIBLE_AS_IS || form == MAIL_VISIBLE_FLOWED) &&
 	       root->disposition_params.count == 0 &&
 	       !mail_param_find(&root->params, SLICE_LIT("name")) &&
 	       !mail_param_find(&root->params, SLICE_LIT("name*"));

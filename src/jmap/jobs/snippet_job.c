@@ -3,6 +3,7 @@
  */
 #include "jmap/jobs/snippet_job.h"
 
+#include "base/text/unicode.h"
 #include "jmap/ids.h"
 #include "jmap/message/snippet.h"
 #include "mail/word.h"
@@ -65,13 +66,20 @@ static void add_subject(struct terms terms, struct slice subject,
 	struct mail_charsets charsets = { 0 };
 	struct buf marked = { 0 };
 	struct buf text = { 0 };
+	struct buf utf8 = { 0 };
 
 	mail_word_decode(subject, &charsets, &text);
-	(void)jmap_snippet_mark(buf_slice(&text), terms.list, terms.count, 0,
-				&marked);
+	subject = buf_slice(&text);
+	/* Raw 8-bit text is read as a search reads it. */
+	if (!utf8_valid(subject) &&
+	    !mail_charset_decode(&charsets, SLICE_LIT("us-ascii"), subject,
+				 &utf8))
+		subject = buf_slice(&utf8);
+	(void)jmap_snippet_mark(subject, terms.list, terms.count, 0, &marked);
 	pack_bytes(result, buf_slice(&marked));
 	mail_charsets_fini(&charsets);
 	buf_fini(&marked);
+	buf_fini(&utf8);
 	buf_fini(&text);
 }
 

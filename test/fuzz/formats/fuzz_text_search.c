@@ -1,6 +1,7 @@
 /*
  * Search: a matcher fed in pieces finds what memmem finds in the whole folded
- * text; searching a message reads within its bounds and ends.
+ * text; the visible text does not depend on the pieces; searching a message
+ * reads within its bounds and ends.
  *
  * Input: octets of the needle (one octet), how to split (one octet), the
  * needle, the text.
@@ -45,6 +46,34 @@ static bool found(const struct mail_needle *needle, struct slice text,
 	hit = mail_matcher_finish(&m);
 	mail_matcher_fini(&m);
 	return hit;
+}
+
+static void add_visible(enum mail_visible_form form, struct slice text,
+			size_t step, struct buf *out)
+{
+	struct mail_visible visible = { .form = form };
+	struct buf scratch = { 0 };
+
+	for (; text.len > 0; text = slice_from(text, step))
+		buf_add_slice(out, mail_visible_feed(
+					   &visible, slice_first(text, step),
+					   text.len <= step, &scratch));
+	buf_fini(&scratch);
+}
+
+static void compare_visible(struct slice text, size_t step)
+{
+	for (enum mail_visible_form form = MAIL_VISIBLE_HTML;
+	     form <= MAIL_VISIBLE_FOLDED; form++) {
+		struct buf whole = { 0 };
+		struct buf pieces = { 0 };
+
+		add_visible(form, text, text.len, &whole);
+		add_visible(form, text, step, &pieces);
+		MUST(slice_eq(buf_slice(&whole), buf_slice(&pieces)));
+		buf_fini(&whole);
+		buf_fini(&pieces);
+	}
 }
 
 static enum err read_memory(void *arg, uint64_t offset, size_t len,
@@ -104,6 +133,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	/* longer runs are cut, at the price of marks across the cut */
 	if (text.len <= MAIL_MATCH_WAIT_MAX)
 		MUST(found(needle, text, data[1] + 1U) == expected(key, text));
+	compare_visible(text, data[1] + 1U);
 	search_message(needle, text);
 	mail_needle_free(&needle);
 	return 0;

@@ -5,7 +5,6 @@
 
 #include <criterion/criterion.h>
 
-#include "mail/html_text.h"
 #include "mail/text.h"
 
 #define HTML "Content-Type: text/html\r\n\r\n"
@@ -86,6 +85,32 @@ Test(fuzzy, names_of_attachments_count)
 	cr_assert(!finds(message, "attachment"));
 }
 
+Test(fuzzy, raw_latin1_in_a_header_is_read)
+{
+	cr_assert(finds("Subject: Cr\xe8me\r\n\r\n", "crème"));
+	cr_assert(finds("From: Zo\xeb <z@a.b>\r\n\r\n", "zoe"));
+}
+
+/* In pieces of any size. */
+static void expect_visible(enum mail_visible_form form, const char *text,
+			   const char *wanted)
+{
+	for (size_t step = 1; step <= strlen(text); step++) {
+		struct mail_visible visible = { .form = form };
+		struct buf scratch = { 0 }, out = { 0 };
+		struct slice in = slice_str(text);
+
+		for (; in.len > 0; in = slice_from(in, step))
+			buf_add_slice(&out,
+				      mail_visible_feed(
+					      &visible, slice_first(in, step),
+					      in.len <= step, &scratch));
+		cr_assert_str_eq(buf_cstr(&out), wanted);
+		buf_fini(&scratch);
+		buf_fini(&out);
+	}
+}
+
 Test(fuzzy, html_gives_the_same_text_in_any_pieces)
 {
 	static const char *const cases[][2] = {
@@ -95,22 +120,32 @@ Test(fuzzy, html_gives_the_same_text_in_any_pieces)
 		{ "<a title='x>y'>z</a>", "z" },
 		{ "a<!-- <b> -- -->b<!-->c", "abc" },
 		{ "<STYLE>p<b{}</Style>a", "  a" },
+		{ "a<x:y>b<H1>c<title/>d", "ab c d" },
+		{ "<a href=/?x='>y", "y" },
+		{ "&colon;&Amacr;&zcaron;&IOcy;&dzcy;&asymp;", ":ĀžЁџ≈" },
+		{ "&CloseCurlyDoubleQuote;&ffllig;&Colon;", "”ﬄ&Colon;" },
+		{ "&period=&pi=&apos &AMP &eacute", "&period=&pi=&apos & é" },
+		{ "a<IMG src=x ALT = 'b>&lt'>c", "a b>< c" },
+		{ "<img ismap alt=a&amp;b><img id=''alt=\"c\"/>", " a&b  c " },
+		{ "<img data-alt=a title='alt=b' alt><p alt=c>", "  " },
 	};
 
-	for (size_t i = 0; i < ARRAY_LEN(cases) * 3; i++) {
-		static const size_t steps[] = { 1, 3, 99 };
-		struct slice in = slice_str(cases[i / 3][0]);
-		struct mail_html_text html = { 0 };
-		struct buf out = { 0 };
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+		expect_visible(MAIL_VISIBLE_HTML, cases[i][0], cases[i][1]);
+}
 
-		for (; in.len > 0; in = slice_from(in, steps[i % 3]))
-			mail_html_text_feed(
-				&html, slice_first(in, steps[i % 3]), &out);
-		mail_html_text_finish(&html, &out);
-		buf_add_octet(&out, 0);
-		cr_assert_str_eq((const char *)out.data, cases[i / 3][1]);
-		buf_fini(&out);
-	}
+Test(fuzzy, lines_broken_for_transport_are_joined)
+{
+	expect_visible(MAIL_VISIBLE_DELSP, "a \r\nb  \r\nc \nd\ne", "ab cd\ne");
+	expect_visible(MAIL_VISIBLE_DELSP, ">> a \r\n>>b \r\n> c", "ab\nc");
+	expect_visible(MAIL_VISIBLE_DELSP, "-- \r\na \r\n >b", "--\na>b");
+	expect_visible(MAIL_VISIBLE_DELSP, "a \r\n \r\nb \rc", "a\r\nb c");
+	expect_visible(MAIL_VISIBLE_FLOWED, "> a \r\n> b", "a b");
+	expect_visible(MAIL_VISIBLE_FOLDED, "a\r\n b\\\r\n\t,\\nc\\\\n\\x\r\nd",
+		       "ab,\nc\\n\\x\nd");
+	cr_assert(!finds(UTF8 "a \r\nb", "ab"));
+	cr_assert(!finds("Content-Type: text/plain; delsp=yes\r\n\r\na \r\nb",
+			 "ab"));
 }
 
 Test(fuzzy, a_query_has_words_and_phrases)

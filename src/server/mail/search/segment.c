@@ -14,7 +14,7 @@
 #include "base/version.h"
 
 /* Raise it when the format changes, or the text that SEARCH matches. */
-#define SEGMENT_VERSION 5
+#define SEGMENT_VERSION 6
 
 #define BLOCKS_MAX 65536
 #define PACKED_UIDS_MAX (10 * SEGMENT_MESSAGES_MAX + 16)
