@@ -6,6 +6,7 @@ $JMAP_SEED and $JMAP_STEPS give other random changes.
 
 import os
 import random
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 import cluster
@@ -15,6 +16,7 @@ from imap_client import Imap, literal
 from jmap.following import (KEYWORDS, Follower, as_emails, can_follow, compare,
                             message, read_imap)
 from jmap_site import User, refused, same
+from polling import until
 
 test = murder.Tests()
 TOP = "Other Users/john/"
@@ -190,6 +192,72 @@ def a_new_reader_inherits_nothing_of_a_hidden_folder():
         site.john.ok("DELETEACL B ann")
         same([reader.get("Email", id)["receivedAt"][:4]
               for reader in (ann, bob)], ["2001", "2026"])
+
+
+def hide_a_link(site, reader):
+    """Only a message in B joins the threads of the two in A."""
+    for folder, id, more in (("B", "hidden", "References: <p@x> <q@x>\r\n"),
+                             ("A", "p", ""), ("A", "q", "")):
+        site.john.append(folder, f"Subject: x\r\nMessage-ID: <{id}@x>\r\n"
+                         f"{more}\r\n".encode())
+        reader.query()
+
+
+@test
+def a_former_reader_inherits_nothing_of_later_mail():
+    if not murder.has_faults():
+        return
+    with Site() as site:
+        ann, bob, eve = site.open(0)
+        site.add("B")
+        for reader in ann, bob, eve:
+            reader.query()
+        for name in "bob", "eve":
+            site.john.ok("DELETEACL B " + name)
+        hide_a_link(site, ann)
+        with Imap(site[0].imap_port, "eve", mailbox=f'"{TOP}A"') as imap:
+            text = imap.text("FETCH 1:* THREADID")
+        same(len(set(re.findall(r"THREADID \((\S+?)\)", text))), 2)
+    with Site() as site:
+        ann, bob, _ = site.open(0)
+        for reader in ann, bob:
+            reader.query()
+        site.john.ok("DELETEACL B bob")
+        hide_a_link(site, ann)
+        site.john.ok("DELETEACL B ann")
+        same([len({reader.get("Email", id)["threadId"] for id in reader.query()})
+              for reader in (ann, bob)], [1, 2])
+
+
+@test
+def deleted_folders_leave_one_index():
+    if not murder.has_faults():
+        return
+    with Site(tune="emails_common=0,email_notes=1,emails_upkeep_ms=50,"
+              "emails_sweep_ms=50") as site:
+        readers = site.open(20)
+        site.add("B")
+
+        def costs():
+            return sorted(site.entries(reader.query) for reader in readers)
+
+        costs()
+        site.john.ok("DELETE B")
+        assert costs()[-1] < 10, "each reader had seen all of its mail"
+        for witness in readers:
+            site.create("Brief", NAMES)
+            site.add("Brief")
+            witness.query()
+            site.john.ok("DELETE Brief")
+            costs()
+
+        def only_one_indexes_new_mail():
+            site.add("A", 10)
+            return costs()[-2] < 10
+
+        until(only_one_indexes_new_mail)
+        for reader in readers:
+            check(reader)
 
 
 @test

@@ -195,7 +195,7 @@ void emails_choose(struct store_txn *txn, struct emails_key key,
 	buf_fini(&census.list);
 }
 
-bool emails_has_readers(struct store_txn *txn, struct emails_key common)
+static bool has_readers(struct store_txn *txn, struct emails_key common)
 {
 	struct emails_key key = { common.root, 0 };
 	struct emails_sharing thin;
@@ -205,4 +205,28 @@ bool emails_has_readers(struct store_txn *txn, struct emails_key common)
 		    thin.common == common.reader)
 			return true;
 	return false;
+}
+
+/* Has another index the same folders, and lost none or been used later? */
+static bool has_successor(struct store_txn *txn, struct emails_key common)
+{
+	struct emails_key key = { common.root, EMAILS_COMMON_FIRST - 1 };
+	struct emails_header own, other;
+
+	(void)emails_header_get(txn, common, &own);
+	while (emails_key_next(txn, &key) && key.root == common.root)
+		if (emails_header_get(txn, key, &other) && !other.building &&
+		    other.folders == own.folders &&
+		    (other.used_ms > own.used_ms ||
+		     emails_filled_at(txn, key, EMAILS_ALL) == 0) &&
+		    has_readers(txn, key))
+			return true;
+	return false;
+}
+
+bool emails_is_surplus(struct store_txn *txn, struct emails_key common)
+{
+	return !has_readers(txn, common) ||
+	       (emails_filled_at(txn, common, EMAILS_ALL) != 0 &&
+		has_successor(txn, common));
 }

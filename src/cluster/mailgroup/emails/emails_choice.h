@@ -42,6 +42,10 @@ void emails_choose(struct store_txn *txn, struct emails_key key,
 		   const struct emails_poll *poll,
 		   struct emails_choice *choice_r);
 
-bool emails_has_readers(struct store_txn *txn, struct emails_key common);
+/*
+ * It has no reader, or its readers can share another one. An index that has
+ * lost a folder with mail takes no new reader, so such indexes would pile up.
+ */
+bool emails_is_surplus(struct store_txn *txn, struct emails_key common);
 
 #endif

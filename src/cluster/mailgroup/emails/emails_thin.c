@@ -63,26 +63,40 @@ bool emails_may_inherit(struct store_txn *txn, struct emails_key reader,
 	struct emails_sharing thin;
 	struct emails_header header;
 	struct emails_walk walk;
-	uint64_t mailbox, generation = 0;
+	uint64_t mailbox, version = 0;
 	struct codec codec;
 	bool may = emails_header_get(txn, common, &header);
 
 	(void)emails_sharing_get(txn, reader, &thin);
 	if (thin.common != common.reader || thin.epoch != header.epoch)
 		thin.known = 0;
-	/* The folders that it has lost are EMAILS_ALL, never readable. */
 	emails_walk_begin(&walk, txn, emails_row_key(common, EMAILS_ROW_FILLED),
 			  SLICE_NONE);
 	while (may && emails_walk_next(&walk) &&
 	       row_want(txn, store_key_take_u64(&walk.rest, &mailbox)) &&
 	       row_of_value(txn, &walk.cursor.value, &codec)) {
-		codec_var64(&codec, &generation);
+		codec_var64(&codec, &version);
 		may = row_end(txn, &codec) &&
-		      (generation <= thin.known ||
+		      (version <= thin.known ||
 		       emails_is_readable(txn, reader, mailbox));
 	}
 	emails_walk_end(&walk);
 	return may;
+}
+
+uint64_t emails_filled_at(struct store_txn *txn, struct emails_key common,
+			  uint64_t mailbox)
+{
+	struct store_key key =
+		emails_number_key(common, EMAILS_ROW_FILLED, mailbox);
+	uint64_t version = 0;
+	struct codec codec;
+
+	if (!row_find(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
+		      &codec))
+		return 0;
+	codec_var64(&codec, &version);
+	return row_end(txn, &codec) ? version : 0;
 }
 
 static void take_log(struct emails_header *header,

@@ -29,7 +29,7 @@ struct emails_sharing {
 	uint64_t common; /* the `reader` of its key; 0: this one is not thin */
 	uint64_t epoch;  /* of the common index */
 	uint64_t followed; /* the last of its mailbox changes that is logged */
-	uint64_t known;    /* the last `generation` that was not 0 */
+	uint64_t known;    /* its version when this one last followed it */
 };
 
 /* False: there is none, and the result is zeroed. */
@@ -44,12 +44,17 @@ struct slice emails_reader_name(struct store_txn *txn, struct emails_key key);
 uint64_t emails_common_digest(uint64_t mailbox);
 
 /*
- * Mail leaves traces in dates and threads, so a common index keeps the
- * generation in which each folder last began to have any. True: the reader may
- * read each of these folders now, or could when it last used that index.
+ * Mail leaves traces in dates and threads, so a common index keeps the version
+ * at which each folder last got any; EMAILS_ALL stands for those that it has
+ * lost. True: the reader may read each of these folders now, or has used the
+ * index since that version.
  */
 bool emails_may_inherit(struct store_txn *txn, struct emails_key reader,
 			struct emails_key common);
+
+/* That version; 0: the folder has had no mail. */
+uint64_t emails_filled_at(struct store_txn *txn, struct emails_key common,
+			  uint64_t mailbox);
 
 bool emails_is_readable(struct store_txn *txn, struct emails_key key,
 			uint64_t mailbox);

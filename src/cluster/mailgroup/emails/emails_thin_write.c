@@ -19,27 +19,12 @@ void emails_sharing_put(struct emails_writer *w, struct emails_sharing sharing)
 		       &codec);
 }
 
-/* The generation in the folder's row FILLED; 0: it has none. */
-static uint64_t filled_in(struct emails_writer *w, uint64_t mailbox)
-{
-	struct store_key key =
-		emails_number_key(w->key, EMAILS_ROW_FILLED, mailbox);
-	uint64_t generation = 0;
-	struct codec codec;
-
-	if (!row_find(w->a->txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
-		      &codec))
-		return 0;
-	codec_var64(&codec, &generation);
-	return row_end(w->a->txn, &codec) ? generation : 0;
-}
-
 static void filled_put(struct emails_writer *w, uint64_t mailbox,
-		       uint64_t generation)
+		       uint64_t version)
 {
 	struct codec codec = emails_row_begin(w->a);
 
-	codec_var64(&codec, &generation);
+	codec_var64(&codec, &version);
 	emails_row_put(w->a,
 		       emails_number_key(w->key, EMAILS_ROW_FILLED, mailbox),
 		       &codec);
@@ -47,23 +32,22 @@ static void filled_put(struct emails_writer *w, uint64_t mailbox,
 
 void emails_common_filled(struct emails_writer *w, uint64_t mailbox)
 {
-	struct emails_sharing sharing;
-
-	(void)emails_sharing_get(w->a->txn, w->key, &sharing);
-	filled_put(w, mailbox, sharing.generation);
+	if (w->filled != mailbox)
+		filled_put(w, mailbox, w->header.version + 1);
+	w->filled = mailbox;
 }
 
 /* The log may name mail that arrived there after a reader lost the right. */
 void emails_common_lost(struct emails_writer *w, uint64_t mailbox)
 {
-	uint64_t generation = mailbox == EMAILS_ALL ? 0 : filled_in(w, mailbox);
+	uint64_t version = emails_filled_at(w->a->txn, w->key, mailbox);
 
-	if (generation == 0)
+	if (mailbox == EMAILS_ALL || version == 0)
 		return;
 	(void)emails_row_del(
 		w->a, emails_number_key(w->key, EMAILS_ROW_FILLED, mailbox));
-	if (generation > filled_in(w, EMAILS_ALL))
-		filled_put(w, EMAILS_ALL, generation);
+	if (version > emails_filled_at(w->a->txn, w->key, EMAILS_ALL))
+		filled_put(w, EMAILS_ALL, version);
 	emails_log_unknown(w, EMAILS_OF_THREAD);
 	emails_log_unknown(w, EMAILS_OF_EMAIL);
 }
@@ -227,7 +211,8 @@ bool emails_thin_follow(struct emails_writer *w, bool completes)
 		recount_since(w, &common, thin.followed);
 	else if (completes)
 		begin_log(&w->header, &common.header);
-	thin.known = thin.generation = shared.generation;
+	thin.generation = shared.generation;
+	thin.known = common.header.version;
 	thin.followed = common.header.states[EMAILS_OF_MAILBOX];
 	emails_sharing_put(w, thin);
 	return true;

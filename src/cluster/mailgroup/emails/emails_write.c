@@ -468,7 +468,7 @@ static void place_copy(struct emails_writer *w, const struct emails_copy *copy,
 	store_key_u32(&key, copy->uid);
 	set_mark(w->a, key, change > 0);
 	(void)emails_folder_get(w->a->txn, w->key, copy->mailbox, &folder);
-	if (folder.copies == 0 && emails_is_common(w->key))
+	if (change > 0 && emails_is_common(w->key))
 		emails_common_filled(w, copy->mailbox);
 	folder.copies += (uint32_t)change;
 	emails_folder_put(w, &folder);

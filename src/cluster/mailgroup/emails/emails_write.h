@@ -14,6 +14,7 @@ struct emails_writer {
 	struct emails_header header;
 	struct buf recounted; /* the ids of folders, for the log */
 	struct arena arena;   /* of one copy */
+	uint64_t filled;      /* the last folder of emails_common_filled */
 };
 
 /* False: the index has no header. Only a writer that was closed owns nothing.
@@ -57,7 +58,7 @@ void emails_relink(struct emails_writer *w, const struct emails_body *body);
 
 void emails_sharing_put(struct emails_writer *w, struct emails_sharing sharing);
 
-/* A folder of a common index gets its first copy; it has left the index. */
+/* A folder of a common index gets a copy; it has left the index. */
 void emails_common_filled(struct emails_writer *w, uint64_t mailbox);
 void emails_common_lost(struct emails_writer *w, uint64_t mailbox);
 

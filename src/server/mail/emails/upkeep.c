@@ -156,7 +156,7 @@ static bool is_useless(struct emails_upkeep *upkeep, struct store_txn *txn)
 
 	upkeep->number = header.version;
 	if (emails_is_common(key))
-		return !exists || !emails_has_readers(txn, key);
+		return !exists || emails_is_surplus(txn, key);
 	return !exists || !has_live_folder(txn, key) ||
 	       (key.reader != key.root &&
 		header.used_ms + SHARED_UNUSED_MS <=
@@ -369,6 +369,9 @@ static struct flow_next built(struct flow *flow)
 	if (!flow->err)
 		LOG_INFO("group %u: the email index of %s is complete",
 			 upkeep->group, label_of(upkeep->key).text);
+	/* The thin indexes that have waited for it come before it. */
+	if (!flow->err && emails_is_common(upkeep->key))
+		upkeep->key.reader = 0;
 	return flow_go(flow, FIND);
 }
 

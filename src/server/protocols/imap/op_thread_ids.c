@@ -1,6 +1,7 @@
 /*
  * Reads thread ids from the user's email index, a page at a time. An id never
- * changes, so a FETCH syncs the index only if that lacks one of its messages.
+ * changes, so a FETCH syncs the index only if that lacks one of its messages,
+ * or if other readers have added to it: the user may have lost a folder since.
  *
  * Without a majority it reads a replica as it is, and cannot sync.
  *
@@ -29,6 +30,7 @@ enum coverage {
 	COVERS_NOTHING, /* there is no index, or it is being built */
 	COVERS_OTHERS,  /* it lacks the mailbox */
 	COVERS_MAILBOX,
+	COVERS_UNCHECKED, /* a common index that is ahead of the reader's */
 };
 
 /* ---- at the replica ---- */
@@ -67,9 +69,21 @@ static bool decode_request(struct slice bytes, struct page *page)
 	return unpack_end(&in) && page->from > 0;
 }
 
+static bool has_followed(struct store_txn *txn, struct emails_key reader,
+			 struct emails_key common)
+{
+	struct emails_sharing thin;
+	struct emails_header header;
+
+	return emails_sharing_get(txn, reader, &thin) &&
+	       emails_header_get(txn, common, &header) &&
+	       thin.followed == header.states[EMAILS_OF_MAILBOX];
+}
+
 /* Sets `page->key` to the index that has the emails. */
 static enum coverage coverage_of(struct page *page)
 {
+	const struct emails_key reader = page->key;
 	struct emails_source source;
 	struct emails_folder folder;
 	bool may_read = emails_source_get(page->txn, page->key, &source);
@@ -80,7 +94,12 @@ static enum coverage coverage_of(struct page *page)
 		return COVERS_OTHERS;
 	page->key = source.key;
 	(void)emails_folder_get(page->txn, page->key, page->mailbox, &folder);
-	return folder.traits & EMAILS_READ ? COVERS_MAILBOX : COVERS_OTHERS;
+	if (!(folder.traits & EMAILS_READ))
+		return COVERS_OTHERS;
+	return !emails_is_common(source.key) ||
+			       has_followed(page->txn, reader, source.key)
+		       ? COVERS_MAILBOX
+		       : COVERS_UNCHECKED;
 }
 
 static enum err add_copy(struct page *page, uint32_t uid)
@@ -130,7 +149,7 @@ static enum err add_range(struct page *page, struct uid_range range)
 static enum err read_page(struct page *page, struct buf *answer)
 {
 	enum coverage coverage = coverage_of(page);
-	size_t ranges = coverage == COVERS_MAILBOX ? page->uids.count : 0;
+	size_t ranges = coverage >= COVERS_MAILBOX ? page->uids.count : 0;
 	enum err err = ERR_NONE;
 
 	if (mailgroup_is_absent(page->txn, page->mailbox) ||
@@ -301,6 +320,7 @@ static struct flow_next take(struct flow *flow)
 	struct imap_ask_thread_ids *ask = ask_of(op);
 	struct unpack in = unpack_of(buf_slice(&op->query.answer));
 	uint8_t coverage = unpack_u8(&in);
+	bool is_checked = coverage != COVERS_UNCHECKED || op->is_synced;
 	struct imap_thread_id id = { 0 };
 	uint32_t last;
 
@@ -324,10 +344,11 @@ static struct flow_next take(struct flow *flow)
 	if (coverage == COVERS_NOTHING ||
 	    (coverage == COVERS_OTHERS && op->is_synced))
 		return flow_end(flow, ERR_NONE);
-	if (op->from)
+	if (op->from && is_checked)
 		return flow_go(flow, READ);
 	if (op->is_synced ||
-	    (ask->uids && op->found.len / sizeof(id) == uidset_size(ask->uids)))
+	    (is_checked && ask->uids &&
+	     op->found.len / sizeof(id) == uidset_size(ask->uids)))
 		return report(flow);
 	if (op->is_stale)
 		return flow_end(flow, ERR_UNAVAILABLE);
