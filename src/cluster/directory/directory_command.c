@@ -91,7 +91,8 @@ static void placement_fields(struct codec *codec, uint8_t *privacy,
 	codec_bits(codec, &bits,
 		   DIRECTORY_PRIVATE_TOP | DIRECTORY_PRIVATE_SUPERIORS |
 			   DIRECTORY_PRIVATE_ALL | DIRECTORY_NO_SUPERIORS |
-			   DIRECTORY_BOUNDED | has_parent);
+			   DIRECTORY_BOUNDED | DIRECTORY_NO_ANYONE |
+			   has_parent);
 	*privacy = bits & (uint8_t)~has_parent;
 	if (bits & has_parent)
 		codec_var64(codec, parent);

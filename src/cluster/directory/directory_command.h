@@ -180,6 +180,9 @@ const char *directory_command_name(uint16_t kind);
 /* Another, from FEATURE_ACCOUNT_BOUNDS: tree_bounds.h may refuse it. */
 #define DIRECTORY_BOUNDED (1 << 5)
 
+/* Another, of RENAME, from FEATURE_FOLDER_MOVES: grants to "anyone" end. */
+#define DIRECTORY_NO_ANYONE (1 << 6)
+
 /* Which new mailboxes inherit no ACL, so that only their owner has rights. */
 enum directory_private {
 	DIRECTORY_PRIVATE_TOP =
@@ -281,7 +284,9 @@ struct directory_purge {
 /*
  * Renames a mailbox with all below it, or INBOX without them: then the new
  * name gets the old id and INBOX a new mailbox (RFC 9051 6.3.6). Missing
- * superiors of the new name are made. Subscriptions stay.
+ * superiors of the new name are made. Subscriptions stay. From
+ * FEATURE_FOLDER_MOVES, a new owner who could not read a mailbox gets all
+ * rights in it, by an entry for "owner".
  *
  * NOTFOUND; EXISTS: the new name, or one below it that would be met; STALE;
  * CANNOT: below itself, to another group, INBOX to another user's tree, or

@@ -2,6 +2,7 @@
 """RENAME and undelete take folders to trees in other mail groups."""
 
 import concurrent.futures
+import itertools
 import re
 import threading
 
@@ -24,9 +25,9 @@ CRASH_POINTS = ("taken:1", "opened:1", "reset:1", "rows:1", "rows:3",
 PATIENCE_S = 120
 
 
-def site(**options):
-    return murder.Node(settings='mail_groups = 2; store = { '
-                       'wal_segment = "1M"; keep_expunged = "1d"; };',
+def site(settings="", groups=2, **options):
+    return murder.Node(settings=f'{settings} mail_groups = {groups}; '
+                       'store = { wal_segment = "1M"; keep_expunged = "1d"; };',
                        **options)
 
 
@@ -137,6 +138,100 @@ def a_rename_opens_no_mail_that_its_user_cannot_read():
         node.ctl("mailbox", "create", "ballots")
         node.ctl("mailbox", "acl", "ballots", "anyone", "lipkx")
         jane.no('RENAME "Shared Folders/ballots" Ballots', "the right r")
+
+
+@test
+def a_rename_that_cannot_work_says_why():
+    for groups in 1, 2:
+        with site(groups=groups) as node:
+            for user in "john", "jane":
+                node.user(user)
+            for name in "team", "user.jane.Team":
+                node.ctl("mailbox", "create", name)
+                node.ctl("mailbox", "acl", name, "john", ALL)
+            john = Imap(node.imap_port, "john")
+            for there in "Shared Folders/team", "Other Users/jane/Team":
+                assert "MOVE" in john.no(f'RENAME INBOX "{there}/Old"',
+                                         "[CANNOT]")
+            john.no('RENAME "Shared Folders/team" "Shared Folders/team/Sub"',
+                    "below itself")
+            for names, words in ((("user.john", "team.Old"), "MOVE"),
+                                 (("team", "user.bob"), "user add")):
+                done = node.run_ctl("mailbox", "rename", *names)
+                assert done.returncode and words in done.stderr, done
+
+
+@test
+def the_new_owner_can_use_a_folder_while_it_is_in_her_tree():
+    for groups in 1, 2:
+        with site(groups=groups) as node:
+            for user in "john", "jane":
+                node.user(user)
+            john, jane = (Imap(node.imap_port, one) for one in ("john", "jane"))
+            jane.ok('CREATE "Inbox box"')
+            jane.ok('SETACL "Inbox box" john ' + ALL)
+            john.ok("CREATE Work/Sub")
+            john.append("Work/Sub", message(1))
+            john.ok("RENAME Work " + THERE)
+            assert len(jane.ok('LIST "" *Work*')) == 2
+            jane.ok('SELECT "Inbox box/Work/Sub"')
+            assert jane.body(1) == message(1)
+            jane.ok("UNSELECT")
+            john.ok(f"RENAME {THERE} Work")
+            assert not jane.ok('LIST "" *Work*')
+            jane.no('EXAMINE "Other Users/john/Work/Sub"')
+            john.ok("RENAME Work " + THERE)
+            jane.ok('DELETE "Inbox box/Work/Sub"')
+            node.verify()
+
+
+def readers(sessions, word):
+    """The users who see or can open a folder with this word in its name."""
+    found = set()
+    for user, imap in sessions.items():
+        if imap.ok(f'LIST "" *{word}'):
+            found.add(user)
+        for owner in sessions:
+            if imap.command(f'STATUS "Other Users/{owner}/{word}" (MESSAGES)'
+                            ).startswith("OK"):
+                found.add(user)
+    return found
+
+
+@test
+def anyone_means_no_more_users_in_the_new_tree():
+    domains = "", "@a.example", "@b.example", "@c.example"
+    owners = {"": None, "user.own.": "own"}
+    for domain in domains[1:]:
+        owners[domain[1:] + "!"] = None
+        owners[domain[1:] + "!user.own."] = "own" + domain
+    for groups, settings in ((2, ""), (1, 'default_domain = "d.example";'),
+                             (1, "namespace.shared_by_domain = false;")):
+        with site(settings, groups) as node:
+            node.ctl("domain", "add", "c.example")
+            users = [name + one for one in domains for name in ("own", "any")]
+            for user in users:
+                node.user(user)
+            sessions = {user: Imap(node.imap_port, user) for user in users}
+            wider, kept = [], set()
+            for number, (old, new) in enumerate(
+                    itertools.permutations(owners, 2)):
+                word = f"F{number}x"
+                node.ctl("mailbox", "create", old + word)
+                node.ctl("mailbox", "acl", old + word, "anyone", "lr")
+                before = readers(sessions, word)
+                node.ctl("mailbox", "rename", old + word, new + word)
+                after = readers(sessions, word)
+                if more := after - before - {owners[new]}:
+                    wider.append((old, new, more))
+                if after - set(owners.values()):
+                    kept.add((old, new))
+                assert not owners[new] or sessions[owners[new]].count(word) == 0
+            assert not wider, (settings, wider)
+            assert ("a.example!user.own.", "b.example!user.own.") in kept
+            assert settings or kept >= {("", "user.own."), ("user.own.", ""),
+                                        ("c.example!", "c.example!user.own.")}
+            assert "no longer shared with anyone" in node.log_text()
 
 
 @test
@@ -294,7 +389,8 @@ def below_level_23_it_is_refused():
         return
     with site(env={"MURDER_TUNE": "feature_level=22"}) as node:
         fill(node)
-        Imap(node.imap_port, "john").no("RENAME Work " + THERE, "[CANNOT]")
+        assert "level 23" in Imap(node.imap_port, "john").no(
+            "RENAME Work " + THERE, "[CANNOT]")
 
 
 test.run()

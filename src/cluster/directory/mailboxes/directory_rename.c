@@ -8,6 +8,8 @@
  * Failures are refusals; what is refused has written nothing. The number of
  * mailboxes is bounded by DIRECTORY_TREE_MAX.
  */
+#include "base/feature/feature.h"
+#include "base/log.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
@@ -18,6 +20,8 @@
 struct renaming {
 	struct directory_rename command;
 	struct directory_mailbox *mailboxes; /* the one itself first, if any */
+	struct slice *acls;                  /* of each, under its new name */
+	bool drops_anyone;
 	uint32_t count;
 	uint32_t group;               /* of all of them */
 	bool itself;                  /* `from` has a record */
@@ -172,6 +176,51 @@ static uint32_t renewals(struct directory_apply *a, const struct renaming *r)
 								: 0;
 }
 
+static enum err change_acl(struct directory_apply *a, struct slice *acl,
+			   struct slice identifier, uint32_t rights)
+{
+	const struct acl_entry entry = { identifier, false, rights };
+	struct buf changed = { 0 };
+	enum err err = acl_set(*acl, &entry, ACL_REPLACE, &changed);
+
+	if (err == ERR_NONE)
+		*acl = arena_slice(a->arena, buf_slice(&changed));
+	buf_fini(&changed);
+	return err;
+}
+
+/* Unlike an entry with the user's name, "owner" does not outlast ownership. */
+static enum err look_at_acl(struct directory_apply *a, struct renaming *r,
+			    struct slice *acl)
+{
+	const struct identity owner = { .user = r->place.user.name };
+	size_t len = acl->len;
+	enum err err = ERR_NONE;
+
+	if (same_root(r) ||
+	    !level_has(a->counters.feature_level, FEATURE_FOLDER_MOVES))
+		return ERR_NONE;
+	if (r->command.privacy & DIRECTORY_NO_ANYONE)
+		err = change_acl(a, acl, SLICE_LIT("anyone"), 0);
+	r->drops_anyone |= acl->len < len;
+	if (err == ERR_NONE && r->place.personal &&
+	    !(acl_rights(*acl, r->command.to, &owner) & RIGHT_READ))
+		err = change_acl(a, acl, SLICE_LIT("owner"), RIGHTS_ALL);
+	return err;
+}
+
+static enum err look_at_acls(struct directory_apply *a, struct renaming *r)
+{
+	enum err err = ERR_NONE;
+
+	r->acls = arena_alloc(a->arena, r->count * sizeof(*r->acls));
+	for (uint32_t i = 0; err == ERR_NONE && i < r->count; i++) {
+		r->acls[i] = r->mailboxes[i].acl;
+		err = look_at_acl(a, r, &r->acls[i]);
+	}
+	return err;
+}
+
 /* Where the new name is, and what is missing above it. */
 static enum err look_at_place(struct directory_apply *a, struct renaming *r,
 			      uint64_t more)
@@ -183,8 +232,10 @@ static enum err look_at_place(struct directory_apply *a, struct renaming *r,
 	if (err == ERR_NONE && r->place.group != r->group && !r->crosses)
 		err = ERR_CANNOT;
 	if (err == ERR_NONE)
-		err = directory_superiors_find(
-			a, r->command.to, r->mailboxes[0].acl, &r->superiors);
+		err = look_at_acls(a, r);
+	if (err == ERR_NONE)
+		err = directory_superiors_find(a, r->command.to, r->acls[0],
+					       &r->superiors);
 	if (err != ERR_NONE)
 		return err;
 	directory_superiors_restrict(a, r->command.to, r->command.privacy,
@@ -269,11 +320,12 @@ static uint64_t kept_root(const struct renaming *r)
 }
 
 static void put_renamed(struct directory_apply *a, const struct renaming *r,
-			const struct directory_mailbox *old)
+			const struct directory_mailbox *old, struct slice acl)
 {
 	struct directory_mailbox mailbox = *old;
 
 	mailbox.name = new_name(a, r, old->name);
+	mailbox.acl = acl;
 	mailbox.changed_index = a->at->index;
 	mailbox.named_ms = directory_named_now(a);
 	if (mailbox.root != r->place.root)
@@ -303,7 +355,11 @@ static void tree_write(struct directory_apply *a, struct renaming *r)
 	}
 	directory_superiors_make(a, &r->place, &r->superiors);
 	for (uint32_t i = 0; i < r->count; i++)
-		put_renamed(a, r, &r->mailboxes[i]);
+		put_renamed(a, r, &r->mailboxes[i], r->acls[i]);
+	if (r->drops_anyone)
+		LOG_INFO("mailbox %.*s and its subfolders are no longer shared "
+			 "with anyone: that means other users in the new tree",
+			 SLICE_FMT(r->command.to));
 	if (r->place.personal && gains > 0) {
 		r->place.user.mailboxes += gains;
 		directory_user_put(a->txn, a->scratch, &r->place.user);
@@ -377,7 +433,7 @@ static enum err admit(struct directory_apply *a, const struct renaming *r,
 		for (uint32_t i = 0; i < r->count; i++)
 			growth.added += mailbox_weight(
 				r->mailboxes[i].name.len - from + to,
-				r->mailboxes[i].acl);
+				r->acls[i]);
 	}
 	return tree_bounds_admit(a, growth);
 }

@@ -263,11 +263,21 @@ void admin_mailbox_rename(struct admin_call *call)
 		admin_new_state(call, sizeof(*state), rename_fini);
 	struct directory_rename *command = &state->command.rename;
 	struct rename_trees trees = { 0 };
+	const char *why;
 
 	if (!take_name(call, "name", false, &command->from) ||
 	    !take_name(call, "to", true, &command->to))
 		return;
-	command->privacy = privacy_of(call, command->to);
+	why = rename_trees_refusal(call->node, call->txn, command->from,
+				   command->to);
+	if (why) {
+		admin_fail(call, ERR_CANNOT, "cannot rename the mailbox: %s",
+			   why);
+		return;
+	}
+	command->privacy = privacy_of(call, command->to) |
+			   rename_trees_privacy(call->node, call->txn,
+						command->from, command->to);
 	rename_trees_find(&trees, call->node, call->txn, command->from,
 			  command->to);
 	rename_trees_fini(&trees);

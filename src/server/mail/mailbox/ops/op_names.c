@@ -50,7 +50,8 @@ static const char *limit_text(const struct names_op *op)
 		return arena_printf(
 			arena,
 			"the name of a subfolder would be longer than %d "
-			"bytes, or there would be more than %d folders",
+			"bytes, there would be more than %d folders, or an ACL "
+			"has no room for the new owner",
 			NAMES_MAILBOX_MAX, DIRECTORY_TREE_MAX);
 	return arena_printf(arena, "a user can have at most %d folders",
 			    DIRECTORY_TREE_MAX);
@@ -358,11 +359,17 @@ static enum err plan_rename(struct flow *flow, struct store_txn *txn)
 		return err;
 	if (is_about_user(op, txn))
 		return plan_user_change(flow, txn);
+	op->op.ask->why = rename_trees_refusal(flow->node, txn, op->found.name,
+					       op->target.name);
+	if (op->op.ask->why)
+		return ERR_CANNOT;
 	op->rename = (struct directory_rename){
 		.from = op->found.name,
 		.to = op->target.name,
 		.id = op->found.id,
-		.privacy = privacy_of(op->op.access, txn, op->target.name),
+		.privacy = privacy_of(op->op.access, txn, op->target.name) |
+			   rename_trees_privacy(flow->node, txn, op->found.name,
+						op->target.name),
 		.parent = parent_field(flow, ask->parent),
 	};
 	rename_trees_find(&op->trees, flow->node, txn, op->rename.from,

@@ -1,9 +1,12 @@
 /*
- * The groups and the quota of a RENAME between trees (rename_trees.h).
+ * The groups, ACLs and quota of a RENAME between trees (rename_trees.h).
  */
 #include "server/mail/mailbox/ops/rename_trees.h"
 
+#include "base/text/letter_case.h"
+#include "cluster/access/domains.h"
 #include "cluster/directory/members/folder_move.h"
+#include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_find.h"
 
 void rename_trees_fini(struct rename_trees *trees)
@@ -55,6 +58,88 @@ static bool find_tree(struct store_txn *txn, struct slice name,
 	return tree_r->group != 0;
 }
 
+static bool is_inbox(struct slice name)
+{
+	return names_is_personal(name) && names_is_root(name);
+}
+
+const char *rename_trees_refusal(const struct node *node, struct store_txn *txn,
+				 struct slice from, struct slice to)
+{
+	bool same_tree = slice_eq(names_root(from), names_root(to));
+	struct directory_mailbox top;
+	struct directory_mailbox tree;
+
+	if (is_inbox(from) && is_inbox(to))
+		return "an INBOX cannot become another user's; rename the user "
+		       "with `murderctl user rename`, or MOVE the messages";
+	if (is_inbox(from) && !same_tree)
+		return "INBOX can only be renamed to a folder of the same "
+		       "user; "
+		       "create the other folder and MOVE the messages there";
+	if (!is_inbox(from) && names_is_below(to, from))
+		return "a folder cannot be moved below itself; rename it to a "
+		       "name outside it first";
+	if (is_inbox(to) && !directory_mailbox_find(txn, to, &top))
+		return "a folder cannot become an INBOX; create the user with "
+		       "`murderctl user add`, and choose a name below it";
+	if (!node_has(node, FEATURE_FOLDER_MOVES) && !same_tree &&
+	    folder_move_top(txn, from, &top) && top.group != 0 &&
+	    find_tree(txn, to, &tree) && tree.group != top.group)
+		return feature_refusal(FEATURE_FOLDER_MOVES);
+	return NULL;
+}
+
+static struct slice domain_of(const struct settings *settings,
+			      struct slice name)
+{
+	struct slice domain = names_domain(name);
+
+	return domain.len > 0 ? domain : user_names_default_domain(settings);
+}
+
+/* Can users of other domains name it, with no border (access.h) before it? */
+static bool is_open_to_domains(const struct settings *settings,
+			       struct store_txn *txn, struct slice name)
+{
+	struct slice domain = domain_of(settings, name);
+
+	if (domain_is_separate(txn, domain))
+		return false;
+	if (names_is_personal(name))
+		return domain.len > 0;
+	return !settings->shared_by_domain && names_domain(name).len == 0;
+}
+
+static bool widens_anyone(const struct settings *settings,
+			  struct store_txn *txn, struct slice from,
+			  struct slice to)
+{
+	bool was_open = is_open_to_domains(settings, txn, from);
+
+	if (slice_eq(names_root(from), names_root(to)))
+		return false;
+	/* In that user's tree, the word means only the user. */
+	if (names_is_owner(from, SLICE_LIT("anyone")))
+		return true;
+	/* No user can name such a public folder. */
+	if (!settings->shared_by_domain && !names_is_personal(from) &&
+	    names_domain(from).len > 0)
+		return true;
+	if (letter_case_eq(domain_of(settings, from), domain_of(settings, to)))
+		return !was_open && is_open_to_domains(settings, txn, to);
+	return !was_open || domain_is_separate(txn, domain_of(settings, to));
+}
+
+uint8_t rename_trees_privacy(const struct node *node, struct store_txn *txn,
+			     struct slice from, struct slice to)
+{
+	return node_has(node, FEATURE_FOLDER_MOVES) &&
+			       widens_anyone(node->settings, txn, from, to)
+		       ? DIRECTORY_NO_ANYONE
+		       : 0;
+}
+
 void rename_trees_find(struct rename_trees *trees, const struct node *node,
 		       struct store_txn *txn, struct slice from,
 		       struct slice to)
@@ -65,8 +150,7 @@ void rename_trees_find(struct rename_trees *trees, const struct node *node,
 	trees->source = trees->target = 0;
 	buf_clear(&trees->ids);
 	if (!node_has(node, FEATURE_FOLDER_MOVES) ||
-	    slice_eq(names_root(from), names_root(to)) ||
-	    (names_is_personal(from) && names_is_root(from)) ||
+	    slice_eq(names_root(from), names_root(to)) || is_inbox(from) ||
 	    !folder_move_top(txn, from, &top) || top.group == 0 ||
 	    !find_tree(txn, to, &tree))
 		return;

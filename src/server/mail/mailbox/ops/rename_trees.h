@@ -1,6 +1,7 @@
 /*
  * What a RENAME from one tree into another needs: whether it crosses mail
- * groups, and whether its mail fits the new tree's quota.
+ * groups, what becomes of its ACLs, and whether its mail fits the new tree's
+ * quota.
  */
 #ifndef SERVER_MAILBOX_RENAME_TREES_H
 #define SERVER_MAILBOX_RENAME_TREES_H
@@ -28,6 +29,14 @@ void rename_trees_fini(struct rename_trees *trees);
 void rename_trees_find(struct rename_trees *trees, const struct node *node,
 		       struct store_txn *txn, struct slice from,
 		       struct slice to);
+
+/* Why the names or the feature level rule out this RENAME; or NULL. */
+const char *rename_trees_refusal(const struct node *node, struct store_txn *txn,
+				 struct slice from, struct slice to);
+
+/* DIRECTORY_NO_ANYONE if "anyone" can mean more users at `to`; else 0. */
+uint8_t rename_trees_privacy(const struct node *node, struct store_txn *txn,
+			     struct slice from, struct slice to);
 
 /* How many mailboxes a RENAME of this name takes. */
 size_t rename_trees_count(struct store_txn *txn, struct slice top);
